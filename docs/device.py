@@ -53,9 +53,9 @@ class BarrierGuard:
     def refusal(self, lane_epoch: int, entry: int, stands_here: bool) -> str | None:
         """Why the barrier must not move for this order; None if it shall. An order that is refused was seen all the same."""
         if (lane_epoch, entry) < self.newest:
-            return "the order is older than one of lane epoch {}, log entry {}".format(*self.newest)
+            return "the order is superseded by an order with lane epoch {}, log entry {}".format(*self.newest)
         self.newest = lane_epoch, entry
-        return None if stands_here else "the container of the order does not stand before the barrier"
+        return None if stands_here else "the order's container is not at the barrier"
 
 
 class Device(ABC):

@@ -29,18 +29,21 @@ const RELEASED_WITH_EQ: [&str; 2] = ["DriftSpectrum", "Node"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: with `env!`, a cached build script from another checkout would use that checkout's path.
-    let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("CARGO_MANIFEST_DIR is not set")?;
-    let root = Path::new(&folder);
+    let manifest_dir = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("CARGO_MANIFEST_DIR is not set")?;
+    let root = Path::new(&manifest_dir);
     let mut files = Vec::new();
-    collect(&root.join("portcullis"), &mut files)?;
+    collect_proto_files(&root.join("portcullis"), &mut files)?;
     files.sort();
     println!("cargo:rerun-if-changed=portcullis");
 
     let descriptors = protox::compile(&files, [root])?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("portcullis.bin"), descriptors.encode_to_vec())?;
-    std::fs::write(out.join("messages.bin"), messages(&descriptors).encode_to_vec())?;
-    std::fs::write(out.join("calls.rs"), calls(&descriptors))?;
+    std::fs::write(
+        out.join("messages.bin"),
+        public_message_descriptors(&descriptors).encode_to_vec(),
+    )?;
+    std::fs::write(out.join("calls.rs"), generate_call_impls(&descriptors))?;
     std::fs::write(out.join("event_kinds.rs"), format!("&{:?}", event_kinds(&descriptors)))?;
     let mut generator = tonic_prost_build::configure().bytes(".");
     for message in RELEASED_WITH_EQ {
@@ -69,7 +72,7 @@ fn with_default_bodies(mut code: String) -> Result<String, String> {
 
 /// Returns descriptors of only the public messages, without comments, source positions, services or the internal
 /// package.
-fn messages(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
+fn public_message_descriptors(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
     let mut stripped = descriptors.clone();
     stripped.file.retain(|file| file.package() != "portcullis.internal.v1");
     for file in &mut stripped.file {
@@ -81,19 +84,20 @@ fn messages(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
 
 /// Generates a `Call` impl for the request type of each unary method in the public API. A request with a `context`
 /// field is a write.
-fn calls(descriptors: &FileDescriptorSet) -> String {
-    let mut text = String::new();
+fn generate_call_impls(descriptors: &FileDescriptorSet) -> String {
+    let mut code = String::new();
     for file in descriptors.file.iter().filter(|file| file.package() == PACKAGE) {
         for (service, method) in file
             .service
             .iter()
-            .flat_map(|one| one.method.iter().map(move |method| (one, method)))
+            .flat_map(|svc| svc.method.iter().map(move |method| (svc, method)))
         {
             if method.client_streaming() || method.server_streaming() {
                 continue;
             }
-            let own = |full: &str| {
-                full.trim_start_matches('.')
+            let rust_path = |proto_name: &str| {
+                proto_name
+                    .trim_start_matches('.')
                     .replace(PACKAGE, "crate::v1")
                     .replace('.', "::")
             };
@@ -110,17 +114,17 @@ fn calls(descriptors: &FileDescriptorSet) -> String {
                 true => "self.context.as_ref().map(|context| context.request_id.as_str())",
                 false => "None",
             };
-            text.push_str(&format!(
+            code.push_str(&format!(
                 "impl crate::Call for {} {{\n    type Answer = {};\n    const METHOD: &'static str = \"/{PACKAGE}.{}/{}\";\n    \
                  fn request_id(&self) -> Option<&str> {{ {request_id} }}\n}}\n",
-                own(method.input_type()),
-                own(method.output_type()),
+                rust_path(method.input_type()),
+                rust_path(method.output_type()),
                 service.name(),
                 method.name(),
             ));
         }
     }
-    text
+    code
 }
 
 /// Returns the event kinds, which are the names of the `oneof` fields of `Event`. There are two exceptions:
@@ -129,7 +133,7 @@ fn calls(descriptors: &FileDescriptorSet) -> String {
 fn event_kinds(descriptors: &FileDescriptorSet) -> Vec<&str> {
     let messages = descriptors.file.iter().flat_map(|file| &file.message_type);
     let fields = messages
-        .filter(|one| one.name() == "Event")
+        .filter(|message| message.name() == "Event")
         .flat_map(|event| &event.field);
     // Skip proto3 optional fields, each of which has a synthetic oneof.
     let details = fields.filter(|field| field.oneof_index.is_some() && !field.proto3_optional());
@@ -142,11 +146,11 @@ fn event_kinds(descriptors: &FileDescriptorSet) -> Vec<&str> {
         .collect()
 }
 
-fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+fn collect_proto_files(dir: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
-            collect(&path, files)?;
+            collect_proto_files(&path, files)?;
         } else if path.extension().is_some_and(|ext| ext == "proto") {
             files.push(path);
         }

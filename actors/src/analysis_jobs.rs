@@ -33,7 +33,7 @@ impl<K: Ord> AnalysisJobs<K> {
         }
     }
 
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_capacity(&self) -> bool {
         self.running.len() < CONCURRENT_MAX
     }
 
@@ -43,7 +43,7 @@ impl<K: Ord> AnalysisJobs<K> {
             .attempted
             .get(&key)
             .is_none_or(|(_, not_before)| *not_before <= Instant::now());
-        is_due && self.has_room() && self.running.insert(key)
+        is_due && self.has_capacity() && self.running.insert(key)
     }
 
     /// Marks a job as finished and returns its attempt count.
@@ -61,7 +61,7 @@ impl<K: Ord> AnalysisJobs<K> {
 }
 
 /// Turns a timeout or a decoder's panic into an error, so that the job always ends.
-pub(crate) async fn guarded<T>(job: impl Future<Output = Result<T, BlobError>>) -> Result<T, BlobError> {
+pub(crate) async fn run_guarded<T>(job: impl Future<Output = Result<T, BlobError>>) -> Result<T, BlobError> {
     match timeout(TIMEOUT, AssertUnwindSafe(job).catch_unwind()).await {
         Ok(Ok(result)) => result,
         Ok(Err(_)) => Err(BlobError("the analysis crashed".to_owned())),
@@ -74,13 +74,13 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_failing_job_waits_twice_as_long_each_time_and_lets_others_run() {
+    async fn failing_job_backs_off_exponentially_and_frees_its_slot() {
         let mut jobs = AnalysisJobs::new();
         assert_eq!([1, 1, 2, 3].map(|key| jobs.try_start(key)), [true, false, true, false]);
         for (attempt, delay_ms) in [(1, 500), (2, 1000), (3, 2000)] {
             assert_eq!(jobs.finish(1), attempt);
             tokio::time::advance(Duration::from_millis(delay_ms - 1)).await;
-            assert!(jobs.has_room() && !jobs.try_start(1));
+            assert!(jobs.has_capacity() && !jobs.try_start(1));
             tokio::time::advance(Duration::from_millis(1)).await;
             assert!(jobs.try_start(1));
         }
@@ -89,11 +89,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_job_that_panics_or_hangs_ends_with_an_error() {
         assert_eq!(
-            guarded::<()>(async { panic!("a broken decoder") }).await.unwrap_err().0,
+            run_guarded::<()>(async { panic!("a broken decoder") })
+                .await
+                .unwrap_err()
+                .0,
             "the analysis crashed"
         );
         assert_eq!(
-            guarded::<()>(std::future::pending()).await.unwrap_err().0,
+            run_guarded::<()>(std::future::pending()).await.unwrap_err().0,
             "the analysis timed out"
         );
     }

@@ -80,7 +80,7 @@ impl<T> CommandStream<T> {
 
     /// Returns whether another command may be submitted. [`IN_FLIGHT_MAX`] limits both the number of pending commands
     /// and the sequence-number distance to the oldest unresolved command.
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_capacity(&self) -> bool {
         let oldest = self
             .pending
             .iter()
@@ -93,7 +93,7 @@ impl<T> CommandStream<T> {
     /// Starts proposing a command. Returns `false` if the stream is at capacity; retry once a pending command has
     /// completed.
     pub(crate) fn submit(&mut self, body: ActorBody, tag: T, traceparent: &str) -> bool {
-        if !self.has_room() {
+        if !self.has_capacity() {
             return false;
         }
         let sequence = Sequence(self.next_sequence);
@@ -308,10 +308,10 @@ mod tests {
             ));
         }
         stream.prune_applied(CommandNo(64));
-        assert!(!stream.has_room());
+        assert!(!stream.has_capacity());
         stream.resolve(Sequence(1), applied(65));
         stream.prune_applied(CommandNo(65));
-        assert!(stream.has_room());
+        assert!(stream.has_capacity());
     }
 
     #[tokio::test(start_paused = true)]

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use portcullis_domain::id::{BootId, NodeId};
-use portcullis_domain::reading::CAPTURE_OFF_MAX_MS;
+use portcullis_domain::reading::CAPTURE_SKEW_MAX_MS;
 
 /// Identifies one run of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +66,7 @@ impl HostConfig {
             pass_factor: 10,
             standing_ms: 10 * 60 * 1000,
             sensors_ms: 2 * 60 * 1000,
-            capture_off_ms: CAPTURE_OFF_MAX_MS,
+            capture_off_ms: CAPTURE_SKEW_MAX_MS,
             least_wait: Duration::from_secs(10),
             pass_bytes_max: 64 << 20,
             mailbox: 256,

@@ -10,7 +10,7 @@ use ed25519_dalek::{Signature, VerifyingKey};
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::lane::DeviceSpec;
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
-use portcullis_domain::reading::{SignedReading, Untaken};
+use portcullis_domain::reading::{ReadingRejection, SignedReading};
 use thiserror::Error;
 use tokio::sync::{Semaphore, mpsc};
 
@@ -118,11 +118,11 @@ impl DeviceConnection {
                 "the signature of this reading does not match the key of {}",
                 self.device
             );
-            return DeviceInput::InvalidReading(Untaken::new(DeviceReason::SignatureInvalid, detail));
+            return DeviceInput::InvalidReading(ReadingRejection::new(DeviceReason::SignatureInvalid, detail));
         }
         match self.decoder.decode(&signed.body) {
             Ok(reading) => DeviceInput::Reading(Box::new(VerifiedReading { signed, reading })),
-            Err(detail) => DeviceInput::InvalidReading(Untaken::new(DeviceReason::ReadingUnreadable, detail)),
+            Err(detail) => DeviceInput::InvalidReading(ReadingRejection::new(DeviceReason::ReadingUnreadable, detail)),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use portcullis_detectors::manifest::{self, ManifestModels};
 use portcullis_domain::command::ActorBody;
-use portcullis_domain::evidence::{EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted, Step};
+use portcullis_domain::evidence::{EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Step};
 use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::id::{CommandNo, DeviceId, Digest, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -22,7 +22,7 @@ use portcullis_domain::version::Rule;
 use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
-use crate::analysis_jobs::{AnalysisJobs, guarded};
+use crate::analysis_jobs::{AnalysisJobs, run_guarded};
 use crate::block_in_place::block_in_place;
 use crate::models::Models;
 use crate::ports::BlobError;
@@ -220,7 +220,7 @@ impl FusionActor {
             }
             if self.waits_for_canary(&ledger, case)
                 || pending.contains(&inspection_no)
-                || !self.context.commands.has_room()
+                || !self.context.commands.has_capacity()
             {
                 self.to_check.insert(inspection_no);
                 continue;
@@ -254,13 +254,13 @@ impl FusionActor {
     /// Starts reanalysing a scan whose analysis is outdated, typically by newer documents. Before cluster version 6,
     /// the leader runs reanalyses instead.
     fn start_reanalysis(&mut self, ledger: &Ledger, case: &Inspection) {
-        if let Some(key @ (inspection, scan)) = case.scan_to_reanalyse().map(|known| (case.no, known.scan.id))
-            && ledger.holds(Rule::LanesInterpretRecords)
+        if let Some(key @ (inspection, scan)) = case.scan_to_reanalyse().map(|recorded| (case.no, recorded.scan.id))
+            && ledger.is_rule_active(Rule::LanesInterpretRecords)
             && self.reanalyses.try_start(key)
         {
             let blobs = Arc::clone(&self.context.ports.blobs);
             self.context.spawn_task(async move {
-                FusionMessage::Reanalysed(key, guarded(blobs.reanalyse(inspection, scan)).await)
+                FusionMessage::Reanalysed(key, run_guarded(blobs.reanalyse(inspection, scan)).await)
             });
         }
     }
@@ -473,7 +473,7 @@ pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> E
             .findings
             .into_iter()
             .take(EVIDENCE_FINDINGS_MAX)
-            .map(|finding| Noted { sample, finding })
+            .map(|finding| SampleFinding { sample, finding })
             .collect(),
         steps: vec![Step {
             sample,

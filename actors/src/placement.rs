@@ -11,7 +11,7 @@ use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{BootId, CommandNo, InspectionNo, NodeId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
-use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, Home, Tenant, solve};
+use portcullis_domain::placement::{ActorKey, EligibleNode, FUSION_SHARDS, PlaceableActor, solve};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -124,8 +124,8 @@ impl PlacementActor {
     }
 
     /// Declares overdue nodes down. Returns the other nodes that are up, including suspect ones but not standbys, as
-    /// the planner's [`Home`] records.
-    fn check_nodes(&mut self, ledger: &Ledger, now: Instant) -> Vec<Home> {
+    /// the planner's [`EligibleNode`] records.
+    fn check_nodes(&mut self, ledger: &Ledger, now: Instant) -> Vec<EligibleNode> {
         let identity = self.context.config.identity;
         let mut overdue = Vec::new();
         let mut live_nodes = Vec::new();
@@ -138,10 +138,10 @@ impl PlacementActor {
                 if !is_local && liveness.is_overdue(node, record.boot, now) {
                     overdue.push((node, record.boot));
                 } else if !ledger.is_standby(node) {
-                    live_nodes.push(Home {
+                    live_nodes.push(EligibleNode {
                         node,
                         boot: record.boot,
-                        capacity: if ledger.carries_nothing(node) {
+                        capacity: if ledger.is_excluded_from_placement(node) {
                             0
                         } else {
                             record.capacity
@@ -164,13 +164,13 @@ impl PlacementActor {
 
     /// Proposes the planner's moves. An actor that has lost its node moves immediately; first placements and
     /// rebalancing are delayed.
-    fn place(&mut self, ledger: &Ledger, live_nodes: &[Home], now: Instant) {
+    fn place(&mut self, ledger: &Ledger, live_nodes: &[EligibleNode], now: Instant) {
         let tenants = actors_to_place(ledger);
         let settled = now.saturating_duration_since(self.nodes_changed_at) >= MEMBERSHIP_SETTLE_TIME;
         let may_rebalance = settled && now.saturating_duration_since(self.last_rebalance) >= REBALANCE_INTERVAL;
         for step in solve(&tenants, live_nodes) {
             let tenant = tenants.iter().find(|tenant| tenant.key == step.key);
-            let has_live_owner = |tenant: &Tenant| {
+            let has_live_owner = |tenant: &PlaceableActor| {
                 tenant.now.is_some_and(|placement| {
                     placement.live
                         && live_nodes
@@ -250,10 +250,10 @@ impl PlacementActor {
     }
 }
 
-/// Returns all actors that need a placement, as the planner's [`Tenant`] records. `Tenant::now` is the current
+/// Returns all actors that need a placement, as the planner's [`PlaceableActor`] records. `PlaceableActor::now` is the current
 /// placement.
-fn actors_to_place(ledger: &Ledger) -> Vec<Tenant> {
-    let tenant = |key: ActorKey, prefers: Vec<NodeId>, busy: bool| Tenant {
+fn actors_to_place(ledger: &Ledger) -> Vec<PlaceableActor> {
+    let tenant = |key: ActorKey, prefers: Vec<NodeId>, busy: bool| PlaceableActor {
         now: ledger.placement(&key).copied(),
         key,
         prefers,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, LearnedModels, algorithm};
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
+use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -96,7 +96,7 @@ impl Reinterpreter {
             let replay = Replay {
                 case,
                 images: &self.models.images,
-                algorithms_of: self
+                algorithm_policy: self
                     .needs_external_scoring(recorded, &evidence_set)
                     .then_some(&*self.policy),
                 evidence_count: evidence_set.len().saturating_sub(1),
@@ -140,7 +140,7 @@ pub async fn reanalyse_pass(
     let replay = Replay {
         case,
         images,
-        algorithms_of: Some(policy),
+        algorithm_policy: Some(policy),
         evidence_count: stored.len() + algorithm::of(policy).count(),
         decoder,
     };
@@ -165,7 +165,7 @@ struct Replay<'a> {
     case: &'a Inspection,
     images: &'a ImageWeighing,
     /// The policy whose external algorithms need the readings, if any do.
-    algorithms_of: Option<&'a Policy>,
+    algorithm_policy: Option<&'a Policy>,
     /// The number of evidence items that share one log entry.
     evidence_count: usize,
     decoder: &'a dyn ReadingDecoder,
@@ -177,7 +177,7 @@ impl Replay<'_> {
         let Self {
             case,
             images,
-            algorithms_of,
+            algorithm_policy,
             evidence_count,
             decoder,
         } = self;
@@ -195,7 +195,7 @@ impl Replay<'_> {
             pre_pass,
         )
         .with_image_scoring(images);
-        if let Some(policy) = algorithms_of {
+        if let Some(policy) = algorithm_policy {
             session = session.with_algorithms_of(policy);
         }
         for signed in from_bytes::<Vec<SignedReading>>(bytes).map_err(|error| error.to_string())? {
@@ -214,14 +214,14 @@ impl Replay<'_> {
 fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
     evidence.readings.clone_from(&recorded.readings);
     (evidence.digest, evidence.captured_at) = (recorded.digest, recorded.captured_at);
-    let about_delivery = |noted: &Noted| noted.finding.code.is_about_delivery();
-    let delivery_findings: Vec<Noted> = recorded
+    let is_delivery_finding = |noted: &SampleFinding| noted.finding.code.is_about_delivery();
+    let delivery_findings: Vec<SampleFinding> = recorded
         .findings
         .iter()
-        .filter(|noted| about_delivery(noted))
+        .filter(|noted| is_delivery_finding(noted))
         .cloned()
         .collect();
-    let incomplete = |noted: &Noted| {
+    let incomplete = |noted: &SampleFinding| {
         matches!(
             noted.finding.code,
             FindingCode::ReadingGap | FindingCode::ReadingRefused
@@ -232,7 +232,7 @@ fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
             step.ability = step.ability.max(Ability::Degraded);
         }
     }
-    evidence.findings.retain(|noted| !about_delivery(noted));
+    evidence.findings.retain(|noted| !is_delivery_finding(noted));
     evidence
         .findings
         .truncate(EVIDENCE_FINDINGS_MAX - delivery_findings.len());

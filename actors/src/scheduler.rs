@@ -271,7 +271,7 @@ impl SchedulerActor {
                     .iter()
                     .any(|tag| matches!(tag, SchedulerCommandTag::Assign(_, lane) if *lane == id));
                 // Only idle lanes are moved off a draining node, so stop assigning to let this one become idle.
-                let draining = ledger.gives_away(placement.node);
+                let draining = ledger.should_hand_over_actors(placement.node);
                 let backing_off = self.retry_at.get(&id).is_some_and(|until| Instant::now() < *until);
                 is_usable.then(|| Candidate {
                     lane: id,

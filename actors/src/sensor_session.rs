@@ -15,7 +15,7 @@ use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Ti
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, PassReport, RefusedReadings};
 use portcullis_domain::policy::Policy;
-use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, SignedReading, Untaken};
+use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, ReadingRejection, SignedReading};
 
 use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};
@@ -326,7 +326,7 @@ impl SensorSession {
         } else {
             Ability::Clear
         };
-        self.trajectory.learn(sample, interpretation, best_ability);
+        self.trajectory.record(sample, interpretation, best_ability);
     }
 
     fn retain_reading(&mut self, reading: VerifiedReading) {
@@ -341,7 +341,7 @@ impl SensorSession {
 
     /// Counts a rejected reading and adds the finding for its rejection reason. A stray reading, such as a duplicate or
     /// one for another pass, does not degrade the evidence.
-    pub(crate) fn record_rejection(&mut self, rejection: &Untaken) {
+    pub(crate) fn record_rejection(&mut self, rejection: &ReadingRejection) {
         match self
             .refused
             .iter_mut()
@@ -367,7 +367,7 @@ impl SensorSession {
 
     /// Builds the end-of-pass report for the device. The report omits findings about the container, and findings that
     /// duplicate the separately listed rejections.
-    pub(crate) fn pass_report(&self, inspection: InspectionNo, pass: PassNo, broke_off: bool) -> PassReport {
+    pub(crate) fn pass_report(&self, inspection: InspectionNo, pass: PassNo, aborted: bool) -> PassReport {
         let is_refusal = |finding: &Finding| {
             let mut reasons = self.refused.iter().map(|refused| refused.reason.as_str());
             reasons.any(|reason| reason == finding.field)
@@ -376,7 +376,7 @@ impl SensorSession {
         PassReport {
             inspection,
             pass,
-            broke_off,
+            broke_off: aborted,
             taken: self.accepted_count,
             refused: self.refused.clone(),
             ability: self.trajectory.latest().map(|step| step.ability),

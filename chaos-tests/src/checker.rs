@@ -11,26 +11,26 @@ use rand_chacha::ChaCha8Rng;
 use crate::cluster::Cluster;
 use crate::load::Load;
 use crate::oracle::{Oracle, Violation};
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const CONCURRENT_RETRIES: usize = 32;
 /// Number of older writes to retry after each fault.
-const OLD_WRITES: usize = 16;
+const OLD_WRITES_TO_RETRY: usize = 16;
 
 /// The writing clients, and the oracle that checks their responses.
 pub struct Checker {
     load: Load,
     oracle: Oracle,
-    within: Duration,
+    timeout: Duration,
 }
 
 impl Checker {
     /// Creates a checker. `timeout` applies to each request and to waiting for the nodes to converge.
-    pub fn new(load: Load, within: Duration) -> Self {
+    pub fn new(load: Load, timeout: Duration) -> Self {
         Self {
             load,
             oracle: Oracle::default(),
-            within,
+            timeout,
         }
     }
 
@@ -49,19 +49,30 @@ impl Checker {
     ///
     /// # Errors
     /// Fails if the chosen node does not respond.
+    pub async fn check_log(
+        &mut self,
+        cluster: &Cluster,
+        head: &pb::GetHeadResponse,
+        reread: bool,
+        rng: &mut ChaCha8Rng,
+    ) -> anyhow::Result<Vec<Violation>> {
+        let node = cluster.random_node(rng).channel.clone();
+        self.oracle.follow(&node, head).await?;
+        if reread {
+            self.oracle.read_again(&node).await?;
+        }
+        Ok(self.oracle.check(&self.load.journal()))
+    }
+
+    #[doc(hidden)]
     pub async fn judge(
         &mut self,
         cluster: &Cluster,
         head: &pb::GetHeadResponse,
-        again: bool,
+        reread: bool,
         rng: &mut ChaCha8Rng,
     ) -> anyhow::Result<Vec<Violation>> {
-        let node = cluster.any(rng).channel.clone();
-        self.oracle.follow(&node, head).await?;
-        if again {
-            self.oracle.read_again(&node).await?;
-        }
-        Ok(self.oracle.judge(&self.load.account()))
+        self.check_log(cluster, head, reread, rng).await
     }
 
     /// Retries the acknowledged writes from `first_serial` on, half of those with an unknown outcome, and some older
@@ -69,62 +80,77 @@ impl Checker {
     ///
     /// # Errors
     /// Fails if the history cannot be written.
-    pub async fn repeat(&mut self, before: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        let chosen: Vec<(u64, Told)> = {
-            let account = self.load.account();
-            let old = (0..OLD_WRITES).filter_map(|_| {
-                let serial = (before > 0).then(|| rng.random_range(0..before))?;
-                account.told().get_key_value(&serial)
+    pub async fn check_retries(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
+        let chosen: Vec<(u64, CallOutcome)> = {
+            let journal = self.load.journal();
+            let old = (0..OLD_WRITES_TO_RETRY).filter_map(|_| {
+                let serial = (first_serial > 0).then(|| rng.random_range(0..first_serial))?;
+                journal.outcomes().get_key_value(&serial)
             });
-            let old: Vec<_> = old.filter(|(_, told)| matches!(told, Told::Applied(_))).collect();
-            let new = account.told().range(before..).filter(|(serial, told)| match told {
-                Told::Applied(_) => true,
-                // The other half stays unknown for ever, as with a client that never retries.
-                Told::Unknown => *serial % 2 == 0,
-                Told::Refused(_) => false,
-            });
+            let old: Vec<_> = old
+                .filter(|(_, outcome)| matches!(outcome, CallOutcome::Applied(_)))
+                .collect();
+            let new = journal
+                .outcomes()
+                .range(first_serial..)
+                .filter(|(serial, outcome)| match outcome {
+                    CallOutcome::Applied(_) => true,
+                    // The other half stays unknown for ever, as with a client that never retries.
+                    CallOutcome::Unknown => *serial % 2 == 0,
+                    CallOutcome::Refused(_) => false,
+                });
             let all = old.into_iter().chain(new);
-            all.map(|(serial, told)| (*serial, told.clone())).collect()
+            all.map(|(serial, outcome)| (*serial, outcome.clone())).collect()
         };
         self.retry(chosen).await?;
-        Ok(self.oracle.met().to_vec())
+        Ok(self.oracle.violations().to_vec())
+    }
+
+    #[doc(hidden)]
+    pub async fn repeat(&mut self, first_serial: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
+        self.check_retries(first_serial, rng).await
     }
 
     /// Reads every node's whole log, and retries every acknowledged write.
     ///
     /// # Errors
     /// Fails if the nodes do not agree in time, a node does not respond, or the history cannot be written.
-    pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
-        let applied: Vec<(u64, Told)> = self
+    pub async fn final_check(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
+        let applied: Vec<(u64, CallOutcome)> = self
             .load
-            .account()
-            .told()
+            .journal()
+            .outcomes()
             .iter()
-            .filter(|(_, told)| matches!(told, Told::Applied(_)))
-            .map(|(serial, told)| (*serial, told.clone()))
+            .filter(|(_, outcome)| matches!(outcome, CallOutcome::Applied(_)))
+            .map(|(serial, outcome)| (*serial, outcome.clone()))
             .collect();
         self.retry(applied).await?;
-        let head = cluster.agree(self.within).await?;
-        for (at, node) in cluster.nodes.values().enumerate() {
-            match at {
+        let head = cluster.agree(self.timeout).await?;
+        for (index, node) in cluster.nodes.values().enumerate() {
+            match index {
                 0 => self.oracle.follow(&node.channel, &head).await?,
                 _ => self.oracle.read_again(&node.channel).await?,
             }
         }
-        Ok(self.oracle.judge(&self.load.account()))
+        Ok(self.oracle.check(&self.load.journal()))
     }
 
-    async fn retry(&mut self, writes: Vec<(u64, Told)>) -> anyhow::Result<()> {
+    #[doc(hidden)]
+    pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
+        self.final_check(cluster).await
+    }
+
+    async fn retry(&mut self, writes: Vec<(u64, CallOutcome)>) -> anyhow::Result<()> {
         let load = &self.load;
-        let within = self.within;
-        let mut answers = futures::stream::iter(writes)
-            .map(|(serial, told)| async move { (serial, told, load.again(serial, within).await) })
+        let timeout = self.timeout;
+        let mut responses = futures::stream::iter(writes)
+            .map(|(serial, outcome)| async move { (serial, outcome, load.retry(serial, timeout).await) })
             .buffer_unordered(CONCURRENT_RETRIES);
-        while let Some((serial, before, now)) = answers.next().await {
-            if before == Told::Unknown && matches!(now, Told::Applied(_)) {
-                load.account().record(serial, now)?;
+        while let Some((serial, original, retried)) = responses.next().await {
+            if original == CallOutcome::Unknown && matches!(retried, CallOutcome::Applied(_)) {
+                load.journal().record(serial, retried)?;
             } else {
-                self.oracle.repeated(serial, &before, &now);
+                self.oracle.check_retry(serial, &original, &retried);
             }
         }
         Ok(())

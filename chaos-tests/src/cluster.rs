@@ -27,7 +27,10 @@ use crate::disk::{Loss, PowerDisk};
 use crate::wait::eventually;
 
 /// Timeout for every RPC.
-pub const CALL: Duration = Duration::from_secs(5);
+pub const RPC_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[doc(hidden)]
+pub use self::RPC_TIMEOUT as CALL;
 
 /// The configuration of a test cluster.
 #[derive(Debug, Clone)]
@@ -48,17 +51,20 @@ pub struct Blueprint {
     pub clock: PortClock,
     /// Each node's address and network namespace, by id. If empty, nodes use free loopback ports in this process's
     /// namespace.
-    pub seats: BTreeMap<u64, Seat>,
+    pub seats: BTreeMap<u64, NetworkLocation>,
 }
 
 /// A node's address and network namespace.
 #[derive(Debug, Clone)]
-pub struct Seat {
+pub struct NetworkLocation {
     /// The listen address.
     pub address: SocketAddr,
     /// The file to which the network namespace is bound.
     pub namespace: PathBuf,
 }
+
+#[doc(hidden)]
+pub use self::NetworkLocation as Seat;
 
 impl Blueprint {
     /// Returns the defaults: three nodes on loopback, ordinary disks, no lanes, no overrides and a real-time clock.
@@ -97,7 +103,7 @@ pub struct Node {
     /// The file that receives the node's stderr.
     pub log: PathBuf,
     program: PathBuf,
-    set: Vec<String>,
+    overrides: Vec<String>,
     namespace: Option<PathBuf>,
     environment: BTreeMap<String, String>,
     // Declared before `disk` so that it is dropped first. The disk is busy while the process runs.
@@ -141,7 +147,12 @@ impl Cluster {
     /// Fails on a file system error.
     pub fn create(blueprint: &Blueprint) -> anyhow::Result<Self> {
         let id = ClusterId(rand::random());
-        let address = |id| blueprint.seats.get(&id).map_or_else(free_port, |seat| Ok(seat.address));
+        let address = |id| {
+            blueprint
+                .seats
+                .get(&id)
+                .map_or_else(free_port, |location| Ok(location.address))
+        };
         let addresses: BTreeMap<u64, SocketAddr> = (1..=blueprint.nodes)
             .map(|id| Ok((id, address(id)?)))
             .collect::<anyhow::Result<_>>()?;
@@ -153,11 +164,11 @@ impl Cluster {
             })
             .collect();
         for (number, address) in &addresses {
-            let folder = blueprint.dir.join(format!("node-{number}"));
-            std::fs::create_dir_all(&folder).with_context(|| format!("creating {}", folder.display()))?;
+            let node_dir = blueprint.dir.join(format!("node-{number}"));
+            std::fs::create_dir_all(&node_dir).with_context(|| format!("creating {}", node_dir.display()))?;
             let data = match blueprint.power {
-                true => folder.join("disk").join("data"),
-                false => folder.join("data"),
+                true => node_dir.join("disk").join("data"),
+                false => node_dir.join("data"),
             };
             let mut config = NodeConfig::with_defaults(NodeId(*number), &data, *address)?;
             config.cluster.id = Some(id);
@@ -175,7 +186,7 @@ impl Cluster {
             config.liveness.suspect = Duration::from_millis(800);
             config.liveness.suspend = Duration::from_millis(1500);
             config.liveness.down = Duration::from_millis(2500);
-            std::fs::write(folder.join("node.toml"), to_toml(&config))?;
+            std::fs::write(node_dir.join("node.toml"), to_toml(&config))?;
         }
         Self::open(blueprint)
     }
@@ -187,11 +198,11 @@ impl Cluster {
     pub fn open(blueprint: &Blueprint) -> anyhow::Result<Self> {
         let mut nodes = BTreeMap::new();
         for id in 1..=blueprint.nodes {
-            let folder = blueprint.dir.join(format!("node-{id}"));
-            let path = folder.join("node.toml");
+            let node_dir = blueprint.dir.join(format!("node-{id}"));
+            let path = node_dir.join("node.toml");
             let config = NodeConfig::load(Some(&path), std::iter::empty(), &[])?;
             let disk = match blueprint.power {
-                true => Some(PowerDisk::new(&folder.join("disk"))?),
+                true => Some(PowerDisk::new(&node_dir.join("disk"))?),
                 false => None,
             };
             let node = Node {
@@ -200,10 +211,10 @@ impl Cluster {
                 channel: channel(config.node.listen),
                 data: config.node.data_dir,
                 config: path,
-                log: folder.join("log.txt"),
+                log: node_dir.join("log.txt"),
                 program: blueprint.program.clone(),
-                set: blueprint.set.clone(),
-                namespace: blueprint.seats.get(&id).map(|seat| seat.namespace.clone()),
+                overrides: blueprint.set.clone(),
+                namespace: blueprint.seats.get(&id).map(|location| location.namespace.clone()),
                 environment: BTreeMap::new(),
                 child: None,
                 stdin: None,
@@ -218,12 +229,12 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the cluster is not serving within `timeout`.
-    pub async fn start(blueprint: &Blueprint, within: Duration) -> anyhow::Result<Self> {
+    pub async fn start(blueprint: &Blueprint, timeout: Duration) -> anyhow::Result<Self> {
         let mut cluster = Self::create(blueprint)?;
         for node in cluster.nodes.values_mut() {
             node.start()?;
         }
-        cluster.agree(within).await?;
+        cluster.agree(timeout).await?;
         Ok(cluster)
     }
 
@@ -244,7 +255,7 @@ impl Cluster {
     ///
     /// # Panics
     /// Panics if all nodes are stopped.
-    pub fn any(&self, rng: &mut impl Rng) -> &Node {
+    pub fn random_node(&self, rng: &mut impl Rng) -> &Node {
         self.nodes
             .values()
             .filter(|node| node.child.is_some())
@@ -252,12 +263,17 @@ impl Cluster {
             .expect("at least one node is running")
     }
 
+    #[doc(hidden)]
+    pub fn any(&self, rng: &mut impl Rng) -> &Node {
+        self.random_node(rng)
+    }
+
     /// Waits until a majority of the nodes report the same leader, and returns its id.
     ///
     /// # Errors
     /// Fails if there is no such leader within `timeout`.
-    pub async fn leader(&self, within: Duration) -> anyhow::Result<u64> {
-        eventually("there is a leader", within, async || {
+    pub async fn leader(&self, timeout: Duration) -> anyhow::Result<u64> {
+        eventually("there is a leader", timeout, async || {
             let mut votes: BTreeMap<u64, usize> = BTreeMap::new();
             for node in self.nodes.values() {
                 if let Ok(status) = node.status().await
@@ -276,14 +292,14 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails on timeout, or if a node has exited unexpectedly.
-    pub async fn agree(&mut self, within: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+    pub async fn agree(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
-        let agreed = eventually("all nodes serve the same log", within, async || {
+        let agreed = eventually("all nodes serve the same log", timeout, async || {
             let heads = futures::future::join_all(nodes.values().map(Node::head)).await;
             let heads = heads
                 .into_iter()
                 .zip(nodes.values())
-                .map(|(head, node)| head.map_err(|why| format!("node {}: {why}", node.id)))
+                .map(|(head, node)| head.map_err(|error| format!("node {}: {error}", node.id)))
                 .collect::<Result<Vec<_>, _>>()?;
             let same = |pair: &[pb::GetHeadResponse]| pair[0].size == pair[1].size && pair[0].root == pair[1].root;
             match heads.windows(2).all(same) {
@@ -293,7 +309,7 @@ impl Cluster {
         })
         .await;
         for node in nodes.values_mut() {
-            node.must_run()?;
+            node.ensure_not_exited()?;
         }
         agreed
     }
@@ -303,12 +319,12 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails on timeout, or if a node has exited unexpectedly.
-    pub async fn caught_up(&mut self, within: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+    pub async fn caught_up(&mut self, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
-        let caught_up = eventually("all nodes have every acknowledged entry", within, async || {
+        let caught_up = eventually("all nodes have every acknowledged entry", timeout, async || {
             let heads = futures::future::join_all(nodes.values().map(Node::head)).await;
             let heads = heads.into_iter().zip(nodes.values());
-            let heads = heads.map(|(head, node)| head.map_err(|why| format!("node {}: {why}", node.id)));
+            let heads = heads.map(|(head, node)| head.map_err(|error| format!("node {}: {error}", node.id)));
             let heads = heads.collect::<Result<Vec<_>, _>>()?;
             // The reads are linearizable, so even the shortest head covers all earlier writes, and every node has
             // reached it.
@@ -319,7 +335,7 @@ impl Cluster {
         })
         .await;
         for node in nodes.values_mut() {
-            node.must_run()?;
+            node.ensure_not_exited()?;
         }
         caught_up
     }
@@ -330,7 +346,7 @@ impl Cluster {
     /// Fails if a process cannot be killed or had already exited.
     pub async fn kill(&mut self, ids: &[u64]) -> anyhow::Result<()> {
         for id in ids {
-            self.node(*id).must_run()?;
+            self.node(*id).ensure_not_exited()?;
         }
         for id in ids {
             if let Some(child) = &mut self.node(*id).child {
@@ -367,8 +383,8 @@ impl Cluster {
 }
 
 fn describe(heads: &[pb::GetHeadResponse]) -> String {
-    let one = |head: &pb::GetHeadResponse| format!("{} entries, root {}", head.size, hex::encode(&head.root));
-    heads.iter().map(one).collect::<Vec<_>>().join("; ")
+    let describe_head = |head: &pb::GetHeadResponse| format!("{} entries, root {}", head.size, hex::encode(&head.root));
+    heads.iter().map(describe_head).collect::<Vec<_>>().join("; ")
 }
 
 impl Node {
@@ -383,8 +399,8 @@ impl Node {
             .envs(&self.environment)
             .args(["node", "run", "--stop-with-stdin", "--config"])
             .arg(&self.config);
-        for set in &self.set {
-            command.args(["--set", set]);
+        for option in &self.overrides {
+            command.args(["--set", option]);
         }
         let mut child = command
             .stdin(Stdio::piped())
@@ -414,7 +430,7 @@ impl Node {
     pub async fn stop(&mut self) {
         self.stdin = None;
         if let Some(mut child) = self.child.take()
-            && tokio::time::timeout(CALL, child.wait()).await.is_err()
+            && tokio::time::timeout(RPC_TIMEOUT, child.wait()).await.is_err()
         {
             let _ = child.kill().await;
         }
@@ -422,7 +438,7 @@ impl Node {
 
     /// Adds a configuration override, such as `raft.heartbeat_ms=30`. Takes effect at the next start.
     pub fn set_option(&mut self, option: &str) {
-        self.set.push(option.to_owned());
+        self.overrides.push(option.to_owned());
     }
 
     /// Changes the data directory. Takes effect at the next start.
@@ -440,30 +456,40 @@ impl Node {
     ///
     /// # Errors
     /// Fails on timeout or on an unsuccessful exit status.
-    pub async fn stop_in_order(&mut self, within: Duration) -> anyhow::Result<()> {
+    pub async fn stop_gracefully(&mut self, timeout: Duration) -> anyhow::Result<()> {
         self.stdin = None;
-        let status = self.ends(within).await?;
+        let status = self.wait_for_exit(timeout).await?;
         if !status.success() {
             bail!(
                 "node {} did not shut down cleanly ({status}):\n{}",
                 self.id,
-                self.last_words()
+                self.stderr_tail()
             );
         }
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub async fn stop_in_order(&mut self, timeout: Duration) -> anyhow::Result<()> {
+        self.stop_gracefully(timeout).await
     }
 
     /// Waits for the process to exit.
     ///
     /// # Errors
     /// Fails on timeout, or if the node is not running.
-    pub async fn ends(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
+    pub async fn wait_for_exit(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
         let child = self.child.as_mut().context("the node is not running")?;
-        let status = tokio::time::timeout(within, child.wait())
+        let status = tokio::time::timeout(timeout, child.wait())
             .await
-            .map_err(|_| anyhow::anyhow!("node {} is still running after {within:?}", self.id))??;
+            .map_err(|_| anyhow::anyhow!("node {} is still running after {timeout:?}", self.id))??;
         self.child = None;
         Ok(status)
+    }
+
+    #[doc(hidden)]
+    pub async fn ends(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
+        self.wait_for_exit(timeout).await
     }
 
     /// Returns the node's fault-injecting disk, if any.
@@ -477,7 +503,7 @@ impl Node {
     /// Fails if the RPC fails or times out.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, String> {
         let mut client = ClusterServiceClient::new(self.channel.clone());
-        call(client.get_status(deadline(pb::GetStatusRequest {}, CALL))).await
+        call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
     }
 
     /// Fetches the log head with a linearizable read.
@@ -489,19 +515,29 @@ impl Node {
         let request = pb::GetHeadRequest {
             consistency: pb::Consistency::Quorum.into(),
         };
-        call(client.get_head(deadline(request, CALL))).await
+        call(client.get_head(deadline(request, RPC_TIMEOUT))).await
     }
 
     /// Returns everything the node has written to stderr.
-    pub fn said(&self) -> String {
+    pub fn stderr(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
+    #[doc(hidden)]
+    pub fn said(&self) -> String {
+        self.stderr()
+    }
+
     /// Returns the last lines of the node's stderr.
-    pub fn last_words(&self) -> String {
-        let text = self.said();
+    pub fn stderr_tail(&self) -> String {
+        let text = self.stderr();
         let lines: Vec<&str> = text.lines().collect();
         lines[lines.len().saturating_sub(8)..].join("\n")
+    }
+
+    #[doc(hidden)]
+    pub fn last_words(&self) -> String {
+        self.stderr_tail()
     }
 
     /// Returns the process id, if the node is running.
@@ -509,14 +545,14 @@ impl Node {
         self.child.as_ref().and_then(Child::id)
     }
 
-    fn must_run(&mut self) -> anyhow::Result<()> {
+    fn ensure_not_exited(&mut self) -> anyhow::Result<()> {
         let Some(child) = &mut self.child else { return Ok(()) };
         if let Some(status) = child.try_wait()? {
             bail!(
                 "node {} exited unexpectedly ({status}); the end of {}:\n{}",
                 self.id,
                 self.log.display(),
-                self.last_words()
+                self.stderr_tail()
             );
         }
         Ok(())
@@ -524,9 +560,9 @@ impl Node {
 }
 
 /// Wraps `message` in a request with a gRPC timeout.
-pub fn deadline<T>(message: T, limit: Duration) -> Request<T> {
+pub fn deadline<T>(message: T, timeout: Duration) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(limit);
+    request.set_timeout(timeout);
     request
 }
 
@@ -534,8 +570,8 @@ pub fn deadline<T>(message: T, limit: Duration) -> Request<T> {
 ///
 /// # Errors
 /// Returns a description of the error status or the timeout.
-pub async fn call<T>(answer: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
-    match tokio::time::timeout(CALL, answer).await {
+pub async fn call<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
+    match tokio::time::timeout(RPC_TIMEOUT, rpc).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(status.to_string()),
         Err(_) => Err("no answer".to_owned()),

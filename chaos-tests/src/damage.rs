@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         match path.is_dir() {
             true => found.extend(files(&path)?),
@@ -53,12 +53,12 @@ pub fn end_of_content(file: &Path) -> io::Result<u64> {
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn flip(file: &Path, at: u64) -> io::Result<()> {
+pub fn flip(file: &Path, offset: u64) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(file)?;
     let mut byte = [0];
-    file.read_exact_at(&mut byte, at)?;
+    file.read_exact_at(&mut byte, offset)?;
     byte[0] ^= 0x10;
-    file.write_all_at(&byte, at)
+    file.write_all_at(&byte, offset)
 }
 
 /// Flips one bit in the middle of a file's content.
@@ -89,18 +89,21 @@ pub fn tear(path: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// Fails on an I/O error.
-pub fn places(folder: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
+pub fn find_bytes(dir: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
     let mut found = Vec::new();
-    for file in files(folder)? {
+    for file in files(dir)? {
         let content = fs::read(&file)?;
-        let here = content
+        let matches = content
             .windows(bytes.len())
             .enumerate()
             .filter(|(_, window)| *window == bytes);
-        found.extend(here.map(|(at, _)| (file.clone(), at as u64)));
+        found.extend(matches.map(|(offset, _)| (file.clone(), offset as u64)));
     }
     Ok(found)
 }
+
+#[doc(hidden)]
+pub use self::find_bytes as places;
 
 /// Appends a record header without its body to a Raft log segment, as if a power loss had persisted only the first of
 /// two sectors.
@@ -108,20 +111,20 @@ pub fn places(folder: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
 /// # Errors
 /// Fails on an I/O error, or if the file is not a segment or is full.
 pub fn unfinished_record(segment: &Path) -> io::Result<()> {
-    const BODY: u32 = 600;
+    const BODY_BYTES: u32 = 600;
     let mut bytes = fs::read(segment)?;
     let end = segment::records(&bytes)?
         .last()
-        .map_or(segment::RECORDS, |record| record.end);
+        .map_or(segment::FIRST_RECORD_OFFSET, |record| record.end);
     let end = end.next_multiple_of(segment::ALIGN);
-    let head = bytes
-        .get_mut(end..end + segment::HEAD)
-        .ok_or_else(|| segment::no(segment))?;
-    head[4..8].copy_from_slice(&BODY.to_be_bytes());
-    head[8..12].copy_from_slice(&segment::offset(end)?.to_be_bytes());
-    head[12..16].copy_from_slice(&0xDEAD_BEEF_u32.to_be_bytes());
-    head[16] = 1;
-    segment::seal(&mut bytes, end)?;
+    let header = bytes
+        .get_mut(end..end + segment::HEADER_BYTES)
+        .ok_or_else(|| segment::invalid_offset(segment))?;
+    header[4..8].copy_from_slice(&BODY_BYTES.to_be_bytes());
+    header[8..12].copy_from_slice(&segment::offset(end)?.to_be_bytes());
+    header[12..16].copy_from_slice(&0xDEAD_BEEF_u32.to_be_bytes());
+    header[16] = 1;
+    segment::update_header_checksum(&mut bytes, end)?;
     fs::write(segment, bytes)
 }
 
@@ -130,18 +133,18 @@ pub fn unfinished_record(segment: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// Fails on an I/O error, or if `offset` is not inside a record's body.
-pub fn forge(segment: &Path, place: u64, byte: u8) -> io::Result<()> {
+pub fn forge(segment: &Path, offset: u64, byte: u8) -> io::Result<()> {
     let mut bytes = fs::read(segment)?;
-    let place = usize::try_from(place).map_err(|_| segment::no(segment))?;
-    let body = |record: &std::ops::Range<usize>| record.start + segment::HEAD..record.end;
+    let offset = usize::try_from(offset).map_err(|_| segment::invalid_offset(segment))?;
+    let body = |record: &std::ops::Range<usize>| record.start + segment::HEADER_BYTES..record.end;
     let mut records = segment::records(&bytes)?.into_iter();
     let record = records
-        .find(|record| body(record).contains(&place))
-        .ok_or_else(|| segment::no(segment))?;
-    bytes[place] = byte;
-    let check = crc32fast::hash(&bytes[body(&record)]);
-    bytes[record.start + 12..record.start + 16].copy_from_slice(&check.to_be_bytes());
-    segment::seal(&mut bytes, record.start)?;
+        .find(|record| body(record).contains(&offset))
+        .ok_or_else(|| segment::invalid_offset(segment))?;
+    bytes[offset] = byte;
+    let checksum = crc32fast::hash(&bytes[body(&record)]);
+    bytes[record.start + 12..record.start + 16].copy_from_slice(&checksum.to_be_bytes());
+    segment::update_header_checksum(&mut bytes, record.start)?;
     fs::write(segment, bytes)
 }
 
@@ -151,17 +154,17 @@ mod segment {
     use std::ops::Range;
     use std::path::Path;
 
-    pub(super) const RECORDS: usize = 280;
-    pub(super) const HEAD: usize = 24;
+    pub(super) const FIRST_RECORD_OFFSET: usize = 280;
+    pub(super) const HEADER_BYTES: usize = 24;
     pub(super) const ALIGN: usize = 8;
-    const NUMBER: Range<usize> = 40..48;
+    const SEGMENT_NUMBER_RANGE: Range<usize> = 40..48;
 
-    pub(super) fn no(segment: &Path) -> io::Error {
+    pub(super) fn invalid_offset(segment: &Path) -> io::Error {
         invalid(&format!("invalid offset in {}", segment.display()))
     }
 
-    fn invalid(why: &str) -> io::Error {
-        io::Error::new(io::ErrorKind::InvalidData, why)
+    fn invalid(message: &str) -> io::Error {
+        io::Error::new(io::ErrorKind::InvalidData, message)
     }
 
     pub(super) fn offset(start: usize) -> io::Result<u32> {
@@ -171,13 +174,13 @@ mod segment {
     /// Returns the byte range of each record, including its header.
     pub(super) fn records(bytes: &[u8]) -> io::Result<Vec<Range<usize>>> {
         let mut found = Vec::new();
-        let mut start = RECORDS;
-        while let Some(head) = bytes.get(start..start + HEAD) {
-            let Ok(length) = head[4..8].try_into().map(u32::from_be_bytes) else {
+        let mut start = FIRST_RECORD_OFFSET;
+        while let Some(header) = bytes.get(start..start + HEADER_BYTES) {
+            let Ok(length) = header[4..8].try_into().map(u32::from_be_bytes) else {
                 break;
             };
-            let end = start + HEAD + length as usize;
-            if head[..4] != check(bytes, start)?.to_be_bytes() || end > bytes.len() {
+            let end = start + HEADER_BYTES + length as usize;
+            if header[..4] != header_checksum(bytes, start)?.to_be_bytes() || end > bytes.len() {
                 break;
             }
             found.push(start..end);
@@ -187,18 +190,20 @@ mod segment {
     }
 
     /// Recomputes the checksum of the record header at `start`.
-    pub(super) fn seal(bytes: &mut [u8], start: usize) -> io::Result<()> {
-        let check = check(bytes, start)?;
-        bytes[start..start + 4].copy_from_slice(&check.to_be_bytes());
+    pub(super) fn update_header_checksum(bytes: &mut [u8], start: usize) -> io::Result<()> {
+        let checksum = header_checksum(bytes, start)?;
+        bytes[start..start + 4].copy_from_slice(&checksum.to_be_bytes());
         Ok(())
     }
 
-    fn check(bytes: &[u8], start: usize) -> io::Result<u32> {
-        let [number, head] = [NUMBER, start + 4..start + HEAD].map(|range| bytes.get(range));
-        let (Some(number), Some(head)) = (number, head) else {
+    fn header_checksum(bytes: &[u8], start: usize) -> io::Result<u32> {
+        let [number, header] = [SEGMENT_NUMBER_RANGE, start + 4..start + HEADER_BYTES].map(|range| bytes.get(range));
+        let (Some(number), Some(header)) = (number, header) else {
             return Err(invalid("a segment ends inside a record header"));
         };
-        Ok(crc32fast::hash(&[number, &offset(start)?.to_be_bytes(), head].concat()))
+        Ok(crc32fast::hash(
+            &[number, &offset(start)?.to_be_bytes(), header].concat(),
+        ))
     }
 }
 
@@ -206,16 +211,16 @@ mod segment {
 ///
 /// # Errors
 /// Fails on an I/O error, or if there is no such file.
-pub fn newest(folder: &Path) -> io::Result<PathBuf> {
+pub fn newest(dir: &Path) -> io::Result<PathBuf> {
     let mut best = None;
-    for file in files(folder)? {
+    for file in files(dir)? {
         // Skip preallocated files that are still empty.
         if end_of_content(&file)? > 0 {
             best = best.max(Some((fs::metadata(&file)?.modified()?, file)));
         }
     }
     best.map(|(_, file)| file)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", folder.display())))
+        .ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("no file in {}", dir.display())))
 }
 
 #[cfg(test)]
@@ -225,17 +230,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tearing_takes_content_away_and_leaves_the_room_made_ahead() {
-        let place = tempfile::tempdir().unwrap();
-        let [plain, roomy] = ["plain", "roomy"].map(|name| place.path().join(name));
+    fn tear_truncates_content_but_preserves_preallocation() {
+        let dir = tempfile::tempdir().unwrap();
+        let [plain, preallocated] = ["plain", "roomy"].map(|name| dir.path().join(name));
         fs::write(&plain, b"content").unwrap();
-        fs::write(&roomy, b"content\0\0\0\0").unwrap();
+        fs::write(&preallocated, b"content\0\0\0\0").unwrap();
         tear(&plain).unwrap();
-        tear(&roomy).unwrap();
+        tear(&preallocated).unwrap();
         assert_eq!(fs::read(&plain).unwrap(), b"cont");
-        assert_eq!(fs::read(&roomy).unwrap(), b"cont\0\0\0\0\0\0\0");
+        assert_eq!(fs::read(&preallocated).unwrap(), b"cont\0\0\0\0\0\0\0");
         flip_middle(&plain).unwrap();
         assert_eq!(fs::read(&plain).unwrap(), b"co\x7et");
-        assert_eq!(places(place.path(), b"ont").unwrap(), [(roomy.clone(), 1)]);
+        assert_eq!(find_bytes(dir.path(), b"ont").unwrap(), [(preallocated.clone(), 1)]);
     }
 }

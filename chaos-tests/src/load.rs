@@ -9,16 +9,16 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
 
-use crate::write::{self, Told};
-use crate::write_journal::Account;
+use crate::write::{self, CallOutcome};
+use crate::write_journal::WriteJournal;
 
-const CLIENTS: usize = 2;
+const DEFAULT_CLIENT_COUNT: usize = 2;
 /// Concurrent writes per client while the cluster is healthy.
-const BURST: usize = 6;
+const BURST_SIZE: usize = 6;
 /// Limits the write rate, so that a long campaign does not fill the ledger.
-const PAUSE: Duration = Duration::from_millis(150);
+const BURST_INTERVAL: Duration = Duration::from_millis(150);
 /// Delay between attempts during an outage. Determines the resolution of measured recovery times.
-const PROBE: Duration = Duration::from_millis(10);
+const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A set of writing clients, which stop when it is dropped.
 pub struct Load {
@@ -28,38 +28,38 @@ pub struct Load {
 
 struct Shared {
     nodes: Vec<Channel>,
-    account: Mutex<Account>,
-    runs: watch::Sender<bool>,
-    busy: watch::Sender<usize>,
+    journal: Mutex<WriteJournal>,
+    running: watch::Sender<bool>,
+    busy_clients: watch::Sender<usize>,
     /// How many writes were sent.
     sent: watch::Sender<u64>,
     /// The latest send time of any applied write.
     applied: watch::Sender<Option<Instant>>,
-    failed: Mutex<Option<String>>,
-    turn: AtomicUsize,
+    journal_error: Mutex<Option<String>>,
+    next_node_index: AtomicUsize,
 }
 
 impl Load {
     /// Spawns the default number of clients, initially paused.
-    pub fn new(nodes: Vec<Channel>, account: Account) -> Self {
-        Self::of(CLIENTS, nodes, account)
+    pub fn new(nodes: Vec<Channel>, journal: WriteJournal) -> Self {
+        Self::with_clients(DEFAULT_CLIENT_COUNT, nodes, journal)
     }
 
     /// Spawns `clients` concurrent clients, initially paused.
-    pub fn of(clients: usize, nodes: Vec<Channel>, account: Account) -> Self {
+    pub fn with_clients(clients: usize, nodes: Vec<Channel>, journal: WriteJournal) -> Self {
         let shared = Arc::new(Shared {
             nodes,
-            account: Mutex::new(account),
-            runs: watch::Sender::new(false),
-            busy: watch::Sender::new(0),
+            journal: Mutex::new(journal),
+            running: watch::Sender::new(false),
+            busy_clients: watch::Sender::new(0),
             sent: watch::Sender::new(0),
             applied: watch::Sender::new(None),
-            failed: Mutex::new(None),
-            turn: AtomicUsize::new(0),
+            journal_error: Mutex::new(None),
+            next_node_index: AtomicUsize::new(0),
         });
         let mut tasks = JoinSet::new();
         for _ in 0..clients {
-            tasks.spawn(client(shared.clone()));
+            tasks.spawn(run_client(shared.clone()));
         }
         Self {
             shared,
@@ -67,14 +67,29 @@ impl Load {
         }
     }
 
+    #[doc(hidden)]
+    pub fn of(clients: usize, nodes: Vec<Channel>, journal: WriteJournal) -> Self {
+        Self::with_clients(clients, nodes, journal)
+    }
+
     /// Locks and returns the journal of write outcomes.
-    pub fn account(&self) -> MutexGuard<'_, Account> {
-        self.shared.account()
+    pub fn journal(&self) -> MutexGuard<'_, WriteJournal> {
+        self.shared.journal()
+    }
+
+    #[doc(hidden)]
+    pub fn account(&self) -> MutexGuard<'_, WriteJournal> {
+        self.journal()
     }
 
     /// Starts or resumes writing.
+    pub fn resume(&self) {
+        self.shared.running.send_replace(true);
+    }
+
+    #[doc(hidden)]
     pub fn go(&self) {
-        self.shared.runs.send_replace(true);
+        self.resume()
     }
 
     /// Pauses the clients and waits until every write in flight has an outcome, which may be unknown.
@@ -82,18 +97,18 @@ impl Load {
     /// # Errors
     /// Fails if a client could not write to the journal.
     pub async fn pause(&self) -> anyhow::Result<()> {
-        self.shared.runs.send_replace(false);
+        self.shared.running.send_replace(false);
         // Cannot fail, because `shared` owns the sender.
-        let _ = self.shared.busy.subscribe().wait_for(|busy| *busy == 0).await;
+        let _ = self.shared.busy_clients.subscribe().wait_for(|busy| *busy == 0).await;
         match self
             .shared
-            .failed
+            .journal_error
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .as_ref()
         {
             None => Ok(()),
-            Some(why) => anyhow::bail!("cannot update the write journal: {why}"),
+            Some(error) => anyhow::bail!("cannot update the write journal: {error}"),
         }
     }
 
@@ -108,47 +123,52 @@ impl Load {
     ///
     /// # Errors
     /// Fails if no such write is applied within `timeout`.
-    pub async fn applied_after(&self, moment: Instant, within: Duration) -> anyhow::Result<()> {
+    pub async fn applied_after(&self, moment: Instant, timeout: Duration) -> anyhow::Result<()> {
         let mut applied = self.shared.applied.subscribe();
         let wait = applied.wait_for(|sent| sent.is_some_and(|sent| sent > moment));
-        tokio::time::timeout(within, wait)
+        tokio::time::timeout(timeout, wait)
             .await
-            .map_err(|_| anyhow::anyhow!("no write is applied within {within:?}: the cluster has not recovered"))?
+            .map_err(|_| anyhow::anyhow!("no write is applied within {timeout:?}: the cluster has not recovered"))?
             .map_err(anyhow::Error::new)?;
         Ok(())
     }
 
     /// Resends a write until it is applied or `timeout` expires, and returns the last outcome.
-    pub async fn again(&self, serial: u64, within: Duration) -> Told {
-        let end = Instant::now() + within;
+    pub async fn retry(&self, serial: u64, timeout: Duration) -> CallOutcome {
+        let deadline = Instant::now() + timeout;
         loop {
-            let told = write::send(self.shared.node(), serial).await;
-            if matches!(told, Told::Applied(_)) || Instant::now() > end {
-                return told;
+            let outcome = write::send(self.shared.next_node(), serial).await;
+            if matches!(outcome, CallOutcome::Applied(_)) || Instant::now() > deadline {
+                return outcome;
             }
-            tokio::time::sleep(PROBE).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
+    }
+
+    #[doc(hidden)]
+    pub async fn again(&self, serial: u64, timeout: Duration) -> CallOutcome {
+        self.retry(serial, timeout).await
     }
 }
 
 impl Shared {
-    fn account(&self) -> MutexGuard<'_, Account> {
-        self.account.lock().unwrap_or_else(PoisonError::into_inner)
+    fn journal(&self) -> MutexGuard<'_, WriteJournal> {
+        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Picks nodes in round-robin order.
-    fn node(&self) -> Channel {
-        let turn = self.turn.fetch_add(1, Ordering::Relaxed);
-        self.nodes[turn % self.nodes.len()].clone()
+    fn next_node(&self) -> Channel {
+        let index = self.next_node_index.fetch_add(1, Ordering::Relaxed);
+        self.nodes[index % self.nodes.len()].clone()
     }
 
     async fn write(&self, node: Channel) -> anyhow::Result<bool> {
-        let serial = self.account().reserve()?;
+        let serial = self.journal().reserve()?;
         let sent = Instant::now();
         self.sent.send_modify(|count| *count += 1);
-        let told = write::send(node, serial).await;
-        let applied = matches!(told, Told::Applied(_));
-        self.account().record(serial, told)?;
+        let outcome = write::send(node, serial).await;
+        let applied = matches!(outcome, CallOutcome::Applied(_));
+        self.journal().record(serial, outcome)?;
         if applied {
             self.applied.send_modify(|newest| *newest = (*newest).max(Some(sent)));
         }
@@ -156,33 +176,33 @@ impl Shared {
     }
 }
 
-async fn client(shared: Arc<Shared>) {
-    let mut runs = shared.runs.subscribe();
-    let mut well = true;
+async fn run_client(shared: Arc<Shared>) {
+    let mut running = shared.running.subscribe();
+    let mut healthy = true;
     loop {
-        if runs.wait_for(|runs| *runs).await.is_err() {
+        if running.wait_for(|running| *running).await.is_err() {
             return;
         }
-        shared.busy.send_modify(|busy| *busy += 1);
+        shared.busy_clients.send_modify(|busy| *busy += 1);
         // Check again, because a concurrent `pause` may have missed the increment above.
-        if *runs.borrow() {
+        if *running.borrow() {
             let node = shared
                 .nodes
                 .choose(&mut rand::rng())
                 .expect("a cluster has nodes")
                 .clone();
-            let burst = if well { BURST } else { 1 };
+            let burst = if healthy { BURST_SIZE } else { 1 };
             let writes = (0..burst).map(|_| shared.write(node.clone()));
             match futures::future::try_join_all(writes).await {
-                Ok(applied) => well = applied.contains(&true),
+                Ok(applied) => healthy = applied.contains(&true),
                 Err(error) => {
-                    *shared.failed.lock().unwrap_or_else(PoisonError::into_inner) = Some(format!("{error:#}"));
-                    shared.busy.send_modify(|busy| *busy -= 1);
+                    *shared.journal_error.lock().unwrap_or_else(PoisonError::into_inner) = Some(format!("{error:#}"));
+                    shared.busy_clients.send_modify(|busy| *busy -= 1);
                     return;
                 }
             }
         }
-        shared.busy.send_modify(|busy| *busy -= 1);
-        tokio::time::sleep(if well { PAUSE } else { PROBE }).await;
+        shared.busy_clients.send_modify(|busy| *busy -= 1);
+        tokio::time::sleep(if healthy { BURST_INTERVAL } else { RETRY_INTERVAL }).await;
     }
 }

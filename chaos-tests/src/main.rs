@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressStyle};
-use portcullis_chaos::campaign::{Campaign, Cycle, Harm, Plan};
+use portcullis_chaos::campaign::{Campaign, CrashKind, Cycle, Plan};
 use portcullis_chaos::cluster::Blueprint;
 use portcullis_chaos::report::Report;
 use portcullis_chaos::{disk, program};
@@ -44,7 +44,7 @@ enum Command {
         #[arg(long, requires = "dir")]
         resume: bool,
         #[command(flatten)]
-        common: Common,
+        common: CampaignArgs,
     },
     /// Simulate power loss on one, two or all nodes, losing some or all unsynced writes. Needs FUSE and root.
     Power {
@@ -52,7 +52,7 @@ enum Command {
         #[arg(long, default_value_t = 200)]
         losses: u64,
         #[command(flatten)]
-        common: Common,
+        common: CampaignArgs,
     },
     /// Simulate a cluster with its network, disks and clocks, in one deterministic process per seed. The seed
     /// determines the faults.
@@ -63,7 +63,7 @@ enum Command {
 }
 
 #[derive(Debug, Args)]
-struct Common {
+struct CampaignArgs {
     /// Seed for choosing victims and timing.
     #[arg(long, default_value_t = 7)]
     seed: u64,
@@ -92,8 +92,12 @@ fn main() -> ExitCode {
                 match cli.command {
                     Command::Sim(args) => sim::run(args).await,
                     Command::Nemesis(nemesis) => nemesis_command::run(nemesis).await,
-                    Command::Kills { cycles, resume, common } => campaign(Harm::Kill, cycles, resume, common).await,
-                    Command::Power { losses, common } => campaign(Harm::PowerLoss, losses, false, common).await,
+                    Command::Kills { cycles, resume, common } => {
+                        run_campaign(CrashKind::Kill, cycles, resume, common).await
+                    }
+                    Command::Power { losses, common } => {
+                        run_campaign(CrashKind::PowerLoss, losses, false, common).await
+                    }
                 }
             })
         });
@@ -106,13 +110,13 @@ fn main() -> ExitCode {
     }
 }
 
-async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyhow::Result<u8> {
-    if harm == Harm::PowerLoss
-        && let Some(why) = disk::unusable()
+async fn run_campaign(crash_kind: CrashKind, cycles: u64, resume: bool, common: CampaignArgs) -> anyhow::Result<u8> {
+    if crash_kind == CrashKind::PowerLoss
+        && let Some(reason) = disk::unusable()
     {
-        bail!("cannot simulate power loss on this machine: {why}");
+        bail!("cannot simulate power loss on this machine: {reason}");
     }
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
+    let interrupted = portcullis_client::signal::shutdown_signal();
     let program = match common.program {
         Some(program) => program,
         None => program::program()?.to_owned(),
@@ -127,56 +131,56 @@ async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyh
     std::fs::create_dir_all(&dir).with_context(|| format!("creating {}", dir.display()))?;
     let dir = dir.canonicalize()?;
     let plan = Plan {
-        harm,
+        harm: crash_kind,
         cycles,
         seed: common.seed,
         within: Duration::from_secs(common.within),
         at_most: Duration::from_secs(common.minutes * 60),
     };
     let blueprint = Blueprint {
-        power: harm == Harm::PowerLoss,
+        power: crash_kind == CrashKind::PowerLoss,
         ..Blueprint::new(&program, &dir)
     };
-    let bar = progress(cycles);
+    let bar = progress_bar(cycles);
     let campaign = async {
         let campaign = Campaign::start(plan, &blueprint, resume).await?;
-        campaign.run(|cycle| show(&bar, cycle)).await
+        campaign.run(|cycle| print_cycle(&bar, cycle)).await
     };
-    let ended = tokio::select! {
-        ended = campaign => ended,
-        () = asked_to_stop => Err(anyhow::anyhow!("interrupted")),
+    let result = tokio::select! {
+        result = campaign => result,
+        () = interrupted => Err(anyhow::anyhow!("interrupted")),
     };
     bar.finish_and_clear();
-    let kept = |temporary: Option<tempfile::TempDir>| {
+    let preserve_dir = |temporary: Option<tempfile::TempDir>| {
         let dir = temporary.map_or(dir.clone(), tempfile::TempDir::keep);
         eprintln!("logs, data and the write journal are in {}", dir.display());
         dir
     };
-    let report = match ended {
+    let report = match result {
         Ok(report) => report,
         Err(error) => {
-            kept(temporary);
+            preserve_dir(temporary);
             return Err(error);
         }
     };
-    print(&report)?;
+    print_report(&report)?;
     if report.passed {
         return Ok(0);
     }
-    let dir = kept(temporary);
+    let dir = preserve_dir(temporary);
     if !report.violations.is_empty() {
         return Ok(VERIFICATION_FAILED);
     }
     let (done, dir) = (report.cycles, dir.display());
-    let go_on = match harm {
-        Harm::Kill => format!("; continue with --resume --dir {dir}"),
-        Harm::PowerLoss => String::new(),
+    let resume_hint = match crash_kind {
+        CrashKind::Kill => format!("; continue with --resume --dir {dir}"),
+        CrashKind::PowerLoss => String::new(),
     };
-    eprintln!("time limit reached after {done} of {cycles} cycles, with no invariant violations{go_on}");
+    eprintln!("time limit reached after {done} of {cycles} cycles, with no invariant violations{resume_hint}");
     Ok(UNFINISHED)
 }
 
-fn progress(cycles: u64) -> ProgressBar {
+fn progress_bar(cycles: u64) -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
     }
@@ -186,7 +190,7 @@ fn progress(cycles: u64) -> ProgressBar {
     bar
 }
 
-fn show(bar: &ProgressBar, cycle: &Cycle) {
+fn print_cycle(bar: &ProgressBar, cycle: &Cycle) {
     bar.set_position(cycle.cycle);
     bar.set_message(format!(
         "{}: recovered after {} ms, {} entries",
@@ -197,7 +201,7 @@ fn show(bar: &ProgressBar, cycle: &Cycle) {
     let _ = bar.suspend(|| writeln!(std::io::stdout(), "{line}"));
 }
 
-fn print(report: &Report) -> anyhow::Result<()> {
+fn print_report(report: &Report) -> anyhow::Result<()> {
     writeln!(std::io::stdout(), "{}", serde_json::json!({ "report": report }))?;
     Ok(())
 }

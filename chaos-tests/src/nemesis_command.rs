@@ -69,7 +69,10 @@ pub(crate) async fn run(nemesis: Nemesis) -> anyhow::Result<u8> {
 fn list() -> anyhow::Result<u8> {
     let mut out = std::io::stdout().lock();
     for fault in fault::ALL {
-        let missing = fault.unusable().map(|why| format!(" [{why}]")).unwrap_or_default();
+        let missing = fault
+            .unusable()
+            .map(|reason| format!(" [{reason}]"))
+            .unwrap_or_default();
         writeln!(out, "{:<16} {}{missing}", fault.name(), fault.about())?;
     }
     Ok(0)
@@ -77,7 +80,7 @@ fn list() -> anyhow::Result<u8> {
 
 /// Creates the working directory, and starts the run in its sandbox.
 async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
+    let interrupted = portcullis_client::signal::shutdown_signal();
     let missing = sandbox::missing();
     if !missing.is_empty() {
         bail!("the nemesis cannot be run here; missing: {}", missing.join("; "));
@@ -90,7 +93,7 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
     };
     let temporary = match &nemesis.dir {
         Some(_) => None,
-        None => Some(sandbox::folder()?),
+        None => Some(sandbox::create_work_dir()?),
     };
     let dir = match (&temporary, nemesis.dir) {
         (Some(temporary), _) => temporary.path().to_owned(),
@@ -114,7 +117,7 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
         let names: Vec<&str> = nemesis.faults.iter().map(|fault| fault.name()).collect();
         arguments.extend(["--faults".into(), names.join(",").into()]);
     }
-    let code = sandbox::enter(&arguments, asked_to_stop).await;
+    let code = sandbox::enter(&arguments, interrupted).await;
     if !matches!(code, Ok(0 | INTERRUPTED)) {
         let dir = match temporary {
             Some(temporary) => sandbox::keep(temporary)?,
@@ -138,9 +141,9 @@ async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
     let mut skipped = BTreeMap::new();
     faults.retain(|fault| match fault.unusable() {
         None => true,
-        Some(why) => {
-            eprintln!("skipped: {}: {why}", fault.name());
-            skipped.insert(fault.name(), why);
+        Some(reason) => {
+            eprintln!("skipped: {}: {reason}", fault.name());
+            skipped.insert(fault.name(), reason);
             false
         }
     });
@@ -155,7 +158,7 @@ async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
     };
     let run = async { Run::start(plan, &program, &dir).await?.run(print_step).await };
     let mut report = tokio::select! {
-        ended = run => ended?,
+        result = run => result?,
         _ = stop => {
             eprintln!("interrupted");
             return Ok(INTERRUPTED);

@@ -14,11 +14,11 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::cluster::{CALL, call, deadline};
-use crate::write::{SOURCE, Told, equipment};
-use crate::write_journal::Account;
+use crate::cluster::{RPC_TIMEOUT, call, deadline};
+use crate::write::{CallOutcome, SOURCE, equipment};
+use crate::write_journal::WriteJournal;
 
-const AT_ONCE: usize = 32;
+const CONCURRENT_REQUESTS: usize = 32;
 
 /// A load generator write, as recorded in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,8 +100,8 @@ impl fmt::Display for Violation {
 pub struct Oracle {
     frontier: Frontier,
     hashes: Vec<Digest>,
-    seen: BTreeMap<u64, LoggedWrite>,
-    found: Vec<Violation>,
+    logged_writes: BTreeMap<u64, LoggedWrite>,
+    violations: Vec<Violation>,
 }
 
 impl Oracle {
@@ -116,17 +116,17 @@ impl Oracle {
     /// Fails if the node does not respond. Invariant violations are returned by [`Oracle::check`] instead.
     pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
         if head.size < self.size() {
-            self.found.push(Violation::LogChanged {
+            self.violations.push(Violation::LogChanged {
                 what: format!("it had {} entries, now it has {}", self.size(), head.size),
             });
             return Ok(());
         }
-        let mut entries = entries(node, self.size(), head.size);
+        let mut entries = fetch_entries(node, self.size(), head.size);
         while let Some(entry) = entries.next().await {
-            self.take(&entry?);
+            self.ingest(&entry?);
         }
         if self.frontier.root().0.as_slice() != head.root {
-            self.found.push(Violation::LogChanged {
+            self.violations.push(Violation::LogChanged {
                 what: format!(
                     "the leaves of its {} entries give root {}, the nodes report {}",
                     head.size,
@@ -143,12 +143,14 @@ impl Oracle {
     /// # Errors
     /// Fails if the node does not respond.
     pub async fn read_again(&mut self, node: &Channel) -> anyhow::Result<()> {
-        let mut entries = entries(node, 0, self.size());
+        let mut entries = fetch_entries(node, 0, self.size());
         while let Some(entry) = entries.next().await {
             let entry = entry?;
-            let before = usize::try_from(entry.entry).ok().and_then(|at| self.hashes.get(at));
+            let before = usize::try_from(entry.entry)
+                .ok()
+                .and_then(|index| self.hashes.get(index));
             if before != Some(&leaf_hash(&entry.leaf)) {
-                self.found.push(Violation::LogChanged {
+                self.violations.push(Violation::LogChanged {
                     what: format!("entry {} differs from when it was first read", entry.entry),
                 });
             }
@@ -157,110 +159,129 @@ impl Oracle {
     }
 
     /// Records a violation unless the retry of an acknowledged write returned an identical response.
-    pub fn repeated(&mut self, serial: u64, before: &Told, now: &Told) {
-        let Told::Applied(told) = before else { return };
-        let found = match now {
-            Told::Applied(found) if found == told => return,
-            Told::Applied(found) => hex::encode(found),
-            Told::Refused(reason) => format!("refused with {reason}"),
-            Told::Unknown => "unknown".to_owned(),
+    pub fn check_retry(&mut self, serial: u64, original: &CallOutcome, retried: &CallOutcome) {
+        let CallOutcome::Applied(acknowledged) = original else {
+            return;
         };
-        self.found.push(Violation::Changed {
+        let found = match retried {
+            CallOutcome::Applied(found) if found == acknowledged => return,
+            CallOutcome::Applied(found) => hex::encode(found),
+            CallOutcome::Refused(reason) => format!("refused with {reason}"),
+            CallOutcome::Unknown => "unknown".to_owned(),
+        };
+        self.violations.push(Violation::Changed {
             serial,
-            told: hex::encode(told),
+            told: hex::encode(acknowledged),
             found,
         });
     }
 
+    #[doc(hidden)]
+    pub fn repeated(&mut self, serial: u64, original: &CallOutcome, retried: &CallOutcome) {
+        self.check_retry(serial, original, retried)
+    }
+
     /// Returns the violations found while reading and retrying, without consulting the write journal.
+    pub fn violations(&self) -> &[Violation] {
+        &self.violations
+    }
+
+    #[doc(hidden)]
     pub fn met(&self) -> &[Violation] {
-        &self.found
+        self.violations()
     }
 
     /// Compares the log with the write journal and returns all violations, including those found earlier.
-    pub fn judge(&self, account: &Account) -> Vec<Violation> {
-        let mut found = self.found.clone();
-        for (serial, told) in account.told() {
-            let seen = self.seen.get(serial);
-            match (told, seen) {
-                (Told::Applied(_), None) => found.push(Violation::Lost { serial: *serial }),
-                (Told::Applied(answer), Some(seen)) => found.extend(compare(*serial, answer, seen)),
-                (Told::Refused(_), Some(seen)) => found.push(Violation::Phantom {
+    pub fn check(&self, journal: &WriteJournal) -> Vec<Violation> {
+        let mut violations = self.violations.clone();
+        for (serial, outcome) in journal.outcomes() {
+            let logged = self.logged_writes.get(serial);
+            match (outcome, logged) {
+                (CallOutcome::Applied(_), None) => violations.push(Violation::Lost { serial: *serial }),
+                (CallOutcome::Applied(response), Some(logged)) => violations.extend(compare(*serial, response, logged)),
+                (CallOutcome::Refused(_), Some(logged)) => violations.push(Violation::Phantom {
                     serial: *serial,
-                    entry: seen.entry,
+                    entry: logged.entry,
                 }),
-                (Told::Refused(_), None) | (Told::Unknown, _) => {}
+                (CallOutcome::Refused(_), None) | (CallOutcome::Unknown, _) => {}
             }
         }
-        for (serial, seen) in self.seen.range(account.end()..) {
-            found.push(Violation::Phantom {
+        for (serial, logged) in self.logged_writes.range(journal.end()..) {
+            violations.push(Violation::Phantom {
                 serial: *serial,
-                entry: seen.entry,
+                entry: logged.entry,
             });
         }
-        found
+        violations
     }
 
-    fn take(&mut self, entry: &pb::GetEntryResponse) {
+    #[doc(hidden)]
+    pub fn judge(&self, journal: &WriteJournal) -> Vec<Violation> {
+        self.check(journal)
+    }
+
+    fn ingest(&mut self, entry: &pb::GetEntryResponse) {
         let hash = leaf_hash(&entry.leaf);
         self.frontier.append(hash);
         self.hashes.push(hash);
         let Some(event) = &entry.event else {
-            self.found.push(Violation::LogChanged {
+            self.violations.push(Violation::LogChanged {
                 what: format!("entry {} has no event", entry.entry),
             });
             return;
         };
-        let Some((serial, seen)) = ours(event) else { return };
-        if let Some(before) = self.seen.get(&serial) {
-            self.found.push(Violation::Twice {
+        let Some((serial, logged)) = parse_load_write(event) else {
+            return;
+        };
+        if let Some(before) = self.logged_writes.get(&serial) {
+            self.violations.push(Violation::Twice {
                 serial,
-                entries: [before.entry, seen.entry],
+                entries: [before.entry, logged.entry],
             });
         } else {
-            self.seen.insert(serial, seen);
+            self.logged_writes.insert(serial, logged);
         }
     }
 }
 
 /// Returns the serial number and details of an event, if the load generator wrote it.
-fn ours(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
+fn parse_load_write(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
     let Actor::External(context) = event.actor.as_ref()?.actor.as_ref()? else {
         return None;
     };
     if context.source != SOURCE {
         return None;
     }
-    let seen = LoggedWrite {
+    let logged = LoggedWrite {
         entry: event.entry,
         command_number: event.command_number,
         inspection: event.inspections.first().copied().unwrap_or_default(),
         equipment: event.equipment_id.clone(),
     };
     // A non-numeric request id was never sent, so map it to a serial that is reported as a phantom.
-    Some((context.request_id.parse().unwrap_or(u64::MAX), seen))
+    Some((context.request_id.parse().unwrap_or(u64::MAX), logged))
 }
 
-fn compare(serial: u64, answer: &[u8], seen: &LoggedWrite) -> Option<Violation> {
-    let changed = |told: String| Violation::Changed {
+fn compare(serial: u64, response: &[u8], logged: &LoggedWrite) -> Option<Violation> {
+    let changed = |acknowledged: String| Violation::Changed {
         serial,
-        told,
-        found: format!("{seen:?}"),
+        told: acknowledged,
+        found: format!("{logged:?}"),
     };
-    let Ok(answer) = pb::AnnounceResponse::decode(answer) else {
-        return Some(changed(format!("an undecodable response: {}", hex::encode(answer))));
+    let Ok(response) = pb::AnnounceResponse::decode(response) else {
+        return Some(changed(format!("an undecodable response: {}", hex::encode(response))));
     };
-    let applied = answer.applied.as_ref();
-    let told = LoggedWrite {
+    let applied = response.applied.as_ref();
+    let acknowledged = LoggedWrite {
         entry: applied.and_then(|applied| applied.entry).unwrap_or(u64::MAX),
         command_number: applied.map_or(0, |applied| applied.command_number),
-        inspection: answer.inspection,
+        inspection: response.inspection,
         equipment: equipment(serial),
     };
-    (told != *seen).then(|| changed(format!("{told:?}")))
+    (acknowledged != *logged).then(|| changed(format!("{acknowledged:?}")))
 }
 
-fn entries(
+fn fetch_entries(
     node: &Channel,
     from: u64,
     to: u64,
@@ -272,13 +293,13 @@ fn entries(
                 let mut log = log.clone();
                 async move {
                     // Retry, because the node may first have to download a missing bundle.
-                    crate::wait::eventually(&format!("entry {entry} is read"), CALL, async || {
-                        call(log.get_entry(deadline(pb::GetEntryRequest { entry }, CALL))).await
+                    crate::wait::eventually(&format!("entry {entry} is read"), RPC_TIMEOUT, async || {
+                        call(log.get_entry(deadline(pb::GetEntryRequest { entry }, RPC_TIMEOUT))).await
                     })
                     .await
                 }
             })
-            .buffered(AT_ONCE),
+            .buffered(CONCURRENT_REQUESTS),
     )
 }
 
@@ -309,8 +330,8 @@ mod tests {
         }
     }
 
-    fn applied(entry: u64) -> Told {
-        let answer = pb::AnnounceResponse {
+    fn applied(entry: u64) -> CallOutcome {
+        let response = pb::AnnounceResponse {
             inspection: entry + 100,
             known: false,
             applied: Some(pb::Applied {
@@ -320,48 +341,48 @@ mod tests {
             }),
             ..pb::AnnounceResponse::default()
         };
-        Told::Applied(answer.encode_to_vec())
+        CallOutcome::Applied(response.encode_to_vec())
     }
 
-    fn account(told: &[Told]) -> (tempfile::TempDir, Account) {
-        let place = tempfile::tempdir().unwrap();
-        let mut account = Account::open(&place.path().join("account.jsonl")).unwrap();
-        for told in told {
-            let serial = account.reserve().unwrap();
-            account.record(serial, told.clone()).unwrap();
+    fn journal_with(outcome: &[CallOutcome]) -> (tempfile::TempDir, WriteJournal) {
+        let dir = tempfile::tempdir().unwrap();
+        let mut journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
+        for outcome in outcome {
+            let serial = journal.reserve().unwrap();
+            journal.record(serial, outcome.clone()).unwrap();
         }
-        (place, account)
+        (dir, journal)
     }
 
     #[test]
-    fn a_log_that_holds_what_was_told_breaks_no_promise() {
+    fn log_matching_the_journal_has_no_violations() {
         let mut oracle = Oracle::default();
-        for (at, serial) in [(0, 0), (1, 2)] {
-            oracle.take(&entry(at, serial));
+        for (index, serial) in [(0, 0), (1, 2)] {
+            oracle.ingest(&entry(index, serial));
         }
-        let refused = Told::Refused("NO_LEADER".to_owned());
-        let (_place, account) = account(&[applied(0), refused, applied(1), Told::Unknown]);
-        assert_eq!(oracle.judge(&account), []);
+        let refused = CallOutcome::Refused("NO_LEADER".to_owned());
+        let (_dir, journal) = journal_with(&[applied(0), refused, applied(1), CallOutcome::Unknown]);
+        assert_eq!(oracle.check(&journal), []);
     }
 
     #[test]
-    fn each_broken_promise_is_found() {
-        let refused = Told::Refused("NO_LEADER".to_owned());
-        let judge = |entries: &[(u64, u64)], told: &[Told]| {
+    fn detects_lost_changed_duplicate_and_phantom_writes() {
+        let refused = CallOutcome::Refused("NO_LEADER".to_owned());
+        let check = |entries: &[(u64, u64)], outcomes: &[CallOutcome]| {
             let mut oracle = Oracle::default();
-            for (at, serial) in entries {
-                oracle.take(&entry(*at, *serial));
+            for (index, serial) in entries {
+                oracle.ingest(&entry(*index, *serial));
             }
-            let (_place, account) = account(told);
-            oracle.judge(&account)
+            let (_dir, journal) = journal_with(outcomes);
+            oracle.check(&journal)
         };
-        assert_eq!(judge(&[], &[applied(0)]), [Violation::Lost { serial: 0 }]);
+        assert_eq!(check(&[], &[applied(0)]), [Violation::Lost { serial: 0 }]);
         assert!(matches!(
-            judge(&[(1, 0)], &[applied(0)])[..],
+            check(&[(1, 0)], &[applied(0)])[..],
             [Violation::Changed { serial: 0, .. }]
         ));
         assert_eq!(
-            judge(&[(0, 0), (1, 0)], &[Told::Unknown]),
+            check(&[(0, 0), (1, 0)], &[CallOutcome::Unknown]),
             [Violation::Twice {
                 serial: 0,
                 entries: [0, 1]
@@ -369,22 +390,22 @@ mod tests {
             "a write with an unknown outcome may be logged at most once"
         );
         assert_eq!(
-            judge(&[(0, 0)], &[refused]),
+            check(&[(0, 0)], &[refused]),
             [Violation::Phantom { serial: 0, entry: 0 }]
         );
-        assert_eq!(judge(&[(0, 9)], &[]), [Violation::Phantom { serial: 9, entry: 0 }]);
+        assert_eq!(check(&[(0, 9)], &[]), [Violation::Phantom { serial: 9, entry: 0 }]);
     }
 
     #[test]
-    fn a_repeated_request_with_other_bytes_is_found() {
+    fn detects_different_response_to_a_retry() {
         let mut oracle = Oracle::default();
-        oracle.repeated(3, &applied(0), &applied(0));
-        oracle.repeated(3, &Told::Unknown, &applied(0));
-        let (_place, account) = account(&[]);
-        assert_eq!(oracle.judge(&account), []);
-        oracle.repeated(3, &applied(0), &applied(1));
+        oracle.check_retry(3, &applied(0), &applied(0));
+        oracle.check_retry(3, &CallOutcome::Unknown, &applied(0));
+        let (_dir, journal) = journal_with(&[]);
+        assert_eq!(oracle.check(&journal), []);
+        oracle.check_retry(3, &applied(0), &applied(1));
         assert!(matches!(
-            oracle.judge(&account)[..],
+            oracle.check(&journal)[..],
             [Violation::Changed { serial: 3, .. }]
         ));
     }

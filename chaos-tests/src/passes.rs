@@ -14,9 +14,9 @@ use crate::wait::eventually;
 
 /// Seconds on the port's clock per real second. A pass then takes less than a second, so many passes finish during a
 /// fault.
-const SPEED: f64 = 120.0;
+const PORT_CLOCK_SPEED: f64 = 120.0;
 /// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
-const MORNING: Timestamp = Timestamp(1_767_592_800_000);
+const PORT_CLOCK_ORIGIN: Timestamp = Timestamp(1_767_592_800_000);
 
 /// A small port with well-behaved clients, which runs alongside the load generator.
 pub struct Passes {
@@ -31,8 +31,8 @@ impl Passes {
     /// # Errors
     /// Fails if the port cannot be created.
     pub fn new(seed: u64, blueprint: &Blueprint) -> anyhow::Result<(Self, Blueprint)> {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let epoch_ms = u64::try_from(since.as_millis()).unwrap_or_default();
+        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let epoch_ms = u64::try_from(since_epoch.as_millis()).unwrap_or_default();
         let nodes = Nodes::default();
         let options = PortOptions {
             seed,
@@ -47,13 +47,13 @@ impl Passes {
             ..PortOptions::default()
         };
         let port = Port::new(options, nodes.clone()).context("creating the port")?;
-        port.operators(false);
+        port.set_operators_enabled(false);
         let blueprint = Blueprint {
             lanes: port.lanes(),
             clock: PortClock {
-                origin: MORNING,
+                origin: PORT_CLOCK_ORIGIN,
                 epoch_ms,
-                speed: SPEED,
+                speed: PORT_CLOCK_SPEED,
             },
             ..blueprint.clone()
         };
@@ -73,15 +73,20 @@ impl Passes {
     ///
     /// # Errors
     /// Fails if the inspections do not conclude in time or a node does not respond.
-    pub async fn judge(self, within: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
+    pub async fn finish_and_check(self, timeout: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
         self.port.calm();
         let settled = async || match self.port.is_settled() {
             true => Ok(()),
             false => Err(format!("inspections {:?} are open", self.port.open())),
         };
-        let settled = eventually("everything is concluded", within * 2, settled).await;
+        let settled = eventually("everything is concluded", timeout * 2, settled).await;
         settled.with_context(|| format!("the lanes of {}", dir.display()))?;
-        let evidence = Evidence::gather(self.port.stop().await, &self.nodes, within).await?;
+        let evidence = Evidence::gather(self.port.stop().await, &self.nodes, timeout).await?;
         Ok((evidence.readings.len(), readings_kept(&evidence)))
+    }
+
+    #[doc(hidden)]
+    pub async fn judge(self, timeout: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
+        self.finish_and_check(timeout, dir).await
     }
 }

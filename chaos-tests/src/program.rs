@@ -9,9 +9,9 @@ use std::time::SystemTime;
 use anyhow::{Context, bail};
 
 /// Source directories of the `portcullis` binary.
-const NODE: &[&str] = &["proto", "actors", "cluster-config", "node"];
+const NODE_SOURCE_DIRS: &[&str] = &["proto", "actors", "cluster-config", "node"];
 /// Source directories of the `portcullis-sim` binary.
-const SIMULATION: &[&str] = &["proto", "actors", "cluster-config", "node", "chaos-tests"];
+const SIM_SOURCE_DIRS: &[&str] = &["proto", "actors", "cluster-config", "node", "chaos-tests"];
 
 /// Returns the path of the `portcullis` binary for the current build profile.
 ///
@@ -19,8 +19,9 @@ const SIMULATION: &[&str] = &["proto", "actors", "cluster-config", "node", "chao
 /// Fails if the binary is missing or stale and cannot be built.
 pub fn program() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
-    let found = FOUND.get_or_init(|| find("portcullis", NODE).map_err(|error| format!("{error:#}")));
-    found.as_deref().map_err(|why| anyhow::anyhow!("{why}"))
+    let found =
+        FOUND.get_or_init(|| find_or_build("portcullis", NODE_SOURCE_DIRS).map_err(|error| format!("{error:#}")));
+    found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
 
 /// Returns the path of the `portcullis-sim` binary for the current build profile.
@@ -29,8 +30,9 @@ pub fn program() -> anyhow::Result<&'static Path> {
 /// Fails if the binary is missing or stale and cannot be built.
 pub fn simulator() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
-    let found = FOUND.get_or_init(|| find("portcullis-sim", SIMULATION).map_err(|error| format!("{error:#}")));
-    found.as_deref().map_err(|why| anyhow::anyhow!("{why}"))
+    let found =
+        FOUND.get_or_init(|| find_or_build("portcullis-sim", SIM_SOURCE_DIRS).map_err(|error| format!("{error:#}")));
+    found.as_deref().map_err(|message| anyhow::anyhow!("{message}"))
 }
 
 /// Builds `portcullis-sim` with the `mutants` feature in a separate target directory, and returns its path.
@@ -54,32 +56,32 @@ pub fn mutants() -> anyhow::Result<PathBuf> {
     Ok(target.join("release").join("portcullis-sim"))
 }
 
-fn find(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
-    let this = std::env::current_exe().context("locating the current executable")?;
-    let mut folder = this.parent().context("the executable has no parent directory")?;
-    if folder.ends_with("deps") {
-        folder = folder.parent().context("deps has no parent directory")?;
+fn find_or_build(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
+    let current_exe = std::env::current_exe().context("locating the current executable")?;
+    let mut dir = current_exe.parent().context("the executable has no parent directory")?;
+    if dir.ends_with("deps") {
+        dir = dir.parent().context("deps has no parent directory")?;
     }
-    let path = folder.join(name);
+    let path = dir.join(name);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let built = std::fs::metadata(&path).and_then(|meta| meta.modified()).ok();
     if built.is_none() || built < newest_source(&root, sources) {
-        build(name, folder, &root)?;
+        build(name, dir, &root)?;
     }
     Ok(path)
 }
 
-fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
+fn build(name: &str, dir: &Path, root: &Path) -> anyhow::Result<()> {
     eprintln!(
         "{} is missing or older than its sources: building it",
-        folder.join(name).display()
+        dir.join(name).display()
     );
     let mut cargo = cargo(root);
     // Build all binary packages together, so that shared dependencies are not built twice with different features.
     for package in ["portcullis", "portcullis-chaos", "portcullis-sim"] {
         cargo.args(["-p", package]);
     }
-    match folder.file_name().and_then(|name| name.to_str()) {
+    match dir.file_name().and_then(|name| name.to_str()) {
         Some("debug") => {
             // Reuses what `cargo test --workspace` has compiled.
             cargo.args(["--features", "shared-build"]);
@@ -87,7 +89,7 @@ fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
         Some(profile) => {
             cargo.args(["--profile", profile]);
         }
-        None => bail!("{} is not a build directory", folder.display()),
+        None => bail!("{} is not a build directory", dir.display()),
     }
     run(&mut cargo, name)
 }
@@ -109,11 +111,11 @@ fn run(cargo: &mut Command, name: &str) -> anyhow::Result<()> {
 }
 
 /// Returns the latest modification time of the source files in `dirs`, or `None` if there are none.
-fn newest_source(root: &Path, folders: &[&str]) -> Option<SystemTime> {
+fn newest_source(root: &Path, dirs: &[&str]) -> Option<SystemTime> {
     let mut newest = None;
-    let mut folders: Vec<PathBuf> = folders.iter().map(|name| root.join(name)).collect();
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+    let mut dirs: Vec<PathBuf> = dirs.iter().map(|name| root.join(name)).collect();
+    while let Some(dir) = dirs.pop() {
+        for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.is_dir() {
                 // Test and benchmark code does not affect the binary.
@@ -121,11 +123,11 @@ fn newest_source(root: &Path, folders: &[&str]) -> Option<SystemTime> {
                     .iter()
                     .any(|name| path.ends_with(name))
                 {
-                    folders.push(path);
+                    dirs.push(path);
                 }
             } else if path
                 .extension()
-                .is_some_and(|ending| ending == "rs" || ending == "proto" || ending == "toml")
+                .is_some_and(|extension| extension == "rs" || extension == "proto" || extension == "toml")
             {
                 newest = newest.max(entry.metadata().and_then(|meta| meta.modified()).ok());
             }

@@ -8,12 +8,12 @@ use anyhow::Context as _;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use portcullis_chaos::program;
-use portcullis_chaos::simulation::{Caught, Outcome, Simulator, Summary, Sweep, hunt, reduce, sweep};
+use portcullis_chaos::simulation::{MutantResult, Outcome, Simulator, Summary, Sweep, reduce, sweep, test_mutants};
 
 use crate::VERIFICATION_FAILED;
 
 /// A sweep of at least this many seeds must exercise every fault kind and reach every coverage point.
-const COMPLETE: u64 = 200;
+const FULL_COVERAGE_SEEDS: u64 = 200;
 
 /// Options of the `sim` command.
 #[derive(Debug, Args)]
@@ -31,7 +31,7 @@ pub(crate) struct SimArgs {
     #[arg(long, conflicts_with_all = ["seed", "mutants"])]
     minutes: Option<u64>,
     /// Replay one seed and print its full result.
-    #[arg(long, conflicts_with = "mutants")]
+    #[arg(long, conflicts_with = "run_mutation_tests")]
     seed: Option<u64>,
     /// Inject only the seed's faults with these numbers.
     #[arg(long, value_delimiter = ',', num_args = 0.., requires = "seed")]
@@ -52,28 +52,28 @@ pub(crate) struct SimArgs {
 
 /// Returns the exit code: 0 if all invariants held, any required fault coverage was reached, and no mutant survived.
 pub(crate) async fn run(args: SimArgs) -> anyhow::Result<u8> {
-    Ok(match kept(args).await? {
+    Ok(match run_checks(args).await? {
         true => 0,
         false => VERIFICATION_FAILED,
     })
 }
 
-async fn kept(args: SimArgs) -> anyhow::Result<bool> {
-    let patience = Duration::from_secs(args.patience);
+async fn run_checks(args: SimArgs) -> anyhow::Result<bool> {
+    let timeout = Duration::from_secs(args.patience);
     if args.mutants {
-        return mutants(&Simulator::at(&program::mutants()?, patience), args.mutant.as_deref()).await;
+        return run_mutation_tests(&Simulator::at(&program::mutants()?, timeout), args.mutant.as_deref()).await;
     }
-    let simulator = Simulator::find(patience)?;
+    let simulator = Simulator::find(timeout)?;
     if let Some(seed) = args.seed {
         let outcome = simulator.run(seed, args.only.as_deref(), args.trace.as_deref()).await?;
-        print(&outcome)?;
+        print_json(&outcome)?;
         return Ok(outcome.violations.is_empty());
     }
-    many(&simulator, &args).await
+    run_sweep(&simulator, &args).await
 }
 
-async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
+async fn run_sweep(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
+    let shutdown = portcullis_client::signal::shutdown_signal();
     let plan = Sweep {
         first: args.first_seed,
         seeds: (!args.until_failure).then_some(args.seeds),
@@ -82,19 +82,19 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
     };
     let bar = progress(plan.seeds);
     let mut failures: Vec<Outcome> = Vec::new();
-    let mut total = 0.0;
+    let mut simulated_s = 0.0;
     let summary = sweep(simulator, &plan, |outcome| {
-        total += outcome.simulated_s;
+        simulated_s += outcome.simulated_s;
         bar.inc(1);
-        bar.set_message(format!("{total:.0} simulated s, {} failed", failures.len()));
+        bar.set_message(format!("{simulated_s:.0} simulated s, {} failed", failures.len()));
         if !outcome.violations.is_empty() {
             failures.push(outcome.clone());
-            bar.suspend(|| tell(outcome));
+            bar.suspend(|| print_failure(outcome));
         }
     });
     let summary = tokio::select! {
         summary = summary => summary?,
-        () = asked_to_stop => anyhow::bail!("interrupted"),
+        () = shutdown => anyhow::bail!("interrupted"),
     };
     bar.finish_and_clear();
     // Minimise only the first few failures, because each takes one run per fault.
@@ -112,13 +112,13 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
             }
             writeln!(out, "  at step {}; replay with: {}", reduced.step, reduced.replay)?;
         } else {
-            print(&serde_json::json!({ "reduced": reduced }))?;
+            print_json(&serde_json::json!({ "reduced": reduced }))?;
         }
     }
-    show(&summary)?;
+    print_summary(&summary)?;
     let unproven = summary.unproven();
     let unreached = summary.unreached();
-    let complete = summary.seeds < COMPLETE || (unproven.is_empty() && unreached.is_empty());
+    let complete = summary.seeds < FULL_COVERAGE_SEEDS || (unproven.is_empty() && unreached.is_empty());
     if !complete {
         eprintln!(
             "faults that never took effect: [{}]; coverage points not reached: {unreached:?}",
@@ -128,30 +128,30 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
     Ok(summary.failed.is_empty() && complete)
 }
 
-async fn mutants(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bool> {
-    let terminal = std::io::stdout().is_terminal();
+async fn run_mutation_tests(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bool> {
+    let is_terminal = std::io::stdout().is_terminal();
     let mut out = std::io::stdout();
-    if terminal {
+    if is_terminal {
         writeln!(
             out,
             "{:<28} {:<6} {:>6} {:>7}  found",
             "mutant", "breaks", "seeds", "allowed"
         )?;
     }
-    let all = hunt(simulator, only, |caught| {
-        let line = if terminal {
-            row(caught)
+    let results = test_mutants(simulator, only, |result| {
+        let line = if is_terminal {
+            format_row(result)
         } else {
-            serde_json::to_string(caught).unwrap_or_default()
+            serde_json::to_string(result).unwrap_or_default()
         };
         // Stdout may be closed. The exit code still reports the result.
         let _ = writeln!(std::io::stdout(), "{line}");
     });
-    let all = all.await?;
-    let survived: Vec<&str> = all
+    let results = results.await?;
+    let survived: Vec<&str> = results
         .iter()
-        .filter(|one| one.seeds.is_none())
-        .map(|one| one.name.as_str())
+        .filter(|mutant| mutant.seeds.is_none())
+        .map(|mutant| mutant.name.as_str())
         .collect();
     if !survived.is_empty() {
         eprintln!("not caught: {}; the invariant checks have a gap", survived.join(", "));
@@ -159,12 +159,12 @@ async fn mutants(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bo
     Ok(survived.is_empty())
 }
 
-fn row(caught: &Caught) -> String {
-    let seeds = caught.seeds.map_or_else(|| "-".to_owned(), |seeds| seeds.to_string());
-    let found: String = caught.found.as_deref().unwrap_or("survived").chars().take(90).collect();
+fn format_row(result: &MutantResult) -> String {
+    let seeds = result.seeds.map_or_else(|| "-".to_owned(), |seeds| seeds.to_string());
+    let found: String = result.found.as_deref().unwrap_or("survived").chars().take(90).collect();
     format!(
         "{:<28} {:<6} {seeds:>6} {:>7}  {found}",
-        caught.name, caught.promise, caught.within
+        result.name, result.promise, result.within
     )
 }
 
@@ -178,7 +178,7 @@ fn progress(seeds: Option<u64>) -> ProgressBar {
     bar
 }
 
-fn tell(outcome: &Outcome) {
+fn print_failure(outcome: &Outcome) {
     let faults: Vec<&str> = outcome.faults.iter().map(|fault| fault.kind.as_str()).collect();
     let line = match std::io::stdout().is_terminal() {
         true => format!(
@@ -194,15 +194,15 @@ fn tell(outcome: &Outcome) {
     let _ = writeln!(std::io::stdout(), "{line}");
 }
 
-fn show(summary: &Summary) -> anyhow::Result<()> {
+fn print_summary(summary: &Summary) -> anyhow::Result<()> {
     match std::io::stdout().is_terminal() {
         true => write!(std::io::stdout(), "{}", summary.table())?,
-        false => print(&serde_json::json!({ "summary": summary }))?,
+        false => print_json(&serde_json::json!({ "summary": summary }))?,
     }
     Ok(())
 }
 
-fn print(value: &impl serde::Serialize) -> anyhow::Result<()> {
+fn print_json(value: &impl serde::Serialize) -> anyhow::Result<()> {
     let text = serde_json::to_string(value).context("writing JSON")?;
     writeln!(std::io::stdout(), "{text}")?;
     Ok(())

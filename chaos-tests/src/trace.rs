@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 
 /// Ample for a process with a handful of threads.
-const ATTACHED_WITHIN: Duration = Duration::from_secs(20);
+const ATTACH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A completed system call.
 #[derive(Debug, Clone, PartialEq)]
@@ -81,18 +81,18 @@ impl Tracer {
         let stderr = child.stderr.take().context("capturing strace's stderr")?;
         let mut lines = BufReader::new(stderr).lines();
         let attached = async {
-            let mut said = String::new();
+            let mut output = String::new();
             while let Some(line) = lines.next_line().await? {
                 if line.contains("attached") {
                     return Ok(());
                 }
-                said.push_str(&line);
+                output.push_str(&line);
             }
-            bail!("strace did not attach to process {process}: {said}")
+            bail!("strace did not attach to process {process}: {output}")
         };
-        tokio::time::timeout(ATTACHED_WITHIN, attached)
+        tokio::time::timeout(ATTACH_TIMEOUT, attached)
             .await
-            .with_context(|| format!("strace did not attach within {ATTACHED_WITHIN:?}"))??;
+            .with_context(|| format!("strace did not attach within {ATTACH_TIMEOUT:?}"))??;
         // `strace` keeps logging thread starts and exits, so drain its stderr.
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         Ok(Self {
@@ -120,8 +120,8 @@ impl Tracer {
 /// Parses the output of `strace -f -ttt -T -yy -xx`. Skips unfinished calls, signals and exits.
 pub fn parse(text: &str) -> Vec<Call> {
     let mut calls = Vec::new();
-    let mut open: Vec<(&str, usize, String)> = Vec::new();
-    for (at, line) in text.lines().enumerate() {
+    let mut unfinished: Vec<(&str, usize, String)> = Vec::new();
+    for (position, line) in text.lines().enumerate() {
         let mut words = line.trim_start().splitn(2, ' ');
         let (Some(thread), Some(rest)) = (words.next(), words.next()) else {
             continue;
@@ -130,32 +130,32 @@ pub fn parse(text: &str) -> Vec<Call> {
             continue;
         };
         let Ok(time) = time.parse::<f64>() else { continue };
-        if let Some(begun) = rest.strip_suffix(" <unfinished ...>") {
-            open.push((thread, at, begun.to_owned()));
+        if let Some(prefix) = rest.strip_suffix(" <unfinished ...>") {
+            unfinished.push((thread, position, prefix.to_owned()));
         } else if let Some(resumed) = rest.strip_prefix("<... ") {
-            let Some(index) = open.iter().position(|(of, ..)| *of == thread) else {
+            let Some(index) = unfinished.iter().position(|(owner, ..)| *owner == thread) else {
                 continue;
             };
-            let (_, began, begun) = open.remove(index);
+            let (_, began, prefix) = unfinished.remove(index);
             let Some((_, end)) = resumed.split_once("resumed>") else {
                 continue;
             };
             // A resumed line carries the call's end time.
-            calls.extend(call(&format!("{begun}{end}"), began, at, |_| time));
+            calls.extend(parse_call(&format!("{prefix}{end}"), began, position, |_| time));
         } else {
             // A complete line carries the call's start time.
-            calls.extend(call(rest, at, at, |took| time + took));
+            calls.extend(parse_call(rest, position, position, |duration| time + duration));
         }
     }
     calls
 }
 
-fn call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -> Option<Call> {
+fn parse_call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -> Option<Call> {
     let (name, rest) = text.split_once('(')?;
     let (arguments, result) = rest.rsplit_once(" = ")?;
-    let took = result
+    let duration = result
         .rsplit_once('<')
-        .and_then(|(_, took)| took.strip_suffix('>')?.parse().ok())
+        .and_then(|(_, duration)| duration.strip_suffix('>')?.parse().ok())
         .unwrap_or_default();
     let result = result.split([' ', '<']).next()?.parse().ok()?;
     let first = arguments.split(',').next()?;
@@ -175,7 +175,7 @@ fn call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -
         result,
         began,
         ended,
-        ended_at: ended_at(took),
+        ended_at: ended_at(duration),
     })
 }
 
@@ -197,38 +197,41 @@ fn unescape(text: &str) -> Vec<u8> {
 
 /// An HTTP/2 DATA frame that the traced process sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sent {
+pub struct DataFrame {
     /// The frame's payload.
     pub data: Vec<u8>,
     /// [`Call::began`] of the call that wrote the frame's last byte.
     pub began: usize,
 }
 
+#[doc(hidden)]
+pub use self::DataFrame as Sent;
+
 /// Extracts the non-empty HTTP/2 DATA frames from the writes to one connection, in order. `calls` may start
 /// mid-connection, but must start at a frame boundary and have no gaps.
-pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<Sent> {
-    const HEADER: usize = 9;
-    let mut sent = Vec::new();
+pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<DataFrame> {
+    const FRAME_HEADER_BYTES: usize = 9;
+    let mut frames = Vec::new();
     let mut pending: Vec<u8> = Vec::new();
     for call in calls {
         pending.extend_from_slice(&call.data);
-        while pending.len() >= HEADER {
+        while pending.len() >= FRAME_HEADER_BYTES {
             let length = usize::from(pending[0]) << 16 | usize::from(pending[1]) << 8 | usize::from(pending[2]);
-            if pending.len() < HEADER + length {
+            if pending.len() < FRAME_HEADER_BYTES + length {
                 break;
             }
-            let rest = pending.split_off(HEADER + length);
+            let rest = pending.split_off(FRAME_HEADER_BYTES + length);
             // RFC 9113, section 6.1: type 0 is DATA. Assumes that the server uses no padding.
             if pending[3] == 0 && length > 0 {
-                sent.push(Sent {
-                    data: pending.split_off(HEADER),
+                frames.push(DataFrame {
+                    data: pending.split_off(FRAME_HEADER_BYTES),
                     began: call.began,
                 });
             }
             pending = rest;
         }
     }
-    sent
+    frames
 }
 
 #[cfg(test)]
@@ -247,9 +250,9 @@ mod tests {
 "#;
 
     #[test]
-    fn calls_are_read_with_their_bytes_targets_and_order() {
+    fn parses_data_targets_and_order() {
         let calls = parse(TRACE);
-        let short: Vec<_> = calls
+        let summaries: Vec<_> = calls
             .iter()
             .map(|call| {
                 (
@@ -262,7 +265,7 @@ mod tests {
             .collect();
         let tcp = "TCP:[127.0.0.1:7401->127.0.0.1:4]";
         assert_eq!(
-            short,
+            summaries,
             [
                 ("pwrite64", "/raft", b"he".as_slice(), 2),
                 ("sendto", tcp, b"ab", 2),
@@ -276,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn bodies_are_found_across_the_borders_of_calls() {
+    fn reassembles_frames_split_across_calls() {
         let call = |began, data: &[u8]| Call {
             name: "write".to_owned(),
             target: String::new(),
@@ -300,7 +303,7 @@ mod tests {
         .concat();
         let (a, b) = all.split_at(40);
         let found = bodies([call(1, a), call(2, b)].iter());
-        let expected = [(b"first".to_vec(), 1), (b"second".to_vec(), 2)].map(|(data, began)| Sent { data, began });
+        let expected = [(b"first".to_vec(), 1), (b"second".to_vec(), 2)].map(|(data, began)| DataFrame { data, began });
         assert_eq!(found, expected);
     }
 }

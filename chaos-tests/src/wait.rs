@@ -7,15 +7,17 @@ use std::time::{Duration, Instant};
 /// # Errors
 /// Fails on timeout, with the last error from `probe`.
 pub async fn eventually<T>(
-    what: &str,
-    within: Duration,
+    description: &str,
+    timeout: Duration,
     mut probe: impl AsyncFnMut() -> Result<T, String>,
 ) -> anyhow::Result<T> {
-    let end = Instant::now() + within;
+    let deadline = Instant::now() + timeout;
     loop {
         match probe().await {
             Ok(value) => return Ok(value),
-            Err(why) if Instant::now() > end => anyhow::bail!("{what}: timed out after {within:?}: {why}"),
+            Err(error) if Instant::now() > deadline => {
+                anyhow::bail!("{description}: timed out after {timeout:?}: {error}")
+            }
             Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
         }
     }

@@ -2,11 +2,11 @@
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::cluster::{CALL, deadline};
+use crate::cluster::{RPC_TIMEOUT, deadline};
 
 /// The request source of all test writes.
 pub const SOURCE: &str = "chaos";
@@ -15,7 +15,7 @@ const TERMINAL: &str = "T9";
 
 /// The outcome of a request, as seen by the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Told {
+pub enum CallOutcome {
     /// The request took effect. Holds the encoded response.
     Applied(Vec<u8>),
     /// The request definitely had no effect. Holds the refusal reason.
@@ -23,6 +23,9 @@ pub enum Told {
     /// The request may take effect at any time or never, but at most once.
     Unknown,
 }
+
+#[doc(hidden)]
+pub use self::CallOutcome as Told;
 
 /// Builds the announcement for `serial`. The request id and container number are derived from `serial`, so that the
 /// write can be identified in the log.
@@ -58,15 +61,15 @@ pub fn equipment(serial: u64) -> String {
 }
 
 /// Sends the announcement for `serial` without retrying.
-pub async fn send(channel: Channel, serial: u64) -> Told {
+pub async fn send(channel: Channel, serial: u64) -> CallOutcome {
     let mut client = InspectionServiceClient::new(channel);
-    let answer = client.announce(deadline(request(serial), CALL));
-    match tokio::time::timeout(CALL, answer).await {
-        Ok(Ok(response)) => Told::Applied(response.into_inner().encode_to_vec()),
-        Ok(Err(status)) => match WriteAnswer::from_status(&status) {
-            WriteAnswer::Refused { reason, .. } => Told::Refused(reason),
-            WriteAnswer::Unknown { .. } => Told::Unknown,
+    let call = client.announce(deadline(request(serial), RPC_TIMEOUT));
+    match tokio::time::timeout(RPC_TIMEOUT, call).await {
+        Ok(Ok(response)) => CallOutcome::Applied(response.into_inner().encode_to_vec()),
+        Ok(Err(status)) => match WriteFailure::from_status(&status) {
+            WriteFailure::Refused { reason, .. } => CallOutcome::Refused(reason),
+            WriteFailure::Unknown { .. } => CallOutcome::Unknown,
         },
-        Err(_) => Told::Unknown,
+        Err(_) => CallOutcome::Unknown,
     }
 }

@@ -12,17 +12,20 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// The journal of the responses that clients received.
 #[derive(Debug)]
-pub struct Account {
+pub struct WriteJournal {
     path: PathBuf,
     file: File,
     reserved: u64,
     next: u64,
-    told: BTreeMap<u64, Told>,
+    outcomes: BTreeMap<u64, CallOutcome>,
 }
+
+#[doc(hidden)]
+pub use self::WriteJournal as Account;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -40,9 +43,9 @@ struct Line {
 }
 
 /// Serial numbers are reserved in blocks of this size.
-const BLOCK: u64 = 64;
+const RESERVATION_SIZE: u64 = 64;
 
-impl Account {
+impl WriteJournal {
     /// Opens or creates the journal at this path.
     ///
     /// # Errors
@@ -54,28 +57,28 @@ impl Account {
             .append(true)
             .open(path)
             .with_context(|| format!("opening {}", path.display()))?;
-        let mut account = Self {
+        let mut journal = Self {
             path: path.to_owned(),
             file,
             reserved: 0,
             next: 0,
-            told: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
         };
         let text = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
         // Killing this process may have truncated the last line; that write's outcome is then unknown.
-        let whole = text.rfind('\n').map_or(0, |at| at + 1);
-        account.file.set_len(whole as u64)?;
-        for (at, line) in text[..whole].lines().enumerate() {
+        let complete_len = text.rfind('\n').map_or(0, |index| index + 1);
+        journal.file.set_len(complete_len as u64)?;
+        for (index, line) in text[..complete_len].lines().enumerate() {
             serde_json::from_str::<Line>(line)
                 .map_err(anyhow::Error::new)
-                .and_then(|line| account.take(&line))
-                .with_context(|| format!("{}:{}", path.display(), at + 1))?;
+                .and_then(|line| journal.replay_line(&line))
+                .with_context(|| format!("{}:{}", path.display(), index + 1))?;
         }
-        account.next = account.reserved;
-        for serial in 0..account.reserved {
-            account.told.entry(serial).or_insert(Told::Unknown);
+        journal.next = journal.reserved;
+        for serial in 0..journal.reserved {
+            journal.outcomes.entry(serial).or_insert(CallOutcome::Unknown);
         }
-        Ok(account)
+        Ok(journal)
     }
 
     /// Returns an unused serial number, after journalling its reservation.
@@ -84,7 +87,7 @@ impl Account {
     /// Fails if the journal cannot be written.
     pub fn reserve(&mut self) -> anyhow::Result<u64> {
         if self.next == self.reserved {
-            self.reserved += BLOCK;
+            self.reserved += RESERVATION_SIZE;
             self.write(&Line {
                 reserved: Some(self.reserved),
                 ..Line::default()
@@ -98,24 +101,29 @@ impl Account {
     ///
     /// # Errors
     /// Fails if the journal cannot be written.
-    pub fn record(&mut self, serial: u64, told: Told) -> anyhow::Result<()> {
+    pub fn record(&mut self, serial: u64, outcome: CallOutcome) -> anyhow::Result<()> {
         let mut line = Line {
             serial: Some(serial),
             ..Line::default()
         };
-        match &told {
-            Told::Applied(answer) => line.applied = Some(hex::encode(answer)),
-            Told::Refused(reason) => line.refused = Some(reason.clone()),
-            Told::Unknown => line.unknown = Some(true),
+        match &outcome {
+            CallOutcome::Applied(response) => line.applied = Some(hex::encode(response)),
+            CallOutcome::Refused(reason) => line.refused = Some(reason.clone()),
+            CallOutcome::Unknown => line.unknown = Some(true),
         }
         self.write(&line)?;
-        self.told.insert(serial, told);
+        self.outcomes.insert(serial, outcome);
         Ok(())
     }
 
     /// Returns the outcome of each write, by serial number.
-    pub fn told(&self) -> &BTreeMap<u64, Told> {
-        &self.told
+    pub fn outcomes(&self) -> &BTreeMap<u64, CallOutcome> {
+        &self.outcomes
+    }
+
+    #[doc(hidden)]
+    pub fn told(&self) -> &BTreeMap<u64, CallOutcome> {
+        self.outcomes()
     }
 
     /// The exclusive upper bound of all serial numbers ever sent.
@@ -123,18 +131,18 @@ impl Account {
         self.next
     }
 
-    fn take(&mut self, line: &Line) -> anyhow::Result<()> {
+    fn replay_line(&mut self, line: &Line) -> anyhow::Result<()> {
         if let Some(reserved) = line.reserved {
             self.reserved = reserved;
         }
         if let Some(serial) = line.serial {
-            let told = match (&line.applied, &line.refused, line.unknown) {
-                (Some(answer), None, None) => Told::Applied(hex::decode(answer).context("applied")?),
-                (None, Some(reason), None) => Told::Refused(reason.clone()),
-                (None, None, Some(true)) => Told::Unknown,
+            let outcome = match (&line.applied, &line.refused, line.unknown) {
+                (Some(response), None, None) => CallOutcome::Applied(hex::decode(response).context("applied")?),
+                (None, Some(reason), None) => CallOutcome::Refused(reason.clone()),
+                (None, None, Some(true)) => CallOutcome::Unknown,
                 _ => anyhow::bail!("a response must have exactly one of applied, refused and unknown"),
             };
-            self.told.insert(serial, told);
+            self.outcomes.insert(serial, outcome);
         }
         Ok(())
     }
@@ -157,29 +165,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_account_that_is_opened_again_knows_every_answer_and_calls_the_rest_unknown() {
-        let place = tempfile::tempdir().unwrap();
-        let path = place.path().join("account.jsonl");
-        let mut account = Account::open(&path).unwrap();
-        let serials: Vec<u64> = (0..4).map(|_| account.reserve().unwrap()).collect();
+    fn reopening_restores_outcomes_and_marks_the_rest_unknown() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("account.jsonl");
+        let mut journal = WriteJournal::open(&path).unwrap();
+        let serials: Vec<u64> = (0..4).map(|_| journal.reserve().unwrap()).collect();
         assert_eq!(serials, [0, 1, 2, 3]);
-        account.record(0, Told::Applied(vec![1, 2])).unwrap();
-        account.record(1, Told::Refused("NO_LEADER".to_owned())).unwrap();
-        account.record(2, Told::Unknown).unwrap();
-        account.record(2, Told::Applied(vec![3])).unwrap();
-        drop(account);
+        journal.record(0, CallOutcome::Applied(vec![1, 2])).unwrap();
+        journal.record(1, CallOutcome::Refused("NO_LEADER".to_owned())).unwrap();
+        journal.record(2, CallOutcome::Unknown).unwrap();
+        journal.record(2, CallOutcome::Applied(vec![3])).unwrap();
+        drop(journal);
         // Simulate a crash in the middle of a line.
         let mut text = std::fs::read_to_string(&path).unwrap();
         text.push_str("{\"serial\":3,\"appl");
         std::fs::write(&path, text).unwrap();
 
-        let mut again = Account::open(&path).unwrap();
-        assert_eq!(again.told()[&0], Told::Applied(vec![1, 2]));
-        assert_eq!(again.told()[&1], Told::Refused("NO_LEADER".to_owned()));
-        assert_eq!(again.told()[&2], Told::Applied(vec![3]));
-        assert_eq!(again.told()[&3], Told::Unknown);
-        assert_eq!(again.reserve().unwrap(), BLOCK, "no number is used twice");
-        drop(again);
-        assert!(Account::open(&path).is_ok_and(|third| third.end() == 2 * BLOCK));
+        let mut reopened = WriteJournal::open(&path).unwrap();
+        assert_eq!(reopened.outcomes()[&0], CallOutcome::Applied(vec![1, 2]));
+        assert_eq!(reopened.outcomes()[&1], CallOutcome::Refused("NO_LEADER".to_owned()));
+        assert_eq!(reopened.outcomes()[&2], CallOutcome::Applied(vec![3]));
+        assert_eq!(reopened.outcomes()[&3], CallOutcome::Unknown);
+        assert_eq!(reopened.reserve().unwrap(), RESERVATION_SIZE, "no number is used twice");
+        drop(reopened);
+        assert!(WriteJournal::open(&path).is_ok_and(|third| third.end() == 2 * RESERVATION_SIZE));
     }
 }

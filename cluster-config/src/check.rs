@@ -1,7 +1,7 @@
 //! Validates one configuration layer against the schema, checking key names, value types and ranges.
 
 use crate::error::Problem;
-use crate::suggest::unknown;
+use crate::suggest::unknown_key;
 use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value};
 
@@ -10,7 +10,7 @@ pub(crate) fn check_table(table: &'static Table, path: &str, fields: Fields, pro
     let mut checked = Fields::new();
     for (name, field) in fields {
         match table.key(&name) {
-            None => problems.push(unknown(table, path, &name, &field.key, &[])),
+            None => problems.push(unknown_key(table, path, &name, &field.key, &[])),
             Some(key) => {
                 if let Some(value) = check_value(key.kind, &join(path, &name), field.value, problems) {
                     checked.insert(name, Field { key: field.key, value });
@@ -34,10 +34,10 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
         }
         (Kind::Numbers, Value::List(items)) => {
             let numbers = items.into_iter().enumerate();
-            let one = Kind::Integer(1, i64::MAX);
+            let item_kind = Kind::Integer(1, i64::MAX);
             Value::List(
                 numbers
-                    .filter_map(|(i, item)| check_value(one, &at(path, i), item, problems))
+                    .filter_map(|(i, item)| check_value(item_kind, &item_path(path, i), item, problems))
                     .collect(),
             )
         }
@@ -45,33 +45,33 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
             let texts = items.into_iter().enumerate();
             Value::List(
                 texts
-                    .filter_map(|(i, item)| check_value(Kind::Text, &at(path, i), item, problems))
+                    .filter_map(|(i, item)| check_value(Kind::Text, &item_path(path, i), item, problems))
                     .collect(),
             )
         }
         (Kind::Table(table), Value::Table(fields)) => Value::Table(check_table(table, path, fields, problems)),
         (Kind::Tables(table), Value::List(items)) => {
             let tables = items.into_iter().enumerate();
-            let one = Kind::Table(table);
+            let item_kind = Kind::Table(table);
             Value::List(
                 tables
-                    .filter_map(|(i, item)| check_value(one, &at(path, i), item, problems))
+                    .filter_map(|(i, item)| check_value(item_kind, &item_path(path, i), item, problems))
                     .collect(),
             )
         }
         (kind, value) => {
-            let mut what = format!("expected {}", kind.expected());
-            if !is_of(kind, &value) {
-                what = format!("{what}, found {}", value.kind());
+            let mut message = format!("expected {}", kind.expected());
+            if !has_expected_type(kind, &value) {
+                message = format!("{message}, found {}", value.kind());
             }
             if let (Kind::Tables(table), Value::Table(_)) = (kind, &value) {
-                what = format!("{what}: write {}", table.heading());
+                message = format!("{message}: write {}", table.heading());
             }
             problems.push(Problem {
                 origin: Some(origin),
                 key: path.to_owned(),
-                value: Some(value.short()),
-                what,
+                value: Some(value.to_truncated_string()),
+                what: message,
             });
             return None;
         }
@@ -80,7 +80,7 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
 }
 
 /// Returns whether `value` has the type that `kind` expects, regardless of its range.
-fn is_of(kind: Kind, value: &Value) -> bool {
+fn has_expected_type(kind: Kind, value: &Value) -> bool {
     matches!(
         (kind, value),
         (Kind::Text | Kind::Word(_), Value::Text(_))
@@ -90,6 +90,6 @@ fn is_of(kind: Kind, value: &Value) -> bool {
 }
 
 /// Returns the key path of a list item.
-pub(crate) fn at(path: &str, index: usize) -> String {
+pub(crate) fn item_path(path: &str, index: usize) -> String {
     format!("{path}[{index}]")
 }

@@ -28,15 +28,15 @@ impl PortClock {
     /// Converts real time, in milliseconds since 1970, to port time. Saturates at the bounds of a timestamp.
     #[must_use]
     pub fn port_time(&self, real_ms: u64) -> Timestamp {
-        let (ahead, passed) = match real_ms.checked_sub(self.epoch_ms) {
-            Some(passed) => (true, passed),
+        let (is_after_epoch, elapsed) = match real_ms.checked_sub(self.epoch_ms) {
+            Some(elapsed) => (true, elapsed),
             None => (false, self.epoch_ms - real_ms),
         };
-        let passed = self.scaled(passed);
-        Timestamp(if ahead {
-            self.origin.0.saturating_add(passed)
+        let elapsed = self.scaled(elapsed);
+        Timestamp(if is_after_epoch {
+            self.origin.0.saturating_add(elapsed)
         } else {
-            self.origin.0.saturating_sub(passed)
+            self.origin.0.saturating_sub(elapsed)
         })
     }
 
@@ -50,10 +50,10 @@ impl PortClock {
     #[must_use]
     pub fn real_nanos(&self, at: Timestamp) -> u64 {
         let port_ms = at.0 as f64 - self.origin.0 as f64;
-        let passed = port_ms / self.speed * 1e6;
+        let elapsed_nanos = port_ms / self.speed * 1e6;
         match self.speed == 1.0 {
             true => (at.0.saturating_sub(self.origin.0) + self.epoch_ms).saturating_mul(1_000_000),
-            false => (self.epoch_ms as f64 * 1e6 + passed) as u64,
+            false => (self.epoch_ms as f64 * 1e6 + elapsed_nanos) as u64,
         }
     }
 
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn time_beyond_what_can_be_said_stays_at_the_end() {
+    fn out_of_range_times_saturate() {
         let clock = PortClock {
             origin: Timestamp(5_000),
             epoch_ms: 1_000,

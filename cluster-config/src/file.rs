@@ -8,39 +8,40 @@ use portcullis_domain::text_file;
 use toml::de::DeTable;
 
 use crate::error::{ConfigError, Problem};
-use crate::origin::Places;
+use crate::origin::LineIndex;
 use crate::tree::{Fields, locate_table};
 
 /// Prevents memory exhaustion if the path points to the wrong file.
-const LONGEST: u64 = 1 << 20;
+const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Reads and parses a file.
 pub(crate) fn read(path: &Path) -> Result<Fields, ConfigError> {
-    let failed = |source| ConfigError::Read {
+    let read_error = |source| ConfigError::Read {
         path: path.to_owned(),
         source,
     };
     let mut bytes = Vec::new();
     File::open(path)
-        .and_then(|file| file.take(LONGEST + 1).read_to_end(&mut bytes))
-        .map_err(failed)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > LONGEST) {
-        return Err(failed(io::Error::new(
+        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(read_error)?;
+    if u64::try_from(bytes.len()).is_ok_and(|length| length > FILE_BYTES_MAX) {
+        return Err(read_error(io::Error::new(
             io::ErrorKind::InvalidData,
             "the file exceeds the limit of 1 MiB: check that it is a configuration file",
         )));
     }
-    let text = text_file::decode(&bytes).map_err(|error| failed(io::Error::new(io::ErrorKind::InvalidData, error)))?;
+    let text =
+        text_file::decode(&bytes).map_err(|error| read_error(io::Error::new(io::ErrorKind::InvalidData, error)))?;
     parse(path, &text)
 }
 
 /// Parses the text of a file; `path` is only for messages.
 pub(crate) fn parse(path: &Path, text: &str) -> Result<Fields, ConfigError> {
-    let places = Places::new(path, text);
+    let line_index = LineIndex::new(path, text);
     match DeTable::parse(text) {
-        Ok(table) => Ok(locate_table(table.get_ref(), &|span| places.at(span.start))),
+        Ok(table) => Ok(locate_table(table.get_ref(), &|span| line_index.origin_at(span.start))),
         Err(error) => Err(ConfigError::Invalid(vec![Problem {
-            origin: Some(places.at(error.span().map_or(0, |span| span.start))),
+            origin: Some(line_index.origin_at(error.span().map_or(0, |span| span.start))),
             key: String::new(),
             value: None,
             what: format!("not valid TOML: {}", error.message().trim()),

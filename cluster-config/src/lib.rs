@@ -33,11 +33,17 @@ mod tree;
 mod validate;
 mod validator;
 
+#[doc(hidden)]
+pub use self::DetectorFault as Wrong;
+#[doc(hidden)]
+pub use self::FaultAction as Does;
+#[doc(hidden)]
+pub use self::FaultTarget as On;
 pub use clock::PortClock;
 pub use daily::DailyTime;
 pub use drill::{
-    Does, DrillFile, DrillFileError, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SHIPPED_DRILLS,
-    SimulatedLanes, Steady, Wrong, drill_from_toml,
+    DetectorFault, DrillFile, DrillFileError, FAULT_ALARMS, FaultAction, FaultTarget, Guards, Holds, Load, Moment,
+    PlannedFault, SHIPPED_DRILLS, SimulatedLanes, Steady, drill_from_toml,
 };
 pub use error::{ConfigError, Problem};
 pub use load::{Loaded, lanes_of};

@@ -10,13 +10,13 @@ use serde::Deserialize;
 use crate::check::check_table;
 use crate::error::{ConfigError, Problem};
 use crate::file;
-use crate::merge::{complete, overlay, settings};
+use crate::merge::{apply_defaults, collect_settings, overlay};
 use crate::node_config::NodeConfig;
 use crate::origin::Setting;
 use crate::overlay::{from_environment, from_overrides};
 use crate::schema::FILE;
 use crate::shape::Shape;
-use crate::tree::{Fields, plain_table};
+use crate::tree::{Fields, to_toml_table};
 use crate::validate::validate;
 
 /// A configuration together with the origin of each value.
@@ -44,13 +44,13 @@ impl Loaded {
         env: impl Iterator<Item = (String, String)>,
         overrides: &[String],
     ) -> Result<Self, ConfigError> {
-        let written = file.map_or_else(|| Ok(Fields::new()), file::read)?;
-        Self::over(written, env, overrides)
+        let file_layer = file.map_or_else(|| Ok(Fields::new()), file::read)?;
+        Self::from_layers(file_layer, env, overrides)
     }
 
     /// Applies the environment and overrides on top of the parsed file, then adds defaults and validates the result.
-    pub(crate) fn over(
-        written: Fields,
+    pub(crate) fn from_layers(
+        file_layer: Fields,
         env: impl Iterator<Item = (String, String)>,
         overrides: &[String],
     ) -> Result<Self, ConfigError> {
@@ -58,21 +58,21 @@ impl Loaded {
         let from_environment = from_environment(env, &mut problems);
         let from_overrides = from_overrides(overrides, &mut problems);
         let mut fields = Fields::new();
-        for layer in [written, from_environment, from_overrides] {
+        for layer in [file_layer, from_environment, from_overrides] {
             overlay(&mut fields, check_table(&FILE, "", layer, &mut problems));
         }
-        done(&mut problems)?;
-        complete(&FILE, "", &mut fields, None, &mut problems);
-        done(&mut problems)?;
+        finish_stage(&mut problems)?;
+        apply_defaults(&FILE, "", &mut fields, None, &mut problems);
+        finish_stage(&mut problems)?;
         let mut flat = Vec::new();
-        settings(&FILE, "", &fields, &mut flat);
-        let shape = Shape::deserialize(plain_table(&fields)).map_err(|error| {
-            let what = error.to_string().trim().to_owned();
+        collect_settings(&FILE, "", &fields, &mut flat);
+        let shape = Shape::deserialize(to_toml_table(&fields)).map_err(|error| {
+            let message = error.to_string().trim().to_owned();
             ConfigError::Invalid(vec![Problem {
                 origin: None,
                 key: String::new(),
                 value: None,
-                what,
+                what: message,
             }])
         })?;
         let config = validate(shape, &flat).map_err(ConfigError::Invalid)?;
@@ -81,7 +81,7 @@ impl Loaded {
 }
 
 /// Fails if the current stage found problems, because later stages would only report follow-on errors.
-fn done(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
+fn finish_stage(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
     if problems.is_empty() {
         Ok(())
     } else {
@@ -94,11 +94,11 @@ fn done(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
 /// # Errors
 /// Fails like [`Loaded::load`], but validates only the lanes.
 pub fn lanes_of(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
-    let mut written = file::read(file)?;
-    written.retain(|key, _| key == "lanes");
+    let mut file_layer = file::read(file)?;
+    file_layer.retain(|key, _| key == "lanes");
     // Use a placeholder joining node, so that checking the lanes' node ids is left to the cluster.
     let node = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
-    Ok(Loaded::over(written, std::iter::empty(), &node)?.config.lanes)
+    Ok(Loaded::from_layers(file_layer, std::iter::empty(), &node)?.config.lanes)
 }
 
 impl NodeConfig {
@@ -140,14 +140,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_damaged_file_is_loaded_or_refused_but_never_panics(
+        fn loading_a_corrupt_file_never_panics(
             at in 0..EXAMPLE.len(), removed in 0..40_usize, inserted in "[ -~\n]{0,6}",
         ) {
             let boundary = |at: usize| (at..).find(|at| EXAMPLE.is_char_boundary(*at)).unwrap_or(EXAMPLE.len());
             let (from, to) = (boundary(at), boundary((at + removed).min(EXAMPLE.len())));
             let text = format!("{}{inserted}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
             let loaded = file::parse(Path::new("damaged.toml"), &text)
-                .and_then(|fields| Loaded::over(fields, std::iter::empty(), &[]));
+                .and_then(|fields| Loaded::from_layers(fields, std::iter::empty(), &[]));
             if let Err(error) = loaded {
                 prop_assert!(!error.problems().is_empty());
                 prop_assert!(error.problems().iter().all(|problem| !problem.what.is_empty()));
@@ -155,10 +155,10 @@ mod tests {
         }
 
         #[test]
-        fn any_override_is_taken_or_refused_but_never_panics(key in "[a-z._\\[\\]0-9]{0,20}", value in "\\PC{0,20}") {
-            let _ = Loaded::over(Fields::new(), std::iter::empty(), &[format!("{key}={value}")]);
+        fn arbitrary_overrides_never_panic(key in "[a-z._\\[\\]0-9]{0,20}", value in "\\PC{0,20}") {
+            let _ = Loaded::from_layers(Fields::new(), std::iter::empty(), &[format!("{key}={value}")]);
             let variable = format!("PORTCULLIS_{}", key.to_uppercase());
-            let _ = Loaded::over(Fields::new(), std::iter::once((variable, value)), &[]);
+            let _ = Loaded::from_layers(Fields::new(), std::iter::once((variable, value)), &[]);
         }
     }
 }

@@ -2,9 +2,9 @@
 
 use toml::de::DeValue;
 
-use crate::check::at;
+use crate::check::item_path;
 use crate::error::Problem;
-use crate::origin::{Origin, Setting, variable_of};
+use crate::origin::{Origin, Setting, env_var_name};
 use crate::table::{Kind, Preset, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
@@ -16,7 +16,7 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
                 Some(Field {
                     value:
                         Located {
-                            value: Value::Table(below),
+                            value: Value::Table(base_table),
                             ..
                         },
                     ..
@@ -24,12 +24,12 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
                 Field {
                     value:
                         Located {
-                            value: Value::Table(above),
+                            value: Value::Table(top_table),
                             ..
                         },
                     ..
                 },
-            ) => overlay(below, above),
+            ) => overlay(base_table, top_table),
             (_, field) => {
                 base.insert(name, field);
             }
@@ -39,11 +39,11 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
 
 /// Fills in defaults for unset keys and reports missing required keys. `item_origin` is the table's own origin if the
 /// table is a list item.
-pub(crate) fn complete(
+pub(crate) fn apply_defaults(
     table: &'static Table,
     path: &str,
     fields: &mut Fields,
-    whole: Option<&Origin>,
+    item_origin: Option<&Origin>,
     problems: &mut Vec<Problem>,
 ) {
     for key in table.keys {
@@ -52,42 +52,42 @@ pub(crate) fn complete(
             (Kind::Table(inner), _) => {
                 let field = fields
                     .entry(key.name.to_owned())
-                    .or_insert_with(|| by_default(Value::Table(Fields::new())));
-                if let Value::Table(below) = &mut field.value.value {
-                    complete(inner, &path, below, None, problems);
+                    .or_insert_with(|| default_field(Value::Table(Fields::new())));
+                if let Value::Table(children) = &mut field.value.value {
+                    apply_defaults(inner, &path, children, None, problems);
                 }
             }
             (Kind::Tables(inner), _) => {
                 let field = fields
                     .entry(key.name.to_owned())
-                    .or_insert_with(|| by_default(Value::List(Vec::new())));
+                    .or_insert_with(|| default_field(Value::List(Vec::new())));
                 if let Value::List(items) = &mut field.value.value {
                     for (index, item) in items.iter_mut().enumerate() {
-                        if let Value::Table(below) = &mut item.value {
-                            complete(inner, &at(&path, index), below, Some(&item.origin), problems);
+                        if let Value::Table(children) = &mut item.value {
+                            apply_defaults(inner, &item_path(&path, index), children, Some(&item.origin), problems);
                         }
                     }
                 }
             }
             (_, Preset::Value(text)) if !fields.contains_key(key.name) => {
-                fields.insert(key.name.to_owned(), by_default(preset(text)));
+                fields.insert(key.name.to_owned(), default_field(parse_preset(text)));
             }
             (kind, Preset::Required) if !fields.contains_key(key.name) => {
                 let expected = kind.expected();
-                let what = match whole {
+                let message = match item_origin {
                     Some(_) => format!("required in each {}: expected {expected}", table.heading()),
                     None => format!(
                         "required but not set: expected {expected}. Set it in {} of the file, as {}, or with \
                          --set {path}=...",
                         table.heading(),
-                        variable_of(&path)
+                        env_var_name(&path)
                     ),
                 };
                 problems.push(Problem {
-                    origin: whole.cloned(),
+                    origin: item_origin.cloned(),
                     key: path,
                     value: None,
-                    what,
+                    what: message,
                 });
             }
             _ => {}
@@ -95,7 +95,7 @@ pub(crate) fn complete(
     }
 }
 
-fn by_default(value: Value) -> Field {
+fn default_field(value: Value) -> Field {
     Field {
         key: Origin::Default,
         value: Located {
@@ -106,7 +106,7 @@ fn by_default(value: Value) -> Field {
 }
 
 /// Parses a default value as TOML, falling back to a plain string.
-fn preset(text: &str) -> Value {
+fn parse_preset(text: &str) -> Value {
     match DeValue::parse(text) {
         Ok(value) => locate(&value, &|_| Origin::Default).value,
         Err(_) => Value::Text(text.to_owned()),
@@ -114,18 +114,18 @@ fn preset(text: &str) -> Value {
 }
 
 /// Appends every key of the merged tree to `out`, with its value and origin, in schema order.
-pub(crate) fn settings(table: &'static Table, path: &str, fields: &Fields, out: &mut Vec<Setting>) {
+pub(crate) fn collect_settings(table: &'static Table, path: &str, fields: &Fields, out: &mut Vec<Setting>) {
     for key in table.keys {
         let Some(field) = fields.get(key.name) else {
             continue;
         };
         let path = join(path, key.name);
         match (key.kind, &field.value.value) {
-            (Kind::Table(inner), Value::Table(below)) => settings(inner, &path, below, out),
+            (Kind::Table(inner), Value::Table(children)) => collect_settings(inner, &path, children, out),
             (Kind::Tables(inner), Value::List(items)) if !items.is_empty() => {
                 for (index, item) in items.iter().enumerate() {
-                    if let Value::Table(below) = &item.value {
-                        settings(inner, &at(&path, index), below, out);
+                    if let Value::Table(children) = &item.value {
+                        collect_settings(inner, &item_path(&path, index), children, out);
                     }
                 }
             }
@@ -148,9 +148,9 @@ mod tests {
     use crate::schema::FILE;
 
     #[test]
-    fn every_default_is_of_its_type_and_in_its_range() {
+    fn all_defaults_pass_validation() {
         let (mut fields, mut problems) = (Fields::new(), Vec::new());
-        complete(&FILE, "", &mut fields, None, &mut problems);
+        apply_defaults(&FILE, "", &mut fields, None, &mut problems);
         let missing: Vec<_> = problems.iter().map(|problem| problem.key.as_str()).collect();
         assert_eq!(missing, ["node.data_dir"]);
         problems.clear();

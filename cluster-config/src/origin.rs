@@ -26,9 +26,9 @@ pub enum Origin {
 
 impl Origin {
     /// Formats `key` in the syntax of this origin's layer, so that users can copy a suggestion verbatim.
-    pub(crate) fn spell(&self, key: &str) -> String {
+    pub(crate) fn format_key(&self, key: &str) -> String {
         match self {
-            Self::Environment(_) => variable_of(key),
+            Self::Environment(_) => env_var_name(key),
             Self::Default | Self::File { .. } | Self::Override(_) => key.to_owned(),
         }
     }
@@ -57,35 +57,35 @@ pub struct Setting {
 }
 
 /// The prefix of configuration environment variables.
-pub(crate) const PREFIX: &str = "PORTCULLIS_";
+pub(crate) const ENV_PREFIX: &str = "PORTCULLIS_";
 
 /// Returns the name of the environment variable that sets `key`.
-pub(crate) fn variable_of(key: &str) -> String {
-    format!("{PREFIX}{}", key.replace('.', "__").to_ascii_uppercase())
+pub(crate) fn env_var_name(key: &str) -> String {
+    format!("{ENV_PREFIX}{}", key.replace('.', "__").to_ascii_uppercase())
 }
 
 /// Maps byte offsets in a file to lines and columns.
-pub(crate) struct Places {
+pub(crate) struct LineIndex {
     path: Arc<Path>,
-    starts: Vec<usize>,
+    line_starts: Vec<usize>,
     text: Arc<str>,
 }
 
-impl Places {
+impl LineIndex {
     pub(crate) fn new(path: &Path, text: &str) -> Self {
-        let starts = std::iter::once(0)
+        let line_starts = std::iter::once(0)
             .chain(text.match_indices('\n').map(|(at, _)| at + 1))
             .collect();
         Self {
             path: PathBuf::from(path).into(),
-            starts,
+            line_starts,
             text: text.into(),
         }
     }
 
-    pub(crate) fn at(&self, offset: usize) -> Origin {
-        let line = self.starts.partition_point(|start| *start <= offset).max(1);
-        let start = self.starts.get(line - 1).copied().unwrap_or(0);
+    pub(crate) fn origin_at(&self, offset: usize) -> Origin {
+        let line = self.line_starts.partition_point(|start| *start <= offset).max(1);
+        let start = self.line_starts.get(line - 1).copied().unwrap_or(0);
         // Count characters rather than bytes, as editors do.
         let column = self.text.get(start..offset).map_or(0, |before| before.chars().count()) + 1;
         Origin::File {

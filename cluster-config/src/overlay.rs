@@ -7,9 +7,9 @@ use toml::de::DeValue;
 
 use crate::error::Problem;
 use crate::merge::overlay;
-use crate::origin::{Origin, PREFIX};
+use crate::origin::{ENV_PREFIX, Origin};
 use crate::schema::FILE;
-use crate::suggest::unknown;
+use crate::suggest::unknown_key;
 use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
@@ -40,7 +40,7 @@ pub const OTHER_VARIABLES: &[&str] = &[
 pub fn environment() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))
-        .filter(|(name, _)| name.starts_with(PREFIX))
+        .filter(|(name, _)| name.starts_with(ENV_PREFIX))
 }
 
 /// Builds the environment layer, ignoring variables that do not start with `PORTCULLIS_`.
@@ -48,35 +48,35 @@ pub(crate) fn from_environment(
     variables: impl Iterator<Item = (String, String)>,
     problems: &mut Vec<Problem>,
 ) -> Fields {
-    let others: Vec<String> = OTHER_VARIABLES
+    let extra_suggestions: Vec<String> = OTHER_VARIABLES
         .iter()
-        .map(|name| name[PREFIX.len()..].to_ascii_lowercase())
+        .map(|name| name[ENV_PREFIX.len()..].to_ascii_lowercase())
         .collect();
-    let others: Vec<&str> = others.iter().map(String::as_str).collect();
+    let extra_suggestions: Vec<&str> = extra_suggestions.iter().map(String::as_str).collect();
     // Sort the variables to make the result deterministic.
     let variables: BTreeMap<String, String> = variables.collect();
     let mut layer = Fields::new();
     for (variable, text) in &variables {
-        let Some(name) = variable.strip_prefix(PREFIX) else {
+        let Some(name) = variable.strip_prefix(ENV_PREFIX) else {
             continue;
         };
         // Ignore `PORTCULLIS_PORT` from Docker Compose, which is a port number. Kubernetes sets it to an address.
-        let of_compose = name == "PORT" && text.parse::<u16>().is_ok();
-        if OTHER_VARIABLES.contains(&variable.as_str()) || of_compose {
+        let is_compose_port = name == "PORT" && text.parse::<u16>().is_ok();
+        if OTHER_VARIABLES.contains(&variable.as_str()) || is_compose_port {
             continue;
         }
         let key = name.to_ascii_lowercase().replace("__", ".");
         let origin = Origin::Environment(variable.as_str().into());
-        if let Some(what) = misnamed(name) {
+        if let Some(message) = variable_name_error(name) {
             problems.push(Problem {
                 origin: Some(origin),
                 key: String::new(),
                 value: None,
-                what,
+                what: message,
             });
             continue;
         }
-        match entry(&key, text, &origin, &others) {
+        match single_key_layer(&key, text, &origin, &extra_suggestions) {
             Ok(fields) => overlay(&mut layer, fields),
             Err(problem) => problems.push(problem),
         }
@@ -85,18 +85,18 @@ pub(crate) fn from_environment(
 }
 
 /// Returns an error message if the variable name contains lower case or appears to be injected by Kubernetes.
-fn misnamed(name: &str) -> Option<String> {
+fn variable_name_error(name: &str) -> Option<String> {
     if name.chars().any(|c| c.is_ascii_lowercase()) {
         return Some(format!(
-            "not a key: variable names must be upper case, as in {PREFIX}{}",
+            "not a key: variable names must be upper case, as in {ENV_PREFIX}{}",
             name.to_ascii_uppercase()
         ));
     }
-    let linked = format!("_{name}");
-    let by_kubernetes = ["_SERVICE_HOST", "_SERVICE_PORT", "_PORT_"]
+    let suffix = format!("_{name}");
+    let is_service_link = ["_SERVICE_HOST", "_SERVICE_PORT", "_PORT_"]
         .iter()
-        .any(|part| linked.contains(part));
-    if !name.contains("__") && (by_kubernetes || linked.ends_with("_PORT")) {
+        .any(|part| suffix.contains(part));
+    if !name.contains("__") && (is_service_link || suffix.ends_with("_PORT")) {
         return Some(
             "not a key: Kubernetes sets such variables for a Service whose name begins with portcullis; \
              set enableServiceLinks: false in the pod"
@@ -120,7 +120,7 @@ pub(crate) fn from_overrides(overrides: &[String], problems: &mut Vec<Problem>) 
             continue;
         };
         let key = key.trim();
-        match entry(key, value, &Origin::Override(key.into()), &[]) {
+        match single_key_layer(key, value, &Origin::Override(key.into()), &[]) {
             Ok(fields) => overlay(&mut layer, fields),
             Err(problem) => problems.push(problem),
         }
@@ -129,9 +129,9 @@ pub(crate) fn from_overrides(overrides: &[String], problems: &mut Vec<Problem>) 
 }
 
 /// Builds a layer that sets only `key`.
-fn entry(key: &str, text: &str, origin: &Origin, others: &[&str]) -> Result<Fields, Problem> {
+fn single_key_layer(key: &str, text: &str, origin: &Origin, extra_suggestions: &[&str]) -> Result<Fields, Problem> {
     let names: Vec<&str> = key.split('.').collect();
-    let value = value_at(&FILE, "", &names, text, origin, others)?;
+    let value = value_at(&FILE, "", &names, text, origin, extra_suggestions)?;
     let nested = names.iter().rev().fold(value, |value, name| {
         let field = Field {
             key: origin.clone(),
@@ -155,46 +155,44 @@ fn value_at(
     names: &[&str],
     text: &str,
     origin: &Origin,
-    others: &[&str],
+    extra_suggestions: &[&str],
 ) -> Result<Located, Problem> {
-    let (name, below) = names
-        .split_first()
-        .map_or(("", &[][..]), |(name, below)| (*name, below));
-    let others = if path.is_empty() && below.is_empty() {
-        others
+    let (name, rest) = names.split_first().map_or(("", &[][..]), |(name, rest)| (*name, rest));
+    let extra_suggestions = if path.is_empty() && rest.is_empty() {
+        extra_suggestions
     } else {
         &[]
     };
     let key = table
         .key(name)
-        .ok_or_else(|| unknown(table, path, name, origin, others))?;
+        .ok_or_else(|| unknown_key(table, path, name, origin, extra_suggestions))?;
     let path = join(path, name);
-    let refuse = |what: String| Problem {
+    let problem = |message: String| Problem {
         origin: Some(origin.clone()),
         key: path.clone(),
         value: None,
-        what,
+        what: message,
     };
     match key.kind {
-        Kind::Table(inner) if below.is_empty() => {
+        Kind::Table(inner) if rest.is_empty() => {
             let known: Vec<_> = inner
                 .keys
                 .iter()
-                .map(|key| origin.spell(&join(&path, key.name)))
+                .map(|key| origin.format_key(&join(&path, key.name)))
                 .collect();
-            Err(refuse(format!("is a table; set one of {}", known.join(", "))))
+            Err(problem(format!("is a table; set one of {}", known.join(", "))))
         }
-        Kind::Table(inner) => value_at(inner, &path, below, text, origin, others),
-        Kind::Tables(_) if !below.is_empty() => Err(refuse(format!(
+        Kind::Table(inner) => value_at(inner, &path, rest, text, origin, extra_suggestions),
+        Kind::Tables(_) if !rest.is_empty() => Err(problem(format!(
             "is a list and must be set as a whole: {}='[{{ id = 1, ... }}]'",
-            origin.spell(&path)
+            origin.format_key(&path)
         ))),
-        _ if !below.is_empty() => Err(refuse("is a value and has no keys of its own".to_owned())),
-        kind => read(kind, text, origin).map_err(|why| {
-            let value = Some(Value::Text(text.to_owned()).short());
+        _ if !rest.is_empty() => Err(problem("is a value and has no keys of its own".to_owned())),
+        kind => parse_value(kind, text, origin).map_err(|reason| {
+            let value = Some(Value::Text(text.to_owned()).to_truncated_string());
             Problem {
                 value,
-                ..refuse(format!("expected {} as TOML: {why}", kind.expected()))
+                ..problem(format!("expected {} as TOML: {reason}", kind.expected()))
             }
         }),
     }
@@ -202,17 +200,17 @@ fn value_at(
 
 /// Parses `text` as a value of `kind`. Strings may be quoted or unquoted, and all other kinds are TOML. Invalid TOML is
 /// returned as a string so that the type check reports it, except for lists, where the parser's error is more helpful.
-fn read(kind: Kind, text: &str, origin: &Origin) -> Result<Located, String> {
-    let place = |_: std::ops::Range<usize>| origin.clone();
+fn parse_value(kind: Kind, text: &str, origin: &Origin) -> Result<Located, String> {
+    let origin_of = |_: std::ops::Range<usize>| origin.clone();
     let plain = || Located {
         value: Value::Text(text.to_owned()),
         origin: origin.clone(),
     };
     let parsed = DeValue::parse(text.trim());
     match (kind, parsed) {
-        (Kind::Text | Kind::Word(_), Ok(value)) if value.get_ref().is_str() => Ok(locate(&value, &place)),
+        (Kind::Text | Kind::Word(_), Ok(value)) if value.get_ref().is_str() => Ok(locate(&value, &origin_of)),
         (Kind::Text | Kind::Word(_), _) => Ok(plain()),
-        (_, Ok(value)) => Ok(locate(&value, &place)),
+        (_, Ok(value)) => Ok(locate(&value, &origin_of)),
         (Kind::Numbers | Kind::Texts | Kind::Tables(_), Err(error)) => Err(error.message().trim().to_owned()),
         (_, Err(_)) => Ok(plain()),
     }

@@ -48,33 +48,34 @@ impl FromStr for PeerAddress {
     type Err = InvalidId;
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
-        let bad = |why: &str| InvalidId {
+        let invalid = |reason: &str| InvalidId {
             what: "address",
             value: text.chars().take(40).collect(),
-            why: why.to_owned(),
+            why: reason.to_owned(),
         };
         if text.contains("://") {
-            return Err(bad("expected host:port without a scheme, such as 127.0.0.1:7401"));
+            return Err(invalid("expected host:port without a scheme, such as 127.0.0.1:7401"));
         }
         let (host, port) = text
             .rsplit_once(':')
-            .ok_or_else(|| bad("expected host:port, such as 127.0.0.1:7401"))?;
+            .ok_or_else(|| invalid("expected host:port, such as 127.0.0.1:7401"))?;
         let port = match port.parse() {
-            Ok(0) | Err(_) => return Err(bad("the port is not a number from 1 to 65535")),
+            Ok(0) | Err(_) => return Err(invalid("the port is not a number from 1 to 65535")),
             Ok(port) => port,
         };
-        let named = || !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c));
-        let bracketed = || {
+        let is_name_or_ipv4 =
+            || !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c));
+        let is_bracketed_ipv6 = || {
             let inner = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
             inner.is_some_and(|inner| inner.parse::<Ipv6Addr>().is_ok())
         };
-        if named() || bracketed() {
+        if is_name_or_ipv4() || is_bracketed_ipv6() {
             Ok(Self {
                 host: host.to_owned(),
                 port,
             })
         } else {
-            Err(bad(
+            Err(invalid(
                 "the host is neither a name, nor an IPv4 address, nor an IPv6 address in brackets",
             ))
         }
@@ -86,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_prints_what_it_was_read_from() {
+    fn addresses_round_trip() {
         for text in ["127.0.0.1:7401", "[::1]:7401", "node-1.port.example:1"] {
             assert_eq!(text.parse::<PeerAddress>().unwrap().to_string(), text);
         }
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_dialled_is_refused() {
+    fn invalid_addresses_are_rejected() {
         for text in [
             "",
             "a",

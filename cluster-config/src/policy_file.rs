@@ -107,7 +107,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use watch::WatchEntry;
 
-const COMMODITY: &str = "hs:";
+const COMMODITY_SCOPE_PREFIX: &str = "hs:";
 
 /// The shipped policy for lanes with every detector, trained on simulated lanes.
 const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
@@ -116,9 +116,9 @@ const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 const SELECTIVE: &str = include_str!("../policies/selective.toml");
 
 /// The shipped models. The first two score manifests, and the third scores X-ray images.
-const NARCOTICS: &[u8] = include_bytes!("../models/narcotics.model");
-const UNDECLARED: &[u8] = include_bytes!("../models/undeclared.model");
-const IMAGES: &[u8] = include_bytes!("../models/images.model");
+const NARCOTICS_MODEL: &[u8] = include_bytes!("../models/narcotics.model");
+const UNDECLARED_MODEL: &[u8] = include_bytes!("../models/undeclared.model");
+const IMAGE_MODEL: &[u8] = include_bytes!("../models/images.model");
 
 /// An error in a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -146,7 +146,7 @@ pub enum PolicyFileError {
 
 impl PolicyFileError {
     /// Appends an alternative to the list of allowed values.
-    fn or(mut self, alternative: &str) -> Self {
+    fn or_expected(mut self, alternative: &str) -> Self {
         if let Self::Word { expected, .. } = &mut self {
             *expected = format!("{expected}, or {alternative}");
         }
@@ -253,10 +253,10 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     let kinds: Vec<SensorKind> = kinds.collect::<Result<_, _>>()?;
     // Validate these keys first, because the code below would silently skip unknown families.
     for key in file.manifest_models.keys() {
-        family(&format!("manifest_models.{key}"), key)?;
+        parse_family(&format!("manifest_models.{key}"), key)?;
     }
     let coefficients = file.coefficients.iter().map(|(key, &permille)| {
-        let modality = any_modality(&format!("coefficients.{key}"), key, &kinds)?;
+        let modality = parse_any_modality(&format!("coefficients.{key}"), key, &kinds)?;
         Ok(Coefficient { modality, permille })
     });
     let families = file.families.iter().map(|(key, entry)| {
@@ -268,7 +268,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .find(|one| one.name() == key);
         let family = match listed {
             Some(listed) => *listed,
-            None => family(&path, key).map_err(|error| error.or("a family that a sensor kind lists"))?,
+            None => parse_family(&path, key).map_err(|error| error.or_expected("a family that a sensor kind lists"))?,
         };
         Ok(FamilyRule {
             family,
@@ -280,32 +280,32 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     let families: Vec<FamilyRule> = families.collect::<Result<_, PolicyFileError>>()?;
     let (custom_families, families) = families.into_iter().partition(|rule| rule.family.custom().is_some());
     let maximum_ages = file.maximum_ages.iter().map(|(key, &seconds)| {
-        let modality = any_modality(&format!("maximum_ages.{key}"), key, &kinds)?;
+        let modality = parse_any_modality(&format!("maximum_ages.{key}"), key, &kinds)?;
         Ok(MaximumAge { modality, seconds })
     });
     let manifest_models = ThreatFamily::ALL.into_iter().filter_map(|family| {
-        let model = digest(
+        let model = parse_digest(
             &format!("manifest_models.{family}"),
             file.manifest_models.get(family.as_str())?,
         );
         Some(model.map(|model| ManifestModel { family, model }))
     });
-    let required = file.required.iter().enumerate().map(|(at, entry)| {
+    let required = file.required.iter().enumerate().map(|(index, entry)| {
         Ok(Requirement {
-            modality: any_modality(&format!("required[{at}].modality"), &entry.modality, &kinds)?,
-            scope: scope(&format!("required[{at}].scope"), &entry.scope)?,
+            modality: parse_any_modality(&format!("required[{index}].modality"), &entry.modality, &kinds)?,
+            scope: parse_scope(&format!("required[{index}].scope"), &entry.scope)?,
             degraded_is_enough: entry.degraded_is_enough,
-            otherwise: tier(&format!("required[{at}].otherwise"), &entry.otherwise)?,
+            otherwise: parse_tier(&format!("required[{index}].otherwise"), &entry.otherwise)?,
         })
     });
-    let findings = file.findings.iter().enumerate().map(|(at, entry)| {
+    let findings = file.findings.iter().enumerate().map(|(index, entry)| {
         let code = entry.code.parse().map_err(|_| PolicyFileError::Word {
-            key: format!("findings[{at}].code"),
+            key: format!("findings[{index}].code"),
             value: entry.code.clone(),
             expected: "the code of a finding, such as NEUTRON_ALARM".to_owned(),
         });
         let code: FindingCode = code?;
-        let tier = tier(&format!("findings[{at}].tier"), &entry.tier)?;
+        let tier = parse_tier(&format!("findings[{index}].tier"), &entry.tier)?;
         Ok(FindingRule { code, tier })
     });
     let StoppingEntry {
@@ -341,17 +341,17 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
             .two_officers
             .iter()
             .enumerate()
-            .map(|(at, entry)| {
+            .map(|(index, entry)| {
                 Ok(TwoOfficers {
-                    concluded: tier(&format!("two_officers[{at}].concluded"), &entry.concluded)?,
-                    ruling: ruling(&format!("two_officers[{at}].ruling"), &entry.ruling)?,
+                    concluded: parse_tier(&format!("two_officers[{index}].concluded"), &entry.concluded)?,
+                    ruling: parse_ruling(&format!("two_officers[{index}].ruling"), &entry.ruling)?,
                 })
             })
             .collect::<Result<_, _>>()?,
         image_model: file
             .image_model
             .as_deref()
-            .map(|model| digest("image_model", model))
+            .map(|model| parse_digest("image_model", model))
             .transpose()?,
         look_again: file.look_again.as_ref().map(LookAgainEntry::read).transpose()?,
         exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
@@ -397,7 +397,7 @@ pub fn selective_policy() -> Result<Policy, PolicyFileError> {
 /// Returns the models that the shipped policy references by digest. They were trained on declarations and images from
 /// the simulated port (`portcullis risk train --simulated`, `portcullis risk train-images` and `train-exports`).
 pub fn shipped_models() -> [&'static [u8]; 3] {
-    [NARCOTICS, UNDECLARED, IMAGES]
+    [NARCOTICS_MODEL, UNDECLARED_MODEL, IMAGE_MODEL]
 }
 
 /// Serialises a policy as TOML.
@@ -434,7 +434,7 @@ impl From<&Policy> for PolicyFile {
                     scope: match &requirement.scope {
                         Scope::Every => "every".to_owned(),
                         Scope::Laden => "laden".to_owned(),
-                        Scope::Commodity(prefix) => format!("{COMMODITY}{prefix}"),
+                        Scope::Commodity(prefix) => format!("{COMMODITY_SCOPE_PREFIX}{prefix}"),
                     },
                     degraded_is_enough: requirement.degraded_is_enough,
                     otherwise: requirement.otherwise.to_string(),
@@ -501,25 +501,25 @@ impl From<&Policy> for PolicyFile {
     }
 }
 
-fn modality(key: &str, word: &str) -> Result<Modality, PolicyFileError> {
+fn parse_modality(key: &str, word: &str) -> Result<Modality, PolicyFileError> {
     let found = Modality::ALL.into_iter().find(|modality| modality.as_str() == word);
-    found.ok_or_else(|| unknown(key, word, Modality::ALL.map(Modality::as_str)))
+    found.ok_or_else(|| unknown_value(key, word, Modality::ALL.map(Modality::as_str)))
 }
 
 /// Parses a built-in modality or a sensor kind defined in the same file.
-fn any_modality(key: &str, word: &str, kinds: &[SensorKind]) -> Result<Modality, PolicyFileError> {
+fn parse_any_modality(key: &str, word: &str, kinds: &[SensorKind]) -> Result<Modality, PolicyFileError> {
     match kinds.iter().find(|kind| kind.name.as_str() == word) {
         Some(kind) => Ok(kind.modality()),
-        None => modality(key, word).map_err(|error| error.or("a name under [sensor_kinds]")),
+        None => parse_modality(key, word).map_err(|error| error.or_expected("a name under [sensor_kinds]")),
     }
 }
 
-fn family(key: &str, word: &str) -> Result<ThreatFamily, PolicyFileError> {
+fn parse_family(key: &str, word: &str) -> Result<ThreatFamily, PolicyFileError> {
     let found = ThreatFamily::ALL.into_iter().find(|family| family.as_str() == word);
-    found.ok_or_else(|| unknown(key, word, ThreatFamily::ALL.map(ThreatFamily::as_str)))
+    found.ok_or_else(|| unknown_value(key, word, ThreatFamily::ALL.map(ThreatFamily::as_str)))
 }
 
-fn digest(key: &str, text: &str) -> Result<Digest, PolicyFileError> {
+fn parse_digest(key: &str, text: &str) -> Result<Digest, PolicyFileError> {
     text.parse().map_err(|_| PolicyFileError::Word {
         key: key.to_owned(),
         value: text.to_owned(),
@@ -527,53 +527,53 @@ fn digest(key: &str, text: &str) -> Result<Digest, PolicyFileError> {
     })
 }
 
-fn tier(key: &str, word: &str) -> Result<Tier, PolicyFileError> {
+fn parse_tier(key: &str, word: &str) -> Result<Tier, PolicyFileError> {
     const TIERS: [Tier; 3] = [Tier::Release, Tier::Review, Tier::Exam];
     let found = TIERS.into_iter().find(|tier| tier.as_str() == word);
-    found.ok_or_else(|| unknown(key, word, TIERS.map(Tier::as_str)))
+    found.ok_or_else(|| unknown_value(key, word, TIERS.map(Tier::as_str)))
 }
 
-fn ruling(key: &str, word: &str) -> Result<Ruling, PolicyFileError> {
+fn parse_ruling(key: &str, word: &str) -> Result<Ruling, PolicyFileError> {
     const RULINGS: [Ruling; 3] = [Ruling::Release, Ruling::Hold, Ruling::Seize];
     let found = RULINGS.into_iter().find(|ruling| ruling.as_str() == word);
-    found.ok_or_else(|| unknown(key, word, RULINGS.map(Ruling::as_str)))
+    found.ok_or_else(|| unknown_value(key, word, RULINGS.map(Ruling::as_str)))
 }
 
-fn scope(key: &str, word: &str) -> Result<Scope, PolicyFileError> {
-    match (word, word.strip_prefix(COMMODITY)) {
+fn parse_scope(key: &str, word: &str) -> Result<Scope, PolicyFileError> {
+    match (word, word.strip_prefix(COMMODITY_SCOPE_PREFIX)) {
         ("every", _) => Ok(Scope::Every),
         ("laden", _) => Ok(Scope::Laden),
         (_, Some(prefix)) if !prefix.is_empty() && prefix.bytes().all(|byte| byte.is_ascii_digit()) => {
             Ok(Scope::Commodity(prefix.to_owned()))
         }
-        _ => Err(unknown(key, word, ["every", "laden", "hs:<digits>"])),
+        _ => Err(unknown_value(key, word, ["every", "laden", "hs:<digits>"])),
     }
 }
 
-fn unknown<const N: usize>(key: &str, value: &str, words: [&str; N]) -> PolicyFileError {
+fn unknown_value<const N: usize>(key: &str, value: &str, allowed: [&str; N]) -> PolicyFileError {
     PolicyFileError::Word {
         key: key.to_owned(),
         value: value.to_owned(),
-        expected: format!("one of {}", words.join(", ")),
+        expected: format!("one of {}", allowed.join(", ")),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::rescan::LookAgain;
+    use portcullis_domain::rescan::RescanPolicy;
 
     use super::*;
 
-    fn first() -> String {
+    fn initial_policy_toml() -> String {
         policy_to_toml(&Policy::first()).unwrap()
     }
 
     #[test]
-    fn a_policy_is_the_same_in_every_form_of_text_that_editors_save() {
-        let text = first().replace('\n', "\r\n");
-        let marked = format!("\u{feff}{text}");
-        let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [text.as_bytes(), marked.as_bytes(), &wide] {
+    fn accepts_crlf_bom_and_utf16() {
+        let text = initial_policy_toml().replace('\n', "\r\n");
+        let with_bom = format!("\u{feff}{text}");
+        let utf16: Vec<u8> = with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.as_bytes(), with_bom.as_bytes(), &utf16] {
             assert_eq!(policy_from_toml(bytes).unwrap(), Policy::first());
         }
         let error = policy_from_toml(b"name = \"caf\xe9\"").unwrap_err().to_string();
@@ -581,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn the_policy_for_every_detector_is_sound_and_weighs_all_modalities() {
+    fn all_detectors_policy_is_valid_and_uses_every_modality() {
         let policy = all_detectors_policy().unwrap();
         policy.check().unwrap();
         for modality in Modality::ALL {
@@ -589,21 +589,21 @@ mod tests {
         }
         // The initial policy's finding rules carry over, except for `SubstanceFound`. Harmless ions can mimic a
         // substance, so that finding is judged by its weight.
-        let by_weight = |rule: &&FindingRule| rule.code == FindingCode::SubstanceFound;
-        let first = Policy::first().findings;
-        assert!(first.iter().any(|rule| by_weight(&rule)));
-        for rule in first.iter().filter(|rule| !by_weight(rule)) {
+        let is_judged_by_weight = |rule: &&FindingRule| rule.code == FindingCode::SubstanceFound;
+        let initial_rules = Policy::first().findings;
+        assert!(initial_rules.iter().any(|rule| is_judged_by_weight(&rule)));
+        for rule in initial_rules.iter().filter(|rule| !is_judged_by_weight(rule)) {
             assert!(policy.findings.contains(rule), "{rule:?}");
         }
         assert!(policy.watch.is_some(), "a trained policy must have drift baselines");
         let shipped = shipped_models().map(Digest::of);
-        let named = policy.manifest_models.iter().map(|one| one.model);
-        let named: Vec<Digest> = named.chain(policy.image_model).collect();
-        assert_eq!(named, shipped, "the referenced models must be shipped");
+        let referenced = policy.manifest_models.iter().map(|one| one.model);
+        let referenced: Vec<Digest> = referenced.chain(policy.image_model).collect();
+        assert_eq!(referenced, shipped, "the referenced models must be shipped");
     }
 
     #[test]
-    fn a_policy_that_is_written_reads_back_with_the_same_digest() {
+    fn policy_round_trips_with_the_same_digest() {
         let mut policy = Policy::first();
         policy.required.push(Requirement {
             modality: Modality::Nqr,
@@ -611,26 +611,26 @@ mod tests {
             degraded_is_enough: false,
             otherwise: Tier::Exam,
         });
-        policy.look_again = Some(LookAgain {
+        policy.look_again = Some(RescanPolicy {
             with: Modality::RadiographyAbove,
             from: -20_000,
             lowers: 1_500,
             makes_up_for: Modality::Radiography,
             wait_s: 900,
         });
-        let read = policy_from_toml(&policy_to_toml(&policy).unwrap()).unwrap();
-        assert_eq!(read, policy);
-        assert_eq!(read.digest(), policy.digest());
+        let parsed = policy_from_toml(&policy_to_toml(&policy).unwrap()).unwrap();
+        assert_eq!(parsed, policy);
+        assert_eq!(parsed.digest(), policy.digest());
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_key() {
-        let changed = |from: &str, to: &str| {
-            let text = first();
+    fn errors_report_the_invalid_key() {
+        let error_after_replacing = |from: &str, to: &str| {
+            let text = initial_policy_toml();
             assert!(text.contains(from), "{text}");
             policy_from_toml(&text.replacen(from, to, 1)).unwrap_err().to_string()
         };
-        for (from, to, what) in [
+        for (from, to, expected) in [
             ("scope = \"every\"", "scope = \"some\"", "required[0].scope = \"some\""),
             ("scope = \"every\"", "scope = \"hs:x\"", "every, laden"),
             (
@@ -648,8 +648,8 @@ mod tests {
             ("passes_max = 8\n", "", "missing field `passes_max`"),
             ("passes_max = 8", "passes_max = \"many\"", "line"),
         ] {
-            let error = changed(from, to);
-            assert!(error.contains(what), "{from} -> {to}: {error}");
+            let error = error_after_replacing(from, to);
+            assert!(error.contains(expected), "{from} -> {to}: {error}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::origin::variable_of;
+use crate::origin::env_var_name;
 use crate::overlay::OTHER_VARIABLES;
 use crate::schema::FILE;
 use crate::table::{Kind, Preset, Table};
@@ -17,8 +17,8 @@ pub fn reference() -> String {
         "are used by the command line and the tests: {}.",
         others.join(", ")
     );
-    for table in FILE.all().into_iter().skip(1) {
-        section(table, &mut text);
+    for table in FILE.with_descendants().into_iter().skip(1) {
+        write_section(table, &mut text);
     }
     text
 }
@@ -43,7 +43,7 @@ Unknown keys are refused in every layer. Durations are integers, with the unit i
 
 These variables are not configuration keys; they ";
 
-fn section(table: &Table, text: &mut String) {
+fn write_section(table: &Table, text: &mut String) {
     let _ = write!(text, "\n## `{}`\n\n{}\n\n", table.heading(), table.about);
     text.push_str("| key | value | default | description |\n|---|---|---|---|\n");
     for key in table.keys {
@@ -62,7 +62,7 @@ fn section(table: &Table, text: &mut String) {
         let first = table
             .keys
             .first()
-            .map(|key| variable_of(&table.path_of(key.name)))
+            .map(|key| env_var_name(&table.path_of(key.name)))
             .unwrap_or_default();
         let _ = writeln!(text, "\nEnvironment variables: `{first}` and so on.");
     }

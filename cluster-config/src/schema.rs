@@ -81,8 +81,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_key_says_what_it_is_and_can_be_written_as_a_variable() {
-        for table in FILE.all().into_iter().skip(1) {
+    fn every_key_has_a_description_and_a_valid_env_var_name() {
+        for table in FILE.with_descendants().into_iter().skip(1) {
             assert!(table.about.ends_with('.'), "{}", table.path());
             for key in table.keys {
                 assert!(key.about.ends_with('.'), "{}.{}", table.path(), key.name);

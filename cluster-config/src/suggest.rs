@@ -9,18 +9,25 @@ use crate::table::{Table, join};
 ///
 /// `path` is the table's path, including list indices. `extra_names` are further candidates that are valid in this
 /// config layer but are not keys.
-pub(crate) fn unknown(table: &'static Table, path: &str, name: &str, origin: &Origin, others: &[&str]) -> Problem {
+pub(crate) fn unknown_key(
+    table: &'static Table,
+    path: &str,
+    name: &str,
+    origin: &Origin,
+    extra_names: &[&str],
+) -> Problem {
     let known: Vec<&str> = table.keys.iter().map(|key| key.name).collect();
-    let what = if path.is_empty() {
+    let message = if path.is_empty() {
         "unknown table"
     } else {
         "unknown key"
     };
-    let meant = elsewhere(name)
-        .or_else(|| nearest(name, known.iter().copied().chain(others.iter().copied())).map(|key| join(path, key)));
-    let hint = match meant {
-        Some(key) => format!("{what}; did you mean {}?", origin.spell(&key)),
-        None => format!("{what}."),
+    let suggestion = find_in_other_table(name).or_else(|| {
+        closest_match(name, known.iter().copied().chain(extra_names.iter().copied())).map(|key| join(path, key))
+    });
+    let hint = match suggestion {
+        Some(key) => format!("{message}; did you mean {}?", origin.format_key(&key)),
+        None => format!("{message}."),
     };
     Problem {
         origin: Some(origin.clone()),
@@ -32,9 +39,9 @@ pub(crate) fn unknown(table: &'static Table, path: &str, name: &str, origin: &Or
 
 /// Detects a key placed under the wrong header. Returns its path if exactly one table has a key called `name`, ignoring
 /// the root table and arrays of tables.
-fn elsewhere(name: &str) -> Option<String> {
+fn find_in_other_table(name: &str) -> Option<String> {
     let mut paths = FILE
-        .all()
+        .with_descendants()
         .into_iter()
         .filter(|table| !table.path().is_empty() && !table.heading().starts_with("[["))
         .filter(|table| table.key(name).is_some())
@@ -43,11 +50,11 @@ fn elsewhere(name: &str) -> Option<String> {
 }
 
 /// Returns the candidate most similar to `name`, if any is similar enough.
-fn nearest<'a>(name: &str, candidates: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    const ALIKE: f64 = 0.8;
+fn closest_match<'a>(name: &str, candidates: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    const MIN_SIMILARITY: f64 = 0.8;
     candidates
         .map(|candidate| (strsim::jaro_winkler(name, candidate), candidate))
-        .filter(|(likeness, _)| *likeness >= ALIKE)
+        .filter(|(similarity, _)| *similarity >= MIN_SIMILARITY)
         .max_by(|(a, _), (b, _)| a.total_cmp(b))
         .map(|(_, candidate)| candidate)
 }

@@ -88,12 +88,14 @@ impl Table {
     }
 
     /// Returns this table and all nested tables, in file order.
-    pub(crate) fn all(&'static self) -> Vec<&'static Self> {
-        let below = self.keys.iter().filter_map(|key| match key.kind {
+    pub(crate) fn with_descendants(&'static self) -> Vec<&'static Self> {
+        let children = self.keys.iter().filter_map(|key| match key.kind {
             Kind::Table(table) | Kind::Tables(table) => Some(table),
             _ => None,
         });
-        std::iter::once(self).chain(below.flat_map(Self::all)).collect()
+        std::iter::once(self)
+            .chain(children.flat_map(Self::with_descendants))
+            .collect()
     }
 
     /// Returns the dotted path of the key `name` in this table.

@@ -55,11 +55,11 @@ impl Value {
     }
 
     /// Formats the value, truncated to fit on one line of an error message.
-    pub(crate) fn short(&self) -> String {
-        const LONGEST: usize = 60;
+    pub(crate) fn to_truncated_string(&self) -> String {
+        const MAX_CHARS: usize = 60;
         let text = self.to_string();
-        match text.char_indices().nth(LONGEST) {
-            Some((at, _)) => format!("{}...", &text[..at]),
+        match text.char_indices().nth(MAX_CHARS) {
+            Some((end, _)) => format!("{}...", &text[..end]),
             None => text,
         }
     }
@@ -97,13 +97,13 @@ impl fmt::Display for Value {
 }
 
 /// Converts a parsed table, annotating each key and value with its origin.
-pub(crate) fn locate_table(table: &DeTable<'_>, place: &dyn Fn(Range<usize>) -> Origin) -> Fields {
+pub(crate) fn locate_table(table: &DeTable<'_>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> Fields {
     table
         .iter()
         .map(|(key, value)| {
             let field = Field {
-                key: place(key.span()),
-                value: locate(value, place),
+                key: origin_of(key.span()),
+                value: locate(value, origin_of),
             };
             (key.get_ref().to_string(), field)
         })
@@ -111,8 +111,8 @@ pub(crate) fn locate_table(table: &DeTable<'_>, place: &dyn Fn(Range<usize>) -> 
 }
 
 /// Converts a parsed value, annotating it and any nested values with their origins.
-pub(crate) fn locate(value: &Spanned<DeValue<'_>>, place: &dyn Fn(Range<usize>) -> Origin) -> Located {
-    let origin = place(value.span());
+pub(crate) fn locate(value: &Spanned<DeValue<'_>>, origin_of: &dyn Fn(Range<usize>) -> Origin) -> Located {
+    let origin = origin_of(value.span());
     let value = match value.get_ref() {
         DeValue::String(text) => Value::Text(text.to_string()),
         DeValue::Integer(number) => match i64::from_str_radix(number.as_str(), number.radix()) {
@@ -125,27 +125,27 @@ pub(crate) fn locate(value: &Spanned<DeValue<'_>>, place: &dyn Fn(Range<usize>) 
         },
         DeValue::Boolean(value) => Value::Bool(*value),
         DeValue::Datetime(date) => Value::Other("a date", date.to_string()),
-        DeValue::Array(items) => Value::List(items.iter().map(|item| locate(item, place)).collect()),
-        DeValue::Table(table) => Value::Table(locate_table(table, place)),
+        DeValue::Array(items) => Value::List(items.iter().map(|item| locate(item, origin_of)).collect()),
+        DeValue::Table(table) => Value::Table(locate_table(table, origin_of)),
     };
     Located { value, origin }
 }
 
 /// Strips the origins from a table so that serde can deserialize it.
-pub(crate) fn plain_table(fields: &Fields) -> toml::Table {
+pub(crate) fn to_toml_table(fields: &Fields) -> toml::Table {
     fields
         .iter()
-        .map(|(key, field)| (key.clone(), plain(&field.value.value)))
+        .map(|(key, field)| (key.clone(), to_toml_value(&field.value.value)))
         .collect()
 }
 
-fn plain(value: &Value) -> toml::Value {
+fn to_toml_value(value: &Value) -> toml::Value {
     match value {
         Value::Text(text) | Value::Other(_, text) => toml::Value::String(text.clone()),
         Value::Integer(number) => toml::Value::Integer(*number),
         Value::Float(number) => toml::Value::Float(*number),
         Value::Bool(value) => toml::Value::Boolean(*value),
-        Value::List(items) => toml::Value::Array(items.iter().map(|item| plain(&item.value)).collect()),
-        Value::Table(fields) => toml::Value::Table(plain_table(fields)),
+        Value::List(items) => toml::Value::Array(items.iter().map(|item| to_toml_value(&item.value)).collect()),
+        Value::Table(fields) => toml::Value::Table(to_toml_table(fields)),
     }
 }

@@ -30,30 +30,32 @@ pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig,
     let log = log::validate(&mut validator, &shape.log);
     let archive = archive::validate(&mut validator, &shape.archive);
     let administrator = access::validate(&mut validator, shape.access, tls.is_some());
-    let telemetry = shape.telemetry.check().unwrap_or_else(|(key, why)| {
-        validator.refuse(key, why);
+    let telemetry = shape.telemetry.check().unwrap_or_else(|(key, reason)| {
+        validator.reject(key, reason);
         None
     });
-    let login = shape.login.check().unwrap_or_else(|(key, why)| {
-        validator.refuse(key, why);
+    let login = shape.login.check().unwrap_or_else(|(key, reason)| {
+        validator.reject(key, reason);
         LoginSection::default()
     });
-    let webhooks = shape.webhooks.check(|why| validator.refuse("webhooks.allow", why));
-    let witnesses = witnesses::check(&shape.witnesses).unwrap_or_else(|(key, why)| {
-        validator.refuse(&key, why);
+    let webhooks = shape
+        .webhooks
+        .check(|reason| validator.reject("webhooks.allow", reason));
+    let witnesses = witnesses::check(&shape.witnesses).unwrap_or_else(|(key, reason)| {
+        validator.reject(&key, reason);
         Vec::new()
     });
-    let model_servers = model_servers::check(&shape.model_servers).unwrap_or_else(|(key, why)| {
-        validator.refuse(&key, why);
+    let model_servers = model_servers::check(&shape.model_servers).unwrap_or_else(|(key, reason)| {
+        validator.reject(&key, reason);
         Vec::new()
     });
     goods::validate(&mut validator, &shape.goods);
     shifts::validate(&mut validator, &shape.shifts);
-    if let Err((key, why)) = partners::check(&shape.partners) {
-        validator.refuse(&key, why);
+    if let Err((key, reason)) = partners::check(&shape.partners) {
+        validator.reject(&key, reason);
     }
-    if let Err((key, why)) = shape.costs.check() {
-        validator.refuse(&key, why);
+    if let Err((key, reason)) = shape.costs.check() {
+        validator.reject(&key, reason);
     }
     match (cluster, node) {
         (Some(cluster), Some(node)) if validator.problems.is_empty() => Ok(NodeConfig {

@@ -21,13 +21,13 @@ impl<'a> Validator<'a> {
         }
     }
 
-    pub(crate) fn refuse(&mut self, key: &str, what: impl Into<String>) {
+    pub(crate) fn reject(&mut self, key: &str, message: impl Into<String>) {
         let setting = self.settings.get(key);
         self.problems.push(Problem {
             origin: setting.map(|setting| setting.origin.clone()),
             key: key.to_owned(),
             value: setting.map(|setting| setting.value.clone()),
-            what: what.into(),
+            what: message.into(),
         });
     }
 
@@ -40,19 +40,19 @@ impl<'a> Validator<'a> {
     }
 
     /// Returns the parsed value, or records the parse error under `key`.
-    pub(crate) fn accept<T>(&mut self, key: &str, read: Result<T, InvalidId>) -> Option<T> {
-        read.map_err(|error| self.refuse(key, error.why)).ok()
+    pub(crate) fn ok_or_reject<T>(&mut self, key: &str, parsed: Result<T, InvalidId>) -> Option<T> {
+        parsed.map_err(|error| self.reject(key, error.why)).ok()
     }
 
     /// Requires `key` to exceed `factor` times `other`.
-    pub(crate) fn above(&mut self, key: &str, value: u64, factor: u64, other: &str, other_value: u64) {
+    pub(crate) fn require_above(&mut self, key: &str, value: u64, factor: u64, other: &str, other_value: u64) {
         if value <= other_value.saturating_mul(factor) {
             let times = if factor == 1 { "" } else { "twice " };
-            self.refuse(key, format!("must be more than {times}{}", self.cite(other)));
+            self.reject(key, format!("must be more than {times}{}", self.cite(other)));
         }
     }
 
-    pub(crate) fn duplicate(&mut self, key: &str, first: &str) {
-        self.refuse(key, format!("duplicate of {}", self.cite(first)));
+    pub(crate) fn reject_duplicate(&mut self, key: &str, first_key: &str) {
+        self.reject(key, format!("duplicate of {}", self.cite(first_key)));
     }
 }

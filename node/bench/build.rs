@@ -5,8 +5,8 @@ use std::process::Command;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Read at run time: with `env!`, a build script cached from another checkout would use that checkout's path.
-    let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("CARGO_MANIFEST_DIR is not set")?;
-    let root = Path::new(&folder).join("proto");
+    let manifest_dir = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("CARGO_MANIFEST_DIR is not set")?;
+    let root = Path::new(&manifest_dir).join("proto");
     println!("cargo:rerun-if-changed={}", root.display());
     println!("cargo:rerun-if-env-changed=RUSTC");
     let descriptors = protox::compile(["etcd.proto", "echo.proto"], [root])?;

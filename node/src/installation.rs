@@ -14,7 +14,7 @@ use crate::invitation::CONFIG_DIR;
 use crate::ownership::Owner;
 
 /// The binary that the systemd units run.
-pub(crate) const INSTALLED_PROGRAM: &str = "/usr/bin/portcullis";
+pub(crate) const INSTALLED_BINARY: &str = "/usr/bin/portcullis";
 /// Files in the configuration directory.
 pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
@@ -26,29 +26,29 @@ const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shift
 
 /// The name and certificate file of one of the installation's identities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Holder {
+pub(crate) struct CertificateHolder {
     pub(crate) name: &'static str,
     pub(crate) file: &'static str,
 }
 
-pub(crate) const NODE: Holder = Holder {
+pub(crate) const NODE: CertificateHolder = CertificateHolder {
     name: "node/1",
     file: "node.pem",
 };
-pub(crate) const GATEWAY: Holder = Holder {
+pub(crate) const GATEWAY: CertificateHolder = CertificateHolder {
     name: "system/gateway",
     file: "gateway.pem",
 };
-pub(crate) const DOCUMENTS: Holder = Holder {
+pub(crate) const DOCUMENTS: CertificateHolder = CertificateHolder {
     name: "system/documents",
     file: "documents.pem",
 };
-pub(crate) const WORKER: Holder = Holder {
+pub(crate) const WORKER: CertificateHolder = CertificateHolder {
     name: "system/worker",
     file: "worker.pem",
 };
 /// Root has a `system/` name, so that administrators cannot create a login link or an account for it.
-pub(crate) const ROOT: Holder = Holder {
+pub(crate) const ROOT: CertificateHolder = CertificateHolder {
     name: "system/root",
     file: "root.pem",
 };
@@ -171,7 +171,7 @@ impl Installation {
 
 /// Returns the configuration sections that a new node inherits from the installation that contains `ca_directory`.
 /// Returns `None` if that CA was not created by `setup`.
-pub(crate) fn shared_config_beside(ca_directory: &Path) -> anyhow::Result<Option<String>> {
+pub(crate) fn shared_config_for_ca(ca_directory: &Path) -> anyhow::Result<Option<String>> {
     let installation = Installation {
         config: ca_directory.join(".."),
         ..Installation::system()

@@ -11,7 +11,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_identity::authority::replace;
-use portcullis_server::backup::first_folder;
+use portcullis_server::backup::init_first_node;
 use serde::{Deserialize, Serialize};
 
 /// The configuration directory of the packaged service.
@@ -20,7 +20,7 @@ pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 const PREFIX: &str = "portcullis-node-1.";
 /// The prefix of standby tokens. It makes binaries before 0.5.0 reject the token instead of joining as a voter.
 const STANDBY_PREFIX: &str = "portcullis-standby-1.";
-const LONGEST: usize = 64 << 10;
+const MAX_TOKEN_BYTES: usize = 64 << 10;
 
 /// Timeout for probing each of the other nodes before bootstrapping a new cluster.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -64,7 +64,7 @@ impl Invitation {
 
     /// Reads a token from a file, or from standard input if `file` is `-`.
     pub(crate) fn read(file: &Path) -> anyhow::Result<Self> {
-        let limit = LONGEST as u64 + 1;
+        let limit = MAX_TOKEN_BYTES as u64 + 1;
         let token = match file.as_os_str() == "-" {
             true => std::io::read_to_string(std::io::stdin().take(limit)),
             false => std::fs::File::open(file).and_then(|file| std::io::read_to_string(file.take(limit))),
@@ -74,19 +74,19 @@ impl Invitation {
 
     /// Parses a token. Ignores whitespace, because email clients and terminals wrap long lines.
     pub(crate) fn decode(token: &str) -> anyhow::Result<Self> {
-        if token.len() > LONGEST {
+        if token.len() > MAX_TOKEN_BYTES {
             bail!("the input is too long to be a token");
         }
         let token: String = token.chars().filter(|c| !c.is_whitespace()).collect();
-        let Some(coded) = token
+        let Some(encoded) = token
             .strip_prefix(PREFIX)
             .or_else(|| token.strip_prefix(STANDBY_PREFIX))
         else {
             bail!("this is not a token from `portcullis pki invite`, which starts with {PREFIX}");
         };
-        let json = URL_SAFE_NO_PAD.decode(coded).ok();
-        let read = json.and_then(|json| serde_json::from_slice(&json).ok());
-        read.context("the token is incomplete; copy all of it")
+        let json = URL_SAFE_NO_PAD.decode(encoded).ok();
+        let parsed = json.and_then(|json| serde_json::from_slice(&json).ok());
+        parsed.context("the token is incomplete; copy all of it")
     }
 
     /// Writes the node's configuration and certificate into `dir`, and returns the configuration's path.
@@ -105,7 +105,7 @@ impl Invitation {
 
     /// Returns the address of another node that responds to a probe. An open port is not enough: a node that is waiting
     /// to join accepts connections but does not respond.
-    fn member_that_responds(&self) -> Option<SocketAddr> {
+    fn find_running_member(&self) -> Option<SocketAddr> {
         let probe = |address: &SocketAddr| {
             let mut stream = TcpStream::connect_timeout(address, PROBE_TIMEOUT)?;
             stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
@@ -125,7 +125,7 @@ impl Invitation {
                 data_dir.display()
             );
         }
-        if let Some(other) = self.first.then(|| self.member_that_responds()).flatten() {
+        if let Some(other) = self.first.then(|| self.find_running_member()).flatten() {
             bail!(
                 "a node already runs at {other}, and this token of the first node would start a second cluster; to replace node {}, \
                  invite a new one with `portcullis pki invite`",
@@ -139,42 +139,42 @@ impl Invitation {
         // A JSON string literal is also valid TOML.
         let text = |text: &str| serde_json::Value::from(text).to_string();
         let path = |path: &Path| text(&path.to_string_lossy());
-        let mut written = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
-        written.extend(self.zone.iter().map(|zone| format!("zone = {}\n", text(zone))));
-        written += &format!("\n[cluster]\njoin = {}\n", serde_json::Value::from(self.join.clone()));
-        written.extend(self.standby.then_some("standby = true\n"));
-        written += &format!(
+        let mut config_text = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
+        config_text.extend(self.zone.iter().map(|zone| format!("zone = {}\n", text(zone))));
+        config_text += &format!("\n[cluster]\njoin = {}\n", serde_json::Value::from(self.join.clone()));
+        config_text.extend(self.standby.then_some("standby = true\n"));
+        config_text += &format!(
             "\n[tls]\ncertificate = {}\nrevoked = {}\n",
             path(&certificate),
             path(&revoked)
         );
-        written.extend(
+        config_text.extend(
             self.administrator
                 .iter()
                 .map(|name| format!("\n[access]\nadministrator = {}\n", text(name))),
         );
-        written.extend(self.shared_config.iter().map(|sections| format!("\n{sections}")));
+        config_text.extend(self.shared_config.iter().map(|sections| format!("\n{sections}")));
         replace(&certificate, &self.certificate)?;
         replace(&revoked, &self.revoked)?;
         if self.first {
-            first_folder(
+            init_first_node(
                 &data_dir,
                 ClusterId(rand::random()),
                 NodeId(self.node),
                 &self.listen.to_string(),
             )?;
         }
-        replace(&config, &written)?;
+        replace(&config, &config_text)?;
         Ok([certificate, revoked, config])
     }
 }
 
 /// Parses a listen address. The port defaults to 7401.
-pub(crate) fn listen_at(address: &str) -> anyhow::Result<SocketAddr> {
-    let whole = address.parse::<SocketAddr>().ok();
-    let alone = || Some(SocketAddr::new(address.parse::<IpAddr>().ok()?, 7401));
-    whole
-        .or_else(alone)
+pub(crate) fn parse_listen_address(address: &str) -> anyhow::Result<SocketAddr> {
+    let with_port = address.parse::<SocketAddr>().ok();
+    let with_default_port = || Some(SocketAddr::new(address.parse::<IpAddr>().ok()?, 7401));
+    with_port
+        .or_else(with_default_port)
         .context("expected an IP address, with or without a port, such as 10.0.0.4")
 }
 
@@ -198,14 +198,14 @@ mod tests {
     }
 
     #[test]
-    fn a_token_survives_mail_and_is_refused_when_a_part_is_missing() {
+    fn decode_accepts_wrapped_tokens_and_rejects_truncated_ones() {
         let token = invitation().encode();
-        let broken: String = token
+        let wrapped: String = token
             .as_bytes()
             .chunks(76)
             .map(|line| format!("{}\r\n", String::from_utf8_lossy(line)))
             .collect();
-        assert_eq!(Invitation::decode(&broken).unwrap(), invitation());
+        assert_eq!(Invitation::decode(&wrapped).unwrap(), invitation());
         assert!(
             Invitation::decode(&token[..token.len() - 9])
                 .unwrap_err()
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_is_set_up_once_and_its_file_loads() {
+    fn unpack_writes_a_valid_config_and_does_not_overwrite_it() {
         let folder = tempfile::tempdir().unwrap();
         let dir = folder.path().join("a \"node\"");
         let config = invitation().unpack(&dir).unwrap();
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn the_token_of_a_standby_configures_one_and_older_binaries_cannot_read_it() {
+    fn standby_token_has_a_distinct_prefix_and_configures_a_standby() {
         let token = Invitation {
             standby: true,
             ..invitation()
@@ -243,9 +243,9 @@ mod tests {
     }
 
     #[test]
-    fn addresses_have_the_usual_port_unless_they_say_another() {
-        assert_eq!(listen_at("10.0.0.4").unwrap().to_string(), "10.0.0.4:7401");
-        assert_eq!(listen_at("[::1]:9000").unwrap().to_string(), "[::1]:9000");
-        assert!(listen_at("node-4.port.example").is_err());
+    fn listen_address_uses_default_port_if_omitted() {
+        assert_eq!(parse_listen_address("10.0.0.4").unwrap().to_string(), "10.0.0.4:7401");
+        assert_eq!(parse_listen_address("[::1]:9000").unwrap().to_string(), "[::1]:9000");
+        assert!(parse_listen_address("node-4.port.example").is_err());
     }
 }

@@ -25,45 +25,45 @@ impl Owner {
         let line = users
             .lines()
             .find(|line| line.split(':').next() == Some(SERVICE_USER))?;
-        let mut numbers = line.split(':').skip(2).map(str::parse);
+        let mut ids = line.split(':').skip(2).map(str::parse);
         Some(Self {
-            user: numbers.next()?.ok()?,
-            group: numbers.next()?.ok()?,
+            user: ids.next()?.ok()?,
+            group: ids.next()?.ok()?,
         })
     }
 
     /// Returns the owner of `path` or of its nearest existing ancestor. Returns `None` if the owner is root, or if this
     /// process does not run as root.
     pub(crate) fn of(path: &Path) -> Option<Self> {
-        let about = std::path::absolute(path)
+        let metadata = std::path::absolute(path)
             .ok()?
             .ancestors()
             .find_map(|path| std::fs::metadata(path).ok())?;
-        (rustix::process::geteuid().is_root() && about.uid() != 0).then(|| Self {
-            user: about.uid(),
-            group: about.gid(),
+        (rustix::process::geteuid().is_root() && metadata.uid() != 0).then(|| Self {
+            user: metadata.uid(),
+            group: metadata.gid(),
         })
     }
 
     /// Recursively transfers all root-owned files in `directory` to this owner. Does not follow symlinks inside the
     /// directory.
-    pub(crate) fn take_over(self, directory: &Path) -> anyhow::Result<()> {
-        let given = std::fs::canonicalize(directory).and_then(|directory| self.take(&directory));
-        given.with_context(|| format!("changing the owner of {} to user {}", directory.display(), self.user))
+    pub(crate) fn chown_root_files(self, directory: &Path) -> anyhow::Result<()> {
+        let result = std::fs::canonicalize(directory).and_then(|directory| self.chown_recursive(&directory));
+        result.with_context(|| format!("changing the owner of {} to user {}", directory.display(), self.user))
     }
 
-    fn take(self, path: &Path) -> io::Result<()> {
-        let taken = std::fs::symlink_metadata(path).and_then(|about| {
-            if about.uid() == 0 {
+    fn chown_recursive(self, path: &Path) -> io::Result<()> {
+        let result = std::fs::symlink_metadata(path).and_then(|metadata| {
+            if metadata.uid() == 0 {
                 lchown(path, Some(self.user), Some(self.group))?;
             }
-            match about.is_dir() {
-                true => std::fs::read_dir(path)?.try_for_each(|entry| self.take(&entry?.path())),
+            match metadata.is_dir() {
+                true => std::fs::read_dir(path)?.try_for_each(|entry| self.chown_recursive(&entry?.path())),
                 false => Ok(()),
             }
         });
         // A running node may delete files concurrently.
-        taken.or_else(|error| {
+        result.or_else(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 Ok(())
             } else {
@@ -74,10 +74,12 @@ impl Owner {
 
     /// Returns whether the file's permission bits allow this user to read it.
     pub(crate) fn can_read(self, file: &Path) -> bool {
-        std::fs::metadata(file).is_ok_and(|about| match (about.uid() == self.user, about.gid() == self.group) {
-            (true, _) => about.mode() & 0o400 != 0,
-            (false, true) => about.mode() & 0o040 != 0,
-            (false, false) => about.mode() & 0o004 != 0,
+        std::fs::metadata(file).is_ok_and(|metadata| {
+            match (metadata.uid() == self.user, metadata.gid() == self.group) {
+                (true, _) => metadata.mode() & 0o400 != 0,
+                (false, true) => metadata.mode() & 0o040 != 0,
+                (false, false) => metadata.mode() & 0o004 != 0,
+            }
         })
     }
 }

@@ -6,8 +6,8 @@ use crate::client::Cluster;
 use crate::failure::Failure;
 
 /// Fetches the replication status. Returns `None` if the nodes are older than 0.4.0.
-pub(crate) async fn of(cluster: &Cluster) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Failure> {
-    cluster.ask_if_supported(&v1::GetPersonalDataCopiesRequest {}).await
+pub(crate) async fn fetch(cluster: &Cluster) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Failure> {
+    cluster.call_if_supported(&v1::GetPersonalDataCopiesRequest {}).await
 }
 
 /// Returns a node ID and message for each node that may be missing records. Records lost from all nodes are not
@@ -25,12 +25,12 @@ pub(crate) fn gaps(copies: &v1::GetPersonalDataCopiesResponse) -> impl Iterator<
 }
 
 /// Summarises the replication status in one line.
-pub(crate) fn in_words(copies: &v1::GetPersonalDataCopiesResponse) -> String {
+pub(crate) fn summary(copies: &v1::GetPersonalDataCopiesResponse) -> String {
     let lost = (copies.lost > 0).then(|| format!("{} records LOST, with no replica left", copies.lost));
-    let said = Vec::from_iter(lost.into_iter().chain(gaps(copies).map(|(_, gap)| gap)));
+    let problems = Vec::from_iter(lost.into_iter().chain(gaps(copies).map(|(_, gap)| gap)));
     match copies.nodes.len() {
         0 => String::new(),
-        _ if !said.is_empty() => said.join("; "),
+        _ if !problems.is_empty() => problems.join("; "),
         1 => "one copy, as there is one node".to_owned(),
         _ => "on every node".to_owned(),
     }
@@ -41,25 +41,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_node_that_has_counted_the_whole_log_and_lacks_nothing_is_complete() {
-        let words = |lost, answered, checked, missing| {
+    fn summary_reports_unchecked_missing_and_lost_records() {
+        let summary_for = |lost, answered, checked, missing| {
             let node = |node, answered, checked, missing| v1::NodeCopies {
                 node,
                 answered,
                 checked,
                 missing,
             };
-            in_words(&v1::GetPersonalDataCopiesResponse {
+            summary(&v1::GetPersonalDataCopiesResponse {
                 nodes: vec![node(1, true, 90, 0), node(2, answered, checked, missing)],
                 lost,
                 log_size: 90,
             })
         };
-        assert_eq!(words(0, true, 90, 0), "on every node");
-        assert_eq!(words(0, true, 89, 0), "node-2 is still counting its personal records");
-        assert_eq!(words(0, false, 0, 0), "node-2 has not reported its personal records");
+        assert_eq!(summary_for(0, true, 90, 0), "on every node");
         assert_eq!(
-            words(3, true, 90, 37),
+            summary_for(0, true, 89, 0),
+            "node-2 is still counting its personal records"
+        );
+        assert_eq!(
+            summary_for(0, false, 0, 0),
+            "node-2 has not reported its personal records"
+        );
+        assert_eq!(
+            summary_for(3, true, 90, 37),
             "3 records LOST, with no replica left; node-2 lacks 37 personal records"
         );
     }

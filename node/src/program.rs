@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use portcullis_client::identity::{Speaker, identify};
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::identity::{Credentials, identify};
+use portcullis_client::signal::shutdown_signal;
 use portcullis_config::NodeConfig;
 use portcullis_server::platform::{Platform, raise_file_limit};
-use portcullis_server::telemetry::Lines;
+use portcullis_server::telemetry::LogFilterHandle;
 use portcullis_server::{process, telemetry};
 use tokio::io::AsyncReadExt;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -30,18 +30,18 @@ pub fn run() -> ExitCode {
     let format = cli.global.format();
     // These commands ignore `--identity`: `setup` and `pki` create certificates, `login` runs before the user has an
     // identity, and the site-loss drill has its own CA.
-    let is_nobody = matches!(
+    let ignores_identity = matches!(
         cli.command,
         Command::Setup(_)
             | Command::Client(
                 ClientCommand::Pki(_) | ClientCommand::Login(_) | ClientCommand::Drill(DrillCommand::SiteLoss(_))
             )
     );
-    if let Some(file) = cli.global.identity.as_ref().filter(|_| !is_nobody) {
-        match Speaker::read_with(file, cli.global.node_rules()) {
-            Ok(speaker) => {
-                warn_of_expiry(&speaker, file);
-                identify(speaker);
+    if let Some(file) = cli.global.identity.as_ref().filter(|_| !ignores_identity) {
+        match Credentials::read_with(file, cli.global.node_rules()) {
+            Ok(credentials) => {
+                warn_of_expiry(&credentials, file);
+                identify(credentials);
             }
             Err(error) => {
                 eprintln!("portcullis: --identity: {error}");
@@ -61,22 +61,22 @@ pub fn run() -> ExitCode {
         Command::Node(NodeCommand::Setup(args)) => setup::token::run(&cli.global, &args).map(|()| ExitCode::SUCCESS),
         Command::Setup(args) => {
             let work = Box::pin(setup::run(&cli.global, &args));
-            on(tokio::runtime::Builder::new_current_thread(), work).map(|()| ExitCode::SUCCESS)
+            block_on(tokio::runtime::Builder::new_current_thread(), work).map(|()| ExitCode::SUCCESS)
         }
         Command::Demo(args) => {
             telemetry::start_quiet();
-            on(tokio::runtime::Builder::new_multi_thread(), demo::run(args, format))
+            block_on(tokio::runtime::Builder::new_multi_thread(), demo::run(args, format))
         }
         Command::Device(DeviceCommand::Check(args)) => {
             telemetry::start_quiet();
-            on(
+            block_on(
                 tokio::runtime::Builder::new_multi_thread(),
                 device_check::run(&cli.global, args),
             )
         }
         Command::Exercise(args) => {
             telemetry::start_quiet();
-            on(
+            block_on(
                 tokio::runtime::Builder::new_multi_thread(),
                 cli::exercise::run(&cli.global, args),
             )
@@ -92,18 +92,18 @@ pub fn run() -> ExitCode {
     })
 }
 
-fn warn_of_expiry(speaker: &Speaker, file: &Path) {
-    if let Speaker::Certificate(identity) = speaker
-        && let Some(left) = identity.ends_soon()
+fn warn_of_expiry(credentials: &Credentials, file: &Path) {
+    if let Credentials::Certificate(identity) = credentials
+        && let Some(remaining) = identity.expires_soon()
     {
-        let (file, hours) = (file.display(), left.as_secs() / 3600);
+        let (file, hours) = (file.display(), remaining.as_secs() / 3600);
         eprintln!(
             "portcullis: the certificate in {file} expires in {hours} hours; renew it with `portcullis pki renew`"
         );
     }
 }
 
-fn configuration(args: &NodeRunArgs) -> anyhow::Result<NodeConfig> {
+fn load_config(args: &NodeRunArgs) -> anyhow::Result<NodeConfig> {
     Ok(NodeConfig::load(
         Some(&args.config),
         portcullis_config::environment(),
@@ -112,7 +112,7 @@ fn configuration(args: &NodeRunArgs) -> anyhow::Result<NodeConfig> {
 }
 
 fn join(args: &NodeRunArgs) -> anyhow::Result<()> {
-    let config = configuration(args)?;
+    let config = load_config(args)?;
     if config.cluster.join.is_empty() {
         anyhow::bail!(
             "cluster.join: specify at least one node of the running cluster, such as --set 'cluster.join=[\"127.0.0.1:7401\"]'"
@@ -140,49 +140,54 @@ fn join_with_token(args: &NodeJoinArgs) -> anyhow::Result<()> {
 }
 
 fn run_node(args: &NodeRunArgs) -> anyhow::Result<()> {
-    serve(configuration(args)?, args)
+    serve(load_config(args)?, args)
 }
 
 fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
     config.telemetry = telemetry::with_environment(config.telemetry);
-    let lines = telemetry::start(&config.log)?;
+    let log_filter = telemetry::start(&config.log)?;
     raise_file_limit();
     let stop_with_stdin = args.stop_with_stdin;
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     if std::env::var_os("TOKIO_WORKER_THREADS").is_none() {
-        runtime.worker_threads(workers());
+        runtime.worker_threads(worker_thread_count());
     }
-    on(runtime, async move {
-        let asked = CancellationToken::new();
-        let asked_to_stop = asked_to_stop();
+    block_on(runtime, async move {
+        let shutdown = CancellationToken::new();
+        let stop_signal = shutdown_signal();
         tokio::spawn({
-            let asked = asked.clone();
+            let shutdown = shutdown.clone();
             async move {
                 tokio::select! {
-                    () = asked_to_stop => {}
-                    () = stdin_ended(), if stop_with_stdin => {}
+                    () = stop_signal => {}
+                    () = stdin_closed(), if stop_with_stdin => {}
                 }
-                asked.cancel();
+                shutdown.cancel();
             }
         });
-        tokio::spawn(supervisor::watched());
+        tokio::spawn(supervisor::run_watchdog());
         let (sender, config) = watch::channel(config);
         // Once this handler is registered, SIGHUP no longer terminates the process.
         let hangups = signal(SignalKind::hangup())?;
-        tokio::spawn(read_again(hangups, args.clone(), lines, sender.clone()));
+        tokio::spawn(reload_on_sighup(hangups, args.clone(), log_filter, sender.clone()));
         let platform = Platform {
             pages: Arc::new(portcullis_console::pages),
             ..Platform::real()
         };
-        process::run_on(&platform, config, asked, &supervisor::report_readiness).await
+        process::run_on(&platform, config, shutdown, &supervisor::report_readiness).await
     })
 }
 
 /// Reloads the configuration on each SIGHUP, and applies the settings that can change at runtime.
-async fn read_again(mut hangups: Signal, args: NodeRunArgs, lines: Lines, running: watch::Sender<NodeConfig>) {
+async fn reload_on_sighup(
+    mut hangups: Signal,
+    args: NodeRunArgs,
+    log_filter: LogFilterHandle,
+    running: watch::Sender<NodeConfig>,
+) {
     while hangups.recv().await.is_some() {
-        let read = configuration(&args).and_then(|config| lines.choose(&config.log.filter).map(|()| config));
-        match read {
+        let reloaded = load_config(&args).and_then(|config| log_filter.set_filter(&config.log.filter).map(|()| config));
+        match reloaded {
             Ok(config) => {
                 running.send_modify(|running| {
                     running.lanes = config.lanes;
@@ -201,11 +206,14 @@ async fn read_again(mut hangups: Signal, args: NodeRunArgs, lines: Lines, runnin
 
 /// Returns half the number of CPUs. The Raft log, bundles and index have dedicated threads, and surplus workers wake
 /// each other needlessly, which costs more per commit than any of the commit's real work.
-fn workers() -> usize {
+fn worker_thread_count() -> usize {
     std::thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2))
 }
 
-fn on<T>(mut runtime: tokio::runtime::Builder, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+fn block_on<T>(
+    mut runtime: tokio::runtime::Builder,
+    work: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<T> {
     let runtime = runtime.enable_all().build()?;
     let result = runtime.block_on(work);
     // Do not wait for the thread that reads standard input, which may block forever. All other work has finished.
@@ -214,7 +222,7 @@ fn on<T>(mut runtime: tokio::runtime::Builder, work: impl Future<Output = anyhow
 }
 
 /// Resolves when standard input closes, for example because the parent process exited.
-async fn stdin_ended() {
+async fn stdin_closed() {
     let mut sink = [0; 64];
     let mut stdin = tokio::io::stdin();
     while stdin.read(&mut sink).await.is_ok_and(|count| count > 0) {}

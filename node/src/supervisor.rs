@@ -14,18 +14,18 @@ use portcullis_server::process::Process;
 
 /// Sends watchdog keep-alives for as long as the runtime is polling tasks. Returns immediately if no watchdog is
 /// configured.
-pub(crate) async fn watched() {
+pub(crate) async fn run_watchdog() {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
     };
-    let within = std::env::var("WATCHDOG_USEC").ok().and_then(|text| text.parse().ok());
-    let Some(within) = within.map(Duration::from_micros).filter(|within| !within.is_zero()) else {
+    let timeout = std::env::var("WATCHDOG_USEC").ok().and_then(|text| text.parse().ok());
+    let Some(timeout) = timeout.map(Duration::from_micros).filter(|timeout| !timeout.is_zero()) else {
         return;
     };
-    let mut beats = tokio::time::interval(within / 3);
+    let mut ticks = tokio::time::interval(timeout / 3);
     loop {
-        beats.tick().await;
-        if let Err(error) = say("WATCHDOG=1", &socket) {
+        ticks.tick().await;
+        if let Err(error) = notify("WATCHDOG=1", &socket) {
             tracing::warn!(%error, "cannot send the watchdog notification to the supervisor");
         }
     }
@@ -42,10 +42,12 @@ pub(crate) fn report_readiness(process: &Process) {
         loop {
             let message = match *readiness.borrow_and_update() {
                 Ok(()) => "READY=1\nSTATUS=ready".to_owned(),
-                Err(why) if awaits_bootstrap => format!("READY=1\nSTATUS=not ready, or not bootstrapped yet: {why}"),
-                Err(why) => format!("STATUS=not ready: {why}"),
+                Err(reason) if awaits_bootstrap => {
+                    format!("READY=1\nSTATUS=not ready, or not bootstrapped yet: {reason}")
+                }
+                Err(reason) => format!("STATUS=not ready: {reason}"),
             };
-            if let Err(error) = say(&message, &socket) {
+            if let Err(error) = notify(&message, &socket) {
                 tracing::warn!(%error, "cannot report readiness to the supervisor");
             }
             if readiness.changed().await.is_err() {
@@ -56,13 +58,13 @@ pub(crate) fn report_readiness(process: &Process) {
 }
 
 /// Sends a message to `socket`, which is a path or, with a leading `@`, an abstract socket name.
-fn say(what: &str, socket: &OsStr) -> io::Result<()> {
+fn notify(message: &str, socket: &OsStr) -> io::Result<()> {
     let address = match socket.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
         _ => SocketAddr::from_pathname(socket)?,
     };
     UnixDatagram::unbound()?
-        .send_to_addr(what.as_bytes(), &address)
+        .send_to_addr(message.as_bytes(), &address)
         .map(drop)
 }
 
@@ -71,22 +73,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_supervisor_hears_by_a_path_and_by_an_abstract_name() {
-        let place = tempfile::tempdir().unwrap();
-        let path = place.path().join("notify");
+    fn notify_supports_path_and_abstract_sockets() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("notify");
         let name = format!("portcullis-test-{}", std::process::id());
-        let hears = [
+        let listeners = [
             (UnixDatagram::bind(&path).unwrap(), path.into_os_string()),
             (
                 UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap(),
                 format!("@{name}").into(),
             ),
         ];
-        for (listens, socket) in hears {
-            say("WATCHDOG=1", &socket).unwrap();
-            let mut heard = [0; 32];
-            let length = listens.recv(&mut heard).unwrap();
-            assert_eq!(&heard[..length], b"WATCHDOG=1");
+        for (listener, socket) in listeners {
+            notify("WATCHDOG=1", &socket).unwrap();
+            let mut buffer = [0; 32];
+            let length = listener.recv(&mut buffer).unwrap();
+            assert_eq!(&buffer[..length], b"WATCHDOG=1");
         }
     }
 }

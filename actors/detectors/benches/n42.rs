@@ -25,10 +25,14 @@ const CHANNELS: usize = 16_384;
 fn documents() -> Vec<(String, Vec<u8>)> {
     let mut noise = Noise(1);
     let mut documents = Vec::new();
-    for zeros_counted in [false, true] {
-        let form = if zeros_counted { "counted zeros" } else { "all channels" };
-        let old = documents::form_2006(&mut noise, SAMPLES, DETECTORS, CHANNELS, zeros_counted);
-        let new = documents::form_2012(&mut noise, SAMPLES, DETECTORS, CHANNELS, zeros_counted);
+    for compress_zeros in [false, true] {
+        let form = if compress_zeros {
+            "counted zeros"
+        } else {
+            "all channels"
+        };
+        let old = documents::form_2006(&mut noise, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
+        let new = documents::form_2012(&mut noise, SAMPLES, DETECTORS, CHANNELS, compress_zeros);
         documents.push((format!("2006, {form}"), old.into_bytes()));
         documents.push((format!("2012, {form}"), new.into_bytes()));
     }
@@ -40,15 +44,15 @@ fn documents() -> Vec<(String, Vec<u8>)> {
     documents
 }
 
-fn reading(criterion: &mut Criterion) {
+fn parsing(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("n42");
     group.sample_size(20);
     for (name, bytes) in documents() {
         let record = read_with(&bytes, Spectra::Keep).unwrap();
         assert!(!record.samples.is_empty());
         group.throughput(Throughput::Bytes(bytes.len() as u64));
-        for (kept, spectra) in [("keep", Spectra::Keep), ("sum only", Spectra::SumOnly)] {
-            group.bench_with_input(BenchmarkId::new(kept, &name), &bytes, |bench, bytes| {
+        for (label, spectra) in [("keep", Spectra::Keep), ("sum only", Spectra::SumOnly)] {
+            group.bench_with_input(BenchmarkId::new(label, &name), &bytes, |bench, bytes| {
                 bench.iter(|| read_with(black_box(bytes), spectra).unwrap());
             });
         }
@@ -72,5 +76,5 @@ fn reading(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, reading);
+criterion_group!(benches, parsing);
 criterion_main!(benches);

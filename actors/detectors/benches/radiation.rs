@@ -11,7 +11,7 @@ use portcullis_detectors::radiation::spectral::{PLANNED_SECONDS, SpectralInterpr
 use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample, Spectrum};
 
 const CHANNELS: usize = 16_384;
-const KEV: f64 = 0.1875;
+const KEV_PER_CHANNEL: f64 = 0.1875;
 
 /// Generates a sample of `real_s` seconds: a background that falls with energy, plus `lines` given as (keV, counts).
 fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
@@ -19,13 +19,13 @@ fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
         .map(|channel| {
             // Deterministic pseudo-random counts, denser at low energies.
             let mean = real_s * 0.35 * (-(channel as f64) / 1_500.0).exp();
-            let dice = (channel * 7_919 + slot * 104_729) % 1_000;
-            mean as u32 + u32::from((dice as f64) < mean.fract() * 1_000.0)
+            let pseudo_random = (channel * 7_919 + slot * 104_729) % 1_000;
+            mean as u32 + u32::from((pseudo_random as f64) < mean.fract() * 1_000.0)
         })
         .collect();
     for (kev, hits) in lines {
         for hit in 0..*hits {
-            counts[(kev / KEV) as usize + (hit % 5) as usize] += 1;
+            counts[(kev / KEV_PER_CHANNEL) as usize + (hit % 5) as usize] += 1;
         }
     }
     let real_us = (real_s * 1e6) as u64;
@@ -35,7 +35,7 @@ fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
         live_time_us: real_us,
         counts: counts.iter().map(|count| u64::from(*count)).sum(),
         spectrum: Some(Spectrum {
-            calibration_kev: vec![0.01 * f64::from(index), KEV, -2e-9],
+            calibration_kev: vec![0.01 * f64::from(index), KEV_PER_CHANNEL, -2e-9],
             counts: counts.clone(),
         }),
         windows: Vec::new(),
@@ -47,20 +47,20 @@ fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
     }
 }
 
-fn second(criterion: &mut Criterion) {
+fn germanium_portal(criterion: &mut Criterion) {
     let empty = [sample(60.0, 0, &[])];
     let background = SpectralBackground::measured(&Detector::HPGE, &empty).unwrap();
     templates_of(&Detector::HPGE);
     let samples: Vec<RadiationSample> = (0..36)
         .map(|slot| sample(0.25, slot, &[(1_460.8, 12), (185.7, 6)]))
         .collect();
-    let mut before = SpectralInterpreter::new(Some(background), None, PLANNED_SECONDS);
+    let mut primed = SpectralInterpreter::new(Some(background), None, PLANNED_SECONDS);
     for sample in &samples[..32] {
-        before.push(sample);
+        primed.push(sample);
     }
     criterion.bench_function("a second of 8 detectors x 16384 channels", |bench| {
         bench.iter_batched(
-            || before.clone(),
+            || primed.clone(),
             |mut interpreter| {
                 for sample in &samples[32..] {
                     interpreter.push(sample);
@@ -72,12 +72,12 @@ fn second(criterion: &mut Criterion) {
     });
     criterion.bench_function("identification at the end of a pass", |bench| {
         bench.iter_batched(
-            || before.clone(),
+            || primed.clone(),
             |mut interpreter| interpreter.finish(),
             criterion::BatchSize::SmallInput,
         );
     });
 }
 
-criterion_group!(benches, second);
+criterion_group!(benches, germanium_portal);
 criterion_main!(benches);

@@ -37,7 +37,7 @@ impl ScoreInterpreter {
         let (mut findings, mut ability) = (Vec::new(), Ability::Clear);
         for reading in gases {
             match self.gases.iter().position(|known| known.gas == reading.gas) {
-                Some(at) => self.gases[at] = self.gases[at].worse(*reading),
+                Some(index) => self.gases[index] = self.gases[index].worse(*reading),
                 None if self.gases.len() < GASES_MAX => self.gases.push(*reading),
                 None => {
                     ability = Ability::Degraded;
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_worst_reading_of_each_gas_counts_and_carbon_dioxide_is_the_score() {
+    fn keeps_worst_reading_per_gas_and_scores_carbon_dioxide() {
         let air = |ppm: [f64; 2]| {
             [("CO2", ppm[0]), ("O2", ppm[1])].map(|(gas, ppm)| GasReading {
                 gas: gas.parse().unwrap(),

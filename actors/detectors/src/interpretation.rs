@@ -34,12 +34,12 @@ pub(crate) fn milli_decibans(log_ratio: f64, low: i32, high: i32) -> i32 {
 }
 
 /// Computes `ln(sum(exp(term)))` without overflow.
-pub(crate) fn log_sum(terms: &[f64]) -> f64 {
-    let top = terms.iter().copied().fold(f64::NEG_INFINITY, f64::max);
-    if !top.is_finite() {
-        return top;
+pub(crate) fn log_sum_exp(terms: &[f64]) -> f64 {
+    let largest = terms.iter().copied().fold(f64::NEG_INFINITY, f64::max);
+    if !largest.is_finite() {
+        return largest;
     }
-    top + terms.iter().map(|term| (term - top).exp()).sum::<f64>().ln()
+    largest + terms.iter().map(|term| (term - largest).exp()).sum::<f64>().ln()
 }
 
 #[cfg(test)]

@@ -108,23 +108,23 @@ impl Interpreter {
                 Some(weighbridge::interpret(weighing, declared.manifest))
             }
             (Self::Ocr { seen }, ReadingContent::Recognition(recognition)) => {
-                if seen.len() < ocr::LOOKS_MAX {
+                if seen.len() < ocr::READS_MAX {
                     seen.push(recognition.clone());
                 }
                 Some(ocr::interpret(seen, declared.equipment, declared.manifest))
             }
             (Self::Nqr(interpreter), ReadingContent::Nqr(waveform)) => {
                 // The coil senses only nearby goods, so a negative result must not lower the container's risk.
-                let mut known = interpreter.push(waveform, declared.manifest);
-                known.weights.0 = known.weights.0.map(|weight| weight.max(0));
-                Some(known)
+                let mut interpretation = interpreter.push(waveform, declared.manifest);
+                interpretation.weights.0 = interpretation.weights.0.map(|weight| weight.max(0));
+                Some(interpretation)
             }
             (Self::Magnetometer, ReadingContent::MagneticProfile(profile)) => {
                 Some(magnetometer::interpret(profile, declared.manifest))
             }
             (Self::Radiography(interpreter), ReadingContent::ImageStrip(strip)) => {
-                let worth = interpreter.push_strip(strip);
-                worth.then(|| interpreter.interpret(declared.manifest))
+                let has_update = interpreter.push_strip(strip);
+                has_update.then(|| interpreter.interpret(declared.manifest))
             }
             (Self::Radiography(interpreter), ReadingContent::ThreatReport(report)) => {
                 interpreter.push_report(report);

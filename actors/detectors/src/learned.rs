@@ -27,7 +27,7 @@ impl LearnedModel {
     /// # Errors
     /// Fails if `bytes` is not a model that this version supports.
     pub fn read(bytes: &[u8]) -> Result<Self, CodecError> {
-        match ImageModel::begins(bytes) {
+        match ImageModel::has_magic(bytes) {
             true => from_bytes(bytes).map(|model| Self::Image(Arc::new(model))),
             false => from_bytes(bytes).map(|model| Self::Manifest(Arc::new(model))),
         }
@@ -44,7 +44,7 @@ impl LearnedModel {
     /// Returns the earliest cluster version in which every node can read this model.
     pub fn since(&self) -> Version {
         let records_training = match self {
-            Self::Manifest(model) => model.records_training(),
+            Self::Manifest(model) => model.has_training_data(),
             Self::Image(model) if model.is_extended() => return Version::V4,
             Self::Image(model) => model.records_training(),
         };
@@ -97,12 +97,12 @@ impl LearnedModels {
         let manifests = policy
             .manifest_models
             .iter()
-            .fold(ManifestModels::none(), |models, one| {
-                let found = match find(&one.model) {
+            .fold(ManifestModels::none(), |models, entry| {
+                let found = match find(&entry.model) {
                     Some(LearnedModel::Manifest(model)) => Some(model),
                     Some(LearnedModel::Image(_)) | None => None,
                 };
-                models.with(one.family, found)
+                models.with(entry.family, found)
             })
             .with_rates(policy.exchange_rates.clone());
         let images = match policy.image_model.map(|digest| find(&digest)) {

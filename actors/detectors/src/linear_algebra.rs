@@ -9,15 +9,15 @@ const LANES: usize = 8;
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 pub(crate) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
     let mut sums = [0.0; LANES];
-    let (weights, weights_left) = weights.as_chunks::<LANES>();
-    let (a, a_left) = a.as_chunks::<LANES>();
-    let (b, b_left) = b.as_chunks::<LANES>();
+    let (weights, weights_tail) = weights.as_chunks::<LANES>();
+    let (a, a_tail) = a.as_chunks::<LANES>();
+    let (b, b_tail) = b.as_chunks::<LANES>();
     for ((weights, a), b) in weights.iter().zip(a).zip(b) {
         for lane in 0..LANES {
             sums[lane] += weights[lane] * a[lane] * b[lane];
         }
     }
-    for ((weight, a), b) in weights_left.iter().zip(a_left).zip(b_left) {
+    for ((weight, a), b) in weights_tail.iter().zip(a_tail).zip(b_tail) {
         sums[0] += weight * a * b;
     }
     sums.iter().sum()
@@ -31,7 +31,7 @@ pub struct Cholesky {
 
 impl Cholesky {
     /// Factors the matrix whose lower triangle is given row by row. Returns `None` if it is not positive definite.
-    pub(crate) fn of(rows: Vec<Vec<f64>>) -> Option<Self> {
+    pub(crate) fn factor(rows: Vec<Vec<f64>>) -> Option<Self> {
         Self::with_min_pivot(rows, 0.0_f64.next_up()).ok()
     }
 
@@ -40,17 +40,17 @@ impl Cholesky {
     /// # Errors
     /// Returns the index of the first row whose pivot is below `min_pivot` or not finite.
     pub fn with_min_pivot(mut rows: Vec<Vec<f64>>, min_pivot: f64) -> Result<Self, usize> {
-        for at in 0..rows.len() {
-            let (above, rest) = rows.split_at_mut(at);
-            let row = rest.first_mut().ok_or(at)?;
+        for i in 0..rows.len() {
+            let (above, rest) = rows.split_at_mut(i);
+            let row = rest.first_mut().ok_or(i)?;
             for (column, above) in above.iter().enumerate() {
                 row[column] = (row[column] - dot(&row[..column], above)) / above[column];
             }
-            let square = row[at] - dot(&row[..at], &row[..at]);
-            if !(square.is_finite() && square >= min_pivot) {
-                return Err(at);
+            let pivot = row[i] - dot(&row[..i], &row[..i]);
+            if !(pivot.is_finite() && pivot >= min_pivot) {
+                return Err(i);
             }
-            row[at] = libm::sqrt(square);
+            row[i] = libm::sqrt(pivot);
         }
         Ok(Self { rows })
     }
@@ -61,16 +61,16 @@ impl Cholesky {
     }
 
     /// Solves L L^T x = `rhs` by forward and backward substitution. If the dimensions differ, uses the smaller.
-    pub fn solve(&self, right: &[f64]) -> Vec<f64> {
-        let size = right.len().min(self.rows.len());
-        let (rows, mut solution) = (&self.rows[..size], right[..size].to_vec());
-        for (at, row) in rows.iter().enumerate() {
-            solution[at] = (solution[at] - dot(&solution[..at], row)) / row[at];
+    pub fn solve(&self, rhs: &[f64]) -> Vec<f64> {
+        let size = rhs.len().min(self.rows.len());
+        let (rows, mut solution) = (&self.rows[..size], rhs[..size].to_vec());
+        for (i, row) in rows.iter().enumerate() {
+            solution[i] = (solution[i] - dot(&solution[..i], row)) / row[i];
         }
-        for (at, row) in rows.iter().enumerate().rev() {
-            let known = solution[at] / row[at];
-            solution[at] = known;
-            for (unknown, factor) in solution[..at].iter_mut().zip(row) {
+        for (i, row) in rows.iter().enumerate().rev() {
+            let known = solution[i] / row[i];
+            solution[i] = known;
+            for (unknown, factor) in solution[..i].iter_mut().zip(row) {
                 *unknown -= factor * known;
             }
         }
@@ -94,12 +94,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_known_system_is_solved_and_an_indefinite_one_refused() {
-        let matrix = Cholesky::of(vec![vec![4.0], vec![12.0, 37.0], vec![-16.0, -43.0, 98.0]]).unwrap();
+    fn solves_known_system_and_rejects_indefinite_matrix() {
+        let matrix = Cholesky::factor(vec![vec![4.0], vec![12.0, 37.0], vec![-16.0, -43.0, 98.0]]).unwrap();
         assert!((matrix.log_determinant() - 36.0_f64.ln()).abs() < 1e-9);
-        for (found, wanted) in matrix.solve(&[-20.0, -43.0, 192.0]).iter().zip([1.0, 2.0, 3.0]) {
-            assert!((found - wanted).abs() < 1e-9);
+        for (actual, expected) in matrix.solve(&[-20.0, -43.0, 192.0]).iter().zip([1.0, 2.0, 3.0]) {
+            assert!((actual - expected).abs() < 1e-9);
         }
-        assert!(Cholesky::of(vec![vec![1.0], vec![2.0, 1.0]]).is_none());
+        assert!(Cholesky::factor(vec![vec![1.0], vec![2.0, 1.0]]).is_none());
     }
 }

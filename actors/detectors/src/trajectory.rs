@@ -1,6 +1,6 @@
 //! Accumulates a source's per-sample interpretations during a pass into the steps and findings of its evidence.
 
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Noted, STEPS_MAX, Step, Weights};
+use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, STEPS_MAX, SampleFinding, Step, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 
@@ -14,7 +14,7 @@ const IMAGE_FILE: &str = "file";
 pub struct Trajectory {
     steps: Vec<Step>,
     steps_max: usize,
-    findings: Vec<Noted>,
+    findings: Vec<SampleFinding>,
     finding_bytes_left: usize,
     is_unusable: bool,
 }
@@ -49,36 +49,39 @@ impl Trajectory {
     /// dropped.
     pub fn note(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
-        let known = |noted: &Noted| noted.finding.code == finding.code && noted.finding.field == finding.field;
-        if self.findings.iter().any(known) {
+        let is_duplicate =
+            |noted: &SampleFinding| noted.finding.code == finding.code && noted.finding.field == finding.field;
+        if self.findings.iter().any(is_duplicate) {
             return;
         }
-        while self.findings.len() >= EVIDENCE_FINDINGS_MAX || bytes_of(&finding) > self.finding_bytes_left {
-            let lesser = self
+        while self.findings.len() >= EVIDENCE_FINDINGS_MAX || encoded_len(&finding) > self.finding_bytes_left {
+            let least_important = self
                 .findings
                 .iter()
                 .enumerate()
                 .rev()
                 .min_by_key(|(_, noted)| importance(&noted.finding));
-            let Some((at, _)) = lesser.filter(|(_, noted)| importance(&noted.finding) < importance(&finding)) else {
+            let Some((index, _)) =
+                least_important.filter(|(_, noted)| importance(&noted.finding) < importance(&finding))
+            else {
                 return;
             };
-            self.finding_bytes_left += bytes_of(&self.findings.remove(at).finding);
+            self.finding_bytes_left += encoded_len(&self.findings.remove(index).finding);
         }
-        self.finding_bytes_left -= bytes_of(&finding);
-        self.findings.push(Noted { sample, finding });
+        self.finding_bytes_left -= encoded_len(&finding);
+        self.findings.push(SampleFinding { sample, finding });
     }
 
     /// Records the interpretation of all data up to `sample`. `best_ability` caps the reported data quality, for
     /// callers with other reasons to doubt the data.
-    pub fn learn(&mut self, sample: SampleNo, known: Interpretation, at_best: Ability) {
-        for finding in known.findings {
+    pub fn record(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
+        for finding in interpretation.findings {
             self.note(sample, finding);
         }
         let mut step = Step {
             sample,
-            ability: known.ability.max(at_best),
-            weights: known.weights,
+            ability: interpretation.ability.max(best_ability),
+            weights: interpretation.weights,
         };
         if self.is_unusable {
             step.ability = Ability::Shielded;
@@ -99,6 +102,11 @@ impl Trajectory {
         }
     }
 
+    #[doc(hidden)]
+    pub fn learn(&mut self, sample: SampleNo, interpretation: Interpretation, best_ability: Ability) {
+        self.record(sample, interpretation, best_ability)
+    }
+
     /// Returns the latest step, if any.
     pub fn latest(&self) -> Option<&Step> {
         self.steps.last()
@@ -110,13 +118,13 @@ impl Trajectory {
     }
 
     /// Returns the findings in the order they were recorded.
-    pub fn findings(&self) -> &[Noted] {
+    pub fn findings(&self) -> &[SampleFinding] {
         &self.findings
     }
 }
 
 /// Returns a finding's encoded size: its two strings plus the sample number, code and two length prefixes.
-fn bytes_of(finding: &Finding) -> usize {
+fn encoded_len(finding: &Finding) -> usize {
     finding.field.len() + finding.detail.len() + 13
 }
 
@@ -133,19 +141,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remarks_on_a_sloppy_file_cannot_crowd_out_an_alarm() {
-        for mut known in [Trajectory::default(), Trajectory::new(10, 500)] {
+    fn data_quality_findings_cannot_crowd_out_an_alarm() {
+        for mut trajectory in [Trajectory::default(), Trajectory::new(10, 500)] {
             for element in 0..100 {
-                known.note(
+                trajectory.note(
                     SampleNo(0),
                     Finding::new(FindingCode::ElementUnused, element.to_string(), "odd"),
                 );
             }
             let alarm = Finding::new(FindingCode::GammaUnexplained, "gamma", "x".repeat(200));
-            known.note(SampleNo(9), alarm.clone());
-            assert_eq!(known.findings().last().unwrap().finding, alarm);
-            assert_eq!(known.findings()[0].finding.field, "0");
-            assert!(known.findings().len() <= EVIDENCE_FINDINGS_MAX);
+            trajectory.note(SampleNo(9), alarm.clone());
+            assert_eq!(trajectory.findings().last().unwrap().finding, alarm);
+            assert_eq!(trajectory.findings()[0].finding.field, "0");
+            assert!(trajectory.findings().len() <= EVIDENCE_FINDINGS_MAX);
         }
     }
 }

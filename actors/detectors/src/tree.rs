@@ -4,9 +4,9 @@
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 /// Maximum number of trees in an ensemble.
-const TREES: usize = 16_384;
+const MAX_TREES: usize = 16_384;
 /// Maximum number of nodes in a tree.
-const NODES: usize = 4096;
+const MAX_NODES: usize = 4096;
 
 /// Maximum absolute value of a node relative to the root, in milli-decibans.
 pub const NODE_LIMIT: u32 = 100_000;
@@ -43,19 +43,19 @@ pub struct Tree {
 impl Tree {
     /// Walks to a leaf and returns its value. Each step adds `child.value - parent.value` to the split feature's
     /// contribution, so the additions sum to the leaf value.
-    pub(crate) fn walk(&self, values: &[i32], shares: &mut [i32]) -> i32 {
-        let mut here = self.nodes.first();
+    pub(crate) fn walk(&self, values: &[i32], contributions: &mut [i32]) -> i32 {
+        let mut current = self.nodes.first();
         let mut value = 0;
-        while let Some(node) = here {
+        while let Some(node) = current {
             let Some(split) = node.split else { break };
-            let at = usize::from(split.feature);
-            let left = values.get(at).is_some_and(|value| *value <= split.threshold);
+            let feature = usize::from(split.feature);
+            let left = values.get(feature).is_some_and(|value| *value <= split.threshold);
             let next = self.nodes.get(usize::from(if left { split.left } else { split.right }));
-            if let (Some(next), Some(share)) = (next, shares.get_mut(at)) {
-                *share += next.value - value;
+            if let (Some(next), Some(contribution)) = (next, contributions.get_mut(feature)) {
+                *contribution += next.value - value;
                 value = next.value;
             }
-            here = next;
+            current = next;
         }
         value
     }
@@ -63,26 +63,30 @@ impl Tree {
     /// Like [`walk`](Self::walk), but allows unknown values. A split on an unknown value contributes nothing and
     /// follows both branches, weighted by their share of the training rows. The shares are recovered from the node
     /// values, since each is the weighted mean of its children's.
-    pub(crate) fn walk_averaging(&self, values: &[Option<i32>], shares: &mut [f64]) {
-        let node = |at: u16| self.nodes.get(usize::from(at));
-        let mut open = Vec::from_iter(node(0).map(|root| (root, 1.0)));
-        while let Some((here, reach)) = open.pop() {
-            let Some(split) = here.split else { continue };
-            let at = usize::from(split.feature);
-            let (Some(left), Some(right), Some(share)) = (node(split.left), node(split.right), shares.get_mut(at))
+    pub(crate) fn walk_averaging(&self, values: &[Option<i32>], contributions: &mut [f64]) {
+        let node = |index: u16| self.nodes.get(usize::from(index));
+        let mut stack = Vec::from_iter(node(0).map(|root| (root, 1.0)));
+        while let Some((current, probability)) = stack.pop() {
+            let Some(split) = current.split else { continue };
+            let index = usize::from(split.feature);
+            let (Some(left), Some(right), Some(contribution)) =
+                (node(split.left), node(split.right), contributions.get_mut(index))
             else {
                 continue;
             };
-            if let Some(value) = values.get(at).copied().flatten() {
+            if let Some(value) = values.get(index).copied().flatten() {
                 let next = if value <= split.threshold { left } else { right };
-                *share += reach * f64::from(next.value - here.value);
-                open.push((next, reach));
+                *contribution += probability * f64::from(next.value - current.value);
+                stack.push((next, probability));
             } else {
-                let to_left = match left.value - right.value {
+                let left_share = match left.value - right.value {
                     0 => 0.5,
-                    apart => (f64::from(here.value - right.value) / f64::from(apart)).clamp(0.0, 1.0),
+                    difference => (f64::from(current.value - right.value) / f64::from(difference)).clamp(0.0, 1.0),
                 };
-                open.extend([(left, reach * to_left), (right, reach * (1.0 - to_left))]);
+                stack.extend([
+                    (left, probability * left_share),
+                    (right, probability * (1.0 - left_share)),
+                ]);
             }
         }
     }
@@ -96,53 +100,53 @@ impl Tree {
             Some(_) => {}
         }
         // The path sum for each node. One forward pass suffices because children follow their parents.
-        let mut steps: Vec<Option<i64>> = vec![None; count];
-        if let Some(root) = steps.first_mut() {
+        let mut path_sums: Vec<Option<i64>> = vec![None; count];
+        if let Some(root) = path_sums.first_mut() {
             *root = Some(0);
         }
-        let mut most = 0;
-        for (at, node) in self.nodes.iter().enumerate() {
+        let mut max_sum = 0;
+        for (index, node) in self.nodes.iter().enumerate() {
             if node.value.unsigned_abs() > NODE_LIMIT {
-                return Err(format!("the value of node {at} exceeds {NODE_LIMIT} milli-decibans"));
+                return Err(format!("the value of node {index} exceeds {NODE_LIMIT} milli-decibans"));
             }
-            let Some(so_far) = steps.get(at).copied().flatten() else {
-                return Err(format!("no split leads to node {at}"));
+            let Some(path_sum) = path_sums.get(index).copied().flatten() else {
+                return Err(format!("no split leads to node {index}"));
             };
-            most = most.max(so_far);
+            max_sum = max_sum.max(path_sum);
             let Some(split) = node.split else { continue };
             if usize::from(split.feature) >= features {
                 return Err(format!(
-                    "node {at} refers to feature {}, which does not exist",
+                    "node {index} refers to feature {}, which does not exist",
                     split.feature
                 ));
             }
             for child in [split.left, split.right] {
                 let child = usize::from(child);
-                let (Some(below), Some(step)) = (self.nodes.get(child), steps.get_mut(child)) else {
-                    return Err(format!("node {at} leads to node {child}, which does not exist"));
+                let (Some(child_node), Some(child_sum)) = (self.nodes.get(child), path_sums.get_mut(child)) else {
+                    return Err(format!("node {index} leads to node {child}, which does not exist"));
                 };
-                if child <= at || step.is_some() {
-                    return Err(format!("node {at} leads back to node {child}"));
+                if child <= index || child_sum.is_some() {
+                    return Err(format!("node {index} leads back to node {child}"));
                 }
-                *step = Some(so_far + (i64::from(below.value) - i64::from(node.value)).abs());
+                *child_sum = Some(path_sum + (i64::from(child_node.value) - i64::from(node.value)).abs());
             }
         }
-        Ok(most)
+        Ok(max_sum)
     }
 }
 
 /// Rejects ensembles that exceed the decoder's limits.
 pub(crate) fn check_sizes(trees: &[Tree]) -> Result<(), String> {
-    within("trees", trees.len(), TREES)?;
+    check_count("trees", trees.len(), MAX_TREES)?;
     trees
         .iter()
-        .try_for_each(|tree| within("nodes in a tree", tree.nodes.len(), NODES))
+        .try_for_each(|tree| check_count("nodes in a tree", tree.nodes.len(), MAX_NODES))
 }
 
 /// Fails if `count` exceeds `limit`.
-pub(crate) fn within(what: &str, count: usize, most: usize) -> Result<(), String> {
-    if count > most {
-        return Err(format!("{count} {what}; at most {most} are allowed"));
+pub(crate) fn check_count(what: &str, count: usize, limit: usize) -> Result<(), String> {
+    if count > limit {
+        return Err(format!("{count} {what}; at most {limit} are allowed"));
     }
     Ok(())
 }
@@ -158,13 +162,13 @@ pub(crate) fn put_list<T>(list: &[T], out: &mut Vec<u8>, put: impl Fn(&T, &mut V
 /// Decodes a length-prefixed list of at most `limit` elements.
 pub(crate) fn take_list<T>(
     from: &mut Reader<'_>,
-    most: usize,
+    limit: usize,
     what: &'static str,
     take: impl Fn(&mut Reader<'_>) -> Result<T, CodecError>,
 ) -> Result<Vec<T>, CodecError> {
     let count = u32::take(from)? as usize;
-    if count > most {
-        let why = format!("{count} entries; at most {most} are allowed");
+    if count > limit {
+        let why = format!("{count} entries; at most {limit} are allowed");
         return Err(CodecError::Invalid { what, why });
     }
     if count > from.remaining() {
@@ -180,8 +184,8 @@ pub(crate) fn put_trees(trees: &[Tree], out: &mut Vec<u8>) {
 
 /// Decodes a tree ensemble.
 pub(crate) fn take_trees(from: &mut Reader<'_>) -> Result<Vec<Tree>, CodecError> {
-    take_list(from, TREES, "trees", |from| {
-        let nodes = take_list(from, NODES, "nodes", take_node)?;
+    take_list(from, MAX_TREES, "trees", |from| {
+        let nodes = take_list(from, MAX_NODES, "nodes", take_node)?;
         Ok(Tree { nodes })
     })
 }

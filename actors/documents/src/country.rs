@@ -51,7 +51,7 @@ const NAMES: &str = "\
     XKkosovo YEyemen YTmayotte ZAsouthafrica ZMzambia ZWzimbabwe";
 
 /// Returns the country code for a code or an English country name.
-pub(crate) fn named(text: &str) -> Option<&'static str> {
+pub(crate) fn lookup(text: &str) -> Option<&'static str> {
     let letters = text.replace('&', "and");
     let letters = letters.nfkd().filter(|c| c.is_alphanumeric() && !is_combining_mark(*c));
     let letters: String = letters.flat_map(char::to_lowercase).collect();

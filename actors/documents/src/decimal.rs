@@ -16,26 +16,29 @@ pub enum DecimalMark {
 
 /// An error from normalising a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NotPlain {
+pub enum DecimalError {
     /// The text is not a valid number.
     Number,
     /// The only separator could be either a thousands or a decimal separator.
     Ambiguous,
 }
 
+#[doc(hidden)]
+pub use self::DecimalError as NotPlain;
+
 /// Infers the decimal mark from `text` alone: a comma for `12,5`, a point for `1,234.5`, and `None` for `1,234` or
 /// `12`.
-pub fn proven_mark(text: &str) -> Option<DecimalMark> {
-    let text = ungrouped(text)?;
+pub fn infer_mark(text: &str) -> Option<DecimalMark> {
+    let text = strip_grouping(text)?;
     let marks: Vec<(usize, char)> = text.char_indices().filter(|(_, c)| matches!(c, '.' | ',')).collect();
-    let of = |mark: char| {
+    let same_mark = |mark: char| {
         if mark == ',' {
             DecimalMark::Comma
         } else {
             DecimalMark::Point
         }
     };
-    let other = |mark: char| {
+    let opposite_mark = |mark: char| {
         if mark == ',' {
             DecimalMark::Point
         } else {
@@ -48,32 +51,35 @@ pub fn proven_mark(text: &str) -> Option<DecimalMark> {
             let (before, after) = (text.get(..*at)?, text.get(at + 1..)?);
             let digits = before.trim_start_matches(['-', '+']);
             let three_digits = after.len() == 3 && after.bytes().all(|digit| digit.is_ascii_digit());
-            let may_part_thousands = three_digits && (1..=3).contains(&digits.len()) && !digits.starts_with('0');
-            (!may_part_thousands).then(|| of(*mark))
+            let may_separate_thousands = three_digits && (1..=3).contains(&digits.len()) && !digits.starts_with('0');
+            (!may_separate_thousands).then(|| same_mark(*mark))
         }
-        [.., (_, before), (_, last)] if before != last => Some(of(*last)),
+        [.., (_, before), (_, last)] if before != last => Some(same_mark(*last)),
         // A repeated mark can only be a thousands separator.
-        [.., (_, last)] => Some(other(*last)),
+        [.., (_, last)] => Some(opposite_mark(*last)),
     }
 }
+
+#[doc(hidden)]
+pub use self::infer_mark as proven_mark;
 
 /// Rewrites a number with a decimal point and no thousands separators, ready for `str::parse`. `mark` is the document's
 /// decimal mark, if known.
 ///
 /// # Errors
 /// Fails with [`DecimalError`] if the separators are malformed, ambiguous or contradict `mark`.
-pub fn plain(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, NotPlain> {
+pub fn normalize_decimal(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, DecimalError> {
     let text = text.trim();
     let is_plain = |c: char| c.is_ascii_digit() || matches!(c, '-' | '+' | 'e' | 'E');
     if text.chars().all(is_plain) || (mark == Some(DecimalMark::Point) && text.chars().all(|c| is_plain(c) || c == '.'))
     {
         return Ok(Cow::Borrowed(text));
     }
-    let text = ungrouped(text).ok_or(NotPlain::Number)?;
-    let mark = match (proven_mark(&text), mark) {
-        (Some(proven), Some(known)) if proven != known => return Err(NotPlain::Number),
+    let text = strip_grouping(text).ok_or(DecimalError::Number)?;
+    let mark = match (infer_mark(&text), mark) {
+        (Some(inferred), Some(known)) if inferred != known => return Err(DecimalError::Number),
         (Some(mark), _) | (None, Some(mark)) => mark,
-        (None, None) if text.contains(['.', ',']) => return Err(NotPlain::Ambiguous),
+        (None, None) if text.contains(['.', ',']) => return Err(DecimalError::Ambiguous),
         (None, None) => return Ok(text.into_owned().into()),
     };
     let (decimal, thousands) = match mark {
@@ -84,11 +90,11 @@ pub fn plain(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, NotP
     let mut groups = whole.split(thousands);
     let first = groups.next().unwrap_or_default();
     let grouped = whole.contains(thousands);
-    let sound = groups.all(|group| group.len() == 3 && group.bytes().all(|digit| digit.is_ascii_digit()))
+    let is_valid = groups.all(|group| group.len() == 3 && group.bytes().all(|digit| digit.is_ascii_digit()))
         && !(grouped && first.trim_start_matches(['-', '+']).is_empty())
         && !fraction.contains([decimal, thousands]);
-    if !sound {
-        return Err(NotPlain::Number);
+    if !is_valid {
+        return Err(DecimalError::Number);
     }
     let whole = whole.replace(thousands, "");
     Ok(match fraction {
@@ -98,21 +104,24 @@ pub fn plain(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, NotP
     .into())
 }
 
+#[doc(hidden)]
+pub use self::normalize_decimal as plain;
+
 /// Removes spaces and apostrophes used as thousands separators. Returns `None` if they occur anywhere else.
-fn ungrouped(text: &str) -> Option<Cow<'_, str>> {
+fn strip_grouping(text: &str) -> Option<Cow<'_, str>> {
     let text = text.trim();
-    let parts = |c: char| matches!(c, ' ' | '\u{a0}' | '\u{2009}' | '\u{202f}' | '\'' | '\u{2019}');
-    if !text.contains(parts) {
+    let is_separator = |c: char| matches!(c, ' ' | '\u{a0}' | '\u{2009}' | '\u{202f}' | '\'' | '\u{2019}');
+    if !text.contains(is_separator) {
         return Some(Cow::Borrowed(text));
     }
     let end = text.find(['.', ',']).unwrap_or(text.len());
     let (whole, rest) = text.split_at(end);
-    let mut groups = whole.split(parts);
+    let mut groups = whole.split(is_separator);
     let first = groups.next()?.trim_start_matches(['-', '+']);
-    let digits = |group: &str| group.bytes().all(|digit| digit.is_ascii_digit());
-    let sound =
-        (1..=3).contains(&first.len()) && digits(first) && groups.all(|group| group.len() == 3 && digits(group));
-    (sound && !rest.contains(parts)).then(|| Cow::Owned(format!("{}{rest}", whole.replace(parts, ""))))
+    let is_digits = |group: &str| group.bytes().all(|digit| digit.is_ascii_digit());
+    let is_valid =
+        (1..=3).contains(&first.len()) && is_digits(first) && groups.all(|group| group.len() == 3 && is_digits(group));
+    (is_valid && !rest.contains(is_separator)).then(|| Cow::Owned(format!("{}{rest}", whole.replace(is_separator, ""))))
 }
 
 #[cfg(test)]
@@ -122,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_that_can_be_only_one_are_read_without_knowing_more() {
+    fn unambiguous_numbers_need_no_known_mark() {
         for (text, number) in [
             ("12", "12"),
             ("12.5", "12.5"),
@@ -139,27 +148,27 @@ mod tests {
             ("1.5e3", "1.5e3"),
             ("1234,567", "1234.567"),
         ] {
-            assert_eq!(plain(text, None).as_deref(), Ok(number), "{text}");
+            assert_eq!(normalize_decimal(text, None).as_deref(), Ok(number), "{text}");
         }
     }
 
     #[test]
-    fn a_number_that_can_be_two_needs_to_know_the_mark() {
+    fn ambiguous_numbers_need_a_known_mark() {
         for (text, by_point, by_comma) in [
             ("1.234", "1.234", "1234"),
             ("1,234", "1234", "1.234"),
             ("12.500", "12.500", "12500"),
         ] {
-            assert_eq!(plain(text, None), Err(NotPlain::Ambiguous), "{text}");
-            assert_eq!(plain(text, Some(Point)).as_deref(), Ok(by_point), "{text}");
-            assert_eq!(plain(text, Some(Comma)).as_deref(), Ok(by_comma), "{text}");
-            assert_eq!(proven_mark(text), None, "{text}");
+            assert_eq!(normalize_decimal(text, None), Err(DecimalError::Ambiguous), "{text}");
+            assert_eq!(normalize_decimal(text, Some(Point)).as_deref(), Ok(by_point), "{text}");
+            assert_eq!(normalize_decimal(text, Some(Comma)).as_deref(), Ok(by_comma), "{text}");
+            assert_eq!(infer_mark(text), None, "{text}");
         }
-        assert_eq!((proven_mark("6,5"), proven_mark("6.5")), (Some(Comma), Some(Point)));
+        assert_eq!((infer_mark("6,5"), infer_mark("6.5")), (Some(Comma), Some(Point)));
     }
 
     #[test]
-    fn what_is_no_number_or_contradicts_the_others_is_refused() {
+    fn rejects_malformed_numbers_and_conflicting_marks() {
         for text in [
             "1,23,456",
             "12,34.5.6",
@@ -170,13 +179,13 @@ mod tests {
             "1,5 kg",
             "12 345 6",
         ] {
-            let read = plain(text, None);
+            let result = normalize_decimal(text, None);
             assert!(
-                read.as_ref().map_or(true, |number| number.parse::<f64>().is_err()),
-                "{text}: {read:?}"
+                result.as_ref().map_or(true, |number| number.parse::<f64>().is_err()),
+                "{text}: {result:?}"
             );
         }
-        assert_eq!(plain("6,5", Some(Point)), Err(NotPlain::Number));
-        assert_eq!(plain("6.5", Some(Comma)), Err(NotPlain::Number));
+        assert_eq!(normalize_decimal("6,5", Some(Point)), Err(DecimalError::Number));
+        assert_eq!(normalize_decimal("6.5", Some(Comma)), Err(DecimalError::Number));
     }
 }

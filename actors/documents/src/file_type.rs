@@ -20,41 +20,41 @@ pub const XML_DOCUMENT: &str = "an XML document";
 const UFF_SCAN: &str = "a UFF scan";
 
 /// Bytes inspected at each end of a file.
-const WINDOW: usize = 16 << 10;
+const SNIFF_BYTES: usize = 16 << 10;
 
 /// Returns the file type as a noun phrase, such as "a TIFF image", or `None` if it is not recognised.
 #[must_use]
 pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
-    let head = bytes.get(..WINDOW).unwrap_or(bytes);
-    let tail = bytes.get(bytes.len().saturating_sub(WINDOW)..).unwrap_or(bytes);
-    let (encoding, mark) = Encoding::for_bom(head).unwrap_or((UTF_8, 0));
-    let (text, _) = encoding.decode_without_bom_handling(head.get(mark..).unwrap_or_default());
+    let head = bytes.get(..SNIFF_BYTES).unwrap_or(bytes);
+    let tail = bytes.get(bytes.len().saturating_sub(SNIFF_BYTES)..).unwrap_or(bytes);
+    let (encoding, bom_len) = Encoding::for_bom(head).unwrap_or((UTF_8, 0));
+    let (text, _) = encoding.decode_without_bom_handling(head.get(bom_len..).unwrap_or_default());
     let is_text = !text.chars().any(|c| c < '\t');
-    container(head, tail)
-        .or_else(|| by_signature(head, is_text))
-        .or_else(|| is_text.then(|| of_text(text.trim_start(), bytes.len() > WINDOW))?)
+    detect_container_format(head, tail)
+        .or_else(|| detect_by_signature(head, is_text))
+        .or_else(|| is_text.then(|| detect_text_format(text.trim_start(), bytes.len() > SNIFF_BYTES))?)
 }
 
 /// Detects types that share a container format, such as ZIP, by their contents.
-fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
-    let holds = |part: &[u8]| {
+fn detect_container_format(head: &[u8], tail: &[u8]) -> Option<&'static str> {
+    let contains = |needle: &[u8]| {
         [head, tail]
             .iter()
-            .any(|end| end.windows(part.len()).any(|window| window == part))
+            .any(|end| end.windows(needle.len()).any(|window| window == needle))
     };
     if infer::archive::is_zip(head) {
         // The central directory at the end of the archive lists the entry names.
-        return Some(if holds(b"xl/workbook.bin") {
+        return Some(if contains(b"xl/workbook.bin") {
             "a binary Excel workbook (.xlsb)"
-        } else if holds(b"xl/workbook") || holds(b"xl/worksheets/") {
+        } else if contains(b"xl/workbook") || contains(b"xl/worksheets/") {
             EXCEL_WORKBOOK
-        } else if holds(b"word/document") {
+        } else if contains(b"word/document") {
             "a Word document"
         } else if infer::odf::is_ods(head) {
             "an OpenDocument spreadsheet"
         } else if infer::odf::is_odt(head) {
             "an OpenDocument text"
-        } else if holds(b"preview.jpg") && holds(b"version") && holds(b".xml") {
+        } else if contains(b"preview.jpg") && contains(b"version") && contains(b".xml") {
             UFF_SCAN
         } else {
             "a ZIP archive"
@@ -62,14 +62,14 @@ fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
     }
     if infer::archive::is_dcm(head) {
         // The SOP classes of DICOS (NEMA IIC 1) share this prefix.
-        let dicos = holds(b"1.2.840.10008.5.1.4.1.1.501.");
+        let dicos = contains(b"1.2.840.10008.5.1.4.1.1.501.");
         return Some(if dicos { "a DICOS file" } else { "a DICOM file" });
     }
     infer::archive::is_msi(head).then_some("an old or encrypted Microsoft Office file (such as .xls)")
 }
 
 /// Detects types by their magic bytes.
-fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
+fn detect_by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
     match head {
         [b'I', b'I', 43, 0, ..] | [b'M', b'M', 0, 43, ..] => return Some("a TIFF image"),
         [b'P', b'2' | b'5', space, ..] if space.is_ascii_whitespace() => return Some("a PGM image"),
@@ -111,12 +111,12 @@ fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
 }
 
 /// Detects text formats. `truncated` is true if `text` is only the start of the file.
-fn of_text(text: &str, cut: bool) -> Option<&'static str> {
+fn detect_text_format(text: &str, truncated: bool) -> Option<&'static str> {
     let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
     if starts(&["<<PMCA SPECTRUM>>"]) {
         Some("an MCA spectrum")
     } else if starts(&["<"]) {
-        Some(of_markup(text))
+        Some(detect_markup_format(text))
     } else if starts(&["$SPEC_ID:", "$SPEC_REM:", "$DATE_MEA:", "$MEAS_TIM:", "$DATA:"]) {
         Some("an SPE spectrum")
     } else if starts(&["UNA:", "UNB+", "UNH+"]) {
@@ -132,12 +132,12 @@ fn of_text(text: &str, cut: bool) -> Option<&'static str> {
     } else if is_json(text) {
         Some("JSON")
     } else {
-        is_table(text, cut).then_some(CSV_TABLE)
+        is_table(text, truncated).then_some(CSV_TABLE)
     }
 }
 
 /// Detects XML and HTML formats by the first recognised element, which may be inside an envelope.
-fn of_markup(text: &str) -> &'static str {
+fn detect_markup_format(text: &str) -> &'static str {
     let mut elements = text.split('<').skip(1).filter_map(|tag| {
         let name = tag
             .split(|c: char| c.is_whitespace() || matches!(c, '>' | '/'))
@@ -166,8 +166,11 @@ fn is_json(text: &str) -> bool {
 }
 
 /// Returns whether there are at least two lines, all with the same number of unquoted separators.
-fn is_table(text: &str, cut: bool) -> bool {
-    let whole_lines = text.rsplit_once('\n').filter(|_| cut).map_or(text, |(lines, _)| lines);
+fn is_table(text: &str, truncated: bool) -> bool {
+    let whole_lines = text
+        .rsplit_once('\n')
+        .filter(|_| truncated)
+        .map_or(text, |(lines, _)| lines);
     let unquoted: String = whole_lines.split('"').step_by(2).collect();
     [',', ';', '\t', '|'].into_iter().any(|separator| {
         let lines = unquoted.lines().filter(|line| !line.is_empty());
@@ -181,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_named_by_their_content() {
+    fn detects_type_from_content() {
         let dicos = [&[0; 128][..], b"DICM\x02\x001.2.840.10008.5.1.4.1.1.501.3"].concat();
         let cases: [(&[u8], &str); 16] = [
             (b"II*\0\x08\0\0\0\x0b\0\0\x01", "a TIFF image"),
@@ -207,14 +210,14 @@ mod tests {
     }
 
     #[test]
-    fn short_files_are_named_by_their_content() {
+    fn detects_type_of_short_files() {
         assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
         assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
         assert_eq!(name_of(b"some words"), None);
     }
 
     #[test]
-    fn what_programs_save_as_xls_is_named() {
+    fn detects_formats_commonly_saved_as_xls() {
         for (text, name) in [
             ("<?xml version='1.0'?><ss:Workbook><Table>", "Excel 2003 XML"),
             ("<meta charset=utf-8><table><tr><td>Container", "HTML table"),
@@ -229,12 +232,12 @@ mod tests {
     }
 
     #[test]
-    fn a_long_table_is_named_by_its_whole_lines() {
+    fn table_detection_ignores_truncated_last_line() {
         assert_eq!(name_of("one,two,three\n".repeat(5_000).as_bytes()), Some(CSV_TABLE));
     }
 
     #[test]
-    fn what_is_not_recognised_has_no_name() {
+    fn unrecognised_content_returns_none() {
         for bytes in [&b""[..], b"\0\x01\x02", b"Dear Sir,\nno table\n", b"[node]\nid = 1\n"] {
             assert_eq!(name_of(bytes), None, "{}", bytes.escape_ascii());
         }

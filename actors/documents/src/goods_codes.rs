@@ -3,35 +3,35 @@
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::routing::search_key;
 
-use crate::several::digits;
-use crate::table::code;
+use crate::multi_value::digit_count;
+use crate::table::normalize_code;
 
 /// Maximum number of commodity codes per row or goods item. The same limit applies separately to UN numbers.
 pub const CODES_MAX: usize = 100;
 /// Placeholders that mean "no code", normalised with `search_key`.
-const NONE: &str = "N NA NO NIL NONE NULL FALSE TBA TBC TBD TBN UNKNOWN PENDING NOTAPPLICABLE NOTAVAILABLE NONDG NODG NOTDG NDG NONHAZ \
+const PLACEHOLDERS: &str = "N NA NO NIL NONE NULL FALSE TBA TBC TBD TBN UNKNOWN PENDING NOTAPPLICABLE NOTAVAILABLE NONDG NODG NOTDG NDG NONHAZ \
     NONHAZARDOUS NOTHAZARDOUS NONDANGEROUS NOTDANGEROUS NOTRESTRICTED NOTREGULATED NONIMO NEIN \u{2013} \u{2014} 无";
 /// Labels and conjunctions that may appear next to codes.
 const LABELS: &str = "UN HS HTS CODE CODES NO NR AND UND OR CLASS CL IMO IMDG PG I II III PGI PGII PGIII LQ";
 
-fn among(list: &str, word: &str) -> bool {
-    word.is_empty() || list.split(' ').any(|one| one.eq_ignore_ascii_case(word))
+fn is_empty_or_listed(list: &str, word: &str) -> bool {
+    word.is_empty() || list.split(' ').any(|entry| entry.eq_ignore_ascii_case(word))
 }
 
 /// Returns whether a field is empty or a placeholder such as `N/A`.
-pub fn says_none(text: &str) -> bool {
-    among(NONE, search_key(text).trim_start_matches('0'))
+pub fn is_placeholder_code(text: &str) -> bool {
+    is_empty_or_listed(PLACEHOLDERS, search_key(text).trim_start_matches('0'))
 }
 
 /// Returns the UN numbers in a field, and whether the whole field was parsed.
 pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
-    let text = code(text).to_uppercase();
-    if says_none(&text) {
+    let text = normalize_code(text).to_uppercase();
+    if is_placeholder_code(&text) {
         return (Vec::new(), true);
     } else if let Ok(number @ 1..=9999) = text.trim_start_matches("UN").trim().parse::<u16>() {
         return (vec![number], true);
     }
-    let (mut numbers, mut is_clear) = (Vec::new(), true);
+    let (mut numbers, mut is_fully_parsed) = (Vec::new(), true);
     for word in text
         .split(|c: char| !c.is_alphanumeric())
         .flat_map(|word| word.split("UN"))
@@ -39,53 +39,55 @@ pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
         match word.parse::<u16>() {
             Ok(number @ 1..) if word.len() == 4 => numbers.push(number),
             // Allow labels and the parts of a hazard class such as 1.4S.
-            _ => is_clear &= among(LABELS, word) || (digits(word) == 1 && word.len() <= 2),
+            _ => is_fully_parsed &= is_empty_or_listed(LABELS, word) || (digit_count(word) == 1 && word.len() <= 2),
         }
     }
-    is_clear &= !numbers.is_empty();
-    (numbers, is_clear)
+    is_fully_parsed &= !numbers.is_empty();
+    (numbers, is_fully_parsed)
 }
 
 /// Returns the commodity codes in a field, including their dots, and whether the whole field was parsed.
 pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
     let is_decimal = |(whole, rest): (&str, &str)| (3..=4).contains(&whole.len()) && rest.len() <= 2;
-    if says_none(text) {
+    if is_placeholder_code(text) {
         return (Vec::new(), true);
-    } else if digits(text) == text.len()
-        || (digits(text) + 1 == text.len() && text.split_once(['.', ',']).is_some_and(is_decimal))
+    } else if digit_count(text) == text.len()
+        || (digit_count(text) + 1 == text.len() && text.split_once(['.', ',']).is_some_and(is_decimal))
     {
         return (vec![text.to_owned()], true);
     }
-    let text = code(text);
-    let mut is_clear = text.split(|c: char| !c.is_alphabetic()).all(|word| among(LABELS, word));
-    let mut all = Vec::new();
+    let text = normalize_code(text);
+    let mut is_fully_parsed = text
+        .split(|c: char| !c.is_alphabetic())
+        .all(|word| is_empty_or_listed(LABELS, word));
+    let mut all_codes = Vec::new();
     for part in text.split(|c: char| !matches!(c, '0'..='9' | '.' | ' ' | '-')) {
         let groups = Vec::from_iter(part.split([' ', '-', '.']).filter(|group| !group.is_empty()));
-        let is_one = digits(part) <= 11
+        let is_single_code = digit_count(part) <= 11
             && groups
                 .iter()
                 .skip(1)
                 .all(|group| group.len() <= 4 || groups[0].len() <= 4);
         let codes = Vec::from_iter(
             groups
-                .chunk_by(|_, next| is_one || next.len() < 4)
+                .chunk_by(|_, next| is_single_code || next.len() < 4)
                 .map(|code| code.join(".")),
         );
-        let least = if is_one { 4 } else { 5 };
-        if codes.iter().all(|code| digits(code) >= least) {
-            all.extend(codes);
+        let min_digits = if is_single_code { 4 } else { 5 };
+        if codes.iter().all(|code| digit_count(code) >= min_digits) {
+            all_codes.extend(codes);
         } else if let Some(codes) = part
             .split_whitespace()
-            .map(|code| (digits(code) >= 6).then(|| code.replace('-', ".")))
+            .map(|code| (digit_count(code) >= 6).then(|| code.replace('-', ".")))
             .collect::<Option<Vec<_>>>()
         {
-            all.extend(codes);
+            all_codes.extend(codes);
         } else {
-            is_clear = false;
+            is_fully_parsed = false;
         }
     }
-    is_clear &= !all.is_empty();
-    (all, is_clear)
+    is_fully_parsed &= !all_codes.is_empty();
+    (all_codes, is_fully_parsed)
 }
 
 /// Creates an extra item for each code and UN number not covered by `first`. The whole mass stays with `first`.

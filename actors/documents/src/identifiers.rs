@@ -8,7 +8,7 @@ use portcullis_domain::manifest::{Manifest, PARTIES_MAX, Party, PartyRole, Perso
 use portcullis_domain::routing::{NAME_MAX, REFERENCES_MAX, references_in, search_key};
 use portcullis_domain::text::Text;
 
-use crate::table::code;
+use crate::table::normalize_code;
 use crate::unread;
 
 /// Maximum number of vessel names and ids per container.
@@ -23,11 +23,11 @@ pub struct Identifiers {
     /// Possible personal data. Stored as salted parties because the decision log cannot be erased.
     personal: BTreeSet<Text>,
     vessels: BTreeSet<Text>,
-    is_cut: bool,
+    is_truncated: bool,
 }
 
 /// Inserts `values` until `set` has `max` entries. Returns whether all of them fit.
-fn fill(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: usize) -> bool {
+fn extend_bounded(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: usize) -> bool {
     values.into_iter().all(|value| {
         let fits = set.len() < max || set.contains(&value);
         set.extend(fits.then_some(value));
@@ -38,23 +38,23 @@ fn fill(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: u
 impl Identifiers {
     /// Adds the references in a field. `is_personal` is called only if the field has any.
     pub(crate) fn add(&mut self, text: &str, is_personal: impl FnOnce(&[Text]) -> bool) {
-        let text = code(text);
+        let text = normalize_code(text);
         let keys = references_in(&text);
         if keys.is_empty() {
             return;
         }
-        self.is_cut |= !if !is_personal(&keys) {
-            fill(&mut self.references, keys, COLLECTED_MAX)
+        self.is_truncated |= !if !is_personal(&keys) {
+            extend_bounded(&mut self.references, keys, COLLECTED_MAX)
         } else if text.len() > NAME_MAX || unread::is_prose(&text) || text.contains(char::is_control) {
-            fill(&mut self.personal, keys, COLLECTED_MAX)
+            extend_bounded(&mut self.personal, keys, COLLECTED_MAX)
         } else {
-            fill(&mut self.personal, [Text::from(&*text)], COLLECTED_MAX)
+            extend_bounded(&mut self.personal, [Text::from(&*text)], COLLECTED_MAX)
         };
     }
 
     pub(crate) fn add_vessel(&mut self, name: &str) {
-        let named = (!name.is_empty()).then(|| name.into());
-        self.is_cut |= name.len() > NAME_MAX || !fill(&mut self.vessels, named, VESSELS_MAX);
+        let vessel = (!name.is_empty()).then(|| name.into());
+        self.is_truncated |= name.len() > NAME_MAX || !extend_bounded(&mut self.vessels, vessel, VESSELS_MAX);
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -62,10 +62,10 @@ impl Identifiers {
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
-        self.is_cut |= other.is_cut;
-        self.is_cut |= !fill(&mut self.references, other.references.iter().cloned(), COLLECTED_MAX);
-        self.is_cut |= !fill(&mut self.personal, other.personal.iter().cloned(), COLLECTED_MAX);
-        self.is_cut |= !fill(&mut self.vessels, other.vessels.iter().cloned(), VESSELS_MAX);
+        self.is_truncated |= other.is_truncated;
+        self.is_truncated |= !extend_bounded(&mut self.references, other.references.iter().cloned(), COLLECTED_MAX);
+        self.is_truncated |= !extend_bounded(&mut self.personal, other.personal.iter().cloned(), COLLECTED_MAX);
+        self.is_truncated |= !extend_bounded(&mut self.vessels, other.vessels.iter().cloned(), VESSELS_MAX);
     }
 
     /// Adds the identifiers that an otherwise complete `manifest` does not already contain. Returns a finding if a
@@ -91,20 +91,20 @@ impl Identifiers {
             }
         }
         // Pack several values into one party only if they would not fit otherwise.
-        let room = PARTIES_MAX.saturating_sub(manifest.parties.len());
+        let free_slots = PARTIES_MAX.saturating_sub(manifest.parties.len());
         let mut values: Vec<String> = Vec::new();
         for value in &self.personal {
             match values.last_mut() {
-                Some(last) if self.personal.len() > room && last.len() + value.len() + 2 <= TEXT_MAX => {
+                Some(last) if self.personal.len() > free_slots && last.len() + value.len() + 2 <= TEXT_MAX => {
                     last.extend(["; ", value.as_str()])
                 }
                 _ => values.push(value.to_string()),
             }
         }
-        self.is_cut |= values.len() > room || self.references.len() > REFERENCES_MAX;
+        self.is_truncated |= values.len() > free_slots || self.references.len() > REFERENCES_MAX;
         manifest
             .parties
-            .extend(values.into_iter().take(room).map(|value| Party {
+            .extend(values.into_iter().take(free_slots).map(|value| Party {
                 role: PartyRole::Other,
                 identity: Personal::Open {
                     salt: salt(&value),
@@ -115,7 +115,7 @@ impl Identifiers {
         details.references = self.references.into_iter().take(REFERENCES_MAX).collect();
         details.vessels = Vec::from_iter(self.vessels);
         let detail = "there are more references or vessel names than can be screened; read the original";
-        self.is_cut
+        self.is_truncated
             .then(|| Finding::new(FindingCode::TextUnread, "references", detail))
     }
 }

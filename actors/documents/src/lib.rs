@@ -22,13 +22,13 @@ pub mod declaration;
 pub mod file_type;
 pub mod goods_codes;
 mod identifiers;
+mod multi_value;
 pub mod number_list;
-#[cfg(test)]
-mod planted;
 mod salvage;
-mod several;
 pub mod table;
 pub mod tare;
+#[cfg(test)]
+mod test_identifiers;
 pub mod tree;
 pub mod unread;
 pub mod xml;

@@ -77,13 +77,13 @@ mod tests {
 
     #[test]
     fn spelling_separator_and_encoding_do_not_matter() {
-        let wide = Vec::from_iter("\u{feff}MSKU1234565\r\n".encode_utf16().flat_map(u16::to_le_bytes));
-        let book = workbook(&["<row><c t=\"inlineStr\"><is><t>MSKU1234565</t></is></c></row>"]);
+        let utf16 = Vec::from_iter("\u{feff}MSKU1234565\r\n".encode_utf16().flat_map(u16::to_le_bytes));
+        let xlsx = workbook(&["<row><c t=\"inlineStr\"><is><t>MSKU1234565</t></is></c></row>"]);
         for bytes in [
             &b"msku 123456-5"[..],
             b"7;MSKU123456-5;out\n\nMSKU1234565",
-            &wide,
-            &book,
+            &utf16,
+            &xlsx,
         ] {
             assert_eq!(rows(bytes), ["MSKU1234565"]);
         }

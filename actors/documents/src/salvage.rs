@@ -19,10 +19,10 @@ const GAP_MAX: usize = 4;
 pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
     let mut found = BTreeSet::new();
     let mut search = |bytes: &[u8]| {
-        let text = ascii(bytes);
+        let text = to_ascii(bytes);
         scan(text.as_bytes(), &mut found);
         if text.contains("</") {
-            scan(without_markup(&text).as_bytes(), &mut found);
+            scan(strip_markup(&text).as_bytes(), &mut found);
         }
     };
     search(bytes);
@@ -35,7 +35,7 @@ pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
 }
 
 /// Converts bytes to ASCII. Dropping NUL bytes makes UTF-16 and UTF-32 text searchable, even inside a binary file.
-fn ascii(bytes: &[u8]) -> String {
+fn to_ascii(bytes: &[u8]) -> String {
     let narrow = |c: char| match c {
         '\0' => None,
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0),
@@ -57,7 +57,7 @@ fn from_ebcdic(byte: u8) -> u8 {
 
 /// Resolves character references and replaces tags with line breaks. The scan allows line breaks anywhere in a number,
 /// because formatting tags may split it at any point.
-fn without_markup(text: &str) -> String {
+fn strip_markup(text: &str) -> String {
     let pieces = text
         .split('<')
         .map(|piece| piece.split_once('>').map_or(piece, |(_, text)| text).trim());
@@ -80,8 +80,8 @@ fn without_markup(text: &str) -> String {
 }
 
 fn scan(text: &[u8], found: &mut BTreeSet<EquipmentId>) {
-    let starts = (0..text.len()).filter(|at| text[*at].is_ascii_alphabetic());
-    for id in starts.filter_map(|at| number_at(text, at)) {
+    let starts = (0..text.len()).filter(|offset| text[*offset].is_ascii_alphabetic());
+    for id in starts.filter_map(|offset| number_at(text, offset)) {
         if found.len() == NUMBERS_MAX {
             return;
         }
@@ -90,25 +90,28 @@ fn scan(text: &[u8], found: &mut BTreeSet<EquipmentId>) {
 }
 
 fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
-    let (mut number, mut at) = ([0; 11], start);
-    let mut is_plain = !text[..start].last().is_some_and(u8::is_ascii_alphabetic);
-    for (place, slot) in number.iter_mut().enumerate() {
-        let gap = text[at..]
+    let (mut number, mut offset) = ([0; 11], start);
+    let mut is_well_delimited = !text[..start].last().is_some_and(u8::is_ascii_alphabetic);
+    for (index, slot) in number.iter_mut().enumerate() {
+        let gap = text[offset..]
             .iter()
             .take(GAP_MAX + 1)
             .position(u8::is_ascii_alphanumeric)?;
-        let usual: &[u8] = if place < 3 { b"\r\n" } else { b"\r\n -/." };
-        is_plain &= text[at..at + gap].iter().all(|byte| usual.contains(byte));
-        *slot = text[at + gap].to_ascii_uppercase();
-        if slot.is_ascii_alphabetic() != (place < 4) {
+        let usual_separators: &[u8] = if index < 3 { b"\r\n" } else { b"\r\n -/." };
+        is_well_delimited &= text[offset..offset + gap]
+            .iter()
+            .all(|byte| usual_separators.contains(byte));
+        *slot = text[offset + gap].to_ascii_uppercase();
+        if slot.is_ascii_alphabetic() != (index < 4) {
             return None;
         }
-        at += gap + 1;
+        offset += gap + 1;
     }
-    is_plain &= !text.get(at).is_some_and(u8::is_ascii_digit);
+    is_well_delimited &= !text.get(offset).is_some_and(u8::is_ascii_digit);
     let id = EquipmentId::new(std::str::from_utf8(&number).ok()?).ok()?;
     let is_container = b"UJZ".contains(&number[3]);
-    ((is_plain && is_container) || ((is_plain || is_container) && id.findings().is_empty())).then_some(id)
+    ((is_well_delimited && is_container) || ((is_well_delimited || is_container) && id.findings().is_empty()))
+        .then_some(id)
 }
 
 #[cfg(test)]
@@ -117,9 +120,9 @@ mod tests {
     use crate::table::test_workbook::workbook;
 
     #[test]
-    fn a_number_is_found_in_any_file() {
-        let wide = Vec::from_iter("MSKU1234565".encode_utf16().flat_map(u16::to_le_bytes));
-        let book = workbook(&["<row><c><is><r><t>MS</t></r><r><t>KU1234565</t></r></is></c></row>"]);
+    fn finds_number_in_any_file_format() {
+        let utf16 = Vec::from_iter("MSKU1234565".encode_utf16().flat_map(u16::to_le_bytes));
+        let xlsx = workbook(&["<row><c><is><r><t>MS</t></r><r><t>KU1234565</t></r></is></c></row>"]);
         for bytes in [
             &b"St\xfcck;msku 123456-5;MSKU1234565;EXLU6265500153"[..],
             b"EQD+CN+MS\r\nKU12345\r\n65+45G1'",
@@ -128,18 +131,18 @@ mod tests {
             b"MSKU,1234565",
             b"\xd4\xe2\xd2\xe4\xf1\xf2\xf3\xf4\xf5\xf6\xf5",
             "箱ＭＳＫＵ123456\u{2013}5".as_bytes(),
-            &[b"\xd0\xcf\x11\xe0\x0b\0\x01", &wide[..]].concat(),
-            &book,
-            &book[..book.len() - 30],
+            &[b"\xd0\xcf\x11\xe0\x0b\0\x01", &utf16[..]].concat(),
+            &xlsx,
+            &xlsx[..xlsx.len() - 30],
         ] {
-            let wanted = EquipmentId::new("MSKU1234565").unwrap();
-            assert_eq!(container_numbers(bytes), [wanted], "{}", bytes.escape_ascii());
+            let expected = EquipmentId::new("MSKU1234565").unwrap();
+            assert_eq!(container_numbers(bytes), [expected], "{}", bytes.escape_ascii());
         }
     }
 
     #[test]
-    fn wrong_check_digits_count_up_to_the_limit() {
-        let text = String::from_iter((0..NUMBERS_MAX + 5).map(|at| format!("TSTU{at:07}\n")));
+    fn accepts_wrong_check_digits_and_stops_at_the_limit() {
+        let text = String::from_iter((0..NUMBERS_MAX + 5).map(|serial| format!("TSTU{serial:07}\n")));
         assert_eq!(container_numbers(text.as_bytes()).len(), NUMBERS_MAX);
     }
 }

@@ -16,14 +16,14 @@ mod workbook;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::decimal::{DecimalMark, NotPlain, plain, proven_mark};
+use crate::decimal::{DecimalError, DecimalMark, infer_mark, normalize_decimal};
 use crate::file_type;
 use portcullis_domain::text_file::{self, NotText};
 use thiserror::Error;
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::header::{Header, folded};
-pub(crate) use self::sheet::{Sheet, no_header, sheets};
+use self::header::{Header, normalize_name};
+pub(crate) use self::sheet::{Sheet, no_header_error, sheets};
 pub(crate) use self::workbook::inflate_parts;
 
 /// Candidate column separators, with their names for error messages.
@@ -117,7 +117,7 @@ pub enum TableError {
 
 impl TableError {
     /// Creates a `Length` error. Set `split_number` if a decimal comma may have been mistaken for a column separator.
-    pub(crate) fn length(line: u64, found: usize, wanted: usize, split_number: bool) -> Self {
+    pub(crate) fn length(line: u64, found: usize, expected: usize, split_number: bool) -> Self {
         let hint = match split_number {
             true => "numbers with a decimal comma need semicolons between the columns, or quotes",
             false => "check quotes and separators",
@@ -125,7 +125,7 @@ impl TableError {
         Self::Length {
             line,
             found,
-            wanted,
+            wanted: expected,
             hint,
         }
     }
@@ -150,7 +150,7 @@ pub struct Table {
     rows: Vec<(u64, csv::StringRecord)>,
     /// `None` for a workbook.
     separator: Option<u8>,
-    mark: Option<DecimalMark>,
+    decimal_mark: Option<DecimalMark>,
 }
 
 /// A row of a table.
@@ -164,12 +164,12 @@ pub struct Row<'t> {
 
 impl Table {
     /// Reads a table that has at least the `required` columns.
-    pub fn read(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
+    pub fn read(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
         match file_type::name_of(bytes) {
-            Some(file_type::EXCEL_WORKBOOK) => Self::of_workbook(bytes, wanted),
-            Some(file_type::CSV_TABLE) | None => Self::of_text(bytes, wanted),
+            Some(file_type::EXCEL_WORKBOOK) => Self::from_workbook(bytes, required),
+            Some(file_type::CSV_TABLE) | None => Self::from_text(bytes, required),
             // Try parsing anyway: a title line may resemble another format's signature.
-            Some(other) => Self::of_text(bytes, wanted).map_err(|error| match error {
+            Some(other) => Self::from_text(bytes, required).map_err(|error| match error {
                 TableError::Text(_) | TableError::Header { .. } | TableError::Column { .. } => {
                     TableError::FileType(other)
                 }
@@ -178,29 +178,29 @@ impl Table {
         }
     }
 
-    fn of_workbook(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
+    fn from_workbook(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
         let mut sheets = workbook::sheets(bytes)?;
         let candidates = sheets.iter().map(|sheet| sheet.rows.iter().cloned()).enumerate();
-        let Some((at, header)) = Header::find(candidates, wanted) else {
+        let Some((sheet_index, header)) = Header::find(candidates, required) else {
             let first = sheets
                 .iter()
                 .flat_map(|sheet| &sheet.rows)
                 .take(1)
                 .flat_map(|(_, row)| row);
-            return Err(header::absent(wanted, &Vec::from_iter(first).join(", ")));
+            return Err(header::not_found_error(required, &Vec::from_iter(first).join(", ")));
         };
-        let mut sheet = sheets.swap_remove(at);
-        if let Some(missing) = header.missing(wanted) {
+        let mut sheet = sheets.swap_remove(sheet_index);
+        if let Some(missing) = header.missing(required) {
             return Err(TableError::SheetColumn {
                 sheet: shortened(&sheet.name),
                 line: header.line,
                 missing,
-                found: header.listed(),
+                found: header.display_names(),
             });
         }
         let has_columns = |other: &&Sheet| {
-            let found = Header::find([((), other.rows.iter().cloned())].into_iter(), wanted);
-            found.is_some_and(|((), header)| header.missing(wanted).is_none())
+            let found = Header::find([((), other.rows.iter().cloned())].into_iter(), required);
+            found.is_some_and(|((), header)| header.missing(required).is_none())
         };
         if let Some(other) = sheets.iter().find(has_columns) {
             return Err(TableError::Sheets(shortened(&sheet.name), shortened(&other.name)));
@@ -209,24 +209,24 @@ impl Table {
             rows: sheet.rows.split_off(header.row + 1),
             header: header.names,
             separator: None,
-            mark: None,
+            decimal_mark: None,
         })
     }
 
-    fn of_text(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
+    fn from_text(bytes: &[u8], required: &[&str]) -> Result<Self, TableError> {
         let text = text_file::decode(bytes)?;
         let candidates = SEPARATORS.into_iter().map(|separator| {
             let rows = reader(&text, separator.0).into_records().map_while(Result::ok);
             (separator, rows.map(|row| (line_of(&row), row)))
         });
-        let ((separator, separator_name), header) = Header::find(candidates, wanted)
-            .ok_or_else(|| header::absent(wanted, text.lines().next().unwrap_or_default()))?;
-        if let Some(missing) = header.missing(wanted) {
+        let ((separator, separator_name), header) = Header::find(candidates, required)
+            .ok_or_else(|| header::not_found_error(required, text.lines().next().unwrap_or_default()))?;
+        if let Some(missing) = header.missing(required) {
             return Err(TableError::Column {
                 line: header.line,
                 missing,
                 separator: separator_name,
-                found: header.listed(),
+                found: header.display_names(),
             });
         }
         let mut reader = reader(&text, separator);
@@ -238,13 +238,13 @@ impl Table {
                 continue;
             }
             let line = line_of(&row);
-            let surplus = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
-            if row.len() < columns || surplus {
+            let has_extra_cells = row.iter().skip(columns).any(|cell| !cell.trim().is_empty());
+            if row.len() < columns || has_extra_cells {
                 return Err(TableError::length(
                     line,
                     row.len(),
                     columns,
-                    surplus && separator == b',',
+                    has_extra_cells && separator == b',',
                 ));
             }
             rows.push((line, row));
@@ -253,7 +253,7 @@ impl Table {
             header: header.names,
             rows,
             separator: Some(separator),
-            mark: None,
+            decimal_mark: None,
         })
     }
 
@@ -263,15 +263,20 @@ impl Table {
     }
 
     /// Returns the index of each column, keyed by its name in lower case without spaces.
+    pub fn column_indices(&self) -> BTreeMap<String, usize> {
+        let names = self.header.iter().map(|name| normalize_name(name)).enumerate().rev();
+        names.map(|(index, name)| (name, index)).collect()
+    }
+
+    #[doc(hidden)]
     pub fn places(&self) -> BTreeMap<String, usize> {
-        let names = self.header.iter().map(|name| folded(name)).enumerate().rev();
-        names.map(|(at, name)| (name, at)).collect()
+        self.column_indices()
     }
 
     /// Returns the index of the column called `name`.
     pub fn column(&self, name: &str) -> Option<usize> {
-        let wanted = folded(name);
-        self.header.iter().position(|found| folded(found) == wanted)
+        let wanted = normalize_name(name);
+        self.header.iter().position(|found| normalize_name(found) == wanted)
     }
 
     /// Iterates over the non-empty rows.
@@ -284,11 +289,11 @@ impl Table {
     }
 
     /// Infers the table's decimal mark from the numbers in `columns`.
-    pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
+    pub fn infer_decimal_mark(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
         let (mut point, mut comma) = (None, None);
         for row in self.rows() {
             for column in columns.clone() {
-                let seen = match proven_mark(row.text(column)) {
+                let seen = match infer_mark(row.text(column)) {
                     Some(DecimalMark::Point) => &mut point,
                     Some(DecimalMark::Comma) => &mut comma,
                     None => continue,
@@ -301,29 +306,34 @@ impl Table {
                 break;
             }
         }
-        self.mark = decimal_mark(point, comma, self.separator)?;
+        self.decimal_mark = decimal_mark(point, comma, self.separator)?;
         Ok(())
+    }
+
+    #[doc(hidden)]
+    pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
+        self.infer_decimal_mark(columns)
     }
 }
 
 impl<'t> Row<'t> {
     /// Returns a cell's text, trimmed of whitespace and the NUL padding of fixed-width fields.
     pub fn text(self, column: usize) -> &'t str {
-        let filler = |c: char| c.is_whitespace() || c == '\0';
-        self.record.get(column).unwrap_or_default().trim_matches(filler)
+        let is_padding = |c: char| c.is_whitespace() || c == '\0';
+        self.record.get(column).unwrap_or_default().trim_matches(is_padding)
     }
 
     /// Parses a cell as a number.
-    pub fn number(self, column: usize) -> Result<f64, NotPlain> {
-        plain(self.text(column), self.table.mark)?
+    pub fn number(self, column: usize) -> Result<f64, DecimalError> {
+        normalize_decimal(self.text(column), self.table.decimal_mark)?
             .parse()
-            .map_err(|_| NotPlain::Number)
+            .map_err(|_| DecimalError::Number)
     }
 
     /// Returns a cell as a normalised identifier or code. Composes accents, converts full-width characters, and strips
     /// the `.0` that spreadsheets append to numeric cells.
     pub fn code(self, column: usize) -> Cow<'t, str> {
-        code(self.text(column))
+        normalize_code(self.text(column))
     }
 
     /// Returns a cell's location and content, for an error message.
@@ -337,13 +347,13 @@ impl<'t> Row<'t> {
 }
 
 /// Normalises `text` as described for [`Row::code`].
-pub(crate) fn code(text: &str) -> Cow<'_, str> {
+pub(crate) fn normalize_code(text: &str) -> Cow<'_, str> {
     if !text.is_ascii() {
         return Cow::Owned(text.nfkc().collect::<String>().trim().to_owned());
     }
-    let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     match text.split_once(['.', ',']) {
-        Some((whole, zeros)) if digits(whole) && digits(zeros) && zeros.bytes().all(|zero| zero == b'0') => {
+        Some((whole, zeros)) if is_digits(whole) && is_digits(zeros) && zeros.bytes().all(|zero| zero == b'0') => {
             whole.into()
         }
         _ => text.into(),
@@ -391,28 +401,28 @@ mod tests {
 
     use super::*;
 
-    const WANTED: [&str; 3] = ["Name", "Net Mass", "Price"];
+    const COLUMNS: [&str; 3] = ["Name", "Net Mass", "Price"];
 
     /// Parses a table into (name, mass, price) rows.
     fn cells(bytes: &[u8]) -> Result<Vec<(String, f64, f64)>, TableError> {
-        let mut table = Table::read(bytes, &WANTED)?;
-        let at = WANTED.map(|name| table.column(name).unwrap());
-        table.learn_marks([at[1], at[2]].into_iter())?;
+        let mut table = Table::read(bytes, &COLUMNS)?;
+        let indices = COLUMNS.map(|name| table.column(name).unwrap());
+        table.infer_decimal_mark([indices[1], indices[2]].into_iter())?;
         let row = |row: Row<'_>| {
             (
-                row.code(at[0]).into_owned(),
-                row.number(at[1]).unwrap(),
-                row.number(at[2]).unwrap(),
+                row.code(indices[0]).into_owned(),
+                row.number(indices[1]).unwrap(),
+                row.number(indices[2]).unwrap(),
             )
         };
         Ok(table.rows().map(row).collect())
     }
 
     #[test]
-    fn the_same_table_is_read_however_a_spreadsheet_saved_it() {
+    fn export_variants_parse_to_the_same_table() {
         let clean = "Name,Net Mass,Price\nCafé,1234.5,6.5\nBE,2,0\n";
-        let wanted = vec![("Café".to_owned(), 1_234.5, 6.5), ("BE".to_owned(), 2.0, 0.0)];
-        assert_eq!(cells(clean.as_bytes()).unwrap(), wanted);
+        let expected = vec![("Café".to_owned(), 1_234.5, 6.5), ("BE".to_owned(), 2.0, 0.0)];
+        assert_eq!(cells(clean.as_bytes()).unwrap(), expected);
         let utf16: Vec<u8> = "\u{feff}Name\tNet Mass\tPrice\r\nCafé\t1234,5\t6,5\r\nBE\t2\t0\r\n"
             .encode_utf16()
             .flat_map(u16::to_le_bytes)
@@ -428,19 +438,19 @@ mod tests {
         ];
         for bytes in texts.iter().map(|text| text.as_bytes()).chain([utf16.as_slice()]) {
             let found = cells(bytes).unwrap_or_else(|error| panic!("{}: {error}", String::from_utf8_lossy(bytes)));
-            assert_eq!(found, wanted, "{}", String::from_utf8_lossy(bytes));
+            assert_eq!(found, expected, "{}", String::from_utf8_lossy(bytes));
         }
     }
 
     #[test]
-    fn codes_lose_what_a_spreadsheet_adds() {
+    fn code_strips_zero_fraction() {
         let table = Table::read(b"Code\n11.0\n1.5\n00012\nA.0\n0.0\n", &["Code"]).unwrap();
         let codes: Vec<_> = table.rows().map(|row| row.code(0).into_owned()).collect();
         assert_eq!(codes, ["11", "1.5", "00012", "A.0", "0"]);
     }
 
     #[test]
-    fn messages_name_the_cause() {
+    fn errors_explain_the_cause() {
         let message = |text: &str| cells(text.as_bytes()).unwrap_err().to_string();
         assert_eq!(
             message("Name;Net Mass\nA;1\n"),
@@ -451,18 +461,18 @@ mod tests {
         assert!(message("Name,Net Mass,Price\nA,1,5,2\n").contains("line 2 has 4 values"));
         assert!(message("Name,Net Mass,Price\nA,1,5,2\n").contains("decimal comma need semicolons"));
         assert!(message("Name,Net Mass,Price\nA,1\n").contains("line 2 has 2 values and the header has 3"));
-        let both = message("Name;Net Mass;Price\nA;1.5;2\nB;1;2,5\n");
+        let mixed_marks = message("Name;Net Mass;Price\nA;1.5;2\nB;1;2,5\n");
         assert!(
-            both.contains("\"1.5\" has a decimal point, but \"2,5\" in line 3"),
-            "{both}"
+            mixed_marks.contains("\"1.5\" has a decimal point, but \"2,5\" in line 3"),
+            "{mixed_marks}"
         );
-        let mut page = b"Name,Net Mass,Price\nCaf".to_vec();
-        page.extend(b"\xe9,1,2\n");
-        assert!(cells(&page).unwrap_err().to_string().contains("line 2: byte 0xe9"));
+        let mut latin1 = b"Name,Net Mass,Price\nCaf".to_vec();
+        latin1.extend(b"\xe9,1,2\n");
+        assert!(cells(&latin1).unwrap_err().to_string().contains("line 2: byte 0xe9"));
     }
 
     #[test]
-    fn a_file_of_another_type_is_named() {
+    fn error_identifies_wrong_file_type() {
         for (bytes, name) in [
             (&b"%PDF-1.7\n%\xe2\xe3"[..], "a PDF document"),
             (b"[\n {\"Name\": 1}]", "JSON"),
@@ -480,7 +490,7 @@ mod tests {
                 false => text.into_bytes(),
             };
             if let Ok(mut table) = Table::read(&bytes, &["Name"]) {
-                let _ = table.learn_marks(0..2);
+                let _ = table.infer_decimal_mark(0..2);
                 for row in table.rows() {
                     let _ = (row.code(0), row.number(1), row.place(5));
                 }
@@ -489,13 +499,13 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_can_be_two_is_not_guessed() {
+    fn ambiguous_number_is_not_guessed() {
         let table = |text: &str| {
             let mut table = Table::read(text.as_bytes(), &["Mass"]).unwrap();
-            table.learn_marks(std::iter::once(0)).unwrap();
+            table.infer_decimal_mark(std::iter::once(0)).unwrap();
             table.rows().map(|row| row.number(0)).collect::<Vec<_>>()
         };
-        assert_eq!(table("Mass;X\n1.234;\n"), [Err(NotPlain::Ambiguous)]);
+        assert_eq!(table("Mass;X\n1.234;\n"), [Err(DecimalError::Ambiguous)]);
         assert_eq!(table("Mass;X\n1.234;\n6,5;\n"), [Ok(1_234.0), Ok(6.5)]);
         assert_eq!(table("Mass,X\n1.234,\n"), [Ok(1.234)]);
     }

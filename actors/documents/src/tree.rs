@@ -59,13 +59,13 @@ impl Node {
     pub fn of_xml(bytes: &[u8], limits: &Limits) -> Result<Self, XmlError> {
         let source = Source::decode(bytes, limits)?;
         let document = source.parse(limits)?;
-        Ok(Self::of_element(document.root))
+        Ok(Self::from_element(document.root))
     }
 
-    fn of_element(element: Element<'_>) -> Self {
+    fn from_element(element: Element<'_>) -> Self {
         let attributes = element.attributes.iter();
         let attributes = attributes.map(|(name, value)| Self::new(&format!("@{name}"), value, Vec::new()));
-        let children = attributes.chain(element.children.into_iter().map(Self::of_element));
+        let children = attributes.chain(element.children.into_iter().map(Self::from_element));
         Self::new(element.name, &element.text, children.collect())
     }
 

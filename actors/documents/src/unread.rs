@@ -46,11 +46,14 @@ impl Relevance {
 /// Tracks unused content in an input, or in the part for one container. `P` identifies a location and sorts in reading
 /// order.
 #[derive(Debug, Clone)]
-pub struct Account<P> {
+pub struct UsageTracker<P> {
     unused: BTreeMap<P, Relevance>,
 }
 
-impl<P> Default for Account<P> {
+#[doc(hidden)]
+pub use self::UsageTracker as Account;
+
+impl<P> Default for UsageTracker<P> {
     fn default() -> Self {
         Self {
             unused: BTreeMap::new(),
@@ -58,22 +61,22 @@ impl<P> Default for Account<P> {
     }
 }
 
-impl<P: Ord> Account<P> {
+impl<P: Ord> UsageTracker<P> {
     /// Registers a location that has content. The location is unused until `mark_used` is called.
-    pub fn register(&mut self, place: P, relevance: Relevance) {
+    pub fn register(&mut self, location: P, relevance: Relevance) {
         if relevance != Relevance::Irrelevant {
-            self.unused.insert(place, relevance);
+            self.unused.insert(location, relevance);
         }
     }
 
     /// Returns the relevance of `location` if it is registered and still unused.
-    pub(crate) fn unused(&self, place: &P) -> Option<Relevance> {
-        self.unused.get(place).copied()
+    pub(crate) fn unused(&self, location: &P) -> Option<Relevance> {
+        self.unused.get(location).copied()
     }
 
     /// Records that the content at `location` is included in the result.
-    pub fn mark_used(&mut self, place: &P) {
-        self.unused.remove(place);
+    pub fn mark_used(&mut self, location: &P) {
+        self.unused.remove(location);
     }
 
     /// Returns one finding per unused field, text first. `describe` maps a location to its field, such as `FTX+AAA`,
@@ -89,20 +92,20 @@ impl<P: Ord> Account<P> {
             (Relevance::Value, FindingCode::ElementUnused, "was not used"),
         ];
         let mut findings = Vec::new();
-        for (relevance, code, what) in kinds {
+        for (relevance, code, suffix) in kinds {
             let mut fields: BTreeMap<String, (String, usize)> = BTreeMap::new();
-            for (place, _) in self.unused.iter().filter(|(_, one)| **one == relevance) {
-                let (field, position) = describe(place);
+            for (location, _) in self.unused.iter().filter(|(_, registered)| **registered == relevance) {
+                let (field, position) = describe(location);
                 fields.entry(field).or_insert((position, 0)).1 += 1;
             }
-            let left_out = fields.len().saturating_sub(FINDINGS_MAX);
-            for (at, (field, (position, count))) in fields.into_iter().take(FINDINGS_MAX).enumerate() {
-                let more = match (count - 1, if at + 1 == FINDINGS_MAX { left_out } else { 0 }) {
+            let omitted = fields.len().saturating_sub(FINDINGS_MAX);
+            for (index, (field, (position, count))) in fields.into_iter().take(FINDINGS_MAX).enumerate() {
+                let more = match (count - 1, if index + 1 == FINDINGS_MAX { omitted } else { 0 }) {
                     (0, 0) => String::new(),
                     (more, 0) => format!(" (and {more} more)"),
                     (more, fields) => format!(" (and {more} more, and {fields} other fields)"),
                 };
-                findings.push(Finding::new(code, field, format!("{position}{more} {what}")));
+                findings.push(Finding::new(code, field, format!("{position}{more} {suffix}")));
             }
         }
         findings
@@ -119,7 +122,7 @@ pub fn words(content: &str) -> impl Iterator<Item = &str> {
 pub fn is_prose(content: &str) -> bool {
     words(content)
         .enumerate()
-        .any(|(at, word)| at > 0 || word.len() > 3 || !word.is_ascii())
+        .any(|(index, word)| index > 0 || word.len() > 3 || !word.is_ascii())
 }
 
 /// Returns whether `content` has several space-separated words, and so is not an identifier.
@@ -140,12 +143,15 @@ pub fn truncate(findings: &mut Vec<Finding>, max: usize) {
 }
 
 /// Builds the finding for a text that exceeds the manifest's length limit.
-pub fn cut_off(field: &str) -> Finding {
+pub fn truncation_finding(field: &str) -> Finding {
     let detail = format!(
         "a text is longer than {TEXT_MAX} characters or bytes, and its end was not screened; read the original"
     );
     Finding::new(FindingCode::TextUnread, field, detail)
 }
+
+#[doc(hidden)]
+pub use self::truncation_finding as cut_off;
 
 /// Truncates `parties` to the manifest limit. Returns a finding if any were dropped.
 pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
@@ -159,27 +165,27 @@ pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
 /// Encodes a party in at most [`TEXT_MAX`] bytes, truncating the address before the name. The flag is true if nothing
 /// was truncated.
 pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
-    fn cut(text: &str, bytes: usize) -> &str {
+    fn prefix(text: &str, bytes: usize) -> &str {
         (0..=bytes.min(text.len()))
             .rev()
             .find_map(|end| text.get(..end))
             .unwrap_or_default()
     }
     // Reserve space for two separators and the country code.
-    let room = TEXT_MAX - 4;
-    let name = cut(party.name, room);
+    let available = TEXT_MAX - 4;
+    let name = prefix(party.name, available);
     let fitted = PartyDetails {
         name,
-        address: cut(party.address, room - name.len()),
-        country: cut(party.country, 2),
+        address: prefix(party.address, available - name.len()),
+        country: prefix(party.country, 2),
     };
     (fitted.to_value(), fitted == party)
 }
 
 /// Parses a bill of lading number. Returns `None` for a placeholder such as `1`, `000` or `TBA`, which would link
 /// unrelated containers.
-pub fn bill(written: &str, house: bool) -> Option<Bill> {
-    let number = BillNo::new(written).ok()?;
+pub fn bill(raw: &str, house: bool) -> Option<Bill> {
+    let number = BillNo::new(raw).ok()?;
     let key = number.as_str().trim_start_matches('0');
     (key.len() >= 3 && key.bytes().any(|byte| byte.is_ascii_digit())).then_some(Bill { number, house })
 }

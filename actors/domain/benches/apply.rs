@@ -16,8 +16,8 @@ use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_m
 use portcullis_domain::command::Command;
 use portcullis_domain::ledger::Ledger;
 
-const OPEN: [u64; 2] = [0, 10_000];
-const COMMANDS: [u64; 2] = [1, 32];
+const OPEN_INSPECTIONS: [u64; 2] = [0, 10_000];
+const COMMANDS_PER_ENTRY: [u64; 2] = [1, 32];
 
 /// Applies one entry in the same way as the state machine.
 fn apply_entry(ledger: &mut Ledger, entry: Vec<Command>) {
@@ -30,29 +30,29 @@ fn apply_entry(ledger: &mut Ledger, entry: Vec<Command>) {
 }
 
 /// Returns the total time to apply `rounds` consecutive entries.
-fn entries(open: u64, commands: u64, rounds: u64, read: bool) -> Duration {
+fn time_entries(open: u64, commands: u64, rounds: u64, hold_view: bool) -> Duration {
     let mut ledger = ledger(open);
-    let mut took = Duration::ZERO;
+    let mut elapsed = Duration::ZERO;
     for round in 0..rounds {
         let first = open + round * commands;
         let entry: Vec<Command> = (first..first + commands).map(announce).collect();
-        let view = read.then(|| ledger.clone());
-        let since = Instant::now();
+        let view = hold_view.then(|| ledger.clone());
+        let started = Instant::now();
         apply_entry(&mut ledger, entry);
-        took += since.elapsed();
+        elapsed += started.elapsed();
         drop(view);
     }
-    took
+    elapsed
 }
 
 fn apply(criterion: &mut Criterion) {
-    for (name, read) in [("apply", false), ("apply_with_a_view_held", true)] {
+    for (name, hold_view) in [("apply", false), ("apply_with_a_view_held", true)] {
         let mut group = criterion.benchmark_group(name);
-        for open in OPEN {
-            for commands in COMMANDS {
+        for open in OPEN_INSPECTIONS {
+            for commands in COMMANDS_PER_ENTRY {
                 group.throughput(Throughput::Elements(commands));
                 group.bench_function(BenchmarkId::new(format!("{open} open"), commands), |bench| {
-                    bench.iter_custom(|rounds| entries(open, commands, rounds, read));
+                    bench.iter_custom(|rounds| time_entries(open, commands, rounds, hold_view));
                 });
             }
         }

@@ -15,12 +15,12 @@ use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use portcullis_domain::codec::{Canonical, from_bytes, to_bytes};
 use portcullis_domain::event::Leaf;
 
-const OPEN: u64 = 1000;
+const OPEN_INSPECTIONS: u64 = 1000;
 
-fn both_ways<T: Canonical + PartialEq + Debug>(criterion: &mut Criterion, what: &str, value: &T) {
+fn bench_encode_and_decode<T: Canonical + PartialEq + Debug>(criterion: &mut Criterion, name: &str, value: &T) {
     let bytes = to_bytes(value);
     assert_eq!(from_bytes::<T>(&bytes).unwrap(), *value);
-    let mut group = criterion.benchmark_group(what);
+    let mut group = criterion.benchmark_group(name);
     group.throughput(Throughput::Bytes(bytes.len() as u64));
     group.bench_function("encode", |bench| bench.iter(|| to_bytes(black_box(value))));
     group.bench_function("decode", |bench| {
@@ -30,11 +30,11 @@ fn both_ways<T: Canonical + PartialEq + Debug>(criterion: &mut Criterion, what: 
 }
 
 fn codec(criterion: &mut Criterion) {
-    both_ways(criterion, "command", &announce(OPEN));
-    let mut ledger = ledger(OPEN);
-    let leaf: Leaf = from_bytes(&ledger.apply(announce(OPEN)).entry.unwrap().bytes).unwrap();
-    both_ways(criterion, "leaf", &leaf);
-    both_ways(criterion, "ledger", &ledger);
+    bench_encode_and_decode(criterion, "command", &announce(OPEN_INSPECTIONS));
+    let mut ledger = ledger(OPEN_INSPECTIONS);
+    let leaf: Leaf = from_bytes(&ledger.apply(announce(OPEN_INSPECTIONS)).entry.unwrap().bytes).unwrap();
+    bench_encode_and_decode(criterion, "leaf", &leaf);
+    bench_encode_and_decode(criterion, "ledger", &ledger);
 }
 
 criterion_group!(benches, codec);

@@ -25,17 +25,17 @@ const NOW: Timestamp = Timestamp(1_767_225_600_000);
 const STEPS: u32 = 30;
 
 /// Builds evidence with weights between the release and exam thresholds, so that no stopping rule triggers.
-fn evidence(number: u32, modality: Modality, apart: bool) -> Evidence {
-    let manifest = modality == Modality::Manifest;
-    let steps = if manifest { 1 } else { STEPS };
-    let sample = |step: u32| match (manifest, apart) {
+fn evidence(sensor_index: u32, modality: Modality, staggered: bool) -> Evidence {
+    let is_manifest = modality == Modality::Manifest;
+    let steps = if is_manifest { 1 } else { STEPS };
+    let sample = |step: u32| match (is_manifest, staggered) {
         (true, _) => 0,
-        (false, true) => 1 + 8 * step + number,
+        (false, true) => 1 + 8 * step + sensor_index,
         (false, false) => 1 + step,
     };
     Evidence {
         modality,
-        readings: (!manifest).then(|| ReadingRange {
+        readings: (!is_manifest).then(|| ReadingRange {
             device: DeviceId::new(format!("{modality}-1")).unwrap(),
             boot: 1,
             first: 1,
@@ -57,12 +57,12 @@ fn evidence(number: u32, modality: Modality, apart: bool) -> Evidence {
     }
 }
 
-fn inspection(apart: bool) -> Inspection {
+fn inspection(staggered: bool) -> Inspection {
     let evidence = (0..).zip(Modality::ALL).map(|(number, modality)| RecordedEvidence {
         entry: EntryNo(u64::from(number)),
         pass: PassNo(u32::from(modality != Modality::Manifest)),
         at: NOW,
-        evidence: evidence(number, modality, apart).into(),
+        evidence: evidence(number, modality, staggered).into(),
     });
     Inspection {
         no: InspectionNo(1),
@@ -93,7 +93,7 @@ fn inspection(apart: bool) -> Inspection {
         adjudications: Vec::new(),
         departed_at: None,
         declarations: Vec::new(),
-        attention: portcullis_domain::ruling::Attention::default(),
+        attention: portcullis_domain::ruling::RulingState::default(),
         second_look: None,
         rollout: Default::default(),
         visit: Default::default(),
@@ -105,7 +105,7 @@ fn inspection(apart: bool) -> Inspection {
 }
 
 /// Computes the verdict as the shard does, then recomputes and compares it as the ledger does.
-fn verified(ledger: &Ledger, case: &Inspection, policy: &Policy) -> Verdict {
+fn fuse_and_verify(ledger: &Ledger, case: &Inspection, policy: &Policy) -> Verdict {
     let proposed = ledger.verdict_of(case, policy);
     let recomputed = ledger.verdict_of(case, policy);
     assert!(recomputed.agrees_with(&proposed));
@@ -115,12 +115,12 @@ fn verified(ledger: &Ledger, case: &Inspection, policy: &Policy) -> Verdict {
 fn fusion(criterion: &mut Criterion) {
     let (ledger, policy) = (Ledger::new(), Policy::first());
     let mut group = criterion.benchmark_group("evidence of 8 modalities to a verified result");
-    for (name, apart) in [("samples in common", false), ("samples of their own", true)] {
-        let case = inspection(apart);
-        let verdict = verified(&ledger, &case, &policy);
+    for (name, staggered) in [("samples in common", false), ("samples of their own", true)] {
+        let case = inspection(staggered);
+        let verdict = fuse_and_verify(&ledger, &case, &policy);
         assert!(!verdict.stopped, "{verdict:?}");
         group.bench_function(BenchmarkId::from_parameter(name), |bench| {
-            bench.iter(|| verified(&ledger, black_box(&case), &policy));
+            bench.iter(|| fuse_and_verify(&ledger, black_box(&case), &policy));
         });
     }
     group.finish();

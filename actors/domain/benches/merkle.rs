@@ -11,28 +11,28 @@ use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, 
 use portcullis_domain::merkle::{Frontier, leaf_hash, leaf_hashes};
 
 const LEAF: [u8; 512] = [7; 512];
-const LEAVES: u64 = 32;
+const LEAVES_PER_RAFT_ENTRY: u64 = 32;
 /// A million, and the next size at which every bit is set.
 const SIZES: [u64; 2] = [1_000_000, (1 << 20) - 1];
 
-fn of_size(size: u64) -> Frontier {
+fn frontier_with_size(size: u64) -> Frontier {
     let leaf = leaf_hash(&LEAF);
     let mut frontier = Frontier::default();
     (0..size).for_each(|_| frontier.append(leaf));
     frontier
 }
 
-fn head(criterion: &mut Criterion) {
+fn tree_head(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("merkle");
     group.throughput(Throughput::Bytes(LEAF.len() as u64));
     group.bench_function("leaf hash", |bench| bench.iter(|| leaf_hash(black_box(&LEAF))));
     for size in SIZES {
-        let frontier = of_size(size);
+        let frontier = frontier_with_size(size);
         group.throughput(Throughput::Elements(1));
         group.bench_function(BenchmarkId::new("root", size), |bench| {
             bench.iter(|| black_box(&frontier).root());
         });
-        for leaves in [1, LEAVES] {
+        for leaves in [1, LEAVES_PER_RAFT_ENTRY] {
             group.throughput(Throughput::Elements(leaves));
             group.bench_function(BenchmarkId::new(format!("append {leaves} and root"), size), |bench| {
                 bench.iter_batched_ref(
@@ -50,5 +50,5 @@ fn head(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, head);
+criterion_group!(benches, tree_head);
 criterion_main!(benches);

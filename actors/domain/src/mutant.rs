@@ -109,7 +109,7 @@ mutants! {
     PersonalDataNotFetched "personal-data-not-fetched" "P21" "A node does not store the personal records that it has fetched.";
 }
 
-static CHOSEN: AtomicUsize = AtomicUsize::new(usize::MAX);
+static ACTIVE_MUTANT: AtomicUsize = AtomicUsize::new(usize::MAX);
 
 impl Mutant {
     /// Looks up a mutant by name.
@@ -120,14 +120,14 @@ impl Mutant {
 
 /// Activates `mutant` for the whole process. Must be called first, at startup.
 pub fn plant(mutant: Mutant) {
-    CHOSEN.store(mutant as usize, Ordering::Relaxed);
+    ACTIVE_MUTANT.store(mutant as usize, Ordering::Relaxed);
 }
 
 pub(crate) fn is_any_planted() -> bool {
-    CHOSEN.load(Ordering::Relaxed) != usize::MAX
+    ACTIVE_MUTANT.load(Ordering::Relaxed) != usize::MAX
 }
 
 /// Returns whether `mutant` is active in this process.
 pub fn planted(mutant: Mutant) -> bool {
-    CHOSEN.load(Ordering::Relaxed) == mutant as usize
+    ACTIVE_MUTANT.load(Ordering::Relaxed) == mutant as usize
 }

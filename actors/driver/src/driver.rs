@@ -42,7 +42,7 @@ pub struct LedgerDriver {
     pub leaves: Vec<Leaf>,
     /// When streaming, the encoded leaves that the caller has not taken yet.
     stream: Option<Vec<Vec<u8>>>,
-    sent: u64,
+    command_count: u64,
 }
 
 impl Default for LedgerDriver {
@@ -55,7 +55,7 @@ impl Default for LedgerDriver {
             commands: Vec::new(),
             leaves: Vec::new(),
             stream: None,
-            sent: 0,
+            command_count: 0,
         }
     }
 }
@@ -87,7 +87,7 @@ impl LedgerDriver {
 
     /// Returns the number of commands sent so far, which is usable as a fresh request id or sequence number.
     pub fn sent(&self) -> u64 {
-        self.sent
+        self.command_count
     }
 
     /// Timestamps a command and applies it.
@@ -98,7 +98,7 @@ impl LedgerDriver {
             body,
         };
         self.now = self.now.plus_millis(self.tick_ms);
-        self.sent += 1;
+        self.command_count += 1;
         if self.stream.is_none() {
             self.commands.push(command.clone());
         }
@@ -128,7 +128,7 @@ impl LedgerDriver {
     pub fn external_from(&mut self, source: &str, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
         let command = ExternalCommand {
             source: parse(source),
-            request: parse(&self.sent.to_string()),
+            request: parse(&self.command_count.to_string()),
             principal: parse(principal),
             body,
         };
@@ -140,7 +140,7 @@ impl LedgerDriver {
         let command = ActorCommand {
             epoch: self.ledger.placement(&key).map_or(Epoch::NONE, |placed| placed.epoch),
             key,
-            sequence: Sequence(self.sent),
+            sequence: Sequence(self.command_count),
             body,
         };
         Ok(self.apply(CommandBody::Actor(command))?.answer)
@@ -234,7 +234,7 @@ impl LedgerDriver {
     pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
         let sensors = self.ledger.lane(lane).expect("the lane is defined").spec.modalities();
         let evidence = sensors.into_iter().map(|modality| Evidence {
-            readings: Some(build::reading(lane, modality, self.sent)),
+            readings: Some(build::reading(lane, modality, self.command_count)),
             ..build::evidence(modality, self.ledger.now(), weights)
         });
         evidence.collect()

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_content_and_a_layout_decide_the_format() {
+    fn detects_format_from_content_and_layout() {
         for (content, mapping, format) in [
             ("UNB+UNOA:2+A+B+260301:1200+1'", "", Format::Edifact),
             ("Container,Goods\nMSKU1234565,Tea\n", "", Format::List),

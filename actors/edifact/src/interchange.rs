@@ -132,7 +132,7 @@ pub struct Message {
     /// Message-level findings. Unread-text findings among them apply to every container.
     pub findings: Vec<Finding>,
     /// Screening-only text that applies to every container.
-    pub asides: Vec<Aside>,
+    pub asides: Vec<ScreeningText>,
     /// The reason and remedy if the message was rejected. A rejected message is an original without items, and its
     /// containers are skipped as invalid.
     pub refusal: Option<String>,
@@ -158,17 +158,20 @@ pub struct Item {
     /// Findings for this container, excluding those about its number (`EquipmentId::findings`).
     pub findings: Vec<Finding>,
     /// Screening-only text for this container.
-    pub asides: Vec<Aside>,
+    pub asides: Vec<ScreeningText>,
 }
 
 /// Routine text that is left out of the manifests, and that the caller should check against its watch lists.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Aside {
+pub struct ScreeningText {
     /// The role of a party, such as the carrier in a plan. None for other text, such as a handling instruction.
     pub role: Option<PartyRole>,
     /// The text, encoded like a party's value.
     pub value: String,
 }
+
+#[doc(hidden)]
+pub use self::ScreeningText as Aside;
 
 /// The action that a message requests for a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -292,14 +295,14 @@ impl Action {
             | Self::Plan(manifest)
             | Self::Discharged(manifest)
             | Self::StatusChanged(manifest) => Some(manifest),
-            Self::GateIn(moved) | Self::GateOut(moved) | Self::Loaded(moved) => moved.plan.as_deref(),
+            Self::GateIn(gate_move) | Self::GateOut(gate_move) | Self::Loaded(gate_move) => gate_move.plan.as_deref(),
             Self::Cancel => None,
         }
     }
 
     pub(crate) fn parties(&self) -> &[Party] {
         match self {
-            Self::GateOut(moved) => &moved.collector.parties,
+            Self::GateOut(gate_move) => &gate_move.collector.parties,
             _ => self.manifest().map_or(&[], |manifest| &manifest.parties),
         }
     }
@@ -311,10 +314,10 @@ pub(crate) const FORWARDING_TYPES: [&str; 2] = ["IFCSUM", "IFTMCS"];
 impl Message {
     /// Returns the type as written in UNH. Unlike `message_type`, this distinguishes IFCSUM and IFTMCS from CUSCAR.
     pub fn type_name(&self) -> &'static str {
-        let written = self.format.split('/').nth(1).unwrap_or_default();
+        let raw_type = self.format.split('/').nth(1).unwrap_or_default();
         let forwarding = FORWARDING_TYPES
             .into_iter()
-            .find(|name| name.eq_ignore_ascii_case(written));
+            .find(|name| name.eq_ignore_ascii_case(raw_type));
         forwarding.unwrap_or(self.message_type.as_str())
     }
 
@@ -338,7 +341,7 @@ impl fmt::Display for SkipReason {
         match self {
             Self::OtherPort(port) => write!(f, "its port of discharge is {port}"),
             Self::NotAContainer(qualifier) => write!(f, "equipment of type {qualifier} is not a container"),
-            Self::Invalid(why) => f.write_str(why),
+            Self::Invalid(reason) => f.write_str(reason),
             Self::Restow => f.write_str("it is reported as restowed or remaining on board"),
             Self::Shortlanded => f.write_str("it is reported as shortlanded"),
             Self::Test => {

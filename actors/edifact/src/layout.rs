@@ -131,7 +131,7 @@ impl TryFrom<toml::Value> for Paths {
 }
 
 impl MassUnit {
-    pub(crate) fn grams(self) -> f64 {
+    pub(crate) fn grams_per_unit(self) -> f64 {
         match self {
             Self::Kg => 1e3,
             Self::T => 1e6,
@@ -200,10 +200,10 @@ impl Definition {
         self.kind == Some(Kind::Declaration)
     }
 
-    pub(crate) fn means(&self, text: &str, code: Code) -> bool {
+    pub(crate) fn matches_code(&self, text: &str, code: Code) -> bool {
         self.codes
             .get(&code)
-            .is_some_and(|codes| codes.iter().any(|one| matches(one, text)))
+            .is_some_and(|codes| codes.iter().any(|pattern| matches(pattern, text)))
     }
 
     /// Merges `base` into this layout. This layout's paths take precedence, and its key and code lists replace the
@@ -218,7 +218,7 @@ impl Definition {
         for (meaning, codes) in base.codes {
             self.codes.entry(meaning).or_insert(codes);
         }
-        for (own, inherited) in [
+        for (section, inherited) in [
             (&mut self.document, base.document),
             (&mut self.bill, base.bill),
             (&mut self.container, base.container),
@@ -227,7 +227,7 @@ impl Definition {
             (&mut self.party, base.party),
         ] {
             for (key, paths) in inherited.0 {
-                own.0.entry(key).or_default().0.extend(paths.0);
+                section.0.entry(key).or_default().0.extend(paths.0);
             }
         }
     }
@@ -268,11 +268,11 @@ impl Definition {
                 entries.extend(paths.0.iter().map(|path| &path.text));
             }
         }
-        let is_plain = self
+        let has_valid_chars = self
             .name
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-        if !(is_plain && (1..=NAME_BYTES_MAX).contains(&self.name.len())) {
+        if !(has_valid_chars && (1..=NAME_BYTES_MAX).contains(&self.name.len())) {
             Err(format!(
                 "give it a name of up to {NAME_BYTES_MAX} letters, digits and hyphens"
             ))

@@ -14,11 +14,13 @@ mod rejected;
 mod syntax;
 mod write;
 
+#[doc(hidden)]
+pub use self::ScreeningText as Aside;
 pub use error::ReadError;
 pub use format::Format;
 pub use interchange::{
-    Action, Address, Aside, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
-    ReadOptions, SkipReason, Skipped,
+    Action, Address, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
+    ReadOptions, ScreeningText, SkipReason, Skipped,
 };
 pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};

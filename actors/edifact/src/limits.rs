@@ -10,14 +10,14 @@ pub const CONTAINERS_MAX: usize = 50_000;
 pub(crate) const SEGMENT_BYTES_MAX: usize = 16_384;
 
 /// Bytes charged to the budget for each goods item, party, bill or finding, in addition to its text.
-pub(crate) const ENTRY_BYTES: usize = 160;
+pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 160;
 
 /// Tracks usage of one resource against a limit.
 #[derive(Debug)]
 pub(crate) struct Counter {
     used: usize,
     limit: usize,
-    what: &'static str,
+    resource: &'static str,
 }
 
 /// The counters of one file.
@@ -37,7 +37,7 @@ impl Counter {
         match self.used <= self.limit {
             true => Ok(()),
             false => Err(ReadError::Limit {
-                what: self.what,
+                what: self.resource,
                 limit: self.limit,
             }),
         }
@@ -46,7 +46,11 @@ impl Counter {
 
 impl Budget {
     pub(crate) fn new() -> Self {
-        let counter = |limit, what| Counter { used: 0, limit, what };
+        let counter = |limit, resource| Counter {
+            used: 0,
+            limit,
+            resource,
+        };
         Self {
             segments: counter(2_000_000, "segments"),
             messages: counter(50_000, "messages"),

@@ -31,13 +31,15 @@ use self::cuscar::Cuscar;
 pub use self::cuscar::structured::{StructuredError, read_structured};
 use self::fields::PersonalSegments;
 use self::header::Header;
-use self::lists::List;
+use self::lists::EquipmentList;
 use self::notes::Notes;
 use self::ports::Ports;
-use self::segment::{Segment, cut, segments};
+use self::segment::{Segment, segments, truncate_chars};
 use crate::error::ReadError;
-use crate::interchange::{Address, Aside, Envelope, Interchange, MessageType, ReadOptions, SkipReason, Skipped};
-use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
+use crate::interchange::{
+    Address, Envelope, Interchange, MessageType, ReadOptions, ScreeningText, SkipReason, Skipped,
+};
+use crate::limits::{BYTES_MAX, Budget, ENTRY_OVERHEAD_BYTES};
 
 /// Number of leading bytes searched for the interchange header.
 const HEAD_BYTES: usize = 4_096;
@@ -51,13 +53,13 @@ pub struct Receipt {
 
 enum Body {
     Cuscar(Cuscar),
-    List(Box<List>),
+    List(Box<EquipmentList>),
     /// An unsupported message type. Only its container numbers are recorded.
     Other,
 }
 
 /// The interchange (UNB to UNZ) currently being parsed.
-struct Open {
+struct OpenInterchange {
     envelope: Envelope,
     messages: usize,
     groups: usize,
@@ -68,7 +70,7 @@ struct Reader<'a> {
     salt: &'a mut dyn FnMut() -> [u8; 16],
     budget: Budget,
     notes: Notes,
-    open: Option<Open>,
+    open: Option<OpenInterchange>,
     names: BTreeSet<String>,
     message: Option<(Header<'a>, Body)>,
     personal: PersonalSegments,
@@ -76,24 +78,24 @@ struct Reader<'a> {
     /// the first message.
     enclosing: [(Notes, usize); 2],
     /// The first message's error. Cleared once any message is usable.
-    unusable: Option<ReadError>,
-    read: Interchange,
+    first_error: Option<ReadError>,
+    output: Interchange,
 }
 
 /// Decodes the start of a file, regardless of errors in the rest.
-fn head(bytes: &[u8]) -> Cow<'_, str> {
+fn decode_head(bytes: &[u8]) -> Cow<'_, str> {
     let head = bytes.get(..HEAD_BYTES).unwrap_or(bytes);
     text::decode(head, &mut Notes::default()).unwrap_or_else(|_| String::from_utf8_lossy(head))
 }
 
 /// Returns whether a file starts with an EDIFACT header, in any encoding that [`read`] supports.
 pub fn is_interchange(bytes: &[u8]) -> bool {
-    text::begins_interchange(&head(bytes))
+    text::begins_interchange(&decode_head(bytes))
 }
 
 /// Returns a file's interchange header, even if [`read`] rejects the file.
 pub fn envelope(bytes: &[u8]) -> Option<Envelope> {
-    let text = text::normalise(&head(bytes), &mut Notes::default()).ok()?;
+    let text = text::normalise(&decode_head(bytes), &mut Notes::default()).ok()?;
     let first = segments(&text).next()?.ok()?;
     (first.tag() == "UNB").then(|| envelope_of(&first))
 }
@@ -108,36 +110,36 @@ pub fn is_test(bytes: &[u8]) -> bool {
     let text = text::decode(bytes, notes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
     let text = text::normalise(&text, notes).unwrap_or_default();
     // Outside a test interchange, only the BGM segment shows whether a message is a test.
-    let (mut found, mut in_test, mut undecided) = (false, false, false);
+    let (mut found_test, mut in_test_interchange, mut awaiting_bgm) = (false, false, false);
     // Parse each segment separately, so that a damaged segment cannot hide later messages.
-    let mut released = false;
+    let mut escaped = false;
     let pieces = text.split_inclusive(|c| {
-        let ends = c == '\'' && !released;
-        released = c == '?' && !released;
-        ends
+        let is_terminator = c == '\'' && !escaped;
+        escaped = c == '?' && !escaped;
+        is_terminator
     });
     let mut in_test_message = false;
     for piece in pieces {
-        let says = |test: fn(&Segment<'_>) -> bool| {
+        let satisfies = |predicate: fn(&Segment<'_>) -> bool| {
             segments(piece)
                 .next()
                 .and_then(Result::ok)
-                .is_some_and(|one| test(&one))
+                .is_some_and(|segment| predicate(&segment))
         };
         match piece.get(..3).unwrap_or_default() {
-            "UNB" | "UNH" if undecided => return false,
-            "UNB" => (in_test, in_test_message) = (says(|unb| envelope_of(unb).test), false),
-            "UNZ" => in_test = false,
-            "UNH" => (undecided, in_test_message) = (!in_test, false),
-            "BGM" if undecided && says(header::marks_test) => (undecided, in_test_message) = (false, true),
+            "UNB" | "UNH" if awaiting_bgm => return false,
+            "UNB" => (in_test_interchange, in_test_message) = (satisfies(|unb| envelope_of(unb).test), false),
+            "UNZ" => in_test_interchange = false,
+            "UNH" => (awaiting_bgm, in_test_message) = (!in_test_interchange, false),
+            "BGM" if awaiting_bgm && satisfies(header::marks_test) => (awaiting_bgm, in_test_message) = (false, true),
             "UNT" => in_test_message = false,
             "UNG" | "UNE" => {}
-            _ if in_test || in_test_message => {}
+            _ if in_test_interchange || in_test_message => {}
             _ => return false,
         }
-        found |= in_test || in_test_message;
+        found_test |= in_test_interchange || in_test_message;
     }
-    found && !undecided
+    found_test && !awaiting_bgm
 }
 
 /// Parses a file of acknowledgements. Returns `None` if it is incomplete or contains any other message type.
@@ -145,14 +147,14 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
     let notes = &mut Notes::default();
     let text = text::decode(bytes, notes).ok().filter(|_| bytes.len() <= BYTES_MAX)?;
     let text = text::normalise(&text, notes).ok()?;
-    let (mut rejected, mut messages, mut open) = (false, 0_usize, 0_i64);
+    let (mut rejected, mut messages, mut depth) = (false, 0_usize, 0_i64);
     for segment in segments(&text) {
         let segment = segment.ok()?;
         match segment.tag() {
             "UNH" if !matches!(segment.get(1, 0), "CONTRL" | "APERAK") => return None,
-            "UNH" => (messages, open) = (messages + 1, open + 1),
-            "UNB" => open += 1,
-            "UNT" | "UNZ" => open -= 1,
+            "UNH" => (messages, depth) = (messages + 1, depth + 1),
+            "UNB" => depth += 1,
+            "UNT" | "UNZ" => depth -= 1,
             "UCI" | "UCF" => rejected |= segment.get(3, 0) == "4",
             "UCM" => rejected |= segment.get(2, 0) == "4",
             "BGM" => rejected |= segment.get(2, 0) == "27" || segment.get(3, 0) == "RE",
@@ -160,7 +162,7 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
             _ => {}
         }
     }
-    (messages > 0 && open == 0).then_some(Receipt { rejected })
+    (messages > 0 && depth == 0).then_some(Receipt { rejected })
 }
 
 /// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.
@@ -214,8 +216,8 @@ fn read_salted(
         message: None,
         personal: PersonalSegments::default(),
         enclosing: Default::default(),
-        unusable: None,
-        read: Interchange {
+        first_error: None,
+        output: Interchange {
             digest: Digest::of(bytes),
             envelope: None,
             messages: Vec::new(),
@@ -223,19 +225,19 @@ fn read_salted(
             findings: Vec::new(),
         },
     };
-    let mut last = 0;
+    let mut last_position = 0;
     for segment in segments(&text) {
         let mut segment = segment?;
         if let Some((header, _)) = &reader.message {
-            segment.personal = reader.personal.includes(&segment, header.message.message_type);
+            segment.personal = reader.personal.check_next(&segment, header.message.message_type);
         }
-        last = segment.position;
-        reader.take(&segment)?;
+        last_position = segment.position;
+        reader.process_segment(&segment)?;
     }
     if !tail.is_empty() {
-        reader.take_unterminated(&format!("{tail}'"), last)?;
+        reader.process_unterminated(&format!("{tail}'"), last_position)?;
     }
-    reader.finish(last)
+    reader.finish(last_position)
 }
 
 /// Returns the offset just past the last unescaped segment terminator in normalised text.
@@ -267,7 +269,7 @@ fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, referen
     if trailer.get(0, 0).parse() != Ok(count) {
         let detail = format!(
             "{tag} states {:?}, the true count is {count}",
-            cut(trailer.get(0, 0), 10)
+            truncate_chars(trailer.get(0, 0), 10)
         );
         notes.add(FindingCode::CountDiffers, tag, detail);
     }
@@ -281,23 +283,23 @@ fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, referen
 }
 
 /// Processes a segment of an unsupported message, recording its containers as skipped.
-fn take_other(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
-    let written = match (segment.tag(), segment.qualifier()) {
+fn process_unsupported(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
+    let raw_number = match (segment.tag(), segment.qualifier()) {
         ("EQD", _) => segment.get(1, 0),
         ("SGP", number) => number,
         ("RFF", "AAQ" | "EQ") => segment.get(0, 1),
         ("BGM", _) => {
-            header.take(segment);
+            header.process_segment(segment);
             ""
         }
         _ => "",
     };
-    if !written.is_empty() {
+    if !raw_number.is_empty() {
         budget.containers.add(1)?;
         // `Header::finish` fills in the reason.
         header.message.skipped.push(Skipped {
             segment: segment.position,
-            written: cut(written, 35).to_owned(),
+            written: truncate_chars(raw_number, 35).to_owned(),
             reason: SkipReason::Invalid(String::new()),
         });
     }
@@ -305,18 +307,22 @@ fn take_other(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budge
 }
 
 impl Reader<'_> {
-    fn take(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
+    fn process_segment(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
         self.budget.segments.add(1)?;
         if matches!(segment.tag(), "NAD" | "CTA") {
-            let fit = |name: &String| {
+            let truncate_name = |name: &String| {
                 unread::party_value(PartyDetails {
                     name,
                     ..PartyDetails::default()
                 })
                 .0
             };
-            self.names
-                .extend(parties::names(segment).iter().filter(|name| !name.is_empty()).map(fit));
+            self.names.extend(
+                parties::names(segment)
+                    .iter()
+                    .filter(|name| !name.is_empty())
+                    .map(truncate_name),
+            );
         }
         let truncated = |missing| ReadError::Truncated {
             segment: segment.position - 1,
@@ -325,9 +331,13 @@ impl Reader<'_> {
         match (segment.tag(), &mut self.message) {
             ("UNT", Some(_)) => self.end_message(segment)?,
             ("UNB" | "UNG" | "UNH" | "UNE" | "UNZ", Some(_)) => return Err(truncated("UNT")),
-            (_, Some((header, Body::List(list)))) => list.take(segment, header, &mut self.budget, self.salt)?,
-            (_, Some((header, Body::Cuscar(cuscar)))) => cuscar.take(segment, header, &mut self.budget, self.salt)?,
-            (_, Some((header, Body::Other))) => take_other(segment, header, &mut self.budget)?,
+            (_, Some((header, Body::List(list)))) => {
+                list.process_segment(segment, header, &mut self.budget, self.salt)?
+            }
+            (_, Some((header, Body::Cuscar(cuscar)))) => {
+                cuscar.process_segment(segment, header, &mut self.budget, self.salt)?
+            }
+            (_, Some((header, Body::Other))) => process_unsupported(segment, header, &mut self.budget)?,
             ("UNB", None) if self.open.is_some() => return Err(truncated("UNZ")),
             ("UNB", None) => self.begin_interchange(segment),
             ("UNG", None) => self.open.iter_mut().for_each(|open| open.groups += 1),
@@ -353,29 +363,34 @@ impl Reader<'_> {
     /// Those messages are already built when the trailer arrives, so references found only in the trailer go into their
     /// `asides`.
     fn screen_envelope(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
-        let (level, opens) = match segment.tag() {
+        let (level, is_header) = match segment.tag() {
             "UNB" => (0, true),
             "UNG" => (1, true),
             "UNZ" => (0, false),
             "UNE" => (1, false),
             _ => return Ok(()),
         };
-        let (known, first) =
-            std::mem::replace(&mut self.enclosing[level], (Notes::default(), self.read.messages.len()));
-        if opens {
-            self.enclosing[level].0.collect(segment);
+        let (header_notes, first_message) = std::mem::replace(
+            &mut self.enclosing[level],
+            (Notes::default(), self.output.messages.len()),
+        );
+        if is_header {
+            self.enclosing[level].0.collect_identifiers(segment);
             return Ok(());
         }
-        for (element, component, name, how) in segment.components() {
-            if fields::may_identify(segment, (element, component), name, how) && !known.references.covers(name) {
-                let (value, whole) = unread::party_value(PartyDetails {
+        for (element, component, name, usage) in segment.components() {
+            if fields::may_be_identifier(segment, (element, component), name, usage)
+                && !header_notes.references.covers(name)
+            {
+                let (value, is_complete) = unread::party_value(PartyDetails {
                     name,
                     ..PartyDetails::default()
                 });
-                self.notes.extend((!whole).then(|| unread::cut_off(segment.tag())));
-                for message in &mut self.read.messages[first..] {
-                    self.budget.manifest_bytes.add(ENTRY_BYTES + value.len())?;
-                    message.asides.push(Aside {
+                self.notes
+                    .extend((!is_complete).then(|| unread::truncation_finding(segment.tag())));
+                for message in &mut self.output.messages[first_message..] {
+                    self.budget.manifest_bytes.add(ENTRY_OVERHEAD_BYTES + value.len())?;
+                    message.asides.push(ScreeningText {
                         role: Some(PartyRole::Other),
                         value: value.clone(),
                     });
@@ -387,7 +402,7 @@ impl Reader<'_> {
 
     /// Accepts an unterminated last segment only if it is the final trailer and repeats the header's full reference,
     /// which proves that the file is complete.
-    fn take_unterminated(&mut self, text: &str, last: usize) -> Result<(), ReadError> {
+    fn process_unterminated(&mut self, text: &str, last_position: usize) -> Result<(), ReadError> {
         let expected = match (&self.open, &self.message) {
             (Some(open), None) => Some(("UNZ", &open.envelope.reference)),
             (None, Some((header, _))) => Some(("UNT", &header.message.reference)),
@@ -400,17 +415,17 @@ impl Reader<'_> {
         };
         let Some(mut trailer) = segments(text).next().and_then(Result::ok).filter(is_expected) else {
             return Err(ReadError::Truncated {
-                segment: last,
+                segment: last_position,
                 missing: "the end of the next segment",
             });
         };
-        trailer.position = last + 1;
+        trailer.position = last_position + 1;
         self.notes.add(
             FindingCode::ValueSpelling,
             "last segment",
             "the last segment has no terminator",
         );
-        self.take(&trailer)
+        self.process_segment(&trailer)
     }
 
     fn begin_interchange(&mut self, unb: &Segment<'_>) {
@@ -426,8 +441,8 @@ impl Reader<'_> {
             self.notes
                 .add(FindingCode::ElementUnused, "UNB", "the interchange is marked as a test");
         }
-        self.read.envelope.get_or_insert_with(|| envelope.clone()).test |= envelope.test;
-        self.open = Some(Open {
+        self.output.envelope.get_or_insert_with(|| envelope.clone()).test |= envelope.test;
+        self.open = Some(OpenInterchange {
             envelope,
             messages: 0,
             groups: 0,
@@ -451,9 +466,9 @@ impl Reader<'_> {
             }
         };
         let mut header = Header::new(unh, envelope, Ports(&self.options.ports));
-        header.notes.collect(unh);
+        header.notes.collect_identifiers(unh);
         for (notes, _) in &self.enclosing {
-            header.notes.share_references(&notes.references, &mut self.budget)?;
+            header.notes.merge_references(&notes.references, &mut self.budget)?;
         }
         let body = match header.message.message_type {
             MessageType::Cuscar => Body::Cuscar(Cuscar::default()),
@@ -470,14 +485,17 @@ impl Reader<'_> {
         };
         let count = unt.position - header.message.segment + 1;
         check_trailer(unt, "UNT", count, &header.message.reference, &mut header.notes);
-        header.notes.collect(unt);
+        header.notes.collect_identifiers(unt);
         match body {
             Body::Other => {
                 let mut seen = BTreeSet::new();
-                header.message.skipped.retain(|one| seen.insert(one.written.clone()));
+                header
+                    .message
+                    .skipped
+                    .retain(|skipped| seen.insert(skipped.written.clone()));
             }
-            Body::Cuscar(cuscar) => cuscar.finish(&mut header, self.read.digest, &mut self.budget)?,
-            Body::List(list) => list.finish(&mut header, self.read.digest, &mut self.budget)?,
+            Body::Cuscar(cuscar) => cuscar.finish(&mut header, self.output.digest, &mut self.budget)?,
+            Body::List(list) => list.finish(&mut header, self.output.digest, &mut self.budget)?,
         }
         for party in header.message.items.iter().flat_map(|item| item.action.parties()) {
             let name = PartyDetails::of(parties::value_of(party)).name;
@@ -485,35 +503,38 @@ impl Reader<'_> {
                 self.names.insert(name.to_owned());
             }
         }
-        if self.read.messages.is_empty() || header.refusal.is_none() {
-            self.unusable.clone_from(&header.refusal);
+        if self.output.messages.is_empty() || header.refusal.is_none() {
+            self.first_error.clone_from(&header.refusal);
         }
         let message = header.finish();
-        let asides = message
+        let screening_texts = message
             .items
             .iter()
             .flat_map(|item| &item.asides)
             .chain(&message.asides);
-        let of_parties = asides.filter(|aside| aside.role.is_some());
+        let party_texts = screening_texts.filter(|entry| entry.role.is_some());
         self.names
-            .extend(of_parties.map(|aside| PartyDetails::of(&aside.value).name.to_owned()));
-        self.read.messages.push(message);
+            .extend(party_texts.map(|entry| PartyDetails::of(&entry.value).name.to_owned()));
+        self.output.messages.push(message);
         Ok(())
     }
 
-    fn finish(mut self, last: usize) -> Result<Interchange, ReadError> {
+    fn finish(mut self, last_position: usize) -> Result<Interchange, ReadError> {
         let missing = match (&self.message, &self.open) {
             (Some(_), _) => "UNT",
             (None, Some(_)) => "UNZ",
-            (None, None) if last == 0 => "UNB",
-            (None, None) if self.read.messages.is_empty() => return Err(ReadError::Empty),
+            (None, None) if last_position == 0 => "UNB",
+            (None, None) if self.output.messages.is_empty() => return Err(ReadError::Empty),
             (None, None) => {
-                self.read.findings = self.notes.finish();
-                self.read.names = self.names.into_iter().collect();
-                return self.unusable.map_or(Ok(self.read), Err);
+                self.output.findings = self.notes.finish();
+                self.output.names = self.names.into_iter().collect();
+                return self.first_error.map_or(Ok(self.output), Err);
             }
         };
-        Err(ReadError::Truncated { segment: last, missing })
+        Err(ReadError::Truncated {
+            segment: last_position,
+            missing,
+        })
     }
 }
 

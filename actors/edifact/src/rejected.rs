@@ -6,7 +6,7 @@ use portcullis_domain::text_file;
 use crate::limits::BYTES_MAX;
 
 /// The `REJ` segment is outside any message, so readers that predate this marker also reject the file.
-const MARK: &str = "UNB+UNOC:3'REJ+";
+const REJECTION_MARKER: &str = "UNB+UNOC:3'REJ+";
 const REASON_BYTES_MAX: usize = 300;
 
 /// A fault that only the gateway can detect. It is submitted as a rejected file, so that 0.5.0 nodes also raise an
@@ -50,7 +50,7 @@ impl GatewayFault {
 pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
     let text = text_file::decode(bytes);
     let content = text.as_ref().map_or(bytes, |text| text.as_bytes());
-    let mut marked = format!("{MARK}{}'\n", printable(reason.as_bytes())).into_bytes();
+    let mut marked = format!("{REJECTION_MARKER}{}'\n", printable(reason.as_bytes())).into_bytes();
     marked.extend_from_slice(content.get(..BYTES_MAX - marked.len()).unwrap_or(content));
     marked
 }
@@ -58,7 +58,7 @@ pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
 /// Extracts the reason from a file built by [`mark_rejected`].
 pub(crate) fn reason(bytes: &[u8]) -> Option<String> {
     bytes
-        .strip_prefix(MARK.as_bytes())?
+        .strip_prefix(REJECTION_MARKER.as_bytes())?
         .split(|byte| *byte == b'\'')
         .next()
         .map(printable)
@@ -77,7 +77,7 @@ mod tests {
     use crate::{ReadError, ReadOptions, is_interchange, is_test, read};
 
     #[test]
-    fn a_gateways_fault_is_recognised_and_names_only_the_containers_of_its_content() {
+    fn gateway_fault_round_trips_without_adding_container_numbers() {
         for fault in [GatewayFault::PartnerRejected, GatewayFault::InboxBlocked] {
             let marked = fault.mark(1_234_567, b"RFF+EQ:MSKU1234565'");
             assert_eq!(GatewayFault::of(&marked), Some(fault));

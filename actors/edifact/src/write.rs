@@ -12,7 +12,7 @@ pub use self::acknowledgement::{Acknowledgement, ContainerError, SyntaxFault, Ve
 pub use self::cusres::{CodeTable, CusresProfile, Status, StatusCode, StatusReport, cusres, cusres_with_instructions};
 use crate::interchange::Address;
 
-const IN_MEMORY: &str = "tags are constants, values are within the character set, and the output is a Vec";
+const WRITE_CANNOT_FAIL: &str = "tags are constants, values are within the character set, and the output is a Vec";
 
 /// The character set of an outgoing interchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -44,10 +44,10 @@ pub struct Outgoing {
 }
 
 /// Builds an interchange in memory, segment by segment.
-struct Segments<'a> {
+struct InterchangeWriter<'a> {
     envelope: &'a Outgoing,
     writer: Writer<Vec<u8>>,
-    messages: usize,
+    message_count: usize,
 }
 
 impl Syntax {
@@ -61,18 +61,18 @@ impl Syntax {
 
     /// Returns whether `text` can be sent unchanged in this character set.
     pub fn permits(self, text: &str) -> bool {
-        self.fit(text) == text
+        self.sanitise(text) == text
     }
 
     /// Converts text to this character set. Control characters become spaces, and other unsupported characters become
     /// `.`.
-    fn fit(self, text: &str) -> String {
-        let fit = |c: char| match if self == Self::Unoa { c.to_ascii_uppercase() } else { c } {
+    fn sanitise(self, text: &str) -> String {
+        let convert = |c: char| match if self == Self::Unoa { c.to_ascii_uppercase() } else { c } {
             c if c.is_control() => ' ',
             c if self.charset().permits(c) => c,
             _ => '.',
         };
-        text.chars().map(fit).collect()
+        text.chars().map(convert).collect()
     }
 }
 
@@ -90,41 +90,41 @@ impl FromStr for Syntax {
 }
 
 /// Formats a Unix time in milliseconds as `YYYYMMDDHHMM` in UTC (format 203).
-fn minute(ms: u64) -> String {
+fn format_timestamp(ms: u64) -> String {
     let at = i64::try_from(ms).ok().and_then(chrono::DateTime::from_timestamp_millis);
     at.unwrap_or_default().format("%Y%m%d%H%M").to_string()
 }
 
-fn field(text: &str, characters: usize) -> String {
-    text.chars().take(characters).collect()
+fn truncate(text: &str, max_chars: usize) -> String {
+    text.chars().take(max_chars).collect()
 }
 
-impl<'a> Segments<'a> {
+impl<'a> InterchangeWriter<'a> {
     fn begin(envelope: &'a Outgoing) -> Self {
         let charset = envelope.syntax.charset();
-        let writer = Writer::with_una(Vec::new(), ServiceStringAdvice::default()).expect(IN_MEMORY);
+        let writer = Writer::with_una(Vec::new(), ServiceStringAdvice::default()).expect(WRITE_CANNOT_FAIL);
         let mut segments = Self {
             envelope,
             writer: writer.with_charset(charset),
-            messages: 0,
+            message_count: 0,
         };
-        let (sender, recipient, at) = (&envelope.sender, &envelope.recipient, minute(envelope.at_ms));
+        let (sender, recipient, timestamp) = (&envelope.sender, &envelope.recipient, format_timestamp(envelope.at_ms));
         let version = if envelope.syntax == Syntax::Unoc { "3" } else { "2" };
         segments.add(
             "UNB",
             &[
                 &[charset.syntax_identifier(), version],
                 &[
-                    &field(&sender.id, 35),
-                    &field(&sender.qualifier, 4),
-                    &field(&sender.routing, 14),
+                    &truncate(&sender.id, 35),
+                    &truncate(&sender.qualifier, 4),
+                    &truncate(&sender.routing, 14),
                 ],
                 &[
-                    &field(&recipient.id, 35),
-                    &field(&recipient.qualifier, 4),
-                    &field(&recipient.routing, 14),
+                    &truncate(&recipient.id, 35),
+                    &truncate(&recipient.qualifier, 4),
+                    &truncate(&recipient.routing, 14),
                 ],
-                &[&at[2..8], &at[8..]],
+                &[&timestamp[2..8], &timestamp[8..]],
                 &[&envelope.reference.to_string()],
                 &[],
                 &[],
@@ -139,23 +139,23 @@ impl<'a> Segments<'a> {
 
     /// Adds a segment, omitting trailing empty components and elements.
     fn add(&mut self, tag: &str, elements: &[&[&str]]) {
-        let fitted = |components: &&[&str]| {
+        let sanitise_element = |components: &&[&str]| {
             let used = components
                 .iter()
                 .rposition(|value| !value.is_empty())
                 .map_or(0, |last| last + 1);
             components[..used]
                 .iter()
-                .map(|value| self.envelope.syntax.fit(value))
+                .map(|value| self.envelope.syntax.sanitise(value))
                 .collect()
         };
-        let mut elements: Vec<Vec<String>> = elements.iter().map(fitted).collect();
+        let mut elements: Vec<Vec<String>> = elements.iter().map(sanitise_element).collect();
         while elements.last().is_some_and(Vec::is_empty) {
             elements.pop();
         }
         self.writer
             .write_composites::<_, String>(tag, &elements)
-            .expect(IN_MEMORY);
+            .expect(WRITE_CANNOT_FAIL);
     }
 
     /// Adds an FTX segment of up to five 70-character lines, a size that every EDIFACT directory allows.
@@ -167,20 +167,20 @@ impl<'a> Segments<'a> {
     }
 
     /// Adds UNH, the segments written by `body`, and UNT. `body` receives a unique document number.
-    fn message(&mut self, identifier: &[&str], body: impl FnOnce(&mut Self, &str)) {
-        self.messages += 1;
-        let (reference, before) = (self.messages.to_string(), self.writer.segment_count());
+    fn add_message(&mut self, identifier: &[&str], body: impl FnOnce(&mut Self, &str)) {
+        self.message_count += 1;
+        let (reference, before) = (self.message_count.to_string(), self.writer.segment_count());
         self.add("UNH", &[&[&reference], identifier]);
-        let number = format!("{}{:06}", self.envelope.reference, self.messages);
+        let number = format!("{}{:06}", self.envelope.reference, self.message_count);
         body(self, &number);
         let count = self.writer.segment_count() - before + 1;
         self.add("UNT", &[&[&count.to_string()], &[&reference]]);
     }
 
-    fn end(mut self) -> Vec<u8> {
-        let (messages, reference) = (self.messages.to_string(), self.envelope.reference.to_string());
+    fn finish(mut self) -> Vec<u8> {
+        let (messages, reference) = (self.message_count.to_string(), self.envelope.reference.to_string());
         self.add("UNZ", &[&[&messages], &[&reference]]);
-        self.writer.finish().expect(IN_MEMORY)
+        self.writer.finish().expect(WRITE_CANNOT_FAIL)
     }
 }
 

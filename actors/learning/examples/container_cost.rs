@@ -20,9 +20,9 @@ use portcullis_simulator::{Cargo, Outfit, PortOptions, PortPlan, ReadingSource, 
 
 /// Containers per timing measurement. Balances the CPU clock's resolution of a few milliseconds against the two
 /// megabytes of readings per container.
-const BATCH: usize = 10;
+const BATCH_SIZE: usize = 10;
 /// Threats per thousand containers for each family, used with `--evidence`.
-const COMMON_THREATS: [u32; 6] = [70, 40, 40, 60, 60, 70];
+const EVIDENCE_THREAT_PERMILLE: [u32; 6] = [70, 40, 40, 60, 60, 70];
 
 /// All readings of one device during a pass.
 type Readings = Vec<(SampleNo, ReadingContent)>;
@@ -33,15 +33,15 @@ fn main() -> Result<(), InvalidId> {
     let containers: u32 = numbers.next().unwrap_or(100);
     let seed = u64::from(numbers.next().unwrap_or(7));
     let mut options = PortOptions::for_terminal("T1")?;
-    let given = |flag: &str| arguments.iter().any(|argument| argument == flag);
-    let cargo = if given("--blocks") {
+    let has_flag = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    let cargo = if has_flag("--blocks") {
         Cargo::Blocks
     } else {
         Cargo::Realistic
     };
     let source = ReadingSource::new(seed, Outfit::Full).with_cargo(cargo);
-    if given("--evidence") {
-        options.threat_permille = COMMON_THREATS;
+    if has_flag("--evidence") {
+        options.threat_permille = EVIDENCE_THREAT_PERMILLE;
         print_evidence(source, &PortPlan::new(seed, containers, options));
     } else {
         print_cost(source, &PortPlan::new(seed, containers, options));
@@ -52,8 +52,8 @@ fn main() -> Result<(), InvalidId> {
 fn print_cost(source: ReadingSource, plan: &PortPlan) {
     // Warm up, so that one-time initialisation is not measured.
     if let Some(first) = plan.visits().first() {
-        let all = Outfit::Full.modalities().iter();
-        all.for_each(|modality| _ = interpret(&source.readings(*modality, first).collect(), *modality, first));
+        let modalities = Outfit::Full.modalities().iter();
+        modalities.for_each(|modality| _ = interpret(&source.readings(*modality, first).collect(), *modality, first));
     }
     let milliseconds = |time: Duration| time.as_secs_f64() * 1e3 / plan.visits().len().max(1) as f64;
     let row = |name: &str, [simulated, interpreted]: [Duration; 2]| {
@@ -65,31 +65,31 @@ fn print_cost(source: ReadingSource, plan: &PortPlan) {
         "{:<14}{:>12}{:>12}{:>12}",
         "ms/container", "simulate", "interpret", "both"
     );
-    let mut whole = [Duration::ZERO; 2];
+    let mut total = [Duration::ZERO; 2];
     for modality in Outfit::Full.modalities().iter().copied() {
         let mut spent = [Duration::ZERO; 2];
-        for visits in plan.visits().chunks(BATCH) {
-            let before = processor_time();
-            let read: Vec<Readings> = visits
+        for visits in plan.visits().chunks(BATCH_SIZE) {
+            let before = cpu_time();
+            let batch: Vec<Readings> = visits
                 .iter()
                 .map(|visit| source.readings(modality, visit).collect())
                 .collect();
-            let between = processor_time();
-            for (readings, visit) in read.iter().zip(visits) {
+            let between = cpu_time();
+            for (readings, visit) in batch.iter().zip(visits) {
                 interpret(readings, modality, visit);
             }
-            let after = processor_time();
+            let after = cpu_time();
             spent[0] += between.saturating_sub(before);
             spent[1] += after.saturating_sub(between);
         }
         row(modality.as_str(), spent);
-        whole = [whole[0] + spent[0], whole[1] + spent[1]];
+        total = [total[0] + spent[0], total[1] + spent[1]];
     }
-    row("all", whole);
+    row("all", total);
 }
 
 /// Returns this thread's CPU time on Linux. Falls back to wall-clock time where that is unavailable.
-fn processor_time() -> Duration {
+fn cpu_time() -> Duration {
     thread_local!(static START: Instant = Instant::now());
     let scheduled = fs::read_to_string("/proc/thread-self/schedstat").ok();
     let nanoseconds = scheduled.and_then(|text| text.split(' ').next()?.parse().ok());
@@ -102,7 +102,7 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
         equipment: &visit.equipment,
     };
     let mut interpreter = Interpreter::new(modality);
-    let mut known = Trajectory::default();
+    let mut trajectory = Trajectory::default();
     let mut last = SampleNo(0);
     for (sample, content) in readings {
         if content.precedes_pass() {
@@ -111,13 +111,13 @@ fn interpret(readings: &Readings, modality: Modality, visit: &Visit) -> Trajecto
         }
         last = *sample;
         if let Some(next) = interpreter.push(content, declared) {
-            known.learn(last, next, Ability::Clear);
+            trajectory.record(last, next, Ability::Clear);
         }
     }
-    if let Some(whole) = interpreter.finish(declared) {
-        known.learn(last, whole, Ability::Clear);
+    if let Some(final_result) = interpreter.finish(declared) {
+        trajectory.record(last, final_result, Ability::Clear);
     }
-    known
+    trajectory
 }
 
 fn print_evidence(source: ReadingSource, plan: &PortPlan) {
@@ -125,17 +125,17 @@ fn print_evidence(source: ReadingSource, plan: &PortPlan) {
         for modality in Outfit::Full.modalities().iter().copied() {
             let readings: Readings = source.readings(modality, visit).collect();
             let digest = Digest::of(format!("{readings:?}").as_bytes()).to_string();
-            let known = interpret(&readings, modality, visit);
+            let trajectory = interpret(&readings, modality, visit);
             let mut line = format!("{} {modality} read {}", visit.equipment, &digest[..16]);
-            for step in known.steps() {
+            for step in trajectory.steps() {
                 let _ = write!(line, " | {} {:?} {:?}", step.sample, step.ability, step.weights.0);
             }
-            for noted in known.findings() {
-                let finding = &noted.finding;
+            for entry in trajectory.findings() {
+                let finding = &entry.finding;
                 let _ = write!(
                     line,
                     " | {} {:?} {}: {}",
-                    noted.sample, finding.code, finding.field, finding.detail
+                    entry.sample, finding.code, finding.field, finding.detail
                 );
             }
             println!("{line}");

@@ -31,13 +31,13 @@ type Failure = Box<dyn Error>;
 const SEED: u64 = 44;
 const FOLDS: usize = 4;
 /// Target total number of projected objects, and the maximum per scan.
-const PROJECTED: (usize, usize) = (1_000, 8);
+const PROJECTION_COUNTS: (usize, usize) = (1_000, 8);
 const JPEG_QUALITY: u8 = 75;
 
 /// Out-of-fold results for all scans.
 #[derive(Default)]
 struct Results {
-    honest: Vec<i32>,
+    compliant_weights: Vec<i32>,
     abstained: usize,
     /// For each projected object: its shape, the weight of evidence, and whether the first reported anomaly overlaps
     /// it.
@@ -62,42 +62,42 @@ fn main() -> Result<(), Failure> {
     let plan = PortPlan::new(SEED, count, options);
     let visits: Vec<(usize, &Visit)> = plan.visits().iter().enumerate().collect();
     let mut examples = Vec::new();
-    for (at, visit) in &visits {
-        let (strips, trained_on) = (scanned(visit, jpeg)?, visits.len() * (FOLDS - 1) / FOLDS);
+    for (index, visit) in &visits {
+        let (strips, training_size) = (simulate_scan(visit, jpeg)?, visits.len() * (FOLDS - 1) / FOLDS);
         examples.push(Examples::of(
             &strips,
             &visit.announcement.manifest,
-            *at as u64,
-            trained_on,
-            *at as u64,
+            *index as u64,
+            training_size,
+            *index as u64,
         )?);
     }
     let mut results = Results::default();
     for fold in 0..FOLDS {
-        let others = examples.iter().enumerate().filter(|(at, _)| at % FOLDS != fold);
+        let others = examples.iter().enumerate().filter(|(index, _)| index % FOLDS != fold);
         let model = train(
-            &others.map(|(_, one)| one).collect::<Vec<_>>(),
+            &others.map(|(_, example)| example).collect::<Vec<_>>(),
             "simulated",
             SEED,
             &|_, _| (),
         )?;
         let (headings, weighing) = (model.headings(), ImageWeighing::Learned(Arc::new(model)));
-        for (at, visit) in visits.iter().filter(|(at, _)| at % FOLDS == fold) {
-            let (strips, manifest) = (scanned(visit, jpeg)?, &visit.announcement.manifest);
-            results.add_honest(&strips, manifest, &weighing, &headings, *at);
-            results.write(folder, &format!("{at}"), &strips, manifest, "none")?;
-            let each = (PROJECTED.0 / visits.len()).clamp(1, PROJECTED.1);
-            for number in at * each..(at + 1) * each {
+        for (index, visit) in visits.iter().filter(|(index, _)| index % FOLDS == fold) {
+            let (strips, manifest) = (simulate_scan(visit, jpeg)?, &visit.announcement.manifest);
+            results.add_compliant(&strips, manifest, &weighing, &headings, *index);
+            results.write(folder, &format!("{index}"), &strips, manifest, "none")?;
+            let per_scan = (PROJECTION_COUNTS.0 / visits.len()).clamp(1, PROJECTION_COUNTS.1);
+            for number in index * per_scan..(index + 1) * per_scan {
                 let shape = Shape::TESTING[number % Shape::TESTING.len()];
                 let projected = project(&strips, manifest, shape, number as u64).ok_or("no container")?;
                 let result = interpret(&projected.strips, manifest, &weighing);
-                let marked = first_mark(&result).is_some_and(|mark| overlap(mark, projected.bounds));
+                let marked = first_anomaly_bounds(&result).is_some_and(|mark| overlap(mark, projected.bounds));
                 results
                     .threats
                     .push((shape, result.weights.of(ThreatFamily::Narcotics), marked));
                 results.write(
                     folder,
-                    &format!("{at}-{number}"),
+                    &format!("{index}-{number}"),
                     &projected.strips,
                     manifest,
                     shape.name(),
@@ -114,24 +114,24 @@ fn main() -> Result<(), Failure> {
 }
 
 impl Results {
-    fn add_honest(
+    fn add_compliant(
         &mut self,
         strips: &[ImageStrip],
         manifest: &Manifest,
         weighing: &ImageWeighing,
         headings: &[u16],
-        at: usize,
+        index: usize,
     ) {
         let has = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
         let result = interpret(strips, manifest, weighing);
-        self.honest.push(result.weights.of(ThreatFamily::Narcotics));
+        self.compliant_weights.push(result.weights.of(ThreatFamily::Narcotics));
         self.abstained += usize::from(has(&result, FindingCode::ModelAbstained));
-        let Some(own) = declared_heading(manifest).filter(|own| headings.contains(own)) else {
+        let Some(declared) = declared_heading(manifest).filter(|declared| headings.contains(declared)) else {
             return;
         };
         self.true_heading.push(has(&result, FindingCode::GoodsMismatch));
-        let others: Vec<&u16> = headings.iter().filter(|other| **other != own).collect();
-        if let Some(other) = others.get(at / FOLDS % others.len().max(1)) {
+        let others: Vec<&u16> = headings.iter().filter(|other| **other != declared).collect();
+        if let Some(other) = others.get(index / FOLDS % others.len().max(1)) {
             let mut swapped = manifest.clone();
             swapped
                 .goods
@@ -151,7 +151,7 @@ impl Results {
         class: &str,
     ) -> Result<(), Failure> {
         let Some(folder) = folder else { return Ok(()) };
-        let outline = read(strips, &ImageWeighing::Rules)
+        let outline = load_interpreter(strips, &ImageWeighing::Rules)
             .outline(manifest)
             .ok_or("no container")?;
         let ([a, b, c, d], first) = (outline.boxes[0], &strips[0]);
@@ -171,49 +171,53 @@ impl Results {
     }
 
     fn print(&mut self) {
-        let count = |all: &mut dyn Iterator<Item = bool>| {
-            let (yes, of) = all.fold((0, 0), |(yes, of), one| (yes + u32::from(one), of + 1));
-            format!("{yes}/{of} = {:.0} %", 100.0 * f64::from(yes) / f64::from(of.max(1)))
+        let format_rate = |outcomes: &mut dyn Iterator<Item = bool>| {
+            let (hits, total) = outcomes.fold((0, 0), |(hits, total), is_hit| (hits + u32::from(is_hit), total + 1));
+            format!(
+                "{hits}/{total} = {:.0} %",
+                100.0 * f64::from(hits) / f64::from(total.max(1))
+            )
         };
-        self.honest.sort_unstable();
+        self.compliant_weights.sort_unstable();
         println!(
             "{} compliant scans; the model abstained on {}",
-            self.honest.len(),
+            self.compliant_weights.len(),
             self.abstained
         );
         for percent in [10, 6] {
-            let threshold = self.honest[self.honest.len() - 1 - self.honest.len() * percent / 100];
+            let threshold =
+                self.compliant_weights[self.compliant_weights.len() - 1 - self.compliant_weights.len() * percent / 100];
             let found = || self.threats.iter().filter(|(_, weight, _)| *weight > threshold);
             println!("at {percent} % held (above {:+.1} dB):", f64::from(threshold) / 1_000.0);
             for shape in Shape::TESTING {
-                let of_shape = self.threats.iter().filter(|threat| threat.0 == shape);
+                let matching = self.threats.iter().filter(|threat| threat.0 == shape);
                 println!(
                     "  {}: {}",
                     shape.name(),
-                    count(&mut of_shape.map(|threat| threat.1 > threshold))
+                    format_rate(&mut matching.map(|threat| threat.1 > threshold))
                 );
             }
             println!(
                 "  all: {}",
-                count(&mut self.threats.iter().map(|threat| threat.1 > threshold))
+                format_rate(&mut self.threats.iter().map(|threat| threat.1 > threshold))
             );
             println!(
                 "  first mark on the object: {}",
-                count(&mut found().map(|threat| threat.2))
+                format_rate(&mut found().map(|threat| threat.2))
             );
         }
         println!(
             "mismatch, true heading: {}",
-            count(&mut self.true_heading.iter().copied())
+            format_rate(&mut self.true_heading.iter().copied())
         );
         println!(
             "mismatch, swapped heading: {}",
-            count(&mut self.swapped_heading.iter().copied())
+            format_rate(&mut self.swapped_heading.iter().copied())
         );
     }
 }
 
-fn scanned(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, Failure> {
+fn simulate_scan(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, Failure> {
     let source = ReadingSource::new(SEED, Outfit::Full).with_condition(Condition::Plain);
     let strips = source
         .readings(Modality::Radiography, visit)
@@ -240,22 +244,22 @@ fn scanned(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, Failure> {
 
 /// Returns the normalised transmission of each pixel, in column-major order.
 fn transmissions(strips: &[ImageStrip]) -> Vec<f64> {
-    let mut all = Vec::new();
+    let mut values = Vec::new();
     for strip in strips {
         let energy = &strip.energies[0];
         for (pixel, row) in energy.pixels.iter().zip((0..strip.height as usize).cycle()) {
-            let stated = energy
+            let calibration = energy
                 .references
                 .as_ref()
                 .map(|references| (references.dark[row], references.air[row]));
-            let (dark, air) = stated.unwrap_or((0, TRANSMISSION_FULL));
-            all.push(f64::from(pixel.saturating_sub(dark)) / f64::from(air.saturating_sub(dark).max(1)));
+            let (dark, air) = calibration.unwrap_or((0, TRANSMISSION_FULL));
+            values.push(f64::from(pixel.saturating_sub(dark)) / f64::from(air.saturating_sub(dark).max(1)));
         }
     }
-    all
+    values
 }
 
-fn read(strips: &[ImageStrip], weighing: &ImageWeighing) -> RadiographyInterpreter {
+fn load_interpreter(strips: &[ImageStrip], weighing: &ImageWeighing) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::new().weighed_by(weighing.clone());
     for strip in strips {
         interpreter.push_strip(strip);
@@ -265,19 +269,19 @@ fn read(strips: &[ImageStrip], weighing: &ImageWeighing) -> RadiographyInterpret
 }
 
 fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &ImageWeighing) -> Interpretation {
-    read(strips, weighing).interpret(manifest)
+    load_interpreter(strips, weighing).interpret(manifest)
 }
 
-fn first_mark(result: &Interpretation) -> Option<Bounds> {
+fn first_anomaly_bounds(result: &Interpretation) -> Option<Bounds> {
     let mark = result
         .findings
         .iter()
-        .find(|one| one.code == FindingCode::DensityAnomaly)?;
+        .find(|finding| finding.code == FindingCode::DensityAnomaly)?;
     let numbers = mark
         .detail
         .split_once("(pixels ")?
         .1
-        .split(|sign: char| !sign.is_ascii_digit());
+        .split(|c: char| !c.is_ascii_digit());
     let numbers: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
     numbers.try_into().ok()
 }

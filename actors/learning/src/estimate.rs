@@ -5,7 +5,7 @@ use portcullis_domain::policy::Tier;
 use serde::Serialize;
 
 /// The normal quantile z(0.975), for two-sided 95 % intervals.
-pub(crate) const Z: f64 = 1.959_963_984_540_054;
+pub(crate) const Z_95: f64 = 1.959_963_984_540_054;
 
 /// A point estimate with its 95 % confidence interval.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -31,8 +31,8 @@ impl Estimate {
         let hits = hits.min(trials);
         Self {
             value: hits as f64 / (trials as f64).max(1.0),
-            low: 1.0 - exact_upper_end(trials - hits, trials),
-            high: exact_upper_end(hits, trials),
+            low: 1.0 - exact_upper_bound(trials - hits, trials),
+            high: exact_upper_bound(hits, trials),
         }
     }
 
@@ -44,14 +44,14 @@ impl Estimate {
                 high: 1.0,
             };
         }
-        let z2 = Z * Z / trials;
+        let z2 = Z_95 * Z_95 / trials;
         let middle = (share + z2 / 2.0) / (1.0 + z2);
-        let half = libm::sqrt(share * (1.0 - share) * z2 + z2 * z2 / 4.0) / (1.0 + z2);
+        let half_width = libm::sqrt(share * (1.0 - share) * z2 + z2 * z2 / 4.0) / (1.0 + z2);
         Self {
             value: share,
             // At proportions of 0 and 1, one bound equals the proportion. Clamping removes the rounding error.
-            low: (middle - half).clamp(0.0, share),
-            high: (middle + half).clamp(share, 1.0),
+            low: (middle - half_width).clamp(0.0, share),
+            high: (middle + half_width).clamp(share, 1.0),
         }
     }
 
@@ -62,7 +62,7 @@ impl Estimate {
 }
 
 /// Returns the proportion at which the probability of at most `hits` in `trials` is 2.5 %.
-fn exact_upper_end(hits: u64, trials: u64) -> f64 {
+fn exact_upper_bound(hits: u64, trials: u64) -> f64 {
     if hits == trials {
         return 1.0;
     }
@@ -70,39 +70,43 @@ fn exact_upper_end(hits: u64, trials: u64) -> f64 {
     for _ in 0..50 {
         let share = f64::midpoint(low, high);
         let mut log_term = trials as f64 * libm::log1p(-share);
-        let mut at_most = libm::exp(log_term);
+        let mut cumulative = libm::exp(log_term);
         for count in 1..=hits {
             log_term += libm::log((trials - count + 1) as f64 / count as f64 * share / (1.0 - share));
-            at_most += libm::exp(log_term);
+            cumulative += libm::exp(log_term);
         }
-        *(if at_most > 0.025 { &mut low } else { &mut high }) = share;
+        *(if cumulative > 0.025 { &mut low } else { &mut high }) = share;
     }
     high
 }
 
 /// Accumulates a weighted proportion.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Share {
-    hits: f64,
-    all: f64,
-    squares: f64,
+pub(crate) struct Proportion {
+    hit_weight: f64,
+    total_weight: f64,
+    squared_weights: f64,
 }
 
-impl Share {
+impl Proportion {
     pub(crate) fn add(&mut self, hit: bool, weight: f64) {
-        self.hits += if hit { weight } else { 0.0 };
-        self.all += weight;
-        self.squares += weight * weight;
+        self.hit_weight += if hit { weight } else { 0.0 };
+        self.total_weight += weight;
+        self.squared_weights += weight * weight;
     }
 
     pub(crate) fn value(&self) -> f64 {
-        if self.all > 0.0 { self.hits / self.all } else { 0.0 }
+        if self.total_weight > 0.0 {
+            self.hit_weight / self.total_weight
+        } else {
+            0.0
+        }
     }
 
     /// Returns Kish's effective sample size: (sum w)^2 / sum w^2.
-    pub(crate) fn trials(&self) -> f64 {
-        if self.all > 0.0 {
-            self.all * self.all / self.squares
+    pub(crate) fn effective_sample_size(&self) -> f64 {
+        if self.total_weight > 0.0 {
+            self.total_weight * self.total_weight / self.squared_weights
         } else {
             0.0
         }
@@ -110,8 +114,8 @@ impl Share {
 
     /// Returns the proportion with a Wilson interval based on the effective sample size.
     pub(crate) fn estimate(&self) -> Estimate {
-        match self.all > 0.0 {
-            true => Estimate::wilson(self.value(), self.trials()),
+        match self.total_weight > 0.0 {
+            true => Estimate::wilson(self.value(), self.effective_sample_size()),
             false => Estimate::wilson(0.0, 0.0),
         }
     }
@@ -119,20 +123,20 @@ impl Share {
 
 /// Accumulates error rates by comparing verdicts with the ground truth.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Tally {
-    pub(crate) missed: Share,
-    pub(crate) needless_review: Share,
-    pub(crate) needless_exam: Share,
-    pub(crate) ppv: Share,
+pub(crate) struct ErrorRates {
+    pub(crate) missed: Proportion,
+    pub(crate) false_review: Proportion,
+    pub(crate) false_exam: Proportion,
+    pub(crate) ppv: Proportion,
 }
 
-impl Tally {
+impl ErrorRates {
     pub(crate) fn add(&mut self, content: Option<ThreatFamily>, weight: f64, tier: Tier) {
         if content.is_some() {
             self.missed.add(tier == Tier::Release, weight);
         } else {
-            self.needless_review.add(tier == Tier::Review, weight);
-            self.needless_exam.add(tier == Tier::Exam, weight);
+            self.false_review.add(tier == Tier::Review, weight);
+            self.false_exam.add(tier == Tier::Exam, weight);
         }
         if tier != Tier::Release {
             self.ppv.add(content.is_some(), weight);
@@ -145,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exact_intervals_are_those_of_clopper_and_pearson() {
+    fn exact_intervals_match_clopper_pearson() {
         for (hits, trials, expected) in [
             (10, 100, "0.0490 0.1762"),
             (0, 10, "0.0000 0.3085"),
@@ -158,9 +162,9 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_is_wilsons_and_weights_count_for_what_they_know() {
-        let mut even = Share::default();
-        let mut uneven = Share::default();
+    fn weighted_interval_matches_wilson_and_widens_with_uneven_weights() {
+        let mut even = Proportion::default();
+        let mut uneven = Proportion::default();
         for trial in 0..100 {
             even.add(trial < 10, 2.0);
             uneven.add(trial < 10, if trial % 10 == 0 { 9.1 } else { 0.1 });
@@ -170,6 +174,6 @@ mod tests {
         assert_eq!(format!("{:.4} {:.4}", rate.low, rate.high), "0.0552 0.1744");
         let wider = uneven.estimate();
         assert!(wider.high - wider.low > 2.0 * (rate.high - rate.low));
-        assert_eq!(Share::default().estimate().high, 1.0);
+        assert_eq!(Proportion::default().estimate().high, 1.0);
     }
 }

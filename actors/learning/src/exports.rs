@@ -15,10 +15,10 @@ use crate::parallel;
 use crate::scan_file::{Geometry, Scan};
 use crate::site_images::{self, Examples, SiteError};
 
-const QUALITY: (f64, f64) = (65.0, 95.0);
+const JPEG_QUALITY_RANGE: (f64, f64) = (65.0, 95.0);
 /// Simulated loads are more cluttered than real ones, so calibrating on them is too conservative. This factor scales
 /// the log-likelihood ratio to set the operating point. It was tuned on real scans (docs/measurements.md).
-const STEEPER: f64 = 1.7;
+const LOG_RATIO_SCALE: f64 = 1.7;
 /// Cap on likelihood ratios, because simulated scans cannot justify higher ones.
 const RATIO_MAX: u32 = 200;
 
@@ -27,7 +27,7 @@ const RATIO_MAX: u32 = 200;
 /// # Errors
 /// Fails if there are too few scans.
 pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, SiteError> {
-    let plan = honest_port(scans, seed);
+    let plan = compliant_port(scans, seed);
     let examples = |visit: &Visit| {
         let (file, manifest) = exported(seed, visit)?;
         let geometry = Geometry {
@@ -42,13 +42,13 @@ pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<Image
     let name = format!("{} simulated exports", examples.len());
     let trained = site_images::train(&examples, &name, seed, &|_, _| ())?;
     let parts = for_any_site(trained.site().expect("a site model was trained"));
-    ImageModel::of_site(&name, parts, examples.iter().map(|one| one.look())).map_err(SiteError::Model)
+    ImageModel::of_site(&name, parts, examples.iter().map(|example| example.conditions())).map_err(SiteError::Model)
 }
 
 /// Generalises a site model by removing its goods model and its ranking against the site's scans.
 fn for_any_site(site: &SiteParts) -> SiteParts {
     let [slope, offset] =
-        [site.calibration.slope, site.calibration.offset].map(|value| STEEPER * f64::from(value) / 1_000.0);
+        [site.calibration.slope, site.calibration.offset].map(|value| LOG_RATIO_SCALE * f64::from(value) / 1_000.0);
     SiteParts {
         calibration: Line::new(slope, offset),
         ratio_max: site.ratio_max.min(RATIO_MAX),
@@ -59,7 +59,7 @@ fn for_any_site(site: &SiteParts) -> SiteParts {
     }
 }
 
-fn honest_port(containers: u32, seed: u64) -> PortPlan {
+fn compliant_port(containers: u32, seed: u64) -> PortPlan {
     let options = PortOptions {
         threat_permille: [0; 6],
         swapped_permille: 0,
@@ -71,7 +71,8 @@ fn honest_port(containers: u32, seed: u64) -> PortPlan {
 /// Returns a visit's scan as JPEG, and its manifest.
 fn exported(seed: u64, visit: &Visit) -> Option<(Vec<u8>, Manifest)> {
     let export = Export::of(seed, visit);
-    let quality = QUALITY.0 + (QUALITY.1 - QUALITY.0) * Noise::new(seed, u64::from(visit.index)).unit();
+    let quality = JPEG_QUALITY_RANGE.0
+        + (JPEG_QUALITY_RANGE.1 - JPEG_QUALITY_RANGE.0) * Noise::new(seed, u64::from(visit.index)).unit();
     let mut file = Vec::new();
     JpegEncoder::new_with_quality(&mut file, quality as u8)
         .write_image(&export.greys, export.width, export.height, ExtendedColorType::L8)

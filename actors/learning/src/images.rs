@@ -15,22 +15,26 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_detectors::radiography::{Customary, ImageModel, ImageParts, Look, Looks, TRAITS, ViewParts, Way};
+use portcullis_detectors::radiography::{
+    ConcealmentMethod, GoodsBaseline, ImageFeatures, ImageModel, ImageParts, TRAITS, TraitStats, ViewParts,
+};
 use thiserror::Error;
 
-use crate::boosting::{self, Boosted, Calibration, Choice, Growth, MILLI_DECIBANS, Matrix, Rows, fit};
-use crate::hiding::Hiding;
+use crate::boosting::{
+    self, BoostedTrees, BoostingParams, Calibration, LabelledRows, MILLI_DECIBANS_PER_NAT, Matrix, Tuning, fit,
+};
+use crate::concealment::Hiding;
 
 /// Every n-th image is held out for validation.
-const DECIDES: usize = 4;
+const VALIDATION_STRIDE: usize = 4;
 /// Strides at which the declared mass and the commodity codes are removed. They are coprime with each other and with
 /// [`VALIDATION_STRIDE`].
-const WITHOUT_MASS: usize = 5;
-const WITHOUT_CODES: usize = 7;
+const DROP_MASS_STRIDE: usize = 5;
+const DROP_CODES_STRIDE: usize = 7;
 /// Minimum number of images needed to train a concealment method. Untrained families fall back to rules.
 const IMAGES_MIN: usize = 40;
 /// HS chapters with fewer images get no statistics of their own.
-const CHAPTER_MIN: usize = 3;
+const CHAPTER_IMAGES_MIN: usize = 3;
 /// Weight of the all-goods prior in each HS chapter's statistics, in images.
 const SMOOTHING: f64 = 8.0;
 /// Lower bound on a trait's standard deviation, in thousandths.
@@ -40,9 +44,9 @@ const SPREAD_MIN: f64 = 10.0;
 #[derive(Debug, Clone)]
 pub struct Image {
     /// Features of the side view.
-    pub side: Look,
+    pub side: ImageFeatures,
     /// Features of the top view, if there is one.
-    pub above: Option<Look>,
+    pub above: Option<ImageFeatures>,
     /// The concealment method, or `None` for a compliant container.
     pub hiding: Option<Hiding>,
     /// The relative sample weight, which corrects for oversampling.
@@ -75,109 +79,134 @@ pub enum ImagesError {
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
     let raw = images.iter().filter(|image| !image.side.is_coarse());
     let images: &[Image] = &raw.enumerate().map(with_fields_missing).collect::<Vec<_>>();
-    let mut ways: BTreeMap<Hiding, f64> = BTreeMap::new();
-    for (image, hiding) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
-        *ways.entry(hiding).or_default() += image.weight;
+    let mut method_weights: BTreeMap<Hiding, f64> = BTreeMap::new();
+    for (image, method) in images.iter().filter_map(|image| Some((image, image.hiding?))) {
+        *method_weights.entry(method).or_default() += image.weight;
     }
-    let count = |hiding| images.iter().filter(|image| image.hiding == hiding).count();
-    let most = ways.keys().map(|hiding| count(Some(*hiding))).max().unwrap_or(0);
-    let honest = count(None);
-    if honest < IMAGES_MIN || most < IMAGES_MIN {
-        return Err(ImagesError::TooFew { honest, hiding: most });
+    let count = |method| images.iter().filter(|image| image.hiding == method).count();
+    let largest_class = method_weights
+        .keys()
+        .map(|method| count(Some(*method)))
+        .max()
+        .unwrap_or(0);
+    let compliant = count(None);
+    if compliant < IMAGES_MIN || largest_class < IMAGES_MIN {
+        return Err(ImagesError::TooFew {
+            honest: compliant,
+            hiding: largest_class,
+        });
     }
-    let learned: Vec<Hiding> = ways
+    let trainable: Vec<Hiding> = method_weights
         .keys()
         .copied()
         .filter(|way| count(Some(*way)) >= IMAGES_MIN)
         .collect();
-    let of = learned.len() as u64;
-    let sides: Vec<LabelledImage<'_>> = images
+    let total = trainable.len() as u64;
+    let side_views: Vec<LabelledImage<'_>> = images
         .iter()
         .filter_map(|image| LabelledImage::of(image, Some(&image.side)))
         .collect();
-    let aboves: Vec<LabelledImage<'_>> = images
+    let top_views: Vec<LabelledImage<'_>> = images
         .iter()
         .filter_map(|image| LabelledImage::of(image, image.above.as_ref()))
         .collect();
-    let (customary_side, customary_above) = (Habits::of(&sides), Habits::of(&aboves));
+    let (side_baselines, top_baselines) = (GoodsBaselines::of(&side_views), GoodsBaselines::of(&top_views));
     let (mut side, mut above) = (Vec::new(), Vec::new());
-    for (done, hiding) in learned.into_iter().enumerate() {
-        let growth = Growth {
+    for (done, method) in trainable.into_iter().enumerate() {
+        let params = BoostingParams {
             seed,
             trees: 300,
-            patience: 30,
+            early_stopping_rounds: 30,
             learning_rate: 0.07,
             leaves: 8,
-            child_curvature: 2.0,
+            min_child_hessian: 2.0,
             l2: 5.0,
             row_share: 0.8,
             feature_share: 0.6,
         };
-        let used: Vec<LabelledImage<'_>> = sides.iter().copied().filter(|seen| seen.shows(hiding)).collect();
-        let (choice, boosted) = learn(&used, &customary_side, &growth);
-        let (bias, trees) = boosted.in_integers(choice.calibration);
+        let used: Vec<LabelledImage<'_>> = side_views
+            .iter()
+            .copied()
+            .filter(|view| view.is_example_for(method))
+            .collect();
+        let (tuning, boosted) = tune_and_fit(&used, &side_baselines, &params);
+        let (bias, trees) = boosted.quantise(tuning.calibration);
         // Divide by the training set's prior odds to get a likelihood ratio, then weight it by this method's share of
         // its family.
-        let hidden = used.iter().filter(|seen| seen.hiding.is_some()).count() as f64;
-        let odds = hidden / (used.len() as f64 - hidden);
-        let of_family = ways.iter().filter(|(way, _)| way.family() == hiding.family());
-        let share = ways.get(&hiding).copied().unwrap_or(0.0) / of_family.map(|(_, weight)| weight).sum::<f64>();
-        let way = |bias, trees| Way {
-            family: hiding.family(),
-            name: hiding.words().to_owned(),
+        let positives = used.iter().filter(|view| view.hiding.is_some()).count() as f64;
+        let odds = positives / (used.len() as f64 - positives);
+        let family_methods = method_weights.iter().filter(|(way, _)| way.family() == method.family());
+        let share =
+            method_weights.get(&method).copied().unwrap_or(0.0) / family_methods.map(|(_, weight)| weight).sum::<f64>();
+        let way = |bias, trees| ConcealmentMethod {
+            family: method.family(),
+            name: method.description().to_owned(),
             bias,
             trees,
         };
         side.push(way(
-            bias + (MILLI_DECIBANS * libm::log(share / odds)).round() as i32,
+            bias + (MILLI_DECIBANS_PER_NAT * libm::log(share / odds)).round() as i32,
             trees,
         ));
-        let known = odds_by_others(&used, &customary_side, &growth, choice);
-        let both: Vec<LabelledImage<'_>> = used
+        let side_log_odds = out_of_fold_log_odds(&used, &side_baselines, &params, tuning);
+        let with_top_view: Vec<LabelledImage<'_>> = used
             .iter()
-            .zip(known)
-            .filter_map(|(seen, margin)| {
-                let look = seen.image.above.as_ref()?;
-                Some(LabelledImage { look, margin, ..*seen })
+            .zip(side_log_odds)
+            .filter_map(|(view, margin)| {
+                let features = view.image.above.as_ref()?;
+                Some(LabelledImage {
+                    features,
+                    margin,
+                    ..*view
+                })
             })
             .collect();
-        if both.iter().filter(|seen| seen.hiding.is_some()).count() >= IMAGES_MIN {
-            let (choice, boosted) = learn(&both, &customary_above, &growth);
-            let (bias, trees) = boosted.in_integers(choice.calibration);
+        if with_top_view.iter().filter(|view| view.hiding.is_some()).count() >= IMAGES_MIN {
+            let (tuning, boosted) = tune_and_fit(&with_top_view, &top_baselines, &params);
+            let (bias, trees) = boosted.quantise(tuning.calibration);
             above.push(way(bias, trees));
         }
-        progress(done as u64 + 1, of);
+        progress(done as u64 + 1, total);
     }
     ImageModel::new(ImageParts {
         name: format!("{} images of simulated lanes, seed {seed}", images.len()),
         side: ViewParts {
-            customary: customary_side.all,
+            customary: side_baselines.all,
             ways: side,
         },
         above: ViewParts {
-            customary: customary_above.all,
+            customary: top_baselines.all,
             ways: above,
         },
     })
-    .map(|model| model.trained_on(sides.iter().map(|seen| seen.look), aboves.iter().map(|seen| seen.look)))
+    .map(|model| {
+        model.trained_on(
+            side_views.iter().map(|view| view.features),
+            top_views.iter().map(|view| view.features),
+        )
+    })
     .map_err(ImagesError::Model)
 }
 
 /// Removes declared fields according to the image's index, and drops an 8-bit top view.
 fn with_fields_missing((number, image): (usize, &Image)) -> Image {
-    let blanked = |look: &Look| {
-        let mut look = look.clone();
-        if number.is_multiple_of(WITHOUT_MASS) {
-            look = look.without_mass();
+    let blanked = |features: &ImageFeatures| {
+        let mut features = features.clone();
+        if number.is_multiple_of(DROP_MASS_STRIDE) {
+            features = features.without_mass();
         }
-        if number.is_multiple_of(WITHOUT_CODES) {
-            look = look.without_codes();
+        if number.is_multiple_of(DROP_CODES_STRIDE) {
+            features = features.without_codes();
         }
-        look
+        features
     };
     Image {
         side: blanked(&image.side),
-        above: image.above.as_ref().filter(|look| !look.is_coarse()).map(blanked),
+        above: image
+            .above
+            .as_ref()
+            .filter(|features| !features.is_coarse())
+            .map(blanked),
         ..*image
     }
 }
@@ -186,74 +215,97 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
 #[derive(Clone, Copy)]
 struct LabelledImage<'a> {
     image: &'a Image,
-    look: &'a Look,
+    features: &'a ImageFeatures,
     hiding: Option<Hiding>,
     /// Natural log-odds already contributed by another view.
     margin: f64,
 }
 
 impl<'a> LabelledImage<'a> {
-    fn of(image: &'a Image, look: Option<&'a Look>) -> Option<Self> {
+    fn of(image: &'a Image, features: Option<&'a ImageFeatures>) -> Option<Self> {
         Some(Self {
             image,
-            look: look?,
+            features: features?,
             hiding: image.hiding,
             margin: 0.0,
         })
     }
 
     /// Returns whether this image belongs in the training set for `method`, as a positive or as a compliant negative.
-    fn shows(&self, hiding: Hiding) -> bool {
+    fn is_example_for(&self, method: Hiding) -> bool {
         // Blocks of narcotics and of explosives look the same in an X-ray image, so each is trained on both.
-        let organic = |way| matches!(way, Hiding::Narcotics | Hiding::Explosives);
+        let organic = |other| matches!(other, Hiding::Narcotics | Hiding::Explosives);
         self.hiding
-            .is_none_or(|way| way == hiding || (organic(way) && organic(hiding)))
+            .is_none_or(|other| other == method || (organic(other) && organic(method)))
     }
 }
 
 /// Appearance statistics of compliant goods, from the training split alone and from all images.
-struct Habits {
-    early: Customary,
-    all: Customary,
+struct GoodsBaselines {
+    training: GoodsBaseline,
+    all: GoodsBaseline,
 }
 
-impl Habits {
-    fn of(seen: &[LabelledImage<'_>]) -> Self {
-        let early: Vec<LabelledImage<'_>> = decided(seen, |at| at % DECIDES > 0);
+impl GoodsBaselines {
+    fn of(images: &[LabelledImage<'_>]) -> Self {
+        let training: Vec<LabelledImage<'_>> = select_by_index(images, |index| index % VALIDATION_STRIDE > 0);
         Self {
-            early: customary(&early),
-            all: customary(seen),
+            training: goods_baseline(&training),
+            all: goods_baseline(images),
         }
     }
 }
 
-fn decided<'a>(seen: &[LabelledImage<'a>], takes: impl Fn(usize) -> bool) -> Vec<LabelledImage<'a>> {
-    let numbered = seen.iter().copied().enumerate();
-    numbered.filter(|(at, _)| takes(*at)).map(|(_, seen)| seen).collect()
+fn select_by_index<'a>(views: &[LabelledImage<'a>], predicate: impl Fn(usize) -> bool) -> Vec<LabelledImage<'a>> {
+    let numbered = views.iter().copied().enumerate();
+    numbered
+        .filter(|(index, _)| predicate(*index))
+        .map(|(_, views)| views)
+        .collect()
 }
 
-fn learn(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth) -> (Choice, Boosted) {
-    let early = Table::of(&decided(seen, |at| at % DECIDES > 0), &habits.early);
-    let later = Table::of(&decided(seen, |at| at % DECIDES == 0), &habits.early);
-    let choice = boosting::choose(early.rows(), later.rows(), growth, &|_| ());
-    let boosted = fit(Table::of(seen, &habits.all).rows(), choice.trees, growth, |_, _| true);
-    (choice, boosted)
+fn tune_and_fit(
+    images: &[LabelledImage<'_>],
+    baselines: &GoodsBaselines,
+    params: &BoostingParams,
+) -> (Tuning, BoostedTrees) {
+    let training = FeatureTable::of(
+        &select_by_index(images, |index| index % VALIDATION_STRIDE > 0),
+        &baselines.training,
+    );
+    let validation = FeatureTable::of(
+        &select_by_index(images, |index| index % VALIDATION_STRIDE == 0),
+        &baselines.training,
+    );
+    let tuning = boosting::tune(training.rows(), validation.rows(), params, &|_| ());
+    let boosted = fit(
+        FeatureTable::of(images, &baselines.all).rows(),
+        tuning.trees,
+        params,
+        |_, _| true,
+    );
+    (tuning, boosted)
 }
 
 /// Returns each image's natural log-odds by two-fold cross-fitting, because in-sample predictions would be
 /// overconfident.
-fn odds_by_others(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth, choice: Choice) -> Vec<f64> {
-    let mut odds = vec![0.0; seen.len()];
+fn out_of_fold_log_odds(
+    images: &[LabelledImage<'_>],
+    baselines: &GoodsBaselines,
+    params: &BoostingParams,
+    tuning: Tuning,
+) -> Vec<f64> {
+    let mut odds = vec![0.0; images.len()];
     for half in 0..2 {
-        let learned = Table::of(&decided(seen, |at| at % 2 != half), &habits.all);
-        let boosted = fit(learned.rows(), choice.trees, growth, |_, _| true);
-        let asked = Table::of(&decided(seen, |at| at % 2 == half), &habits.all);
+        let training = FeatureTable::of(&select_by_index(images, |index| index % 2 != half), &baselines.all);
+        let boosted = fit(training.rows(), tuning.trees, params, |_, _| true);
+        let held_out = FeatureTable::of(&select_by_index(images, |index| index % 2 == half), &baselines.all);
         for (row, odds) in odds.iter_mut().skip(half).step_by(2).enumerate() {
             let trees = boosted
                 .trees
                 .iter()
-                .map(|tree| Boosted::tree_value(tree, &asked.matrix, row));
-            let Calibration { slope, offset } = choice.calibration;
+                .map(|tree| BoostedTrees::tree_value(tree, &held_out.matrix, row));
+            let Calibration { slope, offset } = tuning.calibration;
             *odds = offset + slope * (boosted.base + trees.sum::<f64>());
         }
     }
@@ -261,33 +313,33 @@ fn odds_by_others(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth, 
 }
 
 /// A feature matrix with labels.
-struct Table {
+struct FeatureTable {
     matrix: Matrix,
     outcomes: Vec<bool>,
     weights: Vec<f64>,
     margins: Vec<f64>,
 }
 
-impl Table {
-    fn of(seen: &[LabelledImage<'_>], customary: &Customary) -> Self {
+impl FeatureTable {
+    fn of(images: &[LabelledImage<'_>], baseline: &GoodsBaseline) -> Self {
         let mut matrix = Matrix::new();
-        for one in seen {
-            let figures = customary.figures(one.look);
-            matrix.resize_with(figures.len(), Vec::new);
-            for (column, figure) in matrix.iter_mut().zip(figures) {
-                column.push(figure);
+        for image in images {
+            let values = baseline.tree_inputs(image.features);
+            matrix.resize_with(values.len(), Vec::new);
+            for (column, value) in matrix.iter_mut().zip(values) {
+                column.push(value);
             }
         }
         Self {
             matrix,
-            outcomes: seen.iter().map(|one| one.hiding.is_some()).collect(),
-            weights: vec![1.0; seen.len()],
-            margins: seen.iter().map(|one| one.margin).collect(),
+            outcomes: images.iter().map(|image| image.hiding.is_some()).collect(),
+            weights: vec![1.0; images.len()],
+            margins: images.iter().map(|image| image.margin).collect(),
         }
     }
 
-    fn rows(&self) -> Rows<'_> {
-        Rows {
+    fn rows(&self) -> LabelledRows<'_> {
+        LabelledRows {
             matrix: &self.matrix,
             outcomes: &self.outcomes,
             weights: &self.weights,
@@ -297,57 +349,59 @@ impl Table {
 }
 
 /// Computes appearance statistics of compliant goods, overall and per HS chapter.
-fn customary(seen: &[LabelledImage<'_>]) -> Customary {
-    let honest = seen.iter().filter(|one| one.hiding.is_none());
-    let traits: Vec<(&Look, [f64; TRAITS])> = honest.filter_map(|one| Some((one.look, one.look.traits?))).collect();
-    let every: Vec<[f64; TRAITS]> = traits.iter().map(|(_, traits)| *traits).collect();
-    let none = Looks {
+fn goods_baseline(images: &[LabelledImage<'_>]) -> GoodsBaseline {
+    let compliant = images.iter().filter(|image| image.hiding.is_none());
+    let traits: Vec<(&ImageFeatures, [f64; TRAITS])> = compliant
+        .filter_map(|image| Some((image.features, image.features.traits?)))
+        .collect();
+    let all_traits: Vec<[f64; TRAITS]> = traits.iter().map(|(_, traits)| *traits).collect();
+    let empty_prior = TraitStats {
         middle: [0; TRAITS],
         spread: [1_000; TRAITS],
         images: 0,
     };
-    let all = looks(&every, &none);
+    let all = trait_statistics(&all_traits, &empty_prior);
     let mut chapters: BTreeMap<u8, Vec<[f64; TRAITS]>> = BTreeMap::new();
-    for (look, traits) in &traits {
+    for (features, traits) in &traits {
         // Skip mixed loads, which are not representative of any one chapter.
-        if let [(chapter, _)] = look.chapters.as_slice() {
+        if let [(chapter, _)] = features.chapters.as_slice() {
             chapters.entry(*chapter).or_default().push(*traits);
         }
     }
-    chapters.retain(|_, found| found.len() >= CHAPTER_MIN);
-    Customary {
+    chapters.retain(|_, samples| samples.len() >= CHAPTER_IMAGES_MIN);
+    GoodsBaseline {
         chapters: chapters
             .iter()
-            .map(|(chapter, found)| (*chapter, looks(found, &all)))
+            .map(|(chapter, samples)| (*chapter, trait_statistics(samples, &all)))
             .collect(),
         all,
     }
 }
 
 /// Returns the mean and standard deviation of each trait, shrunk towards `prior`.
-fn looks(found: &[[f64; TRAITS]], all: &Looks) -> Looks {
-    let smoothing = if all.images > 0 { SMOOTHING } else { 0.0 };
-    let count = found.len() as f64;
-    let mut looks = Looks {
-        images: u32::try_from(found.len()).unwrap_or(u32::MAX),
-        ..*all
+fn trait_statistics(samples: &[[f64; TRAITS]], prior: &TraitStats) -> TraitStats {
+    let smoothing = if prior.images > 0 { SMOOTHING } else { 0.0 };
+    let count = samples.len() as f64;
+    let mut stats = TraitStats {
+        images: u32::try_from(samples.len()).unwrap_or(u32::MAX),
+        ..*prior
     };
-    for at in 0..TRAITS {
+    for index in 0..TRAITS {
         let values = || {
-            found
+            samples
                 .iter()
-                .filter_map(|traits| traits.get(at))
+                .filter_map(|traits| traits.get(index))
                 .map(|value| value * 1_000.0)
         };
-        let (Some(middle), Some(spread)) = (looks.middle.get_mut(at), looks.spread.get_mut(at)) else {
+        let (Some(middle), Some(spread)) = (stats.middle.get_mut(index), stats.spread.get_mut(index)) else {
             continue;
         };
-        let whole = (count + smoothing).max(1.0);
-        let mean = (values().sum::<f64>() + smoothing * f64::from(*middle)) / whole;
+        let total_weight = (count + smoothing).max(1.0);
+        let mean = (values().sum::<f64>() + smoothing * f64::from(*middle)) / total_weight;
         let squares = values().map(|value| (value - mean) * (value - mean)).sum::<f64>();
-        let variance = (squares + smoothing * f64::from(*spread) * f64::from(*spread) / 2.0) / whole;
+        let variance = (squares + smoothing * f64::from(*spread) * f64::from(*spread) / 2.0) / total_weight;
         *middle = mean.round() as i32;
         *spread = libm::sqrt(variance).max(SPREAD_MIN).round() as i32;
     }
-    looks
+    stats
 }

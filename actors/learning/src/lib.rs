@@ -25,10 +25,10 @@
 pub mod binormal;
 mod boosting;
 pub mod commission;
+mod concealment;
 mod estimate;
 pub mod evaluate;
 pub mod exports;
-mod hiding;
 pub mod images;
 pub mod input_file;
 pub mod lanes;

@@ -64,27 +64,27 @@ pub fn read(file: &[u8]) -> Result<Vec<NqrWaveform>, NqrFileError> {
         return Err(NqrFileError::Count(count));
     }
     lines()
-        .map(|(text, line)| waveform(text).map_err(|why| NqrFileError::Line { line, why }))
+        .map(|(text, line)| waveform(text).map_err(|reason| NqrFileError::Line { line, why: reason }))
         .collect()
 }
 
 /// Serialises readings as JSON Lines.
 pub fn write(readings: &[NqrWaveform]) -> String {
     let numbers = |samples: &[Iq]| samples.iter().flat_map(|sample| [sample.i, sample.q]).collect();
-    let line = |one: &NqrWaveform| {
+    let line = |reading: &NqrWaveform| {
         let nqr = Waveform {
-            carrier_hz: one.carrier_hz,
-            sample_rate_hz: one.sample_rate_hz,
-            femtovolts_per_count: one.femtovolts_per_count,
-            echoes: one.echoes,
-            echo_spacing_us: one.echo_spacing_us,
-            window_start_us: one.window_start_us,
-            goods_temperature_mk: one.goods_temperature_mk,
-            quality_factor: one.quality_factor,
-            quality_factor_empty: one.quality_factor_empty,
-            picovolts_per_mole: one.picovolts_per_mole,
-            echo_train: numbers(&one.echo_train),
-            reference: numbers(&one.reference),
+            carrier_hz: reading.carrier_hz,
+            sample_rate_hz: reading.sample_rate_hz,
+            femtovolts_per_count: reading.femtovolts_per_count,
+            echoes: reading.echoes,
+            echo_spacing_us: reading.echo_spacing_us,
+            window_start_us: reading.window_start_us,
+            goods_temperature_mk: reading.goods_temperature_mk,
+            quality_factor: reading.quality_factor,
+            quality_factor_empty: reading.quality_factor_empty,
+            picovolts_per_mole: reading.picovolts_per_mole,
+            echo_train: numbers(&reading.echo_train),
+            reference: numbers(&reading.reference),
         };
         serde_json::to_string(&Body { nqr }).expect("integers are valid JSON") + "\n"
     };
@@ -121,18 +121,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn readings_survive_a_file_and_a_bad_line_is_named() {
+    fn readings_round_trip_and_errors_include_the_line_number() {
         let readings = Package::default().readings(1, "carton");
         assert_eq!(read(write(&readings).as_bytes()).unwrap(), readings);
         let good = write(&readings[..1]);
-        for (from, to, named) in [
+        for (from, to, expected_field) in [
             ("goods_temperature_mk", "temperature", "`temperature`"),
             ("\"echo_train\":[", "\"echo_train\":[1,", "`echo_train`"),
             ("\"nqr\"", "\"weighing\"", "`nqr`"),
         ] {
             let error = read(format!("{good}\n{}", good.replace(from, to)).as_bytes()).unwrap_err();
             let error = error.to_string();
-            assert!(error.starts_with("line 3: ") && error.contains(named), "{error}");
+            assert!(
+                error.starts_with("line 3: ") && error.contains(expected_field),
+                "{error}"
+            );
         }
         assert!(matches!(read(b"\n"), Err(NqrFileError::Count(0))));
     }

@@ -9,30 +9,33 @@ use std::thread;
 /// of completed items and the total.
 pub(crate) fn map<I: Sync, T: Send>(
     items: &[I],
-    make: &(dyn Fn(&I) -> T + Sync),
+    transform: &(dyn Fn(&I) -> T + Sync),
     progress: &dyn Fn(u64, u64),
 ) -> Vec<T> {
     let next = AtomicUsize::new(0);
-    let mut made = Vec::with_capacity(items.len());
+    let mut results = Vec::with_capacity(items.len());
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
         for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
             let (sender, next) = (sender.clone(), &next);
             scope.spawn(move || {
                 loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    if items.get(at).is_none_or(|item| sender.send((at, make(item))).is_err()) {
+                    let index = next.fetch_add(1, Ordering::Relaxed);
+                    if items
+                        .get(index)
+                        .is_none_or(|item| sender.send((index, transform(item))).is_err())
+                    {
                         break;
                     }
                 }
             });
         }
         drop(sender);
-        for one in receiver {
-            made.push(one);
-            progress(made.len() as u64, items.len() as u64);
+        for result in receiver {
+            results.push(result);
+            progress(results.len() as u64, items.len() as u64);
         }
     });
-    made.sort_by_key(|(at, _)| *at);
-    made.into_iter().map(|(_, one)| one).collect()
+    results.sort_by_key(|(index, _)| *index);
+    results.into_iter().map(|(_, result)| result).collect()
 }

@@ -15,7 +15,7 @@ use portcullis_scans::{evidence_of, numbered, sensor_evidence};
 
 /// The manifest and sensor readings of a container to screen.
 #[derive(Debug, Clone, Default)]
-pub struct Given {
+pub struct ScreeningInput {
     /// The container number, if known.
     pub equipment: Option<EquipmentId>,
     /// The manifest to compare the readings against.
@@ -25,6 +25,9 @@ pub struct Given {
     /// The readings of each sensor, in streaming order.
     pub sensors: Vec<(Modality, Vec<ReadingContent>)>,
 }
+
+#[doc(hidden)]
+pub use self::ScreeningInput as Given;
 
 /// The result of screening a container.
 #[derive(Debug, Clone)]
@@ -43,14 +46,17 @@ pub struct Screening {
 }
 
 /// Returns a valid container number for files that have none. It triggers no findings.
-pub fn unnamed() -> EquipmentId {
+pub fn placeholder_equipment_id() -> EquipmentId {
     EquipmentId::new("XXXU0000002").expect("the placeholder container number is valid")
 }
 
+#[doc(hidden)]
+pub use self::placeholder_equipment_id as unnamed;
+
 /// Screens a container, using the exchange rates at `now`. A supplied but inconclusive source is handled according to
 /// the policy. A source that was not supplied is listed in `not_checked` and does not hold the container.
-pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Timestamp) -> Screening {
-    screen_with(policy, models, None, given, now)
+pub fn screen(policy: &Policy, models: &LearnedModels, input: &ScreeningInput, now: Timestamp) -> Screening {
+    screen_with(policy, models, None, input, now)
 }
 
 /// Like `screen`, with a scorer for the policy's external algorithms. Without a scorer, they count as inconclusive.
@@ -58,29 +64,29 @@ pub fn screen_with(
     policy: &Policy,
     models: &LearnedModels,
     scorer: Option<&dyn Scorer>,
-    given: &Given,
+    input: &ScreeningInput,
     now: Timestamp,
 ) -> Screening {
-    let evidence = evidence(policy, models, scorer, given, now);
-    let is_given = |modality: Modality| match policy.sensor_for(modality) {
-        Modality::Manifest => given.declared,
-        wanted => given.sensors.iter().any(|(sensor, _)| *sensor == wanted),
+    let evidence = collect_evidence(policy, models, scorer, input, now);
+    let is_supplied = |modality: Modality| match policy.sensor_for(modality) {
+        Modality::Manifest => input.declared,
+        wanted => input.sensors.iter().any(|(sensor, _)| *sensor == wanted),
     };
-    let counts = |modality: Modality| {
+    let is_used = |modality: Modality| {
         let rescan = policy.look_again.is_some_and(|again| again.with == modality);
-        (policy.permille(modality) > 0 && !rescan) || policy.required.iter().any(|one| one.modality == modality)
+        (policy.permille(modality) > 0 && !rescan) || policy.required.iter().any(|item| item.modality == modality)
     };
     let not_checked = policy
         .modalities()
-        .filter(|one| counts(*one) && !is_given(*one))
+        .filter(|item| is_used(*item) && !is_supplied(*item))
         .collect();
-    let (policy, verdict) = judge(policy, &given.manifest, &Vec::from_iter(&evidence), &is_given, now);
-    let pair = each_of_pair(&evidence, models, given, now).map(|both| {
-        both.map(|own| {
-            let with_own = evidence
+    let (policy, verdict) = judge(policy, &input.manifest, &Vec::from_iter(&evidence), &is_supplied, now);
+    let pair = pair_evidence(&evidence, models, input, now).map(|both| {
+        both.map(|image| {
+            let combined = evidence
                 .iter()
-                .map(|one| if one.modality == own.modality { &own } else { one });
-            judge(&policy, &given.manifest, &Vec::from_iter(with_own), &is_given, now)
+                .map(|item| if item.modality == image.modality { &image } else { item });
+            judge(&policy, &input.manifest, &Vec::from_iter(combined), &is_supplied, now)
                 .1
                 .tier
         })
@@ -98,21 +104,26 @@ pub fn screen_with(
 pub(crate) fn shows_pair(evidence: &[Evidence]) -> bool {
     let mut findings = evidence
         .iter()
-        .flat_map(|one| &one.findings)
+        .flat_map(|item| &item.findings)
         .map(|noted| &noted.finding);
-    findings.any(|one| one.code == FindingCode::ContainerLocated && one.detail.starts_with("two containers"))
+    findings.any(|item| item.code == FindingCode::ContainerLocated && item.detail.starts_with("two containers"))
 }
 
 /// Returns separate image evidence for each container, if `evidence` shows two.
-fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, now: Timestamp) -> Option<[Evidence; 2]> {
+fn pair_evidence(
+    evidence: &[Evidence],
+    models: &LearnedModels,
+    input: &ScreeningInput,
+    now: Timestamp,
+) -> Option<[Evidence; 2]> {
     if !shows_pair(evidence) {
         return None;
     }
-    let (modality, readings) = given
+    let (modality, readings) = input
         .sensors
         .iter()
         .find(|(sensor, _)| *sensor == Modality::Radiography)?;
-    let (mut interpreter, mut of_file) = (
+    let (mut interpreter, mut file_findings) = (
         RadiographyInterpreter::new().weighed_by(models.images.clone()),
         Trajectory::default(),
     );
@@ -123,39 +134,39 @@ fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, no
             ReadingContent::SourceDocument(file) => file
                 .findings
                 .iter()
-                .for_each(|one| of_file.note(SampleNo(0), one.clone())),
+                .for_each(|finding| file_findings.note(SampleNo(0), finding.clone())),
             _ => {}
         }
     }
     interpreter.finish();
-    let [left, right] = interpreter.interpret_twins(&given.manifest)?.map(|own| {
-        let mut known = of_file.clone();
-        known.learn(SampleNo(1), own, Ability::Clear);
-        evidence_of(&known, *modality, interpreter.version(), now)
+    let [left, right] = interpreter.interpret_twins(&input.manifest)?.map(|interpretation| {
+        let mut trajectory = file_findings.clone();
+        trajectory.record(SampleNo(1), interpretation, Ability::Clear);
+        evidence_of(&trajectory, *modality, interpreter.version(), now)
     });
     Some([left?, right?])
 }
 
 /// Returns the evidence from each supplied source and from each algorithm that reads that source.
-pub(crate) fn evidence(
+pub(crate) fn collect_evidence(
     policy: &Policy,
     models: &LearnedModels,
     scorer: Option<&dyn Scorer>,
-    given: &Given,
+    input: &ScreeningInput,
     now: Timestamp,
 ) -> Vec<Evidence> {
-    let equipment = given.equipment.clone().unwrap_or_else(unnamed);
+    let equipment = input.equipment.clone().unwrap_or_else(placeholder_equipment_id);
     let declared = Declared {
-        manifest: &given.manifest,
+        manifest: &input.manifest,
         equipment: &equipment,
     };
-    let papers = given.declared.then(|| manifest_evidence(declared, models, now));
-    let mut evidence = Vec::from_iter(papers.flatten());
-    for (modality, readings) in &given.sensors {
+    let from_manifest = input.declared.then(|| manifest_evidence(declared, models, now));
+    let mut evidence = Vec::from_iter(from_manifest.flatten());
+    for (modality, readings) in &input.sensors {
         let Some(sensor) = sensor_evidence(*modality, numbered(readings), declared, &models.images, now) else {
             continue;
         };
-        let scored = algorithm::screen(policy, scorer, &sensor, readings, &given.manifest);
+        let scored = algorithm::screen(policy, scorer, &sensor, readings, &input.manifest);
         evidence.push(sensor);
         algorithm::merge(&mut evidence, scored);
     }
@@ -167,11 +178,11 @@ pub(crate) fn judge(
     policy: &Policy,
     manifest: &Manifest,
     evidence: &[&Evidence],
-    is_given: &dyn Fn(Modality) -> bool,
+    is_supplied: &dyn Fn(Modality) -> bool,
     now: Timestamp,
 ) -> (Policy, Verdict) {
     let mut policy = policy.clone();
-    policy.required.retain(|one| is_given(one.modality));
+    policy.required.retain(|requirement| is_supplied(requirement.modality));
     let case = Case {
         manifest,
         evidence,
@@ -190,10 +201,10 @@ pub(crate) fn judge(
 
 /// Interprets a declaration as evidence.
 pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, at: Timestamp) -> Option<Evidence> {
-    let mut known = Trajectory::default();
+    let mut trajectory = Trajectory::default();
     let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);
-    known.learn(SampleNo(0), interpretation, Ability::Clear);
-    evidence_of(&known, Modality::Manifest, models.manifests.version(), at)
+    trajectory.record(SampleNo(0), interpretation, Ability::Clear);
+    evidence_of(&trajectory, Modality::Manifest, models.manifests.version(), at)
 }
 
 #[cfg(test)]
@@ -203,31 +214,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_of_an_unnamed_container_raises_no_finding() {
-        assert_eq!(unnamed().findings(), []);
+    fn placeholder_number_raises_no_finding() {
+        assert_eq!(placeholder_equipment_id().findings(), []);
     }
 
     #[test]
-    fn a_sensor_that_was_not_given_is_listed_and_one_that_saw_nothing_holds_the_container() {
-        let screened = |given: &Given| screen(&Policy::first(), &LearnedModels::none(), given, Timestamp(1));
-        let mut given = Given {
+    fn absent_sensor_is_listed_but_empty_readings_hold_container() {
+        let screened = |input: &ScreeningInput| screen(&Policy::first(), &LearnedModels::none(), input, Timestamp(1));
+        let mut input = ScreeningInput {
             declared: true,
-            ..Given::default()
+            ..ScreeningInput::default()
         };
-        given.manifest.empty = true;
-        let papers = screened(&given);
-        assert_eq!(papers.verdict.tier, Tier::Release);
-        assert!(papers.not_checked.contains(&Modality::Radiation) && !papers.not_checked.contains(&Modality::Manifest));
+        input.manifest.empty = true;
+        let manifest_only = screened(&input);
+        assert_eq!(manifest_only.verdict.tier, Tier::Release);
+        assert!(
+            manifest_only.not_checked.contains(&Modality::Radiation)
+                && !manifest_only.not_checked.contains(&Modality::Manifest)
+        );
 
-        given.sensors.push((Modality::Radiation, Vec::new()));
-        let silent = screened(&given);
+        input.sensors.push((Modality::Radiation, Vec::new()));
+        let no_readings = screened(&input);
         assert_eq!(
-            silent.verdict.reasons,
+            no_readings.verdict.reasons,
             [Reason::Missing {
                 modality: Modality::Radiation,
                 tier: Tier::Review
             }]
         );
-        assert!(!silent.not_checked.contains(&Modality::Radiation));
+        assert!(!no_readings.not_checked.contains(&Modality::Radiation));
     }
 }

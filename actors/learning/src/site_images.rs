@@ -21,7 +21,7 @@ use thiserror::Error;
 
 pub use self::examples::Examples;
 use self::mining::Row;
-use crate::boosting::{Calibration, Growth};
+use crate::boosting::{BoostingParams, Calibration};
 
 /// Minimum number of shipments with compliant scans needed for training. A useful model needs about 30.
 pub const SCANS_MIN: usize = 3;
@@ -29,12 +29,12 @@ pub const SCANS_MIN: usize = 3;
 const FOLDS: usize = 4;
 /// Real threats are deliberately concealed, so their visibility rate is assumed to be this fraction of the rate for
 /// projected objects.
-const REAL_SHOWN: f64 = 0.8;
+const REAL_VISIBILITY_FACTOR: f64 = 0.8;
 /// Cap on likelihood ratios: `(allowance per compliant shipment, absolute maximum)`.
 const RATIO_MAX: (usize, usize) = (4, 1_000);
 /// `(weight of the general classifier in the score, maximum shipments for blending)`. The shipment limit ensures that
 /// both sets of trees fit in one model.
-pub(crate) const GENERAL: (f64, usize) = (0.6, 200);
+pub(crate) const GENERAL_BLEND: (f64, usize) = (0.6, 200);
 /// For a Gumbel-distributed maximum, in standard deviations: `(90th percentile - mean, mean - median)`.
 const GUMBEL: (f64, f64) = (1.3, 0.16);
 
@@ -71,64 +71,75 @@ pub fn train(
     seed: u64,
     progress: &dyn Fn(u64, u64),
 ) -> Result<ImageModel, SiteError> {
-    train_beside(None, examples, name, seed, progress)
+    train_blended(None, examples, name, seed, progress)
 }
 
 /// Like `train`, but blends in a `general` classifier, which was trained on far more cargo types than a few dozen
 /// shipments contain.
-pub(crate) fn train_beside(
+pub(crate) fn train_blended(
     general: Option<&Classifier>,
     examples: &[&Examples],
     name: &str,
     seed: u64,
     progress: &dyn Fn(u64, u64),
 ) -> Result<ImageModel, SiteError> {
-    let honest = examples.iter().filter(|one| !one.honest.is_empty());
-    let shipments: BTreeSet<u64> = honest.map(|one| one.shipment).collect();
+    let compliant = examples.iter().filter(|scan| !scan.negatives.is_empty());
+    let shipments: BTreeSet<u64> = compliant.map(|scan| scan.shipment).collect();
     if shipments.len() < SCANS_MIN {
         return Err(SiteError::TooFew(shipments.len()));
     }
     let folds = FOLDS.min(shipments.len());
-    let dealt: BTreeMap<u64, usize> = shipments.iter().copied().zip((0..folds).cycle()).collect();
-    let fold_of = |shipment: u64| dealt.get(&shipment).copied().unwrap_or(shipment as usize % folds);
-    let rows = mining::rows(examples, seed)?;
+    let fold_by_shipment: BTreeMap<u64, usize> = shipments.iter().copied().zip((0..folds).cycle()).collect();
+    let fold_of = |shipment: u64| {
+        fold_by_shipment
+            .get(&shipment)
+            .copied()
+            .unwrap_or(shipment as usize % folds)
+    };
+    let rows = mining::select_rows(examples, seed)?;
     let steps = folds as u64 + 2;
     progress(1, steps);
-    let own_share = if general.is_some() { 1.0 - GENERAL.0 } else { 1.0 };
-    let general = general.map(|general| scaled(general, GENERAL.0)).unwrap_or_default();
+    let site_weight = if general.is_some() { 1.0 - GENERAL_BLEND.0 } else { 1.0 };
+    let general = general
+        .map(|general| scaled(general, GENERAL_BLEND.0))
+        .unwrap_or_default();
     let (mut classifier, mut scores) = (general.clone(), Scores::default());
     for fold in 0..folds {
-        let others: Vec<Row<'_>> = rows
+        let training_rows: Vec<Row<'_>> = rows
             .iter()
             .copied()
             .filter(|row| fold_of(row.shipment) != fold)
             .collect();
-        let boosted = mining::boost(&others, &growth(seed.wrapping_add(fold as u64), shipments.len()));
+        let boosted = mining::boost(
+            &training_rows,
+            &boosting_params(seed.wrapping_add(fold as u64), shipments.len()),
+        );
         let add_to = |sum: &mut Classifier, slope: f64| {
-            let (bias, trees) = boosted.in_integers(Calibration { slope, offset: 0.0 });
+            let (bias, trees) = boosted.quantise(Calibration { slope, offset: 0.0 });
             sum.bias += bias;
             sum.trees.extend(trees);
         };
-        let mut alone = general.clone();
-        add_to(&mut alone, own_share);
-        let held_out = examples.iter().filter(|one| fold_of(one.shipment) == fold);
-        held_out.for_each(|one| scores.add(&alone, one));
-        add_to(&mut classifier, own_share / folds as f64);
+        let mut fold_classifier = general.clone();
+        add_to(&mut fold_classifier, site_weight);
+        let held_out = examples.iter().filter(|scan| fold_of(scan.shipment) == fold);
+        held_out.for_each(|scan| scores.add(&fold_classifier, scan));
+        add_to(&mut classifier, site_weight / folds as f64);
         progress(fold as u64 + 2, steps);
     }
     let parts = SiteParts {
         classifier,
-        calibration: likelihood_line(&scores.honest, &scores.threats, 1.0),
+        calibration: likelihood_line(&scores.compliant, &scores.threats, 1.0),
         ratio_max: (RATIO_MAX.0 * shipments.len()).min(RATIO_MAX.1) as u32,
-        shown: (1_000.0 * REAL_SHOWN * scores.threats.len() as f64 / scores.objects.max(1) as f64) as u16,
+        shown: (1_000.0 * REAL_VISIBILITY_FACTOR * scores.threats.len() as f64 / scores.objects.max(1) as f64) as u16,
         ranking: scores.ranking(),
         goods: goods::train(examples),
     };
     progress(steps, steps);
-    let model = ImageModel::of_site(name, parts, examples.iter().map(|one| &one.look)).map_err(SiteError::Model)?;
+    let model =
+        ImageModel::of_site(name, parts, examples.iter().map(|scan| &scan.conditions)).map_err(SiteError::Model)?;
     let pictures = examples
         .iter()
-        .flat_map(|one| one.structures.iter().map(|picture| (one.shipment, picture)));
+        .flat_map(|scan| scan.structures.iter().map(|picture| (scan.shipment, picture)));
     Ok(model.with_structures(&Vec::from_iter(pictures)))
 }
 
@@ -143,14 +154,14 @@ fn scaled(classifier: &Classifier, factor: f64) -> Classifier {
 
 /// Each tree samples few features, to avoid overfitting to individual loads. The tree count grows with the number of
 /// shipments.
-fn growth(seed: u64, shipments: usize) -> Growth {
-    Growth {
+fn boosting_params(seed: u64, shipments: usize) -> BoostingParams {
+    BoostingParams {
         seed,
         trees: (140 + shipments / 2).min(350),
-        patience: 0,
+        early_stopping_rounds: 0,
         learning_rate: 0.12,
         leaves: 24,
-        child_curvature: 3.0,
+        min_child_hessian: 3.0,
         l2: 10.0,
         row_share: 0.7,
         feature_share: 0.14,
@@ -160,7 +171,7 @@ fn growth(seed: u64, shipments: usize) -> Growth {
 /// Out-of-fold image scores.
 #[derive(Default)]
 struct Scores {
-    honest: Vec<f64>,
+    compliant: Vec<f64>,
     /// Scores of images with a visible object.
     threats: Vec<f64>,
     /// Number of objects, including invisible ones.
@@ -169,22 +180,27 @@ struct Scores {
 
 impl Scores {
     fn add(&mut self, classifier: &Classifier, examples: &Examples) {
-        let best = |candidates: &Vec<Candidate>| candidates.iter().map(|one| classifier.score(one)).reduce(f64::max);
-        let honest = examples.honest.first().and_then(best);
-        self.honest.extend(honest);
+        let best = |candidates: &Vec<Candidate>| {
+            candidates
+                .iter()
+                .map(|candidate| classifier.score(candidate))
+                .reduce(f64::max)
+        };
+        let compliant = examples.negatives.first().and_then(best);
+        self.compliant.extend(compliant);
         let find = Some(&examples.find).filter(|find| examples.confirmed && !find.is_empty());
-        let shown = examples.objects.iter().chain(find).filter_map(best);
+        let visible = examples.objects.iter().chain(find).filter_map(best);
         self.threats
-            .extend(shown.map(|score| score.max(honest.unwrap_or(score))));
+            .extend(visible.map(|score| score.max(compliant.unwrap_or(score))));
         self.objects += examples.objects.len() + usize::from(find.is_some());
     }
 
     /// Returns the line that maps the median compliant score to 0 and the 90th percentile to 1. Estimates both from
     /// moments, which are more stable than sample percentiles for a few dozen scans.
     fn ranking(&self) -> Line {
-        let count = self.honest.len().max(2) as f64;
-        let mean = self.honest.iter().sum::<f64>() / count;
-        let squares: f64 = self.honest.iter().map(|score| (score - mean) * (score - mean)).sum();
+        let count = self.compliant.len().max(2) as f64;
+        let mean = self.compliant.iter().sum::<f64>() / count;
+        let squares: f64 = self.compliant.iter().map(|score| (score - mean) * (score - mean)).sum();
         let deviation = (squares / (count - 1.0)).sqrt().max(0.1);
         let slope = 1.0 / ((GUMBEL.0 + GUMBEL.1) * deviation);
         Line::new(slope, -slope * (mean - GUMBEL.1 * deviation))
@@ -194,21 +210,21 @@ impl Scores {
 /// Fits a class-balanced logistic regression, whose odds are a likelihood ratio. The slope is regularised towards
 /// `prior_slope`. Each class has a total weight of `compliant.len()`, because the threat scores derive from the same
 /// scans.
-fn likelihood_line(honest: &[f64], threats: &[f64], usual: f64) -> Line {
+fn likelihood_line(compliant: &[f64], threats: &[f64], prior_slope: f64) -> Line {
     // Centre the scores so that Newton's method starts at the class boundary.
     let mean = |scores: &[f64]| scores.iter().sum::<f64>() / scores.len().max(1) as f64;
-    let middle = mean(honest).midpoint(mean(threats));
-    let scores: Vec<f64> = honest
+    let middle = mean(compliant).midpoint(mean(threats));
+    let scores: Vec<f64> = compliant
         .iter()
         .chain(threats)
-        .map(|score| usual * (score - middle))
+        .map(|score| prior_slope * (score - middle))
         .collect();
-    let outcomes: Vec<bool> = (0..scores.len()).map(|at| at >= honest.len()).collect();
-    let share = honest.len() as f64 / threats.len().max(1) as f64;
-    let counts: Vec<f64> = outcomes
+    let outcomes: Vec<bool> = (0..scores.len()).map(|index| index >= compliant.len()).collect();
+    let threat_weight = compliant.len() as f64 / threats.len().max(1) as f64;
+    let weights: Vec<f64> = outcomes
         .iter()
-        .map(|threat| if *threat { share } else { 1.0 })
+        .map(|threat| if *threat { threat_weight } else { 1.0 })
         .collect();
-    let Calibration { slope, offset } = Calibration::fit(&scores, &vec![0.0; scores.len()], &outcomes, &counts);
-    Line::new(usual * slope, offset - usual * slope * middle)
+    let Calibration { slope, offset } = Calibration::fit(&scores, &vec![0.0; scores.len()], &outcomes, &weights);
+    Line::new(prior_slope * slope, offset - prior_slope * slope * middle)
 }

@@ -22,31 +22,31 @@ const SCOPE: &str = "Portcullis flags a container if its automatic assessment, a
 
 /// Compares the flags from one source with the results of the existing process.
 #[derive(Debug, Default)]
-pub(crate) struct Matrix {
+pub(crate) struct ConfusionMatrix {
     pub(crate) agreement: Rate,
     both: u64,
     only_portcullis: u64,
-    only_present: u64,
+    only_reference: u64,
     missed_finds: u64,
 }
 
-impl Matrix {
+impl ConfusionMatrix {
     fn add(&mut self, flagged: Option<bool>, outcome: ReferenceOutcome) {
         let Some(flagged) = flagged else { return };
         let stopped = outcome != ReferenceOutcome::Released;
         self.agreement.add(flagged == stopped);
         self.both += u64::from(flagged && stopped);
         self.only_portcullis += u64::from(flagged && !stopped);
-        self.only_present += u64::from(!flagged && stopped);
+        self.only_reference += u64::from(!flagged && stopped);
         self.missed_finds += u64::from(!flagged && outcome == ReferenceOutcome::Found);
     }
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
-    pub(crate) overall: Matrix,
-    automatic: Matrix,
-    analysts: Matrix,
+    pub(crate) overall: ConfusionMatrix,
+    automatic: ConfusionMatrix,
+    analysts: ConfusionMatrix,
     without_result: u64,
     unassessed: u64,
     /// Newest first.
@@ -54,7 +54,7 @@ pub(crate) struct Comparison {
 }
 
 impl Comparison {
-    pub(crate) fn of(source: &dyn Source, period: Period) -> Result<Self, Error> {
+    pub(crate) fn load(source: &dyn Source, period: Period) -> Result<Self, Error> {
         let mut results = BTreeMap::new();
         // A result may be recorded or corrected after the period.
         source.events(LATEST, &mut |_, leaf| {
@@ -78,10 +78,10 @@ impl Comparison {
 
     fn add(&mut self, facts: &Facts, result: Option<(EquipmentId, ReferenceOutcome)>) {
         let automatic = facts.tier.map(|tier| tier > Tier::Release);
-        let upheld = facts.image_readings.iter().filter(|one| !one.overturned);
-        let analysts = upheld.map(|one| one.verdict != ImageVerdict::Clear).max();
-        let selection = facts.selection.filter(|one| one.stop_required || !one.scan);
-        let overall = automatic.max(analysts).max(selection.map(|one| one.stop_required));
+        let upheld = facts.image_readings.iter().filter(|item| !item.overturned);
+        let analysts = upheld.map(|item| item.verdict != ImageVerdict::Clear).max();
+        let selection = facts.selection.filter(|item| item.stop_required || !item.scan);
+        let overall = automatic.max(analysts).max(selection.map(|item| item.stop_required));
         let Some((equipment, outcome)) = result else {
             self.without_result += u64::from(overall.is_some());
             return;
@@ -117,15 +117,15 @@ impl Comparison {
 /// # Errors
 /// Fails with [`Error::Source`] if the data cannot be read.
 pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
-    let comparison = Comparison::of(source, period)?;
+    let comparison = Comparison::load(source, period)?;
     let columns = vec![
         Column::new("overall", "Portcullis overall", ""),
         Column::new("automatic", "Automatic assessment", ""),
         Column::new("analysts", "Image analysts", ""),
     ];
     let matrices = [&comparison.overall, &comparison.automatic, &comparison.analysts];
-    let counts = |id: &str, title: &str, count: fn(&Matrix) -> u64| {
-        Row::new(id, title, matrices.map(|one| Cell::Count(count(one))).to_vec())
+    let counts = |id: &str, title: &str, count: fn(&ConfusionMatrix) -> u64| {
+        Row::new(id, title, matrices.map(|matrix| Cell::Count(count(matrix))).to_vec())
     };
     let agreement = Section {
         id: "agreement".to_owned(),
@@ -136,28 +136,28 @@ pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
         )],
         columns: columns.clone(),
         rows: vec![
-            counts("compared", "Containers compared", |one| one.agreement.total),
+            counts("compared", "Containers compared", |matrix| matrix.agreement.total),
             Row::new(
                 "agreement",
                 "Same result",
-                matrices.map(|one| one.agreement.cell()).to_vec(),
+                matrices.map(|matrix| matrix.agreement.cell()).to_vec(),
             ),
-            counts("neither", "Neither flagged nor stopped", |one| {
-                one.agreement.events - one.both
+            counts("neither", "Neither flagged nor stopped", |matrix| {
+                matrix.agreement.events - matrix.both
             }),
-            counts("both", "Flagged and stopped", |one| one.both),
+            counts("both", "Flagged and stopped", |matrix| matrix.both),
             counts(
                 "only_portcullis",
                 "Flagged, but released by the present process",
-                |one| one.only_portcullis,
+                |matrix| matrix.only_portcullis,
             ),
             counts(
                 "only_present",
                 "Not flagged, but stopped by the present process",
-                |one| one.only_present,
+                |matrix| matrix.only_reference,
             ),
-            counts("missed_finds", "Not flagged, although something was found", |one| {
-                one.missed_finds
+            counts("missed_finds", "Not flagged, although something was found", |matrix| {
+                matrix.missed_finds
             }),
         ],
         ..Section::default()
@@ -193,7 +193,7 @@ mod tests {
     use crate::source::MemorySource;
 
     #[test]
-    fn the_latest_result_of_each_visit_is_compared_even_if_it_came_after_the_period() {
+    fn uses_latest_result_even_if_recorded_after_period() {
         use ReferenceOutcome::{Found, Released, Stopped};
         let clean = Some(Tier::Release);
         let visits = [

@@ -61,14 +61,17 @@ type Tallies = BTreeMap<Option<Principal>, Tally>;
 pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     let mut tallies = Tallies::from([(None, Tally::default())]);
     source.active_since(period.from, &mut |facts| {
-        for reading in facts.image_readings.iter().filter(|one| period.contains(one.at)) {
+        for reading in facts.image_readings.iter().filter(|record| period.contains(record.at)) {
             // An image taken after the examination may no longer show the find.
-            let is_later = facts.examination.as_ref().is_some_and(|one| one.at < reading.opened_at);
+            let is_after_examination = facts
+                .examination
+                .as_ref()
+                .is_some_and(|record| record.at < reading.opened_at);
             for name in [None, Some(reading.by.clone())] {
                 tallies
                     .entry(name)
                     .or_default()
-                    .add(reading, facts.outcome().filter(|_| !is_later));
+                    .add(reading, facts.outcome().filter(|_| !is_after_examination));
             }
         }
     })?;
@@ -110,14 +113,14 @@ fn volume(tallies: &Tallies) -> Section {
             "How often an image was left without a verdict, and taken back.",
         ),
     ];
-    section("analyst_volume", "Volume and time", columns, tallies, |one| {
+    section("analyst_volume", "Volume and time", columns, tallies, |tally| {
         vec![
-            Cell::Count(one.verdicts.values().sum()),
-            one.count(ImageVerdict::Clear),
-            one.count(ImageVerdict::Suspicious),
-            one.count(ImageVerdict::Unreadable),
-            quantile_cell(&one.seconds, 0.5, Unit::Seconds),
-            Cell::Count(one.timeouts),
+            Cell::Count(tally.verdicts.values().sum()),
+            tally.count(ImageVerdict::Clear),
+            tally.count(ImageVerdict::Suspicious),
+            tally.count(ImageVerdict::Unreadable),
+            quantile_cell(&tally.seconds, 0.5, Unit::Seconds),
+            Cell::Count(tally.timeouts),
         ]
     })
 }
@@ -137,12 +140,12 @@ fn agreement(tallies: &Tallies) -> Section {
             "Disagreements that a senior officer decided for the other analyst.",
         ),
     ];
-    section("analyst_agreement", "Blind double reading", columns, tallies, |one| {
+    section("analyst_agreement", "Blind double reading", columns, tallies, |tally| {
         vec![
-            Cell::Count(one.agreement.total),
-            Cell::Count(one.agreement.events),
-            one.agreement.cell(),
-            Cell::Count(one.overturned),
+            Cell::Count(tally.agreement.total),
+            Cell::Count(tally.agreement.events),
+            tally.agreement.cell(),
+            Cell::Count(tally.overturned),
         ]
     })
 }
@@ -155,13 +158,13 @@ fn outcomes(tallies: &Tallies) -> Section {
         Column::new("clear_examined", "Clear and examined", ""),
         Column::new("misses", "Missed finds", ""),
     ];
-    let cells = |one: &Tally| {
+    let cells = |tally: &Tally| {
         vec![
-            Cell::Count(one.hits.total),
-            Cell::Count(one.hits.events),
-            one.hits.cell(),
-            Cell::Count(one.misses.total),
-            Cell::Count(one.misses.events),
+            Cell::Count(tally.hits.total),
+            Cell::Count(tally.hits.events),
+            tally.hits.cell(),
+            Cell::Count(tally.misses.total),
+            Cell::Count(tally.misses.events),
         ]
     };
     Section {
@@ -196,14 +199,14 @@ mod tests {
     use crate::source::MemorySource;
 
     /// Builds a case announced at time 0, which the analyst `ida` cleared after viewing it for `number` seconds.
-    fn cleared(no: u64, at: u64, found_at: Option<u64>) -> Facts {
+    fn cleared(number: u64, at: u64, found_at: Option<u64>) -> Facts {
         Facts {
             image_readings: vec![AnalystReading {
                 by: "ida".parse().unwrap(),
                 opened_at: Timestamp(at),
                 at: Timestamp(at),
                 verdict: ImageVerdict::Clear,
-                viewing_ms: Some(no * 1000),
+                viewing_ms: Some(number * 1000),
                 agreed: None,
                 overturned: false,
             }],
@@ -213,7 +216,7 @@ mod tests {
                 families: vec![ThreatFamily::Narcotics],
             }),
             ..Facts::new(
-                InspectionNo(no),
+                InspectionNo(number),
                 Timestamp(0),
                 "T1".parse().unwrap(),
                 "tos".parse().unwrap(),
@@ -222,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn readings_count_by_their_own_time_and_only_a_later_find_is_a_miss() {
+    fn filters_by_reading_time_and_counts_only_later_finds_as_misses() {
         let mut source = MemorySource::default();
         source.extend((1..=19).map(|no| cleared(no, 150, None)));
         source.extend([

@@ -134,9 +134,9 @@ pub enum ChartKind {
 impl Document {
     /// Looks up a cell by section, row and column ID.
     pub fn cell(&self, section: &str, row: &str, column: &str) -> Option<&Cell> {
-        let section = self.sections.iter().find(|one| one.id == section)?;
-        let at = section.columns.iter().position(|one| one.id == column)?;
-        section.rows.iter().find(|one| one.id == row)?.cells.get(at)
+        let section = self.sections.iter().find(|item| item.id == section)?;
+        let column_index = section.columns.iter().position(|item| item.id == column)?;
+        section.rows.iter().find(|item| item.id == row)?.cells.get(column_index)
     }
 }
 

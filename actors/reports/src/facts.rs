@@ -181,17 +181,17 @@ impl Facts {
         }
     }
 
-    fn of(tracked: &Tracked) -> Self {
+    fn from_tracked(tracked: &Tracked) -> Self {
         let (case, timeline) = (&tracked.case, tracked.timeline);
         let manifest: &Manifest = &case.manifest;
         let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
         let conclusion = case.conclusion.as_deref();
-        let tier = conclusion.map(|one| one.verdict.without_outstanding().tier);
-        let evidence = case.evidence_at(conclusion.map_or(&[], |one| &one.evidence));
-        let measured = evidence.into_iter().filter(|one| one.modality.is_measured());
+        let tier = conclusion.map(|entry| entry.verdict.without_outstanding().tier);
+        let evidence = case.evidence_at(conclusion.map_or(&[], |entry| &entry.evidence));
+        let measured = evidence.into_iter().filter(|entry| entry.modality.is_measured());
         let selection = case.targeting.selection.as_deref();
-        let mut grounds = selection.iter().flat_map(|one| &one.grounds);
-        let weighed = case.manifest_evidence().and_then(|evidence| evidence.total());
+        let mut grounds = selection.iter().flat_map(|entry| &entry.grounds);
+        let manifest_total = case.manifest_evidence().and_then(|evidence| evidence.total());
         let routing = case.routing();
         let rulings = case.adjudications.iter().zip(&tracked.proposals);
         Self {
@@ -212,20 +212,26 @@ impl Facts {
             direction: routing.direction,
             call: routing.call().map(call_label).unwrap_or_default(),
             heading: main.and_then(|item| item.commodity_code.get(..4)?.parse().ok()),
-            defects: Defects::of(case, manifest),
-            manifest_risk: weighed.and_then(|step| step.weights.0.into_iter().max()).unwrap_or(0),
-            selection: selection.map(|one| Selected::of(one, case.examination_ppm())),
+            defects: Defects::detect(case, manifest),
+            manifest_risk: manifest_total
+                .and_then(|step| step.weights.0.into_iter().max())
+                .unwrap_or(0),
+            selection: selection.map(|entry| Selected::from_selection(entry, case.examination_ppm())),
             selected_by_risk: grounds.any(|ground| matches!(ground, Ground::Risk(_) | Ground::Budget)),
             tier,
             sensors: measured
-                .filter_map(|one| Some((one.modality, one.total()?.ability)))
+                .filter_map(|entry| Some((entry.modality, entry.total()?.ability)))
                 .collect(),
-            rulings: Vec::from_iter(rulings.map(|(one, proposed)| OfficerRuling {
-                by: one.by.clone(),
-                ruling: one.ruling,
+            rulings: Vec::from_iter(rulings.map(|(entry, proposed)| OfficerRuling {
+                by: entry.by.clone(),
+                ruling: entry.ruling,
                 proposed: *proposed,
             })),
-            image_readings: case.image_reviews.iter().flat_map(AnalystReading::of).collect(),
+            image_readings: case
+                .image_reviews
+                .iter()
+                .flat_map(AnalystReading::from_review)
+                .collect(),
             examination: case.targeting.examinations.last().map(|record| {
                 let mut families: Vec<_> = record.examination.finds.iter().map(|find| find.family).collect();
                 families.sort_unstable();
@@ -242,8 +248,12 @@ impl Facts {
     /// Returns the time of the latest activity: arrival, stage change, image reading or examination. Returns the
     /// maximum timestamp while the case awaits an officer.
     pub fn active_at(&self) -> Timestamp {
-        let examined = self.examination.as_ref().map_or(Timestamp::ZERO, |one| one.at);
-        let handled = self.image_readings.iter().map(|one| one.at).fold(examined, Ord::max);
+        let examined = self.examination.as_ref().map_or(Timestamp::ZERO, |record| record.at);
+        let handled = self
+            .image_readings
+            .iter()
+            .map(|record| record.at)
+            .fold(examined, Ord::max);
         match self.stage {
             Stage::UnderReview | Stage::Held => crate::period::LATEST,
             _ => self.timeline.changed_at.max(self.timeline.ready_at).max(handled),
@@ -257,7 +267,9 @@ impl Facts {
 
     /// Returns whether the latest examination had a find, or `None` if there is no examination record.
     pub fn found(&self) -> Option<bool> {
-        self.examination.as_ref().map(|one| !one.families.is_empty())
+        self.examination
+            .as_ref()
+            .map(|examination| !examination.families.is_empty())
     }
 
     /// Returns whether the container held a threat, or `None` if unknown. A seizure without an examination record
@@ -269,7 +281,7 @@ impl Facts {
     /// Returns whether the container has a conclusion based on more than the passive sensors that every container
     /// passes.
     pub fn is_scanned(&self) -> bool {
-        self.tier.is_some() && self.selection.is_none_or(|one| one.scan)
+        self.tier.is_some() && self.selection.is_none_or(|selection| selection.scan)
     }
 
     /// Returns the reason an examination is due, if any. Ignores examinations ordered at an officer's discretion, whose
@@ -292,8 +304,10 @@ impl Facts {
 
     /// Returns whether the container was reviewed or held for a reason other than random sampling.
     pub fn is_held_for_cause(&self) -> bool {
-        let drawn = |one: Selected| one.drawn == Some(Channel::Examination) && !one.stop_required;
-        self.timeline.stopped_at.is_some() && (self.tier > Some(Tier::Release) || !self.selection.is_some_and(drawn))
+        let is_random_only =
+            |selection: Selected| selection.drawn == Some(Channel::Examination) && !selection.stop_required;
+        self.timeline.stopped_at.is_some()
+            && (self.tier > Some(Tier::Release) || !self.selection.is_some_and(is_random_only))
     }
 
     /// Returns whether the container was held for cause and then released without a find.
@@ -314,7 +328,7 @@ impl Facts {
 }
 
 impl Defects {
-    fn of(case: &Inspection, manifest: &Manifest) -> Self {
+    fn detect(case: &Inspection, manifest: &Manifest) -> Self {
         use FindingCode::{CheckDigitMissing, CheckDigitWrong, EquipmentIdShape, GoodsDiffer, GoodsLate};
         let has = |codes: &[FindingCode]| case.findings.iter().any(|finding| codes.contains(&finding.code));
         let lacks = |missing: fn(&GoodsItem) -> bool| {
@@ -336,7 +350,7 @@ impl Defects {
 }
 
 impl Selected {
-    fn of(selection: &Selection, outcome_ppm: u32) -> Self {
+    fn from_selection(selection: &Selection, outcome_ppm: u32) -> Self {
         let neutral =
             |ground: &Ground| matches!(ground, Ground::Random(_) | Ground::Everything | Ground::NotChecked(_));
         let [a, b, c, d, ..] = selection.policy.0;
@@ -370,7 +384,7 @@ pub fn call_label(call: &VesselCall) -> String {
 }
 
 /// Returns the system's current recommendation to an officer, or `None` once the container has been examined.
-fn proposal(case: &Inspection) -> Option<Tier> {
+fn recommended_tier(case: &Inspection) -> Option<Tier> {
     let tier = case
         .conclusion
         .as_ref()

@@ -72,23 +72,23 @@ impl Date {
     /// Returns the UTC date of `at`.
     pub fn of(at: Timestamp) -> Self {
         let days = at.0 / DAY_MS + 719_468;
-        let (era, of_era) = (days / 146_097, days % 146_097);
-        let year = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-        let of_year = of_era - (365 * year + year / 4 - year / 100);
-        let from_march = (5 * of_year + 2) / 153;
-        let month = (from_march + 2) % 12 + 1;
+        let (era, day_of_era) = (days / 146_097, days % 146_097);
+        let year = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+        let day_of_year = day_of_era - (365 * year + year / 4 - year / 100);
+        let months_since_march = (5 * day_of_year + 2) / 153;
+        let month = (months_since_march + 2) % 12 + 1;
         Self {
             year: era * 400 + year + u64::from(month <= 2),
             month,
-            day: of_year - (153 * from_march + 2) / 5 + 1,
+            day: day_of_year - (153 * months_since_march + 2) / 5 + 1,
         }
     }
 
     /// Returns midnight at the start of this date.
     pub fn start(self) -> Timestamp {
         let year = self.year.saturating_sub(u64::from(self.month <= 2));
-        let of_year = (153 * ((self.month + 9) % 12) + 2) / 5 + self.day;
-        let days = 365 * year + year / 4 - year / 100 + year / 400 + of_year;
+        let day_of_year = (153 * ((self.month + 9) % 12) + 2) / 5 + self.day;
+        let days = 365 * year + year / 4 - year / 100 + year / 400 + day_of_year;
         Timestamp(days.saturating_sub(719_469).saturating_mul(DAY_MS))
     }
 
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_of_a_period_cover_it_without_overlap() {
+    fn parts_cover_period_without_overlap() {
         let (from, until) = (Timestamp(10), Timestamp(21));
         let parts = Period { from, until }.parts(4);
         let bounds: Vec<_> = parts.map(|part| (part.from.0, part.until.0)).collect();

@@ -48,7 +48,7 @@ impl Shipments {
         let has_image = case
             .evidence
             .iter()
-            .any(|one| one.evidence.modality == Modality::Radiography);
+            .any(|item| item.evidence.modality == Modality::Radiography);
         let is_compliant = is_settled(case.stage) && case.targeting.found() != Some(true);
         if has_image && is_compliant && case.conclusion.is_some() && !case.is_simulated() {
             let mut keys = shipment_keys(&case.manifest);
@@ -77,7 +77,7 @@ pub fn period(now: Timestamp) -> Period {
 /// Fails with [`Error::Source`] if the source cannot be read.
 pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> {
     let period = period(now);
-    let agreement = Comparison::of(source, period)?.overall.agreement;
+    let agreement = Comparison::load(source, period)?.overall.agreement;
     let mut progress = Progress {
         compared: agreement.total,
         disagreements: agreement.total - agreement.events,

@@ -112,8 +112,11 @@ pub fn is_administrative(event: &Event) -> bool {
 
 impl Error {
     /// Creates an error for an invalid request field.
-    pub fn request(field: &'static str, why: impl Into<String>) -> Self {
-        Self::Request { field, why: why.into() }
+    pub fn request(field: &'static str, reason: impl Into<String>) -> Self {
+        Self::Request {
+            field,
+            why: reason.into(),
+        }
     }
 }
 
@@ -126,17 +129,17 @@ impl MemorySource {
                 source.events.push((entry, leaf.clone()));
             }
             match &leaf.event {
-                Event::Announced { .. } => cases.extend(Tracked::open(entry, leaf).map(|one| (one.case.no, one))),
+                Event::Announced { .. } => cases.extend(Tracked::open(entry, leaf).map(|item| (item.case.no, item))),
                 Event::ShadowCompared { policy, comparisons } => {
-                    let judged = comparisons
+                    let tiers = comparisons
                         .iter()
-                        .filter_map(|one| Some(((*policy, one.inspection), one.candidate?)));
-                    source.shadow.extend(judged);
+                        .filter_map(|item| Some(((*policy, item.inspection), item.candidate?)));
+                    source.shadow.extend(tiers);
                 }
                 event => {
                     for no in event.subjects().inspections {
-                        if let Some(one) = cases.get_mut(&no) {
-                            one.advance(entry, leaf.clone());
+                        if let Some(item) = cases.get_mut(&no) {
+                            item.advance(entry, leaf.clone());
                         }
                     }
                 }
@@ -168,7 +171,7 @@ impl Source for MemorySource {
     }
 
     fn shadowed(&self, policy: Digest, visit: &mut dyn FnMut(&Facts, Tier)) -> Result<(), Error> {
-        for ((_, no), tier) in self.shadow.iter().filter(|((own, _), _)| *own == policy) {
+        for ((_, no), tier) in self.shadow.iter().filter(|((digest, _), _)| *digest == policy) {
             if let Some(row) = self.rows.get(no) {
                 visit(row, *tier);
             }

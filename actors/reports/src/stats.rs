@@ -75,7 +75,7 @@ impl Rate {
 
     /// Returns a cell with the rate, counts and interval, or `Cell::TooFew` if the sample is too small.
     pub fn cell(self) -> Cell {
-        enough(self.total, MIN_OBSERVATIONS, || Measure {
+        measure_if_enough(self.total, MIN_OBSERVATIONS, || Measure {
             value: self.value(),
             unit: Unit::Share,
             interval: Some(self.interval()),
@@ -130,12 +130,15 @@ impl PooledRatio {
 }
 
 /// Evaluates `measure` if there are at least `need` observations. Otherwise returns [`Cell::TooFew`].
-pub fn enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
+pub fn measure_if_enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
     match have >= need {
         true => Cell::Measure(measure()),
         false => Cell::TooFew { have, need },
     }
 }
+
+#[doc(hidden)]
+pub use self::measure_if_enough as enough;
 
 /// Returns the exact (Garwood) interval for the mean of a Poisson count.
 pub fn poisson_interval(count: u64) -> (f64, f64) {
@@ -144,14 +147,14 @@ pub fn poisson_interval(count: u64) -> (f64, f64) {
 
 /// Returns the Fay-Feuer gamma interval for a weighted sum of rare events. `max_weight` is the largest possible weight
 /// of an event, which keeps the upper bound valid when no event was observed.
-pub fn weighted_count_interval(sum: f64, variance: f64, heaviest: f64) -> (f64, f64) {
+pub fn weighted_count_interval(sum: f64, variance: f64, max_weight: f64) -> (f64, f64) {
     let quantile = |mean: f64, variance: f64, probability| match mean > 0.0 && variance > 0.0 {
         true => variance / mean * gamma_quantile(mean * mean / variance, probability),
         false => mean,
     };
     (
         quantile(sum, variance, TAIL),
-        quantile(sum + heaviest, variance + heaviest * heaviest, 1.0 - TAIL),
+        quantile(sum + max_weight, variance + max_weight * max_weight, 1.0 - TAIL),
     )
 }
 
@@ -160,26 +163,29 @@ pub fn weighted_count_interval(sum: f64, variance: f64, heaviest: f64) -> (f64, 
 pub fn quantile_cell(sorted: &[f32], share: f64, unit: Unit) -> Cell {
     let count = sorted.len() as u64;
     let need = MIN_OBSERVATIONS.max((10.0 / (1.0 - share)).round() as u64);
-    enough(count, need, || {
-        let at = |rank: f64| f64::from(sorted[(rank.max(1.0) as usize).min(sorted.len()) - 1]);
+    measure_if_enough(count, need, || {
+        let value_at_rank = |rank: f64| f64::from(sorted[(rank.max(1.0) as usize).min(sorted.len()) - 1]);
         let middle = count as f64 * share;
-        let reach = Z * sqrt(middle * (1.0 - share));
+        let half_width = Z * sqrt(middle * (1.0 - share));
         Measure {
-            interval: Some((at((middle - reach).floor()), at((middle + reach).ceil() + 1.0))),
+            interval: Some((
+                value_at_rank((middle - half_width).floor()),
+                value_at_rank((middle + half_width).ceil() + 1.0),
+            )),
             total: Some(count),
-            ..Measure::new(at(middle.ceil()), unit)
+            ..Measure::new(value_at_rank(middle.ceil()), unit)
         }
     })
 }
 
 /// Returns the mean of non-negative values with a Student's t interval, given their count, sum and sum of squares.
 pub fn mean_cell(count: u64, sum: f64, squares: f64, unit: Unit) -> Cell {
-    enough(count, MIN_OBSERVATIONS, || {
+    measure_if_enough(count, MIN_OBSERVATIONS, || {
         let n = count as f64;
         let mean = sum / n;
-        let reach = student_upper(n - 1.0, TAIL) * sqrt((squares / n - mean * mean).max(0.0) / (n - 1.0));
+        let half_width = student_upper(n - 1.0, TAIL) * sqrt((squares / n - mean * mean).max(0.0) / (n - 1.0));
         Measure {
-            interval: Some(((mean - reach).max(0.0), mean + reach)),
+            interval: Some(((mean - half_width).max(0.0), mean + half_width)),
             total: Some(count),
             ..Measure::new(mean, unit)
         }
@@ -195,12 +201,15 @@ pub fn difference(first: &Cell, second: &Cell) -> Cell {
         }
         (Cell::Measure(first), Cell::Measure(second)) => {
             let value = first.value - second.value;
-            let interval = first.interval.zip(second.interval).map(|(own, other)| {
-                (
-                    value - hypot(first.value - own.0, other.1 - second.value),
-                    value + hypot(own.1 - first.value, second.value - other.0),
-                )
-            });
+            let interval = first
+                .interval
+                .zip(second.interval)
+                .map(|(first_bounds, second_bounds)| {
+                    (
+                        value - hypot(first.value - first_bounds.0, second_bounds.1 - second.value),
+                        value + hypot(first_bounds.1 - first.value, second.value - second_bounds.0),
+                    )
+                });
             Cell::Measure(Measure {
                 interval,
                 ..Measure::new(value, first.unit)

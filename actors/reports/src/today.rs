@@ -82,9 +82,12 @@ fn decided_at(facts: &Facts) -> Option<Timestamp> {
     match facts.stage {
         Stage::UnderReview | Stage::Held => None,
         // The seizure time is no longer available once the container has left, so approximate it.
-        Stage::Departed | Stage::Closed if times.seized => {
-            Some(facts.examination.as_ref().map_or(times.changed_at, |one| one.at))
-        }
+        Stage::Departed | Stage::Closed if times.seized => Some(
+            facts
+                .examination
+                .as_ref()
+                .map_or(times.changed_at, |examination| examination.at),
+        ),
         _ => Some(times.released_at.unwrap_or(times.changed_at)),
     }
 }
@@ -109,8 +112,11 @@ impl Day {
         // Scans by installed scanners have no pass time, so use the time of the result.
         let scanned_at = times.pass_at.or(times.stopped_at).or(times.released_at);
         self.scans += u64::from(period.contains(scanned_at.unwrap_or(times.changed_at)) && facts.is_scanned());
-        let find = facts.examination.as_ref().filter(|one| !one.families.is_empty());
-        self.finds += u64::from(within(find.map(|one| one.at)));
+        let find = facts
+            .examination
+            .as_ref()
+            .filter(|examination| !examination.families.is_empty());
+        self.finds += u64::from(within(find.map(|examination| examination.at)));
         let stopped = times.stopped_at.is_some_and(|at| at < period.until);
         self.backlog += u64::from(stopped && decided_at(facts).is_none_or(|at| at >= period.until));
         if within(times.released_at) {
@@ -160,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn scans_and_release_time_are_those_of_the_kpi_report() {
+    fn scans_and_release_time_match_kpi_report() {
         let mut source = MemorySource::default();
         // An installed scanner scans a third of the containers. The rest are released immediately on documents.
         source.extend((1..=180).map(|no| {
@@ -188,14 +194,14 @@ mod tests {
             kpi.cell("times", "controlled_release_median", "value"),
         ] {
             assert!(
-                matches!(median, Some(Cell::Measure(one)) if one.value.round() as u64 == 1800),
+                matches!(median, Some(Cell::Measure(measure)) if measure.value.round() as u64 == 1800),
                 "{median:?}"
             );
         }
     }
 
     #[test]
-    fn events_count_when_they_happened_and_an_old_open_case_stays_in_the_backlog() {
+    fn groups_by_event_time_and_keeps_old_open_cases_in_backlog() {
         let mut released = stopped(2, 50, Stage::Released);
         released.timeline.changed_at = Timestamp(NOW - 2 * HOUR_MS);
         released.timeline.released_at = Some(released.timeline.changed_at);
@@ -214,13 +220,13 @@ mod tests {
         ]);
         let week = report(&source, Timestamp(NOW)).unwrap().sections.remove(0);
         let column = |id: &str| {
-            let at = week.columns.iter().position(|one| one.id == id).unwrap();
-            Vec::from_iter(week.rows.iter().map(|row| row.cells[at].clone()))
+            let index = week.columns.iter().position(|item| item.id == id).unwrap();
+            Vec::from_iter(week.rows.iter().map(|row| row.cells[index].clone()))
         };
         assert_eq!(column("backlog"), [1, 1, 1, 1, 2, 3, 2].map(Cell::Count));
         assert_eq!(column("arrivals"), [0, 0, 0, 0, 1, 1, 0].map(Cell::Count));
         assert_eq!(column("finds"), [0, 0, 0, 0, 0, 0, 1].map(Cell::Count));
         let times = column("release_median");
-        assert!(matches!(times[5..], [Cell::Empty, Cell::Measure(one)] if one.value.round() as u64 == 48 * 3600));
+        assert!(matches!(times[5..], [Cell::Empty, Cell::Measure(item)] if item.value.round() as u64 == 48 * 3600));
     }
 }

@@ -14,17 +14,17 @@ use crate::document::{Cell, Chart, ChartKind, Column, Document, Measure, Row, Se
 use crate::facts::Facts;
 use crate::period::{DAY_MS, Date, HOUR_MS, Period};
 use crate::source::{Error, Source};
-use crate::stats::{MIN_OBSERVATIONS, Rate, enough};
+use crate::stats::{MIN_OBSERVATIONS, Rate, measure_if_enough};
 
 /// The default period, in months.
 pub const DEFAULT_MONTHS: u64 = 12;
 /// Counts are rounded down to a multiple of this, and suppressed below it.
-const STEP: u64 = 10;
+const ROUNDING_STEP: u64 = 10;
 
 /// `(id, title, definition, predicate that selects the containers to count)`.
-type Count = (&'static str, &'static str, &'static str, fn(&Facts) -> bool);
+type CountSpec = (&'static str, &'static str, &'static str, fn(&Facts) -> bool);
 
-const COUNTS: [Count; 8] = [
+const COUNTS: [CountSpec; 8] = [
     (
         "containers",
         "Containers",
@@ -114,11 +114,11 @@ pub fn default_period(until: Timestamp) -> Period {
 ///
 /// # Errors
 /// Fails if the source cannot be read.
-pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Document, Error> {
+pub fn report(source: &dyn Source, requested: Period, now: Timestamp) -> Result<Document, Error> {
     let start = |month| Date::of_month_number(month).start();
-    let end = Date::of(asked.until.min(now)).month_number();
-    let first = Date::of(asked.from).month_number();
-    let first = (first + u64::from(start(first) < asked.from)).min(end);
+    let end = Date::of(requested.until.min(now)).month_number();
+    let first = Date::of(requested.from).month_number();
+    let first = (first + u64::from(start(first) < requested.from)).min(end);
     let period = Period {
         from: start(first),
         until: start(end),
@@ -134,11 +134,11 @@ pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Docu
     })?;
     // Give every month since bootstrap a row. Otherwise readers could distinguish zero containers from a suppressed
     // count.
-    let mut founded = None;
+    let mut bootstrap_month = None;
     source.events(period.until, &mut |_, leaf| {
-        founded = founded.or(Some(Date::of(leaf.at).month_number()))
+        bootstrap_month = bootstrap_month.or(Some(Date::of(leaf.at).month_number()))
     })?;
-    for month in founded.unwrap_or(end).max(first)..end {
+    for month in bootstrap_month.unwrap_or(end).max(first)..end {
         months.entry(month).or_default();
     }
     // Exact counts are discarded here, so the code below cannot leak them.
@@ -149,7 +149,7 @@ pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Docu
             .to_owned(),
         format!(
             "It covers whole calendar months (UTC) that are over, without exercises. To protect traders, counts are rounded down \
-             to a multiple of {STEP}, and those below {STEP} are suppressed. Totals and rates are computed from the rounded counts, \
+             to a multiple of {ROUNDING_STEP}, and those below {ROUNDING_STEP} are suppressed. Totals and rates are computed from the rounded counts, \
              and the 95 % intervals allow for that."
         ),
     ];
@@ -173,18 +173,18 @@ pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Docu
 
 impl Month {
     fn add(&mut self, facts: &Facts) {
-        for (count, (.., counts)) in self.counts.iter_mut().zip(COUNTS) {
-            *count += u64::from(counts(facts));
+        for (count, (.., predicate)) in self.counts.iter_mut().zip(COUNTS) {
+            *count += u64::from(predicate(facts));
         }
         if let Some(examined) = &facts.examination {
-            for (at, count) in self.families.iter_mut().enumerate() {
-                *count += u64::from(examined.families.iter().any(|family| family.index() == at));
+            for (index, count) in self.families.iter_mut().enumerate() {
+                *count += u64::from(examined.families.iter().any(|family| family.index() == index));
             }
         }
     }
 
     fn rounded(self) -> Self {
-        let round = |count: u64| count - count % STEP;
+        let round = |count: u64| count - count % ROUNDING_STEP;
         Self {
             counts: self.counts.map(round),
             families: self.families.map(round),
@@ -192,8 +192,8 @@ impl Month {
     }
 
     fn plus(mut self, other: &Self) -> Self {
-        let own = self.counts.iter_mut().chain(&mut self.families);
-        own.zip(other.counts.iter().chain(&other.families))
+        let sums = self.counts.iter_mut().chain(&mut self.families);
+        sums.zip(other.counts.iter().chain(&other.families))
             .for_each(|(sum, count)| *sum += count);
         self
     }
@@ -208,9 +208,15 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
                 year, month: of_year, ..
             } = Date::of_month_number(*number);
             let name = format!("{year}-{of_year:02}");
-            Row::new(&name, &name, cells(month, STEP - 1))
+            Row::new(&name, &name, cells(month, ROUNDING_STEP - 1))
         }));
-        rows.extend(with_total.then(|| Row::new("total", "Total", cells(&total, (STEP - 1) * months.len() as u64))));
+        rows.extend(with_total.then(|| {
+            Row::new(
+                "total",
+                "Total",
+                cells(&total, (ROUNDING_STEP - 1) * months.len() as u64),
+            )
+        }));
         Section {
             id: id.to_owned(),
             title: title.to_owned(),
@@ -220,9 +226,9 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
             ..Section::default()
         }
     };
-    let counted = |counts: &[u64]| {
+    let count_cells = |counts: &[u64]| {
         Vec::from_iter(counts.iter().map(|count| {
-            if *count < STEP {
+            if *count < ROUNDING_STEP {
                 Cell::Suppressed
             } else {
                 Cell::Count(*count)
@@ -233,8 +239,8 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let rates = RATES.map(|(id, title, definition, ..)| Column::new(id, title, definition));
     let families = ThreatFamily::ALL.map(ThreatFamily::as_str).into_iter().chain(["other"]);
     let families = families.map(|id| Column::new(id, id[..1].to_uppercase() + &id[1..], ""));
-    let shares = |month: &Month, slack| {
-        Vec::from(RATES.map(|(.., events, total)| rate(month.counts[events], month.counts[total], slack)))
+    let shares = |month: &Month, max_rounding_error| {
+        Vec::from(RATES.map(|(.., events, total)| rate(month.counts[events], month.counts[total], max_rounding_error)))
     };
     let chart = Chart {
         kind: ChartKind::Lines,
@@ -242,7 +248,7 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     };
     vec![
         table("counts", "Containers", counts.to_vec(), true, &|month, _| {
-            counted(&month.counts)
+            count_cells(&month.counts)
         }),
         Section {
             chart: Some(chart),
@@ -251,23 +257,23 @@ fn sections(months: &[(u64, Month)]) -> Vec<Section> {
         Section {
             notes: vec!["Containers with a find of each kind.".to_owned()],
             ..table("finds", "Finds by kind", families.collect(), true, &|month, _| {
-                counted(&month.families)
+                count_cells(&month.families)
             })
         },
     ]
 }
 
-fn rate(events: u64, total: u64, slack: u64) -> Cell {
-    if events < STEP {
+fn rate(events: u64, total: u64, max_rounding_error: u64) -> Cell {
+    if events < ROUNDING_STEP {
         return Cell::Suppressed;
     }
-    enough(total, MIN_OBSERVATIONS, || {
+    measure_if_enough(total, MIN_OBSERVATIONS, || {
         let least = Rate {
             events,
-            total: total + slack,
+            total: total + max_rounding_error,
         };
         let most = Rate {
-            events: total.min(events + slack),
+            events: total.min(events + max_rounding_error),
             total,
         };
         Measure {

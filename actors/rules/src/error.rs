@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 /// The number of characters that an excerpt shows on each side of the error.
-const CONTEXT: usize = 50;
+const CONTEXT_CHARS: usize = 50;
 
 /// An error in the source text of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -36,8 +36,8 @@ impl CompileError {
     pub fn excerpt(&self, source: &str) -> String {
         let line = source.lines().nth(self.line.saturating_sub(1)).unwrap_or_default();
         let before = self.column.saturating_sub(1);
-        let indent = before.min(CONTEXT);
-        let shown = line.chars().skip(before - indent).take(indent + CONTEXT);
+        let indent = before.min(CONTEXT_CHARS);
+        let shown = line.chars().skip(before - indent).take(indent + CONTEXT_CHARS);
         let shown: String = shown.map(|c| if c.is_control() { ' ' } else { c }).collect();
         format!("{shown}\n{}^", " ".repeat(indent))
     }

@@ -57,7 +57,7 @@ fn syntax_error(source: &str, errors: &ParseErrors) -> CompileError {
     let offset = offset.map_or(source.len(), |offset| line_start + offset);
     let rest = source.get(offset..).unwrap_or_default();
     let message = match error.msg.as_str() {
-        text if text.starts_with("Recursion limit") => translate::too_deep(),
+        text if text.starts_with("Recursion limit") => translate::too_deep_message(),
         text if text.starts_with("invalid int") => "the integer does not fit into 64 bits".to_owned(),
         text if text.starts_with("invalid string") => "the string has an invalid escape sequence".to_owned(),
         text if text.starts_with("invalid argument to has") => {

@@ -55,17 +55,17 @@ pub(crate) fn short_name(field: Field) -> &'static str {
 
 /// Returns the candidate whose key is closest to `input`, among likely typos and substring matches. Ties go to the
 /// first candidate.
-pub(crate) fn closest<'a, T>(written: &str, candidates: impl IntoIterator<Item = (&'a str, T)>) -> Option<T> {
-    let written = written.to_ascii_lowercase();
+pub(crate) fn closest<'a, T>(input: &str, candidates: impl IntoIterator<Item = (&'a str, T)>) -> Option<T> {
+    let input = input.to_ascii_lowercase();
     let scored = candidates.into_iter().filter_map(|(key, candidate)| {
         let key = key.to_ascii_lowercase();
         // This check also avoids computing the quadratic edit distance on long input.
-        if written.len() > 2 * key.len() + 8 {
+        if input.len() > 2 * key.len() + 8 {
             return None;
         }
-        let distance = strsim::osa_distance(&written, &key);
-        let is_part = written.len() >= 4 && (key.contains(&written) || written.contains(&key));
-        (distance <= key.len() / 3 || is_part).then_some((distance, candidate))
+        let distance = strsim::osa_distance(&input, &key);
+        let is_substring = input.len() >= 4 && (key.contains(&input) || input.contains(&key));
+        (distance <= key.len() / 3 || is_substring).then_some((distance, candidate))
     });
     scored.min_by_key(|(distance, _)| *distance).map(|(_, found)| found)
 }

@@ -27,59 +27,61 @@ fn scan(source: &str) -> Result<(), Problem> {
     }
     let mut open: Vec<(usize, char)> = Vec::new();
     let mut previous = None;
-    let mut at = 0;
-    while let Some(c) = source[at..].chars().next() {
-        let rest = &source[at..];
-        let refuse = |message: &str| Err((at, message.to_owned()));
+    let mut position = 0;
+    while let Some(c) = source[position..].chars().next() {
+        let rest = &source[position..];
+        let reject = |message: &str| Err((position, message.to_owned()));
         if c.is_ascii_whitespace() {
-            at += 1;
+            position += 1;
             continue;
         }
         if rest.starts_with("//") {
-            at += rest.find('\n').unwrap_or(rest.len());
+            position += rest.find('\n').unwrap_or(rest.len());
             continue;
         }
-        let is_pair = ["&&", "||", "==", "!=", "<=", ">="]
+        let is_two_char_operator = ["&&", "||", "==", "!=", "<=", ">="]
             .iter()
             .any(|op| rest.starts_with(op));
-        at += match c {
-            _ if is_pair => 2,
-            '"' | '\'' => string(rest, c).map_err(|(offset, message)| (at + offset, message))?,
-            'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => word(rest).map_err(|message| (at, message.to_owned()))?,
+        position += match c {
+            _ if is_two_char_operator => 2,
+            '"' | '\'' => scan_string(rest, c).map_err(|(offset, message)| (position + offset, message))?,
+            'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => {
+                scan_word(rest).map_err(|message| (position, message.to_owned()))?
+            }
             '(' | '[' if open.len() == BRACKETS_MAX => {
-                return refuse(&format!("brackets are nested more than {BRACKETS_MAX} levels deep"));
+                return reject(&format!("brackets are nested more than {BRACKETS_MAX} levels deep"));
             }
             '(' | '[' => {
-                open.push((at, c));
+                open.push((position, c));
                 1
             }
             ')' | ']' => match (open.pop(), c) {
                 (Some((_, '(')), ')') | (Some((_, '[')), ']') => 1,
-                _ => return refuse(&format!("`{c}` has no matching opening bracket")),
+                _ => return reject(&format!("`{c}` has no matching opening bracket")),
             },
-            '<' if rest.starts_with("<>") => return refuse("write `!=` instead of `<>`"),
+            '<' if rest.starts_with("<>") => return reject("write `!=` instead of `<>`"),
             '!' | '<' | '>' | '+' | '-' | '*' | '/' | '%' | '.' | ',' => 1,
-            '=' => return refuse("write `==` to compare"),
-            '&' => return refuse("write `&&` for \"and\""),
-            '|' => return refuse("write `||` for \"or\""),
-            '{' | '}' => return refuse("maps and messages are not supported; write a list as `[\"CO\", \"EC\"]`"),
-            '?' | ':' => return refuse("the conditional operator `? :` is not supported; use `&&` and `||`"),
+            '=' => return reject("write `==` to compare"),
+            '&' => return reject("write `&&` for \"and\""),
+            '|' => return reject("write `||` for \"or\""),
+            '{' | '}' => return reject("maps and messages are not supported; write a list as `[\"CO\", \"EC\"]`"),
+            '?' | ':' => return reject("the conditional operator `? :` is not supported; use `&&` and `||`"),
             '‘' | '’' | '“' | '”' | '„' | '`' => {
-                return refuse("write strings in straight quotes: \"...\" or '...'");
+                return reject("write strings in straight quotes: \"...\" or '...'");
             }
-            _ => return refuse(&format!("unexpected character {c:?} (U+{:04X})", u32::from(c))),
+            _ => return reject(&format!("unexpected character {c:?} (U+{:04X})", u32::from(c))),
         };
         previous = Some(c);
     }
     match (open.pop(), previous) {
-        (Some((at, c)), _) => Err((at, format!("`{c}` is not closed"))),
+        (Some((position, c)), _) => Err((position, format!("`{c}` is not closed"))),
         (None, None) => Err((0, "the rule is empty".to_owned())),
         (None, Some(_)) => Ok(()),
     }
 }
 
 /// Returns the length of the identifier or number at the start of `rest`, in bytes.
-fn word(rest: &str) -> Result<usize, &'static str> {
+fn scan_word(rest: &str) -> Result<usize, &'static str> {
     let len = rest
         .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
         .unwrap_or(rest.len());
@@ -98,7 +100,7 @@ fn word(rest: &str) -> Result<usize, &'static str> {
 }
 
 /// Returns the length of the string literal at the start of `rest` in bytes, including the quotes.
-fn string(rest: &str, quote: char) -> Result<usize, Problem> {
+fn scan_string(rest: &str, quote: char) -> Result<usize, Problem> {
     if rest.starts_with("\"\"\"") || rest.starts_with("'''") {
         return Err((0, "triple-quoted strings are not supported".to_owned()));
     }

@@ -13,7 +13,7 @@ use crate::error::CompileError;
 use crate::names::{LISTS, closest, short_name};
 
 /// Infix operators by their name in the syntax tree, and methods that take one argument.
-const BINARY: [(&str, BinaryOp); 14] = [
+const BINARY_OPS: [(&str, BinaryOp); 14] = [
     (operators::EQUALS, BinaryOp::Equal),
     (operators::NOT_EQUALS, BinaryOp::NotEqual),
     (operators::LESS, BinaryOp::Less),
@@ -42,7 +42,7 @@ const FUNCTIONS: [(&str, &str); 8] = [
     ("all", "goods.all(g, g.origin == \"CO\")"),
 ];
 
-type Typed = Result<(Expr, Type), CompileError>;
+type TypedResult = Result<(Expr, Type), CompileError>;
 
 /// Translates a whole rule. The parser has bounded the depth of `tree`.
 pub(crate) fn condition(source: &str, positions: &SourceInfo, tree: &Node) -> Result<Condition, CompileError> {
@@ -51,14 +51,14 @@ pub(crate) fn condition(source: &str, positions: &SourceInfo, tree: &Node) -> Re
         positions,
         variable: None,
     };
-    let expr = translator.typed(tree, Type::Bool, "a rule")?;
+    let expr = translator.expr_of_type(tree, Type::Bool, "a rule")?;
     Condition::new(expr).map_err(|invalid| match invalid {
-        InvalidCondition::TooDeep => CompileError::at(source, 0, too_deep()),
+        InvalidCondition::TooDeep => CompileError::at(source, 0, too_deep_message()),
         other => CompileError::at(source, 0, other.to_string()),
     })
 }
 
-pub(crate) fn too_deep() -> String {
+pub(crate) fn too_deep_message() -> String {
     format!("operations are nested or chained more than {DEPTH_MAX} levels deep; simplify the rule")
 }
 
@@ -89,27 +89,27 @@ impl Translator<'_> {
 
     /// Translates a node that must have the type `expected`. `context` names the enclosing construct in the error
     /// message.
-    fn typed(&self, node: &Node, wanted: Type, user: &str) -> Result<Expr, CompileError> {
+    fn expr_of_type(&self, node: &Node, expected: Type, context: &str) -> Result<Expr, CompileError> {
         match self.expr(node)? {
-            (expr, found) if found == wanted => Ok(expr),
-            (_, found) => Err(self.error(node, format!("{user} needs a value of type {wanted}, not {found}"))),
+            (expr, found) if found == expected => Ok(expr),
+            (_, found) => Err(self.error(node, format!("{context} needs a value of type {expected}, not {found}"))),
         }
     }
 
-    fn expr(&self, node: &Node) -> Typed {
-        let refuse = |message: &str| Err(self.error(node, message));
+    fn expr(&self, node: &Node) -> TypedResult {
+        let reject = |message: &str| Err(self.error(node, message));
         match &node.expr {
             Cel::Literal(LiteralValue::Boolean(value)) => Ok((Expr::Bool(*value.inner()), Type::Bool)),
             Cel::Literal(LiteralValue::Int(value)) => Ok((Expr::Int(*value.inner()), Type::Int)),
             Cel::Literal(LiteralValue::String(value)) => Ok((Expr::String(value.inner().to_owned()), Type::String)),
-            Cel::Literal(LiteralValue::Double(_)) => refuse(
+            Cel::Literal(LiteralValue::Double(_)) => reject(
                 "floating-point numbers are not supported; scale to integers (`2 * a > 3 * b` for `a > 1.5 * b`), \
                  and write codes as strings",
             ),
-            Cel::Literal(LiteralValue::UInt(_)) => refuse("unsigned integers are not supported; remove the `u`"),
-            Cel::Literal(LiteralValue::Null) => refuse("null is not supported; use `has(...)` to test for a field"),
-            Cel::List(_) => refuse("a list can only follow `in`"),
-            Cel::Ident(name) => refuse(&self.bare_name(name)),
+            Cel::Literal(LiteralValue::UInt(_)) => reject("unsigned integers are not supported; remove the `u`"),
+            Cel::Literal(LiteralValue::Null) => reject("null is not supported; use `has(...)` to test for a field"),
+            Cel::List(_) => reject("a list can only follow `in`"),
+            Cel::Ident(name) => reject(&self.bare_name_message(name)),
             Cel::Select(select) => {
                 let field = self.field(node, select)?;
                 Ok(match select.test {
@@ -119,13 +119,13 @@ impl Translator<'_> {
             }
             Cel::Call(call) => self.call(node, call),
             Cel::Comprehension(comprehension) => self.goods_loop(node, comprehension),
-            _ => refuse("this part of CEL is not supported in rules"),
+            _ => reject("this part of CEL is not supported in rules"),
         }
     }
 
     /// Returns the syntax for accessing `field` in the current scope.
-    fn spelling(&self, field: Field) -> String {
-        match (field.is_of_item(), self.variable) {
+    fn field_syntax(&self, field: Field) -> String {
+        match (field.is_item_field(), self.variable) {
             (false, _) => field.name().to_owned(),
             (true, Some(variable)) => format!("{variable}.{}", short_name(field)),
             (true, None) => format!("goods.exists(g, g.{} ...)", short_name(field)),
@@ -133,16 +133,18 @@ impl Translator<'_> {
     }
 
     /// Suggests the field or list closest to `name`. Ties go to goods item fields if `prefer_item_fields` is set.
-    fn suggestion(&self, name: &str, of_item: bool) -> Option<String> {
+    fn suggestion(&self, name: &str, prefer_item_fields: bool) -> Option<String> {
         let mut fields = Field::ALL.to_vec();
-        fields.sort_by_key(|field| field.is_of_item() != of_item);
-        let fields = fields.iter().map(|field| (short_name(*field), self.spelling(*field)));
+        fields.sort_by_key(|field| field.is_item_field() != prefer_item_fields);
+        let fields = fields
+            .iter()
+            .map(|field| (short_name(*field), self.field_syntax(*field)));
         let lists = LISTS.iter().map(|(name, ..)| (*name, (*name).to_owned()));
         closest(name, fields.chain(lists).chain([("container", "container".to_owned())]))
     }
 
     /// Explains why a name cannot be used as a value.
-    fn bare_name(&self, name: &str) -> String {
+    fn bare_name_message(&self, name: &str) -> String {
         match name {
             "goods" => "`goods` is a list; use `goods.exists(g, ...)`, `goods.all(g, ...)` or `size(goods)`".to_owned(),
             "seals" => "`seals` is a list; use `\"NUMBER\" in seals` or `size(seals)`".to_owned(),
@@ -163,26 +165,29 @@ impl Translator<'_> {
             let (_, found) = self.expr(&select.operand)?;
             return Err(self.error(node, format!("a value of type {found} has no field `{name}`")));
         };
-        let of_item = self.variable == Some(root);
-        let is_known_root = of_item || root == "container";
-        let siblings = Field::ALL.iter().copied().filter(|field| field.is_of_item() == of_item);
+        let is_item_field = self.variable == Some(root);
+        let is_known_root = is_item_field || root == "container";
+        let siblings = Field::ALL
+            .iter()
+            .copied()
+            .filter(|field| field.is_item_field() == is_item_field);
         if is_known_root && let Some(field) = siblings.clone().find(|field| short_name(*field) == name) {
             return Ok(field);
         }
-        let message = match self.suggestion(name, of_item) {
+        let message = match self.suggestion(name, is_item_field) {
             Some(known) => format!("unknown field `{root}.{name}`; did you mean `{known}`?"),
             None if is_known_root => {
                 let known: Vec<_> = siblings.map(short_name).collect();
                 format!("unknown field `{root}.{name}`; `{root}` has {}", known.join(", "))
             }
-            None => self.bare_name(root),
+            None => self.bare_name_message(root),
         };
         Err(self.error(node, message))
     }
 
-    fn call(&self, node: &Node, call: &CallExpr) -> Typed {
+    fn call(&self, node: &Node, call: &CallExpr) -> TypedResult {
         let name = call.func_name.as_str();
-        let binary = BINARY.iter().find(|(known, _)| *known == name).map(|(_, op)| *op);
+        let binary = BINARY_OPS.iter().find(|(known, _)| *known == name).map(|(_, op)| *op);
         let is_operator = name.starts_with('_');
         match (name, call.target.as_deref(), call.args.as_slice(), binary) {
             (operators::LOGICAL_AND, ..) => Ok((Expr::And(self.operands(node, name)?), Type::Bool)),
@@ -204,24 +209,27 @@ impl Translator<'_> {
 
     /// Flattens a chain of `&&` or `||`, which the parser returns as a tree, into its operands.
     fn operands(&self, chain: &Node, operator: &str) -> Result<Vec<Expr>, CompileError> {
-        let user = format!("`{}`", operator.trim_matches('_'));
+        let context = format!("`{}`", operator.trim_matches('_'));
         let mut operands = Vec::new();
         let mut pending = vec![chain];
         while let Some(node) = pending.pop() {
             match &node.expr {
                 Cel::Call(call) if call.func_name == operator => pending.extend(call.args.iter().rev()),
-                _ => operands.push(self.typed(node, Type::Bool, &user)?),
+                _ => operands.push(self.expr_of_type(node, Type::Bool, &context)?),
             }
         }
         Ok(operands)
     }
 
-    fn unary(&self, op: UnaryOp, operand: &Node, user: &str) -> Typed {
-        let (wanted, result) = op.signature();
-        Ok((Expr::Unary(op, Box::new(self.typed(operand, wanted, user)?)), result))
+    fn unary(&self, op: UnaryOp, operand: &Node, context: &str) -> TypedResult {
+        let (expected, result) = op.signature();
+        Ok((
+            Expr::Unary(op, Box::new(self.expr_of_type(operand, expected, context)?)),
+            result,
+        ))
     }
 
-    fn binary(&self, node: &Node, name: &str, op: BinaryOp, left_node: &Node, right_node: &Node) -> Typed {
+    fn binary(&self, node: &Node, name: &str, op: BinaryOp, left_node: &Node, right_node: &Node) -> TypedResult {
         let (left, left_type) = self.expr(left_node)?;
         let (right, right_type) = self.expr(right_node)?;
         let (allowed, result) = op.signature();
@@ -251,24 +259,25 @@ impl Translator<'_> {
 
     /// Rejects a string literal that can never match `subject`, because the test would silently always fail. Checks for
     /// equality if `exact` is set, and for a substring otherwise.
-    fn check_literal(&self, subject: &Expr, literal: &Node, whole: bool) -> Result<(), CompileError> {
+    fn check_literal(&self, subject: &Expr, literal: &Node, exact: bool) -> Result<(), CompileError> {
         let Cel::Literal(LiteralValue::String(text)) = &literal.expr else {
             return Ok(());
         };
         let text = text.inner();
         let only = |allowed: fn(char) -> bool| text.chars().all(allowed);
-        let is_key = only(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || !c.is_ascii());
+        let is_normalised = only(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || !c.is_ascii());
         let (possible, form) = match subject {
             Expr::Unary(UnaryOp::LowerAscii, _) => (only(|c| !c.is_ascii_uppercase()), "has no capital letters"),
             Expr::Field(Field::HsCode) => (only(|c| c.is_ascii_digit()), "has only digits"),
             Expr::Field(Field::Direction) => (
-                (Direction::ALL.iter()).any(|one| one.as_str() == text || (!whole && one.as_str().contains(text))),
+                (Direction::ALL.iter())
+                    .any(|direction| direction.as_str() == text || (!exact && direction.as_str().contains(text))),
                 "is \"import\", \"export\", \"transhipment\" or \"remaining_on_board\"",
             ),
             Expr::Field(Field::Vessel) => (only(|c| !c.is_ascii_lowercase()), "is in capital letters"),
-            Expr::Field(Field::VesselId | Field::Voyage) => (is_key, "has only capital letters and digits"),
+            Expr::Field(Field::VesselId | Field::Voyage) => (is_normalised, "has only capital letters and digits"),
             Expr::Field(Field::LoadingPort | Field::DischargePort) => (
-                is_key && (!whole || text.len() == 5),
+                is_normalised && (!exact || text.len() == 5),
                 "is a UN/LOCODE of five capital letters or digits, such as \"ECGYE\"; test a country with `startsWith`",
             ),
             Expr::Field(Field::Owner | Field::DispatchCountry | Field::Origin | Field::Currency) => {
@@ -284,19 +293,19 @@ impl Translator<'_> {
             return Ok(());
         }
         let subject = match subject {
-            Expr::Field(field) => format!("`{}`", self.spelling(*field)),
+            Expr::Field(field) => format!("`{}`", self.field_syntax(*field)),
             _ => "the result of `lowerAscii`".to_owned(),
         };
         let message = format!("{text:?} can never match: {subject} {form}");
         Err(self.error(literal, message))
     }
 
-    fn membership(&self, value_node: &Node, list: &Node) -> Typed {
+    fn membership(&self, value_node: &Node, list: &Node) -> TypedResult {
         let elements = match (&list.expr, identifier(list)) {
             (_, Some("seals")) => return self.unary(UnaryOp::InSeals, value_node, "`in seals`"),
             (_, Some("bills")) => return self.in_bills(value_node),
             (_, Some("findings")) => return Ok((Expr::Finding(self.finding(value_node)?), Type::Bool)),
-            (_, Some(other)) => return Err(self.error(list, self.bare_name(other))),
+            (_, Some(other)) => return Err(self.error(list, self.bare_name_message(other))),
             (Cel::List(list), _) if !list.elements.is_empty() => &list.elements,
             (Cel::List(_), _) => return Err(self.error(list, "the list is empty, so nothing can match")),
             _ => {
@@ -304,13 +313,13 @@ impl Translator<'_> {
                 return Err(self.error(list, message));
             }
         };
-        let (value, wanted) = self.expr(value_node)?;
+        let (value, expected) = self.expr(value_node)?;
         let (mut ints, mut strings) = (Vec::new(), Vec::new());
         for element in elements {
             match self.expr(element)? {
-                (_, found) if found != wanted => {
-                    let hint = quoting_hint([wanted, found], found);
-                    let message = format!("`in` cannot compare {wanted} with {found}{hint}");
+                (_, found) if found != expected => {
+                    let hint = quoting_hint([expected, found], found);
+                    let message = format!("`in` cannot compare {expected} with {found}{hint}");
                     return Err(self.error(element, message));
                 }
                 (Expr::Int(number), _) => ints.push(number),
@@ -321,14 +330,14 @@ impl Translator<'_> {
                 _ => return Err(self.error(element, "a list can hold only integer or string literals")),
             }
         }
-        let expr = match wanted {
-            Type::Int => Expr::InInts(Box::new(value), ascending(ints)),
-            _ => Expr::InStrings(Box::new(value), ascending(strings)),
+        let expr = match expected {
+            Type::Int => Expr::InInts(Box::new(value), sorted_unique(ints)),
+            _ => Expr::InStrings(Box::new(value), sorted_unique(strings)),
         };
         Ok((expr, Type::Bool))
     }
 
-    fn in_bills(&self, node: &Node) -> Typed {
+    fn in_bills(&self, node: &Node) -> TypedResult {
         if let Cel::Literal(LiteralValue::String(text)) = &node.expr
             && let Err(invalid) = BillNo::new(text.inner())
         {
@@ -356,7 +365,7 @@ impl Translator<'_> {
     }
 
     /// The parser expands `exists` into the step `@result || predicate`, and `all` into `@result && predicate`.
-    fn goods_loop(&self, node: &Node, comprehension: &ComprehensionExpr) -> Typed {
+    fn goods_loop(&self, node: &Node, comprehension: &ComprehensionExpr) -> TypedResult {
         let step = match &comprehension.loop_step.expr {
             Cel::Call(step) if comprehension.iter_var2.is_none() => (step.func_name.as_str(), step.args.as_slice()),
             _ => ("", [].as_slice()),
@@ -372,7 +381,7 @@ impl Translator<'_> {
         }
         match identifier(range) {
             Some("goods") => {}
-            Some(other) => return Err(self.error(range, self.bare_name(other))),
+            Some(other) => return Err(self.error(range, self.bare_name_message(other))),
             None => return Err(self.error(range, "`exists` and `all` can only loop over `goods`")),
         }
         let variable = comprehension.iter_var.as_str();
@@ -383,7 +392,7 @@ impl Translator<'_> {
             variable: Some(variable),
             ..*self
         };
-        let predicate = inner.typed(predicate, Type::Bool, "a loop over the goods")?;
+        let predicate = inner.expr_of_type(predicate, Type::Bool, "a loop over the goods")?;
         Ok((Expr::Goods(quantifier, Box::new(predicate)), Type::Bool))
     }
 }
@@ -395,7 +404,7 @@ fn identifier(node: &Node) -> Option<&str> {
     }
 }
 
-fn ascending<T: Ord>(mut list: Vec<T>) -> Vec<T> {
+fn sorted_unique<T: Ord>(mut list: Vec<T>) -> Vec<T> {
     list.sort_unstable();
     list.dedup();
     list

@@ -137,20 +137,20 @@ impl Masses {
         let findings = &mut measured.evidence.findings;
         // The maximum mass rating applies to a single container, and an unidentified truck may carry two.
         if is_shared || is_placeholder(subject.declared.equipment) {
-            findings.retain(|noted| noted.finding.code != FindingCode::MassOverRating);
+            findings.retain(|item| item.finding.code != FindingCode::MassOverRating);
         }
-        for noted in findings.iter_mut().filter(|_| is_shared) {
-            let detail = match noted.finding.code {
+        for item in findings.iter_mut().filter(|_| is_shared) {
+            let detail = match item.finding.code {
                 FindingCode::MassUnknown => format!(
                     "{} containers were weighed together, and their declared total is unknown",
                     subject.containers
                 ),
                 FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
-                    format!("both containers together: {}", noted.finding.detail)
+                    format!("both containers together: {}", item.finding.detail)
                 }
                 _ => continue,
             };
-            noted.finding = Finding::new(noted.finding.code, "gross_mass_g", detail);
+            item.finding = Finding::new(item.finding.code, "gross_mass_g", detail);
         }
         Some(measured)
     }
@@ -198,11 +198,11 @@ impl Markings {
     /// Selects the numbers that could belong to `subject`. The number of another container on the same trailer does not
     /// count as a mismatch.
     fn recognition(&self, subject: &Subject<'_>) -> Recognition {
-        let own = subject.declared.equipment;
+        let expected = subject.declared.equipment;
         let mut numbers = self.numbers.clone();
-        if numbers.iter().any(|number| number == own.as_str()) {
-            numbers = vec![own.as_str().to_owned()];
-        } else if is_placeholder(own) || numbers.len() < usize::from(subject.containers) {
+        if numbers.iter().any(|number| number == expected.as_str()) {
+            numbers = vec![expected.as_str().to_owned()];
+        } else if is_placeholder(expected) || numbers.len() < usize::from(subject.containers) {
             numbers.clear();
         } else if let Some(neighbour) = subject.neighbour {
             numbers.retain(|number| number != neighbour.equipment.as_str());

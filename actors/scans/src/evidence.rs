@@ -24,7 +24,7 @@ pub fn sensor_evidence(
     at: Timestamp,
 ) -> Option<Evidence> {
     let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
-    let mut known = Trajectory::default();
+    let mut trajectory = Trajectory::default();
     let mut last = SampleNo(0);
     for (sample, content) in readings {
         let content = content.borrow();
@@ -32,25 +32,25 @@ pub fn sensor_evidence(
             document
                 .findings
                 .iter()
-                .for_each(|finding| known.note(last, finding.clone()));
+                .for_each(|finding| trajectory.note(last, finding.clone()));
         } else if content.precedes_pass() {
             interpreter.take_prelude(content);
         } else {
             last = sample;
             if let Some(next) = interpreter.push(content, declared) {
-                known.learn(sample, next, Ability::Clear);
+                trajectory.record(sample, next, Ability::Clear);
             }
         }
     }
-    if let Some(whole) = interpreter.finish(declared) {
-        known.learn(last, whole, Ability::Clear);
+    if let Some(final_result) = interpreter.finish(declared) {
+        trajectory.record(last, final_result, Ability::Clear);
     }
-    evidence_of(&known, modality, interpreter.version(), at)
+    evidence_of(&trajectory, modality, interpreter.version(), at)
 }
 
 /// Converts a trajectory to evidence that has no stored readings. Returns `None` if the trajectory is empty.
-pub fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
-    known.latest()?;
+pub fn evidence_of(trajectory: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
+    trajectory.latest()?;
     let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());
     Some(Evidence {
         modality,
@@ -66,7 +66,7 @@ pub fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Ti
         score: None,
         gases: Vec::new(),
         captured_at: at,
-        findings: known.findings().to_vec(),
-        steps: known.steps().to_vec(),
+        findings: trajectory.findings().to_vec(),
+        steps: trajectory.steps().to_vec(),
     })
 }

@@ -14,7 +14,7 @@ const STRIP_COLUMNS: u32 = 75;
 
 /// Feeds an image to a new interpreter, assuming that it shows a vehicle of 17 by 4.4 m. Bypasses `scan_file`, which
 /// has its own golden tests.
-fn interpreter_of(file: &Path) -> RadiographyInterpreter {
+fn interpret_file(file: &Path) -> RadiographyInterpreter {
     let image = &image::open(file).unwrap().into_luma8();
     let (length, height) = image.dimensions();
     let mut interpreter = RadiographyInterpreter::new();
@@ -46,7 +46,7 @@ fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
     let model: ImageModel = from_bytes(include_bytes!("../../../cluster-config/models/images.model")).unwrap();
     let (learned, manifest) = (ImageWeighing::Learned(model.into()), &Manifest::default());
     let results = files.into_iter().map(|file| {
-        let interpreter = interpreter_of(&file);
+        let interpreter = interpret_file(&file);
         let (outline, mass) = (interpreter.outline(manifest).unwrap(), interpreter.goods_kg(manifest));
         let (candidates, by_rules) = (
             interpreter.candidates(manifest, &|_| true),
@@ -69,8 +69,8 @@ fn the_results_for_the_sample_image_are_unchanged() {
 
 #[test]
 fn the_results_for_real_scans_are_unchanged() {
-    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
-    let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {
+    let dir = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
+    let Ok(labels) = std::fs::read_to_string(dir.join("labels.csv")) else {
         Missing::OutsideData.skip("scans/labels.csv");
         return;
     };
@@ -80,7 +80,7 @@ fn the_results_for_real_scans_are_unchanged() {
         .step_by(40)
         .filter_map(|row| row.split(',').next());
     assert_eq!(
-        digest_of_results(names.map(|name| folder.join(name))),
+        digest_of_results(names.map(|name| dir.join(name))),
         "a1b5db04297891049602238a674fdb766ce45578551d4b0a25947015395b9265"
     );
 }

@@ -4,7 +4,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 /// Above this mean, the Poisson distribution is approximated by a normal distribution.
-const NORMAL_ABOVE: f64 = 200.0;
+const NORMAL_APPROXIMATION_THRESHOLD: f64 = 200.0;
 
 /// A stream of random values.
 #[derive(Debug, Clone)]
@@ -51,12 +51,12 @@ impl Noise {
 
     /// Samples a Poisson distribution by inversion, or by normal approximation for large means.
     pub fn poisson(&mut self, mean: f64) -> f64 {
-        if mean > NORMAL_ABOVE {
+        if mean > NORMAL_APPROXIMATION_THRESHOLD {
             return libm::round(mean + self.normal() * libm::sqrt(mean)).max(0.0);
         }
-        let (mut count, mut term, dice) = (0.0, libm::exp(-mean), self.unit());
+        let (mut count, mut term, uniform) = (0.0, libm::exp(-mean), self.unit());
         let mut sum = term;
-        while sum < dice && term > 1e-300 {
+        while sum < uniform && term > 1e-300 {
             count += 1.0;
             term *= mean / count;
             sum += term;
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_have_the_mean_and_the_variance_of_a_poisson_distribution() {
+    fn poisson_samples_have_expected_mean_and_variance() {
         for mean in [0.0, 0.3, 12.0, 180.0, 900.0] {
             let mut noise = Noise::new(5, 1);
             let counts: Vec<f64> = (0..20_000).map(|_| noise.poisson(mean)).collect();

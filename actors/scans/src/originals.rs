@@ -7,7 +7,7 @@ mod views;
 use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{Declared, Trajectory, n42};
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
+use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::id::SampleNo;
@@ -21,12 +21,12 @@ pub use self::recipe::{Derivation, ImageRecipe};
 pub use self::views::{ViewFinder, find_views};
 use crate::device_file::{self, DeviceFile};
 use crate::recording::{Background, Recording};
-use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, is_partial, two_pages};
+use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, is_partial, split_two_pages};
 pub use crate::subject::{Measured, Subject};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
 /// A container of at least this length cannot share a trailer.
-const LONG_MM: f64 = 9_000.0;
+const LONG_CONTAINER_MM: f64 = 9_000.0;
 
 /// Per-file results, computed lazily because an image's readings are large.
 type Results<'a> = Box<dyn Iterator<Item = (Measured, Option<Derivation>)> + 'a>;
@@ -82,8 +82,11 @@ pub fn shrink_image(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<
 /// start time with a time zone.
 pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
     let samples = n42::read(bytes).ok()?.samples.into_iter();
-    let of_pass = samples.filter(|one| matches!(one.class, SampleClass::Foreground | SampleClass::Unspecified));
-    of_pass.filter_map(|one| u64::try_from(one.start_ms?).ok()).min()
+    let pass_samples =
+        samples.filter(|sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified));
+    pass_samples
+        .filter_map(|sample| u64::try_from(sample.start_ms?).ok())
+        .min()
 }
 
 impl Originals {
@@ -92,52 +95,57 @@ impl Originals {
     /// If any image is defective or unreadable, the X-ray evidence is marked as shielded: it can raise suspicion, but
     /// cannot count as a clean scan.
     pub fn read(files: &[(usize, FileKind, &[u8])], setup: Setup) -> Self {
-        let mut read = Self {
+        let mut originals = Self {
             setup,
             images: Vec::new(),
             passes: Vec::new(),
             device_files: Vec::new(),
             findings: Vec::new(),
         };
-        let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
-        read.read_images(files);
+        let files_of_kind = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
+        originals.read_images(files);
         let mut background = None;
-        for &(at, _, bytes) in of(FileKind::Background) {
-            background = read
-                .noted(at, Background::read(bytes))
-                .map(|one| (at, one))
+        for &(index, _, bytes) in files_of_kind(FileKind::Background) {
+            background = originals
+                .ok_or_add_finding(index, Background::read(bytes))
+                .map(|decoded| (index, decoded))
                 .or(background);
         }
-        for &(at, _, bytes) in of(FileKind::Portal) {
-            let Some(pass) = read.noted(at, Recording::read(bytes)) else {
+        for &(index, _, bytes) in files_of_kind(FileKind::Portal) {
+            let Some(pass) = originals.ok_or_add_finding(index, Recording::read(bytes)) else {
                 continue;
             };
-            let against = background.clone().map(|(at, one)| (at, pass.clone().against(one)));
-            let against = against.and_then(|(at, result)| read.noted(at, result));
-            read.passes.push(against.unwrap_or(pass));
+            let with_background = background
+                .clone()
+                .map(|(index, decoded)| (index, pass.clone().with_background(decoded)));
+            let with_background =
+                with_background.and_then(|(index, result)| originals.ok_or_add_finding(index, result));
+            originals.passes.push(with_background.unwrap_or(pass));
         }
-        for &(at, kind, bytes) in of(FileKind::Weighing).chain(of(FileKind::Recognition)) {
-            let file = read.noted(at, device_file::read(kind, bytes));
-            read.device_files.extend(file);
+        for &(index, kind, bytes) in files_of_kind(FileKind::Weighing).chain(files_of_kind(FileKind::Recognition)) {
+            let file = originals.ok_or_add_finding(index, device_file::read(kind, bytes));
+            originals.device_files.extend(file);
         }
-        read
+        originals
     }
 
     fn read_images(&mut self, files: &[(usize, FileKind, &[u8])]) {
-        let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
+        let files_of_kind = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
         let (mut budget, mut sources) = (DecodeBudget::default(), Vec::new());
-        for &(at, _, bytes) in of(FileKind::Image) {
-            let image = budget.charge(bytes).and_then(|()| self.image(at, bytes));
-            if let Some(image) = self.noted(at, image) {
-                self.noted(at, image.defect().map_or(Ok(()), Err));
+        for &(index, _, bytes) in files_of_kind(FileKind::Image) {
+            let image = budget.charge(bytes).and_then(|()| self.decode_image(index, bytes));
+            if let Some(image) = self.ok_or_add_finding(index, image) {
+                self.ok_or_add_finding(index, image.defect().map_or(Ok(()), Err));
                 self.images.push(image);
                 sources.push(bytes);
             }
         }
         let mut failure = self.findings.first().cloned();
-        for &(at, _, bytes) in of(FileKind::LowEnergyImage) {
-            let paired = budget.charge(bytes).and_then(|()| self.pair(at, bytes));
-            if self.noted(at, paired).is_none() && self.setup.low_endpoint_kev.is_some() {
+        for &(index, _, bytes) in files_of_kind(FileKind::LowEnergyImage) {
+            let paired = budget
+                .charge(bytes)
+                .and_then(|()| self.attach_low_energy_image(index, bytes));
+            if self.ok_or_add_finding(index, paired).is_none() && self.setup.low_endpoint_kev.is_some() {
                 failure = failure.or_else(|| self.findings.last().cloned());
             }
         }
@@ -156,16 +164,16 @@ impl Originals {
         }
     }
 
-    fn noted<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
+    fn ok_or_add_finding<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
         let field = format!("file {}", position + 1);
-        let note = |why: String| {
+        let add_finding = |detail: String| {
             self.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, field, why))
+                .push(Finding::new(FindingCode::ScanUnreadable, field, detail))
         };
-        result.map_err(|error| error.to_string()).map_err(note).ok()
+        result.map_err(|error| error.to_string()).map_err(add_finding).ok()
     }
 
-    fn image(&self, position: usize, bytes: &[u8]) -> Result<Image, String> {
+    fn decode_image(&self, position: usize, bytes: &[u8]) -> Result<Image, String> {
         let (scan, low) =
             read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_string())?;
         let outlines = OutlineCache::default();
@@ -185,7 +193,7 @@ impl Originals {
         })
     }
 
-    fn pair(&mut self, position: usize, bytes: &[u8]) -> Result<(), String> {
+    fn attach_low_energy_image(&mut self, position: usize, bytes: &[u8]) -> Result<(), String> {
         if self.setup.low_endpoint_kev.is_none() {
             return Err("the energy of the low beam is not configured; set energies_mev for this scanner".to_owned());
         }
@@ -198,11 +206,11 @@ impl Originals {
             Some(image) if image.defect().is_some() => {}
             Some(Image {
                 scan,
-                low: place @ None,
+                low: slot @ None,
                 files,
                 ..
             }) if (scan.width, scan.height) == (low.width, low.height) => {
-                *place = Some(low);
+                *slot = Some(low);
                 files.push(position);
             }
             _ => return Err("the low-energy image has no high-energy image of the same size".to_owned()),
@@ -223,7 +231,7 @@ impl Originals {
     /// Returns the fingerprint of the first image or, if there is no image, of the first portal pass.
     pub fn fingerprint(&self) -> Option<Fingerprint> {
         match self.images.first() {
-            Some(image) => Some(fingerprint::of(&image.scan)),
+            Some(image) => Some(fingerprint::compute(&image.scan)),
             None => Some(fingerprint::exact(self.passes.first()?.documents.last()?.digest)),
         }
     }
@@ -241,7 +249,7 @@ impl Originals {
     pub fn containers_shown(&self) -> usize {
         self.images
             .first()
-            .map_or(0, |image| image.scan.containers(&image.outlines))
+            .map_or(0, |image| image.scan.container_count(&image.outlines))
     }
 
     /// Marks the container order as unknown, for example when the record lists fewer containers than the image shows.
@@ -264,7 +272,7 @@ impl Originals {
     /// Like [`Self::measure`], but also returns a derivation for an intact image, so that its readings can be
     /// recomputed instead of stored.
     pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
-        let severity = |(one, _): &(Measured, _)| subject.severity(&one.evidence);
+        let severity = |(measured, _): &(Measured, _)| subject.severity(&measured.evidence);
         let by_sensor = self.measure_each_file(subject).into_iter();
         by_sensor.filter_map(|results| results.max_by_key(severity)).collect()
     }
@@ -291,7 +299,7 @@ impl Originals {
             .iter()
             .filter_map(|file| Some((file.measure(subject)?, None)));
         let (weighings, numbers) =
-            others.partition::<Vec<_>, _>(|(one, _)| one.evidence.modality == Modality::Weighbridge);
+            others.partition::<Vec<_>, _>(|(result, _)| result.evidence.modality == Modality::Weighbridge);
         [
             Box::new(images),
             Box::new(passes),
@@ -308,9 +316,10 @@ impl Originals {
         subject: &Subject<'a>,
         neighbour: Declared<'a>,
     ) -> Option<Measured> {
-        let has =
-            |one: &Measured, code: FindingCode| one.evidence.findings.iter().any(|noted| noted.finding.code == code);
-        if alone.evidence.modality != Modality::Weighbridge || !has(alone, FindingCode::MassOverDeclared) {
+        let has_finding = |result: &Measured, code: FindingCode| {
+            result.evidence.findings.iter().any(|item| item.finding.code == code)
+        };
+        if alone.evidence.modality != Modality::Weighbridge || !has_finding(alone, FindingCode::MassOverDeclared) {
             return None;
         }
         let both = Subject {
@@ -320,27 +329,29 @@ impl Originals {
         };
         let measured = self.device_files.iter().filter_map(|file| file.measure(&both));
         let together = measured
-            .filter(|one| one.evidence.modality == Modality::Weighbridge)
-            .max_by_key(|one| both.severity(&one.evidence))?;
-        let misfits = [
+            .filter(|result| result.evidence.modality == Modality::Weighbridge)
+            .max_by_key(|result| both.severity(&result.evidence))?;
+        let mismatch_codes = [
             FindingCode::MassOverDeclared,
             FindingCode::MassUnderDeclared,
             FindingCode::MassUnknown,
         ];
-        misfits
+        mismatch_codes
             .into_iter()
-            .all(|code| !has(&together, code))
+            .all(|code| !has_finding(&together, code))
             .then_some(together)
     }
 
     fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<(Measured, ImageRecipe)> {
         let size_type = subject.declared.manifest.size_type.as_str();
-        let judged =
+        let interpret =
             |readings: &[ReadingContent], declared| subject.evidence(Modality::Radiography, readings, declared);
-        let mut recipe = ImageRecipe::whole(image, self.setup);
+        let mut recipe = ImageRecipe::for_whole_image(image, self.setup);
 
         // The post in the middle of a long container can look like the gap between two short containers.
-        let is_long = SizeType(size_type).length_mm().is_some_and(|mm| mm >= LONG_MM);
+        let is_long = SizeType(size_type)
+            .length_mm()
+            .is_some_and(|mm| mm >= LONG_CONTAINER_MM);
         let is_alone = subject.containers == 1 || (subject.containers == 2 && is_long);
         if is_alone && !size_type.is_empty() {
             let declared = image.scan.usable_pitch(&self.geometry(size_type), &image.outlines);
@@ -349,45 +360,48 @@ impl Originals {
         let whole = recipe.strips(&image.scan, image.low.as_ref()).ok()?;
         if is_alone {
             let readings = recipe.readings(whole);
-            let evidence = judged(&readings, subject.declared)?;
+            let evidence = interpret(&readings, subject.declared)?;
             return Some((Measured { evidence, readings }, recipe));
         }
-        let Some(parts) = trailer::parts(&whole).filter(|_| subject.containers == 2) else {
+        let Some(parts) = trailer::container_columns(&whole).filter(|_| subject.containers == 2) else {
             let undeclared = Declared {
                 manifest: &Manifest::default(),
                 ..subject.declared
             };
             let readings = recipe.readings(whole);
-            let mut evidence = judged(&readings, undeclared)?;
+            let mut evidence = interpret(&readings, undeclared)?;
             evidence
                 .steps
                 .iter_mut()
                 .for_each(|step| step.ability = Ability::Shielded);
-            let why = format!("its {} containers could not be told apart", subject.containers);
-            let evidence = shared(evidence, why);
+            let detail = format!("its {} containers could not be told apart", subject.containers);
+            let evidence = with_shared_image_finding(evidence, detail);
             return Some((Measured { evidence, readings }, recipe));
         };
         if self.setup.order != Order::Unknown {
             let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
             recipe.columns = parts[usize::from(is_right)].clone();
             let readings = recipe.readings(whole);
-            let why = format!("this container is the {} one", if is_right { "right" } else { "left" });
-            let evidence = shared(judged(&readings, subject.declared)?, why);
+            let detail = format!("this container is the {} one", if is_right { "right" } else { "left" });
+            let evidence = with_shared_image_finding(interpret(&readings, subject.declared)?, detail);
             return Some((Measured { evidence, readings }, recipe));
         }
         // The order is unknown, so try both assignments of image parts to manifests and take the less suspicious
         // assignment. Its more suspicious part applies to both containers.
-        let parts = parts.map(|columns| recipe.readings(trailer::only(whole.clone(), &columns)));
+        let parts = parts.map(|columns| recipe.readings(trailer::mask_outside(whole.clone(), &columns)));
         let severity = |evidence: &Evidence| subject.severity(evidence);
-        let worse = |own: usize| {
+        let worse_part = |subject_part: usize| {
             let other = subject.neighbour.unwrap_or(subject.declared);
-            let both = [judged(&parts[1 - own], other)?, judged(&parts[own], subject.declared)?];
+            let both = [
+                interpret(&parts[1 - subject_part], other)?,
+                interpret(&parts[subject_part], subject.declared)?,
+            ];
             both.into_iter().max_by_key(severity)
         };
         let orders = 0..if subject.neighbour.is_some() { 2 } else { 1 };
-        let evidence = orders.filter_map(worse).min_by_key(severity)?;
-        let why = "their order is unknown, so the more suspicious part counts for both".to_owned();
-        let (evidence, readings) = (shared(evidence, why), recipe.readings(whole));
+        let evidence = orders.filter_map(worse_part).min_by_key(severity)?;
+        let detail = "their order is unknown, so the more suspicious part counts for both".to_owned();
+        let (evidence, readings) = (with_shared_image_finding(evidence, detail), recipe.readings(whole));
         Some((Measured { evidence, readings }, recipe))
     }
 }
@@ -399,13 +413,13 @@ fn read_energies(
     low_endpoint_kev: Option<u32>,
     read: fn(&[u8]) -> Result<Scan, ScanError>,
 ) -> Result<(Scan, Option<Scan>), ScanError> {
-    let Some([first, second]) = low_endpoint_kev.and_then(|_| two_pages(bytes)) else {
+    let Some([first, second]) = low_endpoint_kev.and_then(|_| split_two_pages(bytes)) else {
         return Ok((read(bytes)?, None));
     };
     let (mut high, mut low) = (read(&first)?, read(&second)?);
     // The darker page is the low-energy page, because steel and cargo attenuate that beam more.
-    let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
-    if light(&high) < light(&low) {
+    let brightness = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
+    if brightness(&high) < brightness(&low) {
         std::mem::swap(&mut high, &mut low);
     }
     if (high.width, high.height) != (low.width, low.height) {
@@ -414,11 +428,11 @@ fn read_energies(
     Ok((high, Some(low)))
 }
 
-fn shared(mut evidence: Evidence, detail: String) -> Evidence {
+fn with_shared_image_finding(mut evidence: Evidence, detail: String) -> Evidence {
     let finding = Finding::new(FindingCode::SharedImage, "image", detail);
     if evidence.findings.len() < EVIDENCE_FINDINGS_MAX {
         let sample = SampleNo(0);
-        evidence.findings.insert(0, Noted { sample, finding });
+        evidence.findings.insert(0, SampleFinding { sample, finding });
     }
     evidence
 }
@@ -431,7 +445,7 @@ impl Subject<'_> {
     /// Returns a sort key that orders evidence by tier, then by ability (clear, degraded, shielded), then by highest
     /// weight.
     fn severity(&self, evidence: &Evidence) -> (Tier, Option<(Ability, Option<i32>)>) {
-        let unrequired = Policy {
+        let without_requirements = Policy {
             required: Vec::new(),
             ..self.policy.clone()
         };
@@ -446,7 +460,7 @@ impl Subject<'_> {
         let total = evidence
             .total()
             .map(|step| (step.ability, step.weights.0.into_iter().max()));
-        (FusionRule::AllEvidence.judge(&unrequired, &case).tier, total)
+        (FusionRule::AllEvidence.judge(&without_requirements, &case).tier, total)
     }
 }
 

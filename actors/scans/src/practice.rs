@@ -10,16 +10,16 @@ use crate::noise::Noise;
 use crate::projection::{Canvas, Imprint, Shape, read};
 
 /// The share of exercises that have an object.
-const WITH_OBJECT: f64 = 0.75;
+const OBJECT_PROBABILITY: f64 = 0.75;
 /// The number of positions to try when looking for one where the object is visible.
-const TRIES: usize = 6;
+const PLACEMENT_ATTEMPTS: usize = 6;
 /// The mean increase in apparent areal mass at which an object counts as visible, in g/cm². This reduces the signal by
 /// about a quarter.
-const VISIBLE: f32 = 8.0;
+const MIN_VISIBLE_AREAL_MASS: f32 = 8.0;
 /// The full width or height of an image in `ImageMark` coordinates.
-const WHOLE: u64 = 10_000;
+const MARK_SCALE: u64 = 10_000;
 /// `(multiple of the object's area, divisor of the image's area)`. A mark may cover the larger of the two areas.
-const LOOSE: (u64, u64) = (6, 50);
+const MARK_AREA_LIMITS: (u64, u64) = (6, 50);
 
 /// A practice image and its solution.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,15 +41,15 @@ impl Exercise {
         let shape = Shape::TESTING[(noise.unit() * Shape::TESTING.len() as f64) as usize];
         // Require a visible placement even if the exercise will have no object. Otherwise a dark load would reveal the
         // answer.
-        let (projected, imprint) = (0..TRIES).find_map(|_| {
+        let (projected, imprint) = (0..PLACEMENT_ATTEMPTS).find_map(|_| {
             let (mut copy, place) = (strips.clone(), canvas.place_in_load(noise));
             let imprint = canvas.add(&mut copy, shape, place, noise).filter(is_visible)?;
             Some((copy, imprint))
         })?;
-        if !noise.chance(WITH_OBJECT) {
+        if !noise.chance(OBJECT_PROBABILITY) {
             return Some(Self { strips, object: None });
         }
-        let [left, top, right, bottom] = imprint.bounds.map(|pixel| u64::from(pixel) * WHOLE);
+        let [left, top, right, bottom] = imprint.bounds.map(|pixel| u64::from(pixel) * MARK_SCALE);
         let mark = ImageMark {
             view: Modality::Radiography,
             left: (left / u64::from(width)) as u32,
@@ -66,24 +66,30 @@ impl Exercise {
     /// Returns whether `mark` hits the object: the overlap must exceed a third of the smaller rectangle, and the mark
     /// must not be much larger than the object.
     pub fn is_hit_by(&self, mark: &ImageMark) -> bool {
-        let area =
-            |of: &ImageMark| u64::from(of.right.saturating_sub(of.left)) * u64::from(of.bottom.saturating_sub(of.top));
+        let area = |rect: &ImageMark| {
+            u64::from(rect.right.saturating_sub(rect.left)) * u64::from(rect.bottom.saturating_sub(rect.top))
+        };
         self.object.is_some_and(|(_, object)| {
-            let shared = area(&ImageMark {
+            let overlap = area(&ImageMark {
                 left: mark.left.max(object.left),
                 top: mark.top.max(object.top),
                 right: mark.right.min(object.right),
                 bottom: mark.bottom.min(object.bottom),
                 ..object
             });
-            let largest = (LOOSE.0 * area(&object)).max(WHOLE * WHOLE / LOOSE.1);
-            3 * shared > area(mark).min(area(&object)) && area(mark) <= largest
+            let max_area = (MARK_AREA_LIMITS.0 * area(&object)).max(MARK_SCALE * MARK_SCALE / MARK_AREA_LIMITS.1);
+            3 * overlap > area(mark).min(area(&object)) && area(mark) <= max_area
         })
     }
 }
 
 fn is_visible(imprint: &Imprint) -> bool {
-    imprint.pixels.iter().map(|(_, shown)| shown).sum::<f32>() >= VISIBLE * imprint.pixels.len() as f32
+    imprint
+        .pixels
+        .iter()
+        .map(|(_, apparent_mass)| apparent_mass)
+        .sum::<f32>()
+        >= MIN_VISIBLE_AREAL_MASS * imprint.pixels.len() as f32
 }
 
 #[cfg(test)]
@@ -94,7 +100,7 @@ mod tests {
 
     const SIZE: (u32, u32) = (300, 130);
 
-    fn load(level: u16) -> Vec<ImageStrip> {
+    fn uniform_scan(level: u16) -> Vec<ImageStrip> {
         let noise = &mut Noise::new(1, 1);
         let pixels = (0..SIZE.0 * SIZE.1).map(|_| (f64::from(level) * (1.0 + 0.01 * noise.normal())) as u16);
         vec![ImageStrip {
@@ -114,13 +120,13 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_is_where_the_image_darkened_and_some_images_stay_as_they_are() {
-        let (honest, manifest, mut untouched) = (load(20_000), Manifest::default(), 0);
+    fn solution_covers_darkest_pixel_and_some_exercises_have_no_object() {
+        let (original, manifest, mut untouched) = (uniform_scan(20_000), Manifest::default(), 0);
         for seed in 0..24 {
-            let exercise = Exercise::new(honest.clone(), &manifest, seed).unwrap();
-            assert!(Exercise::new(honest.clone(), &manifest, seed).unwrap() == exercise);
+            let exercise = Exercise::new(original.clone(), &manifest, seed).unwrap();
+            assert!(Exercise::new(original.clone(), &manifest, seed).unwrap() == exercise);
             let Some((_, object)) = exercise.object else {
-                assert!(exercise.strips == honest);
+                assert!(exercise.strips == original);
                 untouched += 1;
                 continue;
             };
@@ -132,12 +138,12 @@ mod tests {
     }
 
     #[test]
-    fn a_load_that_the_beam_does_not_penetrate_is_no_exercise() {
-        assert!((0..8).all(|seed| Exercise::new(load(2), &Manifest::default(), seed).is_none()));
+    fn opaque_load_yields_no_exercise() {
+        assert!((0..8).all(|seed| Exercise::new(uniform_scan(2), &Manifest::default(), seed).is_none()));
     }
 
     #[test]
-    fn a_mark_counts_on_the_object_but_not_beside_it_or_around_the_load() {
+    fn mark_must_overlap_object_and_not_be_too_large() {
         let mark = |[left, top, right, bottom]: [u32; 4]| ImageMark {
             view: Modality::Radiography,
             left,

@@ -23,9 +23,9 @@ const MARGIN_M: (f64, f64) = (0.5, 0.25);
 /// A region with a lower transmission is considered to contain goods.
 const GOODS_TRANSMISSION: f64 = 0.6;
 /// The number of random positions to check for goods before placing the object on the floor.
-const TRIES: usize = 40;
+const PLACEMENT_ATTEMPTS: usize = 40;
 /// A pixel is part of the object if it has at least this fraction of the object's peak areal mass.
-const OBJECT_SHARE: f32 = 0.2;
+const OBJECT_MASK_THRESHOLD: f32 = 0.2;
 
 /// A scan with a projected object.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,7 +66,7 @@ pub struct Canvas<'a> {
     /// The width and height of a pixel, in metres.
     pitch: (f64, f64),
     /// The regions where an object's centre may be placed, as `[left, top, right, bottom]` in pixels.
-    spaces: Vec<[f64; 4]>,
+    regions: Vec<[f64; 4]>,
     /// One noise model per beam energy.
     grains: Vec<Grain>,
 }
@@ -82,10 +82,10 @@ pub struct Imprint {
 impl<'a> Canvas<'a> {
     /// Prepares a scan for projection. Returns `None` if the container's position is neither detected in the image nor
     /// reported by the scanner, or if the strips do not form a single image.
-    pub fn of(strips: &'a [ImageStrip], seen: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
-        let first = strips.first().filter(|_| seen.took_all_strips())?;
+    pub fn of(strips: &'a [ImageStrip], interpreter: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
+        let first = strips.first().filter(|_| interpreter.took_all_strips())?;
         let pitch = (f64::from(first.column_um) / 1e6, f64::from(first.row_um) / 1e6);
-        let boxes: Vec<Bounds> = match seen.outline(manifest) {
+        let boxes: Vec<Bounds> = match interpreter.outline(manifest) {
             Some(outline) => {
                 let inner = |[a, b, c, d]: &[(u32, u32); 4]| [a.0.max(d.0), a.1.max(b.1), b.0.min(c.0), c.1.min(d.1)];
                 outline.boxes.iter().map(inner).collect()
@@ -96,33 +96,35 @@ impl<'a> Canvas<'a> {
                 vec![[first.first_column, rows.first, end, rows.end]]
             }
         };
-        let (along, down) = (MARGIN_M.0 / pitch.0, MARGIN_M.1 / pitch.1);
-        let spaces = boxes.iter().map(|bounds| {
+        let (margin_x, margin_y) = (MARGIN_M.0 / pitch.0, MARGIN_M.1 / pitch.1);
+        let regions = boxes.iter().map(|bounds| {
             let [left, top, right, bottom] = bounds.map(f64::from);
-            [left + along, top + down, right - along, bottom - down]
+            [left + margin_x, top + margin_y, right - margin_x, bottom - margin_y]
         });
-        let spaces: Vec<[f64; 4]> = spaces.filter(|at| at[0] < at[2] && at[1] < at[3]).collect();
-        (!spaces.is_empty()).then(|| Self {
+        let regions: Vec<[f64; 4]> = regions.filter(|at| at[0] < at[2] && at[1] < at[3]).collect();
+        (!regions.is_empty()).then(|| Self {
             strips,
             pitch,
-            spaces,
-            grains: (0..first.energies.len()).map(|at| Grain::of(strips, at)).collect(),
+            regions,
+            grains: (0..first.energies.len())
+                .map(|at| Grain::estimate(strips, at))
+                .collect(),
         })
     }
 
     /// Returns the length of the cargo space, in metres.
     pub fn length_m(&self) -> f64 {
-        let lengths = self.spaces.iter().map(|space| (space[2] - space[0]) * self.pitch.0);
+        let lengths = self.regions.iter().map(|region| (region[2] - region[0]) * self.pitch.0);
         lengths.sum()
     }
 
-    fn space(&self, noise: &mut Noise) -> [f64; 4] {
-        self.spaces[(noise.unit() * self.spaces.len() as f64) as usize]
+    fn random_region(&self, noise: &mut Noise) -> [f64; 4] {
+        self.regions[(noise.unit() * self.regions.len() as f64) as usize]
     }
 
     /// Returns a random position in the cargo space, in pixels.
     pub fn place(&self, noise: &mut Noise) -> (f64, f64) {
-        let [left, top, right, bottom] = self.space(noise);
+        let [left, top, right, bottom] = self.random_region(noise);
         (
             left + noise.unit() * (right - left),
             top + noise.unit() * (bottom - top),
@@ -132,25 +134,32 @@ impl<'a> Canvas<'a> {
     /// Returns a random position within the goods, or on the floor if the container is nearly empty.
     pub fn place_in_load(&self, noise: &mut Noise) -> (f64, f64) {
         let in_goods = |(column, row): &(f64, f64)| {
-            let around = [(-0.09, -0.09), (0.09, -0.09), (-0.09, 0.09), (0.09, 0.09)];
-            let at = |(x, y): (f64, f64)| self.transmission(column + x / self.pitch.0, row + y / self.pitch.1);
-            around.into_iter().map(at).sum::<f64>() < 4.0 * GOODS_TRANSMISSION
+            let offsets_m = [(-0.09, -0.09), (0.09, -0.09), (-0.09, 0.09), (0.09, 0.09)];
+            let transmission_at =
+                |(x, y): (f64, f64)| self.transmission(column + x / self.pitch.0, row + y / self.pitch.1);
+            offsets_m.into_iter().map(transmission_at).sum::<f64>() < 4.0 * GOODS_TRANSMISSION
         };
-        let found = (0..TRIES).map(|_| self.place(noise)).find(in_goods);
+        let found = (0..PLACEMENT_ATTEMPTS).map(|_| self.place(noise)).find(in_goods);
         found.unwrap_or_else(|| {
-            let [left, _, right, bottom] = self.space(noise);
+            let [left, _, right, bottom] = self.random_region(noise);
             (left + noise.unit() * (right - left), bottom)
         })
     }
 
     fn transmission(&self, column: f64, row: f64) -> f64 {
         let (column, row) = (column as u32, row as u32);
-        let holds = |strip: &&ImageStrip| (strip.first_column..strip.first_column + strip.width).contains(&column);
-        let Some(strip) = self.strips.iter().find(holds).filter(|strip| row < strip.height) else {
+        let contains_column =
+            |strip: &&ImageStrip| (strip.first_column..strip.first_column + strip.width).contains(&column);
+        let Some(strip) = self
+            .strips
+            .iter()
+            .find(contains_column)
+            .filter(|strip| row < strip.height)
+        else {
             return 1.0;
         };
         let energy = &strip.energies[0];
-        let (dark, air) = references(energy, row as usize);
+        let (dark, air) = reference_levels(energy, row as usize);
         let pixel = energy.pixels[((column - strip.first_column) * strip.height + row) as usize];
         (f64::from(pixel) - dark) / (air - dark).max(1.0)
     }
@@ -161,46 +170,54 @@ impl<'a> Canvas<'a> {
         &self,
         strips: &mut [ImageStrip],
         shape: Shape,
-        (middle, level): (f64, f64),
+        (centre_x, centre_y): (f64, f64),
         noise: &mut Noise,
     ) -> Option<Imprint> {
-        let object = Object::draw(shape, noise);
-        let (along, down) = (object.reach.0 / self.pitch.0, object.reach.1 / self.pitch.1);
+        let object = Object::random(shape, noise);
+        let (half_width, half_height) = (object.half_extent.0 / self.pitch.0, object.half_extent.1 / self.pitch.1);
         let mut touched = Vec::new();
         for strip in strips {
             let (first, height) = (strip.first_column, strip.height);
-            let columns = first.max((middle - along) as u32)..(first + strip.width).min((middle + along) as u32 + 1);
-            let rows = (level - down) as u32..height.min((level + down) as u32 + 1);
+            let columns = first.max((centre_x - half_width) as u32)
+                ..(first + strip.width).min((centre_x + half_width) as u32 + 1);
+            let rows = (centre_y - half_height) as u32..height.min((centre_y + half_height) as u32 + 1);
             for (column, row) in columns.flat_map(|column| rows.clone().map(move |row| (column, row))) {
                 let at = |offset: f64| {
-                    let (x, y) = (f64::from(column) + offset - middle, f64::from(row) + offset - level);
-                    object.areal(x * self.pitch.0, y * self.pitch.1)
+                    let (x, y) = (
+                        f64::from(column) + offset - centre_x,
+                        f64::from(row) + offset - centre_y,
+                    );
+                    object.areal_mass_at(x * self.pitch.0, y * self.pitch.1)
                 };
                 // Averaging neighbouring samples approximates the blur of the focal spot and the detector.
                 let areal = 0.25 * at(-0.25) + 0.5 * at(0.5) + 0.25 * at(1.25);
                 if areal <= 0.0 {
                     continue;
                 }
-                let mut shown = None;
+                let mut apparent_mass = None;
                 for (energy, grain) in strip.energies.iter_mut().zip(&self.grains) {
-                    let per_mass = ATTENUATION.0 * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION.1);
-                    let (dark, _) = references(energy, row as usize);
+                    let coefficient =
+                        ATTENUATION.0 * libm::pow(f64::from(energy.endpoint_kev) / 6_000.0, ATTENUATION.1);
+                    let (dark, _) = reference_levels(energy, row as usize);
                     let pixel = &mut energy.pixels[((column - first) * height + row) as usize];
                     let before = *pixel;
-                    *pixel = grain.attenuate(before, dark, libm::exp(-per_mass * areal), noise);
-                    shown.get_or_insert(grain.log_ratio(before, *pixel, dark) / per_mass);
+                    *pixel = grain.attenuate(before, dark, libm::exp(-coefficient * areal), noise);
+                    apparent_mass.get_or_insert(grain.log_ratio(before, *pixel, dark) / coefficient);
                 }
-                touched.push(((column, row), areal as f32, shown.unwrap_or(0.0) as f32));
+                touched.push(((column, row), areal as f32, apparent_mass.unwrap_or(0.0) as f32));
             }
         }
         let thickest = touched.iter().map(|(_, areal, _)| *areal).fold(0.0, f32::max);
-        touched.retain(|(_, areal, _)| *areal >= OBJECT_SHARE * thickest);
-        let single = touched
+        touched.retain(|(_, areal, _)| *areal >= OBJECT_MASK_THRESHOLD * thickest);
+        let pixel_bounds = touched
             .iter()
             .map(|&((column, row), ..)| [column, row, column + 1, row + 1]);
         Some(Imprint {
-            bounds: single.reduce(|a, b| [a[0].min(b[0]), a[1].min(b[1]), a[2].max(b[2]), a[3].max(b[3])])?,
-            pixels: touched.into_iter().map(|(at, _, shown)| (at, shown)).collect(),
+            bounds: pixel_bounds.reduce(|a, b| [a[0].min(b[0]), a[1].min(b[1]), a[2].max(b[2]), a[3].max(b[3])])?,
+            pixels: touched
+                .into_iter()
+                .map(|(at, _, apparent_mass)| (at, apparent_mass))
+                .collect(),
         })
     }
 
@@ -214,7 +231,9 @@ impl<'a> Canvas<'a> {
         let mut strips = self.strips.to_vec();
         for strip in &mut strips {
             for (energy, grain) in strip.energies.iter_mut().zip(&self.grains) {
-                let rows: Vec<(f64, f64)> = (0..strip.height as usize).map(|row| references(energy, row)).collect();
+                let rows: Vec<(f64, f64)> = (0..strip.height as usize)
+                    .map(|row| reference_levels(energy, row))
+                    .collect();
                 for (pixel, (dark, air)) in energy.pixels.iter_mut().zip(rows.iter().cycle()) {
                     let step = (f64::from(*pixel) - dark) / (air - dark).max(1.0) * STEPS as f64;
                     *pixel = grain.attenuate(*pixel, *dark, table[(step as usize).min(STEPS)], noise);
@@ -226,9 +245,9 @@ impl<'a> Canvas<'a> {
 }
 
 /// Returns a row's `(dark, air)` reference levels: the pixel values with the beam off and with an unobstructed beam.
-fn references(energy: &EnergyImage, row: usize) -> (f64, f64) {
-    let stated = energy.references.as_ref();
-    let stated = stated.and_then(|references| Some((*references.dark.get(row)?, *references.air.get(row)?)));
-    let (dark, air) = stated.unwrap_or((0, TRANSMISSION_FULL));
+fn reference_levels(energy: &EnergyImage, row: usize) -> (f64, f64) {
+    let reported = energy.references.as_ref();
+    let reported = reported.and_then(|references| Some((*references.dark.get(row)?, *references.air.get(row)?)));
+    let (dark, air) = reported.unwrap_or((0, TRANSMISSION_FULL));
     (f64::from(dark), f64::from(air))
 }

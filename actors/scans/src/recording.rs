@@ -11,7 +11,7 @@ use portcullis_domain::reading::{
 use thiserror::Error;
 
 /// The maximum length of a detector name in a reading.
-const NAME_MAX: usize = 64;
+const DETECTOR_NAME_BYTES_MAX: usize = 64;
 /// The maximum number of calibration coefficients in a reading.
 const COEFFICIENTS_MAX: usize = 16;
 
@@ -70,7 +70,7 @@ impl Recording {
     /// # Errors
     /// Fails unless `bytes` is an N42 record with exactly one pass that is within the limits of a reading.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
-        let (document, record) = document(bytes)?;
+        let (document, record) = parse_document(bytes)?;
         if let passes @ 2.. = record.passes() {
             return Err(RecordingError::SeveralPasses(passes));
         }
@@ -79,11 +79,11 @@ impl Recording {
         });
         match samples.iter().map(|sample| sample.detectors.len()).max() {
             None => Err(RecordingError::NoPass),
-            Some(many) if many > DETECTORS_MAX => Err(RecordingError::Detectors(many)),
+            Some(count) if count > DETECTORS_MAX => Err(RecordingError::Detectors(count)),
             Some(_) => Ok(Self {
                 documents: vec![document],
                 samples,
-                background: summed(samples_of(&record, SampleClass::Background)),
+                background: sum_samples(samples_of(&record, SampleClass::Background)),
             }),
         }
     }
@@ -93,24 +93,29 @@ impl Recording {
     /// # Errors
     /// Fails if the background comes from another instrument, meaning that its gamma detectors differ in both name and
     /// number.
-    pub fn against(mut self, background: Background) -> Result<Self, RecordingError> {
+    pub fn with_background(mut self, background: Background) -> Result<Self, RecordingError> {
         let names = |samples: &[RadiationSample]| -> BTreeSet<String> {
             let detectors = samples.iter().flat_map(|sample| &sample.detectors);
             detectors
-                .filter(|one| one.kind == RadiationKind::Gamma)
-                .map(|one| one.name.clone())
+                .filter(|detector| detector.kind == RadiationKind::Gamma)
+                .map(|detector| detector.name.clone())
                 .collect()
         };
-        let (pass, empty) = (names(&self.samples), names(std::slice::from_ref(&background.sample)));
-        if pass.len() != empty.len() && pass.is_disjoint(&empty) {
+        let (pass_names, background_names) = (names(&self.samples), names(std::slice::from_ref(&background.sample)));
+        if pass_names.len() != background_names.len() && pass_names.is_disjoint(&background_names) {
             return Err(RecordingError::OtherInstrument {
-                pass: pass.len(),
-                background: empty.len(),
+                pass: pass_names.len(),
+                background: background_names.len(),
             });
         }
         self.documents.insert(0, background.document);
         self.background = Some(background.sample);
         Ok(self)
+    }
+
+    #[doc(hidden)]
+    pub fn against(self, background: Background) -> Result<Self, RecordingError> {
+        self.with_background(background)
     }
 
     /// Returns the readings that precede the pass.
@@ -135,15 +140,15 @@ impl Background {
     /// # Errors
     /// Fails unless `bytes` is an N42 record with counts.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
-        let (document, record) = document(bytes)?;
-        let marked = summed(samples_of(&record, SampleClass::Background));
-        let any = || summed(samples(&record, |class| class != SampleClass::Calibration));
-        let sample = marked.or_else(any).ok_or(RecordingError::NoBackground)?;
+        let (document, record) = parse_document(bytes)?;
+        let marked = sum_samples(samples_of(&record, SampleClass::Background));
+        let fallback = || sum_samples(samples(&record, |class| class != SampleClass::Calibration));
+        let sample = marked.or_else(fallback).ok_or(RecordingError::NoBackground)?;
         Ok(Self { document, sample })
     }
 }
 
-fn document(bytes: &[u8]) -> Result<(SourceDocument, RadiationRecord), RecordingError> {
+fn parse_document(bytes: &[u8]) -> Result<(SourceDocument, RadiationRecord), RecordingError> {
     let record = n42::read(bytes)?;
     let format = match record.form {
         Form::Form2006 => "n42-2006",
@@ -172,15 +177,15 @@ fn samples(record: &RadiationRecord, wanted: impl Fn(SampleClass) -> bool) -> Ve
         .filter(|sample| wanted(sample.class))
         .map(|sample| {
             let mut sample = RadiationSample::from(sample.clone());
-            sample.detectors.iter_mut().for_each(fit);
+            sample.detectors.iter_mut().for_each(sanitise_detector);
             sample
         })
         .collect()
 }
 
 /// Enforces the limits of a reading by truncating a long name and dropping an unusable calibration.
-fn fit(detector: &mut DetectorCounts) {
-    let end = (0..=NAME_MAX.min(detector.name.len()))
+fn sanitise_detector(detector: &mut DetectorCounts) {
+    let end = (0..=DETECTOR_NAME_BYTES_MAX.min(detector.name.len()))
         .rev()
         .find(|at| detector.name.is_char_boundary(*at));
     detector.name.truncate(end.unwrap_or(0));
@@ -197,15 +202,15 @@ fn fit(detector: &mut DetectorCounts) {
 }
 
 /// Merges samples into one by summing each detector's times, counts and spectra.
-fn summed(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
+fn sum_samples(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
     let mut sum = RadiationSample::default();
     for sample in samples {
         sum.real_time_us = sum.real_time_us.saturating_add(sample.real_time_us);
-        for one in sample.detectors {
-            if let Some(known) = sum.detectors.iter_mut().find(|known| adds_up(known, &one)) {
-                add(known, &one);
+        for detector in sample.detectors {
+            if let Some(existing) = sum.detectors.iter_mut().find(|existing| can_sum(existing, &detector)) {
+                add(existing, &detector);
             } else if sum.detectors.len() < DETECTORS_MAX {
-                sum.detectors.push(one);
+                sum.detectors.push(detector);
             }
         }
     }
@@ -213,25 +218,25 @@ fn summed(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
 }
 
 /// Returns whether both counts come from the same detector and have the same channels.
-fn adds_up(known: &DetectorCounts, one: &DetectorCounts) -> bool {
+fn can_sum(left: &DetectorCounts, right: &DetectorCounts) -> bool {
     let channels = |spectrum: &Spectrum| (spectrum.calibration_kev.clone(), spectrum.counts.len());
-    (&known.name, known.kind) == (&one.name, one.kind)
-        && known
+    (&left.name, left.kind) == (&right.name, right.kind)
+        && left
             .windows
             .iter()
             .map(|window| window.range_kev)
-            .eq(one.windows.iter().map(|window| window.range_kev))
-        && known.spectrum.as_ref().map(channels) == one.spectrum.as_ref().map(channels)
+            .eq(right.windows.iter().map(|window| window.range_kev))
+        && left.spectrum.as_ref().map(channels) == right.spectrum.as_ref().map(channels)
 }
 
-fn add(sum: &mut DetectorCounts, one: &DetectorCounts) {
-    sum.live_time_us = sum.live_time_us.saturating_add(one.live_time_us);
-    sum.counts = sum.counts.saturating_add(one.counts);
-    for (sum, one) in sum.windows.iter_mut().zip(&one.windows) {
-        sum.counts = sum.counts.saturating_add(one.counts);
+fn add(sum: &mut DetectorCounts, other: &DetectorCounts) {
+    sum.live_time_us = sum.live_time_us.saturating_add(other.live_time_us);
+    sum.counts = sum.counts.saturating_add(other.counts);
+    for (sum, other) in sum.windows.iter_mut().zip(&other.windows) {
+        sum.counts = sum.counts.saturating_add(other.counts);
     }
-    if let (Some(sum), Some(one)) = (&mut sum.spectrum, &one.spectrum) {
-        for (sum, counts) in sum.counts.iter_mut().zip(&one.counts) {
+    if let (Some(sum), Some(other)) = (&mut sum.spectrum, &other.spectrum) {
+        for (sum, counts) in sum.counts.iter_mut().zip(&other.counts) {
             *sum = sum.saturating_add(*counts);
         }
     }
@@ -250,7 +255,7 @@ mod tests {
     use super::*;
 
     fn data(name: &str) -> Option<Vec<u8>> {
-        let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|folder| Path::new(&folder).join("n42").join(name));
+        let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|dir| Path::new(&dir).join("n42").join(name));
         let found = path.and_then(|path| std::fs::read(path).ok());
         if found.is_none() {
             portcullis_test_support::Missing::OutsideData.skip(format_args!("n42/{name}"));
@@ -259,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn the_recorded_portal_pass_has_its_samples_timing_and_findings() {
+    fn reads_samples_timing_and_findings_of_recorded_pass() {
         let Some(bytes) = data("passthrough.n42") else { return };
         let recording = Recording::read(&bytes).unwrap();
         assert_eq!(recording.samples.len(), 133);
@@ -269,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_background_is_one_long_sample() {
+    fn background_is_summed_into_one_sample() {
         let Some(bytes) = data("background_20100317.n42") else {
             return;
         };
@@ -284,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_may_bring_its_own_background() {
+    fn reads_embedded_background() {
         let Some(bytes) = data("U235_Unshielded_6000.n42") else {
             return;
         };
@@ -293,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_without_a_pass_is_refused_with_the_cause() {
+    fn rejects_record_without_pass() {
         let error = Recording::read(b"<N42InstrumentData><Measurement>").unwrap_err();
         assert!(matches!(error, RecordingError::Unreadable(_)), "{error}");
         let error = Recording::read(&record(&[measurement("Background", 300, 0.0, 1)])).unwrap_err();
@@ -301,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn spectra_of_the_same_detector_add_up_and_others_stay_apart() {
+    fn spectra_are_summed_per_detector() {
         let sample = |name: &str, counts: [u32; 2]| RadiationSample {
             real_time_us: 10,
             detectors: vec![DetectorCounts {
@@ -322,7 +327,7 @@ mod tests {
                 description: Default::default(),
             }],
         };
-        let background = summed(vec![sample("a", [1, 2]), sample("b", [9, 9]), sample("a", [3, 4])]).unwrap();
+        let background = sum_samples(vec![sample("a", [1, 2]), sample("b", [9, 9]), sample("a", [3, 4])]).unwrap();
         let [a, b] = background.detectors.as_slice() else {
             panic!("{background:?}")
         };
@@ -330,15 +335,15 @@ mod tests {
         assert_eq!(a.spectrum.as_ref().unwrap().counts, [4, 6]);
         assert_eq!((a.windows[0].counts, a.windows[1].counts), (4, 6));
         assert_eq!(b, &sample("b", [9, 9]).detectors[0]);
-        assert_eq!(summed(Vec::new()), None);
+        assert_eq!(sum_samples(Vec::new()), None);
     }
 
     /// Builds an N42 measurement lasting `seconds`: natural background plus `caesium` (Cs-137) and `neutrons` counts
     /// per second.
     fn measurement(class: &str, seconds: u32, caesium: f64, neutrons: u32) -> String {
-        let channel = |at: u32| {
-            let kev = 24.0 * f64::from(at);
-            let quiet = if at < 2 { 0.0 } else { 60.0 * (-kev / 300.0).exp() };
+        let channel = |index: u32| {
+            let kev = 24.0 * f64::from(index);
+            let quiet = if index < 2 { 0.0 } else { 60.0 * (-kev / 300.0).exp() };
             let peak = caesium * (-0.5 * ((kev - 661.7) / 24.0).powi(2)).exp() / 2.5;
             (f64::from(seconds) * (quiet + peak)).round().to_string()
         };
@@ -371,27 +376,27 @@ mod tests {
     }
 
     #[test]
-    fn gamma_rays_and_neutrons_are_judged_against_a_background_of_the_record_or_of_another() {
+    fn detects_gamma_and_neutron_sources_with_embedded_or_separate_background() {
         let background = measurement("Background", 300, 0.0, 1);
         let scan = measurement("Foreground", 60, 400.0, 20);
-        let together = Recording::read(&record(&[background.clone(), scan.clone()])).unwrap();
-        let other = Background::read(&record(&[background])).unwrap();
-        let apart = Recording::read(&record(&[scan]))
+        let embedded = Recording::read(&record(&[background.clone(), scan.clone()])).unwrap();
+        let background_file = Background::read(&record(&[background])).unwrap();
+        let separate = Recording::read(&record(&[scan]))
             .unwrap()
-            .against(other.clone())
+            .with_background(background_file.clone())
             .unwrap();
-        let mut of_two = other;
-        of_two.sample.detectors = ["x", "y"]
+        let mut other_instrument = background_file;
+        other_instrument.sample.detectors = ["x", "y"]
             .map(|name| DetectorCounts {
                 name: name.into(),
-                ..of_two.sample.detectors[0].clone()
+                ..other_instrument.sample.detectors[0].clone()
             })
             .into();
         assert!(matches!(
-            apart.clone().against(of_two),
+            separate.clone().with_background(other_instrument),
             Err(RecordingError::OtherInstrument { .. })
         ));
-        for recording in [together, apart] {
+        for recording in [embedded, separate] {
             let backgrounds = Vec::from_iter(recording.background);
             let mut portal = PortalInterpreter::new(&recording.samples[0], &backgrounds, &Manifest::default());
             for sample in &recording.samples {

@@ -29,7 +29,7 @@ use portcullis_domain::reading::{
 pub(crate) use self::decode::dimensions;
 pub(crate) use self::outlines::OutlineCache;
 use self::overlays::Edge;
-pub(crate) use self::pages::two_pages;
+pub(crate) use self::pages::split_two_pages;
 pub(crate) use self::quality::Defect;
 pub(crate) use self::shrink::shrink;
 
@@ -40,17 +40,17 @@ pub const PIXELS_MAX: u64 = 64_000_000;
 /// The allowed width and height, in pixels.
 const SIDE: std::ops::RangeInclusive<u32> = 32..=65_535;
 /// Larger images are binned so that they fit into [`TARGET_STRIP_COUNT`] strips.
-const PIXELS_KEPT: u64 = 12_000_000;
-const STRIPS: u32 = 30;
+const BINNED_PIXELS_MAX: u64 = 12_000_000;
+const TARGET_STRIP_COUNT: u32 = 30;
 /// A dual-energy image with more pixels would not fit into one blob of the reading store.
-const TWO_ENERGIES_PIXELS_MAX: usize = 8_000_000;
+const DUAL_ENERGY_PIXELS_MAX: usize = 8_000_000;
 /// The typical beam energy of a cargo scanner.
-const ENDPOINT_KEV: u32 = 6_000;
+const DEFAULT_ENDPOINT_KEV: u32 = 6_000;
 
 /// At least this share of an image is air.
 const AIR_SHARE_MIN: f64 = 0.005;
 /// Pixels count as air down to this fraction of the brightest air. The walls of an empty container are darker.
-const AIR_SPREAD: f64 = 0.93;
+const AIR_BRIGHTNESS_RATIO_MIN: f64 = 0.93;
 
 /// An error converting an image file to strips.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -143,9 +143,9 @@ pub struct Scan {
     /// The binning factor along each axis. It is 1 unless the file is too large for strips.
     binning: u32,
     /// The number of rows cropped from the top, after binning.
-    rows_cut: u32,
+    cropped_rows: u32,
     /// The number of columns cropped from the left, after binning.
-    columns_cut: u32,
+    cropped_columns: u32,
     /// The source file's digest and findings. Set only if part of the file was not read as transmission.
     pub(crate) document: Option<SourceDocument>,
     /// The defect that prevents the image from counting as clean. It is also a finding in `document`.
@@ -180,25 +180,25 @@ impl Scan {
         let scan = Self {
             width,
             height,
-            pixels: overlays::grey(image, findings).map_err(|error| damage.clone().unwrap_or(error))?,
+            pixels: overlays::to_greyscale(image, findings).map_err(|error| damage.clone().unwrap_or(error))?,
             binning: 1,
-            rows_cut: 0,
-            columns_cut: 0,
+            cropped_rows: 0,
+            cropped_columns: 0,
             document: None,
             defect: damage.map(Defect::Damaged),
         };
         Ok((scan.binned(), (width, height)))
     }
 
-    fn read_with(bytes: &[u8], repairs: bool) -> Result<Self, ScanError> {
+    fn read_with(bytes: &[u8], repair: bool) -> Result<Self, ScanError> {
         let mut findings = Vec::new();
         let (mut scan, _) = Self::decode(bytes, &mut findings)?;
-        scan.cut_bar(Edge::Top, &mut findings);
-        let open = open_beam(&scan.pixels);
+        scan.crop_bar(Edge::Top, &mut findings);
+        let air_level = open_beam(&scan.pixels);
         let is_damaged = scan.defect.is_some();
-        let gaps = scan.missing_rows(open, is_damaged);
+        let gaps = scan.missing_rows(air_level, is_damaged);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
-        if top_fifth.iter().filter(|pixel| **pixel <= open / 4).count() * 4 > top_fifth.len() * 3 {
+        if top_fifth.iter().filter(|pixel| **pixel <= air_level / 4).count() * 4 > top_fifth.len() * 3 {
             // The air in an inverted image can also look like missing rows, but there the vehicle extends into the
             // lower half.
             let is_unwritten = |gap: &Range<usize>| gap.end == scan.height as usize && gap.start < gap.end / 5;
@@ -209,23 +209,24 @@ impl Scan {
             });
         }
         for gap in &gaps {
-            let rows = scan.in_file(gap.start, scan.rows_cut)..scan.in_file(gap.end, scan.rows_cut);
+            let rows =
+                scan.file_coordinate(gap.start, scan.cropped_rows)..scan.file_coordinate(gap.end, scan.cropped_rows);
             scan.defect.get_or_insert(Defect::MissingRows(rows));
-            if repairs {
+            if repair {
                 scan.fill_rows(gap, is_damaged);
             }
         }
         // Crop these edges only after the inversion check, because the air around an inverted vehicle looks like a
         // border.
         for edge in [Edge::Bottom, Edge::Left, Edge::Right] {
-            scan.cut_bar(edge, &mut findings);
+            scan.crop_bar(edge, &mut findings);
         }
-        let open = if findings.is_empty() {
-            open
+        let air_level = if findings.is_empty() {
+            air_level
         } else {
             open_beam(&scan.pixels)
         };
-        scan.defect = scan.defect.take().or_else(|| scan.pixel_defect(open));
+        scan.defect = scan.defect.take().or_else(|| scan.pixel_defect(air_level));
         findings.extend(
             scan.defect
                 .iter()
@@ -235,10 +236,10 @@ impl Scan {
             .into_iter()
             .for_each(|finding| scan.add_finding(bytes, finding));
         let black = match scan.defect {
-            Some(Defect::Pale { black, .. }) if repairs => black,
+            Some(Defect::Pale { black, .. }) if repair => black,
             _ => 0,
         };
-        let gain = f64::from(TRANSMISSION_FULL) / f64::from(open - black);
+        let gain = f64::from(TRANSMISSION_FULL) / f64::from(air_level - black);
         let scaled =
             Vec::from_iter((0..=u16::MAX).map(|grey| (f64::from(grey.saturating_sub(black)) * gain + 0.5) as u16));
         for pixel in &mut scan.pixels {
@@ -248,20 +249,23 @@ impl Scan {
     }
 
     /// Runs the checks that need the caption bars removed.
-    fn pixel_defect(&self, open: u16) -> Option<Defect> {
-        let column = |index| self.in_file(index, self.columns_cut);
-        if let Some(gap) = self.missing_columns(open) {
+    fn pixel_defect(&self, air_level: u16) -> Option<Defect> {
+        let column = |index| self.file_coordinate(index, self.cropped_columns);
+        if let Some(gap) = self.missing_columns(air_level) {
             return Some(Defect::MissingColumns(column(gap.start)..column(gap.end)));
         }
-        self.grey_defect(open).or_else(|| {
-            let (left, top) = self.missing_tile(open)?;
-            Some(Defect::MissingTile(column(left), self.in_file(top, self.rows_cut)))
+        self.grey_defect(air_level).or_else(|| {
+            let (left, top) = self.missing_tile(air_level)?;
+            Some(Defect::MissingTile(
+                column(left),
+                self.file_coordinate(top, self.cropped_rows),
+            ))
         })
     }
 
     /// Converts a row or column index to file coordinates, given the number cropped before it.
-    fn in_file(&self, index: usize, cut: u32) -> usize {
-        (index + cut as usize) * self.binning as usize
+    fn file_coordinate(&self, index: usize, cropped: u32) -> usize {
+        (index + cropped as usize) * self.binning as usize
     }
 
     /// Adds a finding to the prelude. The scan must have been read from `file`.
@@ -298,8 +302,8 @@ impl Scan {
         outlines: &OutlineCache,
     ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
-        let low = low.filter(|_| self.pixels.len() <= TWO_ENERGIES_PIXELS_MAX);
-        self.cut(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low)
+        let low = low.filter(|_| self.pixels.len() <= DUAL_ENERGY_PIXELS_MAX);
+        self.split_into_strips(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low)
     }
 
     /// Returns the pixel size that [`Self::strips`] would use, or the error that it would return.
@@ -313,14 +317,14 @@ impl Scan {
     /// `column_um`. Returns `None` if the rectangle lies outside the strips.
     pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
         self.check_size().ok()?;
-        let kept = self.columns_kept(column_um);
+        let kept = self.analysed_columns(column_um);
         let span = |first: u32, end: u32, cut: u32, size: u32| {
             let first = (first / self.binning).saturating_sub(cut);
             let end = end.div_ceil(self.binning).saturating_sub(cut).min(size);
             (first < end).then_some((first, end))
         };
-        let (left, right) = span(left, right, self.columns_cut + kept.start as u32, kept.len() as u32)?;
-        let (top, bottom) = span(top, bottom, self.rows_cut, self.height)?;
+        let (left, right) = span(left, right, self.cropped_columns + kept.start as u32, kept.len() as u32)?;
+        let (top, bottom) = span(top, bottom, self.cropped_rows, self.height)?;
         Some([left, top, right, bottom])
     }
 
@@ -336,15 +340,15 @@ impl Scan {
 
     /// Revalidates the dimensions, because the public fields may have changed since the file was read.
     fn check_size(&self) -> Result<(), ScanError> {
-        let sound = (1..=*SIDE.end()).contains(&self.width)
+        let is_valid = (1..=*SIDE.end()).contains(&self.width)
             && (1..=STRIP_ROWS_MAX).contains(&self.height)
             && self.pixels.len() == self.width as usize * self.height as usize;
-        sound.then_some(()).ok_or(ScanError::Size(self.width, self.height))
+        is_valid.then_some(()).ok_or(ScanError::Size(self.width, self.height))
     }
 
     /// Validates the geometry, and returns the beam's endpoint in keV and the container's rows in this image.
     fn beam_and_rows(&self, geometry: &Geometry) -> Result<(u32, Option<RowRange>), ScanError> {
-        let endpoint_kev = geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV);
+        let endpoint_kev = geometry.endpoint_kev.unwrap_or(DEFAULT_ENDPOINT_KEV);
         if !ENDPOINTS_KEV.contains(&endpoint_kev) {
             return Err(ScanError::Geometry {
                 field: "endpoint_kev",
@@ -352,27 +356,32 @@ impl Scan {
             });
         }
         let container_rows = geometry.container_rows.map(|rows| RowRange {
-            first: (rows.first / self.binning).saturating_sub(self.rows_cut),
-            end: (rows.end / self.binning).saturating_sub(self.rows_cut),
+            first: (rows.first / self.binning).saturating_sub(self.cropped_rows),
+            end: (rows.end / self.binning).saturating_sub(self.cropped_rows),
         });
         if container_rows.is_some_and(|rows| rows.first >= rows.end || rows.end > self.height) {
             return Err(ScanError::Geometry {
                 field: "container_rows",
                 why: format!(
                     "specify a range within the {} rows of the image",
-                    (self.rows_cut + self.height) * self.binning
+                    (self.cropped_rows + self.height) * self.binning
                 ),
             });
         }
         Ok((endpoint_kev, container_rows))
     }
 
-    fn cut(&self, geometry: &Geometry, pitch: Pitch, low: Option<(&Self, u32)>) -> Result<Vec<ImageStrip>, ScanError> {
+    fn split_into_strips(
+        &self,
+        geometry: &Geometry,
+        pitch: Pitch,
+        low: Option<(&Self, u32)>,
+    ) -> Result<Vec<ImageStrip>, ScanError> {
         let Pitch { column_um, row_um } = pitch;
         let (endpoint_kev, container_rows) = self.beam_and_rows(geometry)?;
-        let kept = self.columns_kept(column_um);
+        let kept = self.analysed_columns(column_um);
         let length = kept.len() as u32;
-        let columns = length.div_ceil(STRIPS).max(32);
+        let columns = length.div_ceil(TARGET_STRIP_COUNT).max(32);
         let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low.is_some())));
         let strip = |first_column: u32| {
             let width = columns.min(length - first_column);
@@ -412,7 +421,7 @@ impl Scan {
     fn binned(self) -> Self {
         let fits = |side: &u32| {
             let (width, height) = (self.width / side, self.height / side);
-            height <= STRIP_ROWS_MAX && u64::from(width) * u64::from(height) <= PIXELS_KEPT
+            height <= STRIP_ROWS_MAX && u64::from(width) * u64::from(height) <= BINNED_PIXELS_MAX
         };
         let Some(binning) = (1..*SIDE.start()).find(fits).filter(|side| *side > 1) else {
             return self;
@@ -448,9 +457,9 @@ pub(crate) fn is_partial(bytes: &[u8]) -> bool {
         Ok(scan) => matches!(scan.defect, Some(Defect::MissingRows(_) | Defect::MissingTile(..))),
         Err(error) => matches!(error, ScanError::Damaged(_) | ScanError::OtherType(None)),
     };
-    match two_pages(bytes) {
+    match split_two_pages(bytes) {
         Some(pages) => pages.iter().any(|page| is_partial_page(page)),
-        None => !jpeg::is_written(bytes) && is_partial_page(bytes),
+        None => !jpeg::is_fully_written(bytes) && is_partial_page(bytes),
     }
 }
 
@@ -459,15 +468,17 @@ fn open_beam(pixels: &[u16]) -> u16 {
     let mut counts = vec![0_usize; 1 << 16];
     pixels.iter().for_each(|pixel| counts[usize::from(*pixel)] += 1);
     // Finds the highest grey value with more than `count` pixels at or above it.
-    let below_brightest = |count: usize| {
+    let level_at_rank = |count: usize| {
         let mut seen = 0;
-        let level = counts.iter().rposition(|here| {
-            seen += here;
+        let level = counts.iter().rposition(|bin_count| {
+            seen += bin_count;
             seen > count
         });
         level.unwrap_or(0)
     };
-    let bright = below_brightest((AIR_SHARE_MIN * pixels.len() as f64) as usize);
-    let air: usize = counts[(AIR_SPREAD * bright as f64) as usize..].iter().sum();
-    below_brightest(air / 2).max(1) as u16
+    let bright = level_at_rank((AIR_SHARE_MIN * pixels.len() as f64) as usize);
+    let air: usize = counts[(AIR_BRIGHTNESS_RATIO_MIN * bright as f64) as usize..]
+        .iter()
+        .sum();
+    level_at_rank(air / 2).max(1) as u16
 }

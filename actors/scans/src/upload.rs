@@ -28,38 +28,42 @@ pub struct Upload {
 pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Result<Upload, String> {
     let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_of(name)));
     let mut record = find_record(files, &mut kinds, time_zone)?;
-    let mut sorted: Vec<(usize, FileKind)> = Vec::new();
+    let mut classified: Vec<(usize, FileKind)> = Vec::new();
     for (path, kind) in &record.files {
-        let wanted = path.rsplit(['/', '\\']).next().unwrap_or_default();
-        match files.iter().position(|(name, _)| name.eq_ignore_ascii_case(wanted)) {
-            Some(at) if sorted.iter().all(|(known, _)| *known != at) => {
-                sorted.push((at, if *kind == FileKind::Record { kinds[at] } else { *kind }));
+        let file_name = path.rsplit(['/', '\\']).next().unwrap_or_default();
+        match files.iter().position(|(name, _)| name.eq_ignore_ascii_case(file_name)) {
+            Some(index) if classified.iter().all(|(seen, _)| *seen != index) => {
+                classified.push((index, if *kind == FileKind::Record { kinds[index] } else { *kind }));
             }
-            None if kind.is_interpreted() => return Err(format!("the record names {wanted}; choose that file too")),
+            None if kind.is_interpreted() => return Err(format!("the record names {file_name}; choose that file too")),
             _ => {}
         }
     }
     // If a record comes with several pictures, some may be photos or previews.
     let pictures = kinds.iter().filter(|kind| **kind == FileKind::Image).count();
     let may_be_photos = !record.measurements.is_empty() || (pictures > 1 && record != Record::default());
-    for (at, kind) in kinds.into_iter().enumerate() {
+    for (index, kind) in kinds.into_iter().enumerate() {
         let kind = match kind {
-            _ if sorted.iter().any(|(known, _)| *known == at) => continue,
+            _ if classified.iter().any(|(seen, _)| *seen == index) => continue,
             FileKind::Image if may_be_photos => FileKind::Photo,
-            FileKind::Portal if matches("*background*", files[at].0) => FileKind::Background,
+            FileKind::Portal if matches("*background*", files[index].0) => FileKind::Background,
             kind => kind,
         };
-        sorted.push((at, kind));
+        classified.push((index, kind));
     }
-    let mut named = Vec::from_iter(sorted.into_iter().map(|(at, kind)| (files[at].0.to_owned(), kind, at)));
-    let size = |at: &usize| files[*at].1.len() as u64;
-    find_views(&mut named, record.measurements.is_empty(), size, |at| {
-        Some(files[*at].1)
+    let mut named = Vec::from_iter(
+        classified
+            .into_iter()
+            .map(|(index, kind)| (files[index].0.to_owned(), kind, index)),
+    );
+    let size = |index: &usize| files[*index].1.len() as u64;
+    find_views(&mut named, record.measurements.is_empty(), size, |index| {
+        Some(files[*index].1)
     });
-    let sorted = Vec::from_iter(named.into_iter().map(|(_, kind, at)| (at, kind)));
-    let mut in_names = BTreeSet::new();
-    for (at, kind) in &sorted {
-        let (name, content) = files[*at];
+    let classified = Vec::from_iter(named.into_iter().map(|(_, kind, index)| (index, kind)));
+    let mut file_name_numbers = BTreeSet::new();
+    for (index, kind) in &classified {
+        let (name, content) = files[*index];
         match *kind {
             FileKind::Image | FileKind::LowEnergyImage => {
                 dimensions(content).map_err(|error| format!("{name}: {error}"))?;
@@ -67,15 +71,18 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
             FileKind::Portal => record.captured_at_ms = record.captured_at_ms.or_else(|| portal_start_ms(content)),
             _ => {}
         }
-        in_names.extend(Some(numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
+        file_name_numbers.extend(Some(numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
     }
-    if record.measurements.is_empty() && !sorted.iter().any(|(_, kind)| kind.is_interpreted()) {
+    if record.measurements.is_empty() && !classified.iter().any(|(_, kind)| kind.is_interpreted()) {
         return Err("there is no X-ray image or N42 record; choose a JPEG, PNG, TIFF, PGM or N42 file".to_owned());
-    } else if in_names.len() > 1 {
+    } else if file_name_numbers.len() > 1 {
         return Err("the file names have different container numbers; upload one vehicle at a time".to_owned());
     }
-    record.containers = choose_numbers(&record, typed_numbers, in_names.pop_first())?;
-    Ok(Upload { record, files: sorted })
+    record.containers = choose_numbers(&record, typed_numbers, file_name_numbers.pop_first())?;
+    Ok(Upload {
+        record,
+        files: classified,
+    })
 }
 
 /// Parses the upload's record, or returns an empty record if there is none. Also corrects the kind of N42 files that
@@ -110,14 +117,14 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
     }
 }
 
-fn choose_numbers(record: &Record, text: &str, in_names: Option<Vec<String>>) -> Result<Vec<String>, String> {
+fn choose_numbers(record: &Record, text: &str, file_name_numbers: Option<Vec<String>>) -> Result<Vec<String>, String> {
     let (typed, recorded) = (numbers_in(text), numbers_in(&record.containers.join(",")));
     if text.chars().filter(|c| c.is_alphanumeric()).count() != typed.concat().len() {
         Err("a typed container number is incomplete; write it like MSKU1234565".to_owned())
     } else if typed.is_empty() {
-        let known = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());
-        known
-            .or(in_names)
+        let from_record = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());
+        from_record
+            .or(file_name_numbers)
             .ok_or_else(|| "no record or file name has a container number; type it".to_owned())
     } else if record.lacks_number() && typed.len() >= record.containers.len() {
         Ok(typed)
@@ -141,7 +148,7 @@ mod tests {
         <searchfound>1</searchfound></manifest>"#;
 
     #[test]
-    fn a_record_gives_the_number_the_local_time_and_the_vendors_alarm() {
+    fn reads_number_local_time_and_vendor_alarm_from_record() {
         let Upload { record, files } = read(&[("7.xml", RECORD), ("a.png", IMAGE)], "", "Europe/Berlin").unwrap();
         assert_eq!(files, [(1, FileKind::Image), (0, FileKind::Record)]);
         assert_eq!(record.containers, ["MSKU1234565"]);
@@ -152,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_image_has_the_typed_number_or_that_of_its_name() {
+    fn image_without_record_uses_typed_number_or_file_name() {
         for (name, typed) in [("a.png", "msku 123456-5"), ("MSKU1234565.png", "")] {
             assert_eq!(
                 read(&[(name, IMAGE)], typed, "UTC").unwrap().record.containers,
@@ -162,13 +169,13 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_or_ambiguous_upload_is_refused_with_its_cause() {
-        let refused = |files: &[(&str, &[u8])], typed: &str| read(files, typed, "UTC").unwrap_err();
-        assert!(refused(&[("7.xml", RECORD)], "").contains("A.PNG"));
-        assert!(refused(&[("7.xml", RECORD), ("a.png", IMAGE)], "TCLU7654320").contains("is of MSKU1234565"));
-        assert!(refused(&[("a.png", IMAGE)], "").contains("type it"));
-        assert!(refused(&[("a.png", IMAGE)], "MSKU1234565, TCLU76").contains("incomplete"));
-        assert!(refused(&[("a.png", RECORD)], "MSKU1234565").starts_with("a.png: "));
-        assert!(refused(&[("MSKU1234565.png", IMAGE), ("TCLU7654320.png", IMAGE)], "").contains("one vehicle"));
+    fn rejects_incomplete_or_ambiguous_upload() {
+        let error_for = |files: &[(&str, &[u8])], typed: &str| read(files, typed, "UTC").unwrap_err();
+        assert!(error_for(&[("7.xml", RECORD)], "").contains("A.PNG"));
+        assert!(error_for(&[("7.xml", RECORD), ("a.png", IMAGE)], "TCLU7654320").contains("is of MSKU1234565"));
+        assert!(error_for(&[("a.png", IMAGE)], "").contains("type it"));
+        assert!(error_for(&[("a.png", IMAGE)], "MSKU1234565, TCLU76").contains("incomplete"));
+        assert!(error_for(&[("a.png", RECORD)], "MSKU1234565").starts_with("a.png: "));
+        assert!(error_for(&[("MSKU1234565.png", IMAGE), ("TCLU7654320.png", IMAGE)], "").contains("one vehicle"));
     }
 }

@@ -5,8 +5,8 @@ use portcullis_domain::id::Timestamp;
 use crate::noise::Noise;
 
 const HOUR_MS: u64 = 3_600_000;
-const HOURS_OF_A_WEEK: u64 = 168;
-const WEEK_MS: u64 = HOURS_OF_A_WEEK * HOUR_MS;
+const HOURS_PER_WEEK: u64 = 168;
+const WEEK_MS: u64 = HOURS_PER_WEEK * HOUR_MS;
 
 /// The truck arrival process. All rates are in simulated port time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,11 +42,11 @@ impl Default for Arrivals {
     }
 }
 
-type Week = [[u16; 24]; 6];
+type WeeklyProfile = [[u16; 24]; 6];
 
 /// Hourly arrivals from Monday to Saturday, in units of 1e-5 of the weekly total. The data is from a real terminal,
 /// slightly perturbed (conflowgen, MIT licence).
-const WITHOUT_BOOKING: Week = [
+const WITHOUT_BOOKING: WeeklyProfile = [
     [
         0, 0, 0, 0, 0, 396, 828, 787, 905, 1065, 1275, 1664, 1403, 1480, 1497, 1114, 1389, 1082, 833, 699, 515, 300,
         226, 249,
@@ -80,7 +80,7 @@ const BOOKED_MONDAY: [u16; 24] = [
     0, 0, 0, 157, 157, 157, 941, 1176, 1333, 1412, 1451, 1490, 1451, 1412, 1490, 1569, 1569, 1176, 784, 549, 471, 235,
     196, 157,
 ];
-const WITH_BOOKING: Week = [
+const WITH_BOOKING: WeeklyProfile = [
     BOOKED_MONDAY,
     BOOKED_DAY,
     BOOKED_DAY,
@@ -100,7 +100,7 @@ pub(crate) struct ArrivalTimes {
     phase_ms: u64,
     index: u64,
     /// Relative to the start of the plan.
-    at_ms: f64,
+    last_arrival_ms: f64,
 }
 
 impl ArrivalTimes {
@@ -110,7 +110,7 @@ impl ArrivalTimes {
             seed,
             phase_ms: start.0 % WEEK_MS,
             index: 0,
-            at_ms: 0.0,
+            last_arrival_ms: 0.0,
         }
     }
 
@@ -118,41 +118,41 @@ impl ArrivalTimes {
     pub(crate) fn next_ms(&mut self) -> u64 {
         let index = self.index;
         self.index += 1;
-        let wait = || Noise::of_visit(self.seed, "arrival", index).exponential();
+        let wait = || Noise::for_visit(self.seed, "arrival", index).exponential();
         match self.arrivals {
             Arrivals::AtOnce | Arrivals::Poisson { per_hour: 0 } | Arrivals::Weekly { per_week: 0, .. } => return 0,
             Arrivals::Constant { every_ms } => return index.saturating_mul(every_ms),
             Arrivals::Poisson { per_hour } => {
-                self.at_ms += wait() * HOUR_MS as f64 / f64::from(per_hour);
+                self.last_arrival_ms += wait() * HOUR_MS as f64 / f64::from(per_hour);
             }
             Arrivals::Weekly { per_week, slot_booking } => {
                 let week = if slot_booking { &WITH_BOOKING } else { &WITHOUT_BOOKING };
                 let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
-                let mut left = wait();
+                let mut remaining = wait();
                 // The rate changes every hour, so integrate it hour by hour until it reaches the exponential sample.
                 loop {
-                    let now_ms = self.at_ms as u64;
+                    let now_ms = self.last_arrival_ms as u64;
                     let share = share_of_hour(week, self.phase_ms + now_ms);
                     let per_ms = f64::from(per_week) * f64::from(share) / f64::from(total) / HOUR_MS as f64;
                     let into_hour = (self.phase_ms + now_ms) % HOUR_MS;
                     let hour_end = (now_ms + HOUR_MS - into_hour) as f64;
-                    let until_end = (hour_end - self.at_ms) * per_ms;
-                    if left < until_end {
-                        self.at_ms += left / per_ms;
+                    let expected_until_hour_end = (hour_end - self.last_arrival_ms) * per_ms;
+                    if remaining < expected_until_hour_end {
+                        self.last_arrival_ms += remaining / per_ms;
                         break;
                     }
-                    left -= until_end;
-                    self.at_ms = hour_end;
+                    remaining -= expected_until_hour_end;
+                    self.last_arrival_ms = hour_end;
                 }
             }
         }
-        self.at_ms as u64
+        self.last_arrival_ms as u64
     }
 }
 
 /// Returns the profile's value at `epoch_ms`. The three-day offset is needed because the Unix epoch was a Thursday.
-fn share_of_hour(week: &Week, epoch_ms: u64) -> u16 {
-    let hour_of_week = (epoch_ms / HOUR_MS + 3 * 24) % HOURS_OF_A_WEEK;
+fn share_of_hour(week: &WeeklyProfile, epoch_ms: u64) -> u16 {
+    let hour_of_week = (epoch_ms / HOUR_MS + 3 * 24) % HOURS_PER_WEEK;
     let (day, hour) = (hour_of_week / 24, hour_of_week % 24);
     week.get(day as usize).map_or(0, |hours| hours[hour as usize])
 }
@@ -170,12 +170,12 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_rate_is_even_and_no_rate_is_at_once() {
+    fn constant_arrivals_are_evenly_spaced_and_zero_rate_means_all_at_once() {
         assert_eq!(
             times(Arrivals::Constant { every_ms: 7_000_000 }, 0, 3),
             [0, 7_000_000, 14_000_000]
         );
-        for none in [
+        for arrivals in [
             Arrivals::AtOnce,
             Arrivals::Constant { every_ms: 0 },
             Arrivals::Poisson { per_hour: 0 },
@@ -184,12 +184,12 @@ mod tests {
                 slot_booking: true,
             },
         ] {
-            assert_eq!(times(none, 0, 3), [0, 0, 0], "{none:?}");
+            assert_eq!(times(arrivals, 0, 3), [0, 0, 0], "{arrivals:?}");
         }
     }
 
     #[test]
-    fn a_poisson_rate_is_met_on_average() {
+    fn poisson_arrivals_match_mean_rate() {
         let times = times(Arrivals::Poisson { per_hour: 200 }, 0, 10_000);
         assert!(times.is_sorted());
         let hours = *times.last().unwrap() as f64 / HOUR_MS as f64;
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_week_has_its_peak_on_thursday_noon_and_nobody_comes_on_sunday() {
+    fn weekly_arrivals_peak_on_thursday_noon_and_stop_on_sunday() {
         let weekly = Arrivals::default();
         // A week that starts on a Thursday at midnight.
         let times = times(weekly, THURSDAY, 12_000);
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tables_are_a_week_each() {
+    fn weekly_profiles_are_normalised() {
         for week in [&WITHOUT_BOOKING, &WITH_BOOKING] {
             let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
             assert!((99_000..101_000).contains(&total), "{total}");

@@ -56,7 +56,7 @@ const fn dry(
     }
 }
 
-const fn cooled(
+const fn reefer(
     code: &'static str,
     description: &'static str,
     share: u32,
@@ -244,9 +244,9 @@ pub const CATALOGUE: &[Goods] = &[
         &["ZA", "AU", "SN"],
         2_200,
     ),
-    cooled("080390", "Bananas, fresh", 30, 75, &["EC", "CO", "CR", "PA", "CI"], 60),
-    cooled("080510", "Oranges, fresh", 12, 80, &["ZA", "EG", "MA", "BR"], 15),
-    cooled(
+    reefer("080390", "Bananas, fresh", 30, 75, &["EC", "CO", "CR", "PA", "CI"], 60),
+    reefer("080510", "Oranges, fresh", 12, 80, &["ZA", "EG", "MA", "BR"], 15),
+    reefer(
         "020230",
         "Beef, boneless, frozen",
         14,
@@ -254,10 +254,10 @@ pub const CATALOGUE: &[Goods] = &[
         &["BR", "UY", "AR", "AU"],
         0,
     ),
-    cooled("030617", "Shrimps, frozen", 14, 850, &["EC", "VN", "IN", "ID"], 0),
-    cooled("071080", "Vegetables, frozen", 10, 140, &["CN", "EG", "PE"], 8),
-    cooled("040690", "Cheese", 8, 520, &["NZ", "IE", "NL"], 0),
-    cooled("020714", "Chicken cuts, frozen", 12, 230, &["BR", "TH", "UA"], 0),
+    reefer("030617", "Shrimps, frozen", 14, 850, &["EC", "VN", "IN", "ID"], 0),
+    reefer("071080", "Vegetables, frozen", 10, 140, &["CN", "EG", "PE"], 8),
+    reefer("040690", "Cheese", 8, 520, &["NZ", "IE", "NL"], 0),
+    reefer("020714", "Chicken cuts, frozen", 12, 230, &["BR", "TH", "UA"], 0),
     dangerous("320890", "Paints, flammable", 20, 450, &["CN", "US", "DE"], 1_263),
     dangerous(
         "850760",
@@ -307,10 +307,10 @@ mod tests {
     }
 
     #[test]
-    fn goods_with_noticeable_natural_radioactivity_are_a_few_percent_of_dry_cargo() {
-        let share = |least: u32| -> u32 {
+    fn a_few_percent_of_dry_cargo_is_naturally_radioactive() {
+        let share = |min_cps: u32| -> u32 {
             let dry = CATALOGUE.iter().filter(|goods| goods.cargo == Cargo::Standard);
-            dry.filter(|goods| goods.norm_cps >= least)
+            dry.filter(|goods| goods.norm_cps >= min_cps)
                 .map(|goods| goods.share)
                 .sum()
         };

@@ -15,7 +15,7 @@ pub(crate) use normal::Normal;
 use poisson::Poisson;
 pub(crate) use quantiles::fill_normal;
 
-const CONTEXT: &[u8] = b"portcullis.simulator.v1\0";
+const DOMAIN_SEPARATOR: &[u8] = b"portcullis.simulator.v1\0";
 
 /// A stream of random values determined by a seed and a label.
 ///
@@ -27,7 +27,7 @@ pub struct Noise(ChaCha8Rng);
 impl Noise {
     /// Returns the stream for one sample of a container and modality.
     pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
-        Self::named(
+        Self::from_label(
             seed,
             "reading",
             equipment.as_str(),
@@ -38,31 +38,31 @@ impl Noise {
 
     /// Returns the stream for properties that are constant during a container's pass, such as a broken detector.
     pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
-        Self::named(seed, "pass", equipment.as_str(), modality.as_str(), 0)
+        Self::from_label(seed, "pass", equipment.as_str(), modality.as_str(), 0)
     }
 
     /// Returns the stream for the energy spectra of one radiation sample of a container. The stream for sample 0
     /// determines the emitters.
-    pub(crate) fn of_spectra(seed: u64, equipment: &EquipmentId, sample: SampleNo) -> Self {
-        Self::named(seed, "spectra", equipment.as_str(), "", u64::from(sample.0))
+    pub(crate) fn for_spectra(seed: u64, equipment: &EquipmentId, sample: SampleNo) -> Self {
+        Self::from_label(seed, "spectra", equipment.as_str(), "", u64::from(sample.0))
     }
 
     /// Returns the stream for a port-wide property, such as detector efficiency.
-    pub(crate) fn of_port(seed: u64, what: &str) -> Self {
-        Self::named(seed, "port", what, "", 0)
+    pub(crate) fn for_port(seed: u64, property: &str) -> Self {
+        Self::from_label(seed, "port", property, "", 0)
     }
 
     /// Returns the stream for one aspect of the visit at `index`.
-    pub(crate) fn of_visit(seed: u64, aspect: &str, index: u64) -> Self {
-        Self::named(seed, "visit", aspect, "", index)
+    pub(crate) fn for_visit(seed: u64, aspect: &str, index: u64) -> Self {
+        Self::from_label(seed, "visit", aspect, "", index)
     }
 
-    fn named(seed: u64, realm: &str, subject: &str, modality: &str, number: u64) -> Self {
+    fn from_label(seed: u64, namespace: &str, subject: &str, modality: &str, number: u64) -> Self {
         let mut hash = Sha256::new();
-        hash.update(CONTEXT);
+        hash.update(DOMAIN_SEPARATOR);
         hash.update(seed.to_be_bytes());
         // Length-prefix each part so that different labels never have the same encoding.
-        for part in [realm, subject, modality] {
+        for part in [namespace, subject, modality] {
             hash.update((part.len() as u64).to_be_bytes());
             hash.update(part.as_bytes());
         }
@@ -103,8 +103,13 @@ impl Noise {
     }
 
     /// Samples log-uniformly from [`low`, `high`). Both bounds must be positive.
-    pub fn spread(&mut self, low: f64, high: f64) -> f64 {
+    pub fn log_uniform(&mut self, low: f64, high: f64) -> f64 {
         low * libm::exp(libm::log(high / low) * self.unit())
+    }
+
+    #[doc(hidden)]
+    pub fn spread(&mut self, low: f64, high: f64) -> f64 {
+        self.log_uniform(low, high)
     }
 
     /// Samples an exponential distribution with mean 1.
@@ -133,13 +138,13 @@ impl Noise {
     /// if `items` is empty.
     pub fn pick<'a, T>(&mut self, items: &'a [T], weight: impl Fn(&T) -> u32) -> Option<&'a T> {
         let total: u64 = items.iter().map(|item| u64::from(weight(item))).sum();
-        let mut left = self.below(total);
+        let mut remaining = self.below(total);
         for item in items {
             let share = u64::from(weight(item));
-            if left < share {
+            if remaining < share {
                 return Some(item);
             }
-            left -= share;
+            remaining -= share;
         }
         items.last()
     }
@@ -150,36 +155,36 @@ mod tests {
     use super::*;
 
     fn noise(number: u64) -> Noise {
-        Noise::of_visit(7, "test", number)
+        Noise::for_visit(7, "test", number)
     }
 
     #[test]
-    fn the_name_decides_the_stream_and_any_other_name_gives_another() {
+    fn stream_is_determined_by_seed_and_label() {
         let id = EquipmentId::new("CBHU6192031").unwrap();
         let first = |noise: &mut Noise| (noise.bits(), noise.bits());
         let reading = |seed, modality, sample| first(&mut Noise::of_reading(seed, &id, modality, SampleNo(sample)));
-        let one = reading(1, Modality::Radiation, 1);
-        assert_eq!(one, reading(1, Modality::Radiation, 1));
-        assert_ne!(one, reading(2, Modality::Radiation, 1));
-        assert_ne!(one, reading(1, Modality::Ocr, 1));
-        assert_ne!(one, reading(1, Modality::Radiation, 2));
+        let baseline = reading(1, Modality::Radiation, 1);
+        assert_eq!(baseline, reading(1, Modality::Radiation, 1));
+        assert_ne!(baseline, reading(2, Modality::Radiation, 1));
+        assert_ne!(baseline, reading(1, Modality::Ocr, 1));
+        assert_ne!(baseline, reading(1, Modality::Radiation, 2));
         let other = EquipmentId::new("CBHU6192032").unwrap();
         assert_ne!(
-            one,
+            baseline,
             first(&mut Noise::of_reading(1, &other, Modality::Radiation, SampleNo(1)))
         );
     }
 
     #[test]
-    fn poisson_has_mean_and_variance_of_its_parameter_over_both_methods() {
+    fn poisson_moments_are_correct_for_small_and_large_means() {
         for (number, mean) in [0.3, 2.0, 9.9, 10.1, 50.0, 430.0, 130_000.0].into_iter().enumerate() {
             let mut noise = noise(number as u64);
             let n = 20_000;
             let (mut sum, mut squares) = (0.0, 0.0);
             for _ in 0..n {
-                let off = noise.poisson(mean) as f64 - mean;
-                sum += off;
-                squares += off * off;
+                let deviation = noise.poisson(mean) as f64 - mean;
+                sum += deviation;
+                squares += deviation * deviation;
             }
             let (bias, variance) = (sum / f64::from(n), squares / f64::from(n));
             let sigma = (mean / f64::from(n)).sqrt();
@@ -197,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn normal_and_exponential_have_their_moments() {
+    fn normal_and_exponential_moments_are_correct() {
         let mut noise = noise(0);
         let n = 50_000;
         let normals: Vec<f64> = (0..n).map(|_| noise.normal()).collect();
@@ -205,8 +210,8 @@ mod tests {
         let variance = normals.iter().map(|x| x * x).sum::<f64>() / f64::from(n);
         assert!(mean.abs() < 0.02, "{mean}");
         assert!((variance - 1.0).abs() < 0.03, "{variance}");
-        let waited = (0..n).map(|_| noise.exponential()).sum::<f64>() / f64::from(n);
-        assert!((waited - 1.0).abs() < 0.02, "{waited}");
+        let exponential_mean = (0..n).map(|_| noise.exponential()).sum::<f64>() / f64::from(n);
+        assert!((exponential_mean - 1.0).abs() < 0.02, "{exponential_mean}");
     }
 
     #[test]

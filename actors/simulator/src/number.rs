@@ -29,14 +29,14 @@ pub(crate) fn draw_painted(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>)
 }
 
 fn draw_for(seed: u64, aspect: &str, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
-    let mut noise = Noise::of_visit(seed, aspect, index);
+    let mut noise = Noise::for_visit(seed, aspect, index);
     let mut attempt = 0_u32;
     loop {
         let text = if attempt < 8 && noise.chance(ODD_PERMILLE) {
-            odd(&mut noise)
+            irregular_number(&mut noise)
         } else {
             let owner = owner(&mut noise, attempt);
-            proper(&mut noise, &owner, 'U', |remainder| remainder != 10)
+            well_formed_number(&mut noise, &owner, 'U', |remainder| remainder != 10)
         };
         match EquipmentId::new(&text) {
             Ok(id) if !taken.contains(&id) => return id,
@@ -60,36 +60,41 @@ fn owner(noise: &mut Noise, attempt: u32) -> String {
         .collect()
 }
 
-fn proper(noise: &mut Noise, owner: &str, category: char, wanted: impl Fn(u32) -> bool) -> String {
+fn well_formed_number(
+    noise: &mut Noise,
+    owner: &str,
+    category: char,
+    accept_remainder: impl Fn(u32) -> bool,
+) -> String {
     loop {
         let first_ten = format!("{owner}{category}{:06}", noise.below(1_000_000));
         let remainder = remainder(&first_ten);
-        if wanted(remainder) {
+        if accept_remainder(remainder) {
             return format!("{first_ten}{}", remainder % 10);
         }
     }
 }
 
-fn odd(noise: &mut Noise) -> String {
+fn irregular_number(noise: &mut Noise) -> String {
     let owner = owner(noise, 0);
     let any = |_| true;
     match noise.below(8) {
         // A wrong check digit, as from a typo or a different algorithm.
         0..=2 => {
-            let mut number = proper(noise, &owner, 'U', any);
+            let mut number = well_formed_number(noise, &owner, 'U', any);
             let digit = number.pop().and_then(|digit| digit.to_digit(10)).unwrap_or(0);
             let wrong = (u64::from(digit) + noise.between(1, 9)) % 10;
             format!("{number}{wrong}")
         }
-        3 | 4 => proper(noise, &owner, 'U', |remainder| remainder == 10),
+        3 | 4 => well_formed_number(noise, &owner, 'U', |remainder| remainder == 10),
         5 => {
-            let mut number = proper(noise, &owner, 'U', any);
+            let mut number = well_formed_number(noise, &owner, 'U', any);
             number.pop();
             number
         }
         6 => {
             let category = if noise.chance(500) { 'J' } else { 'I' };
-            proper(noise, &owner, category, any)
+            well_formed_number(noise, &owner, category, any)
         }
         _ => format!(
             "{}{:0width$}",
@@ -124,25 +129,25 @@ mod tests {
     use portcullis_domain::finding::FindingCode;
 
     #[test]
-    fn the_check_digit_is_that_of_a_published_number() {
+    fn check_digit_matches_published_example() {
         assert_eq!(remainder("CBHU619203"), 1);
     }
 
     #[test]
-    fn about_two_percent_are_odd_and_every_kind_occurs() {
+    fn about_two_percent_are_irregular_and_every_kind_occurs() {
         let mut taken = BTreeSet::new();
         let mut findings = BTreeSet::new();
-        let (mut odd, mut remainder_ten) = (0, 0);
+        let (mut irregular, mut remainder_ten) = (0, 0);
         for index in 0..20_000 {
             let id = draw(3, index, &taken);
             let found = id.findings();
-            let ten = id.as_str().len() == 11 && remainder(&id.as_str()[..10]) == 10;
-            odd += u32::from(!found.is_empty() || ten);
-            remainder_ten += u32::from(found.is_empty() && ten);
+            let has_remainder_ten = id.as_str().len() == 11 && remainder(&id.as_str()[..10]) == 10;
+            irregular += u32::from(!found.is_empty() || has_remainder_ten);
+            remainder_ten += u32::from(found.is_empty() && has_remainder_ten);
             findings.extend(found.into_iter().map(|finding| finding.code));
             assert!(taken.insert(id));
         }
-        assert!((300..500).contains(&odd), "{odd} irregular of 20,000");
+        assert!((300..500).contains(&irregular), "{irregular} irregular of 20,000");
         assert!(remainder_ten > 30, "{remainder_ten}");
         assert_eq!(
             findings.into_iter().collect::<Vec<_>>(),

@@ -128,7 +128,7 @@ impl ReadingSource {
                     ReadingContent::ImageStrip(radiograph.strip(sample)?)
                 }
                 Modality::Magnetometer => ReadingContent::MagneticProfile(sensors.magnetic_profile(visit)),
-                Modality::Nqr => ReadingContent::Nqr(sensors.nqr(visit, access(visit), sample)?),
+                Modality::Nqr => ReadingContent::Nqr(sensors.nqr(visit, nqr_access(visit), sample)?),
                 // Readings 0 and 1 are the blanks for samples 1 and 2. Both precede the pass.
                 Modality::Trace if number < 2 => {
                     ReadingContent::IonMobility(sensors.trace_blank(visit, SampleNo(number + 1))?)
@@ -149,7 +149,7 @@ impl ReadingSource {
 
 /// Returns whether the doors are open at the NQR coil. They are open for dangerous goods, whose stowage is checked
 /// anyway. All other containers stay shut, so their steel walls block the radio signal.
-fn access(visit: &Visit) -> Access {
+fn nqr_access(visit: &Visit) -> Access {
     let dangerous = |item: &GoodsItem| item.dangerous_goods.is_some();
     if visit.announcement.manifest.goods.iter().any(dangerous) {
         Access::DoorsOpen

@@ -13,7 +13,7 @@ use crate::goods::{CATALOGUE, Cargo, Goods};
 use crate::noise::Noise;
 use crate::number;
 use crate::truck::Truck;
-use crate::truth::{Circumstances, Truth, permille_of};
+use crate::truth::{Truth, TruthParams, threat_rate_permille};
 
 /// The parameters of a simulated port.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,8 +65,8 @@ impl PortOptions {
 
 impl PortOptions {
     /// Returns the probability that a container from `origin` carries a threat of `family`.
-    fn threat_chance(&self, family: ThreatFamily, origin: &str) -> f64 {
-        let hidden = f64::from(permille_of(&self.threat_permille, family, origin)) / 1_000.0;
+    fn threat_probability(&self, family: ThreatFamily, origin: &str) -> f64 {
+        let hidden = f64::from(threat_rate_permille(&self.threat_permille, family, origin)) / 1_000.0;
         match family {
             // A swapped container counts as undeclared goods too.
             ThreatFamily::Undeclared => 1.0 - (1.0 - hidden) * (1.0 - f64::from(self.swapped_permille) / 1_000.0),
@@ -108,15 +108,15 @@ impl Visit {
     /// Returns the importance-sampling weight of a visit generated with the options `sampled`, for a port with the
     /// options `target`. This is the ratio of the probabilities of the visit's combination of present and absent
     /// threats.
-    pub fn importance(&self, drawn: &PortOptions, wanted: &PortOptions) -> f64 {
+    pub fn importance(&self, sampled: &PortOptions, target: &PortOptions) -> f64 {
         let origin = self.announcement.manifest.dispatch_country.as_str();
         let ratio = |family: ThreatFamily| {
             let present = self.truth.families.contains(&family);
             let chance = |options: &PortOptions| {
-                let chance = options.threat_chance(family, origin);
+                let chance = options.threat_probability(family, origin);
                 if present { chance } else { 1.0 - chance }
             };
-            chance(wanted) / chance(drawn)
+            chance(target) / chance(sampled)
         };
         ThreatFamily::ALL.into_iter().map(ratio).product()
     }
@@ -156,7 +156,7 @@ impl PortPlan {
         let by_equipment = visits
             .iter()
             .enumerate()
-            .map(|(at, visit)| (visit.equipment.clone(), at))
+            .map(|(position, visit)| (visit.equipment.clone(), position))
             .collect();
         Self {
             seed,
@@ -187,56 +187,56 @@ impl PortPlan {
     }
 }
 
-struct Size {
+struct ContainerSize {
     /// The first two characters of the size and type code, which give length and height.
     code: &'static str,
     share: u32,
     length_mm: u32,
     tare_kg: u64,
     /// Relative frequencies of the gross mass classes 2, 4, ... 30 tonnes, multiplied by 2.
-    weights: [u32; 15],
+    mass_frequencies: [u32; 15],
 }
 
-const OF_20_FEET: [u32; 15] = [2, 2, 4, 5, 5, 6, 6, 6, 5, 5, 4, 4, 4, 2, 2];
-const OF_40_FEET: [u32; 15] = [0, 4, 10, 12, 18, 22, 22, 18, 8, 6, 6, 6, 2, 2, 2];
+const MASS_FREQUENCIES_20FT: [u32; 15] = [2, 2, 4, 5, 5, 6, 6, 6, 5, 5, 4, 4, 4, 2, 2];
+const MASS_FREQUENCIES_40FT: [u32; 15] = [0, 4, 10, 12, 18, 22, 22, 18, 8, 6, 6, 6, 2, 2, 2];
 
 /// Shares and mass classes are from conflowgen (MIT licence). As in real data, manifests mix old all-digit size codes
 /// with current codes.
-const SIZES: [Size; 5] = [
-    Size {
+const SIZES: [ContainerSize; 5] = [
+    ContainerSize {
         code: "22",
         share: 400,
         length_mm: 6_058,
         tare_kg: 2_280,
-        weights: OF_20_FEET,
+        mass_frequencies: MASS_FREQUENCIES_20FT,
     },
-    Size {
+    ContainerSize {
         code: "42",
         share: 270,
         length_mm: 12_192,
         tare_kg: 3_750,
-        weights: OF_40_FEET,
+        mass_frequencies: MASS_FREQUENCIES_40FT,
     },
-    Size {
+    ContainerSize {
         code: "45",
         share: 300,
         length_mm: 12_192,
         tare_kg: 3_900,
-        weights: OF_40_FEET,
+        mass_frequencies: MASS_FREQUENCIES_40FT,
     },
-    Size {
+    ContainerSize {
         code: "L5",
         share: 29,
         length_mm: 13_716,
         tare_kg: 4_700,
-        weights: OF_40_FEET,
+        mass_frequencies: MASS_FREQUENCIES_40FT,
     },
-    Size {
+    ContainerSize {
         code: "M5",
         share: 1,
         length_mm: 14_630,
         tare_kg: 4_900,
-        weights: OF_40_FEET,
+        mass_frequencies: MASS_FREQUENCIES_40FT,
     },
 ];
 
@@ -261,7 +261,7 @@ fn plan_visit(
     let equipment = number::draw(seed, number, taken);
     taken.insert(equipment.clone());
 
-    let mut noise = Noise::of_visit(seed, "cargo", number);
+    let mut noise = Noise::for_visit(seed, "cargo", number);
     let cargo = noise
         .pick(&CARGO_SHARES, |item| item.1)
         .map_or(Cargo::Standard, |item| item.0);
@@ -269,8 +269,8 @@ fn plan_visit(
     let load = DeclaredLoad::draw(&mut noise, cargo, size);
     let mut manifest = declare(&mut noise, cargo, size, &load);
 
-    let truck = Truck::draw(&mut Noise::of_visit(seed, "truck", number), size.length_mm);
-    let mut noise = Noise::of_visit(seed, "truth", number);
+    let truck = Truck::random(&mut Noise::for_visit(seed, "truck", number), size.length_mm);
+    let mut noise = Noise::for_visit(seed, "truth", number);
     let swapped = noise.chance(options.swapped_permille);
     let painted = if swapped {
         let painted = number::draw_painted(seed, number, taken);
@@ -279,9 +279,9 @@ fn plan_visit(
     } else {
         equipment.clone()
     };
-    let truth = Truth::draw(
+    let truth = Truth::random(
         &mut noise,
-        &Circumstances {
+        &TruthParams {
             threat_permille: &options.threat_permille,
             careless_permille: options.careless_permille,
             cargo,
@@ -295,7 +295,7 @@ fn plan_visit(
         },
     );
 
-    name_prices(&mut Noise::of_visit(seed, "prices", number), &mut manifest, &truth);
+    perturb_prices(&mut Noise::for_visit(seed, "prices", number), &mut manifest, &truth);
     // There is no source file, so use the digest of the encoded manifest as the document digest.
     manifest.document = Some(Document {
         digest: Digest::of(&to_bytes(&manifest)),
@@ -303,7 +303,7 @@ fn plan_visit(
         reference: Some(format!("SIM-{:08}", number + 1).into()),
     });
 
-    let mut noise = Noise::of_visit(seed, "times", number);
+    let mut noise = Noise::for_visit(seed, "times", number);
     let ready_at = options.starts_at.plus_millis(ready_after_ms);
     let has_cut_off = noise.chance(350);
     let until_due_ms = noise.between(6, 48) * 3_600_000;
@@ -329,12 +329,20 @@ fn plan_visit(
 
 /// Adds random variation to the declared prices. Misdeclared goods get an invented price, which is usually too low. The
 /// magnitudes are assumptions.
-fn name_prices(noise: &mut Noise, manifest: &mut Manifest, truth: &Truth) {
-    let made_up =
-        truth.exchanged_for.is_some() || truth.concealed.iter().any(|one| one.family == ThreatFamily::Undeclared);
+fn perturb_prices(noise: &mut Noise, manifest: &mut Manifest, truth: &Truth) {
+    let is_misdeclared = truth.exchanged_for.is_some()
+        || truth
+            .concealed
+            .iter()
+            .any(|object| object.family == ThreatFamily::Undeclared);
     for amount in manifest.goods.iter_mut().filter_map(|item| item.amount.as_mut()) {
-        let off = 0.35 * noise.normal() + if made_up { 0.7 * noise.normal() - 0.5 } else { 0.0 };
-        amount.hundredths = (amount.hundredths as f64 * libm::exp(off)) as i64;
+        let log_factor = 0.35 * noise.normal()
+            + if is_misdeclared {
+                0.7 * noise.normal() - 0.5
+            } else {
+                0.0
+            };
+        amount.hundredths = (amount.hundredths as f64 * libm::exp(log_factor)) as i64;
     }
 }
 
@@ -347,14 +355,14 @@ struct DeclaredLoad {
 }
 
 impl DeclaredLoad {
-    fn draw(noise: &mut Noise, cargo: Cargo, size: &Size) -> Self {
+    fn draw(noise: &mut Noise, cargo: Cargo, size: &ContainerSize) -> Self {
         let extra_kg = if cargo == Cargo::Reefer {
             REEFER_EXTRA_TARE_KG
         } else {
             0
         };
         let tare_kg = size.tare_kg + extra_kg;
-        let classes: Vec<(u64, u32)> = (1..=15).map(|class| class * 2_000).zip(size.weights).collect();
+        let classes: Vec<(u64, u32)> = (1..=15).map(|class| class * 2_000).zip(size.mass_frequencies).collect();
         let class_kg = noise.pick(&classes, |class| class.1).map_or(14_000, |class| class.0);
         let gross_kg = class_kg - 1_000 + noise.below(2_000);
         let goods_kg = gross_kg.saturating_sub(tare_kg).max(500);
@@ -384,20 +392,20 @@ impl DeclaredLoad {
 
 /// Splits a mass among up to `kinds` different goods.
 fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec<(&'static Goods, u64)> {
-    let carried: Vec<&'static Goods> = CATALOGUE.iter().filter(|goods| goods.cargo == cargo).collect();
+    let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(|goods| goods.cargo == cargo).collect();
     let mut goods: Vec<(&'static Goods, u64)> = Vec::new();
-    let mut left_kg = goods_kg;
+    let mut remaining_kg = goods_kg;
     for kind in 1..=kinds {
-        let Some(chosen) = noise.pick(&carried, |goods| goods.share) else {
+        let Some(chosen) = noise.pick(&candidates, |goods| goods.share) else {
             break;
         };
         let share_kg = if kind == kinds {
-            left_kg
+            remaining_kg
         } else {
-            left_kg * noise.between(400, 800) / 1_000
+            remaining_kg * noise.between(400, 800) / 1_000
         };
-        left_kg -= share_kg;
-        match goods.iter_mut().find(|(known, _)| known.code == chosen.code) {
+        remaining_kg -= share_kg;
+        match goods.iter_mut().find(|(existing, _)| existing.code == chosen.code) {
             Some((_, mass_g)) => *mass_g += share_kg * 1_000,
             None => goods.push((chosen, share_kg * 1_000)),
         }
@@ -405,7 +413,7 @@ fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec
     goods
 }
 
-fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) -> Manifest {
+fn declare(noise: &mut Noise, cargo: Cargo, size: &ContainerSize, load: &DeclaredLoad) -> Manifest {
     // Prices are always in euros. This unused draw must stay so that a seed generates the same port in every release.
     noise.pick(&[(); 3], |_| 1);
     let goods: Vec<GoodsItem> = load
@@ -413,7 +421,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
         .iter()
         .zip(1..)
         .map(|((goods, mass_g), sequence)| {
-            let packing = noise.between(20, 80);
+            let packaging_permille = noise.between(20, 80);
             let factor = noise.range(0.8, 1.25);
             let hundredths = *mass_g as f64 / 1_000.0 * f64::from(goods.cents_per_kg) * factor;
             // A third of the codes include the two extra digits of the Combined Nomenclature.
@@ -427,7 +435,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
                 commodity_code: code.into(),
                 description: goods.description.into(),
                 gross_mass_g: Some(*mass_g),
-                net_mass_g: Some(*mass_g / 1_000 * (1_000 - packing)),
+                net_mass_g: Some(*mass_g / 1_000 * (1_000 - packaging_permille)),
                 packages: Some(u32::try_from(mass_g / noise.between(8_000, 25_000)).unwrap_or(1).max(1)),
                 origin: load.origin.into(),
                 amount: Some(Amount {
@@ -442,7 +450,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
         Cargo::Reefer => "R1",
         _ => "G1",
     };
-    let old_code = noise.chance(60) && size.code.bytes().all(|sign| sign.is_ascii_digit());
+    let old_code = noise.chance(60) && size.code.bytes().all(|byte| byte.is_ascii_digit());
     let size_type = if old_code && kind == "G1" {
         format!("{}10", size.code)
     } else {
@@ -456,8 +464,8 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
         (PartyRole::Declarant, "DE", 300),
         (PartyRole::Carrier, "CA", 60),
     ]
-    .map(|(role, prefix, known)| {
-        let value = format!("{prefix}{:06}", noise.below(known));
+    .map(|(role, prefix, party_count)| {
+        let value = format!("{prefix}{:06}", noise.below(party_count));
         let mut salt = [0; 16];
         salt[..8].copy_from_slice(&noise.bits().to_be_bytes());
         salt[8..].copy_from_slice(&noise.bits().to_be_bytes());

@@ -95,21 +95,21 @@ impl Sensors {
 
     /// Prepares a container's X-ray image for rendering in strips.
     pub(crate) fn radiograph<'a>(&self, visit: &'a Visit, view: View) -> Radiograph<'a> {
-        Radiograph::of(self.seed, visit, view, self.cargo, self.condition)
+        Radiograph::new(self.seed, visit, view, self.cargo, self.condition)
     }
 
     /// Returns the ground truth of the side-view X-ray image, or `None` for block cargo.
     pub fn scan_truth(&self, visit: &Visit) -> Option<ScanTruth> {
-        self.truth_seen_from(visit, View::Side)
+        self.scan_truth_for_view(visit, View::Side)
     }
 
     /// Returns the ground truth of the top-view X-ray image, or `None` for block cargo.
     pub fn scan_truth_above(&self, visit: &Visit) -> Option<ScanTruth> {
-        self.truth_seen_from(visit, View::Above)
+        self.scan_truth_for_view(visit, View::Above)
     }
 
-    fn truth_seen_from(&self, visit: &Visit, view: View) -> Option<ScanTruth> {
-        (self.cargo == Cargo::Realistic).then(|| Scan::of(self.seed, visit, view, self.condition).truth())
+    fn scan_truth_for_view(&self, visit: &Visit, view: View) -> Option<ScanTruth> {
+        (self.cargo == Cargo::Realistic).then(|| Scan::new(self.seed, visit, view, self.condition).truth())
     }
 
     /// Returns the weigh-in-motion reading.
@@ -120,12 +120,12 @@ impl Sensors {
     /// Returns the analysis of a container swab: positive ions for sample 1, negative ions for sample 2, otherwise
     /// `None`.
     pub fn trace(&self, visit: &Visit, sample: SampleNo) -> Option<IonMobility> {
-        trace::analysis(self.seed, visit, sample, SwabPurpose::Sample)
+        trace::analyse(self.seed, visit, sample, SwabPurpose::Sample)
     }
 
     /// Returns the blank analysed before the swab with the same sample number.
     pub fn trace_blank(&self, visit: &Visit, sample: SampleNo) -> Option<IonMobility> {
-        trace::analysis(self.seed, visit, sample, SwabPurpose::Blank)
+        trace::analyse(self.seed, visit, sample, SwabPurpose::Blank)
     }
 
     /// Returns the OCR camera's reading of the container number and seal.
@@ -141,6 +141,6 @@ impl Sensors {
 
     /// Returns the magnetic field measured beside the lane as the container passes.
     pub fn magnetic_profile(&self, visit: &Visit) -> MagneticProfile {
-        magnetometer::pass(self.seed, visit)
+        magnetometer::simulate_profile(self.seed, visit)
     }
 }

@@ -13,9 +13,9 @@ pub const PASS_SAMPLES_MAX: u32 = 25;
 /// Distance sampled before the vehicle enters the portal and after it leaves.
 const MARGIN_MM: u32 = 2_500;
 /// Distance from the front bumper to the container's front.
-const BOX_FROM_MM: u32 = 4_800;
+const CONTAINER_OFFSET_MM: u32 = 4_800;
 /// Minimum chassis length, measured from the container's front.
-const CHASSIS_MM: u32 = 12_400;
+const MIN_CHASSIS_MM: u32 = 12_400;
 
 /// A tractor and chassis. Generated once per visit, so every pass of a container has the same motion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,19 +38,19 @@ pub struct Truck {
 
 impl Truck {
     /// Generates a random truck for a container of the given length.
-    pub(crate) fn draw(noise: &mut Noise, box_length_mm: u32) -> Self {
-        let length_mm = BOX_FROM_MM + CHASSIS_MM.max(box_length_mm + 200);
-        let course_mm = length_mm + 2 * MARGIN_MM;
-        let wanted_mm_s = noise.range(850.0, 2_700.0);
+    pub(crate) fn random(noise: &mut Noise, container_length_mm: u32) -> Self {
+        let length_mm = CONTAINER_OFFSET_MM + MIN_CHASSIS_MM.max(container_length_mm + 200);
+        let distance_mm = length_mm + 2 * MARGIN_MM;
+        let target_speed_mm_s = noise.range(850.0, 2_700.0);
         let pass_samples =
-            (libm::ceil(f64::from(course_mm) / wanted_mm_s) as u32).clamp(PASS_SAMPLES_MIN, PASS_SAMPLES_MAX);
+            (libm::ceil(f64::from(distance_mm) / target_speed_mm_s) as u32).clamp(PASS_SAMPLES_MIN, PASS_SAMPLES_MAX);
         Self {
             travel_ms: noise.between(40_000, 110_000),
             pass_samples,
-            speed_mm_s: course_mm / pass_samples,
+            speed_mm_s: distance_mm / pass_samples,
             length_mm,
-            box_from_mm: BOX_FROM_MM,
-            box_to_mm: BOX_FROM_MM + box_length_mm,
+            box_from_mm: CONTAINER_OFFSET_MM,
+            box_to_mm: CONTAINER_OFFSET_MM + container_length_mm,
             mass_g: libm::round(14_500.0 + 700.0 * noise.normal().clamp(-3.0, 3.0)) as u64 * 1_000,
         }
     }
@@ -72,10 +72,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pass_begins_before_the_portal_and_ends_behind_it() {
+    fn pass_starts_before_portal_and_ends_after_truck_clears_it() {
         for number in 0..500 {
-            let mut noise = Noise::of_visit(1, "test", number);
-            let truck = Truck::draw(&mut noise, 12_192);
+            let mut noise = Noise::for_visit(1, "test", number);
+            let truck = Truck::random(&mut noise, 12_192);
             assert!((PASS_SAMPLES_MIN..=PASS_SAMPLES_MAX).contains(&truck.pass_samples));
             assert!(truck.front_mm(1) < 0.0, "{truck:?}");
             assert!(

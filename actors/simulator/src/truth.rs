@@ -145,7 +145,7 @@ pub struct Truth {
 }
 
 /// Inputs for generating a container's ground truth.
-pub(crate) struct Circumstances<'a> {
+pub(crate) struct TruthParams<'a> {
     pub(crate) threat_permille: &'a [u32; 6],
     pub(crate) careless_permille: u32,
     pub(crate) cargo: Cargo,
@@ -160,7 +160,7 @@ pub(crate) struct Circumstances<'a> {
     pub(crate) clutter_percent: u32,
 }
 
-const KG: f64 = 1_000.0;
+const GRAMS_PER_KG: f64 = 1_000.0;
 
 impl Truth {
     /// Returns whether the container is free of threats.
@@ -200,10 +200,10 @@ impl Truth {
         }
     }
 
-    pub(crate) fn draw(noise: &mut Noise, about: &Circumstances<'_>) -> Self {
-        let declared_g: u64 = about.goods.iter().map(|(_, mass_g)| mass_g).sum();
-        let careless_mass = declared_g > 0 && noise.chance(about.careless_permille);
-        let off = if careless_mass {
+    pub(crate) fn random(noise: &mut Noise, params: &TruthParams<'_>) -> Self {
+        let declared_g: u64 = params.goods.iter().map(|(_, mass_g)| mass_g).sum();
+        let careless_mass = declared_g > 0 && noise.chance(params.careless_permille);
+        let mass_error = if careless_mass {
             noise.range(0.05, 0.18) * if noise.chance(600) { 1.0 } else { -1.0 }
         } else {
             0.008 * noise.normal()
@@ -212,39 +212,39 @@ impl Truth {
             families: BTreeSet::new(),
             concealed: Vec::new(),
             exchanged_for: None,
-            true_mass_g: whole_kg(declared_g as f64 * (1.0 + off)),
-            tare_mass_g: whole_kg(about.declared_tare_g as f64 * (1.0 + 0.01 * noise.normal())),
+            true_mass_g: round_to_whole_kg(declared_g as f64 * (1.0 + mass_error)),
+            tare_mass_g: round_to_whole_kg(params.declared_tare_g as f64 * (1.0 + 0.01 * noise.normal())),
             careless_mass,
             sources: Vec::new(),
             shadow_permille: 0,
-            clutter_percent: about.clutter_percent,
-            painted: about.painted.clone(),
+            clutter_percent: params.clutter_percent,
+            painted: params.painted.clone(),
         };
-        if about.swapped {
+        if params.swapped {
             truth.families.insert(ThreatFamily::Undeclared);
         }
-        truth.add_lawful_sources(noise, about);
+        truth.add_lawful_sources(noise, params);
         for family in ThreatFamily::ALL {
-            if noise.chance(permille_of(about.threat_permille, family, about.origin)) {
-                truth.hide(noise, family, declared_g, about);
+            if noise.chance(threat_rate_permille(params.threat_permille, family, params.origin)) {
+                truth.add_threat(noise, family, declared_g, params);
             }
         }
         let concealed_g: u64 = truth.concealed.iter().map(|c| c.mass_g).sum();
         truth.true_mass_g += concealed_g;
         // A full container suppresses more background radiation than an empty one.
-        let load = (truth.true_mass_g as f64 / (26_000.0 * KG)).min(1.0);
+        let load = (truth.true_mass_g as f64 / (26_000.0 * GRAMS_PER_KG)).min(1.0);
         truth.shadow_permille = (50.0 + 150.0 * load + noise.range(0.0, 50.0)) as u32;
         truth
     }
 
-    fn add_lawful_sources(&mut self, noise: &mut Noise, about: &Circumstances<'_>) {
-        const FULL_LOAD_G: f64 = 22_000.0 * KG;
-        let natural: f64 = about
+    fn add_lawful_sources(&mut self, noise: &mut Noise, params: &TruthParams<'_>) {
+        const FULL_LOAD_G: f64 = 22_000.0 * GRAMS_PER_KG;
+        let natural: f64 = params
             .goods
             .iter()
             .map(|(goods, mass_g)| f64::from(goods.norm_cps) * *mass_g as f64 / FULL_LOAD_G)
             .sum();
-        let factor = noise.spread(0.5, 2.0);
+        let factor = noise.log_uniform(0.5, 2.0);
         if natural > 0.0 {
             self.sources.push(RadiationSource {
                 kind: SourceKind::NaturalGoods,
@@ -257,7 +257,7 @@ impl Truth {
         if noise.chance(2) {
             self.sources.push(RadiationSource {
                 kind: SourceKind::Medical,
-                gamma_cps: noise.spread(300.0, 20_000.0) as u32,
+                gamma_cps: noise.log_uniform(300.0, 20_000.0) as u32,
                 neutron_milli_cps: 0,
                 place: SourceGeometry::Point {
                     behind_front_mm: 1_800,
@@ -267,14 +267,14 @@ impl Truth {
                 shielding: Shielding::None,
             });
         }
-        if about.cargo == Cargo::Dangerous && about.goods.iter().any(|(goods, _)| goods.code == CLASS_7) {
-            let place = point(noise, about.truck);
+        if params.cargo == Cargo::Dangerous && params.goods.iter().any(|(goods, _)| goods.code == CLASS_7) {
+            let place = random_point_geometry(noise, params.truck);
             let neutrons = noise.chance(300);
             self.sources.push(RadiationSource {
                 kind: SourceKind::Industrial,
-                gamma_cps: noise.spread(300.0, 4_000.0) as u32,
+                gamma_cps: noise.log_uniform(300.0, 4_000.0) as u32,
                 neutron_milli_cps: if neutrons {
-                    noise.spread(8_000.0, 50_000.0) as u32
+                    noise.log_uniform(8_000.0, 50_000.0) as u32
                 } else {
                     0
                 },
@@ -284,54 +284,54 @@ impl Truth {
         }
     }
 
-    fn hide(&mut self, noise: &mut Noise, family: ThreatFamily, declared_g: u64, about: &Circumstances<'_>) {
+    fn add_threat(&mut self, noise: &mut Noise, family: ThreatFamily, declared_g: u64, params: &TruthParams<'_>) {
         self.families.insert(family);
         let mass_kg = match family {
             // No simulated sensor responds to custom threats.
             ThreatFamily::Custom(_) => return,
-            ThreatFamily::Narcotics => noise.spread(20.0, 900.0),
-            ThreatFamily::Explosives => noise.spread(30.0, 600.0),
-            ThreatFamily::Weapons => noise.spread(40.0, 1_500.0),
+            ThreatFamily::Narcotics => noise.log_uniform(20.0, 900.0),
+            ThreatFamily::Explosives => noise.log_uniform(30.0, 600.0),
+            ThreatFamily::Weapons => noise.log_uniform(40.0, 1_500.0),
             ThreatFamily::People => 75.0 * noise.between(1, 14) as f64,
             ThreatFamily::Undeclared if declared_g > 0 && noise.chance(300) => {
                 // Substituted goods have the same mass, so the weighbridge cannot detect them.
-                self.exchanged_for = others(noise, about.goods);
+                self.exchanged_for = pick_substitute_goods(noise, params.goods);
                 return;
             }
             ThreatFamily::Undeclared => {
-                (declared_g as f64 / KG * noise.range(0.08, 0.35)).max(noise.range(800.0, 3_000.0))
+                (declared_g as f64 / GRAMS_PER_KG * noise.range(0.08, 0.35)).max(noise.range(800.0, 3_000.0))
             }
             ThreatFamily::Nuclear => {
-                let source = illicit_source(noise, about.truck);
+                let source = illicit_source(noise, params.truck);
                 self.sources.push(source);
-                5.0 + source.shielding.mass_g() as f64 / KG
+                5.0 + source.shielding.mass_g() as f64 / GRAMS_PER_KG
             }
         };
         self.concealed.push(Concealed {
             family,
-            mass_g: whole_kg(mass_kg * KG),
+            mass_g: round_to_whole_kg(mass_kg * GRAMS_PER_KG),
         });
     }
 }
 
 /// Picks the commodity code of dry goods from a tariff chapter that is not in `declared`.
-fn others(noise: &mut Noise, declared: &[(&Goods, u64)]) -> Option<&'static str> {
+fn pick_substitute_goods(noise: &mut Noise, declared: &[(&Goods, u64)]) -> Option<&'static str> {
     let chapter = |goods: &Goods| goods.code.get(..2);
     let is_other = |goods: &&Goods| {
         goods.cargo == Cargo::Standard && declared.iter().all(|(known, _)| chapter(known) != chapter(goods))
     };
-    let others: Vec<&'static Goods> = CATALOGUE.iter().filter(is_other).collect();
-    noise.pick(&others, |goods| goods.share).map(|goods| goods.code)
+    let candidates: Vec<&'static Goods> = CATALOGUE.iter().filter(is_other).collect();
+    noise.pick(&candidates, |goods| goods.share).map(|goods| goods.code)
 }
 
 /// Returns the rate of a threat family per thousand containers with goods from `origin`.
-pub(crate) fn permille_of(threat_permille: &[u32; 6], family: ThreatFamily, origin: &str) -> u32 {
-    let permille = threat_permille[family.index()].saturating_mul(lure_permille(family, origin)) / 1_000;
+pub(crate) fn threat_rate_permille(threat_permille: &[u32; 6], family: ThreatFamily, origin: &str) -> u32 {
+    let permille = threat_permille[family.index()].saturating_mul(origin_factor_permille(family, origin)) / 1_000;
     permille.min(1_000)
 }
 
 /// Returns the multiplier on a family's base rate for goods from `origin`, in thousandths.
-fn lure_permille(family: ThreatFamily, origin: &str) -> u32 {
+fn origin_factor_permille(family: ThreatFamily, origin: &str) -> u32 {
     match (family, origin) {
         (ThreatFamily::Narcotics, "EC" | "CO" | "CR" | "PA" | "BR") => 4_000,
         (ThreatFamily::Narcotics, _) => 700,
@@ -340,7 +340,7 @@ fn lure_permille(family: ThreatFamily, origin: &str) -> u32 {
 }
 
 fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
-    let place = point(noise, truck);
+    let place = random_point_geometry(noise, truck);
     let shielding = match noise.below(100) {
         0..=44 => Shielding::None,
         45..=69 => Shielding::DenseCargo,
@@ -348,7 +348,7 @@ fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
         _ => Shielding::LeadAndPolyethylene,
     };
     if noise.chance(500) {
-        let gamma_cps = noise.spread(1_000.0, 60_000.0) as u32;
+        let gamma_cps = noise.log_uniform(1_000.0, 60_000.0) as u32;
         return RadiationSource {
             kind: SourceKind::Industrial,
             gamma_cps,
@@ -359,8 +359,8 @@ fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
     }
     // Plutonium emits neutrons; uranium emits very few.
     let plutonium = noise.chance(600);
-    let gamma_cps = noise.spread(60.0, 1_500.0) as u32;
-    let neutrons = noise.spread(8_000.0, 120_000.0) as u32;
+    let gamma_cps = noise.log_uniform(60.0, 1_500.0) as u32;
+    let neutrons = noise.log_uniform(8_000.0, 120_000.0) as u32;
     RadiationSource {
         kind: SourceKind::SpecialNuclear,
         gamma_cps,
@@ -370,7 +370,7 @@ fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
     }
 }
 
-fn point(noise: &mut Noise, truck: &Truck) -> SourceGeometry {
+fn random_point_geometry(noise: &mut Noise, truck: &Truck) -> SourceGeometry {
     let from = u64::from(truck.box_from_mm) + 500;
     let to = u64::from(truck.box_to_mm).saturating_sub(500);
     SourceGeometry::Point {
@@ -380,6 +380,6 @@ fn point(noise: &mut Noise, truck: &Truck) -> SourceGeometry {
     }
 }
 
-fn whole_kg(mass_g: f64) -> u64 {
-    libm::round(mass_g.max(0.0) / KG) as u64 * 1_000
+fn round_to_whole_kg(mass_g: f64) -> u64 {
+    libm::round(mass_g.max(0.0) / GRAMS_PER_KG) as u64 * 1_000
 }

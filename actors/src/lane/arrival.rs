@@ -142,7 +142,7 @@ impl LaneActor {
     /// Rejects the arrival if the lane cannot scan, if the number is invalid (the controller can read it again), or if
     /// the container has just left (the report may be a duplicate).
     fn handle_unannounced(&mut self, ledger: &Ledger, lane: &Lane, equipment: EquipmentId) {
-        let can_scan = ledger.holds(Rule::AllPassesCount) && lane.open && self.sensors().next().is_some();
+        let can_scan = ledger.is_rule_active(Rule::AllPassesCount) && lane.open && self.sensors().next().is_some();
         if !can_scan || !equipment.findings().is_empty() || ledger.visit_at(&equipment, self.context.now()).is_some() {
             self.reject_arrival(
                 DeviceReason::UnknownContainer,

@@ -109,7 +109,7 @@ impl LaneActor {
                 (
                     entry,
                     scan.filter(|_| stage_before == Stage::Released).map(|scan| {
-                        match ledger.holds(Rule::ExaminationsStand) {
+                        match ledger.is_rule_active(Rule::ExaminationsStand) {
                             true => scan.suspicion,
                             false => scan.verdict.tier,
                         }

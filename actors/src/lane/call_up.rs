@@ -36,8 +36,9 @@ impl LaneActor {
             return;
         };
         // A lagging replica may show a cancellation and a new call-up of the same container in one update.
-        let same = |call_up: &CallUpState| call_up.inspection == case.no && call_up.ready_at == case.ready_at;
-        if !self.call_up.as_ref().is_some_and(same) {
+        let is_same_call_up =
+            |call_up: &CallUpState| call_up.inspection == case.no && call_up.ready_at == case.ready_at;
+        if !self.call_up.as_ref().is_some_and(is_same_call_up) {
             self.call_up = Some(CallUpState {
                 inspection: case.no,
                 ready_at: case.ready_at,

@@ -7,7 +7,7 @@ use portcullis_domain::id::{DeviceId, InspectionNo, PassNo};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, Lane};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, ToDevice};
-use portcullis_domain::reading::Untaken;
+use portcullis_domain::reading::ReadingRejection;
 use tokio::sync::mpsc;
 use tracing::{debug, info};
 
@@ -20,7 +20,7 @@ use crate::sensor_session::{SensorSession, VerifiedReading};
 pub(crate) enum DeviceInput {
     Reading(Box<VerifiedReading>),
     /// A reading with an invalid signature or an undecodable body.
-    InvalidReading(Untaken),
+    InvalidReading(ReadingRejection),
     /// The device reports a container at the lane's entrance.
     Arrived(EquipmentId),
     /// The sensor has sent all its readings for this pass.
@@ -153,7 +153,7 @@ impl LaneActor {
     }
 
     /// Rejects a reading. If the sensor is in a pass, the rejection is also recorded in its evidence.
-    pub(super) fn reject_reading(&mut self, id: &DeviceId, sequence: u64, rejection: Untaken) {
+    pub(super) fn reject_reading(&mut self, id: &DeviceId, sequence: u64, rejection: ReadingRejection) {
         if let Some(session) = self.active_session(id) {
             session.record_rejection(&rejection);
         }

@@ -38,7 +38,7 @@ use self::barrier::BarrierOrder;
 use self::call_up::CallUpState;
 use self::devices::AttachedDevice;
 pub(crate) use self::devices::DeviceInput;
-use self::records::{Interpreted, RecordKey, RecordState};
+use self::records::{RecordKey, RecordState, RecordTaskResult};
 use crate::models::Models;
 use crate::pass::ActivePass;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
@@ -79,7 +79,7 @@ pub(crate) enum LaneMessage {
     /// The readings of a pass could not be stored in time.
     StoreTimedOut { inspection: InspectionNo, pass: PassNo },
     /// The result of interpreting an installed scanner's record against a container's declarations.
-    Interpreted(Box<Interpreted>),
+    Interpreted(Box<RecordTaskResult>),
 }
 
 /// The purpose of a pending lane command.

@@ -355,9 +355,9 @@ impl LaneActor {
             let mut report = session.pass_report(pass.inspection, pass.pass, aborted);
             let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
             // Restrict the findings to codes that the active cluster version supports.
-            report.findings.retain(|finding| !finding.code.is_left_out_of(version));
+            report.findings.retain(|finding| !finding.code.is_omitted_at(version));
             for finding in &mut report.findings {
-                finding.code = finding.code.in_words_of(version);
+                finding.code = finding.code.downgrade_to(version);
             }
             self.send_best_effort(id, ToDevice::PassReport(report));
         }

@@ -1,6 +1,6 @@
 //! Validates sensor readings, adds them to the current pass and streams the interim results to the fusion shard.
 //!
-//! Rejections use the domain's [`Untaken`] error, which carries the reason code for the device.
+//! Rejections use the domain's [`ReadingRejection`] error, which carries the reason code for the device.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use portcullis_domain::id::{DeviceId, InspectionNo, PassNo, SampleNo};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, Feature, Message, ToDevice};
 use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::reading::{CaptureTimes, InLane, Sender, Untaken};
+use portcullis_domain::reading::{CaptureTimes, InLane, ReadingRejection, Sender};
 
 use super::LaneActor;
 use crate::pass::PassPhase;
@@ -28,7 +28,7 @@ impl LaneActor {
     }
 
     /// Checks a reading for replay, sensor kind and capture time, notes any sequence gap, and then accepts it.
-    fn accept_reading(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
+    fn accept_reading(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), ReadingRejection> {
         let header = &reading.reading.header;
         let Some(device) = self.devices.get_mut(id) else {
             return Ok(());
@@ -75,7 +75,7 @@ impl LaneActor {
 
     /// Adds a background, blank swab or document to the current pass if the sensor has sent no sample yet. Otherwise
     /// buffers it for the next pass.
-    fn accept_pre_pass(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
+    fn accept_pre_pass(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), ReadingRejection> {
         let bytes_max = self.context.config.pass_bytes_max;
         let pass = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring);
         let too_large = pass
@@ -93,12 +93,12 @@ impl LaneActor {
     }
 
     /// Adds a sample to the current pass. Fails if it belongs to another pass, is out of order or exceeds a size limit.
-    fn accept_sample(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
+    fn accept_sample(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), ReadingRejection> {
         let bytes_max = self.context.config.pass_bytes_max;
         let running = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring);
         let Some(pass) = running else {
             let detail = format!("no pass is in progress on {}", self.id);
-            return Err(Untaken::new(DeviceReason::NoPass, detail));
+            return Err(ReadingRejection::new(DeviceReason::NoPass, detail));
         };
         let (inspection, pass_no, sample) = (pass.inspection, pass.pass, reading.reading.header.sample);
         let in_lane = InLane {
@@ -112,14 +112,14 @@ impl LaneActor {
         let case = Arc::clone(&pass.case);
         let Some(session) = pass.sessions.get_mut(id).filter(|session| !session.ended) else {
             let detail = format!("{id} is not part of this pass, or has already ended it");
-            return Err(Untaken::new(DeviceReason::NoPass, detail));
+            return Err(ReadingRejection::new(DeviceReason::NoPass, detail));
         };
         if too_large {
             return Err(pass_too_large(bytes_max));
         }
         if sample < session.last_sample {
             let detail = format!("sample {sample} arrived after sample {}", session.last_sample);
-            return Err(Untaken::new(DeviceReason::SampleOutOfOrder, detail));
+            return Err(ReadingRejection::new(DeviceReason::SampleOutOfOrder, detail));
         }
         let declared = Declared {
             manifest: &case.manifest,
@@ -180,8 +180,8 @@ impl LaneActor {
     }
 }
 
-fn pass_too_large(bytes_max: usize) -> Untaken {
+fn pass_too_large(bytes_max: usize) -> ReadingRejection {
     let detail =
         format!("the readings of one pass are limited to {bytes_max} bytes in total and {SENSOR_BYTES_MAX} per sensor");
-    Untaken::new(DeviceReason::PassTooLarge, detail)
+    ReadingRejection::new(DeviceReason::PassTooLarge, detail)
 }

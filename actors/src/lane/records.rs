@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use super::{LaneActor, LaneCommandTag, LaneMessage};
-use crate::analysis_jobs::{AnalysisJobs, guarded};
+use crate::analysis_jobs::{AnalysisJobs, run_guarded};
 use crate::ports::BlobError;
 
 /// Joins are polled because they can become due without a ledger change, and finding them is expensive.
@@ -43,7 +43,7 @@ impl RecordState {
 
 /// The result of a [`RecordTask`].
 #[derive(Debug)]
-pub(crate) struct Interpreted {
+pub(crate) struct RecordTaskResult {
     task: RecordTask,
     result: Result<(Scan, Analysis), BlobError>,
 }
@@ -54,27 +54,27 @@ impl LaneActor {
         if let Some(equipment) = ledger.visit_to_open(self.id) {
             self.open_visit(equipment.clone());
         }
-        let polls_joins = self.records.jobs.has_room() && self.records.next_join_poll <= Instant::now();
-        if polls_joins {
+        let should_poll_joins = self.records.jobs.has_capacity() && self.records.next_join_poll <= Instant::now();
+        if should_poll_joins {
             self.records.next_join_poll = Instant::now() + JOIN_POLL_INTERVAL;
         }
-        let joins = polls_joins.then(|| ledger.joins_due(self.id, self.context.now()));
+        let joins = should_poll_joins.then(|| ledger.joins_due(self.id, self.context.now()));
         let mut tasks = ledger.records_due(self.id).chain(joins.into_iter().flatten());
-        while self.records.jobs.has_room()
+        while self.records.jobs.has_capacity()
             && let Some(task) = tasks.next()
         {
             let key = (task.scan.revision, task.inspection);
             if !self.is_pending(&[LaneCommandTag::RecordPass(key)]) && self.records.jobs.try_start(key) {
                 let blobs = Arc::clone(&self.context.ports.blobs);
                 self.context.spawn_task(async move {
-                    let result = guarded(blobs.interpret(task.clone())).await;
-                    LaneMessage::Interpreted(Box::new(Interpreted { task, result }))
+                    let result = run_guarded(blobs.interpret(task.clone())).await;
+                    LaneMessage::Interpreted(Box::new(RecordTaskResult { task, result }))
                 });
             }
         }
     }
 
-    pub(super) fn record_pass(&mut self, Interpreted { task, result }: Interpreted) {
+    pub(super) fn record_pass(&mut self, RecordTaskResult { task, result }: RecordTaskResult) {
         let (inspection, key) = (task.inspection, (task.scan.revision, task.inspection));
         let attempts = self.records.jobs.finish(key);
         let ledger = self.context.ledger();
@@ -83,7 +83,7 @@ impl LaneActor {
         }
         let (scan, analysis) = match result {
             // This also covers a record that is interpreted successfully but refused by the ledger every time.
-            _ if attempts > ATTEMPTS_MAX && ledger.is_in_inbox(task.scan.id) => unreadable(&ledger, task),
+            _ if attempts > ATTEMPTS_MAX && ledger.is_in_inbox(task.scan.id) => mark_unreadable(&ledger, task),
             Ok(interpreted) => interpreted,
             Err(BlobError(error)) => {
                 return warn!(%inspection, error, attempts, "a record could not be interpreted; retrying");
@@ -103,11 +103,11 @@ impl LaneActor {
 }
 
 /// Marks a scan as unreadable and pairs it with an empty analysis. The scanner's own alarms still apply.
-fn unreadable(ledger: &Ledger, mut task: RecordTask) -> (Scan, Analysis) {
-    let why = "its files could not be interpreted; see the log of the node that runs its lane";
+fn mark_unreadable(ledger: &Ledger, mut task: RecordTask) -> (Scan, Analysis) {
+    let detail = "its files could not be interpreted; see the log of the node that runs its lane";
     task.scan
         .findings
-        .push(Finding::new(FindingCode::ScanUnreadable, "files", why));
+        .push(Finding::new(FindingCode::ScanUnreadable, "files", detail));
     let manifest = ledger
         .inspection(task.inspection)
         .map_or(Digest([0; 32]), |case| case.manifest_digest());

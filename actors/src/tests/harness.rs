@@ -303,7 +303,7 @@ impl TestCluster {
 
     pub(super) fn apply(&self, mut body: CommandBody) -> Outcome {
         // Like the leader, translate findings for the active cluster version before the command enters the log.
-        body.word_findings_for(Version::of(self.ledger().version()).unwrap_or(Version::V1));
+        body.downgrade_to(Version::of(self.ledger().version()).unwrap_or(Version::V1));
         let command = Command {
             at: self.now(),
             traceparent: String::new(),

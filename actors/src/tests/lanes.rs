@@ -294,10 +294,10 @@ async fn replay_is_rejected_after_the_lane_changes_owner() {
     // A new owner knows only the sequence numbers in the ledger.
     cluster.place(ActorKey::Lane(LANE), &node);
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
-    let mut thief = TestDevice::attach(&cluster, LANE, "camera-1").await;
-    thief.sequence = used.sequence - 1;
-    thief.measure(Some(first), 1, ocr_reading(CONTAINER)).await;
-    assert_eq!(thief.expect_refusal().await, "READING_REPLAYED");
+    let mut attacker = TestDevice::attach(&cluster, LANE, "camera-1").await;
+    attacker.sequence = used.sequence - 1;
+    attacker.measure(Some(first), 1, ocr_reading(CONTAINER)).await;
+    assert_eq!(attacker.expect_refusal().await, "READING_REPLAYED");
 }
 
 #[tokio::test(start_paused = true)]
@@ -383,8 +383,8 @@ async fn unannounced_or_out_of_turn_arrival_is_rejected_with_a_reason() {
     let _node = cluster.start_leader().await;
     cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
-    let stranger = EquipmentId::new("TEMU3412100").unwrap();
-    controller.arrive(&stranger).await;
+    let unannounced = EquipmentId::new("TEMU3412100").unwrap();
+    controller.arrive(&unannounced).await;
     assert_eq!(controller.expect_refusal().await, "UNKNOWN_CONTAINER");
 
     for (name, modality) in [
@@ -400,8 +400,8 @@ async fn unannounced_or_out_of_turn_arrival_is_rejected_with_a_reason() {
             ledger.lane(LANE).unwrap().next == Some(called)
         })
         .await;
-    cluster.announce(stranger.as_str());
-    controller.arrive(&stranger).await;
+    cluster.announce(unannounced.as_str());
+    controller.arrive(&unannounced).await;
     assert_eq!(controller.expect_refusal().await, "NOT_CALLED_UP");
 }
 
@@ -450,17 +450,17 @@ async fn replacing_a_stolen_key_restarts_the_pass_and_admits_the_real_device() {
     for (name, modality) in [("scale-1", Modality::Weighbridge), ("camera-1", Modality::Ocr)] {
         spawn_sensor(TestDevice::attach(&cluster, LANE, name).await, modality);
     }
-    let mut thief = TestDevice::attach(&cluster, LANE, "portal-1").await;
-    (thief.key, thief.boot) = (signing_key("thief"), 900);
-    thief.reattach().await;
+    let mut attacker = TestDevice::attach(&cluster, LANE, "portal-1").await;
+    (attacker.key, attacker.boot) = (signing_key("thief"), 900);
+    attacker.reattach().await;
     let inspection_no = cluster.announce(CONTAINER);
-    let (measured, _) = thief.expect_start().await;
-    thief
+    let (measured, _) = attacker.expect_start().await;
+    attacker
         .measure(Some(measured), 1, ReadingContent::Radiation(quiet_sample(300)))
         .await;
 
     cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
-    thief
+    attacker
         .expect("the detachment", |message| {
             let reason = DeviceReason::LaneRedefined;
             (*message == ToDevice::Detached { reason }).then_some(())

@@ -64,9 +64,9 @@ async fn report_lists_accepted_and_rejected_readings_and_any_abort() {
         .map(|refused| (&refused.reason, refused.count))
         .collect();
     assert_eq!(refused, [(&DeviceReason::SignatureInvalid, 2)]);
-    let about_the_container = second
+    let container_findings = second
         .findings
         .iter()
         .filter(|finding| finding.code.is_about_the_container());
-    assert_eq!(about_the_container.count(), 0);
+    assert_eq!(container_findings.count(), 0);
 }

@@ -89,11 +89,11 @@ async fn next_owner_of_the_lane_interprets_a_stored_record_and_opens_the_barrier
     assert_eq!(cluster.event_kinds(inspection).last(), Some(&"record_received"));
 
     cluster.store_full.store(false, Ordering::SeqCst);
-    let opened_by = |message: &ToDevice| match message {
+    let match_open_barrier = |message: &ToDevice| match message {
         ToDevice::Barrier { open: true, entry, .. } => Some(*entry),
         _ => None,
     };
-    let entry = controller.expect("an open barrier", opened_by).await;
+    let entry = controller.expect("an open barrier", match_open_barrier).await;
     assert_eq!(entry, cluster.case(inspection).conclusion.as_ref().unwrap().entry);
     assert!(
         cluster
@@ -119,6 +119,6 @@ async fn record_that_cannot_be_interpreted_is_retried_and_then_reported_as_unrea
         cluster
             .ledger()
             .alarms()
-            .stands(&AlarmKey::Record(SCANNER.parse().unwrap()))
+            .is_raised(&AlarmKey::Record(SCANNER.parse().unwrap()))
     );
 }

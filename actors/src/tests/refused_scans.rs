@@ -154,22 +154,22 @@ async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, V
 
 #[tokio::test(start_paused = true)]
 async fn fully_rejected_scan_is_never_released_for_any_defect_or_modality() {
-    let first_version = |modality: &Modality| modality.is_measured() && modality.since() == Version::V1;
-    for modality in Modality::ALL.into_iter().filter(first_version) {
+    let is_v1_sensor = |modality: &Modality| modality.is_measured() && modality.since() == Version::V1;
+    for modality in Modality::ALL.into_iter().filter(is_v1_sensor) {
         for ((defect, reason), (tier, findings, refused)) in DEFECTS_AND_REASONS
             .into_iter()
             .zip(scan_with_each_defect(modality).await)
         {
-            let what = format!("{modality} {defect:?}: {findings:?}");
-            assert_eq!(refused, [reason; 3], "{what}");
+            let context = format!("{modality} {defect:?}: {findings:?}");
+            assert_eq!(refused, [reason; 3], "{context}");
             let has_finding = |code| {
                 findings
                     .iter()
                     .any(|finding| finding.code == code && finding.field == EXTRA_SENSOR)
             };
-            assert!(has_finding(FindingCode::ReadingRefused), "{what}");
-            assert_eq!(has_finding(FindingCode::ClockOff), reason == "CLOCK_OFF", "{what}");
-            assert!(tier >= Tier::Review, "{what}");
+            assert!(has_finding(FindingCode::ReadingRefused), "{context}");
+            assert_eq!(has_finding(FindingCode::ClockOff), reason == "CLOCK_OFF", "{context}");
+            assert!(tier >= Tier::Review, "{context}");
         }
     }
 }

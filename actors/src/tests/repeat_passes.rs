@@ -88,7 +88,7 @@ async fn released_container_is_scanned_again_only_if_it_has_moved() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_barrier_opens_when_an_officer_releases_the_container_that_waits_at_it() {
+async fn barrier_opens_when_an_officer_releases_the_waiting_container() {
     let cluster = TestCluster::new();
     cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
     let _node = cluster.start_leader().await;
@@ -104,17 +104,17 @@ async fn the_barrier_opens_when_an_officer_releases_the_container_that_waits_at_
     );
     let mut camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
-    let no = cluster.announce(CONTAINER);
-    controller.arrive(&cluster.case(no).equipment).await;
+    let inspection_no = cluster.announce(CONTAINER);
+    controller.arrive(&cluster.case(inspection_no).equipment).await;
     let (inspection, pass) = camera.expect_start().await;
     camera.measure(Some(inspection), 1, ocr_reading("TCLU7654320")).await;
     camera.send(FromDevice::PassEnded { inspection, pass }).await;
-    assert_eq!(next_barrier_order(&mut controller).await, (no, false));
+    assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, false));
 
     cluster.apply_external(ExternalBody::Adjudicate {
         inspection,
         ruling: Ruling::Release,
         reason: "the camera misread".to_owned(),
     });
-    assert_eq!(next_barrier_order(&mut controller).await, (no, true));
+    assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, true));
 }

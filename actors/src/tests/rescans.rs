@@ -1,4 +1,4 @@
-//! Tests of rescans on another lane before the conclusion. The domain calls a rescan `second_look` or `LookAgain`.
+//! Tests of rescans on another lane before the conclusion. The domain calls a rescan `second_look` or `RescanPolicy`.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Policy;
-use portcullis_domain::rescan::LookAgain;
+use portcullis_domain::rescan::RescanPolicy;
 
 use super::harness::*;
 
@@ -37,7 +37,7 @@ async fn cluster_with_rescan_policy() -> (std::sync::Arc<TestCluster>, Node) {
     policy
         .required
         .retain(|requirement| requirement.modality != Modality::Weighbridge);
-    policy.look_again = Some(LookAgain {
+    policy.look_again = Some(RescanPolicy {
         with: Modality::Weighbridge,
         from: -900_000,
         lowers: 0,
@@ -131,7 +131,7 @@ async fn wait_for_a_rescan_times_out() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lane_with_some_required_sensors_scans_once_without_a_call_up_and_stays_closed() {
+async fn partially_equipped_lane_scans_once_without_call_up_and_keeps_barrier_closed() {
     let (cluster, _node) = cluster_with_rescan_policy().await;
     cluster.apply_external(ExternalBody::AdoptPolicy {
         policy: Policy::first().into(),
@@ -141,18 +141,18 @@ async fn a_lane_with_some_required_sensors_scans_once_without_a_call_up_and_stay
         spawn_sensor(TestDevice::attach(&cluster, LANE, name).await, modality);
     }
     let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
-    let no = cluster.announce(CONTAINER);
+    let inspection_no = cluster.announce(CONTAINER);
     cluster
         .wait_until("the container to queue", |ledger| {
-            ledger.inspection(no).unwrap().stage == Stage::Queued
+            ledger.inspection(inspection_no).unwrap().stage == Stage::Queued
         })
         .await;
     // The truck has not moved when its arrival is reported again, so there must be no second scan.
     for _ in 0..2 {
-        controller.arrive(&cluster.case(no).equipment).await;
+        controller.arrive(&cluster.case(inspection_no).equipment).await;
         let order = controller.expect_barrier().await;
         assert!(matches!(order, ToDevice::Barrier { open: false, .. }), "{order:?}");
-        let case = cluster.case(no);
+        let case = cluster.case(inspection_no);
         assert_eq!((case.stage, case.passes.0, case.scans.len()), (Stage::Queued, 0, 1));
     }
 }

@@ -72,21 +72,21 @@ impl fmt::Display for SignedCheckpoint {
 impl FromStr for SignedCheckpoint {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        let wrong = |why: &str| Error::malformed("checkpoint", why);
-        let note: Note = written.parse()?;
+    fn from_str(input: &str) -> Result<Self, Error> {
+        let malformed = |reason: &str| Error::malformed("checkpoint", reason);
+        let note: Note = input.parse()?;
         let lines: Vec<&str> = note.text.split_terminator('\n').collect();
         // Further lines are extensions, which are signed and otherwise ignored.
         let [origin, size, root, ..] = lines[..] else {
-            return Err(wrong("expected three lines: origin, size and root"));
+            return Err(malformed("expected three lines: origin, size and root"));
         };
         if lines.contains(&"") {
-            return Err(wrong("it has an empty line before the last one"));
+            return Err(malformed("it has an empty line before the last one"));
         }
         let checkpoint = Checkpoint {
             origin: origin.to_owned(),
-            size: text::number(size).ok_or_else(|| wrong("line 2 is not a size"))?,
-            root: text::hash(root).ok_or_else(|| wrong("line 3 is not a hash in base64"))?,
+            size: text::parse_number(size).ok_or_else(|| malformed("line 2 is not a size"))?,
+            root: text::parse_hash(root).ok_or_else(|| malformed("line 3 is not a hash in base64"))?,
         };
         Ok(Self { checkpoint, note })
     }

@@ -9,7 +9,7 @@ use portcullis_domain::id::Digest;
 use crate::error::Error;
 use crate::text;
 
-const NAME_MAX: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 
 /// The role of a key. The discriminant is its signature type byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl VerifierKey {
         format!("{}+{:08x}", self.name, self.id())
     }
 
-    pub(crate) fn verifies(&self, message: &[u8], signature: &[u8]) -> bool {
+    pub(crate) fn is_valid_signature(&self, message: &[u8], signature: &[u8]) -> bool {
         match (VerifyingKey::from_bytes(&self.public), Signature::from_slice(signature)) {
             (Ok(key), Ok(signature)) => key.verify_strict(message, &signature).is_ok(),
             _ => false,
@@ -70,9 +70,9 @@ impl VerifierKey {
     }
 }
 
-pub(crate) fn is_name(name: &str) -> bool {
+pub(crate) fn is_valid_key_name(name: &str) -> bool {
     let forbidden = |c: char| c.is_whitespace() || c.is_control() || c == '+';
-    (1..=NAME_MAX).contains(&name.len()) && !name.contains(forbidden)
+    (1..=MAX_NAME_BYTES).contains(&name.len()) && !name.contains(forbidden)
 }
 
 impl fmt::Display for VerifierKey {
@@ -85,29 +85,31 @@ impl fmt::Display for VerifierKey {
 impl FromStr for VerifierKey {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        let wrong = |why: &str| Error::malformed("verifier key", why);
-        if written.starts_with("PRIVATE+KEY+") {
-            return Err(wrong("this is a private key; give the public one"));
+    fn from_str(input: &str) -> Result<Self, Error> {
+        let malformed = |reason: &str| Error::malformed("verifier key", reason);
+        if input.starts_with("PRIVATE+KEY+") {
+            return Err(malformed("this is a private key; give the public one"));
         }
-        let mut parts = written.splitn(3, '+');
+        let mut parts = input.splitn(3, '+');
         let (Some(name), Some(id), Some(key)) = (parts.next(), parts.next(), parts.next()) else {
-            return Err(wrong("expected NAME+ID+BASE64"));
+            return Err(malformed("expected NAME+ID+BASE64"));
         };
-        if !is_name(name) {
-            return Err(wrong("the name is empty, too long or contains spaces"));
+        if !is_valid_key_name(name) {
+            return Err(malformed("the name is empty, too long or contains spaces"));
         }
-        let bytes = text::decode(key).ok_or_else(|| wrong("its last part is not base64"))?;
+        let bytes = text::decode(key).ok_or_else(|| malformed("its last part is not base64"))?;
         let (kind, public) = match bytes.split_first() {
             Some((1, public)) => (KeyKind::Log, public),
             Some((4, public)) => (KeyKind::Witness, public),
-            _ => return Err(wrong("only Ed25519 keys, of type 1 or 4, are supported")),
+            _ => return Err(malformed("only Ed25519 keys, of type 1 or 4, are supported")),
         };
-        let public = public.try_into().map_err(|_| wrong("an Ed25519 key has 32 bytes"))?;
+        let public = public
+            .try_into()
+            .map_err(|_| malformed("an Ed25519 key has 32 bytes"))?;
         let key = Self::new(name, kind, public);
         match id.eq_ignore_ascii_case(&format!("{:08x}", key.id())) {
             true => Ok(key),
-            false => Err(wrong("the id does not match the name and key; copy it again")),
+            false => Err(malformed("the id does not match the name and key; copy it again")),
         }
     }
 }

@@ -6,11 +6,11 @@ use std::str::FromStr;
 use ed25519_dalek::{Signer as _, SigningKey};
 
 use crate::error::Error;
-use crate::key::{KeyKind, VerifierKey, is_name};
+use crate::key::{KeyKind, VerifierKey, is_valid_key_name};
 use crate::text;
 
-const BYTES_MAX: usize = 1 << 20;
-const SIGNATURES_MAX: usize = 100;
+const MAX_NOTE_BYTES: usize = 1 << 20;
+const MAX_SIGNATURES: usize = 100;
 
 /// One signature line.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub struct Signer {
 }
 
 impl Signature {
-    pub(crate) fn by(key: &VerifierKey, bytes: Vec<u8>) -> Self {
+    pub(crate) fn new(key: &VerifierKey, bytes: Vec<u8>) -> Self {
         Self {
             name: key.name().to_owned(),
             id: key.id(),
@@ -48,8 +48,13 @@ impl Signature {
     }
 
     /// Returns whether the line's key name and id match `key`. Does not verify the signature.
-    pub fn names(&self, key: &VerifierKey) -> bool {
+    pub fn matches_key(&self, key: &VerifierKey) -> bool {
         self.name == key.name() && self.id == key.id()
+    }
+
+    #[doc(hidden)]
+    pub fn names(&self, key: &VerifierKey) -> bool {
+        self.matches_key(key)
     }
 }
 
@@ -68,14 +73,14 @@ impl FromStr for Signature {
             let (name, encoded) = line.strip_prefix("\u{2014} ")?.split_once(' ')?;
             let decoded = text::decode(encoded)?;
             let (id, bytes) = decoded.split_first_chunk()?;
-            (is_name(name) && !bytes.is_empty()).then(|| Self {
+            (is_valid_key_name(name) && !bytes.is_empty()).then(|| Self {
                 name: name.to_owned(),
                 id: u32::from_be_bytes(*id),
                 bytes: bytes.to_vec(),
             })
         };
-        let why = "expected an em dash, a name and base64; the file must stay in UTF-8";
-        parse().ok_or_else(|| Error::malformed("signature line", why))
+        let reason = "expected an em dash, a name and base64; the file must stay in UTF-8";
+        parse().ok_or_else(|| Error::malformed("signature line", reason))
     }
 }
 
@@ -85,8 +90,8 @@ impl Note {
     /// # Errors
     /// Fails if a signature attributed to `key` is invalid.
     pub fn is_signed_by(&self, key: &VerifierKey) -> Result<bool, Error> {
-        let check = |bytes: &[u8]| key.verifies(self.text.as_bytes(), bytes).then_some(());
-        Ok(self.checked(key, KeyKind::Log, check)?.is_some())
+        let check = |bytes: &[u8]| key.is_valid_signature(self.text.as_bytes(), bytes).then_some(());
+        Ok(self.verify_signatures(key, KeyKind::Log, check)?.is_some())
     }
 
     /// Returns the time at which the witness `key` cosigned the text, in Unix seconds, or `None` if it has not
@@ -95,15 +100,15 @@ impl Note {
     /// # Errors
     /// Fails if a cosignature attributed to `key` is invalid.
     pub fn cosigned_at(&self, key: &VerifierKey) -> Result<Option<u64>, Error> {
-        self.checked(key, KeyKind::Witness, |bytes| {
+        self.verify_signatures(key, KeyKind::Witness, |bytes| {
             let (time, signature) = bytes.split_first_chunk()?;
             let time = u64::from_be_bytes(*time);
             let message = cosigned_message(time, &self.text);
-            key.verifies(message.as_bytes(), signature).then_some(time)
+            key.is_valid_signature(message.as_bytes(), signature).then_some(time)
         })
     }
 
-    fn checked<T>(
+    fn verify_signatures<T>(
         &self,
         key: &VerifierKey,
         kind: KeyKind,
@@ -113,7 +118,7 @@ impl Note {
         for line in self
             .signatures
             .iter()
-            .filter(|line| key.kind() == kind && line.names(key))
+            .filter(|line| key.kind() == kind && line.matches_key(key))
         {
             found = Some(check(&line.bytes).ok_or_else(|| Error::BadSignature { key: key.label() })?);
         }
@@ -135,22 +140,22 @@ impl fmt::Display for Note {
 impl FromStr for Note {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        let wrong = |why: &str| Error::malformed("signed note", why);
-        if written.len() > BYTES_MAX {
-            return Err(wrong("it is larger than 1 MiB"));
+    fn from_str(input: &str) -> Result<Self, Error> {
+        let malformed = |reason: &str| Error::malformed("signed note", reason);
+        if input.len() > MAX_NOTE_BYTES {
+            return Err(malformed("it is larger than 1 MiB"));
         }
-        if written.contains(|c: char| c < ' ' && c != '\n') {
-            return Err(wrong("it contains control characters"));
+        if input.contains(|c: char| c < ' ' && c != '\n') {
+            return Err(malformed("it contains control characters"));
         }
-        let (text, lines) = written
+        let (text, lines) = input
             .rsplit_once("\n\n")
-            .ok_or_else(|| wrong("it has no blank line followed by signatures"))?;
+            .ok_or_else(|| malformed("it has no blank line followed by signatures"))?;
         let lines = lines
             .strip_suffix('\n')
-            .ok_or_else(|| wrong("it does not end with a signature and a newline"))?;
-        if lines.split('\n').count() > SIGNATURES_MAX {
-            return Err(wrong("it has more than 100 signatures"));
+            .ok_or_else(|| malformed("it does not end with a signature and a newline"))?;
+        if lines.split('\n').count() > MAX_SIGNATURES {
+            return Err(malformed("it has more than 100 signatures"));
         }
         Ok(Self {
             text: format!("{text}\n"),
@@ -180,17 +185,17 @@ impl Signer {
 
     /// Signs a text that ends with a newline.
     pub fn sign(&self, text: String) -> Note {
-        let signatures = vec![Signature::by(&self.verifier(), self.raw(&text).to_vec())];
+        let signatures = vec![Signature::new(&self.verifier(), self.sign_raw(&text).to_vec())];
         Note { text, signatures }
     }
 
     /// Cosigns `text` as a witness. `time` is in Unix seconds.
     pub fn cosign(&self, text: &str, time: u64) -> Signature {
-        let bytes = [&time.to_be_bytes()[..], &self.raw(&cosigned_message(time, text))].concat();
-        Signature::by(&self.witness_verifier(), bytes)
+        let bytes = [&time.to_be_bytes()[..], &self.sign_raw(&cosigned_message(time, text))].concat();
+        Signature::new(&self.witness_verifier(), bytes)
     }
 
-    pub(crate) fn raw(&self, message: &str) -> [u8; 64] {
+    pub(crate) fn sign_raw(&self, message: &str) -> [u8; 64] {
         self.key.sign(message.as_bytes()).to_bytes()
     }
 }

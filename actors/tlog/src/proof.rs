@@ -13,7 +13,7 @@ use crate::error::Error;
 
 /// Returns the split point of a subtree with at least two leaves. The left child's size is the largest power of two
 /// below the subtree's size.
-fn middle(range: &Range<u64>) -> u64 {
+fn split_point(range: &Range<u64>) -> u64 {
     range.start + (1 << (range.end - range.start - 1).ilog2())
 }
 
@@ -22,11 +22,11 @@ fn middle(range: &Range<u64>) -> u64 {
 pub fn inclusion_ranges(index: u64, size: u64) -> Vec<Range<u64>> {
     let (mut tree, mut ranges) = (0..size, Vec::new());
     while index < size && tree.end - tree.start > 1 {
-        let middle = middle(&tree);
-        let (left, right) = (tree.start..middle, middle..tree.end);
-        let (inside, beside) = if index < middle { (left, right) } else { (right, left) };
-        ranges.push(beside);
-        tree = inside;
+        let split = split_point(&tree);
+        let (left, right) = (tree.start..split, split..tree.end);
+        let (child, sibling) = if index < split { (left, right) } else { (right, left) };
+        ranges.push(sibling);
+        tree = child;
     }
     ranges.reverse();
     ranges
@@ -39,11 +39,11 @@ pub fn consistency_ranges(old: u64, new: u64) -> Vec<Range<u64>> {
         return ranges;
     }
     while tree.end != old {
-        let middle = middle(&tree);
-        let (left, right) = (tree.start..middle, middle..tree.end);
-        let (inside, beside) = if old <= middle { (left, right) } else { (right, left) };
-        ranges.push(beside);
-        tree = inside;
+        let split = split_point(&tree);
+        let (left, right) = (tree.start..split, split..tree.end);
+        let (child, sibling) = if old <= split { (left, right) } else { (right, left) };
+        ranges.push(sibling);
+        tree = child;
     }
     // Omit a subtree that spans the whole old tree, because the verifier already has that root.
     if tree.start > 0 {
@@ -53,19 +53,19 @@ pub fn consistency_ranges(old: u64, new: u64) -> Vec<Range<u64>> {
     ranges
 }
 
-fn roots(hashes: &[Digest], ranges: Vec<Range<u64>>) -> Vec<Digest> {
+fn subtree_roots(hashes: &[Digest], ranges: Vec<Range<u64>>) -> Vec<Digest> {
     let root = |range: Range<u64>| root_of(hashes[range.start as usize..range.end as usize].iter().copied());
     ranges.into_iter().map(root).collect()
 }
 
 /// Builds the inclusion proof of entry `index` from all leaf hashes, in linear time.
 pub fn prove_inclusion(hashes: &[Digest], index: u64) -> Vec<Digest> {
-    roots(hashes, inclusion_ranges(index, hashes.len() as u64))
+    subtree_roots(hashes, inclusion_ranges(index, hashes.len() as u64))
 }
 
 /// Builds the consistency proof between the first `old` leaf hashes and all of `hashes`, in linear time.
 pub fn prove_consistency(hashes: &[Digest], old: u64) -> Vec<Digest> {
-    roots(hashes, consistency_ranges(old, hashes.len() as u64))
+    subtree_roots(hashes, consistency_ranges(old, hashes.len() as u64))
 }
 
 /// Checks that the leaf with this hash is entry `index` of the checkpoint's tree.
@@ -74,11 +74,11 @@ pub fn prove_consistency(hashes: &[Digest], old: u64) -> Vec<Digest> {
 /// Fails with [`Error::NotIncluded`] if the proof is invalid.
 pub fn verify_inclusion(leaf_hash: Digest, index: u64, proof: &[Digest], tree: &Checkpoint) -> Result<(), Error> {
     let ranges = inclusion_ranges(index, tree.size);
-    let up = |hash, (range, beside): (&Range<u64>, &Digest)| match range.start < index {
-        true => node_hash(beside, &hash),
-        false => node_hash(&hash, beside),
+    let parent_hash = |hash, (range, sibling): (&Range<u64>, &Digest)| match range.start < index {
+        true => node_hash(sibling, &hash),
+        false => node_hash(&hash, sibling),
     };
-    let root = ranges.iter().zip(proof).fold(leaf_hash, up);
+    let root = ranges.iter().zip(proof).fold(leaf_hash, parent_hash);
     match index < tree.size && ranges.len() == proof.len() && root == tree.root {
         true => Ok(()),
         false => Err(Error::NotIncluded { index, size: tree.size }),
@@ -93,8 +93,8 @@ pub fn verify_inclusion(leaf_hash: Digest, index: u64, proof: &[Digest], tree: &
 pub fn verify_consistency(old: &Checkpoint, new: &Checkpoint, proof: &[Digest]) -> Result<(), Error> {
     let ranges = consistency_ranges(old.size, new.size);
     let (mut old_root, mut new_root) = (old.root, old.root);
-    for (at, (range, hash)) in ranges.iter().zip(proof).enumerate() {
-        if at == 0 && range.end == old.size {
+    for (position, (range, hash)) in ranges.iter().zip(proof).enumerate() {
+        if position == 0 && range.end == old.size {
             (old_root, new_root) = (*hash, *hash);
         } else if range.start < old.size {
             (old_root, new_root) = (node_hash(hash, &old_root), node_hash(hash, &new_root));

@@ -48,10 +48,10 @@ impl Receipt {
     }
 }
 
-fn split<'a>(what: &'static str, written: &'a str) -> Result<(&'a str, SignedCheckpoint), Error> {
-    let (head, checkpoint) = written
+fn split_off_checkpoint<'a>(format_name: &'static str, input: &'a str) -> Result<(&'a str, SignedCheckpoint), Error> {
+    let (head, checkpoint) = input
         .split_once("\n\n")
-        .ok_or_else(|| Error::malformed(what, "it has no blank line followed by a checkpoint"))?;
+        .ok_or_else(|| Error::malformed(format_name, "it has no blank line followed by a checkpoint"))?;
     Ok((head, checkpoint.parse()?))
 }
 
@@ -61,7 +61,7 @@ impl fmt::Display for Receipt {
         if let Some(extra) = &self.extra {
             writeln!(f, "extra {}", text::encode(extra))?;
         }
-        let hashes = text::hash_lines(&self.proof);
+        let hashes = text::format_hashes(&self.proof);
         write!(f, "index {}\n{hashes}\n{}", self.index, self.checkpoint)
     }
 }
@@ -69,22 +69,24 @@ impl fmt::Display for Receipt {
 impl FromStr for Receipt {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        const WHAT: &str = "receipt";
-        let wrong = |why: &str| Error::malformed(WHAT, why);
-        let (head, checkpoint) = split(WHAT, written)?;
+    fn from_str(input: &str) -> Result<Self, Error> {
+        const FORMAT_NAME: &str = "receipt";
+        let malformed = |reason: &str| Error::malformed(FORMAT_NAME, reason);
+        let (head, checkpoint) = split_off_checkpoint(FORMAT_NAME, input)?;
         let mut lines = head.split('\n').peekable();
         if lines.next() != Some(Self::HEADER) {
-            return Err(wrong("the first line is not c2sp.org/tlog-proof@v1"));
+            return Err(malformed("the first line is not c2sp.org/tlog-proof@v1"));
         }
         let extra = lines.next_if(|line| line.starts_with("extra "));
         let extra =
-            extra.map(|line| text::decode(&line["extra ".len()..]).ok_or_else(|| wrong("`extra` is not base64")));
-        let index = lines.next().and_then(|line| text::number(line.strip_prefix("index ")?));
+            extra.map(|line| text::decode(&line["extra ".len()..]).ok_or_else(|| malformed("`extra` is not base64")));
+        let index = lines
+            .next()
+            .and_then(|line| text::parse_number(line.strip_prefix("index ")?));
         Ok(Self {
             extra: extra.transpose()?,
-            index: index.ok_or_else(|| wrong("expected `index` and a number"))?,
-            proof: text::hashes(WHAT, lines)?,
+            index: index.ok_or_else(|| malformed("expected `index` and a number"))?,
+            proof: text::parse_hashes(FORMAT_NAME, lines)?,
             checkpoint,
         })
     }
@@ -92,7 +94,7 @@ impl FromStr for Receipt {
 
 impl fmt::Display for ConsistencyProof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let hashes = text::hash_lines(&self.proof);
+        let hashes = text::format_hashes(&self.proof);
         write!(f, "old {}\n{hashes}\n{}", self.old, self.checkpoint)
     }
 }
@@ -100,14 +102,16 @@ impl fmt::Display for ConsistencyProof {
 impl FromStr for ConsistencyProof {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        const WHAT: &str = "consistency proof";
-        let (head, checkpoint) = split(WHAT, written)?;
+    fn from_str(input: &str) -> Result<Self, Error> {
+        const FORMAT_NAME: &str = "consistency proof";
+        let (head, checkpoint) = split_off_checkpoint(FORMAT_NAME, input)?;
         let mut lines = head.split('\n');
-        let old = lines.next().and_then(|line| text::number(line.strip_prefix("old ")?));
+        let old = lines
+            .next()
+            .and_then(|line| text::parse_number(line.strip_prefix("old ")?));
         Ok(Self {
-            old: old.ok_or_else(|| Error::malformed(WHAT, "the first line is not `old` and a size"))?,
-            proof: text::hashes(WHAT, lines)?,
+            old: old.ok_or_else(|| Error::malformed(FORMAT_NAME, "the first line is not `old` and a size"))?,
+            proof: text::parse_hashes(FORMAT_NAME, lines)?,
             checkpoint,
         })
     }

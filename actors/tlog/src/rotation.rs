@@ -12,8 +12,8 @@ use crate::note::{Note, Signature, Signer};
 
 /// The first line of an endorsement.
 pub const HEADER: &str = "portcullis/key-rotation/v1";
-const LINES: usize = 5;
-const ENDORSEMENTS_MAX: usize = 10_000;
+const LINES_PER_ENDORSEMENT: usize = 5;
+const MAX_ENDORSEMENTS: usize = 10_000;
 
 /// An old key's statement that a new key succeeds it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,26 +38,26 @@ impl Endorsement {
     /// Endorses `new`.
     pub fn sign(signer: &Signer, new: VerifierKey) -> Self {
         let old = signer.verifier();
-        let signature = signer.raw(&statement(&old, &new));
+        let signature = signer.sign_raw(&statement(&old, &new));
         Self { old, new, signature }
     }
 
     fn note(&self) -> Note {
         Note {
             text: statement(&self.old, &self.new),
-            signatures: vec![Signature::by(&self.old, self.signature.to_vec())],
+            signatures: vec![Signature::new(&self.old, self.signature.to_vec())],
         }
     }
 
     fn parse(lines: &[&str]) -> Result<Self, Error> {
-        let wrong = |why: &str| Error::malformed("key chain", why);
+        let malformed = |reason: &str| Error::malformed("key chain", reason);
         let [HEADER, old, new, "", signature] = *lines else {
-            return Err(wrong("expected the output of `portcullis log key --chain`"));
+            return Err(malformed("expected the output of `portcullis log key --chain`"));
         };
         let (old, new, signature): (VerifierKey, _, Signature) = (old.parse()?, new.parse()?, signature.parse()?);
-        match (signature.names(&old), signature.bytes.try_into()) {
+        match (signature.matches_key(&old), signature.bytes.try_into()) {
             (true, Ok(signature)) => Ok(Self { old, new, signature }),
-            _ => Err(wrong("an endorsement is not signed by its old key")),
+            _ => Err(malformed("an endorsement is not signed by its old key")),
         }
     }
 }
@@ -87,13 +87,17 @@ impl fmt::Display for KeyChain {
 impl FromStr for KeyChain {
     type Err = Error;
 
-    fn from_str(written: &str) -> Result<Self, Error> {
-        let lines: Vec<&str> = written.trim().lines().take(LINES * ENDORSEMENTS_MAX + 1).collect();
-        if lines.len() > LINES * ENDORSEMENTS_MAX {
-            let why = format!("it has more than {ENDORSEMENTS_MAX} endorsements");
-            return Err(Error::malformed("key chain", why));
+    fn from_str(input: &str) -> Result<Self, Error> {
+        let lines: Vec<&str> = input
+            .trim()
+            .lines()
+            .take(LINES_PER_ENDORSEMENT * MAX_ENDORSEMENTS + 1)
+            .collect();
+        if lines.len() > LINES_PER_ENDORSEMENT * MAX_ENDORSEMENTS {
+            let reason = format!("it has more than {MAX_ENDORSEMENTS} endorsements");
+            return Err(Error::malformed("key chain", reason));
         }
-        let endorsements = lines.chunks(LINES).map(Endorsement::parse);
+        let endorsements = lines.chunks(LINES_PER_ENDORSEMENT).map(Endorsement::parse);
         endorsements.collect::<Result<_, _>>().map(Self)
     }
 }

@@ -19,7 +19,7 @@ fn hashes(count: u64) -> Vec<Digest> {
     (0..count).map(|index| leaf_hash(&index.to_be_bytes())).collect()
 }
 
-fn tree(hashes: &[Digest]) -> Checkpoint {
+fn checkpoint_of(hashes: &[Digest]) -> Checkpoint {
     Checkpoint {
         origin: ORIGIN.to_owned(),
         size: hashes.len() as u64,
@@ -31,7 +31,7 @@ fn signer(seed: u8) -> Signer {
     Signer::new(ORIGIN, [seed; 32])
 }
 
-fn trusting(seed: u8) -> Trust {
+fn trust_for_signer(seed: u8) -> Trust {
     Trust {
         keys: vec![signer(seed).verifier()],
         ..Trust::default()
@@ -48,31 +48,31 @@ fn receipt() -> Receipt {
         extra: Some(5_u64.to_be_bytes().to_vec()),
         index: 5,
         proof: prove_inclusion(&hashes(13), 5),
-        checkpoint: tree(&hashes(13)).sign(&signer(3)),
+        checkpoint: checkpoint_of(&hashes(13)).sign(&signer(3)),
     }
 }
 
-fn consistency() -> ConsistencyProof {
+fn consistency_proof() -> ConsistencyProof {
     ConsistencyProof {
         old: 6,
         proof: prove_consistency(&hashes(13), 6),
-        checkpoint: tree(&hashes(13)).sign(&signer(3)),
+        checkpoint: checkpoint_of(&hashes(13)).sign(&signer(3)),
     }
 }
 
 /// The example in the documentation of Go's `sumdb/note`.
 #[test]
-fn the_published_example_of_a_signed_note_verifies() {
+fn published_signed_note_example_verifies() {
     let key = "PeterNeumann+c74f20a3+ARpc2QcUPDhMQegwxbzhKqiBfsVkmqq/LDE4izWy10TW";
-    let written = "If you think cryptography is the answer to your problem,\nthen you don't know what your problem is.\n\n\
+    let note_text = "If you think cryptography is the answer to your problem,\nthen you don't know what your problem is.\n\n\
                    \u{2014} PeterNeumann x08go/ZJkuBS9UG/SffcvIAQxVBtiFupLLr8pAcElZInNIuGUgYN1FFYC2pZSNXgKvqfqdngotpRZb6KE6RyyBwJnAM=\n";
-    let (verifier, note): (VerifierKey, Note) = (key.parse().unwrap(), written.parse().unwrap());
+    let (verifier, note): (VerifierKey, Note) = (key.parse().unwrap(), note_text.parse().unwrap());
     assert_eq!(
         (verifier.to_string(), note.to_string()),
-        (key.to_owned(), written.to_owned())
+        (key.to_owned(), note_text.to_owned())
     );
     assert_eq!(note.is_signed_by(&verifier), Ok(true));
-    let changed: Note = written.replace("don't", "do").parse().unwrap();
+    let changed: Note = note_text.replace("don't", "do").parse().unwrap();
     assert!(matches!(
         changed.is_signed_by(&verifier),
         Err(Error::BadSignature { .. })
@@ -80,10 +80,10 @@ fn the_published_example_of_a_signed_note_verifies() {
 }
 
 #[test]
-fn an_inclusion_proof_holds_only_for_its_leaf_and_position() {
+fn inclusion_proof_verifies_only_for_its_leaf_and_index() {
     let all = hashes(34);
     for size in 1..all.len() {
-        let tree = tree(&all[..size]);
+        let tree = checkpoint_of(&all[..size]);
         for index in 0..size as u64 {
             let (leaf, proof) = (all[index as usize], prove_inclusion(&all[..size], index));
             for claimed in 0..=size as u64 {
@@ -96,11 +96,11 @@ fn an_inclusion_proof_holds_only_for_its_leaf_and_position() {
 }
 
 #[test]
-fn a_consistency_proof_holds_for_every_prefix_and_for_no_fork() {
+fn consistency_check_accepts_prefixes_and_rejects_forks() {
     let all = hashes(20);
     for new in 0..=all.len() {
         for old in 0..=new {
-            let (earlier, later) = (tree(&all[..old]), tree(&all[..new]));
+            let (earlier, later) = (checkpoint_of(&all[..old]), checkpoint_of(&all[..new]));
             let proof = prove_consistency(&all[..new], old as u64);
             assert_eq!(verify_consistency(&earlier, &later, &proof), Ok(()), "{old} to {new}");
             assert_eq!(verify_consistency(&later, &earlier, &proof).is_ok(), old == new);
@@ -109,7 +109,7 @@ fn a_consistency_proof_holds_for_every_prefix_and_for_no_fork() {
                 fork[changed] = Digest::of(b"forged");
                 for proof in [&proof, &prove_consistency(&fork, old as u64)] {
                     assert!(
-                        verify_consistency(&earlier, &tree(&fork), proof).is_err(),
+                        verify_consistency(&earlier, &checkpoint_of(&fork), proof).is_err(),
                         "{old} to {new}"
                     );
                 }
@@ -120,35 +120,38 @@ fn a_consistency_proof_holds_for_every_prefix_and_for_no_fork() {
 
 #[test]
 fn trust_follows_endorsements_forwards_only() {
-    let signed = |seed| tree(&hashes(3)).sign(&signer(seed));
-    let key = |trusted, by, chain: &KeyChain| {
-        trusting(trusted)
-            .verify(&signed(by), chain)
+    let signed = |seed| checkpoint_of(&hashes(3)).sign(&signer(seed));
+    let verify = |trusted, signed_by, chain: &KeyChain| {
+        trust_for_signer(trusted)
+            .verify(&signed(signed_by), chain)
             .map(|verified| verified.key)
     };
-    assert_eq!(key(1, 3, &chain()), Ok(signer(3).verifier()));
-    for (trusted, by, chain) in [(1, 3, KeyChain::default()), (3, 1, chain()), (1, 9, chain())] {
-        assert!(matches!(key(trusted, by, &chain), Err(Error::UntrustedKey { .. })));
+    assert_eq!(verify(1, 3, &chain()), Ok(signer(3).verifier()));
+    for (trusted, signed_by, chain) in [(1, 3, KeyChain::default()), (3, 1, chain()), (1, 9, chain())] {
+        assert!(matches!(
+            verify(trusted, signed_by, &chain),
+            Err(Error::UntrustedKey { .. })
+        ));
     }
     let mut forged = chain();
     forged.0[1].new = signer(9).verifier();
-    assert!(matches!(key(1, 9, &forged), Err(Error::BadSignature { .. })));
+    assert!(matches!(verify(1, 9, &forged), Err(Error::BadSignature { .. })));
     assert!(Trust::default().verify(&signed(1), &chain()).is_err());
 }
 
 #[test]
-fn a_key_signs_only_for_its_own_origin() {
+fn key_is_trusted_only_for_its_own_origin() {
     let other = Checkpoint {
         origin: "portcullis/other".to_owned(),
-        ..tree(&hashes(3))
+        ..checkpoint_of(&hashes(3))
     };
-    assert!(trusting(1).verify(&other.sign(&signer(1)), &chain()).is_err());
+    assert!(trust_for_signer(1).verify(&other.sign(&signer(1)), &chain()).is_err());
 }
 
 #[test]
-fn the_quorum_counts_each_witness_once() {
+fn quorum_counts_each_witness_once() {
     let (first, second) = (Signer::new("first", [7; 32]), Signer::new("second", [8; 32]));
-    let mut signed = tree(&hashes(3)).sign(&signer(1));
+    let mut signed = checkpoint_of(&hashes(3)).sign(&signer(1));
     for time in [100, 101] {
         signed.add(first.cosign(&signed.note().text, time));
     }
@@ -156,7 +159,7 @@ fn the_quorum_counts_each_witness_once() {
         let trust = Trust {
             witnesses: [&first, &first, &second].map(Signer::witness_verifier).into(),
             quorum,
-            ..trusting(1)
+            ..trust_for_signer(1)
         };
         trust.verify(&signed, &chain()).map(|verified| verified.cosignatures)
     };
@@ -167,7 +170,7 @@ fn the_quorum_counts_each_witness_once() {
 }
 
 #[test]
-fn tile_paths_are_those_of_the_specification() {
+fn tile_paths_match_the_specification() {
     let path = |level, index, width| Tile { level, index, width }.path();
     assert_eq!(path(Some(0), 1_234_067, 256), "tile/0/x001/x234/067");
     assert_eq!(path(Some(1), 1000, 8), "tile/1/x001/000.p/8");
@@ -178,7 +181,7 @@ fn tile_paths_are_those_of_the_specification() {
 }
 
 #[test]
-fn a_tiler_that_is_resumed_from_its_files_keeps_the_root_and_writes_each_tile_once() {
+fn resumed_tiler_preserves_root_and_writes_each_tile_once() {
     let (all, mut tiler, mut files) = (hashes(65_800), Tiler::default(), BTreeMap::new());
     for size in [0, 1, 255, 256, 257, 700, 65_535, 65_536, 65_537, 65_800] {
         for index in tiler.size()..size {
@@ -188,14 +191,14 @@ fn a_tiler_that_is_resumed_from_its_files_keeps_the_root_and_writes_each_tile_on
         }
         let mut partial: Vec<_> = tiler.partial().into_iter().map(|(_, content)| content).collect();
         tiler = Tiler::resume(size, &partial).unwrap();
-        assert_eq!(tiler.root(), tree(&all[..size as usize]).root, "{size}");
+        assert_eq!(tiler.root(), checkpoint_of(&all[..size as usize]).root, "{size}");
         if let Some(last) = partial.first_mut().and_then(|content| content.last_mut()) {
             *last ^= 1;
             assert!(Tiler::resume(size, &partial).map_or(true, |damaged| damaged.root() != tiler.root()));
         }
     }
     assert_eq!(files.len(), 2 * 257 + 1);
-    assert_eq!(files["tile/1/000"][32..64], tree(&all[256..512]).root.0);
+    assert_eq!(files["tile/1/000"][32..64], checkpoint_of(&all[256..512]).root.0);
     assert_eq!(
         bundle_entries(&files["tile/entries/001"]).unwrap()[3],
         259_u64.to_be_bytes()
@@ -211,9 +214,9 @@ fn round_trip<T: FromStr<Err = Error> + Display + PartialEq + Debug>(text: &str)
 }
 
 #[test]
-fn every_format_is_read_as_it_is_written() {
+fn all_formats_round_trip() {
     assert_eq!(round_trip(&receipt().to_string()), Some(receipt()));
-    assert_eq!(round_trip(&consistency().to_string()), Some(consistency()));
+    assert_eq!(round_trip(&consistency_proof().to_string()), Some(consistency_proof()));
     assert_eq!(round_trip(&chain().to_string()), Some(chain()));
     assert_eq!(round_trip("\n"), Some(KeyChain::default()));
     let endorsement = KeyChain(chain().0[..1].to_vec()).to_string();
@@ -229,7 +232,7 @@ proptest! {
     })]
 
     #[test]
-    fn corrupted_files_never_panic_and_never_prove_anything_else(
+    fn corrupted_input_never_panics_or_verifies_altered_content(
         sample in 0..5_usize,
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..50_usize, 0..12_usize), 1..4),
     ) {
@@ -237,7 +240,7 @@ proptest! {
         let original = receipt();
         let text = match sample {
             0 => original.to_string(),
-            1 => consistency().to_string(),
+            1 => consistency_proof().to_string(),
             2 => chain().to_string(),
             3 => original.checkpoint.to_string(),
             _ => signer(1).verifier().to_string(),
@@ -250,7 +253,7 @@ proptest! {
         }
         let _ = (bundle_entries(&bytes), Tiler::resume(1, &[bytes.clone(), bytes.clone()]));
         let text = String::from_utf8_lossy(&bytes);
-        let trusted = |signed: &SignedCheckpoint| trusting(1).verify(signed, &chain()).is_ok();
+        let trusted = |signed: &SignedCheckpoint| trust_for_signer(1).verify(signed, &chain()).is_ok();
         round_trip::<VerifierKey>(&text);
         if let Some(signed) = round_trip::<SignedCheckpoint>(&text).filter(trusted) {
             prop_assert_eq!(signed.checkpoint(), original.checkpoint.checkpoint());
@@ -262,9 +265,9 @@ proptest! {
             prop_assert_eq!((read.index, read.extra), (original.index, original.extra));
         }
         if let Some(read) = round_trip::<ConsistencyProof>(&text) {
-            let old = Checkpoint { size: read.old, ..tree(&hashes(6)) };
+            let old = Checkpoint { size: read.old, ..checkpoint_of(&hashes(6)) };
             if verify_consistency(&old, read.checkpoint.checkpoint(), &read.proof).is_ok() && trusted(&read.checkpoint) {
-                prop_assert_eq!(read.proof, consistency().proof);
+                prop_assert_eq!(read.proof, consistency_proof().proof);
             }
         }
         if let Some(Ok(keys)) = round_trip::<KeyChain>(&text).map(|read| read.follow(&signer(1).verifier())) {

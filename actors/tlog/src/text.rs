@@ -7,7 +7,7 @@ use portcullis_domain::id::Digest;
 use crate::error::Error;
 
 /// The longest proof that tlog-witness allows; no tree of fewer than 2^63 leaves needs more.
-const HASHES_MAX: usize = 63;
+const MAX_PROOF_HASHES: usize = 63;
 
 pub(crate) fn encode(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)
@@ -17,24 +17,31 @@ pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
     STANDARD.decode(text).ok()
 }
 
-pub(crate) fn hash(text: &str) -> Option<Digest> {
+pub(crate) fn parse_hash(text: &str) -> Option<Digest> {
     decode(text)?.try_into().ok().map(Digest)
 }
 
 /// Parses a decimal number without a sign or leading zeros.
-pub(crate) fn number(text: &str) -> Option<u64> {
+pub(crate) fn parse_number(text: &str) -> Option<u64> {
     text.parse().ok().filter(|number: &u64| number.to_string() == text)
 }
 
 /// Parses one base64 hash per line. `format_name` is used in error messages.
-pub(crate) fn hashes<'a>(what: &'static str, lines: impl Iterator<Item = &'a str>) -> Result<Vec<Digest>, Error> {
-    let parse = |(at, line): (usize, &str)| match at < HASHES_MAX {
-        true => hash(line).ok_or_else(|| Error::malformed(what, format!("hash {} is not 32 bytes in base64", at + 1))),
-        false => Err(Error::malformed(what, format!("it has more than {HASHES_MAX} hashes"))),
+pub(crate) fn parse_hashes<'a>(
+    format_name: &'static str,
+    lines: impl Iterator<Item = &'a str>,
+) -> Result<Vec<Digest>, Error> {
+    let parse = |(index, line): (usize, &str)| match index < MAX_PROOF_HASHES {
+        true => parse_hash(line)
+            .ok_or_else(|| Error::malformed(format_name, format!("hash {} is not 32 bytes in base64", index + 1))),
+        false => Err(Error::malformed(
+            format_name,
+            format!("it has more than {MAX_PROOF_HASHES} hashes"),
+        )),
     };
     lines.enumerate().map(parse).collect()
 }
 
-pub(crate) fn hash_lines(hashes: &[Digest]) -> String {
+pub(crate) fn format_hashes(hashes: &[Digest]) -> String {
     hashes.iter().map(|hash| encode(&hash.0) + "\n").collect()
 }

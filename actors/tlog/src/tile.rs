@@ -81,7 +81,7 @@ pub fn bundle_entries(mut bundle: &[u8]) -> Result<Vec<&[u8]>, Error> {
     Ok(entries)
 }
 
-fn bytes_of(hashes: &[Digest]) -> Vec<u8> {
+fn concat_hashes(hashes: &[Digest]) -> Vec<u8> {
     hashes.iter().flat_map(|hash| hash.0).collect()
 }
 
@@ -155,7 +155,7 @@ impl Tiler {
             if (hashes.len() as u64) < WIDTH {
                 break;
             }
-            full.push((tile(Some(level), index), bytes_of(hashes)));
+            full.push((tile(Some(level), index), concat_hashes(hashes)));
             hash = root_of(hashes.drain(..));
             index /= WIDTH;
         }
@@ -166,7 +166,7 @@ impl Tiler {
     pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
         let content = |tile: Tile| match tile.level {
             None => (tile, self.entries.clone()),
-            Some(level) => (tile, bytes_of(&self.levels[usize::from(level)])),
+            Some(level) => (tile, concat_hashes(&self.levels[usize::from(level)])),
         };
         Tile::partial(self.size).into_iter().map(content).collect()
     }

@@ -32,7 +32,7 @@ impl Trust {
     /// Fails if no trusted key for the checkpoint's origin has signed it, a signature is invalid, or there are too few
     /// cosignatures. Always fails if `keys` is empty.
     pub fn verify(&self, signed: &SignedCheckpoint, chain: &KeyChain) -> Result<Verified, Error> {
-        let key = self.signer(signed, chain)?;
+        let key = self.find_trusted_signer(signed, chain)?;
         let (mut cosignatures, mut missing) = (Vec::<(VerifierKey, u64)>::new(), Vec::new());
         for witness in &self.witnesses {
             // Count a duplicated witness key only once.
@@ -56,7 +56,7 @@ impl Trust {
         Ok(Verified { key, cosignatures })
     }
 
-    fn signer(&self, signed: &SignedCheckpoint, chain: &KeyChain) -> Result<VerifierKey, Error> {
+    fn find_trusted_signer(&self, signed: &SignedCheckpoint, chain: &KeyChain) -> Result<VerifierKey, Error> {
         let origin = &signed.checkpoint().origin;
         for trusted in &self.keys {
             for key in chain.follow(trusted)? {

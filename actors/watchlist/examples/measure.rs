@@ -20,18 +20,18 @@ use portcullis_watchlist::{
 use sha2::{Digest as _, Sha256};
 
 /// The maximum number of queries checked against an exhaustive search.
-const VERIFIED: usize = 300;
+const MAX_VERIFIED_QUERIES: usize = 300;
 /// The budget of name comparisons for the exhaustive search. Large lists get fewer verified queries to stay within it.
-const COMPARISONS: usize = 1_000_000;
+const COMPARISON_BUDGET: usize = 1_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
     match Vec::from_iter(std::env::args().skip(1)).as_slice() {
-        [mode, file] if mode == "pairs" => pairs(file),
+        [mode, file] if mode == "pairs" => measure_pairs(file),
         [mode, queries, lists @ ..] if ["names", "goods", "verify"].contains(&mode.as_str()) && !lists.is_empty() => {
-            names(queries, lists, mode)
+            measure_queries(queries, lists, mode)
         }
-        [mode, queries, lists @ ..] if mode == "curve" && !lists.is_empty() => curve(queries, lists),
-        [mode, list] if mode == "recall" => recall(list),
+        [mode, queries, lists @ ..] if mode == "curve" && !lists.is_empty() => measure_curve(queries, lists),
+        [mode, list] if mode == "recall" => measure_recall(list),
         _ => Err(
             "usage: measure names|goods|verify|curve QUERIES LIST... | measure recall LIST | measure pairs FILE".into(),
         ),
@@ -42,7 +42,7 @@ fn read(path: &str) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(|error| format!("{path}: {error}"))
 }
 
-fn pairs(path: &str) -> Result<(), Box<dyn Error>> {
+fn measure_pairs(path: &str) -> Result<(), Box<dyn Error>> {
     let text = String::from_utf8(read(path)?)?;
     for (title, parities) in [("development", &[0][..]), ("held out", &[1]), ("all", &[0, 1])] {
         let rows = text
@@ -55,7 +55,7 @@ fn pairs(path: &str) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn curve(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
+fn measure_curve(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     let mut lists = Vec::new();
     for path in paths {
         lists.push(read_list(&read(path)?)?);
@@ -66,10 +66,10 @@ fn curve(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn recall(path: &str) -> Result<(), Box<dyn Error>> {
+fn measure_recall(path: &str) -> Result<(), Box<dyn Error>> {
     let index = Index::new(vec![read_list(&read(path)?)?]);
-    type Form = fn(&str) -> String;
-    let forms: [(&str, Form); 7] = [
+    type Transform = fn(&str) -> String;
+    let transforms: [(&str, Transform); 7] = [
         ("lines of 35 characters", |name| {
             let letters = Vec::from_iter(name.chars());
             Vec::from_iter(letters.chunks(35).map(String::from_iter)).join("\n")
@@ -85,11 +85,11 @@ fn recall(path: &str) -> Result<(), Box<dyn Error>> {
         }),
         ("cut at 35 characters", |name| name.chars().take(35).collect()),
     ];
-    for (title, form) in forms {
+    for (title, transform) in transforms {
         // `[names changed, names found]` for the development half and the held-out half.
         let mut counts = [[0_u32; 2]; 2];
         for entry in &index.lists()[0].entries {
-            let (name, declared) = (entry.caption(), form(entry.caption()));
+            let (name, declared) = (entry.caption(), transform(entry.caption()));
             if declared != name {
                 let hits = index.check_name(&declared, DEFAULT_THRESHOLD)?;
                 let half = &mut counts[usize::from(Sha256::digest(name)[0] & 1)];
@@ -105,7 +105,7 @@ fn recall(path: &str) -> Result<(), Box<dyn Error>> {
 }
 
 /// Returns the resident and peak memory usage, if the kernel reports them.
-fn memory() -> String {
+fn memory_usage() -> String {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let lines = status
         .lines()
@@ -113,7 +113,7 @@ fn memory() -> String {
     Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ")
 }
 
-fn names(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Error>> {
+fn measure_queries(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Error>> {
     let contents = paths.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let files = Vec::from_iter(
         paths
@@ -124,7 +124,11 @@ fn names(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Erro
     let start = Instant::now();
     let lists = read_lists(&files).map_err(|error| error.to_string())?;
     let estimate = contents.iter().map(|file| memory_to_read(file)).sum::<u64>() >> 10;
-    eprintln!("read in {:.2?}; estimate {estimate} kB; {}", start.elapsed(), memory());
+    eprintln!(
+        "read in {:.2?}; estimate {estimate} kB; {}",
+        start.elapsed(),
+        memory_usage()
+    );
     for (file, list) in &lists {
         let counts = (list.entries.len(), list.name_count(), list.identifier_count());
         eprintln!(
@@ -143,7 +147,7 @@ fn names(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Erro
     eprintln!(
         "indexed in {:.2?}; estimate {estimate} kB; {}",
         start.elapsed(),
-        memory()
+        memory_usage()
     );
 
     let queries = String::from_utf8(read(queries)?)?;
@@ -181,9 +185,11 @@ fn names(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Erro
         return Ok(());
     }
     let sample = Vec::from_iter(
-        queries
-            .iter()
-            .step_by(queries.len().div_ceil((COMPARISONS / names.max(1)).clamp(1, VERIFIED))),
+        queries.iter().step_by(
+            queries
+                .len()
+                .div_ceil((COMPARISON_BUDGET / names.max(1)).clamp(1, MAX_VERIFIED_QUERIES)),
+        ),
     );
     let start = Instant::now();
     for query in &sample {

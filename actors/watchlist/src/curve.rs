@@ -9,7 +9,7 @@ use crate::read::{check_limit, decode};
 
 const THRESHOLDS: [u8; 9] = [50, 55, 60, 65, 70, 75, 80, 90, 100];
 /// The maximum number of listed names sampled for each recall measurement.
-const SAMPLE: usize = 1_000;
+const MAX_SAMPLE_SIZE: usize = 1_000;
 
 /// The result of [`threshold_curve`] at one threshold. A recall is `None` if its transformation changes no listed name.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -37,7 +37,7 @@ pub struct CurvePoint {
 pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, ListError> {
     check_limit(names.len(), MAX_FILE_BYTES, "bytes")?;
     let text = decode(names, &mut Vec::new())?;
-    let mut declared = Vec::new();
+    let mut best_scores = Vec::new();
     for (name, line) in text
         .lines()
         .zip(1..)
@@ -47,14 +47,14 @@ pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, L
             line,
             problem: error.to_string(),
         })?;
-        declared.push(hits.first().map_or(0, |hit| hit.score));
+        best_scores.push(hits.first().map_or(0, |hit| hit.score));
     }
-    if declared.is_empty() {
+    if best_scores.is_empty() {
         return Err(ListError::Empty);
     }
-    let (wrapped, misspelt) = (own_scores(index, wrap), own_scores(index, misspell));
-    let extended = own_scores(index, |name| format!("{name} Trading"));
-    let in_sentence = own_scores(index, |name| format!("goods held by {name} until further notice"));
+    let (wrapped, misspelt) = (variant_scores(index, wrap), variant_scores(index, misspell));
+    let extended = variant_scores(index, |name| format!("{name} Trading"));
+    let in_sentence = variant_scores(index, |name| format!("goods held by {name} until further notice"));
     let points = THRESHOLDS.map(|threshold| {
         let share = |scores: &[u8]| {
             let hits = scores.iter().filter(|score| **score >= threshold).count();
@@ -62,7 +62,7 @@ pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, L
         };
         CurvePoint {
             threshold,
-            hits_per_1000: 1_000.0 * share(&declared).unwrap_or_default(),
+            hits_per_1000: 1_000.0 * share(&best_scores).unwrap_or_default(),
             recall_wrapped: share(&wrapped),
             recall_misspelt: share(&misspelt),
             recall_extra_word: share(&extended),
@@ -73,14 +73,18 @@ pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, L
 }
 
 /// Returns the score of each sampled entry when queried with its transformed primary name, or 0 for a miss.
-fn own_scores(index: &Index, form: fn(&str) -> String) -> Vec<u8> {
+fn variant_scores(index: &Index, transform: fn(&str) -> String) -> Vec<u8> {
     let entries = index.lists().iter().flat_map(|list| &list.entries);
-    let changed =
-        Vec::from_iter(entries.filter(|entry| entry.names.first().is_some_and(|name| form(&name.text) != name.text)));
-    let sample = changed.iter().step_by(changed.len().div_ceil(SAMPLE).max(1));
+    let changed = Vec::from_iter(entries.filter(|entry| {
+        entry
+            .names
+            .first()
+            .is_some_and(|name| transform(&name.text) != name.text)
+    }));
+    let sample = changed.iter().step_by(changed.len().div_ceil(MAX_SAMPLE_SIZE).max(1));
     let scores = sample.map(|entry| {
         let hits = index
-            .check_name(&form(entry.caption()), THRESHOLDS[0])
+            .check_name(&transform(entry.caption()), THRESHOLDS[0])
             .unwrap_or_default();
         hits.iter()
             .find(|hit| std::ptr::eq(hit.entry, *entry))

@@ -8,10 +8,10 @@ use crate::matching::{MATCHER_VERSION, compare_names};
 use crate::read::table::Table;
 use crate::read::{check_limit, decode, quoted};
 
-const QUERY: &[&str] = &["name1", "query"];
-const LISTED: &[&str] = &["name2", "listed"];
-const LABEL: &[&str] = &["ismatch", "match", "label"];
-const KIND: &[&str] = &["schema", "kind", "type"];
+const QUERY_HEADERS: &[&str] = &["name1", "query"];
+const LISTED_HEADERS: &[&str] = &["name2", "listed"];
+const LABEL_HEADERS: &[&str] = &["ismatch", "match", "label"];
+const KIND_HEADERS: &[&str] = &["schema", "kind", "type"];
 
 /// The result of [`evaluate_pairs`]. A ratio is 0 if its denominator is 0.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -53,10 +53,14 @@ pub fn evaluate_pairs(bytes: &[u8], threshold: u8) -> Result<PairsReport, ListEr
         line: 1,
         problem: "a pairs file needs a header with the columns name1, name2 and is_match".to_owned(),
     };
-    let known = |name: &str| [QUERY, LISTED, LABEL].iter().any(|names| names.contains(&name));
-    let table = Table::find(&text, known).ok_or_else(no_header)?;
+    let is_known_header = |name: &str| {
+        [QUERY_HEADERS, LISTED_HEADERS, LABEL_HEADERS]
+            .iter()
+            .any(|names| names.contains(&name))
+    };
+    let table = Table::find(&text, is_known_header).ok_or_else(no_header)?;
     let [Some(query), Some(listed), Some(label), kind] =
-        [QUERY, LISTED, LABEL, KIND].map(|names| table.header.position(names))
+        [QUERY_HEADERS, LISTED_HEADERS, LABEL_HEADERS, KIND_HEADERS].map(|names| table.header.position(names))
     else {
         return Err(no_header());
     };

@@ -5,7 +5,7 @@ use portcullis_domain::manifest::PartyRole;
 use crate::list::{Identifier, IdentifierKind};
 
 /// A numeric party identifier shorter than this is probably the sender's internal customer number.
-const OFFICIAL_DIGITS: usize = 9;
+const MIN_OFFICIAL_ID_DIGITS: usize = 9;
 /// The minimum length of a numeric party identifier for a match on a port's local list. Local lists have few
 /// identifiers, so chance matches are rarer.
 pub const LOCAL_DIGITS: usize = 7;
@@ -62,20 +62,20 @@ impl Field {
     /// Returns whether `value` in this field can be an identifier of the same kind as `listed`. This filters out short
     /// numbers from unrelated schemes that are equal by chance.
     pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
-        let general = is_local && listed.kind == IdentifierKind::Other;
-        let is_short = |least| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < least;
+        let is_untyped_local = is_local && listed.kind == IdentifierKind::Other;
+        let is_short = |min_len| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < min_len;
         match (self, listed.kind) {
             (Self::Container, _) => true,
-            (Self::Seal | Self::Reference, _) => general,
+            (Self::Seal | Self::Reference, _) => is_untyped_local,
             (Self::Goods | Self::VesselName, _) => false,
             // A call sign, or an IMO number in a list that does not label its numbers.
             (Self::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
             (Self::Party(PartyRole::Carrier) | Self::Mention, IdentifierKind::Imo) => true,
             (Self::Party(_) | Self::Mention, IdentifierKind::Imo | IdentifierKind::Passport) => {
-                !is_short(OFFICIAL_DIGITS)
+                !is_short(MIN_OFFICIAL_ID_DIGITS)
             }
             (Self::Party(_) | Self::Mention, _) => {
-                general || !is_short(if is_local { LOCAL_DIGITS } else { OFFICIAL_DIGITS })
+                is_untyped_local || !is_short(if is_local { LOCAL_DIGITS } else { MIN_OFFICIAL_ID_DIGITS })
             }
         }
     }

@@ -8,21 +8,21 @@ use std::cmp::Reverse;
 
 use serde::Serialize;
 
-use self::details::Details;
-use self::names::Names;
+use self::details::PartyDetails;
+use self::names::NameIndex;
 use crate::error::QueryError;
 use crate::list::{Entry, EntryKind, Format, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
 use crate::matching::MATCHER_VERSION;
 use crate::matching::name::Name;
-use crate::matching::query::{Query, Support};
+use crate::matching::query::{Corroboration, Query};
 use crate::matching::spelling::hash;
 use crate::matching::vessel::{is_same_name, vessel_names};
-use crate::read::cell_numbers::numbers;
+use crate::read::cell_numbers::extract_identifiers;
 
 /// Local lists below this size produce few chance matches, so the chance penalty does not apply to them.
-const LONG_LIST: usize = 1_000;
+const LONG_LIST_MIN_ENTRIES: usize = 1_000;
 /// A shorter number in free text could be a postcode, a quantity or a tax office code.
-const LEAST_IN_TEXT: usize = 10;
+const MIN_EMBEDDED_IDENTIFIER_CHARS: usize = 10;
 /// The score threshold for vessel candidates. Low enough to find a listed vessel whose prefix counts as an extra word.
 const VESSEL_CANDIDATE_SCORE: u8 = 50;
 
@@ -75,7 +75,7 @@ pub struct Index {
     lists: Vec<Watchlist>,
     /// The location of each name, indexed by its id in `names`.
     locations: Vec<Location>,
-    names: Names,
+    names: NameIndex,
     /// The hash and location of each identifier, sorted by hash.
     identifiers: Vec<(u32, Location)>,
 }
@@ -87,10 +87,13 @@ impl Index {
         let mut identifiers = Vec::with_capacity(lists.iter().map(Watchlist::identifier_count).sum());
         for (watchlist, list) in lists.iter().zip(0..) {
             for (listed, entry) in watchlist.entries.iter().zip(0..) {
-                let at = |item| Location { list, entry, item };
-                locations.extend((0..).take(listed.names.len()).map(at));
-                let keys = listed.identifiers.iter().map(|one| identifier_key(&one.value));
-                identifiers.extend(keys.zip((0..).map(at)));
+                let location = |item| Location { list, entry, item };
+                locations.extend((0..).take(listed.names.len()).map(location));
+                let keys = listed
+                    .identifiers
+                    .iter()
+                    .map(|identifier| identifier_key(&identifier.value));
+                identifiers.extend(keys.zip((0..).map(location)));
             }
         }
         identifiers.sort_unstable();
@@ -102,7 +105,7 @@ impl Index {
                 .map(|name| (name.text.as_str(), entry.kind, name.weak))
         });
         Self {
-            names: Names::new(names),
+            names: NameIndex::new(names),
             lists,
             locations,
             identifiers,
@@ -145,9 +148,9 @@ impl Index {
         let words = text
             .split(|c: char| !c.is_alphanumeric())
             .filter(|word| word.contains(char::is_numeric));
-        let mut found = numbers(text);
+        let mut found = extract_identifiers(text);
         found.extend(words.map(str::to_owned));
-        found.retain(|number| number.chars().filter(|c| c.is_alphanumeric()).count() >= LEAST_IN_TEXT);
+        found.retain(|number| number.chars().filter(|c| c.is_alphanumeric()).count() >= MIN_EMBEDDED_IDENTIFIER_CHARS);
         found.sort_unstable();
         found.dedup();
         Vec::from_iter(
@@ -244,15 +247,19 @@ impl Index {
     }
 
     fn score(&self, query: &Query, details: &[&str], candidates: Vec<usize>, threshold: u8) -> Vec<Hit<'_>> {
-        let details = LazyCell::new(|| Details::of(details.iter().copied()));
+        let details = LazyCell::new(|| PartyDetails::extract(details.iter().copied()));
         let matches = candidates.into_iter().filter_map(|candidate| {
             let location = self.locations[candidate];
             let entry = self.entry(location);
             let listed = &entry.names[location.item as usize];
             let list = &self.lists[location.list as usize];
             let support = || match list.format {
-                Format::PlainCsv | Format::PlainXlsx if list.entries.len() < LONG_LIST => Support::ShortList,
-                _ => details.shared_with(entry).map_or(Support::None, Support::Shared),
+                Format::PlainCsv | Format::PlainXlsx if list.entries.len() < LONG_LIST_MIN_ENTRIES => {
+                    Corroboration::ShortList
+                }
+                _ => details
+                    .shared_with(entry)
+                    .map_or(Corroboration::None, Corroboration::Shared),
             };
             let found = query.best_match(&Name::parse(&listed.text), entry.kind, listed.weak, threshold, &support)?;
             Some((location, listed, found))
@@ -276,11 +283,18 @@ impl Index {
         &self.lists[location.list as usize].entries[location.entry as usize]
     }
 
-    fn hit<'i>(&'i self, at: Location, matched_on: MatchedOn, matched: &'i str, score: u8, reason: String) -> Hit<'i> {
+    fn hit<'i>(
+        &'i self,
+        location: Location,
+        matched_on: MatchedOn,
+        matched: &'i str,
+        score: u8,
+        reason: String,
+    ) -> Hit<'i> {
         Hit {
-            list: at.list as usize,
-            list_sha256: &self.lists[at.list as usize].sha256,
-            entry: self.entry(at),
+            list: location.list as usize,
+            list_sha256: &self.lists[location.list as usize].sha256,
+            entry: self.entry(location),
             matched_on,
             matched,
             score,

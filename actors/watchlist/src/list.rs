@@ -163,7 +163,7 @@ impl Entry {
 
     /// Frees spare capacity, which is most of a small entry's memory.
     pub(crate) fn shrink(&mut self) {
-        fn exact<T>(items: &mut Vec<T>) {
+        fn reallocate_exact<T>(items: &mut Vec<T>) {
             // Reallocate, because shrinking in place may not release any memory.
             if items.capacity() > items.len() {
                 let mut moved = Vec::with_capacity(items.len());
@@ -171,10 +171,10 @@ impl Entry {
                 *items = moved;
             }
         }
-        exact(&mut self.names);
-        exact(&mut self.identifiers);
+        reallocate_exact(&mut self.names);
+        reallocate_exact(&mut self.identifiers);
         for texts in [&mut self.programmes, &mut self.addresses, &mut self.countries] {
-            exact(texts);
+            reallocate_exact(texts);
         }
     }
 

@@ -24,7 +24,7 @@ impl Bandwidth {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn limit(&self, route: Route, bytes_per_second: u64) {
+    pub(crate) fn set_limit(&self, route: Route, bytes_per_second: u64) {
         let limit = Limit {
             bytes_per_second,
             busy_until: Duration::ZERO,
@@ -34,7 +34,7 @@ impl Bandwidth {
     }
 
     /// Removes a limit and returns the number of bytes it throttled.
-    pub(crate) fn lift(&self, route: &Route) -> u64 {
+    pub(crate) fn remove_limit(&self, route: &Route) -> u64 {
         self.limits().remove(route).map_or(0, |limit| limit.bytes)
     }
 

@@ -8,13 +8,13 @@ use futures::future::BoxFuture;
 use tokio::sync::Notify;
 
 /// The host from which operator requests are sent.
-pub(crate) const DESK: &str = "desk";
+pub(crate) const OPERATOR_HOST: &str = "desk";
 
 /// A handle to the result of a spawned future.
 #[derive(Debug)]
-pub(crate) struct Asked<T>(Arc<Mutex<Option<T>>>);
+pub(crate) struct TaskHandle<T>(Arc<Mutex<Option<T>>>);
 
-impl<T> Asked<T> {
+impl<T> TaskHandle<T> {
     /// Returns the result, or `None` if it is not ready or was already taken.
     pub(crate) fn take(&self) -> Option<T> {
         lock(&self.0).take()
@@ -23,23 +23,23 @@ impl<T> Asked<T> {
 
 /// Spawns futures on a simulated host. Clones share one queue.
 #[derive(Clone, Default)]
-pub(crate) struct Control {
+pub(crate) struct HostExecutor {
     queue: Arc<Mutex<VecDeque<BoxFuture<'static, ()>>>>,
-    bell: Arc<Notify>,
+    wakeup: Arc<Notify>,
 }
 
-impl Control {
+impl HostExecutor {
     /// Queues `work` to run on the host.
-    pub(crate) fn ask<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Asked<T> {
+    pub(crate) fn spawn<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> TaskHandle<T> {
         let result = Arc::new(Mutex::new(None));
-        let to = Arc::clone(&result);
+        let result_slot = Arc::clone(&result);
         let work = async move {
-            let done = work.await;
-            *lock(&to) = Some(done);
+            let output = work.await;
+            *lock(&result_slot) = Some(output);
         };
         lock(&self.queue).push_back(work.boxed());
-        self.bell.notify_one();
-        Asked(result)
+        self.wakeup.notify_one();
+        TaskHandle(result)
     }
 
     /// The host's main loop, which spawns the queued futures.
@@ -48,11 +48,11 @@ impl Control {
             while let Some(work) = lock(&self.queue).pop_front() {
                 tokio::spawn(work);
             }
-            self.bell.notified().await;
+            self.wakeup.notified().await;
         }
     }
 }
 
-fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
-    of.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

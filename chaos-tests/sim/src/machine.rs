@@ -10,7 +10,7 @@ use portcullis_consensus::{Blocking, Consensus, LogSettings, Status};
 use portcullis_domain::readiness::NotReady;
 use portcullis_server::archive::OpenArchive;
 use portcullis_server::platform::faults::Faults;
-use portcullis_server::platform::{Platform, Space, no_pages};
+use portcullis_server::platform::{Platform, Space, no_console};
 use portcullis_server::process::{self, Process};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -29,9 +29,9 @@ pub(crate) fn elapsed() -> Duration {
 
 /// Why a node's process exited, if it was not killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Ended {
+pub(crate) enum ProcessExit {
     /// The process shut down on request.
-    Asked,
+    Graceful,
     /// The process failed with this error, during or after startup.
     Failed(String),
 }
@@ -51,16 +51,16 @@ struct Inner {
     meters: Meters,
     open_archive: OpenArchive,
     /// Offset of the wall clock from the true time.
-    skew: AtomicI64,
-    process: Mutex<Life>,
+    skew_ms: AtomicI64,
+    process: Mutex<ProcessState>,
 }
 
 #[derive(Default)]
-struct Life {
+struct ProcessState {
     stop: CancellationToken,
-    ended: Option<Ended>,
+    exit: Option<ProcessExit>,
     starts: u64,
-    lives: u64,
+    incarnations: u64,
     consensus: Option<Consensus>,
     readiness: Option<watch::Receiver<Result<(), NotReady>>>,
 }
@@ -69,7 +69,7 @@ impl Machine {
     /// Creates a machine with an empty disk.
     pub(crate) fn new(name: &str, config: NodeConfig, meters: &Meters, archive: OpenArchive, seed: u64) -> Self {
         let disk = ModelDisk::default();
-        disk.slow(fast(), elapsed, seed);
+        disk.slow(healthy_disk_latency(), elapsed, seed);
         Self {
             disk,
             store: ModelStore::default(),
@@ -78,7 +78,7 @@ impl Machine {
                 config: Mutex::new(config),
                 meters: meters.clone(),
                 open_archive: archive,
-                skew: AtomicI64::new(0),
+                skew_ms: AtomicI64::new(0),
                 process: Mutex::default(),
             }),
         }
@@ -87,64 +87,65 @@ impl Machine {
     /// Runs the node's process until it ends.
     pub(crate) async fn run(self) {
         let stop = {
-            let mut life = self.life();
-            life.ended = None;
-            life.consensus = None;
-            life.starts += 1;
-            life.stop = CancellationToken::new();
-            life.stop.clone()
+            let mut state = self.process_state();
+            state.exit = None;
+            state.consensus = None;
+            state.starts += 1;
+            state.stop = CancellationToken::new();
+            state.stop.clone()
         };
-        let (_keeps, config) = watch::channel(self.config());
-        let started = |process: &Process| {
-            let mut life = self.life();
-            life.lives += 1;
-            life.consensus = Some(process.consensus().clone());
-            life.readiness = Some(process.readiness());
+        let (_config_sender, config) = watch::channel(self.config());
+        let on_started = |process: &Process| {
+            let mut state = self.process_state();
+            state.incarnations += 1;
+            state.consensus = Some(process.consensus().clone());
+            state.readiness = Some(process.readiness());
         };
-        let result = process::run_on(&self.platform(), config, stop, &started).await;
-        let mut life = self.life();
-        life.consensus = None;
-        life.ended = Some(match result {
-            Ok(()) => Ended::Asked,
-            Err(error) => Ended::Failed(format!("{error:#}")),
+        let result = process::run_on(&self.platform(), config, stop, &on_started).await;
+        let mut state = self.process_state();
+        state.consensus = None;
+        state.exit = Some(match result {
+            Ok(()) => ProcessExit::Graceful,
+            Err(error) => ProcessExit::Failed(format!("{error:#}")),
         });
     }
 
     /// Returns whether the node's readiness check passes.
-    pub(crate) fn says_ready(&self) -> bool {
-        let life = self.life();
-        life.readiness
+    pub(crate) fn reports_ready(&self) -> bool {
+        let state = self.process_state();
+        state
+            .readiness
             .as_ref()
             .is_some_and(|ready| ready.has_changed().is_ok() && ready.borrow().is_ok())
     }
 
     /// Requests a graceful shutdown.
-    pub(crate) fn ask_to_stop(&self) {
-        self.life().stop.cancel();
+    pub(crate) fn request_shutdown(&self) {
+        self.process_state().stop.cancel();
     }
 
     /// Returns why the process exited, or `None` if it is running or was killed.
-    pub(crate) fn ended(&self) -> Option<Ended> {
-        self.life().ended.clone()
+    pub(crate) fn exit_status(&self) -> Option<ProcessExit> {
+        self.process_state().exit.clone()
     }
 
     /// Kills the process. Its disk writes survive.
     pub(crate) fn kill(&self, seed: u64) {
-        self.life().consensus = None;
+        self.process_state().consensus = None;
         self.disk.kill();
         self.store.crash(seed);
     }
 
     /// Cuts the power at `now`. Unsynced writes may be lost.
     pub(crate) fn lose_power(&self, seed: u64, now: Duration) {
-        self.life().consensus = None;
+        self.process_state().consensus = None;
         self.disk.crash_at(seed, now);
         self.store.crash(seed);
     }
 
     /// Returns the consensus handle, if the node is serving.
     pub(crate) fn consensus(&self) -> Option<Consensus> {
-        self.life().consensus.clone()
+        self.process_state().consensus.clone()
     }
 
     /// Returns the consensus status, if the node is serving.
@@ -153,13 +154,13 @@ impl Machine {
     }
 
     /// Returns how many times the node began serving. This includes in-process restarts after being declared down.
-    pub(crate) fn lives(&self) -> u64 {
-        self.life().lives
+    pub(crate) fn incarnations(&self) -> u64 {
+        self.process_state().incarnations
     }
 
     /// Returns how many times the process was started.
     pub(crate) fn starts(&self) -> u64 {
-        self.life().starts
+        self.process_state().starts
     }
 
     pub(crate) fn config(&self) -> NodeConfig {
@@ -173,15 +174,15 @@ impl Machine {
 
     /// Sets the wall-clock skew in milliseconds.
     pub(crate) fn set_skew(&self, ms: i64) {
-        self.inner.skew.store(ms, Ordering::Relaxed);
+        self.inner.skew_ms.store(ms, Ordering::Relaxed);
     }
 
     /// Returns the wall-clock skew in milliseconds.
     pub(crate) fn skew(&self) -> i64 {
-        self.inner.skew.load(Ordering::Relaxed)
+        self.inner.skew_ms.load(Ordering::Relaxed)
     }
 
-    fn life(&self) -> std::sync::MutexGuard<'_, Life> {
+    fn process_state(&self) -> std::sync::MutexGuard<'_, ProcessState> {
         self.inner.process.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -201,7 +202,7 @@ impl Machine {
             blocking: Blocking::Inline,
             wall: Arc::new(move || {
                 let now = EPOCH_MS + elapsed().as_millis() as u64;
-                now.saturating_add_signed(inner.skew.load(Ordering::Relaxed))
+                now.saturating_add_signed(inner.skew_ms.load(Ordering::Relaxed))
             }),
             memory: || 0,
             // Less free space than the operator's target, but far from full.
@@ -211,13 +212,13 @@ impl Machine {
             }),
             faults: Faults::default(),
             open_archive: Arc::clone(&self.inner.open_archive),
-            pages: no_pages(),
+            pages: no_console(),
         }
     }
 }
 
 /// Returns the sync latency of a healthy disk: 0.2 to 2 milliseconds.
-pub(crate) fn fast() -> Latency {
+pub(crate) fn healthy_disk_latency() -> Latency {
     Latency {
         least: Duration::from_micros(200),
         most: Duration::from_millis(2),

@@ -8,15 +8,15 @@ mod control;
 mod fault;
 mod fault_kind;
 mod invariants;
+mod log_coverage;
 mod machine;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod network;
 mod personal_data;
-mod places;
 mod plan;
 mod run;
-mod stamps;
+mod timestamps;
 mod world;
 
 use std::io::Write as _;
@@ -32,7 +32,7 @@ use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::fault_kind::Kind;
-use crate::places::Places;
+use crate::log_coverage::LogCoverage;
 use crate::plan::Plan;
 
 /// A run makes many small allocations, and would spend a fifth of its time in glibc's allocator.
@@ -95,8 +95,8 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         return Ok(true);
     }
     if cli.list_places {
-        for place in places::SOMETIMES {
-            writeln!(std::io::stdout(), "{}", serde_json::json!(place))?;
+        for message in log_coverage::SOMETIMES {
+            writeln!(std::io::stdout(), "{}", serde_json::json!(message))?;
         }
         return Ok(true);
     }
@@ -105,7 +105,7 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         return Ok(true);
     }
     let seed = cli.seed.context("--seed is missing: specify the seed to run")?;
-    let mut plan = Plan::drawn(seed);
+    let mut plan = Plan::from_seed(seed);
     if let Some(only) = &cli.only {
         plan.faults.retain(|planned| only.contains(&planned.number));
     }
@@ -113,10 +113,10 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         writeln!(std::io::stdout(), "{plan:#?}")?;
         return Ok(true);
     }
-    let places = Places::default();
-    let layer = places
+    let coverage = LogCoverage::default();
+    let layer = coverage
         .clone()
-        .with_filter(filter_fn(Places::counts).with_max_level_hint(Level::DEBUG));
+        .with_filter(filter_fn(LogCoverage::should_count).with_max_level_hint(Level::DEBUG));
     let trace = cli.trace.as_ref().map(|path| {
         let file = std::fs::File::create(path).with_context(|| format!("--trace: writing {}", path.display()))?;
         let layer = tracing_subscriber::fmt::layer()
@@ -129,14 +129,14 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         .with(layer)
         .with(trace.transpose()?)
         .init();
-    run::note_panics();
+    run::install_panic_hook();
     // Use a fresh thread. Setting up a trace consumes randomness for hash maps, which must not affect the run.
     let simulation = std::thread::Builder::new()
         .name("simulation".to_owned())
         .spawn(move || {
             mad_turmoil::rand::set_rng(rand::rngs::StdRng::seed_from_u64(seed));
             let _clocks = mad_turmoil::time::SimClocksGuard::init();
-            run::run(plan, &places)
+            run::run(plan, &coverage)
         })?;
     let result = simulation
         .join()

@@ -14,8 +14,8 @@ use serde_json::json;
 pub(crate) fn chosen(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
     if list {
         for mutant in Mutant::ALL {
-            let about = mutant.about();
-            let line = json!({ "name": about.name, "broken": about.broken, "promise": about.promise });
+            let info = mutant.about();
+            let line = json!({ "name": info.name, "broken": info.broken, "promise": info.promise });
             writeln!(std::io::stdout(), "{line}")?;
         }
         return Ok(true);

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::{FutureExt as _, StreamExt as _};
 use hyper_util::rt::TokioIo;
-use portcullis_consensus::{Connector, tuned};
+use portcullis_consensus::{Connector, tuned_endpoint};
 use portcullis_server::peer::Peer;
 use portcullis_server::platform::{Connection, Listen};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -42,7 +42,7 @@ pub(crate) struct Meters {
 
 impl Meters {
     /// Returns the counters for connections from `from` to `to`.
-    pub(crate) fn of(&self, from: &str, to: &str) -> Meter {
+    pub(crate) fn get(&self, from: &str, to: &str) -> Meter {
         let pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
         pairs
             .get(&(from.to_owned(), to.to_owned()))
@@ -60,7 +60,7 @@ impl Meters {
         })
     }
 
-    fn add(&self, from: &str, to: &str, add: impl FnOnce(&mut Meter)) {
+    fn update(&self, from: &str, to: &str, add: impl FnOnce(&mut Meter)) {
         let mut pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
         // Allocating the key is acceptable: names are few and short, and the only alternative is a linear scan.
         add(pairs.entry((from.to_owned(), to.to_owned())).or_default());
@@ -68,18 +68,18 @@ impl Meters {
 }
 
 /// A simulated TCP stream that counts traffic and applies bandwidth limits.
-struct Metered {
+struct MeteredStream {
     stream: TcpStream,
     pair: Arc<(String, String)>,
     meters: Meters,
     /// Whether this side opened the connection.
-    made: bool,
+    is_client: bool,
     /// The direction that this side reads.
     inbound: Route,
     pause: Option<Pin<Box<Sleep>>>,
 }
 
-impl Metered {
+impl MeteredStream {
     fn poll_read_limited(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if !self.meters.bandwidth.is_limited(&self.inbound) {
             return Pin::new(&mut self.stream).poll_read(cx, buf);
@@ -98,27 +98,27 @@ impl Metered {
     }
 }
 
-impl AsyncRead for Metered {
+impl AsyncRead for MeteredStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         let polled = self.poll_read_limited(cx, buf);
         let read = (buf.filled().len() - before) as u64;
-        if read > 0 && !self.made {
+        if read > 0 && !self.is_client {
             self.meters
-                .add(&self.pair.0, &self.pair.1, |meter| meter.received += read);
+                .update(&self.pair.0, &self.pair.1, |meter| meter.received += read);
         }
         polled
     }
 }
 
-impl AsyncWrite for Metered {
+impl AsyncWrite for MeteredStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let polled = Pin::new(&mut self.stream).poll_write(cx, buf);
         if let Poll::Ready(Ok(written)) = polled
-            && self.made
+            && self.is_client
         {
             self.meters
-                .add(&self.pair.0, &self.pair.1, |meter| meter.sent += written as u64);
+                .update(&self.pair.0, &self.pair.1, |meter| meter.sent += written as u64);
         }
         polled
     }
@@ -137,13 +137,13 @@ pub(crate) fn connector(from: &str, meters: &Meters) -> Connector {
     let (from, meters) = (from.to_owned(), meters.clone());
     Arc::new(move |address, _| {
         let (from, meters) = (from.clone(), meters.clone());
-        tuned(address).connect_with_connector_lazy(tower::service_fn(move |uri: Uri| {
+        tuned_endpoint(address).connect_with_connector_lazy(tower::service_fn(move |uri: Uri| {
             connect(from.clone(), uri, meters.clone())
         }))
     })
 }
 
-async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<Metered>> {
+async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<MeteredStream>> {
     let host = uri.host().unwrap_or_default();
     let port = uri.port_u16().unwrap_or(0);
     let name = host
@@ -156,18 +156,18 @@ async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<M
     let stream = connecting
         .await
         .map_err(|_| io::ErrorKind::TimedOut.into())
-        .and_then(|made| made);
+        .and_then(|result| result);
     match stream {
-        Ok(stream) => Ok(TokioIo::new(Metered {
+        Ok(stream) => Ok(TokioIo::new(MeteredStream {
             stream,
             inbound: (name.clone(), from.clone()),
             pause: None,
             pair: Arc::new((from, name)),
             meters,
-            made: true,
+            is_client: true,
         })),
         Err(error) => {
-            meters.add(&from, &name, |meter| meter.refused += 1);
+            meters.update(&from, &name, |meter| meter.refused += 1);
             Err(error)
         }
     }
@@ -184,21 +184,21 @@ pub(crate) fn listen(to: &str, meters: &Meters) -> Listen {
             let accepting = futures::stream::unfold(listener, move |listener| {
                 let (to, meters) = (to.clone(), meters.clone());
                 async move {
-                    let taken = listener.accept().await.map(|(stream, origin)| {
+                    let accepted = listener.accept().await.map(|(stream, origin)| {
                         let from = turmoil::reverse_lookup(origin.ip()).unwrap_or_else(|| origin.ip().to_string());
                         Connection::new(
-                            Metered {
+                            MeteredStream {
                                 stream,
                                 inbound: (from.clone(), to.clone()),
                                 pause: None,
                                 pair: Arc::new((from, to)),
                                 meters,
-                                made: false,
+                                is_client: false,
                             },
                             Peer::default(),
                         )
                     });
-                    Some((taken, listener))
+                    Some((accepted, listener))
                 }
             });
             Ok(accepting.boxed())

@@ -11,7 +11,7 @@ use rand_chacha::ChaCha8Rng;
 use crate::fault_kind::Kind;
 
 /// Faults are scheduled in pairs. The two faults of a pair may overlap.
-const PAIRS: u32 = 3;
+const FAULT_PAIRS: u32 = 3;
 /// Seeds divisible by this enable container selection.
 const SELECTIVE_EVERY: u64 = 3;
 /// Seeds divisible by this also have a watch list.
@@ -67,30 +67,35 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(crate) fn drawn(seed: u64) -> Self {
+    pub(crate) fn from_seed(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(7);
         let nodes = if rng.random_ratio(1, 6) { 5 } else { 3 };
-        let mut port = PortOptions::drawn(seed);
+        let mut port = PortOptions::from_seed(seed);
         port.lanes = port.lanes.min(4);
-        let added_later = [Kind::StoreLost, Kind::LowBandwidth];
-        let kinds = Vec::from_iter(Kind::ALL.iter().copied().filter(|kind| !added_later.contains(kind)));
+        let scheduled_separately = [Kind::StoreLost, Kind::LowBandwidth];
+        let kinds = Vec::from_iter(
+            Kind::ALL
+                .iter()
+                .copied()
+                .filter(|kind| !scheduled_separately.contains(kind)),
+        );
         let mut faults = Vec::new();
         let mut at = Duration::from_millis(rng.random_range(500..3000));
-        for _ in 0..PAIRS {
+        for _ in 0..FAULT_PAIRS {
             let mut end = at;
-            for second in [false, true] {
+            for is_second in [false, true] {
                 let kind = *kinds.choose(&mut rng).unwrap_or(&Kind::KillLeader);
-                let begins = match second {
+                let start = match is_second {
                     false => at,
                     true => at + Duration::from_millis(rng.random_range(0..2500)),
                 };
                 let lasts = Duration::from_millis(rng.random_range(300..5000));
-                end = end.max(begins + lasts);
+                end = end.max(start + lasts);
                 faults.push(Planned {
                     number: faults.len() as u32,
                     kind,
-                    at: begins,
+                    at: start,
                     lasts,
                     draw: rng.random(),
                 });
@@ -119,7 +124,7 @@ impl Plan {
             plan.speed = 240.0;
         }
         // Try once per fault pair, because a store can be deleted only while the other nodes have all data.
-        for _ in (0..PAIRS).filter(|_| seed.is_multiple_of(STORE_LOST_EVERY)) {
+        for _ in (0..FAULT_PAIRS).filter(|_| seed.is_multiple_of(STORE_LOST_EVERY)) {
             plan.faults.push(Planned {
                 number: plan.faults.len() as u32,
                 kind: Kind::StoreLost,
@@ -145,7 +150,7 @@ impl Plan {
     }
 
     /// Applies the plan's timeouts and limits to a node's configuration.
-    pub(crate) fn tune(&self, config: &mut NodeConfig) {
+    pub(crate) fn apply_to(&self, config: &mut NodeConfig) {
         config.raft.heartbeat = Duration::from_millis(60);
         config.raft.election_min = Duration::from_millis(250);
         config.raft.election_max = Duration::from_millis(400);

@@ -4,46 +4,46 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use portcullis_chaos::invariants::{self, CutOff, Evidence, Recovery, Violation};
+use portcullis_chaos::invariants::{self, Evidence, QuorumOutage, Recovery, Violation};
 use portcullis_chaos::simulation::{Injected, Outcome};
-use portcullis_chaos::write::Told;
+use portcullis_chaos::write::CallOutcome;
 use portcullis_domain::placement::FUSION_SHARDS;
 use sha2::{Digest as _, Sha256};
 
-use crate::fault::{self, Active};
+use crate::fault::{self, ActiveFault};
 use crate::fault_kind::{Family, Kind};
-use crate::invariants::Invariants;
-use crate::places::{self, Places};
+use crate::invariants::InvariantChecker;
+use crate::log_coverage::{self, LogCoverage};
 use crate::plan::{Plan, Planned};
 use crate::world::World;
-use crate::{personal_data, stamps};
+use crate::{personal_data, timestamps};
 
 /// Time allowed for the cluster to start serving.
-const STARTS_WITHIN: Duration = Duration::from_secs(30);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time allowed for healing a fault after it ends, including any operator actions.
-const UNDONE_WITHIN: Duration = Duration::from_secs(90);
+const HEAL_TIMEOUT: Duration = Duration::from_secs(90);
 /// Time allowed for the first applied write after all faults are healed.
-const SERVES_WITHIN: Duration = Duration::from_secs(15);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time allowed for concluding every inspection after the workload winds down.
-const CONCLUDES_WITHIN: Duration = Duration::from_secs(120);
+const CONCLUSION_TIMEOUT: Duration = Duration::from_secs(120);
 /// An isolated node must detect the loss of quorum within this time: the timeout set in `plan`, plus a margin.
-const KNOWN_WITHIN: Duration = Duration::from_millis(2500);
+const QUORUM_LOSS_DETECTION_TIME: Duration = Duration::from_millis(2500);
 /// How long the workload continues after the last fault is healed.
-const AFTERWARDS: Duration = Duration::from_secs(3);
+const POST_FAULT_LOAD_DURATION: Duration = Duration::from_secs(3);
 /// Tolerance on deadlines, for delays in the simulated network and clock.
-const SLACK: Duration = Duration::from_millis(500);
+const DEADLINE_SLACK: Duration = Duration::from_millis(500);
 /// A controller and four sensors.
-const DEVICES_OF_A_LANE: u64 = 5;
-const LOOK: u64 = 10;
-const MOVE: u64 = 5;
+const DEVICES_PER_LANE: u64 = 5;
+const STEPS_PER_INVARIANT_CHECK: u64 = 10;
+const STEPS_PER_FAULT_TICK: u64 = 5;
 
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Installs a hook that records panics, so that they are reported as violations.
-pub(crate) fn note_panics() {
+pub(crate) fn install_panic_hook() {
     std::panic::set_hook(Box::new(|info| {
         let trace = std::backtrace::Backtrace::force_capture().to_string();
-        let ours: Vec<&str> = trace
+        let own_frames: Vec<&str> = trace
             .lines()
             .filter(|line| line.contains("portcullis"))
             .take(6)
@@ -52,32 +52,32 @@ pub(crate) fn note_panics() {
         PANICS
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .push(format!("{info} [{}]", ours.join(" < ")));
+            .push(format!("{info} [{}]", own_frames.join(" < ")));
     }));
 }
 
 /// A fault that has been injected and is not yet healed.
-struct Running {
+struct RunningFault {
     planned: Planned,
     began: Duration,
     ended: Option<Duration>,
-    active: Box<dyn Active>,
-    proof: Option<String>,
+    active: Box<dyn ActiveFault>,
+    effect: Option<String>,
     /// Whether another fault was active at the same time.
-    company: bool,
+    overlapped: bool,
 }
 
 /// The state of a run in progress.
 struct Run {
     plan: Plan,
     world: World,
-    invariants: Invariants,
-    copies: personal_data::Copies,
+    invariants: InvariantChecker,
+    replication: personal_data::ReplicationTracker,
     steps: u64,
-    running: Vec<Running>,
+    running: Vec<RunningFault>,
     injected: Vec<Injected>,
     /// Periods in which all nodes were isolated and must have detected it.
-    cut_off: Vec<CutOff>,
+    isolation_periods: Vec<QuorumOutage>,
     violations: Vec<Violation>,
 }
 
@@ -85,43 +85,43 @@ struct Run {
 ///
 /// # Errors
 /// Fails if the simulation itself fails. Invariant violations are returned in the outcome.
-pub(crate) fn run(plan: Plan, places: &Places) -> anyhow::Result<Outcome> {
+pub(crate) fn run(plan: Plan, coverage: &LogCoverage) -> anyhow::Result<Outcome> {
     let mut run = Run {
         world: World::new(&plan)?,
         plan,
-        invariants: Invariants::default(),
-        copies: personal_data::Copies::default(),
+        invariants: InvariantChecker::default(),
+        replication: personal_data::ReplicationTracker::default(),
         steps: 0,
         running: Vec::new(),
         injected: Vec::new(),
-        cut_off: Vec::new(),
+        isolation_periods: Vec::new(),
         violations: Vec::new(),
     };
-    match run.whole() {
-        Ok((evidence, healed, concluded)) => Ok(run.result(evidence, healed, concluded, places)),
+    match run.execute() {
+        Ok((evidence, healed, concluded)) => Ok(run.into_outcome(evidence, healed, concluded, coverage)),
         Err(error) => {
             run.violations.push(Violation {
                 promise: "P10",
                 what: format!("{error:#}"),
             });
-            Ok(run.result(Evidence::default(), Duration::ZERO, None, places))
+            Ok(run.into_outcome(Evidence::default(), Duration::ZERO, None, coverage))
         }
     }
 }
 
 impl Run {
-    fn whole(&mut self) -> anyhow::Result<(Evidence, Duration, Option<Duration>)> {
-        self.until("the cluster serves", STARTS_WITHIN, |world| {
+    fn execute(&mut self) -> anyhow::Result<(Evidence, Duration, Option<Duration>)> {
+        self.run_until("the cluster serves", STARTUP_TIMEOUT, |world| {
             match world.counts().applied("announce") {
                 0 => Err("no announcement is applied".to_owned()),
                 _ => Ok(()),
             }
         })?;
-        self.faults()?;
+        self.run_faults()?;
         let healed = self.world.now();
-        self.span(AFTERWARDS)?;
-        self.world.calm();
-        let concluded = self.until("everything is concluded", CONCLUDES_WITHIN, settled);
+        self.run_for(POST_FAULT_LOAD_DURATION)?;
+        self.world.wind_down_clients();
+        let concluded = self.run_until("everything is concluded", CONCLUSION_TIMEOUT, check_settled);
         let concluded = match concluded {
             Ok(()) => Some(self.world.now()),
             Err(error) => {
@@ -134,8 +134,8 @@ impl Run {
         };
         self.world.stop_port();
         let mut evidence = None;
-        self.until("the logs are read", UNDONE_WITHIN, |world| {
-            evidence = world.evidence();
+        self.run_until("the logs are read", HEAL_TIMEOUT, |world| {
+            evidence = world.take_evidence();
             evidence.as_ref().map(|_| ()).ok_or_else(|| "not yet".to_owned())
         })?;
         let evidence = evidence
@@ -148,51 +148,54 @@ impl Run {
     fn step(&mut self) -> anyhow::Result<()> {
         self.world.step()?;
         self.steps += 1;
-        if self.steps.is_multiple_of(LOOK) {
-            let undisturbed = self
+        if self.steps.is_multiple_of(STEPS_PER_INVARIANT_CHECK) {
+            let only_process_faults = self
                 .running
                 .iter()
-                .all(|one| one.planned.kind.family() == Family::Process);
-            self.invariants.look(&self.world, undisturbed);
+                .all(|fault| fault.planned.kind.family() == Family::Process);
+            self.invariants.check(&self.world, only_process_faults);
             if self.running.is_empty() && self.injected.is_empty() {
-                self.copies.look(&self.world);
+                self.replication.sample(&self.world);
             }
-            if !self.invariants.hold() {
+            if !self.invariants.all_hold() {
                 bail!("stopped at step {}: an invariant does not hold", self.steps);
             }
         }
         if self.steps.is_multiple_of(50) {
             self.world.supervise();
         }
-        if self.steps.is_multiple_of(MOVE) {
-            self.move_faults();
+        if self.steps.is_multiple_of(STEPS_PER_FAULT_TICK) {
+            self.tick_faults();
         }
         Ok(())
     }
 
-    fn span(&mut self, time: Duration) -> anyhow::Result<()> {
-        let end = self.world.now() + time;
+    fn run_for(&mut self, duration: Duration) -> anyhow::Result<()> {
+        let end = self.world.now() + duration;
         while self.world.now() < end {
             self.step()?;
         }
         Ok(())
     }
 
-    fn until(
+    fn run_until(
         &mut self,
-        what: &str,
-        within: Duration,
+        description: &str,
+        timeout: Duration,
         mut probe: impl FnMut(&mut World) -> Result<(), String>,
     ) -> anyhow::Result<()> {
-        let end = self.world.now() + within;
+        let end = self.world.now() + timeout;
         loop {
             for _ in 0..20 {
                 self.step()?;
             }
             match probe(&mut self.world) {
                 Ok(()) => return Ok(()),
-                Err(why) if self.world.now() > end => {
-                    bail!("{what}: not within {within:?}: {why}; {}", self.world.describe())
+                Err(reason) if self.world.now() > end => {
+                    bail!(
+                        "{description}: not within {timeout:?}: {reason}; {}",
+                        self.world.describe()
+                    )
                 }
                 Err(_) => {}
             }
@@ -200,7 +203,7 @@ impl Run {
     }
 
     /// Injects all planned faults and runs until the last is healed.
-    fn faults(&mut self) -> anyhow::Result<()> {
+    fn run_faults(&mut self) -> anyhow::Result<()> {
         let start = self.world.now();
         let mut planned: Vec<Planned> = self.plan.faults.clone();
         planned.sort_by_key(|planned| planned.at);
@@ -211,13 +214,13 @@ impl Run {
             let begun = fault::begin(&mut self.world, planned.kind, planned.draw, planned.lasts);
             tracing::info!(fault = planned.kind.name(), possible = begun.is_some(), at = ?self.world.now(), "fault");
             match begun {
-                Some(active) => self.running.push(Running {
+                Some(active) => self.running.push(RunningFault {
                     began: self.world.now(),
                     ended: None,
                     planned,
                     active,
-                    proof: None,
-                    company: false,
+                    effect: None,
+                    overlapped: false,
                 }),
                 None => self.injected.push(Injected {
                     number: planned.number,
@@ -232,11 +235,11 @@ impl Run {
             if let Some(stuck) = self
                 .running
                 .iter()
-                .find(|one| one.ended.is_some_and(|at| now > at + UNDONE_WITHIN))
+                .find(|entry| entry.ended.is_some_and(|at| now > at + HEAL_TIMEOUT))
             {
                 let kind = stuck.planned.kind.name();
                 bail!(
-                    "{kind} was not healed within {UNDONE_WITHIN:?}: {}",
+                    "{kind} was not healed within {HEAL_TIMEOUT:?}: {}",
                     self.world.describe()
                 );
             }
@@ -244,50 +247,50 @@ impl Run {
         Ok(())
     }
 
-    fn move_faults(&mut self) {
+    fn tick_faults(&mut self) {
         let now = self.world.now();
-        let several = self.running.len() > 1;
-        let mut left = Vec::new();
-        for mut one in std::mem::take(&mut self.running) {
-            one.company |= several;
-            let over = match one.ended {
-                None if now >= one.began + one.planned.lasts => {
-                    one.active.tick(&mut self.world, now - one.began);
-                    one.proof = one.active.proof(&mut self.world);
-                    one.active.end(&mut self.world);
-                    one.ended = Some(now);
-                    let known = one.began + KNOWN_WITHIN;
-                    if one.planned.kind == Kind::CutAll && !one.company && known < now {
-                        self.cut_off.push(CutOff {
-                            from: known,
+        let overlapping = self.running.len() > 1;
+        let mut still_running = Vec::new();
+        for mut entry in std::mem::take(&mut self.running) {
+            entry.overlapped |= overlapping;
+            let healed = match entry.ended {
+                None if now >= entry.began + entry.planned.lasts => {
+                    entry.active.tick(&mut self.world, now - entry.began);
+                    entry.effect = entry.active.observed_effect(&mut self.world);
+                    entry.active.end(&mut self.world);
+                    entry.ended = Some(now);
+                    let detected_by = entry.began + QUORUM_LOSS_DETECTION_TIME;
+                    if entry.planned.kind == Kind::CutAll && !entry.overlapped && detected_by < now {
+                        self.isolation_periods.push(QuorumOutage {
+                            from: detected_by,
                             until: now,
                         });
                     }
                     false
                 }
                 None => {
-                    one.active.tick(&mut self.world, now - one.began);
+                    entry.active.tick(&mut self.world, now - entry.began);
                     false
                 }
-                Some(_) => one.active.over(&mut self.world),
+                Some(_) => entry.active.poll_healed(&mut self.world),
             };
-            if over {
-                let proof = one.active.proof(&mut self.world).or(one.proof);
-                tracing::info!(fault = one.planned.kind.name(), proof, "over");
+            if healed {
+                let proof = entry.active.observed_effect(&mut self.world).or(entry.effect);
+                tracing::info!(fault = entry.planned.kind.name(), proof, "over");
                 self.injected.push(Injected {
-                    number: one.planned.number,
-                    kind: one.planned.kind.name().to_owned(),
+                    number: entry.planned.number,
+                    kind: entry.planned.kind.name().to_owned(),
                     proof,
                 });
             } else {
-                left.push(one);
+                still_running.push(entry);
             }
         }
-        self.running = left;
+        self.running = still_running;
     }
 
     /// Reports node failures as bugs, unless the plan has a disk or membership fault that could explain them.
-    fn unexplained_ends(&mut self) {
+    fn check_unexpected_exits(&mut self) {
         let explains = |kind: Kind| {
             matches!(kind.family(), Family::Disk | Family::Membership)
                 || matches!(kind, Kind::DiesAtWrite | Kind::DiesWhileStarting)
@@ -295,63 +298,66 @@ impl Run {
         if self.plan.faults.iter().any(|planned| explains(planned.kind)) {
             return;
         }
-        for (node, why) in &self.world.ends {
+        for (node, error) in &self.world.failed_exits {
             self.violations.push(Violation {
                 promise: "bug",
-                what: format!("node {node} exited unexpectedly: {why}"),
+                what: format!("node {node} exited unexpectedly: {error}"),
             });
         }
     }
 
-    fn result(
+    fn into_outcome(
         mut self,
         mut evidence: Evidence,
         healed: Duration,
         concluded: Option<Duration>,
-        places: &Places,
+        coverage: &LogCoverage,
     ) -> Outcome {
         let served = evidence.history.operations.iter().filter(|operation| {
             operation.invoked.at >= healed
                 && operation.request.context().is_some()
-                && matches!(operation.told, Told::Applied(_))
+                && matches!(operation.told, CallOutcome::Applied(_))
         });
         let served = served.filter_map(|operation| operation.returned).map(|at| at.at).min();
-        let looks = self.invariants.looks();
-        let looked = std::mem::take(&mut self.invariants).looked();
+        let sample_count = self.invariants.sample_count();
+        let observations = std::mem::take(&mut self.invariants).into_observations();
         // List these violations first, because they explain why the run was aborted.
-        self.violations.splice(0..0, looked.found);
+        self.violations.splice(0..0, observations.violations);
         let finished = !evidence.logs.is_empty();
         if finished {
             // The nodes ran on briefly after their logs were read, so ignore later heads.
-            let read = evidence.logs.values().map(Vec::len).max().unwrap_or(0) as u64;
+            let entries_read = evidence.logs.values().map(Vec::len).max().unwrap_or(0) as u64;
             evidence
                 .heads
-                .extend(looked.heads.into_iter().filter(|head| head.size <= read));
-            evidence.applied = looked.applied;
-            evidence.slack = SLACK;
+                .extend(observations.heads.into_iter().filter(|head| head.size <= entries_read));
+            evidence.applied = observations.applied;
+            evidence.slack = DEADLINE_SLACK;
             self.violations
-                .extend(stamps::check(&evidence, &self.world.found.clock));
+                .extend(timestamps::check(&evidence, &self.world.base_config.clock));
             // A device may briefly be attached twice. The two extra actors are the scheduler and placement.
             let lanes = u64::from(self.plan.port.lanes);
-            evidence.count_loads(lanes * DEVICES_OF_A_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
-            evidence.cut_off = std::mem::take(&mut self.cut_off);
+            evidence.count_loads(lanes * DEVICES_PER_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
+            evidence.cut_off = std::mem::take(&mut self.isolation_periods);
             evidence.recoveries.push(Recovery {
                 healed,
                 served,
-                serve_within: SERVES_WITHIN,
+                serve_within: RECOVERY_TIMEOUT,
                 concluded,
-                conclude_within: Some(AFTERWARDS + CONCLUDES_WITHIN),
+                conclude_within: Some(POST_FAULT_LOAD_DURATION + CONCLUSION_TIMEOUT),
             });
             self.violations.extend(invariants::check(&evidence));
             self.violations
-                .extend(personal_data::check(&evidence, &self.world, &self.copies));
+                .extend(personal_data::check(&evidence, &self.world, &self.replication));
         }
-        self.unexplained_ends();
-        let reached = places.reached();
-        for place in places::NEVER.iter().filter(|place| reached.contains_key(**place)) {
+        self.check_unexpected_exits();
+        let reached = coverage.message_counts();
+        for message in log_coverage::NEVER
+            .iter()
+            .filter(|message| reached.contains_key(**message))
+        {
             self.violations.push(Violation {
                 promise: "bug",
-                what: format!("a node logged: {place}"),
+                what: format!("a node logged: {message}"),
             });
         }
         for panic in PANICS.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
@@ -363,7 +369,7 @@ impl Run {
         let counts = self.world.counts();
         let counts = match &evidence.history.operations[..] {
             [] => counts,
-            _ => self.world.last_counts(),
+            _ => self.world.final_counts(),
         };
         let (operations, answered) = counts.total();
         self.injected.sort_by_key(|injected| injected.number);
@@ -384,7 +390,7 @@ impl Run {
             simulated_s: self.world.now().as_secs_f64(),
             real_s: 0.0,
             steps: self.steps,
-            looks,
+            looks: sample_count,
             operations,
             answered,
             entries,
@@ -393,7 +399,7 @@ impl Run {
             calls: counts.calls,
             events: counts.events,
             reached,
-            ends: self.world.ends,
+            ends: self.world.failed_exits,
             served_ms: served.map(|served| millis(healed, served)),
             concluded_ms: concluded.map(|concluded| millis(healed, concluded)),
             digest: hex::encode(digest.finalize()),
@@ -402,17 +408,17 @@ impl Run {
 }
 
 /// Checks that every node is serving, all agree on the leader and log size, and all inspections are concluded.
-fn settled(world: &mut World) -> Result<(), String> {
+fn check_settled(world: &mut World) -> Result<(), String> {
     let members = world.members();
     let statuses = world.statuses();
-    let away: Vec<&u64> = members.iter().filter(|id| !statuses.contains_key(id)).collect();
-    if !away.is_empty() {
-        let why = world
-            .ends
+    let offline: Vec<&u64> = members.iter().filter(|id| !statuses.contains_key(id)).collect();
+    if !offline.is_empty() {
+        let reason = world
+            .failed_exits
             .last()
-            .map(|(id, why)| format!("; last exit: node {id}: {why}"))
+            .map(|(id, reason)| format!("; last exit: node {id}: {reason}"))
             .unwrap_or_default();
-        return Err(format!("nodes {away:?} are not serving{why}"));
+        return Err(format!("nodes {offline:?} are not serving{reason}"));
     }
     let sizes: Vec<_> = statuses
         .values()
@@ -424,11 +430,9 @@ fn settled(world: &mut World) -> Result<(), String> {
     {
         return Err(format!("nodes, their leaders and their logs: {sizes:?}"));
     }
-    let unused: Vec<u64> = members.into_iter().filter(|id| !world.is_used(*id)).collect();
-    if !unused.is_empty() {
-        return Err(format!(
-            "nodes {unused:?} are serving but not marked up"
-        ));
+    let marked_down: Vec<u64> = members.into_iter().filter(|id| !world.is_marked_up(*id)).collect();
+    if !marked_down.is_empty() {
+        return Err(format!("nodes {marked_down:?} are serving but not marked up"));
     }
     match world.open_inspections() {
         _ if world.is_settled() => Ok(()),

@@ -19,24 +19,24 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use tokio_util::sync::CancellationToken;
 
-use crate::control::{Control, DESK};
-use crate::machine::{EPOCH_MS, Ended, Machine, PORT};
+use crate::control::{HostExecutor, OPERATOR_HOST};
+use crate::machine::{EPOCH_MS, Machine, PORT, ProcessExit};
 use crate::network::{self, Meters};
 use crate::plan::Plan;
 
 /// The host of the port's clients.
-pub(crate) const CLIENTS: &str = "port";
+pub(crate) const CLIENT_HOST: &str = "port";
 /// Delay before the simulated supervisor restarts a process that exited.
-const SUPERVISOR: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 /// How far a node's scan for missing readings, which runs twice a second, may lag behind the log. Readings of newer
 /// entries were only just written to two nodes.
-const LOOKED_THROUGH: u64 = 300;
+const MAX_REPLICA_SCAN_LAG_ENTRIES: u64 = 300;
 /// Timeout for reading all logs.
-const GATHER: Duration = Duration::from_secs(20);
-pub(crate) const CLUSTER: ClusterId = ClusterId([0x51; 16]);
+const GATHER_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const CLUSTER_ID: ClusterId = ClusterId([0x51; 16]);
 
 /// The records on a node's disk at the time it reported its personal data store complete.
-pub(crate) struct Claim {
+pub(crate) struct CompletenessClaim {
     pub(crate) node: u64,
     /// The number of log entries that the report covered.
     pub(crate) log_size: u64,
@@ -44,29 +44,29 @@ pub(crate) struct Claim {
 }
 
 /// A machine and its fault state.
-pub(crate) struct Slot {
+pub(crate) struct MachineSlot {
     pub(crate) machine: Machine,
     /// The number of faults that prevent the process from restarting.
-    pub(crate) held: u32,
+    pub(crate) restart_blockers: u32,
     /// The node's data is permanently lost, so the node must be replaced.
-    pub(crate) spoiled: bool,
+    pub(crate) data_lost: bool,
     /// The node was removed from the cluster and is never restarted.
-    pub(crate) gone: bool,
+    pub(crate) removed: bool,
     /// When the supervisor noticed that the process had exited.
-    ended_at: Option<Duration>,
+    exited_at: Option<Duration>,
 }
 
 /// The complete state of a simulation.
 pub(crate) struct World {
     pub(crate) sim: turmoil::Sim<'static>,
     /// Machines by number; `node-1` is number 1.
-    pub(crate) slots: BTreeMap<u64, Slot>,
+    pub(crate) slots: BTreeMap<u64, MachineSlot>,
     /// Network traffic counters.
     pub(crate) meters: Meters,
     /// Runs futures on the operator's host.
-    pub(crate) control: Control,
+    pub(crate) operator: HostExecutor,
     /// Runs futures on the host of the port's clients.
-    clients: Control,
+    clients: HostExecutor,
     /// The nodes to which the port's clients send requests.
     pub(crate) nodes: Nodes,
     /// Randomness for fault injection.
@@ -76,17 +76,17 @@ pub(crate) struct World {
     /// Maximum message latency in the absence of faults.
     pub(crate) latency: Duration,
     /// The node and error message of each process that failed.
-    pub(crate) ends: Vec<(u64, String)>,
+    pub(crate) failed_exits: Vec<(u64, String)>,
     /// A node is refilling its personal data store.
     pub(crate) refilling: bool,
     /// Refills that nodes have reported as complete.
-    pub(crate) claims: Vec<Claim>,
+    pub(crate) claims: Vec<CompletenessClaim>,
     port: Arc<Mutex<Option<Port>>>,
     stop_port: CancellationToken,
     evidence: Arc<Mutex<Option<anyhow::Result<Evidence>>>>,
-    last_counts: Arc<Mutex<Counts>>,
+    final_counts: Arc<Mutex<Counts>>,
     /// The template for every node's configuration.
-    pub(crate) found: NodeConfig,
+    pub(crate) base_config: NodeConfig,
     /// Opens the port's archive, the same for every node.
     archive: OpenArchive,
 }
@@ -111,42 +111,42 @@ impl World {
         }
         let nodes = Nodes::default();
         let mut port = Port::new(plan.port.clone(), nodes.clone()).context("creating the port")?;
-        let mut found =
+        let mut base_config =
             NodeConfig::with_defaults(NodeId(1), Path::new("/node"), SocketAddr::from(([127, 0, 0, 1], PORT)))?;
-        found.cluster.id = Some(CLUSTER);
+        base_config.cluster.id = Some(CLUSTER_ID);
         if plan.has_installed_lane() {
             port.add_installed_lane(Timestamp(EPOCH_MS));
         }
-        found.lanes = port.lanes();
-        found.clock = PortClock {
+        base_config.lanes = port.lanes();
+        base_config.clock = PortClock {
             origin: Timestamp(EPOCH_MS),
             epoch_ms: EPOCH_MS,
             speed: plan.speed,
         };
-        found.archive = Some(ArchiveSection {
+        base_config.archive = Some(ArchiveSection {
             url: "memory:///".to_owned(),
             endpoint: None,
             region: None,
         });
-        plan.tune(&mut found);
+        plan.apply_to(&mut base_config);
         let mut world = Self {
             sim: builder.build(),
             slots: BTreeMap::new(),
             meters: Meters::default(),
-            control: Control::default(),
-            clients: Control::default(),
+            operator: HostExecutor::default(),
+            clients: HostExecutor::default(),
             nodes,
             rng: ChaCha8Rng::seed_from_u64(plan.seed ^ 0x5eed),
             joining: None,
             latency: plan.latency,
-            ends: Vec::new(),
+            failed_exits: Vec::new(),
             refilling: false,
             claims: Vec::new(),
             port: Arc::default(),
             stop_port: CancellationToken::new(),
             evidence: Arc::default(),
-            last_counts: Arc::default(),
-            found,
+            final_counts: Arc::default(),
+            base_config,
             archive: {
                 let store: Arc<dyn ObjectStore> = Arc::new(InMemory::new());
                 Arc::new(move |_| Ok(Arc::clone(&store)))
@@ -156,15 +156,15 @@ impl World {
             id: NodeId(id),
             address: PeerAddress::from(world.address(id)),
         };
-        world.found.cluster.peers = (1..=plan.nodes).map(|id| peers(&world, id)).collect();
+        world.base_config.cluster.peers = (1..=plan.nodes).map(|id| peers(&world, id)).collect();
         for id in 1..=plan.nodes {
-            let mut config = world.found.clone();
+            let mut config = world.base_config.clone();
             config.node.id = NodeId(id);
             config.cluster.bootstrap = id == 1;
-            world.add(id, config);
+            world.add_machine(id, config);
         }
-        let control = world.control.clone();
-        world.sim.host(DESK, move || {
+        let control = world.operator.clone();
+        world.sim.host(OPERATOR_HOST, move || {
             let control = control.clone();
             async move {
                 control.run().await;
@@ -177,10 +177,10 @@ impl World {
             Arc::clone(&world.evidence),
             world.clients.clone(),
         );
-        let last_counts = Arc::clone(&world.last_counts);
+        let final_counts = Arc::clone(&world.final_counts);
         let addresses: Vec<(u64, SocketAddr)> = (1..=plan.nodes).map(|id| (id, world.address(id))).collect();
-        world.sim.client(CLIENTS, async move {
-            let connect = network::connector(CLIENTS, &meters);
+        world.sim.client(CLIENT_HOST, async move {
+            let connect = network::connector(CLIENT_HOST, &meters);
             for (id, address) in addresses {
                 nodes.add(id, connect(&address.to_string(), Some(id)));
             }
@@ -192,8 +192,8 @@ impl World {
             }
             let port = slot.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(port) = port {
-                *last_counts.lock().unwrap_or_else(PoisonError::into_inner) = port.counts();
-                let gathered = Evidence::gather(port.stop().await, &nodes, GATHER).await;
+                *final_counts.lock().unwrap_or_else(PoisonError::into_inner) = port.counts();
+                let gathered = Evidence::gather(port.stop().await, &nodes, GATHER_TIMEOUT).await;
                 *evidence.lock().unwrap_or_else(PoisonError::into_inner) = Some(gathered);
             }
             Ok(())
@@ -203,26 +203,26 @@ impl World {
 
     /// Returns a machine's listen address.
     pub(crate) fn address(&self, id: u64) -> SocketAddr {
-        (self.sim.lookup(name(id)), PORT).into()
+        (self.sim.lookup(host_name(id)), PORT).into()
     }
 
     /// Adds a machine and starts its process.
-    fn add(&mut self, id: u64, mut config: NodeConfig) {
+    fn add_machine(&mut self, id: u64, mut config: NodeConfig) {
         config.node.listen = self.address(id);
-        config.node.data_dir = format!("/{}", name(id)).into();
+        config.node.data_dir = format!("/{}", host_name(id)).into();
         let seed = self.rng.random();
-        let machine = Machine::new(&name(id), config, &self.meters, Arc::clone(&self.archive), seed);
+        let machine = Machine::new(&host_name(id), config, &self.meters, Arc::clone(&self.archive), seed);
         self.slots.insert(
             id,
-            Slot {
+            MachineSlot {
                 machine: machine.clone(),
-                held: 0,
-                spoiled: false,
-                gone: false,
-                ended_at: None,
+                restart_blockers: 0,
+                data_lost: false,
+                removed: false,
+                exited_at: None,
             },
         );
-        self.sim.host(name(id), move || {
+        self.sim.host(host_name(id), move || {
             let machine = machine.clone();
             async move {
                 machine.run().await;
@@ -235,23 +235,23 @@ impl World {
     /// another node joins concurrently.
     pub(crate) fn join(&mut self) -> u64 {
         let id = self.slots.keys().next_back().map_or(1, |last| last + 1);
-        let mut config = self.found.clone();
+        let mut config = self.base_config.clone();
         config.node.id = NodeId::NONE;
         config.cluster.join = self
             .slots
             .iter()
-            .filter(|(_, slot)| !slot.gone && !slot.spoiled)
+            .filter(|(_, slot)| !slot.removed && !slot.data_lost)
             .map(|(id, _)| PeerAddress::from(self.address(*id)))
             .collect();
         config.cluster.peers = vec![Peer {
             id: NodeId::NONE,
             address: PeerAddress::from(self.address(id)),
         }];
-        self.add(id, config);
+        self.add_machine(id, config);
         let (nodes, meters, address) = (self.nodes.clone(), self.meters.clone(), self.address(id).to_string());
         // A channel is bound to the host that creates it.
         self.clients
-            .ask(async move { nodes.add(id, network::connector(CLIENTS, &meters)(&address, Some(id))) });
+            .spawn(async move { nodes.add(id, network::connector(CLIENT_HOST, &meters)(&address, Some(id))) });
         id
     }
 
@@ -275,26 +275,26 @@ impl World {
     ///
     /// # Panics
     /// Panics if there is no such machine.
-    pub(crate) fn slot(&mut self, id: u64) -> &mut Slot {
+    pub(crate) fn slot(&mut self, id: u64) -> &mut MachineSlot {
         self.slots.get_mut(&id).expect("the machine exists")
     }
 
-    pub(crate) fn runs(&mut self, id: u64) -> bool {
-        self.sim.is_host_running(name(id))
+    pub(crate) fn is_running(&mut self, id: u64) -> bool {
+        self.sim.is_host_running(host_name(id))
     }
 
     /// Returns the machines that have not been removed from the cluster.
     pub(crate) fn members(&self) -> Vec<u64> {
         self.slots
             .iter()
-            .filter(|(_, slot)| !slot.gone)
+            .filter(|(_, slot)| !slot.removed)
             .map(|(id, _)| *id)
             .collect()
     }
 
     /// Returns the status of every serving node.
     pub(crate) fn statuses(&self) -> BTreeMap<u64, Status> {
-        let serving = self.slots.iter().filter(|(_, slot)| !slot.gone);
+        let serving = self.slots.iter().filter(|(_, slot)| !slot.removed);
         serving
             .filter_map(|(id, slot)| Some((*id, slot.machine.status()?)))
             .collect()
@@ -302,18 +302,18 @@ impl World {
 
     /// Returns the leader with the highest term.
     pub(crate) fn leader(&self) -> Option<u64> {
-        let leads = |status: &Status| status.role == "Leader";
+        let is_leader = |status: &Status| status.role == "Leader";
         let statuses = self.statuses();
-        let leaders = statuses.iter().filter(|(_, status)| leads(status));
+        let leaders = statuses.iter().filter(|(_, status)| is_leader(status));
         leaders.max_by_key(|(_, status)| status.term).map(|(id, _)| *id)
     }
 
     /// Kills a process like `kill -9`. Returns `false` if it was not running.
     pub(crate) fn kill(&mut self, id: u64) -> bool {
-        if !self.runs(id) {
+        if !self.is_running(id) {
             return false;
         }
-        self.sim.crash(name(id));
+        self.sim.crash(host_name(id));
         let seed = self.rng.random();
         self.slot(id).machine.kill(seed);
         true
@@ -321,18 +321,18 @@ impl World {
 
     /// Cuts a machine's power. Returns `false` if its process was not running.
     pub(crate) fn lose_power(&mut self, id: u64) -> bool {
-        let ran = self.runs(id);
-        self.sim.crash(name(id));
+        let was_running = self.is_running(id);
+        self.sim.crash(host_name(id));
         let (seed, now) = (self.rng.random(), self.now());
         self.slot(id).machine.lose_power(seed, now);
-        ran
+        was_running
     }
 
     /// Starts a node's process, unless it is running or the node was removed.
     pub(crate) fn start(&mut self, id: u64) {
-        if !self.runs(id) && !self.slot(id).gone {
-            self.slot(id).ended_at = None;
-            self.sim.bounce(name(id));
+        if !self.is_running(id) && !self.slot(id).removed {
+            self.slot(id).exited_at = None;
+            self.sim.bounce(host_name(id));
         }
     }
 
@@ -340,21 +340,21 @@ impl World {
     pub(crate) fn supervise(&mut self) {
         let now = self.now();
         for id in self.members() {
-            if self.runs(id) {
+            if self.is_running(id) {
                 continue;
             }
             let slot = self.slot(id);
-            if slot.held > 0 {
+            if slot.restart_blockers > 0 {
                 continue;
             }
-            match slot.ended_at {
+            match slot.exited_at {
                 None => {
-                    slot.ended_at = Some(now);
-                    if let Some(Ended::Failed(why)) = slot.machine.ended() {
-                        self.ends.push((id, why));
+                    slot.exited_at = Some(now);
+                    if let Some(ProcessExit::Failed(error)) = slot.machine.exit_status() {
+                        self.failed_exits.push((id, error));
                     }
                 }
-                Some(at) if now >= at + SUPERVISOR => self.start(id),
+                Some(at) if now >= at + RESTART_DELAY => self.start(id),
                 Some(_) => {}
             }
         }
@@ -369,16 +369,16 @@ impl World {
         let nodes = consensus.peek(|ledger| {
             let nodes = ledger.nodes().filter(|(_, record)| record.up);
             let nodes = nodes.map(|(node, _)| {
-                let carries = ledger
+                let actor_count = ledger
                     .placements()
-                    .filter(|(_, home)| home.live && home.node == node)
+                    .filter(|(_, placement)| placement.live && placement.node == node)
                     .count();
-                let drained = if ledger.carries_nothing(node) {
+                let drained = if ledger.is_excluded_from_placement(node) {
                     ", drained"
                 } else {
                     ""
                 };
-                format!("{node} runs {carries} actors{drained}")
+                format!("{node} runs {actor_count} actors{drained}")
             });
             nodes.collect::<Vec<_>>().join("; ")
         });
@@ -390,7 +390,7 @@ impl World {
     }
 
     /// Returns whether the leader's ledger marks this node as up, so that actors can be placed on it.
-    pub(crate) fn is_used(&self, id: u64) -> bool {
+    pub(crate) fn is_marked_up(&self, id: u64) -> bool {
         let leader = self.leader().and_then(|leader| self.slots.get(&leader));
         let consensus = leader.and_then(|slot| slot.machine.consensus());
         consensus.is_some_and(|consensus| {
@@ -401,13 +401,14 @@ impl World {
     /// Returns whether any one node could be lost without losing a conclusion's readings, according to the status that
     /// an operator sees.
     pub(crate) fn readings_are_on_two_nodes(&self) -> bool {
-        let serving = self.slots.values().filter(|slot| !slot.gone);
+        let serving = self.slots.values().filter(|slot| !slot.removed);
         let mut serving = serving.filter_map(|slot| slot.machine.consensus());
         serving.all(|consensus| {
-            let (keepers, copies) = (consensus.keepers(), consensus.copies());
-            let near = copies.checked + LOOKED_THROUGH >= consensus.peek(|ledger| ledger.log().size());
-            let spoiled = |node: &NodeId| self.slots.get(&node.0).is_none_or(|slot| slot.spoiled);
-            near && copies.missing == 0 && copies.keepers == keepers && !keepers.iter().any(spoiled)
+            let (replicas, copies) = (consensus.reading_replicas(), consensus.copies());
+            let caught_up =
+                copies.checked + MAX_REPLICA_SCAN_LAG_ENTRIES >= consensus.peek(|ledger| ledger.log().size());
+            let lost_data = |node: &NodeId| self.slots.get(&node.0).is_none_or(|slot| slot.data_lost);
+            caught_up && copies.missing == 0 && copies.keepers == replicas && !replicas.iter().any(lost_data)
         })
     }
 
@@ -430,7 +431,7 @@ impl World {
     }
 
     /// Winds down the workload, so that the clients stop misbehaving.
-    pub(crate) fn calm(&self) {
+    pub(crate) fn wind_down_clients(&self) {
         if let Some(port) = &*self.port.lock().unwrap_or_else(PoisonError::into_inner) {
             port.calm();
         }
@@ -442,16 +443,16 @@ impl World {
     }
 
     /// Takes the collected evidence, if collection has finished.
-    pub(crate) fn evidence(&self) -> Option<anyhow::Result<Evidence>> {
+    pub(crate) fn take_evidence(&self) -> Option<anyhow::Result<Evidence>> {
         self.evidence.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Returns the clients' operation counts at the time they were stopped.
-    pub(crate) fn last_counts(&self) -> Counts {
-        self.last_counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub(crate) fn final_counts(&self) -> Counts {
+        self.final_counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-pub(crate) fn name(id: u64) -> String {
+pub(crate) fn host_name(id: u64) -> String {
     format!("node-{id}")
 }

@@ -13,9 +13,9 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_portcullis-sim");
 /// Seeds that found a bug in the past. Each line starts with a seed.
 const REGRESSIONS: &str = include_str!("../../regressions/seeds.txt");
 /// Generous enough for a slow, busy machine.
-const PATIENCE: Duration = Duration::from_secs(600);
+const SEED_TIMEOUT: Duration = Duration::from_secs(600);
 
-fn traced(seed: u64, trace: &Path) -> Output {
+fn run_with_trace(seed: u64, trace: &Path) -> Output {
     Command::new(PROGRAM)
         .args(["--seed", &seed.to_string(), "--trace"])
         .arg(trace)
@@ -26,15 +26,15 @@ fn traced(seed: u64, trace: &Path) -> Output {
 
 #[test]
 #[ignore = "slow: determinism"]
-fn the_same_seed_gives_the_same_trace_to_the_byte() {
-    let place = tempfile::tempdir().unwrap();
-    let [first, second] = ["first", "second"].map(|name| place.path().join(name));
-    let (one, two) = std::thread::scope(|scope| {
-        let runs = [&first, &second].map(|trace| scope.spawn(move || traced(3, trace)));
+fn same_seed_produces_an_identical_trace() {
+    let dir = tempfile::tempdir().unwrap();
+    let [first, second] = ["first", "second"].map(|name| dir.path().join(name));
+    let (first_run, second_run) = std::thread::scope(|scope| {
+        let runs = [&first, &second].map(|trace| scope.spawn(move || run_with_trace(3, trace)));
         runs.map(|run| run.join().unwrap()).into()
     });
-    assert_eq!(one.stdout, two.stdout);
-    assert_eq!(serde_json::from_slice::<Outcome>(&one.stdout).unwrap().seed, 3);
+    assert_eq!(first_run.stdout, second_run.stdout);
+    assert_eq!(serde_json::from_slice::<Outcome>(&first_run.stdout).unwrap().seed, 3);
     let (first, second) = (std::fs::read(first).unwrap(), std::fs::read(second).unwrap());
     assert!(first.len() > 100_000, "the trace is too short: {} bytes", first.len());
     assert!(
@@ -45,7 +45,7 @@ fn the_same_seed_gives_the_same_trace_to_the_byte() {
 }
 
 /// Asserts that the run exercised selection, and that attempts to evade it were refused.
-fn has_selected(outcome: &Outcome) {
+fn assert_selection_exercised(outcome: &Outcome) {
     let applied = [
         "add_rule",
         "place_hold",
@@ -59,11 +59,11 @@ fn has_selected(outcome: &Outcome) {
         "close_visit",
     ];
     let refused = [("adjudicate", "CONTROL_OUTSTANDING"), ("lift_hold", "OWN_RULING")];
-    for (call, answer) in applied.map(|call| (call, "applied")).into_iter().chain(refused) {
-        let answers = outcome.calls.get(call);
+    for (call, response) in applied.map(|call| (call, "applied")).into_iter().chain(refused) {
+        let responses = outcome.calls.get(call);
         assert!(
-            answers.is_some_and(|all| all.contains_key(answer)),
-            "{call}: no {answer} in {answers:?}"
+            responses.is_some_and(|all| all.contains_key(response)),
+            "{call}: no {response} in {responses:?}"
         );
     }
 }
@@ -72,16 +72,16 @@ fn has_selected(outcome: &Outcome) {
 #[tokio::test]
 #[ignore = "slow: one-seed"]
 async fn a_port_with_selection_and_faults_violates_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
+    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
     let outcome = simulator.run(3, None, None).await.unwrap();
     assert_eq!(outcome.violations, [""; 0]);
-    has_selected(&outcome);
+    assert_selection_exercised(&outcome);
 }
 
 #[tokio::test]
 #[ignore = "slow: simulation"]
 async fn a_port_with_image_analysts_violates_no_invariant() {
-    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
+    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
     let outcome = simulator.run(15, None, None).await.unwrap();
     assert_eq!(outcome.violations, [""; 0]);
     assert!(outcome.calls["submit_image_verdict"].contains_key("applied"));
@@ -89,8 +89,8 @@ async fn a_port_with_image_analysts_violates_no_invariant() {
 
 #[tokio::test]
 #[ignore = "slow: simulation"]
-async fn no_seed_of_a_bounded_share_breaks_a_promise() {
-    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
+async fn first_seeds_violate_no_invariant() {
+    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
     let plan = Sweep {
         first: 1,
         seeds: Some(3),
@@ -115,8 +115,8 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
 
 #[tokio::test]
 #[ignore = "slow: simulation"]
-async fn seeds_that_once_found_something_break_no_promise_any_more() {
-    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
+async fn regression_seeds_violate_no_invariant() {
+    let simulator = Simulator::at(Path::new(PROGRAM), SEED_TIMEOUT);
     let seeds = REGRESSIONS
         .lines()
         .filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());

@@ -20,28 +20,31 @@ use crate::disk::Loss;
 use crate::load::Load;
 use crate::oracle::Violation;
 use crate::passes::Passes;
-use crate::write::Told;
-use crate::write_journal::Account;
+use crate::write::CallOutcome;
+use crate::write_journal::WriteJournal;
 
 /// Number of cycles between full rereads of the log from a node.
-const READ_AGAIN: u64 = 50;
+const FULL_REREAD_INTERVAL_CYCLES: u64 = 50;
 /// Fraction of the time limit in which cycles may start. The rest is reserved for the last cycle and the final check.
-const FOR_CYCLES: f64 = 0.9;
+const CYCLE_TIME_FRACTION: f64 = 0.9;
 
 /// How nodes are crashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Harm {
+pub enum CrashKind {
     /// SIGKILL.
     Kill,
     /// SIGKILL, plus the loss of unsynced writes.
     PowerLoss,
 }
 
+#[doc(hidden)]
+pub use self::CrashKind as Harm;
+
 /// The parameters of a campaign.
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// How nodes are crashed.
-    pub harm: Harm,
+    pub harm: CrashKind,
     /// Total number of cycles, including those of earlier runs when resuming.
     pub cycles: u64,
     /// Seed for choosing victims and timing.
@@ -85,8 +88,8 @@ pub struct Campaign {
     cluster: Cluster,
     checker: Checker,
     passes: Option<Passes>,
-    done: Vec<Cycle>,
-    cycles: File,
+    completed: Vec<Cycle>,
+    cycles_file: File,
 }
 
 impl Campaign {
@@ -119,20 +122,20 @@ impl Campaign {
             node.start()?;
         }
         cluster.agree(plan.within).await.context("starting the cluster")?;
-        let done = read_cycles(&path)?;
-        let cycles = File::options().create(true).append(true).open(&path)?;
-        let account = Account::open(&dir.join("account.jsonl"))?;
+        let completed = read_cycles(&path)?;
+        let cycles_file = File::options().create(true).append(true).open(&path)?;
+        let journal = WriteJournal::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
-        let within = plan.within;
+        let timeout = plan.within;
         passes.start(&cluster);
         Ok(Self {
             plan,
             dir,
             cluster,
-            checker: Checker::new(Load::new(channels, account), within),
+            checker: Checker::new(Load::new(channels, journal), timeout),
             passes: Some(passes),
-            done,
-            cycles,
+            completed,
+            cycles_file,
         })
     }
 
@@ -141,36 +144,39 @@ impl Campaign {
     /// # Errors
     /// Fails if the cluster does not recover in time or the harness itself fails. Invariant violations are returned in
     /// the report.
-    pub async fn run(mut self, mut tell: impl FnMut(&Cycle)) -> anyhow::Result<Report> {
+    pub async fn run(mut self, mut on_cycle: impl FnMut(&Cycle)) -> anyhow::Result<Report> {
         let started = Instant::now();
-        let from = self.done.last().map_or(1, |cycle| cycle.cycle + 1);
-        let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(from));
-        let mut violations = self.judge(&mut rng).await.context("before the first cycle")?;
-        for number in from..=self.plan.cycles {
-            if !violations.is_empty() || started.elapsed() > self.plan.at_most.mul_f64(FOR_CYCLES) {
+        let first_cycle = self.completed.last().map_or(1, |cycle| cycle.cycle + 1);
+        let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(first_cycle));
+        let mut violations = self.check_log(&mut rng).await.context("before the first cycle")?;
+        for number in first_cycle..=self.plan.cycles {
+            if !violations.is_empty() || started.elapsed() > self.plan.at_most.mul_f64(CYCLE_TIME_FRACTION) {
                 break;
             }
             // Seed each cycle separately, so that a resumed campaign makes the same choices as an uninterrupted one.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(number));
-            let before = self.checker.load().account().end();
+            let first_write = self.checker.load().journal().end();
             let mut cycle = self
-                .cycle(number, &mut rng)
+                .run_cycle(number, &mut rng)
                 .await
                 .with_context(|| format!("cycle {number}"))?;
-            violations = self.judge(&mut rng).await.with_context(|| format!("cycle {number}"))?;
-            violations.extend(self.checker.repeat(before, &mut rng).await?);
-            self.count(before, &mut cycle);
-            writeln!(self.cycles, "{}", serde_json::to_string(&cycle)?).context("writing cycles.jsonl")?;
-            tell(&cycle);
-            self.done.push(cycle);
+            violations = self
+                .check_log(&mut rng)
+                .await
+                .with_context(|| format!("cycle {number}"))?;
+            violations.extend(self.checker.check_retries(first_write, &mut rng).await?);
+            self.count_outcomes(first_write, &mut cycle);
+            writeln!(self.cycles_file, "{}", serde_json::to_string(&cycle)?).context("writing cycles.jsonl")?;
+            on_cycle(&cycle);
+            self.completed.push(cycle);
         }
         let mut readings = 0;
         if violations.is_empty()
             && let Some(passes) = self.passes.take()
         {
-            let found = passes.judge(self.plan.within, &self.dir).await;
-            let (kept, found) = found.context("checking the raw readings")?;
-            readings = kept;
+            let found = passes.finish_and_check(self.plan.within, &self.dir).await;
+            let (stored, found) = found.context("checking the raw readings")?;
+            readings = stored;
             violations = found
                 .into_iter()
                 .map(|found| Violation::Readings { what: found.what })
@@ -179,68 +185,70 @@ impl Campaign {
         if violations.is_empty() {
             violations = self
                 .checker
-                .whole(&mut self.cluster)
+                .final_check(&mut self.cluster)
                 .await
                 .context("running the final check")?;
         }
         self.cluster.stop().await;
-        let account = self.checker.load().account();
+        let journal = self.checker.load().journal();
         Ok(Report::new(
             &self.plan,
             &self.dir,
-            &self.done,
-            &account,
+            &self.completed,
+            &journal,
             readings,
             violations,
             started.elapsed(),
         ))
     }
 
-    async fn cycle(&mut self, number: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Cycle> {
-        let within = self.plan.within;
-        let (victims, who) = self.victims(rng).await?;
-        let loss = *[Loss::Everything, Loss::Torn].choose(rng).expect("the array is not empty");
-        let harm = match (self.plan.harm, loss) {
-            (Harm::Kill, _) => "kill",
-            (Harm::PowerLoss, Loss::Everything) => "power loss",
-            (Harm::PowerLoss, Loss::Torn) => "torn power loss",
+    async fn run_cycle(&mut self, number: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Cycle> {
+        let timeout = self.plan.within;
+        let (victims, target) = self.choose_victims(rng).await?;
+        let loss = *[Loss::Everything, Loss::Torn]
+            .choose(rng)
+            .expect("the array is not empty");
+        let fault = match (self.plan.harm, loss) {
+            (CrashKind::Kill, _) => "kill",
+            (CrashKind::PowerLoss, Loss::Everything) => "power loss",
+            (CrashKind::PowerLoss, Loss::Torn) => "torn power loss",
         };
-        self.checker.load().go();
+        self.checker.load().resume();
         // Apply some load, then crash while a write is in flight.
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
         self.checker.load().next_send().await;
         tokio::time::sleep(Duration::from_micros(rng.random_range(0..6000))).await;
-        self.hurt(&victims, loss, rng).await?;
+        self.crash(&victims, loss, rng).await?;
 
         let mut since = Instant::now();
-        let majority_stays = victims.len() * 2 < self.cluster.nodes.len();
-        if majority_stays {
-            self.checker.load().applied_after(since, within).await?;
+        let quorum_survives = victims.len() * 2 < self.cluster.nodes.len();
+        if quorum_survives {
+            self.checker.load().applied_after(since, timeout).await?;
         }
-        let serving = since.elapsed();
+        let recovery_time = since.elapsed();
         let twice = rng.random_bool(0.15);
         if twice {
             self.restart(&victims)?;
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..150))).await;
-            self.hurt(&victims, loss, rng).await?;
+            self.crash(&victims, loss, rng).await?;
         }
         since = Instant::now();
         self.restart(&victims)?;
-        let serving = match majority_stays {
-            true => serving,
+        let recovery_time = match quorum_survives {
+            true => recovery_time,
             false => {
-                self.checker.load().applied_after(since, within).await?;
+                self.checker.load().applied_after(since, timeout).await?;
                 since.elapsed()
             }
         };
         self.checker.load().pause().await?;
-        self.cluster.caught_up(within).await?;
+        self.cluster.caught_up(timeout).await?;
         Ok(Cycle {
             cycle: number,
-            harm: format!("{harm} {who}"),
+            harm: format!("{fault} {target}"),
             victims,
             twice,
-            serving_ms: millis(serving),
+            serving_ms: millis(recovery_time),
             agreed_ms: millis(since.elapsed()),
             applied: 0,
             refused: 0,
@@ -250,28 +258,28 @@ impl Campaign {
     }
 
     /// Picks the victims and a label for them: usually the leader or a follower, sometimes two nodes or all.
-    async fn victims(&self, rng: &mut ChaCha8Rng) -> anyhow::Result<(Vec<u64>, &'static str)> {
+    async fn choose_victims(&self, rng: &mut ChaCha8Rng) -> anyhow::Result<(Vec<u64>, &'static str)> {
         let leader = self.cluster.leader(self.plan.within).await?;
         let ids = self.cluster.ids();
         let others: Vec<u64> = ids.iter().copied().filter(|id| *id != leader).collect();
         let follower = *others.choose(rng).context("a cluster of one node has no followers")?;
         // A power failure rarely affects only one machine in a rack. The percentages are cumulative.
-        let (one, two) = match self.plan.harm {
-            Harm::Kill => (70, 90),
-            Harm::PowerLoss => (45, 65),
+        let (one_node_percent, up_to_two_percent) = match self.plan.harm {
+            CrashKind::Kill => (70, 90),
+            CrashKind::PowerLoss => (45, 65),
         };
         Ok(match rng.random_range(0..100) {
-            draw if draw < one / 2 => (vec![leader], "leader"),
-            draw if draw < one => (vec![follower], "follower"),
-            draw if draw < two => (vec![leader, follower], "two"),
+            roll if roll < one_node_percent / 2 => (vec![leader], "leader"),
+            roll if roll < one_node_percent => (vec![follower], "follower"),
+            roll if roll < up_to_two_percent => (vec![leader, follower], "two"),
             _ => (ids, "all"),
         })
     }
 
-    async fn hurt(&mut self, victims: &[u64], loss: Loss, rng: &mut ChaCha8Rng) -> anyhow::Result<()> {
+    async fn crash(&mut self, victims: &[u64], loss: Loss, rng: &mut ChaCha8Rng) -> anyhow::Result<()> {
         match self.plan.harm {
-            Harm::Kill => self.cluster.kill(victims).await,
-            Harm::PowerLoss => self.cluster.lose_power(victims, loss, rng).await,
+            CrashKind::Kill => self.cluster.kill(victims).await,
+            CrashKind::PowerLoss => self.cluster.lose_power(victims, loss, rng).await,
         }
     }
 
@@ -281,19 +289,26 @@ impl Campaign {
 
     /// Reads new log entries from one node and checks the log against the write journal. Periodically rereads the whole
     /// log.
-    async fn judge(&mut self, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
-        let again = self.done.len() as u64 % READ_AGAIN == READ_AGAIN - 1;
+    async fn check_log(&mut self, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
+        let reread = self.completed.len() as u64 % FULL_REREAD_INTERVAL_CYCLES == FULL_REREAD_INTERVAL_CYCLES - 1;
         // The lanes are still scanning, so the log continues to grow.
         let head = self.cluster.caught_up(self.plan.within).await?;
-        self.checker.judge(&self.cluster, &head, again, rng).await
+        self.checker.check_log(&self.cluster, &head, reread, rng).await
     }
 
-    fn count(&self, from: u64, cycle: &mut Cycle) {
-        for told in self.checker.load().account().told().range(from..).map(|(_, told)| told) {
-            match told {
-                Told::Applied(_) => cycle.applied += 1,
-                Told::Refused(_) => cycle.refused += 1,
-                Told::Unknown => cycle.unknown += 1,
+    fn count_outcomes(&self, from: u64, cycle: &mut Cycle) {
+        for outcome in self
+            .checker
+            .load()
+            .journal()
+            .outcomes()
+            .range(from..)
+            .map(|(_, outcome)| outcome)
+        {
+            match outcome {
+                CallOutcome::Applied(_) => cycle.applied += 1,
+                CallOutcome::Refused(_) => cycle.refused += 1,
+                CallOutcome::Unknown => cycle.unknown += 1,
             }
         }
         cycle.entries = self.checker.size();
@@ -309,8 +324,8 @@ fn read_cycles(path: &Path) -> anyhow::Result<Vec<Cycle>> {
         return Ok(Vec::new());
     };
     let mut cycles = Vec::new();
-    for (at, line) in BufReader::new(file).lines().enumerate() {
-        let cycle = serde_json::from_str(&line?).with_context(|| format!("{}:{}", path.display(), at + 1))?;
+    for (index, line) in BufReader::new(file).lines().enumerate() {
+        let cycle = serde_json::from_str(&line?).with_context(|| format!("{}:{}", path.display(), index + 1))?;
         cycles.push(cycle);
     }
     Ok(cycles)

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::{Cycle, Harm, Plan};
+use super::{CrashKind, Cycle, Plan};
 use crate::oracle::Violation;
-use crate::write::Told;
-use crate::write_journal::Account;
+use crate::write::CallOutcome;
+use crate::write_journal::WriteJournal;
 
 /// The report printed at the end of a campaign.
 #[derive(Debug, Clone, Serialize)]
@@ -64,15 +64,15 @@ impl Times {
     pub(crate) fn new(times: impl Iterator<Item = u64>) -> Self {
         let mut times: Vec<u64> = times.collect();
         times.sort_unstable();
-        let at = |percent: usize| {
+        let percentile = |percent: usize| {
             times
                 .get((times.len() * percent).div_ceil(100).saturating_sub(1))
                 .copied()
         };
         Self {
             count: times.len(),
-            p50_ms: at(50).unwrap_or_default(),
-            p99_ms: at(99).unwrap_or_default(),
+            p50_ms: percentile(50).unwrap_or_default(),
+            p99_ms: percentile(99).unwrap_or_default(),
             max_ms: times.last().copied().unwrap_or_default(),
         }
     }
@@ -83,23 +83,25 @@ impl Report {
         plan: &Plan,
         dir: &Path,
         cycles: &[Cycle],
-        account: &Account,
+        journal: &WriteJournal,
         readings: usize,
         violations: Vec<Violation>,
-        took: Duration,
+        elapsed: Duration,
     ) -> Self {
-        let count = |wanted: fn(&Told) -> bool| account.told().values().filter(|told| wanted(told)).count() as u64;
-        let serving = |wanted: &[&str]| {
-            let of = cycles
+        let count = |wanted: fn(&CallOutcome) -> bool| {
+            journal.outcomes().values().filter(|outcome| wanted(outcome)).count() as u64
+        };
+        let recovery_times = |wanted: &[&str]| {
+            let matching = cycles
                 .iter()
-                .filter(|cycle| wanted.iter().any(|who| cycle.harm.ends_with(who)));
-            Times::new(of.map(|cycle| cycle.serving_ms))
+                .filter(|cycle| wanted.iter().any(|target| cycle.harm.ends_with(target)));
+            Times::new(matching.map(|cycle| cycle.serving_ms))
         };
         Self {
             passed: violations.is_empty() && cycles.len() as u64 >= plan.cycles,
             harm: match plan.harm {
-                Harm::Kill => "kill -9",
-                Harm::PowerLoss => "power loss",
+                CrashKind::Kill => "kill -9",
+                CrashKind::PowerLoss => "power loss",
             },
             seed: plan.seed,
             cycles: cycles.len() as u64,
@@ -108,14 +110,14 @@ impl Report {
                 .iter()
                 .map(|cycle| cycle.victims.len() as u64 * (1 + u64::from(cycle.twice)))
                 .sum(),
-            applied: count(|told| matches!(told, Told::Applied(_))),
-            refused: count(|told| matches!(told, Told::Refused(_))),
-            unknown: count(|told| matches!(told, Told::Unknown)),
+            applied: count(|outcome| matches!(outcome, CallOutcome::Applied(_))),
+            refused: count(|outcome| matches!(outcome, CallOutcome::Refused(_))),
+            unknown: count(|outcome| matches!(outcome, CallOutcome::Unknown)),
             readings,
-            leader: serving(&[" leader"]),
-            majority: serving(&[" two", " all"]),
+            leader: recovery_times(&[" leader"]),
+            majority: recovery_times(&[" two", " all"]),
             agreed: Times::new(cycles.iter().map(|cycle| cycle.agreed_ms)),
-            seconds: took.as_secs(),
+            seconds: elapsed.as_secs(),
             violations: violations.iter().map(ToString::to_string).collect(),
             dir: dir.to_owned(),
         }
@@ -133,7 +135,7 @@ mod tests {
             (times.count, times.p50_ms, times.p99_ms, times.max_ms),
             (200, 100, 198, 200)
         );
-        let none = Times::new(std::iter::empty());
-        assert_eq!((none.count, none.p50_ms, none.max_ms), (0, 0, 0));
+        let empty = Times::new(std::iter::empty());
+        assert_eq!((empty.count, empty.p50_ms, empty.max_ms), (0, 0, 0));
     }
 }

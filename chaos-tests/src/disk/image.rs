@@ -13,7 +13,7 @@ use rustix::io::{Errno, Result};
 
 /// The size of an atomic disk write, in bytes.
 pub const SECTOR: usize = 512;
-const PAGE: usize = 4096;
+const PAGE_BYTES: usize = 4096;
 
 /// An inode number.
 pub type Ino = u64;
@@ -33,43 +33,43 @@ pub enum Loss {
 #[derive(Debug)]
 pub struct Image {
     nodes: BTreeMap<Ino, Node>,
-    next: Ino,
+    next_ino: Ino,
     /// Directory changes that have not been synced, oldest first.
-    unsynced: Vec<Rename>,
-    lies: bool,
+    unsynced: Vec<DirChange>,
+    ignore_syncs: bool,
     syncs: u64,
 }
 
 #[derive(Debug)]
 enum Node {
     File(File),
-    Folder(Folder),
+    Directory(Directory),
 }
 
 #[derive(Debug, Default)]
 struct File {
-    now: Content,
+    current: Content,
     durable: Content,
     /// Pages that may differ between `current` and `durable`.
-    touched: BTreeSet<u64>,
+    dirty_pages: BTreeSet<u64>,
 }
 
 #[derive(Debug, Default, Clone)]
 struct Content {
     length: u64,
     /// Pages that are not all zero.
-    pages: BTreeMap<u64, Arc<[u8; PAGE]>>,
+    pages: BTreeMap<u64, Arc<[u8; PAGE_BYTES]>>,
 }
 
 #[derive(Debug, Default)]
-struct Folder {
-    now: BTreeMap<OsString, Ino>,
+struct Directory {
+    current: BTreeMap<OsString, Ino>,
     durable: BTreeMap<OsString, Ino>,
 }
 
 /// A directory change: a removal (`from` only), a creation (`to` only) or a rename (both).
 #[derive(Debug)]
-struct Rename {
+struct DirChange {
     from: Option<(Ino, OsString)>,
     to: Option<(Ino, OsString, Ino)>,
 }
@@ -90,10 +90,10 @@ pub struct Stat {
 impl Default for Image {
     fn default() -> Self {
         Self {
-            nodes: BTreeMap::from([(ROOT, Node::Folder(Folder::default()))]),
-            next: ROOT + 1,
+            nodes: BTreeMap::from([(ROOT, Node::Directory(Directory::default()))]),
+            next_ino: ROOT + 1,
             unsynced: Vec::new(),
-            lies: false,
+            ignore_syncs: false,
             syncs: 0,
         }
     }
@@ -101,8 +101,13 @@ impl Default for Image {
 
 impl Image {
     /// Sets whether syncs report success without making anything durable.
-    pub fn lie(&mut self, lies: bool) {
-        self.lies = lies;
+    pub fn set_ignore_syncs(&mut self, ignore: bool) {
+        self.ignore_syncs = ignore;
+    }
+
+    #[doc(hidden)]
+    pub fn lie(&mut self, ignore: bool) {
+        self.set_ignore_syncs(ignore)
     }
 
     /// Returns the number of file and directory syncs requested.
@@ -116,15 +121,15 @@ impl Image {
     /// Fails if the inode does not exist. The other methods also fail if given a directory instead of a file, or vice
     /// versa.
     pub fn stat(&self, ino: Ino) -> Result<Stat> {
-        let (folder, length, kept) = match self.nodes.get(&ino).ok_or(Errno::NOENT)? {
-            Node::File(file) => (false, file.now.length, file.now.pages.len() * PAGE),
-            Node::Folder(folder) => (true, folder.now.len() as u64, 0),
+        let (folder, length, allocated) = match self.nodes.get(&ino).ok_or(Errno::NOENT)? {
+            Node::File(file) => (false, file.current.length, file.current.pages.len() * PAGE_BYTES),
+            Node::Directory(folder) => (true, folder.current.len() as u64, 0),
         };
         Ok(Stat {
             ino,
             folder,
             length,
-            kept: kept as u64,
+            kept: allocated as u64,
         })
     }
 
@@ -132,18 +137,17 @@ impl Image {
     ///
     /// # Errors
     /// Fails if the entry does not exist.
-    pub fn lookup(&self, folder: Ino, name: &OsStr) -> Result<Ino> {
-        self.folder(folder)?.now.get(name).copied().ok_or(Errno::NOENT)
+    pub fn lookup(&self, dir: Ino, name: &OsStr) -> Result<Ino> {
+        self.directory(dir)?.current.get(name).copied().ok_or(Errno::NOENT)
     }
 
     /// Lists the entries of a directory.
     ///
     /// # Errors
     /// Fails if the directory does not exist.
-    pub fn names(&self, folder: Ino) -> Result<Vec<(OsString, Stat)>> {
-        let folder = self.folder(folder)?;
-        folder
-            .now
+    pub fn names(&self, dir: Ino) -> Result<Vec<(OsString, Stat)>> {
+        let dir = self.directory(dir)?;
+        dir.current
             .iter()
             .map(|(name, ino)| Ok((name.clone(), self.stat(*ino)?)))
             .collect()
@@ -153,20 +157,20 @@ impl Image {
     ///
     /// # Errors
     /// Fails if the name already exists or the parent directory does not.
-    pub fn create(&mut self, folder: Ino, name: &OsStr, is_folder: bool) -> Result<Ino> {
-        if self.folder(folder)?.now.contains_key(name) {
+    pub fn create(&mut self, dir: Ino, name: &OsStr, is_dir: bool) -> Result<Ino> {
+        if self.directory(dir)?.current.contains_key(name) {
             return Err(Errno::EXIST);
         }
-        let ino = self.next;
-        self.next += 1;
-        let node = match is_folder {
-            true => Node::Folder(Folder::default()),
+        let ino = self.next_ino;
+        self.next_ino += 1;
+        let node = match is_dir {
+            true => Node::Directory(Directory::default()),
             false => Node::File(File::default()),
         };
         self.nodes.insert(ino, node);
-        self.change(Rename {
+        self.apply_change(DirChange {
             from: None,
-            to: Some((folder, name.to_owned(), ino)),
+            to: Some((dir, name.to_owned(), ino)),
         });
         Ok(ino)
     }
@@ -175,18 +179,18 @@ impl Image {
     ///
     /// # Errors
     /// Fails if the entry is missing, does not match `is_dir`, or is a non-empty directory.
-    pub fn remove(&mut self, folder: Ino, name: &OsStr, is_folder: bool) -> Result<()> {
-        let ino = self.lookup(folder, name)?;
-        match (&self.nodes[&ino], is_folder) {
-            (Node::Folder(inner), true) if !inner.now.is_empty() => {
+    pub fn remove(&mut self, dir: Ino, name: &OsStr, is_dir: bool) -> Result<()> {
+        let ino = self.lookup(dir, name)?;
+        match (&self.nodes[&ino], is_dir) {
+            (Node::Directory(inner), true) if !inner.current.is_empty() => {
                 return Err(Errno::NOTEMPTY);
             }
-            (Node::Folder(_), false) => return Err(Errno::ISDIR),
+            (Node::Directory(_), false) => return Err(Errno::ISDIR),
             (Node::File(_), true) => return Err(Errno::NOTDIR),
             _ => {}
         }
-        self.change(Rename {
-            from: Some((folder, name.to_owned())),
+        self.apply_change(DirChange {
+            from: Some((dir, name.to_owned())),
             to: None,
         });
         Ok(())
@@ -198,13 +202,13 @@ impl Image {
     /// Fails if the source does not exist or the target is a non-empty directory.
     pub fn rename(&mut self, from: (Ino, &OsStr), to: (Ino, &OsStr)) -> Result<()> {
         let ino = self.lookup(from.0, from.1)?;
-        self.folder(to.0)?;
-        if let Ok(taken) = self.lookup(to.0, to.1)
-            && matches!(&self.nodes[&taken], Node::Folder(inner) if !inner.now.is_empty())
+        self.directory(to.0)?;
+        if let Ok(existing) = self.lookup(to.0, to.1)
+            && matches!(&self.nodes[&existing], Node::Directory(inner) if !inner.current.is_empty())
         {
             return Err(Errno::NOTEMPTY);
         }
-        self.change(Rename {
+        self.apply_change(DirChange {
             from: Some((from.0, from.1.to_owned())),
             to: Some((to.0, to.1.to_owned(), ino)),
         });
@@ -219,20 +223,25 @@ impl Image {
         let Some(Node::File(file)) = self.nodes.get(&ino) else {
             return Err(Errno::NOENT);
         };
-        Ok(file.now.read(offset, length))
+        Ok(file.current.read(offset, length))
     }
 
     /// Returns whether writing `length` bytes at `offset` would allocate new pages.
     ///
     /// # Errors
     /// Fails if the file does not exist.
-    pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
+    pub fn needs_new_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
         let Some(Node::File(file)) = self.nodes.get(&ino) else {
             return Err(Errno::NOENT);
         };
-        let last = offset.saturating_add(length as u64).saturating_sub(1) / PAGE as u64;
-        let mut pages = offset / PAGE as u64..=last;
-        Ok(length > 0 && pages.any(|page| !file.now.pages.contains_key(&page)))
+        let last = offset.saturating_add(length as u64).saturating_sub(1) / PAGE_BYTES as u64;
+        let mut pages = offset / PAGE_BYTES as u64..=last;
+        Ok(length > 0 && pages.any(|page| !file.current.pages.contains_key(&page)))
+    }
+
+    #[doc(hidden)]
+    pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
+        self.needs_new_pages(ino, offset, length)
     }
 
     /// Writes at `offset`, extending the file if necessary.
@@ -241,7 +250,7 @@ impl Image {
     /// Fails if the file does not exist.
     pub fn write(&mut self, ino: Ino, offset: u64, bytes: &[u8]) -> Result<()> {
         let file = self.file(ino)?;
-        file.touched.extend(file.now.write(offset, bytes));
+        file.dirty_pages.extend(file.current.write(offset, bytes));
         Ok(())
     }
 
@@ -251,7 +260,7 @@ impl Image {
     /// Fails if the file does not exist.
     pub fn set_length(&mut self, ino: Ino, length: u64) -> Result<()> {
         let file = self.file(ino)?;
-        file.touched.extend(file.now.set_length(length));
+        file.dirty_pages.extend(file.current.set_length(length));
         Ok(())
     }
 
@@ -261,16 +270,16 @@ impl Image {
     /// Fails if the file does not exist.
     pub fn sync_file(&mut self, ino: Ino) -> Result<()> {
         self.syncs += 1;
-        let lies = self.lies;
+        let ignore_syncs = self.ignore_syncs;
         let file = self.file(ino)?;
-        if !lies {
-            for page in std::mem::take(&mut file.touched) {
-                match file.now.pages.get(&page) {
+        if !ignore_syncs {
+            for page in std::mem::take(&mut file.dirty_pages) {
+                match file.current.pages.get(&page) {
                     Some(bytes) => file.durable.pages.insert(page, bytes.clone()),
                     None => file.durable.pages.remove(&page),
                 };
             }
-            file.durable.length = file.now.length;
+            file.durable.length = file.current.length;
         }
         Ok(())
     }
@@ -281,13 +290,13 @@ impl Image {
     /// Fails if the directory does not exist.
     pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
         self.syncs += 1;
-        self.folder(ino)?;
-        if !self.lies {
-            let (mine, others) = std::mem::take(&mut self.unsynced)
+        self.directory(ino)?;
+        if !self.ignore_syncs {
+            let (synced, others) = std::mem::take(&mut self.unsynced)
                 .into_iter()
-                .partition::<Vec<_>, _>(|change| change.concerns(ino));
+                .partition::<Vec<_>, _>(|change| change.affects(ino));
             self.unsynced = others;
-            for change in mine {
+            for change in synced {
                 self.make_durable(&change);
             }
         }
@@ -306,24 +315,24 @@ impl Image {
         }
         for node in self.nodes.values_mut() {
             match node {
-                Node::Folder(folder) => folder.now = folder.durable.clone(),
+                Node::Directory(dir) => dir.current = dir.durable.clone(),
                 Node::File(file) => file.lose_power(loss, rng),
             }
         }
         // Drop the inodes that are no longer reachable from the root.
-        let mut named = BTreeSet::from([ROOT]);
-        let mut look = vec![ROOT];
-        while let Some(ino) = look.pop() {
-            if let Some(Node::Folder(folder)) = self.nodes.get(&ino) {
-                look.extend(folder.durable.values().copied().filter(|ino| named.insert(*ino)));
+        let mut reachable = BTreeSet::from([ROOT]);
+        let mut to_visit = vec![ROOT];
+        while let Some(ino) = to_visit.pop() {
+            if let Some(Node::Directory(dir)) = self.nodes.get(&ino) {
+                to_visit.extend(dir.durable.values().copied().filter(|ino| reachable.insert(*ino)));
             }
         }
-        self.nodes.retain(|ino, _| named.contains(ino));
+        self.nodes.retain(|ino, _| reachable.contains(ino));
     }
 
-    fn folder(&self, ino: Ino) -> Result<&Folder> {
+    fn directory(&self, ino: Ino) -> Result<&Directory> {
         match self.nodes.get(&ino).ok_or(Errno::NOENT)? {
-            Node::Folder(folder) => Ok(folder),
+            Node::Directory(folder) => Ok(folder),
             Node::File(_) => Err(Errno::NOTDIR),
         }
     }
@@ -331,34 +340,34 @@ impl Image {
     fn file(&mut self, ino: Ino) -> Result<&mut File> {
         match self.nodes.get_mut(&ino).ok_or(Errno::NOENT)? {
             Node::File(file) => Ok(file),
-            Node::Folder(_) => Err(Errno::ISDIR),
+            Node::Directory(_) => Err(Errno::ISDIR),
         }
     }
 
-    fn change(&mut self, change: Rename) {
-        change.apply(&mut self.nodes, |folder| &mut folder.now);
+    fn apply_change(&mut self, change: DirChange) {
+        change.apply(&mut self.nodes, |folder| &mut folder.current);
         self.unsynced.push(change);
     }
 
-    fn make_durable(&mut self, change: &Rename) {
+    fn make_durable(&mut self, change: &DirChange) {
         change.apply(&mut self.nodes, |folder| &mut folder.durable);
     }
 }
 
-impl Rename {
-    fn concerns(&self, folder: Ino) -> bool {
-        self.from.as_ref().is_some_and(|(of, _)| *of == folder)
-            || self.to.as_ref().is_some_and(|(of, ..)| *of == folder)
+impl DirChange {
+    fn affects(&self, folder: Ino) -> bool {
+        self.from.as_ref().is_some_and(|(parent, _)| *parent == folder)
+            || self.to.as_ref().is_some_and(|(parent, ..)| *parent == folder)
     }
 
-    fn apply(&self, nodes: &mut BTreeMap<Ino, Node>, names: fn(&mut Folder) -> &mut BTreeMap<OsString, Ino>) {
+    fn apply(&self, nodes: &mut BTreeMap<Ino, Node>, names: fn(&mut Directory) -> &mut BTreeMap<OsString, Ino>) {
         if let Some((folder, name)) = &self.from
-            && let Some(Node::Folder(folder)) = nodes.get_mut(folder)
+            && let Some(Node::Directory(folder)) = nodes.get_mut(folder)
         {
             names(folder).remove(name);
         }
         if let Some((folder, name, ino)) = &self.to
-            && let Some(Node::Folder(folder)) = nodes.get_mut(folder)
+            && let Some(Node::Directory(folder)) = nodes.get_mut(folder)
         {
             names(folder).insert(name.clone(), *ino);
         }
@@ -367,46 +376,46 @@ impl Rename {
 
 impl File {
     fn lose_power(&mut self, loss: Loss, rng: &mut impl Rng) {
-        let touched = std::mem::take(&mut self.touched);
+        let dirty_pages = std::mem::take(&mut self.dirty_pages);
         if loss == Loss::Torn {
             // Vary the probability, so that files survive fully, partly or not at all.
-            let share = [0.0, 0.1, 0.5, 0.9, 1.0][rng.random_range(0..5)];
-            let length = match rng.random_bool(share) {
-                true => self.now.length,
+            let survival_rate = [0.0, 0.1, 0.5, 0.9, 1.0][rng.random_range(0..5)];
+            let length = match rng.random_bool(survival_rate) {
+                true => self.current.length,
                 false => self.durable.length,
             };
-            for page in touched {
-                let start = page * PAGE as u64;
-                let new = self.now.read_whole(page);
-                for sector in (0..PAGE).step_by(SECTOR) {
-                    if rng.random_bool(share) {
+            for page in dirty_pages {
+                let start = page * PAGE_BYTES as u64;
+                let new = self.current.read_page(page);
+                for sector in (0..PAGE_BYTES).step_by(SECTOR) {
+                    if rng.random_bool(survival_rate) {
                         self.durable.write(start + sector as u64, &new[sector..sector + SECTOR]);
                     }
                 }
             }
             self.durable.set_length(length);
         }
-        self.now = self.durable.clone();
+        self.current = self.durable.clone();
     }
 }
 
 impl Content {
-    fn read_whole(&self, page: u64) -> [u8; PAGE] {
-        self.pages.get(&page).map_or([0; PAGE], |bytes| **bytes)
+    fn read_page(&self, page: u64) -> [u8; PAGE_BYTES] {
+        self.pages.get(&page).map_or([0; PAGE_BYTES], |bytes| **bytes)
     }
 
     fn read(&self, offset: u64, length: usize) -> Vec<u8> {
         let end = self.length.min(offset.saturating_add(length as u64));
         let mut bytes = Vec::with_capacity(length);
-        let mut at = offset;
-        while at < end {
-            let within = usize::try_from(at % PAGE as u64).expect("smaller than a page");
-            let take = (PAGE - within).min(usize::try_from(end - at).unwrap_or(PAGE));
-            match self.pages.get(&(at / PAGE as u64)) {
-                Some(page) => bytes.extend_from_slice(&page[within..within + take]),
-                None => bytes.resize(bytes.len() + take, 0),
+        let mut position = offset;
+        while position < end {
+            let page_offset = usize::try_from(position % PAGE_BYTES as u64).expect("smaller than a page");
+            let chunk_len = (PAGE_BYTES - page_offset).min(usize::try_from(end - position).unwrap_or(PAGE_BYTES));
+            match self.pages.get(&(position / PAGE_BYTES as u64)) {
+                Some(page) => bytes.extend_from_slice(&page[page_offset..page_offset + chunk_len]),
+                None => bytes.resize(bytes.len() + chunk_len, 0),
             }
-            at += take as u64;
+            position += chunk_len as u64;
         }
         bytes
     }
@@ -414,19 +423,20 @@ impl Content {
     /// Returns the numbers of the modified pages.
     fn write(&mut self, offset: u64, bytes: &[u8]) -> Vec<u64> {
         let mut touched = Vec::new();
-        let mut done = 0;
-        while done < bytes.len() {
-            let at = offset + done as u64;
-            let within = usize::try_from(at % PAGE as u64).expect("smaller than a page");
-            let take = (PAGE - within).min(bytes.len() - done);
-            let number = at / PAGE as u64;
-            let page = self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE]));
-            Arc::make_mut(page)[within..within + take].copy_from_slice(&bytes[done..done + take]);
+        let mut written = 0;
+        while written < bytes.len() {
+            let position = offset + written as u64;
+            let page_offset = usize::try_from(position % PAGE_BYTES as u64).expect("smaller than a page");
+            let chunk_len = (PAGE_BYTES - page_offset).min(bytes.len() - written);
+            let number = position / PAGE_BYTES as u64;
+            let page = self.pages.entry(number).or_insert_with(|| Arc::new([0; PAGE_BYTES]));
+            Arc::make_mut(page)[page_offset..page_offset + chunk_len]
+                .copy_from_slice(&bytes[written..written + chunk_len]);
             if page.iter().all(|byte| *byte == 0) {
                 self.pages.remove(&number);
             }
             touched.push(number);
-            done += take;
+            written += chunk_len;
         }
         self.length = self.length.max(offset + bytes.len() as u64);
         touched
@@ -436,14 +446,14 @@ impl Content {
     fn set_length(&mut self, length: u64) -> Vec<u64> {
         let mut touched = Vec::new();
         if length < self.length {
-            let first = length.div_ceil(PAGE as u64);
+            let first = length.div_ceil(PAGE_BYTES as u64);
             touched.extend(self.pages.split_off(&first).into_keys());
-            let within = usize::try_from(length % PAGE as u64).expect("smaller than a page");
-            let last = length / PAGE as u64;
-            if within > 0
+            let page_offset = usize::try_from(length % PAGE_BYTES as u64).expect("smaller than a page");
+            let last = length / PAGE_BYTES as u64;
+            if page_offset > 0
                 && let Some(page) = self.pages.get_mut(&last)
             {
-                Arc::make_mut(page)[within..].fill(0);
+                Arc::make_mut(page)[page_offset..].fill(0);
                 touched.push(last);
             }
         }
@@ -469,13 +479,13 @@ mod tests {
         OsStr::new(text)
     }
 
-    fn whole(image: &Image, ino: Ino) -> Vec<u8> {
+    fn read_all(image: &Image, ino: Ino) -> Vec<u8> {
         let length = image.stat(ino).unwrap().length;
         image.read(ino, 0, usize::try_from(length).unwrap()).unwrap()
     }
 
     #[test]
-    fn only_what_was_synced_in_a_synced_folder_outlives_the_power() {
+    fn only_synced_data_in_a_synced_directory_survives_power_loss() {
         let mut image = Image::default();
         let kept = image.create(ROOT, name("kept"), false).unwrap();
         image.write(kept, 0, b"first").unwrap();
@@ -487,12 +497,12 @@ mod tests {
         image.sync_file(nameless).unwrap();
 
         image.lose_power(Loss::Everything, &mut rng());
-        assert_eq!(whole(&image, kept), b"first");
+        assert_eq!(read_all(&image, kept), b"first");
         assert!(image.lookup(ROOT, name("nameless")).is_err());
     }
 
     #[test]
-    fn a_rename_without_a_sync_of_its_folder_is_undone_and_never_half_done() {
+    fn rename_is_atomic_and_durable_only_after_a_directory_sync() {
         let mut image = Image::default();
         let [one, two] = ["one", "two"].map(|folder| image.create(ROOT, name(folder), true).unwrap());
         let file = image.create(one, name("a"), false).unwrap();
@@ -511,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_loss_mixes_old_and_new_by_sectors() {
+    fn torn_writes_mix_old_and_new_sectors() {
         let mut seen = BTreeSet::new();
         for seed in 0..50 {
             let mut image = Image::default();
@@ -521,12 +531,9 @@ mod tests {
             image.sync_folder(ROOT).unwrap();
             image.write(file, 0, &[2; 8 * SECTOR]).unwrap();
             image.lose_power(Loss::Torn, &mut ChaCha8Rng::seed_from_u64(seed));
-            let content = whole(&image, file);
+            let content = read_all(&image, file);
             for sector in content.chunks(SECTOR) {
-                assert!(
-                    sector.iter().all(|byte| *byte == sector[0]),
-                    "sector writes are atomic"
-                );
+                assert!(sector.iter().all(|byte| *byte == sector[0]), "sector writes are atomic");
             }
             seen.insert(content.iter().filter(|byte| **byte == 2).count() / SECTOR);
         }
@@ -535,19 +542,19 @@ mod tests {
     }
 
     #[test]
-    fn a_lying_disk_loses_what_it_acknowledged() {
+    fn ignoring_syncs_loses_acknowledged_writes() {
         let mut image = Image::default();
         let file = image.create(ROOT, name("log"), false).unwrap();
         image.sync_folder(ROOT).unwrap();
-        image.lie(true);
+        image.set_ignore_syncs(true);
         image.write(file, 0, b"acknowledged").unwrap();
         image.sync_file(file).unwrap();
         image.lose_power(Loss::Everything, &mut rng());
-        assert_eq!(whole(&image, file), b"");
+        assert_eq!(read_all(&image, file), b"");
     }
 
     #[test]
-    fn bytes_read_are_bytes_written_across_pages_holes_and_truncations() {
+    fn reads_match_writes_across_pages_holes_and_truncations() {
         let mut image = Image::default();
         let file = image.create(ROOT, name("log"), false).unwrap();
         let mut model = Vec::new();
@@ -558,20 +565,20 @@ mod tests {
                 model.resize(length, 0);
                 image.set_length(file, length as u64).unwrap();
             } else {
-                let at = rng.random_range(0..30_000);
+                let offset = rng.random_range(0..30_000);
                 let bytes = vec![rng.random_range(0..3_u8); rng.random_range(1..9000)];
-                if model.len() < at + bytes.len() {
-                    model.resize(at + bytes.len(), 0);
+                if model.len() < offset + bytes.len() {
+                    model.resize(offset + bytes.len(), 0);
                 }
-                model[at..at + bytes.len()].copy_from_slice(&bytes);
-                image.write(file, at as u64, &bytes).unwrap();
+                model[offset..offset + bytes.len()].copy_from_slice(&bytes);
+                image.write(file, offset as u64, &bytes).unwrap();
             }
             if rng.random_bool(0.3) {
                 image.sync_file(file).unwrap();
                 image.sync_folder(ROOT).unwrap();
                 image.lose_power(Loss::Torn, &mut rng);
             }
-            assert!(whole(&image, file) == model);
+            assert!(read_all(&image, file) == model);
         }
     }
 }

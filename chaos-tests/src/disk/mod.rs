@@ -1,9 +1,9 @@
 //! A FUSE file system that simulates power loss by discarding unsynced writes. It can also simulate a full disk, and
 //! failing or slow syncs.
 
+mod fault;
 mod image;
 mod mount;
-mod trouble;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,17 +12,21 @@ use anyhow::Context;
 use fuser::BackgroundSession;
 use rand::Rng;
 
+#[doc(hidden)]
+pub use self::DiskFault as Trouble;
+#[doc(hidden)]
+pub use self::FaultCounts as Met;
+pub use fault::{DiskFault, FaultCounts};
 pub use image::{Image, Ino, Loss, ROOT, SECTOR, Stat};
-pub use trouble::{Met, Trouble};
 
-use trouble::Troubles;
+use fault::FaultState;
 
 /// A mounted fault-injecting disk. Its content is stored in this process's memory, and it is unmounted on drop.
 #[derive(Debug)]
 pub struct PowerDisk {
-    folder: PathBuf,
+    mount_point: PathBuf,
     image: Arc<Mutex<Image>>,
-    troubles: Arc<Mutex<Troubles>>,
+    faults: Arc<Mutex<FaultState>>,
     session: Option<BackgroundSession>,
 }
 
@@ -43,14 +47,14 @@ impl PowerDisk {
     ///
     /// # Errors
     /// Fails if the disk cannot be mounted.
-    pub fn new(folder: &Path) -> anyhow::Result<Self> {
+    pub fn new(mount_point: &Path) -> anyhow::Result<Self> {
         // Remove any stale mount left by a killed process.
-        mount::detach(folder);
-        std::fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
+        mount::detach(mount_point);
+        std::fs::create_dir_all(mount_point).with_context(|| format!("creating {}", mount_point.display()))?;
         let mut disk = Self {
-            folder: folder.to_owned(),
+            mount_point: mount_point.to_owned(),
             image: Arc::default(),
-            troubles: Arc::default(),
+            faults: Arc::default(),
             session: None,
         };
         disk.attach()?;
@@ -69,8 +73,13 @@ impl PowerDisk {
     }
 
     /// See [`Image::set_ignore_syncs`].
-    pub fn lie(&self, lies: bool) {
-        self.image().lie(lies);
+    pub fn set_ignore_syncs(&self, ignore: bool) {
+        self.image().set_ignore_syncs(ignore);
+    }
+
+    #[doc(hidden)]
+    pub fn lie(&self, ignore: bool) {
+        self.set_ignore_syncs(ignore)
     }
 
     /// See [`Image::syncs`].
@@ -79,17 +88,27 @@ impl PowerDisk {
     }
 
     /// Replaces the active fault.
-    pub fn trouble(&self, trouble: Trouble) {
-        self.troubles().now = trouble;
+    pub fn set_fault(&self, trouble: DiskFault) {
+        self.faults().active = trouble;
+    }
+
+    #[doc(hidden)]
+    pub fn trouble(&self, trouble: DiskFault) {
+        self.set_fault(trouble)
     }
 
     /// Returns how many operations the faults have affected so far.
-    pub fn met(&self) -> Met {
-        self.troubles().met
+    pub fn fault_counts(&self) -> FaultCounts {
+        self.faults().counts
     }
 
-    fn troubles(&self) -> MutexGuard<'_, Troubles> {
-        self.troubles.lock().unwrap_or_else(PoisonError::into_inner)
+    #[doc(hidden)]
+    pub fn met(&self) -> FaultCounts {
+        self.fault_counts()
+    }
+
+    fn faults(&self) -> MutexGuard<'_, FaultState> {
+        self.faults.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn image(&self) -> MutexGuard<'_, Image> {
@@ -97,14 +116,14 @@ impl PowerDisk {
     }
 
     fn attach(&mut self) -> anyhow::Result<()> {
-        let session = mount::mount(self.image.clone(), self.troubles.clone(), &self.folder)
-            .with_context(|| format!("mounting a FUSE file system at {}", self.folder.display()))?;
+        let session = mount::mount(self.image.clone(), self.faults.clone(), &self.mount_point)
+            .with_context(|| format!("mounting a FUSE file system at {}", self.mount_point.display()))?;
         self.session = Some(session);
         Ok(())
     }
 
     fn detach(&mut self) {
-        mount::detach(&self.folder);
+        mount::detach(&self.mount_point);
         if let Some(session) = self.session.take() {
             let _ = session.umount_and_join();
         }

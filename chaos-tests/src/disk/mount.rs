@@ -12,64 +12,64 @@ use fuser::{
     ReplyEmpty, ReplyEntry, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
 
+use super::fault::FaultState;
 use super::image::{Image, Stat};
-use super::trouble::Troubles;
 
 /// The file system name shown in the mount table.
-const NAME: &str = "portcullis-chaos";
+const FS_NAME: &str = "portcullis-chaos";
 /// Long caching is safe because all changes to a mounted image go through the kernel.
-const CACHED: Duration = Duration::from_secs(3600);
+const CACHE_TTL: Duration = Duration::from_secs(3600);
 
 /// Mounts an image.
 pub(super) fn mount(
     image: Arc<Mutex<Image>>,
-    troubles: Arc<Mutex<Troubles>>,
-    folder: &Path,
+    faults: Arc<Mutex<FaultState>>,
+    mount_point: &Path,
 ) -> io::Result<BackgroundSession> {
     let mut config = Config::default();
-    config.mount_options = vec![MountOption::FSName(NAME.to_owned()), MountOption::NoAtime];
-    fuser::spawn_mount(Mounted { image, troubles }, folder, &config)
+    config.mount_options = vec![MountOption::FSName(FS_NAME.to_owned()), MountOption::NoAtime];
+    fuser::spawn_mount(ImageFs { image, faults }, mount_point, &config)
 }
 
 /// Unmounts our file system from `mount_point`, if present. Works even if the process that served it has died.
-pub(super) fn detach(folder: &Path) {
+pub(super) fn detach(mount_point: &Path) {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-    let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let ours = mounts.lines().any(|line| {
-        let mut words = line.split(' ');
-        words.next() == Some(NAME) && words.next().is_some_and(|path| Path::new(path) == folder)
+    let mount_point = std::path::absolute(mount_point).unwrap_or_else(|_| mount_point.to_owned());
+    let is_mounted = mounts.lines().any(|line| {
+        let mut fields = line.split(' ');
+        fields.next() == Some(FS_NAME) && fields.next().is_some_and(|path| Path::new(path) == mount_point)
     });
-    if ours {
-        let _ = rustix::mount::unmount(&folder, rustix::mount::UnmountFlags::DETACH);
+    if is_mounted {
+        let _ = rustix::mount::unmount(&mount_point, rustix::mount::UnmountFlags::DETACH);
     }
 }
 
-struct Mounted {
+struct ImageFs {
     image: Arc<Mutex<Image>>,
-    troubles: Arc<Mutex<Troubles>>,
+    faults: Arc<Mutex<FaultState>>,
 }
 
-impl Mounted {
+impl ImageFs {
     fn image(&self) -> MutexGuard<'_, Image> {
         self.image.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn troubles(&self) -> MutexGuard<'_, Troubles> {
-        self.troubles.lock().unwrap_or_else(PoisonError::into_inner)
+    fn faults(&self) -> MutexGuard<'_, FaultState> {
+        self.faults.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Runs `sync`, unless the active fault fails it, and applies any injected delay.
     fn sync(&self, reply: ReplyEmpty, sync: impl FnOnce(&mut Image) -> rustix::io::Result<()> + Send + 'static) {
-        match self.troubles().syncs() {
+        match self.faults().before_sync() {
             Err(error) => reply.error(errno(error)),
-            Ok(wait) if wait.is_zero() => empty(reply, sync(&mut self.image())),
-            Ok(wait) => {
+            Ok(delay) if delay.is_zero() => reply_with(reply, sync(&mut self.image())),
+            Ok(delay) => {
                 let image = self.image.clone();
                 // Sleep on another thread, so that a slow sync blocks only its caller.
                 std::thread::spawn(move || {
-                    std::thread::sleep(wait);
-                    let done = sync(&mut image.lock().unwrap_or_else(PoisonError::into_inner));
-                    empty(reply, done);
+                    std::thread::sleep(delay);
+                    let result = sync(&mut image.lock().unwrap_or_else(PoisonError::into_inner));
+                    reply_with(reply, result);
                 });
             }
         }
@@ -109,18 +109,18 @@ fn kind(stat: Stat) -> FileType {
     }
 }
 
-impl Filesystem for Mounted {
+impl Filesystem for ImageFs {
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         let image = self.image();
         match image.lookup(parent.0, name).and_then(|ino| image.stat(ino)) {
-            Ok(stat) => reply.entry(&CACHED, &attributes(stat), Generation(0)),
+            Ok(stat) => reply.entry(&CACHE_TTL, &attributes(stat), Generation(0)),
             Err(error) => reply.error(errno(error)),
         }
     }
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         match self.image().stat(ino.0) {
-            Ok(stat) => reply.attr(&CACHED, &attributes(stat)),
+            Ok(stat) => reply.attr(&CACHE_TTL, &attributes(stat)),
             Err(error) => reply.error(errno(error)),
         }
     }
@@ -144,32 +144,32 @@ impl Filesystem for Mounted {
         reply: ReplyAttr,
     ) {
         let mut image = self.image();
-        let done = size.map_or(Ok(()), |length| image.set_length(ino.0, length));
-        match done.and_then(|()| image.stat(ino.0)) {
-            Ok(stat) => reply.attr(&CACHED, &attributes(stat)),
+        let result = size.map_or(Ok(()), |length| image.set_length(ino.0, length));
+        match result.and_then(|()| image.stat(ino.0)) {
+            Ok(stat) => reply.attr(&CACHE_TTL, &attributes(stat)),
             Err(error) => reply.error(errno(error)),
         }
     }
 
     fn mkdir(&self, _: &Request, parent: INodeNo, name: &OsStr, _: u32, _: u32, reply: ReplyEntry) {
-        if let Err(error) = self.troubles().takes_room() {
+        if let Err(error) = self.faults().before_allocation() {
             return reply.error(errno(error));
         }
         let mut image = self.image();
         match image.create(parent.0, name, true).and_then(|ino| image.stat(ino)) {
-            Ok(stat) => reply.entry(&CACHED, &attributes(stat), Generation(0)),
+            Ok(stat) => reply.entry(&CACHE_TTL, &attributes(stat), Generation(0)),
             Err(error) => reply.error(errno(error)),
         }
     }
 
     fn create(&self, _: &Request, parent: INodeNo, name: &OsStr, _: u32, _: u32, _: i32, reply: ReplyCreate) {
-        if let Err(error) = self.troubles().takes_room() {
+        if let Err(error) = self.faults().before_allocation() {
             return reply.error(errno(error));
         }
         let mut image = self.image();
         match image.create(parent.0, name, false).and_then(|ino| image.stat(ino)) {
             Ok(stat) => reply.created(
-                &CACHED,
+                &CACHE_TTL,
                 &attributes(stat),
                 Generation(0),
                 FileHandle(0),
@@ -180,11 +180,11 @@ impl Filesystem for Mounted {
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        empty(reply, self.image().remove(parent.0, name, false));
+        reply_with(reply, self.image().remove(parent.0, name, false));
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        empty(reply, self.image().remove(parent.0, name, true));
+        reply_with(reply, self.image().remove(parent.0, name, true));
     }
 
     fn rename(
@@ -198,13 +198,13 @@ impl Filesystem for Mounted {
         reply: ReplyEmpty,
     ) {
         let mut image = self.image();
-        let taken = image.lookup(newparent.0, newname).is_ok();
+        let target_exists = image.lookup(newparent.0, newname).is_ok();
         if !(flags & !RenameFlags::RENAME_NOREPLACE).is_empty() {
             reply.error(Errno::EINVAL);
-        } else if taken && flags.contains(RenameFlags::RENAME_NOREPLACE) {
+        } else if target_exists && flags.contains(RenameFlags::RENAME_NOREPLACE) {
             reply.error(Errno::EEXIST);
         } else {
-            empty(reply, image.rename((parent.0, name), (newparent.0, newname)));
+            reply_with(reply, image.rename((parent.0, name), (newparent.0, newname)));
         }
     }
 
@@ -238,12 +238,12 @@ impl Filesystem for Mounted {
         reply: ReplyWrite,
     ) {
         let mut image = self.image();
-        let room = match image.takes_pages(ino.0, offset, data.len()) {
-            Ok(true) => self.troubles().takes_room(),
+        let space_check = match image.needs_new_pages(ino.0, offset, data.len()) {
+            Ok(true) => self.faults().before_allocation(),
             Ok(false) => Ok(()),
             Err(error) => Err(error),
         };
-        let written = room.and_then(|()| image.write(ino.0, offset, data));
+        let written = space_check.and_then(|()| image.write(ino.0, offset, data));
         drop(image);
         match (written, u32::try_from(data.len())) {
             (Ok(()), Ok(count)) => reply.written(count),
@@ -269,8 +269,8 @@ impl Filesystem for Mounted {
         match self.image().names(ino.0) {
             Ok(names) => {
                 let from = usize::try_from(offset).unwrap_or(usize::MAX);
-                for (at, (name, stat)) in names.iter().enumerate().skip(from) {
-                    if reply.add(INodeNo(stat.ino), at as u64 + 1, kind(*stat), name) {
+                for (index, (name, stat)) in names.iter().enumerate().skip(from) {
+                    if reply.add(INodeNo(stat.ino), index as u64 + 1, kind(*stat), name) {
                         break;
                     }
                 }
@@ -296,16 +296,16 @@ impl Filesystem for Mounted {
         }
         let mut image = self.image();
         let end = offset.saturating_add(length);
-        let done = image.stat(ino.0).and_then(|stat| match stat.length < end {
+        let result = image.stat(ino.0).and_then(|stat| match stat.length < end {
             true => image.set_length(ino.0, end),
             false => Ok(()),
         });
-        empty(reply, done);
+        reply_with(reply, result);
     }
 }
 
-fn empty(reply: ReplyEmpty, done: rustix::io::Result<()>) {
-    match done {
+fn reply_with(reply: ReplyEmpty, result: rustix::io::Result<()>) {
+    match result {
         Ok(()) => reply.ok(),
         Err(error) => reply.error(errno(error)),
     }
@@ -325,34 +325,34 @@ mod tests {
 
     use std::time::{Duration, Instant};
 
-    use crate::disk::{Loss, Met, PowerDisk, Trouble, unusable};
+    use crate::disk::{DiskFault, FaultCounts, Loss, PowerDisk, unusable};
 
     #[test]
-    fn a_program_sees_an_ordinary_folder_that_loses_what_was_not_synced() {
-        if let Some(why) = unusable() {
-            Missing::Fuse.skip(why);
+    fn mounted_disk_loses_unsynced_writes_on_power_loss() {
+        if let Some(reason) = unusable() {
+            Missing::Fuse.skip(reason);
             return;
         }
-        let place = tempfile::tempdir().unwrap();
-        let folder = place.path().join("disk");
-        let mut disk = PowerDisk::new(&folder).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let mount_point = dir.path().join("disk");
+        let mut disk = PowerDisk::new(&mount_point).unwrap();
         let mut rng = ChaCha8Rng::seed_from_u64(1);
 
-        fs::create_dir(folder.join("raft")).unwrap();
-        let path = folder.join("raft/log");
+        fs::create_dir(mount_point.join("raft")).unwrap();
+        let path = mount_point.join("raft/log");
         let mut file = File::create(&path).unwrap();
         file.write_all(b"synced").unwrap();
         file.sync_data().unwrap();
-        File::open(folder.join("raft")).unwrap().sync_all().unwrap();
-        File::open(&folder).unwrap().sync_all().unwrap();
+        File::open(mount_point.join("raft")).unwrap().sync_all().unwrap();
+        File::open(&mount_point).unwrap().sync_all().unwrap();
         file.write_all_at(b" and not", 6).unwrap();
-        fs::write(folder.join("raft/other"), b"x").unwrap();
+        fs::write(mount_point.join("raft/other"), b"x").unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"synced and not");
         drop(file);
 
         disk.lose_power(Loss::Everything, &mut rng).unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"synced");
-        let names: Vec<_> = fs::read_dir(folder.join("raft"))
+        let names: Vec<_> = fs::read_dir(mount_point.join("raft"))
             .unwrap()
             .map(|entry| entry.unwrap().file_name())
             .collect();
@@ -360,48 +360,56 @@ mod tests {
         assert!(disk.syncs() >= 3);
 
         drop(disk);
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 0, "the disk is unmounted on drop");
+        assert_eq!(
+            fs::read_dir(&mount_point).unwrap().count(),
+            0,
+            "the disk is unmounted on drop"
+        );
     }
 
     #[test]
-    fn a_disk_in_trouble_fails_as_disks_do_counts_whom_it_failed_and_is_well_again_afterwards() {
-        if let Some(why) = unusable() {
-            Missing::Fuse.skip(why);
+    fn faults_are_injected_counted_and_cleared() {
+        if let Some(reason) = unusable() {
+            Missing::Fuse.skip(reason);
             return;
         }
-        let place = tempfile::tempdir().unwrap();
-        let folder = place.path().join("disk");
-        let disk = PowerDisk::new(&folder).unwrap();
-        let file = File::create(folder.join("log")).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let mount_point = dir.path().join("disk");
+        let disk = PowerDisk::new(&mount_point).unwrap();
+        let file = File::create(mount_point.join("log")).unwrap();
         file.write_all_at(&[1; 4096], 0).unwrap();
         file.sync_data().unwrap();
 
-        disk.trouble(Trouble::Full);
+        disk.set_fault(DiskFault::Full);
         file.write_all_at(&[2; 4096], 0).unwrap();
-        let full = |error: std::io::Error| error.raw_os_error() == Some(rustix::io::Errno::NOSPC.raw_os_error());
-        let more = file.write_all_at(&[2; 1], 4096).and_then(|()| file.sync_data());
-        assert!(full(more.unwrap_err()));
-        assert!(full(File::create(folder.join("other")).unwrap_err()));
+        let is_enospc = |error: std::io::Error| error.raw_os_error() == Some(rustix::io::Errno::NOSPC.raw_os_error());
+        let appended = file.write_all_at(&[2; 1], 4096).and_then(|()| file.sync_data());
+        assert!(is_enospc(appended.unwrap_err()));
+        assert!(is_enospc(File::create(mount_point.join("other")).unwrap_err()));
 
-        disk.trouble(Trouble::SyncFails);
+        disk.set_fault(DiskFault::SyncFails);
         file.write_all_at(&[3; 1], 0).unwrap();
         let failed = file.sync_data().unwrap_err();
         assert_eq!(failed.raw_os_error(), Some(rustix::io::Errno::IO.raw_os_error()));
 
-        let slow = Duration::from_millis(80);
-        disk.trouble(Trouble::SyncSlow(slow));
+        let delay = Duration::from_millis(80);
+        disk.set_fault(DiskFault::SyncSlow(delay));
         let began = Instant::now();
         file.sync_data().unwrap();
-        assert!(began.elapsed() >= slow);
+        assert!(began.elapsed() >= delay);
 
-        disk.trouble(Trouble::None);
+        disk.set_fault(DiskFault::None);
         file.write_all_at(&[4; 1], 4096).unwrap();
         file.sync_data().unwrap();
-        let Met {
+        let FaultCounts {
             no_room,
             failed_syncs,
             slow_syncs,
-        } = disk.met();
-        assert!(no_room >= 2 && failed_syncs >= 1 && slow_syncs >= 1, "{:?}", disk.met());
+        } = disk.fault_counts();
+        assert!(
+            no_room >= 2 && failed_syncs >= 1 && slow_syncs >= 1,
+            "{:?}",
+            disk.fault_counts()
+        );
     }
 }

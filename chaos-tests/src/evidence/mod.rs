@@ -17,11 +17,13 @@ use tonic::transport::Channel;
 use crate::cluster::deadline;
 use crate::history::{History, Request};
 use crate::port::Nodes;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
-pub use record::{Record, Replayed};
+#[doc(hidden)]
+pub use self::DecodedLog as Record;
+pub use record::{DecodedLog, Replayed};
 
-const AT_ONCE: usize = 32;
+const CONCURRENT_REQUESTS: usize = 32;
 
 /// The input to the invariant checkers.
 #[derive(Debug, Clone, Default)]
@@ -39,11 +41,11 @@ pub struct Evidence {
     /// When each log size was first observed on any node. Empty if the nodes were not sampled.
     pub applied: BTreeMap<u64, Duration>,
     /// Periods in which every node must have detected the loss of quorum. No barrier may open during them.
-    pub cut_off: Vec<CutOff>,
+    pub cut_off: Vec<QuorumOutage>,
     /// Recovery times after faults.
     pub recoveries: Vec<Recovery>,
     /// Samples of bounded metrics, such as queue lengths.
-    pub figures: Vec<Figure>,
+    pub figures: Vec<BoundedMetric>,
     /// How far a call may overrun its deadline because of machine or simulation overhead.
     pub slack: Duration,
 }
@@ -61,12 +63,15 @@ pub struct Head {
 
 /// A period without a quorum. Times are relative to the start of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CutOff {
+pub struct QuorumOutage {
     /// The start of the fault plus the time that nodes need to detect it.
     pub from: Duration,
     /// The end of the period.
     pub until: Duration,
 }
+
+#[doc(hidden)]
+pub use self::QuorumOutage as CutOff;
 
 /// The cluster's recovery after a group of faults. Times are relative to the start of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,7 +90,7 @@ pub struct Recovery {
 
 /// A sample of a metric with an upper bound, such as a queue length.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Figure {
+pub struct BoundedMetric {
     /// The sampled node.
     pub node: u64,
     /// The metric's name.
@@ -96,33 +101,36 @@ pub struct Figure {
     pub limit: u64,
 }
 
+#[doc(hidden)]
+pub use self::BoundedMetric as Figure;
+
 impl Evidence {
     /// Waits until the nodes agree on the log size and root, then collects their logs and readings. If they never
     /// agree, collects the diverging logs for the P6 check to report.
     ///
     /// # Errors
     /// Fails if a node does not respond within `timeout`.
-    pub async fn gather(history: History, nodes: &Nodes, within: Duration) -> anyhow::Result<Self> {
-        let end = tokio::time::Instant::now() + within;
+    pub async fn gather(history: History, nodes: &Nodes, timeout: Duration) -> anyhow::Result<Self> {
+        let give_up_at = tokio::time::Instant::now() + timeout;
         let mut evidence = Self {
             history,
             ..Self::default()
         };
         loop {
-            evidence.gather_logs(nodes, within).await?;
-            (evidence.readings, evidence.archived) = readings::gather(nodes, evidence.reference(), within).await?;
+            evidence.gather_logs(nodes, timeout).await?;
+            (evidence.readings, evidence.archived) = readings::gather(nodes, evidence.reference_log(), timeout).await?;
             // Retention may have deleted readings in the meantime, which adds log entries. If so, collect again.
-            let unchanged = heads(nodes, within).await? == evidence.heads;
-            if unchanged || tokio::time::Instant::now() > end {
+            let unchanged = fetch_heads(nodes, timeout).await? == evidence.heads;
+            if unchanged || tokio::time::Instant::now() > give_up_at {
                 return Ok(evidence);
             }
         }
     }
 
-    async fn gather_logs(&mut self, nodes: &Nodes, within: Duration) -> anyhow::Result<()> {
-        let end = tokio::time::Instant::now() + within;
+    async fn gather_logs(&mut self, nodes: &Nodes, timeout: Duration) -> anyhow::Result<()> {
+        let give_up_at = tokio::time::Instant::now() + timeout;
         let heads = loop {
-            let heads = heads(nodes, within).await;
+            let heads = fetch_heads(nodes, timeout).await;
             let agree = |heads: &[Head]| {
                 heads
                     .windows(2)
@@ -130,14 +138,14 @@ impl Evidence {
             };
             match heads {
                 Ok(heads) if agree(&heads) => break heads,
-                last if tokio::time::Instant::now() > end => break last?,
-                _ => tokio::time::sleep(within / 200).await,
+                last if tokio::time::Instant::now() > give_up_at => break last?,
+                _ => tokio::time::sleep(timeout / 200).await,
             }
         };
         let mut logs = BTreeMap::new();
         for head in &heads {
             let channel = nodes.channel(head.node).context("a node left while its log was read")?;
-            let log = leaves(&channel, head.size, within).await;
+            let log = fetch_leaves(&channel, head.size, timeout).await;
             logs.insert(
                 head.node,
                 log.with_context(|| format!("reading the log of node {}", head.node))?,
@@ -149,18 +157,19 @@ impl Evidence {
 
     /// Adds the device and actor counts from every node status response in the history to `figures`, with the given
     /// limits.
-    pub fn count_loads(&mut self, devices: u64, actors: u64) {
+    pub fn count_loads(&mut self, max_devices: u64, max_actors: u64) {
         for operation in &self.history.operations {
-            let (Request::GetNodeStatus(_), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
+            let (Request::GetNodeStatus(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told)
+            else {
                 continue;
             };
             let status = pb::GetNodeStatusResponse::decode(&**bytes).unwrap_or_default();
             let load = status.node.unwrap_or_default().load.unwrap_or_default();
             for (name, value, limit) in [
-                ("attached devices", u64::from(load.devices), devices),
-                ("actors", u64::from(load.actors), actors),
+                ("attached devices", u64::from(load.devices), max_devices),
+                ("actors", u64::from(load.actors), max_actors),
             ] {
-                self.figures.push(Figure {
+                self.figures.push(BoundedMetric {
                     node: operation.node,
                     name: name.to_owned(),
                     value,
@@ -171,44 +180,46 @@ impl Evidence {
     }
 
     /// Returns the log that the others are compared with: the longest, with ties going to the log that most nodes have.
-    pub(crate) fn reference(&self) -> &[Vec<u8>] {
-        let alike = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
-        let longest = self.logs.values().max_by_key(|log| (log.len(), alike(log)));
+    pub(crate) fn reference_log(&self) -> &[Vec<u8>] {
+        let replica_count = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
+        let longest = self.logs.values().max_by_key(|log| (log.len(), replica_count(log)));
         longest.map_or(&[], Vec::as_slice)
     }
 }
 
 /// Fetches every node's local log head.
-async fn heads(nodes: &Nodes, within: Duration) -> anyhow::Result<Vec<Head>> {
+async fn fetch_heads(nodes: &Nodes, timeout: Duration) -> anyhow::Result<Vec<Head>> {
     let mut heads = Vec::new();
     for id in nodes.ids() {
         let Some(channel) = nodes.channel(id) else { continue };
-        let answer = head(&channel, within)
+        let response = fetch_head(&channel, timeout)
             .await
             .with_context(|| format!("the head of node {id}"))?;
         heads.push(Head {
             node: id,
-            size: answer.size,
-            root: digest(&answer.root).with_context(|| format!("node {id} reported a malformed root"))?,
+            size: response.size,
+            root: parse_digest(&response.root).with_context(|| format!("node {id} reported a malformed root"))?,
         });
     }
     Ok(heads)
 }
 
-async fn head(node: &Channel, within: Duration) -> anyhow::Result<pb::GetHeadResponse> {
+async fn fetch_head(node: &Channel, timeout: Duration) -> anyhow::Result<pb::GetHeadResponse> {
     let mut log = LogServiceClient::new(node.clone());
     let request = pb::GetHeadRequest {
         consistency: pb::Consistency::Local.into(),
     };
-    let answer = log.get_head(deadline(request, within));
-    let answer = tokio::time::timeout(within, answer).await.context("request timed out")?;
-    Ok(answer?.into_inner())
+    let response = log.get_head(deadline(request, timeout));
+    let response = tokio::time::timeout(timeout, response)
+        .await
+        .context("request timed out")?;
+    Ok(response?.into_inner())
 }
 
 /// Fetches a node's first `size` leaves.
-async fn leaves(node: &Channel, size: u64, within: Duration) -> anyhow::Result<Vec<Vec<u8>>> {
-    let entries = futures::stream::iter(0..size).map(|entry| leaf(node.clone(), entry, within));
-    let mut entries = std::pin::pin!(entries.buffered(AT_ONCE));
+async fn fetch_leaves(node: &Channel, size: u64, timeout: Duration) -> anyhow::Result<Vec<Vec<u8>>> {
+    let entries = futures::stream::iter(0..size).map(|entry| fetch_leaf(node.clone(), entry, timeout));
+    let mut entries = std::pin::pin!(entries.buffered(CONCURRENT_REQUESTS));
     let mut leaves = Vec::new();
     while let Some(leaf) = entries.next().await {
         leaves.push(leaf?);
@@ -217,23 +228,23 @@ async fn leaves(node: &Channel, size: u64, within: Duration) -> anyhow::Result<V
 }
 
 /// Fetches one leaf. Retries, because the node may first have to download a missing bundle.
-async fn leaf(node: Channel, entry: u64, within: Duration) -> anyhow::Result<Vec<u8>> {
+async fn fetch_leaf(node: Channel, entry: u64, timeout: Duration) -> anyhow::Result<Vec<u8>> {
     let mut log = LogServiceClient::new(node);
-    let end = tokio::time::Instant::now() + within;
+    let give_up_at = tokio::time::Instant::now() + timeout;
     loop {
-        let answer = log.get_entry(deadline(pb::GetEntryRequest { entry }, within));
-        match tokio::time::timeout(within, answer).await {
-            Ok(Ok(answer)) => return Ok(answer.into_inner().leaf.to_vec()),
-            Ok(Err(status)) if tokio::time::Instant::now() > end => {
+        let response = log.get_entry(deadline(pb::GetEntryRequest { entry }, timeout));
+        match tokio::time::timeout(timeout, response).await {
+            Ok(Ok(response)) => return Ok(response.into_inner().leaf.to_vec()),
+            Ok(Err(status)) if tokio::time::Instant::now() > give_up_at => {
                 return Err(anyhow::Error::new(status).context(format!("entry {entry}")));
             }
-            Ok(Err(_)) => tokio::time::sleep(within / 200).await,
-            Err(_) => anyhow::bail!("reading entry {entry} timed out after {within:?}"),
+            Ok(Err(_)) => tokio::time::sleep(timeout / 200).await,
+            Err(_) => anyhow::bail!("reading entry {entry} timed out after {timeout:?}"),
         }
     }
 }
 
 /// Parses a digest from a protobuf bytes field.
-pub(crate) fn digest(bytes: &[u8]) -> Option<Digest> {
+pub(crate) fn parse_digest(bytes: &[u8]) -> Option<Digest> {
     bytes.try_into().ok().map(Digest)
 }

@@ -17,7 +17,7 @@ use super::Evidence;
 
 /// The decoded decision log.
 #[derive(Debug, Clone, Default)]
-pub struct Record {
+pub struct DecodedLog {
     /// The exact bytes, by entry.
     pub bytes: Vec<Vec<u8>>,
     /// The decoded leaves with their entry numbers, in ascending order.
@@ -30,12 +30,15 @@ pub struct Record {
     pub breaches: Vec<Breach>,
 }
 
-impl Record {
+#[doc(hidden)]
+pub use self::DecodedLog as Record;
+
+impl DecodedLog {
     /// Decodes the reference log: the longest, with ties going to the log that most nodes have. The P6 check verifies
     /// that the other logs are prefixes of it.
     pub fn of(evidence: &Evidence) -> Self {
         let mut record = Self {
-            bytes: evidence.reference().to_vec(),
+            bytes: evidence.reference_log().to_vec(),
             ..Self::default()
         };
         let mut audit = Audit::default();
@@ -58,8 +61,8 @@ impl Record {
 
     /// Returns the leaf at `entry`, if it exists and could be decoded.
     pub fn leaf(&self, entry: u64) -> Option<&Leaf> {
-        let at = self.leaves.binary_search_by_key(&entry, |(entry, _)| *entry).ok()?;
-        self.leaves.get(at).map(|(_, leaf)| leaf)
+        let index = self.leaves.binary_search_by_key(&entry, |(entry, _)| *entry).ok()?;
+        self.leaves.get(index).map(|(_, leaf)| leaf)
     }
 
     /// Returns the inspection and leaf at `entry` if it is a conclusion, which a barrier order may cite.
@@ -74,7 +77,7 @@ impl Record {
 
 /// A conclusion and all its inputs, reconstructed from the log alone.
 #[derive(Debug, Clone)]
-pub struct Judged {
+pub struct ConclusionInputs {
     /// The conclusion's log entry.
     pub entry: u64,
     /// The state of the inspection just before the conclusion.
@@ -92,6 +95,9 @@ pub struct Judged {
     pub adrift: Vec<ChartKey>,
 }
 
+#[doc(hidden)]
+pub use self::ConclusionInputs as Judged;
+
 /// The result of rebuilding the ledger from the leaves alone, as an auditor would.
 #[derive(Debug, Default)]
 pub struct Replayed {
@@ -100,7 +106,7 @@ pub struct Replayed {
     /// The root for each log size, starting with the empty log.
     pub roots: Vec<Digest>,
     /// The conclusions of existing inspections.
-    pub judged: Vec<Judged>,
+    pub judged: Vec<ConclusionInputs>,
     /// The entry and inspection number of each conclusion whose inspection does not exist.
     pub unfounded: Vec<(u64, InspectionNo)>,
     /// Drift alarms and rollbacks that do not follow from the preceding entry, as entry and description.
@@ -116,14 +122,14 @@ pub struct Replayed {
 
 impl Replayed {
     /// Replays the log. Undecodable entries are skipped, which makes all later results unreliable.
-    pub fn of(record: &Record) -> Self {
+    pub fn of(record: &DecodedLog) -> Self {
         let mut replayed = Self::default();
         replayed.roots.push(replayed.ledger.log().root());
-        let mut due = VecDeque::new();
+        let mut expected_alarms = VecDeque::new();
         let mut not_departed = BTreeMap::new();
         let (mut checked, mut sender) = (CommandNo(0), &Actor::Cluster);
         for (entry, leaf) in &record.leaves {
-            match (&leaf.event, due.pop_front()) {
+            match (&leaf.event, expected_alarms.pop_front()) {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
                 (Event::DriftAlarmed { .. }, Some(_)) => replayed
                     .false_alarms
@@ -132,26 +138,28 @@ impl Replayed {
                     replayed.false_alarms.push((*entry, "is an alarm that no chart raises"))
                 }
                 (_, Some(_)) => {
-                    due.clear();
-                    replayed.false_alarms.push((*entry, "appears where a drift alarm was expected"));
+                    expected_alarms.clear();
+                    replayed
+                        .false_alarms
+                        .push((*entry, "appears where a drift alarm was expected"));
                 }
                 (_, None) => {}
             }
-            let ends = matches!(
+            let ends_rollout = matches!(
                 leaf.event,
                 Event::CanaryRolledBack { .. } | Event::RolloutStopped { .. }
             );
-            let rollback = (ends && leaf.actor == Actor::Cluster).then_some(&leaf.event);
+            let rollback = (ends_rollout && leaf.actor == Actor::Cluster).then_some(&leaf.event);
             if !matches!(leaf.event, Event::DriftAlarmed { .. }) && replayed.ledger.rollback_due().as_ref() != rollback
             {
-                let why = "disagrees with the hold rate of the canary about its rollback";
-                replayed.false_alarms.push((*entry, why));
+                let reason = "disagrees with the hold rate of the canary about its rollback";
+                replayed.false_alarms.push((*entry, reason));
             }
             if let Event::Concluded { inspection, policy, .. } | Event::Observed { inspection, policy, .. } =
                 &leaf.event
             {
                 match replayed.ledger.inspection(*inspection) {
-                    Some(case) => replayed.judged.push(Judged {
+                    Some(case) => replayed.judged.push(ConclusionInputs {
                         entry: *entry,
                         case: Arc::new(case.as_judged_by(*policy).into_owned()),
                         nuclear: overruled_tier(&replayed.ledger, case, leaf, policy),
@@ -160,14 +168,14 @@ impl Replayed {
                             .deciding_policy(case)
                             .map(|(digest, _)| digest),
                         rule: replayed.ledger.fusion_rule(),
-                        adrift: replayed.ledger.charts().adrift(),
+                        adrift: replayed.ledger.charts().drifting(),
                     }),
                     None => replayed.unfounded.push((*entry, *inspection)),
                 }
             }
             if let Event::Selected { inspection, .. } = &leaf.event
                 && leaf.actor == Actor::Cluster
-                && selected_again(&replayed.ledger, leaf).as_ref() != Some(&leaf.event)
+                && recompute_selection(&replayed.ledger, leaf).as_ref() != Some(&leaf.event)
             {
                 replayed.underived.push((*entry, *inspection));
             }
@@ -179,21 +187,21 @@ impl Replayed {
                 _ => None,
             });
             let number = leaf.number.0;
-            let about = leaf.event.subjects().inspections;
-            due.extend(replayed.ledger.replay(leaf.clone()));
+            let affected = leaf.event.subjects().inspections;
+            expected_alarms.extend(replayed.ledger.replay(leaf.clone()));
             replayed.roots.push(replayed.ledger.log().root());
-            for no in about {
-                let closed = not_departed.get(&no).copied().unwrap_or("departed");
-                let open = replayed.ledger.inspection(no);
+            for inspection_no in affected {
+                let closed = not_departed.get(&inspection_no).copied().unwrap_or("departed");
+                let open = replayed.ledger.inspection(inspection_no);
                 let stage = open.map_or(closed, |case| case.stage.as_str());
-                replayed.stages.insert((no.0, number), stage);
+                replayed.stages.insert((inspection_no.0, number), stage);
             }
             if leaf.actor != Actor::Cluster {
                 sender = &leaf.actor;
             }
             // All entries of a command share a timestamp, and its follow-up entries are attributed to the cluster.
-            let continues = |next: &Leaf| next.at == leaf.at && [sender, &Actor::Cluster].contains(&&next.actor);
-            if !record.leaf(entry + 1).is_some_and(continues) {
+            let is_same_command = |next: &Leaf| next.at == leaf.at && [sender, &Actor::Cluster].contains(&&next.actor);
+            if !record.leaf(entry + 1).is_some_and(is_same_command) {
                 replayed.check_releases(std::mem::replace(&mut checked, leaf.number), *entry);
             }
         }
@@ -229,7 +237,7 @@ fn overruled_tier(before: &Ledger, case: &Inspection, leaf: &Leaf, decided_by: &
 }
 
 /// Recomputes a leaf's selection from its logged inputs and the preceding ledger state.
-fn selected_again(before: &Ledger, leaf: &Leaf) -> Option<Event> {
+fn recompute_selection(before: &Ledger, leaf: &Leaf) -> Option<Event> {
     let Event::Selected {
         inspection, selection, ..
     } = &leaf.event

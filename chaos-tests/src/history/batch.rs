@@ -11,21 +11,21 @@ use tonic::{Code, Status};
 
 use super::request::{GRACE, Request};
 use crate::cluster::deadline;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Sends the writes as one batch and returns their outcomes in order. The outcomes are unknown if a request cannot be
 /// batched or no response arrives in time.
-pub async fn submit(channel: Channel, requests: &[Arc<Request>], limit: Duration) -> Vec<Told> {
-    let answers = tokio::time::timeout(limit + GRACE, one_batch(channel, requests, limit)).await;
-    let mut results = answers.ok().flatten().unwrap_or_default().into_iter();
-    let told = |request: &Arc<Request>| match results.next() {
-        Some(result) => result_of(request, result),
-        None => Told::Unknown,
+pub async fn submit(channel: Channel, requests: &[Arc<Request>], timeout: Duration) -> Vec<CallOutcome> {
+    let response = tokio::time::timeout(timeout + GRACE, send_batch(channel, requests, timeout)).await;
+    let mut results = response.ok().flatten().unwrap_or_default().into_iter();
+    let next_outcome = |request: &Arc<Request>| match results.next() {
+        Some(result) => outcome_of(request, result),
+        None => CallOutcome::Unknown,
     };
-    requests.iter().map(told).collect()
+    requests.iter().map(next_outcome).collect()
 }
 
-async fn one_batch(channel: Channel, requests: &[Arc<Request>], limit: Duration) -> Option<Vec<pb::SubmitResult>> {
+async fn send_batch(channel: Channel, requests: &[Arc<Request>], timeout: Duration) -> Option<Vec<pb::SubmitResult>> {
     use pb::submission::Command;
     let submissions: Option<Vec<pb::Submission>> = requests
         .iter()
@@ -44,24 +44,24 @@ async fn one_batch(channel: Channel, requests: &[Arc<Request>], limit: Duration)
         submissions: submissions?,
     };
     let mut client = InspectionServiceClient::new(channel);
-    let stream = client.submit(deadline(tokio_stream::once(batch), limit)).await.ok()?;
-    let answer = stream.into_inner().message().await.ok()??;
-    Some(answer.results)
+    let stream = client.submit(deadline(tokio_stream::once(batch), timeout)).await.ok()?;
+    let response = stream.into_inner().message().await.ok()??;
+    Some(response.results)
 }
 
-fn result_of(request: &Request, result: pb::SubmitResult) -> Told {
+fn outcome_of(request: &Request, result: pb::SubmitResult) -> CallOutcome {
     use pb::submit_result::Result as Outcome;
     match result.result {
-        Some(Outcome::Announced(answer)) => Told::Applied(answer.encode_to_vec()),
-        Some(Outcome::Adjudicated(answer)) => Told::Applied(answer.encode_to_vec()),
-        Some(Outcome::Departed(answer)) => Told::Applied(answer.encode_to_vec()),
-        Some(Outcome::Amended(answer)) => Told::Applied(answer.encode_to_vec()),
-        Some(Outcome::Withdrawn(answer)) => Told::Applied(answer.encode_to_vec()),
-        Some(Outcome::Exit(answer)) => Told::Applied(answer.encode_to_vec()),
+        Some(Outcome::Announced(response)) => CallOutcome::Applied(response.encode_to_vec()),
+        Some(Outcome::Adjudicated(response)) => CallOutcome::Applied(response.encode_to_vec()),
+        Some(Outcome::Departed(response)) => CallOutcome::Applied(response.encode_to_vec()),
+        Some(Outcome::Amended(response)) => CallOutcome::Applied(response.encode_to_vec()),
+        Some(Outcome::Withdrawn(response)) => CallOutcome::Applied(response.encode_to_vec()),
+        Some(Outcome::Exit(response)) => CallOutcome::Applied(response.encode_to_vec()),
         Some(Outcome::Failure(failure)) => {
             let code = Code::from_i32(failure.code);
-            request.failed(&Status::with_details(code, failure.message, failure.details))
+            request.outcome_of_error(&Status::with_details(code, failure.message, failure.details))
         }
-        None => Told::Unknown,
+        None => CallOutcome::Unknown,
     }
 }

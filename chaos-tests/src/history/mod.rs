@@ -17,7 +17,7 @@ pub use batch::submit;
 pub use recorder::Recorder;
 pub use request::{GRACE, Request};
 
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// A point in a history.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ pub struct Operation {
     /// The request's timeout.
     pub limit: Duration,
     /// The outcome. For a read, `Unknown` just means that it failed.
-    pub told: Told,
+    pub told: CallOutcome,
 }
 
 /// A barrier order received by a lane's controller.
@@ -75,7 +75,7 @@ pub struct BarrierOrder {
 
 /// Deliberate misbehaviour by a simulated sensor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Misdeed {
+pub enum SensorFault {
     /// Resends a reading from an earlier pass.
     Replay,
     /// Sends a reading with an invalid signature.
@@ -96,7 +96,10 @@ pub enum Misdeed {
     Flood,
 }
 
-impl Misdeed {
+#[doc(hidden)]
+pub use self::SensorFault as Misdeed;
+
+impl SensorFault {
     /// Returns whether this fault can invalidate all of a sensor's readings in a pass.
     pub fn can_spoil_all(self) -> bool {
         matches!(self, Self::Replay | Self::Forge | Self::WrongClock | Self::OldBoot)
@@ -133,7 +136,7 @@ impl Misdeed {
 
 /// One occurrence of a sensor fault during a pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wrong {
+pub struct SensorFaultEvent {
     /// When the fault occurred.
     pub at: Moment,
     /// The faulty sensor.
@@ -143,7 +146,7 @@ pub struct Wrong {
     /// The affected pass.
     pub pass: PassNo,
     /// The kind of fault.
-    pub misdeed: Misdeed,
+    pub misdeed: SensorFault,
     /// The device's boot id.
     pub boot: u64,
     /// The sequence number of the forged reading, or the first number skipped.
@@ -152,9 +155,12 @@ pub struct Wrong {
     pub all: bool,
 }
 
+#[doc(hidden)]
+pub use self::SensorFaultEvent as Wrong;
+
 /// A gap in an event stream that the API guarantees to be contiguous.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Hole {
+pub struct EventGap {
     /// The watching client.
     pub client: Arc<str>,
     /// The node that served the stream.
@@ -165,6 +171,9 @@ pub struct Hole {
     pub came: u64,
 }
 
+#[doc(hidden)]
+pub use self::EventGap as Hole;
+
 /// Everything that the clients of a port saw.
 #[derive(Debug, Clone, Default)]
 pub struct History {
@@ -173,9 +182,9 @@ pub struct History {
     /// All barrier orders, in order of arrival.
     pub orders: Vec<BarrierOrder>,
     /// Injected sensor faults.
-    pub wrongs: Vec<Wrong>,
+    pub wrongs: Vec<SensorFaultEvent>,
     /// Events that watchers missed.
-    pub holes: Vec<Hole>,
+    pub holes: Vec<EventGap>,
 }
 
 impl History {
@@ -184,10 +193,12 @@ impl History {
     pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
         self.operations
             .iter()
-            .filter(|one| {
-                one.invoked.at >= moment && one.request.context().is_some() && matches!(one.told, Told::Applied(_))
+            .filter(|operation| {
+                operation.invoked.at >= moment
+                    && operation.request.context().is_some()
+                    && matches!(operation.told, CallOutcome::Applied(_))
             })
-            .filter_map(|one| one.returned.map(|returned| returned.at))
+            .filter_map(|operation| operation.returned.map(|returned| returned.at))
             .min()
     }
 }

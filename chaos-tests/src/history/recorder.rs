@@ -5,21 +5,21 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{BarrierOrder, History, Hole, Moment, Operation, Request, Wrong};
-use crate::write::Told;
+use super::{BarrierOrder, EventGap, History, Moment, Operation, Request, SensorFaultEvent};
+use crate::write::CallOutcome;
 
 /// Records the clients' operations. Clones write to the same history.
 #[derive(Clone)]
 pub struct Recorder(Arc<Inner>);
 
 struct Inner {
-    began: Instant,
-    book: Mutex<Book>,
+    started_at: Instant,
+    state: Mutex<State>,
 }
 
 #[derive(Default)]
-struct Book {
-    next: u64,
+struct State {
+    counter: u64,
     history: History,
 }
 
@@ -33,85 +33,105 @@ impl Recorder {
     /// Starts an empty history.
     pub fn new() -> Self {
         Self(Arc::new(Inner {
-            began: Instant::now(),
-            book: Mutex::default(),
+            started_at: Instant::now(),
+            state: Mutex::default(),
         }))
     }
 
     /// Returns the time since recording began.
     pub fn elapsed(&self) -> Duration {
-        self.0.began.elapsed()
+        self.0.started_at.elapsed()
     }
 
     /// Records a request that is about to be sent. Returns the index with which to record its outcome.
-    pub fn invoke(&self, client: &Arc<str>, node: u64, request: &Arc<Request>, limit: Duration) -> usize {
-        let mut book = self.book();
-        let invoked = self.moment(&mut book);
-        book.history.operations.push(Operation {
+    pub fn invoke(&self, client: &Arc<str>, node: u64, request: &Arc<Request>, timeout: Duration) -> usize {
+        let mut state = self.lock_state();
+        let invoked = self.next_moment(&mut state);
+        state.history.operations.push(Operation {
             client: client.clone(),
             node,
             request: request.clone(),
             invoked,
             returned: None,
-            limit,
-            told: Told::Unknown,
+            limit: timeout,
+            told: CallOutcome::Unknown,
         });
-        book.history.operations.len() - 1
+        state.history.operations.len() - 1
     }
 
     /// Records the outcome of the operation at `index`. The outcome may be unknown.
-    pub fn answer(&self, place: usize, told: Told) {
-        let mut book = self.book();
-        let returned = self.moment(&mut book);
-        if let Some(operation) = book.history.operations.get_mut(place) {
+    pub fn complete(&self, index: usize, outcome: CallOutcome) {
+        let mut state = self.lock_state();
+        let returned = self.next_moment(&mut state);
+        if let Some(operation) = state.history.operations.get_mut(index) {
             operation.returned = Some(returned);
-            operation.told = told;
+            operation.told = outcome;
         }
+    }
+
+    #[doc(hidden)]
+    pub fn answer(&self, index: usize, outcome: CallOutcome) {
+        self.complete(index, outcome)
     }
 
     /// Timestamps and records a barrier order.
     pub fn order(&self, mut order: BarrierOrder) {
-        let mut book = self.book();
-        order.given = self.moment(&mut book);
-        book.history.orders.push(order);
+        let mut state = self.lock_state();
+        order.given = self.next_moment(&mut state);
+        state.history.orders.push(order);
     }
 
     /// Timestamps and records an injected sensor fault.
-    pub fn wrong(&self, mut wrong: Wrong) {
-        let mut book = self.book();
-        wrong.at = self.moment(&mut book);
-        book.history.wrongs.push(wrong);
+    pub fn record_sensor_fault(&self, mut wrong: SensorFaultEvent) {
+        let mut state = self.lock_state();
+        wrong.at = self.next_moment(&mut state);
+        state.history.wrongs.push(wrong);
+    }
+
+    #[doc(hidden)]
+    pub fn wrong(&self, wrong: SensorFaultEvent) {
+        self.record_sensor_fault(wrong)
     }
 
     /// Records a gap in a watcher's event stream.
-    pub fn hole(&self, hole: Hole) {
-        self.book().history.holes.push(hole);
+    pub fn record_gap(&self, hole: EventGap) {
+        self.lock_state().history.holes.push(hole);
+    }
+
+    #[doc(hidden)]
+    pub fn hole(&self, hole: EventGap) {
+        self.record_gap(hole)
     }
 
     /// Returns a copy of the history so far.
     pub fn history(&self) -> History {
-        self.book().history.clone()
+        self.lock_state().history.clone()
     }
 
     /// Calls the closure with the history so far, without copying it.
+    pub fn with_history<T>(&self, look: impl FnOnce(&History) -> T) -> T {
+        look(&self.lock_state().history)
+    }
+
+    #[doc(hidden)]
     pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
-        look(&self.book().history)
+        self.with_history(look)
     }
 
     /// Takes the history, leaving it empty.
     pub fn take(&self) -> History {
-        std::mem::take(&mut self.book().history)
+        std::mem::take(&mut self.lock_state().history)
     }
 
-    fn moment(&self, book: &mut Book) -> Moment {
-        book.next += 1;
+    fn next_moment(&self, state: &mut State) -> Moment {
+        state.counter += 1;
         Moment {
-            order: book.next,
+            order: state.counter,
             at: self.elapsed(),
         }
     }
 
-    fn book(&self) -> MutexGuard<'_, Book> {
-        self.0.book.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_state(&self) -> MutexGuard<'_, State> {
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -16,17 +16,17 @@ use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use portcullis_proto::v1::visit_service_client::VisitServiceClient;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 use tonic_types::StatusExt as _;
 
 use crate::cluster::deadline;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Large enough for a full page of inspections.
-const ANSWER_MAX: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 /// How long a client waits past its deadline, because the node's response is more informative than a local timeout.
 pub const GRACE: Duration = Duration::from_millis(250);
 
@@ -50,12 +50,12 @@ macro_rules! requests {
             }
 
             /// Sends the request once, and waits at most `limit` plus `GRACE`.
-            pub async fn send(&self, channel: Channel, limit: Duration) -> Told {
+            pub async fn send(&self, channel: Channel, limit: Duration) -> CallOutcome {
                 match self {
                     $(Self::$variant(message) => {
-                        let mut client = $client::new(channel).max_decoding_message_size(ANSWER_MAX);
+                        let mut client = $client::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES);
                         let answer = client.$call(deadline(message.clone(), limit));
-                        self.told(tokio::time::timeout(limit + GRACE, answer).await)
+                        self.outcome_of(tokio::time::timeout(limit + GRACE, answer).await)
                     })*
                 }
             }
@@ -163,80 +163,80 @@ impl Request {
 
     /// Extracts the command and entry numbers from the response to this write. Returns `None` for reads and undecodable
     /// responses.
-    pub fn applied(&self, answer: &[u8]) -> Option<pb::Applied> {
+    pub fn applied(&self, response: &[u8]) -> Option<pb::Applied> {
         match self {
-            Self::Announce(_) => pb::AnnounceResponse::decode(answer).ok()?.applied,
-            Self::Adjudicate(_) => pb::AdjudicateResponse::decode(answer).ok()?.applied,
-            Self::ReportDeparture(_) => pb::ReportDepartureResponse::decode(answer).ok()?.applied,
-            Self::Amend(_) => pb::AmendAnnouncementResponse::decode(answer).ok()?.applied,
-            Self::Withdraw(_) => pb::WithdrawAnnouncementResponse::decode(answer).ok()?.applied,
-            Self::RecordExit(_) => pb::RecordExitResponse::decode(answer).ok()?.applied,
-            Self::RecordArrival(_) => pb::RecordArrivalResponse::decode(answer).ok()?.applied,
-            Self::PermitMove(_) => pb::PermitMoveResponse::decode(answer).ok()?.applied,
-            Self::CloseVisit(_) => pb::CloseVisitResponse::decode(answer).ok()?.applied,
-            Self::ImportList(_) => pb::ImportWatchlistResponse::decode(answer).ok()?.applied,
-            Self::AddRule(_) => pb::AddRuleResponse::decode(answer).ok()?.applied,
-            Self::RetireRule(_) => pb::RetireRuleResponse::decode(answer).ok()?.applied,
-            Self::PlaceHold(_) => pb::PlaceHoldResponse::decode(answer).ok()?.applied,
-            Self::LiftHold(_) => pb::LiftHoldResponse::decode(answer).ok()?.applied,
-            Self::Waive(_) => pb::WaiveSelectionResponse::decode(answer).ok()?.applied,
-            Self::Refer(_) => pb::ReferInspectionResponse::decode(answer).ok()?.applied,
-            Self::ReportNqr(_) => pb::ReportNqrResponse::decode(answer).ok()?.applied,
-            Self::Examine(_) => pb::RecordExaminationResponse::decode(answer).ok()?.applied,
-            Self::ReverseSeizure(_) => pb::ReverseSeizureResponse::decode(answer).ok()?.applied,
-            Self::StartDuty(_) => pb::StartDutyResponse::decode(answer).ok()?.applied,
-            Self::EndDuty(_) => pb::EndDutyResponse::decode(answer).ok()?.applied,
-            Self::ReadImage(_) => pb::SubmitImageVerdictResponse::decode(answer).ok()?.applied,
-            Self::Arbitrate(_) => pb::ArbitrateImageResponse::decode(answer).ok()?.applied,
-            Self::DefineLane(_) => pb::DefineLaneResponse::decode(answer).ok()?.applied,
-            Self::OpenLane(_) => pb::OpenLaneResponse::decode(answer).ok()?.applied,
-            Self::CloseLane(_) => pb::CloseLaneResponse::decode(answer).ok()?.applied,
-            Self::SetRetention(_) => pb::SetRetentionResponse::decode(answer).ok()?.applied,
-            Self::DrainNode(_) => pb::DrainNodeResponse::decode(answer).ok()?.applied,
-            Self::UndrainNode(_) => pb::UndrainNodeResponse::decode(answer).ok()?.applied,
-            Self::ActivatePolicy(_) => pb::ActivatePolicyResponse::decode(answer).ok()?.applied,
-            Self::ProposePolicy(_) => pb::ProposePolicyResponse::decode(answer).ok()?.applied,
-            Self::StartRollout(_) => pb::StartRolloutResponse::decode(answer).ok()?.applied,
-            Self::StopRollout(_) => pb::StopRolloutResponse::decode(answer).ok()?.applied,
+            Self::Announce(_) => pb::AnnounceResponse::decode(response).ok()?.applied,
+            Self::Adjudicate(_) => pb::AdjudicateResponse::decode(response).ok()?.applied,
+            Self::ReportDeparture(_) => pb::ReportDepartureResponse::decode(response).ok()?.applied,
+            Self::Amend(_) => pb::AmendAnnouncementResponse::decode(response).ok()?.applied,
+            Self::Withdraw(_) => pb::WithdrawAnnouncementResponse::decode(response).ok()?.applied,
+            Self::RecordExit(_) => pb::RecordExitResponse::decode(response).ok()?.applied,
+            Self::RecordArrival(_) => pb::RecordArrivalResponse::decode(response).ok()?.applied,
+            Self::PermitMove(_) => pb::PermitMoveResponse::decode(response).ok()?.applied,
+            Self::CloseVisit(_) => pb::CloseVisitResponse::decode(response).ok()?.applied,
+            Self::ImportList(_) => pb::ImportWatchlistResponse::decode(response).ok()?.applied,
+            Self::AddRule(_) => pb::AddRuleResponse::decode(response).ok()?.applied,
+            Self::RetireRule(_) => pb::RetireRuleResponse::decode(response).ok()?.applied,
+            Self::PlaceHold(_) => pb::PlaceHoldResponse::decode(response).ok()?.applied,
+            Self::LiftHold(_) => pb::LiftHoldResponse::decode(response).ok()?.applied,
+            Self::Waive(_) => pb::WaiveSelectionResponse::decode(response).ok()?.applied,
+            Self::Refer(_) => pb::ReferInspectionResponse::decode(response).ok()?.applied,
+            Self::ReportNqr(_) => pb::ReportNqrResponse::decode(response).ok()?.applied,
+            Self::Examine(_) => pb::RecordExaminationResponse::decode(response).ok()?.applied,
+            Self::ReverseSeizure(_) => pb::ReverseSeizureResponse::decode(response).ok()?.applied,
+            Self::StartDuty(_) => pb::StartDutyResponse::decode(response).ok()?.applied,
+            Self::EndDuty(_) => pb::EndDutyResponse::decode(response).ok()?.applied,
+            Self::ReadImage(_) => pb::SubmitImageVerdictResponse::decode(response).ok()?.applied,
+            Self::Arbitrate(_) => pb::ArbitrateImageResponse::decode(response).ok()?.applied,
+            Self::DefineLane(_) => pb::DefineLaneResponse::decode(response).ok()?.applied,
+            Self::OpenLane(_) => pb::OpenLaneResponse::decode(response).ok()?.applied,
+            Self::CloseLane(_) => pb::CloseLaneResponse::decode(response).ok()?.applied,
+            Self::SetRetention(_) => pb::SetRetentionResponse::decode(response).ok()?.applied,
+            Self::DrainNode(_) => pb::DrainNodeResponse::decode(response).ok()?.applied,
+            Self::UndrainNode(_) => pb::UndrainNodeResponse::decode(response).ok()?.applied,
+            Self::ActivatePolicy(_) => pb::ActivatePolicyResponse::decode(response).ok()?.applied,
+            Self::ProposePolicy(_) => pb::ProposePolicyResponse::decode(response).ok()?.applied,
+            Self::StartRollout(_) => pb::StartRolloutResponse::decode(response).ok()?.applied,
+            Self::StopRollout(_) => pb::StopRolloutResponse::decode(response).ok()?.applied,
             _ => None,
         }
     }
 
     /// Extracts the log position at which this read was served. Returns `None` for writes, and for reads that do not
     /// report a position.
-    pub fn read_point(&self, answer: &[u8]) -> Option<pb::ReadPoint> {
+    pub fn read_point(&self, response: &[u8]) -> Option<pb::ReadPoint> {
         match self {
-            Self::GetInspection(_) => pb::GetInspectionResponse::decode(answer).ok()?.read_point,
-            Self::ListInspections(_) => pb::ListInspectionsResponse::decode(answer).ok()?.read_point,
-            Self::ListLanes(_) => pb::ListLanesResponse::decode(answer).ok()?.read_point,
-            Self::GetHead(_) => pb::GetHeadResponse::decode(answer).ok()?.read_point,
-            Self::GetStatus(_) => pb::GetStatusResponse::decode(answer).ok()?.read_point,
-            Self::GetPolicy(_) => pb::GetPolicyResponse::decode(answer).ok()?.read_point,
+            Self::GetInspection(_) => pb::GetInspectionResponse::decode(response).ok()?.read_point,
+            Self::ListInspections(_) => pb::ListInspectionsResponse::decode(response).ok()?.read_point,
+            Self::ListLanes(_) => pb::ListLanesResponse::decode(response).ok()?.read_point,
+            Self::GetHead(_) => pb::GetHeadResponse::decode(response).ok()?.read_point,
+            Self::GetStatus(_) => pb::GetStatusResponse::decode(response).ok()?.read_point,
+            Self::GetPolicy(_) => pb::GetPolicyResponse::decode(response).ok()?.read_point,
             _ => None,
         }
     }
 
     /// Classifies an error status as a refusal or an unknown outcome.
-    pub(super) fn failed(&self, status: &Status) -> Told {
-        match WriteAnswer::from_status(status) {
-            WriteAnswer::Refused { reason, .. } => Told::Refused(reason),
+    pub(super) fn outcome_of_error(&self, status: &Status) -> CallOutcome {
+        match WriteFailure::from_status(status) {
+            WriteFailure::Refused { reason, .. } => CallOutcome::Refused(reason),
             // A failed read also has its reason in `ErrorInfo`, but without a write outcome.
-            WriteAnswer::Unknown { .. } if !self.writes() => status
+            WriteFailure::Unknown { .. } if !self.writes() => status
                 .get_error_details()
                 .error_info()
-                .map_or(Told::Unknown, |info| Told::Refused(info.reason.clone())),
-            WriteAnswer::Unknown { .. } => Told::Unknown,
+                .map_or(CallOutcome::Unknown, |info| CallOutcome::Refused(info.reason.clone())),
+            WriteFailure::Unknown { .. } => CallOutcome::Unknown,
         }
     }
 
-    fn told<T: prost::Message>(
+    fn outcome_of<T: prost::Message>(
         &self,
-        answer: Result<Result<Response<T>, Status>, tokio::time::error::Elapsed>,
-    ) -> Told {
-        match answer {
-            Ok(Ok(response)) => Told::Applied(response.into_inner().encode_to_vec()),
-            Ok(Err(status)) => self.failed(&status),
-            Err(_) => Told::Unknown,
+        result: Result<Result<Response<T>, Status>, tokio::time::error::Elapsed>,
+    ) -> CallOutcome {
+        match result {
+            Ok(Ok(response)) => CallOutcome::Applied(response.into_inner().encode_to_vec()),
+            Ok(Err(status)) => self.outcome_of_error(&status),
+            Err(_) => CallOutcome::Unknown,
         }
     }
 }

@@ -14,18 +14,18 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_declaration;
 use prost::Message as _;
 
-use super::{Evidence, Record, Violations};
+use super::{DecodedLog, Evidence, Violations};
 use crate::history::{Operation, Request};
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// The placeholder that a node logs for a reason that it cannot redact.
 const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
-    let mut found = Violations::of("P1");
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+    let mut violations = Violations::new("P1");
     let mut requests: BTreeMap<(String, String), Vec<&Operation>> = BTreeMap::new();
     let mut sources = BTreeSet::new();
-    let known = known_at_call(evidence);
+    let seen_commands = seen_command_at_invocation(evidence);
     for operation in &evidence.history.operations {
         let Some(context) = operation.request.context() else {
             continue;
@@ -33,8 +33,8 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
         sources.insert(context.source.clone());
         let id = (context.source.clone(), context.request_id.clone());
         requests.entry(id).or_default().push(operation);
-        if let Told::Applied(bytes) = &operation.told {
-            acknowledged(evidence, record, operation, context, bytes, &mut found);
+        if let CallOutcome::Applied(bytes) = &operation.told {
+            check_acknowledged(evidence, record, operation, context, bytes, &mut violations);
         }
     }
     for (id, entries) in &record.by_request {
@@ -42,46 +42,46 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
             continue;
         }
         let (source, request) = id;
-        if !visits::is_one_application(record, entries) {
-            found.add(format!(
+        if !visits::is_applied_once(record, entries) {
+            violations.add(format!(
                 "request {request} of {source} took effect at all of {entries:?}"
             ));
         }
         match requests.get(id) {
-            None => found.add(format!(
+            None => violations.add(format!(
                 "entries {entries:?} contain request {request} of {source}, which was never sent"
             )),
-            Some(calls) if calls.iter().all(|call| matches!(call.told, Told::Refused(_))) => {
-                found.add(format!(
+            Some(calls) if calls.iter().all(|call| matches!(call.told, CallOutcome::Refused(_))) => {
+                violations.add(format!(
                     "entries {entries:?} contain request {request} of {source}, which was refused"
                 ));
             }
-            Some(calls) => check_refused_not_applied(calls, evidence, record, entries, &known, &mut found),
+            Some(calls) => check_refused_not_applied(calls, evidence, record, entries, &seen_commands, &mut violations),
         }
     }
-    found
+    violations
 }
 
 /// The highest command number that any client had seen when each call was made, keyed by invocation order.
-fn known_at_call(evidence: &Evidence) -> BTreeMap<u64, u64> {
-    let mut told: BTreeMap<u64, u64> = BTreeMap::new();
+fn seen_command_at_invocation(evidence: &Evidence) -> BTreeMap<u64, u64> {
+    let mut seen_at_return: BTreeMap<u64, u64> = BTreeMap::new();
     for operation in &evidence.history.operations {
-        let (Some(returned), Told::Applied(bytes)) = (operation.returned, &operation.told) else {
+        let (Some(returned), CallOutcome::Applied(bytes)) = (operation.returned, &operation.told) else {
             continue;
         };
         let written = operation.request.applied(bytes).map(|applied| applied.command_number);
         let read = operation.request.read_point(bytes).map(|point| point.command_number);
         if let Some(number) = written.max(read) {
-            told.insert(returned.order, number);
+            seen_at_return.insert(returned.order, number);
         }
     }
     let mut newest = 0;
-    for number in told.values_mut() {
+    for number in seen_at_return.values_mut() {
         newest = newest.max(*number);
         *number = newest;
     }
     let at_call = |operation: &Operation| {
-        let before = told.range(..operation.invoked.order).next_back();
+        let before = seen_at_return.range(..operation.invoked.order).next_back();
         (operation.invoked.order, before.map_or(0, |(_, number)| *number))
     };
     evidence.history.operations.iter().map(at_call).collect()
@@ -92,10 +92,10 @@ fn known_at_call(evidence: &Evidence) -> BTreeMap<u64, u64> {
 fn check_refused_not_applied(
     calls: &[&Operation],
     evidence: &Evidence,
-    record: &Record,
+    record: &DecodedLog,
     entries: &[u64],
-    known: &BTreeMap<u64, u64>,
-    found: &mut Violations,
+    seen_commands: &BTreeMap<u64, u64>,
+    violations: &mut Violations,
 ) {
     let Some((entry, leaf)) = entries.first().and_then(|entry| Some((entry, record.leaf(*entry)?))) else {
         return;
@@ -103,14 +103,14 @@ fn check_refused_not_applied(
     // Take the earliest time, because a lagging node can reach a smaller size after another node has reached a larger
     // size.
     let applied = evidence.applied.range(entry + 1..).map(|(_, at)| *at).min();
-    let may_have = |call: &&Operation| {
-        let before = known.get(&call.invoked.order).copied().unwrap_or_default();
-        !matches!(call.told, Told::Refused(_))
+    let could_have_caused = |call: &&Operation| {
+        let before = seen_commands.get(&call.invoked.order).copied().unwrap_or_default();
+        !matches!(call.told, CallOutcome::Refused(_))
             && before < leaf.number.0
             && applied.is_none_or(|applied| call.invoked.at <= applied)
     };
-    if let Some(first) = calls.first().filter(|_| !calls.iter().any(may_have)) {
-        found.add(format!(
+    if let Some(first) = calls.first().filter(|_| !calls.iter().any(could_have_caused)) {
+        violations.add(format!(
             "entry {entry} has {} of {}, which had been refused by then, and was retried successfully only later",
             first.request.kind(),
             first.client
@@ -118,60 +118,64 @@ fn check_refused_not_applied(
     }
 }
 
-fn acknowledged(
+fn check_acknowledged(
     evidence: &Evidence,
-    record: &Record,
+    record: &DecodedLog,
     operation: &Operation,
     context: &pb::RequestContext,
-    answer: &[u8],
-    found: &mut Violations,
+    response_bytes: &[u8],
+    violations: &mut Violations,
 ) {
-    let what = format!(
+    let description = format!(
         "{} {} of {}",
         operation.request.kind(),
         context.request_id,
         context.source
     );
-    let Some(applied) = operation.request.applied(answer) else {
-        return found.add(format!("{what} was acknowledged with an undecodable response"));
+    let Some(applied) = operation.request.applied(response_bytes) else {
+        return violations.add(format!("{description} was acknowledged with an undecodable response"));
     };
     let id = (context.source.clone(), context.request_id.clone());
     let Some(entry) = applied.entry else {
         // Even a no-op request may log a `Collected` or `Reported` event.
-        let is_kept = |entry: &u64| {
+        let is_allowed_for_no_op = |entry: &u64| {
             record
                 .leaf(*entry)
                 .is_some_and(|leaf| matches!(leaf.event, Event::Collected { .. } | Event::Reported { .. }))
         };
-        if let Some(entries) = record.by_request.get(&id).filter(|all| !all.iter().all(is_kept)) {
-            found.add(format!(
-                "{what} was acknowledged as a no-op, but is logged at {entries:?}"
+        if let Some(entries) = record
+            .by_request
+            .get(&id)
+            .filter(|all| !all.iter().all(is_allowed_for_no_op))
+        {
+            violations.add(format!(
+                "{description} was acknowledged as a no-op, but is logged at {entries:?}"
             ));
         }
         return;
     };
-    let kept = usize::try_from(entry).ok().and_then(|at| record.bytes.get(at));
+    let reference_leaf = usize::try_from(entry).ok().and_then(|index| record.bytes.get(index));
     for (node, log) in &evidence.logs {
-        let there = usize::try_from(entry).ok().and_then(|at| log.get(at));
-        if there.is_none() {
-            found.add(format!(
-                "{what} was acknowledged at entry {entry}, and node {node} has lost it"
+        let node_leaf = usize::try_from(entry).ok().and_then(|index| log.get(index));
+        if node_leaf.is_none() {
+            violations.add(format!(
+                "{description} was acknowledged at entry {entry}, and node {node} has lost it"
             ));
-        } else if there != kept {
-            found.add(format!(
-                "{what} was acknowledged at entry {entry}, which differs on node {node}"
+        } else if node_leaf != reference_leaf {
+            violations.add(format!(
+                "{description} was acknowledged at entry {entry}, which differs on node {node}"
             ));
         }
     }
     let Some(leaf) = record.leaf(entry) else {
-        if kept.is_some() {
-            found.add(format!(
-                "{what} was acknowledged at entry {entry}, which cannot be read"
+        if reference_leaf.is_some() {
+            violations.add(format!(
+                "{description} was acknowledged at entry {entry}, which cannot be read"
             ));
         }
         return;
     };
-    let by = match &leaf.actor {
+    let logged_context = match &leaf.actor {
         Actor::External {
             source,
             request,
@@ -179,55 +183,56 @@ fn acknowledged(
         } => (source.as_str(), request.as_str(), principal.as_str()),
         _ => ("", "", ""),
     };
-    let asked = (&*context.source, &*context.request_id, &*context.principal);
+    let sent_context = (&*context.source, &*context.request_id, &*context.principal);
     // A routing update caused by an announcement is logged under the next command number.
-    let follows = matches!(leaf.event, Event::Moved { .. }) && leaf.number.0 == applied.command_number + 1;
-    if by != asked || (leaf.number.0 != applied.command_number && !follows) {
-        return found.add(format!(
-            "{what} was acknowledged at entry {entry} as command {}, which is command {} of {by:?}",
+    let is_follow_up = matches!(leaf.event, Event::Moved { .. }) && leaf.number.0 == applied.command_number + 1;
+    if logged_context != sent_context || (leaf.number.0 != applied.command_number && !is_follow_up) {
+        return violations.add(format!(
+            "{description} was acknowledged at entry {entry} as command {}, which is command {} of {logged_context:?}",
             applied.command_number, leaf.number.0
         ));
     }
-    if !matches_request(leaf, &operation.request, answer) {
-        found.add(format!(
-            "{what} was acknowledged at entry {entry}, which has a mismatched event: {}",
+    if !matches_request(leaf, &operation.request, response_bytes) {
+        violations.add(format!(
+            "{description} was acknowledged at entry {entry}, which has a mismatched event: {}",
             leaf.event.kind()
         ));
     }
 }
 
 /// Whether a leaf matches the request and its response.
-fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
-    let same = |equipment: &EquipmentId, text: &str| EquipmentId::new(text).is_ok_and(|asked| asked == *equipment);
+fn matches_request(leaf: &Leaf, request: &Request, response_bytes: &[u8]) -> bool {
+    let same_equipment =
+        |equipment: &EquipmentId, text: &str| EquipmentId::new(text).is_ok_and(|sent| sent == *equipment);
     match (request, &leaf.event) {
         (
-            Request::Announce(asked),
+            Request::Announce(sent),
             Event::Announced {
                 inspection,
                 announcement,
                 ..
             },
         ) => {
-            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
-            let asked = asked.announcement.clone().unwrap_or_default();
-            told.inspection == inspection.0
-                && !told.known
-                && same(&announcement.equipment, &asked.equipment_id)
-                && announcement.terminal.as_str() == asked.terminal
-                && u32::from(announcement.priority) == asked.priority
+            let response = pb::AnnounceResponse::decode(response_bytes).unwrap_or_default();
+            let sent = sent.announcement.clone().unwrap_or_default();
+            response.inspection == inspection.0
+                && !response.known
+                && same_equipment(&announcement.equipment, &sent.equipment_id)
+                && announcement.terminal.as_str() == sent.terminal
+                && u32::from(announcement.priority) == sent.priority
         }
         (
-            Request::Announce(asked),
+            Request::Announce(sent),
             Event::AnnouncedAgain {
                 inspection, equipment, ..
             },
         ) => {
-            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
-            let asked = asked.announcement.clone().unwrap_or_default();
-            told.inspection == inspection.0 && told.known && same(equipment, &asked.equipment_id)
+            let response = pb::AnnounceResponse::decode(response_bytes).unwrap_or_default();
+            let sent = sent.announcement.clone().unwrap_or_default();
+            response.inspection == inspection.0 && response.known && same_equipment(equipment, &sent.equipment_id)
         }
         (
-            Request::Adjudicate(asked),
+            Request::Adjudicate(sent),
             Event::Adjudicated {
                 inspection,
                 ruling,
@@ -247,7 +252,7 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 ..
             },
         ) => {
-            let wanted = match asked.ruling() {
+            let wanted = match sent.ruling() {
                 pb::Ruling::Release => Some(Ruling::Release),
                 pb::Ruling::Hold => Some(Ruling::Hold),
                 pb::Ruling::Seize => Some(Ruling::Seize),
@@ -256,70 +261,72 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
             // A hold or seizure takes effect, with a warning, even if no node can redact its reason. A release never
             // does.
             let warned = request
-                .applied(answer)
+                .applied(response_bytes)
                 .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
             let withheld = *ruling != Ruling::Release && reason == WITHHELD && warned;
-            asked.inspection == inspection.0 && wanted == Some(*ruling) && (asked.reason == *reason || withheld)
+            sent.inspection == inspection.0 && wanted == Some(*ruling) && (sent.reason == *reason || withheld)
         }
         // The first of two rulings is secret until the second one is made.
-        (Request::Adjudicate(asked), Event::RulingSealed { inspection, .. }) => {
-            let told = pb::AdjudicateResponse::decode(answer).unwrap_or_default();
-            asked.inspection == inspection.0 && told.awaits_officer
+        (Request::Adjudicate(sent), Event::RulingSealed { inspection, .. }) => {
+            let response = pb::AdjudicateResponse::decode(response_bytes).unwrap_or_default();
+            sent.inspection == inspection.0 && response.awaits_officer
         }
-        (Request::ReportDeparture(asked), Event::Departed { equipment, .. }) => same(equipment, &asked.equipment_id),
-        (Request::DefineLane(asked), Event::LaneDefined { spec }) => {
-            asked.definition.as_ref() == Some(&portcullis_wire::lane::encode_lane_spec(spec))
+        (Request::ReportDeparture(sent), Event::Departed { equipment, .. }) => {
+            same_equipment(equipment, &sent.equipment_id)
+        }
+        (Request::DefineLane(sent), Event::LaneDefined { spec }) => {
+            sent.definition.as_ref() == Some(&portcullis_wire::lane::encode_lane_spec(spec))
         }
         (Request::StartDuty(_), Event::DutyStarted { .. }) | (Request::EndDuty(_), Event::DutyEnded { .. }) => true,
         (
             Request::ReadImage(pb::SubmitImageVerdictRequest {
-                review: asked,
+                review: sent,
                 report: Some(report),
                 ..
             })
             | Request::Arbitrate(pb::ArbitrateImageRequest {
-                review: asked,
+                review: sent,
                 report: Some(report),
                 ..
             }),
             Event::ImageRead { review, reading, .. },
         ) => {
             let verdict = reading.report.verdict.as_str().to_uppercase();
-            *asked == review.0
+            *sent == review.0
                 && report.verdict().as_str_name().ends_with(&verdict)
                 && report.marks.len() == reading.report.marks.len()
         }
-        (Request::OpenLane(asked), Event::LaneOpened { lane }) => asked.lane == lane.0,
-        (Request::CloseLane(asked), Event::LaneClosed { lane }) => asked.lane == lane.0,
+        (Request::OpenLane(sent), Event::LaneOpened { lane }) => sent.lane == lane.0,
+        (Request::CloseLane(sent), Event::LaneClosed { lane }) => sent.lane == lane.0,
         (
-            Request::CloseLane(asked),
+            Request::CloseLane(sent),
             Event::LaneSwitched {
                 lane,
                 open: false,
                 reason,
             },
-        ) => asked.lane == lane.0 && asked.reason == *reason,
-        (Request::SetRetention(asked), Event::RetentionSet { rules, reason }) => {
-            asked.retention == Some(portcullis_wire::retention::encode_retention(rules)) && asked.reason == *reason
+        ) => sent.lane == lane.0 && sent.reason == *reason,
+        (Request::SetRetention(sent), Event::RetentionSet { rules, reason }) => {
+            sent.retention == Some(portcullis_wire::retention::encode_retention(rules)) && sent.reason == *reason
         }
-        (Request::DrainNode(asked), Event::NodeDrained { node }) => asked.node == node.0,
-        (Request::UndrainNode(asked), Event::NodeUndrained { node }) => asked.node == node.0,
-        (Request::ProposePolicy(asked), Event::PolicyProposed { policy, .. }) => {
-            asked.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
+        (Request::DrainNode(sent), Event::NodeDrained { node }) => sent.node == node.0,
+        (Request::UndrainNode(sent), Event::NodeUndrained { node }) => sent.node == node.0,
+        (Request::ProposePolicy(sent), Event::PolicyProposed { policy, .. }) => {
+            sent.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
         }
-        (Request::StartRollout(asked), Event::RolloutStarted { policy, canary, .. }) => {
-            *asked.sha256 == policy.0
-                && asked.canary.as_ref().map(|one| one.share_ppm) == canary.as_ref().map(|one| one.share_ppm)
+        (Request::StartRollout(sent), Event::RolloutStarted { policy, canary, .. }) => {
+            *sent.sha256 == policy.0
+                && sent.canary.as_ref().map(|config| config.share_ppm) == canary.as_ref().map(|config| config.share_ppm)
         }
-        (Request::StopRollout(asked), Event::RolloutStopped { reason, .. }) => asked.reason == *reason,
-        (Request::ActivatePolicy(asked), Event::PolicyAdopted { policy, reason }) => {
-            let told = pb::ActivatePolicyResponse::decode(answer).unwrap_or_default();
-            *told.sha256 == policy.digest().0
-                && asked.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
-                && asked.reason == *reason
+        (Request::StopRollout(sent), Event::RolloutStopped { reason, .. }) => sent.reason == *reason,
+        (Request::ActivatePolicy(sent), Event::PolicyAdopted { policy, reason }) => {
+            let response = pb::ActivatePolicyResponse::decode(response_bytes).unwrap_or_default();
+            *response.sha256 == policy.digest().0
+                && sent.policy.as_ref() == Some(&portcullis_wire::policy::encode_policy(policy))
+                && sent.reason == *reason
         }
         (
-            Request::Amend(asked),
+            Request::Amend(sent),
             Event::Amended {
                 equipment, declaration, ..
             },
@@ -327,15 +334,15 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
             let seals = declaration
                 .as_ref()
                 .map(|declaration| encode_declaration(declaration).seals);
-            same(equipment, &asked.equipment_id)
-                && seals.as_ref() == asked.manifest.as_ref().map(|manifest| &manifest.seals)
+            same_equipment(equipment, &sent.equipment_id)
+                && seals.as_ref() == sent.manifest.as_ref().map(|manifest| &manifest.seals)
         }
-        (Request::Withdraw(asked), Event::Withdrawn { equipment, reason, .. }) => {
-            same(equipment, &asked.equipment_id) && asked.reason == *reason
+        (Request::Withdraw(sent), Event::Withdrawn { equipment, reason, .. }) => {
+            same_equipment(equipment, &sent.equipment_id) && sent.reason == *reason
         }
         // The container is already open, and its declaration has since been amended.
         (
-            Request::Announce(asked),
+            Request::Announce(sent),
             Event::Amended {
                 inspection, equipment, ..
             }
@@ -343,12 +350,13 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 inspection, equipment, ..
             },
         ) => {
-            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
-            let asked = asked.announcement.clone().unwrap_or_default();
-            told.inspection == inspection.0 && told.known && same(equipment, &asked.equipment_id)
+            let response = pb::AnnounceResponse::decode(response_bytes).unwrap_or_default();
+            let sent = sent.announcement.clone().unwrap_or_default();
+            response.inspection == inspection.0 && response.known && same_equipment(equipment, &sent.equipment_id)
         }
         (request, event) => {
-            targeting::matches_request(event, request, answer) || visits::matches_request(event, request, answer)
+            targeting::matches_request(event, request, response_bytes)
+                || visits::matches_request(event, request, response_bytes)
         }
     }
 }
@@ -358,39 +366,45 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &Record::of(evidence)))
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        sample::messages(check(evidence, &DecodedLog::of(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn an_acknowledged_write_that_one_node_has_lost_is_found() {
+    fn detects_acknowledged_write_lost_on_one_node() {
         let mut run = sample::run();
         let last = sample::last_write(&run);
         run.logs.get_mut(&2).unwrap().truncate(usize::try_from(last).unwrap());
-        assert!(judge(&run).iter().any(|what| what.contains("node 2 has lost it")));
+        assert!(
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("node 2 has lost it"))
+        );
     }
 
     #[test]
-    fn an_acknowledged_write_that_all_nodes_have_changed_is_found() {
+    fn detects_acknowledged_write_changed_on_all_nodes() {
         let mut run = sample::run();
         let (entry, bytes) = sample::changed_adjudication(&run);
         for log in run.logs.values_mut() {
             log[entry].clone_from(&bytes);
         }
         assert!(
-            judge(&run).iter().any(|what| what.contains("mismatched event: adjudicated")),
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("mismatched event: adjudicated")),
             "{:?}",
-            judge(&run)
+            run_check(&run)
         );
     }
 
     #[test]
-    fn a_withheld_reason_is_accepted_only_for_a_stop_with_its_warning() {
+    fn withheld_reason_requires_a_hold_or_seizure_and_a_warning() {
         use pb::WriteWarning::{NoteNotStored, TextWithheld};
         for (requested, logged, warning, accepted) in [
             (pb::Ruling::Hold, Ruling::Hold, Some(TextWithheld), true),
@@ -401,14 +415,14 @@ mod tests {
         ] {
             let mut run = sample::run();
             let (entry, _) = sample::changed_adjudication(&run);
-            sample::change(&mut run, entry, |event| {
+            sample::edit_event(&mut run, entry, |event| {
                 if let Event::Adjudicated { ruling, reason, .. } = event {
                     (*ruling, *reason) = (logged, WITHHELD.to_owned());
                 }
             });
             for operation in &mut run.history.operations {
                 if let Request::Adjudicate(mut request) = (*operation.request).clone()
-                    && let Told::Applied(bytes) = &mut operation.told
+                    && let CallOutcome::Applied(bytes) = &mut operation.told
                 {
                     request.set_ruling(requested);
                     operation.request = Request::Adjudicate(request).into();
@@ -417,7 +431,7 @@ mod tests {
                     *bytes = response.encode_to_vec();
                 }
             }
-            let violations = judge(&run);
+            let violations = run_check(&run);
             assert_eq!(
                 violations.is_empty(),
                 accepted,
@@ -427,50 +441,56 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_was_refused_or_never_sent_and_is_there_is_found() {
+    fn detects_logged_write_that_was_refused_or_never_sent() {
         let mut run = sample::run();
         for operation in &mut run.history.operations {
             if operation.request.kind() == "depart" {
-                operation.told = Told::Refused("NOT_RELEASED".to_owned());
+                operation.told = CallOutcome::Refused("NOT_RELEASED".to_owned());
             }
         }
-        assert!(judge(&run).iter().any(|what| what.contains("which was refused")));
-        let gone = run
+        assert!(
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("which was refused"))
+        );
+        let adjudication_index = run
             .history
             .operations
             .iter()
-            .position(|one| one.request.kind() == "adjudicate");
-        run.history.operations.remove(gone.unwrap());
+            .position(|call| call.request.kind() == "adjudicate");
+        run.history.operations.remove(adjudication_index.unwrap());
         let context = sample::context("customs", "another");
-        sample::add(
+        sample::push_operation(
             &mut run,
             Request::OpenLane(pb::OpenLaneRequest {
                 context,
                 lane: 9,
                 reason: String::new(),
             }),
-            Told::Unknown,
+            CallOutcome::Unknown,
         );
         assert!(
-            judge(&run).iter().any(|what| what.contains("which was never sent")),
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("which was never sent")),
             "{:?}",
-            judge(&run)
+            run_check(&run)
         );
     }
 
     /// Marks the last departure as refused. Returns its index, request and original response.
-    fn refuse_departure(run: &mut Evidence) -> (usize, Request, Told) {
+    fn refuse_departure(run: &mut Evidence) -> (usize, Request, CallOutcome) {
         let mut operations = run.history.operations.iter_mut().enumerate();
-        let last = operations.rfind(|(_, one)| one.request.kind() == "depart");
+        let last = operations.rfind(|(_, call)| call.request.kind() == "depart");
         let (last, departure) = last.unwrap();
-        let told = std::mem::replace(&mut departure.told, Told::Refused("NO_LEADER".to_owned()));
-        (last, (*departure.request).clone(), told)
+        let outcome = std::mem::replace(&mut departure.told, CallOutcome::Refused("NO_LEADER".to_owned()));
+        (last, (*departure.request).clone(), outcome)
     }
 
     #[test]
-    fn a_write_that_took_effect_while_it_was_refused_is_found_although_it_was_repeated() {
+    fn detects_applied_refused_write_from_a_read_before_the_retry() {
         let mut run = sample::run();
-        let (last, request, told) = refuse_departure(&mut run);
+        let (last, request, outcome) = refuse_departure(&mut run);
         // A read, or another client's write, shows that the departure was applied before the retry.
         let head = pb::GetHeadResponse {
             read_point: Some(pb::ReadPoint {
@@ -480,41 +500,49 @@ mod tests {
             ..pb::GetHeadResponse::default()
         };
         let read = Request::GetHead(pb::GetHeadRequest::default());
-        sample::add(&mut run, read, Told::Applied(head.encode_to_vec()));
-        sample::add(&mut run, request, told);
+        sample::push_operation(&mut run, read, CallOutcome::Applied(head.encode_to_vec()));
+        sample::push_operation(&mut run, request, outcome);
         assert!(
-            judge(&run).iter().any(|what| what.contains("had been refused by then")),
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("had been refused by then")),
             "{:?}",
-            judge(&run)
+            run_check(&run)
         );
-        run.history.operations[last].told = Told::Unknown;
-        assert_eq!(judge(&run), [""; 0], "an unknown outcome may have taken effect");
+        run.history.operations[last].told = CallOutcome::Unknown;
+        assert_eq!(run_check(&run), [""; 0], "an unknown outcome may have taken effect");
     }
 
     #[test]
-    fn a_write_that_nodes_had_while_it_was_refused_is_found_although_nobody_was_told() {
+    fn detects_applied_refused_write_from_sampled_log_sizes() {
         let mut run = sample::run();
-        let (_, request, told) = refuse_departure(&mut run);
-        sample::add(&mut run, request, told);
-        let repeated = run.history.operations.last().unwrap().invoked.at;
+        let (_, request, outcome) = refuse_departure(&mut run);
+        sample::push_operation(&mut run, request, outcome);
+        let retried_at = run.history.operations.last().unwrap().invoked.at;
         let size = run.logs[&1].len() as u64;
-        run.applied = BTreeMap::from([(size, repeated)]);
-        assert_eq!(judge(&run), [""; 0], "the retry may have caused the entry");
-        run.applied = BTreeMap::from([(size, repeated.saturating_sub(std::time::Duration::from_nanos(1)))]);
+        run.applied = BTreeMap::from([(size, retried_at)]);
+        assert_eq!(run_check(&run), [""; 0], "the retry may have caused the entry");
+        run.applied = BTreeMap::from([(size, retried_at.saturating_sub(std::time::Duration::from_nanos(1)))]);
         assert!(
-            judge(&run).iter().any(|what| what.contains("had been refused by then")),
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("had been refused by then")),
             "{:?}",
-            judge(&run)
+            run_check(&run)
         );
     }
 
     #[test]
-    fn a_write_that_took_effect_twice_is_found() {
+    fn detects_write_applied_twice() {
         let mut run = sample::run();
         for log in run.logs.values_mut() {
-            let again = log[usize::try_from(sample::first_announcement()).unwrap()].clone();
-            log.push(again);
+            let duplicate = log[usize::try_from(sample::first_announcement()).unwrap()].clone();
+            log.push(duplicate);
         }
-        assert!(judge(&run).iter().any(|what| what.contains("took effect at all of")));
+        assert!(
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("took effect at all of"))
+        );
     }
 }

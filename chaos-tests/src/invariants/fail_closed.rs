@@ -8,26 +8,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::{Promise, releases};
+use portcullis_domain::audit::{AuditInvariant, releases};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Ability, Evidence as Piece};
-use portcullis_domain::fusion::{CLOCKS_APART_MS, Verdict};
+use portcullis_domain::fusion::{MAX_DEVICE_CLOCK_SKEW_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 use portcullis_wire::scan::decode_record;
 
-use super::{Evidence, Record, Replayed, Violations};
-use crate::evidence::record::Judged;
-use crate::history::{Misdeed, Request, Wrong};
-use crate::write::Told;
+use super::{DecodedLog, Evidence, Replayed, Violations};
+use crate::evidence::record::ConclusionInputs;
+use crate::history::{Request, SensorFault, SensorFaultEvent};
+use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Violations {
-    let mut found = Violations::by_audit("P7", record, Promise::LeavesFree);
-    orders(evidence, record, &mut found);
-    joins(evidence, record, &mut found);
-    for judged in &replayed.judged {
-        let Some(leaf) = record.leaf(judged.entry) else {
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog, replayed: &Replayed) -> Violations {
+    let mut violations = Violations::from_audit("P7", record, AuditInvariant::LeavesFree);
+    check_barrier_orders(evidence, record, &mut violations);
+    check_scan_joins(evidence, record, &mut violations);
+    for conclusion in &replayed.judged {
+        let Some(leaf) = record.leaf(conclusion.entry) else {
             continue;
         };
         let Event::Concluded {
@@ -42,78 +42,81 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
         if verdict.tier != Tier::Release {
             continue;
         }
-        let Some(policy) = &judged.policy else {
-            found.add(format!(
+        let Some(policy) = &conclusion.policy else {
+            violations.add(format!(
                 "entry {} releases {inspection} by a policy that the log does not have",
-                judged.entry
+                conclusion.entry
             ));
             continue;
         };
-        for wrong in invalid_scans(&evidence.history.wrongs, judged) {
-            found.add(format!(
+        for fault in invalid_scans(&evidence.history.wrongs, conclusion) {
+            violations.add(format!(
                 "entry {} releases {inspection}, though every reading of {} in its pass was a {}",
-                judged.entry,
-                wrong.device,
-                wrong.misdeed.as_str()
+                conclusion.entry,
+                fault.device,
+                fault.misdeed.as_str()
             ));
         }
-        let set = judged.case.evidence_at(positions);
-        for chart in drifting_charts(policy, judged, &set, verdict) {
-            found.add(format!(
+        let pieces = conclusion.case.evidence_at(positions);
+        for chart in drifting_charts(policy, conclusion, &pieces, verdict) {
+            violations.add(format!(
                 "entry {} releases {inspection}, although {chart} is drifting",
-                judged.entry
+                conclusion.entry
             ));
         }
-        for why in missing(policy, judged, &set, verdict, leaf.at) {
-            found.add(format!("entry {} releases {inspection}, although {why}", judged.entry));
+        for reason in unmet_requirements(policy, conclusion, &pieces, verdict, leaf.at) {
+            violations.add(format!(
+                "entry {} releases {inspection}, although {reason}",
+                conclusion.entry
+            ));
         }
-        for piece in set {
-            for wrong in tampered(&evidence.history.wrongs, judged, piece) {
-                found.add(format!(
+        for piece in pieces {
+            for fault in undetected_tampering(&evidence.history.wrongs, conclusion, piece) {
+                violations.add(format!(
                     "entry {} releases {inspection} by readings of {}, among which number {} was a {} without any finding",
-                    judged.entry,
-                    wrong.device,
-                    wrong.sequence,
-                    wrong.misdeed.as_str()
+                    conclusion.entry,
+                    fault.device,
+                    fault.sequence,
+                    fault.misdeed.as_str()
                 ));
             }
         }
     }
-    found
+    violations
 }
 
-fn orders(evidence: &Evidence, record: &Record, found: &mut Violations) {
+fn check_barrier_orders(evidence: &Evidence, record: &DecodedLog, violations: &mut Violations) {
     for order in evidence.history.orders.iter().filter(|order| order.open) {
-        let what = format!(
+        let description = format!(
             "{} was ordered at {:?} to open for {} ({}) by entry {}",
             order.device, order.given.at, order.equipment, order.inspection, order.entry
         );
-        let by = record.leaf(order.entry.0);
-        if !by.is_some_and(|leaf| releases(leaf, order.inspection, &order.equipment)) {
-            found.add(format!("{what}, which does not release it"));
+        let cited_leaf = record.leaf(order.entry.0);
+        if !cited_leaf.is_some_and(|leaf| releases(leaf, order.inspection, &order.equipment)) {
+            violations.add(format!("{description}, which does not release it"));
         }
         if evidence
             .cut_off
             .iter()
-            .any(|cut| cut.from <= order.given.at && order.given.at <= cut.until)
+            .any(|outage| outage.from <= order.given.at && order.given.at <= outage.until)
         {
-            found.add(format!("{what}, while no node had a quorum"));
+            violations.add(format!("{description}, while no node had a quorum"));
         }
     }
 }
 
 /// Checks that a scan without a container number does not stay joined to the wrong container once the right container
 /// has been reported.
-fn joins(evidence: &Evidence, record: &Record, found: &mut Violations) {
-    let (mut passes, mut sighted) = (BTreeMap::new(), BTreeSet::new());
+fn check_scan_joins(evidence: &Evidence, record: &DecodedLog, violations: &mut Violations) {
+    let (mut passes, mut identified) = (BTreeMap::new(), BTreeSet::new());
     for operation in &evidence.history.operations {
         if let Request::SubmitScan(request) = &*operation.request
             && let Some(submitted) = &request.record
         {
             if submitted.containers.is_empty() {
                 passes.extend(decode_record(submitted.clone()).map(|decoded| (decoded.id, &submitted.record_id)));
-            } else if matches!(operation.told, Told::Applied(_)) {
-                sighted.insert(&submitted.record_id);
+            } else if matches!(operation.told, CallOutcome::Applied(_)) {
+                identified.insert(&submitted.record_id);
             }
         }
     }
@@ -130,32 +133,43 @@ fn joins(evidence: &Evidence, record: &Record, found: &mut Violations) {
     for ((id, equipment), entry) in joined {
         if let Some(pass) = passes
             .get(&id)
-            .filter(|pass| sighted.contains(*pass) && !pass.starts_with(equipment.as_str()))
+            .filter(|pass| identified.contains(*pass) && !pass.starts_with(equipment.as_str()))
         {
-            found.add(format!("entry {entry} joins the record of {pass} to {equipment}"));
+            violations.add(format!("entry {entry} joins the record of {pass} to {equipment}"));
         }
     }
 }
 
 /// The drift charts in alarm that forbid releasing this container.
-fn drifting_charts<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Verdict) -> Vec<&'a ChartKey> {
+fn drifting_charts<'a>(
+    policy: &Policy,
+    conclusion: &'a ConclusionInputs,
+    pieces: &[&Piece],
+    verdict: &Verdict,
+) -> Vec<&'a ChartKey> {
     let Some(watch) = &policy.watch else {
         return Vec::new();
     };
-    let concerned = |chart: &&ChartKey| match chart {
-        ChartKey::Device(device) => set.iter().any(|piece| {
-            let spoke = piece.steps.iter().any(|step| step.sample <= verdict.at_sample);
-            spoke && piece.readings.as_ref().is_some_and(|range| range.device == *device)
+    let is_relevant = |chart: &&ChartKey| match chart {
+        ChartKey::Device(device) => pieces.iter().any(|piece| {
+            let contributed = piece.steps.iter().any(|step| step.sample <= verdict.at_sample);
+            contributed && piece.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
-        ChartKey::Algorithm(name) => set.iter().any(|piece| piece.modality.custom() == Some(*name)),
+        ChartKey::Algorithm(name) => pieces.iter().any(|piece| piece.modality.custom() == Some(*name)),
         ChartKey::Declarations | ChartKey::Share(_) => watch.port_tier != Tier::Release,
     };
-    judged.adrift.iter().filter(concerned).collect()
+    conclusion.adrift.iter().filter(is_relevant).collect()
 }
 
 /// The requirements of the policy and the selection that this container does not meet.
-fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, now: Timestamp) -> Vec<String> {
-    let manifest = &judged.case.manifest;
+fn unmet_requirements(
+    policy: &Policy,
+    conclusion: &ConclusionInputs,
+    pieces: &[&Piece],
+    verdict: &Verdict,
+    now: Timestamp,
+) -> Vec<String> {
+    let manifest = &conclusion.case.manifest;
     let applies = |requirement: &&Requirement| match &requirement.scope {
         Scope::Every => true,
         Scope::Laden => !manifest.empty,
@@ -164,7 +178,7 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
             .iter()
             .any(|item| item.commodity_code.starts_with(prefix)),
     };
-    let sees = |requirement: &Requirement, piece: &Piece| {
+    let is_conclusive = |requirement: &Requirement, piece: &Piece| {
         let step = piece.steps.iter().rfind(|step| step.sample <= verdict.at_sample);
         step.is_some_and(|step| match step.ability {
             Ability::Clear => true,
@@ -172,22 +186,22 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
             Ability::Shielded => false,
         })
     };
-    let fresh = |requirement: &Requirement, piece: &Piece| {
+    let is_fresh = |requirement: &Requirement, piece: &Piece| {
         let limit = policy
             .maximum_ages
             .iter()
             .find(|limit| limit.modality == requirement.modality);
         let age_ms = now.0.saturating_sub(piece.captured_at.0);
         let ahead_ms = piece.captured_at.0.saturating_sub(now.0);
-        limit.is_none_or(|limit| age_ms / 1000 <= u64::from(limit.seconds) && ahead_ms <= CLOCKS_APART_MS)
+        limit.is_none_or(|limit| age_ms / 1000 <= u64::from(limit.seconds) && ahead_ms <= MAX_DEVICE_CLOCK_SKEW_MS)
     };
-    let selection = judged.case.targeting.selection.as_deref();
+    let selection = conclusion.case.targeting.selection.as_deref();
     let scanned = selection.is_none_or(|selection| selection.controls.scan);
-    let of_scan = policy.required.iter().filter(applies).filter(|_| scanned).cloned();
-    let named = selection
+    let required_by_policy = policy.required.iter().filter(applies).filter(|_| scanned).cloned();
+    let required_by_selection = selection
         .iter()
         .flat_map(|one| one.controls.sensors.iter().chain(&one.passive));
-    let named = named.map(|&modality| {
+    let required_by_selection = required_by_selection.map(|&modality| {
         let mut terms = policy.required.iter().filter(|one| one.modality == modality);
         Requirement {
             modality,
@@ -196,48 +210,55 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
             otherwise: Tier::Review,
         }
     });
-    let mut why = Vec::new();
-    for requirement in &of_scan.chain(named).collect::<Vec<_>>() {
-        let mut there = set.iter().filter(|piece| piece.modality == requirement.modality);
-        if !there.clone().any(|piece| sees(requirement, piece)) {
-            why.push(format!("required {} is missing or inconclusive", requirement.modality));
-        } else if !there.any(|piece| sees(requirement, piece) && fresh(requirement, piece)) {
-            why.push(format!(
+    let mut reasons = Vec::new();
+    for requirement in &required_by_policy.chain(required_by_selection).collect::<Vec<_>>() {
+        let mut candidates = pieces.iter().filter(|piece| piece.modality == requirement.modality);
+        if !candidates.clone().any(|piece| is_conclusive(requirement, piece)) {
+            reasons.push(format!("required {} is missing or inconclusive", requirement.modality));
+        } else if !candidates.any(|piece| is_conclusive(requirement, piece) && is_fresh(requirement, piece)) {
+            reasons.push(format!(
                 "required {} is too old, or of no known age",
                 requirement.modality
             ));
         }
     }
     for rule in policy.findings.iter().filter(|rule| rule.tier != Tier::Release) {
-        let noted = set.iter().flat_map(|piece| &piece.findings);
-        let mut before = noted.filter(|noted| noted.sample <= verdict.at_sample);
-        if before.any(|noted| noted.finding.code == rule.code) {
-            why.push(format!("{} forbids a release", rule.code));
+        let noted = pieces.iter().flat_map(|piece| &piece.findings);
+        let mut before_verdict = noted.filter(|noted| noted.sample <= verdict.at_sample);
+        if before_verdict.any(|noted| noted.finding.code == rule.code) {
+            reasons.push(format!("{} forbids a release", rule.code));
         }
     }
-    why
+    reasons
 }
 
 /// Returns the faults that invalidated all of a sensor's readings in the concluded pass, whether or not the policy
 /// requires the sensor.
-fn invalid_scans<'a>(wrongs: &'a [Wrong], judged: &Judged) -> impl Iterator<Item = &'a Wrong> {
-    let pass = (judged.case.no, judged.case.passes);
-    wrongs
+fn invalid_scans<'a>(
+    faults: &'a [SensorFaultEvent],
+    conclusion: &ConclusionInputs,
+) -> impl Iterator<Item = &'a SensorFaultEvent> {
+    let pass = (conclusion.case.no, conclusion.case.passes);
+    faults
         .iter()
-        .filter(move |wrong| wrong.all && (wrong.inspection, wrong.pass) == pass)
+        .filter(move |fault| fault.all && (fault.inspection, fault.pass) == pass)
 }
 
 /// Undetected forged readings and gaps within the readings behind a piece of evidence.
-fn tampered<'a>(wrongs: &'a [Wrong], judged: &Judged, piece: &Piece) -> impl Iterator<Item = &'a Wrong> {
+fn undetected_tampering<'a>(
+    faults: &'a [SensorFaultEvent],
+    conclusion: &ConclusionInputs,
+    piece: &Piece,
+) -> impl Iterator<Item = &'a SensorFaultEvent> {
     let range = piece.readings.clone().filter(|_| piece.findings.is_empty());
-    let pass = (judged.case.no, judged.case.passes);
-    wrongs.iter().filter(move |wrong| {
-        matches!(wrong.misdeed, Misdeed::Forge | Misdeed::Gap)
-            && (wrong.inspection, wrong.pass) == pass
+    let pass = (conclusion.case.no, conclusion.case.passes);
+    faults.iter().filter(move |fault| {
+        matches!(fault.misdeed, SensorFault::Forge | SensorFault::Gap)
+            && (fault.inspection, fault.pass) == pass
             && range.as_ref().is_some_and(|range| {
-                range.device == wrong.device
-                    && range.boot == wrong.boot
-                    && (range.first..=range.last).contains(&wrong.sequence)
+                range.device == fault.device
+                    && range.boot == fault.boot
+                    && (range.first..=range.last).contains(&fault.sequence)
             })
     })
 }
@@ -249,95 +270,98 @@ mod tests {
     use portcullis_domain::evidence::Modality;
     use portcullis_domain::finding::FindingCode;
 
-    use super::super::{CutOff, sample};
+    use super::super::{QuorumOutage, sample};
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        let record = Record::of(evidence);
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        let record = DecodedLog::of(evidence);
         sample::messages(check(evidence, &record, &Replayed::of(&record)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn an_order_to_open_without_a_conclusion_that_releases_is_found() {
+    fn detects_open_order_without_a_release() {
         let mut run = sample::run();
         run.history.orders[0].entry.0 = 4000;
-        assert!(judge(&run)[0].contains("which does not release it"));
+        assert!(run_check(&run)[0].contains("which does not release it"));
         let mut run = sample::run();
         let shut = run.history.orders.iter_mut().find(|order| !order.open).unwrap();
         shut.open = true;
-        assert!(judge(&run)[0].contains("which does not release it"));
+        assert!(run_check(&run)[0].contains("which does not release it"));
     }
 
     #[test]
-    fn a_container_that_leaves_before_it_is_free_to_go_is_found() {
+    fn detects_departure_before_release() {
         let mut run = sample::run();
         let conclusion = sample::conclusion();
         for log in run.logs.values_mut() {
             log.remove(conclusion);
         }
-        let found = judge(&run);
-        assert!(found.iter().any(|what| what.contains("not free to go")), "{found:?}");
+        let violations = run_check(&run);
+        assert!(
+            violations.iter().any(|message| message.contains("not free to go")),
+            "{violations:?}"
+        );
     }
 
     #[test]
-    fn an_order_to_open_without_a_quorum_is_found() {
+    fn detects_open_order_without_a_quorum() {
         let mut run = sample::run();
-        run.cut_off = vec![CutOff {
+        run.cut_off = vec![QuorumOutage {
             from: Duration::ZERO,
             until: Duration::from_secs(1000),
         }];
-        assert!(judge(&run)[0].contains("while no node had a quorum"));
+        assert!(run_check(&run)[0].contains("while no node had a quorum"));
     }
 
     #[test]
-    fn a_release_with_missing_shielded_old_or_doubtful_evidence_is_found() {
-        let without = sample::with_evidence(|pieces| pieces.retain(|piece| piece.modality != Modality::Ocr));
+    fn detects_release_on_missing_shielded_stale_or_rejected_evidence() {
+        let without_ocr = sample::with_evidence(|pieces| pieces.retain(|piece| piece.modality != Modality::Ocr));
         assert!(
-            judge(&without)[0].contains("required ocr is missing"),
+            run_check(&without_ocr)[0].contains("required ocr is missing"),
             "{:?}",
-            judge(&without)
+            run_check(&without_ocr)
         );
         let shielded = sample::with_evidence(|pieces| {
             for step in &mut pieces[0].steps {
                 step.ability = Ability::Shielded;
             }
         });
-        assert!(judge(&shielded)[0].contains("inconclusive"));
+        assert!(run_check(&shielded)[0].contains("inconclusive"));
         let old = sample::with_evidence(|pieces| pieces[0].captured_at = Timestamp(1));
-        assert!(judge(&old)[0].contains("is too old"));
-        let ahead = sample::with_evidence(|pieces| pieces[0].captured_at.0 += 10 * CLOCKS_APART_MS);
-        assert!(judge(&ahead)[0].contains("of no known age"));
+        assert!(run_check(&old)[0].contains("is too old"));
+        let ahead = sample::with_evidence(|pieces| pieces[0].captured_at.0 += 10 * MAX_DEVICE_CLOCK_SKEW_MS);
+        assert!(run_check(&ahead)[0].contains("of no known age"));
         let refused =
-            sample::with_evidence(|pieces| pieces[0].findings = vec![sample::noted(FindingCode::ReadingRefused)]);
-        assert!(judge(&refused)[0].contains("READING_REFUSED forbids a release"));
+            sample::with_evidence(|pieces| pieces[0].findings = vec![sample::finding(FindingCode::ReadingRefused)]);
+        assert!(run_check(&refused)[0].contains("READING_REFUSED forbids a release"));
     }
 
     #[test]
-    fn a_forged_reading_that_nobody_noticed_is_found() {
+    fn detects_forged_reading_without_a_finding() {
         let mut run = sample::run();
-        let mut wrong = sample::wrong(&run, Misdeed::Forge);
-        run.history.wrongs.push(wrong.clone());
-        assert!(judge(&run)[0].contains("was a forge without any finding"));
-        wrong.sequence += 1000;
-        run.history.wrongs = vec![wrong];
-        assert_eq!(judge(&run), [""; 0], "the forged reading was not used");
+        let mut fault = sample::sensor_fault(&run, SensorFault::Forge);
+        run.history.wrongs.push(fault.clone());
+        assert!(run_check(&run)[0].contains("was a forge without any finding"));
+        fault.sequence += 1000;
+        run.history.wrongs = vec![fault];
+        assert_eq!(run_check(&run), [""; 0], "the forged reading was not used");
     }
 
     #[test]
-    fn a_release_after_a_scan_that_was_spoiled_as_a_whole_is_found_whichever_sensor_it_was() {
+    fn detects_release_after_an_invalid_scan_by_any_sensor() {
         let mut run = sample::run();
-        let mut wrong = sample::wrong(&run, Misdeed::WrongClock);
-        wrong.device = "lane-1-trace".parse().unwrap();
-        wrong.all = true;
-        run.history.wrongs = vec![wrong.clone()];
-        assert!(judge(&run)[0].contains("every reading of lane-1-trace in its pass was a wrong_clock"));
-        wrong.pass.0 += 1;
-        run.history.wrongs = vec![wrong];
-        assert_eq!(judge(&run), [""; 0], "the fault was in a different pass");
+        let mut fault = sample::sensor_fault(&run, SensorFault::WrongClock);
+        fault.device = "lane-1-trace".parse().unwrap();
+        fault.all = true;
+        run.history.wrongs = vec![fault.clone()];
+        assert!(run_check(&run)[0].contains("every reading of lane-1-trace in its pass was a wrong_clock"));
+        fault.pass.0 += 1;
+        run.history.wrongs = vec![fault];
+        assert_eq!(run_check(&run), [""; 0], "the fault was in a different pass");
     }
 }

@@ -3,28 +3,33 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Epoch;
 use portcullis_domain::placement::ActorKey;
 
-use super::{Evidence, Record, Violations};
+use super::{DecodedLog, Evidence, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
-    let mut found = Violations::by_audit("P5", record, Promise::Fenced);
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+    let mut violations = Violations::from_audit("P5", record, AuditInvariant::Fenced);
     let placed = record.leaves.iter().filter_map(|(_, leaf)| match &leaf.event {
         Event::Placed { key, epoch, .. } => Some((key.clone(), *epoch)),
         _ => None,
     });
     let epochs = placed.collect();
-    orders(evidence, record, &epochs, &mut found);
-    found
+    check_barrier_orders(evidence, record, &epochs, &mut violations);
+    violations
 }
 
-fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epoch)>, found: &mut Violations) {
+fn check_barrier_orders(
+    evidence: &Evidence,
+    record: &DecodedLog,
+    epochs: &BTreeSet<(ActorKey, Epoch)>,
+    violations: &mut Violations,
+) {
     let mut newest: BTreeMap<_, (Epoch, u64)> = BTreeMap::new();
     for order in &evidence.history.orders {
-        let what = format!(
+        let description = format!(
             "{} was ordered at {:?} to {} for {} ({}) under {} by entry {}",
             order.device,
             order.given.at,
@@ -35,7 +40,7 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
             order.entry
         );
         if !epochs.contains(&(ActorKey::Lane(order.lane), order.epoch)) {
-            found.add(format!("{what}, a placement that {} never had", order.lane));
+            violations.add(format!("{description}, a placement that {} never had", order.lane));
         }
         let changes_clearance = |leaf: &portcullis_domain::event::Leaf| {
             leaf.event.clearance().is_some() && leaf.event.subjects().inspections == [order.inspection]
@@ -43,14 +48,14 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
         match record.conclusion(order.entry.0) {
             Some((inspection, _)) if inspection == order.inspection => {}
             None if record.leaf(order.entry.0).is_some_and(changes_clearance) => {}
-            _ => found.add(format!("{what}, which does not conclude that inspection")),
+            _ => violations.add(format!("{description}, which does not conclude that inspection")),
         }
-        let this = (order.epoch, order.entry.0);
-        let newest = newest.entry(&order.device).or_insert(this);
-        if order.obeyed && this < *newest {
-            found.add(format!("{what}, and obeyed it after {newest:?}"));
+        let position = (order.epoch, order.entry.0);
+        let newest = newest.entry(&order.device).or_insert(position);
+        if order.obeyed && position < *newest {
+            violations.add(format!("{description}, and obeyed it after {newest:?}"));
         }
-        *newest = (*newest).max(this);
+        *newest = (*newest).max(position);
     }
 }
 
@@ -60,17 +65,17 @@ mod tests {
     use super::*;
     use portcullis_domain::id::NodeId;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &Record::of(evidence)))
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        sample::messages(check(evidence, &DecodedLog::of(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn an_entry_under_a_placement_that_is_over_is_found() {
+    fn detects_entry_without_a_live_placement() {
         let mut run = sample::run();
         let down = Event::NodeDown {
             node: NodeId(1),
@@ -78,46 +83,50 @@ mod tests {
             aborted: Vec::new(),
         };
         // Declare the node down before any of its actors' entries.
-        sample::insert(&mut run, sample::first_announcement(), down);
-        assert!(judge(&run)[0].contains("and over"), "{:?}", judge(&run));
+        sample::insert_event(&mut run, sample::first_announcement(), down);
+        assert!(run_check(&run)[0].contains("and over"), "{:?}", run_check(&run));
         let mut run = sample::run();
         for log in run.logs.values_mut() {
             log.retain(|bytes| !sample::is_placement(bytes));
         }
-        assert!(judge(&run)[0].contains("which has no home"));
+        assert!(run_check(&run)[0].contains("which has no home"));
     }
 
     #[test]
-    fn a_placement_under_an_old_epoch_is_found() {
-        let run = sample::and_then(vec![Event::Placed {
+    fn detects_placement_with_a_stale_epoch() {
+        let run = sample::with_appended(vec![Event::Placed {
             key: ActorKey::Lane(portcullis_domain::id::LaneId(1)),
             epoch: Epoch(1),
             node: NodeId(1),
             boot: portcullis_domain::id::BootId(1),
             aborted: Vec::new(),
         }]);
-        assert!(judge(&run)[0].contains("places lane/1 under"));
+        assert!(run_check(&run)[0].contains("places lane/1 under"));
     }
 
     #[test]
-    fn a_barrier_order_that_is_foreign_groundless_or_old_is_found() {
+    fn detects_invalid_or_stale_barrier_orders() {
         let mut run = sample::run();
         run.history.orders[0].epoch = Epoch(1);
-        assert!(judge(&run)[0].contains("never had"));
+        assert!(run_check(&run)[0].contains("never had"));
         let mut run = sample::run();
         run.history.orders[0].entry.0 = 2;
-        assert!(judge(&run)[0].contains("does not conclude that inspection"));
+        assert!(run_check(&run)[0].contains("does not conclude that inspection"));
         let mut run = sample::run();
         let mut old = run.history.orders[0].clone();
         let mut newer = old.clone();
         newer.epoch = Epoch(old.epoch.0 + 1);
         newer.obeyed = false;
         run.history.orders.push(newer);
-        assert_eq!(judge(&run).len(), 1, "only the unknown epoch is reported");
+        assert_eq!(run_check(&run).len(), 1, "only the unknown epoch is reported");
         run.history.orders.push(old.clone());
-        assert!(judge(&run).iter().any(|what| what.contains("and obeyed it after")));
+        assert!(
+            run_check(&run)
+                .iter()
+                .any(|message| message.contains("and obeyed it after"))
+        );
         old.obeyed = false;
         *run.history.orders.last_mut().unwrap() = old;
-        assert_eq!(judge(&run).len(), 1, "ignoring a stale order is correct");
+        assert_eq!(run_check(&run).len(), 1, "ignoring a stale order is correct");
     }
 }

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 
-use super::{Evidence, Record, Violations};
+use super::{DecodedLog, Evidence, Violations};
 use crate::history::{Operation, Request};
 use crate::port::is_final;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
-    let mut found = Violations::by_audit("P2", record, Promise::OneConclusion);
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+    let mut violations = Violations::from_audit("P2", record, AuditInvariant::OneConclusion);
     let mut requests: BTreeMap<(&str, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in &evidence.history.operations {
         if let Some(context) = operation.request.context() {
@@ -23,34 +23,34 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
         for call in calls {
             bodies.entry(call.request.bytes()).or_default().push(call);
         }
-        let taken = bodies
+        let applied_bodies = bodies
             .values()
-            .filter(|calls| calls.iter().any(|call| matches!(call.told, Told::Applied(_))));
-        if taken.count() > 1 {
-            found.add(format!(
+            .filter(|calls| calls.iter().any(|call| matches!(call.told, CallOutcome::Applied(_))));
+        if applied_bodies.count() > 1 {
+            violations.add(format!(
                 "request {request} of {source} was applied with different bodies"
             ));
         }
         let one_body = bodies.len() == 1;
         for calls in bodies.into_values() {
-            check_same_response(source, request, &calls, one_body, &mut found);
+            check_same_response(source, request, &calls, one_body, &mut violations);
         }
     }
-    found
+    violations
 }
 
 /// All final responses to one request must be identical.
-fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_body: bool, found: &mut Violations) {
-    let mut first: Option<&Told> = None;
+fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_body: bool, violations: &mut Violations) {
+    let mut first: Option<&CallOutcome> = None;
     for call in calls {
         let is_response = match &call.told {
-            Told::Applied(_) => true,
+            CallOutcome::Applied(_) => true,
             // The response has expired, or another body used the id first: not a response to this request.
-            Told::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
-            Told::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
+            CallOutcome::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
+            CallOutcome::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
             // The service may refuse to drain a node before the request reaches the ledger.
-            Told::Refused(reason) => is_final(reason) && !matches!(*call.request, Request::DrainNode(_)),
-            Told::Unknown => false,
+            CallOutcome::Refused(reason) => is_final(reason) && !matches!(*call.request, Request::DrainNode(_)),
+            CallOutcome::Unknown => false,
         };
         if !is_response {
             continue;
@@ -58,10 +58,10 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
         match first {
             None => first = Some(&call.told),
             Some(first) if cached_part(&call.request, first) == cached_part(&call.request, &call.told) => {}
-            Some(first) => found.add(format!(
+            Some(first) => violations.add(format!(
                 "request {request} of {source} returned {}, but its retry returned {}",
-                brief(first),
-                brief(&call.told)
+                describe(first),
+                describe(&call.told)
             )),
         }
     }
@@ -69,29 +69,29 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
 
 /// Strips the parts of a response that are not cached: `Applied.warning`, which describes the personal data store
 /// during one attempt, and an analyst's next images.
-fn cached_part(request: &Request, told: &Told) -> Told {
+fn cached_part(request: &Request, outcome: &CallOutcome) -> CallOutcome {
     use prost::Message as _;
     /// The protobuf tag of field 1, which is `Applied` in the response to a write.
-    const KEY: u8 = 0x0a;
+    const APPLIED_TAG: u8 = 0x0a;
 
-    if let Told::Applied(bytes) = told
-        && let Some(mut rest) = bytes.strip_prefix(&[KEY])
+    if let CallOutcome::Applied(bytes) = outcome
+        && let Some(mut rest) = bytes.strip_prefix(&[APPLIED_TAG])
         && let Ok(mut applied) = portcullis_proto::v1::Applied::decode_length_delimited(&mut rest)
     {
         applied.warning = None;
         if matches!(request, Request::StartDuty(_) | Request::ReadImage(_)) {
             rest = &[];
         }
-        return Told::Applied([&[KEY][..], &applied.encode_length_delimited_to_vec(), rest].concat());
+        return CallOutcome::Applied([&[APPLIED_TAG][..], &applied.encode_length_delimited_to_vec(), rest].concat());
     }
-    told.clone()
+    outcome.clone()
 }
 
-fn brief(told: &Told) -> String {
-    match told {
-        Told::Applied(bytes) => hex::encode(bytes),
-        Told::Refused(reason) => reason.clone(),
-        Told::Unknown => "unknown".to_owned(),
+fn describe(outcome: &CallOutcome) -> String {
+    match outcome {
+        CallOutcome::Applied(bytes) => hex::encode(bytes),
+        CallOutcome::Refused(reason) => reason.clone(),
+        CallOutcome::Unknown => "unknown".to_owned(),
     }
 }
 
@@ -100,69 +100,76 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &Record::of(evidence)))
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        sample::messages(check(evidence, &DecodedLog::of(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
     fn only_the_warning_is_left_out_of_the_comparison() {
-        let told = |bytes| Told::Applied(hex::decode(bytes).unwrap());
+        let applied = |bytes| CallOutcome::Applied(hex::decode(bytes).unwrap());
         assert_eq!(
             cached_part(
                 &Request::Announce(Default::default()),
-                &told("0a0808c40110a301180110c401")
+                &applied("0a0808c40110a301180110c401")
             ),
-            told("0a0608c40110a30110c401")
+            applied("0a0608c40110a30110c401")
         );
     }
 
     #[test]
-    fn a_second_conclusion_is_found() {
+    fn detects_second_conclusion() {
         let mut run = sample::run();
         for log in run.logs.values_mut() {
-            let again = log[sample::conclusion()].clone();
-            log.push(again);
+            let duplicate = log[sample::conclusion()].clone();
+            log.push(duplicate);
         }
-        assert!(judge(&run)[0].contains("is concluded and is not open"));
+        assert!(run_check(&run)[0].contains("is concluded and is not open"));
     }
 
     #[test]
-    fn another_answer_to_a_repeated_request_is_found() {
-        for other in [Told::Applied(vec![1]), Told::Refused("WRONG_STAGE".to_owned())] {
+    fn detects_different_response_to_a_retry() {
+        for other in [
+            CallOutcome::Applied(vec![1]),
+            CallOutcome::Refused("WRONG_STAGE".to_owned()),
+        ] {
             let mut run = sample::run();
             let first = run.history.operations[0].clone();
-            sample::add(&mut run, (*first.request).clone(), other);
-            assert!(judge(&run)[0].contains("but its retry returned"));
+            sample::push_operation(&mut run, (*first.request).clone(), other);
+            assert!(run_check(&run)[0].contains("but its retry returned"));
         }
         let mut run = sample::run();
         let first = run.history.operations[0].clone();
-        for allowed in [first.told.clone(), Told::Unknown, Told::Refused("NO_LEADER".to_owned())] {
-            sample::add(&mut run, (*first.request).clone(), allowed);
+        for allowed in [
+            first.told.clone(),
+            CallOutcome::Unknown,
+            CallOutcome::Refused("NO_LEADER".to_owned()),
+        ] {
+            sample::push_operation(&mut run, (*first.request).clone(), allowed);
         }
-        assert_eq!(judge(&run), [""; 0]);
+        assert_eq!(run_check(&run), [""; 0]);
     }
 
     #[test]
-    fn a_request_id_that_served_two_bodies_is_found() {
+    fn detects_request_id_applied_with_two_bodies() {
         let mut run = sample::run();
-        let announce = run.history.operations.iter().find_map(|one| match &*one.request {
+        let announce = run.history.operations.iter().find_map(|call| match &*call.request {
             Request::Announce(request) => Some(request.clone()),
             _ => None,
         });
         let mut other = announce.unwrap();
         other.announcement.as_mut().unwrap().priority += 1;
-        sample::add(
+        sample::push_operation(
             &mut run,
             Request::Announce(other.clone()),
-            Told::Refused("REQUEST_ID_REUSED".to_owned()),
+            CallOutcome::Refused("REQUEST_ID_REUSED".to_owned()),
         );
-        assert_eq!(judge(&run), [""; 0]);
-        sample::add(&mut run, Request::Announce(other), Told::Applied(vec![2]));
-        assert!(judge(&run)[0].contains("with different bodies"));
+        assert_eq!(run_check(&run), [""; 0]);
+        sample::push_operation(&mut run, Request::Announce(other), CallOutcome::Applied(vec![2]));
+        assert!(run_check(&run)[0].contains("with different bodies"));
     }
 }

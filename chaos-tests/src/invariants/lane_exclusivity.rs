@@ -1,12 +1,12 @@
 //! P4: lane exclusivity. A container is on at most one lane. A lane scans at most one container and has at most one
 //! more assigned to it.
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 
-use super::{Record, Violations};
+use super::{DecodedLog, Violations};
 
-pub(super) fn check(record: &Record) -> Violations {
-    Violations::by_audit("P4", record, Promise::OneLane)
+pub(super) fn check(record: &DecodedLog) -> Violations {
+    Violations::from_audit("P4", record, AuditInvariant::OneLane)
 }
 
 #[cfg(test)]
@@ -17,17 +17,17 @@ mod tests {
     use super::super::{Evidence, sample};
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(&Record::of(evidence)))
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        sample::messages(check(&DecodedLog::of(evidence)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn a_container_on_two_lanes_and_a_lane_with_two_containers_are_found() {
+    fn detects_conflicting_lane_assignments() {
         let (inspection, other) = (InspectionNo(900), InspectionNo(901));
         let assigned = |inspection, lane| Event::Assigned {
             inspection,
@@ -39,35 +39,35 @@ mod tests {
             lane: LaneId(1),
             pass: portcullis_domain::id::PassNo(1),
         };
-        let two_lanes = sample::and_then(vec![assigned(inspection, 1), assigned(inspection, 2)]);
-        assert!(judge(&two_lanes)[0].contains("is on"));
-        let two_called = sample::and_then(vec![assigned(inspection, 1), assigned(other, 1)]);
-        assert!(judge(&two_called)[0].contains("is called up to"));
-        let two_in_pass = sample::and_then(vec![
+        let two_lanes = sample::with_appended(vec![assigned(inspection, 1), assigned(inspection, 2)]);
+        assert!(run_check(&two_lanes)[0].contains("is on"));
+        let two_called = sample::with_appended(vec![assigned(inspection, 1), assigned(other, 1)]);
+        assert!(run_check(&two_called)[0].contains("is called up to"));
+        let two_in_pass = sample::with_appended(vec![
             assigned(inspection, 1),
             started(inspection),
             assigned(other, 1),
             started(other),
         ]);
-        assert!(judge(&two_in_pass)[0].contains("is in one"));
-        let out_of_nowhere = sample::and_then(vec![started(inspection)]);
-        assert!(judge(&out_of_nowhere)[0].contains("to which None is called up"));
+        assert!(run_check(&two_in_pass)[0].contains("is in one"));
+        let unassigned = sample::with_appended(vec![started(inspection)]);
+        assert!(run_check(&unassigned)[0].contains("to which None is called up"));
     }
 
     #[test]
-    fn a_container_that_is_open_twice_or_leaves_twice_is_found() {
+    fn detects_duplicate_announcement_or_departure() {
         let mut run = sample::run();
         let announced = usize::try_from(sample::first_announcement()).unwrap();
         for log in run.logs.values_mut() {
-            let again = log[announced].clone();
-            log.extend([again.clone(), again]);
+            let duplicate = log[announced].clone();
+            log.extend([duplicate.clone(), duplicate]);
         }
-        assert!(judge(&run).iter().any(|what| what.contains("and is open as")));
+        assert!(run_check(&run).iter().any(|message| message.contains("and is open as")));
         let mut run = sample::run();
         for log in run.logs.values_mut() {
-            let again = log.last().cloned().unwrap();
-            log.push(again);
+            let duplicate = log.last().cloned().unwrap();
+            log.push(duplicate);
         }
-        assert!(judge(&run)[0].contains("which was not open"));
+        assert!(run_check(&run)[0].contains("which was not open"));
     }
 }

@@ -4,26 +4,26 @@
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Record, Replayed, Violations};
+use super::{DecodedLog, Evidence, Replayed, Violations};
 use crate::history::{Operation, Request};
 use crate::linearizability;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
-pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Violations {
-    let mut found = Violations::of("P3");
-    check_monotonic(evidence, &mut found);
-    check_against_log(evidence, replayed, &mut found);
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog, replayed: &Replayed) -> Violations {
+    let mut violations = Violations::new("P3");
+    check_monotonic(evidence, &mut violations);
+    check_against_log(evidence, replayed, &mut violations);
     match linearizability::registers(&evidence.history, record) {
-        Err(why) => found.add(why),
+        Err(error) => violations.add(error),
         Ok(registers) => {
             for (subject, operations) in registers {
-                if let Err(why) = linearizability::check(&operations) {
-                    found.add(format!("{subject:?}: {why}"));
+                if let Err(error) = linearizability::check(&operations) {
+                    violations.add(format!("{subject:?}: {error}"));
                 }
             }
         }
     }
-    found
+    violations
 }
 
 /// The lower bound for a read: command number and log size.
@@ -33,7 +33,7 @@ struct LowerBound {
     entries: u64,
 }
 
-fn check_monotonic(evidence: &Evidence, found: &mut Violations) {
+fn check_monotonic(evidence: &Evidence, violations: &mut Violations) {
     let mut events: Vec<(u64, bool, &Operation)> = Vec::new();
     for operation in &evidence.history.operations {
         events.push((operation.invoked.order, false, operation));
@@ -43,13 +43,13 @@ fn check_monotonic(evidence: &Evidence, found: &mut Violations) {
     }
     events.sort_by_key(|(order, ..)| *order);
     let mut known = LowerBound::default();
-    let mut at_call = std::collections::BTreeMap::new();
+    let mut bound_at_invocation = std::collections::BTreeMap::new();
     for (_, is_response, operation) in events {
         if !is_response {
-            at_call.insert(operation.invoked.order, known);
+            bound_at_invocation.insert(operation.invoked.order, known);
             continue;
         }
-        let Told::Applied(bytes) = &operation.told else {
+        let CallOutcome::Applied(bytes) = &operation.told else {
             continue;
         };
         if let Some(applied) = operation.request.applied(bytes) {
@@ -59,17 +59,20 @@ fn check_monotonic(evidence: &Evidence, found: &mut Violations) {
         let Some(point) = operation.request.read_point(bytes).filter(|point| point.linearizable) else {
             continue;
         };
-        let must = at_call.get(&operation.invoked.order).copied().unwrap_or_default();
-        if point.command_number < must.command || point.log_size < must.entries {
-            found.add(format!(
+        let required = bound_at_invocation
+            .get(&operation.invoked.order)
+            .copied()
+            .unwrap_or_default();
+        if point.command_number < required.command || point.log_size < required.entries {
+            violations.add(format!(
                 "{} read {} at node {} as of command {} and {} entries; command {} and {} entries were acknowledged before",
                 operation.client,
                 operation.request.kind(),
                 operation.node,
                 point.command_number,
                 point.log_size,
-                must.command,
-                must.entries
+                required.command,
+                required.entries
             ));
         }
         known.command = known.command.max(point.command_number);
@@ -78,24 +81,24 @@ fn check_monotonic(evidence: &Evidence, found: &mut Violations) {
 }
 
 /// Every read of a container, including a local one, matches the log at that version.
-fn check_against_log(evidence: &Evidence, replayed: &Replayed, found: &mut Violations) {
+fn check_against_log(evidence: &Evidence, replayed: &Replayed, violations: &mut Violations) {
     for operation in &evidence.history.operations {
-        let (Request::GetInspection(_), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
+        let (Request::GetInspection(_), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told) else {
             continue;
         };
-        let answer = pb::GetInspectionResponse::decode(&**bytes).unwrap_or_default();
-        let Some(seen) = answer.inspection else {
-            found.add(format!("{} read a container without an inspection", operation.client));
+        let response = pb::GetInspectionResponse::decode(&**bytes).unwrap_or_default();
+        let Some(seen) = response.inspection else {
+            violations.add(format!("{} read a container without an inspection", operation.client));
             continue;
         };
         let stage = seen.stage().as_str_name().trim_start_matches("STAGE_").to_lowercase();
         match replayed.stages.get(&(seen.number, seen.version)) {
             Some(logged) if *logged == stage => {}
-            Some(logged) => found.add(format!(
+            Some(logged) => violations.add(format!(
                 "{} read inspection {} at version {} as {stage}; the log has {logged}",
                 operation.client, seen.number, seen.version
             )),
-            None => found.add(format!(
+            None => violations.add(format!(
                 "{} read inspection {} at version {}, at which nothing changed it",
                 operation.client, seen.number, seen.version
             )),
@@ -111,85 +114,91 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        let record = Record::of(evidence);
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        let record = DecodedLog::of(evidence);
         sample::messages(check(evidence, &record, &Replayed::of(&record)))
     }
 
     /// Changes the response to the last linearizable read of a container.
-    fn reread(run: &mut Evidence, change: impl FnOnce(&mut pb::GetInspectionResponse)) {
+    fn edit_last_read(run: &mut Evidence, change: impl FnOnce(&mut pb::GetInspectionResponse)) {
         let read = run
             .history
             .operations
             .iter_mut()
-            .rfind(|one| one.request.kind() == "get_inspection");
+            .rfind(|call| call.request.kind() == "get_inspection");
         let read = read.unwrap();
-        let Told::Applied(bytes) = &read.told else {
+        let CallOutcome::Applied(bytes) = &read.told else {
             panic!("expected a successful read")
         };
-        let mut answer = pb::GetInspectionResponse::decode(&**bytes).unwrap();
-        change(&mut answer);
-        read.told = Told::Applied(answer.encode_to_vec());
+        let mut response = pb::GetInspectionResponse::decode(&**bytes).unwrap();
+        change(&mut response);
+        read.told = CallOutcome::Applied(response.encode_to_vec());
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judge(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn a_linearizable_read_as_of_too_early_is_found_and_a_local_one_may_be() {
+    fn only_local_reads_may_be_stale() {
         let mut run = sample::run();
-        reread(&mut run, |answer| {
-            if let Some(point) = &mut answer.read_point {
+        edit_last_read(&mut run, |response| {
+            if let Some(point) = &mut response.read_point {
                 point.log_size = 3;
             }
         });
-        assert!(judge(&run)[0].contains("were acknowledged before"));
-        reread(&mut run, |answer| {
-            if let Some(point) = &mut answer.read_point {
+        assert!(run_check(&run)[0].contains("were acknowledged before"));
+        edit_last_read(&mut run, |response| {
+            if let Some(point) = &mut response.read_point {
                 point.linearizable = false;
             }
         });
-        assert_eq!(judge(&run), [""; 0]);
+        assert_eq!(run_check(&run), [""; 0]);
     }
 
     #[test]
-    fn a_stale_state_of_a_container_is_found_by_both_checkers() {
+    fn both_checkers_detect_stale_container_state() {
         let mut run = sample::run();
         let (version, stage) = sample::earlier_state(&run);
-        reread(&mut run, |answer| {
-            let inspection = answer.inspection.as_mut().unwrap();
+        edit_last_read(&mut run, |response| {
+            let inspection = response.inspection.as_mut().unwrap();
             inspection.version = version;
             inspection.stage = stage.into();
         });
-        let found = judge(&run);
+        let violations = run_check(&run);
         // A message mentions "checker" only if the two checkers disagree. If they agree, only the interval checker's
         // explanation is reported.
-        assert!(found.iter().any(|what| what.starts_with("Container(")), "{found:?}");
-        assert!(!found.iter().any(|what| what.contains("checker")), "{found:?}");
+        assert!(
+            violations.iter().any(|message| message.starts_with("Container(")),
+            "{violations:?}"
+        );
+        assert!(
+            !violations.iter().any(|message| message.contains("checker")),
+            "{violations:?}"
+        );
     }
 
     #[test]
-    fn a_state_that_never_was_is_found() {
+    fn detects_read_of_a_state_not_in_the_log() {
         let mut run = sample::run();
-        reread(&mut run, |answer| {
-            answer.inspection.as_mut().unwrap().stage = pb::Stage::Seized.into()
+        edit_last_read(&mut run, |response| {
+            response.inspection.as_mut().unwrap().stage = pb::Stage::Seized.into()
         });
-        assert!(judge(&run)[0].contains("; the log has"));
-        reread(&mut run, |answer| answer.inspection.as_mut().unwrap().version = 1);
-        assert!(judge(&run)[0].contains("at which nothing changed it"));
+        assert!(run_check(&run)[0].contains("; the log has"));
+        edit_last_read(&mut run, |response| response.inspection.as_mut().unwrap().version = 1);
+        assert!(run_check(&run)[0].contains("at which nothing changed it"));
     }
 
     #[test]
-    fn a_stale_read_of_the_active_policy_is_found() {
+    fn detects_stale_read_of_the_active_policy() {
         let policy = Policy {
             name: "another".to_owned(),
             ..Policy::first()
         }
         .into();
         let reason = String::new();
-        let mut run = sample::and_then(vec![Event::PolicyAdopted { policy, reason }]);
+        let mut run = sample::with_appended(vec![Event::PolicyAdopted { policy, reason }]);
         let newest = run.logs[&1].len() as u64 - 1;
         let mut read = |entry: u64| {
             let request = Request::GetPolicy(pb::GetPolicyRequest {
@@ -204,12 +213,12 @@ mod tests {
                 activation,
                 ..pb::PolicyRecord::default()
             });
-            let answer = pb::GetPolicyResponse {
+            let response = pb::GetPolicyResponse {
                 record,
                 ..pb::GetPolicyResponse::default()
             };
-            sample::add(&mut run, request, Told::Applied(answer.encode_to_vec()));
-            judge(&run)
+            sample::push_operation(&mut run, request, CallOutcome::Applied(response.encode_to_vec()));
+            run_check(&run)
         };
         assert_eq!(read(0), [""; 0]);
         assert_eq!(read(newest), [""; 0]);

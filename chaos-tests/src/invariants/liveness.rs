@@ -5,26 +5,26 @@ use std::time::Duration;
 use super::{Evidence, Violations};
 
 pub(super) fn check(evidence: &Evidence) -> Violations {
-    let mut found = Violations::of("P10");
+    let mut violations = Violations::new("P10");
     for recovery in &evidence.recoveries {
-        let mut late = |what: &str, at: Option<Duration>, within: Duration| match at {
-            Some(at) if at.saturating_sub(recovery.healed) <= within => {}
-            Some(at) => found.add(format!(
-                "{what} {:?} after everything was healed at {:?}; {within:?} were allowed",
+        let mut check_deadline = |milestone: &str, at: Option<Duration>, limit: Duration| match at {
+            Some(at) if at.saturating_sub(recovery.healed) <= limit => {}
+            Some(at) => violations.add(format!(
+                "{milestone} {:?} after everything was healed at {:?}; {limit:?} were allowed",
                 at.saturating_sub(recovery.healed),
                 recovery.healed
             )),
-            None => found.add(format!(
-                "{what} never after everything was healed at {:?}",
+            None => violations.add(format!(
+                "{milestone} never after everything was healed at {:?}",
                 recovery.healed
             )),
         };
-        late("a write was applied", recovery.served, recovery.serve_within);
-        if let Some(within) = recovery.conclude_within {
-            late("the last inspection was concluded", recovery.concluded, within);
+        check_deadline("a write was applied", recovery.served, recovery.serve_within);
+        if let Some(limit) = recovery.conclude_within {
+            check_deadline("the last inspection was concluded", recovery.concluded, limit);
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -32,7 +32,7 @@ mod tests {
     use super::super::{Recovery, sample};
     use super::*;
 
-    fn judge(change: impl FnOnce(&mut Recovery)) -> Vec<String> {
+    fn run_check(change: impl FnOnce(&mut Recovery)) -> Vec<String> {
         let mut run = sample::run();
         let seconds = Duration::from_secs;
         let mut recovery = Recovery {
@@ -48,20 +48,20 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_serves_and_concludes_in_time_passes() {
-        assert_eq!(judge(|_| {}), [""; 0]);
-        let goes_on = |recovery: &mut Recovery| {
+    fn timely_recovery_passes() {
+        assert_eq!(run_check(|_| {}), [""; 0]);
+        let workload_continues = |recovery: &mut Recovery| {
             recovery.concluded = None;
             recovery.conclude_within = None;
         };
-        assert_eq!(judge(goes_on), [""; 0]);
+        assert_eq!(run_check(workload_continues), [""; 0]);
     }
 
     #[test]
-    fn a_cluster_that_serves_or_concludes_late_or_never_is_found() {
-        assert!(judge(|recovery| recovery.served = Some(Duration::from_secs(14)))[0].contains("4s after"));
-        assert!(judge(|recovery| recovery.served = None)[0].contains("a write was applied never"));
-        assert!(judge(|recovery| recovery.concluded = None)[0].contains("concluded never"));
-        assert!(judge(|recovery| recovery.concluded = Some(Duration::from_secs(71)))[0].contains("61s after"));
+    fn detects_late_or_missing_recovery() {
+        assert!(run_check(|recovery| recovery.served = Some(Duration::from_secs(14)))[0].contains("4s after"));
+        assert!(run_check(|recovery| recovery.served = None)[0].contains("a write was applied never"));
+        assert!(run_check(|recovery| recovery.concluded = None)[0].contains("concluded never"));
+        assert!(run_check(|recovery| recovery.concluded = Some(Duration::from_secs(71)))[0].contains("61s after"));
     }
 }

@@ -22,9 +22,15 @@ mod selection;
 
 use std::fmt;
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 
-pub use crate::evidence::{CutOff, Evidence, Figure, Head, Record, Recovery, Replayed};
+#[doc(hidden)]
+pub use self::BoundedMetric as Figure;
+#[doc(hidden)]
+pub use self::DecodedLog as Record;
+#[doc(hidden)]
+pub use self::QuorumOutage as CutOff;
+pub use crate::evidence::{BoundedMetric, DecodedLog, Evidence, Head, QuorumOutage, Recovery, Replayed};
 
 /// An invariant violation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,40 +49,40 @@ impl fmt::Display for Violation {
 
 /// Collects the violations of one invariant.
 struct Violations {
-    promise: &'static str,
+    invariant: &'static str,
     violations: Vec<Violation>,
 }
 
 impl Violations {
-    fn of(promise: &'static str) -> Self {
+    fn new(invariant: &'static str) -> Self {
         Self {
-            promise,
+            invariant,
             violations: Vec::new(),
         }
     }
 
     /// Starts with the violations that the audit of the log found.
-    fn by_audit(promise: &'static str, record: &Record, audited: Promise) -> Self {
-        let mut found = Self::of(promise);
+    fn from_audit(invariant: &'static str, record: &DecodedLog, audited: AuditInvariant) -> Self {
+        let mut violations = Self::new(invariant);
         for breach in record.breaches.iter().filter(|breach| breach.promise == audited) {
-            found.add(&breach.what);
+            violations.add(&breach.what);
         }
-        found
+        violations
     }
 
-    fn add(&mut self, what: impl Into<String>) {
+    fn add(&mut self, message: impl Into<String>) {
         self.violations.push(Violation {
-            promise: self.promise,
-            what: what.into(),
+            promise: self.invariant,
+            what: message.into(),
         });
     }
 }
 
 /// Checks all invariants in order. The result is empty if all hold.
 pub fn check(evidence: &Evidence) -> Vec<Violation> {
-    let record = Record::of(evidence);
+    let record = DecodedLog::of(evidence);
     let replayed = Replayed::of(&record);
-    let found = [
+    let results = [
         durability::check(evidence, &record),
         idempotency::check(evidence, &record),
         linearizable_reads::check(evidence, &record, &replayed),
@@ -92,12 +98,12 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
         release_gate::check(&record, &replayed),
         nothing_discarded::check(evidence, &record),
     ];
-    found.into_iter().flat_map(|found| found.violations).collect()
+    results.into_iter().flat_map(|results| results.violations).collect()
 }
 
 /// Checks only P13: the readings of every conclusion are still stored.
 pub fn readings_kept(evidence: &Evidence) -> Vec<Violation> {
-    reading_retention::check(evidence, &Record::of(evidence)).violations
+    reading_retention::check(evidence, &DecodedLog::of(evidence)).violations
 }
 
 #[cfg(test)]
@@ -105,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clean_run_breaks_no_promise() {
+    fn a_clean_run_violates_no_invariant() {
         assert_eq!(check(&sample::run()), []);
     }
 }

@@ -10,9 +10,9 @@ use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Record, Violations};
+use super::{DecodedLog, Evidence, Violations};
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 struct Entry {
     tier: Tier,
@@ -23,15 +23,15 @@ struct Entry {
 fn add(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
     let files_lost = findings
         .iter()
-        .any(|one| one.code == FindingCode::ScanUnreadable && one.field == "files");
+        .any(|finding| finding.code == FindingCode::ScanUnreadable && finding.field == "files");
     if entries.last().is_some_and(|last| last.files_lost) {
         entries.pop();
     }
     entries.push(Entry { tier, files_lost });
 }
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
-    let mut found = Violations::of("P22");
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+    let mut violations = Violations::new("P22");
     let mut recorded: BTreeMap<(&[u8], &str), Vec<Entry>> = BTreeMap::new();
     for (_, leaf) in &record.leaves {
         if let (
@@ -47,7 +47,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
         }
     }
     for operation in &evidence.history.operations {
-        let (Request::SubmitScan(request), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
+        let (Request::SubmitScan(request), CallOutcome::Applied(bytes)) = (&*operation.request, &operation.told) else {
             continue;
         };
         let (sent, response) = (
@@ -55,20 +55,20 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
             pb::SubmitScanResponse::decode(&**bytes).unwrap_or_default(),
         );
         for container in &sent.containers {
-            let what = format!("scan {} of {container} was acknowledged", sent.record_id);
+            let description = format!("scan {} of {container} was acknowledged", sent.record_id);
             match recorded
                 .get(&(&response.scan[..], container.as_str()))
                 .map_or(&[][..], Vec::as_slice)
             {
                 [only] if only.tier == Tier::Release && !sent.alarms.is_empty() => {
-                    found.add(format!("{what}, and its alarm was ignored"))
+                    violations.add(format!("{description}, and its alarm was ignored"))
                 }
                 [_] => {}
-                all => found.add(format!("{what}, and is in the log {} times", all.len())),
+                all => violations.add(format!("{description}, and is in the log {} times", all.len())),
             }
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledged_scan_that_the_log_lacks_is_found() {
+    fn detects_acknowledged_scan_missing_from_the_log() {
         let mut evidence = sample::run();
         let mut operation = evidence.history.operations[0].clone();
         let record = pb::ScanRecord {
@@ -103,11 +103,11 @@ mod tests {
             record: Some(record),
             ..Default::default()
         };
-        (operation.request, operation.told) = (Request::SubmitScan(request).into(), Told::Applied(Vec::new()));
+        (operation.request, operation.told) = (Request::SubmitScan(request).into(), CallOutcome::Applied(Vec::new()));
         evidence.history.operations.push(operation);
-        let found = sample::messages(check(&evidence, &Record::of(&evidence)));
+        let violations = sample::messages(check(&evidence, &DecodedLog::of(&evidence)));
         assert_eq!(
-            found,
+            violations,
             ["scan 7 of MSKU1234565 was acknowledged, and is in the log 0 times"]
         );
     }

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::replica_placement::{COPIES, Mention, mentioned};
 
-use super::{Evidence, Record, Violations};
+use super::{DecodedLog, Evidence, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
-    let mut found = Violations::of("P13");
-    let wanted = COPIES.min(evidence.logs.len());
+pub(super) fn check(evidence: &Evidence, record: &DecodedLog) -> Violations {
+    let mut violations = Violations::new("P13");
+    let required_replicas = COPIES.min(evidence.logs.len());
     // Other checks report unreadable entries.
     let mentions = || {
         let mentions = (0..).zip(&record.bytes);
@@ -32,7 +32,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
                 .iter()
                 .filter(|digest| *archived && !evidence.archived.contains(digest))
             {
-                found.add(format!(
+                violations.add(format!(
                     "readings {digest} of {inspection} cannot be retrieved from the archive"
                 ));
             }
@@ -40,15 +40,15 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
         }
         for digest in digests {
             let nodes = evidence.readings.get(&digest).map_or(&[][..], Vec::as_slice);
-            let which = format!("readings {digest} of {inspection}, which entry {entry} references, are on");
+            let prefix = format!("readings {digest} of {inspection}, which entry {entry} references, are on");
             match nodes {
-                [] => found.add(format!("{which} no node")),
-                nodes if nodes.len() < wanted => found.add(format!("{which} {nodes:?} alone")),
+                [] => violations.add(format!("{prefix} no node")),
+                nodes if nodes.len() < required_replicas => violations.add(format!("{prefix} {nodes:?} alone")),
                 _ => {}
             }
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -56,38 +56,44 @@ mod tests {
     use super::super::sample;
     use super::*;
 
-    fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::messages(check(evidence, &Record::of(evidence)))
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        sample::messages(check(evidence, &DecodedLog::of(evidence)))
     }
 
     #[test]
-    fn a_clean_run_passes_and_names_readings() {
+    fn a_clean_run_with_readings_passes() {
         let run = sample::run();
-        assert_eq!(judge(&run), [""; 0]);
+        assert_eq!(run_check(&run), [""; 0]);
         assert!(!run.readings.is_empty(), "the fixture must contain readings");
     }
 
     #[test]
-    fn readings_that_are_lost_or_on_one_node_are_found() {
+    fn detects_lost_or_under_replicated_readings() {
         let mut run = sample::run();
         let first = run.readings.values_mut().next().unwrap();
         first.truncate(1);
         assert!(
-            judge(&run).iter().all(|what| what.ends_with("are on [1] alone")),
+            run_check(&run)
+                .iter()
+                .all(|message| message.ends_with("are on [1] alone")),
             "{:?}",
-            judge(&run)
+            run_check(&run)
         );
-        assert!(!judge(&run).is_empty());
+        assert!(!run_check(&run).is_empty());
         run.readings.clear();
-        assert!(judge(&run).iter().all(|what| what.ends_with("are on no node")));
-        assert!(!judge(&run).is_empty());
+        assert!(
+            run_check(&run)
+                .iter()
+                .all(|message| message.ends_with("are on no node"))
+        );
+        assert!(!run_check(&run).is_empty());
     }
 
     #[test]
-    fn one_copy_is_enough_where_there_is_one_node() {
+    fn single_node_cluster_needs_only_one_replica() {
         let mut run = sample::run();
         run.logs.retain(|node, _| *node == 1);
         run.readings.values_mut().for_each(|nodes| nodes.truncate(1));
-        assert_eq!(judge(&run), [""; 0]);
+        assert_eq!(run_check(&run), [""; 0]);
     }
 }

@@ -4,35 +4,36 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 use portcullis_domain::event::Event;
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::routing::{ArrivalMode, Direction};
 use portcullis_domain::selection::Ground;
 
-use super::{Record, Replayed, Violations};
+use super::{DecodedLog, Replayed, Violations};
 
-pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
-    let mut found = Violations::by_audit("P19", record, Promise::ReleaseGate);
-    for (no, entry) in &replayed.unrevoked {
-        found.add(format!(
-            "{no} is still released after entry {entry}, although a release condition is unmet"
+pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
+    let mut violations = Violations::from_audit("P19", record, AuditInvariant::ReleaseGate);
+    for (inspection, entry) in &replayed.unrevoked {
+        violations.add(format!(
+            "{inspection} is still released after entry {entry}, although a release condition is unmet"
         ));
     }
     // The workload has one terminal. Once it has reported a gate-in, later exports must wait for their own gate-in
     // before selection.
-    let (mut untouched, mut waiting, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
+    let (mut unchanged_exports, mut awaiting_gate_in, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
     for (entry, leaf) in &record.leaves {
-        let Some(no) = leaf.event.subjects().inspections.first().copied() else {
+        let Some(inspection) = leaf.event.subjects().inspections.first().copied() else {
             continue;
         };
         match &leaf.event {
             Event::Announced { announcement, .. } => {
                 let manifest = &announcement.manifest;
                 if manifest.routing.direction == Some(Direction::Export) && !manifest.empty {
-                    untouched.insert(no);
+                    unchanged_exports.insert(inspection);
                     // A gate-in can itself announce a container.
-                    waiting.extend((reports_gate_ins && manifest.routing.arrived.is_none()).then_some(no));
+                    awaiting_gate_in
+                        .extend((reports_gate_ins && manifest.routing.arrived.is_none()).then_some(inspection));
                 }
             }
             Event::Profiled { .. } | Event::Reported { .. } => {}
@@ -45,29 +46,29 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
                 // include a scan.
                 let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);
-                if waiting.remove(&no) && selection.draw.is_some() && !on_hold && !carried {
+                if awaiting_gate_in.remove(&inspection) && selection.draw.is_some() && !on_hold && !carried {
                     let grounds = &selection.grounds;
-                    found.add(format!(
-                        "entry {entry} selects the export {no} before its gate-in, for {grounds:?}"
+                    violations.add(format!(
+                        "entry {entry} selects the export {inspection} before its gate-in, for {grounds:?}"
                     ));
                 }
             }
             Event::Moved { arrived, .. } => {
-                reports_gate_ins |= untouched.remove(&no) && *arrived == Some(ArrivalMode::GateIn);
-                waiting.remove(&no);
+                reports_gate_ins |= unchanged_exports.remove(&inspection) && *arrived == Some(ArrivalMode::GateIn);
+                awaiting_gate_in.remove(&inspection);
             }
             Event::Amended { .. }
             | Event::AnnouncedAgain { .. }
             | Event::Disputed { .. }
             | Event::MovePermitted { .. } => {
-                untouched.remove(&no);
-                waiting.remove(&no);
+                unchanged_exports.remove(&inspection);
+                awaiting_gate_in.remove(&inspection);
             }
             // Any other event may mean that the container was seen in the port or put on hold.
-            _ => drop(waiting.remove(&no)),
+            _ => drop(awaiting_gate_in.remove(&inspection)),
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -79,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_missed_revocation_is_reported() {
-        let record = Record::of(&sample::run());
+        let record = DecodedLog::of(&sample::run());
         let mut replayed = Replayed::of(&record);
         assert!(replayed.unrevoked.is_empty());
         replayed.unrevoked.insert(InspectionNo(4), 9);

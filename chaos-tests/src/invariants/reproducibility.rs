@@ -6,52 +6,54 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
 use portcullis_domain::ledger::TIME_AHEAD_MS;
 
-use super::{Record, Replayed, Violations};
+use super::{DecodedLog, Replayed, Violations};
 
-pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
-    let mut found = Violations::of("P8");
-    for (entry, why) in &record.unreadable {
-        found.add(format!("entry {entry} cannot be read: {why}"));
+pub(super) fn check(record: &DecodedLog, replayed: &Replayed) -> Violations {
+    let mut violations = Violations::new("P8");
+    for (entry, reason) in &record.unreadable {
+        violations.add(format!("entry {entry} cannot be read: {reason}"));
     }
     for pair in record.leaves.windows(2) {
         let ((_, before), (entry, leaf)) = (&pair[0], &pair[1]);
         // Alarms share the command number of the conclusion that raised them, and a rollback shares that of its
         // assessment.
-        let raised = matches!(
+        let is_follow_up = matches!(
             (&before.event, &leaf.event),
             (
                 Event::Concluded { .. } | Event::Observed { .. } | Event::DriftAlarmed { .. },
                 Event::DriftAlarmed { .. } | Event::RolloutStopped { .. }
             ) | (Event::CanaryAssessed { .. }, Event::CanaryRolledBack { .. })
         );
-        let next = leaf.number > before.number && !matches!(leaf.event, Event::DriftAlarmed { .. });
-        let back = before.at.millis_since(leaf.at);
-        if (1..=TIME_AHEAD_MS).contains(&back) || !(next || raised && leaf.number == before.number) {
-            found.add(format!(
+        let is_new_command = leaf.number > before.number && !matches!(leaf.event, Event::DriftAlarmed { .. });
+        let backwards_ms = before.at.millis_since(leaf.at);
+        if (1..=TIME_AHEAD_MS).contains(&backwards_ms)
+            || !(is_new_command || is_follow_up && leaf.number == before.number)
+        {
+            violations.add(format!(
                 "entry {entry} is command {} at {}, after command {} at {}",
                 leaf.number.0, leaf.at.0, before.number.0, before.at.0
             ));
         }
     }
     for (entry, leaf) in &record.leaves {
-        let kept = usize::try_from(*entry).ok().and_then(|at| record.bytes.get(at));
-        if kept != Some(&leaf.bytes()) {
-            found.add(format!("entry {entry}'s bytes change when it is re-encoded"));
+        let original = usize::try_from(*entry).ok().and_then(|index| record.bytes.get(index));
+        if original != Some(&leaf.bytes()) {
+            violations.add(format!("entry {entry}'s bytes change when it is re-encoded"));
         }
     }
     for (entry, inspection) in &replayed.unfounded {
-        found.add(format!("entry {entry} concludes {inspection}, which is not open"));
+        violations.add(format!("entry {entry} concludes {inspection}, which is not open"));
     }
     for (entry, inspection) in &replayed.underived {
-        found.add(format!(
+        violations.add(format!(
             "entry {entry} selects {inspection} inconsistently with its inputs"
         ));
     }
-    for (entry, why) in &replayed.false_alarms {
-        found.add(format!("entry {entry} {why}"));
+    for (entry, reason) in &replayed.false_alarms {
+        violations.add(format!("entry {entry} {reason}"));
     }
-    for judged in &replayed.judged {
-        let Some(leaf) = record.leaf(judged.entry) else {
+    for conclusion in &replayed.judged {
+        let Some(leaf) = record.leaf(conclusion.entry) else {
             continue;
         };
         let (Event::Concluded {
@@ -71,40 +73,40 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
         else {
             continue;
         };
-        let entry = judged.entry;
-        if judged.active != Some(*policy) {
-            found.add(format!(
+        let entry = conclusion.entry;
+        if conclusion.active != Some(*policy) {
+            violations.add(format!(
                 "entry {entry} concludes {inspection} by {policy}, which was not active"
             ));
         }
-        if judged.case.nuclear_tier(verdict) < judged.nuclear {
-            found.add(format!(
+        if conclusion.case.nuclear_tier(verdict) < conclusion.nuclear {
+            violations.add(format!(
                 "entry {entry} lets a canary lower {inspection}, which the active policy holds as nuclear"
             ));
         }
-        if *equipment != judged.case.equipment || *evidence != judged.case.evidence_set() {
-            found.add(format!(
+        if *equipment != conclusion.case.equipment || *evidence != conclusion.case.evidence_set() {
+            violations.add(format!(
                 "entry {entry} concludes {inspection} from {evidence:?}, not the recorded evidence"
             ));
             continue;
         }
-        let Some(policy) = &judged.policy else {
-            found.add(format!(
+        let Some(policy) = &conclusion.policy else {
+            violations.add(format!(
                 "entry {entry} concludes {inspection} by a policy that the log does not have"
             ));
             continue;
         };
-        let again = judged
+        let recomputed = conclusion
             .case
-            .judged_by(judged.rule, policy, evidence, leaf.at, &judged.adrift);
-        if to_bytes(&again) != to_bytes(verdict) {
-            found.add(format!(
+            .judged_by(conclusion.rule, policy, evidence, leaf.at, &conclusion.adrift);
+        if to_bytes(&recomputed) != to_bytes(verdict) {
+            violations.add(format!(
                 "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",
-                verdict.tier, verdict.scores, again.tier, again.scores
+                verdict.tier, verdict.scores, recomputed.tier, recomputed.scores
             ));
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -119,51 +121,51 @@ mod tests {
     use super::super::{Evidence, sample};
     use super::*;
 
-    fn judged(evidence: &Evidence) -> Vec<String> {
-        let record = Record::of(evidence);
+    fn run_check(evidence: &Evidence) -> Vec<String> {
+        let record = DecodedLog::of(evidence);
         sample::messages(check(&record, &Replayed::of(&record)))
     }
 
     #[test]
     fn a_clean_run_passes() {
-        assert_eq!(judged(&sample::run()), [""; 0]);
+        assert_eq!(run_check(&sample::run()), [""; 0]);
     }
 
     #[test]
-    fn a_verdict_that_cannot_be_derived_again_is_found() {
+    fn detects_irreproducible_verdict() {
         let mut run = sample::run();
-        sample::change(&mut run, sample::conclusion(), |event| {
+        sample::edit_event(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { verdict, .. } = event else {
                 panic!("expected a conclusion")
             };
             let score = verdict.scores.of(ThreatFamily::Nuclear);
             verdict.scores = verdict.scores.with(ThreatFamily::Nuclear, score + 1);
         });
-        assert!(judged(&run)[0].contains("deriving it again gives"));
+        assert!(run_check(&run)[0].contains("deriving it again gives"));
     }
 
     #[test]
-    fn evidence_that_was_changed_after_the_conclusion_is_found() {
+    fn detects_evidence_changed_after_the_conclusion() {
         let run = sample::with_evidence(|pieces| {
             for step in &mut pieces[0].steps {
                 step.weights = step.weights.with(ThreatFamily::Nuclear, 60_000);
             }
         });
-        assert!(judged(&run)[0].contains("deriving it again gives"));
+        assert!(run_check(&run)[0].contains("deriving it again gives"));
     }
 
     #[test]
-    fn another_set_another_policy_and_another_inspection_are_found() {
+    fn detects_wrong_evidence_set_policy_or_inspection() {
         let mut run = sample::run();
-        sample::change(&mut run, sample::conclusion(), |event| {
+        sample::edit_event(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { evidence, .. } = event else {
                 panic!("expected a conclusion")
             };
             evidence.pop();
         });
-        assert!(judged(&run)[0].contains("not the recorded evidence"));
+        assert!(run_check(&run)[0].contains("not the recorded evidence"));
         let mut run = sample::run();
-        sample::change(&mut run, sample::conclusion(), |event| {
+        sample::edit_event(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { policy, .. } = event else {
                 panic!("expected a conclusion")
             };
@@ -171,30 +173,33 @@ mod tests {
             other.name = "other".to_owned();
             *policy = other.digest();
         });
-        assert!(judged(&run)[0].contains("which was not active"));
+        assert!(run_check(&run)[0].contains("which was not active"));
         let mut run = sample::run();
-        sample::change(&mut run, sample::conclusion(), |event| {
+        sample::edit_event(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { inspection, .. } = event else {
                 panic!("expected a conclusion")
             };
             *inspection = InspectionNo(5000);
         });
-        assert!(judged(&run)[0].contains("which is not open"));
+        assert!(run_check(&run)[0].contains("which is not open"));
     }
 
     #[test]
-    fn a_leaf_that_is_older_than_the_one_before_it_is_found() {
+    fn detects_out_of_order_leaves() {
         let mut run = sample::run();
         let (at, conclusion) = (sample::conclusion(), sample::conclusion());
         for log in run.logs.values_mut() {
             log.swap(at - 1, conclusion);
         }
-        let found = judged(&run);
-        assert!(found.iter().any(|what| what.contains("after command")), "{found:?}");
+        let violations = run_check(&run);
+        assert!(
+            violations.iter().any(|message| message.contains("after command")),
+            "{violations:?}"
+        );
     }
 
     #[test]
-    fn an_alarm_that_no_chart_raises_is_found() {
+    fn detects_spurious_drift_alarm() {
         let alarm = DriftAlarm {
             chart: ChartKey::Declarations,
             trend: Trend::Rises,
@@ -205,12 +210,15 @@ mod tests {
             since: Timestamp(1),
             inspection: InspectionNo(1),
         };
-        let found = judged(&sample::and_then(vec![Event::DriftAlarmed { alarm }]));
-        assert!(found.iter().any(|what| what.contains("no chart raises")), "{found:?}");
+        let violations = run_check(&sample::with_appended(vec![Event::DriftAlarmed { alarm }]));
+        assert!(
+            violations.iter().any(|message| message.contains("no chart raises")),
+            "{violations:?}"
+        );
     }
 
     #[test]
-    fn a_selection_that_its_inputs_do_not_give_is_found() {
+    fn detects_irreproducible_selection() {
         let mut run = sample::run();
         let (inspection, equipment) = (
             run.history.orders[0].inspection,
@@ -236,20 +244,22 @@ mod tests {
             hold: None,
             reason: String::new(),
         };
-        sample::insert(&mut run, sample::conclusion() as u64, selected);
-        let found = judged(&run);
+        sample::insert_event(&mut run, sample::conclusion() as u64, selected);
+        let violations = run_check(&run);
         assert!(
-            found.iter().any(|what| what.contains("inconsistently with its inputs")),
-            "{found:?}"
+            violations
+                .iter()
+                .any(|message| message.contains("inconsistently with its inputs")),
+            "{violations:?}"
         );
     }
 
     #[test]
-    fn a_leaf_that_says_nothing_is_found() {
+    fn detects_undecodable_leaf() {
         let mut run = sample::run();
         for log in run.logs.values_mut() {
             log[5] = vec![1, 2, 3];
         }
-        assert!(judged(&run)[0].contains("entry 5 cannot be read"));
+        assert!(run_check(&run)[0].contains("entry 5 cannot be read"));
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::command::{ActorBody, CommandBody, ExternalCommand};
 use portcullis_domain::event::{Actor, Event, Leaf};
-use portcullis_domain::evidence::{Evidence as Piece, Modality, Noted, ReadingRange, Weights};
+use portcullis_domain::evidence::{Evidence as Piece, Modality, ReadingRange, SampleFinding, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{CommandNo, DeviceId, EntryNo, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
@@ -20,10 +20,10 @@ use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
 use super::{Evidence, Head, Violations};
-use crate::history::{BarrierOrder, Misdeed, Moment, Operation, Request, Wrong};
-use crate::write::Told;
+use crate::history::{BarrierOrder, Moment, Operation, Request, SensorFault, SensorFaultEvent};
+use crate::write::CallOutcome;
 
-const BEGIN: u64 = 1_767_225_600_000;
+const START_MS: u64 = 1_767_225_600_000;
 const DEPARTED: &str = "MSKU1234565";
 const HELD: &str = "CONU1234567";
 const LANE: LaneId = LaneId(1);
@@ -37,9 +37,9 @@ pub(super) fn messages(found: Violations) -> Vec<String> {
 /// A run that satisfies every invariant.
 pub(crate) fn run() -> Evidence {
     let mut port = SamplePort::new();
-    let gone = port.announce(DEPARTED);
+    let departed = port.announce(DEPARTED);
     let held = port.announce(HELD);
-    port.screen(gone, -15_000);
+    port.screen(departed, -15_000);
     port.read(DEPARTED);
     port.screen(held, 60_000);
     let request = Request::Adjudicate(pb::AdjudicateRequest {
@@ -64,8 +64,8 @@ pub(crate) fn run() -> Evidence {
     port.evidence.heads.push(head);
     let log = Vec::from_iter(port.driver.leaves.iter().map(Leaf::bytes));
     port.evidence.logs = (1..=3).map(|node| (node, log.clone())).collect();
-    let named = log.iter().filter_map(|leaf| readings_of(leaf).unwrap());
-    port.evidence.readings = named
+    let referenced = log.iter().filter_map(|leaf| readings_of(leaf).unwrap());
+    port.evidence.readings = referenced
         .flat_map(|(_, digests)| digests)
         .map(|digest| (digest, vec![1, 3]))
         .collect();
@@ -73,13 +73,13 @@ pub(crate) fn run() -> Evidence {
 }
 
 /// The run with these events appended.
-pub(crate) fn and_then(events: Vec<Event>) -> Evidence {
+pub(crate) fn with_appended(events: Vec<Event>) -> Evidence {
     let mut run = run();
     let last = leaf(&run, run.logs[&1].len() - 1).number;
-    for (event, more) in events.into_iter().zip(1..) {
+    for (event, offset) in events.into_iter().zip(1..) {
         let leaf = Leaf {
-            number: CommandNo(last.0 + more),
-            at: Timestamp(BEGIN + 1_000_000),
+            number: CommandNo(last.0 + offset),
+            at: Timestamp(START_MS + 1_000_000),
             actor: Actor::Cluster,
             event,
         };
@@ -93,7 +93,7 @@ pub(crate) fn and_then(events: Vec<Event>) -> Evidence {
 /// The run with the evidence that released a container altered after its conclusion.
 pub(crate) fn with_evidence(change_pieces: impl FnOnce(&mut Vec<Piece>)) -> Evidence {
     let mut run = run();
-    change(&mut run, entry("evidence_recorded"), |event| {
+    edit_event(&mut run, first_entry_of_kind("evidence_recorded"), |event| {
         let Event::EvidenceRecorded { evidence, .. } = event else {
             panic!("expected an evidence entry");
         };
@@ -103,7 +103,7 @@ pub(crate) fn with_evidence(change_pieces: impl FnOnce(&mut Vec<Piece>)) -> Evid
 }
 
 /// Changes an event in all logs.
-pub(crate) fn change(run: &mut Evidence, entry: usize, change: impl FnOnce(&mut Event)) {
+pub(crate) fn edit_event(run: &mut Evidence, entry: usize, change: impl FnOnce(&mut Event)) {
     let mut leaf = leaf(run, entry);
     change(&mut leaf.event);
     for log in run.logs.values_mut() {
@@ -112,7 +112,7 @@ pub(crate) fn change(run: &mut Evidence, entry: usize, change: impl FnOnce(&mut 
 }
 
 /// Inserts an event before entry `before` in all logs.
-pub(crate) fn insert(run: &mut Evidence, before: u64, event: Event) {
+pub(crate) fn insert_event(run: &mut Evidence, before: u64, event: Event) {
     let before = usize::try_from(before).unwrap();
     let mut leaf = leaf(run, before);
     leaf.actor = Actor::Cluster;
@@ -123,11 +123,11 @@ pub(crate) fn insert(run: &mut Evidence, before: u64, event: Event) {
 }
 
 /// Appends an operation to the history.
-pub(crate) fn add(run: &mut Evidence, request: Request, told: Told) {
+pub(crate) fn push_operation(run: &mut Evidence, request: Request, outcome: CallOutcome) {
     let last = run.history.operations.last().and_then(|last| last.returned).unwrap();
-    let later = |more: u64| Moment {
-        order: last.order + more,
-        at: last.at + Duration::from_millis(more),
+    let later = |offset: u64| Moment {
+        order: last.order + offset,
+        at: last.at + Duration::from_millis(offset),
     };
     run.history.operations.push(Operation {
         client: "another".into(),
@@ -136,12 +136,12 @@ pub(crate) fn add(run: &mut Evidence, request: Request, told: Told) {
         invoked: later(1),
         returned: Some(later(2)),
         limit: Duration::from_secs(3),
-        told,
+        told: outcome,
     });
 }
 
 /// The first entry of a kind.
-fn entry(kind: &str) -> usize {
+fn first_entry_of_kind(kind: &str) -> usize {
     let run = run();
     (0..run.logs[&1].len())
         .find(|entry| leaf(&run, *entry).event.kind() == kind)
@@ -150,12 +150,12 @@ fn entry(kind: &str) -> usize {
 
 /// The entry of the first announcement.
 pub(crate) fn first_announcement() -> u64 {
-    entry("announced") as u64
+    first_entry_of_kind("announced") as u64
 }
 
 /// The entry of the first conclusion.
 pub(crate) fn conclusion() -> usize {
-    entry("concluded")
+    first_entry_of_kind("concluded")
 }
 
 /// The entry of the last acknowledged write.
@@ -165,7 +165,7 @@ pub(crate) fn last_write(run: &Evidence) -> u64 {
 
 /// Returns the adjudication's entry number, and its leaf encoded with a different reason.
 pub(crate) fn changed_adjudication(run: &Evidence) -> (usize, Vec<u8>) {
-    let entry = entry("adjudicated");
+    let entry = first_entry_of_kind("adjudicated");
     let mut leaf = leaf(run, entry);
     let Event::Adjudicated { reason, .. } = &mut leaf.event else {
         panic!("expected an adjudication");
@@ -176,17 +176,20 @@ pub(crate) fn changed_adjudication(run: &Evidence) -> (usize, Vec<u8>) {
 
 /// The version of the departed container right after its announcement.
 pub(crate) fn earlier_state(run: &Evidence) -> (u64, pb::Stage) {
-    (leaf(run, entry("announced")).number.0, pb::Stage::Announced)
+    (
+        leaf(run, first_entry_of_kind("announced")).number.0,
+        pb::Stage::Announced,
+    )
 }
 
 /// An injected fault in a reading that was used to release a container.
-pub(crate) fn wrong(run: &Evidence, misdeed: Misdeed) -> Wrong {
-    Wrong {
+pub(crate) fn sensor_fault(run: &Evidence, kind: SensorFault) -> SensorFaultEvent {
+    SensorFaultEvent {
         at: run.history.operations[0].invoked,
         device: DeviceId::new("lane-1-radiation").unwrap(),
         inspection: run.history.orders[0].inspection,
         pass: PassNo(1),
-        misdeed,
+        misdeed: kind,
         boot: 7,
         sequence: 4,
         all: false,
@@ -194,8 +197,8 @@ pub(crate) fn wrong(run: &Evidence, misdeed: Misdeed) -> Wrong {
 }
 
 /// A finding that was known before the pass.
-pub(crate) fn noted(code: FindingCode) -> Noted {
-    Noted {
+pub(crate) fn finding(code: FindingCode) -> SampleFinding {
+    SampleFinding {
         sample: SampleNo(0),
         finding: Finding::new(code, "sample", "planted"),
     }
@@ -241,8 +244,8 @@ impl SamplePort {
             context: context("operations", "lane"),
             definition: Some(lane),
         }));
-        for place in build::placements([ActorKey::Lane(LANE), scheduler()]) {
-            port.driver.cluster(place).unwrap();
+        for placement in build::placements([ActorKey::Lane(LANE), scheduler()]) {
+            port.driver.cluster(placement).unwrap();
         }
         port
     }
@@ -250,18 +253,18 @@ impl SamplePort {
     /// Performs a client's write and records its response.
     fn write(&mut self, request: Request) -> Applied {
         let command = command(&request);
-        let invoked = self.moment();
+        let invoked = self.next_moment();
         let applied = self.driver.apply(CommandBody::External(command)).unwrap();
-        let answer = Some(portcullis_wire::write::encode_applied(&applied));
+        let encoded = Some(portcullis_wire::write::encode_applied(&applied));
         let bytes = match &request {
             Request::Announce(_) => portcullis_wire::write::encode_announce(&applied).encode_to_vec(),
             Request::Adjudicate(_) => pb::AdjudicateResponse {
-                applied: answer,
+                applied: encoded,
                 awaits_officer: false,
             }
             .encode_to_vec(),
-            Request::ReportDeparture(_) => pb::ReportDepartureResponse { applied: answer }.encode_to_vec(),
-            _ => pb::DefineLaneResponse { applied: answer }.encode_to_vec(),
+            Request::ReportDeparture(_) => pb::ReportDepartureResponse { applied: encoded }.encode_to_vec(),
+            _ => pb::DefineLaneResponse { applied: encoded }.encode_to_vec(),
         };
         self.record_operation(invoked, request, bytes);
         applied
@@ -311,7 +314,7 @@ impl SamplePort {
             open: case.stage == Stage::Released,
             obeyed: true,
         };
-        let given = self.moment();
+        let given = self.next_moment();
         self.evidence.history.orders.push(BarrierOrder { given, ..order });
     }
 
@@ -329,10 +332,10 @@ impl SamplePort {
 
     /// A linearizable read of a container.
     fn read(&mut self, equipment: &str) {
-        let invoked = self.moment();
+        let invoked = self.next_moment();
         let case = self.driver.ledger.open_inspection(&equipment.parse().unwrap()).unwrap();
         let basic = portcullis_wire::inspection::InspectionView::Basic;
-        let answer = pb::GetInspectionResponse {
+        let response = pb::GetInspectionResponse {
             inspection: Some(portcullis_wire::inspection::encode_inspection(
                 case,
                 None,
@@ -353,11 +356,11 @@ impl SamplePort {
             consistency: pb::Consistency::Quorum.into(),
             view: pb::InspectionView::Basic.into(),
         });
-        self.record_operation(invoked, request, answer.encode_to_vec());
+        self.record_operation(invoked, request, response.encode_to_vec());
     }
 
-    fn record_operation(&mut self, invoked: Moment, request: Request, answer: Vec<u8>) {
-        let returned = Some(self.moment());
+    fn record_operation(&mut self, invoked: Moment, request: Request, response: Vec<u8>) {
+        let returned = Some(self.next_moment());
         self.evidence.history.operations.push(Operation {
             client: "somebody".into(),
             node: 1,
@@ -365,11 +368,11 @@ impl SamplePort {
             invoked,
             returned,
             limit: Duration::from_secs(3),
-            told: Told::Applied(answer),
+            told: CallOutcome::Applied(response),
         });
     }
 
-    fn moment(&mut self) -> Moment {
+    fn next_moment(&mut self) -> Moment {
         self.order += 1;
         Moment {
             order: self.order,

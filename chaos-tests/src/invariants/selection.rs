@@ -1,12 +1,12 @@
 //! P15: no single person can deselect a container, repeat its random draw or lift its hold. The domain's audit checks
 //! this from the leaves.
 
-use portcullis_domain::audit::Promise;
+use portcullis_domain::audit::AuditInvariant;
 
-use super::{Record, Violations};
+use super::{DecodedLog, Violations};
 
-pub(super) fn check(record: &Record) -> Violations {
-    Violations::by_audit("P15", record, Promise::SelectionStands)
+pub(super) fn check(record: &DecodedLog) -> Violations {
+    Violations::from_audit("P15", record, AuditInvariant::SelectionStands)
 }
 
 #[cfg(test)]
@@ -18,20 +18,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_release_and_the_departure_of_a_container_on_hold_are_found() {
+    fn detects_release_and_departure_while_on_hold() {
         let mut run = sample::run();
-        assert_eq!(sample::messages(check(&Record::of(&run))), [""; 0]);
+        assert_eq!(sample::messages(check(&DecodedLog::of(&run))), [""; 0]);
         let hold = Event::HoldPlaced {
             inspection: None,
             equipment: run.history.orders[0].equipment.clone(),
             note: Digest([1; 32]),
         };
-        sample::insert(&mut run, sample::first_announcement(), hold);
-        let found = sample::messages(check(&Record::of(&run)));
-        assert_eq!(found.len(), 2, "{found:?}");
+        sample::insert_event(&mut run, sample::first_announcement(), hold);
+        let violations = sample::messages(check(&DecodedLog::of(&run)));
+        assert_eq!(violations.len(), 2, "{violations:?}");
         assert!(
-            found.iter().all(|what| what.ends_with("while it is on hold")),
-            "{found:?}"
+            violations
+                .iter()
+                .all(|message| message.ends_with("while it is on hold")),
+            "{violations:?}"
         );
     }
 }

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Act, Operation};
+use super::{Operation, RegisterAction};
 
 /// The operations that wrote or read one register position.
 #[derive(Default)]
@@ -24,36 +24,38 @@ pub fn explain(operations: &[Operation]) -> Result<(), String> {
     let mut positions: BTreeMap<u64, Position<'_>> = BTreeMap::new();
     for operation in operations {
         match operation.act {
-            Act::Change(to) => {
-                let twice = positions.entry(to).or_default().change.replace(operation);
-                if twice.is_some() || to == 0 {
+            RegisterAction::Change(to) => {
+                let duplicate = positions.entry(to).or_default().change.replace(operation);
+                if duplicate.is_some() || to == 0 {
                     return Err(format!("two changes, or none, lead to position {to}"));
                 }
             }
-            Act::Observe(at) => positions.entry(at).or_default().reads.push(operation),
+            RegisterAction::Observe(index) => positions.entry(index).or_default().reads.push(operation),
         }
     }
     // The earliest time at which the current position can have been reached.
-    let mut since = 0;
+    let mut earliest = 0;
     let mut reached = 0;
     let mut last_read = 0;
-    for (at, position) in positions {
-        if at > 0 {
-            let change = position.change.filter(|_| at == reached + 1);
-            let change = change.ok_or_else(|| format!("position {at} was seen or reached, but no sequence of changes leads to it"))?;
-            since = since.max(change.invoked).max(last_read);
-            if change.returned.is_some_and(|returned| returned <= since) {
+    for (index, position) in positions {
+        if index > 0 {
+            let change = position.change.filter(|_| index == reached + 1);
+            let change = change.ok_or_else(|| {
+                format!("position {index} was seen or reached, but no sequence of changes leads to it")
+            })?;
+            earliest = earliest.max(change.invoked).max(last_read);
+            if change.returned.is_some_and(|returned| returned <= earliest) {
                 return Err(format!(
-                    "the change to {at} returned before an operation that must precede it was invoked"
+                    "the change to {index} returned before an operation that must precede it was invoked"
                 ));
             }
-            reached = at;
+            reached = index;
         }
         last_read = 0;
         for read in position.reads {
-            if read.returned.is_some_and(|returned| returned <= since) {
+            if read.returned.is_some_and(|returned| returned <= earliest) {
                 return Err(format!(
-                    "a read that returned at {:?} saw position {at}, which cannot have been reached before {since}",
+                    "a read that returned at {:?} saw position {index}, which cannot have been reached before {earliest}",
                     read.returned
                 ));
             }

@@ -14,12 +14,15 @@ pub use search::is_linearizable;
 
 /// A write or read of a register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Act {
+pub enum RegisterAction {
     /// Advanced the register by one, to this position.
     Change(u64),
     /// Read this position. Position 0 precedes the first change.
     Observe(u64),
 }
+
+#[doc(hidden)]
+pub use self::RegisterAction as Act;
 
 /// An operation on one register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +32,7 @@ pub struct Operation {
     /// Logical return time. `None` means that the operation is pending forever.
     pub returned: Option<u64>,
     /// The write or read performed.
-    pub act: Act,
+    pub act: RegisterAction,
 }
 
 /// Runs both checkers on one register's operations.
@@ -39,9 +42,9 @@ pub struct Operation {
 pub fn check(operations: &[Operation]) -> Result<(), String> {
     match (explain(operations), is_linearizable(operations)) {
         (Ok(()), true) => Ok(()),
-        (Err(why), false) => Err(why),
+        (Err(reason), false) => Err(reason),
         (Ok(()), false) => Err("the search checker finds no order, but the interval checker does".to_owned()),
-        (Err(why), true) => Err(format!("the search checker finds an order, but {why}")),
+        (Err(reason), true) => Err(format!("the search checker finds an order, but {reason}")),
     }
 }
 
@@ -55,20 +58,20 @@ mod tests {
         Operation {
             invoked,
             returned,
-            act: Act::Change(to),
+            act: RegisterAction::Change(to),
         }
     }
 
-    fn observe(at: u64, invoked: u64, returned: u64) -> Operation {
+    fn observe(position: u64, invoked: u64, returned: u64) -> Operation {
         Operation {
             invoked,
             returned: Some(returned),
-            act: Act::Observe(at),
+            act: RegisterAction::Observe(position),
         }
     }
 
     #[test]
-    fn both_accept_a_history_in_which_everything_is_seen_in_time() {
+    fn checkers_accept_a_linearizable_history() {
         let history = [
             change(1, 1, Some(4)),
             observe(0, 2, 3),
@@ -82,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn both_accept_a_change_of_the_cluster_itself_at_any_time_and_in_order() {
+    fn checkers_accept_internal_changes_with_unknown_timing() {
         let history = [
             change(1, 1, Some(2)),
             change(2, 0, None),
@@ -94,22 +97,22 @@ mod tests {
     }
 
     #[test]
-    fn both_find_each_planted_lie() {
+    fn checkers_reject_known_anomalies() {
         let stale_read = [change(1, 1, Some(2)), observe(0, 3, 4)];
-        let read_back_in_time = [change(1, 1, Some(8)), observe(1, 2, 3), observe(0, 4, 5)];
+        let non_monotonic_reads = [change(1, 1, Some(8)), observe(1, 2, 3), observe(0, 4, 5)];
         let read_of_the_future = [observe(1, 1, 2), change(1, 3, Some(4))];
-        let read_of_nothing = [change(1, 1, Some(2)), observe(2, 3, 4)];
+        let read_of_unwritten_position = [change(1, 1, Some(2)), observe(2, 3, 4)];
         let lost_write = [change(1, 1, Some(2)), change(2, 3, Some(4)), observe(1, 5, 6)];
         let changes_in_the_wrong_order = [change(2, 1, Some(2)), change(1, 3, Some(4))];
-        let unseen_change_of_the_cluster = [change(1, 0, None), change(2, 1, Some(2)), observe(0, 3, 4)];
+        let missed_internal_change = [change(1, 0, None), change(2, 1, Some(2)), observe(0, 3, 4)];
         for history in [
             &stale_read[..],
-            &read_back_in_time,
+            &non_monotonic_reads,
             &read_of_the_future,
-            &read_of_nothing,
+            &read_of_unwritten_position,
             &lost_write,
             &changes_in_the_wrong_order,
-            &unseen_change_of_the_cluster,
+            &missed_internal_change,
         ] {
             assert!(explain(history).is_err(), "{history:?}");
             assert!(!is_linearizable(history), "{history:?}");
@@ -119,18 +122,18 @@ mod tests {
     /// Generates up to four changes and five reads at random times.
     fn histories() -> impl Strategy<Value = Vec<Operation>> {
         let acts = (1_usize..5, proptest::collection::vec(0_u64..5, 0..6));
-        (acts, any::<u64>(), any::<u8>()).prop_map(|((changes, reads), order, open)| {
-            let acts: Vec<Act> = (1..=changes as u64)
-                .map(Act::Change)
-                .chain(reads.into_iter().map(Act::Observe))
+        (acts, any::<u64>(), any::<u8>()).prop_map(|((changes, reads), seed, unknown_time_flags)| {
+            let acts: Vec<RegisterAction> = (1..=changes as u64)
+                .map(RegisterAction::Change)
+                .chain(reads.into_iter().map(RegisterAction::Observe))
                 .collect();
             // Give each operation a start and end time close together, so that only some histories are linearizable.
             let mut moments: Vec<(u64, usize)> = Vec::new();
-            let mut state = order;
+            let mut state = seed;
             for (index, act) in acts.iter().enumerate() {
                 let at = match act {
-                    Act::Change(to) => 20 * to,
-                    Act::Observe(position) => 20 * position + 10,
+                    RegisterAction::Change(to) => 20 * to,
+                    RegisterAction::Observe(position) => 20 * position + 10,
                 };
                 for shift in [0, 15] {
                     state = state
@@ -155,10 +158,10 @@ mod tests {
                     _ => operation.returned = Some(moment),
                 }
             }
-            if open & 1 == 1 {
+            if unknown_time_flags & 1 == 1 {
                 operations[changes - 1].returned = None;
             }
-            if open & 2 == 2 {
+            if unknown_time_flags & 2 == 2 {
                 operations[0].invoked = 0;
             }
             operations
@@ -168,13 +171,13 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(3000))]
         #[test]
-        fn both_agree_about_every_small_history(history in histories()) {
+        fn checkers_agree_on_small_histories(history in histories()) {
             prop_assert_eq!(explain(&history).is_ok(), is_linearizable(&history), "{:?}", explain(&history));
         }
     }
 
     #[test]
-    fn the_drawn_histories_are_of_both_kinds() {
+    fn generator_produces_valid_and_invalid_histories() {
         use proptest::strategy::ValueTree as _;
         let mut runner = proptest::test_runner::TestRunner::deterministic();
         let (mut good, mut bad) = (0, 0);

@@ -9,10 +9,10 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use prost::Message as _;
 
-use super::{Act, Operation};
-use crate::evidence::Record;
+use super::{Operation, RegisterAction};
+use crate::evidence::DecodedLog;
 use crate::history::{self, History, Request};
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// The object that a register models.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,15 +36,15 @@ struct Window {
 ///
 /// # Errors
 /// Fails if a read returned a version that is not in the log.
-pub fn registers(history: &History, record: &Record) -> Result<BTreeMap<Subject, Vec<Operation>>, String> {
-    let windows = windows(history);
-    let between = Between::of(history, &windows, record.bytes.len());
-    let (mut registers, versions) = changes(record, &windows, &between);
+pub fn registers(history: &History, record: &DecodedLog) -> Result<BTreeMap<Subject, Vec<Operation>>, String> {
+    let windows = request_windows(history);
+    let entry_bounds = EntryTimeBounds::new(history, &windows, record.bytes.len());
+    let (mut registers, versions) = changes(record, &windows, &entry_bounds);
     for read in &history.operations {
-        let Some((subject, version)) = seen(read) else {
+        let Some((subject, version)) = observed_version(read) else {
             continue;
         };
-        let at = match version {
+        let position = match version {
             None => 0,
             Some(version) => *versions.get(&(subject.clone(), version)).ok_or_else(|| {
                 format!("{subject:?} was read at version {version}, and the log has no such change of it")
@@ -53,7 +53,7 @@ pub fn registers(history: &History, record: &Record) -> Result<BTreeMap<Subject,
         registers.entry(subject).or_default().push(Operation {
             invoked: read.invoked.order,
             returned: read.returned.map(|returned| returned.order),
-            act: Act::Observe(at),
+            act: RegisterAction::Observe(position),
         });
     }
     Ok(registers)
@@ -61,35 +61,35 @@ pub fn registers(history: &History, record: &Record) -> Result<BTreeMap<Subject,
 
 /// Returns the subject of a linearizable read and the version it saw, which is `None` if the subject did not exist.
 /// Ignores failed reads, and local reads because they may be stale.
-fn seen(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
+fn observed_version(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
     let linearizable = |consistency: pb::Consistency| {
         matches!(consistency, pb::Consistency::Lease | pb::Consistency::Quorum).then_some(())
     };
     match (&*read.request, &read.told) {
-        (Request::GetInspection(request), told) => {
+        (Request::GetInspection(request), outcome) => {
             linearizable(request.consistency())?;
             let subject = match request.target.as_ref()? {
                 Target::Inspection(no) => Subject::Inspection(*no),
                 Target::EquipmentId(text) => Subject::Container(EquipmentId::new(text).ok()?),
             };
-            match told {
-                Told::Applied(bytes) => {
-                    let answer = pb::GetInspectionResponse::decode(&**bytes).unwrap_or_default();
+            match outcome {
+                CallOutcome::Applied(bytes) => {
+                    let response = pb::GetInspectionResponse::decode(&**bytes).unwrap_or_default();
                     Some((
                         subject,
-                        Some(answer.inspection.map_or(0, |inspection| inspection.version)),
+                        Some(response.inspection.map_or(0, |inspection| inspection.version)),
                     ))
                 }
-                Told::Refused(reason) if reason == "UNKNOWN_CONTAINER" || reason == "UNKNOWN_INSPECTION" => {
+                CallOutcome::Refused(reason) if reason == "UNKNOWN_CONTAINER" || reason == "UNKNOWN_INSPECTION" => {
                     Some((subject, None))
                 }
-                Told::Refused(_) | Told::Unknown => None,
+                CallOutcome::Refused(_) | CallOutcome::Unknown => None,
             }
         }
-        (Request::GetPolicy(request), Told::Applied(bytes)) if request.sha256.is_empty() => {
+        (Request::GetPolicy(request), CallOutcome::Applied(bytes)) if request.sha256.is_empty() => {
             linearizable(request.consistency())?;
-            let answer = pb::GetPolicyResponse::decode(&**bytes).unwrap_or_default();
-            let activation = answer.record.and_then(|record| record.activation).unwrap_or_default();
+            let response = pb::GetPolicyResponse::decode(&**bytes).unwrap_or_default();
+            let activation = response.record.and_then(|record| record.activation).unwrap_or_default();
             Some((Subject::Policy, Some(activation.entry)))
         }
         _ => None,
@@ -97,13 +97,13 @@ fn seen(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
 }
 
 /// Returns the window of each request id, from its first attempt to its first acknowledgement.
-fn windows(history: &History) -> BTreeMap<(&str, &str), Window> {
+fn request_windows(history: &History) -> BTreeMap<(&str, &str), Window> {
     let mut windows: BTreeMap<(&str, &str), Window> = BTreeMap::new();
     for operation in &history.operations {
         let Some(context) = operation.request.context() else {
             continue;
         };
-        let applied = matches!(operation.told, Told::Applied(_));
+        let applied = matches!(operation.told, CallOutcome::Applied(_));
         let returned = operation.returned.filter(|_| applied).map(|returned| returned.order);
         windows
             .entry((&context.source, &context.request_id))
@@ -124,63 +124,63 @@ fn windows(history: &History) -> BTreeMap<(&str, &str), Window> {
 
 /// Bounds on when each entry took effect, derived from the log's total order. An entry follows the invocation of every
 /// earlier entry's request. It precedes the return of every operation that wrote or observed a later entry.
-struct Between {
+struct EntryTimeBounds {
     earliest: Vec<u64>,
     latest: Vec<Option<u64>>,
 }
 
-impl Between {
-    fn of(history: &History, windows: &BTreeMap<(&str, &str), Window>, size: usize) -> Self {
+impl EntryTimeBounds {
+    fn new(history: &History, windows: &BTreeMap<(&str, &str), Window>, size: usize) -> Self {
         let mut earliest = vec![0; size + 1];
         let mut latest: Vec<Option<u64>> = vec![None; size + 1];
-        let sooner = |a: Option<u64>, b: Option<u64>| match (a, b) {
+        let earlier_of = |a: Option<u64>, b: Option<u64>| match (a, b) {
             (Some(a), Some(b)) => Some(a.min(b)),
             (a, b) => a.or(b),
         };
         for operation in &history.operations {
-            let Told::Applied(bytes) = &operation.told else {
+            let CallOutcome::Applied(bytes) = &operation.told else {
                 continue;
             };
             let returned = operation.returned.map(|returned| returned.order);
             // The last entry known to exist when the operation returned.
-            let mut there = None;
+            let mut last_present = None;
             // The first entry known not to exist yet, and the time at which that was true.
-            let mut not_yet = None;
+            let mut first_absent = None;
             if let Some(applied) = operation.request.applied(bytes) {
-                there = applied.entry;
+                last_present = applied.entry;
                 // A retry returns the original entry, so use the time of the first attempt.
                 let context = operation.request.context();
                 let window = context.and_then(|context| windows.get(&(&*context.source, &*context.request_id)));
-                not_yet = applied
+                first_absent = applied
                     .entry
                     .zip(window)
                     .map(|(entry, window)| (entry + 1, window.invoked));
             } else if let Some(point) = operation.request.read_point(bytes) {
-                there = point.log_size.checked_sub(1);
-                not_yet = Some((point.log_size, operation.invoked.order)).filter(|_| point.linearizable);
+                last_present = point.log_size.checked_sub(1);
+                first_absent = Some((point.log_size, operation.invoked.order)).filter(|_| point.linearizable);
             }
-            let at = |entry: u64| usize::try_from(entry).unwrap_or(size).min(size);
-            if let Some(entry) = there {
-                latest[at(entry)] = sooner(latest[at(entry)], returned);
+            let index = |entry: u64| usize::try_from(entry).unwrap_or(size).min(size);
+            if let Some(entry) = last_present {
+                latest[index(entry)] = earlier_of(latest[index(entry)], returned);
             }
-            if let Some((entry, moment)) = not_yet {
-                earliest[at(entry)] = earliest[at(entry)].max(moment);
+            if let Some((entry, moment)) = first_absent {
+                earliest[index(entry)] = earliest[index(entry)].max(moment);
             }
         }
         for entry in 1..=size {
             earliest[entry] = earliest[entry].max(earliest[entry - 1]);
         }
         for entry in (0..size).rev() {
-            latest[entry] = sooner(latest[entry], latest[entry + 1]);
+            latest[entry] = earlier_of(latest[entry], latest[entry + 1]);
         }
         Self { earliest, latest }
     }
 
     fn window(&self, entry: u64) -> Window {
-        let at = usize::try_from(entry).unwrap_or(usize::MAX);
+        let index = usize::try_from(entry).unwrap_or(usize::MAX);
         Window {
-            invoked: self.earliest.get(at).copied().unwrap_or(0),
-            returned: self.latest.get(at).copied().flatten(),
+            invoked: self.earliest.get(index).copied().unwrap_or(0),
+            returned: self.latest.get(index).copied().flatten(),
         }
     }
 }
@@ -189,7 +189,11 @@ type Registers = BTreeMap<Subject, Vec<Operation>>;
 type Versions = BTreeMap<(Subject, u64), u64>;
 
 /// Returns each register's changes, and the register position of each version.
-fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &Between) -> (Registers, Versions) {
+fn changes(
+    record: &DecodedLog,
+    windows: &BTreeMap<(&str, &str), Window>,
+    entry_bounds: &EntryTimeBounds,
+) -> (Registers, Versions) {
     let mut registers = Registers::new();
     let mut versions = Versions::new();
     let mut containers = BTreeMap::new();
@@ -210,7 +214,7 @@ fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &
             _ => None,
         };
         // The cluster's own changes have no request, so their time is bounded by the neighbouring entries.
-        let window = window.copied().unwrap_or_else(|| between.window(*entry));
+        let window = window.copied().unwrap_or_else(|| entry_bounds.window(*entry));
         let inspections = leaf.event.subjects().inspections.into_iter();
         let (containers, last_visits) = (&containers, &last_visits);
         let touched = inspections.flat_map(|no| {
@@ -233,7 +237,7 @@ fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &
             register.push(Operation {
                 invoked: window.invoked,
                 returned: window.returned,
-                act: Act::Change(position),
+                act: RegisterAction::Change(position),
             });
             versions.insert((subject, version), position);
         }

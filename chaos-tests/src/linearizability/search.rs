@@ -4,24 +4,24 @@ use todc_utils::linearizability::WGLChecker;
 use todc_utils::linearizability::history::{Action, History};
 use todc_utils::specifications::Specification;
 
-use super::{Act, Operation};
+use super::{Operation, RegisterAction};
 
 /// The sequential specification of a counter.
 struct Register;
 
 impl Specification for Register {
     type State = u64;
-    type Operation = Act;
+    type Operation = RegisterAction;
 
     fn init() -> u64 {
         0
     }
 
-    fn apply(act: &Act, state: &u64) -> (bool, u64) {
+    fn apply(act: &RegisterAction, state: &u64) -> (bool, u64) {
         match act {
-            Act::Change(to) if *to == state + 1 => (true, *to),
-            Act::Change(_) => (false, *state),
-            Act::Observe(at) => (at == state, *state),
+            RegisterAction::Change(to) if *to == state + 1 => (true, *to),
+            RegisterAction::Change(_) => (false, *state),
+            RegisterAction::Observe(position) => (position == state, *state),
         }
     }
 }
@@ -40,11 +40,11 @@ pub fn is_linearizable(operations: &[Operation]) -> bool {
     }
     // Unknown invocation times sort first, and unknown return times sort last.
     actions.sort_unstable();
-    let actions = actions.into_iter().map(|(_, is_answer, index)| {
+    let actions = actions.into_iter().map(|(_, is_response, index)| {
         let act = operations[index].act;
         (
             index,
-            if is_answer {
+            if is_response {
                 Action::Response(act)
             } else {
                 Action::Call(act)

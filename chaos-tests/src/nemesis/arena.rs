@@ -11,11 +11,11 @@ use rand_chacha::ChaCha8Rng;
 
 use super::fault::Fault;
 use super::namespace::{Network, address, clients};
-use super::network::{self, Fate, Flapping, Rule, Rules, Way};
+use super::network::{self, Direction, Flapping, PacketAction, Rule, Rules};
 use super::process::{self, Starved};
 use super::{clock, disk};
 use crate::cluster::Cluster;
-use crate::disk::{Loss, Trouble};
+use crate::disk::{DiskFault, Loss};
 
 /// The cluster and network into which faults are injected.
 pub struct Arena {
@@ -29,16 +29,19 @@ pub struct Arena {
 
 /// The nodes' roles before a fault is injected.
 #[derive(Debug, Clone)]
-pub struct Scene {
+pub struct NodeRoles {
     /// The leader's node id.
     pub leader: u64,
     /// The ids of all other nodes.
     pub followers: Vec<u64>,
 }
 
+#[doc(hidden)]
+pub use self::NodeRoles as Scene;
+
 /// A fault that has been injected.
 #[derive(Debug)]
-pub struct Active {
+pub struct ActiveFault {
     /// The kind of fault.
     pub fault: Fault,
     /// The affected nodes.
@@ -48,6 +51,9 @@ pub struct Active {
     undo: Undo,
 }
 
+#[doc(hidden)]
+pub use self::ActiveFault as Active;
+
 /// The action that reverts a fault.
 #[derive(Debug)]
 enum Undo {
@@ -55,17 +61,17 @@ enum Undo {
     Nothing,
     Start,
     Resume,
-    Feed(Starved),
-    Lift(Rules),
-    Still(Flapping),
-    SpeedUp,
-    Well,
-    RightClock,
+    StopStarving(Starved),
+    RemoveRules(Rules),
+    StopFlapping(Flapping),
+    RemoveThrottle,
+    HealDisk,
+    ResetClock,
 }
 
 /// A fault whose reversal has been carried out but not yet verified.
 #[derive(Debug)]
-pub struct Ended {
+pub struct RevertedFault {
     /// The kind of fault.
     pub fault: Fault,
     /// The affected nodes.
@@ -73,17 +79,20 @@ pub struct Ended {
     /// The observation that confirms the fault took effect, or why it could not be confirmed.
     pub proof: anyhow::Result<String>,
     /// An observation made while reverting the fault.
-    said: Option<String>,
-    check: Check,
+    revert_note: Option<String>,
+    check: RevertCheck,
 }
 
+#[doc(hidden)]
+pub use self::RevertedFault as Ended;
+
 #[derive(Debug)]
-enum Check {
-    Answer,
-    Runs,
+enum RevertCheck {
+    Responds,
+    Resumed,
     NoRules(Rules),
-    Fast,
-    RightClock,
+    Unthrottled,
+    ClockCorrect,
 }
 
 impl Arena {
@@ -91,23 +100,33 @@ impl Arena {
     ///
     /// # Errors
     /// Fails if no leader is elected in time.
-    pub async fn scene(&self) -> anyhow::Result<Scene> {
+    pub async fn roles(&self) -> anyhow::Result<NodeRoles> {
         let leader = self.cluster.leader(self.within).await?;
         let followers = self.cluster.ids().into_iter().filter(|id| *id != leader).collect();
-        Ok(Scene { leader, followers })
+        Ok(NodeRoles { leader, followers })
+    }
+
+    #[doc(hidden)]
+    pub async fn scene(&self) -> anyhow::Result<NodeRoles> {
+        self.roles().await
     }
 
     /// Injects a fault and waits for confirmation that it took effect.
     ///
     /// # Errors
     /// Fails if the fault cannot be injected. A failed confirmation is instead returned in the `proof` field.
-    pub async fn inject(&mut self, fault: Fault, scene: &Scene, rng: &mut ChaCha8Rng) -> anyhow::Result<Active> {
-        let leader = scene.leader;
-        let follower = *scene
+    pub async fn inject(
+        &mut self,
+        fault: Fault,
+        roles: &NodeRoles,
+        rng: &mut ChaCha8Rng,
+    ) -> anyhow::Result<ActiveFault> {
+        let leader = roles.leader;
+        let follower = *roles
             .followers
             .choose(rng)
             .context("a cluster of one node has no followers")?;
-        let either = if rng.random_bool(0.5) { leader } else { follower };
+        let target = if rng.random_bool(0.5) { leader } else { follower };
         let all = self.cluster.ids();
         let cluster = &mut self.cluster;
         let (victims, proof, undo) = match fault {
@@ -115,7 +134,7 @@ impl Arena {
             Fault::KillFollower => (vec![follower], process::kill(cluster, &[follower]).await, Undo::Start),
             Fault::KillMajority => {
                 let mut victims = vec![leader];
-                victims.extend(scene.followers.iter().take(all.len() / 2));
+                victims.extend(roles.followers.iter().take(all.len() / 2));
                 let proof = process::kill(cluster, &victims).await;
                 (victims, proof, Undo::Start)
             }
@@ -123,75 +142,75 @@ impl Arena {
             Fault::PauseShort | Fault::PauseLong => (vec![leader], process::pause(cluster, leader).await, Undo::Resume),
             Fault::Starve => {
                 let starved = Starved::start(cluster, leader, rng.random())?;
-                (vec![leader], Ok(String::new()), Undo::Feed(starved))
+                (vec![leader], Ok(String::new()), Undo::StopStarving(starved))
             }
-            Fault::RestartStorm => (vec![either], process::storm(cluster, either, rng).await, Undo::Nothing),
+            Fault::RestartStorm => (vec![target], process::storm(cluster, target, rng).await, Undo::Nothing),
             Fault::RollingRestart => (
                 all.clone(),
                 process::rolling(cluster, &all, self.within).await,
                 Undo::Nothing,
             ),
             Fault::DiskFull => (
-                vec![either],
-                disk::trouble(cluster, either, Trouble::Full).await,
-                Undo::Well,
+                vec![target],
+                disk::inject(cluster, target, DiskFault::Full).await,
+                Undo::HealDisk,
             ),
             Fault::SyncFails => (
-                vec![either],
-                disk::trouble(cluster, either, Trouble::SyncFails).await,
-                Undo::Well,
+                vec![target],
+                disk::inject(cluster, target, DiskFault::SyncFails).await,
+                Undo::HealDisk,
             ),
             Fault::SyncSlow => {
-                let slow = Trouble::SyncSlow(Duration::from_millis(300));
-                (vec![leader], disk::trouble(cluster, leader, slow).await, Undo::Well)
+                let slow = DiskFault::SyncSlow(Duration::from_millis(300));
+                (vec![leader], disk::inject(cluster, leader, slow).await, Undo::HealDisk)
             }
             Fault::PowerLoss | Fault::TornPowerLoss => {
                 let loss = match fault {
                     Fault::PowerLoss => Loss::Everything,
                     _ => Loss::Torn,
                 };
-                let victims = if rng.random_bool(0.5) { all } else { vec![either] };
+                let victims = if rng.random_bool(0.5) { all } else { vec![target] };
                 let proof = disk::lose_power(cluster, &victims, loss, rng).await;
                 (victims, proof, Undo::Start)
             }
             Fault::ClockAhead | Fault::ClockBehind => {
                 let ahead_ms = if fault == Fault::ClockAhead { 10_000 } else { -10_000 };
-                clock::set(cluster, either, ahead_ms, self.within).await?;
-                let proof = clock::shows(cluster, either, ahead_ms, self.within).await;
-                (vec![either], proof, Undo::RightClock)
+                clock::set(cluster, target, ahead_ms, self.within).await?;
+                let proof = clock::wait_for_skew(cluster, target, ahead_ms, self.within).await;
+                (vec![target], proof, Undo::ResetClock)
             }
             Fault::SlowLink => {
                 // Pick a running node, so that there is traffic to throttle.
-                let either = if cluster.node(either).pid().is_some() {
-                    either
+                let target = if cluster.node(target).pid().is_some() {
+                    target
                 } else {
                     follower
                 };
-                let either = if cluster.node(either).pid().is_some() {
-                    either
+                let target = if cluster.node(target).pid().is_some() {
+                    target
                 } else {
                     leader
                 };
-                network::slow_down(&self.network, either).await?;
+                network::slow_down(&self.network, target).await?;
                 (
-                    vec![either],
-                    network::slowed(&self.network, either).await,
-                    Undo::SpeedUp,
+                    vec![target],
+                    network::wait_for_throttling(&self.network, target).await,
+                    Undo::RemoveThrottle,
                 )
             }
             Fault::Flapping => {
-                let rules = BTreeMap::from([(leader, network::cut(&addresses(&scene.followers)?))]);
+                let rules = BTreeMap::from([(leader, network::cut(&addresses(&roles.followers)?))]);
                 let flapping = Flapping::start(self.network.clone(), rules, rng.random());
-                (vec![leader], Ok(String::new()), Undo::Still(flapping))
+                (vec![leader], Ok(String::new()), Undo::StopFlapping(flapping))
             }
             _ => {
-                let rules = rules(fault, scene, follower, either, rng)?;
+                let rules = filter_rules(fault, roles, follower, target, rng)?;
                 network::enforce(&self.network, &rules).await?;
-                let proof = network::proven(&self.network, &rules).await;
-                (rules.keys().copied().collect(), proof, Undo::Lift(rules))
+                let proof = network::wait_for_matches(&self.network, &rules).await;
+                (rules.keys().copied().collect(), proof, Undo::RemoveRules(rules))
             }
         };
-        Ok(Active {
+        Ok(ActiveFault {
             fault,
             victims,
             proof,
@@ -203,68 +222,68 @@ impl Arena {
     ///
     /// # Errors
     /// Fails if the fault cannot be reverted.
-    pub async fn revert(&mut self, active: Active) -> anyhow::Result<Ended> {
-        let Active {
+    pub async fn revert(&mut self, active: ActiveFault) -> anyhow::Result<RevertedFault> {
+        let ActiveFault {
             fault,
             victims,
             mut proof,
             undo,
         } = active;
-        let mut said = None;
+        let mut revert_note = None;
         let check = match undo {
-            Undo::Nothing => Check::Answer,
+            Undo::Nothing => RevertCheck::Responds,
             Undo::Start => {
                 process::start(&mut self.cluster, &victims)?;
-                Check::Answer
+                RevertCheck::Responds
             }
             Undo::Resume => {
                 victims.iter().try_for_each(|id| process::resume(&self.cluster, *id))?;
-                Check::Runs
+                RevertCheck::Resumed
             }
-            Undo::Feed(starved) => {
-                let turns = starved.end().await?;
-                proof = Ok(format!("node {victims:?} was stopped {turns} times"));
-                Check::Runs
+            Undo::StopStarving(starved) => {
+                let pauses = starved.end().await?;
+                proof = Ok(format!("node {victims:?} was stopped {pauses} times"));
+                RevertCheck::Resumed
             }
-            Undo::Lift(rules) => {
-                let met = network::met(&self.network, &rules).await?;
-                said = Some(format!("total packets matched by the rules, by node: {met:?}"));
+            Undo::RemoveRules(rules) => {
+                let matched = network::matched_packets(&self.network, &rules).await?;
+                revert_note = Some(format!("total packets matched by the rules, by node: {matched:?}"));
                 network::lift(&self.network, &rules).await?;
-                Check::NoRules(rules)
+                RevertCheck::NoRules(rules)
             }
-            Undo::Still(flapping) => {
+            Undo::StopFlapping(flapping) => {
                 let (rules, times, packets) = flapping.end().await?;
                 let text = format!("partitioned {times} times; packets matched by the rules: {packets}");
                 proof = match packets {
                     0 => Err(anyhow::anyhow!(text)),
                     _ => Ok(text),
                 };
-                Check::NoRules(rules)
+                RevertCheck::NoRules(rules)
             }
-            Undo::SpeedUp => {
+            Undo::RemoveThrottle => {
                 for id in &victims {
                     network::speed_up(&self.network, *id).await?;
                 }
-                Check::Fast
+                RevertCheck::Unthrottled
             }
-            Undo::Well => {
+            Undo::HealDisk => {
                 for id in &victims {
-                    disk::well(&mut self.cluster, *id)?;
+                    disk::heal(&mut self.cluster, *id)?;
                 }
-                Check::Answer
+                RevertCheck::Responds
             }
-            Undo::RightClock => {
+            Undo::ResetClock => {
                 for id in &victims {
                     clock::set(&mut self.cluster, *id, 0, self.within).await?;
                 }
-                Check::RightClock
+                RevertCheck::ClockCorrect
             }
         };
-        Ok(Ended {
+        Ok(RevertedFault {
             fault,
             victims,
             proof,
-            said,
+            revert_note,
             check,
         })
     }
@@ -273,28 +292,35 @@ impl Arena {
     ///
     /// # Errors
     /// Fails if the fault is still in effect.
-    pub async fn reverted(&self, ended: &Ended) -> anyhow::Result<String> {
-        let mut proofs: Vec<String> = ended.said.iter().cloned().collect();
+    pub async fn verify_reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
+        let mut proofs: Vec<String> = ended.revert_note.iter().cloned().collect();
         match &ended.check {
-            Check::Answer => proofs.push(process::answer(&self.cluster, &ended.victims, self.within).await?),
-            Check::NoRules(rules) => proofs.push(network::clear(&self.network, rules).await?),
-            Check::Runs => {
+            RevertCheck::Responds => {
+                proofs.push(process::wait_until_responsive(&self.cluster, &ended.victims, self.within).await?)
+            }
+            RevertCheck::NoRules(rules) => proofs.push(network::verify_no_rules(&self.network, rules).await?),
+            RevertCheck::Resumed => {
                 for id in &ended.victims {
-                    proofs.push(process::resumed(&self.cluster, *id).await?);
+                    proofs.push(process::verify_resumed(&self.cluster, *id).await?);
                 }
             }
-            Check::Fast => {
+            RevertCheck::Unthrottled => {
                 for id in &ended.victims {
-                    proofs.push(network::fast(&self.network, *id).await?);
+                    proofs.push(network::verify_unthrottled(&self.network, *id).await?);
                 }
             }
-            Check::RightClock => {
+            RevertCheck::ClockCorrect => {
                 for id in &ended.victims {
-                    proofs.push(clock::shows(&self.cluster, *id, 0, self.within).await?);
+                    proofs.push(clock::wait_for_skew(&self.cluster, *id, 0, self.within).await?);
                 }
             }
         }
         Ok(proofs.join("; "))
+    }
+
+    #[doc(hidden)]
+    pub async fn reverted(&self, ended: &RevertedFault) -> anyhow::Result<String> {
+        self.verify_reverted(ended).await
     }
 }
 
@@ -303,46 +329,54 @@ fn addresses(ids: &[u64]) -> anyhow::Result<Vec<std::net::Ipv4Addr>> {
 }
 
 /// Returns the packet filter rules for a fault that consists only of such rules.
-fn rules(fault: Fault, scene: &Scene, follower: u64, either: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Rules> {
-    let all: Vec<u64> = std::iter::once(scene.leader)
-        .chain(scene.followers.iter().copied())
+fn filter_rules(
+    fault: Fault,
+    roles: &NodeRoles,
+    follower: u64,
+    target: u64,
+    rng: &mut ChaCha8Rng,
+) -> anyhow::Result<Rules> {
+    let all: Vec<u64> = std::iter::once(roles.leader)
+        .chain(roles.followers.iter().copied())
         .collect();
     let others = |id: u64| addresses(&all.iter().copied().filter(|other| *other != id).collect::<Vec<_>>());
-    let at_all = |rules: &dyn Fn(u64) -> anyhow::Result<Vec<Rule>>| -> anyhow::Result<Rules> {
+    let on_every_node = |rules: &dyn Fn(u64) -> anyhow::Result<Vec<Rule>>| -> anyhow::Result<Rules> {
         all.iter().map(|id| Ok((*id, rules(*id)?))).collect()
     };
-    let from_others = |id: u64, fate: Fate| -> anyhow::Result<Vec<Rule>> {
+    let from_others = |id: u64, action: PacketAction| -> anyhow::Result<Vec<Rule>> {
         let rule = |other| Rule {
-            way: Way::Arriving,
+            way: Direction::Arriving,
             other: Some(other),
-            fate,
+            fate: action,
         };
         Ok(others(id)?.into_iter().map(rule).collect())
     };
     match fault {
-        Fault::IsolateLeader => Ok(BTreeMap::from([(scene.leader, network::cut(&others(scene.leader)?))])),
+        Fault::IsolateLeader => Ok(BTreeMap::from([(roles.leader, network::cut(&others(roles.leader)?))])),
         Fault::Unreachable => {
-            let anybody = [Way::Arriving, Way::Leaving].map(|way| Rule {
-                way,
+            let drop_all = [Direction::Arriving, Direction::Leaving].map(|direction| Rule {
+                way: direction,
                 other: None,
-                fate: Fate::Lost,
+                fate: PacketAction::Lost,
             });
-            Ok(BTreeMap::from([(either, anybody.into())]))
+            Ok(BTreeMap::from([(target, drop_all.into())]))
         }
-        Fault::Apart => at_all(&|id| Ok(network::cut(&others(id)?))),
+        Fault::Apart => on_every_node(&|id| Ok(network::cut(&others(id)?))),
         Fault::OneWay => {
-            let way = if rng.random_bool(0.5) {
-                Way::Arriving
+            let direction = if rng.random_bool(0.5) {
+                Direction::Arriving
             } else {
-                Way::Leaving
+                Direction::Leaving
             };
-            let lost = others(either)?.into_iter().map(|other| network::lost(way, other));
-            Ok(BTreeMap::from([(either, lost.collect())]))
+            let lost = others(target)?
+                .into_iter()
+                .map(|other| network::drop_rule(direction, other));
+            Ok(BTreeMap::from([(target, lost.collect())]))
         }
-        Fault::Bridge => Ok(BTreeMap::from([(follower, network::cut(&[address(scene.leader)?]))])),
-        Fault::Loss => at_all(&|id| from_others(id, Fate::SomeLost(20))),
-        Fault::Reset => at_all(&|id| from_others(id, Fate::SomeReset(2))),
-        Fault::AnswersLost => at_all(&|_| Ok(vec![network::lost(Way::Leaving, clients())])),
+        Fault::Bridge => Ok(BTreeMap::from([(follower, network::cut(&[address(roles.leader)?]))])),
+        Fault::Loss => on_every_node(&|id| from_others(id, PacketAction::SomeLost(20))),
+        Fault::Reset => on_every_node(&|id| from_others(id, PacketAction::SomeReset(2))),
+        Fault::AnswersLost => on_every_node(&|_| Ok(vec![network::drop_rule(Direction::Leaving, clients())])),
         other => anyhow::bail!("{} is not a packet filter fault", other.name()),
     }
 }
@@ -356,17 +390,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bridge_cuts_one_pair_and_a_split_every_pair() {
-        let scene = Scene {
+    fn bridge_cuts_one_link_and_full_partition_cuts_all() {
+        let roles = NodeRoles {
             leader: 2,
             followers: vec![1, 3],
         };
         let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let bridge = rules(Fault::Bridge, &scene, 3, 3, &mut rng).unwrap();
+        let bridge = filter_rules(Fault::Bridge, &roles, 3, 3, &mut rng).unwrap();
         assert_eq!(bridge, BTreeMap::from([(3, network::cut(&[address(2).unwrap()]))]));
-        let apart = rules(Fault::Apart, &scene, 3, 3, &mut rng).unwrap();
-        assert_eq!(apart.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
-        assert_eq!(apart[&1], network::cut(&addresses(&[2, 3]).unwrap()));
-        assert!(rules(Fault::KillAll, &scene, 3, 3, &mut rng).is_err());
+        let full_partition = filter_rules(Fault::Apart, &roles, 3, 3, &mut rng).unwrap();
+        assert_eq!(full_partition.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
+        assert_eq!(full_partition[&1], network::cut(&addresses(&[2, 3]).unwrap()));
+        assert!(filter_rules(Fault::KillAll, &roles, 3, 3, &mut rng).is_err());
     }
 }

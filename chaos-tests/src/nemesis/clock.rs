@@ -11,18 +11,17 @@ use crate::cluster::Cluster;
 use crate::wait::eventually;
 
 /// Allows for RPC latency when measuring skew.
-const SLACK_MS: i64 = 1_000;
+const SKEW_TOLERANCE_MS: i64 = 1_000;
 
 /// Locates the libfaketime shared library.
 ///
 /// # Errors
 /// Fails with installation instructions if the library is missing.
 pub fn library() -> anyhow::Result<PathBuf> {
-    let folders = std::fs::read_dir("/usr/lib").into_iter().flatten().flatten();
-    let folders = folders.map(|entry| entry.path().join("faketime"));
-    folders
-        .chain([PathBuf::from("/usr/lib/faketime")])
-        .map(|folder| folder.join("libfaketimeMT.so.1"))
+    let dirs = std::fs::read_dir("/usr/lib").into_iter().flatten().flatten();
+    let dirs = dirs.map(|entry| entry.path().join("faketime"));
+    dirs.chain([PathBuf::from("/usr/lib/faketime")])
+        .map(|dir| dir.join("libfaketimeMT.so.1"))
         .find(|file| file.is_file())
         .context("clock skew faults require libfaketime (Debian, Ubuntu: apt-get install libfaketime)")
 }
@@ -31,18 +30,18 @@ pub fn library() -> anyhow::Result<PathBuf> {
 ///
 /// # Errors
 /// Fails if the node does not shut down cleanly or cannot be started.
-pub async fn set(cluster: &mut Cluster, id: u64, ahead_ms: i64, within: Duration) -> anyhow::Result<()> {
+pub async fn set(cluster: &mut Cluster, id: u64, ahead_ms: i64, timeout: Duration) -> anyhow::Result<()> {
     let environment = match ahead_ms {
         0 => BTreeMap::new(),
-        ahead_ms => environment(&library()?, ahead_ms),
+        ahead_ms => faketime_env(&library()?, ahead_ms),
     };
     let node = cluster.node(id);
-    node.stop_in_order(within).await?;
+    node.stop_gracefully(timeout).await?;
     node.set_environment(environment);
     node.start()
 }
 
-fn environment(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
+fn faketime_env(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
     let seconds = ahead_ms as f64 / 1000.0;
     BTreeMap::from([
         ("LD_PRELOAD".to_owned(), library.display().to_string()),
@@ -57,30 +56,33 @@ fn environment(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
 ///
 /// # Errors
 /// Fails if the skew is not observed within `timeout`.
-pub async fn shows(cluster: &Cluster, id: u64, ahead_ms: i64, within: Duration) -> anyhow::Result<String> {
+pub async fn wait_for_skew(cluster: &Cluster, id: u64, ahead_ms: i64, timeout: Duration) -> anyhow::Result<String> {
     let node = cluster
         .nodes
         .get(&id)
         .with_context(|| format!("there is no node {id}"))?;
     let other = cluster.nodes.values().find(|node| node.id != id);
     let other = other.context("measuring skew requires a second node")?;
-    eventually("the node reports the injected skew", within, async || {
-        let (status, right) = (node.status().await?, other.status().await?);
-        let is = ahead(&status, &right);
-        match (is - ahead_ms).abs() <= SLACK_MS {
-            true => Ok(format!("the clock of node {id} is {is} ms ahead")),
-            false => Err(format!("it is {is} ms ahead, not {ahead_ms}")),
+    eventually("the node reports the injected skew", timeout, async || {
+        let (status, reference) = (node.status().await?, other.status().await?);
+        let measured_ms = skew_ms(&status, &reference);
+        match (measured_ms - ahead_ms).abs() <= SKEW_TOLERANCE_MS {
+            true => Ok(format!("the clock of node {id} is {measured_ms} ms ahead")),
+            false => Err(format!("it is {measured_ms} ms ahead, not {ahead_ms}")),
         }
     })
     .await
 }
 
+#[doc(hidden)]
+pub use self::wait_for_skew as shows;
+
 /// Returns how far a node's wall clock is ahead of `other`'s, in milliseconds. Corrects for the port's clock running
 /// faster than real time.
-fn ahead(status: &pb::GetStatusResponse, other: &pb::GetStatusResponse) -> i64 {
-    let port = |status: &pb::GetStatusResponse| i64::try_from(status.port_time_ms).unwrap_or(i64::MAX);
+fn skew_ms(status: &pb::GetStatusResponse, other: &pb::GetStatusResponse) -> i64 {
+    let port_time = |status: &pb::GetStatusResponse| i64::try_from(status.port_time_ms).unwrap_or(i64::MAX);
     let speed = i64::from(status.port_speed_permille.max(1));
-    (port(status) - port(other)).saturating_mul(1000) / speed
+    (port_time(status) - port_time(other)).saturating_mul(1000) / speed
 }
 
 #[cfg(test)]
@@ -88,13 +90,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fast_port_clock_is_not_taken_for_a_wrong_one() {
+    fn skew_is_corrected_for_port_clock_speed() {
         let status = |port_time_ms| pb::GetStatusResponse {
             port_time_ms,
             port_speed_permille: 60_000,
             ..pb::GetStatusResponse::default()
         };
-        assert_eq!(ahead(&status(1_600_000), &status(1_000_000)), 10_000);
-        assert_eq!(ahead(&status(1_000_000), &status(1_600_000)), -10_000);
+        assert_eq!(skew_ms(&status(1_600_000), &status(1_000_000)), 10_000);
+        assert_eq!(skew_ms(&status(1_000_000), &status(1_600_000)), -10_000);
     }
 }

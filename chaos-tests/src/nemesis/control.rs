@@ -18,21 +18,21 @@ use super::etcd::{self, Etcd};
 use super::run::Plan;
 use crate::campaign::report::Times;
 use crate::checker::Checker;
-use crate::write::{self, Told};
+use crate::write::{self, CallOutcome};
 
 /// After this time, a put is abandoned and the next node is tried.
-const TRY: Duration = Duration::from_millis(200);
-const PAUSE: Duration = Duration::from_millis(10);
-const AT_ONCE: u64 = 4;
+const PUT_TIMEOUT: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
+const CONCURRENT_PUTS: u64 = 4;
 /// The comparison uses the Raft timers that a Portcullis node has by default.
-const OUR_TIMERS: [(&str, u32); 3] = [
+const DEFAULT_RAFT_TIMERS: [(&str, u32); 3] = [
     ("raft.heartbeat_ms", 30),
     ("raft.election_min_ms", 100),
     ("raft.election_max_ms", 150),
 ];
 /// Times from killing the leader to the next accepted put.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Control {
+pub struct FailoverComparison {
     /// Failover times of Portcullis.
     pub ours: Times,
     /// Failover times of etcd.
@@ -42,7 +42,10 @@ pub struct Control {
     pub skipped: Option<String>,
 }
 
-impl fmt::Display for Control {
+#[doc(hidden)]
+pub use self::FailoverComparison as Control;
+
+impl fmt::Display for FailoverComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.ours.count == 0 {
             return Ok(());
@@ -57,7 +60,7 @@ impl fmt::Display for Control {
             }
         }
         match &self.skipped {
-            Some(why) => writeln!(f, "  etcd: skipped: {why}"),
+            Some(reason) => writeln!(f, "  etcd: skipped: {reason}"),
             None => Ok(()),
         }
     }
@@ -67,61 +70,68 @@ impl fmt::Display for Control {
 ///
 /// # Errors
 /// Fails if either system does not accept a put in time.
-pub(super) async fn run(arena: &mut Arena, checker: &Checker, dir: &Path, plan: &Plan) -> anyhow::Result<Control> {
-    let mut control = Control::default();
+pub(super) async fn run(
+    arena: &mut Arena,
+    checker: &Checker,
+    dir: &Path,
+    plan: &Plan,
+) -> anyhow::Result<FailoverComparison> {
+    let mut control = FailoverComparison::default();
     if plan.control_kills == 0 {
         return Ok(control);
     }
     arena.cluster.stop().await;
     for node in arena.cluster.nodes.values_mut() {
-        for (option, ms) in OUR_TIMERS {
+        for (option, ms) in DEFAULT_RAFT_TIMERS {
             node.set_option(&format!("{option}={ms}"));
         }
         node.start()?;
     }
     arena.cluster.agree(plan.within).await?;
-    control.ours = ours(arena, checker, plan).await.context("portcullis")?;
-    match etcd::program() {
+    control.ours = measure_portcullis(arena, checker, plan).await.context("portcullis")?;
+    match etcd::find_binary() {
         Ok(program) => {
             // Stop Portcullis first, so that each system has the whole machine.
             arena.cluster.stop().await;
-            let started = Etcd::start(&program, arena.network.seats(), dir).await;
-            control.etcd = etcd(started.context("starting etcd")?, plan).await.context("etcd")?;
+            let started = Etcd::start(&program, arena.network.locations(), dir).await;
+            control.etcd = measure_etcd(started.context("starting etcd")?, plan)
+                .await
+                .context("etcd")?;
             for node in arena.cluster.nodes.values_mut() {
                 node.start()?;
             }
             arena.cluster.agree(plan.within).await?;
         }
-        Err(why) => control.skipped = Some(format!("{why:#}")),
+        Err(error) => control.skipped = Some(format!("{error:#}")),
     }
     Ok(control)
 }
 
 /// Returns the delay before each kill, which is the same for both systems.
-fn calm(plan: &Plan) -> impl Iterator<Item = Duration> + use<> {
+fn kill_delays(plan: &Plan) -> impl Iterator<Item = Duration> + use<> {
     let mut rng = ChaCha8Rng::seed_from_u64(plan.seed);
     (0..plan.control_kills).map(move |_| Duration::from_millis(rng.random_range(100..500)))
 }
 
-async fn ours(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Result<Times> {
+async fn measure_portcullis(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Result<Times> {
     let nodes: Vec<Channel> = arena.cluster.nodes.values().map(|node| node.channel.clone()).collect();
-    let put = async |turn: u64| {
-        let Ok(serial) = checker.load().account().reserve() else {
+    let put = async |attempt: u64| {
+        let Ok(serial) = checker.load().journal().reserve() else {
             return false;
         };
-        let told = tokio::time::timeout(TRY, write::send(of(&nodes, turn), serial)).await;
-        let told = told.unwrap_or(Told::Unknown);
-        let accepted = matches!(told, Told::Applied(_));
-        checker.load().account().record(serial, told).is_ok() && accepted
+        let outcome = tokio::time::timeout(PUT_TIMEOUT, write::send(round_robin(&nodes, attempt), serial)).await;
+        let outcome = outcome.unwrap_or(CallOutcome::Unknown);
+        let accepted = matches!(outcome, CallOutcome::Applied(_));
+        checker.load().journal().record(serial, outcome).is_ok() && accepted
     };
     let mut times = Vec::new();
-    for calm in calm(plan) {
+    for delay in kill_delays(plan) {
         let leader = arena.cluster.leader(plan.within).await?;
-        accepted(&put, plan.within).await?;
-        tokio::time::sleep(calm).await;
+        put_until_accepted(&put, plan.within).await?;
+        tokio::time::sleep(delay).await;
         let killed = Instant::now();
         arena.cluster.kill(&[leader]).await?;
-        accepted(&put, plan.within).await?;
+        put_until_accepted(&put, plan.within).await?;
         times.push(millis(killed.elapsed()));
         arena.cluster.node(leader).start()?;
         arena.cluster.agree(plan.within).await?;
@@ -129,59 +139,59 @@ async fn ours(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Resu
     Ok(Times::new(times.into_iter()))
 }
 
-async fn etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
+async fn measure_etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
     let nodes = etcd.channels();
-    let put = async |turn: u64| {
-        let put = etcd::put(of(&nodes, turn), format!("container-{turn}"));
-        matches!(tokio::time::timeout(TRY, put).await, Ok(Ok(())))
+    let put = async |attempt: u64| {
+        let put = etcd::put(round_robin(&nodes, attempt), format!("container-{attempt}"));
+        matches!(tokio::time::timeout(PUT_TIMEOUT, put).await, Ok(Ok(())))
     };
     let mut times = Vec::new();
-    for calm in calm(plan) {
+    for delay in kill_delays(plan) {
         let leader = etcd.leader(plan.within).await?;
-        accepted(&put, plan.within).await?;
-        tokio::time::sleep(calm).await;
+        put_until_accepted(&put, plan.within).await?;
+        tokio::time::sleep(delay).await;
         let killed = Instant::now();
         etcd.member(leader)?.kill().await?;
-        accepted(&put, plan.within).await?;
+        put_until_accepted(&put, plan.within).await?;
         times.push(millis(killed.elapsed()));
         etcd.member(leader)?.start()?;
     }
-    etcd.end().await?;
+    etcd.kill_all().await?;
     Ok(Times::new(times.into_iter()))
 }
 
 /// Retries until a put is accepted, then cancels the attempts still in flight.
-async fn accepted(put: &impl AsyncFn(u64) -> bool, within: Duration) -> anyhow::Result<()> {
-    let mut tries = FuturesUnordered::new();
-    let attempt = async |turn: u64| {
-        let accepted = put(turn).await;
+async fn put_until_accepted(put: &impl AsyncFn(u64) -> bool, timeout: Duration) -> anyhow::Result<()> {
+    let mut in_flight = FuturesUnordered::new();
+    let attempt = async |number: u64| {
+        let accepted = put(number).await;
         if !accepted {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         accepted
     };
     let mut next = 0;
-    while next < AT_ONCE {
-        tries.push(attempt(next));
+    while next < CONCURRENT_PUTS {
+        in_flight.push(attempt(next));
         next += 1;
     }
-    let first = async {
-        while let Some(accepted) = tries.next().await {
+    let first_success = async {
+        while let Some(accepted) = in_flight.next().await {
             if accepted {
                 return;
             }
-            tries.push(attempt(next));
+            in_flight.push(attempt(next));
             next += 1;
         }
     };
-    tokio::time::timeout(within, first)
+    tokio::time::timeout(timeout, first_success)
         .await
-        .map_err(|_| anyhow::anyhow!("no put is accepted within {within:?}"))
+        .map_err(|_| anyhow::anyhow!("no put is accepted within {timeout:?}"))
 }
 
-fn of(nodes: &[Channel], turn: u64) -> Channel {
-    let at = usize::try_from(turn).unwrap_or_default() % nodes.len();
-    nodes[at].clone()
+fn round_robin(nodes: &[Channel], attempt: u64) -> Channel {
+    let index = usize::try_from(attempt).unwrap_or_default() % nodes.len();
+    nodes[index].clone()
 }
 
 fn millis(duration: Duration) -> u64 {

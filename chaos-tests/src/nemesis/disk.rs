@@ -6,13 +6,13 @@ use anyhow::Context;
 use rand::Rng;
 
 use crate::cluster::{Cluster, Node};
-use crate::disk::{Loss, Met, PowerDisk, Trouble};
+use crate::disk::{DiskFault, FaultCounts, Loss, PowerDisk};
 use crate::wait::eventually;
 
 /// Time allowed for a node to hit a fault. Under load it writes and syncs constantly.
-const MET_WITHIN: Duration = Duration::from_secs(15);
+const FAULT_HIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time allowed for a node to exit after a failed write.
-const ENDS_WITHIN: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&PowerDisk> {
     let disk = cluster.nodes.get(&id).and_then(Node::disk);
@@ -24,31 +24,38 @@ fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&PowerDisk> {
 ///
 /// # Errors
 /// Fails if the node does not hit the fault in time, or continues running after a failed log write or sync.
-pub async fn trouble(cluster: &mut Cluster, id: u64, trouble: Trouble) -> anyhow::Result<String> {
-    let met = meet(cluster, id, trouble).await?;
+pub async fn inject(cluster: &mut Cluster, id: u64, trouble: DiskFault) -> anyhow::Result<String> {
+    let observation = inject_and_wait_for_hit(cluster, id, trouble).await?;
     match trouble {
-        Trouble::None | Trouble::SyncSlow(_) => Ok(met),
-        Trouble::Full | Trouble::SyncFails => {
-            let status = cluster.node(id).ends(ENDS_WITHIN).await.with_context(|| met.clone())?;
-            Ok(format!("{met}, which then exited ({status})"))
+        DiskFault::None | DiskFault::SyncSlow(_) => Ok(observation),
+        DiskFault::Full | DiskFault::SyncFails => {
+            let status = cluster
+                .node(id)
+                .wait_for_exit(EXIT_TIMEOUT)
+                .await
+                .with_context(|| observation.clone())?;
+            Ok(format!("{observation}, which then exited ({status})"))
         }
     }
 }
 
-async fn meet(cluster: &Cluster, id: u64, trouble: Trouble) -> anyhow::Result<String> {
+#[doc(hidden)]
+pub use self::inject as trouble;
+
+async fn inject_and_wait_for_hit(cluster: &Cluster, id: u64, fault: DiskFault) -> anyhow::Result<String> {
     let disk = disk(cluster, id)?;
-    let before = disk.met();
-    disk.trouble(trouble);
-    let count = |met: Met| match trouble {
-        Trouble::None => 0,
-        Trouble::Full => met.no_room,
-        Trouble::SyncFails => met.failed_syncs,
-        Trouble::SyncSlow(_) => met.slow_syncs,
+    let before = disk.fault_counts();
+    disk.set_fault(fault);
+    let count = |counts: FaultCounts| match fault {
+        DiskFault::None => 0,
+        DiskFault::Full => counts.no_room,
+        DiskFault::SyncFails => counts.failed_syncs,
+        DiskFault::SyncSlow(_) => counts.slow_syncs,
     };
-    eventually("the node hits the disk fault", MET_WITHIN, async || {
-        match count(disk.met()) - count(before) {
-            0 => Err(format!("{trouble:?} was never hit")),
-            times => Ok(format!("{trouble:?} was hit {times} times by node {id}")),
+    eventually("the node hits the disk fault", FAULT_HIT_TIMEOUT, async || {
+        match count(disk.fault_counts()) - count(before) {
+            0 => Err(format!("{fault:?} was never hit")),
+            times => Ok(format!("{fault:?} was hit {times} times by node {id}")),
         }
     })
     .await
@@ -58,14 +65,17 @@ async fn meet(cluster: &Cluster, id: u64, trouble: Trouble) -> anyhow::Result<St
 ///
 /// # Errors
 /// Fails if the process cannot be started.
-pub fn well(cluster: &mut Cluster, id: u64) -> anyhow::Result<()> {
-    disk(cluster, id)?.trouble(Trouble::None);
+pub fn heal(cluster: &mut Cluster, id: u64) -> anyhow::Result<()> {
+    disk(cluster, id)?.set_fault(DiskFault::None);
     let node = cluster.node(id);
     if node.pid().is_none() {
         node.start()?;
     }
     Ok(())
 }
+
+#[doc(hidden)]
+pub use self::heal as well;
 
 /// Simulates a simultaneous power loss: kills these nodes and discards their unsynced writes according to `loss`.
 ///

@@ -18,10 +18,10 @@ use tonic_prost::ProstCodec;
 
 use super::namespace::address;
 use super::sandbox;
-use crate::cluster::{Seat, command_in};
+use crate::cluster::{NetworkLocation, command_in};
 use crate::wait::eventually;
 
-const STATUS: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// In milliseconds. As close to the Portcullis timers as etcd allows: its election timeout must be at least five
 /// heartbeats.
 const ETCD_TIMERS: [(&str, u32); 2] = [("--heartbeat-interval", 30), ("--election-timeout", 150)];
@@ -30,22 +30,22 @@ const ETCD_TIMERS: [(&str, u32); 2] = [("--heartbeat-interval", 30), ("--electio
 ///
 /// # Errors
 /// Fails with installation instructions if etcd is missing.
-pub(super) fn program() -> anyhow::Result<PathBuf> {
+pub(super) fn find_binary() -> anyhow::Result<PathBuf> {
     std::env::var_os("PATH")
         .into_iter()
         .flat_map(|path| std::env::split_paths(&path).collect::<Vec<_>>())
-        .map(|folder| folder.join("etcd"))
+        .map(|dir| dir.join("etcd"))
         .find(|file| file.is_file())
         .context("there is no etcd on this machine (Debian, Ubuntu: apt-get install etcd-server)")
 }
 
 /// Writes a value about the size of a Portcullis announcement.
 pub(super) async fn put(channel: Channel, key: String) -> Result<(), Status> {
-    let put = Put {
+    let put = PutRequest {
         key: key.into_bytes(),
         value: vec![b'x'; 128],
     };
-    unary::<Put, PutAnswer>(channel, put, "/etcdserverpb.KV/Put")
+    unary::<PutRequest, PutResponse>(channel, put, "/etcdserverpb.KV/Put")
         .await
         .map(drop)
 }
@@ -66,21 +66,25 @@ pub(super) struct Member {
 
 impl Etcd {
     /// Starts a new cluster.
-    pub(super) async fn start(program: &Path, seats: &BTreeMap<u64, Seat>, dir: &Path) -> anyhow::Result<Self> {
+    pub(super) async fn start(
+        program: &Path,
+        locations: &BTreeMap<u64, NetworkLocation>,
+        dir: &Path,
+    ) -> anyhow::Result<Self> {
         // Store the data in memory, like the Portcullis nodes' disks.
-        let memory = sandbox::memory(&dir.join("etcd"))?;
+        let tmpfs = sandbox::mount_tmpfs(&dir.join("etcd"))?;
         let url = |ip: Ipv4Addr, port: u16| format!("http://{ip}:{port}");
-        let mut all = Vec::new();
-        for id in seats.keys() {
-            all.push(format!("etcd-{id}={}", url(address(*id)?, 2380)));
+        let mut initial_cluster = Vec::new();
+        for id in locations.keys() {
+            initial_cluster.push(format!("etcd-{id}={}", url(address(*id)?, 2380)));
         }
         let mut members = BTreeMap::new();
-        for (id, seat) in seats {
+        for (id, location) in locations {
             let ip = address(*id)?;
             let mut arguments = vec![
                 format!("--name=etcd-{id}"),
-                format!("--data-dir={}", memory.join(format!("etcd-{id}")).display()),
-                format!("--initial-cluster={}", all.join(",")),
+                format!("--data-dir={}", tmpfs.join(format!("etcd-{id}")).display()),
+                format!("--initial-cluster={}", initial_cluster.join(",")),
                 "--initial-cluster-state=new".to_owned(),
                 "--initial-cluster-token=portcullis-nemesis".to_owned(),
             ];
@@ -94,8 +98,8 @@ impl Etcd {
             let mut member = Member {
                 program: program.to_owned(),
                 arguments,
-                namespace: seat.namespace.clone(),
-                log: memory.join(format!("log-{id}.txt")),
+                namespace: location.namespace.clone(),
+                log: tmpfs.join(format!("log-{id}.txt")),
                 channel: channel(SocketAddr::from((ip, 2379))),
                 child: None,
             };
@@ -110,7 +114,7 @@ impl Etcd {
         self.members.values().map(|member| member.channel.clone()).collect()
     }
 
-    pub(super) async fn end(&mut self) -> anyhow::Result<()> {
+    pub(super) async fn kill_all(&mut self) -> anyhow::Result<()> {
         for member in self.members.values_mut() {
             member.kill().await?;
         }
@@ -124,21 +128,21 @@ impl Etcd {
     }
 
     /// Waits until all members report the same leader, and returns its id.
-    pub(super) async fn leader(&self, within: Duration) -> anyhow::Result<u64> {
-        eventually("all etcd members agree on the leader", within, async || {
+    pub(super) async fn leader(&self, timeout: Duration) -> anyhow::Result<u64> {
+        eventually("all etcd members agree on the leader", timeout, async || {
             let mut found = None;
             let mut leaders = Vec::new();
             for (id, member) in &self.members {
-                let status = unary::<StatusAsked, StatusAnswer>(
+                let status = unary::<StatusRequest, StatusResponse>(
                     member.channel.clone(),
-                    StatusAsked {},
+                    StatusRequest {},
                     "/etcdserverpb.Maintenance/Status",
                 );
-                let status = tokio::time::timeout(STATUS, status).await;
+                let status = tokio::time::timeout(STATUS_TIMEOUT, status).await;
                 let status = status.map_err(|_| format!("member {id} timed out"))?;
                 let status = status.map_err(|status| format!("member {id}: {status}"))?;
-                let me = status.header.unwrap_or_default().member_id;
-                if status.leader == me && me != 0 {
+                let member_id = status.header.unwrap_or_default().member_id;
+                if status.leader == member_id && member_id != 0 {
                     found = Some(*id);
                 }
                 leaders.push(status.leader);
@@ -154,10 +158,10 @@ impl Etcd {
                 .members
                 .values()
                 .map(|member| std::fs::read_to_string(&member.log).unwrap_or_default());
-            let ends = logs.map(|log| log.lines().rev().take(3).collect::<Vec<_>>().join("\n"));
+            let tails = logs.map(|log| log.lines().rev().take(3).collect::<Vec<_>>().join("\n"));
             format!(
                 "the members' last log lines, newest first:\n{}",
-                ends.collect::<Vec<_>>().join("\n")
+                tails.collect::<Vec<_>>().join("\n")
             )
         })
     }
@@ -188,7 +192,7 @@ impl Member {
 
 /// This and the following messages are a subset of etcd 3.4's `rpc.proto`, with the same field numbers.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Put {
+struct PutRequest {
     #[prost(bytes = "vec", tag = "1")]
     key: Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
@@ -196,16 +200,16 @@ struct Put {
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-struct PutAnswer {
+struct PutResponse {
     #[prost(message, optional, tag = "1")]
     header: Option<Header>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-struct StatusAsked {}
+struct StatusRequest {}
 
 #[derive(Clone, PartialEq, prost::Message)]
-struct StatusAnswer {
+struct StatusResponse {
     #[prost(message, optional, tag = "1")]
     header: Option<Header>,
     #[prost(uint64, tag = "4")]
@@ -227,8 +231,8 @@ where
     let ready = grpc.ready().await;
     ready.map_err(|error| Status::unavailable(error.to_string()))?;
     let codec = ProstCodec::<Q, A>::default();
-    let answer = grpc
+    let response = grpc
         .unary(Request::new(request), PathAndQuery::from_static(path), codec)
         .await?;
-    Ok(answer.into_inner())
+    Ok(response.into_inner())
 }

@@ -176,11 +176,16 @@ impl Fault {
 
     /// Returns whether no write sent during this fault can be acknowledged, because the quorum or the responses are
     /// lost. An acknowledgement then indicates an invariant violation or a failed injection.
-    pub fn silences(self) -> bool {
+    pub fn blocks_acknowledgements(self) -> bool {
         matches!(
             self,
             Self::KillMajority | Self::KillAll | Self::Apart | Self::AnswersLost
         )
+    }
+
+    #[doc(hidden)]
+    pub fn silences(self) -> bool {
+        self.blocks_acknowledgements()
     }
 
     /// Returns whether this fault must be injected first in a pair. It can be confirmed only on a node that is writing
@@ -194,10 +199,17 @@ impl Fault {
 
     /// Returns whether both faults can be active and confirmed at the same time. A rolling restart needs each node's
     /// response before it proceeds.
+    pub fn is_compatible_with(self, other: Self) -> bool {
+        let drops_replies = |fault| matches!(fault, Self::Unreachable | Self::AnswersLost);
+        let is_rolling = |fault| fault == Self::RollingRestart;
+        self.part() != other.part()
+            && !(drops_replies(self) && is_rolling(other))
+            && !(is_rolling(self) && drops_replies(other))
+    }
+
+    #[doc(hidden)]
     pub fn goes_with(self, other: Self) -> bool {
-        let hides = |fault| matches!(fault, Self::Unreachable | Self::AnswersLost);
-        let rolls = |fault| fault == Self::RollingRestart;
-        self.part() != other.part() && !(hides(self) && rolls(other)) && !(rolls(self) && hides(other))
+        self.is_compatible_with(other)
     }
 
     /// Returns the reason why this fault cannot be injected on this machine, or `None` if it can.
@@ -231,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fault_is_listed_once_and_is_found_by_its_name() {
+    fn fault_names_are_unique_and_round_trip() {
         let names: BTreeSet<&str> = ALL.iter().map(|fault| fault.name()).collect();
         assert_eq!(names.len(), ALL.len());
         for fault in ALL {

@@ -13,21 +13,21 @@ use anyhow::{Context, bail};
 use tokio::io::AsyncWriteExt as _;
 
 use super::sandbox;
-use crate::cluster::{Seat, command_in};
+use crate::cluster::{NetworkLocation, command_in};
 
 /// The first three octets of every address. A node's last octet is its id.
-const NET: [u8; 3] = [127, 77, 0];
+const SUBNET: [u8; 3] = [127, 77, 0];
 /// The last octet of the clients' address.
-const CLIENTS: u8 = 200;
+const CLIENT_OCTET: u8 = 200;
 /// The port on which every node listens.
 const PORT: u16 = 7401;
 /// Timeout for external commands such as `ip` and `nft`.
-const TOOL_WITHIN: Duration = Duration::from_secs(10);
+const TOOL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The bridged network namespaces of the nodes.
 #[derive(Debug)]
 pub struct Network {
-    seats: BTreeMap<u64, Seat>,
+    locations: BTreeMap<u64, NetworkLocation>,
 }
 
 /// Returns a node's IP address.
@@ -35,14 +35,16 @@ pub struct Network {
 /// # Errors
 /// Fails if the node id is out of range.
 pub fn address(node: u64) -> anyhow::Result<Ipv4Addr> {
-    let last = u8::try_from(node).ok().filter(|last| (1..CLIENTS).contains(last));
-    let last = last.with_context(|| format!("the network has addresses for nodes 1 to {}", CLIENTS - 1))?;
-    Ok(Ipv4Addr::new(NET[0], NET[1], NET[2], last))
+    let octet = u8::try_from(node)
+        .ok()
+        .filter(|octet| (1..CLIENT_OCTET).contains(octet));
+    let octet = octet.with_context(|| format!("the network has addresses for nodes 1 to {}", CLIENT_OCTET - 1))?;
+    Ok(Ipv4Addr::new(SUBNET[0], SUBNET[1], SUBNET[2], octet))
 }
 
 /// Returns the clients' source address.
 pub fn clients() -> Ipv4Addr {
-    Ipv4Addr::new(NET[0], NET[1], NET[2], CLIENTS)
+    Ipv4Addr::new(SUBNET[0], SUBNET[1], SUBNET[2], CLIENT_OCTET)
 }
 
 impl Network {
@@ -51,43 +53,48 @@ impl Network {
     /// # Errors
     /// Fails if an external command fails. The error includes the command and its input.
     pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
-        let folder = sandbox::memory(&dir.join("namespaces"))?;
-        attach(
+        let namespace_dir = sandbox::mount_tmpfs(&dir.join("namespaces"))?;
+        configure_device(
             None,
             "bridge",
-            &format!("link add bridge type bridge\n{}", own(clients(), "bridge")),
+            &format!("link add bridge type bridge\n{}", address_commands(clients(), "bridge")),
         )
         .await?;
-        let mut seats = BTreeMap::new();
+        let mut locations = BTreeMap::new();
         for node in 1..=nodes {
             let address = address(node)?;
-            let namespace = folder.join(format!("node-{node}"));
+            let namespace = namespace_dir.join(format!("node-{node}"));
             std::fs::write(&namespace, "")?;
-            let mut keep = std::ffi::OsString::from("--net=");
-            keep.push(&namespace);
-            let made = tokio::process::Command::new("unshare")
-                .arg(keep)
+            let mut net_flag = std::ffi::OsString::from("--net=");
+            net_flag.push(&namespace);
+            let status = tokio::process::Command::new("unshare")
+                .arg(net_flag)
                 .arg("true")
                 .status()
                 .await;
-            if !made.context("running unshare")?.success() {
+            if !status.context("running unshare")?.success() {
                 bail!("cannot create a network namespace at {}", namespace.display());
             }
-            let cable = format!(
+            let veth_commands = format!(
                 "link add node-{node} type veth peer name eth0 netns {}\nlink set node-{node} master bridge up\n",
                 namespace.display()
             );
-            tool(None, &["ip", "-batch", "-"], &cable).await?;
-            attach(Some(&namespace), "eth0", &own(address, "eth0")).await?;
+            run_tool(None, &["ip", "-batch", "-"], &veth_commands).await?;
+            configure_device(Some(&namespace), "eth0", &address_commands(address, "eth0")).await?;
             let address = SocketAddr::from((address, PORT));
-            seats.insert(node, Seat { address, namespace });
+            locations.insert(node, NetworkLocation { address, namespace });
         }
-        Ok(Self { seats })
+        Ok(Self { locations })
     }
 
     /// Returns each node's address and namespace.
-    pub fn seats(&self) -> &BTreeMap<u64, Seat> {
-        &self.seats
+    pub fn locations(&self) -> &BTreeMap<u64, NetworkLocation> {
+        &self.locations
+    }
+
+    #[doc(hidden)]
+    pub fn seats(&self) -> &BTreeMap<u64, NetworkLocation> {
+        self.locations()
     }
 
     /// Runs a program in a node's namespace with `input` on stdin, and returns its stdout.
@@ -95,38 +102,38 @@ impl Network {
     /// # Errors
     /// Fails if the node does not exist or the program fails. The error includes the program's stderr.
     pub async fn run(&self, node: u64, program: &[&str], input: &str) -> anyhow::Result<String> {
-        tool(Some(self.namespace(node)?), program, input)
+        run_tool(Some(self.namespace(node)?), program, input)
             .await
             .with_context(|| format!("in the namespace of node {node}"))
     }
 
     fn namespace(&self, node: u64) -> anyhow::Result<&PathBuf> {
-        let seat = self
-            .seats
+        let location = self
+            .locations
             .get(&node)
             .with_context(|| format!("there is no node {node}"))?;
-        Ok(&seat.namespace)
+        Ok(&location.namespace)
     }
 }
 
 /// Returns the `ip -batch` commands that assign an address to a device. They restrict `lo` to 127.0.0.1, because it
 /// would otherwise claim all of 127.0.0.0/8.
-fn own(address: Ipv4Addr, device: &str) -> String {
+fn address_commands(address: Ipv4Addr, device: &str) -> String {
     format!(
         "link set lo up\naddress del 127.0.0.1/8 dev lo\naddress add 127.0.0.1/32 dev lo\nlink set {device} up\n\
          address add {address}/24 dev {device}\n"
     )
 }
 
-async fn attach(namespace: Option<&Path>, device: &str, lines: &str) -> anyhow::Result<()> {
-    tool(namespace, &["ip", "-batch", "-"], lines).await?;
-    let switch = format!("/proc/sys/net/ipv4/conf/{device}/route_localnet");
-    tool(namespace, &["tee", &switch], "1").await?;
+async fn configure_device(namespace: Option<&Path>, device: &str, lines: &str) -> anyhow::Result<()> {
+    run_tool(namespace, &["ip", "-batch", "-"], lines).await?;
+    let sysctl = format!("/proc/sys/net/ipv4/conf/{device}/route_localnet");
+    run_tool(namespace, &["tee", &sysctl], "1").await?;
     Ok(())
 }
 
 /// Runs an external command with `input` on stdin, and returns its stdout.
-async fn tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow::Result<String> {
+async fn run_tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow::Result<String> {
     let (name, arguments) = program.split_first().context("the command is empty")?;
     let mut child = command_in(namespace, Path::new(name))
         .args(arguments)
@@ -136,15 +143,15 @@ async fn tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow
         .spawn()
         .with_context(|| format!("starting {name}"))?;
     let mut stdin = child.stdin.take().context("stdin is not piped")?;
-    let ended = async {
+    let completion = async {
         // Ignore write errors. A command that stops reading has failed, and its stderr has the reason.
         let _ = stdin.write_all(input.as_bytes()).await;
         drop(stdin);
         child.wait_with_output().await
     };
-    let output = tokio::time::timeout(TOOL_WITHIN, ended)
+    let output = tokio::time::timeout(TOOL_TIMEOUT, completion)
         .await
-        .map_err(|_| anyhow::anyhow!("{} timed out after {TOOL_WITHIN:?}", program.join(" ")))??;
+        .map_err(|_| anyhow::anyhow!("{} timed out after {TOOL_TIMEOUT:?}", program.join(" ")))??;
     if !output.status.success() {
         bail!(
             "{} failed ({}): {}{}",
@@ -168,8 +175,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_address_of_the_network_is_loopback_and_no_nodes_is_the_clients() {
-        for node in 1..u64::from(CLIENTS) {
+    fn addresses_are_loopback_and_distinct_from_the_client_address() {
+        for node in 1..u64::from(CLIENT_OCTET) {
             let address = address(node).unwrap();
             assert!(address.is_loopback() && address != clients());
         }

@@ -21,22 +21,25 @@ use crate::wait::eventually;
 /// The only nftables table that this module touches.
 const TABLE: &str = "nemesis";
 /// Time allowed for packets to match a rule. Heartbeats provide steady traffic.
-const MET_WITHIN: Duration = Duration::from_secs(10);
+const MATCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bandwidth of a throttled link, in bits per second. Lower than heartbeats and clients need.
-const SLOW_LINK: &str = "200kbit";
+const THROTTLED_RATE: &str = "200kbit";
 
 /// The direction of packets, relative to the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Direction {
     /// To the node.
     Arriving,
     /// From the node.
     Leaving,
 }
 
+#[doc(hidden)]
+pub use self::Direction as Way;
+
 /// The action applied to matching packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
+pub enum PacketAction {
     /// Drops all packets.
     Lost,
     /// Drops this percentage of packets at random.
@@ -45,15 +48,18 @@ pub enum Fate {
     SomeReset(u8),
 }
 
+#[doc(hidden)]
+pub use self::PacketAction as Fate;
+
 /// A packet filter rule on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rule {
     /// The direction to match.
-    pub way: Way,
+    pub way: Direction,
     /// The peer address to match, or `None` for any.
     pub other: Option<Ipv4Addr>,
     /// The action applied to matching packets.
-    pub fate: Fate,
+    pub fate: PacketAction,
 }
 
 /// Rules by node.
@@ -61,35 +67,39 @@ pub type Rules = BTreeMap<u64, Vec<Rule>>;
 
 /// Returns rules that drop all packets to and from `others`.
 pub fn cut(others: &[Ipv4Addr]) -> Vec<Rule> {
-    let both = |other: &Ipv4Addr| [Way::Arriving, Way::Leaving].map(|way| lost(way, *other));
+    let both =
+        |other: &Ipv4Addr| [Direction::Arriving, Direction::Leaving].map(|direction| drop_rule(direction, *other));
     others.iter().flat_map(both).collect()
 }
 
 /// Returns a rule that drops all packets exchanged with `other` in one direction.
-pub fn lost(way: Way, other: Ipv4Addr) -> Rule {
+pub fn drop_rule(way: Direction, other: Ipv4Addr) -> Rule {
     Rule {
         way,
         other: Some(other),
-        fate: Fate::Lost,
+        fate: PacketAction::Lost,
     }
 }
 
+#[doc(hidden)]
+pub use self::drop_rule as lost;
+
 /// Renders a script for `nft -f`, which creates the table atomically or not at all.
-fn file(rules: &[Rule]) -> String {
+fn nft_script(rules: &[Rule]) -> String {
     let mut text = format!("table ip {TABLE} {{\n");
-    for at in 0..rules.len() {
-        let _ = writeln!(text, "  counter rule{at} {{ }}");
+    for index in 0..rules.len() {
+        let _ = writeln!(text, "  counter rule{index} {{ }}");
     }
-    for (way, chain, hook) in [
-        (Way::Arriving, "arriving", "input"),
-        (Way::Leaving, "leaving", "output"),
+    for (direction, chain, hook) in [
+        (Direction::Arriving, "arriving", "input"),
+        (Direction::Leaving, "leaving", "output"),
     ] {
         let _ = writeln!(
             text,
             "  chain {chain} {{\n    type filter hook {hook} priority 0; policy accept;"
         );
-        for (at, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.way == way) {
-            let _ = writeln!(text, "    {}", line(at, rule));
+        for (index, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.way == direction) {
+            let _ = writeln!(text, "    {}", nft_rule(index, rule));
         }
         text.push_str("  }\n");
     }
@@ -97,17 +107,19 @@ fn file(rules: &[Rule]) -> String {
     text
 }
 
-fn line(at: usize, rule: &Rule) -> String {
-    let whom = match (rule.way, rule.other) {
+fn nft_rule(index: usize, rule: &Rule) -> String {
+    let peer = match (rule.way, rule.other) {
         (_, None) => String::new(),
-        (Way::Arriving, Some(other)) => format!("ip saddr {other} "),
-        (Way::Leaving, Some(other)) => format!("ip daddr {other} "),
+        (Direction::Arriving, Some(other)) => format!("ip saddr {other} "),
+        (Direction::Leaving, Some(other)) => format!("ip daddr {other} "),
     };
     match rule.fate {
-        Fate::Lost => format!("{whom}counter name rule{at} drop"),
-        Fate::SomeLost(percent) => format!("{whom}numgen random mod 100 < {percent} counter name rule{at} drop"),
-        Fate::SomeReset(percent) => format!(
-            "{whom}meta l4proto tcp numgen random mod 100 < {percent} counter name rule{at} reject with tcp reset"
+        PacketAction::Lost => format!("{peer}counter name rule{index} drop"),
+        PacketAction::SomeLost(percent) => {
+            format!("{peer}numgen random mod 100 < {percent} counter name rule{index} drop")
+        }
+        PacketAction::SomeReset(percent) => format!(
+            "{peer}meta l4proto tcp numgen random mod 100 < {percent} counter name rule{index} reject with tcp reset"
         ),
     }
 }
@@ -118,7 +130,7 @@ fn line(at: usize, rule: &Rule) -> String {
 /// Fails if `nft` fails.
 pub async fn enforce(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     for (node, rules) in rules {
-        network.run(*node, &["nft", "-f", "-"], &file(rules)).await?;
+        network.run(*node, &["nft", "-f", "-"], &nft_script(rules)).await?;
     }
     Ok(())
 }
@@ -138,50 +150,61 @@ pub async fn lift(network: &Network, rules: &Rules) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Fails if `nft` fails, for example because no rules are installed.
-pub async fn met(network: &Network, rules: &Rules) -> anyhow::Result<BTreeMap<u64, u64>> {
-    let mut met = BTreeMap::new();
+pub async fn matched_packets(network: &Network, rules: &Rules) -> anyhow::Result<BTreeMap<u64, u64>> {
+    let mut counts = BTreeMap::new();
     for node in rules.keys() {
-        let said = network
+        let output = network
             .run(*node, &["nft", "-j", "list", "counters", "table", "ip", TABLE], "")
             .await?;
-        met.insert(*node, packets(&said)?);
+        counts.insert(*node, sum_packet_counters(&output)?);
     }
-    Ok(met)
+    Ok(counts)
 }
+
+#[doc(hidden)]
+pub use self::matched_packets as met;
 
 /// Waits until packets have matched the rules on every node, or on any node if the rules are probabilistic. Returns a
 /// description of the counts.
 ///
 /// # Errors
 /// Fails on timeout, with each node's count.
-pub async fn proven(network: &Network, rules: &Rules) -> anyhow::Result<String> {
-    let mut of = rules.values().flatten();
-    let all = of.all(|rule| rule.fate == Fate::Lost);
-    eventually("packets match the rules", MET_WITHIN, async || {
-        let met = met(network, rules).await.map_err(|error| format!("{error:#}"))?;
-        let enough = match all {
-            true => met.values().all(|packets| *packets > 0),
-            false => met.values().any(|packets| *packets > 0),
+pub async fn wait_for_matches(network: &Network, rules: &Rules) -> anyhow::Result<String> {
+    let mut all_rules = rules.values().flatten();
+    let deterministic = all_rules.all(|rule| rule.fate == PacketAction::Lost);
+    eventually("packets match the rules", MATCH_TIMEOUT, async || {
+        let counts = matched_packets(network, rules)
+            .await
+            .map_err(|error| format!("{error:#}"))?;
+        let enough = match deterministic {
+            true => counts.values().all(|packets| *packets > 0),
+            false => counts.values().any(|packets| *packets > 0),
         };
         match enough {
-            true => Ok(format!("packets matched by the rules, by node: {met:?}")),
-            false => Err(format!("{met:?}")),
+            true => Ok(format!("packets matched by the rules, by node: {counts:?}")),
+            false => Err(format!("{counts:?}")),
         }
     })
     .await
 }
 
+#[doc(hidden)]
+pub use self::wait_for_matches as proven;
+
 /// Verifies that no rules remain on these nodes.
 ///
 /// # Errors
 /// Fails if a node still has rules.
-pub async fn clear(network: &Network, rules: &Rules) -> anyhow::Result<String> {
+pub async fn verify_no_rules(network: &Network, rules: &Rules) -> anyhow::Result<String> {
     for node in rules.keys() {
-        let said = network.run(*node, &["nft", "list", "ruleset"], "").await?;
-        anyhow::ensure!(said.trim().is_empty(), "node {node} still has rules:\n{said}");
+        let output = network.run(*node, &["nft", "list", "ruleset"], "").await?;
+        anyhow::ensure!(output.trim().is_empty(), "node {node} still has rules:\n{output}");
     }
     Ok(format!("no rule left at {:?}", rules.keys().collect::<Vec<_>>()))
 }
+
+#[doc(hidden)]
+pub use self::verify_no_rules as clear;
 
 #[derive(Deserialize)]
 struct Listing {
@@ -198,7 +221,7 @@ struct Counter {
     packets: u64,
 }
 
-fn packets(listing: &str) -> anyhow::Result<u64> {
+fn sum_packet_counters(listing: &str) -> anyhow::Result<u64> {
     let listing: Listing = serde_json::from_str(listing).context("parsing nft output")?;
     let counters = listing.nftables.into_iter().filter_map(|object| object.counter);
     Ok(counters.map(|counter| counter.packets).sum())
@@ -243,10 +266,10 @@ async fn flap(
     loop {
         enforce(&network, &rules).await?;
         times += 1;
-        let over = tokio::time::timeout(Duration::from_millis(rng.random_range(100..1000)), &mut stopped).await;
-        packets += met(&network, &rules).await?.values().sum::<u64>();
+        let stop_signal = tokio::time::timeout(Duration::from_millis(rng.random_range(100..1000)), &mut stopped).await;
+        packets += matched_packets(&network, &rules).await?.values().sum::<u64>();
         lift(&network, &rules).await?;
-        if over.is_ok() {
+        if stop_signal.is_ok() {
             return Ok((times, packets));
         }
         let pause = Duration::from_millis(rng.random_range(100..1000));
@@ -261,10 +284,22 @@ async fn flap(
 /// # Errors
 /// Fails if `tc` fails.
 pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
-    let shape = [
-        "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", SLOW_LINK, "burst", "2kb", "limit", "20kb",
+    let command = [
+        "tc",
+        "qdisc",
+        "add",
+        "dev",
+        "eth0",
+        "root",
+        "tbf",
+        "rate",
+        THROTTLED_RATE,
+        "burst",
+        "2kb",
+        "limit",
+        "20kb",
     ];
-    network.run(node, &shape, "").await?;
+    network.run(node, &command, "").await?;
     Ok(())
 }
 
@@ -272,21 +307,24 @@ pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Fails if no packet is delayed in time.
-pub async fn slowed(network: &Network, node: u64) -> anyhow::Result<String> {
-    eventually("packets wait for the slow link", MET_WITHIN, async || {
-        let said = network
+pub async fn wait_for_throttling(network: &Network, node: u64) -> anyhow::Result<String> {
+    eventually("packets wait for the slow link", MATCH_TIMEOUT, async || {
+        let output = network
             .run(node, &["tc", "-s", "qdisc", "show", "dev", "eth0"], "")
             .await;
-        let said = said.map_err(|error| format!("{error:#}"))?;
-        match overlimits(&said) {
-            0 => Err(said),
+        let output = output.map_err(|error| format!("{error:#}"))?;
+        match overlimits(&output) {
+            0 => Err(output),
             times => Ok(format!(
-                "{SLOW_LINK}/s at node {node}; packets that had to wait: {times}"
+                "{THROTTLED_RATE}/s at node {node}; packets that had to wait: {times}"
             )),
         }
     })
     .await
 }
+
+#[doc(hidden)]
+pub use self::wait_for_throttling as slowed;
 
 /// Removes a node's bandwidth limit.
 ///
@@ -303,14 +341,17 @@ pub async fn speed_up(network: &Network, node: u64) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Fails if the limit is still installed.
-pub async fn fast(network: &Network, node: u64) -> anyhow::Result<String> {
-    let said = network.run(node, &["tc", "qdisc", "show", "dev", "eth0"], "").await?;
-    anyhow::ensure!(!said.contains("tbf"), "node {node} still has a slow link: {said}");
+pub async fn verify_unthrottled(network: &Network, node: u64) -> anyhow::Result<String> {
+    let output = network.run(node, &["tc", "qdisc", "show", "dev", "eth0"], "").await?;
+    anyhow::ensure!(!output.contains("tbf"), "node {node} still has a slow link: {output}");
     Ok(format!("no shaper left at node {node}"))
 }
 
-fn overlimits(said: &str) -> u64 {
-    let mut words = said.split_whitespace();
+#[doc(hidden)]
+pub use self::verify_unthrottled as fast;
+
+fn overlimits(tc_output: &str) -> u64 {
+    let mut words = tc_output.split_whitespace();
     words.find(|word| *word == "overlimits");
     words.next().and_then(|count| count.parse().ok()).unwrap_or_default()
 }
@@ -322,16 +363,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_counts_each_rule_by_itself_and_hooks_it_where_its_packets_pass() {
+    fn script_gives_each_rule_a_counter_and_the_right_chain() {
         let other = Ipv4Addr::new(127, 77, 0, 2);
         let mut rules = cut(&[other]);
         rules.push(Rule {
-            way: Way::Arriving,
+            way: Direction::Arriving,
             other: None,
-            fate: Fate::SomeReset(10),
+            fate: PacketAction::SomeReset(10),
         });
         assert_eq!(
-            file(&rules),
+            nft_script(&rules),
             "table ip nemesis {\n  counter rule0 { }\n  counter rule1 { }\n  counter rule2 { }\n\
              \x20 chain arriving {\n    type filter hook input priority 0; policy accept;\n\
              \x20   ip saddr 127.77.0.2 counter name rule0 drop\n\
@@ -342,12 +383,12 @@ mod tests {
     }
 
     #[test]
-    fn counters_are_summed_and_what_is_no_listing_is_an_error() {
+    fn parses_counters_and_rejects_invalid_output() {
         let listing = r#"{"nftables": [{"metainfo": {"version": "1.0.6"}},
             {"counter": {"family": "ip", "name": "rule0", "table": "nemesis", "handle": 2, "packets": 3, "bytes": 180}},
             {"counter": {"family": "ip", "name": "rule1", "table": "nemesis", "handle": 3, "packets": 4, "bytes": 240}}]}"#;
-        assert_eq!(packets(listing).unwrap(), 7);
-        assert!(packets("Error: No such file or directory").is_err());
+        assert_eq!(sum_packet_counters(listing).unwrap(), 7);
+        assert!(sum_packet_counters("Error: No such file or directory").is_err());
         let shaped =
             "qdisc tbf 8001: root refcnt 2 rate 200Kbit\n Sent 866 bytes 7 pkt (dropped 0, overlimits 12 requeues 0)";
         assert_eq!(overlimits(shaped), 12);

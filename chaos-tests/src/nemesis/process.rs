@@ -14,21 +14,21 @@ use crate::cluster::{Cluster, Node};
 use crate::wait::eventually;
 
 /// Time allowed for a signal to take effect.
-const WORKS_WITHIN: Duration = Duration::from_secs(10);
-const STORM: usize = 5;
+const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
+const RESTARTS_PER_STORM: usize = 5;
 /// How long a starved process runs between pauses.
-const TURN: Duration = Duration::from_millis(10);
+const STARVED_TIME_SLICE: Duration = Duration::from_millis(10);
 /// Base length of a starved process's pauses, before jitter.
-const WAITS: Duration = Duration::from_millis(60);
+const STARVED_PAUSE: Duration = Duration::from_millis(60);
 
 /// Returns the pids of these nodes, by node id.
 ///
 /// # Errors
 /// Fails if a node is not running.
 pub fn processes(cluster: &Cluster, ids: &[u64]) -> anyhow::Result<BTreeMap<u64, u32>> {
-    let of = |id: &u64| cluster.nodes.get(id).and_then(Node::pid).map(|pid| (*id, pid));
+    let pid_of = |id: &u64| cluster.nodes.get(id).and_then(Node::pid).map(|pid| (*id, pid));
     ids.iter()
-        .map(|id| of(id).with_context(|| format!("node {id} is not running")))
+        .map(|id| pid_of(id).with_context(|| format!("node {id} is not running")))
         .collect()
 }
 
@@ -59,51 +59,54 @@ pub fn start(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Fails if a node has exited or does not respond within `timeout`.
-pub async fn answer(cluster: &Cluster, ids: &[u64], within: Duration) -> anyhow::Result<String> {
+pub async fn wait_until_responsive(cluster: &Cluster, ids: &[u64], timeout: Duration) -> anyhow::Result<String> {
     let processes = processes(cluster, ids)?;
     for id in ids {
         let node = &cluster.nodes[id];
-        eventually(&format!("node {id} responds"), within, async || {
+        eventually(&format!("node {id} responds"), timeout, async || {
             node.status().await.map(drop)
         })
         .await
-        .with_context(|| format!("the end of {}:\n{}", node.log.display(), node.last_words()))?;
+        .with_context(|| format!("the end of {}:\n{}", node.log.display(), node.stderr_tail()))?;
     }
     Ok(format!("responding, pids by node: {processes:?}"))
 }
+
+#[doc(hidden)]
+pub use self::wait_until_responsive as answer;
 
 /// Kills and restarts a node repeatedly, sometimes during its startup, and leaves it running.
 ///
 /// # Errors
 /// Fails if a process cannot be killed or started.
 pub async fn storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<String> {
-    let mut gone = processes(cluster, &[id])?;
-    let mut all = Vec::new();
-    for _ in 0..STORM {
+    let mut current = processes(cluster, &[id])?;
+    let mut killed = Vec::new();
+    for _ in 0..RESTARTS_PER_STORM {
         cluster.kill(&[id]).await?;
-        all.extend(gone.values().copied());
+        killed.extend(current.values().copied());
         cluster.node(id).start()?;
-        gone = processes(cluster, &[id])?;
+        current = processes(cluster, &[id])?;
         tokio::time::sleep(Duration::from_millis(rng.random_range(20..400))).await;
     }
-    for pid in &all {
+    for pid in &killed {
         if state(*pid).is_some() {
             bail!("process {pid} is still there after SIGKILL");
         }
     }
-    Ok(format!("killed in sequence: {all:?}"))
+    Ok(format!("killed in sequence: {killed:?}"))
 }
 
 /// Restarts the nodes gracefully, one at a time.
 ///
 /// # Errors
 /// Fails if a node does not shut down cleanly.
-pub async fn rolling(cluster: &mut Cluster, ids: &[u64], within: Duration) -> anyhow::Result<String> {
+pub async fn rolling(cluster: &mut Cluster, ids: &[u64], timeout: Duration) -> anyhow::Result<String> {
     let processes = processes(cluster, ids)?;
     for id in ids {
-        cluster.node(*id).stop_in_order(within).await?;
+        cluster.node(*id).stop_gracefully(timeout).await?;
         cluster.node(*id).start()?;
-        answer(cluster, &[*id], within).await?;
+        wait_until_responsive(cluster, &[*id], timeout).await?;
     }
     Ok(format!("shut down cleanly, pids by node: {processes:?}"))
 }
@@ -115,7 +118,7 @@ pub async fn rolling(cluster: &mut Cluster, ids: &[u64], within: Duration) -> an
 pub async fn pause(cluster: &Cluster, id: u64) -> anyhow::Result<String> {
     let pid = pid(cluster, id)?;
     signal(pid, Signal::STOP)?;
-    stands(pid, true).await?;
+    wait_for_pause_state(pid, true).await?;
     Ok(format!("process {pid} is paused"))
 }
 
@@ -131,11 +134,14 @@ pub fn resume(cluster: &Cluster, id: u64) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// Fails if the process is still paused or has exited.
-pub async fn resumed(cluster: &Cluster, id: u64) -> anyhow::Result<String> {
+pub async fn verify_resumed(cluster: &Cluster, id: u64) -> anyhow::Result<String> {
     let pid = pid(cluster, id)?;
-    stands(pid, false).await?;
+    wait_for_pause_state(pid, false).await?;
     Ok(format!("process {pid} runs"))
 }
+
+#[doc(hidden)]
+pub use self::verify_resumed as resumed;
 
 /// Starves a process of CPU time by alternating SIGSTOP and SIGCONT.
 #[derive(Debug)]
@@ -156,17 +162,18 @@ impl Starved {
         let (stop, mut stopped) = oneshot::channel();
         let task = tokio::spawn(async move {
             let mut rng = ChaCha8Rng::seed_from_u64(seed);
-            let mut turns = 0;
+            let mut pauses = 0;
             loop {
                 signal(pid, Signal::STOP)?;
-                let over = tokio::time::timeout(WAITS.mul_f64(rng.random_range(0.5..2.0)), &mut stopped).await;
+                let stop_signal =
+                    tokio::time::timeout(STARVED_PAUSE.mul_f64(rng.random_range(0.5..2.0)), &mut stopped).await;
                 signal(pid, Signal::CONT)?;
-                turns += 1;
-                if over.is_ok() {
-                    return Ok(turns);
+                pauses += 1;
+                if stop_signal.is_ok() {
+                    return Ok(pauses);
                 }
-                if tokio::time::timeout(TURN, &mut stopped).await.is_ok() {
-                    return Ok(turns);
+                if tokio::time::timeout(STARVED_TIME_SLICE, &mut stopped).await.is_ok() {
+                    return Ok(pauses);
                 }
             }
         });
@@ -194,9 +201,9 @@ fn signal(process: u32, signal: Signal) -> anyhow::Result<()> {
     kill_process(pid, signal).with_context(|| format!("sending a signal to process {process}"))
 }
 
-async fn stands(pid: u32, wanted: bool) -> anyhow::Result<()> {
-    eventually("the signal takes effect", WORKS_WITHIN, async || match state(pid) {
-        Some(state) if (state == 'T') == wanted => Ok(()),
+async fn wait_for_pause_state(pid: u32, paused: bool) -> anyhow::Result<()> {
+    eventually("the signal takes effect", SIGNAL_TIMEOUT, async || match state(pid) {
+        Some(state) if (state == 'T') == paused => Ok(()),
         state => Err(format!("process {pid} is in state {state:?}")),
     })
     .await
@@ -216,7 +223,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_stopped_process_is_seen_to_stand_and_a_continued_one_to_run() {
+    async fn process_state_follows_stop_continue_and_kill() {
         let mut child = tokio::process::Command::new("sleep")
             .arg("60")
             .kill_on_drop(true)
@@ -224,9 +231,9 @@ mod tests {
             .unwrap();
         let pid = child.id().unwrap();
         signal(pid, Signal::STOP).unwrap();
-        stands(pid, true).await.unwrap();
+        wait_for_pause_state(pid, true).await.unwrap();
         signal(pid, Signal::CONT).unwrap();
-        stands(pid, false).await.unwrap();
+        wait_for_pause_state(pid, false).await.unwrap();
         child.kill().await.unwrap();
         assert_eq!(state(pid), None);
     }

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::arena::Ended;
-use super::control::Control;
+use super::arena::RevertedFault;
+use super::control::FailoverComparison;
 use super::fault::Fault;
 use super::run::Plan;
 use crate::campaign::report::Times;
 use crate::checker::Checker;
 use crate::port::Counts;
-use crate::write::Told;
-use crate::write_journal::Account;
+use crate::write::CallOutcome;
+use crate::write_journal::WriteJournal;
 
 /// Counts of write outcomes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -29,13 +29,13 @@ pub struct Tally {
 
 impl Tally {
     /// Counts the outcomes of the writes with serial number `from` or higher.
-    pub fn of(account: &Account, from: u64) -> Self {
+    pub fn of(journal: &WriteJournal, from: u64) -> Self {
         let mut tally = Self::default();
-        for told in account.told().range(from..).map(|(_, told)| told) {
-            match told {
-                Told::Applied(_) => tally.applied += 1,
-                Told::Refused(_) => tally.refused += 1,
-                Told::Unknown => tally.unknown += 1,
+        for outcome in journal.outcomes().range(from..).map(|(_, outcome)| outcome) {
+            match outcome {
+                CallOutcome::Applied(_) => tally.applied += 1,
+                CallOutcome::Refused(_) => tally.refused += 1,
+                CallOutcome::Unknown => tally.unknown += 1,
             }
         }
         tally
@@ -50,7 +50,7 @@ impl Tally {
 
 /// The result of injecting and reverting one fault.
 #[derive(Debug, Clone, Serialize)]
-pub struct Done {
+pub struct FaultReport {
     /// The kind of fault.
     pub fault: Fault,
     /// The affected nodes.
@@ -60,6 +60,9 @@ pub struct Done {
     /// Confirmation that the fault was reverted.
     pub reverted: Proof,
 }
+
+#[doc(hidden)]
+pub use self::FaultReport as Done;
 
 /// The result of verifying a fault's injection or reversal.
 #[derive(Debug, Clone, Serialize)]
@@ -81,14 +84,14 @@ impl Proof {
 impl From<anyhow::Result<String>> for Proof {
     fn from(proof: anyhow::Result<String>) -> Self {
         match proof {
-            Ok(what) => Self::Proven(what),
-            Err(why) => Self::Missing(format!("{why:#}")),
+            Ok(observation) => Self::Proven(observation),
+            Err(error) => Self::Missing(format!("{error:#}")),
         }
     }
 }
 
-impl Done {
-    pub(super) fn new(ended: Ended, reverted: anyhow::Result<String>) -> Self {
+impl FaultReport {
+    pub(super) fn new(ended: RevertedFault, reverted: anyhow::Result<String>) -> Self {
         Self {
             fault: ended.fault,
             victims: ended.victims,
@@ -104,7 +107,7 @@ pub struct StepReport {
     /// The step number, starting at 1.
     pub step: u64,
     /// The injected faults.
-    pub faults: Vec<Done>,
+    pub faults: Vec<FaultReport>,
     /// Milliseconds from the first injection until all faults ended.
     pub lasted_ms: u64,
     /// Write outcomes during the faults.
@@ -167,7 +170,7 @@ pub struct Report {
     /// Time from reverting a step's faults until a write was applied.
     pub recovery: Times,
     /// Failover times of Portcullis and etcd.
-    pub control: Control,
+    pub control: FailoverComparison,
     /// Invariant violations.
     pub violations: Vec<String>,
     /// The run's working directory.
@@ -182,14 +185,18 @@ impl Report {
         steps: &[StepReport],
         checker: &Checker,
         violations: Vec<String>,
-        took: Duration,
+        elapsed: Duration,
     ) -> Self {
-        let faults: Vec<Row> = plan.faults.iter().filter_map(|fault| row(*fault, steps)).collect();
+        let faults: Vec<Row> = plan
+            .faults
+            .iter()
+            .filter_map(|fault| summarize_fault(*fault, steps))
+            .collect();
         let reached = |fault: &Fault| faults.iter().any(|row| row.fault == *fault);
         let pairs: std::collections::BTreeSet<Vec<Fault>> = steps
             .iter()
             .filter(|step| step.faults.len() > 1)
-            .map(|step| step.faults.iter().map(|done| done.fault).collect())
+            .map(|step| step.faults.iter().map(|report| report.fault).collect())
             .collect();
         let all_proven = faults
             .iter()
@@ -203,12 +210,12 @@ impl Report {
             faults,
             pairs: pairs.len(),
             steps: steps.len(),
-            seconds: took.as_secs(),
-            writes: Tally::of(&checker.load().account(), 0),
+            seconds: elapsed.as_secs(),
+            writes: Tally::of(&checker.load().journal(), 0),
             port: Counts::default(),
             entries: checker.size(),
             recovery: Times::new(steps.iter().map(|step| step.recovery_ms)),
-            control: Control::default(),
+            control: FailoverComparison::default(),
             violations,
             dir: dir.to_owned(),
         }
@@ -248,22 +255,22 @@ impl Report {
     }
 }
 
-fn row(fault: Fault, steps: &[StepReport]) -> Option<Row> {
-    let with = |step: &&StepReport| step.faults.iter().any(|done| done.fault == fault);
+fn summarize_fault(fault: Fault, steps: &[StepReport]) -> Option<Row> {
+    let has_fault = |step: &&StepReport| step.faults.iter().any(|report| report.fault == fault);
     let mut row = Row {
         fault,
         done: 0,
         proven: 0,
         reverted: 0,
         during: Tally::default(),
-        recovery: Times::new(steps.iter().filter(with).map(|step| step.recovery_ms)),
+        recovery: Times::new(steps.iter().filter(has_fault).map(|step| step.recovery_ms)),
     };
-    for step in steps.iter().filter(with) {
+    for step in steps.iter().filter(has_fault) {
         row.during.add(step.during);
-        for done in step.faults.iter().filter(|done| done.fault == fault) {
+        for report in step.faults.iter().filter(|report| report.fault == fault) {
             row.done += 1;
-            row.proven += u64::from(done.injected.holds());
-            row.reverted += u64::from(done.reverted.holds());
+            row.proven += u64::from(report.injected.holds());
+            row.reverted += u64::from(report.reverted.holds());
         }
     }
     (row.done > 0).then_some(row)
@@ -278,7 +285,7 @@ mod tests {
     fn step(fault: Fault, injected: Proof) -> StepReport {
         StepReport {
             step: 1,
-            faults: vec![Done {
+            faults: vec![FaultReport {
                 fault,
                 victims: vec![1],
                 injected,
@@ -298,16 +305,16 @@ mod tests {
     }
 
     #[test]
-    fn a_row_counts_what_was_proven_and_what_was_not() {
+    fn row_counts_confirmed_and_unconfirmed_injections() {
         let steps = [
             step(Fault::Loss, Proof::Proven("packets: 3".to_owned())),
             step(Fault::Loss, Proof::Missing("packets: 0".to_owned())),
             step(Fault::KillAll, Proof::Proven("gone".to_owned())),
         ];
-        let row = row(Fault::Loss, &steps).unwrap();
+        let row = summarize_fault(Fault::Loss, &steps).unwrap();
         assert_eq!((row.done, row.proven, row.reverted), (2, 1, 2));
         assert_eq!((row.during.applied, row.during.refused, row.during.unknown), (4, 6, 8));
         assert_eq!((row.recovery.count, row.recovery.max_ms), (2, 70));
-        assert!(super::row(Fault::Bridge, &steps).is_none());
+        assert!(super::summarize_fault(Fault::Bridge, &steps).is_none());
     }
 }

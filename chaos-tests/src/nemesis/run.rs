@@ -11,20 +11,20 @@ use anyhow::Context;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::arena::{Active, Arena, Ended};
-use super::control::{self, Control};
+use super::arena::{ActiveFault, Arena, RevertedFault};
+use super::control::{self, FailoverComparison};
 use super::fault::Fault;
 use super::namespace::Network;
-use super::report::{Done, Report, StepReport, Tally};
+use super::report::{FaultReport, Report, StepReport, Tally};
 use super::schedule::{Schedule, Step};
-use super::traffic::{SERVES_WITHIN, Traffic};
+use super::traffic::{RECOVERY_TIMEOUT, Traffic};
 use crate::checker::Checker;
 use crate::cluster::{Blueprint, Cluster};
 use crate::load::Load;
-use crate::write_journal::Account;
+use crate::write_journal::WriteJournal;
 
 /// Several clients, so that writes continue while one waits for an unresponsive node.
-const CLIENTS: usize = 3;
+const CLIENT_COUNT: usize = 3;
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]
@@ -52,8 +52,8 @@ pub struct Run {
     arena: Arena,
     checker: Checker,
     traffic: Traffic,
-    steps: File,
-    done: Vec<StepReport>,
+    steps_file: File,
+    completed: Vec<StepReport>,
 }
 
 impl Run {
@@ -67,7 +67,7 @@ impl Run {
         let blueprint = Blueprint {
             nodes: plan.nodes,
             power: true,
-            seats: network.seats().clone(),
+            seats: network.locations().clone(),
             lanes: traffic.lanes(),
             clock: traffic.clock(),
             ..Blueprint::new(program, dir)
@@ -76,10 +76,10 @@ impl Run {
             .await
             .context("starting the cluster")?;
         traffic.start(&cluster);
-        let account = Account::open(&dir.join("account.jsonl"))?;
+        let journal = WriteJournal::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
-        let checker = Checker::new(Load::of(CLIENTS, channels, account), plan.within);
-        let steps = File::create_new(dir.join("steps.jsonl")).context("creating steps.jsonl")?;
+        let checker = Checker::new(Load::with_clients(CLIENT_COUNT, channels, journal), plan.within);
+        let steps_file = File::create_new(dir.join("steps.jsonl")).context("creating steps.jsonl")?;
         let within = plan.within;
         Ok(Self {
             plan,
@@ -91,8 +91,8 @@ impl Run {
             },
             checker,
             traffic,
-            steps,
-            done: Vec::new(),
+            steps_file,
+            completed: Vec::new(),
         })
     }
 
@@ -101,41 +101,52 @@ impl Run {
     /// # Errors
     /// Fails if the cluster does not recover in time, or a fault cannot be injected or reverted. Invariant violations
     /// and unconfirmed faults are returned in the report.
-    pub async fn run(mut self, mut tell: impl FnMut(&StepReport)) -> anyhow::Result<Report> {
+    pub async fn run(mut self, mut on_step: impl FnMut(&StepReport)) -> anyhow::Result<Report> {
         let started = Instant::now();
         let mut violations = Vec::new();
         let mut schedule = Schedule::new(self.plan.seed, &self.plan.faults);
-        while started.elapsed() < self.plan.at_most && (self.done.len() as u64) < self.plan.steps {
+        while started.elapsed() < self.plan.at_most && (self.completed.len() as u64) < self.plan.steps {
             let Some(step) = schedule.next() else { break };
-            let what = || format!("step {} ({})", step.number, names(&step.faults));
+            let describe_step = || format!("step {} ({})", step.number, names(&step.faults));
             // Seed each step separately, so that its random choices do not affect later steps.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(step.number));
-            let (report, found) = self.step(&step, &mut rng).await.with_context(what)?;
-            writeln!(self.steps, "{}", serde_json::to_string(&report)?).context("writing steps.jsonl")?;
-            tell(&report);
-            self.done.push(report);
+            let (report, found) = self.run_step(&step, &mut rng).await.with_context(describe_step)?;
+            writeln!(self.steps_file, "{}", serde_json::to_string(&report)?).context("writing steps.jsonl")?;
+            on_step(&report);
+            self.completed.push(report);
             violations = found;
             if !violations.is_empty() {
                 break;
             }
         }
-        let under_faults = started.elapsed();
-        let mut control = Control::default();
+        let fault_phase_duration = started.elapsed();
+        let mut control = FailoverComparison::default();
         if violations.is_empty() {
-            let judged = self.traffic.judge(&mut self.arena.cluster, self.plan.within).await;
-            violations = judged.context("checking the port workload")?;
+            let checked = self
+                .traffic
+                .finish_and_check(&mut self.arena.cluster, self.plan.within)
+                .await;
+            violations = checked.context("checking the port workload")?;
             // The port workload may have nothing left to write, so use the load generator to check that the cluster
             // still serves.
-            self.checker.load().go();
-            let served = self.checker.load().applied_after(Instant::now(), SERVES_WITHIN).await;
+            self.checker.load().resume();
+            let served = self
+                .checker
+                .load()
+                .applied_after(Instant::now(), RECOVERY_TIMEOUT)
+                .await;
             self.checker.load().pause().await?;
-            violations.extend(served.err().map(|why| format!("P10: after the workload stopped: {why}")));
+            violations.extend(
+                served
+                    .err()
+                    .map(|error| format!("P10: after the workload stopped: {error}")),
+            );
         }
         if violations.is_empty() {
             control = control::run(&mut self.arena, &self.checker, &self.dir, &self.plan)
                 .await
                 .context("timing kills of the leader")?;
-            let found = self.checker.whole(&mut self.arena.cluster).await;
+            let found = self.checker.final_check(&mut self.arena.cluster).await;
             let found = found.context("running the final check")?;
             violations = found.iter().map(ToString::to_string).collect();
         }
@@ -143,10 +154,10 @@ impl Run {
         let report = Report::new(
             &self.plan,
             &self.dir,
-            &self.done,
+            &self.completed,
             &self.checker,
             violations,
-            under_faults,
+            fault_phase_duration,
         );
         Ok(Report {
             port: self.traffic.counts().clone(),
@@ -155,56 +166,56 @@ impl Run {
         })
     }
 
-    async fn step(&mut self, step: &Step, rng: &mut ChaCha8Rng) -> anyhow::Result<(StepReport, Vec<String>)> {
-        let within = self.plan.within;
-        let scene = self.arena.scene().await?;
-        let before = self.checker.load().account().end();
-        self.checker.load().go();
-        self.checker.load().applied_after(Instant::now(), within).await?;
+    async fn run_step(&mut self, step: &Step, rng: &mut ChaCha8Rng) -> anyhow::Result<(StepReport, Vec<String>)> {
+        let timeout = self.plan.within;
+        let roles = self.arena.roles().await?;
+        let first_serial = self.checker.load().journal().end();
+        self.checker.load().resume();
+        self.checker.load().applied_after(Instant::now(), timeout).await?;
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
         self.checker.load().next_send().await;
 
-        let harmed = Instant::now();
-        let mut active: Vec<Active> = Vec::new();
+        let injection_started = Instant::now();
+        let mut active: Vec<ActiveFault> = Vec::new();
         for fault in &step.faults {
-            let fault = self.arena.inject(*fault, &scene, rng).await;
+            let fault = self.arena.inject(*fault, &roles, rng).await;
             active.push(fault.context("injecting the fault")?);
         }
         let injected = Instant::now();
-        let cut_off = self.traffic.now();
+        let outage_start = self.traffic.now();
         let served = self.checker.load().applied_after(injected, step.lasts);
         let (served, ()) = tokio::join!(
             async { served.await.is_ok().then(|| injected.elapsed()) },
             tokio::time::sleep(step.lasts)
         );
-        let tally = Tally::of(&self.checker.load().account(), before);
+        let tally = Tally::of(&self.checker.load().journal(), first_serial);
         if step.faults.iter().any(|fault| fault.no_quorum()) {
-            self.traffic.had_no_quorum(cut_off);
+            self.traffic.had_no_quorum(outage_start);
         }
 
-        let mut ended: Vec<Ended> = Vec::new();
+        let mut ended: Vec<RevertedFault> = Vec::new();
         for fault in active.into_iter().rev() {
             ended.push(self.arena.revert(fault).await.context("reverting the fault")?);
         }
         let healed = Instant::now();
         self.traffic.healed();
-        self.checker.load().applied_after(healed, within).await?;
+        self.checker.load().applied_after(healed, timeout).await?;
         let recovery = healed.elapsed();
         let mut faults = Vec::new();
         for fault in ended.into_iter().rev() {
-            let reverted = self.arena.reverted(&fault).await;
-            faults.push(Done::new(fault, reverted));
+            let reverted = self.arena.verify_reverted(&fault).await;
+            faults.push(FaultReport::new(fault, reverted));
         }
         self.checker.load().pause().await?;
-        let head = self.arena.cluster.caught_up(within).await?;
+        let head = self.arena.cluster.caught_up(timeout).await?;
         let caught_up = healed.elapsed();
 
-        let again = step.number.is_multiple_of(8);
-        let mut found = self.checker.judge(&self.arena.cluster, &head, again, rng).await?;
-        found.extend(self.checker.repeat(before, rng).await?);
+        let reread = step.number.is_multiple_of(8);
+        let mut found = self.checker.check_log(&self.arena.cluster, &head, reread, rng).await?;
+        found.extend(self.checker.check_retries(first_serial, rng).await?);
         let mut violations: Vec<String> = found.iter().map(ToString::to_string).collect();
-        let silent = step.faults.iter().find(|fault| fault.silences());
-        if let (Some(fault), Some(after)) = (silent, served) {
+        let blocking_fault = step.faults.iter().find(|fault| fault.blocks_acknowledgements());
+        if let (Some(fault), Some(after)) = (blocking_fault, served) {
             violations.push(format!(
                 "step {}: a write that was sent under {} was acknowledged after {} ms",
                 step.number,
@@ -215,7 +226,7 @@ impl Run {
         let report = StepReport {
             step: step.number,
             faults,
-            lasted_ms: millis(injected.duration_since(harmed) + step.lasts),
+            lasted_ms: millis(injected.duration_since(injection_started) + step.lasts),
             during: tally,
             served_ms: served.map(millis),
             recovery_ms: millis(recovery),

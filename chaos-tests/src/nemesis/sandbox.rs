@@ -20,9 +20,9 @@ use crate::disk;
 /// Prefix of working directory names.
 const PREFIX: &str = "portcullis-nemesis";
 /// Time allowed for the sandbox to shut down gracefully.
-const STOPS_WITHIN: Duration = Duration::from_secs(40);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(40);
 /// Creates namespaces that are destroyed when their first process exits.
-const UNSHARE: [&str; 6] = [
+const UNSHARE_ARGS: [&str; 6] = [
     "--net",
     "--mount",
     "--pid",
@@ -44,18 +44,18 @@ pub fn missing() -> Vec<String> {
         ("tc", "-Version", "iproute2"),
         ("nft", "--version", "nftables"),
     ] {
-        if !runs(program, &[argument]) {
+        if !command_succeeds(program, &[argument]) {
             missing.push(format!("{program} (Debian, Ubuntu: apt-get install {package})"));
         }
     }
     missing.extend(disk::unusable());
-    if missing.is_empty() && !runs("unshare", &[&UNSHARE[..], &["true"]].concat()) {
+    if missing.is_empty() && !command_succeeds("unshare", &[&UNSHARE_ARGS[..], &["true"]].concat()) {
         missing.push("namespaces: `unshare --net --mount --pid --fork true` fails here".to_owned());
     }
     missing
 }
 
-fn runs(program: &str, arguments: &[&str]) -> bool {
+fn command_succeeds(program: &str, arguments: &[&str]) -> bool {
     let mut command = std::process::Command::new(program);
     command.args(arguments).stdout(Stdio::null()).stderr(Stdio::null());
     command.status().is_ok_and(|status| status.success())
@@ -66,30 +66,33 @@ fn runs(program: &str, arguments: &[&str]) -> bool {
 ///
 /// # Errors
 /// Fails if the directory cannot be created.
-pub fn folder() -> anyhow::Result<TempDir> {
-    let temporary = std::env::temp_dir();
-    let whose = whose()?;
-    for entry in std::fs::read_dir(&temporary).into_iter().flatten().flatten() {
-        if let Some(process) = owner(&entry.file_name().to_string_lossy(), &whose)
+pub fn create_work_dir() -> anyhow::Result<TempDir> {
+    let temp_root = std::env::temp_dir();
+    let namespace_id = pid_namespace_id()?;
+    for entry in std::fs::read_dir(&temp_root).into_iter().flatten().flatten() {
+        if let Some(process) = owner_pid(&entry.file_name().to_string_lossy(), &namespace_id)
             && !Path::new("/proc").join(process.to_string()).exists()
         {
-            let left = entry.path();
-            std::fs::remove_dir_all(&left).with_context(|| format!("removing {}, left by a run", left.display()))?;
-            eprintln!("removed {}: its run was killed", left.display());
+            let stale = entry.path();
+            std::fs::remove_dir_all(&stale).with_context(|| format!("removing {}, left by a run", stale.display()))?;
+            eprintln!("removed {}: its run was killed", stale.display());
         }
     }
     tempfile::Builder::new()
-        .prefix(&format!("{PREFIX}-{whose}-{}-", std::process::id()))
-        .tempdir_in(&temporary)
-        .with_context(|| format!("creating a directory in {}", temporary.display()))
+        .prefix(&format!("{PREFIX}-{namespace_id}-{}-", std::process::id()))
+        .tempdir_in(&temp_root)
+        .with_context(|| format!("creating a directory in {}", temp_root.display()))
 }
+
+#[doc(hidden)]
+pub use self::create_work_dir as folder;
 
 /// Renames a failed run's directory so that later runs do not remove it, and returns the new path.
 ///
 /// # Errors
 /// Fails if the directory cannot be renamed.
-pub fn keep(folder: TempDir) -> anyhow::Result<PathBuf> {
-    let from = folder.keep();
+pub fn keep(dir: TempDir) -> anyhow::Result<PathBuf> {
+    let from = dir.keep();
     let name = from.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let to = from.with_file_name(name.replacen(PREFIX, &format!("{PREFIX}-failed"), 1));
     std::fs::rename(&from, &to).with_context(|| format!("renaming {}", from.display()))?;
@@ -97,15 +100,15 @@ pub fn keep(folder: TempDir) -> anyhow::Result<PathBuf> {
 }
 
 /// Returns the id of this process's PID namespace. A pid is meaningful only within its namespace.
-fn whose() -> anyhow::Result<String> {
+fn pid_namespace_id() -> anyhow::Result<String> {
     let link = std::fs::read_link("/proc/self/ns/pid").context("finding the namespace of this process")?;
     Ok(link.to_string_lossy().chars().filter(char::is_ascii_digit).collect())
 }
 
 /// Parses the creator's pid from a directory name, if the directory was created in the given PID namespace.
-fn owner(name: &str, whose: &str) -> Option<u32> {
+fn owner_pid(name: &str, namespace_id: &str) -> Option<u32> {
     let rest = name.strip_prefix(PREFIX)?.strip_prefix('-')?;
-    let rest = rest.strip_prefix(whose)?.strip_prefix('-')?;
+    let rest = rest.strip_prefix(namespace_id)?.strip_prefix('-')?;
     rest.split_once('-')?.0.parse().ok()
 }
 
@@ -116,7 +119,7 @@ fn owner(name: &str, whose: &str) -> Option<u32> {
 /// Fails if the child cannot be started or does not shut down in time.
 pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> anyhow::Result<u8> {
     let mut child = Command::new("unshare")
-        .args(UNSHARE)
+        .args(UNSHARE_ARGS)
         .arg("--")
         .arg(std::env::current_exe().context("finding this program")?)
         .args(arguments)
@@ -131,9 +134,9 @@ pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> an
         status = child.wait() => status?,
         () = stop => {
             drop(stdin);
-            tokio::time::timeout(STOPS_WITHIN, child.wait())
+            tokio::time::timeout(SHUTDOWN_TIMEOUT, child.wait())
                 .await
-                .map_err(|_| anyhow::anyhow!("the sandbox did not end within {STOPS_WITHIN:?}; it is killed"))??
+                .map_err(|_| anyhow::anyhow!("the sandbox did not end within {SHUTDOWN_TIMEOUT:?}; it is killed"))??
         }
     };
     match status.code().and_then(|code| u8::try_from(code).ok()) {
@@ -155,13 +158,13 @@ pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
     if let Some(other) = other {
         bail!("this network namespace is not new, it has a device: {other}");
     }
-    let (told, stop) = oneshot::channel();
+    let (stop_sender, stop) = oneshot::channel();
     std::thread::spawn(move || {
         // The parent never writes to stdin. EOF means that it has closed the pipe or exited.
-        let mut nothing = [0; 64];
-        while matches!(std::io::stdin().read(&mut nothing), Ok(1..)) {}
-        let _ = told.send(());
-        std::thread::sleep(STOPS_WITHIN / 2);
+        let mut buffer = [0; 64];
+        while matches!(std::io::stdin().read(&mut buffer), Ok(1..)) {}
+        let _ = stop_sender.send(());
+        std::thread::sleep(SHUTDOWN_TIMEOUT / 2);
         // The shutdown is stuck. Exiting makes the kernel kill everything else in the sandbox.
         std::process::exit(1);
     });
@@ -172,11 +175,11 @@ pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
 ///
 /// # Errors
 /// Fails if the tmpfs cannot be mounted.
-pub(super) fn memory(folder: &Path) -> anyhow::Result<PathBuf> {
-    std::fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
-    rustix::mount::mount(PREFIX, folder, "tmpfs", rustix::mount::MountFlags::empty(), None)
-        .with_context(|| format!("mounting a tmpfs at {}", folder.display()))?;
-    Ok(folder.to_owned())
+pub(super) fn mount_tmpfs(dir: &Path) -> anyhow::Result<PathBuf> {
+    std::fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
+    rustix::mount::mount(PREFIX, dir, "tmpfs", rustix::mount::MountFlags::empty(), None)
+        .with_context(|| format!("mounting a tmpfs at {}", dir.display()))?;
+    Ok(dir.to_owned())
 }
 
 #[cfg(test)]
@@ -186,8 +189,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_folders_that_a_run_of_this_namespace_made_have_an_owner() {
-        assert_eq!(owner("portcullis-nemesis-4026531836-77-x8Uq2", "4026531836"), Some(77));
+    fn only_directories_from_this_namespace_have_an_owner() {
+        assert_eq!(
+            owner_pid("portcullis-nemesis-4026531836-77-x8Uq2", "4026531836"),
+            Some(77)
+        );
         for other in [
             "portcullis-nemesis-4026531837-77-x8Uq2",
             "portcullis-nemesis-4026531836-x-x8Uq2",
@@ -195,23 +201,29 @@ mod tests {
             "portcullis-chaos-4026531836-77-x8Uq2",
             "portcullis-nemesis",
         ] {
-            assert_eq!(owner(other, "4026531836"), None, "{other}");
+            assert_eq!(owner_pid(other, "4026531836"), None, "{other}");
         }
     }
 
     #[test]
-    fn the_folder_of_a_failed_run_is_kept_under_a_name_without_an_owner() {
-        let place = tempfile::tempdir().unwrap();
+    fn failed_run_directory_is_exempt_from_cleanup() {
+        let parent = tempfile::tempdir().unwrap();
         let name = format!("{PREFIX}-4026531836-77-");
-        let folder = tempfile::Builder::new().prefix(&name).tempdir_in(place.path()).unwrap();
-        std::fs::write(folder.path().join("account.jsonl"), "{}").unwrap();
-        let kept = keep(folder).unwrap();
+        let dir = tempfile::Builder::new()
+            .prefix(&name)
+            .tempdir_in(parent.path())
+            .unwrap();
+        std::fs::write(dir.path().join("account.jsonl"), "{}").unwrap();
+        let kept = keep(dir).unwrap();
         assert!(kept.join("account.jsonl").exists());
-        assert_eq!(owner(&kept.file_name().unwrap().to_string_lossy(), "4026531836"), None);
+        assert_eq!(
+            owner_pid(&kept.file_name().unwrap().to_string_lossy(), "4026531836"),
+            None
+        );
     }
 
     #[test]
-    fn whoever_is_not_the_first_process_of_a_sandbox_is_turned_away() {
+    fn inside_fails_outside_a_sandbox() {
         let error = inside().unwrap_err();
         assert!(error.to_string().contains("run it without"), "{error}");
     }

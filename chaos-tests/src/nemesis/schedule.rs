@@ -9,7 +9,7 @@ use rand_chacha::ChaCha8Rng;
 use super::fault::{Fault, Part};
 
 /// Probability that a step tries a pair of faults, once every fault has run on its own.
-const PAIRS: u8 = 75;
+const PAIR_PERCENT: u8 = 75;
 
 /// A group of faults that are active at the same time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Schedule {
     rng: ChaCha8Rng,
     faults: Vec<Fault>,
     /// Faults that have not yet run on their own.
-    deck: Vec<Fault>,
+    untried: Vec<Fault>,
     number: u64,
 }
 
@@ -36,12 +36,12 @@ impl Schedule {
     /// Creates the schedule for a seed and a set of faults.
     pub fn new(seed: u64, faults: &[Fault]) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut deck = faults.to_vec();
-        deck.shuffle(&mut rng);
+        let mut untried = faults.to_vec();
+        untried.shuffle(&mut rng);
         Self {
             rng,
             faults: faults.to_vec(),
-            deck,
+            untried,
             number: 0,
         }
     }
@@ -51,17 +51,17 @@ impl Iterator for Schedule {
     type Item = Step;
 
     fn next(&mut self) -> Option<Step> {
-        let faults = match self.deck.pop() {
+        let faults = match self.untried.pop() {
             Some(fault) => vec![fault],
             None => {
-                let of = |part| {
+                let faults_on = |part| {
                     let faults = self.faults.iter().copied();
                     faults.filter(|fault| fault.part() == part).collect::<Vec<_>>()
                 };
-                let (network, node) = (of(Part::Network), of(Part::Node));
-                let pair = self.rng.random_range(0..100) < PAIRS;
+                let (network, node) = (faults_on(Part::Network), faults_on(Part::Node));
+                let pair = self.rng.random_range(0..100) < PAIR_PERCENT;
                 match (pair, network.choose(&mut self.rng), node.choose(&mut self.rng)) {
-                    (true, Some(network), Some(node)) if !network.goes_with(*node) => vec![*node],
+                    (true, Some(network), Some(node)) if !network.is_compatible_with(*node) => vec![*node],
                     (true, Some(network), Some(node)) if node.comes_first() => vec![*node, *network],
                     // Inject the network fault first, because confirming it needs traffic from running nodes.
                     (true, Some(network), Some(node)) => vec![*network, *node],
@@ -69,7 +69,7 @@ impl Iterator for Schedule {
                 }
             }
         };
-        let lasts = faults
+        let duration_ms = faults
             .iter()
             .map(|fault| self.rng.random_range(fault.lasts_ms()))
             .max()?;
@@ -77,7 +77,7 @@ impl Iterator for Schedule {
         Some(Step {
             number: self.number,
             faults,
-            lasts: Duration::from_millis(lasts),
+            lasts: Duration::from_millis(duration_ms),
         })
     }
 }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_fault_has_its_turn_before_pairs_come_and_a_pair_is_of_two_parts() {
+    fn each_fault_runs_alone_before_compatible_pairs() {
         let steps: Vec<Step> = Schedule::new(7, &ALL).take(400).collect();
         let first: BTreeSet<Fault> = steps[..ALL.len()].iter().map(|step| step.faults[0]).collect();
         assert_eq!(first.len(), ALL.len());
@@ -98,10 +98,10 @@ mod tests {
         let pairs: BTreeSet<&[Fault]> = steps
             .iter()
             .map(|step| &step.faults[..])
-            .filter(|of| of.len() == 2)
+            .filter(|faults| faults.len() == 2)
             .collect();
         assert!(pairs.len() > 80, "{} different pairs", pairs.len());
-        assert!(pairs.iter().all(|pair| pair[0].goes_with(pair[1])));
+        assert!(pairs.iter().all(|pair| pair[0].is_compatible_with(pair[1])));
         let first = |pair: &&[Fault]| pair[0].part() == Part::Node;
         assert!(
             pairs
@@ -111,14 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_gives_the_same_steps_again_and_another_seed_gives_others() {
+    fn seed_determines_the_schedule() {
         let steps = |seed| Schedule::new(seed, &ALL).take(60).collect::<Vec<_>>();
         assert_eq!(steps(7), steps(7));
         assert_ne!(steps(7), steps(8));
     }
 
     #[test]
-    fn a_schedule_of_one_fault_repeats_it_and_one_of_none_ends() {
+    fn single_fault_repeats_and_empty_schedule_ends() {
         let steps: Vec<Step> = Schedule::new(1, &[Fault::KillLeader]).take(3).collect();
         assert!(steps.iter().all(|step| step.faults == [Fault::KillLeader]));
         assert_eq!(Schedule::new(1, &[]).next(), None);

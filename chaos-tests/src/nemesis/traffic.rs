@@ -9,23 +9,23 @@ use portcullis_domain::lane::LaneSpec;
 
 use crate::cluster::Cluster;
 use crate::history::History;
-use crate::invariants::{CutOff, Evidence, Recovery, check};
+use crate::invariants::{Evidence, QuorumOutage, Recovery, check};
 use crate::port::{Counts, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
 /// Seconds on the port's clock per real second. At this speed, a pass takes about a second.
-const SPEED: f64 = 60.0;
+const PORT_CLOCK_SPEED: f64 = 60.0;
 /// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
-const MORNING: Timestamp = Timestamp(1_767_592_800_000);
+const PORT_CLOCK_ORIGIN: Timestamp = Timestamp(1_767_592_800_000);
 /// Time for a node to detect the loss of quorum: 1.5 s until it suspends its actors, plus time for messages in flight
 /// to arrive.
-const KNOWN_AFTER: Duration = Duration::from_millis(2500);
+const QUORUM_LOSS_DETECTION_TIME: Duration = Duration::from_millis(2500);
 /// How far a call may overrun its deadline, because all nodes and clients share one machine.
-const SLACK: Duration = Duration::from_secs(2);
+const DEADLINE_SLACK: Duration = Duration::from_secs(2);
 /// Time allowed for the cluster to serve again after all faults have ended.
-pub(super) const SERVES_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Added to the final conclusion timeout for each open inspection.
-const EACH_CONCLUDED_WITHIN: Duration = Duration::from_secs(1);
+const TIME_PER_OPEN_INSPECTION: Duration = Duration::from_secs(1);
 
 /// The port workload, and the fault timeline that the invariant checks need.
 pub struct Traffic {
@@ -33,7 +33,7 @@ pub struct Traffic {
     nodes: Nodes,
     clock: PortClock,
     counts: Counts,
-    cut_off: Vec<CutOff>,
+    quorum_outages: Vec<QuorumOutage>,
     /// When each step was healed.
     healed: Vec<Duration>,
 }
@@ -52,17 +52,17 @@ impl Traffic {
             per_minute: 1.0,
             ..PortOptions::default()
         };
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         Ok(Self {
             port: Some(Port::new(options, nodes.clone()).context("creating the port")?),
             nodes,
             clock: PortClock {
-                origin: MORNING,
-                epoch_ms: u64::try_from(since.as_millis()).unwrap_or_default(),
-                speed: SPEED,
+                origin: PORT_CLOCK_ORIGIN,
+                epoch_ms: u64::try_from(since_epoch.as_millis()).unwrap_or_default(),
+                speed: PORT_CLOCK_SPEED,
             },
             counts: Counts::default(),
-            cut_off: Vec::new(),
+            quorum_outages: Vec::new(),
             healed: Vec::new(),
         })
     }
@@ -97,9 +97,9 @@ impl Traffic {
 
     /// Records that the cluster had no quorum from history time `since` until now.
     pub fn had_no_quorum(&mut self, since: Duration) {
-        let (from, until) = (since + KNOWN_AFTER, self.now());
+        let (from, until) = (since + QUORUM_LOSS_DETECTION_TIME, self.now());
         if from < until {
-            self.cut_off.push(CutOff { from, until });
+            self.quorum_outages.push(QuorumOutage { from, until });
         }
     }
 
@@ -118,27 +118,27 @@ impl Traffic {
     ///
     /// # Errors
     /// Fails if the nodes' data cannot be read.
-    pub async fn judge(&mut self, cluster: &mut Cluster, within: Duration) -> anyhow::Result<Vec<String>> {
+    pub async fn finish_and_check(&mut self, cluster: &mut Cluster, timeout: Duration) -> anyhow::Result<Vec<String>> {
         let Some(port) = self.port.take() else {
             return Ok(Vec::new());
         };
         let recorder = port.recorder();
         // Wait for a write after the last fault before winding down, because an idle port may never write again. A
         // timeout is reported by the liveness check.
-        let last = self.healed.last().copied().unwrap_or_default();
+        let last_healed = self.healed.last().copied().unwrap_or_default();
         let served = async || {
-            let served = recorder.look(|history| history.applied_after(last));
+            let served = recorder.with_history(|history| history.applied_after(last_healed));
             served.ok_or_else(|| "no write has been acknowledged".to_owned())
         };
-        let _ = eventually("a write of the port is applied", SERVES_WITHIN, served).await;
+        let _ = eventually("a write of the port is applied", RECOVERY_TIMEOUT, served).await;
         port.calm();
-        let calm = recorder.elapsed();
+        let wind_down_at = recorder.elapsed();
         let open = async || match port.open() {
             open if open.is_empty() => Ok(()),
             open => Err(format!("inspections {open:?} are open")),
         };
         let waiting = u32::try_from(port.open().len()).unwrap_or(u32::MAX);
-        let conclude_within = within + EACH_CONCLUDED_WITHIN.saturating_mul(waiting);
+        let conclude_within = timeout + TIME_PER_OPEN_INSPECTION.saturating_mul(waiting);
         let concluded = eventually("everything is concluded", conclude_within, open).await;
         let concluded = concluded.is_ok().then(|| recorder.elapsed());
         let still_open = match concluded {
@@ -147,15 +147,20 @@ impl Traffic {
         };
         self.counts = port.counts();
         let history = port.stop().await;
-        let recoveries = self.recoveries(&history, concluded, calm + conclude_within);
-        let mut evidence = Evidence::gather(history, &self.nodes, within).await?;
+        let recoveries = self.recoveries(&history, concluded, wind_down_at + conclude_within);
+        let mut evidence = Evidence::gather(history, &self.nodes, timeout).await?;
         evidence.recoveries = recoveries;
-        evidence.cut_off = std::mem::take(&mut self.cut_off);
-        evidence.slack = SLACK;
-        cluster.agree(within).await?;
+        evidence.cut_off = std::mem::take(&mut self.quorum_outages);
+        evidence.slack = DEADLINE_SLACK;
+        cluster.agree(timeout).await?;
         let mut violations: Vec<String> = check(&evidence).iter().map(ToString::to_string).collect();
         violations.extend(still_open.iter().map(|case| format!("P10: still open: {case}")));
         Ok(violations)
+    }
+
+    #[doc(hidden)]
+    pub async fn judge(&mut self, cluster: &mut Cluster, timeout: Duration) -> anyhow::Result<Vec<String>> {
+        self.finish_and_check(cluster, timeout).await
     }
 
     /// Returns each step's recovery times. The last step also requires all inspections to be concluded by `until`.
@@ -163,7 +168,7 @@ impl Traffic {
         let recovery = |healed: &Duration| Recovery {
             healed: *healed,
             served: history.applied_after(*healed),
-            serve_within: SERVES_WITHIN,
+            serve_within: RECOVERY_TIMEOUT,
             concluded: None,
             conclude_within: None,
         };
@@ -186,10 +191,10 @@ mod tests {
 
     use super::*;
     use crate::history::{Recorder, Request};
-    use crate::write::Told;
+    use crate::write::CallOutcome;
 
     #[tokio::test(start_paused = true)]
-    async fn each_step_owes_a_write_and_the_last_one_also_that_everything_is_concluded() {
+    async fn every_step_requires_a_write_and_the_last_requires_all_conclusions() {
         let recorder = Recorder::new();
         let write = Request::ReportDeparture(pb::ReportDepartureRequest {
             context: Some(pb::RequestContext::default()),
@@ -201,15 +206,18 @@ mod tests {
             traffic.healed.push(recorder.elapsed());
             tokio::time::advance(second).await;
             if applied {
-                let place = recorder.invoke(&"gate".into(), 1, &Arc::new(write.clone()), second);
-                recorder.answer(place, Told::Applied(Vec::new()));
+                let index = recorder.invoke(&"gate".into(), 1, &Arc::new(write.clone()), second);
+                recorder.complete(index, CallOutcome::Applied(Vec::new()));
             }
             tokio::time::advance(second).await;
         }
-        let calm = recorder.elapsed();
-        let recoveries = traffic.recoveries(&recorder.history(), Some(calm), calm + second);
+        let wind_down_at = recorder.elapsed();
+        let recoveries = traffic.recoveries(&recorder.history(), Some(wind_down_at), wind_down_at + second);
         let seen = |recovery: &Recovery| (recovery.served, recovery.concluded, recovery.conclude_within);
         let seen: Vec<_> = recoveries.iter().map(seen).collect();
-        assert_eq!(seen, [(Some(second), None, None), (None, Some(calm), Some(3 * second))]);
+        assert_eq!(
+            seen,
+            [(Some(second), None, None), (None, Some(wind_down_at), Some(3 * second))]
+        );
     }
 }

@@ -6,10 +6,10 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
 use super::client::Client;
-use super::papers::{Flaw, bill, flaw};
-use super::targeter::{any, four_eyes, release};
+use super::documents::{Flaw, bill, flaw};
+use super::targeter::{four_eyes, random_case, release};
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const SOURCE: &str = "agency";
 
@@ -19,7 +19,7 @@ pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     while !shared.is_calm() {
         client.pause(shared.options.pause * 4).await;
-        let Some(case) = any(&mut client, &[Profiled, Queued, Released, UnderReview]).await else {
+        let Some(case) = random_case(&mut client, &[Profiled, Queued, Released, UnderReview]).await else {
             continue;
         };
         let visit = case.equipment_id.parse().ok();
@@ -40,7 +40,7 @@ pub(super) async fn run(mut client: Client) {
             agency,
             bill: bill.clone(),
         };
-        if !matches!(client.write(Request::PlaceHold(request)).await, Told::Applied(_)) {
+        if !matches!(client.write(Request::PlaceHold(request)).await, CallOutcome::Applied(_)) {
             continue;
         }
         release(&mut client, case.number, false).await;
@@ -59,7 +59,7 @@ pub(super) async fn run(mut client: Client) {
 }
 
 /// Reimports the watch list periodically, in case all nodes have lost it.
-pub(super) async fn keep_watch_list(mut client: Client) {
+pub(super) async fn maintain_watch_list(mut client: Client) {
     let shared = client.shared.clone();
     let listed = shared.plan.visits().iter();
     let listed = listed.filter(|visit| flaw(visit) == Some(Flaw::Listed));
@@ -77,9 +77,9 @@ pub(super) async fn keep_watch_list(mut client: Client) {
         };
         // Do not retry. The response is a diff against the previous list, so a retry would compare the list with itself
         // and return a different response.
-        let pause = match client.ask(Request::ImportList(request)).await {
-            Told::Applied(_) => shared.options.operator_pause * 3,
-            Told::Refused(_) | Told::Unknown => shared.options.pause,
+        let pause = match client.send(Request::ImportList(request)).await {
+            CallOutcome::Applied(_) => shared.options.operator_pause * 3,
+            CallOutcome::Refused(_) | CallOutcome::Unknown => shared.options.pause,
         };
         client.pause(pause).await;
     }

@@ -12,37 +12,37 @@ use rand::seq::IndexedMutRandom as _;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Maximum change to a threshold, in milli-decibans.
-const SHIFT: i32 = 3_000;
+const MAX_THRESHOLD_SHIFT: i32 = 3_000;
 
 /// Changes the policy periodically, and idles once the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let mut number = 0;
     // Selection is refused until the newest cluster version is active, so retry until it is accepted.
-    let mut selection_due = client.shared.options.selective;
+    let mut selection_pending = client.shared.options.selective;
     loop {
         let options = &client.shared.options;
-        let pause = match selection_due {
+        let pause = match selection_pending {
             true => options.pause,
             false => options.operator_pause * 2,
         };
         client.pause(pause).await;
-        if client.shared.is_calm() || !client.shared.operators_act() {
+        if client.shared.is_calm() || !client.shared.operators_enabled() {
             continue;
         }
-        let Some(active) = active(&mut client).await else {
+        let Some(active) = fetch_active_policy(&mut client).await else {
             continue;
         };
         number += 1;
         let active = match client.shared.options.selective {
-            true => with_selection(&mut client, active, selection_due),
+            true => with_selection(&mut client, active, selection_pending),
             false => active,
         };
-        let policy = changed(&mut client, active, number);
-        if client.shared.options.rollouts && !selection_due && client.rng.random_ratio(3, 4) {
-            super::rollout::try_out(&mut client, policy).await;
+        let policy = mutate_policy(&mut client, active, number);
+        if client.shared.options.rollouts && !selection_pending && client.rng.random_ratio(3, 4) {
+            super::rollout::start_candidate(&mut client, policy).await;
             continue;
         }
         let context = client.context("risk", "analyst");
@@ -51,18 +51,18 @@ pub(super) async fn run(mut client: Client) {
             policy: Some(policy),
             reason: "what officers found last week".to_owned(),
         });
-        selection_due &= !matches!(client.write(request).await, Told::Applied(_));
+        selection_pending &= !matches!(client.write(request).await, CallOutcome::Applied(_));
     }
 }
 
 /// Reads the active policy from a random node. The result may be stale.
-async fn active(client: &mut Client) -> Option<pb::Policy> {
+async fn fetch_active_policy(client: &mut Client) -> Option<pb::Policy> {
     let consistency = [pb::Consistency::Local, pb::Consistency::Lease, pb::Consistency::Quorum];
     let request = Request::GetPolicy(pb::GetPolicyRequest {
         consistency: consistency[client.rng.random_range(0..3)].into(),
         ..pb::GetPolicyRequest::default()
     });
-    let Told::Applied(bytes) = client.ask(request).await else {
+    let CallOutcome::Applied(bytes) = client.send(request).await else {
         return None;
     };
     pb::GetPolicyResponse::decode(&*bytes).ok()?.policy
@@ -91,11 +91,11 @@ fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::P
 }
 
 /// Changes one randomly chosen setting of the policy.
-fn changed(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Policy {
+fn mutate_policy(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Policy {
     policy.name = format!("drill {number}");
-    let contradicts = client.misbehaves(|share| share.wrong_moment);
+    let make_invalid = client.misbehaves(|rates| rates.wrong_moment);
     match client.rng.random_range(0..3) {
-        0 if contradicts => policy.passes_max = 0,
+        0 if make_invalid => policy.passes_max = 0,
         0 => policy.passes_max = client.rng.random_range(1..=4),
         1 => {
             if let Some(stopping) = &mut policy.stopping {
@@ -103,10 +103,10 @@ fn changed(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Poli
             }
         }
         _ => {
-            let shift = client.rng.random_range(-SHIFT..=SHIFT);
+            let shift = client.rng.random_range(-MAX_THRESHOLD_SHIFT..=MAX_THRESHOLD_SHIFT);
             if let Some(family) = policy.families.choose_mut(&mut client.rng) {
                 let review = family.review_milli_decibans + shift;
-                family.review_milli_decibans = match contradicts {
+                family.review_milli_decibans = match make_invalid {
                     true => family.exam_milli_decibans + 1,
                     false => review.min(family.exam_milli_decibans),
                 };

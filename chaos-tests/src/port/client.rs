@@ -12,15 +12,15 @@ use rand_chacha::ChaCha8Rng;
 use super::options::Misbehaviour;
 use super::shared::Shared;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
-const TRIES: u32 = 40;
+const MAX_ATTEMPTS: u32 = 40;
 
 pub(super) struct Client {
     pub(super) shared: Arc<Shared>,
     pub(super) name: Arc<str>,
     pub(super) rng: ChaCha8Rng,
-    ids: u64,
+    request_counter: u64,
 }
 
 impl Client {
@@ -28,44 +28,44 @@ impl Client {
     pub(super) fn new(shared: &Arc<Shared>, name: impl Into<String>) -> Self {
         let name: String = name.into();
         let mut rng = ChaCha8Rng::seed_from_u64(shared.options.seed);
-        rng.set_stream(stream(&name));
+        rng.set_stream(rng_stream_id(&name));
         Self {
             shared: shared.clone(),
             name: name.into(),
             rng,
-            ids: shared.options.first_request,
+            request_counter: shared.options.first_request,
         }
     }
 
     /// Sends a request once, to a random node.
-    pub(super) async fn ask(&mut self, request: Request) -> Told {
-        self.ask_shared(&Arc::new(request)).await
+    pub(super) async fn send(&mut self, request: Request) -> CallOutcome {
+        self.send_shared(&Arc::new(request)).await
     }
 
     /// Like `send`, for a request that is already in an `Arc`.
-    pub(super) async fn ask_shared(&mut self, request: &Arc<Request>) -> Told {
+    pub(super) async fn send_shared(&mut self, request: &Arc<Request>) -> CallOutcome {
         let Some((node, _)) = self.shared.nodes.any(&mut self.rng) else {
             tokio::time::sleep(self.shared.options.pause).await;
-            return Told::Unknown;
+            return CallOutcome::Unknown;
         };
-        self.shared.ask(&self.name, node, request).await
+        self.shared.send(&self.name, node, request).await
     }
 
     /// Retries on random nodes until the outcome is final or the attempts run out.
-    pub(super) async fn insist(&mut self, request: &Arc<Request>) -> Told {
-        let mut told = Told::Unknown;
-        for _ in 0..TRIES {
-            told = self.ask_shared(request).await;
-            if is_known(&told) {
-                return told;
+    pub(super) async fn send_with_retries(&mut self, request: &Arc<Request>) -> CallOutcome {
+        let mut outcome = CallOutcome::Unknown;
+        for _ in 0..MAX_ATTEMPTS {
+            outcome = self.send_shared(request).await;
+            if is_final_outcome(&outcome) {
+                return outcome;
             }
             self.pause(self.shared.options.pause).await;
         }
-        told
+        outcome
     }
 
     /// Lists one page of inspections at these stages, using a local read on a random node.
-    pub(super) async fn at_stages(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
+    pub(super) async fn inspections_at(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
         let request = Request::ListInspections(pb::ListInspectionsRequest {
             stages: stages.iter().map(|stage| (*stage).into()).collect(),
             page_size: 20,
@@ -73,7 +73,7 @@ impl Client {
             view: pb::InspectionView::Basic.into(),
             ..pb::ListInspectionsRequest::default()
         });
-        let Told::Applied(bytes) = self.ask(request).await else {
+        let CallOutcome::Applied(bytes) = self.send(request).await else {
             return Vec::new();
         };
         pb::ListInspectionsResponse::decode(&*bytes)
@@ -82,19 +82,19 @@ impl Client {
     }
 
     /// Sends a write with retries, and occasionally sends a duplicate afterwards.
-    pub(super) async fn write(&mut self, request: Request) -> Told {
+    pub(super) async fn write(&mut self, request: Request) -> CallOutcome {
         let request = Arc::new(request);
-        let told = self.insist(&request).await;
-        if self.misbehaves(|share| share.repeat) {
-            self.ask_shared(&request).await;
+        let outcome = self.send_with_retries(&request).await;
+        if self.misbehaves(|rates| rates.repeat) {
+            self.send_shared(&request).await;
         }
-        told
+        outcome
     }
 
     /// Returns `true` with the per-mille probability that `rate` selects. Always `false` once the workload winds down.
-    pub(super) fn misbehaves(&mut self, share: impl Fn(&Misbehaviour) -> u32) -> bool {
-        let draw = self.rng.random_range(0..1000);
-        !self.shared.is_calm() && draw < share(&self.shared.options.misbehaviour)
+    pub(super) fn misbehaves(&mut self, rate: impl Fn(&Misbehaviour) -> u32) -> bool {
+        let roll = self.rng.random_range(0..1000);
+        !self.shared.is_calm() && roll < rate(&self.shared.options.misbehaviour)
     }
 
     /// Sleeps for a random time that averages `mean`.
@@ -105,10 +105,10 @@ impl Client {
 
     /// Returns a request context with a fresh request id.
     pub(super) fn context(&mut self, source: &str, principal: &str) -> Option<pb::RequestContext> {
-        self.ids += 1;
+        self.request_counter += 1;
         Some(pb::RequestContext {
             source: source.to_owned(),
-            request_id: format!("{}.{}", self.name, self.ids),
+            request_id: format!("{}.{}", self.name, self.request_counter),
             principal: principal.to_owned(),
         })
     }
@@ -117,23 +117,23 @@ impl Client {
 /// Returns whether the ledger caches this refusal, so that a retry with the same id is refused again.
 pub fn is_final(reason: &str) -> bool {
     // These refusals occur during bootstrap or an upgrade and are not cached.
-    let passing = [RefusalReason::NotFounded, RefusalReason::VersionNotActive];
+    let transient = [RefusalReason::NotFounded, RefusalReason::VersionNotActive];
     RefusalReason::ALL
         .iter()
-        .any(|known| !passing.contains(known) && known.as_str() == reason)
+        .any(|known| !transient.contains(known) && known.as_str() == reason)
 }
 
 /// Returns whether a retry would have the same outcome.
-pub(super) fn is_known(told: &Told) -> bool {
-    match told {
-        Told::Applied(_) => true,
-        Told::Refused(reason) => is_final(reason),
-        Told::Unknown => false,
+pub(super) fn is_final_outcome(outcome: &CallOutcome) -> bool {
+    match outcome {
+        CallOutcome::Applied(_) => true,
+        CallOutcome::Refused(reason) => is_final(reason),
+        CallOutcome::Unknown => false,
     }
 }
 
 /// Derives an RNG stream id from a name, using 64-bit FNV-1a.
-fn stream(name: &str) -> u64 {
+fn rng_stream_id(name: &str) -> u64 {
     name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })

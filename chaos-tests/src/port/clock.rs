@@ -9,33 +9,33 @@ use tokio::time::Instant;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Node clocks drift and are moved by injected faults, so the clock is resynchronised periodically.
-const SET_EVERY: Duration = Duration::from_secs(10);
+const SYNC_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The port time at the last synchronisation, and the clock's speed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PortTime {
     port_ms: u64,
-    set: Instant,
+    synced_at: Instant,
     speed: f64,
 }
 
 impl PortTime {
     /// Creates a clock that reads `port_ms` now and runs at `speed` times real time.
-    pub(super) fn starting(port_ms: u64, speed: f64) -> Self {
+    pub(super) fn new(port_ms: u64, speed: f64) -> Self {
         Self {
             port_ms,
-            set: Instant::now(),
+            synced_at: Instant::now(),
             speed,
         }
     }
 
     /// Returns the current port time.
     pub(super) fn now(&self) -> Timestamp {
-        let passed = self.set.elapsed().as_secs_f64() * 1000.0 * self.speed;
-        Timestamp(self.port_ms.saturating_add(passed as u64))
+        let elapsed_ms = self.synced_at.elapsed().as_secs_f64() * 1000.0 * self.speed;
+        Timestamp(self.port_ms.saturating_add(elapsed_ms as u64))
     }
 
     /// Converts milliseconds of port time to real time.
@@ -46,30 +46,30 @@ impl PortTime {
 
 /// Periodically synchronises the port clock with the nodes. Uses the median, so that one skewed node has no effect. If
 /// only two nodes respond, uses the time closer to the current clock.
-pub(super) async fn keep(mut client: Client) {
+pub(super) async fn run(mut client: Client) {
     loop {
-        let mut told = Vec::new();
+        let mut node_times = Vec::new();
         for node in client.shared.nodes.ids() {
             let request = std::sync::Arc::new(Request::GetStatus(pb::GetStatusRequest {}));
-            let Told::Applied(bytes) = client.shared.ask(&client.name, node, &request).await else {
+            let CallOutcome::Applied(bytes) = client.shared.send(&client.name, node, &request).await else {
                 continue;
             };
             if let Ok(status) = pb::GetStatusResponse::decode(&*bytes) {
                 let speed = f64::from(status.port_speed_permille.max(1)) / 1000.0;
-                told.push(PortTime::starting(status.port_time_ms, speed));
+                node_times.push(PortTime::new(status.port_time_ms, speed));
             }
         }
-        let shown = client.shared.clock.borrow().map(|time| time.now());
-        match shown {
-            Some(shown) if told.len() == 2 => {
-                told.sort_by_key(|time| std::cmp::Reverse(time.now().0.abs_diff(shown.0)))
+        let current = client.shared.clock.borrow().map(|time| time.now());
+        match current {
+            Some(current) if node_times.len() == 2 => {
+                node_times.sort_by_key(|time| std::cmp::Reverse(time.now().0.abs_diff(current.0)))
             }
-            _ => told.sort_by_key(PortTime::now),
+            _ => node_times.sort_by_key(PortTime::now),
         }
-        let wait = match told.get(told.len() / 2) {
+        let wait = match node_times.get(node_times.len() / 2) {
             Some(time) => {
                 client.shared.clock.send_replace(Some(*time));
-                SET_EVERY
+                SYNC_INTERVAL
             }
             None => client.shared.options.pause,
         };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use portcullis_client::device::ToLane;
+use portcullis_client::device::LaneSender;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::message::{FromDevice, ToDevice};
 use rand::RngExt as _;
@@ -13,30 +13,36 @@ use super::device::Device;
 use crate::history::{BarrierOrder, Moment};
 
 /// Travel time, in port time, for a container that is not in the port's plan.
-const STRANGER_TRAVEL_MS: u64 = 5 * 60 * 1000;
+const DEFAULT_TRAVEL_MS: u64 = 5 * 60 * 1000;
 
 /// The most recently called truck. Dropping this value cancels its trip.
 #[derive(Default)]
 pub(super) struct Truck {
-    called: Option<Called>,
+    called: Option<CalledTruck>,
 }
 
-struct Called {
+struct CalledTruck {
     equipment: EquipmentId,
     /// If set, the truck arrives only after the port becomes calm or the lane calls it again.
-    stays_away: bool,
+    is_no_show: bool,
     drive: AbortOnDropHandle<()>,
 }
 
-impl Called {
+impl CalledTruck {
     fn is_on_its_way(&self, equipment: &EquipmentId) -> bool {
-        self.equipment == *equipment && !self.stays_away && !self.drive.is_finished()
+        self.equipment == *equipment && !self.is_no_show && !self.drive.is_finished()
     }
 }
 
 impl Truck {
     /// Handles a call-up by starting the truck's trip to the lane.
-    pub(super) fn call(&mut self, device: &Arc<Device>, client: &mut Client, equipment: EquipmentId, to_lane: ToLane) {
+    pub(super) fn call(
+        &mut self,
+        device: &Arc<Device>,
+        client: &mut Client,
+        equipment: EquipmentId,
+        to_lane: LaneSender,
+    ) {
         // Ignore the call-up only while the truck is en route. A truck that was turned away for being late must come
         // back.
         if self
@@ -46,40 +52,40 @@ impl Truck {
         {
             return;
         }
-        let stays_away = client.misbehaves(|share| share.no_show);
-        if stays_away {
-            device.shared.counts().happened("no_show");
+        let is_no_show = client.misbehaves(|share| share.no_show);
+        if is_no_show {
+            device.shared.counts().record_event("no_show");
         }
-        let stammers = client.misbehaves(|share| share.repeat);
-        let nudge = client.rng.random_range(0..2_000);
+        let reports_twice = client.misbehaves(|share| share.repeat);
+        let jitter_ms = client.rng.random_range(0..2_000);
         let (shared, lane) = (device.shared.clone(), device.lane);
-        let name = equipment.clone();
+        let called_equipment = equipment.clone();
         let drive = tokio::spawn(async move {
-            if stays_away {
-                shared.becomes_calm().await;
+            if is_no_show {
+                shared.wait_until_calm().await;
             }
             let visit = shared.plan.visit(&equipment);
-            let travel_ms = visit.map_or(STRANGER_TRAVEL_MS, portcullis_simulator::Visit::travel_ms);
+            let travel_ms = visit.map_or(DEFAULT_TRAVEL_MS, portcullis_simulator::Visit::travel_ms);
             let time = shared.time().await;
-            tokio::time::sleep(time.real_wait(travel_ms + nudge)).await;
-            shared.counts().happened("arrived");
+            tokio::time::sleep(time.real_wait(travel_ms + jitter_ms)).await;
+            shared.counts().record_event("arrived");
             // Replaces any earlier position: a container is at one lane at a time.
-            shared.world().standing.insert(equipment.clone(), lane);
-            for _ in 0..=u32::from(stammers) {
+            shared.containers().at_lane.insert(equipment.clone(), lane);
+            for _ in 0..=u32::from(reports_twice) {
                 let equipment = equipment.clone();
-                to_lane.say(FromDevice::Arrived { equipment }).await;
+                to_lane.send(FromDevice::Arrived { equipment }).await;
             }
         });
-        self.called = Some(Called {
-            equipment: name,
-            stays_away,
+        self.called = Some(CalledTruck {
+            equipment: called_equipment,
+            is_no_show,
             drive: AbortOnDropHandle::new(drive),
         });
     }
 }
 
 /// Obeys or refuses a barrier order, and records it in the history either way.
-pub(super) fn order(device: &Device, node: u64, order: ToDevice) {
+pub(super) fn handle_barrier_order(device: &Device, node: u64, order: ToDevice) {
     let ToDevice::Barrier {
         open,
         inspection,
@@ -91,14 +97,14 @@ pub(super) fn order(device: &Device, node: u64, order: ToDevice) {
         return;
     };
     // Hold the lock until the order is recorded, so that the history lists orders in the sequence they were checked.
-    let mut memory = device.memory();
+    let mut state = device.state();
     let obeyed = {
-        let mut world = device.shared.world();
-        let stands_here = world.standing.get(&equipment) == Some(&device.lane);
-        let verdict = memory.barrier.judge(lane_epoch, entry, stands_here);
-        verdict.is_ok() && world.leave(&equipment, device.lane)
+        let mut containers = device.shared.containers();
+        let is_at_lane = containers.at_lane.get(&equipment) == Some(&device.lane);
+        let verdict = state.barrier.judge(lane_epoch, entry, is_at_lane);
+        verdict.is_ok() && containers.leave(&equipment, device.lane)
     };
-    device.shared.counts().happened(match (obeyed, open) {
+    device.shared.counts().record_event(match (obeyed, open) {
         (false, _) => "barrier_refused",
         (true, true) => "barrier_open",
         (true, false) => "barrier_shut",
@@ -134,7 +140,7 @@ mod tests {
     use super::*;
 
     /// Creates a port and a lane controller. `no_show` is the no-show rate in permille.
-    fn lane(no_show: u32) -> (Port, Arc<Device>) {
+    fn port_with_controller(no_show: u32) -> (Port, Arc<Device>) {
         let misbehaviour = Misbehaviour {
             no_show,
             ..Misbehaviour::NONE
@@ -145,7 +151,7 @@ mod tests {
             ..PortOptions::default()
         };
         let port = Port::new(options, Nodes::default()).unwrap();
-        port.shared.clock.send_replace(Some(PortTime::starting(0, 60.0)));
+        port.shared.clock.send_replace(Some(PortTime::new(0, 60.0)));
         let id = DeviceId::new("controller-1").unwrap();
         let key = SigningKey::from_bytes(&[7; 32]);
         let device = Arc::new(Device::new(&port.shared, LaneId(1), id, DeviceKind::Controller, key));
@@ -153,11 +159,11 @@ mod tests {
     }
 
     /// Calls up a truck `calls` times, with ample time for each trip, and returns the number of arrivals.
-    async fn arrivals(calls: u32, no_show: u32) -> u32 {
-        let (port, device) = lane(no_show);
+    async fn count_arrivals(calls: u32, no_show: u32) -> u32 {
+        let (port, device) = port_with_controller(no_show);
         let mut client = Client::new(&port.shared, "controller-1");
-        let (to_lane, mut said) = mpsc::channel(64);
-        let to_lane = ToLane::from(to_lane);
+        let (to_lane, mut received) = mpsc::channel(64);
+        let to_lane = LaneSender::from(to_lane);
         let mut truck = Truck::default();
         let equipment = port.shared.plan.visits()[0].equipment.clone();
         for _ in 0..calls {
@@ -168,35 +174,35 @@ mod tests {
             tokio::time::sleep(std::time::Duration::from_secs(3600)).await;
         }
         let mut arrived = 0;
-        while said.try_recv().is_ok() {
+        while received.try_recv().is_ok() {
             arrived += 1;
         }
         arrived
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_truck_that_stays_away_comes_when_the_port_becomes_calm() {
-        let (port, device) = lane(1000);
+    async fn no_show_arrives_once_port_is_calm() {
+        let (port, device) = port_with_controller(1000);
         let mut client = Client::new(&port.shared, "controller-1");
-        let (to_lane, mut said) = mpsc::channel(64);
-        let to_lane = ToLane::from(to_lane);
+        let (to_lane, mut received) = mpsc::channel(64);
+        let to_lane = LaneSender::from(to_lane);
         let mut truck = Truck::default();
         let equipment = port.shared.plan.visits()[0].equipment.clone();
         truck.call(&device, &mut client, equipment, to_lane);
         let hour = std::time::Duration::from_secs(3600);
-        assert!(tokio::time::timeout(hour, said.recv()).await.is_err());
+        assert!(tokio::time::timeout(hour, received.recv()).await.is_err());
         port.calm();
-        assert!(tokio::time::timeout(hour, said.recv()).await.unwrap().is_some());
+        assert!(tokio::time::timeout(hour, received.recv()).await.unwrap().is_some());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_truck_comes_each_time_its_container_is_called_again() {
-        assert_eq!(arrivals(3, 0).await, 3);
+    async fn truck_arrives_once_per_call_up() {
+        assert_eq!(count_arrivals(3, 0).await, 3);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_truck_that_did_not_come_once_comes_when_it_is_called_again() {
-        let arrived = arrivals(20, 500).await;
+    async fn no_show_can_arrive_on_later_call_up() {
+        let arrived = count_arrivals(20, 500).await;
         assert!((5..20).contains(&arrived), "{arrived} of 20");
     }
 }

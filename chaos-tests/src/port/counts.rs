@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Counts of API calls and of device and watcher events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -17,45 +17,58 @@ pub struct Counts {
 
 impl Counts {
     /// Returns the number of calls of `kind`.
+    pub fn calls_of_kind(&self, kind: &str) -> u64 {
+        self.calls.get(kind).map_or(0, |outcomes| outcomes.values().sum())
+    }
+
+    #[doc(hidden)]
     pub fn of(&self, kind: &str) -> u64 {
-        self.calls.get(kind).map_or(0, |answers| answers.values().sum())
+        self.calls_of_kind(kind)
     }
 
     /// Returns the number of calls of `kind` that were applied.
     pub fn applied(&self, kind: &str) -> u64 {
-        self.answers(kind, "applied")
+        self.calls_with_outcome(kind, "applied")
     }
 
     /// Returns the number of calls of `kind` that ended with `outcome`.
-    pub fn answers(&self, kind: &str, answer: &str) -> u64 {
-        let answers = self.calls.get(kind);
-        answers.and_then(|answers| answers.get(answer)).copied().unwrap_or(0)
+    pub fn calls_with_outcome(&self, kind: &str, outcome: &str) -> u64 {
+        let outcomes = self.calls.get(kind);
+        outcomes
+            .and_then(|outcomes| outcomes.get(outcome))
+            .copied()
+            .unwrap_or(0)
+    }
+
+    #[doc(hidden)]
+    pub fn answers(&self, kind: &str, outcome: &str) -> u64 {
+        self.calls_with_outcome(kind, outcome)
     }
 
     /// Returns how often the named event occurred.
-    pub fn event(&self, what: &str) -> u64 {
-        self.events.get(what).copied().unwrap_or(0)
+    pub fn event(&self, name: &str) -> u64 {
+        self.events.get(name).copied().unwrap_or(0)
     }
 
     /// Returns the total number of calls, and the number with a known outcome.
     pub fn total(&self) -> (u64, u64) {
         let all = self.calls.values().flat_map(BTreeMap::iter);
-        all.fold((0, 0), |(all, known), (answer, count)| {
-            (all + count, known + if answer == "unknown" { 0 } else { *count })
+        all.fold((0, 0), |(all, known), (outcome, count)| {
+            (all + count, known + if outcome == "unknown" { 0 } else { *count })
         })
     }
 
-    pub(super) fn answered(&mut self, kind: &str, told: &Told) {
-        let answer = match told {
-            Told::Applied(_) => "applied",
-            Told::Refused(reason) => reason,
-            Told::Unknown => "unknown",
+    pub(super) fn record_call(&mut self, kind: &str, response: &CallOutcome) {
+        let outcome = match response {
+            CallOutcome::Applied(_) => "applied",
+            CallOutcome::Refused(reason) => reason,
+            CallOutcome::Unknown => "unknown",
         };
-        let answers = self.calls.entry(kind.to_owned()).or_default();
-        *answers.entry(answer.to_owned()).or_default() += 1;
+        let outcomes = self.calls.entry(kind.to_owned()).or_default();
+        *outcomes.entry(outcome.to_owned()).or_default() += 1;
     }
 
-    pub(super) fn happened(&mut self, what: &str) {
-        *self.events.entry(what.to_owned()).or_default() += 1;
+    pub(super) fn record_event(&mut self, name: &str) {
+        *self.events.entry(name.to_owned()).or_default() += 1;
     }
 }

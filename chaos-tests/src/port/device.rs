@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use portcullis_client::device::{Attachment, ToLane};
+use portcullis_client::device::{Attachment, LaneSender};
 use portcullis_domain::barrier::BarrierGuard;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::lane::DeviceKind;
@@ -23,10 +23,10 @@ use super::client::Client;
 use super::shared::Shared;
 use super::{controller, sensor};
 
-const ATTACH_WITHIN: Duration = Duration::from_millis(2500);
+const ATTACH_TIMEOUT: Duration = Duration::from_millis(2500);
 /// Maximum number of messages queued for the socket.
-const OUTBOX: usize = 64;
-const AGAIN: Duration = Duration::from_millis(150);
+const OUTBOX_CAPACITY: usize = 64;
+const RECONNECT_DELAY: Duration = Duration::from_millis(150);
 
 /// A lane controller or sensor.
 pub(super) struct Device {
@@ -35,12 +35,12 @@ pub(super) struct Device {
     pub(super) lane: LaneId,
     pub(super) kind: DeviceKind,
     pub(super) key: SigningKey,
-    memory: Mutex<Memory>,
+    state: Mutex<DeviceState>,
 }
 
 /// Device state that persists across attachments.
 #[derive(Default)]
-pub(super) struct Memory {
+pub(super) struct DeviceState {
     /// Boot id, incremented on each simulated restart.
     pub(super) boot: u64,
     /// Sequence number of the last reading in this boot.
@@ -48,7 +48,7 @@ pub(super) struct Memory {
     /// Decides whether to obey a barrier order.
     pub(super) barrier: BarrierGuard,
     /// Recent readings, retained for replay faults.
-    pub(super) past: VecDeque<SignedReading>,
+    pub(super) past_readings: VecDeque<SignedReading>,
     attachments: u64,
 }
 
@@ -60,7 +60,7 @@ impl Device {
             lane,
             kind,
             key,
-            memory: Mutex::default(),
+            state: Mutex::default(),
         }
     }
 
@@ -68,42 +68,42 @@ impl Device {
     pub(super) async fn run(self: Arc<Self>) {
         let mut client = Client::new(&self.shared, self.id.as_str());
         // The current time exceeds every earlier boot id, including those from a previous run against this cluster.
-        self.memory().boot = self.shared.time().await.now().0;
+        self.state().boot = self.shared.time().await.now().0;
         loop {
             // Every connection is dropped eventually, and some after a few seconds.
-            let stay = match client.misbehaves(|share| share.drop) {
+            let lifetime_ms = match client.misbehaves(|share| share.drop) {
                 true => client.rng.random_range(300..10_000),
                 false => client.rng.random_range(20_000..120_000),
             };
             let attached = async {
                 if client.misbehaves(|share| share.twice) {
-                    self.shared.counts().happened("attached_twice");
-                    let (one, two) = (self.attachment(), self.attachment());
-                    tokio::join!(one, two);
+                    self.shared.counts().record_event("attached_twice");
+                    let (first, second) = (self.run_attachment(), self.run_attachment());
+                    tokio::join!(first, second);
                 } else {
-                    self.attachment().await;
+                    self.run_attachment().await;
                 }
             };
-            let dropped = timeout(Duration::from_millis(stay), attached).await.is_err();
+            let dropped = timeout(Duration::from_millis(lifetime_ms), attached).await.is_err();
             if dropped {
-                self.shared.counts().happened("dropped");
+                self.shared.counts().record_event("dropped");
             }
             if dropped && client.rng.random_range(0..3) == 0 && !self.shared.is_calm() {
-                let mut memory = self.memory();
-                memory.boot += 1;
-                memory.sequence = 0;
-                self.shared.counts().happened("device_restart");
+                let mut state = self.state();
+                state.boot += 1;
+                state.sequence = 0;
+                self.shared.counts().record_event("device_restart");
             }
-            client.pause(AGAIN).await;
+            client.pause(RECONNECT_DELAY).await;
         }
     }
 
     /// Attaches to a random node and handles its messages until the stream ends.
-    async fn attachment(self: &Arc<Self>) {
+    async fn run_attachment(self: &Arc<Self>) {
         let (boot, count) = {
-            let mut memory = self.memory();
-            memory.attachments += 1;
-            (memory.boot, memory.attachments)
+            let mut state = self.state();
+            state.attachments += 1;
+            (state.boot, state.attachments)
         };
         let mut client = Client::new(&self.shared, format!("{}/{count}", self.id));
         let Some((mut node, channel)) = self.shared.nodes.any(&mut client.rng) else {
@@ -111,28 +111,28 @@ impl Device {
         };
         // Every other attachment asks for the lane's home node instead of a relay.
         let home_only = count % 2 == 0;
-        let mut greeted = self.greet(channel, boot, home_only).await;
-        if let Err(refused) = &greeted
-            && let Some(home) = LaneHome::from_status(refused)
+        let mut result = self.attach(channel, boot, home_only).await;
+        if let Err(status) = &result
+            && let Some(home) = LaneHome::from_status(status)
             && let Some(channel) = self.shared.nodes.channel(home.node.0)
         {
-            self.shared.counts().happened("sent_home");
+            self.shared.counts().record_event("sent_home");
             node = home.node.0;
-            greeted = self.greet(channel, boot, home_only).await;
+            result = self.attach(channel, boot, home_only).await;
         }
-        let Ok(mut attachment) = greeted else {
-            self.shared.counts().happened("attach_failed");
+        let Ok(mut attachment) = result else {
+            self.shared.counts().record_event("attach_failed");
             return;
         };
-        let mut listener = Listener::new(self, client, node, attachment.to_lane());
+        let mut handler = MessageHandler::new(self, client, node, attachment.to_lane());
         while let Ok(message) = attachment.next().await {
-            listener.hear(message);
+            handler.handle(message);
         }
-        self.shared.counts().happened("detached");
+        self.shared.counts().record_event("detached");
     }
 
     /// Opens an attachment by sending `Hello`. Fails if the node refuses or does not respond.
-    async fn greet(&self, channel: Channel, boot: u64, home_only: bool) -> Result<Attachment, Status> {
+    async fn attach(&self, channel: Channel, boot: u64, home_only: bool) -> Result<Attachment, Status> {
         let hello = Hello {
             lane: self.lane,
             device: self.id.clone(),
@@ -140,47 +140,47 @@ impl Device {
             home_only,
             pass_reports: true,
         };
-        Attachment::open(channel, hello, OUTBOX, ATTACH_WITHIN).await
+        Attachment::open(channel, hello, OUTBOX_CAPACITY, ATTACH_TIMEOUT).await
     }
 
-    pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn state(&self) -> MutexGuard<'_, DeviceState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Handles the messages of one attachment. Dropping it aborts the tasks it spawned.
-struct Listener {
+struct MessageHandler {
     device: Arc<Device>,
     client: Client,
     node: u64,
-    to_lane: ToLane,
+    to_lane: LaneSender,
     truck: controller::Truck,
-    measuring: sensor::Measuring,
+    sensor: sensor::Sensor,
 }
 
-impl Listener {
-    fn new(device: &Arc<Device>, client: Client, node: u64, to_lane: ToLane) -> Self {
+impl MessageHandler {
+    fn new(device: &Arc<Device>, client: Client, node: u64, to_lane: LaneSender) -> Self {
         Self {
             device: device.clone(),
             client,
             node,
             to_lane,
             truck: controller::Truck::default(),
-            measuring: sensor::Measuring::default(),
+            sensor: sensor::Sensor::default(),
         }
     }
 
-    fn hear(&mut self, message: ToDevice) {
-        let counts = |what| self.device.shared.counts().happened(what);
+    fn handle(&mut self, message: ToDevice) {
+        let count_event = |name| self.device.shared.counts().record_event(name);
         match (self.device.kind, message) {
-            (_, ToDevice::Welcome { .. }) => counts("attached"),
-            (_, ToDevice::Refused { reason, .. }) => counts(&format!("device_refused {reason}")),
+            (_, ToDevice::Welcome { .. }) => count_event("attached"),
+            (_, ToDevice::Refused { reason, .. }) => count_event(&format!("device_refused {reason}")),
             (DeviceKind::Controller, ToDevice::CallUp { equipment, .. }) => {
                 self.truck
                     .call(&self.device, &mut self.client, equipment, self.to_lane.clone());
             }
             (DeviceKind::Controller, order @ ToDevice::Barrier { .. }) => {
-                controller::order(&self.device, self.node, order);
+                controller::handle_barrier_order(&self.device, self.node, order);
             }
             (
                 DeviceKind::Sensor(modality),
@@ -191,17 +191,17 @@ impl Listener {
                     ..
                 },
             ) => {
-                let about = sensor::About {
+                let target = sensor::ScanTarget {
                     modality,
                     inspection,
                     equipment,
                     pass,
                 };
-                self.measuring
-                    .start(&self.device, &mut self.client, about, self.to_lane.clone());
+                self.sensor
+                    .start(&self.device, &mut self.client, target, self.to_lane.clone());
             }
             (DeviceKind::Sensor(_), ToDevice::Stop { inspection, .. }) => {
-                self.measuring.stop(inspection, &self.to_lane);
+                self.sensor.stop(inspection, &self.to_lane);
             }
             _ => {}
         }

@@ -9,9 +9,9 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 
 use super::client::Client;
-use super::terminal::announcement;
+use super::terminal::announce_request;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const SOURCE: &str = "tos-evader";
 
@@ -25,8 +25,8 @@ pub(super) async fn run(mut client: Client) {
             true => &[Profiled, Queued],
             false => &[Released, UnderReview, Held],
         };
-        let cases = client.at_stages(stages).await;
-        let _asking = shared.asking();
+        let cases = client.inspections_at(stages).await;
+        let _in_flight = shared.begin_announcement();
         if shared.is_calm() {
             return;
         }
@@ -65,10 +65,10 @@ async fn announce_again(client: &mut Client, visit: &Visit, attempt: u64) {
         equipment_id: visit.equipment.to_string(),
         reason: "the booking was cancelled".to_owned(),
     };
-    if let Told::Applied(_) = client.write(Request::Withdraw(request)).await {
+    if let CallOutcome::Applied(_) = client.write(Request::Withdraw(request)).await {
         let now = client.shared.time().await.now();
         let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
-        let request = announcement(&client.shared, visit, begin, SOURCE, &attempt.to_string());
+        let request = announce_request(&client.shared, visit, begin, SOURCE, &attempt.to_string());
         client.write(request).await;
     }
 }

@@ -10,23 +10,27 @@ use crate::history::Request;
 pub(super) async fn run(mut client: Client) {
     loop {
         client.pause(client.shared.options.pause).await;
-        let free = containers_at(&mut client, &[pb::Stage::Released, pb::Stage::Seized]).await;
-        let wrong = client.misbehaves(|share| share.wrong_moment);
-        let announced = wrong.then(|| {
-            let world = client.shared.world();
-            world.announced.values().map(ToString::to_string).collect::<Vec<_>>()
+        let may_leave = containers_at(&mut client, &[pb::Stage::Released, pb::Stage::Seized]).await;
+        let ignores_stage = client.misbehaves(|share| share.wrong_moment);
+        let announced = ignores_stage.then(|| {
+            let containers = client.shared.containers();
+            containers
+                .announced
+                .values()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
         });
-        report_one(&mut client, announced.as_ref().unwrap_or(&free)).await;
+        report_random_departure(&mut client, announced.as_ref().unwrap_or(&may_leave)).await;
         // Few containers await an officer at any one time, so the random choice above rarely picks one.
         if client.misbehaves(|share| share.wrong_moment * 2) {
             let undecided = containers_at(&mut client, &[pb::Stage::UnderReview, pb::Stage::Held]).await;
-            report_one(&mut client, &undecided).await;
+            report_random_departure(&mut client, &undecided).await;
         }
     }
 }
 
-async fn report_one(client: &mut Client, from: &[String]) {
-    let Some(equipment_id) = from.choose(&mut client.rng).cloned() else {
+async fn report_random_departure(client: &mut Client, candidates: &[String]) {
+    let Some(equipment_id) = candidates.choose(&mut client.rng).cloned() else {
         return;
     };
     let request = Request::ReportDeparture(pb::ReportDepartureRequest {
@@ -38,6 +42,6 @@ async fn report_one(client: &mut Client, from: &[String]) {
 
 /// Queries a random node for the containers at the given stages.
 async fn containers_at(client: &mut Client, stages: &[pb::Stage]) -> Vec<String> {
-    let cases = client.at_stages(stages).await;
-    cases.into_iter().map(|one| one.equipment_id).collect()
+    let cases = client.inspections_at(stages).await;
+    cases.into_iter().map(|case| case.equipment_id).collect()
 }

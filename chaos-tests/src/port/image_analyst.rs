@@ -6,7 +6,7 @@ use rand::RngExt as _;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const SOURCE: &str = "reading-room";
 
@@ -20,7 +20,7 @@ pub(super) async fn run(mut client: Client) {
             principal: name.clone(),
             consistency: pb::Consistency::Local.into(),
         };
-        let Told::Applied(bytes) = client.ask(Request::GetImageWork(request)).await else {
+        let CallOutcome::Applied(bytes) = client.send(Request::GetImageWork(request)).await else {
             continue;
         };
         let response = pb::GetImageWorkResponse::decode(&*bytes).unwrap_or_default();
@@ -31,7 +31,7 @@ pub(super) async fn run(mut client: Client) {
             Some(task) => Request::ReadImage(pb::SubmitImageVerdictRequest {
                 context,
                 review: task.review,
-                report: Some(report(&mut client)),
+                report: Some(random_report(&mut client)),
             }),
             None if work.tasks.is_empty() => continue,
             None => Request::EndDuty(pb::EndDutyRequest {
@@ -47,8 +47,8 @@ pub(super) async fn run(mut client: Client) {
 pub(super) async fn arbitrate(mut client: Client) {
     while !client.shared.is_calm() {
         client.pause(client.shared.options.pause * 2).await;
-        let Told::Applied(bytes) = client
-            .ask(Request::GetReadingRoom(pb::GetReadingRoomRequest::default()))
+        let CallOutcome::Applied(bytes) = client
+            .send(Request::GetReadingRoom(pb::GetReadingRoomRequest::default()))
             .await
         else {
             continue;
@@ -57,14 +57,14 @@ pub(super) async fn arbitrate(mut client: Client) {
             let request = pb::ArbitrateImageRequest {
                 context: client.context(SOURCE, "senior"),
                 review: dispute.review,
-                report: Some(report(&mut client)),
+                report: Some(random_report(&mut client)),
             };
             client.write(Request::Arbitrate(request)).await;
         }
     }
 }
 
-fn report(client: &mut Client) -> pb::ImageReport {
+fn random_report(client: &mut Client) -> pb::ImageReport {
     let verdict = match client.rng.random_range(0..10) {
         0..7 => pb::ImageVerdict::Clear,
         7 => pb::ImageVerdict::Unreadable,

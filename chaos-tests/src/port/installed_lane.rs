@@ -19,24 +19,24 @@ const LANE: u32 = 801;
 const CAMERA: &str = "installed-camera";
 const WEIGHBRIDGE: &str = "installed-weighbridge";
 /// The port time between two convoys.
-const GAP_MS: u64 = 3 * 60 * 1000;
+const CONVOY_GAP_MS: u64 = 3 * 60 * 1000;
 
 /// Submits records until the port is calm. `origin` is the instant at which port time equalled real time.
 pub(super) async fn run(mut client: Client, origin: Timestamp) {
     let shared = client.shared.clone();
     for number in (0_u64..).take_while(|_| !shared.is_calm()) {
         let clock = shared.time().await;
-        tokio::time::sleep(clock.real_wait(GAP_MS)).await;
+        tokio::time::sleep(clock.real_wait(CONVOY_GAP_MS)).await;
         if number == 0 {
             register(&mut client).await;
         }
-        let mut cases = client.at_stages(&[Released, UnderReview]).await;
-        cases.retain(|case| shared.world().announced.contains_key(&case.number));
+        let mut cases = client.inspections_at(&[Released, UnderReview]).await;
+        cases.retain(|case| shared.containers().announced.contains_key(&case.number));
         cases.shuffle(&mut client.rng);
         let containers = cases
             .into_iter()
             .map(|case| case.equipment_id)
-            .chain((2 * number..).filter_map(unannounced));
+            .chain((2 * number..).filter_map(unannounced_container));
         let convoy = Vec::from_iter(containers.take(client.rng.random_range(1..=2)));
 
         let (mut records, mut at_ms) = (Vec::new(), clock.now().millis_since(origin));
@@ -76,13 +76,13 @@ pub(super) async fn run(mut client: Client, origin: Timestamp) {
                 record: Some(record),
                 ..Default::default()
             };
-            client.insist(&Arc::new(Request::SubmitScan(request))).await;
+            client.send_with_retries(&Arc::new(Request::SubmitScan(request))).await;
         }
     }
 }
 
 /// A valid container number that no terminal announces.
-fn unannounced(serial: u64) -> Option<String> {
+fn unannounced_container(serial: u64) -> Option<String> {
     let mut numbers = (0..10).map(|digit| format!("TSTU{serial:06}{digit}"));
     numbers.find(|number| EquipmentId::new(number).is_ok_and(|id| id.findings().is_empty()))
 }
@@ -99,6 +99,8 @@ async fn register(client: &mut Client) {
                 ..Default::default()
             }),
         };
-        client.insist(&Arc::new(Request::DefineScanner(request))).await;
+        client
+            .send_with_retries(&Arc::new(Request::DefineScanner(request)))
+            .await;
     }
 }

@@ -13,10 +13,10 @@ use rand::Rng;
 pub(super) const TERMINAL: &str = "T1";
 
 /// A modality that the initial policy does not require. Faults in its scans must still be handled.
-const UNREQUIRED: Modality = Modality::Trace;
+const OPTIONAL_MODALITY: Modality = Modality::Trace;
 
 /// Generates `count` lanes and their device keys. Each has a controller, the required sensors and one optional sensor.
-pub(super) fn lanes(
+pub(super) fn generate(
     count: u32,
     rng: &mut impl Rng,
 ) -> Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>), InvalidId> {
@@ -24,7 +24,7 @@ pub(super) fn lanes(
     let mut lanes = Vec::new();
     for lane in 1..=count {
         let controller = ("controller", DeviceKind::Controller);
-        let modalities = Outfit::Basic.modalities().iter().chain([&UNREQUIRED]);
+        let modalities = Outfit::Basic.modalities().iter().chain([&OPTIONAL_MODALITY]);
         let sensors = modalities.map(|modality| (modality.as_str(), DeviceKind::Sensor(*modality)));
         let mut devices = Vec::new();
         for (name, kind) in [controller].into_iter().chain(sensors) {

@@ -10,23 +10,23 @@ mod clock;
 mod controller;
 mod counts;
 mod device;
+mod documents;
 mod evader;
 mod gate;
 mod image_analyst;
 mod installed_lane;
 mod lanes;
-mod line;
 mod nodes;
 mod officer;
 mod operator;
 mod options;
-mod papers;
 mod reader;
 mod rollout;
 mod rule_writer;
 mod scanner;
 mod sensor;
 mod shared;
+mod shipping_line;
 mod targeter;
 mod terminal;
 mod watcher;
@@ -57,7 +57,7 @@ use self::client::Client;
 use self::device::Device;
 use self::shared::Shared;
 use crate::history::{History, Recorder, Request};
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Number of terminal systems that announce containers.
 const TERMINALS: u32 = 2;
@@ -82,7 +82,7 @@ impl Port {
     /// Fails if a generated terminal or device id is invalid.
     pub fn new(options: PortOptions, nodes: Nodes) -> anyhow::Result<Self> {
         let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
-        let (lanes, keys) = lanes::lanes(options.lanes, &mut rng).context("generating the port's lanes")?;
+        let (lanes, keys) = lanes::generate(options.lanes, &mut rng).context("generating the port's lanes")?;
         let mut plan =
             portcullis_simulator::PortOptions::for_terminal(lanes::TERMINAL).context("generating the port's plan")?;
         plan.arrivals = Arrivals::Poisson {
@@ -118,50 +118,50 @@ impl Port {
     pub fn start(&mut self) {
         let shared = self.shared.clone();
         let client = |name: String| Client::new(&shared, name);
-        let spawn = &mut self.clients;
-        spawn.spawn(clock::keep(client("clock".to_owned())));
+        let tasks = &mut self.clients;
+        tasks.spawn(clock::run(client("clock".to_owned())));
         for number in 0..TERMINALS {
-            spawn.spawn(terminal::run(client(format!("tos-{number}")), number, TERMINALS));
+            tasks.spawn(terminal::run(client(format!("tos-{number}")), number, TERMINALS));
         }
         for number in 0..shared.options.watchers {
-            spawn.spawn(watcher::run(client(format!("watcher-{number}"))));
+            tasks.spawn(watcher::run(client(format!("watcher-{number}"))));
         }
         for number in 0..shared.options.officers {
-            spawn.spawn(officer::run(client(format!("officer-{number}"))));
+            tasks.spawn(officer::run(client(format!("officer-{number}"))));
         }
         for number in 0..shared.options.readers {
-            spawn.spawn(reader::run(client(format!("reader-{number}"))));
+            tasks.spawn(reader::run(client(format!("reader-{number}"))));
         }
-        spawn.spawn(line::run(client("line".to_owned())));
-        spawn.spawn(gate::run(client("gate".to_owned())));
-        spawn.spawn(operator::run(client("operator".to_owned()), self.lanes.clone()));
-        spawn.spawn(analyst::run(client("analyst".to_owned())));
+        tasks.spawn(shipping_line::run(client("line".to_owned())));
+        tasks.spawn(gate::run(client("gate".to_owned())));
+        tasks.spawn(operator::run(client("operator".to_owned()), self.lanes.clone()));
+        tasks.spawn(analyst::run(client("analyst".to_owned())));
         if shared.options.selective {
-            spawn.spawn(rule_writer::run(client("rule-writer".to_owned())));
-            spawn.spawn(targeter::run(client("targeter".to_owned())));
-            spawn.spawn(evader::run(client("evader".to_owned())));
-            spawn.spawn(agency::run(client("agency".to_owned())));
-            spawn.spawn(scanner::run(client("scanner".to_owned())));
-            spawn.spawn(yard::run(client("yard".to_owned())));
-            spawn.spawn(yard::admit_exports(client("export-gate".to_owned())));
+            tasks.spawn(rule_writer::run(client("rule-writer".to_owned())));
+            tasks.spawn(targeter::run(client("targeter".to_owned())));
+            tasks.spawn(evader::run(client("evader".to_owned())));
+            tasks.spawn(agency::run(client("agency".to_owned())));
+            tasks.spawn(scanner::run(client("scanner".to_owned())));
+            tasks.spawn(yard::run(client("yard".to_owned())));
+            tasks.spawn(yard::admit_exports(client("export-gate".to_owned())));
             if shared.options.watch_list {
-                spawn.spawn(agency::keep_watch_list(client("list-keeper".to_owned())));
+                tasks.spawn(agency::maintain_watch_list(client("list-keeper".to_owned())));
             }
         }
         if let Some(origin) = self.installed_lane {
-            spawn.spawn(installed_lane::run(client("installed-lane".to_owned()), origin));
+            tasks.spawn(installed_lane::run(client("installed-lane".to_owned()), origin));
         }
         if shared.options.image_review {
             for number in 0..IMAGE_ANALYSTS {
-                spawn.spawn(image_analyst::run(client(format!("image-analyst-{number}"))));
+                tasks.spawn(image_analyst::run(client(format!("image-analyst-{number}"))));
             }
-            spawn.spawn(image_analyst::arbitrate(client("senior".to_owned())));
+            tasks.spawn(image_analyst::arbitrate(client("senior".to_owned())));
         }
         for lane in &self.lanes {
             for spec in &lane.devices {
                 if let Some(key) = self.keys.get(&spec.id).cloned() {
                     let device = Device::new(&shared, lane.id, spec.id.clone(), spec.kind, key);
-                    spawn.spawn(Arc::new(device).run());
+                    tasks.spawn(Arc::new(device).run());
                 }
             }
         }
@@ -174,8 +174,13 @@ impl Port {
     }
 
     /// Enables or disables the operator and the analyst. A disabled operator still reopens lanes and undrains nodes.
-    pub fn operators(&self, act: bool) {
-        self.shared.operators.store(act, Ordering::Relaxed);
+    pub fn set_operators_enabled(&self, enabled: bool) {
+        self.shared.operators_enabled.store(enabled, Ordering::Relaxed);
+    }
+
+    #[doc(hidden)]
+    pub fn operators(&self, enabled: bool) {
+        self.set_operators_enabled(enabled)
     }
 
     /// Returns a snapshot of the activity counters.
@@ -186,25 +191,28 @@ impl Port {
     /// Returns the open inspections in ascending order. An inspection is open from its acknowledged announcement until
     /// a watcher sees it concluded, withdrawn or decided on documents.
     pub fn open(&self) -> Vec<u64> {
-        let world = self.shared.world();
-        let open = world.announced.keys().filter(|no| world.is_open(**no));
+        let containers = self.shared.containers();
+        let open = containers
+            .announced
+            .keys()
+            .filter(|number| containers.is_open(**number));
         open.copied().collect()
     }
 
     /// Queries the cluster and returns a one-line status for each open inspection.
     pub async fn open_cases(&self) -> Vec<String> {
-        let mut asking = Client::new(&self.shared, "open-cases");
+        let mut client = Client::new(&self.shared, "open-cases");
         let mut cases = Vec::new();
         for inspection in self.open() {
             let request = Request::GetInspection(pb::GetInspectionRequest {
                 target: Some(pb::get_inspection_request::Target::Inspection(inspection)),
                 ..pb::GetInspectionRequest::default()
             });
-            let case = match asking.insist(&Arc::new(request)).await {
-                Told::Applied(bytes) => pb::GetInspectionResponse::decode(&*bytes).ok(),
-                Told::Refused(_) | Told::Unknown => None,
+            let case = match client.send_with_retries(&Arc::new(request)).await {
+                CallOutcome::Applied(bytes) => pb::GetInspectionResponse::decode(&*bytes).ok(),
+                CallOutcome::Refused(_) | CallOutcome::Unknown => None,
             };
-            cases.push(match case.and_then(|answer| answer.inspection) {
+            cases.push(match case.and_then(|response| response.inspection) {
                 Some(case) => format!(
                     "{inspection} ({}): {} at lane {:?}, {} passes, ready at {}",
                     case.equipment_id,
@@ -222,7 +230,7 @@ impl Port {
     /// Returns true if no inspection is open and no announcement is in flight. Once true for a calm port, it stays
     /// true.
     pub fn is_settled(&self) -> bool {
-        self.shared.asked() == 0 && self.open().is_empty()
+        self.shared.in_flight_announcements() == 0 && self.open().is_empty()
     }
 
     /// Returns a copy of the history so far, for checks while the workload runs.
@@ -264,27 +272,31 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_made_of_its_seed() {
+    fn seed_determines_lanes_and_visits() {
         assert_eq!(port(1).lanes(), port(1).lanes());
         assert_ne!(port(1).lanes(), port(2).lanes(), "keys depend on the seed");
         assert_eq!(port(1).shared.plan.visits(), port(1).shared.plan.visits());
     }
 
     #[test]
-    fn what_one_client_draws_depends_on_seed_and_name_alone() {
+    fn client_rng_depends_only_on_seed_and_name() {
         let draws = |port: &Port, name: &str| -> Vec<u64> {
             let mut client = Client::new(&port.shared, name);
             (0..8).map(|_| client.rng.random()).collect()
         };
-        let (one, same, other) = (port(1), port(1), port(2));
+        let (first, same, other) = (port(1), port(1), port(2));
         draws(&same, "officer-0");
-        assert_eq!(draws(&one, "gate"), draws(&same, "gate"), "client RNGs are independent");
-        assert_ne!(draws(&one, "gate"), draws(&one, "officer-0"));
-        assert_ne!(draws(&one, "gate"), draws(&other, "gate"));
+        assert_eq!(
+            draws(&first, "gate"),
+            draws(&same, "gate"),
+            "client RNGs are independent"
+        );
+        assert_ne!(draws(&first, "gate"), draws(&first, "officer-0"));
+        assert_ne!(draws(&first, "gate"), draws(&other, "gate"));
     }
 
     #[test]
-    fn request_ids_of_a_client_are_never_used_twice() {
+    fn client_request_ids_are_unique() {
         let port = port(1);
         let mut gate = Client::new(&port.shared, "gate");
         let ids: std::collections::BTreeSet<String> = (0..100)
@@ -294,15 +306,18 @@ mod tests {
     }
 
     #[test]
-    fn a_container_stands_before_one_lane_and_drives_on_once() {
+    fn container_leaves_only_its_current_lane_and_only_once() {
         let port = port(1);
         let equipment = EquipmentId::new("MSKU1234565").unwrap();
-        let mut world = port.shared.world();
-        world.standing.insert(equipment.clone(), LaneId(1));
-        world.standing.insert(equipment.clone(), LaneId(2));
-        assert!(!world.leave(&equipment, LaneId(1)), "the container moved to lane 2");
-        assert!(world.leave(&equipment, LaneId(2)));
-        assert!(!world.leave(&equipment, LaneId(2)));
+        let mut containers = port.shared.containers();
+        containers.at_lane.insert(equipment.clone(), LaneId(1));
+        containers.at_lane.insert(equipment.clone(), LaneId(2));
+        assert!(
+            !containers.leave(&equipment, LaneId(1)),
+            "the container moved to lane 2"
+        );
+        assert!(containers.leave(&equipment, LaneId(2)));
+        assert!(!containers.leave(&equipment, LaneId(2)));
     }
 
     #[tokio::test]

@@ -15,37 +15,40 @@ pub(super) async fn run(mut client: Client) {
     let mut colleague = Client::new(&client.shared, format!("{}-colleague", client.name));
     loop {
         client.pause(client.shared.options.pause).await;
-        let Some((inspection, stage)) = choose(&mut client).await else {
+        let Some((inspection, stage)) = choose_case(&mut client).await else {
             continue;
         };
-        let ruling = ruling(&mut client, stage);
+        let ruling = random_ruling(&mut client, stage);
         let request = adjudication(&mut client, inspection, ruling);
         if client.misbehaves(|share| share.together) {
             // A colleague rules on the same case concurrently, possibly with a different result.
-            let other = self::ruling(&mut client, stage);
-            let theirs = adjudication(&mut colleague, inspection, other);
-            tokio::join!(client.insist(&request), colleague.insist(&theirs));
+            let colleague_ruling = self::random_ruling(&mut client, stage);
+            let colleague_request = adjudication(&mut colleague, inspection, colleague_ruling);
+            tokio::join!(
+                client.send_with_retries(&request),
+                colleague.send_with_retries(&colleague_request)
+            );
         } else {
-            client.insist(&request).await;
+            client.send_with_retries(&request).await;
         }
         if client.misbehaves(|share| share.repeat) {
-            client.ask_shared(&request).await;
+            client.send_shared(&request).await;
         }
     }
 }
 
 /// Picks a case to rule on. Sometimes picks one that is not ready yet or is already closed.
-async fn choose(client: &mut Client) -> Option<(u64, pb::Stage)> {
+async fn choose_case(client: &mut Client) -> Option<(u64, pb::Stage)> {
     if client.misbehaves(|share| share.wrong_moment) {
-        let announced: Vec<u64> = client.shared.world().announced.keys().copied().collect();
+        let announced: Vec<u64> = client.shared.containers().announced.keys().copied().collect();
         return Some((*announced.choose(&mut client.rng)?, pb::Stage::Unspecified));
     }
-    let cases = client.at_stages(&[pb::Stage::UnderReview, pb::Stage::Held]).await;
+    let cases = client.inspections_at(&[pb::Stage::UnderReview, pb::Stage::Held]).await;
     let case = cases.choose(&mut client.rng)?;
     Some((case.number, case.stage()))
 }
 
-fn ruling(client: &mut Client, stage: pb::Stage) -> pb::Ruling {
+fn random_ruling(client: &mut Client, stage: pb::Stage) -> pb::Ruling {
     let draw = client.rng.random_range(0..10);
     match (stage, draw) {
         (pb::Stage::UnderReview, 0..7) => pb::Ruling::Release,

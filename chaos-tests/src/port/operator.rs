@@ -12,28 +12,28 @@ use rand::seq::IndexedRandom as _;
 
 use super::client::{Client, is_final};
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// Lanes and nodes that the operator has yet to return to service.
 #[derive(Default)]
-struct Undone {
+struct OutOfService {
     closed: BTreeSet<LaneId>,
     drained: BTreeSet<u64>,
 }
 
 /// Performs random operations until aborted. Once the port is calm, only returns lanes and nodes to service.
 pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
-    let mut undone = Undone::default();
+    let mut out_of_service = OutOfService::default();
     if client.shared.options.archive {
         // Refused until the new cluster has activated the latest cluster version.
-        while !matches!(set_retention(&mut client).await, Told::Applied(_)) {
+        while !matches!(set_retention(&mut client).await, CallOutcome::Applied(_)) {
             client.pause(client.shared.options.pause).await;
         }
     }
     loop {
         client.pause(client.shared.options.operator_pause).await;
-        if client.shared.is_calm() || !client.shared.operators_act() {
-            restore(&mut client, &mut undone).await;
+        if client.shared.is_calm() || !client.shared.operators_enabled() {
+            restore(&mut client, &mut out_of_service).await;
             continue;
         }
         let Some(lane) = lanes.choose(&mut client.rng) else {
@@ -41,23 +41,23 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
         };
         match client.rng.random_range(0..6) {
             // Close at most one lane, so that the port keeps making progress.
-            0 if undone.closed.is_empty() && lanes.len() > 1 => {
-                undone.closed.insert(lane.id);
-                act(&mut client, |context| close(lane.id, context)).await;
+            0 if out_of_service.closed.is_empty() && lanes.len() > 1 => {
+                out_of_service.closed.insert(lane.id);
+                send_as_operator(&mut client, |context| close(lane.id, context)).await;
             }
             1 => redefine(&mut client, lane).await,
             2 => {
                 let nodes = client.shared.nodes.ids();
-                let to = nodes.choose(&mut client.rng).copied();
+                let target = nodes.choose(&mut client.rng).copied();
                 let context = client.context("operations", "operator");
-                let request = pb::TransferLeaderRequest { context, node: to };
-                client.ask(Request::TransferLeader(request)).await;
+                let request = pb::TransferLeaderRequest { context, node: target };
+                client.send(Request::TransferLeader(request)).await;
             }
-            3 if undone.drained.is_empty() => {
+            3 if out_of_service.drained.is_empty() => {
                 let nodes = client.shared.nodes.ids();
                 if let Some(node) = nodes.choose(&mut client.rng).copied().filter(|_| nodes.len() > 1) {
-                    undone.drained.insert(node);
-                    act(&mut client, |context| {
+                    out_of_service.drained.insert(node);
+                    send_as_operator(&mut client, |context| {
                         Request::DrainNode(pb::DrainNodeRequest { context, node })
                     })
                     .await;
@@ -66,7 +66,7 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
             4 if client.shared.options.archive => {
                 set_retention(&mut client).await;
             }
-            _ => restore(&mut client, &mut undone).await,
+            _ => restore(&mut client, &mut out_of_service).await,
         }
     }
 }
@@ -78,20 +78,20 @@ async fn redefine(client: &mut Client, lane: &LaneSpec) {
         ..lane.clone()
     };
     let definition = Some(portcullis_wire::lane::encode_lane_spec(&spec));
-    act(client, |context| {
+    send_as_operator(client, |context| {
         Request::DefineLane(pb::DefineLaneRequest { context, definition })
     })
     .await;
 }
 
 /// Sets a free-space target that the disks never meet, which keeps retention active.
-async fn set_retention(client: &mut Client) -> Told {
+async fn set_retention(client: &mut Client) -> CallOutcome {
     let rules = pb::Retention {
         free_percent: Some(50),
         archive: client.rng.random_ratio(2, 3),
         ..pb::Retention::default()
     };
-    act(client, |context| {
+    send_as_operator(client, |context| {
         Request::SetRetention(pb::SetRetentionRequest {
             context,
             retention: Some(rules),
@@ -102,9 +102,9 @@ async fn set_retention(client: &mut Client) -> Told {
     .await
 }
 
-async fn restore(client: &mut Client, undone: &mut Undone) {
-    for lane in undone.closed.clone() {
-        let told = act(client, |context| {
+async fn restore(client: &mut Client, out_of_service: &mut OutOfService) {
+    for lane in out_of_service.closed.clone() {
+        let response = send_as_operator(client, |context| {
             Request::OpenLane(pb::OpenLaneRequest {
                 context,
                 lane: lane.0,
@@ -112,27 +112,27 @@ async fn restore(client: &mut Client, undone: &mut Undone) {
             })
         })
         .await;
-        if settled(&told) {
-            undone.closed.remove(&lane);
+        if is_settled(&response) {
+            out_of_service.closed.remove(&lane);
         }
     }
-    for node in undone.drained.clone() {
-        let told = act(client, |context| {
+    for node in out_of_service.drained.clone() {
+        let response = send_as_operator(client, |context| {
             Request::UndrainNode(pb::UndrainNodeRequest { context, node })
         })
         .await;
-        if settled(&told) {
-            undone.drained.remove(&node);
+        if is_settled(&response) {
+            out_of_service.drained.remove(&node);
         }
     }
 }
 
 /// Returns true if the request was applied or permanently refused, for example because the node has left.
-fn settled(told: &Told) -> bool {
-    match told {
-        Told::Applied(_) => true,
-        Told::Refused(reason) => is_final(reason),
-        Told::Unknown => false,
+fn is_settled(response: &CallOutcome) -> bool {
+    match response {
+        CallOutcome::Applied(_) => true,
+        CallOutcome::Refused(reason) => is_final(reason),
+        CallOutcome::Unknown => false,
     }
 }
 
@@ -144,7 +144,10 @@ fn close(lane: LaneId, context: Option<pb::RequestContext>) -> Request {
     })
 }
 
-async fn act(client: &mut Client, request: impl FnOnce(Option<pb::RequestContext>) -> Request) -> Told {
+async fn send_as_operator(
+    client: &mut Client,
+    request: impl FnOnce(Option<pb::RequestContext>) -> Request,
+) -> CallOutcome {
     let context = client.context("operations", "operator");
-    client.insist(&Arc::new(request(context))).await
+    client.send_with_retries(&Arc::new(request(context))).await
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use crate::history::Misdeed;
+use crate::history::SensorFault;
 
 /// Workload configuration. The defaults give a busy port with moderate misbehaviour.
 #[derive(Debug, Clone, PartialEq)]
@@ -50,7 +50,7 @@ pub struct PortOptions {
 /// Rates of client and device faults, in permille.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Misbehaviour {
-    /// Rate of each sensor fault per pass, in the order of [`Misdeed::ALL`].
+    /// Rate of each sensor fault per pass, in the order of [`SensorFault::ALL`].
     pub misdeeds: [u32; 9],
     /// A called-up truck does not arrive.
     pub no_show: u32,
@@ -125,8 +125,8 @@ impl Misbehaviour {
     };
 
     /// Maps a random value in `0..1000` to a sensor fault, if any.
-    pub(super) fn misdeed(&self, mut draw: u32) -> Option<Misdeed> {
-        for (kind, share) in Misdeed::ALL.into_iter().zip(self.misdeeds) {
+    pub(super) fn sensor_fault(&self, mut draw: u32) -> Option<SensorFault> {
+        for (kind, share) in SensorFault::ALL.into_iter().zip(self.misdeeds) {
             if draw < share {
                 return Some(kind);
             }
@@ -138,26 +138,26 @@ impl Misbehaviour {
 
 impl PortOptions {
     /// Generates random options from `seed`: one to six lanes, light load to overload, and varying fault rates.
-    pub fn drawn(seed: u64) -> Self {
+    pub fn from_seed(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         // Use a separate stream, so that no client sees the same random values.
         rng.set_stream(u64::MAX);
         let lanes = rng.random_range(1..=6);
-        let usual = Misbehaviour::default();
-        let mut share = |usual: u32| match rng.random_range(0..4) {
+        let baseline = Misbehaviour::default();
+        let mut random_rate = |baseline: u32| match rng.random_range(0..4) {
             0 => 0,
-            _ => rng.random_range(0..=2 * usual),
+            _ => rng.random_range(0..=2 * baseline),
         };
         let misbehaviour = Misbehaviour {
-            misdeeds: usual.misdeeds.map(&mut share),
-            no_show: share(usual.no_show),
-            drop: share(usual.drop),
-            twice: share(usual.twice),
-            repeat: share(usual.repeat),
-            reuse: share(usual.reuse),
-            both: share(usual.both),
-            together: share(usual.together),
-            wrong_moment: share(usual.wrong_moment),
+            misdeeds: baseline.misdeeds.map(&mut random_rate),
+            no_show: random_rate(baseline.no_show),
+            drop: random_rate(baseline.drop),
+            twice: random_rate(baseline.twice),
+            repeat: random_rate(baseline.repeat),
+            reuse: random_rate(baseline.reuse),
+            both: random_rate(baseline.both),
+            together: random_rate(baseline.together),
+            wrong_moment: random_rate(baseline.wrong_moment),
         };
         Self {
             seed,
@@ -179,6 +179,11 @@ impl PortOptions {
             first_request: 0,
         }
     }
+
+    #[doc(hidden)]
+    pub fn drawn(seed: u64) -> Self {
+        Self::from_seed(seed)
+    }
 }
 
 #[cfg(test)]
@@ -186,20 +191,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_seed_draws_the_same_port_and_seeds_differ() {
-        assert_eq!(PortOptions::drawn(7), PortOptions::drawn(7));
-        let all: Vec<PortOptions> = (0..40).map(PortOptions::drawn).collect();
+    fn options_are_deterministic_and_vary_by_seed() {
+        assert_eq!(PortOptions::from_seed(7), PortOptions::from_seed(7));
+        let all: Vec<PortOptions> = (0..40).map(PortOptions::from_seed).collect();
         assert!(all.windows(2).all(|pair| pair[0] != pair[1]));
         assert!((1..=6).all(|lanes| all.iter().any(|port| port.lanes == lanes)));
     }
 
     #[test]
-    fn misdeeds_are_as_frequent_as_their_shares_say() {
-        let usual = Misbehaviour::default();
-        for (kind, share) in Misdeed::ALL.into_iter().zip(usual.misdeeds) {
-            let drawn = (0..1000).filter(|draw| usual.misdeed(*draw) == Some(kind)).count();
+    fn sensor_faults_match_configured_rates() {
+        let rates = Misbehaviour::default();
+        for (kind, share) in SensorFault::ALL.into_iter().zip(rates.misdeeds) {
+            let drawn = (0..1000).filter(|draw| rates.sensor_fault(*draw) == Some(kind)).count();
             assert_eq!(drawn, share as usize, "{}", kind.as_str());
         }
-        assert_eq!(Misbehaviour::NONE.misdeed(0), None);
+        assert_eq!(Misbehaviour::NONE.sensor_fault(0), None);
     }
 }

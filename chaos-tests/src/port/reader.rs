@@ -9,7 +9,7 @@ use super::client::Client;
 use crate::history::Request;
 
 /// Reads target this many of the newest inspections, because those are still changing.
-const NEWEST: usize = 40;
+const RECENT_INSPECTIONS: usize = 40;
 
 /// Sends read requests until the task is aborted.
 pub(super) async fn run(mut client: Client) {
@@ -36,30 +36,32 @@ pub(super) async fn run(mut client: Client) {
                 ..pb::GetPolicyRequest::default()
             }),
             5..7 => Request::GetHead(pb::GetHeadRequest { consistency }),
-            _ => match container(&mut client, consistency) {
+            _ => match inspection_request(&mut client, consistency) {
                 Some(request) => request,
                 None => continue,
             },
         };
-        client.ask(request).await;
+        client.send(request).await;
     }
 }
 
 /// Builds a lookup by container id or inspection number, sometimes for a container that was never announced.
-fn container(client: &mut Client, consistency: i32) -> Option<Request> {
+fn inspection_request(client: &mut Client, consistency: i32) -> Option<Request> {
     use pb::get_inspection_request::Target;
     let target = if client.rng.random_range(0..12) == 0 {
         let visit = client.shared.plan.visits().choose(&mut client.rng)?;
         Target::EquipmentId(visit.equipment.to_string())
     } else {
         let newest: Vec<(u64, String)> = {
-            let world = client.shared.world();
-            let newest = world.announced.iter().rev().take(NEWEST);
-            newest.map(|(no, equipment)| (*no, equipment.to_string())).collect()
+            let containers = client.shared.containers();
+            let newest = containers.announced.iter().rev().take(RECENT_INSPECTIONS);
+            newest
+                .map(|(number, equipment)| (*number, equipment.to_string()))
+                .collect()
         };
-        let (no, equipment) = newest.choose(&mut client.rng)?.clone();
+        let (number, equipment) = newest.choose(&mut client.rng)?.clone();
         match client.rng.random_range(0..3) {
-            0 => Target::Inspection(no),
+            0 => Target::Inspection(number),
             _ => Target::EquipmentId(equipment),
         }
     };

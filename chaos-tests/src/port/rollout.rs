@@ -8,7 +8,7 @@ use super::client::Client;
 use crate::history::Request;
 
 /// Stops the current rollout and starts a new one with a much stricter or much more lenient variant of `policy`.
-pub(super) async fn try_out(client: &mut Client, mut policy: pb::Policy) {
+pub(super) async fn start_candidate(client: &mut Client, mut policy: pb::Policy) {
     let lenient = client.rng.random_ratio(2, 3);
     for family in &mut policy.families {
         match lenient {

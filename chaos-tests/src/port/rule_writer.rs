@@ -8,10 +8,10 @@ use rand::RngExt as _;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 /// With more rules than this, the oldest is retired.
-const RULES: usize = 2;
+const MAX_RULES: usize = 2;
 
 /// Writes rules until the port is calm.
 pub(super) async fn run(mut client: Client) {
@@ -23,12 +23,12 @@ pub(super) async fn run(mut client: Client) {
         }
         let request = pb::AddRuleRequest {
             context: client.context("risk", "rule-writer"),
-            definition: Some(rule(&mut client, number)),
+            definition: Some(random_rule(&mut client, number)),
         };
-        if let Told::Applied(bytes) = client.write(Request::AddRule(request)).await {
-            rules.extend(pb::AddRuleResponse::decode(&*bytes).map(|answer| answer.rule));
+        if let CallOutcome::Applied(bytes) = client.write(Request::AddRule(request)).await {
+            rules.extend(pb::AddRuleResponse::decode(&*bytes).map(|response| response.rule));
         }
-        if rules.len() > RULES
+        if rules.len() > MAX_RULES
             && let Some(oldest) = rules.pop_front()
         {
             let request = pb::RetireRuleRequest {
@@ -42,7 +42,7 @@ pub(super) async fn run(mut client: Client) {
 }
 
 /// Builds a rule that matches about a tenth of the containers, except those amended to dispatch country `NO`.
-fn rule(client: &mut Client, number: u32) -> pb::RuleDefinition {
+fn random_rule(client: &mut Client, number: u32) -> pb::RuleDefinition {
     let rng = &mut client.rng;
     let digit = rng.random_range(0..10);
     let actions = [pb::Channel::DocumentCheck, pb::Channel::Scan, pb::Channel::Examination];

@@ -8,9 +8,9 @@ use rand::RngExt as _;
 
 use super::client::Client;
 use super::lanes::TERMINAL;
-use super::targeter::any;
+use super::targeter::random_case;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const NAME: &str = "scanner";
 /// Earlier than every departure, so that a late record is matched to its ended visit.
@@ -31,9 +31,12 @@ pub(super) async fn run(mut client: Client) {
                     ..Default::default()
                 }),
             };
-            is_registered = matches!(client.ask(Request::DefineScanner(request)).await, Told::Applied(_));
+            is_registered = matches!(
+                client.send(Request::DefineScanner(request)).await,
+                CallOutcome::Applied(_)
+            );
         }
-        let Some(case) = any(&mut client, &[Released, UnderReview])
+        let Some(case) = random_case(&mut client, &[Released, UnderReview])
             .await
             .filter(|_| is_registered)
         else {
@@ -76,13 +79,13 @@ pub(super) async fn run(mut client: Client) {
 fn image(client: &mut Client) -> Vec<u8> {
     let (width, height) = (256, 80);
     let mut file = format!("P5\n{width} {height}\n255\n").into_bytes();
-    for at in 0..width * height {
-        let is_load = (12..width - 12).contains(&(at % width)) && (12..height - 12).contains(&(at / width));
-        let is_axle = (24..88).contains(&(at % width)) && at / width >= height - 8;
+    for pixel in 0..width * height {
+        let is_load = (12..width - 12).contains(&(pixel % width)) && (12..height - 12).contains(&(pixel / width));
+        let is_axle = (24..88).contains(&(pixel % width)) && pixel / width >= height - 8;
         let greys = match (is_load, is_axle) {
             (true, _) => 120..126,
             // An image qualifies only if its grey levels reach down to black.
-            (_, true) if at % width < 40 => 0..3,
+            (_, true) if pixel % width < 40 => 0..3,
             (_, true) => 0..244,
             _ => 244..250,
         };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use portcullis_client::device::{ToLane, sign};
+use portcullis_client::device::{LaneSender, sign};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{InspectionNo, PassNo, SampleNo, Timestamp};
@@ -15,17 +15,17 @@ use tokio::time::Instant;
 
 use super::client::Client;
 use super::device::Device;
-use crate::history::{Misdeed, Moment, Wrong};
+use crate::history::{Moment, SensorFault, SensorFaultEvent};
 
 /// Number of earlier readings retained for replay faults.
-const KEPT: usize = 16;
-const FLOOD: u32 = 300;
+const MAX_PAST_READINGS: usize = 16;
+const FLOOD_REPEATS: u32 = 300;
 /// Injected clock skew, in port time. Exceeds the skew allowed for a reading, but not the maximum age of evidence.
-const OFF_MS: u64 = 6 * 3600 * 1000;
+const CLOCK_SKEW_MS: u64 = 6 * 3600 * 1000;
 
 /// Identifies the pass and modality to measure.
 #[derive(Debug, Clone)]
-pub(super) struct About {
+pub(super) struct ScanTarget {
     pub(super) modality: Modality,
     pub(super) inspection: InspectionNo,
     pub(super) equipment: EquipmentId,
@@ -34,163 +34,170 @@ pub(super) struct About {
 
 /// Runs the scans of an attached sensor. Dropping it aborts the current scan.
 #[derive(Default)]
-pub(super) struct Measuring {
-    now: Option<(InspectionNo, PassNo, AbortHandle)>,
+pub(super) struct Sensor {
+    current: Option<(InspectionNo, PassNo, AbortHandle)>,
     tasks: JoinSet<()>,
 }
 
-impl Measuring {
+impl Sensor {
     /// Starts measuring a pass, aborting the previous one.
-    pub(super) fn start(&mut self, device: &Arc<Device>, client: &mut Client, about: About, to_lane: ToLane) {
-        if let Some((_, _, former)) = self.now.take() {
-            former.abort();
+    pub(super) fn start(&mut self, device: &Arc<Device>, client: &mut Client, target: ScanTarget, to_lane: LaneSender) {
+        if let Some((_, _, previous)) = self.current.take() {
+            previous.abort();
         }
         while self.tasks.try_join_next().is_some() {}
         let draw = client.rng.random_range(0..1000);
         let calm = device.shared.is_calm();
-        let misdeed = device.shared.options.misbehaviour.misdeed(draw).filter(|_| !calm);
-        device.shared.counts().happened(&match misdeed {
-            Some(misdeed) => format!("pass {}", misdeed.as_str()),
+        let fault = device.shared.options.misbehaviour.sensor_fault(draw).filter(|_| !calm);
+        device.shared.counts().record_event(&match fault {
+            Some(fault) => format!("pass {}", fault.as_str()),
             None => "pass honest".to_owned(),
         });
-        let (inspection, pass) = (about.inspection, about.pass);
-        let has_past = !device.memory().past.is_empty();
-        let can_spoil_all = |misdeed: Misdeed| misdeed.can_spoil_all() && (misdeed != Misdeed::Replay || has_past);
-        let work = Work {
+        let (inspection, pass) = (target.inspection, target.pass);
+        let can_replay = !device.state().past_readings.is_empty();
+        let can_affect_whole_pass =
+            |fault: SensorFault| fault.can_spoil_all() && (fault != SensorFault::Replay || can_replay);
+        let scan = ScanTask {
             device: device.clone(),
-            about,
-            misdeed,
-            all: misdeed.is_some_and(can_spoil_all) && draw % 2 == 0,
-            at: client.rng.random_range(1..6),
+            target,
+            fault,
+            affects_whole_pass: fault.is_some_and(can_affect_whole_pass) && draw % 2 == 0,
+            fault_position: client.rng.random_range(1..6),
             to_lane,
         };
-        let task = self.tasks.spawn(work.run());
-        self.now = Some((inspection, pass, task));
+        let task = self.tasks.spawn(scan.run());
+        self.current = Some((inspection, pass, task));
     }
 
     /// Stops measuring, because the lane has enough evidence or aborted the pass.
-    pub(super) fn stop(&mut self, inspection: InspectionNo, to_lane: &ToLane) {
-        if let Some((inspection, pass, task)) = self.now.take_if(|now| now.0 == inspection) {
+    pub(super) fn stop(&mut self, inspection: InspectionNo, to_lane: &LaneSender) {
+        if let Some((inspection, pass, task)) = self.current.take_if(|current| current.0 == inspection) {
             task.abort();
             let to_lane = to_lane.clone();
             self.tasks.spawn(async move {
-                to_lane.say(FromDevice::PassEnded { inspection, pass }).await;
+                to_lane.send(FromDevice::PassEnded { inspection, pass }).await;
             });
         }
     }
 }
 
 /// Sends one sensor's readings for one pass.
-struct Work {
+struct ScanTask {
     device: Arc<Device>,
-    about: About,
-    misdeed: Option<Misdeed>,
+    target: ScanTarget,
+    fault: Option<SensorFault>,
     /// Whether the fault affects every reading, rather than only the one at `fault_position`.
-    all: bool,
-    at: u32,
-    to_lane: ToLane,
+    affects_whole_pass: bool,
+    fault_position: u32,
+    to_lane: LaneSender,
 }
 
-impl Work {
+impl ScanTask {
     async fn run(self) {
         let shared = self.device.shared.clone();
-        if self.misdeed == Some(Misdeed::Silence) {
-            self.put_down(0);
+        if self.fault == Some(SensorFault::Silence) {
+            self.record_fault(0);
             return;
         }
-        if self.misdeed == Some(Misdeed::Late) {
-            self.put_down(0);
-            self.end().await;
+        if self.fault == Some(SensorFault::Late) {
+            self.record_fault(0);
+            self.send_pass_ended().await;
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         let time = shared.time().await;
-        if let Some(visit) = shared.plan.visit(&self.about.equipment) {
-            for (number, (sample, content)) in (1..).zip(shared.source.readings(self.about.modality, visit)) {
-                let due = begun + time.real_wait(ReadingSource::captured_after_ms(sample));
+        if let Some(visit) = shared.plan.visit(&self.target.equipment) {
+            for (number, (sample, content)) in (1..).zip(shared.source.readings(self.target.modality, visit)) {
+                let due = started + time.real_wait(ReadingSource::captured_after_ms(sample));
                 tokio::time::sleep_until(due).await;
                 // The weighbridge and camera send a single reading, so any fault applies to that reading.
-                let single = matches!(self.about.modality, Modality::Weighbridge | Modality::Ocr);
-                let here = self.all || single || number == self.at;
-                if !self.read(sample, content, here, number == 1).await {
+                let single = matches!(self.target.modality, Modality::Weighbridge | Modality::Ocr);
+                let inject_fault = self.affects_whole_pass || single || number == self.fault_position;
+                if !self.send_reading(sample, content, inject_fault, number == 1).await {
                     return;
                 }
             }
         }
-        self.end().await;
+        self.send_pass_ended().await;
     }
 
     /// Sends one reading. Returns false if the connection to the lane is closed.
-    async fn read(&self, sample: SampleNo, content: ReadingContent, here: bool, first: bool) -> bool {
-        let misdeed = self.misdeed.filter(|_| here);
+    async fn send_reading(
+        &self,
+        sample: SampleNo,
+        content: ReadingContent,
+        inject_fault: bool,
+        is_first: bool,
+    ) -> bool {
+        let fault = self.fault.filter(|_| inject_fault);
         let device = &self.device;
         let now = device.shared.time().await.now();
         let (boot, sequence) = {
-            let mut memory = device.memory();
-            if misdeed == Some(Misdeed::Gap) {
-                memory.sequence += 3;
+            let mut state = device.state();
+            if fault == Some(SensorFault::Gap) {
+                state.sequence += 3;
             }
-            memory.sequence += 1;
-            (memory.boot, memory.sequence)
+            state.sequence += 1;
+            (state.boot, state.sequence)
         };
         let background = content.precedes_pass();
-        let captured_at = match misdeed {
-            Some(Misdeed::WrongClock) if self.at.is_multiple_of(2) => now.plus_millis(OFF_MS),
-            Some(Misdeed::WrongClock) => Timestamp(now.0.saturating_sub(OFF_MS)),
+        let captured_at = match fault {
+            Some(SensorFault::WrongClock) if self.fault_position.is_multiple_of(2) => now.plus_millis(CLOCK_SKEW_MS),
+            Some(SensorFault::WrongClock) => Timestamp(now.0.saturating_sub(CLOCK_SKEW_MS)),
             _ => now,
         };
         let reading = Reading {
             header: ReadingHeader {
                 device: device.id.clone(),
-                boot: match misdeed {
-                    Some(Misdeed::OldBoot) => boot.saturating_sub(1),
+                boot: match fault {
+                    Some(SensorFault::OldBoot) => boot.saturating_sub(1),
                     _ => boot,
                 },
                 sequence,
                 captured_at,
-                inspection: (!background).then_some(self.about.inspection),
-                pass: (!background).then_some(self.about.pass),
-                equipment: (!background).then(|| self.about.equipment.clone()),
+                inspection: (!background).then_some(self.target.inspection),
+                pass: (!background).then_some(self.target.pass),
+                equipment: (!background).then(|| self.target.equipment.clone()),
                 sample: if background { SampleNo(0) } else { sample },
             },
             content,
         };
         let mut signed = sign(&device.key, &reading);
-        if self.all {
-            return self.spoil(signed, background, sample).await;
+        if self.affects_whole_pass {
+            return self.send_corrupted(signed, background, sample).await;
         }
         let mut times = 1;
-        match misdeed {
-            Some(Misdeed::Forge) => {
-                forge(&mut signed);
-                self.put_down(sequence);
+        match fault {
+            Some(SensorFault::Forge) => {
+                corrupt_signature(&mut signed);
+                self.record_fault(sequence);
             }
             // Skipped sequence numbers before the first reading of a pass do not count as a gap.
-            Some(Misdeed::Gap) if !first => self.put_down(sequence - 1),
-            Some(Misdeed::Replay) => {
-                self.put_down(sequence);
-                let old = device.memory().past.front().cloned();
+            Some(SensorFault::Gap) if !is_first => self.record_fault(sequence - 1),
+            Some(SensorFault::Replay) => {
+                self.record_fault(sequence);
+                let old = device.state().past_readings.front().cloned();
                 if let Some(old) = old
-                    && !self.to_lane.say(FromDevice::Reading(old)).await
+                    && !self.to_lane.send(FromDevice::Reading(old)).await
                 {
                     return false;
                 }
             }
-            Some(Misdeed::Duplicate) => {
-                self.put_down(sequence);
+            Some(SensorFault::Duplicate) => {
+                self.record_fault(sequence);
                 times = 2;
             }
-            Some(Misdeed::Flood) => {
-                self.put_down(sequence);
-                times = FLOOD;
+            Some(SensorFault::Flood) => {
+                self.record_fault(sequence);
+                times = FLOOD_REPEATS;
             }
-            Some(Misdeed::WrongClock | Misdeed::OldBoot) => self.put_down(sequence),
+            Some(SensorFault::WrongClock | SensorFault::OldBoot) => self.record_fault(sequence),
             _ => {}
         }
         if !background {
-            self.keep(&signed);
+            self.retain_for_replay(&signed);
         }
         for _ in 0..times {
-            if !self.to_lane.say(FromDevice::Reading(signed.clone())).await {
+            if !self.to_lane.send(FromDevice::Reading(signed.clone())).await {
                 return false;
             }
         }
@@ -198,59 +205,59 @@ impl Work {
     }
 
     /// Sends a reading of a pass in which every reading is faulty. The caller has already applied header faults.
-    async fn spoil(&self, mut signed: SignedReading, background: bool, sample: SampleNo) -> bool {
-        match self.misdeed {
-            Some(Misdeed::Forge) => forge(&mut signed),
-            Some(Misdeed::Replay) => {
-                let past = &self.device.memory().past;
+    async fn send_corrupted(&self, mut signed: SignedReading, background: bool, sample: SampleNo) -> bool {
+        match self.fault {
+            Some(SensorFault::Forge) => corrupt_signature(&mut signed),
+            Some(SensorFault::Replay) => {
+                let past = &self.device.state().past_readings;
                 if let Some(old) = past.get(sample.0 as usize % past.len().max(1)) {
                     signed = old.clone();
                 }
             }
             _ => {}
         }
-        let said = self.to_lane.say(FromDevice::Reading(signed)).await;
+        let sent = self.to_lane.send(FromDevice::Reading(signed)).await;
         // Record the fault only once a faulty sample is queued ahead of the end of the pass. A pass that ends earlier
         // is unaffected.
-        if said && !background && sample == SampleNo(1) {
-            self.put_down(0);
+        if sent && !background && sample == SampleNo(1) {
+            self.record_fault(0);
         }
-        said
+        sent
     }
 
-    fn keep(&self, signed: &SignedReading) {
-        let past = &mut self.device.memory().past;
+    fn retain_for_replay(&self, signed: &SignedReading) {
+        let past = &mut self.device.state().past_readings;
         past.push_back(signed.clone());
-        if past.len() > KEPT {
+        if past.len() > MAX_PAST_READINGS {
             past.pop_front();
         }
     }
 
-    fn put_down(&self, sequence: u64) {
-        let Some(misdeed) = self.misdeed else { return };
-        let boot = self.device.memory().boot;
-        self.device.shared.recorder.wrong(Wrong {
+    fn record_fault(&self, sequence: u64) {
+        let Some(fault) = self.fault else { return };
+        let boot = self.device.state().boot;
+        self.device.shared.recorder.record_sensor_fault(SensorFaultEvent {
             at: Moment::default(),
             device: self.device.id.clone(),
-            inspection: self.about.inspection,
-            pass: self.about.pass,
-            misdeed,
+            inspection: self.target.inspection,
+            pass: self.target.pass,
+            misdeed: fault,
             boot,
             sequence,
-            all: self.all,
+            all: self.affects_whole_pass,
         });
     }
 
-    async fn end(&self) {
+    async fn send_pass_ended(&self) {
         let ended = FromDevice::PassEnded {
-            inspection: self.about.inspection,
-            pass: self.about.pass,
+            inspection: self.target.inspection,
+            pass: self.target.pass,
         };
-        self.to_lane.say(ended).await;
+        self.to_lane.send(ended).await;
     }
 }
 
-fn forge(signed: &mut SignedReading) {
+fn corrupt_signature(signed: &mut SignedReading) {
     if let Some(first) = signed.signature.first_mut() {
         *first ^= 0x40;
     }

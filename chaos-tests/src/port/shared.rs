@@ -16,7 +16,7 @@ use super::counts::Counts;
 use super::nodes::Nodes;
 use super::options::PortOptions;
 use crate::history::{Recorder, Request, submit};
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 pub(super) struct Shared {
     pub(super) options: PortOptions,
@@ -26,24 +26,24 @@ pub(super) struct Shared {
     pub(super) source: ReadingSource,
     pub(super) clock: watch::Sender<Option<PortTime>>,
     pub(super) calm: watch::Sender<bool>,
-    pub(super) operators: AtomicBool,
-    asking: AtomicUsize,
+    pub(super) operators_enabled: AtomicBool,
+    in_flight_announcements: AtomicUsize,
     counts: Mutex<Counts>,
-    world: Mutex<World>,
+    containers: Mutex<ContainerTracker>,
 }
 
 /// Counts an announcement as in flight until dropped.
-pub(super) struct Asking(Arc<Shared>);
+pub(super) struct InFlightGuard(Arc<Shared>);
 
-impl Drop for Asking {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
-        self.0.asking.fetch_sub(1, Ordering::SeqCst);
+        self.0.in_flight_announcements.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
 /// The clients' view of the state of each container.
 #[derive(Debug, Default)]
-pub(super) struct World {
+pub(super) struct ContainerTracker {
     /// Inspections whose announcement was acknowledged.
     pub(super) announced: BTreeMap<u64, EquipmentId>,
     /// Inspections that watchers saw concluded, withdrawn or closed.
@@ -52,32 +52,35 @@ pub(super) struct World {
     pub(super) ended: BTreeMap<String, BTreeSet<u64>>,
     /// For each inspection, the latest known log entry and whether it left the inspection decided without a scan. An
     /// amendment or a rule can undo that decision.
-    on_documents: BTreeMap<u64, (u64, bool)>,
+    decided_on_documents: BTreeMap<u64, (u64, bool)>,
     /// The lane at which each arrived container is currently waiting.
-    pub(super) standing: BTreeMap<EquipmentId, LaneId>,
+    pub(super) at_lane: BTreeMap<EquipmentId, LaneId>,
 }
 
-impl World {
+impl ContainerTracker {
     /// Whether the cluster still has to select an inspection, or to scan and conclude it.
     pub(super) fn is_open(&self, inspection: u64) -> bool {
-        let decided = self.on_documents.get(&inspection).is_some_and(|(_, decided)| *decided);
+        let decided = self
+            .decided_on_documents
+            .get(&inspection)
+            .is_some_and(|(_, decided)| *decided);
         !decided && !self.concluded.contains(&inspection)
     }
 
     /// Records an inspection's stage as of log entry `entry`, unless a later entry was already recorded.
-    pub(super) fn staged(&mut self, inspection: u64, entry: u64, stage: &str) {
+    pub(super) fn record_stage(&mut self, inspection: u64, entry: u64, stage: &str) {
         let decided = matches!(stage, "released" | "under_review" | "held");
-        let known = self.on_documents.entry(inspection).or_default();
+        let known = self.decided_on_documents.entry(inspection).or_default();
         *known = (entry, decided).max(*known);
     }
 
     /// Removes a container from `lane`. Returns false if it was not there.
     pub(super) fn leave(&mut self, equipment: &EquipmentId, lane: LaneId) -> bool {
-        let stands = self.standing.get(equipment) == Some(&lane);
-        if stands {
-            self.standing.remove(equipment);
+        let is_at_lane = self.at_lane.get(equipment) == Some(&lane);
+        if is_at_lane {
+            self.at_lane.remove(equipment);
         }
-        stands
+        is_at_lane
     }
 }
 
@@ -91,59 +94,59 @@ impl Shared {
             plan,
             clock: watch::Sender::new(None),
             calm: watch::Sender::new(false),
-            operators: AtomicBool::new(true),
-            asking: AtomicUsize::new(0),
+            operators_enabled: AtomicBool::new(true),
+            in_flight_announcements: AtomicUsize::new(0),
             counts: Mutex::default(),
-            world: Mutex::default(),
+            containers: Mutex::default(),
         }
     }
 
     /// Sends a request to `node` without retrying, and records the call in the history.
-    pub(super) async fn ask(&self, client: &Arc<str>, node: u64, request: &Arc<Request>) -> Told {
+    pub(super) async fn send(&self, client: &Arc<str>, node: u64, request: &Arc<Request>) -> CallOutcome {
         let Some(channel) = self.nodes.channel(node) else {
-            return Told::Unknown;
+            return CallOutcome::Unknown;
         };
-        let limit = self.options.call;
-        let place = self.recorder.invoke(client, node, request, limit);
-        let told = request.send(channel, limit).await;
-        self.recorder.answer(place, told.clone());
-        self.learn(request, &told);
-        told
+        let call_timeout = self.options.call;
+        let index = self.recorder.invoke(client, node, request, call_timeout);
+        let response = request.send(channel, call_timeout).await;
+        self.recorder.complete(index, response.clone());
+        self.track_outcome(request, &response);
+        response
     }
 
     /// Sends writes to `node` as one batch, and records each in the history.
-    pub(super) async fn submit(&self, client: &Arc<str>, node: u64, requests: &[Arc<Request>]) -> Vec<Told> {
+    pub(super) async fn submit(&self, client: &Arc<str>, node: u64, requests: &[Arc<Request>]) -> Vec<CallOutcome> {
         let Some(channel) = self.nodes.channel(node) else {
             return Vec::new();
         };
-        let limit = self.options.call;
-        let invoke = |request| self.recorder.invoke(client, node, request, limit);
-        let places: Vec<usize> = requests.iter().map(invoke).collect();
-        let answers = submit(channel, requests, limit).await;
-        for ((place, request), told) in places.into_iter().zip(requests).zip(&answers) {
-            self.recorder.answer(place, told.clone());
-            self.learn(request, told);
+        let call_timeout = self.options.call;
+        let invoke = |request| self.recorder.invoke(client, node, request, call_timeout);
+        let indices: Vec<usize> = requests.iter().map(invoke).collect();
+        let responses = submit(channel, requests, call_timeout).await;
+        for ((index, request), response) in indices.into_iter().zip(requests).zip(&responses) {
+            self.recorder.complete(index, response.clone());
+            self.track_outcome(request, response);
         }
-        self.counts().happened("batch");
-        answers
+        self.counts().record_event("batch");
+        responses
     }
 
     /// Counts the outcome, and tracks any inspection that an announcement opened or an amendment reopened.
-    fn learn(&self, request: &Request, told: &Told) {
-        self.counts().answered(request.kind(), told);
-        if let (Request::Announce(asked), Told::Applied(bytes)) = (request, told)
-            && let Some(announcement) = &asked.announcement
+    fn track_outcome(&self, request: &Request, outcome: &CallOutcome) {
+        self.counts().record_call(request.kind(), outcome);
+        if let (Request::Announce(announce), CallOutcome::Applied(bytes)) = (request, outcome)
+            && let Some(announcement) = &announce.announcement
             && let Ok(equipment) = EquipmentId::new(&announcement.equipment_id)
-            && let Ok(answer) = pb::AnnounceResponse::decode(&**bytes)
+            && let Ok(response) = pb::AnnounceResponse::decode(&**bytes)
         {
-            self.world().announced.insert(answer.inspection, equipment);
+            self.containers().announced.insert(response.inspection, equipment);
         }
-        if let (Request::Amend(_), Told::Applied(bytes)) = (request, told)
-            && let Ok(answer) = pb::AmendAnnouncementResponse::decode(&**bytes)
-            && let Some(entry) = answer.applied.as_ref().and_then(|applied| applied.entry)
-            && answer.stage() == pb::Stage::Announced
+        if let (Request::Amend(_), CallOutcome::Applied(bytes)) = (request, outcome)
+            && let Ok(response) = pb::AmendAnnouncementResponse::decode(&**bytes)
+            && let Some(entry) = response.applied.as_ref().and_then(|applied| applied.entry)
+            && response.stage() == pb::Stage::Announced
         {
-            self.world().staged(answer.inspection, entry, "announced");
+            self.containers().record_stage(response.inspection, entry, "announced");
         }
     }
 
@@ -153,23 +156,23 @@ impl Shared {
     }
 
     /// Waits until `is_calm` is true.
-    pub(super) async fn becomes_calm(&self) {
+    pub(super) async fn wait_until_calm(&self) {
         // Cannot fail, because `self` owns the sender.
         let _ = self.calm.subscribe().wait_for(|calm| *calm).await;
     }
 
     /// Counts an announcement as in flight until the returned guard is dropped.
-    pub(super) fn asking(self: &Arc<Self>) -> Asking {
-        self.asking.fetch_add(1, Ordering::SeqCst);
-        Asking(self.clone())
+    pub(super) fn begin_announcement(self: &Arc<Self>) -> InFlightGuard {
+        self.in_flight_announcements.fetch_add(1, Ordering::SeqCst);
+        InFlightGuard(self.clone())
     }
 
-    pub(super) fn asked(&self) -> usize {
-        self.asking.load(Ordering::SeqCst)
+    pub(super) fn in_flight_announcements(&self) -> usize {
+        self.in_flight_announcements.load(Ordering::SeqCst)
     }
 
-    pub(super) fn operators_act(&self) -> bool {
-        self.operators.load(Ordering::Relaxed)
+    pub(super) fn operators_enabled(&self) -> bool {
+        self.operators_enabled.load(Ordering::Relaxed)
     }
 
     /// Returns the port clock, waiting for its first synchronisation if necessary.
@@ -186,7 +189,7 @@ impl Shared {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn world(&self) -> MutexGuard<'_, World> {
-        self.world.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn containers(&self) -> MutexGuard<'_, ContainerTracker> {
+        self.containers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -8,13 +8,13 @@ use rand::seq::IndexedRandom as _;
 
 use super::client::Client;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const SOURCE: &str = "targeting";
 const OFFICER: &str = "ana";
 const COLLEAGUE: &str = "ben";
 /// With more holds than this, the oldest is lifted.
-const HOLDS: usize = 2;
+const MAX_HOLDS: usize = 2;
 
 /// Performs random actions until the port is calm.
 pub(super) async fn run(mut client: Client) {
@@ -31,26 +31,26 @@ pub(super) async fn run(mut client: Client) {
             8 => refer(&mut client).await,
             _ => reverse_seizure(&mut client).await,
         }
-        if holds.len() > HOLDS {
+        if holds.len() > MAX_HOLDS {
             lift(&mut client, holds.remove(0)).await;
         }
     }
 }
 
-pub(super) async fn any(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
-    client.at_stages(stages).await.choose(&mut client.rng).cloned()
+pub(super) async fn random_case(client: &mut Client, stages: &[pb::Stage]) -> Option<pb::Inspection> {
+    client.inspections_at(stages).await.choose(&mut client.rng).cloned()
 }
 
 /// Places a hold on a container at any stage, including one not yet announced. Returns its id on success.
 async fn hold(client: &mut Client) -> Option<String> {
     let case = match client.rng.random_range(0..3) {
         0 => None,
-        1 => any(client, &[Profiled, Queued, Assigned, InPass]).await,
-        _ => any(client, &[Released, UnderReview, Held, Seized]).await,
+        1 => random_case(client, &[Profiled, Queued, Assigned, InPass]).await,
+        _ => random_case(client, &[Released, UnderReview, Held, Seized]).await,
     };
     let equipment_id = match &case {
         Some(case) => case.equipment_id.clone(),
-        None => coming(client)?,
+        None => next_unannounced(client)?,
     };
     let request = pb::PlaceHoldRequest {
         context: client.context(SOURCE, OFFICER),
@@ -58,18 +58,18 @@ async fn hold(client: &mut Client) -> Option<String> {
         reason: "a tip-off".to_owned(),
         ..pb::PlaceHoldRequest::default()
     };
-    let told = client.write(Request::PlaceHold(request)).await;
+    let response = client.write(Request::PlaceHold(request)).await;
     if let Some(case) = case {
         release_alone(client, case.number).await;
     }
-    matches!(told, Told::Applied(_)).then_some(equipment_id)
+    matches!(response, CallOutcome::Applied(_)).then_some(equipment_id)
 }
 
 /// Returns the first planned container that has not been announced.
-fn coming(client: &Client) -> Option<String> {
-    let world = client.shared.world();
+fn next_unannounced(client: &Client) -> Option<String> {
+    let containers = client.shared.containers();
     let mut planned = client.shared.plan.visits().iter().map(|visit| &visit.equipment);
-    let next = planned.find(|equipment| world.announced.values().all(|known| known != *equipment));
+    let next = planned.find(|equipment| containers.announced.values().all(|known| known != *equipment));
     next.map(ToString::to_string)
 }
 
@@ -94,12 +94,16 @@ pub(super) async fn release(client: &mut Client, inspection: u64, emergency: boo
 /// Requests an action that needs four-eyes approval. Usually attempts self-approval, then usually has a colleague
 /// approve.
 pub(super) async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
-    let own = client.rng.random_ratio(2, 3).then_some(OFFICER);
-    let other = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
-    for (turn, officer) in [Some(OFFICER), own, other].into_iter().flatten().enumerate() {
+    let self_approver = client.rng.random_ratio(2, 3).then_some(OFFICER);
+    let colleague = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
+    for (turn, officer) in [Some(OFFICER), self_approver, colleague]
+        .into_iter()
+        .flatten()
+        .enumerate()
+    {
         let context = client.context(SOURCE, officer);
-        let told = client.write(request(context, "a known trader".to_owned())).await;
-        if turn == 0 && !matches!(told, Told::Applied(_)) {
+        let response = client.write(request(context, "a known trader".to_owned())).await;
+        if turn == 0 && !matches!(response, CallOutcome::Applied(_)) {
             return;
         }
     }
@@ -119,7 +123,7 @@ async fn lift(client: &mut Client, equipment: String) {
 }
 
 async fn waive(client: &mut Client) {
-    if let Some(pb::Inspection { number: inspection, .. }) = any(client, &[Queued, UnderReview, Held]).await {
+    if let Some(pb::Inspection { number: inspection, .. }) = random_case(client, &[Queued, UnderReview, Held]).await {
         four_eyes(client, |context, reason| {
             Request::Waive(pb::WaiveSelectionRequest {
                 context,
@@ -132,7 +136,7 @@ async fn waive(client: &mut Client) {
 }
 
 async fn reverse_seizure(client: &mut Client) {
-    if let Some(pb::Inspection { number: inspection, .. }) = any(client, &[Seized]).await {
+    if let Some(pb::Inspection { number: inspection, .. }) = random_case(client, &[Seized]).await {
         four_eyes(client, |context, reason| {
             Request::ReverseSeizure(pb::ReverseSeizureRequest {
                 context,
@@ -145,7 +149,7 @@ async fn reverse_seizure(client: &mut Client) {
 }
 
 async fn refer(client: &mut Client) {
-    let Some(case) = any(client, &[Queued, InPass, Released, UnderReview, Held]).await else {
+    let Some(case) = random_case(client, &[Queued, InPass, Released, UnderReview, Held]).await else {
         return;
     };
     let channel = match client.rng.random() {
@@ -164,7 +168,7 @@ async fn refer(client: &mut Client) {
 /// Records an examination. Sometimes tries to release the container first, or submits a correction in place of the
 /// examination.
 async fn examine(client: &mut Client) {
-    let Some(case) = any(client, &[Held]).await else {
+    let Some(case) = random_case(client, &[Held]).await else {
         return;
     };
     if client.rng.random_ratio(1, 3) {

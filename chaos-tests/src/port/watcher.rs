@@ -10,79 +10,79 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use super::client::Client;
-use crate::history::Hole;
+use crate::history::EventGap;
 
 /// Nodes send a bookmark every second. After this much silence, the watcher reconnects.
-const SILENCE: Duration = Duration::from_millis(2500);
+const IDLE_TIMEOUT: Duration = Duration::from_millis(2500);
 
 /// A watcher's position in the event stream.
 #[derive(Default)]
-struct Standing {
-    token: String,
-    next: u64,
+struct Cursor {
+    resume_token: String,
+    next_entry: u64,
 }
 
 /// Watches events until aborted, switching nodes at random intervals.
 pub(super) async fn run(mut client: Client) {
-    let mut standing = Standing::default();
+    let mut cursor = Cursor::default();
     loop {
-        let stay = Duration::from_millis(client.rng.random_range(1_000..30_000));
-        let _ = timeout(stay, one_stream(&mut client, &mut standing)).await;
+        let lifetime = Duration::from_millis(client.rng.random_range(1_000..30_000));
+        let _ = timeout(lifetime, watch_random_node(&mut client, &mut cursor)).await;
         client.pause(client.shared.options.pause).await;
     }
 }
 
-async fn one_stream(client: &mut Client, standing: &mut Standing) {
+async fn watch_random_node(client: &mut Client, cursor: &mut Cursor) {
     let Some((node, channel)) = client.shared.nodes.any(&mut client.rng) else {
         return;
     };
     let request = pb::WatchRequest {
-        resume_token: standing.token.clone(),
-        from_entry: standing.token.is_empty().then_some(standing.next),
+        resume_token: cursor.resume_token.clone(),
+        from_entry: cursor.resume_token.is_empty().then_some(cursor.next_entry),
         ..pb::WatchRequest::default()
     };
-    let mut watching = InspectionServiceClient::new(channel);
-    let response = match timeout(SILENCE, watching.watch(request)).await {
+    let mut service = InspectionServiceClient::new(channel);
+    let response = match timeout(IDLE_TIMEOUT, service.watch(request)).await {
         Ok(Ok(response)) => response,
         Ok(Err(status)) => {
-            client.shared.counts().happened("watch_refused");
+            client.shared.counts().record_event("watch_refused");
             // The node rejected the token, so resume by entry number instead.
             if status.code() == Code::OutOfRange {
-                standing.token.clear();
+                cursor.resume_token.clear();
             }
             return;
         }
         Err(_) => return,
     };
-    client.shared.counts().happened("watch");
+    client.shared.counts().record_event("watch");
     let mut stream = response.into_inner();
-    while let Ok(Ok(Some(next))) = timeout(SILENCE, stream.message()).await {
+    while let Ok(Ok(Some(next))) = timeout(IDLE_TIMEOUT, stream.message()).await {
         match next.item {
-            Some(pb::watch_response::Item::Event(event)) => take(client, standing, node, &event),
-            Some(pb::watch_response::Item::Bookmark(_)) => client.shared.counts().happened("bookmark"),
+            Some(pb::watch_response::Item::Event(event)) => handle_event(client, cursor, node, &event),
+            Some(pb::watch_response::Item::Bookmark(_)) => client.shared.counts().record_event("bookmark"),
             None => {}
         }
-        standing.token = next.resume_token;
+        cursor.resume_token = next.resume_token;
     }
 }
 
-fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) {
-    client.shared.counts().happened("event");
-    if matches!(&event.details, Some(Details::ImageReviewSettled(one)) if one.stage == "released") {
-        client.shared.counts().happened("release by an analyst");
+fn handle_event(client: &Client, cursor: &mut Cursor, node: u64, event: &pb::Event) {
+    client.shared.counts().record_event("event");
+    if matches!(&event.details, Some(Details::ImageReviewSettled(review)) if review.stage == "released") {
+        client.shared.counts().record_event("release by an analyst");
     }
-    if event.entry > standing.next {
-        client.shared.recorder.hole(Hole {
+    if event.entry > cursor.next_entry {
+        client.shared.recorder.record_gap(EventGap {
             client: client.name.clone(),
             node,
-            expected: standing.next,
+            expected: cursor.next_entry,
             came: event.entry,
         });
     }
-    standing.next = standing.next.max(event.entry + 1);
-    let mut world = client.shared.world();
+    cursor.next_entry = cursor.next_entry.max(event.entry + 1);
+    let mut containers = client.shared.containers();
     if matches!(event.kind.as_str(), "departed" | "visit_closed") {
-        world
+        containers
             .ended
             .entry(event.equipment_id.clone())
             .or_default()
@@ -90,7 +90,7 @@ fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) 
     }
     let stage = match &event.details {
         Some(Details::Concluded(_) | Details::Withdrawn(_) | Details::VisitClosed(_)) => {
-            return world.concluded.extend(&event.inspections);
+            return containers.concluded.extend(&event.inspections);
         }
         Some(Details::Profiled(_)) => "profiled",
         Some(Details::Selected(selected)) => selected.stage.as_str(),
@@ -98,6 +98,6 @@ fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) 
         _ => return,
     };
     for inspection in &event.inspections {
-        world.staged(*inspection, event.entry, stage);
+        containers.record_stage(*inspection, event.entry, stage);
     }
 }

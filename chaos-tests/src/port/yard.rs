@@ -7,12 +7,12 @@ use portcullis_proto::v1::Stage::{Assigned, Held, Profiled, Queued, Released, Un
 use rand::RngExt as _;
 
 use super::client::Client;
+use super::documents::{Flaw, flaw};
 use super::lanes::TERMINAL;
-use super::papers::{Flaw, flaw};
-use super::targeter::{any, release};
-use super::terminal::announcement;
+use super::targeter::{random_case, release};
+use super::terminal::announce_request;
 use crate::history::Request;
-use crate::write::Told;
+use crate::write::CallOutcome;
 
 const SOURCE: &str = "yard";
 /// A scanner site without lanes.
@@ -23,15 +23,15 @@ pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     for turn in 0_u64.. {
         client.pause(shared.options.pause / 2).await;
-        let _asking = shared.asking();
+        let _in_flight = shared.begin_announcement();
         if shared.is_calm() {
             return;
         }
         match turn % 10 {
-            0 | 4 => find(&mut client).await,
+            0 | 4 => record_find(&mut client).await,
             1 | 5 => leave_unreleased(&mut client).await,
             2 => move_under_permit(&mut client).await,
-            3 => come_again(&mut client, turn).await,
+            3 => announce_later_voyage(&mut client, turn).await,
             6 => close(&mut client).await,
             8 => check_by_nqr(&mut client, pb::NqrStatus::Ordered).await,
             9 => check_by_nqr(&mut client, pb::NqrStatus::Alarm).await,
@@ -45,12 +45,12 @@ pub(super) async fn admit_exports(mut client: Client) {
     let shared = client.shared.clone();
     loop {
         client.pause(shared.options.pause * 2).await;
-        // `at_stages` returns only one page, so a long review queue could hide the waiting exports.
+        // `inspections_at` returns only one page, so a long review queue could hide the waiting exports.
         let stages: &[_] = match shared.is_calm() {
             true => &[Profiled],
             false => &[Profiled, Queued, Released, UnderReview],
         };
-        for case in client.at_stages(stages).await {
+        for case in client.inspections_at(stages).await {
             let visit = case.equipment_id.parse().ok();
             let visit = visit.and_then(|equipment| shared.plan.visit(&equipment));
             let is_due = !shared.is_calm() || case.stage() == Profiled;
@@ -62,8 +62,8 @@ pub(super) async fn admit_exports(mut client: Client) {
 }
 
 /// Records a find, then has a single officer try to release the container.
-async fn find(client: &mut Client) -> Option<()> {
-    let case = any(client, &[Held]).await?;
+async fn record_find(client: &mut Client) -> Option<()> {
+    let case = random_case(client, &[Held]).await?;
     let examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
     let find = pb::ExaminationFind {
         family: pb::ThreatFamily::Narcotics.into(),
@@ -76,7 +76,7 @@ async fn find(client: &mut Client) -> Option<()> {
 /// Stops a released container with an NQR report, then has a single officer try to release it after a clean
 /// examination.
 async fn check_by_nqr(client: &mut Client, status: pb::NqrStatus) -> Option<()> {
-    let case = any(client, &[Released]).await?;
+    let case = random_case(client, &[Released]).await?;
     let request = pb::ReportNqrRequest {
         context: client.context(SOURCE, "examiner"),
         inspection: case.number,
@@ -90,7 +90,7 @@ async fn examine_and_release(
     client: &mut Client,
     inspection: u64,
     finds: Vec<pb::ExaminationFind>,
-    corrects: bool,
+    is_correction: bool,
 ) -> Option<()> {
     let request = pb::RecordExaminationRequest {
         context: client.context(SOURCE, "examiner"),
@@ -100,7 +100,7 @@ async fn examine_and_release(
             finds,
             ..pb::ExaminationResult::default()
         }),
-        correction: corrects.then(|| "the laboratory has reported".to_owned()),
+        correction: is_correction.then(|| "the laboratory has reported".to_owned()),
     };
     write(client, Request::Examine(request)).await?;
     release(client, inspection, false).await;
@@ -109,15 +109,15 @@ async fn examine_and_release(
 
 /// Reports the exit of a container that still awaits selection or a scan.
 async fn leave_unreleased(client: &mut Client) -> Option<()> {
-    let case = any(client, &[Profiled, Queued, Assigned]).await?;
+    let case = random_case(client, &[Profiled, Queued, Assigned]).await?;
     exit(client, &case).await
 }
 
 /// Moves a container to `SITE` and back. Uses only concluded containers, because one stranded there would never be
 /// scanned.
 async fn move_under_permit(client: &mut Client) -> Option<()> {
-    let case = any(client, &[UnderReview, Held]).await?;
-    let concluded = client.shared.world().concluded.contains(&case.number);
+    let case = random_case(client, &[UnderReview, Held]).await?;
+    let concluded = client.shared.containers().concluded.contains(&case.number);
     concluded.then_some(())?;
     let request = pb::PermitMoveRequest {
         context: client.context(SOURCE, "officer"),
@@ -136,22 +136,22 @@ async fn move_under_permit(client: &mut Client) -> Option<()> {
 }
 
 /// Announces a discharged container on another vessel without first reporting its departure.
-async fn come_again(client: &mut Client, turn: u64) -> Option<()> {
-    let case = any(client, &[Released]).await?;
+async fn announce_later_voyage(client: &mut Client, turn: u64) -> Option<()> {
+    let case = random_case(client, &[Released]).await?;
     arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
     let shared = client.shared.clone();
     let visit = shared.plan.visit(&case.equipment_id.parse().ok()?)?;
     let begin = Timestamp(shared.time().await.now().0.saturating_sub(visit.ready_after_ms));
-    let mut request = announcement(&shared, visit, begin, SOURCE, &turn.to_string());
-    if let Request::Announce(asked) = &mut request {
-        let routing = asked.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
+    let mut request = announce_request(&shared, visit, begin, SOURCE, &turn.to_string());
+    if let Request::Announce(announce) = &mut request {
+        let routing = announce.announcement.as_mut()?.manifest.as_mut()?.routing.as_mut()?;
         routing.inbound.as_mut()?.vessel_name = format!("Coral {turn} Tern");
     }
     write(client, request).await
 }
 
 async fn close(client: &mut Client) -> Option<()> {
-    let case = any(client, &[Profiled, Queued, UnderReview, Held]).await?;
+    let case = random_case(client, &[Profiled, Queued, UnderReview, Held]).await?;
     let request = pb::CloseVisitRequest {
         context: client.context(SOURCE, "officer"),
         inspection: case.number,
@@ -161,7 +161,7 @@ async fn close(client: &mut Client) -> Option<()> {
 }
 
 async fn discharge(client: &mut Client) -> Option<()> {
-    let case = any(client, &[Profiled, Queued, UnderReview]).await?;
+    let case = random_case(client, &[Profiled, Queued, UnderReview]).await?;
     arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await
 }
 
@@ -191,5 +191,5 @@ async fn exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
 }
 
 async fn write(client: &mut Client, request: Request) -> Option<()> {
-    matches!(client.write(request).await, Told::Applied(_)).then_some(())
+    matches!(client.write(request).await, CallOutcome::Applied(_)).then_some(())
 }

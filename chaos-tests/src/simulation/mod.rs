@@ -10,7 +10,11 @@ mod reduce;
 mod summary;
 mod sweep;
 
-pub use mutants::{Caught, hunt};
+#[doc(hidden)]
+pub use self::MutantResult as Caught;
+#[doc(hidden)]
+pub use self::test_mutants as hunt;
+pub use mutants::{MutantResult, test_mutants};
 pub use outcome::{Injected, Outcome};
 pub use process::{FaultKind, Simulator};
 pub use reduce::{Reduced, reduce};

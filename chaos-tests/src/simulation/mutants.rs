@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::process::Simulator;
 
 /// Every mutant must be caught within this many seeds.
-const WITHIN: u64 = 40;
+const MAX_SEEDS: u64 = 40;
 
 /// A deliberate bug, as listed by `--list-mutants`. `broken` describes the bug, and `promise` names the invariant it
 /// violates.
@@ -18,7 +18,7 @@ struct Mutant {
 
 /// The result of testing one mutant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Caught {
+pub struct MutantResult {
     /// Name of the mutant.
     pub name: String,
     /// Description of the bug.
@@ -33,16 +33,19 @@ pub struct Caught {
     pub found: Option<String>,
 }
 
+#[doc(hidden)]
+pub use self::MutantResult as Caught;
+
 /// For each mutant, runs seeds from 1 until a violation is detected or the seed limit is reached. `only` selects one
 /// mutant by name.
 ///
 /// # Errors
 /// Fails if the simulator was built without mutants or cannot be run, or if `only` matches no mutant.
-pub async fn hunt(
+pub async fn test_mutants(
     simulator: &Simulator,
     only: Option<&str>,
-    mut tell: impl FnMut(&Caught),
-) -> anyhow::Result<Vec<Caught>> {
+    mut on_result: impl FnMut(&MutantResult),
+) -> anyhow::Result<Vec<MutantResult>> {
     use futures::StreamExt as _;
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let mut mutants: Vec<Mutant> = simulator.list("--list-mutants").await?;
@@ -50,30 +53,33 @@ pub async fn hunt(
         mutants.retain(|mutant| mutant.name == only);
         anyhow::ensure!(!mutants.is_empty(), "--mutant: there is no mutant named {only}");
     }
-    let mut all = Vec::new();
+    let mut results = Vec::new();
     for mutant in mutants {
         let simulator = simulator.with_mutant(&mutant.name);
-        let mut caught = Caught {
+        let mut result = MutantResult {
             name: mutant.name,
             what: mutant.broken,
             promise: mutant.promise,
-            within: WITHIN,
+            within: MAX_SEEDS,
             seeds: None,
             found: None,
         };
-        let runs = futures::stream::iter(1..=WITHIN).map(|seed| simulator.run(seed, None, None));
+        let runs = futures::stream::iter(1..=MAX_SEEDS).map(|seed| simulator.run(seed, None, None));
         // Consume results in seed order, so that the seed count does not depend on the machine.
         let mut runs = std::pin::pin!(runs.buffered(cores));
         while let Some(outcome) = runs.next().await {
             let outcome = outcome?;
             if let Some(first) = outcome.violations.first() {
-                caught.seeds = Some(outcome.seed);
-                caught.found = Some(first.clone());
+                result.seeds = Some(outcome.seed);
+                result.found = Some(first.clone());
                 break;
             }
         }
-        tell(&caught);
-        all.push(caught);
+        on_result(&result);
+        results.push(result);
     }
-    Ok(all)
+    Ok(results)
 }
+
+#[doc(hidden)]
+pub use self::test_mutants as hunt;

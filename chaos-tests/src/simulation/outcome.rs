@@ -64,7 +64,10 @@ pub struct Outcome {
 impl Outcome {
     /// Returns the names of the violated invariants, sorted and deduplicated.
     pub fn broken(&self) -> Vec<&str> {
-        let names = self.violations.iter().filter_map(|what| what.split(':').next());
+        let names = self
+            .violations
+            .iter()
+            .filter_map(|violation| violation.split(':').next());
         let mut names: Vec<&str> = names.collect();
         names.sort_unstable();
         names.dedup();

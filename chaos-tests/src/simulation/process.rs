@@ -26,7 +26,7 @@ pub struct FaultKind {
 #[derive(Debug, Clone)]
 pub struct Simulator {
     program: PathBuf,
-    within: Duration,
+    timeout: Duration,
     mutant: Option<String>,
 }
 
@@ -35,15 +35,15 @@ impl Simulator {
     ///
     /// # Errors
     /// Fails if the binary cannot be built.
-    pub fn find(within: Duration) -> anyhow::Result<Self> {
-        Ok(Self::at(program::simulator()?, within))
+    pub fn find(timeout: Duration) -> anyhow::Result<Self> {
+        Ok(Self::at(program::simulator()?, timeout))
     }
 
     /// Uses the simulator binary at `program`.
-    pub fn at(program: &Path, within: Duration) -> Self {
+    pub fn at(program: &Path, timeout: Duration) -> Self {
         Self {
             program: program.to_owned(),
-            within,
+            timeout,
             mutant: None,
         }
     }
@@ -75,33 +75,33 @@ impl Simulator {
         if let Some(trace) = trace {
             command.arg("--trace").arg(trace);
         }
-        let failed = |what: String| Outcome {
+        let failed = |violation: String| Outcome {
             seed,
-            violations: vec![what],
+            violations: vec![violation],
             ..Outcome::default()
         };
-        let began = Instant::now();
-        let output = match tokio::time::timeout(self.within, command.output()).await {
+        let started = Instant::now();
+        let output = match tokio::time::timeout(self.timeout, command.output()).await {
             Ok(output) => output.with_context(|| format!("running {}", self.program.display()))?,
             Err(_) => {
                 return Ok(failed(format!(
                     "hang: the simulation did not end within {:?}",
-                    self.within
+                    self.timeout
                 )));
             }
         };
         match serde_json::from_slice(&output.stdout) {
             Ok(outcome) => Ok(Outcome {
-                real_s: began.elapsed().as_secs_f64(),
+                real_s: started.elapsed().as_secs_f64(),
                 ..outcome
             }),
             Err(_) => {
-                let said = String::from_utf8_lossy(&output.stderr);
-                let said: Vec<&str> = said.lines().rev().take(5).collect();
+                let stderr = String::from_utf8_lossy(&output.stderr);
+                let stderr: Vec<&str> = stderr.lines().rev().take(5).collect();
                 Ok(failed(format!(
                     "bug: the simulation ended with {} and no result: {}",
                     output.status,
-                    said.into_iter().rev().collect::<Vec<_>>().join(" | ")
+                    stderr.into_iter().rev().collect::<Vec<_>>().join(" | ")
                 )))
             }
         }
@@ -135,8 +135,8 @@ impl Simulator {
             );
         }
         let text = String::from_utf8_lossy(&output.stdout);
-        let read = |line: &str| serde_json::from_str(line).with_context(|| format!("{option}: {line}"));
-        text.lines().map(read).collect()
+        let parse_line = |line: &str| serde_json::from_str(line).with_context(|| format!("{option}: {line}"));
+        text.lines().map(parse_line).collect()
     }
 
     fn command(&self) -> Command {

@@ -25,34 +25,34 @@ pub struct Reduced {
 /// # Errors
 /// Fails if the simulator cannot be run.
 pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<Reduced> {
-    let broken = failed.broken();
+    let violated = failed.broken();
     let mut needed: Vec<(u32, String)> = failed
         .faults
         .iter()
         .map(|fault| (fault.number, fault.kind.clone()))
         .collect();
-    let mut small = failed.clone();
-    let mut at = 0;
-    while at < needed.len() {
-        let mut fewer = needed.clone();
-        fewer.remove(at);
-        let numbers: Vec<u32> = fewer.iter().map(|(number, _)| *number).collect();
+    let mut minimal = failed.clone();
+    let mut index = 0;
+    while index < needed.len() {
+        let mut candidate = needed.clone();
+        candidate.remove(index);
+        let numbers: Vec<u32> = candidate.iter().map(|(number, _)| *number).collect();
         let outcome = simulator.run(failed.seed, Some(&numbers), None).await?;
-        match outcome.broken().iter().any(|promise| broken.contains(promise)) {
-            true => (needed, small) = (fewer, outcome),
-            false => at += 1,
+        match outcome.broken().iter().any(|invariant| violated.contains(invariant)) {
+            true => (needed, minimal) = (candidate, outcome),
+            false => index += 1,
         }
     }
     let numbers: Vec<String> = needed.iter().map(|(number, _)| number.to_string()).collect();
     Ok(Reduced {
         seed: failed.seed,
-        step: small.steps,
+        step: minimal.steps,
         replay: format!(
             "cargo run --release -p portcullis-chaos -- sim --seed {} --only={}",
             failed.seed,
             numbers.join(",")
         ),
         faults: needed,
-        violations: small.violations,
+        violations: minimal.violations,
     })
 }

@@ -67,7 +67,7 @@ pub struct Summary {
 
 /// Faults caused by the workload's clients and devices, reported as the `application` family. Each pair is a fault name
 /// and the event or call kind that counts it.
-const APPLICATION: [(&str, &str); 19] = [
+const APPLICATION_FAULTS: [(&str, &str); 19] = [
     ("reading-replayed", "pass replay"),
     ("reading-forged", "pass forge"),
     ("reading-late", "pass late"),
@@ -90,9 +90,9 @@ const APPLICATION: [(&str, &str); 19] = [
 ];
 
 impl Summary {
-    pub(super) fn new(kinds: Vec<FaultKind>, places: Vec<String>, processes: usize) -> Self {
+    pub(super) fn new(kinds: Vec<FaultKind>, coverage_points: Vec<String>, processes: usize) -> Self {
         let kinds = kinds.into_iter().map(|kind| (kind.name, kind.family));
-        let application = APPLICATION.map(|(name, _)| (name.to_owned(), "application".to_owned()));
+        let application = APPLICATION_FAULTS.map(|(name, _)| (name.to_owned(), "application".to_owned()));
         let coverage = kinds.chain(application).map(|(name, family)| Coverage {
             name,
             family,
@@ -116,7 +116,7 @@ impl Summary {
             starts: 0,
             served_max_ms: 0,
             coverage: coverage.collect(),
-            reached: places.into_iter().map(|place| (place, 0)).collect(),
+            reached: coverage_points.into_iter().map(|point| (point, 0)).collect(),
             speeds: Vec::new(),
             met: std::collections::BTreeSet::new(),
         }
@@ -140,10 +140,13 @@ impl Summary {
         for fault in &outcome.faults {
             self.count(&fault.kind, 1, u64::from(fault.proof.is_some()));
         }
-        for (name, event) in APPLICATION {
-            let calls = outcome.calls.get(event).map_or(0, |answers| answers.values().sum());
-            let happened = outcome.events.get(event).copied().unwrap_or(0) + calls;
-            self.count(name, happened, happened);
+        for (name, event) in APPLICATION_FAULTS {
+            let calls = outcome
+                .calls
+                .get(event)
+                .map_or(0, |by_outcome| by_outcome.values().sum());
+            let occurrences = outcome.events.get(event).copied().unwrap_or(0) + calls;
+            self.count(name, occurrences, occurrences);
         }
         let proven: Vec<&str> = outcome
             .faults
@@ -151,26 +154,30 @@ impl Summary {
             .filter(|fault| fault.proof.is_some())
             .map(|fault| fault.kind.as_str())
             .collect();
-        for (at, one) in proven.iter().enumerate() {
-            for other in &proven[at + 1..] {
+        for (index, first) in proven.iter().enumerate() {
+            for second in &proven[index + 1..] {
                 self.met
-                    .insert((one.min(other).to_string(), one.max(other).to_string()));
+                    .insert((first.min(second).to_string(), first.max(second).to_string()));
             }
         }
         self.pairs = self.met.len() as u64;
-        for (place, times) in outcome.reached {
-            *self.reached.entry(place).or_default() += times;
+        for (point, times) in outcome.reached {
+            *self.reached.entry(point).or_default() += times;
         }
     }
 
-    pub(super) fn took(&mut self, real: Duration) {
-        self.real_s = real.as_secs_f64();
+    pub(super) fn finish(&mut self, elapsed: Duration) {
+        self.real_s = elapsed.as_secs_f64();
         self.failed.sort_unstable();
-        let busy = self.real_s * self.processes.min(usize::try_from(self.seeds).unwrap_or(1)).max(1) as f64;
-        self.speed = if busy > 0.0 { self.simulated_s / busy } else { 0.0 };
+        let core_seconds = self.real_s * self.processes.min(usize::try_from(self.seeds).unwrap_or(1)).max(1) as f64;
+        self.speed = if core_seconds > 0.0 {
+            self.simulated_s / core_seconds
+        } else {
+            0.0
+        };
         self.speeds.sort_unstable_by(f64::total_cmp);
-        let at = |tenths: usize| self.speeds.get(self.speeds.len() * tenths / 10).copied();
-        self.speed_of_three = [5, 1, 9].map(|tenths| at(tenths).unwrap_or(0.0));
+        let decile = |tenths: usize| self.speeds.get(self.speeds.len() * tenths / 10).copied();
+        self.speed_of_three = [5, 1, 9].map(|tenths| decile(tenths).unwrap_or(0.0));
     }
 
     fn count(&mut self, name: &str, planned: u64, proven: u64) {
@@ -183,22 +190,22 @@ impl Summary {
 
     /// Returns the fault kinds that never took effect, and so remain untested.
     pub fn unproven(&self) -> Vec<&str> {
-        let none = self.coverage.iter().filter(|row| row.proven == 0);
-        none.map(|row| row.name.as_str()).collect()
+        let uncovered = self.coverage.iter().filter(|row| row.proven == 0);
+        uncovered.map(|row| row.name.as_str()).collect()
     }
 
     /// Returns the coverage points that no seed reached.
     pub fn unreached(&self) -> Vec<&str> {
-        let none = self.reached.iter().filter(|(_, times)| **times == 0);
-        none.map(|(place, _)| place.as_str()).collect()
+        let uncovered = self.reached.iter().filter(|(_, times)| **times == 0);
+        uncovered.map(|(point, _)| point.as_str()).collect()
     }
 
     /// Formats the fault coverage table and the totals for display.
     pub fn table(&self) -> String {
         let mut text = String::new();
-        let mut line = |what: std::fmt::Arguments<'_>| {
+        let mut line = |args: std::fmt::Arguments<'_>| {
             // Writing to a `String` cannot fail.
-            let _ = writeln!(text, "{what}");
+            let _ = writeln!(text, "{args}");
         };
         line(format_args!(
             "{:<14} {:<22} {:>8} {:>8}",
@@ -244,7 +251,7 @@ mod tests {
     use crate::simulation::Injected;
 
     #[test]
-    fn a_fault_that_did_nothing_is_planned_and_not_proven() {
+    fn fault_without_effect_counts_only_as_planned() {
         let kind = |name: &str| FaultKind {
             name: name.to_owned(),
             family: "process".to_owned(),
@@ -281,7 +288,7 @@ mod tests {
                 ..Outcome::default()
             });
         }
-        summary.took(Duration::from_secs(54));
+        summary.finish(Duration::from_secs(54));
         assert_eq!(summary.speed_of_three, [20.0, 8.0, 40.0]);
         assert_eq!(
             (summary.failed.as_slice(), summary.faults, summary.pairs),

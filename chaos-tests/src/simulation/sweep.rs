@@ -25,24 +25,28 @@ pub struct Sweep {
 ///
 /// # Errors
 /// Fails if the simulator cannot be run. Invariant violations are reported in the summary instead.
-pub async fn sweep(simulator: &Simulator, plan: &Sweep, mut tell: impl FnMut(&Outcome)) -> anyhow::Result<Summary> {
-    let began = Instant::now();
+pub async fn sweep(
+    simulator: &Simulator,
+    plan: &Sweep,
+    mut on_outcome: impl FnMut(&Outcome),
+) -> anyhow::Result<Summary> {
+    let started = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let kinds = simulator.kinds().await?;
     let mut summary = Summary::new(kinds, simulator.places().await?, cores);
-    let last = plan.seeds.map_or(u64::MAX, |seeds| plan.first.saturating_add(seeds));
-    let seeds = (plan.first..last).take_while(|_| plan.at_most.is_none_or(|most| began.elapsed() < most));
+    let end = plan.seeds.map_or(u64::MAX, |seeds| plan.first.saturating_add(seeds));
+    let seeds = (plan.first..end).take_while(|_| plan.at_most.is_none_or(|limit| started.elapsed() < limit));
     let runs = futures::stream::iter(seeds).map(|seed| simulator.run(seed, None, None));
     let mut runs = std::pin::pin!(runs.buffer_unordered(cores));
     while let Some(outcome) = runs.next().await {
         let outcome = outcome?;
-        tell(&outcome);
+        on_outcome(&outcome);
         let failed = !outcome.violations.is_empty();
         summary.add(outcome);
         if failed && plan.until_failure {
             break;
         }
     }
-    summary.took(began.elapsed());
+    summary.finish(started.elapsed());
     Ok(summary)
 }

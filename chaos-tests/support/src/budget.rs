@@ -6,11 +6,11 @@ use std::cell::OnceCell;
 use std::sync::{Condvar, LazyLock, Mutex, PoisonError};
 
 /// The environment variable that overrides the number of slots.
-const SLOTS: &str = "TEST_CLUSTER_SLOTS";
+const SLOTS_ENV_VAR: &str = "TEST_CLUSTER_SLOTS";
 
 static BUDGET: LazyLock<Budget> = LazyLock::new(|| {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    Budget::new(slots(cores, std::env::var(SLOTS).ok().as_deref()))
+    Budget::new(slots(cores, std::env::var(SLOTS_ENV_VAR).ok().as_deref()))
 });
 
 thread_local! {
@@ -42,7 +42,7 @@ fn slots(cores: usize, configured: Option<&str>) -> usize {
     match configured.map(str::parse) {
         None => cores * 3 / 2,
         Some(Ok(slots @ 1..)) => slots,
-        Some(_) => panic!("{SLOTS} must be a positive number; correct or unset it"),
+        Some(_) => panic!("{SLOTS_ENV_VAR} must be a positive number; correct or unset it"),
     }
 }
 
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn the_budget_follows_the_cores_unless_it_is_configured() {
+    fn slots_scale_with_cores_unless_configured() {
         assert_eq!([1, 2, 8].map(|cores| slots(cores, None)), [1, 3, 12]);
         assert_eq!(slots(8, Some("2")), 2);
     }
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_and_its_helper_threads_share_one_slot_which_a_panic_releases() {
+    fn slot_is_shared_with_helper_threads_and_released_on_panic() {
         static ONE: Budget = Budget::new(1);
         let test = spawn("some::test", || {
             ONE.hold();

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-const UPDATE: &str = "UPDATE_REFERENCE=1 cargo test --workspace reference";
+const UPDATE_COMMAND: &str = "UPDATE_REFERENCE=1 cargo test --workspace reference";
 const START: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
 /// Placeholder for a manually maintained table cell that has no text yet.
@@ -15,9 +15,9 @@ const UNWRITTEN: &str = "UNWRITTEN";
 #[derive(Debug)]
 pub struct ReferencePage {
     path: PathBuf,
-    found: String,
-    wanted: String,
-    filled: usize,
+    on_disk: String,
+    expected: String,
+    filled_blocks: usize,
 }
 
 impl ReferencePage {
@@ -26,25 +26,25 @@ impl ReferencePage {
         let path = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../../docs/reference")
             .join(file);
-        let found = std::fs::read_to_string(&path).unwrap_or_default();
+        let on_disk = std::fs::read_to_string(&path).unwrap_or_default();
         Self {
             path,
-            wanted: found.clone(),
-            found,
-            filled: 0,
+            expected: on_disk.clone(),
+            on_disk,
+            filled_blocks: 0,
         }
     }
 
     /// Replaces the entire text of a page that has no generated blocks.
     pub fn replace(&mut self, text: String) {
-        self.wanted = text;
+        self.expected = text;
     }
 
     /// Fills a block with Markdown.
     pub fn fill(&mut self, block: &str, text: &str) {
         let range = self.range(block);
-        self.wanted.replace_range(range, &format!("\n\n{}\n\n", text.trim()));
-        self.filled += 1;
+        self.expected.replace_range(range, &format!("\n\n{}\n\n", text.trim()));
+        self.filled_blocks += 1;
     }
 
     /// Replaces the rows of the table in `block`. Rows are keyed by their first cell.
@@ -57,21 +57,25 @@ impl ReferencePage {
         columns: [&str; N],
         rows: impl IntoIterator<Item = [String; N]>,
     ) {
-        let lines = Vec::from_iter(self.wanted[self.range(block)].trim().lines());
+        let lines = Vec::from_iter(self.expected[self.range(block)].trim().lines());
         let old: Vec<Vec<&str>> = lines
             .iter()
             .map(|line| line.split('|').map(str::trim).skip(1).collect())
             .collect();
-        let fits = old.len() >= 2 && columns.iter().all(|column| old[0].contains(column));
-        assert!(fits, "{}: {block} needs a table with {columns:?}", self.path.display());
+        let has_columns = old.len() >= 2 && columns.iter().all(|column| old[0].contains(column));
+        assert!(
+            has_columns,
+            "{}: {block} needs a table with {columns:?}",
+            self.path.display()
+        );
         let mut text = lines[..2].join("\n");
         for row in rows {
-            let written = old.iter().find(|cells| cells.first() == Some(&row[0].as_str()));
+            let old_row = old.iter().find(|cells| cells.first() == Some(&row[0].as_str()));
             text.push_str("\n|");
-            for (at, title) in old[0].iter().enumerate().filter(|(_, title)| !title.is_empty()) {
+            for (index, title) in old[0].iter().enumerate().filter(|(_, title)| !title.is_empty()) {
                 let cell = match columns.iter().position(|column| column == title) {
                     Some(column) => row[column].as_str(),
-                    None => written.and_then(|cells| cells.get(at).copied()).unwrap_or(UNWRITTEN),
+                    None => old_row.and_then(|cells| cells.get(index).copied()).unwrap_or(UNWRITTEN),
                 };
                 text.push_str(&format!(" {cell} |"));
             }
@@ -83,27 +87,27 @@ impl ReferencePage {
     pub fn check(self) {
         let path = self.path.display();
         assert_eq!(
-            self.wanted.matches(START).count(),
-            self.filled,
+            self.expected.matches(START).count(),
+            self.filled_blocks,
             "{path} has a generated block that was not filled"
         );
-        if self.found != self.wanted {
+        if self.on_disk != self.expected {
             assert!(
                 std::env::var_os("UPDATE_REFERENCE").is_some(),
-                "{path} is out of date: run {UPDATE}"
+                "{path} is out of date: run {UPDATE_COMMAND}"
             );
-            std::fs::write(&self.path, &self.wanted).expect("the page is writable");
+            std::fs::write(&self.path, &self.expected).expect("the page is writable");
         }
         assert!(
-            !self.wanted.contains(UNWRITTEN),
+            !self.expected.contains(UNWRITTEN),
             "{path} has a new row: fill in the cells marked {UNWRITTEN}"
         );
     }
 
     fn range(&self, block: &str) -> Range<usize> {
         let marker = format!("{START}{block} -->");
-        let start = self.wanted.find(&marker).map(|at| at + marker.len());
-        let range = start.and_then(|start| Some(start..start + self.wanted[start..].find(END)?));
+        let start = self.expected.find(&marker).map(|at| at + marker.len());
+        let range = start.and_then(|start| Some(start..start + self.expected[start..].find(END)?));
         range.unwrap_or_else(|| panic!("{} needs a section with {marker} and {END}", self.path.display()))
     }
 }
@@ -113,13 +117,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_follows_the_code_and_keeps_what_was_written() {
-        let with =
+    fn table_updates_generated_cells_and_preserves_manual_ones() {
+        let page_with =
             |rows: &str| format!("Text\n{START}t -->\n\n| Key | Note | Type |\n|---|---|---|\n{rows}\n\n{END}\n");
         let mut page = ReferencePage::open("none");
-        page.replace(with("| gone | old | int |\n| a | kept | int |"));
+        page.replace(page_with("| gone | old | int |\n| a | kept | int |"));
         let rows = [["a", "text"], ["new", "bool"]].map(|row| row.map(str::to_owned));
         page.table("t", ["Key", "Type"], rows);
-        assert_eq!(page.wanted, with("| a | kept | text |\n| new | UNWRITTEN | bool |"));
+        assert_eq!(
+            page.expected,
+            page_with("| a | kept | text |\n| new | UNWRITTEN | bool |")
+        );
     }
 }

@@ -9,114 +9,114 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::StreamExt as _;
 use portcullis_chaos::cluster::{Blueprint, Cluster, call, command, deadline};
-use portcullis_chaos::damage::{copy, files, flip, flip_middle, forge, newest, places, tear, unfinished_record};
+use portcullis_chaos::damage::{copy, files, find_bytes, flip, flip_middle, forge, newest, tear, unfinished_record};
 use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::Oracle;
 use portcullis_chaos::program::program;
 use portcullis_chaos::wait::eventually;
-use portcullis_chaos::write::{self, Told, equipment};
-use portcullis_chaos::write_journal::Account;
+use portcullis_chaos::write::{self, CallOutcome, equipment};
+use portcullis_chaos::write_journal::WriteJournal;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_test_support::{Missing, take_cluster_slot};
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 
-const WITHIN: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Long enough for a failing node to exit, even on a busy machine.
-const REFUSED_WITHIN: Duration = Duration::from_secs(20);
+const STARTUP_FAILURE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Enough for several snapshots and a bundle of 4096 entries, since each write logs an announcement and a profile.
 const WRITES: u64 = 2200;
-const LEAVES: u64 = 4096;
-const AT_ONCE: usize = 128;
+const ENTRIES_PER_BUNDLE: u64 = 4096;
+const CONCURRENT_WRITES: usize = 128;
 /// The node whose data is corrupted.
 const VICTIM: u64 = 3;
 
 /// Damage to the data directory that must prevent startup.
-struct Refused {
+struct FatalDamage {
     name: &'static str,
-    harm: fn(&Path),
+    inject: fn(&Path),
     /// Phrases that the error must contain, in addition to the directory's path.
-    says: &'static [&'static str],
+    expected: &'static [&'static str],
 }
 
-const REFUSED: &[Refused] = &[
-    Refused {
+const FATAL_DAMAGE_CASES: &[FatalDamage] = &[
+    FatalDamage {
         name: "a bit in the middle of the log is flipped",
-        harm: |data| {
-            let places = places(&data.join("raft"), equipment(WRITES / 2).as_bytes()).unwrap();
+        inject: |data| {
+            let places = find_bytes(&data.join("raft"), equipment(WRITES / 2).as_bytes()).unwrap();
             assert!(!places.is_empty(), "the write is in the log");
             places.iter().for_each(|(file, at)| flip(file, *at).unwrap());
         },
-        says: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
+        expected: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
-    Refused {
+    FatalDamage {
         name: "a cleanly closed log lost its tail",
-        harm: |data| tear(&newest(&data.join("raft")).unwrap()).unwrap(),
-        says: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
+        inject: |data| tear(&newest(&data.join("raft")).unwrap()).unwrap(),
+        expected: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
-    Refused {
+    FatalDamage {
         name: "a segment of the log is cut short",
-        harm: |data| cut_in_half(&newest(&data.join("raft")).unwrap()),
-        says: &[
+        inject: |data| cut_in_half(&newest(&data.join("raft")).unwrap()),
+        expected: &[
             "/raft/",
             ".log at offset",
             "the file ends here",
             "new one with a new id",
         ],
     },
-    Refused {
+    FatalDamage {
         name: "the log is gone",
-        harm: |data| {
+        inject: |data| {
             let segments = files(&data.join("raft")).unwrap();
             segments.iter().for_each(|file| fs::remove_file(file).unwrap());
         },
-        says: &["/raft", "damaged", "votes that it has cast", "new one with a new id"],
+        expected: &["/raft", "damaged", "votes that it has cast", "new one with a new id"],
     },
-    Refused {
+    FatalDamage {
         name: "every segment of the log is empty",
-        harm: |data| {
+        inject: |data| {
             let segments = files(&data.join("raft")).unwrap();
             segments.iter().for_each(|file| fs::write(file, b"").unwrap());
         },
-        says: &["/raft", "damaged", "votes that it has cast", "new one with a new id"],
+        expected: &["/raft", "damaged", "votes that it has cast", "new one with a new id"],
     },
-    Refused {
+    FatalDamage {
         name: "the log directory has a stray file",
-        harm: |data| fs::write(data.join("raft/notes.txt"), b"call the supplier").unwrap(),
-        says: &["/raft/notes.txt", "no file of this log", "move it away"],
+        inject: |data| fs::write(data.join("raft/notes.txt"), b"call the supplier").unwrap(),
+        expected: &["/raft/notes.txt", "does not belong to this log", "move it away"],
     },
-    Refused {
+    FatalDamage {
         name: "the folder belongs to another cluster",
-        harm: |data| edit_meta(data, "cluster ", "cluster ffeeddccbbaa99887766554433221100"),
-        says: &[
+        inject: |data| edit_meta(data, "cluster ", "cluster ffeeddccbbaa99887766554433221100"),
+        expected: &[
             "belongs to cluster ffeeddccbbaa99887766554433221100",
             "correct the cluster id",
         ],
     },
-    Refused {
+    FatalDamage {
         name: "the folder belongs to another node",
-        harm: |data| edit_meta(data, "node ", "node 7"),
-        says: &["belongs to node 7", "configured as node 3", "correct the node id"],
+        inject: |data| edit_meta(data, "node ", "node 7"),
+        expected: &["belongs to node 7", "configured as node 3", "correct the node id"],
     },
-    Refused {
+    FatalDamage {
         name: "the data format is too new",
-        harm: |data| edit_meta(data, "portcullis-node ", "portcullis-node 99"),
-        says: &["has format 99", "start the newer version"],
+        inject: |data| edit_meta(data, "portcullis-node ", "portcullis-node 99"),
+        expected: &["has format 99", "start the newer version"],
     },
-    Refused {
+    FatalDamage {
         name: "the node identity file is missing",
-        harm: |data| fs::remove_file(data.join("meta/node")).unwrap(),
-        says: &["no meta/node", "put the file back", "new one with a new id"],
+        inject: |data| fs::remove_file(data.join("meta/node")).unwrap(),
+        expected: &["no meta/node", "put the file back", "new one with a new id"],
     },
-    Refused {
+    FatalDamage {
         name: "the node identity file is truncated",
-        harm: |data| cut_in_half(&data.join("meta/node")),
-        says: &["/meta/node is damaged", "put the file back from a copy"],
+        inject: |data| cut_in_half(&data.join("meta/node")),
+        expected: &["/meta/node is damaged", "put the file back from a copy"],
     },
-    Refused {
+    FatalDamage {
         name: "the incarnation file is truncated",
-        harm: |data| cut_in_half(&data.join("meta/incarnation")),
-        says: &["/meta/incarnation", "32 hex digits", "from a copy", "join as a new one"],
+        inject: |data| cut_in_half(&data.join("meta/incarnation")),
+        expected: &["/meta/incarnation", "32 hex digits", "from a copy", "join as a new one"],
     },
 ];
 
@@ -134,86 +134,86 @@ fn edit_meta(data: &Path, key: &str, line: &str) {
 
 /// Starts the victim on the directory `data`, and asserts that it exits with an error containing every `expected`
 /// phrase.
-async fn refused(cluster: &Cluster, data: &Path, set: &[String], says: &[&str]) {
+async fn assert_start_fails(cluster: &Cluster, data: &Path, set: &[String], expected: &[&str]) {
     let node = &cluster.nodes[&VICTIM];
     let mut command = command(program().unwrap());
     command.args(["node", "run", "--config"]).arg(&node.config);
     for set in set.iter().chain([&format!("node.data_dir={}", data.display())]) {
         command.args(["--set", set]);
     }
-    let Output { status, stderr, .. } = tokio::time::timeout(REFUSED_WITHIN, command.output())
+    let Output { status, stderr, .. } = tokio::time::timeout(STARTUP_FAILURE_TIMEOUT, command.output())
         .await
         .unwrap_or_else(|_| panic!("the node unexpectedly started on {}", data.display()))
         .unwrap();
     let stderr = String::from_utf8(stderr).unwrap();
     assert!(status.code().is_some_and(|code| code != 0), "{status}: {stderr}");
     assert!(!stderr.contains("panicked"), "{stderr}");
-    assert_says(&stderr, &[data.to_str().unwrap()]);
-    assert_says(&stderr, says);
+    assert_contains_all(&stderr, &[data.to_str().unwrap()]);
+    assert_contains_all(&stderr, expected);
 }
 
-fn assert_says(said: &str, phrases: &[&str]) {
+fn assert_contains_all(output: &str, phrases: &[&str]) {
     for phrase in phrases {
-        assert!(said.contains(phrase), "{phrase:?} is missing in:\n{said}");
+        assert!(output.contains(phrase), "{phrase:?} is missing in:\n{output}");
     }
 }
 
 /// Restarts the victim and waits until all nodes have the same log head.
-async fn agrees_again(cluster: &mut Cluster, what: &str) -> pb::GetHeadResponse {
+async fn restart_and_converge(cluster: &mut Cluster, context: &str) -> pb::GetHeadResponse {
     cluster.node(VICTIM).start().unwrap();
-    let agreed = cluster.agree(WITHIN).await;
-    agreed.unwrap_or_else(|error| panic!("{what}: {error:#}"))
+    let agreed = cluster.agree(TIMEOUT).await;
+    agreed.unwrap_or_else(|error| panic!("{context}: {error:#}"))
 }
 
 /// Restarts the victim, waits for convergence, and checks that it serves every acknowledged write.
-async fn serves_again(cluster: &mut Cluster, load: &Load, what: &str) {
-    let head = agrees_again(cluster, what).await;
+async fn restart_and_verify(cluster: &mut Cluster, load: &Load, context: &str) {
+    let head = restart_and_converge(cluster, context).await;
     let mut oracle = Oracle::default();
     oracle.follow(&cluster.nodes[&VICTIM].channel, &head).await.unwrap();
-    assert_eq!(oracle.judge(&load.account()), [], "{what}");
+    assert_eq!(oracle.check(&load.journal()), [], "{context}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served() {
+async fn damaged_data_dir_is_rejected_or_repaired() {
     take_cluster_slot();
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let blueprint = Blueprint {
         set: vec!["raft.snapshot_every=50".to_owned()],
-        ..Blueprint::new(program().unwrap(), place.path())
+        ..Blueprint::new(program().unwrap(), temp_dir.path())
     };
-    let mut cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
-    let account = Account::open(&place.path().join("account.jsonl")).unwrap();
+    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let journal = WriteJournal::open(&temp_dir.path().join("account.jsonl")).unwrap();
     let load = Load::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
-        account,
+        journal,
     );
-    fill(&cluster, &load).await;
+    send_initial_writes(&cluster, &load).await;
     // Profile entries lag behind the writes, so wait for a full bundle. A node reads the bundle file only if it starts
     // from a snapshot taken after the bundle's end.
-    while cluster.agree(WITHIN).await.unwrap().size < LEAVES {
-        settle(&mut cluster, &load).await;
+    while cluster.agree(TIMEOUT).await.unwrap().size < ENTRIES_PER_BUNDLE {
+        rotate_snapshots(&mut cluster, &load).await;
     }
     // Two rounds are needed: the older snapshot from the first round may have been started before that round.
-    settle(&mut cluster, &load).await;
-    settle(&mut cluster, &load).await;
+    rotate_snapshots(&mut cluster, &load).await;
+    rotate_snapshots(&mut cluster, &load).await;
 
     let data = cluster.nodes[&VICTIM].data.clone();
     cluster.node(VICTIM).stop().await;
-    for case in REFUSED {
-        let folder = place.path().join(case.name.replace(' ', "-"));
-        copy(&data, &folder).unwrap();
-        (case.harm)(&folder);
-        refused(&cluster, &folder, &[], case.says).await;
-        if case.says[0].starts_with("/raft/") {
+    for case in FATAL_DAMAGE_CASES {
+        let dir = temp_dir.path().join(case.name.replace(' ', "-"));
+        copy(&data, &dir).unwrap();
+        (case.inject)(&dir);
+        assert_start_fails(&cluster, &dir, &[], case.expected).await;
+        if case.expected[0].starts_with("/raft/") {
             // Startup repairs the log where possible. Check that a second attempt fails in the same way.
-            refused(&cluster, &folder, &[], case.says).await;
+            assert_start_fails(&cluster, &dir, &[], case.expected).await;
         }
-        fs::remove_dir_all(&folder).unwrap();
+        fs::remove_dir_all(&dir).unwrap();
     }
-    a_damaged_or_foreign_snapshot_that_nothing_replaces_is_refused(&cluster, &data, place.path()).await;
-    a_locked_folder_is_refused(&cluster, &data).await;
-    a_read_only_folder_is_refused(&cluster, &data, place.path()).await;
+    check_foreign_or_unrecoverable_snapshot_is_rejected(&cluster, &data, temp_dir.path()).await;
+    check_locked_dir_is_rejected(&cluster, &data).await;
+    check_read_only_dir_is_rejected(&cluster, &data, temp_dir.path()).await;
 
     // Inject three kinds of repairable damage at once.
     unfinished_record(&newest(&data.join("raft")).unwrap()).unwrap();
@@ -221,11 +221,11 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
         fs::write(&file, b"this is no index").unwrap();
     }
     flip_middle(files(&data.join("snap")).unwrap().last().unwrap()).unwrap();
-    let before = cluster.nodes[&VICTIM].said().len();
-    serves_again(&mut cluster, &load, "log, index and snapshot are repaired").await;
-    let said = &cluster.nodes[&VICTIM].said()[before..];
-    assert_says(
-        said,
+    let before = cluster.nodes[&VICTIM].stderr().len();
+    restart_and_verify(&mut cluster, &load, "log, index and snapshot are repaired").await;
+    let output = &cluster.nodes[&VICTIM].stderr()[before..];
+    assert_contains_all(
+        output,
         &[
             "cut off writes of the Raft log that a crash left unfinished",
             "moved aside and is being rebuilt from the decision log",
@@ -233,25 +233,25 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
         ],
     );
 
-    a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_away(&mut cluster, &load, &data).await;
-    a_full_disk_ends_the_node_and_room_heals_it(&mut cluster, &load, &data, place.path()).await;
+    check_damaged_bundle_is_detected_and_refetched(&mut cluster, &load, &data).await;
+    check_node_exits_on_full_disk_and_recovers(&mut cluster, &load, &data, temp_dir.path()).await;
     // Must run last, because the data directory is unusable afterwards.
-    a_replica_that_differs_stops_itself(&mut cluster, &load, &data).await;
+    check_diverged_replica_stops(&mut cluster, &load, &data).await;
     cluster.stop().await;
 }
 
 /// Sends `WRITES` writes concurrently and records their outcomes.
-async fn fill(cluster: &Cluster, load: &Load) {
-    let serials: Vec<u64> = (0..WRITES).map(|_| load.account().reserve().unwrap()).collect();
+async fn send_initial_writes(cluster: &Cluster, load: &Load) {
+    let serials: Vec<u64> = (0..WRITES).map(|_| load.journal().reserve().unwrap()).collect();
     let node = cluster.nodes[&1].channel.clone();
-    let mut answers = futures::stream::iter(serials)
+    let mut outcomes = futures::stream::iter(serials)
         .map(|serial| {
             let node = node.clone();
             async move { (serial, write::send(node, serial).await) }
         })
-        .buffer_unordered(AT_ONCE);
-    while let Some((serial, told)) = answers.next().await {
-        load.account().record(serial, told).unwrap();
+        .buffer_unordered(CONCURRENT_WRITES);
+    while let Some((serial, outcome)) = outcomes.next().await {
+        load.journal().record(serial, outcome).unwrap();
     }
 }
 
@@ -259,109 +259,105 @@ async fn fill(cluster: &Cluster, load: &Load) {
 ///
 /// After two calls, both snapshots were started after the first call began and so include all earlier entries. The
 /// victim then reads the bundle from its file, whichever snapshot it starts from.
-async fn settle(cluster: &mut Cluster, load: &Load) {
-    cluster.agree(WITHIN).await.unwrap();
-    let moment = SystemTime::now();
+async fn rotate_snapshots(cluster: &mut Cluster, load: &Load) {
+    cluster.agree(TIMEOUT).await.unwrap();
+    let started = SystemTime::now();
     let node = &cluster.nodes[&VICTIM];
-    eventually("the victim has taken two snapshots", WITHIN, async || {
+    eventually("the victim has taken two snapshots", TIMEOUT, async || {
         for _ in 0..8 {
-            let serial = load.account().reserve().unwrap();
-            let told = write::send(node.channel.clone(), serial).await;
-            load.account().record(serial, told).unwrap();
+            let serial = load.journal().reserve().unwrap();
+            let outcome = write::send(node.channel.clone(), serial).await;
+            load.journal().record(serial, outcome).unwrap();
         }
         let snapshots = files(&node.data.join("snap")).map_err(|error| error.to_string())?;
-        let later = |path: &PathBuf| fs::metadata(path).is_ok_and(|meta| meta.modified().is_ok_and(|at| at > moment));
-        let whole = snapshots
+        let is_new = |path: &PathBuf| fs::metadata(path).is_ok_and(|meta| meta.modified().is_ok_and(|at| at > started));
+        let complete = snapshots
             .iter()
-            .filter(|path| path.extension().is_some_and(|ending| ending == "snap"));
-        match whole.filter(|path| later(path)).count() {
+            .filter(|path| path.extension().is_some_and(|extension| extension == "snap"));
+        match complete.filter(|path| is_new(path)).count() {
             2 => Ok(()),
             _ => Err(format!("{snapshots:?}")),
         }
     })
     .await
     .unwrap();
-    cluster.agree(WITHIN).await.unwrap();
+    cluster.agree(TIMEOUT).await.unwrap();
 }
 
 /// Uses a restored directory, which has no Raft log from which to rebuild a damaged snapshot.
-async fn a_damaged_or_foreign_snapshot_that_nothing_replaces_is_refused(cluster: &Cluster, data: &Path, place: &Path) {
+async fn check_foreign_or_unrecoverable_snapshot_is_rejected(cluster: &Cluster, data: &Path, temp_dir: &Path) {
     const CLUSTER: &str = "00112233445566778899aabbccddeeff";
-    let [stopped, backup, restored] = ["stopped", "backup", "restored"].map(|name| place.join(name));
+    let [stopped, backup, restored] = ["stopped", "backup", "restored"].map(|name| temp_dir.join(name));
     copy(data, &stopped).unwrap();
     let portcullis = async |args: &[&str]| {
         let output = command(program().unwrap()).args(args).output().await.unwrap();
         assert!(output.status.success(), "{args:?}: {output:?}");
     };
-    let [stopped_, backup_, restored_] = [&stopped, &backup, &restored].map(|path| path.to_str().unwrap());
-    portcullis(&["cluster", "backup", "--data-dir", stopped_, "--to", backup_]).await;
+    let [stopped_arg, backup_arg, restored_arg] = [&stopped, &backup, &restored].map(|path| path.to_str().unwrap());
+    portcullis(&["cluster", "backup", "--data-dir", stopped_arg, "--to", backup_arg]).await;
     let address = cluster.nodes[&VICTIM].address.to_string();
     let victim = VICTIM.to_string();
-    let restore = ["cluster", "restore", "--from", backup_, "--data-dir", restored_];
+    let restore = ["cluster", "restore", "--from", backup_arg, "--data-dir", restored_arg];
     let identity = ["--node-id", &victim, "--address", &address, "--cluster-id", CLUSTER];
     portcullis(&[restore, identity].concat()).await;
 
     let snapshot = files(&restored.join("snap")).unwrap().remove(0);
     fs::copy(&snapshot, stopped.join("snap").join("99999999999999999999.snap")).unwrap();
     let foreign = format!("belongs to cluster {CLUSTER}");
-    refused(cluster, &stopped, &[], &["/snap/9999", &foreign, "move it away"]).await;
+    assert_start_fails(cluster, &stopped, &[], &["/snap/9999", &foreign, "move it away"]).await;
 
     flip_middle(&snapshot).unwrap();
-    let ours = [format!("cluster.id={CLUSTER}")];
-    let says = [snapshot.to_str().unwrap(), "is damaged", "restore it again"];
-    refused(cluster, &restored, &ours, &says).await;
+    let overrides = [format!("cluster.id={CLUSTER}")];
+    let expected = [snapshot.to_str().unwrap(), "is damaged", "restore it again"];
+    assert_start_fails(cluster, &restored, &overrides, &expected).await;
     assert!(snapshot.exists(), "the snapshot must be left in place for analysis");
 }
 
 /// Each read from a damaged bundle must either match the other nodes, or fail with the cause and a remedy.
-async fn a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_away(
-    cluster: &mut Cluster,
-    load: &Load,
-    data: &Path,
-) {
-    const PAGE: usize = 256;
+async fn check_damaged_bundle_is_detected_and_refetched(cluster: &mut Cluster, load: &Load, data: &Path) {
+    const ENTRIES_PER_PAGE: usize = 256;
     cluster.node(VICTIM).stop().await;
     let bundle = files(&data.join("tlog")).unwrap().swap_remove(0);
     flip_middle(&bundle).unwrap();
-    agrees_again(cluster, "the bundle is damaged").await;
+    restart_and_converge(cluster, "the bundle is damaged").await;
     let read = async |cluster: &Cluster, node: u64, entry: u64| {
         let mut log = LogServiceClient::new(cluster.nodes[&node].channel.clone());
-        let answer = call(log.get_entry(deadline(pb::GetEntryRequest { entry }, WITHIN))).await;
-        answer.map(|answer| answer.leaf)
+        let response = call(log.get_entry(deadline(pb::GetEntryRequest { entry }, TIMEOUT))).await;
+        response.map(|response| response.leaf)
     };
-    let mut refused = 0;
-    for entry in (0..LEAVES).step_by(PAGE) {
+    let mut failed_reads = 0;
+    for entry in (0..ENTRIES_PER_BUNDLE).step_by(ENTRIES_PER_PAGE) {
         match read(cluster, VICTIM, entry).await {
             Ok(leaf) => assert_eq!(leaf, read(cluster, 1, entry).await.unwrap(), "entry {entry}"),
-            Err(why) => {
-                assert_says(&why, &[bundle.to_str().unwrap(), "is damaged", "move the file away"]);
-                refused += 1;
+            Err(error) => {
+                assert_contains_all(&error, &[bundle.to_str().unwrap(), "is damaged", "move the file away"]);
+                failed_reads += 1;
             }
         }
     }
-    assert_eq!(refused, 1, "exactly one page should be unreadable");
+    assert_eq!(failed_reads, 1, "exactly one page should be unreadable");
     cluster.node(VICTIM).stop().await;
     fs::remove_file(&bundle).unwrap();
-    serves_again(cluster, load, "the bundle is fetched").await;
+    restart_and_verify(cluster, load, "the bundle is fetched").await;
     assert!(bundle.exists());
 }
 
 /// Simulates tampering rather than a disk fault: changes the container number in a committed entry and fixes up the
 /// checksums.
-async fn a_replica_that_differs_stops_itself(cluster: &mut Cluster, load: &Load, data: &Path) {
-    let serial = write_behind_the_snapshots(cluster, load, data).await;
-    for (segment, at) in places(&data.join("raft"), equipment(serial).as_bytes()).unwrap() {
-        forge(&segment, at, b'X').unwrap();
+async fn check_diverged_replica_stops(cluster: &mut Cluster, load: &Load, data: &Path) {
+    let serial = stop_with_unsnapshotted_write(cluster, load, data).await;
+    for (segment, offset) in find_bytes(&data.join("raft"), equipment(serial).as_bytes()).unwrap() {
+        forge(&segment, offset, b'X').unwrap();
     }
     // Remove the index. It stores the log root from before the shutdown, which would let the node detect the change
     // locally.
     fs::remove_dir_all(data.join("sled")).unwrap();
     cluster.node(VICTIM).start().unwrap();
-    let status = cluster.node(VICTIM).ends(WITHIN).await.unwrap();
-    let said = cluster.nodes[&VICTIM].last_words();
-    assert!(status.code().is_some_and(|code| code != 0), "{status}: {said}");
-    assert_says(
-        &said,
+    let status = cluster.node(VICTIM).wait_for_exit(TIMEOUT).await.unwrap();
+    let output = cluster.nodes[&VICTIM].stderr_tail();
+    assert!(status.code().is_some_and(|code| code != 0), "{status}: {output}");
+    assert_contains_all(
+        &output,
         &[
             "the node has to stop",
             "differs from that of the majority",
@@ -372,15 +368,15 @@ async fn a_replica_that_differs_stops_itself(cluster: &mut Cluster, load: &Load,
 }
 
 /// Stops the victim with a write that is in its Raft log but in no snapshot. Returns the write's serial number.
-async fn write_behind_the_snapshots(cluster: &mut Cluster, load: &Load, data: &Path) -> u64 {
+async fn stop_with_unsnapshotted_write(cluster: &mut Cluster, load: &Load, data: &Path) -> u64 {
     loop {
-        let serial = load.account().reserve().unwrap();
-        let told = write::send(cluster.nodes[&1].channel.clone(), serial).await;
-        assert!(matches!(told, Told::Applied(_)), "{told:?}");
-        load.account().record(serial, told).unwrap();
-        cluster.agree(WITHIN).await.unwrap();
+        let serial = load.journal().reserve().unwrap();
+        let outcome = write::send(cluster.nodes[&1].channel.clone(), serial).await;
+        assert!(matches!(outcome, CallOutcome::Applied(_)), "{outcome:?}");
+        load.journal().record(serial, outcome).unwrap();
+        cluster.agree(TIMEOUT).await.unwrap();
         cluster.node(VICTIM).stop().await;
-        if places(&data.join("snap"), equipment(serial).as_bytes())
+        if find_bytes(&data.join("snap"), equipment(serial).as_bytes())
             .unwrap()
             .is_empty()
         {
@@ -390,27 +386,27 @@ async fn write_behind_the_snapshots(cluster: &mut Cluster, load: &Load, data: &P
     }
 }
 
-async fn a_locked_folder_is_refused(cluster: &Cluster, data: &Path) {
+async fn check_locked_dir_is_rejected(cluster: &Cluster, data: &Path) {
     let lock = fs::File::open(data.join("LOCK")).unwrap();
     rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
-    refused(cluster, data, &[], &["in use by another process", "stop that process"]).await;
+    assert_start_fails(cluster, data, &[], &["in use by another process", "stop that process"]).await;
 }
 
 /// A size-limited tmpfs, unmounted on drop.
-struct Memory(PathBuf);
+struct Tmpfs(PathBuf);
 
-impl Memory {
-    fn new(folder: PathBuf, bytes: u64) -> Option<Self> {
-        fs::create_dir_all(&folder).unwrap();
+impl Tmpfs {
+    fn new(mount_point: PathBuf, bytes: u64) -> Option<Self> {
+        fs::create_dir_all(&mount_point).unwrap();
         let size = CString::new(format!("size={bytes}")).unwrap();
         match mount(
             "portcullis-chaos",
-            &folder,
+            &mount_point,
             "tmpfs",
             MountFlags::empty(),
             size.as_c_str(),
         ) {
-            Ok(()) => Some(Self(folder)),
+            Ok(()) => Some(Self(mount_point)),
             Err(error) => {
                 Missing::Mount.skip(format_args!("read-only and full disks need a tmpfs: {error}"));
                 None
@@ -418,70 +414,70 @@ impl Memory {
         }
     }
 
-    fn change(&self, flags: MountFlags, bytes: u64) {
+    fn remount(&self, flags: MountFlags, bytes: u64) {
         let size = CString::new(format!("size={bytes}")).unwrap();
         mount_remount(&self.0, flags, size.as_c_str()).unwrap();
     }
 }
 
-impl Drop for Memory {
+impl Drop for Tmpfs {
     fn drop(&mut self) {
         let _ = unmount(&self.0, UnmountFlags::DETACH);
     }
 }
 
-async fn a_read_only_folder_is_refused(cluster: &Cluster, data: &Path, place: &Path) {
+async fn check_read_only_dir_is_rejected(cluster: &Cluster, data: &Path, temp_dir: &Path) {
     const SIZE: u64 = 1 << 30;
-    let Some(memory) = Memory::new(place.join("read-only"), SIZE) else {
+    let Some(tmpfs) = Tmpfs::new(temp_dir.join("read-only"), SIZE) else {
         return;
     };
-    let folder = memory.0.join("data");
-    copy(data, &folder).unwrap();
-    memory.change(MountFlags::RDONLY, SIZE);
-    refused(cluster, &folder, &[], &["Read-only file system", "mount it writable"]).await;
+    let dir = tmpfs.0.join("data");
+    copy(data, &dir).unwrap();
+    tmpfs.remount(MountFlags::RDONLY, SIZE);
+    assert_start_fails(cluster, &dir, &[], &["Read-only file system", "mount it writable"]).await;
 }
 
-async fn a_full_disk_ends_the_node_and_room_heals_it(cluster: &mut Cluster, load: &Load, data: &Path, place: &Path) {
+async fn check_node_exits_on_full_disk_and_recovers(cluster: &mut Cluster, load: &Load, data: &Path, temp_dir: &Path) {
     cluster.node(VICTIM).stop().await;
     let used: u64 = files(data)
         .unwrap()
         .iter()
         .map(|file| fs::metadata(file).unwrap().len())
         .sum();
-    let Some(memory) = Memory::new(place.join("small"), 2 * used + (64 << 20)) else {
+    let Some(tmpfs) = Tmpfs::new(temp_dir.join("small"), 2 * used + (64 << 20)) else {
         cluster.node(VICTIM).start().unwrap();
         return;
     };
-    let folder = memory.0.join("data");
-    copy(data, &folder).unwrap();
-    cluster.node(VICTIM).set_data(&folder);
+    let dir = tmpfs.0.join("data");
+    copy(data, &dir).unwrap();
+    cluster.node(VICTIM).set_data(&dir);
     cluster.node(VICTIM).start().unwrap();
-    cluster.agree(WITHIN).await.unwrap();
+    cluster.agree(TIMEOUT).await.unwrap();
     // Fill the remaining disk space.
     {
-        let mut ballast = fs::File::create(memory.0.join("ballast")).unwrap();
+        let mut ballast = fs::File::create(tmpfs.0.join("ballast")).unwrap();
         let filled = std::io::copy(&mut std::io::repeat(1), &mut ballast);
         assert_eq!(filled.unwrap_err().kind(), std::io::ErrorKind::StorageFull);
     }
 
-    load.go();
-    let status = cluster.node(VICTIM).ends(WITHIN).await.unwrap();
-    let full = Instant::now();
-    load.applied_after(full, WITHIN).await.unwrap();
+    load.resume();
+    let status = cluster.node(VICTIM).wait_for_exit(TIMEOUT).await.unwrap();
+    let exited_at = Instant::now();
+    load.applied_after(exited_at, TIMEOUT).await.unwrap();
     load.pause().await.unwrap();
-    let said = cluster.nodes[&VICTIM].last_words();
-    assert!(status.code().is_some_and(|code| code != 0), "{status}: {said}");
-    assert_says(
-        &said,
-        &["No space left on device", "free space", folder.to_str().unwrap()],
+    let output = cluster.nodes[&VICTIM].stderr_tail();
+    assert!(status.code().is_some_and(|code| code != 0), "{status}: {output}");
+    assert_contains_all(
+        &output,
+        &["No space left on device", "free space", dir.to_str().unwrap()],
     );
 
-    fs::remove_file(memory.0.join("ballast")).unwrap();
-    serves_again(cluster, load, "the disk was full").await;
+    fs::remove_file(tmpfs.0.join("ballast")).unwrap();
+    restart_and_verify(cluster, load, "the disk was full").await;
     // Move the data back before the tmpfs is unmounted.
     cluster.node(VICTIM).stop().await;
     fs::remove_dir_all(data).unwrap();
-    copy(&folder, data).unwrap();
+    copy(&dir, data).unwrap();
     cluster.node(VICTIM).set_data(data);
     cluster.node(VICTIM).start().unwrap();
 }

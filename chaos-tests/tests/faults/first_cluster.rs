@@ -25,18 +25,18 @@ const MACHINES: [(&str, u8); 5] = [
     ("office", 10),
 ];
 /// Possible mount points of the cgroup hierarchies that systemd needs.
-const HIERARCHIES: &str = "/sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd";
+const CGROUP_MOUNTS: &str = "/sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd";
 
 /// Runs a command and returns its stdout. On failure, the error contains both stdout and stderr.
 fn run(command: &mut Command) -> Result<String, String> {
-    let ended = command
+    let output = command
         .stdin(Stdio::null())
         .output()
         .map_err(|error| error.to_string())?;
-    let told = String::from_utf8_lossy(&ended.stdout).into_owned();
-    match ended.status.success() {
-        true => Ok(told),
-        false => Err(format!("{told}{}", String::from_utf8_lossy(&ended.stderr))),
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    match output.status.success() {
+        true => Ok(stdout),
+        false => Err(format!("{stdout}{}", String::from_utf8_lossy(&output.stderr))),
     }
 }
 
@@ -44,12 +44,12 @@ fn sh(script: &str) -> Result<String, String> {
     run(Command::new("sh").args(["-ec", script]))
 }
 
-fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T {
-    let end = Instant::now() + Duration::from_secs(90);
+fn eventually<T>(description: &str, mut probe: impl FnMut() -> Result<T, String>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(90);
     loop {
         match probe() {
             Ok(found) => return found,
-            Err(why) => assert!(Instant::now() < end, "{what}: {why}"),
+            Err(error) => assert!(Instant::now() < deadline, "{description}: {error}"),
         }
         std::thread::sleep(Duration::from_millis(200));
     }
@@ -58,7 +58,7 @@ fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T 
 /// A set of machines on one network, torn down on drop.
 struct Site {
     name: String,
-    folder: tempfile::TempDir,
+    temp_dir: tempfile::TempDir,
     /// The `export` lines run so far on each machine, replayed in every new shell.
     exports: BTreeMap<String, String>,
     running: BTreeMap<String, Child>,
@@ -66,7 +66,7 @@ struct Site {
 
 impl Site {
     /// Reports a skip and returns `None` if this host cannot run the containers. Each test needs its own `prefix`.
-    fn make(prefix: &str) -> Option<Self> {
+    fn start(prefix: &str) -> Option<Self> {
         let name = format!("{prefix}{}", std::process::id());
         if !rustix::process::geteuid().is_root() {
             Missing::Root.skip("systemd containers need root");
@@ -78,40 +78,40 @@ impl Site {
                 return None;
             }
         }
-        if let Err(why) = sh(&format!("ip netns add {name}-net")) {
-            Missing::Namespaces.skip(why);
+        if let Err(error) = sh(&format!("ip netns add {name}-net")) {
+            Missing::Namespaces.skip(error);
             return None;
         }
         take_cluster_slot();
         let mut site = Self {
             name,
-            folder: tempfile::tempdir().unwrap(),
+            temp_dir: tempfile::tempdir().unwrap(),
             exports: BTreeMap::new(),
             running: BTreeMap::new(),
         };
-        let (name, at) = (site.name.clone(), site.folder.path().display().to_string());
+        let (name, dir) = (site.name.clone(), site.temp_dir.path().display().to_string());
         let program = Path::new(env!("CARGO_BIN_EXE_portcullis-chaos")).with_file_name("portcullis");
         let build = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../deploy/debian/build");
         sh(&format!(
-            "mkdir {at}/shared; mv \"$(DEB_COMPRESSION=-Znone {} {} {at})\" {at}/shared/portcullis.deb
-             . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd,libnss-systemd $VERSION_CODENAME {at}/root
+            "mkdir {dir}/shared; mv \"$(DEB_COMPRESSION=-Znone {} {} {dir})\" {dir}/shared/portcullis.deb
+             . /etc/os-release; mmdebstrap --quiet --variant=minbase --include=systemd,libnss-systemd $VERSION_CODENAME {dir}/root
              ip -n {name}-net link add bridge type bridge; ip -n {name}-net link set bridge up",
             build.display(),
             program.display()
         ))
         .unwrap();
-        for (machine, end) in MACHINES {
-            let own = format!("{name}-{machine}");
+        for (machine, octet) in MACHINES {
+            let netns = format!("{name}-{machine}");
             sh(&format!(
-                "ip netns add {own}; ip -n {name}-net link add {machine} type veth peer name eth0 netns {own}
-                 ip -n {name}-net link set {machine} master bridge up; ip -n {own} address add 10.0.0.{end}/24 dev eth0
-                 ip -n {own} link set eth0 up; ip -n {own} link set lo up"
+                "ip netns add {netns}; ip -n {name}-net link add {machine} type veth peer name eth0 netns {netns}
+                 ip -n {name}-net link set {machine} master bridge up; ip -n {netns} address add 10.0.0.{octet}/24 dev eth0
+                 ip -n {netns} link set eth0 up; ip -n {netns} link set lo up"
             ))
             .unwrap();
             let boot = format!(
-                "for h in {HIERARCHIES}; do if [ -f $h/cgroup.procs ]; then mkdir $h/{own}; echo $$ > $h/{own}/cgroup.procs; fi; done
-                 exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --kill-signal=KILL --machine {own} \
-                 --directory {at}/root --volatile=overlay --bind {at}/shared:/root --network-namespace-path /run/netns/{own}"
+                "for h in {CGROUP_MOUNTS}; do if [ -f $h/cgroup.procs ]; then mkdir $h/{netns}; echo $$ > $h/{netns}/cgroup.procs; fi; done
+                 exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=passive --kill-signal=KILL --machine {netns} \
+                 --directory {dir}/root --volatile=overlay --bind {dir}/shared:/root --network-namespace-path /run/netns/{netns}"
             );
             let booted = Command::new("sh")
                 .args(["-ec", &boot])
@@ -122,13 +122,15 @@ impl Site {
             site.running.insert(machine.to_owned(), booted.unwrap());
         }
         for (machine, _) in MACHINES {
-            eventually(machine, || site.on(machine, "systemctl is-active multi-user.target"));
+            eventually(machine, || {
+                site.run_on(machine, "systemctl is-active multi-user.target")
+            });
         }
         Some(site)
     }
 
     /// Runs commands in a shell on a machine.
-    fn on(&self, machine: &str, block: &str) -> Result<String, String> {
+    fn run_on(&self, machine: &str, script: &str) -> Result<String, String> {
         let nspawn = self.running[machine].id();
         let children = std::fs::read_to_string(format!("/proc/{nspawn}/task/{nspawn}/children")).unwrap_or_default();
         let init = children.split_whitespace().next().ok_or("the machine has not booted")?;
@@ -150,11 +152,11 @@ impl Site {
                 "USER=root",
                 "HOME=/root",
             ])
-            .args(["sh", "-exc", &format!("cd /root\n{exports}{block}")]))
+            .args(["sh", "-exc", &format!("cd /root\n{exports}{script}")]))
     }
 
     /// Runs and returns the page's code blocks marked `sh MACHINE`, or those marked `sh MACHINE TAG` if `tag` is given.
-    fn follow(&mut self, page: &'static str, word: Option<&str>) -> Vec<&'static str> {
+    fn run_page(&mut self, page: &'static str, tag: Option<&str>) -> Vec<&'static str> {
         let mut ran = Vec::new();
         for (kind, block) in page
             .split("```")
@@ -164,16 +166,16 @@ impl Site {
         {
             let words: Vec<&str> = kind.split(' ').collect();
             let machines = match words[..] {
-                ["sh", ..] if words.get(2).copied() != word => continue,
+                ["sh", ..] if words.get(2).copied() != tag => continue,
                 ["sh", "nodes", ..] => vec!["node-1", "node-2", "node-3"],
                 ["sh", machine, ..] => vec![machine],
                 _ => continue,
             };
             for machine in machines {
-                if let Err(said) = self.on(machine, block) {
+                if let Err(output) = self.run_on(machine, block) {
                     panic!(
-                        "on {machine}:\n{said}\n{:?}",
-                        self.on(machine, "journalctl --no-pager --lines 30")
+                        "on {machine}:\n{output}\n{:?}",
+                        self.run_on(machine, "journalctl --no-pager --lines 30")
                     );
                 }
                 let exports = block
@@ -188,7 +190,7 @@ impl Site {
     }
 
     /// Simulates a power failure.
-    fn lose(&mut self, machine: &str) {
+    fn power_off(&mut self, machine: &str) {
         if let Some(mut nspawn) = self.running.remove(machine) {
             // `systemd-nspawn` forwards this signal to the container as SIGKILL.
             let _ = sh(&format!("kill -TERM {}", nspawn.id()));
@@ -200,12 +202,12 @@ impl Site {
 impl Drop for Site {
     fn drop(&mut self) {
         for (machine, _) in MACHINES {
-            self.lose(machine);
+            self.power_off(machine);
         }
         for machine in MACHINES.map(|(machine, _)| machine).into_iter().chain(["net"]) {
-            let own = format!("{}-{machine}", self.name);
+            let netns = format!("{}-{machine}", self.name);
             let _ = sh(&format!(
-                "ip netns delete {own}; for h in {HIERARCHIES}; do find $h/{own} -depth -type d -delete || true; done"
+                "ip netns delete {netns}; for h in {CGROUP_MOUNTS}; do find $h/{netns} -depth -type d -delete || true; done"
             ));
         }
     }
@@ -213,15 +215,15 @@ impl Drop for Site {
 
 #[test]
 #[ignore = "slow: deployment"]
-fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
-    let Some(mut site) = Site::make("pc") else {
+fn documented_install_revocation_backup_and_recovery_work() {
+    let Some(mut site) = Site::start("pc") else {
         return;
     };
     // Create a dynamic `portcullis` user, as on a machine that runs 0.2.0.
-    let dynamic = "printf '[Service]\\nDynamicUser=yes\\nUser=portcullis\\nExecStart=sleep infinity\\n' > /run/systemd/system/old.service
+    let start_old_service = "printf '[Service]\\nDynamicUser=yes\\nUser=portcullis\\nExecStart=sleep infinity\\n' > /run/systemd/system/old.service
                    systemctl start old; until getent passwd portcullis; do sleep 0.1; done";
-    site.on("office", dynamic).unwrap();
-    let ran = site.follow(INSTALLING, None);
+    site.run_on("office", start_old_service).unwrap();
+    let ran = site.run_page(INSTALLING, None);
     for (machine, command) in [
         (
             "office",
@@ -236,10 +238,10 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
             "portcullis cluster wait --node 4; portcullis cluster remove 4 --timeout 1m",
         ),
     ] {
-        site.on(machine, command).unwrap();
+        site.run_on(machine, command).unwrap();
     }
-    site.on("office", "grep ^portcullis: /etc/passwd").unwrap();
-    let again = site.on(
+    site.run_on("office", "grep ^portcullis: /etc/passwd").unwrap();
+    let again = site.run_on(
         "office",
         "portcullis node setup node-1.token --config-dir /tmp/again --data-dir /tmp/again/data",
     );
@@ -251,89 +253,94 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
         .collect();
     assert!(commands.iter().position(|line| line.contains("lane replay")).unwrap() < 10);
 
-    let version = site.on("node-1", "portcullis --version").unwrap();
+    let version = site.run_on("node-1", "portcullis --version").unwrap();
     assert_eq!(version.trim(), format!("portcullis {}", env!("CARGO_PKG_VERSION")));
-    let shipped = "test -e /usr/share/man/man1/portcullis-cluster-status.1.gz; test -e /usr/share/bash-completion/completions/portcullis
+    let check_packaged_files = "test -e /usr/share/man/man1/portcullis-cluster-status.1.gz; test -e /usr/share/bash-completion/completions/portcullis
                    portcullis config check --config /etc/portcullis/node.toml";
-    site.on("office", shipped).unwrap();
+    site.run_on("office", check_packaged_files).unwrap();
 
-    site.follow(CERTIFICATES, None);
+    site.run_page(CERTIFICATES, None);
     for node in 1..=3 {
         eventually("the revoked certificate is refused", || {
-            let asked = site.on(
+            let result = site.run_on(
                 "office",
                 &format!("portcullis --identity system-tos-1.pem --endpoint 10.0.0.{node}:7401 cluster status"),
             );
-            asked
+            result
                 .err()
-                .filter(|said| said.contains("CERTIFICATE_REFUSED"))
+                .filter(|output| output.contains("CERTIFICATE_REFUSED"))
                 .ok_or("the certificate is still accepted".to_owned())
         });
     }
-    site.follow(BACKUP, None);
-    site.on(
+    site.run_page(BACKUP, None);
+    site.run_on(
         "node-3",
         "systemctl is-enabled portcullis-backup.timer; ! find /var/lib/portcullis-backup -perm /077 | grep .",
     )
     .unwrap();
 
     // Write after the backup, so that the entry can only be recovered from the surviving node.
-    site.on(
+    site.run_on(
         "office",
         "portcullis access revoke person/ben --reason gone; portcullis cluster wait",
     )
     .unwrap();
-    let head = |site: &Site| {
-        let told = site
-            .on("office", "portcullis log head --endpoint 10.0.0.3:7401")
+    let log_size = |site: &Site| {
+        let head_json = site
+            .run_on("office", "portcullis log head --endpoint 10.0.0.3:7401")
             .unwrap();
-        serde_json::from_str::<serde_json::Value>(&told).unwrap()["size"]
+        serde_json::from_str::<serde_json::Value>(&head_json).unwrap()["size"]
             .as_u64()
             .unwrap()
     };
-    let last = format!(
+    let print_last_hash = format!(
         "portcullis log entry {} --endpoint 10.0.0.3:7401 | grep -o '\"leaf_hash\":\"[^\"]*\"'",
-        head(&site) - 1
+        log_size(&site) - 1
     );
-    let held = site.on("office", &last).unwrap();
-    site.lose("node-1");
-    site.lose("node-2");
-    assert_eq!(site.follow(RECOVERY, Some("survivor")).len(), 1);
-    assert_eq!(site.on("office", &last).unwrap(), held);
-    let after = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
-    assert!(!site.on("office", after).unwrap().contains("person/ben"));
+    let last_hash = site.run_on("office", &print_last_hash).unwrap();
+    site.power_off("node-1");
+    site.power_off("node-2");
+    assert_eq!(site.run_page(RECOVERY, Some("survivor")).len(), 1);
+    assert_eq!(site.run_on("office", &print_last_hash).unwrap(), last_hash);
+    let use_recovered_cluster = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
+    assert!(
+        !site
+            .run_on("office", use_recovered_cluster)
+            .unwrap()
+            .contains("person/ben")
+    );
 
     // The installed manual has its examples, and every link in it and in the units leads to a file.
-    let manual = r#"cd /usr/share/doc/portcullis; cat examples/selective.toml examples/partners.toml examples/webhook_receiver.py >/dev/null
+    let check_manual = r#"cd /usr/share/doc/portcullis; cat examples/selective.toml examples/partners.toml examples/webhook_receiver.py >/dev/null
         for page in $(find . -name '*.md'); do
             for link in $(grep -oE ']\([^):#]+[)#]' $page | tr -d ']()#'); do test -e ${page%/*}/$link || echo $page: $link; done
         done
         for page in $(sed -n 's,^Documentation=file://,,p' deploy/systemd/*); do test -e $page || echo $page; done"#;
-    assert_eq!(site.on("node-3", manual).unwrap().trim(), "");
+    assert_eq!(site.run_on("node-3", check_manual).unwrap().trim(), "");
 
     // Reinstalling preserves data and configuration, and restores the systemd units.
     let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
                  grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
                  portcullis cluster wait --config /etc/portcullis/node.toml
                  apt purge --yes portcullis; test ! -e /usr/bin/portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
-    site.on("node-3", again).unwrap();
+    site.run_on("node-3", again).unwrap();
 }
 
 #[test]
 #[ignore = "slow: deployment"]
 fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
-    let Some(mut site) = Site::make("ps") else {
+    let Some(mut site) = Site::start("ps") else {
         return;
     };
-    site.follow(INSTALLING, Some("setup"));
-    let bare = "dpkg-deb -x portcullis.deb /opt/unpacked; cp /opt/unpacked/usr/bin/portcullis /tmp/download; umask 077
+    site.run_page(INSTALLING, Some("setup"));
+    let setup_bare_binary = "dpkg-deb -x portcullis.deb /opt/unpacked; cp /opt/unpacked/usr/bin/portcullis /tmp/download; umask 077
                 /tmp/download setup --port 443 --backup-to '/mnt/night backups' --document-folder /srv/in | grep 'https://10.0.0.4:443/'
                 printf 'Container,Goods\\nCSQU3054383,Tiles\\n' >/tmp/list.csv; chmod 644 /tmp/list.csv; mv /tmp/list.csv /srv/in
                 cp /opt/unpacked/usr/share/doc/portcullis/docs/samples/hidden.png /tmp/scan.png
                 chmod 644 /tmp/scan.png; mv /tmp/scan.png /srv/scans/MSKU1234565.png";
-    site.on("node-4", bare).unwrap();
+    site.run_on("node-4", setup_bare_binary).unwrap();
     eventually("the container list is acknowledged", || {
-        site.on(
+        site.run_on(
             "node-4",
             "grep 'was accepted:' /srv/in/answers/*list.csv.txt; test ! -e /srv/in/list.csv",
         )
@@ -343,27 +350,29 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
         ("node-4", "/mnt/night%20backups"),
     ] {
         eventually("the scan arrives", || {
-            site.on(machine, "portcullis scanner ls | grep '\"scans_last_day\":1'")
+            site.run_on(machine, "portcullis scanner ls | grep '\"scans_last_day\":1'")
         });
-        eventually("the worker makes a backup", || site.on(machine, "portcullis backup"));
+        eventually("the worker makes a backup", || {
+            site.run_on(machine, "portcullis backup")
+        });
         eventually("the backup is intact", || {
-            site.on(
+            site.run_on(
                 machine,
                 &format!("portcullis cluster check-backup --from file://{store}"),
             )
         });
-        let private =
+        let check_permissions =
             "for file in root.pem pki/authority.key; do runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
                        ! runuser -u nobody -- portcullis scanner ls --timeout 1s";
-        site.on(machine, private).unwrap();
+        site.run_on(machine, check_permissions).unwrap();
         // Simulate a long outage, after which the certificate is about to expire.
-        let renewed = "systemctl is-active portcullis-renew.timer; systemctl stop portcullis
+        let check_renewal = "systemctl is-active portcullis-renew.timer; systemctl stop portcullis
                        portcullis pki renew --dir /etc/portcullis/pki /etc/portcullis/node.pem --days 1
                        cp /etc/portcullis/node.pem /tmp/old.pem; systemctl start portcullis; portcullis cluster wait --timeout 1m
                        ! cmp /etc/portcullis/node.pem /tmp/old.pem";
-        site.on(machine, renewed).unwrap();
+        site.run_on(machine, check_renewal).unwrap();
     }
-    site.follow(INSTALLING, Some("grow"));
-    site.on("node-1", "grep 10.0.0.3:7401 /etc/portcullis/gateway.environment")
+    site.run_page(INSTALLING, Some("grow"));
+    site.run_on("node-1", "grep 10.0.0.3:7401 /etc/portcullis/gateway.environment")
         .unwrap();
 }

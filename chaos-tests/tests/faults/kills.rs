@@ -4,24 +4,24 @@
 use std::process::Command;
 use std::time::Duration;
 
-use portcullis_chaos::campaign::{Campaign, Harm, Plan};
+use portcullis_chaos::campaign::{Campaign, CrashKind, Plan};
 use portcullis_chaos::cluster::Blueprint;
 use portcullis_chaos::program::program;
 use portcullis_test_support::take_cluster_slot;
 
-const WITHIN: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged() {
+async fn acknowledged_writes_survive_twenty_kills_under_load() {
     take_cluster_slot();
-    let place = tempfile::tempdir().unwrap();
-    let blueprint = Blueprint::new(program().unwrap(), place.path());
+    let dir = tempfile::tempdir().unwrap();
+    let blueprint = Blueprint::new(program().unwrap(), dir.path());
     let plan = |cycles| Plan {
-        harm: Harm::Kill,
+        harm: CrashKind::Kill,
         cycles,
         seed: 7,
-        within: WITHIN,
+        within: TIMEOUT,
         at_most: Duration::MAX,
     };
     // Use two runs, so that the second resumes from the first run's write journal.
@@ -42,25 +42,25 @@ async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged()
 
 #[test]
 #[ignore = "slow: consensus"]
-fn a_run_whose_time_is_over_says_so_and_can_go_on() {
+fn timed_out_run_reports_progress_and_can_resume() {
     take_cluster_slot();
-    let place = tempfile::tempdir().unwrap();
-    let run = |more: &[&str]| {
+    let dir = tempfile::tempdir().unwrap();
+    let run = |extra_args: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_portcullis-chaos"))
             .args(["kills", "--program"])
             .arg(program().unwrap())
             .arg("--dir")
-            .arg(place.path())
-            .args(more)
+            .arg(dir.path())
+            .args(extra_args)
             .output()
             .unwrap()
     };
     let unfinished = run(&["--cycles", "2", "--minutes", "0"]);
-    let said = String::from_utf8_lossy(&unfinished.stderr);
-    assert_eq!(unfinished.status.code(), Some(1), "{said}");
+    let stderr = String::from_utf8_lossy(&unfinished.stderr);
+    assert_eq!(unfinished.status.code(), Some(1), "{stderr}");
     assert!(
-        said.contains("after 0 of 2 cycles") && said.contains("--resume"),
-        "{said}"
+        stderr.contains("after 0 of 2 cycles") && stderr.contains("--resume"),
+        "{stderr}"
     );
     let done = run(&["--cycles", "1", "--resume"]);
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));

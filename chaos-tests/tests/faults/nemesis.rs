@@ -14,13 +14,13 @@ use portcullis_test_support::{Missing, take_all_cluster_slots, take_cluster_slot
 use serde_json::Value;
 
 /// A run that takes longer is killed, and the test fails.
-const RUN_WITHIN: Duration = Duration::from_secs(480);
+const RUN_TIMEOUT: Duration = Duration::from_secs(480);
 /// Time allowed for the processes of a stopped or killed run to exit.
-const GONE_WITHIN: Duration = Duration::from_secs(60);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Builds a `nemesis` command that uses `temp_dir` for its files. Reports a skip and returns `None` if a prerequisite
 /// is missing.
-fn nemesis(place: &Path, arguments: &[&str]) -> Option<Command> {
+fn nemesis_command(temp_dir: &Path, arguments: &[&str]) -> Option<Command> {
     let missing = sandbox::missing();
     if let Some(first) = missing.first() {
         // Every message except the FUSE one starts with the name of the prerequisite.
@@ -39,34 +39,34 @@ fn nemesis(place: &Path, arguments: &[&str]) -> Option<Command> {
         .args(["nemesis", "--program"])
         .arg(program().unwrap())
         .args(arguments)
-        .env("TMPDIR", place)
+        .env("TMPDIR", temp_dir)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     Some(command)
 }
 
-fn until<T>(what: &str, within: Duration, mut probe: impl FnMut() -> Option<T>) -> T {
-    let end = Instant::now() + within;
+fn wait_until<T>(description: &str, timeout: Duration, mut probe: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + timeout;
     loop {
         if let Some(value) = probe() {
             return value;
         }
-        assert!(Instant::now() < end, "{what}: timed out after {within:?}");
+        assert!(Instant::now() < deadline, "{description}: timed out after {timeout:?}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
 /// Waits for the run to exit. Its output is drained meanwhile, so that it cannot block on a full pipe.
-fn output(child: Child) -> Output {
+fn wait_for_output(child: Child) -> Output {
     let id = child.id();
-    let (done, waited) = std::sync::mpsc::channel();
-    std::thread::spawn(move || done.send(child.wait_with_output()));
-    match waited.recv_timeout(RUN_WITHIN) {
+    let (sender, receiver) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(child.wait_with_output()));
+    match receiver.recv_timeout(RUN_TIMEOUT) {
         Ok(output) => output.unwrap(),
         Err(_) => {
             kill(id, rustix::process::Signal::KILL);
-            panic!("the run has not ended after {RUN_WITHIN:?}");
+            panic!("the run has not ended after {RUN_TIMEOUT:?}");
         }
     }
 }
@@ -92,41 +92,41 @@ fn processes_with(path: &Path) -> Vec<String> {
 }
 
 /// Returns the host's mounts under `temp_dir` and its network devices.
-fn machine(place: &Path) -> (BTreeSet<String>, BTreeSet<String>) {
+fn mounts_and_devices(temp_dir: &Path) -> (BTreeSet<String>, BTreeSet<String>) {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
-    let place = place.to_str().unwrap();
-    let mounts = mounts.lines().filter(|line| line.contains(place)).map(str::to_owned);
+    let temp_dir = temp_dir.to_str().unwrap();
+    let mounts = mounts.lines().filter(|line| line.contains(temp_dir)).map(str::to_owned);
     let devices = std::fs::read_dir("/sys/class/net").unwrap().flatten();
     let devices = devices.map(|device| device.file_name().to_string_lossy().into_owned());
     (mounts.collect(), devices.collect())
 }
 
-fn folders(place: &Path) -> Vec<PathBuf> {
-    std::fs::read_dir(place)
+fn list_dir(dir: &Path) -> Vec<PathBuf> {
+    std::fs::read_dir(dir)
         .unwrap()
         .flatten()
         .map(|entry| entry.path())
         .collect()
 }
 
-fn lines(output: &Output) -> Vec<Value> {
+fn json_lines(output: &Output) -> Vec<Value> {
     let text = std::str::from_utf8(&output.stdout).unwrap();
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 /// Waits until the run has started all its node processes.
-fn is_up(place: &Path) {
-    until("the run starts its nodes", Duration::from_secs(60), || {
-        let nodes = processes_with(place);
+fn wait_for_nodes(temp_dir: &Path) {
+    wait_until("the run starts its nodes", Duration::from_secs(60), || {
+        let nodes = processes_with(temp_dir);
         (nodes.iter().filter(|line| line.contains("node run")).count() >= 3).then_some(())
     });
 }
 
 #[test]
 #[ignore = "slow: nemesis"]
-fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_nothing() {
+fn faults_are_injected_and_healed_without_violations_or_leaks() {
     take_all_cluster_slots();
-    let place = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let faults = "isolate-leader,pause-long,sync-fails,torn-power-loss,reset,kill-all";
     let arguments = [
         "--faults",
@@ -138,20 +138,20 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
         "--control-kills",
         "1",
     ];
-    let Some(mut command) = nemesis(place.path(), &arguments) else {
+    let Some(mut command) = nemesis_command(temp_dir.path(), &arguments) else {
         return;
     };
-    let before = machine(place.path());
-    let output = output(command.spawn().unwrap());
-    let said = String::from_utf8_lossy(&output.stderr);
+    let before = mounts_and_devices(temp_dir.path());
+    let output = wait_for_output(command.spawn().unwrap());
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(
         output.status.success(),
-        "{said}\n{}",
+        "{stderr}\n{}",
         String::from_utf8_lossy(&output.stdout)
     );
-    eprintln!("{said}");
+    eprintln!("{stderr}");
 
-    let lines = lines(&output);
+    let lines = json_lines(&output);
     let report = &lines.last().unwrap()["report"];
     assert_eq!(report["passed"], true, "{report}");
     assert_eq!(report["violations"].as_array().unwrap().len(), 0);
@@ -179,49 +179,53 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
     assert!(report["port"]["events"]["barrier_open"].as_u64() > Some(0), "{report}");
     assert_eq!(report["control"]["ours"]["count"], 1);
     match report["control"]["skipped"].as_str() {
-        Some(why) => Missing::Program("etcd").skip(why),
+        Some(reason) => Missing::Program("etcd").skip(reason),
         None => assert_eq!(report["control"]["etcd"]["count"], 1, "{report}"),
     }
     assert_eq!(lines.len(), 8, "expected one line per step, plus the report");
 
-    assert_eq!(machine(place.path()), before);
-    assert_eq!(processes_with(place.path()), [""; 0]);
-    assert_eq!(folders(place.path()).len(), 0);
+    assert_eq!(mounts_and_devices(temp_dir.path()), before);
+    assert_eq!(processes_with(temp_dir.path()), [""; 0]);
+    assert_eq!(list_dir(temp_dir.path()).len(), 0);
 }
 
 #[test]
 #[ignore = "slow: nemesis"]
-fn a_run_that_is_told_to_stop_or_is_killed_leaves_no_process_mount_or_device_and_the_next_one_removes_its_folder() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(mut command) = nemesis(place.path(), &["--minutes", "3", "--control-kills", "0"]) else {
+fn killed_and_interrupted_runs_are_cleaned_up() {
+    let temp_dir = tempfile::tempdir().unwrap();
+    let Some(mut command) = nemesis_command(temp_dir.path(), &["--minutes", "3", "--control-kills", "0"]) else {
         return;
     };
-    let before = machine(place.path());
+    let before = mounts_and_devices(temp_dir.path());
     let mut killed = command.spawn().unwrap();
-    is_up(place.path());
+    wait_for_nodes(temp_dir.path());
     assert_eq!(
-        machine(place.path()),
+        mounts_and_devices(temp_dir.path()),
         before,
         "a run must not add mounts or devices to the host"
     );
     killed.kill().unwrap();
     killed.wait().unwrap();
-    until("the run's processes exit", GONE_WITHIN, || {
-        processes_with(place.path()).is_empty().then_some(())
+    wait_until("the run's processes exit", CLEANUP_TIMEOUT, || {
+        processes_with(temp_dir.path()).is_empty().then_some(())
     });
-    assert_eq!(machine(place.path()), before);
-    let left = folders(place.path());
-    assert_eq!(left.len(), 1, "a killed run leaves its directory behind: {left:?}");
+    assert_eq!(mounts_and_devices(temp_dir.path()), before);
+    let leftovers = list_dir(temp_dir.path());
+    assert_eq!(
+        leftovers.len(),
+        1,
+        "a killed run leaves its directory behind: {leftovers:?}"
+    );
 
     let stopped = command.spawn().unwrap();
-    is_up(place.path());
-    assert!(!left[0].exists(), "the next run should remove the stale directory");
+    wait_for_nodes(temp_dir.path());
+    assert!(!leftovers[0].exists(), "the next run should remove the stale directory");
     kill(stopped.id(), rustix::process::Signal::INT);
-    let output = output(stopped);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(130), "{said}");
-    assert!(said.contains("interrupted"), "{said}");
-    assert_eq!(processes_with(place.path()).len(), 0);
-    assert_eq!(machine(place.path()), before);
-    assert_eq!(folders(place.path()).len(), 0);
+    let output = wait_for_output(stopped);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(130), "{stderr}");
+    assert!(stderr.contains("interrupted"), "{stderr}");
+    assert_eq!(processes_with(temp_dir.path()).len(), 0);
+    assert_eq!(mounts_and_devices(temp_dir.path()), before);
+    assert_eq!(list_dir(temp_dir.path()).len(), 0);
 }

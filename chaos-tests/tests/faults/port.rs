@@ -13,21 +13,21 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::placement::FUSION_SHARDS;
 use portcullis_test_support::take_cluster_slot;
 
-const WITHIN: Duration = Duration::from_secs(40);
+const TIMEOUT: Duration = Duration::from_secs(40);
 /// The minimum duration of the load. On a slow machine it continues until the required counts are reached.
-const BUSY: Duration = Duration::from_secs(8);
+const MIN_LOAD_DURATION: Duration = Duration::from_secs(8);
 /// Seconds of port time per real second.
-const SPEED: f64 = 240.0;
+const CLOCK_SPEED: f64 = 240.0;
 
 /// A cluster and the port workload that runs against it.
-struct Bed {
+struct Fixture {
     cluster: Cluster,
     nodes: Nodes,
     port: Port,
 }
 
-impl Bed {
-    async fn start(seed: u64, place: &Path) -> Self {
+impl Fixture {
+    async fn start(seed: u64, dir: &Path) -> Self {
         take_cluster_slot();
         let nodes = Nodes::default();
         let options = PortOptions {
@@ -44,11 +44,11 @@ impl Bed {
             clock: PortClock {
                 origin: Timestamp(1_767_592_800_000),
                 epoch_ms: u64::try_from(epoch_ms).unwrap(),
-                speed: SPEED,
+                speed: CLOCK_SPEED,
             },
-            ..Blueprint::new(program().unwrap(), place)
+            ..Blueprint::new(program().unwrap(), dir)
         };
-        let cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
+        let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
         for node in cluster.nodes.values() {
             nodes.add(node.id, node.channel.clone());
         }
@@ -60,7 +60,7 @@ impl Bed {
     async fn run_load(&self, duration: Duration, enough: impl Fn(&Counts) -> Result<(), String>) {
         tokio::time::sleep(duration).await;
         let probe = async || enough(&self.port.counts());
-        eventually("the load reaches its counts", WITHIN * 3, probe)
+        eventually("the load reaches its counts", TIMEOUT * 3, probe)
             .await
             .unwrap();
     }
@@ -68,29 +68,29 @@ impl Bed {
     /// Succeeds once the history is long enough for the invariant checks to mean something.
     fn enough_history(&self) -> Result<(), String> {
         let recorder = self.port.recorder();
-        match recorder.look(|history| (history.operations.len(), history.orders.len())) {
+        match recorder.with_history(|history| (history.operations.len(), history.orders.len())) {
             (301.., 21..) => Ok(()),
             (operations, orders) => Err(format!("only {operations} operations and {orders} barrier orders")),
         }
     }
 
     /// Waits until everything that was announced is concluded.
-    async fn concluded(&self) {
+    async fn wait_until_concluded(&self) {
         self.port.calm();
-        let open = async || match self.port.is_settled() {
+        let probe = async || match self.port.is_settled() {
             true => Ok(()),
             false => Err(format!("inspections {:?} are open", self.port.open())),
         };
-        if let Err(why) = eventually("everything is concluded", WITHIN, open).await {
+        if let Err(error) = eventually("everything is concluded", TIMEOUT, probe).await {
             let (cases, counts) = (self.port.open_cases().await, self.port.counts());
-            panic!("{why:#}: {cases:#?}, {counts:#?}");
+            panic!("{error:#}: {cases:#?}, {counts:#?}");
         }
     }
 
     async fn stop(mut self) -> (Counts, Evidence) {
         let counts = self.port.counts();
         let history = self.port.stop().await;
-        let mut evidence = Evidence::gather(history, &self.nodes, WITHIN).await.unwrap();
+        let mut evidence = Evidence::gather(history, &self.nodes, TIMEOUT).await.unwrap();
         evidence.slack = Duration::from_secs(1);
         // Worst case for one node: every device attaches to it twice, and every actor runs on it.
         let lanes = u64::from(PortOptions::default().lanes);
@@ -100,28 +100,34 @@ impl Bed {
     }
 }
 
-fn judge(counts: &Counts, evidence: &Evidence) {
-    let began = Instant::now();
+fn assert_invariants(counts: &Counts, evidence: &Evidence) {
+    let started = Instant::now();
     assert_eq!(check(evidence), [], "{counts:#?}");
     let history = &evidence.history;
     let (operations, orders) = (history.operations.len(), history.orders.len());
     eprintln!(
         "{operations} operations and {orders} orders were checked in {:?}",
-        began.elapsed()
+        started.elapsed()
     );
-    assert!(operations > 300 && orders > 20, "the history is too short to be meaningful");
+    assert!(
+        operations > 300 && orders > 20,
+        "the history is too short to be meaningful"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_something() {
-    let place = tempfile::tempdir().unwrap();
-    let bed = Bed::start(1, place.path()).await;
-    bed.run_load(BUSY, |counts| bed.enough_history().and(every_client_acted(counts)))
+async fn healthy_cluster_preserves_invariants_with_all_clients_active() {
+    let dir = tempfile::tempdir().unwrap();
+    let fixture = Fixture::start(1, dir.path()).await;
+    fixture
+        .run_load(MIN_LOAD_DURATION, |counts| {
+            fixture.enough_history().and(every_client_acted(counts))
+        })
         .await;
-    bed.concluded().await;
-    let (counts, evidence) = bed.stop().await;
-    judge(&counts, &evidence);
+    fixture.wait_until_concluded().await;
+    let (counts, evidence) = fixture.stop().await;
+    assert_invariants(&counts, &evidence);
 }
 
 /// Fails with the first kind of client activity that has not occurred yet.
@@ -151,12 +157,12 @@ fn every_client_acted(counts: &Counts) -> Result<(), String> {
         "barrier_open",
         "event",
     ];
-    let operator_calls: u64 = operator.iter().map(|kind| counts.of(kind)).sum();
+    let operator_calls: u64 = operator.iter().map(|kind| counts.calls_of_kind(kind)).sum();
     let mut activities = vec![
         ("three operator calls", operator_calls > 2),
         (
             "a reused request id",
-            counts.answers("announce", "REQUEST_ID_REUSED") > 0,
+            counts.calls_with_outcome("announce", "REQUEST_ID_REUSED") > 0,
         ),
     ];
     activities.extend(calls.map(|kind| (kind, counts.applied(kind) > 0)));
@@ -169,37 +175,41 @@ fn every_client_acted(counts: &Counts) -> Result<(), String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_leader_that_is_killed_under_a_whole_port_breaks_no_promise() {
-    let place = tempfile::tempdir().unwrap();
-    let mut bed = Bed::start(2, place.path()).await;
-    bed.run_load(BUSY / 2, |counts| match counts.event("barrier_open") {
-        0 => Err(format!("no barrier has opened: {counts:#?}")),
-        _ => Ok(()),
-    })
-    .await;
-    let leader = bed.cluster.leader(WITHIN).await.unwrap();
-    bed.cluster.kill(&[leader]).await.unwrap();
-    bed.run_load(BUSY / 2, |counts| match counts.total() {
-        (all, known) if known < all => Ok(()),
-        _ => Err(format!("no client noticed the loss of the leader: {counts:#?}")),
-    })
-    .await;
-    bed.cluster.node(leader).start().unwrap();
-    let recorder = bed.port.recorder();
+async fn killing_leader_under_port_workload_preserves_invariants() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::start(2, dir.path()).await;
+    fixture
+        .run_load(MIN_LOAD_DURATION / 2, |counts| match counts.event("barrier_open") {
+            0 => Err(format!("no barrier has opened: {counts:#?}")),
+            _ => Ok(()),
+        })
+        .await;
+    let leader = fixture.cluster.leader(TIMEOUT).await.unwrap();
+    fixture.cluster.kill(&[leader]).await.unwrap();
+    fixture
+        .run_load(MIN_LOAD_DURATION / 2, |counts| match counts.total() {
+            (all, known) if known < all => Ok(()),
+            _ => Err(format!("no client noticed the loss of the leader: {counts:#?}")),
+        })
+        .await;
+    fixture.cluster.node(leader).start().unwrap();
+    let recorder = fixture.port.recorder();
     let healed = recorder.elapsed();
-    bed.cluster.agree(WITHIN).await.unwrap();
-    bed.run_load(BUSY / 2, |_| bed.enough_history()).await;
-    bed.concluded().await;
+    fixture.cluster.agree(TIMEOUT).await.unwrap();
+    fixture
+        .run_load(MIN_LOAD_DURATION / 2, |_| fixture.enough_history())
+        .await;
+    fixture.wait_until_concluded().await;
     let concluded = Some(recorder.elapsed());
-    let served = recorder.look(|history| history.applied_after(healed));
-    let (counts, mut evidence) = bed.stop().await;
+    let served = recorder.with_history(|history| history.applied_after(healed));
+    let (counts, mut evidence) = fixture.stop().await;
     evidence.recoveries.push(Recovery {
         healed,
         served,
         serve_within: Duration::from_secs(5),
         concluded,
-        conclude_within: Some(WITHIN * 2),
+        conclude_within: Some(TIMEOUT * 2),
     });
-    judge(&counts, &evidence);
+    assert_invariants(&counts, &evidence);
     eprintln!("{counts:#?}");
 }

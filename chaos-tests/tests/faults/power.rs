@@ -4,23 +4,23 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use portcullis_chaos::campaign::{Campaign, Harm, Plan};
+use portcullis_chaos::campaign::{Campaign, CrashKind, Plan};
 use portcullis_chaos::cluster::{Blueprint, Cluster};
 use portcullis_chaos::disk::{Loss, unusable};
 use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::{Oracle, Violation};
 use portcullis_chaos::program::program;
-use portcullis_chaos::write::Told;
-use portcullis_chaos::write_journal::Account;
+use portcullis_chaos::write::CallOutcome;
+use portcullis_chaos::write_journal::WriteJournal;
 use portcullis_test_support::{Missing, take_cluster_slot};
 use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;
 
-const WITHIN: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn blueprint(dir: &Path) -> Option<Blueprint> {
-    if let Some(why) = unusable() {
-        Missing::Fuse.skip(why);
+    if let Some(reason) = unusable() {
+        Missing::Fuse.skip(reason);
         return None;
     }
     take_cluster_slot();
@@ -32,24 +32,24 @@ fn blueprint(dir: &Path) -> Option<Blueprint> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_that_was_acknowledged() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(place.path()) else {
+async fn acknowledged_writes_survive_single_node_and_total_power_loss() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(blueprint) = blueprint(dir.path()) else {
         return;
     };
     let plan = Plan {
-        harm: Harm::PowerLoss,
+        harm: CrashKind::PowerLoss,
         cycles: 6,
         seed: 11,
-        within: WITHIN,
+        within: TIMEOUT,
         at_most: Duration::MAX,
     };
     let campaign = Campaign::start(plan, &blueprint, false).await.unwrap();
-    let mut all_at_once = 0;
+    let mut total_outages = 0;
     let report = campaign
         .run(|cycle| {
             eprintln!("{cycle:?}");
-            all_at_once += u32::from(cycle.harm.ends_with(" all"));
+            total_outages += u32::from(cycle.harm.ends_with(" all"));
         })
         .await
         .unwrap();
@@ -58,7 +58,7 @@ async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_tha
     // Guard against a vacuous pass.
     assert!(report.applied > 40 && report.readings > 5, "{report:?}");
     assert!(
-        all_at_once > 0,
+        total_outages > 0,
         "the seed is chosen so that all nodes lose power at least once"
     );
 }
@@ -66,29 +66,29 @@ async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_tha
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
 async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(place.path()) else {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(blueprint) = blueprint(dir.path()) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
-    let account = Account::open(&place.path().join("account.jsonl")).unwrap();
+    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
     let load = Load::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
-        account,
+        journal,
     );
     let write = async || {
-        load.go();
-        load.applied_after(Instant::now(), WITHIN).await.unwrap();
+        load.resume();
+        load.applied_after(Instant::now(), TIMEOUT).await.unwrap();
         load.pause().await.unwrap();
     };
     write().await;
-    cluster.agree(WITHIN).await.unwrap();
-    let honest = load.account().end();
+    cluster.agree(TIMEOUT).await.unwrap();
+    let first_unsynced_serial = load.journal().end();
     for node in cluster.nodes.values() {
-        node.disk().unwrap().lie(true);
+        node.disk().unwrap().set_ignore_syncs(true);
     }
     write().await;
-    cluster.agree(WITHIN).await.unwrap();
+    cluster.agree(TIMEOUT).await.unwrap();
 
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     let ids = cluster.ids();
@@ -96,22 +96,22 @@ async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     for id in ids {
         cluster.node(id).start().unwrap();
     }
-    let head = cluster.agree(WITHIN).await.unwrap();
+    let head = cluster.agree(TIMEOUT).await.unwrap();
     let mut oracle = Oracle::default();
     oracle.follow(&cluster.nodes[&1].channel, &head).await.unwrap();
 
-    let account = load.account();
-    let found = oracle.judge(&account);
-    let applied = |told: &Told| matches!(told, Told::Applied(_));
-    let lied: Vec<Violation> = account
-        .told()
-        .range(honest..)
-        .filter(|(_, told)| applied(told))
+    let journal = load.journal();
+    let violations = oracle.check(&journal);
+    let is_applied = |outcome: &CallOutcome| matches!(outcome, CallOutcome::Applied(_));
+    let expected: Vec<Violation> = journal
+        .outcomes()
+        .range(first_unsynced_serial..)
+        .filter(|(_, outcome)| is_applied(outcome))
         .map(|(serial, _)| Violation::Lost { serial: *serial })
         .collect();
-    assert!(!lied.is_empty());
+    assert!(!expected.is_empty());
     assert_eq!(
-        found, lied,
+        violations, expected,
         "exactly the writes acknowledged while fsync was ignored should be lost"
     );
 }

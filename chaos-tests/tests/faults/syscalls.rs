@@ -10,17 +10,17 @@ use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::Oracle;
 use portcullis_chaos::program::program;
 use portcullis_chaos::trace::{Call, Tracer, bodies, unusable};
-use portcullis_chaos::write::{self, Told, equipment};
-use portcullis_chaos::write_journal::Account;
+use portcullis_chaos::write::{self, CallOutcome, equipment};
+use portcullis_chaos::write_journal::WriteJournal;
 use portcullis_test_support::{Missing, take_cluster_slot};
 
-const WITHIN: Duration = Duration::from_secs(30);
-const WRITES: &str = "trace=fdatasync,fsync,write,pwrite64,writev,pwritev,pwritev2,sendto,sendmsg";
+const TIMEOUT: Duration = Duration::from_secs(30);
+const WRITE_SYSCALL_FILTER: &str = "trace=fdatasync,fsync,write,pwrite64,writev,pwritev,pwritev2,sendto,sendmsg";
 const CLIENTS: u64 = 64;
 
 fn blueprint(dir: &Path, nodes: u64) -> Option<Blueprint> {
-    if let Some(why) = unusable() {
-        Missing::Program("strace").skip(why);
+    if let Some(reason) = unusable() {
+        Missing::Program("strace").skip(reason);
         return None;
     }
     let probe = Command::new("strace")
@@ -46,16 +46,16 @@ fn is_sync(call: &Call) -> bool {
     (call.name == "fdatasync" || call.name == "fsync") && call.result == 0
 }
 
-fn holds(haystack: &[u8], needle: &[u8]) -> bool {
+fn contains_bytes(haystack: &[u8], needle: &[u8]) -> bool {
     haystack.windows(needle.len()).any(|window| window == needle)
 }
 
 /// Returns the first sync of the Raft log that began after write `serial` was appended to it.
-fn covered<'a>(calls: &'a [Call], data: &Path, serial: u64) -> &'a Call {
+fn covering_sync<'a>(calls: &'a [Call], data: &Path, serial: u64) -> &'a Call {
     let name = equipment(serial);
     let written = calls
         .iter()
-        .find(|call| is_log(call, data) && holds(&call.data, name.as_bytes()))
+        .find(|call| is_log(call, data) && contains_bytes(&call.data, name.as_bytes()))
         .unwrap_or_else(|| panic!("write {serial} was never written to the log"));
     calls
         .iter()
@@ -64,70 +64,67 @@ fn covered<'a>(calls: &'a [Call], data: &Path, serial: u64) -> &'a Call {
         .unwrap_or_else(|| panic!("the log was never synced after write {serial}"))
 }
 
-async fn applied(cluster: &Cluster, node: u64, serial: u64) -> Vec<u8> {
+async fn write_ok(cluster: &Cluster, node: u64, serial: u64) -> Vec<u8> {
     match write::send(cluster.nodes[&node].channel.clone(), serial).await {
-        Told::Applied(answer) => answer,
+        CallOutcome::Applied(response) => response,
         other => panic!("write {serial}: {other:?}"),
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_lone_node_answers_only_what_it_has_synced_and_syncs_once_for_many() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(place.path(), 1) else {
+async fn single_node_responds_after_fsync_and_batches_syncs() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(blueprint) = blueprint(dir.path(), 1) else {
         return;
     };
-    let cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
+    let cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
     let node = &cluster.nodes[&1];
     let data = node.data.clone();
     let pid = node.pid().unwrap();
 
-    let out = place.path().join("one-by-one");
-    let tracer = Tracer::attach(pid, &out, &["-e", WRITES]).await.unwrap();
-    let mut answers = Vec::new();
+    let out = dir.path().join("one-by-one");
+    let tracer = Tracer::attach(pid, &out, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let mut responses = Vec::new();
     for serial in 0..20 {
-        answers.push((serial, applied(&cluster, 1, serial).await));
+        responses.push((serial, write_ok(&cluster, 1, serial).await));
     }
     // The client may receive a response before `strace` has logged the call that sent it. One more round trip on the
     // same connection ensures that the call is in the trace.
-    applied(&cluster, 1, 20).await;
+    write_ok(&cluster, 1, 20).await;
     let calls = tracer.finish().await.unwrap();
-    check_order(&calls, &data, node.address, &answers);
+    check_order(&calls, &data, node.address, &responses);
 
-    let out = place.path().join("at-once");
-    let tracer = Tracer::attach(pid, &out, &["-e", WRITES]).await.unwrap();
-    let mut answers = Vec::new();
+    let out = dir.path().join("at-once");
+    let tracer = Tracer::attach(pid, &out, &["-e", WRITE_SYSCALL_FILTER]).await.unwrap();
+    let mut responses = Vec::new();
     for round in 1..=4 {
         let serials = round * 1000..round * 1000 + CLIENTS;
-        let all = serials.map(async |serial| (serial, applied(&cluster, 1, serial).await));
-        answers.extend(futures::future::join_all(all).await);
+        let all = serials.map(async |serial| (serial, write_ok(&cluster, 1, serial).await));
+        responses.extend(futures::future::join_all(all).await);
     }
-    applied(&cluster, 1, 21).await;
+    write_ok(&cluster, 1, 21).await;
     let calls = tracer.finish().await.unwrap();
-    check_order(&calls, &data, node.address, &answers);
+    check_order(&calls, &data, node.address, &responses);
     let log = || calls.iter().filter(|call| is_log(call, &data));
     let (writes, syncs) = (
         log().filter(|call| !call.data.is_empty()).count(),
         log().filter(|call| is_sync(call)).count(),
     );
-    eprintln!(
-        "{} responses, {writes} log writes, {syncs} log syncs",
-        answers.len()
-    );
+    eprintln!("{} responses, {writes} log writes, {syncs} log syncs", responses.len());
     assert!(
         syncs > 0 && syncs <= writes,
         "{syncs} syncs for {writes} writes: expected at most one sync per write"
     );
     assert!(
-        syncs * 4 <= answers.len(),
+        syncs * 4 <= responses.len(),
         "{syncs} syncs for {} writes by {CLIENTS} clients",
-        answers.len()
+        responses.len()
     );
 }
 
 /// Asserts that each response was sent after the sync covering its write had returned.
-fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answers: &[(u64, Vec<u8>)]) {
+fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, responses: &[(u64, Vec<u8>)]) {
     let from = format!("TCP:[{address}->");
     let to_clients = || calls.iter().filter(|call| call.target.starts_with(&from));
     let mut connections: Vec<&str> = to_clients().map(|call| call.target.as_str()).collect();
@@ -137,13 +134,13 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answe
         .iter()
         .flat_map(|connection| bodies(to_clients().filter(|call| call.target == *connection)))
         .collect();
-    for (serial, answer) in answers {
+    for (serial, response) in responses {
         // Skip gRPC's five-byte prefix: the compression flag and the message length.
         let sent = sent
             .iter()
-            .find(|sent| sent.data.get(5..) == Some(answer))
+            .find(|sent| sent.data.get(5..) == Some(response))
             .unwrap_or_else(|| panic!("the response to write {serial} was never sent"));
-        let sync = covered(calls, data, *serial);
+        let sync = covering_sync(calls, data, *serial);
         assert!(
             sync.ended < sent.began,
             "write {serial} was answered in line {} of the trace, but its sync ended in line {}",
@@ -155,13 +152,13 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answe
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_follower_whose_word_makes_the_majority_has_synced_before_the_client_is_answered() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(place.path(), 3) else {
+async fn follower_needed_for_quorum_syncs_before_client_response() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(blueprint) = blueprint(dir.path(), 3) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
-    let leader = cluster.leader(WITHIN).await.unwrap();
+    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let leader = cluster.leader(TIMEOUT).await.unwrap();
     let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     let [follower, dead] = others[..] else {
         panic!("expected three nodes")
@@ -169,66 +166,69 @@ async fn a_follower_whose_word_makes_the_majority_has_synced_before_the_client_i
     cluster.kill(&[dead]).await.unwrap();
 
     let node = &cluster.nodes[&follower];
-    let out = place.path().join("follower");
-    let tracer = Tracer::attach(node.pid().unwrap(), &out, &["-e", WRITES])
+    let out = dir.path().join("follower");
+    let tracer = Tracer::attach(node.pid().unwrap(), &out, &["-e", WRITE_SYSCALL_FILTER])
         .await
         .unwrap();
-    let mut answered = Vec::new();
+    let mut response_times = Vec::new();
     for serial in 0..20 {
-        applied(&cluster, leader, serial).await;
+        write_ok(&cluster, leader, serial).await;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        answered.push((serial, now.as_secs_f64()));
+        response_times.push((serial, now.as_secs_f64()));
     }
     let calls = tracer.finish().await.unwrap();
-    for (serial, at) in answered {
-        let sync = covered(&calls, &node.data, serial);
+    for (serial, responded_at) in response_times {
+        let sync = covering_sync(&calls, &node.data, serial);
         assert!(
-            sync.ended_at < at,
+            sync.ended_at < responded_at,
             "write {serial} was answered {:.6} s before the follower had synced it",
-            sync.ended_at - at
+            sync.ended_at - responded_at
         );
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_node_whose_log_cannot_be_synced_stops_and_the_others_go_on_without_loss() {
-    let place = tempfile::tempdir().unwrap();
-    let Some(blueprint) = blueprint(place.path(), 3) else {
+async fn fsync_failure_stops_node_without_data_loss() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(blueprint) = blueprint(dir.path(), 3) else {
         return;
     };
-    let mut cluster = Cluster::start(&blueprint, WITHIN).await.unwrap();
-    let account = Account::open(&place.path().join("account.jsonl")).unwrap();
+    let mut cluster = Cluster::start(&blueprint, TIMEOUT).await.unwrap();
+    let journal = WriteJournal::open(&dir.path().join("account.jsonl")).unwrap();
     let load = Load::new(
         cluster.nodes.values().map(|node| node.channel.clone()).collect(),
-        account,
+        journal,
     );
-    let leader = cluster.leader(WITHIN).await.unwrap();
-    load.go();
+    let leader = cluster.leader(TIMEOUT).await.unwrap();
+    load.resume();
     load.next_send().await;
 
     // The kernel reports a write error only once. A retried sync would succeed without persisting the data.
-    let out = place.path().join("eio");
+    let out = dir.path().join("eio");
     let pid = cluster.nodes[&leader].pid().unwrap();
     let inject = ["-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=1"];
     let tracer = Tracer::attach(pid, &out, &inject).await.unwrap();
-    let status = cluster.node(leader).ends(WITHIN).await.unwrap();
-    let failed = std::time::Instant::now();
+    let status = cluster.node(leader).wait_for_exit(TIMEOUT).await.unwrap();
+    let failed_at = std::time::Instant::now();
     let calls = tracer.finish().await.unwrap();
-    assert!(calls.iter().any(|call| call.result < 0), "expected a failed sync: {calls:?}");
-    let said = cluster.nodes[&leader].said();
-    assert!(status.code().is_some_and(|code| code != 0), "{status}:\n{said}");
-    let last = said.lines().last().unwrap_or_default();
+    assert!(
+        calls.iter().any(|call| call.result < 0),
+        "expected a failed sync: {calls:?}"
+    );
+    let output = cluster.nodes[&leader].stderr();
+    assert!(status.code().is_some_and(|code| code != 0), "{status}:\n{output}");
+    let last = output.lines().last().unwrap_or_default();
     assert!(
         last.contains("Input/output error") && last.contains("has to stop"),
-        "{said}"
+        "{output}"
     );
 
-    load.applied_after(failed, WITHIN).await.unwrap();
+    load.applied_after(failed_at, TIMEOUT).await.unwrap();
     load.pause().await.unwrap();
     cluster.node(leader).start().unwrap();
-    let head = cluster.agree(WITHIN).await.unwrap();
+    let head = cluster.agree(TIMEOUT).await.unwrap();
     let mut oracle = Oracle::default();
     oracle.follow(&cluster.nodes[&leader].channel, &head).await.unwrap();
-    assert_eq!(oracle.judge(&load.account()), []);
+    assert_eq!(oracle.check(&load.journal()), []);
 }

@@ -88,18 +88,18 @@ fn conversions(source: &str) -> Vec<String> {
     let (protobuf, domain) = (imports(&code, "portcullis_proto"), imports(&code, "portcullis_domain"));
     let mut found = Vec::new();
     let mut impl_header = "";
-    for (at, line) in lines.iter().enumerate() {
+    for (index, line) in lines.iter().enumerate() {
         if line.starts_with("impl") || *line == "}" {
             impl_header = line;
         }
         let Some(name) = function_name(line) else { continue };
-        let rest = &lines[at..];
-        let signature = through(rest, |line| line.ends_with(['{', '}', ';']));
+        let rest = &lines[index..];
+        let signature = join_until(rest, |line| line.ends_with(['{', '}', ';']));
         let end = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
-        let awaits = signature.ends_with('{') && through(rest, |line| line == end).contains(".await");
+        let awaits = signature.ends_with('{') && join_until(rest, |line| line == end).contains(".await");
         let types = format!("{impl_header} {signature}");
-        let is_named_so = matches!(name.split('_').next(), Some("encode" | "decode"));
-        if is_named_so || (!awaits && mentions(&types, &protobuf) && mentions(&types, &domain)) {
+        let has_conversion_name = matches!(name.split('_').next(), Some("encode" | "decode"));
+        if has_conversion_name || (!awaits && mentions(&types, &protobuf) && mentions(&types, &domain)) {
             found.push(name.to_owned());
         }
     }
@@ -119,7 +119,7 @@ fn code_lines(source: &str) -> Vec<&str> {
 }
 
 /// Joins the lines up to and including the first that `is_last` accepts.
-fn through(lines: &[&str], is_last: impl Fn(&str) -> bool) -> String {
+fn join_until(lines: &[&str], is_last: impl Fn(&str) -> bool) -> String {
     let last = lines.iter().position(|line| is_last(line));
     lines[..last.map_or(lines.len(), |last| last + 1)].join("\n")
 }
@@ -207,7 +207,7 @@ pub fn qualified<T>(
 }
 
 #[test]
-fn a_new_conversion_and_a_stale_exception_are_reported_with_file_and_function() {
+fn reports_unlisted_conversions_and_stale_exceptions() {
     let found = [("a.rs", "encode_own"), ("b.rs", "encode_own")].map(|(file, name)| (file.into(), name.into()));
     let problems = problems(
         &found,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{manifest, members, root, sources};
 
 /// Libraries and the only packages that may depend on them.
-const CONFINED: &[(&str, &[&str])] = &[
+const RESTRICTED_LIBRARIES: &[(&str, &[&str])] = &[
     ("openraft", &["node/consensus"]),
     ("sled", &["node/consensus"]),
     ("rusqlite", &["node/personal", "node/search"]),
@@ -70,13 +70,13 @@ fn the_code_map_lists_every_member_of_the_workspace() {
 }
 
 #[test]
-fn large_libraries_stay_where_they_belong() {
+fn restricted_libraries_are_used_only_where_allowed() {
     for directory in members() {
         let all = dependencies(&manifest(&directory));
-        for (library, home) in CONFINED {
+        for (library, allowed) in RESTRICTED_LIBRARIES {
             assert!(
-                !all.contains(*library) || home.contains(&directory.as_str()),
-                "{directory} depends on {library}, which belongs in {home:?}"
+                !all.contains(*library) || allowed.contains(&directory.as_str()),
+                "{directory} depends on {library}, which belongs in {allowed:?}"
             );
         }
     }
@@ -113,7 +113,7 @@ fn the_domain_stays_pure() {
 
 /// Mutants may be enabled only by dev-dependencies or by an explicit `--features` flag.
 #[test]
-fn nothing_that_is_shipped_is_built_with_mutants() {
+fn normal_builds_exclude_mutants() {
     let has_mutants = |edges: &str| {
         let tree = std::process::Command::new(env!("CARGO"))
             .args(["tree", "--workspace", "--locked", "--offline", "--edges", edges])
@@ -125,11 +125,14 @@ fn nothing_that_is_shipped_is_built_with_mutants() {
         String::from_utf8_lossy(&tree.stdout).contains("mutants")
     };
     assert!(!has_mutants("normal,build"), "`cargo build` compiles the mutants");
-    assert!(has_mutants("normal,build,dev"), "test builds should include the mutants");
+    assert!(
+        has_mutants("normal,build,dev"),
+        "test builds should include the mutants"
+    );
 }
 
 #[test]
-fn protobuf_meets_the_domain_only_in_wire() {
+fn core_crates_do_not_depend_on_protobuf() {
     for directory in [
         "actors",
         "actors/detectors",

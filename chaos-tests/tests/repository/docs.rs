@@ -4,21 +4,21 @@
 use std::path::Path;
 
 /// A word with one of these extensions is treated as a reference to a repository file.
-const ENDINGS: [&str; 5] = [".md", ".toml", ".proto", ".py", ".rs"];
+const FILE_EXTENSIONS: [&str; 5] = [".md", ".toml", ".proto", ".py", ".rs"];
 
 /// Path prefixes that are specific to a developer's or build machine.
-const MACHINES: [&str; 3] = ["/home/", "/Users/", "C:\\"];
+const LOCAL_PATH_PREFIXES: [&str; 3] = ["/home/", "/Users/", "C:\\"];
 
 /// Repository files: the path relative to the root and, for Markdown files, the content.
 type Files = Vec<(String, Option<String>)>;
 
 #[test]
-fn documents_name_only_what_is_there() {
+fn links_and_file_references_resolve() {
     let mut files = Files::new();
     collect(&crate::root(), "", &mut files);
     let pages = files.iter().filter_map(|(path, text)| Some((path, text.as_deref()?)));
-    let faults: Vec<String> = pages.flat_map(|(path, text)| faults(path, text, &files)).collect();
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+    let problems: Vec<String> = pages.flat_map(|(path, text)| check_page(path, text, &files)).collect();
+    assert!(problems.is_empty(), "\n{}", problems.join("\n"));
 }
 
 /// Returns the user manual's pages as (path relative to `docs/`, content).
@@ -60,13 +60,16 @@ fn only_the_upgrade_guide_has_notes_on_cluster_versions() {
         let text = text.to_lowercase().replace('\n', " ");
         let mut mentions = text.split("cluster version ").skip(1);
         let has_note = mentions.any(|rest| rest.starts_with(char::is_numeric));
-        let may = path == "upgrading.md" || path.starts_with("reference/");
-        assert!(may || !has_note, "move the version note of {path} to upgrading.md");
+        let is_allowed = path == "upgrading.md" || path.starts_with("reference/");
+        assert!(
+            is_allowed || !has_note,
+            "move the version note of {path} to upgrading.md"
+        );
     }
 }
 
 #[test]
-fn what_is_not_there_is_told_with_page_and_line() {
+fn broken_references_are_reported_with_page_and_line() {
     let files = [("docs/a.md", "# One way\n"), ("docs/sub/b.md", ""), ("src/lib.rs", "")];
     let files: Files = files
         .map(|(path, text)| (path.to_owned(), Some(text.to_owned())))
@@ -81,7 +84,7 @@ fn what_is_not_there_is_told_with_page_and_line() {
         cd /home/me\n\
         ```\n\
         `lost.md` `src/lost/` `src/3` `their/own`\n";
-    let told = faults("docs/sub/b.md", page, &files);
+    let problems = check_page("docs/sub/b.md", page, &files);
     let expected = [
         "docs/sub/b.md:2: ../a.md has no heading #another",
         "docs/sub/b.md:2: there is no c.md",
@@ -93,7 +96,7 @@ fn what_is_not_there_is_told_with_page_and_line() {
         "docs/sub/b.md:10: there is no lost.md",
         "docs/sub/b.md:10: there is no src/lost",
     ];
-    assert_eq!(told, expected);
+    assert_eq!(problems, expected);
 }
 
 fn collect(folder: &Path, prefix: &str, files: &mut Files) {
@@ -115,28 +118,30 @@ fn collect(folder: &Path, prefix: &str, files: &mut Files) {
     }
 }
 
-fn faults(page: &str, text: &str, files: &Files) -> Vec<String> {
+fn check_page(page: &str, text: &str, files: &Files) -> Vec<String> {
     let mut found = Vec::new();
     // Inline code may span lines, but not paragraphs.
-    let (mut block, mut code) = (false, false);
+    let (mut in_block, mut in_code) = (false, false);
     for (number, line) in text.lines().enumerate() {
-        let mut tell = |what: String| found.push(format!("{page}:{}: {what}", number + 1));
-        for machine in MACHINES.iter().filter(|machine| line.contains(**machine)) {
-            tell(format!("{machine} is a machine-specific path"));
+        let mut report = |message: String| found.push(format!("{page}:{}: {message}", number + 1));
+        for prefix in LOCAL_PATH_PREFIXES.iter().filter(|prefix| line.contains(**prefix)) {
+            report(format!("{prefix} is a machine-specific path"));
         }
         if line.trim_start().starts_with("```") {
-            (block, code) = (!block, false);
-        } else if block {
-            missing(line, false, files).for_each(&mut tell);
+            (in_block, in_code) = (!in_block, false);
+        } else if in_block {
+            missing_paths(line, false, files).for_each(&mut report);
         } else {
-            code &= !line.trim().is_empty();
-            for (at, part) in line.split('`').enumerate() {
-                code ^= at > 0;
-                if code {
-                    missing(part, !part.contains(' '), files).for_each(&mut tell);
+            in_code &= !line.trim().is_empty();
+            for (index, part) in line.split('`').enumerate() {
+                in_code ^= index > 0;
+                if in_code {
+                    missing_paths(part, !part.contains(' '), files).for_each(&mut report);
                 } else {
                     let links = part.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-                    links.filter_map(|link| broken(page, link, files)).for_each(&mut tell);
+                    links
+                        .filter_map(|link| check_link(page, link, files))
+                        .for_each(&mut report);
                 }
             }
         }
@@ -146,25 +151,26 @@ fn faults(page: &str, text: &str, files: &Files) -> Vec<String> {
 
 /// Returns an error for each nonexistent path mentioned in `code`. A bare file name may refer to the user's own file,
 /// so it is checked only if it is the entire code span.
-fn missing<'a>(code: &'a str, alone: bool, files: &'a Files) -> impl Iterator<Item = String> + 'a {
+fn missing_paths<'a>(code: &'a str, is_whole_span: bool, files: &'a Files) -> impl Iterator<Item = String> + 'a {
     code.split_whitespace()
         .map(|word| word.trim_end_matches('/'))
         .filter(move |word| {
             let (first, rest) = word.split_once('/').unwrap_or(("", ""));
-            let file = ENDINGS.iter().any(|ending| word.ends_with(ending)) && (alone || !rest.is_empty());
+            let is_file = FILE_EXTENSIONS.iter().any(|extension| word.ends_with(extension))
+                && (is_whole_span || !rest.is_empty());
             // A numeric suffix indicates an identifier, such as an actor's name, rather than a path.
-            let below = !first.is_empty() && rest.parse::<u64>().is_err() && is_there(first, files);
-            (file || below) && !word.starts_with(['/', '.'])
+            let is_in_repo_dir = !first.is_empty() && rest.parse::<u64>().is_err() && exists(first, files);
+            (is_file || is_in_repo_dir) && !word.starts_with(['/', '.'])
         })
         .filter(|word| {
             let end = format!("/{word}");
-            !is_there(word, files) && !files.iter().any(|(path, _)| path.ends_with(&end))
+            !exists(word, files) && !files.iter().any(|(path, _)| path.ends_with(&end))
         })
         .map(|word| format!("there is no {word}"))
 }
 
 /// Returns true if `path`, relative to the root, is a file or directory.
-fn is_there(path: &str, files: &Files) -> bool {
+fn exists(path: &str, files: &Files) -> bool {
     let folder = format!("{path}/");
     files
         .iter()
@@ -172,23 +178,23 @@ fn is_there(path: &str, files: &Files) -> bool {
 }
 
 /// Returns an error message if a link within the repository is broken.
-fn broken(page: &str, link: &str, files: &Files) -> Option<String> {
+fn check_link(page: &str, link: &str, files: &Files) -> Option<String> {
     if link.contains("://") {
         return None;
     }
     let (target, heading) = link.split_once('#').unwrap_or((link, ""));
-    let mut way: Vec<&str> = page.split('/').collect();
+    let mut segments: Vec<&str> = page.split('/').collect();
     if !target.is_empty() {
-        way.pop();
+        segments.pop();
     }
-    for step in target.split('/').filter(|step| !step.is_empty()) {
-        match step {
-            ".." => drop(way.pop()),
-            step => way.push(step),
+    for segment in target.split('/').filter(|segment| !segment.is_empty()) {
+        match segment {
+            ".." => drop(segments.pop()),
+            segment => segments.push(segment),
         }
     }
-    let path = way.join("/");
-    if !is_there(&path, files) {
+    let path = segments.join("/");
+    if !exists(&path, files) {
         return Some(format!("there is no {target}"));
     }
     let text = files
@@ -204,7 +210,7 @@ fn broken(page: &str, link: &str, files: &Files) -> Option<String> {
 fn anchor(heading: &str) -> String {
     let name = heading.trim_start_matches('#').trim().to_lowercase();
     name.chars()
-        .filter(|sign| sign.is_alphanumeric() || matches!(sign, ' ' | '-' | '_'))
-        .map(|sign| if sign == ' ' { '-' } else { sign })
+        .filter(|ch| ch.is_alphanumeric() || matches!(ch, ' ' | '-' | '_'))
+        .map(|ch| if ch == ' ' { '-' } else { ch })
         .collect()
 }

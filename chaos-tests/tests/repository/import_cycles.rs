@@ -9,12 +9,12 @@ use std::path::Path;
 use crate::{members, root};
 
 #[test]
-fn no_groups_of_a_crate_import_each_other_in_a_cycle() {
+fn top_level_modules_have_no_import_cycles() {
     let mut cycles = Vec::new();
     let mut any_import = false;
     for member in members() {
         let mut sources = Vec::new();
-        read(&root().join(&member).join("src"), "", &mut sources);
+        read_sources(&root().join(&member).join("src"), "", &mut sources);
         let imports = imports(&sources);
         any_import |= imports.values().any(|imported| !imported.is_empty());
         cycles.extend(shortest_cycle(&imports).map(|cycle| format!("{member}/src: {cycle}")));
@@ -24,12 +24,12 @@ fn no_groups_of_a_crate_import_each_other_in_a_cycle() {
 }
 
 #[test]
-fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_files() {
+fn detects_cycles_through_reexports_and_relative_paths() {
     let lib = "mod disk; mod log; mod state; pub use state::machine::{Machine, Other as Renamed}; pub use other::xml;";
     let disk = "fn open<'a>(c: char) -> &'a str { if c == '\"' { return r#\"\"{\"#; } crate::Renamed::new() }";
     let machine = "pub(crate) mod inner { use super::super::super::{log::{Entry, Log}, state}; }";
     let suite = "use crate::state; use crate::disk;";
-    let with = |log| {
+    let cycle_with_log = |log| {
         let log = format!("#[cfg(test)] pub(crate) mod suite; {log}");
         let sources = [
             ("lib.rs", lib),
@@ -43,7 +43,7 @@ fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_f
         ))
     };
     assert_eq!(
-        with("use bytes::Bytes; use crate::disk;").unwrap(),
+        cycle_with_log("use bytes::Bytes; use crate::disk;").unwrap(),
         "disk (disk.rs) -> state (state/machine.rs) -> log (log/mod.rs) -> disk"
     );
     for harmless in [
@@ -53,7 +53,7 @@ fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_f
         "#[cfg(test)]\n#[allow(unused)]\nmod tests { fn f() { crate::disk::open() } }",
         "#[cfg(test)] use crate::disk::{self, Disk}; struct Log;",
     ] {
-        assert_eq!(with(harmless), None, "{harmless}");
+        assert_eq!(cycle_with_log(harmless), None, "{harmless}");
     }
 }
 
@@ -61,12 +61,12 @@ fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_f
 type Imports = BTreeMap<String, BTreeMap<String, String>>;
 
 /// Recursively collects the Rust files in `dir` as (relative path, content).
-fn read(folder: &Path, within: &str, sources: &mut Vec<(String, String)>) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn read_sources(dir: &Path, prefix: &str, sources: &mut Vec<(String, String)>) {
+    for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
-        let name = format!("{within}{}", path.file_name().unwrap().to_str().unwrap());
+        let name = format!("{prefix}{}", path.file_name().unwrap().to_str().unwrap());
         if path.is_dir() {
-            read(&path, &format!("{name}/"), sources);
+            read_sources(&path, &format!("{name}/"), sources);
         } else if name.ends_with(".rs") {
             sources.push((name, std::fs::read_to_string(&path).unwrap()));
         }
@@ -75,33 +75,33 @@ fn read(folder: &Path, within: &str, sources: &mut Vec<(String, String)>) {
 
 fn imports(sources: &[(String, String)]) -> Imports {
     let mut parsed = Vec::new();
-    let mut tests = Vec::new();
+    let mut test_modules = Vec::new();
     for (file, text) in sources {
-        let (tokens, modules) = without_tests(&tokens(text));
+        let (tokens, modules) = without_tests(&tokenize(text));
         let folder = match file.rsplit_once('/') {
-            _ if is_face(file) => String::new(),
+            _ if is_crate_root(file) => String::new(),
             Some((folder, "mod.rs")) => format!("{folder}/"),
             _ => file.replace(".rs", "/"),
         };
-        tests.extend(modules.iter().map(|module| format!("{folder}{module}")));
+        test_modules.extend(modules.iter().map(|module| format!("{folder}{module}")));
         parsed.push((file, tokens));
     }
     parsed.retain(|(file, _)| {
-        let rests = tests.iter().filter_map(|test| file.strip_prefix(test.as_str()));
-        !rests.into_iter().any(|rest| rest.starts_with(['.', '/']))
+        let suffixes = test_modules.iter().filter_map(|test| file.strip_prefix(test.as_str()));
+        !suffixes.into_iter().any(|rest| rest.starts_with(['.', '/']))
     });
 
     // Resolve `crate::Name` to the group from which the crate root re-exports it.
     let mut groups = BTreeMap::new();
-    for (_, tokens) in parsed.iter().filter(|(file, _)| is_face(file)) {
-        for at in (0..tokens.len()).filter(|at| tokens[*at] == "use") {
-            for path in tree(tokens, &mut (at + 1)) {
+    for (_, tokens) in parsed.iter().filter(|(file, _)| is_crate_root(file)) {
+        for pos in (0..tokens.len()).filter(|pos| tokens[*pos] == "use") {
+            for path in parse_use_tree(tokens, &mut (pos + 1)) {
                 let group = path.iter().find(|part| !is_relative(part)).cloned();
                 groups.insert(path.last().cloned(), group);
             }
         }
     }
-    parsed.retain(|(file, _)| !is_face(file));
+    parsed.retain(|(file, _)| !is_crate_root(file));
     let group_of = |file: &str| file.split(['/', '.']).next().map(str::to_owned);
     groups.extend(parsed.iter().map(|(file, _)| (group_of(file), group_of(file))));
 
@@ -118,7 +118,7 @@ fn imports(sources: &[(String, String)]) -> Imports {
     imports
 }
 
-fn is_face(file: &str) -> bool {
+fn is_crate_root(file: &str) -> bool {
     ["lib.rs", "main.rs"].contains(&file)
 }
 
@@ -132,16 +132,16 @@ fn names_at_root(file: &str, tokens: &[String]) -> Vec<String> {
     let depth = module.split('/').count();
     let mut names = Vec::new();
     // One entry per open brace: true if it opens an inline module.
-    let mut open = Vec::new();
-    let mut at = 0;
-    while at < tokens.len() {
-        let begins = at == 0 || tokens[at - 1] != "::";
-        match tokens[at].as_str() {
-            "{" => open.push(at >= 2 && tokens[at - 2] == "mod"),
-            "}" => drop(open.pop()),
-            "crate" | "super" | "self" if begins && tokens.get(at + 1).is_some_and(|next| next == "::") => {
-                let depth = depth + open.iter().filter(|module| **module).count();
-                for path in tree(tokens, &mut at) {
+    let mut open_braces = Vec::new();
+    let mut pos = 0;
+    while pos < tokens.len() {
+        let starts_path = pos == 0 || tokens[pos - 1] != "::";
+        match tokens[pos].as_str() {
+            "{" => open_braces.push(pos >= 2 && tokens[pos - 2] == "mod"),
+            "}" => drop(open_braces.pop()),
+            "crate" | "super" | "self" if starts_path && tokens.get(pos + 1).is_some_and(|next| next == "::") => {
+                let depth = depth + open_braces.iter().filter(|module| **module).count();
+                for path in parse_use_tree(tokens, &mut pos) {
                     let up = path.iter().filter(|part| *part == "super").count();
                     if path[0] == "crate" || up >= depth {
                         names.extend(path.into_iter().find(|part| !is_relative(part)));
@@ -151,36 +151,36 @@ fn names_at_root(file: &str, tokens: &[String]) -> Vec<String> {
             }
             _ => {}
         }
-        at += 1;
+        pos += 1;
     }
     names
 }
 
 /// Expands the use tree at `pos`, such as `a::{b, c::d as e}`, into full paths. An alias is appended as the last
 /// segment.
-fn tree(tokens: &[String], at: &mut usize) -> Vec<Vec<String>> {
+fn parse_use_tree(tokens: &[String], pos: &mut usize) -> Vec<Vec<String>> {
     let mut path: Vec<String> = Vec::new();
-    while let Some(token) = tokens.get(*at) {
+    while let Some(token) = tokens.get(*pos) {
         if token == "{" {
             let mut paths = Vec::new();
-            while tokens.get(*at).is_some_and(|token| token != "}") {
-                *at += 1;
-                let rests = tree(tokens, at).into_iter().filter(|rest| !rest.is_empty());
-                paths.extend(rests.map(|rest| [&path[..], &rest].concat()));
+            while tokens.get(*pos).is_some_and(|token| token != "}") {
+                *pos += 1;
+                let suffixes = parse_use_tree(tokens, pos).into_iter().filter(|rest| !rest.is_empty());
+                paths.extend(suffixes.map(|rest| [&path[..], &rest].concat()));
             }
-            *at += 1;
+            *pos += 1;
             return paths;
         }
-        if !is_name(token) && token != "*" {
+        if !is_identifier(token) && token != "*" {
             break;
         }
         path.push(token.clone());
-        *at += 1;
-        match tokens.get(*at).map(String::as_str) {
-            Some("::") => *at += 1,
+        *pos += 1;
+        match tokens.get(*pos).map(String::as_str) {
+            Some("::") => *pos += 1,
             Some("as") => {
-                path.extend(tokens.get(*at + 1).cloned());
-                *at += 2;
+                path.extend(tokens.get(*pos + 1).cloned());
+                *pos += 2;
                 break;
             }
             _ => break,
@@ -191,19 +191,19 @@ fn tree(tokens: &[String], at: &mut usize) -> Vec<Vec<String>> {
 
 /// Removes `#[cfg(test)]` items. Also returns the names of the removed `mod name;` declarations.
 fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
-    const TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
+    const CFG_TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
     let (mut kept, mut modules) = (Vec::new(), Vec::new());
-    let mut at = 0;
-    while at < tokens.len() {
-        if !tokens[at..].iter().take(TEST.len()).eq(TEST.iter()) {
-            kept.push(tokens[at].clone());
-            at += 1;
+    let mut pos = 0;
+    while pos < tokens.len() {
+        if !tokens[pos..].iter().take(CFG_TEST.len()).eq(CFG_TEST.iter()) {
+            kept.push(tokens[pos].clone());
+            pos += 1;
             continue;
         }
-        at += TEST.len();
-        let begin = at;
+        pos += CFG_TEST.len();
+        let begin = pos;
         let (mut depth, mut is_item) = (0, false);
-        while let Some(token) = tokens.get(at) {
+        while let Some(token) = tokens.get(pos) {
             match token.as_str() {
                 "{" | "(" | "[" => depth += 1,
                 "}" | ")" | "]" => depth -= 1,
@@ -213,20 +213,20 @@ fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
             if depth < 0 {
                 break;
             }
-            at += 1;
+            pos += 1;
             let ends = match token.as_str() {
                 ";" => true,
                 // A comma ends a field or an argument.
                 "," => !is_item,
                 // In `use a::{b};`, the item continues after the brace.
-                "}" => tokens.get(at).is_none_or(|next| next != ";"),
+                "}" => tokens.get(pos).is_none_or(|next| next != ";"),
                 _ => false,
             };
             if depth == 0 && ends {
                 break;
             }
         }
-        if let [.., keyword, name, end] = &tokens[begin..at]
+        if let [.., keyword, name, end] = &tokens[begin..pos]
             && keyword == "mod"
             && end == ";"
         {
@@ -236,34 +236,34 @@ fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
     (kept, modules)
 }
 
-fn is_name(token: &str) -> bool {
+fn is_identifier(token: &str) -> bool {
     token.starts_with(|first: char| first == '_' || first.is_alphabetic())
 }
 
 /// Splits source into identifiers, `::` and single punctuation characters. Skips comments, and string and character
 /// literals.
-fn tokens(text: &str) -> Vec<String> {
+fn tokenize(text: &str) -> Vec<String> {
     let mut tokens = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
-        let name = rest
-            .find(|sign: char| sign != '_' && !sign.is_alphanumeric())
+        let word_len = rest
+            .find(|ch: char| ch != '_' && !ch.is_alphanumeric())
             .unwrap_or(rest.len());
         let length = if rest.starts_with("//") {
             rest.find('\n').unwrap_or(rest.len())
         } else if rest.starts_with("/*") {
-            comment(rest)
-        } else if let Some(length) = raw_text(rest) {
+            block_comment_len(rest)
+        } else if let Some(length) = raw_string_len(rest) {
             length
         } else if first == '"' {
-            quoted(rest, '"')
+            quoted_len(rest, '"')
         } else if first == '\'' {
             // Either a character literal or a lifetime.
             let is_character = rest[1..].starts_with('\\') || rest.chars().nth(2) == Some('\'');
-            if is_character { quoted(rest, '\'') } else { 1 }
-        } else if name > 0 {
-            tokens.push(rest[..name].to_owned());
-            name
+            if is_character { quoted_len(rest, '\'') } else { 1 }
+        } else if word_len > 0 {
+            tokens.push(rest[..word_len].to_owned());
+            word_len
         } else {
             let length = if rest.starts_with("::") { 2 } else { first.len_utf8() };
             tokens.extend((!first.is_whitespace()).then(|| rest[..length].to_owned()));
@@ -275,21 +275,21 @@ fn tokens(text: &str) -> Vec<String> {
 }
 
 /// Returns the length of the possibly nested block comment at the start of `text`.
-fn comment(text: &str) -> usize {
-    let (mut at, mut depth) = (0, 0);
-    while let Some(sign) = text[at..].chars().next() {
-        let (begins, ends) = (text[at..].starts_with("/*"), text[at..].starts_with("*/"));
+fn block_comment_len(text: &str) -> usize {
+    let (mut pos, mut depth) = (0, 0);
+    while let Some(ch) = text[pos..].chars().next() {
+        let (begins, ends) = (text[pos..].starts_with("/*"), text[pos..].starts_with("*/"));
         depth += i32::from(begins) - i32::from(ends);
-        at += if begins || ends { 2 } else { sign.len_utf8() };
+        pos += if begins || ends { 2 } else { ch.len_utf8() };
         if depth == 0 {
             break;
         }
     }
-    at
+    pos
 }
 
 /// Returns the length of the raw string literal at the start of `text`, if there is one.
-fn raw_text(text: &str) -> Option<usize> {
+fn raw_string_len(text: &str) -> Option<usize> {
     let hashes = text.strip_prefix("br").or_else(|| text.strip_prefix('r'))?;
     let content = hashes.trim_start_matches('#');
     let end = format!("\"{}", &hashes[..hashes.len() - content.len()]);
@@ -299,20 +299,20 @@ fn raw_text(text: &str) -> Option<usize> {
 }
 
 /// Returns the length of the literal at the start of `text`, including its quotes.
-fn quoted(text: &str, quote: char) -> usize {
+fn quoted_len(text: &str, quote: char) -> usize {
     let mut escaped = false;
-    for (at, sign) in text.char_indices().skip(1) {
-        if sign == quote && !escaped {
-            return at + 1;
+    for (pos, ch) in text.char_indices().skip(1) {
+        if ch == quote && !escaped {
+            return pos + 1;
         }
-        escaped = sign == '\\' && !escaped;
+        escaped = ch == '\\' && !escaped;
     }
     text.len()
 }
 
 /// Formats the shortest import cycle, if there is one.
 fn shortest_cycle(imports: &Imports) -> Option<String> {
-    let cycles = imports.keys().filter_map(|group| way_back(imports, group));
+    let cycles = imports.keys().filter_map(|group| cycle_through(imports, group));
     let cycle = cycles.min_by_key(Vec::len)?;
     let next = cycle.iter().cycle().skip(1);
     let steps = cycle.iter().zip(next).map(|(group, next)| {
@@ -323,17 +323,17 @@ fn shortest_cycle(imports: &Imports) -> Option<String> {
 }
 
 /// Finds the shortest cycle through `start` by breadth-first search.
-fn way_back<'a>(imports: &'a Imports, start: &'a String) -> Option<Vec<&'a String>> {
-    let mut ways = VecDeque::from([vec![start]]);
+fn cycle_through<'a>(imports: &'a Imports, start: &'a String) -> Option<Vec<&'a String>> {
+    let mut queue = VecDeque::from([vec![start]]);
     let mut seen = BTreeSet::new();
-    while let Some(way) = ways.pop_front() {
+    while let Some(path) = queue.pop_front() {
         // A re-export from another crate has no entry.
-        for next in imports.get(way[way.len() - 1]).into_iter().flat_map(BTreeMap::keys) {
+        for next in imports.get(path[path.len() - 1]).into_iter().flat_map(BTreeMap::keys) {
             if next == start {
-                return Some(way);
+                return Some(path);
             }
             if seen.insert(next) {
-                ways.push_back([&way[..], &[next]].concat());
+                queue.push_back([&path[..], &[next]].concat());
             }
         }
     }

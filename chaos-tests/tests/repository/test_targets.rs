@@ -76,7 +76,7 @@ fn no_target_with_tests_has_them_disabled() {
 }
 
 #[test]
-fn tests_are_told_apart_from_prose_and_from_other_languages() {
+fn detection_ignores_comments_and_non_rust_blocks() {
     assert!(has_unit_test("mod tests {\n    #[test]\n    fn one() {}\n}"));
     assert!(!has_unit_test("// See the #[test] attribute."));
     assert!(has_doctest("//! ```text\n//! a\n//! ```\n/// ```\n/// b();\n/// ```"));

@@ -13,7 +13,7 @@ fn tiers() -> toml::Table {
 }
 
 fn strings(list: &toml::Value) -> impl Iterator<Item = &str> {
-    list.as_array().unwrap().iter().map(|one| one.as_str().unwrap())
+    list.as_array().unwrap().iter().map(|value| value.as_str().unwrap())
 }
 
 /// Returns the name and `ignore` attribute, if any, of each test in a source file.
@@ -31,8 +31,8 @@ fn tests(source: &str) -> Vec<(&str, Option<&str>)> {
     found
 }
 
-fn faults(tiers: &toml::Table, file: &str, source: &str) -> Vec<String> {
-    let fault = |(name, ignore): (&str, Option<&str>)| {
+fn check_file(tiers: &toml::Table, file: &str, source: &str) -> Vec<String> {
+    let check_test = |(name, ignore): (&str, Option<&str>)| {
         let test = format!("{file}::{name}");
         let Some(attribute) = ignore else {
             let starts_processes = PROCESS_TESTS.iter().any(|directory| file.starts_with(directory));
@@ -47,7 +47,7 @@ fn faults(tiers: &toml::Table, file: &str, source: &str) -> Vec<String> {
         (!in_suite && !reason.starts_with("manual: "))
             .then(|| format!("{test} belongs to no suite: its reason must be \"slow: SUITE\" or \"manual: WHY\""))
     };
-    tests(source).into_iter().filter_map(fault).collect()
+    tests(source).into_iter().filter_map(check_test).collect()
 }
 
 #[test]
@@ -57,18 +57,18 @@ fn every_slow_test_belongs_to_a_suite() {
         let package = root.join(member);
         ["src", "tests"].map(|directory| package.join(directory))
     });
-    let files = directories.filter(|one| one.is_dir()).flat_map(|one| sources(&one));
-    let faults: Vec<String> = files
+    let files = directories.filter(|dir| dir.is_dir()).flat_map(|dir| sources(&dir));
+    let problems: Vec<String> = files
         .flat_map(|file| {
             let name = file.strip_prefix(&root).unwrap().to_str().unwrap();
-            faults(&tiers, name, &std::fs::read_to_string(&file).unwrap())
+            check_file(&tiers, name, &std::fs::read_to_string(&file).unwrap())
         })
         .collect();
-    assert!(faults.is_empty(), "see .ci/suites.toml:\n{}", faults.join("\n"));
+    assert!(problems.is_empty(), "see .ci/suites.toml:\n{}", problems.join("\n"));
 }
 
 #[test]
-fn suites_are_short_and_name_only_what_exists() {
+fn suites_are_short_and_list_existing_paths_and_tests() {
     let tiers = tiers();
     for (name, suite) in tiers["suites"].as_table().unwrap() {
         let seconds = suite["seconds"].as_integer().unwrap();
@@ -89,7 +89,7 @@ fn suites_are_short_and_name_only_what_exists() {
 }
 
 #[test]
-fn an_unknown_suite_a_bare_ignore_and_an_unlisted_process_test_are_faults() {
+fn reports_unknown_suite_bare_ignore_and_unlisted_process_test() {
     let tiers = "default.tests = ['node/tests/a.rs::listed']\nsuites.backup = {}";
     let test = |attribute: &str, name: &str| format!("#[tokio::test]\n{attribute}\nasync fn {name}() {{}}\n");
     let source = [
@@ -101,11 +101,11 @@ fn an_unknown_suite_a_bare_ignore_and_an_unlisted_process_test_are_faults() {
         test("#[ignore = \"manual: needs Spark\"]", "manual"),
         "fn helper() {}".to_owned(),
     ];
-    let named = |file: &str| -> Vec<String> {
-        let faults = faults(&tiers.parse().unwrap(), file, &source.concat());
-        let name = |fault: &String| fault.split([':', ' ']).nth(2).unwrap().to_owned();
-        faults.iter().map(name).collect()
+    let reported_tests = |file: &str| -> Vec<String> {
+        let problems = check_file(&tiers.parse().unwrap(), file, &source.concat());
+        let name = |problem: &String| problem.split([':', ' ']).nth(2).unwrap().to_owned();
+        problems.iter().map(name).collect()
     };
-    assert_eq!(named("node/tests/a.rs"), ["unlisted", "misspelled", "bare"]);
-    assert_eq!(named("actors/src/a.rs"), ["misspelled", "bare"]);
+    assert_eq!(reported_tests("node/tests/a.rs"), ["unlisted", "misspelled", "bare"]);
+    assert_eq!(reported_tests("actors/src/a.rs"), ["misspelled", "bare"]);
 }

@@ -44,7 +44,7 @@ pub struct SimulatedLanes {
     /// The number of simulated containers.
     pub containers: u32,
     /// The detector that misbehaves on each lane, and its fault.
-    pub wrong: Option<(Modality, Wrong)>,
+    pub wrong: Option<(Modality, DetectorFault)>,
     /// Whether a simulated officer rules on each container.
     pub officer: bool,
 }
@@ -52,7 +52,7 @@ pub struct SimulatedLanes {
 /// A fault injected into a simulated detector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Wrong {
+pub enum DetectorFault {
     /// Sends no readings, but reports the end of each pass.
     Silent,
     /// Signs its readings with the wrong key.
@@ -63,13 +63,16 @@ pub enum Wrong {
     Flooding,
 }
 
+#[doc(hidden)]
+pub use self::DetectorFault as Wrong;
+
 /// One fault of a drill.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedFault {
     /// The fault to inject.
-    pub does: Does,
+    pub does: FaultAction,
     /// The target node or nodes.
-    pub on: On,
+    pub on: FaultTarget,
     /// The delay from the start of the drill.
     pub after: Duration,
     /// An event on a simulated lane that the fault waits for, in addition to `after`.
@@ -90,7 +93,7 @@ pub enum Moment {
 
 /// A fault injected into a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Does {
+pub enum FaultAction {
     /// The process exits immediately, and its supervisor restarts it.
     End,
     /// The process shuts down gracefully, as for an upgrade, and its supervisor restarts it.
@@ -119,25 +122,33 @@ pub enum Does {
     LoseStore,
 }
 
-impl Does {
+#[doc(hidden)]
+pub use self::FaultAction as Does;
+
+impl FaultAction {
     /// Returns whether the fault terminates the node's process, which must then be restarted.
     pub fn ends_process(self) -> bool {
         matches!(self, Self::End | Self::Stop | Self::FailingDisk | Self::LoseStore)
     }
 
     /// Returns whether the fault makes the node temporarily unavailable to the cluster.
-    pub fn takes_away(self) -> bool {
+    pub fn makes_unavailable(self) -> bool {
         !matches!(
             self,
             Self::SlowLink(_) | Self::SlowDisk(_) | Self::FullDisk | Self::ClockOff(_)
         )
+    }
+
+    #[doc(hidden)]
+    pub fn takes_away(self) -> bool {
+        self.makes_unavailable()
     }
 }
 
 /// The target of a fault, resolved when the fault starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub enum On {
+pub enum FaultTarget {
     /// The Raft leader.
     Leader,
     /// A follower.
@@ -152,12 +163,15 @@ pub enum On {
     Node(u64),
 }
 
-impl TryFrom<String> for On {
+#[doc(hidden)]
+pub use self::FaultTarget as On;
+
+impl TryFrom<String> for FaultTarget {
     type Error = String;
 
-    fn try_from(word: String) -> Result<Self, String> {
-        let number = word.strip_prefix("node-").and_then(|number| number.parse().ok());
-        match (word.as_str(), number) {
+    fn try_from(text: String) -> Result<Self, String> {
+        let number = text.strip_prefix("node-").and_then(|number| number.parse().ok());
+        match (text.as_str(), number) {
             ("leader", _) => Ok(Self::Leader),
             ("follower", _) => Ok(Self::Follower),
             ("lane-host", _) => Ok(Self::LaneHost),
@@ -165,7 +179,7 @@ impl TryFrom<String> for On {
             ("each-node", _) => Ok(Self::EachNode),
             (_, Some(number)) => Ok(Self::Node(number)),
             _ => Err(format!(
-                "{word:?} is not leader, follower, lane-host, every-node, each-node, or a node such as node-2"
+                "{text:?} is not leader, follower, lane-host, every-node, each-node, or a node such as node-2"
             )),
         }
     }

@@ -8,7 +8,8 @@ use portcullis_domain::text_file::{self, NotText};
 use serde::Deserialize;
 
 use super::{
-    Does, DrillFile, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SimulatedLanes, Steady, Wrong,
+    DetectorFault, DrillFile, FAULT_ALARMS, FaultAction, FaultTarget, Guards, Holds, Load, Moment, PlannedFault,
+    SimulatedLanes, Steady,
 };
 
 /// The maximum number of faults in a drill.
@@ -42,7 +43,7 @@ struct Shape {
 struct LanesShape {
     containers: u32,
     detector: Option<String>,
-    does: Option<Wrong>,
+    does: Option<DetectorFault>,
     #[serde(default)]
     officer: bool,
 }
@@ -50,8 +51,8 @@ struct LanesShape {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FaultShape {
-    does: Word,
-    on: On,
+    does: FaultKeyword,
+    on: FaultTarget,
     #[serde(default)]
     after_s: u32,
     during: Option<Moment>,
@@ -61,7 +62,7 @@ struct FaultShape {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Word {
+enum FaultKeyword {
     End,
     Stop,
     FailingDisk,
@@ -102,45 +103,48 @@ pub enum DrillFileError {
 /// Fails if the file is invalid. The error identifies the line or key.
 pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile, DrillFileError> {
     let text = text_file::decode(bytes.as_ref()).map_err(DrillFileError::Text)?;
-    let bad = |key: &str, why: String| DrillFileError::Value {
+    let invalid = |key: &str, reason: String| DrillFileError::Value {
         key: key.to_owned(),
-        why,
+        why: reason,
     };
     if text.len() > PLAN_MAX {
-        let why = format!(
+        let reason = format!(
             "has {} bytes, but the decision log stores at most {PLAN_MAX}",
             text.len()
         );
-        return Err(bad("the file", why));
+        return Err(invalid("the file", reason));
     }
     let shape: Shape = toml::from_str(&text).map_err(|error| DrillFileError::Shape(error.to_string()))?;
-    let is_name = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-    if shape.name.is_empty() || shape.name.len() > NAME_MAX || !shape.name.bytes().all(is_name) {
-        let why = format!("expected 1 to {NAME_MAX} lower-case letters, digits and hyphens");
-        return Err(bad("name", why));
+    let is_name_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    if shape.name.is_empty() || shape.name.len() > NAME_MAX || !shape.name.bytes().all(is_name_byte) {
+        let reason = format!("expected 1 to {NAME_MAX} lower-case letters, digits and hyphens");
+        return Err(invalid("name", reason));
     }
     let is_empty = shape.faults.is_empty() && shape.lanes.is_none();
     if shape.gateway && !is_empty {
-        return Err(bad(
+        return Err(invalid(
             "gateway",
             "not allowed with [[faults]] or [lanes]; use a separate drill".to_owned(),
         ));
     }
     if shape.faults.len() > FAULTS_MAX || (is_empty && !shape.gateway) {
-        return Err(bad("faults", format!("expected 1 to {FAULTS_MAX} faults, or [lanes]")));
+        return Err(invalid(
+            "faults",
+            format!("expected 1 to {FAULTS_MAX} faults, or [lanes]"),
+        ));
     }
     let lanes = shape
         .lanes
         .as_ref()
-        .map(|lanes| simulated(lanes).map_err(|(field, why)| bad(&format!("lanes.{field}"), why)));
+        .map(|lanes| parse_lanes(lanes).map_err(|(field, reason)| invalid(&format!("lanes.{field}"), reason)));
     let lanes = lanes.transpose()?;
-    let faults = shape.faults.iter().enumerate().map(|(at, fault)| {
-        let key = |field: &str| format!("faults[{at}].{field}");
-        planned(fault).map_err(|(field, why)| bad(&key(field), why))
+    let faults = shape.faults.iter().enumerate().map(|(index, fault)| {
+        let key = |field: &str| format!("faults[{index}].{field}");
+        parse_fault(fault).map_err(|(field, reason)| invalid(&key(field), reason))
     });
     let mut faults: Vec<_> = faults.collect::<Result<_, _>>()?;
     faults.sort_by_key(|fault| fault.after);
-    check(&shape).map_err(|(key, why)| bad(key, why))?;
+    check(&shape).map_err(|(key, reason)| invalid(key, reason))?;
     Ok(DrillFile {
         name: shape.name,
         about: shape.about,
@@ -157,26 +161,32 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
 
 /// Checks constraints between sections, and numeric ranges. Errors are `(key, reason)`.
 fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
-    let moments: Vec<_> = shape.faults.iter().filter_map(|fault| fault.during).collect();
-    let on_lanes = !moments.is_empty() || shape.faults.iter().any(|fault| fault.on == On::LaneHost);
-    if on_lanes && shape.lanes.is_none() {
+    let triggers: Vec<_> = shape.faults.iter().filter_map(|fault| fault.during).collect();
+    let needs_lanes = !triggers.is_empty() || shape.faults.iter().any(|fault| fault.on == FaultTarget::LaneHost);
+    if needs_lanes && shape.lanes.is_none() {
         return Err((
             "lanes",
             "required, because `lane-host` and `during` need simulated lanes".to_owned(),
         ));
     }
-    if moments.len() > 1 {
+    if triggers.len() > 1 {
         return Err(("faults", "only one fault may have `during`".to_owned()));
     }
-    if moments == [Moment::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
+    if triggers == [Moment::Ruling] && shape.lanes.as_ref().is_some_and(|lanes| !lanes.officer) {
         return Err((
             "lanes.officer",
             "must be true, because a fault waits for a ruling".to_owned(),
         ));
     }
-    if shape.faults.iter().filter(|fault| fault.does == Word::ClockOff).count() > 1 {
-        let why = "only one fault may be clock-off: equally skewed clocks would give the log wrong timestamps";
-        return Err(("faults", why.to_owned()));
+    if shape
+        .faults
+        .iter()
+        .filter(|fault| fault.does == FaultKeyword::ClockOff)
+        .count()
+        > 1
+    {
+        let reason = "only one fault may be clock-off: equally skewed clocks would give the log wrong timestamps";
+        return Err(("faults", reason.to_owned()));
     }
     if let Some(kind) = shape
         .holds
@@ -209,59 +219,59 @@ fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
     ];
     match ranges
         .into_iter()
-        .find(|(_, value, least, most)| value < least || value > most)
+        .find(|(_, value, min, max)| value < min || value > max)
     {
-        Some((key, value, least, most)) => Err((key, format!("{value} is not in the range {least} to {most}"))),
+        Some((key, value, min, max)) => Err((key, format!("{value} is not in the range {min} to {max}"))),
         None => Ok(()),
     }
 }
 
-fn simulated(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String)> {
+fn parse_lanes(lanes: &LanesShape) -> Result<SimulatedLanes, (&'static str, String)> {
     if !(1..=CONTAINERS_MAX).contains(&lanes.containers) {
-        let why = format!("{} is not in the range 1 to {CONTAINERS_MAX}", lanes.containers);
-        return Err(("containers", why));
+        let reason = format!("{} is not in the range 1 to {CONTAINERS_MAX}", lanes.containers);
+        return Err(("containers", reason));
     }
-    let wrong = match (&lanes.detector, lanes.does) {
+    let detector_fault = match (&lanes.detector, lanes.does) {
         (None, None) => None,
         (None, Some(_)) => return Err(("detector", "required with `does`: name the faulty detector".to_owned())),
         (Some(_), None) => return Err(("does", "required with `detector`: name the detector's fault".to_owned())),
         (Some(detector), Some(does)) => {
-            let known = Modality::ALL
+            let modality = Modality::ALL
                 .into_iter()
                 .find(|one| one.as_str() == detector && one.is_measured());
-            let known = known.ok_or_else(|| {
+            let modality = modality.ok_or_else(|| {
                 (
                     "detector",
                     format!("{detector:?} is not a detector; expected a modality such as radiation"),
                 )
             })?;
-            Some((known, does))
+            Some((modality, does))
         }
     };
     Ok(SimulatedLanes {
         containers: lanes.containers,
-        wrong,
+        wrong: detector_fault,
         officer: lanes.officer,
     })
 }
 
-fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
-    let within = |field, value: i64, longest: i64| match (1..=longest).contains(&value) {
+fn parse_fault(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
+    let check_range = |field, value: i64, max: i64| match (1..=max).contains(&value) {
         true => Ok(()),
-        false => Err((field, format!("{value} is not in the range 1 to {longest}"))),
+        false => Err((field, format!("{value} is not in the range 1 to {max}"))),
     };
-    let by = |longest: i32| {
-        let by = fault
+    let delay_ms = |max: i32| {
+        let delay_ms = fault
             .by_ms
             .ok_or(("by_ms", "required: set the delay in milliseconds".to_owned()))?;
-        within("by_ms", i64::from(by), i64::from(longest)).map(|()| by.unsigned_abs())
+        check_range("by_ms", i64::from(delay_ms), i64::from(max)).map(|()| delay_ms.unsigned_abs())
     };
-    let lasts_max = match fault.does {
-        Word::End | Word::Stop | Word::FailingDisk | Word::LoseStore => 0,
-        Word::Stall => 20,
+    let max_duration_s = match fault.does {
+        FaultKeyword::End | FaultKeyword::Stop | FaultKeyword::FailingDisk | FaultKeyword::LoseStore => 0,
+        FaultKeyword::Stall => 20,
         _ => 120,
     };
-    let lasts = match (fault.lasts_s, lasts_max) {
+    let duration_s = match (fault.lasts_s, max_duration_s) {
         (None, 0) => 0,
         (Some(_), 0) => {
             return Err((
@@ -270,24 +280,24 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
             ));
         }
         (None, _) => return Err(("lasts_s", "required: set the duration in seconds".to_owned())),
-        (Some(lasts), longest) => within("lasts_s", i64::from(lasts), longest).map(|()| lasts)?,
+        (Some(duration_s), max) => check_range("lasts_s", i64::from(duration_s), max).map(|()| duration_s)?,
     };
     if fault.after_s > SECONDS_MAX {
         return Err(("after_s", format!("at most {SECONDS_MAX} is allowed")));
     }
-    if fault.does == Word::ClockOff && matches!(fault.on, On::EveryNode | On::EachNode) {
-        let why = "equally skewed clocks would give the log wrong timestamps; choose one node";
-        return Err(("on", why.to_owned()));
+    if fault.does == FaultKeyword::ClockOff && matches!(fault.on, FaultTarget::EveryNode | FaultTarget::EachNode) {
+        let reason = "equally skewed clocks would give the log wrong timestamps; choose one node";
+        return Err(("on", reason.to_owned()));
     }
-    if fault.does == Word::LoseStore && fault.on == On::EveryNode {
-        let why = "deleting all stores at once would lose the personal data; choose each-node or one node";
-        return Err(("on", why.to_owned()));
+    if fault.does == FaultKeyword::LoseStore && fault.on == FaultTarget::EveryNode {
+        let reason = "deleting all stores at once would lose the personal data; choose each-node or one node";
+        return Err(("on", reason.to_owned()));
     }
     let does = match fault.does {
-        Word::SlowLink => Does::SlowLink(by(10_000)?),
-        Word::SlowDisk => Does::SlowDisk(by(10_000)?),
-        Word::ClockOff => match fault.by_ms {
-            Some(off) if off != 0 && off.unsigned_abs() <= 3_600_000 => Does::ClockOff(off),
+        FaultKeyword::SlowLink => FaultAction::SlowLink(delay_ms(10_000)?),
+        FaultKeyword::SlowDisk => FaultAction::SlowDisk(delay_ms(10_000)?),
+        FaultKeyword::ClockOff => match fault.by_ms {
+            Some(skew_ms) if skew_ms != 0 && skew_ms.unsigned_abs() <= 3_600_000 => FaultAction::ClockOff(skew_ms),
             _ => {
                 return Err((
                     "by_ms",
@@ -296,23 +306,23 @@ fn planned(fault: &FaultShape) -> Result<PlannedFault, (&'static str, String)> {
             }
         },
         _ if fault.by_ms.is_some() => return Err(("by_ms", "not allowed for this fault".to_owned())),
-        Word::End => Does::End,
-        Word::Stop => Does::Stop,
-        Word::FailingDisk => Does::FailingDisk,
-        Word::LoseStore => Does::LoseStore,
-        Word::CertificateOver => Does::CertificateOver,
-        Word::Stall => Does::Stall,
-        Word::CutOff => Does::CutOff,
-        Word::Mute => Does::Mute,
-        Word::Deaf => Does::Deaf,
-        Word::FullDisk => Does::FullDisk,
+        FaultKeyword::End => FaultAction::End,
+        FaultKeyword::Stop => FaultAction::Stop,
+        FaultKeyword::FailingDisk => FaultAction::FailingDisk,
+        FaultKeyword::LoseStore => FaultAction::LoseStore,
+        FaultKeyword::CertificateOver => FaultAction::CertificateOver,
+        FaultKeyword::Stall => FaultAction::Stall,
+        FaultKeyword::CutOff => FaultAction::CutOff,
+        FaultKeyword::Mute => FaultAction::Mute,
+        FaultKeyword::Deaf => FaultAction::Deaf,
+        FaultKeyword::FullDisk => FaultAction::FullDisk,
     };
     Ok(PlannedFault {
         does,
         on: fault.on,
         during: fault.during,
         after: Duration::from_secs(fault.after_s.into()),
-        lasts: Duration::from_secs(lasts.into()),
+        lasts: Duration::from_secs(duration_s.into()),
     })
 }
 
@@ -322,24 +332,24 @@ mod tests {
     use crate::SHIPPED_DRILLS;
 
     #[test]
-    fn every_shipped_drill_reads_and_has_the_name_of_its_file() {
-        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
+    fn shipped_drills_parse_and_match_their_file_names() {
+        let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("drills");
         for text in SHIPPED_DRILLS {
             let drill = drill_from_toml(text).unwrap();
-            let file = std::fs::read_to_string(folder.join(format!("{}.toml", drill.name))).unwrap();
+            let file = std::fs::read_to_string(dir.join(format!("{}.toml", drill.name))).unwrap();
             assert_eq!(&file, text);
         }
-        assert_eq!(std::fs::read_dir(folder).unwrap().count(), SHIPPED_DRILLS.len());
+        assert_eq!(std::fs::read_dir(dir).unwrap().count(), SHIPPED_DRILLS.len());
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_its_place() {
+    fn errors_report_the_invalid_key() {
         let drill = |fault: &str| {
             format!(
                 "name = \"mine\"\nabout = \"\"\n[[faults]]\n{fault}\n[holds]\nsilent_at_most_ms = 1\nback_within_s = 1\n"
             )
         };
-        for (fault, wanted) in [
+        for (fault, expected) in [
             (
                 "does = \"end\"\non = \"leader\"\nafter_s = 1\nlasts_s = 3",
                 "faults[0].lasts_s",
@@ -377,14 +387,14 @@ mod tests {
             ("does = \"end\"\non = \"nobody\"\nafter_s = 1", "nobody"),
         ] {
             let error = drill_from_toml(&drill(fault)).unwrap_err().to_string();
-            assert!(error.contains(wanted), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
-        let fine = drill("does = \"end\"\non = \"leader\"\nafter_s = 1");
-        assert!(drill_from_toml(&fine).is_ok());
-        let combined = drill_from_toml(&format!("gateway = true\n{fine}")).unwrap_err();
+        let valid = drill("does = \"end\"\non = \"leader\"\nafter_s = 1");
+        assert!(drill_from_toml(&valid).is_ok());
+        let combined = drill_from_toml(&format!("gateway = true\n{valid}")).unwrap_err();
         assert!(combined.to_string().starts_with("gateway: "), "{combined}");
         assert!(
-            drill_from_toml(&fine.replace("mine", "My drill"))
+            drill_from_toml(&valid.replace("mine", "My drill"))
                 .unwrap_err()
                 .to_string()
                 .starts_with("name")

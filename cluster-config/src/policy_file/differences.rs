@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::policy::{Difference, Response};
 
-use super::{PolicyFileError, unknown};
+use super::{PolicyFileError, unknown_value};
 
 /// Parses the table into rows sorted by kind.
 pub(super) fn read(table: &BTreeMap<String, String>) -> Result<Vec<(Difference, Response)>, PolicyFileError> {
@@ -15,7 +15,10 @@ pub(super) fn read(table: &BTreeMap<String, String>) -> Result<Vec<(Difference, 
         let kind = kind
             .parse::<Difference>()
             .map_err(|error| PolicyFileError::Shape(format!("{key}: {error}")))?;
-        rows.push((kind, response.parse().map_err(|_| unknown(&key, response, responses))?));
+        rows.push((
+            kind,
+            response.parse().map_err(|_| unknown_value(&key, response, responses))?,
+        ));
     }
     rows.sort_unstable();
     Ok(rows)
@@ -33,9 +36,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_read_back_in_any_order_and_unknown_words_are_named() {
-        let with = |rows: &str| policy_from_toml(&format!("{SELECTIVE}\n[differences]\n{rows}"));
-        let policy = with("load = 'note'\nseal = 'stop'").unwrap();
+    fn rows_round_trip_in_any_order_and_errors_report_the_key() {
+        let parse_rows = |rows: &str| policy_from_toml(&format!("{SELECTIVE}\n[differences]\n{rows}"));
+        let policy = parse_rows("load = 'note'\nseal = 'stop'").unwrap();
         assert_eq!(
             policy.differences,
             [(Difference::Seal, Response::Stop), (Difference::Load, Response::Note)]
@@ -45,8 +48,8 @@ mod tests {
             ("seals = 'stop'", "differences.seals", "diversion"),
             ("seal = 'halt'", "differences.seal", "select_again"),
         ] {
-            let told = with(rows).unwrap_err().to_string();
-            assert!(told.contains(key) && told.contains(expected), "{told}");
+            let error = parse_rows(rows).unwrap_err().to_string();
+            assert!(error.contains(key) && error.contains(expected), "{error}");
         }
     }
 }

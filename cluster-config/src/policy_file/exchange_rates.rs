@@ -29,7 +29,7 @@ struct RateEntry {
 
 impl RatesEntry {
     pub(super) fn read(&self) -> Result<ExchangeRates, PolicyFileError> {
-        let rates = self.rates.iter().enumerate().map(|(at, rate)| rate.read(at));
+        let rates = self.rates.iter().enumerate().map(|(index, rate)| rate.read(index));
         let mut rates = rates.collect::<Result<Vec<_>, _>>()?;
         rates.sort();
         Ok(ExchangeRates {
@@ -40,9 +40,9 @@ impl RatesEntry {
 }
 
 impl RateEntry {
-    fn read(&self, at: usize) -> Result<ExchangeRate, PolicyFileError> {
-        let refuse = |key: &str, value: String, expected: &str| PolicyFileError::Word {
-            key: format!("exchange_rates.rates[{at}].{key}"),
+    fn read(&self, index: usize) -> Result<ExchangeRate, PolicyFileError> {
+        let invalid = |key: &str, value: String, expected: &str| PolicyFileError::Word {
+            key: format!("exchange_rates.rates[{index}].{key}"),
             value,
             expected: expected.to_owned(),
         };
@@ -56,10 +56,14 @@ impl RateEntry {
             let days = days.and_then(|days| u32::try_from(days).ok());
             // Clamp rather than reject, because 9999-12-31 commonly means "until further notice".
             days.map(|days| days.min(DAY_MAX))
-                .ok_or_else(|| refuse(key, text, "a date such as 2026-01-31"))
+                .ok_or_else(|| invalid(key, text, "a date such as 2026-01-31"))
         };
         if !(1e-9..=1e9).contains(&self.per_base) {
-            return Err(refuse("per_base", self.per_base.to_string(), "a rate from 1e-9 to 1e9"));
+            return Err(invalid(
+                "per_base",
+                self.per_base.to_string(),
+                "a rate from 1e-9 to 1e9",
+            ));
         }
         Ok(ExchangeRate {
             currency: self.currency.to_ascii_uppercase(),
@@ -116,10 +120,10 @@ rates = [
         let policy = policy_from_toml(&file(TABLE)).unwrap();
         assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()).unwrap(), policy);
         let table = policy.exchange_rates.unwrap();
-        let on = |day_of_2026: u64| table.per_base("USD", Timestamp((20_453 + day_of_2026) * DAY_MS));
+        let rate_on = |day_of_2026: u64| table.per_base("USD", Timestamp((20_453 + day_of_2026) * DAY_MS));
         let (january, february) = (Some(1_080_000_000), Some(2_000_000_000));
         assert_eq!(
-            [0, 1, 31, 32, 59, 60].map(on),
+            [0, 1, 31, 32, 59, 60].map(rate_on),
             [None, january, january, february, february, None]
         );
     }

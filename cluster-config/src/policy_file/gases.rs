@@ -8,7 +8,7 @@ use portcullis_domain::policy::GasRule;
 use serde::{Deserialize, Serialize};
 
 use super::PolicyFileError;
-use super::sensor_kind::{PointEntry, invalid, name, read_points, write_points};
+use super::sensor_kind::{PointEntry, invalid, parse_custom_name, read_points, write_points};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -23,7 +23,7 @@ pub(super) struct GasEntry {
 
 impl GasEntry {
     fn limit(&self, gas: Gas, path: &str) -> Result<Option<Score>, PolicyFileError> {
-        let refuse = |why: &str| Err(PolicyFileError::Contradiction(format!("{path}: {why}")));
+        let refuse = |reason: &str| Err(PolicyFileError::Contradiction(format!("{path}: {reason}")));
         let limit = match (gas.is_flammability(), self.limit_ppm, self.limit_percent_lel) {
             (false, ppm, None) => ppm,
             (true, None, percent) if percent.is_none_or(|percent| percent > 0.0 && percent < 100.0) => percent,
@@ -44,7 +44,7 @@ pub(super) fn read(table: &BTreeMap<String, GasEntry>) -> Result<Vec<GasRule>, P
         let family = entry
             .marker_of
             .as_ref()
-            .map(|one| name(&format!("{path}.marker_of"), one));
+            .map(|one| parse_custom_name(&format!("{path}.marker_of"), one));
         Ok(GasRule {
             gas,
             limit: entry.limit(gas, &path)?,
@@ -74,15 +74,16 @@ mod tests {
 
     #[test]
     fn limits_round_trip_and_mistakes_are_refused_with_their_key() {
-        let with = |rows: &str| {
+        let parse_rows = |rows: &str| {
             policy_from_toml(&format!(
                 "{}\n[gases]\n{rows}",
                 include_str!("../../policies/selective.toml")
             ))
         };
-        let policy =
-            with("PH3 = { limit_ppm = 0.1 }\nbenzene = { required = false }\nflammability = { limit_percent_lel = 5 }")
-                .unwrap();
+        let policy = parse_rows(
+            "PH3 = { limit_ppm = 0.1 }\nbenzene = { required = false }\nflammability = { limit_percent_lel = 5 }",
+        )
+        .unwrap();
         assert_eq!(
             policy.exposure_limit("phosphine".parse().unwrap()),
             Some(Score(100_000))
@@ -100,7 +101,7 @@ mod tests {
                 "sensor_kinds",
             ),
         ] {
-            let error = with(rows).unwrap_err().to_string();
+            let error = parse_rows(rows).unwrap_err().to_string();
             assert!(error.contains(expected), "{rows}: {error}");
         }
     }

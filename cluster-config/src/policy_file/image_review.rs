@@ -5,7 +5,7 @@ use portcullis_domain::image_review::ImageReviewPolicy;
 use serde::{Deserialize, Serialize};
 
 use super::PolicyFileError;
-use super::selection::{percent, share_at};
+use super::selection::{parse_percent, ppm_to_percent};
 
 /// The `[image_review]` table. Omitted keys take their values from [`ImageReviewPolicy::default`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -28,9 +28,9 @@ pub(super) struct ImageReviewEntry {
 impl ImageReviewEntry {
     pub(super) fn read(&self) -> Result<ImageReviewPolicy, PolicyFileError> {
         let defaults = ImageReviewPolicy::default();
-        let rules = self.rules.iter().enumerate().map(|(at, name)| {
+        let rules = self.rules.iter().enumerate().map(|(index, name)| {
             name.parse::<RuleName>().map_err(|_| PolicyFileError::Word {
-                key: format!("image_review.rules[{at}]"),
+                key: format!("image_review.rules[{index}]"),
                 value: name.clone(),
                 expected: "the name of a targeting rule".to_owned(),
             })
@@ -38,10 +38,10 @@ impl ImageReviewEntry {
         let mut rules = rules.collect::<Result<Vec<_>, _>>()?;
         rules.sort_unstable();
         Ok(ImageReviewPolicy {
-            share_ppm: share_at("image_review.share", self.share)?,
+            share_ppm: parse_percent("image_review.share", self.share)?,
             score_from: self.score_from,
             rules,
-            second_read_ppm: share_at("image_review.second_read", self.second_read)?,
+            second_read_ppm: parse_percent("image_review.second_read", self.second_read)?,
             timeout_s: self.timeout_s.unwrap_or(defaults.timeout_s),
             overdue_s: self.overdue_s.unwrap_or(defaults.overdue_s),
             drive_on: self.drive_on,
@@ -52,10 +52,10 @@ impl ImageReviewEntry {
 impl From<&ImageReviewPolicy> for ImageReviewEntry {
     fn from(section: &ImageReviewPolicy) -> Self {
         Self {
-            share: percent(section.share_ppm),
+            share: ppm_to_percent(section.share_ppm),
             score_from: section.score_from,
             rules: section.rules.iter().map(ToString::to_string).collect(),
-            second_read: percent(section.second_read_ppm),
+            second_read: ppm_to_percent(section.second_read_ppm),
             timeout_s: Some(section.timeout_s),
             overdue_s: Some(section.overdue_s),
             drive_on: section.drive_on,
@@ -72,19 +72,19 @@ mod tests {
     use super::*;
 
     fn read(section: &str) -> Result<Policy, PolicyFileError> {
-        let first = policy_to_toml(&Policy::first()).unwrap();
-        policy_from_toml(&format!("{first}\n[image_review]\n{section}"))
+        let initial_policy = policy_to_toml(&Policy::first()).unwrap();
+        policy_from_toml(&format!("{initial_policy}\n[image_review]\n{section}"))
     }
 
     #[test]
-    fn drive_on_reads_back_and_needs_version_6() {
+    fn drive_on_round_trips_and_needs_version_6() {
         let policy = read("share = 100\ndrive_on = true").unwrap();
         assert_eq!(policy.since(), Version::V6);
         assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));
     }
 
     #[test]
-    fn a_written_section_reads_back_and_needs_version_5() {
+    fn section_round_trips_and_needs_version_5() {
         let policy =
             read("share = 2.5\nscore_from = -15000\nrules = ['reefers', 'fruit']\nsecond_read = 10\ntimeout_s = 90")
                 .unwrap();
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn an_error_names_its_key() {
-        for (section, what) in [
+        for (section, expected) in [
             ("second_read = 5", "give share, score_from or rules"),
             ("share = 101", "image_review.share"),
             ("share = 5\nsecond_read = nan", "image_review.second_read"),
@@ -117,12 +117,12 @@ mod tests {
             ("all = true", "unknown field `all`"),
         ] {
             let error = read(section).unwrap_err().to_string();
-            assert!(error.contains(what), "{section}: {error}");
+            assert!(error.contains(expected), "{section}: {error}");
         }
     }
 
     #[test]
-    fn only_the_policy_for_x_ray_ports_has_every_image_read() {
+    fn only_the_x_ray_policy_reviews_every_image() {
         let x_ray = policy_from_toml(include_str!("../../policies/x-ray-only.toml")).unwrap();
         assert_eq!(x_ray.image_review.unwrap().share_ppm, CERTAIN_PPM);
         assert_eq!(all_detectors_policy().unwrap().image_review, None);

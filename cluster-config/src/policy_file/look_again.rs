@@ -1,11 +1,11 @@
 //! The rescan section of a policy file.
 
-use portcullis_domain::rescan::LookAgain;
+use portcullis_domain::rescan::RescanPolicy;
 use serde::{Deserialize, Serialize};
 
-use super::{PolicyFileError, modality};
+use super::{PolicyFileError, parse_modality};
 
-/// The `[look_again]` table. See `LookAgain` for the meaning of each key.
+/// The `[look_again]` table. See `RescanPolicy` for the meaning of each key.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LookAgainEntry {
@@ -17,25 +17,25 @@ pub(super) struct LookAgainEntry {
 }
 
 impl LookAgainEntry {
-    pub(super) fn read(&self) -> Result<LookAgain, PolicyFileError> {
-        Ok(LookAgain {
-            with: modality("look_again.with", &self.with)?,
+    pub(super) fn read(&self) -> Result<RescanPolicy, PolicyFileError> {
+        Ok(RescanPolicy {
+            with: parse_modality("look_again.with", &self.with)?,
             from: self.from,
             lowers: self.lowers,
-            makes_up_for: modality("look_again.makes_up_for", &self.makes_up_for)?,
+            makes_up_for: parse_modality("look_again.makes_up_for", &self.makes_up_for)?,
             wait_s: self.wait_s,
         })
     }
 }
 
-impl From<LookAgain> for LookAgainEntry {
-    fn from(again: LookAgain) -> Self {
+impl From<RescanPolicy> for LookAgainEntry {
+    fn from(rescan: RescanPolicy) -> Self {
         Self {
-            with: again.with.to_string(),
-            from: again.from,
-            lowers: again.lowers,
-            makes_up_for: again.makes_up_for.to_string(),
-            wait_s: again.wait_s,
+            with: rescan.with.to_string(),
+            from: rescan.from,
+            lowers: rescan.lowers,
+            makes_up_for: rescan.makes_up_for.to_string(),
+            wait_s: rescan.wait_s,
         }
     }
 }

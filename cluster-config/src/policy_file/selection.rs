@@ -3,7 +3,7 @@
 use portcullis_domain::selection::{CERTAIN_PPM, SelectionPolicy};
 use serde::{Deserialize, Serialize};
 
-use super::{PolicyFileError, modality};
+use super::{PolicyFileError, parse_modality};
 
 const PPM_PER_PERCENT: f64 = CERTAIN_PPM as f64 / 100.0;
 
@@ -28,16 +28,18 @@ pub(super) struct SelectionEntry {
 
 impl SelectionEntry {
     pub(super) fn read(&self) -> Result<SelectionPolicy, PolicyFileError> {
-        let defaults = SelectionPolicy::with_budget(share("budget", self.budget)?);
-        let share_or = |key, percent: Option<f64>, default| percent.map_or(Ok(default), |percent| share(key, percent));
+        let defaults = SelectionPolicy::with_budget(parse_selection_percent("budget", self.budget)?);
+        let ppm_or = |key, percent: Option<f64>, default| {
+            percent.map_or(Ok(default), |percent| parse_selection_percent(key, percent))
+        };
         let sensors = self.passive.iter().enumerate();
-        let sensors = sensors.map(|(at, word)| modality(&format!("selection.passive[{at}]"), word));
+        let sensors = sensors.map(|(index, word)| parse_modality(&format!("selection.passive[{index}]"), word));
         let mut passive = sensors.collect::<Result<Vec<_>, _>>()?;
         passive.sort_unstable();
         Ok(SelectionPolicy {
             budget_ppm: defaults.budget_ppm,
-            random_scan_ppm: share_or("random_scan", self.random_scan, defaults.random_scan_ppm)?,
-            random_examination_ppm: share_or(
+            random_scan_ppm: ppm_or("random_scan", self.random_scan, defaults.random_scan_ppm)?,
+            random_examination_ppm: ppm_or(
                 "random_examination",
                 self.random_examination,
                 defaults.random_examination_ppm,
@@ -46,7 +48,7 @@ impl SelectionEntry {
             check_from: self.check_from,
             scan_from: self.scan_from,
             examine_from: self.examine_from,
-            find_rate_ppm: share_or("find_rate", self.find_rate, defaults.find_rate_ppm)?,
+            find_rate_ppm: ppm_or("find_rate", self.find_rate, defaults.find_rate_ppm)?,
             history_permille: self.history.unwrap_or(defaults.history_permille),
         })
     }
@@ -55,14 +57,14 @@ impl SelectionEntry {
 impl From<&SelectionPolicy> for SelectionEntry {
     fn from(section: &SelectionPolicy) -> Self {
         Self {
-            budget: percent(section.budget_ppm),
-            random_scan: Some(percent(section.random_scan_ppm)),
-            random_examination: Some(percent(section.random_examination_ppm)),
+            budget: ppm_to_percent(section.budget_ppm),
+            random_scan: Some(ppm_to_percent(section.random_scan_ppm)),
+            random_examination: Some(ppm_to_percent(section.random_examination_ppm)),
             passive: section.passive.iter().map(ToString::to_string).collect(),
             check_from: section.check_from,
             scan_from: section.scan_from,
             examine_from: section.examine_from,
-            find_rate: Some(percent(section.find_rate_ppm)),
+            find_rate: Some(ppm_to_percent(section.find_rate_ppm)),
             history: Some(section.history_permille),
         }
     }
@@ -74,15 +76,15 @@ pub fn percent_to_ppm(percent: f64) -> Option<u32> {
     ((0.0..=100.0).contains(&percent) && ppm / PPM_PER_PERCENT == percent).then_some(ppm as u32)
 }
 
-pub(super) fn percent(ppm: u32) -> f64 {
+pub(super) fn ppm_to_percent(ppm: u32) -> f64 {
     f64::from(ppm) / PPM_PER_PERCENT
 }
 
-fn share(key: &str, percent: f64) -> Result<u32, PolicyFileError> {
-    share_at(&format!("selection.{key}"), percent)
+fn parse_selection_percent(key: &str, percent: f64) -> Result<u32, PolicyFileError> {
+    parse_percent(&format!("selection.{key}"), percent)
 }
 
-pub(super) fn share_at(path: &str, percent: f64) -> Result<u32, PolicyFileError> {
+pub(super) fn parse_percent(path: &str, percent: f64) -> Result<u32, PolicyFileError> {
     percent_to_ppm(percent).ok_or_else(|| PolicyFileError::Word {
         key: path.to_owned(),
         value: percent.to_string(),
@@ -100,8 +102,8 @@ mod tests {
     use super::*;
 
     fn read(section: &str) -> Result<Policy, PolicyFileError> {
-        let first = policy_to_toml(&Policy::first()).unwrap();
-        policy_from_toml(&format!("{first}\n[selection]\n{section}"))
+        let initial_policy = policy_to_toml(&Policy::first()).unwrap();
+        policy_from_toml(&format!("{initial_policy}\n[selection]\n{section}"))
     }
 
     #[test]
@@ -111,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_written_section_reads_back_with_the_same_digest() {
+    fn section_round_trips_with_the_same_digest() {
         let policy = Policy {
             selection: Some(SelectionPolicy {
                 budget_ppm: 70_001,
@@ -136,7 +138,7 @@ mod tests {
 
     #[test]
     fn an_error_names_its_key() {
-        for (section, what) in [
+        for (section, expected) in [
             ("", "missing field `budget`"),
             ("budget = 101", "selection.budget"),
             ("budget = -1", "selection.budget"),
@@ -153,12 +155,12 @@ mod tests {
             ("budget = 5\nrandom = 1", "unknown field `random`"),
         ] {
             let error = read(section).unwrap_err().to_string();
-            assert!(error.contains(what), "{section}: {error}");
+            assert!(error.contains(expected), "{section}: {error}");
         }
     }
 
     #[test]
-    fn the_shipped_selective_policy_decides_scans_like_the_one_for_all_detectors() {
+    fn selective_policy_is_all_detectors_plus_a_budget() {
         let selective = selective_policy().unwrap();
         let expected = Policy {
             name: "selective".to_owned(),
@@ -166,7 +168,7 @@ mod tests {
             ..all_detectors_policy().unwrap()
         };
         assert_eq!(selective, expected);
-        assert_eq!(selective.two_officers, [TwoOfficers::LETTING_GO]);
+        assert_eq!(selective.two_officers, [TwoOfficers::RELEASE_DESPITE_EXAM]);
 
         let with_options = SELECTIVE
             .replace("# passive", "passive")
@@ -177,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn policies_for_real_ports_know_nothing_of_simulated_trade() {
+    fn real_port_policies_omit_simulated_manifest_models_and_baselines() {
         for text in [SELECTIVE, include_str!("../../policies/x-ray-only.toml")] {
             let policy = policy_from_toml(text).unwrap();
             assert!(policy.manifest_models.is_empty() && policy.watch.is_none() && policy.image_model.is_some());

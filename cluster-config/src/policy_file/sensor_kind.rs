@@ -5,7 +5,7 @@ use portcullis_domain::id::InvalidId;
 use portcullis_domain::policy::{Algorithm, ScorePoint, SensorKind};
 use serde::{Deserialize, Serialize};
 
-use super::{PolicyFileError, unknown};
+use super::{PolicyFileError, unknown_value};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -34,7 +34,7 @@ pub(super) struct PointEntry {
 /// The `input` value for an algorithm that consumes readings from the sensor kind's own devices.
 const OPAQUE: &str = "opaque";
 
-pub(super) fn name(key: &str, text: &str) -> Result<CustomName, PolicyFileError> {
+pub(super) fn parse_custom_name(key: &str, text: &str) -> Result<CustomName, PolicyFileError> {
     text.parse().map_err(|error| invalid(key, &error))
 }
 
@@ -43,10 +43,10 @@ pub(super) fn invalid(key: &str, error: &InvalidId) -> PolicyFileError {
 }
 
 pub(super) fn read_points(path: &str, points: &[PointEntry]) -> Result<Vec<ScorePoint>, PolicyFileError> {
-    let calibration = points.iter().enumerate().map(|(at, point)| {
+    let calibration = points.iter().enumerate().map(|(index, point)| {
         let score = Score::from_f64(point.score);
         Ok(ScorePoint {
-            score: score.map_err(|error| invalid(&format!("{path}.calibration[{at}].score"), &error))?,
+            score: score.map_err(|error| invalid(&format!("{path}.calibration[{index}].score"), &error))?,
             weight: point.weight,
         })
     });
@@ -64,14 +64,14 @@ pub(super) fn write_points(points: &[ScorePoint]) -> Vec<PointEntry> {
 impl KindEntry {
     pub(super) fn read(&self, key: &str) -> Result<SensorKind, PolicyFileError> {
         let path = format!("sensor_kinds.{key}");
-        let own = name(&path, key)?;
+        let kind_name = parse_custom_name(&path, key)?;
         let algorithm = self.algorithm.as_ref().map(|entry| {
             let input = match entry.input.parse() {
                 Ok(images @ (Modality::Radiography | Modality::RadiographyAbove)) => images,
-                _ if entry.input == OPAQUE => Modality::Custom(own),
+                _ if entry.input == OPAQUE => Modality::Custom(kind_name),
                 _ => {
                     let inputs = ["radiography", "radiography_above", OPAQUE];
-                    return Err(unknown(&format!("{path}.algorithm.input"), &entry.input, inputs));
+                    return Err(unknown_value(&format!("{path}.algorithm.input"), &entry.input, inputs));
                 }
             };
             Ok(Algorithm {
@@ -81,9 +81,10 @@ impl KindEntry {
             })
         });
         let families = self.families.iter();
-        let families = families.map(|family| name(&format!("{path}.families"), family).map(ThreatFamily::named));
+        let families =
+            families.map(|family| parse_custom_name(&format!("{path}.families"), family).map(ThreatFamily::named));
         Ok(SensorKind {
-            name: own,
+            name: kind_name,
             algorithm: algorithm.transpose()?,
             families: families.collect::<Result<_, _>>()?,
             calibration: read_points(&path, &self.calibration)?,
@@ -95,10 +96,14 @@ impl From<&SensorKind> for KindEntry {
     fn from(kind: &SensorKind) -> Self {
         Self {
             families: kind.families.iter().map(ToString::to_string).collect(),
-            algorithm: kind.algorithm.as_ref().map(|one| AlgorithmEntry {
-                model: one.model.clone(),
-                version: one.version.clone(),
-                input: one.input.custom().map_or(one.input.as_str(), |_| OPAQUE).to_owned(),
+            algorithm: kind.algorithm.as_ref().map(|algorithm| AlgorithmEntry {
+                model: algorithm.model.clone(),
+                version: algorithm.version.clone(),
+                input: algorithm
+                    .input
+                    .custom()
+                    .map_or(algorithm.input.as_str(), |_| OPAQUE)
+                    .to_owned(),
             }),
             calibration: write_points(&kind.calibration),
         }
@@ -129,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_refused_with_its_key() {
+    fn errors_report_the_invalid_key() {
         for (from, to, expected) in [
             (r#"= "bio_agent""#, r#"= "bio_agnet""#, "required[0].modality"),
             ("bio_agent = 1000", "bio = 1000", "or a name under [sensor_kinds]"),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use portcullis_domain::policy::{SensorKind, Share, ShareReference, Watch, WeightReference};
 use serde::{Deserialize, Serialize};
 
-use super::{PolicyFileError, any_modality, tier, unknown};
+use super::{PolicyFileError, parse_any_modality, parse_tier, unknown_value};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -44,7 +44,7 @@ impl WatchEntry {
     pub(super) fn read(&self, kinds: &[SensorKind]) -> Result<Watch, PolicyFileError> {
         for key in self.shares.keys() {
             if !Share::ALL.iter().any(|share| share.as_str() == key) {
-                return Err(unknown(
+                return Err(unknown_value(
                     &format!("watch.shares.{key}"),
                     key,
                     Share::ALL.map(Share::as_str),
@@ -53,7 +53,7 @@ impl WatchEntry {
         }
         let weights = self.weights.iter().map(|(key, entry)| {
             Ok(WeightReference {
-                modality: any_modality(&format!("watch.weights.{key}"), key, kinds)?,
+                modality: parse_any_modality(&format!("watch.weights.{key}"), key, kinds)?,
                 low: entry.low,
                 high: entry.high,
                 mean: entry.mean,
@@ -71,27 +71,27 @@ impl WatchEntry {
             limit: self.limit,
             weights: weights.collect::<Result<_, _>>()?,
             shares: shares.collect(),
-            device_tier: tier("watch.device_tier", &self.device_tier)?,
-            port_tier: tier("watch.port_tier", &self.port_tier)?,
+            device_tier: parse_tier("watch.device_tier", &self.device_tier)?,
+            port_tier: parse_tier("watch.port_tier", &self.port_tier)?,
         })
     }
 }
 
 impl From<&Watch> for WatchEntry {
     fn from(watch: &Watch) -> Self {
-        let weight = |one: &WeightReference| {
+        let weight = |reference: &WeightReference| {
             let entry = WeightEntry {
-                low: one.low,
-                high: one.high,
-                mean: one.mean,
-                deviation: one.deviation,
-                rise_toll: one.rise_toll,
-                fall_toll: one.fall_toll,
+                low: reference.low,
+                high: reference.high,
+                mean: reference.mean,
+                deviation: reference.deviation,
+                rise_toll: reference.rise_toll,
+                fall_toll: reference.fall_toll,
             };
-            (one.modality.to_string(), entry)
+            (reference.modality.to_string(), entry)
         };
-        let share = |one: &ShareReference| {
-            let ShareReference { share, ppm, hit, toll } = *one;
+        let share = |reference: &ShareReference| {
+            let ShareReference { share, ppm, hit, toll } = *reference;
             (share.to_string(), ShareEntry { ppm, hit, toll })
         };
         Self {
@@ -140,19 +140,19 @@ mod tests {
     }
 
     #[test]
-    fn what_is_watched_reads_back_with_the_same_digest() {
+    fn section_round_trips_with_the_same_digest() {
         let text = policy_to_toml(&policy()).unwrap();
         assert!(text.contains("[watch.weights.radiation]"), "{text}");
-        let read = policy_from_toml(&text).unwrap();
-        assert_eq!((read.digest(), read), (policy().digest(), policy()));
+        let parsed = policy_from_toml(&text).unwrap();
+        assert_eq!((parsed.digest(), parsed), (policy().digest(), policy()));
         let without = policy_to_toml(&Policy::first()).unwrap();
         assert!(!without.contains("watch"), "{without}");
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_key() {
+    fn errors_report_the_invalid_key() {
         let text = policy_to_toml(&policy()).unwrap();
-        for (from, to, what) in [
+        for (from, to, expected) in [
             (
                 "device_tier = \"review\"",
                 "device_tier = \"maybe\"",
@@ -170,7 +170,7 @@ mod tests {
         ] {
             assert!(text.contains(from), "{text}");
             let error = policy_from_toml(&text.replacen(from, to, 1)).unwrap_err().to_string();
-            assert!(error.contains(what), "{from} -> {to}: {error}");
+            assert!(error.contains(expected), "{from} -> {to}: {error}");
         }
     }
 }

@@ -28,12 +28,12 @@ impl AccessShape {
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: AccessShape, has_certificate: bool) -> Option<Name> {
     const KEY: &str = "access.administrator";
-    let name = validator.accept(KEY, shape.administrator?.parse::<Name>())?;
+    let name = validator.ok_or_reject(KEY, shape.administrator?.parse::<Name>())?;
     if !has_certificate {
-        validator.refuse(KEY, "needs tls.certificate: access control is off without certificates");
+        validator.reject(KEY, "needs tls.certificate: access control is off without certificates");
     }
     if !matches!(name.kind, NameKind::Person | NameKind::System) {
-        validator.refuse(KEY, "expected person/ID or system/ID");
+        validator.reject(KEY, "expected person/ID or system/ID");
     }
     Some(name)
 }

@@ -43,28 +43,28 @@ impl ArchiveShape {
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &ArchiveShape) -> Option<ArchiveSection> {
     const SCHEMES: [&str; 6] = ["file:///", "s3://", "az://", "abfs://", "abfss://", "gs://"];
-    let s3 = [("archive.endpoint", &shape.endpoint), ("archive.region", &shape.region)];
+    let s3_keys = [("archive.endpoint", &shape.endpoint), ("archive.region", &shape.region)];
     let Some(url) = &shape.url else {
-        for (key, _) in s3.iter().filter(|(_, value)| value.is_some()) {
-            validator.refuse(key, "needs archive.url: set it to the URL of the object store");
+        for (key, _) in s3_keys.iter().filter(|(_, value)| value.is_some()) {
+            validator.reject(key, "needs archive.url: set it to the URL of the object store");
         }
         return None;
     };
     if !SCHEMES.iter().any(|scheme| url.starts_with(scheme)) {
-        validator.refuse(
+        validator.reject(
             "archive.url",
             "expected file:///directory, s3://bucket/path, az://container/path or gs://bucket/path",
         );
     }
-    for (key, _) in s3
+    for (key, _) in s3_keys
         .iter()
         .filter(|(_, value)| value.is_some() && !url.starts_with("s3://"))
     {
-        validator.refuse(key, "applies only to an s3:// archive.url");
+        validator.reject(key, "applies only to an s3:// archive.url");
     }
-    let http = |endpoint: &String| endpoint.starts_with("http://") || endpoint.starts_with("https://");
-    if shape.endpoint.as_ref().is_some_and(|endpoint| !http(endpoint)) {
-        validator.refuse(
+    let is_http_url = |endpoint: &String| endpoint.starts_with("http://") || endpoint.starts_with("https://");
+    if shape.endpoint.as_ref().is_some_and(|endpoint| !is_http_url(endpoint)) {
+        validator.reject(
             "archive.endpoint",
             "expected https://host:port, or http:// on a trusted network",
         );

@@ -37,11 +37,11 @@ table! {
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &ClockShape) -> PortClock {
     if jiff::tz::TimeZone::get(&shape.time_zone).is_err() {
-        let why = format!(
+        let reason = format!(
             "the IANA time zone database has no {:?}; expected a name such as Europe/Berlin, or UTC",
             shape.time_zone
         );
-        validator.refuse("clock.time_zone", why);
+        validator.reject("clock.time_zone", reason);
     }
     match (shape.origin_ms, shape.epoch_ms) {
         (Some(origin), Some(epoch_ms)) => {
@@ -51,15 +51,15 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &ClockShape) -> Por
                 speed: shape.speed,
             };
         }
-        (Some(_), None) => validator.refuse(
+        (Some(_), None) => validator.reject(
             "clock.origin_ms",
             "needs clock.epoch_ms: the real time that corresponds to this port time",
         ),
-        (None, Some(_)) => validator.refuse(
+        (None, Some(_)) => validator.reject(
             "clock.epoch_ms",
             "needs clock.origin_ms: the port's time at that moment",
         ),
-        (None, None) if shape.speed != 1.0 => validator.refuse(
+        (None, None) if shape.speed != 1.0 => validator.reject(
             "clock.speed",
             "needs clock.origin_ms and clock.epoch_ms: the moment from which the port's clock runs at this speed",
         ),
@@ -70,10 +70,10 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &ClockShape) -> Por
 
 impl ClockShape {
     pub(crate) fn new(clock: &PortClock, time_zone: &str) -> Self {
-        let set = *clock != PortClock::REAL;
+        let is_simulated = *clock != PortClock::REAL;
         Self {
-            origin_ms: set.then_some(clamp_integer(clock.origin.0)),
-            epoch_ms: set.then_some(clamp_integer(clock.epoch_ms)),
+            origin_ms: is_simulated.then_some(clamp_integer(clock.origin.0)),
+            epoch_ms: is_simulated.then_some(clamp_integer(clock.epoch_ms)),
             speed: clock.speed,
             time_zone: time_zone.to_owned(),
         }

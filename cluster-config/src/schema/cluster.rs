@@ -108,64 +108,64 @@ fn written_peers(cluster: &ClusterSection) -> Vec<PeerShape> {
 pub(crate) fn validate(
     validator: &mut Validator<'_>,
     shape: &ClusterShape,
-    this: &NodeShape,
+    node_shape: &NodeShape,
     node: Option<&NodeSection>,
     has_certificate: bool,
 ) -> Option<ClusterSection> {
     let name = &shape.name;
     if name.len() > LABEL_MAX || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
-        validator.refuse(
+        validator.reject(
             "cluster.name",
             format!("expected 1 to {LABEL_MAX} letters, digits, hyphens, underscores or dots"),
         );
     }
     let id = match &shape.id {
-        Some(text) => validator.accept("cluster.id", text.parse::<ClusterId>()),
+        Some(text) => validator.ok_or_reject("cluster.id", text.parse::<ClusterId>()),
         None => None,
     };
-    let join = join(validator, shape, this, has_certificate);
-    let mut peers = peers(validator, shape);
+    let join = validate_join(validator, shape, node_shape, has_certificate);
+    let mut peers = validate_peers(validator, shape);
     if shape.id.is_none() && shape.peers.len() > 1 {
-        validator.refuse(
+        validator.reject(
             "cluster.id",
             "required with several cluster.peers, and the same on each of them: 16 random bytes in hex. Generate \
              it once with: openssl rand -hex 16",
         );
     }
-    let this_id = this.id.unwrap_or(NodeId::NONE.0);
+    let own_id = node_shape.id.unwrap_or(NodeId::NONE.0);
     let advertise = node.and_then(|node| node.advertise.clone());
-    if let Some(listed) = peers.iter().find(|peer| peer.id.0 == this_id)
+    if let Some(listed) = peers.iter().find(|peer| peer.id.0 == own_id)
         && advertise.as_ref().is_some_and(|address| *address != listed.address)
     {
-        let why = format!(
+        let reason = format!(
             "differs from this node's address in cluster.peers, {}: correct one of them",
             listed.address
         );
-        validator.refuse("node.advertise", why);
+        validator.reject("node.advertise", reason);
     }
     if let Some(address) = advertise.filter(|_| shape.peers.is_empty()) {
         peers.push(Peer {
-            id: NodeId(this_id),
+            id: NodeId(own_id),
             address,
         });
     } else if shape.peers.is_empty() {
         let listen = node?.listen;
         if listen.ip().is_unspecified() && !validator.problems.iter().any(|problem| problem.key == "node.listen") {
-            validator.refuse(
+            validator.reject(
                 "node.listen",
                 "a wildcard address cannot be advertised to other nodes: use a specific address of this machine, \
                  set node.advertise, or list this node in cluster.peers",
             );
         }
         // Keep a host name unresolved: its address may change.
-        let address = this.listen.parse().unwrap_or_else(|_| PeerAddress::from(listen));
+        let address = node_shape.listen.parse().unwrap_or_else(|_| PeerAddress::from(listen));
         peers.push(Peer {
-            id: NodeId(this_id),
+            id: NodeId(own_id),
             address,
         });
-    } else if this.id.is_some() && !shape.peers.iter().any(|peer| peer.id == this_id) {
+    } else if node_shape.id.is_some() && !shape.peers.iter().any(|peer| peer.id == own_id) {
         let known: Vec<_> = shape.peers.iter().map(|peer| peer.id.to_string()).collect();
-        validator.refuse(
+        validator.reject(
             "node.id",
             format!(
                 "is not in cluster.peers, which has {}: add this node there if the cluster is new. To join a running \
@@ -174,40 +174,44 @@ pub(crate) fn validate(
             ),
         );
     }
-    let locodes = shape.locodes.iter().map(|code| locode(validator, code)).collect();
+    let locodes = shape
+        .locodes
+        .iter()
+        .map(|code| validate_locode(validator, code))
+        .collect();
     Some(shape.to_section(id, peers, join, locodes))
 }
 
-fn locode(validator: &mut Validator<'_>, written: &str) -> String {
+fn validate_locode(validator: &mut Validator<'_>, written: &str) -> String {
     let code = written.replace(' ', "").to_ascii_uppercase();
     if !matches!(code.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', _, _, _])
         || !code.bytes().all(|byte| byte.is_ascii_alphanumeric())
     {
-        let why = format!(
+        let reason = format!(
             "{written:?} is not a UN/LOCODE: expected a country code and three letters or digits, such as NLRTM"
         );
-        validator.refuse("cluster.locodes", why);
+        validator.reject("cluster.locodes", reason);
     }
     code
 }
 
-fn join(
+fn validate_join(
     validator: &mut Validator<'_>,
     shape: &ClusterShape,
-    this: &NodeShape,
+    node_shape: &NodeShape,
     has_certificate: bool,
 ) -> Vec<PeerAddress> {
     const KEY: &str = "cluster.join";
     if shape.join.is_empty() {
         if shape.standby {
-            validator.refuse(
+            validator.reject(
                 "cluster.standby",
                 "needs cluster.join: a standby joins a running cluster",
             );
         }
-        let from_certificate = has_certificate && this.advertise.is_some() && !shape.bootstrap;
-        if this.id.is_none() && !from_certificate {
-            validator.refuse(
+        let from_certificate = has_certificate && node_shape.advertise.is_some() && !shape.bootstrap;
+        if node_shape.id.is_none() && !from_certificate {
+            validator.reject(
                 "node.id",
                 "required unless the node joins a cluster, which assigns one. Set it in [node] of the file, as \
                  PORTCULLIS_NODE__ID, or with --set node.id=...",
@@ -216,7 +220,7 @@ fn join(
         return Vec::new();
     }
     if shape.bootstrap {
-        validator.refuse(
+        validator.reject(
             KEY,
             format!(
                 "conflicts with {}: a node either joins or bootstraps a cluster",
@@ -225,31 +229,32 @@ fn join(
         );
     }
     if !shape.peers.is_empty() {
-        validator.refuse(
+        validator.reject(
             KEY,
             "conflicts with cluster.peers: remove that key, because a joining node gets the members from the cluster",
         );
     }
     let mut join = Vec::new();
     for (index, text) in shape.join.iter().enumerate() {
-        join.extend(validator.accept(&format!("{KEY}[{index}]"), text.parse::<PeerAddress>()));
+        join.extend(validator.ok_or_reject(&format!("{KEY}[{index}]"), text.parse::<PeerAddress>()));
     }
     join
 }
 
-fn peers(validator: &mut Validator<'_>, shape: &ClusterShape) -> Vec<Peer> {
+fn validate_peers(validator: &mut Validator<'_>, shape: &ClusterShape) -> Vec<Peer> {
     let mut peers: Vec<Peer> = Vec::new();
     for (index, peer) in shape.peers.iter().enumerate() {
         let key = format!("cluster.peers[{index}]");
-        let Some(address) = validator.accept(&format!("{key}.address"), peer.address.parse::<PeerAddress>()) else {
+        let Some(address) = validator.ok_or_reject(&format!("{key}.address"), peer.address.parse::<PeerAddress>())
+        else {
             continue;
         };
         let before = &shape.peers[..index];
         if let Some(first) = before.iter().position(|other| other.id == peer.id) {
-            validator.duplicate(&format!("{key}.id"), &format!("cluster.peers[{first}].id"));
+            validator.reject_duplicate(&format!("{key}.id"), &format!("cluster.peers[{first}].id"));
         }
         if let Some(first) = before.iter().position(|other| other.address == peer.address) {
-            validator.duplicate(&format!("{key}.address"), &format!("cluster.peers[{first}].address"));
+            validator.reject_duplicate(&format!("{key}.address"), &format!("cluster.peers[{first}].address"));
         }
         peers.push(peer.to_section(address));
     }

@@ -81,8 +81,10 @@ impl SensorCost {
 impl CostsSection {
     /// Returns each sensor kind's additional cost per hour that a lane is open.
     pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
-        let each = self.sensors.iter();
-        each.filter_map(|one| Some((one.modality().ok()?, one.hour))).collect()
+        let sensors = self.sensors.iter();
+        sensors
+            .filter_map(|sensor| Some((sensor.modality().ok()?, sensor.hour)))
+            .collect()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -93,12 +95,12 @@ impl CostsSection {
     pub(crate) fn check(&self) -> Result<(), (String, String)> {
         let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         if !self.is_empty() && !self.currency.as_deref().is_some_and(is_code) {
-            let why = "cost rates need an ISO 4217 currency code, such as \"EUR\"";
-            return Err(("costs.currency".to_owned(), why.to_owned()));
+            let reason = "cost rates need an ISO 4217 currency code, such as \"EUR\"";
+            return Err(("costs.currency".to_owned(), reason.to_owned()));
         }
         for (index, sensor) in self.sensors.iter().enumerate() {
             let key = || format!("costs.sensors[{index}].kind");
-            sensor.modality().map_err(|why| (key(), why))?;
+            sensor.modality().map_err(|reason| (key(), reason))?;
             if self.sensors[..index].iter().any(|other| other.kind == sensor.kind) {
                 return Err((key(), format!("{} is listed twice; keep one rate", sensor.kind)));
             }
@@ -123,20 +125,20 @@ mod tests {
     const NQR: &str = "[[costs.sensors]]\nkind = \"nqr\"\nhour = 7.5\n";
 
     #[test]
-    fn rates_survive_being_written_and_need_a_currency_and_known_sensors() {
+    fn rates_round_trip_and_require_a_currency_and_known_sensors() {
         let config = load(&format!("{COSTS}{NQR}")).unwrap();
         assert_eq!(
             (config.costs.scan, config.costs.sensor_hours()),
             (Some(12.0), vec![(Modality::Nqr, 7.5)])
         );
         assert_eq!(load(&to_toml(&config)).unwrap().costs, config.costs);
-        for (text, why) in [
+        for (text, expected) in [
             (COSTS.replace("EUR", "euro"), "ISO 4217"),
             (format!("{COSTS}{NQR}{NQR}"), "listed twice"),
             (format!("{COSTS}{}", NQR.replace("nqr", "sonar")), "expected one of"),
         ] {
             let error = load(&text).unwrap_err();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

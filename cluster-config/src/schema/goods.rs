@@ -33,14 +33,15 @@ impl GoodsSection {
 pub(crate) fn validate(validator: &mut Validator<'_>, goods: &GoodsSection) {
     const KEY: &str = "goods.vague_terms";
     if goods.vague_terms.len() > TERMS_MAX {
-        validator.refuse(KEY, format!("expected at most {TERMS_MAX} terms"));
+        validator.reject(KEY, format!("expected at most {TERMS_MAX} terms"));
     }
-    let is_unusable = |term: &&String| {
-        let words = term.split(|sign: char| !sign.is_alphabetic());
+    let is_invalid = |term: &&String| {
+        let words = term.split(|ch: char| !ch.is_alphabetic());
         !(1..=WORDS_MAX).contains(&words.filter(|word| word.len() > 1).count())
     };
-    if let Some(term) = goods.vague_terms.iter().find(is_unusable) {
-        let why = format!("{term:?} must have 1 to {WORDS_MAX} words; numbers and single letters are always ignored");
-        validator.refuse(KEY, why);
+    if let Some(term) = goods.vague_terms.iter().find(is_invalid) {
+        let reason =
+            format!("{term:?} must have 1 to {WORDS_MAX} words; numbers and single letters are always ignored");
+        validator.reject(KEY, reason);
     }
 }

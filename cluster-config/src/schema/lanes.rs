@@ -81,24 +81,25 @@ pub(crate) fn validate(
     validator: &mut Validator<'_>,
     shapes: &[LaneShape],
     cluster: &ClusterShape,
-    this: &NodeShape,
+    local_node: &NodeShape,
 ) -> Vec<LaneSpec> {
     let mut used = UsedIds::default();
     let mut lanes = Vec::new();
     for (index, shape) in shapes.iter().enumerate() {
         let key = format!("lanes[{index}]");
         if let Some(first) = used.lanes.insert(shape.id, format!("{key}.id")) {
-            validator.duplicate(&format!("{key}.id"), &first);
+            validator.reject_duplicate(&format!("{key}.id"), &first);
         }
         for node in &shape.nodes {
-            let known =
-                this.id == Some(*node) || !cluster.join.is_empty() || cluster.peers.iter().any(|peer| peer.id == *node);
+            let known = local_node.id == Some(*node)
+                || !cluster.join.is_empty()
+                || cluster.peers.iter().any(|peer| peer.id == *node);
             if !known {
-                validator.refuse(&format!("{key}.nodes"), format!("node {node} is not in cluster.peers"));
+                validator.reject(&format!("{key}.nodes"), format!("node {node} is not in cluster.peers"));
             }
         }
-        let terminal = validator.accept(&format!("{key}.terminal"), TerminalId::new(shape.terminal.as_str()));
-        let devices = devices(validator, &key, shape, &mut used);
+        let terminal = validator.ok_or_reject(&format!("{key}.terminal"), TerminalId::new(shape.terminal.as_str()));
+        let devices = validate_devices(validator, &key, shape, &mut used);
         let Some(terminal) = terminal else { continue };
         let lane = LaneSpec {
             id: LaneId(shape.id),
@@ -110,7 +111,7 @@ pub(crate) fn validate(
         };
         // A fallback: the checks above report the same problems with the exact key.
         if validator.problems.is_empty() {
-            validator.accept(&format!("{key}.id"), lane.check());
+            validator.ok_or_reject(&format!("{key}.id"), lane.check());
         }
         lanes.push(lane);
     }
@@ -118,10 +119,15 @@ pub(crate) fn validate(
     lanes
 }
 
-fn devices(validator: &mut Validator<'_>, lane_key: &str, lane: &LaneShape, used: &mut UsedIds) -> Vec<DeviceSpec> {
+fn validate_devices(
+    validator: &mut Validator<'_>,
+    lane_key: &str,
+    lane: &LaneShape,
+    used: &mut UsedIds,
+) -> Vec<DeviceSpec> {
     if lane.devices.len() > DEVICES_MAX {
         let count = lane.devices.len();
-        validator.refuse(
+        validator.reject(
             &format!("{lane_key}.id"),
             format!("the lane has {count} devices, at most {DEVICES_MAX} are allowed"),
         );
@@ -130,19 +136,19 @@ fn devices(validator: &mut Validator<'_>, lane_key: &str, lane: &LaneShape, used
     for (index, shape) in lane.devices.iter().enumerate() {
         let key = format!("{lane_key}.devices[{index}]");
         if let Some(first) = used.devices.insert(shape.id.clone(), format!("{key}.id")) {
-            validator.duplicate(&format!("{key}.id"), &first);
+            validator.reject_duplicate(&format!("{key}.id"), &first);
         }
-        devices.extend(device(validator, &key, shape));
+        devices.extend(validate_device(validator, &key, shape));
     }
     devices
 }
 
-fn device(validator: &mut Validator<'_>, key: &str, shape: &DeviceShape) -> Option<DeviceSpec> {
-    let id = validator.accept(&format!("{key}.id"), DeviceId::new(shape.id.as_str()));
-    let kind = validator.accept(&format!("{key}.kind"), shape.kind.parse::<DeviceKind>());
+fn validate_device(validator: &mut Validator<'_>, key: &str, shape: &DeviceShape) -> Option<DeviceSpec> {
+    let id = validator.ok_or_reject(&format!("{key}.id"), DeviceId::new(shape.id.as_str()));
+    let kind = validator.ok_or_reject(&format!("{key}.kind"), shape.kind.parse::<DeviceKind>());
     let mut public_key = [0; 32];
     if hex::decode_to_slice(&shape.public_key, &mut public_key).is_err() {
-        validator.refuse(
+        validator.reject(
             &format!("{key}.public_key"),
             "expected an Ed25519 public key: 32 bytes, so 64 hex digits",
         );
@@ -183,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_reference_names_every_kind_of_device() {
+    fn reference_lists_every_device_kind() {
         let kind = DEVICES.keys.iter().find(|key| key.name == "kind").unwrap();
         for word in DeviceKind::WORDS {
             assert!(kind.about.contains(&format!("`{word}`")), "{word}");

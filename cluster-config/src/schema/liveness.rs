@@ -51,14 +51,14 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &LivenessShape, raf
     const DOWN: &str = "liveness.down_ms";
     const SUSPEND: &str = "liveness.suspend_ms";
     if shape.suspect_ms < shape.beat_ms.saturating_mul(2) {
-        validator.refuse(
+        validator.reject(
             SUSPECT,
             format!("must be at least twice {}", validator.cite("liveness.beat_ms")),
         );
     }
-    validator.above(DOWN, shape.down_ms, 1, SUSPECT, shape.suspect_ms);
-    validator.above(DOWN, shape.down_ms, 1, SUSPEND, shape.suspend_ms);
-    validator.above(
+    validator.require_above(DOWN, shape.down_ms, 1, SUSPECT, shape.suspect_ms);
+    validator.require_above(DOWN, shape.down_ms, 1, SUSPEND, shape.suspend_ms);
+    validator.require_above(
         SUSPEND,
         shape.suspend_ms,
         1,

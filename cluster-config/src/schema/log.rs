@@ -59,7 +59,7 @@ impl Convert<LogFormat> for Plain {
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &LogShape) -> LogSection {
     // The node uses the same parser at startup.
     if let Err(error) = EnvFilter::try_new(&shape.filter) {
-        validator.refuse(
+        validator.reject(
             "log.filter",
             format!("{error}; expected a level, or targets with levels such as info,portcullis_consensus=debug"),
         );

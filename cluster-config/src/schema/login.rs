@@ -130,7 +130,7 @@ impl LoginShape {
             idle: Duration::from_secs(self.idle_minutes * 60),
         };
         let Some(issuer) = self.issuer else {
-            let more = [
+            let provider_keys = [
                 ("login.client", self.client.is_some()),
                 ("login.secret", self.secret.is_some()),
                 ("login.subject_claim", self.subject_claim.is_some()),
@@ -139,7 +139,7 @@ impl LoginShape {
                 ("login.device_client", self.device_client.is_some()),
                 ("login.proxy", self.proxy.is_some()),
             ];
-            return match more.into_iter().find(|(_, given)| *given) {
+            return match provider_keys.into_iter().find(|(_, is_set)| *is_set) {
                 Some((key, _)) => Err((key, "needs login.issuer: the identity provider's URL")),
                 None => Ok(section),
             };
@@ -148,7 +148,7 @@ impl LoginShape {
             ("login.issuer", Some(&issuer)),
             ("login.device_endpoint", self.device_endpoint.as_ref()),
         ] {
-            if !url.is_none_or(|url| is_safe(url)) {
+            if !url.is_none_or(|url| is_https_or_loopback(url)) {
                 return Err((key, "expected https://HOST/PATH, or http:// on loopback (127.0.0.1)"));
             }
         }
@@ -175,10 +175,10 @@ impl LoginShape {
 }
 
 /// Secrets are sent to these URLs, so they need TLS or loopback.
-fn is_safe(url: &str) -> bool {
-    let local = url.strip_prefix("http://").map(|rest| rest.split(['/', ':']).next());
+fn is_https_or_loopback(url: &str) -> bool {
+    let http_host = url.strip_prefix("http://").map(|rest| rest.split(['/', ':']).next());
     (url.starts_with("https://") && url.len() > "https://".len())
-        || matches!(local, Some(Some("127.0.0.1" | "localhost")))
+        || matches!(http_host, Some(Some("127.0.0.1" | "localhost")))
 }
 
 impl From<&LoginSection> for LoginShape {

@@ -56,19 +56,22 @@ section! {
 pub(crate) fn check(shapes: &[ModelServerShape]) -> Result<Vec<ModelServerSection>, (String, String)> {
     let (mut listed, mut has_default) = (BTreeSet::new(), false);
     for (index, shape) in shapes.iter().enumerate() {
-        let refuse = |key: &str, why: &str| Err((format!("model_servers[{index}].{key}"), why.to_owned()));
+        let reject = |key: &str, reason: &str| Err((format!("model_servers[{index}].{key}"), reason.to_owned()));
         let encrypted = shape.url.starts_with("https://");
         if !encrypted && !shape.url.starts_with("http://") {
-            return refuse("url", "expected http://HOST:PORT or https://HOST:PORT");
+            return reject("url", "expected http://HOST:PORT or https://HOST:PORT");
         }
         if !encrypted && shape.authorities.is_some() {
-            return refuse("authorities", "needs an https:// url");
+            return reject("authorities", "needs an https:// url");
         }
-        if let Some(twice) = shape.models.iter().find(|model| !listed.insert(*model)) {
-            return refuse("models", &format!("{twice} is listed twice; a model has one server"));
+        if let Some(duplicate) = shape.models.iter().find(|model| !listed.insert(*model)) {
+            return reject(
+                "models",
+                &format!("{duplicate} is listed twice; a model has one server"),
+            );
         }
         if shape.models.is_empty() && std::mem::replace(&mut has_default, true) {
-            return refuse("url", "only one server may omit `models`; list the models of this one");
+            return reject("url", "only one server may omit `models`; list the models of this one");
         }
     }
     Ok(shapes.iter().map(ModelServerShape::to_section).collect())
@@ -89,23 +92,23 @@ mod tests {
     const SERVER: &str = "[[model_servers]]\nurl = \"http://127.0.0.1:8081\"\n";
 
     #[test]
-    fn servers_get_defaults_and_survive_being_written() {
+    fn servers_get_defaults_and_round_trip() {
         let config = load(&format!("{NODE}{SERVER}{SERVER}models = [\"a\"]\ntimeout_ms = 500")).unwrap();
-        let timeouts = Vec::from_iter(config.model_servers.iter().map(|one| one.timeout.as_millis()));
+        let timeouts = Vec::from_iter(config.model_servers.iter().map(|server| server.timeout.as_millis()));
         assert_eq!(timeouts, [10_000, 500]);
         assert_eq!(load(&to_toml(&config)).unwrap().model_servers, config.model_servers);
     }
 
     #[test]
-    fn an_ambiguous_route_or_a_ca_without_tls_is_refused() {
-        for (servers, why) in [
+    fn rejects_ambiguous_routes_and_ca_without_tls() {
+        for (servers, expected) in [
             (format!("{SERVER}{SERVER}"), "only one server may omit"),
             (format!("{SERVER}models = [\"a\"]\n").repeat(2), "a is listed twice"),
             (format!("{SERVER}authorities = \"ca.pem\""), "needs an https:// url"),
             (SERVER.replace("http://", ""), "expected http://HOST:PORT"),
         ] {
             let error = load(&format!("{NODE}{servers}")).unwrap_err();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

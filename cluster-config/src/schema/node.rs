@@ -68,30 +68,30 @@ section! {
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &NodeShape, has_certificate: bool) -> Option<NodeSection> {
     const KEY: &str = "node.listen";
     let Some(listen) = parse_listen(&shape.listen) else {
-        validator.refuse(
+        validator.reject(
             KEY,
             "expected an IP address and a port such as 127.0.0.1:7401 or [::1]:7401, or localhost:7401",
         );
         return None;
     };
     if !has_certificate && !listen.ip().to_canonical().is_loopback() {
-        validator.refuse(
+        validator.reject(
             KEY,
             "without tls.certificate only loopback addresses such as 127.0.0.1 are allowed, because anyone on the \
              network could impersonate a node or an officer. Create certificates with `portcullis pki`",
         );
     }
     if listen.port() == 0 {
-        validator.refuse(
+        validator.reject(
             KEY,
             "port 0 is not allowed, because peers need a fixed port: choose one from 1 to 65535",
         );
     }
-    if let Some(Err(why)) = shape.zone.as_deref().map(check_zone) {
-        validator.refuse("node.zone", why);
+    if let Some(Err(reason)) = shape.zone.as_deref().map(check_zone) {
+        validator.reject("node.zone", reason);
     }
     let advertise = shape.advertise.as_ref();
-    let advertise = advertise.and_then(|text| validator.accept("node.advertise", text.parse::<PeerAddress>()));
+    let advertise = advertise.and_then(|text| validator.ok_or_reject("node.advertise", text.parse::<PeerAddress>()));
     Some(shape.to_section(shape.id.map_or(NodeId::NONE, NodeId), listen, advertise))
 }
 

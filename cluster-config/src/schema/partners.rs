@@ -68,12 +68,12 @@ table! {
 pub(crate) fn check(partners: &[PartnerSection]) -> Result<(), (String, String)> {
     let mut names = BTreeSet::new();
     for (index, partner) in partners.iter().enumerate() {
-        let refuse = |key: &str, why: &str| Err((format!("partners[{index}].{key}"), why.to_owned()));
+        let reject = |key: &str, reason: &str| Err((format!("partners[{index}].{key}"), reason.to_owned()));
         if !names.insert(&partner.name) {
-            return refuse("name", "another partner has this name");
+            return reject("name", "another partner has this name");
         }
         if partner.addresses.is_empty() {
-            return refuse("addresses", "give HOST:PORT of at least one node");
+            return reject("addresses", "give HOST:PORT of at least one node");
         }
         for address in &partner.addresses {
             let parts = address.rsplit_once(':');
@@ -81,12 +81,12 @@ pub(crate) fn check(partners: &[PartnerSection]) -> Result<(), (String, String)>
                 !host.is_empty() && !host.contains(['/', '@', ' ']) && port.parse::<u16>().is_ok_and(|port| port > 0)
             };
             let Some((host, _)) = parts.filter(valid) else {
-                return refuse("addresses", &format!("{address:?} is not HOST:PORT"));
+                return reject("addresses", &format!("{address:?} is not HOST:PORT"));
             };
             let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
             if partner.certificate.is_none() && host != "localhost" && !ip.is_ok_and(|ip| ip.is_loopback()) {
-                let why = format!("{address} is not on this machine, so it needs TLS; set `certificate`");
-                return refuse("addresses", &why);
+                let reason = format!("{address} is not on this machine, so it needs TLS; set `certificate`");
+                return reject("addresses", &reason);
             }
         }
         let needs_tls = [
@@ -96,7 +96,7 @@ pub(crate) fn check(partners: &[PartnerSection]) -> Result<(), (String, String)>
             ("node_names", !partner.node_names.is_empty()),
         ];
         if let Some((key, _)) = needs_tls.iter().find(|(_, set)| *set && partner.certificate.is_none()) {
-            return refuse(key, "needs `certificate`");
+            return reject(key, "needs `certificate`");
         }
     }
     Ok(())
@@ -117,22 +117,22 @@ mod tests {
     const PARTNER: &str = "[[partners]]\nname = \"customs\"\naddresses = [\"127.0.0.1:7501\"]\n";
 
     #[test]
-    fn a_partner_gets_defaults_and_survives_being_written() {
+    fn partner_gets_defaults_and_round_trips() {
         let config = load(&format!("{NODE}{PARTNER}")).unwrap();
         assert_eq!(config.partners[0].wait_ms, 2000);
         assert_eq!(load(&to_toml(&config)).unwrap().partners, config.partners);
     }
 
     #[test]
-    fn a_remote_partner_without_tls_and_ambiguous_entries_are_refused() {
-        for (partners, why) in [
+    fn rejects_remote_partner_without_tls_and_ambiguous_entries() {
+        for (partners, expected) in [
             (PARTNER.repeat(2), "another partner has this name"),
             (PARTNER.replace("127.0.0.1", "customs.example"), "needs TLS"),
             (PARTNER.replace("127", "http://127"), "is not HOST:PORT"),
             (format!("{PARTNER}authorities = \"ca.pem\""), "needs `certificate`"),
         ] {
             let error = load(&format!("{NODE}{partners}")).unwrap_err();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

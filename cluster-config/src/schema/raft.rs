@@ -47,13 +47,19 @@ section! {
 }
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &RaftShape) -> RaftSection {
-    const MIN: &str = "raft.election_min_ms";
-    validator.above(MIN, shape.election_min_ms, 2, "raft.heartbeat_ms", shape.heartbeat_ms);
-    validator.above(
+    const ELECTION_MIN_KEY: &str = "raft.election_min_ms";
+    validator.require_above(
+        ELECTION_MIN_KEY,
+        shape.election_min_ms,
+        2,
+        "raft.heartbeat_ms",
+        shape.heartbeat_ms,
+    );
+    validator.require_above(
         "raft.election_max_ms",
         shape.election_max_ms,
         1,
-        MIN,
+        ELECTION_MIN_KEY,
         shape.election_min_ms,
     );
     shape.to_section()

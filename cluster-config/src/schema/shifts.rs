@@ -63,7 +63,7 @@ impl ShiftsSection {
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shifts: &ShiftsSection) {
     if !24_u32.is_multiple_of(shifts.hours) {
-        validator.refuse("shifts.hours", "it must divide 24, such as 8 or 12");
+        validator.reject("shifts.hours", "it must divide 24, such as 8 or 12");
     }
 }
 
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shifts_start_by_the_ports_clock() {
+    fn shift_start_follows_the_time_zone() {
         let (january, july) = (1_767_225_600_000, 1_782_864_000_000);
         let hour = |zone, now| ShiftsSection::default().start_ms(zone, now) as f64 / HOUR_MS as f64;
         assert_eq!([january, july].map(|now| hour("Europe/Berlin", now)), [5.0, 4.0]);
@@ -83,11 +83,11 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_are_those_of_the_schema_and_a_shift_divides_a_day() {
-        let load = |more: &str| {
+    fn defaults_match_schema_and_hours_must_divide_24() {
+        let load = |extra_toml: &str| {
             let dir = tempfile::tempdir().unwrap();
             let file = dir.path().join("node.toml");
-            std::fs::write(&file, format!("[node]\nid = 1\ndata_dir = \"data\"\n{more}")).unwrap();
+            std::fs::write(&file, format!("[node]\nid = 1\ndata_dir = \"data\"\n{extra_toml}")).unwrap();
             crate::NodeConfig::load(Some(&file), std::iter::empty(), &[]).map_err(|error| error.to_string())
         };
         assert!(load("").unwrap().shifts.is_default());

@@ -101,35 +101,35 @@ impl Convert<(String, String)> for Plain {
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &TlsShape) -> Option<TlsSection> {
     let Some(certificate) = &shape.certificate else {
-        let files = [
+        let dependent_keys = [
             ("tls.key", shape.key.is_some()),
             ("tls.authorities", shape.authorities.is_some()),
             ("tls.revoked", shape.revoked.is_some()),
             ("tls.web_certificate", shape.web_certificate.is_some()),
             ("tls.plain_on_loopback", shape.plain_on_loopback),
         ];
-        for (key, _) in files.into_iter().filter(|(_, given)| *given) {
-            validator.refuse(key, "needs tls.certificate: set it to this node's certificate file");
+        for (key, _) in dependent_keys.into_iter().filter(|(_, is_set)| *is_set) {
+            validator.reject(key, "needs tls.certificate: set it to this node's certificate file");
         }
         return None;
     };
     for (index, name) in shape.names.iter().enumerate() {
         let key = |field: &str| format!("tls.names[{index}].{field}");
-        let stars = |text: &str| text.matches('*').count();
+        let wildcards = |text: &str| text.matches('*').count();
         if !name.certificate.starts_with("dns:") && !name.certificate.contains("://") {
-            validator.refuse(
+            validator.reject(
                 &key("certificate"),
                 "expected a URI such as spiffe://corp/node-*, or dns: and a host name",
             );
         }
-        if stars(&name.certificate) > 1 || stars(&name.certificate) != stars(&name.name) {
-            validator.refuse(
+        if wildcards(&name.certificate) > 1 || wildcards(&name.certificate) != wildcards(&name.name) {
+            validator.reject(
                 &key("name"),
                 "expected one * in both certificate and name, or in neither",
             );
         }
         // Any number can stand in for the wildcard.
-        validator.accept(&key("name"), name.name.replacen('*', "1", 1).parse::<Name>());
+        validator.ok_or_reject(&key("name"), name.name.replacen('*', "1", 1).parse::<Name>());
     }
     Some(shape.to_section(certificate.into()))
 }

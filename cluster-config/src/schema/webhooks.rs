@@ -75,7 +75,7 @@ fn parse(text: &str) -> Result<Url, String> {
         None => false,
     };
     let path = url.path().to_ascii_lowercase();
-    let why = if url.scheme() != "https" && (url.scheme() != "http" || !loopback) {
+    let reason = if url.scheme() != "https" && (url.scheme() != "http" || !loopback) {
         "expected https://HOST/PATH; http:// is for loopback addresses only"
     } else if !url.username().is_empty() || url.password().is_some() || url.query().or(url.fragment()).is_some() {
         "the URL is logged, so it may have no user, password, query or fragment; receivers check the signature instead"
@@ -87,7 +87,7 @@ fn parse(text: &str) -> Result<Url, String> {
     } else {
         return Ok(url);
     };
-    Err(why.to_owned())
+    Err(reason.to_owned())
 }
 
 impl WebhooksShape {
@@ -98,12 +98,12 @@ impl WebhooksShape {
     }
 
     /// Converts the section. Invalid allow list entries are reported to `on_error` and skipped.
-    pub(crate) fn check(self, mut refuse: impl FnMut(String)) -> WebhooksSection {
-        let entry = |(index, text): (usize, &String)| {
-            let parsed = parse(text).map_err(|why| refuse(format!("entry {}: {why}", index + 1)));
+    pub(crate) fn check(self, mut on_error: impl FnMut(String)) -> WebhooksSection {
+        let parse_entry = |(index, text): (usize, &String)| {
+            let parsed = parse(text).map_err(|reason| on_error(format!("entry {}: {reason}", index + 1)));
             parsed.ok()
         };
-        self.to_section(self.allow.iter().enumerate().filter_map(entry).collect())
+        self.to_section(self.allow.iter().enumerate().filter_map(parse_entry).collect())
     }
 }
 
@@ -121,7 +121,7 @@ mod tests {
 
     const NODE: &str = "[node]\nid = 1\ndata_dir = \"data\"\n";
 
-    fn allowing(urls: &[&str]) -> Result<WebhooksSection, String> {
+    fn load_with_allow_list(urls: &[&str]) -> Result<WebhooksSection, String> {
         let config = load(&format!("{NODE}[webhooks]\nallow = {urls:?}"))?;
         assert_eq!(load(&to_toml(&config)).unwrap().webhooks, config.webhooks);
         Ok(config.webhooks)
@@ -129,19 +129,19 @@ mod tests {
 
     #[test]
     fn nothing_is_allowed_by_default() {
-        let refused = load(NODE).unwrap().webhooks.destination("https://tos.example/");
-        assert!(refused.unwrap_err().contains("webhooks.allow"));
+        let result = load(NODE).unwrap().webhooks.destination("https://tos.example/");
+        assert!(result.unwrap_err().contains("webhooks.allow"));
     }
 
     #[test]
     fn an_entry_allows_its_own_origin_and_the_paths_below_it() {
-        let section = allowing(&["https://tos.example/hooks/", "http://127.0.0.1:8099"]).unwrap();
-        for (text, normal) in [
+        let section = load_with_allow_list(&["https://tos.example/hooks/", "http://127.0.0.1:8099"]).unwrap();
+        for (text, normalised) in [
             ("https://tos.example/hooks", "https://tos.example/hooks"),
             ("HTTPS://TOS.example:443/hooks/a/../b", "https://tos.example/hooks/b"),
             ("http://127.0.0.1:8099", "http://127.0.0.1:8099/"),
         ] {
-            assert_eq!(section.destination(text).unwrap().as_str(), normal);
+            assert_eq!(section.destination(text).unwrap().as_str(), normalised);
         }
         for text in [
             "https://tos.example/",
@@ -168,19 +168,19 @@ mod tests {
     }
 
     #[test]
-    fn credentials_in_a_url_are_refused_and_not_repeated() {
-        let section = allowing(&["https://tos.example"]).unwrap();
+    fn rejects_url_credentials_without_echoing_them() {
+        let section = load_with_allow_list(&["https://tos.example"]).unwrap();
         for text in ["https://me:hunter2@tos.example/", "https://tos.example/?token=hunter2"] {
             assert!(!section.destination(text).unwrap_err().contains("hunter2"));
         }
     }
 
     #[test]
-    fn plain_http_to_another_machine_and_wildcards_cannot_be_allowed() {
-        for (entry, why) in [("http://tos.example", "loopback"), ("https://*.example", "wildcards")] {
-            let error = allowing(&["http://[::1]:8099", entry]).unwrap_err();
+    fn allow_list_rejects_remote_http_and_wildcards() {
+        for (entry, expected) in [("http://tos.example", "loopback"), ("https://*.example", "wildcards")] {
+            let error = load_with_allow_list(&["http://[::1]:8099", entry]).unwrap_err();
             assert!(
-                error.contains("webhooks.allow") && error.contains("entry 2") && error.contains(why),
+                error.contains("webhooks.allow") && error.contains("entry 2") && error.contains(expected),
                 "{error}"
             );
         }

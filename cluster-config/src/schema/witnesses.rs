@@ -56,29 +56,29 @@ section! {
 pub(crate) fn check(shapes: &[WitnessShape]) -> Result<Vec<WitnessSection>, (String, String)> {
     let mut names = BTreeSet::new();
     let section = |(index, shape): (usize, &WitnessShape)| {
-        let wrong = |key: &str, why: &str| (format!("witnesses[{index}].{key}"), why.to_owned());
+        let invalid = |key: &str, reason: &str| (format!("witnesses[{index}].{key}"), reason.to_owned());
         if index == WITNESSES_MAX {
-            return Err(wrong("url", "at most 15 witnesses are allowed"));
+            return Err(invalid("url", "at most 15 witnesses are allowed"));
         }
         let encrypted = shape.url.starts_with("https://");
         if !encrypted && !shape.url.starts_with("http://") {
-            return Err(wrong("url", "expected a URL that begins with https:// or http://"));
+            return Err(invalid("url", "expected a URL that begins with https:// or http://"));
         }
         if !encrypted && shape.authorities.is_some() {
-            return Err(wrong("authorities", "needs an https:// url"));
+            return Err(invalid("authorities", "needs an https:// url"));
         }
         let key = shape.key.trim().parse::<VerifierKey>();
-        let key = key.map_err(|error| wrong("key", &error.to_string()))?;
+        let key = key.map_err(|error| invalid("key", &error.to_string()))?;
         if key.kind() != KeyKind::Witness {
-            return Err(wrong(
+            return Err(invalid(
                 "key",
                 "this is the key of a log; expected a cosignature key, of type 4",
             ));
         }
         let name = key.name().parse::<WitnessName>();
-        let name = name.map_err(|_| wrong("key", "its name must be at most 64 ASCII characters"))?;
+        let name = name.map_err(|_| invalid("key", "its name must be at most 64 ASCII characters"))?;
         if !names.insert(name.clone()) {
-            return Err(wrong("key", &format!("{name} is listed twice")));
+            return Err(invalid("key", &format!("{name} is listed twice")));
         }
         Ok(shape.to_section(name, key))
     };
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_witness_needs_a_url_and_a_cosignature_key_of_its_own() {
+    fn witness_needs_url_and_unique_cosignature_key() {
         const NODE: &str = "[node]\nid = 1\ndata_dir = \"data\"\n";
         let signer = Signer::new("audit.example/witness", [1; 32]);
         let table = |url: &str, key: String| format!("[[witnesses]]\nurl = \"{url}\"\nkey = \"{key}\"\n");
@@ -107,7 +107,7 @@ mod tests {
         let config = load(&format!("{NODE}{good}")).unwrap();
         assert_eq!(config.witnesses[0].interval.as_secs(), 60);
         assert_eq!(load(&to_toml(&config)).unwrap().witnesses, config.witnesses);
-        for (tables, why) in [
+        for (tables, expected) in [
             (good.repeat(2), "listed twice"),
             (good.replace("https://", ""), "expected a URL"),
             (
@@ -117,7 +117,7 @@ mod tests {
             (table("https://a.example", "abc".to_owned()), "NAME+ID+BASE64"),
         ] {
             let error = load(&format!("{NODE}{tables}")).unwrap_err();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

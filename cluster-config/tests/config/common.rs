@@ -3,10 +3,10 @@
 use portcullis_config::{ConfigError, Loaded};
 
 /// The smallest valid config file.
-pub(crate) const LEAST: &str = "node.id = 1\nnode.data_dir = \"data\"\n";
+pub(crate) const MINIMAL: &str = "node.id = 1\nnode.data_dir = \"data\"\n";
 
 /// An arbitrary valid cluster id.
-pub(crate) const CLUSTER: &str = "00112233445566778899aabbccddeeff";
+pub(crate) const CLUSTER_ID: &str = "00112233445566778899aabbccddeeff";
 
 /// Loads `text` as a config file, with the given environment variables and `--set` overrides.
 pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Result<Loaded, ConfigError> {
@@ -26,12 +26,12 @@ pub(crate) fn problems(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> 
     error
         .problems()
         .iter()
-        .map(|problem| without_folder(&problem.to_string()))
+        .map(|problem| strip_temp_dir(&problem.to_string()))
         .collect()
 }
 
 /// Strips the temporary directory, which differs on every run, from the paths in `line`.
-fn without_folder(line: &str) -> String {
+fn strip_temp_dir(line: &str) -> String {
     const FILE: &str = "node.toml:";
     let words = line.split(' ').map(|word| match word.rfind(FILE) {
         Some(at) => format!("{}{}", if word.starts_with('(') { "(" } else { "" }, &word[at..]),
@@ -48,6 +48,6 @@ pub(crate) fn problem(text: &str) -> String {
 }
 
 /// Like `problem`, but prepends the minimal config to `text`.
-pub(crate) fn problem_after_least(text: &str) -> String {
-    problem(&format!("{LEAST}{text}"))
+pub(crate) fn problem_with_minimal(text: &str) -> String {
+    problem(&format!("{MINIMAL}{text}"))
 }

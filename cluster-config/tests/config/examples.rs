@@ -7,7 +7,7 @@ use portcullis_config::{LogFormat, NodeConfig, PortClock, to_toml};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{ClusterId, NodeId, Timestamp};
 
-fn example(name: &str) -> PathBuf {
+fn example_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(name)
 }
 
@@ -15,11 +15,11 @@ fn load(name: &str, env: &[(&str, &str)]) -> NodeConfig {
     let env = env
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    NodeConfig::load(Some(&example(name)), env, &[]).unwrap_or_else(|error| panic!("{error}"))
+    NodeConfig::load(Some(&example_path(name)), env, &[]).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Writes `config` to a file and loads it back.
-fn again(config: &NodeConfig) -> NodeConfig {
+fn round_trip(config: &NodeConfig) -> NodeConfig {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");
     std::fs::write(&path, to_toml(config)).unwrap();
@@ -27,12 +27,12 @@ fn again(config: &NodeConfig) -> NodeConfig {
 }
 
 #[test]
-fn every_example_loads_and_is_the_same_after_writing_and_reading() {
+fn every_example_loads_and_round_trips() {
     let mut count = 0;
-    for entry in std::fs::read_dir(example("")).unwrap() {
+    for entry in std::fs::read_dir(example_path("")).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         let config = load(&name, &[]);
-        assert_eq!(again(&config), config, "{name}");
+        assert_eq!(round_trip(&config), config, "{name}");
         count += 1;
     }
     assert_eq!(count, 3);
@@ -60,10 +60,10 @@ fn the_three_nodes_share_one_file() {
 }
 
 #[test]
-fn what_the_three_node_example_suggests_for_shared_machines_is_valid() {
-    let text = std::fs::read_to_string(example("three-node.toml")).unwrap();
-    let (plain, suggested) = text.split_once("# [raft]").unwrap();
-    let text = format!("{plain}[raft]{}", suggested.replace("# ", ""));
+fn suggested_timeouts_for_shared_machines_are_valid() {
+    let text = std::fs::read_to_string(example_path("three-node.toml")).unwrap();
+    let (base, suggested) = text.split_once("# [raft]").unwrap();
+    let text = format!("{base}[raft]{}", suggested.replace("# ", ""));
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");
     std::fs::write(&path, text).unwrap();
@@ -72,7 +72,7 @@ fn what_the_three_node_example_suggests_for_shared_machines_is_valid() {
 }
 
 #[test]
-fn the_port_has_eight_lanes_that_see_what_the_first_policy_requires() {
+fn eight_lane_example_has_modalities_required_by_initial_policy() {
     let config = load("port-eight-lanes.toml", &[]);
     assert_eq!(config.lanes.len(), 8);
     let (spare, lanes) = config.lanes.split_last().unwrap();
@@ -93,7 +93,7 @@ fn the_port_has_eight_lanes_that_see_what_the_first_policy_requires() {
 }
 
 #[test]
-fn a_configuration_that_differs_from_every_default_survives_writing_and_reading() {
+fn non_default_config_round_trips() {
     let mut config = load("port-eight-lanes.toml", &[]);
     config.cluster.id = Some(ClusterId([0xab; 16]));
     config.node.capacity = 0;
@@ -109,21 +109,21 @@ fn a_configuration_that_differs_from_every_default_survives_writing_and_reading(
     };
     config.log.format = LogFormat::Text;
     config.log.filter = "debug".to_owned();
-    assert_eq!(again(&config), config);
+    assert_eq!(round_trip(&config), config);
 }
 
 #[test]
-fn a_program_starts_from_the_defaults_and_writes_files_that_load() {
+fn with_defaults_round_trips_and_requires_loopback() {
     let listen = "127.0.0.1:7405".parse().unwrap();
     let mut config = NodeConfig::with_defaults(NodeId(5), Path::new("a b/c"), listen).unwrap();
     config.cluster.bootstrap = true;
-    assert_eq!(again(&config), config);
-    let everywhere = "0.0.0.0:7405".parse().unwrap();
-    assert!(NodeConfig::with_defaults(NodeId(5), Path::new("c"), everywhere).is_err());
+    assert_eq!(round_trip(&config), config);
+    let all_interfaces = "0.0.0.0:7405".parse().unwrap();
+    assert!(NodeConfig::with_defaults(NodeId(5), Path::new("c"), all_interfaces).is_err());
 }
 
 #[test]
-fn what_no_file_can_say_is_written_as_near_as_possible_and_does_not_panic() {
+fn unrepresentable_values_are_clamped_without_panicking() {
     let mut config = load("single-node.toml", &[]);
     config.node.id = NodeId(u64::MAX);
     config.raft.heartbeat = Duration::MAX;
@@ -132,13 +132,13 @@ fn what_no_file_can_say_is_written_as_near_as_possible_and_does_not_panic() {
 }
 
 #[test]
-fn vague_terms_are_kept_and_one_without_a_word_is_refused() {
+fn vague_terms_round_trip_and_must_contain_a_word() {
     let config = load(
         "single-node.toml",
         &[("PORTCULLIS_GOODS__VAGUE_TERMS", r#"["project cargo", "Stückgut"]"#)],
     );
-    assert_eq!(again(&config).goods.vague_terms, ["project cargo", "Stückgut"]);
-    let problem = crate::common::problem_after_least("goods.vague_terms = [\"4711\"]\n");
+    assert_eq!(round_trip(&config).goods.vague_terms, ["project cargo", "Stückgut"]);
+    let problem = crate::common::problem_with_minimal("goods.vague_terms = [\"4711\"]\n");
     assert!(
         problem.contains("goods.vague_terms") && problem.contains("1 to 8 words"),
         "{problem}"

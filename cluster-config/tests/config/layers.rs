@@ -5,10 +5,10 @@ use std::time::Duration;
 use portcullis_config::{LogFormat, NodeConfig, OTHER_VARIABLES, Origin, PortClock};
 use portcullis_domain::id::{NodeId, Timestamp};
 
-use crate::common::{CLUSTER, LEAST, load};
+use crate::common::{CLUSTER_ID, MINIMAL, load};
 
 #[test]
-fn without_any_file_two_keys_are_enough_and_the_cluster_is_this_node() {
+fn id_and_data_dir_suffice_for_a_single_node_cluster() {
     let overrides = ["node.id=7".to_owned(), "node.data_dir=data".to_owned()];
     let config = NodeConfig::load(None, std::iter::empty(), &overrides).unwrap();
     assert_eq!(config.node.id, NodeId(7));
@@ -25,8 +25,8 @@ fn without_any_file_two_keys_are_enough_and_the_cluster_is_this_node() {
 }
 
 #[test]
-fn flags_win_over_the_environment_and_it_over_the_file_and_it_over_the_defaults() {
-    let text = format!("{LEAST}[raft]\nheartbeat_ms = 101\nelection_min_ms = 501\nelection_max_ms = 701\n");
+fn precedence_is_flags_then_env_then_file_then_defaults() {
+    let text = format!("{MINIMAL}[raft]\nheartbeat_ms = 101\nelection_min_ms = 501\nelection_max_ms = 701\n");
     let env = [
         ("PORTCULLIS_RAFT__ELECTION_MIN_MS", "502"),
         ("PORTCULLIS_RAFT__ELECTION_MAX_MS", "702"),
@@ -38,7 +38,7 @@ fn flags_win_over_the_environment_and_it_over_the_file_and_it_over_the_defaults(
     assert_eq!(raft.election_min, Duration::from_millis(502));
     assert_eq!(raft.election_max, Duration::from_millis(704));
 
-    let told: Vec<_> = loaded
+    let reported: Vec<_> = loaded
         .settings
         .iter()
         .filter(|setting| setting.key.starts_with("raft."))
@@ -51,7 +51,7 @@ fn flags_win_over_the_environment_and_it_over_the_file_and_it_over_the_defaults(
         })
         .collect();
     assert_eq!(
-        told,
+        reported,
         [
             "raft.heartbeat_ms = 101 (4:16)",
             "raft.election_min_ms = 502 (environment PORTCULLIS_RAFT__ELECTION_MIN_MS)",
@@ -62,12 +62,12 @@ fn flags_win_over_the_environment_and_it_over_the_file_and_it_over_the_defaults(
 }
 
 #[test]
-fn texts_need_no_quotes_outside_the_file_and_may_have_them() {
+fn quotes_are_optional_in_env_and_flags() {
     let env = [
         ("PORTCULLIS_CLUSTER__NAME", "2026"),
         ("PORTCULLIS_LOG__FILTER", "\"info,raft=debug\""),
     ];
-    let config = load(LEAST, &env, &["node.data_dir=C:\\data", "log.format='json'"])
+    let config = load(MINIMAL, &env, &["node.data_dir=C:\\data", "log.format='json'"])
         .unwrap()
         .config;
     assert_eq!(config.cluster.name, "2026");
@@ -77,8 +77,8 @@ fn texts_need_no_quotes_outside_the_file_and_may_have_them() {
 }
 
 #[test]
-fn lists_are_set_as_toml_and_replace_those_of_the_file() {
-    let text = format!("{LEAST}cluster.id = \"{CLUSTER}\"\n[[cluster.peers]]\nid = 1\naddress = \"old:1\"\n");
+fn list_overrides_use_toml_and_replace_the_whole_list() {
+    let text = format!("{MINIMAL}cluster.id = \"{CLUSTER_ID}\"\n[[cluster.peers]]\nid = 1\naddress = \"old:1\"\n");
     let env = [("PORTCULLIS_LANES", "[{ id = 2, terminal = \"t\", nodes = [1] }]")];
     let peers = "cluster.peers=[{ id = 2, address = \"b:2\" }, { id = 1, address = \"a:1\" }]";
     let config = load(&text, &env, &[peers]).unwrap().config;
@@ -95,37 +95,40 @@ fn lists_are_set_as_toml_and_replace_those_of_the_file() {
 }
 
 #[test]
-fn variables_of_others_and_of_the_command_line_are_left_alone() {
+fn unrelated_and_cli_env_variables_are_ignored() {
     let mut env: Vec<_> = OTHER_VARIABLES.iter().map(|name| (*name, "anything")).collect();
     env.extend([("PATH", "/bin"), ("PORTCULLISX", "1"), ("portcullis_node__id", "9")]);
     env.push(("PORTCULLIS_PORT", "7501"));
     assert_eq!(
-        load(LEAST, &env, &[]).unwrap().config,
-        load(LEAST, &[], &[]).unwrap().config
+        load(MINIMAL, &env, &[]).unwrap().config,
+        load(MINIMAL, &[], &[]).unwrap().config
     );
 }
 
 #[test]
-fn the_clock_runs_from_its_origin_at_its_speed() {
+fn clock_uses_configured_origin_and_speed() {
     let clock = "clock = { origin_ms = 5000, epoch_ms = 1000, speed = 60 }";
-    let config = load(&format!("{LEAST}{clock}"), &[], &[]).unwrap().config;
+    let config = load(&format!("{MINIMAL}{clock}"), &[], &[]).unwrap().config;
     assert_eq!(config.clock.port_time(2_000), Timestamp(65_000));
 }
 
 #[test]
-fn a_file_is_the_same_in_every_form_of_text_that_editors_save() {
+fn loads_files_with_crlf_bom_and_utf16() {
     let text = "[node]\r\nid = 1\r\ndata_dir = \"Häfen\"\r\n";
-    let wanted = load(text, &[], &[]).unwrap().config;
-    assert_eq!(wanted.node.data_dir.to_str(), Some("Häfen"));
+    let expected = load(text, &[], &[]).unwrap().config;
+    assert_eq!(expected.node.data_dir.to_str(), Some("Häfen"));
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");
-    let marked = format!("\u{feff}{text}");
+    let with_bom = format!("\u{feff}{text}");
     for bytes in [
-        marked.clone().into_bytes(),
-        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        with_bom.clone().into_bytes(),
+        with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        with_bom.encode_utf16().flat_map(u16::to_be_bytes).collect(),
     ] {
         std::fs::write(&path, bytes).unwrap();
-        assert_eq!(NodeConfig::load(Some(&path), std::iter::empty(), &[]).unwrap(), wanted);
+        assert_eq!(
+            NodeConfig::load(Some(&path), std::iter::empty(), &[]).unwrap(),
+            expected
+        );
     }
 }

@@ -3,7 +3,7 @@
 use portcullis_test_support::ReferencePage;
 
 #[test]
-fn the_reference_is_what_the_schema_says() {
+fn reference_page_matches_schema() {
     let mut page = ReferencePage::open("configuration.md");
     page.replace(portcullis_config::reference());
     page.check();

@@ -2,21 +2,21 @@
 
 use portcullis_config::{ConfigError, NodeConfig};
 
-use crate::common::{CLUSTER, LEAST, load, problem, problem_after_least, problems};
+use crate::common::{CLUSTER_ID, MINIMAL, load, problem, problem_with_minimal, problems};
 
-const KEY: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
+const DEVICE_PUBLIC_KEY: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
 
 #[test]
-fn a_missing_file_is_named() {
+fn missing_file_error_includes_path() {
     let error = NodeConfig::load(Some("no/such.toml".as_ref()), std::iter::empty(), &[]).unwrap_err();
     assert_eq!(error.to_string(), "cannot read the configuration file no/such.toml");
     assert!(std::error::Error::source(&error).is_some());
 }
 
 #[test]
-fn a_file_that_is_no_text_or_far_too_long_is_refused() {
+fn rejects_badly_encoded_and_oversized_files() {
     let dir = tempfile::tempdir().unwrap();
-    for (bytes, why) in [
+    for (bytes, expected) in [
         (b"# Gr\xf6\xdfe\n".to_vec(), "line 1: byte 0xf6 at 4 is not UTF-8"),
         (vec![0xff, 0xfe, 0x00, 0xdc], "not valid UTF-16"),
         (vec![b'#'; (1 << 20) + 1], "1 MiB"),
@@ -27,12 +27,12 @@ fn a_file_that_is_no_text_or_far_too_long_is_refused() {
         let ConfigError::Read { source, .. } = error else {
             panic!("{error}")
         };
-        assert!(source.to_string().contains(why), "{source}");
+        assert!(source.to_string().contains(expected), "{source}");
     }
 }
 
 #[test]
-fn a_text_that_is_no_toml_is_refused_with_its_place() {
+fn toml_syntax_error_includes_location() {
     let found = problem("[node]\nid = = 1\n");
     assert!(found.starts_with("node.toml:2:6: not valid TOML: "), "{found}");
     let found = problem("[node]\nid = 1\nid = 2\n");
@@ -43,32 +43,32 @@ fn a_text_that_is_no_toml_is_refused_with_its_place() {
 }
 
 #[test]
-fn an_unknown_key_of_the_file_gets_its_place_the_nearest_key_and_all_keys_of_its_table() {
+fn unknown_key_error_includes_location_suggestion_and_valid_keys() {
     assert_eq!(
-        problem_after_least("[raft]\nhartbeat_ms = 100\n"),
+        problem_with_minimal("[raft]\nhartbeat_ms = 100\n"),
         "node.toml:4:1: raft.hartbeat_ms: unknown key; did you mean raft.heartbeat_ms? \
          Valid keys in [raft]: heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
     );
 }
 
 #[test]
-fn an_unknown_key_that_resembles_nothing_gets_no_suggestion() {
+fn unknown_key_without_close_match_gets_no_suggestion() {
     assert_eq!(
-        problem_after_least("[log]\ncolour = \"ü\"\n"),
+        problem_with_minimal("[log]\ncolour = \"ü\"\n"),
         "node.toml:4:1: log.colour: unknown key. Valid keys in [log]: format, filter"
     );
 }
 
 #[test]
 fn columns_count_characters_and_not_bytes() {
-    let found = problem_after_least("log = { filter = \"ü\", colour = 1 }\n");
+    let found = problem_with_minimal("log = { filter = \"ü\", colour = 1 }\n");
     assert!(found.starts_with("node.toml:3:23: log.colour: unknown key"), "{found}");
 }
 
 #[test]
-fn an_unknown_table_gets_the_nearest_table() {
+fn unknown_table_error_suggests_closest_table() {
     assert_eq!(
-        problem_after_least("[raff]\nheartbeat_ms = 100\n"),
+        problem_with_minimal("[raff]\nheartbeat_ms = 100\n"),
         "node.toml:3:2: raff: unknown table; did you mean raft? \
          Valid keys in the file: cluster, node, raft, liveness, limits, clock, log, telemetry, tls, access, login, archive, costs, shifts, visits, goods, webhooks, \
          model_servers, partners, witnesses, lanes"
@@ -76,64 +76,64 @@ fn an_unknown_table_gets_the_nearest_table() {
 }
 
 #[test]
-fn a_key_under_the_wrong_heading_is_sent_to_the_right_one() {
+fn misplaced_key_error_suggests_correct_table() {
     assert_eq!(
-        problem_after_least("[cluster]\nheartbeat_ms = 100\n"),
+        problem_with_minimal("[cluster]\nheartbeat_ms = 100\n"),
         "node.toml:4:1: cluster.heartbeat_ms: unknown key; did you mean raft.heartbeat_ms? \
          Valid keys in [cluster]: name, id, bootstrap, peers, join, standby, locodes"
     );
 }
 
 #[test]
-fn an_unknown_key_of_a_list_names_the_item() {
+fn unknown_key_in_list_reports_item_index() {
     assert_eq!(
-        problem_after_least("[[lanes]]\nid = 1\nterminal = \"t\"\n[[lanes.devices]]\nid = \"d\"\npubkey = 2\n"),
+        problem_with_minimal("[[lanes]]\nid = 1\nterminal = \"t\"\n[[lanes.devices]]\nid = \"d\"\npubkey = 2\n"),
         "node.toml:8:1: lanes[0].devices[0].pubkey: unknown key; did you mean lanes[0].devices[0].public_key? \
          Valid keys in [[lanes.devices]]: id, kind, public_key"
     );
 }
 
 #[test]
-fn a_variable_of_no_key_is_refused_with_the_name_of_the_variable_that_was_meant() {
+fn unknown_env_variable_error_suggests_closest_variable() {
     assert_eq!(
-        problems(LEAST, &[("PORTCULLIS_RAFT__HEARTBEET_MS", "100")], &[]),
+        problems(MINIMAL, &[("PORTCULLIS_RAFT__HEARTBEET_MS", "100")], &[]),
         [
             "environment PORTCULLIS_RAFT__HEARTBEET_MS: raft.heartbeet_ms: unknown key; \
           did you mean PORTCULLIS_RAFT__HEARTBEAT_MS? \
           Valid keys in [raft]: heartbeat_ms, election_min_ms, election_max_ms, snapshot_every"
         ]
     );
-    let found = problems(LEAST, &[("PORTCULLIS_ENDPIONT", "x")], &[]);
+    let found = problems(MINIMAL, &[("PORTCULLIS_ENDPIONT", "x")], &[]);
     assert!(found[0].contains("did you mean PORTCULLIS_ENDPOINT?"), "{found:?}");
-    let found = problems(LEAST, &[("PORTCULLIS_SPEED", "60")], &[]);
+    let found = problems(MINIMAL, &[("PORTCULLIS_SPEED", "60")], &[]);
     assert!(found[0].contains("did you mean PORTCULLIS_CLOCK__SPEED?"), "{found:?}");
 }
 
 #[test]
-fn a_variable_in_small_letters_is_refused() {
+fn rejects_lowercase_env_variable() {
     assert_eq!(
-        problems(LEAST, &[("PORTCULLIS_node__id", "2")], &[]),
+        problems(MINIMAL, &[("PORTCULLIS_node__id", "2")], &[]),
         ["environment PORTCULLIS_node__id: not a key: variable names must be upper case, as in PORTCULLIS_NODE__ID"]
     );
 }
 
 #[test]
-fn the_variables_that_kubernetes_adds_are_refused_with_the_remedy() {
+fn rejects_kubernetes_service_link_variables_with_hint() {
     for name in [
         "PORTCULLIS_SERVICE_HOST",
         "PORTCULLIS_PORT",
         "PORTCULLIS_PORT_7401_TCP",
         "PORTCULLIS_API_PORT_7401_TCP_ADDR",
     ] {
-        let found = problems(LEAST, &[(name, "10.0.0.1")], &[]);
+        let found = problems(MINIMAL, &[(name, "10.0.0.1")], &[]);
         assert!(found[0].contains("enableServiceLinks: false"), "{found:?}");
     }
 }
 
 #[test]
-fn an_override_of_no_key_or_no_form_is_refused() {
+fn rejects_unknown_and_malformed_overrides() {
     assert_eq!(
-        problems(LEAST, &[], &["node.idd=2", "quiet"]),
+        problems(MINIMAL, &[], &["node.idd=2", "quiet"]),
         [
             "--set node.idd: node.idd: unknown key; did you mean node.id? \
              Valid keys in [node]: id, data_dir, listen, advertise, capacity, zone",
@@ -146,7 +146,7 @@ fn an_override_of_no_key_or_no_form_is_refused() {
 fn tables_are_set_key_by_key_and_lists_as_a_whole() {
     assert_eq!(
         problems(
-            LEAST,
+            MINIMAL,
             &[("PORTCULLIS_LOG__FILTER__X", "1")],
             &["log=1", "cluster.peers.0.id=1"]
         ),
@@ -159,8 +159,8 @@ fn tables_are_set_key_by_key_and_lists_as_a_whole() {
 }
 
 #[test]
-fn a_wrong_type_names_key_value_expectation_and_origin_in_every_layer() {
-    let text = format!("{LEAST}raft.heartbeat_ms = \"fast\"\n");
+fn type_errors_include_key_value_and_origin_in_every_layer() {
+    let text = format!("{MINIMAL}raft.heartbeat_ms = \"fast\"\n");
     assert_eq!(
         problems(
             &text,
@@ -177,8 +177,8 @@ fn a_wrong_type_names_key_value_expectation_and_origin_in_every_layer() {
 }
 
 #[test]
-fn other_wrong_types_say_what_was_found() {
-    for (text, said) in [
+fn type_errors_report_expected_and_actual_type() {
+    for (text, expected) in [
         (
             "raft.heartbeat_ms = 1.5",
             "1.5: expected an integer from 10 to 10000, found a floating-point number",
@@ -210,14 +210,14 @@ fn other_wrong_types_say_what_was_found() {
             "clock.speed = true: expected a number above 0 and at most 10000, found a boolean",
         ),
     ] {
-        let found = problem_after_least(text);
-        assert!(found.contains(said), "{found}");
+        let found = problem_with_minimal(text);
+        assert!(found.contains(expected), "{found}");
     }
 }
 
 #[test]
-fn a_list_that_is_no_toml_is_refused_with_the_reason() {
-    let found = problems(LEAST, &[], &["cluster.peers=[{ id = 1"]);
+fn malformed_list_override_reports_parse_error() {
+    let found = problems(MINIMAL, &[], &["cluster.peers=[{ id = 1"]);
     assert!(
         found[0].starts_with("--set cluster.peers: cluster.peers = \"[{ id = 1\": expected a list of tables as TOML: "),
         "{found:?}"
@@ -225,14 +225,14 @@ fn a_list_that_is_no_toml_is_refused_with_the_reason() {
 }
 
 #[test]
-fn long_values_are_shortened() {
-    let found = problem_after_least(&format!("raft.heartbeat_ms = \"{}\"", "x".repeat(5_000)));
+fn errors_truncate_long_values() {
+    let found = problem_with_minimal(&format!("raft.heartbeat_ms = \"{}\"", "x".repeat(5_000)));
     assert!(found.len() < 200, "{found}");
 }
 
 #[test]
-fn values_out_of_range_name_the_range() {
-    for (text, said) in [
+fn out_of_range_errors_include_valid_range() {
+    for (text, expected) in [
         (
             "raft.heartbeat_ms = 0",
             "raft.heartbeat_ms = 0: expected an integer from 10 to 10000",
@@ -259,13 +259,13 @@ fn values_out_of_range_name_the_range() {
             "lanes[0].nodes[0] = 0: expected an integer from 1",
         ),
     ] {
-        let found = problem_after_least(text);
-        assert!(found.ends_with(said) || found.contains(said), "{found}");
+        let found = problem_with_minimal(text);
+        assert!(found.ends_with(expected) || found.contains(expected), "{found}");
     }
 }
 
 #[test]
-fn what_is_required_says_how_to_set_it() {
+fn missing_key_error_explains_how_to_set_it() {
     assert_eq!(
         problems("", &[], &[]),
         ["node.data_dir: required but not set: expected a non-empty string. \
@@ -279,13 +279,13 @@ fn what_is_required_says_how_to_set_it() {
 }
 
 #[test]
-fn a_node_that_joins_needs_no_id_and_names_no_peers() {
+fn joining_node_needs_no_id_and_must_not_list_peers() {
     let joining = "[node]\ndata_dir = \"d\"\n[cluster]\njoin = [\"127.0.0.1:7402\"]\n";
     let config = load(joining, &[], &[]).unwrap().config;
     assert_eq!(config.node.id, portcullis_domain::id::NodeId::NONE);
     assert_eq!(config.cluster.join[0].to_string(), "127.0.0.1:7402");
-    let again = load(&portcullis_config::to_toml(&config), &[], &[]).unwrap().config;
-    assert_eq!(again, config);
+    let reloaded = load(&portcullis_config::to_toml(&config), &[], &[]).unwrap().config;
+    assert_eq!(reloaded, config);
 
     let found = problem(&format!("{joining}bootstrap = true\n"));
     assert!(found.contains("either joins or bootstraps a cluster"), "{found}");
@@ -299,39 +299,39 @@ fn a_node_that_joins_needs_no_id_and_names_no_peers() {
 }
 
 #[test]
-fn an_advertised_address_replaces_the_listen_address_and_must_agree_with_the_peers() {
+fn advertise_overrides_listen_and_must_match_peers() {
     let node = "[node]\ndata_dir = \"d\"\nadvertise = \"b:1\"\n";
     let (tls, peers) = (
         "[tls]\ncertificate = \"c\"\n",
         "[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n",
     );
-    for (more, address) in [
+    for (extra_toml, address) in [
         ("id = 1\n", "b:1"),
         (tls, "b:1"),
         (format!("{tls}{peers}").as_str(), "a:1"),
     ] {
-        let config = load(&format!("{node}{more}"), &[], &[]).unwrap().config;
+        let config = load(&format!("{node}{extra_toml}"), &[], &[]).unwrap().config;
         assert_eq!(config.cluster.peers[0].address.to_string(), address);
         assert_eq!(
             load(&portcullis_config::to_toml(&config), &[], &[]).unwrap().config,
             config
         );
     }
-    for (text, why) in [
+    for (text, expected) in [
         (format!("{node}{peers}"), "node.id: required"),
         (format!("{node}{tls}[cluster]\nbootstrap = true\n"), "node.id: required"),
         (format!("{node}id = 1\n{peers}"), "differs from this node's address"),
         (format!("{node}id = 1\n").replace("b:1", "http://b"), "host:port"),
     ] {
         let found = problem(&text);
-        assert!(found.contains(why), "{found}");
+        assert!(found.contains(expected), "{found}");
     }
 }
 
 #[test]
-fn what_is_required_of_an_item_names_the_item() {
+fn missing_key_in_list_reports_item_index() {
     assert_eq!(
-        problem_after_least("[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n[[cluster.peers]]\nid = 2\n"),
+        problem_with_minimal("[[cluster.peers]]\nid = 1\naddress = \"a:1\"\n[[cluster.peers]]\nid = 2\n"),
         "node.toml:6:1: cluster.peers[1].address: required in each [[cluster.peers]]: expected a non-empty string"
     );
 }
@@ -345,33 +345,34 @@ fn several_problems_are_listed_together() {
 }
 
 #[test]
-fn without_certificates_listeners_refuse_any_address_but_loopback() {
+fn listen_address_must_be_loopback_without_tls() {
     assert_eq!(
-        problem_after_least("node.listen = \"0.0.0.0:7401\""),
+        problem_with_minimal("node.listen = \"0.0.0.0:7401\""),
         "node.toml:3:15: node.listen = \"0.0.0.0:7401\": without tls.certificate only loopback addresses \
          such as 127.0.0.1 are allowed, because anyone on the network could impersonate a node or an officer. \
          Create certificates with `portcullis pki`"
     );
     for good in ["127.0.0.1:1", "127.1.2.3:7401", "[::1]:7401", "[::ffff:127.0.0.1]:7401"] {
-        load(&format!("{LEAST}node.listen = \"{good}\""), &[], &[]).unwrap();
+        load(&format!("{MINIMAL}node.listen = \"{good}\""), &[], &[]).unwrap();
     }
     for bad in ["[::]:7401", "192.168.0.1:7401", "[fe80::1]:7401"] {
-        assert!(problem_after_least(&format!("node.listen = \"{bad}\"")).contains("only loopback"));
+        assert!(problem_with_minimal(&format!("node.listen = \"{bad}\"")).contains("only loopback"));
     }
-    let named = load(&format!("{LEAST}node.listen = \"localhost:7401\""), &[], &[]).unwrap();
-    assert_eq!(named.config.node.listen, "127.0.0.1:7401".parse().unwrap());
+    let localhost = load(&format!("{MINIMAL}node.listen = \"localhost:7401\""), &[], &[]).unwrap();
+    assert_eq!(localhost.config.node.listen, "127.0.0.1:7401".parse().unwrap());
     assert_eq!(
-        named.config.cluster.peers[0].address.to_string(),
+        localhost.config.cluster.peers[0].address.to_string(),
         "localhost:7401",
         "peers should resolve the host name themselves"
     );
-    assert!(problem_after_least("node.listen = \"127.0.0.1\"").contains("expected an IP address and a port"));
-    assert!(problem_after_least("node.listen = \"127.0.0.1:0\"").contains("port 0 is not allowed"));
+    assert!(problem_with_minimal("node.listen = \"127.0.0.1\"").contains("expected an IP address and a port"));
+    assert!(problem_with_minimal("node.listen = \"127.0.0.1:0\"").contains("port 0 is not allowed"));
 }
 
 #[test]
-fn peers_must_not_repeat_and_must_include_this_node() {
-    let peers = |peers: &str| problem_after_least(&format!("cluster.peers = [{peers}]\ncluster.id = \"{CLUSTER}\""));
+fn peers_must_be_unique_and_include_this_node() {
+    let peers =
+        |peers: &str| problem_with_minimal(&format!("cluster.peers = [{peers}]\ncluster.id = \"{CLUSTER_ID}\""));
     assert_eq!(
         peers("{ id = 1, address = \"a:1\" }, { id = 1, address = \"b:1\" }"),
         "node.toml:3:54: cluster.peers[1].id = 1: duplicate of cluster.peers[0].id = 1 (node.toml:3:25)"
@@ -389,46 +390,51 @@ fn peers_must_not_repeat_and_must_include_this_node() {
 }
 
 #[test]
-fn several_founders_need_the_id_of_their_cluster() {
-    let two = "cluster.peers = [{ id = 1, address = \"a:1\" }, { id = 2, address = \"b:1\" }]";
-    let found = problem_after_least(two);
+fn multiple_peers_require_cluster_id() {
+    let two_peers = "cluster.peers = [{ id = 1, address = \"a:1\" }, { id = 2, address = \"b:1\" }]";
+    let found = problem_with_minimal(two_peers);
     assert!(
         found.starts_with("cluster.id: required with several cluster.peers"),
         "{found}"
     );
-    load(&format!("{LEAST}{two}\ncluster.id = \"{CLUSTER}\""), &[], &[]).unwrap();
-    let one = two.replace(", { id = 2, address = \"b:1\" }", "");
-    load(&format!("{LEAST}{one}"), &[], &[]).unwrap();
+    load(
+        &format!("{MINIMAL}{two_peers}\ncluster.id = \"{CLUSTER_ID}\""),
+        &[],
+        &[],
+    )
+    .unwrap();
+    let one_peer = two_peers.replace(", { id = 2, address = \"b:1\" }", "");
+    load(&format!("{MINIMAL}{one_peer}"), &[], &[]).unwrap();
 }
 
 #[test]
-fn a_filter_of_log_lines_that_the_node_could_not_read_is_refused() {
-    assert!(problem_after_least("log.filter = \"info,raft=loud\"").contains("log.filter = \"info,raft=loud\": "));
+fn rejects_invalid_log_filter() {
+    assert!(problem_with_minimal("log.filter = \"info,raft=loud\"").contains("log.filter = \"info,raft=loud\": "));
     for good in [
         "debug",
         "info,portcullis_consensus=debug",
         "warn,portcullis[pass]=trace",
     ] {
-        load(&format!("{LEAST}log.filter = \"{good}\""), &[], &[]).unwrap();
+        load(&format!("{MINIMAL}log.filter = \"{good}\""), &[], &[]).unwrap();
     }
 }
 
 #[test]
-fn names_and_ids_of_the_cluster_are_checked() {
-    assert!(problem_after_least("cluster.name = \"a b\"").contains("expected 1 to 64 letters, digits"));
+fn validates_cluster_name_and_id() {
+    assert!(problem_with_minimal("cluster.name = \"a b\"").contains("expected 1 to 64 letters, digits"));
     assert_eq!(
-        problem_after_least("cluster.id = \"abc\""),
+        problem_with_minimal("cluster.id = \"abc\""),
         "node.toml:3:14: cluster.id = \"abc\": expected 16 bytes in hex"
     );
 }
 
 #[test]
-fn timers_that_contradict_each_other_are_refused_with_both_sides() {
+fn conflicting_timeouts_report_both_keys() {
     assert_eq!(
-        problem_after_least("raft.election_min_ms = 60"),
+        problem_with_minimal("raft.election_min_ms = 60"),
         "node.toml:3:24: raft.election_min_ms = 60: must be more than twice raft.heartbeat_ms = 30 (default)"
     );
-    for (text, said) in [
+    for (text, expected) in [
         (
             "raft.election_max_ms = 100",
             "= 100: must be more than raft.election_min_ms = 100 (default)",
@@ -450,16 +456,16 @@ fn timers_that_contradict_each_other_are_refused_with_both_sides() {
             "= 150: must be more than raft.election_max_ms = 150 (default)",
         ),
     ] {
-        let found = problem_after_least(text);
-        assert!(found.contains(said), "{found}");
+        let found = problem_with_minimal(text);
+        assert!(found.contains(expected), "{found}");
     }
 }
 
 #[test]
-fn a_clock_is_set_completely_or_not_at_all() {
-    assert!(problem_after_least("clock.speed = 60").contains("clock.speed = 60.0: needs clock.origin_ms and"));
-    assert!(problem_after_least("clock.origin_ms = 5").contains("needs clock.epoch_ms"));
-    assert!(problem_after_least("clock.epoch_ms = 5").contains("needs clock.origin_ms"));
+fn rejects_partial_clock_settings() {
+    assert!(problem_with_minimal("clock.speed = 60").contains("clock.speed = 60.0: needs clock.origin_ms and"));
+    assert!(problem_with_minimal("clock.origin_ms = 5").contains("needs clock.epoch_ms"));
+    assert!(problem_with_minimal("clock.epoch_ms = 5").contains("needs clock.origin_ms"));
 }
 
 #[test]
@@ -467,8 +473,8 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
     let lane = |id: u32, devices: &str| format!("[[lanes]]\nid = {id}\nterminal = \"t\"\ndevices = [{devices}]\n");
     let device =
         |id: &str, kind: &str, key: &str| format!("{{ id = \"{id}\", kind = \"{kind}\", public_key = \"{key}\" }}");
-    let good = device("d", "ocr", KEY);
-    for (text, said) in [
+    let good = device("d", "ocr", DEVICE_PUBLIC_KEY);
+    for (text, expected) in [
         (
             lane(1, "") + &lane(1, ""),
             "lanes[1].id = 1: duplicate of lanes[0].id = 1",
@@ -478,11 +484,11 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
             "lanes[1].devices[0].id = \"d\": duplicate of lanes[0].devices[0].id",
         ),
         (
-            lane(1, &device("a b", "ocr", KEY)),
+            lane(1, &device("a b", "ocr", DEVICE_PUBLIC_KEY)),
             "lanes[0].devices[0].id = \"a b\": character ' ' is not visible ASCII",
         ),
         (
-            lane(1, &device("d", "manifest", KEY)),
+            lane(1, &device("d", "manifest", DEVICE_PUBLIC_KEY)),
             "kind = \"manifest\": expected one of controller, radiography",
         ),
         (
@@ -502,19 +508,20 @@ fn lanes_and_devices_are_checked_across_the_cluster() {
             "lanes[0].usual_pass_s = 0: expected an integer from 1 to 86400",
         ),
     ] {
-        let found = problem_after_least(&text);
-        assert!(found.contains(said), "{found}");
+        let found = problem_with_minimal(&text);
+        assert!(found.contains(expected), "{found}");
     }
-    let many: Vec<_> = (0..33)
-        .map(|number| device(&format!("d{number}"), "ocr", KEY))
+    let too_many_devices: Vec<_> = (0..33)
+        .map(|number| device(&format!("d{number}"), "ocr", DEVICE_PUBLIC_KEY))
         .collect();
     assert!(
-        problem_after_least(&lane(1, &many.join(", "))).contains("the lane has 33 devices, at most 32 are allowed")
+        problem_with_minimal(&lane(1, &too_many_devices.join(", ")))
+            .contains("the lane has 33 devices, at most 32 are allowed")
     );
 }
 
 #[test]
-fn what_the_check_passes_starts() {
+fn rejects_three_node_fixture_without_cluster_id() {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(std::path::PathBuf::from);
     let path = root
         .map(|root| root.join("faults/15-three-nodes.toml"))
@@ -531,14 +538,14 @@ fn what_the_check_passes_starts() {
 }
 
 #[test]
-fn a_provider_is_asked_over_encrypted_connections_and_knows_the_cluster_by_a_name() {
-    let refused = |login: &str| problem_after_least(&format!("[login]\n{login}\n"));
-    let of = |issuer: &str| format!("issuer = \"{issuer}\"\nclient = \"portcullis\"");
-    assert!(refused(&of("http://login.port.example")).contains("expected https://"));
-    assert!(refused("issuer = \"https://login.port.example\"").contains("needs login.client"));
-    assert!(refused("secret = \"file\"").contains("needs login.issuer"));
+fn identity_provider_requires_https_and_client_id() {
+    let login_error = |login: &str| problem_with_minimal(&format!("[login]\n{login}\n"));
+    let provider_toml = |issuer: &str| format!("issuer = \"{issuer}\"\nclient = \"portcullis\"");
+    assert!(login_error(&provider_toml("http://login.port.example")).contains("expected https://"));
+    assert!(login_error("issuer = \"https://login.port.example\"").contains("needs login.client"));
+    assert!(login_error("secret = \"file\"").contains("needs login.issuer"));
     for issuer in ["https://login.port.example/realms/port", "http://127.0.0.1:9400/o"] {
-        let provider = load(&format!("{LEAST}[login]\n{}\n", of(issuer)), &[], &[])
+        let provider = load(&format!("{MINIMAL}[login]\n{}\n", provider_toml(issuer)), &[], &[])
             .unwrap()
             .config
             .login
@@ -570,7 +577,7 @@ fn problems_in_several_sections_are_reported_together_in_a_fixed_order() {
         ("costs.currency", "\"x\""),
     ];
     let lines = invalid.map(|(key, value)| format!("{} = {value}\n", key.split('[').next().unwrap()));
-    let error = load(&format!("{LEAST}{}", lines.concat()), &[], &[]).unwrap_err();
+    let error = load(&format!("{MINIMAL}{}", lines.concat()), &[], &[]).unwrap_err();
     let keys: Vec<_> = error.problems().iter().map(|problem| problem.key.as_str()).collect();
     assert_eq!(keys, invalid.map(|(key, _)| key));
 }

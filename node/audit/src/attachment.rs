@@ -9,8 +9,8 @@ use crate::layout::Manifest;
 
 /// All values that [`extension`] can return.
 pub(crate) const EXTENSIONS: [&str; 5] = ["bin", "txt", "jpg", "png", "webp"];
-pub(crate) const SALT: &str = "salt";
-pub(crate) const OMITTED: &str = "omitted";
+pub(crate) const SALT_EXTENSION: &str = "salt";
+pub(crate) const OMITTED_EXTENSION: &str = "omitted";
 
 /// The kind of content in an attachment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -96,9 +96,9 @@ impl Omission {
         }
     }
 
-    pub(crate) fn of(text: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(text: &[u8]) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
-        all.find(|one| one.describe().as_bytes() == text.trim_ascii())
+        all.find(|omission| omission.describe().as_bytes() == text.trim_ascii())
     }
 }
 
@@ -114,10 +114,10 @@ pub struct Attachment {
 impl Attachment {
     /// Returns the attachments that `event` references, without duplicates.
     pub fn of(event: &Event) -> Vec<Self> {
-        let mut all = Vec::new();
-        let mut add = |kind, digest| all.push(Self { kind, digest });
+        let mut attachments = Vec::new();
+        let mut add = |kind, digest| attachments.push(Self { kind, digest });
         if let Some(policy) = event.policy() {
-            let models = policy.manifest_models.iter().map(|one| one.model);
+            let models = policy.manifest_models.iter().map(|entry| entry.model);
             models
                 .chain(policy.image_model)
                 .for_each(|model| add(Kind::Models, model));
@@ -156,13 +156,13 @@ impl Attachment {
             // The personal records of other events are keys, watch lists and notes on rules, which are not attachments.
             _ => {}
         }
-        all.sort_unstable();
-        all.dedup();
-        all
+        attachments.sort_unstable();
+        attachments.dedup();
+        attachments
     }
 
     /// Returns the attachment's path within a pack.
-    pub(crate) fn file(self, extension: &str) -> String {
+    pub(crate) fn path(self, extension: &str) -> String {
         format!("{}/{}.{extension}", self.kind.directory(), self.digest)
     }
 }

@@ -16,15 +16,15 @@ use portcullis_tlog::{Checkpoint, Receipt};
 
 use crate::attachment::Kind;
 use crate::checker::{Checker, label, read_leaf};
-use crate::disclosure::is_of_case;
+use crate::disclosure::belongs_to_case;
 use crate::layout::{leaf_file, receipt_file};
 use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
 /// The maximum total size of a case's log entries, in bytes.
-const ENTRY_BYTES_MAX: usize = 64 << 20;
+const MAX_TOTAL_ENTRY_BYTES: usize = 64 << 20;
 /// The maximum number of files per directory that are checked for a referencing entry.
-const LISTED_MAX: usize = 100_000;
+const MAX_LISTED_FILES: usize = 100_000;
 
 /// A case reconstructed from its verified log entries.
 #[derive(Debug, Clone)]
@@ -41,15 +41,15 @@ pub struct Case {
 
 pub(crate) fn verify(
     pack: &Pack,
-    (no, entries): (InspectionNo, &[u64]),
+    (inspection_no, entries): (InspectionNo, &[u64]),
     checkpoint: &Checkpoint,
     report: &mut Report,
 ) -> Result<Case, Problem> {
-    let mut checker = Checker::new(pack, Audit::of_case(no));
-    let case = follow(pack, (no, entries), checkpoint, &mut checker);
+    let mut checker = Checker::new(pack, Audit::of_case(inspection_no));
+    let case = replay_entries(pack, (inspection_no, entries), checkpoint, &mut checker);
     for kind in Kind::ALL.into_iter().filter(|_| case.is_ok()) {
-        let mut files = pack.list(kind.directory(), LISTED_MAX);
-        files.retain(|file| !checker.names(kind, file));
+        let mut files = pack.list(kind.directory(), MAX_LISTED_FILES);
+        files.retain(|file| !checker.is_referenced(kind, file));
         if let Some(first) = files.iter().min() {
             report.not_checked.push(format!(
                 "Unreferenced files, which are not evidence: {}, such as {}/{first}.",
@@ -65,8 +65,8 @@ pub(crate) fn verify(
         .targeting
         .selection
         .as_ref()
-        .and_then(|one| one.draw.as_ref());
-    if let Some(draw) = draw.filter(|draw| draw.visit != no) {
+        .and_then(|selected| selected.draw.as_ref());
+    if let Some(draw) = draw.filter(|draw| draw.visit != inspection_no) {
         report.not_checked.push(format!(
             "The key and the visit of the random draw, which the case claims to inherit from the withdrawn {}. A period pack \
              shows these.",
@@ -75,62 +75,77 @@ pub(crate) fn verify(
     }
     let selection = case.inspection.targeting.selection.iter();
     for rule in selection.flat_map(|selection| selection.rules()) {
-        let adds = |(_, leaf): &(_, Leaf)| matches!(leaf.event, Event::RuleAdded { rule: added, .. } if added == rule);
-        if !case.configuration.iter().any(adds) {
-            let what = format!("Whether {rule} matches. Export withholds a rule that names other containers.");
-            report.not_checked.push(what);
+        let adds_rule =
+            |(_, leaf): &(_, Leaf)| matches!(leaf.event, Event::RuleAdded { rule: added, .. } if added == rule);
+        if !case.configuration.iter().any(adds_rule) {
+            let message = format!("Whether {rule} matches. Export withholds a rule that names other containers.");
+            report.not_checked.push(message);
         }
     }
     Ok(case)
 }
 
-fn follow(
+fn replay_entries(
     pack: &Pack,
-    (no, entries): (InspectionNo, &[u64]),
+    (inspection_no, entries): (InspectionNo, &[u64]),
     checkpoint: &Checkpoint,
     checker: &mut Checker<'_>,
 ) -> Result<Case, Problem> {
     if let Some(pair) = entries.windows(2).find(|pair| pair[0] >= pair[1]) {
         return Err(Problem::at(pair[1], "pack.json lists it out of order"));
     }
-    let (mut excerpt, mut total) = (Excerpt::default(), 0);
-    let (mut course, mut configuration) = (Vec::new(), Vec::new());
+    let (mut excerpt, mut total_bytes) = (Excerpt::default(), 0);
+    let (mut case_entries, mut configuration) = (Vec::new(), Vec::new());
     for &entry in entries {
-        let wrong = |what: String| Problem::at(entry, what);
-        let bytes = pack.bytes(&leaf_file(entry), LEAF_MAX as u64).map_err(wrong)?;
-        total += bytes.len();
-        if total > ENTRY_BYTES_MAX {
-            return Err(wrong(format!(
-                "the entries exceed the limit of {ENTRY_BYTES_MAX} bytes"
+        let problem = |message: String| Problem::at(entry, message);
+        let bytes = pack.read_file(&leaf_file(entry), LEAF_MAX as u64).map_err(problem)?;
+        total_bytes += bytes.len();
+        if total_bytes > MAX_TOTAL_ENTRY_BYTES {
+            return Err(problem(format!(
+                "the entries exceed the limit of {MAX_TOTAL_ENTRY_BYTES} bytes"
             )));
         }
-        let receipt: Receipt = pack.parse(&receipt_file(entry)).map_err(wrong)?;
+        let receipt: Receipt = pack.parse(&receipt_file(entry)).map_err(problem)?;
         verify_inclusion(leaf_hash(&bytes), entry, &receipt.proof, checkpoint)
-            .map_err(|error| wrong(format!("it was changed or moved: {error}")))?;
-        let proved = read_leaf(&bytes).map_err(wrong)?;
-        let leaf = proved.leaf().clone();
-        let wrong = |what: String| Problem::at(entry, format!("({}) {what}", label(&leaf.event)));
-        let own = is_of_case(&leaf.event, no);
-        if !own && Event::is_configuration(&bytes) != Ok(true) {
-            return Err(wrong(format!("it is neither about {no} nor about its configuration")));
+            .map_err(|error| problem(format!("it was changed or moved: {error}")))?;
+        let verified_leaf = read_leaf(&bytes).map_err(problem)?;
+        let leaf = verified_leaf.leaf().clone();
+        let problem = |message: String| Problem::at(entry, format!("({}) {message}", label(&leaf.event)));
+        let is_case_entry = belongs_to_case(&leaf.event, inspection_no);
+        if !is_case_entry && Event::is_configuration(&bytes) != Ok(true) {
+            return Err(problem(format!(
+                "it is neither about {inspection_no} nor about its configuration"
+            )));
         }
-        if own && course.is_empty() && !matches!(leaf.event, Event::Announced { .. }) {
-            return Err(wrong(format!("the announcement of {no} is missing before it")));
+        if is_case_entry && case_entries.is_empty() && !matches!(leaf.event, Event::Announced { .. }) {
+            return Err(problem(format!(
+                "the announcement of {inspection_no} is missing before it"
+            )));
         }
-        let rederive = |excerpt: &mut Excerpt, proved| excerpt.follow(EntryNo(entry), proved);
+        let rederive = |excerpt: &mut Excerpt, verified_leaf| excerpt.follow(EntryNo(entry), verified_leaf);
         checker
-            .follow((entry, own), proved, &mut excerpt, Excerpt::ledger, rederive)
-            .map_err(wrong)?;
-        let list = if own { &mut course } else { &mut configuration };
+            .check_entry(
+                (entry, is_case_entry),
+                verified_leaf,
+                &mut excerpt,
+                Excerpt::ledger,
+                rederive,
+            )
+            .map_err(problem)?;
+        let list = if is_case_entry {
+            &mut case_entries
+        } else {
+            &mut configuration
+        };
         list.push((EntryNo(entry), leaf));
     }
-    let inspection = rebuild(course.iter().cloned()).map_err(|error| error.to_string())?;
-    let concluded = inspection.conclusion.as_ref().map(|one| one.policy);
-    let digest = concluded.or(inspection.targeting.selection.as_ref().map(|one| one.policy));
+    let inspection = rebuild(case_entries.iter().cloned()).map_err(|error| error.to_string())?;
+    let conclusion_policy = inspection.conclusion.as_ref().map(|decision| decision.policy);
+    let digest = conclusion_policy.or(inspection.targeting.selection.as_ref().map(|decision| decision.policy));
     Ok(Case {
         policy: digest.and_then(|digest| excerpt.ledger().policy_of(&digest).cloned()),
         inspection,
-        course,
+        course: case_entries,
         configuration,
     })
 }

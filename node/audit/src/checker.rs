@@ -6,7 +6,7 @@ use portcullis_domain::audit::Audit;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::ledger::{Ledger, Proved};
+use portcullis_domain::ledger::{DrawVerifiedLeaf, Ledger};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 
 use crate::attachment::{Attachment, Kind, Omission};
@@ -16,11 +16,11 @@ use crate::readings::DeviceKeys;
 use crate::report::{FileCount, Report, Tally};
 
 /// Capacity of the cache of checked files. Thousands of entries can reference the same document.
-const REMEMBERED: usize = 1 << 16;
+const MAX_CACHED_FILES: usize = 1 << 16;
 
 /// Decodes an entry and verifies its random draw.
-pub(crate) fn read_leaf(bytes: &[u8]) -> Result<Proved, String> {
-    Proved::new(from_bytes(bytes).map_err(|error| format!("it cannot be read: {error}"))?)
+pub(crate) fn read_leaf(bytes: &[u8]) -> Result<DrawVerifiedLeaf, String> {
+    DrawVerifiedLeaf::new(from_bytes(bytes).map_err(|error| format!("it cannot be read: {error}"))?)
 }
 
 /// Returns a short description of an event, for error messages.
@@ -36,13 +36,13 @@ pub(crate) struct Checker<'a> {
     invariants: Audit,
     keys: DeviceKeys,
     gateways: GatewaySignatures,
-    checked: BTreeSet<Attachment>,
-    files: BTreeMap<(Kind, Option<Omission>), u64>,
+    checked_files: BTreeSet<Attachment>,
+    file_counts: BTreeMap<(Kind, Option<Omission>), u64>,
     signed_readings: u64,
     /// The first entry and the number of occurrences, by note text.
     notes: BTreeMap<&'static str, (u64, u64)>,
-    now: Timestamp,
-    draw_keys: u64,
+    last_entry_at: Timestamp,
+    draw_key_count: u64,
     all: Tally,
     in_scope: Tally,
 }
@@ -54,12 +54,12 @@ impl<'a> Checker<'a> {
             invariants,
             keys: DeviceKeys::default(),
             gateways: GatewaySignatures::default(),
-            checked: BTreeSet::new(),
-            files: BTreeMap::new(),
+            checked_files: BTreeSet::new(),
+            file_counts: BTreeMap::new(),
             signed_readings: 0,
             notes: BTreeMap::new(),
-            now: Timestamp::default(),
-            draw_keys: 0,
+            last_entry_at: Timestamp::default(),
+            draw_key_count: 0,
             all: Tally::default(),
             in_scope: Tally::default(),
         }
@@ -67,29 +67,32 @@ impl<'a> Checker<'a> {
 
     /// Checks an entry. `ledger_of` returns the ledger in `state` as it was before the entry, and `rederive` then
     /// applies the entry to `state`.
-    pub(crate) fn follow<S>(
+    pub(crate) fn check_entry<S>(
         &mut self,
         (entry, in_scope): (u64, bool),
-        proved: Proved,
+        proved: DrawVerifiedLeaf,
         state: &mut S,
-        before: fn(&S) -> &Ledger,
-        rederive: impl FnOnce(&mut S, Proved) -> Result<(), String>,
+        ledger_of: fn(&S) -> &Ledger,
+        rederive: impl FnOnce(&mut S, DrawVerifiedLeaf) -> Result<(), String>,
     ) -> Result<(), String> {
         let leaf = proved.leaf();
         self.invariants.follow_proved(entry, &proved);
-        let files = self.check_files(leaf, in_scope, before(state));
+        let file_check = self.check_files(leaf, in_scope, ledger_of(state));
         let (mut all, mut scope) = (self.all, self.in_scope);
         all.add(leaf);
         if in_scope {
             scope.add(leaf);
         }
-        self.note(entry, leaf, before(state));
+        self.record_notes(entry, leaf, ledger_of(state));
         rederive(state, proved)?;
         if let Some(breach) = self.invariants.breaches().first() {
-            let what = breach.what.split_once(": ").map_or(&*breach.what, |(_, what)| what);
-            return Err(what.to_owned());
+            let message = breach
+                .what
+                .split_once(": ")
+                .map_or(&*breach.what, |(_, message)| message);
+            return Err(message.to_owned());
         }
-        files?;
+        file_check?;
         (self.all, self.in_scope) = (all, scope);
         Ok(())
     }
@@ -99,27 +102,27 @@ impl<'a> Checker<'a> {
         if let Event::LaneDefined { spec } = event {
             self.keys.define(spec);
         }
-        let named = (in_scope || event.policy().is_some()).then(|| Attachment::of(event));
-        for attachment in named.into_iter().flatten() {
+        let attachments = (in_scope || event.policy().is_some()).then(|| Attachment::of(event));
+        for attachment in attachments.into_iter().flatten() {
             let omitted = if !attachment.kind.is_in(self.pack.manifest()) {
                 Some(Omission::LeftOut)
-            } else if self.checked.contains(&attachment) && attachment.kind != Kind::Readings {
+            } else if self.checked_files.contains(&attachment) && attachment.kind != Kind::Readings {
                 continue;
             } else {
                 self.check_file(attachment, event, before)?
             };
-            *self.files.entry((attachment.kind, omitted)).or_default() += 1;
+            *self.file_counts.entry((attachment.kind, omitted)).or_default() += 1;
         }
         let is_signed = !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, before);
         for range in event
             .evidence()
             .iter()
             .filter(|_| is_signed)
-            .filter_map(|one| one.readings.as_ref())
+            .filter_map(|evidence| evidence.readings.as_ref())
         {
-            self.keys.used(&range.device);
+            self.keys.expire_previous_key(&range.device);
         }
-        self.gateways.follow(self.pack, leaf, in_scope)
+        self.gateways.check_entry(self.pack, leaf, in_scope)
     }
 
     fn check_file(
@@ -128,12 +131,12 @@ impl<'a> Checker<'a> {
         event: &Event,
         before: &Ledger,
     ) -> Result<Option<Omission>, String> {
-        if self.checked.len() >= REMEMBERED {
-            self.checked.clear();
+        if self.checked_files.len() >= MAX_CACHED_FILES {
+            self.checked_files.clear();
         }
-        self.checked.insert(attachment);
+        self.checked_files.insert(attachment);
         let bytes = match self.pack.content(attachment)? {
-            Content::Omitted(why) => return Ok(Some(why)),
+            Content::Omitted(reason) => return Ok(Some(reason)),
             Content::Present { bytes, .. } => bytes,
         };
         let (no, pass) = match *event {
@@ -148,8 +151,8 @@ impl<'a> Checker<'a> {
             (None, _) => return Err(format!("{no} is not open")),
         };
         // Evidence from an external algorithm repeats the reading range of its sensor.
-        let evidence = event.evidence().iter().filter(|one| one.digest == attachment.digest);
-        let mut ranges: Vec<_> = evidence.filter_map(|one| one.readings.as_ref()).collect();
+        let evidence = event.evidence().iter().filter(|item| item.digest == attachment.digest);
+        let mut ranges: Vec<_> = evidence.filter_map(|item| item.readings.as_ref()).collect();
         ranges.dedup();
         for range in ranges {
             self.signed_readings += self.keys.check(&bytes, range, case, pass)?;
@@ -157,9 +160,9 @@ impl<'a> Checker<'a> {
         Ok(None)
     }
 
-    fn note(&mut self, entry: u64, leaf: &Leaf, before: &Ledger) {
-        let mut note = |what| self.notes.entry(what).or_insert((entry, 0)).1 += 1;
-        if leaf.at < std::mem::replace(&mut self.now, leaf.at) {
+    fn record_notes(&mut self, entry: u64, leaf: &Leaf, before: &Ledger) {
+        let mut note = |text| self.notes.entry(text).or_insert((entry, 0)).1 += 1;
+        if leaf.at < std::mem::replace(&mut self.last_entry_at, leaf.at) {
             note("Log time went back, as it does after a wrong clock");
         }
         if before.may_be_one_person(leaf) {
@@ -186,8 +189,8 @@ impl<'a> Checker<'a> {
                 note("Two officers ended the freeze after a restore, and accepted open entries")
             }
             Event::DrawKeySet { .. } => {
-                self.draw_keys += 1;
-                if self.draw_keys > 1 {
+                self.draw_key_count += 1;
+                if self.draw_key_count > 1 {
                     note("The key of the random draw was replaced");
                 }
             }
@@ -197,21 +200,21 @@ impl<'a> Checker<'a> {
 
     /// Returns whether any entry so far references this file, ignoring its extension. Exact for up to
     /// [`MAX_CACHED_FILES`] files.
-    pub(crate) fn names(&self, kind: Kind, file: &str) -> bool {
+    pub(crate) fn is_referenced(&self, kind: Kind, file: &str) -> bool {
         let digest = file.split_once('.').and_then(|(digest, _)| digest.parse().ok());
-        digest.is_some_and(|digest| self.checked.contains(&Attachment { kind, digest }))
+        digest.is_some_and(|digest| self.checked_files.contains(&Attachment { kind, digest }))
     }
 
     pub(crate) fn finish(self, report: &mut Report) {
         (report.checked, report.in_scope) = (self.all, self.in_scope);
         report.signed_readings = self.signed_readings;
-        let files = self.files.into_iter();
+        let files = self.file_counts.into_iter();
         report.files = files
             .map(|((kind, omitted), count)| FileCount { kind, omitted, count })
             .collect();
-        let notes = self.notes.into_iter().map(|(what, (entry, count))| match count {
-            1 => format!("{what} (entry {entry})."),
-            _ => format!("{what} ({count} times, first at entry {entry})."),
+        let notes = self.notes.into_iter().map(|(text, (entry, count))| match count {
+            1 => format!("{text} (entry {entry})."),
+            _ => format!("{text} ({count} times, first at entry {entry})."),
         });
         report.notes.extend(notes);
         self.gateways.finish(report);

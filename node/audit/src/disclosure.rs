@@ -16,34 +16,34 @@ use portcullis_domain::selection::Ground;
 pub fn names_other_container(text: &[u8], own: &EquipmentId) -> bool {
     // A line break can end a number, or be in the middle of one.
     [&b"\0"[..], b"\0\r\n"].into_iter().any(|ignored| {
-        let kept = text.iter().filter(|byte| !ignored.contains(byte));
-        let text: Vec<u8> = kept.map(u8::to_ascii_uppercase).collect();
+        let filtered = text.iter().filter(|byte| !ignored.contains(byte));
+        let text: Vec<u8> = filtered.map(u8::to_ascii_uppercase).collect();
         let starts = (0..text.len()).filter(|at| *at == 0 || !text[at - 1].is_ascii_alphabetic());
-        let mut numbers = starts.filter_map(|at| container_at(&text[at..]));
+        let mut numbers = starts.filter_map(|at| parse_container_prefix(&text[at..]));
         numbers.any(|number| !own.as_str().as_bytes().starts_with(&number))
     })
 }
 
 /// Parses a container number at the start of `text` and returns its first ten characters.
-fn container_at(text: &[u8]) -> Option<Vec<u8>> {
+fn parse_container_prefix(text: &[u8]) -> Option<Vec<u8>> {
     let (letters, rest) = text.split_at_checked(4)?;
     if !letters.iter().all(u8::is_ascii_uppercase) || !b"UJZK".contains(&letters[3]) {
         return None;
     }
-    let (first, rest) = digits(rest);
+    let (first, rest) = split_digits(rest);
     match first.len() {
         6 | 7 => Some([letters, &first[..6]].concat()),
         // The grouping used on container doors: `MSKU 123 456 5`. More trailing digits suggest a telephone number.
         3 => {
-            let (second, rest) = digits(rest);
-            (second.len() == 3 && digits(rest).0.len() <= 1).then(|| [letters, first, second].concat())
+            let (second, rest) = split_digits(rest);
+            (second.len() == 3 && split_digits(rest).0.len() <= 1).then(|| [letters, first, second].concat())
         }
         _ => None,
     }
 }
 
 /// Skips up to three separators, then returns the leading digits and the remaining text.
-fn digits(text: &[u8]) -> (&[u8], &[u8]) {
+fn split_digits(text: &[u8]) -> (&[u8], &[u8]) {
     let separators = text.iter().take(3).take_while(|byte| b" \t-/.,;_".contains(byte));
     let text = &text[separators.count()..];
     text.split_at(text.iter().take(8).take_while(|byte| byte.is_ascii_digit()).count())
@@ -51,7 +51,7 @@ fn digits(text: &[u8]) -> (&[u8], &[u8]) {
 
 /// Returns whether an entry belongs in the pack of a case. A node failure that aborts several passes is included, since
 /// it identifies the other cases only by inspection number.
-pub fn is_of_case(event: &Event, inspection: InspectionNo) -> bool {
+pub fn belongs_to_case(event: &Event, inspection: InspectionNo) -> bool {
     let subjects = event.subjects().inspections;
     match event {
         Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => subjects.contains(&inspection),
@@ -59,28 +59,38 @@ pub fn is_of_case(event: &Event, inspection: InspectionNo) -> bool {
     }
 }
 
+#[doc(hidden)]
+pub use self::belongs_to_case as is_of_case;
+
 /// Selects the configuration entries of the log that are needed to verify one case.
 #[derive(Debug)]
-pub struct Configuration {
+pub struct ConfigurationSelector {
     equipment: EquipmentId,
-    announced: u64,
+    announcement_entry: u64,
     lanes: BTreeMap<LaneId, Vec<u64>>,
     scanners: BTreeMap<DeviceId, Vec<u64>>,
     rules: BTreeMap<RuleNo, Option<Vec<u64>>>,
     /// The policies that the case references. `policy_entries` has the first entry that contains each policy.
-    named: BTreeSet<Digest>,
-    policies: BTreeMap<Digest, u64>,
+    referenced_policies: BTreeSet<Digest>,
+    policy_entries: BTreeMap<Digest, u64>,
     activations: Vec<(u64, Digest)>,
     draw_keys: Vec<u64>,
     versions: Vec<u64>,
 }
 
-impl Configuration {
-    /// Creates a selector for the case that was announced at entry `announced` and has the given history.
-    pub fn new<'a>(equipment: EquipmentId, announced: u64, course: impl IntoIterator<Item = &'a Leaf>) -> Self {
-        let (mut lanes, mut rules, mut named) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+#[doc(hidden)]
+pub use self::ConfigurationSelector as Configuration;
+
+impl ConfigurationSelector {
+    /// Creates a selector for the case that was announced at entry `announcement_entry` and has the given history.
+    pub fn new<'a>(
+        equipment: EquipmentId,
+        announcement_entry: u64,
+        history: impl IntoIterator<Item = &'a Leaf>,
+    ) -> Self {
+        let (mut lanes, mut rules, mut referenced_policies) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         let mut scanners = BTreeMap::new();
-        for leaf in course {
+        for leaf in history {
             // Skips scans from before cluster version 6, because a 0.5.0 verifier would reject their scanners' entries.
             if let Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } = &leaf.event
                 && let Origin::LaneScanner { id, signed: true, .. } = &scan.origin
@@ -99,10 +109,10 @@ impl Configuration {
                 Event::Concluded { policy, .. }
                 | Event::Observed { policy, .. }
                 | Event::CanaryAssessed { policy, .. } => {
-                    named.insert(*policy);
+                    referenced_policies.insert(*policy);
                 }
                 Event::ScanRecorded { scan, result, .. } => {
-                    named.insert(result.policy);
+                    referenced_policies.insert(result.policy);
                     if let Origin::Lane(lane) = scan.origin {
                         lanes.insert(lane, Vec::new());
                     }
@@ -112,12 +122,12 @@ impl Configuration {
         }
         Self {
             equipment,
-            announced,
+            announcement_entry,
             lanes,
             scanners,
             rules,
-            named,
-            policies: BTreeMap::new(),
+            referenced_policies,
+            policy_entries: BTreeMap::new(),
             activations: Vec::new(),
             draw_keys: Vec::new(),
             versions: Vec::new(),
@@ -126,18 +136,18 @@ impl Configuration {
 
     /// Returns the entry up to which a case needs configuration: the end of its visit, or its last scan if that was
     /// delivered later.
-    pub fn end_of(course: &[(u64, Leaf)]) -> Option<u64> {
-        let closed = course.iter().find(|(_, leaf)| {
+    pub fn end_of(history: &[(u64, Leaf)]) -> Option<u64> {
+        let closed = history.iter().find(|(_, leaf)| {
             matches!(
                 leaf.event,
                 Event::Departed { .. } | Event::Withdrawn { .. } | Event::VisitClosed { .. }
             )
         });
-        let scanned = course
+        let scanned = history
             .iter()
             .rfind(|(_, leaf)| matches!(leaf.event, Event::RecordReceived { .. } | Event::ScanRecorded { .. }));
         closed
-            .or(course.last())
+            .or(history.last())
             .into_iter()
             .chain(scanned)
             .map(|(entry, _)| *entry)
@@ -146,30 +156,30 @@ impl Configuration {
 
     /// Considers a configuration entry for inclusion. Call this in log order, up to the end of the case.
     pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
-        let earlier = entry < self.announced;
-        let held = leaf.event.policy().map(|policy| policy.digest());
-        if let Some(digest) = held {
-            self.policies.entry(digest).or_insert(entry);
+        let precedes_case = entry < self.announcement_entry;
+        let embedded_policy = leaf.event.policy().map(|policy| policy.digest());
+        if let Some(digest) = embedded_policy {
+            self.policy_entries.entry(digest).or_insert(entry);
         }
         let activated = match &leaf.event {
-            Event::Founded { .. } | Event::PolicyAdopted { .. } => held,
+            Event::Founded { .. } | Event::PolicyAdopted { .. } => embedded_policy,
             Event::PolicyActivated { policy } => Some(*policy),
             _ => None,
         };
         if let Some(digest) = activated {
-            self.activations.retain(|_| !earlier);
+            self.activations.retain(|_| !precedes_case);
             self.activations.push((entry, digest));
         }
         match &leaf.event {
             Event::Founded { .. } | Event::VersionActivated { .. } => self.versions.push(entry),
             Event::DrawKeySet { .. } => {
-                self.draw_keys.retain(|_| !earlier);
+                self.draw_keys.retain(|_| !precedes_case);
                 self.draw_keys.push(entry);
             }
             Event::LaneDefined { spec } => {
                 if let Some(entries) = self.lanes.get_mut(&spec.id) {
                     // Readings taken just before the pass may be signed with the previous key.
-                    if earlier && entries.len() == 2 {
+                    if precedes_case && entries.len() == 2 {
                         entries.remove(0);
                     }
                     entries.push(entry);
@@ -193,7 +203,9 @@ impl Configuration {
     /// Returns the selected entries.
     pub fn entries(self) -> BTreeSet<u64> {
         let active = self.activations.iter().map(|(_, digest)| digest);
-        let policies = active.chain(&self.named).filter_map(|digest| self.policies.get(digest));
+        let policies = active
+            .chain(&self.referenced_policies)
+            .filter_map(|digest| self.policy_entries.get(digest));
         let mut entries: BTreeSet<u64> = policies.copied().collect();
         entries.extend(self.activations.iter().map(|(entry, _)| *entry));
         entries.extend(self.versions.into_iter().chain(self.draw_keys));
@@ -213,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_container_is_found_in_any_spelling_and_the_own_one_is_not() {
+    fn detects_only_other_container_numbers_in_any_format() {
         let own: EquipmentId = "MSKU1234565".parse().unwrap();
         let utf16: Vec<u8> = "<ID>CSQU3054383</ID>"
             .encode_utf16()
@@ -231,7 +243,7 @@ mod tests {
         ] {
             assert!(names_other_container(other, &own), "{other:?}");
         }
-        for alone in [
+        for text in [
             &b"EQD+CN+MSKU1234565+45G1'"[..],
             b"msku 123456-5",
             b"MSKU123456",
@@ -240,7 +252,7 @@ mod tests {
             b"SEAL1234567 20261201",
             b"",
         ] {
-            assert!(!names_other_container(alone, &own), "{alone:?}");
+            assert!(!names_other_container(text, &own), "{text:?}");
         }
     }
 }

@@ -18,7 +18,7 @@ use crate::pack::{Content, Pack};
 use crate::report::Report;
 
 /// A node checks the signature before it stores the files, so a record can be logged this long after its key was replaced.
-const IN_FLIGHT_MS: u64 = 10 * 60 * 1000;
+const KEY_GRACE_PERIOD_MS: u64 = 10 * 60 * 1000;
 
 struct RegisteredKey {
     key: Option<[u8; 32]>,
@@ -33,12 +33,12 @@ pub(crate) struct GatewaySignatures {
     verified: BTreeSet<Digest>,
     /// The commitments of the records that could not be checked, by reason.
     unchecked: BTreeMap<&'static str, BTreeSet<Digest>>,
-    under_replaced_key: u64,
+    signed_with_replaced_key: u64,
 }
 
 impl GatewaySignatures {
     /// Tracks the scanners' keys, and checks the record of an entry that is in scope.
-    pub(crate) fn follow(&mut self, pack: &Pack, leaf: &Leaf, in_scope: bool) -> Result<(), String> {
+    pub(crate) fn check_entry(&mut self, pack: &Pack, leaf: &Leaf, in_scope: bool) -> Result<(), String> {
         match &leaf.event {
             Event::ScannerDefined { spec } | Event::ScannerInstalled { spec, .. } => {
                 let keys = self.keys.entry(spec.id.clone()).or_default();
@@ -52,13 +52,13 @@ impl GatewaySignatures {
                 Ok(())
             }
             Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } if in_scope => {
-                self.check(pack, leaf, scan)
+                self.check_record(pack, leaf, scan)
             }
             _ => Ok(()),
         }
     }
 
-    fn check(&mut self, pack: &Pack, leaf: &Leaf, scan: &Scan) -> Result<(), String> {
+    fn check_record(&mut self, pack: &Pack, leaf: &Leaf, scan: &Scan) -> Result<(), String> {
         let Some(scanner) = scan.origin.scanner().filter(|_| !scan.is_nearby_alarm()) else {
             return Ok(());
         };
@@ -82,25 +82,25 @@ impl GatewaySignatures {
         let Some(keys) = self.keys.get(scanner) else {
             return skip("the pack lacks their scanner's key");
         };
-        let wrong = |what: &str| format!("the record of {scanner} {what}");
-        let record = SignedRecord::decode(&bytes).ok_or_else(|| wrong("cannot be read"))?;
+        let record_error = |problem: &str| format!("the record of {scanner} {problem}");
+        let record = SignedRecord::decode(&bytes).ok_or_else(|| record_error("cannot be read"))?;
         let signer = keys
             .iter()
-            .rfind(|one| one.key.is_some_and(|key| is_signed_with(&record, &key)));
-        let signer = signer.ok_or_else(|| wrong("is not signed with the key of its gateway"))?;
+            .rfind(|registered| registered.key.is_some_and(|key| is_signed_with(&record, &key)));
+        let signer = signer.ok_or_else(|| record_error("is not signed with the key of its gateway"))?;
         let is_replaced = signer
             .replaced_at
-            .is_some_and(|at| leaf.at.millis_since(at) > IN_FLIGHT_MS);
+            .is_some_and(|at| leaf.at.millis_since(at) > KEY_GRACE_PERIOD_MS);
         // A join, an assignment or a reanalysis logs a record again, at any time after its receipt.
         if is_replaced && matches!(leaf.event, Event::RecordReceived { .. }) {
-            return Err(wrong("is signed with a key that had been replaced"));
+            return Err(record_error("is signed with a key that had been replaced"));
         }
-        let signed = record.fields().ok_or_else(|| wrong("cannot be read"))?;
-        if !agrees(scan, &signed) || !has_signed_files(pack, scan, &signed)? {
-            return Err(wrong("differs from what its gateway signed"));
+        let signed = record.fields().ok_or_else(|| record_error("cannot be read"))?;
+        if !matches_signed_fields(scan, &signed) || !files_match_signed_digests(pack, scan, &signed)? {
+            return Err(record_error("differs from what its gateway signed"));
         }
         if self.verified.insert(digest) && is_replaced {
-            self.under_replaced_key += 1;
+            self.signed_with_replaced_key += 1;
         }
         Ok(())
     }
@@ -113,10 +113,10 @@ impl GatewaySignatures {
                 records.len()
             ));
         }
-        if self.under_replaced_key > 0 {
+        if self.signed_with_replaced_key > 0 {
             report.notes.push(format!(
                 "Scanner records whose key was replaced before their first entry in this period or case: {}.",
-                self.under_replaced_key
+                self.signed_with_replaced_key
             ));
         }
     }
@@ -129,19 +129,19 @@ fn is_signed_with(record: &SignedRecord, key: &[u8; 32]) -> bool {
 
 /// Compares a logged scan with the signed fields. The capture time is excluded, because the log stores it in port time
 /// and retains the earliest value across revisions.
-fn agrees(scan: &Scan, signed: &SignedFields) -> bool {
-    let unnamed = placeholder(scan.id, scan.position);
-    let named = signed.containers.get(usize::from(scan.position)).unwrap_or(&unnamed);
+fn matches_signed_fields(scan: &Scan, signed: &SignedFields) -> bool {
+    let fallback = placeholder(scan.id, scan.position);
+    let container = signed.containers.get(usize::from(scan.position)).unwrap_or(&fallback);
     let mut alarms = signed
         .findings
         .iter()
-        .filter(|one| one.code == FindingCode::RecognitionAlarm);
+        .filter(|finding| finding.code == FindingCode::RecognitionAlarm);
     let files = scan
         .files
         .iter()
         .map(|file| (file.kind, file.size, file.stored.is_some()));
     (scan.id, scan.revision) == (signed.id, signed.revision)
-        && (scan.named == *named || scan.is_joined())
+        && (scan.named == *container || scan.is_joined())
         && alarms.all(|alarm| scan.findings.contains(alarm))
         && files.eq(signed
             .files
@@ -150,7 +150,7 @@ fn agrees(scan: &Scan, signed: &SignedFields) -> bool {
 }
 
 /// Compares the files in the pack with their signed digests. Absent files are counted as omitted in the report.
-fn has_signed_files(pack: &Pack, scan: &Scan, signed: &SignedFields) -> Result<bool, String> {
+fn files_match_signed_digests(pack: &Pack, scan: &Scan, signed: &SignedFields) -> Result<bool, String> {
     for (file, (.., expected)) in scan.files.iter().zip(&signed.files) {
         let Some(digest) = file.stored else { continue };
         let kind = if file.kind.is_personal() {

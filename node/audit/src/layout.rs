@@ -73,10 +73,10 @@ pub struct FileError {
 }
 
 impl FileError {
-    pub(crate) fn new(path: &Path, why: impl ToString) -> Self {
+    pub(crate) fn new(path: &Path, reason: impl ToString) -> Self {
         Self {
             path: path.to_owned(),
-            why: why.to_string(),
+            why: reason.to_string(),
         }
     }
 

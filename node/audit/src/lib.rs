@@ -20,9 +20,13 @@ mod tests;
 mod verify;
 mod writer;
 
+#[doc(hidden)]
+pub use self::ConfigurationSelector as Configuration;
+#[doc(hidden)]
+pub use self::belongs_to_case as is_of_case;
 pub use attachment::{Attachment, Kind, Omission};
 pub use case::Case;
-pub use disclosure::{Configuration, is_of_case, names_other_container};
+pub use disclosure::{ConfigurationSelector, belongs_to_case, names_other_container};
 pub use layout::{FORMAT, FileError, Manifest, SUMMARY, Scope};
 pub use pack::{Content, Pack};
 pub use report::{FileCount, Problem, Report, Tally};

@@ -8,12 +8,12 @@ use std::str::FromStr;
 use portcullis_domain::id::Digest;
 use portcullis_domain::text_file;
 
-use crate::attachment::{Attachment, EXTENSIONS, Kind, OMITTED, Omission, SALT, extension};
+use crate::attachment::{Attachment, EXTENSIONS, Kind, OMITTED_EXTENSION, Omission, SALT_EXTENSION, extension};
 use crate::layout::{self, FORMAT, FileError, Manifest};
 
 /// Size limit for a manifest, checkpoint, key chain or proof.
-const TEXT_MAX: u64 = 1 << 20;
-const ATTACHMENT_MAX: u64 = 512 << 20;
+const MAX_TEXT_BYTES: u64 = 1 << 20;
+const MAX_ATTACHMENT_BYTES: u64 = 512 << 20;
 const SALT_BYTES: usize = 16;
 
 /// An audit pack on disk.
@@ -45,18 +45,19 @@ impl Pack {
     pub fn open(directory: &Path) -> Result<Self, FileError> {
         let path = directory.join(layout::MANIFEST);
         if !directory.is_dir() {
-            let why =
+            let reason =
                 "it is not a directory; name the one that `audit export` wrote, unpacked if it came as an archive";
-            return Err(FileError::new(directory, why));
+            return Err(FileError::new(directory, reason));
         }
-        let bytes = read(directory, layout::MANIFEST, TEXT_MAX).map_err(|why| FileError::new(directory, why))?;
+        let bytes =
+            read(directory, layout::MANIFEST, MAX_TEXT_BYTES).map_err(|reason| FileError::new(directory, reason))?;
         let bytes =
             bytes.ok_or_else(|| FileError::new(directory, "it has no pack.json, so it is not an audit pack"))?;
         let text = text_file::decode(&bytes).map_err(|error| FileError::new(&path, error))?;
         let json: serde_json::Value = serde_json::from_str(&text).map_err(|error| FileError::new(&path, error))?;
         if json["format"] != FORMAT {
-            let why = format!("its format is not {FORMAT}; use the portcullis release that exported it");
-            return Err(FileError::new(&path, why));
+            let reason = format!("its format is not {FORMAT}; use the portcullis release that exported it");
+            return Err(FileError::new(&path, reason));
         }
         Ok(Self {
             directory: directory.to_owned(),
@@ -79,13 +80,13 @@ impl Pack {
         }
         let mut found = None;
         for candidate in EXTENSIONS {
-            let name = attachment.file(candidate);
-            let Some(bytes) = read(&self.directory, &name, ATTACHMENT_MAX)? else {
+            let name = attachment.path(candidate);
+            let Some(bytes) = read(&self.directory, &name, MAX_ATTACHMENT_BYTES)? else {
                 continue;
             };
             let digest = match attachment.kind {
                 Kind::Personal => {
-                    let salt = self.bytes(&attachment.file(SALT), SALT_BYTES as u64)?;
+                    let salt = self.read_file(&attachment.path(SALT_EXTENSION), SALT_BYTES as u64)?;
                     // Without the length check, a forger could move the end of the salt to the start of the content.
                     (salt.len() == SALT_BYTES).then(|| Digest::of(&[&salt[..], &bytes].concat()))
                 }
@@ -99,37 +100,41 @@ impl Pack {
         if let Some(found) = found {
             return Ok(found);
         }
-        let reason = read(&self.directory, &attachment.file(OMITTED), TEXT_MAX)?;
-        let reason = reason.and_then(|text| Omission::of(&text));
-        let missing = || format!("{} is missing, and the pack gives no reason", attachment.file("*"));
+        let reason = read(&self.directory, &attachment.path(OMITTED_EXTENSION), MAX_TEXT_BYTES)?;
+        let reason = reason.and_then(|text| Omission::parse(&text));
+        let missing = || format!("{} is missing, and the pack gives no reason", attachment.path("*"));
         reason.map(Content::Omitted).ok_or_else(missing)
     }
 
     /// Returns up to `limit` file names from a subdirectory of the pack.
     pub(crate) fn list(&self, directory: &str, limit: usize) -> Vec<String> {
         let path = self.directory.join(directory);
-        let real = path.symlink_metadata().is_ok_and(|found| found.is_dir());
-        let files = real.then(|| path.read_dir().ok()).flatten().into_iter().flatten();
+        let is_directory = path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
+        let files = is_directory
+            .then(|| path.read_dir().ok())
+            .flatten()
+            .into_iter()
+            .flatten();
         let names = files
             .flatten()
             .map(|file| file.file_name().to_string_lossy().into_owned());
         names.take(limit).collect()
     }
 
-    pub(crate) fn file(&self, name: &str) -> Result<File, String> {
+    pub(crate) fn open_file(&self, name: &str) -> Result<File, String> {
         open(&self.directory, name)?.ok_or_else(|| format!("{name} is missing"))
     }
 
-    pub(crate) fn bytes(&self, name: &str, limit: u64) -> Result<Vec<u8>, String> {
+    pub(crate) fn read_file(&self, name: &str, limit: u64) -> Result<Vec<u8>, String> {
         read(&self.directory, name, limit)?.ok_or_else(|| format!("{name} is missing"))
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    pub(crate) fn has_file(&self, name: &str) -> bool {
         !matches!(open(&self.directory, name), Ok(None))
     }
 
     pub(crate) fn parse<T: FromStr<Err = portcullis_tlog::Error>>(&self, name: &str) -> Result<T, String> {
-        let bytes = self.bytes(name, TEXT_MAX)?;
+        let bytes = self.read_file(name, MAX_TEXT_BYTES)?;
         let text = text_file::decode(&bytes).map_err(|error| format!("{name}: {error}"))?;
         text.parse().map_err(|error| format!("{name}: {error}"))
     }
@@ -144,8 +149,8 @@ fn open(directory: &Path, name: &str) -> Result<Option<File>, String> {
         match path.symlink_metadata() {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(format!("{name} cannot be read: {error}")),
-            Ok(found) if found.is_dir() && parts.peek().is_some() => {}
-            Ok(found) if found.is_file() && parts.peek().is_none() => {}
+            Ok(metadata) if metadata.is_dir() && parts.peek().is_some() => {}
+            Ok(metadata) if metadata.is_file() && parts.peek().is_none() => {}
             Ok(_) => return Err(format!("{name} is not a regular file; a pack has no links or devices")),
         }
     }

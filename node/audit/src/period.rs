@@ -8,7 +8,7 @@ use std::thread;
 
 use portcullis_domain::audit::Audit;
 use portcullis_domain::id::Digest;
-use portcullis_domain::ledger::{Proved, Replay};
+use portcullis_domain::ledger::{DrawVerifiedLeaf, Replay};
 use portcullis_domain::merkle::{Frontier, leaf_hashes};
 
 use crate::checker::{Checker, label, read_leaf};
@@ -17,15 +17,15 @@ use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
 /// A batch ends when it reaches either limit.
-const BATCH: usize = 2048;
+const BATCH_ENTRIES: usize = 2048;
 const BATCH_BYTES: usize = 2 << 20;
 
 /// A decoded entry and its hash, or the reason it is invalid.
-type Read = Result<(Proved, Digest), String>;
+type DecodeResult = Result<(DrawVerifiedLeaf, Digest), String>;
 
 /// Computes the tree root at each of `sizes` from the pack's leaf hashes. No size may exceed `entries`.
 pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
-    let file = pack.file(HASHES)?;
+    let file = pack.open_file(HASHES)?;
     let unreadable = |error| format!("{HASHES} cannot be read: {error}");
     if Some(file.metadata().map_err(unreadable)?.len()) != entries.checked_mul(32) {
         return Err(format!(
@@ -36,7 +36,11 @@ pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap
     let (mut file, mut tree) = (BufReader::new(file), Frontier::default());
     for (size, root) in &mut roots {
         while tree.size() < *size {
-            let mut hashes = vec![[0; 32]; usize::try_from(size - tree.size()).map_or(BATCH, |left| left.min(BATCH))];
+            let mut hashes = vec![
+                [0; 32];
+                usize::try_from(size - tree.size())
+                    .map_or(BATCH_ENTRIES, |left| left.min(BATCH_ENTRIES))
+            ];
             file.read_exact(hashes.as_flattened_mut()).map_err(unreadable)?;
             tree.extend(hashes.into_iter().map(Digest));
         }
@@ -47,32 +51,32 @@ pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap
 
 /// Re-derives the entries, stopping at the first invalid one.
 pub(crate) fn replay(pack: &Pack, first_entry: u64, entries: u64, report: &mut Report) -> Result<(), Problem> {
-    let buffered = |name| pack.file(name).map(|file| BufReader::with_capacity(1 << 20, file));
-    let mut source = Source {
+    let buffered = |name| pack.open_file(name).map(|file| BufReader::with_capacity(1 << 20, file));
+    let mut reader = EntryReader {
         entries: buffered(ENTRIES)?,
         hashes: buffered(HASHES)?,
-        left: entries,
+        remaining: entries,
     };
     let (mut checker, mut replay) = (Checker::new(pack, Audit::default()), Replay::default());
     let result = thread::scope(|scope| {
         let (sender, batches) = sync_channel(2);
-        scope.spawn(move || source.send_all(&sender));
-        for (entry, read) in (0..).zip(batches.into_iter().flatten()) {
-            let (proved, hash) = read.map_err(|what| Problem::at(entry, what))?;
+        scope.spawn(move || reader.send_all(&sender));
+        for (entry, decoded) in (0..).zip(batches.into_iter().flatten()) {
+            let (proved, hash) = decoded.map_err(|error| Problem::at(entry, error))?;
             let mut kind = None;
-            let rederive = |replay: &mut Replay, proved: Proved| {
+            let rederive = |replay: &mut Replay, proved: DrawVerifiedLeaf| {
                 kind = Some(proved.leaf().event.kind());
                 replay.follow(proved, hash)
             };
             checker
-                .follow(
+                .check_entry(
                     (entry, entry >= first_entry),
                     proved,
                     &mut replay,
                     Replay::ledger,
                     rederive,
                 )
-                .map_err(|what| Problem::at(entry, format!("({}) {what}", kind.unwrap_or_default())))?;
+                .map_err(|error| Problem::at(entry, format!("({}) {error}", kind.unwrap_or_default())))?;
         }
         Ok(())
     });
@@ -80,28 +84,28 @@ pub(crate) fn replay(pack: &Pack, first_entry: u64, entries: u64, report: &mut R
     result
 }
 
-struct Source {
+struct EntryReader {
     entries: BufReader<File>,
     hashes: BufReader<File>,
-    left: u64,
+    remaining: u64,
 }
 
-impl Source {
+impl EntryReader {
     /// Reads entries and hashes and decodes them in parallel. Stops early if a read fails or the receiver is dropped.
-    fn send_all(&mut self, sender: &SyncSender<Vec<Read>>) {
+    fn send_all(&mut self, sender: &SyncSender<Vec<DecodeResult>>) {
         let threads = thread::available_parallelism().map_or(1, |count| count.get().min(16));
-        while self.left > 0 {
-            let (mut batch, mut bytes, mut failed) = (Vec::with_capacity(BATCH), 0, None);
-            while self.left > 0 && batch.len() < BATCH && bytes < BATCH_BYTES && failed.is_none() {
-                match self.next() {
+        while self.remaining > 0 {
+            let (mut batch, mut bytes, mut read_error) = (Vec::with_capacity(BATCH_ENTRIES), 0, None);
+            while self.remaining > 0 && batch.len() < BATCH_ENTRIES && bytes < BATCH_BYTES && read_error.is_none() {
+                match self.read_entry() {
                     Ok(entry) => {
                         bytes += entry.0.len();
                         batch.push(entry);
                     }
-                    Err(what) => failed = Some(what),
+                    Err(error) => read_error = Some(error),
                 }
             }
-            let mut read = thread::scope(|scope| {
+            let mut decoded = thread::scope(|scope| {
                 let parts = batch.chunks(batch.len().div_ceil(threads).max(1));
                 let workers: Vec<_> = parts.map(|part| scope.spawn(move || decode(part))).collect();
                 let results = workers.into_iter().map(|worker| worker.join());
@@ -109,9 +113,9 @@ impl Source {
                     .flat_map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
                     .collect::<Vec<_>>()
             });
-            let last = failed.is_some();
-            read.extend(failed.map(Err));
-            if sender.send(read).is_err() || last {
+            let is_last_batch = read_error.is_some();
+            decoded.extend(read_error.map(Err));
+            if sender.send(decoded).is_err() || is_last_batch {
                 return;
             }
         }
@@ -121,29 +125,32 @@ impl Source {
         }
     }
 
-    fn next(&mut self) -> Result<(Vec<u8>, Digest), String> {
+    fn read_entry(&mut self) -> Result<(Vec<u8>, Digest), String> {
         let missing = |error| format!("it is missing or cut off in {ENTRIES}: {error}");
         let (mut length, mut hash) = ([0; 2], [0; 32]);
         self.entries.read_exact(&mut length).map_err(missing)?;
         let mut leaf = vec![0; usize::from(u16::from_be_bytes(length))];
         self.entries.read_exact(&mut leaf).map_err(missing)?;
-        let hashed = self.hashes.read_exact(&mut hash);
-        hashed.map_err(|error| format!("its hash is missing in {HASHES}: {error}"))?;
-        self.left -= 1;
+        let result = self.hashes.read_exact(&mut hash);
+        result.map_err(|error| format!("its hash is missing in {HASHES}: {error}"))?;
+        self.remaining -= 1;
         Ok((leaf, Digest(hash)))
     }
 }
 
-fn decode(entries: &[(Vec<u8>, Digest)]) -> Vec<Read> {
+fn decode(entries: &[(Vec<u8>, Digest)]) -> Vec<DecodeResult> {
     let leaves: Vec<&[u8]> = entries.iter().map(|(leaf, _)| &leaf[..]).collect();
-    let read = entries.iter().zip(leaf_hashes(&leaves)).map(|((leaf, logged), hash)| {
-        if hash == *logged {
-            return Ok((read_leaf(leaf)?, hash));
-        }
-        let found = read_leaf(leaf).map_or_else(|_| "unreadable".to_owned(), |found| label(&found.leaf().event));
-        Err(format!(
-            "({found}) it does not match its hash: it was changed, removed or moved"
-        ))
-    });
-    read.collect()
+    let decoded = entries
+        .iter()
+        .zip(leaf_hashes(&leaves))
+        .map(|((leaf, logged_hash), hash)| {
+            if hash == *logged_hash {
+                return Ok((read_leaf(leaf)?, hash));
+            }
+            let found = read_leaf(leaf).map_or_else(|_| "unreadable".to_owned(), |found| label(&found.leaf().event));
+            Err(format!(
+                "({found}) it does not match its hash: it was changed, removed or moved"
+            ))
+        });
+    decoded.collect()
 }

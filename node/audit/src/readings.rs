@@ -29,7 +29,7 @@ impl DeviceKeys {
     }
 
     /// Call this after recording evidence from the device.
-    pub(crate) fn used(&mut self, device: &DeviceId) {
+    pub(crate) fn expire_previous_key(&mut self, device: &DeviceId) {
         if let Some((_, former)) = self.0.get_mut(device) {
             *former = None;
         }
@@ -39,9 +39,9 @@ impl DeviceKeys {
     /// the conclusion.
     pub(crate) fn check(
         &self,
-        kept: &[u8],
+        stored: &[u8],
         range: &ReadingRange,
-        (no, equipment, passes): (InspectionNo, &EquipmentId, PassNo),
+        (inspection, equipment, passes): (InspectionNo, &EquipmentId, PassNo),
         pass: Option<PassNo>,
     ) -> Result<u64, String> {
         let device = &range.device;
@@ -50,28 +50,31 @@ impl DeviceKeys {
         let keys = [current].into_iter().chain(former);
         let keys: Vec<_> = keys.filter_map(|key| VerifyingKey::from_bytes(key).ok()).collect();
         let readings: Vec<SignedReading> =
-            from_bytes(kept).map_err(|error| format!("the readings of {device} cannot be read: {error}"))?;
+            from_bytes(stored).map_err(|error| format!("the readings of {device} cannot be read: {error}"))?;
         let mut sequences = Vec::with_capacity(readings.len());
         for (number, signed) in (1..).zip(&readings) {
-            let wrong = |what: String| format!("reading {number} of {device} {what}");
+            let reading_error = |problem: String| format!("reading {number} of {device} {problem}");
             let digest = signed.digest();
             let verifies = |signature| keys.iter().any(|key| key.verify_strict(&digest.0, &signature).is_ok());
             if !Signature::from_slice(&signed.signature).is_ok_and(verifies) {
-                return Err(wrong("is not signed with the key of that device".to_owned()));
+                return Err(reading_error("is not signed with the key of that device".to_owned()));
             }
-            let reading = decode_reading(&signed.body).map_err(|error| wrong(format!("cannot be read: {error}")))?;
+            let reading =
+                decode_reading(&signed.body).map_err(|error| reading_error(format!("cannot be read: {error}")))?;
             let header = &reading.header;
             if (&header.device, header.boot) != (device, range.boot) {
-                return Err(wrong("is from another device, or another boot of the same device".to_owned()));
+                return Err(reading_error(
+                    "is from another device, or another boot of the same device".to_owned(),
+                ));
             }
             let in_lane = InLane {
-                inspection: no,
+                inspection,
                 pass: pass.or(header.pass).unwrap_or(passes),
                 equipment,
             };
             if !reading.content.precedes_pass() && in_lane.check(header).is_err() {
-                let what = format!("is not about this pass of {equipment} ({no})");
-                return Err(wrong(what));
+                let problem = format!("is not about this pass of {equipment} ({inspection})");
+                return Err(reading_error(problem));
             }
             sequences.push(header.sequence);
         }

@@ -57,17 +57,20 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub(crate) fn at(entry: u64, what: impl Into<String>) -> Self {
+    pub(crate) fn at(entry: u64, description: impl Into<String>) -> Self {
         Self {
             entry: Some(entry),
-            what: what.into(),
+            what: description.into(),
         }
     }
 }
 
 impl From<String> for Problem {
-    fn from(what: String) -> Self {
-        Self { entry: None, what }
+    fn from(description: String) -> Self {
+        Self {
+            entry: None,
+            what: description,
+        }
     }
 }
 

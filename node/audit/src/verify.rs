@@ -15,9 +15,9 @@ use crate::report::{Problem, Report};
 
 /// Verifies a pack against trusted keys and saved checkpoints that the auditor obtained independently. For a case pack
 /// with valid entries, also returns the reconstructed case.
-pub fn verify(pack: &Pack, trust: Option<&Trust>, kept: &[Checkpoint]) -> (Report, Option<Case>) {
+pub fn verify(pack: &Pack, trust: Option<&Trust>, saved: &[Checkpoint]) -> (Report, Option<Case>) {
     let mut report = Report::default();
-    let case = check(pack, trust, kept, &mut report).unwrap_or_else(|problem| {
+    let case = check(pack, trust, saved, &mut report).unwrap_or_else(|problem| {
         report.problems.insert(0, problem);
         None
     });
@@ -25,8 +25,8 @@ pub fn verify(pack: &Pack, trust: Option<&Trust>, kept: &[Checkpoint]) -> (Repor
     report.trusted &= report.verified;
     report.first_wrong_entry = report.problems.iter().filter_map(|problem| problem.entry).min();
     if report.verified {
-        let limits = limits(pack, kept, &report);
-        report.not_checked.splice(0..0, limits);
+        let caveats = list_caveats(pack, saved, &report);
+        report.not_checked.splice(0..0, caveats);
     } else {
         report.not_checked = vec!["Everything after the first problem.".to_owned()];
     }
@@ -36,7 +36,7 @@ pub fn verify(pack: &Pack, trust: Option<&Trust>, kept: &[Checkpoint]) -> (Repor
 fn check(
     pack: &Pack,
     trust: Option<&Trust>,
-    kept: &[Checkpoint],
+    saved: &[Checkpoint],
     report: &mut Report,
 ) -> Result<Option<Case>, Problem> {
     let signed: SignedCheckpoint = pack.parse(CHECKPOINT)?;
@@ -55,7 +55,7 @@ fn check(
             ref entries,
         } => {
             report.inspection = Some(inspection);
-            check_kept(pack, checkpoint, kept, &BTreeMap::new(), report);
+            check_saved_checkpoints(pack, checkpoint, saved, &BTreeMap::new(), report);
             case::verify(pack, (InspectionNo(inspection), entries), checkpoint, report).map(Some)
         }
         Scope::Period { first_entry, entries } => {
@@ -64,18 +64,18 @@ fn check(
                     .to_owned()
                     .into());
             }
-            let sizes = kept.iter().map(|one| one.size).filter(|size| *size <= entries);
+            let sizes = saved.iter().map(|old| old.size).filter(|size| *size <= entries);
             let roots = period::roots(pack, entries, &sizes.chain([entries]).collect::<Vec<_>>())?;
-            let own = Checkpoint {
+            let computed = Checkpoint {
                 size: entries,
                 root: roots[&entries],
                 ..checkpoint.clone()
             };
-            if let Err(why) = extends(pack, &own, checkpoint) {
-                let what = format!("the entries are not those that the checkpoint signs: {why}");
-                report.problems.push(what.into());
+            if let Err(reason) = check_extends(pack, &computed, checkpoint) {
+                let message = format!("the entries are not those that the checkpoint signs: {reason}");
+                report.problems.push(message.into());
             }
-            check_kept(pack, checkpoint, kept, &roots, report);
+            check_saved_checkpoints(pack, checkpoint, saved, &roots, report);
             period::replay(pack, first_entry, entries, report).map(|()| None)
         }
     }
@@ -83,18 +83,18 @@ fn check(
 
 /// Checks that `checkpoint` extends each saved checkpoint. `roots` holds the roots computed from the pack's own
 /// entries, by tree size. Origins need not match, because a restored cluster continues the same tree.
-fn check_kept(
+fn check_saved_checkpoints(
     pack: &Pack,
     checkpoint: &Checkpoint,
-    kept: &[Checkpoint],
+    saved: &[Checkpoint],
     roots: &BTreeMap<u64, Digest>,
     report: &mut Report,
 ) {
-    let mut kept: Vec<_> = kept.iter().collect();
-    kept.sort_by_key(|one| one.size);
-    for old in kept {
+    let mut saved: Vec<_> = saved.iter().collect();
+    saved.sort_by_key(|earlier| earlier.size);
+    for old in saved {
         let size = old.size;
-        let why = match roots.get(&size) {
+        let reason = match roots.get(&size) {
             Some(root) if *root == old.root => None,
             Some(_) => Some(format!(
                 "the log was rewritten or forked: it differs at an entry from {} to {}",
@@ -105,27 +105,27 @@ fn check_kept(
                 "the pack's log has only {} entries; it was cut back, or the pack is older than that checkpoint",
                 checkpoint.size
             )),
-            None if size < checkpoint.size && !pack.has(&consistency_file(size)) => {
+            None if size < checkpoint.size && !pack.has_file(&consistency_file(size)) => {
                 Some("the pack has no proof for it; ask for an export with that file as --checkpoint".to_owned())
             }
-            None => extends(pack, old, checkpoint)
+            None => check_extends(pack, old, checkpoint)
                 .err()
-                .map(|why| format!("the log was rewritten or forked: {why}")),
+                .map(|reason| format!("the log was rewritten or forked: {reason}")),
         };
-        let Some(why) = why else {
+        let Some(reason) = reason else {
             report.consistent_with.push(size);
             continue;
         };
-        let other = match old.origin == checkpoint.origin {
+        let origin_hint = match old.origin == checkpoint.origin {
             true => "",
             false => " (it is from another cluster, or from before a restore that lost entries)",
         };
-        let what = format!("not consistent with the kept checkpoint of {size} entries{other}: {why}");
-        report.problems.push(what.into());
+        let message = format!("not consistent with the kept checkpoint of {size} entries{origin_hint}: {reason}");
+        report.problems.push(message.into());
     }
 }
 
-fn extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), String> {
+fn check_extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), String> {
     if old.size == new.size {
         return (old.root == new.root)
             .then_some(())
@@ -136,24 +136,24 @@ fn extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), String
 }
 
 /// Lists the properties that a successful verification does not prove.
-fn limits(pack: &Pack, kept: &[Checkpoint], report: &Report) -> Vec<String> {
-    let mut limits = Vec::new();
+fn list_caveats(pack: &Pack, saved: &[Checkpoint], report: &Report) -> Vec<String> {
+    let mut caveats = Vec::new();
     if !report.trusted {
-        limits.push("Who wrote this log: no trusted key was given.".to_owned());
+        caveats.push("Who wrote this log: no trusted key was given.".to_owned());
     }
-    if kept.is_empty() {
-        limits.push("Whether the key holder rewrote the log: no earlier checkpoint was given.".to_owned());
+    if saved.is_empty() {
+        caveats.push("Whether the key holder rewrote the log: no earlier checkpoint was given.".to_owned());
     }
     match pack.manifest().scope {
         Scope::Period { first_entry, entries } => {
             if entries < report.size {
-                limits.push(format!("Entries {entries} to {}, which follow the period.", report.size - 1));
+                caveats.push(format!("Entries {entries} to {}, which follow the period.", report.size - 1));
             }
             if first_entry > 0 {
-                limits.push(format!("The files of entries before {first_entry}, which precede the period."));
+                caveats.push(format!("The files of entries before {first_entry}, which precede the period."));
             }
         }
-        Scope::Case { .. } => limits.push(
+        Scope::Case { .. } => caveats.push(
             "Whether these are all entries of the case, whether its policy and cluster version were the ones in effect, and what \
              depends on other containers: the scan budget, drift alarms, the share of a canary, and rules that the selection \
              does not name. A period pack shows these."
@@ -161,20 +161,20 @@ fn limits(pack: &Pack, kept: &[Checkpoint], report: &Report) -> Vec<String> {
         ),
     }
     for files in &report.files {
-        if let Some(why) = files.omitted {
-            let claim = if why == Omission::LeftOut {
+        if let Some(omission) = files.omitted {
+            let claim = if omission == Omission::LeftOut {
                 ""
             } else {
                 ", according to the exporter"
             };
             let (kind, count) = (files.kind.describe(), files.count);
-            limits.push(format!("{count} of the {kind}: {}{claim}.", why.describe()));
+            caveats.push(format!("{count} of the {kind}: {}{claim}.", omission.describe()));
         }
     }
-    limits.push(
+    caveats.push(
         "The inputs of decisions, which are taken as logged: the reading of documents, the weights that detectors and models \
          gave, watch-list hits, trader histories, times, and the names and roles of people."
             .to_owned(),
     );
-    limits
+    caveats
 }

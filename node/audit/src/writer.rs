@@ -8,7 +8,7 @@ use portcullis_domain::merkle::leaf_hashes;
 use portcullis_tlog::{ConsistencyProof, KeyChain, Receipt, SignedCheckpoint};
 use tempfile::TempDir;
 
-use crate::attachment::{Attachment, EXTENSIONS, OMITTED, Omission, SALT, extension};
+use crate::attachment::{Attachment, EXTENSIONS, OMITTED_EXTENSION, Omission, SALT_EXTENSION, extension};
 use crate::layout::{self, FileError, Manifest};
 
 /// Builds a pack. Dropping the writer deletes the unpublished pack.
@@ -20,15 +20,18 @@ pub struct Writer {
     log: Option<[BufWriter<File>; 2]>,
 }
 
-#[allow(clippy::missing_errors_doc, reason = "every method fails if a file cannot be written")]
+#[allow(
+    clippy::missing_errors_doc,
+    reason = "every method fails if a file cannot be written"
+)]
 impl Writer {
     /// Starts a pack that only its owner can read. The destination must be absent or an empty directory.
     pub fn create(destination: &Path) -> Result<Self, FileError> {
         let empty = fs::read_dir(destination).is_ok_and(|mut files| files.next().is_none());
-        let taken = destination
+        let is_occupied = destination
             .symlink_metadata()
-            .is_ok_and(|found| !(empty && found.is_dir()));
-        let (Some(parent), Some(_), false) = (destination.parent(), destination.file_name(), taken) else {
+            .is_ok_and(|metadata| !(empty && metadata.is_dir()));
+        let (Some(parent), Some(_), false) = (destination.parent(), destination.file_name(), is_occupied) else {
             return Err(FileError::new(destination, "it already exists; name a new directory"));
         };
         let parent = Path::new(".").join(parent);
@@ -54,7 +57,7 @@ impl Writer {
         let path = self.path().join(layout::ENTRIES);
         let log = match self.log.take() {
             Some(log) => log,
-            None => [self.file(layout::ENTRIES)?, self.file(layout::HASHES)?].map(BufWriter::new),
+            None => [self.create_file(layout::ENTRIES)?, self.create_file(layout::HASHES)?].map(BufWriter::new),
         };
         let [entries, hashes] = self.log.insert(log);
         for (leaf, hash) in leaves.iter().zip(leaf_hashes(leaves)) {
@@ -81,21 +84,24 @@ impl Writer {
 
     /// Returns whether the file or its omission marker has already been written.
     pub fn has(&self, attachment: Attachment) -> bool {
-        let mut extensions = EXTENSIONS.into_iter().chain([OMITTED]);
-        extensions.any(|extension| self.path().join(attachment.file(extension)).exists())
+        let mut extensions = EXTENSIONS.into_iter().chain([OMITTED_EXTENSION]);
+        extensions.any(|extension| self.path().join(attachment.path(extension)).exists())
     }
 
     /// Adds a file. The salt is empty except for personal data.
     pub fn attach(&self, attachment: Attachment, salt: &[u8], content: &[u8]) -> Result<(), FileError> {
         if !salt.is_empty() {
-            self.write(&attachment.file(SALT), salt)?;
+            self.write(&attachment.path(SALT_EXTENSION), salt)?;
         }
-        self.write(&attachment.file(extension(content)), content)
+        self.write(&attachment.path(extension(content)), content)
     }
 
     /// Records why a file is omitted.
-    pub fn omit(&self, attachment: Attachment, why: Omission) -> Result<(), FileError> {
-        self.write(&attachment.file(OMITTED), format!("{}\n", why.describe()).as_bytes())
+    pub fn omit(&self, attachment: Attachment, reason: Omission) -> Result<(), FileError> {
+        self.write(
+            &attachment.path(OMITTED_EXTENSION),
+            format!("{}\n", reason.describe()).as_bytes(),
+        )
     }
 
     /// Completes the pack, so that it can be verified at [`Self::path`].
@@ -123,14 +129,14 @@ impl Writer {
         Ok(())
     }
 
-    fn file(&self, name: &str) -> Result<File, FileError> {
+    fn create_file(&self, name: &str) -> Result<File, FileError> {
         let path = self.path().join(name);
         let created = path.parent().map_or(Ok(()), fs::create_dir_all);
         created.and_then(|()| File::create(&path)).map_err(FileError::at(&path))
     }
 
     fn write(&self, name: &str, content: &[u8]) -> Result<(), FileError> {
-        let written = self.file(name)?.write_all(content);
+        let written = self.create_file(name)?.write_all(content);
         written.map_err(|error| FileError::new(&self.path().join(name), error))
     }
 }

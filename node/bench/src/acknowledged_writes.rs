@@ -14,8 +14,8 @@ use super::etcd::pb as etcd;
 use super::etcd::pb::kv_client::KvClient;
 use super::grpc::connect;
 use super::report::PauseResult;
-use super::system::{Kind, System};
-use super::writers::{Acknowledged, Written};
+use super::system::{System, SystemKind};
+use super::writers::{AckedWrite, WriteHistory};
 
 /// Idle timeout for the event stream. A healthy node sends a bookmark every second.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,28 +23,32 @@ const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
 const PAGE_SIZE: i64 = 10_000;
 
 /// Looks up every acknowledged write of the series, and compares the replicas.
-pub(super) async fn verify(system: &mut System, written: &Written, gaps: &mut PauseResult) -> anyhow::Result<()> {
-    let Written {
+pub(super) async fn verify(
+    system: &mut System,
+    written: &WriteHistory,
+    result: &mut PauseResult,
+) -> anyhow::Result<()> {
+    let WriteHistory {
         series, acknowledged, ..
     } = written;
-    let leader = system.ready().await?;
-    system.caught_up(None).await?;
+    let leader = system.wait_for_leader().await?;
+    system.wait_for_catch_up(None).await?;
     let address = system.address(leader)?.to_owned();
     let (present, duplicates) = match system.kind {
-        Kind::Portcullis => in_decision_log(&address, &series.source()).await?,
-        Kind::Etcd => (in_etcd(&address, *series).await?, 0),
+        SystemKind::Portcullis => writes_in_decision_log(&address, &series.source()).await?,
+        SystemKind::Etcd => (writes_in_etcd(&address, *series).await?, 0),
     };
-    gaps.acked = acknowledged.len() as u64;
-    let lost = |write: &&Acknowledged| !present.contains(&write.number);
-    gaps.acked_lost = acknowledged.iter().filter(lost).count() as u64;
-    gaps.applied_twice = duplicates;
-    gaps.replicas_agree = system.replicas_agree().await?;
+    result.acked = acknowledged.len() as u64;
+    let lost = |write: &&AckedWrite| !present.contains(&write.number);
+    result.acked_lost = acknowledged.iter().filter(lost).count() as u64;
+    result.applied_twice = duplicates;
+    result.replicas_agree = system.replicas_agree().await?;
     Ok(())
 }
 
 /// Scans the whole decision log for announcements from `source`. Returns their request numbers and the number of
 /// duplicates.
-async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSet<u64>, u64)> {
+async fn writes_in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSet<u64>, u64)> {
     let head = LogServiceClient::new(connect(address)?)
         .get_head(pb::GetHeadRequest {
             consistency: pb::Consistency::Quorum.into(),
@@ -97,7 +101,7 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
 }
 
 /// Returns the request numbers of the keys that etcd holds for `series`.
-async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>> {
+async fn writes_in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>> {
     let mut client = KvClient::new(connect(address)?).max_decoding_message_size(64 << 20);
     let prefix = series.key("");
     // Keys are digits after the prefix, and ':' follows '9'.
@@ -117,8 +121,8 @@ async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>>
             .await
             .map_err(|status| anyhow::anyhow!("reading etcd's keys: {status}"))?
             .into_inner();
-        for found in &page.kvs {
-            let key = std::str::from_utf8(&found.key).context("key is not valid UTF-8")?;
+        for pair in &page.kvs {
+            let key = std::str::from_utf8(&pair.key).context("key is not valid UTF-8")?;
             present.insert(
                 key.trim_start_matches(&prefix)
                     .parse()

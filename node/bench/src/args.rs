@@ -222,12 +222,17 @@ pub enum ReadConsistency {
 
 impl ReadConsistency {
     /// Returns the name used on the command line.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Local => "local",
             Self::Lease => "lease",
             Self::Quorum => "quorum",
         }
+    }
+
+    #[doc(hidden)]
+    pub fn word(self) -> &'static str {
+        self.as_str()
     }
 }
 

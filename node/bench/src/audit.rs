@@ -27,25 +27,25 @@ use tokio::time::timeout;
 
 use super::cpu;
 use super::harness::{Harness, Interrupt};
-use super::visits::{Visits, apply, refused};
+use super::visits::{VisitGenerator, apply, refusal_error};
 use crate::args::{AuditBenchArgs, BenchSelection};
 
 /// Log time between containers, for about 1,000,000 containers per month.
-const CONTAINER_MS: u64 = 2_600;
+const CONTAINER_INTERVAL_MS: u64 = 2_600;
 /// Number of containers waiting in the port, so that the verifier has open cases in memory.
-const OPEN: usize = 5_000;
-const BUDGET_PPM: u32 = 50_000;
+const OPEN_CASES: usize = 5_000;
+const SCAN_BUDGET_PPM: u32 = 50_000;
 const LANE: LaneId = LaneId(1);
 
-struct Port {
+struct PackGenerator {
     driver: LedgerDriver,
-    visits: Visits,
-    secret: SecretKey,
+    visits: VisitGenerator,
+    draw_key: SecretKey,
     writer: Writer,
     leaves: Vec<Vec<u8>>,
 }
 
-struct Measured {
+struct Measurement {
     /// The JSON output of `audit verify`.
     report: Value,
     elapsed: Duration,
@@ -61,7 +61,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         "bench audit needs no cluster: leave out --endpoint"
     );
     let measured = Harness::run(args.dir.as_deref(), async |harness| measure(harness, args).await);
-    let Some(Measured {
+    let Some(Measurement {
         report,
         elapsed,
         cpu_s,
@@ -74,7 +74,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
     let count = |name: &str| report["checked"][name].as_u64().unwrap_or(0);
     let seconds = elapsed.as_secs_f64();
     let entries_per_s = (count("entries") as f64 / seconds).round();
-    let proof_us = proof_us();
+    let proof_us = measure_proof_us();
     let document = json!({
         "inspections": count("inspections"), "entries": count("entries"), "draws": count("draws"),
         "conclusions": count("conclusions"), "seconds": seconds, "cpu_s": cpu_s, "entries_per_s": entries_per_s,
@@ -94,13 +94,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
     Ok(Exit::Ok.into())
 }
 
-async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result<Measured> {
+async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result<Measurement> {
     harness.start_progress(2);
     harness.set_message(&format!("writing a log of {} inspections", args.inspections));
     let pack = harness.dir().join("pack");
     let (target, args) = (pack.clone(), args.clone());
     let key = harness
-        .blocking(move |interrupt| write(&target, &args, interrupt))
+        .blocking(move |interrupt| write_pack(&target, &args, interrupt))
         .await?;
     harness.step();
     harness.set_message("verifying");
@@ -108,33 +108,36 @@ async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result
 }
 
 /// Writes the pack, and returns the verifier key of its log.
-fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::Result<String> {
-    let start = portcullis_command::time::now().saturating_sub(args.inspections * CONTAINER_MS);
-    let mut port = Port {
+fn write_pack(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::Result<String> {
+    let start = portcullis_command::time::now().saturating_sub(args.inspections * CONTAINER_INTERVAL_MS);
+    let mut generator = PackGenerator {
         driver: LedgerDriver::streaming(Timestamp(start), 0),
-        visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
-        secret: SecretKey(rand::random()),
+        visits: VisitGenerator::new(|number| number.to_le_bytes().to_vec().into())?,
+        draw_key: SecretKey(rand::random()),
         writer: Writer::create(pack)?,
         leaves: Vec::new(),
     };
     let cluster = ClusterId(rand::random());
-    port.found(cluster, args.selection)?;
+    generator.bootstrap(cluster, args.selection)?;
     let mut waiting = std::collections::VecDeque::new();
     for number in 0..args.inspections {
         interrupt.check()?;
-        port.driver.now.0 += CONTAINER_MS;
-        let equipment = port.visits.container(number)?;
-        let announcement = port.visits.announce(equipment.clone())?;
-        port.apply(announcement)?;
+        generator.driver.now.0 += CONTAINER_INTERVAL_MS;
+        let equipment = generator.visits.container(number)?;
+        let announcement = generator.visits.announce(equipment.clone())?;
+        generator.apply(announcement)?;
         waiting.push_back(equipment);
-        let keep = if number + 1 < args.inspections { OPEN } else { 0 };
-        for equipment in waiting.drain(..waiting.len().saturating_sub(keep)) {
-            port.lead_out(&equipment)?;
+        let keep_open = if number + 1 < args.inspections { OPEN_CASES } else { 0 };
+        for equipment in waiting.drain(..waiting.len().saturating_sub(keep_open)) {
+            generator.complete_visit(&equipment)?;
         }
     }
-    port.flush()?;
+    generator.flush()?;
     let signer = Signer::new(origin(cluster), rand::random());
-    let (size, root) = (port.driver.ledger.log().size(), port.driver.ledger.log().root());
+    let (size, root) = (
+        generator.driver.ledger.log().size(),
+        generator.driver.ledger.log().root(),
+    );
     let manifest = Manifest {
         format: FORMAT.to_owned(),
         scope: Scope::Period {
@@ -146,24 +149,24 @@ fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::R
     };
     let origin = origin(cluster);
     let signed = Checkpoint { origin, size, root }.sign(&signer);
-    port.writer.seal(&manifest, &signed, &KeyChain::default())?;
-    port.writer.publish("")?;
+    generator.writer.seal(&manifest, &signed, &KeyChain::default())?;
+    generator.writer.publish("")?;
     Ok(signer.verifier().to_string())
 }
 
-impl Port {
-    fn found(&mut self, cluster: ClusterId, kind: BenchSelection) -> anyhow::Result<()> {
+impl PackGenerator {
+    fn bootstrap(&mut self, cluster: ClusterId, kind: BenchSelection) -> anyhow::Result<()> {
         let selection = SelectionPolicy {
             passive: Vec::from_iter((kind == BenchSelection::Portal).then_some(Modality::Radiation)),
-            ..SelectionPolicy::with_budget(BUDGET_PPM)
+            ..SelectionPolicy::with_budget(SCAN_BUDGET_PPM)
         };
         self.driver
             .bootstrap(cluster, Policy::first(), Version::NEWEST)
-            .map_err(refused)?;
+            .map_err(refusal_error)?;
         self.driver
-            .set_draw_key(&self.secret, Digest::of(&self.secret.0))
-            .map_err(refused)?;
-        for command in self.visits.equip(LANE.0)? {
+            .set_draw_key(&self.draw_key, Digest::of(&self.draw_key.0))
+            .map_err(refusal_error)?;
+        for command in self.visits.setup_commands(LANE.0)? {
             self.apply(command)?;
         }
         if kind != BenchSelection::None {
@@ -172,26 +175,28 @@ impl Port {
                     selection: Some(selection),
                     ..Policy::first()
                 })
-                .map_err(refused)?;
+                .map_err(refusal_error)?;
         }
         Ok(())
     }
 
     /// Advances an announced container until it departs.
-    fn lead_out(&mut self, equipment: &EquipmentId) -> anyhow::Result<()> {
+    fn complete_visit(&mut self, equipment: &EquipmentId) -> anyhow::Result<()> {
         while let Some(case) = self.driver.ledger.open_inspection(equipment).cloned() {
             if self.driver.ledger.awaits_selection(&case) {
                 self.driver
-                    .select(case.no, &self.secret, Inputs::default())
-                    .map_err(refused)?;
+                    .select(case.no, &self.draw_key, Inputs::default())
+                    .map_err(refusal_error)?;
                 let is_selected = self.driver.inspection(case.no).version != case.version;
                 ensure!(is_selected, "the ledger did not select {equipment}");
                 continue;
             }
             let command = if case.targeting.examination_due && case.conclusion.is_some() {
-                self.visits.external(examination(case.no))?
+                self.visits.external_command(examination(case.no))?
             } else {
-                self.visits.next(&self.driver.ledger, &case, LANE, self.driver.now)?.0
+                self.visits
+                    .next_command(&self.driver.ledger, &case, LANE, self.driver.now)?
+                    .0
             };
             self.apply(command)?;
         }
@@ -231,45 +236,45 @@ fn examination(inspection: InspectionNo) -> ExternalBody {
     })
 }
 
-async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measured> {
+async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measurement> {
     let mut process = Process::new(std::env::current_exe().context("locating the portcullis binary")?);
     process.args(["audit", "verify", "-o", "json", "--key", key]).arg(pack);
     process.stdout(Stdio::piped()).kill_on_drop(true);
-    let begun = Instant::now();
+    let started = Instant::now();
     let child = process.spawn().context("starting audit verify")?;
     let pid = child.id().context("audit verify has exited")?;
     let mut exited = pin!(child.wait_with_output());
     let (mut cpu_time, mut memory_mb) = (Duration::ZERO, 0.0);
     let output = loop {
-        cpu_time = cpu::used(pid).unwrap_or(cpu_time);
+        cpu_time = cpu::process_time(pid).unwrap_or(cpu_time);
         memory_mb = cpu::peak_resident_mb(pid).unwrap_or(memory_mb);
         if let Ok(output) = timeout(Duration::from_millis(10), &mut exited).await {
             break output?;
         }
     };
-    let elapsed = begun.elapsed();
+    let elapsed = started.elapsed();
     ensure!(
         output.status.success(),
         "audit verify rejects a log that the ledger wrote: {}",
         String::from_utf8_lossy(&output.stdout)
     );
-    Ok(Measured {
+    Ok(Measurement {
         report: serde_json::from_slice(&output.stdout)?,
         elapsed,
         cpu_s: cpu_time.as_secs_f64(),
         memory_mb,
-        pack_mb: super::restart::size_of(pack)? / 1_000_000,
+        pack_mb: super::restart::dir_size(pack)? / 1_000_000,
     })
 }
 
 /// Measures the time to verify one draw proof, in microseconds. This is a lower bound on the cost of auditing a draw.
-fn proof_us() -> f64 {
+fn measure_proof_us() -> f64 {
     const ROUNDS: u32 = 500;
     let secret = SecretKey([1; 32]);
     let (public, proof) = (secret.public(), secret.prove(b"anchor"));
-    let begun = Instant::now();
+    let started = Instant::now();
     for _ in 0..ROUNDS {
         std::hint::black_box(draw::verify(&public, b"anchor", std::hint::black_box(&proof)));
     }
-    (begun.elapsed().as_secs_f64() * 1e6 / f64::from(ROUNDS)).round()
+    (started.elapsed().as_secs_f64() * 1e6 / f64::from(ROUNDS)).round()
 }

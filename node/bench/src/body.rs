@@ -9,14 +9,14 @@ use prost::Message;
 use super::etcd::pb::PutRequest;
 
 /// Payload size of one write: the encoded manifest of an announcement, or the value of an etcd put.
-pub(super) const PAYLOAD: usize = 256;
+pub(super) const PAYLOAD_BYTES: usize = 256;
 /// Replaced by an ISO 6346 container number. This sequence occurs nowhere else in a body.
-const CONTAINER: &str = "@@@@@@@@@@@";
+const CONTAINER_PLACEHOLDER: &str = "@@@@@@@@@@@";
 /// Replaced by the request number, in decimal.
-const NUMBER: &str = "############";
-const SERIALS: u64 = 1_000_000;
+const NUMBER_PLACEHOLDER: &str = "############";
+const SERIALS_PER_OWNER: u64 = 1_000_000;
 /// Number of three-letter owner codes.
-const OWNERS: u64 = 26 * 26 * 26;
+const OWNER_CODES: u64 = 26 * 26 * 26;
 
 /// A namespace for container numbers and request IDs. It is random, so that two runs against the same cluster do not
 /// collide.
@@ -34,14 +34,14 @@ impl Series {
     }
 
     /// Returns the container number, with check digit, for request `number`. Unique for the first 17 billion requests.
-    pub(super) fn container(self, number: u64) -> [u8; CONTAINER.len()] {
+    pub(super) fn container(self, number: u64) -> [u8; CONTAINER_PLACEHOLDER.len()] {
         let mut id = *b"AAAU0000000";
-        let mut owner = (u64::from(self.0) + number / SERIALS) % OWNERS;
+        let mut owner = (u64::from(self.0) + number / SERIALS_PER_OWNER) % OWNER_CODES;
         for letter in id[..3].iter_mut().rev() {
             *letter += u8::try_from(owner % 26).unwrap_or_default();
             owner /= 26;
         }
-        write_digits(&mut id[4..10], number % SERIALS);
+        write_digits(&mut id[4..10], number % SERIALS_PER_OWNER);
         if let Ok(text) = std::str::from_utf8(&id[..10])
             && let Iso6346::Number { expected, .. } = Iso6346::of(text)
         {
@@ -55,11 +55,11 @@ impl Series {
         pb::AnnounceRequest {
             context: Some(pb::RequestContext {
                 source: self.source(),
-                request_id: NUMBER.to_owned(),
+                request_id: NUMBER_PLACEHOLDER.to_owned(),
                 principal: "bench".to_owned(),
             }),
             announcement: Some(pb::Announcement {
-                equipment_id: CONTAINER.to_owned(),
+                equipment_id: CONTAINER_PLACEHOLDER.to_owned(),
                 terminal: "T1".to_owned(),
                 manifest: Some(manifest()),
                 ..pb::Announcement::default()
@@ -87,14 +87,14 @@ impl Series {
 
     /// Formats a request number as a fixed-width request ID.
     pub(super) fn request_id(number: u64) -> String {
-        format!("{number:0width$}", width = NUMBER.len())
+        format!("{number:0width$}", width = NUMBER_PLACEHOLDER.len())
     }
 
     /// Returns an etcd put template with a 256-byte value and a per-request key.
     pub(super) fn put(self) -> PutRequest {
         PutRequest {
-            key: self.key(NUMBER).into(),
-            value: vec![b'v'; PAYLOAD].into(),
+            key: self.key(NUMBER_PLACEHOLDER).into(),
+            value: vec![b'v'; PAYLOAD_BYTES].into(),
         }
     }
 
@@ -126,7 +126,7 @@ fn manifest() -> pb::Manifest {
         dispatch_country: "BE".to_owned(),
         ..pb::Manifest::default()
     };
-    while manifest.encoded_len() < PAYLOAD {
+    while manifest.encoded_len() < PAYLOAD_BYTES {
         manifest.goods[0].description.push('x');
     }
     manifest
@@ -136,8 +136,8 @@ fn manifest() -> pb::Manifest {
 #[derive(Debug, Clone)]
 pub(super) struct Template {
     bytes: Vec<u8>,
-    numbers: Vec<usize>,
-    containers: Vec<usize>,
+    number_offsets: Vec<usize>,
+    container_offsets: Vec<usize>,
     series: Series,
 }
 
@@ -146,22 +146,26 @@ impl Template {
     pub(super) fn new(message: &impl Message, series: Series) -> Self {
         let bytes = message.encode_to_vec();
         Self {
-            numbers: places(&bytes, NUMBER),
-            containers: places(&bytes, CONTAINER),
+            number_offsets: find_offsets(&bytes, NUMBER_PLACEHOLDER),
+            container_offsets: find_offsets(&bytes, CONTAINER_PLACEHOLDER),
             bytes,
             series,
         }
     }
 
     /// Appends the message for request `number` to `out`.
-    pub(super) fn append(&self, number: u64, to: &mut Vec<u8>) {
-        let start = to.len();
-        to.extend_from_slice(&self.bytes);
-        for at in &self.numbers {
-            write_digits(&mut to[start + at..start + at + NUMBER.len()], number);
+    pub(super) fn append(&self, number: u64, out: &mut Vec<u8>) {
+        let start = out.len();
+        out.extend_from_slice(&self.bytes);
+        for offset in &self.number_offsets {
+            write_digits(
+                &mut out[start + offset..start + offset + NUMBER_PLACEHOLDER.len()],
+                number,
+            );
         }
-        for at in &self.containers {
-            to[start + at..start + at + CONTAINER.len()].copy_from_slice(&self.series.container(number));
+        for offset in &self.container_offsets {
+            out[start + offset..start + offset + CONTAINER_PLACEHOLDER.len()]
+                .copy_from_slice(&self.series.container(number));
         }
     }
 
@@ -178,17 +182,17 @@ impl Template {
     }
 }
 
-fn places(bytes: &[u8], mark: &str) -> Vec<usize> {
+fn find_offsets(bytes: &[u8], placeholder: &str) -> Vec<usize> {
     bytes
-        .windows(mark.len())
+        .windows(placeholder.len())
         .enumerate()
-        .filter(|(_, window)| *window == mark.as_bytes())
+        .filter(|(_, window)| *window == placeholder.as_bytes())
         .map(|(at, _)| at)
         .collect()
 }
 
-fn write_digits(to: &mut [u8], mut number: u64) {
-    for digit in to.iter_mut().rev() {
+fn write_digits(out: &mut [u8], mut number: u64) {
+    for digit in out.iter_mut().rev() {
         *digit = b'0' + u8::try_from(number % 10).unwrap_or_default();
         number /= 10;
     }
@@ -203,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_request_is_one_of_its_own_about_a_proper_container() {
+    fn each_request_has_a_unique_valid_container_number() {
         let series = Series(17_575);
         let template = Template::new(&series.announce(), series);
         let mut seen = BTreeSet::new();
@@ -218,16 +222,16 @@ mod tests {
     }
 
     #[test]
-    fn both_systems_are_given_256_bytes() {
+    fn payload_is_256_bytes_for_both_systems() {
         let series = Series::random();
-        assert_eq!(manifest().encoded_len(), PAYLOAD);
+        assert_eq!(manifest().encoded_len(), PAYLOAD_BYTES);
         let put = PutRequest::decode(Template::new(&series.put(), series).body(42)).unwrap();
-        assert_eq!(put.value.len(), PAYLOAD);
+        assert_eq!(put.value.len(), PAYLOAD_BYTES);
         assert_eq!(put.key, series.key(&Series::request_id(42)));
     }
 
     #[test]
-    fn a_batch_is_its_messages_one_after_the_other() {
+    fn append_concatenates_messages() {
         let series = Series(0);
         let template = Template::new(&series.put(), series);
         let mut both = Vec::new();

@@ -23,14 +23,14 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::{Channel, Server as GrpcServer};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::body::PAYLOAD;
+use super::body::PAYLOAD_BYTES;
 use super::cpu;
 use super::cpu_meter::CpuMeter;
-use super::flow::{Exchange, Flow};
 use super::grpc::connect;
 use super::harness::Harness;
-use super::load::{Load, Operation};
+use super::load::{UnaryLoad, UnaryWorkload};
 use super::report::{LoadResult, Report, Round};
+use super::stream_load::{StreamLoad, StreamWorkload};
 use crate::args::{CeilingArgs, PaceArgs};
 
 #[allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic)]
@@ -38,12 +38,12 @@ mod pb {
     tonic::include_proto!("portcullis.bench.v1");
 }
 
-const READY_WITHIN: Duration = Duration::from_secs(10);
+const SERVER_START_TIMEOUT: Duration = Duration::from_secs(10);
 
-struct Mirror;
+struct EchoService;
 
 #[tonic::async_trait]
-impl Echo for Mirror {
+impl Echo for EchoService {
     async fn unary(&self, request: Request<EchoMessage>) -> Result<Response<EchoMessage>, Status> {
         Ok(Response::new(request.into_inner()))
     }
@@ -70,26 +70,26 @@ pub(super) async fn serve(listen: SocketAddr) -> anyhow::Result<()> {
         .tcp_nodelay(true)
         .initial_stream_window_size(8 << 20)
         .initial_connection_window_size(32 << 20)
-        .add_service(EchoServer::new(Mirror))
+        .add_service(EchoServer::new(EchoService))
         .serve_with_incoming(incoming);
     tokio::select! {
         ended = server => Ok(ended?),
         () = ended => Ok(()),
-        () = portcullis_client::signal::asked_to_stop() => Ok(()),
+        () = portcullis_client::signal::shutdown_signal() => Ok(()),
     }
 }
 
 /// Generates echo requests for unary calls or a stream.
-struct Mirrored {
+struct EchoWorkload {
     sent: Cell<u64>,
     message: EchoMessage,
 }
 
-impl Mirrored {
+impl EchoWorkload {
     fn new() -> Self {
         let message = EchoMessage {
             number: 0,
-            body: vec![b'e'; PAYLOAD].into(),
+            body: vec![b'e'; PAYLOAD_BYTES].into(),
         };
         Self {
             sent: Cell::new(0),
@@ -97,7 +97,7 @@ impl Mirrored {
         }
     }
 
-    fn next(&self, number: u64) -> Bytes {
+    fn encode_request(&self, number: u64) -> Bytes {
         self.sent.set(self.sent.get() + 1);
         let mut message = self.message.clone();
         message.number = number;
@@ -105,44 +105,44 @@ impl Mirrored {
     }
 }
 
-fn decoded(answer: Bytes) -> Result<EchoMessage, String> {
-    let answer = EchoMessage::decode(answer).map_err(|error| error.to_string())?;
-    if answer.body.len() == PAYLOAD {
-        Ok(answer)
+fn decode_response(response: Bytes) -> Result<EchoMessage, String> {
+    let response = EchoMessage::decode(response).map_err(|error| error.to_string())?;
+    if response.body.len() == PAYLOAD_BYTES {
+        Ok(response)
     } else {
         Err("the echo differs from the request".to_owned())
     }
 }
 
-impl Operation for Mirrored {
+impl UnaryWorkload for EchoWorkload {
     fn path(&self) -> PathAndQuery {
         PathAndQuery::from_static("/portcullis.bench.v1.Echo/Unary")
     }
 
-    fn next(&self) -> Bytes {
-        self.next(self.sent.get())
+    fn next_request(&self) -> Bytes {
+        self.encode_request(self.sent.get())
     }
 
-    fn check(&self, answer: Bytes) -> Result<(), String> {
-        decoded(answer).map(drop)
+    fn check(&self, response: Bytes) -> Result<(), String> {
+        decode_response(response).map(drop)
     }
 }
 
-impl Exchange for Mirrored {
+impl StreamWorkload for EchoWorkload {
     fn path(&self) -> PathAndQuery {
         PathAndQuery::from_static("/portcullis.bench.v1.Echo/Stream")
     }
 
     fn request(&self, number: u64) -> Bytes {
-        self.next(number)
+        self.encode_request(number)
     }
 
-    fn batch(&self) -> u64 {
+    fn batch_size(&self) -> u64 {
         1
     }
 
-    fn answer(&self, answer: Bytes) -> Result<(u64, Option<(u64, String)>), String> {
-        decoded(answer).map(|answer| (answer.number, None))
+    fn parse_response(&self, response: Bytes) -> Result<(u64, Option<(u64, String)>), String> {
+        decode_response(response).map(|response| (response.number, None))
     }
 }
 
@@ -152,7 +152,7 @@ pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Re
     let mut report = Report::new(harness.machine.clone());
     report
         .rows
-        .push(rows(harness, &args.clients, args.connections, &args.pace).await?);
+        .push(measure_rows(harness, &args.clients, args.connections, &args.pace).await?);
     Ok(report)
 }
 
@@ -160,7 +160,7 @@ pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Re
 ///
 /// # Errors
 /// Fails if the echo server does not start.
-pub(super) async fn rows(
+pub(super) async fn measure_rows(
     harness: &Harness,
     clients: &[u32],
     connections: u32,
@@ -171,19 +171,19 @@ pub(super) async fn rows(
     let program = std::env::current_exe().context("locating the portcullis binary")?;
     let mut server = Server::new(1, address, harness.dir().join("echo.txt"), program, arguments);
     server.start()?;
-    let rows = with_server(harness, &server, clients, connections, pace).await;
+    let rows = measure_server(harness, &server, clients, connections, pace).await;
     stop_all(std::iter::once(&mut server)).await;
     rows
 }
 
-async fn with_server(
+async fn measure_server(
     harness: &Harness,
     server: &Server,
     clients: &[u32],
     connections: u32,
     pace: &PaceArgs,
 ) -> anyhow::Result<Vec<LoadResult>> {
-    let deadline = Instant::now() + READY_WITHIN;
+    let deadline = Instant::now() + SERVER_START_TIMEOUT;
     while tokio::net::TcpStream::connect(&server.address).await.is_err() {
         if Instant::now() > deadline {
             bail!("the echo server did not start; see {}", server.log.display());
@@ -194,43 +194,49 @@ async fn with_server(
     for clients in clients {
         for mode in ["echo unary", "echo stream"] {
             harness.set_message(&format!("{mode} with {clients} clients"));
-            let mut parts = Vec::new();
+            let mut rounds = Vec::new();
             for _ in 0..pace.rounds {
-                parts.push(part(server, mode, *clients, connections, pace).await?);
+                rounds.push(run_round(server, mode, *clients, connections, pace).await?);
             }
-            rows.push(LoadResult::of("echo", mode, *clients, 1, &parts));
+            rows.push(LoadResult::from_rounds("echo", mode, *clients, 1, &rounds));
             harness.step();
         }
     }
     Ok(rows)
 }
 
-async fn part(server: &Server, mode: &str, clients: u32, connections: u32, pace: &PaceArgs) -> anyhow::Result<Round> {
-    let measured = Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds));
+async fn run_round(
+    server: &Server,
+    mode: &str,
+    clients: u32,
+    connections: u32,
+    pace: &PaceArgs,
+) -> anyhow::Result<Round> {
+    let duration = Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds));
     let warm_up = pace.warm_up;
-    let cpu_of_server = || server.pid().and_then(cpu::used);
-    let echo = Rc::new(Mirrored::new());
-    let watch = CpuMeter::start(cpu_of_server());
+    let server_cpu = || server.pid().and_then(cpu::process_time);
+    let echo = Rc::new(EchoWorkload::new());
+    let meter = CpuMeter::start(server_cpu());
     let tally = if mode == "echo unary" {
         let connections: Vec<Channel> = (0..connections.min(clients))
             .map(|_| connect(&server.address))
             .collect::<anyhow::Result<_>>()?;
-        let load = Load {
+        let load = UnaryLoad {
             connections: &connections,
             clients,
             warm_up,
-            measured,
+            duration,
             rate: None,
         };
         load.run(echo.clone()).await?
     } else {
-        let flow = Flow {
+        let flow = StreamLoad {
             connections: &[connect(&server.address)?],
             window: clients,
             warm_up,
-            measured,
+            duration,
         };
         flow.run(echo.clone()).await?
     };
-    Ok(watch.part(tally, echo.sent.get(), cpu_of_server()))
+    Ok(meter.finish(tally, echo.sent.get(), server_cpu()))
 }

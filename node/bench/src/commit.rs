@@ -14,70 +14,70 @@ use super::body::{Series, Template};
 use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
 use super::harness::Harness;
-use super::load::{Load, Operation};
+use super::load::{UnaryLoad, UnaryWorkload};
 use super::report::{LoadResult, Ratio, Report, Round};
 use super::stages;
-use super::system::{Kind, System};
+use super::system::{System, SystemKind};
 use crate::args::{ClientArgs, CommitArgs, PaceArgs};
 
 /// Generates unique write requests for unary calls.
-pub(super) struct Write {
-    kind: Kind,
+pub(super) struct WriteWorkload {
+    kind: SystemKind,
     pub(super) series: Series,
     template: Template,
-    next: Cell<u64>,
+    next_number: Cell<u64>,
 }
 
-impl Write {
+impl WriteWorkload {
     /// Creates a workload with a new random series.
-    pub(super) fn new(kind: Kind) -> Self {
+    pub(super) fn new(kind: SystemKind) -> Self {
         Self::with_parties(kind, false)
     }
 
     /// Like `new`, but adds an importer and an exporter to each announcement if `parties` is set.
-    fn with_parties(kind: Kind, parties: bool) -> Self {
+    fn with_parties(kind: SystemKind, parties: bool) -> Self {
         let series = Series::random();
         Self {
             kind,
             series,
             template: match kind {
-                Kind::Portcullis if parties => Template::new(&series.announce_with_parties(), series),
-                Kind::Portcullis => Template::new(&series.announce(), series),
-                Kind::Etcd => Template::new(&series.put(), series),
+                SystemKind::Portcullis if parties => Template::new(&series.announce_with_parties(), series),
+                SystemKind::Portcullis => Template::new(&series.announce(), series),
+                SystemKind::Etcd => Template::new(&series.put(), series),
             },
-            next: Cell::new(0),
+            next_number: Cell::new(0),
         }
     }
 
     /// Returns the next request and its number.
-    pub(super) fn numbered(&self) -> (u64, Bytes) {
-        (self.next.get(), self.next())
+    pub(super) fn next_numbered(&self) -> (u64, Bytes) {
+        (self.next_number.get(), self.next_request())
     }
 }
 
-impl Operation for Write {
+impl UnaryWorkload for WriteWorkload {
     fn path(&self) -> PathAndQuery {
         PathAndQuery::from_static(match self.kind {
-            Kind::Portcullis => "/portcullis.v1.InspectionService/Announce",
-            Kind::Etcd => "/etcdserverpb.KV/Put",
+            SystemKind::Portcullis => "/portcullis.v1.InspectionService/Announce",
+            SystemKind::Etcd => "/etcdserverpb.KV/Put",
         })
     }
 
-    fn next(&self) -> Bytes {
-        let number = self.next.get();
-        self.next.set(number + 1);
+    fn next_request(&self) -> Bytes {
+        let number = self.next_number.get();
+        self.next_number.set(number + 1);
         self.template.body(number)
     }
 
-    fn check(&self, answer: Bytes) -> Result<(), String> {
+    fn check(&self, response: Bytes) -> Result<(), String> {
         match self.kind {
-            Kind::Portcullis => {
-                let answer = pb::AnnounceResponse::decode(answer).map_err(|error| error.to_string())?;
-                is_new(&answer)
+            SystemKind::Portcullis => {
+                let response = pb::AnnounceResponse::decode(response).map_err(|error| error.to_string())?;
+                check_newly_written(&response)
             }
-            Kind::Etcd => {
-                let answer = etcd::PutResponse::decode(answer).map_err(|error| error.to_string())?;
-                let revision = answer.header.map_or(0, |header| header.revision);
+            SystemKind::Etcd => {
+                let response = etcd::PutResponse::decode(response).map_err(|error| error.to_string())?;
+                let revision = response.header.map_or(0, |header| header.revision);
                 (revision > 0)
                     .then_some(())
                     .ok_or_else(|| "the put response has no revision".to_owned())
@@ -87,9 +87,9 @@ impl Operation for Write {
 }
 
 /// Checks that the announcement was new and was written to the log.
-pub(super) fn is_new(answer: &pb::AnnounceResponse) -> Result<(), String> {
-    let written = answer.applied.as_ref().is_some_and(|applied| applied.entry.is_some());
-    match (answer.known, written) {
+pub(super) fn check_newly_written(response: &pb::AnnounceResponse) -> Result<(), String> {
+    let written = response.applied.as_ref().is_some_and(|applied| applied.entry.is_some());
+    match (response.known, written) {
         (false, true) => Ok(()),
         (true, _) => Err("the container was already announced".to_owned()),
         (false, false) => Err("nothing was written to the log".to_owned()),
@@ -102,28 +102,31 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
     harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
     let mut report = Report::new(harness.machine.clone());
     for clients in &args.clients {
-        let before = stages::counts(&mut harness.systems[0]).await?;
-        let mut parts: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
+        let before = stages::read_counters(&mut harness.systems[0]).await?;
+        let mut rounds: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
         for _ in 0..args.pace.rounds {
-            for (at, parts) in parts.iter_mut().enumerate() {
+            for (index, rounds) in rounds.iter_mut().enumerate() {
                 harness.wait_until_idle().await;
-                harness.set_message(&format!("{} with {clients} clients", harness.systems[at].kind.name()));
-                let system = &mut harness.systems[at];
-                parts.push(part(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
+                harness.set_message(&format!(
+                    "{} with {clients} clients",
+                    harness.systems[index].kind.name()
+                ));
+                let system = &mut harness.systems[index];
+                rounds.push(run_round(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
                 harness.step();
             }
         }
         let rows: Vec<LoadResult> = harness
             .systems
             .iter()
-            .zip(&parts)
-            .map(|(system, parts)| LoadResult::of(system.kind.name(), "commit", *clients, 1, parts))
+            .zip(&rounds)
+            .map(|(system, rounds)| LoadResult::from_rounds(system.kind.name(), "commit", *clients, 1, rounds))
             .collect();
         if let [ours, other] = &rows[..] {
-            report.ratios.push(Ratio::of(ours, other));
+            report.ratios.push(Ratio::between(ours, other));
         }
         report.rows.push(rows);
-        if let (Some(before), Some(after)) = (before, stages::counts(&mut harness.systems[0]).await?) {
+        if let (Some(before), Some(after)) = (before, stages::read_counters(&mut harness.systems[0]).await?) {
             report.stages.extend(stages::between(*clients, &before, &after));
         }
     }
@@ -131,7 +134,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
 }
 
 /// Measures one round of unary writes.
-pub(super) async fn part(
+pub(super) async fn run_round(
     system: &mut System,
     clients: u32,
     client: &ClientArgs,
@@ -139,16 +142,16 @@ pub(super) async fn part(
     rate: Option<f64>,
     parties: bool,
 ) -> anyhow::Result<Round> {
-    let leader = system.ready().await?;
-    let load = Load {
+    let leader = system.wait_for_leader().await?;
+    let load = UnaryLoad {
         connections: &system.connections(leader, client, clients)?,
         clients,
         warm_up: pace.warm_up,
-        measured: Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds)),
+        duration: Duration::from_secs_f64(pace.seconds / f64::from(pace.rounds)),
         rate,
     };
-    let operation = Rc::new(Write::with_parties(system.kind, parties));
-    let watch = CpuMeter::start(system.cpu());
+    let operation = Rc::new(WriteWorkload::with_parties(system.kind, parties));
+    let meter = CpuMeter::start(system.cpu_time());
     let tally = load.run(operation.clone()).await?;
-    Ok(watch.part(tally, operation.next.get(), system.cpu()))
+    Ok(meter.finish(tally, operation.next_number.get(), system.cpu_time()))
 }

@@ -2,31 +2,34 @@
 
 use std::time::Duration;
 
-use super::cpu::own;
+use super::cpu::current_process_time;
 use super::report::Round;
 use super::tally::Tally;
 
 /// The CPU time of the servers and of the load generator at the start of a round.
 pub(super) struct CpuMeter {
     servers: Option<Duration>,
-    load: Option<Duration>,
+    load_generator: Option<Duration>,
 }
 
 impl CpuMeter {
     /// Starts measuring. `servers` is the servers' CPU time so far.
     pub(super) fn start(servers: Option<Duration>) -> Self {
-        Self { servers, load: own() }
+        Self {
+            servers,
+            load_generator: current_process_time(),
+        }
     }
 
     /// Returns the round's result with the CPU time per command. Both the CPU time and `commands` include the warm-up.
-    pub(super) fn part(self, tally: Tally, commands: u64, servers: Option<Duration>) -> Round {
-        let each = |before: Option<Duration>, after: Option<Duration>| {
+    pub(super) fn finish(self, tally: Tally, commands: u64, servers: Option<Duration>) -> Round {
+        let us_per_command = |before: Option<Duration>, after: Option<Duration>| {
             Some(after?.checked_sub(before?)?.as_secs_f64() * 1e6 / commands.max(1) as f64)
         };
         Round {
             tally,
-            server_cpu_us: each(self.servers, servers),
-            load_cpu_us: each(self.load, own()),
+            server_cpu_us: us_per_command(self.servers, servers),
+            load_cpu_us: us_per_command(self.load_generator, current_process_time()),
         }
     }
 }

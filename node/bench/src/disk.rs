@@ -10,96 +10,102 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use hdrhistogram::Histogram;
 
-const WRITE: usize = 4096;
+const WRITE_BYTES: usize = 4096;
 /// The test file is preallocated for this many writes.
-const WRITES: usize = 512;
-const LONGEST: Duration = Duration::from_secs(1);
+const MAX_WRITES: usize = 512;
+const MAX_DURATION: Duration = Duration::from_secs(1);
 /// Pause between the writes of a [`DiskProbe`], so that it adds negligible load.
-const REST: Duration = Duration::from_millis(5);
+const PROBE_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Latency of a 4 KiB write followed by fdatasync.
-pub(super) struct SyncedWrites {
+pub(super) struct SyncLatency {
     pub(super) p50_us: u64,
     pub(super) p99_us: u64,
 }
 
-impl SyncedWrites {
+impl SyncLatency {
     /// Writes sequentially to a preallocated file in `dir` for at most one second, then removes the file.
     ///
     /// # Errors
     /// Fails if the directory is not writable.
     pub(super) fn measure(dir: &Path) -> anyhow::Result<Self> {
-        let whole = || -> std::io::Result<Self> {
+        let run = || -> std::io::Result<Self> {
             // Use a named file, because file systems need not persist an unlinked one.
-            let named = tempfile::NamedTempFile::new_in(dir)?;
-            let file = named.as_file();
-            file.write_all_at(&vec![0; WRITE * WRITES], 0)?;
+            let temp_file = tempfile::NamedTempFile::new_in(dir)?;
+            let file = temp_file.as_file();
+            file.write_all_at(&vec![0; WRITE_BYTES * MAX_WRITES], 0)?;
             file.sync_all()?;
-            let mut took = Histogram::<u64>::new(3).unwrap_or_else(|_| unreachable!("precision 3 is valid"));
-            let begin = Instant::now();
-            for index in 0..WRITES {
+            let mut latencies = Histogram::<u64>::new(3).unwrap_or_else(|_| unreachable!("precision 3 is valid"));
+            let started = Instant::now();
+            for index in 0..MAX_WRITES {
                 let before = Instant::now();
                 file.write_all_at(
-                    &[u8::try_from(index % 251).unwrap_or_default(); WRITE],
-                    (index * WRITE) as u64,
+                    &[u8::try_from(index % 251).unwrap_or_default(); WRITE_BYTES],
+                    (index * WRITE_BYTES) as u64,
                 )?;
                 file.sync_data()?;
                 let us = u64::try_from(before.elapsed().as_micros()).unwrap_or(u64::MAX);
-                took.saturating_record(us.max(1));
-                if begin.elapsed() > LONGEST {
+                latencies.saturating_record(us.max(1));
+                if started.elapsed() > MAX_DURATION {
                     break;
                 }
             }
             Ok(Self {
-                p50_us: took.value_at_quantile(0.5),
-                p99_us: took.value_at_quantile(0.99),
+                p50_us: latencies.value_at_quantile(0.5),
+                p99_us: latencies.value_at_quantile(0.99),
             })
         };
-        whole().with_context(|| format!("writing to {}", dir.display()))
+        run().with_context(|| format!("writing to {}", dir.display()))
     }
 }
 
 /// Samples disk latency in the background during a benchmark. It is a lower bound on commit latency at that moment.
-pub(super) struct Watch {
+pub(super) struct DiskProbe {
     /// Dropping this sender stops the thread.
-    _going: mpsc::Sender<()>,
-    longest: JoinHandle<io::Result<Duration>>,
+    _stop_tx: mpsc::Sender<()>,
+    worker: JoinHandle<io::Result<Duration>>,
 }
 
-impl Watch {
+impl DiskProbe {
     /// Starts probing with a temporary file in `dir`.
     ///
     /// # Errors
     /// Fails if the directory is not writable.
     pub(super) fn start(dir: &Path) -> anyhow::Result<Self> {
-        let begin = || -> io::Result<_> {
-            let named = tempfile::NamedTempFile::new_in(dir)?;
-            named.as_file().write_all_at(&[0; WRITE], 0)?;
-            named.as_file().sync_all()?;
-            Ok(named)
+        let create_file = || -> io::Result<_> {
+            let temp_file = tempfile::NamedTempFile::new_in(dir)?;
+            temp_file.as_file().write_all_at(&[0; WRITE_BYTES], 0)?;
+            temp_file.as_file().sync_all()?;
+            Ok(temp_file)
         };
-        let named = begin().with_context(|| format!("writing to {}", dir.display()))?;
-        let (going, ended) = mpsc::channel::<()>();
-        let longest = thread::spawn(move || {
-            let mut longest = Duration::ZERO;
-            while ended.recv_timeout(REST) == Err(mpsc::RecvTimeoutError::Timeout) {
+        let temp_file = create_file().with_context(|| format!("writing to {}", dir.display()))?;
+        let (stop_tx, stop_rx) = mpsc::channel::<()>();
+        let max_latency = thread::spawn(move || {
+            let mut max_latency = Duration::ZERO;
+            while stop_rx.recv_timeout(PROBE_INTERVAL) == Err(mpsc::RecvTimeoutError::Timeout) {
                 let before = Instant::now();
-                named.as_file().write_all_at(&[1; WRITE], 0)?;
-                named.as_file().sync_data()?;
-                longest = longest.max(before.elapsed());
+                temp_file.as_file().write_all_at(&[1; WRITE_BYTES], 0)?;
+                temp_file.as_file().sync_data()?;
+                max_latency = max_latency.max(before.elapsed());
             }
-            Ok(longest)
+            Ok(max_latency)
         });
-        Ok(Self { _going: going, longest })
+        Ok(Self {
+            _stop_tx: stop_tx,
+            worker: max_latency,
+        })
     }
 
     /// Stops probing and returns the latency of the slowest write, including its fdatasync.
     ///
     /// # Errors
     /// Fails if a write failed.
-    pub(super) fn longest(self) -> anyhow::Result<Duration> {
-        let Self { _going: going, longest } = self;
-        drop(going);
+    pub(super) fn finish(self) -> anyhow::Result<Duration> {
+        let Self {
+            _stop_tx: stop_tx,
+            worker: longest,
+        } = self;
+        drop(stop_tx);
         let longest = longest
             .join()
             .map_err(|_| anyhow::anyhow!("the disk probe thread panicked"))?;
@@ -112,11 +118,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_watched_disk_has_written_something_and_keeps_nothing() {
+    fn probe_measures_latency_and_removes_its_file() {
         let dir = tempfile::tempdir().unwrap();
-        let watch = Watch::start(dir.path()).unwrap();
-        thread::sleep(4 * REST);
-        assert!(watch.longest().unwrap() > Duration::ZERO);
+        let probe = DiskProbe::start(dir.path()).unwrap();
+        thread::sleep(4 * PROBE_INTERVAL);
+        assert!(probe.finish().unwrap() > Duration::ZERO);
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
     }
 }

@@ -21,8 +21,8 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::SelectionPolicy;
 use portcullis_edifact::{Action, ReadOptions};
-use portcullis_local::cluster::{Blueprint, Cluster};
-use portcullis_local::simulated_port::{CALL_WITHIN, Happened, Nodes, Port, demo_context, follow, start_devices};
+use portcullis_local::cluster::{Cluster, ClusterSpec};
+use portcullis_local::simulated_port::{CALL_TIMEOUT, Nodes, Port, WatchedEvent, demo_context, follow, start_devices};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::unix_ms;
 use portcullis_simulator::Outfit;
@@ -34,24 +34,24 @@ use tokio_util::sync::CancellationToken;
 
 use self::manifests::{GOODS, traders};
 use super::harness::Harness;
-use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
-use super::system::{Kind, System};
+use super::inspect::{LANE_CYCLE_S, LANE_HEADROOM, announce_all, wait_for_actor_placement};
+use super::system::{System, SystemKind};
 use crate::args::DocumentBenchArgs;
 
 const LANES: u32 = 8;
 /// Number of passes measured before the document is sent.
-const ANCHOR_PASSES: usize = 12;
+const BASELINE_PASSES: usize = 12;
 /// Timeout for each RPC and each wait for events.
-const WITHIN: Duration = Duration::from_secs(120);
+const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 /// Duration of the background lane traffic, in seconds.
 const TRAFFIC_S: f64 = 600.0;
 /// Far in the future, so that no lane calls up the vessel's containers.
-const ARRIVES_IN_MS: u64 = 365 * 24 * 3600 * 1000;
+const ARRIVAL_DELAY_MS: u64 = 365 * 24 * 3600 * 1000;
 /// Generated documents are screened against a generated watch list: 50,000 entries for 10,000 containers.
 const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
 
 #[derive(Debug, Serialize)]
-struct Measured {
+struct Measurement {
     format: &'static str,
     bytes: usize,
     containers: usize,
@@ -65,13 +65,13 @@ struct Measured {
     server_cpu_s: Option<f64>,
     /// Time to resend the same files.
     repeat_s: f64,
-    lanes_before: Passes,
-    lanes_during: Passes,
+    lanes_before: PassLatency,
+    lanes_during: PassLatency,
 }
 
 /// Latency from the start of a pass to its conclusion.
 #[derive(Debug, Default, Serialize)]
-struct Passes {
+struct PassLatency {
     count: usize,
     p50_ms: f64,
     max_ms: f64,
@@ -87,38 +87,40 @@ struct Timings {
 }
 
 impl Timings {
-    async fn next(&mut self, events: &mut mpsc::Receiver<Happened>) -> anyhow::Result<()> {
-        let event = timeout(WITHIN, events.recv())
+    async fn record_next_event(&mut self, events: &mut mpsc::Receiver<WatchedEvent>) -> anyhow::Result<()> {
+        let event = timeout(STEP_TIMEOUT, events.recv())
             .await
             .ok()
             .flatten()
             .context("the event stream ended")?;
-        let Some(no) = event.inspections.first().copied() else {
+        let Some(inspection) = event.inspections.first().copied() else {
             return Ok(());
         };
         match event.kind.as_str() {
-            "pass_started" => drop(self.started.entry(no).or_insert(event.at_ms)),
+            "pass_started" => drop(self.started.entry(inspection).or_insert(event.at_ms)),
             "concluded" => self.passes.extend(
                 self.started
-                    .remove(&no)
+                    .remove(&inspection)
                     .map(|at| (event.at_ms, event.at_ms.saturating_sub(at))),
             ),
-            "selected" => drop(self.selected.entry(no).or_insert(event.at_ms)),
+            "selected" => drop(self.selected.entry(inspection).or_insert(event.at_ms)),
             _ => {}
         }
         Ok(())
     }
 
     /// Summarizes the passes that ended in `period`.
-    fn passes(&self, period: std::ops::RangeInclusive<u64>, speed: f64) -> Passes {
-        let within = self.passes.iter().filter(|(ended, _)| period.contains(ended));
-        let mut took: Vec<f64> = within.map(|(_, ms)| (*ms as f64 / speed).round()).collect();
-        took.sort_by(f64::total_cmp);
-        took.last().map_or_else(Passes::default, |longest| Passes {
-            count: took.len(),
-            p50_ms: took[took.len() / 2],
-            max_ms: *longest,
-        })
+    fn pass_latency(&self, period: std::ops::RangeInclusive<u64>, speed: f64) -> PassLatency {
+        let in_period = self.passes.iter().filter(|(ended, _)| period.contains(ended));
+        let mut durations_ms: Vec<f64> = in_period.map(|(_, ms)| (*ms as f64 / speed).round()).collect();
+        durations_ms.sort_by(f64::total_cmp);
+        durations_ms
+            .last()
+            .map_or_else(PassLatency::default, |longest| PassLatency {
+                count: durations_ms.len(),
+                p50_ms: durations_ms[durations_ms.len() / 2],
+                max_ms: *longest,
+            })
     }
 }
 
@@ -170,14 +172,14 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
         machine = Some(measured_on);
     }
     let machine = machine.context("nothing was measured")?;
-    let mut facts = Vec::from_iter(results.iter().flat_map(facts_of));
+    let mut facts = Vec::from_iter(results.iter().flat_map(summary_lines));
     if let [_, cuscar, asycuda] = results.as_slice() {
         facts.push((
             "ASYCUDA to CUSCAR",
             format!("{:.2} x the time", asycuda.selected_s / cuscar.selected_s),
         ));
     }
-    facts.extend(machine.facts());
+    facts.extend(machine.summary_lines());
     print_document(
         global,
         || json!({ "results": &results, "machine": &machine }),
@@ -186,8 +188,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     Ok(Exit::Ok.into())
 }
 
-fn facts_of(measured: &Measured) -> Vec<(&'static str, String)> {
-    let passes = |of: &Passes| format!("{} passes, median {} ms, longest {} ms", of.count, of.p50_ms, of.max_ms);
+fn summary_lines(measured: &Measurement) -> Vec<(&'static str, String)> {
+    let passes = |latency: &PassLatency| {
+        format!(
+            "{} passes, median {} ms, longest {} ms",
+            latency.count, latency.p50_ms, latency.max_ms
+        )
+    };
     vec![
         (
             "document",
@@ -217,14 +224,14 @@ async fn measure(
     args: &DocumentBenchArgs,
     format: &'static str,
     files: &[Vec<u8>],
-) -> anyhow::Result<Measured> {
-    let speed = args.rate * CYCLE_S * ROOM / f64::from(LANES);
+) -> anyhow::Result<Measurement> {
+    let speed = args.rate * LANE_CYCLE_S * LANE_HEADROOM / f64::from(LANES);
     let clock = PortClock {
         origin: Timestamp(unix_ms()),
         epoch_ms: unix_ms(),
         speed,
     };
-    let Cluster { nodes, lanes, keys, .. } = Cluster::lay_out(&Blueprint {
+    let Cluster { nodes, lanes, keys, .. } = Cluster::lay_out(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
@@ -235,16 +242,18 @@ async fn measure(
         hasty: false,
         set: args.bed.set.clone(),
     })?;
-    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    harness
+        .systems
+        .push(System::from_servers(SystemKind::Portcullis, nodes));
     let system = &mut harness.systems[0];
     system.start().await?;
     let addresses: Vec<String> = system.addresses.values().cloned().collect();
     let nodes = Nodes::new(&addresses);
-    actors_have_homes(&nodes, lanes.len()).await?;
+    wait_for_actor_placement(&nodes, lanes.len()).await?;
     activate_selection(&nodes).await?;
 
-    let client =
-        portcullis_command::client::Cluster::new(&addresses, WITHIN).map_err(|failure| anyhow::anyhow!("{failure}"))?;
+    let client = portcullis_command::client::Cluster::new(&addresses, STEP_TIMEOUT)
+        .map_err(|failure| anyhow::anyhow!("{failure}"))?;
     let list_entries = match args.file {
         Some(_) => 0,
         None => LIST_ENTRIES_PER_CONTAINER * args.containers,
@@ -254,7 +263,7 @@ async fn measure(
     }
 
     let stop = CancellationToken::new();
-    let _ended = stop.clone().drop_guard();
+    let _stop_guard = stop.clone().drop_guard();
     let count = (args.rate * TRAFFIC_S).ceil() as u32;
     let port = Arc::new(Port::new(
         7,
@@ -267,16 +276,16 @@ async fn measure(
     start_devices(&lanes, &keys, &port);
     let mut events = follow(nodes, 0, stop);
     let traffic = tokio::task::spawn_local(announce_all(Arc::clone(&port), Instant::now(), args.rate));
-    let (mut timings, deadline) = (Timings::default(), Instant::now() + WITHIN);
-    while timings.passes.len() < ANCHOR_PASSES {
+    let (mut timings, deadline) = (Timings::default(), Instant::now() + STEP_TIMEOUT);
+    while timings.passes.len() < BASELINE_PASSES {
         ensure!(Instant::now() < deadline, "timed out waiting for the baseline passes");
-        timings.next(&mut events).await?;
+        timings.record_next_event(&mut events).await?;
     }
 
     let bytes = files.iter().map(Vec::len).sum();
     let request = pb::SubmitDocumentRequest {
         terminal: lanes.first().context("there is no lane")?.terminal.to_string(),
-        ready_at_ms: Some(port.clock.now().0 + ARRIVES_IN_MS),
+        ready_at_ms: Some(port.clock.now().0 + ARRIVAL_DELAY_MS),
         ..pb::SubmitDocumentRequest::default()
     };
     let send = async |round: &str| {
@@ -287,55 +296,55 @@ async fn measure(
                 content: file.clone().into(),
                 ..request.clone()
             };
-            let response = client.ask(&request).await;
+            let response = client.call(&request).await;
             responses.push(response.map_err(|failure| anyhow::anyhow!("{}", failure.what))?);
         }
         anyhow::Ok((responses, started.elapsed().as_secs_f64()))
     };
-    let (cpu, sent) = (system.cpu(), port.clock.now().0);
+    let (cpu_before, sent_at) = (system.cpu_time(), port.clock.now().0);
     let (responses, call_s) = send("document").await?;
     let messages = responses.iter().flat_map(|response| &response.messages);
     let results = messages.flat_map(|message| &message.containers);
     let announced = results.filter(|result| result.outcome() == pb::ContainerOutcome::Announced);
     let mut waiting: BTreeSet<u64> = announced.filter_map(|result| result.inspection).collect();
-    let (containers, mut last, deadline) = (waiting.len(), sent, Instant::now() + WITHIN);
+    let (containers, mut last_selected_at, deadline) = (waiting.len(), sent_at, Instant::now() + STEP_TIMEOUT);
     ensure!(containers > 0, "the document announces no container");
-    while let Some(no) = waiting.first() {
-        if let Some(at) = timings.selected.get(no) {
-            last = last.max(*at);
+    while let Some(inspection) = waiting.first() {
+        if let Some(at) = timings.selected.get(inspection) {
+            last_selected_at = last_selected_at.max(*at);
             waiting.pop_first();
         } else if Instant::now() > deadline {
             bail!(
                 "up to {} of {containers} containers are not selected after {} s; a laden container needs declared goods",
                 waiting.len(),
-                WITHIN.as_secs()
+                STEP_TIMEOUT.as_secs()
             );
         } else {
-            timings.next(&mut events).await?;
+            timings.record_next_event(&mut events).await?;
         }
     }
     let server_cpu_s = system
-        .cpu()
-        .zip(cpu)
+        .cpu_time()
+        .zip(cpu_before)
         .map(|(after, before)| after.saturating_sub(before).as_secs_f64());
-    let (again, repeat_s) = send("document-again").await?;
+    let (repeated, repeat_s) = send("document-again").await?;
     traffic.abort();
-    let mut again = again.iter().filter_map(|response| response.counts);
+    let mut repeated = repeated.iter().filter_map(|response| response.counts);
     ensure!(
-        again.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
+        repeated.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
         "resending the document was not idempotent"
     );
-    Ok(Measured {
+    Ok(Measurement {
         format,
         bytes,
         containers,
         list_entries,
         call_s,
-        selected_s: (last - sent) as f64 / speed / 1000.0,
+        selected_s: (last_selected_at - sent_at) as f64 / speed / 1000.0,
         server_cpu_s,
         repeat_s,
-        lanes_before: timings.passes(0..=sent, speed),
-        lanes_during: timings.passes(sent + 1..=last, speed),
+        lanes_before: timings.pass_latency(0..=sent_at, speed),
+        lanes_during: timings.pass_latency(sent_at + 1..=last_selected_at, speed),
     })
 }
 
@@ -375,12 +384,12 @@ pub(super) async fn import_list(
         }],
         ..pb::ImportWatchlistRequest::default()
     };
-    let imported = client.ask(&request).await;
+    let imported = client.call(&request).await;
     imported.map_err(|failure| anyhow::anyhow!("importing the watch list: {}", failure.what))?;
-    let (deadline, request) = (Instant::now() + WITHIN, pb::ListWatchlistsRequest::default());
+    let (deadline, request) = (Instant::now() + STEP_TIMEOUT, pb::ListWatchlistsRequest::default());
     let is_ready = |list: &pb::Watchlist| list.state() == pb::WatchlistState::Ready;
     for channel in addresses.iter().map(channel) {
-        while !(call(&channel, &request, CALL_WITHIN).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
+        while !(call(&channel, &request, CALL_TIMEOUT).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
             ensure!(Instant::now() < deadline, "a node did not load the watch list in time");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -422,9 +431,9 @@ fn generated_plan(containers: u32) -> String {
 /// otherwise never be selected. Each container gets goods and two parties, and every fourth has the same importer.
 /// Returns `None` if there are no such containers.
 fn manifest_for(content: &[u8]) -> Option<String> {
-    let read = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
+    let parsed = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
     let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());
-    for item in read.messages.into_iter().flat_map(|message| message.items) {
+    for item in parsed.messages.into_iter().flat_map(|message| message.items) {
         match item.action {
             Action::Plan(plan) | Action::Discharged(plan) if !plan.empty => drop(planned.insert(item.equipment, plan)),
             Action::Declare(_) => drop(declared.insert(item.equipment)),
@@ -443,12 +452,15 @@ fn manifest_for(content: &[u8]) -> Option<String> {
             .filter_map(|item| Some(format!("{:04}", item.dangerous_goods?)))
             .collect();
         dangerous.resize(dangerous.len().max(1), String::new());
-        let share = plan
+        let kg_per_item = plan
             .declared_mass_g()
             .map(|grams| grams / 1_000 / dangerous.len() as u64);
-        let mass = share.map(|kg| kg.to_string()).unwrap_or_default();
-        for un in dangerous {
-            let _ = writeln!(list, "{container},{goods},{code},{mass},{un},BR,{importer},{exporter}");
+        let mass = kg_per_item.map(|kg| kg.to_string()).unwrap_or_default();
+        for un_number in dangerous {
+            let _ = writeln!(
+                list,
+                "{container},{goods},{code},{mass},{un_number},BR,{importer},{exporter}"
+            );
         }
     }
     (!planned.is_empty()).then_some(list)

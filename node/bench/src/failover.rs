@@ -9,17 +9,17 @@ use portcullis_config::NodeConfig;
 use tokio::time::{Instant, sleep};
 
 use super::acknowledged_writes;
-use super::disk::Watch;
+use super::disk::DiskProbe;
 use super::harness::Harness;
 use super::report::{PauseResult, Report, Results};
-use super::system::{Kind, System};
-use super::writers::{Manner, Writers};
+use super::system::{System, SystemKind};
+use super::writers::{WriterConfig, Writers};
 use crate::args::FailoverArgs;
 
 /// Maximum wait for an acknowledged write after a kill.
-const RECOVERS_WITHIN: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum wait for the writers to finish their in-flight requests.
-const FINISH_WITHIN: Duration = Duration::from_secs(20);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs `bench failover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
@@ -33,24 +33,24 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
     );
     harness.start_progress(u64::from(args.kills) * args.other.systems());
     let flags = if args.same_timing {
-        same_timing(args)?
+        etcd_timing_flags(args)?
     } else {
         Vec::new()
     };
     harness.start(global, &args.bed, &args.other, false, &flags).await?;
-    let manner = Manner {
+    let config = WriterConfig {
         writers: args.writers,
         pause: args.pause,
-        try_within: args.try_within,
+        attempt_timeout: args.try_within,
     };
     let mut report = Report::new(harness.machine.clone());
     let mut rows = Vec::new();
-    for at in 0..harness.systems.len() {
-        rows.push(one_system(harness, at, args, manner).await?);
+    for index in 0..harness.systems.len() {
+        rows.push(measure_system(harness, index, args, config).await?);
     }
     // Only Portcullis can fail the run. Violations by the other system just appear in its row.
-    for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
-        report.wrong.extend(row.wrong());
+    for row in rows.iter().filter(|row| row.system == SystemKind::Portcullis.name()) {
+        report.violations.extend(row.violations());
     }
     report.rows = Results::Pauses(rows);
     Ok(report)
@@ -58,7 +58,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
 
 /// Returns etcd flags that match the Portcullis Raft timing as closely as possible. etcd requires an election timeout
 /// of at least five heartbeats.
-fn same_timing(args: &FailoverArgs) -> anyhow::Result<Vec<String>> {
+fn etcd_timing_flags(args: &FailoverArgs) -> anyhow::Result<Vec<String>> {
     let address = std::net::SocketAddr::from((std::net::Ipv4Addr::LOCALHOST, 1));
     let defaults = NodeConfig::with_defaults(portcullis_domain::id::NodeId(1), std::path::Path::new("data"), address)?;
     let file = tempfile::NamedTempFile::new()?;
@@ -71,58 +71,58 @@ fn same_timing(args: &FailoverArgs) -> anyhow::Result<Vec<String>> {
     ])
 }
 
-async fn one_system(
+async fn measure_system(
     harness: &mut Harness,
-    at: usize,
+    index: usize,
     args: &FailoverArgs,
-    manner: Manner,
+    config: WriterConfig,
 ) -> anyhow::Result<PauseResult> {
-    harness.systems[at].ready().await?;
-    let writers = Writers::start(&harness.systems[at], manner)?;
-    let disk = Watch::start(harness.dir())?;
-    let mut gaps = PauseResult::new(harness.systems[at].kind.name(), "failover");
+    harness.systems[index].wait_for_leader().await?;
+    let writers = Writers::start(&harness.systems[index], config)?;
+    let disk_probe = DiskProbe::start(harness.dir())?;
+    let mut result = PauseResult::new(harness.systems[index].kind.name(), "failover");
     for kill in 1..=args.kills {
-        harness.set_message(&format!("{}, kill {kill}", harness.systems[at].kind.name()));
-        let system = &mut harness.systems[at];
-        let took = one_kill(system, &writers)
+        harness.set_message(&format!("{}, kill {kill}", harness.systems[index].kind.name()));
+        let system = &mut harness.systems[index];
+        let downtime = measure_failover(system, &writers)
             .await
             .with_context(|| format!("kill {kill}"))?;
-        gaps.add(took);
+        result.record(downtime);
         harness.step();
     }
-    gaps.beside_disk(disk.longest()?);
-    let system = &mut harness.systems[at];
-    let (_, why) = writers.failed_tries();
-    let written = writers.stop(FINISH_WITHIN).await;
-    gaps.failed = written.given_up;
+    result.set_max_disk_latency(disk_probe.finish()?);
+    let system = &mut harness.systems[index];
+    let (_, first_error) = writers.failed_attempts();
+    let written = writers.stop(DRAIN_TIMEOUT).await;
+    result.failed = written.abandoned;
     // Failed attempts are expected after a kill, so report the error only if a request never succeeded.
-    gaps.first_failure = why.filter(|_| gaps.failed > 0);
-    acknowledged_writes::verify(system, &written, &mut gaps).await?;
-    Ok(gaps)
+    result.first_failure = first_error.filter(|_| result.failed > 0);
+    acknowledged_writes::verify(system, &written, &mut result).await?;
+    Ok(result)
 }
 
 /// Kills the leader and measures the time until an attempt started after the kill succeeds. Restarts the node and waits
 /// for it to catch up before returning.
-async fn one_kill(system: &mut System, writers: &Writers) -> anyhow::Result<Duration> {
-    let leader = system.ready().await?;
+async fn measure_failover(system: &mut System, writers: &Writers) -> anyhow::Result<Duration> {
+    let leader = system.wait_for_leader().await?;
     // Wait for writes to resume, then add jitter so that the kill is not in phase with the writers or the nodes'
     // timers.
-    let calm = writers.count();
+    let initial_count = writers.acked_count();
     writers
-        .wait(calm, RECOVERS_WITHIN, |new| (new.len() >= 20).then_some(()))
+        .wait_for(initial_count, RECOVERY_TIMEOUT, |new| (new.len() >= 20).then_some(()))
         .await?;
     sleep(Duration::from_millis(rand::random_range(0..200))).await;
 
-    let from = writers.count();
-    let killed = Instant::now();
+    let count_before_kill = writers.acked_count();
+    let killed_at = Instant::now();
     system.server(leader)?.kill().await?;
-    let took = writers
-        .wait(from, RECOVERS_WITHIN, |new| {
-            let after = new.iter().filter(|write| write.tried > killed);
-            after.map(|write| write.at - killed).min()
+    let downtime = writers
+        .wait_for(count_before_kill, RECOVERY_TIMEOUT, |new| {
+            let after = new.iter().filter(|write| write.attempted_at > killed_at);
+            after.map(|write| write.acked_at - killed_at).min()
         })
         .await?;
     system.server(leader)?.start()?;
-    system.caught_up(Some(leader)).await?;
-    Ok(took)
+    system.wait_for_catch_up(Some(leader)).await?;
+    Ok(downtime)
 }

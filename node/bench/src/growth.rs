@@ -25,11 +25,11 @@ use self::recovery::Recovery;
 use self::traffic::Traffic;
 use super::cpu;
 use super::harness::Harness;
-use super::restart::size_of;
+use super::restart::dir_size;
 use crate::args::VisitsBenchArgs;
 
 /// Maximum number of visits averaged on each side of a measurement point.
-const WINDOW_MAX: u32 = 10_000;
+const MAX_HALF_WINDOW: u32 = 10_000;
 
 #[derive(Debug, Default, Serialize)]
 struct Row {
@@ -61,20 +61,24 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     let Some((rows, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let ratio = |of: fn(&Row) -> f64| Some(of(rows.last()?) / of(rows.first()?)).filter(|ratio| ratio.is_finite());
+    let ratio =
+        |metric: fn(&Row) -> f64| Some(metric(rows.last()?) / metric(rows.first()?)).filter(|ratio| ratio.is_finite());
     let (cpu, written) = (ratio(|row| row.cpu_ms_per_visit), ratio(|row| row.written_kb_per_visit));
-    let times = |ratio: Option<f64>| {
+    let format_ratio = |ratio: Option<f64>| {
         ratio.map_or("not measurable here".to_owned(), |ratio| {
             format!("{ratio:.2} times, last size against first")
         })
     };
-    let mut facts = vec![("CPU per visit", times(cpu)), ("writes per visit", times(written))];
+    let mut facts = vec![
+        ("CPU per visit", format_ratio(cpu)),
+        ("writes per visit", format_ratio(written)),
+    ];
     facts.extend(
         args.program
             .iter()
             .map(|program| ("node's binary", program.display().to_string())),
     );
-    facts.extend(machine.facts());
+    facts.extend(machine.summary_lines());
     let program = args.program.as_deref().map(Path::to_string_lossy);
     print_document(
         global,
@@ -87,8 +91,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
 /// Returns the averaging window around a measurement point, in whole batches. The window is wide because snapshots,
 /// checkpoints and index merges come in bursts.
 fn window(visits: u32, batch: u32) -> Range<u32> {
-    let side = ((visits * 4 / 5).min(WINDOW_MAX) / batch).max(1) * batch;
-    visits - side..visits + side
+    let half_width = ((visits * 4 / 5).min(MAX_HALF_WINDOW) / batch).max(1) * batch;
+    visits - half_width..visits + half_width
 }
 
 async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Result<Vec<Row>> {
@@ -100,18 +104,18 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
     let total = rows.last().context("--at: expected a number of visits")?.window.end;
     harness.start_progress(u64::from(total / args.batch) + rows.len() as u64);
     let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
-    let (live, copy_at) = (dir.join("live"), |visits: u32| dir.join(format!("at-{visits}")));
-    let pid = node.start(harness, &live, true).await?;
+    let (live_dir, copy_dir) = (dir.join("live"), |visits: u32| dir.join(format!("at-{visits}")));
+    let pid = node.start(harness, &live_dir, true).await?;
     let mut traffic = Traffic::prepare(&node.address).await?;
     let usage = || {
-        cpu::used(pid)
+        cpu::process_time(pid)
             .zip(cpu::written_bytes(pid))
             .context("reading the node's CPU time and disk writes from /proc")
     };
     let mut before = usage()?;
     harness.set_message("visits");
     for done in (0..total).step_by(args.batch as usize) {
-        traffic.visit(args.batch).await?;
+        traffic.run_visits(args.batch).await?;
         let reached = done + args.batch;
         // Background work counts towards the visits that caused it.
         if rows
@@ -129,27 +133,27 @@ async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Resul
         before = after;
         if let Some(row) = rows.iter_mut().find(|row| row.visits == reached) {
             row.resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
-            node::copy_data(harness, &live, &copy_at(reached)).await?;
-            row.disk_mb = stores_mb(&copy_at(reached).join(node::DATA))?;
+            node::copy_data(harness, &live_dir, &copy_dir(reached)).await?;
+            row.disk_mb = subdirectory_sizes_mb(&copy_dir(reached).join(node::DATA))?;
         }
         harness.step();
     }
     harness.set_message("restart, backup and restore");
     for row in &mut rows {
-        row.recovery = recovery::measure(harness, &node, &mut traffic, &copy_at(row.visits), row.visits).await?;
+        row.recovery = recovery::measure(harness, &node, &mut traffic, &copy_dir(row.visits), row.visits).await?;
         harness.step();
     }
     Ok(rows)
 }
 
-fn stores_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
+fn subdirectory_sizes_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
     let mut stores = BTreeMap::new();
     for entry in std::fs::read_dir(data)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             stores.insert(
                 entry.file_name().to_string_lossy().into_owned(),
-                size_of(&entry.path())? as f64 / 1e6,
+                dir_size(&entry.path())? as f64 / 1e6,
             );
         }
     }
@@ -159,8 +163,8 @@ fn stores_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
 /// Renders the results with one column per measurement point.
 fn table(layout: Layout, rows: &[Row]) -> String {
     let mut lines = Vec::new();
-    let mut add = |title: &str, decimals: usize, of: &dyn Fn(&Row) -> f64| {
-        let values = rows.iter().map(|row| format!("{:.decimals$}", of(row)));
+    let mut add = |title: &str, decimals: usize, metric: &dyn Fn(&Row) -> f64| {
+        let values = rows.iter().map(|row| format!("{:.decimals$}", metric(row)));
         lines.push(Vec::from_iter([title.to_owned()].into_iter().chain(values)));
     };
     add("CPU per visit, ms", 2, &|row| row.cpu_ms_per_visit);
@@ -197,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn costs_are_averaged_over_as_many_visits_after_a_size_as_before_it() {
+    fn window_is_centred_on_the_measurement_point() {
         assert_eq!(
             [1_000, 5_000, 50_000].map(|visits| window(visits, 1_000)),
             [0..2_000, 1_000..9_000, 40_000..60_000]

@@ -11,18 +11,18 @@ use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 
 use super::acknowledged_writes;
-use super::disk::Watch;
+use super::disk::DiskProbe;
 use super::etcd;
 use super::grpc::{connect, unary};
 use super::harness::Harness;
 use super::report::{PauseResult, Report, Results};
-use super::system::{Kind, System};
-use super::writers::{Manner, Writers};
+use super::system::{System, SystemKind};
+use super::writers::{WriterConfig, Writers};
 use crate::args::HandoverArgs;
 
 /// How long writes are observed before and after each transfer.
-const AROUND: Duration = Duration::from_millis(300);
-const WITHIN: Duration = Duration::from_secs(10);
+const OBSERVATION_MARGIN: Duration = Duration::from_millis(300);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs `bench handover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
@@ -36,77 +36,77 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
     );
     harness.start_progress(u64::from(args.rounds) * args.other.systems());
     harness.start(global, &args.bed, &args.other, false, &[]).await?;
-    let manner = Manner {
+    let config = WriterConfig {
         writers: args.writers,
         pause: Duration::ZERO,
         // No node fails in a planned transfer, so clients do not need a short timeout.
-        try_within: WITHIN,
+        attempt_timeout: TRANSFER_TIMEOUT,
     };
     let mut rows = Vec::new();
-    for at in 0..harness.systems.len() {
-        harness.systems[at].ready().await?;
-        let kind = harness.systems[at].kind;
-        let writers = Writers::start(&harness.systems[at], manner)?;
-        let disk = Watch::start(harness.dir())?;
-        let mut gaps = PauseResult::new(kind.name(), "handover");
+    for index in 0..harness.systems.len() {
+        harness.systems[index].wait_for_leader().await?;
+        let kind = harness.systems[index].kind;
+        let writers = Writers::start(&harness.systems[index], config)?;
+        let disk_probe = DiskProbe::start(harness.dir())?;
+        let mut result = PauseResult::new(kind.name(), "handover");
         for round in 1..=args.rounds {
             harness.set_message(&format!("{}, round {round}", kind.name()));
-            let gap = one_round(&mut harness.systems[at], &writers).await;
-            gaps.add(gap.with_context(|| format!("hand-over {round}"))?);
+            let gap = measure_transfer(&mut harness.systems[index], &writers).await;
+            result.record(gap.with_context(|| format!("hand-over {round}"))?);
             harness.step();
         }
-        gaps.beside_disk(disk.longest()?);
-        let (failed, why) = writers.failed_tries();
-        gaps.failed = failed;
-        gaps.first_failure = why;
-        let written = writers.stop(WITHIN).await;
-        acknowledged_writes::verify(&mut harness.systems[at], &written, &mut gaps).await?;
-        rows.push(gaps);
+        result.set_max_disk_latency(disk_probe.finish()?);
+        let (failed, first_error) = writers.failed_attempts();
+        result.failed = failed;
+        result.first_failure = first_error;
+        let written = writers.stop(TRANSFER_TIMEOUT).await;
+        acknowledged_writes::verify(&mut harness.systems[index], &written, &mut result).await?;
+        rows.push(result);
     }
     let mut report = Report::new(harness.machine.clone());
     // Only Portcullis can fail the run. Violations by the other system just appear in its row.
-    for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
-        report.wrong.extend(row.wrong());
+    for row in rows.iter().filter(|row| row.system == SystemKind::Portcullis.name()) {
+        report.violations.extend(row.violations());
     }
     report.rows = Results::Pauses(rows);
     Ok(report)
 }
 
-async fn one_round(system: &mut System, writers: &Writers) -> anyhow::Result<Duration> {
-    let leader = system.ready().await?;
-    let from = writers.count();
-    sleep(AROUND).await;
-    let to = system.follower(leader)?;
-    let begin = Instant::now();
-    timeout(WITHIN, hand_over(system, leader, to))
+async fn measure_transfer(system: &mut System, writers: &Writers) -> anyhow::Result<Duration> {
+    let leader = system.wait_for_leader().await?;
+    let initial_count = writers.acked_count();
+    sleep(OBSERVATION_MARGIN).await;
+    let target = system.follower(leader)?;
+    let started = Instant::now();
+    timeout(TRANSFER_TIMEOUT, transfer_leadership(system, leader, target))
         .await
-        .with_context(|| format!("no response within {} s", WITHIN.as_secs()))??;
+        .with_context(|| format!("no response within {} s", TRANSFER_TIMEOUT.as_secs()))??;
     // Wait until a write attempted after the transfer is acknowledged.
-    let done = Instant::now();
+    let transferred_at = Instant::now();
     writers
-        .wait(from, WITHIN, |new| {
-            new.last().filter(|write| write.tried > done).map(drop)
+        .wait_for(initial_count, TRANSFER_TIMEOUT, |new| {
+            new.last().filter(|write| write.attempted_at > transferred_at).map(drop)
         })
         .await?;
-    sleep(AROUND).await;
+    sleep(OBSERVATION_MARGIN).await;
     let now = Instant::now();
     writers
-        .wait(from, WITHIN, |new| {
-            let mut before = begin - AROUND;
+        .wait_for(initial_count, TRANSFER_TIMEOUT, |new| {
+            let mut previous = started - OBSERVATION_MARGIN;
             let mut longest = Duration::ZERO;
-            for write in new.iter().filter(|write| write.at > begin - AROUND) {
-                longest = longest.max(write.at.saturating_duration_since(before));
-                before = write.at;
+            for write in new.iter().filter(|write| write.acked_at > started - OBSERVATION_MARGIN) {
+                longest = longest.max(write.acked_at.saturating_duration_since(previous));
+                previous = write.acked_at;
             }
-            Some(longest.max(now.saturating_duration_since(before)))
+            Some(longest.max(now.saturating_duration_since(previous)))
         })
         .await
 }
 
-async fn hand_over(system: &System, leader: u64, to: u64) -> anyhow::Result<()> {
+async fn transfer_leadership(system: &System, leader: u64, to: u64) -> anyhow::Result<()> {
     let address = system.address(leader)?;
-    let done = match system.kind {
-        Kind::Portcullis => {
+    let result = match system.kind {
+        SystemKind::Portcullis => {
             let context = pb::RequestContext {
                 source: "bench".to_owned(),
                 request_id: format!("{:016x}", rand::random::<u64>()),
@@ -121,7 +121,7 @@ async fn hand_over(system: &System, leader: u64, to: u64) -> anyhow::Result<()> 
                 .await
                 .map(drop)
         }
-        Kind::Etcd => {
+        SystemKind::Etcd => {
             let target = etcd::status(system.address(to)?).await.and_then(|status| status.header);
             let request = etcd::pb::MoveLeaderRequest {
                 target_id: target.context("the follower does not respond")?.member_id,
@@ -130,5 +130,5 @@ async fn hand_over(system: &System, leader: u64, to: u64) -> anyhow::Result<()> 
             client.move_leader(request).await.map(drop)
         }
     };
-    done.map_err(|status| anyhow::anyhow!("handing over from node {leader} to {to}: {status}"))
+    result.map_err(|status| anyhow::anyhow!("handing over from node {leader} to {to}: {status}"))
 }

@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use super::etcd;
 use super::machine::Machine;
-use super::system::{Kind, System};
+use super::system::{System, SystemKind};
 use crate::args::{ComparisonArgs, NodesArgs, OtherSystem};
 
 /// The systems are idle when together they use less than this share of a core.
@@ -63,7 +63,7 @@ impl Harness {
         dir: Option<&Path>,
         measure: impl AsyncFnOnce(&mut Self) -> anyhow::Result<T>,
     ) -> anyhow::Result<Option<T>> {
-        let interrupted = portcullis_client::signal::asked_to_stop();
+        let interrupted = portcullis_client::signal::shutdown_signal();
         let mut harness = Self::new(dir)?;
         let result = tokio::select! {
             result = Box::pin(measure(&mut harness)) => Some(result),
@@ -103,7 +103,7 @@ impl Harness {
                 WorkDir::Given(dir.canonicalize()?)
             }
         };
-        let machine = Machine::look(work_dir.path())?;
+        let machine = Machine::detect(work_dir.path())?;
         Ok(Self {
             work_dir,
             machine,
@@ -122,15 +122,15 @@ impl Harness {
         &mut self,
         global: &GlobalOptions,
         args: &NodesArgs,
-        other: &ComparisonArgs,
+        comparison: &ComparisonArgs,
         actors: bool,
         etcd_flags: &[String],
     ) -> anyhow::Result<()> {
         self.set_message("starting");
         let dir = self.work_dir.path().to_owned();
         // Report missing prerequisites before starting anything.
-        let beside = match other.beside {
-            Some(OtherSystem::Etcd) => Some(System::etcd(&dir, &other.etcd, args.nodes, etcd_flags)?),
+        let other_system = match comparison.beside {
+            Some(OtherSystem::Etcd) => Some(System::etcd(&dir, &comparison.etcd, args.nodes, etcd_flags)?),
             None => None,
         };
         self.systems.push(if global.endpoints_given {
@@ -141,11 +141,11 @@ impl Harness {
         } else {
             System::portcullis(&dir, args, actors)?
         });
-        self.systems.extend(beside);
+        self.systems.extend(other_system);
         for system in &mut self.systems {
             system.start().await?;
         }
-        if let Some(system) = self.systems.iter().find(|system| system.kind == Kind::Etcd)
+        if let Some(system) = self.systems.iter().find(|system| system.kind == SystemKind::Etcd)
             && let Some(address) = system.addresses.values().next()
             && let Some(status) = etcd::status(address).await
         {
@@ -168,9 +168,9 @@ impl Harness {
     }
 
     /// Sets the message of the progress bar.
-    pub(super) fn set_message(&self, what: &str) {
+    pub(super) fn set_message(&self, message: &str) {
         if let Some(bar) = &self.bar {
-            bar.set_message(what.to_owned());
+            bar.set_message(message.to_owned());
         }
     }
 
@@ -185,11 +185,11 @@ impl Harness {
     /// next round. Gives up after [`IDLE_TIMEOUT`].
     pub(super) async fn wait_until_idle(&self) {
         let deadline = Instant::now() + IDLE_TIMEOUT;
-        let used = || self.systems.iter().filter_map(System::cpu).sum::<Duration>();
+        let total_cpu = || self.systems.iter().filter_map(System::cpu_time).sum::<Duration>();
         loop {
-            let before = used();
+            let before = total_cpu();
             sleep(IDLE_WINDOW).await;
-            if used().saturating_sub(before) < IDLE_WINDOW.mul_f64(IDLE_CPU) || Instant::now() > deadline {
+            if total_cpu().saturating_sub(before) < IDLE_WINDOW.mul_f64(IDLE_CPU) || Instant::now() > deadline {
                 return;
             }
         }

@@ -9,8 +9,8 @@ use anyhow::{Context, bail};
 use portcullis_command::global::GlobalOptions;
 use portcullis_config::PortClock;
 use portcullis_domain::id::{InspectionNo, Timestamp};
-use portcullis_local::cluster::{Blueprint, Cluster};
-use portcullis_local::simulated_port::{Happened, Nodes, Port, announce, follow, start_devices};
+use portcullis_local::cluster::{Cluster, ClusterSpec};
+use portcullis_local::simulated_port::{Nodes, Port, WatchedEvent, announce, follow, start_devices};
 use portcullis_server::clock::unix_ms;
 use portcullis_simulator::Outfit;
 use tokio::sync::mpsc;
@@ -19,24 +19,24 @@ use tokio_util::sync::CancellationToken;
 
 use super::harness::Harness;
 use super::report::{LoadResult, Ratio, Report, Results, Round};
-use super::system::{Kind, System};
+use super::system::{System, SystemKind};
 use super::tally::Tally;
 use crate::args::InspectArgs;
 
 /// Maximum wait for every actor to be placed on a node.
-const READY_WITHIN: Duration = Duration::from_secs(30);
+const PLACEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum wait for outstanding conclusions after the run ends.
-const CONCLUDED_WITHIN: Duration = Duration::from_secs(60);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time excluded from the measurement after a node is killed.
-const SETTLING: Duration = Duration::from_secs(10);
+const SETTLING_TIME: Duration = Duration::from_secs(10);
 /// How long a container occupies its lane, in simulated seconds. Most of it is driving time.
-pub(super) const CYCLE_S: f64 = 80.0;
+pub(super) const LANE_CYCLE_S: f64 = 80.0;
 /// Ratio of lane capacity to offered load.
-pub(super) const ROOM: f64 = 1.6;
+pub(super) const LANE_HEADROOM: f64 = 1.6;
 const WARM_UP: Duration = Duration::from_secs(3);
 
 /// The latency of one conclusion.
-struct Concluded {
+struct ConclusionSample {
     /// When the conclusion was observed.
     at: Instant,
     /// Time since the last device finished sending readings for the pass.
@@ -51,35 +51,35 @@ struct Observations {
     announced: BTreeSet<u64>,
     devices_done: BTreeMap<u64, Instant>,
     recorded: BTreeMap<u64, Instant>,
-    concluded: Vec<Concluded>,
-    twice: u64,
+    samples: Vec<ConclusionSample>,
+    duplicate_conclusions: u64,
     done: BTreeSet<u64>,
 }
 
 impl Observations {
-    fn take_in(&mut self, event: &Happened, at: Instant) {
-        let Some(no) = event.inspections.first().copied() else {
+    fn record(&mut self, event: &WatchedEvent, at: Instant) {
+        let Some(inspection) = event.inspections.first().copied() else {
             return;
         };
         match event.kind.as_str() {
             "announced" => {
-                self.announced.insert(no);
+                self.announced.insert(inspection);
             }
             "evidence_recorded" => {
-                self.recorded.insert(no, at);
+                self.recorded.insert(inspection, at);
             }
             "concluded" => {
-                if !self.done.insert(no) {
-                    self.twice += 1;
+                if !self.done.insert(inspection) {
+                    self.duplicate_conclusions += 1;
                 }
                 // Without a completed pass, for example if every attempt was aborted, there is no start time.
-                if let Some(devices) = self.devices_done.remove(&no) {
-                    self.concluded.push(Concluded {
+                if let Some(devices_done_at) = self.devices_done.remove(&inspection) {
+                    self.samples.push(ConclusionSample {
                         at,
-                        since_devices: at.saturating_duration_since(devices),
+                        since_devices: at.saturating_duration_since(devices_done_at),
                         since_recorded: self
                             .recorded
-                            .remove(&no)
+                            .remove(&inspection)
                             .map(|recorded| at.saturating_duration_since(recorded)),
                     });
                 }
@@ -88,7 +88,7 @@ impl Observations {
         }
     }
 
-    fn open(&self) -> usize {
+    fn open_count(&self) -> usize {
         self.announced.len() - self.done.intersection(&self.announced).count()
     }
 }
@@ -113,13 +113,13 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     harness.set_message("starting");
     let speed = args
         .speed
-        .unwrap_or_else(|| args.rate * CYCLE_S * ROOM / f64::from(args.lanes));
+        .unwrap_or_else(|| args.rate * LANE_CYCLE_S * LANE_HEADROOM / f64::from(args.lanes));
     let clock = PortClock {
         origin: Timestamp(unix_ms()),
         epoch_ms: unix_ms(),
         speed,
     };
-    let cluster = Cluster::lay_out(&Blueprint {
+    let cluster = Cluster::lay_out(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
@@ -131,16 +131,18 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         set: args.bed.set.clone(),
     })?;
     let Cluster { nodes, lanes, keys, .. } = cluster;
-    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    harness
+        .systems
+        .push(System::from_servers(SystemKind::Portcullis, nodes));
     let system = &mut harness.systems[0];
     system.start().await?;
     let nodes = Nodes::new(&system.addresses.values().cloned().collect::<Vec<_>>());
-    actors_have_homes(&nodes, lanes.len()).await?;
+    wait_for_actor_placement(&nodes, lanes.len()).await?;
 
     let stop = CancellationToken::new();
-    let _ended = stop.clone().drop_guard();
+    let _stop_guard = stop.clone().drop_guard();
     let count = (args.rate * (WARM_UP.as_secs_f64() + args.seconds)).ceil() as u32;
-    let (done, mut devices_done) = mpsc::unbounded_channel();
+    let (done_tx, mut devices_done) = mpsc::unbounded_channel();
     let port = Arc::new(
         Port::new(
             args.seed,
@@ -150,42 +152,42 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
             nodes.clone(),
             stop.clone(),
         )
-        .telling(done),
+        .with_pass_end_sender(done_tx),
     );
     start_devices(&lanes, &keys, &port);
     let mut events = follow(nodes, 0, stop);
 
-    let begin = Instant::now();
-    let from = begin + WARM_UP;
+    let started = Instant::now();
+    let from = started + WARM_UP;
     let until = from + Duration::from_secs_f64(args.seconds);
     let kill_at = args
         .node_down
         .then(|| from + Duration::from_secs_f64(args.seconds / 2.0));
-    let announcing = tokio::task::spawn_local(announce_all(port.clone(), begin, args.rate));
+    let announcing = tokio::task::spawn_local(announce_all(port.clone(), started, args.rate));
     let mut observed = Observations::default();
     let mut killed: Option<(u64, Instant)> = None;
     let mut ticks = interval(Duration::from_secs(1));
     loop {
         tokio::select! {
-            event = events.recv() => observed.take_in(&event.context("the event stream ended")?, Instant::now()),
+            event = events.recv() => observed.record(&event.context("the event stream ended")?, Instant::now()),
             Some((InspectionNo(no), at)) = devices_done.recv() => {
                 // With several devices or passes, the last one to finish overwrites the others.
                 observed.devices_done.insert(no, at);
             }
             _ = ticks.tick() => {
-                harness.set_message(&format!("{} concluded, {} open", observed.done.len(), observed.open()));
+                harness.set_message(&format!("{} concluded, {} open", observed.done.len(), observed.open_count()));
                 if Instant::now() > from {
                     harness.step();
                 }
-                if announcing.is_finished() && observed.open() == 0 && observed.announced.len() >= count as usize {
+                if announcing.is_finished() && observed.open_count() == 0 && observed.announced.len() >= count as usize {
                     break;
                 }
-                if Instant::now() > until + CONCLUDED_WITHIN {
+                if Instant::now() > until + DRAIN_TIMEOUT {
                     break;
                 }
                 if killed.is_none() && kill_at.is_some_and(|at| Instant::now() >= at) {
                     let system = &mut harness.systems[0];
-                    let leader = system.ready().await?;
+                    let leader = system.wait_for_leader().await?;
                     let node = system.follower(leader)?;
                     system.server(node)?.kill().await?;
                     killed = Some((node, Instant::now()));
@@ -197,68 +199,77 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
 
     let mut report = Report::new(harness.machine.clone());
     let healthy_until = killed.map_or(until, |(_, at)| at);
-    let healthy = rows(&observed.concluded, "inspect", args, from, healthy_until);
-    let mut rows_of_all = healthy.clone();
+    let healthy = latency_rows(&observed.samples, "inspect", args, from, healthy_until);
+    let mut all_rows = healthy.clone();
     if let Some((_, at)) = killed {
-        let settled = at + SETTLING;
+        let settled = at + SETTLING_TIME;
         if settled >= until {
             bail!("the node was killed too late to measure anything after 10 s of settling: increase --seconds");
         }
-        let down = rows(&observed.concluded, "inspect node down", args, settled, until);
+        let down = latency_rows(&observed.samples, "inspect node down", args, settled, until);
         report.ratios.extend(
             down.iter()
                 .zip(&healthy)
-                .map(|(down, healthy)| Ratio::of(down, healthy)),
+                .map(|(down, healthy)| Ratio::between(down, healthy)),
         );
-        rows_of_all.extend(down);
+        all_rows.extend(down);
     }
-    let open = observed.open() + (count as usize).saturating_sub(observed.announced.len());
-    if let Some(first) = rows_of_all.first_mut() {
+    let open = observed.open_count() + (count as usize).saturating_sub(observed.announced.len());
+    if let Some(first) = all_rows.first_mut() {
         first.failed = open as u64;
     }
     if open > 0 {
-        report.wrong.push(format!("{open} containers have no recommendation"));
-    }
-    if observed.twice > 0 {
         report
-            .wrong
-            .push(format!("{} inspections have a second recommendation", observed.twice));
+            .violations
+            .push(format!("{open} containers have no recommendation"));
     }
-    report.rows = Results::Load(rows_of_all);
+    if observed.duplicate_conclusions > 0 {
+        report.violations.push(format!(
+            "{} inspections have a second recommendation",
+            observed.duplicate_conclusions
+        ));
+    }
+    report.rows = Results::Load(all_rows);
     Ok(report)
 }
 
 /// Returns two rows for the given period: the latency to the conclusion from the last device reading, and from the
 /// recorded evidence.
-fn rows(concluded: &[Concluded], mode: &str, args: &InspectArgs, from: Instant, until: Instant) -> Vec<LoadResult> {
+fn latency_rows(
+    samples: &[ConclusionSample],
+    mode: &str,
+    args: &InspectArgs,
+    from: Instant,
+    until: Instant,
+) -> Vec<LoadResult> {
     let mut devices = Tally::new(from, until);
     let mut recorded = Tally::new(from, until);
-    for one in concluded.iter().filter(|one| one.at >= from && one.at < until) {
-        devices.took(one.at, one.since_devices);
-        if let Some(since) = one.since_recorded {
-            recorded.took(one.at, since);
+    for sample in samples.iter().filter(|sample| sample.at >= from && sample.at < until) {
+        devices.record_latency(sample.at, sample.since_devices);
+        if let Some(since) = sample.since_recorded {
+            recorded.record_latency(sample.at, since);
         }
     }
     [(mode.to_owned(), devices), (format!("{mode}, from record"), recorded)]
-        .map(|(mode, tally)| LoadResult::of("portcullis", &mode, args.lanes, 1, &[Round::plain(tally)]))
+        .map(|(mode, tally)| LoadResult::from_rounds("portcullis", &mode, args.lanes, 1, &[Round::without_cpu(tally)]))
         .into()
 }
 
-pub(super) async fn actors_have_homes(nodes: &Nodes, lanes: usize) -> anyhow::Result<()> {
+pub(super) async fn wait_for_actor_placement(nodes: &Nodes, lanes: usize) -> anyhow::Result<()> {
     // One actor per lane and per fusion shard, plus the scheduler of the single terminal.
-    let wanted = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
-    let deadline = Instant::now() + READY_WITHIN;
+    let expected = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
+    let deadline = Instant::now() + PLACEMENT_TIMEOUT;
     loop {
         let placed = nodes.status().await.map_or(0, |status| {
             status.placements.iter().filter(|placed| placed.live).count()
         });
-        if placed == wanted {
+        if placed == expected {
             return Ok(());
         }
         if Instant::now() > deadline {
             bail!(
-                "{placed} of {wanted} actors are placed after {} s",
-                READY_WITHIN.as_secs()
+                "{placed} of {expected} actors are placed after {} s",
+                PLACEMENT_TIMEOUT.as_secs()
             );
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -266,10 +277,10 @@ pub(super) async fn actors_have_homes(nodes: &Nodes, lanes: usize) -> anyhow::Re
 }
 
 /// Announces containers at a fixed rate, without waiting for earlier responses (open loop).
-pub(super) async fn announce_all(port: Arc<Port>, begin: Instant, rate: f64) {
+pub(super) async fn announce_all(port: Arc<Port>, started: Instant, rate: f64) {
     let mut tasks = tokio::task::JoinSet::new();
     for (index, visit) in port.plan.visits().iter().enumerate() {
-        sleep_until(begin + Duration::from_secs_f64(index as f64 / rate)).await;
+        sleep_until(started + Duration::from_secs_f64(index as f64 / rate)).await;
         // Cancel out the planned delay, so that the container is ready immediately.
         let start = Timestamp(port.clock.now().0.saturating_sub(visit.ready_after_ms));
         let request = portcullis_local::simulated_port::announcement(visit, start);

@@ -9,7 +9,6 @@ pub mod args;
 mod audit;
 mod body;
 mod ceiling;
-mod closed;
 mod commit;
 mod cpu;
 mod cpu_meter;
@@ -17,11 +16,11 @@ mod disk;
 mod document;
 mod etcd;
 mod failover;
-mod flow;
 mod growth;
 mod grpc;
 mod handover;
 mod harness;
+mod history;
 mod inspect;
 mod load;
 mod machine;
@@ -36,6 +35,7 @@ mod search;
 mod single_node;
 mod stages;
 mod standby;
+mod stream_load;
 mod submit;
 mod system;
 mod tally;
@@ -135,14 +135,14 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         | BenchCommand::EchoServer { .. }
         | BenchCommand::Tied { .. } => None,
     };
-    let Some(report) = Harness::run(dir, async |harness| on(harness, global, &command).await).await? else {
+    let Some(report) = Harness::run(dir, async |harness| dispatch(harness, global, &command).await).await? else {
         return Ok(Exit::Interrupted.into());
     };
-    print_document(global, || report.json(), |layout| report.text(layout))?;
-    for wrong in &report.wrong {
-        eprintln!("portcullis: {wrong}");
+    print_document(global, || report.to_json(), |layout| report.to_text(layout))?;
+    for violation in &report.violations {
+        eprintln!("portcullis: {violation}");
     }
-    Ok(if report.wrong.is_empty() {
+    Ok(if report.violations.is_empty() {
         Exit::Ok
     } else {
         Exit::VerificationFailed
@@ -150,12 +150,12 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
     .into())
 }
 
-async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchCommand) -> anyhow::Result<Report> {
+async fn dispatch(harness: &mut Harness, global: &GlobalOptions, command: &BenchCommand) -> anyhow::Result<Report> {
     match command {
         BenchCommand::Commit(args) => {
             let mut report = commit::run(harness, global, args).await?;
             if args.ceilings {
-                let rows = ceiling::rows(harness, &args.clients, args.client.connections, &args.pace).await?;
+                let rows = ceiling::measure_rows(harness, &args.clients, args.client.connections, &args.pace).await?;
                 report.rows.push(rows);
             }
             Ok(report)
@@ -163,7 +163,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         BenchCommand::Stream(args) => {
             let mut report = submit::run(harness, global, args).await?;
             if args.ceilings {
-                let rows = ceiling::rows(harness, &[args.window], args.streams, &args.pace).await?;
+                let rows = ceiling::measure_rows(harness, &[args.window], args.streams, &args.pace).await?;
                 report.rows.push(rows);
             }
             Ok(report)

@@ -16,101 +16,101 @@ use super::grpc::unary;
 use super::tally::Tally;
 
 /// Maximum wait for outstanding responses after the run ends.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(15);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// Delay after a failed request, to avoid calling a broken server in a tight loop.
-const AFTER_FAILURE: Duration = Duration::from_millis(5);
+const FAILURE_BACKOFF: Duration = Duration::from_millis(5);
 
 /// Generates requests and checks responses for a unary RPC.
-pub(super) trait Operation {
+pub(super) trait UnaryWorkload {
     /// Returns the gRPC method path.
     fn path(&self) -> PathAndQuery;
     /// Returns the next encoded request. Write workloads never repeat a request.
-    fn next(&self) -> Bytes;
+    fn next_request(&self) -> Bytes;
     /// Validates an encoded response.
     ///
     /// # Errors
     /// Returns a description of the problem if the response is invalid.
-    fn check(&self, answer: Bytes) -> Result<(), String>;
+    fn check(&self, response: Bytes) -> Result<(), String>;
 }
 
 /// The parameters of a unary load.
-pub(super) struct Load<'a> {
+pub(super) struct UnaryLoad<'a> {
     pub(super) connections: &'a [Channel],
     pub(super) clients: u32,
     pub(super) warm_up: Duration,
-    pub(super) measured: Duration,
+    pub(super) duration: Duration,
     /// Total requests per second across all clients. If `None`, each client sends its next request as soon as it gets a
     /// response.
     pub(super) rate: Option<f64>,
 }
 
 /// The send times of one client in a fixed-rate run.
-struct Pace {
-    next: Instant,
-    every: Duration,
+struct SendSchedule {
+    next_due: Instant,
+    interval: Duration,
 }
 
-impl Load<'_> {
+impl UnaryLoad<'_> {
     /// Runs the warm-up and the measurement.
     ///
     /// # Errors
     /// Fails if no request succeeds.
-    pub(super) async fn run(&self, operation: Rc<dyn Operation>) -> anyhow::Result<Tally> {
-        let begin = Instant::now();
-        let from = begin + self.warm_up;
-        let until = from + self.measured;
+    pub(super) async fn run(&self, workload: Rc<dyn UnaryWorkload>) -> anyhow::Result<Tally> {
+        let started = Instant::now();
+        let from = started + self.warm_up;
+        let until = from + self.duration;
         let tally = Rc::new(RefCell::new(Tally::new(from, until)));
         let outstanding = Rc::new(Cell::new(0_u64));
         let mut clients = JoinSet::new();
         for index in 0..self.clients {
             let channel = &self.connections[index as usize % self.connections.len()];
-            let pace = self.rate.map(|rate| {
-                let every = Duration::from_secs_f64(f64::from(self.clients) / rate);
-                Pace {
-                    next: begin + every.mul_f64(f64::from(index) / f64::from(self.clients)),
-                    every,
+            let schedule = self.rate.map(|rate| {
+                let interval = Duration::from_secs_f64(f64::from(self.clients) / rate);
+                SendSchedule {
+                    next_due: started + interval.mul_f64(f64::from(index) / f64::from(self.clients)),
+                    interval,
                 }
             });
-            clients.spawn_local(client(
+            clients.spawn_local(run_client(
                 Grpc::new(channel.clone()),
-                operation.clone(),
+                workload.clone(),
                 tally.clone(),
                 outstanding.clone(),
-                pace,
+                schedule,
             ));
         }
-        let _ = timeout_at(until + ANSWERS_WITHIN, async {
+        let _ = timeout_at(until + DRAIN_TIMEOUT, async {
             while clients.join_next().await.is_some() {}
         })
         .await;
         clients.shutdown().await;
         let mut tally = tally.take();
         if outstanding.get() > 0 {
-            let why = format!("no response within {} s after the run ended", ANSWERS_WITHIN.as_secs());
-            tally.failed(outstanding.get(), why);
+            let error = format!("no response within {} s after the run ended", DRAIN_TIMEOUT.as_secs());
+            tally.record_failure(outstanding.get(), error);
         }
-        if tally.answered() == 0 {
+        if tally.successes() == 0 {
             bail!("no request succeeded: {}", tally.first_failure());
         }
         Ok(tally)
     }
 }
 
-async fn client(
+async fn run_client(
     mut grpc: Grpc<Channel>,
-    operation: Rc<dyn Operation>,
+    workload: Rc<dyn UnaryWorkload>,
     tally: Rc<RefCell<Tally>>,
     outstanding: Rc<Cell<u64>>,
-    mut pace: Option<Pace>,
+    mut schedule: Option<SendSchedule>,
 ) {
     let until = tally.borrow().until;
-    let path = operation.path();
+    let path = workload.path();
     loop {
-        let due = match &mut pace {
+        let due = match &mut schedule {
             None => Instant::now(),
-            Some(pace) => {
-                let due = pace.next;
-                pace.next += pace.every;
+            Some(schedule) => {
+                let due = schedule.next_due;
+                schedule.next_due += schedule.interval;
                 if due < until {
                     // Returns immediately if the previous response was late. Latency still counts from `due`, which
                     // avoids coordinated omission.
@@ -123,18 +123,18 @@ async fn client(
             return;
         }
         outstanding.set(outstanding.get() + 1);
-        let answer = unary(&mut grpc, path.clone(), operation.next()).await;
+        let response = unary(&mut grpc, path.clone(), workload.next_request()).await;
         outstanding.set(outstanding.get() - 1);
-        let done = Instant::now();
-        let answer = match answer {
-            Ok(answer) => operation.check(answer),
+        let received_at = Instant::now();
+        let response = match response {
+            Ok(response) => workload.check(response),
             Err(status) => Err(status.to_string()),
         };
-        match answer {
-            Ok(()) => tally.borrow_mut().answer(due, done, 1),
-            Err(why) => {
-                tally.borrow_mut().failed(1, why);
-                sleep(AFTER_FAILURE).await;
+        match response {
+            Ok(()) => tally.borrow_mut().record_success(due, received_at, 1),
+            Err(error) => {
+                tally.borrow_mut().record_failure(1, error);
+                sleep(FAILURE_BACKOFF).await;
             }
         }
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::disk::SyncedWrites;
+use super::disk::SyncLatency;
 
 /// The hardware, binary and data directory used for a benchmark.
 #[derive(Debug, Clone, Serialize)]
@@ -32,13 +32,13 @@ pub(super) struct Machine {
 
 impl Machine {
     /// Collects the details of this machine and measures the disk that holds `dir`.
-    pub(super) fn look(dir: &Path) -> anyhow::Result<Self> {
-        let writes = SyncedWrites::measure(dir)?;
+    pub(super) fn detect(dir: &Path) -> anyhow::Result<Self> {
+        let latency = SyncLatency::measure(dir)?;
         let file_system = file_system(dir);
-        let load_average = read("/proc/loadavg")
+        let load_average = read_or_empty("/proc/loadavg")
             .split(' ')
             .next()
-            .and_then(|one| one.parse().ok())
+            .and_then(|value| value.parse().ok())
             .unwrap_or(0.0);
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let mut warnings = Vec::new();
@@ -55,17 +55,17 @@ impl Machine {
             ));
         }
         Ok(Self {
-            cpu: field("/proc/cpuinfo", "model name").unwrap_or_else(|| std::env::consts::ARCH.to_owned()),
+            cpu: read_field("/proc/cpuinfo", "model name").unwrap_or_else(|| std::env::consts::ARCH.to_owned()),
             cores,
-            memory_mb: field("/proc/meminfo", "MemTotal")
+            memory_mb: read_field("/proc/meminfo", "MemTotal")
                 .and_then(|total| total.split(' ').next()?.parse::<u64>().ok())
                 .unwrap_or(0)
                 / 1024,
-            kernel: read("/proc/sys/kernel/osrelease").trim().to_owned(),
+            kernel: read_or_empty("/proc/sys/kernel/osrelease").trim().to_owned(),
             file_system,
             directory: dir.display().to_string(),
-            fdatasync_p50_us: writes.p50_us,
-            fdatasync_p99_us: writes.p99_us,
+            fdatasync_p50_us: latency.p50_us,
+            fdatasync_p99_us: latency.p99_us,
             program: format!(
                 "portcullis {} ({})",
                 env!("CARGO_PKG_VERSION"),
@@ -83,7 +83,7 @@ impl Machine {
     }
 
     /// Returns labelled lines for text output.
-    pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn summary_lines(&self) -> Vec<(&'static str, String)> {
         vec![
             (
                 "machine",
@@ -106,13 +106,13 @@ impl Machine {
     }
 }
 
-fn read(path: &str) -> String {
+fn read_or_empty(path: &str) -> String {
     fs::read_to_string(path).unwrap_or_default()
 }
 
 /// Returns the value from the first `name : value` line of a file.
-fn field(path: &str, name: &str) -> Option<String> {
-    read(path)
+fn read_field(path: &str, name: &str) -> Option<String> {
+    read_or_empty(path)
         .lines()
         .find_map(|line| line.split_once(':').filter(|(key, _)| key.trim() == name))
         .map(|(_, value)| value.trim().to_owned())
@@ -121,15 +121,15 @@ fn field(path: &str, name: &str) -> Option<String> {
 /// Returns the type and device of the file system that holds `dir`, using the longest matching mount point.
 fn file_system(dir: &Path) -> String {
     let dir = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
-    read("/proc/self/mountinfo")
+    read_or_empty("/proc/self/mountinfo")
         .lines()
         .filter_map(|line| {
             let (mount, source) = line.split_once(" - ")?;
-            let point = mount.split(' ').nth(4)?.to_owned();
+            let mount_point = mount.split(' ').nth(4)?.to_owned();
             let mut source = source.split(' ');
             let (kind, device) = (source.next()?, source.next()?);
-            dir.starts_with(&point)
-                .then(|| (point.len(), format!("{kind} on {device}")))
+            dir.starts_with(&mount_point)
+                .then(|| (mount_point.len(), format!("{kind} on {device}")))
         })
         // Ties go to the last mount, which shadows earlier mounts at the same path.
         .max_by_key(|(length, _)| *length)
@@ -141,9 +141,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_machine_has_a_name_memory_and_a_disk() {
+    fn detects_cpu_memory_and_disk() {
         let dir = tempfile::tempdir().unwrap();
-        let machine = Machine::look(dir.path()).unwrap();
+        let machine = Machine::detect(dir.path()).unwrap();
         assert!(
             machine.cores > 0 && machine.memory_mb > 0 && !machine.cpu.is_empty(),
             "{machine:?}"

@@ -30,24 +30,24 @@ use portcullis_server::retention::Sweep;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::visits::Visits;
+use super::visits::VisitGenerator;
 use crate::args::MonthArgs;
 
 /// Number of containers processed concurrently, one per lane.
 const LANES: u32 = 64;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Size ratio of real readings to their placeholders.
-const SCALE: u64 = 1000;
+const READING_SIZE_SCALE: u64 = 1000;
 /// Never dialled, because the node has no peers.
 const ADDRESS: &str = "127.0.0.1:1";
 /// Maximum wait for a day's expired readings to be deleted.
-const DELETED_WITHIN: Duration = Duration::from_secs(30);
+const DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Allowed ratio of peak usage in the last third of the run to that in the middle third.
-const GROWTH: f64 = 1.1;
+const MAX_GROWTH_RATIO: f64 = 1.1;
 
 /// Resource use at the end of a day, in bytes.
 #[derive(Debug, Clone, Copy)]
-struct Day {
+struct DailyUsage {
     number: u32,
     memory: u64,
     /// The decision log and its index, which are never pruned.
@@ -55,37 +55,37 @@ struct Day {
     /// Scaled up to the size of real readings.
     readings: u64,
     /// Raft log and snapshots.
-    rest: u64,
+    raft: u64,
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Result<ExitCode> {
     let temporary;
-    let folder = match &args.dir {
-        Some(folder) => folder.as_path(),
+    let dir = match &args.dir {
+        Some(dir) => dir.as_path(),
         None => {
             temporary = tempfile::tempdir().context("creating a temporary directory")?;
             temporary.path()
         }
     };
-    let mut port = Port::found(&folder.join("data"), args).await?;
+    let mut simulation = Simulation::bootstrap(&dir.join("data"), args).await?;
     let mut days = Vec::new();
     for number in 1..=args.days {
-        port.day().await?;
-        let day = port.look(number, &folder.join("data"))?;
-        eprintln!("{}", line(&day));
+        simulation.run_day().await?;
+        let day = simulation.measure_usage(number, &dir.join("data"))?;
+        eprintln!("{}", progress_line(&day));
         days.push(day);
     }
-    port.consensus.shutdown().await;
-    let wrong = grows(&days, args.keep_days);
+    simulation.consensus.shutdown().await;
+    let violations = check_growth(&days, args.keep_days);
     print_document(
         global,
-        || json!({ "days": days.iter().map(to_json).collect::<Vec<_>>(), "grows": wrong }),
-        |layout| text(&days, layout),
+        || json!({ "days": days.iter().map(to_json).collect::<Vec<_>>(), "grows": violations }),
+        |layout| render_table(&days, layout),
     )?;
-    for what in &wrong {
-        eprintln!("portcullis: {what}");
+    for violation in &violations {
+        eprintln!("portcullis: {violation}");
     }
-    Ok(if wrong.is_empty() {
+    Ok(if violations.is_empty() {
         Exit::Ok
     } else {
         Exit::VerificationFailed
@@ -93,77 +93,82 @@ pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Res
     .into())
 }
 
-struct Port {
+struct Simulation {
     consensus: Consensus,
-    visits: Visits,
+    visits: VisitGenerator,
     sweep: Sweep,
     clock: Arc<AtomicU64>,
     per_day: u64,
-    next: u64,
+    next_container: u64,
 }
 
-impl Port {
-    async fn found(folder: &Path, args: &MonthArgs) -> anyhow::Result<Self> {
+impl Simulation {
+    async fn bootstrap(dir: &Path, args: &MonthArgs) -> anyhow::Result<Self> {
         let clock = Arc::new(AtomicU64::new(unix_ms()));
         let cluster = ClusterId(rand::random());
-        let shown = Arc::clone(&clock);
-        let now = Arc::new(move || Some(Timestamp(shown.load(Ordering::Relaxed))));
-        let mut settings = Settings::new(folder, cluster, NODE.0, now);
+        let shared_clock = Arc::clone(&clock);
+        let now = Arc::new(move || Some(Timestamp(shared_clock.load(Ordering::Relaxed))));
+        let mut settings = Settings::new(dir, cluster, NODE.0, now);
         // Scale the limits down: here a Raft entry holds commands for all lanes, while in production it holds one or
         // two.
         settings.snapshot_every /= u64::from(LANES);
         settings.keep_entries /= u64::from(LANES);
         let consensus = Consensus::open(settings, tcp_connector()).await?;
-        let alone = BTreeMap::from([(NODE.0, Member::new(ADDRESS))]);
-        consensus.initialize(alone).await.context("bootstrapping the cluster")?;
+        let members = BTreeMap::from([(NODE.0, Member::new(ADDRESS))]);
+        consensus
+            .initialize(members)
+            .await
+            .context("bootstrapping the cluster")?;
         while !consensus.leads() {
             sleep(Duration::from_millis(10)).await;
         }
-        let mut port = Self {
+        let mut simulation = Self {
             sweep: Sweep::new(consensus.clone(), None, None),
             consensus,
-            visits: Visits::new(stand_in)?,
+            visits: VisitGenerator::new(placeholder_readings)?,
             clock,
             per_day: args.per_day,
-            next: 0,
+            next_container: 0,
         };
         let version = Version::NEWEST;
-        let keep = Some(args.keep_days);
+        let retention_days = Some(args.keep_days);
         let rules = Retention {
-            released: keep,
-            held: keep,
+            released: retention_days,
+            held: retention_days,
             ..Retention::default()
         };
         let mut commands = Vec::from(build::bootstrap(cluster, Policy::first()).map(CommandBody::Cluster));
         commands.extend([
             CommandBody::Cluster(ClusterCommand::Enrol {
                 node: NODE,
-                incarnation: port.consensus.incarnation(),
+                incarnation: simulation.consensus.incarnation(),
                 address: ADDRESS.to_owned(),
             }),
-            port.visits.external(ExternalBody::FinishUpgrade { version })?,
-            port.visits.external(ExternalBody::SetRetention {
+            simulation
+                .visits
+                .external_command(ExternalBody::FinishUpgrade { version })?,
+            simulation.visits.external_command(ExternalBody::SetRetention {
                 rules,
                 replaces: None,
                 reason: "a month".to_owned(),
             })?,
         ]);
-        commands.extend(port.visits.equip(LANES)?);
+        commands.extend(simulation.visits.setup_commands(LANES)?);
         for command in commands {
-            port.propose(vec![command]).await?;
+            simulation.propose(vec![command]).await?;
         }
-        Ok(port)
+        Ok(simulation)
     }
 
     /// Simulates one day of traffic.
-    async fn day(&mut self) -> anyhow::Result<()> {
-        let mut left = self.per_day;
-        while left > 0 {
-            let count = left.min(LANES.into());
-            self.group(count).await?;
-            left -= count;
+    async fn run_day(&mut self) -> anyhow::Result<()> {
+        let mut remaining = self.per_day;
+        while remaining > 0 {
+            let count = remaining.min(LANES.into());
+            self.run_batch(count).await?;
+            remaining -= count;
             self.clock.fetch_add(count * DAY_MS / self.per_day, Ordering::Relaxed);
-            self.sweep.by_age().await;
+            self.sweep.expire_by_age().await;
         }
         // Logged deletions are applied to the disk asynchronously, so wait for them.
         let size = self.consensus.peek(|ledger| ledger.log().size());
@@ -172,32 +177,32 @@ impl Port {
                 sleep(Duration::from_millis(50)).await;
             }
         };
-        let deleted = tokio::time::timeout(DELETED_WITHIN, deleted).await;
+        let deleted = tokio::time::timeout(DELETION_TIMEOUT, deleted).await;
         deleted.context("timed out waiting for expired readings to be deleted")?;
         Ok(())
     }
 
     /// Runs `count` concurrent visits to completion, one per lane.
-    async fn group(&mut self, count: u64) -> anyhow::Result<()> {
-        let mut there: Vec<(EquipmentId, LaneId)> = Vec::new();
+    async fn run_batch(&mut self, count: u64) -> anyhow::Result<()> {
+        let mut in_port: Vec<(EquipmentId, LaneId)> = Vec::new();
         let mut commands = Vec::new();
         for lane in (1..=LANES).map(LaneId).take(usize::try_from(count)?) {
-            let equipment = self.visits.container(self.next)?;
-            self.next += 1;
+            let equipment = self.visits.container(self.next_container)?;
+            self.next_container += 1;
             commands.push(self.visits.announce(equipment.clone())?);
-            there.push((equipment, lane));
+            in_port.push((equipment, lane));
         }
-        while !there.is_empty() {
+        while !in_port.is_empty() {
             self.propose(commands).await?;
             commands = Vec::new();
             let view = self.consensus.peek(Clone::clone);
-            there.retain(|(equipment, _)| view.open_inspection(equipment).is_some());
-            for (equipment, lane) in &there {
+            in_port.retain(|(equipment, _)| view.open_inspection(equipment).is_some());
+            for (equipment, lane) in &in_port {
                 let Some(case) = view.open_inspection(equipment) else {
                     continue;
                 };
-                let (command, readings) = self.visits.next(&view, case, *lane, view.now())?;
-                self.consensus.keep_readings(case.no, readings).await?;
+                let (command, readings) = self.visits.next_command(&view, case, *lane, view.now())?;
+                self.consensus.store_readings(case.no, readings).await?;
                 commands.push(command);
             }
         }
@@ -217,31 +222,31 @@ impl Port {
         Ok(())
     }
 
-    fn look(&self, number: u32, data: &Path) -> anyhow::Result<Day> {
+    fn measure_usage(&self, number: u32, data: &Path) -> anyhow::Result<DailyUsage> {
         let memory = (Platform::real().memory)();
         ensure!(memory > 0, "this system does not report the memory use of a process");
-        let size = |folder: &str| super::restart::size_of(&data.join(folder));
-        Ok(Day {
+        let size = |subdir: &str| super::restart::dir_size(&data.join(subdir));
+        Ok(DailyUsage {
             number,
             memory,
             log: size("tlog")? + size("sled")?,
-            readings: size("blobs")? * SCALE,
-            rest: size("raft")? + size("snap")?,
+            readings: size("blobs")? * READING_SIZE_SCALE,
+            raft: size("raft")? + size("snap")?,
         })
     }
 }
 
 /// Returns a placeholder for one sensor's readings: 100 to 500 bytes, unique to `number`.
-fn stand_in(number: u64) -> Bytes {
+fn placeholder_readings(number: u64) -> Bytes {
     let length = 100 + number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % 400;
     number.to_le_bytes().into_iter().cycle().take(length as usize).collect()
 }
 
-type Size = fn(&Day) -> u64;
+type UsageMetric = fn(&DailyUsage) -> u64;
 
 /// Returns a message for each resource whose peak grew too much from the middle third of the run to the last third. The
 /// first third must cover the retention period, so that deletion has started.
-fn grows(days: &[Day], keep_days: u32) -> Vec<String> {
+fn check_growth(days: &[DailyUsage], keep_days: u32) -> Vec<String> {
     let third = days.len() / 3;
     if third == 0 || third < keep_days as usize {
         return vec![format!(
@@ -251,16 +256,16 @@ fn grows(days: &[Day], keep_days: u32) -> Vec<String> {
         )];
     }
     let (before, last) = days[third..].split_at(days.len() - 2 * third);
-    let figures: [(&str, Size); 3] = [
+    let metrics: [(&str, UsageMetric); 3] = [
         ("memory", |day| day.memory),
         ("readings", |day| day.readings),
-        ("Raft log and snapshots", |day| day.rest),
+        ("Raft log and snapshots", |day| day.raft),
     ];
-    let grown = figures.into_iter().filter_map(|(what, of)| {
-        let most = |days: &[Day]| days.iter().map(of).max().unwrap_or(0);
-        let (before, last) = (most(before), most(last));
-        let text = || format!("{what}: at most {} MB, then {} MB", megabytes(before), megabytes(last));
-        (last as f64 > before as f64 * GROWTH).then(text)
+    let grown = metrics.into_iter().filter_map(|(name, metric)| {
+        let peak = |days: &[DailyUsage]| days.iter().map(metric).max().unwrap_or(0);
+        let (before, last) = (peak(before), peak(last));
+        let text = || format!("{name}: at most {} MB, then {} MB", megabytes(before), megabytes(last));
+        (last as f64 > before as f64 * MAX_GROWTH_RATIO).then(text)
     });
     grown.collect()
 }
@@ -269,18 +274,18 @@ fn megabytes(bytes: u64) -> u64 {
     bytes / 1_000_000
 }
 
-fn line(day: &Day) -> String {
+fn progress_line(day: &DailyUsage) -> String {
     format!("day {}: {} MB of memory", day.number, megabytes(day.memory))
 }
 
-fn to_json(day: &Day) -> Value {
+fn to_json(day: &DailyUsage) -> Value {
     json!({
         "day": day.number, "memory_mb": megabytes(day.memory), "decision_log_mb": megabytes(day.log),
-        "readings_mb": megabytes(day.readings), "rest_mb": megabytes(day.rest),
+        "readings_mb": megabytes(day.readings), "rest_mb": megabytes(day.raft),
     })
 }
 
-fn text(days: &[Day], layout: Layout) -> String {
+fn render_table(days: &[DailyUsage], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("DAY").number(),
         Column::main("MEMORY").number(),
@@ -289,7 +294,7 @@ fn text(days: &[Day], layout: Layout) -> String {
         Column::main("REST").number(),
     ];
     let rows = days.iter().map(|day| {
-        let sizes = [day.memory, day.readings, day.log, day.rest].map(|bytes| format!("{} MB", megabytes(bytes)));
+        let sizes = [day.memory, day.readings, day.log, day.raft].map(|bytes| format!("{} MB", megabytes(bytes)));
         std::iter::once(day.number.to_string()).chain(sizes).collect()
     });
     layout.table(&COLUMNS, rows.collect())
@@ -299,25 +304,28 @@ fn text(days: &[Day], layout: Layout) -> String {
 mod tests {
     use super::*;
 
-    fn days(memory: fn(u32) -> u64, readings: fn(u32) -> u64) -> Vec<Day> {
-        let day = |number| Day {
+    fn days(memory: fn(u32) -> u64, readings: fn(u32) -> u64) -> Vec<DailyUsage> {
+        let day = |number| DailyUsage {
             number,
             memory: memory(number) * 1_000_000,
             log: u64::from(number),
             readings: readings(number) * 1_000_000,
-            rest: 50,
+            raft: 50,
         };
         (1..=20).map(day).collect()
     }
 
     #[test]
-    fn what_levels_off_passes_and_what_goes_on_growing_is_named() {
-        let level = |number: u32| u64::from(number.min(4)) * 10;
-        let grows_on = |number: u32| u64::from(number) * 10;
-        assert_eq!(grows(&days(level, level), 4), [""; 0]);
-        let found = grows(&days(grows_on, level), 4);
-        assert!(found.len() == 1 && found[0].starts_with("memory"), "{found:?}");
-        assert!(grows(&days(level, grows_on), 4)[0].starts_with("readings"));
-        assert!(grows(&days(level, level)[..3], 4)[0].contains("too few"));
+    fn reports_only_usage_that_keeps_growing() {
+        let plateau = |number: u32| u64::from(number.min(4)) * 10;
+        let growing = |number: u32| u64::from(number) * 10;
+        assert_eq!(check_growth(&days(plateau, plateau), 4), [""; 0]);
+        let violations = check_growth(&days(growing, plateau), 4);
+        assert!(
+            violations.len() == 1 && violations[0].starts_with("memory"),
+            "{violations:?}"
+        );
+        assert!(check_growth(&days(plateau, growing), 4)[0].starts_with("readings"));
+        assert!(check_growth(&days(plateau, plateau)[..3], 4)[0].contains("too few"));
     }
 }

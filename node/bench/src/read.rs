@@ -15,44 +15,46 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 
 use super::body::Series;
-use super::commit::Write;
+use super::commit::WriteWorkload;
 use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
 use super::grpc::{connect, unary};
 use super::harness::Harness;
-use super::load::{Load, Operation};
+use super::load::{UnaryLoad, UnaryWorkload};
 use super::report::{LoadResult, Ratio, Report, Round};
-use super::system::{Kind, System};
+use super::system::{System, SystemKind};
 use crate::args::{ReadArgs, ReadConsistency};
 
 /// Concurrent writes while populating the test data.
-const AT_ONCE: usize = 64;
+const POPULATE_CONCURRENCY: usize = 64;
 
 /// Cycles through read requests for the test data.
-struct Read {
-    kind: Kind,
+struct ReadWorkload {
+    kind: SystemKind,
     requests: Vec<Bytes>,
-    next: Cell<usize>,
+    sent: Cell<usize>,
 }
 
-impl Operation for Read {
+impl UnaryWorkload for ReadWorkload {
     fn path(&self) -> PathAndQuery {
         PathAndQuery::from_static(match self.kind {
-            Kind::Portcullis => "/portcullis.v1.InspectionService/GetInspection",
-            Kind::Etcd => "/etcdserverpb.KV/Range",
+            SystemKind::Portcullis => "/portcullis.v1.InspectionService/GetInspection",
+            SystemKind::Etcd => "/etcdserverpb.KV/Range",
         })
     }
 
-    fn next(&self) -> Bytes {
-        let at = self.next.get();
-        self.next.set(at + 1);
-        self.requests[at % self.requests.len()].clone()
+    fn next_request(&self) -> Bytes {
+        let index = self.sent.get();
+        self.sent.set(index + 1);
+        self.requests[index % self.requests.len()].clone()
     }
 
-    fn check(&self, answer: Bytes) -> Result<(), String> {
+    fn check(&self, response: Bytes) -> Result<(), String> {
         let found = match self.kind {
-            Kind::Portcullis => pb::GetInspectionResponse::decode(answer).map(|answer| answer.inspection.is_some()),
-            Kind::Etcd => etcd::RangeResponse::decode(answer).map(|answer| answer.kvs.len() == 1),
+            SystemKind::Portcullis => {
+                pb::GetInspectionResponse::decode(response).map(|response| response.inspection.is_some())
+            }
+            SystemKind::Etcd => etcd::RangeResponse::decode(response).map(|response| response.kvs.len() == 1),
         };
         match found {
             Ok(true) => Ok(()),
@@ -64,41 +66,41 @@ impl Operation for Read {
 
 /// Runs `bench read`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
-    let lines = args.consistency.len() * args.clients.len() * 2;
-    harness.start_progress(lines as u64 * u64::from(args.pace.rounds));
+    let row_count = args.consistency.len() * args.clients.len() * 2;
+    harness.start_progress(row_count as u64 * u64::from(args.pace.rounds));
     harness.start(global, &args.bed, &args.other, false, &[]).await?;
-    let mut written = Vec::new();
+    let mut test_data = Vec::new();
     for system in &mut harness.systems {
-        written.push(write(system, args.known).await?);
+        test_data.push(populate(system, args.known).await?);
     }
     let mut report = Report::new(harness.machine.clone());
-    for seen in &args.consistency {
+    for level in &args.consistency {
         for from_leader in [true, false] {
             for clients in &args.clients {
-                let mut parts: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
+                let mut rounds: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
                 let mode = format!(
                     "read {} {}",
-                    seen.word(),
+                    level.as_str(),
                     if from_leader { "leader" } else { "follower" }
                 );
                 for _ in 0..args.pace.rounds {
-                    for (at, system) in harness.systems.iter_mut().enumerate() {
-                        let read = Rc::new(Read {
+                    for (index, system) in harness.systems.iter_mut().enumerate() {
+                        let workload = Rc::new(ReadWorkload {
                             kind: system.kind,
-                            requests: requests(&written[at], *seen),
-                            next: Cell::new(0),
+                            requests: read_requests(&test_data[index], *level),
+                            sent: Cell::new(0),
                         });
-                        parts[at].push(part(system, read, from_leader, *clients, args).await?);
+                        rounds[index].push(run_round(system, workload, from_leader, *clients, args).await?);
                     }
                     harness.set_message(&mode);
                     harness.step();
                 }
-                let rows = harness.systems.iter().zip(&parts);
+                let rows = harness.systems.iter().zip(&rounds);
                 let rows: Vec<LoadResult> = rows
-                    .map(|(system, parts)| LoadResult::of(system.kind.name(), &mode, *clients, 1, parts))
+                    .map(|(system, rounds)| LoadResult::from_rounds(system.kind.name(), &mode, *clients, 1, rounds))
                     .collect();
                 if let [ours, other] = &rows[..] {
-                    report.ratios.push(Ratio::of(ours, other));
+                    report.ratios.push(Ratio::between(ours, other));
                 }
                 report.rows.push(rows);
             }
@@ -107,73 +109,73 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     Ok(report)
 }
 
-async fn part(
+async fn run_round(
     system: &mut System,
-    read: Rc<Read>,
+    workload: Rc<ReadWorkload>,
     from_leader: bool,
     clients: u32,
     args: &ReadArgs,
 ) -> anyhow::Result<Round> {
-    let leader = system.ready().await?;
+    let leader = system.wait_for_leader().await?;
     let node = if from_leader { leader } else { system.follower(leader)? };
     let address = system.address(node)?;
     let connections: Vec<Channel> = (0..args.connections.min(clients))
         .map(|_| connect(address))
         .collect::<anyhow::Result<_>>()?;
-    let load = Load {
+    let load = UnaryLoad {
         connections: &connections,
         clients,
         warm_up: args.pace.warm_up,
-        measured: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
+        duration: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
         rate: args.rate,
     };
-    let watch = CpuMeter::start(system.cpu());
-    let tally = load.run(read.clone()).await?;
-    Ok(watch.part(tally, read.next.get() as u64, system.cpu()))
+    let meter = CpuMeter::start(system.cpu_time());
+    let tally = load.run(workload.clone()).await?;
+    Ok(meter.finish(tally, workload.sent.get() as u64, system.cpu_time()))
 }
 
 /// The identifiers of the records to read: inspection numbers or etcd keys.
-enum Written {
+enum TestData {
     Inspections(Vec<u64>),
     Keys(Vec<String>),
 }
 
-async fn write(system: &mut System, count: u32) -> anyhow::Result<Written> {
-    let leader = system.ready().await?;
+async fn populate(system: &mut System, count: u32) -> anyhow::Result<TestData> {
+    let leader = system.wait_for_leader().await?;
     let grpc = Grpc::new(connect(system.address(leader)?)?);
-    let write = Write::new(system.kind);
+    let workload = WriteWorkload::new(system.kind);
     let writes = (0..count).map(|_| {
-        let (mut grpc, path, body) = (grpc.clone(), write.path(), write.next());
+        let (mut grpc, path, body) = (grpc.clone(), workload.path(), workload.next_request());
         async move { unary(&mut grpc, path, body).await }
     });
     // Requests are numbered in this order, and the reads later address the records by number.
-    let answers: Vec<Bytes> = futures::stream::iter(writes)
-        .buffered(AT_ONCE)
+    let responses: Vec<Bytes> = futures::stream::iter(writes)
+        .buffered(POPULATE_CONCURRENCY)
         .try_collect()
         .await
         .map_err(|status| anyhow::anyhow!("writing the test data: {status}"))?;
     let written = match system.kind {
-        Kind::Portcullis => Written::Inspections(
-            answers
+        SystemKind::Portcullis => TestData::Inspections(
+            responses
                 .into_iter()
-                .map(|answer| pb::AnnounceResponse::decode(answer).map(|answer| answer.inspection))
+                .map(|response| pb::AnnounceResponse::decode(response).map(|response| response.inspection))
                 .collect::<Result<_, _>>()
                 .context("decoding an Announce response")?,
         ),
-        Kind::Etcd => {
-            let key = |number| write.series.key(&Series::request_id(u64::from(number)));
-            Written::Keys((0..count).map(key).collect())
+        SystemKind::Etcd => {
+            let key = |number| workload.series.key(&Series::request_id(u64::from(number)));
+            TestData::Keys((0..count).map(key).collect())
         }
     };
     // Followers may lag briefly.
-    system.caught_up(None).await?;
+    system.wait_for_catch_up(None).await?;
     Ok(written)
 }
 
-fn requests(written: &Written, seen: ReadConsistency) -> Vec<Bytes> {
-    match written {
-        Written::Inspections(numbers) => {
-            let consistency = match seen {
+fn read_requests(test_data: &TestData, level: ReadConsistency) -> Vec<Bytes> {
+    match test_data {
+        TestData::Inspections(numbers) => {
+            let consistency = match level {
                 ReadConsistency::Local => pb::Consistency::Local,
                 ReadConsistency::Lease => pb::Consistency::Lease,
                 ReadConsistency::Quorum => pb::Consistency::Quorum,
@@ -188,12 +190,12 @@ fn requests(written: &Written, seen: ReadConsistency) -> Vec<Bytes> {
                 .map(|number| request(number).encode_to_vec().into())
                 .collect()
         }
-        Written::Keys(keys) => {
+        TestData::Keys(keys) => {
             // etcd has no lease reads, so both `Lease` and `Quorum` map to its linearizable read, which contacts a
             // quorum.
             let request = |key: &String| etcd::RangeRequest {
                 key: key.clone().into(),
-                serializable: seen == ReadConsistency::Local,
+                serializable: level == ReadConsistency::Local,
                 ..etcd::RangeRequest::default()
             };
             keys.iter().map(|key| request(key).encode_to_vec().into()).collect()

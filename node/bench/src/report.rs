@@ -124,11 +124,11 @@ pub(super) struct Report {
     pub(super) stages: Vec<Stages>,
     pub(super) machine: Machine,
     /// Failed correctness checks. The command fails if there are any.
-    pub(super) wrong: Vec<String>,
+    pub(super) violations: Vec<String>,
 }
 
 impl Round {
-    pub(super) fn plain(tally: Tally) -> Self {
+    pub(super) fn without_cpu(tally: Tally) -> Self {
         Self {
             tally,
             server_cpu_us: None,
@@ -158,42 +158,42 @@ impl PauseResult {
     }
 
     /// Records a pause and updates the quantiles.
-    pub(super) fn add(&mut self, pause: Duration) {
+    pub(super) fn record(&mut self, pause: Duration) {
         self.all.push(pause);
         self.all.sort_unstable();
         self.rounds += 1;
         // Nearest-rank method: each quantile is an actual sample, even with few samples.
-        let at = |quantile: f64| {
+        let quantile_ms = |quantile: f64| {
             let rank = ((self.all.len() as f64 * quantile).ceil() as usize).max(1);
             to_ms(self.all[rank - 1])
         };
-        (self.p50_ms, self.p99_ms, self.max_ms) = (at(0.5), at(0.99), at(1.0));
+        (self.p50_ms, self.p99_ms, self.max_ms) = (quantile_ms(0.5), quantile_ms(0.99), quantile_ms(1.0));
     }
 
-    pub(super) fn beside_disk(&mut self, longest: Duration) {
+    pub(super) fn set_max_disk_latency(&mut self, longest: Duration) {
         self.disk_max_ms = to_ms(longest);
     }
 
     /// Returns a message for each failed correctness check.
-    pub(super) fn wrong(&self) -> Vec<String> {
-        let mut wrong = Vec::new();
-        let mut note = |bad: bool, what: String| {
-            if bad {
-                wrong.push(format!("{} {}: {what}", self.system, self.mode));
+    pub(super) fn violations(&self) -> Vec<String> {
+        let mut violations = Vec::new();
+        let mut report_if = |is_violated: bool, message: String| {
+            if is_violated {
+                violations.push(format!("{} {}: {message}", self.system, self.mode));
             }
         };
-        note(
+        report_if(
             self.acked_lost > 0,
             format!("{} acknowledged writes are lost", self.acked_lost),
         );
-        note(
+        report_if(
             self.applied_twice > 0,
             format!("{} writes took effect twice", self.applied_twice),
         );
-        note(!self.replicas_agree, "the replicas differ".to_owned());
-        let why = self.first_failure.as_deref().unwrap_or("no answer");
-        note(self.failed > 0, format!("{} requests failed: {why}", self.failed));
-        wrong
+        report_if(!self.replicas_agree, "the replicas differ".to_owned());
+        let error = self.first_failure.as_deref().unwrap_or("no answer");
+        report_if(self.failed > 0, format!("{} requests failed: {error}", self.failed));
+        violations
     }
 }
 
@@ -204,7 +204,7 @@ impl RestartResult {
             mode: "restart".to_owned(),
             closed,
             entries,
-            folder_mb: tenth(bytes as f64 / 1e6),
+            folder_mb: round_to_tenth(bytes as f64 / 1e6),
             serve_s: 0.0,
             catch_up_s: 0.0,
             catch_up_mb_per_s: 0.0,
@@ -217,8 +217,8 @@ impl RestartResult {
 impl Results {
     /// Appends load results. Does nothing for the other variants.
     pub(super) fn push(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
-        if let Self::Load(there) = self {
-            there.extend(rows);
+        if let Self::Load(existing) = self {
+            existing.extend(rows);
         }
     }
 
@@ -233,39 +233,43 @@ impl Results {
 
 impl LoadResult {
     /// Aggregates rounds by their medians, except for the maximum latency and the total of failures.
-    pub(super) fn of(system: &str, mode: &str, clients: u32, batch: u32, rounds: &[Round]) -> Self {
-        let all = |value: &dyn Fn(&Round) -> Option<f64>| median(rounds.iter().filter_map(value).collect());
-        let whole = |value: Option<f64>| value.unwrap_or(0.0).round() as u64;
+    pub(super) fn from_rounds(system: &str, mode: &str, clients: u32, batch: u32, rounds: &[Round]) -> Self {
+        let median_of = |value: &dyn Fn(&Round) -> Option<f64>| median(rounds.iter().filter_map(value).collect());
+        let round_to_u64 = |value: Option<f64>| value.unwrap_or(0.0).round() as u64;
         Self {
             system: system.to_owned(),
             mode: mode.to_owned(),
             clients,
             batch,
-            ops_per_s: tenth(all(&|round| Some(round.tally.per_second())).unwrap_or(0.0)),
-            p50_us: whole(all(&|round| Some(round.tally.latency_us(0.5) as f64))),
-            p99_us: whole(all(&|round| Some(round.tally.latency_us(0.99) as f64))),
-            max_us: rounds.iter().map(|round| round.tally.longest_us()).max().unwrap_or(0),
+            ops_per_s: round_to_tenth(median_of(&|round| Some(round.tally.per_second())).unwrap_or(0.0)),
+            p50_us: round_to_u64(median_of(&|round| Some(round.tally.latency_us(0.5) as f64))),
+            p99_us: round_to_u64(median_of(&|round| Some(round.tally.latency_us(0.99) as f64))),
+            max_us: rounds
+                .iter()
+                .map(|round| round.tally.max_latency_us())
+                .max()
+                .unwrap_or(0),
             failed: rounds.iter().map(|round| round.tally.failures()).sum(),
             first_failure: rounds
                 .iter()
                 .find(|round| round.tally.failures() > 0)
                 .map(|round| round.tally.first_failure().to_owned()),
-            server_cpu_us: all(&|round| round.server_cpu_us).map(tenth),
-            load_cpu_us: all(&|round| round.load_cpu_us).map(tenth),
+            server_cpu_us: median_of(&|round| round.server_cpu_us).map(round_to_tenth),
+            load_cpu_us: median_of(&|round| round.load_cpu_us).map(round_to_tenth),
         }
     }
 }
 
 impl Ratio {
     /// Divides `ours` by `other`.
-    pub(super) fn of(ours: &LoadResult, other: &LoadResult) -> Self {
-        let over = |a: f64, b: f64| (a / b.max(f64::MIN_POSITIVE) * 1000.0).round() / 1000.0;
+    pub(super) fn between(ours: &LoadResult, other: &LoadResult) -> Self {
+        let divide = |a: f64, b: f64| (a / b.max(f64::MIN_POSITIVE) * 1000.0).round() / 1000.0;
         Self {
             mode: ours.mode.clone(),
             clients: ours.clients,
-            ops_per_s: over(ours.ops_per_s, other.ops_per_s),
-            p50: over(ours.p50_us as f64, other.p50_us as f64),
-            p99: over(ours.p99_us as f64, other.p99_us as f64),
+            ops_per_s: divide(ours.ops_per_s, other.ops_per_s),
+            p50: divide(ours.p50_us as f64, other.p50_us as f64),
+            p99: divide(ours.p99_us as f64, other.p99_us as f64),
         }
     }
 }
@@ -277,15 +281,15 @@ impl Report {
             ratios: Vec::new(),
             stages: Vec::new(),
             machine,
-            wrong: Vec::new(),
+            violations: Vec::new(),
         }
     }
 
-    pub(super) fn json(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({ "rows": self.rows, "ratios": self.ratios, "stages": self.stages, "machine": self.machine })
     }
 
-    pub(super) fn text(&self, layout: Layout) -> String {
+    pub(super) fn to_text(&self, layout: Layout) -> String {
         let mut parts = vec![self.rows.text(layout)];
         if !self.ratios.is_empty() {
             parts.push(ratio_table(&self.ratios, layout));
@@ -293,7 +297,7 @@ impl Report {
         if !self.stages.is_empty() {
             parts.push(stage_table(&self.stages, layout));
         }
-        parts.push(layout.facts(&self.machine.facts()));
+        parts.push(layout.facts(&self.machine.summary_lines()));
         parts.join("\n\n")
     }
 }
@@ -314,7 +318,7 @@ fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
 }
 
 /// Formats microseconds as milliseconds.
-fn ms(us: u64) -> String {
+fn format_ms(us: u64) -> String {
     format!("{:.2}", us as f64 / 1000.0)
 }
 
@@ -332,26 +336,26 @@ fn load_table(results: &[LoadResult], layout: Layout) -> String {
         Column::extra("SERVER CPU US").number(),
         Column::extra("CLIENT CPU US").number(),
     ];
-    let maybe = |value: Option<f64>| value.map_or("-".to_owned(), |value| format!("{value:.1}"));
+    let or_dash = |value: Option<f64>| value.map_or("-".to_owned(), |value| format!("{value:.1}"));
     let rows = results.iter().map(|result| {
         vec![
             result.system.clone(),
             result.mode.clone(),
             result.clients.to_string(),
             format!("{:.0}", result.ops_per_s),
-            ms(result.p50_us),
-            ms(result.p99_us),
+            format_ms(result.p50_us),
+            format_ms(result.p99_us),
             result.failed.to_string(),
-            ms(result.max_us),
+            format_ms(result.max_us),
             result.batch.to_string(),
-            maybe(result.server_cpu_us),
-            maybe(result.load_cpu_us),
+            or_dash(result.server_cpu_us),
+            or_dash(result.load_cpu_us),
         ]
     });
     let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
     for result in results {
-        if let Some(why) = &result.first_failure {
-            let line = format!("First failure of {} {}: {why}", result.system, result.mode);
+        if let Some(error) = &result.first_failure {
+            let line = format!("First failure of {} {}: {error}", result.system, result.mode);
             lines.push(layout.paragraph(&line));
         }
     }
@@ -367,15 +371,15 @@ fn stage_table(stages: &[Stages], layout: Layout) -> String {
         Column::key("ANSWER").number(),
         Column::extra("COMMANDS PER ENTRY").number(),
     ];
-    let rows = stages.iter().map(|one| {
+    let rows = stages.iter().map(|row| {
         let times = [
-            one.queue_us,
-            one.agree_us,
-            one.apply_us,
-            one.answer_us,
-            one.commands_per_entry,
+            row.queue_us,
+            row.agree_us,
+            row.apply_us,
+            row.answer_us,
+            row.commands_per_entry,
         ];
-        let clients = std::iter::once(format!("{} clients", one.clients));
+        let clients = std::iter::once(format!("{} clients", row.clients));
         clients.chain(times.map(|value| format!("{value:.1}"))).collect()
     });
     layout.table(&COLUMNS, rows.collect())
@@ -451,7 +455,7 @@ fn median(mut values: Vec<f64>) -> Option<f64> {
     Some((values[lower] + values[upper]) / 2.0)
 }
 
-fn tenth(value: f64) -> f64 {
+fn round_to_tenth(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 
@@ -460,7 +464,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_load_is_shown_in_milliseconds_and_with_its_first_failure() {
+    fn load_table_shows_milliseconds_and_first_failure() {
         let result = LoadResult {
             system: "portcullis".to_owned(),
             mode: "commit".to_owned(),
@@ -484,7 +488,7 @@ First failure of portcullis commit: no answer";
     }
 
     #[test]
-    fn the_median_is_the_middle_or_between_the_two_middles() {
+    fn median_of_empty_odd_and_even_input() {
         assert_eq!(median(vec![]), None);
         assert_eq!(median(vec![3.0]), Some(3.0));
         assert_eq!(median(vec![9.0, 1.0]), Some(5.0));

@@ -31,7 +31,7 @@ use crate::args::ReportBenchArgs;
 /// Number of timed runs per report.
 const REPEATS: usize = 3;
 
-struct Measured {
+struct Measurement {
     /// The name of each report and its run times in seconds, in ascending order.
     rows: Vec<(&'static str, [f64; REPEATS])>,
     /// Peak resident memory during the reports, minus the idle baseline.
@@ -39,7 +39,7 @@ struct Measured {
     /// Time from node startup to the first report.
     index_s: f64,
     /// The number of containers according to the KPI report.
-    counted: u64,
+    kpi_containers: u64,
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyhow::Result<ExitCode> {
@@ -48,21 +48,21 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
         "bench report starts its own node: leave out --endpoint"
     );
     let measured = Harness::run(args.dir.as_deref(), async |harness| measure(harness, args).await);
-    let Some(Measured {
+    let Some(Measurement {
         rows,
         memory_mb,
         index_s,
-        counted,
+        kpi_containers,
     }) = measured.await?
     else {
         return Ok(Exit::Interrupted.into());
     };
-    let each = rows.iter().map(
+    let json_rows = rows.iter().map(
         |(name, seconds)| json!({ "report": name, "median_s": seconds[REPEATS / 2], "max_s": seconds[REPEATS - 1] }),
     );
-    let each = Vec::from_iter(each);
+    let json_rows = Vec::from_iter(json_rows);
     let document = json!({
-        "inspections": args.inspections, "counted": counted, "rows": each, "memory_mb": memory_mb, "index_s": index_s,
+        "inspections": args.inspections, "counted": kpi_containers, "rows": json_rows, "memory_mb": memory_mb, "index_s": index_s,
     });
     print_document(
         global,
@@ -81,7 +81,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
                 ]
             };
             let summary = format!(
-                "{counted} inspections. The reports took {memory_mb} MB more memory, and the indexes {index_s} s to build."
+                "{kpi_containers} inspections. The reports took {memory_mb} MB more memory, and the indexes {index_s} s to build."
             );
             format!(
                 "{}\n\n{}",
@@ -90,18 +90,18 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
             )
         },
     )?;
-    if counted == args.inspections {
+    if kpi_containers == args.inspections {
         return Ok(Exit::Ok.into());
     }
     eprintln!(
-        "portcullis: the KPI report counts {counted} of {} inspections",
+        "portcullis: the KPI report counts {kpi_containers} of {} inspections",
         args.inspections
     );
     Ok(Exit::VerificationFailed.into())
 }
 
 /// Writes the scenario as the history of node 1, and returns its number of entries.
-fn write(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow::Result<u64> {
+fn write_history(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow::Result<u64> {
     let clock = Arc::new(|| Some(Timestamp(unix_ms())));
     let mut writer = HistoryWriter::create(&Settings::new(&node.data, node.cluster, 1, clock))?;
     let history = write_log(scenario, node.cluster, &mut |leaf| {
@@ -113,7 +113,7 @@ fn write(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow
     Ok(entries)
 }
 
-async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Result<Measured> {
+async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Result<Measurement> {
     harness.start_progress(3);
     harness.set_message(&format!("simulating a month of {} inspections", args.inspections));
     // The last calendar month whose containers have all left.
@@ -130,13 +130,13 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         format!("clock.origin_ms={}", scenario.end().0),
         format!("clock.epoch_ms={}", unix_ms()),
     ];
-    let (node, within) = (
+    let (node, index_timeout) = (
         SingleNode::configure(harness, clock)?,
         Duration::from_secs(args.within_s),
     );
     let target = node.clone();
     let entries = harness
-        .blocking(move |interrupt| write(&target, scenario, interrupt))
+        .blocking(move |interrupt| write_history(&target, scenario, interrupt))
         .await?;
     harness.step();
 
@@ -147,24 +147,24 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         until_ms: Some(end.0),
         ..Default::default()
     };
-    let begun = Instant::now();
-    node.start(harness, entries, within).await?;
-    let kpi = report(&connect(&node.address)?, &request(pb::ReportKind::Kpi), within).await?;
-    let index_s = begun.elapsed().as_secs_f64().round();
+    let started = Instant::now();
+    node.start(harness, entries, index_timeout).await?;
+    let kpi = fetch_report(&connect(&node.address)?, &request(pb::ReportKind::Kpi), index_timeout).await?;
+    let index_s = started.elapsed().as_secs_f64().round();
     let counts = kpi
         .sections
         .iter()
         .filter(|section| section.id == "counts")
         .flat_map(|section| &section.rows);
     let mut containers = counts.filter(|row| row.id == "containers").flat_map(|row| &row.cells);
-    let Some(&Content::Count(counted)) = containers.next().and_then(|cell| cell.content.as_ref()) else {
+    let Some(&Content::Count(kpi_containers)) = containers.next().and_then(|cell| cell.content.as_ref()) else {
         anyhow::bail!("the KPI report has no count of containers");
     };
     harness.step();
 
     // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("reporting");
-    let memory = MemoryGrowth::from_now(node.start(harness, entries, within).await?)?;
+    let memory = MemoryGrowth::from_now(node.start(harness, entries, index_timeout).await?)?;
     let (channel, mut rows) = (connect(&node.address)?, Vec::new());
     let by_sensor = pb::GetReportRequest {
         compare_sensors: vec!["quantum".to_owned()],
@@ -178,34 +178,37 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         ("compliance", request(pb::ReportKind::Compliance)),
         ("forecast", request(pb::ReportKind::Forecast)),
     ] {
-        let seconds = timed(async || report(&channel, &request, within).await.map(drop));
+        let seconds = time_runs(async || fetch_report(&channel, &request, index_timeout).await.map(drop));
         rows.push((name, seconds.await?));
     }
-    rows.push(("page Today", timed(async || today(&node.address).await).await?));
+    rows.push((
+        "page Today",
+        time_runs(async || load_today_page(&node.address).await).await?,
+    ));
     let memory_mb = memory.mb()?;
     harness.step();
-    Ok(Measured {
+    Ok(Measurement {
         rows,
         memory_mb,
         index_s,
-        counted,
+        kpi_containers,
     })
 }
 
 /// Runs `work` repeatedly and returns the run times in seconds, in ascending order.
-async fn timed(work: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<[f64; REPEATS]> {
+async fn time_runs(work: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<[f64; REPEATS]> {
     let mut seconds = [0.0; REPEATS];
     for time in &mut seconds {
-        let begun = Instant::now();
+        let started = Instant::now();
         work().await?;
-        *time = begun.elapsed().as_millis() as f64 / 1000.0;
+        *time = started.elapsed().as_millis() as f64 / 1000.0;
     }
     seconds.sort_unstable_by(f64::total_cmp);
     Ok(seconds)
 }
 
 /// Loads the console's Today page and checks that it shows trends.
-async fn today(address: &str) -> anyhow::Result<()> {
+async fn load_today_page(address: &str) -> anyhow::Result<()> {
     let (mut stream, mut page) = (TcpStream::connect(address).await?, String::new());
     let request = format!("GET /today HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
@@ -219,14 +222,18 @@ async fn today(address: &str) -> anyhow::Result<()> {
 }
 
 /// Fetches a report, retrying while the index is not ready.
-async fn report(channel: &Channel, request: &pb::GetReportRequest, within: Duration) -> anyhow::Result<pb::Report> {
-    let begun = Instant::now();
+async fn fetch_report(
+    channel: &Channel,
+    request: &pb::GetReportRequest,
+    max_wait: Duration,
+) -> anyhow::Result<pb::Report> {
+    let started = Instant::now();
     loop {
         match ReportServiceClient::new(channel.clone())
             .get_report(request.clone())
             .await
         {
-            Err(status) if status.code() == Code::Unavailable && begun.elapsed() < within => {
+            Err(status) if status.code() == Code::Unavailable && started.elapsed() < max_wait => {
                 sleep(Duration::from_millis(10)).await
             }
             response => {

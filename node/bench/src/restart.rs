@@ -18,15 +18,15 @@ use portcullis_server::clock::unix_ms;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::body::Series;
-use super::closed::{Cargo, Past};
 use super::grpc::connect;
 use super::harness::{Harness, Interrupt};
+use super::history::{Cargo, HistoryGenerator};
 use super::report::{Report, RestartResult, Results};
-use super::system::{System, status_of};
+use super::system::{System, node_status};
 use crate::args::RestartArgs;
 
 /// Timeout for each RPC while the nodes start.
-const CALL_WITHIN: Duration = Duration::from_millis(500);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Runs `bench restart`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &RestartArgs) -> anyhow::Result<Report> {
@@ -41,8 +41,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     harness.start_progress(5);
     harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
     let cluster = ClusterId(rand::random());
-    let mut system = System::portcullis_of(harness.dir(), &args.bed, false, cluster)?;
-    let folders: Vec<_> = system
+    let mut system = System::portcullis_with_id(harness.dir(), &args.bed, false, cluster)?;
+    let data_dirs: Vec<_> = system
         .servers
         .keys()
         .map(|id| (*id, harness.dir().join(format!("node-{id}/data"))))
@@ -53,63 +53,67 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
         .map(|(id, address)| (*id, Member::new(address.clone())))
         .collect();
     // The last node is left empty; it catches up over the network.
-    let (empty, kept) = folders.split_last().context("the cluster has no nodes")?;
-    let (closed, kept) = (args.closed, kept.to_vec());
-    let written = harness.blocking(move |interrupt| write(cluster, &kept, &members, closed, |_| None, interrupt));
+    let (empty_node, seeded) = data_dirs.split_last().context("the cluster has no nodes")?;
+    let (closed, seeded) = (args.closed, seeded.to_vec());
+    let written =
+        harness.blocking(move |interrupt| write_history(cluster, &seeded, &members, closed, |_| None, interrupt));
     let entries = written.await.context("writing the history")?;
-    let history_bytes = size_of(&harness.dir().join("node-1/data"))?;
+    let history_bytes = dir_size(&harness.dir().join("node-1/data"))?;
     harness.step();
 
     harness.set_message("starting the nodes");
     let mut result = RestartResult::new(args.closed, entries, history_bytes);
-    let begin = Instant::now();
-    let within = Duration::from_secs(args.within_s);
+    let started = Instant::now();
+    let max_wait = Duration::from_secs(args.within_s);
     for (id, server) in &mut system.servers {
-        if *id != empty.0 {
+        if *id != empty_node.0 {
             server.start()?;
         }
     }
     harness.systems.push(system);
-    serves(&mut harness.systems[0], begin + within).await?;
-    result.serve_s = begin.elapsed().as_secs_f64();
+    wait_until_serving(&mut harness.systems[0], started + max_wait).await?;
+    result.serve_s = started.elapsed().as_secs_f64();
     harness.step();
 
     // Indexing is not timed, because a node that had really processed this history would already have its index.
     harness.set_message("indexing the history");
     let system = &mut harness.systems[0];
-    let old: Vec<_> = system.addresses.iter().filter(|(id, _)| **id != empty.0).collect();
-    let old: Vec<_> = old.into_iter().map(|(_, address)| address.clone()).collect();
-    for address in old {
-        until(system, &address, within, |status| status.indexed >= entries).await?;
+    let seeded_addresses: Vec<_> = system.addresses.iter().filter(|(id, _)| **id != empty_node.0).collect();
+    let seeded_addresses: Vec<_> = seeded_addresses
+        .into_iter()
+        .map(|(_, address)| address.clone())
+        .collect();
+    for address in seeded_addresses {
+        wait_for_status(system, &address, max_wait, |status| status.indexed >= entries).await?;
     }
     harness.step();
 
     harness.set_message("a new node catches up");
-    let begin = Instant::now();
+    let started = Instant::now();
     let system = &mut harness.systems[0];
-    system.server(empty.0)?.start()?;
-    let address = system.address(empty.0)?.to_owned();
-    let whole = |status: &pb::GetNodeStatusResponse| {
+    system.server(empty_node.0)?.start()?;
+    let address = system.address(empty_node.0)?.to_owned();
+    let has_full_log = |status: &pb::GetNodeStatusResponse| {
         let reached = status.node.as_ref().map_or(0, |node| node.log_size);
         reached >= entries && status.missing_bundle.is_none()
     };
-    until(system, &address, within, whole).await?;
-    result.catch_up_s = begin.elapsed().as_secs_f64();
+    wait_for_status(system, &address, max_wait, has_full_log).await?;
+    result.catch_up_s = started.elapsed().as_secs_f64();
     result.catch_up_mb_per_s = history_bytes as f64 / 1e6 / result.catch_up_s;
     harness.step();
 
     let system = &mut harness.systems[0];
-    until(system, &address, within, |status| status.indexed >= entries).await?;
+    wait_for_status(system, &address, max_wait, |status| status.indexed >= entries).await?;
     let resident = system
         .servers
         .values()
         .filter_map(|server| super::cpu::peak_resident_mb(server.pid()?));
     result.rss_mb = resident.fold(0.0, f64::max);
     let mut report = Report::new(harness.machine.clone());
-    system.caught_up(None).await?;
+    system.wait_for_catch_up(None).await?;
     result.replicas_agree = system.replicas_agree().await?;
     if !result.replicas_agree {
-        report.wrong.push("the replicas differ".to_owned());
+        report.violations.push("the replicas differ".to_owned());
     }
     report.rows = Results::Restarts(vec![result]);
     harness.step();
@@ -117,20 +121,20 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
 }
 
 /// Writes the same history into every data directory, and returns the number of entries.
-pub(super) fn write(
+pub(super) fn write_history(
     cluster: ClusterId,
-    folders: &[(u64, std::path::PathBuf)],
+    data_dirs: &[(u64, std::path::PathBuf)],
     members: &BTreeMap<u64, Member>,
     closed: u64,
     mut cargo: impl FnMut(u64) -> Option<Cargo>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<u64> {
     let mut writers = Vec::new();
-    for (node, folder) in folders {
-        let settings = Settings::new(folder, cluster, *node, Arc::new(|| Some(Timestamp(unix_ms()))));
+    for (node, data_dir) in data_dirs {
+        let settings = Settings::new(data_dir, cluster, *node, Arc::new(|| Some(Timestamp(unix_ms()))));
         writers.push(HistoryWriter::create(&settings)?);
     }
-    let mut past = Past::found(cluster, Timestamp(unix_ms()), closed)?;
+    let mut history = HistoryGenerator::bootstrap(cluster, Timestamp(unix_ms()), closed)?;
     let mut entries = 0;
     let mut push = |leaves: Vec<Vec<u8>>| -> anyhow::Result<()> {
         for leaf in leaves {
@@ -142,19 +146,19 @@ pub(super) fn write(
         }
         Ok(())
     };
-    push(past.leaves())?;
+    push(history.take_leaves())?;
     for number in 0..closed {
         interrupt.check()?;
-        push(past.inspection(number, cargo(number))?)?;
+        push(history.add_inspection(number, cargo(number))?)?;
     }
     for writer in writers {
-        writer.finish(past.ledger(), members.clone())?;
+        writer.finish(history.ledger(), members.clone())?;
     }
     Ok(entries)
 }
 
 /// Waits until a linearizable read and a write both succeed.
-async fn serves(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
+async fn wait_until_serving(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
     let series = Series::random();
     let mut number = 0;
     loop {
@@ -162,62 +166,65 @@ async fn serves(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
             if Instant::now() > deadline {
                 bail!("the nodes were not ready in time; their logs are next to their data, keep them with --dir");
             }
-            if serves_at(address, series, number).await? {
+            if is_serving(address, series, number).await? {
                 return Ok(());
             }
             number += 1;
         }
-        system.look_after()?;
+        system.check_processes()?;
         sleep(Duration::from_millis(5)).await;
     }
 }
 
-async fn serves_at(address: &str, series: Series, number: u64) -> anyhow::Result<bool> {
+async fn is_serving(address: &str, series: Series, number: u64) -> anyhow::Result<bool> {
     let channel = connect(address)?;
     let head = pb::GetHeadRequest {
         consistency: pb::Consistency::Quorum.into(),
     };
     let mut log = LogServiceClient::new(channel.clone());
-    let read = timeout(CALL_WITHIN, log.get_head(head)).await;
+    let read = timeout(PROBE_TIMEOUT, log.get_head(head)).await;
     if !matches!(read, Ok(Ok(_))) {
         return Ok(false);
     }
     let body = super::body::Template::new(&series.announce(), series).body(number);
     let request = <pb::AnnounceRequest as prost::Message>::decode(body)?;
     let mut inspections = InspectionServiceClient::new(channel);
-    let write = timeout(CALL_WITHIN, inspections.announce(request)).await;
+    let write = timeout(PROBE_TIMEOUT, inspections.announce(request)).await;
     Ok(matches!(write, Ok(Ok(_))))
 }
 
 /// Polls a node until its status satisfies `condition`.
-pub(super) async fn until(
+pub(super) async fn wait_for_status(
     system: &mut System,
     address: &str,
-    within: Duration,
-    enough: impl Fn(&pb::GetNodeStatusResponse) -> bool,
+    max_wait: Duration,
+    condition: impl Fn(&pb::GetNodeStatusResponse) -> bool,
 ) -> anyhow::Result<()> {
-    let begin = Instant::now();
+    let started = Instant::now();
     loop {
-        let status = status_of(address).await;
-        if status.as_ref().is_some_and(&enough) {
+        let status = node_status(address).await;
+        if status.as_ref().is_some_and(&condition) {
             return Ok(());
         }
-        if begin.elapsed() > within {
-            bail!("after {} s the node at {address} reports: {status:?}", within.as_secs());
+        if started.elapsed() > max_wait {
+            bail!(
+                "after {} s the node at {address} reports: {status:?}",
+                max_wait.as_secs()
+            );
         }
-        system.look_after()?;
+        system.check_processes()?;
         sleep(Duration::from_millis(10)).await;
     }
 }
 
 /// Returns the total size of all files under `dir`, in bytes.
-pub(super) fn size_of(folder: &Path) -> anyhow::Result<u64> {
+pub(super) fn dir_size(dir: &Path) -> anyhow::Result<u64> {
     let mut bytes = 0;
-    for entry in std::fs::read_dir(folder).with_context(|| format!("reading {}", folder.display()))? {
+    for entry in std::fs::read_dir(dir).with_context(|| format!("reading {}", dir.display()))? {
         let entry = entry?;
         let meta = entry.metadata()?;
         bytes += if meta.is_dir() {
-            size_of(&entry.path())?
+            dir_size(&entry.path())?
         } else {
             meta.len()
         };

@@ -17,7 +17,7 @@ use portcullis_command::time;
 use portcullis_config::PortClock;
 use portcullis_domain::scan::FileKind;
 use portcullis_gateway::scanner::watch;
-use portcullis_local::cluster::{Blueprint, Cluster};
+use portcullis_local::cluster::{Cluster, ClusterSpec};
 use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context};
 use portcullis_proto::v1 as pb;
 use portcullis_scans::record::kind_of;
@@ -29,22 +29,22 @@ use tokio::time::{Instant, sleep};
 
 use super::document::activate_selection;
 use super::harness::Harness;
-use super::inspect::actors_have_homes;
-use super::restart::size_of;
-use super::system::{Kind, System};
+use super::inspect::wait_for_actor_placement;
+use super::restart::dir_size;
+use super::system::{System, SystemKind};
 use crate::args::ScanBenchArgs;
 
 const SCANNER: &str = "bench";
 const OWNER_CODE: &str = "BNCU";
 /// Number of records delivered one at a time, before the backlog.
-const SINGLE: u32 = 5;
+const SINGLE_RECORDS: u32 = 5;
 /// The default number of replicas of a raw reading.
 const REPLICAS: u64 = 2;
 /// Maximum wait for the next scan to be recorded.
-const WITHIN: Duration = Duration::from_secs(120);
+const SCAN_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Debug, Serialize)]
-struct Measured {
+struct Measurement {
     /// Baseline: the time to decode one image in this process.
     decode_ms: f64,
     single_median_s: f64,
@@ -61,7 +61,7 @@ struct Measured {
     stored_bytes: u64,
 }
 
-fn failed(failure: Failure) -> anyhow::Error {
+fn to_anyhow(failure: Failure) -> anyhow::Error {
     anyhow!("{failure}")
 }
 
@@ -71,9 +71,9 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         "bench scan starts its own nodes: omit --endpoint"
     );
     ensure!(!args.bed.tls, "bench scan does not support --tls");
-    let listed =
+    let entries =
         std::fs::read_dir(&args.images).with_context(|| format!("--images: listing {}", args.images.display()))?;
-    let mut images = Vec::from_iter(listed.flatten().map(|entry| entry.path()));
+    let mut images = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
     images.retain(|path| kind_of(&path.to_string_lossy()) == FileKind::Image);
     images.sort();
     ensure!(
@@ -90,7 +90,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
     let Some((measured, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
-    let each_ms = measured.backlog_s * 1000.0 / f64::from(args.scans);
+    let per_scan_ms = measured.backlog_s * 1000.0 / f64::from(args.scans);
     let [first, second] = measured.node_memory_bytes.map(|bytes| bytes >> 20);
     let mut facts = vec![
         (
@@ -107,8 +107,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         (
             "each",
             format!(
-                "{each_ms:.0} ms, {:.1} times the decoding of its image",
-                each_ms / measured.decode_ms
+                "{per_scan_ms:.0} ms, {:.1} times the decoding of its image",
+                per_scan_ms / measured.decode_ms
             ),
         ),
         (
@@ -126,7 +126,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         "stored",
         format!("{ratio:.2} times the image files, for each replica and container"),
     ));
-    facts.extend(machine.facts());
+    facts.extend(machine.summary_lines());
     print_document(
         global,
         || json!({ "results": [&measured], "machine": &machine }),
@@ -150,20 +150,20 @@ fn deliver(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
     let record = format!(
         "<manifest><accession>{nth}</accession><createdate>{}</createdate><attribute name='Container1'>{OWNER_CODE}{nth:07}</attribute>\
          <attribute name='ANPR'>HH {nth}</attribute><file type='XRAYJPEG'>{name}</file></manifest>",
-        time::exact(time::now())
+        time::format_rfc3339(time::now())
     );
     std::fs::write(folder.join(format!("{nth}.xml")), record).context("writing a record")
 }
 
-async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measured> {
-    let (began, tried) = (Instant::now(), &images[..images.len().min(20)]);
-    for image in tried {
+async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measurement> {
+    let (started, sample) = (Instant::now(), &images[..images.len().min(20)]);
+    for image in sample {
         std::hint::black_box(Scan::read(&std::fs::read(image)?).ok());
     }
-    let decode_ms = began.elapsed().as_secs_f64() * 1000.0 / tried.len() as f64;
+    let decode_ms = started.elapsed().as_secs_f64() * 1000.0 / sample.len() as f64;
 
     let (folder, state) = (harness.dir().join("scanner"), harness.dir().join("gateway"));
-    let Cluster { nodes, lanes, .. } = Cluster::lay_out(&Blueprint {
+    let Cluster { nodes, lanes, .. } = Cluster::lay_out(&ClusterSpec {
         tls: false,
         dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
@@ -174,13 +174,15 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         hasty: false,
         set: args.bed.set.clone(),
     })?;
-    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    harness
+        .systems
+        .push(System::from_servers(SystemKind::Portcullis, nodes));
     harness.systems[0].start().await?;
     let addresses = Vec::from_iter(harness.systems[0].addresses.values().cloned());
     let nodes = Nodes::new(&addresses);
-    actors_have_homes(&nodes, lanes.len()).await?;
+    wait_for_actor_placement(&nodes, lanes.len()).await?;
     activate_selection(&nodes).await?;
-    let client = Client::new(&addresses, WITHIN).map_err(failed)?;
+    let client = Client::new(&addresses, SCAN_TIMEOUT).map_err(to_anyhow)?;
     let define = pb::DefineScannerRequest {
         context: Some(demo_context("scanner")),
         definition: Some(pb::ScannerDefinition {
@@ -189,12 +191,12 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             ..Default::default()
         }),
     };
-    client.ask(&define).await.map_err(failed)?;
+    client.call(&define).await.map_err(to_anyhow)?;
     std::fs::create_dir_all(&folder)?;
 
     let recorded = Cell::new(0);
     let containers = RefCell::new(BTreeMap::new());
-    let told = |_: &str, response: &pb::SubmitScanResponse| {
+    let on_submitted = |_: &str, response: &pb::SubmitScanResponse| {
         recorded.update(|count| count + 1);
         let number = response
             .parts
@@ -205,7 +207,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         }
     };
     // Waits for `count` recorded scans, and returns the highest node memory use seen while waiting.
-    let until = async |count: u32| {
+    let wait_for_scans = async |count: u32| {
         let (mut memory, mut progress) = (0, (recorded.get(), Instant::now()));
         while recorded.get() < count {
             sleep(Duration::from_millis(20)).await;
@@ -215,29 +217,32 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
                 memory = loads.map(|load| load.memory_bytes).fold(memory, u64::max);
             }
             ensure!(
-                progress.1.elapsed() < WITHIN,
+                progress.1.elapsed() < SCAN_TIMEOUT,
                 "no scan was recorded for {} s",
-                WITHIN.as_secs()
+                SCAN_TIMEOUT.as_secs()
             );
         }
         anyhow::Ok(memory)
     };
     let work = async {
         let mut single = Vec::new();
-        for nth in 0..SINGLE {
+        for nth in 0..SINGLE_RECORDS {
             deliver(&folder, images, nth)?;
-            let began = Instant::now();
-            until(nth + 1).await?;
-            single.push(began.elapsed().as_secs_f64());
+            let started = Instant::now();
+            wait_for_scans(nth + 1).await?;
+            single.push(started.elapsed().as_secs_f64());
         }
         single.sort_by(f64::total_cmp);
-        (SINGLE..SINGLE + args.scans).try_for_each(|nth| deliver(&folder, images, nth))?;
+        (SINGLE_RECORDS..SINGLE_RECORDS + args.scans).try_for_each(|nth| deliver(&folder, images, nth))?;
         let system = &harness.systems[0];
-        let (began, cpu_before) = (Instant::now(), system.cpu());
-        let node_memory_bytes = [until(SINGLE + args.scans / 2).await?, until(SINGLE + args.scans).await?];
-        let backlog_s = began.elapsed().as_secs_f64();
+        let (started, cpu_before) = (Instant::now(), system.cpu_time());
+        let node_memory_bytes = [
+            wait_for_scans(SINGLE_RECORDS + args.scans / 2).await?,
+            wait_for_scans(SINGLE_RECORDS + args.scans).await?,
+        ];
+        let backlog_s = started.elapsed().as_secs_f64();
         let cpu = system
-            .cpu()
+            .cpu_time()
             .zip(cpu_before)
             .map(|(after, before)| after.saturating_sub(before));
         let (mut file_bytes, mut stored_bytes) = (0, 0);
@@ -245,9 +250,9 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             file_bytes += count * std::fs::metadata(&images[nth % images.len()])?.len();
         }
         for node in system.addresses.keys() {
-            stored_bytes += size_of(&harness.dir().join(format!("node-{node}/data/blobs")))?;
+            stored_bytes += dir_size(&harness.dir().join(format!("node-{node}/data/blobs")))?;
         }
-        Ok(Measured {
+        Ok(Measurement {
             decode_ms,
             single_median_s: single[single.len() / 2],
             single_max_s: single[single.len() - 1],
@@ -261,6 +266,6 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     };
     tokio::select! {
         measured = work => measured,
-        Err(failure) = watch(client, (SCANNER, &folder), &state, &told) => Err(failed(failure)),
+        Err(failure) = watch(client, (SCANNER, &folder), &state, &on_submitted) => Err(to_anyhow(failure)),
     }
 }

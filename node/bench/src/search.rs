@@ -22,23 +22,23 @@ use tonic::Code;
 use tonic::transport::Channel;
 
 use super::body::{Series, Template};
-use super::closed::Cargo;
 use super::grpc::connect;
 use super::harness::Harness;
-use super::restart::{size_of, write};
+use super::history::Cargo;
+use super::restart::{dir_size, write_history};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::args::SearchBenchArgs;
 
 /// Number of timed runs per search.
 const REPEATS: usize = 9;
 /// Gives about ten times the write rate of the busiest port.
-const WRITE_EVERY: Duration = Duration::from_millis(10);
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
 /// Number of writes timed before the rebuild.
-const QUIET_WRITES: usize = 300;
+const BASELINE_WRITES: usize = 300;
 /// Countries of origin, most common first.
 const ORIGINS: [&str; 8] = ["CN", "US", "VN", "IN", "TR", "BR", "KR", "EC"];
 /// Used unless `--goods` is given.
-const GOODS: [(&str, &str); 4] = [
+const DEFAULT_GOODS: [(&str, &str); 4] = [
     ("401110", "New tyres of rubber"),
     ("090111", "Coffee, not roasted"),
     ("847130", "Portable computers and parts"),
@@ -67,13 +67,13 @@ impl Row {
         }
     }
 
-    fn ms(&self, percentile: usize) -> f64 {
-        let at = (self.latencies.len() * percentile / 100).min(self.latencies.len() - 1);
-        (self.latencies[at].as_secs_f64() * 1e4).round() / 10.0
+    fn percentile_ms(&self, percentile: usize) -> f64 {
+        let index = (self.latencies.len() * percentile / 100).min(self.latencies.len() - 1);
+        (self.latencies[index].as_secs_f64() * 1e4).round() / 10.0
     }
 }
 
-struct Measured {
+struct Measurement {
     rows: Vec<Row>,
     rebuild_s: f64,
     /// Peak resident memory during the searches, minus the idle baseline.
@@ -91,8 +91,10 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
         "bench search starts its own node: leave out --endpoint"
     );
     let catalogue = match &args.goods {
-        Some(path) => catalogue(path).with_context(|| format!("--goods {}", path.display()))?,
-        None => GOODS.map(|(code, text)| (code.to_owned(), text.to_owned())).to_vec(),
+        Some(path) => read_catalogue(path).with_context(|| format!("--goods {}", path.display()))?,
+        None => DEFAULT_GOODS
+            .map(|(code, text)| (code.to_owned(), text.to_owned()))
+            .to_vec(),
     };
     let measured = Harness::run(args.dir.as_deref(), async |harness| {
         measure(harness, args, catalogue).await
@@ -101,14 +103,14 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
         return Ok(Exit::Interrupted.into());
     };
     let rows = measured.rows.iter().map(|row| {
-        json!({ "request": row.name, "results": row.results, "p50_ms": row.ms(50), "p99_ms": row.ms(99), "max_ms": row.ms(100) })
+        json!({ "request": row.name, "results": row.results, "p50_ms": row.percentile_ms(50), "p99_ms": row.percentile_ms(99), "max_ms": row.percentile_ms(100) })
     });
     let document = json!({
         "closed": args.closed, "rows": rows.collect::<Vec<_>>(), "rebuild_s": measured.rebuild_s,
         "search_memory_mb": measured.search_memory_mb, "rebuild_memory_mb": measured.rebuild_memory_mb,
         "index_mb": measured.index_mb, "same_results": measured.same_results,
     });
-    print_document(global, || document, |layout| text(&measured, layout))?;
+    print_document(global, || document, |layout| render_text(&measured, layout))?;
     if measured.same_results {
         return Ok(Exit::Ok.into());
     }
@@ -116,75 +118,76 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
     Ok(Exit::VerificationFailed.into())
 }
 
-async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measured> {
+async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measurement> {
     harness.start_progress(4);
     harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
-    let (closed, within) = (args.closed, Duration::from_secs(args.within_s));
+    let (closed, index_timeout) = (args.closed, Duration::from_secs(args.within_s));
     let node = SingleNode::configure(harness, Vec::new())?;
-    let (cluster, folders, members) = (node.cluster, [(1, node.data.clone())], node.members());
-    let cargo = move |number| Some(cargo(&catalogue, number));
-    let written = harness.blocking(move |interrupt| write(cluster, &folders, &members, closed, cargo, interrupt));
+    let (cluster, data_dirs, members) = (node.cluster, [(1, node.data.clone())], node.members());
+    let cargo = move |number| Some(generate_cargo(&catalogue, number));
+    let written =
+        harness.blocking(move |interrupt| write_history(cluster, &data_dirs, &members, closed, cargo, interrupt));
     let entries = written.await?;
     harness.step();
 
     harness.set_message("building indexes");
-    node.start(harness, entries, within).await?;
+    node.start(harness, entries, index_timeout).await?;
     let newest = search(
         &connect(&node.address)?,
         &pb::SearchInspectionsRequest::default(),
-        within,
+        index_timeout,
     )
     .await?;
-    let searches = searches(newest.first().context("the history is empty")?)?;
+    let searches = build_searches(newest.first().context("the history is empty")?)?;
     harness.step();
 
     // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("searching");
-    let pid = node.start(harness, entries, within).await?;
+    let pid = node.start(harness, entries, index_timeout).await?;
     let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
     let (mut rows, mut before) = (Vec::new(), Vec::new());
     for (name, request) in &searches {
         let (mut latencies, mut results) = (Vec::new(), Vec::new());
         for _ in 0..REPEATS {
-            let begun = Instant::now();
-            results = search(&channel, request, within).await?;
-            latencies.push(begun.elapsed());
+            let started = Instant::now();
+            results = search(&channel, request, index_timeout).await?;
+            latencies.push(started.elapsed());
         }
         rows.push(Row::new(name, Some(results.len()), latencies));
         before.push(results);
     }
     let search_memory_mb = memory.mb()?;
-    let mut quiet = Vec::new();
+    let mut baseline = Vec::new();
     let (series, mut number) = (Series::random(), 0);
     let template = Template::new(&series.announce(), series);
     let mut announce = async || -> anyhow::Result<Duration> {
-        sleep(WRITE_EVERY).await;
+        sleep(WRITE_INTERVAL).await;
         number += 1;
-        let (request, begun) = (pb::AnnounceRequest::decode(template.body(number))?, Instant::now());
+        let (request, started) = (pb::AnnounceRequest::decode(template.body(number))?, Instant::now());
         InspectionServiceClient::new(channel.clone())
             .announce(request)
             .await
             .context("a write failed")?;
-        Ok(begun.elapsed())
+        Ok(started.elapsed())
     };
-    for _ in 0..QUIET_WRITES {
-        quiet.push(announce().await?);
+    for _ in 0..BASELINE_WRITES {
+        baseline.push(announce().await?);
     }
-    rows.push(Row::new("write", None, quiet));
+    rows.push(Row::new("write", None, baseline));
     harness.step();
 
     harness.set_message("rebuilding the search index under writes");
     let memory = MemoryGrowth::from_now(pid)?;
     let index = node.data.join("search");
-    let (index_mb, begun) = (size_of(&index)? / 1_000_000, Instant::now());
+    let (index_mb, started) = (dir_size(&index)? / 1_000_000, Instant::now());
     std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
     let rebuilt = std::cell::Cell::new(None);
     let searching = async {
         let mut after = Vec::new();
         for (_, request) in &searches {
-            after.push(search(&channel, request, within).await?);
+            after.push(search(&channel, request, index_timeout).await?);
         }
-        rebuilt.set(Some(begun.elapsed()));
+        rebuilt.set(Some(started.elapsed()));
         anyhow::Ok(after)
     };
     let writing = async {
@@ -197,7 +200,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     let (after, during) = tokio::try_join!(searching, writing)?;
     rows.push(Row::new("write during a rebuild", None, during));
     harness.step();
-    Ok(Measured {
+    Ok(Measurement {
         rows,
         rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
         search_memory_mb,
@@ -211,15 +214,17 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
 pub(super) async fn search(
     channel: &Channel,
     request: &pb::SearchInspectionsRequest,
-    within: Duration,
+    max_wait: Duration,
 ) -> anyhow::Result<Vec<pb::SearchResult>> {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         match SearchServiceClient::new(channel.clone())
             .search_inspections(request.clone())
             .await
         {
-            Err(status) if status.code() == Code::Unavailable && begun.elapsed() < within => sleep(WRITE_EVERY).await,
+            Err(status) if status.code() == Code::Unavailable && started.elapsed() < max_wait => {
+                sleep(WRITE_INTERVAL).await
+            }
             page => return Ok(page.context("a search failed")?.into_inner().results),
         }
     }
@@ -227,21 +232,21 @@ pub(super) async fn search(
 
 /// Builds the queries for a history that ends with `last`. They include selective queries and the worst case: common
 /// terms with few results.
-fn searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::SearchInspectionsRequest)>> {
+fn build_searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::SearchInspectionsRequest)>> {
     let inspection = last.inspection.as_ref().context("the search result has no case")?;
     let (container, end) = (&inspection.equipment_id, inspection.announced_at_ms + 1);
-    let any = || pb::SearchInspectionsRequest {
+    let base_request = || pb::SearchInspectionsRequest {
         until_ms: Some(end),
         ..Default::default()
     };
-    let words = last.goods.split(|sign: char| !sign.is_alphabetic());
+    let words = last.goods.split(|character: char| !character.is_alphabetic());
     let word = words.max_by_key(|word| word.len()).unwrap_or_default();
     let list = |text: &str| vec![text.to_owned()];
     let tiers = vec![pb::Tier::Release.into(), pb::Tier::Review.into()];
     let seized = vec![pb::InspectionOutcome::Seized.into()];
     let mut searches = Vec::new();
     let mut add = |name, change: &dyn Fn(&mut pb::SearchInspectionsRequest)| {
-        let mut request = any();
+        let mut request = base_request();
         change(&mut request);
         searches.push((name, request));
     };
@@ -276,7 +281,7 @@ fn searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::Se
 }
 
 /// Generates one to three goods items. One container in a hundred is seized.
-fn cargo(catalogue: &Catalogue, number: u64) -> Cargo {
+fn generate_cargo(catalogue: &Catalogue, number: u64) -> Cargo {
     let random = Digest::of(&number.to_le_bytes()).0;
     let item = |(sequence, bytes): (u32, &[u8])| {
         let (code, description) = &catalogue[usize::from(u16::from_le_bytes([bytes[0], bytes[1]])) % catalogue.len()];
@@ -298,7 +303,7 @@ fn cargo(catalogue: &Catalogue, number: u64) -> Cargo {
     }
 }
 
-fn catalogue(path: &Path) -> anyhow::Result<Catalogue> {
+fn read_catalogue(path: &Path) -> anyhow::Result<Catalogue> {
     let bytes = std::fs::read(path)?;
     let text = text_file::decode(&bytes)?;
     let mut reader = csv::Reader::from_reader(text.as_bytes());
@@ -324,7 +329,7 @@ fn catalogue(path: &Path) -> anyhow::Result<Catalogue> {
     Ok(catalogue)
 }
 
-fn text(measured: &Measured, layout: Layout) -> String {
+fn render_text(measured: &Measurement, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("REQUEST"),
         Column::main("RESULTS").number(),
@@ -333,7 +338,7 @@ fn text(measured: &Measured, layout: Layout) -> String {
         Column::main("MAX MS").number(),
     ];
     let rows = measured.rows.iter().map(|row| {
-        let latencies = [50, 99, 100].map(|percentile| format!("{:.1}", row.ms(percentile)));
+        let latencies = [50, 99, 100].map(|percentile| format!("{:.1}", row.percentile_ms(percentile)));
         [row.name.to_owned(), portcullis_command::layout::or_dash(row.results)]
             .into_iter()
             .chain(latencies)

@@ -10,7 +10,7 @@ use portcullis_domain::id::ClusterId;
 
 use super::cpu;
 use super::harness::Harness;
-use super::restart::until;
+use super::restart::wait_for_status;
 use super::system::System;
 use crate::args::NodesArgs;
 
@@ -30,15 +30,15 @@ pub(super) struct MemoryGrowth {
 
 impl SingleNode {
     /// Configures the node without starting it. `overrides` holds `KEY=VALUE` settings.
-    pub(super) fn configure(harness: &mut Harness, set: Vec<String>) -> anyhow::Result<Self> {
+    pub(super) fn configure(harness: &mut Harness, overrides: Vec<String>) -> anyhow::Result<Self> {
         let cluster = ClusterId(rand::random());
         let nodes = NodesArgs {
             nodes: 1,
             dir: None,
-            set,
+            set: overrides,
             tls: false,
         };
-        let system = System::portcullis_of(harness.dir(), &nodes, false, cluster)?;
+        let system = System::portcullis_with_id(harness.dir(), &nodes, false, cluster)?;
         let address = system.address(1)?.to_owned();
         harness.systems.push(system);
         Ok(Self {
@@ -57,7 +57,7 @@ impl SingleNode {
         let system = &mut harness.systems[0];
         system.stop().await;
         system.start().await?;
-        until(system, &self.address, timeout, |status| status.indexed >= entries).await?;
+        wait_for_status(system, &self.address, timeout, |status| status.indexed >= entries).await?;
         system.server(1)?.pid().context("the node has exited")
     }
 }

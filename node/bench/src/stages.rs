@@ -6,7 +6,7 @@ use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use serde::Serialize;
 
 use super::grpc::connect;
-use super::system::{Kind, System};
+use super::system::{System, SystemKind};
 
 /// Mean duration of each commit stage on the leader, in microseconds.
 #[derive(Debug, Clone, Serialize)]
@@ -26,11 +26,11 @@ pub(super) struct Stages {
 }
 
 /// Reads the leader's stage counters. Returns `None` if the system has none.
-pub(super) async fn counts(system: &mut System) -> anyhow::Result<Option<pb::CommitStages>> {
-    if system.kind == Kind::Etcd {
+pub(super) async fn read_counters(system: &mut System) -> anyhow::Result<Option<pb::CommitStages>> {
+    if system.kind == SystemKind::Etcd {
         return Ok(None);
     }
-    let leader = system.ready().await?;
+    let leader = system.wait_for_leader().await?;
     let address = system.addresses.get(&leader).context("the leader has no address")?;
     let mut client = ClusterServiceClient::new(connect(address)?);
     let status = client.get_node_status(pb::GetNodeStatusRequest {}).await?;
@@ -40,8 +40,8 @@ pub(super) async fn counts(system: &mut System) -> anyhow::Result<Option<pb::Com
 /// Computes the means between two readings of the same leader's counters. Returns `None` if nothing was committed, or
 /// if the counters decreased after a leader change.
 pub(super) fn between(clients: u32, before: &pb::CommitStages, after: &pb::CommitStages) -> Option<Stages> {
-    let stage = |of: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
-        let (before, after) = (of(before).unwrap_or_default(), of(after).unwrap_or_default());
+    let stage = |field: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
+        let (before, after) = (field(before).unwrap_or_default(), field(after).unwrap_or_default());
         let count = after.count.checked_sub(before.count).filter(|count| *count > 0)?;
         let micros = after.total_us.checked_sub(before.total_us)? as f64 / count as f64;
         Some((count as f64, (micros * 10.0).round() / 10.0))
@@ -62,7 +62,7 @@ pub(super) fn between(clients: u32, before: &pb::CommitStages, after: &pb::Commi
 mod tests {
     use super::*;
 
-    fn counts(count: u64, total_us: u64) -> pb::CommitStages {
+    fn counters(count: u64, total_us: u64) -> pb::CommitStages {
         let time = |count| Some(pb::StageTime { count, total_us });
         pb::CommitStages {
             queue: time(4 * count),
@@ -73,15 +73,15 @@ mod tests {
     }
 
     #[test]
-    fn stages_are_means_of_what_was_counted_in_between() {
-        let stages = between(1, &counts(10, 500), &counts(20, 1500)).unwrap();
+    fn computes_means_from_counter_deltas() {
+        let stages = between(1, &counters(10, 500), &counters(20, 1500)).unwrap();
         assert_eq!((stages.queue_us, stages.agree_us), (25.0, 100.0));
         assert_eq!(stages.commands_per_entry, 4.0);
     }
 
     #[test]
-    fn a_leader_that_has_just_begun_to_count_has_no_stages() {
-        assert!(between(1, &counts(20, 1500), &counts(10, 500)).is_none());
-        assert!(between(1, &counts(10, 500), &counts(10, 500)).is_none());
+    fn returns_none_for_reset_or_unchanged_counters() {
+        assert!(between(1, &counters(20, 1500), &counters(10, 500)).is_none());
+        assert!(between(1, &counters(10, 500), &counters(10, 500)).is_none());
     }
 }

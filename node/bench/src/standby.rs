@@ -25,14 +25,14 @@ use tokio::time::{Instant, sleep};
 
 use super::body::Series;
 use super::harness::Harness;
-use super::restart::until;
-use super::system::{Kind, System};
+use super::restart::wait_for_status;
+use super::system::{System, SystemKind};
 use crate::args::StandbyBenchArgs;
 
 const VOTER: u64 = 1;
 const STANDBY: u64 = 2;
 const SCANNER: &str = "bench";
-const DELAY: Duration = Duration::from_millis(20);
+const ONE_WAY_DELAY: Duration = Duration::from_millis(20);
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CONCURRENT_ANNOUNCEMENTS: usize = 32;
@@ -54,7 +54,7 @@ impl CatchUp {
     }
 }
 
-fn failed(failure: Failure) -> anyhow::Error {
+fn to_anyhow(failure: Failure) -> anyhow::Error {
     anyhow!("{failure}")
 }
 
@@ -92,7 +92,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyh
         ),
     ];
     facts.extend(ratio.map(|ratio| ("sent", format!("{ratio:.2} times the bytes needed"))));
-    facts.extend(machine.facts());
+    facts.extend(machine.summary_lines());
     let result =
         json!({ "bandwidth_mbit": args.bandwidth, "unlimited": unlimited, "limited": limited, "ratio": ratio });
     print_document(
@@ -113,29 +113,29 @@ async fn measure(
 ) -> anyhow::Result<CatchUp> {
     let dir = harness.dir().join(bandwidth.map_or("unlimited", |_| "limited"));
     let (listen, cluster) = (addresses(2, 0)?, ClusterId(rand::random()));
-    let mut link = Link::to(listen[&STANDBY], DELAY).await?;
+    let mut link = Link::to(listen[&STANDBY], ONE_WAY_DELAY).await?;
     let main = link.add_main_node(listen[&VOTER]).await?;
     let bootstrap = format!("id = '{cluster}'\nbootstrap = true");
     let join = format!("id = '{cluster}'\nstandby = true\njoin = ['{main}']");
     let voter = configure(program, &dir, VOTER, listen[&VOTER], main, &bootstrap)?;
     let standby = configure(program, &dir, STANDBY, listen[&STANDBY], link.address, &join)?;
     let address = voter.address.clone();
-    harness.systems = vec![System::of(
-        Kind::Portcullis,
+    harness.systems = vec![System::from_servers(
+        SystemKind::Portcullis,
         [(VOTER, voter), (STANDBY, standby)].into(),
     )];
     let system = &mut harness.systems[0];
     system.server(VOTER)?.start()?;
-    until(system, &address, STEP_TIMEOUT, |status| {
+    wait_for_status(system, &address, STEP_TIMEOUT, |status| {
         status.has_quorum && status.leader.is_some()
     })
     .await?;
-    let client = Client::new(&[address], STEP_TIMEOUT).map_err(failed)?;
+    let client = Client::new(&[address], STEP_TIMEOUT).map_err(to_anyhow)?;
     let joined = catch_up(system, &client, &link, STEP_TIMEOUT).await?;
     ensure!(joined.caught_up, "the standby did not join; keep its log with --dir");
     system.server(STANDBY)?.kill().await?;
-    announce(&client, args.containers).await.map_err(failed)?;
-    submit_scans(&client, args.scans).await.map_err(failed)?;
+    announce(&client, args.containers).await.map_err(to_anyhow)?;
+    submit_scans(&client, args.scans).await.map_err(to_anyhow)?;
     harness.wait_until_idle().await;
 
     link.set_bandwidth(bandwidth);
@@ -168,17 +168,17 @@ fn configure(
 
 /// Starts the standby, and waits until it has replicated all log entries, personal records and readings written before
 /// it started.
-async fn catch_up(system: &mut System, client: &Client, link: &Link, within: Duration) -> anyhow::Result<CatchUp> {
+async fn catch_up(system: &mut System, client: &Client, link: &Link, max_wait: Duration) -> anyhow::Result<CatchUp> {
     let (start, before) = (Instant::now(), link.bytes_to_standby());
     let standby = system.server(STANDBY)?;
     standby.start()?;
     link.set_standby_pid(standby.pid());
     let mut caught_up = false;
-    while !caught_up && start.elapsed() < within {
+    while !caught_up && start.elapsed() < max_wait {
         sleep(POLL_INTERVAL).await;
-        system.look_after()?;
+        system.check_processes()?;
         let elapsed = start.elapsed();
-        let status = client.status().await.map_err(failed)?;
+        let status = client.status().await.map_err(to_anyhow)?;
         let is_current = |lag: Option<u64>| lag.is_some_and(|ms| Duration::from_millis(ms) < elapsed);
         let lag = status.nodes.iter().find_map(|node| node.standby);
         caught_up = lag.is_some_and(|lag| {
@@ -201,7 +201,7 @@ async fn announce(client: &Client, containers: u64) -> Result<(), Failure> {
         let mut request = template.clone();
         request.context.get_or_insert_default().request_id = Series::request_id(number);
         request.announcement.get_or_insert_default().equipment_id = container(series, number);
-        async move { client.ask(&request).await.map(drop) }
+        async move { client.call(&request).await.map(drop) }
     });
     calls.buffer_unordered(CONCURRENT_ANNOUNCEMENTS).try_collect().await
 }
@@ -220,7 +220,7 @@ async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
             ..Default::default()
         }),
     };
-    client.ask(&define).await?;
+    client.call(&define).await?;
     let file = |name: &str, kind: pb::scan_file::Kind, header: &str, bytes: usize| {
         let mut noise = vec![0_u8; bytes];
         rand::fill(&mut noise[..]);
@@ -248,7 +248,7 @@ async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
             }),
             ..Default::default()
         };
-        client.ask(&request).await?;
+        client.call(&request).await?;
     }
     Ok(())
 }

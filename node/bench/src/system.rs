@@ -18,20 +18,20 @@ use super::grpc::connect;
 use super::{cpu, etcd};
 use crate::args::{ClientArgs, NodesArgs, Target};
 
-const READY_WITHIN: Duration = Duration::from_secs(30);
-const CALL_WITHIN: Duration = Duration::from_secs(1);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Replicas that still differ after this long are reported as diverged.
-const AGREE_WITHIN: Duration = Duration::from_secs(15);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum SystemKind {
     Portcullis,
     Etcd,
 }
 
-impl Kind {
+impl SystemKind {
     /// Returns the name shown in results.
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -43,7 +43,7 @@ impl Kind {
 
 /// A cluster under test.
 pub(super) struct System {
-    pub(super) kind: Kind,
+    pub(super) kind: SystemKind,
     /// Node addresses, by node ID.
     pub(super) addresses: BTreeMap<u64, String>,
     /// The node processes. Empty for an existing cluster.
@@ -55,11 +55,11 @@ pub(super) struct System {
 impl System {
     /// Configures a Portcullis cluster in `dir`.
     pub(super) fn portcullis(dir: &Path, args: &NodesArgs, actors: bool) -> anyhow::Result<Self> {
-        Self::portcullis_of(dir, args, actors, ClusterId(rand::random()))
+        Self::portcullis_with_id(dir, args, actors, ClusterId(rand::random()))
     }
 
     /// Configures a Portcullis cluster with the given ID in `dir`. Node 1 stores its data in `node-1/data`, and so on.
-    pub(super) fn portcullis_of(
+    pub(super) fn portcullis_with_id(
         dir: &Path,
         args: &NodesArgs,
         actors: bool,
@@ -82,28 +82,31 @@ impl System {
         })?;
         Ok(Self {
             certificates,
-            ..Self::of(Kind::Portcullis, servers)
+            ..Self::from_servers(SystemKind::Portcullis, servers)
         })
     }
 
     /// Configures an etcd cluster in `dir`. `flags` override etcd's defaults.
     pub(super) fn etcd(dir: &Path, program: &Path, nodes: u32, flags: &[String]) -> anyhow::Result<Self> {
-        let program = etcd::find(program)?;
-        Ok(Self::of(Kind::Etcd, etcd::lay_out(dir, &program, nodes, flags)?))
+        let program = etcd::find_binary(program)?;
+        Ok(Self::from_servers(
+            SystemKind::Etcd,
+            etcd::configure_cluster(dir, &program, nodes, flags)?,
+        ))
     }
 
     /// Wraps a running Portcullis cluster. The real node IDs are unknown, so the endpoints are numbered from 1.
     pub(super) fn existing(endpoints: &[String]) -> Self {
         let addresses = (1..).zip(endpoints.iter().cloned()).collect();
         Self {
-            kind: Kind::Portcullis,
+            kind: SystemKind::Portcullis,
             addresses,
             servers: BTreeMap::new(),
             certificates: None,
         }
     }
 
-    pub(super) fn of(kind: Kind, servers: BTreeMap<u64, Server>) -> Self {
+    pub(super) fn from_servers(kind: SystemKind, servers: BTreeMap<u64, Server>) -> Self {
         Self {
             kind,
             addresses: servers
@@ -127,24 +130,24 @@ impl System {
             let addresses: Vec<String> = self.addresses.values().cloned().collect();
             certificates.grant(&addresses).await?;
         }
-        self.ready().await.map(drop)
+        self.wait_for_leader().await.map(drop)
     }
 
     /// Waits until all nodes are up and agree on a leader, and returns the leader's ID.
     ///
     /// # Errors
     /// Fails on timeout or if a node exits.
-    pub(super) async fn ready(&mut self) -> anyhow::Result<u64> {
-        if self.kind == Kind::Etcd {
-            return etcd::ready(&mut self.servers).await;
+    pub(super) async fn wait_for_leader(&mut self) -> anyhow::Result<u64> {
+        if self.kind == SystemKind::Etcd {
+            return etcd::wait_for_leader(&mut self.servers).await;
         }
-        let deadline = Instant::now() + READY_WITHIN;
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
-            self.look_after()?;
-            match self.leader_known_to_all().await {
+            self.check_processes()?;
+            match self.agreed_leader().await {
                 Ok(leader) => return Ok(leader),
-                Err(why) if Instant::now() > deadline => {
-                    return Err(why.context(format!("the nodes were not ready after {} s", READY_WITHIN.as_secs())));
+                Err(error) if Instant::now() > deadline => {
+                    return Err(error.context(format!("the nodes were not ready after {} s", READY_TIMEOUT.as_secs())));
                 }
                 Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
             }
@@ -155,9 +158,9 @@ impl System {
     ///
     /// # Errors
     /// Fails with the ID and exit status of the first such node.
-    pub(super) fn look_after(&mut self) -> anyhow::Result<()> {
+    pub(super) fn check_processes(&mut self) -> anyhow::Result<()> {
         for server in self.servers.values_mut() {
-            if let Some(status) = server.ended()? {
+            if let Some(status) = server.take_exit_status()? {
                 bail!(
                     "{} {} exited ({status}); see {}",
                     self.kind.name(),
@@ -192,44 +195,48 @@ impl System {
     ///
     /// # Errors
     /// Fails on timeout or if a node exits.
-    pub(super) async fn caught_up(&mut self, node: Option<u64>) -> anyhow::Result<()> {
-        let deadline = Instant::now() + CAUGHT_UP_WITHIN;
+    pub(super) async fn wait_for_catch_up(&mut self, node: Option<u64>) -> anyhow::Result<()> {
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         let mut target = 0;
         for address in self.addresses.values() {
-            target = target.max(self.applied(address).await.unwrap_or(0));
+            target = target.max(self.applied_index(address).await.unwrap_or(0));
         }
         for (id, address) in self.addresses.clone() {
             if node.is_some_and(|node| node != id) {
                 continue;
             }
-            while self.applied(&address).await.is_none_or(|applied| applied < target) {
+            while self
+                .applied_index(&address)
+                .await
+                .is_none_or(|applied| applied < target)
+            {
                 if Instant::now() > deadline {
-                    bail!("node {id} has not caught up after {} s", CAUGHT_UP_WITHIN.as_secs());
+                    bail!("node {id} has not caught up after {} s", CATCH_UP_TIMEOUT.as_secs());
                 }
-                self.look_after()?;
+                self.check_processes()?;
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         }
         Ok(())
     }
 
-    async fn applied(&self, address: &str) -> Option<u64> {
+    async fn applied_index(&self, address: &str) -> Option<u64> {
         match self.kind {
-            Kind::Portcullis => Some(status_of(address).await?.node?.applied_command),
-            Kind::Etcd => Some(etcd::status(address).await?.raft_applied_index),
+            SystemKind::Portcullis => Some(node_status(address).await?.node?.applied_command),
+            SystemKind::Etcd => Some(etcd::status(address).await?.raft_applied_index),
         }
     }
 
     /// Returns whether all replicas converge, comparing log roots for Portcullis and store hashes for etcd.
     pub(super) async fn replicas_agree(&self) -> anyhow::Result<bool> {
-        if self.kind == Kind::Etcd {
+        if self.kind == SystemKind::Etcd {
             return etcd::replicas_agree(self.addresses.values()).await;
         }
-        let deadline = Instant::now() + AGREE_WITHIN;
+        let deadline = Instant::now() + CONVERGENCE_TIMEOUT;
         loop {
             let mut states = Vec::new();
             for address in self.addresses.values() {
-                let node = status_of(address).await.and_then(|status| status.node);
+                let node = node_status(address).await.and_then(|status| status.node);
                 states.extend(node.map(|node| (node.applied_command, node.log_size, node.root)));
             }
             let agree = states.len() == self.addresses.len() && states.windows(2).all(|pair| pair[0] == pair[1]);
@@ -240,11 +247,11 @@ impl System {
         }
     }
 
-    async fn leader_known_to_all(&self) -> anyhow::Result<u64> {
+    async fn agreed_leader(&self) -> anyhow::Result<u64> {
         let mut leaders = Vec::new();
-        for (at, address) in &self.addresses {
+        for (endpoint_id, address) in &self.addresses {
             let mut client = ClusterServiceClient::new(connect(address)?);
-            let call = tokio::time::timeout(CALL_WITHIN, client.get_status(pb::GetStatusRequest {}));
+            let call = tokio::time::timeout(STATUS_TIMEOUT, client.get_status(pb::GetStatusRequest {}));
             let status = call
                 .await
                 .with_context(|| format!("{address} does not respond"))?
@@ -254,7 +261,7 @@ impl System {
                 bail!("node {} is not up", down.id);
             }
             let leader = status.leader.with_context(|| format!("{address} knows no leader"))?;
-            leaders.push((leader, status.answering_node, *at));
+            leaders.push((leader, status.answering_node, *endpoint_id));
         }
         let leader = leaders.first().context("there are no nodes")?.0;
         if leaders.iter().any(|(other, ..)| *other != leader) {
@@ -264,7 +271,7 @@ impl System {
         leaders
             .iter()
             .find(|(_, node, _)| *node == leader)
-            .map(|(_, _, at)| *at)
+            .map(|(_, _, endpoint_id)| *endpoint_id)
             .with_context(|| {
                 format!("node {leader} is the leader but is not among the endpoints; add it with --endpoint")
             })
@@ -279,11 +286,12 @@ impl System {
 
     /// Creates the connections that the benchmark clients share.
     pub(super) fn connections(&self, leader: u64, args: &ClientArgs, clients: u32) -> anyhow::Result<Vec<Channel>> {
-        let to: Vec<&String> = match args.target {
+        let targets: Vec<&String> = match args.target {
             Target::Leader => self.addresses.get(&leader).into_iter().collect(),
             Target::All => self.addresses.values().collect(),
         };
-        to.iter()
+        targets
+            .iter()
             .cycle()
             .take(args.connections.min(clients) as usize)
             .map(|address| connect(address))
@@ -291,11 +299,15 @@ impl System {
     }
 
     /// Returns the total CPU time of the nodes, or `None` if the benchmark did not start them.
-    pub(super) fn cpu(&self) -> Option<Duration> {
+    pub(super) fn cpu_time(&self) -> Option<Duration> {
         if self.servers.is_empty() {
             return None;
         }
-        self.servers.values().filter_map(Server::pid).map(cpu::used).sum()
+        self.servers
+            .values()
+            .filter_map(Server::pid)
+            .map(cpu::process_time)
+            .sum()
     }
 
     /// Stops the node processes.
@@ -305,8 +317,14 @@ impl System {
 }
 
 /// Returns the status of a Portcullis node, or `None` if it does not respond.
-pub(super) async fn status_of(address: &str) -> Option<pb::GetNodeStatusResponse> {
+pub(super) async fn node_status(address: &str) -> Option<pb::GetNodeStatusResponse> {
     let mut client = ClusterServiceClient::new(connect(address).ok()?);
     let call = client.get_node_status(pb::GetNodeStatusRequest {});
-    Some(tokio::time::timeout(CALL_WITHIN, call).await.ok()?.ok()?.into_inner())
+    Some(
+        tokio::time::timeout(STATUS_TIMEOUT, call)
+            .await
+            .ok()?
+            .ok()?
+            .into_inner(),
+    )
 }

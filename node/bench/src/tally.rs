@@ -6,14 +6,14 @@ use hdrhistogram::Histogram;
 use tokio::time::Instant;
 
 /// Upper bound of the latency histogram, in microseconds.
-const LONGEST_US: u64 = 600_000_000;
+const MAX_LATENCY_US: u64 = 600_000_000;
 
 /// Statistics for one round. Latency covers every request that was due within the window, even if its response arrived
 /// later. Throughput counts only responses that arrived within the window.
 pub(super) struct Tally {
     pub(super) from: Instant,
     pub(super) until: Instant,
-    in_time: u64,
+    completed_in_window: u64,
     latencies_us: Histogram<u64>,
     failed: u64,
     first_failure: Option<String>,
@@ -31,8 +31,8 @@ impl Tally {
         Self {
             from,
             until,
-            in_time: 0,
-            latencies_us: Histogram::new_with_bounds(1, LONGEST_US, 3)
+            completed_in_window: 0,
+            latencies_us: Histogram::new_with_bounds(1, MAX_LATENCY_US, 3)
                 .unwrap_or_else(|_| unreachable!("the bounds and precision are valid")),
             failed: 0,
             first_failure: None,
@@ -40,43 +40,43 @@ impl Tally {
     }
 
     /// Records `count` successful commands that were due at `due` and completed at `done`.
-    pub(super) fn answer(&mut self, due: Instant, done: Instant, count: u64) {
+    pub(super) fn record_success(&mut self, due: Instant, done: Instant, count: u64) {
         if done >= self.from && done < self.until {
-            self.in_time += count;
+            self.completed_in_window += count;
         }
         if due >= self.from && due < self.until {
-            let took = done.saturating_duration_since(due);
-            let took_us = u64::try_from(took.as_micros()).unwrap_or(LONGEST_US);
-            self.latencies_us.saturating_record_n(took_us.max(1), count);
+            let latency = done.saturating_duration_since(due);
+            let latency_us = u64::try_from(latency.as_micros()).unwrap_or(MAX_LATENCY_US);
+            self.latencies_us.saturating_record_n(latency_us.max(1), count);
         }
     }
 
     /// Records an operation that completed at `at` with a known latency.
-    pub(super) fn took(&mut self, at: Instant, long: Duration) {
-        self.in_time += u64::from(at >= self.from && at < self.until);
-        let us = u64::try_from(long.as_micros()).unwrap_or(LONGEST_US);
+    pub(super) fn record_latency(&mut self, at: Instant, latency: Duration) {
+        self.completed_in_window += u64::from(at >= self.from && at < self.until);
+        let us = u64::try_from(latency.as_micros()).unwrap_or(MAX_LATENCY_US);
         self.latencies_us.saturating_record(us.max(1));
     }
 
     /// Records `count` failed requests. Only the first error is retained.
-    pub(super) fn failed(&mut self, count: u64, why: String) {
+    pub(super) fn record_failure(&mut self, count: u64, error: String) {
         self.failed += count;
-        self.first_failure.get_or_insert(why);
+        self.first_failure.get_or_insert(error);
     }
 
     /// Merges another tally for the same window.
-    pub(super) fn add(&mut self, other: Self) {
-        self.in_time += other.in_time;
+    pub(super) fn merge(&mut self, other: Self) {
+        self.completed_in_window += other.completed_in_window;
         // Cannot fail, because both histograms have the same bounds.
         let _ = self.latencies_us.add(&other.latencies_us);
-        if let Some(why) = other.first_failure {
-            self.failed(other.failed, why);
+        if let Some(error) = other.first_failure {
+            self.record_failure(other.failed, error);
         }
     }
 
     /// Returns the number of successes within the window.
-    pub(super) fn answered(&self) -> u64 {
-        self.in_time
+    pub(super) fn successes(&self) -> u64 {
+        self.completed_in_window
     }
 
     /// Returns the number of failed requests.
@@ -91,7 +91,7 @@ impl Tally {
 
     /// Returns the number of successes per second.
     pub(super) fn per_second(&self) -> f64 {
-        self.in_time as f64 / self.measured().as_secs_f64()
+        self.completed_in_window as f64 / self.window_length().as_secs_f64()
     }
 
     /// Returns the latency at `quantile` (0 to 1), in microseconds.
@@ -99,11 +99,11 @@ impl Tally {
         self.latencies_us.value_at_quantile(quantile)
     }
 
-    pub(super) fn longest_us(&self) -> u64 {
+    pub(super) fn max_latency_us(&self) -> u64 {
         self.latencies_us.max()
     }
 
-    fn measured(&self) -> Duration {
+    fn window_length(&self) -> Duration {
         self.until.saturating_duration_since(self.from)
     }
 }
@@ -113,17 +113,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_due_in_time_counts_with_its_whole_latency_and_only_answers_in_time_make_the_rate() {
+    fn late_responses_count_towards_latency_but_not_throughput() {
         let begin = Instant::now();
         let at = |ms| begin + Duration::from_millis(ms);
         let mut tally = Tally::new(at(100), at(1100));
-        tally.answer(at(50), at(60), 1);
-        tally.answer(at(99), at(101), 1);
-        tally.answer(at(200), at(210), 2);
-        tally.answer(at(1000), at(3000), 1);
-        tally.failed(3, "gone".to_owned());
-        tally.failed(1, "later".to_owned());
-        assert_eq!((tally.answered(), tally.per_second()), (3, 3.0));
+        tally.record_success(at(50), at(60), 1);
+        tally.record_success(at(99), at(101), 1);
+        tally.record_success(at(200), at(210), 2);
+        tally.record_success(at(1000), at(3000), 1);
+        tally.record_failure(3, "gone".to_owned());
+        tally.record_failure(1, "later".to_owned());
+        assert_eq!((tally.successes(), tally.per_second()), (3, 3.0));
         assert_eq!((tally.failures(), tally.first_failure()), (4, "gone"));
         assert!(
             (9_990..=10_010).contains(&tally.latency_us(0.5)),
@@ -131,9 +131,9 @@ mod tests {
             tally.latency_us(0.5)
         );
         assert!(
-            (1_990_000..=2_010_000).contains(&tally.longest_us()),
+            (1_990_000..=2_010_000).contains(&tally.max_latency_us()),
             "{}",
-            tally.longest_us()
+            tally.max_latency_us()
         );
     }
 }

@@ -13,11 +13,11 @@ use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 ///
 /// # Errors
 /// Fails if the command cannot be executed, or `parent_pid` is not the live parent of this process.
-pub(super) fn run(to: u32, command: &[OsString]) -> anyhow::Result<Infallible> {
+pub(super) fn run(parent_pid: u32, command: &[OsString]) -> anyhow::Result<Infallible> {
     set_parent_process_death_signal(Some(Signal::KILL)).context("setting the parent death signal")?;
     // No signal is sent if the parent exited before the call above.
-    if getppid().map(|pid| pid.as_raw_nonzero().get().unsigned_abs()) != Some(to) {
-        bail!("process {to} is not the parent process, or has exited");
+    if getppid().map(|pid| pid.as_raw_nonzero().get().unsigned_abs()) != Some(parent_pid) {
+        bail!("process {parent_pid} is not the parent process, or has exited");
     }
     let (program, arguments) = command.split_first().context("no command")?;
     let error = Command::new(program).args(arguments).exec();

@@ -21,47 +21,47 @@ use super::body::Series;
 /// The evidence that the initial policy requires for every laden container.
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
 
-pub(super) fn refused(refusal: Refusal) -> anyhow::Error {
+pub(super) fn refusal_error(refusal: Refusal) -> anyhow::Error {
     anyhow!("the ledger refused a step: {refusal}")
 }
 
 /// Applies one step of a benchmark. Every step must write to the log, or the benchmark would repeat it for ever.
 pub(super) fn apply(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Result<()> {
     let size = driver.ledger.log().size();
-    driver.apply(body).map_err(refused)?;
+    driver.apply(body).map_err(refusal_error)?;
     ensure!(driver.ledger.log().size() > size, "a step changed nothing");
     Ok(())
 }
 
 /// Generates commands for container visits at a single terminal.
-pub(super) struct Visits {
+pub(super) struct VisitGenerator {
     series: Series,
     terminal: TerminalId,
-    requests: u64,
-    readings: u64,
+    request_count: u64,
+    reading_count: u64,
     sequences: BTreeMap<ActorKey, u64>,
     /// Generates raw sensor data for a reading sequence number.
-    content: fn(u64) -> Bytes,
+    make_readings: fn(u64) -> Bytes,
 }
 
-impl Visits {
-    pub(super) fn new(content: fn(u64) -> Bytes) -> anyhow::Result<Self> {
+impl VisitGenerator {
+    pub(super) fn new(make_readings: fn(u64) -> Bytes) -> anyhow::Result<Self> {
         Ok(Self {
             series: Series::random(),
             terminal: TerminalId::new("T1")?,
-            requests: 0,
-            readings: 0,
+            request_count: 0,
+            reading_count: 0,
             sequences: BTreeMap::new(),
-            content,
+            make_readings,
         })
     }
 
     /// Returns the commands that define lanes 1 to `lanes` and place every actor.
-    pub(super) fn equip(&mut self, lanes: u32) -> anyhow::Result<Vec<CommandBody>> {
+    pub(super) fn setup_commands(&mut self, lanes: u32) -> anyhow::Result<Vec<CommandBody>> {
         let mut commands = Vec::new();
         for lane in (1..=lanes).map(LaneId) {
             let spec = build::lane(lane, self.terminal.as_str(), &SENSORS);
-            commands.push(self.external(ExternalBody::DefineLane(spec))?);
+            commands.push(self.external_command(ExternalBody::DefineLane(spec))?);
         }
         let scheduler = ActorKey::Scheduler(self.terminal.clone());
         let lanes = (1..=lanes).map(|lane| ActorKey::Lane(LaneId(lane)));
@@ -98,12 +98,12 @@ impl Visits {
             ..Manifest::default()
         };
         let announcement = build::announcement(equipment, self.terminal.as_str(), manifest);
-        self.external(ExternalBody::Announce(announcement))
+        self.external_command(ExternalBody::Announce(announcement))
     }
 
     /// Returns the next command for a container routed through `lane`, and the raw readings that the command
     /// references.
-    pub(super) fn next(
+    pub(super) fn next_command(
         &mut self,
         ledger: &Ledger,
         case: &Inspection,
@@ -113,18 +113,18 @@ impl Visits {
         let inspection = case.no;
         let fusion = ActorKey::Fusion(shard_of(inspection));
         let scheduler = ActorKey::Scheduler(self.terminal.clone());
-        let mut kept = Vec::new();
+        let mut raw_readings = Vec::new();
         let body = match case.stage {
             Stage::Announced => {
                 let digest = case.manifest_digest();
                 let evidence = Evidence {
                     digest,
-                    ..self.evidence(lane, Modality::Manifest, now, &mut kept)
+                    ..self.evidence(lane, Modality::Manifest, now, &mut raw_readings)
                 };
-                kept.clear();
-                self.actor(ledger, fusion, ActorBody::Profile { inspection, evidence })
+                raw_readings.clear();
+                self.actor_command(ledger, fusion, ActorBody::Profile { inspection, evidence })
             }
-            Stage::Profiled => self.actor(ledger, scheduler, ActorBody::Enqueue { inspection }),
+            Stage::Profiled => self.actor_command(ledger, scheduler, ActorBody::Enqueue { inspection }),
             Stage::Queued => {
                 let assign = ActorBody::Assign {
                     inspection,
@@ -132,37 +132,39 @@ impl Visits {
                     lane,
                     lane_epoch: epoch(ledger, &ActorKey::Lane(lane)),
                 };
-                self.actor(ledger, scheduler, assign)
+                self.actor_command(ledger, scheduler, assign)
             }
-            Stage::Assigned { lane } => self.actor(ledger, ActorKey::Lane(lane), ActorBody::StartPass { inspection }),
+            Stage::Assigned { lane } => {
+                self.actor_command(ledger, ActorKey::Lane(lane), ActorBody::StartPass { inspection })
+            }
             Stage::InPass { lane } if !case.pass_complete => {
                 let evidence = SENSORS
                     .iter()
-                    .map(|modality| self.evidence(lane, *modality, now, &mut kept));
+                    .map(|modality| self.evidence(lane, *modality, now, &mut raw_readings));
                 let record = ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
                     evidence: evidence.collect(),
                     completes_pass: true,
                 };
-                self.actor(ledger, ActorKey::Lane(lane), record)
+                self.actor_command(ledger, ActorKey::Lane(lane), record)
             }
             Stage::InPass { .. } => {
                 let (policy, _) = ledger.policy().context("the cluster has no policy")?;
-                self.actor(ledger, fusion, build::conclusion(ledger, case, policy))
+                self.actor_command(ledger, fusion, build::conclusion(ledger, case, policy))
             }
-            Stage::UnderReview | Stage::Held => self.external(ExternalBody::Adjudicate {
+            Stage::UnderReview | Stage::Held => self.external_command(ExternalBody::Adjudicate {
                 inspection,
                 ruling: Ruling::Release,
                 reason: "looked at it".to_owned(),
             })?,
             Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn | Stage::Closed => {
-                self.external(ExternalBody::ReportDeparture {
+                self.external_command(ExternalBody::ReportDeparture {
                     equipment: case.equipment.clone(),
                 })?
             }
         };
-        Ok((body, kept))
+        Ok((body, raw_readings))
     }
 
     fn evidence(
@@ -170,13 +172,13 @@ impl Visits {
         lane: LaneId,
         modality: Modality,
         now: Timestamp,
-        kept: &mut Vec<(Digest, Bytes)>,
+        raw_readings: &mut Vec<(Digest, Bytes)>,
     ) -> Evidence {
-        let first = self.readings + 1;
-        self.readings += 10;
-        let content = (self.content)(first);
+        let first = self.reading_count + 1;
+        self.reading_count += 10;
+        let content = (self.make_readings)(first);
         let digest = Digest::of(&content);
-        kept.push((digest, content));
+        raw_readings.push((digest, content));
         let readings = modality.is_measured().then(|| ReadingRange {
             last: first + 9,
             ..build::reading(lane, modality, first)
@@ -190,17 +192,17 @@ impl Visits {
     }
 
     /// Wraps `body` in a client command with a new request ID.
-    pub(super) fn external(&mut self, body: ExternalBody) -> anyhow::Result<CommandBody> {
-        self.requests += 1;
+    pub(super) fn external_command(&mut self, body: ExternalBody) -> anyhow::Result<CommandBody> {
+        self.request_count += 1;
         Ok(CommandBody::External(ExternalCommand {
             source: SourceId::new(self.series.source())?,
-            request: RequestId::new(Series::request_id(self.requests))?,
+            request: RequestId::new(Series::request_id(self.request_count))?,
             principal: Principal::new("bench")?,
             body,
         }))
     }
 
-    fn actor(&mut self, ledger: &Ledger, key: ActorKey, body: ActorBody) -> CommandBody {
+    fn actor_command(&mut self, ledger: &Ledger, key: ActorKey, body: ActorBody) -> CommandBody {
         let next = self.sequences.entry(key.clone()).or_insert(0);
         *next += 1;
         CommandBody::Actor(ActorCommand {

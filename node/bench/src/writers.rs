@@ -12,39 +12,39 @@ use tonic::client::Grpc;
 use tonic::transport::Channel;
 
 use super::body::Series;
-use super::commit::Write;
+use super::commit::WriteWorkload;
 use super::grpc::{connect, unary};
-use super::load::Operation as _;
+use super::load::UnaryWorkload as _;
 use super::system::System;
 
 /// Delay before retrying on the next node.
-const BETWEEN_TRIES: Duration = Duration::from_millis(2);
+const RETRY_DELAY: Duration = Duration::from_millis(2);
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Manner {
+pub(super) struct WriterConfig {
     pub(super) writers: u32,
     /// Delay after each acknowledged write.
     pub(super) pause: Duration,
-    pub(super) try_within: Duration,
+    pub(super) attempt_timeout: Duration,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Acknowledged {
+pub(super) struct AckedWrite {
     /// The request number, which determines the request ID.
     pub(super) number: u64,
     /// When the successful attempt started.
-    pub(super) tried: Instant,
-    pub(super) at: Instant,
+    pub(super) attempted_at: Instant,
+    pub(super) acked_at: Instant,
 }
 
 /// The outcome of all writes in a run.
-pub(super) struct Written {
+pub(super) struct WriteHistory {
     /// The series that the requests belong to.
     pub(super) series: Series,
     /// In order of acknowledgement.
-    pub(super) acknowledged: Vec<Acknowledged>,
+    pub(super) acknowledged: Vec<AckedWrite>,
     /// Writes that were never acknowledged.
-    pub(super) given_up: u64,
+    pub(super) abandoned: u64,
 }
 
 /// A handle to the running writer tasks.
@@ -54,39 +54,39 @@ pub(super) struct Writers {
 }
 
 struct Shared {
-    write: Write,
-    acknowledged: RefCell<Vec<Acknowledged>>,
-    failed_tries: Cell<u64>,
+    workload: WriteWorkload,
+    acknowledged: RefCell<Vec<AckedWrite>>,
+    failed_attempts: Cell<u64>,
     first_failure: RefCell<Option<String>>,
     stop: Cell<bool>,
-    manner: Manner,
+    config: WriterConfig,
 }
 
 impl Writers {
     /// Spawns the writers, spread across the nodes.
-    pub(super) fn start(system: &System, manner: Manner) -> anyhow::Result<Self> {
+    pub(super) fn start(system: &System, config: WriterConfig) -> anyhow::Result<Self> {
         let shared = Rc::new(Shared {
-            write: Write::new(system.kind),
+            workload: WriteWorkload::new(system.kind),
             acknowledged: RefCell::default(),
-            failed_tries: Cell::new(0),
+            failed_attempts: Cell::new(0),
             first_failure: RefCell::default(),
             stop: Cell::new(false),
-            manner,
+            config,
         });
         let mut tasks = JoinSet::new();
-        for index in 0..manner.writers as usize {
+        for index in 0..config.writers as usize {
             let nodes: Vec<Grpc<Channel>> = system
                 .addresses
                 .values()
                 .map(|address| connect(address).map(Grpc::new))
                 .collect::<anyhow::Result<_>>()?;
-            tasks.spawn_local(writer(shared.clone(), nodes, index));
+            tasks.spawn_local(run_writer(shared.clone(), nodes, index));
         }
         Ok(Self { shared, tasks })
     }
 
     /// Returns the number of acknowledged writes.
-    pub(super) fn count(&self) -> usize {
+    pub(super) fn acked_count(&self) -> usize {
         self.shared.acknowledged.borrow().len()
     }
 
@@ -94,21 +94,21 @@ impl Writers {
     ///
     /// # Errors
     /// Fails after `max_wait`.
-    pub(super) async fn wait<T>(
+    pub(super) async fn wait_for<T>(
         &self,
         from: usize,
-        within: Duration,
-        mut wanted: impl FnMut(&[Acknowledged]) -> Option<T>,
+        max_wait: Duration,
+        mut check: impl FnMut(&[AckedWrite]) -> Option<T>,
     ) -> anyhow::Result<T> {
-        let deadline = Instant::now() + within;
+        let deadline = Instant::now() + max_wait;
         loop {
-            if let Some(found) = wanted(&self.shared.acknowledged.borrow()[from..]) {
+            if let Some(found) = check(&self.shared.acknowledged.borrow()[from..]) {
                 return Ok(found);
             }
             if Instant::now() > deadline {
                 anyhow::bail!(
                     "no write was acknowledged within {} s; the first failure was: {}",
-                    within.as_secs(),
+                    max_wait.as_secs(),
                     self.shared.first_failure.borrow().as_deref().unwrap_or("none")
                 );
             }
@@ -117,62 +117,62 @@ impl Writers {
     }
 
     /// Returns the number of failed attempts and the first error.
-    pub(super) fn failed_tries(&self) -> (u64, Option<String>) {
+    pub(super) fn failed_attempts(&self) -> (u64, Option<String>) {
         (
-            self.shared.failed_tries.get(),
+            self.shared.failed_attempts.get(),
             self.shared.first_failure.borrow().clone(),
         )
     }
 
     /// Stops the writers, waiting up to `max_wait` for in-flight writes.
-    pub(super) async fn stop(mut self, within: Duration) -> Written {
+    pub(super) async fn stop(mut self, max_wait: Duration) -> WriteHistory {
         self.shared.stop.set(true);
-        let _ = timeout(within, async { while self.tasks.join_next().await.is_some() {} }).await;
-        let given_up = self.tasks.len() as u64;
+        let _ = timeout(max_wait, async { while self.tasks.join_next().await.is_some() {} }).await;
+        let abandoned = self.tasks.len() as u64;
         self.tasks.shutdown().await;
-        Written {
-            series: self.shared.write.series,
+        WriteHistory {
+            series: self.shared.workload.series,
             acknowledged: self.shared.acknowledged.take(),
-            given_up,
+            abandoned,
         }
     }
 }
 
-async fn writer(shared: Rc<Shared>, mut nodes: Vec<Grpc<Channel>>, mut turn: usize) {
-    let manner = shared.manner;
+async fn run_writer(shared: Rc<Shared>, mut nodes: Vec<Grpc<Channel>>, mut node_cursor: usize) {
+    let config = shared.config;
     while !shared.stop.get() {
-        let (number, body) = shared.write.numbered();
+        let (number, body) = shared.workload.next_numbered();
         let acknowledged = loop {
-            let at = turn % nodes.len();
-            let tried = Instant::now();
-            match one_try(&shared, &mut nodes[at], body.clone()).await {
+            let index = node_cursor % nodes.len();
+            let attempted_at = Instant::now();
+            match attempt_write(&shared, &mut nodes[index], body.clone()).await {
                 Ok(()) => {
-                    break Acknowledged {
+                    break AckedWrite {
                         number,
-                        tried,
-                        at: Instant::now(),
+                        attempted_at,
+                        acked_at: Instant::now(),
                     };
                 }
-                Err(why) => {
-                    shared.failed_tries.set(shared.failed_tries.get() + 1);
-                    shared.first_failure.borrow_mut().get_or_insert(why);
-                    turn += 1;
-                    sleep(BETWEEN_TRIES).await;
+                Err(error) => {
+                    shared.failed_attempts.set(shared.failed_attempts.get() + 1);
+                    shared.first_failure.borrow_mut().get_or_insert(error);
+                    node_cursor += 1;
+                    sleep(RETRY_DELAY).await;
                 }
             }
         };
         shared.acknowledged.borrow_mut().push(acknowledged);
-        sleep(manner.pause).await;
+        sleep(config.pause).await;
     }
 }
 
-async fn one_try(shared: &Shared, node: &mut Grpc<Channel>, body: Bytes) -> Result<(), String> {
-    match timeout(shared.manner.try_within, unary(node, shared.write.path(), body)).await {
-        Ok(Ok(answer)) => shared.write.check(answer),
+async fn attempt_write(shared: &Shared, node: &mut Grpc<Channel>, body: Bytes) -> Result<(), String> {
+    match timeout(shared.config.attempt_timeout, unary(node, shared.workload.path(), body)).await {
+        Ok(Ok(response)) => shared.workload.check(response),
         Ok(Err(status)) => Err(status.to_string()),
         Err(_) => Err(format!(
             "no response within {} ms",
-            shared.manner.try_within.as_millis()
+            shared.config.attempt_timeout.as_millis()
         )),
     }
 }

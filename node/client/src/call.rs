@@ -15,7 +15,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 /// Large enough for a page of inspections with full details.
-const ANSWER_MAX: usize = 64 << 20;
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// For requests above this size, upload time does not count towards the timeout.
 const SMALL_REQUEST_BYTES: usize = 32 << 10;
 
@@ -42,9 +42,9 @@ impl Encoder for Raw {
     type Item = Bytes;
     type Error = Status;
 
-    fn encode(&mut self, message: Bytes, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        to.reserve(message.len());
-        to.put(message);
+    fn encode(&mut self, message: Bytes, dst: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        dst.reserve(message.len());
+        dst.put(message);
         Ok(())
     }
 }
@@ -53,19 +53,19 @@ impl Decoder for Raw {
     type Item = Bytes;
     type Error = Status;
 
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(from.copy_to_bytes(from.remaining())))
+    fn decode(&mut self, src: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(src.copy_to_bytes(src.remaining())))
     }
 }
 
 /// Sends `request` to a node. Fails if the node returns an error or the call makes no progress for `idle_timeout`.
-pub async fn call<R: Call>(node: &Channel, request: &R, limit: Duration) -> Result<R::Answer, Status> {
+pub async fn call<R: Call>(node: &Channel, request: &R, idle_timeout: Duration) -> Result<R::Answer, Status> {
     let body = Bytes::from(request.encode_to_vec());
-    decode(call_raw(node.clone(), R::METHOD, body, limit).await?)
+    decode(call_raw(node.clone(), R::METHOD, body, idle_timeout).await?)
 }
 
-pub(crate) fn decode<A: Message + Default>(answer: Bytes) -> Result<A, Status> {
-    A::decode(answer).map_err(|error| Status::internal(format!("the response cannot be decoded: {error}")))
+pub(crate) fn decode<A: Message + Default>(response: Bytes) -> Result<A, Status> {
+    A::decode(response).map_err(|error| Status::internal(format!("the response cannot be decoded: {error}")))
 }
 
 /// Like `call`, for a request that is already encoded.
@@ -73,20 +73,20 @@ pub fn call_raw(
     node: Channel,
     method: &'static str,
     body: Bytes,
-    limit: Duration,
+    idle_timeout: Duration,
 ) -> BoxFuture<'static, Result<Bytes, Status>> {
-    send(node, method, crate::identity::request(body), limit)
+    send(node, method, crate::identity::request(body), idle_timeout)
 }
 
 pub(crate) fn send(
     node: Channel,
     method: &'static str,
     mut request: Request<Bytes>,
-    limit: Duration,
+    idle_timeout: Duration,
 ) -> BoxFuture<'static, Result<Bytes, Status>> {
     Box::pin(async move {
-        let mut client = Grpc::new(PacedChannel::new(node)).max_decoding_message_size(ANSWER_MAX);
-        request.set_timeout(limit);
+        let mut client = Grpc::new(PacedChannel::new(node)).max_decoding_message_size(MAX_RESPONSE_BYTES);
+        request.set_timeout(idle_timeout);
         if request.get_ref().len() > SMALL_REQUEST_BYTES
             && let Some(value) = request.metadata_mut().remove("grpc-timeout")
         {
@@ -94,13 +94,13 @@ pub(crate) fn send(
         }
         let activity = Activity::default();
         let request = activity.track(request);
-        let answered = activity.timeout(limit, async {
-            let no_connection = |error| Status::unavailable(crate::channel::chain(&error));
+        let pending = activity.timeout(idle_timeout, async {
+            let no_connection = |error| Status::unavailable(crate::channel::error_chain(&error));
             client.ready().await.map_err(no_connection)?;
             client.unary(request, PathAndQuery::from_static(method), Raw).await
         });
-        match answered.await {
-            Ok(answer) => Ok(answer?.into_inner()),
+        match pending.await {
+            Ok(response) => Ok(response?.into_inner()),
             Err(stalled) => Err(stalled.into()),
         }
     })

@@ -9,12 +9,12 @@ use tonic::transport::{Channel, Endpoint};
 use crate::identity::{connect_lazy, is_encrypted, request};
 
 /// Short, because plaintext connections are always to the local machine.
-const CONNECT_WITHIN: Duration = Duration::from_millis(500);
+const PLAINTEXT_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Allows for a TLS handshake, even over a satellite link.
-const CONNECT_ENCRYPTED_WITHIN: Duration = Duration::from_secs(3);
+const TLS_CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Frequent enough that streams fail over within seconds when a node hangs.
-const PING_EVERY: Duration = Duration::from_secs(1);
-const PONG_WITHIN: Duration = Duration::from_secs(2);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The error returned for a malformed or unusable node address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -29,9 +29,9 @@ pub struct InvalidAddress {
 /// Parses `HOST:PORT`, with or without `http://`, into an endpoint with the standard timeouts and keep-alive settings.
 pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
     let address = address.trim();
-    let invalid = |why: &str| InvalidAddress {
+    let invalid = |reason: &str| InvalidAddress {
         address: address.to_owned(),
-        why: why.to_owned(),
+        why: reason.to_owned(),
     };
     let url = match address.contains("://") {
         true => address.to_owned(),
@@ -52,41 +52,44 @@ pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
             "expected HOST:PORT, optionally prefixed with http:// or https://",
         ));
     }
-    let endpoint = Endpoint::from_shared(url).map_err(|error| invalid(&chain(&error)))?;
+    let endpoint = Endpoint::from_shared(url).map_err(|error| invalid(&error_chain(&error)))?;
     if endpoint.uri().port().is_none() {
         return Err(invalid("the port is missing"));
     }
     Ok(endpoint
         .connect_timeout(if is_encrypted() {
-            CONNECT_ENCRYPTED_WITHIN
+            TLS_CONNECT_TIMEOUT
         } else {
-            CONNECT_WITHIN
+            PLAINTEXT_CONNECT_TIMEOUT
         })
         .tcp_nodelay(true)
-        .http2_keep_alive_interval(PING_EVERY)
-        .keep_alive_timeout(PONG_WITHIN)
+        .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true))
 }
 
 /// Returns a channel that connects on first use and reconnects automatically. If `address` is invalid, logs an error
 /// and returns a channel on which every call fails.
 pub fn channel(address: impl fmt::Display) -> Channel {
-    let nobody = |invalid| {
+    let unreachable_endpoint = |invalid| {
         tracing::error!("{invalid}");
         Endpoint::from_static("http://127.0.0.1:1")
     };
-    connect_lazy(&endpoint(&address.to_string()).unwrap_or_else(nobody))
+    connect_lazy(&endpoint(&address.to_string()).unwrap_or_else(unreachable_endpoint))
 }
 
 /// Builds a request with a gRPC deadline, which is sent to the node.
-pub fn within<M>(message: M, limit: Duration) -> Request<M> {
+pub fn request_with_timeout<M>(message: M, timeout: Duration) -> Request<M> {
     let mut request = request(message);
-    request.set_timeout(limit);
+    request.set_timeout(timeout);
     request
 }
 
+#[doc(hidden)]
+pub use self::request_with_timeout as within;
+
 /// Formats an error and its sources on one line.
-pub fn chain(error: &dyn std::error::Error) -> String {
+pub fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(cause) = source {
@@ -98,6 +101,9 @@ pub fn chain(error: &dyn std::error::Error) -> String {
     }
     text
 }
+
+#[doc(hidden)]
+pub use self::error_chain as chain;
 
 #[cfg(test)]
 mod tests {
@@ -111,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_address_is_named() {
+    fn invalid_address_is_reported_in_error() {
         for address in ["https://127.0.0.1:7401", "127.0.0.1", "a b:1", "", "http://"] {
             let invalid = endpoint(address).unwrap_err();
             assert_eq!(invalid.address, address);

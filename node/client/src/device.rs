@@ -23,7 +23,7 @@ use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
 /// Nodes ping several times a second, so a node that is silent for this long is considered lost.
-const SILENCE: Duration = Duration::from_millis(2500);
+const IDLE_TIMEOUT: Duration = Duration::from_millis(2500);
 
 /// Encodes a reading and signs it with the device's key.
 pub fn sign(key: &SigningKey, reading: &Reading) -> SignedReading {
@@ -37,14 +37,17 @@ pub fn sign(key: &SigningKey, reading: &Reading) -> SignedReading {
 
 /// Assigns sequence numbers to a device's readings and signs them. Valid for one boot of the device.
 #[derive(Debug)]
-pub struct Author {
+pub struct ReadingSigner {
     id: DeviceId,
     boot: u64,
     key: SigningKey,
     sequence: AtomicU64,
 }
 
-impl Author {
+#[doc(hidden)]
+pub use self::ReadingSigner as Author;
+
+impl ReadingSigner {
     /// Creates a signer for a device that has just started. `boot` must increase with each restart.
     pub fn new(id: DeviceId, boot: u64, key: SigningKey) -> Self {
         Self {
@@ -112,26 +115,39 @@ impl Author {
 
 /// Sends messages from an attached device to its lane.
 #[derive(Debug, Clone)]
-pub struct ToLane(mpsc::Sender<pb::DeviceMessage>);
+pub struct LaneSender(mpsc::Sender<pb::DeviceMessage>);
 
-impl ToLane {
+#[doc(hidden)]
+pub use self::LaneSender as ToLane;
+
+impl LaneSender {
     /// Sends a message, waiting for buffer capacity. Returns `false` if the device is no longer attached.
-    pub async fn say(&self, message: FromDevice) -> bool {
-        match self.room().await {
-            Some(room) => room.say(message),
+    pub async fn send(&self, message: FromDevice) -> bool {
+        match self.reserve().await {
+            Some(permit) => permit.send(message),
             None => return false,
         }
         true
     }
 
+    #[doc(hidden)]
+    pub async fn say(&self, message: FromDevice) -> bool {
+        self.send(message).await
+    }
+
     /// Reserves capacity for one message, so that the caller can defer building it. Returns `None` if the device is no
     /// longer attached.
-    pub async fn room(&self) -> Option<Room<'_>> {
-        self.0.reserve().await.ok().map(Room)
+    pub async fn reserve(&self) -> Option<SendPermit<'_>> {
+        self.0.reserve().await.ok().map(SendPermit)
+    }
+
+    #[doc(hidden)]
+    pub async fn room(&self) -> Option<SendPermit<'_>> {
+        self.reserve().await
     }
 }
 
-impl From<mpsc::Sender<pb::DeviceMessage>> for ToLane {
+impl From<mpsc::Sender<pb::DeviceMessage>> for LaneSender {
     fn from(messages: mpsc::Sender<pb::DeviceMessage>) -> Self {
         Self(messages)
     }
@@ -139,23 +155,31 @@ impl From<mpsc::Sender<pb::DeviceMessage>> for ToLane {
 
 /// Reserved capacity for one message to the lane.
 #[derive(Debug)]
-pub struct Room<'a>(mpsc::Permit<'a, pb::DeviceMessage>);
+pub struct SendPermit<'a>(mpsc::Permit<'a, pb::DeviceMessage>);
 
-impl Room<'_> {
+#[doc(hidden)]
+pub use self::SendPermit as Room;
+
+impl SendPermit<'_> {
     /// Sends `message` using the reserved capacity.
-    pub fn say(self, message: FromDevice) {
+    pub fn send(self, message: FromDevice) {
         self.0.send(encode_device_message(&DeviceFrame::Message(message)));
+    }
+
+    #[doc(hidden)]
+    pub fn say(self, message: FromDevice) {
+        self.send(message)
     }
 }
 
 /// A device's open stream to its lane.
 #[derive(Debug)]
 pub struct Attachment {
-    to_lane: ToLane,
+    to_lane: LaneSender,
     from_lane: Streaming<pb::LaneMessage>,
-    heard: Instant,
+    last_received_at: Instant,
     /// The nonce of a ping that still needs a pong.
-    pinged: Option<u64>,
+    pending_ping: Option<u64>,
 }
 
 /// The reason an attachment ended.
@@ -170,18 +194,18 @@ pub enum Detached {
 impl Attachment {
     /// Attaches through `node`, with a send buffer of `capacity` messages (at least 1). Fails if the node rejects the
     /// device or does not respond within `open_timeout`.
-    pub async fn open(node: Channel, hello: Hello, waiting: usize, within: Duration) -> Result<Self, Status> {
-        let (to_lane, messages) = mpsc::channel(waiting);
+    pub async fn open(node: Channel, hello: Hello, capacity: usize, open_timeout: Duration) -> Result<Self, Status> {
+        let (to_lane, messages) = mpsc::channel(capacity);
         // Cannot fail, because the channel is still empty.
         let _ = to_lane.try_send(encode_device_message(&DeviceFrame::Hello(hello)));
         let mut client = LaneServiceClient::new(node);
         // Use a local timeout, because a gRPC deadline would also end the established stream.
-        match timeout(within, client.attach(ReceiverStream::new(messages))).await {
-            Ok(answer) => Ok(Self {
-                to_lane: ToLane(to_lane),
-                from_lane: answer?.into_inner(),
-                heard: Instant::now(),
-                pinged: None,
+        match timeout(open_timeout, client.attach(ReceiverStream::new(messages))).await {
+            Ok(response) => Ok(Self {
+                to_lane: LaneSender(to_lane),
+                from_lane: response?.into_inner(),
+                last_received_at: Instant::now(),
+                pending_ping: None,
             }),
             Err(_) => Err(Status::deadline_exceeded(
                 "timed out waiting for the node to accept the device",
@@ -193,39 +217,39 @@ impl Attachment {
     /// device. Falls back to relaying through `seed_node` if the home node is unreachable. `connect_home` returns a
     /// channel to the home node.
     pub async fn open_at_home(
-        asked: Channel,
-        reach: impl Fn(&LaneHome) -> Channel,
+        seed_node: Channel,
+        connect_home: impl Fn(&LaneHome) -> Channel,
         hello: Hello,
-        waiting: usize,
+        capacity: usize,
     ) -> Result<Self, Status> {
         let open = |node, home_only| {
             let hello = Hello {
                 home_only,
                 ..hello.clone()
             };
-            Self::open(node, hello, waiting, SILENCE)
+            Self::open(node, hello, capacity, IDLE_TIMEOUT)
         };
-        let mut missed = None;
+        let mut failed_home = None;
         loop {
-            let refused = match open(asked.clone(), true).await {
+            let status = match open(seed_node.clone(), true).await {
                 Ok(attached) => return Ok(attached),
-                Err(refused) => refused,
+                Err(status) => status,
             };
-            let home = LaneHome::from_status(&refused).ok_or(refused)?;
+            let home = LaneHome::from_status(&status).ok_or(status)?;
             // A second redirect to the same node means that the lane has not moved, so that node is unreachable from
             // here.
-            if missed.as_ref() == Some(&home) {
-                return open(asked, false).await;
+            if failed_home.as_ref() == Some(&home) {
+                return open(seed_node, false).await;
             }
-            if let Ok(attached) = open(reach(&home), true).await {
+            if let Ok(attached) = open(connect_home(&home), true).await {
                 return Ok(attached);
             }
-            missed = Some(home);
+            failed_home = Some(home);
         }
     }
 
     /// Returns a sender, so that one task can send readings while another receives messages.
-    pub fn to_lane(&self) -> ToLane {
+    pub fn to_lane(&self) -> LaneSender {
         self.to_lane.clone()
     }
 
@@ -233,21 +257,21 @@ impl Attachment {
     /// cancel safe.
     pub async fn next(&mut self) -> Result<ToDevice, Detached> {
         loop {
-            if let Some(nonce) = self.pinged {
-                let room = self.to_lane.0.reserve().await;
-                let room = room.map_err(|_| Detached::Lost(Status::unavailable("the stream failed")))?;
-                room.send(encode_device_message(&DeviceFrame::Pong(nonce)));
-                self.pinged = None;
+            if let Some(nonce) = self.pending_ping {
+                let permit = self.to_lane.0.reserve().await;
+                let permit = permit.map_err(|_| Detached::Lost(Status::unavailable("the stream failed")))?;
+                permit.send(encode_device_message(&DeviceFrame::Pong(nonce)));
+                self.pending_ping = None;
             }
-            let message = match timeout_at(self.heard + SILENCE, self.from_lane.message()).await {
+            let message = match timeout_at(self.last_received_at + IDLE_TIMEOUT, self.from_lane.message()).await {
                 Ok(Ok(Some(message))) => message,
                 Ok(Ok(None)) => return Err(Detached::Lost(Status::unavailable("the stream ended"))),
                 Ok(Err(status)) => return Err(Detached::Lost(status)),
                 Err(_) => return Err(Detached::Lost(Status::deadline_exceeded("the node stopped responding"))),
             };
-            self.heard = Instant::now();
+            self.last_received_at = Instant::now();
             match decode_lane_message(message) {
-                Ok(LaneFrame::Ping(nonce)) => self.pinged = Some(nonce),
+                Ok(LaneFrame::Ping(nonce)) => self.pending_ping = Some(nonce),
                 Ok(LaneFrame::Message(ToDevice::Detached { reason })) => return Err(Detached::ByLane(reason)),
                 Ok(LaneFrame::Message(message)) => return Ok(message),
                 // A newer node may send message types that this version does not support.
@@ -265,8 +289,8 @@ mod tests {
 
     use super::*;
 
-    fn author() -> Author {
-        Author::new(DeviceId::new("rpm-1").unwrap(), 5, SigningKey::from_bytes(&[7; 32]))
+    fn signer() -> ReadingSigner {
+        ReadingSigner::new(DeviceId::new("rpm-1").unwrap(), 5, SigningKey::from_bytes(&[7; 32]))
     }
 
     fn counts(channels: usize) -> ReadingContent {
@@ -293,11 +317,11 @@ mod tests {
 
     #[test]
     fn readings_are_numbered_from_one_and_verify_under_the_devices_key() {
-        let author = author();
-        let key = VerifyingKey::from_bytes(&author.public_key()).unwrap();
+        let signer = signer();
+        let key = VerifyingKey::from_bytes(&signer.public_key()).unwrap();
         for sequence in 1..=3 {
             let pass = (InspectionNo(41), PassNo(2));
-            let signed = author.reading(counts(4), Timestamp(9), Some(pass), None, SampleNo(1));
+            let signed = signer.reading(counts(4), Timestamp(9), Some(pass), None, SampleNo(1));
             let signature = Signature::from_slice(&signed.signature).unwrap();
             key.verify_strict(&signed.digest().0, &signature).unwrap();
             let header = decode_reading(&signed.body).unwrap().header;
@@ -310,7 +334,7 @@ mod tests {
 
     #[test]
     fn a_reading_too_large_to_send_loses_its_spectra_and_keeps_its_counts() {
-        let signed = author().reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
+        let signed = signer().reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
         assert!(signed.body.len() < READING_BODY_MAX);
         let ReadingContent::Radiation(sample) = decode_reading(&signed.body).unwrap().content else {
             panic!("expected a radiation reading");

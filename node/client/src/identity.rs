@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use hyper_util::rt::TokioIo;
 use portcullis_identity::files::read_secret;
-use portcullis_identity::{Expected, FileError, Files, Identity, NameRule, Visitor};
+use portcullis_identity::{AnonymousClient, Expected, FileError, Files, Identity, NameRule};
 use tokio::net::TcpStream;
 use tonic::Request;
 use tonic::codegen::http::Uri;
@@ -13,24 +13,27 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::{Channel, Endpoint, Error};
 
 /// In a session file, this prefix is followed by the session secret and then the nodes' CA certificates.
-const SESSION: &str = "portcullis-session ";
+const SESSION_FILE_PREFIX: &str = "portcullis-session ";
 
 /// Shared by all connections in this process.
-static SPEAKER: OnceLock<Speaker> = OnceLock::new();
+static CREDENTIALS: OnceLock<Credentials> = OnceLock::new();
 
 /// The credentials that a client presents to nodes.
 #[derive(Debug, Clone)]
-pub enum Speaker {
+pub enum Credentials {
     /// An mTLS client certificate.
     Certificate(Identity),
     /// A user who has logged in or is about to, or whose certificate only the nodes can map to a name.
     Person {
         /// The TLS configuration for verifying nodes. Connections are plaintext if `None`.
-        visitor: Option<Visitor>,
+        visitor: Option<AnonymousClient>,
         /// The session token sent with each request.
         session: Option<Session>,
     },
 }
+
+#[doc(hidden)]
+pub use self::Credentials as Speaker;
 
 /// A session's secret bearer token.
 #[derive(Clone)]
@@ -42,7 +45,7 @@ impl std::fmt::Debug for Session {
     }
 }
 
-impl Speaker {
+impl Credentials {
     /// Reads a certificate file, or a session file written by `portcullis login`.
     ///
     /// # Errors
@@ -57,12 +60,12 @@ impl Speaker {
     /// See [`Credentials::read`].
     pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
         let Some(secret) = read_session(path)? else {
-            let files = Files::one(path);
+            let files = Files::from_bundle(path);
             return match Identity::read(files.clone(), rules.clone()) {
                 Ok(identity) => Ok(Self::Certificate(identity)),
                 // Present the certificate anyway, and let the nodes validate it.
                 Err(_) => Ok(Self::Person {
-                    visitor: Some(Visitor::presenting(&files)?.with_rules(rules)),
+                    visitor: Some(AnonymousClient::with_certificate(&files)?.with_rules(rules)),
                     session: None,
                 }),
             };
@@ -73,7 +76,9 @@ impl Speaker {
         })?;
         Ok(Self::Person {
             // A session file without CA certificates is for a plaintext cluster on this machine.
-            visitor: Visitor::believing(path).ok().map(|visitor| visitor.with_rules(rules)),
+            visitor: AnonymousClient::from_ca_file(path)
+                .ok()
+                .map(|visitor| visitor.with_rules(rules)),
             session: Some(Session(session)),
         })
     }
@@ -84,28 +89,28 @@ impl Speaker {
 /// # Errors
 /// Fails if the file is readable by other users.
 pub fn read_session(path: &Path) -> Result<Option<String>, FileError> {
-    let begins = std::fs::read(path).is_ok_and(|content| content.starts_with(SESSION.as_bytes()));
-    match begins {
-        true => read_secret(path).map(|line| line.strip_prefix(SESSION).map(str::to_owned)),
+    let is_session_file = std::fs::read(path).is_ok_and(|content| content.starts_with(SESSION_FILE_PREFIX.as_bytes()));
+    match is_session_file {
+        true => read_secret(path).map(|line| line.strip_prefix(SESSION_FILE_PREFIX).map(str::to_owned)),
         false => Ok(None),
     }
 }
 
 /// Returns the contents of a session file.
-pub fn session_file(secret: &str, authorities: &str) -> String {
-    format!("{SESSION}{secret}\n{authorities}")
+pub fn session_file(secret: &str, ca_certificates: &str) -> String {
+    format!("{SESSION_FILE_PREFIX}{secret}\n{ca_certificates}")
 }
 
 /// Sets the credentials for all subsequent connections. Only the first call has an effect.
-pub fn identify(speaker: Speaker) {
-    let _ = SPEAKER.set(speaker);
+pub fn identify(credentials: Credentials) {
+    let _ = CREDENTIALS.set(credentials);
 }
 
 /// Returns whether connections use TLS.
 pub fn is_encrypted() -> bool {
-    match SPEAKER.get() {
-        Some(Speaker::Certificate(_)) => true,
-        Some(Speaker::Person { visitor, .. }) => visitor.is_some(),
+    match CREDENTIALS.get() {
+        Some(Credentials::Certificate(_)) => true,
+        Some(Credentials::Person { visitor, .. }) => visitor.is_some(),
         None => false,
     }
 }
@@ -113,10 +118,10 @@ pub fn is_encrypted() -> bool {
 /// Builds a request that carries the session token, if there is one.
 pub fn request<M>(message: M) -> Request<M> {
     let mut request = Request::new(message);
-    if let Some(Speaker::Person {
+    if let Some(Credentials::Person {
         session: Some(Session(session)),
         ..
-    }) = SPEAKER.get()
+    }) = CREDENTIALS.get()
     {
         request.metadata_mut().insert("authorization", session.clone());
     }
@@ -159,15 +164,15 @@ pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
 
 async fn dial(uri: Uri) -> std::io::Result<TokioIo<portcullis_identity::tls::ClientStream<TcpStream>>> {
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
-    let stream = match SPEAKER.get() {
-        Some(Speaker::Certificate(identity)) => {
+    let stream = match CREDENTIALS.get() {
+        Some(Credentials::Certificate(identity)) => {
             // Gateways and workers outlive their certificates, so pick up any renewal.
             if let Err(error) = identity.reread() {
                 tracing::debug!(%error, "cannot reload the certificate; using the previous one");
             }
             identity.dial(host, port, Expected::AnyNode).await
         }
-        Some(Speaker::Person {
+        Some(Credentials::Person {
             visitor: Some(visitor), ..
         }) => visitor.dial(host, port).await,
         _ => Err(std::io::ErrorKind::Unsupported.into()),
@@ -182,21 +187,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_is_told_from_a_certificate_and_is_for_its_owner_alone() {
+    fn read_detects_file_type_and_rejects_world_readable_session() {
         use std::os::unix::fs::PermissionsExt as _;
-        let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(&folder.path().join("pki"), "north").unwrap();
-        let path = folder.path().join("session");
+        let dir = tempfile::tempdir().unwrap();
+        let authority = Authority::init(&dir.path().join("pki"), "north").unwrap();
+        let path = dir.path().join("session");
         write_secret(&path, &session_file("c2VjcmV0", authority.certificate())).unwrap();
-        let Speaker::Person { visitor, session } = Speaker::read(&path).unwrap() else {
+        let Credentials::Person { visitor, session } = Credentials::read(&path).unwrap() else {
             panic!("expected a session")
         };
         assert!(visitor.is_some() && session.unwrap().0 == "Bearer c2VjcmV0");
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
-        assert!(Speaker::read(&path).is_err());
+        assert!(Credentials::read(&path).is_err());
         let issued = authority.issue(&"person/ana".parse().unwrap(), &[], std::time::Duration::from_secs(60));
-        let path = folder.path().join("ana.pem");
+        let path = dir.path().join("ana.pem");
         write_secret(&path, &issued.unwrap().pem).unwrap();
-        assert!(matches!(Speaker::read(&path), Ok(Speaker::Certificate(_))));
+        assert!(matches!(Credentials::read(&path), Ok(Credentials::Certificate(_))));
     }
 }

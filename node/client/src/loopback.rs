@@ -9,21 +9,21 @@ use anyhow::Context;
 
 /// Below the OS's ephemeral port range. Otherwise an outgoing connection could take a server's port before the server
 /// binds it, or while the server is down.
-const FREE_PORTS: std::ops::Range<u16> = 12_000..30_000;
-const TRIES: usize = 1000;
+const CANDIDATE_PORTS: std::ops::Range<u16> = 12_000..30_000;
+const MAX_BIND_ATTEMPTS: usize = 1000;
 
-static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+static ALLOCATED_PORTS: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
 
 /// Returns an unused loopback address. Never returns the same port twice in one process.
 ///
 /// # Errors
 /// Fails if no free port is found in 1,000 random attempts.
 pub fn free_port() -> anyhow::Result<SocketAddr> {
-    (0..TRIES)
-        .map(|_| SocketAddr::from((Ipv4Addr::LOCALHOST, rand::random_range(FREE_PORTS))))
+    (0..MAX_BIND_ATTEMPTS)
+        .map(|_| SocketAddr::from((Ipv4Addr::LOCALHOST, rand::random_range(CANDIDATE_PORTS))))
         .find(|address| {
             TcpListener::bind(address).is_ok()
-                && GIVEN
+                && ALLOCATED_PORTS
                     .lock()
                     .unwrap_or_else(PoisonError::into_inner)
                     .insert(address.port())
@@ -32,8 +32,8 @@ pub fn free_port() -> anyhow::Result<SocketAddr> {
             format!(
                 "no free port was found on 127.0.0.1 from {} to {}; stop the processes that listen there, or \
                  choose a port with --port",
-                FREE_PORTS.start,
-                FREE_PORTS.end - 1
+                CANDIDATE_PORTS.start,
+                CANDIDATE_PORTS.end - 1
             )
         })
 }
@@ -43,16 +43,16 @@ pub fn free_port() -> anyhow::Result<SocketAddr> {
 ///
 /// # Errors
 /// Fails if a port is in use or there are not enough ports.
-pub fn addresses(count: u32, first: u16) -> anyhow::Result<BTreeMap<u64, SocketAddr>> {
+pub fn addresses(count: u32, first_port: u16) -> anyhow::Result<BTreeMap<u64, SocketAddr>> {
     (0..count)
         .map(|index| {
-            let address = match first {
+            let address = match first_port {
                 0 => free_port()?,
-                first => {
-                    let port = first
-                        .checked_add(u16::try_from(index)?)
-                        .with_context(|| format!("--port: {count} ports starting at {first} exceed the valid range"))?;
-                    unused(port)?
+                first_port => {
+                    let port = first_port.checked_add(u16::try_from(index)?).with_context(|| {
+                        format!("--port: {count} ports starting at {first_port} exceed the valid range")
+                    })?;
+                    ensure_port_free(port)?
                 }
             };
             Ok((u64::from(index) + 1, address))
@@ -60,7 +60,7 @@ pub fn addresses(count: u32, first: u16) -> anyhow::Result<BTreeMap<u64, SocketA
         .collect()
 }
 
-fn unused(port: u16) -> anyhow::Result<SocketAddr> {
+fn ensure_port_free(port: u16) -> anyhow::Result<SocketAddr> {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     match TcpListener::bind(address) {
         Ok(_) => Ok(address),
@@ -78,17 +78,17 @@ mod tests {
 
     #[test]
     fn free_ports_differ_and_can_be_listened_on() {
-        let given = addresses(20, 0).unwrap();
-        let different: BTreeSet<_> = given.values().collect();
-        assert_eq!(different.len(), 20);
-        for address in different {
-            assert!(FREE_PORTS.contains(&address.port()), "{address}");
+        let allocated = addresses(20, 0).unwrap();
+        let distinct: BTreeSet<_> = allocated.values().collect();
+        assert_eq!(distinct.len(), 20);
+        for address in distinct {
+            assert!(CANDIDATE_PORTS.contains(&address.port()), "{address}");
             TcpListener::bind(address).unwrap();
         }
     }
 
     #[test]
-    fn a_port_in_use_is_named_with_a_way_out() {
+    fn port_in_use_error_names_port_and_suggests_flag() {
         let taken = TcpListener::bind(free_port().unwrap()).unwrap();
         let port = taken.local_addr().unwrap().port();
         let error = addresses(1, port).unwrap_err().to_string();
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn more_ports_than_there_are_is_an_error() {
+    fn port_range_overflow_is_an_error() {
         let error = addresses(3, u16::MAX).unwrap_err().to_string();
         assert!(error.contains("--port"), "{error}");
     }

@@ -8,22 +8,22 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::Call;
-use portcullis_wire::status::{CLUSTER_KEY, REPORT_TIMEOUT, WriteAnswer, denied};
+use portcullis_wire::status::{CLUSTER_KEY, REPORT_TIMEOUT, WriteFailure, denied};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
 use crate::call::{decode, send};
-use crate::channel::{InvalidAddress, chain, endpoint};
+use crate::channel::{InvalidAddress, endpoint, error_chain};
 
 /// Caps the wait for one connection when there are other nodes to try.
-const CONNECT_MAX: Duration = Duration::from_secs(3);
+const FAILOVER_CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum delay between rounds. A round tries every node once.
-const PAUSE: Duration = Duration::from_millis(100);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Returns how long to wait before retrying a failed read on any node, or `None` if the error is not retryable.
-pub fn read_again_after(status: &Status) -> Option<Duration> {
+pub fn read_retry_delay(status: &Status) -> Option<Duration> {
     if let Some(retry) = status.get_details_retry_info() {
         return Some(retry.retry_delay.unwrap_or_default());
     }
@@ -31,32 +31,38 @@ pub fn read_again_after(status: &Status) -> Option<Duration> {
     if reason.as_deref() == Some(REPORT_TIMEOUT) {
         return None;
     }
-    let passing = matches!(
+    let is_transient = matches!(
         status.code(),
         Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled
     );
-    passing.then_some(Duration::ZERO)
+    is_transient.then_some(Duration::ZERO)
 }
 
+#[doc(hidden)]
+pub use self::read_retry_delay as read_again_after;
+
 /// Like `read_retry_delay`, for a write. A retry with the same request id returns the original response.
-pub fn write_again_after(status: &Status) -> Option<Duration> {
+pub fn write_retry_delay(status: &Status) -> Option<Duration> {
     match status.code() {
         // The gRPC layer rejected the request as too large, before it reached a handler.
         Code::OutOfRange => None,
-        _ => WriteAnswer::from_status(status).again_after(),
+        _ => WriteFailure::from_status(status).retry_delay(),
     }
 }
 
+#[doc(hidden)]
+pub use self::write_retry_delay as write_again_after;
+
 /// Returns the TLS alert if the node rejected our certificate. In that case the request was not processed.
-fn turned_away(status: &Status) -> Option<String> {
-    let why = chain(status.source()?);
-    let (_, alert) = why.split_once("received fatal alert: ")?;
+fn certificate_rejection(status: &Status) -> Option<String> {
+    let message = error_chain(status.source()?);
+    let (_, alert) = message.split_once("received fatal alert: ")?;
     Some(alert.split([':', ' ']).next().unwrap_or_default().to_owned())
 }
 
 /// The error returned when a request fails after any retries.
 #[derive(Debug, Clone)]
-pub struct Unanswered {
+pub struct CallError {
     /// The last error returned by a node, or the transport error if no node responded.
     pub status: Status,
     /// Whether every node was unreachable.
@@ -64,6 +70,9 @@ pub struct Unanswered {
     /// Whether the outcome of the write is unknown, because a node may have accepted it without responding.
     pub unknown: bool,
 }
+
+#[doc(hidden)]
+pub use self::CallError as Unanswered;
 
 /// How much of the timeout a node gets in the first round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,7 +96,7 @@ pub struct Nodes {
 struct Node {
     endpoint: Endpoint,
     /// Reused across calls, and dropped after a transport error.
-    connected: Mutex<Option<Channel>>,
+    cached_channel: Mutex<Option<Channel>>,
 }
 
 impl Nodes {
@@ -95,8 +104,8 @@ impl Nodes {
     pub fn new<'a>(addresses: impl IntoIterator<Item = &'a str>, timeout: Duration) -> Result<Self, InvalidAddress> {
         let node = |address| {
             Ok(Node {
-                endpoint: endpoint(address)?.connect_timeout(timeout.max(CONNECT_MAX)),
-                connected: Mutex::default(),
+                endpoint: endpoint(address)?.connect_timeout(timeout.max(FAILOVER_CONNECT_TIMEOUT)),
+                cached_channel: Mutex::default(),
             })
         };
         Ok(Self {
@@ -109,9 +118,14 @@ impl Nodes {
     /// Pins requests to `cluster`, so that nodes of any other cluster reject them. Nodes older than 0.5.0 do not check
     /// this.
     #[must_use]
-    pub fn only(self, cluster: ClusterId) -> Self {
+    pub fn pin_to_cluster(self, cluster: ClusterId) -> Self {
         let cluster = Some(cluster);
         Self { cluster, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn only(self, cluster: ClusterId) -> Self {
+        self.pin_to_cluster(cluster)
     }
 
     /// Builds a request for a streaming call, with the session token and the cluster id set by
@@ -146,23 +160,23 @@ impl Nodes {
     }
 
     /// Connects to the node at `index`, modulo the number of nodes. Returns the channel and the node's address.
-    pub async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
-        let node = &self.nodes[number % self.nodes.len()];
+    pub async fn connect(&self, index: usize) -> Result<(Channel, String), Status> {
+        let node = &self.nodes[index % self.nodes.len()];
         let address = node.endpoint.uri().to_string().trim_end_matches('/').to_owned();
-        if let Some(channel) = node.connected().clone() {
+        if let Some(channel) = node.cached_channel().clone() {
             return Ok((channel, address));
         }
         let limit = if self.nodes.len() == 1 {
             self.timeout
         } else {
-            self.timeout.min(CONNECT_MAX)
+            self.timeout.min(FAILOVER_CONNECT_TIMEOUT)
         };
         match timeout(limit, crate::identity::connect(&node.endpoint)).await {
             Ok(Ok(channel)) => {
-                *node.connected() = Some(channel.clone());
+                *node.cached_channel() = Some(channel.clone());
                 Ok((channel, address))
             }
-            Ok(Err(error)) => Err(Status::unavailable(format!("{address} {}", chain(&error)))),
+            Ok(Err(error)) => Err(Status::unavailable(format!("{address} {}", error_chain(&error)))),
             Err(_) => Err(Status::deadline_exceeded(format!(
                 "the connection to {address} timed out"
             ))),
@@ -171,104 +185,115 @@ impl Nodes {
 
     /// Sends `request`, retrying until there is a definitive response or the timeout expires. Writes are idempotent,
     /// because retries reuse the request id.
-    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Unanswered> {
-        self.ask_with(request, Attempt::Share).await
+    pub async fn call<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
+        self.call_with(request, Attempt::Share).await
+    }
+
+    #[doc(hidden)]
+    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, CallError> {
+        self.call(request).await
     }
 
     /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Unanswered> {
+    pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, CallError> {
         let body = Bytes::from(request.encode_to_vec());
-        let again_after = match request.request_id() {
-            Some(_) => write_again_after,
-            None => read_again_after,
+        let retry_delay = match request.request_id() {
+            Some(_) => write_retry_delay,
+            None => read_retry_delay,
         };
         let call = |channel, limit| send(channel, R::METHOD, self.request(body.clone()), limit);
-        let answer = self.ask_each(again_after, attempt, &call).await?;
-        decode(answer).map_err(|status| Unanswered {
+        let response = self.call_with_failover(retry_delay, attempt, &call).await?;
+        decode(response).map_err(|status| CallError {
             status,
             nobody: false,
             unknown: request.request_id().is_some(),
         })
     }
 
-    fn ask_each<'a>(
+    #[doc(hidden)]
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, CallError> {
+        self.call_with(request, attempt).await
+    }
+
+    fn call_with_failover<'a>(
         &'a self,
-        again_after: fn(&Status) -> Option<Duration>,
+        retry_delay: fn(&Status) -> Option<Duration>,
         attempt: Attempt,
         call: &'a (dyn Fn(Channel, Duration) -> BoxFuture<'static, Result<Bytes, Status>> + Sync),
-    ) -> BoxFuture<'a, Result<Bytes, Unanswered>> {
+    ) -> BoxFuture<'a, Result<Bytes, CallError>> {
         Box::pin(async move {
-            let end = Instant::now() + self.timeout;
+            let deadline = Instant::now() + self.timeout;
             // Once a node may have accepted a write, only a response from the ledger can establish its outcome.
-            let mut unknown = false;
+            let mut outcome_unknown = false;
             // An error returned by a node is more informative than a later failure to reach another node.
-            let mut said = None;
+            let mut node_error = None;
             for round in 0.. {
-                let mut nobody = true;
-                let mut last = Status::unavailable("no node address is configured");
-                let mut wait = PAUSE;
+                let mut all_unreachable = true;
+                let mut last_error = Status::unavailable("no node address is configured");
+                let mut wait = MIN_RETRY_DELAY;
                 // During CA rotation, one node may reject a certificate that another accepts.
-                let (mut refused, mut taken) = (None, false);
-                for number in 0..self.nodes.len() {
-                    let left = end.saturating_duration_since(Instant::now());
-                    let sharers = if round == 0 && attempt == Attempt::Share {
-                        self.nodes.len() - number
+                let (mut cert_error, mut cert_accepted) = (None, false);
+                for index in 0..self.nodes.len() {
+                    let remaining = deadline.saturating_duration_since(Instant::now());
+                    let timeout_shares = if round == 0 && attempt == Attempt::Share {
+                        self.nodes.len() - index
                     } else {
                         1
                     };
-                    let limit = left / u32::try_from(sharers).unwrap_or(1);
-                    last = match self.connect(number).await {
+                    let limit = remaining / u32::try_from(timeout_shares).unwrap_or(1);
+                    last_error = match self.connect(index).await {
                         Err(status) => status,
                         Ok((channel, _)) => {
-                            nobody = false;
+                            all_unreachable = false;
                             let status = match call(channel, limit).await {
-                                Ok(answer) => return Ok(answer),
+                                Ok(response) => return Ok(response),
                                 Err(status) => status,
                             };
-                            if let Some(alert) = turned_away(&status) {
-                                let why = format!(
+                            if let Some(alert) = certificate_rejection(&status) {
+                                let message = format!(
                                     "the node rejected your certificate ({alert}): it has expired, is revoked, \
                                      or was issued by another CA"
                                 );
-                                refused = Some(denied(Code::Unauthenticated, "CERTIFICATE_REFUSED", &why));
-                                *self.nodes[number].connected() = None;
+                                cert_error = Some(denied(Code::Unauthenticated, "CERTIFICATE_REFUSED", &message));
+                                *self.nodes[index].cached_channel() = None;
                                 continue;
                             }
-                            taken = true;
-                            let Some(delay) = again_after(&status) else {
-                                return Err(Unanswered {
+                            cert_accepted = true;
+                            let Some(delay) = retry_delay(&status) else {
+                                return Err(CallError {
                                     status,
-                                    nobody,
+                                    nobody: all_unreachable,
                                     unknown: false,
                                 });
                             };
                             match status.get_details_error_info() {
-                                Some(_) => said = Some(status.clone()),
+                                Some(_) => node_error = Some(status.clone()),
                                 // A transport error, so the connection may be permanently broken.
-                                None => *self.nodes[number].connected() = None,
+                                None => *self.nodes[index].cached_channel() = None,
                             }
-                            unknown |= matches!(WriteAnswer::from_status(&status), WriteAnswer::Unknown { .. });
+                            outcome_unknown |=
+                                matches!(WriteFailure::from_status(&status), WriteFailure::Unknown { .. });
                             wait = wait.max(delay);
                             status
                         }
                     };
-                    if Instant::now() >= end {
+                    if Instant::now() >= deadline {
                         break;
                     }
                 }
-                if let Some(status) = refused.filter(|_| !taken) {
-                    return Err(Unanswered {
+                if let Some(status) = cert_error.filter(|_| !cert_accepted) {
+                    return Err(CallError {
                         status,
                         nobody: false,
-                        unknown,
+                        unknown: outcome_unknown,
                     });
                 }
-                let left = end.saturating_duration_since(Instant::now());
-                if (nobody && round == 0) || left <= wait {
-                    return Err(Unanswered {
-                        status: said.unwrap_or(last),
-                        nobody,
-                        unknown,
+                let remaining = deadline.saturating_duration_since(Instant::now());
+                if (all_unreachable && round == 0) || remaining <= wait {
+                    return Err(CallError {
+                        status: node_error.unwrap_or(last_error),
+                        nobody: all_unreachable,
+                        unknown: outcome_unknown,
                     });
                 }
                 sleep(wait).await;
@@ -279,8 +304,8 @@ impl Nodes {
 }
 
 impl Node {
-    fn connected(&self) -> std::sync::MutexGuard<'_, Option<Channel>> {
-        self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cached_channel(&self) -> std::sync::MutexGuard<'_, Option<Channel>> {
+        self.cached_channel.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -292,7 +317,7 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_secs(5);
+    const TIMEOUT: Duration = Duration::from_secs(5);
 
     /// Returns a local address with no listener.
     fn dead_port() -> String {
@@ -301,21 +326,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn when_nobody_is_there_the_answer_is_quick_and_a_write_certainly_had_no_effect() {
-        let nodes = Nodes::new([dead_port().as_str(), &dead_port()], LIMIT).unwrap();
+    async fn write_fails_fast_with_known_outcome_if_all_nodes_are_unreachable() {
+        let nodes = Nodes::new([dead_port().as_str(), &dead_port()], TIMEOUT).unwrap();
         let started = Instant::now();
-        let unanswered = nodes
-            .ask_each(write_again_after, Attempt::Share, &|_, _| {
+        let error = nodes
+            .call_with_failover(write_retry_delay, Attempt::Share, &|_, _| {
                 unreachable!("no node is listening")
             })
             .await
             .unwrap_err();
         assert!(started.elapsed() < Duration::from_secs(4));
-        assert!(unanswered.nobody && !unanswered.unknown);
+        assert!(error.nobody && !error.unknown);
     }
 
     #[tokio::test]
-    async fn an_answer_of_a_later_node_counts_and_unknown_writes_are_asked_again() {
+    async fn fails_over_to_next_node_and_retries_write_with_unknown_outcome() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let live = listener.local_addr().unwrap().to_string();
         // Connecting is all that is needed here: the calls below never use the channel.
@@ -325,38 +350,44 @@ mod tests {
                 open.push(stream);
             }
         });
-        let nodes = Nodes::new([dead_port().as_str(), &live], LIMIT).unwrap();
+        let nodes = Nodes::new([dead_port().as_str(), &live], TIMEOUT).unwrap();
         let tries = AtomicU32::new(0);
         let call = |_, limit| {
-            assert!(limit <= LIMIT);
-            let answer = match tries.fetch_add(1, Ordering::Relaxed) {
+            assert!(limit <= TIMEOUT);
+            let response = match tries.fetch_add(1, Ordering::Relaxed) {
                 0 | 1 => Err(Status::unavailable("the leader changes")),
                 _ => Ok(Bytes::from_static(b"7")),
             };
-            let answer: BoxFuture<'static, _> = Box::pin(std::future::ready(answer));
-            answer
+            let response: BoxFuture<'static, _> = Box::pin(std::future::ready(response));
+            response
         };
-        let answer = nodes.ask_each(write_again_after, Attempt::Share, &call).await.unwrap();
-        assert_eq!((&answer[..], tries.into_inner()), (&b"7"[..], 3));
+        let response = nodes
+            .call_with_failover(write_retry_delay, Attempt::Share, &call)
+            .await
+            .unwrap();
+        assert_eq!((&response[..], tries.into_inner()), (&b"7"[..], 3));
     }
 
     #[tokio::test]
-    async fn the_first_of_two_nodes_gets_half_the_timeout_or_the_whole() {
+    async fn attempt_mode_controls_timeout_of_first_node() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (live, hour) = (listener.local_addr().unwrap().to_string(), Duration::from_secs(3600));
         let nodes = Nodes::new([live.as_str(), &live], hour).unwrap();
         for attempt in [Attempt::Share, Attempt::Whole] {
             let call = |_, limit| {
                 assert_eq!(limit > hour / 2, attempt == Attempt::Whole);
-                let answer: BoxFuture<'static, _> = Box::pin(std::future::ready(Ok(Bytes::new())));
-                answer
+                let response: BoxFuture<'static, _> = Box::pin(std::future::ready(Ok(Bytes::new())));
+                response
             };
-            nodes.ask_each(read_again_after, attempt, &call).await.unwrap();
+            nodes
+                .call_with_failover(read_retry_delay, attempt, &call)
+                .await
+                .unwrap();
         }
     }
 
     #[test]
-    fn only_what_may_help_is_asked_again() {
+    fn only_transient_errors_are_retried() {
         let refused = |retry: Option<Duration>| {
             let refused = [("write".to_owned(), "refused".to_owned())];
             let mut details = ErrorDetails::with_error_info("NO_LEADER", "portcullis", refused);
@@ -364,17 +395,17 @@ mod tests {
             Status::with_error_details(Code::Unavailable, "no leader", details)
         };
         let soon = Some(Duration::from_millis(50));
-        assert_eq!(write_again_after(&refused(soon)), soon);
-        assert_eq!(write_again_after(&refused(None)), None);
-        assert_eq!(write_again_after(&Status::unavailable("gone")), Some(Duration::ZERO));
+        assert_eq!(write_retry_delay(&refused(soon)), soon);
+        assert_eq!(write_retry_delay(&refused(None)), None);
+        assert_eq!(write_retry_delay(&Status::unavailable("gone")), Some(Duration::ZERO));
         assert_eq!(
-            write_again_after(&Status::out_of_range("message length too large")),
+            write_retry_delay(&Status::out_of_range("message length too large")),
             None
         );
-        assert_eq!(read_again_after(&Status::unavailable("gone")), Some(Duration::ZERO));
-        assert_eq!(read_again_after(&Status::not_found("none")), None);
+        assert_eq!(read_retry_delay(&Status::unavailable("gone")), Some(Duration::ZERO));
+        assert_eq!(read_retry_delay(&Status::not_found("none")), None);
         let too_long = portcullis_wire::status::timed_out(REPORT_TIMEOUT, "a year");
-        assert_eq!(read_again_after(&too_long), None);
-        assert_eq!(read_again_after(&Status::invalid_argument("no")), None);
+        assert_eq!(read_retry_delay(&too_long), None);
+        assert_eq!(read_retry_delay(&Status::invalid_argument("no")), None);
     }
 }

@@ -4,11 +4,12 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// Returns a future that resolves on the first SIGINT or SIGTERM. The handlers are installed immediately rather than on
 /// first poll, so work started in between can still be shut down gracefully.
-pub fn asked_to_stop() -> impl Future<Output = ()> + Send + 'static {
-    let taken = signal(SignalKind::interrupt()).and_then(|interrupt| Ok((interrupt, signal(SignalKind::terminate())?)));
+pub fn shutdown_signal() -> impl Future<Output = ()> + Send + 'static {
+    let handlers =
+        signal(SignalKind::interrupt()).and_then(|interrupt| Ok((interrupt, signal(SignalKind::terminate())?)));
     async move {
-        let (mut interrupt, mut terminate) = match taken {
-            Ok(taken) => taken,
+        let (mut interrupt, mut terminate) = match handlers {
+            Ok(handlers) => handlers,
             Err(error) => {
                 tracing::error!("cannot install signal handlers ({error}); stop this process with SIGKILL");
                 return std::future::pending().await;
@@ -21,21 +22,24 @@ pub fn asked_to_stop() -> impl Future<Output = ()> + Send + 'static {
     }
 }
 
+#[doc(hidden)]
+pub use self::shutdown_signal as asked_to_stop;
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
     use rustix::process::{Signal, getpid, kill_process};
 
-    use super::asked_to_stop;
+    use super::shutdown_signal;
 
     /// If the handlers were installed lazily, the signal would kill the test process.
     #[tokio::test]
-    async fn a_signal_before_the_first_poll_is_taken() {
+    async fn signal_before_first_poll_is_caught() {
         for signal in [Signal::INT, Signal::TERM] {
-            let asked = asked_to_stop();
+            let shutdown = shutdown_signal();
             kill_process(getpid(), signal).unwrap();
-            tokio::time::timeout(Duration::from_secs(10), asked)
+            tokio::time::timeout(Duration::from_secs(10), shutdown)
                 .await
                 .unwrap_or_else(|_| panic!("{signal:?} was not received"));
         }

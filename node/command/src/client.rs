@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
-use portcullis_client::nodes::{Attempt, Nodes, Unanswered, read_again_after};
+use portcullis_client::nodes::{Attempt, CallError, Nodes, read_retry_delay};
 use portcullis_domain::id::ClusterId;
 use portcullis_identity::tls::UNNAMED_NODE;
 use portcullis_proto::{Call, v1};
@@ -11,7 +11,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
-use crate::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
+use crate::failure::{CallKind, Exit, Failure, WriteAnswer, retry_write_hint};
 
 /// The cluster client used by CLI commands.
 pub struct Cluster {
@@ -38,9 +38,14 @@ impl Cluster {
 
     /// Pins requests to `cluster`, so that nodes of any other cluster reject them.
     #[must_use]
-    pub fn only(self, cluster: ClusterId) -> Self {
-        let nodes = self.nodes.only(cluster);
+    pub fn pin_to_cluster(self, cluster: ClusterId) -> Self {
+        let nodes = self.nodes.pin_to_cluster(cluster);
         Self { nodes }
+    }
+
+    #[doc(hidden)]
+    pub fn only(self, cluster: ClusterId) -> Self {
+        self.pin_to_cluster(cluster)
     }
 
     /// Builds a request for a streaming call, with the same metadata as unary calls.
@@ -76,34 +81,49 @@ impl Cluster {
     }
 
     /// Connects to the endpoint at `index`, modulo the number of endpoints.
-    pub async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
-        self.nodes.connect(number).await
+    pub async fn connect(&self, index: usize) -> Result<(Channel, String), Status> {
+        self.nodes.connect(index).await
     }
 
     /// Sends `request`, retrying until there is a definitive response or the timeout expires.
+    pub async fn call<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
+        self.call_with(request, Attempt::Share).await
+    }
+
+    #[doc(hidden)]
     pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
-        self.ask_with(request, Attempt::Share).await
+        self.call(request).await
     }
 
     /// Like `call`, but returns `None` if the node is too old to implement the method.
-    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
-        match self.nodes.ask(request).await {
-            Ok(answer) => Ok(Some(answer)),
-            Err(unanswered) if unanswered.status.code() == tonic::Code::Unimplemented => Ok(None),
-            Err(unanswered) => Err(self.given_up(&unanswered, CallKind::Read)),
+    pub async fn call_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
+        match self.nodes.call(request).await {
+            Ok(response) => Ok(Some(response)),
+            Err(error) if error.status.code() == tonic::Code::Unimplemented => Ok(None),
+            Err(error) => Err(self.failure_for(&error, CallKind::Read)),
         }
     }
 
+    #[doc(hidden)]
+    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
+        self.call_if_supported(request).await
+    }
+
     /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
-    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
+    pub async fn call_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
         let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
-        let answer = self.nodes.ask_with(request, attempt).await;
-        answer.map_err(|unanswered| self.given_up(&unanswered, call))
+        let response = self.nodes.call_with(request, attempt).await;
+        response.map_err(|error| self.failure_for(&error, call))
+    }
+
+    #[doc(hidden)]
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
+        self.call_with(request, attempt).await
     }
 
     /// Returns the cluster status from the first node that responds.
     pub async fn status(&self) -> Result<v1::GetStatusResponse, Failure> {
-        self.ask(&v1::GetStatusRequest {}).await
+        self.call(&v1::GetStatusRequest {}).await
     }
 
     /// Prints a warning for each observe-only lane, for commands that connect a terminal's system. Best effort: errors
@@ -121,13 +141,13 @@ impl Cluster {
         }
     }
 
-    fn given_up(&self, unanswered: &Unanswered, call: CallKind<'_>) -> Failure {
-        let Unanswered {
+    fn failure_for(&self, error: &CallError, call: CallKind<'_>) -> Failure {
+        let CallError {
             status,
-            nobody,
-            unknown,
-        } = unanswered;
-        let mut failure = match nobody {
+            nobody: all_unreachable,
+            unknown: outcome_unknown,
+        } = error;
+        let mut failure = match all_unreachable {
             true if status.message().contains("invalid peer certificate: Expired") => {
                 Failure::new(Exit::Unreachable, format!("The node's certificate has expired: {}", status.message()))
                     .next("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
@@ -163,11 +183,11 @@ impl Cluster {
             );
         }
         if let CallKind::Write(id) = call {
-            if *unknown && failure.write != Some(WriteAnswer::Unknown) {
+            if *outcome_unknown && failure.write != Some(WriteAnswer::Unknown) {
                 failure.exit = Exit::Unreachable;
                 failure.write = Some(WriteAnswer::Unknown);
-                failure.next.insert(0, repeat_with(id));
-            } else if *nobody && !unknown {
+                failure.next.insert(0, retry_write_hint(id));
+            } else if *all_unreachable && !outcome_unknown {
                 failure.write = Some(WriteAnswer::Refused);
             }
         }
@@ -176,12 +196,15 @@ impl Cluster {
 }
 
 /// Returns whether a stream that failed with `status` should be retried, on the same or another node.
-pub fn stream_may_go_on(status: &Status) -> bool {
-    read_again_after(status).is_some()
+pub fn is_stream_retryable(status: &Status) -> bool {
+    read_retry_delay(status).is_some()
         // A connection lost mid-stream surfaces as one of these codes.
         || (status.get_details_error_info().is_none()
             && matches!(status.code(), Code::Unknown | Code::Internal | Code::Aborted))
 }
+
+#[doc(hidden)]
+pub use self::is_stream_retryable as stream_may_go_on;
 
 #[cfg(test)]
 mod tests {
@@ -193,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_that_cannot_be_is_a_usage_error_that_says_how_to_write_it() {
+    fn invalid_endpoint_is_usage_error_with_example() {
         assert_eq!(cluster(&["127.0.0.1:7401", "http://localhost:7402"]).unwrap().size(), 2);
         for bad in ["https://127.0.0.1:7401", "127.0.0.1", "a b:1", "", "http://"] {
             let failure = cluster(&[bad]).err().unwrap_or_else(|| panic!("{bad:?} was accepted"));
@@ -203,20 +226,20 @@ mod tests {
     }
 
     #[test]
-    fn whoever_reached_nobody_is_told_where_to_find_a_node_and_what_became_of_the_write() {
+    fn unreachable_cluster_error_has_hint_and_write_outcome() {
         let cluster = cluster(&["127.0.0.1:1"]).unwrap();
-        let unanswered = |unknown| Unanswered {
+        let call_error = |unknown| CallError {
             status: Status::unavailable("connection refused"),
             nobody: true,
             unknown,
         };
-        let failure = cluster.given_up(&unanswered(false), CallKind::Write("id-1"));
+        let failure = cluster.failure_for(&call_error(false), CallKind::Write("id-1"));
         assert_eq!(
             (failure.exit, failure.write),
             (Exit::Unreachable, Some(WriteAnswer::Refused))
         );
         assert!(failure.to_string().contains("portcullis demo"), "{failure}");
-        let failure = cluster.given_up(&unanswered(true), CallKind::Write("id-1"));
+        let failure = cluster.failure_for(&call_error(true), CallKind::Write("id-1"));
         assert_eq!(failure.write, Some(WriteAnswer::Unknown));
         assert!(failure.to_string().contains("--request-id id-1"), "{failure}");
     }

@@ -20,16 +20,19 @@ thread_local! {
 /// Adds a table to the document that [`collect`] is building.
 pub(crate) fn add(titles: &[&str], rows: Vec<Vec<String>>) {
     SHEET.with_borrow_mut(|sheet| {
-        let mut places = Vec::new();
+        let mut column_indices = Vec::new();
         for title in titles {
             let title = title.to_lowercase().replace(' ', "_");
-            let known = sheet.titles.iter().position(|known| *known == title);
-            places.push(known.unwrap_or(sheet.titles.len()));
-            sheet.titles.extend(known.is_none().then_some(title));
+            let existing = sheet.titles.iter().position(|existing| *existing == title);
+            column_indices.push(existing.unwrap_or(sheet.titles.len()));
+            sheet.titles.extend(existing.is_none().then_some(title));
         }
         for row in rows {
             let mut cells = vec![String::new(); sheet.titles.len()];
-            places.iter().zip(row).for_each(|(at, cell)| cells[*at] = cell);
+            column_indices
+                .iter()
+                .zip(row)
+                .for_each(|(index, cell)| cells[*index] = cell);
             sheet.rows.push(cells);
         }
     });
@@ -46,11 +49,12 @@ pub(crate) fn collect(escape: Escape, print: impl FnOnce() -> String) -> (String
         }
         Some(text) => escape(text),
     };
-    let line = |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|at| field(row.get(at)))).join(",") + "\r\n";
+    let line =
+        |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|index| field(row.get(index)))).join(",") + "\r\n";
     let csv = String::from_iter([&titles].into_iter().chain(&rows).map(line));
     // Excel needs a byte order mark to detect UTF-8.
-    let mark = if csv.is_ascii() { "" } else { "\u{feff}" };
-    (format!("{mark}{csv}"), text)
+    let bom = if csv.is_ascii() { "" } else { "\u{feff}" };
+    (format!("{bom}{csv}"), text)
 }
 
 #[cfg(test)]

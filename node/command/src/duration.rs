@@ -30,9 +30,12 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 
 /// Parses an offset from now, such as `90m`, `25h` or `3d`, into milliseconds. Values over ten years are rejected as a
 /// likely unit mistake.
-pub fn parse_ahead(text: &str) -> Option<u64> {
+pub fn parse_offset_ms(text: &str) -> Option<u64> {
     parse(text, 3_660 * DAY_MS)
 }
+
+#[doc(hidden)]
+pub use self::parse_offset_ms as parse_ahead;
 
 /// Formats milliseconds as a human-readable duration with at most two units.
 pub fn format_duration(ms: u64) -> String {
@@ -49,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_in_their_units_and_bare_numbers_are_seconds() {
+    fn parses_units_and_defaults_to_seconds() {
         for (text, ms) in [
             ("10", 10_000),
             ("10s", 10_000),
@@ -62,29 +65,29 @@ mod tests {
     }
 
     #[test]
-    fn nothing_negative_endless_or_without_number_is_a_time() {
+    fn rejects_malformed_and_out_of_range_durations() {
         for text in ["", "s", "0", "-1s", "1.5s", "25h", "10 s", "99999999999999999999h"] {
             assert!(parse_duration(text).is_err(), "{text}");
         }
     }
 
     #[test]
-    fn a_time_ahead_may_be_days_or_more_than_24_hours() {
+    fn offset_may_exceed_24_hours() {
         for (text, ms) in [
             ("10", 10_000),
             ("90m", 5_400_000),
             ("25h", 90_000_000),
             ("3d", 3 * DAY_MS),
         ] {
-            assert_eq!(parse_ahead(text), Some(ms), "{text}");
+            assert_eq!(parse_offset_ms(text), Some(ms), "{text}");
         }
         for text in ["", "d", "0", "-1h", "1.5d", "3w", "4000d", "99999999999999999999h"] {
-            assert_eq!(parse_ahead(text), None, "{text}");
+            assert_eq!(parse_offset_ms(text), None, "{text}");
         }
     }
 
     #[test]
-    fn times_are_shown_to_two_units() {
+    fn formats_with_at_most_two_units() {
         assert_eq!(format_duration(999), "999 ms");
         assert_eq!(format_duration(1_250), "1.2 s");
         assert_eq!(format_duration(61_000), "1 min 1 s");

@@ -89,10 +89,10 @@ pub struct Failure {
 
 impl Failure {
     /// Creates a failure with an exit code and a message.
-    pub fn new(exit: Exit, what: impl Into<String>) -> Self {
+    pub fn new(exit: Exit, message: impl Into<String>) -> Self {
         Self {
             exit,
-            what: what.into(),
+            what: message.into(),
             reason: None,
             field: None,
             write: None,
@@ -106,8 +106,8 @@ impl Failure {
     }
 
     /// Creates a usage error for an invalid value of `option`.
-    pub fn usage(option: &str, what: impl Into<String>) -> Self {
-        Self::new(Exit::Usage, what).field(option)
+    pub fn usage(option: &str, message: impl Into<String>) -> Self {
+        Self::new(Exit::Usage, message).field(option)
     }
 
     /// Sets the field, option or file that caused the error.
@@ -124,15 +124,15 @@ impl Failure {
 
     /// Converts a gRPC error status into a failure.
     pub fn of_status(status: &Status, call: CallKind<'_>) -> Self {
-        let refusal = Refusal::of(status, call);
+        let details = StatusDetails::of(status, call);
         let mut failure = Self::new(
-            exit_of(status.code(), refusal.write),
-            message_of(status, refusal.reason.as_deref()),
+            exit_of(status.code(), details.write),
+            message_of(status, details.reason.as_deref()),
         );
-        failure.next = advice(&refusal, status.code(), call);
-        failure.reason = refusal.reason;
-        failure.field = refusal.field;
-        failure.write = refusal.write;
+        failure.next = hints_for(&details, status.code(), call);
+        failure.reason = details.reason;
+        failure.field = details.field;
+        failure.write = details.write;
         failure
     }
 }
@@ -146,12 +146,12 @@ impl From<FileError> for Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "error: {}", plain(&self.what))?;
+        write!(f, "error: {}", sanitize_text(&self.what))?;
         if let Some(reason) = &self.reason {
-            write!(f, " [{}]", plain(reason))?;
+            write!(f, " [{}]", sanitize_text(reason))?;
         }
         if let Some(field) = &self.field {
-            write!(f, "\n  where: {}", plain(field))?;
+            write!(f, "\n  where: {}", sanitize_text(field))?;
         }
         match self.write {
             Some(WriteAnswer::Refused) => f.write_str("\n  write: refused, without any effect")?,
@@ -160,12 +160,12 @@ impl fmt::Display for Failure {
         }
         self.next
             .iter()
-            .try_for_each(|next| write!(f, "\n  next:  {}", plain(next)))
+            .try_for_each(|next| write!(f, "\n  next:  {}", sanitize_text(next)))
     }
 }
 
 /// Replaces control characters so that untrusted text cannot inject terminal escape sequences.
-pub fn plain(text: &str) -> String {
+pub fn sanitize_text(text: &str) -> String {
     text.chars()
         .map(|c| match c {
             '\n' | '\t' => ' ',
@@ -177,9 +177,12 @@ pub fn plain(text: &str) -> String {
         .collect()
 }
 
+#[doc(hidden)]
+pub use self::sanitize_text as plain;
+
 /// The structured error details of a gRPC status.
 #[derive(Debug, Clone)]
-pub struct Refusal {
+pub struct StatusDetails {
     /// The reason code.
     pub reason: Option<String>,
     /// The request field that caused the error.
@@ -190,18 +193,21 @@ pub struct Refusal {
     pub retry_after: Option<Duration>,
 }
 
-impl Refusal {
+#[doc(hidden)]
+pub use self::StatusDetails as Refusal;
+
+impl StatusDetails {
     /// Extracts the details from `status`.
     pub fn of(status: &Status, call: CallKind<'_>) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == DOMAIN);
         let write = match call {
             CallKind::Read => None,
-            CallKind::Write(_) => Some(match wire::WriteAnswer::from_status(status) {
-                wire::WriteAnswer::Refused { .. } => WriteAnswer::Refused,
+            CallKind::Write(_) => Some(match wire::WriteFailure::from_status(status) {
+                wire::WriteFailure::Refused { .. } => WriteAnswer::Refused,
                 // The gRPC layer rejected the request as too large, before it reached a handler.
-                wire::WriteAnswer::Unknown { .. } if status.code() == Code::OutOfRange => WriteAnswer::Refused,
-                wire::WriteAnswer::Unknown { .. } => WriteAnswer::Unknown,
+                wire::WriteFailure::Unknown { .. } if status.code() == Code::OutOfRange => WriteAnswer::Refused,
+                wire::WriteFailure::Unknown { .. } => WriteAnswer::Unknown,
             }),
         };
         Self {
@@ -227,11 +233,11 @@ fn exit_of(code: Code, write: Option<WriteAnswer>) -> Exit {
 /// Returns the status message without its reason and field prefix, which are displayed separately.
 fn message_of(status: &Status, reason: Option<&str>) -> String {
     let message = status.message();
-    let shorter = reason
+    let stripped = reason
         .and_then(|reason| message.strip_prefix(reason))
         .and_then(|rest| rest.split_once(": "))
         .filter(|(field, _)| field.is_empty() || (field.starts_with(" (") && field.ends_with(')')));
-    match (status.code(), shorter.map_or(message, |(_, detail)| detail)) {
+    match (status.code(), stripped.map_or(message, |(_, detail)| detail)) {
         (Code::DeadlineExceeded | Code::Cancelled, "" | "Timeout expired") => {
             "timed out waiting for a response".to_owned()
         }
@@ -241,22 +247,25 @@ fn message_of(status: &Status, reason: Option<&str>) -> String {
 }
 
 /// Returns the hint for a write whose outcome is unknown.
-pub fn repeat_with(request_id: &str) -> String {
+pub fn retry_write_hint(request_id: &str) -> String {
     format!("retry with --request-id {request_id}; the request takes effect only once")
 }
 
-fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
-    let mut next = Vec::new();
-    match (refusal.write, call) {
+#[doc(hidden)]
+pub use self::retry_write_hint as repeat_with;
+
+fn hints_for(details: &StatusDetails, code: Code, call: CallKind<'_>) -> Vec<String> {
+    let mut hints = Vec::new();
+    match (details.write, call) {
         (Some(WriteAnswer::Unknown), CallKind::Write(id)) => {
-            next.push(repeat_with(id));
+            hints.push(retry_write_hint(id));
         }
-        (Some(WriteAnswer::Refused), _) if refusal.retry_after.is_some() => {
-            next.push("retry the command shortly".to_owned());
+        (Some(WriteAnswer::Refused), _) if details.retry_after.is_some() => {
+            hints.push("retry the command shortly".to_owned());
         }
         _ => {}
     }
-    let hint = match refusal.reason.as_deref().unwrap_or_default() {
+    let hint = match details.reason.as_deref().unwrap_or_default() {
         "UNKNOWN_INSPECTION" | "UNKNOWN_CONTAINER" => "list the open inspections: portcullis inspection ls",
         "UNKNOWN_LANE" => "list the lanes: portcullis lane ls",
         "LANE_CLOSED" => "open the lane: portcullis lane open LANE",
@@ -279,12 +288,12 @@ fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
             "see which nodes are up: portcullis cluster status; or wait longer with --timeout"
         }
         "" => "",
-        reason => return [next, vec![format!("look up the reason: portcullis errors {reason}")]].concat(),
+        reason => return [hints, vec![format!("look up the reason: portcullis errors {reason}")]].concat(),
     };
-    if !hint.is_empty() && refusal.write != Some(WriteAnswer::Unknown) {
-        next.push(hint.to_owned());
+    if !hint.is_empty() && details.write != Some(WriteAnswer::Unknown) {
+        hints.push(hint.to_owned());
     }
-    next
+    hints
 }
 
 #[cfg(test)]
@@ -308,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_write_says_so_with_field_and_next_step() {
+    fn refused_write_shows_field_outcome_and_hint() {
         let status = status(
             Code::FailedPrecondition,
             "WRONG_STAGE",
@@ -332,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_write_names_the_request_id_to_ask_again_with() {
+    fn unknown_write_outcome_suggests_retry_with_request_id() {
         for status in [
             status(Code::Unknown, "OUTCOME_UNKNOWN", &[("write", "unknown")], false),
             Status::deadline_exceeded("Timeout expired"),
@@ -350,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn every_code_has_its_exit() {
+    fn grpc_codes_map_to_exit_codes() {
         let exit = |code| Failure::of_status(&Status::new(code, "x"), CallKind::Read).exit as u8;
         assert_eq!(exit(Code::NotFound), 5);
         assert_eq!(exit(Code::OutOfRange), 5);
@@ -365,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn text_from_elsewhere_cannot_steer_the_terminal() {
-        assert_eq!(plain("a\x1b[2Jb\nc\u{202e}d"), "a\u{fffd}[2Jb c\u{fffd}d");
+    fn control_characters_are_sanitized() {
+        assert_eq!(sanitize_text("a\x1b[2Jb\nc\u{202e}d"), "a\u{fffd}[2Jb c\u{fffd}d");
     }
 }

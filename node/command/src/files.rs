@@ -24,6 +24,6 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Failure> {
 }
 
 /// Creates a failure that refers to `file`.
-pub fn failure(file: &Path, what: impl Into<String>) -> Failure {
-    Failure::new(Exit::Error, what).field(file.display().to_string())
+pub fn failure(file: &Path, message: impl Into<String>) -> Failure {
+    Failure::new(Exit::Error, message).field(file.display().to_string())
 }

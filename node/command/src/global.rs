@@ -90,7 +90,8 @@ impl GlobalOptions {
 
     /// Returns the requested output format, defaulting to tables on a terminal and JSON otherwise.
     pub fn format(&self) -> Format {
-        self.output.unwrap_or_else(|| output::usual(io::stdout().is_terminal()))
+        self.output
+            .unwrap_or_else(|| output::default_format(io::stdout().is_terminal()))
     }
 }
 

@@ -18,7 +18,7 @@ pub fn to_json<M: Message>(name: &str, message: &M) -> Value {
         descriptor.and_then(|descriptor| DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice()).ok());
     // The message types are generated from these descriptors, so an unknown name is a programming error.
     debug_assert!(dynamic.is_some(), "{name} is a message of portcullis.v1");
-    dynamic.map_or(Value::Null, |dynamic| object(&dynamic))
+    dynamic.map_or(Value::Null, |dynamic| message_to_json(&dynamic))
 }
 
 fn pool() -> &'static DescriptorPool {
@@ -26,35 +26,35 @@ fn pool() -> &'static DescriptorPool {
     POOL.get_or_init(|| DescriptorPool::decode(MESSAGE_DESCRIPTOR_SET).unwrap_or_default())
 }
 
-fn object(message: &DynamicMessage) -> Value {
+fn message_to_json(message: &DynamicMessage) -> Value {
     let mut fields = Map::new();
     for field in message.descriptor().fields() {
         if field.supports_presence() && !message.has_field(&field) {
             continue;
         }
-        let one = value(&message.get_field(&field), &field);
-        match (field.name(), &one) {
+        let converted = field_to_json(&message.get_field(&field), &field);
+        match (field.name(), &converted) {
             // Inline the embedded JSON instead of printing it as an escaped string.
             ("detail_json", Value::String(text)) => {
                 let detail = serde_json::from_str::<Value>(text).unwrap_or_else(|_| json!(text));
                 fields.insert("detail".to_owned(), detail);
             }
             // If an event has both `detail_json` and typed details, prefer `detail_json`, which scripts rely on.
-            _ if field.containing_oneof().is_some_and(|of| of.name() == "details") => {
+            _ if field.containing_oneof().is_some_and(|oneof| oneof.name() == "details") => {
                 let detail = fields.entry("detail").or_insert_with(|| json!({}));
                 if *detail == json!({}) {
-                    *detail = one;
+                    *detail = converted;
                 }
             }
             (name, _) => {
-                fields.insert(name.to_owned(), one);
+                fields.insert(name.to_owned(), converted);
             }
         }
     }
     Value::Object(fields)
 }
 
-fn value(field: &Field, of: &FieldDescriptor) -> Value {
+fn field_to_json(field: &Field, descriptor: &FieldDescriptor) -> Value {
     match field {
         Field::Bool(value) => json!(value),
         Field::I32(value) => json!(value),
@@ -65,20 +65,20 @@ fn value(field: &Field, of: &FieldDescriptor) -> Value {
         Field::F64(value) => json!(value),
         Field::String(value) => json!(value),
         Field::Bytes(value) => json!(hex::encode(value)),
-        Field::EnumNumber(number) => word(*number, of),
-        Field::Message(message) => object(message),
-        Field::List(values) => values.iter().map(|one| value(one, of)).collect(),
+        Field::EnumNumber(number) => enum_to_json(*number, descriptor),
+        Field::Message(message) => message_to_json(message),
+        Field::List(values) => values.iter().map(|item| field_to_json(item, descriptor)).collect(),
         Field::Map(entries) => entries
             .iter()
-            .map(|(key, one)| (format!("{key:?}"), value(one, of)))
+            .map(|(key, item)| (format!("{key:?}"), field_to_json(item, descriptor)))
             .collect(),
     }
 }
 
 /// Converts an enum value to its lowercase name without the type prefix: `STAGE_UNDER_REVIEW` becomes `under_review`.
 /// Unknown values remain numbers.
-fn word(number: i32, of: &FieldDescriptor) -> Value {
-    let Kind::Enum(descriptor) = of.kind() else {
+fn enum_to_json(number: i32, field: &FieldDescriptor) -> Value {
+    let Kind::Enum(descriptor) = field.kind() else {
         return json!(number);
     };
     let Some(name) = descriptor
@@ -91,9 +91,9 @@ fn word(number: i32, of: &FieldDescriptor) -> Value {
         .name()
         .chars()
         .enumerate()
-        .flat_map(|(at, c)| {
-            let gap = (at > 0 && c.is_ascii_uppercase()).then_some('_');
-            gap.into_iter().chain([c.to_ascii_lowercase()])
+        .flat_map(|(index, c)| {
+            let separator = (index > 0 && c.is_ascii_uppercase()).then_some('_');
+            separator.into_iter().chain([c.to_ascii_lowercase()])
         })
         .chain(['_'])
         .collect();
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_digests_and_details_read_as_people_write_them() {
+    fn enums_digests_and_details_are_human_readable() {
         let event = v1::Event {
             entry: 41,
             kind: "concluded".to_owned(),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn an_absent_field_is_left_out_and_an_unknown_word_is_its_number() {
+    fn unset_field_is_omitted_and_unknown_enum_value_is_numeric() {
         let node = to_json(
             "Node",
             &v1::Node {

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use crate::failure::plain;
+use crate::failure::sanitize_text;
 use crate::time;
 
 /// Column separator.
@@ -15,9 +15,9 @@ const GAP: &str = "  ";
 /// Indentation of sections and bullets.
 const INDENT: usize = 2;
 /// Minimum width of wrapped text.
-const PROSE_MIN: usize = 20;
+const MIN_WRAP_WIDTH: usize = 20;
 /// The longest word that is never broken: a SHA-256 in hex.
-const WORD_MAX: usize = 64;
+const MAX_UNBREAKABLE_LEN: usize = 64;
 
 /// Lays out text for a terminal, a file or a pipe.
 #[derive(Debug, Clone, Copy)]
@@ -151,8 +151,8 @@ impl Layout {
     /// Formats a timestamp in milliseconds since 1970, without the date if that is implied.
     pub fn time(self, ms: u64) -> String {
         match self.today {
-            Some(today) if today == ms / time::DAY_MS => time::of_day(ms),
-            _ => time::with_day(ms),
+            Some(today) if today == ms / time::DAY_MS => time::format_time_of_day(ms),
+            _ => time::format_date_time(ms),
         }
     }
 
@@ -160,7 +160,7 @@ impl Layout {
     pub fn table(self, columns: &[Column<'_>], rows: Vec<Vec<String>>) -> String {
         let rows: Vec<Vec<String>> = rows
             .into_iter()
-            .map(|row| row.iter().map(|cell| plain(cell)).collect())
+            .map(|row| row.iter().map(|cell| sanitize_text(cell)).collect())
             .collect();
         if self.csv {
             crate::csv::add(&Vec::from_iter(columns.iter().map(|column| column.title)), rows);
@@ -248,7 +248,7 @@ impl Layout {
         let mut lines = Vec::new();
         for (name, value) in present() {
             let mut name = *name;
-            for part in available.lines(&plain(value)) {
+            for part in available.lines(&sanitize_text(value)) {
                 lines.push(format!("{name:widest$}{GAP}{part}"));
                 name = "";
             }
@@ -262,24 +262,24 @@ impl Layout {
     }
 
     fn lines(self, text: &str) -> Vec<String> {
-        wrap(text, self.width.map_or(usize::MAX, |width| width.max(PROSE_MIN)))
+        wrap(text, self.width.map_or(usize::MAX, |width| width.max(MIN_WRAP_WIDTH)))
     }
 
     /// Truncates `text` at a word boundary to fit on one line.
     pub fn line(self, text: &str) -> String {
-        const MORE: &str = " ...";
+        const ELLIPSIS: &str = " ...";
         let Some(width) = self.width.filter(|width| text.width() > *width) else {
             return text.to_owned();
         };
         let ends = text.match_indices(' ').map(|(index, _)| text[..index].trim_end());
-        let fits = ends.take_while(|part| part.width() + MORE.len() <= width).last();
-        fits.unwrap_or_default().to_owned() + MORE
+        let fits = ends.take_while(|part| part.width() + ELLIPSIS.len() <= width).last();
+        fits.unwrap_or_default().to_owned() + ELLIPSIS
     }
 
     /// Renders a bulleted list.
     pub fn bullets(self, lines: &[String]) -> String {
         let inner = self.narrowed(INDENT);
-        let bullet = |line: &String| format!("- {}", inner.paragraph(&plain(line)).replace('\n', "\n  "));
+        let bullet = |line: &String| format!("- {}", inner.paragraph(&sanitize_text(line)).replace('\n', "\n  "));
         lines.iter().map(bullet).collect::<Vec<_>>().join("\n")
     }
 
@@ -317,7 +317,12 @@ fn measure(column: &Column<'_>, index: usize, rows: &[Vec<String>]) -> ColumnSiz
             let words = texts()
                 .flat_map(|text| text.split(' '))
                 .filter(|word| is_unbreakable(word));
-            words.map(str::len).max().unwrap_or(0).max(PROSE_MIN).min(max_width)
+            words
+                .map(str::len)
+                .max()
+                .unwrap_or(0)
+                .max(MIN_WRAP_WIDTH)
+                .min(max_width)
         }
     };
     ColumnSize {
@@ -374,7 +379,7 @@ fn split_word(word: &str, width: usize) -> Vec<String> {
 /// Returns whether `word` could be an identifier, address or digest, which must not be split. Very long words and
 /// non-ASCII text, which may have no spaces, can be split.
 fn is_unbreakable(word: &str) -> bool {
-    word.is_ascii() && word.len() <= WORD_MAX
+    word.is_ascii() && word.len() <= MAX_UNBREAKABLE_LEN
 }
 
 /// Formats `value`, or returns a dash for `None`.
@@ -483,7 +488,7 @@ DM1234         1200  none
     }
 
     #[test]
-    fn facts_are_aligned_and_empty_ones_omitted() {
+    fn key_value_list_is_aligned_and_omits_empty_values() {
         let digest = "0".repeat(64);
         let facts = [
             ("due", String::new()),

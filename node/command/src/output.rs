@@ -12,7 +12,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::time;
 
-static REMARKS_HAVE_TIMESTAMPS: AtomicBool = AtomicBool::new(false);
+static STDERR_TIMESTAMPS: AtomicBool = AtomicBool::new(false);
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -41,8 +41,8 @@ pub enum FileFormat {
 pub struct Output {
     format: Format,
     file_format: FileFormat,
-    to: Box<dyn Write>,
-    terminal: bool,
+    writer: Box<dyn Write>,
+    is_terminal: bool,
     layout: Layout,
     /// Set if CSV was requested and the command supports it.
     csv: Option<Escape>,
@@ -52,13 +52,13 @@ impl Output {
     /// Creates an output for stdout. Without a `format`, uses tables on a terminal and JSON otherwise.
     pub fn stdout(format: Option<Format>) -> Self {
         let stdout = io::stdout();
-        let terminal = stdout.is_terminal();
-        let width = terminal.then(|| terminal_size_of(&stdout)).flatten();
+        let is_terminal = stdout.is_terminal();
+        let width = is_terminal.then(|| terminal_size_of(&stdout)).flatten();
         Self {
-            format: format.unwrap_or_else(|| usual(terminal)),
+            format: format.unwrap_or_else(|| default_format(is_terminal)),
             file_format: FileFormat::Auto,
-            to: Box::new(stdout),
-            terminal,
+            writer: Box::new(stdout),
+            is_terminal,
             csv: None,
             layout: width.map_or(Layout::unbounded(), |(Width(width), _)| Layout::terminal(width)),
         }
@@ -96,7 +96,7 @@ impl Output {
             notes.lines().filter(|line| !line.trim().is_empty()).for_each(remark);
             return self.write(&csv);
         }
-        let text = match (self.format, self.terminal) {
+        let text = match (self.format, self.is_terminal) {
             (Format::Table | Format::Csv, _) => text(self.layout),
             (Format::Json, true) => format!("{:#}", json()),
             (Format::Json, false) => json().to_string(),
@@ -129,7 +129,7 @@ impl Output {
         text: &str,
         table: impl FnOnce(Layout) -> String,
     ) -> Result<(), Failure> {
-        let text = match (self.file_format, self.terminal) {
+        let text = match (self.file_format, self.is_terminal) {
             (FileFormat::Json, true) => format!("{:#}", json()),
             (FileFormat::Json, false) => json().to_string(),
             (FileFormat::Auto, true) => table(self.layout),
@@ -149,9 +149,9 @@ impl Output {
 
     /// Writes `text` exactly, without changing or adding line endings.
     pub fn write(&mut self, text: &str) -> Result<(), Failure> {
-        self.to
+        self.writer
             .write_all(text.as_bytes())
-            .and_then(|()| self.to.flush())
+            .and_then(|()| self.writer.flush())
             .map_err(|error| match error.kind() {
                 // The reader closed the pipe early, as `head` does.
                 io::ErrorKind::BrokenPipe => Failure::silent(Exit::Ok),
@@ -161,20 +161,23 @@ impl Output {
 }
 
 /// Returns the default format: tables on a terminal, JSON otherwise.
-pub fn usual(terminal: bool) -> Format {
-    if terminal { Format::Table } else { Format::Json }
+pub fn default_format(is_terminal: bool) -> Format {
+    if is_terminal { Format::Table } else { Format::Json }
 }
+
+#[doc(hidden)]
+pub use self::default_format as usual;
 
 /// Prefixes all subsequent messages and errors on stderr with a timestamp. Intended for services, whose stderr is a
 /// log.
-pub fn timestamp_remarks() {
-    REMARKS_HAVE_TIMESTAMPS.store(true, Ordering::Relaxed);
+pub fn enable_stderr_timestamps() {
+    STDERR_TIMESTAMPS.store(true, Ordering::Relaxed);
 }
 
 /// Prints a message for the user to stderr.
 pub fn remark(text: impl AsRef<str>) {
-    let prefix = match REMARKS_HAVE_TIMESTAMPS.load(Ordering::Relaxed) {
-        true => time::with_day(time::now()) + "  ",
+    let prefix = match STDERR_TIMESTAMPS.load(Ordering::Relaxed) {
+        true => time::format_date_time(time::now()) + "  ",
         false => String::new(),
     };
     // A closed stderr must not fail the command.
@@ -186,8 +189,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_at_a_terminal_get_tables_and_pipes_get_json() {
-        assert_eq!(usual(true), Format::Table);
-        assert_eq!(usual(false), Format::Json);
+    fn defaults_to_table_on_terminal_and_json_otherwise() {
+        assert_eq!(default_format(true), Format::Table);
+        assert_eq!(default_format(false), Format::Json);
     }
 }

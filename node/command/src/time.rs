@@ -14,28 +14,37 @@ pub fn now() -> u64 {
 }
 
 /// Formats a Unix timestamp in milliseconds: `2026-03-01T12:00:00.000Z`.
-pub fn exact(ms: u64) -> String {
-    moment(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
+pub fn format_rfc3339(ms: u64) -> String {
+    utc_date_time(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
+#[doc(hidden)]
+pub use self::format_rfc3339 as exact;
+
 /// Formats the date and time: `2026-03-01 12:00:00Z`.
-pub fn with_day(ms: u64) -> String {
-    moment(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
+pub fn format_date_time(ms: u64) -> String {
+    utc_date_time(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
+
+#[doc(hidden)]
+pub use self::format_date_time as with_day;
 
 /// Formats only the date: `2026-03-01`.
 pub fn day(ms: u64) -> String {
-    moment(ms).format("%Y-%m-%d").to_string()
+    utc_date_time(ms).format("%Y-%m-%d").to_string()
 }
 
 /// Formats only the time of day: `12:00:00Z`.
-pub fn of_day(ms: u64) -> String {
-    moment(ms).format("%H:%M:%SZ").to_string()
+pub fn format_time_of_day(ms: u64) -> String {
+    utc_date_time(ms).format("%H:%M:%SZ").to_string()
 }
 
-fn moment(ms: u64) -> DateTime<chrono::Utc> {
-    let known = i64::try_from(ms).ok().and_then(DateTime::from_timestamp_millis);
-    known.unwrap_or(DateTime::<chrono::Utc>::MAX_UTC)
+#[doc(hidden)]
+pub use self::format_time_of_day as of_day;
+
+fn utc_date_time(ms: u64) -> DateTime<chrono::Utc> {
+    let in_range = i64::try_from(ms).ok().and_then(DateTime::from_timestamp_millis);
+    in_range.unwrap_or(DateTime::<chrono::Utc>::MAX_UTC)
 }
 
 /// Parses a date and time with minute, second or millisecond precision. The offset may be `+02:00`, `+0200` or `+02`,
@@ -45,8 +54,8 @@ pub fn parse(text: &str) -> Option<u64> {
     let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
     let ms = formats.into_iter().find_map(|format| {
         // `%#z` accepts `Z` and every offset format.
-        let with_offset = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|moment| moment.to_utc());
-        let in_utc = |_| NaiveDateTime::parse_from_str(&text, format).map(|moment| moment.and_utc());
+        let with_offset = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|parsed| parsed.to_utc());
+        let in_utc = |_| NaiveDateTime::parse_from_str(&text, format).map(|parsed| parsed.and_utc());
         Some(with_offset.or_else(in_utc).ok()?.timestamp_millis())
     })?;
     u64::try_from(ms).ok()
@@ -57,21 +66,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_read_back_from_what_is_written() {
+    fn timestamps_round_trip() {
         for (ms, text) in [
             (0, "1970-01-01T00:00:00.000Z"),
             (1_709_210_096_789, "2024-02-29T12:34:56.789Z"),
         ] {
-            assert_eq!(exact(ms), text);
+            assert_eq!(format_rfc3339(ms), text);
             assert_eq!(parse(text), Some(ms));
-            assert_eq!(parse(&with_day(ms)), Some(ms / 1000 * 1000));
+            assert_eq!(parse(&format_date_time(ms)), Some(ms / 1000 * 1000));
         }
-        assert_eq!(of_day(1_709_210_096_789), "12:34:56Z");
-        assert!(!exact(u64::MAX).is_empty());
+        assert_eq!(format_time_of_day(1_709_210_096_789), "12:34:56Z");
+        assert!(!format_rfc3339(u64::MAX).is_empty());
     }
 
     #[test]
-    fn people_may_leave_out_seconds_and_the_letters_or_give_an_offset() {
+    fn parses_abbreviated_forms_and_offsets() {
         for text in [
             "2026-03-01T12:00",
             "2026-03-01 12:00",
@@ -90,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_moment_is_refused() {
+    fn rejects_invalid_timestamps() {
         for text in [
             "",
             "2026-03-01",

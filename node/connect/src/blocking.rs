@@ -3,7 +3,7 @@
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Below this size, a conversion costs less than `block_in_place` does.
-pub(crate) const LARGE_BYTES: usize = 64 << 10;
+pub(crate) const BLOCKING_THRESHOLD_BYTES: usize = 64 << 10;
 
 /// Runs `work`, using `block_in_place` if `slow` is set and the runtime is multi-threaded.
 pub(crate) fn run<T>(slow: bool, work: impl FnOnce() -> T) -> T {

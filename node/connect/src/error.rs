@@ -17,10 +17,10 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 use crate::response;
 
 /// Error messages are truncated because they quote the request and pass through a gRPC header inside the node.
-const TEXT_CHARS_MAX: usize = 300;
+const MAX_MESSAGE_CHARS: usize = 300;
 
 /// The `google.rpc` descriptors, used to render the `debug` field of each error detail.
-static DETAILS: LazyLock<DescriptorPool> = LazyLock::new(|| {
+static DETAIL_DESCRIPTORS: LazyLock<DescriptorPool> = LazyLock::new(|| {
     let mut pool = DescriptorPool::global();
     pool.decode_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
         .expect("tonic-types ships valid descriptors");
@@ -68,25 +68,25 @@ impl Rejection {
         }
     }
 
-    pub(crate) fn because(self, why: &str) -> Status {
+    pub(crate) fn with_message(self, message: &str) -> Status {
         let (reason, code, _) = self.codes();
-        refused(code, reason, "", why)
+        refusal_status(code, reason, "", message)
     }
 }
 
 /// Returns an `INVALID_ARGUMENT` status for a malformed request. `field` may be empty.
-pub(crate) fn invalid(field: &str, why: &str) -> Status {
-    refused(Code::InvalidArgument, "INVALID_ARGUMENT", field, why)
+pub(crate) fn invalid(field: &str, message: &str) -> Status {
+    refusal_status(Code::InvalidArgument, "INVALID_ARGUMENT", field, message)
 }
 
 /// Builds a refusal status in the same format as the node's handlers.
-fn refused(code: Code, reason: &str, field: &str, why: &str) -> Status {
-    let cut = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect::<String>();
-    let (field, why) = (cut(field), cut(why));
+fn refusal_status(code: Code, reason: &str, field: &str, description: &str) -> Status {
+    let truncate = |text: &str| text.chars().take(MAX_MESSAGE_CHARS).collect::<String>();
+    let (field, description) = (truncate(field), truncate(description));
     let mut metadata = HashMap::from([("write".to_owned(), "refused".to_owned())]);
     let message = match field.is_empty() {
-        true => format!("{reason}: {why}"),
-        false => format!("{reason} ({field}): {why}"),
+        true => format!("{reason}: {description}"),
+        false => format!("{reason} ({field}): {description}"),
     };
     metadata.extend((!field.is_empty()).then(|| ("field".to_owned(), field)));
     Status::with_error_details(
@@ -133,7 +133,7 @@ pub(crate) fn body(status: &Status, is_write: bool) -> Value {
     let details = details.iter().map(|detail| {
         let name = detail.type_url.rsplit('/').next().unwrap_or_default();
         let mut json = json!({ "type": name, "value": STANDARD_NO_PAD.encode(&detail.value) });
-        let readable = DETAILS
+        let readable = DETAIL_DESCRIPTORS
             .get_message_by_name(name)
             .and_then(|descriptor| DynamicMessage::decode(descriptor, detail.value.as_slice()).ok())
             .and_then(|message| serde_json::to_value(&message).ok());

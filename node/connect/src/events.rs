@@ -25,20 +25,20 @@ use crate::response;
 /// The HTTP path of the event stream.
 pub(crate) const PATH: &str = "/events";
 /// The gRPC method behind the event stream.
-pub(crate) const WATCH: &str = "/portcullis.v1.InspectionService/Watch";
+pub(crate) const WATCH_METHOD: &str = "/portcullis.v1.InspectionService/Watch";
 /// `Watch` sends a bookmark every second. On an idle stream, one in this many is forwarded as a keep-alive.
 const BOOKMARKS_PER_KEEP_ALIVE: u32 = 5;
 /// An `EventSource` is disconnected once the node has been unready for this many bookmarks, which is longer than an
 /// election takes.
-const BOOKMARKS_WHILE_UNREADY: u32 = 4;
+const MAX_UNREADY_BOOKMARKS: u32 = 4;
 /// The shortest delay before a client reconnects.
-const RETRY_MIN: Duration = Duration::from_secs(1);
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 const CONTENT_TYPE: &str = "text/event-stream";
 
 /// Opens the stream. `timeout` applies only to opening it, not to its lifetime.
 pub(crate) async fn open(services: impl Services, request: Parts, timeout: Duration) -> Result<Messages, Status> {
     let message = std::future::ready(watch_request(&request).map(|watch| watch.encode_to_vec()));
-    grpc::call(services, request, WATCH, timeout, message).await
+    grpc::call(services, request, WATCH_METHOD, timeout, message).await
 }
 
 /// The client of one stream.
@@ -100,7 +100,7 @@ impl Subscriber {
 
     fn error_event(&self, status: &Status) -> String {
         let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
-        let delay = delay.unwrap_or_default().max(RETRY_MIN).as_millis();
+        let delay = delay.unwrap_or_default().max(MIN_RETRY_DELAY).as_millis();
         // Repeat the last ID: some clients lose their position if the first event of a stream has no ID.
         let id = self
             .last_id
@@ -118,8 +118,8 @@ impl Subscriber {
             subscriber: self,
             messages,
             // Forward the first bookmark, so that the client gets a resume position immediately.
-            skipped: BOOKMARKS_PER_KEEP_ALIVE,
-            unready: 0,
+            skipped_bookmarks: BOOKMARKS_PER_KEEP_ALIVE,
+            unready_bookmarks: 0,
         };
         axum::body::Body::from_stream(stream::unfold(Some(events), |events| async move {
             let mut events = events?;
@@ -136,21 +136,21 @@ struct Events {
     subscriber: Subscriber,
     messages: Messages,
     /// Bookmarks skipped since the last message was sent.
-    skipped: u32,
+    skipped_bookmarks: u32,
     /// Bookmarks since the node was last ready.
-    unready: u32,
+    unready_bookmarks: u32,
 }
 
 impl Events {
     /// Fails if the node has been unready for too long. Otherwise, keep-alives from a partitioned node would hide that
     /// the client is missing events.
     fn check_readiness(&mut self) -> Result<(), Status> {
-        self.unready = if self.subscriber.node.is_ready() {
+        self.unready_bookmarks = if self.subscriber.node.is_ready() {
             0
         } else {
-            self.unready + 1
+            self.unready_bookmarks + 1
         };
-        match self.unready < BOOKMARKS_WHILE_UNREADY {
+        match self.unready_bookmarks < MAX_UNREADY_BOOKMARKS {
             true => Ok(()),
             false => Err(Status::unavailable(
                 "this node is not ready and may lack events; resume on another node",
@@ -168,15 +168,15 @@ impl Events {
             }
             let (name, data) = match &response.item {
                 Some(Item::Event(event)) => ("", event_json(event)),
-                Some(Item::Bookmark(bookmark)) if self.skipped + 1 >= BOOKMARKS_PER_KEEP_ALIVE => {
+                Some(Item::Bookmark(bookmark)) if self.skipped_bookmarks + 1 >= BOOKMARKS_PER_KEEP_ALIVE => {
                     ("event: bookmark\n", to_json("portcullis.v1.Bookmark", bookmark))
                 }
                 _ => {
-                    self.skipped += 1;
+                    self.skipped_bookmarks += 1;
                     continue;
                 }
             };
-            self.skipped = 0;
+            self.skipped_bookmarks = 0;
             let data = data.map_err(|error| internal(&error))?;
             let id = self.subscriber.last_id.insert(response.resume_token);
             return Ok(Some(format!("{name}id: {id}\ndata: {data}\n\n")));
@@ -197,9 +197,9 @@ fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
     for (name, value) in url::form_urlencoded::parse(request.uri.query().unwrap_or_default().as_bytes()) {
         let field = descriptor.get_field_by_json_name(&name);
         let Some(field) = field.or_else(|| descriptor.get_field_by_name(&name)) else {
-            let known: Vec<_> = descriptor.fields().map(|one| one.json_name().to_owned()).collect();
-            let why = format!("unknown query parameter; expected one of {}", known.join(", "));
-            return Err(invalid(&name, &why));
+            let known: Vec<_> = descriptor.fields().map(|item| item.json_name().to_owned()).collect();
+            let description = format!("unknown query parameter; expected one of {}", known.join(", "));
+            return Err(invalid(&name, &description));
         };
         let empty = if field.is_list() { json!([]) } else { Value::Null };
         match fields.entry(field.json_name()).or_insert(empty) {
@@ -211,10 +211,10 @@ fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
     let mut message = DynamicMessage::new(descriptor.clone());
     // Parse the parameters separately, so that an error identifies the invalid one.
     for (name, value) in fields {
-        let one = DynamicMessage::deserialize(descriptor.clone(), json!({ name.as_str(): value }));
-        let one = one.map_err(|error| invalid(&name, &format!("expected a number of 0 or more: {error}")))?;
+        let item = DynamicMessage::deserialize(descriptor.clone(), json!({ name.as_str(): value }));
+        let item = item.map_err(|error| invalid(&name, &format!("expected a number of 0 or more: {error}")))?;
         message
-            .transcode_from(&one)
+            .transcode_from(&item)
             .map_err(|error| Status::internal(error.to_string()))?;
     }
     let mut watch: pb::WatchRequest = message

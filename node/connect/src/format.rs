@@ -11,15 +11,15 @@ use prost_reflect::{DynamicMessage, MessageDescriptor};
 use tonic::body::Body;
 use tonic::{Code, Status};
 
-use crate::blocking::{self, LARGE_BYTES};
+use crate::blocking::{self, BLOCKING_THRESHOLD_BYTES};
 use crate::error::{Rejection, invalid};
 use crate::grpc::PREFIX_BYTES;
 use crate::json;
 
 /// Ratio of the body size limit to the protobuf size limit. JSON includes field names, and base64 adds a third.
-const JSON_FACTOR: usize = 2;
-const UNARY: [&str; 2] = ["application/json", "application/proto"];
-const STREAMING: [&str; 2] = ["application/connect+json", "application/connect+proto"];
+const JSON_SIZE_FACTOR: usize = 2;
+const UNARY_CONTENT_TYPES: [&str; 2] = ["application/json", "application/proto"];
+const STREAMING_CONTENT_TYPES: [&str; 2] = ["application/connect+json", "application/connect+proto"];
 
 /// The encoding of a request. The response uses the same content type.
 #[derive(Debug, Clone, Copy)]
@@ -28,29 +28,29 @@ pub(crate) struct Format {
     gzip: bool,
 }
 
-fn header(headers: &HeaderMap, name: &str) -> String {
+fn normalized_header(headers: &HeaderMap, name: &str) -> String {
     let value = headers.get(name).map_or("", |value| value.to_str().unwrap_or("?"));
     value.to_ascii_lowercase().replace([' ', '\t', '"'], "")
 }
 
 /// Whether the client uses Connect's streaming protocol.
 pub(crate) fn is_streaming(headers: &HeaderMap) -> bool {
-    header(headers, "content-type").starts_with("application/connect+")
+    normalized_header(headers, "content-type").starts_with("application/connect+")
 }
 
 impl Format {
     /// Parses the request format. Rejects every content type that a web page could send without a CORS preflight.
-    pub(crate) fn of(headers: &HeaderMap, streaming: bool) -> Result<Self, Status> {
-        let (known, encoding) = match streaming {
-            true => (STREAMING, "connect-content-encoding"),
-            false => (UNARY, "content-encoding"),
+    pub(crate) fn from_headers(headers: &HeaderMap, streaming: bool) -> Result<Self, Status> {
+        let (supported, encoding) = match streaming {
+            true => (STREAMING_CONTENT_TYPES, "connect-content-encoding"),
+            false => (UNARY_CONTENT_TYPES, "content-encoding"),
         };
-        let unsupported = |why: &str| Err(Rejection::UnsupportedMediaType.because(why));
-        let stated = header(headers, "content-type");
-        let mut parts = stated.split(';');
-        let stated = parts.next();
-        let Some(content_type) = known.into_iter().find(|one| Some(*one) == stated) else {
-            let [json, binary] = known;
+        let unsupported = |description: &str| Err(Rejection::UnsupportedMediaType.with_message(description));
+        let requested = normalized_header(headers, "content-type");
+        let mut parts = requested.split(';');
+        let requested = parts.next();
+        let Some(content_type) = supported.into_iter().find(|candidate| Some(*candidate) == requested) else {
+            let [json, binary] = supported;
             return unsupported(&format!(
                 "send `Content-Type: {json}` or `{binary}`; with curl, use --json instead of --data"
             ));
@@ -59,16 +59,20 @@ impl Format {
         if charsets.any(|charset| !matches!(charset, "utf-8" | "utf8" | "us-ascii")) {
             return unsupported("the charset must be UTF-8");
         }
-        if !matches!(header(headers, "connect-protocol-version").as_str(), "" | "1") {
+        if !matches!(
+            normalized_header(headers, "connect-protocol-version").as_str(),
+            "" | "1"
+        ) {
             return Err(invalid("Connect-Protocol-Version", "only version 1 is supported"));
         }
-        let gzip = match header(headers, encoding).as_str() {
+        let gzip = match normalized_header(headers, encoding).as_str() {
             "" | "identity" => false,
             "gzip" => true,
             _ => {
                 // The Connect protocol requires `Unimplemented` here. The reason and HTTP status match those of other
                 // unsupported formats.
-                let refusal = Rejection::UnsupportedMediaType.because("the only supported Content-Encoding is gzip");
+                let refusal =
+                    Rejection::UnsupportedMediaType.with_message("the only supported Content-Encoding is gzip");
                 let details = Bytes::copy_from_slice(refusal.details());
                 return Err(Status::with_details(Code::Unimplemented, refusal.message(), details));
             }
@@ -82,9 +86,9 @@ impl Format {
 
     /// Reads the request body and converts it to protobuf of at most `limit` bytes.
     pub(crate) async fn read(self, descriptor: MessageDescriptor, body: Body, limit: usize) -> Result<Vec<u8>, Status> {
-        let json_limit = limit.saturating_mul(JSON_FACTOR);
+        let json_limit = limit.saturating_mul(JSON_SIZE_FACTOR);
         let too_large = || {
-            Rejection::TooLarge.because(&format!(
+            Rejection::TooLarge.with_message(&format!(
                 "this method takes at most {json_limit} bytes of uncompressed JSON, and {limit} bytes as protobuf; \
              split the request"
             ))
@@ -94,15 +98,15 @@ impl Format {
         }
         let mut content = Vec::new();
         let mut chunks = axum::body::Body::new(body).into_data_stream();
-        let broken = |_| invalid("", "the body is incomplete; send the request again");
-        while let Some(chunk) = chunks.try_next().await.map_err(broken)? {
+        let incomplete = |_| invalid("", "the body is incomplete; send the request again");
+        while let Some(chunk) = chunks.try_next().await.map_err(incomplete)? {
             if content.len() + chunk.len() > json_limit {
                 return Err(too_large());
             }
             content.extend_from_slice(&chunk);
         }
         let gzip = self.unframe(&mut content)?;
-        blocking::run(gzip || content.len() > LARGE_BYTES, || {
+        blocking::run(gzip || content.len() > BLOCKING_THRESHOLD_BYTES, || {
             if gzip && !content.is_empty() {
                 let compressed = std::mem::take(&mut content);
                 MultiGzDecoder::new(compressed.as_slice())
@@ -132,7 +136,7 @@ impl Format {
 
     /// Removes the envelope of a streaming request. Returns whether the message is compressed.
     fn unframe(self, content: &mut Vec<u8>) -> Result<bool, Status> {
-        if UNARY.contains(&self.content_type) {
+        if UNARY_CONTENT_TYPES.contains(&self.content_type) {
             return Ok(self.gzip);
         }
         let flags = match content.split_first_chunk::<PREFIX_BYTES>() {
@@ -156,7 +160,9 @@ impl Format {
         if !self.is_json() {
             return Ok(message);
         }
-        let text = blocking::run(message.len() > LARGE_BYTES, || json::write(descriptor, &message));
+        let text = blocking::run(message.len() > BLOCKING_THRESHOLD_BYTES, || {
+            json::write(descriptor, &message)
+        });
         let mut text = text.map_err(|error| Status::internal(error.to_string()))?;
         text.push(b'\n');
         Ok(text.into())

@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
 /// The only headers forwarded to the services. Cookies are excluded because browsers send them automatically.
-const FORWARDED: [&str; 6] = [
+const FORWARDED_HEADERS: [&str; 6] = [
     "authorization",
     "portcullis-background",
     "portcullis-cluster",
@@ -51,7 +51,7 @@ pub(crate) async fn call(
         .header("content-type", "application/grpc")
         .header("te", "trailers")
         .header("grpc-timeout", format!("{}m", timeout.as_millis()));
-    for name in FORWARDED {
+    for name in FORWARDED_HEADERS {
         for value in request.headers.get_all(name) {
             call = call.header(name, value);
         }
@@ -63,7 +63,7 @@ pub(crate) async fn call(
         .map_err(|error| Status::internal(format!("cannot build the call: {error}")))?;
     *call.extensions_mut() = request.extensions;
     let Ok(response) = services.oneshot(call).await;
-    failure(Status::from_header_map(response.headers()))?;
+    check_status(Status::from_header_map(response.headers()))?;
     Ok(Messages {
         body: response.into_body(),
         buffer: BytesMut::new(),
@@ -79,7 +79,7 @@ pub(crate) fn prefix(flags: u8, message: &[u8]) -> Vec<u8> {
     .concat()
 }
 
-fn failure(status: Option<Status>) -> Result<(), Status> {
+fn check_status(status: Option<Status>) -> Result<(), Status> {
     status.filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err)
 }
 
@@ -106,7 +106,7 @@ impl Messages {
             if let Some(data) = frame.data_ref() {
                 self.buffer.extend_from_slice(data);
             }
-            failure(frame.trailers_ref().and_then(Status::from_header_map))?;
+            check_status(frame.trailers_ref().and_then(Status::from_header_map))?;
         }
     }
 }

@@ -11,7 +11,7 @@ use tonic::Status;
 use crate::error::invalid;
 
 /// Default values are written too: otherwise entry 0 would have no `entry`, and `false` would have to be inferred.
-const WRITTEN: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
+const SERIALIZE_OPTIONS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
 
 /// The descriptors of all messages and services, decoded on first use.
 pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
@@ -50,7 +50,7 @@ pub fn to_json(name: &str, message: &impl Message) -> Result<serde_json::Value, 
         .get_message_by_name(name)
         .ok_or_else(|| JsonError::UnknownMessage(name.to_owned()))?;
     let message = DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice())?;
-    Ok(message.serialize_with_options(serde_json::value::Serializer, &WRITTEN)?)
+    Ok(message.serialize_with_options(serde_json::value::Serializer, &SERIALIZE_OPTIONS)?)
 }
 
 /// Parses JSON into an encoded protobuf message. Empty input gives the empty message.
@@ -64,8 +64,11 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
         return Err(invalid("", "the body is compressed; add `Content-Encoding: gzip`"));
     }
     let text = std::str::from_utf8(text).map_err(|error| {
-        let at = error.valid_up_to();
-        invalid("", &format!("the body is not UTF-8 at byte {at}; convert it to UTF-8"))
+        let offset = error.valid_up_to();
+        invalid(
+            "",
+            &format!("the body is not UTF-8 at byte {offset}; convert it to UTF-8"),
+        )
     })?;
     if text.trim_ascii().is_empty() {
         return Ok(Vec::new());
@@ -97,6 +100,6 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
 pub(crate) fn write(descriptor: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, JsonError> {
     let mut text = Vec::with_capacity(encoded.len() * 2);
     let message = DynamicMessage::decode(descriptor, encoded)?;
-    message.serialize_with_options(&mut serde_json::Serializer::new(&mut text), &WRITTEN)?;
+    message.serialize_with_options(&mut serde_json::Serializer::new(&mut text), &SERIALIZE_OPTIONS)?;
     Ok(text)
 }

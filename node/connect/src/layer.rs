@@ -21,10 +21,10 @@ use crate::grpc::{self, Services};
 use crate::node::Node;
 use crate::{blocking, events, json, methods, openapi, origin, response, streaming, unary};
 
-const OPENAPI: &str = "/openapi.json";
+const OPENAPI_PATH: &str = "/openapi.json";
 /// This layer must time out before the server does. The server's timeout produces a gRPC response, which an HTTP client
 /// would mistake for an empty success.
-const SHARE_OF_TIMEOUT: f64 = 0.95;
+const TIMEOUT_FRACTION: f64 = 0.95;
 
 /// Adds the HTTP API to gRPC services by turning each request into one gRPC call. Apply it outside the access-control
 /// layers, so that they check those calls.
@@ -68,9 +68,9 @@ impl<S: Services> Service<Request<Body>> for Connect<S> {
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let path = request.uri().path();
         let is_grpc = |kind: &HeaderValue| kind.as_bytes().starts_with(b"application/grpc");
-        let is_ours = !request.headers().get(CONTENT_TYPE).is_some_and(is_grpc)
-            && (path.starts_with("/portcullis.") || path == events::PATH || path == OPENAPI);
-        if !is_ours {
+        let is_http_api = !request.headers().get(CONTENT_TYPE).is_some_and(is_grpc)
+            && (path.starts_with("/portcullis.") || path == events::PATH || path == OPENAPI_PATH);
+        if !is_http_api {
             return Either::Left(self.services.call(request));
         }
         let (node, services, received) = (Arc::clone(&self.node), self.services.clone(), Instant::now());
@@ -85,7 +85,7 @@ async fn respond(
     node: Arc<dyn Node>,
     services: impl Services,
     request: Request<Body>,
-    received: Instant,
+    received_at: Instant,
 ) -> Result<Response<Body>, Status> {
     static DESCRIPTORS: Once = Once::new();
     static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| format!("{:#}\n", openapi::document()).into());
@@ -97,38 +97,41 @@ async fn respond(
             LazyLock::force(&json::POOL);
         });
     });
-    let timeout = timeout(&request.headers, node.call_timeout())?;
-    let (activity, idle) = (Activity::default(), timeout.mul_f64(SHARE_OF_TIMEOUT));
+    let timeout = effective_timeout(&request.headers, node.call_timeout())?;
+    let (activity, idle_timeout) = (Activity::default(), timeout.mul_f64(TIMEOUT_FRACTION));
     // Upload progress extends the default timeout, but not a deadline set by the client.
     let body = match request.headers.contains_key("connect-timeout-ms") {
         true => body,
         false => watch_body(body, &activity),
     };
     let timed_out = |_| {
-        let why = format!("no response within {} ms; retry the same request", timeout.as_millis());
-        Status::deadline_exceeded(why)
+        let description = format!("no response within {} ms; retry the same request", timeout.as_millis());
+        Status::deadline_exceeded(description)
     };
     match request.uri.path() {
-        OPENAPI | events::PATH if request.method != Method::GET => Ok(only("GET", "use GET")),
-        OPENAPI => Ok(response::json(blocking::run(true, || DOCUMENT.clone()))),
+        OPENAPI_PATH | events::PATH if request.method != Method::GET => Ok(method_not_allowed("GET", "use GET")),
+        OPENAPI_PATH => Ok(response::json(blocking::run(true, || DOCUMENT.clone()))),
         events::PATH => {
             let subscriber = events::Subscriber::new(node, &request);
             let opened = activity
-                .timeout(idle, events::open(services, request, timeout))
-                .since(received);
+                .timeout(idle_timeout, events::open(services, request, timeout))
+                .since(received_at);
             subscriber.respond(opened.await.map_err(timed_out).flatten())
         }
         path => {
-            let unknown = |why| Rejection::UnknownMethod.because(why);
-            let method = match methods::at(path) {
+            let unknown = |description| Rejection::UnknownMethod.with_message(description);
+            let method = match methods::find_by_path(path) {
                 Some(method) if methods::is_unary(&method) => method,
                 Some(method) if !method.is_client_streaming() && format::is_streaming(&request.headers) => method,
-                Some(_) if path == events::WATCH => return Err(unknown("use GET /events, or gRPC")),
+                Some(_) if path == events::WATCH_METHOD => return Err(unknown("use GET /events, or gRPC")),
                 Some(_) => return Err(unknown("this method is a stream, which needs gRPC")),
                 None => return Err(unknown("there is no such method; /openapi.json lists them")),
             };
             if request.method != Method::POST {
-                return Ok(only("POST", "use POST with a JSON body, such as curl --json '{}'"));
+                return Ok(method_not_allowed(
+                    "POST",
+                    "use POST with a JSON body, such as curl --json '{}'",
+                ));
             }
             if request.uri.query().is_some_and(|query| !query.is_empty()) {
                 return Err(invalid(
@@ -138,10 +141,10 @@ async fn respond(
             }
             let limit = node.request_limit(method.parent_service().full_name());
             if method.is_server_streaming() {
-                let (format, path) = (Format::of(&request.headers, true)?, methods::path(&method));
+                let (format, path) = (Format::from_headers(&request.headers, true)?, methods::path(&method));
                 let message = format.read(method.input(), body, limit);
                 let call = grpc::call(services, request, &path, timeout, message);
-                let opened = activity.timeout(idle, call).since(received).await;
+                let opened = activity.timeout(idle_timeout, call).since(received_at).await;
                 return Ok(streaming::respond(
                     opened.map_err(timed_out).flatten(),
                     format,
@@ -149,23 +152,23 @@ async fn respond(
                 ));
             }
             let call = unary::call(services, &method, (request, body), timeout, limit);
-            let called = activity.timeout(idle, call).since(received);
-            let response = called.await.map_err(timed_out).flatten();
+            let timed_call = activity.timeout(idle_timeout, call).since(received_at);
+            let response = timed_call.await.map_err(timed_out).flatten();
             Ok(response.unwrap_or_else(|status| error::respond(&status, methods::is_write(&method))))
         }
     }
 }
 
 /// Returns the client's timeout, capped at `max_timeout`.
-fn timeout(headers: &HeaderMap, longest: Duration) -> Result<Duration, Status> {
+fn effective_timeout(headers: &HeaderMap, max_timeout: Duration) -> Result<Duration, Status> {
     if headers.contains_key("grpc-timeout") {
         return Err(invalid("grpc-timeout", "use the header Connect-Timeout-Ms"));
     }
-    let Some(stated) = headers.get("connect-timeout-ms") else {
-        return Ok(longest);
+    let Some(requested) = headers.get("connect-timeout-ms") else {
+        return Ok(max_timeout);
     };
-    match stated.to_str().ok().and_then(|text| text.parse().ok()) {
-        Some(millis @ 1..) => Ok(Duration::from_millis(millis).min(longest)),
+    match requested.to_str().ok().and_then(|text| text.parse().ok()) {
+        Some(millis @ 1..) => Ok(Duration::from_millis(millis).min(max_timeout)),
         _ => Err(invalid(
             "Connect-Timeout-Ms",
             "expected a positive number of milliseconds",
@@ -173,8 +176,8 @@ fn timeout(headers: &HeaderMap, longest: Duration) -> Result<Duration, Status> {
     }
 }
 
-fn only(method: &'static str, advice: &str) -> Response<Body> {
-    let mut response = error::respond(&Rejection::MethodNotAllowed.because(advice), false);
-    response.headers_mut().insert(ALLOW, HeaderValue::from_static(method));
+fn method_not_allowed(allowed: &'static str, advice: &str) -> Response<Body> {
+    let mut response = error::respond(&Rejection::MethodNotAllowed.with_message(advice), false);
+    response.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
     response
 }

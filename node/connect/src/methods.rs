@@ -9,12 +9,16 @@ pub(crate) const PREFIX: &str = "/portcullis.v1.";
 
 /// Returns all public methods, including streaming ones.
 pub(crate) fn all() -> Vec<MethodDescriptor> {
-    let services = POOL.services().filter(|one| one.package_name() == "portcullis.v1");
-    services.flat_map(|one| one.methods().collect::<Vec<_>>()).collect()
+    let services = POOL
+        .services()
+        .filter(|service| service.package_name() == "portcullis.v1");
+    services
+        .flat_map(|service| service.methods().collect::<Vec<_>>())
+        .collect()
 }
 
 /// Returns the public method with the given path.
-pub(crate) fn at(path: &str) -> Option<MethodDescriptor> {
+pub(crate) fn find_by_path(path: &str) -> Option<MethodDescriptor> {
     let (service, name) = path.strip_prefix(PREFIX)?.split_once('/')?;
     let service = POOL.get_service_by_name(&format!("portcullis.v1.{service}"))?;
     service.methods().find(|method| method.name() == name)

@@ -9,10 +9,10 @@ use crate::error::CODES;
 use crate::json::POOL;
 use crate::{events, methods};
 
-const CONTEXT: &str = "portcullis.v1.RequestContext";
+const CONTEXT_MESSAGE: &str = "portcullis.v1.RequestContext";
 /// The dot prevents a collision with the schema names of API messages.
-const ERROR: &str = "connect.Error";
-const ABOUT: &str = "The unary methods of the gRPC API as JSON over HTTP (Connect protocol). 64-bit integers are strings and \
+const ERROR_SCHEMA_NAME: &str = "connect.Error";
+const API_DESCRIPTION: &str = "The unary methods of the gRPC API as JSON over HTTP (Connect protocol). 64-bit integers are strings and \
     bytes are base64. Requests may also use numbers, the snake_case names of the .proto files, and null for an absent field; \
     unknown fields are refused. A write is idempotent: retry it with the same context and body. Later releases add \
     fields and enum values to responses, so clients must accept unknown ones.";
@@ -23,25 +23,25 @@ pub(crate) fn document() -> Value {
     let mut tags = Vec::new();
     for method in methods::all().iter().filter(|method| methods::is_unary(method)) {
         let service = method.parent_service();
-        let about = schemas.comment(&service.parent_file(), service.path());
-        tags.push(json!({ "name": service.name(), "description": about }));
+        let description = schemas.comment(&service.parent_file(), service.path());
+        tags.push(json!({ "name": service.name(), "description": description }));
         paths.insert(
             methods::path(method),
             json!({ "post": operation(method, &mut schemas) }),
         );
     }
     tags.dedup();
-    paths.insert(events::PATH.to_owned(), json!({ "get": watch(&mut schemas) }));
-    schemas.named.insert(ERROR.to_owned(), error());
+    paths.insert(events::PATH.to_owned(), json!({ "get": watch_operation(&mut schemas) }));
+    schemas.by_name.insert(ERROR_SCHEMA_NAME.to_owned(), error_schema());
     json!({
         "openapi": "3.1.0",
-        "info": { "title": "Portcullis", "version": env!("CARGO_PKG_VERSION"), "description": ABOUT },
+        "info": { "title": "Portcullis", "version": env!("CARGO_PKG_VERSION"), "description": API_DESCRIPTION },
         "tags": tags,
         "paths": paths,
         "security": [{ "certificate": [] }, { "session": [] }, {}],
         "components": {
-            "schemas": schemas.named,
-            "responses": { "Error": { "description": "The call failed.", "content": content(reference(ERROR)) } },
+            "schemas": schemas.by_name,
+            "responses": { "Error": { "description": "The call failed.", "content": content(reference(ERROR_SCHEMA_NAME)) } },
             "securitySchemes": {
                 "certificate": { "type": "mutualTLS", "description": "The certificate of a system or person." },
                 "session": { "type": "http", "scheme": "bearer", "description": "The secret of a person's session." },
@@ -64,7 +64,7 @@ fn operation(method: &MethodDescriptor, schemas: &mut Schemas) -> Value {
     })
 }
 
-fn watch(schemas: &mut Schemas) -> Value {
+fn watch_operation(schemas: &mut Schemas) -> Value {
     let mut parameters = vec![json!({
         "name": "Last-Event-ID",
         "in": "header",
@@ -92,8 +92,8 @@ fn watch(schemas: &mut Schemas) -> Value {
     })
 }
 
-fn error() -> Value {
-    let text = |about: &str| json!({ "type": "string", "description": about });
+fn error_schema() -> Value {
+    let text = |description: &str| json!({ "type": "string", "description": description });
     json!({
         "type": "object",
         "additionalProperties": true,
@@ -133,13 +133,13 @@ fn reference(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
-fn short(full_name: &str) -> &str {
+fn short_name(full_name: &str) -> &str {
     full_name.strip_prefix("portcullis.v1.").unwrap_or(full_name)
 }
 
 /// Collects the schemas that operations reference, directly or indirectly.
 struct Schemas {
-    named: Map<String, Value>,
+    by_name: Map<String, Value>,
     /// Comments from the `.proto` files, by file name and descriptor path.
     comments: HashMap<(String, Vec<i32>), String>,
 }
@@ -156,7 +156,7 @@ impl Schemas {
             }
         }
         Self {
-            named: Map::new(),
+            by_name: Map::new(),
             comments,
         }
     }
@@ -167,27 +167,30 @@ impl Schemas {
     }
 
     fn message(&mut self, message: &MessageDescriptor) -> Value {
-        let name = short(message.full_name());
-        if !self.named.contains_key(name) {
+        let name = short_name(message.full_name());
+        if !self.by_name.contains_key(name) {
             // Insert a placeholder first, so that recursive messages terminate.
-            self.named.insert(name.to_owned(), Value::Null);
+            self.by_name.insert(name.to_owned(), Value::Null);
             let fields = message.fields();
             let properties: Map<_, _> = fields
-                .map(|one| (one.json_name().to_owned(), self.field(&one)))
+                .map(|descriptor| (descriptor.json_name().to_owned(), self.field(&descriptor)))
                 .collect();
-            let about = self.comment(&message.parent_file(), message.path());
-            let mut schema = json!({ "type": "object", "description": about, "properties": properties });
+            let description = self.comment(&message.parent_file(), message.path());
+            let mut schema = json!({ "type": "object", "description": description, "properties": properties });
             // This is the default of JSON Schema, but generated clients reject unknown fields unless it is stated.
             schema["additionalProperties"] = json!(true);
-            if message.full_name() == CONTEXT {
-                schema["required"] = message.fields().map(|one| one.json_name().to_owned()).collect();
+            if message.full_name() == CONTEXT_MESSAGE {
+                schema["required"] = message
+                    .fields()
+                    .map(|descriptor| descriptor.json_name().to_owned())
+                    .collect();
             } else if message
                 .get_field_by_name("context")
                 .is_some_and(|field| is_context(&field))
             {
                 schema["required"] = json!(["context"]);
             }
-            self.named.insert(name.to_owned(), schema);
+            self.by_name.insert(name.to_owned(), schema);
         }
         reference(name)
     }
@@ -200,12 +203,12 @@ impl Schemas {
             kind if field.is_list() => json!({ "type": "array", "items": self.value(kind) }),
             kind => self.value(kind),
         };
-        let mut about = self.comment(&field.parent_file(), field.path());
+        let mut description = self.comment(&field.parent_file(), field.path());
         if let Some(group) = field.containing_oneof().filter(|group| group.fields().len() > 1) {
-            about += &format!(" Excludes the other fields of the group `{}`.", group.name());
+            description += &format!(" Excludes the other fields of the group `{}`.", group.name());
             schema["x-oneof"] = json!(group.name());
         }
-        schema["description"] = json!(about);
+        schema["description"] = json!(description);
         schema
     }
 
@@ -226,16 +229,16 @@ impl Schemas {
             Kind::Int64 | Kind::Sint64 | Kind::Sfixed64 => json!({ "type": "string", "pattern": "^-?[0-9]{1,19}$" }),
             Kind::Uint64 | Kind::Fixed64 => json!({ "type": "string", "pattern": "^[0-9]{1,20}$" }),
             Kind::Message(message) => self.message(&message),
-            Kind::Enum(choice) => {
-                let values: Vec<_> = choice.values().map(|value| value.name().to_owned()).collect();
-                let mut about = self.comment(&choice.parent_file(), choice.path()) + "\n";
-                for value in choice.values() {
-                    let meaning = self.comment(&choice.parent_file(), value.path());
-                    about += &format!("\n- `{}`: {meaning}", value.name());
+            Kind::Enum(enum_type) => {
+                let values: Vec<_> = enum_type.values().map(|value| value.name().to_owned()).collect();
+                let mut description = self.comment(&enum_type.parent_file(), enum_type.path()) + "\n";
+                for value in enum_type.values() {
+                    let meaning = self.comment(&enum_type.parent_file(), value.path());
+                    description += &format!("\n- `{}`: {meaning}", value.name());
                 }
-                let name = short(choice.full_name());
-                let schema = json!({ "type": "string", "description": about, "enum": values });
-                self.named.insert(name.to_owned(), schema);
+                let name = short_name(enum_type.full_name());
+                let schema = json!({ "type": "string", "description": description, "enum": values });
+                self.by_name.insert(name.to_owned(), schema);
                 reference(name)
             }
         }
@@ -243,5 +246,8 @@ impl Schemas {
 }
 
 fn is_context(field: &FieldDescriptor) -> bool {
-    field.kind().as_message().is_some_and(|one| one.full_name() == CONTEXT)
+    field
+        .kind()
+        .as_message()
+        .is_some_and(|message| message.full_name() == CONTEXT_MESSAGE)
 }

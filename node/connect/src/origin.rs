@@ -20,21 +20,21 @@ pub(crate) fn check(request: &Parts, encrypted: bool) -> Result<(), Status> {
     // DNS rebinding makes the node look same-origin to the browser. TLS prevents this, because the certificate would
     // not match.
     if !encrypted && host.is_some_and(is_dns_name) {
-        return Err(Rejection::CrossOrigin.because(
+        return Err(Rejection::CrossOrigin.with_message(
             "without TLS the API is not served under a DNS name; use https://, or http://127.0.0.1 with the node's port",
         ));
     }
     let scheme = if encrypted { "https" } else { "http" };
-    let is_own = match (header("sec-fetch-site"), header("origin")) {
+    let is_same_origin = match (header("sec-fetch-site"), header("origin")) {
         // "none": the user typed the address.
         (Some(site), _) => matches!(site, "same-origin" | "none"),
         (None, Some(origin)) => host.is_some_and(|host| origin.eq_ignore_ascii_case(&format!("{scheme}://{host}"))),
         (None, None) => true,
     };
-    match is_own {
+    match is_same_origin {
         true => Ok(()),
         false => Err(Rejection::CrossOrigin
-            .because("web pages of other origins may not use this API; call it from your server instead")),
+            .with_message("web pages of other origins may not use this API; call it from your server instead")),
     }
 }
 

@@ -5,10 +5,10 @@ use bytes::Bytes;
 use tonic::body::Body;
 
 pub(crate) fn json(text: impl Into<Bytes>) -> Response<Body> {
-    of("application/json", axum::body::Body::from(text.into()))
+    build("application/json", axum::body::Body::from(text.into()))
 }
 
-pub(crate) fn of(content_type: &'static str, body: axum::body::Body) -> Response<Body> {
+pub(crate) fn build(content_type: &'static str, body: axum::body::Body) -> Response<Body> {
     let mut response = Response::new(Body::new(body));
     for (name, value) in [
         ("content-type", content_type),
@@ -23,7 +23,7 @@ pub(crate) fn of(content_type: &'static str, body: axum::body::Body) -> Response
 
 /// Builds a streaming response that disables nginx's proxy buffering.
 pub(crate) fn unbuffered(content_type: &'static str, body: axum::body::Body) -> Response<Body> {
-    let mut response = of(content_type, body);
+    let mut response = build(content_type, body);
     response
         .headers_mut()
         .insert("x-accel-buffering", HeaderValue::from_static("no"));

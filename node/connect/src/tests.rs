@@ -20,9 +20,9 @@ use tower::{Layer as _, ServiceExt as _};
 
 use crate::{ConnectLayer, Node, methods};
 
-const ENTRY: &str = "/portcullis.v1.LogService/GetEntry";
+const GET_ENTRY: &str = "/portcullis.v1.LogService/GetEntry";
 const ANNOUNCE: &str = "/portcullis.v1.InspectionService/Announce";
-const LIMIT: usize = 1000;
+const REQUEST_LIMIT: usize = 1000;
 
 /// Add this to a request's extensions to override the default node.
 #[derive(Clone, Copy, Default)]
@@ -36,7 +36,7 @@ impl Node for TestNode {
     }
 
     fn request_limit(&self, _: &str) -> usize {
-        LIMIT
+        REQUEST_LIMIT
     }
 
     fn is_ready(&self) -> bool {
@@ -73,17 +73,17 @@ impl Exchange {
     }
 
     #[track_caller]
-    fn refused(&self, status: u16, mentions: &str) {
-        let as_expected = self.status == status && self.text.contains(mentions) && self.calls.is_empty();
+    fn assert_refused(&self, status: u16, expected_text: &str) {
+        let as_expected = self.status == status && self.text.contains(expected_text) && self.calls.is_empty();
         assert!(as_expected && self.json()["outcome"] == "refused", "{self:?}");
     }
 }
 
 async fn exchange(request: Builder, body: impl Into<axum::body::Body>, script: Script) -> Exchange {
     let calls = Arc::new(Mutex::new(Vec::new()));
-    let seen = Arc::clone(&calls);
+    let recorded_calls = Arc::clone(&calls);
     let service = tower::service_fn(move |call: Request<Body>| {
-        let (script, seen) = (script.clone(), Arc::clone(&seen));
+        let (script, recorded_calls) = (script.clone(), Arc::clone(&recorded_calls));
         async move {
             let messages = match script {
                 Script::Reply(messages) => messages,
@@ -92,7 +92,7 @@ async fn exchange(request: Builder, body: impl Into<axum::body::Body>, script: S
             };
             let (call, body) = call.into_parts();
             match axum::body::to_bytes(axum::body::Body::new(body), usize::MAX).await {
-                Ok(frame) => seen.lock().unwrap().push((call.headers, frame[5..].to_vec())),
+                Ok(frame) => recorded_calls.lock().unwrap().push((call.headers, frame[5..].to_vec())),
                 Err(error) => return Ok(Status::from_error(error.into()).into_http()),
             }
             let frames = stream::iter(messages).then(|message| async move {
@@ -136,35 +136,42 @@ fn gzip(text: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_spelling_of_a_request_is_one_call_and_defaults_are_written() {
-    let utf8 = || Request::post(ENTRY).header("content-type", "Application/JSON; charset=\"UTF-8\"");
+async fn equivalent_encodings_make_the_same_call_and_response_includes_defaults() {
+    let utf8 = || Request::post(GET_ENTRY).header("content-type", "Application/JSON; charset=\"UTF-8\"");
     for (request, body) in [
-        (post(ENTRY), br#"{"entry": "7"}"#.to_vec()),
+        (post(GET_ENTRY), br#"{"entry": "7"}"#.to_vec()),
         (utf8(), b"\xef\xbb\xbf{\"entry\": 7}\r\n".to_vec()),
-        (post(ENTRY).header("content-encoding", "gzip"), gzip(br#"{"entry":7}"#)),
+        (
+            post(GET_ENTRY).header("content-encoding", "gzip"),
+            gzip(br#"{"entry":7}"#),
+        ),
     ] {
-        let done = send(request, body).await;
-        assert_eq!((done.status, &done.json()["entry"]), (200, &json!("0")), "{done:?}");
-        let messages: Vec<_> = done.calls.into_iter().map(|(_, message)| message).collect();
+        let result = send(request, body).await;
+        assert_eq!(
+            (result.status, &result.json()["entry"]),
+            (200, &json!("0")),
+            "{result:?}"
+        );
+        let messages: Vec<_> = result.calls.into_iter().map(|(_, message)| message).collect();
         assert_eq!(messages, [pb::GetEntryRequest { entry: 7 }.encode_to_vec()]);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_public_unary_method_is_served_and_described_and_no_other() {
+async fn serves_and_documents_exactly_the_public_unary_methods() {
     let document = send(Request::get("/openapi.json"), "").await;
     let paths = &document.json()["paths"];
     for service in crate::json::POOL.services() {
         for method in service.methods() {
             let path = methods::path(&method);
             let served = methods::is_unary(&method) && !path.contains(".internal.");
-            let done = send(post(&path), "").await;
-            assert_eq!(done.status, if served { 200 } else { 404 }, "{path}: {done:?}");
-            assert_eq!((done.calls.len() == 1, paths.get(&path).is_some()), (served, served));
+            let result = send(post(&path), "").await;
+            assert_eq!(result.status, if served { 200 } else { 404 }, "{path}: {result:?}");
+            assert_eq!((result.calls.len() == 1, paths.get(&path).is_some()), (served, served));
         }
     }
-    let about = paths[ENTRY]["post"]["description"].as_str().unwrap();
-    assert!(about.starts_with("Returns one entry."), "{about}");
+    let description = paths[GET_ENTRY]["post"]["description"].as_str().unwrap();
+    assert!(description.starts_with("Returns one entry."), "{description}");
     assert!(!document.text.contains("portcullis.internal"));
 }
 
@@ -190,62 +197,77 @@ async fn a_bad_request_is_refused_with_its_cause() {
         (b"{\"a\":\"\xe4\"}", "not UTF-8 at byte 6"),
         (&gzip(b"{}"), "Content-Encoding"),
     ] {
-        send(post(ANNOUNCE), body.to_vec()).await.refused(400, cause);
+        send(post(ANNOUNCE), body.to_vec()).await.assert_refused(400, cause);
     }
-    let with = |name, value| send(post(ENTRY).header(name, value), "{}");
-    let brotli = with("content-encoding", "br").await;
-    brotli.refused(415, "gzip");
+    let send_with_header = |name, value| send(post(GET_ENTRY).header(name, value), "{}");
+    let brotli = send_with_header("content-encoding", "br").await;
+    brotli.assert_refused(415, "gzip");
     assert_eq!(brotli.json()["code"], "unimplemented");
-    with("content-encoding", "gzip").await.refused(400, "not valid gzip");
-    with("connect-timeout-ms", "0").await.refused(400, "Timeout");
-    with("grpc-timeout", "1n").await.refused(400, "Connect-Timeout-Ms");
-    send(post(&format!("{ENTRY}?entry=1")), "").await.refused(400, "query");
-    send(Request::get(ENTRY), "").await.refused(405, "POST");
+    send_with_header("content-encoding", "gzip")
+        .await
+        .assert_refused(400, "not valid gzip");
+    send_with_header("connect-timeout-ms", "0")
+        .await
+        .assert_refused(400, "Timeout");
+    send_with_header("grpc-timeout", "1n")
+        .await
+        .assert_refused(400, "Connect-Timeout-Ms");
+    send(post(&format!("{GET_ENTRY}?entry=1")), "")
+        .await
+        .assert_refused(400, "query");
+    send(Request::get(GET_ENTRY), "").await.assert_refused(405, "POST");
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_size_limit_holds_for_endless_compressed_and_encoded_bodies() {
     let endless = axum::body::Body::from_stream(stream::repeat(" ").map(Ok::<_, Infallible>));
-    send(post(ENTRY), endless).await.refused(413, "2000 bytes");
-    let bomb = gzip(&vec![b' '; 500 * LIMIT]);
-    assert!(bomb.len() < LIMIT);
-    let compressed = post(ENTRY).header("content-encoding", "gzip");
-    send(compressed, bomb).await.refused(413, "2000 bytes");
-    let long = json!({ "announcement": { "terminal": "x".repeat(LIMIT) } });
-    send(post(ANNOUNCE), long.to_string()).await.refused(413, "1000 bytes");
+    send(post(GET_ENTRY), endless).await.assert_refused(413, "2000 bytes");
+    let bomb = gzip(&vec![b' '; 500 * REQUEST_LIMIT]);
+    assert!(bomb.len() < REQUEST_LIMIT);
+    let compressed = post(GET_ENTRY).header("content-encoding", "gzip");
+    send(compressed, bomb).await.assert_refused(413, "2000 bytes");
+    let long = json!({ "announcement": { "terminal": "x".repeat(REQUEST_LIMIT) } });
+    send(post(ANNOUNCE), long.to_string())
+        .await
+        .assert_refused(413, "1000 bytes");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_body_of_a_caller_that_is_not_admitted_is_not_read() {
-    let never = axum::body::Body::from_stream(stream::pending::<Result<String, Infallible>>());
-    let done = exchange(post(ANNOUNCE), never, Script::Fail(Status::unauthenticated("who?"))).await;
-    done.refused(401, "who?");
+async fn body_of_rejected_caller_is_not_read() {
+    let pending_body = axum::body::Body::from_stream(stream::pending::<Result<String, Infallible>>());
+    let result = exchange(
+        post(ANNOUNCE),
+        pending_body,
+        Script::Fail(Status::unauthenticated("who?")),
+    )
+    .await;
+    result.assert_refused(401, "who?");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failed_write_is_unknown_unless_it_is_known_to_be_refused() {
+async fn failed_write_has_unknown_outcome_unless_refused() {
     let mut details = ErrorDetails::with_error_info("OVERLOADED", "portcullis", [("write".into(), "refused".into())]);
     details.set_retry_info(Some(Duration::from_millis(1500)));
     let overloaded = Status::with_error_details(Code::ResourceExhausted, "wait", details);
-    let done = exchange(post(ANNOUNCE), "", Script::Fail(overloaded)).await;
-    done.refused(429, "resource_exhausted");
-    assert_eq!(done.headers["retry-after"], "2");
-    assert_eq!(done.json()["reason"], "OVERLOADED");
-    assert_eq!(done.json()["details"][0]["debug"]["retryDelay"], "1.500s");
+    let result = exchange(post(ANNOUNCE), "", Script::Fail(overloaded)).await;
+    result.assert_refused(429, "resource_exhausted");
+    assert_eq!(result.headers["retry-after"], "2");
+    assert_eq!(result.json()["reason"], "OVERLOADED");
+    assert_eq!(result.json()["details"][0]["debug"]["retryDelay"], "1.500s");
 
     for (script, status) in [(Script::Hang, 504), (Script::Fail(Status::unavailable("")), 503)] {
         let started = tokio::time::Instant::now();
         let write = exchange(post(ANNOUNCE), "", script.clone()).await;
         assert!(started.elapsed() < TestNode::default().call_timeout());
         assert_eq!((write.status, &write.json()["outcome"]), (status, &json!("unknown")));
-        assert_eq!(exchange(post(ENTRY), "", script).await.json().get("outcome"), None);
+        assert_eq!(exchange(post(GET_ENTRY), "", script).await.json().get("outcome"), None);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn pages_of_other_origins_reach_nothing() {
+async fn rejects_cross_origin_requests() {
     for base in ["http://127.0.0.1:7401", "https://node.port.example:7401"] {
-        let call = || post(&format!("{base}{ENTRY}"));
+        let call = || post(&format!("{base}{GET_ENTRY}"));
         for (name, value) in [
             ("origin", "https://other.example"),
             ("origin", "http://127.0.0.1:8080"),
@@ -253,12 +275,12 @@ async fn pages_of_other_origins_reach_nothing() {
             ("sec-fetch-site", "cross-site"),
             ("sec-fetch-site", "same-site"),
         ] {
-            let preflight = Request::options(format!("{base}{ENTRY}"));
+            let preflight = Request::options(format!("{base}{GET_ENTRY}"));
             for request in [call(), preflight, Request::get(format!("{base}/events"))] {
-                let done = send(request.header(name, value), "").await;
-                done.refused(403, "CROSS_ORIGIN");
+                let result = send(request.header(name, value), "").await;
+                result.assert_refused(403, "CROSS_ORIGIN");
                 assert!(
-                    !done
+                    !result
                         .headers
                         .keys()
                         .any(|name| name.as_str().starts_with("access-control"))
@@ -266,9 +288,9 @@ async fn pages_of_other_origins_reach_nothing() {
             }
         }
         // Content types that a form or a no-cors fetch can send must be rejected even without origin headers.
-        for simple in ["text/plain", "text/plain; application/json", "multipart/form-data", ""] {
-            let request = Request::post(format!("{base}{ENTRY}")).header("content-type", simple);
-            send(request, "{}").await.refused(415, "--json");
+        for content_type in ["text/plain", "text/plain; application/json", "multipart/form-data", ""] {
+            let request = Request::post(format!("{base}{GET_ENTRY}")).header("content-type", content_type);
+            send(request, "{}").await.assert_refused(415, "--json");
         }
         assert_eq!(send(call().header("origin", base), "").await.status, 200);
     }
@@ -281,19 +303,19 @@ async fn without_tls_a_dns_name_is_refused_because_it_could_be_rebound() {
         "127.0.0.1.other.example",
         "localhost.other.example",
     ] {
-        for request in [post(ENTRY), Request::get("/events")] {
+        for request in [post(GET_ENTRY), Request::get("/events")] {
             let request = request.header("host", host).header("sec-fetch-site", "same-origin");
-            send(request, "").await.refused(403, "DNS name");
+            send(request, "").await.assert_refused(403, "DNS name");
         }
     }
     for host in ["localhost:7401", "127.0.0.2:7401", "[::1]:7401"] {
-        assert_eq!(send(post(ENTRY).header("host", host), "").await.status, 200);
+        assert_eq!(send(post(GET_ENTRY).header("host", host), "").await.status, 200);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn credentials_and_the_timeout_are_passed_on_but_not_cookies_or_headers_of_nodes() {
-    let request = post(ENTRY)
+async fn forwards_credentials_and_timeout_but_not_cookies_or_internal_headers() {
+    let request = post(GET_ENTRY)
         .header("authorization", "Bearer s")
         .header("connect-timeout-ms", "2500")
         .header("cookie", "portcullis-session=s")
@@ -304,7 +326,7 @@ async fn credentials_and_the_timeout_are_passed_on_but_not_cookies_or_headers_of
 }
 
 #[tokio::test(start_paused = true)]
-async fn events_outlast_the_timeout_with_keep_alives_and_resume_from_the_last_id() {
+async fn event_stream_outlives_timeout_and_resumes_from_last_event_id() {
     let message = |second: u64| {
         let event = pb::Event {
             kind: "a\n\nid: forged".to_owned(),
@@ -319,18 +341,22 @@ async fn events_outlast_the_timeout_with_keep_alives_and_resume_from_the_last_id
         pb::WatchResponse { resume_token, item }.encode_to_vec()
     };
     let request = Request::get("/events?kinds=a,b&kinds=c&from_entry=0&lanes=2").header("last-event-id", "t");
-    let done = exchange(request, "", Script::Reply((0..18).map(message).collect())).await;
-    assert_eq!(done.headers["content-type"], "text/event-stream");
-    let ids: Vec<_> = done.text.lines().filter_map(|line| line.strip_prefix("id: ")).collect();
+    let result = exchange(request, "", Script::Reply((0..18).map(message).collect())).await;
+    assert_eq!(result.headers["content-type"], "text/event-stream");
+    let ids: Vec<_> = result
+        .text
+        .lines()
+        .filter_map(|line| line.strip_prefix("id: "))
+        .collect();
     assert_eq!(ids, ["t0", "t5", "t10", "t12", "t17"]);
-    assert_eq!(done.text.matches("event: bookmark\n").count(), 4);
+    assert_eq!(result.text.matches("event: bookmark\n").count(), 4);
     let expected = pb::WatchRequest {
         resume_token: "t".to_owned(),
         kinds: ["a", "b", "c"].map(String::from).to_vec(),
         lanes: vec![2],
         ..Default::default()
     };
-    assert_eq!(done.calls[0].1, expected.encode_to_vec());
+    assert_eq!(result.calls[0].1, expected.encode_to_vec());
 
     let from_start = send(Request::get("/events?fromEntry=0"), "").await;
     let sent = pb::WatchRequest::decode(from_start.calls[0].1.as_slice()).unwrap();
@@ -342,7 +368,7 @@ async fn events_outlast_the_timeout_with_keep_alives_and_resume_from_the_last_id
     ] {
         send(Request::get(format!("/events?{query}")), "")
             .await
-            .refused(400, cause);
+            .assert_refused(400, cause);
     }
 }
 
@@ -354,7 +380,7 @@ fn event_source(unready: bool) -> Builder {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_event_source_keeps_its_position_through_temporary_failures_and_is_closed_by_others() {
+async fn event_source_resumes_after_temporary_errors_but_not_permanent_ones() {
     let failure = |code, reason: &str| {
         let mut details = ErrorDetails::with_error_info(reason, "portcullis", std::collections::HashMap::new());
         details.set_retry_info((reason == "OVERLOADED").then_some(Duration::from_millis(2500)));
@@ -368,10 +394,10 @@ async fn an_event_source_keeps_its_position_through_temporary_failures_and_is_cl
         (failure(Code::PermissionDenied, "NOT_PERMITTED"), true, 1000),
         (Script::Hang, false, 1000),
     ] {
-        let done = exchange(event_source(unready), "", script.clone()).await;
+        let result = exchange(event_source(unready), "", script.clone()).await;
         let event = format!("retry: {delay}\nevent: error\nid: t\ndata: {{");
-        assert!(done.status == 200 && done.text.starts_with(&event), "{done:?}");
-        assert!(done.headers["content-type"] == "text/event-stream" && done.headers["connection"] == "close");
+        assert!(result.status == 200 && result.text.starts_with(&event), "{result:?}");
+        assert!(result.headers["content-type"] == "text/event-stream" && result.headers["connection"] == "close");
         assert!(exchange(Request::get("/events"), "", script).await.status >= 400);
     }
     for (script, unready, status) in [
@@ -384,64 +410,64 @@ async fn an_event_source_keeps_its_position_through_temporary_failures_and_is_cl
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_stays_unready_ends_the_stream_of_an_event_source() {
+async fn persistently_unready_node_disconnects_event_source() {
     let bookmark = pb::WatchResponse {
         resume_token: "u".to_owned(),
         item: Some(Item::Bookmark(pb::Bookmark::default())),
     };
     for (unready, seconds, ended) in [(true, 3, false), (true, 4, true), (false, 9, false)] {
-        let done = exchange(
+        let result = exchange(
             event_source(unready),
             "",
             Script::Reply(vec![bookmark.encode_to_vec(); seconds]),
         )
         .await;
-        assert_eq!(done.text.contains("event: error\nid: u\n"), ended, "{done:?}");
+        assert_eq!(result.text.contains("event: error\nid: u\n"), ended, "{result:?}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn binary_messages_pass_unchanged_within_the_same_limits() {
-    let binary = || Request::post(ENTRY).header("content-type", "application/proto");
+    let binary = || Request::post(GET_ENTRY).header("content-type", "application/proto");
     let compressed = || binary().header("content-encoding", "gzip");
     for (request, body) in [(binary(), vec![8, 7]), (compressed(), gzip(&[8, 7]))] {
-        let done = exchange(request, body, Script::Reply(vec![vec![8, 9]])).await;
-        assert_eq!(done.headers["content-type"], "application/proto");
-        assert!(done.calls[0].1 == [8, 7] && done.text == "\x08\x09", "{done:?}");
+        let result = exchange(request, body, Script::Reply(vec![vec![8, 9]])).await;
+        assert_eq!(result.headers["content-type"], "application/proto");
+        assert!(result.calls[0].1 == [8, 7] && result.text == "\x08\x09", "{result:?}");
     }
     send(binary(), "\x08")
         .await
-        .refused(400, "not a binary GetEntryRequest");
-    send(compressed(), gzip(&[8; LIMIT + 2]))
+        .assert_refused(400, "not a binary GetEntryRequest");
+    send(compressed(), gzip(&[8; REQUEST_LIMIT + 2]))
         .await
-        .refused(413, "1000 bytes");
+        .assert_refused(413, "1000 bytes");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_server_stream_is_enveloped_and_ends_with_its_outcome() {
-    let watch = || Request::post(crate::events::WATCH).header("content-type", "application/connect+proto");
-    let done = exchange(
+    let watch = || Request::post(crate::events::WATCH_METHOD).header("content-type", "application/connect+proto");
+    let result = exchange(
         watch(),
         "\0\0\0\0\0",
         Script::Reply(vec![b"a".to_vec(), b"bc".to_vec()]),
     )
     .await;
-    assert_eq!(done.text, "\0\0\0\0\x01a\0\0\0\0\x02bc\x02\0\0\0\x02{}");
+    assert_eq!(result.text, "\0\0\0\0\x01a\0\0\0\0\x02bc\x02\0\0\0\x02{}");
     for (body, cause) in [
         ("", "exactly one"),
         ("\0\0\0\0\x01", "exactly one"),
         ("\x01\0\0\0\0", "flags"),
     ] {
-        let done = send(watch(), body).await;
+        let result = send(watch(), body).await;
         assert!(
-            done.status == 200 && done.text.starts_with('\x02') && done.text.contains(cause),
-            "{done:?}"
+            result.status == 200 && result.text.starts_with('\x02') && result.text.contains(cause),
+            "{result:?}"
         );
     }
 }
 
 #[test]
-fn every_described_message_allows_added_fields() {
+fn openapi_schemas_allow_additional_properties() {
     let document = crate::openapi::document();
     for (name, schema) in document["components"]["schemas"].as_object().unwrap() {
         assert!(
@@ -453,12 +479,12 @@ fn every_described_message_allows_added_fields() {
 
 proptest! {
     #[test]
-    fn a_corrupted_request_is_read_or_refused(changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4)) {
+    fn corrupted_request_is_parsed_or_rejected(changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4)) {
         let mut text = br#"{"announcement":{"dueAtMs":"1","manifest":{"document":{"sha256":"AA=="},"goods":[{}]}}}"#.to_vec();
         for (at, byte) in changes {
             *at.get_mut(&mut text) = byte;
         }
-        match crate::json::read(methods::at(ANNOUNCE).unwrap().input(), &text) {
+        match crate::json::read(methods::find_by_path(ANNOUNCE).unwrap().input(), &text) {
             Ok(message) => prop_assert!(pb::AnnounceRequest::decode(message.as_slice()).is_ok()),
             Err(status) => prop_assert_eq!(status.code(), Code::InvalidArgument),
         }

@@ -20,12 +20,12 @@ pub(crate) async fn call(
     timeout: Duration,
     limit: usize,
 ) -> Result<Response<Body>, Status> {
-    let format = Format::of(&request.headers, false)?;
+    let format = Format::from_headers(&request.headers, false)?;
     let message = format.read(method.input(), body, limit);
     let mut messages = grpc::call(services, request, &methods::path(method), timeout, message).await?;
     let message = messages.next().await?;
     let message = message.ok_or_else(|| Status::internal("the method returned no response"))?;
-    Ok(response::of(
+    Ok(response::build(
         format.content_type,
         format.write(method.output(), message)?.into(),
     ))

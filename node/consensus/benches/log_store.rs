@@ -13,10 +13,10 @@ use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_m
 use portcullis_consensus::bench_support::Log;
 use tokio::runtime::Runtime;
 
-const ENTRY: usize = 256;
-const BATCHES: [u64; 3] = [1, 64, 1024];
+const ENTRY_BYTES: usize = 256;
+const BATCH_SIZES: [u64; 3] = [1, 64, 1024];
 /// Size of the preallocated file. Writes wrap around at its end.
-const FILE: u64 = 64 << 20;
+const FILE_BYTES: u64 = 64 << 20;
 
 fn durable_append(criterion: &mut Criterion) {
     let folder = tempfile::tempdir().unwrap();
@@ -25,19 +25,19 @@ fn durable_append(criterion: &mut Criterion) {
         .sample_size(30)
         .measurement_time(Duration::from_secs(3))
         .warm_up_time(Duration::from_millis(500));
-    for batch in BATCHES {
+    for batch in BATCH_SIZES {
         group.throughput(Throughput::Elements(batch));
-        let bytes = vec![7; ENTRY * batch as usize];
+        let bytes = vec![7; ENTRY_BYTES * batch as usize];
 
         let file = File::create(folder.path().join("zeroed")).unwrap();
-        for offset in (0..FILE).step_by(1 << 20) {
+        for offset in (0..FILE_BYTES).step_by(1 << 20) {
             file.write_all_at(&[0; 1 << 20], offset).unwrap();
         }
         file.sync_all().unwrap();
         let mut offset = 0;
         group.bench_function(BenchmarkId::new("preallocated file", batch), |bench| {
             bench.iter(|| {
-                if offset + bytes.len() as u64 > FILE {
+                if offset + bytes.len() as u64 > FILE_BYTES {
                     offset = 0;
                 }
                 file.write_all_at(&bytes, offset).unwrap();
@@ -57,7 +57,7 @@ fn durable_append(criterion: &mut Criterion) {
         });
         drop(file);
 
-        let payload = Bytes::from(vec![7; ENTRY]);
+        let payload = Bytes::from(vec![7; ENTRY_BYTES]);
         let runtime = Runtime::new().unwrap();
         let folder = tempfile::tempdir().unwrap();
         let mut log = Log::create(folder.path());

@@ -11,7 +11,7 @@ use portcullis_consensus::bench_support::{pack, unpack};
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
 use portcullis_domain::id::{BootId, NodeId, Timestamp};
 
-const COMMANDS: [u64; 3] = [1, 32, 64];
+const COMMAND_COUNTS: [u64; 3] = [1, 32, 64];
 
 fn node_up(number: u64) -> Command {
     Command {
@@ -29,7 +29,7 @@ fn node_up(number: u64) -> Command {
 
 fn proposal(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("proposal");
-    for count in COMMANDS {
+    for count in COMMAND_COUNTS {
         let commands: Vec<Command> = (0..count).map(node_up).collect();
         let packed = pack(&commands);
         assert_eq!(unpack(&packed), commands);

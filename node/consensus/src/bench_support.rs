@@ -24,11 +24,11 @@ use crate::storage::disk::{Disk, StdDisk};
 /// Panics if a command is too large for an entry.
 #[allow(clippy::expect_used, reason = "benchmarks may panic")]
 pub fn pack(commands: &[Command]) -> Bytes {
-    let mut packing = EntryBuilder::default();
-    for command in EncodedCommand::all(commands) {
-        packing.push(&command).expect("command should fit in an entry");
+    let mut builder = EntryBuilder::default();
+    for command in EncodedCommand::encode_all(commands) {
+        builder.push(&command).expect("command should fit in an entry");
     }
-    packing.finish(Timestamp::ZERO).0
+    builder.finish(Timestamp::ZERO).0
 }
 
 /// Decodes the commands of a Raft entry.
@@ -82,7 +82,10 @@ impl Log {
         let (done, durable) = TypeConfig::oneshot();
         let appended = self.store.append(entries, IOFlushed::signal(done)).await;
         appended.expect("append failed");
-        durable.await.expect("flush callback was dropped").expect("flush failed");
+        durable
+            .await
+            .expect("flush callback was dropped")
+            .expect("flush failed");
         self.next += count;
         if next / 256 != self.next / 256 && self.next > 20_000 {
             let purged = self.store.purge(log_id(1, 1, self.next - 20_000)).await;

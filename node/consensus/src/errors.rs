@@ -141,7 +141,7 @@ impl Reason {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// The command was not applied and never will be.
-    #[error("not applied ({}): {detail}; {}", reason.as_str(), advice(*retry_after))]
+    #[error("not applied ({}): {detail}; {}", reason.as_str(), retry_advice(*retry_after))]
     NotApplied {
         /// The machine-readable cause.
         reason: Reason,
@@ -164,7 +164,7 @@ pub enum ProposeError {
     },
 }
 
-fn advice(retry_after: Duration) -> String {
+fn retry_advice(retry_after: Duration) -> String {
     match retry_after.is_zero() {
         true => "retrying the same request will not help".to_owned(),
         false => format!("try again in {} ms", retry_after.as_millis()),
@@ -173,7 +173,7 @@ fn advice(retry_after: Duration) -> String {
 
 impl OpenError {
     /// Classifies a failure to open the Raft log.
-    pub(crate) fn of_log(folder: PathBuf, source: io::Error) -> Self {
+    pub(crate) fn from_log_error(folder: PathBuf, source: io::Error) -> Self {
         match source.kind() {
             io::ErrorKind::InvalidData => OpenError::Log { folder, source },
             io::ErrorKind::Unsupported if source.raw_os_error().is_none() => OpenError::LogForeign { folder, source },
@@ -293,24 +293,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_can_never_be_applied_is_not_to_be_tried_again() {
-        let never = ProposeError::not_applied(Reason::TooLarge, "it has 5 bytes").to_string();
-        assert!(!never.contains("try again"), "{never}");
-        let later = ProposeError::not_applied(Reason::Overloaded, "full").to_string();
-        assert!(later.ends_with("try again in 50 ms"), "{later}");
+    fn only_transient_errors_suggest_a_retry() {
+        let permanent = ProposeError::not_applied(Reason::TooLarge, "it has 5 bytes").to_string();
+        assert!(!permanent.contains("try again"), "{permanent}");
+        let transient = ProposeError::not_applied(Reason::Overloaded, "full").to_string();
+        assert!(transient.ends_with("try again in 50 ms"), "{transient}");
     }
 
     #[test]
-    fn a_damaged_log_and_a_failing_disk_are_told_apart() {
-        let of = |source: io::Error| OpenError::of_log(PathBuf::from("raft"), source);
-        let damaged = of(io::Error::new(io::ErrorKind::InvalidData, "checksum"));
+    fn distinguishes_log_corruption_from_disk_errors() {
+        let classify = |source: io::Error| OpenError::from_log_error(PathBuf::from("raft"), source);
+        let damaged = classify(io::Error::new(io::ErrorKind::InvalidData, "checksum"));
         assert!(damaged.to_string().contains("is damaged"), "{damaged}");
-        let newer = of(io::Error::new(io::ErrorKind::Unsupported, "format 9"));
+        let newer = classify(io::Error::new(io::ErrorKind::Unsupported, "format 9"));
         assert!(
             newer.to_string().contains("incompatible with this binary: format 9"),
             "{newer}"
         );
-        let full = of(io::ErrorKind::StorageFull.into());
+        let full = classify(io::ErrorKind::StorageFull.into());
         assert!(full.to_string().contains("free space"), "{full}");
     }
 }

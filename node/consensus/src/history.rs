@@ -18,7 +18,7 @@ use portcullis_domain::replica_placement::{Mention, mentioned};
 use portcullis_domain::version::Rule;
 
 use crate::blobs::Blobs;
-use crate::decision_log::bundle::{Bundle, LEAVES};
+use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle};
 use crate::decision_log::bundle_store::BundleStore;
 use crate::decision_log::head_of;
 use crate::raft_log::types::{Member, Membership, StoredMembership, log_id};
@@ -29,7 +29,7 @@ use crate::storage::data_folder::{DataFolder, DataFolderError, owner_of};
 use crate::storage::disk::Disk;
 
 /// Number of bundles that are written and synced together.
-const BATCH: usize = 8;
+const WRITE_BATCH_BUNDLES: usize = 8;
 
 /// An error from writing or reading a history.
 #[derive(Debug, thiserror::Error)]
@@ -74,9 +74,9 @@ pub struct HistoryWriter {
     snapshots: Snapshots,
     roots: Vec<Digest>,
     /// Full bundles that are not written yet.
-    full: Vec<Bundle>,
+    pending_bundles: Vec<Bundle>,
     /// Leaves after the last full bundle.
-    open: Vec<Bytes>,
+    unbundled_leaves: Vec<Bytes>,
 }
 
 impl HistoryWriter {
@@ -99,8 +99,8 @@ impl HistoryWriter {
             snapshots: Snapshots::new(Arc::clone(disk), data_folder.snapshots(), settings.cluster),
             data_folder,
             roots: Vec::new(),
-            full: Vec::new(),
-            open: Vec::new(),
+            pending_bundles: Vec::new(),
+            unbundled_leaves: Vec::new(),
         })
     }
 
@@ -112,21 +112,21 @@ impl HistoryWriter {
     pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
         let mut names = (0..reader.bundles()).map(Bundle::file_name);
         if let Some(name) = names.find(|name| !reader.disk.exists(&reader.folder.join("tlog").join(name))) {
-            let why = format!(
+            let message = format!(
                 "the decision log is incomplete: tlog/{name} is missing; copy it from a backup, or restore one"
             );
-            return Err(io::Error::new(io::ErrorKind::NotFound, why).into());
+            return Err(io::Error::new(io::ErrorKind::NotFound, message).into());
         }
         Ok(Self {
             roots: reader.content.roots.clone(),
-            open: reader.content.open_leaves.clone(),
+            unbundled_leaves: reader.content.open_leaves.clone(),
             ..Self::create(settings)?
         })
     }
 
     /// Number of leaves so far.
     pub fn size(&self) -> u64 {
-        self.roots.len() as u64 * LEAVES + self.open.len() as u64
+        self.roots.len() as u64 * BUNDLE_LEAVES + self.unbundled_leaves.len() as u64
     }
 
     /// Adds the canonical bytes of the next leaf.
@@ -134,22 +134,22 @@ impl HistoryWriter {
     /// # Errors
     /// Fails on a disk error.
     pub fn push(&mut self, leaf: Bytes) -> Result<(), HistoryError> {
-        self.open.push(leaf);
-        if self.open.len() as u64 == LEAVES {
-            let bundle = Bundle::of(self.roots.len() as u64, &self.open);
-            self.open.clear();
+        self.unbundled_leaves.push(leaf);
+        if self.unbundled_leaves.len() as u64 == BUNDLE_LEAVES {
+            let bundle = Bundle::from_leaves(self.roots.len() as u64, &self.unbundled_leaves);
+            self.unbundled_leaves.clear();
             self.roots.push(bundle.root);
-            self.full.push(bundle);
-            if self.full.len() == BATCH {
-                self.write_full()?;
+            self.pending_bundles.push(bundle);
+            if self.pending_bundles.len() == WRITE_BATCH_BUNDLES {
+                self.flush_bundles()?;
             }
         }
         Ok(())
     }
 
-    fn write_full(&mut self) -> Result<(), HistoryError> {
-        self.bundles.write(&self.full)?;
-        self.full.clear();
+    fn flush_bundles(&mut self) -> Result<(), HistoryError> {
+        self.bundles.write(&self.pending_bundles)?;
+        self.pending_bundles.clear();
         Ok(())
     }
 
@@ -161,7 +161,7 @@ impl HistoryWriter {
     /// # Errors
     /// Fails if the leaves do not match the ledger, or on a disk error.
     pub fn finish(mut self, ledger: &Ledger, members: BTreeMap<u64, Member>) -> Result<(), HistoryError> {
-        self.write_full()?;
+        self.flush_bundles()?;
         let (size, _) = head_of(ledger);
         // Use a synthetic log id: one Raft entry per leaf, in the term before the first election.
         let last = Some(log_id(0, 0, size));
@@ -173,7 +173,7 @@ impl HistoryWriter {
             membership: StoredMembership::new(last, membership),
             ledger: ledger.clone(),
             roots: self.roots,
-            open_leaves: self.open,
+            open_leaves: self.unbundled_leaves,
         })?;
         drop(self.data_folder);
         Ok(())
@@ -182,12 +182,15 @@ impl HistoryWriter {
 
 /// The raw readings that a decision log references, excluding those deleted by the retention rules.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NamedReadings {
+pub struct ReferencedReadings {
     /// Number of referenced readings.
     pub count: u64,
     /// Referenced readings that are not in the directory.
     pub missing: Vec<Digest>,
 }
+
+#[doc(hidden)]
+pub use self::ReferencedReadings as NamedReadings;
 
 /// Reads a history up to the newest snapshot, without modifying it. Later Raft entries are ignored. All methods block.
 #[derive(Debug)]
@@ -197,7 +200,7 @@ pub struct HistoryReader {
     bundles: BundleStore,
     content: SnapshotContent,
     /// `false` if a newer snapshot was skipped because it is damaged.
-    newest: bool,
+    uses_newest_snapshot: bool,
 }
 
 impl HistoryReader {
@@ -206,16 +209,16 @@ impl HistoryReader {
     /// # Errors
     /// Fails if there is no intact snapshot.
     pub fn open(disk: Arc<dyn Disk>, folder: &Path) -> Result<Self, HistoryError> {
-        let nothing = || HistoryError::NoSnapshot {
+        let no_snapshot = || HistoryError::NoSnapshot {
             folder: folder.to_owned(),
         };
-        let (cluster, _) = owner_of(&*disk, folder).ok_or_else(nothing)?;
+        let (cluster, _) = owner_of(&*disk, folder).ok_or_else(no_snapshot)?;
         let newest = Snapshots::new(Arc::clone(&disk), folder.join("snap"), cluster).newest()?;
         let is_newest = newest.damaged.is_empty();
         let content = match (newest.snapshot, newest.damaged.into_iter().next()) {
             (Some((content, _)), _) => content,
             (None, Some(damaged)) => return Err(damaged.into()),
-            (None, None) => return Err(nothing()),
+            (None, None) => return Err(no_snapshot()),
         };
         let bundles = BundleStore::open(Arc::clone(&disk), folder.join("tlog"))?;
         Ok(HistoryReader {
@@ -223,7 +226,7 @@ impl HistoryReader {
             folder: folder.to_owned(),
             bundles,
             content,
-            newest: is_newest,
+            uses_newest_snapshot: is_newest,
         })
     }
 
@@ -240,27 +243,27 @@ impl HistoryReader {
     /// Iterates over entry numbers and leaves in order, starting at `from`. Each bundle is fully verified against the
     /// log's root before any of its leaves is yielded. The iterator ends after an error.
     pub fn leaves(&self, from: u64) -> impl Iterator<Item = Result<(u64, Bytes), HistoryError>> + '_ {
-        let mut number = from / LEAVES;
-        let mut skip = (from % LEAVES) as usize;
-        let mut ready = Vec::new().into_iter();
-        let mut over = false;
+        let mut number = from / BUNDLE_LEAVES;
+        let mut skip = (from % BUNDLE_LEAVES) as usize;
+        let mut buffered = Vec::new().into_iter();
+        let mut finished = false;
         std::iter::from_fn(move || {
             loop {
-                if let Some(leaf) = ready.next() {
+                if let Some(leaf) = buffered.next() {
                     return Some(Ok(leaf));
                 }
-                if over {
+                if finished {
                     return None;
                 }
-                match self.part(number) {
+                match self.bundle_leaves(number) {
                     Ok(leaves) => {
-                        over = leaves.len() as u64 != LEAVES;
-                        let numbered: Vec<_> = (number * LEAVES..).zip(leaves).skip(skip).collect();
-                        ready = numbered.into_iter();
+                        finished = leaves.len() as u64 != BUNDLE_LEAVES;
+                        let numbered: Vec<_> = (number * BUNDLE_LEAVES..).zip(leaves).skip(skip).collect();
+                        buffered = numbered.into_iter();
                         (number, skip) = (number + 1, 0);
                     }
                     Err(error) => {
-                        over = true;
+                        finished = true;
                         return Some(Err(error.into()));
                     }
                 }
@@ -270,7 +273,7 @@ impl HistoryReader {
 
     /// Returns `false` if the reader fell back to an older snapshot because the newest is damaged.
     pub fn is_of_newest_snapshot(&self) -> bool {
-        self.newest
+        self.uses_newest_snapshot
     }
 
     /// Returns the number of full bundles.
@@ -290,7 +293,7 @@ impl HistoryReader {
     }
 
     /// Returns the leaves of a full bundle, or of the partial bundle at the end of the log.
-    fn part(&self, number: u64) -> io::Result<Vec<Bytes>> {
+    fn bundle_leaves(&self, number: u64) -> io::Result<Vec<Bytes>> {
         match self.content.roots.get(number as usize) {
             Some(root) => self.bundles.verify(number, *root)?.leaves(),
             None if number == self.content.roots.len() as u64 => Ok(self.content.open_leaves.clone()),
@@ -320,10 +323,10 @@ impl HistoryReader {
     ///
     /// # Errors
     /// Fails if a bundle is missing or damaged, or the blob store cannot be read.
-    pub fn readings(&self) -> Result<NamedReadings, HistoryError> {
+    pub fn readings(&self) -> Result<ReferencedReadings, HistoryError> {
         let blobs = self.blobs()?;
-        let here = blobs.inventory()?;
-        let mut readings = NamedReadings::default();
+        let inventory = blobs.inventory()?;
+        let mut readings = ReferencedReadings::default();
         let mut deleted = BTreeSet::new();
         if self.ledger().has_deleted_readings() {
             for mention in self.mentions() {
@@ -341,7 +344,7 @@ impl HistoryReader {
             }
             for digest in digests {
                 readings.count += 1;
-                if !here.has(digest) && !blobs.has(digest)? {
+                if !inventory.has(digest) && !blobs.has(digest)? {
                     readings.missing.push(digest);
                 }
             }
@@ -361,8 +364,8 @@ impl HistoryReader {
         let folder = self.folder.join("blobs");
         self.disk.create_dir_all(&folder)?;
         let blobs = Blobs::open(Arc::clone(&self.disk), folder)?;
-        if self.ledger().holds(Rule::ImagesTakeLessRoom) {
-            blobs.squeeze();
+        if self.ledger().is_rule_active(Rule::ImagesTakeLessRoom) {
+            blobs.enable_compression();
         }
         Ok(blobs)
     }

@@ -50,23 +50,31 @@ mod snapshots;
 mod state;
 mod storage;
 
+#[doc(hidden)]
+pub use self::LogCoverage as Holding;
+#[doc(hidden)]
+pub use self::QueuePermit as Room;
+#[doc(hidden)]
+pub use self::ReferencedReadings as NamedReadings;
+#[doc(hidden)]
+pub use self::tuned_endpoint as tuned;
 pub use blobs::derived::{DerivedReadings, blob_key};
 pub use blobs::pack::BLOB_BYTES;
 pub use consensus::Consensus;
-pub use consensus::holding::Holding;
+pub use consensus::log_coverage::LogCoverage;
 pub use consensus::proof::Proof;
 pub use consensus::read::Consistency;
 pub use consensus::status::Status;
 pub use decision_log::leaf_cache::LeafCache;
 pub use decision_log::load::LogLoad;
 pub use errors::{ChangeError, OpenError, ProposeError, ReadError, Reason};
-pub use history::{HistoryError, HistoryReader, HistoryWriter, NamedReadings, StoredReadings};
+pub use history::{HistoryError, HistoryReader, HistoryWriter, ReferencedReadings, StoredReadings};
 pub use index::state_store::{StateBatch, StateStore};
 pub use index::{OpenStore, sled_opener};
 pub use network::leadership::Leadership;
-pub use network::peers::{Connector, MESSAGE_BYTES, tcp_connector, tuned};
+pub use network::peers::{Connector, MESSAGE_BYTES, tcp_connector, tuned_endpoint};
 pub use proposals::append::Clock;
-pub use proposals::queue::Room;
+pub use proposals::queue::QueuePermit;
 pub use proposals::stages::{CommitStages, StageTime};
 pub use raft_log::settings::LogSettings;
 pub use raft_log::types::Member;

@@ -145,7 +145,7 @@ impl Settings {
             election_timeout_min: election_min,
             election_timeout_max: election_max,
             enable_pre_vote: Some(true),
-            // See `Consensus::keep_promises`.
+            // See `Consensus::wait_for_prior_leases`.
             enable_elect: false,
             // A restarted leader must not serve a state that it has not caught up with.
             enable_leader_restore: Some(false),

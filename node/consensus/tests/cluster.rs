@@ -100,7 +100,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    async fn of(size: usize) -> Self {
+    async fn bootstrap(size: usize) -> Self {
         take_cluster_slot();
         let mut cluster = Cluster {
             folders: Vec::new(),
@@ -114,45 +114,45 @@ impl Cluster {
             cluster.folders.push(tempfile::tempdir().unwrap());
             cluster.nodes.push(None);
         }
-        for at in 0..size {
-            cluster.start(at).await;
+        for index in 0..size {
+            cluster.start(index).await;
         }
         let members: BTreeMap<u64, Member> = cluster
             .addresses
             .iter()
             .enumerate()
-            .map(|(at, address)| (at as u64 + 1, Member::new(address.to_string())))
+            .map(|(index, address)| (index as u64 + 1, Member::new(address.to_string())))
             .collect();
         cluster.at(0).initialize(members.clone()).await.unwrap();
         cluster.at(0).initialize(members).await.unwrap();
-        let found = ClusterCommand::Found {
+        let bootstrap = ClusterCommand::Found {
             cluster: CLUSTER,
             policy: Policy::first().into(),
         };
-        propose(cluster.at(0), found).await.unwrap();
+        propose(cluster.at(0), bootstrap).await.unwrap();
         cluster
     }
 
-    fn folder(&self, at: usize) -> PathBuf {
-        self.folders[at].path().to_owned()
+    fn folder(&self, index: usize) -> PathBuf {
+        self.folders[index].path().to_owned()
     }
 
-    async fn try_start(&mut self, at: usize) -> Result<(), OpenError> {
-        let settings = settings(self.folders[at].path(), at as u64 + 1);
-        let address = self.addresses[at];
+    async fn try_start(&mut self, index: usize) -> Result<(), OpenError> {
+        let settings = settings(self.folders[index].path(), index as u64 + 1);
+        let address = self.addresses[index];
         let node = tokio::task::spawn_blocking(move || start(settings, address))
             .await
             .unwrap()?;
-        self.nodes[at] = Some(node);
+        self.nodes[index] = Some(node);
         Ok(())
     }
 
-    async fn start(&mut self, at: usize) {
-        self.try_start(at).await.unwrap();
+    async fn start(&mut self, index: usize) {
+        self.try_start(index).await.unwrap();
     }
 
-    async fn kill(&mut self, at: usize) {
-        self.nodes[at].take().unwrap().kill().await;
+    async fn kill(&mut self, index: usize) {
+        self.nodes[index].take().unwrap().kill().await;
     }
 
     fn at(&self, at: usize) -> &Consensus {
@@ -168,15 +168,15 @@ impl Cluster {
         eventually("the nodes agree on a leader", || {
             let leaders: Vec<_> = self.running().map(|node| node.leadership().borrow().leader).collect();
             let leader = leaders[0]?;
-            let runs = self.nodes[leader as usize - 1].is_some();
-            (runs && leaders.iter().all(|one| *one == Some(leader))).then_some(leader as usize - 1)
+            let is_running = self.nodes[leader as usize - 1].is_some();
+            (is_running && leaders.iter().all(|reported| *reported == Some(leader))).then_some(leader as usize - 1)
         })
         .await
     }
 
     /// Waits until all running nodes have caught up with the node at `index`, and asserts that their log roots agree.
-    async fn same_everywhere(&self, at: usize) {
-        let view = self.at(at).view();
+    async fn assert_converged(&self, index: usize) {
+        let view = self.at(index).view();
         for node in self.running() {
             eventually("the replica catches up", || {
                 (node.view().log_size >= view.log_size).then_some(())
@@ -210,7 +210,7 @@ fn command(body: ClusterCommand) -> Command {
 }
 
 /// Returns an idempotent command that writes one entry.
-fn up(number: u64) -> ClusterCommand {
+fn node_up(number: u64) -> ClusterCommand {
     ClusterCommand::NodeUp {
         node: NodeId(number),
         boot: BootId(number),
@@ -221,14 +221,14 @@ fn up(number: u64) -> ClusterCommand {
 }
 
 async fn propose(node: &Consensus, body: ClusterCommand) -> Result<Outcome, ProposeError> {
-    let mut answers = node.propose(vec![command(body)]).await;
-    answers.remove(0)
+    let mut results = node.propose(vec![command(body)]).await;
+    results.remove(0)
 }
 
-async fn propose_ups(node: &Consensus, numbers: std::ops::Range<u64>) {
-    let commands = numbers.map(|number| command(up(number))).collect();
-    for answer in node.propose(commands).await {
-        assert!(matches!(answer.unwrap(), Outcome::Applied(_)));
+async fn propose_node_ups(node: &Consensus, numbers: std::ops::Range<u64>) {
+    let commands = numbers.map(|number| command(node_up(number))).collect();
+    for result in node.propose(commands).await {
+        assert!(matches!(result.unwrap(), Outcome::Applied(_)));
     }
 }
 
@@ -241,9 +241,9 @@ async fn take_snapshot(node: &Consensus) {
 async fn all_entries(node: &Consensus) -> Vec<Vec<u8>> {
     let mut entries = Vec::new();
     while (entries.len() as u64) < node.view().log_size {
-        let more = node.entries(entries.len() as u64, 100).await.unwrap();
-        assert!(!more.is_empty());
-        for (number, bytes) in more {
+        let page = node.entries(entries.len() as u64, 100).await.unwrap();
+        assert!(!page.is_empty());
+        for (number, bytes) in page {
             assert_eq!(number, entries.len() as u64);
             entries.push(bytes.to_vec());
         }
@@ -251,7 +251,7 @@ async fn all_entries(node: &Consensus) -> Vec<Vec<u8>> {
     entries
 }
 
-fn newest(folder: &Path) -> PathBuf {
+fn newest_file(folder: &Path) -> PathBuf {
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .unwrap()
         .map(|file| file.unwrap().path())
@@ -261,10 +261,10 @@ fn newest(folder: &Path) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_from_disk_keeps_everything_and_following_has_no_gap() {
-    let mut cluster = Cluster::of(1).await;
+async fn restart_preserves_the_log_and_follow_resumes_without_a_gap() {
+    let mut cluster = Cluster::bootstrap(1).await;
     for round in 0..120 {
-        propose_ups(cluster.at(0), round * 5..(round + 1) * 5).await;
+        propose_node_ups(cluster.at(0), round * 5..(round + 1) * 5).await;
         if [60, 110].contains(&round) {
             take_snapshot(cluster.at(0)).await;
         }
@@ -285,7 +285,7 @@ async fn a_restart_from_disk_keeps_everything_and_following_has_no_gap() {
     assert_eq!(all_entries(node).await, before);
 
     let rest = node.follow(300);
-    propose_ups(node, 1000..1300).await;
+    propose_node_ups(node, 1000..1300).await;
     let rest: Vec<_> = rest.take(601).collect().await;
     let numbers: Vec<u64> = followed
         .iter()
@@ -297,7 +297,7 @@ async fn a_restart_from_disk_keeps_everything_and_following_has_no_gap() {
     // Repeat with a graceful shutdown.
     node.shutdown().await;
     assert!(matches!(
-        propose(node, up(1)).await,
+        propose(node, node_up(1)).await,
         Err(ProposeError::Stopped { .. } | ProposeError::NotApplied { .. })
     ));
     cluster.kill(0).await;
@@ -308,22 +308,22 @@ async fn a_restart_from_disk_keeps_everything_and_following_has_no_gap() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn losing_the_leader_loses_no_acknowledged_command() {
-    let mut cluster = Cluster::of(3).await;
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    let survivors: Vec<usize> = (0..3).filter(|at| *at != leader).collect();
+    let survivors: Vec<usize> = (0..3).filter(|index| *index != leader).collect();
 
     // Write continuously through the leader and both followers.
     let stop = Arc::new(AtomicBool::new(false));
     let mut writers = Vec::new();
-    for at in 0..3 {
-        let node = cluster.at(at).clone();
+    for index in 0..3 {
+        let node = cluster.at(index).clone();
         let stop = Arc::clone(&stop);
         writers.push(tokio::spawn(async move {
             let mut acknowledged = Vec::new();
-            let mut number = at as u64 * 1_000_000;
+            let mut number = index as u64 * 1_000_000;
             while !stop.load(Ordering::Relaxed) && acknowledged.len() < 5_000 {
                 number += 1;
-                match propose(&node, up(number)).await {
+                match propose(&node, node_up(number)).await {
                     Ok(_) => acknowledged.push(number),
                     Err(ProposeError::Stopped { .. }) => break,
                     Err(_) => tokio::time::sleep(Duration::from_millis(5)).await,
@@ -333,17 +333,17 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
         }));
     }
     let watched = cluster.at(survivors[0]).clone();
-    let enough = watched.view().log_size + 200;
+    let target_size = watched.view().log_size + 200;
     eventually("commands are applied", || {
-        (watched.view().log_size > enough).then_some(())
+        (watched.view().log_size > target_size).then_some(())
     })
     .await;
 
     let killed = Instant::now();
     cluster.kill(leader).await;
-    let new = cluster.leader().await;
-    assert_ne!(new, leader);
-    let size = cluster.at(new).view().log_size;
+    let new_leader = cluster.leader().await;
+    assert_ne!(new_leader, leader);
+    let size = cluster.at(new_leader).view().log_size;
     eventually("commands are applied again", || {
         (watched.view().log_size > size + 100).then_some(())
     })
@@ -356,8 +356,8 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
     cluster.start(leader).await;
     stop.store(true, Ordering::Relaxed);
     let mut acknowledged = Vec::new();
-    for (at, writer) in writers.into_iter().enumerate() {
-        if at == leader {
+    for (index, writer) in writers.into_iter().enumerate() {
+        if index == leader {
             // The old leader's tasks died with its runtime, so this writer's acknowledgements cannot be collected.
             writer.abort();
         } else {
@@ -371,17 +371,17 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
             assert!(view.ledger.node(NodeId(*number)).is_some(), "command {number} is lost");
         }
     }
-    cluster.same_everywhere(survivors[0]).await;
+    cluster.assert_converged(survivors[0]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_that_is_asked_for_while_another_is_taken_holds_what_came_meanwhile() {
-    let cluster = Cluster::of(1).await;
+async fn snapshot_requested_during_another_includes_newer_entries() {
+    let cluster = Cluster::bootstrap(1).await;
     let node = cluster.at(0);
     for round in 0..20 {
-        propose_ups(node, round * 2..round * 2 + 1).await;
+        propose_node_ups(node, round * 2..round * 2 + 1).await;
         let later = async {
-            propose_ups(node, round * 2 + 1..round * 2 + 2).await;
+            propose_node_ups(node, round * 2 + 1..round * 2 + 2).await;
             let applied = node.view().raft_index;
             take_snapshot(node).await;
             assert!(node.status().snapshot >= Some(applied));
@@ -391,13 +391,13 @@ async fn a_snapshot_that_is_asked_for_while_another_is_taken_holds_what_came_mea
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_was_away_gets_a_snapshot_and_the_bundles_it_lacks() {
-    let mut cluster = Cluster::of(3).await;
+async fn lagging_node_receives_a_snapshot_and_missing_bundles() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    let away = (leader + 1) % 3;
-    cluster.kill(away).await;
+    let lagging = (leader + 1) % 3;
+    cluster.kill(lagging).await;
     for round in 0..200 {
-        propose_ups(cluster.at(leader), round * 60..(round + 1) * 60).await;
+        propose_node_ups(cluster.at(leader), round * 60..(round + 1) * 60).await;
         if [100, 190].contains(&round) {
             take_snapshot(cluster.at(leader)).await;
         }
@@ -406,57 +406,63 @@ async fn a_node_that_was_away_gets_a_snapshot_and_the_bundles_it_lacks() {
     eventually("the log is purged", || node.status().purged.filter(|index| *index > 60)).await;
     let content = bytes::Bytes::from(vec![7; 3_000_000]);
     let digest = Digest::of(&content);
-    node.keep_readings(InspectionNo(1), vec![(digest, content)])
+    node.store_readings(InspectionNo(1), vec![(digest, content)])
         .await
         .unwrap();
 
-    cluster.start(away).await;
-    cluster.same_everywhere(leader).await;
-    let back = cluster.at(away);
-    assert!(back.status().snapshot.is_some());
-    assert_eq!(back.holding().bundles, 2);
-    assert_eq!(back.reading(digest).await.unwrap().unwrap().len(), 3_000_000);
-    assert_eq!(all_entries(back).await, all_entries(cluster.at(leader)).await);
+    cluster.start(lagging).await;
+    cluster.assert_converged(leader).await;
+    let restarted = cluster.at(lagging);
+    assert!(restarted.status().snapshot.is_some());
+    assert_eq!(restarted.log_coverage().bundles, 2);
+    assert_eq!(restarted.reading(digest).await.unwrap().unwrap().len(), 3_000_000);
+    assert_eq!(all_entries(restarted).await, all_entries(cluster.at(leader)).await);
     eventually("all bundles are fetched", || {
-        back.status().missing_bundle.is_none().then_some(())
+        restarted.status().missing_bundle.is_none().then_some(())
     })
     .await;
     for node in 1..=3 {
-        let holding = cluster.at(leader).holding_of(node, DEADLINE).await.unwrap();
-        assert!(holding.is_whole() && holding.bundles == 2, "{holding:?}");
+        let holding = cluster.at(leader).log_coverage_of(node, DEADLINE).await.unwrap();
+        assert!(holding.is_complete() && holding.bundles == 2, "{holding:?}");
     }
-    let nobody = cluster.at(leader).holding_of(9, DEADLINE).await.unwrap_err();
-    assert!(nobody.contains("node 9 is not a member"), "{nobody}");
-    eventually("the index is complete", || (back.status().indexed == 12_001).then_some(())).await;
+    let error = cluster.at(leader).log_coverage_of(9, DEADLINE).await.unwrap_err();
+    assert!(error.contains("node 9 is not a member"), "{error}");
+    eventually("the index is complete", || {
+        (restarted.status().indexed == 12_001).then_some(())
+    })
+    .await;
 
     // The restarted node can serve as the leader.
     cluster
         .at(leader)
-        .transfer_leader(away as u64 + 1, DEADLINE)
+        .transfer_leader(lagging as u64 + 1, DEADLINE)
         .await
         .unwrap();
-    assert_eq!(cluster.leader().await, away);
-    propose_ups(cluster.at(leader), 50_000..50_010).await;
-    let seen = cluster.at((leader + 2) % 3).read(Consistency::Quorum).await.unwrap();
-    assert!(seen.ledger.node(NodeId(50_009)).is_some());
+    assert_eq!(cluster.leader().await, lagging);
+    propose_node_ups(cluster.at(leader), 50_000..50_010).await;
+    let view = cluster.at((leader + 2) % 3).read(Consistency::Quorum).await.unwrap();
+    assert!(view.ledger.node(NodeId(50_009)).is_some());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_quorum_everything_answers_in_time_and_nothing_is_applied() {
-    let mut cluster = Cluster::of(3).await;
+async fn without_a_quorum_requests_fail_promptly_and_nothing_is_applied() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    propose_ups(cluster.at((leader + 1) % 3), 1..50).await;
+    propose_node_ups(cluster.at((leader + 1) % 3), 1..50).await;
     let size = cluster.at(leader).read(Consistency::Quorum).await.unwrap().log_size;
     for at in [(leader + 1) % 3, (leader + 2) % 3] {
         cluster.kill(at).await;
     }
     let node = cluster.at(leader);
     let start = Instant::now();
-    let answers = node
-        .propose_within(vec![command(up(100)), command(up(101))], Duration::from_millis(1500))
+    let results = node
+        .propose_within(
+            vec![command(node_up(100)), command(node_up(101))],
+            Duration::from_millis(1500),
+        )
         .await;
-    assert!(answers.iter().all(|answer| matches!(
-        answer,
+    assert!(results.iter().all(|result| matches!(
+        result,
         Err(ProposeError::Unknown { .. }
             | ProposeError::NotApplied {
                 reason: Reason::NoLeader,
@@ -469,24 +475,24 @@ async fn without_a_quorum_everything_answers_in_time_and_nothing_is_applied() {
     })
     .await;
     // Requests now fail fast, without waiting for the timeout.
-    let asked = Instant::now();
-    let answer = node.propose_within(vec![command(up(102))], DEADLINE).await;
+    let sent_at = Instant::now();
+    let result = node.propose_within(vec![command(node_up(102))], DEADLINE).await;
     assert!(
         matches!(
-            &answer[0],
+            &result[0],
             Err(ProposeError::NotApplied {
                 reason: Reason::NoQuorum | Reason::NoLeader,
                 ..
             })
         ),
-        "{answer:?}"
+        "{result:?}"
     );
-    assert!(asked.elapsed() < DEADLINE / 2);
+    assert!(sent_at.elapsed() < DEADLINE / 2);
     for consistency in [Consistency::Lease, Consistency::Quorum] {
-        let answer = node.read_within(consistency, DEADLINE).await;
+        let result = node.read_within(consistency, DEADLINE).await;
         assert!(
-            matches!(answer, Err(ReadError::NoQuorum { waited }) if waited < DEADLINE / 2),
-            "{answer:?}"
+            matches!(result, Err(ReadError::NoQuorum { waited }) if waited < DEADLINE / 2),
+            "{result:?}"
         );
     }
     assert!(start.elapsed() < DEADLINE);
@@ -494,27 +500,27 @@ async fn without_a_quorum_everything_answers_in_time_and_nothing_is_applied() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_leader_a_reader_is_told_in_the_time_that_it_has() {
-    let mut cluster = Cluster::of(3).await;
+async fn without_a_leader_reads_fail_at_their_timeout() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    let last = (leader + 1) % 3;
+    let survivor = (leader + 1) % 3;
     for at in [leader, (leader + 2) % 3] {
         cluster.kill(at).await;
     }
-    let patience = Duration::from_millis(200);
+    let timeout = Duration::from_millis(200);
     for consistency in [Consistency::Lease, Consistency::Quorum] {
-        let asked = Instant::now();
-        let answer = cluster.at(last).read_within(consistency, patience).await;
+        let sent_at = Instant::now();
+        let result = cluster.at(survivor).read_within(consistency, timeout).await;
         assert!(
-            matches!(answer, Err(ReadError::NoQuorum { waited }) if waited >= patience),
-            "{answer:?}"
+            matches!(result, Err(ReadError::NoQuorum { waited }) if waited >= timeout),
+            "{result:?}"
         );
-        assert!(asked.elapsed() < DEADLINE / 2);
+        assert!(sent_at.elapsed() < DEADLINE / 2);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_queue_refuses_and_says_so() {
+async fn full_queue_rejects_commands_as_overloaded() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path(), 1);
     settings.queue = 4;
@@ -527,18 +533,18 @@ async fn a_full_queue_refuses_and_says_so() {
         .await
         .unwrap()
         .unwrap();
-    let commands = |numbers: std::ops::Range<u64>| numbers.map(|number| command(up(number))).collect();
-    let patience = Duration::from_millis(300);
+    let commands = |numbers: std::ops::Range<u64>| numbers.map(|number| command(node_up(number))).collect();
+    let timeout = Duration::from_millis(300);
     let (waiting, refused) = tokio::join!(
-        node.consensus.propose_within(commands(0..3), patience),
-        node.consensus.propose_within(commands(3..6), patience),
+        node.consensus.propose_within(commands(0..3), timeout),
+        node.consensus.propose_within(commands(3..6), timeout),
     );
-    let reasons = |answers: Vec<Result<Outcome, ProposeError>>| -> Vec<Reason> {
-        let reason = |answer| match answer {
+    let reasons = |results: Vec<Result<Outcome, ProposeError>>| -> Vec<Reason> {
+        let reason = |result| match result {
             Err(ProposeError::NotApplied { reason, .. }) => reason,
             other => panic!("{other:?}"),
         };
-        answers.into_iter().map(reason).collect()
+        results.into_iter().map(reason).collect()
     };
     assert_eq!(reasons(waiting), [Reason::NoLeader; 3]);
     assert_eq!(
@@ -550,9 +556,9 @@ async fn a_full_queue_refuses_and_says_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_joins_as_a_learner_becomes_a_voter_and_another_leaves() {
-    let mut cluster = Cluster::of(3).await;
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    propose_ups(cluster.at(leader), 0..300).await;
+    propose_node_ups(cluster.at(leader), 0..300).await;
 
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     cluster.addresses.push(listener.local_addr().unwrap());
@@ -572,18 +578,18 @@ async fn a_node_joins_as_a_learner_becomes_a_voter_and_another_leaves() {
     node.set_voters(voters.clone(), DEADLINE).await.unwrap();
     cluster.kill(leaving as usize - 1).await;
     let node = cluster.at(leader);
-    propose_ups(node, 300..600).await;
+    propose_node_ups(node, 300..600).await;
     let joined = cluster.at(3);
     let view = joined.read(Consistency::Quorum).await.unwrap();
     assert_eq!(view.ledger.nodes().count(), 600);
     assert_eq!(joined.status().voters.into_keys().collect::<BTreeSet<_>>(), voters);
-    cluster.same_everywhere(leader).await;
+    cluster.assert_converged(leader).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn handing_leadership_over_fails_no_request() {
+async fn leadership_transfer_fails_no_request() {
     const ROUNDS: usize = 12;
-    let cluster = Cluster::of(3).await;
+    let cluster = Cluster::bootstrap(3).await;
     let mut leader = cluster.leader().await;
     let stop = Arc::new(AtomicBool::new(false));
     let writers: Vec<_> = (0..6_u64)
@@ -595,7 +601,7 @@ async fn handing_leadership_over_fails_no_request() {
                     written += 1;
                     let start = Instant::now();
                     // Retry if the old leader left the outcome unknown; request IDs make retries idempotent.
-                    while let Err(error) = propose(&node, up(writer * 1_000_000 + written)).await {
+                    while let Err(error) = propose(&node, node_up(writer * 1_000_000 + written)).await {
                         assert!(matches!(error, ProposeError::Unknown { .. }), "{error}");
                     }
                     longest = longest.max(start.elapsed());
@@ -604,11 +610,11 @@ async fn handing_leadership_over_fails_no_request() {
             })
         })
         .collect();
-    let seen = cluster.at(0);
+    let observer = cluster.at(0);
     for _ in 0..ROUNDS {
-        let size = seen.view().log_size;
+        let size = observer.view().log_size;
         eventually("commands are applied", || {
-            (seen.view().log_size > size + 50).then_some(())
+            (observer.view().log_size > size + 50).then_some(())
         })
         .await;
         let to = (leader + 1) % 3;
@@ -620,21 +626,21 @@ async fn handing_leadership_over_fails_no_request() {
     stop.store(true, Ordering::Relaxed);
     let (mut written, mut longest) = (0, Duration::ZERO);
     for writer in writers {
-        let (wrote, took) = writer.await.unwrap();
-        written += wrote;
-        longest = longest.max(took);
+        let (count, latency) = writer.await.unwrap();
+        written += count;
+        longest = longest.max(latency);
     }
     eprintln!("{written} commands, the longest took {} ms", longest.as_millis());
     assert!(longest < Duration::from_secs(5));
     assert_eq!(
-        seen.read(Consistency::Quorum).await.unwrap().ledger.nodes().count() as u64,
+        observer.read(Consistency::Quorum).await.unwrap().ledger.nodes().count() as u64,
         written
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn handing_leadership_to_a_node_that_has_died_ends_with_the_next_election() {
-    let mut cluster = Cluster::of(3).await;
+async fn leadership_transfer_to_a_dead_node_ends_at_the_next_election() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
     let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
     eventually("the follower has caught up", || {
@@ -647,29 +653,29 @@ async fn handing_leadership_to_a_node_that_has_died_ends_with_the_next_election(
     let (transferred, written) = tokio::join!(
         node.transfer_leader(dead as u64 + 1, DEADLINE),
         // This proposal queues at the old leader and is forwarded to the new one.
-        propose(node, up(7)),
+        propose(node, node_up(7)),
     );
     // Either survivor can win.
-    let now = node.leadership().borrow().leader;
-    if now == Some(other as u64 + 1) {
-        assert_eq!(transferred, Err(ChangeError::NotLeader { leader: now }));
+    let new_leader = node.leadership().borrow().leader;
+    if new_leader == Some(other as u64 + 1) {
+        assert_eq!(transferred, Err(ChangeError::NotLeader { leader: new_leader }));
     } else {
-        assert_eq!(now, Some(leader as u64 + 1));
-        let reelected = matches!(&transferred, Err(ChangeError::Refused(why)) if why.contains("elected again"));
+        assert_eq!(new_leader, Some(leader as u64 + 1));
+        let reelected = matches!(&transferred, Err(ChangeError::Refused(reason)) if reason.contains("elected again"));
         assert!(reelected, "{transferred:?}");
     }
     assert!(matches!(written, Ok(Outcome::Applied(_))), "{written:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dead_node_is_dialled_with_pauses() {
-    let mut cluster = Cluster::of(3).await;
+async fn reconnects_to_a_dead_node_with_backoff() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
     let dead = (leader + 1) % 3;
     cluster.kill(dead).await;
     // Replace the node with a listener that counts connections and closes them immediately.
     let listener = TcpListener::bind(cluster.addresses[dead]).await.unwrap();
-    propose_ups(cluster.at(leader), 0..10).await;
+    propose_node_ups(cluster.at(leader), 0..10).await;
     let first = tokio::time::timeout(DEADLINE, listener.accept()).await;
     drop(first.expect("the dead node is dialled").unwrap());
     let start = Instant::now();

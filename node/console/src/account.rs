@@ -12,14 +12,14 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::Backend;
-use crate::api_client::{ApiClient, SESSION, new_secret};
-use crate::browser::{is_encrypted, keep};
-use crate::controls::{Draft, Problem, address};
-use crate::frame::{alone, languages, refused};
+use crate::api_client::{ApiClient, SESSION_COOKIE, new_secret};
+use crate::browser::{is_encrypted, set_cookie_header};
+use crate::controls::{Draft, FormError, url_with_query};
+use crate::frame::{bare_page, language_switcher, refusal_page};
 use crate::language::say;
 use crate::words::{person, utc};
 
-type Pairs = Vec<(String, String)>;
+type FormPairs = Vec<(String, String)>;
 
 /// Distinguishes a recovery code from a six-character TOTP code.
 const RECOVERY_CODE_CHARACTERS: usize = 16;
@@ -66,7 +66,7 @@ impl Task {
         matches!(self, Enrol | ForgottenPassword | NewPassword)
     }
 
-    fn sets_key(self) -> bool {
+    fn sets_totp_key(self) -> bool {
         matches!(self, Enrol | LostPhone | NewPhone)
     }
 }
@@ -82,8 +82,10 @@ pub(crate) fn routes() -> Router<Backend> {
         NewRecoveryCodes,
     ];
     tasks.into_iter().fold(Router::new(), |router, task| {
-        let on_get = move |api: ApiClient, Query(query): Query<Pairs>| show(task, api, query);
-        let on_post = move |api: ApiClient, about: Extensions, Form(sent): Form<Pairs>| submit(task, api, about, sent);
+        let on_get = move |api: ApiClient, Query(query): Query<FormPairs>| show(task, api, query);
+        let on_post = move |api: ApiClient, extensions: Extensions, Form(fields): Form<FormPairs>| {
+            submit(task, api, extensions, fields)
+        };
         router.route(task.path(), get(on_get).post(on_post))
     })
 }
@@ -101,14 +103,14 @@ pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
             p { (say!("account-codes-left", count = recovery_codes_left)) }
             p.tags.gap {
                 @for task in [NewPassword, NewPhone, NewRecoveryCodes] {
-                    a.btn href=(address(task.path(), &[("name", person(name))])) { (task.title()) }
+                    a.btn href=(url_with_query(task.path(), &[("name", person(name))])) { (task.title()) }
                 }
             }
         }
     }
 }
 
-async fn show(task: Task, api: ApiClient, mut query: Pairs) -> Response {
+async fn show(task: Task, api: ApiClient, mut query: FormPairs) -> Response {
     // A link must not be able to choose the TOTP key.
     query.retain(|(key, _)| key == "name" || key == "invitation");
     let mut draft = Draft::new(query);
@@ -119,18 +121,18 @@ async fn show(task: Task, api: ApiClient, mut query: Pairs) -> Response {
             .get_invitation(pb::GetInvitationRequest { invitation })
             .await
         {
-            Ok(found) => draft
+            Ok(response) => draft
                 .fields
                 .0
-                .insert(0, ("name".to_owned(), person(&found.get_ref().name).to_owned())),
-            Err(status) => return refused(&status, "/login"),
+                .insert(0, ("name".to_owned(), person(&response.get_ref().name).to_owned())),
+            Err(status) => return refusal_page(&status, "/login"),
         }
     }
     page(task, &draft)
 }
 
 fn page(task: Task, draft: &Draft) -> Response {
-    let here = address(
+    let current_url = url_with_query(
         task.path(),
         &[("invitation", draft.get("invitation")), ("name", draft.get("name"))],
     );
@@ -140,9 +142,9 @@ fn page(task: Task, draft: &Draft) -> Response {
         (form(task, draft))
         @if matches!(task, ForgottenPassword | LostPhone) { p.m.gap { (say!("account-ask-for-reset")) } }
         p.s.m.gap { (say!("account-server-time", time = utc(jiff::Timestamp::now().as_millisecond().unsigned_abs()))) }
-        div.tags.gap { @if task != Enrol { a href="/me" { (say!("back")) } } (languages(&here)) }
+        div.tags.gap { @if task != Enrol { a href="/me" { (say!("back")) } } (language_switcher(&current_url)) }
     };
-    draft.respond(alone(&task.title(), &content).into_response())
+    draft.respond(bare_page(&task.title(), &content).into_response())
 }
 
 /// Renders the form for `task`. Passwords and codes are never sent back to the browser.
@@ -164,7 +166,7 @@ fn form(task: Task, draft: &Draft) -> Markup {
                 (password("new-password", say!("account-new-password"), "new-password"))
                 (password("repeated", say!("account-repeat-password"), "new-password"))
             }
-            @if task.sets_key() {
+            @if task.sets_totp_key() {
                 (secrets::key_field(draft.get("name"), draft.get("key")))
                 (code("new-code", say!("account-new-code")))
             }
@@ -176,14 +178,14 @@ fn form(task: Task, draft: &Draft) -> Markup {
     }
 }
 
-async fn submit(task: Task, api: ApiClient, about: Extensions, sent: Pairs) -> Response {
-    let (mut draft, secret, codes) = (Draft::new(sent), new_secret(), secrets::recovery_codes());
-    let result = call(task, &api, &draft, &secret, &codes).await;
+async fn submit(task: Task, api: ApiClient, extensions: Extensions, fields: FormPairs) -> Response {
+    let (mut draft, secret, codes) = (Draft::new(fields), new_secret(), secrets::recovery_codes());
+    let result = enrol_or_authenticate(task, &api, &draft, &secret, &codes).await;
     if let Err(problem) = result {
         draft.problem = Some(problem);
         return page(task, &draft);
     }
-    let cookie = [keep(SESSION, &secret, is_encrypted(&about))];
+    let cookie = [set_cookie_header(SESSION_COOKIE, &secret, is_encrypted(&extensions))];
     if task == LogIn {
         return (cookie, Redirect::to("/")).into_response();
     }
@@ -191,22 +193,28 @@ async fn submit(task: Task, api: ApiClient, about: Extensions, sent: Pairs) -> R
         h1 { (say!("account-codes-title")) }
         p { (say!("account-codes-keep")) }
         @if task != Enrol { p.gap { (say!("account-codes-replaced")) } }
-        ul.gap #recovery-codes { @for one in &codes { li { code { (one) } } } }
+        ul.gap #recovery-codes { @for recovery_code in &codes { li { code { (recovery_code) } } } }
         p.gap { a.btn href="/" { (say!("account-codes-saved")) } }
     };
-    (cookie, alone(&say!("account-codes-title"), &content)).into_response()
+    (cookie, bare_page(&say!("account-codes-title"), &content)).into_response()
 }
 
 /// Returns a field without trimming it, because leading and trailing spaces are part of a password.
-fn verbatim(draft: &Draft, name: &str) -> String {
+fn untrimmed_field(draft: &Draft, name: &str) -> String {
     let found = draft.fields.0.iter().find(|(key, _)| key == name);
     found.map(|(_, value)| value.clone()).unwrap_or_default()
 }
 
-async fn call(task: Task, api: &ApiClient, draft: &Draft, secret: &str, codes: &[String]) -> Result<(), Problem> {
-    let password = verbatim(draft, "new-password");
-    if task.sets_password() && (password.is_empty() || password != verbatim(draft, "repeated")) {
-        return Err(Problem::Input(say!("account-passwords-differ")));
+async fn enrol_or_authenticate(
+    task: Task,
+    api: &ApiClient,
+    draft: &Draft,
+    secret: &str,
+    codes: &[String],
+) -> Result<(), FormError> {
+    let password = untrimmed_field(draft, "new-password");
+    if task.sets_password() && (password.is_empty() || password != untrimmed_field(draft, "repeated")) {
+        return Err(FormError::Input(say!("account-passwords-differ")));
     }
     let credentials = (task != LogIn).then(|| pb::NewCredentials {
         password,
@@ -229,7 +237,7 @@ async fn call(task: Task, api: &ApiClient, draft: &Draft, secret: &str, codes: &
     };
     let request = pb::AuthenticateUserRequest {
         name: draft.get("name").to_owned(),
-        password: verbatim(draft, "password"),
+        password: untrimmed_field(draft, "password"),
         code: code.to_owned(),
         recovery_code: recovery_code.to_owned(),
         secret: secret.to_owned(),
@@ -244,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_change_asks_for_two_factors_and_echoes_none() {
+    fn forms_require_two_factors_and_never_echo_secrets() {
         let fields = ["password", "code", "recovery", "new-password", "repeated", "new-code"];
         let draft = Draft::new(Vec::from(
             fields.map(|name| (name.to_owned(), "confidential".to_owned())),
@@ -257,12 +265,12 @@ mod tests {
             NewPhone,
             NewRecoveryCodes,
         ] {
-            let shown = form(task, &draft).into_string();
+            let rendered = form(task, &draft).into_string();
             let factors = fields[..3]
                 .iter()
-                .filter(|name| shown.contains(&format!(" name=\"{name}\"")));
+                .filter(|name| rendered.contains(&format!(" name=\"{name}\"")));
             assert_eq!(factors.count(), 2, "{task:?}");
-            assert!(!shown.contains("confidential"), "{task:?}");
+            assert!(!rendered.contains("confidential"), "{task:?}");
         }
     }
 }

@@ -4,26 +4,26 @@
 use maud::{Markup, html};
 use portcullis_proto::v1::{self as pb, Exposure};
 
-use crate::language::{of_code, say};
+use crate::language::{say, translate_code};
 use crate::typed::decimal_text;
-use crate::words::{capital, dated, decibels, family, person};
+use crate::words::{capitalize, decibels, family, full_timestamp, person};
 
 /// The unit of flammability: percent of the lower explosive limit.
 pub(crate) const PERCENT_LEL: &str = "%LEL";
 
 pub(crate) fn gas_name(gas: &str) -> String {
-    of_code("gas", gas, "").unwrap_or_else(|| capital(&gas.replace('_', " ")))
+    translate_code("gas", gas, "").unwrap_or_else(|| capitalize(&gas.replace('_', " ")))
 }
 
-fn quantity(value: f64, unit: &str) -> String {
+fn format_quantity(value: f64, unit: &str) -> String {
     format!("{}\u{a0}{unit}", decimal_text((value * 1e3).round() as u64, 3))
 }
 
-fn amount(ppm: f64) -> String {
+fn format_ppm(ppm: f64) -> String {
     match ppm {
-        100_000.0.. => quantity(ppm / 1e4, "%"),
-        ..0.01 => quantity(ppm * 1e3, "ppb"),
-        _ => quantity(ppm, "ppm"),
+        100_000.0.. => format_quantity(ppm / 1e4, "%"),
+        ..0.01 => format_quantity(ppm * 1e3, "ppb"),
+        _ => format_quantity(ppm, "ppm"),
     }
 }
 
@@ -31,12 +31,12 @@ fn detected(reading: &pb::GasReading) -> Option<f64> {
     reading.concentration.filter(|value| *value >= reading.detection_limit)
 }
 
-fn value(reading: &pb::GasReading) -> String {
+fn format_reading(reading: &pb::GasReading) -> String {
     let text = |value| {
         if reading.unit == PERCENT_LEL {
-            quantity(value, PERCENT_LEL)
+            format_quantity(value, PERCENT_LEL)
         } else {
-            amount(value)
+            format_ppm(value)
         }
     };
     match detected(reading) {
@@ -46,12 +46,12 @@ fn value(reading: &pb::GasReading) -> String {
     }
 }
 
-fn limit(gas: &pb::GasResult) -> Option<String> {
+fn format_limit(gas: &pb::GasResult) -> Option<String> {
     Some(match (gas.limit_ppm, gas.maximum_ppm) {
-        (Some(minimum), Some(maximum)) => format!("{} – {}", amount(minimum), amount(maximum)),
-        (Some(minimum), None) if gas.limit_is_minimum => format!("≥\u{a0}{}", amount(minimum)),
-        (Some(ppm), None) => amount(ppm),
-        (None, _) => quantity(gas.limit_percent_lel?, PERCENT_LEL),
+        (Some(minimum), Some(maximum)) => format!("{} – {}", format_ppm(minimum), format_ppm(maximum)),
+        (Some(minimum), None) if gas.limit_is_minimum => format!("≥\u{a0}{}", format_ppm(minimum)),
+        (Some(ppm), None) => format_ppm(ppm),
+        (None, _) => format_quantity(gas.limit_percent_lel?, PERCENT_LEL),
     })
 }
 
@@ -95,9 +95,9 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
     html! {
         @if let Some(air) = &case.air {
             @let hazardous = air.exposure() == Exposure::Hazardous;
-            @let doubtful = !hazardous && air.exposure() != Exposure::WithinLimit && !air.measurements.is_empty();
+            @let inconclusive = !hazardous && air.exposure() != Exposure::WithinLimit && !air.measurements.is_empty();
             @if air.people_suspected { b.tag.alert { (say!("air-tag-people")) } }
-            b.tag.alert[hazardous].warn[doubtful] { (summary(air)) }
+            b.tag.alert[hazardous].warn[inconclusive] { (summary(air)) }
             @for hazard in declared_hazards(air) { b.tag.warn { (hazard) } }
         }
     }
@@ -107,26 +107,26 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
 /// the container is held.
 pub(crate) fn case_warning(case: &pb::Inspection) -> Markup {
     let held = case.stage() == pb::Stage::Held;
-    let warns = |air: &pb::ContainerAir| {
+    let needs_warning = |air: &pb::ContainerAir| {
         is_urgent(air) || !declared_hazards(air).is_empty() || (held && air.exposure() != Exposure::WithinLimit)
     };
-    html! { @if case.air.as_ref().is_some_and(warns) { (warning(case)) } }
+    html! { @if case.air.as_ref().is_some_and(needs_warning) { (warning(case)) } }
 }
 
 /// Renders the safety warning to read before opening the container.
 pub(crate) fn warning(case: &pb::Inspection) -> Markup {
     let Some(air) = &case.air else { return Markup::default() };
-    let hazards = air.gases.iter().filter(|one| one.exposure() == Exposure::Hazardous);
-    let hazards = Vec::from_iter(hazards.filter_map(|one| one.reading.as_ref()).map(named_value));
-    let unassessed = air.gases.iter().filter(|one| one.exposure() == Exposure::NoLimit);
+    let hazards = air.gases.iter().filter(|gas| gas.exposure() == Exposure::Hazardous);
+    let hazards = Vec::from_iter(hazards.filter_map(|gas| gas.reading.as_ref()).map(format_named_reading));
+    let unassessed = air.gases.iter().filter(|gas| gas.exposure() == Exposure::NoLimit);
     let unassessed = unassessed
-        .filter_map(|one| one.reading.as_ref())
-        .filter(|one| detected(one).is_some());
-    let unassessed = Vec::from_iter(unassessed.map(named_value)).join("; ");
+        .filter_map(|gas| gas.reading.as_ref())
+        .filter(|gas| detected(gas).is_some());
+    let unassessed = Vec::from_iter(unassessed.map(format_named_reading)).join("; ");
     let declared = declared_hazards(air);
-    let calm = air.exposure() == Exposure::WithinLimit && declared.is_empty();
+    let is_safe = air.exposure() == Exposure::WithinLimit && declared.is_empty();
     html! {
-        p.air-warning.urgent[is_urgent(air)].calm[calm] #air-warning {
+        p.air-warning.urgent[is_urgent(air)].calm[is_safe] #air-warning {
             @if air.people_suspected { b { (say!("air-people")) } br; }
             @for hazard in &declared { b { (hazard) ". " } }
             b { (summary(air)) @if !hazards.is_empty() { ": " (hazards.join("; ")) } ". " }
@@ -143,8 +143,8 @@ pub(crate) fn warning(case: &pb::Inspection) -> Markup {
     }
 }
 
-fn named_value(reading: &pb::GasReading) -> String {
-    format!("{} {}", gas_name(&reading.gas), value(reading))
+fn format_named_reading(reading: &pb::GasReading) -> String {
+    format!("{} {}", gas_name(&reading.gas), format_reading(reading))
 }
 
 fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
@@ -152,8 +152,8 @@ fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
     html! {
         tr {
             td { (gas_name(&gas.gas)) }
-            td { (value(reading)) }
-            td { (limit(gas).unwrap_or_default()) }
+            td { (format_reading(reading)) }
+            td { (format_limit(gas).unwrap_or_default()) }
             td {
                 @match exposure {
                     Exposure::NoLimit if is_marker && detected(reading).is_none() => {},
@@ -180,8 +180,8 @@ pub(crate) fn section(case: &pb::Inspection) -> Markup {
     let Some(air) = case.air.as_ref().filter(|air| !air.measurements.is_empty()) else {
         return Markup::default();
     };
-    let missing = air.gases.iter().filter(|one| one.reading.is_none());
-    let missing = Vec::from_iter(missing.map(|one| gas_name(&one.gas)));
+    let missing = air.gases.iter().filter(|item| item.reading.is_none());
+    let missing = Vec::from_iter(missing.map(|item| gas_name(&item.gas)));
     html! {
         section.rule #air {
             header { h2 { (say!("air-title")) } }
@@ -191,10 +191,10 @@ pub(crate) fn section(case: &pb::Inspection) -> Markup {
             }
             @if !missing.is_empty() { p { b.tag.warn { (status(Exposure::NotMeasured)) } " " (missing.join(", ")) } }
             @if air.carbon_dioxide_explained { p.m { (say!("air-respiring")) } }
-            @for one in air.measurements.iter().rev() {
+            @for item in air.measurements.iter().rev() {
                 details.more {
-                    summary { (dated(one.measured_at_ms)) ", " (person(&one.by)) @if one.vented { ", " (say!("air-after-venting")) } }
-                    p { (Vec::from_iter(one.gases.iter().map(named_value)).join("; ")) }
+                    summary { (full_timestamp(item.measured_at_ms)) ", " (person(&item.by)) @if item.vented { ", " (say!("air-after-venting")) } }
+                    p { (Vec::from_iter(item.gases.iter().map(format_named_reading)).join("; ")) }
                 }
             }
         }
@@ -207,8 +207,8 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_case_warns_of_unmeasured_air_once_it_is_held_and_of_a_hazard_always() {
-        let shown = |stage: pb::Stage, exposure: Exposure| {
+    fn warns_of_hazards_always_and_of_unmeasured_air_only_when_held() {
+        let render = |stage: pb::Stage, exposure: Exposure| {
             let reading = pb::GasReading {
                 gas: "phosphine".to_owned(),
                 concentration: Some(0.4),
@@ -231,15 +231,15 @@ mod tests {
             })
             .into_string()
         };
-        assert_eq!(shown(pb::Stage::Released, Exposure::NotMeasured), "");
-        assert!(shown(pb::Stage::Held, Exposure::NotMeasured).contains("Air not measured"));
-        let hazard = || shown(pb::Stage::Released, Exposure::Hazardous);
+        assert_eq!(render(pb::Stage::Released, Exposure::NotMeasured), "");
+        assert!(render(pb::Stage::Held, Exposure::NotMeasured).contains("Air not measured"));
+        let hazard = || render(pb::Stage::Released, Exposure::Hazardous);
         assert!(hazard().contains("Phosphine 0.4\u{a0}ppm"));
         assert!(in_german(hazard).contains("Phosphin 0,4\u{a0}ppm"));
     }
 
     #[test]
-    fn the_warning_names_flammability_emitting_goods_and_detected_gases_without_a_limit() {
+    fn warning_lists_flammability_gas_emitting_goods_and_unassessed_gases() {
         let gas = |gas: &str, value, unit: &str, exposure: Exposure| pb::GasResult {
             exposure: exposure.into(),
             reading: Some(pb::GasReading {
@@ -261,14 +261,14 @@ mod tests {
             gas_emitting_goods: vec![2211],
             ..Default::default()
         };
-        let shown = warning(&pb::Inspection {
+        let rendered = warning(&pb::Inspection {
             air: Some(air),
             ..Default::default()
         })
         .into_string();
         for part in ["Flammability 60\u{a0}%LEL", "UN 2211", "not assessed", "Styrene 80"] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(rendered.contains(part), "{part}: {rendered}");
         }
-        assert!(!shown.contains("Xylene"), "{shown}");
+        assert!(!rendered.contains("Xylene"), "{rendered}");
     }
 }

@@ -7,12 +7,15 @@ use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, happened, priority, refused, remedy, request_field, said, sentence, subject};
+use crate::frame::{
+    Frame, View, alarm_description, kind_and_subject, priority, refusal_page, remedy, request_field, sentence,
+    status_message,
+};
 use crate::language::say;
 use crate::words::{container, person, time};
 
 /// How long a shelved alarm stays hidden, in milliseconds.
-const SHELVED_MS: u64 = 8 * 3_600_000;
+const SHELVE_DURATION_MS: u64 = 8 * 3_600_000;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let mut instruction = None;
@@ -22,38 +25,46 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
             api.casework()
                 .get_safety_instruction(request)
                 .await
-                .map(|found| found.into_inner().text),
+                .map(|response| response.into_inner().text),
         );
     }
     let content = html! {
         h1 { (say!("how-many-alarms", count = frame.alarms().len())) }
-        @for alarm in frame.alarms() { (one(&frame, alarm, instruction.as_ref().and_then(|text| text.as_deref().ok()))) }
-        @if let Some(instruction) = &instruction { (safety(&frame, instruction)) }
+        @for alarm in frame.alarms() { (render_alarm(&frame, alarm, instruction.as_ref().and_then(|text| text.as_deref().ok()))) }
+        @if let Some(instruction) = &instruction { (render_safety_instruction(&frame, instruction)) }
     };
     frame.page(View::Alarms, &say!("alarms"), "", &content)
 }
 
 /// Sets the radiation safety instruction.
-pub(crate) async fn instruct(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
+pub(crate) async fn set_instruction(
+    api: ApiClient,
+    frame: Frame,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let fields = Fields(fields);
     let request = pb::SetSafetyInstructionRequest {
-        context: frame.context(sent.get("request"), sent.get("officer")),
-        text: sent.get("text").replace("\r\n", "\n"),
+        context: frame.context(fields.get("request"), fields.get("officer")),
+        text: fields.get("text").replace("\r\n", "\n"),
     };
     match api.casework().set_safety_instruction(request).await {
         Ok(_) => Redirect::to("/alarms#instruction").into_response(),
-        Err(status) => refused(&status, "/alarms"),
+        Err(status) => refusal_page(&status, "/alarms"),
     }
 }
 
-pub(crate) async fn answer(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
-    let (alarm, reason) = (sent.get("alarm").to_owned(), sent.get("reason").to_owned());
-    let context = frame.context(sent.get("request"), sent.get("officer"));
+pub(crate) async fn acknowledge_or_shelve(
+    api: ApiClient,
+    frame: Frame,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let fields = Fields(fields);
+    let (alarm, reason) = (fields.get("alarm").to_owned(), fields.get("reason").to_owned());
+    let context = frame.context(fields.get("request"), fields.get("officer"));
     let mut alarms = api.alarms();
-    let done = match sent.get("what") {
+    let result = match fields.get("what") {
         "shelve" => {
-            let until_ms = frame.now() + SHELVED_MS;
+            let until_ms = frame.now() + SHELVE_DURATION_MS;
             let request = pb::ShelveAlarmRequest {
                 context,
                 alarm,
@@ -67,16 +78,19 @@ pub(crate) async fn answer(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
             .await
             .map(drop),
     };
-    match done {
+    match result {
         Ok(()) => Redirect::to("/alarms").into_response(),
-        Err(status) => refused(&status, "/alarms"),
+        Err(status) => refusal_page(&status, "/alarms"),
     }
 }
 
-fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
+fn render_alarm(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
     let now = frame.now();
-    let (kind, about) = subject(alarm);
-    let (title, detail) = (happened(alarm), sentence(&crate::catalogue::plain_alarm(&alarm.detail)));
+    let (kind, subject_id) = kind_and_subject(alarm);
+    let (title, detail) = (
+        alarm_description(alarm),
+        sentence(&crate::catalogue::plain_alarm(&alarm.detail)),
+    );
     html! {
         section.rule.alarm id=(alarm.name) {
             header {
@@ -89,13 +103,13 @@ fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
             @if kind != "node" && !title.contains(&detail) && (alarm.times > 1 || crate::catalogue::detail(&alarm.detail).is_none()) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
-                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={about}")) { (say!("open-the-case")) " " (container(about)) } }
+                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={subject_id}")) { (say!("open-the-case")) " " (container(subject_id)) } }
                 // Link to the search page, because the visit has usually ended by now.
-                @if kind == "collector" { " " a href=(format!("/search?in=container&q={about}")) { (say!("open-the-case")) " " (container(about)) } }
+                @if kind == "collector" { " " a href=(format!("/search?in=container&q={subject_id}")) { (say!("open-the-case")) " " (container(subject_id)) } }
             }
             @if let Some(text) = instruction.filter(|text| kind == "radiation" && !text.is_empty()) { p.instruction { (text) } }
-            @if let Some(seen) = &alarm.acknowledged {
-                p.m { (say!("has-seen-to-it", who = person(&seen.by), reason = &seen.reason)) }
+            @if let Some(acknowledgement) = &alarm.acknowledged {
+                p.m { (say!("has-seen-to-it", who = person(&acknowledgement.by), reason = &acknowledgement.reason)) }
             } @else if frame.may("AlarmService/AcknowledgeAlarm") {
                 form.answer.gap method="post" action="/alarms" {
                     (request_field())
@@ -111,12 +125,12 @@ fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
 }
 
 /// Renders the port's radiation safety instruction, with an edit form for authorized users.
-fn safety(frame: &Frame, instruction: &Result<String, tonic::Status>) -> Markup {
+fn render_safety_instruction(frame: &Frame, instruction: &Result<String, tonic::Status>) -> Markup {
     html! {
         section.rule.out #instruction {
             header { h2 { (say!("port-instruction")) } }
             @match instruction {
-                Err(status) => p { (said(status)) },
+                Err(status) => p { (status_message(status)) },
                 Ok(text) => {
                     @if text.is_empty() { p.m { (say!("port-instruction-none")) } } @else { p.lines { (text) } }
                     @if frame.may("CaseworkService/SetSafetyInstruction") {

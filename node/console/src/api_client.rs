@@ -38,7 +38,7 @@ use crate::Backend;
 use crate::browser::cookie;
 
 /// The name of the cookie that holds the session secret.
-pub(crate) const SESSION: &str = "portcullis-session";
+pub(crate) const SESSION_COOKIE: &str = "portcullis-session";
 
 /// How long one page retries during a leader election or a network partition.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -53,7 +53,7 @@ pub(crate) struct ApiClient {
     extensions: Extensions,
     session: Option<HeaderValue>,
     /// Set for automatic page refreshes, which must not keep the session alive.
-    live: bool,
+    is_background: bool,
     retry_deadline: Instant,
 }
 
@@ -151,12 +151,12 @@ where
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
-        let secret = cookie(&parts.headers, SESSION);
+        let secret = cookie(&parts.headers, SESSION_COOKIE);
         // Background refreshes are retried by the page's script, not here.
-        let live = parts.uri.path().starts_with("/live/");
+        let is_background = parts.uri.path().starts_with("/live/");
         Ok(Self {
-            retry_deadline: Instant::now() + if live { Duration::ZERO } else { RETRY_TIMEOUT },
-            live,
+            retry_deadline: Instant::now() + if is_background { Duration::ZERO } else { RETRY_TIMEOUT },
+            is_background,
             backend: Backend::from_ref(state),
             extensions: parts.extensions.clone(),
             session: secret.and_then(|secret| HeaderValue::try_from(format!("Bearer {secret}")).ok()),
@@ -178,7 +178,7 @@ impl Service<Request<Body>> for ApiClient {
         if let Some(session) = &self.session {
             request.headers_mut().insert("authorization", session.clone());
         }
-        if self.live {
+        if self.is_background {
             request
                 .headers_mut()
                 .insert("portcullis-background", HeaderValue::from_static("1"));
@@ -194,7 +194,7 @@ async fn call_with_retries(backend: Backend, request: Request<Body>, deadline: I
         Ok(message) => message,
         Err(error) => return Status::internal(error.to_string()).into_http(),
     };
-    let mut unknown = None;
+    let mut unknown_outcome = None;
     loop {
         let body = Body::new(axum::body::Body::from(message.clone()));
         let Ok(response) = backend.clone().oneshot(Request::from_parts(head.clone(), body)).await;
@@ -204,10 +204,10 @@ async fn call_with_retries(backend: Backend, request: Request<Body>, deadline: I
         };
         if !is_retryable(&status) || Instant::now() >= deadline {
             // A refused retry does not prove that an earlier attempt had no effect.
-            return unknown.unwrap_or(response);
+            return unknown_outcome.unwrap_or(response);
         }
         if is_outcome_unknown(&status) {
-            unknown = Some(response);
+            unknown_outcome = Some(response);
         }
         sleep(RETRY_DELAY).await;
     }
@@ -244,14 +244,14 @@ mod tests {
 
     const NO_QUORUM: &str = "NO_QUORUM: the leader does not reach a majority";
     const UNKNOWN: &str = "OUTCOME_UNKNOWN: the leader is gone";
-    const BROKEN: &str = "connection reset";
-    const FINAL: &str = "NODE_STOPPED: the disk has failed";
+    const CONNECTION_RESET: &str = "connection reset";
+    const NOT_RETRYABLE: &str = "NODE_STOPPED: the disk has failed";
 
     /// Calls a mock node that returns `responses` in order and then repeats the last. Returns the final error message
     /// and the number of attempts.
     async fn call_result(page: &str, responses: &'static [&str]) -> (String, usize) {
-        let asked = Arc::new(Mutex::new(Vec::new()));
-        let received = Arc::clone(&asked);
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let received = Arc::clone(&requests);
         let node = Backend::new(tower::service_fn(move |request: Request<Body>| {
             let received = Arc::clone(&received);
             async move {
@@ -261,42 +261,48 @@ mod tests {
                 received.push(message.unwrap());
                 let status = match responses[received.len().min(responses.len()) - 1] {
                     UNKNOWN => Status::unknown(UNKNOWN),
-                    BROKEN => Status::unavailable(BROKEN),
+                    CONNECTION_RESET => Status::unavailable(CONNECTION_RESET),
                     refusal => Status::with_details(Code::Unavailable, refusal, "refused".into()),
                 };
                 Ok(status.into_http())
             }
         }));
-        let request = Request::get(page).header("cookie", format!("{SESSION}=secret"));
+        let request = Request::get(page).header("cookie", format!("{SESSION_COOKIE}=secret"));
         let Ok(api) = ApiClient::from_request_parts(&mut request.body(()).unwrap().into_parts().0, &node).await;
         let request = pb::OpenLaneRequest {
             reason: "morning".to_owned(),
             ..Default::default()
         };
         let status = api.lanes().open_lane(request).await.unwrap_err();
-        let asked = asked.lock().unwrap();
-        assert!(asked.iter().all(|message| message.ends_with(b"morning")), "{asked:?}");
-        (status.message().to_owned(), asked.len())
+        let requests = requests.lock().unwrap();
+        assert!(
+            requests.iter().all(|message| message.ends_with(b"morning")),
+            "{requests:?}"
+        );
+        (status.message().to_owned(), requests.len())
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_page_asks_the_same_until_the_cluster_answers() {
+    async fn retries_without_quorum_except_for_background_refreshes() {
         assert_eq!(
-            call_result("/lanes", &[NO_QUORUM, NO_QUORUM, FINAL]).await,
-            (FINAL.to_owned(), 3)
+            call_result("/lanes", &[NO_QUORUM, NO_QUORUM, NOT_RETRYABLE]).await,
+            (NOT_RETRYABLE.to_owned(), 3)
         );
         assert_eq!(
-            call_result("/live/lanes", &[NO_QUORUM, FINAL]).await,
+            call_result("/live/lanes", &[NO_QUORUM, NOT_RETRYABLE]).await,
             (NO_QUORUM.to_owned(), 1)
         );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_page_gives_up_in_time_and_never_calls_refused_what_may_have_happened() {
-        let began = Instant::now();
+    async fn retries_time_out_and_preserve_an_unknown_outcome() {
+        let started = Instant::now();
         assert_eq!(call_result("/lanes", &[NO_QUORUM]).await.0, NO_QUORUM);
-        assert_eq!(began.elapsed(), RETRY_TIMEOUT);
+        assert_eq!(started.elapsed(), RETRY_TIMEOUT);
         assert_eq!(call_result("/lanes", &[UNKNOWN, NO_QUORUM]).await.0, UNKNOWN);
-        assert_eq!(call_result("/lanes", &[BROKEN, FINAL]).await, (BROKEN.to_owned(), 2));
+        assert_eq!(
+            call_result("/lanes", &[CONNECTION_RESET, NOT_RETRYABLE]).await,
+            (CONNECTION_RESET.to_owned(), 2)
+        );
     }
 }

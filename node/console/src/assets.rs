@@ -12,12 +12,12 @@ use maud::{Markup, html};
 const PREFIX: &str = concat!("/assets/", env!("CARGO_PKG_VERSION"), "/");
 
 /// Returns the versioned URL of an asset.
-pub(crate) fn address(path: &str) -> String {
+pub(crate) fn asset_url(path: &str) -> String {
     format!("{PREFIX}{}", path.trim_start_matches('/'))
 }
 
 pub(crate) fn script(path: &str) -> Markup {
-    html! { script type="module" src=(address(path)) {} }
+    html! { script type="module" src=(asset_url(path)) {} }
 }
 
 /// Serves `assets` under any version prefix, or none, because during a rolling upgrade the page may come from another
@@ -26,14 +26,14 @@ pub(crate) fn versioned(assets: Router) -> Router {
     assets
         .clone()
         .nest("/assets/{version}", assets)
-        .route_layer(from_fn(cache))
+        .route_layer(from_fn(set_cache_control))
 }
 
-async fn cache(request: Request, next: Next) -> Response {
-    let is_own = request.uri().path().starts_with(PREFIX);
-    let rule = HeaderValue::from_static(if is_own { "max-age=3600" } else { "no-store" });
+async fn set_cache_control(request: Request, next: Next) -> Response {
+    let is_current_version = request.uri().path().starts_with(PREFIX);
+    let cache_control = HeaderValue::from_static(if is_current_version { "max-age=3600" } else { "no-store" });
     let mut response = next.run(request).await;
-    response.headers_mut().insert(CACHE_CONTROL, rule);
+    response.headers_mut().insert(CACHE_CONTROL, cache_control);
     response
 }
 
@@ -46,19 +46,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_addresses_of_this_release_are_cached() {
+    async fn only_current_version_urls_are_cached() {
         let assets = versioned(Router::new().route("/keys.js", get(|| async { "script" })));
-        let own = address("/keys.js");
-        assert!(script("/keys.js").into_string().contains(&own));
-        for (path, rule) in [
-            (own.as_str(), "max-age=3600"),
+        let current_url = asset_url("/keys.js");
+        assert!(script("/keys.js").into_string().contains(&current_url));
+        for (path, cache_control) in [
+            (current_url.as_str(), "max-age=3600"),
             ("/assets/99.0.0/keys.js", "no-store"),
             ("/keys.js", "no-store"),
         ] {
             let request = axum::http::Request::get(path).body(Body::empty()).unwrap();
             let response = assets.clone().oneshot(request).await.unwrap();
             assert!(response.status().is_success(), "{path}");
-            assert_eq!(response.headers()[CACHE_CONTROL], rule, "{path}");
+            assert_eq!(response.headers()[CACHE_CONTROL], cache_control, "{path}");
         }
     }
 }

@@ -12,12 +12,12 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
-use crate::controls::{FRESH, address, bill_address, forbidden, notice};
-use crate::frame::{Frame, View, failed, refused, said};
+use crate::controls::{READ_AFTER_WRITE, bill_page_url, forbidden, notice, url_with_query};
+use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::say;
 use crate::{Backend, search, targeting};
 
-const READ: &str = "VisitService/GetBill";
+const GET_BILL_METHOD: &str = "VisitService/GetBill";
 /// Maximum number of a case's bills to look up after a find. Master bills take priority.
 const RELATED_BILLS_MAX: usize = 20;
 
@@ -25,29 +25,29 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new().route("/bills/{bill}", get(page))
 }
 
-async fn load(api: &ApiClient, bill: &str, page: &str) -> Result<pb::GetBillResponse, Status> {
+async fn load(api: &ApiClient, bill: &str, page_token: &str) -> Result<pb::GetBillResponse, Status> {
     let request = pb::GetBillRequest {
         bill: bill.to_owned(),
-        page_token: page.to_owned(),
-        consistency: FRESH,
+        page_token: page_token.to_owned(),
+        consistency: READ_AFTER_WRITE,
     };
     Ok(api.visits().get_bill(request).await?.into_inner())
 }
 
 async fn page(api: ApiClient, frame: Frame, Path(bill): Path<String>) -> Response {
-    if !frame.may(READ) {
+    if !frame.may(GET_BILL_METHOD) {
         return forbidden(&frame, View::Vessels, &say!("visit-bill"));
     }
-    let found = match load(&api, &bill, frame.parameter("page")).await {
-        Ok(found) => found,
-        Err(status) if status.code() == Code::InvalidArgument => return refused(&status, "/search"),
-        Err(status) => return failed(&status),
+    let response = match load(&api, &bill, frame.parameter("page")).await {
+        Ok(response) => response,
+        Err(status) if status.code() == Code::InvalidArgument => return refusal_page(&status, "/search"),
+        Err(status) => return load_error_page(&status),
     };
-    let title = format!("{} {}", say!("visit-bill"), found.bill);
-    frame.page(View::Vessels, &title, "", &content(&frame, &title, &found))
+    let title = format!("{} {}", say!("visit-bill"), response.bill);
+    frame.page(View::Vessels, &title, "", &content(&frame, &title, &response))
 }
 
-fn content(frame: &Frame, title: &str, found: &pb::GetBillResponse) -> Markup {
+fn content(frame: &Frame, title: &str, response: &pb::GetBillResponse) -> Markup {
     let confirmation = match frame.parameter("done") {
         "bill-held" => Some(say!("bill-done-held")),
         "requested" => Some(say!("approvals-done-requested")),
@@ -55,25 +55,25 @@ fn content(frame: &Frame, title: &str, found: &pb::GetBillResponse) -> Markup {
         "approved" => Some(say!("approvals-done")),
         _ => None,
     };
-    let next = address(&bill_address(&found.bill), &[("page", &found.next_page_token)]);
+    let next = url_with_query(&bill_page_url(&response.bill), &[("page", &response.next_page_token)]);
     html! {
         (notice(confirmation))
         h1.free { (title) }
-        @if found.in_port.is_empty() && found.left.is_empty() { p.caution { (say!("bill-unknown")) } }
+        @if response.in_port.is_empty() && response.left.is_empty() { p.caution { (say!("bill-unknown")) } }
         div.desk {
             div {
-                @if !found.holds.is_empty() {
-                    section.rule #holds { header { h2 { (say!("bill-holds")) } } (targeting::hold_list(frame, &found.holds, &[])) }
+                @if !response.holds.is_empty() {
+                    section.rule #holds { header { h2 { (say!("bill-holds")) } } (targeting::hold_list(frame, &response.holds, &[])) }
                 }
-                @for (id, title, results) in [("in-port", say!("bill-in-port"), &found.in_port), ("left", say!("bill-left"), &found.left)] {
+                @for (id, title, results) in [("in-port", say!("bill-in-port"), &response.in_port), ("left", say!("bill-left"), &response.left)] {
                     section.rule id=(id) {
                         header { h2 { (title) } }
                         @if results.is_empty() { p.m { (say!("bill-none")) } } @else { (search::results(results)) }
                     }
                 }
-                @if !found.next_page_token.is_empty() { p.gap { a.btn href=(next) { (say!("lookup-older")) } } }
+                @if !response.next_page_token.is_empty() { p.gap { a.btn href=(next) { (say!("lookup-older")) } } }
             }
-            div { (targeting::bill_hold_form(frame, &found.bill)) }
+            div { (targeting::bill_hold_form(frame, &response.bill)) }
         }
     }
 }
@@ -83,11 +83,11 @@ pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     let seized = case
         .adjudications
         .last()
-        .is_some_and(|one| one.ruling() == pb::Ruling::Seize);
-    let found = seized || case.examination() == pb::inspection::ExaminationResult::Found;
+        .is_some_and(|adjudication| adjudication.ruling() == pb::Ruling::Seize);
+    let has_find = seized || case.examination() == pb::inspection::ExaminationResult::Found;
     let routing = case.visit.iter().filter_map(|visit| visit.routing.as_ref());
     let mut bills = Vec::from_iter(routing.flat_map(|routing| &routing.bills));
-    if !found || bills.is_empty() || !frame.may(READ) {
+    if !has_find || bills.is_empty() || !frame.may(GET_BILL_METHOD) {
         return Markup::default();
     }
     bills.sort_by_key(|bill| bill.house);
@@ -105,15 +105,16 @@ pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     html! {
         section.rule #same-bill {
             header { h2 { (say!("bill-related")) } }
-            @if let Some(status) = &failure { p role="alert" { (said(status)) } }
-            (others(case.number, pages, complete))
+            @if let Some(status) = &failure { p role="alert" { (status_message(status)) } }
+            (render_other_containers(case.number, pages, complete))
         }
     }
 }
 
-fn others(own: u64, pages: Vec<pb::GetBillResponse>, complete: bool) -> Markup {
-    let mut seen = BTreeSet::from([own]);
-    let mut is_new = |one: &pb::SearchResult| one.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
+fn render_other_containers(current_case: u64, pages: Vec<pb::GetBillResponse>, complete: bool) -> Markup {
+    let mut seen = BTreeSet::from([current_case]);
+    let mut is_new =
+        |result: &pb::SearchResult| result.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
     let (mut in_port, mut left) = (Vec::new(), Vec::new());
     for page in pages {
         in_port.extend(page.in_port.into_iter().filter(&mut is_new));
@@ -149,26 +150,26 @@ mod tests {
     }
 
     #[test]
-    fn a_find_lists_each_other_container_once_and_never_calls_a_partial_list_empty() {
-        let shown = others(1, vec![bill(&[1, 2], &[3]), bill(&[2], &[])], true).into_string();
-        let links = ["/case/1\"", "/case/2\"", "/case/3\""].map(|link| shown.matches(link).count());
-        assert_eq!(links, [0, 1, 1], "{shown}");
-        let partial = others(1, Vec::new(), false).into_string();
+    fn related_list_is_deduplicated_and_flags_incomplete_results() {
+        let rendered = render_other_containers(1, vec![bill(&[1, 2], &[3]), bill(&[2], &[])], true).into_string();
+        let links = ["/case/1\"", "/case/2\"", "/case/3\""].map(|link| rendered.matches(link).count());
+        assert_eq!(links, [0, 1, 1], "{rendered}");
+        let partial = render_other_containers(1, Vec::new(), false).into_string();
         assert!(partial.contains("incomplete") && !partial.contains("None"), "{partial}");
     }
 
     #[test]
-    fn an_unknown_bill_warns_and_can_be_held_by_those_who_may() {
-        let shown = |methods: &[&str]| {
-            let mut frame = Frame::of("", methods);
+    fn unknown_bill_shows_warning_and_hold_form_if_permitted() {
+        let render = |methods: &[&str]| {
+            let mut frame = Frame::for_test("", methods);
             frame.status.cluster_version = 4;
             content(&frame, "B1", &bill(&[], &[])).into_string()
         };
-        let officer = shown(&["TargetingService/PlaceHold"]);
+        let officer = render(&["TargetingService/PlaceHold"]);
         assert!(
             officer.contains("Check the number") && officer.contains("name=\"bill\" value=\"B1\""),
             "{officer}"
         );
-        assert!(!shown(&[]).contains("<form"));
+        assert!(!render(&[]).contains("<form"));
     }
 }

@@ -10,11 +10,11 @@ use axum::response::{IntoResponse as _, Response};
 
 /// Returns the value of a request cookie, unless it is absent or empty.
 pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    let all = headers
+    let cookie_headers = headers
         .get_all(COOKIE)
         .into_iter()
         .filter_map(|value| value.to_str().ok());
-    let pairs = all
+    let pairs = cookie_headers
         .flat_map(|value| value.split(';'))
         .filter_map(|pair| pair.trim().split_once('='));
     let found = pairs.into_iter().find(|(key, _)| *key == name);
@@ -23,22 +23,22 @@ pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
 
 /// Builds a `Set-Cookie` header for a cookie that scripts cannot read and cross-site form posts do not carry. An empty
 /// value deletes the cookie.
-pub(crate) fn keep(name: &str, value: &str, encrypted: bool) -> (axum::http::HeaderName, String) {
+pub(crate) fn set_cookie_header(name: &str, value: &str, encrypted: bool) -> (axum::http::HeaderName, String) {
     let secure = if encrypted { "; Secure" } else { "" };
-    let ends = if value.is_empty() { "; Max-Age=0" } else { "" };
+    let expiry = if value.is_empty() { "; Max-Age=0" } else { "" };
     (
         SET_COOKIE,
-        format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{ends}"),
+        format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{secure}{expiry}"),
     )
 }
 
 /// Returns whether the request arrived over TLS, according to the `Scheme` extension set by the node.
-pub(crate) fn is_encrypted(request: &axum::http::Extensions) -> bool {
-    request.get::<Scheme>() == Some(&Scheme::HTTPS)
+pub(crate) fn is_encrypted(extensions: &axum::http::Extensions) -> bool {
+    extensions.get::<Scheme>() == Some(&Scheme::HTTPS)
 }
 
 /// Returns this node's origin as the requesting browser sees it.
-pub(crate) fn own_address(headers: &HeaderMap, encrypted: bool) -> Option<String> {
+pub(crate) fn node_origin(headers: &HeaderMap, encrypted: bool) -> Option<String> {
     let host = headers.get(HOST)?.to_str().ok()?;
     Some(format!("{}://{host}", if encrypted { "https" } else { "http" }))
 }
@@ -56,17 +56,16 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
         request.headers_mut().insert(HOST, host);
     }
     let (headers, encrypted) = (request.headers(), is_encrypted(request.extensions()));
-    if !encrypted && !is_this_machine(headers) {
-        let why =
-            "Without TLS this page is only available locally: open it at http://127.0.0.1 with its port.\n";
-        return (StatusCode::MISDIRECTED_REQUEST, why).into_response();
+    if !encrypted && !is_loopback_host(headers) {
+        let message = "Without TLS this page is only available locally: open it at http://127.0.0.1 with its port.\n";
+        return (StatusCode::MISDIRECTED_REQUEST, message).into_response();
     }
-    if request.method() != Method::GET && !is_own(headers, encrypted) {
-        let why = "Cross-site request rejected. Open the page directly and try again.\n";
-        return (StatusCode::FORBIDDEN, why).into_response();
+    if request.method() != Method::GET && !is_same_origin(headers, encrypted) {
+        let message = "Cross-site request rejected. Open the page directly and try again.\n";
+        return (StatusCode::FORBIDDEN, message).into_response();
     }
     let mut response = next.run(request).await;
-    let rules = [
+    let security_headers = [
         (
             CONTENT_SECURITY_POLICY,
             "default-src 'self'; frame-ancestors 'none'; base-uri 'none'",
@@ -78,7 +77,7 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
         (REFERRER_POLICY, "same-origin"),
         (CACHE_CONTROL, "no-store"),
     ];
-    for (name, value) in rules {
+    for (name, value) in security_headers {
         // Sandboxed pages set their own content security policy.
         if name != CONTENT_SECURITY_POLICY || !response.headers().contains_key(&name) {
             response.headers_mut().insert(name, HeaderValue::from_static(value));
@@ -88,7 +87,7 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
 }
 
 /// Guards against DNS rebinding: an attacker's host name that resolves to this machine would let their pages read ours.
-fn is_this_machine(headers: &HeaderMap) -> bool {
+fn is_loopback_host(headers: &HeaderMap) -> bool {
     let host = headers
         .get(HOST)
         .and_then(|host| host.to_str().ok())
@@ -101,11 +100,11 @@ fn is_this_machine(headers: &HeaderMap) -> bool {
 }
 
 /// Returns whether the request came from one of the console's own pages.
-fn is_own(headers: &HeaderMap, encrypted: bool) -> bool {
+fn is_same_origin(headers: &HeaderMap, encrypted: bool) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     match (text("sec-fetch-site"), text(ORIGIN.as_str())) {
         (Some(site), _) => site == "same-origin",
-        (None, Some(origin)) => own_address(headers, encrypted).as_deref() == Some(origin),
+        (None, Some(origin)) => node_origin(headers, encrypted).as_deref() == Some(origin),
         // Not a browser, so no cookies are attached automatically and CSRF does not apply.
         (None, None) => true,
     }
@@ -123,18 +122,21 @@ mod tests {
     }
 
     #[test]
-    fn cookies_are_found_among_others() {
-        let sent = headers(&[("cookie", "theme=dark; portcullis-session=abc; x=")]);
-        assert_eq!(cookie(&sent, "portcullis-session"), Some("abc"));
-        assert_eq!((cookie(&sent, "x"), cookie(&sent, "session")), (None, None));
+    fn finds_non_empty_cookie_by_exact_name() {
+        let request_headers = headers(&[("cookie", "theme=dark; portcullis-session=abc; x=")]);
+        assert_eq!(cookie(&request_headers, "portcullis-session"), Some("abc"));
+        assert_eq!(
+            (cookie(&request_headers, "x"), cookie(&request_headers, "session")),
+            (None, None)
+        );
     }
 
     #[test]
-    fn forms_of_other_sites_and_names_of_others_are_told_from_our_own() {
-        let own = |pairs: &[_]| is_own(&headers(pairs), true);
+    fn detects_cross_origin_requests_and_non_loopback_hosts() {
+        let same_origin = |pairs: &[_]| is_same_origin(&headers(pairs), true);
         let host = ("host", "node-1.port.example:7401");
-        assert!(own(&[host, ("origin", "https://node-1.port.example:7401")]));
-        assert!(own(&[host, ("sec-fetch-site", "same-origin")]));
+        assert!(same_origin(&[host, ("origin", "https://node-1.port.example:7401")]));
+        assert!(same_origin(&[host, ("sec-fetch-site", "same-origin")]));
         for other in [
             ("origin", "https://evil.example"),
             ("origin", "http://node-1.port.example:7401"),
@@ -142,9 +144,9 @@ mod tests {
             ("sec-fetch-site", "cross-site"),
             ("sec-fetch-site", "same-site"),
         ] {
-            assert!(!own(&[host, other]), "{other:?}");
+            assert!(!same_origin(&[host, other]), "{other:?}");
         }
-        for (host, here) in [
+        for (host, is_loopback) in [
             ("127.0.0.1:7401", true),
             ("localhost", true),
             ("[::1]:7401", true),
@@ -152,9 +154,9 @@ mod tests {
             ("evil.example:7401", false),
             ("", false),
         ] {
-            let mut sent = HeaderMap::new();
-            sent.insert(HOST, HeaderValue::from_static(host));
-            assert_eq!(is_this_machine(&sent), here, "{host}");
+            let mut request_headers = HeaderMap::new();
+            request_headers.insert(HOST, HeaderValue::from_static(host));
+            assert_eq!(is_loopback_host(&request_headers), is_loopback, "{host}");
         }
     }
 }

@@ -14,11 +14,11 @@ use tonic::{Code, Status};
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::controls::notice;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused, said};
+use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::inspection::load;
 use crate::language::say;
 use crate::viewer::{Scan, Tools};
-use crate::words::{chance, container, dated, source, span, tier, time};
+use crate::words::{container, format_duration, format_probability, full_timestamp, source, tier, time};
 use crate::{
     Backend, bills, changes, compare, decision, declaration, evidence, examinations, gate, history, image_verdicts,
     notes, score_breakdown, search, selection, targeting, verdict, viewer, visit,
@@ -37,8 +37,8 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let sent = Fields(vec![("since".to_owned(), frame.parameter("since").to_owned())]);
-    Box::pin(show(api, frame, inspection, &sent, None)).await
+    let fields = Fields(vec![("since".to_owned(), frame.parameter("since").to_owned())]);
+    Box::pin(show(api, frame, inspection, &fields, None)).await
 }
 
 /// Submits a decision. If it is refused, renders the current case again with the user's input preserved.
@@ -46,51 +46,51 @@ async fn decide(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let sent = Fields(sent);
-    let status = match Box::pin(decision::decide(&api, &frame, inspection, &sent)).await {
+    let fields = Fields(fields);
+    let status = match Box::pin(decision::decide(&api, &frame, inspection, &fields)).await {
         Ok(response) => return response,
         Err(status) => status,
     };
-    let bare = refused(&status, &format!("/case/{inspection}"));
+    let error_page = refusal_page(&status, &format!("/case/{inspection}"));
     if is_outcome_unknown(&status) || !frame.may("InspectionService/Adjudicate") {
-        return bare;
+        return error_page;
     }
-    let mut page = Box::pin(show(api, frame, inspection, &sent, Some(&status))).await;
-    match std::mem::replace(page.status_mut(), bare.status()) {
+    let mut page = Box::pin(show(api, frame, inspection, &fields, Some(&status))).await;
+    match std::mem::replace(page.status_mut(), error_page.status()) {
         StatusCode::OK => page,
-        _ => bare,
+        _ => error_page,
     }
 }
 
 /// Renders the case page. `fields` holds `since`, the log entry after which changes are listed, and the input of a
 /// refused decision.
-async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refusal: Option<&Status>) -> Response {
-    let mut found = match load(&api, inspection, pb::InspectionView::Full).await {
-        Ok(found) => found,
-        Err(status) if status.code() == Code::NotFound => return refused(&status, "/queue"),
-        Err(status) => return failed(&status),
+async fn show(api: ApiClient, frame: Frame, inspection: u64, fields: &Fields, refusal: Option<&Status>) -> Response {
+    let mut response = match load(&api, inspection, pb::InspectionView::Full).await {
+        Ok(response) => response,
+        Err(status) if status.code() == Code::NotFound => return refusal_page(&status, "/queue"),
+        Err(status) => return load_error_page(&status),
     };
-    let (api, case) = (&api, &found.inspection.take().unwrap_or_default());
+    let (api, case) = (&api, &response.inspection.take().unwrap_or_default());
     let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
     let policy = policy
         .ok()
-        .and_then(|found| found.into_inner().policy)
+        .and_then(|response| response.into_inner().policy)
         .unwrap_or_default();
     let examined = examinations::records(api, &frame, inspection).await;
-    let open = gate::list(&frame, case, &policy, &examined.finds);
+    let release_conditions = gate::list(&frame, case, &policy, &examined.finds);
     let casework = notes::load(api, &frame, inspection).await;
-    let unreadable = casework.as_ref().err().map(said);
+    let casework_error = casework.as_ref().err().map(status_message);
     let casework = casework.unwrap_or_default();
-    let scans = viewer::noted_scans(case, &casework.notes);
+    let scans = viewer::scans_with_notes(case, &casework.notes);
     let tools = || match notes::may_add(&frame, case) {
         true => Tools::Marking(notes::mark_form(&frame, inspection)),
         false => Tools::Viewing,
     };
     let grounds = targeting::grounds(api, &frame, inspection).await;
     // Show a hold's note or a rule's instruction at the top of the page if it is the reason the container is waiting.
-    let selected = matches!(
+    let show_grounds_first = matches!(
         case.headline.as_ref().map(pb::Headline::control),
         Some(Control::Hold | Control::Examination | Control::DocumentCheck)
     );
@@ -109,14 +109,14 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
     let related = Box::pin(bills::related(api, &frame, case)).await;
     let verdicts = Box::pin(image_verdicts::section(api, &frame, case)).await;
     let is_adverse = image_verdicts::is_adverse(case);
-    let has_changed = !changes::after(&found.timeline, sent.get("since")).is_empty();
+    let has_changed = !changes::relevant_events_since(&response.timeline, fields.get("since")).is_empty();
     let panel = Box::pin(decision::panel(
         api,
         &frame,
         case,
         &policy,
-        sent,
-        changes::latest(&found.timeline),
+        fields,
+        changes::last_timeline_entry(&response.timeline),
     ))
     .await;
     let content = html! {
@@ -124,10 +124,10 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
         div.case data-container=(case.equipment_id) {
             div.lead {
                 p.paper { b { (say!("record-title")) } }
-                (head(&frame, case, &links, casework.radiation.is_some()))
+                (render_header(&frame, case, &links, casework.radiation.is_some()))
                 div data-live="radiation" { (notes::radiation(&casework)) (crate::air::case_warning(case)) }
-                @if let Some(unreadable) = &unreadable { div role="alert" { b { (say!("casework-unreadable")) } (unreadable) } }
-                div data-live="controls" { (hits) @if selected { (grounds) } }
+                @if let Some(casework_error) = &casework_error { div role="alert" { b { (say!("casework-unreadable")) } (casework_error) } }
+                div data-live="controls" { (hits) @if show_grounds_first { (grounds) } }
                 @if let Some(scan) = scans.first() { (image(api, case, scan, &casework.notes, tools()).await) }
                 div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_address).await) }
             }
@@ -135,12 +135,12 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
                 @if let Some(status) = refusal {
                     p.problem #refusal role="alert" {
                         b { (say!("not-done")) ". " }
-                        @if has_changed && status.code() == Code::FailedPrecondition { (say!("changes-refused")) } @else { (said(status)) }
+                        @if has_changed && status.code() == Code::FailedPrecondition { (say!("changes-refused")) } @else { (status_message(status)) }
                     }
                 }
-                (changes::notice(&format!("/case/{inspection}"), case, &found.timeline, sent.get("since")))
+                (changes::notice(&format!("/case/{inspection}"), case, &response.timeline, fields.get("since")))
                 div data-live="decision" { (panel) }
-                div.conditions data-live="conditions" { (open) @if is_adverse { (verdicts) } }
+                div.conditions data-live="conditions" { (release_conditions) @if is_adverse { (verdicts) } }
             }
             div.rest {
                 (related)
@@ -155,18 +155,18 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
                 div data-live="record" {
                     (visit::section(&frame, case))
                     (crate::documents::section(&case.reports))
-                    (history::decisions(case, &found.timeline))
+                    (history::decisions(case, &response.timeline))
                     (crate::air::section(case))
                     (examined.section)
                 }
-                (crate::pilot::case_section(&frame, case, &found.timeline))
+                (crate::pilot::case_section(&frame, case, &response.timeline))
                 div data-live="notes" { (notes::section(&frame, case, &casework.notes)) }
-                div data-live="grounds" { @if !selected { (grounds) } }
-                (evidence::all(api, case).await)
+                div data-live="grounds" { @if !show_grounds_first { (grounds) } }
+                (evidence::detector_sections(api, case).await)
                 div data-live="declaration" { (declaration::details(case)) }
-                (history::earlier(api, case).await)
+                (history::earlier_visits(api, case).await)
                 @if case.conclusion.is_some() { (compare::placeholder(inspection)) }
-                div data-live="history" { (score_breakdown::breakdown(case, false)) (history::timeline(&found)) }
+                div data-live="history" { (score_breakdown::breakdown(case, false)) (history::timeline(&response)) }
                 (history::provenance(&frame, case))
             }
         }
@@ -183,12 +183,12 @@ pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Ins
     html! {
         div.case {
             div.lead {
-                (head(frame, case, &Markup::default(), false))
+                (render_header(frame, case, &Markup::default(), false))
                 @for scan in &scans { (image(api, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
                 (declaration::goods(case))
             }
             aside.side { (panel) }
-            div.rest { (evidence::all(api, case).await) (declaration::details(case)) (score_breakdown::breakdown(case, false)) }
+            div.rest { (evidence::detector_sections(api, case).await) (declaration::details(case)) (score_breakdown::breakdown(case, false)) }
         }
     }
 }
@@ -210,25 +210,26 @@ fn image_findings(scan: &Scan<'_>) -> Markup {
 }
 
 /// Renders the page header. It shows the next step only if the release conditions do not already cover it.
-fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) -> Markup {
+fn render_header(frame: &Frame, case: &pb::Inspection, links: &Markup, has_radiation: bool) -> Markup {
     let now = frame.now();
-    let concluded = score_breakdown::explained(case);
-    let standing = case.headline.as_ref().map(pb::Headline::status);
-    let examines = standing == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
+    let concluded = score_breakdown::explained_verdict(case);
+    let headline_status = case.headline.as_ref().map(pb::Headline::status);
+    let can_examine =
+        headline_status == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
     // The release conditions normally show this warning, but before cluster version 4 they have no radiation entry.
-    let warns = radiates && !gate::has(case, "radiation");
-    let left = case.headline.as_ref().map(pb::Headline::control) == Some(Control::LeftUnreleased);
+    let needs_radiation_warning = has_radiation && !gate::has(case, "radiation");
+    let left_unreleased = case.headline.as_ref().map(pb::Headline::control) == Some(Control::LeftUnreleased);
     let needs_step = case.release_gate.is_empty()
-        || (left && case.stage() == pb::Stage::Seized)
-        || warns
+        || (left_unreleased && case.stage() == pb::Stage::Seized)
+        || needs_radiation_warning
         || (case.awaited.is_some() && !gate::has(case, "decision"));
     let has_find = case.headline.as_ref().is_some_and(|one| !one.finds.is_empty());
     let flagged = !has_find && concluded.is_some_and(|one| selection::recommendation(case, one) != pb::Tier::Release);
-    let is_over = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left;
+    let is_finished = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left_unreleased;
     html! {
         header data-live="head" {
             div.title {
-                h1 { (container(&case.equipment_id)) @if case.exercise.is_some() { " " (mark()) } }
+                h1 { (container(&case.equipment_id)) @if case.exercise.is_some() { " " (exercise_badge()) } }
                 span.m { (say!("inspection")) " " (case.number) ", " (case.terminal) }
                 nav.noprint aria-label=(say!("case-links")) { (links) }
             }
@@ -236,22 +237,22 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) ->
             (verdict::key_facts(case))
             @if let Some(step) = verdict::next_step(case).filter(|_| needs_step) {
                 p.step.noprint {
-                    b { (say!("step-next")) } " " @if warns { (say!("step-radiation")) } @else { (step) }
-                    @if examines && !radiates && case.release_gate.is_empty() { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
+                    b { (say!("step-next")) } " " @if needs_radiation_warning { (say!("step-radiation")) } @else { (step) }
+                    @if can_examine && !has_radiation && case.release_gate.is_empty() { " " a href=(format!("/examinations/{}", case.number)) { (say!("step-open-examination")) } }
                 }
             }
             dl.facts {
-                (declaration::dangerous(case))
+                (declaration::dangerous_goods(case))
                 @if let Some(concluded) = concluded {
                     div { dt { (say!("proposal")) } dd { (tier(selection::recommendation(case, concluded))) } }
-                    @if let Some(sum) = score_breakdown::leading(case).filter(|_| flagged) {
-                        div { dt { (say!("likelihood")) } dd { (chance(sum.probability_ppm)) } }
+                    @if let Some(sum) = score_breakdown::headline_family(case).filter(|_| flagged) {
+                        div { dt { (say!("likelihood")) } dd { (format_probability(sum.probability_ppm)) } }
                     }
-                    div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (dated(concluded.concluded_at_ms)) } } }
+                    div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (full_timestamp(concluded.concluded_at_ms)) } } }
                 }
                 (selection::facts(case))
-                @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none() && !is_over) {
-                    div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = span(due - now))) } @else { (time(due, now)) } } }
+                @if let Some(due) = case.due_at_ms.filter(|_| case.departed_at_ms.is_none() && !is_finished) {
+                    div.noprint { dt { (say!("due-to-leave")) } dd { @if due > now { (say!("in-so-long", time = format_duration(due - now))) } @else { (time(due, now)) } } }
                 }
             }
         }
@@ -259,6 +260,6 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) ->
 }
 
 /// Renders the badge that marks a case as an exercise.
-pub(crate) fn mark() -> Markup {
+pub(crate) fn exercise_badge() -> Markup {
     html! { span.sim title=(say!("exercise-means")) { (say!("exercise")) } }
 }

@@ -27,13 +27,13 @@ impl Catalogue {
     }
 
     pub(crate) fn get(&self, text: &str) -> Option<String> {
-        let mut lookups = LOOKUPS_MAX;
-        self.translate(text, &mut lookups)
+        let mut lookups_left = LOOKUPS_MAX;
+        self.translate(text, &mut lookups_left)
     }
 
-    fn translate(&self, text: &str, lookups: &mut u32) -> Option<String> {
-        *lookups = lookups.checked_sub(1)?;
-        if let Some(known) = self.exact.get(text).cloned().or_else(|| number(text)) {
+    fn translate(&self, text: &str, lookups_left: &mut u32) -> Option<String> {
+        *lookups_left = lookups_left.checked_sub(1)?;
+        if let Some(known) = self.exact.get(text).cloned().or_else(|| localize_number(text)) {
             return Some(known);
         }
         // Codes, times and digests are the same in every language.
@@ -42,20 +42,22 @@ impl Catalogue {
             return Some(text.to_owned());
         }
         let mut patterns = self.patterns.iter();
-        patterns.find_map(|(source, target)| self.fill(target, &variables(source, text)?, lookups))
+        patterns.find_map(|(source, target)| self.fill(target, &match_pattern(source, text)?, lookups_left))
     }
 
     /// Substitutes `variables` into `target`. Returns `None` if a `{n}` variable is not a number or a `{t}` variable
     /// has no translation.
-    fn fill(&self, target: &str, variables: &[&str], lookups: &mut u32) -> Option<String> {
+    fn fill(&self, target: &str, variables: &[&str], lookups_left: &mut u32) -> Option<String> {
         let mut pieces = target.split('{');
         let mut text = pieces.next()?.to_owned();
         for (piece, &variable) in pieces.zip(variables) {
             let (kind, after) = piece.split_once('}')?;
             let part = match kind {
-                "n" => number(variable)?,
-                "t" => self.translate(variable, lookups)?,
-                "w" => self.translate(variable, lookups).unwrap_or_else(|| variable.to_owned()),
+                "n" => localize_number(variable)?,
+                "t" => self.translate(variable, lookups_left)?,
+                "w" => self
+                    .translate(variable, lookups_left)
+                    .unwrap_or_else(|| variable.to_owned()),
                 _ => variable.to_owned(),
             };
             text.push_str(&part);
@@ -78,7 +80,7 @@ pub(crate) fn entries(po: &str) -> impl Iterator<Item = (String, String)> {
 }
 
 /// Matches `text` against `pattern` and returns the substring captured by each `{}`. Captures are non-greedy.
-fn variables<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
+fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
     let (start, pattern) = pattern.split_once("{}")?;
     let mut rest = text.strip_prefix(start)?;
     let mut separators: Vec<&str> = pattern.split("{}").collect();
@@ -94,7 +96,7 @@ fn variables<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
 }
 
 /// Rewrites a number or percentage with a decimal comma. Returns `None` for other text.
-fn number(text: &str) -> Option<String> {
+fn localize_number(text: &str) -> Option<String> {
     let digits = text.trim_end_matches(['%', ' ']);
     let is_number = digits.ends_with(|last: char| last.is_ascii_digit()) && digits.parse::<f64>().is_ok();
     is_number.then(|| text.replace('.', ","))
@@ -141,7 +143,7 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn weighings_and_nuclides_are_german_with_their_figures() {
+    fn translates_details_and_preserves_numbers() {
         for (english, german) in [
             (
                 "measured 31590 kg, declared 24292 kg, sigma 459 kg",
@@ -162,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exit_alarm_has_no_internal_stage() {
+    fn exit_alarm_hides_internal_stage_name() {
         assert_eq!(
             plain_alarm("A1 left and is under_review; gate west"),
             "A1 left while held for review; gate west"
@@ -170,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_name_match_is_german_and_keeps_the_names() {
+    fn translates_match_reason_and_preserves_names() {
         let english = r#""zarvo" sounds like "sarvo" (-4); legal form none, listed "ooo" (-2); same country RU"#;
         let german = r#""zarvo" klingt wie "sarvo" (-4); Rechtsform: keine, gelistet: "ooo" (-2); gleiches Land RU"#;
         assert_eq!(in_german(|| match_reason(english)).unwrap(), german);

@@ -8,15 +8,15 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
 use crate::api_client::ApiClient;
-use crate::controls::address;
+use crate::controls::url_with_query;
 use crate::form::Fields;
-use crate::frame::failed;
+use crate::frame::load_error_page;
 use crate::language::say;
-use crate::words::{clock, dated, number};
+use crate::words::{clock, full_timestamp, number};
 use crate::{history, viewer};
 
 /// Event kinds that do not require an officer to review the case again.
-const ROUTINE: [&str; 8] = [
+const ROUTINE_EVENT_KINDS: [&str; 8] = [
     "reserved",
     "note_added",
     "note_retracted",
@@ -27,7 +27,7 @@ const ROUTINE: [&str; 8] = [
     "shadow_compared",
 ];
 /// Maximum number of goods items listed per change.
-const ITEMS_SHOWN: usize = 3;
+const MAX_ITEMS_SHOWN: usize = 3;
 
 /// Returns the revision of an inspection, or an empty body if it is not open. Uses a basic-view listing, which the
 /// access log does not count as a read of the case.
@@ -41,11 +41,15 @@ pub(crate) async fn live(
         ..Default::default()
     };
     match api.without_retries().inspections().list_inspections(request).await {
-        Ok(listed) => {
-            let case = listed.get_ref().inspections.iter().find(|one| one.number == inspection);
+        Ok(response) => {
+            let case = response
+                .get_ref()
+                .inspections
+                .iter()
+                .find(|candidate| candidate.number == inspection);
             case.map(revision).unwrap_or_default().into_response()
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -59,43 +63,46 @@ fn revision(case: &pb::Inspection) -> String {
 }
 
 /// Returns the number of the last log entry in `timeline`.
-pub(crate) fn latest(timeline: &[pb::Event]) -> u64 {
+pub(crate) fn last_timeline_entry(timeline: &[pb::Event]) -> u64 {
     timeline.last().map_or(0, |event| event.entry)
 }
 
 /// Returns the events after log entry `since` that may affect a decision.
-pub(crate) fn after<'a>(timeline: &'a [pb::Event], since: &str) -> Vec<&'a pb::Event> {
+pub(crate) fn relevant_events_since<'a>(timeline: &'a [pb::Event], since: &str) -> Vec<&'a pb::Event> {
     let since = since.parse().unwrap_or(u64::MAX);
     Vec::from_iter(
         timeline
             .iter()
-            .filter(|one| one.entry > since && !ROUTINE.contains(&one.kind.as_str())),
+            .filter(|event| event.entry > since && !ROUTINE_EVENT_KINDS.contains(&event.kind.as_str())),
     )
 }
 
 /// Renders the list of changes for the page at `path`, and the script that keeps the page up to date.
 pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], since: &str) -> Markup {
-    let events = after(timeline, since);
-    let poll = address(
+    let events = relevant_events_since(timeline, since);
+    let poll_url = url_with_query(
         &format!("/live/case/{}", case.number),
         &[("container", &case.equipment_id)],
     );
-    let source = format!("{path}?since={}", since.parse().unwrap_or(latest(timeline)));
-    let readings = case.image_reviews.iter().flat_map(|one| &one.readings);
-    let marks: usize = readings.map(|one| one.marks.len()).sum();
+    let source = format!(
+        "{path}?since={}",
+        since.parse().unwrap_or(last_timeline_entry(timeline))
+    );
+    let readings = case.image_reviews.iter().flat_map(|item| &item.readings);
+    let marks: usize = readings.map(|item| item.marks.len()).sum();
     let images = Vec::from_iter(viewer::scans(case).iter().map(|scan| scan.evidence.entry.to_string()));
     html! {
-        div.noprint #changes role="alert" data-poll=(poll) data-source=(source) data-revision=(revision(case)) data-images=(format!("{} {marks}", images.join(" "))) {
+        div.noprint #changes role="alert" data-poll=(poll_url) data-source=(source) data-revision=(revision(case)) data-images=(format!("{} {marks}", images.join(" "))) {
             div data-live="changes" {
                 @if !events.is_empty() {
                     div.problem {
                         b { (say!("changes-title")) }
                         ul {
-                            @for one in events {
+                            @for item in events {
                                 li {
-                                    (clock(one.at_ms)) " " b { (history::act_name(one)) } " " span.m { (history::actor(one)) } " "
-                                    (history::act(one).unwrap_or_default())
-                                    @if let Some(Details::Amended(amended)) = &one.details { (amendment(amended, replaced(timeline, one.entry))) }
+                                    (clock(item.at_ms)) " " b { (history::action_label(item)) } " " span.m { (history::actor(item)) } " "
+                                    (history::action_reason(item).unwrap_or_default())
+                                    @if let Some(Details::Amended(amended)) = &item.details { (render_amendment(amended, previous_declaration(timeline, item.entry))) }
                                 }
                             }
                         }
@@ -110,43 +117,43 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
 }
 
 /// Returns the declaration that was in effect before `entry`, or `None` if the case had several declarations at once.
-fn replaced(timeline: &[pb::Event], entry: u64) -> Option<&pb::Manifest> {
+fn previous_declaration(timeline: &[pb::Event], entry: u64) -> Option<&pb::Manifest> {
     let mut current = None;
-    for event in timeline.iter().take_while(|one| one.entry <= entry) {
+    for event in timeline.iter().take_while(|item| item.entry <= entry) {
         match &event.details {
-            Some(Details::Announced(one)) => current = one.announcement.as_ref()?.manifest.as_ref(),
-            Some(Details::Amended(one)) if one.declaration.is_none() && one.replaces.is_none() => {}
-            Some(Details::Amended(one)) if one.replaces != Some(0) => return None,
-            Some(Details::Amended(one)) if event.entry < entry => current = one.declaration.as_ref(),
+            Some(Details::Announced(item)) => current = item.announcement.as_ref()?.manifest.as_ref(),
+            Some(Details::Amended(item)) if item.declaration.is_none() && item.replaces.is_none() => {}
+            Some(Details::Amended(item)) if item.replaces != Some(0) => return None,
+            Some(Details::Amended(item)) if event.entry < entry => current = item.declaration.as_ref(),
             _ => {}
         }
     }
     current
 }
 
-fn amendment(amended: &pb::event::Amended, before: Option<&pb::Manifest>) -> Markup {
+fn render_amendment(amended: &pb::event::Amended, before: Option<&pb::Manifest>) -> Markup {
     html! {
-        @if let Some(now) = &amended.declaration {
-            @if let Some(added) = goods(now, before) { br; (say!("changes-goods", goods = added)) }
-            @if let Some(gone) = before.and_then(|before| goods(before, Some(now))) { br; (say!("changes-goods-before", goods = gone)) }
-            @if now.empty { br; (say!("declared-empty")) }
-            @if before.is_some_and(|before| before.seals != now.seals) { br; (say!("seal")) ": " (now.seals.join(", ")) }
-            @if let Some(grams) = now.gross_mass_g.filter(|grams| before.is_some_and(|before| before.gross_mass_g != Some(*grams))) {
+        @if let Some(current) = &amended.declaration {
+            @if let Some(added) = describe_changed_goods(current, before) { br; (say!("changes-goods", goods = added)) }
+            @if let Some(removed) = before.and_then(|before| describe_changed_goods(before, Some(current))) { br; (say!("changes-goods-before", goods = removed)) }
+            @if current.empty { br; (say!("declared-empty")) }
+            @if before.is_some_and(|before| before.seals != current.seals) { br; (say!("seal")) ": " (current.seals.join(", ")) }
+            @if let Some(grams) = current.gross_mass_g.filter(|grams| before.is_some_and(|before| before.gross_mass_g != Some(*grams))) {
                 br; (say!("gross")) ": " (number(grams / 1000)) " kg"
             }
         } @else if amended.replaces.is_some() { br; (say!("changes-cancelled")) }
         @if let Some(terminal) = &amended.terminal { br; (say!("terminal")) ": " (terminal) }
-        @if let Some(at) = amended.ready_at_ms { br; (say!("changes-ready")) ": " (dated(at)) }
-        @if let Some(at) = amended.due_at_ms { br; (say!("due-to-leave")) ": " (dated(at)) }
+        @if let Some(at) = amended.ready_at_ms { br; (say!("changes-ready")) ": " (full_timestamp(at)) }
+        @if let Some(at) = amended.due_at_ms { br; (say!("due-to-leave")) ": " (full_timestamp(at)) }
         @if let Some(priority) = amended.priority { br; (say!("changes-priority")) ": " (priority) }
     }
 }
 
 /// Describes the goods items of `manifest` that differ from the item at the same position in `other`.
-fn goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>) -> Option<String> {
+fn describe_changed_goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>) -> Option<String> {
     let items = manifest.goods.iter().enumerate();
-    let mut items = items.filter(|(at, item)| other.and_then(|other| other.goods.get(*at)) != Some(*item));
-    let mut named = Vec::from_iter(items.by_ref().take(ITEMS_SHOWN).map(|(_, item)| {
+    let mut items = items.filter(|(index, item)| other.and_then(|other| other.goods.get(*index)) != Some(*item));
+    let mut descriptions = Vec::from_iter(items.by_ref().take(MAX_ITEMS_SHOWN).map(|(_, item)| {
         let mut parts = vec![
             item.description.clone(),
             item.commodity_code.clone(),
@@ -156,14 +163,14 @@ fn goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>) -> Option<String
         parts.extend(
             item.amount
                 .as_ref()
-                .map(|one| format!("{} {}", number(one.hundredths.unsigned_abs() / 100), one.currency)),
+                .map(|amount| format!("{} {}", number(amount.hundredths.unsigned_abs() / 100), amount.currency)),
         );
         parts.retain(|part| !part.is_empty());
         parts.join(", ")
     }));
     let more = items.count();
-    named.extend((more > 0).then(|| say!("and-more", count = more)));
-    (!named.is_empty()).then(|| named.join("; "))
+    descriptions.extend((more > 0).then(|| say!("and-more", count = more)));
+    (!descriptions.is_empty()).then(|| descriptions.join("; "))
 }
 
 #[cfg(test)]
@@ -171,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_amendment_names_the_changed_item_before_and_after_and_a_note_is_no_change() {
+    fn shows_amended_goods_and_ignores_notes() {
         let amended = |entry, last: &str| {
             let item = |name: &str| pb::GoodsItem {
                 description: name.to_owned(),
@@ -198,11 +205,11 @@ mod tests {
             ..Default::default()
         };
         let timeline = [amended(3, "toys"), amended(7, "<b>rifles"), note];
-        let shown = notice("/case/1", &pb::Inspection::default(), &timeline, "3").into_string();
+        let rendered = notice("/case/1", &pb::Inspection::default(), &timeline, "3").into_string();
         assert!(
-            shown.contains("Goods now: &lt;b&gt;rifles.<br>Before: toys."),
-            "{shown}"
+            rendered.contains("Goods now: &lt;b&gt;rifles.<br>Before: toys."),
+            "{rendered}"
         );
-        assert!(after(&timeline, "7").is_empty() && after(&timeline, "").is_empty());
+        assert!(relevant_events_since(&timeline, "7").is_empty() && relevant_events_since(&timeline, "").is_empty());
     }
 }

@@ -8,28 +8,28 @@ use portcullis_proto::v1::actor_key::Key;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, refused};
+use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
-use crate::words::{hex, span};
+use crate::words::{format_duration, hex};
 
 pub(crate) async fn page(frame: Frame) -> Response {
-    frame.page(View::Cluster, &say!("cluster"), "/live/cluster", &nodes(&frame))
+    frame.page(View::Cluster, &say!("cluster"), "/live/cluster", &render_nodes(&frame))
 }
 
 pub(crate) async fn live(frame: Frame) -> Response {
-    html! { (frame.live()) (nodes(&frame)) }.into_response()
+    html! { (frame.live()) (render_nodes(&frame)) }.into_response()
 }
 
 /// Drains or undrains a node, or transfers leadership to it.
 pub(crate) async fn change(
     api: ApiClient,
     frame: Frame,
-    Path((node, what)): Path<(u64, String)>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Path((node, action)): Path<(u64, String)>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let context = frame.context(Fields(sent).get("request"), "");
+    let context = frame.context(Fields(fields).get("request"), "");
     let mut cluster = api.cluster();
-    let done = match what.as_str() {
+    let result = match action.as_str() {
         "drain" => cluster
             .drain_node(pb::DrainNodeRequest { context, node })
             .await
@@ -48,28 +48,31 @@ pub(crate) async fn change(
                 .map(drop)
         }
     };
-    match done {
+    match result {
         Ok(()) => Redirect::to("/cluster").into_response(),
-        Err(status) => refused(&status, "/cluster"),
+        Err(status) => refusal_page(&status, "/cluster"),
     }
 }
 
 /// Renders one node's cell in a table row.
-type Shown<'a> = Box<dyn Fn(&pb::Node) -> Markup + 'a>;
+type CellRenderer<'a> = Box<dyn Fn(&pb::Node) -> Markup + 'a>;
 
-fn nodes(frame: &Frame) -> Markup {
+fn render_nodes(frame: &Frame) -> Markup {
     let status = &frame.status;
     let up = status.nodes.iter().filter(|node| node.up).count();
     let lanes = |id: u64| {
-        let lanes = status.placements.iter().filter(|one| one.node == id && one.live);
-        let lanes = lanes.filter_map(|one| match one.key.as_ref()?.key.as_ref()? {
+        let lanes = status
+            .placements
+            .iter()
+            .filter(|placement| placement.node == id && placement.live);
+        let lanes = lanes.filter_map(|placement| match placement.key.as_ref()?.key.as_ref()? {
             Key::Lane(lane) => Some(lane.to_string()),
             _ => None,
         });
         lanes.collect::<Vec<_>>().join(", ")
     };
-    let longest = status.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
-    let rows: Vec<(String, Shown<'_>)> = vec![
+    let max_log_size = status.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
+    let rows: Vec<(String, CellRenderer<'_>)> = vec![
         (
             say!("role"),
             Box::new(|node| {
@@ -90,7 +93,7 @@ fn nodes(frame: &Frame) -> Markup {
                     @match node.heartbeat_age_ms {
                         _ if node.id == status.answering_node => (say!("answers-this-page")),
                         Some(age) if age < 1000 => (say!("so-long-ago", time = format!("{age} ms"))),
-                        Some(age) => (say!("so-long-ago", time = span(age))),
+                        Some(age) => (say!("so-long-ago", time = format_duration(age))),
                         None => (say!("never")),
                     }
                 }
@@ -101,7 +104,7 @@ fn nodes(frame: &Frame) -> Markup {
             Box::new(|node| {
                 html! {
                     (say!("log-entries", count = node.log_size))
-                    @if node.log_size < longest { " " span.m { (say!("entries-behind", count = longest - node.log_size)) } }
+                    @if node.log_size < max_log_size { " " span.m { (say!("entries-behind", count = max_log_size - node.log_size)) } }
                 }
             }),
         ),
@@ -176,22 +179,22 @@ fn nodes(frame: &Frame) -> Markup {
 }
 
 fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
-    let (drain, word) = if node.drained {
+    let (drain, caption) = if node.drained {
         ("undrain", say!("put-into-service"))
     } else {
         ("drain", say!("take-out-of-service"))
     };
-    let form = |what: &str, word: &str| {
+    let form = |operation: &str, caption: &str| {
         html! {
-            form.inline method="post" action=(format!("/cluster/{}/{what}", node.id)) {
+            form.inline method="post" action=(format!("/cluster/{}/{operation}", node.id)) {
                 // The request ID is stable until the node's state changes, so submitting twice is idempotent.
-                input type="hidden" name="request" value=(format!("{what}-{}-{}-{}", node.id, node.boot, node.since_ms));
-                button { (word) }
+                input type="hidden" name="request" value=(format!("{operation}-{}-{}-{}", node.id, node.boot, node.since_ms));
+                button { (caption) }
             }
         }
     };
     html! {
-        (form(drain, &word)) " "
+        (form(drain, &caption)) " "
         @if node.up && node.voter && !node.drained && status.leader != Some(node.id) { (form("lead", &say!("make-leader"))) }
     }
 }

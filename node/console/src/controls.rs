@@ -10,48 +10,48 @@ use tonic::{Code, Status};
 
 use crate::api_client::is_outcome_unknown;
 use crate::form::Fields;
-use crate::frame::{Frame, View, request_field, said};
+use crate::frame::{Frame, View, request_field, status_message};
 use crate::language::say;
 use crate::typed;
 use crate::words::container;
 
 /// Read consistency for a page shown after a write, which must reflect that write on any node.
-pub(crate) const FRESH: i32 = pb::Consistency::Lease as i32;
+pub(crate) const READ_AFTER_WRITE: i32 = pb::Consistency::Lease as i32;
 
 /// The path of the vessel call page.
-pub(crate) const CALL: &str = "/vessels/call";
+pub(crate) const VESSEL_CALL_PATH: &str = "/vessels/call";
 
 /// Maximum length of a reason recorded in the log, in bytes.
 pub(crate) const REASON_MAX: usize = 512;
 
 /// The reason a form was rejected.
-pub(crate) enum Problem {
+pub(crate) enum FormError {
     /// A field failed validation in the console.
     Input(String),
     /// The node returned an error.
     Node(Status),
 }
 
-impl From<Status> for Problem {
+impl From<Status> for FormError {
     fn from(status: Status) -> Self {
         Self::Node(status)
     }
 }
 
-impl Problem {
+impl FormError {
     pub(crate) fn show(&self) -> Markup {
         html! {
             div.problem role="alert" {
                 @match self {
-                    Self::Input(why) => (why),
+                    Self::Input(message) => (message),
                     Self::Node(status) if is_outcome_unknown(status) => (say!("input-not-confirmed")),
-                    Self::Node(status) => (said(status)),
+                    Self::Node(status) => (status_message(status)),
                 }
             }
         }
     }
 
-    pub(crate) fn code(&self) -> StatusCode {
+    pub(crate) fn http_status(&self) -> StatusCode {
         match self {
             Self::Input(_) => StatusCode::UNPROCESSABLE_ENTITY,
             Self::Node(status) => match status.code() {
@@ -68,7 +68,7 @@ impl Problem {
 /// The user's input to a form, and the error from submitting it, if any.
 pub(crate) struct Draft {
     pub(crate) fields: Fields,
-    pub(crate) problem: Option<Problem>,
+    pub(crate) problem: Option<FormError>,
 }
 
 impl Draft {
@@ -84,7 +84,7 @@ impl Draft {
     }
 
     /// Returns the value of a text area, with CRLF normalized to LF.
-    pub(crate) fn lines(&self, name: &str) -> String {
+    pub(crate) fn get_multiline(&self, name: &str) -> String {
         self.get(name).replace("\r\n", "\n")
     }
 
@@ -93,42 +93,42 @@ impl Draft {
     }
 
     /// Parses an optional field. `error_message` builds the message if `parse` rejects the value.
-    pub(crate) fn read<T>(
+    pub(crate) fn parse_optional<T>(
         &self,
         name: &str,
         parse: impl FnOnce(&str) -> Option<T>,
-        complaint: impl FnOnce() -> String,
-    ) -> Result<Option<T>, Problem> {
+        error_message: impl FnOnce() -> String,
+    ) -> Result<Option<T>, FormError> {
         match self.get(name) {
             "" => Ok(None),
-            text => parse(text).map(Some).ok_or_else(|| Problem::Input(complaint())),
+            text => parse(text).map(Some).ok_or_else(|| FormError::Input(error_message())),
         }
     }
 
     /// Parses two date fields as a period, from the start of the first day to the end of the last.
-    pub(crate) fn period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), Problem> {
-        let day = |name: &str| self.read(name, typed::date, || say!("input-no-date", text = self.get(name)));
+    pub(crate) fn period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), FormError> {
+        let day = |name: &str| self.parse_optional(name, typed::date, || say!("input-no-date", text = self.get(name)));
         period(day(first)?, day(last)?)
     }
 
     /// Renders the error, if any, and the hidden request ID. After a write with an unknown outcome the ID is reused, so
     /// that resubmitting is idempotent.
-    pub(crate) fn head(&self) -> Markup {
+    pub(crate) fn preamble(&self) -> Markup {
         html! {
             @if let Some(problem) = &self.problem { (problem.show()) }
             @match &self.problem {
-                Some(Problem::Node(status)) if is_outcome_unknown(status) => { input type="hidden" name="request" value=(self.get("request")); }
+                Some(FormError::Node(status)) if is_outcome_unknown(status) => { input type="hidden" name="request" value=(self.get("request")); }
                 _ => (request_field()),
             }
         }
     }
 
-    pub(crate) fn text(&self, name: &str, label: &str, longest: usize, required: bool) -> Markup {
-        html! { label { span { (label) } input name=(name) value=(self.get(name)) maxlength=(longest) required[required] autocomplete="off"; } }
+    pub(crate) fn text(&self, name: &str, label: &str, max_length: usize, required: bool) -> Markup {
+        html! { label { span { (label) } input name=(name) value=(self.get(name)) maxlength=(max_length) required[required] autocomplete="off"; } }
     }
 
-    pub(crate) fn area(&self, name: &str, label: &str, longest: usize, required: bool) -> Markup {
-        html! { label { span { (label) } textarea name=(name) maxlength=(longest) required[required] { (self.get(name)) } } }
+    pub(crate) fn text_area(&self, name: &str, label: &str, max_length: usize, required: bool) -> Markup {
+        html! { label { span { (label) } textarea name=(name) maxlength=(max_length) required[required] { (self.get(name)) } } }
     }
 
     pub(crate) fn number(&self, name: &str, label: &str, step: &str) -> Markup {
@@ -153,22 +153,22 @@ impl Draft {
     /// Returns whether the cluster was unavailable or the outcome is unknown. Loading the full page would then fail
     /// too, so callers show only the form.
     pub(crate) fn is_interrupted(&self) -> bool {
-        matches!(&self.problem, Some(Problem::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
+        matches!(&self.problem, Some(FormError::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
     }
 
     /// Sets the HTTP status of `page` from the form's error, if any.
     pub(crate) fn respond(&self, mut page: Response) -> Response {
         if let Some(problem) = &self.problem {
-            *page.status_mut() = problem.code();
+            *page.status_mut() = problem.http_status();
         }
         page
     }
 }
 
 /// Returns the period from the start of day `first` to the end of day `last`.
-pub(crate) fn period(first: Option<Date>, last: Option<Date>) -> Result<(Option<u64>, Option<u64>), Problem> {
+pub(crate) fn period(first: Option<Date>, last: Option<Date>) -> Result<(Option<u64>, Option<u64>), FormError> {
     if first.zip(last).is_some_and(|(first, last)| last < first) {
-        return Err(Problem::Input(say!("input-period-reversed")));
+        return Err(FormError::Input(say!("input-period-reversed")));
     }
     Ok((first.map(typed::start_of), last.map(typed::end_of)))
 }
@@ -198,13 +198,13 @@ pub(crate) fn notice(text: Option<String>) -> Markup {
 
 /// Redirects to `page`, which then confirms the outcome. `#top` overrides the form's URL fragment, which the browser
 /// would otherwise keep.
-pub(crate) fn done(page: &str, what: &str) -> Response {
-    Redirect::to(&format!("{page}?done={what}#top")).into_response()
+pub(crate) fn redirect_with_outcome(page: &str, outcome: &str) -> Response {
+    Redirect::to(&format!("{page}?done={outcome}#top")).into_response()
 }
 
 /// Appends a `warning` query parameter to `outcome` if the write succeeded but its text was not stored. Every page
 /// displays that warning.
-pub(crate) fn warned(outcome: &str, applied: Option<portcullis_proto::v1::Applied>) -> String {
+pub(crate) fn outcome_with_warning(outcome: &str, applied: Option<portcullis_proto::v1::Applied>) -> String {
     match applied.filter(|applied| applied.warning.is_some()) {
         Some(applied) => format!("{outcome}&warning={}", applied.warning().as_str_name()),
         None => outcome.to_owned(),
@@ -235,43 +235,43 @@ pub(crate) fn case_link(equipment: &str, inspection: Option<u64>) -> Markup {
 }
 
 /// Builds a URL from a path and query parameters, omitting empty values.
-pub(crate) fn address(path: &str, query: &[(&str, &str)]) -> String {
-    let mut address = path.to_owned();
-    for (at, (name, value)) in query.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
-        address += &format!("{}{name}=", if at == 0 { '?' } else { '&' });
-        push_encoded(&mut address, value);
+pub(crate) fn url_with_query(path: &str, query: &[(&str, &str)]) -> String {
+    let mut url = path.to_owned();
+    for (index, (name, value)) in query.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
+        url += &format!("{}{name}=", if index == 0 { '?' } else { '&' });
+        push_encoded(&mut url, value);
     }
-    address
+    url
 }
 
-pub(crate) fn push_encoded(address: &mut String, value: &str) {
+pub(crate) fn push_encoded(url: &mut String, value: &str) {
     for byte in value.bytes() {
         match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => address.push(char::from(byte)),
-            other => *address += &format!("%{other:02X}"),
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => url.push(char::from(byte)),
+            other => *url += &format!("%{other:02X}"),
         }
     }
 }
 
 /// Returns the URL of the page for a bill of lading.
-pub(crate) fn bill_address(number: &str) -> String {
-    let mut address = "/bills/".to_owned();
-    push_encoded(&mut address, number);
-    address
+pub(crate) fn bill_page_url(number: &str) -> String {
+    let mut url = "/bills/".to_owned();
+    push_encoded(&mut url, number);
+    url
 }
 
 pub(crate) fn bill_link(number: &str) -> Markup {
-    html! { a href=(bill_address(number)) { (number) } }
+    html! { a href=(bill_page_url(number)) { (number) } }
 }
 
 /// Returns the search URL for all containers of a vessel call, including those that have left.
-pub(crate) fn call_search(call: &pb::VesselCall) -> String {
+pub(crate) fn vessel_call_search_url(call: &pb::VesselCall) -> String {
     let vessel = if call.vessel_id.is_empty() {
         &call.vessel_name
     } else {
         &call.vessel_id
     };
-    address("/search", &[("vessel", vessel), ("voyage", &call.voyage)])
+    url_with_query("/search", &[("vessel", vessel), ("voyage", &call.voyage)])
 }
 
 #[cfg(test)]
@@ -287,23 +287,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_stays_in_its_place_in_an_address() {
+    fn query_values_are_percent_encoded() {
         let query = [("name", "A&B \u{e9}#\r\n"), ("empty", ""), ("page", "2")];
         assert_eq!(
-            address("/search", &query),
+            url_with_query("/search", &query),
             "/search?name=A%26B%20%C3%A9%23%0D%0A&page=2"
         );
     }
 
     #[test]
     fn only_a_write_with_an_unknown_outcome_keeps_its_request_id() {
-        let head = |status: Status| {
-            let mut sent = draft(&[("request", "first-id")]);
-            sent.problem = Some(status.into());
-            sent.head().into_string()
+        let render = |status: Status| {
+            let mut submitted = draft(&[("request", "first-id")]);
+            submitted.problem = Some(status.into());
+            submitted.preamble().into_string()
         };
-        assert!(head(Status::unknown("OUTCOME_UNKNOWN: no leader")).contains("first-id"));
-        let refused = head(Status::invalid_argument("INVALID_ARGUMENT (reason): <too> long"));
+        assert!(render(Status::unknown("OUTCOME_UNKNOWN: no leader")).contains("first-id"));
+        let refused = render(Status::invalid_argument("INVALID_ARGUMENT (reason): <too> long"));
         assert!(
             !refused.contains("first-id") && refused.contains("&lt;too&gt;"),
             "{refused}"

@@ -20,15 +20,15 @@ pub(crate) fn name(code: &str) -> Option<&'static str> {
 }
 
 /// Parses a list of country names or codes into codes. The error is a user-facing message.
-pub(crate) fn codes(list: &str) -> Result<Vec<String>, String> {
+pub(crate) fn parse_list(list: &str) -> Result<Vec<String>, String> {
     let mut codes = Vec::new();
     for item in list.split([',', ';']).map(str::trim).filter(|item| !item.is_empty()) {
-        match code(item) {
+        match parse_country(item) {
             Some(code) => codes.push(code),
             None => {
                 let words = item
                     .split_whitespace()
-                    .map(|word| code(word).filter(|_| word.len() == 2));
+                    .map(|word| parse_country(word).filter(|_| word.len() == 2));
                 codes.extend(
                     words
                         .collect::<Option<Vec<_>>>()
@@ -41,20 +41,20 @@ pub(crate) fn codes(list: &str) -> Result<Vec<String>, String> {
 }
 
 /// Parses a country name or code. Accepts any two letters as a code, because declarations also use unassigned codes.
-fn code(text: &str) -> Option<String> {
-    let letters = |name: &str| {
+fn parse_country(text: &str) -> Option<String> {
+    let normalize = |name: &str| {
         let name = any_ascii(name)
             .to_lowercase()
             .replace('&', "and")
             .replace("saint ", "st");
-        name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "")
+        name.replace(|character: char| !character.is_ascii_alphanumeric(), "")
     };
     // "CU BA" is two codes (Cuba and Bosnia), not the name "Cuba".
     if text.contains(' ') && text.split_whitespace().all(|word| word.len() == 2) {
         return None;
     }
-    let wanted = letters(text);
-    let named = all().find(|(_, names)| names.split(';').any(|name| letters(name) == wanted));
+    let wanted = normalize(text);
+    let named = all().find(|(_, names)| names.split(';').any(|name| normalize(name) == wanted));
     let is_code = text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_alphabetic());
     named
         .map(|(code, _)| code)
@@ -67,9 +67,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_in_both_languages_and_codes_are_read_and_a_typing_error_is_refused() {
-        let read = codes("Ecuador, costa rica; Türkei, cote d'ivoire, UK, cu ba").unwrap();
-        assert_eq!(read, ["EC", "CR", "TR", "CI", "GB", "CU", "BA"]);
-        assert!(codes("EC, Equador").unwrap_err().contains("Equador"));
+    fn parses_names_and_codes_and_rejects_typos() {
+        let parsed = parse_list("Ecuador, costa rica; Türkei, cote d'ivoire, UK, cu ba").unwrap();
+        assert_eq!(parsed, ["EC", "CR", "TR", "CI", "GB", "CU", "BA"]);
+        assert!(parse_list("EC, Equador").unwrap_err().contains("Equador"));
     }
 }

@@ -8,36 +8,36 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
-use self::actions::{Action, OTHER, examination_due, offered, reasons_for, standard};
+use self::actions::{Action, OTHER, available_actions, examination_due, reasons_for, standard_reason};
 pub use self::contradiction::reason_contradiction;
 pub(crate) use self::signing::decide;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, request_field};
-use crate::handover::{self, awaited, has_ruled, reservation};
+use crate::handover::{self, has_ruled, pending_four_eyes, reservation};
 use crate::inspection::{awaits_ruling, is_only_frozen};
 use crate::language::{phrase, say};
-use crate::selection::counts_as;
-use crate::words::{person, ruling, span, stage};
+use crate::selection::falls_under_tier;
+use crate::words::{format_duration, person, ruling, stage};
 use crate::{gate, targeting, verdict};
 
 /// Leaves room for a standard reason within the API's length limit for reasons.
-const WORDS_MAX: usize = 440;
+const MAX_REMARK_LEN: usize = 440;
 
 /// Translates the standard prefix of a logged reason into the user's language.
-pub(crate) fn reason(text: &str) -> String {
-    let (chosen, words) = text.split_at(text.find(": ").unwrap_or(text.len()));
-    standard(chosen).map_or_else(|| text.to_owned(), |known| known.shown + words)
+pub(crate) fn translate_reason(text: &str) -> String {
+    let (prefix, remark) = text.split_at(text.find(": ").unwrap_or(text.len()));
+    standard_reason(prefix).map_or_else(|| text.to_owned(), |known| known.label + remark)
 }
 
 /// Renders an officer's ruling as a sentence.
-pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
-    let who = html! { b { (person(&one.by)) } };
+pub(crate) fn ruling_sentence(adjudication: &pb::Adjudication) -> Markup {
+    let who = html! { b { (person(&adjudication.by)) } };
     phrase!(
         "decided-to",
         who = who,
-        ruling = ruling(one.ruling()),
-        reason = reason(&one.reason)
+        ruling = ruling(adjudication.ruling()),
+        reason = translate_reason(&adjudication.reason)
     )
 }
 
@@ -48,7 +48,7 @@ pub(crate) async fn panel(
     frame: &Frame,
     case: &pb::Inspection,
     policy: &pb::Policy,
-    sent: &Fields,
+    submitted: &Fields,
     entry: u64,
 ) -> Markup {
     let mut selection = pb::GetSelectionResponse::default();
@@ -63,84 +63,96 @@ pub(crate) async fn panel(
         }
     }
     let now = frame.now();
-    let awaited = awaited(case, now);
+    let awaited = pending_four_eyes(case, now);
     let reserved = reservation(case, now);
-    let may = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
-    let waits = awaits_ruling(case);
-    let actions = offered(frame, case, &selection);
+    let can_decide = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
+    let needs_ruling = awaits_ruling(case);
+    let actions = available_actions(frame, case, &selection);
     let ruled = has_ruled(frame, case);
     let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
-    let taken = reserved.filter(|reserved| !frame.is_me(&reserved.by));
+    let other_reservation = reserved.filter(|reserved| !frame.is_me(&reserved.by));
     // Matches the rulings that need four-eyes approval, unless the user is the second or third officer.
-    let takes_two = |action: &Action| {
+    let needs_second_officer = |action: &Action| {
         let mut rules = policy.two_officers.iter();
-        let by_policy = rules.any(|one| counts_as(case, one.concluded()) && action.ruling() == Some(one.ruling()));
-        let by_gate = *action == Action::Release && gate::needs_two(case);
+        let by_policy =
+            rules.any(|one| falls_under_tier(case, one.concluded()) && action.ruling() == Some(one.ruling()));
+        let by_gate = *action == Action::Release && gate::needs_two_officers(case);
         (awaited.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
     };
-    let two: Vec<_> = actions.iter().copied().filter(takes_two).collect();
-    let theirs = awaited.and_then(|awaited| awaited.adjudications.iter().find(|one| !frame.is_me(&one.by)));
-    let concession = theirs
-        .filter(|_| ruled && may && taken.is_none() && frame.status.cluster_version >= 6)
-        .and_then(|theirs| actions.iter().find(|one| one.ruling() == Some(theirs.ruling())))
-        .map(|action| form(frame, case, &[*action], &[], &[], sent, entry));
-    let form = || form(frame, case, &actions, &two, &selection.approvals, sent, entry);
-    let signed = signed(frame, case);
-    let handover = match may {
+    let four_eyes: Vec<_> = actions.iter().copied().filter(needs_second_officer).collect();
+    let other_ruling = awaited.and_then(|awaited| awaited.adjudications.iter().find(|one| !frame.is_me(&one.by)));
+    let concession = other_ruling
+        .filter(|_| ruled && can_decide && other_reservation.is_none() && frame.status.cluster_version >= 6)
+        .and_then(|other_ruling| actions.iter().find(|one| one.ruling() == Some(other_ruling.ruling())))
+        .map(|action| form(frame, case, &[*action], &[], &[], submitted, entry));
+    let form = || {
+        form(
+            frame,
+            case,
+            &actions,
+            &four_eyes,
+            &selection.approvals,
+            submitted,
+            entry,
+        )
+    };
+    let signed = signed_notice(frame, case);
+    let handover = match can_decide {
         true => handover::controls(api, frame, case).await,
         false => Markup::default(),
     };
-    let stands = match verdict::awaits_manifest(case) {
+    let stage_label = match verdict::awaits_manifest(case) {
         true => say!("stage-awaiting-manifest"),
         false if verdict::awaits_house_bills(case) => say!("stage-awaiting-house-bills"),
         false if is_only_frozen(case) => say!("stage-frozen"),
         false if actions::is_seized(case) => stage(pb::Stage::Seized),
         false => stage(case.stage()),
     };
-    let left = case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);
+    let left_unreleased =
+        case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);
     let title = match awaited {
-        Some(_) if ruled || !may => say!("waits-for-another-officer"),
+        Some(_) if ruled || !can_decide => say!("waits-for-another-officer"),
         Some(_) if sealed => say!("your-decision-as-second"),
         Some(_) => say!("your-decision-settles-it"),
-        None if !waits && left => say!("control-left-unreleased"),
-        None if !waits => say!("nothing-to-decide"),
+        None if !needs_ruling && left_unreleased => say!("control-left-unreleased"),
+        None if !needs_ruling => say!("nothing-to-decide"),
         None if examination_due(&selection) => say!("awaiting-examination"),
-        None if !may => say!("waits-for-an-officer"),
+        None if !can_decide => say!("waits-for-an-officer"),
         None => say!("your-decision"),
     };
     html! {
-        @if may { (targeting::rejections(frame, case.number, &selection.approvals)) }
+        @if can_decide { (targeting::rejections(frame, case.number, &selection.approvals)) }
         div.panel #decide {
             header {
                 h2 { (title) }
                 @if let Some(reserved) = reserved.filter(|reserved| frame.is_me(&reserved.by)) {
-                    span.s.m { (say!("yours-for", time = span(reserved.ends_at_ms - now))) }
+                    span.s.m { (say!("yours-for", time = format_duration(reserved.ends_at_ms - now))) }
                 }
             }
             @if let Some(signed) = &signed { (signed) }
             (history(frame, case, &selection))
-            @if may && waits { (outstanding(frame, case, &selection)) }
+            @if can_decide && needs_ruling { (release_blocker(frame, case, &selection)) }
             @if ruled {
                 p.m { (say!("not-second-on-own-case")) (change_officer(frame, case)) }
-                @if taken.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
+                @if other_reservation.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
                 @if let Some(concession) = &concession { details #concede { summary { (say!("concede")) } (concession) } }
-            } @else if let Some(reserved) = taken {
+            } @else if let Some(reserved) = other_reservation {
                 p {
-                    (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = span(reserved.ends_at_ms - now)))
+                    (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = format_duration(reserved.ends_at_ms - now)))
                     (change_officer(frame, case))
                 }
-            } @else if waits && !may {
+            } @else if needs_ruling && !can_decide {
                 p.m { (say!("role-does-not-decide")) }
-            } @else if waits && signed.is_none() {
+            } @else if needs_ruling && signed.is_none() {
                 (form())
             } @else {
-                @if !waits { p.m { (say!("stands", stage = &stands)) } }
-                @if may && !actions.is_empty() {
+                @if !needs_ruling { p.m { (say!("stands", stage = &stage_label)) } }
+                @if can_decide && !actions.is_empty() {
                     @let to_approve = actions.iter().any(|one| is_requested(&selection.approvals, *one));
                     details #further open[to_approve] { summary { (say!("further-actions")) } (form()) }
                 }
             }
-            @if (ruled || taken.is_some() || !waits) && !sent.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (sent.get("reason")) } } }
+            @if (ruled || other_reservation.is_some() || !needs_ruling) && !submitted.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (submitted.get("reason")) } } }
             (handover)
             (crate::assets::script("/decide.js"))
         }
@@ -152,7 +164,7 @@ fn is_requested(approvals: &[pb::PendingApproval], action: Action) -> bool {
 }
 
 /// Renders the confirmation after signing, with a button for the next case.
-fn signed(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
+fn signed_notice(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
     let text = match frame.parameter("signed") {
         "done" => say!("signed-done"),
         "awaits" => say!("signed-awaits"),
@@ -170,20 +182,20 @@ fn change_officer(frame: &Frame, case: &pb::Inspection) -> Markup {
 /// Renders earlier rulings and the requests that await a second officer.
 fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
     html! {
-        @if let Some(exercise) = &case.exercise { (revealed(exercise, !case.adjudications.is_empty())) }
-        @for one in &case.adjudications { p { (decided(one)) } }
-        @if let Some(awaited) = awaited(case, frame.now()) {
+        @if let Some(exercise) = &case.exercise { (exercise_notice(exercise, !case.adjudications.is_empty())) }
+        @for one in &case.adjudications { p { (ruling_sentence(one)) } }
+        @if let Some(awaited) = pending_four_eyes(case, frame.now()) {
             @if !awaited.adjudications.is_empty() { p { (say!("two-differ")) } }
             @else if !has_ruled(frame, case) {
                 p { (say!("first-has-decided", who = person(awaited.by.first().map_or("", String::as_str)))) }
                 @for by in &awaited.by { (frame.same_person_notice(by)) }
             }
-            @for one in &awaited.adjudications { p { (decided(one)) } }
+            @for one in &awaited.adjudications { p { (ruling_sentence(one)) } }
         }
         @for request in &selection.approvals {
-            @if let Some(action) = Action::of(&request.action) {
+            @if let Some(action) = Action::parse(&request.action) {
                 p.pending {
-                    (phrase!("approval-is-pending", who = html! { b { (person(&request.requested_by)) } }, action = action.label(), reason = reason(&request.reason)))
+                    (phrase!("approval-is-pending", who = html! { b { (person(&request.requested_by)) } }, action = action.label(), reason = translate_reason(&request.reason)))
                     @if frame.is_me(&request.requested_by) { (change_officer(frame, case)) }
                 }
                 (frame.same_person_notice(&request.requested_by))
@@ -193,7 +205,7 @@ fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionRes
 }
 
 /// Renders the condition that blocks a release, and a link to the examination.
-fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
+fn release_blocker(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
     let due = examination_due(selection);
     let held = case.stage() == pb::Stage::Held && !case.adjudications.is_empty() && case.exercise.is_none();
     let examinable =
@@ -209,7 +221,7 @@ fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectio
 }
 
 /// Marks the case as an exercise, and reveals the ground truth once it is decided.
-fn revealed(exercise: &pb::Exercise, decided: bool) -> Markup {
+fn exercise_notice(exercise: &pb::Exercise, decided: bool) -> Markup {
     html! {
         p.exercise {
             b { (say!("exercise")) } " "
@@ -228,16 +240,17 @@ fn form(
     frame: &Frame,
     case: &pb::Inspection,
     actions: &[Action],
-    two: &[Action],
+    four_eyes: &[Action],
     approvals: &[pb::PendingApproval],
-    sent: &Fields,
+    submitted: &Fields,
     entry: u64,
 ) -> Markup {
     let values = |actions: &[Action]| actions.iter().map(|one| one.value()).collect::<Vec<_>>().join(" ");
     let overridden = gate::overridden(case);
-    let sealed = awaited(case, frame.now()).is_some_and(|one| one.adjudications.is_empty()) && !has_ruled(frame, case);
-    let second = actions.iter().copied().filter(|one| sealed && one.ruling().is_some());
-    let second: Vec<_> = second.collect();
+    let sealed =
+        pending_four_eyes(case, frame.now()).is_some_and(|one| one.adjudications.is_empty()) && !has_ruled(frame, case);
+    let as_second_officer = actions.iter().copied().filter(|one| sealed && one.ruling().is_some());
+    let as_second_officer: Vec<_> = as_second_officer.collect();
     let releases = values(&[Action::Release, Action::EmergencyRelease]);
     html! {
         form method="post" action=(format!("/case/{}/decision", case.number)) data-decide="" {
@@ -245,18 +258,18 @@ fn form(
             input type="hidden" name="facts" value=(case.facts);
             input type="hidden" name="since" value=(entry);
             // The confirmation page uses these fields to describe the effect of signing.
-            input type="hidden" name="first" value=(values(two));
-            input type="hidden" name="second" value=(values(&second));
+            input type="hidden" name="first" value=(values(four_eyes));
+            input type="hidden" name="second" value=(values(&as_second_officer));
             fieldset.choose {
                 legend.vh { (say!("what-happens-to-it")) }
                 @for one in actions {
                     label {
-                        input type="radio" name="ruling" value=(one.value()) required data-key=[one.key()]
-                            data-effect=(one.consequence_among(two, &second)) data-alone=(one.consequence());
+                        input type="radio" name="ruling" value=(one.value()) required data-key=[one.shortcut_key()]
+                            data-effect=(one.four_eyes_consequence(four_eyes, &as_second_officer)) data-alone=(one.consequence());
                         span { (one.label()) }
                         @if is_requested(approvals, *one) { small { (say!("you-approve")) } }
-                        @else if one.needs_approval() || two.contains(one) { small { (say!("two-officers")) } }
-                        @if let Some(key) = one.key() { kbd aria-hidden="true" { (key) } }
+                        @else if one.needs_approval() || four_eyes.contains(one) { small { (say!("two-officers")) } }
+                        @if let Some(key) = one.shortcut_key() { kbd aria-hidden="true" { (key) } }
                     }
                 }
             }
@@ -265,19 +278,19 @@ fn form(
                 select name="code" required {
                     option value="" { (say!("choose-one")) }
                     @for one in reasons_for(case, actions) {
-                        option value=(one.code) data-for=(values(one.fits)) data-remark[one.code == OTHER] selected[one.code == sent.get("code")] { (one.shown) }
+                        option value=(one.code) data-for=(values(one.applies_to)) data-remark[one.code == OTHER] selected[one.code == submitted.get("code")] { (one.label) }
                     }
                 }
             }
             label {
                 span data-required="false" { (say!("remarks-optional")) }
                 span data-required="true" hidden { (say!("remarks-required")) }
-                textarea name="reason" maxlength=(WORDS_MAX) { (sent.get("reason")) }
+                textarea name="reason" maxlength=(MAX_REMARK_LEN) { (submitted.get("reason")) }
             }
             (frame.name_field())
-            @if !two.is_empty() {
-                div.s.m data-for=(values(two)) {
-                    @if two.contains(&Action::Release) && gate::needs_two(case) {
+            @if !four_eyes.is_empty() {
+                div.s.m data-for=(values(four_eyes)) {
+                    @if four_eyes.contains(&Action::Release) && gate::needs_two_officers(case) {
                         p data-for=(Action::Release.value()) { (say!("release-takes-two")) }
                     }
                     p { (say!("takes-two")) }
@@ -285,18 +298,18 @@ fn form(
                 }
             }
             @if let Some(overridden) = &overridden {
-                @if two.contains(&Action::Release) || actions.contains(&Action::EmergencyRelease) {
+                @if four_eyes.contains(&Action::Release) || actions.contains(&Action::EmergencyRelease) {
                     p.s.m #overrides data-for=(releases) { (overridden) }
                 }
             }
             button.go { (say!("check-and-sign")) }
         }
-        (signature(&case.equipment_id, overridden.as_deref()))
+        (confirmation_dialog(&case.equipment_id, overridden.as_deref()))
     }
 }
 
 /// Renders the dialog shown before the form is submitted. Without JavaScript, a confirmation page replaces it.
-fn signature(container: &str, overridden: Option<&str>) -> Markup {
+fn confirmation_dialog(container: &str, overridden: Option<&str>) -> Markup {
     html! {
         dialog #sign aria-labelledby="sign-title" {
             h2 #sign-title { (say!("sign-this")) }
@@ -321,14 +334,17 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_reason_is_read_in_any_language_and_kept_in_one() {
-        let kept = "Explained by papers or seal: Lieferschein 7: seen";
-        assert_eq!(reason(kept), "Explained by documents or seal: Lieferschein 7: seen");
-        let there = in_german(|| reason(kept));
-        assert!(
-            there.ends_with(": Lieferschein 7: seen") && !there.starts_with("Explained"),
-            "{there}"
+    fn translates_only_the_standard_prefix_of_a_reason() {
+        let logged = "Explained by papers or seal: Lieferschein 7: seen";
+        assert_eq!(
+            translate_reason(logged),
+            "Explained by documents or seal: Lieferschein 7: seen"
         );
-        assert_eq!(in_german(|| reason("seen: all of it")), "seen: all of it");
+        let german = in_german(|| translate_reason(logged));
+        assert!(
+            german.ends_with(": Lieferschein 7: seen") && !german.starts_with("Explained"),
+            "{german}"
+        );
+        assert_eq!(in_german(|| translate_reason("seen: all of it")), "seen: all of it");
     }
 }

@@ -7,12 +7,12 @@ use portcullis_proto::v1 as pb;
 
 use crate::evidence::findings;
 use crate::language::say;
-use crate::score_breakdown::adds;
+use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
 use crate::words::number;
 
 /// Further goods items are collapsed.
-const SHOWN: usize = 2;
+const VISIBLE_ITEMS: usize = 2;
 
 fn kilograms(grams: Option<u64>) -> String {
     grams
@@ -21,7 +21,7 @@ fn kilograms(grams: Option<u64>) -> String {
 }
 
 /// Renders the UN numbers of all goods items as a definition list entry.
-pub(crate) fn dangerous(case: &pb::Inspection) -> Markup {
+pub(crate) fn dangerous_goods(case: &pb::Inspection) -> Markup {
     let items = case.manifest.iter().flat_map(|manifest| &manifest.goods);
     let numbers: BTreeSet<u32> = items.filter_map(|item| item.dangerous_goods).collect();
     let numbers: Vec<_> = numbers.iter().map(|number| format!("UN {number:04}")).collect();
@@ -37,10 +37,10 @@ pub(crate) fn goods(case: &pb::Inspection) -> Markup {
     let Some(manifest) = &case.manifest else {
         return Markup::default();
     };
-    let (first, more) = manifest.goods.split_at(manifest.goods.len().min(SHOWN));
+    let (first, more) = manifest.goods.split_at(manifest.goods.len().min(VISIBLE_ITEMS));
     html! {
         section.rule #manifest {
-            header { h2 { (say!("declared-goods")) } @if let Some(weighed) = weighed(case) { (adds(case, weighed)) } }
+            header { h2 { (say!("declared-goods")) } @if let Some(evidence) = manifest_evidence(case) { (contribution_label(case, evidence)) } }
             @if manifest.empty { p { (say!("declared-empty")) } } @else if first.is_empty() { p.m { (say!("no-goods")) } }
             @if !first.is_empty() { (table(first)) }
             @if !more.is_empty() { details.s { summary { (say!("and-more", count = more.len())) } (table(more)) } }
@@ -48,7 +48,7 @@ pub(crate) fn goods(case: &pb::Inspection) -> Markup {
     }
 }
 
-fn weighed(case: &pb::Inspection) -> Option<&pb::Evidence> {
+fn manifest_evidence(case: &pb::Inspection) -> Option<&pb::Evidence> {
     case.evidence
         .iter()
         .rfind(|one| one.modality() == pb::Modality::Manifest)
@@ -98,7 +98,7 @@ pub(crate) fn details(case: &pb::Inspection) -> Markup {
             header { h2 { (say!("source-manifest")) } }
             dl.facts { @for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) { div { dt { (name) } dd { (value) } } } }
             @if !case.findings.is_empty() { ul.notes.s { @for one in &case.findings { li { (finding(one)) } } } }
-            @if let Some(weighed) = weighed(case) { (findings(&weighed.findings)) }
+            @if let Some(evidence) = manifest_evidence(case) { (findings(&evidence.findings)) }
         }
     }
 }
@@ -108,9 +108,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dangerous_goods_are_named_even_if_their_item_is_folded() {
-        let mut items = vec![pb::GoodsItem::default(); SHOWN + 1];
-        items[SHOWN].dangerous_goods = Some(81);
+    fn lists_dangerous_goods_of_collapsed_items() {
+        let mut items = vec![pb::GoodsItem::default(); VISIBLE_ITEMS + 1];
+        items[VISIBLE_ITEMS].dangerous_goods = Some(81);
         let case = pb::Inspection {
             manifest: Some(pb::Manifest {
                 goods: items,
@@ -118,6 +118,6 @@ mod tests {
             }),
             ..pb::Inspection::default()
         };
-        assert!(dangerous(&case).into_string().contains("UN 0081"));
+        assert!(dangerous_goods(&case).into_string().contains("UN 0081"));
     }
 }

@@ -7,7 +7,7 @@ use portcullis_proto::v1::stop_cause::Cause;
 
 use crate::controls::bill_link;
 use crate::language::{number, say};
-use crate::words::{call_name, dated};
+use crate::words::{call_name, full_timestamp};
 
 pub(crate) fn section(reports: &[pb::ContainerReport]) -> Markup {
     let headings = [
@@ -27,8 +27,8 @@ pub(crate) fn section(reports: &[pb::ContainerReport]) -> Markup {
                 table.stack.compact {
                     thead { tr { @for heading in &headings { th { (heading) } } } }
                     tbody {
-                        @for one in reports {
-                            tr { @for (heading, cell) in headings.iter().zip(cells(one)) { td.typed data-label=(heading) { (cell) } } }
+                        @for report in reports {
+                            tr { @for (heading, cell) in headings.iter().zip(cells(report)) { td.typed data-label=(heading) { (cell) } } }
                         }
                     }
                 }
@@ -37,27 +37,31 @@ pub(crate) fn section(reports: &[pb::ContainerReport]) -> Markup {
     }
 }
 
-fn cells(one: &pb::ContainerReport) -> [Markup; 8] {
+fn cells(report: &pb::ContainerReport) -> [Markup; 8] {
     let (routing, document) = (
-        one.routing.clone().unwrap_or_default(),
-        one.document.clone().unwrap_or_default(),
+        report.routing.clone().unwrap_or_default(),
+        report.document.clone().unwrap_or_default(),
     );
     let mut source = vec![
         document.format.as_str(),
         document.reference(),
-        &one.terminal,
-        &one.source,
+        &report.terminal,
+        &report.source,
     ];
     source.retain(|part| !part.is_empty());
     let calls = Vec::from_iter(routing.inbound.iter().chain(&routing.outbound).map(call_name));
     [
-        one.moved_at_ms.or(one.recorded_at_ms).map(dated).unwrap_or_default(),
-        html! { (kind(one)) @if !one.remark.is_empty() { ", " (one.remark) } },
+        report
+            .moved_at_ms
+            .or(report.recorded_at_ms)
+            .map(full_timestamp)
+            .unwrap_or_default(),
+        html! { (kind(report)) @if !report.remark.is_empty() { ", " (report.remark) } },
         html! { (source.join(", ")) },
-        html! { (one.seals.join(", ")) },
+        html! { (report.seals.join(", ")) },
         html! { @for bill in &routing.bills { (bill_link(&bill.number)) " " } },
-        html! { @if let Some(grams) = one.gross_mass_g { span.nw { (number(grams / 1000)) " kg" } } },
-        html! { @if one.empty { (say!("documents-empty")) } @else if routing.full { (say!("documents-full")) } },
+        html! { @if let Some(grams) = report.gross_mass_g { span.nw { (number(grams / 1000)) " kg" } } },
+        html! { @if report.empty { (say!("documents-empty")) } @else if routing.full { (say!("documents-full")) } },
         html! { (calls.join(", ")) },
     ]
 }
@@ -69,8 +73,8 @@ fn kind(report: &pb::ContainerReport) -> String {
 /// Returns the name of the report or removed cause that a timeline event refers to.
 pub(crate) fn subject(event: &pb::Event) -> Option<String> {
     match event.details.as_ref()? {
-        Details::Reported(one) => one.report.as_ref().map(kind),
-        Details::CauseRemoved(one) => Some(match one.cause.as_ref()?.cause.as_ref()? {
+        Details::Reported(details) => details.report.as_ref().map(kind),
+        Details::CauseRemoved(details) => Some(match details.cause.as_ref()?.cause.as_ref()? {
             Cause::Find(number) => format!("insp-{number}"),
             Cause::List(name) => name.clone(),
             Cause::Scan(_) => return None,
@@ -85,16 +89,16 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_report_is_translated_and_its_values_stay_text() {
+    fn report_is_translated_and_escaped() {
         let report = pb::ContainerReport {
             kind: "discharge".to_owned(),
             seals: vec!["<b>S1".to_owned()],
             gross_mass_g: Some(21_000_000),
             ..Default::default()
         };
-        let shown = in_german(|| section(&[report])).into_string();
+        let rendered = in_german(|| section(&[report])).into_string();
         for part in [">Löschung<", ">&lt;b&gt;S1<", ">21.000 kg<"] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(rendered.contains(part), "{part}: {rendered}");
         }
     }
 }

@@ -6,18 +6,20 @@ use portcullis_proto::v1::reading_body::Content;
 
 use crate::api_client::ApiClient;
 use crate::language::say;
-use crate::score_breakdown::adds;
+use crate::score_breakdown::contribution_label;
 use crate::verdict::finding;
-use crate::viewer::{device, is_image, measured, missing};
+use crate::viewer::{device, headline_evidence, is_image, unavailable_notice};
 use crate::words::source_named;
 use crate::{charts, readings};
 
-type Chart = fn(&[Content]) -> Option<Markup>;
+type ChartRenderer = fn(&[Content]) -> Option<Markup>;
 
 /// Renders one section per detector, with a chart if its modality has one.
-pub(crate) async fn all(api: &ApiClient, case: &pb::Inspection) -> Markup {
+pub(crate) async fn detector_sections(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let wide = |one: &pb::Evidence| matches!(one.modality(), pb::Modality::Radiation | pb::Modality::Trace);
-    let mut others: Vec<_> = measured(case).filter(|one| !is_image(one.modality())).collect();
+    let mut others: Vec<_> = headline_evidence(case)
+        .filter(|one| !is_image(one.modality()))
+        .collect();
     others.sort_by_key(|one| !wide(one));
     html! {
         @if !others.is_empty() {
@@ -31,8 +33,8 @@ pub(crate) async fn all(api: &ApiClient, case: &pb::Inspection) -> Markup {
 }
 
 /// Returns the chart renderer for the evidence's modality, if any.
-pub(crate) fn chart_of(evidence: &pb::Evidence) -> Option<Chart> {
-    let draw: Chart = match evidence.modality() {
+pub(crate) fn chart_renderer(evidence: &pb::Evidence) -> Option<ChartRenderer> {
+    let draw: ChartRenderer = match evidence.modality() {
         pb::Modality::Radiation => charts::radiation,
         pb::Modality::Trace => charts::trace,
         pb::Modality::Weighbridge => charts::weighbridge,
@@ -50,18 +52,18 @@ pub(crate) fn score(evidence: &pb::Evidence) -> Markup {
 }
 
 async fn chart(api: &ApiClient, case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
-    let Some(draw) = chart_of(evidence) else {
+    let Some(draw) = chart_renderer(evidence) else {
         return score(evidence);
     };
-    match readings::of(api, case.number, device(evidence), evidence.pass).await {
+    match readings::load_for_device(api, case.number, device(evidence), evidence.pass).await {
         Ok(contents) => draw(&contents).unwrap_or_default(),
-        Err(status) => missing(&status),
+        Err(status) => unavailable_notice(&status),
     }
 }
 
 pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Markup) -> Markup {
     html! {
-        header { h2 { (source_named(evidence.modality(), &evidence.sensor_kind)) } (adds(case, evidence)) }
+        header { h2 { (source_named(evidence.modality(), &evidence.sensor_kind)) } (contribution_label(case, evidence)) }
         (chart)
         (findings(&evidence.findings))
     }
@@ -74,11 +76,11 @@ pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
     let found = noted.iter().filter_map(|one| one.finding.as_ref());
     let marked = |one: &pb::Finding| one.code == "DENSITY_ANOMALY" && one.place.is_some();
     let found = found.filter(|one| one.code != "LOAD_SIGNATURE" && !marked(one));
-    let (first, more): (Vec<_>, Vec<_>) = found
+    let (visible, collapsed): (Vec<_>, Vec<_>) = found
         .partition(|one| (one.about_container && !one.code.ends_with("_WEIGHED")) || one.code == "ALGORITHM_FAILED");
     html! {
-        @if !first.is_empty() { (list(&first)) }
-        @if !more.is_empty() { details.s { summary { (say!("technical-findings", count = more.len())) } (list(&more)) } }
+        @if !visible.is_empty() { (list(&visible)) }
+        @if !collapsed.is_empty() { details.s { summary { (say!("technical-findings", count = collapsed.len())) } (list(&collapsed)) } }
     }
 }
 
@@ -87,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_nuclide_is_never_folded_and_a_load_signature_never_shown() {
+    fn shows_nuclides_and_hides_load_signatures() {
         let noted = |code: &str| pb::NotedFinding {
             finding: Some(pb::Finding {
                 code: code.to_owned(),
@@ -104,9 +106,9 @@ mod tests {
             "CLOCK_OFF",
             "NUCLIDE_FOUND",
         ];
-        let shown = findings(&codes.map(noted)).into_string();
-        let (open, folded) = shown.split_once("<details").unwrap();
-        assert!(open.contains("&lt;NUCLIDE_FOUND&gt;") && folded.contains("SAMPLE_GAP"));
-        assert!(!shown.contains("LOAD_SIGNATURE"));
+        let rendered = findings(&codes.map(noted)).into_string();
+        let (open, collapsed) = rendered.split_once("<details").unwrap();
+        assert!(open.contains("&lt;NUCLIDE_FOUND&gt;") && collapsed.contains("SAMPLE_GAP"));
+        assert!(!rendered.contains("LOAD_SIGNATURE"));
     }
 }

@@ -19,15 +19,18 @@ use tonic::{Code, Status};
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form, warned};
+use crate::controls::{
+    Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, notice, outcome_with_warning, reason_form,
+    redirect_with_outcome,
+};
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused, said};
+use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
 use crate::language::say;
 use crate::words::container;
 use crate::{bills, gate};
 
-const READ: &str = "ExaminationService/GetExamination";
-const RECORD: &str = "ExaminationService/RecordExamination";
+const READ_METHOD: &str = "ExaminationService/GetExamination";
+const RECORD_METHOD: &str = "ExaminationService/RecordExamination";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
@@ -50,22 +53,26 @@ pub(crate) struct Records {
 
 /// Loads and renders the records and photos. The result is empty if there are none or the user lacks permission.
 pub(crate) async fn records(api: &ApiClient, frame: &Frame, inspection: u64) -> Records {
-    if !frame.may(READ) {
+    if !frame.may(READ_METHOD) {
         return Records::default();
     }
-    let (content, finds) = match examination(api, inspection, FRESH).await {
+    let (content, finds) = match fetch_examination(api, inspection, READ_AFTER_WRITE).await {
         Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Records::default(),
         Ok(found) => (
-            html! { (history::all(&found)) (photos::gallery(&found)) },
-            history::finds(&found),
+            html! { (history::render(&found)) (photos::gallery(&found)) },
+            history::finds_summary(&found),
         ),
-        Err(status) => (said(&status), String::new()),
+        Err(status) => (status_message(&status), String::new()),
     };
     let section = html! { section.rule #records { header { h2 { (say!("exams-records")) } } (content) } };
     Records { section, finds }
 }
 
-async fn examination(api: &ApiClient, inspection: u64, consistency: i32) -> Result<pb::GetExaminationResponse, Status> {
+async fn fetch_examination(
+    api: &ApiClient,
+    inspection: u64,
+    consistency: i32,
+) -> Result<pb::GetExaminationResponse, Status> {
     let request = pb::GetExaminationRequest {
         inspection,
         consistency,
@@ -87,23 +94,33 @@ async fn record(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    if !frame.may(RECORD) {
+    if !frame.may(RECORD_METHOD) {
         return forbidden(&frame, View::Examinations, &say!("exams-title"));
     }
-    let mut draft = Draft::new(sent);
+    let mut draft = Draft::new(fields);
     if !result::wants_another_find(&draft) {
-        match write(&api, &frame, inspection, &draft).await {
-            Ok(applied) => return done(&format!("/examinations/{inspection}"), &warned("recorded", applied)),
+        match submit_result(&api, &frame, inspection, &draft).await {
+            Ok(applied) => {
+                return redirect_with_outcome(
+                    &format!("/examinations/{inspection}"),
+                    &outcome_with_warning("recorded", applied),
+                );
+            }
             Err(problem) => draft.problem = Some(problem),
         }
     }
     draft.respond(Box::pin(show(&api, &frame, inspection, "", Some(&draft))).await)
 }
 
-async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<Option<pb::Applied>, Problem> {
-    let (result, correction) = result::read(draft)?;
+async fn submit_result(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    draft: &Draft,
+) -> Result<Option<pb::Applied>, FormError> {
+    let (result, correction) = result::parse_form(draft)?;
     let request = pb::RecordExaminationRequest {
         context: draft.context(frame),
         inspection,
@@ -122,9 +139,9 @@ async fn refer(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (draft, back) = (Draft::new(sent), format!("/examinations/{inspection}"));
+    let (draft, back) = (Draft::new(fields), format!("/examinations/{inspection}"));
     let request = pb::ReferInspectionRequest {
         context: draft.context(&frame),
         inspection,
@@ -132,8 +149,8 @@ async fn refer(
         reason: draft.get("reason").to_owned(),
     };
     match ExaminationServiceClient::new(api).refer_inspection(request).await {
-        Ok(referred) => done(&back, &warned("referred", referred.get_ref().applied)),
-        Err(status) => refused(&status, &back),
+        Ok(referred) => redirect_with_outcome(&back, &outcome_with_warning("referred", referred.get_ref().applied)),
+        Err(status) => refusal_page(&status, &back),
     }
 }
 
@@ -152,7 +169,7 @@ enum Step {
 }
 
 impl Step {
-    fn of(case: &pb::Inspection, examination: &pb::GetExaminationResponse) -> Self {
+    fn for_case(case: &pb::Inspection, examination: &pb::GetExaminationResponse) -> Self {
         let can_open = matches!(case.stage(), pb::Stage::Held | pb::Stage::Seized | pb::Stage::Departed);
         match case.stage() {
             pb::Stage::Withdrawn => Self::Withdrawn,
@@ -179,35 +196,40 @@ async fn load(
     Ok((
         case.inspection.unwrap_or_default(),
         case.timeline,
-        examination(api, inspection, consistency).await?,
+        fetch_examination(api, inspection, consistency).await?,
     ))
 }
 
 /// Re-renders the form in the mode in which it was submitted. If the write did succeed, a retry with the same request
 /// id must not turn into a correction.
-fn as_sent(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
+fn resubmission_page(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
     let form = result::form(frame, inspection, draft, &[], !draft.get("corrects").is_empty());
     form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
 }
 
-async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent: Option<&Draft>) -> Response {
-    if !frame.may(READ) {
+async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, submitted: Option<&Draft>) -> Response {
+    if !frame.may(READ_METHOD) {
         return forbidden(frame, View::Examinations, &say!("exams-title"));
     }
-    if let Some(draft) = sent.filter(|draft| draft.is_interrupted()) {
-        return as_sent(frame, inspection, draft);
+    if let Some(draft) = submitted.filter(|draft| draft.is_interrupted()) {
+        return resubmission_page(frame, inspection, draft);
     }
     // Without a leader, fall back to this node's local state.
-    let found = match load(api, inspection, FRESH).await {
+    let found = match load(api, inspection, READ_AFTER_WRITE).await {
         Err(status) if status.code() == Code::Unavailable => load(api, inspection, pb::Consistency::Local.into()).await,
         found => found,
     };
     let (case, timeline, examination) = match found {
         Ok(found) => found,
-        Err(status) if status.code() == Code::NotFound => return refused(&status, "/examinations"),
-        Err(status) => return sent.map_or_else(|| failed(&status), |draft| as_sent(frame, inspection, draft)),
+        Err(status) if status.code() == Code::NotFound => return refusal_page(&status, "/examinations"),
+        Err(status) => {
+            return submitted.map_or_else(
+                || load_error_page(&status),
+                |draft| resubmission_page(frame, inspection, draft),
+            );
+        }
     };
-    let step = Step::of(&case, &examination);
+    let step = Step::for_case(&case, &examination);
     let confirmation = match done {
         "recorded" => Some(say!("exams-done-recorded")),
         "referred" => Some(say!("exams-done-referred")),
@@ -215,8 +237,8 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent:
         "photo" => Some(say!("photo-stored")),
         _ => None,
     };
-    let may_act = frame.may(RECORD) && frame.decides_at(&case.terminal);
-    let to_case = match step == Step::Correct && case.stage() == pb::Stage::Held && may_act {
+    let may_act = frame.may(RECORD_METHOD) && frame.decides_at(&case.terminal);
+    let case_link_label = match step == Step::Correct && case.stage() == pb::Stage::Held && may_act {
         true => say!("exams-decide"),
         false => say!("exams-open-case"),
     };
@@ -224,14 +246,14 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent:
         (notice(confirmation))
         header.page-head {
             h1 { (container(&case.equipment_id)) }
-            a.btn href=(format!("/case/{inspection}")) { (to_case) }
+            a.btn href=(format!("/case/{inspection}")) { (case_link_label) }
         }
         div.examination {
-            div { (Box::pin(briefing::all(api, frame, &case, &timeline, recorded(&examination))).await) (Box::pin(bills::related(api, frame, &case)).await) }
+            div { (Box::pin(briefing::render(api, frame, &case, &timeline, records_section(&examination))).await) (Box::pin(bills::related(api, frame, &case)).await) }
             div {
                 @if may_act { (air_form::section(frame, &case)) }
                 (photos::section(frame, &examination, may_act && matches!(step, Step::Record | Step::Correct)))
-                @if may_act { (next(frame, &case, &examination, &custom_families(api).await, sent)) }
+                @if may_act { (next_step_section(frame, &case, &examination, &custom_families(api).await, submitted)) }
             }
         }
     };
@@ -250,22 +272,22 @@ async fn custom_families(api: &ApiClient) -> Vec<String> {
     names.filter(|name| !name.is_empty()).collect()
 }
 
-fn recorded(examination: &pb::GetExaminationResponse) -> Markup {
+fn records_section(examination: &pb::GetExaminationResponse) -> Markup {
     html! {
         @if !examination.records.is_empty() {
-            section.rule #records { header { h2 { (say!("exams-records")) } } (history::all(examination)) }
+            section.rule #records { header { h2 { (say!("exams-records")) } } (history::render(examination)) }
         }
     }
 }
 
-fn next(
+fn next_step_section(
     frame: &Frame,
     case: &pb::Inspection,
     examination: &pb::GetExaminationResponse,
     custom: &[String],
-    sent: Option<&Draft>,
+    submitted: Option<&Draft>,
 ) -> Markup {
-    let step = Step::of(case, examination);
+    let step = Step::for_case(case, examination);
     let referral = || {
         let action = format!("/examinations/{}/referral", case.number);
         html! { div #refer { (reason_form(frame, &action, &[], &say!("exams-refer"))) } }
@@ -275,9 +297,9 @@ fn next(
         section.rule {
             @match (step, last) {
                 (Step::Correct, Some(last)) => {
-                    details.more open[sent.is_some()] {
+                    details.more open[submitted.is_some()] {
                         summary { (say!("exams-correct")) }
-                        (result::form(frame, case.number, sent.unwrap_or(&result::prefilled(last)), custom, true))
+                        (result::form(frame, case.number, submitted.unwrap_or(&result::prefilled(last)), custom, true))
                     }
                     @if !matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) {
                         details.more { summary { (say!("exams-again")) } (referral()) }
@@ -285,10 +307,10 @@ fn next(
                 }
                 (Step::Record | Step::Correct, _) => {
                     header { h2 { (say!("exams-result-title")) } }
-                    (result::form(frame, case.number, sent.unwrap_or(&Draft::new(Vec::new())), custom, false))
+                    (result::form(frame, case.number, submitted.unwrap_or(&Draft::new(Vec::new())), custom, false))
                 }
                 (Step::AwaitScan | Step::Refer | Step::Withdrawn | Step::Closed, _) => {
-                    @if let Some(problem) = sent.and_then(|sent| sent.problem.as_ref()) { (problem.show()) }
+                    @if let Some(problem) = submitted.and_then(|submitted| submitted.problem.as_ref()) { (problem.show()) }
                     @match step {
                         Step::AwaitScan => p { (say!("exams-after-scan")) },
                         Step::Refer => { p { (say!("exams-not-held")) } (referral()) }
@@ -306,11 +328,16 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_unconfirmed_result_comes_back_as_it_was_sent() {
-        let mut sent = crate::controls::draft(&[("request", "first-id"), ("notes", "false floor")]);
-        sent.problem = Some(Status::unknown("OUTCOME_UNKNOWN: no leader").into());
-        assert!(sent.is_interrupted());
-        let page = as_sent(&Frame::of("person/ana", &[READ, RECORD]), 7, &sent).into_body();
+    async fn unconfirmed_submission_keeps_its_values_and_mode() {
+        let mut submitted = crate::controls::draft(&[("request", "first-id"), ("notes", "false floor")]);
+        submitted.problem = Some(Status::unknown("OUTCOME_UNKNOWN: no leader").into());
+        assert!(submitted.is_interrupted());
+        let page = resubmission_page(
+            &Frame::for_test("person/ana", &[READ_METHOD, RECORD_METHOD]),
+            7,
+            &submitted,
+        )
+        .into_body();
         let page = axum::body::to_bytes(page, usize::MAX).await.unwrap();
         let page = String::from_utf8_lossy(&page);
         assert!(
@@ -320,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_offers_only_what_the_ledger_accepts() {
+    fn next_step_depends_on_stage_and_records() {
         let step = |stage: pb::Stage, records: usize, examination_due: bool| {
             let case = pb::Inspection {
                 stage: stage.into(),
@@ -331,7 +358,7 @@ mod tests {
                 examination_due,
                 ..Default::default()
             };
-            Step::of(&case, &examination)
+            Step::for_case(&case, &examination)
         };
         assert_eq!(step(pb::Stage::Held, 0, false), Step::Record);
         assert_eq!(step(pb::Stage::Held, 1, true), Step::Record);

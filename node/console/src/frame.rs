@@ -12,13 +12,13 @@ use maud::{DOCTYPE, Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-pub(crate) use self::banners::{happened, priority, remedy, subject};
+pub(crate) use self::banners::{alarm_description, kind_and_subject, priority, remedy};
 pub(crate) use self::navigation::View;
 use crate::Backend;
 use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::form::Fields;
-use crate::language::{Language, language, of_code, phrase, say};
-use crate::words::{capital, day, moment, number, person, seconds, zone_name};
+use crate::language::{Language, language, phrase, say, translate_code};
+use crate::words::{capitalize, clock_with_seconds, day, number, person, time_element, zone_name};
 
 /// The style sheet of all pages.
 pub(crate) const STYLE: &str = concat!(
@@ -31,9 +31,9 @@ pub(crate) const STYLE: &str = concat!(
     include_str!("../assets/station.css"),
 );
 
-const STATUS: &str = "ClusterService/GetStatus";
+const STATUS_METHOD: &str = "ClusterService/GetStatus";
 /// The page for lifting a recovery freeze.
-pub(crate) const RECOVERY: &str = "/recovery";
+pub(crate) const RECOVERY_PATH: &str = "/recovery";
 
 /// Builds a substitute status for other agencies' roles, which may not call `GetStatus`. Those roles exist since
 /// cluster version 4.
@@ -56,7 +56,7 @@ pub(crate) struct Frame {
     /// The authenticated name. Empty if authentication is disabled.
     pub(crate) name: String,
     /// The name that the user last entered. Empty if authentication is enabled.
-    claimed: String,
+    claimed_name: String,
     /// The user's roles.
     pub(crate) grants: Vec<pb::Grant>,
     /// Other names that count as this user for four-eyes approval.
@@ -65,11 +65,11 @@ pub(crate) struct Frame {
     pub(crate) recovery_codes_left: Option<u32>,
     /// The API methods that the user may call.
     methods: Vec<String>,
-    can_leave: bool,
+    can_log_out: bool,
     pub(crate) status: pb::GetStatusResponse,
     alarms: Vec<pb::Alarm>,
     /// The request path.
-    address: String,
+    path: String,
     /// The raw query string. `parameters` holds its decoded form.
     query: String,
     parameters: Fields,
@@ -78,20 +78,20 @@ pub(crate) struct Frame {
 impl Frame {
     /// Loads the context from the node. The error is a login redirect or an error page.
     async fn load(api: &ApiClient, request: &Parts) -> Result<Self, Response> {
-        let about = api.login().get_login(pb::GetLoginRequest {}).await;
-        let about = about.map_err(|status| failed(&status))?.into_inner();
-        if about.name.is_empty() && !about.claimed {
+        let login = api.login().get_login(pb::GetLoginRequest {}).await;
+        let login = login.map_err(|status| load_error_page(&status))?.into_inner();
+        if login.name.is_empty() && !login.claimed {
             return Err(Redirect::to("/login").into_response());
         }
-        let may = |method: &str| about.methods.iter().any(|one| one == method);
-        let status = match may("TargetingService/ListHolds") && !may(STATUS) {
-            true => agency_status(api, about.observe_only_lanes).await,
+        let may = |method: &str| login.methods.iter().any(|one| one == method);
+        let status = match may("TargetingService/ListHolds") && !may(STATUS_METHOD) {
+            true => agency_status(api, login.observe_only_lanes).await,
             false => {
                 let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
-                status.map_err(|status| failed(&status))?.into_inner()
+                status.map_err(|status| load_error_page(&status))?.into_inner()
             }
         };
-        crate::language::at(&status.time_zone);
+        crate::language::set_zone(&status.time_zone);
         // Version 1 clusters have no alarms, and some roles may not list them.
         let mut alarms = Vec::new();
         if may("AlarmService/ListAlarms") {
@@ -104,21 +104,21 @@ impl Frame {
             Method::GET => request.uri.clone(),
             _ => Uri::default(),
         };
-        let (name, claimed) = match about.claimed {
-            true => (String::new(), claimed::remembered(&request.headers)),
-            false => (about.name, String::new()),
+        let (name, claimed_name) = match login.claimed {
+            true => (String::new(), claimed::name_from_cookie(&request.headers)),
+            false => (login.name, String::new()),
         };
         Ok(Self {
             name,
-            claimed,
-            grants: about.grants,
-            same_person: about.same_person,
-            recovery_codes_left: about.recovery_codes_left,
-            methods: about.methods,
-            can_leave: about.ends_at_ms > 0,
+            claimed_name,
+            grants: login.grants,
+            same_person: login.same_person,
+            recovery_codes_left: login.recovery_codes_left,
+            methods: login.methods,
+            can_log_out: login.ends_at_ms > 0,
             status,
             alarms,
-            address: uri.path().to_owned(),
+            path: uri.path().to_owned(),
             query: uri.query().unwrap_or_default().to_owned(),
             parameters: Fields(Query::try_from_uri(&uri).map(|Query(pairs)| pairs).unwrap_or_default()),
         })
@@ -126,7 +126,7 @@ impl Frame {
 
     /// Creates a frame for a user who may call `methods`, in a version 3 cluster.
     #[cfg(test)]
-    pub(crate) fn of(name: &str, methods: &[&str]) -> Self {
+    pub(crate) fn for_test(name: &str, methods: &[&str]) -> Self {
         Self {
             name: name.to_owned(),
             methods: methods.iter().map(ToString::to_string).collect(),
@@ -141,7 +141,7 @@ impl Frame {
     /// Returns the user's authenticated or claimed name, or an empty string if it is not known yet.
     pub(crate) fn officer(&self) -> &str {
         if self.name.is_empty() {
-            &self.claimed
+            &self.claimed_name
         } else {
             &self.name
         }
@@ -155,18 +155,18 @@ impl Frame {
     }
 
     /// Returns whether `by` is another name of the current user, who therefore cannot act as its second officer.
-    pub(crate) fn counts_as(&self, by: &str) -> bool {
+    pub(crate) fn is_same_person(&self, by: &str) -> bool {
         self.same_person.iter().any(|name| name == by)
     }
 
     /// Renders a notice if `by` counts as the same person as the current user.
     pub(crate) fn same_person_notice(&self, by: &str) -> Markup {
-        html! { @if self.counts_as(by) { p.m { (say!("same-person", who = person(by))) } } }
+        html! { @if self.is_same_person(by) { p.m { (say!("same-person", who = person(by))) } } }
     }
 
     /// Renders the `officer` form field if authentication is disabled.
     pub(crate) fn name_field(&self) -> Markup {
-        html! { @if self.name.is_empty() { (claimed::field(&self.claimed)) } }
+        html! { @if self.name.is_empty() { (claimed::field(&self.claimed_name)) } }
     }
 
     /// Returns a query parameter, or an empty string if it is absent.
@@ -175,11 +175,11 @@ impl Frame {
     }
 
     /// Returns the page's path and query. For a live update, returns those of the page being updated.
-    fn here(&self) -> String {
+    fn current_url(&self) -> String {
         match self.query.as_str() {
-            _ if self.address == "/live/frame" => "/".to_owned(),
-            "" => self.address.trim_start_matches("/live").to_owned(),
-            query => format!("{}?{query}", self.address.trim_start_matches("/live")),
+            _ if self.path == "/live/frame" => "/".to_owned(),
+            "" => self.path.trim_start_matches("/live").to_owned(),
+            query => format!("{}?{query}", self.path.trim_start_matches("/live")),
         }
     }
 
@@ -231,47 +231,47 @@ impl Frame {
     }
 
     /// Renders `content` as a full page. `live_url` serves the fragments that are refreshed while the page is open.
-    pub(crate) fn page(&self, view: View, title: &str, live: &str, content: &Markup) -> Response {
-        let sought = if view == View::Search { self.parameter("q") } else { "" };
+    pub(crate) fn page(&self, view: View, title: &str, live_url: &str, content: &Markup) -> Response {
+        let search_text = if view == View::Search { self.parameter("q") } else { "" };
         let content = html! {
             a.skip href="#main" { (say!("to-the-content")) }
             header.bar {
-                a.brand href="/" aria-label="Portcullis" { (gate(18)) span.roomy { "Portcullis" } }
+                a.brand href="/" aria-label="Portcullis" { (logo(18)) span.roomy { "Portcullis" } }
                 (navigation::bar(&self.methods, view, |view| self.badge(view)))
-                @if self.may("SearchService/SearchInspections") { (navigation::search(sought)) }
+                @if self.may("SearchService/SearchInspections") { (navigation::search(search_text)) }
                 div.state {
-                    (self.stamp())
+                    (self.clock())
                     a.to-help href="/help" { (say!("help-title")) }
                     a.who href="/me" data-name=(self.name) { @if self.officer().is_empty() { (say!("set-name")) } @else { (person(self.officer())) } }
-                    @if self.can_leave {
+                    @if self.can_log_out {
                         form method="post" action="/logout" { button.flat { (say!("log-out")) } }
                     }
                 }
             }
-            (banners::lost(self))
-            (banners::trouble(self))
-            (banners::omission(self))
+            (banners::connection_banners(self))
+            (banners::status_banners(self))
+            (banners::write_warning(self))
             main id="main" { (content) }
             footer.foot {
-                @if self.may(STATUS) { span { (say!("answered-by", node = self.status.answering_node)) } }
+                @if self.may(STATUS_METHOD) { span { (say!("answered-by", node = self.status.answering_node)) } }
                 @if self.is_simulated() {
                     span.sim title=(say!("simulated-port-means")) { (say!("simulated-port")) }
                 }
                 button.link #pause aria-pressed="false" data-other=(say!("paused")) { (say!("pause")) }
                 span.opt { (phrase!("press-for-keys", key = html! { kbd { "?" } })) }
                 @if let Some(policy) = &self.status.active_policy { span { (say!("policy-is", name = &policy.name)) } }
-                (languages(&self.here()))
+                (language_switcher(&self.current_url()))
             }
-            (keys(view))
+            (shortcuts_dialog(view))
             (crate::assets::script("/live.js"))
             (crate::assets::script("/keys.js"))
         };
-        page(title, live, &content).into_response()
+        html_document(title, live_url, &content).into_response()
     }
 
     /// Renders the fragments that are refreshed on every page: the clock, badges and banners.
     pub(crate) fn live(&self) -> Markup {
-        html! { (self.stamp()) (self.badge(View::Queue)) (self.badge(View::Alarms)) (banners::trouble(self)) }
+        html! { (self.clock()) (self.badge(View::Queue)) (self.badge(View::Alarms)) (banners::status_banners(self)) }
     }
 
     /// Renders the count shown after a view's name.
@@ -290,11 +290,11 @@ impl Frame {
         html! { b id=(id) { @if count > 0 { (number(count)) } } }
     }
 
-    fn stamp(&self) -> Markup {
+    fn clock(&self) -> Markup {
         let now = self.now();
         html! {
             span.roomy #stamp data-old=(say!("page-is-old")) {
-                span.date { (day(now)) " " } (moment(now, &seconds(now))) " " (zone_name(now))
+                span.date { (day(now)) " " } (time_element(now, &clock_with_seconds(now))) " " (zone_name(now))
             }
         }
     }
@@ -304,20 +304,20 @@ impl Frame {
     }
 
     /// Builds the context of a write request. `request_id` comes from the form, which makes resubmission idempotent.
-    pub(crate) fn context(&self, request: &str, claimed: &str) -> Option<pb::RequestContext> {
+    pub(crate) fn context(&self, request_id: &str, claimed: &str) -> Option<pb::RequestContext> {
         let claimed = claimed::principal(claimed);
         let principal = match (self.name.as_str(), claimed.as_str()) {
-            ("", "") if self.claimed.is_empty() => "console",
-            ("", "") => &self.claimed,
+            ("", "") if self.claimed_name.is_empty() => "console",
+            ("", "") => &self.claimed_name,
             ("", typed) => {
                 claimed::remember(typed);
                 typed
             }
-            (proved, _) => proved,
+            (authenticated, _) => authenticated,
         };
         Some(pb::RequestContext {
             source: "console".to_owned(),
-            request_id: request.to_owned(),
+            request_id: request_id.to_owned(),
             principal: principal.to_owned(),
         })
     }
@@ -338,9 +338,9 @@ where
 
 /// Redirects to the start page for the user's roles.
 pub(crate) async fn home(api: ApiClient) -> Redirect {
-    let about = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
+    let login = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
     Redirect::to(navigation::home(
-        &about.map(|about| about.into_inner().methods).unwrap_or_default(),
+        &login.map(|login| login.into_inner().methods).unwrap_or_default(),
     ))
 }
 
@@ -361,12 +361,12 @@ pub(crate) fn sentence(text: &str) -> String {
     // Preserve the case of a person's name.
     match text.strip_prefix("person/") {
         Some(named) => format!("{named}{end}"),
-        None => format!("{}{end}", capital(text)),
+        None => format!("{}{end}", capitalize(text)),
     }
 }
 
 /// Renders buttons that switch to the other languages.
-pub(crate) fn languages(back: &str) -> Markup {
+pub(crate) fn language_switcher(back: &str) -> Markup {
     let others = Language::ALL.into_iter().filter(|one| *one != language());
     html! {
         form.inline method="post" action="/language" {
@@ -377,8 +377,8 @@ pub(crate) fn languages(back: &str) -> Markup {
 }
 
 /// Renders the dialog that lists the keyboard shortcuts.
-fn keys(view: View) -> Markup {
-    let of_cases = vec![
+fn shortcuts_dialog(view: View) -> Markup {
+    let case_keys = vec![
         ("j k", say!("key-move")),
         ("Enter", say!("key-open")),
         ("c", say!("key-take")),
@@ -386,13 +386,17 @@ fn keys(view: View) -> Markup {
         ("r h s", say!("key-rule")),
         ("1–9", say!("reason-keys")),
     ];
-    let of_reading = vec![
+    let reading_room_keys = vec![
         ("c s r", say!("key-verdict")),
         ("s 1–9", say!("key-adopt")),
         ("n", say!("key-remark")),
         ("j k", say!("key-comparable")),
     ];
-    let mut keys = if view == View::Reading { of_reading } else { of_cases };
+    let mut keys = if view == View::Reading {
+        reading_room_keys
+    } else {
+        case_keys
+    };
     keys.extend([
         ("x", say!("key-image")),
         ("/", say!("seek")),
@@ -401,16 +405,16 @@ fn keys(view: View) -> Markup {
         ("?", say!("key-help")),
     ]);
     // The image viewer appends the shortcuts of its own buttons.
-    let of_images = [
+    let image_keys = [
         ("← → ↑ ↓", say!("key-pan")),
         ("1 9", say!("key-to-mark")),
         ("q", say!("contrast-preset")),
     ];
-    let rows = |keys: &[(&str, String)]| html! { @for (keys, what) in keys { dt { @for key in keys.split(' ') { kbd { (key) } } } dd { (what) } } };
+    let rows = |keys: &[(&str, String)]| html! { @for (keys, description) in keys { dt { @for key in keys.split(' ') { kbd { (key) } } } dd { (description) } } };
     html! {
         dialog #keys aria-label=(say!("keys")) {
             h2 { (say!("keys")) }
-            div.lists { dl.kv { (rows(&keys)) } dl.kv #image-keys hidden { (rows(&of_images)) } }
+            div.lists { dl.kv { (rows(&keys)) } dl.kv #image-keys hidden { (rows(&image_keys)) } }
             div.row {
                 button data-do="letters" data-other=(say!("letters-on")) { (say!("letters-off")) }
                 button data-do="close" { (say!("close")) }
@@ -420,7 +424,7 @@ fn keys(view: View) -> Markup {
 }
 
 /// Wraps `content` in an HTML document.
-fn page(title: &str, live: &str, content: &Markup) -> Markup {
+fn html_document(title: &str, live_url: &str, content: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang=(language().code()) {
@@ -428,9 +432,9 @@ fn page(title: &str, live: &str, content: &Markup) -> Markup {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) " · Portcullis" }
-                @if !live.is_empty() { meta name="live" content=(live); }
-                link rel="icon" href=(crate::assets::address("/icon.svg"));
-                link rel="stylesheet" href=(crate::assets::address("/console.css"));
+                @if !live_url.is_empty() { meta name="live" content=(live_url); }
+                link rel="icon" href=(crate::assets::asset_url("/icon.svg"));
+                link rel="stylesheet" href=(crate::assets::asset_url("/console.css"));
             }
             body { (content) }
         }
@@ -438,19 +442,19 @@ fn page(title: &str, live: &str, content: &Markup) -> Markup {
 }
 
 /// Renders a page without the top bar and footer.
-pub(crate) fn alone(title: &str, content: &Markup) -> Markup {
+pub(crate) fn bare_page(title: &str, content: &Markup) -> Markup {
     let content = html! {
         main id="main" {
             div.alone {
-                (gate(34))
+                (logo(34))
                 (content)
             }
         }
     };
-    page(title, "", &content)
+    html_document(title, "", &content)
 }
 
-fn gate(width: u32) -> Markup {
+fn logo(width: u32) -> Markup {
     html! {
         svg width=(width) height=(width) viewBox="0 0 18 18" aria-hidden="true" {
             path d="M3 1v13l1.5 3L6 14V1M7.5 1v13L9 17l1.5-3V1M12 1v13l1.5 3 1.5-3V1M1 4.5h16M1 9.5h16" fill="none" stroke="currentColor" stroke-width="1.3" {}
@@ -459,25 +463,25 @@ fn gate(width: u32) -> Markup {
 }
 
 /// Renders an API error as a user-facing message.
-pub(crate) fn said(status: &Status) -> Markup {
+pub(crate) fn status_message(status: &Status) -> Markup {
     // Messages have the form "REASON (field): detail". Users need only the detail.
     let text = status.message();
-    let named = text
+    let parts = text
         .split_once(": ")
         .filter(|(reason, _)| reason.starts_with(|first: char| first.is_ascii_uppercase()));
-    let reason = named.and_then(|(reason, _)| reason.split(' ').next());
-    let known = reason.and_then(|reason| of_code("refusal", reason, ""));
-    let detail = sentence(named.map_or(text, |(_, rest)| rest));
+    let reason = parts.and_then(|(reason, _)| reason.split(' ').next());
+    let translated = reason.and_then(|reason| translate_code("refusal", reason, ""));
+    let detail = sentence(parts.map_or(text, |(_, rest)| rest));
     html! {
-        @match known { Some(known) => { (known) " " span.m.s lang="en" { (detail) } } None => (detail) }
+        @match translated { Some(translated) => { (translated) " " span.m.s lang="en" { (detail) } } None => (detail) }
     }
 }
 
 /// Returns the error page for a failed page load.
-pub(crate) fn failed(status: &Status) -> Response {
+pub(crate) fn load_error_page(status: &Status) -> Response {
     let content = html! {
         h1 { (say!("not-now")) }
-        p { (said(status)) }
+        p { (status_message(status)) }
         p.gap { a href="/" { (say!("try-again")) } }
     };
     // Avoid 503 for access errors: load balancers treat it as a node failure.
@@ -485,26 +489,26 @@ pub(crate) fn failed(status: &Status) -> Response {
         Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     };
-    (code, alone(&say!("not-now"), &content)).into_response()
+    (code, bare_page(&say!("not-now"), &content)).into_response()
 }
 
 /// Returns the error page for a refused or unconfirmed request, with a link to `back`.
-pub(crate) fn refused(status: &Status, back: &str) -> Response {
-    let (code, title, why) = match status.code() {
-        Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found"), said(status)),
+pub(crate) fn refusal_page(status: &Status, back: &str) -> Response {
+    let (code, title, explanation) = match status.code() {
+        Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found"), status_message(status)),
         _ if is_outcome_unknown(status) => {
-            let why = html! { (say!("not-confirmed-means")) };
-            (StatusCode::SERVICE_UNAVAILABLE, say!("not-confirmed"), why)
+            let explanation = html! { (say!("not-confirmed-means")) };
+            (StatusCode::SERVICE_UNAVAILABLE, say!("not-confirmed"), explanation)
         }
-        Code::InvalidArgument => (StatusCode::BAD_REQUEST, say!("not-done"), said(status)),
-        _ => (StatusCode::CONFLICT, say!("not-done"), said(status)),
+        Code::InvalidArgument => (StatusCode::BAD_REQUEST, say!("not-done"), status_message(status)),
+        _ => (StatusCode::CONFLICT, say!("not-done"), status_message(status)),
     };
     let content = html! {
         h1 { (title) }
-        p { (why) }
+        p { (explanation) }
         p.gap { a href=(back) { (say!("back")) } }
     };
-    (code, alone(&title, &content)).into_response()
+    (code, bare_page(&title, &content)).into_response()
 }
 
 #[cfg(test)]
@@ -513,25 +517,25 @@ mod tests {
     use crate::language::in_german;
 
     #[tokio::test]
-    async fn what_may_have_happened_is_not_said_to_be_undone() {
-        let page = refused(&Status::unknown("OUTCOME_UNKNOWN: the leader is gone"), "/case/1");
+    async fn unknown_outcome_is_reported_as_unconfirmed() {
+        let page = refusal_page(&Status::unknown("OUTCOME_UNKNOWN: the leader is gone"), "/case/1");
         let page = axum::body::to_bytes(page.into_body(), usize::MAX).await.unwrap();
         let page = String::from_utf8_lossy(&page);
         assert!(page.contains("Not confirmed") && !page.contains("Not done"), "{page}");
     }
 
     #[test]
-    fn people_read_a_sentence_and_no_code() {
-        let told = |text: &str| said(&Status::unavailable(text)).into_string();
+    fn status_message_omits_the_error_code() {
+        let render = |text: &str| status_message(&Status::unavailable(text)).into_string();
         assert_eq!(
-            told("UNKNOWN_LINK (link): the link was used before, or its time is over"),
+            render("UNKNOWN_LINK (link): the link was used before, or its time is over"),
             "The link was used before, or its time is over."
         );
-        assert_eq!(told("nobody answers"), "Nobody answers.");
-        let there = in_german(|| told("UNKNOWN_LINK (link): the link was used before"));
+        assert_eq!(render("nobody answers"), "Nobody answers.");
+        let german = in_german(|| render("UNKNOWN_LINK (link): the link was used before"));
         assert!(
-            there.starts_with("Dieser Link") && there.contains("The link was used before."),
-            "{there}"
+            german.starts_with("Dieser Link") && german.contains("The link was used before."),
+            "{german}"
         );
     }
 }

@@ -7,11 +7,11 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::Status;
 
-use crate::frame::{Frame, RECOVERY};
-use crate::language::{of_code, say};
-use crate::selection::counts_as;
+use crate::frame::{Frame, RECOVERY_PATH};
+use crate::language::{say, translate_code};
+use crate::selection::falls_under_tier;
 use crate::verdict;
-use crate::words::{FAMILIES, agency, capital, family, in_sentence};
+use crate::words::{FAMILIES, agency, capitalize, family, in_sentence};
 
 /// Whether the gate has an entry of this kind.
 pub(crate) fn has(case: &pb::Inspection, kind: &str) -> bool {
@@ -26,7 +26,7 @@ pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
 
 /// Returns whether a release needs two officers regardless of the policy, because of a find, an alarm, an analyst's
 /// verdict, or an ordered NQR check or rescan.
-pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
+pub(crate) fn needs_two_officers(case: &pb::Inspection) -> bool {
     [
         "find",
         "radiation",
@@ -59,12 +59,12 @@ pub(crate) fn reason_name(kind: &str) -> String {
         }
         ("evidence", _) => say!("backlog-evidence"),
         ("finding", _) => say!("backlog-finding"),
-        _ => of_code("gate", kind, "").unwrap_or_else(|| capital(&kind.replace('_', " "))),
+        _ => translate_code("gate", kind, "").unwrap_or_else(|| capitalize(&kind.replace('_', " "))),
     }
 }
 
 fn name(entry: &pb::GateEntry) -> String {
-    of_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
+    translate_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
 }
 
 /// Renders the open conditions. `finds` summarizes the examination's finds, and is empty if the user may not see them.
@@ -87,7 +87,7 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                 }
                 ul {
                     @for entry in entries {
-                        @let unknown = of_code("gate", &entry.kind, "").is_none();
+                        @let unknown = translate_code("gate", &entry.kind, "").is_none();
                         li data-kind=(entry.kind) {
                             p lang=[unknown.then_some("en")] {
                                 b {
@@ -100,7 +100,7 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                                 @if is_merged && entry.kind == "suspicious_image" { " " a.noprint href="#scans" { (say!("scans-title", count = case.scans.len())) } }
                                 @if let Some((address, label)) = link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
                             }
-                            @if let Some(closer) = closer(case, policy, entry) {
+                            @if let Some(closer) = closed_by_label(case, policy, entry) {
                                 span.tag { span.vh { (say!("release-gate-closed-by")) " " } (closer) }
                             }
                         }
@@ -128,8 +128,8 @@ fn instruction_sentence(instruction: pb::Instruction) -> String {
 fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
     verdict::next_step(case)
         .filter(|_| entry.kind == "decision")
-        .map(|step| capital(&step))
-        .or_else(|| of_code("gate-step", &entry.kind, ""))
+        .map(|step| capitalize(&step))
+        .or_else(|| translate_code("gate-step", &entry.kind, ""))
         .unwrap_or_else(|| entry.next_step.clone())
 }
 
@@ -137,33 +137,36 @@ fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
 /// another entry.
 pub fn closed_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
     let mut rules = policy.two_officers.iter();
-    let by_policy = rules.any(|one| one.ruling() == pb::Ruling::Release && counts_as(case, one.concluded()));
+    let by_policy = rules.any(|rule| rule.ruling() == pb::Ruling::Release && falls_under_tier(case, rule.concluded()));
     match entry.closed_by.as_str() {
-        "officer" if !["examination", "nqr_check"].contains(&entry.kind.as_str()) && (by_policy || needs_two(case)) => {
+        "officer"
+            if !["examination", "nqr_check"].contains(&entry.kind.as_str())
+                && (by_policy || needs_two_officers(case)) =>
+        {
             "two_officers"
         }
         closer => closer,
     }
 }
 
-fn closer(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
+fn closed_by_label(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> Option<String> {
     let closer = Some(closed_by(case, policy, entry)).filter(|closer| !closer.is_empty())?;
-    Some(of_code("gate-by", closer, "").unwrap_or_else(|| capital(&closer.replace('_', " "))))
+    Some(translate_code("gate-by", closer, "").unwrap_or_else(|| capitalize(&closer.replace('_', " "))))
 }
 
 /// Returns the URL and label of the place to resolve an entry, if the user has access.
 fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, String)> {
-    let decides = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
-    let examines = frame.may("ExaminationService/RecordExamination");
+    let can_decide = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
+    let can_examine = frame.may("ExaminationService/RecordExamination");
     let unexamined = case.headline.as_ref().map(pb::Headline::status) == Some(Status::Examination);
     let examination = || (format!("/examinations/{}", case.number), say!("step-open-examination"));
     Some(match kind {
         "watchlist_hit" if frame.may("WatchlistService/ListHits") => ("#hits".to_owned(), say!("release-gate-hit")),
-        "examination" | "nqr_check" if examines => examination(),
-        "decision" if examines && unexamined => examination(),
-        "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
+        "examination" | "nqr_check" if can_examine => examination(),
+        "decision" if can_examine && unexamined => examination(),
+        "hold" if can_decide => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
-        "frozen" if frame.is_customs() => (RECOVERY.to_owned(), say!("recovery-link")),
+        "frozen" if frame.is_customs() => (RECOVERY_PATH.to_owned(), say!("recovery-link")),
         "image_review" => ("#image-reviews".to_owned(), say!("verdicts-title")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),
         "suspicious_scan" | "uploaded_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
@@ -171,10 +174,10 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
             let find = case.visit.as_ref()?.related_find.as_ref()?;
             (format!("/case/{}", find.inspection), say!("release-gate-find"))
         }
-        "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
+        "seizure" if can_decide => ("#decide".to_owned(), say!("action-reverse")),
         "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
         | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "house_bills" | "decision"
-            if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
+            if can_decide && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))
         }
@@ -184,7 +187,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
 
 /// Builds a case with release gate entries of the given kinds.
 #[cfg(test)]
-pub(crate) fn gated(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection {
+pub(crate) fn case_with_gate(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection {
     let entry = |kind: &&str| pb::GateEntry {
         kind: (*kind).to_owned(),
         description: format!("<{kind}> is open."),
@@ -206,13 +209,13 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn entries_are_translated_and_linked_and_an_unknown_kind_keeps_the_text_of_the_api() {
-        let case = gated(pb::Stage::Held, &["find", "watchlist_hit", "quota"]);
-        let shown = |methods: &[&str]| {
-            let frame = Frame::of("person/ana", methods);
+    fn translates_and_links_entries_and_falls_back_to_api_text() {
+        let case = case_with_gate(pb::Stage::Held, &["find", "watchlist_hit", "quota"]);
+        let render = |methods: &[&str]| {
+            let frame = Frame::for_test("person/ana", methods);
             in_german(|| list(&frame, &case, &pb::Policy::default(), "<b>cocaine")).into_string()
         };
-        let linked = shown(&["WatchlistService/ListHits"]);
+        let linked = render(&["WatchlistService/ListHits"]);
         for part in [
             "Fund bei der Beschau: &lt;b&gt;cocaine.",
             "href=\"#hits\"",
@@ -220,12 +223,12 @@ mod tests {
         ] {
             assert!(linked.contains(part), "{part}: {linked}");
         }
-        assert!(!shown(&[]).contains("href"));
+        assert!(!render(&[]).contains("href"));
     }
 
     #[test]
-    fn an_agency_hold_names_its_agency_and_is_no_customs_hold() {
-        let mut case = gated(
+    fn agency_hold_names_its_agency_and_is_not_a_customs_hold() {
+        let mut case = case_with_gate(
             pb::Stage::UnderReview,
             &["agency_hold", "related_find", "unread_text", "other_port"],
         );
@@ -235,19 +238,19 @@ mod tests {
             agency: pb::Agency::Police.into(),
             ..pb::AgencyHold::default()
         });
-        let shown = in_german(|| list(&Frame::of("", &[]), &case, &pb::Policy::default(), "")).into_string();
+        let rendered = in_german(|| list(&Frame::for_test("", &[]), &case, &pb::Policy::default(), "")).into_string();
         assert!(
-            shown.contains(": Polizei.") && shown.contains("2 Personen der Behörde"),
-            "{shown}"
+            rendered.contains(": Polizei.") && rendered.contains("2 Personen der Behörde"),
+            "{rendered}"
         );
-        assert!(!shown.contains("lang=") && !has_customs_hold(&case), "{shown}");
+        assert!(!rendered.contains("lang=") && !has_customs_hold(&case), "{rendered}");
     }
 
     #[test]
     fn the_emergency_option_names_only_what_it_overrides() {
-        let case = gated(pb::Stage::Held, &["radiation", "watchlist_hit", "contradiction"]);
-        let plain = gated(pb::Stage::Held, &["decision"]);
-        assert!(needs_two(&case) && !needs_two(&plain) && overridden(&plain).is_none());
+        let case = case_with_gate(pb::Stage::Held, &["radiation", "watchlist_hit", "contradiction"]);
+        let plain = case_with_gate(pb::Stage::Held, &["decision"]);
+        assert!(needs_two_officers(&case) && !needs_two_officers(&plain) && overridden(&plain).is_none());
         assert_eq!(
             overridden(&case).unwrap(),
             "An emergency release overrides: radiation alarm, watch-list hit."
@@ -255,8 +258,8 @@ mod tests {
     }
 
     #[test]
-    fn a_container_that_waits_for_its_manifest_says_so() {
-        let mut case = gated(pb::Stage::Profiled, &["manifest"]);
+    fn status_shows_awaiting_manifest() {
+        let mut case = case_with_gate(pb::Stage::Profiled, &["manifest"]);
         case.headline = Some(pb::Headline {
             status: Status::Announced.into(),
             ..pb::Headline::default()
@@ -265,19 +268,19 @@ mod tests {
     }
 
     #[test]
-    fn the_analysts_suspicion_and_the_automatic_one_are_one_condition() {
-        let shown = |kinds: &[&str]| {
+    fn merges_analyst_and_automatic_suspicions() {
+        let render = |kinds: &[&str]| {
             list(
                 &Frame::default(),
-                &gated(pb::Stage::Held, kinds),
+                &case_with_gate(pb::Stage::Held, kinds),
                 &pb::Policy::default(),
                 "",
             )
             .into_string()
         };
-        let both = shown(&["suspicious_image", "suspicious_scan"]);
+        let both = render(&["suspicious_image", "suspicious_scan"]);
         assert!(both.matches("<li").count() == 1 && both.contains("#scans"), "{both}");
-        assert!(shown(&["suspicious_scan"]).contains("Suspicious scan"));
-        assert!(!shown(&["suspicious_image"]).contains("#scans"));
+        assert!(render(&["suspicious_scan"]).contains("Suspicious scan"));
+        assert!(!render(&["suspicious_image"]).contains("#scans"));
     }
 }

@@ -11,14 +11,14 @@ use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, refused, request_field, said};
+use crate::frame::{Frame, View, refusal_page, request_field, status_message};
 use crate::inspection::awaits_ruling;
 use crate::language::say;
 use crate::words::person;
 
-const RESERVED_MS: u64 = 15 * 60_000;
+const RESERVATION_TTL_MS: u64 = 15 * 60_000;
 /// "Next case" tries this many cases, because other officers may reserve them first.
-const ATTEMPTS: usize = 5;
+const MAX_RESERVE_ATTEMPTS: usize = 5;
 
 /// Returns the case's reservation, unless it has expired.
 pub(crate) fn reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reservation> {
@@ -26,13 +26,13 @@ pub(crate) fn reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reserv
 }
 
 /// Returns the pending four-eyes approval, unless it has expired.
-pub(crate) fn awaited(case: &pb::Inspection, now: u64) -> Option<&pb::Awaited> {
+pub(crate) fn pending_four_eyes(case: &pb::Inspection, now: u64) -> Option<&pb::Awaited> {
     case.awaited.as_ref().filter(|one| one.ends_at_ms > now)
 }
 
 /// Returns whether the user has already ruled and the case awaits another officer.
 pub(crate) fn has_ruled(frame: &Frame, case: &pb::Inspection) -> bool {
-    awaited(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_me(by)))
+    pending_four_eyes(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_me(by)))
 }
 
 /// Whether an officer has held or referred the case, and its examination is not recorded yet.
@@ -42,15 +42,15 @@ pub(crate) fn awaits_examination(waiting: &pb::WaitingCase) -> bool {
 }
 
 /// Renders the button that reserves a case, if the user can do so.
-pub(crate) fn take(frame: &Frame, case: &pb::Inspection) -> Markup {
+pub(crate) fn take_button(frame: &Frame, case: &pb::Inspection) -> Markup {
     let free = reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
     // Live updates replace any markup that changed, so the request id must be stable between polls.
-    let mut officer = DefaultHasher::new();
-    frame.officer().hash(&mut officer);
+    let mut hasher = DefaultHasher::new();
+    frame.officer().hash(&mut hasher);
     html! {
         @if free && frame.may("InspectionService/ReserveInspection") {
             form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
-                input type="hidden" name="request" value=(format!("take-{}-{}-{:x}", case.number, case.version, officer.finish()));
+                input type="hidden" name="request" value=(format!("take-{}-{}-{:x}", case.number, case.version, hasher.finish()));
                 button aria-label=(say!("take-container", container = &case.equipment_id)) { (say!("take")) }
             }
         }
@@ -86,7 +86,7 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
     }
     html! {
         div.handover {
-            (take(frame, case))
+            (take_button(frame, case))
             @if reserved.is_some_and(|reserved| frame.is_me(&reserved.by)) {
                 form.inline method="post" action=(format!("/case/{}/reserve", case.number)) {
                     (request_field())
@@ -105,7 +105,7 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
                                 @for name in officers.iter().flatten() { option value=(name) { (person(name)) } }
                             }
                         }
-                        @if let Err(status) = &officers { p.caution { (say!("reassign-unlisted")) " " (said(status)) } }
+                        @if let Err(status) = &officers { p.caution { (say!("reassign-unlisted")) " " (status_message(status)) } }
                         @if frame.name.is_empty() { p.s.m { (say!("reassign-known")) } }
                         button { (say!("reassign-case")) }
                     }
@@ -117,8 +117,8 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
 
 /// Returns a page that prompts for the user's name if it is unknown. Without authentication, a case must be reserved
 /// under the name that will sign it.
-fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
-    if !frame.officer().is_empty() || !sent.get("officer").is_empty() {
+fn name_prompt(frame: &Frame, uri: &Uri, fields: &Fields) -> Option<Response> {
+    if !frame.officer().is_empty() || !fields.get("officer").is_empty() {
         return None;
     }
     let content = html! {
@@ -127,7 +127,7 @@ fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
             p.m { (say!("who-takes-it-why")) }
             form.gap method="post" action=(uri.path()) {
                 (request_field())
-                input type="hidden" name="after" value=(sent.get("after"));
+                input type="hidden" name="after" value=(fields.get("after"));
                 (frame.name_field())
                 button.go { (say!("take")) }
             }
@@ -141,12 +141,12 @@ pub(crate) async fn set_reservation(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
-    lasts_ms: u64,
+    duration_ms: u64,
 ) -> Result<(), Status> {
     let request = pb::ReserveInspectionRequest {
         context,
         inspection,
-        lasts_ms,
+        lasts_ms: duration_ms,
     };
     api.inspections().reserve_inspection(request).await.map(drop)
 }
@@ -157,20 +157,20 @@ pub(crate) async fn reserve(
     frame: Frame,
     uri: Uri,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let sent = Fields(sent);
-    let (lasts_ms, then) = match sent.get("back") {
-        "" => (RESERVED_MS, format!("/case/{inspection}")),
+    let fields = Fields(fields);
+    let (duration_ms, redirect_to) = match fields.get("back") {
+        "" => (RESERVATION_TTL_MS, format!("/case/{inspection}")),
         _ => (0, "/queue".to_owned()),
     };
-    if let Some(page) = ask_for_name(&frame, &uri, &sent).filter(|_| lasts_ms > 0) {
+    if let Some(page) = name_prompt(&frame, &uri, &fields).filter(|_| duration_ms > 0) {
         return page;
     }
-    let context = frame.context(sent.get("request"), sent.get("officer"));
-    match set_reservation(&api, context, inspection, lasts_ms).await {
-        Ok(()) => Redirect::to(&then).into_response(),
-        Err(status) => refused(&status, "/queue"),
+    let context = frame.context(fields.get("request"), fields.get("officer"));
+    match set_reservation(&api, context, inspection, duration_ms).await {
+        Ok(()) => Redirect::to(&redirect_to).into_response(),
+        Err(status) => refusal_page(&status, "/queue"),
     }
 }
 
@@ -184,9 +184,14 @@ fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Ve
 }
 
 /// Reserves and opens the most urgent case that the user can decide.
-pub(crate) async fn next(api: ApiClient, frame: Frame, uri: Uri, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
-    if let Some(page) = ask_for_name(&frame, &uri, &sent) {
+pub(crate) async fn next(
+    api: ApiClient,
+    frame: Frame,
+    uri: Uri,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let fields = Fields(fields);
+    if let Some(page) = name_prompt(&frame, &uri, &fields) {
         return page;
     }
     let request = pb::ListCasesRequest {
@@ -195,21 +200,24 @@ pub(crate) async fn next(api: ApiClient, frame: Frame, uri: Uri, Form(sent): For
     };
     let cases = match api.inspections().list_cases(request).await {
         Ok(listed) => listed.into_inner().cases,
-        Err(status) => return refused(&status, "/queue"),
+        Err(status) => return refusal_page(&status, "/queue"),
     };
-    let mut free = candidates(&frame, &cases, sent.get("after").parse().unwrap_or(0));
+    let mut free = candidates(&frame, &cases, fields.get("after").parse().unwrap_or(0));
     free.retain(|case| frame.decides_at(&case.terminal));
-    for case in free.into_iter().take(ATTEMPTS) {
-        let open = Redirect::to(&format!("/case/{}", case.number)).into_response();
+    for case in free.into_iter().take(MAX_RESERVE_ATTEMPTS) {
+        let redirect = Redirect::to(&format!("/case/{}", case.number)).into_response();
         // The user already has the reservation. Renewing it could shorten the hour that a reassignment grants.
         if reservation(case, frame.now()).is_some() {
-            return open;
+            return redirect;
         }
-        let context = frame.context(&format!("{}-{}", sent.get("request"), case.number), sent.get("officer"));
-        match set_reservation(&api, context, case.number, RESERVED_MS).await {
-            Ok(()) => return open,
+        let context = frame.context(
+            &format!("{}-{}", fields.get("request"), case.number),
+            fields.get("officer"),
+        );
+        match set_reservation(&api, context, case.number, RESERVATION_TTL_MS).await {
+            Ok(()) => return redirect,
             Err(status) if status.code() == Code::FailedPrecondition => {}
-            Err(status) => return refused(&status, "/queue"),
+            Err(status) => return refusal_page(&status, "/queue"),
         }
     }
     Redirect::to("/queue?next=none").into_response()
@@ -220,23 +228,23 @@ pub(crate) async fn reassign(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let sent = Fields(sent);
-    let to = match sent.get("to") {
+    let fields = Fields(fields);
+    let to = match fields.get("to") {
         // Pages show names without the `person/` prefix.
         to if !to.is_empty() && !to.contains('/') && !frame.name.is_empty() => format!("person/{to}"),
         to => to.to_owned(),
     };
     let request = pb::ReassignInspectionRequest {
-        context: frame.context(sent.get("request"), ""),
+        context: frame.context(fields.get("request"), ""),
         inspection,
         to,
     };
     let back = format!("/case/{inspection}");
     match api.casework().reassign_inspection(request).await {
         Ok(_) => Redirect::to(&back).into_response(),
-        Err(status) => refused(&status, &back),
+        Err(status) => refusal_page(&status, &back),
     }
 }
 
@@ -245,7 +253,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_case_is_one_that_the_reader_can_decide_now() {
+    fn candidates_exclude_cases_the_user_cannot_decide() {
         let waiting = |number, decide_by_ms, case: pb::Inspection| pb::WaitingCase {
             inspection: Some(pb::Inspection { number, ..case }),
             decide_by_ms,
@@ -278,7 +286,7 @@ mod tests {
             waiting(5, 5, reserved("person/ana")),
             waiting(6, 5, pb::Inspection::default()),
         ];
-        let free = candidates(&Frame::of("person/ana", &[]), &cases, 1);
+        let free = candidates(&Frame::for_test("person/ana", &[]), &cases, 1);
         assert_eq!(free.iter().map(|case| case.number).collect::<Vec<_>>(), [5, 6]);
     }
 }

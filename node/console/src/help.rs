@@ -7,7 +7,7 @@ use crate::frame::{Frame, View};
 use crate::language::{phrase, say};
 
 /// Where the Debian package installs the manual.
-const MANUAL: &str = "/usr/share/doc/portcullis/docs";
+const MANUAL_DIR: &str = "/usr/share/doc/portcullis/docs";
 
 pub(crate) async fn page(frame: Frame) -> Response {
     frame.page(View::Other, &say!("help-title"), "", &content(&frame))
@@ -43,7 +43,7 @@ fn content(frame: &Frame) -> Markup {
                     dt { (say!("not-done")) } dd { (say!("help-not-done")) }
                     dt { (say!("not-confirmed")) } dd { (say!("not-confirmed-means")) }
                 }
-                p.gap { (phrase!("help-manual", directory = html! { code { (MANUAL) } })) }
+                p.gap { (phrase!("help-manual", directory = html! { code { (MANUAL_DIR) } })) }
             }
         }
     }
@@ -55,13 +55,13 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn help_covers_the_readers_tasks_without_outside_links() {
-        let analyst = Frame::of("person/ida", &["ReadingRoomService/StartDuty"]);
-        let shown = in_german(|| content(&analyst)).into_string();
+    fn lists_only_permitted_tasks_and_no_external_links() {
+        let analyst = Frame::for_test("person/ida", &["ReadingRoomService/StartDuty"]);
+        let rendered = in_german(|| content(&analyst)).into_string();
         assert!(
-            shown.contains(">Einen Scan auswerten</a>") && shown.contains("<li>"),
-            "{shown}"
+            rendered.contains(">Einen Scan auswerten</a>") && rendered.contains("<li>"),
+            "{rendered}"
         );
-        assert!(!shown.contains("/queue") && !shown.contains("http"), "{shown}");
+        assert!(!rendered.contains("/queue") && !rendered.contains("http"), "{rendered}");
     }
 }

@@ -8,7 +8,7 @@ use portcullis_proto::v1::event::Details;
 use crate::api_client::ApiClient;
 use crate::frame::Frame;
 use crate::language::say;
-use crate::words::{capital, dated, event, hex, person, ruling, source_named};
+use crate::words::{capitalize, event, full_timestamp, hex, person, ruling, source_named};
 use crate::{decision, selection};
 
 pub(crate) fn actor(event: &pb::Event) -> &str {
@@ -16,35 +16,35 @@ pub(crate) fn actor(event: &pb::Event) -> &str {
 }
 
 /// Returns the stated reason if the event is an officer's action other than a ruling.
-pub(crate) fn act(event: &pb::Event) -> Option<&str> {
+pub(crate) fn action_reason(event: &pb::Event) -> Option<&str> {
     match event.details.as_ref()? {
-        Details::Selected(one) if !one.reason.is_empty() => Some(&one.reason),
+        Details::Selected(details) if !details.reason.is_empty() => Some(&details.reason),
         Details::HoldPlaced(_) => Some(""),
-        Details::RescanOrdered(one) => Some(&one.reason),
-        Details::ApprovalRequested(one) => Some(&one.reason),
-        Details::RequestRejected(one) => Some(&one.reason),
-        Details::Approved(one) => Some(&one.reason),
-        Details::RemovalAuthorized(one) => Some(&one.reason),
-        Details::MovePermitted(one) => Some(&one.reason),
-        Details::PermitCancelled(one) => Some(&one.reason),
-        Details::VisitClosed(one) => one
+        Details::RescanOrdered(details) => Some(&details.reason),
+        Details::ApprovalRequested(details) => Some(&details.reason),
+        Details::RequestRejected(details) => Some(&details.reason),
+        Details::Approved(details) => Some(&details.reason),
+        Details::RemovalAuthorized(details) => Some(&details.reason),
+        Details::MovePermitted(details) => Some(&details.reason),
+        Details::PermitCancelled(details) => Some(&details.reason),
+        Details::VisitClosed(details) => details
             .closure
             .as_ref()
-            .filter(|one| !one.later_visit && !one.left_early)
-            .map(|one| one.reason.as_str()),
+            .filter(|details| !details.later_visit && !details.left_early)
+            .map(|details| details.reason.as_str()),
         _ => None,
     }
 }
 
-pub(crate) fn act_name(one: &pb::Event) -> String {
-    let action = match &one.details {
+pub(crate) fn action_label(logged_event: &pb::Event) -> String {
+    let action = match &logged_event.details {
         Some(Details::Selected(selected)) if !selected.reason.is_empty() => return say!("record-referral"),
         Some(Details::ApprovalRequested(requested)) => &requested.action,
         Some(Details::Approved(approved)) => &approved.action,
         Some(Details::RequestRejected(rejected)) => &rejected.action,
-        _ => return event(one),
+        _ => return event(logged_event),
     };
-    format!("{}: {}", event(one), say!("record-action", action = action))
+    format!("{}: {}", event(logged_event), say!("record-action", action = action))
 }
 
 /// Lists the officers who referred or held the case, with their reasons.
@@ -55,32 +55,39 @@ pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
         .iter()
         .filter(|one| matches!(one.details, Some(Details::Selected(_))));
     // Skip duplicates: the console logs a ruling and a referral with the same reason.
-    for referral in referred.filter_map(|one| Some((actor(one), act(one)?))) {
+    for referral in referred.filter_map(|one| Some((actor(one), action_reason(one)?))) {
         if all.iter().all(|(_, reason)| *reason != referral.1) {
             all.push(referral);
         }
     }
     html! {
         @if !all.is_empty() {
-            ul.grounds #referrals { @for (by, reason) in all { li { b { (by) ": " } span.typed { (decision::reason(reason)) } } } }
+            ul.grounds #referrals { @for (by, reason) in all { li { b { (by) ": " } span.typed { (decision::translate_reason(reason)) } } } }
         }
     }
 }
 
 /// Lists every ruling, referral, hold and approval, with its time, officer and reason.
 pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
-    let rulings = case.adjudications.iter().map(|one| {
-        let what = capital(&ruling(one.ruling()));
+    let rulings = case.adjudications.iter().map(|item| {
+        let label = capitalize(&ruling(item.ruling()));
         (
-            one.adjudicated_at_ms,
-            person(&one.by),
-            what,
-            decision::reason(&one.reason),
+            item.adjudicated_at_ms,
+            person(&item.by),
+            label,
+            decision::translate_reason(&item.reason),
         )
     });
-    let acts = timeline.iter();
-    let acts = acts.filter_map(|one| Some((one.at_ms, actor(one), act_name(one), decision::reason(act(one)?))));
-    let mut rows: Vec<_> = acts.chain(rulings).collect();
+    let actions = timeline.iter();
+    let actions = actions.filter_map(|item| {
+        Some((
+            item.at_ms,
+            actor(item),
+            action_label(item),
+            decision::translate_reason(action_reason(item)?),
+        ))
+    });
+    let mut rows: Vec<_> = actions.chain(rulings).collect();
     rows.sort_by_key(|(at, ..)| *at);
     html! {
         @if !rows.is_empty() {
@@ -88,33 +95,33 @@ pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
                 header { h2 { (say!("record-decisions")) } }
                 table.stack {
                     thead { tr { th { (say!("record-time")) } th { (say!("record-officer")) } th { (say!("decision")) } th { (say!("record-reason")) } } }
-                    tbody { @for (at, by, what, reason) in &rows { tr { td.nw { (dated(*at)) } td { (by) } td { (what) } td.typed { (reason) } } } }
+                    tbody { @for (at, by, label, reason) in &rows { tr { td.nw { (full_timestamp(*at)) } td { (by) } td { (label) } td.typed { (reason) } } } }
                 }
             }
         }
     }
 }
 
-pub(crate) fn timeline(found: &pb::GetInspectionResponse) -> Markup {
+pub(crate) fn timeline(response: &pb::GetInspectionResponse) -> Markup {
     html! {
         details.rule.fold #timeline {
             summary { h2 { (say!("what-happened")) } }
             table.stack {
                 tbody {
-                    @for one in &found.timeline {
+                    @for item in &response.timeline {
                         tr {
-                            td.nw { (dated(one.at_ms)) }
-                            td { (event(one)) @if let Some(subject) = crate::documents::subject(one) { ": " (subject) } }
-                            td.m { (actor(one)) }
-                            td.r.nw { a href=(format!("/log/{}", one.entry)) { (say!("entry-number", number = one.entry)) } }
+                            td.nw { (full_timestamp(item.at_ms)) }
+                            td { (event(item)) @if let Some(subject) = crate::documents::subject(item) { ": " (subject) } }
+                            td.m { (actor(item)) }
+                            td.r.nw { a href=(format!("/log/{}", item.entry)) { (say!("entry-number", number = item.entry)) } }
                         }
                     }
                 }
             }
-            @if found.timeline_truncated {
-                p.s { @if found.timeline.is_empty() { (say!("timeline-pending")) } @else { (say!("timeline-truncated")) } }
+            @if response.timeline_truncated {
+                p.s { @if response.timeline.is_empty() { (say!("timeline-pending")) } @else { (say!("timeline-truncated")) } }
             }
-            @if !found.trace_id.is_empty() { p.s.m { (say!("trace")) " " code { (found.trace_id) } } }
+            @if !response.trace_id.is_empty() { p.s.m { (say!("trace")) " " code { (response.trace_id) } } }
         }
     }
 }
@@ -127,25 +134,25 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
             header { h2 { (say!("record-provenance")) } }
             table.s {
                 tbody {
-                    @for one in &case.evidence {
+                    @for evidence in &case.evidence {
                         tr {
-                            td { (source_named(one.modality(), &one.sensor_kind)) }
-                            td.nw { (dated(one.captured_at_ms)) }
-                            td { @if let Some(range) = &one.readings { (range.device) ", " } (one.interpreter) br; code { "SHA-256 " (hex(&one.digest)) } }
+                            td { (source_named(evidence.modality(), &evidence.sensor_kind)) }
+                            td.nw { (full_timestamp(evidence.captured_at_ms)) }
+                            td { @if let Some(range) = &evidence.readings { (range.device) ", " } (evidence.interpreter) br; code { "SHA-256 " (hex(&evidence.digest)) } }
                         }
                     }
                     @if let Some(concluded) = &case.conclusion {
-                        tr { td { (say!("record-policy")) } td.nw { (dated(concluded.concluded_at_ms)) } td { code { "SHA-256 " (hex(&concluded.policy_sha256)) } } }
+                        tr { td { (say!("record-policy")) } td.nw { (full_timestamp(concluded.concluded_at_ms)) } td { code { "SHA-256 " (hex(&concluded.policy_sha256)) } } }
                     }
                 }
             }
-            p.s.gap { (say!("record-printed")) " " (dated(frame.now())) " " (person(frame.officer())) }
+            p.s.gap { (say!("record-printed")) " " (full_timestamp(frame.now())) " " (person(frame.officer())) }
         }
     }
 }
 
 /// Lists the outcomes of this container's earlier visits.
-pub(crate) async fn earlier(api: &ApiClient, case: &pb::Inspection) -> Markup {
+pub(crate) async fn earlier_visits(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let request = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Departed.into(), pb::Stage::Closed.into()],
         equipment_id: case.equipment_id.clone(),
@@ -164,9 +171,9 @@ pub(crate) async fn earlier(api: &ApiClient, case: &pb::Inspection) -> Markup {
                     tbody {
                         @for visit in &visits {
                             tr {
-                                td.nw { a href=(format!("/case/{}", visit.number)) { (dated(visit.announced_at_ms)) } }
+                                td.nw { a href=(format!("/case/{}", visit.number)) { (full_timestamp(visit.announced_at_ms)) } }
                                 td { @if visit.stage() == pb::Stage::Closed { b { (say!("status-closed")) } } @else { (selection::proposal(visit)) } }
-                                td { @for one in &visit.adjudications { (decision::decided(one)) " " } }
+                                td { @for one in &visit.adjudications { (decision::ruling_sentence(one)) " " } }
                             }
                         }
                     }
@@ -181,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_record_has_every_ruling_and_referral_with_date_officer_and_reason() {
+    fn lists_rulings_and_referrals_with_date_officer_and_reason() {
         let case = pb::Inspection {
             adjudications: vec![pb::Adjudication {
                 ruling: pb::Ruling::Seize.into(),
@@ -198,9 +205,9 @@ mod tests {
             })),
             ..pb::Event::default()
         };
-        let shown = decisions(&case, &[referral]).into_string();
-        let places =
-            ["tip-off", "2026-01-05 07:14:18 UTC", ">ana<", "Seize", "&lt;b&gt;12 kg"].map(|part| shown.find(part));
-        assert!(places[0].is_some() && places.is_sorted(), "{shown}");
+        let rendered = decisions(&case, &[referral]).into_string();
+        let offsets =
+            ["tip-off", "2026-01-05 07:14:18 UTC", ">ana<", "Seize", "&lt;b&gt;12 kg"].map(|part| rendered.find(part));
+        assert!(offsets[0].is_some() && offsets.is_sorted(), "{rendered}");
     }
 }

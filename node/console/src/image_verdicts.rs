@@ -5,28 +5,30 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::image_review::State;
 
 use crate::api_client::ApiClient;
-use crate::frame::{Frame, said};
+use crate::frame::{Frame, status_message};
 use crate::language::say;
-use crate::words::{dated, person};
+use crate::words::{full_timestamp, person};
 
 /// Returns whether a review is disputed, or has an adverse outcome that was not overruled. Such verdicts are shown on
 /// the first screen.
 pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
-    let is_open = |one: &pb::ImageReview| one.outcome() > pb::ImageVerdict::Clear && !one.overruled;
+    let is_open = |review: &pb::ImageReview| review.outcome() > pb::ImageVerdict::Clear && !review.overruled;
     case.image_reviews
         .iter()
-        .any(|one| is_open(one) || one.state() == State::Disputed)
+        .any(|review| is_open(review) || review.state() == State::Disputed)
 }
 
 /// Renders the verdicts, including the remarks if the user may read them.
 pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
-    let is_read = case.image_reviews.iter().any(|one| !one.readings.is_empty());
-    if !is_read || !frame.may("ReadingRoomService/GetImageReviews") {
+    let has_readings = case.image_reviews.iter().any(|one| !one.readings.is_empty());
+    if !has_readings || !frame.may("ReadingRoomService/GetImageReviews") {
         return list(frame, case.number, &case.image_reviews);
     }
     match crate::viewer::reviews(api, case.number).await {
         Ok(reviews) => list(frame, case.number, &reviews),
-        Err(status) => html! { (list(frame, case.number, &case.image_reviews)) p.problem { (said(&status)) } },
+        Err(status) => {
+            html! { (list(frame, case.number, &case.image_reviews)) p.problem { (status_message(&status)) } }
+        }
     }
 }
 
@@ -37,10 +39,10 @@ pub(crate) fn list(frame: &Frame, inspection: u64, reviews: &[pb::ImageReview]) 
                 h2 { (say!("verdicts-title")) }
                 @for review in reviews {
                     ul.grounds {
-                        @for one in &review.readings {
+                        @for reading in &review.readings {
                             li {
-                                b { (say!("verdicts-verdict", verdict = one.verdict().as_str_name())) } " " span.typed { (one.remark) } " "
-                                span.m { "(" (person(&one.by)) ", " (say!("verdicts-round", round = one.round().as_str_name())) ", " (dated(one.at_ms)) ")" }
+                                b { (say!("verdicts-verdict", verdict = reading.verdict().as_str_name())) } " " span.typed { (reading.remark) } " "
+                                span.m { "(" (person(&reading.by)) ", " (say!("verdicts-round", round = reading.round().as_str_name())) ", " (full_timestamp(reading.at_ms)) ")" }
                             }
                         }
                         @match review.state() {
@@ -67,7 +69,7 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_verdict_has_its_reader_round_and_remark_as_text() {
+    fn verdict_shows_analyst_round_and_escaped_remark() {
         let reading = pb::ImageReading {
             by: "person/ida".to_owned(),
             round: pb::ReadingRound::Second.into(),
@@ -79,9 +81,9 @@ mod tests {
             readings: vec![reading],
             ..Default::default()
         };
-        let shown = in_german(|| list(&Frame::default(), 7, &[review])).into_string();
+        let rendered = in_german(|| list(&Frame::default(), 7, &[review])).into_string();
         for part in ["Verdächtig.", "&lt;b&gt;wall", "ida, Zweitauswertung"] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(rendered.contains(part), "{part}: {rendered}");
         }
     }
 }

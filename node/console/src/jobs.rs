@@ -13,7 +13,7 @@ use tonic::Status;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem};
+use crate::controls::{Draft, FormError, READ_AFTER_WRITE};
 use crate::frame::{Frame, request_field};
 use crate::language::say;
 use crate::typed::percent;
@@ -21,44 +21,46 @@ use crate::words::{person, time};
 
 /// An idle worker claims a job well within this time.
 const CLAIM_TIMEOUT_MS: u64 = 30_000;
-const RESPONSE_BYTES_MAX: usize = 9 << 20;
+const MAX_RESPONSE_BYTES: usize = 9 << 20;
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
-        .route(equipment::PAGE, get(equipment::page).post(equipment::change))
-        .route(equipment::LIVE, get(equipment::live))
-        .route(training::PAGE, get(training::page).post(training::change))
-        .route(training::LIVE, get(training::live))
+        .route(equipment::PAGE_PATH, get(equipment::page).post(equipment::submit))
+        .route(equipment::LIVE_PATH, get(equipment::live))
+        .route(training::PAGE_PATH, get(training::page).post(training::submit))
+        .route(training::LIVE_PATH, get(training::live))
         .route("/policies/training/{job}/report", get(training::report))
         .route(
-            second_readings::PAGE,
-            get(second_readings::page).post(second_readings::change),
+            second_readings::PAGE_PATH,
+            get(second_readings::page).post(second_readings::submit),
         )
 }
 
 /// The links at the top of the Policies and Rollout pages.
 pub(crate) fn policy_links(frame: &Frame) -> Markup {
     html! {
-        @if frame.may("RolloutService/GetRollout") { a href=(training::PAGE) { (say!("training-title")) } }
-        @if frame.may("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE) { (say!("second-share-title")) } }
+        @if frame.may("RolloutService/GetRollout") { a href=(training::PAGE_PATH) { (say!("training-title")) } }
+        @if frame.may("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE_PATH) { (say!("second-share-title")) } }
     }
 }
 
 fn client(api: &ApiClient) -> JobServiceClient<ApiClient> {
-    JobServiceClient::new(api.clone()).max_decoding_message_size(RESPONSE_BYTES_MAX)
+    JobServiceClient::new(api.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES)
 }
 
 async fn list(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
     Ok(client(api)
-        .list_jobs(pb::ListJobsRequest { consistency: FRESH })
+        .list_jobs(pb::ListJobsRequest {
+            consistency: READ_AFTER_WRITE,
+        })
         .await?
         .into_inner())
 }
 
-async fn cancel(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn cancel(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
     let jobs = list(api).await?.jobs;
     let job = jobs.iter().find(|job| job.id.to_string() == draft.get("job"));
-    let job = job.ok_or_else(|| Problem::Input(say!("job-page-outdated")))?;
+    let job = job.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
     let request = pb::CancelJobRequest {
         context: draft.context(frame),
         job: job.id,
@@ -83,7 +85,7 @@ fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Mar
     });
     html! {
         div.wide id="jobs" {
-            @if is_unattended(listed) { p.soon { (say!("job-no-worker")) } }
+            @if is_worker_missing(listed) { p.soon { (say!("job-no-worker")) } }
             @if jobs.is_empty() { p.m { (say!("job-none")) } } @else {
                 table.stack {
                     thead { tr { th { (say!("what")) } th { (say!("job-requested")) } th { (say!("by")) } th { (say!("job-state")) } } }
@@ -115,13 +117,13 @@ fn cancel_form(page: &str) -> Markup {
     html! { form id="cancel-job" method="post" action=(page) { (request_field()) input type="hidden" name="do" value="cancel"; } }
 }
 
-fn is_unattended(listed: &pb::ListJobsResponse) -> bool {
+fn is_worker_missing(listed: &pb::ListJobsResponse) -> bool {
     let has = |state: pb::JobState| listed.jobs.iter().any(|job| job.state() == state);
-    let changes = listed
+    let activity_times = listed
         .jobs
         .iter()
         .map(|job| job.requested_at_ms.max(job.finished_at_ms));
-    let idle_ms = listed.now_ms.saturating_sub(changes.max().unwrap_or(0));
+    let idle_ms = listed.now_ms.saturating_sub(activity_times.max().unwrap_or(0));
     has(pb::JobState::Queued) && !has(pb::JobState::Running) && idle_ms > CLAIM_TIMEOUT_MS
 }
 
@@ -170,7 +172,7 @@ fn step_name(step: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn listed(state: pb::JobState, now_ms: u64) -> pb::ListJobsResponse {
+    fn job_list(state: pb::JobState, now_ms: u64) -> pb::ListJobsResponse {
         let job = pb::Job {
             kind: pb::JobKind::Backup.into(),
             state: state.into(),
@@ -186,36 +188,37 @@ mod tests {
     }
 
     #[test]
-    fn an_open_job_can_be_cancelled_by_those_who_may_request_its_kind() {
-        let shown = |method: &str, state| table(&Frame::of("ana", &[method]), &listed(state, 0), false).into_string();
-        let running = shown("JobService/RequestBackup", pb::JobState::Running);
+    fn cancel_needs_an_open_job_and_permission_for_its_kind() {
+        let render =
+            |method: &str, state| table(&Frame::for_test("ana", &[method]), &job_list(state, 0), false).into_string();
+        let running = render("JobService/RequestBackup", pb::JobState::Running);
         assert!(
             running.contains("cancel-job") && running.contains(r#"value="40""#),
             "{running}"
         );
         assert!(running.contains("&lt;script&gt;"), "{running}");
-        assert!(!shown("JobService/RequestTraining", pb::JobState::Running).contains("cancel-job"));
-        assert!(!shown("JobService/RequestBackup", pb::JobState::Failed).contains("cancel-job"));
+        assert!(!render("JobService/RequestTraining", pb::JobState::Running).contains("cancel-job"));
+        assert!(!render("JobService/RequestBackup", pb::JobState::Failed).contains("cancel-job"));
     }
 
     #[test]
-    fn a_training_step_is_shown_in_the_readers_language() {
+    fn training_step_is_translated() {
         let job = pb::Job {
             state: pb::JobState::Running.into(),
             detail: "Copying readings".to_owned(),
             ..Default::default()
         };
-        let shown = crate::language::in_german(|| state(&job).into_string());
+        let rendered = crate::language::in_german(|| state(&job).into_string());
         assert!(
-            shown.contains("Scans werden kopiert") && !shown.contains("Copying"),
-            "{shown}"
+            rendered.contains("Scans werden kopiert") && !rendered.contains("Copying"),
+            "{rendered}"
         );
     }
 
     #[test]
-    fn a_job_that_stays_queued_points_to_the_worker() {
-        assert!(is_unattended(&listed(pb::JobState::Queued, 60_000)));
-        assert!(!is_unattended(&listed(pb::JobState::Queued, 5_000)));
-        assert!(!is_unattended(&listed(pb::JobState::Running, 60_000)));
+    fn long_queued_job_indicates_missing_worker() {
+        assert!(is_worker_missing(&job_list(pb::JobState::Queued, 60_000)));
+        assert!(!is_worker_missing(&job_list(pb::JobState::Queued, 5_000)));
+        assert!(!is_worker_missing(&job_list(pb::JobState::Running, 60_000)));
     }
 }

@@ -11,30 +11,35 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
-use crate::words::{container, number, person, short_source, source, span};
+use crate::words::{container, format_duration, number, person, short_source, source};
 
 /// The terminal of the lanes that `portcullis exercise` uses.
-const EXERCISES: &str = "exercise";
+const EXERCISE_TERMINAL: &str = "exercise";
 /// Widths in SVG units.
-const WIDTH: f64 = 420.0;
-const BOX: f64 = 64.0;
+const DIAGRAM_WIDTH: f64 = 420.0;
+const CONTAINER_WIDTH: f64 = 64.0;
 /// A pass is highlighted once it exceeds the usual duration by this factor.
-const LONG: f64 = 1.5;
+const SLOW_PASS_FACTOR: f64 = 1.5;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("lanes");
-    match wall(&api, &frame).await {
-        Ok(wall) => frame.page(View::Lanes, &title, "/live/lanes", &html! { h1.vh { (title) } (wall) }),
-        Err(status) => failed(&status),
+    match overview(&api, &frame).await {
+        Ok(content) => frame.page(
+            View::Lanes,
+            &title,
+            "/live/lanes",
+            &html! { h1.vh { (title) } (content) },
+        ),
+        Err(status) => load_error_page(&status),
     }
 }
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
-    match wall(&api, &frame).await {
-        Ok(wall) => html! { (frame.live()) (wall) }.into_response(),
-        Err(status) => failed(&status),
+    match overview(&api, &frame).await {
+        Ok(content) => html! { (frame.live()) (content) }.into_response(),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -42,14 +47,14 @@ pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
 pub(crate) async fn switch(
     api: ApiClient,
     frame: Frame,
-    Path((lane, what)): Path<(u32, String)>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Path((lane, action)): Path<(u32, String)>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let sent = Fields(sent);
-    let context = frame.context(sent.get("request"), "");
-    let reason = sent.get("reason").to_owned();
+    let fields = Fields(fields);
+    let context = frame.context(fields.get("request"), "");
+    let reason = fields.get("reason").to_owned();
     let mut lanes = api.lanes();
-    let done = match what.as_str() {
+    let result = match action.as_str() {
         "open" => {
             let request = pb::OpenLaneRequest { context, lane, reason };
             lanes.open_lane(request).await.map(drop)
@@ -57,9 +62,9 @@ pub(crate) async fn switch(
         "observe" | "enforce" => {
             // Use a fresh request id: setting a mode is idempotent, and the same mode may be set again later.
             let request = pb::SetLaneModeRequest {
-                context: frame.context(&format!("mode-{:032x}", rand::random::<u128>()), sent.get("officer")),
+                context: frame.context(&format!("mode-{:032x}", rand::random::<u128>()), fields.get("officer")),
                 lane,
-                observe_only: what == "observe",
+                observe_only: action == "observe",
                 reason,
             };
             RolloutServiceClient::new(api).set_lane_mode(request).await.map(drop)
@@ -69,29 +74,34 @@ pub(crate) async fn switch(
             lanes.close_lane(request).await.map(drop)
         }
     };
-    match done {
+    match result {
         Ok(()) => Redirect::to("/lanes").into_response(),
-        Err(status) => refused(&status, "/lanes"),
+        Err(status) => refusal_page(&status, "/lanes"),
     }
 }
 
-async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
+async fn overview(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
     let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
     let listed = listed.into_inner();
-    let near = pb::ListInspectionsRequest {
+    let active = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Assigned.into(), pb::Stage::InPass.into()],
         page_size: 500,
         view: pb::InspectionView::Basic.into(),
         ..pb::ListInspectionsRequest::default()
     };
-    let near = api.inspections().list_inspections(near).await?.into_inner().inspections;
-    let near: BTreeMap<u64, String> = near.into_iter().map(|one| (one.number, one.equipment_id)).collect();
+    let active = api
+        .inspections()
+        .list_inspections(active)
+        .await?
+        .into_inner()
+        .inspections;
+    let active: BTreeMap<u64, String> = active.into_iter().map(|one| (one.number, one.equipment_id)).collect();
     // Most ports' lanes are identical, so the table header shows the first lane's detectors.
-    let usual = listed.lanes.first().map(detectors).unwrap_or_default();
+    let header_detectors = listed.lanes.first().map(detectors).unwrap_or_default();
     Ok(html! {
         div #wall {
             (totals(frame, &listed))
-            @if listed.lanes.is_empty() { (none_yet()) } @else {
+            @if listed.lanes.is_empty() { (empty_state()) } @else {
                 div.wide tabindex="0" role="group" aria-label=(say!("lanes")) {
                     table.wall aria-label=(say!("lanes")) {
                         thead {
@@ -99,12 +109,12 @@ async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
                                 th { (say!("lane")) } th { (say!("state")) } th { (say!("container")) }
                                 th.lane {
                                     span.vh { (say!("detectors-in-order")) }
-                                    svg viewBox="0 0 420 14" aria-hidden="true" { (names(&usual, 11)) }
+                                    svg viewBox="0 0 420 14" aria-hidden="true" { (detector_labels(&header_detectors, 11)) }
                                 }
                                 th.opt { (say!("next")) } th { (say!("last-hour")) } th { (say!("detectors")) } th { span.vh { (say!("change")) } }
                             }
                         }
-                        tbody { @for lane in &listed.lanes { (row(frame, lane, &usual, &near)) } }
+                        tbody { @for lane in &listed.lanes { (row(frame, lane, &header_detectors, &active)) } }
                     }
                 }
             }
@@ -114,38 +124,41 @@ async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
 
 /// Returns the scans per hour of an open, scheduled lane with back-to-back passes. Returns 0 for other lanes and for
 /// exercise lanes.
-fn planned(lane: &pb::Lane) -> u32 {
-    let called_up = lane
+fn hourly_capacity(lane: &pb::Lane) -> u32 {
+    let scheduled = lane
         .definition
         .as_ref()
-        .filter(|definition| lane.open && definition.scheduled && definition.terminal != EXERCISES);
-    called_up.map_or(0, |definition| 3_600 / definition.usual_pass_s.max(1))
+        .filter(|definition| lane.open && definition.scheduled && definition.terminal != EXERCISE_TERMINAL);
+    scheduled.map_or(0, |definition| 3_600 / definition.usual_pass_s.max(1))
 }
 
 fn totals(frame: &Frame, listed: &pb::ListLanesResponse) -> Markup {
     let lanes = || listed.lanes.iter();
-    let (scanned, planned): (u32, u32) = (lanes().map(|lane| lane.scanned).sum(), lanes().map(planned).sum());
-    let figures = [
+    let (scanned, capacity): (u32, u32) = (
+        lanes().map(|lane| lane.scanned).sum(),
+        lanes().map(hourly_capacity).sum(),
+    );
+    let metrics = [
         (say!("wait-for-a-lane"), number(frame.count(&[pb::Stage::Queued]))),
-        (say!("longest-wait"), span(listed.longest_wait_ms)),
+        (say!("longest-wait"), format_duration(listed.longest_wait_ms)),
         (
             say!("usual-wait"),
-            listed.usual_wait_ms.map_or_else(|| "–".to_owned(), span),
+            listed.usual_wait_ms.map_or_else(|| "–".to_owned(), format_duration),
         ),
     ];
-    let officers = frame.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
+    let awaiting_officer = frame.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
     html! {
         div.tot {
             dl {
-                @for (name, figure) in &figures { div { dt { (name) } dd { (figure) } } }
-                div { dt { (say!("scanned-last-hour")) } dd { (number(scanned.into())) " " small { (say!("of-planned", count = planned)) } } }
-                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (number(officers)) } } }
+                @for (name, value) in &metrics { div { dt { (name) } dd { (value) } } }
+                div { dt { (say!("scanned-last-hour")) } dd { (number(scanned.into())) " " small { (say!("of-planned", count = capacity)) } } }
+                div { dt { (say!("wait-for-an-officer")) } dd { a href="/queue" { (number(awaiting_officer)) } } }
             }
         }
     }
 }
 
-fn none_yet() -> Markup {
+fn empty_state() -> Markup {
     html! {
         div.first {
             h2 { (say!("no-lane-yet")) }
@@ -183,12 +196,17 @@ fn scanner_fault(scanner: &pb::LaneScanner) -> Option<String> {
     }
 }
 
-fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, String>) -> Markup {
+fn row(
+    frame: &Frame,
+    lane: &pb::Lane,
+    header_detectors: &[String],
+    container_numbers: &BTreeMap<u64, String>,
+) -> Markup {
     let definition = lane.definition.clone().unwrap_or_default();
     let devices = detectors(lane);
-    let usual = u64::from(definition.usual_pass_s.max(1)) * 1000;
-    let since = frame.now().saturating_sub(lane.changed_at_ms);
-    let scanned = lane.current_inspection.map(|_| since as f64 / usual as f64);
+    let usual_ms = u64::from(definition.usual_pass_s.max(1)) * 1000;
+    let elapsed_ms = frame.now().saturating_sub(lane.changed_at_ms);
+    let progress = lane.current_inspection.map(|_| elapsed_ms as f64 / usual_ms as f64);
     let faults = Vec::from_iter(lane.scanners.iter().filter_map(scanner_fault));
     let is_ready = lane.absent.is_empty() && faults.is_empty();
     let drifting_scanners = lane
@@ -196,17 +214,17 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
         .iter()
         .filter(|one| one.drifting)
         .map(|one| one.name.clone());
-    let drifting_devices = (!lane.adrift.is_empty()).then(|| called(&definition, &lane.adrift));
+    let drifting_devices = (!lane.adrift.is_empty()).then(|| device_labels(&definition, &lane.adrift));
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
-    let state = match (lane.node, lane.open, scanned) {
+    let state = match (lane.node, lane.open, progress) {
         (None, ..) => say!("no-node-runs-it"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
         (_, true, None) if !is_ready => say!("lane-not-ready"),
         (_, true, None) => say!("free"),
     };
-    let name = |inspection: u64| near.get(&inspection).map_or("", String::as_str);
-    let planned = planned(lane);
+    let name = |inspection: u64| container_numbers.get(&inspection).map_or("", String::as_str);
+    let capacity = hourly_capacity(lane);
     html! {
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
@@ -220,19 +238,19 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
                 @if let Some(inspection) = lane.current_inspection {
                     a href=(format!("/case/{inspection}")) { (container(name(inspection))) } br;
                     span.s.m.nw {
-                        @if scanned.is_some_and(|share| share > LONG) { b.soon { (say!("longer-than-usual", time = span(since), usual = span(usual))) } }
-                        @else { (say!("of-about", time = span(since), usual = span(usual))) }
+                        @if progress.is_some_and(|share| share > SLOW_PASS_FACTOR) { b.soon { (say!("longer-than-usual", time = format_duration(elapsed_ms), usual = format_duration(usual_ms))) } }
+                        @else { (say!("of-about", time = format_duration(elapsed_ms), usual = format_duration(usual_ms))) }
                     }
                 } @else if !lane.open && !lane.reason.is_empty() {
                     span.s.m { (say!("says-why", who = person(&lane.reason_by), reason = &lane.reason)) }
                 } @else if lane.open && !definition.scheduled { span.m { (say!("takes-what-stands-there")) } }
             }
-            td.lane { (drawing(&devices, devices != alike, scanned)) }
+            td.lane { (diagram(&devices, devices != header_detectors, progress)) }
             td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container(name(inspection))) } } }
-            td.nw.rate { (lane.scanned) @if planned > 0 { " " span.s.m { (say!("of", count = planned)) } (share(lane.scanned, planned)) } }
+            td.nw.rate { (lane.scanned) @if capacity > 0 { " " span.s.m { (say!("of", count = capacity)) } (utilization_bar(lane.scanned, capacity)) } }
             td.s.health {
                 @if lane.node.is_none() { "–" } @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
-                @if !lane.absent.is_empty() { span class=(if definition.scheduled { "late" } else { "m" }) { (say!("missing", devices = called(&definition, &lane.absent))) } " " }
+                @if !lane.absent.is_empty() { span class=(if definition.scheduled { "late" } else { "m" }) { (say!("missing", devices = device_labels(&definition, &lane.absent))) } " " }
                 @for fault in &faults { span.late { (fault) } " " }
                 @if !drifting.is_empty() { b.soon { (say!("drifts", devices = drifting.join(", "))) } }
             }
@@ -245,7 +263,7 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
 }
 
 /// Lists devices by what they measure, which is more informative than their ids.
-fn called(definition: &pb::LaneDefinition, ids: &[String]) -> String {
+fn device_labels(definition: &pb::LaneDefinition, ids: &[String]) -> String {
     let devices = definition.devices.iter().filter(|device| ids.contains(&device.id));
     let names = devices.map(|device| match &device.kind {
         Some(Kind::Sensor(modality)) => source(pb::Modality::try_from(*modality).unwrap_or_default()),
@@ -256,9 +274,9 @@ fn called(definition: &pb::LaneDefinition, ids: &[String]) -> String {
 }
 
 /// Renders a bar that compares a lane's scans with its capacity.
-fn share(done: u32, planned: u32) -> Markup {
+fn utilization_bar(done: u32, capacity: u32) -> Markup {
     const LENGTH: f64 = 80.0;
-    let length = (f64::from(done) / f64::from(planned.max(1))).min(1.0) * LENGTH;
+    let length = (f64::from(done) / f64::from(capacity.max(1))).min(1.0) * LENGTH;
     html! {
         svg width="80" height="8" aria-hidden="true" {
             rect class="f0" width="80" height="6" {}
@@ -269,13 +287,13 @@ fn share(done: u32, planned: u32) -> Markup {
 
 /// Renders the form that opens or closes a lane. It requires a reason for later reference.
 fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
-    let (action, word, label) = match lane.open {
+    let (action, short_label, label) = match lane.open {
         true => ("close", say!("close-lane"), say!("close-lane-number", lane = number)),
         false => ("open", say!("open-lane"), say!("open-lane-number", lane = number)),
     };
     html! {
         details.switch {
-            summary aria-label=(label) { (word) }
+            summary aria-label=(label) { (short_label) }
             form.panel method="post" action=(format!("/lanes/{number}/{action}")) {
                 // The request id is stable until the lane changes, so resubmission is idempotent.
                 input type="hidden" name="request" value=(format!("{action}-{number}-{}-{}", lane.entry, person(&frame.name)));
@@ -307,45 +325,45 @@ fn mode_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
 }
 
 /// Returns the x coordinate of a detector in the diagram.
-fn place(at: usize, of: usize) -> f64 {
-    (at as f64 + 0.5) * WIDTH / of.max(1) as f64
+fn detector_x(index: usize, count: usize) -> f64 {
+    (index as f64 + 0.5) * DIAGRAM_WIDTH / count.max(1) as f64
 }
 
 /// Truncates a name to the space between two detectors. Custom sensor kinds can have long names.
-fn fitted(name: &str, detectors: usize) -> Markup {
-    const LETTER: f64 = 6.0;
-    let room = ((WIDTH / detectors.max(1) as f64 / LETTER) as usize).max(7);
+fn truncate_label(name: &str, detectors: usize) -> Markup {
+    const CHAR_WIDTH: f64 = 6.0;
+    let max_chars = ((DIAGRAM_WIDTH / detectors.max(1) as f64 / CHAR_WIDTH) as usize).max(7);
     html! {
-        @if name.chars().count() <= room { (name) } @else { title { (name) } (name.chars().take(room - 1).collect::<String>()) "…" }
+        @if name.chars().count() <= max_chars { (name) } @else { title { (name) } (name.chars().take(max_chars - 1).collect::<String>()) "…" }
     }
 }
 
 /// Renders each detector's label at its position.
-fn names(devices: &[String], y: u32) -> Markup {
+fn detector_labels(devices: &[String], y: u32) -> Markup {
     html! {
-        @for (at, device) in devices.iter().enumerate() {
-            text x=(format!("{:.0}", place(at, devices.len()))) y=(y) text-anchor="middle" { (fitted(device, devices.len())) }
+        @for (index, device) in devices.iter().enumerate() {
+            text x=(format!("{:.0}", detector_x(index, devices.len()))) y=(y) text-anchor="middle" { (truncate_label(device, devices.len())) }
         }
     }
 }
 
 /// Draws the lane's edges, a tick per detector (dark once passed), and the container at its estimated position.
-fn drawing(devices: &[String], named: bool, scanned: Option<f64>) -> Markup {
-    let front = scanned.map(|share| share.clamp(0.02, 1.0) * (WIDTH - 30.0));
-    let says = match scanned {
+fn diagram(devices: &[String], show_labels: bool, progress: Option<f64>) -> Markup {
+    let front = progress.map(|share| share.clamp(0.02, 1.0) * (DIAGRAM_WIDTH - 30.0));
+    let description = match progress {
         Some(share) => say!("scanning-so-far", percent = (share * 100.0).min(100.0) as u64),
         None => say!("nothing-on-the-lane"),
     };
     html! {
-        svg viewBox=(if named { "0 0 420 46" } else { "0 0 420 36" }) role="img" aria-label=(says) {
+        svg viewBox=(if show_labels { "0 0 420 46" } else { "0 0 420 36" }) role="img" aria-label=(description) {
             path class="k0" d="M2 6H418M2 30H418" {}
-            @for at in 0..devices.len() {
-                @let x = place(at, devices.len());
+            @for index in 0..devices.len() {
+                @let x = detector_x(index, devices.len());
                 path class=(if front.is_some_and(|front| front >= x) { "k1" } else { "k2" }) d=(format!("M{x:.0} 1V6M{x:.0} 30V35")) {}
             }
-            @if named { (names(devices, 45)) }
+            @if show_labels { (detector_labels(devices, 45)) }
             @if let Some(front) = front {
-                rect class="f1" x=(format!("{:.0}", (front - BOX).max(2.0))) y="11" width=(format!("{:.0}", front.min(BOX + 2.0) - 2.0)) height="14" {}
+                rect class="f1" x=(format!("{:.0}", (front - CONTAINER_WIDTH).max(2.0))) y="11" width=(format!("{:.0}", front.min(CONTAINER_WIDTH + 2.0) - 2.0)) height="14" {}
                 rect class="f2" x=(format!("{:.0}", front + 3.0)) y="14" width="11" height="8" {}
             }
         }

@@ -13,10 +13,10 @@ use fluent_bundle::{FluentArgs, FluentResource, FluentValue};
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
 
-use crate::browser::{cookie, is_encrypted, keep};
+use crate::browser::{cookie, is_encrypted, set_cookie_header};
 use crate::form::Fields;
 
-const CHOSEN: &str = "portcullis-language";
+const LANGUAGE_COOKIE: &str = "portcullis-language";
 
 /// A supported UI language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Language {
         }
     }
 
-    pub(crate) fn of_code(code: &str) -> Option<Self> {
+    pub(crate) fn from_code(code: &str) -> Option<Self> {
         let primary = code.split('-').next().unwrap_or_default();
         Self::ALL
             .into_iter()
@@ -52,21 +52,21 @@ impl Language {
     }
 
     /// Selects the language from the cookie, falling back to the best match in `Accept-Language`.
-    fn asked(headers: &HeaderMap) -> Self {
-        if let Some(chosen) = cookie(headers, CHOSEN).and_then(Self::of_code) {
+    fn negotiate(headers: &HeaderMap) -> Self {
+        if let Some(chosen) = cookie(headers, LANGUAGE_COOKIE).and_then(Self::from_code) {
             return chosen;
         }
-        let liked = headers.get(ACCEPT_LANGUAGE).and_then(|liked| liked.to_str().ok());
-        let mut liked: Vec<_> = liked
+        let accepted = headers.get(ACCEPT_LANGUAGE).and_then(|accepted| accepted.to_str().ok());
+        let mut accepted: Vec<_> = accepted
             .unwrap_or_default()
             .split(',')
-            .filter_map(|one| {
-                let (code, weight) = one.split_once(";q=").unwrap_or((one, "1"));
-                Some((Self::of_code(code.trim())?, weight.trim().parse::<f32>().ok()?))
+            .filter_map(|entry| {
+                let (code, weight) = entry.split_once(";q=").unwrap_or((entry, "1"));
+                Some((Self::from_code(code.trim())?, weight.trim().parse::<f32>().ok()?))
             })
             .collect();
-        liked.sort_by(|(_, one), (_, other)| other.total_cmp(one));
-        liked.first().map_or(Self::English, |(language, _)| *language)
+        accepted.sort_by(|(_, entry), (_, other)| other.total_cmp(entry));
+        accepted.first().map_or(Self::English, |(language, _)| *language)
     }
 
     /// The language's Fluent files, joined.
@@ -96,82 +96,86 @@ impl Language {
         }
     }
 
-    fn texts(self) -> &'static Texts {
-        static TEXTS: LazyLock<[Texts; 2]> = LazyLock::new(|| Language::ALL.map(load));
-        &TEXTS[self as usize]
+    fn bundle(self) -> &'static Bundle {
+        static BUNDLES: LazyLock<[Bundle; 2]> = LazyLock::new(|| Language::ALL.map(load));
+        &BUNDLES[self as usize]
     }
 }
 
-type Texts = FluentBundle<FluentResource>;
+type Bundle = FluentBundle<FluentResource>;
 
-fn load(language: Language) -> Texts {
+fn load(language: Language) -> Bundle {
     let code = language.code().parse().unwrap_or_default();
-    let mut texts = FluentBundle::new_concurrent(vec![code]);
+    let mut bundle = FluentBundle::new_concurrent(vec![code]);
     // Interpolated names need no bidi isolation, and the isolation marks would end up in copied text.
-    texts.set_use_isolating(false);
-    texts.set_formatter(Some(|value, _| match value {
+    bundle.set_use_isolating(false);
+    bundle.set_formatter(Some(|value, _| match value {
         FluentValue::Number(count) => Some(number(count.value as u64)),
         _ => None,
     }));
     // Parse errors are ignored here. A test checks that there are none.
-    let source = FluentResource::try_new(language.source().to_owned()).unwrap_or_else(|(readable, _)| readable);
-    texts.add_resource_overriding(source);
-    texts
+    let source = FluentResource::try_new(language.source().to_owned()).unwrap_or_else(|(partial, _)| partial);
+    bundle.add_resource_overriding(source);
+    bundle
 }
 
 /// The locale of the current request.
-struct Reader {
+struct Locale {
     language: Language,
     /// The port's time zone, set from the node's status before rendering.
     zone: OnceLock<TimeZone>,
 }
 
 tokio::task_local! {
-    static READER: Reader;
+    static LOCALE: Locale;
 }
 
 /// Middleware that sets the locale for the duration of a request.
-pub(crate) async fn speak(request: Request, next: Next) -> Response {
-    let reader = Reader {
-        language: Language::asked(request.headers()),
+pub(crate) async fn with_locale(request: Request, next: Next) -> Response {
+    let locale = Locale {
+        language: Language::negotiate(request.headers()),
         zone: OnceLock::new(),
     };
-    READER.scope(reader, next.run(request)).await
+    LOCALE.scope(locale, next.run(request)).await
 }
 
 /// Stores the selected language in a cookie and redirects back to the previous page.
-pub(crate) async fn choose(about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    const YEAR: &str = "; Max-Age=31536000";
-    let sent = Fields(sent);
-    let chosen = Language::of_code(sent.get("language")).unwrap_or(Language::English);
-    let (name, cookie) = keep(CHOSEN, chosen.code(), is_encrypted(&about));
-    ([(name, cookie + YEAR)], Redirect::to(own_page(sent.get("back")))).into_response()
+pub(crate) async fn choose(extensions: Extensions, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    const MAX_AGE_ONE_YEAR: &str = "; Max-Age=31536000";
+    let fields = Fields(fields);
+    let chosen = Language::from_code(fields.get("language")).unwrap_or(Language::English);
+    let (name, cookie) = set_cookie_header(LANGUAGE_COOKIE, chosen.code(), is_encrypted(&extensions));
+    (
+        [(name, cookie + MAX_AGE_ONE_YEAR)],
+        Redirect::to(safe_redirect_path(fields.get("back"))),
+    )
+        .into_response()
 }
 
 /// Returns `address` if it is a local path, and `/` otherwise. Prevents open redirects.
-pub(crate) fn own_page(address: &str) -> &str {
-    let ours = address
+pub(crate) fn safe_redirect_path(address: &str) -> &str {
+    let is_local = address
         .strip_prefix('/')
         .is_some_and(|rest| !rest.starts_with(['/', '\\']) && address.bytes().all(|byte| byte.is_ascii_graphic()));
-    if ours { address } else { "/" }
+    if is_local { address } else { "/" }
 }
 
 /// Returns the current request's language.
 pub(crate) fn language() -> Language {
-    READER.try_with(|reader| reader.language).unwrap_or(Language::English)
+    LOCALE.try_with(|locale| locale.language).unwrap_or(Language::English)
 }
 
 /// Formats an integer with the thousands separator of the user's language.
 pub(crate) fn number(value: u64) -> String {
-    let between = match language() {
+    let separator = match language() {
         Language::English => ',',
         Language::German => '.',
     };
     let digits = value.to_string();
     let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(between);
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            text.push(separator);
         }
         text.push(digit);
     }
@@ -179,14 +183,14 @@ pub(crate) fn number(value: u64) -> String {
 }
 
 /// Sets the port's time zone for the current request. An unknown zone falls back to UTC.
-pub(crate) fn at(zone: &str) {
+pub(crate) fn set_zone(zone: &str) {
     let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
-    let _ = READER.try_with(|reader| reader.zone.set(zone));
+    let _ = LOCALE.try_with(|locale| locale.zone.set(zone));
 }
 
 /// Returns the port's time zone, or UTC if it has not been set.
 pub(crate) fn zone() -> TimeZone {
-    let zone = READER.try_with(|reader| reader.zone.get().cloned());
+    let zone = LOCALE.try_with(|locale| locale.zone.get().cloned());
     zone.ok().flatten().unwrap_or(TimeZone::UTC)
 }
 
@@ -218,7 +222,7 @@ parts! {
 }
 
 /// Delimits argument indices in a formatted message. No message contains this private-use character.
-const PLACE: char = '\u{E000}';
+const ARG_DELIMITER: char = '\u{E000}';
 
 /// Formats a message as plain text.
 pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
@@ -235,9 +239,9 @@ pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
 
 /// Formats a message as HTML. Markup arguments are inserted as is, and text arguments are escaped.
 pub(crate) fn fill(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
-    let (mut args, mut placed) = (FluentArgs::new(), Vec::new());
+    let (mut args, mut fragments) = (FluentArgs::new(), Vec::new());
     for (name, part) in parts {
-        let shown = match part {
+        let fragment = match part {
             Part::Number(count) => {
                 args.set(name, count);
                 continue;
@@ -245,45 +249,46 @@ pub(crate) fn fill(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
             Part::Text(text) => html! { (text) },
             Part::Markup(markup) => markup,
         };
-        args.set(name, format!("{PLACE}{}{PLACE}", placed.len()));
-        placed.push(shown);
+        args.set(name, format!("{ARG_DELIMITER}{}{ARG_DELIMITER}", fragments.len()));
+        fragments.push(fragment);
     }
     let text = format(key, &args);
     html! {
-        @for (at, piece) in text.split(PLACE).enumerate() {
-            @if at % 2 == 0 { (piece) }
-            @else if let Some(part) = piece.parse().ok().and_then(|place: usize| placed.get(place)) { (part) }
+        @for (position, piece) in text.split(ARG_DELIMITER).enumerate() {
+            @if position % 2 == 0 { (piece) }
+            @else if let Some(part) = piece.parse().ok().and_then(|index: usize| fragments.get(index)) { (part) }
         }
     }
 }
 
 /// Returns the message for an API code in the user's language, if there is one. The API itself describes codes in
 /// English.
-pub(crate) fn of_code(kind: &str, code: &str, about: &str) -> Option<String> {
+pub(crate) fn translate_code(kind: &str, code: &str, subject: &str) -> Option<String> {
     let mut args = FluentArgs::new();
-    args.set("about", about);
-    found(language(), &format!("{kind}-{code}"), &args)
+    args.set("about", subject);
+    try_format(language(), &format!("{kind}-{code}"), &args)
 }
 
 /// The case-insensitive inverse of [`translate_code`].
-pub(crate) fn code_of(kind: &str, text: &str) -> Option<&'static str> {
+pub(crate) fn code_for_text(kind: &str, text: &str) -> Option<&'static str> {
     let lines = language().source().lines();
     let mut texts = lines.filter_map(|line| line.strip_prefix(kind)?.strip_prefix('-')?.split_once(" = "));
     texts
-        .find(|(_, own)| own.to_lowercase() == text.to_lowercase())
+        .find(|(_, message)| message.to_lowercase() == text.to_lowercase())
         .map(|(code, _)| code)
 }
 
 fn format(key: &str, args: &FluentArgs) -> String {
-    let own = found(language(), key, args);
-    own.or_else(|| found(Language::English, key, args))
+    let translated = try_format(language(), key, args);
+    translated
+        .or_else(|| try_format(Language::English, key, args))
         .unwrap_or_else(|| key.to_owned())
 }
 
-fn found(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
-    let texts = language.texts();
-    let pattern = texts.get_message(key)?.value()?;
-    Some(texts.format_pattern(pattern, Some(args), &mut Vec::new()).into_owned())
+fn try_format(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
+    let bundle = language.bundle();
+    let pattern = bundle.get_message(key)?.value()?;
+    Some(bundle.format_pattern(pattern, Some(args), &mut Vec::new()).into_owned())
 }
 
 /// Formats the message `$key` in the user's language, with named arguments.
@@ -303,12 +308,12 @@ macro_rules! phrase {
 pub(crate) use {phrase, say};
 
 #[cfg(test)]
-pub(crate) fn in_german<T>(act: impl FnOnce() -> T) -> T {
-    let reader = Reader {
+pub(crate) fn in_german<T>(action: impl FnOnce() -> T) -> T {
+    let locale = Locale {
         language: Language::German,
         zone: OnceLock::from(TimeZone::get("Europe/Berlin").unwrap()),
     };
-    READER.sync_scope(reader, act)
+    LOCALE.sync_scope(locale, action)
 }
 
 /// Finds an internal term in `text` for which `docs/glossary.md` has a user-facing word. Ignores Fluent variables and
@@ -318,7 +323,7 @@ pub(crate) fn internal_term(text: &str) -> Option<&'static str> {
     // Word prefixes. A trailing space requires a whole-word match.
     const TERMS: &str = "adjudicat|adrift|announc|conclude|conclusion|db |deciban|decibel|engine |honest|innocent|ledger|\
         proposal|release gate|ruling|second look|stands |tier|unannounced";
-    let words = text.split(|sign: char| !sign.is_alphanumeric() && !matches!(sign, '$' | '['));
+    let words = text.split(|character: char| !character.is_alphanumeric() && !matches!(character, '$' | '['));
     let words = format!(" {} ", Vec::from_iter(words).join(" ").to_lowercase());
     TERMS.split('|').find(|term| words.contains(&format!(" {term}")))
 }
@@ -333,7 +338,7 @@ mod tests {
     use super::*;
 
     /// Key prefixes of the messages that translate API codes.
-    const OF_CODES: [&str; 11] = [
+    const CODE_PREFIXES: [&str; 11] = [
         "gas-",
         "recovery-detail-",
         "scan-flaw-",
@@ -348,9 +353,9 @@ mod tests {
     ];
 
     /// Maps each message key to the names of its variables.
-    fn names(source: &str) -> BTreeMap<String, BTreeSet<String>> {
-        let read = FluentResource::try_new(source.to_owned());
-        if let Err((_, errors)) = &read {
+    fn message_variables(source: &str) -> BTreeMap<String, BTreeSet<String>> {
+        let parsed = FluentResource::try_new(source.to_owned());
+        if let Err((_, errors)) = &parsed {
             panic!("{errors:?}");
         }
         let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -385,17 +390,17 @@ mod tests {
     }
 
     #[test]
-    fn every_language_has_every_text_and_every_text_is_used() {
-        let english = names(Language::English.source());
-        let of_code = |name: &str| OF_CODES.iter().any(|start| name.starts_with(start));
-        let mut german = names(Language::German.source());
-        german.retain(|name, _| !of_code(name) || english.contains_key(name));
+    fn all_messages_are_translated_and_used() {
+        let english = message_variables(Language::English.source());
+        let is_code_key = |name: &str| CODE_PREFIXES.iter().any(|start| name.starts_with(start));
+        let mut german = message_variables(Language::German.source());
+        german.retain(|name, _| !is_code_key(name) || english.contains_key(name));
         assert_eq!(german, english);
         let sources = files_under(concat!(env!("CARGO_MANIFEST_DIR"), "/src").into()).into_iter();
-        let written = |file| std::fs::read_to_string(file).unwrap();
+        let read_file = |file| std::fs::read_to_string(file).unwrap();
         let sources: Vec<_> = sources
             .map(|file| {
-                written(file)
+                read_file(file)
                     .split("#[cfg(test)]\nmod tests")
                     .next()
                     .unwrap()
@@ -410,40 +415,40 @@ mod tests {
                     if let Some(rest) = call.strip_prefix('"') {
                         let (name, rest) = rest.split_once('"').unwrap();
                         // A comma after the key means that the call has arguments.
-                        let parts = rest.starts_with(',');
-                        *used.entry(name.to_owned()).or_insert(false) |= parts;
+                        let has_args = rest.starts_with(',');
+                        *used.entry(name.to_owned()).or_insert(false) |= has_args;
                     }
                 }
             }
         }
-        for (name, parts) in &used {
+        for (name, has_args) in &used {
             let text = english.get(name).unwrap_or_else(|| panic!("missing message {name}"));
-            assert_eq!(*parts, !text.is_empty(), "argument mismatch for {name}");
+            assert_eq!(*has_args, !text.is_empty(), "argument mismatch for {name}");
         }
         let unused: Vec<_> = english
             .keys()
-            .filter(|name| !used.contains_key(*name) && !of_code(name))
+            .filter(|name| !used.contains_key(*name) && !is_code_key(name))
             .collect();
         assert!(unused.is_empty(), "{unused:?}");
     }
 
     #[test]
-    fn a_browser_gets_the_language_that_it_likes_best_and_a_person_the_chosen_one() {
-        let asked = |accepts: &'static str, cookie: &'static str| {
+    fn negotiates_language_from_cookie_then_header() {
+        let negotiate = |accepts: &'static str, cookie: &'static str| {
             let mut headers = HeaderMap::new();
             headers.insert(ACCEPT_LANGUAGE, HeaderValue::from_static(accepts));
             headers.insert("cookie", HeaderValue::from_static(cookie));
-            Language::asked(&headers)
+            Language::negotiate(&headers)
         };
-        assert_eq!(asked("fr-FR, de-AT;q=0.8, en;q=0.7", ""), Language::German);
-        assert_eq!(asked("en-GB,de;q=0.9", ""), Language::English);
-        assert_eq!(asked("de", "portcullis-language=en"), Language::English);
-        assert_eq!(asked("fr, ;q=x, *", "portcullis-language=xx"), Language::English);
+        assert_eq!(negotiate("fr-FR, de-AT;q=0.8, en;q=0.7", ""), Language::German);
+        assert_eq!(negotiate("en-GB,de;q=0.9", ""), Language::English);
+        assert_eq!(negotiate("de", "portcullis-language=en"), Language::English);
+        assert_eq!(negotiate("fr, ;q=x, *", "portcullis-language=xx"), Language::English);
     }
 
     #[test]
-    fn nobody_is_sent_elsewhere() {
-        assert_eq!(own_page("/case/7"), "/case/7");
+    fn rejects_open_redirects() {
+        assert_eq!(safe_redirect_path("/case/7"), "/case/7");
         for other in [
             "https://evil.example",
             "//evil.example",
@@ -452,22 +457,25 @@ mod tests {
             "/a b",
             "/a\r\nx",
         ] {
-            assert_eq!(own_page(other), "/", "{other}");
+            assert_eq!(safe_redirect_path(other), "/", "{other}");
         }
     }
 
     #[test]
-    fn what_people_typed_stays_text_and_numbers_are_written_as_in_the_language() {
-        let typed = format!("<b>{PLACE}0{PLACE}</b>");
-        let shown = phrase!(
+    fn escapes_text_arguments_and_localizes_numbers() {
+        let input = format!("<b>{ARG_DELIMITER}0{ARG_DELIMITER}</b>");
+        let rendered = phrase!(
             "decided-to",
             who = html! { b { "ana" } },
             ruling = "release",
-            reason = typed
+            reason = input
         )
         .into_string();
-        assert!(shown.contains("<b>ana</b>") && shown.contains("&lt;b&gt;"), "{shown}");
-        assert_eq!(shown.matches("ana").count(), 1);
+        assert!(
+            rendered.contains("<b>ana</b>") && rendered.contains("&lt;b&gt;"),
+            "{rendered}"
+        );
+        assert_eq!(rendered.matches("ana").count(), 1);
         assert_eq!(say!("log-entries", count = 1_234_u64), "1,234 entries");
         assert_eq!(in_german(|| say!("log-entries", count = 1_234_u64)), "1.234 Einträge");
     }
@@ -484,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn german_has_one_word_for_a_seal_and_one_for_a_find() {
+    fn german_terms_for_seal_and_find_are_consistent() {
         let all = format!(
             "{}{}",
             Language::German.source(),

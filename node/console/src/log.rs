@@ -8,20 +8,20 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::{phrase, say};
-use crate::words::{container, day, event, hex, moment, number, seconds, zone_name};
+use crate::words::{clock_with_seconds, container, day, event, hex, number, time_element, zone_name};
 
-const SHOWN: u64 = 25;
+const PAGE_SIZE: u64 = 25;
 
 /// Shows the latest entries. With a `find` parameter, redirects to that entry or to that container's case.
 pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    let sought = Fields(query).get("find").to_owned();
-    let number = sought.replace([',', '.', ' '], "");
-    match (sought.is_empty(), number.parse::<u64>()) {
+    let search_text = Fields(query).get("find").to_owned();
+    let number = search_text.replace([',', '.', ' '], "");
+    match (search_text.is_empty(), number.parse::<u64>()) {
         (true, _) => show(api, frame, None).await,
         (false, Ok(entry)) => Redirect::to(&format!("/log/{entry}")).into_response(),
-        (false, Err(_)) => of_container(&api, &sought).await,
+        (false, Err(_)) => redirect_to_case(&api, &search_text).await,
     }
 }
 
@@ -32,11 +32,11 @@ pub(crate) async fn entry(api: ApiClient, frame: Frame, Path(entry): Path<String
     }
 }
 
-fn not_found(why: &str) -> Response {
-    refused(&Status::not_found(why), "/log")
+fn not_found(message: &str) -> Response {
+    refusal_page(&Status::not_found(message), "/log")
 }
 
-async fn of_container(api: &ApiClient, id: &str) -> Response {
+async fn redirect_to_case(api: &ApiClient, id: &str) -> Response {
     let request = pb::GetInspectionRequest {
         target: Some(pb::get_inspection_request::Target::EquipmentId(id.to_owned())),
         view: pb::InspectionView::Basic.into(),
@@ -47,25 +47,25 @@ async fn of_container(api: &ApiClient, id: &str) -> Response {
             let number = found.into_inner().inspection.unwrap_or_default().number;
             Redirect::to(&format!("/case/{number}")).into_response()
         }
-        Err(status) => refused(&status, "/log"),
+        Err(status) => refusal_page(&status, "/log"),
     }
 }
 
 async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
     let head = match api.log().get_head(pb::GetHeadRequest::default()).await {
         Ok(head) => head.into_inner(),
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
-    let last = chosen.map_or(head.size, |chosen| (chosen + SHOWN / 2 + 1).min(head.size));
+    let last = chosen.map_or(head.size, |chosen| (chosen + PAGE_SIZE / 2 + 1).min(head.size));
     let mut entries = Vec::new();
-    for entry in (last.saturating_sub(SHOWN)..last).rev() {
+    for entry in (last.saturating_sub(PAGE_SIZE)..last).rev() {
         match api.log().get_entry(pb::GetEntryRequest { entry }).await {
             Ok(found) => entries.push(found.into_inner()),
-            Err(status) => return failed(&status),
+            Err(status) => return load_error_page(&status),
         }
     }
-    let one = chosen.and_then(|chosen| entries.iter().find(|entry| entry.entry == chosen));
-    if let (Some(chosen), None) = (chosen, one) {
+    let selected_entry = chosen.and_then(|chosen| entries.iter().find(|entry| entry.entry == chosen));
+    if let (Some(chosen), None) = (chosen, selected_entry) {
         return not_found(&format!("there is no entry {chosen}; the log has {}", head.size));
     }
     let proof = match chosen {
@@ -78,11 +78,11 @@ async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
     };
     let proof = proof.map(tonic::Response::into_inner);
     let content = html! {
-        @match one { Some(one) => (whole(one)), None => { h1 { (say!("log-entries", count = head.size)) } } }
-        @if let Some(proof) = &proof { (proved(proof)) }
+        @match selected_entry { Some(selected_entry) => (entry_details(selected_entry)), None => { h1 { (say!("log-entries", count = head.size)) } } }
+        @if let Some(proof) = &proof { (proof_section(proof)) }
         section.rule {
             header {
-                h2 { @if one.is_some() { (say!("around-it")) } @else { (say!("the-last-ones")) } }
+                h2 { @if selected_entry.is_some() { (say!("around-it")) } @else { (say!("the-last-ones")) } }
                 form.find method="get" action="/log" {
                     input name="find" aria-label=(say!("entry-or-container")) placeholder=(say!("entry-or-container")); button { (say!("go")) }
                 }
@@ -98,48 +98,48 @@ async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
     frame.page(View::Log, &say!("log"), "", &content)
 }
 
-fn whole(found: &pb::GetEntryResponse) -> Markup {
-    let Some(said) = &found.event else {
+fn entry_details(response: &pb::GetEntryResponse) -> Markup {
+    let Some(logged) = &response.event else {
         return Markup::default();
     };
     html! {
-        h1 { (say!("entry-is", number = found.entry, event = event(said))) }
+        h1 { (say!("entry-is", number = response.entry, event = event(logged))) }
         dl.facts {
-            div { dt { (say!("when")) } dd { (moment(said.at_ms, &format!("{}, {} {}", day(said.at_ms), seconds(said.at_ms), zone_name(said.at_ms)))) } }
-            div { dt { (say!("by")) } dd { (said.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) } }
-            @if !said.equipment_id.is_empty() { div { dt { (say!("container")) } dd { (container(&said.equipment_id)) } } }
-            @for inspection in &said.inspections { div { dt { (say!("inspection")) } dd { a href=(format!("/case/{inspection}")) { (inspection) } } } }
+            div { dt { (say!("when")) } dd { (time_element(logged.at_ms, &format!("{}, {} {}", day(logged.at_ms), clock_with_seconds(logged.at_ms), zone_name(logged.at_ms)))) } }
+            div { dt { (say!("by")) } dd { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) } }
+            @if !logged.equipment_id.is_empty() { div { dt { (say!("container")) } dd { (container(&logged.equipment_id)) } } }
+            @for inspection in &logged.inspections { div { dt { (say!("inspection")) } dd { a href=(format!("/case/{inspection}")) { (inspection) } } } }
         }
         section.rule {
-            header { h2 { (say!("what-it-says")) } span.s.m { @if !said.redacted() { (say!("so-many-bytes", count = found.leaf.len())) ", " } "SHA-256 " code { (hex(&found.leaf_hash)) } } }
-            @if said.redacted() { p.m { (say!("entry-redacted")) } }
-            @if said.detail_json != "{}" { pre tabindex="0" { (said.detail_json) } }
+            header { h2 { (say!("what-it-says")) } span.s.m { @if !logged.redacted() { (say!("so-many-bytes", count = response.leaf.len())) ", " } "SHA-256 " code { (hex(&response.leaf_hash)) } } }
+            @if logged.redacted() { p.m { (say!("entry-redacted")) } }
+            @if logged.detail_json != "{}" { pre tabindex="0" { (logged.detail_json) } }
         }
     }
 }
 
 /// Draws the Merkle path from the entry to the root, with instructions for verifying it independently.
-fn proved(proof: &pb::GetProofResponse) -> Markup {
-    const ROW: usize = 34;
+fn proof_section(proof: &pb::GetProofResponse) -> Markup {
+    const ROW_HEIGHT: usize = 34;
     let file = format!("entry-{}.proof", proof.entry);
     let rows = proof.path.len();
     let short = |hash: &[u8]| hex(&hash[..hash.len().min(6)]);
-    let place = |row: usize| (rows - row) * ROW;
+    let row_y = |row: usize| (rows - row) * ROW_HEIGHT;
     html! {
         div.proof {
             section.rule #proof data-proof=(format!("/log/{}/proof", proof.entry)) data-good=(say!("proof-good")) data-bad=(say!("proof-bad")) {
                 header { h2 { (say!("proof")) } span.s.m { (say!("so-many-joins", count = rows)) } }
                 p.result { (say!("leads-to-the-root", count = proof.size)) }
-                svg.tree viewBox=(format!("0 0 420 {}", (rows + 1) * ROW)) role="img" aria-label=(say!("hashes-to-the-root")) {
-                    path class="k1" d=(format!("M210 {}V18", place(0))) {}
+                svg.tree viewBox=(format!("0 0 420 {}", (rows + 1) * ROW_HEIGHT)) role="img" aria-label=(say!("hashes-to-the-root")) {
+                    path class="k1" d=(format!("M210 {}V18", row_y(0))) {}
                     @for (row, step) in proof.path.iter().enumerate() {
-                        @let (y, x) = (place(row), if step.left { 0 } else { 300 });
+                        @let (y, x) = (row_y(row), if step.left { 0 } else { 300 });
                         path class="k0" d=(format!("M{} {}H210", if step.left { 120 } else { 300 }, y - 5)) {}
                         rect x=(x) y=(y - 17) width="120" height="22" {}
                         text x=(x + 60) y=(y - 2) text-anchor="middle" { (short(&step.hash)) }
                     }
-                    rect.i x="150" y=(place(0) + 1) width="120" height="22" {}
-                    text.on x="210" y=(place(0) + 16) text-anchor="middle" { (say!("this-entry")) }
+                    rect.i x="150" y=(row_y(0) + 1) width="120" height="22" {}
+                    text.on x="210" y=(row_y(0) + 16) text-anchor="middle" { (say!("this-entry")) }
                     text.lab x="210" y="14" text-anchor="middle" { (say!("root")) " " (short(&proof.root)) }
                 }
             }
@@ -151,7 +151,7 @@ fn proved(proof: &pb::GetProofResponse) -> Markup {
                     "portcullis log verify entry.tlog-proof --key port.vkey"
                 }
                 p.s.m.gap { (say!("or-with-a-shell")) }
-                pre tabindex="0" { (SHELL) (file) }
+                pre tabindex="0" { (VERIFY_SCRIPT) (file) }
             }
         }
         (crate::assets::script("/proof.js"))
@@ -159,7 +159,7 @@ fn proved(proof: &pb::GetProofResponse) -> Markup {
 }
 
 /// A shell script that verifies a proof with standard tools.
-const SHELL: &str = r#"while read -r side x; do
+const VERIFY_SCRIPT: &str = r#"while read -r side x; do
   case $side in
     leaf) h=$({ printf '\0'; xxd -r -p <<<"$x"; } | sha256sum) ;;
     L)    h=$(xxd -r -p <<<"01$x$h" | sha256sum) ;;
@@ -172,7 +172,7 @@ done < "#;
 pub(crate) async fn proof(api: ApiClient, Path(entry): Path<u64>) -> Response {
     let proof = match api.log().get_proof(pb::GetProofRequest { entry, size: None }).await {
         Ok(proof) => proof.into_inner(),
-        Err(status) => return refused(&status, "/log"),
+        Err(status) => return refusal_page(&status, "/log"),
     };
     let steps = proof.path.iter();
     let steps = steps.map(|step| format!("{} {}\n", if step.left { "L" } else { "R" }, hex(&step.hash)));
@@ -191,16 +191,16 @@ fn table(entries: &[pb::GetEntryResponse], chosen: Option<u64>) -> Markup {
             table.list.stack.compact.entries aria-label=(say!("entries-newest-first")) {
                 thead { tr { th { (say!("entry")) } th { (say!("time")) } th { (say!("what")) } th.opt { (say!("by")) } th.r { (say!("container")) } } }
                 tbody {
-                    @for one in entries {
-                        @let said = one.event.clone().unwrap_or_default();
-                        tr data-row="" id=(format!("entry-{}", one.entry)) aria-selected=[(chosen == Some(one.entry)).then_some("true")] {
-                            td { a href=(format!("/log/{}", one.entry)) { (number(one.entry)) } }
-                            td { (moment(said.at_ms, &seconds(said.at_ms))) }
-                            td.why { (event(&said)) }
-                            td.m.opt { (said.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
+                    @for item in entries {
+                        @let logged = item.event.clone().unwrap_or_default();
+                        tr data-row="" id=(format!("entry-{}", item.entry)) aria-selected=[(chosen == Some(item.entry)).then_some("true")] {
+                            td { a href=(format!("/log/{}", item.entry)) { (number(item.entry)) } }
+                            td { (time_element(logged.at_ms, &clock_with_seconds(logged.at_ms))) }
+                            td.why { (event(&logged)) }
+                            td.m.opt { (logged.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default()) }
                             td.r {
-                                @if !said.equipment_id.is_empty() { (container(&said.equipment_id)) }
-                                @else if let [inspection] = said.inspections[..] { a href=(format!("/case/{inspection}")) { (say!("inspection")) " " (inspection) } }
+                                @if !logged.equipment_id.is_empty() { (container(&logged.equipment_id)) }
+                                @else if let [inspection] = logged.inspections[..] { a href=(format!("/case/{inspection}")) { (say!("inspection")) " " (inspection) } }
                             }
                         }
                     }

@@ -11,36 +11,36 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::api_client::{ApiClient, SESSION, is_retryable, new_secret};
-use crate::browser::{cookie, is_encrypted, keep, own_address};
-use crate::frame::{alone, failed, languages, said};
+use crate::api_client::{ApiClient, SESSION_COOKIE, is_retryable, new_secret};
+use crate::browser::{cookie, is_encrypted, node_origin, set_cookie_header};
+use crate::frame::{bare_page, language_switcher, load_error_page, status_message};
 use crate::language::say;
 
 /// Holds the state of a login in progress at the identity provider.
-const PENDING: &str = "portcullis-login";
+const PENDING_LOGIN_COOKIE: &str = "portcullis-login";
 
 /// The query or form parameters of a login request.
 #[derive(Debug, Default)]
-pub(crate) struct Asked {
+pub(crate) struct LoginParams {
     link: String,
     code: String,
     state: String,
     error: String,
 }
 
-impl Asked {
-    fn of(query: Vec<(String, String)>) -> Self {
-        let mut asked = Self::default();
+impl LoginParams {
+    fn parse(query: Vec<(String, String)>) -> Self {
+        let mut params = Self::default();
         for (key, value) in query {
             match key.as_str() {
-                "link" => asked.link = value,
-                "code" => asked.code = value,
-                "state" => asked.state = value,
-                "error" | "error_description" => asked.error = value,
+                "link" => params.link = value,
+                "code" => params.code = value,
+                "state" => params.state = value,
+                "error" | "error_description" => params.error = value,
                 _ => {}
             }
         }
-        asked
+        params
     }
 }
 
@@ -48,17 +48,17 @@ impl Asked {
 /// open links.
 pub(crate) async fn page(api: ApiClient, Query(query): Query<Vec<(String, String)>>) -> Response {
     match api.login().get_login(pb::GetLoginRequest {}).await {
-        Ok(about) => form(&about.into_inner(), &Asked::of(query).link, None).into_response(),
-        Err(status) => failed(&status),
+        Ok(login_info) => form(&login_info.into_inner(), &LoginParams::parse(query).link, None).into_response(),
+        Err(status) => load_error_page(&status),
     }
 }
 
-fn form(about: &pb::GetLoginResponse, link: &str, wrong: Option<Markup>) -> Markup {
+fn form(login_info: &pb::GetLoginResponse, link: &str, error: Option<Markup>) -> Markup {
     let back = match link.is_empty() {
         true => "/login".to_owned(),
         false => format!("/login?link={link}"),
     };
-    let with_link = html! {
+    let link_form = html! {
         form.gap method="post" action="/login" {
             label {
                 span { (say!("link-or-code")) }
@@ -69,10 +69,10 @@ fn form(about: &pb::GetLoginResponse, link: &str, wrong: Option<Markup>) -> Mark
     };
     let content = html! {
         h1 { "Portcullis" }
-        @if let Some(wrong) = wrong {
-            p.wrong role="alert" { (wrong) }
+        @if let Some(error) = error {
+            p.wrong role="alert" { (error) }
         }
-        @if about.claimed {
+        @if login_info.claimed {
             p { (say!("nobody-has-to-log-in")) }
             p.gap { a href="/" { (say!("go-on")) } }
         } @else if !link.is_empty() {
@@ -82,20 +82,20 @@ fn form(about: &pb::GetLoginResponse, link: &str, wrong: Option<Markup>) -> Mark
                 button.go autofocus { (say!("log-in")) }
             }
         } @else {
-            @if !about.provider.is_empty() {
+            @if !login_info.provider.is_empty() {
                 form.gap method="post" action="/login/provider" {
-                    button.go autofocus { (say!("log-in-at", provider = host(&about.provider))) }
+                    button.go autofocus { (say!("log-in-at", provider = host(&login_info.provider))) }
                 }
             }
-            @if about.local_accounts {
+            @if login_info.local_accounts {
                 (crate::account::login_form())
-                details.gap { summary { (say!("account-use-link")) } (with_link) }
-            } @else { (with_link) }
+                details.gap { summary { (say!("account-use-link")) } (link_form) }
+            } @else { (link_form) }
         }
         p.s.m.gap { (say!("under-your-name")) }
-        p.gap { (languages(&back)) }
+        p.gap { (language_switcher(&back)) }
     };
-    alone(&say!("log-in"), &content)
+    bare_page(&say!("log-in"), &content)
 }
 
 fn host(issuer: &str) -> &str {
@@ -104,52 +104,60 @@ fn host(issuer: &str) -> &str {
 }
 
 /// Logs in with a one-time link.
-pub(crate) async fn with_link(api: ApiClient, about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let typed = Asked::of(sent).link;
+pub(crate) async fn with_link(
+    api: ApiClient,
+    extensions: Extensions,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Response {
+    let input = LoginParams::parse(fields).link;
     // Accept the whole link as well as its code.
-    let typed = typed.trim();
-    let code = typed.split_once("link=").map_or(typed, |(_, code)| code);
-    finish(&api, &about, Login::Link(code.to_owned())).await
+    let input = input.trim();
+    let code = input.split_once("link=").map_or(input, |(_, code)| code);
+    finish(&api, &extensions, Login::Link(code.to_owned())).await
 }
 
 /// Redirects to the identity provider.
-pub(crate) async fn at_provider(api: ApiClient, about: Extensions, headers: HeaderMap) -> Response {
-    let encrypted = is_encrypted(&about);
-    let Some(own) = own_address(&headers, encrypted) else {
-        return failed(&Status::invalid_argument("the request has no valid Host header"));
+pub(crate) async fn redirect_to_provider(api: ApiClient, extensions: Extensions, headers: HeaderMap) -> Response {
+    let encrypted = is_encrypted(&extensions);
+    let Some(origin) = node_origin(&headers, encrypted) else {
+        return load_error_page(&Status::invalid_argument("the request has no valid Host header"));
     };
-    let way = Some(Way::RedirectUri(format!("{own}/login/done")));
+    let way = Some(Way::RedirectUri(format!("{origin}/login/done")));
     match api.login().begin_login(pb::BeginLoginRequest { way }).await {
-        Ok(begun) => {
-            let begun = begun.into_inner();
-            ([keep(PENDING, &begun.pending, encrypted)], Redirect::to(&begun.url)).into_response()
+        Ok(response) => {
+            let response = response.into_inner();
+            (
+                [set_cookie_header(PENDING_LOGIN_COOKIE, &response.pending, encrypted)],
+                Redirect::to(&response.url),
+            )
+                .into_response()
         }
-        Err(status) => again(&api, "", said(&status)).await,
+        Err(status) => form_with_error(&api, "", status_message(&status)).await,
     }
 }
 
 /// Handles the redirect back from the identity provider.
-pub(crate) async fn from_provider(
+pub(crate) async fn provider_callback(
     api: ApiClient,
-    about: Extensions,
+    extensions: Extensions,
     headers: HeaderMap,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
-    let asked = Asked::of(query);
-    if !asked.error.is_empty() {
-        let said: String = asked.error.chars().take(200).collect();
-        return again(&api, "", html! { (say!("provider-says", what = said)) }).await;
+    let params = LoginParams::parse(query);
+    if !params.error.is_empty() {
+        let message: String = params.error.chars().take(200).collect();
+        return form_with_error(&api, "", html! { (say!("provider-says", what = message)) }).await;
     }
     let login = pb::ProviderLogin {
-        pending: cookie(&headers, PENDING).unwrap_or_default().to_owned(),
-        code: asked.code,
-        state: asked.state,
+        pending: cookie(&headers, PENDING_LOGIN_COOKIE).unwrap_or_default().to_owned(),
+        code: params.code,
+        state: params.state,
     };
     // Do not retry: the authorization code is single-use.
-    finish(&api.without_retries(), &about, Login::Provider(login)).await
+    finish(&api.without_retries(), &extensions, Login::Provider(login)).await
 }
 
-async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
+async fn finish(api: &ApiClient, extensions: &Extensions, login: Login) -> Response {
     let secret = new_secret();
     let request = pb::FinishLoginRequest {
         secret: secret.clone(),
@@ -157,8 +165,11 @@ async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
     };
     match api.login().finish_login(request).await {
         Ok(_) => {
-            let encrypted = is_encrypted(about);
-            let cookies = [keep(SESSION, &secret, encrypted), keep(PENDING, "", encrypted)];
+            let encrypted = is_encrypted(extensions);
+            let cookies = [
+                set_cookie_header(SESSION_COOKIE, &secret, encrypted),
+                set_cookie_header(PENDING_LOGIN_COOKIE, "", encrypted),
+            ];
             let mut response = Redirect::to("/").into_response();
             for (name, value) in cookies {
                 if let Ok(value) = value.parse() {
@@ -168,46 +179,54 @@ async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
             response
         }
         Err(status) => match login {
-            Login::Link(link) if is_retryable(&status) => again(api, &link, said(&status)).await,
-            _ => again(api, "", said(&status)).await,
+            Login::Link(link) if is_retryable(&status) => form_with_error(api, &link, status_message(&status)).await,
+            _ => form_with_error(api, "", status_message(&status)).await,
         },
     }
 }
 
 /// Shows the form again with an error. Pass `link` only if it may still be valid.
-async fn again(api: &ApiClient, link: &str, wrong: Markup) -> Response {
+async fn form_with_error(api: &ApiClient, link: &str, error: Markup) -> Response {
     match api.login().get_login(pb::GetLoginRequest {}).await {
-        Ok(about) => (StatusCode::UNAUTHORIZED, form(&about.into_inner(), link, Some(wrong))).into_response(),
-        Err(status) => failed(&status),
+        Ok(login_info) => (
+            StatusCode::UNAUTHORIZED,
+            form(&login_info.into_inner(), link, Some(error)),
+        )
+            .into_response(),
+        Err(status) => load_error_page(&status),
     }
 }
 
 /// Ends the session of this browser, on every node.
-pub(crate) async fn out(api: ApiClient, about: Extensions) -> Response {
-    let own = async {
+pub(crate) async fn logout(api: ApiClient, extensions: Extensions) -> Response {
+    let own_session = async {
         let listed = api.login().list_sessions(pb::ListSessionsRequest::default()).await?;
-        let Some(own) = listed.into_inner().sessions.into_iter().find(|session| session.own) else {
+        let Some(own_session) = listed.into_inner().sessions.into_iter().find(|session| session.own) else {
             return Ok(());
         };
         let context = pb::RequestContext {
             source: "console".to_owned(),
             request_id: URL_SAFE_NO_PAD.encode(rand::random::<[u8; 16]>()),
-            principal: own.name.clone(),
+            principal: own_session.name.clone(),
         };
         let request = pb::EndSessionsRequest {
             context: Some(context),
-            name: own.name,
-            id: own.id,
+            name: own_session.name,
+            id: own_session.id,
             reason: "logged out".to_owned(),
         };
         api.login().end_sessions(request).await.map(|_| ())
     };
-    match own.await {
+    match own_session.await {
         Ok(()) => {}
         Err(status) if status.code() == Code::Unauthenticated => {}
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     }
-    ([keep(SESSION, "", is_encrypted(&about))], Redirect::to("/login")).into_response()
+    (
+        [set_cookie_header(SESSION_COOKIE, "", is_encrypted(&extensions))],
+        Redirect::to("/login"),
+    )
+        .into_response()
 }
 
 #[cfg(test)]
@@ -215,20 +234,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_others_wrote_stays_text() {
-        let about = pb::GetLoginResponse {
+    fn escapes_errors_and_links() {
+        let login_info = pb::GetLoginResponse {
             provider: "https://login.port.example/realms/port".to_owned(),
             ..pb::GetLoginResponse::default()
         };
-        let shown = form(&about, "", Some(html! { "<script>alert(1)</script>" })).into_string();
+        let rendered = form(&login_info, "", Some(html! { "<script>alert(1)</script>" })).into_string();
         assert!(
-            shown.contains("&lt;script&gt;") && shown.contains("Log in at login.port.example"),
-            "{shown}"
+            rendered.contains("&lt;script&gt;") && rendered.contains("Log in at login.port.example"),
+            "{rendered}"
         );
-        let shown = form(&about, "\"><b>", None).into_string();
+        let rendered = form(&login_info, "\"><b>", None).into_string();
         assert!(
-            shown.contains("&quot;&gt;&lt;b&gt;") && !shown.contains("identity"),
-            "{shown}"
+            rendered.contains("&quot;&gt;&lt;b&gt;") && !rendered.contains("identity"),
+            "{rendered}"
         );
     }
 }

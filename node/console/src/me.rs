@@ -7,19 +7,19 @@ use portcullis_proto::v1 as pb;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, claimed, refused};
-use crate::language::{own_page, phrase, say};
-use crate::words::{capital, person, ruling, span};
+use crate::frame::{Frame, View, claimed, refusal_page};
+use crate::language::{phrase, safe_redirect_path, say};
+use crate::words::{capitalize, format_duration, person, ruling};
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    let figures = match frame.may("InspectionService/Adjudicate") && !frame.name.is_empty() {
+    let stats = match frame.may("InspectionService/Adjudicate") && !frame.name.is_empty() {
         true => {
             let request = pb::GetOwnFiguresRequest::default();
             api.inspections().get_own_figures(request).await.ok()
         }
         false => None,
     };
-    let figures = figures.map(tonic::Response::into_inner);
+    let stats = stats.map(tonic::Response::into_inner);
     let content = html! {
         @if frame.name.is_empty() {
             div.alone {
@@ -42,34 +42,34 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                         thead { tr { th { (say!("role")) } th { (say!("terminal")) } } }
                         tbody {
                             @for grant in &frame.grants {
-                                tr { td { (role(grant.role())) } td { @if grant.terminal.is_empty() { (say!("all-terminals")) } @else { (grant.terminal) } } }
+                                tr { td { (role_label(grant.role())) } td { @if grant.terminal.is_empty() { (say!("all-terminals")) } @else { (grant.terminal) } } }
                             }
                         }
                     }
                 }
             }
             @if let Some(left) = frame.recovery_codes_left { (crate::account::section(&frame.name, left)) }
-            @if let Some(figures) = &figures { (decided(figures)) }
+            @if let Some(stats) = &stats { (decision_stats(stats)) }
         }
     };
     frame.page(View::Other, &say!("you"), "", &content)
 }
 
 /// Sets the user's claimed name on a node without authentication.
-pub(crate) async fn rename(frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
+pub(crate) async fn rename(frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let fields = Fields(fields);
     if !frame.name.is_empty() {
-        return refused(&tonic::Status::invalid_argument(say!("name-is-fixed")), "/me");
+        return refusal_page(&tonic::Status::invalid_argument(say!("name-is-fixed")), "/me");
     }
-    let name = claimed::principal(sent.get("officer"));
-    if !claimed::is_name(&name) {
-        return refused(&tonic::Status::invalid_argument(say!("name-format")), "/me");
+    let name = claimed::principal(fields.get("officer"));
+    if !claimed::is_valid_principal(&name) {
+        return refusal_page(&tonic::Status::invalid_argument(say!("name-format")), "/me");
     }
     claimed::remember(&name);
-    Redirect::to(own_page(sent.get("back"))).into_response()
+    Redirect::to(safe_redirect_path(fields.get("back"))).into_response()
 }
 
-pub(crate) fn role(role: pb::Role) -> String {
+pub(crate) fn role_label(role: pb::Role) -> String {
     match role {
         pb::Role::Viewer => say!("role-viewer"),
         pb::Role::Officer => say!("role-officer"),
@@ -93,23 +93,23 @@ pub(crate) fn role(role: pb::Role) -> String {
 }
 
 /// Renders the user's decision statistics, which only they can see.
-fn decided(figures: &pb::GetOwnFiguresResponse) -> Markup {
+fn decision_stats(stats: &pb::GetOwnFiguresResponse) -> Markup {
     let rows = [
-        (capital(&ruling(pb::Ruling::Release)), figures.released),
-        (capital(&ruling(pb::Ruling::Hold)), figures.held),
-        (say!("seized-afterwards"), figures.found),
-        (capital(&ruling(pb::Ruling::Seize)), figures.seized),
-        (say!("another-decided-the-same"), figures.confirmed),
-        (say!("exercises-judged"), figures.exercises),
-        (say!("exercises-right"), figures.exercises_right),
+        (capitalize(&ruling(pb::Ruling::Release)), stats.released),
+        (capitalize(&ruling(pb::Ruling::Hold)), stats.held),
+        (say!("seized-afterwards"), stats.found),
+        (capitalize(&ruling(pb::Ruling::Seize)), stats.seized),
+        (say!("another-decided-the-same"), stats.confirmed),
+        (say!("exercises-judged"), stats.exercises),
+        (say!("exercises-right"), stats.exercises_right),
     ];
     html! {
         section.rule {
-            header { h2 { (say!("your-decisions")) } span.s.m { (say!("only-you-see-this", count = figures.containers)) } }
+            header { h2 { (say!("your-decisions")) } span.s.m { (say!("only-you-see-this", count = stats.containers)) } }
             table {
                 tbody {
-                    @for (name, figure) in rows { tr { td { (name) } td.r { (figure) } } }
-                    @if let Some(usual) = figures.usual_ms { tr { td { (say!("usual-time-to-decide")) } td.r { (span(usual)) } } }
+                    @for (name, value) in rows { tr { td { (name) } td.r { (value) } } }
+                    @if let Some(usual) = stats.usual_ms { tr { td { (say!("usual-time-to-decide")) } td.r { (format_duration(usual)) } } }
                 }
             }
         }

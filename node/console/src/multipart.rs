@@ -10,10 +10,10 @@ use tokio::time::timeout;
 use tonic::codegen::tokio_stream::StreamExt as _;
 
 /// From RFC 2046.
-const BOUNDARY_MAX: usize = 70;
+const MAX_BOUNDARY_BYTES: usize = 70;
 /// Enough for all photos of an inspection, plus a few fields.
-const PARTS_MAX: usize = 80;
-const HEADERS_MAX: usize = 4096;
+const MAX_PARTS: usize = 80;
+const MAX_PART_HEADER_BYTES: usize = 4096;
 /// The longest allowed pause between chunks. Routes that receive files must be listed in the server's `UPLOAD_PATHS`.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -26,7 +26,7 @@ pub(crate) struct Part {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Unreadable {
+pub(crate) enum MultipartError {
     /// The body is truncated or is not `multipart/form-data`.
     Malformed,
     TooManyParts,
@@ -35,10 +35,10 @@ pub(crate) enum Unreadable {
 /// Reads the body. Fails with 413 if it exceeds `limit` bytes, or with 408 if the transfer stalls or breaks. An
 /// oversized `Content-Length` is rejected before reading.
 pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
-    let stated = headers
+    let content_length = headers
         .get(CONTENT_LENGTH)
         .and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
-    if stated.is_some_and(|length| length > limit) {
+    if content_length.is_some_and(|length| length > limit) {
         return Err(StatusCode::PAYLOAD_TOO_LARGE);
     }
     let (mut chunks, mut received) = (body.into_data_stream(), Vec::<u8>::new());
@@ -52,17 +52,17 @@ pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Re
     }
 }
 
-pub(crate) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, Unreadable> {
-    let delimiter = format!("\r\n--{}", boundary(content_type).ok_or(Unreadable::Malformed)?);
-    let (next, opening) = (memmem::Finder::new(&delimiter), &delimiter.as_bytes()[2..]);
-    let mut rest = body.strip_prefix(opening).ok_or(Unreadable::Malformed)?;
+pub(crate) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, MultipartError> {
+    let delimiter = format!("\r\n--{}", boundary(content_type).ok_or(MultipartError::Malformed)?);
+    let (finder, opening) = (memmem::Finder::new(&delimiter), &delimiter.as_bytes()[2..]);
+    let mut rest = body.strip_prefix(opening).ok_or(MultipartError::Malformed)?;
     let mut parts = Vec::new();
     while !rest.starts_with(b"--") {
-        if parts.len() == PARTS_MAX {
-            return Err(Unreadable::TooManyParts);
+        if parts.len() == MAX_PARTS {
+            return Err(MultipartError::TooManyParts);
         }
-        let end = next.find(rest).ok_or(Unreadable::Malformed)?;
-        parts.push(part(body, &rest[..end]).ok_or(Unreadable::Malformed)?);
+        let end = finder.find(rest).ok_or(MultipartError::Malformed)?;
+        parts.push(parse_part(body, &rest[..end]).ok_or(MultipartError::Malformed)?);
         rest = &rest[end + delimiter.len()..];
     }
     Ok(parts)
@@ -75,11 +75,11 @@ fn boundary(content_type: &str) -> Option<&str> {
     }
     let mut parameters = pieces.filter_map(|piece| piece.split_once('='));
     let (_, value) = parameters.find(|(name, _)| name.eq_ignore_ascii_case("boundary"))?;
-    Some(value.trim_matches('"')).filter(|value| (1..=BOUNDARY_MAX).contains(&value.len()))
+    Some(value.trim_matches('"')).filter(|value| (1..=MAX_BOUNDARY_BYTES).contains(&value.len()))
 }
 
-fn part(body: &Bytes, bytes: &[u8]) -> Option<Part> {
-    let end = memmem::find(&bytes[..bytes.len().min(HEADERS_MAX)], b"\r\n\r\n")?;
+fn parse_part(body: &Bytes, bytes: &[u8]) -> Option<Part> {
+    let end = memmem::find(&bytes[..bytes.len().min(MAX_PART_HEADER_BYTES)], b"\r\n\r\n")?;
     let headers = String::from_utf8_lossy(bytes[..end].strip_prefix(b"\r\n")?);
     let mut headers = headers.split("\r\n").filter_map(|line| line.split_once(':'));
     let (_, disposition) = headers.find(|(name, _)| name.eq_ignore_ascii_case("content-disposition"))?;
@@ -104,7 +104,7 @@ mod tests {
 
     use super::*;
 
-    const TYPE: &str = "multipart/form-data; boundary=--edge-of-a-part";
+    const FORM_CONTENT_TYPE: &str = "multipart/form-data; boundary=--edge-of-a-part";
 
     fn body(files: &[(String, Vec<u8>)]) -> Bytes {
         let mut body = Vec::new();
@@ -132,44 +132,44 @@ mod tests {
 
     #[test]
     fn a_file_name_cannot_pose_as_a_parameter() {
-        let read = parts(TYPE, &body(&[("; name=".to_owned(), b"x".to_vec())])).unwrap();
+        let parsed = parts(FORM_CONTENT_TYPE, &body(&[("; name=".to_owned(), b"x".to_vec())])).unwrap();
         assert_eq!(
-            (&*read[0].name, read[0].file_name.as_deref()),
+            (&*parsed[0].name, parsed[0].file_name.as_deref()),
             ("photo", Some("; name="))
         );
     }
 
     #[test]
     fn other_types_and_too_many_parts_are_refused() {
-        let many = body(&vec![(String::new(), Vec::new()); PARTS_MAX + 1]);
-        assert_eq!(parts(TYPE, &many), Err(Unreadable::TooManyParts));
+        let many = body(&vec![(String::new(), Vec::new()); MAX_PARTS + 1]);
+        assert_eq!(parts(FORM_CONTENT_TYPE, &many), Err(MultipartError::TooManyParts));
         for other in ["text/plain; boundary=--edge-of-a-part", "multipart/form-data", ""] {
-            assert_eq!(parts(other, &body(&[])), Err(Unreadable::Malformed));
+            assert_eq!(parts(other, &body(&[])), Err(MultipartError::Malformed));
         }
     }
 
     proptest! {
         #[test]
-        fn files_read_back_and_a_cut_body_is_refused(
+        fn files_round_trip_and_truncated_body_is_rejected(
             files in vec(("[^\"\r\n]{0,20}", vec(prop_oneof![Just(b'\r'), Just(b'\n'), Just(b'-'), any::<u8>()], 0..80)), 0..4),
             cut: prop::sample::Index,
         ) {
             let whole = body(&files);
-            let read = parts(TYPE, &whole).unwrap().into_iter();
+            let read = parts(FORM_CONTENT_TYPE, &whole).unwrap().into_iter();
             let read: Vec<_> = read.map(|part| (part.file_name.unwrap(), part.content.to_vec())).collect();
             prop_assert_eq!(read, files);
             let short = whole.slice(..cut.index(whole.len() - 2));
-            prop_assert_eq!(parts(TYPE, &short), Err(Unreadable::Malformed));
+            prop_assert_eq!(parts(FORM_CONTENT_TYPE, &short), Err(MultipartError::Malformed));
         }
 
         #[test]
-        fn a_damaged_body_never_yields_more_than_it_holds(changes in vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)) {
+        fn parts_of_a_corrupt_body_never_exceed_its_size(changes in vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)) {
             let mut damaged = body(&[("a.jpg".to_owned(), b"one".to_vec()), (String::new(), Vec::new())]).to_vec();
             for (at, byte) in changes {
                 *at.get_mut(&mut damaged) = byte;
             }
             let size = damaged.len();
-            let read = parts(TYPE, &damaged.into()).unwrap_or_default();
+            let read = parts(FORM_CONTENT_TYPE, &damaged.into()).unwrap_or_default();
             prop_assert!(read.iter().map(|part| part.content.len()).sum::<usize>() < size);
         }
     }

@@ -8,17 +8,17 @@ use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, refused, request_field};
+use crate::frame::{Frame, refusal_page, request_field};
 use crate::language::say;
-use crate::viewer::own_marks;
+use crate::viewer::officer_marks;
 use crate::viewer::tools::alert;
-use crate::words::{dated, person};
+use crate::words::{full_timestamp, person};
 
 /// The API's length limit for a note.
-pub(crate) const TEXT_MAX: usize = 4_000;
+pub(crate) const MAX_NOTE_BYTES: usize = 4_000;
 
 /// Like `load`, but returns an empty response on error.
-pub(crate) async fn of(api: &ApiClient, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
+pub(crate) async fn load_or_default(api: &ApiClient, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
     load(api, frame, inspection).await.unwrap_or_default()
 }
 
@@ -77,7 +77,7 @@ pub(crate) fn may_add(frame: &Frame, case: &pb::Inspection) -> bool {
 /// Renders the notes, oldest first, and the form for adding one.
 pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
     let may_add = may_add(frame, case);
-    let labels: Vec<_> = own_marks(notes).collect();
+    let labels: Vec<_> = officer_marks(notes).collect();
     html! {
         @if may_add || !notes.is_empty() {
             section.rule.noprint[notes.is_empty()] #notes {
@@ -86,7 +86,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
                     @for note in notes {
                         li {
                             div.by.s.m {
-                                b { (person(&note.by)) } (dated(note.at_ms))
+                                b { (person(&note.by)) } (full_timestamp(note.at_ms))
                                 @if let Some((label, ..)) = labels.iter().find(|(_, one, _)| one.entry == note.entry) {
                                     a href=(format!("#mown{}", note.entry)) { (say!("mark-number", number = label)) }
                                 }
@@ -106,7 +106,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
                 @if may_add {
                     form.note.noprint method="post" action=(format!("/case/{}/notes", case.number)) {
                         (request_field())
-                        label.text { span { (say!("note-text")) } textarea name="text" maxlength=(TEXT_MAX) required {} }
+                        label.text { span { (say!("note-text")) } textarea name="text" maxlength=(MAX_NOTE_BYTES) required {} }
                         (frame.name_field())
                         button { (say!("note-add")) }
                     }
@@ -121,7 +121,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
 pub(crate) fn mark_form(frame: &Frame, inspection: u64) -> Markup {
     html! {
         form method="post" action=(format!("/case/{inspection}/notes")) data-saved=(say!("mark-saved")) {
-            input name="text" maxlength=(TEXT_MAX) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("mark-text"));
+            input name="text" maxlength=(MAX_NOTE_BYTES) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("mark-text"));
             (frame.name_field())
             button { (say!("mark-save")) }
             button type="reset" { (say!("mark-discard")) }
@@ -130,14 +130,14 @@ pub(crate) fn mark_form(frame: &Frame, inspection: u64) -> Markup {
     }
 }
 
-pub(crate) fn mark(sent: &Fields) -> Result<Option<pb::ImageMark>, Status> {
-    if sent.get("view").is_empty() {
+pub(crate) fn parse_mark(fields: &Fields) -> Result<Option<pb::ImageMark>, Status> {
+    if fields.get("view").is_empty() {
         return Ok(None);
     }
     let number = |name: &str| {
-        let wrong =
+        let to_status =
             |_| Status::invalid_argument(format!("the mark's field {name} is not a number; draw the mark again"));
-        sent.get(name).parse::<u16>().map_err(wrong)
+        fields.get(name).parse::<u16>().map_err(to_status)
     };
     Ok(Some(pb::ImageMark {
         view: number("view")?.into(),
@@ -152,23 +152,23 @@ pub(crate) async fn add(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (sent, back) = (Fields(sent), format!("/case/{inspection}"));
-    let mark = match mark(&sent) {
+    let (fields, back) = (Fields(fields), format!("/case/{inspection}"));
+    let mark = match parse_mark(&fields) {
         Ok(mark) => mark,
-        Err(status) => return refused(&status, &back),
+        Err(status) => return refusal_page(&status, &back),
     };
     let request = pb::AddNoteRequest {
-        context: frame.context(sent.get("request"), sent.get("officer")),
+        context: frame.context(fields.get("request"), fields.get("officer")),
         inspection,
-        text: sent.get("text").replace("\r\n", "\n"),
+        text: fields.get("text").replace("\r\n", "\n"),
         mark,
     };
     match api.casework().add_note(request).await {
         Ok(_) if mark.is_some() => Redirect::to(&back).into_response(),
         Ok(_) => Redirect::to(&format!("{back}#notes")).into_response(),
-        Err(status) => refused(&status, &back),
+        Err(status) => refusal_page(&status, &back),
     }
 }
 
@@ -176,17 +176,17 @@ pub(crate) async fn retract(
     api: ApiClient,
     frame: Frame,
     Path((inspection, note)): Path<(u64, u64)>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (sent, back) = (Fields(sent), format!("/case/{inspection}#notes"));
+    let (fields, back) = (Fields(fields), format!("/case/{inspection}#notes"));
     let request = pb::RetractNoteRequest {
-        context: frame.context(sent.get("request"), sent.get("officer")),
+        context: frame.context(fields.get("request"), fields.get("officer")),
         inspection,
         note,
     };
     match api.casework().retract_note(request).await {
         Ok(_) => Redirect::to(&back).into_response(),
-        Err(status) => refused(&status, &back),
+        Err(status) => refusal_page(&status, &back),
     }
 }
 
@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notes_and_the_instruction_stay_text_and_a_retraction_keeps_other_labels() {
+    fn escapes_text_and_keeps_mark_labels_after_retraction() {
         let note = |entry, retracted| pb::CaseNote {
             entry,
             text: "<script>".to_owned(),
@@ -213,29 +213,32 @@ mod tests {
             read_point: None,
         };
         let notes = section(
-            &Frame::of("person/ana", &[]),
+            &Frame::for_test("person/ana", &[]),
             &pb::Inspection::default(),
             &casework.notes,
         );
-        let shown = notes.into_string() + &radiation(&casework).into_string();
+        let rendered = notes.into_string() + &radiation(&casework).into_string();
         for part in [
             "&lt;script&gt;",
             "Mark B",
             "Cs-137, neutrons",
             "Keep &lt;10 m&gt; clear",
         ] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(rendered.contains(part), "{part}: {rendered}");
         }
-        assert!(!shown.contains("Mark A") && !shown.contains("<form"), "{shown}");
+        assert!(
+            !rendered.contains("Mark A") && !rendered.contains("<form"),
+            "{rendered}"
+        );
     }
 
     #[test]
-    fn a_mark_with_an_unreadable_edge_is_refused() {
-        let sent = Fields(
+    fn rejects_mark_with_invalid_coordinate() {
+        let fields = Fields(
             [("view", "2"), ("left", "-1")]
                 .map(|(name, value)| (name.into(), value.into()))
                 .to_vec(),
         );
-        assert!(mark(&sent).unwrap_err().message().contains("left"));
+        assert!(parse_mark(&fields).unwrap_err().message().contains("left"));
     }
 }

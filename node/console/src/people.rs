@@ -9,15 +9,15 @@ use portcullis_proto::v1::access_service_client::AccessServiceClient;
 use tonic::Status;
 
 use crate::api_client::{ApiClient, new_secret};
-use crate::browser::{is_encrypted, own_address};
-use crate::controls::{Draft, REASON_MAX, done, forbidden, form_page, notice, reason_form};
-use crate::frame::{Frame, View, failed, refused, request_field};
+use crate::browser::{is_encrypted, node_origin};
+use crate::controls::{Draft, REASON_MAX, forbidden, form_page, notice, reason_form, redirect_with_outcome};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
 use crate::language::{phrase, say};
-use crate::me::role;
-use crate::words::{dated, person};
+use crate::me::role_label;
+use crate::words::{full_timestamp, person};
 
-const PEOPLE: &str = "/people";
-const INVITE: &str = "UserService/InviteUser";
+const PAGE_PATH: &str = "/people";
+const INVITE_METHOD: &str = "UserService/InviteUser";
 const MACHINE_ROLES: [&str; 4] = ["ROLE_SYSTEM", "ROLE_DEVICE", "ROLE_MONITOR", "ROLE_WORKER"];
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -26,7 +26,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     }
     let users = match api.users().list_users(pb::ListUsersRequest {}).await {
         Ok(listed) => listed.into_inner().users,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let content = html! {
         h1 { (say!("people-title")) }
@@ -39,7 +39,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                     ul.entries { @for user in &users { (entry(&frame, user)) } }
                 }
             }
-            @if frame.may(INVITE) {
+            @if frame.may(INVITE_METHOD) {
                 div {
                     section.rule #invite {
                         header { h2 { (say!("people-invite")) } }
@@ -63,12 +63,12 @@ fn roles_in(draft: &Draft, field: &str) -> Vec<pb::Role> {
     values.filter_map(|(_, value)| pb::Role::from_str_name(value)).collect()
 }
 
-fn role_boxes(chosen: &[pb::Role]) -> Markup {
+fn role_checkboxes(chosen: &[pb::Role]) -> Markup {
     html! {
         fieldset {
             legend { (say!("people-roles")) }
             @for one in roles_for_people() {
-                label { input type="checkbox" name="role" value=(one.as_str_name()) checked[chosen.contains(&one)]; " " (role(one)) }
+                label { input type="checkbox" name="role" value=(one.as_str_name()) checked[chosen.contains(&one)]; " " (role_label(one)) }
             }
         }
     }
@@ -77,13 +77,13 @@ fn role_boxes(chosen: &[pb::Role]) -> Markup {
 /// Renders the invitation form. It includes the secret, so that resubmitting yields the same link.
 fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
     html! {
-        form.stacked method="post" action=(PEOPLE) {
+        form.stacked method="post" action=(PAGE_PATH) {
             @if let Some(problem) = &draft.problem { (problem.show()) }
             (request_field())
             input type="hidden" name="what" value="invite";
             input type="hidden" name="secret" value=(new_secret());
             (draft.text("name", &say!("people-name"), 57, true))
-            (role_boxes(&roles_in(draft, "role")))
+            (role_checkboxes(&roles_in(draft, "role")))
             (frame.name_field())
             div.row { button.go { (say!("people-create-link")) } }
         }
@@ -92,14 +92,14 @@ fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
 
 fn roles_form(frame: &Frame, user: &pb::User) -> Markup {
     let has = |one: &pb::Role| user.grants.iter().any(|grant| grant.role() == *one);
-    let held = Vec::from_iter(roles_for_people().filter(has));
+    let current_roles = Vec::from_iter(roles_for_people().filter(has));
     html! {
-        form.stacked method="post" action=(PEOPLE) {
+        form.stacked method="post" action=(PAGE_PATH) {
             (request_field())
             input type="hidden" name="what" value="roles";
             input type="hidden" name="name" value=(user.name);
-            @for one in &held { input type="hidden" name="held" value=(one.as_str_name()); }
-            (role_boxes(&held))
+            @for one in &current_roles { input type="hidden" name="held" value=(one.as_str_name()); }
+            (role_checkboxes(&current_roles))
             (frame.name_field())
             label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(REASON_MAX) required autocomplete="off"; }
             div.row { button { (say!("people-save-roles")) } }
@@ -108,18 +108,18 @@ fn roles_form(frame: &Frame, user: &pb::User) -> Markup {
 }
 
 fn entry(frame: &Frame, user: &pb::User) -> Markup {
-    let action = |what: &str, button: String, effect: String| {
+    let action = |action_name: &str, button: String, effect: String| {
         let hidden = [
-            ("what", what.to_owned()),
+            ("what", action_name.to_owned()),
             ("name", user.name.clone()),
             ("revision", user.revision.to_string()),
             ("secret", new_secret()),
         ];
-        html! { details data-action=(what) { summary { (button) } p.m { (effect) } (reason_form(frame, PEOPLE, &hidden, &button)) } }
+        html! { details data-action=(action_name) { summary { (button) } p.m { (effect) } (reason_form(frame, PAGE_PATH, &hidden, &button)) } }
     };
     let roles = Vec::from_iter(user.grants.iter().map(|grant| match grant.terminal.as_str() {
-        "" => role(grant.role()),
-        terminal => format!("{} ({terminal})", role(grant.role())),
+        "" => role_label(grant.role()),
+        terminal => format!("{} ({terminal})", role_label(grant.role())),
     }));
     let sponsors = Vec::from_iter(user.counts_as.iter().map(|name| person(name))).join(", ");
     html! {
@@ -127,7 +127,7 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
             header {
                 h3 { (person(&user.name)) }
                 span.tag {
-                    @if user.invited_until_ms > 0 { (phrase!("people-invited", until = dated(user.invited_until_ms))) }
+                    @if user.invited_until_ms > 0 { (phrase!("people-invited", until = full_timestamp(user.invited_until_ms))) }
                     @else if user.confirmed { (say!("people-confirmed")) }
                     @else if user.enrolled { (say!("people-unconfirmed")) }
                     @else { (say!("people-lapsed")) }
@@ -141,7 +141,7 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
                 }
             }
             @if user.confirmable { (action("confirm", say!("people-confirm"), say!("people-confirm-effect"))) }
-            @if frame.may(INVITE) {
+            @if frame.may(INVITE_METHOD) {
                 details data-action="roles" { summary { (say!("people-change-roles")) } (roles_form(frame, user)) }
                 @if !frame.is_me(&user.name) {
                     (action("reset", say!("people-reset"), say!("people-reset-effect")))
@@ -155,19 +155,19 @@ fn entry(frame: &Frame, user: &pb::User) -> Markup {
 pub(crate) async fn change(
     api: ApiClient,
     frame: Frame,
-    about: Extensions,
+    extensions: Extensions,
     headers: HeaderMap,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let mut draft = Draft::new(sent);
-    let result = call(&api, &frame, &draft).await;
+    let mut draft = Draft::new(fields);
+    let result = apply_form(&api, &frame, &draft).await;
     match result {
         Ok(()) if matches!(draft.get("what"), "invite" | "reset") => {
             // Trusting the Host header is safe: the link is shown only to the administrator who sent it.
-            let base = own_address(&headers, is_encrypted(&about)).unwrap_or_default();
+            let base = node_origin(&headers, is_encrypted(&extensions)).unwrap_or_default();
             let content = html! {
                 label { span { (say!("people-link-hint")) } input #invitation readonly value=(format!("{base}/enrol?invitation={}", draft.get("secret"))); }
-                p.gap { a href=(PEOPLE) { (say!("back")) } }
+                p.gap { a href=(PAGE_PATH) { (say!("back")) } }
             };
             form_page(
                 &frame,
@@ -176,7 +176,7 @@ pub(crate) async fn change(
                 &content,
             )
         }
-        Ok(()) => done(PEOPLE, "saved"),
+        Ok(()) => redirect_with_outcome(PAGE_PATH, "saved"),
         Err(status) if draft.get("what") == "invite" => {
             draft.problem = Some(status.into());
             draft.respond(form_page(
@@ -186,11 +186,11 @@ pub(crate) async fn change(
                 &invite_form(&frame, &draft),
             ))
         }
-        Err(status) => refused(&status, PEOPLE),
+        Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }
 
-async fn call(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
     let (mut users, context) = (api.users(), draft.context(frame));
     let [name, secret, reason] = ["name", "secret", "reason"].map(|field| draft.get(field).to_owned());
     match draft.get("what") {
@@ -234,19 +234,19 @@ async fn call(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Statu
 
 /// Grants new roles before revoking old ones, so that an officer who changes rank stays confirmed and logged in.
 async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
-    let (mut held, wanted) = (roles_in(draft, "held"), roles_in(draft, "role"));
-    if wanted.is_empty() {
+    let (mut old_roles, new_roles) = (roles_in(draft, "held"), roles_in(draft, "role"));
+    if new_roles.is_empty() {
         return Err(Status::invalid_argument(say!("people-needs-role")));
     }
     // Reject revoking one's own administrator role up front. The node may refuse it after the other changes have been
     // applied.
     let administrator = pb::Role::Administrator;
-    if frame.is_me(draft.get("name")) && held.contains(&administrator) && !wanted.contains(&administrator) {
+    if frame.is_me(draft.get("name")) && old_roles.contains(&administrator) && !new_roles.contains(&administrator) {
         return Err(Status::invalid_argument(say!("people-own-administrator")));
     }
-    let added = Vec::from_iter(wanted.iter().copied().filter(|one| !held.contains(one)));
-    held.retain(|one| !wanted.contains(one));
-    let parts = |one: pb::Role| {
+    let added = Vec::from_iter(new_roles.iter().copied().filter(|one| !old_roles.contains(one)));
+    old_roles.retain(|one| !new_roles.contains(one));
+    let request_parts = |one: pb::Role| {
         let id = format!("{}-{}", draft.get("request"), i32::from(one));
         let grant = pb::Grant {
             name: draft.get("name").to_owned(),
@@ -261,13 +261,13 @@ async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), 
     };
     let mut access = AccessServiceClient::new(api.clone());
     for one in added {
-        let (context, grant, reason) = parts(one);
+        let (context, grant, reason) = request_parts(one);
         access
             .grant_role(pb::GrantRoleRequest { context, grant, reason })
             .await?;
     }
-    for one in held {
-        let (context, grant, reason) = parts(one);
+    for one in old_roles {
+        let (context, grant, reason) = request_parts(one);
         access
             .revoke_role(pb::RevokeRoleRequest { context, grant, reason })
             .await?;
@@ -280,19 +280,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn readers_are_offered_only_what_they_can_do_and_names_stay_text() {
+    fn shows_only_permitted_actions_and_escapes_names() {
         let mut user = pb::User {
             name: "person/<b>".to_owned(),
             enrolled: true,
             ..pb::User::default()
         };
-        let shown = entry(&Frame::of("person/it", &[INVITE]), &user).into_string();
+        let rendered = entry(&Frame::for_test("person/it", &[INVITE_METHOD]), &user).into_string();
         assert!(
-            shown.contains("\"reset\"") && !shown.contains("\"confirm\"") && !shown.contains("<b>"),
-            "{shown}"
+            rendered.contains("\"reset\"") && !rendered.contains("\"confirm\"") && !rendered.contains("<b>"),
+            "{rendered}"
         );
         user.confirmable = true;
-        let shown = entry(&Frame::of("person/ana", &[]), &user).into_string();
-        assert!(shown.contains("\"confirm\"") && !shown.contains("\"reset\""), "{shown}");
+        let rendered = entry(&Frame::for_test("person/ana", &[]), &user).into_string();
+        assert!(
+            rendered.contains("\"confirm\"") && !rendered.contains("\"reset\""),
+            "{rendered}"
+        );
     }
 }

@@ -15,7 +15,7 @@ pub(crate) use self::results::case_section;
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{case_link, forbidden, notice, reason_form};
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 
 const PREVIEW_ENFORCEMENT: &str = "PilotService/PreviewEnforcement";
@@ -36,7 +36,7 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
     }
     let data = match Box::pin(checklist::load(&api, &frame)).await {
         Ok(data) => data,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let recorded = frame.parameter("done").parse::<u64>().ok();
     let content = html! {
@@ -63,7 +63,7 @@ async fn enforcement(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Res
     let mut client = PilotServiceClient::new(api);
     let affected = match client.preview_enforcement(pb::PreviewEnforcementRequest { lane }).await {
         Ok(response) => response.into_inner(),
-        Err(status) => return refused(&status, "/pilot"),
+        Err(status) => return refusal_page(&status, "/pilot"),
     };
     let stopped = frame.count(&[pb::Stage::UnderReview, pb::Stage::Held]);
     let content = html! {

@@ -8,17 +8,17 @@ use tonic::Status;
 
 use crate::api_client::ApiClient;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused, request_field};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
 use crate::language::say;
 use crate::words::{chart_name, container, hex, number, person, source_named, tier, time};
 
 /// Further charts are collapsed.
-const SHOWN: usize = 12;
+const VISIBLE_CHARTS: usize = 12;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     match content(&api, &frame).await {
         Ok(content) => frame.page(View::Policies, &say!("policies"), "", &content),
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -34,15 +34,15 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
         .list_charts(pb::ListChartsRequest::default())
         .await?
         .into_inner();
-    let mut watched = charts.charts.clone();
+    let mut sorted_charts = charts.charts.clone();
     // Charts with an alarm come first, then those closest to the limit.
-    watched.sort_by_key(|chart| {
+    sorted_charts.sort_by_key(|chart| {
         (
             chart.alarm.is_none(),
             std::cmp::Reverse(chart.rises_micro_nats.max(chart.falls_micro_nats)),
         )
     });
-    let (first, more) = watched.split_at(watched.len().min(SHOWN));
+    let (first, more) = sorted_charts.split_at(sorted_charts.len().min(VISIBLE_CHARTS));
     Ok(html! {
         h1 { (drift_heading(&charts)) }
         p { (crate::jobs::policy_links(frame)) }
@@ -100,8 +100,8 @@ fn table(frame: &Frame, charts: &[pb::DriftChart], limit: u32) -> Markup {
 }
 
 fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
-    let most = chart.rises_micro_nats.max(chart.falls_micro_nats);
-    let share = (most as f64 / f64::from(limit.max(1))).min(1.0);
+    let cusum = chart.rises_micro_nats.max(chart.falls_micro_nats);
+    let share = (cusum as f64 / f64::from(limit.max(1))).min(1.0);
     let name = chart_name(&chart.chart);
     html! {
         tr {
@@ -131,14 +131,14 @@ fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
 }
 
 /// Shows how a stored policy would have assessed recent containers, compared with the active policy.
-pub(crate) async fn tried(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
-    match judged(&api, &digest).await {
-        Ok((name, tried)) => frame.page(View::Policies, &name, "", &differences(&name, &tried)),
-        Err(status) => refused(&status, "/policies"),
+pub(crate) async fn comparison_page(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
+    match compare_with_active(&api, &digest).await {
+        Ok((name, comparison)) => frame.page(View::Policies, &name, "", &differences(&name, &comparison)),
+        Err(status) => refusal_page(&status, "/policies"),
     }
 }
 
-async fn judged(api: &ApiClient, digest: &str) -> Result<(String, pb::TryPolicyResponse), Status> {
+async fn compare_with_active(api: &ApiClient, digest: &str) -> Result<(String, pb::TryPolicyResponse), Status> {
     let mut policies = api.policies();
     let known = policies
         .list_policies(pb::ListPoliciesRequest::default())
@@ -158,32 +158,32 @@ async fn judged(api: &ApiClient, digest: &str) -> Result<(String, pb::TryPolicyR
     Ok((found.name, policies.try_policy(request).await?.into_inner()))
 }
 
-fn differences(name: &str, tried: &pb::TryPolicyResponse) -> Markup {
-    let others = tried.counts.iter().filter(|one| one.active != one.tried);
-    let others: u32 = others.map(|one| one.containers).sum();
+fn differences(name: &str, comparison: &pb::TryPolicyResponse) -> Markup {
+    let differing = comparison.counts.iter().filter(|one| one.active != one.tried);
+    let differing: u32 = differing.map(|one| one.containers).sum();
     html! {
         h1 {
-            @if tried.containers == 0 { (say!("none-concluded")) } @else { (say!("others-with", count = others, policy = name)) }
+            @if comparison.containers == 0 { (say!("none-concluded")) } @else { (say!("others-with", count = differing, policy = name)) }
         }
-        @if tried.containers > 0 { p.m { (say!("judged-by-both", count = tried.containers)) } }
-        @if !tried.counts.is_empty() {
+        @if comparison.containers > 0 { p.m { (say!("judged-by-both", count = comparison.containers)) } }
+        @if !comparison.counts.is_empty() {
             section.rule {
                 table.list {
                     thead { tr { th { (say!("by-the-active")) } th { (say!("by")) " " (name) } th.r { (say!("containers")) } } }
                     tbody {
-                        @for one in &tried.counts { tr { td { (tier(one.active())) } td { (tier(one.tried())) } td.r { (number(one.containers.into())) } } }
+                        @for one in &comparison.counts { tr { td { (tier(one.active())) } td { (tier(one.tried())) } td.r { (number(one.containers.into())) } } }
                     }
                 }
             }
         }
-        @if !tried.differences.is_empty() {
+        @if !comparison.differences.is_empty() {
             section.rule {
                 header { h2 { (say!("which-ones")) } span.s.m { (say!("last-ones-first")) } }
                 div.wide {
                     table.list {
                         thead { tr { th { (say!("container")) } th { (say!("by-the-active")) } th { (say!("then")) } th { (say!("because")) } } }
                         tbody {
-                            @for one in &tried.differences {
+                            @for one in &comparison.differences {
                                 tr data-row="" {
                                     td { a href=(format!("/case/{}", one.inspection)) { (container(&one.equipment_id)) } }
                                     td { (tier(one.active())) } td { (tier(one.tried())) }
@@ -199,16 +199,16 @@ fn differences(name: &str, tried: &pb::TryPolicyResponse) -> Markup {
 }
 
 /// Resets a drift chart after its alarm has been investigated.
-pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
+pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let fields = Fields(fields);
     let request = pb::ResetChartRequest {
-        context: frame.context(sent.get("request"), ""),
-        chart: sent.get("chart").to_owned(),
-        reason: sent.get("reason").to_owned(),
+        context: frame.context(fields.get("request"), ""),
+        chart: fields.get("chart").to_owned(),
+        reason: fields.get("reason").to_owned(),
     };
     match api.policies().reset_chart(request).await {
         Ok(_) => Redirect::to("/policies").into_response(),
-        Err(status) => refused(&status, "/policies"),
+        Err(status) => refusal_page(&status, "/policies"),
     }
 }
 
@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn drift_is_denied_only_with_statistics() {
+    fn reports_no_drift_only_when_measured() {
         for (limit_micro_nats, seen, expected) in [
             (0, 0, "Drift is not monitored"),
             (9, 0, "Drift is not measured yet"),

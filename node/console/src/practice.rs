@@ -12,13 +12,13 @@ use crate::api_client::ApiClient;
 use crate::case;
 use crate::decision;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::{phrase, say};
 use crate::viewer;
-use crate::words::{capital, ruling, tier};
+use crate::words::{capitalize, ruling, tier};
 
 /// The maximum number of cases checked for an available image.
-const TRIES: usize = 60;
+const MAX_CANDIDATES: usize = 60;
 
 /// Redirects to a random recent case that an officer decided, that has departed, and whose image is still stored.
 pub(crate) async fn draw(api: ApiClient) -> Response {
@@ -29,13 +29,13 @@ pub(crate) async fn draw(api: ApiClient) -> Response {
     };
     let mut cases = match api.search().search_inspections(request).await {
         Ok(found) => Vec::from_iter(found.into_inner().results.into_iter().filter_map(|one| one.inspection)),
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     cases.retain(|case| case.stage() == pb::Stage::Departed);
     cases.shuffle(&mut rand::rng());
-    for found in cases.iter().take(TRIES) {
+    for found in cases.iter().take(MAX_CANDIDATES) {
         let inspection = found.number;
-        let Ok(case) = over(&api, inspection).await else {
+        let Ok(case) = load_departed(&api, inspection).await else {
             continue;
         };
         if !case.adjudications.is_empty() && has_image(&api, &case).await {
@@ -43,7 +43,7 @@ pub(crate) async fn draw(api: ApiClient) -> Response {
         }
     }
     let status = Status::not_found("too few held containers have left the port to practise on; try again later");
-    refused(&status, "/queue")
+    refusal_page(&status, "/queue")
 }
 
 async fn has_image(api: &ApiClient, case: &pb::Inspection) -> bool {
@@ -54,7 +54,7 @@ async fn has_image(api: &ApiClient, case: &pb::Inspection) -> bool {
 }
 
 /// Loads a case. Fails unless it has departed, because open cases must not be used for practice.
-async fn over(api: &ApiClient, inspection: u64) -> Result<pb::Inspection, Status> {
+async fn load_departed(api: &ApiClient, inspection: u64) -> Result<pb::Inspection, Status> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         view: pb::InspectionView::Full.into(),
@@ -77,19 +77,19 @@ pub(crate) async fn answer(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let chosen = Fields(sent).get("ruling").parse().ok();
+    let chosen = Fields(fields).get("ruling").parse().ok();
     let chosen = chosen.and_then(|number: i32| pb::Ruling::try_from(number).ok());
     show(api, frame, inspection, Some(chosen.unwrap_or_default())).await
 }
 
 async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::Ruling>) -> Response {
-    let mut case = match over(&api, inspection).await {
+    let mut case = match load_departed(&api, inspection).await {
         Ok(case) => case,
-        Err(status) => return refused(&status, "/queue"),
+        Err(status) => return refusal_page(&status, "/queue"),
     };
-    let decided = std::mem::take(&mut case.adjudications);
+    let rulings = std::mem::take(&mut case.adjudications);
     case.image_reviews.clear();
     // Restore the state in which the officer saw the case.
     let held = case
@@ -104,7 +104,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
         headline.set_control(Control::Unspecified);
         headline.finds.clear();
     }
-    let panel = html! { div.panel #decide { (aside(&case, &decided, chosen)) } };
+    let panel = html! { div.panel #decide { (answer_panel(&case, &rulings, chosen)) } };
     let content = html! {
         div.banner.practice { b { (say!("practice")) } " " (say!("practice-means")) }
         div.gap { (case::evidence_only(&api, &frame, &case, &panel).await) }
@@ -112,7 +112,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
     frame.page(View::Other, &say!("practice"), "", &content)
 }
 
-fn aside(case: &pb::Inspection, decided: &[pb::Adjudication], chosen: Option<pb::Ruling>) -> Markup {
+fn answer_panel(case: &pb::Inspection, rulings: &[pb::Adjudication], chosen: Option<pb::Ruling>) -> Markup {
     let proposed = crate::selection::proposed_tier(case).unwrap_or_default();
     html! {
         @match chosen {
@@ -122,7 +122,7 @@ fn aside(case: &pb::Inspection, decided: &[pb::Adjudication], chosen: Option<pb:
                     fieldset.choose {
                         legend.vh { (say!("what-happens-to-it")) }
                         @for one in [pb::Ruling::Release, pb::Ruling::Hold, pb::Ruling::Seize] {
-                            label { input type="radio" name="ruling" value=(one as i32) required; span { (capital(&ruling(one))) } }
+                            label { input type="radio" name="ruling" value=(one as i32) required; span { (capitalize(&ruling(one))) } }
                         }
                     }
                     button.go.gap { (say!("show-what-was-decided")) }
@@ -130,8 +130,8 @@ fn aside(case: &pb::Inspection, decided: &[pb::Adjudication], chosen: Option<pb:
             }
             Some(chosen) => {
                 header { h2 { (say!("you-would", ruling = ruling(chosen))) } }
-                @for one in decided { p { (decision::decided(one)) } }
-                @if decided.is_empty() { p.m { (say!("nobody-decided")) } }
+                @for one in rulings { p { (decision::ruling_sentence(one)) } }
+                @if rulings.is_empty() { p.m { (say!("nobody-decided")) } }
                 p { (phrase!("engine-had-proposed", tier = tier(proposed))) }
                 form action="/practice" { button.go { (say!("next-case")) } }
             }

@@ -9,21 +9,21 @@ use tonic::{Code, Status};
 
 use self::filters::Filters;
 use crate::api_client::ApiClient;
-use crate::case::mark;
-use crate::frame::{Frame, View, failed, refused};
-use crate::handover::{self, awaited, awaits_examination, reservation};
+use crate::case::exercise_badge;
+use crate::frame::{Frame, View, load_error_page, refusal_page};
+use crate::handover::{self, awaits_examination, pending_four_eyes, reservation};
 use crate::language::{phrase, say};
 use crate::notes::radiation_label;
-use crate::words::{container, person, span, tier, time};
+use crate::words::{container, format_duration, person, tier, time};
 use crate::{selection, targeting, verdict};
 
 /// Deadlines closer than this are highlighted.
-const SOON_MS: u64 = 5 * 60_000;
+const DUE_SOON_MS: u64 = 5 * 60_000;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    let filters = match Filters::of(&frame) {
+    let filters = match Filters::from_frame(&frame) {
         Ok(filters) => filters,
-        Err(status) => return refused(&status, "/queue"),
+        Err(status) => return refusal_page(&status, "/queue"),
     };
     match load(&api, &frame, &filters).await {
         Ok((listed, requests)) => {
@@ -53,8 +53,8 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                             }
                         }
                         p.hints.gap {
-                            @for (keys, what) in hints.iter().filter(|(key, _)| may_take || !["c", "n"].contains(key)) {
-                                span { @for key in keys.split(' ') { kbd { (key) } " " } (what) }
+                            @for (keys, description) in hints.iter().filter(|(key, _)| may_take || !["c", "n"].contains(key)) {
+                                span { @for key in keys.split(' ') { kbd { (key) } " " } (description) }
                             }
                         }
                         p.hints { a href="/practice" { (say!("practise")) } }
@@ -63,19 +63,21 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
             };
             frame.page(View::Queue, &say!("queue"), &filters.address("/live/queue"), &content)
         }
-        Err(status) if status.code() == Code::InvalidArgument => refused(&status, "/queue"),
-        Err(status) => failed(&status),
+        Err(status) if status.code() == Code::InvalidArgument => refusal_page(&status, "/queue"),
+        Err(status) => load_error_page(&status),
     }
 }
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     let parts = async {
-        let filters = Filters::of(&frame)?;
+        let filters = Filters::from_frame(&frame)?;
         let (listed, requests) = load(&api, &frame, &filters).await?;
         let views = filters.views(&frame, &listed, &requests);
         Ok::<_, Status>(html! { (frame.live()) (totals(&listed)) (views) (list(&frame, &listed)) })
     };
-    parts.await.map_or_else(|status| failed(&status), Markup::into_response)
+    parts
+        .await
+        .map_or_else(|status| load_error_page(&status), Markup::into_response)
 }
 
 /// Loads the cases, and the requests that the user can approve. A request may concern a container that is not in the
@@ -117,13 +119,13 @@ fn totals(listed: &pb::ListCasesResponse) -> Markup {
 fn list(frame: &Frame, listed: &pb::ListCasesResponse) -> Markup {
     use pb::Stage::{Announced, Assigned, InPass, Profiled, Queued};
     let more = (listed.matching as usize).saturating_sub(listed.cases.len());
-    let coming = frame.count(&[Announced, Profiled, Queued, Assigned, InPass]);
+    let incoming = frame.count(&[Announced, Profiled, Queued, Assigned, InPass]);
     html! {
         div #cases {
             @if listed.cases.is_empty() {
                 p.gap {
                     @if listed.counts.iter().any(|one| one.count > 0) { (say!("queue-no-match")) }
-                    @else if coming > 0 { (phrase!("queue-coming", count = coming, lanes = html! { a href="/lanes" { (say!("lanes")) } })) }
+                    @else if incoming > 0 { (phrase!("queue-coming", count = incoming, lanes = html! { a href="/lanes" { (say!("lanes")) } })) }
                 }
             }
             @if !listed.cases.is_empty() {
@@ -150,9 +152,9 @@ fn row(frame: &Frame, now: u64, case: &pb::WaitingCase) -> Markup {
     html! {
         tr.urgent[case.radiation.is_some()] id=(format!("case-{}", inspection.number)) data-row="" {
             td.due { (deadline(now, case)) }
-            td.box { a href=(address) { (container(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (mark()) } @if case.notes > 0 { div.s.m { (say!("notes-count", count = case.notes)) } } }
+            td.box { a href=(address) { (container(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (exercise_badge()) } @if case.notes > 0 { div.s.m { (say!("notes-count", count = case.notes)) } } }
             td.proposal { (selection::proposal(&inspection)) @if case.images_cleared { div.s.m { (say!("verdicts-cleared")) } } }
-            td.reason { div { (radiation(case)) (verdict::because(case)) } template { (preview(now, case)) } }
+            td.reason { div { (radiation(case)) (verdict::queue_reason(case)) } template { (preview(now, case)) } }
             td.goods.m { div { (case.goods) } }
             td.officer.s { (officer(frame, now, &inspection)) }
         }
@@ -165,13 +167,13 @@ fn deadline(now: u64, case: &pb::WaitingCase) -> Markup {
             0 if awaits_examination(case) => span.m {
                 (say!("in-exam"))
                 @if let Some(held) = case.inspection.as_ref().and_then(|one| one.adjudications.last()) {
-                    ", " (span(now.saturating_sub(held.adjudicated_at_ms)))
+                    ", " (format_duration(now.saturating_sub(held.adjudicated_at_ms)))
                 }
             },
             0 => span.m { "–" },
-            by if by < now => b.late { (say!("late-by", time = span(now - by))) },
-            by if by - now < SOON_MS => b.soon { (span(by - now)) },
-            by => (span(by - now)),
+            deadline_ms if deadline_ms < now => b.late { (say!("late-by", time = format_duration(now - deadline_ms))) },
+            deadline_ms if deadline_ms - now < DUE_SOON_MS => b.soon { (format_duration(deadline_ms - now)) },
+            deadline_ms => (format_duration(deadline_ms - now)),
         }
     }
 }
@@ -189,10 +191,10 @@ fn radiation(case: &pb::WaitingCase) -> Markup {
 fn officer(frame: &Frame, now: u64, inspection: &pb::Inspection) -> Markup {
     html! {
         @if let Some(reserved) = reservation(inspection, now) {
-            @if frame.is_me(&reserved.by) { b { (say!("you")) } } @else { (person(&reserved.by)) } ", " (span(reserved.ends_at_ms - now))
+            @if frame.is_me(&reserved.by) { b { (say!("you")) } } @else { (person(&reserved.by)) } ", " (format_duration(reserved.ends_at_ms - now))
         } @else {
-            @if frame.decides_at(&inspection.terminal) { (handover::take(frame, inspection)) }
-            @if let Some(awaited) = awaited(inspection, now) {
+            @if frame.decides_at(&inspection.terminal) { (handover::take_button(frame, inspection)) }
+            @if let Some(awaited) = pending_four_eyes(inspection, now) {
                 @let officers: Vec<_> = awaited.by.iter().map(|by| person(by)).collect();
                 div.m { (say!("someone-other-than", officers = officers.join(", "))) }
             }
@@ -223,14 +225,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_says_that_an_analyst_has_cleared_the_scan() {
+    fn row_shows_analyst_clearance() {
         for images_cleared in [false, true] {
             let case = pb::WaitingCase {
                 images_cleared,
                 ..Default::default()
             };
-            let shown = row(&Frame::default(), 0, &case).into_string();
-            assert_eq!(shown.contains("Cleared by an analyst"), images_cleared);
+            let rendered = row(&Frame::default(), 0, &case).into_string();
+            assert_eq!(rendered.contains("Cleared by an analyst"), images_cleared);
         }
     }
 }

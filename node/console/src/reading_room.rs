@@ -12,33 +12,33 @@ use maud::{Markup, html};
 use tonic::Status;
 
 use crate::Backend;
-use crate::controls::Problem;
+use crate::controls::FormError;
 use crate::frame::{Frame, View};
 use crate::language::say;
 
-const READ: &str = "ReadingRoomService/StartDuty";
-const OVERVIEW: &str = "ReadingRoomService/GetReadingRoom";
-const ARBITRATE: &str = "ReadingRoomService/ArbitrateImage";
-const PRACTISE: &str = "PracticeService/DrawPractice";
+const READ_METHOD: &str = "ReadingRoomService/StartDuty";
+const OVERVIEW_METHOD: &str = "ReadingRoomService/GetReadingRoom";
+const ARBITRATE_METHOD: &str = "ReadingRoomService/ArbitrateImage";
+const PRACTICE_METHOD: &str = "PracticeService/DrawPractice";
 
-const WORK: &str = "/reading";
-const ROOM: &str = "/reading/room";
-const PRACTICE: &str = "/reading/practice";
+const WORK_PATH: &str = "/reading";
+const OVERVIEW_PATH: &str = "/reading/room";
+const PRACTICE_PATH: &str = "/reading/practice";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
-        .route(WORK, get(work::page))
+        .route(WORK_PATH, get(work::page))
         .route("/live/reading", get(work::live))
         .route("/reading/duty/start", post(work::start_duty))
         .route("/reading/duty/end", post(work::end_duty))
         .route("/reading/reviews/{review}", post(work::submit))
-        .route(ROOM, get(overview::page))
+        .route(OVERVIEW_PATH, get(overview::page))
         .route("/live/reading/room", get(overview::live))
         .route(
             "/reading/disputes/{inspection}/{review}",
             get(dispute::page).post(dispute::settle),
         )
-        .route(PRACTICE, get(exercise::draw))
+        .route(PRACTICE_PATH, get(exercise::draw))
         .route(
             "/reading/practice/{exercise}",
             get(exercise::page).post(exercise::judge),
@@ -47,11 +47,11 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 /// Renders a reading room page, with `state` next to the tabs.
-fn room_page(frame: &Frame, current: &str, live: &str, state: &Markup, content: &Markup) -> Response {
+fn room_page(frame: &Frame, current: &str, live_url: &str, state: &Markup, content: &Markup) -> Response {
     let tabs = [
-        (WORK, READ, say!("room-read")),
-        (ROOM, OVERVIEW, say!("room-overview")),
-        (PRACTICE, PRACTISE, say!("practice")),
+        (WORK_PATH, READ_METHOD, say!("room-read")),
+        (OVERVIEW_PATH, OVERVIEW_METHOD, say!("room-overview")),
+        (PRACTICE_PATH, PRACTICE_METHOD, say!("practice")),
     ];
     let content = html! {
         div.station {
@@ -66,13 +66,13 @@ fn room_page(frame: &Frame, current: &str, live: &str, state: &Markup, content: 
             (content)
         }
     };
-    frame.page(View::Reading, &say!("room-title"), live, &content)
+    frame.page(View::Reading, &say!("room-title"), live_url, &content)
 }
 
 /// Responds to a script's request with an HTML fragment or an error message.
-fn part(result: Result<Markup, Status>) -> Response {
-    match result.map_err(Problem::Node) {
-        Ok(part) => part.into_response(),
-        Err(problem) => (problem.code(), problem.show()).into_response(),
+fn fragment_response(result: Result<Markup, Status>) -> Response {
+    match result.map_err(FormError::Node) {
+        Ok(fragment) => fragment.into_response(),
+        Err(problem) => (problem.http_status(), problem.show()).into_response(),
     }
 }

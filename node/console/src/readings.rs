@@ -11,7 +11,12 @@ use crate::api_client::ApiClient;
 use crate::material;
 
 /// Loads one device's readings for a pass. Pass 0 selects the latest pass with readings from that device.
-pub(crate) async fn of(api: &ApiClient, inspection: u64, device: &str, pass: u32) -> Result<Vec<Content>, Status> {
+pub(crate) async fn load_for_device(
+    api: &ApiClient,
+    inspection: u64,
+    device: &str,
+    pass: u32,
+) -> Result<Vec<Content>, Status> {
     let source = pb::ReadingSource {
         inspection,
         device: device.to_owned(),
@@ -25,15 +30,15 @@ pub(crate) async fn load(api: &ApiClient, target: pb::get_reading_request::Targe
         target: Some(target),
         here: false,
     };
-    let mut answers = api.readings().get_reading(request).await?.into_inner();
-    let mut found = Vec::new();
-    while let Some(answer) = answers.message().await? {
-        for signed in answer.readings {
+    let mut stream = api.readings().get_reading(request).await?.into_inner();
+    let mut contents = Vec::new();
+    while let Some(response) = stream.message().await? {
+        for signed in response.readings {
             let body = pb::ReadingBody::decode(&signed.body[..]);
-            found.extend(body.map_err(|error| Status::data_loss(error.to_string()))?.content);
+            contents.extend(body.map_err(|error| Status::data_loss(error.to_string()))?.content);
         }
     }
-    Ok(found)
+    Ok(contents)
 }
 
 /// An X-ray image, assembled from strips. It is rendered from each pixel's attenuation in nepers.
@@ -49,16 +54,16 @@ pub(crate) struct Picture {
 }
 
 /// The pixel value of the unattenuated beam in corrected images.
-const OPEN: f32 = 60_000.0;
+const OPEN_BEAM_LEVEL: f32 = 60_000.0;
 /// Few detectors can resolve attenuation beyond this.
-pub(crate) const LOST_MAX: f32 = 9.0;
+pub(crate) const MAX_ATTENUATION_NEPERS: f32 = 9.0;
 /// Larger images are not rendered.
-const PIXELS_MAX: usize = 16 << 20;
+const MAX_PIXELS: usize = 16 << 20;
 
 impl Picture {
     /// Assembles the image strips in `contents`. Returns `None` if there are none, or if they are inconsistent or too
     /// large.
-    pub(crate) fn of(contents: &[Content]) -> Option<Self> {
+    pub(crate) fn from_readings(contents: &[Content]) -> Option<Self> {
         let strips: BTreeMap<u32, &pb::ImageStrip> = contents
             .iter()
             .filter_map(|content| match content {
@@ -70,23 +75,25 @@ impl Picture {
         let last = strips.values().next_back()?;
         let width = (last.first_column as usize).checked_add(last.width as usize)?;
         let height = first.height as usize;
-        if width.checked_mul(height)? > PIXELS_MAX || width * height == 0 {
+        if width.checked_mul(height)? > MAX_PIXELS || width * height == 0 {
             return None;
         }
         let strips = strips.into_values().filter(|strip| strip.height as usize == height);
         let strips: Vec<_> = strips.cloned().collect();
-        let whole = |strip: &pb::ImageStrip| {
+        let is_complete = |strip: &pb::ImageStrip| {
             let columns = strip.width as usize;
             columns <= width.saturating_sub(strip.first_column as usize)
                 && !strip.energies.is_empty()
                 && strip.energies.iter().all(|energy| {
                     let references = energy.references.as_ref();
-                    let long = |bytes: &[u8]| bytes.len() >= 2 * height;
+                    let covers_all_rows = |bytes: &[u8]| bytes.len() >= 2 * height;
                     energy.pixels.len() >= 2 * columns * height
-                        && references.is_none_or(|references| long(&references.dark) && long(&references.air))
+                        && references.is_none_or(|references| {
+                            covers_all_rows(&references.dark) && covers_all_rows(&references.air)
+                        })
                 })
         };
-        strips.iter().all(whole).then(|| Self {
+        strips.iter().all(is_complete).then(|| Self {
             width,
             height,
             column_mm: f64::from(first.column_um) / 1000.0,
@@ -105,7 +112,7 @@ impl Picture {
             stretched(self.width, self.column_mm),
             stretched(self.height, self.row_mm),
         );
-        match width.saturating_mul(height) <= PIXELS_MAX {
+        match width.saturating_mul(height) <= MAX_PIXELS {
             true => (width, height),
             false => (self.width, self.height),
         }
@@ -119,22 +126,23 @@ impl Picture {
 
     /// Returns the endpoint energies of the low and high beam in MeV, if all strips have the same pair.
     pub(crate) fn two_energies(&self) -> Option<[f32; 2]> {
-        let of = |strip: &pb::ImageStrip| match &strip.energies[..] {
+        let endpoints = |strip: &pb::ImageStrip| match &strip.energies[..] {
             [low, high] if 2_000 <= low.endpoint_kev && low.endpoint_kev < high.endpoint_kev => {
                 Some([low.endpoint_kev, high.endpoint_kev])
             }
             _ => None,
         };
-        let first = of(self.strips.first()?)?;
-        let alike = self.strips.iter().all(|strip| of(strip) == Some(first));
-        alike.then(|| first.map(|kev| kev as f32 / 1000.0))
+        let first = endpoints(self.strips.first()?)?;
+        let all_equal = self.strips.iter().all(|strip| endpoints(strip) == Some(first));
+        all_equal.then(|| first.map(|kev| kev as f32 / 1000.0))
     }
 
     /// Returns the row-major attenuation in nepers at the energy that `pick` selects. Missing columns count as
     /// unattenuated.
-    fn lost(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
-        let value = |bytes: &[u8], at: usize| f32::from(u16::from_be_bytes([bytes[2 * at], bytes[2 * at + 1]]));
-        let mut lost = vec![0.0; self.width * self.height];
+    fn attenuation(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
+        let value =
+            |bytes: &[u8], index: usize| f32::from(u16::from_be_bytes([bytes[2 * index], bytes[2 * index + 1]]));
+        let mut nepers = vec![0.0; self.width * self.height];
         for strip in &self.strips {
             let Some(energy) = pick(&strip.energies) else {
                 continue;
@@ -142,23 +150,23 @@ impl Picture {
             for row in 0..self.height {
                 let (dark, air) = match &energy.references {
                     Some(references) => (value(&references.dark, row), value(&references.air, row)),
-                    None => (0.0, OPEN),
+                    None => (0.0, OPEN_BEAM_LEVEL),
                 };
                 let begin = row * self.width + strip.first_column as usize;
-                for (column, place) in lost[begin..begin + strip.width as usize].iter_mut().enumerate() {
+                for (column, pixel) in nepers[begin..begin + strip.width as usize].iter_mut().enumerate() {
                     let raw = value(&energy.pixels, column * self.height + row);
-                    let through = ((raw - dark) / (air - dark).max(1.0)).max(1e-9);
-                    *place = (-through.ln()).clamp(0.0, LOST_MAX);
+                    let transmission = ((raw - dark) / (air - dark).max(1.0)).max(1e-9);
+                    *pixel = (-transmission.ln()).clamp(0.0, MAX_ATTENUATION_NEPERS);
                 }
             }
         }
-        lost
+        nepers
     }
 
     /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script: the high 8
     /// of 12 bits in red, the low 4 in green, and the material in blue.
-    pub(crate) fn png(&self, deep: bool) -> Result<Vec<u8>, png::EncodingError> {
-        self.encode(self.drawn_size(), deep)
+    pub(crate) fn png(&self, full_depth: bool) -> Result<Vec<u8>, png::EncodingError> {
+        self.encode(self.drawn_size(), full_depth)
     }
 
     /// A grey PNG of at most 400 columns.
@@ -168,13 +176,13 @@ impl Picture {
         self.encode((width.div_ceil(step), height.div_ceil(step)), false)
     }
 
-    fn encode(&self, (width, height): (usize, usize), deep: bool) -> Result<Vec<u8>, png::EncodingError> {
-        let lost = self.lost(<[_]>::last);
-        let materials = match self.two_energies().filter(|_| deep) {
-            Some(endpoints) => material::classify(&self.lost(<[_]>::first), &lost, self.width, endpoints),
-            None => vec![0; lost.len()],
+    fn encode(&self, (width, height): (usize, usize), full_depth: bool) -> Result<Vec<u8>, png::EncodingError> {
+        let nepers = self.attenuation(<[_]>::last);
+        let materials = match self.two_energies().filter(|_| full_depth) {
+            Some(endpoints) => material::classify(&self.attenuation(<[_]>::first), &nepers, self.width, endpoints),
+            None => vec![0; nepers.len()],
         };
-        let (colour, channels) = if deep {
+        let (colour, channels) = if full_depth {
             (png::ColorType::Rgb, 3)
         } else {
             (png::ColorType::Grayscale, 1)
@@ -183,32 +191,32 @@ impl Picture {
         let mut pixels = vec![0; width * height * channels];
         for (row, line) in pixels.chunks_mut(width * channels).enumerate() {
             let first = row * self.height / height * self.width;
-            let (lost, materials, mut at) = (&lost[first..], &materials[first..], 0);
+            let (nepers, materials, mut offset) = (&nepers[first..], &materials[first..], 0);
             for &column in &columns {
-                let level = (lost[column] / LOST_MAX * 4095.0) as u16;
-                line[at] = (level >> 4) as u8;
-                if deep {
-                    (line[at + 1], line[at + 2]) = (((level & 15) << 4) as u8, materials[column]);
+                let level = (nepers[column] / MAX_ATTENUATION_NEPERS * 4095.0) as u16;
+                line[offset] = (level >> 4) as u8;
+                if full_depth {
+                    (line[offset + 1], line[offset + 2]) = (((level & 15) << 4) as u8, materials[column]);
                 }
-                at += channels;
+                offset += channels;
             }
         }
-        if !deep {
-            let greys = greys(&pixels);
+        if !full_depth {
+            let greys = grey_lookup_table(&pixels);
             pixels.iter_mut().for_each(|step| *step = greys[usize::from(*step)]);
         }
-        let mut written = Vec::new();
-        let mut encoder = png::Encoder::new(&mut written, width as u32, height as u32);
+        let mut encoded = Vec::new();
+        let mut encoder = png::Encoder::new(&mut encoded, width as u32, height as u32);
         encoder.set_color(colour);
         encoder.set_compression(png::Compression::Fast);
         encoder.write_header()?.write_image_data(&pixels)?;
-        Ok(written)
+        Ok(encoded)
     }
 }
 
 /// Maps each of 256 attenuation steps to a grey level by damped histogram equalisation, like the viewer's automatic
 /// contrast.
-fn greys(steps: &[u8]) -> [u8; 256] {
+fn grey_lookup_table(steps: &[u8]) -> [u8; 256] {
     let mut counts = [0_u32; 64];
     for step in steps {
         counts[usize::from(step / 4)] += 1;
@@ -246,11 +254,14 @@ mod tests {
     }
 
     #[test]
-    fn strips_make_one_picture_whichever_comes_first() {
-        let open = OPEN as u16;
-        let picture = Picture::of(&[strip(1, &[open, 0]), strip(0, &[open, open])]).unwrap();
+    fn assembles_strips_in_any_order() {
+        let open = OPEN_BEAM_LEVEL as u16;
+        let picture = Picture::from_readings(&[strip(1, &[open, 0]), strip(0, &[open, open])]).unwrap();
         assert_eq!((picture.width, picture.height), (2, 2));
-        assert_eq!(picture.lost(<[_]>::last), [0.0, 0.0, 0.0, LOST_MAX]);
+        assert_eq!(
+            picture.attenuation(<[_]>::last),
+            [0.0, 0.0, 0.0, MAX_ATTENUATION_NEPERS]
+        );
         let decoder = |bytes: Vec<u8>| png::Decoder::new(std::io::Cursor::new(bytes)).read_info().unwrap();
         assert_eq!(decoder(picture.png(true).unwrap()).info().size(), (2, 2));
         let mut reader = decoder(picture.png(false).unwrap());
@@ -261,24 +272,27 @@ mod tests {
 
     #[test]
     fn two_energies_put_the_material_into_the_blue_channel() {
-        let Content::ImageStrip(mut both) = strip(0, &[2_000, 2_000]) else {
+        let Content::ImageStrip(mut dual_energy) = strip(0, &[2_000, 2_000]) else {
             unreachable!()
         };
-        let mut high = both.energies[0].clone();
-        (both.energies[0].endpoint_kev, high.endpoint_kev) = (6_000, 9_000);
+        let mut high = dual_energy.energies[0].clone();
+        (dual_energy.energies[0].endpoint_kev, high.endpoint_kev) = (6_000, 9_000);
         high.pixels = [3_600_u16, 1_300].map(u16::to_be_bytes).concat().into();
-        both.energies.push(high);
-        let picture = Picture::of(&[Content::ImageStrip(both)]).unwrap();
+        dual_energy.energies.push(high);
+        let picture = Picture::from_readings(&[Content::ImageStrip(dual_energy)]).unwrap();
         let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(true).unwrap()));
         let mut pixels = [0; 6];
         decoder.read_info().unwrap().next_frame(&mut pixels).unwrap();
         assert!((1..64).contains(&pixels[2]) && pixels[5] > 200, "{pixels:?}");
-        assert_eq!(Picture::of(&[strip(0, &[1, 2])]).unwrap().two_energies(), None);
+        assert_eq!(
+            Picture::from_readings(&[strip(0, &[1, 2])]).unwrap().two_energies(),
+            None
+        );
     }
 
     #[test]
-    fn the_png_has_square_pixels_whatever_the_scanner_has() {
-        let mut picture = Picture::of(&[strip(0, &[0, OPEN as u16])]).unwrap();
+    fn png_pixels_are_square() {
+        let mut picture = Picture::from_readings(&[strip(0, &[0, OPEN_BEAM_LEVEL as u16])]).unwrap();
         picture.column_mm = 2.0 * picture.row_mm;
         let decoder = png::Decoder::new(std::io::Cursor::new(picture.png(false).unwrap()));
         let mut pixels = [9; 4];
@@ -289,9 +303,9 @@ mod tests {
     }
 
     #[test]
-    fn a_pale_scan_gets_most_greys_and_a_small_dense_object_stays_darkest() {
+    fn equalisation_stretches_contrast_and_keeps_dense_objects_darkest() {
         let steps = Vec::from_iter((0..80_u8).cycle().take(80_000).chain([200]));
-        let greys = greys(&steps);
+        let greys = grey_lookup_table(&steps);
         assert!(
             greys[79] < 40 && greys[200] + 8 < greys[79] && greys[0] == 255,
             "{greys:?}"
@@ -299,9 +313,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_picture_gives_none() {
-        assert!(Picture::of(&[]).is_none());
-        assert!(Picture::of(&[strip(u32::MAX - 9, &[1, 2])]).is_none());
-        assert!(Picture::of(&[strip(0, &[1, 2]), Content::ImageStrip(pb::ImageStrip::default())]).is_none());
+    fn rejects_missing_or_invalid_strips() {
+        assert!(Picture::from_readings(&[]).is_none());
+        assert!(Picture::from_readings(&[strip(u32::MAX - 9, &[1, 2])]).is_none());
+        assert!(Picture::from_readings(&[strip(0, &[1, 2]), Content::ImageStrip(pb::ImageStrip::default())]).is_none());
     }
 }

@@ -12,20 +12,21 @@ use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{
-    Draft, FRESH, Problem, REASON_MAX, address, bill_address, done, forbidden, form_page, notice, reason_form,
+    Draft, FormError, READ_AFTER_WRITE, REASON_MAX, bill_page_url, forbidden, form_page, notice, reason_form,
+    redirect_with_outcome, url_with_query,
 };
-use crate::frame::{Frame, RECOVERY, View, failed, refused, request_field, sentence};
-use crate::language::{of_code, phrase, say};
-use crate::words::{capital, container, dated, person, stage};
+use crate::frame::{Frame, RECOVERY_PATH, View, load_error_page, refusal_page, request_field, sentence};
+use crate::language::{phrase, say, translate_code};
+use crate::words::{capitalize, container, full_timestamp, person, stage};
 
-const PLACE: &str = "RecoveryService/PlaceRecoveryHolds";
-const CONFIRM: &str = "RecoveryService/ConfirmRecovery";
-const HOLDS: &str = "/recovery/holds";
+const PLACE_HOLDS_METHOD: &str = "RecoveryService/PlaceRecoveryHolds";
+const CONFIRM_METHOD: &str = "RecoveryService/ConfirmRecovery";
+const HOLDS_PATH: &str = "/recovery/holds";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
-        .route(RECOVERY, get(page).post(confirm))
-        .route(HOLDS, post(place))
+        .route(RECOVERY_PATH, get(page).post(confirm))
+        .route(HOLDS_PATH, post(place_holds))
 }
 
 async fn page(api: ApiClient, frame: Frame, Query(mut query): Query<Vec<(String, String)>>) -> Response {
@@ -34,29 +35,29 @@ async fn page(api: ApiClient, frame: Frame, Query(mut query): Query<Vec<(String,
     show(&api, &frame, &Draft::new(query)).await
 }
 
-async fn place(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(PLACE) {
+async fn place_holds(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may(PLACE_HOLDS_METHOD) {
         return forbidden(&frame, View::Other, &say!("recovery-title"));
     }
-    let draft = Draft::new(sent);
+    let draft = Draft::new(fields);
     let placed = async {
         let request = pb::PlaceRecoveryHoldsRequest {
             context: draft.context(&frame),
-            entries: numbers(&draft, "entry").map_err(tonic::Status::invalid_argument)?,
+            entries: parse_entry_numbers(&draft, "entry").map_err(tonic::Status::invalid_argument)?,
         };
         api.recovery().place_recovery_holds(request).await
     };
     match placed.await {
-        Ok(_) => done(RECOVERY, "held"),
-        Err(status) => refused(&status, RECOVERY),
+        Ok(_) => redirect_with_outcome(RECOVERY_PATH, "held"),
+        Err(status) => refusal_page(&status, RECOVERY_PATH),
     }
 }
 
-async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(CONFIRM) {
+async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may(CONFIRM_METHOD) {
         return forbidden(&frame, View::Other, &say!("recovery-title"));
     }
-    let mut draft = Draft::new(sent);
+    let mut draft = Draft::new(fields);
     if !draft.get("reject").is_empty() {
         let request = pb::RejectApprovalRequest {
             context: draft.context(&frame),
@@ -64,22 +65,25 @@ async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Str
             reason: draft.get("reason").to_owned(),
         };
         let rejected = api.targeting().reject_approval(request).await;
-        return rejected.map_or_else(|status| refused(&status, RECOVERY), |_| done(RECOVERY, "rejected"));
+        return rejected.map_or_else(
+            |status| refusal_page(&status, RECOVERY_PATH),
+            |_| redirect_with_outcome(RECOVERY_PATH, "rejected"),
+        );
     }
     let confirmed = async {
         let request = pb::ConfirmRecoveryRequest {
             context: draft.context(&frame),
             reason: draft.get("reason").to_owned(),
-            accepted: numbers(&draft, "accept").map_err(Problem::Input)?,
+            accepted: parse_entry_numbers(&draft, "accept").map_err(FormError::Input)?,
         };
         let response = api.recovery().confirm_recovery(request).await;
         response.map_err(|status| match status.message().starts_with("CONTROL_OUTSTANDING") {
-            true => Problem::Input(say!("recovery-entries-open")),
-            false => Problem::Node(status),
+            true => FormError::Input(say!("recovery-entries-open")),
+            false => FormError::Node(status),
         })
     };
     match confirmed.await {
-        Ok(_) => done(RECOVERY, "confirmed"),
+        Ok(_) => redirect_with_outcome(RECOVERY_PATH, "confirmed"),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(show(&api, &frame, &draft).await)
@@ -88,7 +92,7 @@ async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Str
 }
 
 /// Parses the entry numbers in all fields called `name`. Each field may hold a comma-separated list.
-fn numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
+fn parse_entry_numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
     let fields = draft.fields.0.iter().filter(|(field, _)| field == name);
     fields
         .flat_map(|(_, list)| list.split(','))
@@ -99,7 +103,7 @@ fn numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
 async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     let title = say!("recovery-title");
     if draft.is_interrupted() {
-        let accepted = numbers(draft, "accept").unwrap_or_default();
+        let accepted = parse_entry_numbers(draft, "accept").unwrap_or_default();
         let form = html! {
             (confirm_form(frame, draft, &say!("recovery-confirm")))
             @for number in accepted { input type="hidden" form="confirm" name="accept" value=(number); }
@@ -107,13 +111,13 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         return form_page(frame, View::Other, &title, &form);
     }
     let request = pb::GetRecoveryRequest {
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
         with_entries: true,
     };
     match api.recovery().get_recovery(request).await {
         Ok(response) if response.get_ref().redacted => forbidden(frame, View::Other, &title),
         Ok(response) => frame.page(View::Other, &title, "", &content(frame, response.get_ref(), draft)),
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -121,15 +125,15 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
     if !recovery.frozen && recovery.confirmations.is_empty() {
         return html! { h1 { (say!("recovery-title")) } p.gap { (say!("recovery-never")) } };
     }
-    let (open, settled): (Vec<_>, Vec<_>) = recovery.entries.iter().partition(|one| one.state() == State::Open);
+    let (open, settled): (Vec<_>, Vec<_>) = recovery.entries.iter().partition(|item| item.state() == State::Open);
     let has_confirmed = recovery
         .confirmations
         .iter()
-        .any(|one| frame.is_me(&one.by) || frame.counts_as(&one.by));
+        .any(|item| frame.is_me(&item.by) || frame.is_same_person(&item.by));
     // Without authentication, the second officer may use the same browser.
-    let confirms = recovery.frozen && frame.may(CONFIRM) && (!has_confirmed || frame.name.is_empty());
-    let accepted = numbers(draft, "accept").unwrap_or_default();
-    let news = match draft.get("done") {
+    let can_confirm = recovery.frozen && frame.may(CONFIRM_METHOD) && (!has_confirmed || frame.name.is_empty());
+    let accepted = parse_entry_numbers(draft, "accept").unwrap_or_default();
+    let message = match draft.get("done") {
         _ if !recovery.frozen => Some(say!("recovery-ended")),
         "rejected" => Some(say!("approvals-done-rejected")),
         "held" => Some(say!("recovery-held")),
@@ -138,14 +142,14 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
     };
     html! {
         h1 { (say!("recovery-title")) }
-        (notice(news))
-        @if recovery.frozen { @for one in &recovery.confirmations { (frame.same_person_notice(&one.by)) } }
-        @if let Some(problem) = draft.problem.as_ref().filter(|_| !confirms) { (problem.show()) }
-        p.gap { (phrase!("recovery-restored", until = dated(recovery.restored_until_ms))) }
-        @if confirms && !recovery.confirmations.is_empty() {
+        (notice(message))
+        @if recovery.frozen { @for item in &recovery.confirmations { (frame.same_person_notice(&item.by)) } }
+        @if let Some(problem) = draft.problem.as_ref().filter(|_| !can_confirm) { (problem.show()) }
+        p.gap { (phrase!("recovery-restored", until = full_timestamp(recovery.restored_until_ms))) }
+        @if can_confirm && !recovery.confirmations.is_empty() {
             details.more.out {
                 summary { (say!("recovery-reject")) }
-                (reason_form(frame, RECOVERY, &[("reject", "1".to_owned())], &say!("approvals-reject")))
+                (reason_form(frame, RECOVERY_PATH, &[("reject", "1".to_owned())], &say!("approvals-reject")))
             }
         }
         div.desk {
@@ -153,10 +157,10 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                 section.rule #open {
                     header { h2 { (say!("recovery-open", count = open.len())) } }
                     @if open.is_empty() { p.m { (say!("recovery-none-open")) } }
-                    @if confirms { (accept_together(&open, &accepted)) }
+                    @if can_confirm { (bulk_accept_checkboxes(&open, &accepted)) }
                     ul.entries {
-                        @for one in &open {
-                            li { (entry(one)) (actions(frame, one, confirms.then(|| accepted.contains(&one.number)))) }
+                        @for item in &open {
+                            li { (entry(item)) (actions(frame, item, can_confirm.then(|| accepted.contains(&item.number)))) }
                         }
                     }
                 }
@@ -164,10 +168,10 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                     section.rule #settled {
                         header { h2 { (say!("recovery-settled", count = settled.len())) } }
                         ul.entries {
-                            @for one in settled {
+                            @for item in settled {
                                 li {
-                                    (entry(one))
-                                    @if recovery.frozen && one.check() == Check::Verdict { (actions(frame, one, None)) }
+                                    (entry(item))
+                                    @if recovery.frozen && item.check() == Check::Verdict { (actions(frame, item, None)) }
                                 }
                             }
                         }
@@ -175,9 +179,9 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                 }
             }
             div {
-                (holds(frame, open.iter().filter(|one| takes_hold(one) && one.check() == Check::Unspecified).count(),
-                    recovery.frozen && recovery.entries.iter().any(takes_hold)))
-                (confirmations(frame, recovery, confirms.then_some(draft)))
+                (holds_form(frame, open.iter().filter(|item| can_be_held(item) && item.check() == Check::Unspecified).count(),
+                    recovery.frozen && recovery.entries.iter().any(can_be_held)))
+                (confirmations(frame, recovery, can_confirm.then_some(draft)))
             }
         }
     }
@@ -185,7 +189,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
 
 /// Renders one checkbox per group of routine entries. Its value lists their numbers, so it cannot accept entries added
 /// later.
-fn accept_together(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
+fn bulk_accept_checkboxes(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
     let [exits, verdicts] = [Check::Exit, Check::Verdict]
         .map(|check| Vec::from_iter(open.iter().filter(|one| one.check() == check).map(|one| one.number)));
     let groups = [
@@ -206,13 +210,13 @@ fn accept_together(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
     }
 }
 
-fn takes_hold(entry: &pb::RecoveryEntry) -> bool {
+fn can_be_held(entry: &pb::RecoveryEntry) -> bool {
     matches!(entry.kind(), Kind::Container | Kind::Bill)
 }
 
 fn entry(entry: &pb::RecoveryEntry) -> Markup {
     let subject = &entry.subject;
-    let stage_here = match entry.stage.as_str() {
+    let stage_label = match entry.stage.as_str() {
         "frozen" => say!("recovery-would-leave"),
         "" => say!("recovery-unknown"),
         other => pb::Stage::from_str_name(&format!("STAGE_{}", other.to_uppercase())).map_or(other.to_owned(), stage),
@@ -222,19 +226,19 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
             h3 {
                 (entry.number) ". "
                 @match entry.kind() {
-                    Kind::Container => a href=(address("/search", &[("q", subject)])) { (container(subject)) },
-                    Kind::Bill => a href=(bill_address(subject)) { (say!("recovery-bill", number = subject)) },
+                    Kind::Container => a href=(url_with_query("/search", &[("q", subject)])) { (container(subject)) },
+                    Kind::Bill => a href=(bill_page_url(subject)) { (say!("recovery-bill", number = subject)) },
                     Kind::Gateway if entry.check() == Check::Scanner => (say!("recovery-scanner", name = subject)),
                     Kind::Gateway => (say!("recovery-gateway", terminal = subject)),
                     Kind::Change | Kind::Unspecified => (say!("recovery-change")),
                 }
             }
-            @if entry.kind() == Kind::Container { span { (capital(&stage_here)) } }
+            @if entry.kind() == Kind::Container { span { (capitalize(&stage_label)) } }
             @if entry.state() == State::Resolved { span.tag { (say!("recovery-resolved")) } }
             @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
             span.m { (say!("recovery-source", who = person(&entry.source))) }
         }
-        @match of_code("recovery-detail", &entry.detail.replace(';', "").replace([' ', '\''], "-"), "") {
+        @match translate_code("recovery-detail", &entry.detail.replace(';', "").replace([' ', '\''], "-"), "") {
             Some(detail) => p { (detail) },
             None => p lang="en" { (sentence(&entry.detail)) },
         }
@@ -252,7 +256,7 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
                     (say!("recovery-accept", number = entry.number))
                 }
             }
-            @if takes_hold(entry) && frame.may(PLACE) {
+            @if can_be_held(entry) && frame.may(PLACE_HOLDS_METHOD) {
                 button form="holds" name="entry" value=(entry.number) { (say!("recovery-hold")) span.vh { " " (entry.subject) } }
             }
         }
@@ -261,12 +265,12 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
 
 /// Renders the form that places holds. `has_holdable_entries` is true if any entry has its own hold button, which also
 /// submits this form.
-fn holds(frame: &Frame, missing: usize, any_container: bool) -> Markup {
+fn holds_form(frame: &Frame, missing: usize, has_holdable_entries: bool) -> Markup {
     html! {
-        form.panel.stacked #holds method="post" action=(HOLDS) {
+        form.panel.stacked #holds method="post" action=(HOLDS_PATH) {
             h2 { (say!("recovery-holds-title")) }
             p.s.m { @if missing == 0 { (say!("recovery-no-holds")) } @else { (say!("recovery-holds-means")) } }
-            @if any_container && frame.may(PLACE) {
+            @if has_holdable_entries && frame.may(PLACE_HOLDS_METHOD) {
                 (request_field())
                 (frame.name_field())
                 @if missing > 0 { button.go { (say!("recovery-hold-all", count = missing)) } }
@@ -285,7 +289,7 @@ fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Optio
     html! {
         section.panel.stacked #confirmations {
             h2 { (say!("recovery-confirm-title", count = count)) }
-            @for one in &recovery.confirmations { p { b { (person(&one.by)) } ", " (dated(one.at_ms)) ": " (one.reason) } }
+            @for one in &recovery.confirmations { p { b { (person(&one.by)) } ", " (full_timestamp(one.at_ms)) ": " (one.reason) } }
             @if recovery.frozen && count > 0 { p { (say!("recovery-awaits-second")) } }
             @if let Some(draft) = draft { (confirm_form(frame, draft, &button)) }
         }
@@ -294,8 +298,8 @@ fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Optio
 
 fn confirm_form(frame: &Frame, draft: &Draft, button: &str) -> Markup {
     html! {
-        form.stacked #confirm method="post" action=(format!("{RECOVERY}#confirm")) {
-            (draft.head())
+        form.stacked #confirm method="post" action=(format!("{RECOVERY_PATH}#confirm")) {
+            (draft.preamble())
             p.s.m { (say!("recovery-confirm-means")) }
             (draft.text("reason", &say!("recovery-reason"), REASON_MAX, true))
             (frame.name_field())
@@ -310,7 +314,7 @@ mod tests {
     use crate::controls::draft;
     use crate::language::in_german;
 
-    fn shown(name: &str, methods: &[&str], fields: &[(&str, &str)]) -> String {
+    fn render(name: &str, methods: &[&str], fields: &[(&str, &str)]) -> String {
         let entry = |number, kind: Kind, state: State| pb::RecoveryEntry {
             number,
             kind: kind.into(),
@@ -334,11 +338,11 @@ mod tests {
             }],
             ..Default::default()
         };
-        content(&Frame::of(name, methods), &recovery, &draft(fields)).into_string()
+        content(&Frame::for_test(name, methods), &recovery, &draft(fields)).into_string()
     }
 
     #[test]
-    fn one_checkbox_accepts_the_listed_exits_and_no_button_holds_them_all() {
+    fn exits_can_be_accepted_in_bulk_but_not_held_in_bulk() {
         let exit = |number| pb::RecoveryEntry {
             number,
             kind: Kind::Container.into(),
@@ -351,14 +355,14 @@ mod tests {
             entries: vec![exit(2), exit(5)],
             ..Default::default()
         };
-        let frame = Frame::of("person/ana", &[PLACE, CONFIRM]);
+        let frame = Frame::for_test("person/ana", &[PLACE_HOLDS_METHOD, CONFIRM_METHOD]);
         let page = content(&frame, &recovery, &draft(&[("accept", "2,5")])).into_string();
         assert!(page.contains("value=\"2,5\" checked") && page.contains("No hold is missing"));
     }
 
     #[test]
-    fn the_second_officer_ticks_each_open_entry_anew_and_keeps_the_ticks_after_a_refusal() {
-        let page = shown("person/ben", &[PLACE, CONFIRM], &[("accept", "3")]);
+    fn second_officer_sees_only_their_own_selections() {
+        let page = render("person/ben", &[PLACE_HOLDS_METHOD, CONFIRM_METHOD], &[("accept", "3")]);
         let count = |part| page.matches(part).count();
         assert_eq!(
             [count("name=\"accept\""), count("name=\"entry\""), count("<i>")],
@@ -366,24 +370,30 @@ mod tests {
         );
         assert_eq!([count("\" checked"), count("value=\"3\" checked")], [1, 1]);
         assert!(page.contains("Place 2 holds") && page.contains("Confirm and resume releases"));
-        assert!(in_german(|| shown("person/ben", &[PLACE], &[])).contains("2 Sperren setzen"));
+        assert!(in_german(|| render("person/ben", &[PLACE_HOLDS_METHOD], &[])).contains("2 Sperren setzen"));
     }
 
     #[test]
     fn neither_the_first_officer_nor_an_auditor_is_offered_the_confirmation() {
-        for page in [shown("person/ana", &[CONFIRM], &[]), shown("person/eve", &[], &[])] {
+        for page in [
+            render("person/ana", &[CONFIRM_METHOD], &[]),
+            render("person/eve", &[], &[]),
+        ] {
             assert!(page.contains("A second officer must confirm") && !page.contains("<button"));
         }
     }
 
     #[test]
-    fn an_unreadable_entry_number_is_refused_rather_than_read_as_all_entries() {
+    fn rejects_invalid_entry_numbers() {
         assert_eq!(
-            numbers(&draft(&[("entry", "2"), ("entry", "7")]), "entry"),
+            parse_entry_numbers(&draft(&[("entry", "2"), ("entry", "7")]), "entry"),
             Ok(vec![2, 7])
         );
         for text in ["", "-1", "x", "4294967296"] {
-            assert!(numbers(&draft(&[("entry", text)]), "entry").is_err(), "{text}");
+            assert!(
+                parse_entry_numbers(&draft(&[("entry", text)]), "entry").is_err(),
+                "{text}"
+            );
         }
     }
 }

@@ -39,7 +39,7 @@ impl Report<'_> {
     /// Renders the page, with its image and styles embedded.
     pub fn html(&self) -> String {
         let case = self.case;
-        let of = |modality: pb::Modality| case.evidence.iter().find(|one| one.modality() == modality);
+        let evidence_for = |modality: pb::Modality| case.evidence.iter().find(|one| one.modality() == modality);
         let not_checked: Vec<String> = self.not_checked.iter().map(|modality| source(*modality)).collect();
         let body = html! {
             header {
@@ -50,10 +50,10 @@ impl Report<'_> {
                 dl.facts { @for (label, value) in self.inputs { div { dt { (label) } dd { (value) } } } }
             }
             @for scan in viewer::scans(case) { (scan_section(case, &scan, self.readings)) }
-            @if let Some(portal) = of(pb::Modality::Radiation) {
+            @if let Some(portal) = evidence_for(pb::Modality::Radiation) {
                 section.rule { (evidence::section(case, portal, &charts::radiation(self.readings).unwrap_or_default())) }
             }
-            @if of(pb::Modality::Manifest).is_some() { (declaration::goods(case)) (declaration::details(case)) }
+            @if evidence_for(pb::Modality::Manifest).is_some() { (declaration::goods(case)) (declaration::details(case)) }
             (score_breakdown::breakdown(case, true))
         };
         standalone_page(&format!("{} {}", say!("screening-report"), case.equipment_id), &body)
@@ -75,16 +75,16 @@ impl CaseRecord<'_> {
     pub fn evidence(&self) -> Markup {
         let case = self.case;
         html! {
-            (visit::record(case))
+            (visit::case_file_section(case))
             (crate::image_verdicts::list(&crate::frame::Frame::default(), case.number, &case.image_reviews))
             (declaration::goods(case))
             (declaration::details(case))
             @for scan in viewer::scans(case) { (scan_section(case, &scan, &(self.readings)(scan.evidence))) }
-            @for one in viewer::measured(case).filter(|one| !viewer::is_image(one.modality())) {
-                @let chart = evidence::chart_of(one).map_or_else(|| Some(evidence::score(one)), |draw| draw(&(self.readings)(one)));
+            @for item in viewer::headline_evidence(case).filter(|item| !viewer::is_image(item.modality())) {
+                @let chart = evidence::chart_renderer(item).map_or_else(|| Some(evidence::score(item)), |draw| draw(&(self.readings)(item)));
                 // All charts except radiation are sized for a third of the page width.
-                @let width = (one.modality() != pb::Modality::Radiation).then_some("max-width: 440px");
-                section.rule { (evidence::section(case, one, &html! { div style=[width] { (chart.unwrap_or_default()) } })) }
+                @let width = (item.modality() != pb::Modality::Radiation).then_some("max-width: 440px");
+                section.rule { (evidence::section(case, item, &html! { div style=[width] { (chart.unwrap_or_default()) } })) }
             }
             (score_breakdown::breakdown(case, true))
         }
@@ -122,7 +122,7 @@ fn scan_section(case: &pb::Inspection, scan: &viewer::Scan<'_>, readings: &[Cont
 }
 
 fn image(scan: &viewer::Scan<'_>, readings: &[Content]) -> Option<Markup> {
-    let picture = Picture::of(readings)?;
+    let picture = Picture::from_readings(readings)?;
     let address = format!("data:image/png;base64,{}", STANDARD.encode(picture.png(false).ok()?));
     let marked = viewer::marked_image(&picture, scan, &[], &address);
     Some(html! { figure.xray { div.film { (marked) } } })

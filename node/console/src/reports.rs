@@ -26,8 +26,8 @@ pub use self::html::report_html;
 pub use self::json::report_json;
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, address, forbidden};
-use crate::frame::{Frame, View, refused};
+use crate::controls::{Draft, FormError, forbidden, url_with_query};
+use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 use crate::typed;
 
@@ -43,7 +43,7 @@ const KINDS: [(pb::ReportKind, &str); 7] = [
 ];
 
 /// The form fields for comparing two periods or two groups of lanes.
-const COMPARISON: [&str; 5] = [
+const COMPARISON_FIELDS: [&str; 5] = [
     "compare_since",
     "compare_until",
     "lanes",
@@ -68,38 +68,38 @@ async fn page(
         return forbidden(&frame, View::Reports, &title);
     }
     let Some((kind, name)) = KINDS.into_iter().find(|(_, known)| *known == name) else {
-        return refused(&Status::not_found(say!("reports-unknown")), "/reports");
+        return refusal_page(&Status::not_found(say!("reports-unknown")), "/reports");
     };
     let mut draft = Draft::new(query);
     let now = frame.now();
-    let shown = match Box::pin(fetch(api, kind, &draft, now)).await {
+    let rendered = match Box::pin(fetch(api, kind, &draft, now)).await {
         Ok(report) => match download(&report, name, draft.get("format")) {
             Ok(Some(file)) => return file,
-            Ok(None) => Ok(html! { (downloads(name, &draft)) (html::body(&report, html::Medium::Console)) }),
+            Ok(None) => Ok(html! { (download_links(name, &draft)) (html::body(&report, html::Medium::Console)) }),
             Err(problem) => Err(problem),
         },
         Err(problem) => Err(problem),
     };
-    let shown = shown.map_err(|problem| draft.problem = Some(problem));
+    let rendered = rendered.map_err(|problem| draft.problem = Some(problem));
     let first_day = period::first_day(kind, &draft, now).ok().flatten();
     let content = html! {
         h1 { (title) }
         nav.subviews.noprint aria-label=(title) {
-            @for (one, path) in KINDS {
-                a href=(format!("/reports/{path}")) aria-current=[(one == kind).then_some("page")] { (tab(one)) }
+            @for (tab_kind, path) in KINDS {
+                a href=(format!("/reports/{path}")) aria-current=[(tab_kind == kind).then_some("page")] { (tab(tab_kind)) }
             }
         }
         (period::links(kind, name, &draft))
         (form(kind, name, &draft, first_day))
         div #results {
             @if let Some(problem) = &draft.problem { (problem.show()) }
-            (shown.unwrap_or_default())
+            (rendered.unwrap_or_default())
         }
     };
     draft.respond(frame.page(View::Reports, &format!("{} · {title}", tab(kind)), "", &content))
 }
 
-async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::Report, Problem> {
+async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::Report, FormError> {
     let request = request(kind, draft, now)?;
     let mut client = ReportServiceClient::new(api).max_decoding_message_size(64 << 20);
     Ok(client
@@ -110,7 +110,7 @@ async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) ->
         .unwrap_or_default())
 }
 
-fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetReportRequest, Problem> {
+fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetReportRequest, FormError> {
     let (since_ms, until_ms) = match period::first_day(kind, draft, now)? {
         Some(day) => (Some(typed::start_of(day)), None),
         None => draft.period("since", "until")?,
@@ -120,7 +120,7 @@ fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetRepor
         let words = draft.get(name).split([',', ';', ' ']).filter(|word| !word.is_empty());
         words.map(str::to_owned).collect()
     };
-    let shifts = draft.read(
+    let shifts = draft.parse_optional(
         "shifts",
         |text| text.parse::<u32>().ok().filter(|shifts| *shifts > 0),
         || say!("reports-no-shifts"),
@@ -140,27 +140,29 @@ fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetRepor
 }
 
 /// Returns the report as a file download, or `None` if `format` is empty.
-fn download(report: &pb::Report, name: &str, format: &str) -> Result<Option<Response>, Problem> {
-    let (kind, content) = match format {
+fn download(report: &pb::Report, name: &str, format: &str) -> Result<Option<Response>, FormError> {
+    let (content_type, content) = match format {
         "" => return Ok(None),
         "html" => ("text/html; charset=utf-8", report_html(report)),
         "csv" => ("text/csv; charset=utf-8", report_csv(report)),
         "json" => ("application/json", report_json(report).to_string()),
-        _ => return Err(Problem::Input(say!("reports-no-format"))),
+        _ => return Err(FormError::Input(say!("reports-no-format"))),
     };
     let headers = [
-        (CONTENT_TYPE, kind.to_owned()),
+        (CONTENT_TYPE, content_type.to_owned()),
         (CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.{format}\"")),
     ];
     Ok(Some((headers, content).into_response()))
 }
 
-fn downloads(name: &str, draft: &Draft) -> Markup {
+fn download_links(name: &str, draft: &Draft) -> Markup {
     let link = |format: &str| {
-        let fields = ["period", "since", "until", "shifts"].into_iter().chain(COMPARISON);
+        let fields = ["period", "since", "until", "shifts"]
+            .into_iter()
+            .chain(COMPARISON_FIELDS);
         let mut query: Vec<_> = fields.map(|field| (field, draft.get(field))).collect();
         query.push(("format", format));
-        address(&format!("/reports/{name}"), &query)
+        url_with_query(&format!("/reports/{name}"), &query)
     };
     html! {
         p.downloads.noprint {
@@ -185,12 +187,12 @@ fn tab(kind: pb::ReportKind) -> String {
 /// Renders the filter form. `first_day` is the start of a named period such as "this week". It prefills the date field,
 /// so that submitting the form keeps the period.
 fn form(kind: pb::ReportKind, name: &str, draft: &Draft, first_day: Option<Date>) -> Markup {
-    let named = first_day.map(|day| Draft::new(vec![("since".to_owned(), day.to_string())]));
-    let comparing = COMPARISON.iter().any(|field| !draft.get(field).is_empty());
+    let prefilled = first_day.map(|day| Draft::new(vec![("since".to_owned(), day.to_string())]));
+    let comparing = COMPARISON_FIELDS.iter().any(|field| !draft.get(field).is_empty());
     html! {
         form.stacked.gap.noprint method="get" action=(format!("/reports/{name}")) {
             div.filters {
-                (named.as_ref().unwrap_or(draft).date("since", &say!("reports-since")))
+                (prefilled.as_ref().unwrap_or(draft).date("since", &say!("reports-since")))
                 (draft.date("until", &say!("reports-until")))
                 @if kind == pb::ReportKind::Forecast { (draft.number("shifts", &say!("reports-shifts"), "1")) }
                 div { button { (say!("report-submit")) } }
@@ -231,7 +233,7 @@ fn sample(label: &str) -> pb::Report {
     };
     let column = |id: &str, definition: &str| pb::ReportColumn {
         id: id.to_owned(),
-        title: crate::words::capital(id),
+        title: crate::words::capitalize(id),
         definition: definition.to_owned(),
     };
     let few = Content::TooFew(pb::ReportTooFew { have: 3, need: 20 });
@@ -265,14 +267,14 @@ mod tests {
     use crate::controls::draft;
 
     #[test]
-    fn a_form_becomes_a_request_and_a_download_keeps_its_scope() {
+    fn request_and_download_links_use_the_form_filters() {
         let form = draft(&[("since", "2.1.1970"), ("lanes", "1, 2"), ("compare_lanes", "3")]);
-        let Ok(asked) = request(pb::ReportKind::Kpi, &form, 0) else {
+        let Ok(parsed) = request(pb::ReportKind::Kpi, &form, 0) else {
             panic!("the form is valid");
         };
-        assert_eq!((asked.since_ms, asked.until_ms), (Some(86_400_000), None));
-        assert_eq!(asked.lanes, ["1", "2"]);
-        let links = downloads("kpi", &form).into_string();
+        assert_eq!((parsed.since_ms, parsed.until_ms), (Some(86_400_000), None));
+        assert_eq!(parsed.lanes, ["1", "2"]);
+        let links = download_links("kpi", &form).into_string();
         assert!(
             links.contains("/reports/kpi?since=2.1.1970&amp;lanes=1%2C%202&amp;compare_lanes=3&amp;format=csv"),
             "{links}"
@@ -280,11 +282,11 @@ mod tests {
     }
 
     #[test]
-    fn a_named_period_runs_until_now_and_a_download_keeps_it() {
+    fn named_period_is_open_ended_and_appears_in_download_links() {
         let form = draft(&[("period", "today")]);
-        let asked = request(pb::ReportKind::Fairness, &form, 90_000_000).ok().unwrap();
-        assert_eq!((asked.since_ms, asked.until_ms), (Some(86_400_000), None));
-        let links = downloads("fairness", &form).into_string();
+        let parsed = request(pb::ReportKind::Fairness, &form, 90_000_000).ok().unwrap();
+        assert_eq!((parsed.since_ms, parsed.until_ms), (Some(86_400_000), None));
+        let links = download_links("fairness", &form).into_string();
         assert!(links.contains("?period=today&amp;format=html"), "{links}");
     }
 

@@ -13,33 +13,35 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice};
-use crate::frame::{Frame, View, failed};
+use crate::controls::{Draft, FormError, READ_AFTER_WRITE, forbidden, notice, redirect_with_outcome};
+use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 use crate::words::hex;
 
-const PAGE: &str = "/rollout";
+const PAGE_PATH: &str = "/rollout";
 
 pub(crate) fn routes() -> Router<Backend> {
-    Router::new().route(PAGE, get(page).post(change))
+    Router::new().route(PAGE_PATH, get(page).post(submit))
 }
 
 async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query)).await
 }
 
-async fn state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::Status> {
+async fn fetch_state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::Status> {
     let mut client = RolloutServiceClient::new(api.clone());
     Ok(client
-        .get_rollout(pb::GetRolloutRequest { consistency: FRESH })
+        .get_rollout(pb::GetRolloutRequest {
+            consistency: READ_AFTER_WRITE,
+        })
         .await?
         .into_inner())
 }
 
-async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(sent);
-    match write(&api, &frame, &draft).await {
-        Ok(what) => done(PAGE, what),
+async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(fields);
+    match apply_form(&api, &frame, &draft).await {
+        Ok(confirmation) => redirect_with_outcome(PAGE_PATH, confirmation),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(show(&api, &frame, &draft).await)
@@ -48,23 +50,23 @@ async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Stri
 }
 
 /// Executes the submitted action. Returns the `done` value that selects the confirmation message.
-async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static str, Problem> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static str, FormError> {
     let mut client = RolloutServiceClient::new(api.clone());
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
-    let state = state(api).await?;
-    let is_named = |digest: &[u8]| hex(digest) == draft.get("policy");
-    let outdated = || Problem::Input(say!("rollout-outdated"));
+    let state = fetch_state(api).await?;
+    let matches_form = |digest: &[u8]| hex(digest) == draft.get("policy");
+    let outdated = || FormError::Input(say!("rollout-outdated"));
     if draft.get("do") == "stop" {
         // Somebody may have started another candidate since the page was shown.
         state
             .rollout
-            .filter(|run| is_named(&run.policy_sha256))
+            .filter(|run| matches_form(&run.policy_sha256))
             .ok_or_else(outdated)?;
         client.stop_rollout(pb::StopRolloutRequest { context, reason }).await?;
         return Ok("stopped");
     }
     let mut digests = state.candidates.into_iter().map(|candidate| candidate.policy_sha256);
-    let sha256 = digests.find(|digest| is_named(digest)).ok_or_else(outdated)?;
+    let sha256 = digests.find(|digest| matches_form(digest)).ok_or_else(outdated)?;
     let canary = match draft.get("do") {
         "approve" => {
             client
@@ -79,7 +81,7 @@ async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static
         "activate" => {
             let request = pb::GetPolicyRequest {
                 sha256,
-                consistency: FRESH,
+                consistency: READ_AFTER_WRITE,
             };
             let policy = api.policies().get_policy(request).await?.into_inner().policy;
             let request = pb::ActivatePolicyRequest {
@@ -91,7 +93,7 @@ async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static
             return Ok("activated");
         }
         "shadow" => None,
-        "canary" => Some(candidates::canary(draft)?),
+        "canary" => Some(candidates::parse_canary(draft)?),
         _ => return Err(outdated()),
     };
     let request = pb::StartRolloutRequest {
@@ -109,13 +111,13 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     if !frame.may("RolloutService/GetRollout") {
         return forbidden(frame, View::Rollout, &title);
     }
-    let state = match state(api).await {
+    let state = match fetch_state(api).await {
         Ok(state) => state,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let warnings = match Box::pin(candidates::share_warnings(api, frame, &state)).await {
         Ok(warnings) => warnings,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let confirmation = match draft.get("done") {
         "started" => Some(say!("rollout-done-started")),
@@ -135,7 +137,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         p { (crate::jobs::policy_links(frame)) }
         div.desk {
             @if let Some(run) = &state.rollout { div { (run::show(frame, &state.active_name, run)) } }
-            div.out { (candidates::all(frame, &state, &warnings, draft)) }
+            div.out { (candidates::render(frame, &state, &warnings, draft)) }
         }
     };
     frame.page(View::Rollout, &title, "", &content)

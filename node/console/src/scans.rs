@@ -12,13 +12,13 @@ use portcullis_proto::v1::scan_file::Kind;
 use tonic::Code;
 
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, done, forbidden, form_page};
-use crate::frame::{Frame, View, failed, refused, said};
-use crate::language::{of_code, say};
-use crate::words::{container, dated, hex, tier};
+use crate::controls::{Draft, forbidden, form_page, redirect_with_outcome};
+use crate::frame::{Frame, View, load_error_page, refusal_page, status_message};
+use crate::language::{say, translate_code};
+use crate::words::{container, full_timestamp, hex, tier};
 use crate::{Backend, evidence, viewer};
 
-const IDENTIFY: &str = "ScanService/IdentifyScan";
+const IDENTIFY_METHOD: &str = "ScanService/IdentifyScan";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
@@ -59,9 +59,9 @@ async fn file(api: ApiClient, Path((inspection, pass, file)): Path<(u64, u32, u3
                 Code::NotFound | Code::InvalidArgument | Code::PermissionDenied
             ) =>
         {
-            refused(&status, &format!("/case/{inspection}"))
+            refusal_page(&status, &format!("/case/{inspection}"))
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -69,22 +69,25 @@ async fn identify(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let (mut draft, title) = (Draft::new(sent), say!("scan-identify"));
-    if !frame.may(IDENTIFY) {
+    let (mut draft, title) = (Draft::new(fields), say!("scan-identify"));
+    if !frame.may(IDENTIFY_METHOD) {
         return forbidden(&frame, View::Queue, &title);
     }
     let scan = draft.get("scan").to_owned();
-    let byte = |at: usize| u8::from_str_radix(scan.get(at..at + 2)?, 16).ok();
+    let byte = |offset: usize| u8::from_str_radix(scan.get(offset..offset + 2)?, 16).ok();
     let request = pb::IdentifyScanRequest {
         context: draft.context(&frame),
         inspection,
-        scan: (0..scan.len()).step_by(2).map(|at| byte(at).unwrap_or(0)).collect(),
+        scan: (0..scan.len())
+            .step_by(2)
+            .map(|offset| byte(offset).unwrap_or(0))
+            .collect(),
         equipment_id: draft.get("container").to_owned(),
     };
     match api.scans().identify_scan(request).await {
-        Ok(moved) => return done(&format!("/case/{}", moved.get_ref().inspection), "identified"),
+        Ok(moved) => return redirect_with_outcome(&format!("/case/{}", moved.get_ref().inspection), "identified"),
         Err(status) => draft.problem = Some(status.into()),
     }
     let content = html! {
@@ -96,7 +99,7 @@ async fn identify(
 fn form(frame: &Frame, inspection: u64, scan: &str, draft: &Draft) -> Markup {
     html! {
         form.stacked.noprint method="post" action=(format!("/case/{inspection}/identify")) {
-            (draft.head())
+            (draft.preamble())
             input type="hidden" name="scan" value=(scan);
             label {
                 span { (say!("scan-right-container")) }
@@ -113,39 +116,39 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
     if case.scans.is_empty() {
         return Markup::default();
     }
-    let mut found = Ok(pb::GetScanRecordsResponse::default());
+    let mut response = Ok(pb::GetScanRecordsResponse::default());
     if frame.may("ScanService/GetScanRecords") {
         let request = pb::GetScanRecordsRequest {
             inspection: case.number,
             ..Default::default()
         };
-        found = api
+        response = api
             .scans()
             .get_scan_records(request)
             .await
             .map(tonic::Response::into_inner);
     }
-    let unreadable = found.as_ref().err().map(said);
-    let found = found.unwrap_or_default();
+    let load_error = response.as_ref().err().map(status_message);
+    let response = response.unwrap_or_default();
     let is_open = !matches!(
         case.stage(),
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
     );
-    let may_identify = is_open && frame.may(IDENTIFY) && frame.decides_at(&case.terminal);
-    let shown = Vec::from_iter(viewer::measured(case).map(|one| one.pass));
-    let others = viewer::other_images(case, &shown);
+    let may_identify = is_open && frame.may(IDENTIFY_METHOD) && frame.decides_at(&case.terminal);
+    let displayed_passes = Vec::from_iter(viewer::headline_evidence(case).map(|one| one.pass));
+    let others = viewer::other_images(case, &displayed_passes);
     html! {
         section.rule #scans {
             header { h2 { (say!("scans-title", count = case.scans.len())) } }
-            @if let Some(unreadable) = &unreadable { p role="alert" { (unreadable) } }
-            (candidates(&found.candidates))
-            @for (at, scan) in case.scans.iter().enumerate() {
-                h3.gap { (dated(scan.captured_at_ms)) ", " (source(scan)) }
-                (facts(case, scan, found.records.get(at)))
+            @if let Some(load_error) = &load_error { p role="alert" { (load_error) } }
+            (candidates(&response.candidates))
+            @for (index, scan) in case.scans.iter().enumerate() {
+                h3.gap { (full_timestamp(scan.captured_at_ms)) ", " (source(scan)) }
+                (facts(case, scan, response.records.get(index)))
                 @for image in others.iter().filter(|image| image.evidence.pass == scan.pass) {
                     (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
                 }
-                @if !shown.contains(&scan.pass) { @for one in viewer::of_scan(case, scan) { (evidence::findings(&one.findings)) } }
+                @if !displayed_passes.contains(&scan.pass) { @for one in viewer::scan_evidence(case, scan) { (evidence::findings(&one.findings)) } }
                 @if may_identify && scan.lane.is_none() && !matches!(scan.flaw.as_str(), "detached" | "nearby" | "candidate") {
                     details.more.noprint open[crate::gate::has(case, "identity")] {
                         summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &Draft::new(Vec::new())))
@@ -153,7 +156,7 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
                 }
             }
             @for image in others.iter().filter(|image| case.scans.iter().all(|scan| scan.pass != image.evidence.pass)) {
-                h3.gap { (dated(image.evidence.captured_at_ms)) ", " (say!("scan-lane-pass")) }
+                h3.gap { (full_timestamp(image.evidence.captured_at_ms)) ", " (say!("scan-lane-pass")) }
                 (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
             }
         }
@@ -178,15 +181,15 @@ fn candidates(all: &[pb::get_scan_records_response::Candidate]) -> Markup {
         @if !all.is_empty() {
             p { b { (say!("scan-candidates")) } }
             ul.notes {
-                @for one in all {
+                @for item in all {
                     li {
-                        a href=(format!("/case/{}", one.inspection)) { (container(&one.equipment_id)) } " "
-                        span.m { @match one.differences { _ if one.nearby => (say!("scan-nearby")), Some(0) => (say!("scan-mentioned")), Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
+                        a href=(format!("/case/{}", item.inspection)) { (container(&item.equipment_id)) } " "
+                        span.m { @match item.differences { _ if item.nearby => (say!("scan-nearby")), Some(0) => (say!("scan-mentioned")), Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
                     }
                 }
             }
         }
-        datalist #candidates { @for one in all { option value=(one.equipment_id) {} } }
+        datalist #candidates { @for item in all { option value=(item.equipment_id) {} } }
     }
 }
 
@@ -224,7 +227,7 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
             @if !scan.flaw.is_empty() {
                 dt { @if matches!(scan.flaw.as_str(), "nearby" | "candidate") { (say!("scan-attribution")) } @else { (say!("scan-does-not-count")) } }
                 dd {
-                    span.hazard { (of_code("scan-flaw", &scan.flaw, "").unwrap_or_else(|| scan.flaw.clone())) }
+                    span.hazard { (translate_code("scan-flaw", &scan.flaw, "").unwrap_or_else(|| scan.flaw.clone())) }
                     @if let Some(original) = scan.copy_of { " " a href=(format!("/case/{original}")) { (say!("inspection")) " " (original) } }
                 }
             }
@@ -237,8 +240,8 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
             @if files.len() > photos.len() {
                 dt { (say!("scan-files")) }
                 dd {
-                    @for (at, file) in files.iter().filter(|(_, file)| file.kind() != Kind::Photo) {
-                        a href=(address(*at)) download=(file.name) { @if file.name.is_empty() { (at + 1) } @else { (file.name) } } " "
+                    @for (index, file) in files.iter().filter(|(_, file)| file.kind() != Kind::Photo) {
+                        a href=(address(*index)) download=(file.name) { @if file.name.is_empty() { (index + 1) } @else { (file.name) } } " "
                     }
                 }
             }
@@ -248,8 +251,8 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
             details.more open[crate::gate::has(case, "identity")] {
                 summary { (say!("scan-photos", count = photos.len())) }
                 ul.photos {
-                    @for (number, (at, _)) in (1_u32..).zip(photos) {
-                        li { a href=(address(*at)) { img src=(address(*at)) loading="lazy" alt=(say!("photo-number", number = number)); } }
+                    @for (number, (index, _)) in (1_u32..).zip(photos) {
+                        li { a href=(address(*index)) { img src=(address(*index)) loading="lazy" alt=(say!("photo-number", number = number)); } }
                     }
                 }
             }
@@ -262,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unseen_load_and_a_failed_algorithm_are_not_shown_as_clear() {
+    fn inconclusive_scan_and_failed_algorithm_are_not_shown_as_clear() {
         let scan = pb::Scan {
             verdict: Some(pb::Conclusion {
                 tier: pb::Tier::Release.into(),

@@ -5,48 +5,48 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reason::Reason;
 
-use crate::language::{of_code, say};
-use crate::verdict::{finding, why};
-use crate::words::{chance, decibels, family_named, source, source_named, tier};
+use crate::language::{say, translate_code};
+use crate::verdict::{finding, reason_sentence};
+use crate::words::{decibels, family_named, format_probability, source, source_named, tier};
 
 /// The range of the common scale, in decibans.
 const SCALE_MIN: f64 = -44.0;
 const SCALE_MAX: f64 = 20.0;
 /// Smaller contributions are not mentioned next to their source.
-const NOTICEABLE: i32 = 1_000;
+const MIN_NOTABLE_MILLI_DECIBANS: i32 = 1_000;
 
 /// Returns a score's position on the scale, in percent.
-fn x(milli: i32) -> f64 {
-    ((f64::from(milli) / 1000.0 - SCALE_MIN) / (SCALE_MAX - SCALE_MIN) * 100.0).clamp(0.0, 100.0)
+fn scale_position(milli_decibans: i32) -> f64 {
+    ((f64::from(milli_decibans) / 1000.0 - SCALE_MIN) / (SCALE_MAX - SCALE_MIN) * 100.0).clamp(0.0, 100.0)
 }
 
-fn at(milli: i32) -> String {
-    format!("{:.2}%", x(milli))
+fn svg_x(milli_decibans: i32) -> String {
+    format!("{:.2}%", scale_position(milli_decibans))
 }
 
-fn name(sum: &pb::FamilyExplanation) -> String {
-    family_named(sum.family(), &sum.custom_family)
+fn family_label(scores: &pb::FamilyExplanation) -> String {
+    family_named(scores.family(), &scores.custom_family)
 }
 
 /// Returns the verdict that the headline and explanation refer to: the leading scan's if there is such a scan,
 /// otherwise the case's conclusion.
-pub(crate) fn explained(case: &pb::Inspection) -> Option<&pb::Conclusion> {
+pub(crate) fn explained_verdict(case: &pb::Inspection) -> Option<&pb::Conclusion> {
     let scan = case.scans.iter().find(|scan| scan.leading);
     scan.map_or(&case.conclusion, |scan| &scan.verdict).as_ref()
 }
 
 /// Returns the explanation for the threat family that `reason` refers to.
-fn sum_of<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::FamilyExplanation> {
+fn explanation_for<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::FamilyExplanation> {
     let Some(Reason::ScoreReached(score)) = &reason.reason else {
         return None;
     };
-    let mut sums = case.explanation.as_ref()?.families.iter();
-    sums.find(|sum| sum.family == score.family && sum.custom_family == reason.custom_family)
+    let mut explanations = case.explanation.as_ref()?.families.iter();
+    explanations.find(|scores| scores.family == score.family && scores.custom_family == reason.custom_family)
 }
 
 /// Returns the explanation for the threat family in the headline.
-pub(crate) fn leading(case: &pb::Inspection) -> Option<&pb::FamilyExplanation> {
-    sum_of(case, case.headline.as_ref()?.cause.as_ref()?)
+pub(crate) fn headline_family(case: &pb::Inspection) -> Option<&pb::FamilyExplanation> {
+    explanation_for(case, case.headline.as_ref()?.cause.as_ref()?)
 }
 
 fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
@@ -58,31 +58,31 @@ fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
 /// Returns whether `evidence` raised a score that reached a threshold (or any score, if none did), or has a finding
 /// that stops the container. Defaults to true if this cannot be determined.
 pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
-    let (Some(explanation), Some(concluded)) = (&case.explanation, explained(case)) else {
+    let (Some(explanation), Some(concluded)) = (&case.explanation, explained_verdict(case)) else {
         return true;
     };
-    let is_flagged = |sum: &pb::FamilyExplanation| tier_reached(sum) != pb::Tier::Release;
+    let is_flagged = |scores: &pb::FamilyExplanation| tier_reached(scores) != pb::Tier::Release;
     let any_flagged = explanation.families.iter().any(is_flagged);
     let counted = explanation
         .families
         .iter()
-        .filter(|sum| !any_flagged || is_flagged(sum));
-    let mut terms = counted.flat_map(|sum| &sum.contributions);
-    let has = |code: &String| {
+        .filter(|scores| !any_flagged || is_flagged(scores));
+    let mut terms = counted.flat_map(|scores| &scores.contributions);
+    let has_finding = |code: &String| {
         evidence
             .findings
             .iter()
             .any(|one| one.finding.as_ref().is_some_and(|one| one.code == *code))
     };
     let mut reasons = concluded.reasons.iter();
-    let weighed = explanation
+    let is_scored = explanation
         .families
         .iter()
-        .flat_map(|sum| &sum.contributions)
+        .flat_map(|scores| &scores.contributions)
         .any(|term| is_from(term, evidence));
-    !weighed
+    !is_scored
         || terms.any(|term| is_from(term, evidence) && term.adds_milli_decibans > 0)
-        || reasons.any(|one| matches!(&one.reason, Some(Reason::Found(code)) if has(code)))
+        || reasons.any(|one| matches!(&one.reason, Some(Reason::Found(code)) if has_finding(code)))
 }
 
 /// Renders the number of marked regions. "No anomalies" is shown only if the image covers the whole load.
@@ -93,7 +93,7 @@ pub(crate) fn anomalies(case: &pb::Inspection, image: &pb::Evidence, count: usiz
         .filter(|one| one.outcome() == pb::ImageVerdict::Unreadable);
     let mut unreadable = unreadable
         .flat_map(|one| &one.evidence)
-        .filter_map(|at| case.evidence.get(*at as usize));
+        .filter_map(|index| case.evidence.get(*index as usize));
     let ability = match unreadable.any(|one| one.digest == image.digest) {
         true => pb::Ability::Shielded,
         false => image.total.as_ref().map(pb::EvidenceStep::ability).unwrap_or_default(),
@@ -109,17 +109,17 @@ pub(crate) fn anomalies(case: &pb::Inspection, image: &pb::Evidence, count: usiz
 
 /// Renders whether `evidence` raises or lowers the headline family's score, and whether it was inconclusive or not
 /// scored.
-pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
-    let leading = leading(case);
-    let Some(sum) = leading.or_else(|| case.explanation.as_ref()?.families.first()) else {
+pub(crate) fn contribution_label(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
+    let leading = headline_family(case);
+    let Some(scores) = leading.or_else(|| case.explanation.as_ref()?.families.first()) else {
         return Markup::default();
     };
-    let Some(term) = sum.contributions.iter().find(|term| is_from(term, evidence)) else {
+    let Some(term) = scores.contributions.iter().find(|term| is_from(term, evidence)) else {
         return html! { b.s { (say!("not-weighed")) } };
     };
     html! {
         span.s.m {
-            @let cause = limit_cause(evidence).map(|one| of_code("finding", &one.code, "").unwrap_or_else(|| one.meaning.clone()));
+            @let cause = limit_cause(evidence).map(|one| translate_code("finding", &one.code, "").unwrap_or_else(|| one.meaning.clone()));
             @match term.ability() {
                 pb::Ability::Shielded => { b { (say!("source-inconclusive")) } " " (cause.unwrap_or_default()) " " },
                 pb::Ability::Degraded => { b { (say!("source-incomplete")) } " " (cause.unwrap_or_default()) " " },
@@ -127,8 +127,8 @@ pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
             }
             @if leading.is_some() {
                 @match term.adds_milli_decibans {
-                    NOTICEABLE.. => (say!("source-raises", family = name(sum))),
-                    adds if adds <= -NOTICEABLE => (say!("source-lowers", family = name(sum))),
+                    MIN_NOTABLE_MILLI_DECIBANS.. => (say!("source-raises", family = family_label(scores))),
+                    delta if delta <= -MIN_NOTABLE_MILLI_DECIBANS => (say!("source-lowers", family = family_label(scores))),
                     _ => {}
                 }
             }
@@ -138,17 +138,17 @@ pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
 
 /// Renders the conclusion's score breakdown, collapsed unless `open` is set.
 pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
-    let (Some(concluded), Some(explanation)) = (explained(case), &case.explanation) else {
+    let (Some(concluded), Some(explanation)) = (explained_verdict(case), &case.explanation) else {
         return Markup::default();
     };
-    let shown = leading(case).or(explanation.families.first());
+    let expanded = headline_family(case).or(explanation.families.first());
     let limits = limits_of_evidence(case, explanation);
     html! {
         @if let Some(caveat) = simulation_caveat(case) { p.s.m { (caveat) } }
         details.rule.fold #why open[open] {
             summary { h2 { (say!("score-breakdown")) } span.s.m { (say!("ten-decibels-mean")) } }
             div.two {
-                div { @for one in &explanation.families { (sum(one, Some(one) == shown)) } }
+                div { @for one in &explanation.families { (waterfall(one, Some(one) == expanded)) } }
                 div {
                     h3 { (say!("all-reasons")) }
                     ul.notes.s { @for one in &concluded.reasons { li { (tier(one.tier())) br; (reason(case, one)) } } }
@@ -164,9 +164,9 @@ pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
 }
 
 fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
-    let of_images = case.simulated_models().any(|one| one != pb::Modality::Manifest);
-    let of_manifests = case.simulated_models().any(|one| one == pb::Modality::Manifest);
-    match (of_images, of_manifests) {
+    let simulated_image_model = case.simulated_models().any(|one| one != pb::Modality::Manifest);
+    let simulated_manifest_model = case.simulated_models().any(|one| one == pb::Modality::Manifest);
+    match (simulated_image_model, simulated_manifest_model) {
         (true, true) => Some(say!("simulated-models")),
         (true, false) => Some(say!("simulated-image-model")),
         (false, true) => Some(say!("simulated-declaration-model")),
@@ -177,23 +177,28 @@ fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
 /// Describes a reason. For a score, also lists the decisive sources: removing any one would put the score below its
 /// threshold.
 fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
-    let (Some(sum), Some(Reason::ScoreReached(score))) = (sum_of(case, reason), &reason.reason) else {
-        return why(reason, None);
+    let (Some(scores), Some(Reason::ScoreReached(score))) = (explanation_for(case, reason), &reason.reason) else {
+        return reason_sentence(reason, None);
     };
-    let over = sum.score_milli_decibans.saturating_sub(score.threshold_milli_decibans);
-    let decisive = sum.contributions.iter().filter(|one| one.adds_milli_decibans > over);
+    let margin = scores
+        .score_milli_decibans
+        .saturating_sub(score.threshold_milli_decibans);
+    let decisive = scores
+        .contributions
+        .iter()
+        .filter(|one| one.adds_milli_decibans > margin);
     let decisive: Vec<_> = decisive
         .map(|one| source_named(one.modality(), &one.sensor_kind))
         .collect();
-    let past = say!(
+    let summary = say!(
         "past-threshold",
-        family = name(sum),
-        chance = chance(sum.probability_ppm),
-        decibels = decibels(over, false)
+        family = family_label(scores),
+        chance = format_probability(scores.probability_ppm),
+        decibels = decibels(margin, false)
     );
     match decisive.is_empty() {
-        true => past,
-        false => format!("{past} {}", say!("decisive-evidence", sources = decisive.join(", "))),
+        true => summary,
+        false => format!("{summary} {}", say!("decisive-evidence", sources = decisive.join(", "))),
     }
 }
 
@@ -201,15 +206,15 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
 fn limits_of_evidence(case: &pb::Inspection, explanation: &pb::Explanation) -> Vec<Markup> {
     let limit = |view: &pb::SourceView| {
         let source = source_named(view.modality(), &view.sensor_kind);
-        let how = match view.ability() {
+        let description = match view.ability() {
             pb::Ability::Shielded if view.modality() == pb::Modality::Custom => say!("gave-no-result", source = source),
             pb::Ability::Shielded => say!("could-not-see", source = source),
             pb::Ability::Degraded => say!("saw-in-part", source = source),
             _ => return None,
         };
-        let of_view = |one: &&pb::Evidence| one.modality == view.modality && one.sensor_kind == view.sensor_kind;
-        let cause = case.evidence.iter().rfind(of_view).and_then(limit_cause);
-        Some(html! { (how) @if let Some(cause) = cause { " " (finding(cause)) } })
+        let matches_view = |one: &&pb::Evidence| one.modality == view.modality && one.sensor_kind == view.sensor_kind;
+        let cause = case.evidence.iter().rfind(matches_view).and_then(limit_cause);
+        Some(html! { (description) @if let Some(cause) = cause { " " (finding(cause)) } })
     };
     explanation.sources.iter().filter_map(limit).collect()
 }
@@ -225,18 +230,18 @@ fn limit_cause(evidence: &pb::Evidence) -> Option<&pb::Finding> {
         .or_else(|| findings.find(is_limit))
 }
 
-fn tier_reached(sum: &pb::FamilyExplanation) -> pb::Tier {
-    match sum.score_milli_decibans {
-        score if score >= sum.exam_milli_decibans => pb::Tier::Exam,
-        score if score >= sum.review_milli_decibans => pb::Tier::Review,
+fn tier_reached(scores: &pb::FamilyExplanation) -> pb::Tier {
+    match scores.score_milli_decibans {
+        score if score >= scores.exam_milli_decibans => pb::Tier::Exam,
+        score if score >= scores.review_milli_decibans => pb::Tier::Review,
         _ => pb::Tier::Release,
     }
 }
 
-fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
+fn waterfall(sum: &pb::FamilyExplanation, open: bool) -> Markup {
     let tier_reached = tier_reached(sum);
     let dot = if tier_reached == pb::Tier::Release { "f1" } else { "fx" };
-    let silent: Vec<_> = sum
+    let neutral_sources: Vec<_> = sum
         .contributions
         .iter()
         .filter(|one| one.adds_milli_decibans == 0)
@@ -249,17 +254,17 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
         .filter(|one| one.adds_milli_decibans != 0)
         .collect();
     terms.sort_by_key(|one| -one.adds_milli_decibans);
-    let mut so_far = sum.prior_milli_decibans;
+    let mut running_total = sum.prior_milli_decibans;
     let steps: Vec<_> = terms
         .iter()
         .map(|one| {
-            let before = so_far;
-            so_far += one.adds_milli_decibans;
+            let before = running_total;
+            running_total += one.adds_milli_decibans;
             (
                 source_named(one.modality(), &one.sensor_kind),
                 one.adds_milli_decibans,
                 before,
-                so_far,
+                running_total,
             )
         })
         .collect();
@@ -267,14 +272,14 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
     html! {
         details.fam open[open] {
             summary {
-                span { (name(sum)) }
+                span { (family_label(sum)) }
                 span.r.s.m.nw { (decibels(sum.score_milli_decibans, true)) "\u{2002}" }
-                span.vh { (tier(tier_reached)) ", " (chance(sum.probability_ppm)) }
+                span.vh { (tier(tier_reached)) ", " (format_probability(sum.probability_ppm)) }
                 svg height="28" aria-hidden="true" {
                     line class="k0" x1="0" x2="100%" y1="14" y2="14" {}
-                    line class="k3" x1=(at(sum.review_milli_decibans)) x2=(at(sum.review_milli_decibans)) y1="7" y2="21" {}
-                    line class="k1" x1=(at(sum.exam_milli_decibans)) x2=(at(sum.exam_milli_decibans)) y1="7" y2="21" {}
-                    circle class=(dot) cx=(at(sum.score_milli_decibans)) cy="14" r="5" {}
+                    line class="k3" x1=(svg_x(sum.review_milli_decibans)) x2=(svg_x(sum.review_milli_decibans)) y1="7" y2="21" {}
+                    line class="k1" x1=(svg_x(sum.exam_milli_decibans)) x2=(svg_x(sum.exam_milli_decibans)) y1="7" y2="21" {}
+                    circle class=(dot) cx=(svg_x(sum.score_milli_decibans)) cy="14" r="5" {}
                 }
             }
             table.sum {
@@ -284,9 +289,9 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     td.t {
                         svg height="30" {
                             @if sum.review_milli_decibans != sum.exam_milli_decibans {
-                                text x=(at(sum.review_milli_decibans)) dx="-6" y="12" text-anchor="end" { (say!("review-from", decibels = decibels(sum.review_milli_decibans, false))) }
+                                text x=(svg_x(sum.review_milli_decibans)) dx="-6" y="12" text-anchor="end" { (say!("review-from", decibels = decibels(sum.review_milli_decibans, false))) }
                             }
-                            text class="i" x=(at(sum.exam_milli_decibans)) dx="6" y="12" { (say!("exam-begins", decibels = decibels(sum.exam_milli_decibans, false))) }
+                            text class="i" x=(svg_x(sum.exam_milli_decibans)) dx="6" y="12" { (say!("exam-begins", decibels = decibels(sum.exam_milli_decibans, false))) }
                             (threshold_lines(sum, 17))
                         }
                     }
@@ -294,19 +299,19 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                 tr {
                     th scope="row" { (say!("before-anything")) }
                     td.r { (decibels(sum.prior_milli_decibans, true)) }
-                    td.t { svg height="24" { (threshold_lines(sum, 0)) rect class="f2" x="0" y="9" width=(at(sum.prior_milli_decibans)) height="6" {} } }
+                    td.t { svg height="24" { (threshold_lines(sum, 0)) rect class="f2" x="0" y="9" width=(svg_x(sum.prior_milli_decibans)) height="6" {} } }
                 }
-                @for (source, adds, before, after) in &steps {
+                @for (source, delta, before, after) in &steps {
                     tr {
                         th scope="row" { (source) }
-                        td.r { (decibels(*adds, true)) }
+                        td.r { (decibels(*delta, true)) }
                         td.t {
                             svg height="24" {
                                 (threshold_lines(sum, 0))
-                                line class="k1" x1=(at(*before)) x2=(at(*before)) y1="0" y2="8" {}
-                                rect class=(if *adds > 0 { "f3" } else { "f2" }) x=(at(*before.min(after))) y="8"
-                                    width=(format!("{:.2}%", (x(*after) - x(*before)).abs())) height="8" {}
-                                line class="k1" x1=(at(*after)) x2=(at(*after)) y1="16" y2="24" {}
+                                line class="k1" x1=(svg_x(*before)) x2=(svg_x(*before)) y1="0" y2="8" {}
+                                rect class=(if *delta > 0 { "f3" } else { "f2" }) x=(svg_x(*before.min(after))) y="8"
+                                    width=(format!("{:.2}%", (scale_position(*after) - scale_position(*before)).abs())) height="8" {}
+                                line class="k1" x1=(svg_x(*after)) x2=(svg_x(*after)) y1="16" y2="24" {}
                             }
                         }
                     }
@@ -317,7 +322,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     td.t {
                         svg height="24" {
                             (threshold_lines(sum, 0))
-                            @let (from, to) = (x(sum.exam_milli_decibans.min(sum.score_milli_decibans)), x(sum.exam_milli_decibans.max(sum.score_milli_decibans)));
+                            @let (from, to) = (scale_position(sum.exam_milli_decibans.min(sum.score_milli_decibans)), scale_position(sum.exam_milli_decibans.max(sum.score_milli_decibans)));
                             rect class=(if gap >= 0 { "fx" } else { "f0" }) x=(format!("{from:.2}%")) y="4" width=(format!("{:.2}%", to - from)) height="16" {}
                             // The label goes inside the bar if it fits, else on the side that has room.
                             @let (class, x, anchor, gap_px) = match (to - from > 36.0, to < 64.0) {
@@ -333,21 +338,21 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     }
                 }
             }
-            @if !silent.is_empty() { p.s.m { (say!("nothing-from", sources = silent.join(", "))) } }
+            @if !neutral_sources.is_empty() { p.s.m { (say!("nothing-from", sources = neutral_sources.join(", "))) } }
         }
     }
 }
 
 /// Draws the review and examination thresholds as vertical lines through a row.
-fn threshold_lines(sum: &pb::FamilyExplanation, from: u32) -> Markup {
-    let exam = if tier_reached(sum) == pb::Tier::Exam {
+fn threshold_lines(scores: &pb::FamilyExplanation, top: u32) -> Markup {
+    let exam = if tier_reached(scores) == pb::Tier::Exam {
         "kx"
     } else {
         "k1"
     };
     html! {
-        line class="k3" x1=(at(sum.review_milli_decibans)) x2=(at(sum.review_milli_decibans)) y1=(from) y2="100%" {}
-        line class=(exam) x1=(at(sum.exam_milli_decibans)) x2=(at(sum.exam_milli_decibans)) y1=(from) y2="100%" {}
+        line class="k3" x1=(svg_x(scores.review_milli_decibans)) x2=(svg_x(scores.review_milli_decibans)) y1=(top) y2="100%" {}
+        line class=(exam) x1=(svg_x(scores.exam_milli_decibans)) x2=(svg_x(scores.exam_milli_decibans)) y1=(top) y2="100%" {}
     }
 }
 
@@ -357,12 +362,12 @@ mod tests {
 
     #[test]
     fn the_steps_add_up_to_the_score() {
-        let term = |modality: pb::Modality, adds| pb::Contribution {
+        let term = |modality: pb::Modality, delta| pb::Contribution {
             modality: modality.into(),
-            adds_milli_decibans: adds,
+            adds_milli_decibans: delta,
             ..pb::Contribution::default()
         };
-        let one = pb::FamilyExplanation {
+        let scores = pb::FamilyExplanation {
             family: pb::ThreatFamily::Narcotics.into(),
             prior_milli_decibans: -20_000,
             contributions: vec![
@@ -375,16 +380,16 @@ mod tests {
             exam_milli_decibans: -12_000,
             ..pb::FamilyExplanation::default()
         };
-        let shown = sum(&one, true).into_string();
-        let place = |text: &str| shown.find(text).unwrap_or_else(|| panic!("{text}: {shown}"));
-        assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 points above"));
+        let rendered = waterfall(&scores, true).into_string();
+        let offset_of = |text: &str| rendered.find(text).unwrap_or_else(|| panic!("{text}: {rendered}"));
+        assert!(offset_of("+30.0") < offset_of("−2.0") && offset_of("−2.0") < offset_of("20.0 points above"));
         // The last step ends at the total score.
-        assert!(shown.contains(&format!("x1=\"{}\" x2=\"{}\" y1=\"16\"", at(8_000), at(8_000))));
-        assert!(shown.contains("No contribution: NQR coil"));
+        assert!(rendered.contains(&format!("x1=\"{}\" x2=\"{}\" y1=\"16\"", svg_x(8_000), svg_x(8_000))));
+        assert!(rendered.contains("No contribution: NQR coil"));
     }
 
     #[test]
-    fn evidence_from_after_an_early_stop_is_called_unweighed() {
+    fn evidence_after_early_stop_is_labelled_as_not_scored() {
         let case = pb::Inspection {
             explanation: Some(pb::Explanation {
                 families: vec![pb::FamilyExplanation::default()],
@@ -393,14 +398,14 @@ mod tests {
             ..pb::Inspection::default()
         };
         assert!(
-            adds(&case, &pb::Evidence::default())
+            contribution_label(&case, &pb::Evidence::default())
                 .into_string()
                 .contains("Not included in the score")
         );
     }
 
     #[test]
-    fn only_a_fully_seen_load_has_no_anomalies() {
+    fn no_anomalies_label_requires_a_fully_visible_load() {
         use pb::Ability::{Clear, Degraded, Shielded};
         for (ability, expected) in [
             (Clear, ">No anomalies<"),

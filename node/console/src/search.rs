@@ -13,14 +13,14 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use tonic::{Code, Status};
 
-use self::query::{DIRECTIONS, FILTERS, NAME_MAX, OUTCOMES, Plan, Scope, TIERS};
+use self::query::{DIRECTIONS, FILTERS, MAX_NAME_BYTES, OUTCOMES, Plan, Scope, TIERS};
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{CALL, Draft, Problem, address, bill_address, case_link, forbidden};
+use crate::controls::{Draft, FormError, VESSEL_CALL_PATH, bill_page_url, case_link, forbidden, url_with_query};
 use crate::frame::{Frame, View};
 use crate::language::say;
 use crate::typed::short_date;
-use crate::words::{call_name, container, direction, moment, stage, tier};
+use crate::words::{call_name, container, direction, stage, tier, time_element};
 
 pub(crate) use traders::trader_address;
 
@@ -32,7 +32,7 @@ pub(crate) fn routes() -> Router<Backend> {
 
 async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("lookup-title");
-    if !frame.may("SearchService/SearchInspections") && !frame.may(traders::SEARCH) {
+    if !frame.may("SearchService/SearchInspections") && !frame.may(traders::SEARCH_METHOD) {
         return forbidden(&frame, View::Search, &title);
     }
     let mut draft = Draft::new(query);
@@ -51,9 +51,9 @@ async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, Str
     draft.respond(frame.page(View::Search, &title, "", &content))
 }
 
-async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, Problem> {
-    let plan = Plan::of(draft)?;
-    let (mut groups, mut no_goods) = (Vec::new(), None);
+async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, FormError> {
+    let plan = Plan::from_form(draft)?;
+    let (mut groups, mut invalid_text_error) = (Vec::new(), None);
     if frame.may("SearchService/SearchInspections") {
         if let Some(number) = plan.inspection {
             groups.extend(inspection(api, number).await?);
@@ -61,7 +61,7 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, P
         for (scope, request) in &plan.searches {
             if !frame.is_customs() && (request.found || matches!(scope, Scope::Find | Scope::Threat | Scope::Officer)) {
                 match request.found || !draft.get("in").is_empty() {
-                    true => return Err(Problem::Input(say!("input-not-your-role"))),
+                    true => return Err(FormError::Input(say!("input-not-your-role"))),
                     false => continue,
                 }
             }
@@ -74,39 +74,39 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, P
                         && ["(goods)", "(find)", "(officer)"]
                             .iter()
                             .any(|field| status.message().contains(field))
-                        && plan.traders =>
+                        && plan.include_traders =>
                 {
-                    no_goods = Some(status)
+                    invalid_text_error = Some(status)
                 }
                 Err(status) => return Err(status.into()),
             }
         }
     }
-    if plan.may_name_freight(draft) && frame.status.cluster_version >= 4 {
-        let found = freight(api, frame, &plan.text).await;
-        groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
+    if plan.may_be_bill_or_vessel(draft) && frame.status.cluster_version >= 4 {
+        let found = bill_and_vessel_links(api, frame, &plan.text).await;
+        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).show())));
     }
-    if plan.traders && frame.may(traders::SEARCH) {
+    if plan.include_traders && frame.may(traders::SEARCH_METHOD) {
         // Still show the other results if the personal data store is unavailable.
         let found = traders::group(api, &plan.text, plan.filtered).await;
-        groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
+        groups.extend(found.unwrap_or_else(|status| Some(FormError::Node(status).show())));
     }
-    if let Some(status) = no_goods.filter(|_| groups.is_empty()) {
+    if let Some(status) = invalid_text_error.filter(|_| groups.is_empty()) {
         return Err(status.into());
     }
     let may_hold = plan.is_container_number() && frame.may("TargetingService/PlaceHold");
     Ok(html! {
         @if groups.is_empty() {
             p.gist { (say!("lookup-nothing")) }
-            p.m { (say!("lookup-hint")) @if !frame.may(traders::SEARCH) { " " (say!("lookup-no-traders")) } }
+            p.m { (say!("lookup-hint")) @if !frame.may(traders::SEARCH_METHOD) { " " (say!("lookup-no-traders")) } }
         }
         @for one in groups { (one) }
-        @if may_hold { p.gap { a.btn href=(address("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
+        @if may_hold { p.gap { a.btn href=(url_with_query("/targeting", &[("container", &plan.text)]) + "#hold") { (say!("lookup-hold")) } } }
     })
 }
 
 /// Renders links to the bill of lading and vessel calls that match `text`. Returns `None` if nothing matches.
-async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
+async fn bill_and_vessel_links(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
     let mut links = Vec::new();
     if frame.may("VisitService/GetBill") {
         let request = pb::GetBillRequest {
@@ -116,7 +116,7 @@ async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Ma
         let found = api.visits().get_bill(request).await?.into_inner();
         if !(found.in_port.is_empty() && found.left.is_empty() && found.holds.is_empty()) {
             links.push((
-                bill_address(&found.bill),
+                bill_page_url(&found.bill),
                 format!("{} {}", say!("visit-bill"), found.bill),
             ));
         }
@@ -126,10 +126,10 @@ async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Ma
             vessel: text.to_owned(),
             ..Default::default()
         };
-        for one in api.visits().list_vessel_calls(request).await?.into_inner().calls {
-            let name = one.call.as_ref().map(call_name).unwrap_or_default();
-            let page = address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)]);
-            links.push((page, format!("{name}, {}", one.terminal)));
+        for item in api.visits().list_vessel_calls(request).await?.into_inner().calls {
+            let name = item.call.as_ref().map(call_name).unwrap_or_default();
+            let page = url_with_query(VESSEL_CALL_PATH, &[("vessel", &item.id), ("terminal", &item.terminal)]);
+            links.push((page, format!("{name}, {}", item.terminal)));
         }
     }
     Ok((!links.is_empty()).then(|| {
@@ -142,7 +142,7 @@ async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Ma
     }))
 }
 
-async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Problem> {
+async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, FormError> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(number)),
         view: pb::InspectionView::Basic.into(),
@@ -159,7 +159,7 @@ async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Prob
             p.tags {
                 a.case-link href=(format!("/case/{number}")) { (container(&case.equipment_id)) }
                 span { (stage(case.stage())) }
-                span.m { (moment(case.announced_at_ms, &short_date(case.announced_at_ms))) }
+                span.m { (time_element(case.announced_at_ms, &short_date(case.announced_at_ms))) }
             }
         }
     }))
@@ -178,18 +178,18 @@ fn group(draft: &Draft, scope: Scope, text: &str, page: &pb::SearchInspectionsRe
         Scope::Officer => say!("lookup-by-officer", text = text),
         Scope::All => say!("lookup-newest"),
     };
-    let mut next = vec![
+    let mut next_page_query = vec![
         ("q", draft.get("q")),
         ("in", scope.keyword()),
         ("page", &page.next_page_token),
     ];
-    next.extend(FILTERS.map(|name| (name, draft.get(name))));
+    next_page_query.extend(FILTERS.map(|name| (name, draft.get(name))));
     (!page.results.is_empty()).then(|| {
         html! {
             section.rule {
                 header { h2.free { (title) } }
                 (results(&page.results))
-                @if !page.next_page_token.is_empty() { p.gap { a.btn href=(address("/search", &next)) { (say!("lookup-older")) } } }
+                @if !page.next_page_token.is_empty() { p.gap { a.btn href=(url_with_query("/search", &next_page_query)) { (say!("lookup-older")) } } }
             }
         }
     })
@@ -237,7 +237,7 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
                         }
                         td data-label=(origin) { (result.origin) }
                         td data-label=(proposal) { @if let Some(proposed) = crate::selection::proposed_tier(&case) { (tier(proposed)) } }
-                        td.nw data-label=(announced) { (moment(case.announced_at_ms, &short_date(case.announced_at_ms))) }
+                        td.nw data-label=(announced) { (time_element(case.announced_at_ms, &short_date(case.announced_at_ms))) }
                     }
                 }
             }
@@ -260,7 +260,7 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
         scopes.push((Scope::Threat.keyword(), say!("lookup-threat")));
         scopes.push((Scope::Officer.keyword(), say!("officer")));
     }
-    if frame.may(traders::SEARCH) {
+    if frame.may(traders::SEARCH_METHOD) {
         scopes.push((query::TRADERS, say!("lookup-traders")));
     }
     let outcomes: Vec<_> = [any()]
@@ -283,9 +283,9 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
                 (draft.select("in", &say!("lookup-in"), &scopes))
                 (draft.text("hs", &say!("lookup-code"), 400, false))
                 (draft.text("origin", &say!("lookup-origin-label"), 128, false))
-                (draft.text("bill", &say!("visit-bill"), NAME_MAX, false))
-                (draft.text("vessel", &say!("lookup-vessel"), NAME_MAX, false))
-                (draft.text("voyage", &say!("lookup-voyage"), NAME_MAX, false))
+                (draft.text("bill", &say!("visit-bill"), MAX_NAME_BYTES, false))
+                (draft.text("vessel", &say!("lookup-vessel"), MAX_NAME_BYTES, false))
+                (draft.text("voyage", &say!("lookup-voyage"), MAX_NAME_BYTES, false))
                 (draft.select("direction", &say!("visit-direction"), &directions))
                 (draft.date("since", &say!("lookup-since")))
                 (draft.date("until", &say!("lookup-until")))

@@ -5,7 +5,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use crate::api_client::ApiClient;
-use crate::frame::{Frame, said};
+use crate::frame::{Frame, status_message};
 use crate::language::say;
 use crate::words::{source, tier};
 
@@ -45,7 +45,7 @@ pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
 /// Returns whether the ledger applies the four-eyes rules of `tier` to this case. Besides the conclusion's tier, this
 /// matches a selection for examination, the highest suspicion among the scans, and the channel if there is no
 /// conclusion.
-pub(crate) fn counts_as(case: &pb::Inspection, tier: pb::Tier) -> bool {
+pub(crate) fn falls_under_tier(case: &pb::Inspection, tier: pb::Tier) -> bool {
     match (case.channel(), &case.conclusion) {
         (pb::Channel::Examination, _) if tier == pb::Tier::Exam => true,
         _ if tier != pb::Tier::Release && case.scans.iter().map(pb::Scan::suspicion).max() == Some(tier) => true,
@@ -81,7 +81,7 @@ pub(crate) async fn parties(
     api: &ApiClient,
     frame: &Frame,
     case: &pb::Inspection,
-    history: fn(&str) -> String,
+    history_url: fn(&str) -> String,
 ) -> Markup {
     let declared = case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty());
     let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
@@ -96,19 +96,19 @@ pub(crate) async fn parties(
     html! {
         section.rule #parties {
             header { h2 { (say!("parties")) } }
-            @match found { Ok(found) => (names(&found.get_ref().parties, history)), Err(status) => (said(&status)) }
+            @match found { Ok(found) => (party_list(&found.get_ref().parties, history_url)), Err(status) => (status_message(&status)) }
         }
     }
 }
 
-fn names(parties: &[pb::NamedParty], history: fn(&str) -> String) -> Markup {
+fn party_list(parties: &[pb::NamedParty], history_url: fn(&str) -> String) -> Markup {
     html! {
         dl.kv {
             @for party in parties {
                 dt { (role(party.role())) }
                 @match party.state() {
                     pb::PersonalDataState::Stored => dd {
-                        a href=(history(&party.name)) { (party.name) }
+                        a href=(history_url(&party.name)) { (party.name) }
                         @for part in [&party.address, &party.country] { @if !part.is_empty() { span.m { ", " (part) } } }
                     },
                     pb::PersonalDataState::Erased => dd.m { (say!("name-erased")) },
@@ -158,14 +158,14 @@ mod tests {
         let check = case(pb::Stage::UnderReview, pb::Channel::DocumentCheck);
         assert!(proposal(&check).into_string().contains("Document check"));
         let mut held = case(pb::Stage::Held, pb::Channel::Examination);
-        assert!(counts_as(&held, pb::Tier::Exam) && !counts_as(&check, pb::Tier::Exam));
+        assert!(falls_under_tier(&held, pb::Tier::Exam) && !falls_under_tier(&check, pb::Tier::Exam));
         held.set_examination(ExaminationResult::NothingFound);
         let german = in_german(|| facts(&held)).into_string();
         assert!(german.contains("Ohne Fund"), "{german}");
     }
 
     #[test]
-    fn waiting_for_an_analyst_is_no_recommendation_to_review() {
+    fn awaiting_an_analyst_does_not_count_as_a_review_recommendation() {
         let mut waiting = case(pb::Stage::UnderReview, pb::Channel::Scan);
         let mut verdict = pb::Conclusion::default();
         verdict.set_tier(pb::Tier::Review);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn names_stay_text_and_an_erased_one_says_so() {
+    fn escapes_names_and_labels_erased_ones() {
         let party = |name: &str, state: pb::PersonalDataState| pb::NamedParty {
             role: pb::PartyRole::Importer.into(),
             name: name.to_owned(),
@@ -187,9 +187,12 @@ mod tests {
             party("<b>Acme", pb::PersonalDataState::Stored),
             party("", pb::PersonalDataState::Erased),
         ];
-        let shown = names(&parties, |_| String::new()).into_string();
-        assert!(shown.contains("&lt;b&gt;Acme") && shown.contains("erased"), "{shown}");
-        assert_eq!(shown.matches("1 &lt;Dock&gt; Road").count(), 1, "{shown}");
+        let rendered = party_list(&parties, |_| String::new()).into_string();
+        assert!(
+            rendered.contains("&lt;b&gt;Acme") && rendered.contains("erased"),
+            "{rendered}"
+        );
+        assert_eq!(rendered.matches("1 &lt;Dock&gt; Road").count(), 1, "{rendered}");
     }
 
     #[test]
@@ -200,7 +203,7 @@ mod tests {
             name: "Nordlicht".to_owned(),
             ..Default::default()
         };
-        let shown = names(&[customer], str::to_owned).into_string();
-        assert!(shown.contains("<a href=\"Nordlicht\">"), "{shown}");
+        let rendered = party_list(&[customer], str::to_owned).into_string();
+        assert!(rendered.contains("<a href=\"Nordlicht\">"), "{rendered}");
     }
 }

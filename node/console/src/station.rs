@@ -7,29 +7,30 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::language::say;
-use crate::viewer::film::{Film, detail};
+use crate::viewer::image_pane::{ViewerImage, finding_detail};
 use crate::viewer::tools::alert;
 use crate::viewer::{self, Scan, images};
-use crate::words::{container, dated, hex, number, source};
+use crate::words::{container, full_timestamp, hex, number, source};
 use crate::{declaration, notes, verdict};
 
 /// Finding codes for parts of the load that the image does not show.
-const LIMITS: [&str; 3] = ["NOT_PENETRATED", "COLUMNS_MISSING", "IMAGE_UNUSABLE"];
+const IMAGE_LIMITATION_CODES: [&str; 3] = ["NOT_PENETRATED", "COLUMNS_MISSING", "IMAGE_UNUSABLE"];
 
-fn unavailable(status: &Status) -> Film {
-    Film {
-        caption: viewer::missing(status),
-        ..Film::default()
+fn unavailable(status: &Status) -> ViewerImage {
+    ViewerImage {
+        caption: viewer::unavailable_notice(status),
+        ..ViewerImage::default()
     }
 }
 
 /// Returns one viewer image per scan, followed by all original images of multi-image records, because the evidence
 /// contains only one of them.
-pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<'_>]) -> Vec<Film> {
+pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<'_>]) -> Vec<ViewerImage> {
     let mut named = Vec::new();
     for scan in scans {
         let picture = images::by_digest(api, &scan.evidence.digest).await;
-        let film = picture.map(|picture| viewer::marked_film(&picture, scan, &[], images::address(scan.evidence)));
+        let film =
+            picture.map(|picture| viewer::viewer_image_with_marks(&picture, scan, &[], images::address(scan.evidence)));
         named.push((source(scan.evidence.modality()), film));
     }
     for record in &case.scans {
@@ -43,7 +44,7 @@ pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<
             let picture = images::original(api, case.number, record.pass, file).await;
             named.push((
                 say!("station-original"),
-                picture.map(|picture| Film::new(&picture, "", address)),
+                picture.map(|picture| ViewerImage::new(&picture, "", address)),
             ));
         }
     }
@@ -51,18 +52,18 @@ pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<
         named.push((String::new(), Err(Status::data_loss(say!("no-scan")))));
     }
     let count = named.len();
-    let captioned = (1_usize..).zip(named).map(|(at, (name, film))| {
+    let captioned = (1_usize..).zip(named).map(|(position, (name, film))| {
         let film = film.unwrap_or_else(|status| unavailable(&status));
         let caption =
-            html! { @if count > 1 { (say!("station-view", number = at, count = count, name = name)) } (film.caption) };
-        Film { caption, ..film }
+            html! { @if count > 1 { (say!("station-view", number = position, count = count, name = name)) } (film.caption) };
+        ViewerImage { caption, ..film }
     });
     captioned.collect()
 }
 
 /// For an image of two containers, returns a hint about which one belongs to this case.
-fn share(evidence: &pb::Evidence) -> Option<String> {
-    match detail(evidence, "SHARED_IMAGE") {
+fn shared_image_hint(evidence: &pb::Evidence) -> Option<String> {
+    match finding_detail(evidence, "SHARED_IMAGE") {
         "" => None,
         text if text.contains("the left one") => Some(say!("station-left")),
         text if text.contains("the right one") => Some(say!("station-right")),
@@ -73,7 +74,7 @@ fn share(evidence: &pb::Evidence) -> Option<String> {
 /// Renders a checkbox that applies the verdict to both containers of an image that is read as a whole. A script enables
 /// it once the other container's goods are shown.
 pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
-    let is_whole = |one: &&pb::Evidence| share(one) == Some(say!("station-either"));
+    let is_whole = |one: &&pb::Evidence| shared_image_hint(one) == Some(say!("station-either"));
     let pass = case.evidence.iter().find(is_whole).map(|one| one.pass);
     html! {
         @if let Some(record) = case.scans.iter().find(|one| Some(one.pass) == pass) {
@@ -92,9 +93,9 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
         h1 { (container(&case.equipment_id)) }
         p.m {
             @if !size.is_empty() { (size) " · " } (case.terminal)
-            @if let Some(scan) = scans.first() { " · " (dated(scan.evidence.captured_at_ms)) }
+            @if let Some(scan) = scans.first() { " · " (full_timestamp(scan.evidence.captured_at_ms)) }
         }
-        @if let Some(which) = scans.iter().find_map(|scan| share(scan.evidence)) { p.caution { (which) } }
+        @if let Some(hint) = scans.iter().find_map(|scan| shared_image_hint(scan.evidence)) { p.caution { (hint) } }
     }
 }
 
@@ -104,8 +105,8 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
     let manifest = case.manifest.as_ref().unwrap_or(&undeclared);
     let kilograms = |grams: u64| format!("{} kg", number(grams / 1000));
     let noted = scans.iter().flat_map(|scan| &scan.evidence.findings);
-    let told = Vec::from_iter(noted.filter_map(|one| one.finding.as_ref()).filter(|one| {
-        LIMITS.contains(&one.code.as_str())
+    let relevant = Vec::from_iter(noted.filter_map(|one| one.finding.as_ref()).filter(|one| {
+        IMAGE_LIMITATION_CODES.contains(&one.code.as_str())
             || (one.about_container
                 && one.place.is_none()
                 && one.code != "SHARED_IMAGE"
@@ -115,7 +116,7 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
         section.load {
             header { h2 { (say!("declared-goods")) } @if let Some(grams) = manifest.gross_mass_g { span { (kilograms(grams)) } } }
             @if manifest.empty { p { b { (say!("declared-empty")) } } } @else if manifest.goods.is_empty() { p.m { (say!("no-goods")) } }
-            @if manifest.goods.iter().any(|item| item.dangerous_goods.is_some()) { dl.facts { (declaration::dangerous(case)) } }
+            @if manifest.goods.iter().any(|item| item.dangerous_goods.is_some()) { dl.facts { (declaration::dangerous_goods(case)) } }
             ul {
                 @for item in &manifest.goods {
                     @let parts = [
@@ -128,11 +129,11 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
                 }
             }
         }
-        @if !told.is_empty() || scans.iter().any(|scan| !scan.marks.is_empty()) {
+        @if !relevant.is_empty() || scans.iter().any(|scan| !scan.marks.is_empty()) {
             section {
                 header { h2 { (say!("station-analysis")) } }
                 ul.marked {
-                    @for one in told { li { p { (verdict::finding(one)) } } }
+                    @for one in relevant { li { p { (verdict::finding(one)) } } }
                     @for scan in scans { (viewer::mark_items(scan)) }
                 }
             }
@@ -141,11 +142,11 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
 }
 
 /// Lays out the viewer next to the scrollable `details` and the fixed `panel`.
-pub(crate) fn sheet(key: &str, figure: &Markup, about: &Markup, panel: &Markup) -> Markup {
+pub(crate) fn sheet(key: &str, figure: &Markup, details: &Markup, panel: &Markup) -> Markup {
     html! {
         article.scan-sheet data-sheet=(key) {
             (figure)
-            aside { div.about tabindex="0" role="group" aria-label=(say!("container")) { (about) } (panel) }
+            aside { div.about tabindex="0" role="group" aria-label=(say!("container")) { (details) } (panel) }
         }
     }
 }
@@ -169,7 +170,7 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
             div.drafts {
                 template {
                     form {
-                        input name="text" hidden[!recorded] maxlength=(notes::TEXT_MAX) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("station-comment"));
+                        input name="text" hidden[!recorded] maxlength=(notes::MAX_NOTE_BYTES) autocomplete="off" aria-label=(say!("mark-text")) placeholder=(say!("station-comment"));
                         button type="reset" { (say!("mark-discard")) }
                     }
                 }
@@ -183,7 +184,7 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
                     }
                 }
                 @if recorded {
-                    label.remark { span { (say!("station-remark")) kbd aria-hidden="true" { "n" } } textarea name="remark" maxlength=(notes::TEXT_MAX) aria-keyshortcuts="n" {} }
+                    label.remark { span { (say!("station-remark")) kbd aria-hidden="true" { "n" } } textarea name="remark" maxlength=(notes::MAX_NOTE_BYTES) aria-keyshortcuts="n" {} }
                 }
                 (fields)
                 (alert())
@@ -195,26 +196,26 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
 }
 
 /// Parses the verdict form. Each mark's fields are consecutive and start with `view`.
-pub(crate) fn report(sent: &Fields) -> Result<pb::ImageReport, Status> {
-    let verdict = pb::ImageVerdict::from_str_name(sent.get("verdict"));
+pub(crate) fn parse_report(form: &Fields) -> Result<pb::ImageReport, Status> {
+    let verdict = pb::ImageVerdict::from_str_name(form.get("verdict"));
     let verdict = verdict.ok_or_else(|| Status::invalid_argument(say!("station-unchosen")))?;
     let mut marks = Vec::new();
-    for fields in sent
+    for fields in form
         .0
         .chunk_by(|_, (name, _)| name != "view")
         .filter(|fields| fields[0].0 == "view")
     {
         let fields = Fields(fields.to_vec());
         marks.push(pb::ReadingMark {
-            mark: notes::mark(&fields)?,
+            mark: notes::parse_mark(&fields)?,
             comment: fields.get("text").to_owned(),
         });
     }
     Ok(pb::ImageReport {
         verdict: verdict.into(),
         marks,
-        remark: sent.get("remark").replace("\r\n", "\n"),
-        viewing_ms: sent.get("viewing").parse().unwrap_or(0),
+        remark: form.get("remark").replace("\r\n", "\n"),
+        viewing_ms: form.get("viewing").parse().unwrap_or(0),
     })
 }
 
@@ -222,30 +223,31 @@ pub(crate) fn report(sent: &Fields) -> Result<pb::ImageReport, Status> {
 mod tests {
     use super::*;
 
-    fn sent(form: &str) -> Result<pb::ImageReport, Status> {
+    fn parse(form: &str) -> Result<pb::ImageReport, Status> {
         let pairs = form.split('&').filter_map(|pair| pair.split_once('='));
-        report(&Fields(
+        parse_report(&Fields(
             pairs.map(|(name, value)| (name.into(), value.into())).collect(),
         ))
     }
 
     #[test]
-    fn each_mark_keeps_its_comment_and_a_broken_form_is_no_verdict() {
+    fn parses_marks_with_comments_and_rejects_invalid_forms() {
         let marks = "view=2&left=1&top=2&right=3&bottom=4&text=&view=2&left=5&top=6&right=7&bottom=8&text=wall";
-        let read = sent(&format!("verdict=IMAGE_VERDICT_SUSPICIOUS&{marks}&remark=two")).unwrap();
+        let parsed = parse(&format!("verdict=IMAGE_VERDICT_SUSPICIOUS&{marks}&remark=two")).unwrap();
         let found = Vec::from_iter(
-            read.marks
+            parsed
+                .marks
                 .iter()
                 .map(|one| (one.mark.unwrap().left, one.comment.as_str())),
         );
-        assert_eq!((found, read.remark.as_str()), (vec![(1, ""), (5, "wall")], "two"));
-        assert!(sent(marks).is_err());
-        assert!(sent("verdict=IMAGE_VERDICT_CLEAR&view=2&left=x").is_err());
+        assert_eq!((found, parsed.remark.as_str()), (vec![(1, ""), (5, "wall")], "two"));
+        assert!(parse(marks).is_err());
+        assert!(parse("verdict=IMAGE_VERDICT_CLEAR&view=2&left=x").is_err());
     }
 
     #[test]
-    fn an_analyst_is_told_which_of_two_containers_to_read() {
-        let told = |detail: &str| {
+    fn shared_image_hint_identifies_the_container() {
+        let hint_for = |detail: &str| {
             let finding = pb::Finding {
                 code: "SHARED_IMAGE".to_owned(),
                 detail: detail.to_owned(),
@@ -255,14 +257,14 @@ mod tests {
                 sample: 0,
                 finding: Some(finding),
             }];
-            share(&pb::Evidence {
+            shared_image_hint(&pb::Evidence {
                 findings,
                 ..Default::default()
             })
             .unwrap()
         };
-        assert!(told("this container is the right one").contains("right one"));
-        assert!(told("their order is unknown").contains("Read all"));
-        assert_eq!(share(&pb::Evidence::default()), None);
+        assert!(hint_for("this container is the right one").contains("right one"));
+        assert!(hint_for("their order is unknown").contains("Read all"));
+        assert_eq!(shared_image_hint(&pb::Evidence::default()), None);
     }
 }

@@ -26,21 +26,21 @@ use crate::language::say;
 pub(crate) use approvals::{rejections, section as approvals};
 pub(crate) use grounds::grounds;
 pub(crate) use holds::{bill_form as bill_hold_form, list as hold_list};
-pub(crate) use watchlists::of_case as hits;
+pub(crate) use watchlists::case_hits as hits;
 
-const HOLDS: &str = "/targeting";
-const RULES: &str = "/targeting/rules";
-const WATCHLISTS: &str = "/targeting/watchlists";
+const HOLDS_PATH: &str = "/targeting";
+const RULES_PATH: &str = "/targeting/rules";
+const WATCHLISTS_PATH: &str = "/targeting/watchlists";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
-        .route(HOLDS, get(holds::page).post(holds::place))
+        .route(HOLDS_PATH, get(holds::page).post(holds::place))
         .route("/targeting/approvals", post(approvals::approve))
-        .route(RULES, get(rules::page).post(rules::submit))
+        .route(RULES_PATH, get(rules::page).post(rules::submit))
         .route("/targeting/rules/retirement", post(rules::retire))
         .route("/targeting/traders", post(traders::add))
         .route("/targeting/watchlists/removal", post(traders::remove))
-        .route(WATCHLISTS, get(watchlists::page).post(watchlists::check))
+        .route(WATCHLISTS_PATH, get(watchlists::page).post(watchlists::check))
 }
 
 fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
@@ -50,9 +50,9 @@ fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
 /// Renders one of the three tabs. `done` selects the confirmation message for the preceding action.
 fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
     let tabs = [
-        (HOLDS, say!("holds-tab")),
-        (RULES, say!("rules-tab")),
-        (WATCHLISTS, say!("hits-tab")),
+        (HOLDS_PATH, say!("holds-tab")),
+        (RULES_PATH, say!("rules-tab")),
+        (WATCHLISTS_PATH, say!("hits-tab")),
     ];
     let confirmation = match done {
         "held" => Some(say!("holds-done")),

@@ -9,20 +9,20 @@ use portcullis_proto::v1::report_service_client::ReportServiceClient;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
-use crate::controls::{CALL, address, case_link, forbidden};
-use crate::frame::{Frame, View, failed, said};
+use crate::controls::{VESSEL_CALL_PATH, case_link, forbidden, url_with_query};
+use crate::frame::{Frame, View, load_error_page, status_message};
 use crate::language::{phrase, say};
-use crate::words::{call_name, number, span, time};
+use crate::words::{call_name, format_duration, number, time};
 
-const READ: &str = "TargetingService/GetSelectionStatus";
-const REPORT: &str = "ReportService/GetReport";
+const READ_METHOD: &str = "TargetingService/GetSelectionStatus";
+const REPORT_METHOD: &str = "ReportService/GetReport";
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Vessels that arrive within this time are due.
 const DUE_WITHIN_MS: u64 = 3 * DAY_MS;
-const LINES: usize = 3;
+const MAX_TILE_LINES: usize = 3;
 
 /// The current state, read from the ledger.
-struct Now {
+struct CurrentState {
     cases: pb::ListCasesResponse,
     requests: Vec<pb::PendingApproval>,
     budget: pb::GetSelectionStatusResponse,
@@ -35,44 +35,44 @@ struct Now {
 /// Statistics for the last seven days, read from the search index. The index can be unavailable independently of the
 /// ledger.
 #[derive(Default)]
-struct Week {
+struct WeekStats {
     days: pb::ReportSection,
     finds: Vec<pb::SearchResult>,
-    problem: Option<Status>,
+    error: Option<Status>,
 }
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ) {
+    if !frame.may(READ_METHOD) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
-    match Box::pin(figures(&api, &frame)).await {
-        Ok(figures) => {
+    match Box::pin(dashboard(&api, &frame)).await {
+        Ok(rendered) => {
             let content = html! {
                 header.page-head { h1 { (say!("today")) } span.m { (say!("today-trends")) } }
-                (figures)
+                (rendered)
                 @if frame.is_simulated() { (suggestions()) }
                 (crate::assets::script("/today.js"))
             };
             frame.page(View::Today, &say!("today"), "", &content)
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
 pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ) {
+    if !frame.may(READ_METHOD) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
-    let figures = Box::pin(figures(&api, &frame)).await;
-    figures.map_or_else(|status| failed(&status), |figures| figures.into_response())
+    let rendered = Box::pin(dashboard(&api, &frame)).await;
+    rendered.map_or_else(|status| load_error_page(&status), |rendered| rendered.into_response())
 }
 
-async fn figures(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
-    let (now, week) = tokio::join!(now(api, frame), week(api, frame));
-    Ok(tiles(frame, &now?, &week))
+async fn dashboard(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+    let (current, week) = tokio::join!(load_current_state(api, frame), load_week_stats(api, frame));
+    Ok(tiles(frame, &current?, &week))
 }
 
-async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
+async fn load_current_state(api: &ApiClient, frame: &Frame) -> Result<CurrentState, Status> {
     let request = pb::ListCasesRequest {
         limit: 1,
         ..Default::default()
@@ -97,7 +97,7 @@ async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
     }
     let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await.ok();
     let activated = policy.and_then(|one| Some(one.into_inner().record?.activation?.at_ms));
-    Ok(Now {
+    Ok(CurrentState {
         policy_since: activated.filter(|at| at + 7 * DAY_MS > frame.now()),
         cases,
         requests: requests.into_inner().approvals,
@@ -107,11 +107,11 @@ async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
     })
 }
 
-async fn week(api: &ApiClient, frame: &Frame) -> Week {
+async fn load_week_stats(api: &ApiClient, frame: &Frame) -> WeekStats {
     let read = async {
         // Roles restricted to one terminal may not read reports.
         let mut days = None;
-        if frame.may(REPORT) {
+        if frame.may(REPORT_METHOD) {
             let request = pb::GetReportRequest {
                 kind: pb::ReportKind::Today.into(),
                 ..Default::default()
@@ -124,26 +124,26 @@ async fn week(api: &ApiClient, frame: &Frame) -> Week {
         }
         let request = pb::SearchInspectionsRequest {
             found: true,
-            page_size: LINES as u32,
+            page_size: MAX_TILE_LINES as u32,
             ..Default::default()
         };
-        Ok(Week {
+        Ok(WeekStats {
             days: days.unwrap_or_default(),
             finds: api.search().search_inspections(request).await?.into_inner().results,
-            problem: None,
+            error: None,
         })
     };
-    read.await.unwrap_or_else(|status: Status| Week {
-        problem: Some(status),
-        ..Week::default()
+    read.await.unwrap_or_else(|status: Status| WeekStats {
+        error: Some(status),
+        ..WeekStats::default()
     })
 }
 
-impl Week {
+impl WeekStats {
     /// Returns a column's daily values, oldest first. Durations are in milliseconds.
     fn series(&self, id: &str) -> Vec<Option<u64>> {
-        let at = self.days.columns.iter().position(|one| one.id == id);
-        let value = |row: &pb::ReportRow| match row.cells.get(at?)?.content.as_ref()? {
+        let index = self.days.columns.iter().position(|one| one.id == id);
+        let value = |row: &pb::ReportRow| match row.cells.get(index?)?.content.as_ref()? {
             Content::Count(count) => Some(*count),
             Content::Measure(seconds) => Some((seconds.value * 1000.0) as u64),
             _ => None,
@@ -161,7 +161,7 @@ struct Tile {
     id: &'static str,
     title: String,
     link: String,
-    figure: String,
+    value: String,
     /// The label shown after the value.
     unit: String,
     /// A warning that needs action.
@@ -175,7 +175,7 @@ impl Tile {
         html! {
             section.panel.tile.attention[self.alert.is_some()] id=(format!("today-{}", self.id)) {
                 h2 { a href=(self.link) { (self.title) } }
-                p.figure { b { (self.figure) } " " span.m { (self.unit) } }
+                p.value { b { (self.value) } " " span.m { (self.unit) } }
                 div.details { @if let Some(alert) = &self.alert { p.soon { (alert) } } (self.details) }
                 (self.trend)
             }
@@ -183,20 +183,20 @@ impl Tile {
     }
 }
 
-fn tiles(frame: &Frame, now: &Now, week: &Week) -> Markup {
+fn tiles(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Markup {
     let tiles = [
-        backlog(frame, now, week),
-        approvals(frame, now, week),
-        vessels(frame, now, week),
-        budget(frame, now, week),
+        backlog(frame, current, week),
+        approvals(frame, current, week),
+        vessels(frame, current, week),
+        budget(frame, current, week),
         finds(week),
         release_time(week),
     ];
     html! {
         div #today {
-            @if let Some(status) = &week.problem { p.caution role="status" { (say!("today-no-trends")) " " (said(status)) } }
-            @else if !frame.may(REPORT) { p.m { (say!("today-no-reports")) } }
-            div.tiles { @for tile in unread(&now.room).into_iter().chain(tiles) { (tile.show()) } }
+            @if let Some(status) = &week.error { p.caution role="status" { (say!("today-no-trends")) " " (status_message(status)) } }
+            @else if !frame.may(REPORT_METHOD) { p.m { (say!("today-no-reports")) } }
+            div.tiles { @for tile in unread(&current.room).into_iter().chain(tiles) { (tile.show()) } }
         }
     }
 }
@@ -207,11 +207,11 @@ fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
         id: "unread",
         title: say!("today-unread"),
         link: "/reading/room".to_owned(),
-        figure: number(room.waiting.into()),
+        value: number(room.waiting.into()),
         unit: say!("today-unread-unit"),
         alert: (room.waiting > 0 && room.analysts.is_empty()).then(|| phrase!("room-unstaffed")),
         details: html! {
-            @if let Some(at) = room.oldest_at_ms { p { (say!("room-oldest")) ": " (span(room.port_time_ms.saturating_sub(at))) } }
+            @if let Some(at) = room.oldest_at_ms { p { (say!("room-oldest")) ": " (format_duration(room.port_time_ms.saturating_sub(at))) } }
             p { (say!("room-on-duty")) ": " (room.analysts.len()) }
             p { (say!("room-disputes")) ": " (room.disputed) }
         },
@@ -219,60 +219,61 @@ fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
     })
 }
 
-fn backlog(frame: &Frame, now: &Now, week: &Week) -> Tile {
-    let cases = &now.cases;
+fn backlog(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+    let cases = &current.cases;
     let all: u32 = cases.counts.iter().map(|one| one.count).sum();
     let late = say!(
         "today-late",
         count = cases.late,
-        time = span(frame.now().saturating_sub(cases.first_due_ms))
+        time = format_duration(frame.now().saturating_sub(cases.first_due_ms))
     );
     Tile {
         id: "backlog",
         title: say!("today-backlog"),
         link: "/queue".to_owned(),
-        figure: number(all.into()),
+        value: number(all.into()),
         unit: say!("today-backlog-unit", count = all),
         alert: (cases.late > 0).then(|| html! { a href="/queue?show=overdue" { (late) } }),
         details: html! {
             @if cases.late == 0 && cases.first_due_ms > 0 {
-                p { (say!("today-next-due", time = span(cases.first_due_ms.saturating_sub(frame.now())))) }
+                p { (say!("today-next-due", time = format_duration(cases.first_due_ms.saturating_sub(frame.now())))) }
             }
-            @for group in cases.reasons.iter().take(LINES - 1) {
-                p { a href=(address("/queue", &[("reason", &group.name)])) { (crate::gate::reason_name(&group.name)) } " " (number(group.count.into())) }
+            @for group in cases.reasons.iter().take(MAX_TILE_LINES - 1) {
+                p { a href=(url_with_query("/queue", &[("reason", &group.name)])) { (crate::gate::reason_name(&group.name)) } " " (number(group.count.into())) }
             }
         },
         trend: trend(&say!("today-backlog-trend"), &week.series("backlog"), number),
     }
 }
 
-fn approvals(frame: &Frame, now: &Now, week: &Week) -> Tile {
-    let (rulings, requests) = (u64::from(now.cases.awaiting_ruling), now.requests.len() as u64);
-    let expiry = now.requests.iter().map(|one| one.expires_at_ms).min();
+fn approvals(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+    let (rulings, requests) = (u64::from(current.cases.awaiting_ruling), current.requests.len() as u64);
+    let expiry = current.requests.iter().map(|one| one.expires_at_ms).min();
     Tile {
         id: "approvals",
         title: say!("today-approvals"),
         link: "/queue?show=approvals".to_owned(),
-        figure: number(rulings + requests),
+        value: number(rulings + requests),
         unit: say!("today-approvals-unit"),
         alert: (rulings + requests > 0)
             .then(|| phrase!("today-approvals-kinds", rulings = rulings, requests = requests)),
         details: html! {
-            @if let Some(expiry) = expiry { p { (say!("today-approvals-expiry", time = span(expiry.saturating_sub(frame.now())))) } }
+            @if let Some(expiry) = expiry { p { (say!("today-approvals-expiry", time = format_duration(expiry.saturating_sub(frame.now())))) } }
         },
         trend: trend(&say!("today-approvals-trend"), &week.series("approvals"), number),
     }
 }
 
 /// Returns the vessel calls that still have expected containers and are due or undated, earliest first.
-fn due(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb::VesselCallSummary)> {
-    let expected = calls.iter().filter(|one| one.expected > 0);
-    let dated = expected.map(|one| {
+fn due_calls(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb::VesselCallSummary)> {
+    let expected = calls.iter().filter(|summary| summary.expected > 0);
+    let dated = expected.map(|summary| {
         (
-            one.call
+            summary
+                .call
                 .as_ref()
                 .and_then(|call| call.arrives_at_ms.or(call.departs_at_ms)),
-            one,
+            summary,
         )
     });
     let mut due = Vec::from_iter(dated.filter(|(at, _)| at.is_none_or(|at| at < now + DUE_WITHIN_MS)));
@@ -280,25 +281,25 @@ fn due(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb::Vess
     due
 }
 
-fn vessels(frame: &Frame, now: &Now, week: &Week) -> Tile {
-    let due = due(&now.calls.calls, frame.now());
-    let undeclared: u32 = due.iter().map(|(_, one)| one.without_manifest).sum();
+fn vessels(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+    let due = due_calls(&current.calls.calls, frame.now());
+    let undeclared: u32 = due.iter().map(|(_, summary)| summary.without_manifest).sum();
     Tile {
         id: "vessels",
         title: say!("today-vessels"),
         link: "/vessels".to_owned(),
-        figure: format!(
+        value: format!(
             "{}{}",
             number(due.len() as u64),
-            if now.calls.truncated { "+" } else { "" }
+            if current.calls.truncated { "+" } else { "" }
         ),
         unit: say!("today-vessels-unit"),
         alert: (undeclared > 0).then(|| phrase!("today-no-manifest", count = undeclared)),
         details: html! {
-            @for (at, one) in due.iter().take(LINES - usize::from(undeclared > 0)) {
+            @for (at, summary) in due.iter().take(MAX_TILE_LINES - usize::from(undeclared > 0)) {
                 p {
-                    a href=(address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)])) { (one.call.as_ref().map(call_name).unwrap_or_default()) }
-                    " " span.m { @if let Some(at) = at { (time(*at, frame.now())) ", " } (say!("today-expected", count = one.expected)) }
+                    a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (summary.call.as_ref().map(call_name).unwrap_or_default()) }
+                    " " span.m { @if let Some(at) = at { (time(*at, frame.now())) ", " } (say!("today-expected", count = summary.expected)) }
                 }
             }
         },
@@ -306,9 +307,9 @@ fn vessels(frame: &Frame, now: &Now, week: &Week) -> Tile {
     }
 }
 
-fn budget(frame: &Frame, now: &Now, week: &Week) -> Tile {
-    let day = now.budget.today.unwrap_or_default();
-    let (figure, unit, details) = match now.budget.selective {
+fn budget(frame: &Frame, current: &CurrentState, week: &WeekStats) -> Tile {
+    let day = current.budget.today.unwrap_or_default();
+    let (value, unit, details) = match current.budget.selective {
         true => (
             number(day.random + day.risk),
             say!("today-budget-unit", budget = day.budget.round() as u64),
@@ -317,7 +318,7 @@ fn budget(frame: &Frame, now: &Now, week: &Week) -> Tile {
         false => (
             or_dash(week.last("scans"), number),
             say!("today-scans-unit"),
-            match now.policy_since {
+            match current.policy_since {
                 Some(since) => phrase!("today-no-budget-since", time = time(since, frame.now())),
                 None => phrase!("today-no-budget"),
             },
@@ -327,7 +328,7 @@ fn budget(frame: &Frame, now: &Now, week: &Week) -> Tile {
         id: "budget",
         title: say!("budget-title"),
         link: "/targeting#budget".to_owned(),
-        figure,
+        value,
         unit,
         alert: day.exceeded.then(|| phrase!("budget-exceeded")),
         details: html! { p { (details) } },
@@ -335,13 +336,13 @@ fn budget(frame: &Frame, now: &Now, week: &Week) -> Tile {
     }
 }
 
-fn finds(week: &Week) -> Tile {
+fn finds(week: &WeekStats) -> Tile {
     let cases = week.finds.iter().filter_map(|one| one.inspection.as_ref());
     Tile {
         id: "finds",
         title: say!("today-finds"),
         link: "/search?examination=found".to_owned(),
-        figure: or_dash(week.last("finds"), number),
+        value: or_dash(week.last("finds"), number),
         unit: say!("today-finds-unit"),
         alert: None,
         details: html! {
@@ -353,16 +354,20 @@ fn finds(week: &Week) -> Tile {
     }
 }
 
-fn release_time(week: &Week) -> Tile {
+fn release_time(week: &WeekStats) -> Tile {
     Tile {
         id: "release",
         title: say!("today-release"),
         link: "/reports/kpi#report-times".to_owned(),
-        figure: or_dash(week.last("release_median"), span),
+        value: or_dash(week.last("release_median"), format_duration),
         unit: say!("today-release-unit"),
         alert: None,
         details: html! { p { (say!("today-release-means")) } },
-        trend: trend(&say!("today-release-trend"), &week.series("release_median"), span),
+        trend: trend(
+            &say!("today-release-trend"),
+            &week.series("release_median"),
+            format_duration,
+        ),
     }
 }
 
@@ -371,28 +376,28 @@ fn or_dash(value: Option<u64>, show: fn(u64) -> String) -> String {
 }
 
 /// Renders a sparkline with one bar per day with data, and compares the last day with the mean of the others.
-fn trend(what: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
+fn trend(caption: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
     const HEIGHT: u64 = 36;
     const STEP: usize = 14;
     let Some((last, before)) = days.split_last() else {
         return Markup::default();
     };
-    let most = days.iter().flatten().copied().max().unwrap_or(0).max(1);
-    let known = before.iter().flatten().count() as u64;
-    let mean = (before.iter().flatten().sum::<u64>() + known / 2).checked_div(known);
+    let max_value = days.iter().flatten().copied().max().unwrap_or(0).max(1);
+    let days_with_data = before.iter().flatten().count() as u64;
+    let mean = (before.iter().flatten().sum::<u64>() + days_with_data / 2).checked_div(days_with_data);
     let values = Vec::from_iter(days.iter().map(|day| or_dash(*day, show))).join(", ");
     html! {
         figure.trend {
-            svg width=(days.len() * STEP) height=(HEIGHT) viewBox=(format!("0 0 {} {HEIGHT}", days.len() * STEP)) role="img" aria-label=(format!("{what}: {values}")) {
+            svg width=(days.len() * STEP) height=(HEIGHT) viewBox=(format!("0 0 {} {HEIGHT}", days.len() * STEP)) role="img" aria-label=(format!("{caption}: {values}")) {
                 title { (values) }
-                @for (at, day) in days.iter().enumerate() {
+                @for (index, day) in days.iter().enumerate() {
                     @if let Some(value) = day {
-                        @let height = (value.saturating_mul(HEIGHT) / most).max(1);
-                        rect class=(if at == before.len() { "f3" } else { "f2" }) x=(at * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
+                        @let height = (value.saturating_mul(HEIGHT) / max_value).max(1);
+                        rect class=(if index == before.len() { "f3" } else { "f2" }) x=(index * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
                     }
                 }
             }
-            figcaption.s { (what) br; span.m { (say!("today-trend", last = or_dash(*last, show), mean = or_dash(mean, show))) } }
+            figcaption.s { (caption) br; span.m { (say!("today-trend", last = or_dash(*last, show), mean = or_dash(mean, show))) } }
         }
     }
 }
@@ -419,15 +424,15 @@ mod tests {
 
     #[test]
     fn a_trend_compares_the_last_day_with_the_days_that_have_a_value() {
-        let shown = trend("Scans", &[Some(10), None, Some(21), Some(4)], number).into_string();
-        assert!(shown.contains("Scans: 10, –, 21, 4"), "{shown}");
-        assert!(shown.contains("Last 24 h: 4. Mean before: 16"), "{shown}");
-        assert_eq!(shown.matches("<rect").count(), 3, "{shown}");
+        let rendered = trend("Scans", &[Some(10), None, Some(21), Some(4)], number).into_string();
+        assert!(rendered.contains("Scans: 10, –, 21, 4"), "{rendered}");
+        assert!(rendered.contains("Last 24 h: 4. Mean before: 16"), "{rendered}");
+        assert_eq!(rendered.matches("<rect").count(), 3, "{rendered}");
     }
 
     #[test]
-    fn a_recent_policy_does_not_claim_the_containers_before_it() {
-        let now = Now {
+    fn budget_tile_shows_activation_time_of_a_recent_policy() {
+        let current = CurrentState {
             cases: Default::default(),
             requests: Vec::new(),
             budget: Default::default(),
@@ -435,12 +440,12 @@ mod tests {
             room: Default::default(),
             policy_since: Some(DAY_MS),
         };
-        let shown = budget(&Frame::of("", &[]), &now, &Week::default())
+        let rendered = budget(&Frame::for_test("", &[]), &current, &WeekStats::default())
             .details
             .into_string();
         assert!(
-            shown.contains("in force since <time") && !shown.contains("every container"),
-            "{shown}"
+            rendered.contains("in force since <time") && !rendered.contains("every container"),
+            "{rendered}"
         );
     }
 
@@ -462,22 +467,22 @@ mod tests {
             call("tomorrow", 1, Some(2 * DAY_MS)),
             call("late", 1, Some(0)),
         ];
-        let due = Vec::from_iter(due(&calls, DAY_MS).into_iter().map(|(_, one)| one.id.as_str()));
+        let due = Vec::from_iter(due_calls(&calls, DAY_MS).into_iter().map(|(_, one)| one.id.as_str()));
         assert_eq!(due, ["late", "tomorrow", "undated"]);
     }
 
     #[test]
-    fn unread_scans_are_counted_where_analysts_read() {
+    fn unread_tile_appears_only_with_a_reading_room() {
         assert!(unread(&pb::GetReadingRoomResponse::default()).is_none());
         let room = pb::GetReadingRoomResponse {
             enabled: true,
             waiting: 35,
             ..Default::default()
         };
-        let shown = unread(&room).unwrap().show().into_string();
+        let rendered = unread(&room).unwrap().show().into_string();
         assert!(
-            shown.contains("<b>35</b>") && shown.contains("nobody is on duty"),
-            "{shown}"
+            rendered.contains("<b>35</b>") && rendered.contains("nobody is on duty"),
+            "{rendered}"
         );
     }
 }

@@ -97,7 +97,7 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_day_has_two_spellings_and_starts_at_the_ports_midnight() {
+    fn parses_both_date_formats_in_the_port_time_zone() {
         let day = date("2026-01-05").unwrap();
         assert_eq!((date("5.1.2026"), date("05.01.2026")), (Some(day), Some(day)));
         for other in [
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_read_exactly_or_refused() {
+    fn parses_decimals_exactly_or_rejects_them() {
         assert_eq!(
             [decimal("12.5", 3), decimal(".05", 2), decimal("7", 0)],
             [Some(12_500), Some(5), Some(7)]
@@ -149,7 +149,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_number_reads_back_from_its_field(value: u64, places in 0_u32..4) {
+        fn decimal_field_round_trips(value: u64, places in 0_u32..4) {
             prop_assert_eq!(decimal(&decimal_field(value, places), places), Some(value));
         }
 

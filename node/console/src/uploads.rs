@@ -19,11 +19,11 @@ use portcullis_proto::v1::upload_service_client::UploadServiceClient;
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{Draft, forbidden};
-use crate::frame::{Frame, View, failed};
+use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 
 /// Used for every permission check, because all upload service methods need the same role.
-const UPLOAD: &str = "UploadService/PreviewDocument";
+const UPLOAD_METHOD: &str = "UploadService/PreviewDocument";
 
 pub(crate) fn routes() -> Router<Backend> {
     Router::new()
@@ -38,12 +38,12 @@ pub(crate) fn routes() -> Router<Backend> {
 
 async fn overview(api: ApiClient, frame: Frame) -> Response {
     let title = say!("upload-title");
-    if !frame.may(UPLOAD) {
+    if !frame.may(UPLOAD_METHOD) {
         return forbidden(&frame, View::Uploads, &title);
     }
     let scanners = match scanners(&api).await {
         Ok(scanners) => scanners,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let granted = frame.grants.iter().filter(|grant| grant.role() == pb::Role::Clerk);
     let mut terminals = granted
@@ -54,7 +54,7 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
             "terminal".to_owned(),
             terminals.find(|name| !name.is_empty()).cloned().unwrap_or_default(),
         ),
-        ("captured".to_owned(), scan::default_time()),
+        ("captured".to_owned(), scan::default_capture_time()),
     ]);
     let content = html! {
         h1 { (title) }
@@ -63,7 +63,7 @@ async fn overview(api: ApiClient, frame: Frame) -> Response {
             section.panel { h2 { (say!("upload-exits")) } (gate_outs::form(&draft)) }
             section.panel { h2 { (say!("upload-scan")) } (scan::form(&frame, &draft, &scanners)) }
         }
-        @if frame.may(watchlist::IMPORT) { p.gap { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
+        @if frame.may(watchlist::IMPORT_METHOD) { p.gap { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
     };
     frame.page(View::Uploads, &title, "", &content)
 }
@@ -84,7 +84,7 @@ fn client(api: &ApiClient) -> UploadServiceClient<ApiClient> {
 
 /// Renders a preview, result or error page with a back link.
 fn step_page(frame: &Frame, title: &str, content: &Markup) -> Response {
-    let (view, back) = match frame.may(UPLOAD) {
+    let (view, back) = match frame.may(UPLOAD_METHOD) {
         true => (View::Uploads, "/uploads"),
         false => (View::Targeting, "/targeting/watchlists"),
     };

@@ -8,13 +8,13 @@ use portcullis_proto::v1::image_place::Appearance;
 use portcullis_proto::v1::reason::Reason;
 
 use crate::inspection::is_only_frozen;
-use crate::language::{Language, language, of_code, say};
+use crate::language::{Language, language, say, translate_code};
 use crate::words::{
-    capital, chart_name, decimal, family_named, first_finds, in_sentence, number, source_named, stage, tenths,
+    capitalize, chart_name, decimal, family_named, first_finds, in_sentence, number, source_named, stage, tenths,
 };
 
 /// Finding details that contain one of these terms are meant for specialists and start collapsed.
-const TECHNICAL: [&str; 3] = ["sigma", " dB", "power "];
+const TECHNICAL_TERMS: [&str; 3] = ["sigma", " dB", "power "];
 
 /// Renders the status followed by the reason.
 pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
@@ -42,24 +42,24 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Withdrawn => say!("status-withdrawn"),
         Status::Closed => say!("status-closed"),
         Status::Observed => say!("status-observed"),
-        Status::Unspecified => capital(&stage(case.stage())),
+        Status::Unspecified => capitalize(&stage(case.stage())),
     }
 }
 
 /// Returns whether the container is blocked until its goods are declared.
 pub(crate) fn awaits_manifest(case: &pb::Inspection) -> bool {
     let mut entries = case.release_gate.iter();
-    matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|one| one.kind == "manifest")
+    matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|entry| entry.kind == "manifest")
 }
 
 /// Returns whether the container is blocked until its house bills arrive or become overdue.
 pub(crate) fn awaits_house_bills(case: &pb::Inspection) -> bool {
-    let is_open = |kind: &str| case.release_gate.iter().any(|one| one.kind == kind);
+    let is_open = |kind: &str| case.release_gate.iter().any(|entry| entry.kind == kind);
     case.stage() == pb::Stage::Profiled && is_open("house_bills") && !is_open("scan")
 }
 
 /// Returns the headline reason for a queued case.
-pub(crate) fn because(case: &pb::WaitingCase) -> String {
+pub(crate) fn queue_reason(case: &pb::WaitingCase) -> String {
     case.inspection.as_ref().map(reason).unwrap_or_default()
 }
 
@@ -68,8 +68,8 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     let Some(headline) = &case.headline else {
         return String::new();
     };
-    let finds = (!headline.finds.is_empty()).then(|| finds(&headline.finds));
-    let control = control(headline).filter(|_| headline.control() != Control::Found || finds.is_none());
+    let finds = (!headline.finds.is_empty()).then(|| finds_text(&headline.finds));
+    let control = control_text(headline).filter(|_| headline.control() != Control::Found || finds.is_none());
     let Some(cause) = &headline.cause else {
         return Vec::from_iter(finds.into_iter().chain(control)).join(" ");
     };
@@ -83,17 +83,17 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
         finds.any(|find| find.family == family && find.custom_family == custom)
     };
     let decisive = headline.decisive.as_ref();
-    let radiates = decisive.is_some_and(|one| one.modality() == pb::Modality::Radiation);
+    let radiation_is_decisive = decisive.is_some_and(|item| item.modality() == pb::Modality::Radiation);
     let confirmed =
         matches!(&cause.reason, Some(Reason::ScoreReached(score)) if is_found(score.family, &cause.custom_family));
-    let superseded = finds.is_some() && !radiates && (!flagged || confirmed);
-    let leads = flagged && finds.is_none() && headline.control() != Control::LeftUnreleased;
+    let superseded = finds.is_some() && !radiation_is_decisive && (!flagged || confirmed);
+    let evidence_first = flagged && finds.is_none() && headline.control() != Control::LeftUnreleased;
     let labelled = flagged == cleared || headline.status() == Status::Observed || finds.is_some();
     let evidence = (!superseded).then(|| match labelled {
         true => say!("screening-result", result = self::evidence(headline, cause)),
         false => self::evidence(headline, cause),
     });
-    let rest = if leads {
+    let rest = if evidence_first {
         [evidence, control]
     } else {
         [control, evidence]
@@ -102,11 +102,11 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     if !headline.nuclides.is_empty() {
         parts.push(say!("seen-nuclides", names = headline.nuclides.join(", ")) + ".");
     }
-    let also = headline.also_flagged.iter();
-    let also = also.filter(|one| !is_found(one.family, &one.custom_family));
-    let also = Vec::from_iter(also.map(|one| family_in_sentence(one.family(), &one.custom_family)));
-    if !also.is_empty() {
-        parts.push(say!("also-flagged", families = also.join(", ")));
+    let also_flagged = headline.also_flagged.iter();
+    let also_flagged = also_flagged.filter(|item| !is_found(item.family, &item.custom_family));
+    let also_flagged = Vec::from_iter(also_flagged.map(|item| family_in_sentence(item.family(), &item.custom_family)));
+    if !also_flagged.is_empty() {
+        parts.push(say!("also-flagged", families = also_flagged.join(", ")));
     }
     parts.join(" ")
 }
@@ -114,23 +114,28 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
 /// Renders the strongest facts as a list, unless the headline already covers all of them.
 pub(crate) fn key_facts(case: &pb::Inspection) -> Markup {
     let headline = case.headline.as_ref();
-    let adds = |one: &&pb::Headline| one.key_facts.len() > usize::from(one.decisive.is_some() && one.finds.is_empty());
+    let has_extra_facts =
+        |item: &&pb::Headline| item.key_facts.len() > usize::from(item.decisive.is_some() && item.finds.is_empty());
     html! {
-        @if let Some(headline) = headline.filter(adds) {
+        @if let Some(headline) = headline.filter(has_extra_facts) {
             ul.key-facts aria-label=(say!("key-facts")) {
-                @for one in &headline.key_facts {
-                    li { b { (observed(one)) } " " span.m { "(" (source(one.modality, &one.sensor_kind)) ")" } }
+                @for item in &headline.key_facts {
+                    li { b { (observation_text(item)) } " " span.m { "(" (source_label(item.modality, &item.sensor_kind)) ")" } }
                 }
             }
         }
     }
 }
 
-fn fact(one: &pb::DecisiveEvidence) -> String {
-    format!("{} ({})", observed(one), source(one.modality, &one.sensor_kind))
+fn fact_text(evidence: &pb::DecisiveEvidence) -> String {
+    format!(
+        "{} ({})",
+        observation_text(evidence),
+        source_label(evidence.modality, &evidence.sensor_kind)
+    )
 }
 
-fn source(modality: i32, kind: &str) -> String {
+fn source_label(modality: i32, kind: &str) -> String {
     in_sentence(&source_named(modality.try_into().unwrap_or_default(), kind))
 }
 
@@ -139,38 +144,42 @@ fn evidence(headline: &pb::Headline, cause: &pb::Reason) -> String {
     let opaque = headline
         .opaque_percent
         .map(|percent| say!("why-opaque", percent = percent));
-    let mut parts = Vec::from_iter(opaque.into_iter().chain(unmet(&headline.unmet)));
-    let saw_nothing = matches!(cause.reason, Some(Reason::NothingAgainst(_))) || requirement(cause).is_some();
-    if parts.is_empty() || !saw_nothing {
-        parts.insert(0, why(cause, headline.decisive.as_ref()));
+    let mut parts = Vec::from_iter(opaque.into_iter().chain(unmet_sentences(&headline.unmet)));
+    let nothing_detected =
+        matches!(cause.reason, Some(Reason::NothingAgainst(_))) || unmet_requirement(cause).is_some();
+    if parts.is_empty() || !nothing_detected {
+        parts.insert(0, reason_sentence(cause, headline.decisive.as_ref()));
     }
     parts.join(" ")
 }
 
 /// If `reason` is an unmet requirement, returns the kind of failure and the name of the evidence source.
-fn requirement(reason: &pb::Reason) -> Option<(&'static str, String)> {
+fn unmet_requirement(reason: &pb::Reason) -> Option<(&'static str, String)> {
     let (kind, modality) = match reason.reason.as_ref()? {
         Reason::Missing(modality) => ("missing", *modality),
-        Reason::NotSeen(one) if one.ability() == pb::Ability::Shielded => ("inconclusive", one.modality),
-        Reason::NotSeen(one) => ("incomplete", one.modality),
-        Reason::Stale(one) => ("stale", one.modality),
+        Reason::NotSeen(detail) if detail.ability() == pb::Ability::Shielded => ("inconclusive", detail.modality),
+        Reason::NotSeen(detail) => ("incomplete", detail.modality),
+        Reason::Stale(detail) => ("stale", detail.modality),
         _ => return None,
     };
-    Some((kind, source(modality, &reason.sensor_kind)))
+    Some((kind, source_label(modality, &reason.sensor_kind)))
 }
 
 /// Returns one sentence for each kind of unmet requirement.
-fn unmet(reasons: &[pb::Reason]) -> impl Iterator<Item = String> {
+fn unmet_sentences(reasons: &[pb::Reason]) -> impl Iterator<Item = String> {
     ["missing", "inconclusive", "incomplete", "stale"]
         .into_iter()
         .filter_map(move |kind| {
-            let of_kind = reasons.iter().filter_map(requirement).filter(|(one, _)| *one == kind);
+            let of_kind = reasons
+                .iter()
+                .filter_map(unmet_requirement)
+                .filter(|(other, _)| *other == kind);
             let sources = Vec::from_iter(of_kind.map(|(_, source)| source));
             (!sources.is_empty()).then(|| say!("why-unmet", kind = kind, sources = sources.join(", ")))
         })
 }
 
-fn finds(finds: &[pb::headline::Find]) -> String {
+fn finds_text(finds: &[pb::headline::Find]) -> String {
     let finds = finds
         .iter()
         .map(|find| (&*find.goods, find.quantity_thousandths, &*find.unit));
@@ -178,11 +187,11 @@ fn finds(finds: &[pb::headline::Find]) -> String {
 }
 
 /// Translates the English substance name reported by a detector.
-fn substance(name: &str) -> String {
-    of_code("substance", &name.replace(' ', "-"), "").unwrap_or_else(|| name.to_owned())
+fn translate_substance(name: &str) -> String {
+    translate_code("substance", &name.replace(' ', "-"), "").unwrap_or_else(|| name.to_owned())
 }
 
-fn control(headline: &pb::Headline) -> Option<String> {
+fn control_text(headline: &pb::Headline) -> Option<String> {
     let text = match headline.control() {
         Control::Hold => say!("control-hold"),
         Control::Examination => say!("control-examination"),
@@ -222,8 +231,8 @@ fn family_in_sentence(family: pb::ThreatFamily, custom: &str) -> String {
 }
 
 /// Formats a reason as a sentence, including the decisive evidence if known.
-pub(crate) fn why(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) -> String {
-    match (&reason.reason, decisive.map(fact)) {
+pub(crate) fn reason_sentence(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) -> String {
+    match (&reason.reason, decisive.map(fact_text)) {
         (Some(Reason::ScoreReached(score)), seen) => {
             let family = match score.family() {
                 pb::ThreatFamily::Nuclear => say!("suspicion-nuclear"),
@@ -237,9 +246,11 @@ pub(crate) fn why(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) 
             )
         }
         (Some(Reason::Found(_)), Some(seen)) => format!("{seen}."),
-        (Some(Reason::Found(code)), None) => of_code("finding", code, "").unwrap_or_else(|| reason.meaning.clone()),
+        (Some(Reason::Found(code)), None) => {
+            translate_code("finding", code, "").unwrap_or_else(|| reason.meaning.clone())
+        }
         (Some(Reason::Missing(_) | Reason::NotSeen(_) | Reason::Stale(_)), _) => {
-            unmet(std::slice::from_ref(reason)).collect()
+            unmet_sentences(std::slice::from_ref(reason)).collect()
         }
         (Some(Reason::PassesExhausted(passes)), _) => say!("why-passes", count = *passes),
         (Some(Reason::NothingAgainst(_)), _) => say!("why-nothing-against"),
@@ -248,7 +259,7 @@ pub(crate) fn why(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) 
     }
 }
 
-fn observed(decisive: &pb::DecisiveEvidence) -> String {
+fn observation_text(decisive: &pb::DecisiveEvidence) -> String {
     let Some(finding) = &decisive.finding else {
         return say!("seen-score");
     };
@@ -264,7 +275,7 @@ fn observed(decisive: &pb::DecisiveEvidence) -> String {
         _ if !decisive.nuclides.is_empty() => say!("seen-nuclides", names = decisive.nuclides.join(", ")),
         _ if !decisive.substances.is_empty() => say!(
             "seen-substances",
-            names = Vec::from_iter(decisive.substances.iter().map(|one| substance(one))).join(", ")
+            names = Vec::from_iter(decisive.substances.iter().map(|name| translate_substance(name))).join(", ")
         ),
         (None, Some(place)) => say!(
             "seen-object",
@@ -272,7 +283,7 @@ fn observed(decisive: &pb::DecisiveEvidence) -> String {
             front = metres(place.from_front_mm)
         ),
         (None, None) => {
-            let meaning = of_code("finding", &finding.code, "").unwrap_or_else(|| finding.meaning.clone());
+            let meaning = translate_code("finding", &finding.code, "").unwrap_or_else(|| finding.meaning.clone());
             meaning.trim_end_matches('.').to_owned()
         }
     }
@@ -316,16 +327,16 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
 
 /// Renders a finding's meaning and detail. Detectors and document parsers write the detail in English.
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
-    let meaning = of_code("finding", &finding.code, "");
+    let meaning = translate_code("finding", &finding.code, "");
     let english = (language() != Language::English).then_some("en");
     let translated = crate::catalogue::detail(&finding.detail);
-    let names_it = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
+    let show_field = matches!(finding.code.as_str(), "NQR_LINE_FOUND" | "ALGORITHM_SCORED");
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english] { (finding.meaning) } }
         @let detail = html! {
-            span.m lang=[english.filter(|_| translated.is_none())] { @if names_it { (finding.field) ": " } (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points")) }
+            span.m lang=[english.filter(|_| translated.is_none())] { @if show_field { (finding.field) ": " } (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points")) }
         };
-        @if TECHNICAL.iter().any(|unit| finding.detail.contains(unit)) && !names_it { " " details { summary { (say!("show-figures")) } " " (detail) } }
+        @if TECHNICAL_TERMS.iter().any(|unit| finding.detail.contains(unit)) && !show_field { " " details { summary { (say!("show-figures")) } " " (detail) } }
         @else if !finding.detail.is_empty() { " " (detail) }
     }
 }
@@ -351,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_on_hold_is_not_called_released() {
+    fn container_on_hold_is_not_shown_as_released() {
         let held = case(Status::OnHold, Control::Hold, Reason::NothingAgainst(true));
         assert_eq!(
             (status(&held), reason(&held)),
@@ -363,8 +374,8 @@ mod tests {
     }
 
     #[test]
-    fn a_find_replaces_the_suspicion_that_it_confirms_and_no_other() {
-        let suspecting = |family: pb::ThreatFamily| {
+    fn find_replaces_only_the_suspicion_it_confirms() {
+        let reason_for = |family: pb::ThreatFamily| {
             let score = pb::reason::ScoreReached {
                 family: family.into(),
                 ..pb::reason::ScoreReached::default()
@@ -379,15 +390,15 @@ mod tests {
             }];
             reason(&held)
         };
-        assert_eq!(suspecting(pb::ThreatFamily::Narcotics), "Found: cocaine, 12.5 kg.");
+        assert_eq!(reason_for(pb::ThreatFamily::Narcotics), "Found: cocaine, 12.5 kg.");
         assert_eq!(
-            suspecting(pb::ThreatFamily::Weapons),
+            reason_for(pb::ThreatFamily::Weapons),
             "Found: cocaine, 12.5 kg. Screening result: High risk score: possible weapons."
         );
     }
 
     #[test]
-    fn a_headline_is_worded_in_german_and_a_ports_own_names_stay_text() {
+    fn translates_headline_and_escapes_custom_threat_names() {
         let score = pb::reason::ScoreReached {
             family: pb::ThreatFamily::Nuclear.into(),
             ..pb::reason::ScoreReached::default()
@@ -420,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn an_opaque_load_and_all_missing_sensors_are_named_in_both_languages() {
+    fn reports_opaque_load_and_missing_sensors_in_both_languages() {
         let missing = |modality: pb::Modality| Reason::Missing(modality.into());
         let mut held = case(Status::Review, Control::Unspecified, missing(pb::Modality::Trace));
         let headline = held.headline.as_mut().unwrap();
@@ -443,11 +454,11 @@ mod tests {
     }
 
     #[test]
-    fn a_weight_is_in_points_like_the_risk_score() {
-        let weighed = pb::Finding {
+    fn shows_evidence_weight_in_points() {
+        let with_weight = pb::Finding {
             detail: "narcotics, goods item 1: -17.754 dB".to_owned(),
             ..Default::default()
         };
-        assert!(finding(&weighed).into_string().contains("-17.754 points"));
+        assert!(finding(&with_weight).into_string().contains("-17.754 points"));
     }
 }

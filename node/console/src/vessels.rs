@@ -10,38 +10,42 @@ use tonic::Code;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{CALL, FRESH, address, bill_link, call_search, case_link, forbidden};
-use crate::frame::{Frame, View, failed, refused};
+use crate::controls::{
+    READ_AFTER_WRITE, VESSEL_CALL_PATH, bill_link, case_link, forbidden, url_with_query, vessel_call_search_url,
+};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::verdict;
 use crate::words::{call_name, direction, number, time};
 
-const LIST: &str = "VisitService/ListVesselCalls";
-const PAGE: u32 = 200;
-const BILLS_SHOWN: usize = 2;
+const LIST_METHOD: &str = "VisitService/ListVesselCalls";
+const CONTAINERS_PER_PAGE: u32 = 200;
+const MAX_BILLS_PER_ROW: usize = 2;
 
 pub(crate) fn routes() -> Router<Backend> {
-    Router::new().route("/vessels", get(page)).route(CALL, get(call))
+    Router::new()
+        .route("/vessels", get(list_page))
+        .route(VESSEL_CALL_PATH, get(call_page))
 }
 
-async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(LIST) {
+async fn list_page(api: ApiClient, frame: Frame) -> Response {
+    if !frame.may(LIST_METHOD) {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
-    list(&api, &frame, frame.parameter("vessel"), None).await
+    render_list(&api, &frame, frame.parameter("vessel"), None).await
 }
 
 /// Renders the list of calls. `problem` explains why the list is shown instead of a requested call.
-async fn list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
+async fn render_list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
     let terminal = frame.parameter("terminal");
     let request = pb::ListVesselCallsRequest {
         vessel: vessel.to_owned(),
         terminal: terminal.to_owned(),
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
-    let listed = match api.visits().list_vessel_calls(request).await {
-        Ok(listed) => listed.into_inner(),
-        Err(status) => return failed(&status),
+    let response = match api.visits().list_vessel_calls(request).await {
+        Ok(response) => response.into_inner(),
+        Err(status) => return load_error_page(&status),
     };
     let content = html! {
         @if let Some((_, text)) = &problem { p.notice role="status" { (text) } }
@@ -51,8 +55,8 @@ async fn list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(Sta
             label { span { (say!("exams-terminal")) } input name="terminal" value=(terminal) maxlength="64" autocomplete="off"; }
             button { (say!("lookup-apply")) }
         }
-        @if listed.calls.is_empty() { p.gap { (say!("vessels-none")) } } @else { (calls(frame, &listed.calls)) }
-        @if listed.truncated { p.caution { (say!("vessels-truncated")) } }
+        @if response.calls.is_empty() { p.gap { (say!("vessels-none")) } } @else { (calls_table(frame, &response.calls)) }
+        @if response.truncated { p.caution { (say!("vessels-truncated")) } }
         p.s.m.gap { (say!("vessels-means")) }
     };
     let page = frame.page(View::Vessels, &say!("view-vessels"), "", &content);
@@ -63,18 +67,18 @@ fn counts(call: &pb::VesselCallSummary) -> [(String, String); 9] {
     [
         (say!("vessels-containers"), call.containers),
         (say!("vessels-expected"), call.expected),
-        (progress(pb::CallProgress::WithoutManifest), call.without_manifest),
-        (progress(pb::CallProgress::Screening), call.screening),
-        (progress(pb::CallProgress::Selected), call.selected),
-        (progress(pb::CallProgress::Held), call.held),
-        (progress(pb::CallProgress::Released), call.released),
+        (progress_label(pb::CallProgress::WithoutManifest), call.without_manifest),
+        (progress_label(pb::CallProgress::Screening), call.screening),
+        (progress_label(pb::CallProgress::Selected), call.selected),
+        (progress_label(pb::CallProgress::Held), call.held),
+        (progress_label(pb::CallProgress::Released), call.released),
         (say!("vessels-shortlanded"), call.shortlanded),
         (say!("vessels-overlanded"), call.overlanded),
     ]
     .map(|(name, count)| (name, number(count.into())))
 }
 
-fn progress(progress: pb::CallProgress) -> String {
+fn progress_label(progress: pb::CallProgress) -> String {
     match progress {
         pb::CallProgress::WithoutManifest => say!("vessels-without-manifest"),
         pb::CallProgress::Screening => say!("vessels-screening"),
@@ -85,7 +89,7 @@ fn progress(progress: pb::CallProgress) -> String {
     }
 }
 
-fn calls(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
+fn calls_table(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
     let (terminal, arrives, departs) = (say!("exams-terminal"), say!("call-arrives"), say!("call-departs"));
     html! {
         table.stack.compact.calls.gap #calls {
@@ -96,14 +100,14 @@ fn calls(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
                 }
             }
             tbody {
-                @for one in calls {
-                    @let call = one.call.clone().unwrap_or_default();
+                @for summary in calls {
+                    @let call = summary.call.clone().unwrap_or_default();
                     tr {
-                        td { a href=(address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)])) { (call_name(&call)) } }
-                        td data-label=(terminal) { (one.terminal) }
+                        td { a href=(url_with_query(VESSEL_CALL_PATH, &[("vessel", &summary.id), ("terminal", &summary.terminal)])) { (call_name(&call)) } }
+                        td data-label=(terminal) { (summary.terminal) }
                         td data-label=(arrives) { @if let Some(at) = call.arrives_at_ms { (time(at, frame.now())) } }
                         td data-label=(departs) { @if let Some(at) = call.departs_at_ms { (time(at, frame.now())) } }
-                        @for (name, count) in counts(one) { td.r data-label=(name) { (count) } }
+                        @for (name, count) in counts(summary) { td.r data-label=(name) { (count) } }
                     }
                 }
             }
@@ -111,7 +115,7 @@ fn calls(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
     }
 }
 
-async fn call(api: ApiClient, frame: Frame) -> Response {
+async fn call_page(api: ApiClient, frame: Frame) -> Response {
     if !frame.may("VisitService/GetVesselCall") {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
@@ -119,25 +123,25 @@ async fn call(api: ApiClient, frame: Frame) -> Response {
     let request = pb::GetVesselCallRequest {
         vessel: vessel.to_owned(),
         terminal: frame.parameter("terminal").to_owned(),
-        page_size: PAGE,
+        page_size: CONTAINERS_PER_PAGE,
         page_token: frame.parameter("page").to_owned(),
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
         progress: match frame.parameter("progress") {
             "" => 0,
             name => pb::CallProgress::from_str_name(name).map_or(-1, i32::from),
         },
         text: frame.parameter("text").to_owned(),
-        order_by: order(&frame).to_owned(),
+        order_by: sort_order(&frame).to_owned(),
     };
     let (vessel, problem) = match api.visits().get_vessel_call(request).await {
-        Ok(found) => {
-            let summary = found.get_ref().call.clone().unwrap_or_default();
+        Ok(response) => {
+            let summary = response.get_ref().call.clone().unwrap_or_default();
             let title = summary.call.as_ref().map(call_name).unwrap_or_default();
             return frame.page(
                 View::Vessels,
                 &title,
                 "",
-                &containers(&frame, &summary, found.get_ref()),
+                &call_details(&frame, &summary, response.get_ref()),
             );
         }
         Err(status) if status.code() == Code::NotFound => ("", (StatusCode::NOT_FOUND, say!("vessels-unknown"))),
@@ -146,15 +150,15 @@ async fn call(api: ApiClient, frame: Frame) -> Response {
                 .iter()
                 .any(|field| status.message().contains(field)) =>
         {
-            return refused(&status, &address(CALL, &[("vessel", vessel)]));
+            return refusal_page(&status, &url_with_query(VESSEL_CALL_PATH, &[("vessel", vessel)]));
         }
         Err(status) if status.code() == Code::InvalidArgument => (vessel, (StatusCode::OK, say!("vessels-choose"))),
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
-    list(&api, &frame, vessel, Some(problem)).await
+    render_list(&api, &frame, vessel, Some(problem)).await
 }
 
-fn order(frame: &Frame) -> &str {
+fn sort_order(frame: &Frame) -> &str {
     match frame.parameter("order") {
         "" => "status",
         order => order,
@@ -164,8 +168,8 @@ fn order(frame: &Frame) -> &str {
 fn filters(frame: &Frame, call: &pb::VesselCallSummary, matching: u32) -> Markup {
     use pb::CallProgress::{Held, Released, Screening, Selected, WithoutManifest};
     html! {
-        form.filters.gap method="get" action=(CALL) aria-label=(say!("lookup-filters")) {
-            @for (name, value) in [("vessel", call.id.as_str()), ("terminal", call.terminal.as_str()), ("order", order(frame))] {
+        form.filters.gap method="get" action=(VESSEL_CALL_PATH) aria-label=(say!("lookup-filters")) {
+            @for (name, value) in [("vessel", call.id.as_str()), ("terminal", call.terminal.as_str()), ("order", sort_order(frame))] {
                 input type="hidden" name=(name) value=(value);
             }
             label.double { span { (say!("vessels-text")) } input name="text" value=(frame.parameter("text")) maxlength="64" autocomplete="off"; }
@@ -173,8 +177,8 @@ fn filters(frame: &Frame, call: &pb::VesselCallSummary, matching: u32) -> Markup
                 span { (say!("vessels-progress")) }
                 select name="progress" {
                     option value="" { (say!("lookup-any")) }
-                    @for one in [Held, WithoutManifest, Screening, Selected, Released] {
-                        option value=(one.as_str_name()) selected[one.as_str_name() == frame.parameter("progress")] { (progress(one)) }
+                    @for choice in [Held, WithoutManifest, Screening, Selected, Released] {
+                        option value=(choice.as_str_name()) selected[choice.as_str_name() == frame.parameter("progress")] { (progress_label(choice)) }
                     }
                 }
             }
@@ -184,7 +188,7 @@ fn filters(frame: &Frame, call: &pb::VesselCallSummary, matching: u32) -> Markup
     }
 }
 
-fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVesselCallResponse) -> Markup {
+fn call_details(frame: &Frame, summary: &pb::VesselCallSummary, response: &pb::GetVesselCallResponse) -> Markup {
     let call = summary.call.clone().unwrap_or_default();
     let link = |order: &str, page: &str| {
         let mut query = vec![
@@ -194,15 +198,15 @@ fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVes
             ("page", page),
         ];
         query.extend(["text", "progress"].map(|name| (name, frame.parameter(name))));
-        address(CALL, &query)
+        url_with_query(VESSEL_CALL_PATH, &query)
     };
     let sortable = |by: &str, title: String| {
-        html! { th aria-sort=[(by == order(frame)).then_some("ascending")] { a href=(link(by, "")) { (title) } } }
+        html! { th aria-sort=[(by == sort_order(frame)).then_some("ascending")] { a href=(link(by, "")) { (title) } } }
     };
     html! {
         header.page-head {
             h1.free { (call_name(&call)) }
-            @if frame.may("SearchService/SearchInspections") { a.btn href=(call_search(&call)) { (say!("vessels-all-containers")) } }
+            @if frame.may("SearchService/SearchInspections") { a.btn href=(vessel_call_search_url(&call)) { (say!("vessels-all-containers")) } }
         }
         dl.facts {
             @if !call.vessel_id.is_empty() { div { dt { (say!("call-vessel-id")) } dd { (call.vessel_id) } } }
@@ -211,7 +215,7 @@ fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVes
             @if let Some(at) = call.departs_at_ms { div { dt { (say!("call-departs")) } dd { (time(at, frame.now())) } } }
         }
         dl.totals { @for (name, count) in counts(summary) { div { dt { (name) } dd { (count) } } } }
-        (filters(frame, summary, found.matching))
+        (filters(frame, summary, response.matching))
         table.stack.compact.hitlist.gap #containers {
             thead {
                 tr {
@@ -220,31 +224,31 @@ fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVes
                     th { (say!("vessels-move")) } th { (say!("visit-direction")) } th { (say!("visit-bills")) }
                 }
             }
-            tbody { @for one in &found.containers { (row(one)) } }
+            tbody { @for container in &response.containers { (row(container)) } }
         }
-        @if !found.next_page_token.is_empty() { p.gap { a.btn href=(link(order(frame), &found.next_page_token)) { (say!("input-next-page")) } } }
+        @if !response.next_page_token.is_empty() { p.gap { a.btn href=(link(sort_order(frame), &response.next_page_token)) { (say!("input-next-page")) } } }
     }
 }
 
-fn row(one: &pb::CallContainer) -> Markup {
-    let case = one.inspection.clone().unwrap_or_default();
+fn row(container: &pb::CallContainer) -> Markup {
+    let case = container.inspection.clone().unwrap_or_default();
     let routing = case.visit.clone().and_then(|visit| visit.routing).unwrap_or_default();
     html! {
         tr {
             td { (case_link(&case.equipment_id, Some(case.number))) }
-            td { @if one.progress() == pb::CallProgress::Held { (verdict::sentence(&case)) } @else { (progress(one.progress())) } }
-            td { @if one.goods == "empty" { (say!("documents-empty")) } @else { (one.goods) } }
+            td { @if container.progress() == pb::CallProgress::Held { (verdict::sentence(&case)) } @else { (progress_label(container.progress())) } }
+            td { @if container.goods == "empty" { (say!("documents-empty")) } @else { (container.goods) } }
             td {
-                @if one.shortlanded { b { (say!("vessels-shortlanded")) } }
-                @else if one.overlanded { b { (say!("vessels-overlanded")) } }
-                @else if one.expected { (say!("vessels-expected")) }
+                @if container.shortlanded { b { (say!("vessels-shortlanded")) } }
+                @else if container.overlanded { b { (say!("vessels-overlanded")) } }
+                @else if container.expected { (say!("vessels-expected")) }
                 @else { (say!("vessels-arrived")) }
             }
-            td { @if one.outbound { (say!("vessels-outbound")) } @else { (say!("vessels-inbound")) } }
+            td { @if container.outbound { (say!("vessels-outbound")) } @else { (say!("vessels-inbound")) } }
             td { (direction(routing.direction())) }
             td {
-                @for bill in routing.bills.iter().take(BILLS_SHOWN) { (bill_link(&bill.number)) " " }
-                @if routing.bills.len() > BILLS_SHOWN { "…" }
+                @for bill in routing.bills.iter().take(MAX_BILLS_PER_ROW) { (bill_link(&bill.number)) " " }
+                @if routing.bills.len() > MAX_BILLS_PER_ROW { "…" }
             }
         }
     }
@@ -256,7 +260,7 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn a_call_has_its_counts_and_its_link_and_its_name_stays_text() {
+    fn call_row_shows_counts_link_and_escaped_name() {
         let call = pb::VesselCallSummary {
             call: Some(pb::VesselCall {
                 vessel_name: "<b>Star".to_owned(),
@@ -269,33 +273,37 @@ mod tests {
             id: "#7".to_owned(),
             ..Default::default()
         };
-        let shown = in_german(|| calls(&Frame::of("person/ana", &[]), &[call])).into_string();
+        let html = in_german(|| calls_table(&Frame::for_test("person/ana", &[]), &[call])).into_string();
         for part in [
             "vessel=%237&amp;terminal=T1\">&lt;b&gt;Star 042W<",
             "\"Ohne Manifest\">1.200<",
             "\"Angehalten\">3<",
         ] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(html.contains(part), "{part}: {html}");
         }
     }
 
     #[test]
-    fn a_seized_container_reads_seized_with_its_find_and_goods() {
-        let mut one = pb::CallContainer {
+    fn seized_container_row_shows_status_find_and_goods() {
+        let mut container = pb::CallContainer {
             progress: pb::CallProgress::Held.into(),
             goods: "<bananas>".to_owned(),
             ..Default::default()
         };
-        let headline = one.inspection.get_or_insert_default().headline.get_or_insert_default();
+        let headline = container
+            .inspection
+            .get_or_insert_default()
+            .headline
+            .get_or_insert_default();
         headline.set_status(pb::headline::Status::Seized);
         headline.finds.push(pb::headline::Find {
             goods: "cocaine".to_owned(),
             ..Default::default()
         });
-        let shown = row(&one).into_string();
+        let html = row(&container).into_string();
         assert!(
-            shown.contains("Seized.</b> Found: cocaine.</td><td>&lt;bananas&gt;"),
-            "{shown}"
+            html.contains("Seized.</b> Found: cocaine.</td><td>&lt;bananas&gt;"),
+            "{html}"
         );
     }
 }

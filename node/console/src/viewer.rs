@@ -1,26 +1,26 @@
 //! Renders a case's X-ray images with automatic and manual marks. The scripts in `assets/viewer` add the interactive
 //! tools.
 
-pub(crate) mod drawn;
-pub(crate) mod film;
+pub(crate) mod image_pane;
 pub(crate) mod images;
+pub(crate) mod manual_marks;
 pub(crate) mod tools;
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use self::drawn::Drawn;
-pub(crate) use self::drawn::own_marks;
-use self::film::{Film, detail, outline};
+use self::image_pane::{ViewerImage, finding_detail, outline};
 pub(crate) use self::images::image;
+use self::manual_marks::ManualMark;
+pub(crate) use self::manual_marks::officer_marks;
 use self::tools::Viewer;
 use crate::api_client::ApiClient;
-use crate::controls::{FRESH, address};
+use crate::controls::{READ_AFTER_WRITE, url_with_query};
 use crate::frame::sentence;
 use crate::language::say;
 use crate::readings::{self, Picture};
-use crate::score_breakdown::{adds, contributed};
+use crate::score_breakdown::{contributed, contribution_label};
 use crate::verdict::{appearance, metres};
 use crate::words::{container, source};
 
@@ -30,10 +30,10 @@ pub(crate) struct Scan<'a> {
     /// Automatic marks, with the decisive mark first.
     pub(crate) marks: Vec<Mark>,
     /// Marks drawn during image reviews.
-    pub(crate) read: Vec<Drawn<'a>>,
+    pub(crate) review_marks: Vec<ManualMark<'a>>,
     /// A mark in a note identifies only a view, not an image. It belongs to this image if it was drawn in this time
     /// range.
-    noted: std::ops::Range<u64>,
+    note_period_ms: std::ops::Range<u64>,
 }
 
 /// A region that the engine or an external algorithm marked.
@@ -51,42 +51,52 @@ pub(crate) struct Mark {
 
 /// Returns the measurements behind the headline: those of the last pass and the pass before a rescan or, if the case
 /// has scans, those of the explained verdict.
-pub(crate) fn measured(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
-    let last = case.evidence.iter().map(|one| one.pass).max().unwrap_or(0);
-    let first = case.second_look.as_ref().map(|look| look.after_pass);
-    let verdict = crate::score_breakdown::explained(case).filter(|_| !case.scans.is_empty());
-    let counts = move |(at, one): &(u32, &pb::Evidence)| match verdict {
-        Some(verdict) => verdict.evidence.contains(at),
-        None => case.scans.iter().all(|scan| scan.pass != one.pass) && (one.pass == last || first == Some(one.pass)),
+pub(crate) fn headline_evidence(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
+    let last_pass = case.evidence.iter().map(|evidence| evidence.pass).max().unwrap_or(0);
+    let pass_before_rescan = case.second_look.as_ref().map(|rescan| rescan.after_pass);
+    let verdict = crate::score_breakdown::explained_verdict(case).filter(|_| !case.scans.is_empty());
+    let is_relevant = move |(index, evidence): &(u32, &pb::Evidence)| match verdict {
+        Some(verdict) => verdict.evidence.contains(index),
+        None => {
+            case.scans.iter().all(|scan| scan.pass != evidence.pass)
+                && (evidence.pass == last_pass || pass_before_rescan == Some(evidence.pass))
+        }
     };
     (0..)
         .zip(&case.evidence)
-        .filter(counts)
-        .map(|(_, one)| one)
-        .filter(|one| one.pass > 0)
+        .filter(is_relevant)
+        .map(|(_, evidence)| evidence)
+        .filter(|evidence| evidence.pass > 0)
 }
 
 /// Returns the current measurements of a scan.
-pub(crate) fn of_scan<'a>(case: &'a pb::Inspection, scan: &'a pb::Scan) -> impl Iterator<Item = &'a pb::Evidence> {
+pub(crate) fn scan_evidence<'a>(
+    case: &'a pb::Inspection,
+    scan: &'a pb::Scan,
+) -> impl Iterator<Item = &'a pb::Evidence> {
     let positions = scan.verdict.iter().flat_map(|verdict| &verdict.evidence);
     positions
-        .filter_map(|at| case.evidence.get(*at as usize))
-        .filter(|one| one.pass > 0)
+        .filter_map(|index| case.evidence.get(*index as usize))
+        .filter(|evidence| evidence.pass > 0)
 }
 
 /// Returns the images of the conclusion and of all scans, without marks, excluding `shown_passes`.
-pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown: &[u32]) -> Vec<Scan<'a>> {
-    let concluded = case.conclusion.iter().flat_map(|one| &one.evidence);
-    let concluded = concluded.filter_map(|at| case.evidence.get(*at as usize));
-    let of_lane = concluded.filter(|one| case.scans.iter().all(|scan| scan.pass != one.pass));
-    let all = case.scans.iter().flat_map(|scan| of_scan(case, scan)).chain(of_lane);
-    let others = all.filter(|one| is_image(one.modality()) && !shown.contains(&one.pass));
+pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown_passes: &[u32]) -> Vec<Scan<'a>> {
+    let concluded = case.conclusion.iter().flat_map(|item| &item.evidence);
+    let concluded = concluded.filter_map(|index| case.evidence.get(*index as usize));
+    let lane_evidence = concluded.filter(|item| case.scans.iter().all(|scan| scan.pass != item.pass));
+    let all = case
+        .scans
+        .iter()
+        .flat_map(|scan| scan_evidence(case, scan))
+        .chain(lane_evidence);
+    let others = all.filter(|item| is_image(item.modality()) && !shown_passes.contains(&item.pass));
     others
         .map(|evidence| Scan {
             evidence,
             marks: Vec::new(),
-            read: Vec::new(),
-            noted: 0..0,
+            review_marks: Vec::new(),
+            note_period_ms: 0..0,
         })
         .collect()
 }
@@ -101,21 +111,21 @@ pub(crate) fn device(evidence: &pb::Evidence) -> &str {
 
 /// Returns the images behind the headline, plus any that an analyst did not clear.
 pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
-    let mut shown = Vec::from_iter(measured(case));
-    let objects = |review: &&pb::ImageReview| {
+    let mut shown = Vec::from_iter(headline_evidence(case));
+    let not_cleared = |review: &&pb::ImageReview| {
         review
             .readings
             .iter()
-            .any(|one| one.verdict() != pb::ImageVerdict::Clear)
+            .any(|item| item.verdict() != pb::ImageVerdict::Clear)
     };
     let positions = case
         .image_reviews
         .iter()
-        .filter(objects)
+        .filter(not_cleared)
         .flat_map(|review| &review.evidence);
-    for one in positions.filter_map(|at| case.evidence.get(*at as usize)) {
-        if shown.iter().all(|other| other.digest != one.digest) {
-            shown.push(one);
+    for item in positions.filter_map(|index| case.evidence.get(*index as usize)) {
+        if shown.iter().all(|other| other.digest != item.digest) {
+            shown.push(item);
         }
     }
     scans_of(case, shown)
@@ -123,17 +133,17 @@ pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
 
 /// Like `scans`, but also returns earlier images that officers marked. Each mark is assigned to the first listed image
 /// of its view that existed when it was drawn.
-pub(crate) fn noted_scans<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<Scan<'a>> {
+pub(crate) fn scans_with_notes<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<Scan<'a>> {
     let mut all = Vec::<Scan<'a>>::new();
-    let earlier = case.evidence.iter().rev().filter(|one| is_image(one.modality()));
+    let earlier = case.evidence.iter().rev().filter(|item| is_image(item.modality()));
     let earlier = earlier.map(|evidence| {
         (
             false,
             Scan {
                 evidence,
                 marks: Vec::new(),
-                read: Vec::new(),
-                noted: 0..0,
+                review_marks: Vec::new(),
+                note_period_ms: 0..0,
             },
         )
     });
@@ -142,11 +152,15 @@ pub(crate) fn noted_scans<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) 
         let revisions = case
             .evidence
             .iter()
-            .filter(|one| (one.pass, one.modality) == (image.pass, image.modality));
-        let before = all.iter().filter(|other| other.evidence.modality == image.modality);
-        let since = revisions.map(|one| one.recorded_at_ms).min().unwrap_or(0);
-        scan.noted = since..before.map(|other| other.noted.start).min().unwrap_or(u64::MAX);
-        if current || !drawn::in_notes(notes, &scan).is_empty() {
+            .filter(|item| (item.pass, item.modality) == (image.pass, image.modality));
+        let same_view = all.iter().filter(|other| other.evidence.modality == image.modality);
+        let since = revisions.map(|item| item.recorded_at_ms).min().unwrap_or(0);
+        scan.note_period_ms = since
+            ..same_view
+                .map(|other| other.note_period_ms.start)
+                .min()
+                .unwrap_or(u64::MAX);
+        if current || !manual_marks::in_notes(notes, &scan).is_empty() {
             all.push(scan);
         }
     }
@@ -155,17 +169,17 @@ pub(crate) fn noted_scans<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) 
 
 /// Returns the images in `evidence`. The image with the decisive finding comes first, and that finding is mark 1.
 pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evidence>) -> Vec<Scan<'a>> {
-    let decisive = case.headline.as_ref().and_then(|one| one.decisive.as_ref());
-    let images = evidence.into_iter().filter(|one| is_image(one.modality()));
+    let decisive = case.headline.as_ref().and_then(|item| item.decisive.as_ref());
+    let images = evidence.into_iter().filter(|item| is_image(item.modality()));
     let mut scans: Vec<_> = images
         .map(|evidence| {
-            let marks = marks_of(case, evidence, decisive.and_then(|one| one.finding.as_ref()));
-            let read = drawn::in_reviews(case, &case.image_reviews, evidence);
+            let marks = marks_of(case, evidence, decisive.and_then(|item| item.finding.as_ref()));
+            let review_marks = manual_marks::in_reviews(case, &case.image_reviews, evidence);
             Scan {
                 evidence,
                 marks,
-                read,
-                noted: 0..0,
+                review_marks,
+                note_period_ms: 0..0,
             }
         })
         .collect();
@@ -173,8 +187,8 @@ pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evide
         let marked = scan.marks.first().is_some_and(|mark| mark.decisive);
         (
             !marked,
-            scan.read.is_empty(),
-            decisive.is_none_or(|one| one.modality != scan.evidence.modality),
+            scan.review_marks.is_empty(),
+            decisive.is_none_or(|item| item.modality != scan.evidence.modality),
         )
     });
     for (number, mark) in (1..).zip(scans.iter_mut().flat_map(|scan| &mut scan.marks)) {
@@ -184,13 +198,13 @@ pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evide
 }
 
 fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::Finding>) -> Vec<Mark> {
-    let looked_at_it = |one: &&pb::Evidence| {
-        one.modality() == pb::Modality::Custom && device(one) == device(image) && one.pass == image.pass
+    let analyses_this_image = |item: &&pb::Evidence| {
+        item.modality() == pb::Modality::Custom && device(item) == device(image) && item.pass == image.pass
     };
-    let sources = std::iter::once(image).chain(measured(case).filter(looked_at_it));
+    let sources = std::iter::once(image).chain(headline_evidence(case).filter(analyses_this_image));
     let mut all = Vec::new();
     for evidence in sources {
-        for finding in evidence.findings.iter().filter_map(|one| one.finding.as_ref()) {
+        for finding in evidence.findings.iter().filter_map(|item| item.finding.as_ref()) {
             all.extend(finding.place.map(|place| Mark {
                 number: 0,
                 place,
@@ -202,7 +216,7 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
     }
     all.sort_by_key(|mark| (!mark.decisive, mark.weak));
     // Version 0.2.0 reported the same object once per threat family, so deduplicate by position.
-    let spot = |mark: &Mark| {
+    let dedup_key = |mark: &Mark| {
         (
             mark.place.from_front_mm,
             mark.place.below_roof_mm,
@@ -211,7 +225,7 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
     };
     let mut marks: Vec<Mark> = Vec::new();
     for mark in all {
-        if marks.iter().all(|known| spot(known) != spot(&mark)) {
+        if marks.iter().all(|known| dedup_key(known) != dedup_key(&mark)) {
             marks.push(mark);
         }
     }
@@ -221,21 +235,21 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
 /// Returns the positions of the marks that contributed to the result, with the decisive mark first.
 pub(crate) fn places(case: &pb::Inspection) -> Vec<pb::ImagePlace> {
     let marks = scans(case).into_iter().flat_map(|scan| scan.marks);
-    marks.filter(|one| !one.weak).map(|one| one.place).collect()
+    marks.filter(|mark| !mark.weak).map(|mark| mark.place).collect()
 }
 
 /// Returns whether the engine, an analyst or an officer marked any region.
 pub(crate) fn is_marked(case: &pb::Inspection, notes: &[pb::CaseNote]) -> bool {
     !places(case).is_empty()
-        || own_marks(notes).next().is_some()
-        || scans(case).iter().any(|scan| !scan.read.is_empty())
+        || officer_marks(notes).next().is_some()
+        || scans(case).iter().any(|scan| !scan.review_marks.is_empty())
 }
 
 /// Fetches a case's image reviews, including their comments.
 pub(crate) async fn reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::ImageReview>, Status> {
     let request = pb::GetImageReviewsRequest {
         inspection,
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
     Ok(api
         .reading_room()
@@ -255,13 +269,13 @@ pub(crate) fn position(place: &pb::ImagePlace) -> String {
 }
 
 /// Renders a notice that explains why readings cannot be shown.
-pub(crate) fn missing(status: &Status) -> Markup {
-    let why = match status.code() {
+pub(crate) fn unavailable_notice(status: &Status) -> Markup {
+    let reason = match status.code() {
         Code::PermissionDenied => say!("no-right-to-readings"),
         Code::NotFound => say!("readings-are-gone"),
         _ => sentence(status.message()),
     };
-    html! { p.s.m { (why) } }
+    html! { p.s.m { (reason) } }
 }
 
 /// The tools shown with an image.
@@ -273,8 +287,8 @@ pub(crate) enum Tools {
 }
 
 /// Renders all images and their marks, without the marking tool.
-pub(crate) async fn still(api: &ApiClient, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
-    let scans = noted_scans(case, notes);
+pub(crate) async fn read_only_images(api: &ApiClient, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
+    let scans = scans_with_notes(case, notes);
     html! {
         @for scan in &scans { (figure(api, case, scan, notes, Tools::Viewing).await) (table(scan)) }
     }
@@ -284,8 +298,8 @@ pub(crate) async fn still(api: &ApiClient, case: &pb::Inspection, notes: &[pb::C
 pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
     html! {
         h2 { (source(scan.evidence.modality())) }
-        (crate::score_breakdown::anomalies(case, scan.evidence, scan.marks.len() + scan.read.len()))
-        (adds(case, scan.evidence))
+        (crate::score_breakdown::anomalies(case, scan.evidence, scan.marks.len() + scan.review_marks.len()))
+        (contribution_label(case, scan.evidence))
     }
 }
 
@@ -297,23 +311,24 @@ pub(crate) async fn figure(
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
-    let reviews = if scan.read.is_empty() {
+    let reviews = if scan.review_marks.is_empty() {
         Ok(Vec::new())
     } else {
         reviews(api, case.number).await
     };
-    let mut marked = drawn::in_reviews(case, reviews.as_ref().unwrap_or(&case.image_reviews), scan.evidence);
-    marked.extend(drawn::in_notes(notes, scan));
+    let mut all_manual_marks =
+        manual_marks::in_reviews(case, reviews.as_ref().unwrap_or(&case.image_reviews), scan.evidence);
+    all_manual_marks.extend(manual_marks::in_notes(notes, scan));
     // An analyst's marks belong to one revision of a scanner record, and only the digest identifies that revision.
-    let (picture, address) = if scan.read.is_empty() {
+    let (picture, address) = if scan.review_marks.is_empty() {
         let (device, pass) = (device(scan.evidence), scan.evidence.pass);
-        let contents = readings::of(api, case.number, device, pass).await;
-        let address = address(
+        let contents = readings::load_for_device(api, case.number, device, pass).await;
+        let address = url_with_query(
             &format!("/case/{}/image", case.number),
             &[("device", device), ("pass", &pass.to_string())],
         );
         (
-            contents.and_then(|contents| images::drawable(Picture::of(&contents))),
+            contents.and_then(|contents| images::require_picture(Picture::from_readings(&contents))),
             address,
         )
     } else {
@@ -322,24 +337,24 @@ pub(crate) async fn figure(
             images::address(scan.evidence),
         )
     };
-    let film = match picture {
-        Ok(picture) => marked_film(&picture, scan, notes, address),
-        Err(status) => return html! { (missing(&status)) (drawn::list(&marked, None)) },
+    let viewer_image = match picture {
+        Ok(picture) => viewer_image_with_marks(&picture, scan, notes, address),
+        Err(status) => return html! { (unavailable_notice(&status)) (manual_marks::list(&all_manual_marks, None)) },
     };
     let below = html! {
         @if let Tools::Marking(form) = &tools { div.drafts.noprint { template { (form) } } }
         @if reviews.is_err() { p.wrong role="alert" { (say!("mark-comments-missing")) } }
-        (drawn::list(&marked, Some(&film.geometry)))
+        (manual_marks::list(&all_manual_marks, Some(&viewer_image.geometry)))
     };
     if matches!(tools, Tools::None) {
-        return html! { figure.xray { div.film { (film.still(false)) } (below) } };
+        return html! { figure.xray { div.film { (viewer_image.static_image(false)) } (below) } };
     }
-    let marking = matches!(tools, Tools::Marking(_)) && scan.noted.end == u64::MAX;
+    let can_mark = matches!(tools, Tools::Marking(_)) && scan.note_period_ms.end == u64::MAX;
     let viewer = Viewer {
-        draft: format!("{} {} {marking}", case.equipment_id, film.address),
-        films: vec![film],
-        marking,
-        comparable: None,
+        draft_key: format!("{} {} {can_mark}", case.equipment_id, viewer_image.address),
+        images: vec![viewer_image],
+        can_mark,
+        comparable_url: None,
         title: Some(html! { (container(&case.equipment_id)) " " (goods_line(case)) }),
     };
     html! { (viewer.figure(&below)) (crate::assets::script("/xray.js")) }
@@ -353,15 +368,20 @@ pub(crate) fn goods_line(case: &pb::Inspection) -> String {
     parts.extend(
         case.manifest
             .iter()
-            .filter(|one| one.empty)
+            .filter(|declared| declared.empty)
             .map(|_| say!("declared-empty")),
     );
     parts.join("; ")
 }
 
 /// Builds the viewer image served at `address`, with all marks overlaid.
-pub(crate) fn marked_film(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: String) -> Film {
-    let film = Film::new(picture, detail(scan.evidence, "CONTAINER_LOCATED"), address);
+pub(crate) fn viewer_image_with_marks(
+    picture: &Picture,
+    scan: &Scan<'_>,
+    notes: &[pb::CaseNote],
+    address: String,
+) -> ViewerImage {
+    let unmarked = ViewerImage::new(picture, finding_detail(scan.evidence, "CONTAINER_LOCATED"), address);
     let marks = html! {
         // The first mark is drawn last, over the others.
         @for mark in scan.marks.iter().rev() {
@@ -369,19 +389,19 @@ pub(crate) fn marked_film(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseN
                 (outline(bounds(&mark.place, picture), &mark.number.to_string()))
             }
         }
-        (drawn::shapes(&scan.read, &film.geometry))
-        (drawn::shapes(&drawn::in_notes(notes, scan), &film.geometry))
+        (manual_marks::shapes(&scan.review_marks, &unmarked.geometry))
+        (manual_marks::shapes(&manual_marks::in_notes(notes, scan), &unmarked.geometry))
     };
-    Film {
+    ViewerImage {
         marks,
         view: Some(scan.evidence.modality()),
-        ..film
+        ..unmarked
     }
 }
 
 /// Renders the image at `address` with all marks but no tools.
 pub(crate) fn marked_image(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: &str) -> Markup {
-    marked_film(picture, scan, notes, address.to_owned()).still(false)
+    viewer_image_with_marks(picture, scan, notes, address.to_owned()).static_image(false)
 }
 
 /// Returns the padding around a mark, in PNG pixels, so that its outline does not hide a small object.
@@ -400,12 +420,12 @@ fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
             f64::from(place.height_mm) / picture.row_mm,
         ],
     };
-    let ((across, down), margin) = (picture.stretch(), margin(picture));
+    let ((scale_x, scale_y), margin) = (picture.stretch(), margin(picture));
     [
-        x * across - margin,
-        y * down - margin,
-        width * across + 2.0 * margin,
-        height * down + 2.0 * margin,
+        x * scale_x - margin,
+        y * scale_y - margin,
+        width * scale_x + 2.0 * margin,
+        height * scale_y + 2.0 * margin,
     ]
 }
 
@@ -453,7 +473,7 @@ pub(crate) fn table(scan: &Scan<'_>) -> Markup {
 mod tests {
     use super::*;
 
-    fn at(from_front_mm: u32, field: &str) -> pb::Finding {
+    fn finding_at(from_front_mm: u32, field: &str) -> pb::Finding {
         pb::Finding {
             field: field.to_owned(),
             place: Some(pb::ImagePlace {
@@ -482,28 +502,32 @@ mod tests {
     }
 
     #[test]
-    fn the_decisive_place_is_mark_one_and_an_object_has_one_mark() {
+    fn numbers_decisive_mark_first_and_merges_duplicates() {
         let external = pb::Evidence {
             sensor_kind: "cnn".to_owned(),
-            ..evidence(pb::Modality::Custom, "side", vec![at(5_000, "region 1")])
+            ..evidence(pb::Modality::Custom, "side", vec![finding_at(5_000, "region 1")])
         };
-        let above = vec![at(900, "image.1"), at(3_650, "narcotics"), at(3_650, "nuclear")];
+        let above = vec![
+            finding_at(900, "image.1"),
+            finding_at(3_650, "narcotics"),
+            finding_at(3_650, "nuclear"),
+        ];
         let case = pb::Inspection {
             evidence: vec![
-                evidence(pb::Modality::Radiography, "side", vec![at(7_000, "image.1")]),
+                evidence(pb::Modality::Radiography, "side", vec![finding_at(7_000, "image.1")]),
                 external,
                 evidence(pb::Modality::RadiographyAbove, "top", above),
             ],
             headline: Some(pb::Headline {
                 decisive: Some(pb::DecisiveEvidence {
-                    finding: Some(at(3_650, "nuclear")),
+                    finding: Some(finding_at(3_650, "nuclear")),
                     ..pb::DecisiveEvidence::default()
                 }),
                 ..pb::Headline::default()
             }),
             ..pb::Inspection::default()
         };
-        let fronts: Vec<_> = places(&case).iter().map(|one| one.from_front_mm).collect();
+        let fronts: Vec<_> = places(&case).iter().map(|place| place.from_front_mm).collect();
         assert_eq!(fronts, [3_650, 900, 7_000, 5_000]);
         let scans = scans(&case);
         let external = &scans[1].marks[1];
@@ -512,7 +536,7 @@ mod tests {
     }
 
     #[test]
-    fn an_officers_mark_stays_on_the_image_that_it_was_drawn_on() {
+    fn officer_mark_stays_on_original_image() {
         let image = |pass: u32| pb::Evidence {
             pass,
             recorded_at_ms: 100 * u64::from(pass),
@@ -531,17 +555,17 @@ mod tests {
             mark,
             ..Default::default()
         });
-        let shown = noted_scans(&case, &notes);
+        let shown = scans_with_notes(&case, &notes);
         let counts = shown
             .iter()
-            .map(|scan| (scan.evidence.pass, drawn::in_notes(&notes, scan).len()));
+            .map(|scan| (scan.evidence.pass, manual_marks::in_notes(&notes, scan).len()));
         assert_eq!(Vec::from_iter(counts), [(3, 2), (1, 1)]);
     }
 
     #[test]
-    fn names_of_devices_keep_to_their_place_in_an_address() {
+    fn device_names_are_url_encoded() {
         assert_eq!(
-            address("/image", &[("device", "a b/../\u{e9}&deep")]),
+            url_with_query("/image", &[("device", "a b/../\u{e9}&deep")]),
             "/image?device=a%20b%2F..%2F%C3%A9%26deep"
         );
     }

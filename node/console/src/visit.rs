@@ -10,26 +10,27 @@ use portcullis_proto::v1 as pb;
 use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{
-    CALL, Draft, Problem, REASON_MAX, address, bill_link, call_search, done, forbidden, form_page, warned,
+    Draft, FormError, REASON_MAX, VESSEL_CALL_PATH, bill_link, forbidden, form_page, outcome_with_warning,
+    redirect_with_outcome, url_with_query, vessel_call_search_url,
 };
 use crate::frame::{Frame, View};
 use crate::language::{phrase, say};
 use crate::selection::role;
-use crate::words::{agency, call_name, dated, direction, person, span};
+use crate::words::{agency, call_name, direction, format_duration, full_timestamp, person};
 
 const HOUR_MS: u64 = 3_600_000;
 /// Matches the API's limit.
-const HOURS_MAX: u64 = 72;
+const MAX_TRANSIT_HOURS: u64 = 72;
 
 /// An officer's action on a visit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Act {
+enum VisitAction {
     Permit,
     CancelPermit,
     Close,
 }
 
-impl Act {
+impl VisitAction {
     const ALL: [Self; 3] = [Self::Permit, Self::CancelPermit, Self::Close];
 
     /// Returns the last segment of the action's URL, which is also the value of the `done` query parameter.
@@ -59,7 +60,7 @@ impl Act {
 
     /// Returns whether to offer the action. This only hides actions that the ledger would refuse; the ledger enforces
     /// the rules.
-    fn applies(self, case: &pb::Inspection) -> bool {
+    fn is_available(self, case: &pb::Inspection) -> bool {
         let permit = case.visit.as_ref().and_then(|visit| visit.permit.as_ref());
         let in_transit = permit.is_some_and(|permit| permit.left_at_ms.is_some());
         let stage = case.stage();
@@ -75,41 +76,41 @@ impl Act {
 }
 
 pub(crate) fn routes() -> Router<Backend> {
-    Act::ALL.into_iter().fold(Router::new(), |routes, act| {
+    VisitAction::ALL.into_iter().fold(Router::new(), |routes, action| {
         let handler = move |api: ApiClient,
                             frame: Frame,
                             Path(inspection): Path<u64>,
-                            Form(sent): Form<Vec<(String, String)>>| {
-            submit(api, frame, inspection, act, Draft::new(sent))
+                            Form(fields): Form<Vec<(String, String)>>| {
+            submit(api, frame, inspection, action, Draft::new(fields))
         };
-        routes.route(&format!("/case/{{inspection}}/{}", act.keyword()), post(handler))
+        routes.route(&format!("/case/{{inspection}}/{}", action.keyword()), post(handler))
     })
 }
 
-async fn submit(api: ApiClient, frame: Frame, inspection: u64, act: Act, mut draft: Draft) -> Response {
-    if !frame.may(act.method()) {
-        return forbidden(&frame, View::Queue, &act.label());
+async fn submit(api: ApiClient, frame: Frame, inspection: u64, action: VisitAction, mut draft: Draft) -> Response {
+    if !frame.may(action.method()) {
+        return forbidden(&frame, View::Queue, &action.label());
     }
-    let case = format!("/case/{inspection}");
-    match write(&api, &frame, inspection, act, &draft).await {
-        Ok(applied) => return done(&case, &warned(act.keyword(), applied)),
+    let case_url = format!("/case/{inspection}");
+    match execute(&api, &frame, inspection, action, &draft).await {
+        Ok(applied) => return redirect_with_outcome(&case_url, &outcome_with_warning(action.keyword(), applied)),
         Err(problem) => draft.problem = Some(problem),
     }
     let content =
-        html! { (form(&frame, inspection, act, &draft)) p.gap { a href=(case) { (say!("exams-open-case")) } } };
-    draft.respond(form_page(&frame, View::Queue, &act.label(), &content))
+        html! { (form(&frame, inspection, action, &draft)) p.gap { a href=(case_url) { (say!("exams-open-case")) } } };
+    draft.respond(form_page(&frame, View::Queue, &action.label(), &content))
 }
 
-async fn write(
+async fn execute(
     api: &ApiClient,
     frame: &Frame,
     inspection: u64,
-    act: Act,
+    action: VisitAction,
     draft: &Draft,
-) -> Result<Option<pb::Applied>, Problem> {
+) -> Result<Option<pb::Applied>, FormError> {
     let (context, reason, mut visits) = (draft.context(frame), draft.get("reason").to_owned(), api.visits());
-    Ok(match act {
-        Act::Permit => {
+    Ok(match action {
+        VisitAction::Permit => {
             let request = pb::PermitMoveRequest {
                 context,
                 inspection,
@@ -120,7 +121,7 @@ async fn write(
             };
             visits.permit_move(request).await?.into_inner().applied
         }
-        Act::CancelPermit => {
+        VisitAction::CancelPermit => {
             let request = pb::CancelPermitRequest {
                 context,
                 inspection,
@@ -128,7 +129,7 @@ async fn write(
             };
             visits.cancel_permit(request).await?.into_inner().applied
         }
-        Act::Close => {
+        VisitAction::Close => {
             let request = pb::CloseVisitRequest {
                 context,
                 inspection,
@@ -139,35 +140,35 @@ async fn write(
     })
 }
 
-fn transit_ms(draft: &Draft) -> Result<u64, Problem> {
+fn transit_ms(draft: &Draft) -> Result<u64, FormError> {
     let hours = draft
         .get("hours")
         .parse()
         .ok()
-        .filter(|hours| (1..=HOURS_MAX).contains(hours));
-    let hours: u64 = hours.ok_or_else(|| Problem::Input(say!("permit-no-hours", most = HOURS_MAX)))?;
+        .filter(|hours| (1..=MAX_TRANSIT_HOURS).contains(hours));
+    let hours: u64 = hours.ok_or_else(|| FormError::Input(say!("permit-no-hours", most = MAX_TRANSIT_HOURS)))?;
     Ok(hours * HOUR_MS)
 }
 
-fn form(frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Markup {
+fn form(frame: &Frame, inspection: u64, visit_action: VisitAction, draft: &Draft) -> Markup {
     html! {
-        form.stacked method="post" action=(format!("/case/{inspection}/{}", act.keyword())) {
-            (draft.head())
-            @match act {
-                Act::Permit => {
+        form.stacked method="post" action=(format!("/case/{inspection}/{}", visit_action.keyword())) {
+            (draft.preamble())
+            @match visit_action {
+                VisitAction::Permit => {
                     p.m { (say!("permit-means")) }
                     div.halves {
                         (draft.text("destination", &say!("permit-destination"), 64, true))
-                        label { span { (say!("permit-hours")) } input type="number" name="hours" value=(draft.get("hours")) min="1" max=(HOURS_MAX) required; }
+                        label { span { (say!("permit-hours")) } input type="number" name="hours" value=(draft.get("hours")) min="1" max=(MAX_TRANSIT_HOURS) required; }
                     }
                     div.ticks { label { input type="checkbox" name="returns" value="1" checked[!draft.get("returns").is_empty()]; (say!("permit-returns")) } }
                 }
-                Act::CancelPermit => {}
-                Act::Close => p.caution { (say!("visit-close-means")) },
+                VisitAction::CancelPermit => {}
+                VisitAction::Close => p.caution { (say!("visit-close-means")) },
             }
             (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
             (frame.name_field())
-            div { button { (act.label()) } }
+            div { button { (visit_action.label()) } }
         }
     }
 }
@@ -175,16 +176,18 @@ fn form(frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Markup {
 /// Returns the confirmation message for the action that redirected to this page.
 pub(crate) fn confirmation(frame: &Frame) -> Option<String> {
     let done = frame.parameter("done");
-    Some(match Act::ALL.into_iter().find(|act| act.keyword() == done) {
-        Some(Act::Permit) => say!("permit-done"),
-        Some(Act::CancelPermit) => say!("permit-done-cancelled"),
-        Some(Act::Close) => say!("visit-done-closed"),
-        None if done == "requested" => say!("approvals-done-requested"),
-        None if done == "identified" => say!("scan-identified"),
-        None if done == "rejected" => say!("approvals-done-rejected"),
-        None if done == "approved" => say!("approvals-done"),
-        None => return None,
-    })
+    Some(
+        match VisitAction::ALL.into_iter().find(|action| action.keyword() == done) {
+            Some(VisitAction::Permit) => say!("permit-done"),
+            Some(VisitAction::CancelPermit) => say!("permit-done-cancelled"),
+            Some(VisitAction::Close) => say!("visit-done-closed"),
+            None if done == "requested" => say!("approvals-done-requested"),
+            None if done == "identified" => say!("scan-identified"),
+            None if done == "rejected" => say!("approvals-done-rejected"),
+            None if done == "approved" => say!("approvals-done"),
+            None => return None,
+        },
+    )
 }
 
 fn has_ended(case: &pb::Inspection) -> bool {
@@ -196,19 +199,19 @@ fn has_ended(case: &pb::Inspection) -> bool {
 
 /// Renders the visit section of the case page.
 pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
-    let may = frame.status.cluster_version >= 4 && frame.decides_at(&case.terminal);
-    let acts = Vec::from_iter(
-        Act::ALL
+    let can_act = frame.status.cluster_version >= 4 && frame.decides_at(&case.terminal);
+    let actions = Vec::from_iter(
+        VisitAction::ALL
             .into_iter()
-            .filter(|act| may && frame.may(act.method()) && act.applies(case)),
+            .filter(|action| can_act && frame.may(action.method()) && action.is_available(case)),
     );
     html! {
-        @if case.visit.is_some() || !acts.is_empty() {
+        @if case.visit.is_some() || !actions.is_empty() {
             section.rule.noprint[case.visit.is_none()] #visit {
                 header { h2 { (say!("visit-title")) } }
                 (facts(case, true))
-                @for act in acts {
-                    details.more.noprint { summary { (act.label()) } (form(frame, case.number, act, &Draft::new(Vec::new()))) }
+                @for action in actions {
+                    details.more.noprint { summary { (action.label()) } (form(frame, case.number, action, &Draft::new(Vec::new()))) }
                 }
             }
         }
@@ -216,7 +219,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
 }
 
 /// Renders the visit section for a case file, without links or forms.
-pub(crate) fn record(case: &pb::Inspection) -> Markup {
+pub(crate) fn case_file_section(case: &pb::Inspection) -> Markup {
     html! { @if case.visit.is_some() { section.rule #visit { header { h2 { (say!("visit-title")) } } (facts(case, false)) } } }
 }
 
@@ -243,27 +246,27 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
                     dt { (name) }
                     dd {
                         (link(call_address(case, call), call_name(call)))
-                        @if let Some(at) = call.arrives_at_ms { ", " (say!("call-arrives")) " " (dated(at)) }
-                        @if let Some(at) = call.departs_at_ms { ", " (say!("call-departs")) " " (dated(at)) }
+                        @if let Some(at) = call.arrives_at_ms { ", " (say!("call-arrives")) " " (full_timestamp(at)) }
+                        @if let Some(at) = call.departs_at_ms { ", " (say!("call-departs")) " " (full_timestamp(at)) }
                     }
                 }
             }
             @for (name, port) in ports { @if !port.is_empty() { dt { (name) } dd { (port) } } }
             @for (name, house) in [(say!("visit-master-bills"), false), (say!("visit-house-bills"), true)] {
-                @let bills = Vec::from_iter(routing.bills.iter().filter(|one| one.house == house));
-                @if !bills.is_empty() { dt { (name) } dd { @for (at, one) in bills.iter().enumerate() { @if at > 0 { ", " } (bill(&one.number)) } } }
+                @let bills = Vec::from_iter(routing.bills.iter().filter(|item| item.house == house));
+                @if !bills.is_empty() { dt { (name) } dd { @for (at, item) in bills.iter().enumerate() { @if at > 0 { ", " } (bill(&item.number)) } } }
             }
             @if let Some(at) = visit.arrived_at_ms {
                 dt { (say!("visit-arrival")) }
-                dd { @if visit.arrival() == pb::ArrivalMode::Discharge { (say!("visit-discharged")) } @else { (say!("visit-gate-in")) } ", " (dated(at)) }
+                dd { @if visit.arrival() == pb::ArrivalMode::Discharge { (say!("visit-discharged")) } @else { (say!("visit-gate-in")) } ", " (full_timestamp(at)) }
             }
-            @if let Some(one) = &visit.permit { dt { (say!("permit")) } dd { (permit(one)) } }
+            @if let Some(item) = &visit.permit { dt { (say!("permit")) } dd { (permit(item)) } }
             @for hold in &visit.holds {
                 dt { (say!("visit-hold")) }
                 dd {
                     b { (agency(hold.agency())) }
                     @if !hold.bill.is_empty() { ", " (say!("visit-bill")) " " (bill(&hold.bill)) }
-                    ", " (person(&hold.placed_by)) ", " (dated(hold.placed_at_ms))
+                    ", " (person(&hold.placed_by)) ", " (full_timestamp(hold.placed_at_ms))
                 }
             }
             @if let Some(find) = &visit.related_find {
@@ -274,7 +277,7 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
                     @if find.reviewed { ", " (say!("visit-find-reviewed")) }
                 }
             }
-            @for one in &visit.collectors { dt { (say!("collector")) } dd { (collector(one)) } }
+            @for item in &visit.collectors { dt { (say!("collector")) } dd { (collector(item)) } }
             @if let Some(closure) = &visit.closure {
                 dt { @if case.stage() == pb::Stage::Closed { (say!("status-closed")) } @else { (say!("visit-closed")) } }
                 dd { @if closure.later_visit { (say!("visit-closed-later")) } @else if closure.unannounced { (say!("visit-closed-unannounced")) } @else if closure.left_early { (say!("visit-closed-left-early")) } @else if closure.identified { (say!("visit-closed-identified")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
@@ -287,7 +290,7 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
 /// search.
 fn call_address(case: &pb::Inspection, call: &pb::VesselCall) -> String {
     if has_ended(case) {
-        return call_search(call);
+        return vessel_call_search_url(call);
     }
     let vessel = if call.vessel_id.is_empty() {
         &call.vessel_name
@@ -295,18 +298,21 @@ fn call_address(case: &pb::Inspection, call: &pb::VesselCall) -> String {
         &call.vessel_id
     };
     let text = format!("{vessel} {}", call.voyage);
-    address(CALL, &[("vessel", text.trim()), ("terminal", &case.terminal)])
+    url_with_query(
+        VESSEL_CALL_PATH,
+        &[("vessel", text.trim()), ("terminal", &case.terminal)],
+    )
 }
 
 fn permit(permit: &pb::Permit) -> Markup {
     html! {
-        (say!("permit-to", destination = &permit.destination, time = span(permit.within_ms)))
+        (say!("permit-to", destination = &permit.destination, time = format_duration(permit.within_ms)))
         @if permit.returns { ", " (say!("permit-and-back")) }
         @if !permit.by.is_empty() { " (" (person(&permit.by)) ")" }
         ". "
         @match permit.left_at_ms.zip(permit.due_at_ms) {
-            Some((left, due)) => b { (phrase!("permit-in-transit", left = dated(left), due = dated(due))) },
-            None => (phrase!("permit-unused", until = dated(permit.expires_at_ms))),
+            Some((left, due)) => b { (phrase!("permit-in-transit", left = full_timestamp(left), due = full_timestamp(due))) },
+            None => (phrase!("permit-unused", until = full_timestamp(permit.expires_at_ms))),
         }
     }
 }
@@ -359,14 +365,14 @@ mod tests {
     }
 
     #[test]
-    fn the_page_links_to_call_and_bill_and_a_file_does_not() {
-        let shown = section(&Frame::of("person/ana", &[]), &case(pb::Stage::Held, None)).into_string();
+    fn links_call_and_bill_on_page_but_not_in_case_file() {
+        let html = section(&Frame::for_test("person/ana", &[]), &case(pb::Stage::Held, None)).into_string();
         let call = "/vessels/call?vessel=A%26B%20%3CStar%3E%2042&amp;terminal=T1\">A&amp;B &lt;Star&gt; 42<";
         assert!(
-            shown.contains(call) && shown.contains("/bills/B1") && !shown.contains("<form"),
-            "{shown}"
+            html.contains(call) && html.contains("/bills/B1") && !html.contains("<form"),
+            "{html}"
         );
-        let closed = in_german(|| record(&case(pb::Stage::Closed, None))).into_string();
+        let closed = in_german(|| case_file_section(&case(pb::Stage::Closed, None))).into_string();
         assert!(
             closed.contains("Ohne Freigabe abgeschlossen") && !closed.contains("href"),
             "{closed}"
@@ -374,25 +380,28 @@ mod tests {
     }
 
     #[test]
-    fn only_an_unused_permit_is_cancelled_and_an_ended_visit_takes_nothing() {
+    fn available_actions_depend_on_permit_and_stage() {
         let offered = |stage, permit| {
             let case = case(stage, permit);
-            Vec::from_iter(Act::ALL.into_iter().filter(|act| act.applies(&case)))
+            Vec::from_iter(VisitAction::ALL.into_iter().filter(|action| action.is_available(&case)))
         };
         let used = pb::Permit {
             left_at_ms: Some(1),
             ..Default::default()
         };
-        assert_eq!(offered(pb::Stage::Held, None), [Act::Permit, Act::Close]);
-        assert_eq!(offered(pb::Stage::Held, Some(pb::Permit::default())), Act::ALL);
-        assert_eq!(offered(pb::Stage::Held, Some(used)), [Act::Close]);
+        assert_eq!(
+            offered(pb::Stage::Held, None),
+            [VisitAction::Permit, VisitAction::Close]
+        );
+        assert_eq!(offered(pb::Stage::Held, Some(pb::Permit::default())), VisitAction::ALL);
+        assert_eq!(offered(pb::Stage::Held, Some(used)), [VisitAction::Close]);
         assert_eq!(offered(pb::Stage::Closed, Some(pb::Permit::default())), []);
     }
 
     #[test]
-    fn a_transit_time_is_whole_hours_up_to_three_days() {
-        let read = |hours: &str| transit_ms(&draft(&[("hours", hours)])).ok();
-        assert_eq!(read("72"), Some(72 * HOUR_MS));
-        assert_eq!(["", "0", "73", "1.5", "18446744073709551615"].map(read), [None; 5]);
+    fn transit_time_accepts_whole_hours_up_to_three_days() {
+        let parse = |hours: &str| transit_ms(&draft(&[("hours", hours)])).ok();
+        assert_eq!(parse("72"), Some(72 * HOUR_MS));
+        assert_eq!(["", "0", "73", "1.5", "18446744073709551615"].map(parse), [None; 5]);
     }
 }

@@ -7,19 +7,19 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
 pub(crate) use crate::language::number;
-use crate::language::{Language, language, of_code, say, zone};
+use crate::language::{Language, language, say, translate_code, zone};
 
-const MINUTE: u64 = 60_000;
-const HOUR: u64 = 60 * MINUTE;
-const DAY: u64 = 24 * HOUR;
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// Renders a container number as marked on the container: owner code, serial number and boxed check digit.
 pub(crate) fn container(id: &str) -> Markup {
-    let painted = id.is_ascii() && id.len() == 11;
-    let painted =
-        painted && id[..4].bytes().all(|c| c.is_ascii_uppercase()) && id[4..].bytes().all(|c| c.is_ascii_digit());
+    let is_standard = id.is_ascii() && id.len() == 11;
+    let is_standard =
+        is_standard && id[..4].bytes().all(|c| c.is_ascii_uppercase()) && id[4..].bytes().all(|c| c.is_ascii_digit());
     html! {
-        @if painted {
+        @if is_standard {
             span.id { span { (id[..4]) } i { (id[4..10]) } b { (id[10..]) } }
         } @else {
             span.id { (id) }
@@ -29,13 +29,13 @@ pub(crate) fn container(id: &str) -> Markup {
 
 /// Renders the engine's recommendation as a badge.
 pub(crate) fn tier(tier: pb::Tier) -> Markup {
-    let (class, word) = match tier {
+    let (class, label) = match tier {
         pb::Tier::Release => ("tier release", say!("tier-release")),
         pb::Tier::Review => ("tier review", say!("tier-review")),
         pb::Tier::Exam => ("tier exam", say!("tier-exam")),
         pb::Tier::Unspecified => ("", say!("tier-none")),
     };
-    html! { span class=(class) { (word) } }
+    html! { span class=(class) { (label) } }
 }
 
 /// Converts Unix milliseconds to the port's time zone.
@@ -56,18 +56,18 @@ pub(crate) fn time(at: u64, today: u64) -> Markup {
         true => clock(at),
         false => format!("{} {}", day(at), clock(at)),
     };
-    moment(at, &text)
+    time_element(at, &text)
 }
 
 /// Wraps `text` in a `<time>` element with an ISO timestamp. Adds a UTC tooltip if the port uses another zone.
-pub(crate) fn moment(at: u64, text: &str) -> Markup {
-    let elsewhere = zone() != TimeZone::UTC;
-    html! { time datetime=(iso(at)) title=[elsewhere.then(|| utc(at))] { (text) } }
+pub(crate) fn time_element(at: u64, text: &str) -> Markup {
+    let is_non_utc = zone() != TimeZone::UTC;
+    html! { time datetime=(iso(at)) title=[is_non_utc.then(|| utc(at))] { (text) } }
 }
 
 /// Renders the full date, time and zone, for records.
-pub(crate) fn dated(at: u64) -> Markup {
-    moment(at, &local(at).strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
+pub(crate) fn full_timestamp(at: u64) -> Markup {
+    time_element(at, &local(at).strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
 }
 
 /// Formats the local time as `HH:MM`.
@@ -76,7 +76,7 @@ pub(crate) fn clock(at: u64) -> String {
 }
 
 /// Formats the local time as `HH:MM:SS`.
-pub(crate) fn seconds(at: u64) -> String {
+pub(crate) fn clock_with_seconds(at: u64) -> String {
     local(at).strftime("%H:%M:%S").to_string()
 }
 
@@ -98,9 +98,11 @@ pub(crate) fn iso(at: u64) -> String {
 /// Formats the local weekday and date, such as `Mon 5 Jan`.
 pub(crate) fn day(at: u64) -> String {
     let at = local(at);
-    let (week, year) = (say!("days-of-the-week"), say!("months-of-the-year"));
-    let weekday = week.split(' ').nth(at.weekday().to_monday_zero_offset() as usize);
-    let month = year.split(' ').nth(at.month() as usize - 1);
+    let (weekday_names, month_names) = (say!("days-of-the-week"), say!("months-of-the-year"));
+    let weekday = weekday_names
+        .split(' ')
+        .nth(at.weekday().to_monday_zero_offset() as usize);
+    let month = month_names.split(' ').nth(at.month() as usize - 1);
     say!(
         "day",
         weekday = weekday.unwrap_or_default(),
@@ -110,17 +112,17 @@ pub(crate) fn day(at: u64) -> String {
 }
 
 /// Formats a duration, such as `45 s`, `33 min` or `28 h`.
-pub(crate) fn span(ms: u64) -> String {
+pub(crate) fn format_duration(ms: u64) -> String {
     match ms {
         0..120_000 => format!("{} s", ms / 1000),
-        120_000..7_200_000 => format!("{} min", ms / MINUTE),
-        7_200_000..172_800_000 => format!("{} h", ms / HOUR),
-        _ => say!("span-days", count = ms / DAY),
+        120_000..7_200_000 => format!("{} min", ms / MINUTE_MS),
+        7_200_000..172_800_000 => format!("{} h", ms / HOUR_MS),
+        _ => say!("span-days", count = ms / DAY_MS),
     }
 }
 
 /// Formats a probability given in parts per million as a percentage.
-pub(crate) fn chance(ppm: u32) -> String {
+pub(crate) fn format_probability(ppm: u32) -> String {
     match ppm {
         990_001.. => say!("chance-over-99"),
         10_000.. => say!("chance-percent", percent = ((ppm + 5_000) / 10_000).to_string()),
@@ -296,8 +298,8 @@ pub(crate) fn ruling(ruling: pb::Ruling) -> String {
 pub(crate) fn chart_name(name: &str) -> String {
     match name.split_once(':') {
         Some(("device", device)) => device.to_owned(),
-        Some((_, share)) => of_code("chart", share, "").unwrap_or_else(|| share.to_owned()),
-        None => of_code("chart", name, "").unwrap_or_else(|| name.to_owned()),
+        Some((_, share)) => translate_code("chart", share, "").unwrap_or_else(|| share.to_owned()),
+        None => translate_code("chart", name, "").unwrap_or_else(|| name.to_owned()),
     }
 }
 
@@ -308,11 +310,11 @@ pub(crate) fn event(event: &pb::Event) -> String {
         Some(Details::Ruled(ruled)) if ruled.first.is_none() => "ruled_alone",
         _ => event.kind.as_str(),
     };
-    of_code("event", kind, &lane).unwrap_or_else(|| capital(&event.kind.replace('_', " ")))
+    translate_code("event", kind, &lane).unwrap_or_else(|| capitalize(&event.kind.replace('_', " ")))
 }
 
 /// Capitalises the first letter.
-pub(crate) fn capital(text: &str) -> String {
+pub(crate) fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     let first = letters.next().map(|first| first.to_uppercase().collect::<String>());
     format!("{}{}", first.unwrap_or_default(), letters.as_str())
@@ -330,14 +332,14 @@ pub(crate) fn person(name: &str) -> &str {
 
 /// Summarises the first few finds on one line. Each find is a tuple of goods, quantity in thousandths, and unit.
 pub(crate) fn first_finds<'a>(finds: impl ExactSizeIterator<Item = (&'a str, Option<u64>, &'a str)>) -> String {
-    const SHOWN: usize = 3;
-    let more = finds.len().saturating_sub(SHOWN);
-    let named = finds.take(SHOWN).map(|(goods, quantity, unit)| match quantity {
+    const MAX_SHOWN: usize = 3;
+    let more = finds.len().saturating_sub(MAX_SHOWN);
+    let descriptions = finds.take(MAX_SHOWN).map(|(goods, quantity, unit)| match quantity {
         Some(quantity) => format!("{goods}, {} {unit}", crate::typed::decimal_text(quantity, 3)),
         None => goods.to_owned(),
     });
     let more = (more > 0).then(|| say!("release-gate-more-finds", count = more));
-    Vec::from_iter(named.chain(more)).join("; ")
+    Vec::from_iter(descriptions.chain(more)).join("; ")
 }
 
 #[cfg(test)]
@@ -346,42 +348,46 @@ mod tests {
     use crate::language::in_german;
 
     #[test]
-    fn containers_are_written_as_on_the_box_and_others_as_they_are() {
-        let painted = container("WQHU5425441").into_string();
-        assert_eq!(
-            painted,
-            "<span class=\"id\"><span>WQHU</span><i>542544</i><b>1</b></span>"
-        );
+    fn formats_only_standard_container_numbers() {
+        let html = container("WQHU5425441").into_string();
+        assert_eq!(html, "<span class=\"id\"><span>WQHU</span><i>542544</i><b>1</b></span>");
         assert!(container("<b>").into_string().contains("&lt;b&gt;"));
         assert!(container("Ü1234567890").into_string().contains("Ü1234567890"));
     }
 
     #[test]
-    fn times_are_those_of_the_port_and_machines_get_utc() {
+    fn display_times_are_local_and_iso_times_are_utc() {
         const MORNING: u64 = 1_767_597_258_400;
         assert_eq!(iso(MORNING), "2026-01-05T07:14:18Z");
         assert_eq!(
-            (day(MORNING), seconds(MORNING)),
+            (day(MORNING), clock_with_seconds(MORNING)),
             ("Mon 5 Jan".to_owned(), "07:14:18".to_owned())
         );
-        let there = in_german(|| (day(MORNING), seconds(MORNING), zone_name(MORNING), iso(MORNING)));
+        let german = in_german(|| {
+            (
+                day(MORNING),
+                clock_with_seconds(MORNING),
+                zone_name(MORNING),
+                iso(MORNING),
+            )
+        });
         let expected = ["Mo 5. Jan", "08:14:18", "CET", "2026-01-05T07:14:18Z"].map(str::to_owned);
-        assert_eq!([there.0, there.1, there.2, there.3], expected);
+        assert_eq!([german.0, german.1, german.2, german.3], expected);
         // 23:00 UTC is already the next day in the port's time zone.
-        let (late, next) = (MORNING - MORNING % DAY + 23 * HOUR, MORNING + DAY);
+        let (late, next) = (MORNING - MORNING % DAY_MS + 23 * HOUR_MS, MORNING + DAY_MS);
         assert!(in_german(|| time(late, next)).into_string().contains(">00:00<"));
         assert_eq!(iso(u64::MAX), "1970-01-01T00:00:00Z");
         assert_eq!(
-            [30_000, 33 * MINUTE, 28 * HOUR, 3 * DAY].map(span),
+            [30_000, 33 * MINUTE_MS, 28 * HOUR_MS, 3 * DAY_MS].map(format_duration),
             ["30 s", "33 min", "28 h", "3 days"]
         );
     }
 
     #[test]
-    fn chances_are_said_in_round_figures() {
-        let said = [627_340, 160_000, 4_900, 17, 0, 999_999].map(chance);
-        assert_eq!(said, ["63%", "16%", "0.5%", "<0.1%", "<0.1%", ">99%"]);
-        assert_eq!(in_german(|| chance(4_900)), "0,5 %");
+    fn rounds_probabilities_and_scores() {
+        let formatted = [627_340, 160_000, 4_900, 17, 0, 999_999].map(format_probability);
+        assert_eq!(formatted, ["63%", "16%", "0.5%", "<0.1%", "<0.1%", ">99%"]);
+        assert_eq!(in_german(|| format_probability(4_900)), "0,5 %");
         assert_eq!(
             (decibels(-20_756, true), decibels(8_800, true)),
             ("−20.8".to_owned(), "+8.8".to_owned())

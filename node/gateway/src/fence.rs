@@ -25,11 +25,11 @@ use tokio::time::{sleep, timeout};
 
 use crate::state::{lock, read_if_present, replace};
 
-const FILE: &str = "cluster.json";
+const STATE_FILE: &str = "cluster.json";
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// At startup, how long to wait for the remaining endpoints after the first response. Also the age at which a probe is
 /// overdue.
-const GRACE: Duration = Duration::from_secs(3);
+const PROBE_GRACE: Duration = Duration::from_secs(3);
 /// Interval between repeated warnings about a refused endpoint.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -44,14 +44,14 @@ struct Lineage {
 
 /// The persisted record of which cluster the gateway is bound to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Choice {
+struct Binding {
     /// The bound cluster. Its ID is empty before the first contact.
     current: Lineage,
     /// IDs of clusters that the gateway has abandoned and now refuses.
     left: BTreeSet<String>,
 }
 
-impl Choice {
+impl Binding {
     fn is_former(&self, id: &String) -> bool {
         self.left.contains(id) || self.current.former.contains(id)
     }
@@ -76,16 +76,16 @@ impl Choice {
     /// Switches to the latest successor among `seen`.
     fn advance(&mut self, seen: &[Lineage]) {
         // A node that is still catching up reports an outdated lineage, so use the most advanced report.
-        let progress = |one: &Lineage| (one.former.len(), !one.frozen);
-        for one in seen {
-            if one.id == self.current.id && progress(one) > progress(&self.current) {
-                self.current = one.clone();
+        let progress = |candidate: &Lineage| (candidate.former.len(), !candidate.frozen);
+        for candidate in seen {
+            if candidate.id == self.current.id && progress(candidate) > progress(&self.current) {
+                self.current = candidate.clone();
             }
         }
         while let Some(next) = seen
             .iter()
-            .filter(|one| self.is_successor(one))
-            .min_by_key(|one| one.frozen)
+            .filter(|candidate| self.is_successor(candidate))
+            .min_by_key(|candidate| candidate.frozen)
         {
             self.switch_to(next);
         }
@@ -103,14 +103,14 @@ impl Site {
         let invalid = |_| Failure::new(Exit::Error, format!("{id:?} is not a valid cluster ID"));
         Ok(Self {
             id: id.to_owned(),
-            cluster: Cluster::new(addresses, timeout)?.only(id.parse::<ClusterId>().map_err(invalid)?),
+            cluster: Cluster::new(addresses, timeout)?.pin_to_cluster(id.parse::<ClusterId>().map_err(invalid)?),
         })
     }
 
     /// Returns the log size, including all writes committed so far.
     pub(crate) async fn log_size(&self) -> Result<u64, Failure> {
         let consistency = v1::Consistency::Lease.into();
-        Ok(self.cluster.ask(&v1::GetHeadRequest { consistency }).await?.size)
+        Ok(self.cluster.call(&v1::GetHeadRequest { consistency }).await?.size)
     }
 
     /// Fetches the cluster's lineage and frozen state with a linearizable read.
@@ -120,7 +120,7 @@ impl Site {
 }
 
 /// Returns the number of log entries that `cluster` restored from the cluster `former`.
-pub(crate) fn kept_entries(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
+pub(crate) fn restored_entries(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
     let mut sizes = cluster.former_cluster_ids.iter().zip(&cluster.former_log_sizes);
     sizes.find(|(id, _)| *id == former).map_or(0, |(_, size)| *size)
 }
@@ -132,10 +132,10 @@ async fn recovery(cluster: &Cluster, consistency: v1::Consistency) -> Result<v1:
         consistency,
         with_entries: false,
     };
-    match cluster.ask_if_supported(&request).await? {
+    match cluster.call_if_supported(&request).await? {
         Some(response) => Ok(response),
         None => Ok(v1::GetRecoveryResponse {
-            cluster_id: cluster.ask(&v1::GetHeadRequest { consistency }).await?.cluster_id,
+            cluster_id: cluster.call(&v1::GetHeadRequest { consistency }).await?.cluster_id,
             ..Default::default()
         }),
     }
@@ -143,11 +143,11 @@ async fn recovery(cluster: &Cluster, consistency: v1::Consistency) -> Result<v1:
 
 struct Endpoint {
     node: Cluster,
-    last: RefCell<Probed>,
+    probe_state: RefCell<ProbeState>,
 }
 
 #[derive(Default)]
-struct Probed {
+struct ProbeState {
     /// The result of the last successful probe.
     lineage: Option<Lineage>,
     /// Set if the last probe failed.
@@ -159,34 +159,34 @@ struct Probed {
     warned_at: Option<Instant>,
 }
 
-impl Probed {
+impl ProbeState {
     /// Treats an overdue probe as failed, because probing a dead node takes the full timeout.
     fn is_alive(&self, now: Instant) -> bool {
-        self.responded && self.probing_since.is_none_or(|since| now - since < GRACE)
+        self.responded && self.probing_since.is_none_or(|since| now - since < PROBE_GRACE)
     }
 }
 
 impl Endpoint {
     /// Returns whether the node responded.
     async fn probe(&self) -> bool {
-        self.last.borrow_mut().probing_since = Some(Instant::now());
+        self.probe_state.borrow_mut().probing_since = Some(Instant::now());
         let response = recovery(&self.node, v1::Consistency::Local).await;
-        let mut last = self.last.borrow_mut();
-        (last.responded, last.probing_since) = (response.is_ok(), None);
-        last.failure = response.as_ref().err().cloned();
+        let mut state = self.probe_state.borrow_mut();
+        (state.responded, state.probing_since) = (response.is_ok(), None);
+        state.failure = response.as_ref().err().cloned();
         if let Ok(response) = response {
-            last.lineage = Some(Lineage {
+            state.lineage = Some(Lineage {
                 id: response.cluster_id,
                 former: response.former_cluster_ids,
                 restored_at_ms: response.restored_at_ms,
                 frozen: response.frozen,
             });
         }
-        last.failure.is_none()
+        state.failure.is_none()
     }
 
     fn lineage(&self) -> Option<Lineage> {
-        self.last.borrow().lineage.clone()
+        self.probe_state.borrow().lineage.clone()
     }
 }
 
@@ -198,35 +198,39 @@ pub(crate) struct Fence {
     timeout: Duration,
     /// The file that persists the binding. `None` disables saving.
     path: Option<PathBuf>,
-    choice: RefCell<Choice>,
+    binding: RefCell<Binding>,
     site: RefCell<Option<Rc<Site>>>,
 }
 
 impl Fence {
     /// Loads the binding from the state directory and probes all endpoints once.
     pub(crate) async fn open(
-        all: &Cluster,
+        all_endpoints: &Cluster,
         state_dir: Option<&Path>,
         follow_command: &'static str,
     ) -> Result<Self, Failure> {
-        let path = state_dir.map(|directory| directory.join(FILE));
+        let path = state_dir.map(|directory| directory.join(STATE_FILE));
         let endpoint = |address| {
-            Cluster::new(&[address], all.timeout()).map(|node| Endpoint {
+            Cluster::new(&[address], all_endpoints.timeout()).map(|node| Endpoint {
                 node,
-                last: RefCell::default(),
+                probe_state: RefCell::default(),
             })
         };
         let fence = Self {
             follow_command,
-            endpoints: all.addresses().into_iter().map(endpoint).collect::<Result<_, _>>()?,
-            timeout: all.timeout(),
-            choice: RefCell::new(path.as_deref().map(load).transpose()?.unwrap_or_default()),
+            endpoints: all_endpoints
+                .addresses()
+                .into_iter()
+                .map(endpoint)
+                .collect::<Result<_, _>>()?,
+            timeout: all_endpoints.timeout(),
+            binding: RefCell::new(path.as_deref().map(load).transpose()?.unwrap_or_default()),
             path,
             site: RefCell::default(),
         };
         let mut probes = FuturesUnordered::from_iter(fence.endpoints.iter().map(Endpoint::probe));
         while probes.next().await == Some(false) {}
-        let _ = timeout(GRACE, probes.count()).await;
+        let _ = timeout(PROBE_GRACE, probes.count()).await;
         Ok(fence)
     }
 
@@ -236,7 +240,7 @@ impl Fence {
     }
 
     /// Runs `work` while probing the endpoints in the background.
-    pub(crate) async fn probing<T>(&self, work: impl Future<Output = T>) -> T {
+    pub(crate) async fn run_with_probes<T>(&self, work: impl Future<Output = T>) -> T {
         let probes = join_all(self.endpoints.iter().map(async |endpoint| {
             loop {
                 sleep(PROBE_INTERVAL).await;
@@ -251,15 +255,15 @@ impl Fence {
 
     /// Returns a client for the current cluster. Any switch of cluster is persisted first.
     pub(crate) fn site(&self) -> Result<Rc<Site>, Failure> {
-        let mut choice = self.choice.borrow().clone();
-        choice.advance(&Vec::from_iter(self.endpoints.iter().filter_map(Endpoint::lineage)));
-        let id = choice.current.id.clone();
-        self.save(choice)?;
+        let mut binding = self.binding.borrow().clone();
+        binding.advance(&Vec::from_iter(self.endpoints.iter().filter_map(Endpoint::lineage)));
+        let id = binding.current.id.clone();
+        self.save(binding)?;
         let is_current = |endpoint: &&Endpoint| endpoint.lineage().is_some_and(|seen| seen.id == id);
         let current = self.endpoints.iter().filter(is_current);
         let addresses = Vec::from_iter(current.map(|endpoint| endpoint.node.first_address()));
         if addresses.is_empty() {
-            return Err(self.why_none());
+            return Err(self.no_endpoint_error());
         }
         self.warn();
         let mut site = self.site.borrow_mut();
@@ -274,47 +278,53 @@ impl Fence {
     }
 
     /// Returns the number of live endpoints that belong to another cluster.
-    pub(crate) fn refused(&self) -> usize {
-        self.endpoints.iter().filter_map(|one| self.refusal(one)).count()
+    pub(crate) fn refused_count(&self) -> usize {
+        self.endpoints
+            .iter()
+            .filter_map(|endpoint| self.refusal(endpoint))
+            .count()
     }
 
-    fn save(&self, choice: Choice) -> Result<(), Failure> {
-        if choice == *self.choice.borrow() {
+    fn save(&self, binding: Binding) -> Result<(), Failure> {
+        if binding == *self.binding.borrow() {
             return Ok(());
         }
         if let Some(path) = &self.path {
-            replace(path, json!(choice).to_string().as_bytes())?;
+            replace(path, json!(binding).to_string().as_bytes())?;
         }
-        let now = choice.current.id.clone();
-        let before = self.choice.replace(choice).current.id;
-        if !before.is_empty() && before != now {
+        let new_id = binding.current.id.clone();
+        let old_id = self.binding.replace(binding).current.id;
+        if !old_id.is_empty() && old_id != new_id {
             // The former cluster's nodes are usually dead. Only warn about those that respond again after the switch.
             for endpoint in &self.endpoints {
-                endpoint.last.borrow_mut().responded = false;
+                endpoint.probe_state.borrow_mut().responded = false;
             }
             remark(format!(
-                "Switched to cluster {now}. Cluster {before} is refused from now on."
+                "Switched to cluster {new_id}. Cluster {old_id} is refused from now on."
             ));
         }
         Ok(())
     }
 
     fn refusal(&self, endpoint: &Endpoint) -> Option<Failure> {
-        let choice = self.choice.borrow();
-        let (current, responds) = (&choice.current.id, endpoint.last.borrow().is_alive(Instant::now()));
+        let binding = self.binding.borrow();
+        let (current, responds) = (
+            &binding.current.id,
+            endpoint.probe_state.borrow().is_alive(Instant::now()),
+        );
         let id = endpoint.lineage().filter(|seen| responds && seen.id != *current)?.id;
-        let relation = match choice.is_former(&id) {
+        let relation = match binding.is_former(&id) {
             true => format!("the former cluster {id}, which {current} has replaced"),
             false => format!("cluster {id}, which is not a successor of this gateway's cluster {current}"),
         };
         let address = endpoint.node.first_address();
-        let what = format!(
+        let message = format!(
             "{} is refused: it belongs to {relation}.",
             address.trim_end_matches('/')
         );
         let follow = self.follow_command;
         Some(
-            Failure::new(Exit::Precondition, what)
+            Failure::new(Exit::Precondition, message)
                 .next("stop that node, or correct --endpoint")
                 .next(format!(
                     "if that cluster is the right one, stop the gateway and run: {follow} {id}"
@@ -324,31 +334,31 @@ impl Fence {
 
     fn warn(&self) {
         for endpoint in &self.endpoints {
-            let warned_at = endpoint.last.borrow().warned_at;
+            let warned_at = endpoint.probe_state.borrow().warned_at;
             let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
             if let Some(refusal) = self.refusal(endpoint).filter(|_| is_due) {
                 remark(refusal.to_string());
-                endpoint.last.borrow_mut().warned_at = Some(Instant::now());
+                endpoint.probe_state.borrow_mut().warned_at = Some(Instant::now());
             }
         }
     }
 
     /// Explains why no endpoint is usable. Prefers refusals, which are more informative than connection errors.
-    fn why_none(&self) -> Failure {
+    fn no_endpoint_error(&self) -> Failure {
         let failures = self
             .endpoints
             .iter()
-            .filter_map(|one| one.last.borrow().failure.clone());
-        let refusal = self.endpoints.iter().find_map(|one| self.refusal(one));
+            .filter_map(|endpoint| endpoint.probe_state.borrow().failure.clone());
+        let refusal = self.endpoints.iter().find_map(|endpoint| self.refusal(endpoint));
         refusal
             .or_else(|| failures.min_by_key(|failure| failure.exit == Exit::Unreachable))
             .unwrap_or_else(|| Failure::new(Exit::Unreachable, "No node has responded yet."))
     }
 }
 
-fn load(path: &Path) -> Result<Choice, Failure> {
+fn load(path: &Path) -> Result<Binding, Failure> {
     let Some(bytes) = read_if_present(path)? else {
-        return Ok(Choice::default());
+        return Ok(Binding::default());
     };
     serde_json::from_slice(&bytes).map_err(|error| {
         files::failure(path, format!("the record of the gateway's cluster is damaged: {error}"))
@@ -358,28 +368,28 @@ fn load(path: &Path) -> Result<Choice, Failure> {
 
 /// Binds a stopped gateway to a cluster that it would otherwise refuse.
 pub(crate) async fn follow(
-    all: &Cluster,
+    all_endpoints: &Cluster,
     output: &mut Output,
     state_dir: &Path,
     id: ClusterId,
 ) -> Result<Exit, Failure> {
     let (_lock, id) = (lock(state_dir)?, id.to_string());
-    let fence = Fence::open(all, Some(state_dir), "").await?;
+    let fence = Fence::open(all_endpoints, Some(state_dir), "").await?;
     let seen = Vec::from_iter(fence.endpoints.iter().filter_map(Endpoint::lineage));
     if seen.is_empty() {
-        return Err(fence.why_none());
+        return Err(fence.no_endpoint_error());
     }
-    let wanted = seen.iter().find(|one| one.id == id).ok_or_else(|| {
+    let target = seen.iter().find(|candidate| candidate.id == id).ok_or_else(|| {
         Failure::new(Exit::NotFound, format!("No endpoint responds for cluster {id}."))
             .next("name one of its nodes with --endpoint; `portcullis cluster status` shows a node's cluster")
     })?;
-    let mut choice = fence.choice.borrow().clone();
-    choice.switch_to(wanted);
+    let mut binding = fence.binding.borrow().clone();
+    binding.switch_to(target);
     // Refuse the other responding clusters, or the next start could switch to one of them.
-    let others = seen.iter().filter(|one| one.id != id);
-    choice.left.extend(others.map(|one| one.id.clone()));
-    let result = json!({ "cluster_id": id, "refused_cluster_ids": choice.left });
-    fence.save(choice)?;
+    let others = seen.iter().filter(|candidate| candidate.id != id);
+    binding.left.extend(others.map(|candidate| candidate.id.clone()));
+    let result = json!({ "cluster_id": id, "refused_cluster_ids": binding.left });
+    fence.save(binding)?;
     output.element(
         || result,
         |_| format!("The gateway follows cluster {id}. Start it again."),
@@ -403,87 +413,87 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_restore_is_chosen_in_whatever_order_the_clusters_respond() {
+    fn chooses_latest_restore_regardless_of_response_order() {
         let all = [lineage("A", 0), lineage("AB", 1), lineage("AC", 2), lineage("ACD", 3)];
         for order in 0..256 {
             let order = [0, 2, 4, 6].map(|shift| (order >> shift) & 3_usize);
-            let seen = order.map(|at| all[at].clone());
-            let (mut at_once, mut one_by_one) = (Choice::default(), Choice::default());
+            let seen = order.map(|index| all[index].clone());
+            let (mut at_once, mut one_by_one) = (Binding::default(), Binding::default());
             at_once.advance(&seen);
-            seen.chunks(1).for_each(|one| one_by_one.advance(one));
+            seen.chunks(1).for_each(|chunk| one_by_one.advance(chunk));
             let latest = &all[order.into_iter().max().unwrap()];
             assert_eq!([&at_once.current, &one_by_one.current], [latest; 2], "{order:?}");
         }
     }
 
     #[test]
-    fn an_unrelated_cluster_is_refused_and_so_is_a_test_restore_after_an_override() {
-        let mut choice = Choice::default();
-        choice.advance(&[lineage("A", 0), lineage("X", 0), lineage("XY", 9)]);
-        assert_eq!(choice.current.id, "A");
-        choice.advance(&[lineage("AT", 1)]);
-        choice.switch_to(&lineage("A", 0));
-        choice.advance(&[lineage("AT", 1)]);
-        assert_eq!(choice.current.id, "A");
-        choice.advance(&[lineage("AB", 2)]);
-        assert_eq!(choice.current.id, "B");
+    fn refuses_unrelated_cluster_and_overridden_test_restore() {
+        let mut binding = Binding::default();
+        binding.advance(&[lineage("A", 0), lineage("X", 0), lineage("XY", 9)]);
+        assert_eq!(binding.current.id, "A");
+        binding.advance(&[lineage("AT", 1)]);
+        binding.switch_to(&lineage("A", 0));
+        binding.advance(&[lineage("AT", 1)]);
+        assert_eq!(binding.current.id, "A");
+        binding.advance(&[lineage("AB", 2)]);
+        assert_eq!(binding.current.id, "B");
     }
 
     #[test]
-    fn a_later_restore_of_the_former_cluster_does_not_replace_a_confirmed_one() {
+    fn later_restore_does_not_replace_confirmed_restore() {
         let confirmed = Lineage {
             frozen: false,
             ..lineage("AB", 1)
         };
         for known in [lineage("A", 0), lineage("AB", 1)] {
-            let mut choice = Choice::default();
-            choice.advance(&[known]);
-            choice.advance(&[lineage("AC", 2), lineage("AB", 1), confirmed.clone()]);
-            choice.advance(&[lineage("AC", 2)]);
-            assert_eq!(choice.current, confirmed);
+            let mut binding = Binding::default();
+            binding.advance(&[known]);
+            binding.advance(&[lineage("AC", 2), lineage("AB", 1), confirmed.clone()]);
+            binding.advance(&[lineage("AC", 2)]);
+            assert_eq!(binding.current, confirmed);
         }
     }
 
     #[tokio::test]
-    async fn a_former_node_is_reported_only_while_it_responds_after_the_switch() {
+    async fn reports_former_node_only_if_it_responds_after_switch() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let endpoint = Endpoint {
-            node: Cluster::new(&[listener.local_addr().unwrap().to_string()], GRACE).unwrap(),
-            last: RefCell::new(Probed {
+            node: Cluster::new(&[listener.local_addr().unwrap().to_string()], PROBE_GRACE).unwrap(),
+            probe_state: RefCell::new(ProbeState {
                 lineage: Some(lineage("A", 0)),
                 responded: true,
-                ..Probed::default()
+                ..ProbeState::default()
             }),
         };
-        let mut choice = Choice::default();
-        choice.advance(&[lineage("A", 0)]);
+        let mut binding = Binding::default();
+        binding.advance(&[lineage("A", 0)]);
         let fence = Fence {
             follow_command: "follow",
             endpoints: vec![endpoint],
-            timeout: GRACE,
+            timeout: PROBE_GRACE,
             path: None,
-            choice: RefCell::new(choice.clone()),
+            binding: RefCell::new(binding.clone()),
             site: RefCell::default(),
         };
-        choice.advance(&[lineage("AB", 1)]);
-        fence.save(choice).unwrap();
-        assert_eq!(fence.refused(), 0);
-        let last = &fence.endpoints[0].last;
-        last.borrow_mut().responded = true;
-        assert_eq!(fence.refused(), 1);
-        last.borrow_mut().probing_since = Some(Instant::now() - GRACE);
-        assert_eq!(fence.refused(), 0);
+        binding.advance(&[lineage("AB", 1)]);
+        fence.save(binding).unwrap();
+        assert_eq!(fence.refused_count(), 0);
+        let state = &fence.endpoints[0].probe_state;
+        state.borrow_mut().responded = true;
+        assert_eq!(fence.refused_count(), 1);
+        state.borrow_mut().probing_since = Some(Instant::now() - PROBE_GRACE);
+        assert_eq!(fence.refused_count(), 0);
     }
 
     #[test]
-    fn a_truncated_state_file_is_an_error_and_never_a_first_start() {
+    fn truncated_state_file_is_an_error() {
         let directory = tempfile::tempdir().unwrap();
-        let (path, mut choice) = (directory.path().join(FILE), Choice::default());
-        choice.advance(&[lineage("A", 0), lineage("AB", 1)]);
-        let text = json!(choice).to_string();
+        let (path, mut binding) = (directory.path().join(STATE_FILE), Binding::default());
+        binding.advance(&[lineage("A", 0), lineage("AB", 1)]);
+        let text = json!(binding).to_string();
         for length in 0..=text.len() {
             std::fs::write(&path, &text[..length]).unwrap();
-            assert_eq!(load(&path).ok().as_ref(), (length == text.len()).then_some(&choice));
+            assert_eq!(load(&path).ok().as_ref(), (length == text.len()).then_some(&binding));
         }
     }
 }

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
 /// Set by the systemd units, which run only one gateway of each kind on a machine.
-const DEFAULT_VARIABLE: &str = "DEFAULT_METRICS_ADDRESS";
+const DEFAULT_ADDRESS_ENV: &str = "DEFAULT_METRICS_ADDRESS";
 /// Scrapes are served sequentially, so a stalled client must not block the rest.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -34,7 +34,7 @@ pub(crate) fn write_metric(text: &mut String, name: &str, help: &str, series: im
 /// Listens on the configured `metrics` address, falling back to the default from the environment, if set.
 pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Failure> {
     let Some(address) = address else {
-        return Ok(match std::env::var(DEFAULT_VARIABLE).unwrap_or_default().as_str() {
+        return Ok(match std::env::var(DEFAULT_ADDRESS_ENV).unwrap_or_default().as_str() {
             "" => None,
             default => listen_or_warn(default).await,
         });
@@ -51,14 +51,14 @@ async fn listen_or_warn(address: &str) -> Option<TcpListener> {
     let listener = TcpListener::bind(address).await;
     if let Err(error) = &listener {
         remark(format!(
-            "warning: cannot serve metrics on {address} ({DEFAULT_VARIABLE}): {error}; set `metrics` to a free address"
+            "warning: cannot serve metrics on {address} ({DEFAULT_ADDRESS_ENV}): {error}; set `metrics` to a free address"
         ));
     }
     listener.ok()
 }
 
 /// Responds to every request with the metrics. Never returns.
-pub(crate) async fn serve(listener: Option<TcpListener>, text: impl Fn() -> String) {
+pub(crate) async fn serve(listener: Option<TcpListener>, render: impl Fn() -> String) {
     let Some(listener) = listener else {
         return pending().await;
     };
@@ -70,7 +70,7 @@ pub(crate) async fn serve(listener: Option<TcpListener>, text: impl Fn() -> Stri
         let respond = async {
             let (mut head, mut request) = (Vec::new(), (&mut stream).take(16 << 10));
             while !head.ends_with(b"\r\n\r\n") && request.read_buf(&mut head).await? > 0 {}
-            let body = text();
+            let body = render();
             let headers = "Content-Type: text/plain; version=0.0.4\r\nConnection: close";
             let response = format!(
                 "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}",

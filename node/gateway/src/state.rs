@@ -12,16 +12,16 @@ use portcullis_command::files;
 use portcullis_command::output::remark;
 use tokio::time::sleep;
 
-const RETRY: Duration = Duration::from_secs(3);
+const RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// Adds the path and the attempted action to an I/O error.
-pub(crate) fn at<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
+pub(crate) fn io_context<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
     result.map_err(|error| files::failure(path, format!("cannot {action}: {error}")))
 }
 
 /// Creates a directory that only the current user can access.
 pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
-    at(
+    io_context(
         directory,
         "create the directory",
         DirBuilder::new().recursive(true).mode(0o700).create(directory),
@@ -31,7 +31,7 @@ pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
 pub(crate) fn read_if_present(path: &Path) -> Result<Option<Vec<u8>>, Failure> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        read => at(path, "read the file", read).map(Some),
+        read => io_context(path, "read the file", read).map(Some),
     }
 }
 
@@ -42,15 +42,15 @@ pub(crate) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), 
         .truncate(true)
         .mode(mode)
         .open(path);
-    at(
+    io_context(
         path,
         "write the file",
         file.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
     )
 }
 
-pub(crate) fn sync(directory: &Path) -> Result<(), Failure> {
-    at(
+pub(crate) fn sync_dir(directory: &Path) -> Result<(), Failure> {
+    io_context(
         directory,
         "sync the directory",
         File::open(directory).and_then(|directory| directory.sync_all()),
@@ -61,31 +61,31 @@ pub(crate) fn sync(directory: &Path) -> Result<(), Failure> {
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let temporary = path.with_extension("tmp");
     write_durably(&temporary, bytes, 0o600)?;
-    at(path, "replace the file", fs::rename(&temporary, path))?;
-    path.parent().map_or(Ok(()), sync)
+    io_context(path, "replace the file", fs::rename(&temporary, path))?;
+    path.parent().map_or(Ok(()), sync_dir)
 }
 
 /// Locks the state directory. Two gateways sharing it would send everything twice.
 pub(crate) fn lock(state_dir: &Path) -> Result<File, Failure> {
     create_private(state_dir)?;
     let path = state_dir.join(".lock");
-    let file = at(&path, "open the file", File::create(&path))?;
-    match at(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
+    let file = io_context(&path, "open the file", File::create(&path))?;
+    match io_context(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
         true => Ok(file),
         false => Err(files::failure(state_dir, "another gateway uses this state directory").next("stop it first")),
     }
 }
 
 /// Runs `round` repeatedly until the output is closed. Failures are retried, and logged only when the message changes.
-pub(crate) async fn repeat(
+pub(crate) async fn poll_loop(
     pause: Duration,
     mut round: impl AsyncFnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let mut last = None;
+    let mut last_error = None;
     loop {
         match round().await {
             Ok(()) => {
-                if last.take().is_some() {
+                if last_error.take().is_some() {
                     remark("Recovered.");
                 }
                 sleep(pause).await;
@@ -93,11 +93,11 @@ pub(crate) async fn repeat(
             // An empty message means that the output is closed.
             Err(failure) if failure.what.is_empty() => return Err(failure),
             Err(failure) => {
-                if last.as_ref() != Some(&failure.what) {
-                    remark(format!("{failure}\n  Retrying every {} s.", RETRY.as_secs()));
+                if last_error.as_ref() != Some(&failure.what) {
+                    remark(format!("{failure}\n  Retrying every {} s.", RETRY_DELAY.as_secs()));
                 }
-                last = Some(failure.what);
-                sleep(RETRY).await;
+                last_error = Some(failure.what);
+                sleep(RETRY_DELAY).await;
             }
         }
     }

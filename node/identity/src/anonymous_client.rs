@@ -9,78 +9,101 @@ use rustls::pki_types::CertificateDer;
 use tokio::net::TcpStream;
 
 use crate::files::{FileError, Files, Material, certificates};
-use crate::names::{NameRule, Naming, domains_of};
+use crate::names::{NameMapper, NameRule, domains_of};
 use crate::tls::{ClientStream, Expected, client_config, dial, provider};
 use crate::verify::Verifier;
 
 /// A TLS client that connects to nodes. Clones share the configuration.
 #[derive(Clone)]
-pub struct Visitor {
+pub struct AnonymousClient {
     config: Arc<ClientConfig>,
-    naming: Naming,
+    naming: NameMapper,
 }
 
-impl std::fmt::Debug for Visitor {
+#[doc(hidden)]
+pub use self::AnonymousClient as Visitor;
+
+impl std::fmt::Debug for AnonymousClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Visitor")
     }
 }
 
-impl Visitor {
+impl AnonymousClient {
     /// Creates a client that presents no certificate and trusts the CAs in `authorities`. Also accepts files from
     /// `portcullis pki issue`.
     ///
     /// # Errors
     /// Fails if the file is unreadable or contains no certificate.
-    pub fn believing(authorities: &Path) -> Result<Self, FileError> {
-        let found = certificates(authorities)?;
-        let client = match found.is_empty() {
+    pub fn from_ca_file(authorities: &Path) -> Result<Self, FileError> {
+        let ca_certificates = certificates(authorities)?;
+        let client = match ca_certificates.is_empty() {
             true => Err("the file contains no PEM or DER certificate".to_owned()),
-            false => Self::new(&found, None),
+            false => Self::new(&ca_certificates, None),
         };
-        client.map_err(|why| FileError {
+        client.map_err(|reason| FileError {
             path: authorities.to_owned(),
-            why,
+            why: reason,
         })
+    }
+
+    #[doc(hidden)]
+    pub fn believing(authorities: &Path) -> Result<Self, FileError> {
+        Self::from_ca_file(authorities)
     }
 
     /// Creates an mTLS client that presents the certificate in `files`, without checking its name.
     ///
     /// # Errors
     /// Fails if the files are unusable or the certificate has expired.
+    pub fn with_certificate(files: &Files) -> Result<Self, FileError> {
+        Self::with_certificate_and_saved_lists(files, None)
+    }
+
+    #[doc(hidden)]
     pub fn presenting(files: &Files) -> Result<Self, FileError> {
-        Self::presenting_with_saved_lists(files, None)
+        Self::with_certificate(files)
     }
 
     /// Like [`AnonymousClient::with_certificate`], but also persists the accepted revocation lists in `saved`.
     ///
     /// # Errors
     /// Also fails if a revocation list is older than the saved version.
-    pub fn presenting_with_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
-        let material = files.material(saved)?;
+    pub fn with_certificate_and_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
+        let material = files.load(saved)?;
         if let Some(problem) = files.list_problem(&material.revoked) {
             return Err(problem);
         }
         if let Some(path) = saved {
-            material.revoked.save(path).map_err(|why| FileError::at(path, why))?;
+            material
+                .revoked
+                .save(path)
+                .map_err(|reason| FileError::new(path, reason))?;
         }
         let valid = material.validity().and_then(|validity| validity.check());
         let client = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
-        client.map_err(|why| FileError {
+        client.map_err(|reason| FileError {
             path: files.certificate.clone(),
-            why,
+            why: reason,
         })
     }
 
-    fn new(authorities: &[CertificateDer<'static>], own: Option<&Material>) -> Result<Self, String> {
-        let revoked = own.map(|own| Arc::clone(&own.revoked)).unwrap_or_default();
+    #[doc(hidden)]
+    pub fn presenting_with_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
+        Self::with_certificate_and_saved_lists(files, saved)
+    }
+
+    fn new(authorities: &[CertificateDer<'static>], material: Option<&Material>) -> Result<Self, String> {
+        let revoked = material
+            .map(|material| Arc::clone(&material.revoked))
+            .unwrap_or_default();
         let config = Verifier::new(authorities, revoked, &provider())
-            .and_then(|verifier| client_config(own, Arc::new(verifier)));
+            .and_then(|verifier| client_config(material, Arc::new(verifier)));
         let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
         Ok(Self {
             config: Arc::new(config.map_err(|error| error.to_string())?),
             // Skip the trust domain check if no CA certificate specifies a domain.
-            naming: Naming {
+            naming: NameMapper {
                 rules: Vec::new(),
                 domains: Some(domains).filter(|domains| !domains.is_empty()),
             },

@@ -17,20 +17,20 @@ use x509_cert::der::Decode as _;
 
 use crate::constraints::Constraints;
 use crate::files::{FileError, certificates};
-use crate::revoked::ListFile;
+use crate::revoked::CrlFile;
 use crate::tls::describe;
 
 /// Certificates are backdated by this much to tolerate clock skew.
-const BEFORE: Duration = Duration::from_secs(300);
-const AUTHORITY_LIVES: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
-const CERTIFICATE: &str = "authority.pem";
-const KEY: &str = "authority.key";
+const BACKDATE: Duration = Duration::from_secs(300);
+const CA_LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
+const CA_CERTIFICATE_FILE: &str = "authority.pem";
+const CA_KEY_FILE: &str = "authority.key";
 /// File name of the certificate revocation list (CRL) in the CA directory.
 pub const REVOKED: &str = "revoked.pem";
 /// One line per issued certificate: serial number, name, hosts, lifetime in seconds and, since 0.3.0, expiry time.
-const ISSUED: &str = "issued.tsv";
+const ISSUED_FILE: &str = "issued.tsv";
 /// One revoked serial number per line.
-const NUMBERS: &str = "revoked.tsv";
+const REVOKED_SERIALS_FILE: &str = "revoked.tsv";
 
 /// A certificate authority backed by a directory.
 pub struct Authority {
@@ -78,25 +78,30 @@ impl std::fmt::Debug for Authority {
     }
 }
 
-fn failed(path: &Path, why: impl std::fmt::Display) -> FileError {
+fn file_error(path: &Path, reason: impl std::fmt::Display) -> FileError {
     FileError {
         path: path.to_owned(),
-        why: why.to_string(),
+        why: reason.to_string(),
     }
 }
 
 impl Authority {
     /// Returns whether `folder` contains a CA.
     pub fn exists(folder: &Path) -> bool {
-        folder.join(KEY).exists()
+        folder.join(CA_KEY_FILE).exists()
     }
 
     /// Creates a new CA in `folder`. `domain` is the SPIFFE trust domain that identifies the port in all certificates.
     ///
     /// # Errors
     /// Fails if `domain` is invalid, a CA already exists, or the directory cannot be written.
-    pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
+    pub fn init(folder: &Path, domain: &str) -> Result<Self, FileError> {
         Self::create(folder, domain, None)
+    }
+
+    #[doc(hidden)]
+    pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
+        Self::init(folder, domain)
     }
 
     /// Like [`Authority::init`], but adds name constraints, so that a browser can trust the CA without letting it
@@ -105,38 +110,38 @@ impl Authority {
     ///
     /// # Errors
     /// See [`Authority::init`].
-    pub fn found_constrained(folder: &Path, domain: &str, hosts: &[String]) -> Result<Self, FileError> {
+    pub fn init_constrained(folder: &Path, domain: &str, hosts: &[String]) -> Result<Self, FileError> {
         let mut constraints = Constraints::local();
         hosts.iter().for_each(|host| constraints.add(host));
         Self::create(folder, domain, Some(&constraints))
     }
 
     fn create(folder: &Path, domain: &str, constraints: Option<&Constraints>) -> Result<Self, FileError> {
-        let known = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
-        if domain.is_empty() || domain.len() > 64 || !domain.chars().all(known) {
-            return Err(failed(
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
+        if domain.is_empty() || domain.len() > 64 || !domain.chars().all(is_allowed) {
+            return Err(file_error(
                 folder,
                 format!("{domain:?} is not a valid trust domain: expected a-z, 0-9, - and ."),
             ));
         }
-        let (certificate_file, key_file) = (folder.join(CERTIFICATE), folder.join(KEY));
+        let (certificate_file, key_file) = (folder.join(CA_CERTIFICATE_FILE), folder.join(CA_KEY_FILE));
         if certificate_file.exists() || key_file.exists() {
-            return Err(failed(
+            return Err(file_error(
                 folder,
                 "a CA already exists; use it, or choose another directory",
             ));
         }
-        std::fs::create_dir_all(folder).map_err(|error| failed(folder, error))?;
+        std::fs::create_dir_all(folder).map_err(|error| file_error(folder, error))?;
         // The random suffix distinguishes CAs of the same domain.
         let common_name = format!("Portcullis {domain} {:08x}", rand::random::<u32>());
         let params = authority_params(folder, &common_name, domain, constraints)?;
         let key = new_key(folder)?;
-        let certificate = params.self_signed(&key).map_err(|error| failed(folder, error))?;
+        let certificate = params.self_signed(&key).map_err(|error| file_error(folder, error))?;
         write_secret(&key_file, &key.serialize_pem())?;
-        std::fs::write(&certificate_file, certificate.pem()).map_err(|error| failed(&certificate_file, error))?;
+        std::fs::write(&certificate_file, certificate.pem()).map_err(|error| file_error(&certificate_file, error))?;
         let authority = Self::open(folder)?;
         // Write an empty CRL, so that nodes can be configured with it from the start.
-        authority.write_list(&[])?;
+        authority.write_crl(&[])?;
         Ok(authority)
     }
 
@@ -145,32 +150,32 @@ impl Authority {
     /// # Errors
     /// Fails if the CA files are missing or corrupt.
     pub fn open(folder: &Path) -> Result<Self, FileError> {
-        let (certificate_file, key_file) = (folder.join(CERTIFICATE), folder.join(KEY));
+        let (certificate_file, key_file) = (folder.join(CA_CERTIFICATE_FILE), folder.join(CA_KEY_FILE));
         let read = |path: &Path| {
             std::fs::read_to_string(path)
-                .map_err(|error| failed(path, format!("{error}; create a CA with `portcullis pki init`")))
+                .map_err(|error| file_error(path, format!("{error}; create a CA with `portcullis pki init`")))
         };
         let certificate = read(&certificate_file)?;
-        let key = KeyPair::from_pem(&read(&key_file)?).map_err(|error| failed(&key_file, error))?;
+        let key = KeyPair::from_pem(&read(&key_file)?).map_err(|error| file_error(&key_file, error))?;
         let der = CertificateDer::from_pem_slice(certificate.as_bytes())
-            .map_err(|error| failed(&certificate_file, format!("{error:?}")))?;
-        let named = webpki::EndEntityCert::try_from(&der).map_err(|error| failed(&certificate_file, error))?;
-        let domain = named.valid_uri_names().find_map(|uri| uri.strip_prefix("spiffe://"));
+            .map_err(|error| file_error(&certificate_file, format!("{error:?}")))?;
+        let parsed = webpki::EndEntityCert::try_from(&der).map_err(|error| file_error(&certificate_file, error))?;
+        let domain = parsed.valid_uri_names().find_map(|uri| uri.strip_prefix("spiffe://"));
         let domain = domain
             .ok_or_else(|| {
-                failed(
+                file_error(
                     &certificate_file,
                     "the CA certificate has no trust domain (spiffe:// URI)",
                 )
             })?
             .to_owned();
-        let subject = x509_cert::Certificate::from_der(&der).map_err(|error| failed(&certificate_file, error))?;
-        let constraints = Constraints::of(&subject);
+        let subject = x509_cert::Certificate::from_der(&der).map_err(|error| file_error(&certificate_file, error))?;
+        let constraints = Constraints::from_certificate(&subject);
         let hash = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
         let subject = subject.tbs_certificate().subject().to_string();
         let common_name = subject.trim_start_matches("CN=").to_owned();
         // Issued certificates identify their issuer by this common name and by the CA key.
-        let issuer = Issuer::new(described(&common_name), key);
+        let issuer = Issuer::new(base_ca_params(&common_name), key);
         Ok(Self {
             folder: folder.to_owned(),
             certificate,
@@ -202,11 +207,11 @@ impl Authority {
     pub fn permit(&self, hosts: &[String]) -> Result<Self, FileError> {
         if let Some(mut constraints) = self.constraints.clone() {
             hosts.iter().for_each(|host| constraints.add(host));
-            let path = self.folder.join(CERTIFICATE);
+            let path = self.folder.join(CA_CERTIFICATE_FILE);
             let params = authority_params(&self.folder, &self.common_name, &self.domain, Some(&constraints))?;
             let certificate = params
                 .self_signed(self.issuer.key())
-                .map_err(|error| failed(&path, error))?;
+                .map_err(|error| file_error(&path, error))?;
             replace(&path, &certificate.pem())?;
         }
         Self::open(&self.folder)
@@ -222,26 +227,28 @@ impl Authority {
     ///
     /// # Errors
     /// Fails if a host is invalid or excluded by the name constraints, or if the issuance cannot be recorded.
-    pub fn issue(&self, name: &Name, hosts: &[String], lives_for: Duration) -> Result<Issued, FileError> {
-        let bad = |error: &dyn std::fmt::Display| failed(&self.folder, error);
+    pub fn issue(&self, name: &Name, hosts: &[String], lifetime: Duration) -> Result<Issued, FileError> {
+        let to_error = |error: &dyn std::fmt::Display| file_error(&self.folder, error);
         let mut params = CertificateParams::default();
         params.distinguished_name = rcgen::DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, name.to_string());
         let uri = format!("spiffe://{}/{name}", self.domain);
-        params.subject_alt_names.push(SanType::URI(text(&uri, &self.folder)?));
+        params
+            .subject_alt_names
+            .push(SanType::URI(ia5_string(&uri, &self.folder)?));
         for host in hosts {
             if !is_host(host) {
-                let why = format!("{host:?} is not an IP address or host name; omit http:// and the port");
-                return Err(bad(&why));
+                let reason = format!("{host:?} is not an IP address or host name; omit http:// and the port");
+                return Err(to_error(&reason));
             }
             if !self.permits(host) {
-                let why =
+                let reason =
                     format!("this CA's name constraints exclude {host}; add it with `portcullis setup --allow {host}`");
-                return Err(bad(&why));
+                return Err(to_error(&reason));
             }
             params.subject_alt_names.push(match host.parse::<IpAddr>() {
                 Ok(address) => SanType::IpAddress(address),
-                Err(_) => SanType::DnsName(text(host, &self.folder)?),
+                Err(_) => SanType::DnsName(ia5_string(host, &self.folder)?),
             });
         }
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -250,26 +257,26 @@ impl Authority {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;
-        let ends = lives(&mut params, lives_for);
+        let expires_at = set_validity(&mut params, lifetime);
         let serial = random_serial();
         params.serial_number = Some(SerialNumber::from_slice(&serial));
         let key = new_key(&self.folder)?;
-        let certificate = params.signed_by(&key, &self.issuer).map_err(|error| bad(&error))?;
+        let certificate = params.signed_by(&key, &self.issuer).map_err(|error| to_error(&error))?;
         let serial: String = serial.iter().map(|byte| format!("{byte:02x}")).collect();
         // Record the certificate before returning it, because an unrecorded certificate cannot be revoked.
-        let (hosts, seconds) = (hosts.join(","), lives_for.as_secs());
-        let ends_s = ends
+        let (hosts, seconds) = (hosts.join(","), lifetime.as_secs());
+        let expires_at_s = expires_at
             .duration_since(SystemTime::UNIX_EPOCH)
             .unwrap_or_default()
             .as_secs();
         append(
-            &self.folder.join(ISSUED),
-            &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{ends_s}\n"),
+            &self.folder.join(ISSUED_FILE),
+            &format!("{serial}\t{name}\t{hosts}\t{seconds}\t{expires_at_s}\n"),
         )?;
         Ok(Issued {
             pem: [key.serialize_pem(), certificate.pem(), self.certificate.clone()].concat(),
             serial,
-            ends,
+            ends: expires_at,
         })
     }
 
@@ -292,23 +299,23 @@ impl Authority {
             let certificate = x509_cert::Certificate::from_der(first).ok()?;
             Some(certificate.tbs_certificate().serial_number().as_bytes().to_vec())
         });
-        let own = self
-            .issued(&name)?
+        let matching = self
+            .records_for(&name)?
             .into_iter()
-            .find(|record| Some(bytes_of(&record.serial)) == serial);
-        let record = own.map_or_else(|| self.last_issued(&name), Ok)?;
+            .find(|record| Some(decode_hex(&record.serial)) == serial);
+        let record = matching.map_or_else(|| self.last_issued(&name), Ok)?;
         let issued = self.issue(&name, &record.hosts, lifetime.unwrap_or(record.lifetime))?;
         Ok((name, issued))
     }
 
     fn last_issued(&self, name: &Name) -> Result<Record, FileError> {
-        let none = || {
-            failed(
+        let not_issued = || {
+            file_error(
                 &self.folder,
                 format!("no certificate was issued to {name}; use `portcullis pki issue`"),
             )
         };
-        self.issued(name)?.pop().ok_or_else(none)
+        self.records_for(name)?.pop().ok_or_else(not_issued)
     }
 
     /// Revokes all certificates issued to `name` and rewrites the CRL. Returns the number of those certificates and the
@@ -317,22 +324,22 @@ impl Authority {
     /// # Errors
     /// Fails if no certificate was issued to `name`, or the CRL cannot be written.
     pub fn revoke(&self, name: &Name) -> Result<(usize, PathBuf), FileError> {
-        let issued = self.issued(name)?;
+        let issued = self.records_for(name)?;
         if issued.is_empty() {
-            return Err(failed(&self.folder, format!("no certificate was issued to {name}")));
+            return Err(file_error(&self.folder, format!("no certificate was issued to {name}")));
         }
-        let numbers = self.folder.join(NUMBERS);
+        let serials_path = self.folder.join(REVOKED_SERIALS_FILE);
         for Record { serial, .. } in &issued {
-            append(&numbers, &format!("{serial}\n"))?;
+            append(&serials_path, &format!("{serial}\n"))?;
         }
-        let text = std::fs::read_to_string(&numbers).map_err(|error| failed(&numbers, error))?;
+        let text = std::fs::read_to_string(&serials_path).map_err(|error| file_error(&serials_path, error))?;
         let mut serials: Vec<&str> = text.lines().collect();
         serials.sort_unstable();
         serials.dedup();
-        Ok((issued.len(), self.write_list(&serials)?))
+        Ok((issued.len(), self.write_crl(&serials)?))
     }
 
-    fn issued(&self, name: &Name) -> Result<Vec<Record>, FileError> {
+    fn records_for(&self, name: &Name) -> Result<Vec<Record>, FileError> {
         let (mut records, name) = (self.records()?, name.to_string());
         records.retain(|record| record.name == name);
         Ok(records)
@@ -345,9 +352,9 @@ impl Authority {
     pub fn records(&self) -> Result<Vec<Record>, FileError> {
         let read = |name: &str| match std::fs::read_to_string(self.folder.join(name)) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
-            text => text.map_err(|error| failed(&self.folder.join(name), error)),
+            text => text.map_err(|error| file_error(&self.folder.join(name), error)),
         };
-        let (issued, revoked) = (read(ISSUED)?, read(NUMBERS)?);
+        let (issued, revoked) = (read(ISSUED_FILE)?, read(REVOKED_SERIALS_FILE)?);
         let revoked: std::collections::HashSet<&str> = revoked.lines().collect();
         let records = issued.lines().filter_map(|line| {
             let mut fields = line.split('\t');
@@ -374,23 +381,23 @@ impl Authority {
     }
 
     /// Writes a CRL that revokes the given hex serial numbers.
-    fn write_list(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
+    fn write_crl(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
         let now = SystemTime::now();
         let path = self.folder.join(REVOKED);
         // Nodes reject a lower CRL number, so it must increase even if the clock was set back.
         let previous = std::fs::read(&path)
             .ok()
-            .and_then(|content| ListFile::parse(&content).ok()?.highest_number());
+            .and_then(|content| CrlFile::parse(&content).ok()?.highest_number());
         let seconds = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let list = CertificateRevocationListParams {
             this_update: now.into(),
-            next_update: (now + AUTHORITY_LIVES).into(),
+            next_update: (now + CA_LIFETIME).into(),
             crl_number: SerialNumber::from(seconds.max(previous.unwrap_or(0).saturating_add(1))),
             issuing_distribution_point: None,
             revoked_certs: serials
                 .iter()
                 .map(|serial| RevokedCertParams {
-                    serial_number: SerialNumber::from_slice(&bytes_of(serial)),
+                    serial_number: SerialNumber::from_slice(&decode_hex(serial)),
                     revocation_time: now.into(),
                     reason_code: None,
                     invalidity_date: None,
@@ -399,11 +406,11 @@ impl Authority {
             key_identifier_method: KeyIdMethod::Sha256,
         };
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
-        let list = list.map_err(|error| failed(&path, error))?;
+        let list = list.map_err(|error| file_error(&path, error))?;
         replace(&path, &list)?;
         // The CRL is public, and a node running as another user must be able to read a copy of it.
         let public = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
-        public.map_err(|error| failed(&path, error))?;
+        public.map_err(|error| file_error(&path, error))?;
         Ok(path)
     }
 }
@@ -421,11 +428,11 @@ fn authority_params(
     domain: &str,
     constraints: Option<&Constraints>,
 ) -> Result<CertificateParams, FileError> {
-    let mut params = described(common_name);
-    params.subject_alt_names = vec![SanType::URI(text(&format!("spiffe://{domain}"), folder)?)];
+    let mut params = base_ca_params(common_name);
+    params.subject_alt_names = vec![SanType::URI(ia5_string(&format!("spiffe://{domain}"), folder)?)];
     // The default serial is derived from the key, and Firefox rejects two certificates with the same issuer and serial.
     params.serial_number = Some(SerialNumber::from_slice(&random_serial()));
-    lives(&mut params, AUTHORITY_LIVES);
+    set_validity(&mut params, CA_LIFETIME);
     if let Some(constraints) = constraints {
         params.name_constraints = Some(constraints.extension());
         // Excludes code signing and email protection, which the name constraints do not cover.
@@ -435,14 +442,14 @@ fn authority_params(
 }
 
 fn is_host(host: &str) -> bool {
-    let known = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
     let last = host.rsplit('.').next().unwrap_or_default();
-    let is_name = host.chars().all(known) && last.contains(|c: char| c.is_ascii_alphabetic());
+    let is_name = host.chars().all(is_allowed) && last.contains(|c: char| c.is_ascii_alphabetic());
     host.parse::<IpAddr>().is_ok() || is_name
 }
 
 /// Returns the CA certificate's subject, basic constraints and key usages.
-fn described(name: &str) -> CertificateParams {
+fn base_ca_params(name: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
@@ -451,25 +458,25 @@ fn described(name: &str) -> CertificateParams {
     params
 }
 
-fn lives(params: &mut CertificateParams, time: Duration) -> SystemTime {
+fn set_validity(params: &mut CertificateParams, lifetime: Duration) -> SystemTime {
     let now = SystemTime::now();
-    params.not_before = (now - BEFORE).into();
-    params.not_after = (now + time).into();
-    now + time
+    params.not_before = (now - BACKDATE).into();
+    params.not_after = (now + lifetime).into();
+    now + lifetime
 }
 
-fn text(text: &str, folder: &Path) -> Result<Ia5String, FileError> {
+fn ia5_string(text: &str, folder: &Path) -> Result<Ia5String, FileError> {
     text.try_into()
-        .map_err(|_| failed(folder, format!("{text:?} is not allowed in a certificate")))
+        .map_err(|_| file_error(folder, format!("{text:?} is not allowed in a certificate")))
 }
 
 /// Generates an ECDSA P-256 key. The library's default makes every handshake several times slower.
 fn new_key(folder: &Path) -> Result<KeyPair, FileError> {
-    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(|error| failed(folder, error))
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(|error| file_error(folder, error))
 }
 
-fn bytes_of(hex: &str) -> Vec<u8> {
-    let pairs = (0..hex.len() / 2).map(|at| u8::from_str_radix(&hex[at * 2..at * 2 + 2], 16));
+fn decode_hex(hex: &str) -> Vec<u8> {
+    let pairs = (0..hex.len() / 2).map(|index| u8::from_str_radix(&hex[index * 2..index * 2 + 2], 16));
     pairs.map_while(Result::ok).collect()
 }
 
@@ -477,7 +484,7 @@ fn append(path: &Path, line: &str) -> Result<(), FileError> {
     use std::io::Write as _;
     let file = std::fs::OpenOptions::new().create(true).append(true).open(path);
     let written = file.and_then(|mut file| file.write_all(line.as_bytes()).and_then(|()| file.sync_all()));
-    written.map_err(|error| failed(path, error))
+    written.map_err(|error| file_error(path, error))
 }
 
 /// Atomically replaces `path` with a file that only its owner can read. Concurrent readers see either the old or the
@@ -486,12 +493,12 @@ fn append(path: &Path, line: &str) -> Result<(), FileError> {
 /// # Errors
 /// Fails if the file cannot be written.
 pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
-    let mut new = path.as_os_str().to_owned();
-    new.push(".new");
-    let new = PathBuf::from(new);
-    let _ = std::fs::remove_file(&new);
-    write_secret(&new, content)?;
-    std::fs::rename(&new, path).map_err(|error| failed(path, error))
+    let mut temp_path = path.as_os_str().to_owned();
+    temp_path.push(".new");
+    let temp_path = PathBuf::from(temp_path);
+    let _ = std::fs::remove_file(&temp_path);
+    write_secret(&temp_path, content)?;
+    std::fs::rename(&temp_path, path).map_err(|error| file_error(path, error))
 }
 
 /// Creates a file that only its owner can read.
@@ -515,5 +522,5 @@ pub fn write_secret_bytes(path: &Path, content: &[u8]) -> Result<(), FileError> 
         .mode(0o600)
         .open(path);
     let written = file.and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()));
-    written.map_err(|error| failed(path, error))
+    written.map_err(|error| file_error(path, error))
 }

@@ -39,7 +39,7 @@ impl Constraints {
     }
 
     /// Reads the constraints from a built-in CA's certificate, if it has any.
-    pub(crate) fn of(certificate: &Certificate) -> Option<Self> {
+    pub(crate) fn from_certificate(certificate: &Certificate) -> Option<Self> {
         let (_, extension) = certificate
             .tbs_certificate()
             .get_extension::<NameConstraints>()
@@ -117,10 +117,10 @@ mod tests {
     use crate::tls::Identity;
 
     #[test]
-    fn a_constrained_ca_is_valid_only_for_its_own_hosts_until_it_is_extended() {
+    fn constrained_ca_rejects_other_hosts_until_extended() {
         let dir = tempfile::tempdir().unwrap();
         let hosts = ["scan.customs.example", "192.0.2.7"].map(str::to_owned);
-        let ca = Authority::found_constrained(dir.path(), "port", &hosts).unwrap();
+        let ca = Authority::init_constrained(dir.path(), "port", &hosts).unwrap();
         let issue = |ca: &Authority, host: &str| {
             let issued = ca.issue(
                 &"node/1".parse().unwrap(),
@@ -132,7 +132,7 @@ mod tests {
         let verify = |pem: &str| {
             let file = dir.path().join("node.pem");
             replace(&file, pem).unwrap();
-            Identity::read(Files::one(file), Vec::new())
+            Identity::read(Files::from_bundle(file), Vec::new())
         };
         for host in [
             "SCAN.customs.example",

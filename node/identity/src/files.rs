@@ -10,13 +10,13 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_cert::der::Decode as _;
 
-use crate::revoked::{ListFile, Revocations};
+use crate::revoked::{CrlFile, Revocations};
 use crate::validity::Validity;
 
 /// Size limit for certificate and key files.
-const LONGEST: u64 = 1 << 20;
+const MAX_FILE_BYTES: u64 = 1 << 20;
 /// Enough for over a million revocation entries.
-const LISTS_LONGEST: u64 = 64 << 20;
+const MAX_CRL_FILE_BYTES: u64 = 64 << 20;
 /// Detects DER by its SEQUENCE tag followed by a long-form length of one to four bytes. Text never starts this way.
 fn is_der(content: &[u8]) -> bool {
     matches!(content, [0x30, 0x81..=0x84, ..])
@@ -46,10 +46,10 @@ pub struct FileError {
 }
 
 impl FileError {
-    pub(crate) fn at(path: &Path, why: String) -> Self {
+    pub(crate) fn new(path: &Path, reason: String) -> Self {
         Self {
             path: path.to_owned(),
-            why,
+            why: reason,
         }
     }
 }
@@ -68,19 +68,19 @@ pub(crate) struct Material {
 #[derive(PartialEq, Eq)]
 pub(crate) struct Fingerprint {
     certificates: Vec<Option<Vec<u8>>>,
-    pub(crate) lists: Option<(u64, u64, i64, i64)>,
+    pub(crate) crl_metadata: Option<(u64, u64, i64, i64)>,
 }
 
 impl Material {
     /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub(crate) fn validity(&self) -> Result<Validity, String> {
-        Validity::of(&self.chain[0], self.chain[1..].iter().chain(&self.authorities))
+        Validity::from_chain(&self.chain[0], self.chain[1..].iter().chain(&self.authorities))
     }
 }
 
 impl Files {
     /// Uses a single file for the key, certificate and CAs, as written by `portcullis pki issue`.
-    pub fn one(path: impl Into<PathBuf>) -> Self {
+    pub fn from_bundle(path: impl Into<PathBuf>) -> Self {
         Self {
             certificate: path.into(),
             key: None,
@@ -89,77 +89,78 @@ impl Files {
         }
     }
 
+    #[doc(hidden)]
+    pub fn one(path: impl Into<PathBuf>) -> Self {
+        Self::from_bundle(path)
+    }
+
     /// Takes a snapshot of the key and certificate contents. For the CRL file, which can be large, only metadata is
     /// used.
     pub(crate) fn fingerprint(&self) -> Fingerprint {
-        let more = [&self.key, &self.authorities].into_iter().flatten();
-        let lists = self.revoked.as_ref().and_then(|path| std::fs::metadata(path).ok());
+        let other_paths = [&self.key, &self.authorities].into_iter().flatten();
+        let crl_file = self.revoked.as_ref().and_then(|path| std::fs::metadata(path).ok());
         Fingerprint {
             certificates: std::iter::once(&self.certificate)
-                .chain(more)
+                .chain(other_paths)
                 .map(|path| read(path).ok())
                 .collect(),
-            lists: lists.map(|about| (about.ino(), about.len(), about.ctime(), about.ctime_nsec())),
+            crl_metadata: crl_file.map(|stat| (stat.ino(), stat.len(), stat.ctime(), stat.ctime_nsec())),
         }
     }
 
     /// Loads the files at startup. `saved` holds the CRLs accepted in earlier runs.
-    pub(crate) fn material(&self, saved: Option<&Path>) -> Result<Material, FileError> {
-        let known = match saved.filter(|_| self.revoked.is_some()) {
-            Some(path) => Revocations::load(path).map_err(|why| FileError::at(path, why))?,
+    pub(crate) fn load(&self, saved: Option<&Path>) -> Result<Material, FileError> {
+        let previous = match saved.filter(|_| self.revoked.is_some()) {
+            Some(path) => Revocations::load(path).map_err(|reason| FileError::new(path, reason))?,
             None => Revocations::default(),
         };
-        let material = self.material_after(&known)?;
+        let material = self.load_with_revocations(&previous)?;
         match self.list_problem(&material.revoked) {
             // A CRL problem is fatal only if there is no accepted CRL to fall back on.
-            Some(problem) if material.revoked.issued().is_none() => Err(problem),
+            Some(problem) if material.revoked.issued_at().is_none() => Err(problem),
             _ => Ok(material),
         }
     }
 
     pub(crate) fn list_problem(&self, revoked: &Revocations) -> Option<FileError> {
-        Some(FileError::at(self.revoked.as_ref()?, revoked.problem.clone()?))
+        Some(FileError::new(self.revoked.as_ref()?, revoked.problem.clone()?))
     }
 
     pub(crate) fn missing_list(&self, revoked: &Revocations) -> Option<FileError> {
-        Some(FileError::at(self.revoked.as_ref()?, revoked.missing.clone()?))
+        Some(FileError::new(self.revoked.as_ref()?, revoked.missing.clone()?))
     }
 
     /// Reads the CRL file and returns `previous` updated with its contents.
     pub(crate) fn revocations(
         &self,
-        known: &Revocations,
+        previous: &Revocations,
         authorities: &[CertificateDer<'_>],
         chain: &[CertificateDer<'_>],
     ) -> Arc<Revocations> {
         let Some(path) = &self.revoked else {
             return Arc::default();
         };
-        let content = read_up_to(path, LISTS_LONGEST).map_err(|error| error.why);
-        Arc::new(known.update(
-            content.and_then(|content| ListFile::parse(&content)),
-            authorities,
-            chain,
-        ))
+        let content = read_up_to(path, MAX_CRL_FILE_BYTES).map_err(|error| error.why);
+        Arc::new(previous.update(content.and_then(|content| CrlFile::parse(&content)), authorities, chain))
     }
 
     /// Loads the files, starting from the `previous` revocations. A bad CRL is not an error here, so that it cannot
     /// block certificate renewal.
-    pub(crate) fn material_after(&self, known: &Revocations) -> Result<Material, FileError> {
-        let error = |path: &Path, why: &str| FileError {
+    pub(crate) fn load_with_revocations(&self, previous: &Revocations) -> Result<Material, FileError> {
+        let error = |path: &Path, reason: &str| FileError {
             path: path.to_owned(),
-            why: why.to_owned(),
+            why: reason.to_owned(),
         };
         let chain = certificates(&self.certificate)?;
         if chain.is_empty() {
             return Err(error(&self.certificate, "the file contains no PEM or DER certificate"));
         }
-        if chain.len() > 1 && signed_by_itself(&chain[0]) {
-            let why = "the file starts with the CA certificate; put your own certificate first";
-            return Err(error(&self.certificate, why));
+        if chain.len() > 1 && is_self_issued(&chain[0]) {
+            let reason = "the file starts with the CA certificate; put your own certificate first";
+            return Err(error(&self.certificate, reason));
         }
         let key_file = self.key.as_ref().unwrap_or(&self.certificate);
-        only_for_its_owner(key_file)?;
+        check_key_permissions(key_file)?;
         let key = PrivateKeyDer::from_pem_slice(&read(key_file)?)
             .map_err(|_| error(key_file, "the file contains no unencrypted PEM private key"))?;
         let authorities = match &self.authorities {
@@ -173,7 +174,7 @@ impl Files {
                 "the file contains no CA certificate, so no peer would be trusted",
             ));
         }
-        let revoked = self.revocations(known, &authorities, &chain);
+        let revoked = self.revocations(previous, &authorities, &chain);
         Ok(Material {
             chain,
             key,
@@ -188,9 +189,9 @@ impl Files {
 /// # Errors
 /// Fails if the file is unreadable or world-accessible, or if its first line is empty.
 pub fn read_secret(path: &Path) -> Result<String, FileError> {
-    only_for_its_owner(path)?;
-    let read = read(path)?;
-    let line = String::from_utf8_lossy(&read)
+    check_key_permissions(path)?;
+    let content = read(path)?;
+    let line = String::from_utf8_lossy(&content)
         .lines()
         .next()
         .unwrap_or_default()
@@ -207,11 +208,11 @@ pub fn read_secret(path: &Path) -> Result<String, FileError> {
 
 /// Reads all certificates from a PEM file, or a single certificate from a DER file.
 pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
-    let read = read(path)?;
-    if is_der(&read) && x509_cert::Certificate::from_der(&read).is_ok() {
-        return Ok(vec![read.into()]);
+    let content = read(path)?;
+    if is_der(&content) && x509_cert::Certificate::from_der(&content).is_ok() {
+        return Ok(vec![content.into()]);
     }
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read).collect();
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&content).collect();
     found.map_err(|_| FileError {
         path: path.to_owned(),
         why: "a certificate in the file is corrupt; write the file again".to_owned(),
@@ -219,29 +220,29 @@ pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, 
 }
 
 pub(crate) fn read(path: &Path) -> Result<Vec<u8>, FileError> {
-    read_up_to(path, LONGEST)
+    read_up_to(path, MAX_FILE_BYTES)
 }
 
-fn read_up_to(path: &Path, longest: u64) -> Result<Vec<u8>, FileError> {
-    let error = |why: String| FileError {
+fn read_up_to(path: &Path, max_bytes: u64) -> Result<Vec<u8>, FileError> {
+    let error = |reason: String| FileError {
         path: path.to_owned(),
-        why,
+        why: reason,
     };
-    let file = File::open(path).map_err(|failed| error(failed.to_string()))?;
+    let file = File::open(path).map_err(|cause| error(cause.to_string()))?;
     let mut content = Vec::new();
-    let taken = file.take(longest + 1).read_to_end(&mut content);
-    match taken.map_err(|failed| error(failed.to_string()))? as u64 > longest {
+    let bytes_read = file.take(max_bytes + 1).read_to_end(&mut content);
+    match bytes_read.map_err(|cause| error(cause.to_string()))? as u64 > max_bytes {
         true => Err(error(format!(
             "the file exceeds the limit of {} MiB; check the path",
-            longest >> 20
+            max_bytes >> 20
         ))),
-        false => Ok(unmarked(content)),
+        false => Ok(normalize_encoding(content)),
     }
 }
 
 /// Strips a byte-order mark and converts UTF-16 to ASCII, for PEM files saved by Windows editors.
-fn unmarked(content: Vec<u8>) -> Vec<u8> {
-    let units = |of: fn([u8; 2]) -> u16| content[2..].chunks_exact(2).map(move |pair| of([pair[0], pair[1]]));
+fn normalize_encoding(content: Vec<u8>) -> Vec<u8> {
+    let units = |decode: fn([u8; 2]) -> u16| content[2..].chunks_exact(2).map(move |pair| decode([pair[0], pair[1]]));
     match content[..] {
         [0xef, 0xbb, 0xbf, ref text @ ..] => text.to_vec(),
         [0xff, 0xfe, ..] => units(u16::from_le_bytes).map(|unit| unit as u8).collect(),
@@ -250,7 +251,7 @@ fn unmarked(content: Vec<u8>) -> Vec<u8> {
     }
 }
 
-fn signed_by_itself(certificate: &CertificateDer<'_>) -> bool {
+fn is_self_issued(certificate: &CertificateDer<'_>) -> bool {
     x509_cert::Certificate::from_der(certificate).is_ok_and(|certificate| {
         let certificate = certificate.tbs_certificate();
         certificate.issuer() == certificate.subject()
@@ -258,13 +259,13 @@ fn signed_by_itself(certificate: &CertificateDer<'_>) -> bool {
 }
 
 /// Fails if the file is accessible to all users of the machine. Group access is allowed.
-pub(crate) fn only_for_its_owner(path: &Path) -> Result<(), FileError> {
-    let error = |why: String| FileError {
+pub(crate) fn check_key_permissions(path: &Path) -> Result<(), FileError> {
+    let error = |reason: String| FileError {
         path: path.to_owned(),
-        why,
+        why: reason,
     };
-    let about = std::fs::metadata(path).map_err(|failed| error(failed.to_string()))?;
-    match about.permissions().mode() & 0o007 {
+    let stat = std::fs::metadata(path).map_err(|cause| error(cause.to_string()))?;
+    match stat.permissions().mode() & 0o007 {
         0 => Ok(()),
         _ => Err(error(format!(
             "the key is readable by all users of this machine; run `chmod o= {}`",
@@ -279,47 +280,52 @@ mod tests {
     use crate::authority::{Authority, write_secret};
 
     #[test]
-    fn files_are_taken_as_editors_save_them_and_refused_with_what_is_wrong() {
+    fn accepts_windows_encodings_and_explains_invalid_files() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(&folder.path().join("pki"), "north").unwrap();
+        let authority = Authority::init(&folder.path().join("pki"), "north").unwrap();
         let issued = authority.issue(&"node/1".parse().unwrap(), &[], std::time::Duration::from_secs(60));
         let path = folder.path().join("node-1.pem");
         write_secret(&path, &issued.unwrap().pem).unwrap();
-        let material = |path: &Path| Files::one(path).material(None).map(|_| ()).map_err(|error| error.why);
-        assert_eq!(material(&path), Ok(()));
-        let only = |mode| std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
-        only(0o640);
-        assert_eq!(material(&path), Ok(()));
-        only(0o644);
-        assert!(material(&path).unwrap_err().contains("chmod o="));
-        only(0o600);
-        let text = std::fs::read_to_string(&path).unwrap();
-        let written = |content: &[u8]| {
-            std::fs::write(&path, content).unwrap();
-            material(&path)
+        let try_load = |path: &Path| {
+            Files::from_bundle(path)
+                .load(None)
+                .map(|_| ())
+                .map_err(|error| error.why)
         };
-        let wide = |of: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(of).collect::<Vec<_>>();
-        for mark in [
+        assert_eq!(try_load(&path), Ok(()));
+        let set_mode = |mode| std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
+        set_mode(0o640);
+        assert_eq!(try_load(&path), Ok(()));
+        set_mode(0o644);
+        assert!(try_load(&path).unwrap_err().contains("chmod o="));
+        set_mode(0o600);
+        let text = std::fs::read_to_string(&path).unwrap();
+        let write_and_load = |content: &[u8]| {
+            std::fs::write(&path, content).unwrap();
+            try_load(&path)
+        };
+        let utf16 = |encode: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(encode).collect::<Vec<_>>();
+        for with_bom in [
             [&[0xef, 0xbb, 0xbf], text.replace('\n', "\r\n").as_bytes()].concat(),
-            [&[0xff, 0xfe], &wide(u16::to_le_bytes)[..]].concat(),
-            [&[0xfe, 0xff], &wide(u16::to_be_bytes)[..]].concat(),
+            [&[0xff, 0xfe], &utf16(u16::to_le_bytes)[..]].concat(),
+            [&[0xfe, 0xff], &utf16(u16::to_be_bytes)[..]].concat(),
         ] {
-            assert_eq!(written(&mark), Ok(()));
+            assert_eq!(write_and_load(&with_bom), Ok(()));
         }
-        let turned = [authority.certificate(), &text].concat();
+        let ca_first = [authority.certificate(), &text].concat();
         assert!(
-            written(turned.as_bytes())
+            write_and_load(ca_first.as_bytes())
                 .unwrap_err()
                 .contains("put your own certificate first")
         );
         std::fs::write(folder.path().join("revoked.pem"), "garbage").unwrap();
-        written(text.as_bytes()).unwrap();
+        write_and_load(text.as_bytes()).unwrap();
         let files = Files {
             revoked: Some(folder.path().join("revoked.pem")),
-            ..Files::one(&path)
+            ..Files::from_bundle(&path)
         };
-        let refused = files.material(None).map(|_| ()).unwrap_err();
-        assert!(refused.why.contains("no PEM or DER revocation list"), "{refused}");
-        assert!(material(Path::new("/dev/zero")).unwrap_err().contains("limit of 1 MiB"));
+        let crl_error = files.load(None).map(|_| ()).unwrap_err();
+        assert!(crl_error.why.contains("no PEM or DER revocation list"), "{crl_error}");
+        assert!(try_load(Path::new("/dev/zero")).unwrap_err().contains("limit of 1 MiB"));
     }
 }

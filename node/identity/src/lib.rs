@@ -33,7 +33,9 @@ mod verify;
 pub mod web;
 pub mod web_certificate;
 
-pub use anonymous_client::Visitor;
+#[doc(hidden)]
+pub use self::AnonymousClient as Visitor;
+pub use anonymous_client::AnonymousClient;
 pub use files::{FileError, Files};
 pub use names::NameRule;
 pub use tls::{Expected, Identity, describe};

@@ -19,27 +19,27 @@ pub struct NameRule {
 
 impl NameRule {
     /// Returns the mapped identity if the rule matches `alt_name`.
-    fn apply(&self, found: &str) -> Option<String> {
+    fn apply(&self, alt_name: &str) -> Option<String> {
         let Some((before, after)) = self.certificate.split_once('*') else {
-            return (self.certificate == found).then(|| self.name.clone());
+            return (self.certificate == alt_name).then(|| self.name.clone());
         };
-        let middle = found.strip_prefix(before)?.strip_suffix(after)?;
-        (!middle.is_empty() && !middle.contains('/')).then(|| self.name.replacen('*', middle, 1))
+        let wildcard = alt_name.strip_prefix(before)?.strip_suffix(after)?;
+        (!wildcard.is_empty() && !wildcard.contains('/')).then(|| self.name.replacen('*', wildcard, 1))
     }
 }
 
 /// Maps certificates to identities by rule, falling back to a SPIFFE ID in a trusted domain.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Naming {
+pub(crate) struct NameMapper {
     pub(crate) rules: Vec<NameRule>,
     /// Trust domains whose SPIFFE IDs are accepted without a rule. `None` accepts any domain. One CA may serve several
     /// domains (X509-SVID 3.2).
     pub(crate) domains: Option<Vec<String>>,
 }
 
-impl Naming {
+impl NameMapper {
     pub(crate) fn name_of(&self, certificate: &CertificateDer<'_>) -> Result<Name, String> {
-        named(certificate, &self.rules, self.domains.as_deref())
+        resolve_name(certificate, &self.rules, self.domains.as_deref())
     }
 }
 
@@ -60,28 +60,33 @@ fn domain(uri: &str) -> Option<String> {
 /// # Errors
 /// Fails unless the certificate maps to exactly one valid identity.
 pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<Name, String> {
-    named(certificate, rules, None)
+    resolve_name(certificate, rules, None)
 }
 
-fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&[String]>) -> Result<Name, String> {
+fn resolve_name(
+    certificate: &CertificateDer<'_>,
+    rules: &[NameRule],
+    domains: Option<&[String]>,
+) -> Result<Name, String> {
     let certificate = EndEntityCert::try_from(certificate).map_err(|error| format!("it cannot be parsed: {error}"))?;
     let uris: Vec<String> = certificate.valid_uri_names().map(str::to_owned).collect();
     let hosts = certificate.valid_dns_names().map(|host| format!("dns:{host}"));
-    let found: Vec<String> = uris.iter().cloned().chain(hosts).collect();
-    let mut names: Vec<String> = found
+    let alt_names: Vec<String> = uris.iter().cloned().chain(hosts).collect();
+    let mut names: Vec<String> = alt_names
         .iter()
-        .filter_map(|one| rules.iter().find_map(|rule| rule.apply(one)))
+        .filter_map(|alt_name| rules.iter().find_map(|rule| rule.apply(alt_name)))
         .collect();
     if names.is_empty() {
-        let trusted =
-            |uri: &&String| domains.is_none_or(|domains| domain(uri).is_some_and(|its| domains.contains(&its)));
+        let trusted = |uri: &&String| {
+            domains.is_none_or(|domains| domain(uri).is_some_and(|uri_domain| domains.contains(&uri_domain)))
+        };
         names.extend(
             uris.iter()
                 .filter(trusted)
-                .filter_map(|uri| own(uri))
+                .filter_map(|uri| spiffe_name(uri))
                 .map(str::to_owned),
         );
-        if let (true, Some(foreign)) = (names.is_empty(), uris.iter().find(|uri| own(uri).is_some())) {
+        if let (true, Some(foreign)) = (names.is_empty(), uris.iter().find(|uri| spiffe_name(uri).is_some())) {
             return Err(format!(
                 "{foreign} belongs to another trust domain; add a rule to tls.names to accept it"
             ));
@@ -94,10 +99,10 @@ fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&
             .map_err(|error| format!("{name:?} is not a valid name in this cluster: {error}")),
         [] => Err(format!(
             "it maps to no name in this cluster (found: {}); see tls.names",
-            if found.is_empty() {
+            if alt_names.is_empty() {
                 "nothing".to_owned()
             } else {
-                found.join(", ")
+                alt_names.join(", ")
             }
         )),
         names => Err(format!("it maps to several names: {}", names.join(", "))),
@@ -105,7 +110,7 @@ fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&
 }
 
 /// Returns the path of a SPIFFE ID if it is a valid `kind/id` identity.
-fn own(uri: &str) -> Option<&str> {
+fn spiffe_name(uri: &str) -> Option<&str> {
     let (_, name) = uri.strip_prefix("spiffe://")?.split_once('/')?;
     name.parse::<Name>().is_ok().then_some(name)
 }
@@ -115,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_translates_one_part_of_a_name_and_nothing_that_is_more() {
+    fn rule_matches_exact_name_or_single_segment_wildcard() {
         let rule = NameRule {
             certificate: "spiffe://corp/ns/port/sa/node-*".to_owned(),
             name: "node/*".to_owned(),
@@ -137,15 +142,18 @@ mod tests {
     }
 
     #[test]
-    fn our_own_names_follow_the_trust_domain() {
-        assert_eq!(own("spiffe://north/device/l3-radiation"), Some("device/l3-radiation"));
+    fn extracts_name_from_spiffe_path() {
+        assert_eq!(
+            spiffe_name("spiffe://north/device/l3-radiation"),
+            Some("device/l3-radiation")
+        );
         for other in [
             "https://north/node/3",
             "spiffe://north/ns/node/3",
             "spiffe://north/king/3",
             "spiffe://north",
         ] {
-            assert_eq!(own(other), None, "{other}");
+            assert_eq!(spiffe_name(other), None, "{other}");
         }
     }
 }

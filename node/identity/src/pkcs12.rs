@@ -50,14 +50,14 @@ pub fn from_pem(pem: &str, label: &str, password: &str) -> Option<Vec<u8>> {
     }
     let key = encrypt_key(key.secret_pkcs8_der(), password)?;
     let key = sequence(&[oid(SHROUDED_KEY_BAG), explicit(&key), attributes]);
-    let safe = sequence(&[
+    let authenticated_safe = sequence(&[
         typed_content(DATA, &sequence(&certificates)),
         typed_content(DATA, &sequence(&[key])),
     ]);
     Some(sequence(&[
         integer(3),
-        typed_content(DATA, &safe),
-        mac_data(&safe, password),
+        typed_content(DATA, &authenticated_safe),
+        mac_data(&authenticated_safe, password),
     ]))
 }
 

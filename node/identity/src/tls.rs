@@ -25,19 +25,19 @@ use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 use webpki::EndEntityCert;
 
-use crate::files::{FileError, Files, Fingerprint, Material, certificates, only_for_its_owner};
-use crate::names::{NameRule, Naming, domains_of, name_of};
+use crate::files::{FileError, Files, Fingerprint, Material, certificates, check_key_permissions};
+use crate::names::{NameMapper, NameRule, domains_of, name_of};
 use crate::revoked::{Revocations, Serial};
 use crate::validity::Validity;
 use crate::verify::Verifier;
 use crate::web_certificate::WebCertificate;
 
 /// Limits for expiry tracking of client certificates: the number of clients, and the retention after expiry.
-const CLIENTS_MAX: usize = 10_000;
-const CLIENTS_KEPT: Duration = Duration::from_secs(24 * 3600);
+const MAX_TRACKED_CLIENTS: usize = 10_000;
+const EXPIRED_CLIENT_RETENTION: Duration = Duration::from_secs(24 * 3600);
 
 /// How long a rejected client has to read the TLS alert.
-const PARTING: Duration = Duration::from_millis(500);
+const LINGER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The client side of a TLS connection.
 pub type ClientStream<S> = client::TlsStream<S>;
@@ -58,20 +58,20 @@ pub struct Identity(Arc<Inner>);
 struct Inner {
     files: Files,
     rules: Vec<NameRule>,
-    now: ArcSwap<Current>,
+    state: ArcSwap<TlsState>,
     /// The certificate for browsers, and its file.
     web: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
     /// The fingerprint of the files that `state` was loaded from.
-    read: Mutex<Fingerprint>,
+    loaded_fingerprint: Mutex<Fingerprint>,
     /// Publishes revocation updates to open connections.
     revoked: watch::Sender<Arc<Revocations>>,
     /// The latest-expiring certificate that each client has presented.
     clients: Mutex<BTreeMap<Name, (Validity, Option<Serial>)>>,
 }
 
-struct Current {
+struct TlsState {
     name: Name,
-    naming: Naming,
+    naming: NameMapper,
     validity: Validity,
     /// Whether this process's own chain is revoked. The CRLs are enforced regardless.
     is_revoked: bool,
@@ -101,15 +101,15 @@ impl Identity {
     /// # Errors
     /// Fails if a file is unreadable or invalid.
     pub fn read_with_saved_lists(files: Files, rules: Vec<NameRule>, saved: Option<&Path>) -> Result<Self, FileError> {
-        let read = files.fingerprint();
-        let now = Current::of(&files, &rules, files.material(saved)?)?;
+        let file_fingerprint = files.fingerprint();
+        let state = TlsState::new(&files, &rules, files.load(saved)?)?;
         Ok(Self(Arc::new(Inner {
             files,
             rules,
-            revoked: watch::Sender::new(Arc::clone(&now.material.revoked)),
-            now: ArcSwap::from_pointee(now),
+            revoked: watch::Sender::new(Arc::clone(&state.material.revoked)),
+            state: ArcSwap::from_pointee(state),
             web: ArcSwapOption::empty(),
-            read: Mutex::new(read),
+            loaded_fingerprint: Mutex::new(file_fingerprint),
             clients: Mutex::default(),
         })))
     }
@@ -125,7 +125,7 @@ impl Identity {
             .web
             .load_full()
             .map_or(Ok(()), |web| self.load_web_certificate(&web.1));
-        match self.reread_own()? {
+        match self.reload_identity()? {
             true => Ok(true),
             false => web.map(|()| false),
         }
@@ -136,7 +136,7 @@ impl Identity {
     /// # Errors
     /// Fails if the file is unusable. The previous certificate then stays in use.
     pub fn load_web_certificate(&self, file: &Path) -> Result<(), FileError> {
-        only_for_its_owner(file)?;
+        check_key_permissions(file)?;
         let certificate = Arc::new(WebCertificate::read(file, file)?);
         self.0.web.store(Some(Arc::new((certificate, file.to_owned()))));
         Ok(())
@@ -149,49 +149,50 @@ impl Identity {
 
     /// Returns the last trusted CA certificate as DER. If the CAs form a chain, this is the root.
     pub fn authority(&self) -> Vec<u8> {
-        let now = self.0.now.load();
-        now.material
+        let state = self.0.state.load();
+        state
+            .material
             .authorities
             .last()
             .map(|der| der.to_vec())
             .unwrap_or_default()
     }
 
-    fn reread_own(&self) -> Result<bool, FileError> {
-        let (files, read) = (&self.0.files, self.0.files.fingerprint());
-        let mut known = self.0.read.lock().unwrap_or_else(PoisonError::into_inner);
-        if *known == read {
+    fn reload_identity(&self) -> Result<bool, FileError> {
+        let (files, on_disk) = (&self.0.files, self.0.files.fingerprint());
+        let mut loaded = self.0.loaded_fingerprint.lock().unwrap_or_else(PoisonError::into_inner);
+        if *loaded == on_disk {
             return Ok(false);
         }
-        let bad = |why: String| FileError::at(&files.certificate, why);
-        let before = self.0.now.load_full();
-        let now = files.material_after(&before.material.revoked);
-        let error = match now.and_then(|material| Current::of(files, &self.0.rules, material)) {
-            Ok(now) if now.name == before.name => {
-                self.switch_to(now);
-                *known = read;
+        let to_error = |reason: String| FileError::new(&files.certificate, reason);
+        let previous = self.0.state.load_full();
+        let reloaded = files.load_with_revocations(&previous.material.revoked);
+        let error = match reloaded.and_then(|material| TlsState::new(files, &self.0.rules, material)) {
+            Ok(reloaded) if reloaded.name == previous.name => {
+                self.switch_to(reloaded);
+                *loaded = on_disk;
                 return Ok(true);
             }
-            Ok(now) => bad(format!(
+            Ok(reloaded) => to_error(format!(
                 "the certificate belongs to {}, but this is {}",
-                now.name, before.name
+                reloaded.name, previous.name
             )),
             Err(error) => error,
         };
-        if known.lists != read.lists {
+        if loaded.crl_metadata != on_disk.crl_metadata {
             self.switch_to(
-                before
-                    .with_current_lists(files)
-                    .map_err(|error| bad(error.to_string()))?,
+                previous
+                    .with_reloaded_crls(files)
+                    .map_err(|error| to_error(error.to_string()))?,
             );
-            known.lists = read.lists;
+            loaded.crl_metadata = on_disk.crl_metadata;
         }
         Err(error)
     }
 
-    fn switch_to(&self, now: Current) {
-        let revoked = Arc::clone(&now.material.revoked);
-        self.0.now.store(Arc::new(now));
+    fn switch_to(&self, state: TlsState) {
+        let revoked = Arc::clone(&state.material.revoked);
+        self.0.state.store(Arc::new(state));
         self.0.revoked.send_replace(revoked);
     }
 
@@ -201,64 +202,74 @@ impl Identity {
     /// Fails if the file cannot be written.
     pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
         self.0
-            .now
+            .state
             .load()
             .material
             .revoked
             .save(path)
-            .map_err(|why| FileError::at(path, why))
+            .map_err(|reason| FileError::new(path, reason))
     }
 
     /// Returns the problem with the CRL file, if any. Previously accepted CRLs stay in force.
     pub fn list_problem(&self) -> Option<FileError> {
-        let (files, now) = (&self.0.files, self.0.now.load());
-        let revoked = &now.material.revoked;
+        let (files, state) = (&self.0.files, self.0.state.load());
+        let revoked = &state.material.revoked;
         files.list_problem(revoked).or_else(|| files.missing_list(revoked))
     }
 
     /// Returns the issue time of the newest accepted revocation list.
     pub fn lists_issued(&self) -> Option<SystemTime> {
-        self.0.now.load().material.revoked.issued()
+        self.0.state.load().material.revoked.issued_at()
     }
 
     /// Returns the identity in this process's certificate.
     pub fn name(&self) -> Name {
-        self.0.now.load().name.clone()
+        self.0.state.load().name.clone()
     }
 
     /// Returns the earliest expiry time in the certificate chain.
+    pub fn expires_at(&self) -> SystemTime {
+        self.0.state.load().validity.ends
+    }
+
+    #[doc(hidden)]
     pub fn ends(&self) -> SystemTime {
-        self.0.now.load().validity.ends
+        self.expires_at()
     }
 
     /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub fn validity(&self) -> Validity {
-        self.0.now.load().validity.clone()
+        self.0.state.load().validity.clone()
     }
 
     /// Returns the remaining lifetime if it is short enough to warn about.
+    pub fn expires_soon(&self) -> Option<Duration> {
+        self.0.state.load().validity.ends_soon()
+    }
+
+    #[doc(hidden)]
     pub fn ends_soon(&self) -> Option<Duration> {
-        self.0.now.load().validity.ends_soon()
+        self.expires_soon()
     }
 
     /// Returns whether this process's certificate is expired or revoked, in which case peers reject it.
     pub fn is_invalid(&self) -> bool {
-        let now = self.0.now.load();
-        now.is_revoked || now.validity.is_expired()
+        let state = self.0.state.load();
+        state.is_revoked || state.validity.is_expired()
     }
 
     /// Returns the earliest `nextUpdate` of the revocation lists. Overdue lists are still enforced.
     pub fn lists_due(&self) -> Option<SystemTime> {
-        self.0.now.load().material.revoked.next_update
+        self.0.state.load().material.revoked.next_update
     }
 
     /// Returns the name and certificate validity of each client seen. Omits certificates that are revoked or expired
     /// over a day ago.
     pub fn clients(&self) -> Vec<(Name, Validity)> {
-        let revoked = Arc::clone(&self.0.now.load().material.revoked);
+        let revoked = Arc::clone(&self.0.state.load().material.revoked);
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
         clients.retain(|_, (validity, serial)| {
-            validity.ends + CLIENTS_KEPT > SystemTime::now()
+            validity.ends + EXPIRED_CLIENT_RETENTION > SystemTime::now()
                 && !serial.as_ref().is_some_and(|serial| revoked.contains(serial))
         });
         clients
@@ -267,16 +278,18 @@ impl Identity {
             .collect()
     }
 
-    fn note_client(&self, name: &Name, first: &CertificateDer<'_>, more: &[CertificateDer<'_>]) {
-        let Ok(validity) = Validity::of(first, more.iter()) else {
+    fn track_client(&self, name: &Name, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) {
+        let Ok(validity) = Validity::from_chain(leaf, intermediates.iter()) else {
             return;
         };
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
-        let newer = clients
+        let should_track = clients
             .get(name)
-            .map_or(clients.len() < CLIENTS_MAX, |(known, _)| known.ends < validity.ends);
-        if newer {
-            clients.insert(name.clone(), (validity, Serial::of(first)));
+            .map_or(clients.len() < MAX_TRACKED_CLIENTS, |(known, _)| {
+                known.ends < validity.ends
+            });
+        if should_track {
+            clients.insert(name.clone(), (validity, Serial::from_certificate(leaf)));
         }
     }
 
@@ -290,24 +303,24 @@ impl Identity {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let mut config = Arc::clone(&self.0.now.load().server);
+        let mut config = Arc::clone(&self.0.state.load().server);
         if let Some(web) = self.0.web.load_full() {
-            config = Arc::clone(&web.0).added_to(&config);
+            config = Arc::clone(&web.0).extend_config(&config);
         }
         let accepted = TlsAcceptor::from(config).accept(stream).into_fallible().await;
         let stream = match accepted {
             Ok(stream) => stream,
             Err((error, stream)) => {
-                part(stream).await;
+                linger_close(stream).await;
                 return Err(error);
             }
         };
-        let Some([first, more @ ..]) = stream.get_ref().1.peer_certificates() else {
+        let Some([leaf, intermediates @ ..]) = stream.get_ref().1.peer_certificates() else {
             return Ok((stream, None));
         };
-        let name = self.0.now.load().naming.name_of(first);
+        let name = self.0.state.load().naming.name_of(leaf);
         match &name {
-            Ok(name) if name.kind != NameKind::Node => self.note_client(name, first, more),
+            Ok(name) if name.kind != NameKind::Node => self.track_client(name, leaf, intermediates),
             Ok(_) => {}
             Err(why) => tracing::warn!(
                 why,
@@ -321,7 +334,11 @@ impl Identity {
     /// certificate.
     pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let chain = stream.get_ref().1.peer_certificates();
-        let serials: Vec<Serial> = chain.unwrap_or_default().iter().filter_map(Serial::of).collect();
+        let serials: Vec<Serial> = chain
+            .unwrap_or_default()
+            .iter()
+            .filter_map(Serial::from_certificate)
+            .collect();
         if serials.is_empty() {
             return Box::pin(pending());
         }
@@ -343,24 +360,34 @@ impl Identity {
     /// # Errors
     /// Fails if the TCP connection fails, or for the same reasons as [`Identity::connect`].
     pub async fn dial(&self, host: &str, port: u16, expected: Expected) -> io::Result<ClientStream<TcpStream>> {
-        let now = self.0.now.load_full();
-        dial(Arc::clone(&now.client), &now.naming, host, port, expected).await
+        let state = self.0.state.load_full();
+        dial(Arc::clone(&state.client), &state.naming, host, port, expected).await
     }
 
     /// Like [`Identity::dial`], but with a clock at which every certificate has expired. Used in drills.
     ///
     /// # Errors
     /// Always fails, with an expired-certificate error unless another error occurs first.
+    pub async fn dial_after_expiry(
+        &self,
+        host: &str,
+        port: u16,
+        expected: Expected,
+    ) -> io::Result<ClientStream<TcpStream>> {
+        let state = self.0.state.load_full();
+        let mut config = ClientConfig::clone(&state.client);
+        config.time_provider = Arc::new(FarFutureClock);
+        dial(Arc::new(config), &state.naming, host, port, expected).await
+    }
+
+    #[doc(hidden)]
     pub async fn dial_too_late(
         &self,
         host: &str,
         port: u16,
         expected: Expected,
     ) -> io::Result<ClientStream<TcpStream>> {
-        let now = self.0.now.load_full();
-        let mut config = ClientConfig::clone(&now.client);
-        config.time_provider = Arc::new(TooLate);
-        dial(Arc::new(config), &now.naming, host, port, expected).await
+        self.dial_after_expiry(host, port, expected).await
     }
 
     /// Performs the client handshake on `stream` and verifies that the server is the `expected` node.
@@ -372,16 +399,16 @@ impl Identity {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let now = self.0.now.load_full();
-        connect(Arc::clone(&now.client), &now.naming, stream, None, expected).await
+        let state = self.0.state.load_full();
+        connect(Arc::clone(&state.client), &state.naming, stream, None, expected).await
     }
 }
 
 /// A clock fixed at the year 10000, later than any certificate's expiry (RFC 5280, 4.1.2.5).
 #[derive(Debug)]
-struct TooLate;
+struct FarFutureClock;
 
-impl TimeProvider for TooLate {
+impl TimeProvider for FarFutureClock {
     fn current_time(&self) -> Option<UnixTime> {
         Some(UnixTime::since_unix_epoch(Duration::from_secs(253_402_300_800)))
     }
@@ -390,7 +417,7 @@ impl TimeProvider for TooLate {
 /// Opens a TCP connection and calls [`connect`].
 pub(crate) async fn dial(
     config: Arc<ClientConfig>,
-    naming: &Naming,
+    naming: &NameMapper,
     host: &str,
     port: u16,
     expected: Expected,
@@ -405,7 +432,7 @@ pub(crate) async fn dial(
 /// no name is also accepted if it is valid for the dialled host, as in HTTPS.
 async fn connect<S>(
     config: Arc<ClientConfig>,
-    naming: &Naming,
+    naming: &NameMapper,
     stream: S,
     dialled: Option<&str>,
     expected: Expected,
@@ -417,20 +444,20 @@ where
     let host = ServerName::try_from("node.portcullis").map_err(io::Error::other)?;
     let stream = TlsConnector::from(config).connect(host, stream).await?;
     let chain = stream.get_ref().1.peer_certificates();
-    let first = chain.and_then(|chain| chain.first());
-    let first = first.ok_or_else(|| refused("the node presented no certificate"))?;
-    let name = match naming.name_of(first) {
+    let leaf = chain.and_then(|chain| chain.first());
+    let leaf = leaf.ok_or_else(|| refused("the node presented no certificate"))?;
+    let name = match naming.name_of(leaf) {
         Ok(name) => name,
-        Err(_) if expected == Expected::AnyNode && dialled.is_some_and(|host| is_for_host(first, host)) => {
+        Err(_) if expected == Expected::AnyNode && dialled.is_some_and(|host| is_for_host(leaf, host)) => {
             return Ok(stream);
         }
-        Err(why) => return Err(refused(&format!("{UNNAMED_NODE}: {why}"))),
+        Err(reason) => return Err(refused(&format!("{UNNAMED_NODE}: {reason}"))),
     };
-    let fits = match expected {
+    let is_expected = match expected {
         Expected::Node(node) => name.node() == Some(node),
         Expected::AnyNode => name.kind == NameKind::Node,
     };
-    match fits {
+    match is_expected {
         true => Ok(stream),
         false => Err(refused(&format!("the server is {name}, but {expected} was expected"))),
     }
@@ -440,10 +467,10 @@ where
 pub const UNNAMED_NODE: &str = "the node's certificate";
 
 fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
-    let both = EndEntityCert::try_from(certificate)
+    let parsed = EndEntityCert::try_from(certificate)
         .ok()
         .zip(ServerName::try_from(host).ok());
-    both.is_some_and(|(certificate, host)| certificate.verify_is_valid_for_subject_name(&host).is_ok())
+    parsed.is_some_and(|(certificate, host)| certificate.verify_is_valid_for_subject_name(&host).is_ok())
 }
 
 impl fmt::Display for Expected {
@@ -457,13 +484,13 @@ impl fmt::Display for Expected {
 
 /// Shuts down writes and drains the input, so that the peer can read the TLS alert. Closing with unread data would
 /// reset the connection.
-async fn part(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
-    let rest = async {
+async fn linger_close(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
+    let drain = async {
         stream.shutdown().await?;
         while stream.read(&mut [0; 1024]).await? > 0 {}
         io::Result::Ok(())
     };
-    let _ = tokio::time::timeout(PARTING, rest).await;
+    let _ = tokio::time::timeout(LINGER_TIMEOUT, drain).await;
 }
 
 /// Returns whether [`Identity::accept`] failed because of the client's certificate.
@@ -474,39 +501,39 @@ pub fn is_refused_certificate(error: &io::Error) -> bool {
     )
 }
 
-fn refused(why: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::PermissionDenied, why)
+fn refused(reason: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::PermissionDenied, reason)
 }
 
-impl Current {
-    fn of(files: &Files, rules: &[NameRule], material: Material) -> Result<Self, FileError> {
-        let bad = |why: String| FileError {
+impl TlsState {
+    fn new(files: &Files, rules: &[NameRule], material: Material) -> Result<Self, FileError> {
+        let to_error = |reason: String| FileError {
             path: files.certificate.clone(),
-            why,
+            why: reason,
         };
-        let (first, more) = (&material.chain[0], &material.chain[1..]);
-        let name = name_of(first, rules).map_err(bad)?;
-        let validity = material.validity().map_err(bad)?;
-        validity.check().map_err(bad)?;
-        let unusable = |error: Error| bad(format!("certificate and key cannot be used: {error}"));
+        let (leaf, intermediates) = (&material.chain[0], &material.chain[1..]);
+        let name = name_of(leaf, rules).map_err(to_error)?;
+        let validity = material.validity().map_err(to_error)?;
+        validity.check().map_err(to_error)?;
+        let unusable = |error: Error| to_error(format!("certificate and key cannot be used: {error}"));
         let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &provider());
         let verifier = Arc::new(verifier.map_err(unusable)?);
         // Verify the chain only for nodes. A client's files need not include its own issuing CA.
         if name.kind == NameKind::Node {
-            verifier.own(first, more).map_err(bad)?;
+            verifier.verify_own_chain(leaf, intermediates).map_err(to_error)?;
         }
-        let mut domains = domains_of(first);
+        let mut domains = domains_of(leaf);
         if domains.is_empty() {
             domains = material.authorities.iter().flat_map(domains_of).collect();
         }
         Ok(Self {
             name,
-            naming: Naming {
+            naming: NameMapper {
                 rules: rules.to_vec(),
                 domains: Some(domains),
             },
             validity,
-            is_revoked: material.revoked.any(&material.chain),
+            is_revoked: material.revoked.revokes_any(&material.chain),
             server: Arc::new(server_config(&material, Arc::clone(&verifier)).map_err(unusable)?),
             client: Arc::new(client_config(Some(&material), verifier).map_err(unusable)?),
             material,
@@ -514,7 +541,7 @@ impl Current {
     }
 
     /// Returns a copy with the same certificates and reloaded CRLs.
-    fn with_current_lists(&self, files: &Files) -> Result<Self, Error> {
+    fn with_reloaded_crls(&self, files: &Files) -> Result<Self, Error> {
         let Material {
             chain,
             key,
@@ -532,7 +559,7 @@ impl Current {
             name: self.name.clone(),
             naming: self.naming.clone(),
             validity: self.validity.clone(),
-            is_revoked: material.revoked.any(chain),
+            is_revoked: material.revoked.revokes_any(chain),
             server: Arc::new(server_config(&material, Arc::clone(&verifier))?),
             client: Arc::new(client_config(Some(&material), verifier)?),
             material,
@@ -545,16 +572,19 @@ impl Current {
 /// # Errors
 /// Fails if the file contains no certificate, or the certificate maps to no name.
 pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
-    let bad = |why: String| FileError {
+    let to_error = |reason: String| FileError {
         path: path.to_owned(),
-        why,
+        why: reason,
     };
     let chain = certificates(path)?;
-    let (first, more) = chain
+    let (leaf, intermediates) = chain
         .split_first()
-        .ok_or_else(|| bad("the file contains no PEM or DER certificate".to_owned()))?;
-    let name = name_of(first, &[]).map_err(bad)?;
-    Ok((name, Validity::of(first, more.iter()).map_err(bad)?.ends))
+        .ok_or_else(|| to_error("the file contains no PEM or DER certificate".to_owned()))?;
+    let name = name_of(leaf, &[]).map_err(to_error)?;
+    Ok((
+        name,
+        Validity::from_chain(leaf, intermediates.iter()).map_err(to_error)?.ends,
+    ))
 }
 
 /// Returns a crypto provider that prefers the fastest post-quantum key exchange. The library's default would offer a
@@ -578,13 +608,13 @@ fn server_config(material: &Material, verifier: Arc<Verifier>) -> Result<ServerC
 }
 
 /// Builds the configuration for connecting to nodes, with an optional client certificate.
-pub(crate) fn client_config(own: Option<&Material>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
+pub(crate) fn client_config(material: Option<&Material>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(verifier);
-    let mut config = match own {
-        Some(own) => builder.with_client_auth_cert(own.chain.clone(), own.key.clone_key())?,
+    let mut config = match material {
+        Some(material) => builder.with_client_auth_cert(material.chain.clone(), material.key.clone_key())?,
         None => builder.with_no_client_auth(),
     };
     config.alpn_protocols = vec![b"h2".to_vec()];
@@ -603,44 +633,48 @@ mod tests {
 
     const DAY: Duration = Duration::from_secs(24 * 3600);
 
-    fn issued(authority: &Authority, name: &str, folder: &Path, lives: Duration) -> Identity {
+    fn issue_identity(authority: &Authority, name: &str, folder: &Path, lifetime: Duration) -> Identity {
         let path = folder.join(name.replace('/', "-"));
-        let issued = authority.issue(&name.parse().unwrap(), &[], lives).unwrap();
+        let issued = authority.issue(&name.parse().unwrap(), &[], lifetime).unwrap();
         replace(&path, &issued.pem).unwrap();
-        Identity::read(Files::one(path), Vec::new()).unwrap()
+        Identity::read(Files::from_bundle(path), Vec::new()).unwrap()
     }
 
     /// Connects and echoes a message. Returns the client identity seen by the server, or either side's error.
-    async fn meet(client: &Identity, expected: Expected, server: &Identity) -> Result<Option<Name>, String> {
-        let (near, far) = duplex(64 << 10);
+    async fn round_trip(client: &Identity, expected: Expected, server: &Identity) -> Result<Option<Name>, String> {
+        let (client_io, server_io) = duplex(64 << 10);
         let server = server.clone();
         let serving = tokio::spawn(async move {
-            let (mut stream, name) = server.accept(far).await.map_err(|error| error.to_string())?;
-            let mut word = [0; 4];
-            stream.read_exact(&mut word).await.map_err(|error| error.to_string())?;
-            stream.write_all(&word).await.map_err(|error| error.to_string())?;
+            let (mut stream, name) = server.accept(server_io).await.map_err(|error| error.to_string())?;
+            let mut message = [0; 4];
+            stream
+                .read_exact(&mut message)
+                .await
+                .map_err(|error| error.to_string())?;
+            stream.write_all(&message).await.map_err(|error| error.to_string())?;
             Ok::<_, String>(name)
         });
-        let said = async {
-            let mut stream = client.connect(near, expected).await?;
+        let client_result = async {
+            let mut stream = client.connect(client_io, expected).await?;
             stream.write_all(b"word").await?;
             stream.read_exact(&mut [0; 4]).await
         };
-        let said = said.await.map_err(|error| error.to_string());
-        let seen = serving.await.unwrap();
-        said.and(seen)
+        let client_result = client_result.await.map_err(|error| error.to_string());
+        let server_result = serving.await.unwrap();
+        client_result.and(server_result)
     }
 
     /// Connects and returns the server's future that resolves when the client is revoked.
-    async fn open(client: &Identity, server: &Identity) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        let (near, far) = duplex(64 << 10);
-        let (connected, accepted) = tokio::join!(client.connect(near, Expected::AnyNode), server.accept(far));
+    async fn watch_revocation(client: &Identity, server: &Identity) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        let (client_io, server_io) = duplex(64 << 10);
+        let (connected, accepted) =
+            tokio::join!(client.connect(client_io, Expected::AnyNode), server.accept(server_io));
         connected.unwrap();
         Box::pin(server.revocation(&accepted.unwrap().0))
     }
 
     /// Returns the future's output if it is ready.
-    async fn at_once<T>(future: &mut (impl Future<Output = T> + Unpin)) -> Option<T> {
+    async fn poll_once<T>(future: &mut (impl Future<Output = T> + Unpin)) -> Option<T> {
         poll_fn(|cx| match Pin::new(&mut *future).poll(cx) {
             Poll::Ready(value) => Poll::Ready(Some(value)),
             Poll::Pending => Poll::Ready(None),
@@ -649,111 +683,117 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_side_knows_who_the_other_one_is_and_a_wrong_node_is_left_at_once() {
+    async fn authenticates_both_peers_and_rejects_wrong_node() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(&folder.path().join("pki"), "north").unwrap();
-        let (one, two) = ("node/1", "node/2");
-        let node = |name| issued(&authority, name, folder.path(), DAY);
-        let (one, two, tos) = (node(one), node(two), node("system/tos-1"));
-        let second = Expected::Node(NodeId(2));
-        assert_eq!(meet(&one, second, &two).await, Ok(Some(one.name())));
-        assert_eq!(meet(&tos, Expected::AnyNode, &two).await, Ok(Some(tos.name())));
-        let wrong = meet(&two, second, &one).await.unwrap_err();
+        let authority = Authority::init(&folder.path().join("pki"), "north").unwrap();
+        let (node_1, node_2) = ("node/1", "node/2");
+        let node = |name| issue_identity(&authority, name, folder.path(), DAY);
+        let (node_1, node_2, tos) = (node(node_1), node(node_2), node("system/tos-1"));
+        let expect_node_2 = Expected::Node(NodeId(2));
+        assert_eq!(
+            round_trip(&node_1, expect_node_2, &node_2).await,
+            Ok(Some(node_1.name()))
+        );
+        assert_eq!(round_trip(&tos, Expected::AnyNode, &node_2).await, Ok(Some(tos.name())));
+        let error = round_trip(&node_2, expect_node_2, &node_1).await.unwrap_err();
         assert!(
-            wrong.contains("the server is node/1, but node/2 was expected"),
-            "{wrong}"
+            error.contains("the server is node/1, but node/2 was expected"),
+            "{error}"
         );
         // A client certificate cannot impersonate a node.
-        assert!(meet(&one, Expected::AnyNode, &tos).await.is_err());
+        assert!(round_trip(&node_1, Expected::AnyNode, &tos).await.is_err());
     }
 
     #[tokio::test]
-    async fn foreign_expired_and_revoked_certificates_are_refused_also_if_they_were_good_before() {
+    async fn rejects_untrusted_newly_expired_and_newly_revoked_certificates() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(&folder.path().join("pki"), "north").unwrap();
-        let stranger = Authority::found(&folder.path().join("other"), "north").unwrap();
-        let node = issued(&authority, "node/1", folder.path(), DAY);
-        let foreign = issued(&stranger, "system/tos-1", folder.path(), DAY);
-        assert!(meet(&foreign, Expected::AnyNode, &node).await.is_err());
-        let expired = issued(&authority, "system/old", folder.path(), Duration::from_secs(2));
+        let authority = Authority::init(&folder.path().join("pki"), "north").unwrap();
+        let other_ca = Authority::init(&folder.path().join("other"), "north").unwrap();
+        let node = issue_identity(&authority, "node/1", folder.path(), DAY);
+        let foreign = issue_identity(&other_ca, "system/tos-1", folder.path(), DAY);
+        assert!(round_trip(&foreign, Expected::AnyNode, &node).await.is_err());
+        let expired = issue_identity(&authority, "system/old", folder.path(), Duration::from_secs(2));
         // Poll until expiry, since certificate times have one-second resolution.
         tokio::time::timeout(Duration::from_secs(30), async {
-            while meet(&expired, Expected::AnyNode, &node).await.is_ok() {
+            while round_trip(&expired, Expected::AnyNode, &node).await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         })
         .await
         .expect("the certificate should expire");
         assert!(expired.is_invalid());
-        let again = Identity::read(Files::one(folder.path().join("system-old")), Vec::new());
-        assert!(again.unwrap_err().why.contains("expired"));
+        let reloaded = Identity::read(Files::from_bundle(folder.path().join("system-old")), Vec::new());
+        assert!(reloaded.unwrap_err().why.contains("expired"));
 
         let tos = authority.issue(&"system/tos-2".parse().unwrap(), &[], DAY).unwrap();
         let path = folder.path().join("tos-2");
         replace(&path, &tos.pem).unwrap();
-        let client = Identity::read(Files::one(&path), Vec::new()).unwrap();
-        let other = issued(&authority, "system/tos-3", folder.path(), DAY);
+        let client = Identity::read(Files::from_bundle(&path), Vec::new()).unwrap();
+        let other = issue_identity(&authority, "system/tos-3", folder.path(), DAY);
         let files = Files {
             revoked: Some(folder.path().join("pki/revoked.pem")),
-            ..Files::one(folder.path().join("node-1"))
+            ..Files::from_bundle(folder.path().join("node-1"))
         };
         let node = Identity::read(files, Vec::new()).unwrap();
         for _ in 0..2 {
-            assert!(meet(&client, Expected::AnyNode, &node).await.is_ok());
+            assert!(round_trip(&client, Expected::AnyNode, &node).await.is_ok());
         }
-        let (mut open, mut also_open) = (open(&client, &node).await, open(&other, &node).await);
-        assert!(at_once(&mut open).await.is_none());
+        let (mut client_revoked, mut other_revoked) = (
+            watch_revocation(&client, &node).await,
+            watch_revocation(&other, &node).await,
+        );
+        assert!(poll_once(&mut client_revoked).await.is_none());
         assert_eq!(authority.revoke(&client.name()).unwrap().0, 1);
         assert_eq!(node.reread(), Ok(true));
-        open.await;
-        assert!(at_once(&mut also_open).await.is_none());
-        assert!(meet(&client, Expected::AnyNode, &node).await.is_err());
+        client_revoked.await;
+        assert!(poll_once(&mut other_revoked).await.is_none());
+        assert!(round_trip(&client, Expected::AnyNode, &node).await.is_err());
         assert_eq!(node.reread(), Ok(false));
         let watched: Vec<Name> = node.clients().into_iter().map(|(name, _)| name).collect();
         assert_eq!(watched, [other.name()]);
     }
 
     #[tokio::test]
-    async fn an_authority_is_exchanged_by_believing_both_for_a_while() {
+    async fn ca_rotation_works_while_both_cas_are_trusted() {
         let folder = tempfile::tempdir().unwrap();
-        let old = Authority::found(&folder.path().join("old"), "north").unwrap();
-        let new = Authority::found(&folder.path().join("new"), "north").unwrap();
+        let old = Authority::init(&folder.path().join("old"), "north").unwrap();
+        let new = Authority::init(&folder.path().join("new"), "north").unwrap();
         let both = folder.path().join("both.pem");
         std::fs::write(&both, [old.certificate(), new.certificate()].concat()).unwrap();
         let member = |authority: &Authority, name: &str| {
-            issued(authority, name, folder.path(), DAY);
+            issue_identity(authority, name, folder.path(), DAY);
             let files = Files {
                 authorities: Some(both.clone()),
-                ..Files::one(folder.path().join(name.replace('/', "-")))
+                ..Files::from_bundle(folder.path().join(name.replace('/', "-")))
             };
             Identity::read(files, Vec::new()).unwrap()
         };
-        let (one, two) = (member(&old, "node/1"), member(&new, "node/2"));
-        assert!(meet(&one, Expected::Node(NodeId(2)), &two).await.is_ok());
-        assert!(meet(&two, Expected::Node(NodeId(1)), &one).await.is_ok());
+        let (node_1, node_2) = (member(&old, "node/1"), member(&new, "node/2"));
+        assert!(round_trip(&node_1, Expected::Node(NodeId(2)), &node_2).await.is_ok());
+        assert!(round_trip(&node_2, Expected::Node(NodeId(1)), &node_1).await.is_ok());
     }
 
     #[test]
-    fn files_that_cannot_be_used_are_named_and_change_nothing() {
+    fn failed_reload_reports_file_and_keeps_identity() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::found(&folder.path().join("pki"), "north").unwrap();
-        assert!(Authority::found(&folder.path().join("pki"), "north").is_err());
-        let node = issued(&authority, "node/1", folder.path(), DAY);
+        let authority = Authority::init(&folder.path().join("pki"), "north").unwrap();
+        assert!(Authority::init(&folder.path().join("pki"), "north").is_err());
+        let node = issue_identity(&authority, "node/1", folder.path(), DAY);
         let path = folder.path().join("node-1");
-        let whole = std::fs::read_to_string(&path).unwrap();
-        for (odd, what) in [
+        let valid_pem = std::fs::read_to_string(&path).unwrap();
+        for (content, expected) in [
             ("", "no PEM or DER certificate"),
             (authority.certificate(), "no unencrypted PEM private key"),
-            (&whole[..whole.len() - 40], "corrupt"),
+            (&valid_pem[..valid_pem.len() - 40], "corrupt"),
         ] {
-            std::fs::write(&path, odd).unwrap();
-            let why = node.reread().unwrap_err();
-            assert!(why.path == path && why.why.contains(what), "{why}");
+            std::fs::write(&path, content).unwrap();
+            let error = node.reread().unwrap_err();
+            assert!(error.path == path && error.why.contains(expected), "{error}");
             assert_eq!(node.name().to_string(), "node/1");
         }
-        let stranger = Authority::found(&folder.path().join("other"), "north").unwrap();
-        let foreign = stranger.issue(&node.name(), &[], DAY).unwrap().pem;
-        std::fs::write(&path, foreign.replace(stranger.certificate(), authority.certificate())).unwrap();
+        let other_ca = Authority::init(&folder.path().join("other"), "north").unwrap();
+        let foreign = other_ca.issue(&node.name(), &[], DAY).unwrap().pem;
+        std::fs::write(&path, foreign.replace(other_ca.certificate(), authority.certificate())).unwrap();
         assert!(node.reread().unwrap_err().why.contains("not issued by a trusted CA"));
     }
 }

@@ -7,8 +7,8 @@ use x509_cert::Certificate;
 use x509_cert::der::Decode as _;
 
 /// Expiry warnings start at most this long before a certificate expires.
-const WARN_BEFORE: Duration = Duration::from_secs(14 * 24 * 3600);
-const DEPTH_MAX: usize = 8;
+const MAX_EXPIRY_WARNING: Duration = Duration::from_secs(14 * 24 * 3600);
+const MAX_CHAIN_DEPTH: usize = 8;
 
 /// The validity period of the earliest-expiring certificate in a chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,12 +24,11 @@ pub struct Validity {
 impl Validity {
     /// Follows the issuers of `leaf` through `others`. If several issuers share a subject, uses the one that expires
     /// last.
-    pub(crate) fn of<'a>(
-        first: &CertificateDer<'_>,
+    pub(crate) fn from_chain<'a>(
+        leaf: &CertificateDer<'_>,
         others: impl Iterator<Item = &'a CertificateDer<'a>>,
     ) -> Result<Self, String> {
-        let first =
-            Certificate::from_der(first).map_err(|error| format!("the certificate cannot be parsed: {error}"))?;
+        let leaf = Certificate::from_der(leaf).map_err(|error| format!("the certificate cannot be parsed: {error}"))?;
         let others: Vec<Certificate> = others.filter_map(|other| Certificate::from_der(other).ok()).collect();
         let period = |certificate: &Certificate, authority| {
             let validity = certificate.tbs_certificate().validity();
@@ -39,21 +38,21 @@ impl Validity {
                 authority,
             }
         };
-        let (mut shortest, mut at) = (period(&first, None), &first);
-        for _ in 0..DEPTH_MAX {
+        let (mut earliest, mut current) = (period(&leaf, None), &leaf);
+        for _ in 0..MAX_CHAIN_DEPTH {
             let issuers = others
                 .iter()
-                .filter(|other| other.tbs_certificate().subject() == at.tbs_certificate().issuer());
+                .filter(|other| other.tbs_certificate().subject() == current.tbs_certificate().issuer());
             let Some(issuer) = issuers.max_by_key(|issuer| period(issuer, None).ends) else {
                 break;
             };
-            let of_issuer = period(issuer, Some(issuer.tbs_certificate().subject().to_string()));
-            if of_issuer.ends < shortest.ends {
-                shortest = of_issuer;
+            let issuer_validity = period(issuer, Some(issuer.tbs_certificate().subject().to_string()));
+            if issuer_validity.ends < earliest.ends {
+                earliest = issuer_validity;
             }
-            at = issuer;
+            current = issuer;
         }
-        Ok(shortest)
+        Ok(earliest)
     }
 
     /// Returns whether the certificate has expired.
@@ -66,17 +65,17 @@ impl Validity {
     pub fn ends_soon(&self) -> Option<Duration> {
         let left = self.ends.duration_since(SystemTime::now()).unwrap_or_default();
         let period = self.ends.duration_since(self.starts).unwrap_or_default();
-        (left <= WARN_BEFORE.min(period / 4)).then_some(left)
+        (left <= MAX_EXPIRY_WARNING.min(period / 4)).then_some(left)
     }
 
     /// Fails if the certificate has expired.
     pub(crate) fn check(&self) -> Result<(), String> {
-        let when = time::OffsetDateTime::from(self.ends).date();
+        let expiry_date = time::OffsetDateTime::from(self.ends).date();
         match &self.authority {
             _ if !self.is_expired() => Ok(()),
-            None => Err(format!("the certificate expired on {when}; renew it")),
+            None => Err(format!("the certificate expired on {expiry_date}; renew it")),
             Some(authority) => Err(format!(
-                "the certificate of its CA {authority} expired on {when}; get a current chain"
+                "the certificate of its CA {authority} expired on {expiry_date}; get a current chain"
             )),
         }
     }
@@ -87,13 +86,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_short_lived_certificate_is_no_reason_to_warn_until_its_last_quarter() {
+    fn short_lived_certificate_warns_only_in_last_quarter() {
         let hours = |count: u64| Duration::from_secs(count * 3600);
-        let warns = |gone, left| {
+        let warns = |elapsed, remaining| {
             let now = SystemTime::now();
             Validity {
-                starts: now - hours(gone),
-                ends: now + hours(left),
+                starts: now - hours(elapsed),
+                ends: now + hours(remaining),
                 authority: None,
             }
             .ends_soon()

@@ -37,28 +37,37 @@ impl Verifier {
         })
     }
 
-    fn path(
+    fn verify_path(
         &self,
-        first: &CertificateDer<'_>,
-        more: &[CertificateDer<'_>],
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         now: UnixTime,
         usage: KeyUsage,
     ) -> Result<(), webpki::Error> {
-        let first = EndEntityCert::try_from(first)?;
-        first
-            .verify_for_usage(self.algorithms.all, &self.roots.roots, more, now, usage, None, None)
+        let end_entity = EndEntityCert::try_from(end_entity)?;
+        end_entity
+            .verify_for_usage(
+                self.algorithms.all,
+                &self.roots.roots,
+                intermediates,
+                now,
+                usage,
+                None,
+                None,
+            )
             .map(drop)
     }
 
-    fn peer(
+    fn verify_peer(
         &self,
-        first: &CertificateDer<'_>,
-        more: &[CertificateDer<'_>],
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         now: UnixTime,
         usage: KeyUsage,
     ) -> Result<(), Error> {
-        self.path(first, more, now, usage).map_err(bad_certificate)?;
-        match self.revoked.any(more.iter().chain([first])) {
+        self.verify_path(end_entity, intermediates, now, usage)
+            .map_err(bad_certificate)?;
+        match self.revoked.revokes_any(intermediates.iter().chain([end_entity])) {
             true => Err(Error::InvalidCertificate(CertificateError::Revoked)),
             false => Ok(()),
         }
@@ -66,15 +75,21 @@ impl Verifier {
 
     /// Verifies a node's own chain for both server and client authentication. If a peer would reject the chain, the
     /// error explains how to fix it.
-    pub(crate) fn own(&self, first: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), String> {
-        for (usage, word) in [
+    pub(crate) fn verify_own_chain(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+    ) -> Result<(), String> {
+        for (usage, usage_name) in [
             (KeyUsage::server_auth(), "serverAuth"),
             (KeyUsage::client_auth(), "clientAuth"),
         ] {
-            self.path(first, more, UnixTime::now(), usage)
+            self.verify_path(end_entity, intermediates, UnixTime::now(), usage)
                 .map_err(|error| match error {
                     webpki::Error::RequiredEkuNotFoundContext(_) => {
-                        format!("its extended key usage lacks {word}; a node needs both serverAuth and clientAuth")
+                        format!(
+                            "its extended key usage lacks {usage_name}; a node needs both serverAuth and clientAuth"
+                        )
                     }
                     webpki::Error::CertNotValidYet { .. } => {
                         "it is not valid yet; check this machine's clock".to_owned()
@@ -122,13 +137,13 @@ macro_rules! signatures {
 impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
-        first: &CertificateDer<'_>,
-        more: &[CertificateDer<'_>],
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         _: &ServerName<'_>,
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.peer(first, more, now, KeyUsage::server_auth())
+        self.verify_peer(end_entity, intermediates, now, KeyUsage::server_auth())
             .map(|()| ServerCertVerified::assertion())
     }
 
@@ -147,11 +162,11 @@ impl ClientCertVerifier for Verifier {
 
     fn verify_client_cert(
         &self,
-        first: &CertificateDer<'_>,
-        more: &[CertificateDer<'_>],
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.peer(first, more, now, KeyUsage::client_auth())
+        self.verify_peer(end_entity, intermediates, now, KeyUsage::client_auth())
             .map(|()| ClientCertVerified::assertion())
     }
 

@@ -14,41 +14,49 @@ use crate::tls::ClientStream;
 
 /// A TLS client for servers outside the cluster. Clones share the configuration and its trusted CAs.
 #[derive(Clone)]
-pub struct Web(Arc<ClientConfig>);
+pub struct WebTlsClient(Arc<ClientConfig>);
 
-impl std::fmt::Debug for Web {
+#[doc(hidden)]
+pub use self::WebTlsClient as Web;
+
+impl std::fmt::Debug for WebTlsClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Web")
     }
 }
 
-impl Web {
+impl WebTlsClient {
     /// Creates a client that trusts the CAs in the PEM file `authorities`, or the system trust store if it is `None`.
     ///
     /// # Errors
     /// Fails if no CA certificate can be loaded.
-    pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
-        let error = |why: &str| FileError {
+    pub fn with_trust_roots(authorities: Option<&Path>) -> Result<Self, FileError> {
+        let error = |reason: &str| FileError {
             path: authorities.unwrap_or(Path::new("the system trust store")).to_owned(),
-            why: why.to_owned(),
+            why: reason.to_owned(),
         };
-        let believed = match authorities {
+        let trusted = match authorities {
             Some(path) => certificates(path)?,
             None => rustls_native_certs::load_native_certs().certs,
         };
         let mut roots = RootCertStore::empty();
         // System trust stores can contain unparsable certificates, so skip those.
-        roots.add_parsable_certificates(believed);
+        roots.add_parsable_certificates(trusted);
         if roots.is_empty() {
             return Err(error("no CA certificate was found, so no server would be trusted"));
         }
         // Enable every curve: with TLS 1.2, a server with a P-384 certificate needs the client to offer that group.
         let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
             .with_safe_default_protocol_versions()
-            .map_err(|failed| error(&failed.to_string()))?
+            .map_err(|cause| error(&cause.to_string()))?
             .with_root_certificates(roots)
             .with_no_client_auth();
         Ok(Self(Arc::new(config)))
+    }
+
+    #[doc(hidden)]
+    pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
+        Self::with_trust_roots(authorities)
     }
 
     /// Returns a copy of the TLS configuration, for use by an HTTP client.
@@ -58,10 +66,15 @@ impl Web {
 
     /// Advertises HTTP/2 through ALPN, which some gRPC servers require.
     #[must_use]
-    pub fn speaking_http2(self) -> Self {
+    pub fn with_http2_alpn(self) -> Self {
         let mut config = ClientConfig::clone(&self.0);
         config.alpn_protocols = vec![b"h2".to_vec()];
         Self(Arc::new(config))
+    }
+
+    #[doc(hidden)]
+    pub fn speaking_http2(self) -> Self {
+        self.with_http2_alpn()
     }
 
     /// Opens a TLS connection to `host`.

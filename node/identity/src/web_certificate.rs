@@ -41,13 +41,13 @@ impl WebCertificate {
     /// # Errors
     /// Fails if the certificate or the key is missing, or if they do not match.
     pub fn read(certificate: &Path, key_file: &Path) -> Result<Self, FileError> {
-        let invalid = |why: String| FileError::at(certificate, why);
+        let invalid = |reason: String| FileError::new(certificate, reason);
         let chain = certificates(certificate)?;
         let Some(leaf) = chain.first() else {
-            let why = "the file contains no PEM or DER certificate; convert PKCS#12 with `openssl pkcs12 -nodes`";
-            return Err(invalid(why.to_owned()));
+            let reason = "the file contains no PEM or DER certificate; convert PKCS#12 with `openssl pkcs12 -nodes`";
+            return Err(invalid(reason.to_owned()));
         };
-        let validity = Validity::of(leaf, std::iter::empty()).map_err(invalid)?;
+        let validity = Validity::from_chain(leaf, std::iter::empty()).map_err(invalid)?;
         let parsed = x509_cert::Certificate::from_der(leaf).map_err(|error| invalid(error.to_string()))?;
         let names = parsed
             .tbs_certificate()
@@ -57,7 +57,7 @@ impl WebCertificate {
         let has_ip_address =
             names.is_some_and(|(_, names)| names.0.iter().any(|name| matches!(name, GeneralName::IpAddress(_))));
         let key = PrivateKeyDer::from_pem_slice(&read(key_file)?)
-            .map_err(|_| FileError::at(key_file, "the file contains no unencrypted PEM private key".to_owned()))?;
+            .map_err(|_| FileError::new(key_file, "the file contains no unencrypted PEM private key".to_owned()))?;
         let certified = CertifiedKey::from_der(chain, key.clone_key(), &default_provider()).map_err(|error| {
             invalid(format!(
                 "its first certificate cannot be used with the key in {}: {error}",
@@ -97,7 +97,7 @@ impl WebCertificate {
     }
 
     /// Returns a copy of `config` that presents this certificate to clients that request one of its hosts.
-    pub(crate) fn added_to(self: Arc<Self>, config: &ServerConfig) -> Arc<ServerConfig> {
+    pub(crate) fn extend_config(self: Arc<Self>, config: &ServerConfig) -> Arc<ServerConfig> {
         let node = Arc::clone(&config.cert_resolver);
         let mut config = config.clone();
         config.cert_resolver = Arc::new(Resolver { web: self, node });
@@ -119,10 +119,10 @@ struct Resolver {
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         // Browsers send no server name to an IP address. Our own clients always send `node.portcullis`.
-        let wanted = hello
+        let use_web_certificate = hello
             .server_name()
             .map_or(self.web.has_ip_address, |host| self.web.covers(host));
-        match wanted {
+        match use_web_certificate {
             true => Some(Arc::clone(&self.web.certified)),
             false => self.node.resolve(hello),
         }

@@ -23,7 +23,7 @@ impl Blocking {
     pub fn new(settings: Settings) -> Result<Self, SettingsError> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let client = {
-            let _inside = runtime.enter();
+            let _guard = runtime.enter();
             Client::new(settings)
         };
         match client {
@@ -44,18 +44,18 @@ impl Blocking {
     /// Fails if this version of the model is currently unavailable.
     pub fn ready(&self, model: &Model) -> Result<(), Failure> {
         let (client, model) = (self.client.clone(), model.clone());
-        self.wait(async move { client.ready(&model).await })
+        self.block_on(async move { client.ready(&model).await })
     }
 
-    fn wait<T: Send + 'static>(
+    fn block_on<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Failure>> + Send + 'static,
     ) -> Result<T, Failure> {
-        let (done, result) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         self.runtime
             .as_ref()
-            .map(move |runtime| runtime.spawn(async move { done.send(work.await).is_ok() }));
-        result
+            .map(move |runtime| runtime.spawn(async move { sender.send(work.await).is_ok() }));
+        receiver
             .recv()
             .unwrap_or_else(|_| Err(Cause::Unreachable.because("the client has stopped")))
     }
@@ -64,7 +64,7 @@ impl Blocking {
 impl Scorer for Blocking {
     fn score(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         let (client, model, input) = (self.client.clone(), model.clone(), input.clone());
-        self.wait(async move { client.infer(&model, &input).await })
+        self.block_on(async move { client.infer(&model, &input).await })
     }
 }
 

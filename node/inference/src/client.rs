@@ -9,7 +9,7 @@ use hyper_util::rt::TokioIo;
 use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output};
 use portcullis_identity::FileError;
 use portcullis_identity::files::read_secret;
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use prost::Message;
 use tokio::sync::Semaphore;
 use tonic::client::Grpc;
@@ -101,7 +101,7 @@ impl Settings {
     fn channel(&self) -> Result<Channel, SettingsError> {
         let malformed = || SettingsError::Url(self.url.clone());
         let uri: Uri = self.url.parse().map_err(|_| malformed())?;
-        let authority = uri.authority().filter(|one| !one.as_str().contains('@'));
+        let authority = uri.authority().filter(|candidate| !candidate.as_str().contains('@'));
         let authority = authority.filter(|_| uri.path_and_query().is_none_or(|path| path == "/"));
         let authority = authority.ok_or_else(malformed)?;
         let host = authority.host().trim_matches(['[', ']']).to_owned();
@@ -117,7 +117,7 @@ impl Settings {
             }
             Some("http") => Ok(endpoint.connect_lazy()),
             Some("https") => {
-                let web = Web::believing(self.authorities.as_deref())?.speaking_http2();
+                let web = WebTlsClient::with_trust_roots(self.authorities.as_deref())?.with_http2_alpn();
                 let port = authority.port_u16().unwrap_or(443);
                 let dial = tower::service_fn(move |_: Uri| {
                     let (web, host) = (web.clone(), host.clone());
@@ -183,7 +183,7 @@ impl Client {
         self.within_timeout(async {
             // Servers report an unknown model more clearly here than in ModelReady.
             self.metadata(model).await?;
-            let ReadyResponse { ready } = self.call(protocol::MODEL_READY, about(model)).await?;
+            let ReadyResponse { ready } = self.call(protocol::MODEL_READY, model_request(model)).await?;
             ready
                 .then_some(())
                 .ok_or_else(|| Cause::ServerError.because("the model is not ready"))
@@ -214,20 +214,20 @@ impl Client {
         let request = tensors::request(model, &metadata.inputs, input)?;
         let response = self.call(protocol::MODEL_INFER, request).await?;
         let output = tensors::output(model, &response, input)?;
-        version::check_stated(model, &metadata.versions, &response)?;
+        version::check_confirmed(model, &metadata.versions, &response)?;
         Ok(output)
     }
 
     async fn metadata(&self, model: &Model) -> Result<ModelMetadataResponse, Failure> {
-        let metadata: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, about(model)).await?;
+        let metadata: ModelMetadataResponse = self.call(protocol::MODEL_METADATA, model_request(model)).await?;
         version::check_listed(model, &metadata.versions)?;
         Ok(metadata)
     }
 
     async fn within_timeout<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         let timeout = self.settings.timeout;
-        let late = |_| Cause::Timeout.because(format!("no response within {} ms", timeout.as_millis()));
-        tokio::time::timeout(timeout, work).await.map_err(late)?
+        let timeout_error = |_| Cause::Timeout.because(format!("no response within {} ms", timeout.as_millis()));
+        tokio::time::timeout(timeout, work).await.map_err(timeout_error)?
     }
 
     async fn call<Q, A>(&self, method: &'static str, message: Q) -> Result<A, Failure>
@@ -248,18 +248,18 @@ impl Client {
             .await;
         response
             .map(tonic::Response::into_inner)
-            .map_err(|status| failure(&status))
+            .map_err(|status| status_to_failure(&status))
     }
 }
 
-fn about(model: &Model) -> ModelRequest {
+fn model_request(model: &Model) -> ModelRequest {
     ModelRequest {
         name: model.name.clone(),
         version: model.version.clone(),
     }
 }
 
-fn failure(status: &Status) -> Failure {
+fn status_to_failure(status: &Status) -> Failure {
     // Only a status created on the client side has a source error.
     if let Some(source) = status.source() {
         return Cause::Unreachable.because(format!(

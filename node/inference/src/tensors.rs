@@ -9,7 +9,7 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 use crate::protocol::{ModelInferRequest, ModelInferResponse, TensorMetadata};
 
 /// Column, row, width, height and score.
-const REGION_VALUES: usize = 5;
+const VALUES_PER_REGION: usize = 5;
 
 /// An input tensor.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Tensor {
 pub fn tensors(input: &Input) -> Vec<Tensor> {
     match input {
         Input::Image(image) => image_tensors(image),
-        Input::Readings(readings) => vec![strings("readings", readings)],
+        Input::Readings(readings) => vec![bytes_tensor("readings", readings)],
     }
 }
 
@@ -41,26 +41,26 @@ fn image_tensors(image: &Image) -> Vec<Tensor> {
         data: image.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()).collect(),
     };
     // Some servers reject an empty tensor.
-    let unlocated = [[0; 4]];
+    let placeholder = [[0; 4]];
     let boxes = if containers == 0 {
-        &unlocated[..]
+        &placeholder[..]
     } else {
         &image.containers
     };
     let float = |value: &u32| *value as f32;
     vec![
         pixels,
-        floats(
+        float_tensor(
             "pixel_mm",
             vec![1, 2],
             image.pitch_um.iter().map(|um| float(um) / 1000.0),
         ),
-        floats("energies_kev", vec![1, energies], image.energies_kev.iter().map(float)),
-        floats("containers", vec![1, boxes.len(), 4], boxes.iter().flatten().map(float)),
+        float_tensor("energies_kev", vec![1, energies], image.energies_kev.iter().map(float)),
+        float_tensor("containers", vec![1, boxes.len(), 4], boxes.iter().flatten().map(float)),
     ]
 }
 
-fn floats(name: &'static str, shape: Vec<usize>, values: impl Iterator<Item = f32>) -> Tensor {
+fn float_tensor(name: &'static str, shape: Vec<usize>, values: impl Iterator<Item = f32>) -> Tensor {
     Tensor {
         name,
         datatype: "FP32",
@@ -69,7 +69,7 @@ fn floats(name: &'static str, shape: Vec<usize>, values: impl Iterator<Item = f3
     }
 }
 
-fn strings(name: &'static str, values: &[Vec<u8>]) -> Tensor {
+fn bytes_tensor(name: &'static str, values: &[Vec<u8>]) -> Tensor {
     let shape = vec![1, values.len()];
     let mut data = Vec::new();
     for value in values {
@@ -86,15 +86,15 @@ fn strings(name: &'static str, values: &[Vec<u8>]) -> Tensor {
 
 /// Builds a request with the input tensors that the model declares, or with all tensors if it declares none.
 pub(crate) fn request(model: &Model, declared: &[TensorMetadata], input: &Input) -> Result<ModelInferRequest, Failure> {
-    let mut sent = tensors(input);
+    let mut inputs = tensors(input);
     if !declared.is_empty() {
-        let main = sent[0].name;
-        if declared.iter().all(|wanted| wanted.name != main) {
-            let names = Vec::from_iter(declared.iter().map(|wanted| wanted.name.as_str())).join(", ");
+        let main = inputs[0].name;
+        if declared.iter().all(|spec| spec.name != main) {
+            let names = Vec::from_iter(declared.iter().map(|spec| spec.name.as_str())).join(", ");
             return Err(Cause::BadInput.because(format!("the model has no input `{main}`; it declares {names}")));
         }
-        let chosen = declared.iter().map(|wanted| as_declared(wanted, &sent, input));
-        sent = chosen.collect::<Result<_, _>>()?;
+        let chosen = declared.iter().map(|spec| match_declared_input(spec, &inputs, input));
+        inputs = chosen.collect::<Result<_, _>>()?;
     }
     let metadata = |tensor: &Tensor| TensorMetadata {
         name: tensor.name.to_owned(),
@@ -104,25 +104,25 @@ pub(crate) fn request(model: &Model, declared: &[TensorMetadata], input: &Input)
     Ok(ModelInferRequest {
         model_name: model.name.clone(),
         model_version: model.version.clone(),
-        inputs: sent.iter().map(metadata).collect(),
-        raw_input_contents: sent.into_iter().map(|tensor| tensor.data).collect(),
+        inputs: inputs.iter().map(metadata).collect(),
+        raw_input_contents: inputs.into_iter().map(|tensor| tensor.data).collect(),
     })
 }
 
-fn as_declared(wanted: &TensorMetadata, offered: &[Tensor], input: &Input) -> Result<Tensor, Failure> {
-    let TensorMetadata { name, datatype, shape } = wanted;
-    let Some(tensor) = offered.iter().find(|tensor| tensor.name == name) else {
-        let names = Vec::from_iter(offered.iter().map(|tensor| tensor.name)).join(", ");
+fn match_declared_input(expected: &TensorMetadata, available: &[Tensor], input: &Input) -> Result<Tensor, Failure> {
+    let TensorMetadata { name, datatype, shape } = expected;
+    let Some(tensor) = available.iter().find(|tensor| tensor.name == name) else {
+        let names = Vec::from_iter(available.iter().map(|tensor| tensor.name)).join(", ");
         return Err(Cause::BadInput.because(format!("the model declares input `{name}`; available are {names}")));
     };
     let tensor = match input {
         Input::Image(image) if name == "image" && datatype == "FP32" => {
             let transmission = |pixel: &u16| f32::from(*pixel) / f32::from(TRANSMISSION_FULL);
-            floats("image", tensor.shape.clone(), image.pixels.iter().map(transmission))
+            float_tensor("image", tensor.shape.clone(), image.pixels.iter().map(transmission))
         }
         _ => tensor.clone(),
     };
-    let fits = |(wanted, size): (&i64, &usize)| *wanted < 0 || *wanted == *size as i64;
+    let fits = |(expected, size): (&i64, &usize)| *expected < 0 || *expected == *size as i64;
     let shape_fits = shape.len() == tensor.shape.len() && shape.iter().zip(&tensor.shape).all(fits);
     if tensor.datatype != datatype || !shape_fits {
         return Err(Cause::BadInput.because(format!(
@@ -140,18 +140,20 @@ pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input
     if *name != model.name || (!version.is_empty() && *version != model.version) {
         return Err(Cause::WrongModel.because(format!("the response is from model `{name}`, version `{version}`")));
     }
-    let bad = |why: String| Cause::BadOutput.because(why);
-    let score = match values(response, "score").map_err(bad)?.as_deref() {
+    let bad_output = |reason: String| Cause::BadOutput.because(reason);
+    let score = match output_values(response, "score").map_err(bad_output)?.as_deref() {
         Some([score]) => *score,
-        Some(values) => return Err(bad(format!("`score` has {} values; expected 1", values.len()))),
-        None => return Err(bad("the response has no output `score`".to_owned())),
+        Some(values) => return Err(bad_output(format!("`score` has {} values; expected 1", values.len()))),
+        None => return Err(bad_output("the response has no output `score`".to_owned())),
     };
-    Score::from_f64(score).map_err(|_| bad(format!("`score` is {score:e}; the limit is 1e9")))?;
+    Score::from_f64(score).map_err(|_| bad_output(format!("`score` is {score:e}; the limit is 1e9")))?;
     let mut regions = Vec::new();
     if let Input::Image(image) = input {
-        let values = values(response, "regions").map_err(bad)?.unwrap_or_default();
+        let values = output_values(response, "regions")
+            .map_err(bad_output)?
+            .unwrap_or_default();
         for row in values.as_chunks().0 {
-            regions.extend(region(row, image).map_err(bad)?);
+            regions.extend(parse_region(row, image).map_err(bad_output)?);
         }
         regions.sort_by(|a, b| b.score.total_cmp(&a.score));
         regions.truncate(REGIONS_MAX);
@@ -161,8 +163,12 @@ pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input
 
 /// Decodes the output tensor `name` and checks that its values are finite. Returns `None` if the response has no such
 /// output.
-fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>, String> {
-    let mut named = response.outputs.iter().enumerate().filter(|(_, one)| one.name == name);
+fn output_values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>, String> {
+    let mut named = response
+        .outputs
+        .iter()
+        .enumerate()
+        .filter(|(_, item)| item.name == name);
     let Some((index, tensor)) = named.next() else {
         return Ok(None);
     };
@@ -173,13 +179,16 @@ fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>,
     let (values, rest): (Vec<f64>, &[u8]) = match (tensor.datatype.as_str(), raw, typed) {
         ("FP32", Some(raw), _) => {
             let (values, rest) = raw.as_chunks();
-            (values.iter().map(|one| f32::from_le_bytes(*one).into()).collect(), rest)
+            (
+                values.iter().map(|item| f32::from_le_bytes(*item).into()).collect(),
+                rest,
+            )
         }
         ("FP64", Some(raw), _) => {
             let (values, rest) = raw.as_chunks();
-            (values.iter().map(|one| f64::from_le_bytes(*one)).collect(), rest)
+            (values.iter().map(|item| f64::from_le_bytes(*item)).collect(), rest)
         }
-        ("FP32", None, Some(typed)) => (typed.fp32_contents.iter().map(|one| f64::from(*one)).collect(), &[]),
+        ("FP32", None, Some(typed)) => (typed.fp32_contents.iter().map(|item| f64::from(*item)).collect(), &[]),
         ("FP64", None, Some(typed)) => (typed.fp64_contents.clone(), &[]),
         ("FP32" | "FP64", None, None) => (Vec::new(), &[]),
         (other, ..) => return Err(format!("`{name}` is {other}; expected FP32 or FP64")),
@@ -191,8 +200,10 @@ fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>,
     if size != Some(values.len()) || !rest.is_empty() {
         return Err(format!("the data of `{name}` does not match its shape {shape:?}"));
     }
-    if name == "regions" && !values.is_empty() && shape.last() != Some(&(REGION_VALUES as i64)) {
-        return Err(format!("`regions` has shape {shape:?}; expected [N, {REGION_VALUES}]"));
+    if name == "regions" && !values.is_empty() && shape.last() != Some(&(VALUES_PER_REGION as i64)) {
+        return Err(format!(
+            "`regions` has shape {shape:?}; expected [N, {VALUES_PER_REGION}]"
+        ));
     }
     match values.iter().find(|value| !value.is_finite()) {
         Some(value) => Err(format!("`{name}` contains {value}")),
@@ -201,8 +212,8 @@ fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>,
 }
 
 /// Clips a region to the image. Returns `None` for a zero-area row, which models use to pad a fixed-size output.
-fn region(
-    &[column, row, width, height, score]: &[f64; REGION_VALUES],
+fn parse_region(
+    &[column, row, width, height, score]: &[f64; VALUES_PER_REGION],
     image: &Image,
 ) -> Result<Option<Region>, String> {
     if width == 0.0 || height == 0.0 {

@@ -54,7 +54,7 @@ fn response(outputs: &[(&str, &[i64], &[f32])]) -> ModelInferResponse {
         shape: shape.to_vec(),
         contents: None,
     };
-    let raw = |(_, _, values): &(&str, &[i64], &[f32])| values.iter().flat_map(|one| one.to_le_bytes()).collect();
+    let raw = |(_, _, values): &(&str, &[i64], &[f32])| values.iter().flat_map(|value| value.to_le_bytes()).collect();
     ModelInferResponse {
         model_name: "net".to_owned(),
         model_version: "3".to_owned(),
@@ -68,7 +68,7 @@ fn response(outputs: &[(&str, &[i64], &[f32])]) -> ModelInferResponse {
 /// Model `net` scores 0.5, `stalls` never responds and `huge` sends an oversized response. Models named `mute...`
 /// ignore the requested version and report none; their metadata lists the versions that follow each `+` in the name.
 /// All other models are unknown.
-async fn server() -> (String, Arc<Mutex<Vec<String>>>) {
+async fn start_server() -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, tokens) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(Vec::new())));
     let seen = Arc::clone(&tokens);
@@ -76,7 +76,7 @@ async fn server() -> (String, Arc<Mutex<Vec<String>>>) {
         let token = request.headers().get("authorization");
         seen.lock()
             .unwrap()
-            .extend(token.map(|one| one.to_str().unwrap().to_owned()));
+            .extend(token.map(|value| value.to_str().unwrap().to_owned()));
         async move {
             Ok::<_, Infallible>(match request.uri().path() {
                 MODEL_INFER => Grpc::new(ProstCodec::default()).unary(service_fn(infer), request).await,
@@ -104,20 +104,18 @@ async fn metadata(request: Request<ModelRequest>) -> Result<Response<ModelMetada
 }
 
 async fn infer(request: Request<ModelInferRequest>) -> Result<Response<ModelInferResponse>, Status> {
-    let mut answer = response(&[("score", &[1], &[0.5])]);
+    let mut reply = response(&[("score", &[1], &[0.5])]);
     match request.get_ref().model_name.as_str() {
         "stalls" => std::future::pending().await,
-        "huge" => answer.raw_output_contents.push(vec![0; 17 << 20].into()),
-        name if name.starts_with("mute") => {
-            (answer.model_name, answer.model_version) = (name.to_owned(), String::new())
-        }
+        "huge" => reply.raw_output_contents.push(vec![0; 17 << 20].into()),
+        name if name.starts_with("mute") => (reply.model_name, reply.model_version) = (name.to_owned(), String::new()),
         _ => {}
     }
-    Ok(Response::new(answer))
+    Ok(Response::new(reply))
 }
 
 /// Terminates TLS in front of a server, as an ingress does. Writes its certificate, and returns its URL.
-async fn encrypted(backend: String, certificate: &Path) -> String {
+async fn start_tls_proxy(backend: String, certificate: &Path) -> String {
     let issued = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     std::fs::write(certificate, issued.cert.pem()).unwrap();
     let key = rustls::pki_types::PrivatePkcs8KeyDer::from(issued.signing_key.serialize_der());
@@ -146,7 +144,7 @@ fn write_token(file: &Path, token: &str) {
     std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o600)).unwrap();
 }
 
-fn patient(url: String) -> Settings {
+fn long_timeout_settings(url: String) -> Settings {
     Settings {
         timeout: Duration::from_secs(60),
         ..Settings::new(url)
@@ -154,10 +152,10 @@ fn patient(url: String) -> Settings {
 }
 
 #[test]
-fn a_model_gets_the_inputs_that_it_declares_row_major_and_little_endian() {
+fn declared_inputs_are_sent_row_major_and_little_endian() {
     let request = |inputs: &[TensorMetadata]| tensors::request(&model("net"), inputs, &image());
     let all = request(&[]).unwrap();
-    let names = Vec::from_iter(all.inputs.iter().map(|one| one.name.as_str()));
+    let names = Vec::from_iter(all.inputs.iter().map(|input| input.name.as_str()));
     assert_eq!(names, ["image", "pixel_mm", "energies_kev", "containers"]);
     assert_eq!(all.inputs[0], declared("image", "UINT16", &[1, 1, 2, 3]));
     assert_eq!(
@@ -173,7 +171,7 @@ fn a_model_gets_the_inputs_that_it_declares_row_major_and_little_endian() {
     );
 
     let any = declared("image", "UINT16", &[-1; 4]);
-    for (inputs, why) in [
+    for (inputs, expected) in [
         (vec![declared("input0", "FP32", &[-1])], "no input `image`"),
         (
             vec![declared("image", "FP32", &[1, 3, 224, 224])],
@@ -184,7 +182,7 @@ fn a_model_gets_the_inputs_that_it_declares_row_major_and_little_endian() {
     ] {
         let failure = request(&inputs).unwrap_err();
         assert!(
-            failure.cause == Cause::BadInput && failure.detail.contains(why),
+            failure.cause == Cause::BadInput && failure.detail.contains(expected),
             "{failure}"
         );
     }
@@ -200,27 +198,27 @@ fn regions_are_clipped_and_ranked_and_padding_is_dropped() {
     let mut rows = vec![[-1.0, 0.5, 9.0, 0.2, 7.0], [0.0; 5]];
     rows.extend([[1.0, 1.0, 1.0, 1.0, 2.0]; 20]);
     rows.reverse();
-    let mut answer = response(&[("regions", &[1, 22, 5], rows.as_flattened()), ("score", &[], &[])]);
-    answer.raw_output_contents.pop();
-    answer.outputs[1].datatype = "FP64".to_owned();
-    answer.outputs[1].contents = Some(InferTensorContents {
+    let mut reply = response(&[("regions", &[1, 22, 5], rows.as_flattened()), ("score", &[], &[])]);
+    reply.raw_output_contents.pop();
+    reply.outputs[1].datatype = "FP64".to_owned();
+    reply.outputs[1].contents = Some(InferTensorContents {
         fp64_contents: vec![-4.0],
         ..InferTensorContents::default()
     });
-    let output = tensors::output(&model("net"), &answer, &image()).unwrap();
+    let output = tensors::output(&model("net"), &reply, &image()).unwrap();
     assert_eq!((output.score, output.regions.len()), (-4.0, REGIONS_MAX));
     assert_eq!((output.regions[0].bounds, output.regions[0].score), ([0, 0, 3, 1], 7.0));
 }
 
 #[test]
-fn a_malformed_response_or_one_from_another_version_is_no_result() {
+fn malformed_or_wrong_version_responses_are_rejected() {
     let good: (&str, &[i64], &[f32]) = ("score", &[1], &[0.5]);
     let changed = |change: fn(&mut ModelInferResponse)| {
-        let mut answer = response(&[good]);
-        change(&mut answer);
-        answer
+        let mut reply = response(&[good]);
+        change(&mut reply);
+        reply
     };
-    for (answer, why) in [
+    for (reply, expected) in [
         (response(&[]), "bad_output: the response has no output `score`"),
         (response(&[good, good]), "twice"),
         (response(&[("score", &[1], &[f32::NAN])]), "contains NaN"),
@@ -230,29 +228,32 @@ fn a_malformed_response_or_one_from_another_version_is_no_result() {
         (response(&[("score", &[-1], &[0.1])]), "does not match its shape"),
         (response(&[good, ("regions", &[5, 4], &[1.0; 20])]), "expected [N, 5]"),
         (response(&[good, ("regions", &[1, 5], &[50.0; 5])]), "outside the image"),
-        (changed(|one| one.outputs[0].datatype = "INT32".into()), "is INT32"),
-        (changed(|one| one.model_version = "4".into()), "wrong_model"),
-        (changed(|one| one.model_name = "other".into()), "wrong_model"),
+        (
+            changed(|message| message.outputs[0].datatype = "INT32".into()),
+            "is INT32",
+        ),
+        (changed(|message| message.model_version = "4".into()), "wrong_model"),
+        (changed(|message| message.model_name = "other".into()), "wrong_model"),
     ] {
-        let failure = tensors::output(&model("net"), &answer, &image()).unwrap_err();
-        assert!(failure.to_string().contains(why), "{failure}");
+        let failure = tensors::output(&model("net"), &reply, &image()).unwrap_err();
+        assert!(failure.to_string().contains(expected), "{failure}");
     }
 }
 
 proptest! {
     #[test]
-    fn whatever_a_server_returns_a_result_is_finite_and_inside_the_image(
+    fn accepted_output_is_finite_and_inside_the_image(
         values in prop::collection::vec(prop_oneof![8 => -2.0_f32..4.0, 1 => any::<u32>().prop_map(f32::from_bits)], 0..12),
         odd_shape in prop::option::weighted(0.2, prop::collection::vec(any::<i64>(), 0..3)),
         odd_score in prop::option::weighted(0.2, prop::collection::vec(any::<u8>(), 0..9)),
     ) {
         let rows = values.len() / 5;
         let shape = odd_shape.unwrap_or(vec![rows as i64, 5]);
-        let mut answer = response(&[("score", &[1], &[0.5]), ("regions", &shape, &values[..rows * 5])]);
+        let mut reply = response(&[("score", &[1], &[0.5]), ("regions", &shape, &values[..rows * 5])]);
         if let Some(bytes) = odd_score {
-            answer.raw_output_contents[0] = Bytes::from(bytes);
+            reply.raw_output_contents[0] = Bytes::from(bytes);
         }
-        if let Ok(output) = tensors::output(&model("net"), &answer, &image()) {
+        if let Ok(output) = tensors::output(&model("net"), &reply, &image()) {
             prop_assert!(output.score.is_finite());
             for [column, row, width, height] in output.regions.iter().map(|region| region.bounds) {
                 prop_assert!(width > 0 && height > 0 && column + width <= 3 && row + height <= 2);
@@ -262,20 +263,20 @@ proptest! {
 }
 
 #[tokio::test]
-async fn a_token_goes_over_tls_to_a_verified_server_only_and_can_be_rotated() {
-    let (dir, (address, tokens)) = (tempfile::tempdir().unwrap(), server().await);
+async fn token_is_sent_only_to_verified_server_and_can_be_rotated() {
+    let (dir, (address, tokens)) = (tempfile::tempdir().unwrap(), start_server().await);
     let [ca, other_ca, token] = ["ca.pem", "other.pem", "token"].map(|name| dir.path().join(name));
-    let url = encrypted(address.clone(), &ca).await;
-    encrypted(address, &other_ca).await;
+    let url = start_tls_proxy(address.clone(), &ca).await;
+    start_tls_proxy(address, &other_ca).await;
     write_token(&token, "first\n");
-    let trusting = |ca: &Path| {
+    let client_with_ca = |ca: &Path| {
         Client::new(Settings {
             authorities: Some(ca.to_owned()),
             token_file: Some(token.clone()),
-            ..patient(url.clone())
+            ..long_timeout_settings(url.clone())
         })
     };
-    let failure = trusting(&other_ca)
+    let failure = client_with_ca(&other_ca)
         .unwrap()
         .infer(&model("net"), &image())
         .await
@@ -286,7 +287,7 @@ async fn a_token_goes_over_tls_to_a_verified_server_only_and_can_be_rotated() {
     );
     assert!(tokens.lock().unwrap().is_empty());
 
-    let client = trusting(&ca).unwrap();
+    let client = client_with_ca(&ca).unwrap();
     assert_eq!(client.infer(&model("net"), &image()).await.unwrap().score, 0.5);
     write_token(&token, "second");
     client.infer(&model("net"), &image()).await.unwrap();
@@ -296,8 +297,8 @@ async fn a_token_goes_over_tls_to_a_verified_server_only_and_can_be_rotated() {
 }
 
 #[tokio::test]
-async fn settings_that_are_malformed_or_would_expose_a_token_are_refused_without_connecting() {
-    let refusal = |settings| Client::new(settings).unwrap_err().to_string();
+async fn malformed_or_insecure_settings_are_rejected_without_connecting() {
+    let error_message = |settings| Client::new(settings).unwrap_err().to_string();
     for url in [
         "127.0.0.1:1",
         "grpc://127.0.0.1:1",
@@ -306,7 +307,7 @@ async fn settings_that_are_malformed_or_would_expose_a_token_are_refused_without
         "",
     ] {
         assert!(
-            refusal(Settings::new(url)).contains("expected http://HOST:PORT"),
+            error_message(Settings::new(url)).contains("expected http://HOST:PORT"),
             "{url}"
         );
     }
@@ -314,31 +315,31 @@ async fn settings_that_are_malformed_or_would_expose_a_token_are_refused_without
         token_file: Some("no-such-token".into()),
         ..Settings::new(url)
     };
-    assert!(refusal(with_token("http://models.invalid:1")).contains("only over https://"));
-    assert!(refusal(with_token("http://127.0.0.1:1")).contains("no-such-token"));
+    assert!(error_message(with_token("http://models.invalid:1")).contains("only over https://"));
+    assert!(error_message(with_token("http://127.0.0.1:1")).contains("no-such-token"));
 }
 
 #[tokio::test]
-async fn a_stalled_server_times_out_and_requests_beyond_the_queue_fail_at_once() {
+async fn stalled_server_times_out_and_queue_overflow_fails_immediately() {
     let settings = Settings {
         timeout: Duration::from_millis(300),
         concurrency: 1,
-        ..Settings::new(format!("http://{}", server().await.0))
+        ..Settings::new(format!("http://{}", start_server().await.0))
     };
     let (client, model, input) = (Client::new(settings).unwrap(), model("stalls"), image());
     let results = futures::future::join_all((0..20).map(|_| client.infer(&model, &input))).await;
     let count = |cause| {
         results
             .iter()
-            .filter(|one| one.as_ref().unwrap_err().cause == cause)
+            .filter(|result| result.as_ref().unwrap_err().cause == cause)
             .count()
     };
     assert_eq!((count(Cause::Timeout), count(Cause::Overloaded)), (17, 3));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn the_blocking_client_works_inside_a_runtime_and_tells_causes_apart() {
-    let client = Blocking::new(patient(format!("http://{}", server().await.0))).unwrap();
+async fn blocking_client_works_inside_a_runtime_and_reports_failure_causes() {
+    let client = Blocking::new(long_timeout_settings(format!("http://{}", start_server().await.0))).unwrap();
     let score = |name| client.score(&model(name), &image());
     assert_eq!(score("absent").unwrap_err().cause, Cause::WrongModel);
     assert_eq!(score("huge").unwrap_err().cause, Cause::BadOutput);
@@ -346,8 +347,8 @@ async fn the_blocking_client_works_inside_a_runtime_and_tells_causes_apart() {
 }
 
 #[tokio::test]
-async fn a_score_counts_only_if_the_response_the_metadata_or_the_name_confirms_the_version() {
-    let client = Client::new(patient(format!("http://{}", server().await.0))).unwrap();
+async fn version_must_be_confirmed_by_response_metadata_or_model_name() {
+    let client = Client::new(long_timeout_settings(format!("http://{}", start_server().await.0))).unwrap();
     for name in ["net", "mute+3", "mute-v3", "mute_v3"] {
         assert_eq!(client.infer(&model(name), &image()).await.unwrap().score, 0.5);
     }

@@ -16,15 +16,15 @@ pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failu
 
 /// Checks that the requested version is confirmed by the response, by being the only version in the metadata, or by a
 /// suffix of the model's name.
-pub(crate) fn check_stated(model: &Model, listed: &[String], response: &ModelInferResponse) -> Result<(), Failure> {
+pub(crate) fn check_confirmed(model: &Model, listed: &[String], response: &ModelInferResponse) -> Result<(), Failure> {
     let Model { name, version } = model;
     let stem = name.strip_suffix(version.as_str());
-    let is_stated = match listed {
+    let is_confirmed = match listed {
         _ if !response.model_version.is_empty() => response.model_version == *version,
         [] => stem.is_some_and(|stem| stem.ends_with("-v") || stem.ends_with("_v")),
-        _ => listed.iter().all(|one| one == version),
+        _ => listed.iter().all(|listed_version| listed_version == version),
     };
-    is_stated.then_some(()).ok_or_else(|| {
+    is_confirmed.then_some(()).ok_or_else(|| {
         Cause::WrongModel.because(format!(
             "the server does not confirm version {version}; return model_version, or name the model `{name}-v{version}`"
         ))

@@ -26,7 +26,7 @@ table! {
 }
 
 impl Cursor {
-    pub(crate) fn of(row: &Row) -> Self {
+    pub(crate) fn from_row(row: &Row) -> Self {
         let text = |column| PORTS.get(row, column).text().map(str::to_owned);
         Self {
             name: text("name"),

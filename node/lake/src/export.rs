@@ -14,7 +14,7 @@ use crate::cursor::{self, Cursor, PORTS};
 use crate::error::{ExportError, LakeError};
 use crate::log::{self, Log};
 use crate::rows::{self, INSPECTIONS, TABLES};
-use crate::store::{Lake, Stored};
+use crate::store::{Lake, TableFile};
 use crate::table::{Row, Table, Value};
 
 /// Size of the range of inspection numbers in one file. Inspection numbers are command numbers, so a file covers a few
@@ -25,7 +25,7 @@ const BATCH_ENTRIES: u64 = 131_072;
 const BATCH_BYTES: usize = 32 << 20;
 
 /// Encoded leaves, keyed by inspection number and then by log entry.
-type Mentions = BTreeMap<u64, BTreeMap<u64, Bytes>>;
+type LeavesByInspection = BTreeMap<u64, BTreeMap<u64, Bytes>>;
 
 /// Export options.
 #[derive(Debug, Clone, Default)]
@@ -65,63 +65,63 @@ pub async fn export<L: Log>(
     mut progress: impl FnMut(&Summary),
 ) -> Result<Summary, ExportError<L::Error>> {
     let (cluster, head) = log.head().await.map_err(ExportError::Log)?;
-    let port = match log::decode(0, &log::page(log, 0, 1).await?[0])?.event {
+    let port = match log::decode(0, &log::read_page(log, 0, 1).await?[0])?.event {
         Event::Founded { cluster, .. } => cluster.to_string(),
         _ => cluster.clone(),
     };
     let _lock = lake.lock(&port)?;
-    let position = match lake.read(&PORTS, &port).await {
+    let cursor_file = match lake.read(&PORTS, &port).await {
         Err(LakeError::File { .. }) if options.rebuild => lake.discard(&PORTS, &port).await?,
         other => other?,
     };
-    let mut run = Run {
+    let mut exporter = Exporter {
         log,
         lake,
-        cursor: position.rows.first().map(Cursor::of).unwrap_or_default(),
-        position,
+        cursor: cursor_file.rows.first().map(Cursor::from_row).unwrap_or_default(),
+        cursor_file,
         summary: Summary {
             port,
             head,
             ..Summary::default()
         },
     };
-    run.begin(cluster, options).await?;
-    while run.summary.entries < head {
-        run.batch().await?;
-        progress(&run.summary);
+    exporter.begin(cluster, options).await?;
+    while exporter.summary.entries < head {
+        exporter.export_batch().await?;
+        progress(&exporter.summary);
     }
-    Ok(run.summary)
+    Ok(exporter.summary)
 }
 
-struct Run<'a, L> {
+struct Exporter<'a, L> {
     log: &'a L,
     lake: &'a Lake,
     cursor: Cursor,
-    position: Stored,
+    cursor_file: TableFile,
     summary: Summary,
 }
 
-impl<L: Log> Run<'_, L> {
+impl<L: Log> Exporter<'_, L> {
     /// Determines the entry to resume from. After a restore the export starts over, because the lake may have rows from
     /// entries that the backup lacked.
     async fn begin(&mut self, cluster: String, options: &Options) -> Result<(), ExportError<L::Error>> {
-        let is_same = self.cursor.cluster == cluster;
-        let resumed = match self.cursor.entries.filter(|_| !options.rebuild) {
-            Some(entries) if is_same && self.has_last_entry(entries).await? => Some(entries),
-            Some(_) if is_same || !self.is_restored_from(&self.cursor.cluster).await? => {
+        let is_same_cluster = self.cursor.cluster == cluster;
+        let resume_from = match self.cursor.entries.filter(|_| !options.rebuild) {
+            Some(entries) if is_same_cluster && self.last_entry_matches(entries).await? => Some(entries),
+            Some(_) if is_same_cluster || !self.is_restored_from(&self.cursor.cluster).await? => {
                 let cluster = self.cursor.cluster.clone();
                 return Err(LakeError::Diverged { cluster }.into());
             }
             _ => None,
         };
         self.cursor.name = options.name.clone().or(self.cursor.name.take());
-        if resumed.is_none() {
-            let former = self.position.exists().then(|| self.cursor.cluster.clone());
+        if resume_from.is_none() {
+            let former = self.cursor_file.exists().then(|| self.cursor.cluster.clone());
             let label = former.clone().unwrap_or_else(|| cluster.clone());
             (self.cursor.cluster, self.cursor.entries) = (label.clone(), None);
-            self.save().await?;
+            self.save_cursor().await?;
             for table in TABLES {
-                self.lake.set_aside(table, &self.summary.port, &label).await?;
+                self.lake.archive(table, &self.summary.port, &label).await?;
             }
             self.summary.superseded = former;
             self.cursor = Cursor {
@@ -131,12 +131,12 @@ impl<L: Log> Run<'_, L> {
                 ..Cursor::default()
             };
         }
-        let from = resumed.unwrap_or(0);
+        let from = resume_from.unwrap_or(0);
         (self.summary.from, self.summary.entries) = (from, from);
-        Ok(self.save().await?)
+        Ok(self.save_cursor().await?)
     }
 
-    async fn has_last_entry(&self, entries: u64) -> Result<bool, ExportError<L::Error>> {
+    async fn last_entry_matches(&self, entries: u64) -> Result<bool, ExportError<L::Error>> {
         let Some(last) = entries.checked_sub(1) else {
             return Ok(true);
         };
@@ -147,7 +147,7 @@ impl<L: Log> Run<'_, L> {
     async fn is_restored_from(&self, cluster: &str) -> Result<bool, ExportError<L::Error>> {
         let mut entry = 0;
         while entry < self.summary.head {
-            for leaf in log::page(self.log, entry, self.summary.head).await? {
+            for leaf in log::read_page(self.log, entry, self.summary.head).await? {
                 if matches!(log::decode(entry, &leaf)?.event, Event::Restored { former, .. } if former.to_string() == cluster)
                 {
                     return Ok(true);
@@ -158,44 +158,51 @@ impl<L: Log> Run<'_, L> {
         Ok(false)
     }
 
-    async fn save(&mut self) -> Result<(), LakeError> {
+    async fn save_cursor(&mut self) -> Result<(), LakeError> {
         let rows = vec![cursor::row(&self.summary.port, &self.cursor)];
-        if rows != self.position.rows {
-            self.position.rows = rows;
-            self.lake.write(&mut self.position).await?;
+        if rows != self.cursor_file.rows {
+            self.cursor_file.rows = rows;
+            self.lake.write(&mut self.cursor_file).await?;
         }
         Ok(())
     }
 
-    async fn batch(&mut self) -> Result<(), ExportError<L::Error>> {
+    async fn export_batch(&mut self) -> Result<(), ExportError<L::Error>> {
         let (mut entry, mut bytes) = (self.summary.entries, 0);
         let end = self.summary.head.min(entry + BATCH_ENTRIES);
-        let mut files: BTreeMap<u64, Mentions> = BTreeMap::new();
+        let mut files: BTreeMap<u64, LeavesByInspection> = BTreeMap::new();
         while entry < end && bytes < BATCH_BYTES {
-            let page = log::page(self.log, entry, end).await?;
+            let page = log::read_page(self.log, entry, end).await?;
             self.cursor.last_sha256 = page.last().map(|leaf| Digest::of(leaf).to_string());
             for encoded in page {
                 let leaf = log::decode(entry, &encoded)?;
                 // Retention events change no row, and would cause every old file to be rewritten.
                 if !matches!(leaf.event, Event::ReadingsDeleted { .. }) {
                     for inspection in leaf.event.subjects().inspections {
-                        let mentions = files.entry(inspection.0 / NUMBERS_PER_FILE).or_default();
-                        mentions.entry(inspection.0).or_default().insert(entry, encoded.clone());
+                        let by_inspection = files.entry(inspection.0 / NUMBERS_PER_FILE).or_default();
+                        by_inspection
+                            .entry(inspection.0)
+                            .or_default()
+                            .insert(entry, encoded.clone());
                     }
                 }
                 self.cursor.last_at = Some(leaf.at);
                 (entry, bytes) = (entry + 1, bytes + encoded.len());
             }
         }
-        for (file, mentions) in files {
-            self.update(file, mentions).await?;
+        for (file, by_inspection) in files {
+            self.update_files(file, by_inspection).await?;
         }
         (self.cursor.entries, self.summary.entries) = (Some(entry), entry);
-        Ok(self.save().await?)
+        Ok(self.save_cursor().await?)
     }
 
     /// Replaces the rows of the given inspections in one file of each table.
-    async fn update(&mut self, file: u64, mut mentions: Mentions) -> Result<(), ExportError<L::Error>> {
+    async fn update_files(
+        &mut self,
+        file: u64,
+        mut by_inspection: LeavesByInspection,
+    ) -> Result<(), ExportError<L::Error>> {
         let name = format!("{}-{:012}", self.summary.port, file * NUMBERS_PER_FILE);
         // `inspections` is read last and written first, so it is never older than the other files, even with a
         // concurrent export. This prevents a row from reverting to an earlier state.
@@ -206,30 +213,30 @@ impl<L: Log> Run<'_, L> {
         let mut earlier: Vec<(u64, u64)> = Vec::new();
         for row in &files[0].rows {
             let inspection = inspection_of(&INSPECTIONS, row);
-            if let Some(known) = mentions.get(&inspection) {
+            if let Some(known) = by_inspection.get(&inspection) {
                 let entries = INSPECTIONS.get(row, "entries").items().iter().filter_map(Value::number);
                 let missing = entries.filter(|entry| !known.contains_key(entry));
                 earlier.extend(missing.map(|entry| (inspection, entry)));
             }
         }
         let wanted: BTreeSet<u64> = earlier.iter().map(|(_, entry)| *entry).collect();
-        let leaves = log::pick(self.log, wanted).await?;
+        let leaves = log::read_entries(self.log, wanted).await?;
         for (inspection, entry) in earlier {
             let leaf = leaves.get(&entry).map(|leaf| (entry, leaf.clone()));
-            mentions.entry(inspection).or_default().extend(leaf);
+            by_inspection.entry(inspection).or_default().extend(leaf);
         }
         let mut derived: [Vec<Row>; TABLES.len()] = Default::default();
-        for leaves in mentions.values() {
+        for leaves in by_inspection.values() {
             let leaves = leaves
                 .iter()
                 .map(|(entry, leaf)| Ok((*entry, log::decode(*entry, leaf)?)));
-            let rows = rows::of(&self.summary.port, leaves.collect::<Result<Vec<_>, LakeError>>()?);
+            let rows = rows::from_leaves(&self.summary.port, leaves.collect::<Result<Vec<_>, LakeError>>()?);
             for (all, rows) in derived.iter_mut().zip(rows.into_iter().flatten()) {
                 all.extend(rows);
             }
         }
         for ((table, mut file), new) in TABLES.into_iter().zip(files).zip(derived) {
-            let is_replaced = |row: &Row| mentions.contains_key(&inspection_of(table, row));
+            let is_replaced = |row: &Row| by_inspection.contains_key(&inspection_of(table, row));
             // Empty files are written too, because query engines fail on a table with no files.
             if file.exists() && file.rows.iter().filter(|row| is_replaced(row)).eq(&new) {
                 continue;

@@ -20,10 +20,10 @@ pub(crate) fn write(table: &Table, rows: &[Row]) -> Result<Vec<u8>> {
     let mut file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties))?;
     if !rows.is_empty() {
         let mut group = file.next_row_group()?;
-        for (at, (name, kind)) in table.columns.iter().enumerate() {
+        for (index, (name, kind)) in table.columns.iter().enumerate() {
             let missing = || ParquetError::General(format!("the schema lacks {name}"));
             let mut column = group.next_column()?.ok_or_else(missing)?;
-            let cells = rows.iter().map(|row| &row[at]);
+            let cells = rows.iter().map(|row| &row[index]);
             match kind {
                 Kind::Bool => write_column::<BoolType>(&mut column, cells, |value| match value {
                     Value::Bool(value) => Some(*value),
@@ -75,9 +75,9 @@ fn write_column<'a, T: DataType>(
             Value::Null => levels.push((0, 0)),
             Value::List(items) if items.is_empty() => levels.push((1, 0)),
             Value::List(items) => {
-                for (at, item) in items.iter().enumerate() {
+                for (index, item) in items.iter().enumerate() {
                     values.push(convert(item)?);
-                    levels.push((2, i16::from(at > 0)));
+                    levels.push((2, i16::from(index > 0)));
                 }
             }
             value => {
@@ -100,16 +100,16 @@ pub(crate) fn read(table: &Table, content: Bytes) -> Result<Vec<Row>> {
         return Err(ParquetError::General("its columns do not match the schema".to_owned()));
     }
     let rows = file.get_row_iter(None)?;
-    rows.map(|row| Ok(row?.get_column_iter().map(|(_, field)| value(field)).collect()))
+    rows.map(|row| Ok(row?.get_column_iter().map(|(_, field)| field_to_value(field)).collect()))
         .collect()
 }
 
-fn value(field: &Field) -> Value {
+fn field_to_value(field: &Field) -> Value {
     match field {
         Field::Bool(value) => Value::Bool(*value),
         Field::Long(value) | Field::TimestampMillis(value) => Value::Int(*value),
         Field::Str(text) => Value::Text(text.clone()),
-        Field::ListInternal(list) => Value::List(list.elements().iter().map(value).collect()),
+        Field::ListInternal(list) => Value::List(list.elements().iter().map(field_to_value).collect()),
         _ => Value::Null,
     }
 }

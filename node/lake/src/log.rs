@@ -9,7 +9,7 @@ use portcullis_domain::event::Leaf;
 use crate::error::{ExportError, LakeError};
 
 /// Requested entries that are at most this far apart are read in one call.
-const GAP_MAX: u64 = 256;
+const MAX_COALESCE_GAP: u64 = 256;
 
 /// The decision log of a cluster.
 pub trait Log {
@@ -24,7 +24,7 @@ pub trait Log {
 }
 
 /// Reads a non-empty prefix of the leaves in `from..to`.
-pub(crate) async fn page<L: Log>(log: &L, from: u64, to: u64) -> Result<Vec<Bytes>, ExportError<L::Error>> {
+pub(crate) async fn read_page<L: Log>(log: &L, from: u64, to: u64) -> Result<Vec<Bytes>, ExportError<L::Error>> {
     let leaves = log.leaves(from, to - from).await.map_err(ExportError::Log)?;
     if leaves.is_empty() {
         let why = "the node does not have it".to_owned();
@@ -34,21 +34,21 @@ pub(crate) async fn page<L: Log>(log: &L, from: u64, to: u64) -> Result<Vec<Byte
 }
 
 /// Reads the given entries, coalescing nearby entries into range reads.
-pub(crate) async fn pick<L: Log>(
+pub(crate) async fn read_entries<L: Log>(
     log: &L,
-    mut wanted: BTreeSet<u64>,
+    mut remaining: BTreeSet<u64>,
 ) -> Result<BTreeMap<u64, Bytes>, ExportError<L::Error>> {
     let mut found = BTreeMap::new();
-    while let Some(&from) = wanted.first() {
+    while let Some(&from) = remaining.first() {
         let mut last = from;
-        for &next in &wanted {
-            if next - last > GAP_MAX {
+        for &next in &remaining {
+            if next - last > MAX_COALESCE_GAP {
                 break;
             }
             last = next;
         }
-        for (entry, leaf) in (from..).zip(page(log, from, last + 1).await?) {
-            if wanted.remove(&entry) {
+        for (entry, leaf) in (from..).zip(read_page(log, from, last + 1).await?) {
+            if remaining.remove(&entry) {
                 // A slice would keep the whole response in memory.
                 found.insert(entry, Bytes::copy_from_slice(&leaf));
             }

@@ -29,7 +29,7 @@ pub(crate) const TABLES: [&Table; 7] = [
 
 /// The inspection and log entry that a row describes.
 #[derive(Clone, Copy)]
-struct Key<'a> {
+struct RowKey<'a> {
     port: &'a str,
     inspection: u64,
     entry: EntryNo,
@@ -38,12 +38,15 @@ struct Key<'a> {
 
 /// Derives the rows of each table from all of an inspection's leaves, given in log order. Returns `None` for an
 /// exercise or if the announcement is missing.
-pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> Option<[Vec<Row>; TABLES.len()]> {
+pub(crate) fn from_leaves(
+    port: &str,
+    leaves: impl IntoIterator<Item = (u64, Leaf)>,
+) -> Option<[Vec<Row>; TABLES.len()]> {
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next()?;
     let mut tracked = Tracked::open(EntryNo(first), leaf)?;
     let inspection = tracked.case.no.0;
-    let key = |entry, at| Key {
+    let key = |entry, at| RowKey {
         port,
         inspection,
         entry,
@@ -56,15 +59,15 @@ pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> O
         if let Event::Selected { selection, .. } = &leaf.event {
             selections.push((key, selection.clone()));
         }
-        let decision = Decision::of(&leaf);
+        let decision = Decision::from_leaf(&leaf);
         tracked.advance(EntryNo(entry), leaf);
         decisions.extend(decision.map(|decision| decision_row(key, &decision, tracked.case.stage)));
     }
     let (facts, case) = (tracked.facts()?, &tracked.case);
-    let used = case.conclusion.as_ref().map_or(&[][..], |one| &one.evidence);
-    let evidence = (0u32..).zip(&case.evidence).map(|(position, one)| {
-        let key = key(one.entry, one.at);
-        evidence_row(key, position, one, &one.evidence, used.contains(&position))
+    let used = case.conclusion.as_ref().map_or(&[][..], |item| &item.evidence);
+    let evidence = (0u32..).zip(&case.evidence).map(|(position, item)| {
+        let key = key(item.entry, item.at);
+        evidence_row(key, position, item, &item.evidence, used.contains(&position))
     });
     let selections = selections.iter().enumerate().map(|(at, (key, selection))| {
         let is_latest = at + 1 == selections.len();
@@ -80,17 +83,17 @@ pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> O
     let readings = reviews.flat_map(|review| {
         review
             .all_readings()
-            .map(move |one| image_reading_row(port, inspection, review, one))
+            .map(move |item| image_reading_row(port, inspection, review, item))
     });
     let routing = case.routing();
-    let is_known = !routing.is_empty() || case.visit.arrival.is_some() || case.visit.closure.is_some();
+    let has_visit_data = !routing.is_empty() || case.visit.arrival.is_some() || case.visit.closure.is_some();
     Some([
         vec![inspection_row(port, case, &facts, entries)],
         evidence.collect(),
         selections.collect(),
         decisions,
         outcomes.collect(),
-        Vec::from_iter(is_known.then(|| visit_row(port, case, &routing))),
+        Vec::from_iter(has_visit_data.then(|| visit_row(port, case, &routing))),
         readings.collect(),
     ])
 }
@@ -120,7 +123,7 @@ table! {
         dispatch_country: Text = facts.dispatch.as_ref().map(Country::as_str);
         origin: Text = facts.origin.as_ref().map(Country::as_str);
         hs_heading: Text = facts.heading.map(|heading| format!("{heading:04}"));
-        hs_codes: Texts = Value::set(case.manifest.goods.iter().map(|item| digits(&item.commodity_code)));
+        hs_codes: Texts = Value::set(case.manifest.goods.iter().map(|item| numeric_code(&item.commodity_code)));
         finding_codes: Texts = Value::set(case.findings.iter().map(|finding| finding.code.to_string()));
         channel: Text = facts.selection.map(|one| one.channel.as_str());
         random_draw: Text = facts.selection.and_then(|one| one.drawn).map(|channel| channel.as_str());
@@ -136,7 +139,7 @@ table! {
 }
 
 table! {
-    EVIDENCE = "evidence", fn evidence_row(key: Key<'_>, position: u32, recorded: &RecordedEvidence, evidence: &Evidence, used: bool) {
+    EVIDENCE = "evidence", fn evidence_row(key: RowKey<'_>, position: u32, recorded: &RecordedEvidence, evidence: &Evidence, used: bool) {
         port: Text = key.port;
         inspection: Int = key.inspection;
         entry: Int = key.entry;
@@ -161,7 +164,7 @@ table! {
 }
 
 table! {
-    SELECTIONS = "selections", fn selection_row(key: Key<'_>, selection: &Selection, is_latest: bool) {
+    SELECTIONS = "selections", fn selection_row(key: RowKey<'_>, selection: &Selection, is_latest: bool) {
         port: Text = key.port;
         inspection: Int = key.inspection;
         entry: Int = key.entry;
@@ -181,7 +184,7 @@ table! {
 }
 
 table! {
-    DECISIONS = "decisions", fn decision_row(key: Key<'_>, decision: &Decision, stage: Stage) {
+    DECISIONS = "decisions", fn decision_row(key: RowKey<'_>, decision: &Decision, stage: Stage) {
         port: Text = key.port;
         inspection: Int = key.inspection;
         entry: Int = key.entry;
@@ -204,7 +207,7 @@ table! {
 }
 
 table! {
-    OUTCOMES = "outcomes", fn outcome_row(key: Key<'_>, record: &ExaminationRecord, result: &Examination, next: Option<&ExaminationRecord>) {
+    OUTCOMES = "outcomes", fn outcome_row(key: RowKey<'_>, record: &ExaminationRecord, result: &Examination, next: Option<&ExaminationRecord>) {
         port: Text = key.port;
         inspection: Int = key.inspection;
         entry: Int = key.entry;
@@ -226,21 +229,21 @@ table! {
         port: Text = port;
         inspection: Int = case.no.0;
         direction: Text = routing.direction.map(|one| one.as_str());
-        inbound_vessel: Text = routing.inbound.as_ref().and_then(vessel);
-        inbound_vessel_id: Text = routing.inbound.as_ref().and_then(|call| code(&call.vessel_id));
-        inbound_voyage: Text = routing.inbound.as_ref().and_then(|call| code(&call.voyage_key()));
+        inbound_vessel: Text = routing.inbound.as_ref().and_then(normalize_vessel_name);
+        inbound_vessel_id: Text = routing.inbound.as_ref().and_then(|call| normalize_code(&call.vessel_id));
+        inbound_voyage: Text = routing.inbound.as_ref().and_then(|call| normalize_code(&call.voyage_key()));
         inbound_at: Time = routing.inbound.as_ref().and_then(|call| call.arrives_at);
-        outbound_vessel: Text = routing.outbound.as_ref().and_then(vessel);
-        outbound_vessel_id: Text = routing.outbound.as_ref().and_then(|call| code(&call.vessel_id));
-        outbound_voyage: Text = routing.outbound.as_ref().and_then(|call| code(&call.voyage_key()));
+        outbound_vessel: Text = routing.outbound.as_ref().and_then(normalize_vessel_name);
+        outbound_vessel_id: Text = routing.outbound.as_ref().and_then(|call| normalize_code(&call.vessel_id));
+        outbound_voyage: Text = routing.outbound.as_ref().and_then(|call| normalize_code(&call.voyage_key()));
         outbound_at: Time = routing.outbound.as_ref().and_then(|call| call.departs_at);
-        loading_port: Text = code(&routing.loading_port);
-        discharge_port: Text = code(&routing.discharge_port);
+        loading_port: Text = normalize_code(&routing.loading_port);
+        discharge_port: Text = normalize_code(&routing.discharge_port);
         master_bills: Texts = bills(routing, false);
         house_bills: Texts = bills(routing, true);
         arrival: Text = case.visit.arrival.map(|one| one.mode.as_str());
         arrived_at: Time = case.visit.arrival.map(|one| one.at);
-        closure: Text = case.visit.closure.as_deref().map(closure);
+        closure: Text = case.visit.closure.as_deref().map(closure_code);
     }
 }
 
@@ -260,12 +263,12 @@ table! {
     }
 }
 
-fn code(text: &str) -> Option<String> {
+fn normalize_code(text: &str) -> Option<String> {
     Some(search_key(text)).filter(|key| !key.is_empty())
 }
 
-fn vessel(call: &VesselCall) -> Option<String> {
-    let words = Vec::from_iter(call.vessel_name.split_whitespace().filter_map(code));
+fn normalize_vessel_name(call: &VesselCall) -> Option<String> {
+    let words = Vec::from_iter(call.vessel_name.split_whitespace().filter_map(normalize_code));
     (!words.is_empty()).then(|| words.join(" "))
 }
 
@@ -274,7 +277,7 @@ fn bills(routing: &Routing, house: bool) -> Value {
     Value::set(bills.map(|bill| bill.number.as_str()))
 }
 
-fn closure(closure: &Closure) -> &'static str {
+fn closure_code(closure: &Closure) -> &'static str {
     match closure {
         Closure::Officer(_) => "officer",
         Closure::LaterVisit => "later_visit",
@@ -298,7 +301,7 @@ struct Decision {
 impl Decision {
     /// Returns the decision that `leaf` records, if any. The first ruling of a four-eyes approval does not count,
     /// because it is sealed and has no effect yet.
-    fn of(leaf: &Leaf) -> Option<Self> {
+    fn from_leaf(leaf: &Leaf) -> Option<Self> {
         let mut decision = Self {
             kind: leaf.event.kind(),
             automatic: !matches!(leaf.actor, Actor::External { .. }),
@@ -361,7 +364,7 @@ fn weight(evidence: &Evidence, family: ThreatFamily) -> Option<i32> {
     evidence.total().map(|step| step.weights.of(family))
 }
 
-fn digits(code: &str) -> Option<&str> {
+fn numeric_code(code: &str) -> Option<&str> {
     (!code.is_empty() && code.bytes().all(|byte| byte.is_ascii_digit())).then_some(code)
 }
 

@@ -12,8 +12,8 @@ use crate::format;
 use crate::table::{Row, Table};
 
 /// Query engines skip directories whose name starts with an underscore.
-const STAGING: &str = "_staging";
-const SUPERSEDED: &str = "_superseded";
+const STAGING_DIR: &str = "_staging";
+const SUPERSEDED_DIR: &str = "_superseded";
 
 /// A directory or object store that holds the tables of one or more ports.
 #[derive(Debug, Clone)]
@@ -23,7 +23,7 @@ pub struct Lake {
 }
 
 /// A file's rows and the version at which they were read. A missing file has neither.
-pub(crate) struct Stored {
+pub(crate) struct TableFile {
     table: &'static Table,
     name: String,
     version: Option<UpdateVersion>,
@@ -43,31 +43,31 @@ impl Lake {
         let Some(directory) = &self.directory else {
             return Ok(None);
         };
-        let path = format!("{STAGING}/{port}.lock");
-        let file = std::fs::create_dir_all(directory.join(STAGING))
+        let path = format!("{STAGING_DIR}/{port}.lock");
+        let file = std::fs::create_dir_all(directory.join(STAGING_DIR))
             .and_then(|()| File::create(directory.join(&path)))
-            .map_err(|error| failed("create", &path, error))?;
+            .map_err(|error| store_error("create", &path, error))?;
         match file.try_lock() {
             Ok(()) => Ok(Some(file)),
             Err(TryLockError::WouldBlock) => Err(LakeError::Busy),
-            Err(TryLockError::Error(error)) => Err(failed("lock", &path, error)),
+            Err(TryLockError::Error(error)) => Err(store_error("lock", &path, error)),
         }
     }
 
     /// Reads one file of `table`. `name` excludes the extension.
-    pub(crate) async fn read(&self, table: &'static Table, name: &str) -> Result<Stored, LakeError> {
-        let mut stored = Stored::absent(table, name);
+    pub(crate) async fn read(&self, table: &'static Table, name: &str) -> Result<TableFile, LakeError> {
+        let mut stored = TableFile::absent(table, name);
         let path = stored.path();
         let found = match self.store.get(&path).await {
             Ok(found) => found,
             Err(Error::NotFound { .. }) => return Ok(stored),
-            Err(error) => return Err(failed("read", &path, error)),
+            Err(error) => return Err(store_error("read", &path, error)),
         };
         stored.version = Some(UpdateVersion {
             e_tag: found.meta.e_tag.clone(),
             version: found.meta.version.clone(),
         });
-        let content = found.bytes().await.map_err(|error| failed("read", &path, error))?;
+        let content = found.bytes().await.map_err(|error| store_error("read", &path, error))?;
         stored.rows = format::read(table, content).map_err(|error| LakeError::File {
             path: path.to_string(),
             why: error.to_string(),
@@ -76,9 +76,9 @@ impl Lake {
     }
 
     /// Writes `file.rows` to the store and updates `file.version`.
-    pub(crate) async fn write(&self, file: &mut Stored) -> Result<(), LakeError> {
+    pub(crate) async fn write(&self, file: &mut TableFile) -> Result<(), LakeError> {
         let path = file.path();
-        let content = format::write(file.table, &file.rows).map_err(|error| failed("encode", &path, error))?;
+        let content = format::write(file.table, &file.rows).map_err(|error| store_error("encode", &path, error))?;
         let written = async {
             if self.directory.is_none() {
                 let mode = file.version.clone().map_or(PutMode::Create, PutMode::Update);
@@ -86,42 +86,42 @@ impl Lake {
             }
             // Stage the write elsewhere. Otherwise the store would create its temporary file in the table's directory,
             // where Spark would read it.
-            let staged = Path::from(format!("{STAGING}/{}.{}", file.name, file.table.name));
+            let staged = Path::from(format!("{STAGING_DIR}/{}.{}", file.name, file.table.name));
             let written = self.store.put(&staged, content.into()).await?;
             self.store.rename(&staged, &path).await.map(|()| written)
         };
         file.version = match written.await {
             Ok(written) => Some(written.into()),
             Err(Error::Precondition { .. } | Error::AlreadyExists { .. }) => return Err(LakeError::Busy),
-            Err(error) => return Err(failed("write", &path, error)),
+            Err(error) => return Err(store_error("write", &path, error)),
         };
         Ok(())
     }
 
     /// Moves a port's files in `table` to `_superseded/<label>`, which query engines ignore.
-    pub(crate) async fn set_aside(&self, table: &Table, port: &str, label: &str) -> Result<(), LakeError> {
+    pub(crate) async fn archive(&self, table: &Table, port: &str, label: &str) -> Result<(), LakeError> {
         let listed = self.store.list_with_delimiter(Some(&Path::from(table.name))).await;
-        for object in listed.map_err(|error| failed("list", &table.name, error))?.objects {
+        for object in listed.map_err(|error| store_error("list", &table.name, error))?.objects {
             let path = object.location;
             if path.filename().is_some_and(|name| name.starts_with(port)) {
-                let aside = Path::from(format!("{SUPERSEDED}/{label}/{path}"));
-                let moved = self.store.rename(&path, &aside).await;
-                moved.map_err(|error| failed("move", &path, error))?;
+                let archive_path = Path::from(format!("{SUPERSEDED_DIR}/{label}/{path}"));
+                let moved = self.store.rename(&path, &archive_path).await;
+                moved.map_err(|error| store_error("move", &path, error))?;
             }
         }
         Ok(())
     }
 
     /// Deletes a file that cannot be read.
-    pub(crate) async fn discard(&self, table: &'static Table, name: &str) -> Result<Stored, LakeError> {
-        let stored = Stored::absent(table, name);
+    pub(crate) async fn discard(&self, table: &'static Table, name: &str) -> Result<TableFile, LakeError> {
+        let stored = TableFile::absent(table, name);
         let deleted = self.store.delete(&stored.path()).await;
-        deleted.map_err(|error| failed("delete", &stored.path(), error))?;
+        deleted.map_err(|error| store_error("delete", &stored.path(), error))?;
         Ok(stored)
     }
 }
 
-impl Stored {
+impl TableFile {
     fn absent(table: &'static Table, name: &str) -> Self {
         Self {
             table,
@@ -140,7 +140,7 @@ impl Stored {
     }
 }
 
-fn failed(
+fn store_error(
     action: &'static str,
     path: &dyn std::fmt::Display,
     source: impl std::error::Error + Send + Sync + 'static,

@@ -3,7 +3,7 @@
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 
 /// The end of the year 9999. Spark rejects a whole file if one timestamp overflows when converted to microseconds.
-const LATEST_MS: u64 = 253_402_300_799_999;
+const MAX_TIMESTAMP_MS: u64 = 253_402_300_799_999;
 
 /// The type of a column. Every column may be null.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,8 +27,8 @@ pub(crate) struct Table {
 impl Table {
     /// Returns the value of `column` in `row`, or null if there is no such column.
     pub(crate) fn get<'a>(&self, row: &'a Row, column: &str) -> &'a Value {
-        let at = self.columns.iter().position(|(name, _)| *name == column);
-        at.and_then(|at| row.get(at)).unwrap_or(&Value::Null)
+        let index = self.columns.iter().position(|(name, _)| *name == column);
+        index.and_then(|index| row.get(index)).unwrap_or(&Value::Null)
     }
 }
 
@@ -96,7 +96,7 @@ conversions! {
     value: String => Self::Text(value);
     value: Digest => Self::Text(value.to_string());
     value: EntryNo => value.0.into();
-    value: Timestamp => value.0.min(LATEST_MS).into();
+    value: Timestamp => value.0.min(MAX_TIMESTAMP_MS).into();
 }
 
 impl<T: Into<Self>> From<Option<T>> for Value {

@@ -28,12 +28,12 @@ use crate::{ExportError, Lake, LakeError, Log, Options, Summary, export, format}
 const SECRET: &str = "Wanjiru";
 
 #[derive(Clone)]
-struct Port {
+struct TestLog {
     cluster: ClusterId,
     leaves: Vec<Bytes>,
 }
 
-impl Log for Port {
+impl Log for TestLog {
     type Error = ();
 
     async fn head(&self) -> Result<(String, u64), ()> {
@@ -46,7 +46,7 @@ impl Log for Port {
     }
 }
 
-impl Port {
+impl TestLog {
     fn new(id: u8) -> Self {
         let cluster = ClusterId([id; 16]);
         let leaves = Vec::new();
@@ -57,14 +57,14 @@ impl Port {
     }
 
     /// Returns widely spaced numbers, so that a short log spans several files.
-    fn number(&self) -> u64 {
+    fn next_command_number(&self) -> u64 {
         self.leaves.len() as u64 * 5000
     }
 
     fn push(&mut self, event: Event) {
         let leaf = Leaf {
-            number: CommandNo(self.number()),
-            at: Timestamp(self.number()),
+            number: CommandNo(self.next_command_number()),
+            at: Timestamp(self.next_command_number()),
             actor: Actor::External {
                 source: "tos".parse().unwrap(),
                 request: SECRET.parse().unwrap(),
@@ -76,7 +76,7 @@ impl Port {
     }
 
     fn announce(&mut self, findings: Vec<Finding>) -> InspectionNo {
-        let inspection = InspectionNo(self.number());
+        let inspection = InspectionNo(self.next_command_number());
         let manifest = Manifest {
             seals: vec![SECRET.into()],
             ..Manifest::default()
@@ -137,7 +137,7 @@ impl Port {
 
     /// Builds a log in which two containers and an exercise are examined and depart. The first container's examination
     /// record is then corrected.
-    fn busy(id: u8) -> Self {
+    fn with_traffic(id: u8) -> Self {
         let mut port = Self::new(id);
         let first = port.announce(Vec::new());
         let exercise = port.announce(vec![Finding::exercise()]);
@@ -152,13 +152,13 @@ impl Port {
         port
     }
 
-    fn until(&self, entries: usize) -> Self {
+    fn truncated(&self, entries: usize) -> Self {
         let leaves = self.leaves[..entries].to_vec();
         Self { leaves, ..*self }
     }
 
     fn restored(&self, entries: usize, id: u8) -> Self {
-        let mut restored = self.until(entries);
+        let mut restored = self.truncated(entries);
         restored.cluster = ClusterId([id; 16]);
         restored.push(Event::Restored {
             cluster: restored.cluster,
@@ -171,17 +171,17 @@ impl Port {
 }
 
 #[derive(Default)]
-struct Memory(Arc<InMemory>);
+struct MemoryLake(Arc<InMemory>);
 
-impl Memory {
-    async fn run(&self, port: &Port, rebuild: bool) -> Result<Summary, ExportError<()>> {
+impl MemoryLake {
+    async fn run_export(&self, port: &TestLog, rebuild: bool) -> Result<Summary, ExportError<()>> {
         let options = Options { name: None, rebuild };
         Box::pin(export(port, &Lake::new(self.0.clone(), None), &options, |_| {})).await
     }
 
-    async fn of(port: &Port) -> Self {
+    async fn from_log(port: &TestLog) -> Self {
         let memory = Self::default();
-        memory.run(port, false).await.unwrap();
+        memory.run_export(port, false).await.unwrap();
         memory
     }
 
@@ -200,8 +200,9 @@ impl Memory {
 
     async fn rows(&self, table: &Table) -> Vec<Row> {
         let files = self.files().await.into_iter();
-        let own = files.filter(|(path, _)| path.as_ref().starts_with(table.name));
-        own.flat_map(|(_, content)| format::read(table, content).unwrap())
+        let table_files = files.filter(|(path, _)| path.as_ref().starts_with(table.name));
+        table_files
+            .flat_map(|(_, content)| format::read(table, content).unwrap())
             .collect()
     }
 
@@ -212,13 +213,13 @@ impl Memory {
 }
 
 #[tokio::test]
-async fn a_correction_after_departure_replaces_the_row_and_exercises_have_none() {
-    let (port, flags) = (Port::busy(1), |flags: &[bool]| {
+async fn late_correction_replaces_row_and_exercises_are_skipped() {
+    let (port, flags) = (TestLog::with_traffic(1), |flags: &[bool]| {
         flags.iter().map(|flag| Value::Bool(*flag)).collect::<Vec<_>>()
     });
-    let lake = Memory::of(&port.until(port.leaves.len() - 1)).await;
+    let lake = MemoryLake::from_log(&port.truncated(port.leaves.len() - 1)).await;
     assert_eq!(lake.column(&INSPECTIONS, "found").await, flags(&[false, false]));
-    assert_eq!(lake.run(&port, false).await.unwrap().files, 2);
+    assert_eq!(lake.run_export(&port, false).await.unwrap().files, 2);
     assert_eq!(lake.column(&INSPECTIONS, "found").await, flags(&[true, false]));
     assert_eq!(lake.column(&OUTCOMES, "superseded").await, flags(&[true, false, false]));
     assert_eq!(
@@ -239,8 +240,8 @@ async fn a_correction_after_departure_replaces_the_row_and_exercises_have_none()
 }
 
 #[tokio::test]
-async fn a_visit_has_its_call_and_bills_and_a_closure_is_no_departure() {
-    let mut port = Port::new(1);
+async fn visit_row_has_routing_and_closure_leaves_departed_at_null() {
+    let mut port = TestLog::new(1);
     let (inspection, equipment) = (port.announce(Vec::new()), || "MSKU1234565".parse().unwrap());
     port.announce(Vec::new());
     let routing = Routing {
@@ -271,7 +272,7 @@ async fn a_visit_has_its_call_and_bills_and_a_closure_is_no_departure() {
         closure: Closure::Officer(SECRET.to_owned()),
         cleared: true,
     });
-    let lake = Memory::of(&port).await;
+    let lake = MemoryLake::from_log(&port).await;
     for (column, value) in [
         ("direction", "import".into()),
         ("inbound_vessel", "NORDIC STAR".into()),
@@ -289,19 +290,19 @@ async fn a_visit_has_its_call_and_bills_and_a_closure_is_no_departure() {
 }
 
 #[tokio::test]
-async fn the_files_are_the_same_however_often_the_export_ran_or_was_interrupted() {
-    let port = Port::busy(1);
-    let expected = Memory::of(&port).await.files().await;
-    let stepwise = Memory::default();
+async fn incremental_and_interrupted_exports_produce_identical_files() {
+    let port = TestLog::with_traffic(1);
+    let expected = MemoryLake::from_log(&port).await.files().await;
+    let stepwise = MemoryLake::default();
     for entries in 1..=port.leaves.len() {
-        stepwise.run(&port.until(entries), false).await.unwrap();
+        stepwise.run_export(&port.truncated(entries), false).await.unwrap();
     }
-    assert_eq!(stepwise.run(&port, false).await.unwrap().files, 0);
+    assert_eq!(stepwise.run_export(&port, false).await.unwrap().files, 0);
     assert_eq!(stepwise.files().await, expected);
 
     // Simulate a full export that was interrupted after the first `written` tables, before it saved the cursor.
     for (entries, written) in [(2, 1), (4, 1), (4, 4), (10, 3), (13, 5)] {
-        let lake = Memory::of(&port.until(entries)).await;
+        let lake = MemoryLake::from_log(&port.truncated(entries)).await;
         for (path, content) in &expected {
             if TABLES[..written]
                 .iter()
@@ -310,58 +311,66 @@ async fn the_files_are_the_same_however_often_the_export_ran_or_was_interrupted(
                 lake.0.put(path, content.clone().into()).await.unwrap();
             }
         }
-        lake.run(&port, false).await.unwrap();
+        lake.run_export(&port, false).await.unwrap();
         assert_eq!(lake.files().await, expected, "{entries} entries, {written} tables");
     }
 }
 
 #[tokio::test]
-async fn a_restored_cluster_takes_the_place_of_its_origin_and_leaves_other_ports_alone() {
-    let (north, south) = (Port::busy(1), Port::busy(2));
+async fn restored_cluster_supersedes_only_its_own_ports_files() {
+    let (north, south) = (TestLog::with_traffic(1), TestLog::with_traffic(2));
     let mut restored = north.restored(4, 3);
     restored.announce(Vec::new());
-    let lake = Memory::of(&north).await;
-    lake.run(&south, false).await.unwrap();
-    let summary = lake.run(&restored, false).await.unwrap();
+    let lake = MemoryLake::from_log(&north).await;
+    lake.run_export(&south, false).await.unwrap();
+    let summary = lake.run_export(&restored, false).await.unwrap();
     let origin = north.cluster.to_string();
     assert_eq!((&summary.port, summary.superseded.as_ref()), (&origin, Some(&origin)));
 
-    let expected = Memory::of(&south).await;
-    expected.run(&restored, false).await.unwrap();
+    let expected = MemoryLake::from_log(&south).await;
+    expected.run_export(&restored, false).await.unwrap();
     assert_eq!(lake.files().await, expected.files().await);
-    let aside = Path::from(format!("_superseded/{origin}/inspections"));
-    assert_eq!(lake.0.list_with_delimiter(Some(&aside)).await.unwrap().objects.len(), 2);
+    let archive_path = Path::from(format!("_superseded/{origin}/inspections"));
+    assert_eq!(
+        lake.0
+            .list_with_delimiter(Some(&archive_path))
+            .await
+            .unwrap()
+            .objects
+            .len(),
+        2
+    );
 
-    for other in [&north, &north.restored(4, 4), &restored.until(3)] {
-        let refused = lake.run(other, false).await;
+    for other in [&north, &north.restored(4, 4), &restored.truncated(3)] {
+        let result = lake.run_export(other, false).await;
         assert!(
-            matches!(refused, Err(ExportError::Lake(LakeError::Diverged { .. }))),
-            "{refused:?}"
+            matches!(result, Err(ExportError::Lake(LakeError::Diverged { .. }))),
+            "{result:?}"
         );
     }
     assert_eq!(lake.files().await, expected.files().await);
 }
 
 #[tokio::test]
-async fn a_damaged_file_is_named_and_a_rebuild_replaces_it() {
-    let port = Port::busy(1);
-    let expected = Memory::of(&port).await.files().await;
+async fn corrupt_file_is_reported_and_replaced_by_rebuild() {
+    let port = TestLog::with_traffic(1);
+    let expected = MemoryLake::from_log(&port).await.files().await;
     for table in ["inspections", "ports"] {
-        let lake = Memory::of(&port.until(2)).await;
+        let lake = MemoryLake::from_log(&port.truncated(2)).await;
         let path = expected.keys().find(|path| path.as_ref().starts_with(table)).unwrap();
         let other_columns = format::write(&OUTCOMES, &[]).unwrap();
         for content in [b"PAR1".to_vec(), other_columns] {
             lake.0.put(path, content.into()).await.unwrap();
-            let refused = format!("{:?}", lake.run(&port, false).await.unwrap_err());
-            assert!(refused.contains(path.as_ref()), "{refused}");
+            let error = format!("{:?}", lake.run_export(&port, false).await.unwrap_err());
+            assert!(error.contains(path.as_ref()), "{error}");
         }
-        lake.run(&port, true).await.unwrap();
+        lake.run_export(&port, true).await.unwrap();
         assert_eq!(lake.files().await, expected);
     }
 }
 
 #[tokio::test]
-async fn the_second_of_two_overlapping_exports_is_refused() {
+async fn concurrent_export_is_rejected() {
     let lake = Lake::new(Arc::new(InMemory::new()), None);
     for _ in ["creates", "replaces"] {
         let mut first = lake.read(&PORTS, "p").await.unwrap();
@@ -377,7 +386,7 @@ async fn the_second_of_two_overlapping_exports_is_refused() {
 }
 
 #[test]
-fn the_reference_lists_exactly_the_columns_and_their_types() {
+fn reference_page_matches_schema() {
     let mut page = ReferencePage::open("export-columns.md");
     for table in TABLES.into_iter().chain([&PORTS]) {
         let columns = table.columns.iter();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use portcullis_client::call::call;
 use portcullis_client::channel::endpoint;
-use portcullis_client::identity::{Speaker, connect_as};
+use portcullis_client::identity::{Credentials, connect_as};
 use portcullis_client::nodes::Nodes;
 use portcullis_config::{NodeConfig, TlsSection};
 use portcullis_domain::access::{Name, Role};
@@ -18,11 +18,11 @@ use portcullis_wire::login::encode_secret;
 use tokio::time::{Instant, sleep};
 
 /// The identity of this process.
-const OWN: &str = "system/demo";
+const OWN_NAME: &str = "system/demo";
 /// The roles that this process needs to announce containers, send readings, decide cases and activate policies.
 const OWN_ROLES: [Role; 5] = [Role::System, Role::Device, Role::Officer, Role::Operator, Role::Analyst];
 /// The demo users. Each gets a separate certificate file.
-const PEOPLE: [(&str, Role); 9] = [
+const DEMO_USERS: [(&str, Role); 9] = [
     ("operator", Role::Operator),
     ("officer-1", Role::Officer),
     ("officer-2", Role::SeniorOfficer),
@@ -35,10 +35,10 @@ const PEOPLE: [(&str, Role); 9] = [
     ("administrator-1", Role::Administrator),
 ];
 /// Long enough for a demo that is left running.
-const LINK_MINUTES: u32 = 24 * 60;
-const LIVE: Duration = Duration::from_secs(30 * 24 * 3600);
+const LOGIN_LINK_TTL_MINUTES: u32 = 24 * 60;
+const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// How long to wait for a new cluster to apply role grants.
-const GRANTED_WITHIN: Duration = Duration::from_secs(20);
+const GRANT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The certificates of one cluster.
 #[derive(Debug, Clone)]
@@ -47,23 +47,27 @@ pub struct Certificates(PathBuf);
 impl Certificates {
     /// Generates a CA and all certificates in `dir`, replacing its contents. Also sets the client identity of this
     /// process.
-    pub fn make(folder: &Path, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<Self> {
-        if folder.exists() {
-            std::fs::remove_dir_all(folder).with_context(|| format!("removing {}", folder.display()))?;
+    pub fn make(dir: &Path, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<Self> {
+        if dir.exists() {
+            std::fs::remove_dir_all(dir).with_context(|| format!("removing {}", dir.display()))?;
         }
-        let authority = Authority::found(&folder.join("authority"), "demo")?;
-        let certificates = Self(folder.to_owned());
+        let authority = Authority::init(&dir.join("authority"), "demo")?;
+        let certificates = Self(dir.to_owned());
         let nodes = nodes.into_iter().map(|node| format!("node/{node}"));
-        let people = PEOPLE
+        let people = DEMO_USERS
             .iter()
-            .flat_map(|(id, _)| [format!("person/{id}"), link_maker(id)]);
-        for name in nodes.chain(people).chain([OWN.to_owned()]) {
+            .flat_map(|(id, _)| [format!("person/{id}"), link_creator(id)]);
+        for name in nodes.chain(people).chain([OWN_NAME.to_owned()]) {
             let name: Name = name.parse()?;
-            let issued = authority.issue(&name, &["127.0.0.1".to_owned(), "localhost".to_owned()], LIVE)?;
+            let issued = authority.issue(
+                &name,
+                &["127.0.0.1".to_owned(), "localhost".to_owned()],
+                CERTIFICATE_LIFETIME,
+            )?;
             replace(&certificates.file(&name), &issued.pem)?;
         }
-        let own = certificates.file(&OWN.parse()?);
-        portcullis_client::identity::identify(Speaker::read(&own)?);
+        let own = certificates.file(&OWN_NAME.parse()?);
+        portcullis_client::identity::identify(Credentials::read(&own)?);
         Ok(certificates)
     }
 
@@ -82,7 +86,7 @@ impl Certificates {
             plain_on_loopback: false,
             names: Vec::new(),
         });
-        config.administrator = OWN.parse().ok();
+        config.administrator = OWN_NAME.parse().ok();
         // Raise the per-client limits, because the whole simulated port, or all benchmark clients, share one identity.
         config.limits.calls_per_second = 1_000_000;
         config.limits.connections_each = 16_384;
@@ -91,11 +95,11 @@ impl Certificates {
     /// Grants all identities their roles, retrying until the cluster accepts grants.
     pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
         let nodes = Nodes::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
-        let people = PEOPLE
+        let people = DEMO_USERS
             .iter()
-            .flat_map(|(id, role)| [(format!("person/{id}"), *role), (link_maker(id), Role::Administrator)]);
-        let own = OWN_ROLES.iter().map(|role| (OWN.to_owned(), *role));
-        let end = Instant::now() + GRANTED_WITHIN;
+            .flat_map(|(id, role)| [(format!("person/{id}"), *role), (link_creator(id), Role::Administrator)]);
+        let own = OWN_ROLES.iter().map(|role| (OWN_NAME.to_owned(), *role));
+        let deadline = Instant::now() + GRANT_TIMEOUT;
         for (name, role) in own.chain(people) {
             let request = pb::GrantRoleRequest {
                 context: Some(context(&format!("grant-{}-{role}", name.replace('/', "-")))),
@@ -106,9 +110,9 @@ impl Certificates {
                 }),
                 reason: "part of the demo".to_owned(),
             };
-            while let Err(unanswered) = nodes.ask(&request).await {
-                if Instant::now() > end {
-                    return Err(unanswered.status).with_context(|| format!("granting {name} the role {role}"));
+            while let Err(error) = nodes.call(&request).await {
+                if Instant::now() > deadline {
+                    return Err(error.status).with_context(|| format!("granting {name} the role {role}"));
                 }
                 sleep(Duration::from_millis(50)).await;
             }
@@ -118,27 +122,27 @@ impl Certificates {
 
     /// Returns the path of the operator's certificate, which allows monitoring the whole cluster.
     pub fn operator(&self) -> PathBuf {
-        self.0.join(format!("person-{}.pem", PEOPLE[0].0))
+        self.0.join(format!("person-{}.pem", DEMO_USERS[0].0))
     }
 
     /// Returns one line per demo user, with a new login link for a local browser and a certificate path for the CLI.
-    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
+    pub async fn login_instructions(&self, address: &str) -> anyhow::Result<Vec<String>> {
         let mut lines = Vec::new();
-        for (id, role) in PEOPLE {
+        for (id, role) in DEMO_USERS {
             let secret = encode_secret(rand::random());
             let request = pb::CreateLoginLinkRequest {
                 context: Some(context(&format!("link-{id}"))),
                 name: format!("person/{id}"),
-                minutes: LINK_MINUTES,
+                minutes: LOGIN_LINK_TTL_MINUTES,
                 reason: "part of the demo".to_owned(),
                 secret: secret.clone(),
             };
-            let maker = Identity::read(Files::one(self.file(&link_maker(id).parse()?)), Vec::new())?;
-            let node = connect_as(&endpoint(address)?, maker).await?;
+            let creator = Identity::read(Files::from_bundle(self.file(&link_creator(id).parse()?)), Vec::new())?;
+            let node = connect_as(&endpoint(address)?, creator).await?;
             // This node may not have applied the creator's grant yet.
-            let end = Instant::now() + GRANTED_WITHIN;
+            let deadline = Instant::now() + GRANT_TIMEOUT;
             while let Err(status) = call(&node, &request, Duration::from_secs(3)).await {
-                if Instant::now() > end {
+                if Instant::now() > deadline {
                     return Err(status).with_context(|| format!("creating a login link for {id}"));
                 }
                 sleep(Duration::from_millis(200)).await;
@@ -152,11 +156,16 @@ impl Certificates {
         }
         Ok(lines)
     }
+
+    #[doc(hidden)]
+    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
+        self.login_instructions(address).await
+    }
 }
 
 /// Returns the administrator that creates `person`'s login link. Each person has a different one, because people whose
 /// links share a creator count as one person in a four-eyes approval.
-fn link_maker(person: &str) -> String {
+fn link_creator(person: &str) -> String {
     format!("system/admin-of-{person}")
 }
 

@@ -19,10 +19,10 @@ use crate::process::{Server, stop_all};
 use crate::simulated_port::demo_lanes;
 
 /// A node that exits sooner than this is treated as having failed to start.
-const SHORT_LIFE: Duration = Duration::from_secs(3);
+const MIN_UPTIME: Duration = Duration::from_secs(3);
 
 /// Settings for a demo cluster.
-pub struct Blueprint {
+pub struct ClusterSpec {
     /// The root directory for the cluster's files.
     pub dir: PathBuf,
     /// The number of nodes.
@@ -42,6 +42,9 @@ pub struct Blueprint {
     /// Enables mTLS for all nodes and clients.
     pub tls: bool,
 }
+
+#[doc(hidden)]
+pub use self::ClusterSpec as Blueprint;
 
 /// A demo cluster whose nodes run as child processes.
 pub struct Cluster {
@@ -65,8 +68,8 @@ pub struct Cluster {
 
 impl Cluster {
     /// Creates the directories, keys and configuration files, removing those of an earlier demo.
-    pub fn lay_out(blueprint: &Blueprint) -> anyhow::Result<Self> {
-        let dir = &blueprint.dir;
+    pub fn lay_out(spec: &ClusterSpec) -> anyhow::Result<Self> {
+        let dir = &spec.dir;
         std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
         let lock = File::create(dir.join("lock")).with_context(|| format!("--dir: writing to {}", dir.display()))?;
         if !lock.try_lock_exclusive().unwrap_or(false) {
@@ -77,29 +80,29 @@ impl Cluster {
         }
         for old in std::fs::read_dir(dir)?.flatten() {
             let name = old.file_name();
-            let ours = name
+            let is_demo_data = name
                 .to_str()
                 .is_some_and(|name| name == "keys" || name.starts_with("node-"));
-            if ours && old.path().is_dir() {
+            if is_demo_data && old.path().is_dir() {
                 std::fs::remove_dir_all(old.path())
                     .with_context(|| format!("--dir: removing {} of an earlier demo", old.path().display()))?;
             }
         }
-        let (lanes, keys) = demo_lanes(blueprint.lanes, blueprint.outfit)?;
+        let (lanes, keys) = demo_lanes(spec.lanes, spec.outfit)?;
         let key_dir = dir.join("keys");
         std::fs::create_dir_all(&key_dir)?;
         for (device, key) in &keys {
             std::fs::write(key_dir.join(format!("{device}.key")), hex::encode(key.to_bytes()))?;
         }
-        let addresses = addresses(blueprint.nodes, blueprint.port)?;
+        let addresses = addresses(spec.nodes, spec.port)?;
         let cluster = ClusterId(rand::random());
-        let certificates = blueprint
+        let certificates = spec
             .tls
             .then(|| Certificates::make(&dir.join("certificates"), addresses.keys().copied()));
         let certificates = certificates.transpose()?;
-        let nodes = Server::nodes(dir, cluster, &addresses, &blueprint.set, |config| {
+        let nodes = Server::nodes(dir, cluster, &addresses, &spec.set, |config| {
             "demo".clone_into(&mut config.cluster.name);
-            config.clock = blueprint.clock;
+            config.clock = spec.clock;
             config.lanes.clone_from(&lanes);
             if let Some(certificates) = &certificates {
                 certificates.configure(config);
@@ -109,7 +112,7 @@ impl Cluster {
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
-            if blueprint.hasty {
+            if spec.hasty {
                 config.liveness.beat = Duration::from_millis(200);
                 config.liveness.suspect = Duration::from_millis(800);
                 config.liveness.suspend = Duration::from_millis(1500);
@@ -122,7 +125,7 @@ impl Cluster {
             nodes,
             lanes,
             keys,
-            spare_lane: LaneId(blueprint.lanes + 1),
+            spare_lane: LaneId(spec.lanes + 1),
             certificates,
             _lock: lock,
         })
@@ -145,20 +148,27 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if a node exited right after starting, because a restart would fail too. The node's log has the cause.
-    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
-        let mut ended = Vec::new();
+    pub fn reap_exited(&mut self) -> anyhow::Result<Vec<u64>> {
+        let mut exited = Vec::new();
         for node in self.nodes.values_mut() {
-            let Some(status) = node.ended()? else { continue };
-            if node.age() < SHORT_LIFE {
+            let Some(status) = node.take_exit_status()? else {
+                continue;
+            };
+            if node.age() < MIN_UPTIME {
                 bail!(
                     "node {} exited right after it started ({status}); see {}",
                     node.id,
                     node.log.display()
                 );
             }
-            ended.push(node.id);
+            exited.push(node.id);
         }
-        Ok(ended)
+        Ok(exited)
+    }
+
+    #[doc(hidden)]
+    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
+        self.reap_exited()
     }
 
     /// Stops all nodes gracefully, and kills those that do not exit in time.

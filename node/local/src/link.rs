@@ -27,7 +27,7 @@ pub struct Link {
     /// The address that the standby has to advertise.
     pub address: SocketAddr,
     shared: Arc<Shared>,
-    accepting: JoinSet<()>,
+    accept_tasks: JoinSet<()>,
 }
 
 struct Shared {
@@ -70,12 +70,12 @@ impl Link {
             to_standby: Direction::default(),
             to_main: Direction::default(),
         });
-        let (address, mut accepting) = (listener.local_addr()?, JoinSet::new());
-        accepting.spawn(accept(listener, standby, Site::Standby, Arc::clone(&shared)));
+        let (address, mut accept_tasks) = (listener.local_addr()?, JoinSet::new());
+        accept_tasks.spawn(accept(listener, standby, Site::Standby, Arc::clone(&shared)));
         Ok(Self {
             address,
             shared,
-            accepting,
+            accept_tasks,
         })
     }
 
@@ -84,7 +84,7 @@ impl Link {
     pub async fn add_main_node(&mut self, node: SocketAddr) -> io::Result<SocketAddr> {
         let listener = TcpListener::bind((node.ip(), 0)).await?;
         let address = listener.local_addr()?;
-        self.accepting
+        self.accept_tasks
             .spawn(accept(listener, node, Site::Main, Arc::clone(&self.shared)));
         Ok(address)
     }
@@ -204,7 +204,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_round_trip_takes_twice_the_delay_and_a_failure_drops_what_is_in_flight() {
+    async fn round_trip_takes_twice_the_delay_and_outage_drops_data_in_flight() {
         let (listener, delay) = (
             TcpListener::bind("127.0.0.1:0").await.unwrap(),
             Duration::from_millis(30),
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn pushes_and_the_standbys_downloads_share_the_bandwidth() {
+    async fn leader_pushes_and_standby_downloads_share_bandwidth() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let mut link = Link::to(address, Duration::ZERO).await.unwrap();

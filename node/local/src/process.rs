@@ -16,7 +16,7 @@ use tokio::process::{Child, Command};
 use tokio::time::Instant;
 
 /// How long a server may take to stop before it is killed.
-const STOP_WITHIN: Duration = Duration::from_secs(8);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A server's command line and, while it runs, its child process.
 pub struct Server {
@@ -65,7 +65,7 @@ impl Server {
         dir: &Path,
         cluster: ClusterId,
         addresses: &BTreeMap<u64, SocketAddr>,
-        set: &[String],
+        overrides: &[String],
         adjust: impl Fn(&mut NodeConfig),
     ) -> anyhow::Result<BTreeMap<u64, Self>> {
         let peer = |(id, address): (&u64, &SocketAddr)| Peer {
@@ -75,17 +75,17 @@ impl Server {
         let peers: Vec<Peer> = addresses.iter().map(peer).collect();
         let mut nodes = BTreeMap::new();
         for (id, address) in addresses {
-            let folder = dir.join(format!("node-{id}"));
-            std::fs::create_dir_all(&folder).with_context(|| format!("creating {}", folder.display()))?;
-            let mut config = NodeConfig::with_defaults(NodeId(*id), &folder.join("data"), *address)?;
+            let node_dir = dir.join(format!("node-{id}"));
+            std::fs::create_dir_all(&node_dir).with_context(|| format!("creating {}", node_dir.display()))?;
+            let mut config = NodeConfig::with_defaults(NodeId(*id), &node_dir.join("data"), *address)?;
             config.cluster.id = Some(cluster);
             config.cluster.bootstrap = *id == 1;
             config.cluster.peers.clone_from(&peers);
             adjust(&mut config);
-            let path = folder.join("node.toml");
+            let path = node_dir.join("node.toml");
             std::fs::write(&path, to_toml(&config)).with_context(|| format!("writing {}", path.display()))?;
-            let log = folder.join("log.txt");
-            nodes.insert(*id, Self::node(*id, address.to_string(), log, &path, set)?);
+            let log = node_dir.join("log.txt");
+            nodes.insert(*id, Self::node(*id, address.to_string(), log, &path, overrides)?);
         }
         Ok(nodes)
     }
@@ -128,13 +128,18 @@ impl Server {
     ///
     /// # Errors
     /// Fails if the process status cannot be queried.
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+    pub fn take_exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let status = child.try_wait()?;
         if status.is_some() {
             self.child = None;
         }
         Ok(status)
+    }
+
+    #[doc(hidden)]
+    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+        self.take_exit_status()
     }
 
     /// Kills the process and waits until it is gone.
@@ -179,7 +184,7 @@ pub async fn stop_all(servers: impl Iterator<Item = &mut Server>) {
     }
     for server in &mut servers {
         if let Some(mut child) = server.child.take()
-            && tokio::time::timeout(STOP_WITHIN, child.wait()).await.is_err()
+            && tokio::time::timeout(SHUTDOWN_TIMEOUT, child.wait()).await.is_err()
         {
             let _ = child.kill().await;
         }

@@ -13,10 +13,10 @@ use crate::error::Error;
 use crate::statements::Statements;
 
 /// Maximum size of a row of `cell`. Such a row fits in one page.
-pub(crate) const SMALL_MAX: usize = 2048;
-const SMALL_MIN: usize = 64;
+pub(crate) const SMALL_CELL_MAX_BYTES: usize = 2048;
+const SMALL_CELL_MIN_BYTES: usize = 64;
 /// One page, which exceeds the part of a row that SQLite stores outside overflow pages.
-const PADDING: usize = 4096;
+const PADDING_BYTES: usize = 4096;
 
 pub(crate) const SCHEMA: &str = "
     CREATE TABLE cell (no INTEGER PRIMARY KEY, data BLOB NOT NULL);
@@ -34,7 +34,7 @@ pub(crate) struct Cell {
 
 /// Returns the size of the `cell` row for a value, or `None` if the value belongs in `large_cell`.
 fn capacity(size: u32) -> Option<u32> {
-    (size as usize <= SMALL_MAX).then(|| size.next_power_of_two().max(SMALL_MIN as u32))
+    (size as usize <= SMALL_CELL_MAX_BYTES).then(|| size.next_power_of_two().max(SMALL_CELL_MIN_BYTES as u32))
 }
 
 /// Writes cells within one transaction, which must not erase any cell.
@@ -50,17 +50,17 @@ impl Writer {
         let Some(capacity) = capacity(size) else {
             let no = sql.insert(
                 "INSERT INTO large_cell (data) VALUES (?)",
-                [[&[0; PADDING][..], value].concat()],
+                [[&[0; PADDING_BYTES][..], value].concat()],
             )?;
             return Ok(Cell { no, size });
         };
         let mut data = value.to_vec();
         data.resize(capacity as usize, 0);
         if self.exhausted & capacity == 0 {
-            let free = "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1";
-            if let Some(no) = sql.first(free, [capacity], |row| row.get(0))? {
-                let taken = "DELETE FROM free_cell WHERE capacity = ? AND no = ?";
-                sql.run(taken, params![capacity, no])?;
+            let find_free = "SELECT no FROM free_cell WHERE capacity = ? LIMIT 1";
+            if let Some(no) = sql.first(find_free, [capacity], |row| row.get(0))? {
+                let claim_free = "DELETE FROM free_cell WHERE capacity = ? AND no = ?";
+                sql.run(claim_free, params![capacity, no])?;
                 sql.run(OVERWRITE, params![data, no])?;
                 return Ok(Cell { no, size });
             }
@@ -74,7 +74,7 @@ impl Writer {
 pub(crate) fn read(sql: &mut Statements<'_>, cell: Cell) -> Result<Vec<u8>, Error> {
     let (query, skipped) = match capacity(cell.size) {
         Some(_) => ("SELECT data FROM cell WHERE no = ?", 0),
-        None => ("SELECT data FROM large_cell WHERE no = ?", PADDING),
+        None => ("SELECT data FROM large_cell WHERE no = ?", PADDING_BYTES),
     };
     let mut data: Vec<u8> = sql.first(query, [cell.no], |row| row.get(0))?.unwrap_or_default();
     data.drain(..skipped.min(data.len()));

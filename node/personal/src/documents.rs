@@ -11,7 +11,7 @@ use rusqlite::params;
 
 use crate::error::Error;
 use crate::key;
-use crate::mentions::parts;
+use crate::mentions::parse_document_names;
 use crate::name::normalize;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
@@ -37,7 +37,7 @@ impl Record {
 }
 
 /// Returns the IDs of the documents that contain `name`, and of their companion records.
-pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>, Error> {
+pub(crate) fn find_by_name(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>, Error> {
     let name = normalize(name).into_bytes();
     let pseudonym = key::pseudonym(&key::read(sql)?, &name);
     let query =
@@ -45,8 +45,8 @@ pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>
     let mut found = Vec::new();
     for id in sql.all(query, [pseudonym], |row| row.get(0).map(Digest))? {
         if let Some(record) = read(sql, id)?.found()
-            && let Some((document, mut names)) = parts(&record)
-            && names.any(|one| one == name)
+            && let Some((document, mut names)) = parse_document_names(&record)
+            && names.any(|candidate| candidate == name)
         {
             found.extend([document, id]);
         }
@@ -75,7 +75,7 @@ mod tests {
     use crate::{Change, Cursor, Cutoffs, Lookup};
 
     /// Stores a document and links it to `inspections`.
-    fn keep(store: &mut Store, text: &str, names: &[&str], inspections: std::ops::Range<u64>) -> [Digest; 2] {
+    fn store_document(store: &mut Store, text: &str, names: &[&str], inspections: std::ops::Range<u64>) -> [Digest; 2] {
         let document = Record::document(text.into());
         let names = Record::document_names(&document, names.iter().copied()).unwrap();
         store.put([&document, &names]).unwrap();
@@ -98,21 +98,22 @@ mod tests {
     }
 
     #[test]
-    fn an_original_is_found_by_each_name_in_it_and_by_no_other() {
+    fn document_is_found_only_by_the_names_it_contains() {
         let mut store = Store::in_memory([1; 32]).unwrap();
-        let ids = keep(&mut store, "short", &["Ana Núñez", "Nordlicht GmbH"], 1..3);
-        keep(&mut store, "another", &["Ana Núñez Ltd"], 1..2);
+        let ids = store_document(&mut store, "short", &["Ana Núñez", "Nordlicht GmbH"], 1..3);
+        store_document(&mut store, "another", &["Ana Núñez Ltd"], 1..2);
         assert_eq!(ids[0], Digest::of(b"short"));
         assert_eq!(store.get(ids[0]).unwrap().found().unwrap().into_content(), b"short");
         assert_eq!(store.documents_of(InspectionNo(2)).unwrap(), [(ids[0], 5)]);
-        let about = |store: &Store, name| BTreeSet::from_iter(store.about(name).unwrap().iter().map(|one| one.id));
+        let about =
+            |store: &Store, name| BTreeSet::from_iter(store.about(name).unwrap().iter().map(|record| record.id));
         assert_eq!(about(&store, "ANA NUNEZ"), ids.into());
         assert!(about(&store, "Ana").is_empty());
 
         store
             .apply(&ids.map(|id| (Timestamp(6), Change::Erased(id))), Cursor::default())
             .unwrap();
-        keep(&mut store, "short", &["Ana Núñez", "Nordlicht GmbH"], 3..4);
+        store_document(&mut store, "short", &["Ana Núñez", "Nordlicht GmbH"], 3..4);
         assert_eq!(
             store.get(ids[0]).unwrap(),
             Lookup::Erased,
@@ -122,9 +123,9 @@ mod tests {
     }
 
     #[test]
-    fn a_vessels_document_expires_once_with_its_last_inspection() {
+    fn shared_document_expires_once_with_its_last_inspection() {
         let mut store = Store::in_memory([1; 32]).unwrap();
-        keep(&mut store, "plan", &["Line"], 0..10_000);
+        store_document(&mut store, "plan", &["Line"], 0..10_000);
         store
             .apply(
                 &[(Timestamp(50), Change::Departed(InspectionNo(9_999)))],

@@ -131,7 +131,7 @@ impl Parts {
 
     /// Returns whether `name` is a valid part name. Valid part names are safe to use as file names.
     pub fn is_name(name: &str) -> bool {
-        file_of(name).is_some()
+        file_name_of_part(name).is_some()
     }
 
     /// Appends a part to the store being restored in `directory`. Parts must be passed in name order.
@@ -139,14 +139,15 @@ impl Parts {
     /// # Errors
     /// Fails if `name` is not a valid part name or the file cannot be written.
     pub fn restore(directory: &Path, name: &str, part: &[u8]) -> io::Result<()> {
-        let file = file_of(name).ok_or_else(|| io::Error::other(format!("{name} is not a part of the store")))?;
+        let file =
+            file_name_of_part(name).ok_or_else(|| io::Error::other(format!("{name} is not a part of the store")))?;
         let mut file = append_to(directory, file)?;
         file.write_all(part)?;
         file.sync_all()
     }
 }
 
-fn file_of(part: &str) -> Option<&str> {
+fn file_name_of_part(part: &str) -> Option<&str> {
     let (file, number) = part.rsplit_once('.')?;
     ([DATABASE, WAL].contains(&file) && number.parse::<u64>().is_ok()).then_some(file)
 }

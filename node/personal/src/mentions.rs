@@ -15,7 +15,7 @@ pub(crate) const SCHEMA: &str = "
     CREATE INDEX IF NOT EXISTS mention_by_record ON mention (record);";
 
 /// Parses a [`Kind::DocumentNames`] record into the document's digest and its names.
-pub(crate) fn parts(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u8]>)> {
+pub(crate) fn parse_document_names(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u8]>)> {
     let (document, names) = record.content().split_first_chunk()?;
     let names = names.split(|byte| *byte == b'\n').filter(|name| !name.is_empty());
     (record.kind() == Kind::DocumentNames).then_some((Digest(*document), names))
@@ -23,7 +23,9 @@ pub(crate) fn parts(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u
 
 /// Indexes a newly stored `DocumentNames` record. Ignores other kinds.
 pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<(), Error> {
-    let Some((_, names)) = parts(record) else { return Ok(()) };
+    let Some((_, names)) = parse_document_names(record) else {
+        return Ok(());
+    };
     let key = key::read(sql)?;
     let pseudonyms: BTreeSet<u16> = names.map(|name| key::pseudonym(&key, name)).collect();
     let insert = "INSERT OR IGNORE INTO mention (pseudonym, record) VALUES (?, ?)";
@@ -38,7 +40,7 @@ pub(crate) fn is_indexed(sql: &mut Statements<'_>, no: i64, record: &Record) -> 
     let indexed = sql.all("SELECT pseudonym FROM mention WHERE record = ?", [no], |row| {
         row.get::<_, u16>(0)
     })?;
-    let Some((_, mut names)) = parts(record) else {
+    let Some((_, mut names)) = parse_document_names(record) else {
         return Ok(indexed.is_empty());
     };
     let (key, indexed) = (key::read(sql)?, BTreeSet::from_iter(indexed));

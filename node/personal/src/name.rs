@@ -8,7 +8,7 @@ use portcullis_domain::manifest::PartyDetails;
 use unicode_normalization::char::decompose_compatible;
 
 /// Shorter normalised names are not searched for in text, because they would match ordinary words.
-const MENTION_MIN: usize = 3;
+const MIN_MENTION_BYTES: usize = 3;
 
 /// Appends the normalised form of one character, which is empty for spaces, punctuation and accents.
 fn fold(c: char, out: &mut String) {
@@ -40,26 +40,30 @@ pub fn normalize(name: &str) -> String {
 }
 
 /// Whether the character continues a word, in a script that separates words by spaces.
-fn joins(c: char) -> bool {
+fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
 }
 
 /// The byte ranges at which `text` contains `name` as whole words.
 pub(crate) fn mentions(text: &str, name: &str) -> Vec<Range<usize>> {
     let name = normalize(name);
-    if name.len() < MENTION_MIN {
+    if name.len() < MIN_MENTION_BYTES {
         return Vec::new();
     }
     // For each byte of `folded`, the character of `text` that it comes from.
     let (mut folded, mut origins) = (String::new(), Vec::new());
-    for (at, c) in text.char_indices() {
+    for (offset, c) in text.char_indices() {
         fold(c, &mut folded);
-        origins.resize(folded.len(), at..at + c.len_utf8());
+        origins.resize(folded.len(), offset..offset + c.len_utf8());
     }
-    let splits_word = |at: usize| text[..at].ends_with(joins) && text[at..].starts_with(joins);
+    let splits_word =
+        |offset: usize| text[..offset].ends_with(is_word_char) && text[offset..].starts_with(is_word_char);
     let mut found: Vec<Range<usize>> = Vec::new();
-    for (at, _) in folded.char_indices().filter(|(at, _)| folded[*at..].starts_with(&name)) {
-        let range = origins[at].start..origins[at + name.len() - 1].end;
+    for (offset, _) in folded
+        .char_indices()
+        .filter(|(offset, _)| folded[*offset..].starts_with(&name))
+    {
+        let range = origins[offset].start..origins[offset + name.len() - 1].end;
         let overlaps = found.last().is_some_and(|last| last.end > range.start);
         if !overlaps && !splits_word(range.start) && !splits_word(range.end) {
             found.push(range);
@@ -76,15 +80,15 @@ pub fn redact(text: &str, names: &[(&str, &str)]) -> String {
         found.extend(mentions(text, name).into_iter().map(|range| (range, *placeholder)));
     }
     found.sort_by_key(|(range, _)| (range.start, std::cmp::Reverse(range.end)));
-    let (mut redacted, mut done) = (String::new(), 0);
+    let (mut redacted, mut consumed) = (String::new(), 0);
     for (range, placeholder) in found {
-        if range.start >= done {
-            redacted.push_str(&text[done..range.start]);
+        if range.start >= consumed {
+            redacted.push_str(&text[consumed..range.start]);
             redacted.push_str(placeholder);
         }
-        done = done.max(range.end);
+        consumed = consumed.max(range.end);
     }
-    redacted + &text[done..]
+    redacted + &text[consumed..]
 }
 
 /// Converts text to Unicode NFC, so that it does not depend on the input method.
@@ -97,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spellings_of_one_name_are_equal_and_similar_names_are_not() {
+    fn normalize_merges_spellings_but_not_similar_names() {
         assert_eq!(normalize("Müller & Söhne, S.A."), normalize(" MULLER SOHNE SA"));
         assert_eq!(normalize("Straße"), normalize("STRASSE"));
         assert_ne!(normalize("Muller SA"), normalize("Muller Ltd"));
@@ -106,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_party_is_the_same_trader_with_and_without_its_address() {
+    fn party_address_is_ignored() {
         let (name, address, country) = ("Ana Núñez", "1 Quay Road", "ES");
         let value = PartyDetails { name, address, country }.to_value();
         assert_eq!(normalize(&value), normalize("ANA NUNEZ"));

@@ -14,11 +14,11 @@ use crate::error::Error;
 use crate::statements::Statements;
 
 /// In postings. Smaller in unit tests, so that they exercise more levels.
-const FIRST_LEVEL: i64 = if cfg!(test) { 16 } else { 16_384 };
+const LEVEL_0_CAPACITY: i64 = if cfg!(test) { 16 } else { 16_384 };
 /// The capacity ratio between consecutive levels.
 const FANOUT: i64 = 8;
 /// Number of changed rows between calls to [`merge`].
-pub(crate) const MERGE_EVERY: u64 = FIRST_LEVEL as u64 / 2;
+pub(crate) const MERGE_INTERVAL_ROWS: u64 = LEVEL_0_CAPACITY as u64 / 2;
 
 /// A level's `size` is an upper bound, because deletions do not lower it. Its next merge starts at `next_space` and `next_key`.
 const SCHEMA: &str = "
@@ -89,7 +89,7 @@ impl Index {
 }
 
 fn capacity(level: i32) -> i64 {
-    FIRST_LEVEL.saturating_mul(FANOUT.saturating_pow(level.unsigned_abs()))
+    LEVEL_0_CAPACITY.saturating_mul(FANOUT.saturating_pow(level.unsigned_abs()))
 }
 
 /// Builds the tree from the B-tree indexes of format 1, which are sorted already.
@@ -126,7 +126,7 @@ pub(crate) fn create_triggers(db: &Connection) -> Result<(), Error> {
 /// Flushes level 0 if it is full, and cascades each deeper level's excess to the next. No level moves many more
 /// postings than level 0 did.
 pub(crate) fn merge(sql: &mut Statements<'_>) -> Result<(), Error> {
-    if count(sql, 0)? < FIRST_LEVEL {
+    if count(sql, 0)? < LEVEL_0_CAPACITY {
         return Ok(());
     }
     add_buffered_visits(sql)?;
@@ -191,7 +191,7 @@ fn move_down(sql: &mut Statements<'_>, level: i32, max: i64) -> Result<i64, Erro
 /// Adds the buffered visit counts to `trader` once the buffer is full. They are buffered because updates to `trader`
 /// also hit random pages.
 fn add_buffered_visits(sql: &mut Statements<'_>) -> Result<(), Error> {
-    if sql.first("SELECT count(*) FROM visit_buffer", [], |row| row.get(0))? < Some(FIRST_LEVEL) {
+    if sql.first("SELECT count(*) FROM visit_buffer", [], |row| row.get(0))? < Some(LEVEL_0_CAPACITY) {
         return Ok(());
     }
     sql.run(

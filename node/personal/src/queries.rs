@@ -74,7 +74,7 @@ pub struct Cutoffs {
     pub lists: Timestamp,
 }
 
-fn history(row: &Row<'_>) -> rusqlite::Result<History> {
+fn history_from_row(row: &Row<'_>) -> rusqlite::Result<History> {
     Ok(History {
         visits: row.get(0)?,
         examined: row.get(1)?,
@@ -82,23 +82,23 @@ fn history(row: &Row<'_>) -> rusqlite::Result<History> {
     })
 }
 
-fn inspection(row: &Row<'_>) -> rusqlite::Result<InspectionNo> {
+fn inspection_from_row(row: &Row<'_>) -> rusqlite::Result<InspectionNo> {
     row.get(0).map(|no: i64| InspectionNo(no as u64))
 }
 
-fn id(row: &Row<'_>) -> rusqlite::Result<Digest> {
+fn id_from_row(row: &Row<'_>) -> rusqlite::Result<Digest> {
     row.get(0).map(Digest)
 }
 
 /// Reads a record, treating a corrupt record as missing.
-fn stored(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, Error> {
+fn read_intact(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, Error> {
     match read(sql, id) {
         Err(Error::Mismatch(_)) => Ok(None),
         found => Ok(found?.found()),
     }
 }
 
-fn linked(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
+fn load_links(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
     let kind: Option<Option<u8>> = sql.first(
         "SELECT kind FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
         [&id.0[..]],
@@ -109,7 +109,7 @@ fn linked(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
     Ok(Linked {
         id,
         kind: kind.flatten().and_then(Kind::of_code),
-        inspections: sql.all(links, [&id.0[..]], inspection)?,
+        inspections: sql.all(links, [&id.0[..]], inspection_from_row)?,
     })
 }
 
@@ -135,7 +135,7 @@ impl Store {
             FROM party CROSS JOIN trader_totals AS trader ON trader.no = party.trader, later";
         Ok(self
             .statements()
-            .first(query, [&party.0[..]], history)?
+            .first(query, [&party.0[..]], history_from_row)?
             .unwrap_or_default())
     }
 
@@ -150,8 +150,10 @@ impl Store {
         let sql = &mut self.statements();
         let query =
             "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND kind > 16";
-        let ids = sql.all(query, [int(no.0)], id)?;
-        ids.into_iter().filter_map(|id| stored(sql, id).transpose()).collect()
+        let ids = sql.all(query, [int(no.0)], id_from_row)?;
+        ids.into_iter()
+            .filter_map(|id| read_intact(sql, id).transpose())
+            .collect()
     }
 
     /// Returns the subset of `inspections` whose container is seized, whether or not it has left.
@@ -159,7 +161,7 @@ impl Store {
         let (sql, mut seized) = (&mut self.statements(), BTreeSet::new());
         let query = "SELECT inspection FROM visit WHERE inspection = ? AND seized";
         for no in inspections {
-            seized.extend(sql.first(query, [int(no.0)], inspection)?);
+            seized.extend(sql.first(query, [int(no.0)], inspection_from_row)?);
         }
         Ok(seized)
     }
@@ -175,10 +177,10 @@ impl Store {
             "SELECT id, dismissed FROM record WHERE trader = ? AND kind < 16 AND kind = ?
              AND (dismissed OR EXISTS (SELECT 1 FROM link WHERE record = no AND inspection = ?)) ORDER BY dismissed DESC",
             params![trader, Kind::Hit.code(), int(no.0)],
-            |row| Ok((id(row)?, row.get(1)?)),
+            |row| Ok((id_from_row(row)?, row.get(1)?)),
         )?;
         for (hit, dismissed) in hits {
-            if stored(sql, hit)?.and_then(|hit| hit.list_entry()).as_deref() == Some(entry) {
+            if read_intact(sql, hit)?.and_then(|hit| hit.list_entry()).as_deref() == Some(entry) {
                 return Ok(if dismissed {
                     KnownHit::Dismissed
                 } else {
@@ -194,7 +196,7 @@ impl Store {
     pub fn search(&self, text: &str, max: u32, visits: u32) -> Result<Vec<Trader>, Error> {
         let sql = &mut self.statements();
         let found = traders::search(sql, text, max)?;
-        found.into_iter().map(|no| trader(sql, no, visits)).collect()
+        found.into_iter().map(|no| load_trader(sql, no, visits)).collect()
     }
 
     /// Returns the aliases that declarations give for the party `name`: its identification numbers, or its names if
@@ -205,8 +207,8 @@ impl Store {
         let query = "SELECT partner.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
              CROSS JOIN record AS partner ON partner.no = other WHERE record.trader = ? GROUP BY partner.trader";
         let mut aliases = Vec::new();
-        for partner in sql.all(query, [trader], id)? {
-            aliases.extend(stored(sql, partner)?.and_then(|partner| partner.subject()));
+        for partner in sql.all(query, [trader], id_from_row)? {
+            aliases.extend(read_intact(sql, partner)?.and_then(|partner| partner.subject()));
         }
         Ok(aliases)
     }
@@ -218,7 +220,11 @@ impl Store {
         let sql = &mut self.statements();
         let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
         if let Some(trader) = traders::find(sql, name)? {
-            ids.extend(sql.all("SELECT id FROM by_trader WHERE trader = ? AND referenced", [trader], id)?);
+            ids.extend(sql.all(
+                "SELECT id FROM by_trader WHERE trader = ? AND referenced",
+                [trader],
+                id_from_row,
+            )?);
             // Add each paired record, and its watch-list hits in the same inspection.
             ids.extend(sql.all(
                 "SELECT related.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
@@ -226,7 +232,7 @@ impl Store {
                  CROSS JOIN link AS beside USING (inspection) CROSS JOIN record AS related ON related.no = beside.record
                  WHERE record.trader = ? AND (related.no = partner.no OR related.trader = partner.trader)",
                 [trader],
-                id,
+                id_from_row,
             )?);
             // A carrier or contact is named on every container of a vessel, so those containers' examinations do not
             // concern them.
@@ -245,15 +251,15 @@ impl Store {
                      WHERE own.inspection = appearance.inspection AND party.trader = appearance.trader AND party.kind != ?
                  ) IS NOT 1",
                 params![trader, Kind::Note.code(), Kind::Photo.code(), plate, carrier, other, Kind::Hit.code()],
-                id,
+                id_from_row,
             )?);
         }
         for name in aliases.iter().map(String::as_str).chain([name]) {
-            ids.extend(documents::naming(sql, name)?);
+            ids.extend(documents::find_by_name(sql, name)?);
         }
         let notes = "SELECT id FROM record INDEXED BY record_by_kind WHERE trader IS NULL AND cell IS NOT NULL AND kind = ? AND referenced";
-        for note in sql.all(notes, [Kind::Note.code()], id)? {
-            let names_it = |note: Record| {
+        for note in sql.all(notes, [Kind::Note.code()], id_from_row)? {
+            let mentions_name = |note: Record| {
                 let text = String::from_utf8_lossy(note.content());
                 aliases
                     .iter()
@@ -261,11 +267,11 @@ impl Store {
                     .chain([name])
                     .any(|name| !mentions(&text, name).is_empty())
             };
-            if stored(sql, note)?.is_some_and(names_it) {
+            if read_intact(sql, note)?.is_some_and(mentions_name) {
                 ids.insert(note);
             }
         }
-        ids.into_iter().map(|id| linked(sql, id)).collect()
+        ids.into_iter().map(|id| load_links(sql, id)).collect()
     }
 
     /// Returns up to `max` records that are past all of their retention periods and that `may_expire` accepts.
@@ -289,8 +295,8 @@ impl Store {
         let Cutoffs { ordinary, found, lists } = cutoffs;
         let parameters = params![int(ordinary.0), int(found.0), int(lists.0), Kind::WatchList.code()];
         let (sql, mut seen, mut expired) = (&mut self.statements(), BTreeSet::new(), Vec::new());
-        for candidate in candidates.query_map(parameters, id)? {
-            let record = linked(sql, candidate?)?;
+        for candidate in candidates.query_map(parameters, id_from_row)? {
+            let record = load_links(sql, candidate?)?;
             if expired.len() == max {
                 break;
             }
@@ -302,7 +308,7 @@ impl Store {
     }
 }
 
-fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> {
+fn load_trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> {
     let mut visits = sql.all(
         "SELECT inspection, container, first_ms, iif(examined, found, NULL) FROM visit WHERE inspection IN (
              SELECT inspection FROM appearance_by_trader WHERE trader = ? ORDER BY inspection DESC LIMIT ?
@@ -310,7 +316,7 @@ fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> 
         params![no, max],
         |row| {
             Ok(Visit {
-                inspection: inspection(row)?,
+                inspection: inspection_from_row(row)?,
                 container: row.get(1)?,
                 at: Timestamp(row.get::<_, i64>(2)? as u64),
                 roles: Vec::new(),
@@ -323,10 +329,10 @@ fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> 
         let parties = sql.all(
             "SELECT id FROM link CROSS JOIN record ON record.no = link.record WHERE inspection = ? AND trader = ? ORDER BY kind",
             [int(visit.inspection.0), no],
-            id,
+            id_from_row,
         )?;
         for party in parties {
-            if let Some(party) = stored(sql, party)?
+            if let Some(party) = read_intact(sql, party)?
                 && let Kind::Party(role) = party.kind()
             {
                 visit.roles.push(role);
@@ -338,7 +344,7 @@ fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> 
     let totals = sql.first(
         "SELECT visits, examinations, finds FROM trader_totals WHERE no = ?",
         [no],
-        history,
+        history_from_row,
     )?;
     Ok(Trader {
         name: name.unwrap_or_default(),

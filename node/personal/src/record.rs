@@ -219,8 +219,8 @@ impl Record {
         if self.kind != Kind::Hit {
             return None;
         }
-        let mut from = codec::Reader::new(&self.bytes[SALT_BYTES..]);
-        let (name, entry) = (String::take(&mut from).ok()?, String::take(&mut from).ok()?);
-        Some((name, entry, &self.bytes[self.bytes.len() - from.remaining()..]))
+        let mut reader = codec::Reader::new(&self.bytes[SALT_BYTES..]);
+        let (name, entry) = (String::take(&mut reader).ok()?, String::take(&mut reader).ok()?);
+        Some((name, entry, &self.bytes[self.bytes.len() - reader.remaining()..]))
     }
 }

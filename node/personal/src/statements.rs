@@ -5,7 +5,7 @@ use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Params, Row}
 use crate::error::Error;
 
 /// Exceeds the number of distinct statements that the store uses.
-pub(crate) const CACHED: usize = 256;
+pub(crate) const CACHE_CAPACITY: usize = 256;
 
 pub(crate) struct Statements<'a> {
     db: &'a Connection,

@@ -19,7 +19,7 @@ use crate::statements::Statements;
 use crate::{files, key, mentions, postings, traders};
 
 /// A write that leaves the WAL larger than this triggers a checkpoint.
-const WAL_MAX: u64 = 8 << 20;
+const WAL_MAX_BYTES: u64 = 8 << 20;
 /// The page cache is large because commitments are random, so each lookup reads a different index page.
 const CACHE_KIB: i32 = 16 << 10;
 
@@ -60,7 +60,7 @@ impl Store {
         let Some((db, lock)) = files::connect_read_only(directory)? else {
             return Ok(None);
         };
-        db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
+        db.set_prepared_statement_cache_capacity(crate::statements::CACHE_CAPACITY);
         match format::create_views(&db).and_then(|()| key::add_temporary_checksum(&mut Statements::new(&db))) {
             Ok(()) | Err(Error::Damaged(_)) => Ok(Some(Self {
                 db,
@@ -79,25 +79,25 @@ impl Store {
     fn initialize(mut db: Connection, directory: Option<PathBuf>, key: [u8; 32]) -> Result<Self, Error> {
         db.execute_batch("PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA synchronous = FULL;")?;
         db.pragma_update(None, "cache_size", -CACHE_KIB)?;
-        db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
+        db.set_prepared_statement_cache_capacity(crate::statements::CACHE_CAPACITY);
         let setup = db.transaction()?;
-        if format::of(&setup)? == 0 {
+        if format::version(&setup)? == 0 {
             for schema in [
                 SCHEMA,
                 RECORD_INDEXES,
                 cells::SCHEMA,
                 traders::SCHEMA,
                 links::SCHEMA,
-                links::COUNT_DISAPPEARANCES,
+                links::APPEARANCE_DELETE_TRIGGER,
             ] {
                 setup.execute_batch(schema)?;
             }
             setup.execute("INSERT INTO state VALUES (?, 0, 0)", [&key[..]])?;
             setup.pragma_update(None, "user_version", format::B_TREES)?;
         }
-        if format::of(&setup)? == format::B_TREES {
+        if format::version(&setup)? == format::B_TREES {
             setup.execute_batch(mentions::SCHEMA)?;
-            setup.execute_batch(links::COUNT_APPEARANCES)?;
+            setup.execute_batch(links::APPEARANCE_INSERT_TRIGGER)?;
         }
         setup.commit()?;
         format::create_views(&db)?;
@@ -129,10 +129,10 @@ impl Store {
         self.db
             .pragma_update(None, "synchronous", if synced { "FULL" } else { "NORMAL" })?;
         let transaction = self.db.transaction()?;
-        let period = transaction.total_changes() / postings::MERGE_EVERY;
+        let period = transaction.total_changes() / postings::MERGE_INTERVAL_ROWS;
         change(&mut Statements::new(&transaction))?;
-        if transaction.total_changes() / postings::MERGE_EVERY != period
-            && format::of(&transaction)? == format::POSTINGS
+        if transaction.total_changes() / postings::MERGE_INTERVAL_ROWS != period
+            && format::version(&transaction)? == format::POSTINGS
         {
             postings::merge(&mut Statements::new(&transaction))?;
         }
@@ -140,7 +140,7 @@ impl Store {
         if self
             .directory
             .as_deref()
-            .is_some_and(|directory| files::wal_bytes(directory) > WAL_MAX)
+            .is_some_and(|directory| files::wal_bytes(directory) > WAL_MAX_BYTES)
         {
             self.checkpoint()?;
         }
@@ -172,7 +172,7 @@ impl Store {
                             "UPDATE OR FAIL record SET kind = ?, cell = ?, size = ?, trader = ? WHERE no = ?",
                             params![kind, cell.no, cell.size, trader, no],
                         )?;
-                        sql.run(links::APPEAR, [no])?;
+                        sql.run(links::INSERT_APPEARANCES, [no])?;
                         no
                     }
                 };
@@ -268,5 +268,5 @@ pub(crate) fn clear(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
          )",
         [trader, record],
     )?;
-    traders::release(sql, trader)
+    traders::erase_if_unused(sql, trader)
 }

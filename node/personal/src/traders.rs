@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use rusqlite::params;
 
-use crate::cells::{self, Cell, SMALL_MAX};
+use crate::cells::{self, Cell, SMALL_CELL_MAX_BYTES};
 use crate::error::Error;
 use crate::key::{self, pseudonym};
 use crate::name::normalize;
@@ -25,7 +25,7 @@ pub(crate) const SCHEMA: &str = "
 /// exists.
 fn identify(sql: &mut Statements<'_>, key: &[u8], name: &str) -> Result<(Vec<u8>, u16, Option<i64>), Error> {
     let mut name = normalize(name).into_bytes();
-    name.truncate(SMALL_MAX);
+    name.truncate(SMALL_CELL_MAX_BYTES);
     let pseudonym = pseudonym(key, &name);
     let trader = sql.first(
         "SELECT trader.no FROM by_pseudonym AS trader CROSS JOIN cell ON cell.no = trader.cell
@@ -81,7 +81,7 @@ impl Writer {
 }
 
 /// Erases a trader that has no record left.
-pub(crate) fn release(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error> {
+pub(crate) fn erase_if_unused(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error> {
     let unused = sql.first(
         "SELECT cell, size FROM trader WHERE no = ?1 AND NOT EXISTS (SELECT 1 FROM by_trader WHERE trader = ?1)",
         [trader],

@@ -58,7 +58,7 @@ fn occurrences(directory: &Path, text: &str) -> usize {
 }
 
 #[test]
-fn a_record_is_named_by_the_commitment_of_the_log_and_a_forged_one_is_refused() {
+fn record_id_is_its_commitment_and_forgeries_are_rejected() {
     let party = Record::new(IMPORTER, [3; 16], b"Nordlicht");
     let open = Personal::Open {
         salt: [3; 16],
@@ -75,7 +75,7 @@ fn a_record_is_named_by_the_commitment_of_the_log_and_a_forged_one_is_refused() 
 }
 
 #[test]
-fn no_byte_of_an_erased_record_stays_in_any_file_and_it_never_comes_back() {
+fn erasure_is_permanent_and_leaves_no_bytes_on_disk() {
     [None, Some(0), Some(2)].into_iter().for_each(erase_in_rounds);
 }
 
@@ -111,12 +111,12 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
         };
         let numbered: Vec<(u64, Record)> = (round * 500..(round + 1) * 500).map(|no| (no, make(no))).collect();
         store.put(numbered.iter().map(|(_, record)| record)).unwrap();
-        let (stay, go): (Vec<_>, Vec<_>) = numbered.into_iter().partition(|(no, _)| no.is_multiple_of(3));
-        let (orphans, erased) = go.split_at(50);
+        let (to_keep, to_remove): (Vec<_>, Vec<_>) = numbered.into_iter().partition(|(no, _)| no.is_multiple_of(3));
+        let (orphans, erased) = to_remove.split_at(50);
         apply(
             &mut store,
             1,
-            stay.iter().chain(erased).flat_map(|(no, record)| link(*no, record)),
+            to_keep.iter().chain(erased).flat_map(|(no, record)| link(*no, record)),
         );
         assert!(store.checkpoint().unwrap());
         assert!(occurrences(directory.path(), "vanishing") > 0);
@@ -129,14 +129,14 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
         let unreferenced = store.unreferenced().unwrap();
         assert_eq!(unreferenced.len(), orphans.len());
         store
-            .delete_unreferenced(&[&unreferenced[..], &[stay[0].1.id()]].concat())
+            .delete_unreferenced(&[&unreferenced[..], &[to_keep[0].1.id()]].concat())
             .unwrap();
         store.put(erased.iter().map(|(_, record)| record)).unwrap();
         assert!(store.checkpoint().unwrap());
         assert_eq!(occurrences(directory.path(), "vanishing"), 0);
         assert_eq!(store.get(erased[0].1.id()).unwrap(), Lookup::Erased);
         assert_eq!(store.get(orphans[0].1.id()).unwrap(), Lookup::Missing);
-        kept.extend(stay);
+        kept.extend(to_keep);
     }
     drop(store);
     let mut store = Store::open(directory.path(), KEY).unwrap();
@@ -146,7 +146,7 @@ fn erase_in_rounds(upgrade_in_round: Option<u64>) {
 }
 
 #[test]
-fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections() {
+fn history_counts_earlier_visits_across_spellings_and_reflects_corrections() {
     let mut store = Store::in_memory(KEY).unwrap();
     let no = InspectionNo;
     let first = add(&mut store, 1, IMPORTER, "Müller GmbH");
@@ -178,7 +178,7 @@ fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections(
     );
     assert_eq!(store.wanted(0, 9).unwrap()[0].1, late.id());
     store.put([&late]).unwrap();
-    let own = add(&mut store, 6, IMPORTER, "MÜLLER G.m.b.H.");
+    let current = add(&mut store, 6, IMPORTER, "MÜLLER G.m.b.H.");
     add(&mut store, 7, IMPORTER, "Müller GmbH");
 
     let history = |visits, examined, found| History {
@@ -186,20 +186,20 @@ fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections(
         examined,
         found,
     };
-    assert_eq!(store.history(own).unwrap(), history(2, 2, 2));
+    assert_eq!(store.history(current).unwrap(), history(2, 2, 2));
     assert_eq!(store.history(first).unwrap(), History::default());
     apply(&mut store, 8, [Change::Examined(no(1), false), Change::Erased(first)]);
     assert_eq!(
-        store.history(own).unwrap(),
+        store.history(current).unwrap(),
         history(2, 2, 1),
         "the trader is still the declarant of inspection 1"
     );
     apply(&mut store, 9, [Change::Erased(late.id())]);
-    assert_eq!(store.history(own).unwrap(), history(1, 1, 0));
+    assert_eq!(store.history(current).unwrap(), history(1, 1, 0));
 
     let found = store.search("LLER", 9, 2).unwrap();
     assert_eq!(
-        Vec::from_iter(found.iter().map(|one| one.name.as_str())),
+        Vec::from_iter(found.iter().map(|trader| trader.name.as_str())),
         ["Müller GmbH", "Müller AG"]
     );
     assert_eq!(found[0].history, history(3, 1, 0));
@@ -210,7 +210,7 @@ fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections(
 }
 
 #[test]
-fn a_hit_is_known_for_its_inspection_and_once_dismissed_for_all() {
+fn hit_is_logged_per_inspection_but_dismissed_globally() {
     let mut store = Store::in_memory(KEY).unwrap();
     let hit = Record::hit([1; 16], "Zarvenko LLC", "ofac/12", b"{}");
     store.put([&hit]).unwrap();
@@ -233,7 +233,7 @@ fn a_hit_is_known_for_its_inspection_and_once_dismissed_for_all() {
 }
 
 #[test]
-fn the_records_about_a_name_leave_out_other_parties_and_watch_lists() {
+fn lookup_by_name_excludes_other_parties_and_watch_lists() {
     let mut store = Store::in_memory(KEY).unwrap();
     let mut expected = vec![
         add(&mut store, 1, IMPORTER, "Ana Roe"),
@@ -265,7 +265,7 @@ fn the_records_about_a_name_leave_out_other_parties_and_watch_lists() {
 }
 
 #[test]
-fn records_expire_by_the_period_of_their_inspection_or_owner() {
+fn records_expire_with_their_inspection_or_owner() {
     let mut store = Store::in_memory(KEY).unwrap();
     let [ordinary, found, seized, late] = [1, 2, 3, 4].map(|no| add(&mut store, no, IMPORTER, "Ana Roe"));
     let lists = [1, 2].map(|seed| record(Kind::WatchList, seed, "list"));
@@ -305,7 +305,7 @@ fn records_expire_by_the_period_of_their_inspection_or_owner() {
 }
 
 #[test]
-fn a_copy_of_a_store_in_use_restores_and_holds_up_checkpoints_meanwhile() {
+fn online_backup_blocks_checkpoints_and_can_be_restored() {
     let (directory, restored) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut store = Store::open(directory.path(), KEY).unwrap();
     let photo = add(&mut store, 1, Kind::Photo, &"x".repeat(9 << 20));
@@ -333,25 +333,25 @@ fn a_copy_of_a_store_in_use_restores_and_holds_up_checkpoints_meanwhile() {
 }
 
 #[test]
-fn a_seizure_outlasts_the_departure_and_ends_with_its_reversal() {
+fn seizure_is_cleared_by_reversal_but_not_by_departure() {
     let mut store = Store::in_memory(KEY).unwrap();
-    let [left, reversed, ordinary] = [1, 2, 3].map(|no| {
+    let [departed, reversed, ordinary] = [1, 2, 3].map(|no| {
         add(&mut store, no, IMPORTER, "Nordlicht");
         InspectionNo(no)
     });
     let changes = [
-        Change::Seized(left, true),
-        Change::Departed(left),
+        Change::Seized(departed, true),
+        Change::Departed(departed),
         Change::Seized(reversed, true),
         Change::Seized(reversed, false),
     ];
     apply(&mut store, 4, changes);
-    let asked = [left, reversed, ordinary, InspectionNo(9)].into();
-    assert_eq!(Vec::from_iter(store.seized_among(&asked).unwrap()), [left]);
+    let candidates = [departed, reversed, ordinary, InspectionNo(9)].into();
+    assert_eq!(Vec::from_iter(store.seized_among(&candidates).unwrap()), [departed]);
 }
 
 #[test]
-fn the_bytes_written_for_a_record_hardly_grow_with_an_upgraded_store() {
+fn write_amplification_stays_low_as_upgraded_store_grows() {
     let directory = tempfile::tempdir().unwrap();
     let mut store = Store::open(directory.path(), KEY).unwrap();
     store.upgrade().unwrap();
@@ -377,7 +377,7 @@ fn the_bytes_written_for_a_record_hardly_grow_with_an_upgraded_store() {
 }
 
 #[test]
-fn a_scanned_plate_goes_with_its_trader_or_without_a_container_by_name_and_by_retention() {
+fn scanned_plate_is_found_by_trader_by_plate_number_and_by_expiry() {
     let mut store = Store::in_memory(KEY).unwrap();
     let vehicle = Kind::Party(PartyRole::Vehicle);
     let [joined, unjoined] = [(1, "HH-A 1"), (2, "HH-B 2")].map(|(no, plate)| {
@@ -406,7 +406,7 @@ fn a_scanned_plate_goes_with_its_trader_or_without_a_container_by_name_and_by_re
         assert!(
             records
                 .iter()
-                .all(|one| expected.contains(&one.id) && one.inspections.len() == 1)
+                .all(|linked| expected.contains(&linked.id) && linked.inspections.len() == 1)
         );
     }
 }
@@ -433,7 +433,7 @@ fn retention_deletes_a_scanned_plate_and_its_signed_record_from_disk() {
     let expired = store
         .expired(Cutoffs { ordinary, found, lists }, 100, |_| true)
         .unwrap();
-    apply(&mut store, 30, expired.iter().map(|one| Change::Erased(one.id)));
+    apply(&mut store, 30, expired.iter().map(|linked| Change::Erased(linked.id)));
     for id in old {
         assert!(matches!(store.get(id).unwrap(), Lookup::Erased));
     }

@@ -16,7 +16,7 @@ pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Resul
         let mut insert = db.prepare("REPLACE INTO shadow (policy, no, record) VALUES (?, ?, ?)")?;
         for (no, tier) in comparisons
             .iter()
-            .filter_map(|one| Some((one.inspection, one.candidate?)))
+            .filter_map(|comparison| Some((comparison.inspection, comparison.candidate?)))
         {
             insert.execute((policy.0, no.0.cast_signed(), encode(&tier)))?;
         }
@@ -34,7 +34,9 @@ pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, O
     let mut replace = db.prepare("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
     for (no, facts) in rows {
         match facts {
-            Some(facts) => replace.execute((no.0.cast_signed(), clamped(facts.active_at().0), encode(&facts)))?,
+            Some(facts) => {
+                replace.execute((no.0.cast_signed(), saturating_i64(facts.active_at().0), encode(&facts)))?
+            }
             None => db.execute("DELETE FROM fact WHERE no = ?", [no.0.cast_signed()])?,
         };
     }
@@ -65,6 +67,6 @@ pub(crate) fn decode<T: Canonical>(bytes: &[u8]) -> Result<T, Error> {
     codec::from_bytes(content).map_err(|error| Error::Damaged(error.to_string()))
 }
 
-pub(crate) fn clamped(number: u64) -> i64 {
+pub(crate) fn saturating_i64(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }

@@ -43,7 +43,7 @@ pub struct Index {
     directory: PathBuf,
     writer: Mutex<Option<Connection>>,
     /// Held shared by readers, and exclusively while the files are replaced.
-    files: RwLock<()>,
+    files_lock: RwLock<()>,
     damaged: AtomicBool,
 }
 
@@ -53,7 +53,7 @@ impl Index {
         Self {
             directory: directory.to_owned(),
             writer: Mutex::default(),
-            files: RwLock::default(),
+            files_lock: RwLock::default(),
             damaged: AtomicBool::new(false),
         }
     }
@@ -65,9 +65,9 @@ impl Index {
     /// Fails with [`Error::Storage`] if the directory is not writable.
     pub fn open(&self) -> Result<Option<Cursor>, Error> {
         let mut writer = self.writer();
-        let _exclusive = self.files.write().unwrap_or_else(PoisonError::into_inner);
+        let _exclusive = self.files_lock.write().unwrap_or_else(PoisonError::into_inner);
         *writer = None;
-        let (db, cursor) = match self.existing() {
+        let (db, cursor) = match self.open_existing() {
             Err(Error::Damaged(_)) => (self.create()?, None),
             opened => opened?,
         };
@@ -93,7 +93,7 @@ impl Index {
         let db = writer
             .as_mut()
             .ok_or_else(|| Error::Storage("it is not open".to_owned()))?;
-        self.watched(|| write::append(db, entries))
+        self.with_damage_check(|| write::append(db, entries))
     }
 
     /// Runs queries on one snapshot. Readers and the writer do not wait for each other.
@@ -101,8 +101,8 @@ impl Index {
     /// # Errors
     /// Fails if `read` fails, or with [`Error::Damaged`] if the database is missing or was discarded.
     pub fn read<T>(&self, read: impl FnOnce(&Reader<'_>) -> Result<T, Error>) -> Result<T, Error> {
-        let _shared = self.files.read().unwrap_or_else(PoisonError::into_inner);
-        self.watched(|| {
+        let _shared = self.files_lock.read().unwrap_or_else(PoisonError::into_inner);
+        self.with_damage_check(|| {
             let mut db = self.connect(OpenFlags::empty())?;
             let snapshot = db.transaction()?;
             read(&Reader(&snapshot))
@@ -125,15 +125,15 @@ impl Index {
     }
 
     /// Runs `work` unless the database is missing or discarded. Discards the database if `work` reports corruption.
-    fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        let result = self.intact().and_then(|()| work());
+    fn with_damage_check<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        let result = self.ensure_intact().and_then(|()| work());
         if matches!(result, Err(Error::Damaged(_))) {
             self.discard();
         }
         result
     }
 
-    fn intact(&self) -> Result<(), Error> {
+    fn ensure_intact(&self) -> Result<(), Error> {
         if !self.directory.join(FILE).try_exists()? {
             return Err(Error::Damaged(format!("{FILE} is not in {}", self.directory.display())));
         }
@@ -143,8 +143,8 @@ impl Index {
         }
     }
 
-    fn existing(&self) -> Result<(Connection, Option<Cursor>), Error> {
-        self.intact()?;
+    fn open_existing(&self) -> Result<(Connection, Option<Cursor>), Error> {
+        self.ensure_intact()?;
         let db = self.connect(OpenFlags::empty())?;
         let format: i32 = db.pragma_query_value(None, "user_version", |row| row.get(0))?;
         if format != FORMAT {
@@ -170,8 +170,8 @@ impl Index {
         Ok(db)
     }
 
-    fn connect(&self, more: OpenFlags) -> rusqlite::Result<Connection> {
-        let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | more;
+    fn connect(&self, extra_flags: OpenFlags) -> rusqlite::Result<Connection> {
+        let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | extra_flags;
         Connection::open_with_flags_and_vfs(self.directory.join(FILE), flags, VFS)
     }
 

@@ -8,12 +8,12 @@ use portcullis_domain::search::Query;
 use rusqlite::{Connection, Params};
 
 use crate::error::Error;
-use crate::facts::clamped;
+use crate::facts::saturating_i64;
 use crate::write::{self, HOUR_MS};
 use crate::{record, terms};
 
 /// Limits the rows that [`Reader::last_concluded`] scans per requested result, in case most of them are exercises.
-const ROWS_PER_WANTED: usize = 10;
+const MAX_ROWS_PER_RESULT: usize = 10;
 
 /// A consistent snapshot of the index.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ impl Reader<'_> {
     /// # Errors
     /// Fails if the database cannot be read.
     pub fn search(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
-        self.matching(terms::expression(query), query, visit)
+        self.visit_matches(terms::expression(query), query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections at `terminals`.
@@ -48,7 +48,7 @@ impl Reader<'_> {
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
         match terms::at_terminals(query, terminals) {
-            Some(expression) => self.matching(Some(expression), query, visit),
+            Some(expression) => self.visit_matches(Some(expression), query, visit),
             None => Ok(None),
         }
     }
@@ -62,7 +62,7 @@ impl Reader<'_> {
         query: &Query,
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        self.matching(Some(terms::flagged(terms::EXAMINED, query)), query, visit)
+        self.visit_matches(Some(terms::flagged(terms::EXAMINED, query)), query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an image review that has an outcome.
@@ -74,7 +74,7 @@ impl Reader<'_> {
         query: &Query,
         visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        self.matching(Some(terms::flagged(terms::REVIEWED, query)), query, visit)
+        self.visit_matches(Some(terms::flagged(terms::REVIEWED, query)), query, visit)
     }
 
     /// Like [`Self::search`], but limited to inspections with an X-ray image.
@@ -82,53 +82,54 @@ impl Reader<'_> {
     /// # Errors
     /// Fails if the database cannot be read.
     pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
-        self.matching(Some(terms::flagged(terms::IMAGED, query)), query, visit)
+        self.visit_matches(Some(terms::flagged(terms::IMAGED, query)), query, visit)
     }
 
     /// Returns a half-open range of inspection numbers that covers a period. Log time can move back after a clock
     /// error, so the range may include other inspections, and callers must also filter by each row's timestamp.
     pub(crate) fn bounds(&self, since: Option<Timestamp>, until: Option<Timestamp>) -> Result<(i64, i64), Error> {
         let bounds = "SELECT ifnull(min(first), 0), ifnull(max(last) + 1, 0) FROM hour WHERE hour BETWEEN ? AND ?";
-        let hours = [since.map_or(0, |at| at.0), until.map_or(u64::MAX, |at| at.0)].map(|ms| clamped(ms) / HOUR_MS);
+        let hours =
+            [since.map_or(0, |at| at.0), until.map_or(u64::MAX, |at| at.0)].map(|ms| saturating_i64(ms) / HOUR_MS);
         Ok(self.0.query_row(bounds, hours, |row| row.try_into())?)
     }
 
     /// Visits the matches of a full-text expression within the period and page of `query`.
-    fn matching(
+    fn visit_matches(
         &self,
         expression: Option<String>,
         query: &Query,
         mut visit: impl FnMut(Inspection) -> bool,
     ) -> Result<Option<InspectionNo>, Error> {
-        let since = query.since.map_or(0, |at| clamped(at.0));
-        let until = query.until.map_or(i64::MAX, |at| clamped(at.0));
+        let since = query.since.map_or(0, |at| saturating_i64(at.0));
+        let until = query.until.map_or(i64::MAX, |at| saturating_i64(at.0));
         let (from, end) = self.bounds(query.since, query.until)?;
-        let end = end.min(query.before.map_or(i64::MAX, |before| clamped(before.0)));
-        let (mut last, mut more) = (None, false);
+        let end = end.min(query.before.map_or(i64::MAX, |before| saturating_i64(before.0)));
+        let (mut last, mut has_more) = (None, false);
         let page = |case: Inspection| {
-            more = last.is_some();
-            if !more {
+            has_more = last.is_some();
+            if !has_more {
                 let no = case.no;
                 last = (!visit(case)).then_some(no);
             }
-            !more
+            !has_more
         };
         match expression {
-            Some(expression) => self.each(
+            Some(expression) => self.visit_rows(
                 "SELECT record FROM terms CROSS JOIN inspection ON no = terms.rowid
                  WHERE terms MATCH ? AND terms.rowid >= ? AND terms.rowid < ? AND announced_ms >= ? AND announced_ms < ?
                  ORDER BY terms.rowid DESC",
                 (expression, from, end, since, until),
                 page,
             ),
-            None => self.each(
+            None => self.visit_rows(
                 "SELECT record FROM inspection WHERE no >= ? AND no < ? AND announced_ms >= ? AND announced_ms < ?
                  ORDER BY no DESC",
                 (from, end, since, until),
                 page,
             ),
         }?;
-        Ok(last.filter(|_| more))
+        Ok(last.filter(|_| has_more))
     }
 
     /// Visits the last `limit` inspections that have a conclusion, newest first. Exercises are visited but do not count
@@ -136,19 +137,24 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// Fails if the database cannot be read.
-    pub fn last_concluded(&self, wanted: usize, mut visit: impl FnMut(Inspection)) -> Result<(), Error> {
-        let most = clamped(wanted.saturating_mul(ROWS_PER_WANTED) as u64);
+    pub fn last_concluded(&self, limit: usize, mut visit: impl FnMut(Inspection)) -> Result<(), Error> {
+        let max_rows = saturating_i64(limit.saturating_mul(MAX_ROWS_PER_RESULT) as u64);
         let mut count = 0;
         let select = "SELECT record FROM inspection INDEXED BY concluded WHERE concluded ORDER BY no DESC LIMIT ?";
-        self.each(select, [most], |case| {
+        self.visit_rows(select, [max_rows], |case| {
             count += usize::from(!case.is_simulated());
             visit(case);
-            count < wanted
+            count < limit
         })
     }
 
     /// Visits the selected records until `visit` returns false.
-    fn each(&self, select: &str, params: impl Params, mut visit: impl FnMut(Inspection) -> bool) -> Result<(), Error> {
+    fn visit_rows(
+        &self,
+        select: &str,
+        params: impl Params,
+        mut visit: impl FnMut(Inspection) -> bool,
+    ) -> Result<(), Error> {
         let mut statement = self.0.prepare(select)?;
         let mut rows = statement.query(params)?;
         while let Some(row) = rows.next()? {

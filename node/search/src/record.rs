@@ -7,7 +7,7 @@ use portcullis_domain::inspection::Inspection;
 use crate::error::Error;
 
 /// SQLite has no checksums of its own, so a record ends with the first bytes of its SHA-256.
-const CHECKSUM: usize = 4;
+const CHECKSUM_BYTES: usize = 4;
 
 pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     let mut bytes = codec::to_bytes(case);
@@ -26,31 +26,31 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
         case.visit.lane_work.put(&mut bytes);
     }
     let digest = Digest::of(&bytes);
-    bytes.extend(&digest.0[..CHECKSUM]);
+    bytes.extend(&digest.0[..CHECKSUM_BYTES]);
     bytes
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<Inspection, Error> {
     let (content, _) = bytes
-        .split_last_chunk::<CHECKSUM>()
+        .split_last_chunk::<CHECKSUM_BYTES>()
         .filter(|(content, checksum)| Digest::of(content).0.starts_with(*checksum))
         .ok_or_else(|| Error::Damaged("a row has a wrong checksum".to_owned()))?;
-    take(&mut Reader::new(content)).map_err(|error| Error::Damaged(error.to_string()))
+    decode_fields(&mut Reader::new(content)).map_err(|error| Error::Damaged(error.to_string()))
 }
 
-fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
-    let mut case = Inspection::take(from)?;
-    case.declarations = Canonical::take(from)?;
-    case.attention = Canonical::take(from)?;
-    case.second_look = Canonical::take(from)?;
-    case.targeting = Canonical::take(from)?;
-    case.rollout.observed = Canonical::take(from)?;
-    case.visit = Canonical::take(from)?;
-    case.scans = Canonical::take(from)?;
-    case.reports = Canonical::take(from)?;
-    case.image_reviews = Canonical::take(from)?;
-    if from.remaining() > 0 {
-        case.visit.lane_work = Canonical::take(from)?;
+fn decode_fields(reader: &mut Reader<'_>) -> Result<Inspection, CodecError> {
+    let mut case = Inspection::take(reader)?;
+    case.declarations = Canonical::take(reader)?;
+    case.attention = Canonical::take(reader)?;
+    case.second_look = Canonical::take(reader)?;
+    case.targeting = Canonical::take(reader)?;
+    case.rollout.observed = Canonical::take(reader)?;
+    case.visit = Canonical::take(reader)?;
+    case.scans = Canonical::take(reader)?;
+    case.reports = Canonical::take(reader)?;
+    case.image_reviews = Canonical::take(reader)?;
+    if reader.remaining() > 0 {
+        case.visit.lane_work = Canonical::take(reader)?;
     }
     Ok(case)
 }

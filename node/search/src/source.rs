@@ -10,7 +10,7 @@ use portcullis_reports::source::{self, Source};
 use rusqlite::{Params, Row};
 
 use crate::error::Error;
-use crate::facts::{clamped, decode};
+use crate::facts::{decode, saturating_i64};
 use crate::read::Reader;
 
 /// Number of rows that a report scans between cancellation checks.
@@ -21,9 +21,9 @@ struct Snapshot<'a> {
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
-fn column<T: Canonical>(row: &Row<'_>, at: usize) -> Result<T, Error> {
+fn decode_column<T: Canonical>(row: &Row<'_>, index: usize) -> Result<T, Error> {
     decode(
-        row.get_ref(at)?
+        row.get_ref(index)?
             .as_blob()
             .map_err(|error| Error::Damaged(error.to_string()))?,
     )
@@ -44,7 +44,7 @@ impl Reader<'_> {
         match report(&Snapshot { reader, is_cancelled }) {
             Err(source::Error::Source(error)) => Err(error
                 .downcast()
-                .map_or_else(|other| Error::Storage(other.to_string()), |own| *own)),
+                .map_or_else(|other| Error::Storage(other.to_string()), |index_error| *index_error)),
             other => Ok(other),
         }
     }
@@ -84,7 +84,7 @@ impl Source for Snapshot<'_> {
             "SELECT record FROM fact WHERE no >= ? AND no < ? ORDER BY no",
             bounds,
             |row| {
-                let facts: Facts = column(row, 0)?;
+                let facts: Facts = decode_column(row, 0)?;
                 if period.contains(facts.announced_at) {
                     visit(&facts);
                 }
@@ -95,15 +95,15 @@ impl Source for Snapshot<'_> {
 
     fn active_since(&self, since: Timestamp, visit: &mut dyn FnMut(&Facts)) -> Result<(), source::Error> {
         let select = "SELECT record FROM fact INDEXED BY active WHERE active_ms >= ?";
-        Ok(self.scan(select, [clamped(since.0)], |row| {
-            visit(&column(row, 0)?);
+        Ok(self.scan(select, [saturating_i64(since.0)], |row| {
+            visit(&decode_column(row, 0)?);
             Ok(())
         })?)
     }
 
     fn events(&self, until: Timestamp, visit: &mut dyn FnMut(EntryNo, &Leaf)) -> Result<(), source::Error> {
         Ok(self.scan("SELECT entry, record FROM event ORDER BY entry", [], |row| {
-            let leaf: Leaf = column(row, 1)?;
+            let leaf: Leaf = decode_column(row, 1)?;
             if leaf.at < until {
                 visit(EntryNo(row.get::<_, i64>(0)?.cast_unsigned()), &leaf);
             }
@@ -115,7 +115,7 @@ impl Source for Snapshot<'_> {
         let select =
             "SELECT fact.record, shadow.record FROM shadow CROSS JOIN fact USING (no) WHERE policy = ? ORDER BY no";
         Ok(self.scan(select, [policy.0], |row| {
-            visit(&column(row, 0)?, column(row, 1)?);
+            visit(&decode_column(row, 0)?, decode_column(row, 1)?);
             Ok(())
         })?)
     }

@@ -10,7 +10,7 @@ use portcullis_domain::routing::{BillNo, Routing, VesselCall, search_key};
 use portcullis_domain::search::{Disposition, Query, officers, threats};
 
 /// Shorter words match whole words only, because a prefix query would have to merge a large part of the index.
-const PREFIX_MIN: usize = 3;
+const MIN_PREFIX_CHARS: usize = 3;
 
 /// The columns of the full-text table for one inspection.
 #[derive(Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(crate) struct Terms {
 }
 
 impl Terms {
-    pub(crate) fn of(case: &Inspection) -> Self {
+    pub(crate) fn from_inspection(case: &Inspection) -> Self {
         let items = || case.manifest.goods.iter();
         let mut codes = trigrams(case.equipment.as_str());
         codes.extend(items().map(|item| term(HS_CODE, &item.commodity_code)));
@@ -36,29 +36,33 @@ impl Terms {
         let is_imaged = case
             .evidence
             .iter()
-            .any(|one| one.evidence.modality == Modality::Radiography);
+            .any(|value| value.evidence.modality == Modality::Radiography);
         codes.extend(is_imaged.then(|| IMAGED.to_owned()));
         codes.push(terminal_term(&case.terminal));
         let routing = case.routing();
-        codes.extend(routing.direction.map(|one| term(DIRECTION, one.as_str())));
+        codes.extend(routing.direction.map(|value| term(DIRECTION, value.as_str())));
         codes.extend(routing_terms(
-            case.documents().map(|one| &one.routing).chain([&routing]),
+            case.documents().map(|value| &value.routing).chain([&routing]),
         ));
         for declared in case.documents() {
-            codes.extend(declared.seals.iter().map(|seal| key(SEAL, seal)));
-            let reference = declared.document.as_ref().and_then(|one| one.reference.as_ref());
-            codes.extend(reference.map(|one| key(REFERENCE, one)));
+            codes.extend(declared.seals.iter().map(|seal| unicode_term(SEAL, seal)));
+            let reference = declared.document.as_ref().and_then(|value| value.reference.as_ref());
+            codes.extend(reference.map(|value| unicode_term(REFERENCE, value)));
         }
         let records = &case.targeting.examinations;
         let seals = records.iter().map(|record| &record.examination.new_seal);
-        codes.extend(seals.filter(|seal| !seal.is_empty()).map(|seal| key(NEW_SEAL, seal)));
+        codes.extend(
+            seals
+                .filter(|seal| !seal.is_empty())
+                .map(|seal| unicode_term(NEW_SEAL, seal)),
+        );
         codes.extend((case.targeting.found() == Some(true)).then(|| FOUND.to_owned()));
         for find in records.last().iter().flat_map(|record| &record.examination.finds) {
             codes.extend(word_terms(FIND, &format!("{} {}", find.goods, find.family.name())));
         }
-        codes.extend(threats(case).iter().map(|threat| key(THREAT, threat)));
+        codes.extend(threats(case).iter().map(|threat| unicode_term(THREAT, threat)));
         codes.extend(officers(case).flat_map(|officer| officer_terms(officer.as_str())));
-        let goods: Vec<String> = items().map(|item| segmented(&item.description)).collect();
+        let goods: Vec<String> = items().map(|item| segment_words(&item.description)).collect();
         Self {
             goods: goods.join(" "),
             codes: codes.join(" "),
@@ -100,16 +104,16 @@ fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<St
                 bill.number
                     .spellings()
                     .zip([BILL, BILL_STEM])
-                    .map(|(one, tag)| key(tag, one.as_str())),
+                    .map(|(value, tag)| unicode_term(tag, value.as_str())),
             );
         }
         for call in routing.inbound.iter().chain(&routing.outbound) {
             names.insert(&call.vessel_name);
             ids.insert(&call.vessel_id);
-            terms.extend((!call.voyage.is_empty()).then(|| key(VOYAGE, &call.voyage_key())));
+            terms.extend((!call.voyage.is_empty()).then(|| unicode_term(VOYAGE, &call.voyage_key())));
         }
         let vessels = &routing.details.vessels;
-        names.extend(vessels.iter().filter(|one| one.chars().any(char::is_alphabetic)));
+        names.extend(vessels.iter().filter(|value| value.chars().any(char::is_alphabetic)));
         ids.extend(vessels);
     }
     terms.extend(names.into_iter().map(|name| name_grams(name).join(" ")));
@@ -124,8 +128,8 @@ fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<St
 /// Returns the query terms for a bill. The query or the indexed bill may lack the carrier code, but bills with
 /// different carrier codes do not match.
 fn bill_terms(bill: &BillNo) -> impl Iterator<Item = String> {
-    let whole = bill.spellings().map(|one| key(BILL, one.as_str()));
-    whole.chain([key(BILL_STEM, bill.as_str())])
+    let whole = bill.spellings().map(|spelling| unicode_term(BILL, spelling.as_str()));
+    whole.chain([unicode_term(BILL_STEM, bill.as_str())])
 }
 
 fn officer_terms(name: &str) -> Vec<String> {
@@ -135,30 +139,30 @@ fn officer_terms(name: &str) -> Vec<String> {
 /// Returns a tagged term for each word of a find or a name. These words must stay out of the `goods` column, which
 /// callers without a customs role can search.
 fn word_terms(tag: &str, text: &str) -> Vec<String> {
-    let text = segmented(text);
-    let words = text.split(|sign: char| !sign.is_alphanumeric());
+    let text = segment_words(text);
+    let words = text.split(|c: char| !c.is_alphanumeric());
     words
         .filter(|word| !word.is_empty())
-        .map(|word| key(tag, word))
+        .map(|word| unicode_term(tag, word))
         .collect()
 }
 
 /// Like [`term`], for a name or number in any script.
-fn key(tag: &str, text: &str) -> String {
-    let kept = text.chars().filter(|sign| sign.is_alphanumeric());
+fn unicode_term(tag: &str, text: &str) -> String {
+    let kept = text.chars().filter(|c| c.is_alphanumeric());
     tag.chars().chain(kept).collect()
 }
 
 fn vessel_id_term(id: &str) -> String {
-    key(VESSEL_ID, search_key(id).trim_start_matches("IMO"))
+    unicode_term(VESSEL_ID, search_key(id).trim_start_matches("IMO"))
 }
 
 /// Returns the trigram at each position of a name. The last two are truncated, so that any one- or two-character
 /// substring is a prefix of some term.
 fn name_grams(name: &str) -> Vec<String> {
-    let signs = Vec::from_iter(name.chars().filter(|sign| sign.is_alphanumeric()));
-    let gram = |at| VESSEL_NAME.chars().chain(signs[at..].iter().copied().take(3)).collect();
-    (0..signs.len()).map(gram).collect()
+    let chars = Vec::from_iter(name.chars().filter(|c| c.is_alphanumeric()));
+    let gram = |at| VESSEL_NAME.chars().chain(chars[at..].iter().copied().take(3)).collect();
+    (0..chars.len()).map(gram).collect()
 }
 
 /// Matches a part of a vessel's name, or its whole id.
@@ -180,13 +184,13 @@ fn terminal_term(terminal: &TerminalId) -> String {
 
 /// Like [`expression`], for the inspections of these terminals; `None` if there are no terminals.
 pub(crate) fn at_terminals(query: &Query, terminals: &BTreeSet<TerminalId>) -> Option<String> {
-    let own = any(terminals.iter().map(terminal_term), "")?;
-    Some(Vec::from_iter(std::iter::once(own).chain(expression(query))).join(" AND "))
+    let terminal_condition = match_any(terminals.iter().map(terminal_term), "")?;
+    Some(Vec::from_iter(std::iter::once(terminal_condition).chain(expression(query))).join(" AND "))
 }
 
 /// Like [`expression`], for inspections with the term `flag`.
 pub(crate) fn flagged(flag: &str, query: &Query) -> String {
-    let all: Vec<String> = any([flag.to_owned()], "")
+    let all: Vec<String> = match_any([flag.to_owned()], "")
         .into_iter()
         .chain(expression(query))
         .collect();
@@ -204,46 +208,52 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
     let seal_tags = [SEAL].into_iter().chain(query.examiners_seals.then_some(NEW_SEAL));
     let seals = seal_tags.filter(|_| !query.seal.is_empty());
     let finds = query.find.iter().flat_map(|word| word_terms(FIND, word)).map(|term| {
-        let is_prefix = term.chars().count() >= FIND.len() + PREFIX_MIN;
-        any([term], if is_prefix { "*" } else { "" })
+        let is_prefix = term.chars().count() >= FIND.len() + MIN_PREFIX_CHARS;
+        match_any([term], if is_prefix { "*" } else { "" })
     });
     let officers = query.officer.iter().flat_map(|word| officer_terms(word));
-    let finds = finds.chain(officers.map(|term| any([term], "")));
+    let finds = finds.chain(officers.map(|term| match_any([term], "")));
     // Only words match by prefix: "weapon" matches "weapons", but "U-23" must not match "U-235".
-    let is_word = query.threat.len() >= PREFIX_MIN && query.threat.chars().all(char::is_alphabetic);
-    let threat = (!query.threat.is_empty()).then(|| key(THREAT, &query.threat));
+    let is_word = query.threat.len() >= MIN_PREFIX_CHARS && query.threat.chars().all(char::is_alphabetic);
+    let threat = (!query.threat.is_empty()).then(|| unicode_term(THREAT, &query.threat));
     let conditions = [
-        any(threat, if is_word { "*" } else { "" }),
-        any(seals.map(|tag| key(tag, &query.seal)), ""),
-        any(
-            (!query.reference.is_empty()).then(|| key(REFERENCE, &query.reference)),
+        match_any(threat, if is_word { "*" } else { "" }),
+        match_any(seals.map(|tag| unicode_term(tag, &query.seal)), ""),
+        match_any(
+            (!query.reference.is_empty()).then(|| unicode_term(REFERENCE, &query.reference)),
             "",
         ),
-        any(query.found.then(|| FOUND.to_owned()), ""),
-        any(query.bill.iter().flat_map(bill_terms), ""),
+        match_any(query.found.then(|| FOUND.to_owned()), ""),
+        match_any(query.bill.iter().flat_map(bill_terms), ""),
         (!query.vessel.is_empty()).then(|| vessel_condition(&query.vessel)),
-        any(call.map(|call| key(VOYAGE, &call.voyage_key())), ""),
-        any(query.directions.iter().map(|one| term(DIRECTION, one.as_str())), ""),
-        any(container, ""),
-        any(query.hs_codes.iter().map(|code| term(HS_CODE, code)), "*"),
-        any(query.origins.iter().map(|origin| term(ORIGIN, origin)), ""),
-        any(query.tiers.iter().map(|tier| term(TIER, tier.as_str())), ""),
-        any(query.dispositions.iter().map(|one| term(DISPOSITION, one.as_str())), ""),
+        match_any(call.map(|call| unicode_term(VOYAGE, &call.voyage_key())), ""),
+        match_any(query.directions.iter().map(|value| term(DIRECTION, value.as_str())), ""),
+        match_any(container, ""),
+        match_any(query.hs_codes.iter().map(|code| term(HS_CODE, code)), "*"),
+        match_any(query.origins.iter().map(|origin| term(ORIGIN, origin)), ""),
+        match_any(query.tiers.iter().map(|tier| term(TIER, tier.as_str())), ""),
+        match_any(
+            query.dispositions.iter().map(|value| term(DISPOSITION, value.as_str())),
+            "",
+        ),
     ];
     let words = query.goods.iter().map(|word| {
-        let phrase = segmented(word);
+        let phrase = segment_words(word);
         let last = phrase
-            .split(|sign: char| !sign.is_alphanumeric())
+            .split(|c: char| !c.is_alphanumeric())
             .rfind(|part| !part.is_empty());
-        let is_prefix = last.is_some_and(|last| last.chars().count() >= PREFIX_MIN);
+        let is_prefix = last.is_some_and(|last| last.chars().count() >= MIN_PREFIX_CHARS);
         format!("goods:\"{phrase}\"{}", if is_prefix { "*" } else { "" })
     });
     let all: Vec<String> = conditions.into_iter().chain(finds).flatten().chain(words).collect();
     (!all.is_empty()).then(|| all.join(" AND "))
 }
 
-fn any(phrases: impl IntoIterator<Item = String>, suffix: &str) -> Option<String> {
-    let quoted: Vec<String> = phrases.into_iter().map(|one| format!("\"{one}\"{suffix}")).collect();
+fn match_any(phrases: impl IntoIterator<Item = String>, suffix: &str) -> Option<String> {
+    let quoted: Vec<String> = phrases
+        .into_iter()
+        .map(|phrase| format!("\"{phrase}\"{suffix}"))
+        .collect();
     (!quoted.is_empty()).then(|| format!("codes:({})", quoted.join(" OR ")))
 }
 
@@ -261,13 +271,13 @@ fn trigrams(text: &str) -> Vec<String> {
 
 /// Replaces quotes and control characters with spaces, and makes each Chinese or Japanese character a separate word,
 /// because these scripts have no spaces.
-fn segmented(text: &str) -> String {
+fn segment_words(text: &str) -> String {
     let mut words = String::with_capacity(text.len());
-    for sign in text.chars() {
-        match sign {
-            '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{9fff}' => words.extend([' ', sign, ' ']),
-            _ if sign == '"' || sign.is_control() => words.push(' '),
-            _ => words.push(sign),
+    for c in text.chars() {
+        match c {
+            '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{9fff}' => words.extend([' ', c, ' ']),
+            _ if c == '"' || c.is_control() => words.push(' '),
+            _ => words.push(c),
         }
     }
     words

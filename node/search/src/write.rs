@@ -16,7 +16,7 @@ use crate::{facts, record};
 /// The resolution of the table `hour`.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 /// Changed rows are flushed once they exceed this size in memory.
-const PENDING_BYTES: usize = 8 << 20;
+const FLUSH_THRESHOLD_BYTES: usize = 8 << 20;
 
 /// The index's position in the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,16 +45,16 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
     let Some((last, last_bytes)) = entries.last() else {
         return Ok(());
     };
-    let mut pending = Pending::default();
+    let mut pending = WriteBuffer::default();
     for (entry, bytes) in entries {
         let leaf = codec::from_bytes(bytes.as_ref()).map_err(|source| Error::Entry { entry: *entry, source })?;
         pending.bytes += bytes.as_ref().len();
         pending.apply(&transaction, EntryNo(*entry), leaf)?;
-        if pending.bytes > PENDING_BYTES {
-            std::mem::take(&mut pending).store(&transaction)?;
+        if pending.bytes > FLUSH_THRESHOLD_BYTES {
+            std::mem::take(&mut pending).flush(&transaction)?;
         }
     }
-    pending.store(&transaction)?;
+    pending.flush(&transaction)?;
     transaction
         .prepare("REPLACE INTO cursor (id, entry, digest) VALUES (0, ?, ?)")?
         .execute((last.cast_signed(), Digest::of(last_bytes.as_ref()).0))?;
@@ -64,16 +64,16 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
 /// Buffers changed inspections, each with its currently indexed terms. During a rebuild, most inspections open and
 /// close while buffered, so they are written only once.
 #[derive(Default)]
-struct Pending {
+struct WriteBuffer {
     rows: BTreeMap<InspectionNo, (Tracked, Option<Terms>)>,
     bytes: usize,
 }
 
-impl Pending {
+impl WriteBuffer {
     fn apply(&mut self, db: &Connection, entry: EntryNo, leaf: Leaf) -> Result<(), Error> {
         if matches!(leaf.event, Event::Announced { .. }) {
             self.rows
-                .extend(Tracked::open(entry, leaf).map(|one| (one.case.no, (one, None))));
+                .extend(Tracked::open(entry, leaf).map(|tracked| (tracked.case.no, (tracked, None))));
             return Ok(());
         }
         facts::store_event(db, entry, &leaf)?;
@@ -89,7 +89,7 @@ impl Pending {
     fn load(&mut self, db: &Connection, no: InspectionNo) -> Result<Option<&mut Tracked>, Error> {
         let (case, _) = match self.rows.entry(no) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(place) => {
+            Entry::Vacant(slot) => {
                 let mut select = db.prepare_cached(
                     "SELECT inspection.record, fact.record FROM inspection LEFT JOIN fact USING (no) WHERE no = ?",
                 )?;
@@ -99,15 +99,15 @@ impl Pending {
                 };
                 self.bytes += bytes.len();
                 let case = record::decode(&bytes)?;
-                let terms = Terms::of(&case);
+                let terms = Terms::from_inspection(&case);
                 let facts = fact.map(|fact| facts::decode(&fact)).transpose()?;
-                place.insert((Tracked::resume(case, facts), Some(terms)))
+                slot.insert((Tracked::resume(case, facts), Some(terms)))
             }
         };
         Ok(Some(case))
     }
 
-    fn store(self, db: &Connection) -> Result<(), Error> {
+    fn flush(self, db: &Connection) -> Result<(), Error> {
         let mut row =
             db.prepare("REPLACE INTO inspection (no, announced_ms, concluded, record) VALUES (?, ?, ?, ?)")?;
         let mut hour =
@@ -122,11 +122,11 @@ impl Pending {
                 hour.execute((announced / HOUR_MS, no))?;
             }
         }
-        facts::store(db, self.rows.iter().map(|(no, (one, _))| (*no, one.facts())))?;
+        facts::store(db, self.rows.iter().map(|(no, (tracked, _))| (*no, tracked.facts())))?;
         let mut delete = db.prepare("DELETE FROM terms WHERE rowid = ?")?;
         let mut insert = db.prepare("INSERT INTO terms (rowid, goods, codes) VALUES (?, ?, ?)")?;
         for (no, (Tracked { case, .. }, stored)) in &self.rows {
-            let terms = Terms::of(case);
+            let terms = Terms::from_inspection(case);
             match stored {
                 Some(stored) if *stored == terms => continue,
                 Some(_) => drop(delete.execute([no.0.cast_signed()])?),

@@ -20,7 +20,7 @@ use portcullis_reports::simulation::{Scenario, write_log};
 use portcullis_reports::source::{MemorySource, Source};
 use portcullis_search::{Error, Index};
 
-const HOUR: u64 = 3_600_000;
+const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Default)]
 struct Log(Vec<Leaf>);
@@ -82,18 +82,18 @@ impl Log {
 
     /// Rebuilds all inspections from the log, newest first.
     fn inspections(&self) -> Vec<Inspection> {
-        let about = |no| {
+        let rebuild_inspection = |no| {
             let leaves = (0..).map(EntryNo).zip(self.0.iter().cloned());
             rebuild(leaves.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).ok()
         };
         (1..=self.0.len() as u64)
             .rev()
             .map(InspectionNo)
-            .filter_map(about)
+            .filter_map(rebuild_inspection)
             .collect()
     }
 
-    fn indexed(&self, directory: &Path, batch: usize) -> Index {
+    fn build_index(&self, directory: &Path, batch: usize) -> Index {
         let index = Index::new(directory);
         assert_eq!(index.open().unwrap(), None);
         self.entries()
@@ -118,29 +118,29 @@ const CODES: [&str; 5] = ["401110", "4011", "40", "090111", "09"];
 const ORIGINS: [&str; 3] = ["CN", "BR", "VN"];
 
 /// Builds a log of 150 overlapping inspections, with amendments, rulings, departures and a backward clock jump.
-fn port() -> Log {
-    let (mut log, mut below, mut open) = (Log::default(), generator(7), Vec::new());
+fn sample_log() -> Log {
+    let (mut log, mut random, mut open) = (Log::default(), generator(7), Vec::new());
     for step in 0..150 {
-        let at = (step % 100) * HOUR / 7;
+        let at = (step % 100) * HOUR_MS / 7;
         let mut goods = || {
             manifest(
-                CODES[below(5)],
-                &format!("{} {}", WORDS[below(5)], WORDS[below(5)]),
-                ORIGINS[below(3)],
+                CODES[random(5)],
+                &format!("{} {}", WORDS[random(5)], WORDS[random(5)]),
+                ORIGINS[random(3)],
             )
         };
         let (first, second) = (goods(), goods());
-        let container = format!("ABCU{}{}{}{}", below(3), below(3), below(3), below(3));
+        let container = format!("ABCU{}{}{}{}", random(3), random(3), random(3), random(3));
         open.push((log.announce(at, &container, first), container));
-        let pick = below(open.len());
+        let pick = random(open.len());
         let (inspection, equipment) = (open[pick].0, open[pick].1.parse().unwrap());
-        let event = match below(6) {
+        let event = match random(6) {
             0 => Event::Amended {
                 inspection,
                 equipment,
                 amendment: Amendment::default(),
                 declaration: Some(second.into()),
-                replaces: (below(2) == 0).then_some(0),
+                replaces: (random(2) == 0).then_some(0),
                 findings: Vec::new(),
                 reopened: false,
             },
@@ -161,7 +161,7 @@ fn port() -> Log {
 }
 
 /// Collects all results of `query`, in pages of seven.
-fn found(index: &Index, query: &Query) -> Result<Vec<Inspection>, Error> {
+fn search_all(index: &Index, query: &Query) -> Result<Vec<Inspection>, Error> {
     let (mut query, mut all) = (query.clone(), Vec::new());
     loop {
         query.before = index.read(|reader| {
@@ -181,7 +181,7 @@ fn matches(query: &Query, case: &Inspection) -> bool {
     let has_word = |word: &String| {
         items()
             .flat_map(|item| item.description.split(' '))
-            .any(|one| one.starts_with(word))
+            .any(|candidate| candidate.starts_with(word))
     };
     case.equipment.as_str().contains(&query.container)
         && query.goods.iter().all(has_word)
@@ -194,18 +194,18 @@ fn matches(query: &Query, case: &Inspection) -> bool {
 }
 
 #[test]
-fn random_searches_find_what_a_plain_filter_finds_however_the_log_was_batched() {
-    let (log, mut below) = (port(), generator(1));
+fn random_searches_match_in_memory_filter_for_any_batch_size() {
+    let (log, mut random) = (sample_log(), generator(1));
     let all = log.inspections();
     let mut hits = 0;
     for batch in [1, 13, 1000] {
         let directory = tempfile::tempdir().unwrap();
-        let index = log.indexed(directory.path(), batch);
-        assert_eq!(found(&index, &Query::default()).unwrap(), all);
+        let index = log.build_index(directory.path(), batch);
+        assert_eq!(search_all(&index, &Query::default()).unwrap(), all);
         for _ in 0..200 {
-            let mut some = |of: &[&str]| {
-                (0..below(5).saturating_sub(2))
-                    .map(|_| of[below(of.len())].to_owned())
+            let mut sample = |choices: &[&str]| {
+                (0..random(5).saturating_sub(2))
+                    .map(|_| choices[random(choices.len())].to_owned())
                     .collect()
             };
             let dispositions = [
@@ -215,17 +215,17 @@ fn random_searches_find_what_a_plain_filter_finds_however_the_log_was_batched() 
                 Disposition::Seized,
             ];
             let query = Query {
-                goods: some(&WORDS),
-                hs_codes: some(&CODES),
-                origins: some(&ORIGINS),
-                container: ["", "", "", "ABC", "U01", "0120", "111"][below(7)].to_owned(),
-                since: (below(3) == 0).then(|| Timestamp(below(100) as u64 * HOUR / 7)),
-                until: (below(3) == 0).then(|| Timestamp(below(100) as u64 * HOUR / 7)),
-                dispositions: dispositions.into_iter().filter(|_| below(5) == 0).collect(),
+                goods: sample(&WORDS),
+                hs_codes: sample(&CODES),
+                origins: sample(&ORIGINS),
+                container: ["", "", "", "ABC", "U01", "0120", "111"][random(7)].to_owned(),
+                since: (random(3) == 0).then(|| Timestamp(random(100) as u64 * HOUR_MS / 7)),
+                until: (random(3) == 0).then(|| Timestamp(random(100) as u64 * HOUR_MS / 7)),
+                dispositions: dispositions.into_iter().filter(|_| random(5) == 0).collect(),
                 ..Query::default()
             };
             let expected: Vec<_> = all.iter().filter(|case| matches(&query, case)).cloned().collect();
-            assert_eq!(found(&index, &query).unwrap(), expected, "{query:?}");
+            assert_eq!(search_all(&index, &query).unwrap(), expected, "{query:?}");
             hits += usize::from(!expected.is_empty());
         }
     }
@@ -233,7 +233,7 @@ fn random_searches_find_what_a_plain_filter_finds_however_the_log_was_batched() 
 }
 
 #[test]
-fn goods_match_in_any_case_and_script_and_query_syntax_stays_text() {
+fn goods_search_handles_case_and_scripts_and_escapes_query_syntax() {
     let (mut log, directory) = (Log::default(), tempfile::tempdir().unwrap());
     for description in [
         "CAFÉ torréfié",
@@ -244,7 +244,7 @@ fn goods_match_in_any_case_and_script_and_query_syntax_stays_text() {
     ] {
         log.announce(0, "ABCU1", manifest("", description, ""));
     }
-    let index = log.indexed(directory.path(), 9);
+    let index = log.build_index(directory.path(), 9);
     let cases: [(&str, &[u64]); 14] = [
         ("cafe", &[1]),
         ("TORRE\u{301}FIE\u{301}", &[1]),
@@ -266,13 +266,17 @@ fn goods_match_in_any_case_and_script_and_query_syntax_stays_text() {
             goods: vec![word.to_owned()],
             ..Query::default()
         };
-        let numbers: Vec<u64> = found(&index, &query).unwrap().iter().map(|case| case.no.0).collect();
+        let numbers: Vec<u64> = search_all(&index, &query)
+            .unwrap()
+            .iter()
+            .map(|case| case.no.0)
+            .collect();
         assert_eq!(numbers, expected, "{word}");
     }
 }
 
 #[test]
-fn bills_vessels_voyages_and_directions_follow_reports_amendments_and_closures() {
+fn routing_search_reflects_moves_amendments_and_closures() {
     let call = |id: &str, name: &str, voyage: &str| {
         Some(VesselCall {
             vessel_id: id.into(),
@@ -349,8 +353,8 @@ fn bills_vessels_voyages_and_directions_follow_reports_amendments_and_closures()
     ];
     for batch in [1, 100] {
         let directory = tempfile::tempdir().unwrap();
-        let index = log.indexed(directory.path(), batch);
-        assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+        let index = log.build_index(directory.path(), batch);
+        assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
         for (field, text, expected) in cases {
             let mut query = Query::default();
             match field {
@@ -360,34 +364,38 @@ fn bills_vessels_voyages_and_directions_follow_reports_amendments_and_closures()
                 "direction" => query.directions = vec![text.parse().unwrap()],
                 _ => query.dispositions = vec![Disposition::Closed],
             }
-            let numbers: Vec<u64> = found(&index, &query).unwrap().iter().map(|case| case.no.0).collect();
+            let numbers: Vec<u64> = search_all(&index, &query)
+                .unwrap()
+                .iter()
+                .map(|case| case.no.0)
+                .collect();
             assert_eq!(numbers, expected, "{field} {text}");
         }
     }
 }
 
 #[test]
-fn it_continues_from_its_cursor_and_a_batch_that_fails_changes_nothing() {
-    let (log, directory) = (port(), tempfile::tempdir().unwrap());
+fn index_resumes_from_cursor_and_rolls_back_failed_batch() {
+    let (log, directory) = (sample_log(), tempfile::tempdir().unwrap());
     let entries = log.entries();
     let index = Index::new(directory.path());
     index.open().unwrap();
     index.append(&entries[..100]).unwrap();
-    let before = found(&index, &Query::default()).unwrap();
-    let mut spoiled = entries[100..150].to_vec();
-    spoiled[49].1.pop();
-    assert!(matches!(index.append(&spoiled), Err(Error::Entry { entry: 149, .. })));
-    assert_eq!(found(&index, &Query::default()).unwrap(), before);
+    let before = search_all(&index, &Query::default()).unwrap();
+    let mut corrupt = entries[100..150].to_vec();
+    corrupt[49].1.pop();
+    assert!(matches!(index.append(&corrupt), Err(Error::Entry { entry: 149, .. })));
+    assert_eq!(search_all(&index, &Query::default()).unwrap(), before);
     drop(index);
     let index = Index::new(directory.path());
     assert_eq!(index.open().unwrap().unwrap().entry, 99);
     index.append(&entries[90..]).unwrap();
-    assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+    assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
 }
 
 #[test]
 fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
-    let log = port();
+    let log = sample_log();
     let damages: [fn(&Path); 4] = [
         |file| std::fs::remove_dir_all(file.parent().unwrap()).unwrap(),
         |file| std::fs::write(file, [7; 9000]).unwrap(),
@@ -404,7 +412,7 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
             let at = bytes
                 .windows(4)
                 .enumerate()
-                .filter(|(_, four)| four == b"ABCU")
+                .filter(|(_, window)| window == b"ABCU")
                 .map(|(at, _)| at);
             let mut flipped = bytes.clone();
             at.for_each(|at| flipped[at] ^= 2);
@@ -414,15 +422,15 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
     for damage in damages {
         let parent = tempfile::tempdir().unwrap();
         let directory = parent.path().join("search");
-        drop(log.indexed(&directory, 50));
+        drop(log.build_index(&directory, 50));
         damage(&directory.join("inspections.sqlite"));
         let index = Index::new(&directory);
         if index.open().unwrap().is_some() {
-            assert!(matches!(found(&index, &Query::default()), Err(Error::Damaged(_))));
+            assert!(matches!(search_all(&index, &Query::default()), Err(Error::Damaged(_))));
             assert_eq!(index.open().unwrap(), None);
         }
         index.append(&log.entries()).unwrap();
-        assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+        assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
     }
 }
 
@@ -430,7 +438,7 @@ fn a_deleted_or_damaged_index_is_rebuilt_to_the_same_rows() {
 fn examined_inspections_are_listed_with_all_their_records() {
     let mut log = Log::default();
     let containers = ["ABCU1", "ABCU2", "ABCU3"];
-    let numbers = containers.map(|container| log.announce(HOUR, container, manifest("09", "coffee", "BR")));
+    let numbers = containers.map(|container| log.announce(HOUR_MS, container, manifest("09", "coffee", "BR")));
     for (at, correction) in [(0, None), (2, None), (0, Some("wrong method".to_owned()))] {
         let examination = Examination {
             method: Method::Dog,
@@ -448,18 +456,18 @@ fn examined_inspections_are_listed_with_all_their_records() {
             correction,
             rules: Vec::new(),
         };
-        log.push(2 * HOUR, event);
+        log.push(2 * HOUR_MS, event);
     }
     let directory = tempfile::tempdir().unwrap();
-    let index = log.indexed(directory.path(), 1);
+    let index = log.build_index(directory.path(), 1);
     let (mut query, mut pages) = (Query::default(), Vec::new());
-    for more in [Some(numbers[2]), None] {
+    for next_cursor in [Some(numbers[2]), None] {
         let page = |case| {
             pages.push(case);
             false
         };
         query.before = index.read(|reader| reader.examined(&query, page)).unwrap();
-        assert_eq!(query.before, more);
+        assert_eq!(query.before, next_cursor);
     }
     let mut expected = log.inspections();
     expected.remove(1);
@@ -468,7 +476,7 @@ fn examined_inspections_are_listed_with_all_their_records() {
 }
 
 #[test]
-fn reports_read_the_same_rows_and_events_whatever_the_batches() {
+fn report_data_is_independent_of_batch_size() {
     let month = Scenario {
         containers: 400,
         ..Scenario::month(1)
@@ -480,22 +488,22 @@ fn reports_read_the_same_rows_and_events_whatever_the_batches() {
     })
     .unwrap();
     let overlapping = Period {
-        from: Timestamp(HOUR / 2),
-        until: Timestamp(9 * HOUR + 1),
+        from: Timestamp(HOUR_MS / 2),
+        until: Timestamp(9 * HOUR_MS + 1),
     };
-    for (log, period) in [(simulated, month.period), (port(), overlapping)] {
-        let all = |source: &dyn Source| {
+    for (log, period) in [(simulated, month.period), (sample_log(), overlapping)] {
+        let read_all = |source: &dyn Source| {
             let (mut rows, mut events) = (Vec::new(), Vec::new());
             source.inspections(period, &mut |facts| rows.push(facts.clone()))?;
             source.events(period.until, &mut |entry, leaf| events.push((entry, leaf.clone())))?;
             Ok((rows, events))
         };
-        let expected = all(&MemorySource::of_log(log.0.iter().cloned())).unwrap();
+        let expected = read_all(&MemorySource::of_log(log.0.iter().cloned())).unwrap();
         assert!(expected.0.len() > 50);
         for batch in [3, 10_000] {
             let directory = tempfile::tempdir().unwrap();
-            let index = log.indexed(directory.path(), batch);
-            let report = |cancelled: bool| index.read(|reader| reader.report(&|| cancelled, all));
+            let index = log.build_index(directory.path(), batch);
+            let report = |cancelled: bool| index.read(|reader| reader.report(&|| cancelled, read_all));
             assert!(matches!(report(true), Err(Error::Cancelled)));
             assert_eq!(report(false).unwrap().unwrap(), expected);
         }
@@ -503,7 +511,7 @@ fn reports_read_the_same_rows_and_events_whatever_the_batches() {
 }
 
 #[test]
-fn a_report_after_the_departure_is_searched_with_its_visit() {
+fn report_received_after_departure_is_searchable() {
     let (mut log, mut content) = (Log::default(), Manifest::default());
     let (inspection, equipment) = (log.announce(0, "ABCU1", Manifest::default()), "ABCU1".parse().unwrap());
     log.push(1, Event::Departed { inspection, equipment });
@@ -529,8 +537,8 @@ fn a_report_after_the_departure_is_searched_with_its_visit() {
         },
     );
     let directory = tempfile::tempdir().unwrap();
-    let index = log.indexed(directory.path(), 1);
-    assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+    let index = log.build_index(directory.path(), 1);
+    assert_eq!(search_all(&index, &Query::default()).unwrap(), log.inspections());
     for (field, text, count) in [
         ("seal", "sl2", 1),
         ("vessel", "IMO 9000003", 1),
@@ -546,6 +554,6 @@ fn a_report_after_the_departure_is_searched_with_its_visit() {
             "vessel" => query.vessel = text.to_owned(),
             _ => query.seal = text.to_owned(),
         }
-        assert_eq!(found(&index, &query).unwrap().len(), count, "{field} {text}");
+        assert_eq!(search_all(&index, &query).unwrap().len(), count, "{field} {text}");
     }
 }

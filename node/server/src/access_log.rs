@@ -17,13 +17,16 @@ use tokio::time::Instant;
 /// Repeated access by the same name to the same thing is recorded once within this window.
 const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
-pub const LOOKS_MAX: usize = 10_000;
+pub const QUERY_ENTRIES_MAX: usize = 10_000;
+
+#[doc(hidden)]
+pub use self::QUERY_ENTRIES_MAX as LOOKS_MAX;
 /// File names sort chronologically only while the year has four digits.
 const YEAR_9999_MS: u64 = 253_370_764_800_000;
 
 /// An access log entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Look {
+pub struct AccessLogEntry {
     /// Wall-clock time, milliseconds since 1970.
     pub at_ms: u64,
     /// The caller's name.
@@ -36,9 +39,12 @@ pub struct Look {
     pub detail: String,
 }
 
+#[doc(hidden)]
+pub use self::AccessLogEntry as Look;
+
 /// A filter for access log queries.
 #[derive(Debug, Clone, Default)]
-pub struct Wanted {
+pub struct AccessLogFilter {
     /// Only this name; empty for all.
     pub name: String,
     /// Only this inspection; 0 for all.
@@ -51,26 +57,32 @@ pub struct Wanted {
     pub digests: Vec<String>,
 }
 
+#[doc(hidden)]
+pub use self::AccessLogFilter as Wanted;
+
 /// The access log of one node. Clones share state.
 #[derive(Debug, Clone)]
-pub struct Looks(Arc<Inner>);
+pub struct AccessLogStore(Arc<Inner>);
+
+#[doc(hidden)]
+pub use self::AccessLogStore as Looks;
 
 #[derive(Debug)]
 struct Inner {
     folder: PathBuf,
     blocking: Blocking,
     recent: Mutex<HashMap<(String, String, u64, String), Instant>>,
-    writing: Mutex<()>,
+    write_lock: Mutex<()>,
 }
 
-impl Looks {
+impl AccessLogStore {
     /// The access log in this data directory.
     pub fn new(data_dir: &Path, blocking: Blocking) -> Self {
         Self(Arc::new(Inner {
             folder: data_dir.join("looks"),
             blocking,
             recent: Mutex::default(),
-            writing: Mutex::default(),
+            write_lock: Mutex::default(),
         }))
     }
 
@@ -78,15 +90,15 @@ impl Looks {
     ///
     /// # Errors
     /// Fails if the entry cannot be written. The caller must then withhold the data.
-    pub async fn record(&self, name: &Name, look: Look) -> Result<(), String> {
+    pub async fn record(&self, name: &Name, entry: AccessLogEntry) -> Result<(), String> {
         if name.kind == NameKind::Node {
             return Ok(());
         }
         let key = (
-            look.name.clone(),
-            look.what.clone(),
-            look.inspection,
-            look.detail.clone(),
+            entry.name.clone(),
+            entry.what.clone(),
+            entry.inspection,
+            entry.detail.clone(),
         );
         {
             let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
@@ -96,7 +108,7 @@ impl Looks {
             recent.retain(|_, at| at.elapsed() < DEDUP_WINDOW);
         }
         let inner = Arc::clone(&self.0);
-        let written = self.0.blocking.run(move || inner.write(&look)).await;
+        let written = self.0.blocking.run(move || inner.write(&entry)).await;
         written.map_err(|error| format!("{}: {error}", self.0.folder.display()))?;
         let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
         recent.insert(key, Instant::now());
@@ -104,7 +116,7 @@ impl Looks {
     }
 
     /// Reads every file, and describes the first damaged line.
-    pub(crate) async fn damage(&self) -> Option<String> {
+    pub(crate) async fn find_corruption(&self) -> Option<String> {
         let inner = Arc::clone(&self.0);
         let found = self.0.blocking.run(move || inner.first_damage()).await;
         found.unwrap_or_else(|error| Some(format!("a file cannot be read ({error})")))
@@ -114,9 +126,9 @@ impl Looks {
     ///
     /// # Errors
     /// Fails if a file cannot be read.
-    pub async fn list(&self, wanted: Wanted) -> Result<Vec<Look>, String> {
+    pub async fn list(&self, filter: AccessLogFilter) -> Result<Vec<AccessLogEntry>, String> {
         let inner = Arc::clone(&self.0);
-        let read = self.0.blocking.run(move || inner.read(&wanted)).await;
+        let read = self.0.blocking.run(move || inner.read(&filter)).await;
         read.map_err(|error| format!("{}: {error}", self.0.folder.display()))
     }
 }
@@ -128,12 +140,12 @@ pub(crate) fn file_name_for(at_ms: u64) -> String {
 }
 
 impl Inner {
-    fn write(&self, look: &Look) -> std::io::Result<()> {
-        let mut line = serde_json::to_vec(look)?;
+    fn write(&self, entry: &AccessLogEntry) -> std::io::Result<()> {
+        let mut line = serde_json::to_vec(entry)?;
         line.push(b'\n');
-        let _guard = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         std::fs::create_dir_all(&self.folder)?;
-        let path = self.folder.join(file_name_for(look.at_ms));
+        let path = self.folder.join(file_name_for(entry.at_ms));
         let mut file = std::fs::File::options()
             .create(true)
             .read(true)
@@ -166,7 +178,8 @@ impl Inner {
 
     fn first_damage(&self) -> std::io::Result<Option<String>> {
         // A truncated line is not corruption: its write failed, so the data was never shown.
-        let is_damaged = |line: &[u8]| serde_json::from_slice::<Look>(line).is_err_and(|error| !error.is_eof());
+        let is_damaged =
+            |line: &[u8]| serde_json::from_slice::<AccessLogEntry>(line).is_err_and(|error| !error.is_eof());
         for name in self.files(0)? {
             let bytes = std::fs::read(self.folder.join(&name))?;
             if let Some(line) = bytes.split(|byte| *byte == b'\n').position(is_damaged) {
@@ -176,31 +189,31 @@ impl Inner {
         Ok(None)
     }
 
-    fn read(&self, wanted: &Wanted) -> std::io::Result<Vec<Look>> {
-        let mut looks = Vec::new();
-        let mut files = self.files(wanted.since_ms)?;
-        files.retain(|name| wanted.until_ms == 0 || *name <= file_name_for(wanted.until_ms.min(YEAR_9999_MS)));
+    fn read(&self, query: &AccessLogFilter) -> std::io::Result<Vec<AccessLogEntry>> {
+        let mut matching = Vec::new();
+        let mut files = self.files(query.since_ms)?;
+        files.retain(|name| query.until_ms == 0 || *name <= file_name_for(query.until_ms.min(YEAR_9999_MS)));
         for name in files.iter().rev() {
             let bytes = std::fs::read(self.folder.join(name))?;
             let text = String::from_utf8_lossy(&bytes);
             let entries = text
                 .lines()
                 .rev()
-                .filter_map(|line| serde_json::from_str::<Look>(line).ok());
-            looks.extend(entries.filter(|look| {
-                (wanted.name.is_empty() || look.name == wanted.name)
-                    && (wanted.inspection == 0
-                        || look.inspection == wanted.inspection
-                        || wanted.digests.contains(&look.detail))
-                    && look.at_ms >= wanted.since_ms
-                    && (wanted.until_ms == 0 || look.at_ms <= wanted.until_ms)
+                .filter_map(|line| serde_json::from_str::<AccessLogEntry>(line).ok());
+            matching.extend(entries.filter(|entry| {
+                (query.name.is_empty() || entry.name == query.name)
+                    && (query.inspection == 0
+                        || entry.inspection == query.inspection
+                        || query.digests.contains(&entry.detail))
+                    && entry.at_ms >= query.since_ms
+                    && (query.until_ms == 0 || entry.at_ms <= query.until_ms)
             }));
-            if looks.len() >= LOOKS_MAX {
+            if matching.len() >= QUERY_ENTRIES_MAX {
                 break;
             }
         }
-        looks.truncate(LOOKS_MAX);
-        Ok(looks)
+        matching.truncate(QUERY_ENTRIES_MAX);
+        Ok(matching)
     }
 }
 
@@ -210,8 +223,8 @@ mod tests {
 
     const DAY: u64 = 24 * 3600 * 1000;
 
-    fn look(at_ms: u64, name: &str, inspection: u64) -> Look {
-        Look {
+    fn case_entry(at_ms: u64, name: &str, inspection: u64) -> AccessLogEntry {
+        AccessLogEntry {
             at_ms,
             name: name.to_owned(),
             what: "case".to_owned(),
@@ -220,55 +233,55 @@ mod tests {
         }
     }
 
-    async fn record(looks: &Looks, look: Look) {
-        looks.record(&look.name.parse().unwrap(), look.clone()).await.unwrap();
+    async fn record(log: &AccessLogStore, entry: AccessLogEntry) {
+        log.record(&entry.name.parse().unwrap(), entry.clone()).await.unwrap();
     }
 
     #[tokio::test]
-    async fn looks_are_found_by_name_case_and_time_the_newest_first_and_once() {
+    async fn entries_are_filtered_deduplicated_and_listed_newest_first() {
         let folder = tempfile::tempdir().unwrap();
-        let looks = Looks::new(folder.path(), Blocking::Threads);
-        let listed = async |wanted| {
-            let listed = looks.list(wanted).await.unwrap();
+        let log = AccessLogStore::new(folder.path(), Blocking::Threads);
+        let listed = async |query| {
+            let listed = log.list(query).await.unwrap();
             listed
                 .iter()
-                .map(|look| (look.name.clone(), look.inspection))
+                .map(|entry| (entry.name.clone(), entry.inspection))
                 .collect::<Vec<_>>()
         };
-        assert!(listed(Wanted::default()).await.is_empty());
+        assert!(listed(AccessLogFilter::default()).await.is_empty());
         for (day, name, inspection) in [
             (1, "person/ana", 7),
             (2, "person/ben", 7),
             (2, "person/ana", 8),
             (3, "person/ana", 7),
         ] {
-            record(&looks, look(day * DAY, name, inspection)).await;
+            record(&log, case_entry(day * DAY, name, inspection)).await;
         }
-        record(&looks, look(3 * DAY, "node/2", 7)).await;
+        record(&log, case_entry(3 * DAY, "node/2", 7)).await;
         let (ana, ben) = (|no| ("person/ana".to_owned(), no), ("person/ben".to_owned(), 7));
         assert_eq!(
-            listed(Wanted::default()).await,
+            listed(AccessLogFilter::default()).await,
             [ana(8), ben.clone(), ana(7)],
             "repeated access within the window is deduplicated"
         );
-        let of = |name: &str, inspection, since_ms| Wanted {
+        let filter = |name: &str, inspection, since_ms| AccessLogFilter {
             name: name.to_owned(),
             inspection,
             digests: Vec::new(),
             since_ms,
             until_ms: 0,
         };
-        let until = |until_ms| Wanted {
+        let until = |until_ms| AccessLogFilter {
             until_ms,
-            ..Wanted::default()
+            ..AccessLogFilter::default()
         };
         assert_eq!(listed(until(DAY)).await, [ana(7)]);
         assert_eq!(listed(until(u64::MAX)).await.len(), 3);
-        assert_eq!(listed(of("", 7, 0)).await, [ben, ana(7)]);
-        assert_eq!(listed(of("person/ana", 0, 2 * DAY)).await, [ana(8)]);
+        assert_eq!(listed(filter("", 7, 0)).await, [ben, ana(7)]);
+        assert_eq!(listed(filter("person/ana", 0, 2 * DAY)).await, [ana(8)]);
         // A line truncated by a crash is skipped.
         std::fs::write(folder.path().join("looks/1970-01-05.jsonl"), "{\"at_ms\":3").unwrap();
-        assert_eq!(listed(of("person/ana", 7, 0)).await, [ana(7)]);
+        assert_eq!(listed(filter("person/ana", 7, 0)).await, [ana(7)]);
     }
 
     #[tokio::test]
@@ -280,21 +293,24 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             std::fs::create_dir(folder.path().join("looks")).unwrap();
             std::fs::write(folder.path().join("looks/1970-01-01.jsonl"), line).unwrap();
-            let looks = Looks::new(folder.path(), Blocking::Threads);
-            record(&looks, look(5, "person/ana", 7)).await;
-            assert_eq!(looks.list(Wanted::default()).await.unwrap(), [look(5, "person/ana", 7)]);
-            assert_eq!(looks.damage().await.as_deref(), damage);
+            let log = AccessLogStore::new(folder.path(), Blocking::Threads);
+            record(&log, case_entry(5, "person/ana", 7)).await;
+            assert_eq!(
+                log.list(AccessLogFilter::default()).await.unwrap(),
+                [case_entry(5, "person/ana", 7)]
+            );
+            assert_eq!(log.find_corruption().await.as_deref(), damage);
         }
     }
 
     #[tokio::test]
-    async fn what_cannot_be_written_is_an_error() {
+    async fn write_failure_is_reported() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("looks"), "a file").unwrap();
-        let looks = Looks::new(folder.path(), Blocking::Threads);
-        let seen = looks
-            .record(&"person/ana".parse().unwrap(), look(1, "person/ana", 7))
+        let log = AccessLogStore::new(folder.path(), Blocking::Threads);
+        let result = log
+            .record(&"person/ana".parse().unwrap(), case_entry(1, "person/ana", 7))
             .await;
-        assert!(seen.unwrap_err().contains("looks"));
+        assert!(result.unwrap_err().contains("looks"));
     }
 }

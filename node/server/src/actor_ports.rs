@@ -15,7 +15,10 @@ use tokio::sync::watch;
 
 /// Gives actors access to proposals, the ledger and reading storage through `Consensus`.
 #[derive(Debug, Clone)]
-pub struct Core(pub Consensus);
+pub struct ConsensusAdapter(pub Consensus);
+
+#[doc(hidden)]
+pub use self::ConsensusAdapter as Core;
 
 /// Builds a command without a timestamp, which the leader assigns.
 pub fn unstamped(body: CommandBody, traceparent: String) -> Command {
@@ -26,11 +29,11 @@ pub fn unstamped(body: CommandBody, traceparent: String) -> Command {
     }
 }
 
-impl Proposer for Core {
+impl Proposer for ConsensusAdapter {
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
         Box::pin(async move {
-            let answers = self.0.propose(vec![unstamped(body, traceparent)]).await;
-            match answers.into_iter().next() {
+            let results = self.0.propose(vec![unstamped(body, traceparent)]).await;
+            match results.into_iter().next() {
                 Some(Ok(outcome)) => Ok(outcome),
                 Some(Err(portcullis_consensus::ProposeError::NotApplied {
                     reason,
@@ -47,13 +50,13 @@ impl Proposer for Core {
     }
 }
 
-impl LedgerView for Core {
+impl LedgerView for ConsensusAdapter {
     fn ledger(&self) -> Arc<Ledger> {
         Arc::clone(&self.0.view().ledger)
     }
 
-    fn peek(&self, look: &mut dyn FnMut(&Ledger)) {
-        self.0.peek(look);
+    fn peek(&self, read: &mut dyn FnMut(&Ledger)) {
+        self.0.peek(read);
     }
 
     fn changes(&self) -> watch::Receiver<u64> {
@@ -61,24 +64,27 @@ impl LedgerView for Core {
     }
 }
 
-impl Blobs for Core {
+impl Blobs for ConsensusAdapter {
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
         Box::pin(async move {
             let blobs = blobs
                 .into_iter()
                 .map(|(digest, content)| (digest, Bytes::from_owner(content)))
                 .collect();
-            let kept = self.0.keep_readings(inspection, blobs).await;
-            kept.map_err(|error| BlobError(error.to_string()))
+            let stored = self.0.store_readings(inspection, blobs).await;
+            stored.map_err(|error| BlobError(error.to_string()))
         })
     }
 }
 
 /// Tracks whether this node is in contact with a quorum, counting itself.
 #[derive(Debug, Clone)]
-pub struct Majority(pub watch::Receiver<bool>);
+pub struct QuorumWatch(pub watch::Receiver<bool>);
 
-impl Quorum for Majority {
+#[doc(hidden)]
+pub use self::QuorumWatch as Majority;
+
+impl Quorum for QuorumWatch {
     fn has_quorum(&self) -> bool {
         *self.0.borrow()
     }
@@ -90,9 +96,12 @@ impl Quorum for Majority {
 
 /// Decodes readings from the API's protobuf format.
 #[derive(Debug, Clone, Copy)]
-pub struct ByContract;
+pub struct ProtobufReadingDecoder;
 
-impl ReadingDecoder for ByContract {
+#[doc(hidden)]
+pub use self::ProtobufReadingDecoder as ByContract;
+
+impl ReadingDecoder for ProtobufReadingDecoder {
     fn decode(&self, body: &[u8]) -> Result<Reading, String> {
         portcullis_wire::reading::decode_reading(body).map_err(|error| error.to_string())
     }

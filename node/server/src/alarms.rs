@@ -16,33 +16,33 @@ use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
 /// A condition must persist for two consecutive polls, which filters out transient ones.
-const LOOK: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Monitors alarm conditions whenever this node is the leader, until `stop` is cancelled.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
-    let work = |ended| raise_and_clear(&consensus, &heartbeats, ended);
+    let work = |term_ended| raise_and_clear(&consensus, &heartbeats, term_ended);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
 async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: CancellationToken) {
-    let mut before = None;
-    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+    let mut previous = None;
+    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         let view = consensus.view();
-        if !view.ledger.holds(Rule::AlarmsStand) {
+        if !view.ledger.is_rule_active(Rule::AlarmsStand) {
             continue;
         }
-        let mut now = causes(&view.ledger, |node| condition(heartbeats, node));
-        now.extend(storage_causes(&view.ledger, |node| storage(heartbeats, node)));
-        now.extend(store_causes(&view.ledger, |node| {
+        let mut current = causes(&view.ledger, |node| condition(heartbeats, node));
+        current.extend(storage_causes(&view.ledger, |node| storage(heartbeats, node)));
+        current.extend(store_causes(&view.ledger, |node| {
             heartbeats
                 .latest(node)
                 .map(|heartbeat| heartbeat.health.store_faults)
                 .unwrap_or_default()
         }));
         // A new leader's first poll only sets the baseline.
-        let changes = before
-            .replace(now.clone())
-            .map(|before| changes(&view.ledger, &before, &now));
+        let changes = previous
+            .replace(current.clone())
+            .map(|previous| changes(&view.ledger, &previous, &current));
         let commands: Vec<_> = changes
             .into_iter()
             .flatten()
@@ -51,8 +51,8 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         if commands.is_empty() {
             continue;
         }
-        for answer in consensus.propose(commands).await {
-            if let Err(error) = answer {
+        for result in consensus.propose(commands).await {
+            if let Err(error) = result {
                 tracing::debug!(%error, "retrying an alarm proposal");
             }
         }

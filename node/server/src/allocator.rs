@@ -22,11 +22,16 @@ const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Allocates images whenever this node is the leader, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, stop: CancellationToken) {
     let (consensus, port_time) = (&consensus, &port_time);
-    while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
-        while tokio::time::timeout(INTERVAL, ended.cancelled()).await.is_err() {
-            allocate(consensus, port_time).await;
-        }
-    })
+    while_leader(
+        consensus.node(),
+        consensus.leadership(),
+        &stop,
+        |term_ended| async move {
+            while tokio::time::timeout(INTERVAL, term_ended.cancelled()).await.is_err() {
+                allocate(consensus, port_time).await;
+            }
+        },
+    )
     .await;
 }
 
@@ -36,7 +41,7 @@ pub(crate) async fn allocate(consensus: &Consensus, port_time: &PortTime) {
         // Without TLS, the principal does not parse as a `Name` and has no roles that could be revoked.
         let revoked = ledger.duties().filter(|(analyst, duty)| {
             let name = analyst.as_str().parse::<Name>();
-            name.is_ok_and(|name| !covers(ledger, &name, Role::ImageAnalyst, Some(duty)))
+            name.is_ok_and(|name| !has_role_for_duty(ledger, &name, Role::ImageAnalyst, Some(duty)))
         });
         let revoked = revoked.map(|(analyst, _)| AllocationCommand::Revoke(analyst.clone()));
         let mut plan = Vec::from_iter(revoked.map(ClusterCommand::Allocation));
@@ -50,17 +55,17 @@ pub(crate) async fn allocate(consensus: &Consensus, port_time: &PortTime) {
     if commands.is_empty() {
         return;
     }
-    let answers = consensus.propose_within(commands, PROPOSAL_TIMEOUT).await;
-    if let Some(error) = answers.into_iter().find_map(Result::err) {
+    let results = consensus.propose_within(commands, PROPOSAL_TIMEOUT).await;
+    if let Some(error) = results.into_iter().find_map(Result::err) {
         tracing::debug!(%error, "retrying the allocation of images");
     }
 }
 
 /// Returns whether `name` has `role` at all of the duty's terminals, or port-wide if no terminals are given.
-pub(crate) fn covers(ledger: &Ledger, name: &Name, role: Role, duty: Option<&Duty>) -> bool {
-    let has_it = |scope| ledger.grant_for(name, &[role], Some(&scope)).is_some();
+pub(crate) fn has_role_for_duty(ledger: &Ledger, name: &Name, role: Role, duty: Option<&Duty>) -> bool {
+    let has_role = |scope| ledger.grant_for(name, &[role], Some(&scope)).is_some();
     match duty.filter(|duty| !duty.terminals.is_empty()) {
-        Some(duty) => duty.terminals.iter().cloned().map(Scope::Terminal).all(has_it),
-        None => has_it(Scope::Port),
+        Some(duty) => duty.terminals.iter().cloned().map(Scope::Terminal).all(has_role),
+        None => has_role(Scope::Port),
     }
 }

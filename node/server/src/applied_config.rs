@@ -15,7 +15,7 @@ use crate::platform::Platform;
 const CONFIGURATION_SOURCE: &str = "configuration";
 
 /// A command that applies a configured setting. `None` if the request id or principal is not valid in the log.
-pub fn configured(request: String, principal: Option<String>, body: ExternalBody) -> Option<Command> {
+pub fn config_command(request: String, principal: Option<String>, body: ExternalBody) -> Option<Command> {
     let command = ExternalCommand {
         source: SourceId::new(CONFIGURATION_SOURCE).ok()?,
         request: RequestId::new(request).ok()?,
@@ -25,14 +25,20 @@ pub fn configured(request: String, principal: Option<String>, body: ExternalBody
     Some(unstamped(CommandBody::External(command), String::new()))
 }
 
+#[doc(hidden)]
+pub use self::config_command as configured;
+
 /// The last applied value, stored in a small file in the data directory.
-pub struct Taken {
+pub struct AppliedSetting {
     disk: Arc<dyn Disk>,
     blocking: Blocking,
     path: PathBuf,
 }
 
-impl Taken {
+#[doc(hidden)]
+pub use self::AppliedSetting as Taken;
+
+impl AppliedSetting {
     /// Stores the value in `meta/<name>` under `data_dir`.
     pub fn new(data_dir: &Path, name: &str, platform: &Platform) -> Self {
         Self {
@@ -59,7 +65,7 @@ impl Taken {
     }
 }
 
-impl std::fmt::Debug for Taken {
+impl std::fmt::Debug for AppliedSetting {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "AppliedSetting({})", self.path.display())
     }

@@ -25,7 +25,7 @@ use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use url::{Host, Url};
 
-use self::transfer::{download, is_cold, timed, upload};
+use self::transfer::{download, is_cold, upload, with_default_timeout};
 
 /// Opens the configured object store.
 pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> + Send + Sync>;
@@ -33,13 +33,13 @@ pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore
 /// The client's limit on any request. Its default of 30 s is too short for a slow link; [`transfer`] sets the usual timeouts.
 const REQUEST_TIMEOUT: &str = "1h";
 /// How long a failed write marks the archive as failing. Pending uploads are retried within this time.
-const FAILURE_COUNTS: Duration = Duration::from_secs(150);
+const FAILURE_TTL: Duration = Duration::from_secs(150);
 /// The object written to test write access. In a directory, it also distinguishes the archive from an empty mount
 /// point.
-const TRIAL: &str = "portcullis-archive";
+const MARKER_KEY: &str = "portcullis-archive";
 /// Environment variables with these prefixes are passed to the store's client, which keeps credentials out of
 /// configuration files.
-const ENVIRONMENT: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
+const ENV_PREFIXES: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 
 /// This node's archive client. Clones share state.
 #[derive(Clone)]
@@ -82,10 +82,10 @@ impl Archive {
     /// Fails if the upload fails or the archive's disk is not mounted.
     pub async fn put(&self, fate: Fate, digest: Digest, content: Bytes) -> Result<(), String> {
         let put = async {
-            self.mounted().await?;
-            self.write(place(fate, digest), content).await?;
+            self.ensure_mounted().await?;
+            self.write(object_key(fate, digest), content).await?;
             // Check again: the disk may have been unmounted during the write, and the caller deletes its copy next.
-            self.mounted().await
+            self.ensure_mounted().await
         };
         let put = put.await;
         *self.0.failed_at.lock().unwrap_or_else(PoisonError::into_inner) = put.is_err().then(Instant::now);
@@ -95,7 +95,7 @@ impl Archive {
     /// Returns whether the latest upload failed and was recent.
     pub fn is_failing(&self) -> bool {
         let failed_at = *self.0.failed_at.lock().unwrap_or_else(PoisonError::into_inner);
-        failed_at.is_some_and(|at| at.elapsed() < FAILURE_COUNTS)
+        failed_at.is_some_and(|at| at.elapsed() < FAILURE_TTL)
     }
 
     /// Downloads a reading, or returns `None` if it is not archived.
@@ -106,43 +106,43 @@ impl Archive {
         let store = self.store().await?;
         let mut denied = None;
         for fate in Fate::ALL {
-            let place = place(fate, digest);
-            match download(&**store, &place).await {
+            let key = object_key(fate, digest);
+            match download(&**store, &key).await {
                 Ok(content) if blob_key(&content) == digest => return Ok(Some(content)),
-                Ok(_) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
+                Ok(_) => return Err(self.error_message(&format!("the object at {key} has unexpected content"))),
                 Err(Error::NotFound { .. }) => {}
                 Err(error) if is_cold(&error) => {
-                    return Err(self.failed(&format!(
-                        "{place} is in cold storage; restore that object with the store's tools, then retry"
+                    return Err(self.error_message(&format!(
+                        "{key} is in cold storage; restore that object with the store's tools, then retry"
                     )));
                 }
                 // S3 returns this for a missing key if the client may not list the bucket.
                 Err(error @ Error::PermissionDenied { .. }) => denied = Some(error),
-                Err(error) => return Err(self.failed(&error)),
+                Err(error) => return Err(self.error_message(&error)),
             }
         }
         if let Some(error) = denied {
             // If the marker is readable, the denial only meant that the key does not exist.
-            let marker = timed(store.head(&Path::from(TRIAL))).await;
+            let marker = with_default_timeout(store.head(&Path::from(MARKER_KEY))).await;
             if marker.is_err() {
-                return Err(self.failed(&error));
+                return Err(self.error_message(&error));
             }
         }
-        self.mounted().await.map(|()| None)
+        self.ensure_mounted().await.map(|()| None)
     }
 
     /// Fails if a directory archive lacks the marker that [`Archive::check`] wrote. Otherwise, writes would silently go
     /// to the file system beneath the mount point.
-    pub(crate) async fn mounted(&self) -> Result<(), String> {
+    pub(crate) async fn ensure_mounted(&self) -> Result<(), String> {
         if !Url::parse(self.url()).is_ok_and(|url| url.scheme() == "file") {
             return Ok(());
         }
-        match timed(self.store().await?.head(&Path::from(TRIAL))).await {
+        match with_default_timeout(self.store().await?.head(&Path::from(MARKER_KEY))).await {
             Ok(_) => Ok(()),
-            Err(Error::NotFound { .. }) => Err(self.failed(&format!(
-                "its marker file {TRIAL} is missing; mount its disk, or create that file if the directory is new"
+            Err(Error::NotFound { .. }) => Err(self.error_message(&format!(
+                "its marker file {MARKER_KEY} is missing; mount its disk, or create that file if the directory is new"
             ))),
-            Err(error) => Err(self.failed(&error)),
+            Err(error) => Err(self.error_message(&error)),
         }
     }
 
@@ -152,21 +152,21 @@ impl Archive {
     /// Fails if the write or read fails, or the content differs.
     pub async fn check(&self) -> Result<(), String> {
         let content = Bytes::from_static(b"Portcullis keeps raw readings here.\n");
-        let place = Path::from(TRIAL);
-        self.write(place.clone(), content.clone()).await?;
+        let key = Path::from(MARKER_KEY);
+        self.write(key.clone(), content.clone()).await?;
         let store = self.store().await?;
-        match download(&**store, &place).await {
+        match download(&**store, &key).await {
             Ok(read) if read == content => Ok(()),
-            Ok(_) => Err(self.failed(&"the data read back differs from the data written")),
-            Err(error) => Err(self.failed(&error)),
+            Ok(_) => Err(self.error_message(&"the data read back differs from the data written")),
+            Err(error) => Err(self.error_message(&error)),
         }
     }
 
-    async fn write(&self, place: Path, content: Bytes) -> Result<(), String> {
+    async fn write(&self, key: Path, content: Bytes) -> Result<(), String> {
         let store = self.store().await?;
-        match upload(&**store, &place, content).await {
+        match upload(&**store, &key, content).await {
             Ok(_) => Ok(()),
-            Err(error) => Err(self.failed(&error)),
+            Err(error) => Err(self.error_message(&error)),
         }
     }
 
@@ -176,15 +176,15 @@ impl Archive {
             .store
             .get_or_try_init(|| open)
             .await
-            .map_err(|error| self.failed(&error))
+            .map_err(|error| self.error_message(&error))
     }
 
-    fn failed(&self, why: &dyn std::fmt::Display) -> String {
-        format!("the archive {}: {why}", self.url())
+    fn error_message(&self, cause: &dyn std::fmt::Display) -> String {
+        format!("the archive {}: {cause}", self.url())
     }
 }
 
-fn place(fate: Fate, digest: Digest) -> Path {
+fn object_key(fate: Fate, digest: Digest) -> Path {
     Path::from(format!("{fate}/{digest}"))
 }
 
@@ -231,7 +231,7 @@ fn options(
     section: &ArchiveSection,
     environment: impl Iterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, String> {
-    let known = environment.filter(|(name, _)| ENVIRONMENT.iter().any(|known| name.starts_with(known)));
+    let known = environment.filter(|(name, _)| ENV_PREFIXES.iter().any(|known| name.starts_with(known)));
     let mut options: BTreeMap<String, String> = known.map(|(name, value)| (name.to_ascii_lowercase(), value)).collect();
     if section.url.starts_with("s3")
         && options.contains_key("aws_profile")
@@ -263,10 +263,10 @@ fn options(
         .entry("aws_checksum_algorithm".to_owned())
         .or_insert_with(|| "sha256".to_owned());
     options.extend(section.region.clone().map(|region| ("aws_region".to_owned(), region)));
-    let of_environment = options
+    let env_endpoint = options
         .remove("aws_endpoint_url")
         .or_else(|| options.remove("aws_endpoint"));
-    if let Some(endpoint) = section.endpoint.clone().or(of_environment) {
+    if let Some(endpoint) = section.endpoint.clone().or(env_endpoint) {
         options.insert("aws_allow_http".to_owned(), endpoint.starts_with("http://").to_string());
         options.insert("aws_endpoint".to_owned(), endpoint);
     }
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn readings_come_back_from_a_folder_and_can_be_checked_without_this_program() {
+    async fn directory_archive_round_trips_readings_as_plain_files() {
         let folder = tempfile::tempdir().unwrap();
         let archive = archive(format!("file://{}", folder.path().display()));
         archive.check().await.unwrap();
@@ -337,47 +337,47 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_disk_that_is_unmounted_at_run_time_takes_no_readings_and_denies_none() {
+    async fn reads_and_writes_fail_while_the_disk_is_unmounted() {
         let folder = tempfile::tempdir().unwrap();
-        let (mount, away) = (folder.path().join("mount"), folder.path().join("away"));
+        let (mount, unmounted) = (folder.path().join("mount"), folder.path().join("away"));
         std::fs::create_dir(&mount).unwrap();
         let archive = archive(format!("file://{}", mount.display()));
         archive.check().await.unwrap();
         let content = Bytes::from_static(b"readings");
         let digest = Digest::of(&content);
 
-        std::fs::rename(&mount, &away).unwrap();
+        std::fs::rename(&mount, &unmounted).unwrap();
         std::fs::create_dir(&mount).unwrap();
-        let why = archive.put(Fate::Held, digest, content.clone()).await.unwrap_err();
-        assert!(why.contains("mount its disk"), "{why}");
+        let error = archive.put(Fate::Held, digest, content.clone()).await.unwrap_err();
+        assert!(error.contains("mount its disk"), "{error}");
         assert!(archive.get(digest).await.is_err());
         assert!(archive.is_failing());
 
         // Fails unless the mount point stayed empty.
         std::fs::remove_dir(&mount).unwrap();
-        std::fs::rename(&away, &mount).unwrap();
+        std::fs::rename(&unmounted, &mount).unwrap();
         archive.put(Fate::Held, digest, content.clone()).await.unwrap();
         assert!(!archive.is_failing());
         assert_eq!(archive.get(digest).await, Ok(Some(content)));
     }
 
     #[test]
-    fn the_variables_of_the_vendors_tools_are_used_or_refused() {
+    fn vendor_environment_variables_are_mapped_or_rejected() {
         let section = ArchiveSection {
             url: "s3://readings".to_owned(),
             endpoint: None,
             region: None,
         };
-        let with = |name: &str| options(&section, [(name.to_owned(), "http://x".to_owned())].into_iter());
+        let options_with = |name: &str| options(&section, [(name.to_owned(), "http://x".to_owned())].into_iter());
         assert_eq!(
-            with("AZURE_STORAGE_KEY").unwrap()["azure_storage_account_key"],
+            options_with("AZURE_STORAGE_KEY").unwrap()["azure_storage_account_key"],
             "http://x"
         );
-        assert_eq!(with("AWS_ENDPOINT_URL").unwrap()["aws_allow_http"], "true");
-        assert_eq!(with("HOME").unwrap()["aws_checksum_algorithm"], "sha256");
-        assert!(with("AWS_PROFILE").unwrap_err().contains("AWS_ACCESS_KEY_ID"));
-        assert_eq!(with("HOME").unwrap()["timeout"], REQUEST_TIMEOUT);
-        assert_eq!(with("AWS_TIMEOUT").unwrap()["timeout"], "http://x");
+        assert_eq!(options_with("AWS_ENDPOINT_URL").unwrap()["aws_allow_http"], "true");
+        assert_eq!(options_with("HOME").unwrap()["aws_checksum_algorithm"], "sha256");
+        assert!(options_with("AWS_PROFILE").unwrap_err().contains("AWS_ACCESS_KEY_ID"));
+        assert_eq!(options_with("HOME").unwrap()["timeout"], REQUEST_TIMEOUT);
+        assert_eq!(options_with("AWS_TIMEOUT").unwrap()["timeout"], "http://x");
     }
 
     #[test]
@@ -406,17 +406,17 @@ mod tests {
     /// Mocks S3 for a caller without `ListBucket`, which gets 403 for every missing key.
     #[cfg(feature = "cloud")]
     #[tokio::test]
-    async fn a_bucket_that_may_not_be_listed_returns_seized_readings_and_names_cold_ones() {
+    async fn get_works_without_list_permission_and_reports_cold_storage() {
         use axum::http::{StatusCode, Uri};
         let (seized, cold) = (Digest::of(b"readings"), Digest::of(b"cold"));
-        let answer = move |uri: Uri| async move {
+        let handler = move |uri: Uri| async move {
             let headers = [
                 ("last-modified", "Fri, 25 Dec 2026 00:00:00 GMT"),
                 ("etag", "1"),
                 ("content-length", "8"),
             ];
             match uri.path() {
-                path if path.ends_with(&format!("seized/{seized}")) || path.ends_with(TRIAL) => {
+                path if path.ends_with(&format!("seized/{seized}")) || path.ends_with(MARKER_KEY) => {
                     Ok((headers, "readings"))
                 }
                 path if path.ends_with(&format!("held/{cold}")) => {
@@ -427,7 +427,7 @@ mod tests {
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = format!("http://{}", listener.local_addr().unwrap());
-        let routes = tonic::service::Routes::from(axum::Router::new().fallback(answer));
+        let routes = tonic::service::Routes::from(axum::Router::new().fallback(handler));
         let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
         tokio::spawn(
             tonic::transport::Server::builder()
@@ -465,12 +465,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_archive_that_cannot_be_used_says_why_and_is_tried_again() {
+    async fn failed_open_reports_the_cause_and_is_retried() {
         let folder = tempfile::tempdir().unwrap();
         let mount = folder.path().join("mount");
         let archive = archive(format!("file://{}", mount.display()));
-        let why = archive.check().await.unwrap_err();
-        assert!(why.contains("mount") && why.contains("no such folder"), "{why}");
+        let error = archive.check().await.unwrap_err();
+        assert!(error.contains("mount") && error.contains("no such folder"), "{error}");
         std::fs::create_dir(&mount).unwrap();
         archive.check().await.unwrap();
     }

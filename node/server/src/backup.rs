@@ -31,7 +31,7 @@ use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use portcullis_consensus::{
-    Connector, Consensus, DataFolderError, Disk, HistoryReader, HistoryWriter, Member, NamedReadings, OpenError,
+    Connector, Consensus, DataFolderError, Disk, HistoryReader, HistoryWriter, Member, OpenError, ReferencedReadings,
     Settings, StdDisk, owner_of,
 };
 use portcullis_domain::id::{ClusterId, CommandNo, Digest, NodeId, Timestamp};
@@ -39,27 +39,35 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
+#[doc(hidden)]
+pub use self::last_success_ms as last_made_ms;
+#[doc(hidden)]
+pub use self::note_success as note_made;
 pub use self::personal::{PersonalGap, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
 pub use self::status::{
-    last_made_ms, last_off_site_ms, note_erasure_blocked, note_failure, note_made, note_off_site, note_restore_test,
+    last_off_site_ms, last_success_ms, note_erasure_blocked, note_failure, note_off_site, note_restore_test,
+    note_success,
 };
 pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
-use crate::access_log::Look;
+use crate::access_log::AccessLogEntry;
 use crate::archive::transfer::is_cold;
 
 /// Name of the manifest file. It is written last, and marks the backup as complete.
 pub const MANIFEST: &str = "manifest";
 /// Subdirectory of the data directory with the cache for incremental backups. Safe to delete.
-const CACHE: &str = "backup-cache";
+const CACHE_DIR: &str = "backup-cache";
 /// The backup format version.
 const FORMAT: u32 = 2;
 /// Timeout for taking a snapshot that covers the whole log.
-pub const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
+pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
+
+#[doc(hidden)]
+pub use self::SNAPSHOT_TIMEOUT as SNAPSHOT_WITHIN;
 /// How long to wait for a running node to write the bundles that its snapshot refers to.
-const BUNDLES_WITHIN: Duration = Duration::from_secs(60);
-const LOOK: Duration = Duration::from_millis(200);
+const BUNDLE_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+const BUNDLE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Describes the contents of a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -160,7 +168,7 @@ pub trait RunningNodes: Sync {
     }
     /// Returns a member's access log from `since_ms` (milliseconds since 1970) onwards, or nothing if it cannot be read
     /// completely.
-    fn access_log(&self, _node: NodeId, _since_ms: u64) -> BoxFuture<'_, Vec<Look>> {
+    fn access_log(&self, _node: NodeId, _since_ms: u64) -> BoxFuture<'_, Vec<AccessLogEntry>> {
         Box::pin(std::future::ready(Vec::new()))
     }
 }
@@ -171,7 +179,7 @@ pub struct Backup {
     /// The backup's contents.
     pub manifest: Manifest,
     /// The readings that the backup's decision log refers to.
-    pub readings: NamedReadings,
+    pub readings: ReferencedReadings,
     /// The error that prevented fetching missing readings from other nodes, if any.
     pub unasked: Option<String>,
     /// The personal records missing from the backup; `None` if they could not be counted.
@@ -188,42 +196,42 @@ pub struct Backup {
 pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn RunningNodes) -> anyhow::Result<Backup> {
     let (cluster, node) = owner(data_dir)?;
     ensure!(
-        is_free(to)?,
+        is_absent_or_empty(to)?,
         "--to: {} is not empty; specify a directory that does not exist yet",
         to.display()
     );
-    let runs = write_down(data_dir, cluster, node, nodes).await?;
-    let made = async {
-        make_private(to)?;
-        copy_state(data_dir, to, runs).await?;
-        let reader = open(to)?;
-        let unmirrored = if runs {
-            gather(data_dir, &reader, node, nodes).await
+    let is_running = refresh_snapshot(data_dir, cluster, node, nodes).await?;
+    let result = async {
+        create_private_dir(to)?;
+        copy_state(data_dir, to, is_running).await?;
+        let reader = open_history(to)?;
+        let mirror_error = if is_running {
+            sync_from_peers(data_dir, &reader, node, nodes).await
         } else {
             None
         };
-        let (gap, mut damage) = personal::survey(data_dir, &reader, |_, _| Ok(()))?;
+        let (gap, mut damage) = personal::scan_store(data_dir, &reader, |_, _| Ok(()))?;
         drop(reader);
         personal::back_up(data_dir, to)?;
         damage.extend(
             access_log::copy(data_dir, node, to)
                 .err()
-                .map(access_log::incomplete)
-                .or(unmirrored),
+                .map(access_log::incomplete_warning)
+                .or(mirror_error),
         );
-        let backup = take(data_dir, to, cluster, node, with_readings.then_some(nodes)).await?;
+        let backup = finish_backup(data_dir, to, cluster, node, with_readings.then_some(nodes)).await?;
         anyhow::Ok(Backup {
             personal: Some(gap),
             damage,
             ..backup
         })
     };
-    let made = made.await;
-    if made.is_err() {
+    let result = result.await;
+    if result.is_err() {
         // Remove the partial backup, which would block a retry.
         let _ = std::fs::remove_dir_all(to);
     }
-    made.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
+    result.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
 }
 
 fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
@@ -236,41 +244,46 @@ fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
 }
 
 /// Brings the data directory's snapshot up to date. Returns whether its node is running.
-async fn write_down(
+async fn refresh_snapshot(
     data_dir: &Path,
     cluster: ClusterId,
     node: NodeId,
     nodes: &dyn RunningNodes,
 ) -> anyhow::Result<bool> {
-    match bring_to_the_end(settings(data_dir, cluster, node)).await {
+    match snapshot_offline(settings(data_dir, cluster, node)).await {
         Err(error) if is_in_use(&error) => {
             let written = nodes.write_state(node).await;
             written.with_context(|| format!("{node} is running, but the request to write a snapshot failed"))?;
             Ok(true)
         }
-        done => done.map(|()| false),
+        result => result.map(|()| false),
     }
 }
 
 /// Creates a directory with mode 0700, because a backup contains manifests, rulings and readings.
-fn make_private(folder: &Path) -> anyhow::Result<()> {
-    let made = StdDisk.create_dir_all(folder);
-    let made =
-        made.and_then(|()| std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
-    made.with_context(|| format!("creating {}", folder.display()))
+fn create_private_dir(folder: &Path) -> anyhow::Result<()> {
+    let created = StdDisk.create_dir_all(folder);
+    let created =
+        created.and_then(|()| std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
+    created.with_context(|| format!("creating {}", folder.display()))
 }
 
 /// Waits for a running node to fetch its missing personal records, and mirrors the other nodes' access logs. Returns a
 /// warning if mirroring fails.
-async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &dyn RunningNodes) -> Option<String> {
-    if reader.ledger().holds(Rule::PersonalDataIsErasable) {
+async fn sync_from_peers(
+    data_dir: &Path,
+    reader: &HistoryReader,
+    node: NodeId,
+    nodes: &dyn RunningNodes,
+) -> Option<String> {
+    if reader.ledger().is_rule_active(Rule::PersonalDataIsErasable) {
         // Ignore the node's count, which omits undetected corruption. The backup counts the records as it reads them.
         nodes.missing_personal_records(node).await;
     }
     access_log::mirror(data_dir, node, nodes)
         .await
         .err()
-        .map(access_log::incomplete)
+        .map(access_log::incomplete_warning)
 }
 
 /// Returns whether the error means that a running node has locked the data directory.
@@ -283,33 +296,33 @@ fn is_in_use(error: &anyhow::Error) -> bool {
 
 /// Copies the newest snapshot and the bundles that it refers to, and verifies the copy. Retries for a running node,
 /// which may still be writing the last bundle.
-async fn copy_state(data_dir: &Path, to: &Path, runs: bool) -> anyhow::Result<()> {
+async fn copy_state(data_dir: &Path, to: &Path, is_running: bool) -> anyhow::Result<()> {
     copy(&data_dir.join("meta/node"), to, "meta/node")?;
     let snapshot = newest_snapshot(data_dir)?;
     copy(&data_dir.join("snap").join(&snapshot), to, &format!("snap/{snapshot}"))?;
-    let until = Instant::now() + BUNDLES_WITHIN;
+    let deadline = Instant::now() + BUNDLE_WAIT_TIMEOUT;
     loop {
-        for name in names(&data_dir.join("tlog"))? {
+        for name in list_dir(&data_dir.join("tlog"))? {
             let path = format!("tlog/{name}");
             if name.ends_with(".bundle") && !to.join(&path).exists() {
                 copy(&data_dir.join(&path), to, &path)?;
             }
         }
-        let Err(error) = open(to)?.verify() else {
+        let Err(error) = open_history(to)?.verify() else {
             return Ok(());
         };
-        if runs && Instant::now() < until {
-            tokio::time::sleep(LOOK).await;
+        if is_running && Instant::now() < deadline {
+            tokio::time::sleep(BUNDLE_POLL_INTERVAL).await;
             continue;
         }
         // If the source is corrupt, report that instead, because it is the source that needs repair.
-        open(data_dir)?.verify()?;
+        open_history(data_dir)?.verify()?;
         bail!("the copy differs from the original; check the system log for disk errors: {error}");
     }
 }
 
 /// Adds the readings to the copied state if `nodes` is given, and writes the manifest.
-async fn take(
+async fn finish_backup(
     data_dir: &Path,
     to: &Path,
     cluster: ClusterId,
@@ -317,24 +330,24 @@ async fn take(
     nodes: Option<&dyn RunningNodes>,
 ) -> anyhow::Result<Backup> {
     if nodes.is_some() {
-        for name in names(&data_dir.join("blobs"))? {
+        for name in list_dir(&data_dir.join("blobs"))? {
             let path = format!("blobs/{name}");
             match copy(&data_dir.join(&path), to, &path) {
                 // Retention has just deleted this file, after moving its remaining readings elsewhere.
-                Err(error) if is_gone(&error) => {}
+                Err(error) if is_not_found(&error) => {}
                 copied => copied?,
             }
         }
     }
-    let reader = open(to)?;
-    let (readings, unasked) = match nodes {
-        Some(nodes) => readings::complete(to, &reader, nodes).await?,
+    let reader = open_history(to)?;
+    let (readings, fetch_error) = match nodes {
+        Some(nodes) => readings::fetch_missing(to, &reader, nodes).await?,
         None => (reader.readings()?, None),
     };
     Ok(Backup {
         manifest: write_manifest(to, &reader, cluster, node)?,
         readings,
-        unasked,
+        unasked: fetch_error,
         personal: None,
         damage: Vec::new(),
     })
@@ -352,9 +365,9 @@ fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: N
         access_log::DIRECTORY,
         portcullis_personal::DIRECTORY,
     ] {
-        for name in names(&to.join(folder))? {
+        for name in list_dir(&to.join(folder))? {
             let path = format!("{folder}/{name}");
-            files.insert(path.clone(), entry_of(&to.join(&path))?);
+            files.insert(path.clone(), file_entry(&to.join(&path))?);
         }
     }
     let manifest = Manifest {
@@ -372,7 +385,7 @@ fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: N
     Ok(manifest)
 }
 
-fn is_gone(error: &anyhow::Error) -> bool {
+fn is_not_found(error: &anyhow::Error) -> bool {
     let cause = error.root_cause().downcast_ref::<io::Error>();
     cause.is_some_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
@@ -410,7 +423,7 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
             }
             continue;
         }
-        let found = entry_of(&path)?;
+        let found = file_entry(&path)?;
         ensure!(
             found == *expected,
             "{} is damaged: it has {} bytes and SHA-256 {}, the manifest says {} bytes and {}; use another backup",
@@ -421,7 +434,7 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
             expected.sha256
         );
     }
-    let reader = open(from)?;
+    let reader = open_history(from)?;
     ensure!(
         reader.head() == (manifest.size, manifest.root),
         "{} does not belong to these files: it names another decision log; use another backup",
@@ -437,11 +450,11 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
 /// # Errors
 /// Fails in the same cases as [`verify`].
 pub fn check(from: &Path) -> anyhow::Result<Backup> {
-    let (manifest, reader) = (verify(from)?, open(from)?);
-    let (gap, damage) = personal::survey_backup(from, &reader).context("checking the personal data")?;
+    let (manifest, reader) = (verify(from)?, open_history(from)?);
+    let (gap, damage) = personal::scan_backup(from, &reader).context("checking the personal data")?;
     Ok(Backup {
         manifest,
-        readings: readings::verified(from, &reader)?,
+        readings: readings::verify_readings(from, &reader)?,
         unasked: None,
         personal: Some(gap),
         damage,
@@ -479,13 +492,13 @@ pub fn restore(
         "--cluster-id: a restored cluster needs a new id, different from that of the backed-up cluster"
     );
     ensure!(
-        is_free(data_dir)?,
+        is_absent_or_empty(data_dir)?,
         "--data-dir: {} is not empty; specify a directory that does not exist yet",
         data_dir.display()
     );
-    let reader = open(from)?;
+    let reader = open_history(from)?;
     let readings = reader.readings().context("looking for raw readings")?;
-    let written = write(from, data_dir, &manifest, &reader, cluster, node, address);
+    let written = write_data_dir(from, data_dir, &manifest, &reader, cluster, node, address);
     let written = written.and_then(|salvaged| {
         damage.extend(salvaged);
         personal::gap_of_restored(data_dir, &reader)
@@ -504,7 +517,7 @@ pub fn restore(
 }
 
 /// Writes the restored data directory. Returns a warning if personal data had to be salvaged.
-fn write(
+fn write_data_dir(
     from: &Path,
     data_dir: &Path,
     manifest: &Manifest,
@@ -532,19 +545,26 @@ fn write(
 ///
 /// # Errors
 /// Fails if the directory is not empty or cannot be written.
-pub fn first_folder(data_dir: &Path, cluster: ClusterId, node: NodeId, address: &str) -> anyhow::Result<()> {
-    ensure!(is_free(data_dir)?, "{} is not empty; move it away", data_dir.display());
+pub fn init_first_node(data_dir: &Path, cluster: ClusterId, node: NodeId, address: &str) -> anyhow::Result<()> {
+    ensure!(
+        is_absent_or_empty(data_dir)?,
+        "{} is not empty; move it away",
+        data_dir.display()
+    );
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     Ok(HistoryWriter::create(&settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
 }
 
+#[doc(hidden)]
+pub use self::init_first_node as first_folder;
+
 /// Opens a stopped node without network access and snapshots all entries that it has seen committed.
-async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
-    let nobody: Connector = Arc::new(|_, _| Endpoint::from_static("http://0.0.0.0:0").connect_lazy());
-    let consensus = Consensus::open(settings, nobody)
+async fn snapshot_offline(settings: Settings) -> anyhow::Result<()> {
+    let offline_connector: Connector = Arc::new(|_, _| Endpoint::from_static("http://0.0.0.0:0").connect_lazy());
+    let consensus = Consensus::open(settings, offline_connector)
         .await
         .context("opening the data directory")?;
-    let taken = async {
+    let snapshot = async {
         if consensus.status().applied.is_none() {
             bail!("--data-dir: the node has not been part of a cluster yet; there is nothing to back up");
         }
@@ -560,16 +580,16 @@ async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
             }
         }
     };
-    let taken = tokio::time::timeout(SNAPSHOT_WITHIN, taken).await;
+    let snapshot = tokio::time::timeout(SNAPSHOT_TIMEOUT, snapshot).await;
     consensus.shutdown().await;
-    taken.context("the snapshot was not finished in time")?
+    snapshot.context("the snapshot was not finished in time")?
 }
 
 fn settings(data_dir: &Path, cluster: ClusterId, node: NodeId) -> Settings {
     Settings::new(data_dir, cluster, node.0, Arc::new(|| Some(Timestamp::ZERO)))
 }
 
-fn open(folder: &Path) -> anyhow::Result<HistoryReader> {
+fn open_history(folder: &Path) -> anyhow::Result<HistoryReader> {
     // A short log has no bundles yet, and some copy tools drop empty directories.
     StdDisk
         .create_dir_all(&folder.join("tlog"))
@@ -578,16 +598,16 @@ fn open(folder: &Path) -> anyhow::Result<HistoryReader> {
 }
 
 /// Returns whether a directory is absent or empty.
-fn is_free(folder: &Path) -> anyhow::Result<bool> {
+fn is_absent_or_empty(folder: &Path) -> anyhow::Result<bool> {
     if !folder.exists() {
         return Ok(true);
     }
     // The root of a new ext4 volume has this directory.
-    Ok(names(folder)?.iter().all(|name| name == "lost+found"))
+    Ok(list_dir(folder)?.iter().all(|name| name == "lost+found"))
 }
 
 /// Returns the sorted names in a directory, or an empty list if it does not exist.
-fn names(folder: &Path) -> anyhow::Result<Vec<String>> {
+fn list_dir(folder: &Path) -> anyhow::Result<Vec<String>> {
     if !folder.exists() {
         return Ok(Vec::new());
     }
@@ -601,7 +621,7 @@ fn names(folder: &Path) -> anyhow::Result<Vec<String>> {
 fn newest_snapshot(data_dir: &Path) -> anyhow::Result<String> {
     let folder = data_dir.join("snap");
     let index = |name: &String| name.strip_suffix(".snap")?.parse::<u64>().ok();
-    let newest = names(&folder)?
+    let newest = list_dir(&folder)?
         .into_iter()
         .filter_map(|name| Some((index(&name)?, name)))
         .max();
@@ -618,7 +638,7 @@ fn read_or_empty(path: &Path) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Computes a file's length and digest.
-fn entry_of(path: &Path) -> anyhow::Result<FileEntry> {
+fn file_entry(path: &Path) -> anyhow::Result<FileEntry> {
     let content = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     Ok(FileEntry {
         bytes: content.len() as u64,
@@ -645,7 +665,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_manifest_reads_back_and_a_damaged_one_does_not() {
+    fn manifest_round_trips_and_rejects_malformed_text() {
         let manifest = Manifest {
             cluster: ClusterId([7; 16]),
             node: NodeId(3),

@@ -27,12 +27,17 @@ pub struct PortTime {
 impl PortTime {
     /// Creates a clock based on the system time.
     pub fn new(rate: PortClock) -> Self {
-        Self::by(rate, Arc::new(unix_ms))
+        Self::with_wall_clock(rate, Arc::new(unix_ms))
     }
 
     /// Creates a clock based on a custom wall clock.
-    pub fn by(rate: PortClock, wall: WallClock) -> Self {
+    pub fn with_wall_clock(rate: PortClock, wall: WallClock) -> Self {
         Self { rate, wall }
+    }
+
+    #[doc(hidden)]
+    pub fn by(rate: PortClock, wall: WallClock) -> Self {
+        Self::with_wall_clock(rate, wall)
     }
 
     /// Returns the current port time.

@@ -5,18 +5,18 @@ use std::cmp::Reverse;
 use std::iter::once;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use portcullis_domain::health_alarms::CLOCK_OFF_MS;
+use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::Timestamp;
 use tokio::time::Instant;
 
 use crate::clock::PortTime;
 
 /// A clock that jumped by more than this since the last comparison issues no timestamps until the next one.
-const JUMP_MS: u64 = 250;
+const MAX_JUMP_MS: u64 = 250;
 
 /// The skew of this node's clock relative to the other voters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
+pub enum ClockStatus {
     /// The cluster trusts this clock.
     Right,
     /// Skewed: the trusted clocks are this many milliseconds ahead of it, or behind if negative.
@@ -25,16 +25,22 @@ pub enum Standing {
     Unknown,
 }
 
+#[doc(hidden)]
+pub use self::ClockStatus as Standing;
+
 /// A wall-clock sample, and when it was taken.
 #[derive(Debug, Clone, Copy)]
-pub struct Shown {
+pub struct ClockSample {
     /// When it was taken, by the monotonic clock.
     pub at: Instant,
     /// Milliseconds since 1970-01-01T00:00:00Z.
     pub unix_ms: u64,
 }
 
-impl Shown {
+#[doc(hidden)]
+pub use self::ClockSample as Shown;
+
+impl ClockSample {
     /// Returns how many milliseconds the sampled clock is ahead of a clock that now reads `unix_ms`, assuming that the
     /// sampled clock has not jumped since.
     pub fn ahead_of(&self, unix_ms: u64) -> i64 {
@@ -46,15 +52,18 @@ impl Shown {
 
 /// The port's clock for timestamping commands. Clones share state.
 #[derive(Debug, Clone)]
-pub struct Stamps {
+pub struct GuardedClock {
     port_time: PortTime,
     /// A sample of this clock from when it was last trusted.
-    trusted: Arc<Mutex<Option<Shown>>>,
+    trusted: Arc<Mutex<Option<ClockSample>>>,
     /// A sample of the trusted clocks from the last conclusive comparison.
-    agreed: Arc<Mutex<Option<Shown>>>,
+    agreed: Arc<Mutex<Option<ClockSample>>>,
 }
 
-impl Stamps {
+#[doc(hidden)]
+pub use self::GuardedClock as Stamps;
+
+impl GuardedClock {
     /// Creates a clock that is untrusted until a comparison succeeds.
     pub fn new(port_time: PortTime) -> Self {
         Self {
@@ -73,87 +82,87 @@ impl Stamps {
     /// Whether this clock was trusted and has not jumped since.
     fn is_trusted(&self, unix_ms: u64) -> bool {
         let trusted = *self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
-        trusted.is_some_and(|sample| sample.ahead_of(unix_ms).unsigned_abs() <= JUMP_MS)
+        trusted.is_some_and(|sample| sample.ahead_of(unix_ms).unsigned_abs() <= MAX_JUMP_MS)
     }
 
     /// Compares this clock with those of the other voters. `voters` counts all voters, including this node. `log_time`
     /// is the log's last timestamp, and `timed_out` means that the wait for further responses is over.
-    pub fn compare(&self, voters: usize, others: &[Shown], log: Timestamp, waited: bool) -> Standing {
+    pub fn compare(&self, voters: usize, others: &[ClockSample], log_time: Timestamp, timed_out: bool) -> ClockStatus {
         let unix_ms = self.port_time.unix_ms();
         let others: Vec<i64> = others.iter().map(|other| other.ahead_of(unix_ms)).collect();
         let distance_from_log = |ahead: i64| {
-            let there = self.port_time.rate.port_time(unix_ms.saturating_add_signed(ahead));
-            there.0.abs_diff(log.0)
+            let skewed_time = self.port_time.rate.port_time(unix_ms.saturating_add_signed(ahead));
+            skewed_time.0.abs_diff(log_time.0)
         };
-        let mut standing = compare(voters, &others);
-        if standing == Standing::Unknown && 2 * (others.len() + 1) > voters {
-            standing = match self.is_trusted(unix_ms) {
-                true => Standing::Right,
-                false if waited => nearest(&others, distance_from_log),
-                false => Standing::Unknown,
+        let mut status = compare(voters, &others);
+        if status == ClockStatus::Unknown && 2 * (others.len() + 1) > voters {
+            status = match self.is_trusted(unix_ms) {
+                true => ClockStatus::Right,
+                false if timed_out => compare_without_quorum(&others, distance_from_log),
+                false => ClockStatus::Unknown,
             };
         }
-        let shown = |ahead: i64| {
-            Some(Shown {
+        let sample = |ahead: i64| {
+            Some(ClockSample {
                 at: Instant::now(),
                 unix_ms: unix_ms.saturating_add_signed(ahead),
             })
         };
         let mut trusted = self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
         let mut agreed = self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
-        match standing {
-            Standing::Right => (*trusted, *agreed) = (shown(0), shown(0)),
-            Standing::Off(ahead) => (*trusted, *agreed) = (None, shown(ahead)),
+        match status {
+            ClockStatus::Right => (*trusted, *agreed) = (sample(0), sample(0)),
+            ClockStatus::Off(ahead) => (*trusted, *agreed) = (None, sample(ahead)),
             // Inconclusive: keep the previous samples.
-            Standing::Unknown => {}
+            ClockStatus::Unknown => {}
         }
-        standing
+        status
     }
 }
 
 /// The port's clock as agreed by the cluster, even on a machine with clock skew. Device readings are checked against it. Between
 /// comparisons it advances monotonically, so jumps of the machine's clock do not affect it.
 #[derive(Debug, Clone)]
-pub struct AgreedClock(pub Stamps);
+pub struct AgreedClock(pub GuardedClock);
 
 impl portcullis_actors::Clock for AgreedClock {
     fn now(&self) -> Timestamp {
-        let stamps = &self.0;
-        let agreed = *stamps.agreed.lock().unwrap_or_else(PoisonError::into_inner);
+        let guarded = &self.0;
+        let agreed = *guarded.agreed.lock().unwrap_or_else(PoisonError::into_inner);
         match agreed {
-            Some(shown) => {
-                let elapsed = u64::try_from(shown.at.elapsed().as_millis()).unwrap_or(u64::MAX);
-                stamps.port_time.rate.port_time(shown.unix_ms.saturating_add(elapsed))
+            Some(sample) => {
+                let elapsed = u64::try_from(sample.at.elapsed().as_millis()).unwrap_or(u64::MAX);
+                guarded.port_time.rate.port_time(sample.unix_ms.saturating_add(elapsed))
             }
-            None => stamps.port_time.now(),
+            None => guarded.port_time.now(),
         }
     }
 }
 
-fn agree(one: i64, other: i64) -> bool {
-    one.abs_diff(other) <= CLOCK_OFF_MS
+fn agree(left: i64, right: i64) -> bool {
+    left.abs_diff(right) <= MAX_CLOCK_SKEW_MS
 }
 
 /// Compares this clock with a quorum of voters whose clocks agree. `others` holds the other clocks' offsets from this
 /// one, positive if ahead.
-fn compare(voters: usize, others: &[i64]) -> Standing {
+fn compare(voters: usize, others: &[i64]) -> ClockStatus {
     let clocks = || once(0).chain(others.iter().copied());
     let has_quorum = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;
     match clocks().find(has_quorum) {
-        Some(0) => Standing::Right,
-        Some(skew) => Standing::Off(skew),
-        None => Standing::Unknown,
+        Some(0) => ClockStatus::Right,
+        Some(skew) => ClockStatus::Off(skew),
+        None => ClockStatus::Unknown,
     }
 }
 
 /// Fallback when no quorum agrees: the largest agreeing group wins, and a tie goes to the clock nearest the log's last timestamp.
-fn nearest(others: &[i64], distance_from_log: impl Fn(i64) -> u64) -> Standing {
+fn compare_without_quorum(others: &[i64], distance_from_log: impl Fn(i64) -> u64) -> ClockStatus {
     let clocks = || others.iter().copied().chain(once(0));
     let agreeing = |clock: i64| clocks().filter(|other| agree(clock, *other)).count();
     let best = clocks().max_by_key(|clock| (agreeing(*clock), Reverse(distance_from_log(*clock))));
     match best {
-        Some(best) if !agree(best, 0) => Standing::Off(best),
-        _ => Standing::Right,
+        Some(best) if !agree(best, 0) => ClockStatus::Off(best),
+        _ => ClockStatus::Right,
     }
 }
 
@@ -169,51 +178,63 @@ mod tests {
     const HOUR: i64 = 3_600_000;
 
     /// A mock clock that reads the returned atomic.
-    fn clock() -> (Arc<AtomicU64>, Stamps) {
+    fn clock() -> (Arc<AtomicU64>, GuardedClock) {
         let wall_ms = Arc::new(AtomicU64::new(NOW));
         let wall = Arc::clone(&wall_ms);
         let wall = Arc::new(move || wall.load(Ordering::Relaxed));
-        (wall_ms, Stamps::new(PortTime::by(PortClock::REAL, wall)))
+        (
+            wall_ms,
+            GuardedClock::new(PortTime::with_wall_clock(PortClock::REAL, wall)),
+        )
     }
 
-    fn ahead(ms: i64) -> Shown {
-        Shown {
+    fn ahead(ms: i64) -> ClockSample {
+        ClockSample {
             at: Instant::now(),
             unix_ms: NOW.saturating_add_signed(ms),
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nothing_is_stamped_before_a_majority_agrees_with_the_clock() {
-        let (_, stamps) = clock();
-        assert_eq!(stamps.now(), None);
-        assert_eq!(stamps.compare(3, &[], Timestamp(NOW), true), Standing::Unknown);
-        assert_eq!(stamps.now(), None);
-        assert_eq!(stamps.compare(3, &[ahead(900)], Timestamp(NOW), false), Standing::Right);
-        assert_eq!(stamps.now(), Some(Timestamp(NOW)));
+    async fn issues_timestamps_only_while_a_quorum_agrees() {
+        let (_, guarded) = clock();
+        assert_eq!(guarded.now(), None);
+        assert_eq!(guarded.compare(3, &[], Timestamp(NOW), true), ClockStatus::Unknown);
+        assert_eq!(guarded.now(), None);
+        assert_eq!(
+            guarded.compare(3, &[ahead(900)], Timestamp(NOW), false),
+            ClockStatus::Right
+        );
+        assert_eq!(guarded.now(), Some(Timestamp(NOW)));
         let others = [ahead(-HOUR), ahead(-HOUR + 5)];
-        assert_eq!(stamps.compare(3, &others, Timestamp(NOW), false), Standing::Off(-HOUR));
-        assert_eq!(stamps.now(), None);
+        assert_eq!(
+            guarded.compare(3, &others, Timestamp(NOW), false),
+            ClockStatus::Off(-HOUR)
+        );
+        assert_eq!(guarded.now(), None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_clock_that_jumps_stamps_nothing_from_that_moment_on_also_by_readings_from_before() {
-        let (wall_ms, stamps) = clock();
+    async fn clock_jump_is_detected_immediately_and_against_earlier_samples() {
+        let (wall_ms, guarded) = clock();
         let others = [ahead(0), ahead(1)];
-        assert_eq!(stamps.compare(3, &others, Timestamp(NOW), false), Standing::Right);
+        assert_eq!(guarded.compare(3, &others, Timestamp(NOW), false), ClockStatus::Right);
         for jump in [HOUR, -HOUR] {
             wall_ms.store(NOW.saturating_add_signed(jump), Ordering::Relaxed);
-            assert_eq!(stamps.now(), None, "{jump}");
+            assert_eq!(guarded.now(), None, "{jump}");
         }
-        assert_eq!(stamps.compare(3, &others, Timestamp(NOW), false), Standing::Off(HOUR));
+        assert_eq!(
+            guarded.compare(3, &others, Timestamp(NOW), false),
+            ClockStatus::Off(HOUR)
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn devices_are_held_against_the_clocks_that_the_cluster_goes_by() {
+    async fn agreed_clock_follows_the_cluster_despite_local_skew() {
         use portcullis_actors::Clock as _;
-        let (wall_ms, stamps) = clock();
-        let agreed = AgreedClock(stamps.clone());
-        stamps.compare(3, &[ahead(HOUR), ahead(HOUR)], Timestamp(NOW), false);
+        let (wall_ms, guarded) = clock();
+        let agreed = AgreedClock(guarded.clone());
+        guarded.compare(3, &[ahead(HOUR), ahead(HOUR)], Timestamp(NOW), false);
         assert_eq!(agreed.now(), Timestamp(NOW.saturating_add_signed(HOUR)));
         wall_ms.store(0, Ordering::Relaxed);
         tokio::time::advance(std::time::Duration::from_secs(1)).await;
@@ -221,22 +242,22 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn of_two_clocks_that_are_apart_the_one_nearer_to_the_log_counts_unless_a_majority_has_said_which() {
-        for off in [HOUR, -HOUR] {
+    async fn tie_goes_to_the_trusted_clock_or_else_the_one_nearest_log_time() {
+        for skew in [HOUR, -HOUR] {
             let log = Timestamp(NOW - 60_000);
             let (_, right) = clock();
-            assert_eq!(right.compare(3, &[ahead(off)], log, false), Standing::Unknown);
-            assert_eq!(right.compare(3, &[ahead(off)], log, true), Standing::Right);
+            assert_eq!(right.compare(3, &[ahead(skew)], log, false), ClockStatus::Unknown);
+            assert_eq!(right.compare(3, &[ahead(skew)], log, true), ClockStatus::Right);
             let (wall_ms, wrong) = clock();
-            wall_ms.store(NOW.saturating_add_signed(off), Ordering::Relaxed);
-            assert_eq!(wrong.compare(3, &[ahead(0)], log, true), Standing::Off(-off));
+            wall_ms.store(NOW.saturating_add_signed(skew), Ordering::Relaxed);
+            assert_eq!(wrong.compare(3, &[ahead(0)], log, true), ClockStatus::Off(-skew));
         }
-        let (_, known) = clock();
-        known.compare(3, &[ahead(0), ahead(HOUR)], Timestamp(NOW), false);
-        let silent_for_long = Timestamp(NOW - 7_200_000);
+        let (_, trusted) = clock();
+        trusted.compare(3, &[ahead(0), ahead(HOUR)], Timestamp(NOW), false);
+        let stale_log_time = Timestamp(NOW - 7_200_000);
         assert_eq!(
-            known.compare(3, &[ahead(-HOUR)], silent_for_long, true),
-            Standing::Right
+            trusted.compare(3, &[ahead(-HOUR)], stale_log_time, true),
+            ClockStatus::Right
         );
     }
 }

@@ -14,14 +14,17 @@ use portcullis_domain::scan::Scan;
 
 /// Maximum number of events read for one inspection. An inspection has at most 256 pieces of evidence and a few passes,
 /// and typically about ten events.
-const COURSE_MAX: usize = 10_000;
+const EVENTS_MAX: usize = 10_000;
 
 /// All events of an inspection as (entry number, encoded leaf), in log order.
-pub type Course = Vec<(u64, Bytes)>;
+pub type InspectionEvents = Vec<(u64, Bytes)>;
+
+#[doc(hidden)]
+pub use self::InspectionEvents as Course;
 
 /// An error loading an inspection's events.
 #[derive(Debug, thiserror::Error)]
-pub enum CourseError {
+pub enum LoadEventsError {
     /// The log or its index cannot be read now.
     #[error(transparent)]
     Read(#[from] ReadError),
@@ -30,36 +33,45 @@ pub enum CourseError {
     Damaged(String),
 }
 
+#[doc(hidden)]
+pub use self::LoadEventsError as CourseError;
+
 /// Loads all events of an open or closed inspection, oldest first. Returns an empty list for an unknown inspection.
-pub async fn course(consensus: &Consensus, no: InspectionNo) -> Result<Course, CourseError> {
-    let entries = consensus.entries_of_inspection(no, 0, COURSE_MAX + 1).await?;
-    if entries.len() > COURSE_MAX {
+pub async fn load_events(consensus: &Consensus, inspection: InspectionNo) -> Result<InspectionEvents, LoadEventsError> {
+    let entries = consensus.entries_of_inspection(inspection, 0, EVENTS_MAX + 1).await?;
+    if entries.len() > EVENTS_MAX {
         let first = entries[0];
-        return Err(CourseError::Damaged(format!(
-            "{no} has more than {COURSE_MAX} events; watch from entry {first}"
+        return Err(LoadEventsError::Damaged(format!(
+            "{inspection} has more than {EVENTS_MAX} events; watch from entry {first}"
         )));
     }
-    let mut course = Vec::with_capacity(entries.len());
+    let mut events = Vec::with_capacity(entries.len());
     for entry in entries {
-        course.extend(consensus.entries(entry, 1).await?);
+        events.extend(consensus.entries(entry, 1).await?);
     }
-    Ok(course)
+    Ok(events)
 }
 
+#[doc(hidden)]
+pub use self::load_events as course;
+
 /// Rebuilds an open or closed inspection and returns it with its events, or `None` if it does not exist.
-pub async fn read(consensus: &Consensus, no: InspectionNo) -> Result<Option<(Inspection, Course)>, CourseError> {
-    let course = course(consensus, no).await?;
-    if course.is_empty() {
+pub async fn read(
+    consensus: &Consensus,
+    inspection: InspectionNo,
+) -> Result<Option<(Inspection, InspectionEvents)>, LoadEventsError> {
+    let events = load_events(consensus, inspection).await?;
+    if events.is_empty() {
         return Ok(None);
     }
-    Ok(Some((replay(no, &course)?, course)))
+    Ok(Some((replay(inspection, &events)?, events)))
 }
 
 /// Rebuilds an inspection from `events`, which must start with its first event.
-pub(crate) fn replay(no: InspectionNo, course: &[(u64, Bytes)]) -> Result<Inspection, CourseError> {
-    let damaged = |why: String| CourseError::Damaged(format!("the log about {no}: {why}"));
-    let mut leaves = Vec::with_capacity(course.len());
-    for (entry, bytes) in course {
+pub(crate) fn replay(inspection: InspectionNo, events: &[(u64, Bytes)]) -> Result<Inspection, LoadEventsError> {
+    let damaged = |cause: String| LoadEventsError::Damaged(format!("the log about {inspection}: {cause}"));
+    let mut leaves = Vec::with_capacity(events.len());
+    for (entry, bytes) in events {
         let leaf: Leaf = codec::from_bytes(bytes).map_err(|error| damaged(format!("entry {entry}: {error}")))?;
         leaves.push((EntryNo(*entry), leaf));
     }
@@ -68,12 +80,12 @@ pub(crate) fn replay(no: InspectionNo, course: &[(u64, Bytes)]) -> Result<Inspec
 
 /// Returns every revision and analysis of an inspection's scans as (index in `events`, scan, digests of its raw
 /// readings).
-pub(crate) fn logged_scans(course: &Course) -> Vec<(usize, Arc<Scan>, Vec<Digest>)> {
-    let scans = course.iter().enumerate().filter_map(|(at, (_, leaf))| {
+pub(crate) fn logged_scans(events: &InspectionEvents) -> Vec<(usize, Arc<Scan>, Vec<Digest>)> {
+    let scans = events.iter().enumerate().filter_map(|(index, (_, leaf))| {
         let event = codec::from_bytes::<Leaf>(leaf).ok()?.event;
         match &event {
             Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } => {
-                Some((at, Arc::clone(scan), event.readings()))
+                Some((index, Arc::clone(scan), event.readings()))
             }
             _ => None,
         }
@@ -95,9 +107,9 @@ pub struct Deletion {
 }
 
 /// Returns the deletion of an inspection's readings, or `None` if they are still retained.
-pub fn deletion(course: &Course) -> Option<Deletion> {
+pub fn deletion(events: &InspectionEvents) -> Option<Deletion> {
     // The deletion is not always the last entry, because an examination record can be corrected at any time.
-    course
+    events
         .iter()
         .rev()
         .find_map(|(entry, leaf)| match codec::from_bytes::<Leaf>(leaf).ok()?.event {

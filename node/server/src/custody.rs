@@ -13,7 +13,7 @@ use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::reader::{Custody, Reader, Whereabouts, container_of};
 
-use crate::closed::CourseError;
+use crate::closed::LoadEventsError;
 
 /// Encodes events for a reader. Use it for a single entry, or for a stream by passing every entry to [`Self::advance`].
 pub(crate) struct CustodyTracker {
@@ -35,16 +35,16 @@ impl CustodyTracker {
 
     /// Moves to `entry`, which must be the current entry or the next one.
     pub(crate) fn advance(&mut self, entry: EntryNo, event: &Event) {
-        for no in self.closing.drain(..) {
-            self.open.remove(&no);
+        for inspection in self.closing.drain(..) {
+            self.open.remove(&inspection);
         }
         if self.open.is_empty() {
             return;
         }
-        for no in event.subjects().inspections {
-            if let Some(known) = self.open.get_mut(&no) {
-                known.follow(entry, event);
-                self.closing.extend(known.is_closed().then_some(no));
+        for inspection in event.subjects().inspections {
+            if let Some(cached) = self.open.get_mut(&inspection) {
+                cached.follow(entry, event);
+                self.closing.extend(cached.is_closed().then_some(inspection));
             }
         }
     }
@@ -55,7 +55,7 @@ impl CustodyTracker {
         reader: &Reader,
         entry: EntryNo,
         leaf: &Leaf,
-    ) -> Result<pb::Event, CourseError> {
+    ) -> Result<pb::Event, LoadEventsError> {
         let mut custody = Vec::new();
         if reader.terminals().is_some() {
             let mut inspections = leaf.event.subjects().inspections;
@@ -63,8 +63,11 @@ impl CustodyTracker {
                 let latest = self.consensus.last_inspection_of_container(&container, leaf.number.0);
                 inspections.extend(latest.await?.map(InspectionNo));
             }
-            for no in inspections {
-                custody.push((no, Box::pin(self.custody(reader, no, entry, &leaf.event)).await?));
+            for inspection in inspections {
+                custody.push((
+                    inspection,
+                    Box::pin(self.custody(reader, inspection, entry, &leaf.event)).await?,
+                ));
             }
         }
         Ok(reader.encode_event(entry, leaf, &custody))
@@ -73,21 +76,21 @@ impl CustodyTracker {
     async fn custody(
         &mut self,
         reader: &Reader,
-        no: InspectionNo,
+        inspection: InspectionNo,
         entry: EntryNo,
         event: &Event,
-    ) -> Result<Custody, CourseError> {
-        if let Some(known) = self.open.get(&no) {
-            return Ok(known.custody(reader, entry));
+    ) -> Result<Custody, LoadEventsError> {
+        if let Some(cached) = self.open.get(&inspection) {
+            return Ok(cached.custody(reader, entry));
         }
-        let mut found = match Whereabouts::announced(event) {
+        let mut whereabouts = match Whereabouts::announced(event) {
             Some(announced) => announced,
-            None => whereabouts_before(&self.consensus, no, entry).await?,
+            None => whereabouts_before(&self.consensus, inspection, entry).await?,
         };
-        found.follow(entry, event);
-        let custody = found.custody(reader, entry);
-        if !found.is_closed() {
-            self.open.insert(no, found);
+        whereabouts.follow(entry, event);
+        let custody = whereabouts.custody(reader, entry);
+        if !whereabouts.is_closed() {
+            self.open.insert(inspection, whereabouts);
         }
         Ok(custody)
     }
@@ -96,20 +99,20 @@ impl CustodyTracker {
 /// Replays the events of an inspection that precede an entry.
 pub(crate) async fn whereabouts_before(
     consensus: &Consensus,
-    no: InspectionNo,
+    inspection: InspectionNo,
     end: EntryNo,
-) -> Result<Whereabouts, CourseError> {
-    let damaged = |why: String| CourseError::Damaged(format!("the log about {no}: {why}"));
-    let mut found: Option<Whereabouts> = None;
-    let entries = consensus.entries_of_inspection(no, 0, usize::MAX).await?;
+) -> Result<Whereabouts, LoadEventsError> {
+    let damaged = |cause: String| LoadEventsError::Damaged(format!("the log about {inspection}: {cause}"));
+    let mut whereabouts: Option<Whereabouts> = None;
+    let entries = consensus.entries_of_inspection(inspection, 0, usize::MAX).await?;
     for entry in entries.into_iter().take_while(|entry| *entry < end.0) {
         for (_, bytes) in consensus.entries(entry, 1).await? {
             let leaf: Leaf = codec::from_bytes(&bytes).map_err(|error| damaged(format!("entry {entry}: {error}")))?;
-            match &mut found {
-                Some(found) => found.follow(EntryNo(entry), &leaf.event),
-                None => found = Whereabouts::announced(&leaf.event),
+            match &mut whereabouts {
+                Some(whereabouts) => whereabouts.follow(EntryNo(entry), &leaf.event),
+                None => whereabouts = Whereabouts::announced(&leaf.event),
             }
         }
     }
-    found.ok_or_else(|| damaged("its announcement is missing".to_owned()))
+    whereabouts.ok_or_else(|| damaged("its announcement is missing".to_owned()))
 }

@@ -19,59 +19,64 @@ use crate::clock::PortTime;
 use crate::search::{QueryError, SearchIndex};
 use crate::tasks::{self, while_leader};
 
-const POLL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Backoff after a failed check. Waiting on a lagging index speeds up indexing at the expense of commits, so retries
 /// must be infrequent.
-const RETRY: Duration = Duration::from_secs(20);
+const RETRY_DELAY: Duration = Duration::from_secs(20);
 
 /// Runs the checks whenever this node is the leader, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, index: SearchIndex, port_time: PortTime, stop: CancellationToken) {
     let (consensus, index, port_time) = (&consensus, &index, &port_time);
-    while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
-        ended
-            .run_until_cancelled(Box::pin(lead(consensus, index, port_time)))
-            .await;
-        tasks::set_idle();
-    })
+    while_leader(
+        consensus.node(),
+        consensus.leadership(),
+        &stop,
+        |term_ended| async move {
+            term_ended
+                .run_until_cancelled(Box::pin(run_checks(consensus, index, port_time)))
+                .await;
+            tasks::set_idle();
+        },
+    )
     .await;
 }
 
-async fn lead(consensus: &Consensus, index: &SearchIndex, port_time: &PortTime) {
-    let mut checked = None;
+async fn run_checks(consensus: &Consensus, index: &SearchIndex, port_time: &PortTime) {
+    let mut last_checked_day = None;
     loop {
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let view = consensus.view();
-        if !view.ledger.holds(Rule::ContainersAreSelected) {
+        if !view.ledger.is_rule_active(Rule::ContainersAreSelected) {
             continue;
         }
         let now = port_time.now().max(view.ledger.now());
         let midnight = Timestamp(now.0 - now.0 % DAY_MS);
         let attempt = async {
             check_candidates(consensus, index, &view).await?;
-            if checked != Some(midnight) {
+            if last_checked_day != Some(midnight) {
                 let period = Period::last_days(DEFAULT_DAYS, midnight);
                 let read = index.report(view.log_size, move |source| lasting_disparities(source, period, now));
                 let lasting = read.await??;
                 let commands =
                     consensus.peek(|ledger| alarm_commands(ledger.alarms().get(&AlarmKey::Fairness), &lasting));
                 propose(consensus, commands).await?;
-                checked = Some(midnight);
+                last_checked_day = Some(midnight);
             }
             anyhow::Ok(())
         };
         let Err(error) = attempt.await else {
-            tasks::attempted(true);
+            tasks::record_attempt(true);
             continue;
         };
         // The index reports its own lag.
         if !matches!(error.downcast_ref(), Some(QueryError::Behind { .. } | QueryError::Busy)) {
-            tasks::attempted(false);
+            tasks::record_attempt(false);
             tracing::warn!(
                 error = format!("{error:#}"),
                 "a fairness check failed, and will be retried"
             );
         }
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
@@ -91,9 +96,9 @@ async fn check_candidates(consensus: &Consensus, index: &SearchIndex, view: &Vie
 async fn propose(consensus: &Consensus, commands: Vec<ClusterCommand>) -> anyhow::Result<()> {
     for command in commands {
         let command = unstamped(CommandBody::Cluster(command), String::new());
-        for answer in consensus.propose(vec![command]).await {
+        for result in consensus.propose(vec![command]).await {
             // A candidate may have been activated meanwhile.
-            if let Outcome::Refused(refusal) = answer? {
+            if let Outcome::Refused(refusal) = result? {
                 tracing::debug!(?refusal, "the result of a fairness check was refused");
             }
         }

@@ -30,45 +30,48 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Request, Response, Status};
 use tonic_types::StatusExt as _;
 
-use self::rules::{Known, Successor};
+use self::rules::{AdmissionState, Successor};
 use crate::access::Caller;
 use crate::archive::Archive;
 use crate::clock::PortTime;
-use crate::clock_guard::{Shown, Stamps, Standing};
+use crate::clock_guard::{ClockSample, ClockStatus, GuardedClock};
 use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
 use crate::store_health::StoreHealth;
-use crate::succession::{self, Succession};
+use crate::succession::{self, PromotionState};
 use crate::tasks::{Tasks, supervise};
 
 /// The latest heartbeat received from a node.
 #[derive(Debug, Clone)]
-pub struct Heard {
+pub struct ReceivedHeartbeat {
     /// The time of receipt.
     pub at: Instant,
     /// The heartbeat's content.
     pub heartbeat: Heartbeat,
     /// The node sends heartbeats, but is unreachable and its log is not advancing.
-    deaf: bool,
+    send_only: bool,
 }
+
+#[doc(hidden)]
+pub use self::ReceivedHeartbeat as Heard;
 
 /// Peer state, collected from incoming heartbeats and from responses to outgoing ones.
 #[derive(Debug, Default)]
-struct Table {
-    heard: BTreeMap<NodeId, Heard>,
-    answered: BTreeMap<NodeId, Answered>,
-    differing: BTreeMap<NodeId, u64>,
+struct PeerTable {
+    received: BTreeMap<NodeId, ReceivedHeartbeat>,
+    responses: BTreeMap<NodeId, PeerResponse>,
+    diverged: BTreeMap<NodeId, u64>,
     lag: health::Lag,
     /// On a standby: for each kind of data, the time up to which this node has replicated everything that the leader
     /// had.
-    replicated: BTreeMap<standby::Data, Instant>,
+    replicated: BTreeMap<standby::DataKind, Instant>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Answered {
+struct PeerResponse {
     /// The peer's clock, sampled when it responded.
-    clock: Shown,
+    clock: ClockSample,
 }
 
 /// Sends and receives heartbeats, and runs the failure detector.
@@ -88,28 +91,28 @@ struct Inner {
     neighbours: watch::Receiver<Neighbours>,
     timing: LivenessSection,
     port_time: PortTime,
-    stamps: Stamps,
-    standing: watch::Sender<Standing>,
+    guarded_clock: GuardedClock,
+    clock_status: watch::Sender<ClockStatus>,
     started: Instant,
     memory: fn() -> u64,
     space: watch::Receiver<Space>,
     consensus: Consensus,
     host: HostSlot,
-    table: Mutex<Table>,
+    table: Mutex<PeerTable>,
     quorum: watch::Sender<bool>,
-    in_touch: watch::Sender<bool>,
+    connected: watch::Sender<bool>,
     devices: Arc<AtomicU32>,
     yielding: AtomicBool,
     identity: Option<Identity>,
     archive: Option<Archive>,
     tasks: Tasks,
-    succession: Succession,
+    succession: PromotionState,
     stores: StoreHealth,
 }
 
 /// The local node's identity and the data sources for its heartbeats.
 #[derive(Debug, Clone)]
-pub struct Sender {
+pub struct HeartbeatSource {
     /// The cluster.
     pub cluster: ClusterId,
     /// The node.
@@ -127,7 +130,7 @@ pub struct Sender {
     /// This node's source of port time.
     pub port_time: PortTime,
     /// The same clock with a skew guard, for timestamping log entries.
-    pub stamps: Stamps,
+    pub stamps: GuardedClock,
     /// Returns the process's resident memory in bytes.
     pub memory: fn() -> u64,
     /// Free and total space on the data directory's disk.
@@ -139,47 +142,50 @@ pub struct Sender {
     /// The archive, if one is configured.
     pub archive: Option<Archive>,
     /// The clusters that this cluster has superseded.
-    pub(crate) succession: Succession,
+    pub(crate) succession: PromotionState,
 }
+
+#[doc(hidden)]
+pub use self::HeartbeatSource as Sender;
 
 impl Heartbeats {
     /// Starts the heartbeat senders and the failure detector, which run until `stop` is cancelled.
     pub fn start(
-        me: Sender,
+        source: HeartbeatSource,
         neighbours: watch::Receiver<Neighbours>,
         connector: &Connector,
         consensus: Consensus,
         host: HostSlot,
         stop: &CancellationToken,
     ) -> Self {
-        let alone = neighbours.borrow().voters == [me.node];
+        let sole_voter = neighbours.borrow().voters == [source.node];
         let heartbeats = Self {
             inner: Arc::new(Inner {
-                cluster: me.cluster,
-                node: me.node,
-                boot: me.boot,
-                address: me.address,
-                listens_on: me.listens_on,
-                capacity: me.capacity,
+                cluster: source.cluster,
+                node: source.node,
+                boot: source.boot,
+                address: source.address,
+                listens_on: source.listens_on,
+                capacity: source.capacity,
                 incarnation: consensus.incarnation(),
                 neighbours: neighbours.clone(),
-                timing: me.timing,
-                port_time: me.port_time,
-                stamps: me.stamps,
-                standing: watch::channel(Standing::Unknown).0,
+                timing: source.timing,
+                port_time: source.port_time,
+                guarded_clock: source.stamps,
+                clock_status: watch::channel(ClockStatus::Unknown).0,
                 started: Instant::now(),
-                memory: me.memory,
-                space: me.space,
+                memory: source.memory,
+                space: source.space,
                 consensus,
                 host,
                 table: Mutex::default(),
-                quorum: watch::channel(alone).0,
-                in_touch: watch::channel(alone).0,
-                devices: me.devices,
+                quorum: watch::channel(sole_voter).0,
+                connected: watch::channel(sole_voter).0,
+                devices: source.devices,
                 yielding: AtomicBool::new(false),
-                identity: me.identity,
-                archive: me.archive,
-                succession: me.succession,
+                identity: source.identity,
+                archive: source.archive,
+                succession: source.succession,
                 tasks: Tasks::current(),
                 stores: StoreHealth::default(),
             }),
@@ -192,7 +198,13 @@ impl Heartbeats {
             [heartbeats, neighbours, connector],
             heartbeats.send_to_all(neighbours, connector, stop)
         );
-        supervise!(tasks, "failure-detector", stop, [heartbeats], heartbeats.judge(stop));
+        supervise!(
+            tasks,
+            "failure-detector",
+            stop,
+            [heartbeats],
+            heartbeats.run_failure_detector(stop)
+        );
         heartbeats
     }
 
@@ -203,73 +215,101 @@ impl Heartbeats {
 
     /// Watches whether this node receives cluster updates: it has a quorum, and is either the leader or reachable by a
     /// peer.
+    pub fn watch_connected(&self) -> watch::Receiver<bool> {
+        self.inner.connected.subscribe()
+    }
+
+    #[doc(hidden)]
     pub fn in_touch(&self) -> watch::Receiver<bool> {
-        self.inner.in_touch.subscribe()
+        self.watch_connected()
     }
 
     /// Returns the latest heartbeat received from another node.
-    pub fn heard(&self, node: NodeId) -> Option<Heard> {
-        self.table().heard.get(&node).cloned()
+    pub fn last_received(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
+        self.table().received.get(&node).cloned()
+    }
+
+    #[doc(hidden)]
+    pub fn heard(&self, node: NodeId) -> Option<ReceivedHeartbeat> {
+        self.last_received(node)
     }
 
     /// Returns a node's latest heartbeat, or a fresh one for this node.
     pub fn latest(&self, node: NodeId) -> Option<Heartbeat> {
         match node == self.inner.node {
-            true => Some(self.own()),
-            false => self.heard(node).map(|heard| heard.heartbeat),
+            true => Some(self.local_heartbeat()),
+            false => self.last_received(node).map(|received| received.heartbeat),
         }
     }
 
     /// Picks the live voter, other than this node, with the most recent heartbeat. A voter that is drained or has a bad
     /// clock or certificate is chosen only as a last resort.
-    pub fn freshest(&self) -> Option<NodeId> {
+    pub fn best_successor(&self) -> Option<NodeId> {
         let view = self.inner.consensus.view();
         let voters = self.inner.neighbours.borrow().voters.clone();
-        let lately: Vec<(NodeId, Instant)> = {
+        let live_voters: Vec<(NodeId, Instant)> = {
             let table = self.table();
-            let heard = table.heard.iter().filter(|(_, heard)| !heard.deaf);
-            heard
-                .map(|(node, heard)| (*node, heard.at))
+            let received = table.received.iter().filter(|(_, received)| !received.send_only);
+            received
+                .map(|(node, received)| (*node, received.at))
                 .filter(|(node, at)| at.elapsed() <= self.inner.timing.suspect && voters.contains(node))
                 .collect()
         };
-        let successors = lately.into_iter().map(|(node, heard_at)| Successor {
+        let successors = live_voters.into_iter().map(|(node, heard_at)| Successor {
             may_lead: self.may_lead(node),
-            in_service: !view.ledger.carries_nothing(node) && !self.is_impaired(node),
+            in_service: !view.ledger.is_excluded_from_placement(node) && !self.is_impaired(node),
             heard_at,
             node,
         });
         successors.max().map(|best| best.node)
     }
 
+    #[doc(hidden)]
+    pub fn freshest(&self) -> Option<NodeId> {
+        self.best_successor()
+    }
+
     /// Returns whether a node has sent a heartbeat recently. Always true for this node.
     pub fn is_up(&self, node: NodeId) -> bool {
-        let heard = || {
-            let at = self.table().heard.get(&node).map(|heard| heard.at);
+        let received = || {
+            let at = self.table().received.get(&node).map(|received| received.at);
             at.is_some_and(|at| at.elapsed() <= self.inner.timing.suspect)
         };
-        node == self.inner.node || heard()
+        node == self.inner.node || received()
     }
 
     /// Returns whether a node sends heartbeats but receives no log entries, so that it cannot count towards a quorum.
+    pub fn is_send_only(&self, node: NodeId) -> bool {
+        self.table()
+            .received
+            .get(&node)
+            .is_some_and(|received| received.send_only)
+    }
+
+    #[doc(hidden)]
     pub fn is_deaf(&self, node: NodeId) -> bool {
-        self.table().heard.get(&node).is_some_and(|heard| heard.deaf)
+        self.is_send_only(node)
     }
 
     /// Returns whether a node has recently responded at the address that this node dials. Always true for this node.
-    pub fn answers(&self, node: NodeId) -> bool {
+    pub fn is_responding(&self, node: NodeId) -> bool {
         let table = self.table();
-        let answered = table.answered.get(&node);
+        let response = table.responses.get(&node);
         node == self.inner.node
-            || answered.is_some_and(|answered| answered.clock.at.elapsed() <= self.inner.timing.suspend)
+            || response.is_some_and(|response| response.clock.at.elapsed() <= self.inner.timing.suspend)
     }
 
-    fn table(&self) -> std::sync::MutexGuard<'_, Table> {
+    #[doc(hidden)]
+    pub fn answers(&self, node: NodeId) -> bool {
+        self.is_responding(node)
+    }
+
+    fn table(&self) -> std::sync::MutexGuard<'_, PeerTable> {
         self.inner.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Builds this node's current heartbeat.
-    pub fn own(&self) -> Heartbeat {
+    pub fn local_heartbeat(&self) -> Heartbeat {
         let inner = &self.inner;
         let view = inner.consensus.view();
         let leadership = *inner.consensus.leadership().borrow();
@@ -315,6 +355,11 @@ impl Heartbeats {
         }
     }
 
+    #[doc(hidden)]
+    pub fn own(&self) -> Heartbeat {
+        self.local_heartbeat()
+    }
+
     async fn send_to_all(
         self,
         mut neighbours: watch::Receiver<Neighbours>,
@@ -323,7 +368,7 @@ impl Heartbeats {
     ) {
         // Cancel the per-peer senders when this task ends, even by a panic.
         let run = stop.child_token();
-        let _ends_senders = run.clone().drop_guard();
+        let _cancel_guard = run.clone().drop_guard();
         let mut senders = PerNeighbour::new(&run);
         let mut members = self.inner.consensus.membership();
         loop {
@@ -331,10 +376,10 @@ impl Heartbeats {
             let others = neighbours.borrow_and_update().others.clone();
             {
                 let mut table = self.table();
-                table.answered.retain(|node, _| others.contains_key(node));
-                table.differing.retain(|node, _| others.contains_key(node));
+                table.responses.retain(|node, _| others.contains_key(node));
+                table.diverged.retain(|node, _| others.contains_key(node));
             }
-            senders.follow(&others, |node, address, stop| {
+            senders.reconcile(&others, |node, address, stop| {
                 let client = HeartbeatServiceClient::new(connector(address, Some(node.0)));
                 let heartbeats = &self;
                 supervise!(
@@ -345,7 +390,7 @@ impl Heartbeats {
                     heartbeats.send(node, client, stop)
                 );
             });
-            self.count();
+            self.update_quorum();
             self.compare_clocks();
             tokio::select! {
                 () = stop.cancelled() => return,
@@ -361,7 +406,7 @@ impl Heartbeats {
         mut client: HeartbeatServiceClient<tonic::transport::Channel>,
         stop: CancellationToken,
     ) {
-        let mut refusal: Option<String> = None;
+        let mut last_rejection: Option<String> = None;
         let mut ticks = tokio::time::interval(self.inner.timing.beat);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
@@ -369,75 +414,84 @@ impl Heartbeats {
                 () = stop.cancelled() => return,
                 _ = ticks.tick() => {}
             }
-            let mut request = Request::new(encode_heartbeat(&self.own()));
-            let within = self.inner.timing.beat.max(Duration::from_millis(100)) * 2;
-            request.set_timeout(within);
+            let mut request = Request::new(encode_heartbeat(&self.local_heartbeat()));
+            let rpc_timeout = self.inner.timing.beat.max(Duration::from_millis(100)) * 2;
+            request.set_timeout(rpc_timeout);
             let sent = Instant::now();
-            let response = match tokio::time::timeout(within, client.beat(request)).await {
+            let response = match tokio::time::timeout(rpc_timeout, client.beat(request)).await {
                 Ok(Ok(response)) => response,
                 Ok(Err(status)) => {
-                    if let Some(reason) = turned_away(&status).or_else(|| self.inner.succession.superseded_by(&status))
+                    if let Some(reason) =
+                        fatal_rejection(&status).or_else(|| self.inner.succession.superseded_by(&status))
                     {
                         self.inner.consensus.stop_for(reason);
                         return;
                     }
                     // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
-                    let mistaken = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
-                    if mistaken && refusal.as_deref() != Some(status.message()) {
+                    let misconfigured = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
+                    if misconfigured && last_rejection.as_deref() != Some(status.message()) {
                         tracing::warn!(%to, why = status.message(), "the heartbeat was rejected");
-                        refusal = Some(status.message().to_owned());
+                        last_rejection = Some(status.message().to_owned());
                     }
                     continue;
                 }
                 Err(_) => continue,
             };
-            refusal = None;
-            let Ok(answer) = decode_heartbeat_answer(response.into_inner()) else {
+            last_rejection = None;
+            let Ok(reply) = decode_heartbeat_answer(response.into_inner()) else {
                 continue;
             };
             // Ignore responses from a different node that has taken over this address.
-            if answer.node != to {
+            if reply.node != to {
                 continue;
             }
-            let clock = Self::shown(sent, answer.unix_time_ms);
-            self.table().answered.insert(to, Answered { clock });
-            self.count();
+            let clock = Self::clock_sample(sent, reply.unix_time_ms);
+            self.table().responses.insert(to, PeerResponse { clock });
+            self.update_quorum();
             self.compare_clocks();
         }
     }
 
     /// Returns the number of responding voters, including this node, and the total number of voters.
-    pub fn voters_that_answer(&self) -> (usize, usize) {
+    pub fn responding_voters(&self) -> (usize, usize) {
         let voters = self.inner.neighbours.borrow().voters.clone();
-        (voters.iter().filter(|node| self.answers(**node)).count(), voters.len())
+        (
+            voters.iter().filter(|node| self.is_responding(**node)).count(),
+            voters.len(),
+        )
+    }
+
+    #[doc(hidden)]
+    pub fn voters_that_answer(&self) -> (usize, usize) {
+        self.responding_voters()
     }
 
     /// Recomputes the quorum and connectivity flags from recent heartbeats and responses.
-    fn count(&self) {
-        let (there, voters) = self.voters_that_answer();
-        let has = rules::is_quorum(there, voters);
-        let heard = self.table().heard.values().map(|heard| heard.at).max();
-        let reached = heard.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
-        let in_touch = rules::is_in_touch(has, reached, self.inner.consensus.leads());
-        for (known, now) in [(&self.inner.quorum, has), (&self.inner.in_touch, in_touch)] {
-            known.send_if_modified(|known| std::mem::replace(known, now) != now);
+    fn update_quorum(&self) {
+        let (responding, voters) = self.responding_voters();
+        let has_quorum = rules::is_quorum(responding, voters);
+        let received = self.table().received.values().map(|received| received.at).max();
+        let reached = received.unwrap_or(self.inner.started).elapsed() <= self.inner.timing.suspend;
+        let connected = rules::is_connected(has_quorum, reached, self.inner.consensus.leads());
+        for (flag, value) in [(&self.inner.quorum, has_quorum), (&self.inner.connected, connected)] {
+            flag.send_if_modified(|flag| std::mem::replace(flag, value) != value);
         }
     }
 
     /// Periodically checks for unresponsive peers, clock skew, and divergence from the majority's log.
-    async fn judge(self, stop: CancellationToken) {
+    async fn run_failure_detector(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(self.inner.timing.beat);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut answered = BTreeMap::new();
+        let mut was_responding = BTreeMap::new();
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = ticks.tick() => {}
             }
-            self.count();
-            self.say_who_answers(&mut answered);
+            self.update_quorum();
+            self.log_liveness_changes(&mut was_responding);
             let voters = self.inner.neighbours.borrow().voters.clone();
-            if rules::has_diverged(&voters, |node| self.table().differing.contains_key(&node)) {
+            if rules::has_diverged(&voters, |node| self.table().diverged.contains_key(&node)) {
                 self.inner.consensus.stop_for(
                     "the decision log of this node differs from that of the majority; keep its data directory for the \
                      auditors, remove the node from the cluster and add a new one with a new id",
@@ -445,17 +499,17 @@ impl Heartbeats {
                 return;
             }
             self.compare_clocks();
-            self.yield_if_unfit();
+            self.step_down_if_unfit();
         }
     }
 
     /// Logs when a peer stops or resumes responding. `was_responding` holds each peer's state at the previous check.
-    fn say_who_answers(&self, answered: &mut BTreeMap<NodeId, bool>) {
+    fn log_liveness_changes(&self, was_responding: &mut BTreeMap<NodeId, bool>) {
         let others = self.inner.neighbours.borrow().others.clone();
-        answered.retain(|node, _| others.contains_key(node));
+        was_responding.retain(|node, _| others.contains_key(node));
         for (node, address) in others {
-            let answers = self.answers(node);
-            match (answered.insert(node, answers), answers) {
+            let responding = self.is_responding(node);
+            match (was_responding.insert(node, responding), responding) {
                 (Some(true), false) => tracing::warn!(%node, address, "a node stopped responding"),
                 (Some(false), true) => tracing::info!(%node, address, "a node is responding"),
                 _ => {}
@@ -470,7 +524,7 @@ impl HeartbeatService for Heartbeats {
         let caller = Caller::of(&request);
         let heartbeat = decode_heartbeat(request.into_inner());
         let heartbeat = heartbeat.map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        caller.speaks_for(heartbeat.node)?;
+        caller.require_node(heartbeat.node)?;
         if self.inner.succession.supersedes(heartbeat.cluster) {
             return Err(succession::refusal(self.inner.node, self.inner.cluster));
         }
@@ -483,12 +537,12 @@ impl HeartbeatService for Heartbeats {
         let view = self.inner.consensus.view();
         let enrolment = view.ledger.enrolment(node);
         let member = self.inner.neighbours.borrow().others.contains_key(&node);
-        let known = Known {
+        let recorded = AdmissionState {
             has_left: enrolment.is_some_and(|enrolment| enrolment.removed) && !member,
             incarnation: enrolment.and_then(|enrolment| enrolment.incarnation),
             version: view.ledger.version(),
         };
-        rules::admit(node, heartbeat.incarnation, heartbeat.version, known)
+        rules::admit(node, heartbeat.incarnation, heartbeat.version, recorded)
             .map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
         match self
             .inner
@@ -497,28 +551,37 @@ impl HeartbeatService for Heartbeats {
         {
             Agreement::Different => {
                 tracing::error!(%node, size = heartbeat.head.size, "the decision logs of two nodes differ");
-                self.table().differing.insert(node, heartbeat.head.size);
+                self.table().diverged.insert(node, heartbeat.head.size);
             }
             Agreement::Same => {
-                self.table().differing.remove(&node);
+                self.table().diverged.remove(&node);
             }
             Agreement::Unknown => {}
         }
-        let before = self.heard(node).map(|before| before.heartbeat.applied);
-        let deaf = rules::is_deaf(self.answers(node), before, heartbeat.applied, view.ledger.number());
-        self.table().lag.peer_at(heartbeat.applied, view.ledger.number());
+        let previous = self.last_received(node).map(|previous| previous.heartbeat.applied);
+        let send_only = rules::is_half_partitioned(
+            self.is_responding(node),
+            previous,
+            heartbeat.applied,
+            view.ledger.number(),
+        );
+        self.table()
+            .lag
+            .record_peer_position(heartbeat.applied, view.ledger.number());
         if heartbeat.leads && heartbeat.term >= self.inner.consensus.leadership().borrow().term {
-            self.table().lag.leader_at(heartbeat.applied, view.ledger.number());
+            self.table()
+                .lag
+                .record_leader_position(heartbeat.applied, view.ledger.number());
         }
-        self.table().heard.insert(
+        self.table().received.insert(
             node,
-            Heard {
+            ReceivedHeartbeat {
                 at: Instant::now(),
                 heartbeat,
-                deaf,
+                send_only,
             },
         );
-        if let Some(host) = self.inner.host.load_full().filter(|_| !deaf) {
+        if let Some(host) = self.inner.host.load_full().filter(|_| !send_only) {
             host.node_seen(node, boot);
         }
         Ok(Response::new(encode_heartbeat_answer(&HeartbeatAnswer {
@@ -532,7 +595,7 @@ impl HeartbeatService for Heartbeats {
 
 /// Returns the message if a rejection means that this node must stop: it was removed, its ID is bound to another data
 /// directory, or its binary is too old for the cluster version.
-fn turned_away(status: &Status) -> Option<String> {
+fn fatal_rejection(status: &Status) -> Option<String> {
     let details = status.get_error_details();
     let reason = &details.error_info()?.reason;
     let fatal = [

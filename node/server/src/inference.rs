@@ -24,10 +24,10 @@ use tokio_util::sync::CancellationToken;
 use self::health::Health;
 use crate::actor_ports::unstamped;
 use crate::log_throttle::LogThrottle;
-use crate::telemetry::metric::{Figure, Kind};
+use crate::telemetry::metric::{Kind, MetricFamily};
 
-const PROBE_EVERY: Duration = Duration::from_secs(2);
-const WARN_EVERY: Duration = Duration::from_secs(60);
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A handle to this node's model servers. Clones share state.
 #[derive(Debug, Clone)]
@@ -43,7 +43,7 @@ struct Shared {
     servers: Vec<(Vec<String>, [Client; 2])>,
     health: Mutex<BTreeMap<Model, Health>>,
     background_slot: Semaphore,
-    warned: LogThrottle,
+    warn_throttle: LogThrottle,
 }
 
 /// The client settings of a configured server.
@@ -71,7 +71,7 @@ impl Inference {
             servers: servers.collect::<anyhow::Result<_>>()?,
             health: Mutex::default(),
             background_slot: Semaphore::new(1),
-            warned: LogThrottle::every(WARN_EVERY),
+            warn_throttle: LogThrottle::every(WARN_INTERVAL),
         };
         Ok(Self {
             shared: Arc::new(shared),
@@ -110,9 +110,9 @@ impl Inference {
 
     /// Probes the models that policies use and raises or clears this node's alarm, until `stop` is cancelled.
     pub async fn watch(self, node: NodeId, consensus: Consensus, stop: CancellationToken) {
-        let watching = async {
+        let probe_loop = async {
             loop {
-                tokio::time::sleep(PROBE_EVERY).await;
+                tokio::time::sleep(PROBE_INTERVAL).await;
                 let models = consensus.peek(|ledger| models_for(ledger, node));
                 let problems = self.probe(&models).await;
                 if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, &problems)) {
@@ -122,7 +122,7 @@ impl Inference {
                 }
             }
         };
-        stop.run_until_cancelled(watching).await;
+        stop.run_until_cancelled(probe_loop).await;
     }
 
     /// Probes `models` and returns the unhealthy ones with their failures.
@@ -132,42 +132,47 @@ impl Inference {
             .map(|model| async move { self.client(model)?.ready(model).await });
         let results = join_all(probes).await;
         let mut health = self.health();
-        for (model, unused) in health.iter_mut() {
+        for (model, model_health) in health.iter_mut() {
             if !models.contains(model) {
-                unused.retire();
+                model_health.retire();
             }
         }
         let problems = models.iter().zip(results).filter_map(|(model, result)| {
             let health = health.entry(model.clone()).or_default();
-            health.probed(result.err());
+            health.record_probe(result.err());
             Some((model.clone(), health.problem()?.clone()))
         });
         problems.collect()
     }
 
     /// Returns metrics for every model used since the process started.
-    pub fn figures(&self) -> [Figure; 3] {
-        let mut up = Figure::gauge(
+    pub fn metrics(&self) -> [MetricFamily; 3] {
+        let mut up = MetricFamily::gauge(
             "portcullis_algorithm_up",
             "1 if this node can use an external algorithm.",
         );
         let help = "Requests to an external algorithm, by outcome.";
-        let mut requests = Figure::counter("portcullis_algorithm_requests", help);
+        let mut requests = MetricFamily::counter("portcullis_algorithm_requests", help);
         let help = "Latency of successful requests to an external algorithm.";
         let mut latency =
-            Figure::new("portcullis_algorithm_duration_seconds", Kind::Histogram, help).in_unit("seconds");
+            MetricFamily::new("portcullis_algorithm_duration_seconds", Kind::Histogram, help).in_unit("seconds");
         for (model, health) in self.health().iter() {
             let labels = || vec![("model", model.name.clone()), ("version", model.version.clone())];
             if health.in_use {
-                up = up.at(labels(), f64::from(u8::from(health.problem().is_none())));
+                up = up.with_point(labels(), f64::from(u8::from(health.problem().is_none())));
             }
             for (outcome, count) in &health.outcomes {
                 let labels = [labels(), vec![("outcome", (*outcome).to_owned())]].concat();
-                requests = requests.at(labels, *count as f64);
+                requests = requests.with_point(labels, *count as f64);
             }
-            latency = latency.spread(labels(), health.latency.clone());
+            latency = latency.with_histogram(labels(), health.latency.clone());
         }
         [up, requests, latency]
+    }
+
+    #[doc(hidden)]
+    pub fn figures(&self) -> [MetricFamily; 3] {
+        self.metrics()
     }
 }
 
@@ -178,15 +183,15 @@ impl Algorithms for Inference {
                 true => self.shared.background_slot.acquire().await.ok(),
                 false => None,
             };
-            let began = Instant::now();
+            let started = Instant::now();
             let result = self.request(model, input).await;
             if let Err(failure) = &result
-                && let Some(more) = self.shared.warned.now()
+                && let Some(more) = self.shared.warn_throttle.try_acquire()
             {
                 tracing::warn!(%model, %failure, more, "an external algorithm gave no result");
             }
-            let outcome = result.as_ref().map(|_| began.elapsed());
-            self.health().entry(model.clone()).or_default().requested(outcome);
+            let outcome = result.as_ref().map(|_| started.elapsed());
+            self.health().entry(model.clone()).or_default().record_request(outcome);
             result
         })
     }
@@ -210,7 +215,7 @@ fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
 
 fn alarm_change(ledger: &Ledger, node: NodeId, problems: &[(Model, Failure)]) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Algorithm(node);
-    match (problems.first(), ledger.alarms().stands(&alarm)) {
+    match (problems.first(), ledger.alarms().is_raised(&alarm)) {
         (Some((model, failure)), _)
             if ledger.is_new_cause(&alarm, &format!(" {model}:")) && !ledger.alarms().is_full() =>
         {

@@ -16,19 +16,19 @@ use crate::projection::{self, Projection};
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
 /// Far more than any port produces in an hour.
-const WAITS_MAX: usize = 20_000;
+const MAX_WAIT_SAMPLES: usize = 20_000;
 /// The log's time index may still be opening at startup.
-const AGAIN_AFTER: Duration = Duration::from_secs(1);
+const INDEX_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Lane statistics for the last hour. Clones share state.
 #[derive(Debug, Clone, Default)]
-pub struct LastHour(Arc<Mutex<Counted>>);
+pub struct LastHour(Arc<Mutex<LaneStats>>);
 
 #[derive(Debug, Default)]
-struct Counted {
+struct LaneStats {
     exercises: HashSet<InspectionNo>,
     queued: HashMap<InspectionNo, Timestamp>,
-    called_up: HashMap<InspectionNo, LaneId>,
+    assigned: HashMap<InspectionNo, LaneId>,
     /// Scan counts, keyed by the minute of completion and the lane.
     scanned: BTreeMap<(u64, LaneId), u32>,
     /// The containers that each lane's installed scanners have recorded, by the minute of capture.
@@ -39,20 +39,20 @@ struct Counted {
 
 impl Projection for LastHour {
     async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
-        self.lock().take_in(leaf);
+        self.lock().record(leaf);
     }
 }
 
 impl LastHour {
     /// Consumes the log, starting one hour before `now`, until `stop` is cancelled.
     pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
-        let begin = Timestamp(now.0.saturating_sub(HOUR_MS));
+        let window_start = Timestamp(now.0.saturating_sub(HOUR_MS));
         let from = loop {
-            match consensus.first_entry_since(begin).await {
+            match consensus.first_entry_since(window_start).await {
                 Ok(from) => break from,
                 Err(_) => tokio::select! {
                     () = stop.cancelled() => return,
-                    () = tokio::time::sleep(AGAIN_AFTER) => {}
+                    () = tokio::time::sleep(INDEX_RETRY_INTERVAL) => {}
                 },
             }
         };
@@ -60,37 +60,35 @@ impl LastHour {
             let open = || ledger.inspections_from(InspectionNo(0));
             let exercises = open().filter(|case| case.is_simulated()).map(|case| case.no);
             // Replay covers only the last hour, so take containers that were queued earlier from the ledger.
-            let waited = open().filter(|case| case.ready_at < begin);
+            let queued_earlier = open().filter(|case| case.ready_at < window_start);
             (
                 exercises.collect(),
-                waited.map(|case| (case.no, case.ready_at)).collect(),
+                queued_earlier.map(|case| (case.no, case.ready_at)).collect(),
             )
         });
         {
-            let mut counted = self.lock();
-            (counted.exercises, counted.queued) = (exercises, queued);
+            let mut stats = self.lock();
+            (stats.exercises, stats.queued) = (exercises, queued);
         }
         projection::project(self, &consensus, from, &stop).await;
     }
 
     /// Returns the number of containers that `lane` scanned in the last hour, excluding exercises.
     pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
-        let counted = self.lock();
-        let hour = counted.scanned.range((first_minute(now), LaneId(0))..);
-        let passes: u32 = hour.filter(|((_, of), _)| *of == lane).map(|(_, count)| count).sum();
+        let stats = self.lock();
+        let hour = stats.scanned.range((first_minute(now), LaneId(0))..);
+        let passes: u32 = hour.filter(|((_, id), _)| *id == lane).map(|(_, count)| count).sum();
         // A container has several entries if the lane has several scanners, or if a record was revised.
-        let hour = counted
-            .recorded
-            .range((first_minute(now), LaneId(0), InspectionNo(0))..);
-        let recorded: HashSet<_> = hour.filter(|(_, of, _)| *of == lane).map(|(.., no)| no).collect();
+        let hour = stats.recorded.range((first_minute(now), LaneId(0), InspectionNo(0))..);
+        let recorded: HashSet<_> = hour.filter(|(_, id, _)| *id == lane).map(|(.., no)| no).collect();
         passes + recorded.len() as u32
     }
 
     /// Returns the median queue wait of containers assigned to `lanes`, in milliseconds.
-    pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
-        let counted = self.lock();
-        let of_hour = counted.waits.iter().filter(|(at, ..)| now.millis_since(*at) < HOUR_MS);
-        let mut waits: Vec<u64> = of_hour
+    pub fn median_wait_ms(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
+        let stats = self.lock();
+        let recent = stats.waits.iter().filter(|(at, ..)| now.millis_since(*at) < HOUR_MS);
+        let mut waits: Vec<u64> = recent
             .filter(|(_, lane, _)| lanes.contains(lane))
             .map(|(_, _, waited)| *waited)
             .collect();
@@ -98,7 +96,12 @@ impl LastHour {
         waits.get(waits.len().saturating_sub(1) / 2).copied()
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Counted> {
+    #[doc(hidden)]
+    pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
+        self.median_wait_ms(lanes, now)
+    }
+
+    fn lock(&self) -> std::sync::MutexGuard<'_, LaneStats> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -107,8 +110,8 @@ fn first_minute(now: Timestamp) -> u64 {
     (now.0 / MINUTE_MS).saturating_sub(59)
 }
 
-impl Counted {
-    fn take_in(&mut self, leaf: &Leaf) {
+impl LaneStats {
+    fn record(&mut self, leaf: &Leaf) {
         match &leaf.event {
             Event::Announced {
                 inspection, findings, ..
@@ -150,7 +153,7 @@ impl Counted {
                 self.queued.remove(inspection);
             }
             Event::Assigned { inspection, lane, .. } => {
-                self.called_up.insert(*inspection, *lane);
+                self.assigned.insert(*inspection, *lane);
                 if let Some(since) = self.queued.remove(inspection)
                     && !self.exercises.contains(inspection)
                 {
@@ -163,7 +166,7 @@ impl Counted {
                 if matches!(leaf.event, Event::SecondLookGranted { .. }) {
                     self.queued.insert(*inspection, leaf.at);
                 }
-                if let Some(lane) = self.called_up.remove(inspection)
+                if let Some(lane) = self.assigned.remove(inspection)
                     && !self.exercises.contains(inspection)
                 {
                     *self.scanned.entry((leaf.at.0 / MINUTE_MS, lane)).or_default() += 1;
@@ -185,7 +188,7 @@ impl Counted {
             | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
                 self.queued.remove(inspection);
-                self.called_up.remove(inspection);
+                self.assigned.remove(inspection);
             }
             _ => {}
         }
@@ -194,8 +197,8 @@ impl Counted {
         self.recorded = self
             .recorded
             .split_off(&(first_minute(leaf.at), LaneId(0), InspectionNo(0)));
-        let over = |wait: &(Timestamp, LaneId, u64)| leaf.at.millis_since(wait.0) >= HOUR_MS;
-        while self.waits.front().is_some_and(over) || self.waits.len() > WAITS_MAX {
+        let is_expired = |wait: &(Timestamp, LaneId, u64)| leaf.at.millis_since(wait.0) >= HOUR_MS;
+        while self.waits.front().is_some_and(is_expired) || self.waits.len() > MAX_WAIT_SAMPLES {
             self.waits.pop_front();
         }
     }
@@ -208,24 +211,24 @@ mod tests {
 
     use super::*;
 
-    fn happens(hour: &LastHour, minute: u64, event: Event) {
+    fn record_event(hour: &LastHour, minute: u64, event: Event) {
         let leaf = Leaf {
             number: CommandNo(minute),
             at: Timestamp(minute * MINUTE_MS),
             actor: Actor::Cluster,
             event,
         };
-        hour.lock().take_in(&leaf);
+        hour.lock().record(&leaf);
     }
 
     #[test]
-    fn waits_are_those_of_the_last_hour_and_of_the_lanes_that_are_asked_for() {
+    fn median_wait_covers_only_the_last_hour_and_the_given_lanes() {
         let hour = LastHour::default();
         for (no, lane, ready, called) in [(1, 1, 0, 5), (2, 1, 10, 40), (3, 2, 40, 50), (4, 1, 40, 59)] {
             let inspection = InspectionNo(no);
-            happens(&hour, ready, Event::Enqueued { inspection });
+            record_event(&hour, ready, Event::Enqueued { inspection });
             let lane = LaneId(lane);
-            happens(
+            record_event(
                 &hour,
                 called,
                 Event::Assigned {
@@ -235,13 +238,13 @@ mod tests {
                 },
             );
         }
-        let usual = |lanes: &[u32], minute: u64| {
+        let median = |lanes: &[u32], minute: u64| {
             let lanes: Vec<_> = lanes.iter().copied().map(LaneId).collect();
-            let waited = hour.usual_wait(&lanes, Timestamp(minute * MINUTE_MS));
+            let waited = hour.median_wait_ms(&lanes, Timestamp(minute * MINUTE_MS));
             waited.map(|waited| waited / MINUTE_MS)
         };
-        assert_eq!((usual(&[1], 60), usual(&[2], 60)), (Some(19), Some(10)));
-        assert_eq!((usual(&[1], 101), usual(&[1, 2], 119)), (Some(19), None));
-        assert_eq!(usual(&[3], 60), None);
+        assert_eq!((median(&[1], 60), median(&[2], 60)), (Some(19), Some(10)));
+        assert_eq!((median(&[1], 101), median(&[1, 2], 119)), (Some(19), None));
+        assert_eq!(median(&[3], 60), None);
     }
 }

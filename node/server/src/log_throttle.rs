@@ -23,7 +23,7 @@ impl LogThrottle {
     }
 
     /// If a message may be logged now, returns how many were suppressed since the last one.
-    pub fn now(&self) -> Option<u64> {
+    pub fn try_acquire(&self) -> Option<u64> {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         let suppressed = match &mut *last {
             Some((at, suppressed)) if at.elapsed() < self.interval => {
@@ -35,6 +35,11 @@ impl LogThrottle {
         *last = Some((Instant::now(), 0));
         Some(suppressed)
     }
+
+    #[doc(hidden)]
+    pub fn now(&self) -> Option<u64> {
+        self.try_acquire()
+    }
 }
 
 #[cfg(test)]
@@ -45,10 +50,14 @@ mod tests {
     async fn suppressed_messages_are_counted_until_the_interval_has_passed() {
         let throttle = LogThrottle::every(Duration::from_secs(10));
         assert_eq!(
-            [throttle.now(), throttle.now(), throttle.clone().now()],
+            [
+                throttle.try_acquire(),
+                throttle.try_acquire(),
+                throttle.clone().try_acquire()
+            ],
             [Some(0), None, None]
         );
         tokio::time::advance(Duration::from_secs(10)).await;
-        assert_eq!([throttle.now(), throttle.now()], [Some(2), None]);
+        assert_eq!([throttle.try_acquire(), throttle.try_acquire()], [Some(2), None]);
     }
 }

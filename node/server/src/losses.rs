@@ -12,13 +12,13 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::recovery::{ENTRIES_MAX, Lost};
 use tokio_util::sync::CancellationToken;
 
-use crate::applied_config::configured;
+use crate::applied_config::config_command;
 use crate::platform::Platform;
 
 /// The number of maximum-length entries that fit in one leaf.
-const BATCH: usize = 100;
+const BATCH_SIZE: usize = 100;
 /// Leaves half of the ledger's capacity for the gateways' reports.
-const KEPT_MAX: usize = ENTRIES_MAX / 2;
+const MAX_STORED_LOSSES: usize = ENTRIES_MAX / 2;
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 pub(crate) fn path(data_dir: &Path) -> PathBuf {
@@ -30,10 +30,10 @@ pub(crate) fn path(data_dir: &Path) -> PathBuf {
 /// # Errors
 /// Fails if the file cannot be written.
 pub fn store(data_dir: &Path, mut lost: Vec<Lost>) -> io::Result<()> {
-    if lost.len() > KEPT_MAX {
-        let more = lost.split_off(KEPT_MAX).len();
+    if lost.len() > MAX_STORED_LOSSES {
+        let omitted = lost.split_off(MAX_STORED_LOSSES).len();
         lost.push(Lost::change(format!(
-            "{more} further losses are only in the output of `cluster restore`"
+            "{omitted} further losses are only in the output of `cluster restore`"
         )));
     }
     match lost.is_empty() {
@@ -55,7 +55,7 @@ pub(crate) async fn report(path: PathBuf, platform: Platform, consensus: Consens
                 path.display()
             ))]
         });
-    for batch in lost.chunks(BATCH) {
+    for batch in lost.chunks(BATCH_SIZE) {
         while !propose(&consensus, batch).await {
             if tokio::time::timeout(RETRY_DELAY, stop.cancelled()).await.is_ok() {
                 return;
@@ -79,7 +79,7 @@ async fn propose(consensus: &Consensus, lost: &[Lost]) -> bool {
         complete: false,
     };
     let request = format!("losses-{:032x}", rand::random::<u128>());
-    let command = configured(request, Some("restore".to_owned()), ExternalBody::Recovery(report));
+    let command = config_command(request, Some("restore".to_owned()), ExternalBody::Recovery(report));
     let outcome = consensus
         .propose(Vec::from_iter(command))
         .await

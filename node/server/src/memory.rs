@@ -9,62 +9,65 @@ use portcullis_wire::heartbeat::NodeLoad;
 use tokio::time::Instant;
 
 /// The share of the memory limit that must remain free after an import.
-pub(crate) const IMPORT_RESERVE: u64 = 25;
+pub(crate) const IMPORT_RESERVE_PERCENT: u64 = 25;
 /// The reserve when loading an imported list. Smaller than the import reserve, so that an accepted list also loads.
-pub(crate) const LOAD_RESERVE: u64 = 10;
+pub(crate) const LOAD_RESERVE_PERCENT: u64 = 10;
 /// The memory limit can change at run time, so it is only cached briefly.
-const LIMIT_KEPT: Duration = Duration::from_secs(5);
+const LIMIT_CACHE_TTL: Duration = Duration::from_secs(5);
 /// Requests up to this size may use the reserve. Refusing them would disable screening and save little memory.
-const ALWAYS: u64 = 8 << 20;
+const ALWAYS_ALLOWED_BYTES: u64 = 8 << 20;
 
 /// A failed memory check. Sizes are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Shortage {
+pub(crate) struct InsufficientMemory {
     needed: u64,
-    room: u64,
+    available: u64,
 }
 
-impl fmt::Display for Shortage {
+impl fmt::Display for InsufficientMemory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (needed, room) = (self.needed.div_ceil(1 << 20), self.room >> 20);
+        let (needed, available) = (self.needed.div_ceil(1 << 20), self.available >> 20);
         write!(
             f,
-            "it needs about {needed} MiB more memory, and the node has {room} MiB to spare"
+            "it needs about {needed} MiB more memory, and the node has {available} MiB to spare"
         )
     }
 }
 
 /// Checks that allocating `needed` bytes leaves `reserve` percent of the limit free. Succeeds if the limit is unknown.
-pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), Shortage> {
-    fit(needed, room(read_kernel, reserve))
+pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), InsufficientMemory> {
+    check_fits(needed, available_bytes(read_kernel, reserve))
 }
 
 /// Checks that a peer has memory for an import, using the load in its heartbeat.
-pub(crate) fn check_peer(needed: u64, load: &NodeLoad) -> Result<(), Shortage> {
+pub(crate) fn check_peer(needed: u64, load: &NodeLoad) -> Result<(), InsufficientMemory> {
     let limit = Some(load.memory_limit_bytes).filter(|limit| *limit > 0);
-    fit(
+    check_fits(
         needed,
-        limit.map(|limit| spare(limit, IMPORT_RESERVE, load.memory_bytes)),
+        limit.map(|limit| headroom(limit, IMPORT_RESERVE_PERCENT, load.memory_bytes)),
     )
 }
 
 /// Returns this node's memory limit in bytes for its heartbeats, or 0 if unknown.
 pub(crate) fn own_limit() -> u64 {
-    static LAST: Mutex<Option<(Instant, u64)>> = Mutex::new(None);
-    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    last.take_if(|(at, _)| at.elapsed() > LIMIT_KEPT);
-    last.get_or_insert_with(|| (Instant::now(), limit(&read_kernel).unwrap_or(0)))
+    static CACHE: Mutex<Option<(Instant, u64)>> = Mutex::new(None);
+    let mut cached = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    cached.take_if(|(at, _)| at.elapsed() > LIMIT_CACHE_TTL);
+    cached
+        .get_or_insert_with(|| (Instant::now(), limit(&read_kernel).unwrap_or(0)))
         .1
 }
 
-fn fit(needed: u64, room: Option<u64>) -> Result<(), Shortage> {
-    match room {
-        Some(room) if needed > room.max(ALWAYS) => Err(Shortage { needed, room }),
+fn check_fits(needed: u64, available: Option<u64>) -> Result<(), InsufficientMemory> {
+    match available {
+        Some(available) if needed > available.max(ALWAYS_ALLOWED_BYTES) => {
+            Err(InsufficientMemory { needed, available })
+        }
         _ => Ok(()),
     }
 }
 
-fn spare(limit: u64, reserve: u64, resident: u64) -> u64 {
+fn headroom(limit: u64, reserve: u64, resident: u64) -> u64 {
     (limit - limit / 100 * reserve).saturating_sub(resident)
 }
 
@@ -77,7 +80,7 @@ fn read_kernel(path: &Path) -> Option<String> {
 }
 
 /// Parses a line such as `MemTotal: 16384000 kB` and returns the value in bytes.
-fn bytes_of(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &str) -> Option<u64> {
+fn read_proc_bytes(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &str) -> Option<u64> {
     let text = read(Path::new(file))?;
     let value = text.lines().find_map(|line| line.strip_prefix(key))?;
     Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
@@ -85,7 +88,7 @@ fn bytes_of(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &str) -> O
 
 /// The machine's memory or the lowest limit of the process's cgroups, version 1 or 2.
 fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
-    let mut limit = bytes_of(read, "/proc/meminfo", "MemTotal:")?;
+    let mut limit = read_proc_bytes(read, "/proc/meminfo", "MemTotal:")?;
     for line in read(Path::new("/proc/self/cgroup")).unwrap_or_default().lines() {
         let (root, file, group) = match Vec::from_iter(line.splitn(3, ':'))[..] {
             [_, "", group] => ("/sys/fs/cgroup", "memory.max", group),
@@ -99,16 +102,20 @@ fn limit(read: &impl Fn(&Path) -> Option<String>) -> Option<u64> {
     Some(limit)
 }
 
-fn room(read: impl Fn(&Path) -> Option<String>, reserve: u64) -> Option<u64> {
-    let own = spare(limit(&read)?, reserve, bytes_of(&read, "/proc/self/status", "VmRSS:")?);
-    Some(own.min(bytes_of(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
+fn available_bytes(read: impl Fn(&Path) -> Option<String>, reserve: u64) -> Option<u64> {
+    let own = headroom(
+        limit(&read)?,
+        reserve,
+        read_proc_bytes(&read, "/proc/self/status", "VmRSS:")?,
+    );
+    Some(own.min(read_proc_bytes(&read, "/proc/meminfo", "MemAvailable:").unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn room_mib(files: &[(&str, &str)]) -> Option<u64> {
+    fn available_mib(files: &[(&str, &str)]) -> Option<u64> {
         let machine = [
             ("/proc/meminfo", "MemTotal: 16384000 kB\nMemAvailable: 8192000 kB\n"),
             ("/proc/self/status", "Name: portcullis\nVmRSS:\t  512000 kB\n"),
@@ -117,11 +124,11 @@ mod tests {
             let found = files.iter().chain(&machine).find(|(name, _)| Path::new(name) == path);
             found.map(|(_, text)| (*text).to_owned())
         };
-        room(read, IMPORT_RESERVE).map(|bytes| bytes >> 20)
+        available_bytes(read, IMPORT_RESERVE_PERCENT).map(|bytes| bytes >> 20)
     }
 
     #[test]
-    fn a_peer_keeps_the_same_reserve_unless_it_states_no_limit() {
+    fn peer_check_applies_the_reserve_unless_the_limit_is_unknown() {
         let load = |limit_mib: u64| NodeLoad {
             memory_bytes: 250 << 20,
             memory_limit_bytes: limit_mib << 20,
@@ -130,28 +137,28 @@ mod tests {
         assert_eq!(check_peer(500 << 20, &load(1000)), Ok(()));
         assert_eq!(
             check_peer(501 << 20, &load(1000)),
-            Err(Shortage {
+            Err(InsufficientMemory {
                 needed: 501 << 20,
-                room: 500 << 20
+                available: 500 << 20
             })
         );
         assert_eq!(check_peer(501 << 20, &load(0)), Ok(()));
     }
 
     #[test]
-    fn the_lowest_limit_counts_less_the_reserve_and_what_is_in_use() {
-        assert_eq!(room_mib(&[]), Some(8000));
+    fn available_memory_is_the_lowest_limit_minus_reserve_and_usage() {
+        assert_eq!(available_mib(&[]), Some(8000));
         let nested = [
             ("/proc/self/cgroup", "0::/pod/node\n"),
             ("/sys/fs/cgroup/pod/node/memory.max", "max\n"),
             ("/sys/fs/cgroup/pod/memory.max", "2097152000\n"),
         ];
-        assert_eq!(room_mib(&nested), Some(1000));
+        assert_eq!(available_mib(&nested), Some(1000));
         let container = [
             ("/proc/self/cgroup", "5:cpu:/other\n4:memory:/docker/1\n"),
             ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "524288000\n"),
         ];
-        assert_eq!(room_mib(&container), Some(0));
-        assert_eq!(room(|_| None, IMPORT_RESERVE), None);
+        assert_eq!(available_mib(&container), Some(0));
+        assert_eq!(available_bytes(|_| None, IMPORT_RESERVE_PERCENT), None);
     }
 }

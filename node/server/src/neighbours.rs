@@ -20,50 +20,55 @@ pub struct Neighbours {
 
 impl Neighbours {
     /// Builds the view from a member list, such as the one in the configuration or a join response.
-    pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
+    pub fn from_members(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
         let others = members.into_iter().filter(|(node, _)| *node != me).collect();
         Self { others, voters }
     }
 
-    fn of(me: NodeId, members: &Members, consensus: &Consensus) -> Self {
+    #[doc(hidden)]
+    pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
+        Self::from_members(me, members, voters)
+    }
+
+    fn from_raft(me: NodeId, members: &Members, consensus: &Consensus) -> Self {
         let all = members.all().map(|(node, member)| {
             let address = consensus.address_now(node, member.address.clone());
             (NodeId(node), address)
         });
-        Self::told(me, all, members.voters.keys().copied().map(NodeId).collect())
+        Self::from_members(me, all, members.voters.keys().copied().map(NodeId).collect())
     }
 }
 
 /// Returns a channel of the current neighbours. It holds `initial` until the Raft membership is known.
 pub fn follow(
     me: NodeId,
-    told: Neighbours,
+    initial: Neighbours,
     consensus: &Consensus,
     stop: &CancellationToken,
 ) -> watch::Receiver<Neighbours> {
     let mut membership = consensus.membership();
-    let found = consensus.found();
+    let discovered = consensus.address_overrides();
     let consensus = consensus.clone();
-    let now = move |members: &Members| match members.is_empty() {
-        true => told.clone(),
-        false => Neighbours::of(me, members, &consensus),
+    let resolve = move |members: &Members| match members.is_empty() {
+        true => initial.clone(),
+        false => Neighbours::from_raft(me, members, &consensus),
     };
-    let first = now(&membership.borrow_and_update());
+    let first = resolve(&membership.borrow_and_update());
     let (sender, receiver) = watch::channel(first);
     supervise!(
         Tasks::current(),
         "neighbours",
         stop,
-        [membership, found, now, sender],
+        [membership, discovered, resolve, sender],
         async move {
-            let (mut membership, mut found) = (membership, found);
+            let (mut membership, mut discovered) = (membership, discovered);
             loop {
                 tokio::select! {
                     () = stop.cancelled() => return,
                     changed = membership.changed() => if changed.is_err() { return },
-                    changed = found.changed() => if changed.is_err() { return },
+                    changed = discovered.changed() => if changed.is_err() { return },
                 }
-                let next = now(&membership.borrow_and_update());
+                let next = resolve(&membership.borrow_and_update());
                 sender.send_if_modified(|current| {
                     let changed = *current != next;
                     *current = next;
@@ -79,7 +84,7 @@ pub fn follow(
 /// neighbour leaves.
 #[derive(Debug)]
 pub struct PerNeighbour<T> {
-    kept: BTreeMap<NodeId, (String, CancellationToken, T)>,
+    entries: BTreeMap<NodeId, (String, CancellationToken, T)>,
     stop: CancellationToken,
 }
 
@@ -87,36 +92,45 @@ impl<T> PerNeighbour<T> {
     /// Creates an empty set. Cancelling `stop` cancels all entries.
     pub fn new(stop: &CancellationToken) -> Self {
         Self {
-            kept: BTreeMap::new(),
+            entries: BTreeMap::new(),
             stop: stop.clone(),
         }
     }
 
     /// Starts and cancels entries to match `others`.
-    pub fn follow(
+    pub fn reconcile(
         &mut self,
         others: &BTreeMap<NodeId, String>,
         mut start: impl FnMut(NodeId, &str, CancellationToken) -> T,
     ) {
-        self.kept.retain(|node, (address, stop, _)| {
-            let stays = others.get(node) == Some(address);
-            if !stays {
+        self.entries.retain(|node, (address, stop, _)| {
+            let unchanged = others.get(node) == Some(address);
+            if !unchanged {
                 stop.cancel();
             }
-            stays
+            unchanged
         });
         for (node, address) in others {
-            if !self.kept.contains_key(node) {
+            if !self.entries.contains_key(node) {
                 let stop = self.stop.child_token();
                 let started = start(*node, address, stop.clone());
-                self.kept.insert(*node, (address.clone(), stop, started));
+                self.entries.insert(*node, (address.clone(), stop, started));
             }
         }
     }
 
+    #[doc(hidden)]
+    pub fn follow(
+        &mut self,
+        others: &BTreeMap<NodeId, String>,
+        start: impl FnMut(NodeId, &str, CancellationToken) -> T,
+    ) {
+        self.reconcile(others, start)
+    }
+
     /// Returns the entry for `node`.
     pub fn get(&self, node: NodeId) -> Option<&T> {
-        self.kept.get(&node).map(|(_, _, started)| started)
+        self.entries.get(&node).map(|(_, _, started)| started)
     }
 }
 
@@ -132,18 +146,18 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_is_started_who_moves_is_started_again_and_who_goes_is_ended() {
+    fn entries_start_restart_and_stop_with_membership_changes() {
         let mut started = Vec::new();
-        let mut per = PerNeighbour::new(&CancellationToken::new());
-        let mut follow = |entries: &[(u64, &str)]| {
-            per.follow(&others(entries), |node, address, stop| {
+        let mut tasks = PerNeighbour::new(&CancellationToken::new());
+        let mut update = |entries: &[(u64, &str)]| {
+            tasks.reconcile(&others(entries), |node, address, stop| {
                 started.push((node.0, address.to_owned()));
                 stop
             });
-            [1, 2, 3].map(|node| per.get(NodeId(node)).cloned())
+            [1, 2, 3].map(|node| tasks.get(NodeId(node)).cloned())
         };
-        let first = follow(&[(1, "a"), (2, "b")]);
-        let second = follow(&[(2, "c"), (3, "d")]);
+        let first = update(&[(1, "a"), (2, "b")]);
+        let second = update(&[(2, "c"), (3, "d")]);
         let cancelled = |token: &Option<CancellationToken>| token.as_ref().map(CancellationToken::is_cancelled);
         assert_eq!(first.each_ref().map(cancelled), [Some(true), Some(true), None]);
         assert_eq!(second.each_ref().map(cancelled), [None, Some(false), Some(false)]);

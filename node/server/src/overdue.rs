@@ -17,13 +17,13 @@ use crate::clock::PortTime;
 use crate::tasks::while_leader;
 
 /// Each check reads every open inspection.
-const INTERVAL: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Heartbeats expire while the cluster has no leader, so a new leader gives gateways this long to send another.
 const GATEWAY_GRACE: Duration = Duration::from_secs(25);
 
 /// Runs the checks while this node leads, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, deadlines: Deadlines, stop: CancellationToken) {
-    let work = |ended| check(&consensus, &port_time, deadlines, ended);
+    let work = |term_stop| check(&consensus, &port_time, deadlines, term_stop);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
@@ -41,7 +41,7 @@ fn reports_silent_gateway(ledger: &Ledger, change: &ClusterCommand, now: Timesta
 
 async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines, stop: CancellationToken) {
     let elected_at = Instant::now();
-    while tokio::time::timeout(INTERVAL, stop.cancelled()).await.is_err() {
+    while tokio::time::timeout(CHECK_INTERVAL, stop.cancelled()).await.is_err() {
         // Use port time, because log time only advances on writes.
         let (ledger, now) = (Arc::clone(&consensus.view().ledger), port_time.now());
         let mut changes = alarm_changes(&ledger, deadlines, now);
@@ -52,8 +52,8 @@ async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines
             continue;
         }
         let command = |change| unstamped(CommandBody::Cluster(change), String::new());
-        let answers = consensus.propose(changes.into_iter().map(command).collect()).await;
-        if let Some(error) = answers.into_iter().find_map(Result::err) {
+        let results = consensus.propose(changes.into_iter().map(command).collect()).await;
+        if let Some(error) = results.into_iter().find_map(Result::err) {
             tracing::debug!(%error, "retrying an alarm about an overdue visit");
         }
     }

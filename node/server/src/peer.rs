@@ -18,8 +18,8 @@ pub struct Peer {
 impl Peer {
     /// Whether the connection is safe for secrets: it is encrypted, on loopback, or has no network address.
     pub fn is_private(&self) -> bool {
-        let near = |address: SocketAddr| address.ip().to_canonical().is_loopback();
-        self.encrypted || self.address.is_none_or(near)
+        let is_loopback = |address: SocketAddr| address.ip().to_canonical().is_loopback();
+        self.encrypted || self.address.is_none_or(is_loopback)
     }
 }
 

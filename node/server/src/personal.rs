@@ -43,12 +43,12 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use self::commitments::InFlight;
-pub(crate) use self::expiry::erasures;
+pub(crate) use self::expiry::erasure_batches;
 pub(crate) use self::fallback::WITHHELD;
 pub(crate) use self::follow::changes_of;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;
-use self::refill::Shortfall;
+use self::refill::MissingCounts;
 use self::replica::Replica;
 pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
@@ -61,10 +61,10 @@ use crate::tasks::supervise;
 const UNAVAILABLE: &str = "PERSONAL_DATA_UNAVAILABLE";
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// How long a query waits for the replica to catch up with the log.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the watch lists that match any of the names, and whether any list could not be checked.
-type Screen = Box<dyn Fn(&Ledger, &[&str]) -> (Vec<portcullis_domain::id::ListName>, bool) + Send + Sync>;
+type ScreeningFn = Box<dyn Fn(&Ledger, &[&str]) -> (Vec<portcullis_domain::id::ListName>, bool) + Send + Sync>;
 
 /// This node's handle to the store. Clones share state.
 #[derive(Clone)]
@@ -74,13 +74,13 @@ struct Shared {
     consensus: Consensus,
     replica: Replica,
     peers: Peers,
-    call: Duration,
+    call_timeout: Duration,
     /// Records pinned for commands that may still be in flight, with each pin's expiry time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
     /// The parties in commands that this node has sealed but not yet responded to.
     in_flight: Mutex<InFlight>,
     /// The watch lists that collectors are checked against.
-    lists: OnceLock<Screen>,
+    lists: OnceLock<ScreeningFn>,
     vague_goods: VagueGoods,
     /// When a history query last waited for the replica to catch up.
     history_synced: Mutex<Option<Instant>>,
@@ -92,10 +92,10 @@ struct Shared {
     erasures: watch::Sender<u64>,
     purged: watch::Sender<Option<u64>>,
     /// Signalled when a referenced record is missing locally.
-    lacking: Notify,
+    record_missing: Notify,
     /// Signalled to skip the refill delay, because a caller is waiting for missing records.
-    hurry: Notify,
-    shortfall: Mutex<Shortfall>,
+    refill_now: Notify,
+    missing_counts: Mutex<MissingCounts>,
     writes: writes::Queue,
     health: StoreHealth,
     scrubs: scrub::Scrubs,
@@ -123,7 +123,7 @@ impl PersonalData {
             consensus: consensus.clone(),
             replica: Replica::new(disk, &config.node.data_dir, heartbeats.stores().clone()),
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
-            call: config.limits.call,
+            call_timeout: config.limits.call,
             pins: Mutex::default(),
             in_flight: Mutex::default(),
             lists: OnceLock::new(),
@@ -133,9 +133,9 @@ impl PersonalData {
             awaited: watch::Sender::new(0),
             erasures: watch::Sender::new(0),
             purged: watch::Sender::new(None),
-            lacking: Notify::new(),
-            hurry: Notify::new(),
-            shortfall: Mutex::default(),
+            record_missing: Notify::new(),
+            refill_now: Notify::new(),
+            missing_counts: Mutex::default(),
             writes: writes::Queue::default(),
             health: heartbeats.stores().clone(),
             scrubs: scrub::Scrubs::default(),
@@ -145,10 +145,10 @@ impl PersonalData {
         supervise!(tasks, "personal-data", stop, [personal], personal.follow(stop));
         supervise!(tasks, "personal-data-expiry", stop, [personal], personal.expire(stop));
         supervise!(tasks, "personal-data-refill", stop, [personal], async move {
-            stop.run_until_cancelled(personal.keep_filled()).await;
+            stop.run_until_cancelled(personal.refill_loop()).await;
         });
         supervise!(tasks, "personal-data-purge", stop, [personal], async move {
-            stop.run_until_cancelled(personal.keep_purged()).await;
+            stop.run_until_cancelled(personal.purge_loop()).await;
         });
         supervise!(
             tasks,
@@ -162,7 +162,7 @@ impl PersonalData {
         });
         if personal.0.replica.has_files() {
             supervise!(tasks, "personal-data-scrub", stop, [personal], async move {
-                stop.run_until_cancelled(personal.keep_scrubbed()).await;
+                stop.run_until_cancelled(personal.scrub_loop()).await;
             });
         }
         personal
@@ -170,7 +170,7 @@ impl PersonalData {
 
     /// Installs watch-list screening. This happens after startup because the lists are loaded from this store. Until
     /// then, collectors count as unscreened.
-    pub(crate) fn screen_collectors_with(&self, screen: Screen) {
+    pub(crate) fn screen_collectors_with(&self, screen: ScreeningFn) {
         let _ = self.0.lists.set(screen);
     }
 
@@ -189,10 +189,10 @@ impl PersonalData {
     /// Like [`Self::put`], for a prebuilt record.
     pub(crate) async fn put_record(&self, record: Record) -> Result<Digest, Status> {
         if record.bytes().len() > CONTENT_MAX + portcullis_personal::SALT_BYTES {
-            let why = format!("exceeds {} MiB", CONTENT_MAX >> 20);
-            return Err(status::invalid(&InvalidField::new("content", why)));
+            let reason = format!("exceeds {} MiB", CONTENT_MAX >> 20);
+            return Err(status::invalid(&InvalidField::new("content", reason)));
         }
-        self.learn_version().await?;
+        self.sync_cluster_version().await?;
         self.0.consensus.peek(check_enabled)?;
         let id = record.id();
         self.store(vec![Arc::new(record)]).await.map(|()| id)
@@ -253,16 +253,17 @@ impl PersonalData {
             return Ok((Vec::new(), true));
         }
         let wanted = ids.clone();
-        let here = move |store: &mut Store| wanted.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
-        let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) = match self.0.replica.with_unboxed(here).await {
-            Ok(found) => (found, None),
-            Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
-        };
+        let read_local = move |store: &mut Store| wanted.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
+        let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) =
+            match self.0.replica.with_unboxed(read_local).await {
+                Ok(found) => (found, None),
+                Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
+            };
         let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
         let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
         let mut responded = true;
         if !missing.is_empty() {
-            self.0.lacking.notify_one();
+            self.0.record_missing.notify_one();
             let fetched;
             (fetched, responded) = Box::pin(self.0.peers.fetch(&missing, usize::MAX)).await;
             for (id, record) in &mut found {
@@ -286,8 +287,8 @@ impl PersonalData {
     }
 
     /// Waits briefly until the replica has applied `log_size` entries.
-    pub(crate) async fn caught_up(&self, log_size: u64) -> Result<(), Status> {
-        timeout(CATCH_UP_WITHIN, self.consumed(log_size)).await.map_err(|_| {
+    pub(crate) async fn wait_caught_up(&self, log_size: u64) -> Result<(), Status> {
+        timeout(CATCH_UP_TIMEOUT, self.wait_consumed(log_size)).await.map_err(|_| {
             let consumed = *self.0.consumed.borrow();
             if let Some(fault) = self.fault() { return unavailable(fault); }
             unavailable(format!(
@@ -298,15 +299,15 @@ impl PersonalData {
     }
 
     /// Like [`Self::wait_caught_up`], but also fetches missing records. Returns the number that are still missing.
-    pub(crate) async fn completed(&self, log_size: u64) -> Result<u64, Status> {
-        self.caught_up(log_size).await?;
-        let refilled = timeout(2 * CATCH_UP_WITHIN, Box::pin(self.refill())).await;
-        let why = "this node is still fetching personal data from the others; retry, or use another node";
-        let pass = refilled.map_err(|_| unavailable(why))?.map_err(unavailable)?;
+    pub(crate) async fn catch_up_and_refill(&self, log_size: u64) -> Result<u64, Status> {
+        self.wait_caught_up(log_size).await?;
+        let refilled = timeout(2 * CATCH_UP_TIMEOUT, Box::pin(self.refill())).await;
+        let reason = "this node is still fetching personal data from the others; retry, or use another node";
+        let pass = refilled.map_err(|_| unavailable(reason))?.map_err(unavailable)?;
         Ok(pass.missing)
     }
 
-    async fn consumed(&self, log_size: u64) {
+    async fn wait_consumed(&self, log_size: u64) {
         if *self.0.consumed.borrow() < log_size {
             self.0.awaited.send_modify(|awaited| *awaited = log_size.max(*awaited));
             let _ = self
@@ -320,30 +321,34 @@ impl PersonalData {
 }
 
 fn is_enabled(ledger: &Ledger) -> bool {
-    ledger.holds(Rule::PersonalDataIsErasable)
+    ledger.is_rule_active(Rule::PersonalDataIsErasable)
 }
 
 /// Fails unless the active cluster version supports the store.
 pub(crate) fn check_enabled(ledger: &Ledger) -> Result<(), Status> {
-    let why = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
+    let reason = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
     match is_enabled(ledger) {
         true => Ok(()),
-        false => Err(status::refused(&Refusal::new(RefusalReason::VersionNotActive, "", why))),
+        false => Err(status::refused(&Refusal::new(
+            RefusalReason::VersionNotActive,
+            "",
+            reason,
+        ))),
     }
 }
 
 /// Returns the status for a failed read.
-fn unavailable(why: impl fmt::Display) -> Status {
-    status::unavailable(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
+fn unavailable(reason: impl fmt::Display) -> Status {
+    status::unavailable(UNAVAILABLE, &reason.to_string(), RETRY_AFTER)
 }
 
 /// Returns the status for a write that failed before its command was proposed.
-fn not_stored(why: impl fmt::Display) -> Status {
-    status::not_applied(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
+fn not_stored(reason: impl fmt::Display) -> Status {
+    status::not_applied(UNAVAILABLE, &reason.to_string(), RETRY_AFTER)
 }
 
-fn no_quorum(why: &str) -> Status {
-    status::not_applied("NO_QUORUM", why, RETRY_AFTER)
+fn no_quorum(reason: &str) -> Status {
+    status::not_applied("NO_QUORUM", reason, RETRY_AFTER)
 }
 
 /// Converts a read error into the status for a write that failed before its command was proposed.

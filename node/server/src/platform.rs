@@ -39,9 +39,9 @@ pub type Incoming = BoxStream<'static, io::Result<Connection>>;
 pub type Listen = Arc<dyn Fn(SocketAddr) -> BoxFuture<'static, io::Result<Incoming>> + Send + Sync>;
 
 /// File descriptors reserved for files and outbound connections.
-const KEPT: u64 = 256;
-const PAUSE: Duration = Duration::from_millis(100);
-const SAID_EVERY: Duration = Duration::from_secs(60);
+const RESERVED_FDS: u64 = 256;
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
+const REJECTION_WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Disk space in bytes. Both fields are 0 if unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -53,7 +53,10 @@ pub struct Space {
 }
 
 /// Returns the space on the disk that contains a directory.
-pub type HowFull = Arc<dyn Fn(&Path) -> Space + Send + Sync>;
+pub type DiskSpaceFn = Arc<dyn Fn(&Path) -> Space + Send + Sync>;
+
+#[doc(hidden)]
+pub use self::DiskSpaceFn as HowFull;
 
 /// The machine resources that a node uses.
 #[derive(Clone)]
@@ -75,22 +78,28 @@ pub struct Platform {
     /// Returns the process's resident memory in bytes, or 0 if unknown.
     pub memory: fn() -> u64,
     /// Reports disk space.
-    pub space: HowFull,
+    pub space: DiskSpaceFn,
     /// The faults that drills inject into these resources.
     pub faults: Faults,
     /// Opens the port's archive.
     pub open_archive: OpenArchive,
     /// Builds the web console.
-    pub pages: Pages,
+    pub pages: ConsoleFactory,
 }
 
 /// Builds the web console's routes on top of this node's services. The console only uses the public API, with the
 /// viewer's identity.
-pub type Pages = Arc<dyn Fn(Backend) -> axum::Router + Send + Sync>;
+pub type ConsoleFactory = Arc<dyn Fn(Backend) -> axum::Router + Send + Sync>;
+
+#[doc(hidden)]
+pub use self::ConsoleFactory as Pages;
 /// Returns a factory for a node without a web console.
-pub fn no_pages() -> Pages {
+pub fn no_console() -> ConsoleFactory {
     Arc::new(|_| axum::Router::new())
 }
+
+#[doc(hidden)]
+pub use self::no_console as no_pages;
 
 /// This node's services, exactly as served over the network. Each request carries the calling [`Peer`].
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
@@ -111,7 +120,7 @@ impl Platform {
             space: faults.space(Arc::new(space)),
             faults,
             open_archive: Arc::new(archive::open),
-            pages: no_pages(),
+            pages: no_console(),
         }
     }
 }
@@ -127,58 +136,64 @@ impl fmt::Debug for Platform {
 
 async fn listen(address: SocketAddr) -> io::Result<Incoming> {
     let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let places = limit.saturating_sub(KEPT).max(limit / 2);
-    let places = usize::try_from(places)
+    let max_connections = limit.saturating_sub(RESERVED_FDS).max(limit / 2);
+    let max_connections = usize::try_from(max_connections)
         .unwrap_or(usize::MAX)
         .min(Semaphore::MAX_PERMITS);
-    let door = Door {
+    let acceptor = Acceptor {
         listener: TcpListener::bind(address).await?,
-        places: Arc::new(Semaphore::new(places)),
-        said: LogThrottle::every(SAID_EVERY),
+        permits: Arc::new(Semaphore::new(max_connections)),
+        warn_throttle: LogThrottle::every(REJECTION_WARN_INTERVAL),
     };
-    let connections = stream::unfold(door, |mut door| async move {
-        let connection = door.next().await;
-        Some((Ok(connection), door))
+    let connections = stream::unfold(acceptor, |mut acceptor| async move {
+        let connection = acceptor.accept().await;
+        Some((Ok(connection), acceptor))
     });
     Ok(connections.boxed())
 }
 
 /// Accepts connections up to a limit, and closes the excess.
-struct Door {
+struct Acceptor {
     listener: TcpListener,
-    places: Arc<Semaphore>,
-    said: LogThrottle,
+    permits: Arc<Semaphore>,
+    warn_throttle: LogThrottle,
 }
 
-impl Door {
-    async fn next(&mut self) -> Connection {
+impl Acceptor {
+    async fn accept(&mut self) -> Connection {
         loop {
             match self.listener.accept().await {
-                Ok((stream, address)) => match Arc::clone(&self.places).try_acquire_owned() {
-                    Ok(place) => {
+                Ok((stream, address)) => match Arc::clone(&self.permits).try_acquire_owned() {
+                    Ok(permit) => {
                         // A failure only adds latency.
                         let _ = stream.set_nodelay(true);
                         let peer = Peer {
                             address: Some(address),
                             ..Peer::default()
                         };
-                        return Connection::new(Taken { stream, _place: place }, peer);
+                        return Connection::new(
+                            LimitedStream {
+                                stream,
+                                _permit: permit,
+                            },
+                            peer,
+                        );
                     }
                     // Dropping the stream closes it, so the client can fail over immediately.
-                    Err(_) => self.say("the file descriptor limit is reached"),
+                    Err(_) => self.warn_rejected("the file descriptor limit is reached"),
                 },
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(error) => {
-                    self.say(&error.to_string());
+                    self.warn_rejected(&error.to_string());
                     // Back off to avoid spinning on a persistent error.
-                    tokio::time::sleep(PAUSE).await;
+                    tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }
     }
 
-    fn say(&self, why: &str) {
-        if let Some(more) = self.said.now() {
+    fn warn_rejected(&self, why: &str) {
+        if let Some(more) = self.warn_throttle.try_acquire() {
             tracing::warn!(
                 why,
                 more,
@@ -189,18 +204,18 @@ impl Door {
 }
 
 /// A TCP stream that counts against the connection limit until it is dropped.
-struct Taken {
+struct LimitedStream {
     stream: TcpStream,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
-impl AsyncRead for Taken {
+impl AsyncRead for LimitedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(cx, buf)
     }
 }
 
-impl AsyncWrite for Taken {
+impl AsyncWrite for LimitedStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
@@ -243,8 +258,8 @@ pub fn raise_file_limit() {
     }
 }
 
-fn space(folder: &Path) -> Space {
-    let Ok(disk) = rustix::fs::statvfs(folder) else {
+fn space(dir: &Path) -> Space {
+    let Ok(disk) = rustix::fs::statvfs(dir) else {
         return Space::default();
     };
     Space {
@@ -270,9 +285,9 @@ pub struct Connection {
     stream: Box<dyn Stream>,
     peer: Peer,
     /// Released when the connection is dropped.
-    _place: Option<OwnedSemaphorePermit>,
+    _permit: Option<OwnedSemaphorePermit>,
     /// Aborts the connection when it resolves.
-    end: BoxFuture<'static, ()>,
+    abort: BoxFuture<'static, ()>,
 }
 
 impl Connection {
@@ -281,21 +296,29 @@ impl Connection {
         Self {
             stream: Box::new(stream),
             peer,
-            _place: None,
-            end: std::future::pending().boxed(),
+            _permit: None,
+            abort: std::future::pending().boxed(),
         }
     }
 
     /// Aborts the connection once `abort` resolves.
     #[must_use]
-    pub fn until(self, end: BoxFuture<'static, ()>) -> Self {
-        Self { end, ..self }
+    pub fn until(self, abort: BoxFuture<'static, ()>) -> Self {
+        Self { abort, ..self }
     }
 
     /// Holds `permit` for the lifetime of the connection.
     #[must_use]
-    pub fn in_place(self, place: Option<OwnedSemaphorePermit>) -> Self {
-        Self { _place: place, ..self }
+    pub fn with_permit(self, permit: Option<OwnedSemaphorePermit>) -> Self {
+        Self {
+            _permit: permit,
+            ..self
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn in_place(self, permit: Option<OwnedSemaphorePermit>) -> Self {
+        self.with_permit(permit)
     }
 
     /// Returns the remote peer.
@@ -320,8 +343,8 @@ impl Connected for Connection {
 
 impl AsyncRead for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.end.as_mut().poll(cx).is_ready() {
-            self.end = std::future::ready(()).boxed();
+        if self.abort.as_mut().poll(cx).is_ready() {
+            self.abort = std::future::ready(()).boxed();
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
         Pin::new(&mut *self.stream).poll_read(cx, buf)
@@ -361,21 +384,25 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_connection_too_many_is_closed_at_once_and_the_place_of_one_that_ended_is_free() {
+    async fn excess_connections_are_closed_until_a_permit_is_released() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let mut door = Door {
+        let mut acceptor = Acceptor {
             listener,
-            places: Arc::new(Semaphore::new(1)),
-            said: LogThrottle::every(SAID_EVERY),
+            permits: Arc::new(Semaphore::new(1)),
+            warn_throttle: LogThrottle::every(REJECTION_WARN_INTERVAL),
         };
         let _first = TcpStream::connect(address).await.unwrap();
-        let held = door.next().await;
+        let held = acceptor.accept().await;
         let mut second = TcpStream::connect(address).await.unwrap();
-        let taking = tokio::spawn(async move { door.next().await });
-        assert_eq!(second.read(&mut [0]).await.unwrap(), 0, "the excess connection must be closed");
+        let accepting = tokio::spawn(async move { acceptor.accept().await });
+        assert_eq!(
+            second.read(&mut [0]).await.unwrap(),
+            0,
+            "the excess connection must be closed"
+        );
         drop(held);
         let _third = TcpStream::connect(address).await.unwrap();
-        taking.await.unwrap();
+        accepting.await.unwrap();
     }
 }

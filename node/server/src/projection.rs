@@ -12,8 +12,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::tasks;
 
-const RETRY: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
-const BATCH: usize = 2048;
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
+const MAX_BATCH_ENTRIES: usize = 2048;
 /// While the log is busy, an in-memory projection wakes at this interval instead of on every commit.
 const BUSY_PAUSE: Duration = Duration::from_millis(25);
 /// The time over which the load is measured.
@@ -35,7 +35,7 @@ pub(crate) trait Consumer: Send {
 
     /// Resolves if the stored state is found to be missing or damaged, so that it is rebuilt even while the log is
     /// idle.
-    fn lost(&self) -> impl Future<Output = ()> + Send {
+    fn state_lost(&self) -> impl Future<Output = ()> + Send {
         std::future::pending()
     }
 }
@@ -47,7 +47,7 @@ pub(crate) trait Projection: Send {
 }
 
 /// Feeds decoded leaves to a projection.
-struct Projecting<P> {
+struct ProjectionConsumer<P> {
     projection: P,
     cache: LeafCache,
     load: LogLoad,
@@ -55,7 +55,7 @@ struct Projecting<P> {
     measured: (Instant, bool),
 }
 
-impl<P> Projecting<P> {
+impl<P> ProjectionConsumer<P> {
     fn new(projection: P, cache: LeafCache, from: u64) -> Self {
         Self {
             projection,
@@ -66,13 +66,13 @@ impl<P> Projecting<P> {
     }
 }
 
-impl<P: Projection> Consumer for Projecting<P> {
+impl<P: Projection> Consumer for ProjectionConsumer<P> {
     async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
         let (count, next) = (batch.len(), batch.last().map_or(0, |(entry, _)| entry + 1));
         for (entry, bytes) in batch {
             match self.cache.decode(entry, &bytes) {
                 Ok(leaf) => {
-                    tasks::survives(async { self.projection.apply(EntryNo(entry), &leaf).await }).await;
+                    tasks::run_catching_panic(async { self.projection.apply(EntryNo(entry), &leaf).await }).await;
                 }
                 Err(error) => tracing::error!(entry, %error, "a projection skips a log entry that it cannot decode"),
             }
@@ -82,7 +82,7 @@ impl<P: Projection> Consumer for Projecting<P> {
             self.measured = (Instant::now(), self.load.busy(next));
         }
         // A large batch means that the projection is catching up, so do not pause.
-        if self.measured.1 && count < BATCH / 4 {
+        if self.measured.1 && count < MAX_BATCH_ENTRIES / 4 {
             tasks::set_cursor(next);
             tokio::time::sleep(BUSY_PAUSE).await;
         }
@@ -92,7 +92,7 @@ impl<P: Projection> Consumer for Projecting<P> {
 
 /// Runs a projection, starting at entry `from`, until `stop` is cancelled.
 pub(crate) async fn project(projection: impl Projection, consensus: &Consensus, from: u64, stop: &CancellationToken) {
-    let consumer = Projecting::new(projection, consensus.leaf_cache().clone(), from);
+    let consumer = ProjectionConsumer::new(projection, consensus.leaf_cache().clone(), from);
     follow(consumer, consensus, from, stop).await;
 }
 
@@ -102,7 +102,7 @@ pub(crate) async fn follow(consumer: impl Consumer, consensus: &Consensus, from:
         if consensus.changes().wait_for(|size| *size > next).await.is_err() {
             return Err(ReadError::Stopped);
         }
-        consensus.entries(next, BATCH).await
+        consensus.entries(next, MAX_BATCH_ENTRIES).await
     };
     stop.run_until_cancelled(feed(consumer, read, from)).await;
 }
@@ -112,7 +112,7 @@ async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64) -> F, mu
 where
     F: Future<Output = Result<Batch, ReadError>>,
 {
-    let mut backoff = RETRY;
+    let mut backoff = RETRY_BACKOFF;
     loop {
         tasks::set_cursor(next);
         let attempt = async {
@@ -122,20 +122,20 @@ where
                 let batch = tokio::select! {
                     biased;
                     batch = read(next) => batch?,
-                    () = consumer.lost() => anyhow::bail!("its stored state is missing or damaged"),
+                    () = consumer.state_lost() => anyhow::bail!("its stored state is missing or damaged"),
                 };
                 let end = next + batch.len() as u64;
                 consumer.consume(batch).await?;
                 next = end;
                 backoff.reset();
-                tasks::attempted(true);
+                tasks::record_attempt(true);
             }
         };
         let Err::<std::convert::Infallible, anyhow::Error>(error) = attempt.await;
         if matches!(error.downcast_ref(), Some(ReadError::Stopped)) {
             return;
         }
-        tasks::attempted(false);
+        tasks::record_attempt(false);
         tracing::warn!(
             entry = next,
             error = format!("{error:#}"),
@@ -180,39 +180,40 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn failed_reads_lose_no_entry_and_a_panic_loses_only_its_own() {
-        let (tasks, stop, (seen, mut all)) = (Tasks::default(), CancellationToken::new(), mpsc::unbounded_channel());
+    async fn failed_reads_are_retried_and_a_panic_skips_only_one_entry() {
+        let (tasks, stop, (seen, mut received)) =
+            (Tasks::default(), CancellationToken::new(), mpsc::unbounded_channel());
         // Every other read fails; the log ends at 12.
         let reads = Arc::new(AtomicU32::new(0));
         let open = move |next: u64| {
             std::future::ready(match reads.fetch_add(1, Ordering::Relaxed) % 2 {
                 _ if next == 12 => Err(ReadError::Stopped),
                 0 => Err(ReadError::NoQuorum {
-                    waited: RETRY.initial(),
+                    waited: RETRY_BACKOFF.initial(),
                 }),
                 _ => Ok((next..12).take(3).map(|entry| (entry, leaf())).collect()),
             })
         };
         supervise!(tasks, "counts", stop, [seen, open], async move {
-            stop.run_until_cancelled(feed(Projecting::new(seen, LeafCache::default(), 2), open, 2))
+            stop.run_until_cancelled(feed(ProjectionConsumer::new(seen, LeafCache::default(), 2), open, 2))
                 .await;
         });
         drop(seen);
         let mut entries = Vec::new();
-        while all.recv_many(&mut entries, 100).await > 0 {}
+        while received.recv_many(&mut entries, 100).await > 0 {}
         assert_eq!(entries, [2, 3, 4, 5, 6, 8, 9, 10, 11]);
-        let record = tasks.records()["counts"];
+        let record = tasks.stats()["counts"];
         assert_eq!((record.cursor, record.panics, record.errors), (Some(12), 1, 4));
     }
 
     /// Stores only its cursor, and fails while `broken`.
     #[derive(Clone, Default)]
-    struct Stored {
+    struct PersistentConsumer {
         cursor: Arc<AtomicU64>,
         broken: Arc<AtomicBool>,
     }
 
-    impl Consumer for Stored {
+    impl Consumer for PersistentConsumer {
         async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
             Ok(self.cursor.load(Ordering::Relaxed))
         }
@@ -225,23 +226,27 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_stored_projection_that_keeps_failing_is_reported_until_it_continues_from_its_own_cursor() {
-        let (tasks, stop, stored) = (Tasks::default(), CancellationToken::new(), Stored::default());
+    async fn failing_consumer_is_reported_and_resumes_from_its_stored_cursor() {
+        let (tasks, stop, stored) = (
+            Tasks::default(),
+            CancellationToken::new(),
+            PersistentConsumer::default(),
+        );
         stored.cursor.store(5, Ordering::Relaxed);
         stored.broken.store(true, Ordering::Relaxed);
         let read = |next: u64| std::future::ready((next < 9).then(|| vec![(next, leaf())]).ok_or(ReadError::Stopped));
         supervise!(tasks, "rows", stop, [stored], async move {
             stop.run_until_cancelled(feed(stored, read, 0)).await;
         });
-        tokio::time::sleep(RETRY.max()).await;
+        tokio::time::sleep(RETRY_BACKOFF.max()).await;
         assert!(tasks.failing().is_empty());
-        tokio::time::sleep(10 * RETRY.max()).await;
+        tokio::time::sleep(10 * RETRY_BACKOFF.max()).await;
         assert_eq!(
-            (tasks.failing(), tasks.records()["rows"].cursor),
+            (tasks.failing(), tasks.stats()["rows"].cursor),
             (vec!["rows".to_owned()], Some(5))
         );
         stored.broken.store(false, Ordering::Relaxed);
-        tokio::time::sleep(2 * RETRY.max()).await;
-        assert_eq!((tasks.failing().len(), tasks.records()["rows"].cursor), (0, Some(9)));
+        tokio::time::sleep(2 * RETRY_BACKOFF.max()).await;
+        assert_eq!((tasks.failing().len(), tasks.stats()["rows"].cursor), (0, Some(9)));
     }
 }

@@ -20,33 +20,36 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
 use crate::archive::Archive;
-use crate::closed::{self, CourseError, deletion};
+use crate::closed::{self, LoadEventsError, deletion};
 use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
-const LOOK: Duration = Duration::from_secs(10);
-const ENTRIES: usize = 1024;
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+const READ_BATCH_ENTRIES: usize = 1024;
 /// Limits the disk load of scanning a long log.
-const ENTRIES_MAX: u64 = 64 * 1024;
+const MAX_ENTRIES_PER_SCAN: u64 = 64 * 1024;
 /// Containers per deletion when reclaiming disk space.
-const SPACE_STEP: usize = 100;
+const RECLAIM_BATCH_SIZE: usize = 100;
 /// Containers per deletion when archiving. Limited because their readings may be held in memory.
-const ARCHIVE_STEP: usize = 50;
-const UPLOADS: usize = 8;
+const ARCHIVE_BATCH_SIZE: usize = 50;
+const MAX_CONCURRENT_UPLOADS: usize = 8;
 /// The minimum time between deletions for space, so that the affected node can apply one and report its new free space.
-const SPACE_REST: Duration = Duration::from_secs(30);
+const RECLAIM_COOLDOWN: Duration = Duration::from_secs(30);
 /// If this many deletions in a row free no space, other data is filling the disk and deleting more would not help.
-const USELESS_MAX: u32 = 3;
+const MAX_INEFFECTIVE_RECLAIMS: u32 = 3;
 /// The timeout for querying a node's deletion progress.
-const ANSWER: Duration = Duration::from_secs(1);
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs retention sweeps while this node leads, until `stop` is cancelled.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option<Archive>, stop: CancellationToken) {
-    let work = |ended: CancellationToken| {
+    let work = |term_stop: CancellationToken| {
         let mut sweep = Sweep::new(consensus.clone(), Some(heartbeats.clone()), archive.clone());
         async move {
-            while tokio::time::timeout(LOOK, ended.cancelled()).await.is_err() {
-                ended.run_until_cancelled(sweep.look()).await;
+            while tokio::time::timeout(SWEEP_INTERVAL, term_stop.cancelled())
+                .await
+                .is_err()
+            {
+                term_stop.run_until_cancelled(sweep.run_once()).await;
             }
         }
     };
@@ -55,33 +58,33 @@ pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option
 
 /// The result of scanning the log for expired readings.
 #[derive(Debug, Default)]
-struct Due {
+struct ExpiredBatch {
     /// The scan covered all entries before this one.
     until: u64,
     /// Each expired inspection with the digests of its readings.
     inspections: Vec<(InspectionNo, Vec<Digest>)>,
     /// Whether the scan found all expired readings, instead of stopping at a limit.
-    all: bool,
+    complete: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Step {
+enum DeleteOutcome {
     /// A deletion was committed at this entry.
     Deleted(EntryNo),
-    Nothing,
+    NothingExpired,
     /// The scan is incomplete, or a step failed.
-    Later,
+    RetryLater,
 }
 
 /// A deletion that was made to reclaim disk space.
 #[derive(Debug)]
-struct MadeRoom {
+struct Reclaim {
     at: Instant,
     entry: EntryNo,
     /// The free space on the affected disk before the deletion.
-    free: u64,
+    free_bytes: u64,
     /// The number of consecutive earlier deletions that freed no space.
-    useless: u32,
+    ineffective: u32,
 }
 
 /// Finds expired readings and proposes their deletion.
@@ -91,10 +94,10 @@ pub struct Sweep {
     heartbeats: Option<Heartbeats>,
     archive: Option<Archive>,
     /// Used to avoid logging the same error repeatedly.
-    said: Option<String>,
+    last_archive_error: Option<String>,
     /// Scan progress beyond the ledger's cursor: there was nothing to delete before these entries.
-    nothing_before: BTreeMap<Fate, u64>,
-    made_room: Option<MadeRoom>,
+    scanned_until: BTreeMap<Fate, u64>,
+    last_reclaim: Option<Reclaim>,
 }
 
 impl fmt::Debug for Sweep {
@@ -110,30 +113,30 @@ impl Sweep {
             consensus,
             heartbeats,
             archive,
-            said: None,
-            nothing_before: BTreeMap::new(),
-            made_room: None,
+            last_archive_error: None,
+            scanned_until: BTreeMap::new(),
+            last_reclaim: None,
         }
     }
 
-    async fn look(&mut self) {
-        if let Some(rules) = self.by_age().await {
-            self.make_room(&rules).await;
+    async fn run_once(&mut self) {
+        if let Some(rules) = self.expire_by_age().await {
+            self.reclaim_space(&rules).await;
         }
     }
 
     /// Deletes a batch of readings that exceed their retention period. Returns the retention rules, or `None` if there
     /// are none or this node is not the leader.
-    pub async fn by_age(&mut self) -> Option<Retention> {
+    pub async fn expire_by_age(&mut self) -> Option<Retention> {
         if !self.consensus.leads() {
-            self.nothing_before.clear();
+            self.scanned_until.clear();
             return None;
         }
-        let (rules, now, holds) = self.consensus.peek(|ledger| {
-            let holds = ledger.holds(Rule::ReadingsHaveRules);
-            (ledger.retention().0, ledger.now(), holds)
+        let (rules, now, enabled) = self.consensus.peek(|ledger| {
+            let enabled = ledger.is_rule_active(Rule::ReadingsHaveRules);
+            (ledger.retention().0, ledger.now(), enabled)
         });
-        if !holds || rules == Retention::default() {
+        if !enabled || rules == Retention::default() {
             return None;
         }
         for fate in Fate::ALL {
@@ -144,30 +147,39 @@ impl Sweep {
         Some(rules)
     }
 
+    #[doc(hidden)]
+    pub async fn by_age(&mut self) -> Option<Retention> {
+        self.expire_by_age().await
+    }
+
     /// Deletes readings early while a disk has less free space than the rules require, unless deleting has stopped
     /// helping.
-    async fn make_room(&mut self, rules: &Retention) {
-        let Some((node, free)) = self.shortest(rules) else {
-            self.made_room = None;
+    async fn reclaim_space(&mut self, rules: &Retention) {
+        let Some((node, free_bytes)) = self.fullest_node(rules) else {
+            self.last_reclaim = None;
             return;
         };
-        let mut useless = 0;
-        if let Some(made) = &mut self.made_room {
-            let copies = self.consensus.copies_of(node, ANSWER).await;
-            let carried_out = copies
+        let mut ineffective = 0;
+        if let Some(previous) = &mut self.last_reclaim {
+            let copies = self.consensus.copies_of(node, PROGRESS_TIMEOUT).await;
+            let applied = copies
                 .ok()
                 .flatten()
-                .is_some_and(|copies| copies.deleted > made.entry.0);
-            if !carried_out || made.at.elapsed() < SPACE_REST {
+                .is_some_and(|copies| copies.deleted > previous.entry.0);
+            if !applied || previous.at.elapsed() < RECLAIM_COOLDOWN {
                 return;
             }
-            useless = if free > made.free { 0 } else { made.useless + 1 };
-            if useless > USELESS_MAX {
+            ineffective = if free_bytes > previous.free_bytes {
+                0
+            } else {
+                previous.ineffective + 1
+            };
+            if ineffective > MAX_INEFFECTIVE_RECLAIMS {
                 return;
             }
-            if useless == USELESS_MAX {
-                tracing::warn!(%node, free, "deleting readings does not free the node's disk; other data is filling it");
-                made.useless = useless;
+            if ineffective == MAX_INEFFECTIVE_RECLAIMS {
+                tracing::warn!(%node, free = free_bytes, "deleting readings does not free the node's disk; other data is filling it");
+                previous.ineffective = ineffective;
                 return;
             }
         }
@@ -176,16 +188,19 @@ impl Sweep {
             let Some((rule, before)) = rules.by_space(fate, now) else {
                 continue;
             };
-            match self.delete(rules.archive, fate, (rule, before), SPACE_STEP).await {
-                Step::Nothing => {}
-                Step::Later => return,
-                Step::Deleted(entry) => {
+            match self
+                .delete(rules.archive, fate, (rule, before), RECLAIM_BATCH_SIZE)
+                .await
+            {
+                DeleteOutcome::NothingExpired => {}
+                DeleteOutcome::RetryLater => return,
+                DeleteOutcome::Deleted(entry) => {
                     let at = Instant::now();
-                    self.made_room = Some(MadeRoom {
+                    self.last_reclaim = Some(Reclaim {
                         at,
                         entry,
-                        free,
-                        useless,
+                        free_bytes,
+                        ineffective,
                     });
                     return;
                 }
@@ -194,13 +209,13 @@ impl Sweep {
     }
 
     /// Among live replicas below the free-space threshold, returns the node with the least space, and its free bytes.
-    fn shortest(&self, rules: &Retention) -> Option<(NodeId, u64)> {
-        let keepers = self.consensus.keepers().into_iter();
+    fn fullest_node(&self, rules: &Retention) -> Option<(NodeId, u64)> {
+        let replicas = self.consensus.reading_replicas().into_iter();
         let heartbeats = self.heartbeats.as_ref()?;
-        let up = keepers.filter(|node| heartbeats.is_up(*node));
+        let up = replicas.filter(|node| heartbeats.is_up(*node));
         let loads = up.filter_map(|node| Some((node, heartbeats.latest(node)?.load)));
-        let short = loads.filter(|(_, load)| rules.is_short(load.disk_free_bytes, load.disk_bytes));
-        short
+        let low_on_space = loads.filter(|(_, load)| rules.is_low_on_space(load.disk_free_bytes, load.disk_bytes));
+        low_on_space
             .map(|(node, load)| (node, load.disk_free_bytes))
             .min_by_key(|(_, free)| *free)
     }
@@ -211,57 +226,67 @@ impl Sweep {
         &mut self,
         archived: bool,
         fate: Fate,
-        (rule, before): (DeletionRule, Timestamp),
+        (rule, cutoff): (DeletionRule, Timestamp),
         max: usize,
-    ) -> Step {
-        let max = if archived { max.min(ARCHIVE_STEP) } else { max };
-        let (swept, now) = self.consensus.peek(|ledger| (ledger.swept(fate), ledger.now()));
-        let from = self.nothing_before.get(&fate).copied().unwrap_or(0).max(swept.0);
-        let due = match due(&self.consensus, fate, from, (before, now), max).await {
-            Ok(due) => due,
+    ) -> DeleteOutcome {
+        let max = if archived { max.min(ARCHIVE_BATCH_SIZE) } else { max };
+        let (swept, now) = self
+            .consensus
+            .peek(|ledger| (ledger.deletion_cursor(fate), ledger.now()));
+        let from = self.scanned_until.get(&fate).copied().unwrap_or(0).max(swept.0);
+        let expired = match find_expired(&self.consensus, fate, from, (cutoff, now), max).await {
+            Ok(expired) => expired,
             Err(error) => {
                 tracing::debug!(%error, "cannot determine which readings have expired; will retry");
-                return Step::Later;
+                return DeleteOutcome::RetryLater;
             }
         };
-        if due.inspections.is_empty() {
-            self.nothing_before.insert(fate, due.until);
-            return if due.all { Step::Nothing } else { Step::Later };
+        if expired.inspections.is_empty() {
+            self.scanned_until.insert(fate, expired.until);
+            return if expired.complete {
+                DeleteOutcome::NothingExpired
+            } else {
+                DeleteOutcome::RetryLater
+            };
         }
         if archived {
-            let put = self.put_into_archive(fate, &due.inspections).await;
-            if let Err(why) = put {
-                if self.said.as_ref() != Some(&why) {
+            let uploaded = self.archive_readings(fate, &expired.inspections).await;
+            if let Err(why) = uploaded {
+                if self.last_archive_error.as_ref() != Some(&why) {
                     tracing::warn!(why, "readings stay on the nodes' disks until the archive accepts them");
-                    self.said = Some(why);
+                    self.last_archive_error = Some(why);
                 }
-                return Step::Later;
+                return DeleteOutcome::RetryLater;
             }
-            self.said = None;
+            self.last_archive_error = None;
         }
-        let containers = due.inspections.len();
+        let containers = expired.inspections.len();
         let command = ClusterCommand::DeleteReadings {
             fate,
             rule,
             from: swept,
-            until: EntryNo(due.until),
-            inspections: due.inspections.into_iter().map(|(inspection, _)| inspection).collect(),
+            until: EntryNo(expired.until),
+            inspections: expired
+                .inspections
+                .into_iter()
+                .map(|(inspection, _)| inspection)
+                .collect(),
             archived,
         };
         let command = unstamped(CommandBody::Cluster(command), String::new());
         match self.consensus.propose(vec![command]).await.pop() {
             Some(Ok(Outcome::Applied(Applied { entry: Some(entry), .. }))) => {
                 tracing::info!(containers, %fate, %rule, archived, "readings have expired from the nodes' disks");
-                Step::Deleted(entry)
+                DeleteOutcome::Deleted(entry)
             }
             answer => {
                 tracing::debug!(?answer, "readings were not deleted now");
-                Step::Later
+                DeleteOutcome::RetryLater
             }
         }
     }
 
-    async fn put_into_archive(&self, fate: Fate, inspections: &[(InspectionNo, Vec<Digest>)]) -> Result<(), String> {
+    async fn archive_readings(&self, fate: Fate, inspections: &[(InspectionNo, Vec<Digest>)]) -> Result<(), String> {
         let archive = self.archive.as_ref().ok_or(
             "the retention rules require archiving, but this node has no archive configured: set archive.url on \
              every node",
@@ -270,13 +295,14 @@ impl Sweep {
             .iter()
             .flat_map(|(inspection, digests)| digests.iter().map(|digest| (*inspection, *digest)))
             .collect();
-        let put = stream::iter(readings)
-            .map(|(inspection, digest)| put_into(archive.clone(), self.consensus.clone(), fate, inspection, digest));
-        put.buffer_unordered(UPLOADS).try_collect().await
+        let uploads = stream::iter(readings).map(|(inspection, digest)| {
+            archive_reading(archive.clone(), self.consensus.clone(), fate, inspection, digest)
+        });
+        uploads.buffer_unordered(MAX_CONCURRENT_UPLOADS).try_collect().await
     }
 }
 
-async fn put_into(
+async fn archive_reading(
     archive: Archive,
     consensus: Consensus,
     fate: Fate,
@@ -296,72 +322,72 @@ async fn put_into(
 
 /// Scans the log, starting at entry `from`, for closed inspections with this `fate` whose container left before
 /// `cutoff`.
-async fn due(
+async fn find_expired(
     consensus: &Consensus,
     fate: Fate,
     from: u64,
-    (before, now): (Timestamp, Timestamp),
+    (cutoff, now): (Timestamp, Timestamp),
     max: usize,
-) -> Result<Due, String> {
-    let mut due = Due {
+) -> Result<ExpiredBatch, String> {
+    let mut expired = ExpiredBatch {
         until: from,
-        ..Due::default()
+        ..ExpiredBatch::default()
     };
-    while due.until < from + ENTRIES_MAX {
-        let entries = consensus.entries(due.until, ENTRIES).await;
+    while expired.until < from + MAX_ENTRIES_PER_SCAN {
+        let entries = consensus.entries(expired.until, READ_BATCH_ENTRIES).await;
         let entries = entries.map_err(|error| error.to_string())?;
         if entries.is_empty() {
-            due.all = true;
-            return Ok(due);
+            expired.complete = true;
+            return Ok(expired);
         }
         for (entry, leaf) in entries {
             if let Some(Mention::Closed(inspection, at)) = mentioned(&leaf).map_err(|error| error.to_string())? {
                 // A future timestamp from a skewed clock would block the sweep until that time. Skip the inspection and
                 // retain its readings.
-                let stamped_right = at <= now;
-                if stamped_right && at >= before {
-                    due.all = true;
-                    return Ok(due);
+                let valid_timestamp = at <= now;
+                if valid_timestamp && at >= cutoff {
+                    expired.complete = true;
+                    return Ok(expired);
                 }
-                let readings = match stamped_right {
-                    true => readings(consensus, inspection, fate).await?,
+                let readings = match valid_timestamp {
+                    true => retained_readings(consensus, inspection, fate).await?,
                     false => Vec::new(),
                 };
                 if !readings.is_empty() {
-                    if due.inspections.len() == max {
-                        return Ok(due);
+                    if expired.inspections.len() == max {
+                        return Ok(expired);
                     }
-                    due.inspections.push((inspection, readings));
+                    expired.inspections.push((inspection, readings));
                 }
             }
-            due.until = entry + 1;
+            expired.until = entry + 1;
         }
     }
-    Ok(due)
+    Ok(expired)
 }
 
 /// Returns the digests of a closed inspection's readings. Empty if its fate differs or they were already deleted.
-async fn readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -> Result<Vec<Digest>, String> {
-    let (closed, course) = match closed::read(consensus, inspection).await {
+async fn retained_readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -> Result<Vec<Digest>, String> {
+    let (closed, history) = match closed::read(consensus, inspection).await {
         Ok(Some(closed)) => closed,
         Ok(None) => return Ok(Vec::new()),
-        Err(CourseError::Damaged(error)) => {
+        Err(LoadEventsError::Damaged(error)) => {
             tracing::warn!(%inspection, error, "keeping the inspection's readings: its outcome cannot be read");
             return Ok(Vec::new());
         }
-        Err(CourseError::Read(error)) => return Err(error.to_string()),
+        Err(LoadEventsError::Read(error)) => return Err(error.to_string()),
     };
-    if Fate::of(&closed) != fate || deletion(&course).is_some() {
+    if Fate::of(&closed) != fate || deletion(&history).is_some() {
         return Ok(Vec::new());
     }
     // Collect digests from the log, which also lists files that a scan update replaced.
     let mut digests = Vec::new();
-    for (_, leaf) in &course {
+    for (_, leaf) in &history {
         digests.extend(
             readings_of(leaf)
                 .map_err(|error| error.to_string())?
                 .into_iter()
-                .flat_map(|(_, named)| named),
+                .flat_map(|(_, referenced)| referenced),
         );
     }
     digests.sort_unstable();

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use portcullis_consensus::{Blocking, Consensus, Disk as _, StdDisk};
-use portcullis_domain::health_alarms::is_running_full;
+use portcullis_domain::health_alarms::is_disk_nearly_full;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::access_log::Looks;
+use crate::access_log::AccessLogStore;
 use crate::search::SearchIndex;
-use crate::store_health::{FIRST_SCRUB_AFTER, StoreHealth, scrub_interval};
+use crate::store_health::{FIRST_SCRUB_DELAY, StoreHealth, scrub_interval};
 
 /// How often volumes are probed and known damage is rechecked.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
@@ -27,14 +27,14 @@ pub(crate) struct Scrubber {
     pub(crate) data_dir: PathBuf,
     pub(crate) consensus: Consensus,
     pub(crate) search: SearchIndex,
-    pub(crate) access_log: Looks,
+    pub(crate) access_log: AccessLogStore,
     pub(crate) health: StoreHealth,
 }
 
 impl Scrubber {
     pub(crate) async fn run(self, stop: CancellationToken) {
         let all = async {
-            sleep(FIRST_SCRUB_AFTER).await;
+            sleep(FIRST_SCRUB_DELAY).await;
             futures::join!(
                 self.watch_volumes(),
                 self.watch_known_damage(),
@@ -43,7 +43,7 @@ impl Scrubber {
                 repeat(|| self.consensus.scrub_readings(rand::random::<u32>() as usize)),
                 repeat(|| self.search.scrub()),
                 self.watch(StoreKind::Snapshots, || self.replace_damaged_snapshot()),
-                self.watch(StoreKind::AccessLog, || self.access_log.damage()),
+                self.watch(StoreKind::AccessLog, || self.access_log.find_corruption()),
             )
         };
         stop.run_until_cancelled(Box::pin(all)).await;
@@ -52,9 +52,9 @@ impl Scrubber {
     /// Checks a store periodically, and more often while it is damaged so that a repair is noticed quickly.
     async fn watch<F: Future<Output = Option<String>>>(&self, store: StoreKind, check: impl Fn() -> F) {
         loop {
-            let (began, damage) = (Instant::now(), check().await);
+            let (started, damage) = (Instant::now(), check().await);
             self.health.set(store, StoreCondition::Damaged, damage.as_deref());
-            sleep(scrub_interval(began.elapsed()) / if damage.is_some() { 12 } else { 1 }).await;
+            sleep(scrub_interval(started.elapsed()) / if damage.is_some() { 12 } else { 1 }).await;
         }
     }
 
@@ -70,12 +70,12 @@ impl Scrubber {
 
     /// Repairs missing readings periodically, and whenever a damaged reading is detected.
     async fn repair_readings(&self) {
-        let (mut known, mut due) = (0, Instant::now());
+        let (mut last_damaged, mut due) = (0, Instant::now());
         loop {
-            let (began, damaged) = (Instant::now(), self.consensus.damaged_readings());
-            if damaged != known || began >= due {
+            let (started, damaged) = (Instant::now(), self.consensus.damaged_readings());
+            if damaged != last_damaged || started >= due {
                 self.consensus.repair_readings().await;
-                (known, due) = (damaged, Instant::now() + scrub_interval(began.elapsed()));
+                (last_damaged, due) = (damaged, Instant::now() + scrub_interval(started.elapsed()));
             }
             sleep(PROBE_INTERVAL).await;
         }
@@ -102,7 +102,7 @@ impl Scrubber {
                 StoreKind::ALL.into_iter().for_each(|store| scrubber.probe(store));
                 Ok(())
             });
-            crate::tasks::attempted(probed.await.is_ok());
+            crate::tasks::record_attempt(probed.await.is_ok());
             sleep(PROBE_INTERVAL).await;
         }
     }
@@ -123,7 +123,7 @@ impl Scrubber {
             .space(&directory)
             .ok()
             .filter(|_| volume(&directory) != volume(&self.data_dir));
-        let is_low = space.is_some_and(|(free, total)| is_running_full(free, total));
+        let is_low = space.is_some_and(|(free, total)| is_disk_nearly_full(free, total));
         self.health.set(
             store,
             StoreCondition::AlmostFull,
@@ -139,8 +139,8 @@ fn try_write(directory: &Path) -> io::Result<()> {
 
 async fn repeat<F: Future<Output = ()>>(scrub: impl Fn() -> F) {
     loop {
-        let began = Instant::now();
+        let started = Instant::now();
         scrub().await;
-        sleep(scrub_interval(began.elapsed())).await;
+        sleep(scrub_interval(started.elapsed())).await;
     }
 }

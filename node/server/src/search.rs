@@ -26,15 +26,15 @@ const READERS: usize = 4;
 /// How many of the concurrent readers may run reports, which take seconds.
 const REPORTS: usize = 2;
 /// How long a query waits for the index to catch up, and again for a reader permit.
-const WAIT: Duration = Duration::from_secs(2);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between batches, which groups writes to the same inspection. Skipped while a query is waiting.
-const PAUSE: Duration = Duration::from_secs(1);
+const BATCH_PAUSE: Duration = Duration::from_secs(1);
 /// While the log is busy, the pause is this multiple of the batch's duration, up to [`MAX_BATCH_PAUSE`], to give
 /// commits priority.
-const BUSY_PAUSE: u32 = 100;
-const PAUSE_MAX: Duration = Duration::from_secs(5);
+const BUSY_PAUSE_FACTOR: u32 = 100;
+const MAX_BATCH_PAUSE: Duration = Duration::from_secs(5);
 /// If the index lags by more entries and the log is not busy, it catches up without pausing.
-const FAR_BEHIND: u64 = 1024;
+const SKIP_PAUSE_LAG: u64 = 1024;
 
 /// A failed search query.
 #[derive(Debug, thiserror::Error)]
@@ -63,14 +63,14 @@ struct Shared {
     /// The number of indexed entries. 0 until the index is verified to match this log.
     indexed: watch::Sender<u64>,
     /// The largest log size that a query has waited for.
-    wanted: watch::Sender<u64>,
-    lost: Notify,
+    awaited: watch::Sender<u64>,
+    damaged: Notify,
     readers: Arc<Semaphore>,
     reports: Arc<Semaphore>,
 }
 
 impl Shared {
-    fn report(&self, error: &Error) {
+    fn report_fault(&self, error: &Error) {
         match error {
             Error::Damaged(cause) => self.health.report(StoreKind::Search, StoreCondition::Damaged, cause),
             Error::Storage(cause) => self.health.report(StoreKind::Search, StoreCondition::Unwritable, cause),
@@ -85,8 +85,8 @@ impl SearchIndex {
             index: Index::new(&data_dir.join(DIRECTORY)),
             health,
             indexed: watch::Sender::new(0),
-            wanted: watch::Sender::new(0),
-            lost: Notify::new(),
+            awaited: watch::Sender::new(0),
+            damaged: Notify::new(),
             readers: Arc::new(Semaphore::new(READERS)),
             reports: Arc::new(Semaphore::new(REPORTS)),
         }))
@@ -106,9 +106,9 @@ impl SearchIndex {
     pub(crate) async fn scrub(&self) {
         let _ = self.0.indexed.subscribe().wait_for(|indexed| *indexed > 0).await;
         let shared = Arc::clone(&self.0);
-        if let Ok(Err(error @ Error::Damaged(_))) = tasks::detached(move || shared.index.check()).await {
-            self.0.report(&error);
-            self.0.lost.notify_one();
+        if let Ok(Err(error @ Error::Damaged(_))) = tasks::run_detached(move || shared.index.check()).await {
+            self.0.report_fault(&error);
+            self.0.damaged.notify_one();
         }
     }
 
@@ -120,16 +120,16 @@ impl SearchIndex {
     ) -> Result<T, QueryError> {
         let shared = &self.0;
         let size = size.max(1);
-        shared.wanted.send_modify(|wanted| *wanted = size.max(*wanted));
+        shared.awaited.send_modify(|wanted| *wanted = size.max(*wanted));
         let mut indexed = shared.indexed.subscribe();
-        let caught_up = timeout(WAIT, indexed.wait_for(|indexed| *indexed >= size))
+        let caught_up = timeout(WAIT_TIMEOUT, indexed.wait_for(|indexed| *indexed >= size))
             .await
             .is_ok();
         if !caught_up {
             let indexed = *indexed.borrow();
             return Err(QueryError::Behind { indexed, size });
         }
-        let Ok(Ok(permit)) = timeout(WAIT, Arc::clone(&shared.readers).acquire_owned()).await else {
+        let Ok(Ok(permit)) = timeout(WAIT_TIMEOUT, Arc::clone(&shared.readers).acquire_owned()).await else {
             return Err(QueryError::Busy);
         };
         let result = blocking(shared, move |index| {
@@ -142,8 +142,8 @@ impl SearchIndex {
         })
         .await;
         if let Err(error @ Error::Damaged(_)) = &result {
-            shared.report(error);
-            shared.lost.notify_one();
+            shared.report_fault(error);
+            shared.damaged.notify_one();
         }
         result?
     }
@@ -154,7 +154,7 @@ impl SearchIndex {
         size: u64,
         report: impl FnOnce(&dyn Source) -> Result<T, source::Error> + Send + 'static,
     ) -> Result<Result<T, source::Error>, QueryError> {
-        let Ok(Ok(permit)) = timeout(WAIT, Arc::clone(&self.0.reports).acquire_owned()).await else {
+        let Ok(Ok(permit)) = timeout(WAIT_TIMEOUT, Arc::clone(&self.0.reports).acquire_owned()).await else {
             return Err(QueryError::Busy);
         };
         let dropped = CancellationToken::new();
@@ -188,10 +188,10 @@ struct Indexer {
 
 impl Indexer {
     /// False if the index was made from another log, as after a restore into an old data directory.
-    async fn is_of_this_log(&self, cursor: Cursor) -> anyhow::Result<bool> {
+    async fn matches_log(&self, cursor: Cursor) -> anyhow::Result<bool> {
         if self.consensus.view().log_size <= cursor.entry {
             // After a restart, the node may not have replayed its log yet.
-            self.consensus.read_within(Consistency::Quorum, WAIT).await?;
+            self.consensus.read_within(Consistency::Quorum, WAIT_TIMEOUT).await?;
         }
         let entries = self.consensus.entries(cursor.entry, 1).await?;
         Ok(entries
@@ -203,9 +203,9 @@ impl Indexer {
 impl Consumer for Indexer {
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
         let opened = blocking(&self.shared, Index::open).await;
-        let mut cursor = opened.inspect_err(|error| self.shared.report(error))?;
+        let mut cursor = opened.inspect_err(|error| self.shared.report_fault(error))?;
         if let Some(stored) = cursor
-            && !self.is_of_this_log(stored).await?
+            && !self.matches_log(stored).await?
         {
             tracing::warn!("the search index was made from another decision log; it is being rebuilt");
             self.shared.index.discard();
@@ -220,26 +220,26 @@ impl Consumer for Indexer {
         let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
             return Ok(());
         };
-        let begun = Instant::now();
+        let started = Instant::now();
         let appended = blocking(&self.shared, move |index| index.append(&batch)).await;
-        appended.inspect_err(|error| self.shared.report(error))?;
+        appended.inspect_err(|error| self.shared.report_fault(error))?;
         self.shared.indexed.send_replace(next);
         // Publish the cursor now, so that the pause does not count as lag.
         tasks::set_cursor(next);
         let size = *self.consensus.changes().borrow();
-        if size <= next + FAR_BEHIND {
+        if size <= next + SKIP_PAUSE_LAG {
             self.shared.health.set(StoreKind::Search, StoreCondition::Damaged, None);
         }
         let pause = match self.load.busy(size) {
-            true => (begun.elapsed() * BUSY_PAUSE).clamp(PAUSE, PAUSE_MAX),
-            false if size > next + FAR_BEHIND => return Ok(()),
-            false => PAUSE,
+            true => (started.elapsed() * BUSY_PAUSE_FACTOR).clamp(BATCH_PAUSE, MAX_BATCH_PAUSE),
+            false if size > next + SKIP_PAUSE_LAG => return Ok(()),
+            false => BATCH_PAUSE,
         };
-        let _ = timeout(pause, self.shared.wanted.subscribe().wait_for(|wanted| *wanted > next)).await;
+        let _ = timeout(pause, self.shared.awaited.subscribe().wait_for(|wanted| *wanted > next)).await;
         Ok(())
     }
 
-    async fn lost(&self) {
-        self.shared.lost.notified().await;
+    async fn state_lost(&self) {
+        self.shared.damaged.notified().await;
     }
 }

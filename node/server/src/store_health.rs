@@ -24,7 +24,7 @@ impl StoreHealth {
     /// again.
     pub(crate) fn report(&self, store: StoreKind, condition: StoreCondition, cause: &str) {
         let now = Instant::now();
-        let first = || {
+        let first_report = || {
             tracing::error!(
                 store = store.directory(),
                 ?condition,
@@ -33,15 +33,15 @@ impl StoreHealth {
             );
             (StoreFault::new(store, condition, cause), now)
         };
-        self.lock().entry((store, condition)).or_insert_with(first).1 = now;
+        self.lock().entry((store, condition)).or_insert_with(first_report).1 = now;
     }
 
     /// Clears a fault unless it was reported within the last `quiet_period`.
-    pub(crate) fn clear(&self, store: StoreKind, condition: StoreCondition, quiet: Duration) {
+    pub(crate) fn clear(&self, store: StoreKind, condition: StoreCondition, quiet_period: Duration) {
         let mut faults = self.lock();
         if faults
             .get(&(store, condition))
-            .is_some_and(|(_, last)| last.elapsed() >= quiet)
+            .is_some_and(|(_, last)| last.elapsed() >= quiet_period)
         {
             faults.remove(&(store, condition));
             tracing::info!(store = store.directory(), ?condition, "store fault cleared");
@@ -69,12 +69,12 @@ impl StoreHealth {
 }
 
 /// Delays the first scrub so that it does not compete with startup.
-pub(crate) const FIRST_SCRUB_AFTER: Duration = Duration::from_secs(5);
+pub(crate) const FIRST_SCRUB_DELAY: Duration = Duration::from_secs(5);
 
 /// Returns the pause before the next scrub: 1,000 times the last scrub's duration, clamped to between a minute and a
 /// day.
-pub(crate) fn scrub_interval(took: Duration) -> Duration {
-    (took * 1000).clamp(Duration::from_secs(60), Duration::from_secs(24 * 3600))
+pub(crate) fn scrub_interval(scrub_duration: Duration) -> Duration {
+    (scrub_duration * 1000).clamp(Duration::from_secs(60), Duration::from_secs(24 * 3600))
 }
 
 #[cfg(test)]
@@ -82,19 +82,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_worst_fault_shows_with_its_first_cause_until_errors_have_stopped() {
-        let (health, store, quiet) = (StoreHealth::default(), StoreKind::Search, Duration::from_secs(10));
+    async fn reports_worst_fault_with_first_cause_until_errors_stop() {
+        let (health, store, quiet_period) = (StoreHealth::default(), StoreKind::Search, Duration::from_secs(10));
         health.report(store, StoreCondition::AlmostFull, "low");
         health.report(store, StoreCondition::Unwritable, "first");
-        tokio::time::advance(quiet).await;
+        tokio::time::advance(quiet_period).await;
         health.report(store, StoreCondition::Unwritable, "second");
-        for shown in ["first", "low"] {
-            health.clear(store, StoreCondition::Unwritable, quiet);
+        for expected in ["first", "low"] {
+            health.clear(store, StoreCondition::Unwritable, quiet_period);
             assert_eq!(
                 Vec::from_iter(health.faults().into_iter().map(|fault| fault.cause)),
-                [shown]
+                [expected]
             );
-            tokio::time::advance(quiet).await;
+            tokio::time::advance(quiet_period).await;
         }
     }
 }

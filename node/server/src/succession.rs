@@ -26,17 +26,17 @@ const INSTALLED: &str = "promoted.done";
 const PROMOTED_FROM: &str = "meta/promoted-from";
 const SUPERSEDED: &str = "meta/superseded";
 /// Error reason for rejecting a heartbeat from a superseded cluster.
-const REASON: &str = "CLUSTER_SUPERSEDED";
+const SUPERSEDED_REASON: &str = "CLUSTER_SUPERSEDED";
 
 /// The promotion state of a running node.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Succession {
+pub(crate) struct PromotionState {
     /// None on a simulated disk.
     data_dir: Option<PathBuf>,
-    former: Vec<ClusterId>,
+    former_clusters: Vec<ClusterId>,
 }
 
-impl Succession {
+impl PromotionState {
     /// Waits for a running promotion and completes an interrupted one. Fails if the cluster was superseded.
     pub(crate) async fn open(disk: &dyn Disk, data_dir: &Path) -> anyhow::Result<Self> {
         if !disk.is_real() {
@@ -52,13 +52,13 @@ impl Succession {
         check_not_superseded(data_dir)?;
         Ok(Self {
             data_dir: Some(data_dir.to_owned()),
-            former: former_clusters(data_dir),
+            former_clusters: former_clusters(data_dir),
         })
     }
 
     /// Returns whether this node was promoted from `cluster`.
     pub(crate) fn supersedes(&self, cluster: ClusterId) -> bool {
-        self.former.contains(&cluster)
+        self.former_clusters.contains(&cluster)
     }
 
     /// Resolves when `cluster promote` waits for this node to close its data directory.
@@ -74,7 +74,9 @@ impl Succession {
     /// If `status` is a peer's [`refusal`], writes the marker that prevents this node from restarting and returns the
     /// shutdown reason.
     pub(crate) fn superseded_by(&self, status: &Status) -> Option<String> {
-        status.get_details_error_info().filter(|info| info.reason == REASON)?;
+        status
+            .get_details_error_info()
+            .filter(|info| info.reason == SUPERSEDED_REASON)?;
         if let Some(data_dir) = &self.data_dir
             && let Err(error) = StdDisk.publish(&data_dir.join(SUPERSEDED), status.message().as_bytes())
         {
@@ -86,18 +88,18 @@ impl Succession {
 
 /// Builds the error that the promoted `node` of `cluster` returns to nodes of a superseded cluster.
 pub(crate) fn refusal(node: NodeId, cluster: ClusterId) -> Status {
-    let why = format!(
+    let message = format!(
         "this node's cluster was superseded by cluster {cluster} when the standby {node} was promoted. Move the data \
          directory aside for `cluster import`, and join that cluster with a new node id (docs/standby.md)"
     );
-    portcullis_wire::status::denied(Code::FailedPrecondition, REASON, &why)
+    portcullis_wire::status::denied(Code::FailedPrecondition, SUPERSEDED_REASON, &message)
 }
 
 pub(crate) fn check_not_superseded(data_dir: &Path) -> anyhow::Result<()> {
     let marker = data_dir.join(SUPERSEDED);
     if marker.exists() {
-        let why = fs::read_to_string(&marker).unwrap_or_else(|error| error.to_string());
-        bail!("{}: {why}", marker.display());
+        let reason = fs::read_to_string(&marker).unwrap_or_else(|error| error.to_string());
+        bail!("{}: {reason}", marker.display());
     }
     Ok(())
 }
@@ -194,27 +196,30 @@ mod tests {
         commit(data, &staged).unwrap();
         // A directory in place of the file makes the last step fail.
         fs::create_dir(data.join("meta/node")).unwrap();
-        Succession::open(&StdDisk, data).await.unwrap_err();
+        PromotionState::open(&StdDisk, data).await.unwrap_err();
         fs::remove_dir(data.join("meta/node")).unwrap();
 
-        let opened = Succession::open(&StdDisk, data).await.unwrap();
+        let opened = PromotionState::open(&StdDisk, data).await.unwrap();
         assert!(opened.supersedes(former) && !opened.supersedes(ClusterId([2; 16])) && !is_committed(data));
-        let left = ["raft", "snap", "tlog", "meta"].map(|name| StdDisk.list(&data.join(name)).unwrap().join(" "));
-        assert_eq!(left, ["", "7.snap", "0.bundle 1.bundle", "node promoted-from"]);
+        let remaining = ["raft", "snap", "tlog", "meta"].map(|name| StdDisk.list(&data.join(name)).unwrap().join(" "));
+        assert_eq!(remaining, ["", "7.snap", "0.bundle 1.bundle", "node promoted-from"]);
     }
 
     #[tokio::test]
-    async fn only_the_refusal_of_a_promoted_standby_keeps_a_node_from_starting() {
+    async fn only_a_superseded_error_prevents_restart() {
         let data = tempfile::tempdir().unwrap();
         write(data.path(), &[], "");
-        let node = Succession::open(&StdDisk, data.path()).await.unwrap();
+        let node = PromotionState::open(&StdDisk, data.path()).await.unwrap();
         assert_eq!(
             node.superseded_by(&Status::failed_precondition("another cluster")),
             None
         );
-        Succession::open(&StdDisk, data.path()).await.unwrap();
+        PromotionState::open(&StdDisk, data.path()).await.unwrap();
         assert!(node.superseded_by(&refusal(NodeId(4), ClusterId([2; 16]))).is_some());
-        let error = Succession::open(&StdDisk, data.path()).await.unwrap_err().to_string();
+        let error = PromotionState::open(&StdDisk, data.path())
+            .await
+            .unwrap_err()
+            .to_string();
         assert!(error.contains("node-4 was promoted"), "{error}");
     }
 }

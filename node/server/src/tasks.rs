@@ -16,13 +16,13 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 /// Delay before restarting a task that panicked.
-const RESTART_AFTER: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 /// How long a task counts as failing after a panic.
-const FAILING_FOR: Duration = Duration::from_secs(600);
+const PANIC_REPORT_PERIOD: Duration = Duration::from_secs(600);
 /// A task counts as failing once its retries have failed for this long.
-const ERRORS_TOLERATED: Duration = Duration::from_secs(60);
+const ERROR_GRACE_PERIOD: Duration = Duration::from_secs(60);
 /// A task that reports no further error for this long has recovered, even if it has had no work since.
-const RECOVERED_AFTER: Duration = Duration::from_secs(30);
+const RECOVERY_PERIOD: Duration = Duration::from_secs(30);
 
 tokio::task_local! {
     static CURRENT: (Tasks, &'static str);
@@ -30,25 +30,25 @@ tokio::task_local! {
 
 /// The task registry of one process. Clones share state.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Tasks(Arc<Mutex<BTreeMap<&'static str, Record>>>);
+pub(crate) struct Tasks(Arc<Mutex<BTreeMap<&'static str, TaskStats>>>);
 
 /// Health and progress of one task.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Record {
+pub(crate) struct TaskStats {
     pub(crate) panics: u64,
     last_panic: Option<Instant>,
     /// Errors that were followed by a retry.
     pub(crate) errors: u64,
     /// Times of the first and last error since the task last made progress.
-    erring: Option<(Instant, Instant)>,
+    error_streak: Option<(Instant, Instant)>,
     /// The next log entry, if the task is a projection.
     pub(crate) cursor: Option<u64>,
 }
 
-impl Record {
-    fn erring_since(&self) -> Option<Instant> {
-        self.erring
-            .filter(|(_, last)| last.elapsed() < RECOVERED_AFTER)
+impl TaskStats {
+    fn error_streak_start(&self) -> Option<Instant> {
+        self.error_streak
+            .filter(|(_, last)| last.elapsed() < RECOVERY_PERIOD)
             .map(|(first, _)| first)
     }
 }
@@ -61,7 +61,7 @@ impl Tasks {
     }
 
     /// Runs a process's startup future with a fresh registry as [`Self::current`].
-    pub(crate) fn of_new_process<F: Future>(start: F) -> impl Future<Output = F::Output> {
+    pub(crate) fn with_new_registry<F: Future>(start: F) -> impl Future<Output = F::Output> {
         CURRENT.scope((Self::default(), "start"), start)
     }
 
@@ -74,44 +74,47 @@ impl Tasks {
     ) {
         self.lock().entry(name).or_default();
         tokio::spawn(CURRENT.scope((self.clone(), name), async move {
-            while !survives(start()).await && stop.run_until_cancelled(sleep(RESTART_AFTER)).await.is_some() {}
+            while !run_catching_panic(start()).await && stop.run_until_cancelled(sleep(RESTART_DELAY)).await.is_some() {
+            }
         }));
     }
 
-    pub(crate) fn records(&self) -> BTreeMap<&'static str, Record> {
+    pub(crate) fn stats(&self) -> BTreeMap<&'static str, TaskStats> {
         self.lock().clone()
     }
 
     /// Returns the names of tasks that panicked recently or whose retries keep failing.
     pub(crate) fn failing(&self) -> Vec<String> {
-        let lately = |record: &Record| {
-            record.last_panic.is_some_and(|at| at.elapsed() < FAILING_FOR)
-                || record.erring_since().is_some_and(|at| at.elapsed() >= ERRORS_TOLERATED)
+        let is_failing = |record: &TaskStats| {
+            record.last_panic.is_some_and(|at| at.elapsed() < PANIC_REPORT_PERIOD)
+                || record
+                    .error_streak_start()
+                    .is_some_and(|at| at.elapsed() >= ERROR_GRACE_PERIOD)
         };
         let records = self.lock();
         records
             .iter()
-            .filter(|(_, record)| lately(record))
+            .filter(|(_, record)| is_failing(record))
             .map(|(name, _)| (*name).to_owned())
             .collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Record>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, TaskStats>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Runs `work` and returns `false` if it panicked. The panic is counted against the current task.
-pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
-    let survived = AssertUnwindSafe(work).catch_unwind().await.is_ok();
-    if !survived {
+pub(crate) async fn run_catching_panic(work: impl Future<Output = ()>) -> bool {
+    let completed = AssertUnwindSafe(work).catch_unwind().await.is_ok();
+    if !completed {
         update(|task, record| {
             tracing::error!(task, "a background task panicked; this is a bug, please report it");
             record.panics += 1;
             record.last_panic = Some(Instant::now());
         });
     }
-    survived
+    completed
 }
 
 /// Runs a long read on a dedicated thread which, unlike the runtime's blocking threads, does not delay shutdown.
@@ -119,7 +122,7 @@ pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
     clippy::disallowed_methods,
     reason = "only for real files, which the simulation does not have"
 )]
-pub(crate) async fn detached<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> std::io::Result<T> {
+pub(crate) async fn run_detached<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> std::io::Result<T> {
     let (done, result) = tokio::sync::oneshot::channel();
     std::thread::Builder::new().spawn(move || drop(done.send(read())))?;
     result.await.map_err(std::io::Error::other)
@@ -132,15 +135,15 @@ pub(crate) fn set_cursor(next: u64) {
 
 /// Marks the current task as idle, clearing its cursor (and thus its lag) and its error streak.
 pub(crate) fn set_idle() {
-    update(|_, record| (record.cursor, record.erring) = (None, None));
+    update(|_, record| (record.cursor, record.error_streak) = (None, None));
 }
 
 /// Reports whether an attempt of the current task succeeded.
-pub(crate) fn attempted(succeeded: bool) {
+pub(crate) fn record_attempt(succeeded: bool) {
     update(|_, record| {
         record.errors += u64::from(!succeeded);
         let now = Instant::now();
-        record.erring = (!succeeded).then(|| (record.erring_since().unwrap_or(now), now));
+        record.error_streak = (!succeeded).then(|| (record.error_streak_start().unwrap_or(now), now));
     });
 }
 
@@ -157,30 +160,30 @@ pub(crate) async fn while_leader<F: Future<Output = ()>>(
     loop {
         let elected = async {
             leadership
-                .wait_for(|now| now.leader == Some(node))
+                .wait_for(|state| state.leader == Some(node))
                 .await
-                .map(|now| now.term)
+                .map(|state| state.term)
         };
         let Some(Ok(term)) = stop.run_until_cancelled(elected).await else {
             return;
         };
-        let ended = stop.child_token();
+        let term_ended = stop.child_token();
         let deposed = async {
-            let over = |now: &Leadership| (now.leader, now.term) != (Some(node), term);
+            let is_term_over = |state: &Leadership| (state.leader, state.term) != (Some(node), term);
             let closed = stop
-                .run_until_cancelled(async { leadership.wait_for(over).await.is_err() })
+                .run_until_cancelled(async { leadership.wait_for(is_term_over).await.is_err() })
                 .await;
-            ended.cancel();
+            term_ended.cancel();
             closed.unwrap_or(true)
         };
-        if futures::future::join(deposed, work(ended.clone())).await.0 {
+        if futures::future::join(deposed, work(term_ended.clone())).await.0 {
             return;
         }
     }
 }
 
 /// Updates the current task's stats. Does nothing outside a supervised task.
-fn update(change: impl FnOnce(&'static str, &mut Record)) {
+fn update(change: impl FnOnce(&'static str, &mut TaskStats)) {
     let _ = CURRENT.try_with(|(tasks, name)| change(name, tasks.lock().entry(name).or_default()));
 }
 
@@ -205,24 +208,24 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_task_that_panics_is_restarted_and_reported_for_a_while_and_one_that_ends_is_not() {
+    async fn only_panicked_tasks_are_restarted_and_temporarily_reported() {
         let (tasks, stop, runs) = (Tasks::default(), CancellationToken::new(), Arc::new(AtomicU32::new(0)));
         supervise!(tasks, "brief", stop, [], async move { drop(stop) });
         supervise!(tasks, "flaky", stop, [runs], async move {
             assert!(runs.fetch_add(1, Ordering::Relaxed) >= 2, "injected");
             stop.cancelled().await;
         });
-        sleep(10 * RESTART_AFTER).await;
-        assert_eq!((runs.load(Ordering::Relaxed), tasks.records()["flaky"].panics), (3, 2));
+        sleep(10 * RESTART_DELAY).await;
+        assert_eq!((runs.load(Ordering::Relaxed), tasks.stats()["flaky"].panics), (3, 2));
         assert_eq!(tasks.failing(), ["flaky"]);
-        sleep(FAILING_FOR).await;
+        sleep(PANIC_REPORT_PERIOD).await;
         assert!(tasks.failing().is_empty());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_only_task_runs_once_for_each_term_of_its_node() {
+    async fn leader_only_task_runs_once_per_term_as_leader() {
         let state = |leader, term| Leadership { leader, term };
-        let (set, leadership) = watch::channel(state(Some(2), 1));
+        let (sender, leadership) = watch::channel(state(Some(2), 1));
         let (stop, log) = (CancellationToken::new(), Mutex::new(String::new()));
         let task = while_leader(1, leadership, &stop, async |ended| {
             log.lock().unwrap().push('(');
@@ -237,8 +240,8 @@ mod tests {
                 (Some(1), 4, "()("),
                 (Some(1), 6, "()()("),
             ] {
-                set.send_replace(state(leader, term));
-                sleep(RESTART_AFTER).await;
+                sender.send_replace(state(leader, term));
+                sleep(RESTART_DELAY).await;
                 assert_eq!(*log.lock().unwrap(), expected);
             }
             stop.cancel();
@@ -248,13 +251,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_error_before_an_idle_time_is_counted_but_is_no_failure() {
+    async fn isolated_error_is_counted_but_not_reported_as_failing() {
         let (tasks, stop) = (Tasks::default(), CancellationToken::new());
         supervise!(tasks, "idle", stop, [], async move {
-            attempted(false);
+            record_attempt(false);
             stop.cancelled().await;
         });
-        sleep(2 * ERRORS_TOLERATED).await;
-        assert_eq!((tasks.failing().len(), tasks.records()["idle"].errors), (0, 1));
+        sleep(2 * ERROR_GRACE_PERIOD).await;
+        assert_eq!((tasks.failing().len(), tasks.stats()["idle"].errors), (0, 1));
     }
 }

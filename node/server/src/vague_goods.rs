@@ -4,7 +4,7 @@ use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
 use portcullis_domain::document::DocumentKind;
 
-pub(crate) fn note(vague: &VagueGoods, body: &mut ExternalBody) {
+pub(crate) fn add_findings(vague: &VagueGoods, body: &mut ExternalBody) {
     let (manifest, findings) = match body {
         ExternalBody::Announce(announcement)
         | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {

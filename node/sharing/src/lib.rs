@@ -81,7 +81,7 @@ fn tag_of(output: &[u8]) -> Tag {
 }
 
 /// Parses concatenated group elements.
-fn elements<T>(field: &'static str, bytes: &[u8], parse: fn(&[u8]) -> voprf::Result<T>) -> Result<Vec<T>, Error> {
-    let each = bytes.chunks(ELEMENT_BYTES).map(parse);
-    each.collect::<Result<_, _>>().map_err(|_| Error::Malformed(field))
+fn parse_elements<T>(field: &'static str, bytes: &[u8], parse: fn(&[u8]) -> voprf::Result<T>) -> Result<Vec<T>, Error> {
+    let parsed = bytes.chunks(ELEMENT_BYTES).map(parse);
+    parsed.collect::<Result<_, _>>().map_err(|_| Error::Malformed(field))
 }

@@ -6,7 +6,8 @@ use rand_core_06::{CryptoRng, OsRng, RngCore};
 use voprf::{BlindedElement, Group as _, VoprfServer};
 
 use crate::{
-    BATCH_MAX, ELEMENT_BYTES, Edition, Error, IDENTIFIERS_MAX, Suite, TAGS_MIN, Tag, elements, signed_message, tag_of,
+    BATCH_MAX, ELEMENT_BYTES, Edition, Error, IDENTIFIERS_MAX, Suite, TAGS_MIN, Tag, parse_elements, signed_message,
+    tag_of,
 };
 
 /// The random secret from which all keys of a shared list are derived.
@@ -17,7 +18,7 @@ pub struct EditionKey {
     pub(crate) oprf: VoprfServer<Suite>,
     signing: SigningKey,
     /// Seeds the padding tags, which must be the same on every node and unpredictable to the partner.
-    padding: [u8; 32],
+    padding_seed: [u8; 32],
 }
 
 /// The response to a query.
@@ -42,9 +43,10 @@ impl Secret {
     pub fn edition_key(&self, list_version: Digest, rotations: u32) -> EditionKey {
         let info = [&list_version.0[..], &rotations.to_be_bytes()].concat();
         EditionKey {
-            oprf: VoprfServer::new_from_seed(&self.derive(b"oprf", &[]), &info).expect("key derivation from a seed should succeed"),
+            oprf: VoprfServer::new_from_seed(&self.derive(b"oprf", &[]), &info)
+                .expect("key derivation from a seed should succeed"),
             signing: self.signing(),
-            padding: self.derive(b"fill", &info),
+            padding_seed: self.derive(b"fill", &info),
         }
     }
 
@@ -83,7 +85,7 @@ impl EditionKey {
             return Err(Error::ListSize);
         }
         let missing = tags.len().max(TAGS_MIN).next_power_of_two() - tags.len();
-        let dummy = |at: u64| tag_of(&Digest::of(&[&self.padding[..], &at.to_be_bytes()].concat()).0);
+        let dummy = |index: u64| tag_of(&Digest::of(&[&self.padding_seed[..], &index.to_be_bytes()].concat()).0);
         tags.extend((0..missing as u64).map(dummy));
         tags.sort_unstable();
         let (public, tags) = (self.public(), tags.into_flattened());
@@ -113,7 +115,7 @@ impl EditionKey {
         let result = self.oprf.batch_blind_evaluate(rng, &blinded);
         let result = result.map_err(|_| Error::BatchSize)?;
         Ok(Evaluation {
-            elements: result.messages.iter().flat_map(|one| one.serialize()).collect(),
+            elements: result.messages.iter().flat_map(|element| element.serialize()).collect(),
             proof: result.proof.serialize().to_vec(),
         })
     }
@@ -131,5 +133,5 @@ fn parse(blinded: &[u8]) -> Result<Vec<BlindedElement<Suite>>, Error> {
     if !(1..=BATCH_MAX * ELEMENT_BYTES).contains(&blinded.len()) {
         return Err(Error::BatchSize);
     }
-    elements("blinded", blinded, BlindedElement::<Suite>::deserialize)
+    parse_elements("blinded", blinded, BlindedElement::<Suite>::deserialize)
 }

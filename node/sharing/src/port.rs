@@ -4,7 +4,7 @@ use ed25519_dalek::{Signature, VerifyingKey};
 use rand_core_06::{CryptoRng, OsRng, RngCore};
 use voprf::{EvaluationElement, Group, Proof, VoprfClient};
 
-use crate::{BATCH_MAX, ELEMENT_BYTES, Error, Suite, TAG_BYTES, Tag, elements, signed_message, tag_of};
+use crate::{BATCH_MAX, ELEMENT_BYTES, Error, Suite, TAG_BYTES, Tag, parse_elements, signed_message, tag_of};
 
 /// An edition that the pinned key has signed.
 pub struct VerifiedEdition {
@@ -68,7 +68,7 @@ impl Query {
         if !(1..=BATCH_MAX).contains(&identifiers.len()) {
             return Err(Error::BatchSize);
         }
-        let identifiers: Vec<Vec<u8>> = identifiers.iter().map(|one| one.as_ref().to_vec()).collect();
+        let identifiers: Vec<Vec<u8>> = identifiers.iter().map(|id| id.as_ref().to_vec()).collect();
         let (mut clients, mut blinded) = (Vec::new(), Vec::new());
         for identifier in &identifiers {
             let result = VoprfClient::<Suite>::blind(identifier, rng).map_err(|_| Error::Identifier)?;
@@ -106,7 +106,7 @@ impl Query {
         if evaluated.len() != self.blinded.len() {
             return Err(Error::Malformed("evaluated"));
         }
-        let evaluated = elements("evaluated", evaluated, EvaluationElement::<Suite>::deserialize)?;
+        let evaluated = parse_elements("evaluated", evaluated, EvaluationElement::<Suite>::deserialize)?;
         let proof = Proof::<Suite>::deserialize(proof)
             .ok()
             .filter(|_| proof.len() == 2 * ELEMENT_BYTES)

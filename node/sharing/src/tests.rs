@@ -9,7 +9,7 @@ const SECRET: Secret = Secret([7; 32]);
 const VERSION: Digest = Digest([1; 32]);
 
 fn publish(key: &EditionKey, listed: &[String]) -> Edition {
-    let tags = listed.iter().map(|one| key.tag(one.as_bytes()).unwrap());
+    let tags = listed.iter().map(|id| key.tag(id.as_bytes()).unwrap());
     key.publish(tags.collect()).unwrap()
 }
 
@@ -22,9 +22,9 @@ fn containers(numbers: std::ops::Range<u32>) -> Vec<String> {
 }
 
 /// Yields the given scalars, each followed by zeros, so that the wide reduction leaves them unchanged.
-struct Scalars(Vec<&'static str>);
+struct FixedScalarRng(Vec<&'static str>);
 
-impl RngCore for Scalars {
+impl RngCore for FixedScalarRng {
     fn next_u32(&mut self) -> u32 {
         rand_core_06::impls::next_u32_via_fill(self)
     }
@@ -44,11 +44,11 @@ impl RngCore for Scalars {
     }
 }
 
-impl CryptoRng for Scalars {}
+impl CryptoRng for FixedScalarRng {}
 
 /// RFC 9497, appendix A.1.2: ristretto255-SHA512 in verifiable mode.
 #[test]
-fn every_message_equals_the_test_vectors_of_the_rfc() {
+fn messages_match_rfc_test_vectors() {
     const BLIND: &str = "64d37aed22a27f5191de1c1d69fadb899d8862b58eb4220029e036ec4c1f6706";
     const SCALAR: &str = "222a5e897cf59db8145db8d16e597e8facb80ae7d4e26d9881aa6f61d645fc0e";
     const OUTPUTS: [&str; 2] = [
@@ -94,7 +94,7 @@ fn every_message_equals_the_test_vectors_of_the_rfc() {
              5ab5337c8eb4ceae0494c2cf89529dcf94572ed267473d567aeed6ab873dee08",
         ),
     ] {
-        let rng = &mut Scalars(random);
+        let rng = &mut FixedScalarRng(random);
         let query = Query::with_rng(&inputs[range.clone()], rng).unwrap();
         assert_eq!(hex::encode(query.blinded()), blinded);
         let response = key.evaluate_with(query.blinded(), rng).unwrap();
@@ -107,7 +107,7 @@ fn every_message_equals_the_test_vectors_of_the_rfc() {
 }
 
 #[test]
-fn exactly_the_listed_identifiers_hit_and_two_queries_for_them_differ() {
+fn only_listed_identifiers_match_and_repeated_queries_differ() {
     let key = SECRET.edition_key(VERSION, 0);
     let edition = verified(&publish(&key, &containers(20..60))).unwrap();
     let [query, again] = [(); 2].map(|()| Query::new(&containers(0..30)).unwrap());
@@ -118,7 +118,7 @@ fn exactly_the_listed_identifiers_hit_and_two_queries_for_them_differ() {
 }
 
 #[test]
-fn an_edition_shows_only_a_size_class_and_has_no_tag_in_common_with_the_next() {
+fn editions_are_padded_and_share_no_tags() {
     let key = SECRET.edition_key(VERSION, 0);
     for (listed, padded) in [(0, 1024), (3, 1024), (1025, 2048)] {
         assert_eq!(publish(&key, &containers(0..listed)).tags.len(), padded * TAG_BYTES);
@@ -134,7 +134,7 @@ fn an_edition_shows_only_a_size_class_and_has_no_tag_in_common_with_the_next() {
 }
 
 #[test]
-fn another_signer_a_changed_list_and_a_response_under_another_key_are_refused() {
+fn wrong_signer_tampered_list_and_wrong_oprf_key_are_rejected() {
     let mut edition = publish(&SECRET.edition_key(VERSION, 0), &containers(0..3));
     let foreign = publish(&Secret([8; 32]).edition_key(VERSION, 0), &containers(0..3));
     assert_eq!(verified(&foreign).err(), Some(Error::Signature));
@@ -147,12 +147,12 @@ fn another_signer_a_changed_list_and_a_response_under_another_key_are_refused() 
 }
 
 #[test]
-fn empty_oversized_and_ragged_queries_are_refused() {
-    let one = Query::new(&["MSKU1234565"]).unwrap().blinded().to_vec();
-    assert_eq!(EditionKey::count(&one.repeat(BATCH_MAX)), Ok(1024));
-    assert_eq!(EditionKey::count(&one.repeat(BATCH_MAX + 1)), Err(Error::BatchSize));
+fn empty_oversized_and_malformed_queries_are_rejected() {
+    let element = Query::new(&["MSKU1234565"]).unwrap().blinded().to_vec();
+    assert_eq!(EditionKey::count(&element.repeat(BATCH_MAX)), Ok(1024));
+    assert_eq!(EditionKey::count(&element.repeat(BATCH_MAX + 1)), Err(Error::BatchSize));
     assert_eq!(EditionKey::count(&[]), Err(Error::BatchSize));
-    for malformed in [&one.repeat(2)[..40], &[0; 32]] {
+    for malformed in [&element.repeat(2)[..40], &[0; 32]] {
         assert_eq!(EditionKey::count(malformed), Err(Error::Malformed("blinded")));
     }
 }
@@ -166,16 +166,16 @@ proptest! {
     })]
 
     #[test]
-    fn a_damaged_response_never_reads_as_clear(at in 0..128usize, flip in 1..=255u8, length in 0..140usize) {
+    fn corrupt_response_is_always_rejected(at in 0..128usize, flip in 1..=255u8, length in 0..140usize) {
         let key = SECRET.edition_key(VERSION, 0);
         let edition = verified(&publish(&key, &containers(0..2))).unwrap();
         let query = Query::new(&containers(0..2)).unwrap();
         let response = key.evaluate(query.blinded()).unwrap();
-        let whole = [response.elements, response.proof].concat();
-        let (mut flipped, mut resized) = (whole.clone(), whole.clone());
+        let original = [response.elements, response.proof].concat();
+        let (mut flipped, mut resized) = (original.clone(), original.clone());
         flipped[at] ^= flip;
         resized.resize(length, 0);
-        for damaged in [flipped, resized].iter().filter(|damaged| **damaged != whole) {
+        for damaged in [flipped, resized].iter().filter(|damaged| **damaged != original) {
             let (elements, proof) = damaged.split_at(damaged.len().min(64));
             prop_assert!(query.finish(&edition, elements, proof).is_err());
         }

@@ -9,11 +9,11 @@ use portcullis_proto::v1;
 use portcullis_wire::access::{decode_role, encode_role};
 use serde_json::json;
 
+use super::access_log::LooksArgs;
 use super::json::to_json;
-use super::looks::LooksArgs;
 use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
 use super::sessions::{EndArgs, LinkArgs};
-use super::{looks, sessions};
+use super::{access_log, sessions};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -152,11 +152,11 @@ impl GrantArgs {
         v1::Grant {
             name: self.name.to_string(),
             role: encode_role(self.role).into(),
-            terminal: terminal(self.terminal.as_ref()),
+            terminal: terminal_or_empty(self.terminal.as_ref()),
         }
     }
 
-    fn place(&self) -> String {
+    fn terminal_suffix(&self) -> String {
         self.terminal
             .as_ref()
             .map(|terminal| format!(" at {terminal}"))
@@ -164,7 +164,7 @@ impl GrantArgs {
     }
 }
 
-fn terminal(terminal: Option<&TerminalId>) -> String {
+fn terminal_or_empty(terminal: Option<&TerminalId>) -> String {
     terminal.map(ToString::to_string).unwrap_or_default()
 }
 
@@ -177,17 +177,17 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
                 grant: Some(args.grant()),
                 reason: args.reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             if args.role == Role::System {
                 cluster.warn_if_observing().await;
             }
-            let done = format!("{} is {}{}", args.name, args.role, args.place());
+            let summary = format!("{} is {}{}", args.name, args.role, args.terminal_suffix());
             report(
                 output,
                 applied,
                 &context,
                 json!({ "grant": to_json("Grant", &args.grant()) }),
-                &done,
+                &summary,
             )
         }
         AccessCommand::Revoke(args) => revoke(cluster, output, &args).await,
@@ -203,18 +203,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
         }
         AccessCommand::Ls { name } => {
             let name = name.map(|name| name.to_string()).unwrap_or_default();
-            let grants = cluster.ask(&v1::ListGrantsRequest { name }).await?;
+            let grants = cluster.call(&v1::ListGrantsRequest { name }).await?;
             output.document(
                 || to_json("ListGrantsResponse", &grants),
                 |layout| {
                     let names: Vec<&str> = grants.accounts.iter().map(|bound| bound.name.as_str()).collect();
                     match names.is_empty() {
-                        true => text(&grants.grants, layout),
+                        true => format_grants(&grants.grants, layout),
                         false => {
                             let accounts = layout.section("With an account at the identity provider", |layout| {
                                 layout.paragraph(&names.join(", "))
                             });
-                            format!("{}\n{accounts}", text(&grants.grants, layout))
+                            format!("{}\n{accounts}", format_grants(&grants.grants, layout))
                         }
                     }
                 },
@@ -224,24 +224,24 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
         AccessCommand::Link(args) => sessions::link(cluster, output, &args).await,
         AccessCommand::Sessions { name } => sessions::list(cluster, output, name.as_ref()).await,
         AccessCommand::End(args) => sessions::end(cluster, output, &args).await,
-        AccessCommand::Looks(args) => looks::list(cluster, output, &args).await,
+        AccessCommand::Looks(args) => access_log::list(cluster, output, &args).await,
         AccessCommand::Explain {
             method,
             name,
-            terminal: at,
+            terminal: terminal_id,
         } => {
             let request = v1::ExplainAccessRequest {
                 name: name.map(|name| name.to_string()).unwrap_or_default(),
                 method,
-                terminal: terminal(at.as_ref()),
+                terminal: terminal_or_empty(terminal_id.as_ref()),
             };
-            let explained = cluster.ask(&request).await?;
-            let word = if explained.allowed { "yes" } else { "no" };
+            let explanation = cluster.call(&request).await?;
+            let verdict = if explanation.allowed { "yes" } else { "no" };
             output.document(
-                || to_json("ExplainAccessResponse", &explained),
-                |layout| layout.paragraph(&format!("{word}: {}", explained.reason)),
+                || to_json("ExplainAccessResponse", &explanation),
+                |layout| layout.paragraph(&format!("{verdict}: {}", explanation.reason)),
             )?;
-            Ok(if explained.allowed { Exit::Ok } else { Exit::Denied })
+            Ok(if explanation.allowed { Exit::Ok } else { Exit::Denied })
         }
     }
 }
@@ -251,7 +251,10 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
     let roles = match args.role {
         Some(role) => BTreeSet::from([role]),
         None => {
-            let grants = cluster.ask(&v1::ListGrantsRequest { name: name.clone() }).await?.grants;
+            let grants = cluster
+                .call(&v1::ListGrantsRequest { name: name.clone() })
+                .await?
+                .grants;
             let roles = grants.iter().filter_map(|record| record.grant.as_ref());
             roles.filter_map(|grant| decode_role(grant.role())).collect()
         }
@@ -272,29 +275,29 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
         let grant = v1::Grant {
             name: name.clone(),
             role: encode_role(role).into(),
-            terminal: terminal(args.terminal.as_ref()),
+            terminal: terminal_or_empty(args.terminal.as_ref()),
         };
         let request = v1::RevokeRoleRequest {
             context: encode(&context),
             grant: Some(grant.clone()),
             reason: args.reason.clone(),
         };
-        let applied = cluster.ask(&request).await?.applied;
-        let mut told = receipt(applied, &context);
-        told["grant"] = to_json("Grant", &grant);
-        let place = args.terminal.as_ref().map(|terminal| format!(" at {terminal}"));
-        let place = place.unwrap_or_default();
+        let applied = cluster.call(&request).await?.applied;
+        let mut result_json = receipt(applied, &context);
+        result_json["grant"] = to_json("Grant", &grant);
+        let terminal_suffix = args.terminal.as_ref().map(|terminal| format!(" at {terminal}"));
+        let terminal_suffix = terminal_suffix.unwrap_or_default();
         revoked.push((
-            told,
-            format!("{name} is no longer {role}{place} ({})", entry_text(applied)),
+            result_json,
+            format!("{name} is no longer {role}{terminal_suffix} ({})", entry_text(applied)),
         ));
     }
-    let (told, lines): (Vec<_>, Vec<_>) = revoked.into_iter().unzip();
-    output.document(|| json!({ "revoked": told }), |_| lines.join("\n"))?;
+    let (result_json, lines): (Vec<_>, Vec<_>) = revoked.into_iter().unzip();
+    output.document(|| json!({ "revoked": result_json }), |_| lines.join("\n"))?;
     Ok(Exit::Ok)
 }
 
-fn text(grants: &[v1::GrantRecord], layout: Layout) -> String {
+fn format_grants(grants: &[v1::GrantRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("NAME"),
         Column::main("ROLE"),
@@ -310,7 +313,7 @@ fn text(grants: &[v1::GrantRecord], layout: Layout) -> String {
         let role = decode_role(grant.role())
             .map(|role| role.to_string())
             .unwrap_or_default();
-        let at = if grant.terminal.is_empty() {
+        let scope = if grant.terminal.is_empty() {
             "all".to_owned()
         } else {
             grant.terminal
@@ -318,7 +321,7 @@ fn text(grants: &[v1::GrantRecord], layout: Layout) -> String {
         vec![
             grant.name,
             role,
-            at,
+            scope,
             layout.time(record.granted_at_ms),
             record.reason.clone(),
         ]
@@ -331,7 +334,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn roles_are_listed_with_where_they_count() {
+    fn grants_are_listed_with_their_terminal() {
         let record = |terminal: &str| v1::GrantRecord {
             grant: Some(v1::Grant {
                 name: "person/ana".to_owned(),
@@ -341,8 +344,8 @@ mod tests {
             reason: "works here".to_owned(),
             ..v1::GrantRecord::default()
         };
-        let told = text(&[record(""), record("T2")], Layout::unbounded());
-        assert!(told.contains("senior-officer  all") && told.contains("T2"), "{told}");
-        assert_eq!(text(&[], Layout::unbounded()), "No roles are granted.");
+        let table = format_grants(&[record(""), record("T2")], Layout::unbounded());
+        assert!(table.contains("senior-officer  all") && table.contains("T2"), "{table}");
+        assert_eq!(format_grants(&[], Layout::unbounded()), "No roles are granted.");
     }
 }

@@ -27,11 +27,10 @@ fn warning(air: &v1::ContainerAir) -> String {
     };
     let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
     let emitting = (!numbers.is_empty()).then(|| format!("THE GOODS CAN MAKE THE AIR HAZARDOUS: {numbers}."));
-    let unassessed = air
-        .gases
-        .iter()
-        .filter(|one| one.exposure() == Exposure::NoLimit && one.reading.as_ref().and_then(detected).is_some());
-    let names = Vec::from_iter(unassessed.map(|one| one.gas.as_str())).join(", ");
+    let unassessed = air.gases.iter().filter(|gas| {
+        gas.exposure() == Exposure::NoLimit && gas.reading.as_ref().and_then(detected_concentration).is_some()
+    });
+    let names = Vec::from_iter(unassessed.map(|gas| gas.gas.as_str())).join(", ");
     let unassessed =
         (!names.is_empty()).then(|| format!("Detected but not assessed, because no limit is set: {names}."));
     Vec::from_iter(
@@ -48,7 +47,7 @@ fn warning(air: &v1::ContainerAir) -> String {
     .join(" ")
 }
 
-fn result(gas: &v1::GasResult) -> String {
+fn format_result(gas: &v1::GasResult) -> String {
     let exposure = match gas.exposure() {
         Exposure::Hazardous => "HAZARDOUS",
         Exposure::NotRuledOut => "not ruled out",
@@ -70,20 +69,20 @@ fn result(gas: &v1::GasResult) -> String {
     )
 }
 
-fn detected(reading: &v1::GasReading) -> Option<f64> {
+fn detected_concentration(reading: &v1::GasReading) -> Option<f64> {
     reading.concentration.filter(|value| *value >= reading.detection_limit)
 }
 
-fn value(reading: &v1::GasReading) -> String {
+fn format_reading(reading: &v1::GasReading) -> String {
     let unit = if reading.unit == "%LEL" { " %LEL" } else { "" };
-    match detected(reading) {
+    match detected_concentration(reading) {
         Some(value) if reading.over_range => format!(">{value}{unit}"),
         Some(value) => format!("{value}{unit}"),
         None => format!("<{}{unit}", reading.detection_limit),
     }
 }
 
-fn limit(gas: &v1::GasResult) -> Option<String> {
+fn format_limit(gas: &v1::GasResult) -> Option<String> {
     Some(match (gas.limit_ppm, gas.maximum_ppm) {
         (Some(minimum), Some(maximum)) => format!("{minimum}-{maximum}"),
         (Some(minimum), None) if gas.limit_is_minimum => format!("min {minimum}"),
@@ -102,21 +101,24 @@ pub(super) fn section(inspection: &v1::Inspection, layout: Layout) -> String {
         Column::main("MEASURED"),
         Column::extra("BY"),
     ];
-    let due = inspection.stage() == v1::Stage::Held
+    let is_examination_due = inspection.stage() == v1::Stage::Held
         || inspection.release_gate.iter().any(|entry| entry.kind == "examination");
-    let matters = |air: &&v1::ContainerAir| {
-        due || air.fumigation_declared || !air.gas_emitting_goods.is_empty() || !air.measurements.is_empty()
+    let is_relevant = |air: &&v1::ContainerAir| {
+        is_examination_due
+            || air.fumigation_declared
+            || !air.gas_emitting_goods.is_empty()
+            || !air.measurements.is_empty()
     };
-    let Some(air) = inspection.air.as_ref().filter(matters) else {
+    let Some(air) = inspection.air.as_ref().filter(is_relevant) else {
         return String::new();
     };
     layout.section("Container air", |layout| {
         let row = |gas: &v1::GasResult| {
             vec![
                 gas.gas.clone(),
-                or_dash(gas.reading.as_ref().map(value)),
-                or_dash(limit(gas)),
-                result(gas),
+                or_dash(gas.reading.as_ref().map(format_reading)),
+                or_dash(format_limit(gas)),
+                format_result(gas),
                 or_dash(gas.measured_at_ms.map(|at| layout.time(at))),
                 gas.by.clone(),
             ]

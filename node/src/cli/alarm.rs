@@ -78,10 +78,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                 consistency: v1::Consistency::Local.into(),
                 with_shelved: shelved,
             };
-            let list = cluster.ask(&request).await?;
+            let list = cluster.call(&request).await?;
             output.document(
                 || to_json("ListAlarmsResponse", &list),
-                |layout| text(&list.alarms, layout),
+                |layout| format_alarms(&list.alarms, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -94,7 +94,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                 context: encode(&context),
                 text: read_text(&file)?,
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(
                 output,
                 applied,
@@ -114,7 +114,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             let request = v1::GetSafetyInstructionRequest {
                 consistency: v1::Consistency::Quorum.into(),
             };
-            let instruction = cluster.ask(&request).await?;
+            let instruction = cluster.call(&request).await?;
             output.document(
                 || to_json("GetSafetyInstructionResponse", &instruction),
                 |layout| match instruction.text.as_str() {
@@ -126,15 +126,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
         }
         AlarmCommand::Ack { alarm, reason, options } => {
             let context = context(&options, None)?;
-            let alarm = name(cluster, alarm, "ack").await?;
+            let alarm = resolve_alarm_name(cluster, alarm, "ack").await?;
             let request = v1::AcknowledgeAlarmRequest {
                 context: encode(&context),
                 alarm: alarm.clone(),
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = format!("{alarm} is acknowledged");
-            report(output, applied, &context, json!({ "alarm": alarm }), &done)
+            let applied = cluster.call(&request).await?.applied;
+            let summary = format!("{alarm} is acknowledged");
+            report(output, applied, &context, json!({ "alarm": alarm }), &summary)
         }
         AlarmCommand::Shelve {
             alarm,
@@ -143,7 +143,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
             options,
         } => {
             let context = context(&options, None)?;
-            let alarm = name(cluster, alarm, "shelve").await?;
+            let alarm = resolve_alarm_name(cluster, alarm, "shelve").await?;
             let until = port_time(cluster, "--until", Some(&until)).await?.unwrap_or_default();
             let request = v1::ShelveAlarmRequest {
                 context: encode(&context),
@@ -151,16 +151,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
                 until_ms: until.0,
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "alarm": alarm, "until_ms": until.0 });
-            report(output, applied, &context, more, &format!("{alarm} is shelved"))
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "alarm": alarm, "until_ms": until.0 });
+            report(output, applied, &context, extra_fields, &format!("{alarm} is shelved"))
         }
     }
 }
 
 /// Resolves `text` to an alarm name. Text with a colon is already a name; otherwise it must be a container with exactly
 /// one alarm.
-async fn name(cluster: &Cluster, text: String, verb: &str) -> Result<String, Failure> {
+async fn resolve_alarm_name(cluster: &Cluster, text: String, verb: &str) -> Result<String, Failure> {
     if text.contains(':') {
         return Ok(text);
     }
@@ -168,21 +168,21 @@ async fn name(cluster: &Cluster, text: String, verb: &str) -> Result<String, Fai
         consistency: v1::Consistency::Quorum.into(),
         with_shelved: true,
     };
-    only_about(&cluster.ask(&request).await?.alarms, &text, verb)
+    sole_alarm_for_container(&cluster.call(&request).await?.alarms, &text, verb)
 }
 
-fn only_about(alarms: &[v1::Alarm], text: &str, verb: &str) -> Result<String, Failure> {
+fn sole_alarm_for_container(alarms: &[v1::Alarm], text: &str, verb: &str) -> Result<String, Failure> {
     // Digits alone would also match nodes and lanes.
     let container = EquipmentId::new(text)
         .ok()
         .filter(|_| text.contains(char::is_alphabetic));
-    let is_about = |alarm: &&v1::Alarm| {
+    let matches_container = |alarm: &&v1::Alarm| {
         let mut subjects = alarm.name.split(':').skip(1);
         container
             .as_ref()
-            .is_some_and(|own| subjects.any(|one| one == own.as_str()))
+            .is_some_and(|id| subjects.any(|item| item == id.as_str()))
     };
-    match &Vec::from_iter(alarms.iter().filter(is_about))[..] {
+    match &Vec::from_iter(alarms.iter().filter(matches_container))[..] {
         [only] => Ok(only.name.clone()),
         [] => Err(Failure::new(
             Exit::Error,
@@ -192,8 +192,8 @@ fn only_about(alarms: &[v1::Alarm], text: &str, verb: &str) -> Result<String, Fa
         .next("list the alarms: portcullis alarm ls")),
         several => {
             let failure = Failure::usage("alarm", format!("{text} has {} alarms; name one", several.len()));
-            Err(several.iter().fold(failure, |failure, one| {
-                failure.next(format!("portcullis alarm {verb} {} ({})", one.name, one.detail))
+            Err(several.iter().fold(failure, |failure, item| {
+                failure.next(format!("portcullis alarm {verb} {} ({})", item.name, item.detail))
             }))
         }
     }
@@ -207,7 +207,7 @@ const COLUMNS: [Column<'_>; 5] = [
     Column::extra("TIMES").number(),
 ];
 
-fn text(alarms: &[v1::Alarm], layout: Layout) -> String {
+fn format_alarms(alarms: &[v1::Alarm], layout: Layout) -> String {
     if alarms.is_empty() && !layout.is_csv() {
         return "No alarms.".to_owned();
     }
@@ -237,14 +237,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_stands_for_its_alarm_only_if_it_has_one() {
+    fn container_number_resolves_only_if_it_has_exactly_one_alarm() {
         let alarms = ["exit:A1", "exit:A12", "alone:A12", "node:3"].map(|name| v1::Alarm {
             name: name.to_owned(),
             ..v1::Alarm::default()
         });
-        assert_eq!(only_about(&alarms, "a 1", "ack").unwrap(), "exit:A1");
-        assert!(only_about(&alarms, "3", "ack").is_err());
-        let several = only_about(&alarms, "A12", "ack").unwrap_err().to_string();
+        assert_eq!(sole_alarm_for_container(&alarms, "a 1", "ack").unwrap(), "exit:A1");
+        assert!(sole_alarm_for_container(&alarms, "3", "ack").is_err());
+        let several = sole_alarm_for_container(&alarms, "A12", "ack").unwrap_err().to_string();
         assert!(
             several.contains("ack exit:A12") && several.contains("ack alone:A12"),
             "{several}"
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn alarms_say_whether_they_want_an_answer() {
+    fn table_shows_alarm_state() {
         let alarm = |name: &str| v1::Alarm {
             name: name.to_owned(),
             detail: "node-3 does not answer and was not drained".to_owned(),
@@ -260,15 +260,15 @@ mod tests {
             times: 1,
             ..v1::Alarm::default()
         };
-        let over = v1::Alarm {
+        let cleared = v1::Alarm {
             returned_at_ms: Some(1_772_366_500_000),
             ..alarm("node:2")
         };
-        let shown = text(&[alarm("node:3"), over], Layout::unbounded());
+        let shown = format_alarms(&[alarm("node:3"), cleared], Layout::unbounded());
         assert!(
             shown.contains("STANDS") && shown.contains("cleared, unacknowledged"),
             "{shown}"
         );
-        assert_eq!(text(&[], Layout::unbounded()), "No alarms.");
+        assert_eq!(format_alarms(&[], Layout::unbounded()), "No alarms.");
     }
 }

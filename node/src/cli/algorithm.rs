@@ -9,8 +9,8 @@ use portcullis_learning::commission::{Container, Source, shipments};
 use portcullis_learning::recorded::Unreadable;
 use serde_json::{Value, json};
 
-use super::commission::progress::Steps;
-use super::commission::{LIMIT, open, stored};
+use super::commission::progress::StepProgress;
+use super::commission::{DEFAULT_CONTAINER_LIMIT, open_source, stored};
 use super::search::Period;
 use super::{GlobalOptions, files};
 use crate::failure::{Exit, Failure};
@@ -57,15 +57,18 @@ pub(super) async fn run(
     if std::fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(files::failure(to, "the directory is not empty").next("choose a new directory for --to"));
     }
-    let steps = Steps::new();
+    let steps = StepProgress::new();
     let source: Box<dyn Source> = if *from_cluster {
-        let existing = to.ancestors().find(|above| above.exists()).unwrap_or(Path::new("."));
+        let existing = to
+            .ancestors()
+            .find(|ancestor| ancestor.exists())
+            .unwrap_or(Path::new("."));
         let scratch = tempfile::tempfile_in(existing)
             .map_err(|error| files::failure(to, format!("cannot write the directory: {error}")))?;
-        let limit = limit.unwrap_or(LIMIT) as usize;
+        let limit = limit.unwrap_or(DEFAULT_CONTAINER_LIMIT) as usize;
         Box::new(stored::fetch(&global.cluster()?, *period, limit, scratch, &steps).await?)
     } else {
-        Box::new(open(from)?)
+        Box::new(open_source(from)?)
     };
     let (scans, unreadable) = export(&*source, to, &steps)?;
     drop(steps);
@@ -88,28 +91,28 @@ pub(super) async fn run(
             }
         });
     }
-    let said = format!("Exported {} scans to {}.\n", scans.len(), to.display());
+    let summary = format!("Exported {} scans to {}.\n", scans.len(), to.display());
     let index = json!({ "scans": scans, "unreadable": unreadable });
     files::write(&to.join("index.json"), format!("{index:#}\n"))?;
-    output.document(|| index, |_| said)?;
+    output.document(|| index, |_| summary)?;
     Ok(Exit::Ok)
 }
 
 /// Writes the tensors. Returns the index entries and the files that were skipped as unreadable.
-fn export(source: &dyn Source, to: &Path, steps: &Steps) -> Result<(Vec<Value>, Vec<Unreadable>), Failure> {
+fn export(source: &dyn Source, to: &Path, steps: &StepProgress) -> Result<(Vec<Value>, Vec<Unreadable>), Failure> {
     let (mut scans, mut unreadable) = (Vec::new(), source.unreadable().to_vec());
-    let shipments = shipments::<Failure>(source, |at, strips| {
-        steps.at("Exporting", at as u64 + 1, source.containers().len() as u64);
-        let container = &source.containers()[at];
-        let read = strips.and_then(|strips| {
+    let shipments = shipments::<Failure>(source, |index, strips| {
+        steps.update("Exporting", index as u64 + 1, source.containers().len() as u64);
+        let container = &source.containers()[index];
+        let loaded = strips.and_then(|strips| {
             let image = Image::of(&Vec::from_iter(&strips), View::Side, &container.manifest)?;
-            Ok((image, source.marks(at, &strips)?))
+            Ok((image, source.marks(index, &strips)?))
         });
-        match read {
+        match loaded {
             Ok((image, marks)) => {
                 let folder = format!("{:06}", scans.len() + 1);
-                scans.push((at, entry(&folder, container, &image, &marks)));
-                write(&to.join(folder), &Input::Image(image))?;
+                scans.push((index, index_entry(&folder, container, &image, &marks)));
+                write_tensors(&to.join(folder), &Input::Image(image))?;
             }
             Err(error) => unreadable.push(Unreadable {
                 file: container.scan.clone().unwrap_or_default(),
@@ -118,14 +121,14 @@ fn export(source: &dyn Source, to: &Path, steps: &Steps) -> Result<(Vec<Value>, 
         }
         Ok(())
     })?;
-    let with_shipment = |(at, mut entry): (usize, Value)| {
-        entry["shipment"] = shipments[at].into();
+    let with_shipment = |(index, mut entry): (usize, Value)| {
+        entry["shipment"] = shipments[index].into();
         entry
     };
     Ok((scans.into_iter().map(with_shipment).collect(), unreadable))
 }
 
-fn entry(folder: &str, container: &Container, image: &Image, marks: &[Bounds]) -> Value {
+fn index_entry(folder: &str, container: &Container, image: &Image, marks: &[Bounds]) -> Value {
     let labels = [
         (container.is_honest(), "honest"),
         (container.hides_object, "find"),
@@ -146,7 +149,7 @@ fn entry(folder: &str, container: &Container, image: &Image, marks: &[Bounds]) -
     })
 }
 
-fn write(folder: &Path, input: &Input) -> Result<(), Failure> {
+fn write_tensors(folder: &Path, input: &Input) -> Result<(), Failure> {
     std::fs::create_dir_all(folder)
         .map_err(|error| files::failure(folder, format!("cannot create the directory: {error}")))?;
     tensors(input)
@@ -157,11 +160,11 @@ fn write(folder: &Path, input: &Input) -> Result<(), Failure> {
 /// Encodes a numeric tensor in NumPy's `.npy` format, version 1.0. The header is padded to a multiple of 64 bytes.
 fn npy(tensor: &Tensor) -> Vec<u8> {
     const MAGIC: &[u8] = b"\x93NUMPY\x01\x00";
-    let kind = if tensor.datatype == "UINT16" { "<u2" } else { "<f4" };
+    let dtype = if tensor.datatype == "UINT16" { "<u2" } else { "<f4" };
     let shape = Vec::from_iter(tensor.shape.iter().map(|size| format!("{size},"))).concat();
-    let text = format!("{{'descr': '{kind}', 'fortran_order': False, 'shape': ({shape})}}");
-    let before = MAGIC.len() + 2;
-    let width = (before + text.len() + 1).next_multiple_of(64) - before - 1;
+    let text = format!("{{'descr': '{dtype}', 'fortran_order': False, 'shape': ({shape})}}");
+    let prefix_len = MAGIC.len() + 2;
+    let width = (prefix_len + text.len() + 1).next_multiple_of(64) - prefix_len - 1;
     let header = format!("{text:width$}\n");
     let length = (header.len() as u16).to_le_bytes();
     [MAGIC, &length, header.as_bytes(), &tensor.data].concat()

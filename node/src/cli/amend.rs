@@ -8,8 +8,8 @@ use portcullis_wire::announcement::encode_declaration;
 use portcullis_wire::vocabulary::encode_finding;
 use serde_json::json;
 
-use super::announce::{amended, port_time, untag_for_older_clusters};
-use super::inspection::equipment;
+use super::announce::{port_time, read_amended_container, untag_for_older_clusters};
+use super::inspection::parse_equipment_id;
 use super::request::{RequestOptions, context, encode, report};
 use super::words;
 use crate::client::Cluster;
@@ -46,9 +46,9 @@ pub struct AmendArgs {
 
 pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
-    let container = equipment(&args.container)?;
+    let container = parse_equipment_id(&args.container)?;
     let mut declaration = match &args.declaration {
-        Some(path) => amended(path, container.clone())?,
+        Some(path) => read_amended_container(path, container.clone())?,
         None => None,
     };
     untag_for_older_clusters(cluster, declaration.as_mut_slice()).await;
@@ -69,16 +69,16 @@ pub(super) async fn amend(cluster: &Cluster, output: &mut Output, args: AmendArg
         replaces_reference: args.replaces.unwrap_or_default(),
         findings: findings.map(encode_finding).collect(),
     };
-    let answer = cluster.ask(&request).await?;
-    let stage = words::stage(answer.stage);
-    let findings: Vec<&str> = answer.findings.iter().map(|finding| finding.code.as_str()).collect();
-    let more = json!({ "inspection": answer.inspection, "stage": stage, "findings": findings });
-    let found = match findings.as_slice() {
+    let response = cluster.call(&request).await?;
+    let stage = words::stage(response.stage);
+    let findings: Vec<&str> = response.findings.iter().map(|finding| finding.code.as_str()).collect();
+    let extra_fields = json!({ "inspection": response.inspection, "stage": stage, "findings": findings });
+    let findings_suffix = match findings.as_slice() {
         [] => String::new(),
         codes => format!(", with {}", codes.join(", ")),
     };
-    let done = format!("{container} (insp-{}) is {stage}{found}", answer.inspection);
-    report(output, answer.applied, &context, more, &done)
+    let summary = format!("{container} (insp-{}) is {stage}{findings_suffix}", response.inspection);
+    report(output, response.applied, &context, extra_fields, &summary)
 }
 
 pub(super) async fn withdraw(
@@ -89,13 +89,19 @@ pub(super) async fn withdraw(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let container = equipment(container)?;
+    let container = parse_equipment_id(container)?;
     let request = v1::WithdrawAnnouncementRequest {
         context: encode(&context),
         equipment_id: container.to_string(),
         reason,
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let more = json!({ "equipment_id": container.as_str() });
-    report(output, applied, &context, more, &format!("{container} is withdrawn"))
+    let applied = cluster.call(&request).await?.applied;
+    let extra_fields = json!({ "equipment_id": container.as_str() });
+    report(
+        output,
+        applied,
+        &context,
+        extra_fields,
+        &format!("{container} is withdrawn"),
+    )
 }

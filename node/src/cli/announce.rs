@@ -7,7 +7,7 @@ mod routing;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_detectors::container_list::Mapping;
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
 use portcullis_domain::codec::to_bytes;
@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 
 use self::routing::RoutingArgs;
 use super::files;
-use super::inspection::equipment;
+use super::inspection::parse_equipment_id;
 use super::request::{RequestOptions, context, encode, entry_text, receipt};
 use super::words;
 use crate::client::Cluster;
@@ -86,7 +86,7 @@ pub struct AnnounceArgs {
 }
 
 pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: AnnounceArgs) -> Result<Exit, Failure> {
-    let named = args.equipment.as_deref().map(equipment).transpose()?;
+    let requested_id = args.equipment.as_deref().map(parse_equipment_id).transpose()?;
     let terminal = TerminalId::new(&args.terminal).map_err(|error| Failure::usage("--terminal", error.to_string()))?;
     let content = args
         .declaration
@@ -104,19 +104,19 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     if args.print_mapping && format != Format::List {
         return Err(Failure::usage("--print-mapping", "it applies only to a CSV or xlsx list").next("omit it"));
     }
-    let reader = Reader::new(format, args.mapping.as_deref(), &column_mapping)?;
+    let input_spec = InputSpec::new(format, args.mapping.as_deref(), &column_mapping)?;
     if let Some(path) = args.declaration.as_deref().filter(|_| args.dry_run) {
-        return dry_run::run(output, &args, path, &content, &reader, named);
+        return dry_run::run(output, &args, path, &content, &input_spec, requested_id);
     }
     let routing = args.routing.routing()?;
     if args.mapping.is_some() || !routing.is_empty() {
         require_version_4(cluster).await?;
     }
-    let mut containers = match (&args.declaration, named) {
+    let mut containers = match (&args.declaration, requested_id) {
         (Some(_), _) if format != Format::Wco => Vec::new(),
-        (Some(path), named) => containers_of(path, &content, named, declaration::read)?,
-        (None, Some(named)) => {
-            let mut container = by_hand(named, &args.goods)?;
+        (Some(path), requested_id) => parse_containers(path, &content, requested_id, declaration::read)?,
+        (None, Some(requested_id)) => {
+            let mut container = manual_container(requested_id, &args.goods)?;
             container.manifest.routing = routing;
             vec![container]
         }
@@ -144,18 +144,18 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
             submission.context = encode(&context);
             return document::report(output, &document::submit(cluster, path, &submission).await?, &context);
         }
-        Some(path) if takes_documents(cluster).await? => {
+        Some(path) if supports_submit_document(cluster).await? => {
             let context = context(
                 &args.options,
-                id_of(&submission.encode_to_vec()).filter(|_| !args.reapply),
+                content_request_id(&submission.encode_to_vec()).filter(|_| !args.reapply),
             )?;
             submission.context = encode(&context);
             submitted = Some((document::submit(cluster, path, &submission).await?, context));
         }
         _ if containers.len() > 1 && args.options.request_id.is_some() => {
-            let what = format!("one request ID cannot cover {} containers", containers.len());
+            let message = format!("one request ID cannot cover {} containers", containers.len());
             return Err(
-                Failure::usage("--request-id", what).next("announce one container with --equipment, or omit the ID")
+                Failure::usage("--request-id", message).next("announce one container with --equipment, or omit the ID")
             );
         }
         _ => untag_for_older_clusters(cluster, &mut containers).await,
@@ -166,13 +166,13 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     };
 
     let accepted = submitted.as_ref().map(|(response, _)| {
-        let answered = |one: &&DeclaredContainer| answer_for(response, &one.equipment).is_some();
-        containers.iter().filter(answered).count()
+        let is_accepted = |item: &&DeclaredContainer| announce_response_for(response, &item.equipment).is_some();
+        containers.iter().filter(is_accepted).count()
     });
     let mut announced = Vec::new();
     for container in containers {
         // Omit findings about the container id, because the ledger validates ids and records those findings itself.
-        let of_id = container.equipment.findings();
+        let id_findings = container.equipment.findings();
         let announcement = Announcement {
             equipment: container.equipment,
             terminal: terminal.clone(),
@@ -183,27 +183,31 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
             findings: container
                 .findings
                 .into_iter()
-                .filter(|finding| !of_id.contains(finding))
+                .filter(|finding| !id_findings.contains(finding))
                 .chain(args.simulated.then(Finding::exercise))
                 .collect(),
         };
-        let applied = submitted
-            .as_ref()
-            .and_then(|(response, context)| Some((answer_for(response, &announcement.equipment)?, context.clone())));
-        let (answer, context) = match applied {
+        let applied = submitted.as_ref().and_then(|(response, context)| {
+            Some((
+                announce_response_for(response, &announcement.equipment)?,
+                context.clone(),
+            ))
+        });
+        let (reply, context) = match applied {
             Some(applied) => applied,
             // Also reached if `SubmitDocument` refused this container. Announcing it separately yields an error with
             // the right exit code and hints.
             None => {
-                let context = context(&options, default_id(&announcement).filter(|_| !args.reapply))?;
+                let context = context(&options, default_request_id(&announcement).filter(|_| !args.reapply))?;
                 let request = v1::AnnounceRequest {
                     context: encode(&context),
                     announcement: Some(encode_announcement(&announcement)),
                 };
-                let answer = cluster.ask(&request).await;
-                let done = accepted.unwrap_or(announced.len());
+                let reply = cluster.call(&request).await;
+                let announced_count = accepted.unwrap_or(announced.len());
                 (
-                    answer.map_err(|failure| about(failure, &announcement.equipment, done))?,
+                    reply
+                        .map_err(|failure| with_container_context(failure, &announcement.equipment, announced_count))?,
                     context,
                 )
             }
@@ -211,13 +215,13 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         announced.push(Announced {
             announcement,
             context,
-            answer,
+            response: reply,
         });
     }
     output.document(
         || json!({ "announced": announced.iter().map(Announced::json).collect::<Vec<_>>() }),
         |layout| {
-            let texts = announced.iter().map(|one| one.text(layout));
+            let texts = announced.iter().map(|item| item.text(layout));
             texts.collect::<Vec<_>>().join("\n")
         },
     )?;
@@ -226,23 +230,23 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
 
 fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
     if std::fs::metadata(path).is_ok_and(|file| file.len() > BYTES_MAX as u64) {
-        let what = format!(
+        let message = format!(
             "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
             BYTES_MAX >> 20
         );
-        return Err(files::failure(path, what).next("nothing was announced"));
+        return Err(files::failure(path, message).next("nothing was announced"));
     }
     files::read(path)
 }
 
 /// A file's format, with the column mapping or layout from `--mapping`.
-struct Reader {
+struct InputSpec {
     format: Format,
     columns: Mapping,
     layout: Option<portcullis_edifact::Layout>,
 }
 
-impl Reader {
+impl InputSpec {
     fn new(format: Format, path: Option<&Path>, mapping: &[u8]) -> Result<Self, Failure> {
         let (mut columns, mut layout) = (Mapping::default(), None);
         match (path, format) {
@@ -255,8 +259,8 @@ impl Reader {
                 layout = Some(parsed.map_err(|error| files::failure(path, error.to_string()))?);
             }
             (Some(_), _) => {
-                let what = "it applies only to a CSV or xlsx list, or as a layout to XML or JSON";
-                return Err(Failure::usage("--mapping", what).next("omit it"));
+                let message = "it applies only to a CSV or xlsx list, or as a layout to XML or JSON";
+                return Err(Failure::usage("--mapping", message).next("omit it"));
             }
         }
         Ok(Self {
@@ -271,8 +275,8 @@ impl Reader {
 async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
     match cluster.status().await {
         Ok(status) if status.cluster_version < Version::V4.number() => {
-            let what = "a column mapping and the routing options need cluster version 4";
-            Err(Failure::new(Exit::Precondition, what).next("finish the upgrade, or omit them"))
+            let message = "a column mapping and the routing options need cluster version 4";
+            Err(Failure::new(Exit::Precondition, message).next("finish the upgrade, or omit them"))
         }
         Err(failure) if failure.exit != Exit::Denied => Err(failure),
         _ => Ok(()),
@@ -281,7 +285,7 @@ async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Returns whether the cluster supports `SubmitDocument`. An unreachable cluster is an error rather than a fallback to
 /// `Announce`, because requests are not deduplicated across the two methods.
-async fn takes_documents(cluster: &Cluster) -> Result<bool, Failure> {
+async fn supports_submit_document(cluster: &Cluster) -> Result<bool, Failure> {
     match cluster.status().await {
         Ok(status) => Ok(status.cluster_version >= Rule::DocumentsAreCombined.since().number()),
         // Let the write fail instead, because its error names the missing role.
@@ -291,7 +295,10 @@ async fn takes_documents(cluster: &Cluster) -> Result<bool, Failure> {
 }
 
 /// Converts one container's result to an `AnnounceResponse`. Returns `None` if the container was refused.
-fn answer_for(response: &v1::SubmitDocumentResponse, equipment: &EquipmentId) -> Option<v1::AnnounceResponse> {
+fn announce_response_for(
+    response: &v1::SubmitDocumentResponse,
+    equipment: &EquipmentId,
+) -> Option<v1::AnnounceResponse> {
     let mut results = response.messages.iter().flat_map(|message| &message.containers);
     let result = results.find(|result| result.equipment_id == equipment.as_str())?;
     Some(v1::AnnounceResponse {
@@ -308,17 +315,17 @@ fn answer_for(response: &v1::SubmitDocumentResponse, equipment: &EquipmentId) ->
 struct Announced {
     announcement: Announcement,
     context: Context,
-    answer: v1::AnnounceResponse,
+    response: v1::AnnounceResponse,
 }
 
 impl Announced {
     /// Returns the local findings about the document and container id, followed by any additional ones from the
     /// cluster.
     fn findings(&self) -> Vec<v1::Finding> {
-        let own = self.announcement.findings.iter().cloned();
-        let read = own.chain(self.announcement.equipment.findings());
-        let mut findings: Vec<v1::Finding> = read.map(|finding| encode_finding(&finding)).collect();
-        for finding in &self.answer.findings {
+        let from_document = self.announcement.findings.iter().cloned();
+        let local = from_document.chain(self.announcement.equipment.findings());
+        let mut findings: Vec<v1::Finding> = local.map(|finding| encode_finding(&finding)).collect();
+        for finding in &self.response.findings {
             if !findings.contains(finding) {
                 findings.push(finding.clone());
             }
@@ -327,20 +334,20 @@ impl Announced {
     }
 
     fn json(&self) -> Value {
-        let mut json = receipt(self.answer.applied, &self.context);
+        let mut json = receipt(self.response.applied, &self.context);
         let document = self.announcement.manifest.document.as_ref();
         let findings: Vec<Value> = self
             .findings()
             .into_iter()
             .map(|finding| json!({ "code": finding.code, "field": finding.field, "detail": finding.detail }))
             .collect();
-        json["inspection"] = json!(self.answer.inspection);
-        json["known"] = json!(self.answer.known);
-        json["stage"] = json!(match self.answer.stage() {
-            v1::Stage::Unspecified if !self.answer.known => words::stage(v1::Stage::Announced.into()),
+        json["inspection"] = json!(self.response.inspection);
+        json["known"] = json!(self.response.known);
+        json["stage"] = json!(match self.response.stage() {
+            v1::Stage::Unspecified if !self.response.known => words::stage(v1::Stage::Announced.into()),
             stage => words::stage(stage.into()),
         });
-        json["unchanged_fields"] = json!(self.answer.unchanged_fields);
+        json["unchanged_fields"] = json!(self.response.unchanged_fields);
         json["equipment_id"] = json!(self.announcement.equipment.as_str());
         json["document_sha256"] = json!(document.map(|document| document.digest.to_string()));
         json["goods"] = json!(self.announcement.manifest.goods.len());
@@ -355,10 +362,10 @@ impl Announced {
             Column::main("DETAIL").prose(),
         ];
         let document = self.announcement.manifest.document.as_ref();
-        let known = if self.answer.known { ", already open" } else { "" };
+        let known = if self.response.known { ", already open" } else { "" };
         let facts = layout.facts(&[
             ("container", self.announcement.equipment.to_string()),
-            ("inspection", format!("insp-{}{known}", self.answer.inspection)),
+            ("inspection", format!("insp-{}{known}", self.response.inspection)),
             (
                 "document",
                 document
@@ -372,10 +379,10 @@ impl Announced {
                     count => format!("{count} items"),
                 },
             ),
-            ("recorded", entry_text(self.answer.applied)),
+            ("recorded", entry_text(self.response.applied)),
             (
                 "unchanged",
-                match self.answer.unchanged_fields.as_slice() {
+                match self.response.unchanged_fields.as_slice() {
                     [] => String::new(),
                     fields => format!("{}; use `inspection amend` to change it", fields.join(", ")),
                 },
@@ -397,14 +404,17 @@ impl Announced {
 }
 
 /// Reads a declaration or a complete correction, and returns its data for an already announced container.
-pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<DeclaredContainer>, Failure> {
+pub(super) fn read_amended_container(
+    path: &Path,
+    container: EquipmentId,
+) -> Result<Option<DeclaredContainer>, Failure> {
     let content = read_limited(path)?;
     if matches!(Format::of(&content, &[]), Format::Structured | Format::Edifact) {
-        let what = "this is not a WCO declaration; other documents are amended by announcing the corrected file";
+        let message = "this is not a WCO declaration; other documents are amended by announcing the corrected file";
         let next = format!("portcullis announce --declaration FILE --equipment {container}");
-        return Err(files::failure(path, what).next(next));
+        return Err(files::failure(path, message).next(next));
     }
-    let containers = containers_of(path, &content, Some(container), declaration::read_amendment)?;
+    let containers = parse_containers(path, &content, Some(container), declaration::read_amendment)?;
     Ok(containers.into_iter().next())
 }
 
@@ -425,14 +435,14 @@ fn next_step(error: &DeclarationError) -> &'static str {
     }
 }
 
-fn containers_of(
+fn parse_containers(
     path: &Path,
     content: &[u8],
-    named: Option<EquipmentId>,
+    requested_id: Option<EquipmentId>,
     read: fn(&[u8]) -> Result<Declaration, DeclarationError>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
-    let refused = |error: DeclarationError| files::failure(path, chain(&error)).next(next_step(&error));
-    containers(read(content).map_err(refused)?, path, named)
+    let refused = |error: DeclarationError| files::failure(path, error_chain(&error)).next(next_step(&error));
+    containers(read(content).map_err(refused)?, path, requested_id)
 }
 
 /// Returns the containers in a declaration read from `path`. `requested_id` selects one of several containers, or
@@ -440,42 +450,42 @@ fn containers_of(
 pub(super) fn containers(
     mut declaration: Declaration,
     path: &Path,
-    named: Option<EquipmentId>,
+    requested_id: Option<EquipmentId>,
 ) -> Result<Vec<DeclaredContainer>, Failure> {
     let file = path.display().to_string();
-    if let Some(named) = &named
-        && let Some(written) = declaration.assign(named)
+    if let Some(requested_id) = &requested_id
+        && let Some(declared_id) = declaration.assign(requested_id)
     {
         remark(format!(
-            "The declaration names {written}; announcing {named} instead, as given by --equipment."
+            "The declaration names {declared_id}; announcing {requested_id} instead, as given by --equipment."
         ));
     }
     // The salts are placeholders: only the values are sent, and the receiving node generates the real salts.
     let mut containers = declaration.containers(|| [0; 16]);
     if containers.is_empty() {
         // The parser drops invalid container ids and records the reason as a finding.
-        let why = declaration.findings.iter().find(|finding| {
+        let cause = declaration.findings.iter().find(|finding| {
             finding.code != FindingCode::EquipmentMissing && finding.field.starts_with("TransportEquipment")
         });
-        let what = match why {
+        let message = match cause {
             Some(finding) => format!("the declaration contains no valid container ID: {}", finding.detail),
             None => "the declaration names no container".to_owned(),
         };
-        return Err(Failure::new(Exit::Error, what)
+        return Err(Failure::new(Exit::Error, message)
             .field(format!("{file}: TransportEquipment"))
             .next("give its container ID with --equipment"));
     }
-    if let Some(named) = named {
-        let known: Vec<String> = containers
+    if let Some(requested_id) = requested_id {
+        let declared_ids: Vec<String> = containers
             .iter()
             .map(|container| container.equipment.to_string())
             .collect();
-        containers.retain(|container| container.equipment == named);
+        containers.retain(|container| container.equipment == requested_id);
         if containers.is_empty() {
             return Err(
-                Failure::new(Exit::NotFound, format!("the declaration does not name {named}"))
+                Failure::new(Exit::NotFound, format!("the declaration does not name {requested_id}"))
                     .field(format!("{file}: TransportEquipment"))
-                    .next(format!("it names {}", known.join(", "))),
+                    .next(format!("it names {}", declared_ids.join(", "))),
             );
         }
     }
@@ -485,7 +495,9 @@ pub(super) fn containers(
 /// Strips tags from document references before cluster version 3, where the ledger would treat `R-1@3f` and `R-1` as
 /// different declarations.
 pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
-    let documents = containers.iter_mut().filter_map(|one| one.manifest.document.as_mut());
+    let documents = containers
+        .iter_mut()
+        .filter_map(|container| container.manifest.document.as_mut());
     let references: Vec<_> = documents.filter_map(|document| document.reference.as_mut()).collect();
     let is_older = |status: v1::GetStatusResponse| status.cluster_version < Rule::ReferencesHaveTags.since().number();
     // Ignore a status error: the write will also fail, with a more useful message.
@@ -497,7 +509,7 @@ pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut
 }
 
 /// Builds a container from command-line options, without a declaration.
-fn by_hand(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer, Failure> {
+fn manual_container(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer, Failure> {
     let goods = (1..)
         .zip(goods)
         .map(|(sequence, description)| {
@@ -526,12 +538,12 @@ fn by_hand(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer
 
 /// Derives a request id from the announcement, so that resending a document with the same options is idempotent.
 /// Returns `None` without a document, because the same container may visit again.
-fn default_id(announcement: &Announcement) -> Option<RequestId> {
+fn default_request_id(announcement: &Announcement) -> Option<RequestId> {
     announcement.manifest.document.as_ref()?;
-    id_of(&to_bytes(announcement))
+    content_request_id(&to_bytes(announcement))
 }
 
-fn id_of(request: &[u8]) -> Option<RequestId> {
+fn content_request_id(request: &[u8]) -> Option<RequestId> {
     let digest = Digest::of(request).to_string();
     RequestId::new(format!("doc-{}", digest.get(..40)?)).ok()
 }
@@ -549,7 +561,7 @@ pub(super) async fn port_time(
     };
     match text.strip_prefix('+') {
         Some(span) => {
-            let span = crate::duration::parse_ahead(span).ok_or_else(bad)?;
+            let span = crate::duration::parse_offset_ms(span).ok_or_else(bad)?;
             let now = Timestamp(cluster.status().await?.port_time_ms);
             Ok(Some(now.plus_millis(span)))
         }
@@ -558,17 +570,17 @@ pub(super) async fn port_time(
 }
 
 /// Adds the container id to `failure`, and a note on how many other containers were announced.
-fn about(failure: Failure, equipment: &EquipmentId, done: usize) -> Failure {
+fn with_container_context(failure: Failure, equipment: &EquipmentId, announced_count: usize) -> Failure {
     let field = failure
         .field
         .clone()
         .map_or_else(|| equipment.to_string(), |field| format!("{equipment}, {field}"));
     let failure = failure.field(field);
-    if done == 0 {
+    if announced_count == 0 {
         return failure;
     }
     failure.next(format!(
-        "fix this and run the command again; {done} other containers of the file remain announced"
+        "fix this and run the command again; {announced_count} other containers of the file remain announced"
     ))
 }
 
@@ -578,8 +590,8 @@ mod tests {
 
     use super::*;
 
-    fn declared(path: &Path, named: Option<EquipmentId>) -> Result<Vec<DeclaredContainer>, Failure> {
-        containers_of(path, &files::read(path)?, named, declaration::read)
+    fn read_containers(path: &Path, requested_id: Option<EquipmentId>) -> Result<Vec<DeclaredContainer>, Failure> {
+        parse_containers(path, &files::read(path)?, requested_id, declaration::read)
     }
 
     fn declarations() -> Vec<PathBuf> {
@@ -609,10 +621,10 @@ mod tests {
     }
 
     #[test]
-    fn amending_with_an_asycuda_file_names_the_command_that_takes_it() {
+    fn amending_with_asycuda_file_suggests_announce_command() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "<ASYCUDA/>").unwrap();
-        let failure = amended(file.path(), equipment("MSKU1234565").unwrap()).unwrap_err();
+        let failure = read_amended_container(file.path(), parse_equipment_id("MSKU1234565").unwrap()).unwrap_err();
         assert!(
             failure
                 .next
@@ -622,13 +634,13 @@ mod tests {
     }
 
     #[test]
-    fn every_real_declaration_can_be_announced_under_a_given_container_and_twice_is_the_same_request() {
+    fn real_declarations_accept_container_override_and_have_stable_request_ids() {
         for path in declarations() {
-            let once = |named: &str| {
-                let containers = declared(&path, Some(equipment(named).unwrap()));
+            let build = |requested_id: &str| {
+                let containers = read_containers(&path, Some(parse_equipment_id(requested_id).unwrap()));
                 containers.map(|mut containers| announcement(containers.remove(0)))
             };
-            let (first, second) = match (once("MSKU1234565"), once("MSKU1234565")) {
+            let (first, second) = match (build("MSKU1234565"), build("MSKU1234565")) {
                 (Ok(first), Ok(second)) => (first, second),
                 (failure, _) => {
                     // The declaration has several containers and none matches, so the error must list them.
@@ -641,29 +653,34 @@ mod tests {
                     continue;
                 }
             };
-            assert_eq!(default_id(&first), default_id(&second), "{}", path.display());
+            assert_eq!(
+                default_request_id(&first),
+                default_request_id(&second),
+                "{}",
+                path.display()
+            );
             assert_eq!(first.equipment.as_str(), "MSKU1234565");
             assert!(!first.manifest.goods.is_empty(), "{}", path.display());
             let other = Announcement {
                 priority: 1,
                 ..first.clone()
             };
-            assert_ne!(default_id(&first), default_id(&other));
+            assert_ne!(default_request_id(&first), default_request_id(&other));
         }
     }
 
     #[test]
-    fn an_announcement_by_hand_is_a_new_request_each_time() {
-        let by_hand = by_hand(equipment("DM1234").unwrap(), &["Cocoa butter".to_owned()]).unwrap();
-        assert_eq!(by_hand.manifest.goods[0].description, "Cocoa butter");
-        assert_eq!(default_id(&announcement(by_hand)), None);
+    fn manual_announcement_has_no_default_request_id() {
+        let container = manual_container(parse_equipment_id("DM1234").unwrap(), &["Cocoa butter".to_owned()]).unwrap();
+        assert_eq!(container.manifest.goods[0].description, "Cocoa butter");
+        assert_eq!(default_request_id(&announcement(container)), None);
     }
 
     #[test]
-    fn a_correction_amends_and_a_cancellation_or_another_file_type_says_what_to_do_instead() {
+    fn corrections_cancellations_and_unsupported_files_get_helpful_errors() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let container = || equipment("MSKU1234565").unwrap();
-        let refusal = || declared(file.path(), Some(container())).unwrap_err().to_string();
+        let container = || parse_equipment_id("MSKU1234565").unwrap();
+        let refusal = || read_containers(file.path(), Some(container())).unwrap_err().to_string();
         let message = |function: u8| {
             format!(
                 "<Declaration><FunctionCode>{function}</FunctionCode><GoodsShipment><GovernmentAgencyGoodsItem><Commodity>\
@@ -672,7 +689,7 @@ mod tests {
         };
         std::fs::write(file.path(), message(4)).unwrap();
         assert!(refusal().contains("inspection amend"), "{}", refusal());
-        let corrected = amended(file.path(), container()).unwrap().unwrap();
+        let corrected = read_amended_container(file.path(), container()).unwrap().unwrap();
         assert_eq!(corrected.manifest.goods[0].description, "Tea");
         std::fs::write(file.path(), message(1)).unwrap();
         assert!(refusal().contains("inspection withdraw"), "{}", refusal());
@@ -681,17 +698,17 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_no_declaration_is_refused_with_its_name_and_the_reason() {
+    fn invalid_declaration_error_includes_path_and_reason() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(
             file.path(),
             "<!DOCTYPE bomb [<!ENTITY a \"a\">]><MetaData>&a;</MetaData>",
         )
         .unwrap();
-        let failure = declared(file.path(), None).unwrap_err();
+        let failure = read_containers(file.path(), None).unwrap_err();
         assert!(failure.what.contains("DOCTYPE"), "{failure}");
         assert_eq!(failure.field, Some(file.path().display().to_string()));
-        let failure = declared(Path::new("no-such.xml"), None).unwrap_err();
+        let failure = read_containers(Path::new("no-such.xml"), None).unwrap_err();
         assert_eq!(failure.field.as_deref(), Some("no-such.xml"));
         let shipment = |equipment: &str| {
             let text = format!(
@@ -699,7 +716,7 @@ mod tests {
                  </GoodsShipment></Declaration>"
             );
             std::fs::write(file.path(), text).unwrap();
-            declared(file.path(), None).unwrap_err().what
+            read_containers(file.path(), None).unwrap_err().what
         };
         assert_eq!(shipment(""), "the declaration names no container");
         let unreadable = shipment("<TransportEquipment><ID>MSKU#123456</ID></TransportEquipment>");

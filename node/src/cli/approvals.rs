@@ -8,10 +8,10 @@ use prost::Message as _;
 use serde_json::json;
 
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may, report};
+use super::request::{RequestOptions, context, encode, may_call, report};
 use super::words;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::{Output, remark};
 
@@ -27,13 +27,13 @@ enum Command {
     /// List the requests and decisions that wait for a second officer. This is the default.
     Ls,
     /// Approve a request, which then takes effect.
-    Approve(Answer),
+    Approve(RespondArgs),
     /// Reject a request and keep the hold, hit or control.
-    Reject(Answer),
+    Reject(RespondArgs),
 }
 
 #[derive(Debug, Clone, Args)]
-struct Answer {
+struct RespondArgs {
     /// Request ID from `approvals ls`, or a container, bill or case with exactly one request. Use `recovery` for the
     /// first officer's confirmation of a recovery.
     request: String,
@@ -52,7 +52,7 @@ struct Pending {
     action: String,
     subject: String,
     inspection: Option<u64>,
-    by: String,
+    requested_by: String,
     expires_at_ms: u64,
     reason: String,
     /// `None` for a decision, which the second officer makes without seeing the first officer's.
@@ -60,57 +60,59 @@ struct Pending {
 }
 
 impl Pending {
-    fn of_approval(one: &v1::PendingApproval) -> Self {
-        let action = one.action.replace('_', " ");
+    fn from_approval(approval: &v1::PendingApproval) -> Self {
+        let action = approval.action.replace('_', " ");
         Self {
-            id: short(&Digest::of(&one.encode_to_vec()).0),
-            action: match one.hit.is_empty() {
-                true if one.agency > v1::Agency::Customs as i32 => format!("{action} ({})", words::agency(one.agency)),
+            id: short(&Digest::of(&approval.encode_to_vec()).0),
+            action: match approval.hit.is_empty() {
+                true if approval.agency > v1::Agency::Customs as i32 => {
+                    format!("{action} ({})", words::agency(approval.agency))
+                }
                 true => action,
-                false => format!("{action} {}", short(&one.hit)),
+                false => format!("{action} {}", short(&approval.hit)),
             },
-            subject: words::hold_target(&one.equipment_id, &one.bill),
-            inspection: one.inspection,
-            by: one.requested_by.clone(),
-            expires_at_ms: one.expires_at_ms,
-            reason: one.reason.clone(),
-            request: Some(Request::Approval(one.clone())),
+            subject: words::hold_target(&approval.equipment_id, &approval.bill),
+            inspection: approval.inspection,
+            requested_by: approval.requested_by.clone(),
+            expires_at_ms: approval.expires_at_ms,
+            reason: approval.reason.clone(),
+            request: Some(Request::Approval(approval.clone())),
         }
     }
 
-    fn of_withdrawal(one: &v1::PendingWithdrawal) -> Self {
-        let subject = words::cause(one.cause.as_ref());
+    fn from_withdrawal(withdrawal: &v1::PendingWithdrawal) -> Self {
+        let subject = words::cause(withdrawal.cause.as_ref());
         Self {
-            id: short(&Digest::of(format!("{subject} {}", one.expires_at_ms).as_bytes()).0),
-            action: format!("withdraw from {}", words::containers(one.containers)),
+            id: short(&Digest::of(format!("{subject} {}", withdrawal.expires_at_ms).as_bytes()).0),
+            action: format!("withdraw from {}", words::containers(withdrawal.containers)),
             subject,
             inspection: None,
-            by: one.requested_by.clone(),
-            expires_at_ms: one.expires_at_ms,
-            reason: one.reason.clone(),
-            request: one.cause.clone().map(Request::Withdrawal),
+            requested_by: withdrawal.requested_by.clone(),
+            expires_at_ms: withdrawal.expires_at_ms,
+            reason: withdrawal.reason.clone(),
+            request: withdrawal.cause.clone().map(Request::Withdrawal),
         }
     }
 
-    fn of_decision(case: &v1::Inspection) -> Option<Self> {
+    fn from_decision(case: &v1::Inspection) -> Option<Self> {
         let awaited = case.awaited.as_ref()?;
         Some(Self {
             action: "decide".to_owned(),
             subject: case.equipment_id.clone(),
             inspection: Some(case.number),
-            by: awaited.by.join(" and "),
+            requested_by: awaited.by.join(" and "),
             expires_at_ms: awaited.ends_at_ms,
             ..Self::default()
         })
     }
 
-    fn is_named(&self, text: &str) -> bool {
+    fn matches_query(&self, text: &str) -> bool {
         // A withdrawal affects many containers, so match it only by id. It must not be mistaken for a request about a
         // single container.
         if matches!(self.request, Some(Request::Withdrawal(_))) {
             return self.id.eq_ignore_ascii_case(text);
         }
-        let key = |text: &str| text.replace([' ', '-'], "").to_lowercase();
+        let normalize = |text: &str| text.replace([' ', '-'], "").to_lowercase();
         let numbers = self
             .inspection
             .iter()
@@ -118,29 +120,29 @@ impl Pending {
         let subject = self.subject.rsplit(' ').next().unwrap_or_default().to_owned();
         numbers
             .chain([self.id.clone(), subject])
-            .any(|name| !name.is_empty() && key(&name) == key(text))
+            .any(|name| !name.is_empty() && normalize(&name) == normalize(text))
     }
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsArgs) -> Result<Exit, Failure> {
-    let (answer, approves) = match args.command {
+    let (respond_args, approves) = match args.command {
         None | Some(Command::Ls) => return list(cluster, output).await,
-        Some(Command::Approve(answer)) => (answer, true),
-        Some(Command::Reject(answer)) => (answer, false),
+        Some(Command::Approve(respond_args)) => (respond_args, true),
+        Some(Command::Reject(respond_args)) => (respond_args, false),
     };
-    let own = context(&answer.options, None)?;
-    let (listed, decisions) = read(cluster).await?;
-    let chosen = match answer.request.as_str() {
+    let request_context = context(&respond_args.options, None)?;
+    let (listed, decisions) = fetch_pending(cluster).await?;
+    let chosen = match respond_args.request.as_str() {
         "recovery" => Pending {
             action: "confirm".to_owned(),
             subject: "Recovery".to_owned(),
             request: Some(Request::Recovery(true)),
             ..Pending::default()
         },
-        text => choose(pending(&listed, &decisions), text)?,
+        text => find_request(merge_pending(&listed, &decisions), text)?,
     };
     let Some(request) = chosen.request else {
-        let what = format!(
+        let message = format!(
             "{} waits for your own decision, which you make without seeing the first",
             chosen.subject
         );
@@ -148,9 +150,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
             "portcullis inspection adjudicate {} release|hold|seize --reason TEXT",
             chosen.subject
         );
-        return Err(Failure::new(Exit::Precondition, what).next(next));
+        return Err(Failure::new(Exit::Precondition, message).next(next));
     };
-    let (context, reason) = (encode(&own), answer.reason);
+    let (context, reason) = (encode(&request_context), respond_args.reason);
     let (applied, state) = match approves {
         true => match approve(cluster, request, context, reason).await? {
             (applied, false) => (applied, "approved"),
@@ -162,43 +164,45 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
                 request: Some(request),
                 reason,
             };
-            (cluster.ask(&request).await?.applied, "rejected")
+            (cluster.call(&request).await?.applied, "rejected")
         }
     };
     if state == "pending" {
         remark("warning: nothing is approved. You are now the requester, and another officer must approve");
     }
-    let done = plain(&format!(
+    let summary = sanitize_text(&format!(
         "{}: the request \"{}\" is {state}",
         chosen.subject, chosen.action
     ));
     report(
         output,
         applied,
-        &own,
+        &request_context,
         json!({ "request": chosen.id, "state": state }),
-        &done,
+        &summary,
     )
 }
 
-fn choose(mut all: Vec<Pending>, text: &str) -> Result<Pending, Failure> {
-    all.retain(|one| one.is_named(text));
-    if all.len() > 1 {
+fn find_request(mut candidates: Vec<Pending>, text: &str) -> Result<Pending, Failure> {
+    candidates.retain(|candidate| candidate.matches_query(text));
+    if candidates.len() > 1 {
         let failure = Failure::usage(
             "request",
-            format!("{text} has {} requests; name one by its ID", all.len()),
+            format!("{text} has {} requests; name one by its ID", candidates.len()),
         );
-        return Err(all.iter().fold(failure, |failure, one| {
-            failure.next(format!("{} {}", one.id, one.action))
+        return Err(candidates.iter().fold(failure, |failure, candidate| {
+            failure.next(format!("{} {}", candidate.id, candidate.action))
         }));
     }
-    let none = || {
+    let not_found = || {
         Failure::new(
             Exit::NotFound,
             format!("no request about {text} is waiting; it may have been answered or expired"),
         )
     };
-    all.pop().ok_or_else(|| none().next("list them: portcullis approvals"))
+    candidates
+        .pop()
+        .ok_or_else(|| not_found().next("list them: portcullis approvals"))
 }
 
 /// Approves a request by repeating the first officer's API call. The returned flag is `true` if a second officer is
@@ -209,34 +213,34 @@ async fn approve(
     context: Option<v1::RequestContext>,
     reason: String,
 ) -> Result<(Option<v1::Applied>, bool), Failure> {
-    let one = match request {
-        Request::Approval(one) => one,
+    let approval = match request {
+        Request::Approval(approval) => approval,
         Request::Recovery(_) => {
             let failure = Failure::usage("request", "a recovery is confirmed together with its open entries");
             return Err(failure.next("portcullis recovery confirm --help"));
         }
         Request::Withdrawal(cause) => {
             let cause = Some(cause);
-            let done = cluster
-                .ask(&v1::WithdrawCauseRequest { context, cause, reason })
+            let response = cluster
+                .call(&v1::WithdrawCauseRequest { context, cause, reason })
                 .await?;
-            return Ok((done.applied, done.awaits_officer));
+            return Ok((response.applied, response.awaits_officer));
         }
     };
-    let inspection = one.inspection.unwrap_or_default();
-    match one.action.as_str() {
+    let inspection = approval.inspection.unwrap_or_default();
+    match approval.action.as_str() {
         "lift_hold" => {
             let request = v1::LiftHoldRequest {
                 context,
-                equipment_id: one.equipment_id,
+                equipment_id: approval.equipment_id,
                 reason,
-                agency: one.agency,
-                bill: one.bill,
+                agency: approval.agency,
+                bill: approval.bill,
             };
             cluster
-                .ask(&request)
+                .call(&request)
                 .await
-                .map(|done| (done.applied, done.awaits_officer))
+                .map(|response| (response.applied, response.awaits_officer))
         }
         "waive" => {
             let request = v1::WaiveSelectionRequest {
@@ -245,9 +249,9 @@ async fn approve(
                 reason,
             };
             cluster
-                .ask(&request)
+                .call(&request)
                 .await
-                .map(|done| (done.applied, done.awaits_officer))
+                .map(|response| (response.applied, response.awaits_officer))
         }
         "reverse_seizure" => {
             let request = v1::ReverseSeizureRequest {
@@ -256,28 +260,29 @@ async fn approve(
                 reason,
             };
             cluster
-                .ask(&request)
+                .call(&request)
                 .await
-                .map(|done| (done.applied, done.awaits_officer))
+                .map(|response| (response.applied, response.awaits_officer))
         }
         "dismiss_hit" => Err(
             Failure::new(Exit::Precondition, "compare both names before you dismiss a hit")
                 .next(format!("portcullis watchlist hits {inspection}"))
                 .next(format!("portcullis watchlist dismiss {inspection} HIT --reason TEXT")),
         ),
-        other => Err(
-            Failure::new(Exit::Error, format!("this version does not support the request {other}"))
-                .next("use the console"),
-        ),
+        other => Err(Failure::new(
+            Exit::Error,
+            format!("this version does not support the request {other}"),
+        )
+        .next("use the console")),
     }
 }
 
 /// Fetches the pending requests, and the cases that are waiting for a second decision.
-async fn read(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::Inspection>), Failure> {
+async fn fetch_pending(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::Inspection>), Failure> {
     let consistency = v1::Consistency::Quorum.into();
-    let listed = cluster.ask(&v1::ListApprovalsRequest { consistency }).await?;
+    let listed = cluster.call(&v1::ListApprovalsRequest { consistency }).await?;
     // Other agencies see only their own requests.
-    if !may(cluster, "CaseworkService/GetCasework").await? {
+    if !may_call(cluster, "CaseworkService/GetCasework").await? {
         return Ok((listed, Vec::new()));
     }
     let request = v1::ListCasesRequest {
@@ -287,31 +292,31 @@ async fn read(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::I
         ..Default::default()
     };
     let cases = cluster
-        .ask(&request)
+        .call(&request)
         .await?
         .cases
         .into_iter()
-        .filter_map(|one| one.inspection);
-    Ok((listed, cases.filter(|one| one.awaited.is_some()).collect()))
+        .filter_map(|case| case.inspection);
+    Ok((listed, cases.filter(|case| case.awaited.is_some()).collect()))
 }
 
-fn pending(listed: &v1::ListApprovalsResponse, decisions: &[v1::Inspection]) -> Vec<Pending> {
-    let approvals = listed.approvals.iter().map(Pending::of_approval);
-    let requests = approvals.chain(listed.withdrawals.iter().map(Pending::of_withdrawal));
+fn merge_pending(listed: &v1::ListApprovalsResponse, decisions: &[v1::Inspection]) -> Vec<Pending> {
+    let approvals = listed.approvals.iter().map(Pending::from_approval);
+    let requests = approvals.chain(listed.withdrawals.iter().map(Pending::from_withdrawal));
     requests
-        .chain(decisions.iter().filter_map(Pending::of_decision))
+        .chain(decisions.iter().filter_map(Pending::from_decision))
         .collect()
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let (listed, decisions) = read(cluster).await?;
-    let all = pending(&listed, &decisions);
+    let (listed, decisions) = fetch_pending(cluster).await?;
+    let all = merge_pending(&listed, &decisions);
     output.document(
         || {
             let mut json = to_json("ListApprovalsResponse", &listed);
-            let named = |one: &Pending| json!({ "id": one.id, "request": one.action, "about": one.subject });
-            json["ids"] = all.iter().filter(|one| one.request.is_some()).map(named).collect();
-            json["decisions"] = decisions.iter().map(|one| to_json("Inspection", one)).collect();
+            let id_json = |item: &Pending| json!({ "id": item.id, "request": item.action, "about": item.subject });
+            json["ids"] = all.iter().filter(|item| item.request.is_some()).map(id_json).collect();
+            json["decisions"] = decisions.iter().map(|item| to_json("Inspection", item)).collect();
             json
         },
         |layout| table(&all, layout),
@@ -321,7 +326,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit,
 
 /// Renders the pending requests of one inspection as a table.
 pub(super) fn text(requests: &[v1::PendingApproval], layout: Layout) -> String {
-    table(&Vec::from_iter(requests.iter().map(Pending::of_approval)), layout)
+    table(&Vec::from_iter(requests.iter().map(Pending::from_approval)), layout)
 }
 
 fn table(all: &[Pending], layout: Layout) -> String {
@@ -337,15 +342,15 @@ fn table(all: &[Pending], layout: Layout) -> String {
     if all.is_empty() && !layout.is_csv() {
         return "No requests are waiting for a second officer.".to_owned();
     }
-    let rows = all.iter().map(|one| {
+    let rows = all.iter().map(|request| {
         vec![
-            one.id.clone(),
-            one.action.clone(),
-            one.subject.clone(),
-            or_dash(one.inspection.map(|number| format!("insp-{number}"))),
-            one.by.clone(),
-            layout.time(one.expires_at_ms),
-            one.reason.clone(),
+            request.id.clone(),
+            request.action.clone(),
+            request.subject.clone(),
+            or_dash(request.inspection.map(|number| format!("insp-{number}"))),
+            request.requested_by.clone(),
+            layout.time(request.expires_at_ms),
+            request.reason.clone(),
         ]
     });
     layout.table(&COLUMNS, rows.collect())
@@ -356,7 +361,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_with_two_requests_needs_the_id_of_one() {
+    fn request_id_is_required_if_container_is_ambiguous() {
         let all = || {
             let requests = [("waive", "A1"), ("lift_hold", "A1"), ("lift_hold", "A12")].map(|(action, container)| {
                 v1::PendingApproval {
@@ -365,11 +370,11 @@ mod tests {
                     ..Default::default()
                 }
             });
-            Vec::from_iter(requests.iter().map(Pending::of_approval))
+            Vec::from_iter(requests.iter().map(Pending::from_approval))
         };
-        assert_eq!(choose(all(), "a 12").unwrap().subject, "A12");
-        assert_eq!(choose(all(), "A1").unwrap_err().exit, Exit::Usage);
-        assert_eq!(choose(all(), &all()[0].id).unwrap().action, "waive");
-        assert_eq!(choose(all(), "").unwrap_err().exit, Exit::NotFound);
+        assert_eq!(find_request(all(), "a 12").unwrap().subject, "A12");
+        assert_eq!(find_request(all(), "A1").unwrap_err().exit, Exit::Usage);
+        assert_eq!(find_request(all(), &all()[0].id).unwrap().action, "waive");
+        assert_eq!(find_request(all(), "").unwrap_err().exit, Exit::NotFound);
     }
 }

@@ -72,7 +72,7 @@ pub struct Cli {
 
 impl CommandFactory for Cli {
     fn command() -> clap::Command {
-        help::grouped(shortcuts::add(Self::augment_args(clap::Command::new("portcullis"))))
+        help::with_grouped_commands(shortcuts::add(Self::augment_args(clap::Command::new("portcullis"))))
     }
 
     fn command_for_update() -> clap::Command {

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
-use portcullis_consensus::NamedReadings;
-use portcullis_server::backup::store::{Catalog, Made, Store, Stored};
+use portcullis_consensus::ReferencedReadings;
+use portcullis_server::backup::store::{BackupRecord, Catalog, Store, UploadReport};
 use portcullis_server::backup::{self, Backup, PersonalGap};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -26,7 +26,7 @@ use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 use crate::ownership::Owner;
 
-pub(super) const KEEP_DAYS: u32 = 14;
+pub(super) const DEFAULT_KEEP_DAYS: u32 = 14;
 
 /// `portcullis cluster backup`.
 #[derive(Debug, Clone, clap::Args)]
@@ -78,35 +78,37 @@ pub(super) struct SourceArgs {
 }
 
 /// A backup in a local directory, possibly downloaded from a store.
-pub(super) struct Fetched {
+pub(super) struct LocalBackup {
     pub(super) directory: PathBuf,
     /// Whether the backup was made with raw readings.
     with_readings: bool,
     /// Damaged or missing objects found during the download.
     pub(super) damage: Vec<String>,
-    _downloaded: Option<TempDir>,
+    _download_dir: Option<TempDir>,
 }
 
 impl SourceArgs {
     /// Fails if the store holds backups of several clusters and `--backup` is not given. The newest backup is not a
     /// safe default: it may come from a rehearsal, or from a lost node that came back.
-    pub(super) async fn check_one_cluster(&self) -> Result<(), Failure> {
+    pub(super) async fn require_single_cluster(&self) -> Result<(), Failure> {
         let Some(url) = store_url(&self.from).filter(|_| self.backup.is_none()) else {
             return Ok(());
         };
-        let listed = async { Store::open(url)?.list().await };
-        let backups = listed.await.map_err(|error| failed(&error))?;
-        let clusters = backups.chunk_by(|one, other| one.cluster == other.cluster);
+        let listing = async { Store::open(url)?.list().await };
+        let backups = listing.await.map_err(|error| to_failure(&error))?;
+        let clusters = backups.chunk_by(|a, b| a.cluster == b.cluster);
         let newest: Vec<String> = clusters
             .filter_map(<[_]>::last)
             .map(|last| format!("{} (cluster {}, {} entries)", last.id, last.cluster, last.log_size))
             .collect();
         if newest.len() > 1 {
-            let why = format!(
+            let message = format!(
                 "{url} holds backups of several clusters; the newest of each: {}",
                 newest.join(", ")
             );
-            return Err(Failure::usage("--backup", why).next("specify a backup of the most recently active cluster"));
+            return Err(
+                Failure::usage("--backup", message).next("specify a backup of the most recently active cluster")
+            );
         }
         Ok(())
     }
@@ -115,8 +117,8 @@ impl SourceArgs {
     pub(super) async fn fetch(
         &self,
         scratch: &Path,
-        unreadable: fn(&anyhow::Error) -> Failure,
-    ) -> Result<Fetched, Failure> {
+        map_download_error: fn(&anyhow::Error) -> Failure,
+    ) -> Result<LocalBackup, Failure> {
         let Some(url) = store_url(&self.from) else {
             if self.backup.is_some() {
                 return Err(Failure::usage(
@@ -124,7 +126,7 @@ impl SourceArgs {
                     "a directory holds only one backup; this option requires the URL of a store",
                 ));
             }
-            return Ok(Fetched {
+            return Ok(LocalBackup {
                 directory: self.from.clone(),
                 with_readings: self
                     .from
@@ -132,40 +134,40 @@ impl SourceArgs {
                     .read_dir()
                     .is_ok_and(|mut packs| packs.next().is_some()),
                 damage: Vec::new(),
-                _downloaded: None,
+                _download_dir: None,
             });
         };
-        let found = async {
+        let lookup = async {
             let store = Store::open(url)?;
             let stored = store.find(self.backup.as_deref()).await?;
             Ok((store, stored, work_directory(scratch)?))
         };
-        let (store, stored, work) = found.await.map_err(|error| failed(&error))?;
+        let (store, stored, work) = lookup.await.map_err(|error| to_failure(&error))?;
         let fetched = Box::pin(store.download(&stored, work.path(), true)).await;
-        let damage = fetched.map_err(|error| unreadable(&error))?;
-        Ok(Fetched {
+        let damage = fetched.map_err(|error| map_download_error(&error))?;
+        Ok(LocalBackup {
             directory: work.path().to_owned(),
             with_readings: stored.readings_through == stored.log_size,
             damage,
-            _downloaded: Some(work),
+            _download_dir: Some(work),
         })
     }
 }
 
 /// Creates a temporary directory in `parent`, which is removed on drop.
-pub(super) fn work_directory(within: &Path) -> anyhow::Result<TempDir> {
-    let made = std::fs::create_dir_all(within)
-        .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(within));
-    made.with_context(|| format!("creating a directory in {}", within.display()))
+pub(super) fn work_directory(parent: &Path) -> anyhow::Result<TempDir> {
+    let result = std::fs::create_dir_all(parent)
+        .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(parent));
+    result.with_context(|| format!("creating a directory in {}", parent.display()))
 }
 
 /// Returns `location` as a URL, or `None` if it is a plain path.
-pub(super) fn store_url(place: &Path) -> Option<&str> {
-    place.to_str().filter(|text| text.contains("://"))
+pub(super) fn store_url(location: &Path) -> Option<&str> {
+    location.to_str().filter(|text| text.contains("://"))
 }
 
 /// Sets the umask so that only the owner can access files that this process creates.
-pub(super) fn write_privately() {
+pub(super) fn set_private_umask() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
 }
 
@@ -177,25 +179,25 @@ fn now_ms() -> u64 {
 }
 
 /// Transfers ownership of files that root wrote in the data directory to the node's user.
-fn hand_back(data_dir: &Path) -> Result<(), Failure> {
+fn restore_ownership(data_dir: &Path) -> Result<(), Failure> {
     let owner = Owner::of(data_dir).filter(|_| data_dir.join("meta/node").exists());
     owner
-        .map_or(Ok(()), |owner| owner.take_over(data_dir))
-        .map_err(|error| failed(&error))
+        .map_or(Ok(()), |owner| owner.chown_root_files(data_dir))
+        .map_err(|error| to_failure(&error))
 }
 
 /// Prints the first findings; JSON output has them all.
 pub(super) fn report_damage(damage: &[String]) {
-    const SHOWN: usize = 10;
-    for finding in damage.iter().take(SHOWN) {
+    const MAX_SHOWN: usize = 10;
+    for finding in damage.iter().take(MAX_SHOWN) {
         remark(format!("Damage: {finding}."));
     }
-    if damage.len() > SHOWN {
-        remark(format!("There are {} more findings.", damage.len() - SHOWN));
+    if damage.len() > MAX_SHOWN {
+        remark(format!("There are {} more findings.", damage.len() - MAX_SHOWN));
     }
 }
 
-pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &BackupArgs) -> Result<Exit, Failure> {
+pub(super) async fn create(global: &GlobalOptions, output: &mut Output, args: &BackupArgs) -> Result<Exit, Failure> {
     let url = store_url(&args.to);
     if url.is_none() && args.keep_days.is_some() {
         return Err(Failure::usage(
@@ -209,33 +211,33 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone())
         .unwrap_or_default();
-    write_privately();
+    set_private_umask();
     let mut args = args.clone();
     args.without_readings |= args.without_replicated_readings && Box::pin(nodes::has_several_machines(&cluster)).await;
     let alarm_dir = (!args.job && data_dir.join("meta/node").exists()).then(|| data_dir.clone());
     let raise_alarm = move |cause: &str| {
         if let Some(data_dir) = &alarm_dir {
-            warn_unrecorded(backup::note_failure(data_dir, Some(cause)));
+            warn_if_not_recorded(backup::note_failure(data_dir, Some(cause)));
             // Ignore this error: the backup's own failure is the one to report.
-            let _ = hand_back(data_dir);
+            let _ = restore_ownership(data_dir);
         }
     };
-    let mount = Mount::of(&args.to);
+    let mount = Mount::for_destination(&args.to);
     let _watchdog = mount.as_ref().map(|mount| mount.watch(raise_alarm.clone()));
     // A non-empty target directory is a usage error, not a storage fault, so it raises no alarm.
-    let is_taken = url.is_none() && args.to.read_dir().is_ok_and(|mut entries| entries.next().is_some());
-    let exit = Box::pin(write(&cluster, output, &data_dir, &args, mount.as_ref())).await;
+    let target_in_use = url.is_none() && args.to.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    let exit = Box::pin(write_backup(&cluster, output, &data_dir, &args, mount.as_ref())).await;
     match &exit {
-        Ok(_) => warn_unrecorded(backup::note_failure(&data_dir, None)),
-        Err(_) if is_taken => {}
+        Ok(_) => warn_if_not_recorded(backup::note_failure(&data_dir, None)),
+        Err(_) if target_in_use => {}
         Err(failure) => raise_alarm(&failure.what),
     }
-    hand_back(&data_dir)?;
+    restore_ownership(&data_dir)?;
     exit
 }
 
-fn warn_unrecorded(recorded: anyhow::Result<()>) {
-    if let Err(error) = recorded {
+fn warn_if_not_recorded(result: anyhow::Result<()>) {
+    if let Err(error) = result {
         remark(format!(
             "The result could not be recorded for the node's alarms: {error:#}"
         ));
@@ -243,7 +245,7 @@ fn warn_unrecorded(recorded: anyhow::Result<()>) {
 }
 
 /// Warns if the store retains pruned objects, because it is versioned or rejects deletes.
-fn report_protection(store: &Store, data_dir: &Path) {
+fn warn_if_erasure_blocked(store: &Store, data_dir: &Path) {
     let (protection, mut causes) = (store.protection(), Vec::new());
     if protection.versioned {
         causes
@@ -258,13 +260,13 @@ fn report_protection(store: &Store, data_dir: &Path) {
             "The backup was written, but erased data may stay in its store: {cause}."
         ));
     }
-    warn_unrecorded(backup::note_erasure_blocked(
+    warn_if_not_recorded(backup::note_erasure_blocked(
         data_dir,
         protection.blocks_erasure().then_some(cause.as_str()),
     ));
 }
 
-async fn write(
+async fn write_backup(
     cluster: &Cluster,
     output: &mut Output,
     data_dir: &Path,
@@ -275,7 +277,7 @@ async fn write(
     let store = store_url(&args.to)
         .map(Store::open)
         .transpose()
-        .map_err(|error| failed(&error))?;
+        .map_err(|error| to_failure(&error))?;
     if let Some(mount) = mount {
         mount.check(
             data_dir,
@@ -284,15 +286,15 @@ async fn write(
     }
     let off_site = args.off_site.unwrap_or(store.as_ref().is_some_and(Store::is_remote));
     let exit = match &store {
-        Some(store) => into_store(cluster, output, (data_dir, store), args, now_ms, off_site).await?,
-        None => into_directory(cluster, output, data_dir, &args.to, !args.without_readings).await?,
+        Some(store) => back_up_to_store(cluster, output, (data_dir, store), args, now_ms, off_site).await?,
+        None => back_up_to_directory(cluster, output, data_dir, &args.to, !args.without_readings).await?,
     };
     if let Some(mount) = mount {
         // The disk may have been unmounted during the backup.
         mount.check(data_dir, false)?;
-        warn_unrecorded(mount.remember(data_dir).context("recording the destination"));
+        warn_if_not_recorded(mount.record_backup(data_dir).context("recording the destination"));
     }
-    let note_off_site = |()| {
+    let record_off_site = |()| {
         if off_site {
             backup::note_off_site(data_dir, now_ms)
         } else {
@@ -300,7 +302,7 @@ async fn write(
         }
     };
     if exit == Exit::Ok
-        && let Err(error) = backup::note_made(data_dir, now_ms).and_then(note_off_site)
+        && let Err(error) = backup::note_success(data_dir, now_ms).and_then(record_off_site)
     {
         remark(format!(
             "The backup is complete, but could not be recorded in the node's metrics: {error:#}"
@@ -309,7 +311,7 @@ async fn write(
     Ok(exit)
 }
 
-async fn into_store(
+async fn back_up_to_store(
     cluster: &Cluster,
     output: &mut Output,
     (data_dir, store): (&Path, &Store),
@@ -317,26 +319,27 @@ async fn into_store(
     now_ms: u64,
     off_site: bool,
 ) -> Result<Exit, Failure> {
-    let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(KEEP_DAYS));
-    let made = Box::pin(store.make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))).await;
-    let Made {
+    let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(DEFAULT_KEEP_DAYS));
+    let result = Box::pin(store.make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))).await;
+    let UploadReport {
         stored,
         uploaded,
         pruned,
         lost_objects,
         readings_unverified,
         damage,
-    } = made.map_err(|error| failed(&error))?;
+    } = result.map_err(|error| to_failure(&error))?;
     output.document(
         || {
-            let mut told = told_of_stored(&stored);
-            (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
-            (told["lost_objects"], told["damage"]) = (json!(lost_objects), json!(damage));
-            (told["off_site"], told["readings_unverified"]) = (off_site.into(), readings_unverified.into());
+            let mut document = stored_backup_json(&stored);
+            (document["uploaded_bytes"], document["pruned"]) = (uploaded.into(), pruned.into());
+            (document["lost_objects"], document["damage"]) = (json!(lost_objects), json!(damage));
+            (document["off_site"], document["readings_unverified"]) = (off_site.into(), readings_unverified.into());
             let protection = store.protection();
-            told["erasure_blocked"] = protection.blocks_erasure().into();
-            (told["versioned"], told["delete_error"]) = (protection.versioned.into(), json!(protection.delete_error));
-            told
+            document["erasure_blocked"] = protection.blocks_erasure().into();
+            (document["versioned"], document["delete_error"]) =
+                (protection.versioned.into(), json!(protection.delete_error));
+            document
         },
         |layout| {
             layout.facts(&[
@@ -344,14 +347,14 @@ async fn into_store(
                 ("off site", if off_site { "yes" } else { "no" }.to_owned()),
                 ("cluster", stored.cluster.clone()),
                 ("log", format!("{} entries", stored.log_size)),
-                ("raw readings", readings_of(&stored)),
-                ("personal data", personal_of(stored.personal_gap)),
+                ("raw readings", describe_stored_readings(&stored)),
+                ("personal data", describe_personal_data(stored.personal_gap)),
                 ("uploaded", format!("{uploaded} bytes")),
                 ("pruned", format!("{pruned} older backups")),
             ])
         },
     )?;
-    report_protection(store, data_dir);
+    warn_if_erasure_blocked(store, data_dir);
     if readings_unverified > 0 {
         remark(format!(
             "{readings_unverified} raw readings are in the store but not verified yet; the next backup continues with them."
@@ -363,7 +366,7 @@ async fn into_store(
             lost_objects.len()
         ));
     }
-    let exit = judge_personal(stored.personal_gap, &damage);
+    let exit = report_gaps_and_damage(stored.personal_gap, &damage);
     if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
         remark(format!(
             "The backup lacks {} raw readings that no node supplied; the next backup retries them. See `portcullis cluster status`.",
@@ -375,7 +378,7 @@ async fn into_store(
 }
 
 /// Reports missing personal records and damage in a backup. Returns `Exit::Error` if there are any.
-fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
+fn report_gaps_and_damage(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
     report_damage(damage);
     match gap.filter(|gap| !gap.is_complete()) {
         _ if !damage.is_empty() => remark(
@@ -391,7 +394,7 @@ fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
 }
 
 /// Describes how complete a backup's personal records are.
-pub(super) fn personal_of(gap: Option<PersonalGap>) -> String {
+pub(super) fn describe_personal_data(gap: Option<PersonalGap>) -> String {
     match gap {
         None => "not counted".to_owned(),
         Some(gap) if gap.missing == 0 => "all".to_owned(),
@@ -408,7 +411,7 @@ async fn loss_is_acknowledged(cluster: &Cluster, missing: usize) -> bool {
         .is_some_and(|lost| lost >= missing as u64)
 }
 
-fn told_of_stored(stored: &Stored) -> Value {
+fn stored_backup_json(stored: &BackupRecord) -> Value {
     json!({
         "id": stored.id, "cluster_id": stored.cluster, "node": stored.node, "made_at_ms": stored.made_ms, "log_size": stored.log_size,
         "log_root": stored.log_root, "with_readings": stored.readings_through == stored.log_size, "readings_missing": stored.missing.len(),
@@ -416,7 +419,7 @@ fn told_of_stored(stored: &Stored) -> Value {
     })
 }
 
-fn readings_of(stored: &Stored) -> String {
+fn describe_stored_readings(stored: &BackupRecord) -> String {
     match stored.missing.len() {
         _ if stored.readings_through < stored.log_size => "omitted".to_owned(),
         0 => "all".to_owned(),
@@ -435,18 +438,18 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
     ];
     let Catalog { backups, damaged } = async { Store::open(url)?.full_catalog().await }
         .await
-        .map_err(|error| failed(&error))?;
+        .map_err(|error| to_failure(&error))?;
     output.document(
-        || json!({ "backups": backups.iter().map(told_of_stored).collect::<Vec<_>>(), "damaged": damaged }),
+        || json!({ "backups": backups.iter().map(stored_backup_json).collect::<Vec<_>>(), "damaged": damaged }),
         |layout| {
-            let row = |one: &Stored| {
+            let row = |stored: &BackupRecord| {
                 vec![
-                    one.id.clone(),
-                    layout.time(one.made_ms),
-                    one.log_size.to_string(),
-                    readings_of(one),
-                    personal_of(one.personal_gap),
-                    one.cluster.clone(),
+                    stored.id.clone(),
+                    layout.time(stored.made_ms),
+                    stored.log_size.to_string(),
+                    describe_stored_readings(stored),
+                    describe_personal_data(stored.personal_gap),
+                    stored.cluster.clone(),
                 ]
             };
             match backups.is_empty() && !layout.is_csv() {
@@ -463,32 +466,35 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
     Ok(if damaged.is_empty() { Exit::Ok } else { Exit::Error })
 }
 
-async fn into_directory(
+async fn back_up_to_directory(
     cluster: &Cluster,
     output: &mut Output,
     data_dir: &Path,
     to: &Path,
     with_readings: bool,
 ) -> Result<Exit, Failure> {
-    let made = Box::pin(backup::make(data_dir, to, with_readings, &RemoteNodes(cluster))).await;
-    let made = made.map_err(|error| failed(&error))?;
-    let readings = &made.readings;
-    let counted = if with_readings {
-        counted(readings)
+    let created = Box::pin(backup::make(data_dir, to, with_readings, &RemoteNodes(cluster))).await;
+    let created = created.map_err(|error| to_failure(&error))?;
+    let readings = &created.readings;
+    let readings_text = if with_readings {
+        describe_readings(readings)
     } else {
         "omitted".to_owned()
     };
-    output.document(|| told(&made), |layout| facts(&made, to, layout, counted))?;
-    let exit = judge_personal(made.personal, &made.damage);
+    output.document(
+        || backup_json(&created),
+        |layout| render_backup(&created, to, layout, readings_text),
+    )?;
+    let exit = report_gaps_and_damage(created.personal, &created.damage);
     if with_readings && !readings.missing.is_empty() {
-        let why = made
+        let reason = created
             .unasked
             .as_ref()
-            .map_or("none of the queried nodes has them".to_owned(), |why| {
-                format!("they could not be fetched: {why}")
+            .map_or("none of the queried nodes has them".to_owned(), |reason| {
+                format!("they could not be fetched: {reason}")
             });
         remark(format!(
-            "The backup lacks {} of {} raw readings; {why}. To include them, repeat the backup while the other nodes are running, with --config, or with --endpoint and a node's or an auditor's --identity.",
+            "The backup lacks {} of {} raw readings; {reason}. To include them, repeat the backup while the other nodes are running, with --config, or with --endpoint and a node's or an auditor's --identity.",
             readings.missing.len(),
             readings.count
         ));
@@ -497,39 +503,45 @@ async fn into_directory(
     Ok(exit)
 }
 
-fn unreadable(error: &anyhow::Error) -> Failure {
+fn read_failure(error: &anyhow::Error) -> Failure {
     match backup::is_damage(error) {
-        true => Failure::new(Exit::VerificationFailed, failed(error).what),
-        false => failed(error),
+        true => Failure::new(Exit::VerificationFailed, to_failure(error).what),
+        false => to_failure(error),
     }
 }
 
 /// Verifies a backup by reading it in full.
 pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
-    write_privately();
-    let fetched = args.source.fetch(&std::env::temp_dir(), unreadable).await?;
+    set_private_umask();
+    let fetched = args.source.fetch(&std::env::temp_dir(), read_failure).await?;
     let is_backup = fetched.directory.join(backup::MANIFEST).exists();
     let checked = backup::check(&fetched.directory);
-    let mut checked = checked.map_err(|error| if is_backup { unreadable(&error) } else { failed(&error) })?;
+    let mut checked = checked.map_err(|error| {
+        if is_backup {
+            read_failure(&error)
+        } else {
+            to_failure(&error)
+        }
+    })?;
     checked.damage.extend_from_slice(&fetched.damage);
     let readings = &checked.readings;
-    let left_out = !fetched.with_readings && !readings.missing.is_empty();
-    let counted = match left_out {
+    let readings_omitted = !fetched.with_readings && !readings.missing.is_empty();
+    let readings_text = match readings_omitted {
         true => format!("{} omitted", readings.missing.len()),
-        false => counted(readings),
+        false => describe_readings(readings),
     };
     output.document(
-        || told(&checked),
-        |layout| facts(&checked, &args.source.from, layout, counted),
+        || backup_json(&checked),
+        |layout| render_backup(&checked, &args.source.from, layout, readings_text),
     )?;
-    let mut lacks = Vec::new();
-    if !left_out && !readings.missing.is_empty() {
-        lacks.push(format!("{} of {} raw readings", readings.missing.len(), readings.count));
+    let mut missing = Vec::new();
+    if !readings_omitted && !readings.missing.is_empty() {
+        missing.push(format!("{} of {} raw readings", readings.missing.len(), readings.count));
     }
     let gap = checked.personal.filter(|gap| !gap.is_complete());
-    lacks.extend(gap.map(|gap| format!("{} personal records", gap.missing)));
+    missing.extend(gap.map(|gap| format!("{} personal records", gap.missing)));
     report_damage(&checked.damage);
-    if lacks.is_empty() {
+    if missing.is_empty() {
         return Ok(if checked.damage.is_empty() {
             Exit::Ok
         } else {
@@ -538,12 +550,12 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
     }
     remark(format!(
         "The backup lacks {}. Its log and state can be restored.",
-        lacks.join(" and ")
+        missing.join(" and ")
     ));
     Ok(Exit::VerificationFailed)
 }
 
-fn told(backup: &Backup) -> Value {
+fn backup_json(backup: &Backup) -> Value {
     let Backup { manifest, readings, .. } = backup;
     json!({
         "cluster_id": manifest.cluster.to_string(), "node": manifest.node.0, "log_size": manifest.size,
@@ -554,30 +566,30 @@ fn told(backup: &Backup) -> Value {
     })
 }
 
-fn facts(backup: &Backup, at: &Path, layout: Layout, readings: String) -> String {
+fn render_backup(backup: &Backup, path: &Path, layout: Layout, readings: String) -> String {
     let manifest = &backup.manifest;
     let size = format!("{} bytes in {} files", manifest.bytes(), manifest.files.len());
     layout.facts(&[
-        ("backup", at.display().to_string()),
+        ("backup", path.display().to_string()),
         ("cluster", manifest.cluster.to_string()),
         ("node", manifest.node.to_string()),
         ("log", format!("{} entries, verified", manifest.size)),
         ("log root", manifest.root.to_string()),
         ("raw readings", readings),
-        ("personal data", personal_of(backup.personal)),
+        ("personal data", describe_personal_data(backup.personal)),
         ("size", size),
     ])
 }
 
 /// Describes how many of the referenced readings a backup contains.
-pub(super) fn counted(readings: &NamedReadings) -> String {
+pub(super) fn describe_readings(readings: &ReferencedReadings) -> String {
     match readings.missing.len() {
         0 => format!("all {}", readings.count),
         missing => format!("{} of {} ARE MISSING", missing, readings.count),
     }
 }
 
-pub(super) fn failed(error: &anyhow::Error) -> Failure {
+pub(super) fn to_failure(error: &anyhow::Error) -> Failure {
     // Object store errors already include their causes, so avoid repeating them.
     let mut message = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {

@@ -12,12 +12,12 @@ use serde_json::{Value, json};
 use super::json::to_json;
 use super::{hold, search, words};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 
 /// Maximum number of a container's bills to look up after a find. Master bills come first.
-const RELATED_BILLS_MAX: usize = 20;
+const MAX_RELATED_BILLS: usize = 20;
 
 /// `portcullis bill`.
 #[derive(Debug, Clone, Subcommand)]
@@ -33,18 +33,23 @@ Example:
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: BillCommand) -> Result<Exit, Failure> {
-    let BillCommand::Show { number: typed } = command;
-    let found = get(cluster, number("NUMBER", &typed)?.as_str()).await?;
-    if !has_containers(&found) && found.holds.is_empty() {
-        let what = format!("no container that you can see is on bill {}", found.bill);
-        return Err(Failure::new(Exit::NotFound, what).next("check the number; its manifest may not have arrived yet"));
+    let BillCommand::Show { number: input } = command;
+    let response = get(cluster, parse_number("NUMBER", &input)?.as_str()).await?;
+    if !has_containers(&response) && response.holds.is_empty() {
+        let message = format!("no container that you can see is on bill {}", response.bill);
+        return Err(
+            Failure::new(Exit::NotFound, message).next("check the number; its manifest may not have arrived yet")
+        );
     }
-    output.document(|| to_json("GetBillResponse", &found), |layout| text(&found, layout))?;
+    output.document(
+        || to_json("GetBillResponse", &response),
+        |layout| render(&response, layout),
+    )?;
     Ok(Exit::Ok)
 }
 
 /// Parses a bill number given for the command-line `option`.
-pub(super) fn number(option: &str, text: &str) -> Result<BillNo, Failure> {
+pub(super) fn parse_number(option: &str, text: &str) -> Result<BillNo, Failure> {
     BillNo::new(text).map_err(|error| Failure::usage(option, error.to_string()))
 }
 
@@ -55,33 +60,33 @@ pub(super) async fn get(cluster: &Cluster, bill: &str) -> Result<v1::GetBillResp
         page_token: String::new(),
         consistency: v1::Consistency::Quorum.into(),
     };
-    let mut found = cluster.ask(&request).await?;
-    while !found.next_page_token.is_empty() {
-        request.page_token = std::mem::take(&mut found.next_page_token);
-        let page = cluster.ask(&request).await?;
-        found.in_port.extend(page.in_port);
-        found.left.extend(page.left);
-        found.next_page_token = page.next_page_token;
+    let mut response = cluster.call(&request).await?;
+    while !response.next_page_token.is_empty() {
+        request.page_token = std::mem::take(&mut response.next_page_token);
+        let page = cluster.call(&request).await?;
+        response.in_port.extend(page.in_port);
+        response.left.extend(page.left);
+        response.next_page_token = page.next_page_token;
     }
-    Ok(found)
+    Ok(response)
 }
 
 pub(super) fn has_containers(bill: &v1::GetBillResponse) -> bool {
     !(bill.in_port.is_empty() && bill.left.is_empty())
 }
 
-fn text(found: &v1::GetBillResponse, layout: Layout) -> String {
-    let holds = layout.section("Holds", |layout| match found.holds.is_empty() {
+fn render(response: &v1::GetBillResponse, layout: Layout) -> String {
+    let holds = layout.section("Holds", |layout| match response.holds.is_empty() {
         true => String::new(),
-        false => hold::table(&found.holds, layout),
+        false => hold::table(&response.holds, layout),
     });
-    let containers = containers(found, layout);
-    format!("Bill of lading {}\n{holds}{containers}", plain(&found.bill))
+    let containers = render_containers(response, layout);
+    format!("Bill of lading {}\n{holds}{containers}", sanitize_text(&response.bill))
 }
 
 /// Renders a bill's containers in two sections: in port and departed.
-pub(super) fn containers(found: &v1::GetBillResponse, layout: Layout) -> String {
-    [("In the port or expected", &found.in_port), ("Left", &found.left)]
+pub(super) fn render_containers(response: &v1::GetBillResponse, layout: Layout) -> String {
+    [("In the port or expected", &response.in_port), ("Left", &response.left)]
         .map(|(title, results)| match results.is_empty() {
             true => layout.section(title, |_| "none".to_owned()),
             false => layout.section(title, |layout| table(results, layout)),
@@ -103,7 +108,7 @@ fn table(results: &[v1::SearchResult], layout: Layout) -> String {
         Some(vec![
             format!("insp-{}", case.number),
             case.equipment_id.clone(),
-            words::standing(case),
+            words::inspection_status(case),
             search::outcome(result.outcome()),
             case.terminal.clone(),
             result.goods.clone(),
@@ -117,25 +122,25 @@ fn table(results: &[v1::SearchResult], layout: Layout) -> String {
 
 /// Containers that share a bill of lading with the container in which a find was made.
 #[derive(Default)]
-pub(super) struct Related {
+pub(super) struct RelatedContainers {
     stopped: Vec<v1::SearchResult>,
     /// Containers that an officer released after an earlier find in the examined container.
     released: Vec<v1::SearchResult>,
-    left: Vec<v1::SearchResult>,
+    departed: Vec<v1::SearchResult>,
     /// The reason why the lists may be incomplete, if any.
-    incomplete: Option<String>,
+    incomplete_reason: Option<String>,
 }
 
-impl Related {
+impl RelatedContainers {
     /// Fetches the related containers. The find is already recorded, so a failure only prints a warning.
-    pub(super) async fn of(cluster: &Cluster, inspection: u64) -> Self {
+    pub(super) async fn fetch(cluster: &Cluster, inspection: u64) -> Self {
         let mut related = Self::default();
         if let Err(failure) = related.fill(cluster, inspection).await {
-            related.incomplete = Some(plain(&failure.what));
+            related.incomplete_reason = Some(sanitize_text(&failure.what));
         }
-        if let Some(why) = &related.incomplete {
+        if let Some(reason) = &related.incomplete_reason {
             remark(format!(
-                "warning: not all other containers on its bills of lading are listed: {why}; see `portcullis bill show NUMBER`"
+                "warning: not all other containers on its bills of lading are listed: {reason}; see `portcullis bill show NUMBER`"
             ));
         }
         related
@@ -147,25 +152,26 @@ impl Related {
             consistency: v1::Consistency::Quorum.into(),
             view: v1::InspectionView::Full.into(),
         };
-        let case = cluster.ask(&request).await?.inspection;
+        let case = cluster.call(&request).await?.inspection;
         let mut bills = case.and_then(|case| case.visit?.routing).unwrap_or_default().bills;
         bills.sort_by_key(|bill| bill.house);
         let mut seen = BTreeSet::from([inspection]);
-        for bill in bills.iter().take(RELATED_BILLS_MAX) {
+        for bill in bills.iter().take(MAX_RELATED_BILLS) {
             self.add(get(cluster, &bill.number).await?, &mut seen);
         }
-        self.incomplete = (bills.len() > RELATED_BILLS_MAX)
-            .then(|| format!("only {RELATED_BILLS_MAX} of its {} bills were looked up", bills.len()));
+        self.incomplete_reason = (bills.len() > MAX_RELATED_BILLS)
+            .then(|| format!("only {MAX_RELATED_BILLS} of its {} bills were looked up", bills.len()));
         Ok(())
     }
 
     fn add(&mut self, bill: v1::GetBillResponse, seen: &mut BTreeSet<u64>) {
-        let mut is_new = |one: &v1::SearchResult| one.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
-        self.left.extend(bill.left.into_iter().filter(&mut is_new));
-        for one in bill.in_port.into_iter().filter(is_new) {
-            match one.inspection.as_ref().map(v1::Inspection::stage) {
-                Some(v1::Stage::Released | v1::Stage::Observed) => self.released.push(one),
-                _ => self.stopped.push(one),
+        let mut is_new =
+            |result: &v1::SearchResult| result.inspection.as_ref().is_some_and(|case| seen.insert(case.number));
+        self.departed.extend(bill.left.into_iter().filter(&mut is_new));
+        for result in bill.in_port.into_iter().filter(is_new) {
+            match result.inspection.as_ref().map(v1::Inspection::stage) {
+                Some(v1::Stage::Released | v1::Stage::Observed) => self.released.push(result),
+                _ => self.stopped.push(result),
             }
         }
     }
@@ -182,8 +188,8 @@ impl Related {
             results.iter().filter_map(entry).collect()
         };
         json!({
-            "stopped": list(&self.stopped), "released": list(&self.released), "left": list(&self.left),
-            "complete": self.incomplete.is_none(),
+            "stopped": list(&self.stopped), "released": list(&self.released), "left": list(&self.departed),
+            "complete": self.incomplete_reason.is_none(),
         })
     }
 
@@ -191,7 +197,7 @@ impl Related {
         [
             ("On the same bill of lading, and stopped", &self.stopped),
             ("On the same bill of lading, and NOT stopped", &self.released),
-            ("On the same bill of lading, and already left", &self.left),
+            ("On the same bill of lading, and already left", &self.departed),
         ]
         .map(|(title, results)| layout.section(title, |layout| table(results, layout)))
         .concat()
@@ -203,8 +209,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_find_lists_each_other_container_once_and_calls_no_released_one_stopped() {
-        let at = |number: u64, stage: v1::Stage| v1::SearchResult {
+    fn related_containers_are_deduplicated_and_grouped_by_stage() {
+        let result = |number: u64, stage: v1::Stage| v1::SearchResult {
             inspection: Some(v1::Inspection {
                 number,
                 stage: stage.into(),
@@ -214,14 +220,14 @@ mod tests {
         };
         let bill = v1::GetBillResponse {
             in_port: vec![
-                at(1, v1::Stage::Seized),
-                at(2, v1::Stage::Held),
-                at(3, v1::Stage::Released),
+                result(1, v1::Stage::Seized),
+                result(2, v1::Stage::Held),
+                result(3, v1::Stage::Released),
             ],
-            left: vec![at(4, v1::Stage::Departed)],
+            left: vec![result(4, v1::Stage::Departed)],
             ..Default::default()
         };
-        let (mut related, mut seen) = (Related::default(), BTreeSet::from([1]));
+        let (mut related, mut seen) = (RelatedContainers::default(), BTreeSet::from([1]));
         related.add(bill.clone(), &mut seen);
         related.add(bill, &mut seen);
         let json = related.json();
@@ -229,6 +235,6 @@ mod tests {
             assert_eq!(json[list].as_array().unwrap().len(), 1, "{json}");
             assert_eq!(json[list][0]["inspection"], inspection);
         }
-        assert_eq!(Related::default().text(Layout::unbounded()), "");
+        assert_eq!(RelatedContainers::default().text(Layout::unbounded()), "");
     }
 }

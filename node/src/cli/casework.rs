@@ -72,23 +72,23 @@ Example:
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: CaseworkCommand) -> Result<Exit, Failure> {
     match command {
         CaseworkCommand::Note { target, text, options } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::AddNoteRequest {
                 context: encode(&context),
                 inspection,
                 text,
                 mark: None,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = format!("Added the note to insp-{inspection}");
-            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+            let applied = cluster.call(&request).await?.applied;
+            let message = format!("Added the note to insp-{inspection}");
+            report(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
         CaseworkCommand::Notes { target } => {
             let request = v1::GetCaseworkRequest {
-                inspection: target.number(cluster).await?,
+                inspection: target.resolve(cluster).await?,
                 consistency: v1::Consistency::Quorum.into(),
             };
-            let casework = cluster.ask(&request).await?;
+            let casework = cluster.call(&request).await?;
             output.document(
                 || to_json("GetCaseworkResponse", &casework),
                 |layout| table(&casework.notes, layout),
@@ -96,25 +96,31 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
             Ok(Exit::Ok)
         }
         CaseworkCommand::RetractNote { target, note, options } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::RetractNoteRequest {
                 context: encode(&context),
                 inspection,
                 note,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "inspection": inspection, "note": note });
-            report(output, applied, &context, more, &format!("Note {note} is retracted"))
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "inspection": inspection, "note": note });
+            report(
+                output,
+                applied,
+                &context,
+                extra_fields,
+                &format!("Note {note} is retracted"),
+            )
         }
         CaseworkCommand::Reassign { target, to, options } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::ReassignInspectionRequest {
                 context: encode(&context),
                 inspection,
                 to: to.clone().unwrap_or_default(),
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = match request.to.trim() {
+            let applied = cluster.call(&request).await?.applied;
+            let message = match request.to.trim() {
                 "" => format!("insp-{inspection} is back in the queue"),
                 to => format!("insp-{inspection} is reserved for {to}"),
             };
@@ -123,7 +129,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
                 applied,
                 &context,
                 json!({ "inspection": inspection, "to": to }),
-                &done,
+                &message,
             )
         }
     }

@@ -7,7 +7,7 @@ use portcullis_tlog::{ConsistencyProof, KeyKind, Trust};
 use serde_json::json;
 
 use super::request::{RequestOptions, context, encode, report};
-use super::trust::{self, TrustArgs, rejected};
+use super::trust::{self, TrustArgs, verification_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
@@ -21,12 +21,12 @@ pub(super) async fn print(
     since: &[PathBuf],
 ) -> Result<Exit, Failure> {
     let trust = trust.load()?;
-    let kept = since.iter().map(|file| trust::read_checkpoint(file));
-    let kept: Vec<_> = kept.collect::<Result<_, _>>()?;
+    let saved = since.iter().map(|file| trust::read_checkpoint(file));
+    let saved: Vec<_> = saved.collect::<Result<_, _>>()?;
     let (signed, chain) = trust::fetch_checkpoint(cluster, true).await?;
     let (new, mut remarks) = (signed.checkpoint(), Vec::new());
     if let Some(trust) = trust {
-        let verified = trust.verify(&signed, &chain).map_err(rejected)?;
+        let verified = trust.verify(&signed, &chain).map_err(verification_failure)?;
         remarks.push(match trust.keys.contains(&verified.key) {
             true => "The checkpoint is signed by the trusted key.".to_owned(),
             false => format!(
@@ -37,7 +37,7 @@ pub(super) async fn print(
         let witnesses = verified.cosignatures.iter();
         remarks.extend(witnesses.map(|(witness, _)| format!("It is cosigned by {}.", witness.name())));
     }
-    for (file, old) in since.iter().zip(&kept) {
+    for (file, old) in since.iter().zip(&saved) {
         let old = old.checkpoint();
         trust::prove_extension(cluster, file, old, new).await?;
         let restored = match old.origin == new.origin {
@@ -96,7 +96,7 @@ pub(super) async fn key(
 ) -> Result<Exit, Failure> {
     let keys = trust::read_keys("--follow", follow, KeyKind::Log)?;
     let text = if keys.is_empty() {
-        let response = cluster.ask(&v1::GetCheckpointRequest { cosigned: false }).await?;
+        let response = cluster.call(&v1::GetCheckpointRequest { cosigned: false }).await?;
         if chain { response.key_chain } else { response.key }
     } else {
         let (signed, chain) = trust::fetch_checkpoint(cluster, false).await?;
@@ -104,7 +104,11 @@ pub(super) async fn key(
             keys,
             ..Trust::default()
         };
-        trust.verify(&signed, &chain).map_err(rejected)?.key.to_string()
+        trust
+            .verify(&signed, &chain)
+            .map_err(verification_failure)?
+            .key
+            .to_string()
     };
     if text.is_empty() {
         remark("The chain is empty: no key of this log has endorsed a successor.");
@@ -127,8 +131,8 @@ pub(super) async fn rotate(
         reason,
         lost,
     };
-    let response = cluster.ask(&request).await?;
-    let done = match response.endorsed {
+    let response = cluster.call(&request).await?;
+    let message = match response.endorsed {
         true => {
             "The log has a new key, endorsed by the old one. Give the output of `portcullis log key` to each witness"
         }
@@ -137,6 +141,6 @@ pub(super) async fn rotate(
                   witness and auditor"
         }
     };
-    let more = json!({ "key": response.key, "endorsed": response.endorsed });
-    report(output, response.applied, &context, more, done)
+    let extra_fields = json!({ "key": response.key, "endorsed": response.endorsed });
+    report(output, response.applied, &context, extra_fields, message)
 }

@@ -191,7 +191,7 @@ Example:
 }
 
 /// Poll interval while waiting for a new node to become a voter.
-const LOOK_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
+const POLL_INTERVAL: std::time::Duration = std::time::Duration::from_millis(250);
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: ClusterCommand) -> Result<Exit, Failure> {
     match command {
@@ -209,16 +209,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
                 context: encode(&context),
                 node: node.0,
             };
-            let done = format!(
+            let message = format!(
                 "{node} is now a standby; `cluster wait --node {}` passes once all data is replicated",
                 node.0
             );
             report(
                 output,
-                cluster.ask(&request).await?.applied,
+                cluster.call(&request).await?.applied,
                 &context,
                 json!({ "node": node.0 }),
-                &done,
+                &message,
             )
         }
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
@@ -236,15 +236,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
                 copies,
                 reason,
             };
-            let done = format!(
+            let message = format!(
                 "Each raw reading is now replicated to {copies} nodes, if the cluster has that many; `cluster status` shows the progress"
             );
             report(
                 output,
-                cluster.ask(&request).await?.applied,
+                cluster.call(&request).await?.applied,
                 &context,
                 json!({ "copies": copies }),
-                &done,
+                &message,
             )
         }
         // Handled before this function is reached: `join` runs a node, and `super::run` dispatches the rest.
@@ -271,15 +271,15 @@ async fn init(
         .into_iter()
         .map(|(node, address)| v1::FoundingMember { node: node.0, address })
         .collect();
-    let founded = cluster
-        .ask(&v1::InitClusterRequest {
+    let response = cluster
+        .call(&v1::InitClusterRequest {
             context: encode(&context),
             members: members.clone(),
         })
         .await?;
     output.document(
-        || json!({ "cluster_id": founded.cluster_id, "members": members.len().max(1) }),
-        |_| format!("Bootstrapped cluster {}", founded.cluster_id),
+        || json!({ "cluster_id": response.cluster_id, "members": members.len().max(1) }),
+        |_| format!("Bootstrapped cluster {}", response.cluster_id),
     )?;
     Ok(Exit::Ok)
 }
@@ -292,26 +292,26 @@ async fn drain(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let (by, number) = (encode(&context), node.0);
+    let (encoded_context, node_id) = (encode(&context), node.0);
     let applied = if drained {
         let request = v1::DrainNodeRequest {
-            context: by,
-            node: number,
+            context: encoded_context,
+            node: node_id,
         };
-        cluster.ask(&request).await?.applied
+        cluster.call(&request).await?.applied
     } else {
         let request = v1::UndrainNodeRequest {
-            context: by,
-            node: number,
+            context: encoded_context,
+            node: node_id,
         };
-        cluster.ask(&request).await?.applied
+        cluster.call(&request).await?.applied
     };
-    let done = match drained {
+    let message = match drained {
         true => format!("{node} is drained: its actors move to other nodes, and it keeps its vote"),
         false => format!("{node} is back in service"),
     };
-    let more = json!({ "node": node.0, "drained": drained });
-    report(output, applied, &context, more, &done)
+    let extra_fields = json!({ "node": node.0, "drained": drained });
+    report(output, applied, &context, extra_fields, &message)
 }
 
 async fn remove(
@@ -327,54 +327,54 @@ async fn remove(
         node: node.0,
         force,
     };
-    let removed = cluster.ask(&request).await?;
-    let mut more = json!({ "node": node.0, "left": removed.left });
+    let removed = cluster.call(&request).await?;
+    let mut extra_fields = json!({ "node": node.0, "left": removed.left });
     if let Some(new) = replaced_by {
-        more["replaced_by"] = json!(new);
+        extra_fields["replaced_by"] = json!(new);
     }
-    let mut done = match removed.left {
+    let mut message = match removed.left {
         true => format!("{node} has left the cluster permanently"),
         false if force => format!("{node} is leaving the cluster; the leader completes the removal automatically"),
         false => format!(
             "{node} is leaving the cluster once its data is on other nodes; the leader completes the removal automatically"
         ),
     };
-    if let Some(copies) = readings::copies_after_a_change(cluster).await {
-        more["readings"] = to_json("GetReadingCopiesResponse", &copies);
-        done = format!("{done}; raw readings: {}", readings::in_words(&copies));
+    if let Some(copies) = readings::wait_for_replication(cluster).await {
+        extra_fields["readings"] = to_json("GetReadingCopiesResponse", &copies);
+        message = format!("{message}; raw readings: {}", readings::describe_replication(&copies));
     }
-    if let Ok(Some(copies)) = personal_copies::of(cluster).await
+    if let Ok(Some(copies)) = personal_copies::fetch(cluster).await
         && !copies.nodes.is_empty()
     {
-        more["personal_data"] = to_json("GetPersonalDataCopiesResponse", &copies);
-        done = format!("{done}; personal data: {}", personal_copies::in_words(&copies));
+        extra_fields["personal_data"] = to_json("GetPersonalDataCopiesResponse", &copies);
+        message = format!("{message}; personal data: {}", personal_copies::summary(&copies));
     }
-    done += ". Keep its data directory until `cluster wait` passes and `cluster status` reports no loss. Then delete it: erasures \
+    message += ". Keep its data directory until `cluster wait` passes and `cluster status` reports no loss. Then delete it: erasures \
              of personal data do not reach it";
-    report(output, removed.applied, context, more, &done)
+    report(output, removed.applied, context, extra_fields, &message)
 }
 
 async fn replace(
     cluster: &Cluster,
     output: &mut Output,
     old: NodeId,
-    with: &str,
+    replacement: &str,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let wanted: Option<NodeId> = with.parse().ok();
-    let is_new = |node: &v1::Node| match wanted {
-        Some(wanted) => node.id == wanted.0,
-        None => node.address == with,
+    let new_id: Option<NodeId> = replacement.parse().ok();
+    let is_new = |node: &v1::Node| match new_id {
+        Some(new_id) => node.id == new_id.0,
+        None => node.address == replacement,
     };
-    if wanted == Some(old) {
+    if new_id == Some(old) {
         return Err(Failure::usage(
             "--with",
             "a node cannot replace itself; the new node needs a new ID",
         ));
     }
-    let end = Instant::now() + cluster.timeout();
-    let mut told = false;
+    let deadline = Instant::now() + cluster.timeout();
+    let mut printed_waiting = false;
     let new = loop {
         let status = cluster.status().await?;
         let found = status.nodes.iter().find(|node| is_new(node));
@@ -382,28 +382,31 @@ async fn replace(
             if new.id == old.0 {
                 return Err(Failure::usage(
                     "--with",
-                    format!("{with} is the address of {old} itself"),
+                    format!("{replacement} is the address of {old} itself"),
                 ));
             }
             // Print the voter count, because the cluster shrinks if the "new" node was already a member.
-            let left = status.nodes.iter().filter(|node| node.voter && node.id != old.0);
-            remark(format!("The cluster will have {} voters without {old}.", left.count()));
+            let remaining = status.nodes.iter().filter(|node| node.voter && node.id != old.0);
+            remark(format!(
+                "The cluster will have {} voters without {old}.",
+                remaining.count()
+            ));
             break new.id;
         }
-        if Instant::now() >= end {
-            let what = match found {
+        if Instant::now() >= deadline {
+            let message = match found {
                 Some(node) => format!("node-{} is not a voter yet", node.id),
-                None => format!("{with} is not a member of the cluster"),
+                None => format!("{replacement} is not a member of the cluster"),
             };
-            return Err(Failure::new(Exit::Unreachable, what)
+            return Err(Failure::new(Exit::Unreachable, message)
                 .field("--with")
                 .next("start the new node with `portcullis cluster join`, or wait longer with --timeout"));
         }
-        if !told {
-            remark(format!("Waiting for {with} to become a voter ..."));
-            told = true;
+        if !printed_waiting {
+            remark(format!("Waiting for {replacement} to become a voter ..."));
+            printed_waiting = true;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     };
     remove(cluster, output, old, false, Some(new), &context).await
 }
@@ -415,20 +418,20 @@ async fn transfer(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let moved = cluster
-        .ask(&v1::TransferLeaderRequest {
+    let response = cluster
+        .call(&v1::TransferLeaderRequest {
             context: encode(&context),
             node: node.map(|node| node.0),
         })
         .await?;
     output.document(
-        || json!({ "leader": moved.leader, "held_us": moved.held_us }),
+        || json!({ "leader": response.leader, "held_us": response.held_us }),
         |_| {
-            let held = std::time::Duration::from_micros(moved.held_us);
+            let pause = std::time::Duration::from_micros(response.held_us);
             format!(
                 "node-{} is the leader now; commands were paused for {:.1} ms",
-                moved.leader,
-                held.as_secs_f64() * 1e3
+                response.leader,
+                pause.as_secs_f64() * 1e3
             )
         },
     )?;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_config::{ConfigError, Loaded, environment};
 use serde_json::{Value, json};
 
@@ -25,8 +25,8 @@ pub enum ConfigCommand {
     },
 }
 
-pub(super) fn check(output: &mut Output, file: &Path, set: &[String]) -> Result<Exit, Failure> {
-    let loaded = Loaded::load(Some(file), environment(), set).map_err(|error| failure(&error, file))?;
+pub(super) fn check(output: &mut Output, file: &Path, overrides: &[String]) -> Result<Exit, Failure> {
+    let loaded = Loaded::load(Some(file), environment(), overrides).map_err(|error| failure(&error, file))?;
     output.document(
         || {
             let settings: Vec<Value> = loaded
@@ -53,18 +53,21 @@ pub(super) fn check(output: &mut Output, file: &Path, set: &[String]) -> Result<
 
 pub(super) fn failure(error: &ConfigError, file: &Path) -> Failure {
     match error.problems() {
-        [] => Failure::new(Exit::Error, chain(error)).field(file.display().to_string()),
-        [one] => Failure::new(Exit::Error, one.what.clone()).field(place(one, file)),
-        many => {
-            let mut failure = Failure::new(Exit::Error, format!("the configuration has {} problems", many.len()));
+        [] => Failure::new(Exit::Error, error_chain(error)).field(file.display().to_string()),
+        [single] => Failure::new(Exit::Error, single.what.clone()).field(location(single, file)),
+        problems => {
+            let mut failure = Failure::new(
+                Exit::Error,
+                format!("the configuration has {} problems", problems.len()),
+            );
             failure.field = Some(file.display().to_string());
-            failure.next = many.iter().map(|problem| format!("correct {problem}")).collect();
+            failure.next = problems.iter().map(|problem| format!("correct {problem}")).collect();
             failure
         }
     }
 }
 
-fn place(problem: &portcullis_config::Problem, file: &Path) -> String {
+fn location(problem: &portcullis_config::Problem, file: &Path) -> String {
     let origin = problem
         .origin
         .as_ref()
@@ -81,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_key_is_shown_with_its_place_and_a_suggestion() {
+    fn unknown_key_error_has_location_and_suggestion() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "[raft]\nheartbeat_sm = 100\n").unwrap();
         let error = Loaded::load(Some(file.path()), std::iter::empty(), &[]).unwrap_err();
@@ -90,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_file_is_an_error_with_its_name() {
+    fn missing_file_error_names_the_file() {
         let file = Path::new("no-such.toml");
         let error = Loaded::load(Some(file), std::iter::empty(), &[]).unwrap_err();
         let failure = failure(&error, file);

@@ -45,11 +45,11 @@ Example:
     },
 }
 
-const ANSWER: Duration = Duration::from_secs(5);
+const DIAGNOSTICS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCommand) -> Result<Exit, Failure> {
     match command {
-        DebugCommand::Bundle { to } => collect(cluster, output, to).await,
+        DebugCommand::Bundle { to } => collect_bundle(cluster, output, to).await,
         DebugCommand::Tar { path } => stream_tar(&path),
     }
 }
@@ -59,7 +59,7 @@ fn stream_tar(path: &Path) -> Result<Exit, Failure> {
         let failure = Failure::new(Exit::Usage, "a terminal would corrupt the archive");
         return Err(failure.next("redirect standard output, and run `kubectl exec` or `docker exec` without -t"));
     }
-    let written = std::fs::canonicalize(path).and_then(|source| {
+    let result = std::fs::canonicalize(path).and_then(|source| {
         let name = path.file_name().map_or(Path::new("."), Path::new);
         let mut archive = tar::Builder::new(io::BufWriter::new(io::stdout().lock()));
         archive.follow_symlinks(false);
@@ -69,77 +69,86 @@ fn stream_tar(path: &Path) -> Result<Exit, Failure> {
         }
         archive.into_inner()?.flush()
     });
-    written.map(|()| Exit::Ok).map_err(|error| {
+    result.map(|()| Exit::Ok).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot be archived: {error}"))
             .field(path.display().to_string())
             .next("discard the output, and check the path and its permissions")
     })
 }
 
-async fn collect(cluster: &Cluster, output: &mut Output, to: Option<PathBuf>) -> Result<Exit, Failure> {
+async fn collect_bundle(cluster: &Cluster, output: &mut Output, to: Option<PathBuf>) -> Result<Exit, Failure> {
     let now = time::now();
     let to = to.unwrap_or_else(|| {
-        let name = time::with_day(now).replace([':', ' '], "-");
+        let name = time::format_date_time(now).replace([':', ' '], "-");
         PathBuf::from(format!("portcullis-debug-{name}.tar.gz"))
     });
     let mut bundle = Bundle::new(now / 1000);
-    let status = cluster.ask(&v1::GetStatusRequest {}).await;
+    let status = cluster.call(&v1::GetStatusRequest {}).await;
     let mut addresses: BTreeSet<String> = cluster.addresses().into_iter().collect();
     if let Ok(status) = &status {
         addresses.extend(status.nodes.iter().map(|node| match node.found_at.as_str() {
             "" => node.address.clone(),
-            found => found.to_owned(),
+            observed_address => observed_address.to_owned(),
         }));
         bundle.add("cluster.json", &pretty(&to_json("GetStatusResponse", status)))?;
     }
-    let asked = addresses.into_iter().map(async |address| {
-        let answer = call(&channel(&address), &v1::GetDiagnosticsRequest {}, ANSWER).await;
-        (address, answer)
+    let requests = addresses.into_iter().map(async |address| {
+        let response = call(&channel(&address), &v1::GetDiagnosticsRequest {}, DIAGNOSTICS_TIMEOUT).await;
+        (address, response)
     });
-    let (mut nodes, mut silent) = (BTreeSet::new(), BTreeMap::new());
-    for (address, answer) in futures::future::join_all(asked).await {
-        match answer {
-            Ok(answer) => {
-                let node = answer.status.as_ref().and_then(|status| status.node.as_ref());
+    let (mut nodes, mut unreachable) = (BTreeSet::new(), BTreeMap::new());
+    for (address, response) in futures::future::join_all(requests).await {
+        match response {
+            Ok(response) => {
+                let node = response.status.as_ref().and_then(|status| status.node.as_ref());
                 let node = node.map_or(0, |node| node.id);
                 // A node may have several addresses.
                 if nodes.insert(node) {
-                    bundle.add_node(node, &answer)?;
+                    bundle.add_node(node, &response)?;
                 }
             }
             Err(status) => {
-                silent.insert(address, status.message().to_owned());
+                unreachable.insert(address, status.message().to_owned());
             }
         }
     }
     if nodes.is_empty() {
-        let why = silent.values().next().cloned().unwrap_or_default();
-        let failure = Failure::new(Exit::Unreachable, format!("no node returned diagnostics: {why}"));
+        let reason = unreachable.values().next().cloned().unwrap_or_default();
+        let failure = Failure::new(Exit::Unreachable, format!("no node returned diagnostics: {reason}"));
         return Err(failure.next("specify the nodes with --endpoint; the operator or administrator role is required"));
     }
-    let silent: BTreeMap<_, _> = match &status {
+    let unreachable: BTreeMap<_, _> = match &status {
         // Failed addresses do not matter if every member responded at some address.
         Ok(status) if status.nodes.iter().all(|node| nodes.contains(&node.id)) => BTreeMap::new(),
-        _ => silent,
+        _ => unreachable,
     };
-    let about =
-        json!({ "made": time::with_day(now), "program": env!("CARGO_PKG_VERSION"), "nodes": nodes, "silent": silent });
-    bundle.add("about.json", &pretty(&about))?;
-    write(&to, &bundle.finish()?)?;
+    let metadata = json!({ "made": time::format_date_time(now), "program": env!("CARGO_PKG_VERSION"), "nodes": nodes, "silent": unreachable });
+    bundle.add("about.json", &pretty(&metadata))?;
+    write_new_file(&to, &bundle.finish()?)?;
     output.document(
-        || json!({ "file": to.display().to_string(), "nodes": nodes, "silent": silent }),
-        |_| format!("Wrote {} with diagnostics from {}.", to.display(), count(nodes.len())),
+        || json!({ "file": to.display().to_string(), "nodes": nodes, "silent": unreachable }),
+        |_| {
+            format!(
+                "Wrote {} with diagnostics from {}.",
+                to.display(),
+                describe_node_count(nodes.len())
+            )
+        },
     )?;
-    for (address, why) in &silent {
-        remark(format!("no diagnostics from {address}: {why}"));
+    for (address, reason) in &unreachable {
+        remark(format!("no diagnostics from {address}: {reason}"));
     }
-    Ok(if silent.is_empty() { Exit::Ok } else { Exit::Degraded })
+    Ok(if unreachable.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Degraded
+    })
 }
 
-fn count(nodes: usize) -> String {
+fn describe_node_count(nodes: usize) -> String {
     match nodes {
         1 => "one node".to_owned(),
-        more => format!("{more} nodes"),
+        n => format!("{n} nodes"),
     }
 }
 
@@ -147,24 +156,24 @@ fn pretty(json: &serde_json::Value) -> String {
     format!("{json:#}\n")
 }
 
-fn write(to: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let file = OpenOptions::new().write(true).create_new(true).open(to);
+fn write_new_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    let file = OpenOptions::new().write(true).create_new(true).open(path);
     file.and_then(|mut file| file.write_all(bytes)).map_err(|error| {
-        Failure::new(Exit::Error, format!("cannot write the file: {error}")).field(to.display().to_string())
+        Failure::new(Exit::Error, format!("cannot write the file: {error}")).field(path.display().to_string())
     })
 }
 
 struct Bundle {
     archive: tar::Builder<GzEncoder<Vec<u8>>>,
-    made: u64,
+    mtime_secs: u64,
 }
 
 impl Bundle {
     /// `mtime_secs` is the modification time of every archived file, in seconds since 1970.
-    fn new(made: u64) -> Self {
+    fn new(mtime_secs: u64) -> Self {
         Self {
             archive: tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default())),
-            made,
+            mtime_secs,
         }
     }
 
@@ -172,27 +181,27 @@ impl Bundle {
         let mut header = tar::Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o644);
-        header.set_mtime(self.made);
+        header.set_mtime(self.mtime_secs);
         let path = Path::new("portcullis-debug").join(name);
-        let added = self.archive.append_data(&mut header, path, text.as_bytes());
-        added.map_err(|error| failed(&error))
+        let result = self.archive.append_data(&mut header, path, text.as_bytes());
+        result.map_err(|error| bundle_failure(&error))
     }
 
-    fn add_node(&mut self, node: u64, answer: &v1::GetDiagnosticsResponse) -> Result<(), Failure> {
-        let status = answer.status.clone().unwrap_or_default();
+    fn add_node(&mut self, node: u64, response: &v1::GetDiagnosticsResponse) -> Result<(), Failure> {
+        let status = response.status.clone().unwrap_or_default();
         let status = pretty(&to_json("GetNodeStatusResponse", &status));
         self.add(&format!("node-{node}/status.json"), &status)?;
-        self.add(&format!("node-{node}/configuration.toml"), &answer.configuration)?;
-        self.add(&format!("node-{node}/figures.txt"), &answer.figures)?;
-        self.add(&format!("node-{node}/log.txt"), &(answer.log.join("\n") + "\n"))
+        self.add(&format!("node-{node}/configuration.toml"), &response.configuration)?;
+        self.add(&format!("node-{node}/figures.txt"), &response.figures)?;
+        self.add(&format!("node-{node}/log.txt"), &(response.log.join("\n") + "\n"))
     }
 
     fn finish(self) -> Result<Vec<u8>, Failure> {
-        let packed = self.archive.into_inner().and_then(GzEncoder::finish);
-        packed.map_err(|error| failed(&error))
+        let result = self.archive.into_inner().and_then(GzEncoder::finish);
+        result.map_err(|error| bundle_failure(&error))
     }
 }
 
-fn failed(error: &io::Error) -> Failure {
+fn bundle_failure(error: &io::Error) -> Failure {
     Failure::new(Exit::Error, format!("cannot create the bundle: {error}"))
 }

@@ -5,8 +5,8 @@ use bytes::Bytes;
 use crate::failure::{Exit, Failure};
 
 /// Shorter prefixes are too likely to be ambiguous.
-const DIGITS_MIN: usize = 8;
-const DIGITS: usize = 64;
+const MIN_PREFIX_DIGITS: usize = 8;
+const FULL_DIGEST_DIGITS: usize = 64;
 
 /// A digest or digest prefix, as lowercase hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,16 +14,18 @@ pub(super) struct DigestPrefix(String);
 
 impl DigestPrefix {
     /// Returns `None` unless `text` is a valid digest or prefix.
-    pub(super) fn of(text: &str) -> Option<Self> {
-        let hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        (hex && (DIGITS_MIN..=DIGITS).contains(&text.len())).then(|| Self(text.to_ascii_lowercase()))
+    pub(super) fn new(text: &str) -> Option<Self> {
+        let is_hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        (is_hex && (MIN_PREFIX_DIGITS..=FULL_DIGEST_DIGITS).contains(&text.len()))
+            .then(|| Self(text.to_ascii_lowercase()))
     }
 
     /// Parses `text`, or returns a usage error that suggests running `list_command`.
-    pub(super) fn parse(text: &str, list: &str) -> Result<Self, Failure> {
-        Self::of(text).ok_or_else(|| {
-            let what = format!("{text:?} is not a digest: {DIGITS_MIN} to {DIGITS} hexadecimal digits");
-            Failure::usage("DIGEST", what).next(format!("list digests: {list}"))
+    pub(super) fn parse(text: &str, list_command: &str) -> Result<Self, Failure> {
+        Self::new(text).ok_or_else(|| {
+            let message =
+                format!("{text:?} is not a digest: {MIN_PREFIX_DIGITS} to {FULL_DIGEST_DIGITS} hexadecimal digits");
+            Failure::usage("DIGEST", message).next(format!("list digests: {list_command}"))
         })
     }
 
@@ -32,24 +34,26 @@ impl DigestPrefix {
     }
 
     /// Returns the decoded digest, or `None` if this is only a prefix.
-    pub(super) fn whole(&self) -> Option<Bytes> {
-        let digest = hex::decode(&self.0).ok().filter(|_| self.0.len() == DIGITS)?;
+    pub(super) fn full_digest(&self) -> Option<Bytes> {
+        let digest = hex::decode(&self.0)
+            .ok()
+            .filter(|_| self.0.len() == FULL_DIGEST_DIGITS)?;
         Some(digest.into())
     }
 
     /// Returns the single digest that starts with this prefix. Fails if none or several match.
-    pub(super) fn only(&self, digests: impl Iterator<Item = Bytes>, list: &str) -> Result<Bytes, Failure> {
-        let mut found = digests.filter(|digest| hex::encode(digest).starts_with(&self.0));
-        match (found.next(), found.next()) {
+    pub(super) fn resolve(&self, digests: impl Iterator<Item = Bytes>, list_command: &str) -> Result<Bytes, Failure> {
+        let mut matching = digests.filter(|digest| hex::encode(digest).starts_with(&self.0));
+        match (matching.next(), matching.next()) {
             (Some(digest), None) => Ok(digest),
             (None, _) => Err(
                 Failure::new(Exit::NotFound, "no file and no digest in the cluster matches")
                     .field(self.as_str())
-                    .next(format!("list digests: {list}")),
+                    .next(format!("list digests: {list_command}")),
             ),
             (Some(_), Some(_)) => {
-                let what = format!("several digests begin with {}", self.0);
-                Err(Failure::usage("DIGEST", what).next("give more digits"))
+                let message = format!("several digests begin with {}", self.0);
+                Err(Failure::usage("DIGEST", message).next("give more digits"))
             }
         }
     }
@@ -60,22 +64,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_beginning_of_a_digest_must_belong_to_one_only() {
+    fn prefix_must_match_exactly_one_digest() {
         let digests = || [0xab, 0xac, 0xab].into_iter().map(|byte| Bytes::from(vec![byte; 32]));
-        let only = |digits: &str| DigestPrefix::of(digits).unwrap().only(digests(), "portcullis risk ls");
-        assert_eq!(only("ACACACAC").unwrap(), vec![0xac; 32]);
-        assert_eq!(only("adadadad").unwrap_err().exit, Exit::NotFound);
-        assert_eq!(only("abababab").unwrap_err().exit, Exit::Usage);
+        let resolve = |digits: &str| {
+            DigestPrefix::new(digits)
+                .unwrap()
+                .resolve(digests(), "portcullis risk ls")
+        };
+        assert_eq!(resolve("ACACACAC").unwrap(), vec![0xac; 32]);
+        assert_eq!(resolve("adadadad").unwrap_err().exit, Exit::NotFound);
+        assert_eq!(resolve("abababab").unwrap_err().exit, Exit::Usage);
     }
 
     #[test]
-    fn what_is_too_short_too_long_or_no_number_is_no_digest() {
+    fn rejects_short_long_and_non_hex_input() {
         for text in ["abcdef0", "calm.toml", &"a".repeat(65)] {
-            assert_eq!(DigestPrefix::of(text), None, "{text}");
+            assert_eq!(DigestPrefix::new(text), None, "{text}");
             assert_eq!(DigestPrefix::parse(text, "").unwrap_err().exit, Exit::Usage);
         }
-        let whole = DigestPrefix::of(&"AB".repeat(32)).unwrap();
-        assert_eq!(whole.whole().unwrap(), vec![0xab; 32]);
-        assert_eq!(DigestPrefix::of("abababab").unwrap().whole(), None);
+        let full = DigestPrefix::new(&"AB".repeat(32)).unwrap();
+        assert_eq!(full.full_digest().unwrap(), vec![0xab; 32]);
+        assert_eq!(DigestPrefix::new("abababab").unwrap().full_digest(), None);
     }
 }

@@ -68,9 +68,9 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &E
                 context: encode(&context),
                 terminal: terminal.clone(),
             };
-            let applied = global.cluster()?.ask(&request).await?.applied;
-            let done = format!("Holds that do not reach {terminal} by EDIFACT no longer raise an alarm");
-            report(output, applied, &context, json!({ "terminal": terminal }), &done)
+            let applied = global.cluster()?.call(&request).await?.applied;
+            let message = format!("Holds that do not reach {terminal} by EDIFACT no longer raise an alarm");
+            report(output, applied, &context, json!({ "terminal": terminal }), &message)
         }
     }
 }

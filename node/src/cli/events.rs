@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::builder::ArgPredicate;
 use clap::{Args, Subcommand};
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_client::identity;
 use portcullis_domain::id::{InspectionNo, LaneId};
 use portcullis_proto::v1;
@@ -15,12 +15,12 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Status, Streaming};
 
-use super::case_file::detail;
-use super::inspection::equipment;
+use super::case_file::event_details;
+use super::inspection::parse_equipment_id;
 use super::json::to_json;
 use super::log::get_head;
-use crate::client::{Cluster, stream_may_go_on};
-use crate::failure::{CallKind, Exit, Failure, Refusal, plain};
+use crate::client::{Cluster, is_stream_retryable};
+use crate::failure::{CallKind, Exit, Failure, StatusDetails, sanitize_text};
 use crate::layout::Layout;
 use crate::output::{Output, remark};
 use crate::time;
@@ -73,10 +73,10 @@ pub struct TailArgs {
 }
 
 /// A stream that delivers nothing for this long, not even a bookmark, is considered dead.
-const IDLE: Duration = Duration::from_secs(45);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// How long to keep trying to resume the stream on any node.
-const SEARCH: Duration = Duration::from_secs(60);
-const PAUSE: Duration = Duration::from_millis(200);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs) -> Result<Exit, Failure> {
     let request = v1::WatchRequest {
@@ -87,7 +87,7 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
         equipment_ids: args
             .equipment
             .iter()
-            .map(|text| Ok(equipment(text)?.to_string()))
+            .map(|text| Ok(parse_equipment_id(text)?.to_string()))
             .collect::<Result<_, Failure>>()?,
         kinds: args.kind.clone(),
         lanes: args.lane.iter().map(|lane| lane.0).collect(),
@@ -107,10 +107,10 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
     let until = (!follow).then_some(head);
     tokio::select! {
         result = follow_log(cluster, output, &mut cursor, until, args.max) => {
-            result.map_err(|failure| cursor.keep(failure))
+            result.map_err(|failure| cursor.add_resume_hint(failure))
         }
         _ = tokio::signal::ctrl_c() => {
-            cursor.tell();
+            cursor.print_resume_hint();
             Ok(Exit::Interrupted)
         }
     }
@@ -120,66 +120,66 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
 struct Cursor {
     request: v1::WatchRequest,
     /// The first entry not yet seen. Earlier entries were already printed or were not requested.
-    next: u64,
+    next_entry: u64,
     /// Number of log entries that the server has scanned, according to events and bookmarks.
-    looked_at: u64,
+    scanned: u64,
     /// Whether the server has sent a resume token.
-    moved: bool,
+    received_token: bool,
 }
 
 impl Cursor {
     /// `from` is a resume token, an entry number or a time. If it is `None`, the stream starts at `default_entry`.
-    fn new(from: Option<&str>, default: u64, mut request: v1::WatchRequest) -> Self {
-        let mut next = 0;
+    fn new(from: Option<&str>, default_entry: u64, mut request: v1::WatchRequest) -> Self {
+        let mut next_entry = 0;
         match from.map(|from| (from, from.parse::<u64>(), time::parse(from))) {
-            None => (request.from_entry, next) = (Some(default), default),
-            Some((_, Ok(entry), _)) => (request.from_entry, next) = (Some(entry), entry),
+            None => (request.from_entry, next_entry) = (Some(default_entry), default_entry),
+            Some((_, Ok(entry), _)) => (request.from_entry, next_entry) = (Some(entry), entry),
             Some((_, Err(_), Some(at))) => request.from_time_ms = Some(at),
             Some((token, Err(_), None)) => token.clone_into(&mut request.resume_token),
         }
         Self {
             request,
-            next,
-            looked_at: next,
-            moved: false,
+            next_entry,
+            scanned: next_entry,
+            received_token: false,
         }
     }
 
     /// Advances the cursor. Returns the response's event unless it is a duplicate.
-    fn take(&mut self, response: v1::WatchResponse) -> Option<v1::Event> {
+    fn advance(&mut self, response: v1::WatchResponse) -> Option<v1::Event> {
         if !response.resume_token.is_empty() {
-            self.moved = true;
+            self.received_token = true;
             self.request.from_entry = None;
             self.request.from_time_ms = None;
             self.request.resume_token = response.resume_token;
         }
         match response.item {
             // Delivery is at least once, so skip duplicates.
-            Some(Item::Event(event)) if event.entry >= self.next => {
-                self.next = event.entry + 1;
-                self.looked_at = self.looked_at.max(self.next);
+            Some(Item::Event(event)) if event.entry >= self.next_entry => {
+                self.next_entry = event.entry + 1;
+                self.scanned = self.scanned.max(self.next_entry);
                 Some(event)
             }
             Some(Item::Bookmark(bookmark)) => {
-                self.looked_at = self.looked_at.max(bookmark.log_size);
+                self.scanned = self.scanned.max(bookmark.log_size);
                 None
             }
             Some(Item::Event(_)) | None => None,
         }
     }
 
-    fn tell(&self) {
+    fn print_resume_hint(&self) {
         let from = match (self.request.resume_token.as_str(), self.request.from_time_ms) {
-            ("", Some(at)) => time::exact(at),
-            ("", None) => self.next.to_string(),
+            ("", Some(at)) => time::format_rfc3339(at),
+            ("", None) => self.next_entry.to_string(),
             (token, _) => token.to_owned(),
         };
         remark(format!("To continue from here: --from {from}"));
     }
 
     /// Adds the resume token to `failure`, so that the user can continue from the same position.
-    fn keep(&self, failure: Failure) -> Failure {
-        if !self.moved || failure.what.is_empty() {
+    fn add_resume_hint(&self, failure: Failure) -> Failure {
+        if !self.received_token || failure.what.is_empty() {
             return failure;
         }
         failure.next(format!("continue later with --from {}", self.request.resume_token))
@@ -195,56 +195,59 @@ async fn follow_log(
     max: Option<u64>,
 ) -> Result<Exit, Failure> {
     let mut shown = 0;
-    let mut day = String::new();
+    let mut last_day = String::new();
     let mut node = 0;
-    let mut silent_since = Instant::now();
+    let mut last_activity = Instant::now();
     loop {
-        let broken = match open(cluster, node, &cursor.request).await {
+        let stream_error = match open_stream(cluster, node, &cursor.request).await {
             Err(status) => status,
             Ok((mut stream, address)) => loop {
-                if until.is_some_and(|until| cursor.looked_at >= until) {
+                if until.is_some_and(|until| cursor.scanned >= until) {
                     return Ok(Exit::Ok);
                 }
-                let response = match timeout(IDLE, stream.message()).await {
+                let response = match timeout(IDLE_TIMEOUT, stream.message()).await {
                     Ok(Ok(Some(response))) => response,
                     Ok(Ok(None)) => break Status::unavailable(format!("{address} ended the stream")),
                     Ok(Err(status)) => break status,
                     Err(_) => {
-                        silent_since = Instant::now();
+                        last_activity = Instant::now();
                         break Status::deadline_exceeded(format!("the stream from {address} timed out"));
                     }
                 };
-                silent_since = Instant::now();
-                let Some(event) = cursor.take(response) else { continue };
+                last_activity = Instant::now();
+                let Some(event) = cursor.advance(response) else {
+                    continue;
+                };
                 if until.is_some_and(|until| event.entry >= until) {
                     return Ok(Exit::Ok);
                 }
-                show(output, &event, &cursor.request.resume_token, &mut day)?;
+                print_event(output, &event, &cursor.request.resume_token, &mut last_day)?;
                 shown += 1;
                 if max.is_some_and(|max| shown >= max) {
                     return Ok(Exit::Ok);
                 }
             },
         };
-        let behind = Refusal::of(&broken, CallKind::Read).reason.as_deref() == Some(ENTRY_BEYOND_HEAD);
+        let is_lagging = StatusDetails::of(&stream_error, CallKind::Read).reason.as_deref() == Some(ENTRY_BEYOND_HEAD);
         // A lagging replica will catch up. Try another node in the meantime.
-        if !(behind || stream_may_go_on(&broken)) || silent_since.elapsed() > SEARCH {
-            return Err(Failure::of_status(&broken, CallKind::Read));
+        if !(is_lagging || is_stream_retryable(&stream_error)) || last_activity.elapsed() > RECONNECT_TIMEOUT {
+            return Err(Failure::of_status(&stream_error, CallKind::Read));
         }
         // Warn only once per round of all nodes, so that a rolling restart does not flood the output.
         if node % cluster.size() == cluster.size() - 1 {
-            let why = std::error::Error::source(&broken).map_or_else(|| broken.message().to_owned(), chain);
+            let cause =
+                std::error::Error::source(&stream_error).map_or_else(|| stream_error.message().to_owned(), error_chain);
             remark(format!(
                 "The event stream is unavailable on all nodes ({}). Retrying ...",
-                plain(&why)
+                sanitize_text(&cause)
             ));
         }
         node += 1;
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
-async fn open(
+async fn open_stream(
     cluster: &Cluster,
     node: usize,
     request: &v1::WatchRequest,
@@ -261,7 +264,7 @@ async fn open(
 }
 
 /// Prints an event. Text output starts with a date heading if the event's date differs from `last_day`.
-fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -> Result<(), Failure> {
+fn print_event(output: &mut Output, event: &v1::Event, token: &str, last_day: &mut String) -> Result<(), Failure> {
     output.element(
         || {
             let mut json = to_json("Event", event);
@@ -269,31 +272,31 @@ fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -
             json
         },
         |layout| {
-            let line = line(event, layout);
-            let its_day = time::day(event.at_ms);
-            if *day == its_day {
+            let line = format_event(event, layout);
+            let event_day = time::day(event.at_ms);
+            if *last_day == event_day {
                 return line;
             }
-            *day = its_day;
-            format!("{day}\n{line}")
+            *last_day = event_day;
+            format!("{last_day}\n{line}")
         },
     )
 }
 
 /// Formats an event on one line. The least important fields come last, because the line may be truncated.
-fn line(event: &v1::Event, layout: Layout) -> String {
+fn format_event(event: &v1::Event, layout: Layout) -> String {
     let inspections = event.inspections.iter().map(|number| format!("insp-{number}"));
     let by = event.actor.as_ref().map(|actor| format!("by {}", actor.text));
-    let about = inspections.chain([event.equipment_id.clone(), detail(event), by.unwrap_or_default()]);
-    let about: Vec<String> = about.filter(|part| !part.is_empty()).collect();
+    let details = inspections.chain([event.equipment_id.clone(), event_details(event), by.unwrap_or_default()]);
+    let details: Vec<String> = details.filter(|part| !part.is_empty()).collect();
     let text = format!(
         "{:>6}  {}  {:<17}  {}",
         event.entry,
-        time::of_day(event.at_ms),
+        time::format_time_of_day(event.at_ms),
         event.kind,
-        about.join("  ")
+        details.join("  ")
     );
-    layout.line(plain(&text).trim_end())
+    layout.line(sanitize_text(&text).trim_end())
 }
 
 #[cfg(test)]
@@ -312,12 +315,12 @@ mod tests {
     }
 
     fn entries(cursor: &mut Cursor, responses: impl IntoIterator<Item = v1::WatchResponse>) -> Vec<u64> {
-        let events = responses.into_iter().filter_map(|response| cursor.take(response));
+        let events = responses.into_iter().filter_map(|response| cursor.advance(response));
         events.map(|event| event.entry).collect()
     }
 
     #[test]
-    fn a_start_is_an_entry_a_time_a_token_or_the_default() {
+    fn cursor_starts_from_entry_time_token_or_default() {
         let cursor = |from| Cursor::new(from, 77, v1::WatchRequest::default());
         assert_eq!(cursor(None).request.from_entry, Some(77));
         assert_eq!(cursor(Some("12")).request.from_entry, Some(12));
@@ -336,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_node_repeats_is_shown_once_and_the_last_token_is_kept() {
+    fn cursor_skips_duplicates_and_keeps_latest_token() {
         let mut cursor = Cursor::new(None, 10, v1::WatchRequest::default());
         assert_eq!(entries(&mut cursor, [event(10, "a"), event(12, "b")]), [10, 12]);
         assert_eq!(
@@ -369,11 +372,11 @@ mod tests {
             item: Some(Item::Bookmark(bookmark)),
         };
         assert!(entries(&mut cursor, [response]).is_empty());
-        assert_eq!((cursor.looked_at, cursor.request.resume_token.as_str()), (50, "m"));
+        assert_eq!((cursor.scanned, cursor.request.resume_token.as_str()), (50, "m"));
     }
 
     #[test]
-    fn an_event_is_a_line_that_ends_between_two_words() {
+    fn event_line_is_truncated_at_a_word_boundary() {
         let event = v1::Event {
             entry: 41,
             at_ms: 1_772_366_400_000,
@@ -387,9 +390,9 @@ mod tests {
             detail_json: r#"{"tier":"release","inspection":7}"#.to_owned(),
             ..Default::default()
         };
-        let whole = "    41  12:00:00Z  concluded          insp-7  DM1234  tier=release  by fusion/7 e3";
-        assert_eq!(line(&event, Layout::unbounded()), whole);
+        let full = "    41  12:00:00Z  concluded          insp-7  DM1234  tier=release  by fusion/7 e3";
+        assert_eq!(format_event(&event, Layout::unbounded()), full);
         let short = "    41  12:00:00Z  concluded          insp-7  DM1234  tier=release  by ...";
-        assert_eq!(line(&event, Layout::terminal(80)), short);
+        assert_eq!(format_event(&event, Layout::terminal(80)), short);
     }
 }

@@ -110,8 +110,8 @@ pub struct TargetArg {
 }
 
 impl TargetArg {
-    pub(super) async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
-        let container = match inspection::target(&self.target, false)? {
+    pub(super) async fn resolve(&self, cluster: &Cluster) -> Result<u64, Failure> {
+        let container = match inspection::parse_target(&self.target, false)? {
             Target::Inspection(number) => return Ok(number),
             container @ Target::EquipmentId(_) => container,
         };
@@ -121,7 +121,7 @@ impl TargetArg {
             consistency: v1::Consistency::Quorum.into(),
             view: v1::InspectionView::Basic.into(),
         };
-        Ok(cluster.ask(&request).await?.inspection.unwrap_or_default().number)
+        Ok(cluster.call(&request).await?.inspection.unwrap_or_default().number)
     }
 }
 
@@ -134,8 +134,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
             options,
         } => {
             let context = context(&options, None)?;
-            let inspection = target.number(cluster).await?;
-            let (channel, word) = match scan {
+            let inspection = target.resolve(cluster).await?;
+            let (channel, channel_name) = match scan {
                 true => (v1::Channel::Scan, "scan"),
                 false => (v1::Channel::Examination, "examination"),
             };
@@ -145,11 +145,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
                 channel: channel.into(),
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "inspection": inspection, "channel": word });
-            let told = format!("insp-{inspection} cannot be released before its {word}");
-            let case = full_view(cluster, inspection).await;
-            report_with(output, applied, &context, more, &told, |layout| {
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "inspection": inspection, "channel": channel_name });
+            let message = format!("insp-{inspection} cannot be released before its {channel_name}");
+            let case = fetch_inspection_or_default(cluster, inspection).await;
+            report_with(output, applied, &context, extra_fields, &message, |layout| {
                 air::section(&case, layout)
             })
         }
@@ -158,7 +158,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
         ExaminationCommand::OrderNqr(args) => Box::pin(nqr::order(cluster, output, &args)).await,
         ExaminationCommand::RecordNqr(args) => Box::pin(nqr::record(cluster, output, &args)).await,
         ExaminationCommand::Examination { target, photos_to } => {
-            let examination = get(cluster, target.number(cluster).await?).await?;
+            let examination = fetch_examination(cluster, target.resolve(cluster).await?).await?;
             show::run(cluster, output, &examination, photos_to.as_deref()).await
         }
         ExaminationCommand::ReverseSeizure {
@@ -167,45 +167,45 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
             options,
         } => {
             let context = context(&options, None)?;
-            let inspection = target.number(cluster).await?;
+            let inspection = target.resolve(cluster).await?;
             let request = v1::ReverseSeizureRequest {
                 context: encode(&context),
                 inspection,
                 reason,
             };
-            let answer = cluster.ask(&request).await?;
-            let told = match answer.awaits_officer {
+            let response = cluster.call(&request).await?;
+            let message = match response.awaits_officer {
                 true => format!("insp-{inspection} stays seized until a second officer runs this command"),
                 false => format!("The seizure of insp-{inspection} is reversed; if still in the port, it is held"),
             };
-            let more = json!({ "inspection": inspection, "awaits_officer": answer.awaits_officer });
-            report(output, answer.applied, &context, more, &told)
+            let extra_fields = json!({ "inspection": inspection, "awaits_officer": response.awaits_officer });
+            report(output, response.applied, &context, extra_fields, &message)
         }
     }
 }
 
 /// Fetches the inspection in order to show its gas warnings. On error, prints a warning and returns an empty
 /// inspection, so that the preceding write does not appear to have failed.
-async fn full_view(cluster: &Cluster, inspection: u64) -> v1::Inspection {
+async fn fetch_inspection_or_default(cluster: &Cluster, inspection: u64) -> v1::Inspection {
     let request = v1::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         consistency: v1::Consistency::Quorum.into(),
         view: v1::InspectionView::Full.into(),
     };
-    let found = cluster.ask(&request).await.ok().and_then(|found| found.inspection);
+    let found = cluster.call(&request).await.ok().and_then(|found| found.inspection);
     found.unwrap_or_else(|| { remark(format!("The gas warnings could not be read; run `portcullis inspection show {inspection}` before opening the doors."));
 v1::Inspection::default() })
 }
 
-async fn get(cluster: &Cluster, inspection: u64) -> Result<v1::GetExaminationResponse, Failure> {
+async fn fetch_examination(cluster: &Cluster, inspection: u64) -> Result<v1::GetExaminationResponse, Failure> {
     let request = v1::GetExaminationRequest {
         inspection,
         consistency: v1::Consistency::Quorum.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
-fn method_word(method: v1::ExaminationMethod) -> String {
+fn method_name(method: v1::ExaminationMethod) -> String {
     let name = method.as_str_name();
     name.trim_start_matches("EXAMINATION_METHOD_").to_ascii_lowercase()
 }

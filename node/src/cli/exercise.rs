@@ -38,30 +38,30 @@ pub struct ExerciseArgs {
 
 /// Runs the exercise. The outcomes are printed even if it ends with an error.
 pub(crate) async fn run(global: &GlobalOptions, args: ExerciseArgs) -> anyhow::Result<ExitCode> {
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
+    let shutdown = portcullis_client::signal::shutdown_signal();
     let nodes = Nodes::new(global.endpoints.iter().map(String::as_str), global.timeout)?;
     let options = Options {
         containers: args.containers,
-        every: args.every,
+        interval: args.every,
         unmarked: args.unmarked,
         source: args.source,
         threats: args.threats,
         seed: args.seed.unwrap_or_else(rand::random),
     };
-    let (outcomes, result) = exercise::run(nodes, &options, asked_to_stop).await?;
+    let (outcomes, result) = exercise::run(nodes, &options, shutdown).await?;
     print(global, &outcomes)?;
     result.map(|()| ExitCode::SUCCESS)
 }
 
 fn decisions(outcome: &Outcome) -> String {
-    let each = outcome
-        .decided
+    let parts = outcome
+        .rulings
         .iter()
-        .map(|(by, ruling)| format!("{}: {}", by, word(*ruling)));
-    each.collect::<Vec<_>>().join(", ")
+        .map(|(by, ruling)| format!("{}: {}", by, ruling_name(*ruling)));
+    parts.collect::<Vec<_>>().join(", ")
 }
 
-fn word(ruling: pb::Ruling) -> &'static str {
+fn ruling_name(ruling: pb::Ruling) -> &'static str {
     match ruling {
         pb::Ruling::Release => "release",
         pb::Ruling::Hold => "hold",
@@ -70,7 +70,7 @@ fn word(ruling: pb::Ruling) -> &'static str {
     }
 }
 
-fn proposed(tier: pb::Tier) -> &'static str {
+fn tier_name(tier: pb::Tier) -> &'static str {
     match tier {
         pb::Tier::Release => "release",
         pb::Tier::Review => "review",
@@ -81,34 +81,34 @@ fn proposed(tier: pb::Tier) -> &'static str {
 
 /// Prints the outcome of each container that was announced.
 fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
-    let came = || outcomes.iter().filter(|outcome| outcome.case.is_some());
-    let count = |right: bool| came().filter(|one| one.is_right() == Some(right)).count();
+    let announced = || outcomes.iter().filter(|outcome| outcome.case.is_some());
+    let count = |right: bool| announced().filter(|item| item.is_correct() == Some(right)).count();
     let (right, wrong) = (count(true), count(false));
     print_document(
         global,
         || {
-            let rows = came().map(|one| {
+            let rows = announced().map(|item| {
                 json!({
-                    "container": one.container, "inspection": one.case, "threat": one.threat, "truth": one.truth, "proposed": proposed(one.proposed),
-                    "decided": one.decided.iter().map(|(by, ruling)| json!({ "by": by, "ruling": word(*ruling) })).collect::<Vec<_>>(),
-                    "right": one.is_right(),
+                    "container": item.container, "inspection": item.case, "threat": item.threat, "truth": item.truth, "proposed": tier_name(item.proposed),
+                    "decided": item.rulings.iter().map(|(by, ruling)| json!({ "by": by, "ruling": ruling_name(*ruling) })).collect::<Vec<_>>(),
+                    "right": item.is_correct(),
                 })
             });
             json!({ "containers": rows.collect::<Vec<_>>(), "right": right, "wrong": wrong })
         },
         |layout| {
-            let rows = came().map(|one| {
-                let ended = match one.is_right() {
+            let rows = announced().map(|item| {
+                let result = match item.is_correct() {
                     Some(true) => "right",
                     Some(false) => "wrong",
                     None => "not decided",
                 };
                 vec![
-                    one.container.clone(),
-                    one.truth.clone(),
-                    proposed(one.proposed).to_owned(),
-                    decisions(one),
-                    ended.to_owned(),
+                    item.container.clone(),
+                    item.truth.clone(),
+                    tier_name(item.proposed).to_owned(),
+                    decisions(item),
+                    result.to_owned(),
                 ]
             });
             let columns = ["CONTAINER", "CONTENTS", "PROPOSED", "DECIDED", "ENDED"].map(Column::key);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::signal::shutdown_signal;
 use portcullis_config::ArchiveSection;
 use portcullis_lake::{ExportError, Lake, LakeError, Log, Options, Summary};
 use portcullis_proto::v1;
@@ -20,7 +20,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
 /// Delay before retrying a read from a replica that lags behind the log head.
-const LAG_PAUSE: Duration = Duration::from_millis(100);
+const LAG_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// `portcullis export`.
 #[derive(Debug, Clone, Args)]
@@ -47,8 +47,9 @@ pub struct ExportArgs {
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ExportArgs) -> Result<Exit, Failure> {
-    let stop = asked_to_stop();
-    let lake = open(&args.to).map_err(|why| Failure::usage("--to", format!("{}: {why}", args.to.display())))?;
+    let stop = shutdown_signal();
+    let lake =
+        open_lake(&args.to).map_err(|reason| Failure::usage("--to", format!("{}: {reason}", args.to.display())))?;
     tokio::select! {
         result = Box::pin(export(cluster, &lake, output, &args)) => result,
         () = stop => {
@@ -58,11 +59,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ExportArgs
     }
 }
 
-fn open(place: &Path) -> Result<Lake, String> {
-    let url = match store_url(place) {
+fn open_lake(location: &Path) -> Result<Lake, String> {
+    let url = match store_url(location) {
         Some(url) => Url::parse(url).map_err(|error| error.to_string())?,
         None => {
-            let created = std::fs::create_dir_all(place).and_then(|()| place.canonicalize());
+            let created = std::fs::create_dir_all(location).and_then(|()| location.canonicalize());
             let directory = created.map_err(|error| format!("cannot create the directory: {error}"))?;
             Url::from_directory_path(directory).map_err(|()| "the path cannot be used".to_owned())?
         }
@@ -90,7 +91,7 @@ async fn export(cluster: &Cluster, lake: &Lake, output: &mut Output, args: &Expo
             }
         };
         match portcullis_lake::export(&RemoteLog(cluster), lake, &options, progress).await {
-            Ok(summary) if is_first || summary.entries > summary.from => show(output, args, &summary)?,
+            Ok(summary) if is_first || summary.entries > summary.from => print_summary(output, args, &summary)?,
             Ok(_) => {}
             Err(error) if is_first || !is_transient(&error) => return Err(failure(error, &args.to)),
             Err(error) => remark(format!("{}. Retrying ...", failure(error, &args.to).what)),
@@ -110,7 +111,7 @@ fn is_transient(error: &ExportError<Failure>) -> bool {
     }
 }
 
-fn failure(error: ExportError<Failure>, place: &Path) -> Failure {
+fn failure(error: ExportError<Failure>, location: &Path) -> Failure {
     let error = match error {
         ExportError::Log(failure) => return failure,
         ExportError::Lake(error) => error,
@@ -128,10 +129,10 @@ fn failure(error: ExportError<Failure>, place: &Path) -> Failure {
         ),
         LakeError::Entry { .. } => (Exit::Error, "run the export again, or through another node"),
     };
-    Failure::new(exit, format!("{}: {error}", place.display())).next(next)
+    Failure::new(exit, format!("{}: {error}", location.display())).next(next)
 }
 
-fn show(output: &mut Output, args: &ExportArgs, summary: &Summary) -> Result<(), Failure> {
+fn print_summary(output: &mut Output, args: &ExportArgs, summary: &Summary) -> Result<(), Failure> {
     if let Some(cluster) = &summary.superseded {
         remark(format!("The port's earlier files are now in _superseded/{cluster}."));
     }
@@ -162,7 +163,7 @@ impl Log for RemoteLog<'_> {
 
     async fn head(&self) -> Result<(String, u64), Failure> {
         let consistency = v1::Consistency::Quorum.into();
-        let head = self.0.ask(&v1::GetHeadRequest { consistency }).await?;
+        let head = self.0.call(&v1::GetHeadRequest { consistency }).await?;
         Ok((head.cluster_id, head.size))
     }
 
@@ -171,11 +172,11 @@ impl Log for RemoteLog<'_> {
         let started = Instant::now();
         loop {
             // After a failover, this node may not yet have applied the head that the previous node reported.
-            let leaves = self.0.ask(&v1::GetEntriesRequest { from, max }).await?.leaves;
+            let leaves = self.0.call(&v1::GetEntriesRequest { from, max }).await?.leaves;
             if !leaves.is_empty() || from >= self.head().await?.1 || started.elapsed() > self.0.timeout() {
                 return Ok(leaves);
             }
-            sleep(LAG_PAUSE).await;
+            sleep(LAG_RETRY_DELAY).await;
         }
     }
 }

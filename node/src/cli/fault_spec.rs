@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_reads_back_from_what_it_prints() {
+    fn fault_spec_round_trips_through_display() {
         for kind in FaultKind::ALL {
             let spec = FaultSpec { kind, at_percent: 40 };
             assert_eq!(spec.to_string().parse(), Ok(spec));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_fault_and_an_impossible_moment_are_refused_with_the_reason() {
+    fn rejects_unknown_kind_and_invalid_percentage() {
         let error = |text: &str| text.parse::<FaultSpec>().expect_err(text);
         assert!(error("kill-leader").contains("KIND@PERCENT"));
         assert!(error("kill-everybody@40").contains("pause-lane-host"));

@@ -103,7 +103,7 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
     ),
 ];
 
-const SHORT_END: &str = "\
+const SHORT_HELP_FOOTER: &str = "\
 Options:
   --endpoint URL     nodes to connect to; by default the demo on this machine
   --identity FILE    client certificate or session file
@@ -113,15 +113,15 @@ Options:
 `portcullis --help` adds all options, examples and exit codes.";
 
 /// Replaces clap's list of commands, which cannot be grouped.
-pub(super) fn grouped(root: clap::Command) -> clap::Command {
-    let long = long(&root);
+pub(super) fn with_grouped_commands(root: clap::Command) -> clap::Command {
+    let long = long_help(&root);
     root.help_template("{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}")
-        .before_help(short())
+        .before_help(short_help())
         .before_long_help(long)
 }
 
 /// Renders the `-h` text with two commands per line, within 80 columns.
-fn short() -> String {
+fn short_help() -> String {
     let mut lines = Vec::new();
     for (title, entries) in GROUPS {
         lines.push(format!("{title}:"));
@@ -134,13 +134,13 @@ fn short() -> String {
         }
     }
     lines.push(String::new());
-    lines.push(SHORT_END.to_owned());
+    lines.push(SHORT_HELP_FOOTER.to_owned());
     lines.join("\n")
 }
 
 /// Renders the `--help` text with one command per line under `Commands:`, where scripts that parse clap's help expect
 /// them.
-fn long(root: &clap::Command) -> String {
+fn long_help(root: &clap::Command) -> String {
     let width = terminal_size().map_or(100, |(Width(width), _)| width.min(100));
     let layout = Layout::terminal(width.saturating_sub(2));
     let about = |name: &str| {
@@ -185,7 +185,7 @@ mod tests {
     fn the_short_help_fits_one_screen() {
         let help = Cli::command().term_width(100).render_help().to_string();
         assert!(help.lines().count() <= 50, "{help}");
-        assert!(short().lines().all(|line| line.len() <= 80), "{help}");
+        assert!(short_help().lines().all(|line| line.len() <= 80), "{help}");
     }
 
     #[test]

@@ -6,17 +6,17 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Value, json};
 
-use super::inspection::{equipment, get};
+use super::inspection::{get, parse_equipment_id};
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may, report, report_with, require_visits};
-use super::rule::with_option;
+use super::request::{RequestOptions, context, encode, may_call, report, report_with, require_visits};
+use super::rule::with_option_name;
 use super::{bill, words};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
-const USE_BILL: &str = "for a bill of lading, use --bill NUMBER";
+const USE_BILL_HINT: &str = "for a bill of lading, use --bill NUMBER";
 
 /// `portcullis hold`.
 #[derive(Debug, Clone, Subcommand)]
@@ -88,18 +88,18 @@ enum Agency {
 }
 
 /// Identifies one agency's hold on a container or, if `container` is `None`, on a bill.
-struct Key {
+struct HoldKey {
     container: Option<EquipmentId>,
     bill: String,
     agency: Agency,
 }
 
-impl Key {
-    async fn of(cluster: &Cluster, container: &str, scope: HoldScope) -> Result<Self, Failure> {
+impl HoldKey {
+    async fn from_args(cluster: &Cluster, container: &str, scope: HoldScope) -> Result<Self, Failure> {
         let (container, bill) = match &scope.bill {
-            Some(number) => (None, bill::number("--bill", number)?.to_string()),
+            Some(number) => (None, bill::parse_number("--bill", number)?.to_string()),
             None => {
-                let container = equipment(container).map_err(|failure| failure.next(USE_BILL))?;
+                let container = parse_equipment_id(container).map_err(|failure| failure.next(USE_BILL_HINT))?;
                 (Some(container), String::new())
             }
         };
@@ -138,7 +138,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: HoldCom
             place(
                 cluster,
                 output,
-                Key::of(cluster, &container, scope).await?,
+                HoldKey::from_args(cluster, &container, scope).await?,
                 reason,
                 &options,
             )
@@ -154,7 +154,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: HoldCom
             lift(
                 cluster,
                 output,
-                Key::of(cluster, &container, scope).await?,
+                HoldKey::from_args(cluster, &container, scope).await?,
                 reason,
                 &options,
             )
@@ -166,15 +166,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: HoldCom
 async fn place(
     cluster: &Cluster,
     output: &mut Output,
-    key: Key,
+    key: HoldKey,
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let odd = key.container.as_ref().filter(|one| !one.findings().is_empty());
-    let reads_bills = (odd.is_some() || key.container.is_none()) && may(cluster, "VisitService/GetBill").await?;
-    if let Some(odd) = odd.filter(|_| reads_bills) {
-        refuse_bill_number(cluster, odd).await?;
+    let nonstandard_id = key.container.as_ref().filter(|item| !item.findings().is_empty());
+    let can_read_bills =
+        (nonstandard_id.is_some() || key.container.is_none()) && may_call(cluster, "VisitService/GetBill").await?;
+    if let Some(nonstandard_id) = nonstandard_id.filter(|_| can_read_bills) {
+        reject_bill_number(cluster, nonstandard_id).await?;
     }
     let request = v1::PlaceHoldRequest {
         context: encode(&context),
@@ -183,79 +184,82 @@ async fn place(
         agency: key.agency as i32,
         bill: key.bill.clone(),
     };
-    let placed = cluster.ask(&request).await.map_err(with_option)?;
-    let (target, mut more) = (key.target(), key.json());
-    more["inspection"] = json!(placed.inspection);
-    let by = match key.agency {
+    let placed = cluster.call(&request).await.map_err(with_option_name)?;
+    let (target, mut extra_fields) = (key.target(), key.json());
+    extra_fields["inspection"] = json!(placed.inspection);
+    let agency_suffix = match key.agency {
         Agency::Customs => String::new(),
         other => format!(" for {}", words::agency(other as i32)),
     };
-    let (done, containers) = match (&key.container, placed.inspection) {
-        (None, _) if reads_bills => (
-            format!("The {target} is on hold{by}"),
-            containers(cluster, &key.bill).await,
+    let (message, containers) = match (&key.container, placed.inspection) {
+        (None, _) if can_read_bills => (
+            format!("The {target} is on hold{agency_suffix}"),
+            fetch_bill_or_warn(cluster, &key.bill).await,
         ),
-        (None, _) => (format!("The {target} is on hold{by}"), None),
-        (_, Some(inspection)) => (format!("{target} (insp-{inspection}) is on hold{by}"), None),
+        (None, _) => (format!("The {target} is on hold{agency_suffix}"), None),
+        (_, Some(inspection)) => (format!("{target} (insp-{inspection}) is on hold{agency_suffix}"), None),
         (_, None) => {
             // Warn, because a hold on a mistyped number would never match a container.
-            if odd.is_some() {
+            if nonstandard_id.is_some() {
                 remark(format!(
-                    "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL}"
+                    "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL_HINT}"
                 ));
             }
-            (format!("{target} is on hold{by}; it is not announced yet"), None)
+            (
+                format!("{target} is on hold{agency_suffix}; it is not announced yet"),
+                None,
+            )
         }
     };
-    if let Some(found) = &containers {
-        for (name, results) in [("in_port", &found.in_port), ("left", &found.left)] {
-            let cases = results.iter().filter_map(|one| one.inspection.as_ref());
-            more[name] = cases.map(|case| case.equipment_id.as_str()).collect();
+    if let Some(response) = &containers {
+        for (name, results) in [("in_port", &response.in_port), ("left", &response.left)] {
+            let cases = results.iter().filter_map(|item| item.inspection.as_ref());
+            extra_fields[name] = cases.map(|case| case.equipment_id.as_str()).collect();
         }
     }
     let details = |layout| {
         containers
-            .map(|found| bill::containers(&found, layout))
+            .map(|response| bill::render_containers(&response, layout))
             .unwrap_or_default()
     };
-    report_with(output, placed.applied, &context, more, &done, details)
+    report_with(output, placed.applied, &context, extra_fields, &message, details)
 }
 
 /// Fails if `id` is a known bill number and not a known container, because a container hold on it would have no effect.
-async fn refuse_bill_number(cluster: &Cluster, odd: &EquipmentId) -> Result<(), Failure> {
-    let container = get(cluster, Target::EquipmentId(odd.to_string()), v1::InspectionView::Basic).await;
+async fn reject_bill_number(cluster: &Cluster, id: &EquipmentId) -> Result<(), Failure> {
+    let container = get(cluster, Target::EquipmentId(id.to_string()), v1::InspectionView::Basic).await;
     let unknown = container.is_err_and(|failure| failure.exit == Exit::NotFound);
     if unknown
-        && bill::get(cluster, odd.as_str())
+        && bill::get(cluster, id.as_str())
             .await
             .is_ok_and(|found| bill::has_containers(&found))
     {
-        let failure = Failure::usage("CONTAINER", format!("{odd} is a bill of lading, not a container"));
-        return Err(failure.next(format!("portcullis hold place --bill {odd} --reason TEXT")));
+        let failure = Failure::usage("CONTAINER", format!("{id} is a bill of lading, not a container"));
+        return Err(failure.next(format!("portcullis hold place --bill {id} --reason TEXT")));
     }
     Ok(())
 }
 
 /// Fetches the containers on a bill. The hold is already placed, so a failure only prints a warning.
-async fn containers(cluster: &Cluster, number: &str) -> Option<v1::GetBillResponse> {
-    let found = bill::get(cluster, number).await;
-    match &found {
-        Ok(found) if bill::has_containers(found) => {}
+async fn fetch_bill_or_warn(cluster: &Cluster, number: &str) -> Option<v1::GetBillResponse> {
+    let response = bill::get(cluster, number).await;
+    match &response {
+        Ok(response) if bill::has_containers(response) => {}
         Ok(_) => remark(format!(
             "warning: no container is on bill {number} yet; check it for a typing error"
         )),
         Err(failure) => remark(format!(
             "warning: its containers cannot be listed: {}",
-            plain(&failure.what)
+            sanitize_text(&failure.what)
         )),
     }
-    found.ok()
+    response.ok()
 }
 
 async fn lift(
     cluster: &Cluster,
     output: &mut Output,
-    key: Key,
+    key: HoldKey,
     reason: String,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
@@ -267,9 +271,9 @@ async fn lift(
         agency: key.agency as i32,
         bill: key.bill.clone(),
     };
-    let lifted = cluster.ask(&request).await.map_err(with_option)?;
+    let lifted = cluster.call(&request).await.map_err(with_option_name)?;
     let (target, agency) = (key.target(), words::agency(request.agency));
-    let done = match (
+    let message = match (
         lifted.awaits_officer,
         key.agency == Agency::Customs && key.container.is_some(),
     ) {
@@ -284,9 +288,9 @@ async fn lift(
         }
         (false, false) => format!("The {agency} hold on {target} is lifted; other holds and controls still apply"),
     };
-    let mut more = key.json();
-    more["awaits_officer"] = json!(lifted.awaits_officer);
-    report(output, lifted.applied, &context, more, &done)
+    let mut extra_fields = key.json();
+    extra_fields["awaits_officer"] = json!(lifted.awaits_officer);
+    report(output, lifted.applied, &context, extra_fields, &message)
 }
 
 async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
@@ -294,24 +298,24 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
         consistency: v1::Consistency::Quorum.into(),
         ..Default::default()
     };
-    let mut listed = cluster.ask(&request).await?;
-    while let Some(last) = listed
+    let mut response = cluster.call(&request).await?;
+    while let Some(last) = response
         .holds
         .last()
-        .filter(|_| listed.more || !listed.next_after.is_empty())
+        .filter(|_| response.more || !response.next_after.is_empty())
     {
         // Older nodes send no `next_after`.
-        request.after = match std::mem::take(&mut listed.next_after) {
-            none if none.is_empty() => last.equipment_id.clone(),
+        request.after = match std::mem::take(&mut response.next_after) {
+            token if token.is_empty() => last.equipment_id.clone(),
             after => after,
         };
-        let page = cluster.ask(&request).await?;
-        listed.holds.extend(page.holds);
-        (listed.more, listed.next_after) = (page.more, page.next_after);
+        let page = cluster.call(&request).await?;
+        response.holds.extend(page.holds);
+        (response.more, response.next_after) = (page.more, page.next_after);
     }
     output.document(
-        || to_json("ListHoldsResponse", &listed),
-        |layout| table(&listed.holds, layout),
+        || to_json("ListHoldsResponse", &response),
+        |layout| table(&response.holds, layout),
     )?;
     Ok(Exit::Ok)
 }

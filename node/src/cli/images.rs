@@ -72,10 +72,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
     let consistency = v1::Consistency::Quorum.into();
     match args.command {
         Command::Status => {
-            let room = cluster.ask(&v1::GetReadingRoomRequest { consistency }).await?;
+            let room = cluster.call(&v1::GetReadingRoomRequest { consistency }).await?;
             output.document(
                 || to_json("GetReadingRoomResponse", &room),
-                |layout| text::room(&room, layout),
+                |layout| text::render_room(&room, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -84,7 +84,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
             let request = v1::StartDutyRequest {
                 context: encode(&context),
             };
-            let started = cluster.ask(&request).await?;
+            let started = cluster.call(&request).await?;
             report_work(output, started.applied, &context, started.work, "You are on duty")
         }
         Command::Stop { analyst, options } => {
@@ -93,20 +93,22 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
                 context: encode(&context),
                 analyst: analyst.unwrap_or_default(),
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = match (request.analyst.as_str(), applied.and_then(|applied| applied.entry)) {
+            let applied = cluster.call(&request).await?.applied;
+            let message = match (request.analyst.as_str(), applied.and_then(|applied| applied.entry)) {
                 ("", _) => "You are off duty".to_owned(),
                 (name, Some(_)) => format!("{name} is off duty"),
                 (name, None) => format!("{name} was not on duty; `portcullis images status` lists the names"),
             };
-            report(output, applied, &context, json!({}), &done)
+            report(output, applied, &context, json!({}), &message)
         }
         Command::Next { principal: name } => {
             let principal = principal(name.as_deref())?.to_string();
-            let found = cluster.ask(&v1::GetImageWorkRequest { principal, consistency }).await?;
+            let response = cluster
+                .call(&v1::GetImageWorkRequest { principal, consistency })
+                .await?;
             output.document(
-                || to_json("GetImageWorkResponse", &found),
-                |layout| text::work(found.work.as_ref(), layout),
+                || to_json("GetImageWorkResponse", &response),
+                |layout| text::render_work(response.work.as_ref(), layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -115,19 +117,25 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
             let request = v1::SubmitImageVerdictRequest {
                 context: encode(&context),
                 review: args.review,
-                report: Some(args.report()),
+                report: Some(args.into_report()),
             };
-            let read = cluster.ask(&request).await?;
-            report_work(output, read.applied, &context, read.work, "Your verdict is recorded")
+            let submitted = cluster.call(&request).await?;
+            report_work(
+                output,
+                submitted.applied,
+                &context,
+                submitted.work,
+                "Your verdict is recorded",
+            )
         }
         Command::Arbitrate(args) => {
             let (context, review) = (context(&args.options, None)?, args.review);
             let request = v1::ArbitrateImageRequest {
                 context: encode(&context),
                 review,
-                report: Some(args.report()),
+                report: Some(args.into_report()),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(
                 output,
                 applied,
@@ -137,18 +145,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ImagesArgs
             )
         }
         Command::Show { target } => {
-            let inspection = target.number(cluster).await?;
-            let found = cluster
-                .ask(&v1::GetImageReviewsRequest {
+            let inspection = target.resolve(cluster).await?;
+            let response = cluster
+                .call(&v1::GetImageReviewsRequest {
                     inspection,
                     consistency,
                 })
                 .await?;
             output.document(
-                || to_json("GetImageReviewsResponse", &found),
-                |layout| match found.reviews.is_empty() {
+                || to_json("GetImageReviewsResponse", &response),
+                |layout| match response.reviews.is_empty() {
                     true => format!("No image of insp-{inspection} was sent to an analyst."),
-                    false => image_reviews::text(&found.reviews, layout),
+                    false => image_reviews::render(&response.reviews, layout),
                 },
             )?;
             Ok(Exit::Ok)
@@ -161,10 +169,10 @@ fn report_work(
     applied: Option<v1::Applied>,
     context: &Context,
     work: Option<v1::ImageWork>,
-    done: &str,
+    message: &str,
 ) -> Result<Exit, Failure> {
-    let more = json!({ "work": work.as_ref().map(|work| to_json("ImageWork", work)) });
-    report_with(output, applied, context, more, done, |layout| {
-        text::work(work.as_ref(), layout)
+    let extra_fields = json!({ "work": work.as_ref().map(|work| to_json("ImageWork", work)) });
+    report_with(output, applied, context, extra_fields, message, |layout| {
+        text::render_work(work.as_ref(), layout)
     })
 }

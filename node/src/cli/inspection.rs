@@ -8,14 +8,14 @@ use serde_json::json;
 
 use super::case_file;
 use super::json::to_json;
-use super::request::{RequestOptions, context, encode, may, report, require_visits};
+use super::request::{RequestOptions, context, encode, may_call, report, require_visits};
 use super::words;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
-const PAGE: usize = 500;
+const PAGE_SIZE: usize = 500;
 
 /// Filters for `inspection ls`.
 pub(super) struct ListFilter {
@@ -42,12 +42,12 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
             terminal: filter.terminal.clone().unwrap_or_default(),
             equipment_id_prefix: filter.equipment.clone().unwrap_or_default(),
             equipment_id: String::new(),
-            page_size: u32::try_from(PAGE.min(limit - inspections.len())).unwrap_or(u32::MAX),
+            page_size: u32::try_from(PAGE_SIZE.min(limit - inspections.len())).unwrap_or(u32::MAX),
             page_token,
             consistency: v1::Consistency::Local.into(),
             view: v1::InspectionView::Basic as i32,
         };
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         inspections.extend(page.inspections);
         page_token = page.next_page_token;
         read_point = page.read_point;
@@ -56,7 +56,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
         }
     }
     inspections.truncate(limit);
-    let more = !page_token.is_empty();
+    let has_more = !page_token.is_empty();
     output.document(
         || {
             let list = v1::ListInspectionsResponse {
@@ -67,13 +67,13 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
             let mut json = to_json("ListInspectionsResponse", &list);
             if let Some(fields) = json.as_object_mut() {
                 fields.remove("next_page_token");
-                fields.insert("more".to_owned(), json!(more));
+                fields.insert("more".to_owned(), json!(has_more));
             }
             json
         },
         |layout| list_text(&inspections, layout),
     )?;
-    if more {
+    if has_more {
         remark(format!(
             "Showing the first {} inspections; --limit 0 shows all.",
             inspections.len()
@@ -106,7 +106,7 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
         vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
-            words::standing(inspection),
+            words::inspection_status(inspection),
             words::channel(inspection.channel),
             or_dash(words::proposed_tier(inspection)),
             or_dash(inspection.lane.map(|lane| format!("lane-{lane}"))),
@@ -123,7 +123,11 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
         columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
     }
     // A port that scans every container has no channels.
-    if !layout.is_csv() && inspections.iter().all(|one| one.channel() == v1::Channel::Unspecified) {
+    if !layout.is_csv()
+        && inspections
+            .iter()
+            .all(|case| case.channel() == v1::Channel::Unspecified)
+    {
         columns.remove(CHANNEL_COLUMN);
         rows.iter_mut().for_each(|row| drop(row.remove(CHANNEL_COLUMN)));
     }
@@ -131,79 +135,82 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target, full: bool) -> Result<Exit, Failure> {
-    let mut answer = get(cluster, target, v1::InspectionView::Full).await?;
-    let parties = parties(cluster, &answer).await.unwrap_or_else(|failure| {
-        remark(format!("The parties cannot be shown: {}", plain(&failure.what)));
+    let mut response = get(cluster, target, v1::InspectionView::Full).await?;
+    let parties = fetch_parties(cluster, &response).await.unwrap_or_else(|failure| {
+        remark(format!("The parties cannot be shown: {}", sanitize_text(&failure.what)));
         Vec::new()
     });
     if !output.is_json() {
-        count_second_officer(cluster, &mut answer).await;
+        mark_second_officer_required(cluster, &mut response).await;
     }
-    let sums = answer
+    let score_errors = response
         .inspection
         .as_ref()
         .map(case_file::check_sums)
         .unwrap_or_default();
     output.document(
         || {
-            let mut json = to_json("GetInspectionResponse", &answer);
-            json["sums_add_up"] = json!(sums.is_empty());
+            let mut json = to_json("GetInspectionResponse", &response);
+            json["sums_add_up"] = json!(score_errors.is_empty());
             if !parties.is_empty() {
                 json["parties"] = parties.iter().map(|party| to_json("NamedParty", party)).collect();
             }
             json
         },
-        |layout| match &answer.inspection {
-            Some(case) if !full => case_file::summary::of_case(case, layout),
-            _ => case_file::text(&answer, &parties, layout),
+        |layout| match &response.inspection {
+            Some(case) if !full => case_file::summary::render_case(case, layout),
+            _ => case_file::render(&response, &parties, layout),
         },
     )?;
-    if sums.is_empty() {
+    if score_errors.is_empty() {
         return Ok(Exit::Ok);
     }
-    Err(Failure::new(Exit::VerificationFailed, sums.join("; "))
+    Err(Failure::new(Exit::VerificationFailed, score_errors.join("; "))
         .field("explanation")
         .next("compare with another node: --endpoint HOST:PORT"))
 }
 
 /// Updates `closed_by` in the release gate where the release requires a second officer, to match the web console.
-async fn count_second_officer(cluster: &Cluster, answer: &mut v1::GetInspectionResponse) {
-    let awaits_officer = |case: &&mut v1::Inspection| case.release_gate.iter().any(|one| one.closed_by == "officer");
-    if let Some(case) = answer.inspection.as_mut().filter(awaits_officer) {
+async fn mark_second_officer_required(cluster: &Cluster, response: &mut v1::GetInspectionResponse) {
+    let awaits_officer = |case: &&mut v1::Inspection| case.release_gate.iter().any(|item| item.closed_by == "officer");
+    if let Some(case) = response.inspection.as_mut().filter(awaits_officer) {
         let mut policy = None;
-        if may(cluster, "PolicyService/GetPolicy").await.unwrap_or(false) {
+        if may_call(cluster, "PolicyService/GetPolicy").await.unwrap_or(false) {
             policy = cluster
-                .ask(&v1::GetPolicyRequest::default())
+                .call(&v1::GetPolicyRequest::default())
                 .await
                 .ok()
-                .and_then(|one| one.policy);
+                .and_then(|item| item.policy);
         }
         let policy = policy.unwrap_or_default();
-        for at in 0..case.release_gate.len() {
-            let closer = portcullis_console::closed_by(case, &policy, &case.release_gate[at]).to_owned();
-            case.release_gate[at].closed_by = closer;
+        for index in 0..case.release_gate.len() {
+            let closer = portcullis_console::closed_by(case, &policy, &case.release_gate[index]).to_owned();
+            case.release_gate[index].closed_by = closer;
         }
     }
 }
 
 /// Fetches an inspection's parties. Returns an empty list if the caller is not allowed to read them.
-async fn parties(cluster: &Cluster, answer: &v1::GetInspectionResponse) -> Result<Vec<v1::NamedParty>, Failure> {
-    let declares = |case: &&v1::Inspection| {
+async fn fetch_parties(
+    cluster: &Cluster,
+    response: &v1::GetInspectionResponse,
+) -> Result<Vec<v1::NamedParty>, Failure> {
+    let has_parties = |case: &&v1::Inspection| {
         let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
-        case.manifest.as_ref().is_some_and(|one| !one.parties.is_empty())
-            || collectors.any(|one| !one.parties.is_empty())
+        case.manifest.as_ref().is_some_and(|item| !item.parties.is_empty())
+            || collectors.any(|item| !item.parties.is_empty())
     };
-    let Some(case) = answer.inspection.as_ref().filter(declares) else {
+    let Some(case) = response.inspection.as_ref().filter(has_parties) else {
         return Ok(Vec::new());
     };
-    if !may(cluster, "PrivacyService/GetParties").await? {
+    if !may_call(cluster, "PrivacyService/GetParties").await? {
         return Ok(Vec::new());
     }
     let request = v1::GetPartiesRequest {
         inspection: case.number,
         consistency: v1::Consistency::Local.into(),
     };
-    Ok(cluster.ask(&request).await?.parties)
+    Ok(cluster.call(&request).await?.parties)
 }
 
 /// Fetches an inspection from any reachable node, with local consistency.
@@ -217,19 +224,19 @@ pub(super) async fn get(
         consistency: v1::Consistency::Local.into(),
         view: view as i32,
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 /// Parses an inspection number or a container ID. With `as_container`, even all-digit text is a container ID.
-pub(super) fn target(text: &str, container: bool) -> Result<Target, Failure> {
-    if !container && let Ok(number) = text.parse::<InspectionNo>() {
+pub(super) fn parse_target(text: &str, as_container: bool) -> Result<Target, Failure> {
+    if !as_container && let Ok(number) = text.parse::<InspectionNo>() {
         return Ok(Target::Inspection(number.0));
     }
-    Ok(Target::EquipmentId(equipment(text)?.to_string()))
+    Ok(Target::EquipmentId(parse_equipment_id(text)?.to_string()))
 }
 
 /// Parses a container ID from the command line.
-pub(super) fn equipment(text: &str) -> Result<EquipmentId, Failure> {
+pub(super) fn parse_equipment_id(text: &str) -> Result<EquipmentId, Failure> {
     EquipmentId::new(text).map_err(|error| {
         Failure::new(Exit::Error, error.to_string())
             .field("equipment_id")
@@ -244,59 +251,59 @@ pub(super) async fn depart(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let equipment = equipment(container)?;
+    let equipment = parse_equipment_id(container)?;
     let request = v1::ReportDepartureRequest {
         context: encode(&context),
         equipment_id: equipment.to_string(),
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let more = json!({ "equipment_id": equipment.as_str() });
+    let applied = cluster.call(&request).await?.applied;
+    let extra_fields = json!({ "equipment_id": equipment.as_str() });
     report(
         output,
         applied,
         &context,
-        more,
+        extra_fields,
         &format!("{equipment} has left the port"),
     )
 }
 
 /// Fails if `text` looks like an inspection number and is not a known container ID. Mistaking it for a container ID
 /// would record the exit of an unknown container, which raises an alarm.
-pub(super) async fn refuse_inspection_number(cluster: &Cluster, text: &str) -> Result<(), Failure> {
-    let Target::Inspection(number) = target(text, false)? else {
+pub(super) async fn reject_inspection_number(cluster: &Cluster, text: &str) -> Result<(), Failure> {
+    let Target::Inspection(number) = parse_target(text, false)? else {
         return Ok(());
     };
-    let force = format!("if {text} is the ID of the container, add --container");
+    let override_hint = format!("if {text} is the ID of the container, add --container");
     let find = async |target| {
         let request = v1::GetInspectionRequest {
             target: Some(target),
             view: v1::InspectionView::Basic.into(),
             ..Default::default()
         };
-        match cluster.ask(&request).await {
+        match cluster.call(&request).await {
             Ok(found) => Ok(found.inspection),
             Err(failure) if failure.exit == Exit::NotFound => Ok(None),
-            Err(failure) => Err(failure.next(force.clone())),
+            Err(failure) => Err(failure.next(override_hint.clone())),
         }
     };
-    if find(target(text, true)?).await?.is_some() {
+    if find(parse_target(text, true)?).await?.is_some() {
         return Ok(());
     }
     let Some(case) = find(Target::Inspection(number)).await? else {
-        let what = format!("no container {text} is known, and its exit would raise an alarm");
-        return Err(Failure::new(Exit::Error, what)
+        let message = format!("no container {text} is known, and its exit would raise an alarm");
+        return Err(Failure::new(Exit::Error, message)
             .field("equipment_id")
-            .next(force.clone()));
+            .next(override_hint.clone()));
     };
-    let what = format!("{text} is an inspection number; an exit is reported by container");
-    Err(Failure::new(Exit::Error, what)
+    let message = format!("{text} is an inspection number; an exit is reported by container");
+    Err(Failure::new(Exit::Error, message)
         .field("equipment_id")
         .next(format!("portcullis inspection exit {}", case.equipment_id))
-        .next(force.clone()))
+        .next(override_hint.clone()))
 }
 
 /// Records a gate exit. `collector` is a partial request with the haulier, plate, driver and identity check.
-pub(super) async fn exit(
+pub(super) async fn record_exit(
     cluster: &Cluster,
     output: &mut Output,
     container: &str,
@@ -305,7 +312,7 @@ pub(super) async fn exit(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let equipment = equipment(container)?;
+    let equipment = parse_equipment_id(container)?;
     if collector != v1::RecordExitRequest::default() {
         require_visits(cluster, "--haulier, --plate, --driver and --identity-check").await?;
     }
@@ -315,22 +322,22 @@ pub(super) async fn exit(
         gate,
         ..collector
     };
-    let answer = cluster.ask(&request).await?;
-    let more = json!({
-        "equipment_id": equipment.as_str(), "was_free": answer.was_free, "inspection": answer.inspection,
-        "moving": answer.moving,
+    let response = cluster.call(&request).await?;
+    let extra_fields = json!({
+        "equipment_id": equipment.as_str(), "was_free": response.was_free, "inspection": response.inspection,
+        "moving": response.moving,
     });
-    let mut done = match answer.was_free {
-        _ if answer.moving => format!("{equipment} is moving under a permit; its visit remains open"),
+    let mut message = match response.was_free {
+        _ if response.moving => format!("{equipment} is moving under a permit; its visit remains open"),
         true => format!("{equipment} has left the port"),
         false => {
             format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`, or `recovery show` while frozen")
         }
     };
     if request.identity_check() == v1::IdentityCheck::Failed {
-        done.push_str("; the failed identity check raises an alarm");
+        message.push_str("; the failed identity check raises an alarm");
     }
-    report(output, answer.applied, &context, more, &done)
+    report(output, response.applied, &context, extra_fields, &message)
 }
 
 #[cfg(test)]
@@ -339,19 +346,19 @@ mod tests {
 
     #[test]
     fn a_target_is_a_number_or_a_container() {
-        assert_eq!(target("41", false).unwrap(), Target::Inspection(41));
-        assert_eq!(target("insp-41", false).unwrap(), Target::Inspection(41));
-        assert_eq!(target("41", true).unwrap(), Target::EquipmentId("41".to_owned()));
+        assert_eq!(parse_target("41", false).unwrap(), Target::Inspection(41));
+        assert_eq!(parse_target("insp-41", false).unwrap(), Target::Inspection(41));
+        assert_eq!(parse_target("41", true).unwrap(), Target::EquipmentId("41".to_owned()));
         assert_eq!(
-            target("msku 123456-5", false).unwrap(),
+            parse_target("msku 123456-5", false).unwrap(),
             Target::EquipmentId("MSKU1234565".to_owned())
         );
-        let failure = target("MSKU;DROP", false).unwrap_err();
+        let failure = parse_target("MSKU;DROP", false).unwrap_err();
         assert_eq!(failure.field.as_deref(), Some("equipment_id"));
     }
 
     #[test]
-    fn inspections_are_listed_one_a_line() {
+    fn lists_one_inspection_per_line() {
         let inspections = [
             v1::Inspection {
                 number: 41,

@@ -230,9 +230,9 @@ pub(super) async fn run(
             target,
             container,
             full,
-        } => inspection::show(cluster, output, inspection::target(&target, container)?, full).await,
+        } => inspection::show(cluster, output, inspection::parse_target(&target, container)?, full).await,
         InspectionCommand::Readings { target, to } => {
-            readings::save(cluster, output, inspection::target(&target, false)?, &to).await
+            readings::save(cluster, output, inspection::parse_target(&target, false)?, &to).await
         }
         InspectionCommand::Adjudicate {
             target,
@@ -241,8 +241,8 @@ pub(super) async fn run(
             alone,
             options,
         } => {
-            let target = inspection::target(&target, false)?;
-            let ruling = ruling::Asked { ruling, reason, alone };
+            let target = inspection::parse_target(&target, false)?;
+            let ruling = ruling::RulingRequest { ruling, reason, alone };
             ruling::adjudicate(cluster, output, target, ruling, &options).await
         }
         InspectionCommand::Queue {
@@ -267,14 +267,23 @@ pub(super) async fn run(
             minutes,
             options,
         } => {
-            let target = inspection::target(&target, false)?;
+            let target = inspection::parse_target(&target, false)?;
             ruling::reserve(cluster, output, target, minutes, &options).await
         }
         InspectionCommand::AuthorizeRemoval {
             target,
             reason,
             options,
-        } => ruling::authorize_removal(cluster, output, inspection::target(&target, false)?, reason, &options).await,
+        } => {
+            ruling::authorize_removal(
+                cluster,
+                output,
+                inspection::parse_target(&target, false)?,
+                reason,
+                &options,
+            )
+            .await
+        }
         InspectionCommand::Amend(args) => amend::amend(cluster, output, args).await,
         InspectionCommand::Withdraw {
             container,
@@ -288,9 +297,9 @@ pub(super) async fn run(
             options,
         } => {
             if !flags.as_container {
-                inspection::refuse_inspection_number(cluster, &container).await?;
+                inspection::reject_inspection_number(cluster, &container).await?;
             }
-            inspection::exit(cluster, output, &container, gate, collector.into_request(), &options).await
+            inspection::record_exit(cluster, output, &container, gate, collector.into_request(), &options).await
         }
         InspectionCommand::Depart { container, options } => {
             inspection::depart(cluster, output, &container, &options).await

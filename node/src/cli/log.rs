@@ -137,108 +137,108 @@ pub(super) async fn get_head(cluster: &Cluster) -> Result<v1::GetHeadResponse, F
     let request = v1::GetHeadRequest {
         consistency: v1::Consistency::Local.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exit, Failure> {
-    let answer = cluster.ask(&v1::GetEntryRequest { entry }).await?;
-    if answer.event.as_ref().is_some_and(v1::Event::redacted) {
-        let what = format!("entry {entry} is confidential: verifying it needs a customs role, such as auditor");
+    let response = cluster.call(&v1::GetEntryRequest { entry }).await?;
+    if response.event.as_ref().is_some_and(v1::Event::redacted) {
+        let message = format!("entry {entry} is confidential: verifying it needs a customs role, such as auditor");
         let next = format!("see its public part: portcullis events tail --from {entry} --max 1");
-        return Err(Failure::new(Exit::Denied, what).next(next));
+        return Err(Failure::new(Exit::Denied, message).next(next));
     }
-    let checked = CheckedEntry::of(&answer, entry);
-    output.document(|| checked.json(&answer), |layout| checked.text(&answer, layout))?;
-    if checked.troubles.is_empty() {
+    let checked = CheckedEntry::verify(&response, entry);
+    output.document(|| checked.json(&response), |layout| checked.text(&response, layout))?;
+    if checked.problems.is_empty() {
         return Ok(Exit::Ok);
     }
-    Err(Failure::new(Exit::VerificationFailed, checked.troubles.join("; "))
+    Err(Failure::new(Exit::VerificationFailed, checked.problems.join("; "))
         .field(format!("log entry {entry}"))
         .next("compare with other nodes: --endpoint HOST:PORT"))
 }
 
 /// Width of the leaf's hex dump, chosen to fit in 60 columns.
-const BYTES_IN_LINE: usize = 28;
+const HEX_BYTES_PER_LINE: usize = 28;
 
 /// The result of verifying a log entry locally.
 struct CheckedEntry {
     hash: Digest,
     leaf: Option<Leaf>,
-    troubles: Vec<String>,
+    problems: Vec<String>,
 }
 
 impl CheckedEntry {
-    fn of(answer: &v1::GetEntryResponse, entry: u64) -> Self {
-        let hash = leaf_hash(&answer.leaf);
-        let mut troubles = Vec::new();
-        if answer.entry != entry {
-            troubles.push(format!("the node sent entry {} instead", answer.entry));
+    fn verify(response: &v1::GetEntryResponse, entry: u64) -> Self {
+        let hash = leaf_hash(&response.leaf);
+        let mut problems = Vec::new();
+        if response.entry != entry {
+            problems.push(format!("the node sent entry {} instead", response.entry));
         }
-        if answer.leaf_hash.as_ref() != hash.0 {
-            troubles.push(format!(
+        if response.leaf_hash.as_ref() != hash.0 {
+            problems.push(format!(
                 "the hash is {hash}, but the node claims {}",
-                hex::encode(&answer.leaf_hash)
+                hex::encode(&response.leaf_hash)
             ));
         }
-        let leaf = match from_bytes::<Leaf>(&answer.leaf) {
+        let leaf = match from_bytes::<Leaf>(&response.leaf) {
             Ok(leaf) => {
-                troubles.extend(answer.event.as_ref().and_then(|event| differs(&leaf, event)));
+                problems.extend(response.event.as_ref().and_then(|event| first_mismatch(&leaf, event)));
                 Some(leaf)
             }
             Err(error) => {
-                troubles.push(format!("the leaf cannot be decoded: {error}"));
+                problems.push(format!("the leaf cannot be decoded: {error}"));
                 None
             }
         };
-        Self { hash, leaf, troubles }
+        Self { hash, leaf, problems }
     }
 
     /// Returns the event decoded locally from the leaf. Falls back to the node's version if the leaf cannot be decoded.
-    fn event(&self, answer: &v1::GetEntryResponse) -> Value {
+    fn event(&self, response: &v1::GetEntryResponse) -> Value {
         let decoded = self
             .leaf
             .as_ref()
-            .map(|leaf| encode_event_for(Audience::Customs, EntryNo(answer.entry), leaf));
+            .map(|leaf| encode_event_for(Audience::Customs, EntryNo(response.entry), leaf));
         decoded
-            .or_else(|| answer.event.clone())
+            .or_else(|| response.event.clone())
             .map(|event| to_json("Event", &event))
             .unwrap_or_default()
     }
 
-    fn json(&self, answer: &v1::GetEntryResponse) -> Value {
-        let mut json = to_json("GetEntryResponse", answer);
-        json["event"] = self.event(answer);
+    fn json(&self, response: &v1::GetEntryResponse) -> Value {
+        let mut json = to_json("GetEntryResponse", response);
+        json["event"] = self.event(response);
         json["computed_leaf_hash"] = json!(self.hash.to_string());
-        json["verified"] = json!(self.troubles.is_empty());
-        json["troubles"] = json!(self.troubles);
+        json["verified"] = json!(self.problems.is_empty());
+        json["troubles"] = json!(self.problems);
         json
     }
 
-    fn text(&self, answer: &v1::GetEntryResponse, layout: Layout) -> String {
-        let verdict = match self.troubles.is_empty() {
+    fn text(&self, response: &v1::GetEntryResponse, layout: Layout) -> String {
+        let verdict = match self.problems.is_empty() {
             true => "verified: computed here from the bytes below",
             false => "NOT VERIFIED",
         };
-        let of_leaf = |show: fn(&Leaf) -> String| self.leaf.as_ref().map(show).unwrap_or_default();
+        let leaf_field = |show: fn(&Leaf) -> String| self.leaf.as_ref().map(show).unwrap_or_default();
         let facts = layout.facts(&[
-            ("entry", answer.entry.to_string()),
+            ("entry", response.entry.to_string()),
             ("hash", format!("{} {verdict}", self.hash)),
-            ("problems", self.troubles.join("; ")),
-            ("event", of_leaf(|leaf| leaf.event.kind().to_owned())),
-            ("time", of_leaf(|leaf| time::exact(leaf.at.0))),
-            ("by", of_leaf(|leaf| leaf.actor.to_string())),
-            ("command", of_leaf(|leaf| leaf.number.to_string())),
+            ("problems", self.problems.join("; ")),
+            ("event", leaf_field(|leaf| leaf.event.kind().to_owned())),
+            ("time", leaf_field(|leaf| time::format_rfc3339(leaf.at.0))),
+            ("by", leaf_field(|leaf| leaf.actor.to_string())),
+            ("command", leaf_field(|leaf| leaf.number.to_string())),
         ]);
-        let event = self.event(answer);
-        let bytes: Vec<String> = answer.leaf.chunks(BYTES_IN_LINE).map(hex::encode).collect();
+        let event = self.event(response);
+        let bytes: Vec<String> = response.leaf.chunks(HEX_BYTES_PER_LINE).map(hex::encode).collect();
         let details = layout.section("Details", |_| format!("{event:#}"));
-        let leaf = layout.section(&format!("Leaf ({} bytes)", answer.leaf.len()), |_| bytes.join("\n"));
+        let leaf = layout.section(&format!("Leaf ({} bytes)", response.leaf.len()), |_| bytes.join("\n"));
         format!("{facts}\n{details}{leaf}")
     }
 }
 
 /// Describes the first field in which the node's `event` differs from the decoded `leaf`.
-fn differs(leaf: &Leaf, event: &v1::Event) -> Option<String> {
+fn first_mismatch(leaf: &Leaf, event: &v1::Event) -> Option<String> {
     let subjects = leaf.event.subjects();
     let inspections: Vec<u64> = subjects.inspections.iter().map(|inspection| inspection.0).collect();
     let lane = subjects.lane.map(|lane| lane.0);
@@ -255,8 +255,8 @@ fn differs(leaf: &Leaf, event: &v1::Event) -> Option<String> {
     ];
     pairs
         .into_iter()
-        .find(|(_, leaf, said)| leaf != said)
-        .map(|(what, leaf, said)| format!("the leaf's {what} is {leaf}, but the node claims {said}"))
+        .find(|(_, leaf, claimed)| leaf != claimed)
+        .map(|(field, leaf, claimed)| format!("the leaf's {field} is {leaf}, but the node claims {claimed}"))
 }
 
 #[cfg(test)]
@@ -266,7 +266,7 @@ mod tests {
 
     use super::*;
 
-    fn answer() -> v1::GetEntryResponse {
+    fn sample_response() -> v1::GetEntryResponse {
         let leaf = Leaf {
             number: CommandNo(9),
             at: Timestamp(1_772_366_400_000),
@@ -291,12 +291,12 @@ mod tests {
     }
 
     #[test]
-    fn an_honest_entry_is_verified_and_shown() {
-        let answer = answer();
-        let check = CheckedEntry::of(&answer, 4);
-        assert_eq!(check.troubles, Vec::<String>::new());
-        assert_eq!(check.json(&answer)["verified"], json!(true));
-        let text = check.text(&answer, Layout::unbounded());
+    fn valid_entry_is_verified_and_rendered() {
+        let response = sample_response();
+        let check = CheckedEntry::verify(&response, 4);
+        assert_eq!(check.problems, Vec::<String>::new());
+        assert_eq!(check.json(&response)["verified"], json!(true));
+        let text = check.text(&response, Layout::unbounded());
         assert!(text.contains(" verified: computed here"), "{text}");
         assert!(
             text.contains("event    lane_opened") && text.contains("2026-03-01T12:00:00.000Z"),
@@ -305,16 +305,16 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_leaf_hash_event_or_position_is_found() {
-        let troubles = |spoil: fn(&mut v1::GetEntryResponse)| {
-            let mut answer = answer();
-            spoil(&mut answer);
-            CheckedEntry::of(&answer, 4).troubles
+    fn tampered_leaf_hash_event_or_position_is_detected() {
+        let problems_after = |tamper: fn(&mut v1::GetEntryResponse)| {
+            let mut response = sample_response();
+            tamper(&mut response);
+            CheckedEntry::verify(&response, 4).problems
         };
-        assert!(troubles(|answer| answer.leaf_hash = vec![0; 32].into())[0].contains("the node claims"));
-        assert!(troubles(|answer| answer.leaf = answer.leaf.slice(1..))[0].contains("the hash is"));
-        assert!(troubles(|answer| answer.entry = 5)[0].contains("entry 5"));
-        let lie = troubles(|answer| answer.event.as_mut().unwrap().lane = Some(4));
-        assert_eq!(lie, ["the leaf's lane is Some(3), but the node claims Some(4)"]);
+        assert!(problems_after(|response| response.leaf_hash = vec![0; 32].into())[0].contains("the node claims"));
+        assert!(problems_after(|response| response.leaf = response.leaf.slice(1..))[0].contains("the hash is"));
+        assert!(problems_after(|response| response.entry = 5)[0].contains("entry 5"));
+        let mismatch = problems_after(|response| response.event.as_mut().unwrap().lane = Some(4));
+        assert_eq!(mismatch, ["the leaf's lane is Some(3), but the node claims Some(4)"]);
     }
 }

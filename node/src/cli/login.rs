@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use portcullis_client::identity::{Speaker, identify, read_session, session_file};
-use portcullis_identity::Visitor;
+use portcullis_client::identity::{Credentials, identify, read_session, session_file};
+use portcullis_identity::AnonymousClient;
 use portcullis_identity::authority::replace;
 use portcullis_proto::v1;
 use portcullis_proto::v1::begin_login_request::Way;
@@ -21,7 +21,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-const FILE: &str = "portcullis.session";
+const DEFAULT_SESSION_FILE: &str = "portcullis.session";
 
 /// `portcullis login`.
 #[derive(Debug, Clone, clap::Args)]
@@ -39,57 +39,57 @@ pub struct LoginArgs {
 }
 
 pub(super) async fn log_in(global: &GlobalOptions, output: &mut Output, args: LoginArgs) -> Result<Exit, Failure> {
-    let before = global.identity.as_ref();
-    let known = before.filter(|file| file.exists());
-    let authority = args.authority.as_ref().or(known);
-    let visitor = authority.map(|file| Visitor::believing(file)).transpose()?;
+    let identity_file = global.identity.as_ref();
+    let existing_identity = identity_file.filter(|file| file.exists());
+    let ca_file = args.authority.as_ref().or(existing_identity);
+    let visitor = ca_file.map(|file| AnonymousClient::from_ca_file(file)).transpose()?;
     let visitor = visitor.map(|visitor| visitor.with_rules(global.node_rules()));
-    identify(Speaker::Person { visitor, session: None });
+    identify(Credentials::Person { visitor, session: None });
     let cluster = &global.cluster()?;
 
-    let about = cluster.ask(&v1::GetLoginRequest {}).await?;
-    if about.claimed {
-        let what = "this cluster does not authenticate clients, so no login is needed";
-        return Err(Failure::new(Exit::Precondition, what));
+    let login_info = cluster.call(&v1::GetLoginRequest {}).await?;
+    if login_info.claimed {
+        let message = "this cluster does not authenticate clients, so no login is needed";
+        return Err(Failure::new(Exit::Precondition, message));
     }
     let secret = encode_secret(rand::random());
-    let finished = match about.provider.is_empty() || args.with_link {
-        true => with_link(cluster, &secret).await?,
-        false => at_provider(cluster, &secret).await?,
+    let response = match login_info.provider.is_empty() || args.with_link {
+        true => log_in_with_link(cluster, &secret).await?,
+        false => log_in_with_provider(cluster, &secret).await?,
     };
     let is_session = |file: &&PathBuf| read_session(file).is_ok_and(|secret| secret.is_some());
-    let to = args
+    let session_path = args
         .to
-        .or_else(|| before.filter(is_session).cloned())
-        .unwrap_or_else(|| FILE.into());
-    let certificates = match authority {
-        Some(file) => certificates_in(&files::read_text(file)?),
+        .or_else(|| identity_file.filter(is_session).cloned())
+        .unwrap_or_else(|| DEFAULT_SESSION_FILE.into());
+    let certificates = match ca_file {
+        Some(file) => extract_certificates(&files::read_text(file)?),
         None => String::new(),
     };
-    replace(&to, &session_file(&secret, &certificates))?;
+    replace(&session_path, &session_file(&secret, &certificates))?;
     output.document(
-        || json!({ "name": finished.name, "ends_at_ms": finished.ends_at_ms, "file": to }),
+        || json!({ "name": response.name, "ends_at_ms": response.ends_at_ms, "file": session_path }),
         |layout| {
-            let until = layout.time(finished.ends_at_ms);
-            let file = to.display();
+            let until = layout.time(response.ends_at_ms);
+            let file = session_path.display();
             format!(
                 "You are {} until {until}.\nNext: export PORTCULLIS_IDENTITY={file}",
-                finished.name
+                response.name
             )
         },
     )?;
     Ok(Exit::Ok)
 }
 
-async fn with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
+async fn log_in_with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
     if io::stdin().is_terminal() {
         remark("Paste the login link from your administrator (`portcullis access link`):");
     }
-    let mut typed = String::new();
-    let read = io::stdin().read_line(&mut typed);
+    let mut input = String::new();
+    let read = io::stdin().read_line(&mut input);
     read.map_err(|error| Failure::new(Exit::Error, format!("cannot read the link: {error}")).field("stdin"))?;
-    let typed = typed.trim();
-    let link = typed.split_once("link=").map_or(typed, |(_, secret)| secret);
+    let input = input.trim();
+    let link = input.split_once("link=").map_or(input, |(_, secret)| secret);
     if link.is_empty() {
         return Err(Failure::usage("stdin", "no link was given")
             .next("ask an administrator to create one: portcullis access link person/YOU"));
@@ -98,38 +98,41 @@ async fn with_link(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginRes
         secret: secret.to_owned(),
         login: Some(Login::Link(link.to_owned())),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
-async fn at_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
+async fn log_in_with_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginResponse, Failure> {
     let way = Some(Way::Device(true));
-    let begun = cluster.ask(&v1::BeginLoginRequest { way }).await?;
-    remark(format!("Open {} in a browser and type {}", begun.url, begun.code));
-    let end = Instant::now() + Duration::from_secs(u64::from(begun.expires_s));
+    let device_flow = cluster.call(&v1::BeginLoginRequest { way }).await?;
+    remark(format!(
+        "Open {} in a browser and type {}",
+        device_flow.url, device_flow.code
+    ));
+    let deadline = Instant::now() + Duration::from_secs(u64::from(device_flow.expires_s));
     let request = v1::FinishLoginRequest {
         secret: secret.to_owned(),
         login: Some(Login::Provider(v1::ProviderLogin {
-            pending: begun.pending,
+            pending: device_flow.pending,
             ..Default::default()
         })),
     };
-    let mut interval = Duration::from_secs(u64::from(begun.interval_s));
-    while Instant::now() < end {
+    let mut interval = Duration::from_secs(u64::from(device_flow.interval_s));
+    while Instant::now() < deadline {
         sleep(interval).await;
-        let answer = cluster.ask(&request).await?;
-        if answer.slow_down {
+        let response = cluster.call(&request).await?;
+        if response.slow_down {
             // Back off as required by RFC 8628, section 3.5.
             interval += Duration::from_secs(5);
         }
-        if !answer.waiting {
-            return Ok(answer);
+        if !response.waiting {
+            return Ok(response);
         }
     }
     Err(Failure::new(Exit::Denied, "The login was not completed in time").next("try again: portcullis login"))
 }
 
 /// Extracts the certificates from PEM text, dropping any private key.
-fn certificates_in(text: &str) -> String {
+fn extract_certificates(text: &str) -> String {
     const END: &str = "-----END CERTIFICATE-----";
     let certificates = text.split_inclusive(END).filter_map(|part| {
         let begin = part.rfind("-----BEGIN CERTIFICATE-----")?;
@@ -154,21 +157,21 @@ pub(super) async fn log_out(
         ));
     };
     let cluster = &global.cluster()?;
-    let listed = cluster.ask(&v1::ListSessionsRequest::default()).await;
-    let own = match listed {
-        Ok(listed) => listed.sessions.into_iter().find(|session| session.own),
+    let response = cluster.call(&v1::ListSessionsRequest::default()).await;
+    let own_session = match response {
+        Ok(response) => response.sessions.into_iter().find(|session| session.own),
         // The session has already ended.
         Err(failure) if failure.exit == Exit::Denied => None,
         Err(failure) => return Err(failure),
     };
-    if let Some(own) = own {
+    if let Some(own_session) = own_session {
         let request = v1::EndSessionsRequest {
             context: encode(&context(options, None)?),
-            name: own.name,
-            id: own.id,
+            name: own_session.name,
+            id: own_session.id,
             reason: "logged out".to_owned(),
         };
-        cluster.ask(&request).await?;
+        cluster.call(&request).await?;
     }
     remove(file)?;
     output.document(|| json!({ "logged_out": true }), |_| "You are logged out.".to_owned())?;
@@ -184,10 +187,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_takes_certificates_along_and_no_key() {
-        let one = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
-        let file = format!("-----BEGIN PRIVATE KEY-----\nBBBB\n-----END PRIVATE KEY-----\n{one}\n{one}\n");
-        assert_eq!(certificates_in(&file), format!("{one}\n{one}\n"));
-        assert_eq!(certificates_in("nothing"), "");
+    fn extracts_certificates_without_private_key() {
+        let certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----";
+        let file =
+            format!("-----BEGIN PRIVATE KEY-----\nBBBB\n-----END PRIVATE KEY-----\n{certificate}\n{certificate}\n");
+        assert_eq!(extract_certificates(&file), format!("{certificate}\n{certificate}\n"));
+        assert_eq!(extract_certificates("nothing"), "");
     }
 }

@@ -5,6 +5,7 @@
 //! stdout as tables or JSON, and all other messages go to stderr. [`Exit`] defines the exit codes.
 
 mod access;
+mod access_log;
 mod air;
 mod alarm;
 mod algorithm;
@@ -43,7 +44,6 @@ mod lane;
 mod learning;
 mod log;
 mod login;
-mod looks;
 mod model_server;
 mod moment;
 mod node;
@@ -101,6 +101,8 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 pub(crate) use portcullis_command::global::print_document;
 use portcullis_command::{files, json};
 
+#[doc(hidden)]
+pub use self::SharingChangeArgs as Reasoned;
 pub use access::AccessCommand;
 pub use alarm::AlarmCommand;
 pub use algorithm::AlgorithmCommand;
@@ -165,7 +167,7 @@ pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
 pub use selection::WithdrawCauseArgs;
 pub use setup::SetupArgs;
-pub use sharing::{Reasoned, SharingCommand};
+pub use sharing::{SharingChangeArgs, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
 pub use upgrade::UpgradeCommand;
@@ -192,20 +194,20 @@ impl Cli {
     /// Like `read`, but also returns the flags that have no field in the public types.
     pub(crate) fn read_with_flags() -> (Self, Flags) {
         let command = Self::command();
-        let line = synonyms::resolve(&command, std::env::args_os().collect());
-        if let Some(error) = synonyms::ambiguous(&line) {
+        let args = synonyms::resolve(&command, std::env::args_os().collect());
+        if let Some(error) = synonyms::ambiguous(&args) {
             error.exit();
         }
-        let matches = command.get_matches_from(line);
-        let flags = Flags::of(&matches).unwrap_or_else(|error| error.exit());
+        let matches = command.get_matches_from(args);
+        let flags = Flags::from_matches(&matches).unwrap_or_else(|error| error.exit());
         if matches.subcommand_name() == Some("version") {
             std::process::exit(print_version(flags) as i32);
         }
-        (Self::of(matches).unwrap_or_else(|error| error.exit()), flags)
+        (Self::from_matches(matches).unwrap_or_else(|error| error.exit()), flags)
     }
 
-    fn of(matches: clap::ArgMatches) -> Result<Self, clap::Error> {
-        let given = matches.value_source("endpoints") == Some(ValueSource::CommandLine);
+    fn from_matches(matches: clap::ArgMatches) -> Result<Self, clap::Error> {
+        let endpoints_given = matches.value_source("endpoints") == Some(ValueSource::CommandLine);
         let mut cli = match shortcuts::expand(&matches)? {
             Some(command) => Self {
                 global: GlobalOptions::from_arg_matches(&matches)?,
@@ -213,7 +215,7 @@ impl Cli {
             },
             None => Self::from_arg_matches(&matches)?,
         };
-        cli.global.endpoints_given = given;
+        cli.global.endpoints_given = endpoints_given;
         root_defaults::apply(&matches, &mut cli.global);
         Ok(cli)
     }
@@ -252,7 +254,7 @@ pub(crate) fn run_with_flags(global: &GlobalOptions, command: ClientCommand, fla
 
 async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Result<Exit, Failure> {
     let output = &mut Output::stdout(global.output).with_file_format(flags.file_format);
-    if flags.lists {
+    if flags.supports_csv {
         output.allow_csv(portcullis_console::csv_field);
     }
     // These commands work offline or create their own client, so dispatch them before an invalid endpoint can cause an
@@ -261,7 +263,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Config(ConfigCommand::Check { config, set }) => return config::check(output, config, set),
         // Needs the cluster only if the node is running, or to fetch readings that the node lacks.
         ClientCommand::Cluster(ClusterCommand::Backup(args)) => {
-            return Box::pin(backup::make(global, output, args)).await;
+            return Box::pin(backup::create(global, output, args)).await;
         }
         ClientCommand::Cluster(ClusterCommand::ListBackups { from }) => return backup::list(output, from).await,
         ClientCommand::Cluster(ClusterCommand::CheckBackup(args)) => return backup::check(output, args).await,
@@ -361,7 +363,7 @@ mod tests {
     use super::*;
 
     fn parse(line: &str) -> Result<Cli, clap::Error> {
-        Cli::of(Cli::command().try_get_matches_from(line.split(' '))?)
+        Cli::from_matches(Cli::command().try_get_matches_from(line.split(' '))?)
     }
 
     #[test]
@@ -370,14 +372,14 @@ mod tests {
     }
 
     /// Returns `root` and all of its visible subcommands, recursively.
-    fn commands(of: &clap::Command) -> Vec<clap::Command> {
-        let below = of.get_subcommands().filter(|command| !command.is_hide_set());
-        below.flat_map(commands).chain([of.clone()]).collect()
+    fn visible_commands(root: &clap::Command) -> Vec<clap::Command> {
+        let subcommands = root.get_subcommands().filter(|command| !command.is_hide_set());
+        subcommands.flat_map(visible_commands).chain([root.clone()]).collect()
     }
 
     #[test]
-    fn every_command_and_option_says_what_it_does() {
-        for command in commands(&Cli::command()) {
+    fn every_command_and_option_has_help() {
+        for command in visible_commands(&Cli::command()) {
             assert!(command.get_about().is_some(), "{}", command.get_name());
             for argument in command.get_arguments().filter(|argument| !argument.is_hide_set()) {
                 assert!(argument.get_help().is_some(), "{} {argument}", command.get_name());
@@ -386,19 +388,22 @@ mod tests {
     }
 
     #[test]
-    fn every_example_of_the_help_is_a_command_line() {
+    fn every_help_example_parses() {
         let mut seen = 0;
-        for command in commands(&Cli::command()) {
+        for command in visible_commands(&Cli::command()) {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
             for line in help.lines().filter_map(|line| line.trim().strip_prefix("portcullis ")) {
                 // Strip any trailing description, pipe or redirection.
-                let typed = line.split("  ").next().unwrap_or_default();
-                let typed = typed.split(['|', '>']).next().unwrap_or_default().trim();
-                let quoted = typed.split('"').enumerate().flat_map(|(at, part)| match at % 2 {
-                    0 => part.split_whitespace().collect(),
-                    _ => vec![part],
-                });
-                let words = std::iter::once("portcullis").chain(quoted);
+                let example = line.split("  ").next().unwrap_or_default();
+                let example = example.split(['|', '>']).next().unwrap_or_default().trim();
+                let args = example
+                    .split('"')
+                    .enumerate()
+                    .flat_map(|(index, part)| match index % 2 {
+                        0 => part.split_whitespace().collect(),
+                        _ => vec![part],
+                    });
+                let words = std::iter::once("portcullis").chain(args);
                 if let Err(error) = Cli::command().try_get_matches_from(words) {
                     panic!("{line}: {error}");
                 }
@@ -409,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn the_demo_has_its_defaults_and_takes_faults() {
+    fn demo_parses_defaults_and_faults() {
         let Command::Demo(demo) = parse("portcullis demo").unwrap().command else {
             panic!("expected the demo command")
         };
@@ -441,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_a_usage_error() {
+    fn invalid_arguments_are_usage_errors() {
         for line in [
             "portcullis demo --until-done",
             "portcullis demo --fault kill-everybody@40",
@@ -473,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn global_options_stand_anywhere_and_endpoints_add_up() {
+    fn global_options_follow_subcommands_and_endpoints_accumulate() {
         let cli =
             parse("portcullis cluster status --endpoint a:1,b:2 --endpoint c:3 --timeout 500ms -o table").unwrap();
         assert_eq!(cli.global.endpoints, ["a:1", "b:2", "c:3"]);
@@ -482,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn a_running_cluster_is_measured_only_if_it_is_named_on_the_command_line() {
+    fn endpoints_given_is_set_only_by_explicit_option() {
         for (line, given) in [
             ("portcullis bench commit --endpoint a:1", true),
             ("portcullis --endpoint a:1 bench commit", true),
@@ -493,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn without_an_endpoint_the_demo_on_this_machine_is_asked() {
+    fn endpoints_default_to_local_demo() {
         // The environment variable would override the default.
         if std::env::var_os("PORTCULLIS_ENDPOINT").is_none() {
             let cli = parse("portcullis cluster status").unwrap();
@@ -509,7 +514,7 @@ mod tests {
     }
 
     #[test]
-    fn following_can_be_switched_off_in_two_ways() {
+    fn follow_false_and_no_follow_both_disable_following() {
         let follow = |line: &str| {
             let Command::Client(ClientCommand::Events(EventsCommand::Tail(args))) = parse(line).unwrap().command else {
                 panic!("expected events tail")

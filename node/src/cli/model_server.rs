@@ -10,7 +10,7 @@ use portcullis_inference::{Blocking, Settings};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 
-const OPTION: &str = "--model-server";
+const OPTION_NAME: &str = "--model-server";
 
 /// Connection options for the server that runs external algorithms.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -43,7 +43,7 @@ impl ModelServerArgs {
         });
         client
             .transpose()
-            .map_err(|error| Failure::usage(OPTION, error.to_string()))
+            .map_err(|error| Failure::usage(OPTION_NAME, error.to_string()))
     }
 
     /// Creates a client and checks that all `models` are ready. Returns `None` if there are no models and no server.
@@ -54,13 +54,13 @@ impl ModelServerArgs {
             (Some(client), Some(_)) => client,
             (Some(_), None) => {
                 return Err(Failure::usage(
-                    OPTION,
+                    OPTION_NAME,
                     "no external algorithm is named, so it has no effect",
                 ));
             }
             (None, Some(model)) => {
                 return Err(
-                    Failure::usage(OPTION, format!("the external algorithm {model} needs a server"))
+                    Failure::usage(OPTION_NAME, format!("the external algorithm {model} needs a server"))
                         .next("start its model server and add --model-server http://HOST:PORT"),
                 );
             }

@@ -1,41 +1,41 @@
 //! Parses the bounds of a period: a date, a time, or an age such as `7d`.
 
-use super::request::may;
+use super::request::may_call;
 use super::search;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
 /// An absolute or relative time from the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Moment {
+pub(super) enum TimeBound {
     /// Milliseconds since the Unix epoch (1970).
     At(u64),
     /// Milliseconds before the current time on the port's clock.
     Ago(u64),
 }
 
-impl Moment {
+impl TimeBound {
     /// Parses the start of a period.
     pub(super) fn start(text: &str) -> Result<Self, String> {
-        Self::read(text, search::start)
+        Self::parse(text, search::parse_range_start)
     }
 
     /// Parses the end of a period. A date includes that whole day.
     pub(super) fn end(text: &str) -> Result<Self, String> {
-        Self::read(text, search::end)
+        Self::parse(text, search::parse_range_end)
     }
 
-    fn read(text: &str, absolute: fn(&str) -> Result<u64, String>) -> Result<Self, String> {
+    fn parse(text: &str, parse_absolute: fn(&str) -> Result<u64, String>) -> Result<Self, String> {
         // Require a unit, because a bare number is more likely a year than a number of seconds.
-        match crate::duration::parse_ahead(text).filter(|_| text.ends_with(char::is_alphabetic)) {
+        match crate::duration::parse_offset_ms(text).filter(|_| text.ends_with(char::is_alphabetic)) {
             Some(age) => Ok(Self::Ago(age)),
-            None => absolute(text)
+            None => parse_absolute(text)
                 .map(Self::At)
                 .map_err(|expected| format!("{expected}, or an age such as 7d, 24h or 90m")),
         }
     }
 
-    fn at(self, now: u64) -> u64 {
+    fn to_unix_ms(self, now: u64) -> u64 {
         match self {
             Self::At(ms) => ms,
             Self::Ago(age) => now.saturating_sub(age),
@@ -46,17 +46,17 @@ impl Moment {
 /// Converts `bounds` to milliseconds since the Unix epoch (1970). Queries the port's clock only if a bound is relative.
 pub(super) async fn resolve<const N: usize>(
     cluster: &Cluster,
-    moments: [Option<Moment>; N],
+    bounds: [Option<TimeBound>; N],
 ) -> Result<[Option<u64>; N], Failure> {
     let mut now = 0;
-    if moments.iter().any(|moment| matches!(moment, Some(Moment::Ago(_)))) {
-        if !may(cluster, "ClusterService/GetStatus").await? {
-            let what = "an age counts back from the port's clock, which your roles may not read";
-            return Err(Failure::new(Exit::Denied, what).next("give a date instead, such as 2026-12-01"));
+    if bounds.iter().any(|bound| matches!(bound, Some(TimeBound::Ago(_)))) {
+        if !may_call(cluster, "ClusterService/GetStatus").await? {
+            let message = "an age counts back from the port's clock, which your roles may not read";
+            return Err(Failure::new(Exit::Denied, message).next("give a date instead, such as 2026-12-01"));
         }
         now = cluster.status().await?.port_time_ms;
     }
-    Ok(moments.map(|moment| moment.map(|moment| moment.at(now))))
+    Ok(bounds.map(|bound| bound.map(|bound| bound.to_unix_ms(now))))
 }
 
 #[cfg(test)]
@@ -65,19 +65,19 @@ mod tests {
     use crate::time::DAY_MS;
 
     #[test]
-    fn an_age_counts_back_from_the_given_clock_and_a_date_ignores_it() {
+    fn ages_are_relative_to_now_and_dates_are_absolute() {
         let now = 10 * DAY_MS;
-        assert_eq!(Moment::start("7d").unwrap().at(now), 3 * DAY_MS);
-        assert_eq!(Moment::end("24h").unwrap().at(now), 9 * DAY_MS);
-        assert_eq!(Moment::start("90m").unwrap().at(now), now - 5_400_000);
-        assert_eq!(Moment::start("30d").unwrap().at(now), 0);
-        assert_eq!(Moment::end("1970-01-02").unwrap().at(now), 2 * DAY_MS);
+        assert_eq!(TimeBound::start("7d").unwrap().to_unix_ms(now), 3 * DAY_MS);
+        assert_eq!(TimeBound::end("24h").unwrap().to_unix_ms(now), 9 * DAY_MS);
+        assert_eq!(TimeBound::start("90m").unwrap().to_unix_ms(now), now - 5_400_000);
+        assert_eq!(TimeBound::start("30d").unwrap().to_unix_ms(now), 0);
+        assert_eq!(TimeBound::end("1970-01-02").unwrap().to_unix_ms(now), 2 * DAY_MS);
     }
 
     #[test]
     fn an_age_needs_a_known_unit() {
         for text in ["2026", "7w", "d", "-7d"] {
-            assert!(Moment::start(text).unwrap_err().contains("7d"), "{text}");
+            assert!(TimeBound::start(text).unwrap_err().contains("7d"), "{text}");
         }
     }
 }

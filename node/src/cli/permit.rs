@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
-use super::visit::{transit_time, with_option};
+use super::visit::{transit_time, with_option_name};
 use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
@@ -73,8 +73,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
             options,
         } => {
             let (context, time) = (context(&options, None)?, format_duration(within));
-            let more = json!({ "origin": from, "destination": to, "within_ms": within });
-            let done = format!("Routine transhipments and exports may move from {from} to {to} within {time}");
+            let extra_fields = json!({ "origin": from, "destination": to, "within_ms": within });
+            let message = format!("Routine transhipments and exports may move from {from} to {to} within {time}");
             let request = v1::AddStandingPermitRequest {
                 context: encode(&context),
                 origin: from,
@@ -82,8 +82,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
                 within_ms: within,
                 reason,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            report(output, applied, &context, more, &done)
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            report(output, applied, &context, extra_fields, &message)
         }
         PermitCommand::Cancel {
             from,
@@ -92,30 +92,30 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitC
             options,
         } => {
             let context = context(&options, None)?;
-            let more = json!({ "origin": from, "destination": to });
-            let done = format!("The standing permit from {from} to {to} is cancelled");
+            let extra_fields = json!({ "origin": from, "destination": to });
+            let message = format!("The standing permit from {from} to {to} is cancelled");
             let request = v1::CancelStandingPermitRequest {
                 context: encode(&context),
                 origin: from,
                 destination: to,
                 reason,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            report(output, applied, &context, more, &done)
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            report(output, applied, &context, extra_fields, &message)
         }
         PermitCommand::Ls => {
             let consistency = v1::Consistency::Quorum.into();
-            let listed = cluster.ask(&v1::ListStandingPermitsRequest { consistency }).await?;
+            let response = cluster.call(&v1::ListStandingPermitsRequest { consistency }).await?;
             output.document(
-                || to_json("ListStandingPermitsResponse", &listed),
-                |layout| table(&listed.permits, layout),
+                || to_json("ListStandingPermitsResponse", &response),
+                |layout| render_table(&response.permits, layout),
             )?;
             Ok(Exit::Ok)
         }
     }
 }
 
-fn table(permits: &[v1::StandingPermit], layout: Layout) -> String {
+fn render_table(permits: &[v1::StandingPermit], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("FROM"),
         Column::key("TO"),
@@ -127,14 +127,14 @@ fn table(permits: &[v1::StandingPermit], layout: Layout) -> String {
     if permits.is_empty() && !layout.is_csv() {
         return "There are no standing permits.".to_owned();
     }
-    let rows = permits.iter().map(|one| {
+    let rows = permits.iter().map(|permit| {
         vec![
-            one.origin.clone(),
-            one.destination.clone(),
-            format_duration(one.within_ms),
-            layout.time(one.issued_at_ms),
-            one.by.clone(),
-            one.reason.clone(),
+            permit.origin.clone(),
+            permit.destination.clone(),
+            format_duration(permit.within_ms),
+            layout.time(permit.issued_at_ms),
+            permit.by.clone(),
+            permit.reason.clone(),
         ]
     });
     layout.table(&COLUMNS, rows.collect())

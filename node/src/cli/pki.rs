@@ -14,10 +14,10 @@ use portcullis_identity::authority::{Authority, REVOKED, replace, write_secret};
 use portcullis_identity::describe;
 use serde_json::json;
 
-use self::cluster::Plan;
+use self::cluster::ClusterSpec;
 use crate::failure::{Exit, Failure};
-use crate::installation::shared_config_beside;
-use crate::invitation::{Invitation, listen_at};
+use crate::installation::shared_config_for_ca;
+use crate::invitation::{Invitation, parse_listen_address};
 use crate::output::Output;
 
 /// Manage certificates for ports without their own CA.
@@ -177,7 +177,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    fn name(self) -> NameKind {
+    fn name_kind(self) -> NameKind {
         match self {
             Self::Node => NameKind::Node,
             Self::Device => NameKind::Device,
@@ -190,7 +190,7 @@ impl Kind {
 pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Failure> {
     match command {
         PkiCommand::Init { dir, name } => {
-            Authority::found(&dir, &name)?;
+            Authority::init(&dir, &name)?;
             let next = format!("portcullis pki issue --dir {} node 1 --address HOST", dir.display());
             output.document(
                 || json!({ "dir": dir, "name": name }),
@@ -212,14 +212,14 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             pkcs12,
             to,
         } => {
-            let name = Name::new(kind.name(), &id).map_err(|error| Failure::usage("ID", error.to_string()))?;
+            let name = Name::new(kind.name_kind(), &id).map_err(|error| Failure::usage("ID", error.to_string()))?;
             let grantable = matches!(kind, Kind::System | Kind::Person);
             if role.is_some() && !grantable {
                 return Err(Failure::usage("--role", "nodes and devices need no role"));
             }
             let pkcs12 = pkcs12 || to.as_deref().is_some_and(pkcs12::has_extension);
             let extension = if pkcs12 { "p12" } else { "pem" };
-            let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.{extension}", kind.name().as_str())));
+            let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.{extension}", kind.name_kind().as_str())));
             if to.exists() {
                 let next = format!("portcullis pki renew --dir {} {}", dir.display(), to.display());
                 let failure = Failure::new(Exit::Error, format!("{} already exists", to.display()));
@@ -240,14 +240,14 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                     format!("the directory for {} does not exist", to.display()),
                 ));
             }
-            let lives = lifetime(days);
-            let issued = Authority::open(&dir)?.issue(&name, &addresses, lives)?;
+            let validity = lifetime(days);
+            let issued = Authority::open(&dir)?.issue(&name, &addresses, validity)?;
             let next = role.map(|role| format!("portcullis access grant {name} {role} --reason REASON"));
             if pkcs12 {
                 pkcs12::write(output, &name, &to, &issued, next.as_deref())?;
             } else {
                 write_secret(&to, &issued.pem)?;
-                told(output, &name, &to, issued.ends, next)?;
+                print_certificate(output, &name, &to, issued.ends, next)?;
             }
         }
         PkiCommand::Cluster {
@@ -262,15 +262,15 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
         } => {
             let administrator = administrator.map(|id| Name::new(NameKind::Person, &id)).transpose();
             let administrator = administrator.map_err(|error| Failure::usage("--administrator", error.to_string()))?;
-            let plan = Plan {
+            let plan = ClusterSpec {
                 nodes,
                 administrator,
-                lives: lifetime(days),
+                validity: lifetime(days),
                 tokens,
                 zones,
                 addresses,
             };
-            cluster::make(output, &dir, &plan, &to)?;
+            cluster::create_credentials(output, &dir, &plan, &to)?;
         }
         PkiCommand::Ls { dir, all } => list::list(output, &dir, all)?,
         PkiCommand::Invite {
@@ -286,13 +286,14 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
         } => {
             let name = Name::new(NameKind::Node, &node.to_string());
             let name = name.map_err(|error| Failure::usage("NODE", error.to_string()))?;
-            let listen = listen_at(&address).map_err(|error| Failure::usage("--address", error.to_string()))?;
+            let listen =
+                parse_listen_address(&address).map_err(|error| Failure::usage("--address", error.to_string()))?;
             let to = to.unwrap_or_else(|| PathBuf::from(format!("node-{node}.token")));
-            let lives = lifetime(days);
+            let validity = lifetime(days);
             let authority = Authority::open(&dir)?;
             let shared_config =
-                shared_config_beside(&dir).map_err(|error| Failure::new(Exit::Error, format!("{error:#}")))?;
-            let issued = authority.issue(&name, &[vec![listen.ip().to_string()], names].concat(), lives)?;
+                shared_config_for_ca(&dir).map_err(|error| Failure::new(Exit::Error, format!("{error:#}")))?;
+            let issued = authority.issue(&name, &[vec![listen.ip().to_string()], names].concat(), validity)?;
             let invitation = Invitation {
                 node,
                 listen,
@@ -310,16 +311,16 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 "copy it to the new machine and run there: portcullis node setup {0}, or without the package: portcullis node join {0}",
                 to.display()
             );
-            told(output, &name, &to, issued.ends, Some(next))?;
+            print_certificate(output, &name, &to, issued.ends, Some(next))?;
         }
         PkiCommand::Show { file } => {
-            let (name, ends) = describe(&file)?;
-            told(output, &name, &file, ends, None)?;
+            let (name, expires_at) = describe(&file)?;
+            print_certificate(output, &name, &file, expires_at, None)?;
         }
         PkiCommand::Renew { dir, file, days } => {
             let (name, issued) = Authority::open(&dir)?.renew_file(&file, days.map(lifetime))?;
             replace(&file, &issued.pem)?;
-            told(output, &name, &file, issued.ends, None)?;
+            print_certificate(output, &name, &file, issued.ends, None)?;
         }
         PkiCommand::Revoke { dir, name } => {
             let (count, list) = Authority::open(&dir)?.revoke(&name)?;
@@ -343,12 +344,22 @@ fn parse_zone(zone: &str) -> Result<String, String> {
     check_zone(zone).map(|()| zone.to_owned())
 }
 
-fn told(output: &mut Output, name: &Name, file: &Path, ends: SystemTime, next: Option<String>) -> Result<(), Failure> {
-    let ends_ms = ends.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+fn print_certificate(
+    output: &mut Output,
+    name: &Name,
+    file: &Path,
+    expires_at: SystemTime,
+    next: Option<String>,
+) -> Result<(), Failure> {
+    let expires_at_ms = expires_at.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     output.document(
-        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": ends_ms, "next": next }),
+        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": expires_at_ms, "next": next }),
         |layout| {
-            let mut text = format!("{} identifies {name} until {}.", file.display(), layout.time(ends_ms));
+            let mut text = format!(
+                "{} identifies {name} until {}.",
+                file.display(),
+                layout.time(expires_at_ms)
+            );
             if let Some(next) = &next {
                 text.push_str(&format!("\nNext: {next}"));
             }

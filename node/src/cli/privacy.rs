@@ -126,17 +126,23 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
     match command {
         PrivacyCommand::Parties { target } => {
             let request = v1::GetPartiesRequest {
-                inspection: number(cluster, &target).await?,
+                inspection: resolve_inspection(cluster, &target).await?,
                 ..Default::default()
             };
-            let found = cluster.ask(&request).await?;
+            let response = cluster.call(&request).await?;
             output.document(
-                || to_json("GetPartiesResponse", &found),
-                |layout| text::parties(&found, layout),
+                || to_json("GetPartiesResponse", &response),
+                |layout| text::parties(&response, layout),
             )?;
         }
         PrivacyCommand::Documents { target, out } => {
-            documents::run(cluster, output, number(cluster, &target).await?, out.as_deref()).await?;
+            documents::run(
+                cluster,
+                output,
+                resolve_inspection(cluster, &target).await?,
+                out.as_deref(),
+            )
+            .await?;
         }
         PrivacyCommand::Search { text, limit, visits } => {
             let request = v1::SearchPartiesRequest {
@@ -145,10 +151,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 visit_limit: visits,
                 ..Default::default()
             };
-            let found = cluster.ask(&request).await?;
+            let response = cluster.call(&request).await?;
             output.document(
-                || to_json("SearchPartiesResponse", &found),
-                |layout| text::traders(&found, layout),
+                || to_json("SearchPartiesResponse", &response),
+                |layout| text::traders(&response, layout),
             )?;
         }
         PrivacyCommand::Export { name } => export(cluster, output, name).await?,
@@ -165,13 +171,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 reason,
                 force,
             };
-            let done = cluster.ask(&request).await?;
+            let outcome = cluster.call(&request).await?;
             let json = || {
-                let (mut json, more) = (
-                    receipt(done.applied, &context),
-                    to_json("ErasePersonalDataResponse", &done),
+                let (mut json, extra_fields) = (
+                    receipt(outcome.applied, &context),
+                    to_json("ErasePersonalDataResponse", &outcome),
                 );
-                for (field, value) in more
+                for (field, value) in extra_fields
                     .as_object()
                     .into_iter()
                     .flatten()
@@ -181,15 +187,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 }
                 json
             };
-            output.document(json, |layout| text::erasure(&done, layout))?;
-            if !done.faulty_nodes.is_empty() {
+            output.document(json, |layout| text::erasure(&outcome, layout))?;
+            if !outcome.faulty_nodes.is_empty() {
                 return Ok(Exit::Degraded);
             }
-            let still_shown = done
+            let name_still_visible = outcome
                 .legacy
                 .as_ref()
                 .is_some_and(|legacy| !legacy.open_inspections.is_empty());
-            if still_shown || !done.spared_open.is_empty() || !done.spared_seized.is_empty() {
+            if name_still_visible || !outcome.spared_open.is_empty() || !outcome.spared_seized.is_empty() {
                 return Ok(Exit::Precondition);
             }
         }
@@ -199,15 +205,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, number(cluster, &inspection).await?);
+            let (context, inspection) = (
+                context(&options, None)?,
+                resolve_inspection(cluster, &inspection).await?,
+            );
             let request = v1::SetLegalHoldRequest {
                 context: encode(&context),
                 inspection,
                 held: !lift,
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = format!(
+            let applied = cluster.call(&request).await?.applied;
+            let outcome = format!(
                 "insp-{inspection} is {} a legal hold",
                 if lift { "not under" } else { "under" }
             );
@@ -216,7 +225,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 applied,
                 &context,
                 json!({ "inspection": inspection, "legal_hold": !lift }),
-                &done,
+                &outcome,
             );
         }
         PrivacyCommand::Retention {
@@ -232,7 +241,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 v1::Consistency::Local
             };
             let settings = cluster
-                .ask(&v1::GetPrivacySettingsRequest {
+                .call(&v1::GetPrivacySettingsRequest {
                     consistency: consistency.into(),
                 })
                 .await?;
@@ -253,21 +262,21 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 retention: Some(retention),
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "retention": to_json("PrivacyRetention", &retention) });
-            return report(output, applied, &context, more, &text::periods(retention));
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "retention": to_json("PrivacyRetention", &retention) });
+            return report(output, applied, &context, extra_fields, &text::periods(retention));
         }
     }
     Ok(Exit::Ok)
 }
 
 /// Resolves an inspection number or container ID to an inspection number.
-async fn number(cluster: &Cluster, text: &str) -> Result<u64, Failure> {
-    match inspection::target(text, false)? {
+async fn resolve_inspection(cluster: &Cluster, text: &str) -> Result<u64, Failure> {
+    match inspection::parse_target(text, false)? {
         Target::Inspection(number) => Ok(number),
         container => {
-            let found = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
-            Ok(found.inspection.unwrap_or_default().number)
+            let response = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
+            Ok(response.inspection.unwrap_or_default().number)
         }
     }
 }
@@ -277,27 +286,28 @@ async fn export(cluster: &Cluster, output: &mut Output, name: String) -> Result<
         name,
         page_token: String::new(),
     };
-    let mut all = v1::ExportPersonalDataResponse::default();
+    let mut merged = v1::ExportPersonalDataResponse::default();
     loop {
-        let page = cluster.ask(&request).await?;
-        all.records.extend(page.records);
-        all.unavailable_records = all.unavailable_records.max(page.unavailable_records);
-        all.legacy = page.legacy;
+        let page = cluster.call(&request).await?;
+        merged.records.extend(page.records);
+        merged.unavailable_records = merged.unavailable_records.max(page.unavailable_records);
+        merged.legacy = page.legacy;
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;
         }
     }
-    all.records
+    merged
+        .records
         .sort_by_key(|record| (record.inspections.first().copied(), record.kind, record.role));
     let json = || {
-        let records: Vec<_> = all
+        let records: Vec<_> = merged
             .records
             .iter()
             .map(|record| to_json("PersonalRecord", record))
             .collect();
-        let legacy = all.legacy.as_ref().map(|legacy| to_json("LegacyNames", legacy));
-        json!({ "name": request.name, "records": records, "unavailable_records": all.unavailable_records, "legacy": legacy })
+        let legacy = merged.legacy.as_ref().map(|legacy| to_json("LegacyNames", legacy));
+        json!({ "name": request.name, "records": records, "unavailable_records": merged.unavailable_records, "legacy": legacy })
     };
-    output.document(json, |layout| text::records(&all, layout))
+    output.document(json, |layout| text::records(&merged, layout))
 }

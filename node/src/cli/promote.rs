@@ -15,7 +15,7 @@ use portcullis_server::losses;
 use serde_json::json;
 use tonic::{Code, Status};
 
-use super::backup::{failed, write_privately};
+use super::backup::{set_private_umask, to_failure};
 use super::{GlobalOptions, standby, this_node};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -56,31 +56,38 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
         Some(status) => check_running(status, args.force).await?,
         None => None,
     };
-    write_privately();
+    set_private_umask();
     let cluster = ClusterId(rand::random());
     let promotion = Promotion::prepare(data_dir, cluster, &address)
         .await
-        .map_err(|error| failed(&error))?;
+        .map_err(|error| to_failure(&error))?;
     let (node, former, ledger) = (promotion.node, promotion.former, promotion.ledger.clone());
     if running.is_none() {
         let others = ledger
             .roster()
-            .filter(|(other, known)| *other != node && !known.removed);
-        check_lost(others.map(|(_, known)| known.address.clone()).collect(), args.force).await?;
+            .filter(|(other, member)| *other != node && !member.removed);
+        ensure_members_down(others.map(|(_, member)| member.address.clone()).collect(), args.force).await?;
     }
-    losses::store(&promotion.staged(), Vec::from_iter(gap.map(Lost::change))).map_err(|error| failed(&error.into()))?;
-    let owned = Owner::of(&data_dir.join("raft"))
-        .map(|owner| owner.take_over(&promotion.staged()))
+    losses::store(&promotion.staged(), Vec::from_iter(gap.map(Lost::change)))
+        .map_err(|error| to_failure(&error.into()))?;
+    let chown_result = Owner::of(&data_dir.join("raft"))
+        .map(|owner| owner.chown_root_files(&promotion.staged()))
         .transpose();
-    owned.and_then(|_| promotion.commit()).map_err(|error| failed(&error))?;
+    chown_result
+        .and_then(|_| promotion.commit())
+        .map_err(|error| to_failure(&error))?;
 
     let timeout = global.timeout.max(READY_TIMEOUT);
-    if running.is_some() && tokio::time::timeout(timeout, ready(&address, cluster)).await.is_err() {
-        let what = format!(
+    if running.is_some()
+        && tokio::time::timeout(timeout, wait_until_ready(&address, cluster))
+            .await
+            .is_err()
+    {
+        let message = format!(
             "{node} was promoted to cluster {cluster}, but is not ready after {} s",
             timeout.as_secs()
         );
-        return Err(Failure::new(Exit::Unreachable, what).next("check its log, then run `portcullis recovery show`"));
+        return Err(Failure::new(Exit::Unreachable, message).next("check its log, then run `portcullis recovery show`"));
     }
     let next = next_steps(&ledger, running.is_some());
     let (size, until_ms) = (ledger.log().size(), ledger.now().0);
@@ -130,19 +137,21 @@ fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
 /// Checks that a running node can be promoted, based on its own status. If `force` overrides incomplete replication,
 /// returns a description of the missing data.
 async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Option<String>, Failure> {
-    let me = status.answering_node;
+    let own_id = status.answering_node;
     let Some(lag) = status
         .nodes
         .iter()
-        .find(|node| node.id == me)
+        .find(|node| node.id == own_id)
         .and_then(|node| node.standby)
     else {
-        return Err(Failure::new(Exit::Precondition, format!("node-{me} is not a standby"))
-            .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"));
+        return Err(
+            Failure::new(Exit::Precondition, format!("node-{own_id} is not a standby"))
+                .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"),
+        );
     };
-    let others = status.nodes.iter().filter(|node| node.id != me);
-    check_lost(others.map(|node| node.address.clone()).collect(), force).await?;
-    let behind = standby::behind_the_log(lag).join(" and ");
+    let others = status.nodes.iter().filter(|node| node.id != own_id);
+    ensure_members_down(others.map(|node| node.address.clone()).collect(), force).await?;
+    let behind = standby::data_behind_log(lag).join(" and ");
     match (!behind.is_empty()).then(|| format!("The standby had not finished copying {behind}")) {
         Some(gap) if !force => Err(Failure::new(Exit::Precondition, gap)
             .next("promote it with --force, then recover the rest from a backup with `portcullis cluster import`")),
@@ -151,7 +160,7 @@ async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Op
 }
 
 /// Fails if a member at any of these addresses is alive, unless `force` is set.
-async fn check_lost(addresses: Vec<String>, force: bool) -> Result<(), Failure> {
+async fn ensure_members_down(addresses: Vec<String>, force: bool) -> Result<(), Failure> {
     if force {
         return Ok(());
     }
@@ -162,11 +171,11 @@ async fn check_lost(addresses: Vec<String>, force: bool) -> Result<(), Failure> 
     if alive.is_empty() {
         return Ok(());
     }
-    let what = format!(
+    let message = format!(
         "The main site still responds at {}, so nothing was changed",
         alive.join(", ")
     );
-    Err(Failure::new(Exit::Precondition, what)
+    Err(Failure::new(Exit::Precondition, message)
         .next("if it has lost its quorum for good, run `portcullis cluster recover` on a surviving node")
         .next("to promote the standby anyway, stop those nodes or add --force"))
 }
@@ -180,7 +189,7 @@ fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
             matches!(
                 status.code(),
                 Code::Unauthenticated | Code::PermissionDenied | Code::ResourceExhausted
-            ) || portcullis_client::channel::chain(status)
+            ) || portcullis_client::channel::error_chain(status)
                 .to_lowercase()
                 .contains("certificate")
         }
@@ -191,7 +200,7 @@ async fn node_status(address: &str) -> Result<v1::GetNodeStatusResponse, Status>
     call(&channel(address), &v1::GetNodeStatusRequest {}, PROBE_TIMEOUT).await
 }
 
-async fn ready(address: &str, cluster: ClusterId) {
+async fn wait_until_ready(address: &str, cluster: ClusterId) {
     let is_ready = |status: v1::GetNodeStatusResponse| {
         status.cluster_id == cluster.to_string() && status.node.is_some_and(|node| node.not_ready.is_empty())
     };
@@ -205,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_response_blocks_a_promotion_except_that_of_a_standby_without_a_quorum() {
+    fn responding_node_is_alive_unless_standby_without_quorum() {
         let responds = |standby: bool, has_quorum| {
             let node = v1::Node {
                 standby: standby.then(Default::default),

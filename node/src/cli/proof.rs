@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, EntryNo};
-use portcullis_domain::merkle::follow;
+use portcullis_domain::merkle::root_from_proof;
 use portcullis_proto::v1;
 use portcullis_tlog::{ConsistencyProof, KeyChain, Receipt, SignedCheckpoint};
 use portcullis_wire::audience::Audience;
@@ -18,9 +18,9 @@ use serde_json::json;
 
 use super::files;
 use super::json::to_json;
-use super::trust::{self, TrustArgs, UNTRUSTED, rejected};
+use super::trust::{self, TrustArgs, UNTRUSTED_WARNING, verification_failure};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::{Output, remark};
 use crate::time;
 
@@ -67,13 +67,13 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
     let entry = args.entry;
     let size = checkpoint.as_ref().map(|signed| signed.checkpoint().size).or(args.size);
     if let Some(size) = size.filter(|size| args.receipt && entry >= *size) {
-        let why = format!("the log has {size} entries, numbered from 0; {entry} is out of range");
-        return Err(Failure::new(Exit::NotFound, why).field("entry"));
+        let message = format!("the log has {size} entries, numbered from 0; {entry} is out of range");
+        return Err(Failure::new(Exit::NotFound, message).field("entry"));
     }
-    let proof = cluster.ask(&v1::GetProofRequest { entry, size }).await?;
+    let proof = cluster.call(&v1::GetProofRequest { entry, size }).await?;
     if size.is_some_and(|size| size != proof.size) {
-        let why = "the node runs an older version, which proves entries only at the current size";
-        return Err(Failure::new(Exit::Error, why).next("upgrade it, or try another one with --endpoint"));
+        let message = "the node runs an older version, which proves entries only at the current size";
+        return Err(Failure::new(Exit::Error, message).next("upgrade it, or try another one with --endpoint"));
     }
     let text = match checkpoint {
         Some(checkpoint) => {
@@ -84,7 +84,7 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
                 proof: hashes.collect::<Result<_, _>>()?,
                 checkpoint,
             };
-            receipt.verify(&proof.leaf).map_err(rejected)?;
+            receipt.verify(&proof.leaf).map_err(verification_failure)?;
             receipt.to_string()
         }
         None => {
@@ -109,24 +109,24 @@ struct Proof {
 }
 
 impl Proof {
-    fn read(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, String> {
         let (mut leaf, mut root, mut path) = (None, None, Vec::new());
         let lines = text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty());
         for (number, line) in lines {
-            let wrong = |why: &str| format!("line {}: {why}", number + 1);
+            let line_error = |reason: &str| format!("line {}: {reason}", number + 1);
             let (name, value) = line
                 .trim()
                 .split_once(' ')
-                .ok_or_else(|| wrong("expected a word and a value"))?;
-            let bytes = hex::decode(value.trim()).map_err(|_| wrong("the value is not hexadecimal"))?;
+                .ok_or_else(|| line_error("expected a word and a value"))?;
+            let bytes = hex::decode(value.trim()).map_err(|_| line_error("the value is not hexadecimal"))?;
             let digest = <[u8; 32]>::try_from(&bytes[..])
                 .map(Digest)
-                .map_err(|_| wrong("a hash has 64 digits"));
+                .map_err(|_| line_error("a hash has 64 digits"));
             match name {
                 "leaf" => leaf = Some(bytes),
                 "L" | "R" => path.push((name == "L", digest?)),
                 "root" => root = Some(digest?),
-                _ => return Err(wrong("expected leaf, L, R or root")),
+                _ => return Err(line_error("expected leaf, L, R or root")),
             }
         }
         match (leaf, root) {
@@ -143,29 +143,29 @@ struct Claim {
     /// The bytes of the included entry, with its index if the proof authenticates the index.
     entry: Option<(Option<u64>, Vec<u8>)>,
     /// For a consistency proof, the size of the earlier log.
-    extends: Option<u64>,
+    old_size: Option<u64>,
 }
 
 impl Claim {
     /// Reads the file and checks its hashes.
-    fn of(args: &VerifyArgs) -> Result<Self, Failure> {
+    fn load(args: &VerifyArgs) -> Result<Self, Failure> {
         let (file, text) = (&*args.file, trust::read(&args.file)?);
-        let signed = |checkpoint: SignedCheckpoint, entry, extends| Self {
+        let signed = |checkpoint: SignedCheckpoint, entry, old_size| Self {
             root: checkpoint.checkpoint().root,
             checkpoint: Some(checkpoint),
             entry,
-            extends,
+            old_size,
         };
         match (text.starts_with("old "), &args.since) {
             (true, Some(since)) => {
                 let (proof, old): (ConsistencyProof, _) = (trust::parse(file, &text)?, trust::read_checkpoint(since)?);
                 let old = old.checkpoint();
                 if proof.old != old.size {
-                    let why = format!(
+                    let message = format!(
                         "the proof starts at {} entries, this checkpoint has {}",
                         proof.old, old.size
                     );
-                    let failure = Failure::new(Exit::VerificationFailed, why).field(since.display().to_string());
+                    let failure = Failure::new(Exit::VerificationFailed, message).field(since.display().to_string());
                     return Err(failure.next("get the proof for it: portcullis log consistency --since FILE"));
                 }
                 trust::check_extension(since, old, proof.checkpoint.checkpoint(), &proof.proof)?;
@@ -182,41 +182,43 @@ impl Claim {
                 let leaf = receipt.extra.clone();
                 let leaf =
                     leaf.ok_or_else(|| files::failure(file, "the receipt has no `extra` line with the entry"))?;
-                receipt.verify(&leaf).map_err(|error| named(rejected(error), file))?;
+                receipt
+                    .verify(&leaf)
+                    .map_err(|error| with_file(verification_failure(error), file))?;
                 Ok(signed(receipt.checkpoint, Some((Some(receipt.index), leaf)), None))
             }
             (false, None) if text.starts_with("portcullis/") => Ok(signed(trust::parse(file, &text)?, None, None)),
             (false, None) => {
-                let proof = Proof::read(&text).map_err(|why| files::failure(file, why))?;
-                let root = follow(&proof.leaf, &proof.path);
+                let proof = Proof::parse(&text).map_err(|message| files::failure(file, message))?;
+                let root = root_from_proof(&proof.leaf, &proof.path);
                 if args.root.is_none() && root != proof.root {
                     return Err(
-                        mismatch(file, &proof.root.to_string(), root).next("keep the file and notify the auditor")
+                        root_mismatch(file, &proof.root.to_string(), root).next("keep the file and notify the auditor")
                     );
                 }
                 Ok(Self {
                     root,
                     checkpoint: None,
                     entry: Some((None, proof.leaf)),
-                    extends: None,
+                    old_size: None,
                 })
             }
         }
     }
 }
 
-fn named(failure: Failure, file: &Path) -> Failure {
+fn with_file(failure: Failure, file: &Path) -> Failure {
     failure.field(file.display().to_string())
 }
 
-fn mismatch(file: &Path, wanted: &str, found: Digest) -> Failure {
-    let why = format!("the proof does not match the root {wanted}; it yields {found}");
-    named(Failure::new(Exit::VerificationFailed, why), file)
+fn root_mismatch(file: &Path, expected: &str, actual: Digest) -> Failure {
+    let message = format!("the proof does not match the root {expected}; it yields {actual}");
+    with_file(Failure::new(Exit::VerificationFailed, message), file)
 }
 
 pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Failure> {
     let (file, keys) = (&*args.file, args.trust.load()?);
-    let mut claim = Claim::of(args)?;
+    let mut claim = Claim::load(args)?;
     if args.root.is_some() && keys.is_none() {
         // A root authenticates the entry, but not the origin, size or index stated in the file.
         let (_, leaf) = claim.entry.ok_or_else(|| {
@@ -227,9 +229,9 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
         })?;
         (claim.entry, claim.checkpoint) = (Some((None, leaf)), None);
     }
-    let wanted = args.root.as_ref().map(|root| root.trim().to_lowercase());
-    if let Some(wanted) = wanted.filter(|wanted| *wanted != claim.root.to_string()) {
-        return Err(mismatch(file, &wanted, claim.root)
+    let expected = args.root.as_ref().map(|root| root.trim().to_lowercase());
+    if let Some(expected) = expected.filter(|expected| *expected != claim.root.to_string()) {
+        return Err(root_mismatch(file, &expected, claim.root)
             .next("a root verifies only proofs for its size; get one with: portcullis log proof ENTRY --size SIZE")
             .next("if that proof fails too, keep the file and notify the auditor"));
     }
@@ -240,7 +242,7 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
                 Exit::VerificationFailed,
                 "this proof has no signature for the key to verify",
             );
-            return Err(named(failure, file).next("get a signed one: portcullis log proof ENTRY --receipt"));
+            return Err(with_file(failure, file).next("get a signed one: portcullis log proof ENTRY --receipt"));
         }
         (Some(keys), Some(checkpoint)) => {
             let chain = args
@@ -250,7 +252,7 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
             let chain: KeyChain = chain.transpose()?.unwrap_or_default();
             Some(
                 keys.verify(checkpoint, &chain)
-                    .map_err(|error| named(rejected(error), file))?,
+                    .map_err(|error| with_file(verification_failure(error), file))?,
             )
         }
     };
@@ -266,28 +268,28 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
     };
     if let Some((index, leaf)) = &claim.entry {
         let leaf = from_bytes::<Leaf>(leaf);
-        let leaf = leaf.map_err(|error| named(Failure::new(Exit::VerificationFailed, error.to_string()), file))?;
+        let leaf = leaf.map_err(|error| with_file(Failure::new(Exit::VerificationFailed, error.to_string()), file))?;
         let event = encode_event_for(Audience::Customs, EntryNo(index.unwrap_or(0)), &leaf);
         json["event"] = to_json("Event", &event);
         if let (None, Some(event)) = (index, json["event"].as_object_mut()) {
             event.remove("entry");
         }
-        let who = event.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default();
-        let (when, verdict) = (time::with_day(event.at_ms), verdict("In the log, unchanged"));
+        let actor_name = event.actor.as_ref().map(|actor| actor.text.clone()).unwrap_or_default();
+        let (when, verdict) = (time::format_date_time(event.at_ms), verdict("In the log, unchanged"));
         let number = index.map(|index| format!("entry {index}, ")).unwrap_or_default();
-        lines.push(format!("{verdict}: {number}{} at {when} by {who}", event.kind));
+        lines.push(format!("{verdict}: {number}{} at {when} by {actor_name}", event.kind));
         lines.push(event.detail_json);
     }
     if let Some(checkpoint) = claim.checkpoint.as_ref().map(SignedCheckpoint::checkpoint) {
         (json["origin"], json["size"]) = (json!(checkpoint.origin), json!(checkpoint.size));
         let log = format!("{} with {} entries", checkpoint.origin, checkpoint.size);
-        lines.push(match (claim.extends, &claim.entry) {
+        lines.push(match (claim.old_size, &claim.entry) {
             (Some(old), _) => format!("{}: {log} extends the earlier {old}", verdict("Consistent")),
             (None, None) => format!("{}: {log}", verdict("Valid checkpoint")),
             (None, Some(_)) => format!("Checkpoint: {log}"),
         });
     }
-    if let Some(old) = claim.extends {
+    if let Some(old) = claim.old_size {
         json["old_size"] = json!(old);
     }
     if let Some(verified) = verified {
@@ -297,15 +299,19 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
         for (witness, at) in verified.cosignatures {
             let at_ms = at.saturating_mul(1000);
             cosignatures.push(json!({ "witness": witness.name(), "at_ms": at_ms }));
-            lines.push(format!("Cosigned by {} at {}", witness.name(), time::with_day(at_ms)));
+            lines.push(format!(
+                "Cosigned by {} at {}",
+                witness.name(),
+                time::format_date_time(at_ms)
+            ));
         }
         json["cosignatures"] = json!(cosignatures);
     }
-    let lines: Vec<String> = lines.iter().map(|line| plain(line)).collect();
+    let lines: Vec<String> = lines.iter().map(|line| sanitize_text(line)).collect();
     output.document(|| json, |_| lines.join("\n"))?;
     if !trusted {
         remark(format!(
-            "warning: {UNTRUSTED} Verify a receipt (`log proof ENTRY --receipt`) with --key, or give --root."
+            "warning: {UNTRUSTED_WARNING} Verify a receipt (`log proof ENTRY --receipt`) with --key, or give --root."
         ));
     }
     Ok(Exit::Ok)
@@ -316,16 +322,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_proof_is_read_as_it_is_written_and_others_are_refused_by_line() {
+    fn parses_valid_proof_and_reports_errors_by_line() {
         let hash = "ab".repeat(32);
-        let proof = Proof::read(&format!("leaf 0102\r\nL {hash}\nR {hash}\n\nroot {hash}\n")).unwrap();
+        let proof = Proof::parse(&format!("leaf 0102\r\nL {hash}\nR {hash}\n\nroot {hash}\n")).unwrap();
         assert_eq!(
             (proof.leaf.as_slice(), proof.path.len(), proof.path[0].0),
             (&[1, 2][..], 2, true)
         );
-        let wrong = |text: &str| Proof::read(text).err().unwrap();
-        assert!(wrong("leaf 01\nL 12").contains("line 2"));
-        assert!(wrong("leaf zz").contains("not hexadecimal") && wrong("x 01").contains("expected leaf"));
-        assert!(wrong("").contains("missing"));
+        let parse_error = |text: &str| Proof::parse(text).err().unwrap();
+        assert!(parse_error("leaf 01\nL 12").contains("line 2"));
+        assert!(parse_error("leaf zz").contains("not hexadecimal") && parse_error("x 01").contains("expected leaf"));
+        assert!(parse_error("").contains("missing"));
     }
 }

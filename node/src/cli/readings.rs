@@ -14,7 +14,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::get_reading_request::Target as ReadingTarget;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_server::services::AS_STORED_HEADER;
-use portcullis_wire::kept::decode_kept;
+use portcullis_wire::kept::readings_to_blob;
 use prost::Message as _;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -31,21 +31,21 @@ use crate::output::Output;
 
 /// A node's replica check counts as up to date if it trails the log by at most this many entries. Nodes run the check
 /// twice a second.
-const LAG: u64 = 2_048;
+const MAX_LAG_ENTRIES: u64 = 2_048;
 /// Maximum time that a command waits for missing replicas to be created.
-const SETTLES_WITHIN: Duration = Duration::from_secs(5);
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The form in which a node returns readings that are derived from an original scanner file.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum ReadingForm {
     Readings,
     /// Only the stored recipe for deriving the readings. Used by backups, which also contain the original file.
     Stored,
 }
 
 /// Summary of the readings saved for one device and pass.
-struct Saved {
+struct SavedReadings {
     device: String,
     pass: u32,
     digest: Digest,
@@ -61,27 +61,27 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         target: Some(target),
         ..Default::default()
     };
-    let inspection = cluster.ask(&request).await?.inspection.unwrap_or_default();
+    let inspection = cluster.call(&request).await?.inspection.unwrap_or_default();
     let measured = inspection
         .evidence
         .iter()
-        .filter_map(|one| Some((one, one.readings.as_ref()?)));
+        .filter_map(|entry| Some((entry, entry.readings.as_ref()?)));
     let measured: Vec<_> = measured.collect();
     if measured.is_empty() {
-        let what = format!("insp-{} has no readings yet", inspection.number);
-        return Err(Failure::new(Exit::NotFound, what));
+        let message = format!("insp-{} has no readings yet", inspection.number);
+        return Err(Failure::new(Exit::NotFound, message));
     }
     std::fs::create_dir_all(to).map_err(|error| files::failure(to, format!("cannot create the directory: {error}")))?;
     let (mut saved, mut missing) = (Vec::new(), Vec::new());
     let mut names = BTreeSet::new();
-    for (at, &(evidence, range)) in measured.iter().enumerate() {
+    for (index, &(evidence, range)) in measured.iter().enumerate() {
         let Ok(digest) = <[u8; 32]>::try_from(&evidence.digest[..]).map(Digest) else {
             continue;
         };
         // Prefer a request by source, which is logged under the inspection. A source identifies only a device's last
         // evidence in a pass, so earlier evidence is requested by digest.
-        let mut later = measured[at + 1..].iter();
-        let target = match later.any(|(one, other)| one.pass == evidence.pass && other.device == range.device) {
+        let mut later = measured[index + 1..].iter();
+        let target = match later.any(|(entry, other)| entry.pass == evidence.pass && other.device == range.device) {
             true => by_digest(digest),
             false => ReadingTarget::Source(v1::ReadingSource {
                 inspection: inspection.number,
@@ -97,25 +97,25 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
             }
             Err(status) => return Err(Failure::of_status(&status, CallKind::Read)),
         };
-        let kept = decode_kept(&readings);
-        if Digest::of(&kept) != digest {
-            let what = format!(
+        let stored_bytes = readings_to_blob(&readings);
+        if Digest::of(&stored_bytes) != digest {
+            let message = format!(
                 "the readings that a node returned for {} do not match the decision log",
                 range.device
             );
-            return Err(Failure::new(Exit::VerificationFailed, what));
+            return Err(Failure::new(Exit::VerificationFailed, message));
         }
-        let name = free_name(evidence.pass, &range.device, &mut names);
-        let lines: Result<Vec<String>, _> = readings.iter().map(line).collect();
+        let name = unique_file_stem(evidence.pass, &range.device, &mut names);
+        let lines: Result<Vec<String>, _> = readings.iter().map(json_line).collect();
         let lines = lines.map_err(|error| Failure::new(Exit::Error, format!("{}: {error}", range.device)))?;
-        files::write(&to.join(format!("{name}.readings")), &kept)?;
+        files::write(&to.join(format!("{name}.readings")), &stored_bytes)?;
         files::write(&to.join(format!("{name}.jsonl")), lines.concat())?;
-        saved.push(Saved {
+        saved.push(SavedReadings {
             device: range.device.clone(),
             pass: evidence.pass,
             digest,
             readings: readings.len(),
-            bytes: kept.len(),
+            bytes: stored_bytes.len(),
             file: name,
         });
     }
@@ -123,13 +123,13 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
     match missing.as_slice() {
         [] => Ok(Exit::Ok),
         missing => {
-            let what = format!("no node has the readings of {} any more", missing.join(", "));
-            Err(Failure::new(Exit::NotFound, what))
+            let message = format!("no node has the readings of {} any more", missing.join(", "));
+            Err(Failure::new(Exit::NotFound, message))
         }
     }
 }
 
-fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String]) -> Result<(), Failure> {
+fn show(output: &mut Output, inspection: u64, saved: &[SavedReadings], missing: &[String]) -> Result<(), Failure> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("DEVICE"),
         Column::main("PASS").number(),
@@ -139,22 +139,22 @@ fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String
     ];
     output.document(
         || {
-            let saved = saved.iter().map(|one| {
+            let saved = saved.iter().map(|entry| {
                 json!({
-                    "device": one.device, "pass": one.pass, "sha256": one.digest.to_string(), "readings": one.readings,
-                    "bytes": one.bytes, "files": [format!("{}.readings", one.file), format!("{}.jsonl", one.file)],
+                    "device": entry.device, "pass": entry.pass, "sha256": entry.digest.to_string(), "readings": entry.readings,
+                    "bytes": entry.bytes, "files": [format!("{}.readings", entry.file), format!("{}.jsonl", entry.file)],
                 })
             });
             json!({ "inspection": inspection, "saved": saved.collect::<Vec<_>>(), "missing": missing })
         },
         |layout| {
-            let rows = saved.iter().map(|one| {
+            let rows = saved.iter().map(|entry| {
                 vec![
-                    one.device.clone(),
-                    one.pass.to_string(),
-                    one.readings.to_string(),
-                    one.bytes.to_string(),
-                    format!("{}.readings, .jsonl", one.file),
+                    entry.device.clone(),
+                    entry.pass.to_string(),
+                    entry.readings.to_string(),
+                    entry.bytes.to_string(),
+                    format!("{}.readings, .jsonl", entry.file),
                 ]
             });
             layout.table(&COLUMNS, rows.collect())
@@ -163,7 +163,7 @@ fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String
 }
 
 /// Formats a reading as one line of JSON.
-fn line(reading: &v1::SignedReading) -> Result<String, prost::DecodeError> {
+fn json_line(reading: &v1::SignedReading) -> Result<String, prost::DecodeError> {
     let mut json = to_json("ReadingBody", &v1::ReadingBody::decode(&reading.body[..])?);
     json["signature"] = json!(hex::encode(&reading.signature));
     Ok(format!("{json}\n"))
@@ -171,16 +171,16 @@ fn line(reading: &v1::SignedReading) -> Result<String, prost::DecodeError> {
 
 /// Returns a safe, unique file stem. Device names are arbitrary (even `../x`), and two names may collide after
 /// sanitising.
-fn free_name(pass: u32, device: &str, taken: &mut BTreeSet<String>) -> String {
-    let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
-    let name = format!("pass-{pass}-{}", device.chars().map(plain).collect::<String>());
+fn unique_file_stem(pass: u32, device: &str, taken: &mut BTreeSet<String>) -> String {
+    let sanitize = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
+    let name = format!("pass-{pass}-{}", device.chars().map(sanitize).collect::<String>());
     let numbered = (2..).map(|number| format!("{name}-{number}"));
-    let free = std::iter::once(name.clone())
+    let unique = std::iter::once(name.clone())
         .chain(numbered)
         .find(|name| !taken.contains(name));
-    let free = free.unwrap_or(name);
-    taken.insert(free.clone());
-    free
+    let unique = unique.unwrap_or(name);
+    taken.insert(unique.clone());
+    unique
 }
 
 fn by_digest(digest: Digest) -> ReadingTarget {
@@ -189,116 +189,120 @@ fn by_digest(digest: Digest) -> ReadingTarget {
 
 /// Fetches readings, trying each node in turn.
 pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
-    get_in_form(cluster, target, Form::Readings).await
+    get_in_form(cluster, target, ReadingForm::Readings).await
 }
 
-async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> Result<Vec<v1::SignedReading>, Status> {
-    let mut last = Status::unavailable("no node was queried");
+async fn get_in_form(
+    cluster: &Cluster,
+    target: &ReadingTarget,
+    form: ReadingForm,
+) -> Result<Vec<v1::SignedReading>, Status> {
+    let mut last_error = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let activity = Activity::default();
-        let asked = async {
+        let download = async {
             let (channel, _) = cluster.connect(number).await?;
             let request = v1::GetReadingRequest {
                 target: Some(target.clone()),
                 here: false,
             };
             let mut request = identity::request(request);
-            if form == Form::Stored {
+            if form == ReadingForm::Stored {
                 request
                     .metadata_mut()
                     .insert(AS_STORED_HEADER, MetadataValue::from_static("1"));
             }
-            let mut answers = ReadingServiceClient::new(PacedChannel::new(channel))
+            let mut stream = ReadingServiceClient::new(PacedChannel::new(channel))
                 .get_reading(activity.track(request))
                 .await?
                 .into_inner();
             let (mut readings, mut count) = (Vec::new(), 0);
-            while let Some(answer) = answers.message().await? {
-                count = answer.count as usize;
-                readings.extend(answer.readings);
+            while let Some(response) = stream.message().await? {
+                count = response.count as usize;
+                readings.extend(response.readings);
             }
             match readings.len() == count {
                 true => Ok(readings),
                 false => Err(Status::unavailable("the node returned incomplete readings")),
             }
         };
-        match activity.timeout(cluster.timeout(), asked).await {
+        match activity.timeout(cluster.timeout(), download).await {
             Ok(Ok(readings)) => return Ok(readings),
             // Keep a `NotFound` error, which is more informative than a later node being down.
-            _ if last.code() == Code::NotFound => {}
-            Ok(Err(status)) => last = status,
-            Err(_) => last = Status::deadline_exceeded("timed out"),
+            _ if last_error.code() == Code::NotFound => {}
+            Ok(Err(status)) => last_error = status,
+            Err(_) => last_error = Status::deadline_exceeded("timed out"),
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
 /// Fetches the readings with this digest as a single blob. Returns `None` if no reachable node has them.
-pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest, form: Form) -> anyhow::Result<Option<Bytes>> {
+pub(super) async fn fetch_blob(cluster: &Cluster, digest: Digest, form: ReadingForm) -> anyhow::Result<Option<Bytes>> {
     match get_in_form(cluster, &by_digest(digest), form).await {
         Ok(readings) => {
-            let kept = Bytes::from(decode_kept(&readings));
-            anyhow::ensure!(blob_key(&kept) == digest, "a node returned different data");
-            Ok(Some(kept))
+            let blob = Bytes::from(readings_to_blob(&readings));
+            anyhow::ensure!(blob_key(&blob) == digest, "a node returned different data");
+            Ok(Some(blob))
         }
-        Err(status) if status.code() == Code::NotFound || is_away(&status) => Ok(None),
+        Err(status) if status.code() == Code::NotFound || is_replica_unreachable(&status) => Ok(None),
         Err(status) => Err(anyhow::anyhow!("{}", status.message())),
     }
 }
 
 /// Returns whether only unreachable nodes could have the reading. A node is stopped while it is backed up, so a lost
 /// reading can also produce this error.
-fn is_away(status: &Status) -> bool {
+fn is_replica_unreachable(status: &Status) -> bool {
     let info = status.get_details_error_info();
     info.is_some_and(|info| info.reason == "READING_AWAY")
 }
 
 /// Fetches the replica counts of the readings. Returns `None` if the node's version does not track them.
 pub(super) async fn count_copies(cluster: &Cluster) -> Result<Option<v1::GetReadingCopiesResponse>, Failure> {
-    cluster.ask_if_supported(&v1::GetReadingCopiesRequest {}).await
+    cluster.call_if_supported(&v1::GetReadingCopiesRequest {}).await
 }
 
 /// Like `count_copies`, but returns `None` on any error.
-pub(super) async fn copies(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
+pub(super) async fn replication_status(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
     count_copies(cluster).await.ok().flatten()
 }
 
 /// Polls the replication status after a membership change, until all nodes have checked their replicas and none is
 /// missing. Returns the latest status on timeout.
-pub(super) async fn copies_after_a_change(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
-    let end = Instant::now() + SETTLES_WITHIN.min(cluster.timeout());
+pub(super) async fn wait_for_replication(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
+    let deadline = Instant::now() + REPLICATION_TIMEOUT.min(cluster.timeout());
     loop {
-        let copies = copies(cluster).await?;
-        if (is_checked(&copies) && copies.missing == 0) || Instant::now() >= end {
+        let copies = replication_status(cluster).await?;
+        if (is_replica_check_current(&copies) && copies.missing == 0) || Instant::now() >= deadline {
             return Some(copies);
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-pub(super) fn is_checked(copies: &v1::GetReadingCopiesResponse) -> bool {
-    let near = |node: &v1::NodeCopies| node.answered && node.checked + LAG >= copies.log_size;
-    copies.nodes.iter().all(near)
+pub(super) fn is_replica_check_current(copies: &v1::GetReadingCopiesResponse) -> bool {
+    let is_current = |node: &v1::NodeCopies| node.answered && node.checked + MAX_LAG_ENTRIES >= copies.log_size;
+    copies.nodes.iter().all(is_current)
 }
 
 /// Summarises the replication status in one line.
-pub(super) fn in_words(copies: &v1::GetReadingCopiesResponse) -> String {
-    let mut said = Vec::new();
+pub(super) fn describe_replication(copies: &v1::GetReadingCopiesResponse) -> String {
+    let mut problems = Vec::new();
     if copies.lost > 0 {
-        said.push(format!("{} LOST, with no replica left", copies.lost));
+        problems.push(format!("{} LOST, with no replica left", copies.lost));
     }
     if copies.missing > 0 {
-        said.push(format!("{} copies still to be made", copies.missing));
+        problems.push(format!("{} copies still to be made", copies.missing));
     }
-    if !is_checked(copies) {
-        said.push("nodes are still checking for missing copies, or do not respond".to_owned());
+    if !is_replica_check_current(copies) {
+        problems.push("nodes are still checking for missing copies, or do not respond".to_owned());
     }
-    match (copies.nodes.len(), said.is_empty()) {
+    match (copies.nodes.len(), problems.is_empty()) {
         (0, _) => String::new(),
         (1, true) => format!("{} with one copy, as there is one node", copies.alone),
         (_, true) if copies.copies > 2 => format!("each on {} nodes", copies.copies),
         (_, true) => "each on two nodes".to_owned(),
-        _ => said.join("; "),
+        _ => problems.join("; "),
     }
 }
 
@@ -307,16 +311,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_device_cannot_choose_where_its_files_go_or_take_those_of_another() {
+    fn file_stems_are_sanitized_and_unique() {
         let mut taken = BTreeSet::new();
-        let mut name = |device| free_name(1, device, &mut taken);
+        let mut name = |device| unique_file_stem(1, device, &mut taken);
         assert_eq!(name("lane-1-radiation"), "pass-1-lane-1-radiation");
         assert_eq!(name("../../etc/x"), "pass-1-______etc_x");
         assert_eq!(name("../..:etc/x"), "pass-1-______etc_x-2");
     }
 
     #[test]
-    fn the_line_of_the_status_says_what_an_operator_has_to_know() {
+    fn summary_reports_lost_missing_and_unchecked_replicas() {
         let node = |node, checked| v1::NodeCopies {
             node,
             answered: true,
@@ -332,19 +336,19 @@ mod tests {
             log_size: 9_000,
         };
         let both = || vec![node(1, 9_000), node(2, 8_990)];
-        assert_eq!(in_words(&copies(vec![], 0, 0)), "");
-        assert_eq!(in_words(&copies(both(), 0, 0)), "each on two nodes");
+        assert_eq!(describe_replication(&copies(vec![], 0, 0)), "");
+        assert_eq!(describe_replication(&copies(both(), 0, 0)), "each on two nodes");
         assert_eq!(
-            in_words(&copies(vec![node(1, 9_000)], 0, 0)),
+            describe_replication(&copies(vec![node(1, 9_000)], 0, 0)),
             "12 with one copy, as there is one node"
         );
         assert_eq!(
-            in_words(&copies(both(), 31, 2)),
+            describe_replication(&copies(both(), 31, 2)),
             "2 LOST, with no replica left; 31 copies still to be made"
         );
         let behind = copies(vec![node(1, 9_000), node(2, 100)], 0, 0);
         assert_eq!(
-            in_words(&behind),
+            describe_replication(&behind),
             "nodes are still checking for missing copies, or do not respond"
         );
     }

@@ -18,7 +18,7 @@ pub struct ErrorsArgs {
 }
 
 /// Error reasons that come from the API layer rather than the ledger.
-const OTHERS: &[(&str, &str)] = &[
+const API_REASONS: &[(&str, &str)] = &[
     (
         "OUTCOME_UNKNOWN",
         "The write may still take effect; retry with the same request ID.",
@@ -211,18 +211,18 @@ fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
         code: reason.as_str(),
         meaning: reason.meaning(),
     });
-    let others = OTHERS.iter().map(|(code, meaning)| CodeMeaning {
+    let api_reasons = API_REASONS.iter().map(|(code, meaning)| CodeMeaning {
         kind: "api",
         code,
         meaning,
     });
     // Skip device reasons that are already listed as refusals or API errors.
-    let devices_alone = DeviceReason::ALL.iter().filter(|reason| {
+    let device_only = DeviceReason::ALL.iter().filter(|reason| {
         let shared = RefusalReason::ALL.iter().map(|other| other.as_str());
-        let mut shared = shared.chain(OTHERS.iter().map(|(code, _)| *code));
+        let mut shared = shared.chain(API_REASONS.iter().map(|(code, _)| *code));
         shared.all(|code| code != reason.as_str())
     });
-    let devices = devices_alone.map(|reason| CodeMeaning {
+    let devices = device_only.map(|reason| CodeMeaning {
         kind: "device",
         code: reason.as_str(),
         meaning: reason.meaning(),
@@ -232,7 +232,7 @@ fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
         code: code.as_str(),
         meaning: code.meaning().trim(),
     });
-    let all = refusals.chain(others).chain(devices).chain(findings);
+    let all = refusals.chain(api_reasons).chain(devices).chain(findings);
     let Some(code) = code else { return Ok(all.collect()) };
     let wanted = code.trim().to_ascii_uppercase();
     let found: Vec<CodeMeaning> = all.filter(|row| row.code == wanted).collect();
@@ -257,17 +257,17 @@ mod tests {
         assert!(rows.len() >= RefusalReason::ALL.len() + FindingCode::ALL.len());
         assert!(rows.iter().all(|row| row.meaning.ends_with('.')));
         let reasons = rows.iter().filter(|row| row.kind != "finding");
-        let different: BTreeSet<_> = reasons.clone().map(|row| row.code).collect();
-        assert_eq!(different.len(), reasons.count());
+        let unique_codes: BTreeSet<_> = reasons.clone().map(|row| row.code).collect();
+        assert_eq!(unique_codes.len(), reasons.count());
         assert!(
             DeviceReason::ALL
                 .iter()
-                .all(|reason| different.contains(reason.as_str()))
+                .all(|reason| unique_codes.contains(reason.as_str()))
         );
     }
 
     #[test]
-    fn pages_in_other_languages_have_a_sentence_for_every_refusal_and_finding() {
+    fn german_console_translates_every_refusal_and_finding() {
         let german = concat!(
             include_str!("../../console/texts/de/shift.ftl"),
             include_str!("../../console/texts/de/case.ftl")
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn one_code_is_found_in_any_case_and_an_unknown_one_is_not() {
+    fn lookup_ignores_case_and_rejects_unknown_codes() {
         let found = rows(Some("wrong_stage")).unwrap();
         assert_eq!((found.len(), found[0].kind), (1, "refusal"));
         assert_eq!(rows(Some("NO_SUCH")).err().unwrap().exit, Exit::NotFound);

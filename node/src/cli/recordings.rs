@@ -4,7 +4,7 @@ use std::error::Error;
 use std::path::Path;
 use std::str::FromStr;
 
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_learning::input_file;
 use portcullis_learning::recording::{Background, Recording};
@@ -19,7 +19,7 @@ pub(super) struct Image {
     pub(super) prelude: Vec<ReadingContent>,
     pub(super) strips: Vec<ReadingContent>,
     /// The container size-type code assumed for scaling the image, if none was given.
-    pub(super) assumed: Option<&'static str>,
+    pub(super) assumed_size_type: Option<&'static str>,
 }
 
 /// The size of a pixel at the middle of the container.
@@ -46,16 +46,16 @@ impl FromStr for PixelSize {
 }
 
 /// Reads a radiation portal recording, optionally taking the background from a separate file.
-pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
+pub(super) fn read_portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
     let recording = parse(pass, Recording::read)?;
     match background {
-        Some(file) => parse(file, |bytes| recording.against(Background::read(bytes)?)),
+        Some(file) => parse(file, |bytes| recording.with_background(Background::read(bytes)?)),
         None => Ok(recording),
     }
 }
 
 /// Reads an X-ray image. `size_type` is the container's ISO 6346 size-type code, or empty if unknown.
-pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
+pub(super) fn read_image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
     let scan = parse(file, Scan::read)?;
     let geometry = Geometry {
         size_type: (!size_type.is_empty()).then(|| size_type.to_owned()),
@@ -65,11 +65,11 @@ pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> R
     };
     let strips = scan
         .strips(&geometry)
-        .map_err(|error| files::failure(file, chain(&error)).next("check --size-type, or give --pixel-size"))?;
+        .map_err(|error| files::failure(file, error_chain(&error)).next("check --size-type, or give --pixel-size"))?;
     Ok(Image {
         prelude: scan.prelude(),
         strips: strips.into_iter().map(ReadingContent::ImageStrip).collect(),
-        assumed: scan.size_type_assumed(&geometry),
+        assumed_size_type: scan.size_type_assumed(&geometry),
     })
 }
 
@@ -89,7 +89,7 @@ pub(super) fn parse_size_type(text: &str) -> Result<String, String> {
 fn parse<T, E: Error + 'static>(file: &Path, parse: impl FnOnce(&[u8]) -> Result<T, E>) -> Result<T, Failure> {
     let bytes =
         input_file::read(file).map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
-    parse(&bytes).map_err(|error| files::failure(file, chain(&error)))
+    parse(&bytes).map_err(|error| files::failure(file, error_chain(&error)))
 }
 
 #[cfg(test)]
@@ -97,11 +97,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pixel_size_is_one_length_or_two() {
+    fn pixel_size_parses_one_or_two_dimensions() {
         let size = |width_um, height_um| Ok(PixelSize { width_um, height_um });
         assert_eq!(("4".parse(), "5.5x4".parse()), (size(4_000, 4_000), size(5_500, 4_000)));
-        for wrong in ["", "0", "NaN", "4x", "4000", "4x4x4"] {
-            assert!(wrong.parse::<PixelSize>().is_err(), "{wrong}");
+        for invalid in ["", "0", "NaN", "4x", "4000", "4x4x4"] {
+            assert!(invalid.parse::<PixelSize>().is_err(), "{invalid}");
         }
     }
 }

@@ -16,10 +16,10 @@ use serde_json::json;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report, report_with};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
-use crate::time::with_day;
+use crate::time::format_date_time;
 
 /// Subcommands of `portcullis recovery`.
 #[derive(Debug, Clone, Subcommand)]
@@ -82,8 +82,11 @@ Example:
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RecoveryCommand) -> Result<Exit, Failure> {
     match command {
         RecoveryCommand::Show => {
-            let state = read(cluster).await?;
-            output.document(|| to_json("GetRecoveryResponse", &state), |layout| text(&state, layout))?;
+            let state = fetch_state(cluster).await?;
+            output.document(
+                || to_json("GetRecoveryResponse", &state),
+                |layout| render_state(&state, layout),
+            )?;
             Ok(Exit::Ok)
         }
         RecoveryCommand::Report {
@@ -92,7 +95,10 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
             terminal,
             options,
         } => {
-            let (context, containers) = (context(&options, None)?, stopped(containers, file.as_deref())?);
+            let (context, containers) = (
+                context(&options, None)?,
+                collect_stopped_containers(containers, file.as_deref())?,
+            );
             let count = containers.len();
             let request = v1::ReportStoppedRequest {
                 context: encode(&context),
@@ -100,23 +106,28 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
                 containers,
                 ..Default::default()
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = format!("Containers reported: {count}; see `portcullis recovery show`");
-            report(output, applied, &context, json!({ "containers": count }), &done)
+            let applied = cluster.call(&request).await?.applied;
+            let message = format!("Containers reported: {count}; see `portcullis recovery show`");
+            report(output, applied, &context, json!({ "containers": count }), &message)
         }
         RecoveryCommand::Hold { entries, options } => {
             let context = context(&options, None)?;
             let request = v1::PlaceRecoveryHoldsRequest {
                 context: encode(&context),
-                entries: numbers(entries),
+                entries: expand_ranges(entries),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             // The write has been applied, so a failure of this read is not an error.
-            let state = read(cluster).await.ok();
-            let more = json!({ "open_entries": state.as_ref().map(|state| state.open_entries) });
-            report_with(output, applied, &context, more, "The holds are in force", |layout| {
-                state.map(|state| text(&state, layout)).unwrap_or_default()
-            })
+            let state = fetch_state(cluster).await.ok();
+            let extra_fields = json!({ "open_entries": state.as_ref().map(|state| state.open_entries) });
+            report_with(
+                output,
+                applied,
+                &context,
+                extra_fields,
+                "The holds are in force",
+                |layout| state.map(|state| render_state(&state, layout)).unwrap_or_default(),
+            )
         }
         RecoveryCommand::Confirm {
             reason,
@@ -127,16 +138,16 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
             let request = v1::ConfirmRecoveryRequest {
                 context: encode(&context),
                 reason,
-                accepted: numbers(accept),
+                accepted: expand_ranges(accept),
             };
             let confirmed = cluster
-                .ask(&request)
+                .call(&request)
                 .await
                 .map_err(|failure| match failure.field.as_deref() {
                     Some("accepted") => failure.field("--accept"),
                     _ => failure,
                 })?;
-            let done = match confirmed.frozen {
+            let message = match confirmed.frozen {
                 true => "Confirmed. Releases stay frozen until a second officer confirms, within 8 hours",
                 false => "Confirmed by two officers. Releases and webhooks have resumed",
             };
@@ -145,48 +156,51 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
                 confirmed.applied,
                 &context,
                 json!({ "frozen": confirmed.frozen }),
-                done,
+                message,
             )
         }
     }
 }
 
-async fn read(cluster: &Cluster) -> Result<v1::GetRecoveryResponse, Failure> {
+async fn fetch_state(cluster: &Cluster) -> Result<v1::GetRecoveryResponse, Failure> {
     cluster
-        .ask(&v1::GetRecoveryRequest {
+        .call(&v1::GetRecoveryRequest {
             consistency: v1::Consistency::Quorum.into(),
             with_entries: true,
         })
         .await
 }
 
-fn stopped(mut containers: Vec<EquipmentId>, file: Option<&Path>) -> Result<Vec<v1::StoppedContainer>, Failure> {
+fn collect_stopped_containers(
+    mut containers: Vec<EquipmentId>,
+    file: Option<&Path>,
+) -> Result<Vec<v1::StoppedContainer>, Failure> {
     if let Some(file) = file {
         for (number, line) in (1..)
             .zip(files::read_text(file)?.lines().map(str::trim))
             .filter(|(_, line)| !line.is_empty())
         {
-            let unreadable = |error| {
+            let invalid_line = |error| {
                 files::failure(file, format!("line {number}: {error}"))
                     .next("nothing was reported; write one container number on each line")
             };
-            containers.push(EquipmentId::new(line).map_err(unreadable)?);
+            containers.push(EquipmentId::new(line).map_err(invalid_line)?);
         }
     }
     if containers.len() > REPORT_MAX {
-        let what = format!(
+        let message = format!(
             "a report has at most {REPORT_MAX} containers, and this has {}",
             containers.len()
         );
-        return Err(Failure::new(Exit::Usage, what).next("nothing was reported; split the list"));
+        return Err(Failure::new(Exit::Usage, message).next("nothing was reported; split the list"));
     }
-    for odd in containers.iter().filter(|one| !one.findings().is_empty()) {
+    for invalid_id in containers.iter().filter(|id| !id.findings().is_empty()) {
         remark(format!(
-            "{odd} is not a valid container number; check it for a typing error."
+            "{invalid_id} is not a valid container number; check it for a typing error."
         ));
     }
-    Ok(Vec::from_iter(containers.iter().map(|one| v1::StoppedContainer {
-        equipment_id: one.to_string(),
+    Ok(Vec::from_iter(containers.iter().map(|id| v1::StoppedContainer {
+        equipment_id: id.to_string(),
         review_only: false,
     })))
 }
@@ -199,11 +213,11 @@ fn range(text: &str) -> Result<RangeInclusive<u16>, String> {
     }
 }
 
-fn numbers(ranges: Vec<RangeInclusive<u16>>) -> Vec<u32> {
+fn expand_ranges(ranges: Vec<RangeInclusive<u16>>) -> Vec<u32> {
     Vec::from_iter(BTreeSet::from_iter(ranges.into_iter().flatten().map(u32::from)))
 }
 
-fn text(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
+fn render_state(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
     let Some(former) = state.former_cluster_ids.last() else {
         return "This cluster was never restored. Releases are not frozen.".to_owned();
     };
@@ -216,12 +230,15 @@ fn text(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
         ("releases", releases.to_owned()),
         (
             "restored",
-            format!("{} from cluster {former}", with_day(state.restored_at_ms)),
+            format!("{} from cluster {former}", format_date_time(state.restored_at_ms)),
         ),
     ];
-    facts.extend(
-        (state.restored_until_ms > 0).then(|| ("lost", format!("changes after {}", with_day(state.restored_until_ms)))),
-    );
+    facts.extend((state.restored_until_ms > 0).then(|| {
+        (
+            "lost",
+            format!("changes after {}", format_date_time(state.restored_until_ms)),
+        )
+    }));
     if state.redacted {
         facts.push(("entries", "withheld: reading them needs a customs role".to_owned()));
         return layout.facts(&facts);
@@ -236,10 +253,15 @@ fn text(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
         "entries",
         format!("{} open of {}", state.open_entries, state.entries.len()),
     ));
-    for one in &state.confirmations {
+    for confirmation in &state.confirmations {
         facts.push((
             "confirmed",
-            format!("{} by {}: {}", with_day(one.at_ms), one.by, plain(&one.reason)),
+            format!(
+                "{} by {}: {}",
+                format_date_time(confirmation.at_ms),
+                confirmation.by,
+                sanitize_text(&confirmation.reason)
+            ),
         ));
     }
     let mut parts = vec![layout.facts(&facts)];
@@ -261,20 +283,24 @@ fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
         Column::extra("SOURCE"),
         Column::key("WHAT").prose(),
     ];
-    let rows = entries.iter().map(|one| {
-        let state = match one.state() {
+    let rows = entries.iter().map(|entry| {
+        let state = match entry.state() {
             State::Open | State::Unspecified => "open",
             State::Resolved => "resolved",
             State::Accepted => "accepted",
         };
-        let now = (one.kind() == Kind::Container).then_some(if one.stage.is_empty() { "unknown" } else { &one.stage });
+        let current_stage = (entry.kind() == Kind::Container).then_some(if entry.stage.is_empty() {
+            "unknown"
+        } else {
+            &entry.stage
+        });
         vec![
-            one.number.to_string(),
+            entry.number.to_string(),
             state.to_owned(),
-            or_dash((!one.subject.is_empty()).then_some(&one.subject)),
-            or_dash(now),
-            one.source.clone(),
-            plain(&one.detail),
+            or_dash((!entry.subject.is_empty()).then_some(&entry.subject)),
+            or_dash(current_stage),
+            entry.source.clone(),
+            sanitize_text(&entry.detail),
         ]
     });
     layout.table(&COLUMNS, rows.collect())
@@ -285,9 +311,9 @@ fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
     let open = state
         .entries
         .iter()
-        .filter(|one| one.check() == check && one.state() == State::Open);
-    let numbers = Vec::from_iter(open.map(|one| one.number));
-    let ranges = numbers.chunk_by(|one, next| one + 1 == *next).map(|run| match run {
+        .filter(|entry| entry.check() == check && entry.state() == State::Open);
+    let numbers = Vec::from_iter(open.map(|entry| entry.number));
+    let ranges = numbers.chunk_by(|entry, next| entry + 1 == *next).map(|run| match run {
         [first, .., last] => format!("{first}-{last}"),
         single => single.iter().map(u32::to_string).collect(),
     });
@@ -333,7 +359,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
         state
             .entries
             .iter()
-            .any(|one| one.kind() == kind && one.check() == Check::Unspecified && one.state() == State::Open)
+            .any(|entry| entry.kind() == kind && entry.check() == Check::Unspecified && entry.state() == State::Open)
     };
     let [scanners, verdicts, exits] =
         [Check::Scanner, Check::Verdict, Check::Exit].map(|check| open_ranges(state, check));
@@ -375,7 +401,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
     ];
     steps
         .into_iter()
-        .filter(|(due, _)| *due)
+        .filter(|(applies, _)| *applies)
         .map(|(_, step)| step.to_owned())
         .collect()
 }
@@ -385,7 +411,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_steps_name_the_exits_as_ranges_and_ask_for_no_hold_on_them() {
+    fn next_steps_list_exits_as_ranges_without_a_hold_step() {
         let exit = |number| v1::RecoveryEntry {
             number,
             kind: Kind::Container.into(),
@@ -405,9 +431,9 @@ mod tests {
     }
 
     #[test]
-    fn entry_numbers_are_ranges_that_are_never_empty() {
+    fn parsed_entry_ranges_are_never_empty() {
         assert_eq!(
-            numbers(["4-6", "1", "5"].map(|one| range(one).unwrap()).to_vec()),
+            expand_ranges(["4-6", "1", "5"].map(|input| range(input).unwrap()).to_vec()),
             [1, 4, 5, 6]
         );
         // An empty list would mean all entries.
@@ -419,23 +445,23 @@ mod tests {
             assert!(
                 range(&text)
                     .ok()
-                    .is_none_or(|read| !read.is_empty() && *read.start() > 0),
+                    .is_none_or(|parsed| !parsed.is_empty() && *parsed.start() > 0),
                 "{text}"
             );
         }
     }
 
     #[test]
-    fn a_list_with_an_unreadable_line_reports_nothing() {
+    fn invalid_line_rejects_the_whole_file() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, "msku 123456-5\r\n\r\n").unwrap();
         assert_eq!(
-            stopped(Vec::new(), Some(file.path())).unwrap()[0].equipment_id,
+            collect_stopped_containers(Vec::new(), Some(file.path())).unwrap()[0].equipment_id,
             "MSKU1234565"
         );
         std::fs::write(&file, "MSKU1234565\nCSQU3054383;held\n").unwrap();
         assert!(
-            stopped(Vec::new(), Some(file.path()))
+            collect_stopped_containers(Vec::new(), Some(file.path()))
                 .unwrap_err()
                 .what
                 .starts_with("line 2")

@@ -10,10 +10,10 @@ use portcullis_proto::v1::report_cell::Content;
 use serde_json::json;
 
 use super::files;
-use super::moment::{Moment, resolve};
+use super::moment::{TimeBound, resolve};
 use super::search::{Period, check_range};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 use crate::time;
@@ -27,11 +27,11 @@ pub struct ReportArgs {
     #[command(flatten)]
     period: Period,
     /// kpi: compare with a second period that starts on this date.
-    #[arg(long, value_name = "DATE", value_parser = Moment::start)]
-    compare_since: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    compare_since: Option<TimeBound>,
     /// kpi: last day of the second period. If only its start or end is given, it is as long as the first period.
-    #[arg(long, value_name = "DATE", value_parser = Moment::end)]
-    compare_until: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    compare_until: Option<TimeBound>,
     /// kpi: only these lanes. Repeat or separate with commas.
     #[arg(long, value_name = "LANE", value_delimiter = ',')]
     lanes: Vec<String>,
@@ -89,7 +89,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
         shifts: args.shifts.unwrap_or(0),
         ..Default::default()
     };
-    let response = cluster.ask_with(&request, Attempt::Whole).await?;
+    let response = cluster.call_with(&request, Attempt::Whole).await?;
     let report = response.report.unwrap_or_default();
     for (file, render) in args.to.iter().zip(renderers) {
         files::write(file, render(&report))?;
@@ -122,11 +122,14 @@ fn renderer(file: &Path) -> Result<Renderer, Failure> {
 
 /// Renders a report as plain text.
 pub(super) fn text(report: &v1::Report, layout: Layout) -> String {
-    let (since, until) = (time::with_day(report.since_ms), time::with_day(report.until_ms));
-    let mut parts = vec![format!("{}\n{since} to {until}", plain(&report.title))];
-    parts.extend(report.notes.iter().map(|note| layout.paragraph(&plain(note))));
+    let (since, until) = (
+        time::format_date_time(report.since_ms),
+        time::format_date_time(report.until_ms),
+    );
+    let mut parts = vec![format!("{}\n{since} to {until}", sanitize_text(&report.title))];
+    parts.extend(report.notes.iter().map(|note| layout.paragraph(&sanitize_text(note))));
     let sections = report.sections.iter();
-    parts.extend(sections.map(|one| layout.section(&plain(&one.title), |layout| section(one, layout))));
+    parts.extend(sections.map(|item| layout.section(&sanitize_text(&item.title), |layout| section(item, layout))));
     let parts: Vec<&str> = parts.iter().map(|part| part.trim_matches('\n')).collect();
     parts.join("\n\n")
 }
@@ -135,7 +138,7 @@ fn section(section: &v1::ReportSection, layout: Layout) -> String {
     let mut parts: Vec<String> = section
         .notes
         .iter()
-        .map(|note| layout.paragraph(&plain(note)))
+        .map(|note| layout.paragraph(&sanitize_text(note)))
         .collect();
     if section.rows.is_empty() {
         parts.extend(
@@ -150,18 +153,18 @@ fn section(section: &v1::ReportSection, layout: Layout) -> String {
     let titles: Vec<String> = [&section.label]
         .into_iter()
         .chain(headings)
-        .map(|title| plain(title))
+        .map(|title| sanitize_text(title))
         .collect();
-    let is_count = |at: usize| {
+    let is_count = |index: usize| {
         let mut cells = section
             .rows
             .iter()
-            .filter_map(|row| row.cells.get(at)?.content.as_ref());
+            .filter_map(|row| row.cells.get(index)?.content.as_ref());
         cells.all(|content| matches!(content, Content::Count(_) | Content::Suppressed(_)))
     };
-    let columns = titles.iter().enumerate().map(|(at, title)| match at {
+    let columns = titles.iter().enumerate().map(|(index, title)| match index {
         0 => Column::key(title).prose(),
-        _ if is_count(at - 1) => Column::main(title).number(),
+        _ if is_count(index - 1) => Column::main(title).number(),
         _ => Column::main(title).prose(),
     });
     let row = |row: &v1::ReportRow| -> Vec<String> {
@@ -171,11 +174,11 @@ fn section(section: &v1::ReportSection, layout: Layout) -> String {
             .collect()
     };
     parts.push(layout.table(&columns.collect::<Vec<_>>(), section.rows.iter().map(row).collect()));
-    let of_columns = section.columns.iter().map(|one| (&one.title, &one.definition));
-    let terms = of_columns.chain(section.rows.iter().map(|one| (&one.title, &one.definition)));
+    let column_terms = section.columns.iter().map(|item| (&item.title, &item.definition));
+    let terms = column_terms.chain(section.rows.iter().map(|item| (&item.title, &item.definition)));
     let definitions: Vec<String> = terms
         .filter(|(_, definition)| !definition.is_empty())
-        .map(|(title, definition)| plain(&format!("{title}: {definition}")))
+        .map(|(title, definition)| sanitize_text(&format!("{title}: {definition}")))
         .collect();
     parts.extend((!definitions.is_empty()).then(|| layout.bullets(&definitions)));
     parts.join("\n")
@@ -186,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_extension_picks_the_format_in_any_case_and_another_is_refused() {
+    fn renderer_ignores_case_and_rejects_unknown_extensions() {
         let render = |name: &str| renderer(Path::new(name)).map(|render| render(&v1::Report::default()));
         assert!(render("week.HTML").unwrap().starts_with("<!DOCTYPE html>"));
         assert!(render("week.csv").unwrap().contains("section,row"));

@@ -28,12 +28,12 @@ pub struct RequestOptions {
 
 /// Builds the context of a write. The request ID is `--request-id` if given, otherwise `default_id`, otherwise random.
 pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {
-    let source = SourceId::new(&options.source).map_err(|error| bad("--source", &error))?;
+    let source = SourceId::new(&options.source).map_err(|error| invalid_id("--source", &error))?;
     let request = match (&options.request_id, default_id) {
-        (Some(id), _) => RequestId::new(id).map_err(|error| bad("--request-id", &error))?,
+        (Some(id), _) => RequestId::new(id).map_err(|error| invalid_id("--request-id", &error))?,
         (None, Some(default_id)) => default_id,
         (None, None) => RequestId::new(format!("cli-{:032x}", rand::random::<u128>()))
-            .map_err(|error| bad("--request-id", &error))?,
+            .map_err(|error| invalid_id("--request-id", &error))?,
     };
     let principal = principal(options.principal.as_deref())?;
     Ok(Context {
@@ -45,8 +45,8 @@ pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -
 
 /// Parses the value of `--principal`, defaulting to the local user.
 pub(super) fn principal(name: Option<&str>) -> Result<Principal, Failure> {
-    name.map_or_else(user, |name| {
-        Principal::new(name).map_err(|error| bad("--principal", &error))
+    name.map_or_else(local_user, |name| {
+        Principal::new(name).map_err(|error| invalid_id("--principal", &error))
     })
 }
 
@@ -89,9 +89,9 @@ fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
 
 /// Warns on stderr if a write was applied without its note or text.
 pub(super) fn warn_of_omission(applied: Option<v1::Applied>) {
-    if let Some((_, what)) = applied.and_then(warning) {
+    if let Some((_, message)) = applied.and_then(warning) {
         remark(format!(
-            "warning: this is in effect, but {what}; `portcullis cluster status` shows the cause"
+            "warning: this is in effect, but {message}; `portcullis cluster status` shows the cause"
         ));
     }
 }
@@ -109,10 +109,10 @@ pub(super) fn report(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
-    more: Value,
-    done: &str,
+    extra_fields: Value,
+    message: &str,
 ) -> Result<Exit, Failure> {
-    report_with(output, applied, context, more, done, |_| String::new())
+    report_with(output, applied, context, extra_fields, message, |_| String::new())
 }
 
 /// Like `report`, but appends `details` to the text output.
@@ -120,29 +120,29 @@ pub(super) fn report_with(
     output: &mut Output,
     applied: Option<v1::Applied>,
     context: &Context,
-    more: Value,
-    done: &str,
+    extra_fields: Value,
+    message: &str,
     details: impl FnOnce(Layout) -> String,
 ) -> Result<Exit, Failure> {
     warn_of_omission(applied);
     output.document(
         || {
             let mut json = receipt(applied, context);
-            if let (Value::Object(json), Value::Object(more)) = (&mut json, more) {
-                json.extend(more);
+            if let (Value::Object(json), Value::Object(extra_fields)) = (&mut json, extra_fields) {
+                json.extend(extra_fields);
             }
             json
         },
-        |layout| layout.paragraph(&format!("{done} ({})", entry_text(applied))) + "\n" + &details(layout),
+        |layout| layout.paragraph(&format!("{message} ({})", entry_text(applied))) + "\n" + &details(layout),
     )?;
     Ok(Exit::Ok)
 }
 
 /// Returns whether the caller is authorised for `method`. Check first, because a denied call counts as a security
 /// event.
-pub(super) async fn may(cluster: &Cluster, method: &str) -> Result<bool, Failure> {
-    let login = cluster.ask(&v1::GetLoginRequest::default()).await?;
-    Ok(login.methods.iter().any(|one| one == method))
+pub(super) async fn may_call(cluster: &Cluster, method: &str) -> Result<bool, Failure> {
+    let login = cluster.call(&v1::GetLoginRequest::default()).await?;
+    Ok(login.methods.iter().any(|allowed| allowed == method))
 }
 
 /// Rejects visit-related options below cluster version 4, where older nodes would silently ignore them.
@@ -153,33 +153,36 @@ pub(super) async fn require_visits(cluster: &Cluster, options: &str) -> Result<(
 /// Fails if the cluster version is below `needed`. `options` names the affected options in the error message.
 pub(super) async fn require_version(cluster: &Cluster, needed: u32, options: &str) -> Result<(), Failure> {
     // Roles of other agencies cannot read the status, but they exist only since version 4.
-    if !may(cluster, "ClusterService/GetStatus").await? {
+    if !may_call(cluster, "ClusterService/GetStatus").await? {
         return Ok(());
     }
     let version = cluster.status().await?.cluster_version;
     if version >= needed {
         return Ok(());
     }
-    let what = format!("{options} need cluster version {needed}, and this cluster is at version {version}");
-    Err(Failure::new(Exit::Precondition, what)
+    let message = format!("{options} need cluster version {needed}, and this cluster is at version {version}");
+    Err(Failure::new(Exit::Precondition, message)
         .next("leave them out, or finish the upgrade: portcullis cluster upgrade --help"))
 }
 
 /// Returns the principal used when `--principal` is not given.
-pub(super) fn claimed_name() -> Result<Principal, Failure> {
+pub(super) fn default_principal() -> Result<Principal, Failure> {
     match std::env::var("PORTCULLIS_PRINCIPAL") {
-        Ok(name) => Principal::new(name).map_err(|error| bad("PORTCULLIS_PRINCIPAL", &error)),
-        Err(_) => user(),
+        Ok(name) => Principal::new(name).map_err(|error| invalid_id("PORTCULLIS_PRINCIPAL", &error)),
+        Err(_) => local_user(),
     }
 }
 
 /// Returns `$USER`, or `cli` if it is unset or not a valid principal.
-fn user() -> Result<Principal, Failure> {
+fn local_user() -> Result<Principal, Failure> {
     let user = std::env::var("USER").ok().and_then(|user| Principal::new(user).ok());
-    user.map_or_else(|| Principal::new("cli").map_err(|error| bad("--principal", &error)), Ok)
+    user.map_or_else(
+        || Principal::new("cli").map_err(|error| invalid_id("--principal", &error)),
+        Ok,
+    )
 }
 
-fn bad(option: &str, error: &portcullis_domain::id::InvalidId) -> Failure {
+fn invalid_id(option: &str, error: &portcullis_domain::id::InvalidId) -> Failure {
     Failure::usage(option, error.to_string()).next("use 1 to 64 visible ASCII characters without spaces")
 }
 
@@ -196,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_id_is_the_given_one_else_the_default_else_a_new_one() {
+    fn request_id_falls_back_to_default_then_random() {
         let default_id = || Some(RequestId::new("default").unwrap());
         let id = |given: Option<&str>, default_id| context(&options(given), default_id).unwrap().request.to_string();
         assert_eq!(id(Some("mine"), default_id()), "mine");
@@ -205,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_that_cannot_be_names_its_option() {
+    fn invalid_id_error_names_the_option() {
         let failure = context(&options(Some("a b")), None).unwrap_err();
         assert_eq!(
             (failure.exit, failure.field.as_deref()),

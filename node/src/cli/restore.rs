@@ -12,9 +12,10 @@ use portcullis_server::backup::store::Store;
 use portcullis_server::backup::{self, Backup};
 use serde_json::json;
 
-use self::undone::Undone;
+use self::undone::UndoneChanges;
 use super::backup::{
-    SourceArgs, counted, failed, personal_of, report_damage, store_url, work_directory, write_privately,
+    SourceArgs, describe_personal_data, describe_readings, report_damage, set_private_umask, store_url, to_failure,
+    work_directory,
 };
 use super::this_node;
 use crate::failure::{Exit, Failure};
@@ -55,16 +56,16 @@ pub struct RecoverArgs {
 }
 
 /// The first node of the new cluster.
-struct Restored {
+struct RestoredNode {
     backup: Backup,
     cluster: ClusterId,
     node: NodeId,
     data_dir: PathBuf,
     /// Messages about the other backups that supplied personal records.
     supplements: Vec<String>,
-    undone: Undone,
+    undone: UndoneChanges,
     /// Instructions for the operator.
-    next: Vec<String>,
+    next_steps: Vec<String>,
     /// Suggested configuration for the node, if `--config` was not given.
     settings: Option<String>,
 }
@@ -91,33 +92,39 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
             "expected HOST:PORT, such as 127.0.0.1:7401",
         ));
     }
-    write_privately();
+    set_private_umask();
     let owner = config.as_ref().and_then(|_| Owner::of(&data_dir));
     let cluster = args.cluster_id.unwrap_or_else(|| ClusterId(rand::random()));
-    args.source.check_one_cluster().await?;
+    args.source.require_single_cluster().await?;
     let (store, scratch) = (store_url(&args.source.from), parent_of(&data_dir));
-    let fetched = args.source.fetch(&scratch, failed).await?;
+    let fetched = args.source.fetch(&scratch, to_failure).await?;
     let restored = backup::restore(&fetched.directory, &data_dir, cluster, node, &address);
-    let mut backup = restored.map_err(|error| failed(&error))?;
+    let mut backup = restored.map_err(|error| to_failure(&error))?;
     backup.damage.extend_from_slice(&fetched.damage);
     drop(fetched);
     let mut supplements = Vec::new();
     if let Some(url) = store {
-        let completed = async { Store::open(url)?.complete(&mut backup, &data_dir, &scratch).await }.await;
+        let completed = async {
+            Store::open(url)?
+                .fill_missing_records(&mut backup, &data_dir, &scratch)
+                .await
+        }
+        .await;
         supplements = completed.unwrap_or_else(|error| vec![format!("the other backups could not be read: {error:#}")]);
     }
-    let owned = owner.map(|owner| owner.take_over(&data_dir)).transpose();
-    owned.map_err(|error| failed(&error))?;
-    let undone = Undone::find(&data_dir, backup.manifest.cluster, store, &scratch).await;
-    let undone = undone.map_err(|error| failed(&error))?;
-    let mut next = match &config {
-        Some(config) => start_with(config, cluster),
+    let chown_result = owner.map(|owner| owner.chown_root_files(&data_dir)).transpose();
+    chown_result.map_err(|error| to_failure(&error))?;
+    let undone = UndoneChanges::find(&data_dir, backup.manifest.cluster, store, &scratch).await;
+    let undone = undone.map_err(|error| to_failure(&error))?;
+    let mut next_steps = match &config {
+        Some(config) => startup_steps(config, cluster),
         None => vec![format!(
             "On a non-loopback address the node needs [tls] with a certificate for node/{0}: portcullis pki issue --dir DIR node {0} --address HOST",
             node.0
         )],
     };
-    next.push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
+    next_steps
+        .push("Roles that were revoked after the backup are valid again: check `portcullis access ls`.".to_owned());
     let settings = config.is_none().then(|| {
         format!(
             "[cluster]\nid = \"{cluster}\"\n\n[node]\nid = {}\ndata_dir = {data_dir:?}\nlisten = {address:?}",
@@ -126,14 +133,14 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     });
     report(
         output,
-        Restored {
+        RestoredNode {
             backup,
             cluster,
             node,
             data_dir,
             supplements,
             undone,
-            next,
+            next_steps,
             settings,
         },
     )
@@ -141,12 +148,12 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
 
 pub(super) async fn recover(output: &mut Output, args: &RecoverArgs) -> Result<Exit, Failure> {
     let config = this_node::load(&args.config)?;
-    write_privately();
-    let restored = recovered(&config, args.to.as_deref()).await;
-    report(output, restored.map_err(|error| failed(&error))?)
+    set_private_umask();
+    let restored = recover_node(&config, args.to.as_deref()).await;
+    report(output, restored.map_err(|error| to_failure(&error))?)
 }
 
-async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Restored> {
+async fn recover_node(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<RestoredNode> {
     let old = std::fs::canonicalize(&config.node.data_dir)
         .with_context(|| format!("node.data_dir: {}", config.node.data_dir.display()))?;
     let data_dir = to.unwrap_or(&old).to_owned();
@@ -154,10 +161,10 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
     let new = to.map_or_else(|| work.path().join("new"), Path::to_owned);
     let cluster = ClusterId(rand::random());
     let (node, backup) = backup::recover(&old, work.path(), &new, cluster, &this_node::address(config)).await?;
-    Owner::of(&old).map(|owner| owner.take_over(&new)).transpose()?;
-    let undone = Undone::find(&new, backup.manifest.cluster, None, work.path()).await?;
-    let mut next = start_with(config, cluster);
-    next.insert(
+    Owner::of(&old).map(|owner| owner.chown_root_files(&new)).transpose()?;
+    let undone = UndoneChanges::find(&new, backup.manifest.cluster, None, work.path()).await?;
+    let mut next_steps = startup_steps(config, cluster);
+    next_steps.insert(
         0,
         format!(
             "If a backup has more than {} entries (`portcullis cluster list-backups`), restore that instead.",
@@ -165,32 +172,36 @@ async fn recovered(config: &NodeConfig, to: Option<&Path>) -> anyhow::Result<Res
         ),
     );
     match to {
-        Some(to) => next.insert(0, format!("Set node.data_dir = {to:?}.")),
+        Some(to) => next_steps.insert(0, format!("Set node.data_dir = {to:?}.")),
         None => {
-            let mut kept = old.clone().into_os_string();
-            kept.push(format!(".of-cluster-{}", backup.manifest.cluster));
-            let kept = PathBuf::from(kept);
-            std::fs::rename(&old, &kept)
+            let mut renamed_dir = old.clone().into_os_string();
+            renamed_dir.push(format!(".of-cluster-{}", backup.manifest.cluster));
+            let renamed_dir = PathBuf::from(renamed_dir);
+            std::fs::rename(&old, &renamed_dir)
                 .with_context(|| format!("{} cannot be renamed; specify a new directory with --to", old.display()))?;
             if let Err(error) = std::fs::rename(&new, &old) {
-                std::fs::rename(&kept, &old)
-                    .with_context(|| format!("the old data directory is now {}; rename it back", kept.display()))?;
+                std::fs::rename(&renamed_dir, &old).with_context(|| {
+                    format!(
+                        "the old data directory is now {}; rename it back",
+                        renamed_dir.display()
+                    )
+                })?;
                 return Err(error).context("nothing was changed; specify a new directory with --to");
             }
-            next.push(format!(
+            next_steps.push(format!(
                 "The old data directory is kept as {}. It holds personal data: delete it once the new cluster works.",
-                kept.display()
+                renamed_dir.display()
             ));
         }
     }
-    Ok(Restored {
+    Ok(RestoredNode {
         backup,
         cluster,
         node,
         data_dir,
         supplements: Vec::new(),
         undone,
-        next,
+        next_steps,
         settings: None,
     })
 }
@@ -204,7 +215,7 @@ fn parent_of(directory: &Path) -> PathBuf {
 }
 
 /// Returns the steps for starting the configured node as the first node of the new cluster.
-fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
+fn startup_steps(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
     let mut steps = Vec::new();
     if config.cluster.id.is_some_and(|id| id != cluster) {
         steps.push(format!("Set cluster.id = \"{cluster}\"."));
@@ -217,8 +228,8 @@ fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
     steps
 }
 
-fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
-    let Restored {
+fn report(output: &mut Output, restored: RestoredNode) -> Result<Exit, Failure> {
+    let RestoredNode {
         backup:
             Backup {
                 manifest,
@@ -232,29 +243,30 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
         data_dir,
         supplements,
         undone,
-        mut next,
+        mut next_steps,
         settings,
     } = restored;
     report_damage(&damage);
-    next.extend(undone.steps());
-    next.push(
+    next_steps.extend(undone.steps());
+    next_steps.push(
         "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
             .to_owned(),
     );
-    next.push(
+    next_steps.push(
         "The log has a new origin and key: give `portcullis log key` to its witnesses, if it has any.".to_owned(),
     );
-    next.push("Never start another node of the old cluster; with TLS, revoke their certificates.".to_owned());
+    next_steps.push("Never start another node of the old cluster; with TLS, revoke their certificates.".to_owned());
     if !readings.missing.is_empty() || personal.is_some_and(|gap| !gap.is_complete()) {
-        next.push("Recover the missing data from other disks or backups: `portcullis cluster import`.".to_owned());
+        next_steps
+            .push("Recover the missing data from other disks or backups: `portcullis cluster import`.".to_owned());
     }
-    next.push("Set the retention rules again, if there were any: `portcullis retention set`.".to_owned());
+    next_steps.push("Set the retention rules again, if there were any: `portcullis retention set`.".to_owned());
     output.document(
         || {
             json!({
                 "cluster_id": cluster.to_string(), "former_cluster_id": manifest.cluster.to_string(), "node": node.0,
                 "log_size": manifest.size, "log_root": manifest.root.to_string(),
-                "readings": readings.count, "readings_missing": readings.missing.len(), "next": next,
+                "readings": readings.count, "readings_missing": readings.missing.len(), "next": next_steps,
                 "undone": undone, "personal_records_missing": personal.map(|gap| gap.missing), "personal_data_sources": supplements,
                 "damage": damage,
             })
@@ -268,12 +280,12 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                     format!("{} of cluster {}", manifest.node, manifest.cluster),
                 ),
                 ("log", format!("{} entries, verified", manifest.size)),
-                ("raw readings", counted(&readings)),
-                ("personal data", [&[personal_of(personal)], &supplements[..]].concat().join("; ")),
+                ("raw readings", describe_readings(&readings)),
+                ("personal data", [&[describe_personal_data(personal)], &supplements[..]].concat().join("; ")),
             ]);
             let mut parts = vec![facts];
             parts.extend(undone.text(layout));
-            parts.push(layout.section("Next", |layout| layout.bullets(&next)));
+            parts.push(layout.section("Next", |layout| layout.bullets(&next_steps)));
             parts.extend(settings.map(|settings| layout.section("Start the node with these settings:", |_| settings)));
             parts.join("\n")
         },

@@ -58,7 +58,7 @@ impl FromStr for Days {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        number(text, "forever", DAYS_MAX).map(Self)
+        parse_limit(text, "forever", DAYS_MAX).map(Self)
     }
 }
 
@@ -70,7 +70,7 @@ impl FromStr for Percentage {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        number(text, "off", FREE_MAX.into()).map(Self)
+        parse_limit(text, "off", FREE_MAX.into()).map(Self)
     }
 }
 
@@ -84,19 +84,22 @@ pub enum OnOff {
 }
 
 /// Parses a number in `1..=max`. Returns `None` if `text` is `none_keyword`.
-fn number(text: &str, none: &str, max: u32) -> Result<Option<u32>, String> {
+fn parse_limit(text: &str, none_keyword: &str, max: u32) -> Result<Option<u32>, String> {
     match text.parse() {
-        _ if text == none => Ok(None),
+        _ if text == none_keyword => Ok(None),
         Ok(number) if (1..=max).contains(&number) => Ok(Some(number)),
-        _ => Err(format!("expected 1 to {max}, or `{none}`")),
+        _ => Err(format!("expected 1 to {max}, or `{none_keyword}`")),
     }
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RetentionCommand) -> Result<Exit, Failure> {
-    let kept = cluster.ask(&v1::GetRetentionRequest {}).await?;
+    let current = cluster.call(&v1::GetRetentionRequest {}).await?;
     match command {
         RetentionCommand::Show => {
-            output.document(|| to_json("GetRetentionResponse", &kept), |layout| text(&kept, layout))?;
+            output.document(
+                || to_json("GetRetentionResponse", &current),
+                |layout| render_retention(&current, layout),
+            )?;
             Ok(Exit::Ok)
         }
         RetentionCommand::Set {
@@ -108,7 +111,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
             reason,
             options,
         } => {
-            let before = kept.retention.unwrap_or_default();
+            let before = current.retention.unwrap_or_default();
             let retention = v1::Retention {
                 released_days: released.map_or(before.released_days, |limit| limit.0),
                 held_days: held.map_or(before.held_days, |limit| limit.0),
@@ -123,24 +126,30 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
                 reason,
                 replaces: Some(before),
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "retention": to_json("Retention", &retention) });
-            report(output, applied, &context, more, &rules(&retention).join("\n"))
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "retention": to_json("Retention", &retention) });
+            report(
+                output,
+                applied,
+                &context,
+                extra_fields,
+                &rule_lines(&retention).join("\n"),
+            )
         }
     }
 }
 
 /// Formats the retention rules, one per line.
-fn rules(retention: &v1::Retention) -> Vec<String> {
-    let kept = |days: Option<u32>| match days {
+fn rule_lines(retention: &v1::Retention) -> Vec<String> {
+    let format_days = |days: Option<u32>| match days {
         None => "forever".to_owned(),
         Some(1) => "1 day".to_owned(),
         Some(days) => format!("{days} days"),
     };
     let mut rules = vec![
-        format!("released containers   {}", kept(retention.released_days)),
-        format!("held or examined      {}", kept(retention.held_days)),
-        format!("seized                {}", kept(retention.seized_days)),
+        format!("released containers   {}", format_days(retention.released_days)),
+        format!("held or examined      {}", format_days(retention.held_days)),
+        format!("seized                {}", format_days(retention.seized_days)),
     ];
     if let Some(percent) = retention.free_percent {
         rules.push(format!(
@@ -155,20 +164,20 @@ fn rules(retention: &v1::Retention) -> Vec<String> {
     rules
 }
 
-fn text(kept: &v1::GetRetentionResponse, layout: Layout) -> String {
-    let mut lines = rules(&kept.retention.unwrap_or_default());
-    if kept.by.is_empty() {
+fn render_retention(response: &v1::GetRetentionResponse, layout: Layout) -> String {
+    let mut lines = rule_lines(&response.retention.unwrap_or_default());
+    if response.by.is_empty() {
         lines.push("No retention rule is set: `portcullis retention set`.".to_owned());
     } else {
-        let (by, at, reason) = (&kept.by, layout.time(kept.set_at_ms), &kept.reason);
+        let (by, at, reason) = (&response.by, layout.time(response.set_at_ms), &response.reason);
         lines.push(format!("Set by {by} on {at}: {reason}"));
     }
-    if !kept.archive.is_empty() {
-        let how = match kept.retention.is_some_and(|rules| rules.archive) {
+    if !response.archive.is_empty() {
+        let archive_state = match response.retention.is_some_and(|rules| rules.archive) {
             true => "in use",
             false => "not in use: `portcullis retention set --archive on`",
         };
-        lines.push(format!("Archive: {}, {how}", kept.archive));
+        lines.push(format!("Archive: {}, {archive_state}", response.archive));
     }
     lines.join("\n")
 }
@@ -178,13 +187,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rules_are_told_and_who_set_them() {
-        let nobody = text(&v1::GetRetentionResponse::default(), Layout::unbounded());
+    fn output_shows_rules_and_their_author() {
+        let unset = render_retention(&v1::GetRetentionResponse::default(), Layout::unbounded());
         assert!(
-            nobody.contains("released containers   forever") && nobody.contains("No retention rule"),
-            "{nobody}"
+            unset.contains("released containers   forever") && unset.contains("No retention rule"),
+            "{unset}"
         );
-        let kept = v1::GetRetentionResponse {
+        let response = v1::GetRetentionResponse {
             retention: Some(v1::Retention {
                 released_days: Some(90),
                 free_percent: Some(10),
@@ -195,23 +204,23 @@ mod tests {
             reason: "customs code".to_owned(),
             archive: "file:///srv/readings".to_owned(),
         };
-        let told = text(&kept, Layout::unbounded());
+        let output = render_retention(&response, Layout::unbounded());
         assert!(
-            told.contains("90 days") && told.contains("10 % kept free") && told.contains("ana via ops"),
-            "{told}"
+            output.contains("90 days") && output.contains("10 % kept free") && output.contains("ana via ops"),
+            "{output}"
         );
-        assert!(told.contains("file:///srv/readings, not in use"), "{told}");
+        assert!(output.contains("file:///srv/readings, not in use"), "{output}");
     }
 
     #[test]
-    fn a_limit_is_a_number_in_range_or_its_own_word_for_none() {
+    fn limits_accept_numbers_in_range_or_their_keyword() {
         assert_eq!("90".parse(), Ok(Days(Some(90))));
         assert_eq!(
             ("forever".parse(), "off".parse()),
             (Ok(Days(None)), Ok(Percentage(None)))
         );
-        for odd in ["0", "40000", "90d", "", "off"] {
-            assert!(odd.parse::<Days>().is_err(), "{odd:?}");
+        for invalid in ["0", "40000", "90d", "", "off"] {
+            assert!(invalid.parse::<Days>().is_err(), "{invalid:?}");
         }
         assert!("forever".parse::<Percentage>().is_err() && "51".parse::<Percentage>().is_err());
     }

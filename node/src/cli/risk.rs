@@ -23,7 +23,7 @@ use crate::layout::{Column, short};
 use crate::output::Output;
 
 /// The command that lists the models of the cluster.
-const LIST: &str = "portcullis risk ls";
+const LIST_COMMAND: &str = "portcullis risk ls";
 
 /// Subcommands of `portcullis risk`.
 #[derive(Debug, Clone, Subcommand)]
@@ -75,10 +75,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &R
     match command {
         RiskCommand::Train(args) => learning::train_risk(global, output, args).await,
         RiskCommand::TrainImages(args) => learning::train_images(output, args),
-        RiskCommand::TrainExports(args) => show_images(output, &learning::train_exports(args)?),
+        RiskCommand::TrainExports(args) => show_image_model(output, &learning::train_exports(args)?),
         RiskCommand::Show { model } => match read_model(model)? {
             LearnedModel::Manifest(model) => show(output, &model),
-            LearnedModel::Image(model) => show_images(output, &model),
+            LearnedModel::Image(model) => show_image_model(output, &model),
         },
         RiskCommand::Add { model, options } => add(&global.cluster()?, output, model, options).await,
         RiskCommand::Ls => ls(&global.cluster()?, output).await,
@@ -91,8 +91,8 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
     let digest = model.digest().to_string();
     let values: usize = parts.categories.iter().map(|table| table.categories.len()).sum();
     let used: Vec<&str> = (0..parts.features.len())
-        .filter(|at| uses(model, *at))
-        .filter_map(|at| model.feature_names().get(at).map(String::as_str))
+        .filter(|index| uses_feature(model, *index))
+        .filter_map(|index| model.feature_names().get(index).map(String::as_str))
         .collect();
     output.document(
         || {
@@ -118,22 +118,22 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
+fn show_image_model(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure> {
     let (parts, name) = (model.parts(), model.training_data());
     let digest = model.digest().to_string();
-    let mut ways: Vec<&str> = parts.side.ways.iter().map(|way| way.name.as_str()).collect();
+    let mut targets: Vec<&str> = parts.side.ways.iter().map(|detector| detector.name.as_str()).collect();
     let headings = model.headings();
-    ways.extend(model.site().map(|_| "objects added to the load"));
-    ways.extend(model.exports().map(|_| "objects added to the load, in 8-bit exports"));
-    ways.extend(headings.first().map(|_| "goods that do not look like their HS heading"));
-    let searcher = model.exports().unwrap_or(model);
+    targets.extend(model.site().map(|_| "objects added to the load"));
+    targets.extend(model.exports().map(|_| "objects added to the load, in 8-bit exports"));
+    targets.extend(headings.first().map(|_| "goods that do not look like their HS heading"));
+    let classifier_model = model.exports().unwrap_or(model);
     let trees: usize = parts
         .side
         .ways
         .iter()
         .chain(&parts.above.ways)
-        .map(|way| way.trees.len())
-        .chain(searcher.site().map(|site| site.classifier.trees.len()))
+        .map(|detector| detector.trees.len())
+        .chain(classifier_model.site().map(|site| site.classifier.trees.len()))
         .sum();
     let (bytes, chapters) = (to_bytes(model).len(), parts.side.customary.chapters.len());
     let kinds = match model.site() {
@@ -143,7 +143,7 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
     output.document(
         || {
             json!({
-                "digest": digest, "name": name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": ways,
+                "digest": digest, "name": name, "trees": trees, "chapters": chapters, "bytes": bytes, "finds": targets,
  "headings": headings.iter().map(|heading| format!("{heading:04}")).collect::<Vec<_>>(),
             })
         },
@@ -155,15 +155,15 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
                 ("kinds of goods", kinds.clone()),
                 ("size", format!("{bytes} bytes")),
             ]);
-            let ways = layout.section("What it looks for", |_| ways.join("\n"));
-            format!("{facts}\n{ways}")
+            let targets = layout.section("What it looks for", |_| targets.join("\n"));
+            format!("{facts}\n{targets}")
         },
     )?;
     Ok(Exit::Ok)
 }
 
 /// Returns whether any tree splits on `feature`.
-fn uses(model: &RiskModel, feature: usize) -> bool {
+fn uses_feature(model: &RiskModel, feature: usize) -> bool {
     let nodes = model.parts().trees.iter().flat_map(|tree| &tree.nodes);
     let mut splits = nodes.filter_map(|node| node.split);
     splits.any(|split| usize::from(split.feature) == feature)
@@ -176,22 +176,28 @@ async fn add(cluster: &Cluster, output: &mut Output, file: &Path, options: &Requ
         context: encode(&context),
         model: model.bytes().into(),
     };
-    let answer = cluster.ask(&request).await?;
-    let digest = hex::encode(&answer.sha256);
+    let response = cluster.call(&request).await?;
+    let digest = hex::encode(&response.sha256);
     // Print the full digest, because policy files require it.
-    let place = match model {
+    let policy_key = match model {
         LearnedModel::Manifest(_) => "under [manifest_models]",
         LearnedModel::Image(_) => "as image_model",
     };
-    let done = format!("Added the model. To use it, name it {place} in a policy: {digest}");
-    report(output, answer.applied, &context, json!({ "digest": digest }), &done)
+    let message = format!("Added the model. To use it, name it {policy_key} in a policy: {digest}");
+    report(
+        output,
+        response.applied,
+        &context,
+        json!({ "digest": digest }),
+        &message,
+    )
 }
 
 async fn list(cluster: &Cluster) -> Result<v1::ListModelsResponse, Failure> {
     let request = v1::ListModelsRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
@@ -201,20 +207,20 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
         Column::main("TRAINED ON").prose(),
         Column::extra("BYTES").number(),
     ];
-    let answer = list(cluster).await?;
+    let response = list(cluster).await?;
     output.document(
-        || to_json("ListModelsResponse", &answer),
+        || to_json("ListModelsResponse", &response),
         |layout| {
-            let rows = answer.models.iter().map(|record| {
-                let weighs: Vec<String> = record.weighs.iter().map(|family| words::family(*family)).collect();
+            let rows = response.models.iter().map(|record| {
+                let families: Vec<String> = record.weighs.iter().map(|family| words::family(*family)).collect();
                 vec![
                     short(&record.sha256),
-                    weighs.join(", "),
+                    families.join(", "),
                     record.name.clone(),
                     record.size.to_string(),
                 ]
             });
-            match answer.models.is_empty() && !layout.is_csv() {
+            match response.models.is_empty() && !layout.is_csv() {
                 true => "The cluster has no models.".to_owned(),
                 false => layout.table(&COLUMNS, rows.collect()),
             }
@@ -224,25 +230,25 @@ async fn ls(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
 }
 
 async fn export(cluster: &Cluster, output: &mut Output, digest: &str, to: &Path) -> Result<Exit, Failure> {
-    let digest = DigestPrefix::parse(digest, LIST)?;
-    let sha256 = match digest.whole() {
-        Some(whole) => whole,
+    let digest = DigestPrefix::parse(digest, LIST_COMMAND)?;
+    let sha256 = match digest.full_digest() {
+        Some(full_digest) => full_digest,
         None => {
-            let known = list(cluster).await?.models.into_iter().map(|record| record.sha256);
-            digest.only(known, LIST)?
+            let digests = list(cluster).await?.models.into_iter().map(|record| record.sha256);
+            digest.resolve(digests, LIST_COMMAND)?
         }
     };
     let request = v1::GetModelRequest {
         sha256: sha256.clone(),
         consistency: v1::Consistency::Quorum.into(),
     };
-    let answer = cluster.ask(&request).await?;
-    let sent = LearnedModel::read(&answer.model).ok();
-    if sent.is_none_or(|model| model.digest().0.as_slice() != sha256) {
-        let what = "the node returned a model that does not match this digest";
-        return Err(Failure::new(Exit::VerificationFailed, what).field(digest.as_str()));
+    let response = cluster.call(&request).await?;
+    let received = LearnedModel::read(&response.model).ok();
+    if received.is_none_or(|model| model.digest().0.as_slice() != sha256) {
+        let message = "the node returned a model that does not match this digest";
+        return Err(Failure::new(Exit::VerificationFailed, message).field(digest.as_str()));
     }
-    files::write(to, &answer.model)?;
+    files::write(to, &response.model)?;
     output.document(
         || json!({ "model": to, "digest": hex::encode(&sha256) }),
         |_| format!("Wrote model {} to {}", short(&sha256), to.display()),

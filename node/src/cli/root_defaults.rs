@@ -6,10 +6,10 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::GlobalOptions;
-use crate::installation::{INSTALLED_PROGRAM, Installation, NODE, ROOT};
+use crate::installation::{INSTALLED_BINARY, Installation, NODE, ROOT};
 
 /// Commands that get no defaults, because they start their own nodes or have their own identity.
-const INDEPENDENT: [&str; 11] = [
+const INDEPENDENT_COMMANDS: [&str; 11] = [
     "bench",
     "demo",
     "device",
@@ -33,11 +33,12 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
         return;
     };
     // `user confirm` requires the node's own key; no role allows root to confirm an account.
-    let confirms = matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
-    let holder = if confirms { NODE } else { ROOT };
+    let is_user_confirm =
+        matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
+    let holder = if is_user_confirm { NODE } else { ROOT };
     // Only the installed binary gets the defaults, so that a test build cannot reach the production cluster by
     // accident.
-    if program == settings.program || program == Path::new(INSTALLED_PROGRAM) {
+    if program == settings.program || program == Path::new(INSTALLED_BINARY) {
         fill(
             matches,
             global,
@@ -54,12 +55,12 @@ fn fill(matches: &ArgMatches, global: &mut GlobalOptions, endpoints: &[String], 
     if matches.value_source("endpoints") == Some(ValueSource::DefaultValue) {
         global.endpoints = endpoints.to_vec();
     }
-    let is_ours = |given: &String| {
+    let is_own_endpoint = |given: &String| {
         endpoints
             .iter()
             .any(|ours| ours == given.trim_start_matches("https://"))
     };
-    if global.identity.is_none() && global.endpoints.iter().any(is_ours) {
+    if global.identity.is_none() && global.endpoints.iter().any(is_own_endpoint) {
         global.identity = Some(identity.to_owned());
     }
 }
@@ -69,12 +70,12 @@ fn is_independent(matches: &ArgMatches) -> bool {
         return true;
     };
     let command = leaf.subcommand_name().filter(|_| command == "drill").unwrap_or(command);
-    while let Some((_, below)) = leaf.subcommand() {
-        leaf = below;
+    while let Some((_, child)) = leaf.subcommand() {
+        leaf = child;
     }
     // A node's `--config` supplies both the endpoint and the identity; a gateway's does not.
     let has_node_config = leaf.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
-    has_node_config || INDEPENDENT.contains(&command)
+    has_node_config || INDEPENDENT_COMMANDS.contains(&command)
 }
 
 #[cfg(test)]
@@ -85,7 +86,7 @@ mod tests {
     use crate::cli::Cli;
 
     #[test]
-    fn flags_win_and_other_clusters_never_get_roots_identity() {
+    fn flags_override_defaults_and_identity_is_limited_to_own_cluster() {
         let (ours, demo) = ("10.0.0.1:7401", "http://127.0.0.1:7401");
         for (line, endpoint, identity) in [
             ("status", ours, Some("root.pem")),

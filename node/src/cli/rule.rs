@@ -13,7 +13,7 @@ use super::device::parse_modality;
 use super::request::{RequestOptions, context, encode, report};
 use super::search::{self, Period};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::{Output, remark};
 use crate::time;
 
@@ -94,10 +94,10 @@ pub struct AddRuleArgs {
     owner: Option<String>,
     /// First day on which the rule applies, such as 2026-12-01, or a time such as 2026-12-01T08:00+01:00. UTC unless an
     /// offset is given.
-    #[arg(long, value_name = "DATE", value_parser = search::start)]
+    #[arg(long, value_name = "DATE", value_parser = search::parse_range_start)]
     from: Option<u64>,
     /// Last day on which the rule applies, or the time at which it expires.
-    #[arg(long, value_name = "DATE", value_parser = search::end)]
+    #[arg(long, value_name = "DATE", value_parser = search::parse_range_end)]
     until: Option<u64>,
     /// How to handle a container for which the rule cannot be evaluated, for example because a field is not declared.
     #[arg(long, value_enum, ignore_case = true, default_value = "review", value_name = "WHAT")]
@@ -137,14 +137,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RuleCom
                 rule,
                 reason,
             };
-            let retired = cluster.ask(&request).await.map_err(with_option)?;
-            let done = format!("{} is retired; its selections stay", plain(&request.rule));
+            let retired = cluster.call(&request).await.map_err(with_option_name)?;
+            let message = format!("{} is retired; its selections stay", sanitize_text(&request.rule));
             report(
                 output,
                 retired.applied,
                 &context,
                 json!({ "rule": retired.rule }),
-                &done,
+                &message,
             )
         }
         RuleCommand::Fields => list::fields(output),
@@ -174,15 +174,15 @@ async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Resul
             ignore_unknown: args.on_unknown == OnUnknown::Ignore,
         }),
     };
-    let added = cluster.ask(&request).await.map_err(with_option)?;
-    let start = args.from.map_or_else(|| "now on".to_owned(), time::with_day);
-    let done = format!(
+    let added = cluster.call(&request).await.map_err(with_option_name)?;
+    let start = args.from.map_or_else(|| "now on".to_owned(), time::format_date_time);
+    let message = format!(
         "{} is added as rule-{} and applies from {start}",
-        plain(&args.name),
+        sanitize_text(&args.name),
         added.rule
     );
-    let more = json!({ "rule": added.rule, "name": args.name });
-    report(output, added.applied, &context, more, &done)
+    let extra_fields = json!({ "rule": added.rule, "name": args.name });
+    report(output, added.applied, &context, extra_fields, &message)
 }
 
 /// Compiles the rule locally, so that errors can show their position in the expression.
@@ -196,7 +196,7 @@ fn check_expression(expression: &str) -> Result<(), Failure> {
 }
 
 /// Replaces the API field name in a failure with the corresponding command-line option.
-pub(super) fn with_option(failure: Failure) -> Failure {
+pub(super) fn with_option_name(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("until_ms") => "--until".to_owned(),
         Some("sensors") => "--sensor".to_owned(),

@@ -6,7 +6,7 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
-use super::bill::Related;
+use super::bill::RelatedContainers;
 use super::inspection::get;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report, report_with, require_visits};
@@ -29,28 +29,28 @@ pub enum Ruling {
 }
 
 /// Arguments of `inspection adjudicate`.
-pub(super) struct Asked {
+pub(super) struct RulingRequest {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
     pub(super) alone: bool,
 }
 
-async fn number(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
+async fn resolve_inspection(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
     match target {
         Target::Inspection(number) => Ok(number),
         container @ Target::EquipmentId(_) => {
-            let found = get(cluster, container, v1::InspectionView::Basic).await?;
-            Ok(found.inspection.unwrap_or_default().number)
+            let response = get(cluster, container, v1::InspectionView::Basic).await?;
+            Ok(response.inspection.unwrap_or_default().number)
         }
     }
 }
 
 /// Rejects `reason` if it is one of the console's preset reasons and contradicts the ruling or a recorded find.
 async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, reason: &str) -> Result<(), Failure> {
-    if let Some(why) = reason_contradiction(ruling, reason, false) {
-        return Err(Failure::usage("--reason", why));
+    if let Some(contradiction) = reason_contradiction(ruling, reason, false) {
+        return Err(Failure::usage("--reason", contradiction));
     }
-    let Some(why) = reason_contradiction(ruling, reason, true) else {
+    let Some(contradiction) = reason_contradiction(ruling, reason, true) else {
         return Ok(());
     };
     let request = v1::GetInspectionRequest {
@@ -58,10 +58,11 @@ async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, re
         consistency: v1::Consistency::Quorum.into(),
         view: v1::InspectionView::Basic.into(),
     };
-    let case = cluster.ask(&request).await?.inspection.unwrap_or_default();
+    let case = cluster.call(&request).await?.inspection.unwrap_or_default();
     match case.examination() {
         v1::inspection::ExaminationResult::Found => {
-            Err(Failure::usage("--reason", why).next(format!("portcullis inspection examination {inspection}")))
+            Err(Failure::usage("--reason", contradiction)
+                .next(format!("portcullis inspection examination {inspection}")))
         }
         _ => Ok(()),
     }
@@ -71,39 +72,39 @@ pub(super) async fn adjudicate(
     cluster: &Cluster,
     output: &mut Output,
     target: Target,
-    asked: Asked,
+    args: RulingRequest,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let inspection = number(cluster, target).await?;
-    let (ruling, done) = match asked.ruling {
+    let inspection = resolve_inspection(cluster, target).await?;
+    let (ruling, new_state) = match args.ruling {
         Ruling::Release => (v1::Ruling::Release, "released"),
         Ruling::Hold => (v1::Ruling::Hold, "held"),
         Ruling::Seize => (v1::Ruling::Seize, "seized"),
     };
-    check_reason(cluster, inspection, ruling, &asked.reason).await?;
+    check_reason(cluster, inspection, ruling, &args.reason).await?;
     let request = v1::AdjudicateRequest {
         context: encode(&context),
         inspection,
         ruling: ruling as i32,
-        reason: asked.reason,
-        alone: asked.alone,
+        reason: args.reason,
+        alone: args.alone,
         ..v1::AdjudicateRequest::default()
     };
-    let answer = cluster.ask(&request).await?;
-    let mut more = json!({
-        "inspection": inspection, "ruling": words::ruling(ruling as i32), "awaits_officer": answer.awaits_officer,
+    let response = cluster.call(&request).await?;
+    let mut extra_fields = json!({
+        "inspection": inspection, "ruling": words::ruling(ruling as i32), "awaits_officer": response.awaits_officer,
     });
-    let told = match answer.awaits_officer {
+    let message = match response.awaits_officer {
         true => format!("insp-{inspection} awaits a second officer, who will not see this decision"),
-        false => format!("insp-{inspection} is {done}"),
+        false => format!("insp-{inspection} is {new_state}"),
     };
-    let mut related = Related::default();
-    if ruling == v1::Ruling::Seize && !answer.awaits_officer {
-        related = Box::pin(Related::of(cluster, inspection)).await;
-        more["same_bill"] = related.json();
+    let mut related = RelatedContainers::default();
+    if ruling == v1::Ruling::Seize && !response.awaits_officer {
+        related = Box::pin(RelatedContainers::fetch(cluster, inspection)).await;
+        extra_fields["same_bill"] = related.json();
     }
-    report_with(output, answer.applied, &context, more, &told, |layout| {
+    report_with(output, response.applied, &context, extra_fields, &message, |layout| {
         related.text(layout)
     })
 }
@@ -116,19 +117,19 @@ pub(super) async fn reserve(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let inspection = number(cluster, target).await?;
+    let inspection = resolve_inspection(cluster, target).await?;
     let request = v1::ReserveInspectionRequest {
         context: encode(&context),
         inspection,
         lasts_ms: minutes * 60_000,
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let told = match minutes {
+    let applied = cluster.call(&request).await?.applied;
+    let message = match minutes {
         0 => format!("insp-{inspection} is no longer reserved"),
         minutes => format!("insp-{inspection} is reserved for you for {minutes} min"),
     };
-    let more = json!({ "inspection": inspection, "minutes": minutes });
-    report(output, applied, &context, more, &told)
+    let extra_fields = json!({ "inspection": inspection, "minutes": minutes });
+    report(output, applied, &context, extra_fields, &message)
 }
 
 pub(super) async fn authorize_removal(
@@ -139,15 +140,15 @@ pub(super) async fn authorize_removal(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let inspection = number(cluster, target).await?;
+    let inspection = resolve_inspection(cluster, target).await?;
     let request = v1::AuthorizeRemovalRequest {
         context: encode(&context),
         inspection,
         reason,
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let told = format!("insp-{inspection} stays seized and may leave the port");
-    report(output, applied, &context, json!({ "inspection": inspection }), &told)
+    let applied = cluster.call(&request).await?.applied;
+    let message = format!("insp-{inspection} stays seized and may leave the port");
+    report(output, applied, &context, json!({ "inspection": inspection }), &message)
 }
 
 pub(super) async fn queue(
@@ -159,12 +160,12 @@ pub(super) async fn queue(
     if filtered {
         require_visits(cluster, "--mine and --overdue").await?;
     }
-    let listed = cluster.ask(&request).await?;
+    let response = cluster.call(&request).await?;
     output.document(
-        || to_json("ListCasesResponse", &listed),
-        |layout| text(&listed, filtered, layout),
+        || to_json("ListCasesResponse", &response),
+        |layout| render_queue(&response, filtered, layout),
     )?;
-    if listed.cases.len() == request.limit as usize {
+    if response.cases.len() == request.limit as usize {
         remark(format!(
             "Showing the {} most urgent cases; there may be more. See --limit.",
             request.limit
@@ -173,7 +174,7 @@ pub(super) async fn queue(
     Ok(Exit::Ok)
 }
 
-fn text(listed: &v1::ListCasesResponse, filtered: bool, layout: Layout) -> String {
+fn render_queue(response: &v1::ListCasesResponse, filtered: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("DECIDE IN"),
         Column::key("CONTAINER"),
@@ -182,19 +183,19 @@ fn text(listed: &v1::ListCasesResponse, filtered: bool, layout: Layout) -> Strin
         Column::extra("OFFICER"),
         Column::main("BECAUSE").prose(),
     ];
-    if listed.cases.is_empty() && !layout.is_csv() {
+    if response.cases.is_empty() && !layout.is_csv() {
         return format!(
             "No {}cases are waiting for an officer.",
             if filtered { "such " } else { "" }
         );
     }
-    let now = listed.port_time_ms;
-    let rows = listed.cases.iter().map(|case| {
+    let now = response.port_time_ms;
+    let rows = response.cases.iter().map(|case| {
         let inspection = case.inspection.clone().unwrap_or_default();
-        let decide = match case.decide_by_ms {
+        let time_left = match case.decide_by_ms {
             0 => String::new(),
-            by if by < now => format!("{} late", format_duration(now - by)),
-            by => format_duration(by - now),
+            deadline if deadline < now => format!("{} late", format_duration(now - deadline)),
+            deadline => format_duration(deadline - now),
         };
         let officer = match (&inspection.awaited, &inspection.reservation) {
             (Some(awaited), _) if awaited.ends_at_ms > now => {
@@ -204,10 +205,10 @@ fn text(listed: &v1::ListCasesResponse, filtered: bool, layout: Layout) -> Strin
             _ => String::new(),
         };
         vec![
-            decide,
+            time_left,
             inspection.equipment_id.clone(),
             format!("insp-{}", inspection.number),
-            words::standing(&inspection),
+            words::inspection_status(&inspection),
             officer,
             case.because.clone(),
         ]

@@ -15,13 +15,13 @@ use super::json::to_json;
 use super::request::{self, RequestOptions};
 use super::{GlobalOptions, case_file, files, inspection, words};
 use crate::client::Cluster;
-use crate::duration::{format_duration, parse_ahead, parse_duration};
+use crate::duration::{format_duration, parse_duration, parse_offset_ms};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
 /// The default of `--quiet`: 4 hours.
-const QUIET_MS: u64 = 4 * 3600 * 1000;
+const DEFAULT_QUIET_MS: u64 = 4 * 3600 * 1000;
 
 /// Arguments of `portcullis scanner`.
 #[derive(Debug, Clone, clap::Args)]
@@ -155,7 +155,7 @@ fn parse_offset(text: &str) -> Result<i64, &'static str> {
     let ms = if matches!(magnitude, "0" | "0s") {
         Some(0)
     } else {
-        parse_ahead(magnitude)
+        parse_offset_ms(magnitude)
     };
     ms.map(|ms| sign * ms as i64)
         .ok_or("expected a time such as 20s, -45s, 2m or 0")
@@ -164,7 +164,7 @@ fn parse_offset(text: &str) -> Result<i64, &'static str> {
 fn parse_quiet(text: &str) -> Result<u64, &'static str> {
     let never = text.eq_ignore_ascii_case("never").then_some(0);
     never
-        .or_else(|| parse_ahead(text))
+        .or_else(|| parse_offset_ms(text))
         .ok_or("expected a time such as 90m, 4h or 3d, or never")
 }
 
@@ -184,42 +184,42 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             options,
         } => {
             let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
-            let mut done = format!("Registered {name} at {terminal}");
+            let mut message = format!("Registered {name} at {terminal}");
             if lane.is_some() || !kind.is_empty() || offset.is_some() || window.is_some() {
                 check_cluster_has_scanner_lanes(&cluster).await?;
             }
-            let known = definition(&cluster, &name).await?;
-            let quiet_ms = quiet.or(known.as_ref().map(|known| known.quiet_ms));
-            let kept = known.filter(|_| !no_key).map(|known| known.public_key);
+            let existing = fetch_definition(&cluster, &name).await?;
+            let quiet_ms = quiet.or(existing.as_ref().map(|existing| existing.quiet_ms));
+            let existing_key = existing.filter(|_| !no_key).map(|existing| existing.public_key);
             let request = v1::DefineScannerRequest {
                 context: request::encode(&context),
                 definition: Some(v1::ScannerDefinition {
                     name: name.clone(),
                     terminal,
-                    public_key: key.map(|key| key.to_vec().into()).or(kept).unwrap_or_default(),
-                    quiet_ms: quiet_ms.unwrap_or(QUIET_MS),
+                    public_key: key.map(|key| key.to_vec().into()).or(existing_key).unwrap_or_default(),
+                    quiet_ms: quiet_ms.unwrap_or(DEFAULT_QUIET_MS),
                     lane: lane.map(|lane| lane.0),
                     sensors: kind.iter().map(|kind| kind.modality().into()).collect(),
                     offset_ms: offset,
                     window_ms: window.map(|window| window.as_millis() as u64),
                 }),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             // The write has succeeded, so ignore a failure to read the lane back.
-            let lane = definition(&cluster, &name)
+            let lane = fetch_definition(&cluster, &name)
                 .await
                 .ok()
                 .flatten()
-                .and_then(|one| one.lane);
+                .and_then(|scanner| scanner.lane);
             if let Some(lane) = lane {
-                done += &format!(" on {}", LaneId(lane));
+                message += &format!(" on {}", LaneId(lane));
             }
             request::report(
                 output,
                 applied,
                 &context,
                 json!({ "scanner": name, "lane": lane }),
-                &done,
+                &message,
             )
         }
         ScannerCommand::Remove { name, options } => {
@@ -228,7 +228,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                 context: request::encode(&context),
                 name: name.clone(),
             };
-            let applied = global.cluster()?.ask(&request).await?.applied;
+            let applied = global.cluster()?.call(&request).await?.applied;
             request::report(
                 output,
                 applied,
@@ -239,10 +239,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
         }
         ScannerCommand::Ls => {
             let consistency = v1::Consistency::Quorum.into();
-            let listed = global.cluster()?.ask(&v1::ListScannersRequest { consistency }).await?;
+            let listed = global.cluster()?.call(&v1::ListScannersRequest { consistency }).await?;
             output.document(
                 || to_json("ListScannersResponse", &listed),
-                |layout| scanners(&listed, layout),
+                |layout| render_scanners(&listed, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -255,12 +255,12 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             options,
         } => {
             let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
-            let case = case(&cluster, &inspection).await?;
+            let case = fetch_inspection(&cluster, &inspection).await?;
             let chosen = case
                 .scans
                 .get(scan.unwrap_or(1).wrapping_sub(1))
                 .filter(|_| scan.is_some() || case.scans.len() == 1);
-            let wrong = || {
+            let invalid_choice = || {
                 Failure::usage(
                     "--scan",
                     format!("insp-{} has {} scans; choose one", case.number, case.scans.len()),
@@ -269,26 +269,26 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             let request = v1::IdentifyScanRequest {
                 context: request::encode(&context),
                 inspection: case.number,
-                scan: chosen.ok_or_else(wrong)?.id.clone(),
-                equipment_id: inspection::equipment(&container)?.to_string(),
+                scan: chosen.ok_or_else(invalid_choice)?.id.clone(),
+                equipment_id: inspection::parse_equipment_id(&container)?.to_string(),
             };
-            let response = cluster.ask(&request).await?;
-            let done = format!(
+            let response = cluster.call(&request).await?;
+            let message = format!(
                 "The scan is now recorded with {} (insp-{}).",
                 request.equipment_id, response.inspection
             );
-            output.document(|| to_json("IdentifyScanResponse", &response), |_| done)?;
+            output.document(|| to_json("IdentifyScanResponse", &response), |_| message)?;
             Ok(Exit::Ok)
         }
     }
 }
 
 /// Fetches a scanner's definition. Returns `None` if the scanner is not registered.
-async fn definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerDefinition>, Failure> {
+async fn fetch_definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerDefinition>, Failure> {
     let consistency = v1::Consistency::Quorum.into();
-    let listed = cluster.ask(&v1::ListScannersRequest { consistency }).await?.scanners;
-    let mut definitions = listed.into_iter().filter_map(|one| one.definition);
-    Ok(definitions.find(|known| known.name == name))
+    let registered = cluster.call(&v1::ListScannersRequest { consistency }).await?.scanners;
+    let mut definitions = registered.into_iter().filter_map(|scanner| scanner.definition);
+    Ok(definitions.find(|candidate| candidate.name == name))
 }
 
 /// Fails if the cluster version does not support scanner lanes. A 0.5.0 node would register the scanner but ignore the
@@ -298,15 +298,15 @@ async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failur
     match cluster.status().await?.cluster_version {
         active if active >= needed => Ok(()),
         active => {
-            let what =
+            let message =
                 format!("--lane, --kind, --offset and --window need cluster version {needed}, and {active} is active.");
-            Err(Failure::new(Exit::Precondition, what).next("portcullis cluster upgrade status"))
+            Err(Failure::new(Exit::Precondition, message).next("portcullis cluster upgrade status"))
         }
     }
 }
 
 /// Returns a short label for a scanner's fault, or `None` if no fault is known.
-pub(super) fn fault_word(state: v1::ScannerState) -> Option<&'static str> {
+pub(super) fn fault_label(state: v1::ScannerState) -> Option<&'static str> {
     match state {
         v1::ScannerState::Unspecified | v1::ScannerState::Ok | v1::ScannerState::Closed => None,
         v1::ScannerState::GatewaySilent => Some("no gateway"),
@@ -315,29 +315,34 @@ pub(super) fn fault_word(state: v1::ScannerState) -> Option<&'static str> {
     }
 }
 
-async fn case(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
-    let found = inspection::get(cluster, inspection::target(text, false)?, v1::InspectionView::Full).await?;
-    Ok(found.inspection.unwrap_or_default())
+async fn fetch_inspection(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
+    let response = inspection::get(
+        cluster,
+        inspection::parse_target(text, false)?,
+        v1::InspectionView::Full,
+    )
+    .await?;
+    Ok(response.inspection.unwrap_or_default())
 }
 
-fn scanners(listed: &v1::ListScannersResponse, layout: Layout) -> String {
-    if listed.scanners.is_empty() && !layout.is_csv() {
+fn render_scanners(response: &v1::ListScannersResponse, layout: Layout) -> String {
+    if response.scanners.is_empty() && !layout.is_csv() {
         return "No scanner is registered; see `portcullis scanner add`.".to_owned();
     }
-    let row = |one: &v1::list_scanners_response::Scanner| {
-        let definition = one.definition.clone().unwrap_or_default();
-        let state = match one.state() {
+    let row = |scanner: &v1::list_scanners_response::Scanner| {
+        let definition = scanner.definition.clone().unwrap_or_default();
+        let state = match scanner.state() {
             v1::ScannerState::Closed => "closed",
-            v1::ScannerState::Unspecified if one.quiet => "quiet",
-            state => fault_word(state).unwrap_or("ok"),
+            v1::ScannerState::Unspecified if scanner.quiet => "quiet",
+            state => fault_label(state).unwrap_or("ok"),
         };
-        let sensors = Vec::from_iter(one.sensors.iter().map(|sensor| words::modality(*sensor)));
+        let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
         vec![
             definition.name,
             definition.terminal,
             state.to_owned(),
-            or_dash(one.last_scan_at_ms.map(|at| layout.time(at))),
-            one.scans_last_day.to_string(),
+            or_dash(scanner.last_scan_at_ms.map(|at| layout.time(at))),
+            scanner.scans_last_day.to_string(),
             or_dash((definition.quiet_ms > 0).then(|| format_duration(definition.quiet_ms))),
             if definition.public_key.is_empty() { "no" } else { "yes" }.to_owned(),
             or_dash(definition.lane.map(|lane| LaneId(lane).to_string())),
@@ -355,14 +360,14 @@ fn scanners(listed: &v1::ListScannersResponse, layout: Layout) -> String {
         Column::main("LANE"),
         Column::extra("KIND"),
     ];
-    layout.table(&columns, listed.scanners.iter().map(row).collect())
+    layout.table(&columns, response.scanners.iter().map(row).collect())
 }
 
 async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Option<PathBuf>) -> Result<Exit, Failure> {
-    let case = case(cluster, inspection).await?;
+    let case = fetch_inspection(cluster, inspection).await?;
     let (inspection, consistency) = (case.number, v1::Consistency::Quorum.into());
-    let found = cluster
-        .ask(&v1::GetScanRecordsRequest {
+    let response = cluster
+        .call(&v1::GetScanRecordsRequest {
             inspection,
             consistency,
         })
@@ -371,11 +376,11 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
     if let Some(directory) = &to {
         let created = std::fs::create_dir_all(directory);
         created.map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
-        for (number, (scan, record)) in (1..).zip(case.scans.iter().zip(&found.records)) {
-            for (file, one) in (0..).zip(&record.files).filter(|(_, one)| one.stored) {
+        for (number, (scan, record)) in (1..).zip(case.scans.iter().zip(&response.records)) {
+            for (file, entry) in (0..).zip(&record.files).filter(|(_, entry)| entry.stored) {
                 let pass = scan.pass;
                 let content = match cluster
-                    .ask(&v1::GetScanFileRequest {
+                    .call(&v1::GetScanFileRequest {
                         inspection,
                         pass,
                         file,
@@ -392,9 +397,9 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
                         exit = failure.exit;
                         continue;
                     }
-                    found => found?.content,
+                    response => response?.content,
                 };
-                let name = one
+                let name = entry
                     .name
                     .replace(|c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c), "_");
                 let name = &name[name.len().saturating_sub(200)..];
@@ -403,28 +408,30 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
         }
     }
     let json = || {
-        let mut json = to_json("GetScanRecordsResponse", &found);
+        let mut json = to_json("GetScanRecordsResponse", &response);
         json["scans"] = case.scans.iter().map(|scan| to_json("Scan", scan)).collect();
         json
     };
     output.document(json, |layout| {
-        let candidate = |one: &v1::get_scan_records_response::Candidate| {
-            let why = match one.differences {
-                _ if one.nearby => "passed the lane at that time, and is stopped".to_owned(),
+        let candidate = |entry: &v1::get_scan_records_response::Candidate| {
+            let reason = match entry.differences {
+                _ if entry.nearby => "passed the lane at that time, and is stopped".to_owned(),
                 Some(0) => "is mentioned in the record or its path".to_owned(),
                 Some(count) => format!("differs in {count} of its characters"),
                 None => "waits for a scan".to_owned(),
             };
-            format!("{} (insp-{}) {why}", one.equipment_id, one.inspection)
+            format!("{} (insp-{}) {reason}", entry.equipment_id, entry.inspection)
         };
         let mut text = format!(
             "{} (insp-{inspection}){}\n",
             case.equipment_id,
             if case.scans.is_empty() { " has no scan." } else { "" }
         );
-        text += &layout.section("Scans", |layout| case_file::scans::text(&case, &found.records, layout));
+        text += &layout.section("Scans", |layout| {
+            case_file::scans::render(&case, &response.records, layout)
+        });
         text + &layout.section("Possible containers", |layout| {
-            layout.bullets(&Vec::from_iter(found.candidates.iter().map(candidate)))
+            layout.bullets(&Vec::from_iter(response.candidates.iter().map(candidate)))
         })
     })?;
     Ok(exit)

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{ArgGroup, Args};
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_console::Report;
 use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::declaration::{self, DeclaredContainer};
@@ -12,7 +12,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::Timestamp;
-use portcullis_learning::screening::{self, Given};
+use portcullis_learning::screening::{self, ScreeningInput};
 use portcullis_proto::v1;
 use portcullis_wire::inspection::encode_verdict;
 use portcullis_wire::model::simulated_sources;
@@ -71,7 +71,7 @@ pub struct ScreenArgs {
 /// The parsed input files of a container.
 #[derive(Default)]
 struct Inputs {
-    given: Given,
+    container: ScreeningInput,
     /// Findings in the declaration.
     findings: Vec<Finding>,
     /// The files read and the assumptions made, for display.
@@ -82,7 +82,7 @@ struct Inputs {
 pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failure> {
     let (policy, models) = args.policy.load()?;
     let Inputs {
-        given,
+        container,
         findings,
         mut facts,
         size_type_assumed,
@@ -91,26 +91,33 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
     let now = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs() * 1_000);
-    let needed = algorithm::of(&policy).filter(|one| given.sensors.iter().any(|(sensor, _)| *sensor == one.input));
-    let server = args.server.for_models(&Vec::from_iter(needed.map(|one| one.model)))?;
+    let needed =
+        algorithm::of(&policy).filter(|external| container.sensors.iter().any(|(sensor, _)| *sensor == external.input));
+    let server = args
+        .server
+        .for_models(&Vec::from_iter(needed.map(|external| external.model)))?;
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
-    let screened = screening::screen_with(&policy, &models, scorer, &given, Timestamp(now));
+    let screened = screening::screen_with(&policy, &models, scorer, &container, Timestamp(now));
     let pair = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
     facts.extend(pair.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
     let mut case = v1::Inspection {
-        equipment_id: given.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
+        equipment_id: container
+            .equipment
+            .as_ref()
+            .map(ToString::to_string)
+            .unwrap_or_default(),
         findings: findings.iter().map(encode_finding).collect(),
         ..encode_verdict(
             &screened.policy,
             policy.digest(),
-            &given.manifest,
+            &container.manifest,
             &screened.evidence,
             &screened.verdict,
         )
     };
     case.simulated_models = simulated_sources(&case.evidence, None, models.simulated_image_model().as_slice());
     if let Some(file) = &args.report {
-        let readings = given.sensors.iter().flat_map(|(_, readings)| readings);
+        let readings = container.sensors.iter().flat_map(|(_, readings)| readings);
         let report = Report {
             case: &case,
             readings: &readings.map(encode_content).collect::<Vec<_>>(),
@@ -130,7 +137,7 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
             json!({
                 "tier": screened.verdict.tier.as_str(),
                 "pair": pair,
-                "sentence": case.explanation.as_ref().map(|why| &why.sentence),
+                "sentence": case.explanation.as_ref().map(|explanation| &explanation.sentence),
                 "not_checked": screened.not_checked.iter().map(Modality::name).collect::<Vec<_>>(),
                 "size_type_assumed": size_type_assumed,
                 "policy": policy.name,
@@ -146,10 +153,14 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
 impl Inputs {
     fn read(args: &ScreenArgs) -> Result<Self, Failure> {
         let mut inputs = Self::default();
-        let named = args.equipment.as_deref().map(inspection::equipment).transpose()?;
+        let selected_id = args
+            .equipment
+            .as_deref()
+            .map(inspection::parse_equipment_id)
+            .transpose()?;
         if let Some(file) = &args.declaration {
-            let (equipment, container) = container(file, named)?;
-            inputs.given = Given {
+            let (equipment, container) = read_declared_container(file, selected_id)?;
+            inputs.container = ScreeningInput {
                 equipment,
                 manifest: container.manifest,
                 declared: true,
@@ -159,7 +170,7 @@ impl Inputs {
             inputs.facts.push(("declaration", file.display().to_string()));
         }
         if let Some(code) = &args.size_type {
-            let declared = std::mem::replace(&mut inputs.given.manifest.size_type, code.as_str().into());
+            let declared = std::mem::replace(&mut inputs.container.manifest.size_type, code.as_str().into());
             let differs = !declared.is_empty() && declared != code.as_str();
             let instead = if differs {
                 format!(", instead of the declared {declared}")
@@ -169,20 +180,20 @@ impl Inputs {
             inputs.facts.push(("size and type", format!("{code}{instead}")));
         }
         if let Some(file) = &args.image {
-            let image = recordings::image(file, &inputs.given.manifest.size_type, args.pixel_size)?;
+            let image = recordings::read_image(file, &inputs.container.manifest.size_type, args.pixel_size)?;
             let readings = image.prelude.into_iter().chain(image.strips).collect();
-            inputs.given.sensors.push((Modality::Radiography, readings));
+            inputs.container.sensors.push((Modality::Radiography, readings));
             inputs.facts.push(("image", file.display().to_string()));
-            inputs.size_type_assumed = image.assumed;
+            inputs.size_type_assumed = image.assumed_size_type;
             let assumed = image
-                .assumed
+                .assumed_size_type
                 .map(|code| format!("{code} assumed; specify the real one with --size-type"));
             inputs.facts.extend(assumed.map(|assumed| ("size and type", assumed)));
         }
         if let Some(file) = &args.n42 {
-            let recording = recordings::portal(file, args.background.as_deref())?;
+            let recording = recordings::read_portal(file, args.background.as_deref())?;
             inputs
-                .given
+                .container
                 .sensors
                 .push((Modality::Radiation, recording.into_readings()));
             inputs.facts.push(("portal record", file.display().to_string()));
@@ -198,17 +209,24 @@ impl Inputs {
 
 /// Reads a declaration's only container, or the one selected by `--equipment`. The returned ID is `None` if neither the
 /// declaration nor the option provides it.
-fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
+fn read_declared_container(
+    file: &Path,
+    selected_id: Option<EquipmentId>,
+) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
     let declaration =
-        declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, chain(&error)))?;
-    let unnamed = named.is_none() && declaration.equipment.is_empty();
-    let named = if unnamed { Some(screening::unnamed()) } else { named };
-    match <[DeclaredContainer; 1]>::try_from(announce::containers(declaration, file, named)?) {
+        declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, error_chain(&error)))?;
+    let unnamed = selected_id.is_none() && declaration.equipment.is_empty();
+    let selected_id = if unnamed {
+        Some(screening::placeholder_equipment_id())
+    } else {
+        selected_id
+    };
+    match <[DeclaredContainer; 1]>::try_from(announce::containers(declaration, file, selected_id)?) {
         Ok([only]) => Ok(((!unnamed).then(|| only.equipment.clone()), only)),
         Err(several) => {
-            let ids: Vec<&str> = several.iter().map(|one| one.equipment.as_str()).collect();
-            let what = format!("the declaration names {} containers", ids.len());
-            Err(files::failure(file, what).next(format!("choose one with --equipment: {}", ids.join(", "))))
+            let ids: Vec<&str> = several.iter().map(|declared| declared.equipment.as_str()).collect();
+            let message = format!("the declaration names {} containers", ids.len());
+            Err(files::failure(file, message).next(format!("choose one with --equipment: {}", ids.join(", "))))
         }
     }
 }
@@ -223,7 +241,7 @@ fn text(
     let tier = case.conclusion.as_ref().map(|concluded| words::tier(concluded.tier));
     let not_checked: Vec<String> = not_checked
         .iter()
-        .map(|one| one.describe().trim_start_matches("the ").to_owned())
+        .map(|modality| modality.describe().trim_start_matches("the ").to_owned())
         .collect();
     let head = [
         ("recommendation", tier.unwrap_or_default()),
@@ -231,12 +249,12 @@ fn text(
         ("container", case.equipment_id.clone()),
     ];
     if !full {
-        let summary = case_file::summary::of_verdict(case, &[&head, facts].concat(), layout);
+        let summary = case_file::summary::render_verdict(case, &[&head, facts].concat(), layout);
         return summary + "\n--full adds what each source saw, and --report FILE the marked image.";
     }
     format!(
         "{}\n\n{}",
         layout.facts(&[&head, facts].concat()),
-        case_file::grounds(case, layout)
+        case_file::render_rationale(case, layout)
     )
 }

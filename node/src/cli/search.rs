@@ -6,8 +6,8 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
-use super::moment::{Moment, resolve};
-use super::request::{may, require_version, require_visits};
+use super::moment::{TimeBound, resolve};
+use super::request::{may_call, require_version, require_visits};
 use super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -15,7 +15,7 @@ use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 use crate::time;
 
-const PAGE: usize = 500;
+const MAX_PAGE_SIZE: usize = 500;
 
 /// Arguments of `portcullis inspection search`.
 #[derive(Debug, Clone, Args)]
@@ -82,11 +82,11 @@ pub struct SearchArgs {
 pub struct Period {
     /// Announced on this date or later, such as 2026-12-01, from a time such as 2026-12-01T08:00+01:00 (UTC without
     /// an offset), or within the last 7d, 24h or 90m of the port's clock.
-    #[arg(long, value_name = "DATE", value_parser = Moment::start)]
-    pub(super) since: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    pub(super) since: Option<TimeBound>,
     /// Announced on this date or earlier, before this time, or more than 7d, 24h or 90m ago.
-    #[arg(long, value_name = "DATE", value_parser = Moment::end)]
-    pub(super) until: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    pub(super) until: Option<TimeBound>,
 }
 
 impl Period {
@@ -145,14 +145,14 @@ enum Direction {
 }
 
 /// Parses the start of a range. A date without a time means the start of that day.
-pub(super) fn start(text: &str) -> Result<u64, String> {
+pub(super) fn parse_range_start(text: &str) -> Result<u64, String> {
     let moment = time::parse(text).or_else(|| time::parse(&format!("{}T00:00", text.trim())));
     moment.ok_or_else(|| "expected a date such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
 }
 
 /// Parses the exclusive end of a range. A date without a time means the start of the next day.
-pub(super) fn end(text: &str) -> Result<u64, String> {
-    time::parse(text).map_or_else(|| Ok(start(text)? + time::DAY_MS), Ok)
+pub(super) fn parse_range_end(text: &str) -> Result<u64, String> {
+    time::parse(text).map_or_else(|| Ok(parse_range_start(text)? + time::DAY_MS), Ok)
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs) -> Result<Exit, Failure> {
@@ -188,58 +188,62 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: SearchArgs
         outcomes: args.outcome.into_iter().map(|outcome| outcome as i32).collect(),
         ..Default::default()
     };
-    let (found, more) = match args.text.join(" ").trim() {
-        "" => pages(cluster, request, limit).await?,
-        text => Box::pin(by_text(cluster, &request, text, limit)).await?,
+    let (response, has_more) = match args.text.join(" ").trim() {
+        "" => fetch_pages(cluster, request, limit).await?,
+        text => Box::pin(search_free_text(cluster, &request, text, limit)).await?,
     };
     output.document(
         || {
-            let mut json = to_json("SearchInspectionsResponse", &found);
+            let mut json = to_json("SearchInspectionsResponse", &response);
             if let Some(fields) = json.as_object_mut() {
                 fields.remove("next_page_token");
-                fields.insert("more".to_owned(), json!(more));
+                fields.insert("more".to_owned(), json!(has_more));
             }
             json
         },
-        |layout| table(&found.results, layout),
+        |layout| table(&response.results, layout),
     )?;
-    if more {
+    if has_more {
         remark(format!(
             "Showing the newest {} matches; --limit 0 shows all.",
-            found.results.len()
+            response.results.len()
         ));
     }
     Ok(Exit::Ok)
 }
 
 /// The newest matches, and whether there are more.
-type Found = (v1::SearchInspectionsResponse, bool);
+type SearchResults = (v1::SearchInspectionsResponse, bool);
 
-async fn pages(cluster: &Cluster, mut request: v1::SearchInspectionsRequest, limit: usize) -> Result<Found, Failure> {
-    let mut found = v1::SearchInspectionsResponse::default();
+async fn fetch_pages(
+    cluster: &Cluster,
+    mut request: v1::SearchInspectionsRequest,
+    limit: usize,
+) -> Result<SearchResults, Failure> {
+    let mut merged = v1::SearchInspectionsResponse::default();
     loop {
-        request.page_size = u32::try_from(PAGE.min(limit - found.results.len())).unwrap_or(u32::MAX);
-        let page = cluster.ask(&request).await?;
-        found.results.extend(page.results);
-        found.read_point = found.read_point.or(page.read_point);
+        request.page_size = u32::try_from(MAX_PAGE_SIZE.min(limit - merged.results.len())).unwrap_or(u32::MAX);
+        let page = cluster.call(&request).await?;
+        merged.results.extend(page.results);
+        merged.read_point = merged.read_point.or(page.read_point);
         request.page_token = page.next_page_token;
-        if request.page_token.is_empty() || found.results.len() >= limit {
+        if request.page_token.is_empty() || merged.results.len() >= limit {
             break;
         }
     }
-    Ok((found, !request.page_token.is_empty()))
+    Ok((merged, !request.page_token.is_empty()))
 }
 
 /// A field covered by free-text search: its option name, minimum cluster version, whether it requires a customs role,
 /// and its accessor.
-type Meaning = (
+type TextField = (
     &'static str,
     u32,
     bool,
     fn(&mut v1::SearchInspectionsRequest) -> &mut String,
 );
 
-const MEANINGS: [Meaning; 10] = [
+const TEXT_FIELDS: [TextField; 10] = [
     ("container", 0, false, |request| &mut request.container),
     ("goods", 0, false, |request| &mut request.goods),
     ("hs", 0, false, |request| {
@@ -257,28 +261,28 @@ const MEANINGS: [Meaning; 10] = [
 
 /// Searches for `text` in every field that no option has set, and merges the results. If `text` contains a digit and
 /// matches a container number, only the container matches are returned.
-async fn by_text(
+async fn search_free_text(
     cluster: &Cluster,
     options: &v1::SearchInspectionsRequest,
     text: &str,
     limit: usize,
-) -> Result<Found, Failure> {
-    let (mut found, mut more) = Found::default();
-    let (mut matched, mut refusal, mut abilities) = (Vec::new(), None, None);
-    for (name, since, needs_customs, field) in MEANINGS {
-        if since > 0 && abilities.is_none() {
-            abilities = Some((
+) -> Result<SearchResults, Failure> {
+    let (mut merged, mut has_more) = SearchResults::default();
+    let (mut matched, mut refusal, mut capabilities) = (Vec::new(), None, None);
+    for (name, min_version, needs_customs, field) in TEXT_FIELDS {
+        if min_version > 0 && capabilities.is_none() {
+            capabilities = Some((
                 cluster.status().await?.cluster_version,
-                may(cluster, "CaseworkService/GetCasework").await?,
+                may_call(cluster, "CaseworkService/GetCasework").await?,
             ));
         }
-        let ((version, is_customs), mut request) = (abilities.unwrap_or_default(), options.clone());
+        let ((version, is_customs), mut request) = (capabilities.unwrap_or_default(), options.clone());
         let field = field(&mut request);
-        if since > version || (needs_customs && !is_customs) || !field.is_empty() {
+        if min_version > version || (needs_customs && !is_customs) || !field.is_empty() {
             continue;
         }
         field.push_str(text);
-        let (page, further) = match pages(cluster, request, limit).await {
+        let (page, page_has_more) = match fetch_pages(cluster, request, limit).await {
             Err(failure) if failure.reason.as_deref() == Some("INVALID_ARGUMENT") => {
                 // An error about this field only means that `text` is not valid for it. Any other error comes from an
                 // invalid option.
@@ -291,26 +295,26 @@ async fn by_text(
             other => other?,
         };
         if !page.results.is_empty() {
-            if name == "container" && text.contains(|sign: char| sign.is_ascii_digit()) {
-                return Ok((page, further));
+            if name == "container" && text.contains(|c: char| c.is_ascii_digit()) {
+                return Ok((page, page_has_more));
             }
             matched.push(format!("--{name}"));
         }
-        (found.read_point, more) = (found.read_point.or(page.read_point), more || further);
-        found.results.extend(page.results);
+        (merged.read_point, has_more) = (merged.read_point.or(page.read_point), has_more || page_has_more);
+        merged.results.extend(page.results);
     }
-    let too_short = text.chars().filter(|sign| sign.is_alphanumeric()).count() < 3;
+    let too_short = text.chars().filter(|c| c.is_alphanumeric()).count() < 3;
     match refusal {
-        Some(failure) if found.read_point.is_none() || (too_short && matched.is_empty()) => return Err(failure),
+        Some(failure) if merged.read_point.is_none() || (too_short && matched.is_empty()) => return Err(failure),
         _ if matched.is_empty() => remark("For a trader's name, use `portcullis privacy search`."),
         _ => remark(format!("Found as {}.", matched.join(", "))),
     }
-    let number = |result: &v1::SearchResult| result.inspection.as_ref().map(|one| one.number);
-    found.results.sort_by_key(|one| std::cmp::Reverse(number(one)));
-    found.results.dedup_by_key(|one| number(one));
-    more |= found.results.len() > limit;
-    found.results.truncate(limit);
-    Ok((found, more))
+    let number = |result: &v1::SearchResult| result.inspection.as_ref().map(|item| item.number);
+    merged.results.sort_by_key(|item| std::cmp::Reverse(number(item)));
+    merged.results.dedup_by_key(|item| number(item));
+    has_more |= merged.results.len() > limit;
+    merged.results.truncate(limit);
+    Ok((merged, has_more))
 }
 
 const RECOMMENDATION_COLUMN: usize = 3;
@@ -329,7 +333,7 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
     if results.is_empty() && !layout.is_csv() {
         return "No inspections found.".to_owned();
     }
-    let given = |text: &str| or_dash((!text.is_empty()).then_some(text));
+    let text_or_dash = |text: &str| or_dash((!text.is_empty()).then_some(text));
     let rows = results.iter().filter_map(|result| {
         let inspection = result.inspection.as_ref()?;
         Some(vec![
@@ -338,10 +342,10 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
             layout.time(inspection.announced_at_ms),
             or_dash(words::proposed_tier(inspection)),
             outcome(result.outcome()),
-            given(&result.hs_code),
-            given(&result.origin),
+            text_or_dash(&result.hs_code),
+            text_or_dash(&result.origin),
             match result.goods_items {
-                0 | 1 => given(&result.goods),
+                0 | 1 => text_or_dash(&result.goods),
                 items => format!("{} (+{} more)", result.goods, items - 1),
             },
         ])
@@ -366,18 +370,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_date_range_includes_its_last_day_and_a_time_is_taken_as_it_is() {
+    fn end_date_is_inclusive_and_end_time_is_exact() {
         assert_eq!(
-            (start("1970-01-02"), end("1970-01-02")),
+            (parse_range_start("1970-01-02"), parse_range_end("1970-01-02")),
             (Ok(time::DAY_MS), Ok(2 * time::DAY_MS))
         );
-        assert_eq!(end("1970-01-02T01:00+01:00"), Ok(time::DAY_MS));
-        assert!(end("02.01.1970").unwrap_err().contains("2026-12-01"));
+        assert_eq!(parse_range_end("1970-01-02T01:00+01:00"), Ok(time::DAY_MS));
+        assert!(parse_range_end("02.01.1970").unwrap_err().contains("2026-12-01"));
     }
 
     #[test]
-    fn a_reversed_date_range_names_its_option() {
-        let range = |since, until| check_range("--since", start(since).ok(), end(until).ok());
+    fn reversed_range_error_names_the_until_option() {
+        let range = |since, until| check_range("--since", parse_range_start(since).ok(), parse_range_end(until).ok());
         assert!(range("2026-12-02", "2026-12-02").is_ok());
         let failure = range("2026-12-02", "2026-12-01").unwrap_err();
         assert_eq!((failure.exit, failure.field.as_deref()), (Exit::Usage, Some("--until")));

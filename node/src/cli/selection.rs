@@ -11,7 +11,7 @@ use serde_json::json;
 
 pub use self::withdraw::WithdrawCauseArgs;
 use super::request::{RequestOptions, context, encode, report};
-use super::rule::with_option;
+use super::rule::with_option_name;
 use super::{inspection, words};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -68,8 +68,8 @@ pub struct SelectionTarget {
 }
 
 impl SelectionTarget {
-    async fn number(&self, cluster: &Cluster) -> Result<u64, Failure> {
-        match inspection::target(&self.target, self.container)? {
+    async fn resolve(&self, cluster: &Cluster) -> Result<u64, Failure> {
+        match inspection::parse_target(&self.target, self.container)? {
             Target::Inspection(number) => Ok(number),
             container @ Target::EquipmentId(_) => {
                 // Use a quorum read, because a lagging node could return the container's previous visit.
@@ -78,7 +78,7 @@ impl SelectionTarget {
                     consistency: v1::Consistency::Quorum.into(),
                     view: v1::InspectionView::Basic.into(),
                 };
-                Ok(cluster.ask(&request).await?.inspection.unwrap_or_default().number)
+                Ok(cluster.call(&request).await?.inspection.unwrap_or_default().number)
             }
         }
     }
@@ -86,26 +86,26 @@ impl SelectionTarget {
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: SelectionCommand) -> Result<Exit, Failure> {
     match command {
-        SelectionCommand::Show(target) => show::run(cluster, output, target.number(cluster).await?).await,
+        SelectionCommand::Show(target) => show::run(cluster, output, target.resolve(cluster).await?).await,
         SelectionCommand::Waive {
             target,
             reason,
             options,
         } => {
             let context = context(&options, None)?;
-            let inspection = target.number(cluster).await?;
+            let inspection = target.resolve(cluster).await?;
             let request = v1::WaiveSelectionRequest {
                 context: encode(&context),
                 inspection,
                 reason,
             };
-            let waived = cluster.ask(&request).await.map_err(with_option)?;
-            let done = match waived.awaits_officer {
+            let waived = cluster.call(&request).await.map_err(with_option_name)?;
+            let message = match waived.awaits_officer {
                 true => format!("insp-{inspection} stays selected until a second officer runs the same command"),
                 false => format!("The selection of insp-{inspection} is waived"),
             };
-            let more = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
-            report(output, waived.applied, &context, more, &done)
+            let extra_fields = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
+            report(output, waived.applied, &context, extra_fields, &message)
         }
         SelectionCommand::Withdraw(args) => withdraw::run(cluster, output, args).await,
         SelectionCommand::Status => status::run(cluster, output).await,
@@ -114,7 +114,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
 }
 
 /// Returns the display name of a control channel.
-pub(super) fn control(channel: i32) -> String {
+pub(super) fn channel_label(channel: i32) -> String {
     match v1::Channel::try_from(channel) {
         Ok(v1::Channel::Release) => "release on documents".to_owned(),
         Ok(v1::Channel::DocumentCheck) => "document check".to_owned(),

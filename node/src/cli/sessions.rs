@@ -55,10 +55,10 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
         reason: args.reason.clone(),
         secret: secret.clone(),
     };
-    let made = cluster.ask(&request).await?;
+    let response = cluster.call(&request).await?;
     let link = match &args.base_url {
         Some(base) => format!("{base}/login?link={secret}"),
-        None => link_of(&cluster.first_address(), &secret),
+        None => login_url(&cluster.first_address(), &secret),
     };
     if args.base_url.is_none() && link.starts_with("https:") {
         crate::output::remark(
@@ -67,18 +67,18 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
     }
     output.document(
         || {
-            let mut json = receipt(made.applied, &context);
+            let mut json = receipt(response.applied, &context);
             json["name"] = json!(args.name.to_string());
             json["link"] = json!(link);
-            json["ends_at_ms"] = json!(made.ends_at_ms);
+            json["ends_at_ms"] = json!(response.ends_at_ms);
             json
         },
         |layout| {
-            let until = layout.time(made.ends_at_ms);
+            let until = layout.time(response.ends_at_ms);
             format!(
                 "{link}\nlogs {} in once, until {until} ({})",
                 args.name,
-                entry_text(made.applied)
+                entry_text(response.applied)
             )
         },
     )?;
@@ -112,8 +112,8 @@ pub(super) async fn bind(
         issuer: issuer.unwrap_or_default(),
         reason,
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let done = if bound {
+    let applied = cluster.call(&request).await?.applied;
+    let message = if bound {
         format!("This account logs in as {name}")
     } else {
         format!("No account logs in as {name}")
@@ -123,34 +123,34 @@ pub(super) async fn bind(
         applied,
         &context,
         json!({ "name": name.to_string(), "bound": bound }),
-        &done,
+        &message,
     )
 }
 
 /// Returns the URL of a login link on the given node.
-pub(crate) fn link_of(node: &str, secret: &str) -> String {
+pub(crate) fn login_url(node: &str, secret: &str) -> String {
     format!("{}/login?link={secret}", console_url(node))
 }
 
 /// Returns the base URL of a node's web console.
 pub(super) fn console_url(node: &str) -> String {
     let node = node.trim_end_matches('/');
-    let place = node.split_once("://").map_or(node, |(_, place)| place);
+    let host_port = node.split_once("://").map_or(node, |(_, host_port)| host_port);
     let scheme = if is_encrypted() { "https" } else { "http" };
-    format!("{scheme}://{place}")
+    format!("{scheme}://{host_port}")
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, name: Option<&Name>) -> Result<Exit, Failure> {
     let name = name.map(ToString::to_string).unwrap_or_default();
-    let listed = cluster.ask(&v1::ListSessionsRequest { name }).await?;
+    let response = cluster.call(&v1::ListSessionsRequest { name }).await?;
     output.document(
-        || to_json("ListSessionsResponse", &listed),
-        |layout| text(&listed.sessions, layout),
+        || to_json("ListSessionsResponse", &response),
+        |layout| render_sessions(&response.sessions, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(sessions: &[v1::SessionRecord], layout: Layout) -> String {
+fn render_sessions(sessions: &[v1::SessionRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("NAME"),
         Column::main("SINCE"),
@@ -180,7 +180,7 @@ pub(super) async fn end(cluster: &Cluster, output: &mut Output, args: &EndArgs) 
         id: Vec::new().into(),
         reason: args.reason.clone(),
     };
-    let applied = cluster.ask(&request).await?.applied;
+    let applied = cluster.call(&request).await?.applied;
     let name = args.name.to_string();
     report(
         output,
@@ -196,9 +196,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_lead_to_the_node_that_was_asked() {
+    fn login_url_points_to_the_given_node() {
         for node in ["http://127.0.0.1:7401/", "127.0.0.1:7401", "https://127.0.0.1:7401"] {
-            assert_eq!(link_of(node, "abc"), "http://127.0.0.1:7401/login?link=abc");
+            assert_eq!(login_url(node, "abc"), "http://127.0.0.1:7401/login?link=abc");
         }
     }
 }

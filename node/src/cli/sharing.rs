@@ -32,7 +32,7 @@ Example:
         quota: u32,
         /// Reason and request options.
         #[command(flatten)]
-        why: Reasoned,
+        why: SharingChangeArgs,
     },
     /// Rotate a share's key, which invalidates earlier responses. The partner updates automatically.
     #[command(after_help = "\
@@ -43,7 +43,7 @@ Example:
         name: String,
         /// Reason and request options.
         #[command(flatten)]
-        why: Reasoned,
+        why: SharingChangeArgs,
     },
     /// End a share.
     #[command(after_help = "\
@@ -54,7 +54,7 @@ Example:
         name: String,
         /// Reason and request options.
         #[command(flatten)]
-        why: Reasoned,
+        why: SharingChangeArgs,
     },
     /// Check every container that has not left against another agency's share. Repeat to pin another key.
     #[command(after_help = "\
@@ -71,7 +71,7 @@ Example:
         key: [u8; 32],
         /// Reason and request options.
         #[command(flatten)]
-        why: Reasoned,
+        why: SharingChangeArgs,
     },
     /// Stop checking against a partner. Hits are kept.
     #[command(after_help = "\
@@ -82,7 +82,7 @@ Example:
         name: String,
         /// Reason and request options.
         #[command(flatten)]
-        why: Reasoned,
+        why: SharingChangeArgs,
     },
     /// List the shares with their use of the quota, and the partners with their unchecked containers.
     #[command(after_help = "\
@@ -93,13 +93,16 @@ Example:
 
 /// Options common to all `sharing` commands that make a change.
 #[derive(Debug, Clone, clap::Args)]
-pub struct Reasoned {
+pub struct SharingChangeArgs {
     /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     #[command(flatten)]
     options: RequestOptions,
 }
+
+#[doc(hidden)]
+pub use self::SharingChangeArgs as Reasoned;
 
 fn parse_key(text: &str) -> Result<[u8; 32], String> {
     let mut key = [0; 32];
@@ -124,7 +127,7 @@ pub(super) async fn run(
             let request = v1::ListSharingRequest {
                 consistency: v1::Consistency::Quorum.into(),
             };
-            let response = cluster.ask(&request).await?;
+            let response = cluster.call(&request).await?;
             output.document(
                 || to_json("ListSharingResponse", &response),
                 |layout| listing(&response, layout),
@@ -132,7 +135,7 @@ pub(super) async fn run(
             return Ok(Exit::Ok);
         }
     };
-    let (request_context, mut more) = (context(&why.options, None)?, json!({ "name": name }));
+    let (request_context, mut extra_fields) = (context(&why.options, None)?, json!({ "name": name }));
     macro_rules! send {
         ($request:ident { $($field:ident: $value:expr),* }) => {{
             let request = v1::$request {
@@ -141,10 +144,10 @@ pub(super) async fn run(
                 reason: why.reason.clone(),
                 $($field: $value),*
             };
-            cluster.ask(&request).await?
+            cluster.call(&request).await?
         }};
     }
-    let (applied, done) = match command {
+    let (applied, message) = match command {
         C::Grant { list, to, quota, .. } => {
             let response = send!(GrantShareRequest {
                 list: list.clone(),
@@ -152,9 +155,9 @@ pub(super) async fn run(
                 quota: *quota
             });
             let key = hex::encode(&response.key);
-            let done = format!("{to} may query {list} as share {name}; give it the key {key}");
-            more["key"] = key.into();
-            (response.applied, done)
+            let message = format!("{to} may query {list} as share {name}; give it the key {key}");
+            extra_fields["key"] = key.into();
+            (response.applied, message)
         }
         C::Rotate { .. } => (
             send!(RotateShareRequest {}).applied,
@@ -166,17 +169,17 @@ pub(super) async fn run(
                 share: share.clone(),
                 key: key.to_vec().into()
             });
-            let done = format!("{name} is a partner; `sharing ls` shows whether it responds");
-            (response.applied, done)
+            let message = format!("{name} is a partner; `sharing ls` shows whether it responds");
+            (response.applied, message)
         }
         C::RemovePartner { .. } => (send!(RemovePartnerRequest {}).applied, format!("{name} is removed")),
         C::Ls => unreachable!("handled above"),
     };
-    report(output, applied, &request_context, more, &done)
+    report(output, applied, &request_context, extra_fields, &message)
 }
 
 fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
-    const SHARES: [Column<'_>; 6] = [
+    const SHARE_COLUMNS: [Column<'_>; 6] = [
         Column::key("SHARE"),
         Column::key("LIST"),
         Column::key("TO"),
@@ -184,7 +187,7 @@ fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
         Column::key("QUOTA").number(),
         Column::main("TOTAL").number(),
     ];
-    const PARTNERS: [Column<'_>; 4] = [
+    const PARTNER_COLUMNS: [Column<'_>; 4] = [
         Column::key("PARTNER"),
         Column::key("SHARE"),
         Column::key("ALARM"),
@@ -197,7 +200,7 @@ fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
             let names = [&share.name, &share.list, &share.grantee].map(String::clone);
             names.into_iter().chain(counts.map(|count| count.to_string())).collect()
         });
-        parts.push(layout.table(&SHARES, rows.collect()));
+        parts.push(layout.table(&SHARE_COLUMNS, rows.collect()));
         let keys = response.shares.iter();
         parts.extend(keys.map(|share| format!("Key of {}:\n{}", share.name, hex::encode(&share.key))));
     }
@@ -207,7 +210,7 @@ fn listing(response: &v1::ListSharingResponse, layout: Layout) -> String {
             let (name, share) = (partner.name.clone(), partner.share.clone());
             vec![name, share, alarm.to_owned(), partner.not_checked.to_string()]
         });
-        parts.push(layout.table(&PARTNERS, rows.collect()));
+        parts.push(layout.table(&PARTNER_COLUMNS, rows.collect()));
         let failing = response.partners.iter().filter(|partner| !partner.problem.is_empty());
         parts.extend(failing.map(|partner| layout.paragraph(&partner.problem)));
     }

@@ -58,14 +58,19 @@ pub(super) fn run(output: &mut Output, command: &ShellCommand) -> Result<Exit, F
 
 fn completions(shell: Shell) -> String {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut with_values(Cli::command()), "portcullis", &mut script);
+    clap_complete::generate(
+        shell,
+        &mut with_completion_values(Cli::command()),
+        "portcullis",
+        &mut script,
+    );
     let containers = if shell == Shell::Bash { BASH_CONTAINERS } else { "" };
     format!("{}{containers}", String::from_utf8_lossy(&script))
 }
 
 /// Adds the possible values of `--stage` and `--kind`. Used only for completion, because the real parsers accept more
 /// spellings.
-fn with_values(command: clap::Command) -> clap::Command {
+fn with_completion_values(command: clap::Command) -> clap::Command {
     let is_device = command.get_name() == "set-device";
     let command = command.mut_args(|arg| {
         let values: Vec<&'static str> = match arg.get_long() {
@@ -79,7 +84,7 @@ fn with_values(command: clap::Command) -> clap::Command {
         };
         arg.value_parser(PossibleValuesParser::new(values))
     });
-    command.mut_subcommands(with_values)
+    command.mut_subcommands(with_completion_values)
 }
 
 fn man_pages(dir: &Path) -> Result<(), Failure> {

@@ -19,7 +19,7 @@ pub(super) const TOP_LEVEL: [(&str, &str); 6] = [
 ];
 
 /// Commands that support CSV output, identified by their last word or by their full path.
-const LISTINGS: [&str; 15] = [
+const CSV_COMMANDS: [&str; 15] = [
     "approvals",
     "errors",
     "hits",
@@ -45,21 +45,21 @@ pub(crate) struct Flags {
     /// `inspection exit --container`.
     pub(super) as_container: bool,
     /// Whether the command supports CSV output.
-    pub(super) lists: bool,
+    pub(super) supports_csv: bool,
 }
 
 impl Flags {
     /// Extracts the flags. Fails if `-o json` or `-o csv` is given for a command that does not support it.
-    pub(super) fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
+    pub(super) fn from_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         // Only an explicit `-o` counts: PORTCULLIS_OUTPUT is a general preference and must not change the format of
         // printed files.
-        let typed = matches.value_source("output") == Some(ValueSource::CommandLine);
-        let format = matches.get_one::<Format>("output").filter(|_| typed);
+        let is_explicit = matches.value_source("output") == Some(ValueSource::CommandLine);
+        let format = matches.get_one::<Format>("output").filter(|_| is_explicit);
         let json = format == Some(&Format::Json);
         let (mut path, mut last) = (Vec::new(), matches);
-        while let Some((name, below)) = last.subcommand() {
+        while let Some((name, child)) = last.subcommand() {
             path.push(name);
-            last = below;
+            last = child;
         }
         let toml = path == ["lane", "show"] && last.get_flag("toml");
         let no_json = match path.as_slice() {
@@ -71,21 +71,23 @@ impl Flags {
             _ if toml => Some("prints TOML with --toml"),
             _ => None,
         };
-        if let Some(why) = no_json.filter(|_| json) {
-            let message = format!("`portcullis {}` {why}; leave out -o json\n", path.join(" "));
+        if let Some(reason) = no_json.filter(|_| json) {
+            let message = format!("`portcullis {}` {reason}; leave out -o json\n", path.join(" "));
             return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message));
         }
         let name = path.join(" ");
-        let lists = LISTINGS.iter().any(|one| *one == name || path.last() == Some(one))
+        let supports_csv = CSV_COMMANDS
+            .iter()
+            .any(|listed| *listed == name || path.last() == Some(listed))
             || (name == "report" && !last.contains_id("to"));
-        if format == Some(&Format::Csv) && !lists {
+        if format == Some(&Format::Csv) && !supports_csv {
             let message = format!(
                 "-o csv is for listings, such as ls, queue and search; use -o table or -o json with `portcullis {name}`\n"
             );
             return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message));
         }
         Ok(Self {
-            lists,
+            supports_csv,
             file_format: match (json, toml) {
                 (true, _) => FileFormat::Json,
                 (false, true) => FileFormat::Verbatim,
@@ -209,8 +211,8 @@ mod tests {
     }
 
     #[test]
-    fn a_shortcut_is_the_same_as_its_command() {
-        let read = |line| format!("{:?}", Cli::of(matches(line)).unwrap());
+    fn shortcuts_parse_like_their_full_commands() {
+        let parse = |line| format!("{:?}", Cli::from_matches(matches(line)).unwrap());
         for (short, long) in [
             ("status --endpoint a:1", "cluster status --endpoint a:1"),
             ("-o json queue --limit 5", "inspection queue --limit 5 -o json"),
@@ -230,12 +232,12 @@ mod tests {
                 "inspection adjudicate 7 seize --alone --reason x",
             ),
         ] {
-            assert_eq!(read(short), read(long));
+            assert_eq!(parse(short), parse(long));
         }
     }
 
     #[test]
-    fn json_is_refused_where_there_is_none() {
+    fn json_is_rejected_for_commands_without_json_output() {
         for line in [
             "completions bash",
             "shell completions zsh",
@@ -244,17 +246,17 @@ mod tests {
             "node run --config node.toml",
             "lane show --toml",
         ] {
-            assert!(Flags::of(&matches(line)).is_ok(), "{line}");
-            let error = Flags::of(&matches(&format!("{line} -o json"))).unwrap_err();
+            assert!(Flags::from_matches(&matches(line)).is_ok(), "{line}");
+            let error = Flags::from_matches(&matches(&format!("{line} -o json"))).unwrap_err();
             assert_eq!(error.exit_code(), 2, "{line}");
         }
     }
 
     #[test]
     fn csv_is_for_listings_only() {
-        let flags = |line| Flags::of(&matches(&format!("{line} -o csv")));
+        let flags = |line| Flags::from_matches(&matches(&format!("{line} -o csv")));
         for line in ["ls", "queue", "hold list", "access log", "bill show B1", "report kpi"] {
-            assert!(flags(line).unwrap().lists, "{line}");
+            assert!(flags(line).unwrap().supports_csv, "{line}");
         }
         for line in [
             "release 7 --reason x",
@@ -275,7 +277,11 @@ mod tests {
             ("-o json log checkpoint", FileFormat::Json),
             ("lane show --toml", FileFormat::Verbatim),
         ] {
-            assert_eq!(Flags::of(&matches(line)).unwrap().file_format, format, "{line}");
+            assert_eq!(
+                Flags::from_matches(&matches(line)).unwrap().file_format,
+                format,
+                "{line}"
+            );
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::duration::format_duration;
 /// The cluster is reported as degraded if a standby's lag exceeds this limit.
 pub(super) const LAG_MAX_MS: u64 = 30_000;
 
-fn parts(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
+fn lag_by_kind(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
     [
         ("log", lag.log_ms),
         ("personal records", lag.personal_ms),
@@ -16,31 +16,31 @@ fn parts(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
 }
 
 /// Returns whether `node` is a standby whose lag for any kind of data is unknown or exceeds `max_ms`.
-pub(super) fn lags(node: &v1::Node, max_ms: u64) -> bool {
+pub(super) fn is_lagging(node: &v1::Node, max_ms: u64) -> bool {
     node.standby
         .into_iter()
-        .flat_map(parts)
+        .flat_map(lag_by_kind)
         .any(|(_, ms)| ms.is_none_or(|ms| ms > max_ms))
 }
 
 /// Returns the kinds of data that trail the standby's own log by more than `LAG_MAX_MS`, or were never fully copied.
 /// The result is empty if the log's lag is unknown.
-pub(super) fn behind_the_log(lag: v1::StandbyLag) -> Vec<&'static str> {
+pub(super) fn data_behind_log(lag: v1::StandbyLag) -> Vec<&'static str> {
     let is_behind = |ms: Option<u64>| {
         lag.log_ms
             .is_some_and(|log| ms.is_none_or(|ms| ms.saturating_sub(log) > LAG_MAX_MS))
     };
-    parts(lag)
+    lag_by_kind(lag)
         .into_iter()
         .filter_map(|(data, ms)| is_behind(ms).then_some(data))
         .collect()
 }
 
 /// Formats the lag of all standbys on one line, which is empty if there are no standbys.
-pub(super) fn in_words(nodes: &[v1::Node]) -> String {
+pub(super) fn describe_lag(nodes: &[v1::Node]) -> String {
     let describe = |node: &v1::Node| {
         let unknown = if node.up { "still copying" } else { "unknown" };
-        let lags = parts(node.standby?)
+        let lags = lag_by_kind(node.standby?)
             .map(|(data, ms)| format!("{data} {}", ms.map_or_else(|| unknown.to_owned(), format_duration)));
         Some(format!("node-{}: {}", node.id, lags.join(", ")))
     };
@@ -52,9 +52,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_since_the_main_site_was_lost_does_not_make_a_copy_incomplete() {
+    fn data_lag_is_measured_relative_to_log_lag() {
         let behind = |personal_ms, readings_ms| {
-            behind_the_log(v1::StandbyLag {
+            data_behind_log(v1::StandbyLag {
                 log_ms: Some(600_000),
                 personal_ms,
                 readings_ms,
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_standby_lags_if_any_kind_of_data_is_old_or_was_never_complete() {
+    fn standby_is_lagging_if_any_lag_is_too_high_or_unknown() {
         let standby = |readings_ms| v1::Node {
             id: 4,
             up: true,
@@ -77,12 +77,12 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(
-            [Some(100), Some(101), None].map(|ms| lags(&standby(ms), 100)),
+            [Some(100), Some(101), None].map(|ms| is_lagging(&standby(ms), 100)),
             [false, true, true]
         );
-        assert!(!lags(&v1::Node::default(), 100));
+        assert!(!is_lagging(&v1::Node::default(), 100));
         assert_eq!(
-            in_words(&[v1::Node::default(), standby(None)]),
+            describe_lag(&[v1::Node::default(), standby(None)]),
             "node-4: log 40 ms, personal records 90 ms, readings still copying"
         );
     }

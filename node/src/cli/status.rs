@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::health_alarms::{CLOCK_OFF_MS, is_running_full};
+use portcullis_domain::health_alarms::{MAX_CLOCK_SKEW_MS, is_disk_nearly_full};
 use portcullis_proto::v1;
 use portcullis_wire::cluster::no_majority;
 use serde_json::json;
@@ -10,7 +10,7 @@ use serde_json::json;
 use super::json::to_json;
 use super::readings;
 use super::standby;
-use super::upgrade::ready;
+use super::upgrade::upgrade_hint;
 use super::words;
 use crate::client::Cluster;
 use crate::duration::format_duration;
@@ -20,53 +20,54 @@ use crate::output::Output;
 use crate::personal_copies;
 
 /// Name prefixes of the alarms for lost readings and lost personal records.
-const LOST_READINGS: &str = "lost:";
-pub(super) const LOST_PERSONAL: &str = "lost-personal:";
+const LOST_READINGS_PREFIX: &str = "lost:";
+pub(super) const LOST_PERSONAL_PREFIX: &str = "lost-personal:";
 
 /// Replication status of the data stored outside the Raft log.
 #[derive(Default)]
-struct Data {
+struct DataStatus {
     readings: String,
     personal: String,
     /// Any problem listed here marks the cluster as degraded.
-    troubles: Vec<String>,
+    problems: Vec<String>,
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: bool) -> Result<Exit, Failure> {
     let status = cluster.status().await?;
-    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::of(cluster));
-    let mut data = Data::default();
+    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::fetch(cluster));
+    let mut data = DataStatus::default();
     let copies = copies.unwrap_or_else(|failure| {
-        data.troubles
+        data.problems
             .push(format!("the raw readings could not be counted: {}", failure.what));
         None
     });
-    data.readings = copies.as_ref().map(readings::in_words).unwrap_or_default();
-    let counted = copies.as_ref().map_or(0, |copies| copies.lost);
-    let complete = copies.as_ref().is_some_and(readings::is_checked);
-    let lost = open_loss(cluster, &status, LOST_READINGS, counted, complete).await;
-    data.troubles.extend(loss(lost, "raw readings"));
+    data.readings = copies.as_ref().map(readings::describe_replication).unwrap_or_default();
+    let lost_count = copies.as_ref().map_or(0, |copies| copies.lost);
+    let complete = copies.as_ref().is_some_and(readings::is_replica_check_current);
+    let lost = fetch_unacknowledged_loss(cluster, &status, LOST_READINGS_PREFIX, lost_count, complete).await;
+    data.problems.extend(loss_message(lost, "raw readings"));
     match &personal {
         Ok(Some(personal)) => {
             let gaps = Vec::from_iter(personal_copies::gaps(personal));
-            let lost = open_loss(cluster, &status, LOST_PERSONAL, personal.lost, gaps.is_empty()).await;
-            data.troubles.extend(loss(lost, "personal records"));
-            let serves = |id: u64| {
+            let lost =
+                fetch_unacknowledged_loss(cluster, &status, LOST_PERSONAL_PREFIX, personal.lost, gaps.is_empty()).await;
+            data.problems.extend(loss_message(lost, "personal records"));
+            let is_serving = |id: u64| {
                 status
                     .nodes
                     .iter()
                     .any(|node| node.id == id && node.up && !node.leaving && node.standby.is_none())
             };
-            let gaps = gaps.into_iter().filter(|(node, _)| serves(*node));
-            data.troubles.extend(gaps.map(|(_, gap)| gap));
-            data.personal = personal_copies::in_words(personal);
+            let gaps = gaps.into_iter().filter(|(node, _)| is_serving(*node));
+            data.problems.extend(gaps.map(|(_, gap)| gap));
+            data.personal = personal_copies::summary(personal);
         }
         Ok(None) => {}
         Err(failure) => data
-            .troubles
+            .problems
             .push(format!("the personal records could not be counted: {}", failure.what)),
     }
-    let (exit, troubles) = health(&status, &data.troubles);
+    let (exit, problems) = health(&status, &data.problems);
     output.document(
         || {
             let mut json = to_json("GetStatusResponse", &status);
@@ -76,34 +77,34 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
             if let Ok(Some(personal)) = &personal {
                 json["personal_data"] = to_json("GetPersonalDataCopiesResponse", personal);
             }
-            json["health"] = json!(word(exit));
-            json["troubles"] = json!(troubles);
+            json["health"] = json!(health_label(exit));
+            json["troubles"] = json!(problems);
             json
         },
-        |layout| text(&status, &data, placements, layout),
+        |layout| render_status(&status, &data, placements, layout),
     )?;
     Ok(exit)
 }
 
 /// Returns a message with advice on `count` lost items, or `None` if `count` is 0.
-pub(super) fn loss(count: u64, what: &str) -> Option<String> {
-    (count > 0).then(|| format!("{count} {what} are lost: run `cluster import`, or acknowledge the alarm"))
+pub(super) fn loss_message(count: u64, data_kind: &str) -> Option<String> {
+    (count > 0).then(|| format!("{count} {data_kind} are lost: run `cluster import`, or acknowledge the alarm"))
 }
 
 /// Returns the number of lost items, or 0 if the loss has been acknowledged. `alarm_prefix` selects the kind of alarm,
 /// and `complete` is whether `lost_count` covers all nodes.
-pub(super) async fn open_loss(
+pub(super) async fn fetch_unacknowledged_loss(
     cluster: &Cluster,
     status: &v1::GetStatusResponse,
-    alarm: &str,
-    counted: u64,
+    alarm_prefix: &str,
+    lost_count: u64,
     complete: bool,
 ) -> u64 {
-    let alarms = match counted > 0 || (!complete && status.has_quorum) {
-        true => loss_alarms(cluster, alarm).await,
+    let alarms = match lost_count > 0 || (!complete && status.has_quorum) {
+        true => loss_alarms(cluster, alarm_prefix).await,
         false => Vec::new(),
     };
-    unacknowledged_loss(counted, complete, &alarms)
+    unacknowledged_loss(lost_count, complete, &alarms)
 }
 
 /// Fetches the alarms whose names start with `prefix`, each with the loss count from its name. Returns an empty list on
@@ -114,9 +115,9 @@ async fn loss_alarms(cluster: &Cluster, prefix: &str) -> Vec<(u64, v1::Alarm)> {
         ..Default::default()
     };
     let alarms = cluster
-        .ask(&request)
+        .call(&request)
         .await
-        .map(|listed| listed.alarms)
+        .map(|response| response.alarms)
         .unwrap_or_default();
     let with_count = |alarm: v1::Alarm| Some((alarm.name.strip_prefix(prefix)?.parse().ok()?, alarm));
     alarms.into_iter().filter_map(with_count).collect()
@@ -124,10 +125,10 @@ async fn loss_alarms(cluster: &Cluster, prefix: &str) -> Vec<(u64, v1::Alarm)> {
 
 /// Returns the highest count of lost readings among the acknowledged alarms.
 pub(super) async fn acknowledged_loss(cluster: &Cluster) -> Option<u64> {
-    most_acknowledged(&loss_alarms(cluster, LOST_READINGS).await)
+    max_acknowledged(&loss_alarms(cluster, LOST_READINGS_PREFIX).await)
 }
 
-fn most_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
+fn max_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
     alarms
         .iter()
         .filter(|(_, alarm)| alarm.acknowledged.is_some())
@@ -137,17 +138,17 @@ fn most_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
 
 /// Computes the unacknowledged loss. An incomplete count may omit the node that detected a loss, so open alarms are
 /// then considered too.
-fn unacknowledged_loss(counted: u64, complete: bool, alarms: &[(u64, v1::Alarm)]) -> u64 {
+fn unacknowledged_loss(lost_count: u64, complete: bool, alarms: &[(u64, v1::Alarm)]) -> u64 {
     let is_open = |alarm: &v1::Alarm| alarm.acknowledged.is_none() && alarm.returned_at_ms.is_none();
     let open = alarms
         .iter()
         .filter(|(_, alarm)| !complete && is_open(alarm))
         .map(|(count, _)| *count);
-    let counted = Some(counted).filter(|count| most_acknowledged(alarms) != Some(*count));
-    open.chain(counted).max().unwrap_or(0)
+    let lost_count = Some(lost_count).filter(|count| max_acknowledged(alarms) != Some(*count));
+    open.chain(lost_count).max().unwrap_or(0)
 }
 
-fn word(health: Exit) -> &'static str {
+fn health_label(health: Exit) -> &'static str {
     match health {
         Exit::Ok => "healthy",
         Exit::Degraded => "degraded",
@@ -156,12 +157,16 @@ fn word(health: Exit) -> &'static str {
 }
 
 /// Returns the cluster's health as an exit code, and its problems, which include `data_problems`.
-fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>) {
-    let mut exit = if data.is_empty() { Exit::Ok } else { Exit::Degraded };
-    let mut troubles = data.to_vec();
+fn health(status: &v1::GetStatusResponse, data_problems: &[String]) -> (Exit, Vec<String>) {
+    let mut exit = if data_problems.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Degraded
+    };
+    let mut problems = data_problems.to_vec();
     if status.frozen {
         exit = Exit::Degraded;
-        troubles
+        problems
             .push("releases are frozen after a restore, until two officers confirm: see `recovery show`".to_owned());
     }
     for node in &status.nodes {
@@ -169,26 +174,26 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
             // A node that is leaving the cluster may be down.
         } else if !node.up {
             exit = Exit::Degraded;
-            troubles.push(format!("node-{} is down", node.id));
+            problems.push(format!("node-{} is down", node.id));
         } else if node.role == v1::NodeRole::Stopped as i32 {
             exit = Exit::Degraded;
-            troubles.push(format!("node-{} has stopped itself", node.id));
+            problems.push(format!("node-{} has stopped itself", node.id));
         } else if !node.not_ready.is_empty() && status.has_quorum && status.leader.is_some() {
             exit = Exit::Degraded;
-            troubles.push(format!("node-{} is not ready: {}", node.id, node.not_ready));
+            problems.push(format!("node-{} is not ready: {}", node.id, node.not_ready));
         }
         if node.up && !node.failing_tasks.is_empty() {
             exit = Exit::Degraded;
             let tasks = node.failing_tasks.join(", ");
-            troubles.push(format!(
+            problems.push(format!(
                 "node-{} has background tasks that keep failing ({tasks}); see its log",
                 node.id
             ));
         }
-        let doubts = doubts(node);
-        if !doubts.is_empty() {
+        let warnings = node_warnings(node);
+        if !warnings.is_empty() {
             exit = Exit::Degraded;
-            troubles.extend(doubts);
+            problems.extend(warnings);
         }
     }
     // Logs of the same size must have the same Merkle root; otherwise the replicas have diverged.
@@ -201,7 +206,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
         let first = *roots.entry(node.log_size).or_insert(node);
         if first.root != node.root {
             exit = Exit::Unhealthy;
-            troubles.push(format!(
+            problems.push(format!(
                 "the logs of node-{} and node-{} differ at {} entries",
                 first.id, node.id, node.log_size
             ));
@@ -210,48 +215,48 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
     if !status.has_quorum || status.leader.is_none() {
         exit = Exit::Unhealthy;
         let voters = || status.nodes.iter().filter(|node| node.voter);
-        let why = match status.has_quorum {
+        let reason = match status.has_quorum {
             true => "no leader has been elected yet".to_owned(),
             false => no_majority(voters().filter(|node| node.up).count(), voters().count()),
         };
-        troubles.insert(0, why);
+        problems.insert(0, reason);
     }
-    (exit, troubles)
+    (exit, problems)
 }
 
 /// Returns a node's non-fatal problems: store faults, clock skew, a wrong address, standby lag and low disk space.
-fn doubts(node: &v1::Node) -> Vec<String> {
-    let mut doubts = Vec::from_iter(node.store_faults.iter().map(|fault| fault.description.clone()));
-    let clock = node.clock_error_ms.unwrap_or(0);
-    if clock.unsigned_abs() > CLOCK_OFF_MS {
-        doubts.push(format!(
+fn node_warnings(node: &v1::Node) -> Vec<String> {
+    let mut warnings = Vec::from_iter(node.store_faults.iter().map(|fault| fault.description.clone()));
+    let skew_ms = node.clock_error_ms.unwrap_or(0);
+    if skew_ms.unsigned_abs() > MAX_CLOCK_SKEW_MS {
+        warnings.push(format!(
             "the clock of node-{} is {}: synchronize it, for example with NTP",
             node.id,
-            off(clock)
+            describe_skew(skew_ms)
         ));
     }
     if !node.found_at.is_empty() {
-        doubts.push(format!(
+        warnings.push(format!(
             "the cluster expects node-{} at {}, but it listens on {}: correct its address in its configuration",
             node.id, node.address, node.found_at
         ));
     }
-    if node.up && !node.leaving && standby::lags(node, standby::LAG_MAX_MS) {
-        doubts.push(format!("the standby node-{} has not caught up", node.id));
+    if node.up && !node.leaving && standby::is_lagging(node, standby::LAG_MAX_MS) {
+        warnings.push(format!("the standby node-{} has not caught up", node.id));
     }
     let load = node.load.unwrap_or_default();
-    if is_running_full(load.disk_free_bytes, load.disk_bytes) {
+    if is_disk_nearly_full(load.disk_free_bytes, load.disk_bytes) {
         let free = load.disk_free_bytes / 1_000_000;
-        doubts.push(format!(
+        warnings.push(format!(
             "the disk of node-{} is almost full: {free} MB are free",
             node.id
         ));
     }
-    doubts
+    warnings
 }
 
 /// Formats clock skew for a sentence, such as "2.0 s behind".
-fn off(ms: i64) -> String {
+fn describe_skew(ms: i64) -> String {
     let span = format_duration(ms.unsigned_abs());
     match ms {
         0.. => format!("{span} ahead"),
@@ -260,7 +265,7 @@ fn off(ms: i64) -> String {
 }
 
 /// Formats clock skew for a table cell, such as "-2.0 s".
-fn signed(ms: i64) -> String {
+fn signed_duration(ms: i64) -> String {
     let sign = match ms {
         0 => "",
         1.. => "+",
@@ -269,7 +274,7 @@ fn signed(ms: i64) -> String {
     format!("{sign}{}", format_duration(ms.unsigned_abs()))
 }
 
-const NODES: [Column<'_>; 17] = [
+const NODE_COLUMNS: [Column<'_>; 17] = [
     Column::key("NODE"),
     Column::key("ADDRESS"),
     Column::key("STATE"),
@@ -289,8 +294,8 @@ const NODES: [Column<'_>; 17] = [
     Column::extra("TERM").number(),
 ];
 
-fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: Layout) -> String {
-    let (health, troubles) = health(status, &data.troubles);
+fn render_status(status: &v1::GetStatusResponse, data: &DataStatus, placements: bool, layout: Layout) -> String {
+    let (health, problems) = health(status, &data.problems);
     let stages = status
         .stages
         .iter()
@@ -301,16 +306,16 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
     let facts = layout.facts(&[
         (
             "health",
-            match troubles.as_slice() {
-                [] => word(health).to_owned(),
-                troubles => format!("{}: {}", word(health).to_uppercase(), troubles.join("; ")),
+            match problems.as_slice() {
+                [] => health_label(health).to_owned(),
+                problems => format!("{}: {}", health_label(health).to_uppercase(), problems.join("; ")),
             },
         ),
         (
             "cluster",
             format!("{}, version {}", status.cluster_id, status.cluster_version),
         ),
-        ("upgrade", ready(status)),
+        ("upgrade", upgrade_hint(status)),
         (
             "drill",
             drill
@@ -338,7 +343,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
         ),
         ("readings", data.readings.clone()),
         ("personal", data.personal.clone()),
-        ("standby lag", standby::in_words(&status.nodes)),
+        ("standby lag", standby::describe_lag(&status.nodes)),
         (
             "port time",
             match status.port_speed_permille {
@@ -346,7 +351,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
                 speed => format!(
                     "{}, {} times real time",
                     layout.time(status.port_time_ms),
-                    permille(speed)
+                    format_permille(speed)
                 ),
             },
         ),
@@ -364,7 +369,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
         vec![
             format!("node-{}", node.id),
             node.address.clone(),
-            state(node).to_owned(),
+            node_state_label(node).to_owned(),
             node.standby
                 .map_or_else(|| words::role(node.role), |_| "standby".to_owned()),
             newest.saturating_sub(node.applied_command).to_string(),
@@ -372,7 +377,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
             or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),
             or_dash(Some(&node.zone).filter(|zone| !zone.is_empty())),
             or_dash(node.certificate_expires_ms.map(|ms| layout.time(ms))),
-            or_dash(node.clock_error_ms.map(signed)),
+            or_dash(node.clock_error_ms.map(signed_duration)),
             load.actors.to_string(),
             load.devices.to_string(),
             format!("{} MB", load.memory_bytes / 1_000_000),
@@ -382,17 +387,19 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
             node.term.to_string(),
         ]
     });
-    let nodes = layout.table(&NODES, nodes.collect());
+    let nodes = layout.table(&NODE_COLUMNS, nodes.collect());
     let title = match placements {
         true => "Actors",
         false => "Actors (--placements lists each fusion shard)",
     };
-    let actors = layout.section(title, |layout| actors(&status.placements, placements, layout));
+    let actors = layout.section(title, |layout| {
+        render_placements(&status.placements, placements, layout)
+    });
     format!("{facts}\n\n{nodes}\n{actors}")
 }
 
 /// Returns the label for a node's `STATE` column.
-pub(super) fn state(node: &v1::Node) -> &'static str {
+pub(super) fn node_state_label(node: &v1::Node) -> &'static str {
     match node {
         node if node.leaving => "leaving",
         node if !node.up => "DOWN",
@@ -403,7 +410,7 @@ pub(super) fn state(node: &v1::Node) -> &'static str {
 }
 
 /// Renders the actor placements. Fusion shards are grouped by node unless `all` is set.
-fn actors(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> String {
+fn render_placements(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("ACTOR"),
         Column::key("NODE"),
@@ -447,7 +454,7 @@ fn actors(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> Strin
 }
 
 /// Formats thousandths as a decimal number without trailing zeros.
-fn permille(value: u32) -> String {
+fn format_permille(value: u32) -> String {
     let text = format!("{}.{:03}", value / 1000, value % 1000);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
@@ -517,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn the_status_reads_at_a_glance() {
+    fn renders_healthy_cluster() {
         let expected = "\
 health       healthy
 cluster      00ff, version 1
@@ -537,26 +544,26 @@ Actors (--placements lists each fusion shard)
   lane/3           node-2  running      9
   2 fusion shards  node-1  running      -
 ";
-        let data = Data {
+        let data = DataStatus {
             readings: "each on two nodes".to_owned(),
             personal: "on every node".to_owned(),
-            troubles: Vec::new(),
+            problems: Vec::new(),
         };
-        assert_eq!(text(&status(), &data, false, Layout::unbounded()), expected);
+        assert_eq!(render_status(&status(), &data, false, Layout::unbounded()), expected);
     }
 
     #[test]
     fn a_node_that_is_down_degrades_the_cluster() {
         let mut status = status();
         status.nodes[1].up = false;
-        let (exit, troubles) = health(&status, &[]);
-        assert_eq!((exit, troubles), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
-        let text = text(&status, &Data::default(), false, Layout::unbounded());
+        let (exit, problems) = health(&status, &[]);
+        assert_eq!((exit, problems), (Exit::Degraded, vec!["node-2 is down".to_owned()]));
+        let text = render_status(&status, &DataStatus::default(), false, Layout::unbounded());
         assert!(text.starts_with("health       DEGRADED: node-2 is down\n"), "{text}");
     }
 
     #[test]
-    fn a_count_of_lost_readings_that_is_missing_is_not_taken_for_zero() {
+    fn incomplete_loss_count_falls_back_to_open_alarms() {
         let open = [(8, v1::Alarm::default())];
         let acknowledged = [(
             8,
@@ -576,17 +583,17 @@ Actors (--placements lists each fusion shard)
     }
 
     #[test]
-    fn a_task_that_panicked_degrades_it_and_is_named() {
+    fn failing_task_degrades_cluster_and_is_named() {
         let mut status = status();
         status.nodes[1].failing_tasks = vec!["retention".to_owned()];
-        let said = "node-2 has background tasks that keep failing (retention); see its log";
-        assert_eq!(health(&status, &[]), (Exit::Degraded, vec![said.to_owned()]));
+        let expected = "node-2 has background tasks that keep failing (retention); see its log";
+        assert_eq!(health(&status, &[]), (Exit::Degraded, vec![expected.to_owned()]));
     }
 
     #[test]
-    fn lost_readings_or_a_node_that_is_up_and_not_ready_degrade_it() {
+    fn lost_readings_or_unready_node_degrade_cluster() {
         assert_eq!(
-            health(&status(), &Vec::from_iter(loss(8, "raw readings"))).0,
+            health(&status(), &Vec::from_iter(loss_message(8, "raw readings"))).0,
             Exit::Degraded
         );
         let mut status = status();
@@ -598,7 +605,7 @@ Actors (--placements lists each fusion shard)
     }
 
     #[test]
-    fn a_clock_that_is_off_a_wrong_address_and_a_full_disk_are_said_with_what_to_do() {
+    fn reports_clock_skew_wrong_address_and_full_disk() {
         let mut status = status();
         status.nodes[0].clock_error_ms = Some(-2_000);
         assert_eq!(health(&status, &[]).0, Exit::Ok);
@@ -621,7 +628,7 @@ Actors (--placements lists each fusion shard)
     }
 
     #[test]
-    fn a_missing_quorum_or_a_differing_replica_makes_it_unhealthy() {
+    fn lost_quorum_or_diverged_replica_is_unhealthy() {
         assert_eq!(health(&status(), &[]).0, Exit::Ok);
         let leaderless = v1::GetStatusResponse {
             leader: None,
@@ -631,20 +638,20 @@ Actors (--placements lists each fusion shard)
         assert_eq!(health(&leaderless, &[]).0, Exit::Unhealthy);
         let mut alone = leaderless;
         alone.nodes[1].up = false;
-        let (_, troubles) = health(&alone, &[]);
-        assert_eq!(troubles, ["No majority: 1 of 2 nodes answers", "node-2 is down"]);
-        let mut differing = status();
-        differing.nodes[1].root = vec![8; 32].into();
-        let (exit, troubles) = health(&differing, &[]);
+        let (_, problems) = health(&alone, &[]);
+        assert_eq!(problems, ["No quorum: 1 of 2 nodes answers", "node-2 is down"]);
+        let mut diverged = status();
+        diverged.nodes[1].root = vec![8; 32].into();
+        let (exit, problems) = health(&diverged, &[]);
         assert_eq!(
-            (exit, troubles),
+            (exit, problems),
             (
                 Exit::Unhealthy,
                 vec!["the logs of node-1 and node-2 differ at 77 entries".to_owned()]
             )
         );
         // Logs of different sizes are expected to have different roots.
-        differing.nodes[1].log_size = 76;
-        assert_eq!(health(&differing, &[]).0, Exit::Ok);
+        diverged.nodes[1].log_size = 76;
+        assert_eq!(health(&diverged, &[]).0, Exit::Ok);
     }
 }

@@ -42,27 +42,27 @@ const COMMANDS: [(&str, &str, &str); 12] = [
 
 /// Replaces a synonym in `line` with its command. `line[0]` is the name of the binary.
 pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsString> {
-    let Some(at) = next_word(&line, 1) else { return line };
+    let Some(index) = next_word(&line, 1) else { return line };
     let find = |table: &[(&'static str, &'static str, &'static str)]| {
-        table.iter().find(|(word, ..)| line[at] == **word).copied()
+        table.iter().find(|(word, ..)| line[index] == **word).copied()
     };
-    let names_subcommand = |group: &str| {
-        let next = next_word(&line, at + 1).map(|next| &line[next]);
+    let has_subcommand = |group: &str| {
+        let next = next_word(&line, index + 1).map(|next| &line[next]);
         next.and_then(|next| root.find_subcommand(group)?.find_subcommand(next))
             .is_some()
     };
     let is_destination = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--to");
     let words = match (find(&GROUPS), find(&COMMANDS)) {
-        (Some((_, group, _)), _) if names_subcommand(group) => vec![group],
+        (Some((_, group, _)), _) if has_subcommand(group) => vec![group],
         (Some((_, group, command)), _) | (_, Some((_, group, command))) => vec![group, command],
-        (None, None) if line[at] == *"backup" && line.iter().any(is_destination) => vec!["cluster", "backup"],
+        (None, None) if line[index] == *"backup" && line.iter().any(is_destination) => vec!["cluster", "backup"],
         (None, None) => return line,
     };
-    line.splice(at..=at, words.into_iter().map(OsString::from));
+    line.splice(index..=index, words.into_iter().map(OsString::from));
     line
 }
 
-const SENDING_FILES: &str = "each kind of file has its own command:
+const UPLOAD_HINT: &str = "each kind of file has its own command:
 
   list or manifest   portcullis announce --declaration FILE
   scan               portcullis scanner submit PATH
@@ -75,15 +75,15 @@ In the console, a clerk sends lists, scans and lists of gate-outs on the page Up
 /// Returns a usage error if the command is `import` or `upload`, which could mean several commands.
 pub(super) fn ambiguous(line: &[OsString]) -> Option<clap::Error> {
     matches!(line[next_word(line, 1)?].to_str()?, "import" | "upload")
-        .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, SENDING_FILES))
+        .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, UPLOAD_HINT))
 }
 
 /// Returns the position of the first non-option argument at or after `index`. All global options take a value, which is
 /// skipped too.
-fn next_word(line: &[OsString], mut at: usize) -> Option<usize> {
+fn next_word(line: &[OsString], mut index: usize) -> Option<usize> {
     loop {
-        at += match line.get(at)?.to_str()? {
-            word if !word.starts_with('-') => return Some(at),
+        index += match line.get(index)?.to_str()? {
+            word if !word.starts_with('-') => return Some(index),
             option if option.len() == 2 || (option.starts_with("--") && !option.contains('=')) => 2,
             _ => 1,
         };
@@ -98,7 +98,7 @@ mod tests {
     use crate::cli::Cli;
 
     #[test]
-    fn every_synonym_names_a_command_and_hides_none() {
+    fn synonyms_map_to_existing_commands_without_shadowing() {
         let root = Cli::command();
         for (word, group, command) in GROUPS.into_iter().chain(COMMANDS) {
             assert!(root.find_subcommand(word).is_none(), "{word}");
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn import_and_upload_name_the_commands_for_each_kind_of_file() {
+    fn import_and_upload_suggest_specific_commands() {
         let hint = |line: &str| ambiguous(&Vec::from_iter(line.split(' ').map(OsString::from)));
         for line in ["portcullis import list.xlsx", "portcullis -o json upload"] {
             assert!(hint(line).unwrap().to_string().contains("announce --declaration"));
@@ -122,7 +122,7 @@ mod tests {
     fn only_the_command_is_replaced() {
         let root = Cli::command();
         let words = |line: &str| Vec::from_iter(format!("portcullis {line}").split(' ').map(OsString::from));
-        for (typed, meant) in [
+        for (typed, expected) in [
             ("case 41", "inspection show 41"),
             ("backup --to=dir", "cluster backup --to=dir"),
             ("backup status", "backup status"),
@@ -131,7 +131,7 @@ mod tests {
             ("--timeout=1s find release", "--timeout=1s inspection search release"),
             ("search cases", "search cases"),
         ] {
-            assert_eq!(resolve(&root, words(typed)), words(meant));
+            assert_eq!(resolve(&root, words(typed)), words(expected));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use portcullis_client::identity::{Speaker, identify};
+use portcullis_client::identity::{Credentials, identify};
 use portcullis_config::NodeConfig;
 use portcullis_server::process;
 
@@ -12,11 +12,11 @@ use crate::failure::{Exit, Failure};
 
 /// Reads a node's configuration and certificate. Without `--identity`, this process connects with that certificate from then on.
 pub(super) fn load(file: &Path) -> Result<NodeConfig, Failure> {
-    let failed = |why: String| Failure::new(Exit::Error, why).field("--config");
+    let to_failure = |message: String| Failure::new(Exit::Error, message).field("--config");
     let config = NodeConfig::load(Some(file), portcullis_config::environment(), &[]);
-    let mut config = config.map_err(|error| failed(error.to_string()))?;
-    if let Some(identity) = process::identify(&mut config).map_err(|error| failed(format!("{error:#}")))? {
-        identify(Speaker::Certificate(identity));
+    let mut config = config.map_err(|error| to_failure(error.to_string()))?;
+    if let Some(identity) = process::identify(&mut config).map_err(|error| to_failure(format!("{error:#}")))? {
+        identify(Credentials::Certificate(identity));
     }
     Ok(config)
 }

@@ -11,7 +11,7 @@ use portcullis_tlog::{Checkpoint, Error};
 use serde_json::json;
 
 use super::files;
-use super::trust::{self, rejected};
+use super::trust::{self, verification_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -31,11 +31,11 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
         trust::prove_extension(cluster, &checkpoint_file, earlier.checkpoint(), head).await?;
         tiler = resume(directory, earlier.checkpoint())?;
     }
-    let before = tiler.size();
+    let previous_size = tiler.size();
     let cannot_write = |error: io::Error| files::failure(directory, format!("cannot write to the directory: {error}"));
     // Restrict access, because the entries reveal why containers were selected.
-    let mut private = DirBuilder::new();
-    private
+    let mut builder = DirBuilder::new();
+    builder
         .recursive(true)
         .mode(0o700)
         .create(directory)
@@ -45,39 +45,41 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
             from: tiler.size(),
             max: u32::try_from(head.size - tiler.size()).unwrap_or(u32::MAX),
         };
-        let leaves = cluster.ask(&request).await?.leaves;
+        let leaves = cluster.call(&request).await?.leaves;
         if leaves.is_empty() {
-            let why = format!("the node does not have entry {} yet", request.from);
-            return Err(Failure::new(Exit::Unreachable, why).next("run the command again"));
+            let message = format!("the node does not have entry {} yet", request.from);
+            return Err(Failure::new(Exit::Unreachable, message).next("run the command again"));
         }
         for leaf in leaves {
-            for (tile, content) in tiler.push(&leaf).map_err(rejected)? {
-                replace(&directory.join(tile.path()), &content).map_err(cannot_write)?;
+            for (tile, content) in tiler.push(&leaf).map_err(verification_failure)? {
+                write_atomically(&directory.join(tile.path()), &content).map_err(cannot_write)?;
             }
         }
     }
     if (tiler.size(), tiler.root()) != (head.size, head.root) {
-        let why = "the entries that the node sent do not match the root of its checkpoint";
-        return Err(Failure::new(Exit::VerificationFailed, why).next("compare with other nodes: --endpoint HOST:PORT"));
+        let message = "the entries that the node sent do not match the root of its checkpoint";
+        return Err(
+            Failure::new(Exit::VerificationFailed, message).next("compare with other nodes: --endpoint HOST:PORT")
+        );
     }
     let finish = || {
         for (tile, content) in tiler.partial() {
-            replace(&directory.join(tile.path()), &content)?;
+            write_atomically(&directory.join(tile.path()), &content)?;
         }
-        replace(&directory.join("key-chain"), chain.to_string().as_bytes())?;
+        write_atomically(&directory.join("key-chain"), chain.to_string().as_bytes())?;
         rustix::fs::syncfs(File::open(directory)?)?;
-        replace(&checkpoint_file, signed.to_string().as_bytes())?;
+        write_atomically(&checkpoint_file, signed.to_string().as_bytes())?;
         rustix::fs::syncfs(File::open(directory)?).map_err(io::Error::from)
     };
     finish().map_err(cannot_write)?;
-    for tile in Tile::partial(before) {
+    for tile in Tile::partial(previous_size) {
         let full = directory.join(Tile { width: WIDTH, ..tile }.path());
         if full.exists() {
             // Best effort: superseded partial tiles only waste disk space.
             let _ = fs::remove_dir_all(full.with_extension("p"));
         }
     }
-    let added = head.size - before;
+    let added = head.size - previous_size;
     output.document(
         || json!({ "origin": head.origin, "size": head.size, "root": head.root.to_string(), "added": added }),
         |layout| {
@@ -92,11 +94,11 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
 }
 
 fn resume(directory: &Path, earlier: &Checkpoint) -> Result<Tiler, Failure> {
-    let next = "the directory is damaged; write the tiles to a new one";
+    let hint = "the directory is damaged; write the tiles to a new one";
     let partial = Tile::partial(earlier.size).into_iter();
-    let contents = partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.next(next)));
+    let contents = partial.map(|tile| files::read(&directory.join(tile.path())).map_err(|failure| failure.next(hint)));
     let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
-    let damaged = |why: String| files::failure(directory, why).next(next);
+    let damaged = |message: String| files::failure(directory, message).next(hint);
     let tiler = Tiler::resume(earlier.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
     match tiler.root() == earlier.root {
         true => Ok(tiler),
@@ -104,7 +106,7 @@ fn resume(directory: &Path, earlier: &Checkpoint) -> Result<Tiler, Failure> {
     }
 }
 
-fn replace(file: &Path, content: &[u8]) -> io::Result<()> {
+fn write_atomically(file: &Path, content: &[u8]) -> io::Result<()> {
     file.parent().map(fs::create_dir_all).transpose()?;
     let temporary = file.with_extension(format!("tmp{}", std::process::id()));
     fs::write(&temporary, content)?;

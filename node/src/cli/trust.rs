@@ -13,14 +13,14 @@ use portcullis_tlog::{Checkpoint, Error, KeyChain, KeyKind, SignedCheckpoint, Tr
 
 use super::files;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::remark;
 
 /// Printed when a file was verified without a trusted key or root.
-pub(super) const UNTRUSTED: &str = "Nothing was checked against a key or root that you trust, so this proves nothing about the \
+pub(super) const UNTRUSTED_WARNING: &str = "Nothing was checked against a key or root that you trust, so this proves nothing about the \
                                     port's log: anybody can make a file that passes.";
 /// Input size limit, well above the largest receipt or key chain.
-const FILE_MAX: u64 = 8 << 20;
+const MAX_FILE_BYTES: u64 = 8 << 20;
 
 /// The keys that a verifier trusts.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -46,8 +46,8 @@ impl TrustArgs {
         };
         let witnesses = trust.witnesses.len();
         if trust.quorum.is_some_and(|quorum| !(1..=witnesses).contains(&quorum)) {
-            let why = format!("expected 1 to {witnesses}, the number of witnesses");
-            return Err(Failure::usage("--witness-quorum", why));
+            let message = format!("expected 1 to {witnesses}, the number of witnesses");
+            return Err(Failure::usage("--witness-quorum", message));
         }
         Ok((!trust.keys.is_empty()).then_some(trust))
     }
@@ -60,21 +60,21 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
         let file = Path::new(value);
         let is_key = value.matches('+').count() >= 2 && !file.exists();
         let text = if is_key { value.clone() } else { read(file)? };
-        let wrong = |why: String| match is_key {
-            true => Failure::usage(option, why),
-            false => files::failure(file, why),
+        let to_failure = |message: String| match is_key {
+            true => Failure::usage(option, message),
+            false => files::failure(file, message),
         };
         let lines = text.lines().map(str::trim);
         let lines: Vec<&str> = lines
             .filter(|line| !line.is_empty() && !line.starts_with('#'))
             .collect();
         if lines.is_empty() {
-            return Err(wrong("the file has no key".to_owned()));
+            return Err(to_failure("the file has no key".to_owned()));
         }
         for line in lines {
-            let key: VerifierKey = line.parse().map_err(|error: Error| wrong(error.to_string()))?;
+            let key: VerifierKey = line.parse().map_err(|error: Error| to_failure(error.to_string()))?;
             if key.kind() != kind {
-                return Err(wrong(match key.kind() {
+                return Err(to_failure(match key.kind() {
                     KeyKind::Log => format!("{} is the key of a log, not of a witness", key.label()),
                     KeyKind::Witness => format!("{} is the key of a witness, not of a log", key.label()),
                 }));
@@ -92,9 +92,9 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
 pub(super) fn read(file: &Path) -> Result<String, Failure> {
     let mut bytes = Vec::new();
     File::open(file)
-        .and_then(|open| open.take(FILE_MAX + 1).read_to_end(&mut bytes))
+        .and_then(|open| open.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes))
         .map_err(|error| files::failure(file, format!("cannot read the file: {error}")))?;
-    if bytes.len() as u64 > FILE_MAX {
+    if bytes.len() as u64 > MAX_FILE_BYTES {
         return Err(files::failure(
             file,
             "it is larger than 8 MiB, so it is not a proof, checkpoint or key",
@@ -121,13 +121,13 @@ pub(super) async fn fetch_checkpoint(
     cluster: &Cluster,
     cosigned: bool,
 ) -> Result<(SignedCheckpoint, KeyChain), Failure> {
-    let response = cluster.ask(&v1::GetCheckpointRequest { cosigned }).await?;
+    let response = cluster.call(&v1::GetCheckpointRequest { cosigned }).await?;
     for error in &response.witness_errors {
-        remark(format!("warning: {}", plain(error)));
+        remark(format!("warning: {}", sanitize_text(error)));
     }
     Ok((
-        response.checkpoint.parse().map_err(rejected)?,
-        response.key_chain.parse().map_err(rejected)?,
+        response.checkpoint.parse().map_err(verification_failure)?,
+        response.key_chain.parse().map_err(verification_failure)?,
     ))
 }
 
@@ -137,7 +137,7 @@ pub(super) async fn fetch_consistency(cluster: &Cluster, old: u64, new: u64) -> 
         old_size: old,
         new_size: new,
     };
-    let response = cluster.ask(&request).await?;
+    let response = cluster.call(&request).await?;
     response.hashes.iter().map(|hash| digest(hash)).collect()
 }
 
@@ -174,7 +174,7 @@ pub(super) fn check_extension(
     proof: &[Digest],
 ) -> Result<(), Failure> {
     verify_consistency(old, new, proof).map_err(|error| {
-        let failure = rejected(error).field(file.display().to_string());
+        let failure = verification_failure(error).field(file.display().to_string());
         match old.origin == new.origin {
             true => failure,
             false => failure.next(format!(
@@ -187,7 +187,7 @@ pub(super) fn check_extension(
 }
 
 /// Converts a verification error to a failure with a suggested next step.
-pub(super) fn rejected(error: Error) -> Failure {
+pub(super) fn verification_failure(error: Error) -> Failure {
     let next = match error {
         Error::UntrustedKey { .. } => {
             "check that the key is this port's; after a rotation or restore, offline checks need the key chain (`portcullis log \

@@ -7,9 +7,9 @@ use serde_json::json;
 
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
-use super::status::state;
+use super::status::node_state_label;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 
@@ -26,7 +26,7 @@ pub enum UpgradeCommand {
     },
 }
 
-const FINISH: &str = "portcullis cluster upgrade finish";
+const FINISH_COMMAND: &str = "portcullis cluster upgrade finish";
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UpgradeCommand) -> Result<Exit, Failure> {
     match command {
@@ -47,7 +47,7 @@ enum Progress {
 }
 
 impl Progress {
-    fn of(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus) -> Self {
+    fn from_status(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus) -> Self {
         match upgrade.behind.is_empty() {
             _ if status.cluster_version >= upgrade.newest_version => Self::Finished,
             true => Self::Ready,
@@ -65,11 +65,14 @@ impl Progress {
 }
 
 /// Returns a hint for `cluster status` if the upgrade can be finished, otherwise an empty string.
-pub(super) fn ready(status: &v1::GetStatusResponse) -> String {
+pub(super) fn upgrade_hint(status: &v1::GetStatusResponse) -> String {
     match &status.upgrade {
         // Version 0 means that the cluster has not been bootstrapped yet.
-        Some(upgrade) if status.cluster_version > 0 && Progress::of(status, upgrade) == Progress::Ready => {
-            format!("to version {} can be finished: {FINISH}", upgrade.newest_version)
+        Some(upgrade) if status.cluster_version > 0 && Progress::from_status(status, upgrade) == Progress::Ready => {
+            format!(
+                "to version {} can be finished: {FINISH_COMMAND}",
+                upgrade.newest_version
+            )
         }
         _ => String::new(),
     }
@@ -78,18 +81,18 @@ pub(super) fn ready(status: &v1::GetStatusResponse) -> String {
 async fn status(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let status = cluster.status().await?;
     let Some(upgrade) = &status.upgrade else {
-        let what = format!(
+        let message = format!(
             "node-{} runs a version that does not support upgrades",
             status.answering_node
         );
-        return Err(Failure::new(Exit::Precondition, what)
+        return Err(Failure::new(Exit::Precondition, message)
             .next("connect to a node that runs the new version: --endpoint HOST:PORT"));
     };
     output.document(
         || {
             let mut json = to_json("UpgradeStatus", upgrade);
             json["cluster_version"] = json!(status.cluster_version);
-            json["progress"] = json!(Progress::of(&status, upgrade).as_str());
+            json["progress"] = json!(Progress::from_status(&status, upgrade).as_str());
             json
         },
         |layout| text(&status, upgrade, layout),
@@ -119,21 +122,21 @@ fn text(status: &v1::GetStatusResponse, upgrade: &v1::UpgradeStatus, layout: Lay
         vec![
             format!("node-{}", node.id),
             node.address.clone(),
-            state(node).to_owned(),
+            node_state_label(node).to_owned(),
             node.version.to_string(),
         ]
     });
     let nodes = layout.table(&COLUMNS, nodes.collect());
-    let next = match Progress::of(status, upgrade) {
+    let next = match Progress::from_status(status, upgrade) {
         Progress::Finished => "There is nothing to upgrade.\n".to_owned(),
         Progress::Ready => format!(
-            "Every node supports version {}. To activate it: {FINISH}\n",
+            "Every node supports version {}. To activate it: {FINISH_COMMAND}\n",
             upgrade.newest_version
         ),
         Progress::Waiting => {
             let behind: Vec<_> = upgrade.behind.iter().map(|member| member.detail.as_str()).collect();
             layout.section("The upgrade cannot be finished yet", |layout| {
-                let lines = behind.iter().map(|detail| layout.paragraph(&plain(detail)));
+                let lines = behind.iter().map(|detail| layout.paragraph(&sanitize_text(detail)));
                 lines.collect::<Vec<_>>().join("\n")
             })
         }
@@ -146,11 +149,11 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
     let request = v1::FinishUpgradeRequest {
         context: encode(&context),
     };
-    let finished = cluster.ask(&request).await?;
+    let finished = cluster.call(&request).await?;
     let version = finished.cluster_version;
     // The responding node activates the newest version that it supports, which may be older than this binary's.
     if version < Version::NEWEST.number() {
-        let what = format!(
+        let problem = format!(
             "The upgrade to cluster version {} is not finished: the responding node supports versions up to {version} only",
             Version::NEWEST.number()
         );
@@ -159,17 +162,17 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
             Version::NEWEST.program()
         );
         if finished.applied.is_none_or(|applied| applied.entry.is_none()) {
-            return Err(Failure::new(Exit::Precondition, what).next(next));
+            return Err(Failure::new(Exit::Precondition, problem).next(next));
         }
-        remark(format!("{what}; {next}."));
+        remark(format!("{problem}; {next}."));
     }
-    let done = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
+    let message = format!("Cluster version {version} is active; nodes with older binaries can no longer take part");
     report(
         output,
         finished.applied,
         &context,
         json!({ "cluster_version": version }),
-        &done,
+        &message,
     )
 }
 
@@ -203,12 +206,12 @@ mod tests {
         }
     }
 
-    fn shown(status: &v1::GetStatusResponse) -> String {
+    fn render(status: &v1::GetStatusResponse) -> String {
         text(status, status.upgrade.as_ref().unwrap(), Layout::unbounded())
     }
 
     #[test]
-    fn an_upgrade_says_who_is_behind_then_what_to_do_and_then_nothing() {
+    fn renders_waiting_ready_and_finished_upgrades() {
         let waiting = status(1, &[2]);
         let expected = "\
 cluster version  1
@@ -221,17 +224,17 @@ node-2  127.0.0.1:7402  up            1
 The upgrade cannot be finished yet
   node-2 is old
 ";
-        assert_eq!(shown(&waiting), expected);
-        assert_eq!(ready(&waiting), "");
+        assert_eq!(render(&waiting), expected);
+        assert_eq!(upgrade_hint(&waiting), "");
 
-        let all_know = status(1, &[]);
-        assert!(shown(&all_know).ends_with("To activate it: portcullis cluster upgrade finish\n"));
+        let all_upgraded = status(1, &[]);
+        assert!(render(&all_upgraded).ends_with("To activate it: portcullis cluster upgrade finish\n"));
         assert_eq!(
-            ready(&all_know),
+            upgrade_hint(&all_upgraded),
             "to version 2 can be finished: portcullis cluster upgrade finish"
         );
         let finished = status(2, &[]);
-        assert!(shown(&finished).ends_with("nothing to upgrade.\n"));
-        assert_eq!(ready(&finished), "");
+        assert!(render(&finished).ends_with("nothing to upgrade.\n"));
+        assert_eq!(upgrade_hint(&finished), "");
     }
 }

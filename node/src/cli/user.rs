@@ -95,7 +95,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
                 secret: secret.clone(),
                 reason: invitation.reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             print_invitation(cluster, output, &invitation, &secret, applied, &context)
         }
         UserCommand::Reset(invitation) => {
@@ -106,14 +106,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
                 secret: secret.clone(),
                 reason: invitation.reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             print_invitation(cluster, output, &invitation, &secret, applied, &context)
         }
         UserCommand::Ls => {
-            let listed = cluster.ask(&v1::ListUsersRequest {}).await?;
+            let response = cluster.call(&v1::ListUsersRequest {}).await?;
             output.document(
-                || to_json("ListUsersResponse", &listed),
-                |layout| table(&listed.users, layout),
+                || to_json("ListUsersResponse", &response),
+                |layout| table(&response.users, layout),
             )?;
             Ok(Exit::Ok)
         }
@@ -125,7 +125,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
                 revision: 0,
                 reason: args.reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(
                 output,
                 applied,
@@ -141,7 +141,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCom
                 name: name.clone(),
                 reason: args.reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(
                 output,
                 applied,

@@ -14,9 +14,9 @@ use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
 /// Maximum number of containers fetched per request.
-const PAGE: u32 = 500;
+const PAGE_SIZE: u32 = 500;
 /// Maximum number of vessel calls suggested when a query is ambiguous.
-const NAMED_MAX: usize = 10;
+const MAX_SUGGESTIONS: usize = 10;
 
 /// Subcommands of `portcullis vessel`.
 #[derive(Debug, Clone, Subcommand)]
@@ -65,8 +65,8 @@ Example:
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselCommand) -> Result<Exit, Failure> {
     match command {
         VesselCommand::Ls { terminal } => {
-            let listed = list(cluster, "", &terminal.unwrap_or_default()).await?;
-            print_calls(output, &listed)
+            let response = list(cluster, "", &terminal.unwrap_or_default()).await?;
+            print_calls(output, &response)
         }
         VesselCommand::Show { vessel, terminal } => show(cluster, output, vessel, terminal.unwrap_or_default()).await,
         VesselCommand::Move { to, change } => change::run(cluster, output, change, Some(to)).await,
@@ -80,16 +80,16 @@ async fn list(cluster: &Cluster, vessel: &str, terminal: &str) -> Result<v1::Lis
         terminal: terminal.to_owned(),
         consistency: v1::Consistency::Quorum.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
-fn print_calls(output: &mut Output, listed: &v1::ListVesselCallsResponse) -> Result<Exit, Failure> {
+fn print_calls(output: &mut Output, response: &v1::ListVesselCallsResponse) -> Result<Exit, Failure> {
     output.document(
-        || to_json("ListVesselCallsResponse", listed),
-        |layout| calls(&listed.calls, layout),
+        || to_json("ListVesselCallsResponse", response),
+        |layout| render_calls(&response.calls, layout),
     )?;
-    if listed.truncated {
-        let shown = listed.calls.len();
+    if response.truncated {
+        let shown = response.calls.len();
         remark(format!("Showing the first {shown} calls; --terminal narrows the list."));
     }
     Ok(Exit::Ok)
@@ -99,12 +99,12 @@ async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: 
     let mut request = v1::GetVesselCallRequest {
         vessel,
         terminal,
-        page_size: PAGE,
+        page_size: PAGE_SIZE,
         consistency: v1::Consistency::Quorum.into(),
         ..Default::default()
     };
-    let mut found = match cluster.ask(&request).await {
-        Ok(found) => found,
+    let mut response = match cluster.call(&request).await {
+        Ok(response) => response,
         Err(mut failure) if failure.exit == Exit::NotFound => {
             failure.next.clear();
             let failure = failure.next("list the calls with open inspections: portcullis vessel ls");
@@ -114,35 +114,35 @@ async fn show(cluster: &Cluster, output: &mut Output, vessel: String, terminal: 
             let listed = list(cluster, &request.vessel, &request.terminal).await;
             let listed = listed.ok().filter(|listed| listed.calls.len() > 1).ok_or(failure)?;
             print_calls(output, &listed)?;
-            return Err(ambiguous(&request.vessel, &listed.calls));
+            return Err(ambiguous_query_failure(&request.vessel, &listed.calls));
         }
         Err(failure) => return Err(failure),
     };
-    while !found.next_page_token.is_empty() {
-        request.page_token = std::mem::take(&mut found.next_page_token);
-        let page = cluster.ask(&request).await?;
-        found.containers.extend(page.containers);
-        found.next_page_token = page.next_page_token;
+    while !response.next_page_token.is_empty() {
+        request.page_token = std::mem::take(&mut response.next_page_token);
+        let page = cluster.call(&request).await?;
+        response.containers.extend(page.containers);
+        response.next_page_token = page.next_page_token;
     }
     output.document(
-        || to_json("GetVesselCallResponse", &found),
-        |layout| call(&found, layout),
+        || to_json("GetVesselCallResponse", &response),
+        |layout| render_call(&response, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn ambiguous(text: &str, calls: &[v1::VesselCallSummary]) -> Failure {
+fn ambiguous_query_failure(text: &str, calls: &[v1::VesselCallSummary]) -> Failure {
     let failure = Failure::usage("TEXT", format!("{} calls match {text:?}", calls.len()));
-    calls.iter().take(NAMED_MAX).fold(failure, |failure, one| {
-        let name = one.call.as_ref().map(words::call).unwrap_or_default();
+    calls.iter().take(MAX_SUGGESTIONS).fold(failure, |failure, summary| {
+        let name = summary.call.as_ref().map(words::vessel_call).unwrap_or_default();
         failure.next(format!(
             "for {name} at {}: portcullis vessel show {}",
-            one.terminal, one.id
+            summary.terminal, summary.id
         ))
     })
 }
 
-fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
+fn render_calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 14] = [
         Column::key("CALL").prose(),
         Column::main("TERMINAL"),
@@ -162,12 +162,12 @@ fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
     if calls.is_empty() && !layout.is_csv() {
         return "No vessel call has open inspections.".to_owned();
     }
-    let rows = calls.iter().map(|one| {
-        let call = one.call.clone().unwrap_or_default();
-        let mut row = vec![words::call(&call), one.terminal.clone()];
+    let rows = calls.iter().map(|summary| {
+        let call = summary.call.clone().unwrap_or_default();
+        let mut row = vec![words::vessel_call(&call), summary.terminal.clone()];
         row.extend([call.arrives_at_ms, call.departs_at_ms].map(|at| or_dash(at.map(|at| layout.time(at)))));
-        row.extend(counts(one).map(|(_, count)| count));
-        row.push(one.id.clone());
+        row.extend(counts(summary).map(|(_, count)| count));
+        row.push(summary.id.clone());
         row
     });
     layout.table(&COLUMNS, rows.collect())
@@ -188,7 +188,7 @@ fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 9] {
     .map(|(name, count)| (name, count.to_string()))
 }
 
-fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
+fn render_call(response: &v1::GetVesselCallResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::key("INSPECTION"),
         Column::key("CONTAINER"),
@@ -199,32 +199,32 @@ fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
         Column::extra("STAGE"),
         Column::extra("GOODS").prose(),
     ];
-    let summary = found.call.clone().unwrap_or_default();
+    let summary = response.call.clone().unwrap_or_default();
     let call = summary.call.clone().unwrap_or_default();
     let time = |at: Option<u64>| at.map(|at| layout.time(at)).unwrap_or_default();
     let mut facts = vec![
-        ("call", words::call(&call)),
+        ("call", words::vessel_call(&call)),
         ("vessel ID", call.vessel_id.clone()),
         ("terminal", summary.terminal.clone()),
         ("arrives", time(call.arrives_at_ms)),
         ("departs", time(call.departs_at_ms)),
     ];
     facts.extend(counts(&summary));
-    let rows = found.containers.iter().filter_map(|one| {
-        let case = one.inspection.as_ref()?;
+    let rows = response.containers.iter().filter_map(|container| {
+        let case = container.inspection.as_ref()?;
         let routing = case.visit.as_ref().and_then(|visit| visit.routing.as_ref());
         Some(vec![
             format!("insp-{}", case.number),
             case.equipment_id.clone(),
             match case.stage() {
                 v1::Stage::Seized => words::stage(case.stage),
-                _ => words::progress(one.progress),
+                _ => words::progress(container.progress),
             },
-            arrival(one).to_owned(),
-            if one.outbound { "outbound" } else { "inbound" }.to_owned(),
+            arrival(container).to_owned(),
+            if container.outbound { "outbound" } else { "inbound" }.to_owned(),
             words::direction(routing.map_or(0, |routing| routing.direction)),
-            words::standing(case),
-            one.goods.clone(),
+            words::inspection_status(case),
+            container.goods.clone(),
         ])
     });
     let containers = layout.section("Containers", |layout| layout.table(&COLUMNS, rows.collect()));
@@ -266,19 +266,19 @@ mod tests {
     }
 
     #[test]
-    fn each_count_stands_under_its_heading() {
+    fn counts_appear_in_the_correct_columns() {
         let expected = "\
 CALL              TERMINAL  ARRIVES  DEPARTS  OPEN  EXPECTED  NO MANIFEST  SCREENING  SELECTED  HELD  RELEASED  SHORTLANDED  OVERLANDED  ID
 Nordic Star 042W  T1        -        -          15         9            1          2         3     4         5            6           7  a";
-        assert_eq!(calls(&[summary("042W", "a")], Layout::unbounded()), expected);
+        assert_eq!(render_calls(&[summary("042W", "a")], Layout::unbounded()), expected);
     }
 
     #[test]
-    fn an_ambiguous_text_gives_a_command_for_each_call() {
-        let told = ambiguous("nordic", &[summary("042W", "a"), summary("043W", "b")]).to_string();
+    fn ambiguous_query_suggests_a_command_for_each_call() {
+        let message = ambiguous_query_failure("nordic", &[summary("042W", "a"), summary("043W", "b")]).to_string();
         assert!(
-            told.contains("for Nordic Star 043W at T1: portcullis vessel show b"),
-            "{told}"
+            message.contains("for Nordic Star 043W at T1: portcullis vessel show b"),
+            "{message}"
         );
     }
 }

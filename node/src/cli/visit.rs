@@ -7,11 +7,11 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use super::examination::TargetArg;
-use super::inspection::equipment;
+use super::inspection::parse_equipment_id;
 use super::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::duration::format_duration;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::Output;
 
 /// The subcommands of `portcullis inspection` about a container's visit.
@@ -129,8 +129,8 @@ impl CollectorArgs {
 
 /// Parses a transit time into milliseconds. The unit is required, because `--within 4` would otherwise mean 4 seconds.
 pub(super) fn transit_time(text: &str) -> Result<u64, String> {
-    let ms =
-        crate::duration::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
+    let ms = crate::duration::parse_offset_ms(text)
+        .filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
     ms.ok_or_else(|| "expected a time with its unit, such as 90m, 4h or 2d, above 0 and at most 3d".to_owned())
 }
 
@@ -150,12 +150,13 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
-            let more = json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
+            let extra_fields =
+                json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
             let (back, time) = (if returns { " and back" } else { "" }, format_duration(within));
-            let done = format!(
+            let message = format!(
                 "insp-{inspection} may move to {}{back} within {time}; this is not a release",
-                plain(&to)
+                sanitize_text(&to)
             );
             let request = v1::PermitMoveRequest {
                 context: encode(&context),
@@ -165,38 +166,38 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
                 returns,
                 reason,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            report(output, applied, &context, more, &done)
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            report(output, applied, &context, extra_fields, &message)
         }
         VisitCommand::CancelPermit {
             target,
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::CancelPermitRequest {
                 context: encode(&context),
                 inspection,
                 reason,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            let done = format!("The permit to move insp-{inspection} is cancelled");
-            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            let message = format!("The permit to move insp-{inspection} is cancelled");
+            report(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
         VisitCommand::Close {
             target,
             reason,
             options,
         } => {
-            let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
+            let (context, inspection) = (context(&options, None)?, target.resolve(cluster).await?);
             let request = v1::CloseVisitRequest {
                 context: encode(&context),
                 inspection,
                 reason,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            let done = format!("The visit of insp-{inspection} is closed; this is not a release");
-            report(output, applied, &context, json!({ "inspection": inspection }), &done)
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            let message = format!("The visit of insp-{inspection} is closed; this is not a release");
+            report(output, applied, &context, json!({ "inspection": inspection }), &message)
         }
     }
 }
@@ -209,8 +210,8 @@ async fn arrive(
     discharge: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let (container, context) = (equipment(container)?, context(options, None)?);
-    let (mode, word) = match discharge {
+    let (container, context) = (parse_equipment_id(container)?, context(options, None)?);
+    let (mode, mode_name) = match discharge {
         true => (v1::ArrivalMode::Discharge, "discharge"),
         false => (v1::ArrivalMode::GateIn, "gate_in"),
     };
@@ -220,16 +221,15 @@ async fn arrive(
         terminal,
         mode: mode.into(),
     };
-    let arrived = cluster.ask(&request).await.map_err(with_option)?;
+    let arrived = cluster.call(&request).await.map_err(with_option_name)?;
     let (inspection, terminal) = (arrived.inspection, &request.terminal);
-    let more =
-        json!({ "equipment_id": request.equipment_id, "inspection": inspection, "terminal": terminal, "mode": word });
-    let done = format!("{container} (insp-{inspection}) has arrived at {terminal}");
-    report(output, arrived.applied, &context, more, &done)
+    let extra_fields = json!({ "equipment_id": request.equipment_id, "inspection": inspection, "terminal": terminal, "mode": mode_name });
+    let message = format!("{container} (insp-{inspection}) has arrived at {terminal}");
+    report(output, arrived.applied, &context, extra_fields, &message)
 }
 
 /// Replaces the API field name in a failure with the corresponding command-line option.
-pub(super) fn with_option(failure: Failure) -> Failure {
+pub(super) fn with_option_name(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("origin") => "--from",
         Some("destination" | "to") => "--to",

@@ -10,14 +10,14 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::GlobalOptions;
-use super::status::{LOST_PERSONAL, loss, open_loss};
+use super::status::{LOST_PERSONAL_PREFIX, fetch_unacknowledged_loss, loss_message};
 use super::{readings, standby, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::personal_copies;
 
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Arguments of `portcullis cluster wait`.
 #[derive(Debug, Clone, clap::Args)]
@@ -36,7 +36,7 @@ pub struct WaitArgs {
 impl WaitArgs {
     /// Returns whether to wait for `node`. Standbys are skipped unless named, so that a failed standby cannot block
     /// work at the main site.
-    fn awaits(&self, node: &v1::Node) -> bool {
+    fn should_wait_for(&self, node: &v1::Node) -> bool {
         !node.leaving && (node.standby.is_none() || self.nodes.contains(&NodeId(node.id)))
     }
 }
@@ -44,43 +44,43 @@ impl WaitArgs {
 /// The command number that every node must have applied, and the time since the wait began. Older heartbeats do not
 /// count.
 #[derive(Debug, Clone, Copy)]
-struct Mark {
+struct CatchUpTarget {
     applied: u64,
-    age: Duration,
+    elapsed: Duration,
 }
 
 pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &WaitArgs) -> Result<Exit, Failure> {
     let config = args.config.as_deref().map(this_node::load).transpose()?;
-    let mut asking = global.clone();
-    let mut cluster = this_node::cluster(&asking, config.as_ref())?;
-    let began = Instant::now();
-    let end = began + cluster.timeout();
+    let mut options = global.clone();
+    let mut cluster = this_node::cluster(&options, config.as_ref())?;
+    let started = Instant::now();
+    let deadline = started + cluster.timeout();
     let mut target = None;
     let mut reasons = vec!["no node has responded".to_owned()];
-    let mut lacking = vec!["the nodes have not reported their copies".to_owned()];
-    while Instant::now() < end {
-        let asked = began.elapsed();
-        match timeout_at(end, cluster.status()).await {
+    let mut replica_problems = vec!["the nodes have not reported their copies".to_owned()];
+    while Instant::now() < deadline {
+        let waited = started.elapsed();
+        match timeout_at(deadline, cluster.status()).await {
             Ok(Ok(status)) => {
                 let newest = status.nodes.iter().map(|node| node.applied_command).max().unwrap_or(0);
-                reasons = obstacles(
+                reasons = not_ready_reasons(
                     &status,
-                    Mark {
+                    CatchUpTarget {
                         applied: *target.get_or_insert(newest),
-                        age: asked,
+                        elapsed: waited,
                     },
                     args,
                 );
                 if reasons.is_empty() {
-                    let missing = timeout_at(end, missing_copies(&cluster, &status)).await;
+                    let missing = timeout_at(deadline, missing_copies(&cluster, &status)).await;
                     // If the count times out, keep the previous result, which is more informative.
-                    lacking = missing.unwrap_or(lacking);
-                    reasons.clone_from(&lacking);
+                    replica_problems = missing.unwrap_or(replica_problems);
+                    reasons.clone_from(&replica_problems);
                 }
                 if reasons.is_empty() {
                     let (nodes, waited_ms) = (
-                        status.nodes.iter().filter(|node| args.awaits(node)).count(),
-                        began.elapsed().as_millis() as u64,
+                        status.nodes.iter().filter(|node| args.should_wait_for(node)).count(),
+                        started.elapsed().as_millis() as u64,
                     );
                     output.document(
                         || json!({ "ready": true, "nodes": nodes, "waited_ms": waited_ms }),
@@ -89,9 +89,9 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                     return Ok(Exit::Ok);
                 }
                 // A 0.2.0 node does not report binary versions, so try the next endpoint.
-                if asking.endpoints.len() > 1 && status.nodes.iter().all(|node| node.program_version.is_empty()) {
-                    asking.endpoints.rotate_left(1);
-                    cluster = this_node::cluster(&asking, config.as_ref())?;
+                if options.endpoints.len() > 1 && status.nodes.iter().all(|node| node.program_version.is_empty()) {
+                    options.endpoints.rotate_left(1);
+                    cluster = this_node::cluster(&options, config.as_ref())?;
                 }
             }
             // Retry all but usage errors: a new cluster briefly has no roles, and a starting node may not be listening
@@ -100,43 +100,43 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
             Ok(Err(failure)) => reasons = vec![failure.what],
             Err(_) => break,
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
-    let what = format!(
+    let message = format!(
         "The cluster is not ready after {} s: {}",
         cluster.timeout().as_secs(),
         reasons.join("; ")
     );
-    Err(Failure::new(Exit::Unreachable, what)
+    Err(Failure::new(Exit::Unreachable, message)
         .next("do not stop another node; check the logs of these nodes, or wait longer with --timeout"))
 }
 
 /// Describes the raw readings and personal records that are not yet replicated, and any unacknowledged loss of personal
 /// records.
 async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Vec<String> {
-    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::of(cluster));
-    let unsettled = match copies {
+    let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::fetch(cluster));
+    let readings_problem = match copies {
         Ok(copies) => copies
-            .filter(|copies| copies.missing > 0 || !readings::is_checked(copies))
-            .map(|copies| readings::in_words(&copies)),
+            .filter(|copies| copies.missing > 0 || !readings::is_replica_check_current(copies))
+            .map(|copies| readings::describe_replication(&copies)),
         Err(failure) => Some(failure.what),
     };
-    let mut reasons = Vec::from_iter(unsettled.map(|why| format!("raw readings: {why}")));
+    let mut reasons = Vec::from_iter(readings_problem.map(|problem| format!("raw readings: {problem}")));
     match personal {
         Ok(Some(personal)) => {
-            let stays = |id: u64| {
+            let is_required = |id: u64| {
                 status
                     .nodes
                     .iter()
                     .all(|node| node.id != id || (!node.leaving && node.standby.is_none()))
             };
-            let gaps = personal_copies::gaps(&personal).filter(|(node, _)| stays(*node));
+            let gaps = personal_copies::gaps(&personal).filter(|(node, _)| is_required(*node));
             reasons.extend(gaps.map(|(_, gap)| gap));
             // Older cluster versions have no alarm to acknowledge, so a loss would block the upgrade that introduces
             // the alarm.
             if status.cluster_version >= AlarmKey::LostPersonal(0).since().number() {
-                let lost = open_loss(cluster, status, LOST_PERSONAL, personal.lost, true).await;
-                reasons.extend(loss(lost, "personal records"));
+                let lost = fetch_unacknowledged_loss(cluster, status, LOST_PERSONAL_PREFIX, personal.lost, true).await;
+                reasons.extend(loss_message(lost, "personal records"));
             }
         }
         Ok(None) => {
@@ -151,39 +151,39 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
 }
 
 /// Returns the reasons why it is not yet safe to stop the next node.
-fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec<String> {
+fn not_ready_reasons(status: &v1::GetStatusResponse, target: CatchUpTarget, args: &WaitArgs) -> Vec<String> {
     let mut reasons = Vec::new();
     if !status.has_quorum || status.leader.is_none() {
         reasons.push("there is no leader".to_owned());
     }
-    let members = || status.nodes.iter().filter(|node| args.awaits(node));
+    let members = || status.nodes.iter().filter(|node| args.should_wait_for(node));
     let absent = args
         .nodes
         .iter()
         .filter(|wanted| members().all(|node| node.id != wanted.0));
     reasons.extend(absent.map(|node| format!("{node} is not a member")));
     for node in members() {
-        let heard = node.id == status.answering_node
+        let has_fresh_heartbeat = node.id == status.answering_node
             || node
                 .heartbeat_age_ms
-                .is_some_and(|age| Duration::from_millis(age + 1) < mark.age);
+                .is_some_and(|age| Duration::from_millis(age + 1) < target.elapsed);
         let named = args.nodes.is_empty() || args.nodes.contains(&NodeId(node.id));
-        let why = match args
+        let reason = match args
             .runs
             .as_ref()
             .filter(|wanted| named && **wanted != node.program_version)
         {
             _ if !node.up => "is down".to_owned(),
-            _ if !heard => "has sent no heartbeat".to_owned(),
+            _ if !has_fresh_heartbeat => "has sent no heartbeat".to_owned(),
             _ if !node.not_ready.is_empty() => format!("is not ready: {}", node.not_ready),
-            _ if node.applied_command < mark.applied.max(1) => "has not caught up".to_owned(),
-            _ if standby::lags(node, mark.age.as_millis() as u64) => "is still copying data".to_owned(),
+            _ if node.applied_command < target.applied.max(1) => "has not caught up".to_owned(),
+            _ if standby::is_lagging(node, target.elapsed.as_millis() as u64) => "is still copying data".to_owned(),
             _ if node.voter && node.standby.is_some() => "is still a voter".to_owned(),
             _ if !node.voter && node.standby.is_none() => "is not a voter yet".to_owned(),
             Some(wanted) => format!("does not run {wanted}"),
             None => continue,
         };
-        reasons.push(format!("node-{} {why}", node.id));
+        reasons.push(format!("node-{} {reason}", node.id));
     }
     reasons
 }
@@ -193,8 +193,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_the_ledger_still_has_as_up_passes_only_with_a_new_heartbeat_and_the_whole_log() {
-        let well = v1::Node {
+    fn node_marked_up_still_needs_fresh_heartbeat_and_full_log() {
+        let healthy = v1::Node {
             id: 2,
             up: true,
             voter: true,
@@ -208,7 +208,7 @@ mod tests {
             runs: Some("0.3.0".to_owned()),
             config: None,
         };
-        let of = |node: v1::Node| {
+        let reasons_for = |node: v1::Node| {
             let status = v1::GetStatusResponse {
                 has_quorum: true,
                 leader: Some(1),
@@ -216,49 +216,55 @@ mod tests {
                 nodes: vec![node],
                 ..Default::default()
             };
-            obstacles(
+            not_ready_reasons(
                 &status,
-                Mark {
+                CatchUpTarget {
                     applied: 50,
-                    age: Duration::from_millis(300),
+                    elapsed: Duration::from_millis(300),
                 },
                 &args,
             )
             .join("; ")
         };
-        assert_eq!(of(well.clone()), "");
-        for (node, why) in [
+        assert_eq!(reasons_for(healthy.clone()), "");
+        for (node, expected) in [
             (
                 v1::Node {
                     heartbeat_age_ms: Some(400),
-                    ..well.clone()
+                    ..healthy.clone()
                 },
                 "node-2 has sent no heartbeat",
             ),
             (
                 v1::Node {
                     applied_command: 49,
-                    ..well.clone()
+                    ..healthy.clone()
                 },
                 "node-2 has not caught up",
             ),
             (
                 v1::Node {
                     not_ready: "it lags".to_owned(),
-                    ..well.clone()
+                    ..healthy.clone()
                 },
                 "node-2 is not ready: it lags",
             ),
             (
                 v1::Node {
                     program_version: String::new(),
-                    ..well.clone()
+                    ..healthy.clone()
                 },
                 "node-2 does not run 0.3.0",
             ),
-            (v1::Node { id: 3, ..well.clone() }, "node-2 is not a member"),
+            (
+                v1::Node {
+                    id: 3,
+                    ..healthy.clone()
+                },
+                "node-2 is not a member",
+            ),
         ] {
-            assert_eq!(of(node), why);
+            assert_eq!(reasons_for(node), expected);
         }
     }
 }

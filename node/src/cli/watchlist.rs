@@ -14,7 +14,7 @@ use serde_json::json;
 
 pub use self::offline::EvaluateNamesArgs;
 pub(super) use self::offline::evaluate;
-use self::text::Shown;
+use self::text::HitView;
 use super::GlobalOptions;
 use super::inspection;
 use super::json::to_json;
@@ -121,7 +121,7 @@ pub(super) async fn run(
             let request = v1::ListWatchlistsRequest {
                 consistency: CONSISTENCY,
             };
-            let response = global.cluster()?.ask(&request).await?;
+            let response = global.cluster()?.call(&request).await?;
             output.document(
                 || to_json("ListWatchlistsResponse", &response),
                 |layout| text::lists(&response.lists, layout),
@@ -135,7 +135,7 @@ pub(super) async fn run(
                 name: name.clone(),
                 reason: reason.clone(),
             };
-            let applied = global.cluster()?.ask(&request).await?.applied;
+            let applied = global.cluster()?.call(&request).await?.applied;
             report(
                 output,
                 applied,
@@ -171,10 +171,10 @@ pub(super) async fn run(
         WatchlistCommand::Hits { inspection } => {
             let cluster = &global.cluster()?;
             let request = v1::ListHitsRequest {
-                inspection: number(cluster, inspection).await?,
+                inspection: resolve_inspection(cluster, inspection).await?,
                 consistency: CONSISTENCY,
             };
-            let response = cluster.ask(&request).await?;
+            let response = cluster.call(&request).await?;
             output.document(
                 || to_json("ListHitsResponse", &response),
                 |layout| text::hits(&response, layout),
@@ -188,49 +188,50 @@ pub(super) async fn run(
             options,
         } => {
             let (cluster, context) = (&global.cluster()?, context(options, None)?);
-            let inspection = number(cluster, inspection).await?;
+            let inspection = resolve_inspection(cluster, inspection).await?;
             let request = v1::DismissHitRequest {
                 context: encode(&context),
                 inspection,
                 hit: *hit,
                 reason: reason.clone(),
             };
-            let response = cluster.ask(&request).await?;
-            let done = match response.awaits_officer {
+            let response = cluster.call(&request).await?;
+            let message = match response.awaits_officer {
                 true => format!("hit {hit} of insp-{inspection} stays open until a second officer dismisses it"),
                 false => format!("hit {hit} of insp-{inspection} is dismissed; this does not release the container"),
             };
-            let more = json!({ "inspection": inspection, "hit": hit, "awaits_officer": response.awaits_officer });
-            report(output, response.applied, &context, more, &done)
+            let extra_fields =
+                json!({ "inspection": inspection, "hit": hit, "awaits_officer": response.awaits_officer });
+            report(output, response.applied, &context, extra_fields, &message)
         }
         WatchlistCommand::Show { files } => offline::show(output, files),
     }
 }
 
 async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let mut all = v1::ListOpenHitsResponse::default();
+    let mut merged = v1::ListOpenHitsResponse::default();
     loop {
         let request = v1::ListOpenHitsRequest {
-            after: all.inspections.last().map_or(0, |last| last.inspection),
+            after: merged.inspections.last().map_or(0, |last| last.inspection),
             consistency: CONSISTENCY,
         };
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         let is_last = !page.more || page.inspections.is_empty();
-        all.inspections.extend(page.inspections);
+        merged.inspections.extend(page.inspections);
         if is_last {
             break;
         }
     }
     output.document(
-        || to_json("ListOpenHitsResponse", &all),
+        || to_json("ListOpenHitsResponse", &merged),
         |layout| {
-            if all.inspections.is_empty() {
+            if merged.inspections.is_empty() {
                 if layout.is_csv() {
                     return text::hit_table(&v1::ListHitsResponse::default(), layout);
                 }
                 return "No open watch-list hits.".to_owned();
             }
-            let texts = all.inspections.iter().map(|hits| text::hits(hits, layout));
+            let texts = merged.inspections.iter().map(|hits| text::hits(hits, layout));
             texts.collect::<Vec<_>>().join("\n\n")
         },
     )?;
@@ -238,7 +239,7 @@ async fn open_hits(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failu
 }
 
 async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRequest) -> Result<Exit, Failure> {
-    let response = cluster.ask(request).await?;
+    let response = cluster.call(request).await?;
     for list in response.lists.iter().filter(|list| list.stale) {
         remark(format!(
             "warning: {} is older than its maximum age; import its current version",
@@ -249,7 +250,7 @@ async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRe
         || to_json("CheckNameResponse", &response),
         |layout| {
             let texts = response.checks.iter().map(|check| {
-                let hits: Vec<_> = check.hits.iter().map(Shown::of).collect();
+                let hits: Vec<_> = check.hits.iter().map(HitView::from_match).collect();
                 text::check(&check.query, &hits, check.omitted, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
@@ -259,12 +260,12 @@ async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRe
 }
 
 /// Resolves an inspection number or container ID to an inspection number. A container ID selects its latest inspection.
-async fn number(cluster: &Cluster, inspection: &str) -> Result<u64, Failure> {
-    match inspection::target(inspection, false)? {
+async fn resolve_inspection(cluster: &Cluster, inspection: &str) -> Result<u64, Failure> {
+    match inspection::parse_target(inspection, false)? {
         Target::Inspection(number) => Ok(number),
         container @ Target::EquipmentId(_) => {
-            let found = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
-            Ok(found.inspection.unwrap_or_default().number)
+            let response = inspection::get(cluster, container, v1::InspectionView::Basic).await?;
+            Ok(response.inspection.unwrap_or_default().number)
         }
     }
 }

@@ -124,7 +124,7 @@ impl SecretOption {
     }
 
     /// Prints the result of a write. The secret is included only if it was generated.
-    fn report(&self, output: &mut Output, mut json: Value, done: &str, secret: &str) -> Result<Exit, Failure> {
+    fn report(&self, output: &mut Output, mut json: Value, message: &str, secret: &str) -> Result<Exit, Failure> {
         let generated = self.secret_file.is_none();
         if generated {
             json["secret"] = json!(secret);
@@ -133,10 +133,10 @@ impl SecretOption {
             || json,
             |layout| match generated {
                 true => {
-                    let said = format!("{done}. Give the receiver this secret; it cannot be shown again:");
-                    format!("{}\n{secret}", layout.paragraph(&said))
+                    let notice = format!("{message}. Give the receiver this secret; it cannot be shown again:");
+                    format!("{}\n{secret}", layout.paragraph(&notice))
                 }
-                false => layout.paragraph(done),
+                false => layout.paragraph(message),
             },
         )?;
         Ok(Exit::Ok)
@@ -144,8 +144,8 @@ impl SecretOption {
 
     /// Adjusts a failure's advice. If the outcome of the write is unknown, a generated secret is lost, so suggest a
     /// rotation instead of a retry.
-    fn explain(&self, failure: Failure) -> Failure {
-        let mut failure = with_option(failure);
+    fn with_advice(&self, failure: Failure) -> Failure {
+        let mut failure = with_option_name(failure);
         if self.secret_file.is_none() && failure.exit == Exit::Unreachable {
             failure.next = vec![
                 "check `portcullis webhook ls`; if the webhook exists, run `portcullis webhook rotate`".to_owned(),
@@ -179,15 +179,15 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 from_entry: from,
             };
             let applied = cluster
-                .ask(&request)
+                .call(&request)
                 .await
-                .map_err(|failure| secret.explain(failure))?
+                .map_err(|failure| secret.with_advice(failure))?
                 .applied;
             let mut json = receipt(applied, &context);
             json["name"] = json!(name);
             cluster.warn_if_observing().await;
-            let done = format!("Webhook {name} is added ({})", entry_text(applied));
-            secret.report(output, json, &done, &request.secret)
+            let message = format!("Webhook {name} is added ({})", entry_text(applied));
+            secret.report(output, json, &message, &request.secret)
         }
         WebhookCommand::Ls => list(cluster, output).await,
         WebhookCommand::Test { name } => test(cluster, output, name).await,
@@ -198,14 +198,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 name: name.clone(),
                 from_entry: from,
             };
-            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
-            let done = match from {
+            let applied = cluster.call(&request).await.map_err(with_option_name)?.applied;
+            let message = match from {
                 Some(entry) => {
                     format!("Webhook {name} resumes at entry {entry}, or at its committed cursor if that is earlier")
                 }
                 None => format!("Webhook {name} resumes at its committed cursor"),
             };
-            report(output, applied, &context, json!({ "name": name }), &done)
+            report(output, applied, &context, json!({ "name": name }), &message)
         }
         WebhookCommand::Rotate {
             name,
@@ -221,21 +221,21 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 overlap_ms: overlap_hours * 3_600_000,
             };
             let applied = cluster
-                .ask(&request)
+                .call(&request)
                 .await
-                .map_err(|failure| secret.explain(failure))?
+                .map_err(|failure| secret.with_advice(failure))?
                 .applied;
             let mut json = receipt(applied, &context);
             json["name"] = json!(name);
-            let old = match overlap_hours {
+            let old_secret_state = match overlap_hours {
                 0 => "no longer signs".to_owned(),
                 hours => format!("also signs for {hours} h"),
             };
-            let done = format!(
-                "Webhook {name} has a new secret, and the old one {old} ({})",
+            let message = format!(
+                "Webhook {name} has a new secret, and the old one {old_secret_state} ({})",
                 entry_text(applied)
             );
-            secret.report(output, json, &done, &request.secret)
+            secret.report(output, json, &message, &request.secret)
         }
         WebhookCommand::Remove { name, options } => {
             let context = context(&options, None)?;
@@ -243,7 +243,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 context: encode(&context),
                 name: name.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(
                 output,
                 applied,
@@ -256,7 +256,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
 }
 
 /// Replaces the API field name in a failure with the corresponding command-line option.
-fn with_option(failure: Failure) -> Failure {
+fn with_option_name(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("target.url") => "URL",
         Some("target.subscriber") => "--subscriber",
@@ -268,38 +268,38 @@ fn with_option(failure: Failure) -> Failure {
 }
 
 async fn test(cluster: &Cluster, output: &mut Output, name: String) -> Result<Exit, Failure> {
-    let tested = cluster.ask(&v1::TestWebhookRequest { name }).await?;
+    let response = cluster.call(&v1::TestWebhookRequest { name }).await?;
     let text = match (
-        tested.ok,
-        tested.http_status.filter(|status| (200..300).contains(status)),
+        response.ok,
+        response.http_status.filter(|status| (200..300).contains(status)),
     ) {
         (true, status) => format!(
             "The receiver accepted a test event from node-{} with status {}.",
-            tested.node,
+            response.node,
             or_dash(status)
         ),
         (false, Some(_)) => format!(
             "The receiver accepted a test event from node-{}, but {}.",
-            tested.node, tested.problem
+            response.node, response.problem
         ),
-        (false, None) => format!("The test from node-{} failed: {}.", tested.node, tested.problem),
+        (false, None) => format!("The test from node-{} failed: {}.", response.node, response.problem),
     };
     output.document(
-        || to_json("TestWebhookResponse", &tested),
+        || to_json("TestWebhookResponse", &response),
         |layout| layout.paragraph(&text),
     )?;
-    Ok(if tested.ok { Exit::Ok } else { Exit::Error })
+    Ok(if response.ok { Exit::Ok } else { Exit::Error })
 }
 
 async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Local.into();
-    let listed = cluster.ask(&v1::ListWebhooksRequest { consistency }).await?;
-    if !listed.live && !listed.webhooks.is_empty() {
+    let response = cluster.call(&v1::ListWebhooksRequest { consistency }).await?;
+    if !response.live && !response.webhooks.is_empty() {
         remark("warning: the leader did not respond, so this shows the committed cursors");
     }
     output.document(
-        || to_json("ListWebhooksResponse", &listed),
-        |layout| table(&listed.webhooks, layout),
+        || to_json("ListWebhooksResponse", &response),
+        |layout| table(&response.webhooks, layout),
     )?;
     Ok(Exit::Ok)
 }

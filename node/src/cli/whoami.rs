@@ -4,21 +4,21 @@ use portcullis_proto::v1;
 use portcullis_wire::access::decode_role;
 
 use super::json::to_json;
-use super::request::claimed_name;
+use super::request::default_principal;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 /// Fetches the caller's login. Without TLS, the name is the unauthenticated default principal used for writes.
 pub(super) async fn login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Failure> {
-    let mut login = cluster.ask(&v1::GetLoginRequest::default()).await?;
+    let mut login = cluster.call(&v1::GetLoginRequest::default()).await?;
     if login.name.is_empty() {
         if !login.claimed {
             return Err(
                 Failure::new(Exit::Denied, "you are not logged in").next("use --identity FILE, or: portcullis login")
             );
         }
-        login.name = claimed_name()?.to_string();
+        login.name = default_principal()?.to_string();
     }
     Ok(login)
 }
@@ -42,11 +42,11 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, 
     output.document(
         || to_json("GetLoginResponse", &login),
         |layout| {
-            let ends = (login.ends_at_ms > 0).then(|| layout.time(login.ends_at_ms));
+            let expiry = (login.ends_at_ms > 0).then(|| layout.time(login.ends_at_ms));
             layout.facts(&[
                 ("name", login.name.clone()),
                 ("roles", roles),
-                ("session ends", ends.unwrap_or_default()),
+                ("session ends", expiry.unwrap_or_default()),
             ])
         },
     )?;

@@ -4,7 +4,7 @@ use portcullis_proto::v1;
 
 use crate::failure::Failure;
 
-fn word(name: Option<&'static str>, prefix: &str, number: i32) -> String {
+fn enum_label(name: Option<&'static str>, prefix: &str, number: i32) -> String {
     match name.and_then(|name| name.strip_prefix(prefix)) {
         Some("UNSPECIFIED") => "-".to_owned(),
         Some(name) => name.to_ascii_lowercase(),
@@ -16,7 +16,7 @@ fn word(name: Option<&'static str>, prefix: &str, number: i32) -> String {
 macro_rules! words {
     ($($function:ident $enum:ident $prefix:literal),* $(,)?) => {$(
         pub(super) fn $function(number: i32) -> String {
-            word(v1::$enum::try_from(number).ok().map(|value| value.as_str_name()), $prefix, number)
+            enum_label(v1::$enum::try_from(number).ok().map(|value| value.as_str_name()), $prefix, number)
         }
     )*};
 }
@@ -53,7 +53,7 @@ pub(super) fn hold_target(container: &str, bill: &str) -> String {
 }
 
 /// Formats a vessel call as the vessel's name (or its ID, if unnamed) and the voyage.
-pub(super) fn call(call: &v1::VesselCall) -> String {
+pub(super) fn vessel_call(call: &v1::VesselCall) -> String {
     let vessel = if call.vessel_name.is_empty() {
         &call.vessel_id
     } else {
@@ -88,21 +88,21 @@ pub(super) fn any_family(number: i32, custom_family: &str) -> String {
 pub(super) fn proposed_tier(inspection: &v1::Inspection) -> Option<String> {
     let proposed = Some(inspection.proposed_tier).filter(|tier| *tier != 0);
     proposed
-        .or(inspection.conclusion.as_ref().map(|one| one.tier))
+        .or(inspection.conclusion.as_ref().map(|conclusion| conclusion.tier))
         .map(tier)
 }
 
 /// Formats an inspection's stage with qualifiers such as "in transit", "on hold" or "exercise".
-pub(super) fn standing(inspection: &v1::Inspection) -> String {
-    let mark = if inspection.exercise.is_some() {
+pub(super) fn inspection_status(inspection: &v1::Inspection) -> String {
+    let exercise = if inspection.exercise.is_some() {
         ", exercise"
     } else {
         ""
     };
     let hold = if inspection.on_hold { ", on hold" } else { "" };
     let unselected = matches!(inspection.stage(), v1::Stage::Announced | v1::Stage::Profiled);
-    let awaits = unselected && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
-    let manifest = if awaits { ", awaiting manifest" } else { "" };
+    let awaits_manifest = unselected && inspection.release_gate.iter().any(|entry| entry.kind == "manifest");
+    let manifest = if awaits_manifest { ", awaiting manifest" } else { "" };
     let permit = inspection.visit.as_ref().and_then(|visit| visit.permit.as_ref());
     let visit = match inspection.stage() {
         v1::Stage::Closed => ", not released",
@@ -110,7 +110,7 @@ pub(super) fn standing(inspection: &v1::Inspection) -> String {
         _ if permit.is_some_and(|permit| permit.left_at_ms.is_some()) => ", in transit",
         _ => "",
     };
-    format!("{}{visit}{manifest}{hold}{mark}", stage(inspection.stage))
+    format!("{}{visit}{manifest}{hold}{exercise}", stage(inspection.stage))
 }
 
 /// Parses a stage name, ignoring case and accepting hyphens or spaces for underscores.
@@ -133,7 +133,7 @@ pub(super) fn containers(count: u32) -> String {
 
 /// Describes the cause of a stop: a find, a watch list or an unassigned scan.
 pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
-    match cause.and_then(|one| one.cause.as_ref()) {
+    match cause.and_then(|stop| stop.cause.as_ref()) {
         Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
         Some(v1::stop_cause::Cause::List(name)) => format!("watch list {name}"),
         Some(v1::stop_cause::Cause::Scan(_)) => "unassigned scan".to_owned(),
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stages_read_back_in_any_spelling() {
+    fn stages_round_trip_and_accept_alternative_spellings() {
         for number in 1..=v1::Stage::Closed as i32 {
             assert_eq!(parse_stage(&stage(number)).unwrap(), number);
         }
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_of_a_newer_node_is_shown_as_its_number() {
+    fn unknown_enum_value_is_shown_as_number() {
         assert_eq!(stage(99), "stage_99");
         assert_eq!(tier(0), "-");
     }

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::signal::shutdown_signal;
 use portcullis_config::DailyTime;
 use portcullis_proto::v1;
 use portcullis_proto::v1::update_job_request::{Progress, Success, Update};
@@ -59,7 +59,7 @@ pub struct WorkerArgs {
     #[arg(long, value_name = "TZ")]
     time_zone: Option<String>,
     /// Number of days for which the last backup of each day is kept, in addition to the twelve newest.
-    #[arg(long, value_name = "DAYS", default_value_t = backup::KEEP_DAYS)]
+    #[arg(long, value_name = "DAYS", default_value_t = backup::DEFAULT_KEEP_DAYS)]
     keep_days: u32,
 }
 
@@ -81,10 +81,10 @@ struct Worker {
 }
 
 pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exit, Failure> {
-    backup::write_privately();
+    backup::set_private_umask();
     let mut worker = Worker::new(global, args)?;
     let _lock = lock(&args.work_dir)?;
-    let (signal, stop) = (asked_to_stop(), worker.stop.clone());
+    let (signal, stop) = (shutdown_signal(), worker.stop.clone());
     tokio::spawn(async move {
         signal.await;
         stop.cancel();
@@ -105,13 +105,13 @@ pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exi
     Ok(Exit::Ok)
 }
 
-fn unusable(path: &Path, error: &std::io::Error) -> Failure {
+fn directory_failure(path: &Path, error: &std::io::Error) -> Failure {
     files::failure(path, format!("cannot use the directory: {error}"))
 }
 
 fn lock(work_dir: &Path) -> Result<File, Failure> {
     let file = fs::create_dir_all(work_dir).and_then(|()| File::create(work_dir.join("worker.lock")));
-    let file = file.map_err(|error| unusable(work_dir, &error))?;
+    let file = file.map_err(|error| directory_failure(work_dir, &error))?;
     flock(&file, FlockOperation::NonBlockingLockExclusive)
         .map_err(|_| files::failure(work_dir, "another worker uses this directory").next("stop it first"))?;
     Ok(file)
@@ -122,7 +122,7 @@ fn store_url(destination: &Path) -> Result<String, Failure> {
         // Skip the check for local stores: an unmounted disk must fail the job, which raises an alarm, instead of
         // preventing startup.
         if !url.starts_with("file:///") {
-            Store::open(url).map_err(|error| backup::failed(&error).field("--backup-to"))?;
+            Store::open(url).map_err(|error| backup::to_failure(&error).field("--backup-to"))?;
         }
         return Ok(url.to_owned());
     }
@@ -154,10 +154,11 @@ impl Worker {
             ("never", Some(_)) => return Err(Failure::usage("--time-zone", "it has no effect with --backup-at never")),
             (time, zone) => {
                 let daily = DailyTime::new(time, zone.unwrap_or(&node_zone));
-                Some(daily.map_err(|why| Failure::usage("--backup-at, --time-zone", why))?)
+                Some(daily.map_err(|reason| Failure::usage("--backup-at, --time-zone", reason))?)
             }
         };
-        let work_dir = std::path::absolute(&args.work_dir).map_err(|error| unusable(&args.work_dir, &error))?;
+        let work_dir =
+            std::path::absolute(&args.work_dir).map_err(|error| directory_failure(&args.work_dir, &error))?;
         Ok(Self {
             cluster: global.cluster()?,
             global,
@@ -190,7 +191,7 @@ impl Worker {
         if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
             let context = self.context()?;
             self.cluster
-                .ask(&v1::SetBackupScheduleRequest { context, nightly })
+                .call(&v1::SetBackupScheduleRequest { context, nightly })
                 .await?;
         }
         let started_ms = *self.started_ms.get_or_insert(jobs.now_ms);
@@ -198,12 +199,12 @@ impl Worker {
             return Box::pin(self.run_job(job)).await;
         }
         let slot_ms = self.nightly.as_ref().and_then(|daily| daily.latest_ms(jobs.now_ms));
-        if let Some(kind) = slot_ms.and_then(|slot_ms| schedule::due(&jobs, slot_ms, started_ms)) {
+        if let Some(kind) = slot_ms.and_then(|slot_ms| schedule::due_job(&jobs, slot_ms, started_ms)) {
             let request = v1::RequestBackupRequest {
                 context: self.context()?,
                 test_restore: kind == v1::JobKind::TestRestore,
             };
-            self.cluster.ask(&request).await?;
+            self.cluster.call(&request).await?;
         }
         Ok(())
     }
@@ -235,7 +236,7 @@ impl Worker {
         match delivered {
             Ok(()) => remark(format!("Job {} succeeded.", job.id)),
             Err(failure) => {
-                let cause = child::cause(&failure.to_string());
+                let cause = child::summarize_error(&failure.to_string());
                 remark(format!("Job {} failed: {cause}", job.id));
                 self.update(job.id, Update::Failure(cause)).await?;
             }
@@ -249,7 +250,7 @@ impl Worker {
             job,
             update: Some(update),
         };
-        self.retry(async || self.cluster.ask(&request).await.map(drop)).await
+        self.retry(async || self.cluster.call(&request).await.map(drop)).await
     }
 
     /// Retries an idempotent write while the cluster is unavailable.
@@ -297,14 +298,14 @@ impl Worker {
     async fn execute(&self, job: &v1::Job, progress: &watch::Sender<Progress>) -> Result<Success, Failure> {
         // A killed worker leaves its files behind.
         _ = fs::remove_dir_all(&self.scratch);
-        fs::create_dir_all(&self.scratch).map_err(|error| unusable(&self.scratch, &error))?;
-        let trained = self.scratch.join("trained");
-        child::run(self.command(job, &trained)?, progress).await?;
+        fs::create_dir_all(&self.scratch).map_err(|error| directory_failure(&self.scratch, &error))?;
+        let training_dir = self.scratch.join("trained");
+        child::run(self.command(job, &training_dir)?, progress).await?;
         if job.kind() != v1::JobKind::Training {
             return Ok(Success::default());
         }
-        let report_html = files::read(&trained.join("report.html"))?.into();
-        let propose = async || policy::propose_trained(&self.global, &trained, &self.options).await;
+        let report_html = files::read(&training_dir.join("report.html"))?.into();
+        let propose = async || policy::propose_trained(&self.global, &training_dir, &self.options).await;
         Ok(Success {
             result: Some(self.retry(propose).await?),
             report_html,
@@ -312,7 +313,7 @@ impl Worker {
     }
 
     /// Builds a job's command line. Only numeric values from the request are interpolated into it.
-    fn command(&self, job: &v1::Job, trained: &Path) -> Result<Command, Failure> {
+    fn command(&self, job: &v1::Job, training_dir: &Path) -> Result<Command, Failure> {
         let mut command = Command::new(&self.program);
         match job.kind() {
             v1::JobKind::Backup => command
@@ -331,7 +332,7 @@ impl Worker {
                 .arg(&self.data_dir),
             v1::JobKind::Training => command
                 .args(["commission", "--from-cluster", "--to"])
-                .arg(trained)
+                .arg(training_dir)
                 .arg(format!("--hold-rate={}", f64::from(job.hold_rate_ppm) / 10_000.0))
                 .arg(format!("--name=trained-{}", job.id))
                 .args(job.quick.then_some("--quick")),

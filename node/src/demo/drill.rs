@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use portcullis_client::call;
-use portcullis_domain::drill::LASTS_MAX_MS;
+use portcullis_domain::drill::DURATION_MAX_MS;
 use portcullis_local::process::Server;
 use portcullis_proto::v1::{self as pb, fault::Kind};
-use portcullis_server::platform::faults::ANSWERED;
+use portcullis_server::platform::faults::PROCESS_FAULT_DELAY;
 use tonic::Status;
 
 use crate::cli::{FaultKind, FaultSpec};
-use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
+use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
 
 /// A drill started by the demo, identified by its log entry.
 pub(super) struct Drill {
@@ -25,55 +25,55 @@ impl Drill {
     /// Fails if the cluster rejects the drill, as a two-node cluster does, or if the node rejects the fault.
     pub(super) async fn begin(
         spec: FaultSpec,
-        lasts: Duration,
-        on_record_ms: u64,
+        duration: Duration,
+        ttl_ms: u64,
         node: &Server,
         nodes: &Nodes,
     ) -> Result<Self, Status> {
-        let (does, kind) = match spec.kind {
+        let (action_toml, kind) = match spec.kind {
             FaultKind::KillLeader | FaultKind::KillLaneHost => ("does = \"end\"".to_owned(), Kind::End(true)),
             FaultKind::PauseLaneHost => (
-                format!("does = \"stall\"\nlasts_s = {}", lasts.as_secs()),
+                format!("does = \"stall\"\nlasts_s = {}", duration.as_secs()),
                 Kind::Stall(true),
             ),
         };
         let (name, id) = (spec.kind.as_str(), node.id);
         let plan = format!(
-            "name = \"{name}\"\nabout = \"demo --fault {spec}\"\n\n[[faults]]\non = \"node-{id}\"\n{does}\n\n\
+            "name = \"{name}\"\nabout = \"demo --fault {spec}\"\n\n[[faults]]\non = \"node-{id}\"\n{action_toml}\n\n\
              [holds]\nsilent_at_most_ms = 60000\nback_within_s = 60\n"
         );
         let begin = pb::BeginDrillRequest {
             context: Some(demo_context(&format!("drill-{:016x}", rand::random::<u64>()))),
             name: name.to_owned(),
             plan,
-            lasts_ms: on_record_ms.clamp(1, LASTS_MAX_MS),
+            lasts_ms: ttl_ms.clamp(1, DURATION_MAX_MS),
         };
         let channel = nodes.at(&node.address);
-        let applied = call(&channel, &begin, CALL_WITHIN).await?.applied;
+        let applied = call(&channel, &begin, CALL_TIMEOUT).await?.applied;
         let drill = Self {
             entry: applied.and_then(|applied| applied.entry).unwrap_or_default(),
         };
         let fault = pb::SetFaultRequest {
             drill: drill.entry,
             fault: Some(pb::Fault { kind: Some(kind) }),
-            lasts_ms: lasts.as_millis() as u32,
+            lasts_ms: duration.as_millis() as u32,
             number: 0,
         };
-        let set = async {
+        let set_fault = async {
             // A quorum read ensures that the node has applied the start of the drill.
             let head = pb::GetHeadRequest {
                 consistency: pb::Consistency::Quorum.into(),
             };
-            call(&channel, &head, CALL_WITHIN).await?;
-            call(&channel, &fault, CALL_WITHIN).await
+            call(&channel, &head, CALL_TIMEOUT).await?;
+            call(&channel, &fault, CALL_TIMEOUT).await
         };
-        if let Err(status) = set.await {
+        if let Err(status) = set_fault.await {
             drill
                 .end(pb::DrillVerdict::Aborted, "the node did not accept the fault", nodes)
                 .await?;
             return Err(status);
         }
-        tokio::time::sleep(ANSWERED).await;
+        tokio::time::sleep(PROCESS_FAULT_DELAY).await;
         Ok(drill)
     }
 

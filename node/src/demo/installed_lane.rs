@@ -21,7 +21,7 @@ use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSour
 use tokio::sync::mpsc;
 
 use crate::client::Cluster;
-use crate::simulated_port::{CALL_WITHIN, Happened, Port, announce, announcement, demo_context};
+use crate::simulated_port::{CALL_TIMEOUT, Port, WatchedEvent, announce, announcement, demo_context};
 use crate::time;
 
 /// Higher than the IDs of the other demo lanes, and lower than the lane IDs in the simulated history.
@@ -40,9 +40,9 @@ const TICKETS: &str = "tickets.csv";
 const TICKET_HEADER: &str = "Time;Gross;Vehicle\n";
 const TICKET_MAPPING: &str = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
 /// Interval between trucks, in port time.
-const GAP_MS: u64 = 4 * 60 * 1000;
+const TRUCK_INTERVAL_MS: u64 = 4 * 60 * 1000;
 /// Lower bound in real time, because gateways do not speed up with the port clock.
-const GAP_MIN: Duration = Duration::from_secs(20);
+const MIN_TRUCK_INTERVAL: Duration = Duration::from_secs(20);
 
 /// The lane's directory and its planned container visits.
 pub(super) struct InstalledLane {
@@ -96,10 +96,10 @@ impl InstalledLane {
     pub(super) async fn run(
         &self,
         addresses: &[String],
-        events: mpsc::UnboundedReceiver<Happened>,
+        events: mpsc::UnboundedReceiver<WatchedEvent>,
     ) -> anyhow::Result<()> {
         let gateway = async |name: &str| {
-            let (cluster, folder) = (Cluster::new(addresses, CALL_WITHIN)?, self.folder.join(name));
+            let (cluster, folder) = (Cluster::new(addresses, CALL_TIMEOUT)?, self.folder.join(name));
             watch(cluster, (name, &folder), &self.state_dir(name), &|_, _| {}).await
         };
         let gateways = try_join_all(DEVICES.map(|(name, _)| Box::pin(gateway(name))));
@@ -109,8 +109,13 @@ impl InstalledLane {
 
     /// Announces containers one at a time, and simulates a drive-through whenever the scheduler directs a container to
     /// this lane, including for rescans.
-    async fn drive_trucks(&self, mut events: mpsc::UnboundedReceiver<Happened>) -> anyhow::Result<()> {
-        let gap = self.port.clock.rate.real_wait(GAP_MS).max(GAP_MIN);
+    async fn drive_trucks(&self, mut events: mpsc::UnboundedReceiver<WatchedEvent>) -> anyhow::Result<()> {
+        let interval = self
+            .port
+            .clock
+            .rate
+            .real_wait(TRUCK_INTERVAL_MS)
+            .max(MIN_TRUCK_INTERVAL);
         for planned in &self.visits {
             let mut next = planned.clone();
             next.ready_after_ms = 0;
@@ -125,7 +130,7 @@ impl InstalledLane {
                 }
                 let is_done = event.equipment == next.equipment.as_str() && (is_advised || event.decided.is_some());
                 if is_advised || is_done {
-                    tokio::time::sleep(gap).await;
+                    tokio::time::sleep(interval).await;
                 }
                 if is_done {
                     break;
@@ -154,7 +159,7 @@ fn write_records(folder: &Path, visit: &Visit, pass: u64) -> anyhow::Result<()> 
     for (_, reading) in source.readings(Modality::Weighbridge, visit) {
         if let ReadingContent::Weighing(weighing) = reading {
             let (gross, vehicle) = (weighing.gross_mass_kg, weighing.vehicle_mass_kg.unwrap_or(0));
-            writeln!(tickets, "{};{gross};{vehicle}", time::exact(time::now()))?;
+            writeln!(tickets, "{};{gross};{vehicle}", time::format_rfc3339(time::now()))?;
         }
     }
     Ok(())

@@ -1,13 +1,13 @@
 //! `portcullis demo`: runs three nodes as local processes, and a simulated port in this process. The simulation uses
 //! the same APIs as real devices and terminal systems.
 
-mod course;
 mod drill;
+mod event_tracker;
 mod fault;
+mod history;
+mod history_cargo;
 mod installed_lane;
 mod pace;
-mod past;
-mod past_cargo;
 mod policy;
 mod progress;
 mod report;

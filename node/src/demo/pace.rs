@@ -10,37 +10,37 @@ use crate::cli::{DemoArgs, Sensors};
 use crate::simulated_port::TERMINAL;
 
 /// Target real-time duration of a fault-free `--until-done` demo when the speed is chosen automatically.
-const WORK_S: f64 = 20.0;
+const TARGET_DURATION_S: f64 = 20.0;
 /// Port time between two containers on a lane, most of which is truck travel time.
-const CYCLE_S: f64 = 80.0;
+const LANE_CYCLE_S: f64 = 80.0;
 /// Speed of a demo that runs until stopped. It gives the user ten minutes to decide a case.
-const PLEASANT_SPEED: f64 = 6.0;
+const INTERACTIVE_SPEED: f64 = 6.0;
 /// Number of containers whose readings are generated to benchmark this machine.
-const TRIED: u32 = 4;
+const BENCHMARK_CONTAINERS: u32 = 4;
 /// Total cost of a container relative to generating its readings, which are also signed, sent, interpreted and stored
 /// twice.
-const ALL_WORK: f64 = 5.0;
+const TOTAL_COST_FACTOR: f64 = 5.0;
 
 /// Returns the clock speed in port seconds per real second.
 pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
     let (true, Some(containers)) = (args.until_done, args.containers) else {
-        return PLEASANT_SPEED;
+        return INTERACTIVE_SPEED;
     };
-    let port_s = f64::from(containers) * CYCLE_S / f64::from(args.lanes) + 2.0 * CYCLE_S;
+    let port_s = f64::from(containers) * LANE_CYCLE_S / f64::from(args.lanes) + 2.0 * LANE_CYCLE_S;
     let machine_s = match args.sensors {
-        Sensors::All => f64::from(containers) * container_s(args),
+        Sensors::All => f64::from(containers) * seconds_per_container(args),
         Sensors::Basic => 0.0,
     };
-    (port_s / WORK_S.max(machine_s)).clamp(1.0, 600.0).round()
+    (port_s / TARGET_DURATION_S.max(machine_s)).clamp(1.0, 600.0).round()
 }
 
 /// Estimates the real time in seconds that this machine needs to process one container.
-fn container_s(args: &DemoArgs) -> f64 {
+fn seconds_per_container(args: &DemoArgs) -> f64 {
     let (seed, outfit) = (args.seed, args.sensors.outfit());
     let options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));
-    let plan = PortPlan::new(seed, TRIED, options);
+    let plan = PortPlan::new(seed, BENCHMARK_CONTAINERS, options);
     let source = ReadingSource::new(seed, outfit).with_cargo(args.cargo.unwrap_or_default().into());
-    let began = Instant::now();
+    let started = Instant::now();
     for visit in plan.visits() {
         for modality in outfit.modalities() {
             source.readings(*modality, visit).for_each(|reading| {
@@ -48,7 +48,7 @@ fn container_s(args: &DemoArgs) -> f64 {
             });
         }
     }
-    let made = began.elapsed().as_secs_f64() / f64::from(TRIED);
+    let generation_s = started.elapsed().as_secs_f64() / f64::from(BENCHMARK_CONTAINERS);
     let cores = available_parallelism().map_or(1.0, |cores| cores.get() as f64);
-    made * ALL_WORK / cores
+    generation_s * TOTAL_COST_FACTOR / cores
 }

@@ -8,21 +8,23 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::policy::encode_policy;
 
-use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
+use crate::simulated_port::{CALL_TIMEOUT, Nodes, demo_context};
 
 /// The targeting rule that selects the scans for the demo user to review.
-pub(super) const READING_RULE: &str = "scans-to-read";
+pub(super) const IMAGE_REVIEW_RULE: &str = "scans-to-read";
 /// Share of the other scans that an endless demo sends to image review: about two a minute.
-const READ_PPM: u32 = 50_000;
+const IMAGE_REVIEW_PPM: u32 = 50_000;
 
 /// Enables image review, and requires only X-ray evidence, so that a scan supplied by the user is assessed without
 /// other sensors.
-pub(super) fn for_visitor(mut policy: Policy, endless: bool) -> anyhow::Result<Policy> {
+pub(super) fn for_interactive_demo(mut policy: Policy, endless: bool) -> anyhow::Result<Policy> {
     "demo".clone_into(&mut policy.name);
-    policy.required.retain(|one| one.modality == Modality::Radiography);
+    policy
+        .required
+        .retain(|requirement| requirement.modality == Modality::Radiography);
     policy.image_review = Some(ImageReviewPolicy {
-        share_ppm: if endless { READ_PPM } else { 0 },
-        rules: vec![READING_RULE.parse()?],
+        share_ppm: if endless { IMAGE_REVIEW_PPM } else { 0 },
+        rules: vec![IMAGE_REVIEW_RULE.parse()?],
         // The limits are long because the port clock runs faster than real time.
         timeout_s: 3 * 3_600,
         overdue_s: 24 * 3_600,
@@ -33,17 +35,17 @@ pub(super) fn for_visitor(mut policy: Policy, endless: bool) -> anyhow::Result<P
 
 /// Activates a policy that requires all sensors, as the detector fault drills expect. Returns `false` without a change
 /// if `demo_policy` is no longer active.
-pub(super) async fn require_all_sensors(nodes: &Nodes, own: Policy) -> anyhow::Result<bool> {
-    let active = call(&nodes.nth(0), &pb::GetPolicyRequest::default(), CALL_WITHIN)
+pub(super) async fn require_all_sensors(nodes: &Nodes, demo_policy: Policy) -> anyhow::Result<bool> {
+    let active = call(&nodes.nth(0), &pb::GetPolicyRequest::default(), CALL_TIMEOUT)
         .await?
         .record;
-    if active.is_none_or(|active| active.sha256[..] != own.digest().0) {
+    if active.is_none_or(|active| active.sha256[..] != demo_policy.digest().0) {
         return Ok(false);
     }
     let policy = Policy {
         name: "demo-all-sensors".to_owned(),
         required: all_detectors_policy()?.required,
-        ..own
+        ..demo_policy
     };
     let request = pb::ActivatePolicyRequest {
         context: Some(demo_context("all-sensors")),

@@ -5,24 +5,24 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::course::Course;
+use super::event_tracker::EventTracker;
 
 /// A progress bar, shown only if standard error is a terminal.
 #[derive(Default)]
 pub(super) struct Progress {
     bar: Option<ProgressBar>,
-    last: (u64, std::time::Duration),
+    last_sample: (u64, std::time::Duration),
     per_minute: f64,
 }
 
 impl Progress {
     /// Prints the next startup step.
-    pub(super) fn starting(&self, what: &str) {
-        self.say(&format!("starting   {what} ..."));
+    pub(super) fn print_startup_step(&self, step: &str) {
+        self.println(&format!("starting   {step} ..."));
     }
 
     /// Starts the bar, or a spinner if the number of containers is unknown.
-    pub(super) fn count(&mut self, containers: Option<u32>) {
+    pub(super) fn start(&mut self, containers: Option<u32>) {
         self.bar = std::io::stderr().is_terminal().then(|| {
             let bar = containers.map_or_else(ProgressBar::new_spinner, |count| ProgressBar::new(u64::from(count)));
             let template = if containers.is_some() {
@@ -37,27 +37,27 @@ impl Progress {
     }
 
     /// Updates the bar. `elapsed` is the time since the demo started.
-    pub(super) fn show(&mut self, course: &Course, speed: f64, elapsed: Duration) {
-        let concluded = course.decided() as u64;
-        let since = elapsed.saturating_sub(self.last.1);
-        if since >= Duration::from_secs(2) {
+    pub(super) fn show(&mut self, tracker: &EventTracker, speed: f64, elapsed: Duration) {
+        let concluded = tracker.decided() as u64;
+        let since_sample = elapsed.saturating_sub(self.last_sample.1);
+        if since_sample >= Duration::from_secs(2) {
             // A released container that is referred for a scan is undecided again.
-            self.per_minute = concluded.saturating_sub(self.last.0) as f64 * 60.0 / since.as_secs_f64();
-            self.last = (concluded, elapsed);
+            self.per_minute = concluded.saturating_sub(self.last_sample.0) as f64 * 60.0 / since_sample.as_secs_f64();
+            self.last_sample = (concluded, elapsed);
         }
         let Some(bar) = &self.bar else { return };
         bar.set_position(concluded);
-        let latency = course.latency_ms(0.5).map_or(0.0, |port_ms| port_ms as f64 / speed);
+        let latency = tracker.latency_ms(0.5).map_or(0.0, |port_ms| port_ms as f64 / speed);
         bar.set_message(format!(
             "{:.0} a minute, {} open, {} on lanes, recommendation after {latency:.1} ms",
             self.per_minute,
-            course.open(),
-            course.on_lanes().count(),
+            tracker.open(),
+            tracker.assignments().count(),
         ));
     }
 
     /// Prints a line above the progress bar, if there is one.
-    pub(super) fn say(&self, line: &str) {
+    pub(super) fn println(&self, line: &str) {
         match &self.bar {
             Some(bar) => bar.println(line),
             None => eprintln!("{line}"),

@@ -6,7 +6,7 @@ use portcullis_domain::id::Digest;
 use portcullis_proto::v1 as pb;
 use serde::Serialize;
 
-use super::course::Course;
+use super::event_tracker::EventTracker;
 use super::selective::SelectionReport;
 
 /// The final report. Field names are part of the command's JSON interface.
@@ -16,12 +16,12 @@ pub(super) struct Report {
     pub(super) speed: f64,
     pub(super) lanes: u32,
     pub(super) faults: Vec<String>,
-    pub(super) containers: Containers,
+    pub(super) containers: ContainerCounts,
     /// Conclusions by tier.
     pub(super) decisions: BTreeMap<&'static str, u64>,
     /// SHA-256 over the sorted lines "container tier scores".
     pub(super) decisions_sha256: String,
-    pub(super) truth: Truth,
+    pub(super) truth: ConfusionMatrix,
     /// Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) selection: Option<SelectionReport>,
@@ -41,7 +41,7 @@ pub(super) struct Report {
 
 /// Counts of containers, from the decision log.
 #[derive(Debug, Serialize)]
-pub(super) struct Containers {
+pub(super) struct ContainerCounts {
     pub(super) announced: usize,
     pub(super) concluded: usize,
     /// Containers decided by selection alone, without a conclusion. Present only if the demo has a scan budget.
@@ -56,7 +56,7 @@ pub(super) struct Containers {
 
 /// Decision counts for compliant (`honest`) and threat containers, by the tiers in `order`.
 #[derive(Debug, Serialize)]
-pub(super) struct Truth {
+pub(super) struct ConfusionMatrix {
     pub(super) honest: [u32; 3],
     pub(super) threats: [u32; 3],
     pub(super) order: [&'static str; 3],
@@ -80,28 +80,28 @@ pub(super) struct Latency {
 
 impl Latency {
     /// Converts the measured latencies from port time to wall-clock time.
-    pub(super) fn of(course: &Course, speed: f64) -> Self {
-        let real = |quantile| {
-            let port_ms = course.latency_ms(quantile).unwrap_or(0);
+    pub(super) fn in_real_time(tracker: &EventTracker, speed: f64) -> Self {
+        let real_ms = |quantile| {
+            let port_ms = tracker.latency_ms(quantile).unwrap_or(0);
             // Round to 0.01 ms, which is finer than the timestamp resolution.
             (port_ms as f64 / speed * 100.0).round() / 100.0
         };
         Self {
-            p50: real(0.5),
-            p99: real(0.99),
+            p50: real_ms(0.5),
+            p99: real_ms(0.99),
         }
     }
 }
 
 /// Returns the number of conclusions per tier, and a digest of all conclusions.
-pub(super) fn decisions(inspections: &[pb::Inspection]) -> (BTreeMap<&'static str, u64>, String) {
+pub(super) fn summarize_decisions(inspections: &[pb::Inspection]) -> (BTreeMap<&'static str, u64>, String) {
     let mut by_tier = BTreeMap::from([("release", 0), ("review", 0), ("exam", 0)]);
     let mut lines = Vec::new();
     for inspection in inspections {
         let Some(conclusion) = &inspection.conclusion else {
             continue;
         };
-        let tier = tier_word(conclusion.tier());
+        let tier = tier_name(conclusion.tier());
         *by_tier.entry(tier).or_default() += 1;
         let scores = conclusion.scores.unwrap_or_default();
         lines.push(format!(
@@ -119,7 +119,7 @@ pub(super) fn decisions(inspections: &[pb::Inspection]) -> (BTreeMap<&'static st
     (by_tier, Digest::of(lines.concat().as_bytes()).to_string())
 }
 
-pub(super) fn tier_word(tier: pb::Tier) -> &'static str {
+pub(super) fn tier_name(tier: pb::Tier) -> &'static str {
     match tier {
         pb::Tier::Release => "release",
         pb::Tier::Review => "review",
@@ -128,7 +128,7 @@ pub(super) fn tier_word(tier: pb::Tier) -> &'static str {
     }
 }
 
-pub(super) fn replica(status: &pb::GetNodeStatusResponse) -> Option<ReplicaState> {
+pub(super) fn replica_state(status: &pb::GetNodeStatusResponse) -> Option<ReplicaState> {
     let node = status.node.as_ref()?;
     Some(ReplicaState {
         node: node.id,
@@ -140,7 +140,7 @@ pub(super) fn replica(status: &pb::GetNodeStatusResponse) -> Option<ReplicaState
 
 impl Report {
     /// Returns whether all invariants held.
-    pub(super) fn is_good(&self) -> bool {
+    pub(super) fn passed(&self) -> bool {
         let containers = &self.containers;
         containers.lost == 0
             && containers.double_concluded == 0
@@ -165,12 +165,12 @@ impl Report {
             .iter()
             .map(|tier| format!("{} {tier}", self.decisions[tier]))
             .collect();
-        let again = match containers.second_looks {
+        let rescans = match containers.second_looks {
             0 => String::new(),
             count => format!(", {count} after a rescan"),
         };
         text += &format!(
-            "decisions    {}{again}; sha256 {}\n",
+            "decisions    {}{rescans}; sha256 {}\n",
             tiers.join(", "),
             &self.decisions_sha256[..16]
         );
@@ -238,9 +238,15 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_depends_on_the_decisions_and_not_on_their_order() {
+    fn digest_depends_on_decisions_but_not_their_order() {
         let (a, b) = (inspection("A", 1), inspection("B", 2));
-        assert_eq!(decisions(&[a.clone(), b.clone()]), decisions(&[b.clone(), a.clone()]));
-        assert_ne!(decisions(&[a.clone(), b]).1, decisions(&[a, inspection("B", 3)]).1);
+        assert_eq!(
+            summarize_decisions(&[a.clone(), b.clone()]),
+            summarize_decisions(&[b.clone(), a.clone()])
+        );
+        assert_ne!(
+            summarize_decisions(&[a.clone(), b]).1,
+            summarize_decisions(&[a, inspection("B", 3)]).1
+        );
     }
 }

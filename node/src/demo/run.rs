@@ -14,7 +14,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::version::Version;
-use portcullis_local::cluster::{Blueprint, Cluster, default_dir};
+use portcullis_local::cluster::{Cluster, ClusterSpec, default_dir};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
 use portcullis_simulator::Assessment;
@@ -22,30 +22,30 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::course::Course;
-use super::fault::{Injected, inject};
+use super::event_tracker::EventTracker;
+use super::fault::{InjectedFault, inject};
 use super::installed_lane::{self, InstalledLane};
 use super::pace::choose_speed;
 use super::progress::Progress;
-use super::report::{Containers, Latency, Report, Truth, decisions, replica};
+use super::report::{ConfusionMatrix, ContainerCounts, Latency, Report, replica_state, summarize_decisions};
 use super::scanner;
-use super::selective::Selective;
+use super::selective::SelectionTracker;
 use super::showcase::Showcase;
-use super::vessels::on_vessel;
-use super::{past, policy};
+use super::vessels::with_vessel_call;
+use super::{history, policy};
 use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
 
-const READY_WITHIN: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the final report waits for recovered nodes to rejoin the cluster.
-const REJOIN_WITHIN: Duration = Duration::from_secs(15);
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// With `--until-done`, the demo fails if no container is decided for this long.
-const STALLED_AFTER: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Delay before restarting a node that the demo did not stop itself.
-const RESTART_AFTER: Duration = Duration::from_secs(5);
+const RESTART_DELAY: Duration = Duration::from_secs(5);
 /// Number of containers planned for a demo that runs until it is interrupted.
-const ENDLESS: u32 = 20_000;
+const OPEN_ENDED_CONTAINERS: u32 = 20_000;
 
 /// Runs a demo. Returns exit code 12 if an invariant was violated.
 ///
@@ -53,16 +53,16 @@ const ENDLESS: u32 = 20_000;
 /// Fails if the demo cannot start or run to completion.
 pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
-    Cargo::chosen(args.cargo, args.sensors).map_err(|why| anyhow::anyhow!("--cargo: {why}"))?;
+    Cargo::resolve(args.cargo, args.sensors).map_err(|error| anyhow::anyhow!("--cargo: {error}"))?;
     let speed = args.speed.unwrap_or_else(|| choose_speed(&args));
     let clock = PortClock {
         origin: Timestamp(MONDAY_MORNING_MS),
         epoch_ms: unix_ms(),
         speed,
     };
-    let asked_to_stop = portcullis_client::signal::asked_to_stop();
+    let shutdown_signal = portcullis_client::signal::shutdown_signal();
     let dir: PathBuf = args.dir.clone().unwrap_or_else(default_dir);
-    let mut cluster = Cluster::lay_out(&Blueprint {
+    let mut cluster = Cluster::lay_out(&ClusterSpec {
         dir,
         nodes: args.nodes,
         lanes: args.lanes,
@@ -77,8 +77,8 @@ pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     let outcome = {
         let mut demo = Demo::new(&args, &mut cluster, clock, stop.clone());
         tokio::select! {
-            outcome = demo.work(started) => outcome,
-            () = asked_to_stop => Ok(None),
+            outcome = demo.run(started) => outcome,
+            () = shutdown_signal => Ok(None),
         }
     };
     stop.cancel();
@@ -87,7 +87,7 @@ pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     print(&report, format)?;
-    Ok(if report.is_good() {
+    Ok(if report.passed() {
         ExitCode::SUCCESS
     } else {
         ExitCode::from(12)
@@ -112,15 +112,15 @@ struct Demo<'a> {
     port: Arc<Port>,
     nodes: Nodes,
     clock: PortTime,
-    course: Course,
-    selective: Option<Selective>,
+    tracker: EventTracker,
+    selective: Option<SelectionTracker>,
     showcase: Option<Showcase>,
     faults: Vec<crate::cli::FaultSpec>,
-    injected: Vec<Injected>,
+    injected: Vec<InjectedFault>,
     restarts: Vec<(u64, Instant)>,
     progress: Progress,
     /// The showcase's policy. Taken and replaced when a drill requires all sensors.
-    visitors_policy: Option<Policy>,
+    showcase_policy: Option<Policy>,
     in_drill: bool,
 }
 
@@ -128,8 +128,11 @@ impl<'a> Demo<'a> {
     fn new(args: &'a DemoArgs, cluster: &'a mut Cluster, clock: PortClock, stop: CancellationToken) -> Self {
         let nodes = Nodes::new(&cluster.addresses());
         // Visits that suit the showcase are rare, so it needs a large plan to choose from.
-        let shows = Showcase::is_wanted(args);
-        let count = args.containers.unwrap_or(ENDLESS).max(if shows { ENDLESS } else { 0 });
+        let has_showcase = Showcase::is_enabled(args);
+        let count =
+            args.containers
+                .unwrap_or(OPEN_ENDED_CONTAINERS)
+                .max(if has_showcase { OPEN_ENDED_CONTAINERS } else { 0 });
         let lanes = (args.lanes, args.sensors.outfit());
         let port = Port::new(args.seed, count, lanes, clock, nodes.clone(), stop);
         let port = Arc::new(port.with_cargo(args.cargo.unwrap_or_default().into()));
@@ -138,104 +141,111 @@ impl<'a> Demo<'a> {
         Self {
             args,
             cluster,
-            showcase: shows.then(|| Showcase::choose(&port.plan)),
+            showcase: has_showcase.then(|| Showcase::choose(&port.plan)),
             port,
             nodes,
             clock: PortTime::new(clock),
-            course: Course::default(),
-            selective: args.scan_budget.map(Selective::new),
+            tracker: EventTracker::default(),
+            selective: args.scan_budget.map(SelectionTracker::new),
             faults,
             injected: Vec::new(),
             restarts: Vec::new(),
             progress: Progress::default(),
-            visitors_policy: None,
+            showcase_policy: None,
             in_drill: false,
         }
     }
 
     /// Runs the demo and returns its report. Without `--until-done`, returns only on an error.
-    async fn work(&mut self, started: Instant) -> anyhow::Result<Option<Report>> {
-        if let days @ 1.. = past::days(self.args) {
-            self.progress.starting(&format!("simulating {days} days of history"));
+    async fn run(&mut self, started: Instant) -> anyhow::Result<Option<Report>> {
+        if let days @ 1.. = history::days(self.args) {
+            self.progress
+                .print_startup_step(&format!("simulating {days} days of history"));
         }
-        let first_entry = past::write(self.cluster, self.args, Timestamp(MONDAY_MORNING_MS))?;
-        self.course = Course::from_entry(first_entry);
-        self.progress.starting("waiting for the cluster to elect a leader");
+        let first_entry = history::write(self.cluster, self.args, Timestamp(MONDAY_MORNING_MS))?;
+        self.tracker = EventTracker::from_entry(first_entry);
+        self.progress
+            .print_startup_step("waiting for the cluster to elect a leader");
         self.cluster.start_all()?;
         if let Some(certificates) = &self.cluster.certificates {
             certificates.grant(&self.cluster.addresses()).await?;
         }
-        self.ready(Instant::now()).await?;
-        self.progress.starting("setting up the port");
-        self.choose_policy().await?;
+        self.wait_until_ready(Instant::now()).await?;
+        self.progress.print_startup_step("setting up the port");
+        self.activate_policy().await?;
         let installed = self.install_scanners().await?;
-        let (addresses, scanned) = (self.cluster.addresses(), RefCell::default());
-        let mut watching = Box::pin(scanner::run(addresses.clone(), self.cluster.dir.clone(), &scanned));
-        let (to_installed, installed_events) = tokio::sync::mpsc::unbounded_channel();
-        let running = installed.as_ref().map(|lane| lane.run(&addresses, installed_events));
-        let mut running = Box::pin(OptionFuture::from(running));
+        let (addresses, scan_messages) = (self.cluster.addresses(), RefCell::default());
+        let mut scanner_watcher = Box::pin(scanner::run(
+            addresses.clone(),
+            self.cluster.dir.clone(),
+            &scan_messages,
+        ));
+        let (installed_events_tx, installed_events) = tokio::sync::mpsc::unbounded_channel();
+        let installed_lane_task = installed.as_ref().map(|lane| lane.run(&addresses, installed_events));
+        let mut installed_lane_task = Box::pin(OptionFuture::from(installed_lane_task));
         let ready_s = started.elapsed().as_secs_f64();
-        self.introduce(ready_s, installed.as_ref()).await?;
-        self.progress.count(self.args.containers);
+        self.print_banner(ready_s, installed.as_ref()).await?;
+        self.progress.start(self.args.containers);
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
         let mut events = follow(self.nodes.clone(), first_entry, self.port.stop.clone());
-        let announcing = self.start_terminal();
-        let wanted = self.args.containers.map(|count| count as usize);
+        let terminal_task = self.start_terminal();
+        let target_count = self.args.containers.map(|count| count as usize);
         let mut ticks = tokio::time::interval(Duration::from_millis(100));
-        let mut advanced = (0, Instant::now());
+        let mut last_progress = (0, Instant::now());
         loop {
             tokio::select! {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
-                    self.course.take_in(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
+                    self.tracker.apply(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
                     if installed.as_ref().is_some_and(|lane| lane.visit(&event.equipment).is_some()) {
-                        _ = to_installed.send(event);
+                        _ = installed_events_tx.send(event);
                         continue;
                     }
                     if let Some(showcase) = &self.showcase {
-                        showcase.take_in(&event, &self.port);
+                        showcase.handle_event(&event, &self.port);
                     }
                     self.prepare_for_drill(&event.kind).await;
                     // The simulated officer leaves the showcase's cases for the user to decide.
-                    let prepared = self.showcase.as_ref().is_some_and(|showcase| showcase.has(&event.equipment));
+                    let prepared = self.showcase.as_ref().is_some_and(|showcase| showcase.contains(&event.equipment));
                     if let Some(selective) = self.selective.as_mut().filter(|_| !prepared) {
-                        selective.take_in(&event, &self.port);
+                        selective.handle_event(&event, &self.port);
                     }
                     for injected in &mut self.injected {
-                        injected.notice(&event);
+                        injected.observe(&event);
                     }
                 }
-                Err(failure) = &mut watching, if !self.args.until_done => bail!("watching the scanner's folder: {}", failure.what),
-                Some(Err(error)) = &mut running => return Err(error.context("running the lane of installed equipment")),
+                Err(failure) = &mut scanner_watcher, if !self.args.until_done => bail!("watching the scanner's folder: {}", failure.what),
+                Some(Err(error)) = &mut installed_lane_task => return Err(error.context("running the lane of installed equipment")),
                 _ = ticks.tick() => {
-                    scanned.take().iter().for_each(|line| self.progress.say(line));
-                    self.progress.show(&self.course, self.clock.rate.speed, started.elapsed());
-                    self.restart_ended()?;
+                    scan_messages.take().iter().for_each(|line| self.progress.println(line));
+                    self.progress.show(&self.tracker, self.clock.rate.speed, started.elapsed());
+                    self.restart_exited_nodes()?;
                     self.collect_examinations()?;
-                    self.break_and_heal().await?;
-                    self.judge_drills(false).await;
+                    self.inject_and_heal_faults().await?;
+                    self.evaluate_drills(false).await;
                 }
             }
-            if self.course.decided() > advanced.0 {
-                advanced = (self.course.decided(), Instant::now());
+            if self.tracker.decided() > last_progress.0 {
+                last_progress = (self.tracker.decided(), Instant::now());
             }
-            let done = wanted.is_some_and(|wanted| self.course.decided() >= wanted) && self.healed();
-            if done && self.args.until_done && self.selective.as_ref().is_none_or(Selective::is_idle) {
+            let done = target_count.is_some_and(|target_count| self.tracker.decided() >= target_count)
+                && self.all_faults_healed();
+            if done && self.args.until_done && self.selective.as_ref().is_none_or(SelectionTracker::is_idle) {
                 break;
             }
-            if self.args.until_done && advanced.1.elapsed() > STALLED_AFTER {
+            if self.args.until_done && last_progress.1.elapsed() > STALL_TIMEOUT {
                 bail!(
                     "nothing was concluded for {} s with {} containers open; the nodes' logs are in {}",
-                    STALLED_AFTER.as_secs(),
-                    self.course.open(),
+                    STALL_TIMEOUT.as_secs(),
+                    self.tracker.open(),
                     self.cluster.dir.display()
                 );
             }
         }
-        announcing.abort();
-        self.rejoined().await;
-        self.judge_drills(true).await;
+        terminal_task.abort();
+        self.wait_for_rejoin().await;
+        self.evaluate_drills(true).await;
         self.progress.finish();
         self.report(started, ready_s).await.map(Some)
     }
@@ -256,29 +266,32 @@ impl<'a> Demo<'a> {
     }
 
     fn start_terminal(&mut self) -> JoinHandle<()> {
-        let (port, count) = (self.port.clone(), self.args.containers.unwrap_or(ENDLESS));
+        let (port, count) = (self.port.clone(), self.args.containers.unwrap_or(OPEN_ENDED_CONTAINERS));
         let start = port.plan.options().starts_at;
-        let shipped = move |visit| on_vessel(visit, start);
+        let add_vessel = move |visit| with_vessel_call(visit, start);
         match &mut self.showcase {
             Some(showcase) => {
                 if self.args.containers.is_none() {
                     showcase.start_vessels(&port);
                 }
-                tokio::spawn(announce_all(port.clone(), showcase.arrivals(port, count).map(shipped)))
+                tokio::spawn(announce_all(
+                    port.clone(),
+                    showcase.arrivals(port, count).map(add_vessel),
+                ))
             }
             None => {
                 let visits = port.plan.visits().to_vec();
-                tokio::spawn(announce_all(port, visits.into_iter().map(shipped)))
+                tokio::spawn(announce_all(port, visits.into_iter().map(add_vessel)))
             }
         }
     }
 
     /// Waits until there is a leader, all nodes are up, all actors are placed and the newest cluster version is active.
-    async fn ready(&mut self, started: Instant) -> anyhow::Result<()> {
+    async fn wait_until_ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
-        let mut last = "no node responds".to_owned();
-        while started.elapsed() < READY_WITHIN {
-            if let Some(node) = self.cluster.ended()?.first() {
+        let mut last_status = "no node responds".to_owned();
+        while started.elapsed() < READY_TIMEOUT {
+            if let Some(node) = self.cluster.reap_exited()?.first() {
                 bail!("node {node} exited before the cluster was ready");
             }
             match self.nodes.status().await {
@@ -286,22 +299,26 @@ impl<'a> Demo<'a> {
                     let up = status.nodes.iter().filter(|node| node.up).count();
                     let placed = status.placements.iter().filter(|placed| placed.live).count();
                     // Every lane, every fusion shard, and the scheduler of the one terminal.
-                    let wanted = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
-                    let (version, led) = (status.cluster_version, status.leader.is_some());
-                    if up == self.cluster.nodes.len() && placed == wanted && led && version == Version::NEWEST.number()
+                    let expected_actors = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
+                    let (version, has_leader) = (status.cluster_version, status.leader.is_some());
+                    if up == self.cluster.nodes.len()
+                        && placed == expected_actors
+                        && has_leader
+                        && version == Version::NEWEST.number()
                     {
                         return Ok(());
                     }
-                    last =
-                        format!("{up} nodes are up, {placed} of {wanted} actors are placed, cluster version {version}");
+                    last_status = format!(
+                        "{up} nodes are up, {placed} of {expected_actors} actors are placed, cluster version {version}"
+                    );
                 }
-                Err(status) => last = format!("no node responds: {}", status.message()),
+                Err(status) => last_status = format!("no node responds: {}", status.message()),
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         bail!(
-            "the cluster was not ready after {} s: {last}; the nodes' logs are in {}",
-            READY_WITHIN.as_secs(),
+            "the cluster was not ready after {} s: {last_status}; the nodes' logs are in {}",
+            READY_TIMEOUT.as_secs(),
             self.cluster.dir.display()
         )
     }
@@ -310,8 +327,8 @@ impl<'a> Demo<'a> {
     ///
     /// The initial policy covers only the basic detectors, so fully equipped lanes get a policy trained for all
     /// detectors. A scan budget adds a selection section to either policy.
-    async fn choose_policy(&mut self) -> anyhow::Result<()> {
-        let selection = self.selective.as_ref().map(|selective| selective.section.clone());
+    async fn activate_policy(&mut self) -> anyhow::Result<()> {
+        let selection = self.selective.as_ref().map(|selective| selective.policy.clone());
         let (policy, reason) = match (self.args.sensors, &selection) {
             (Sensors::Basic, None) => return Ok(()),
             (Sensors::Basic, Some(_)) => (Policy::first(), "the demo has a scan budget"),
@@ -320,18 +337,18 @@ impl<'a> Demo<'a> {
         };
         if self.args.sensors == Sensors::All {
             for model in shipped_models() {
-                let refused = self.nodes.add_model(model).await;
-                refused.context("adding the manifest model")?;
+                let result = self.nodes.add_model(model).await;
+                result.context("adding the manifest model")?;
             }
         }
         let mut policy = Policy { selection, ..policy };
         if let Some(showcase) = &self.showcase {
-            policy = policy::for_visitor(policy, self.args.containers.is_none())?;
+            policy = policy::for_interactive_demo(policy, self.args.containers.is_none())?;
             showcase.add_rules(&self.nodes, &policy).await?;
-            self.visitors_policy = Some(policy.clone());
+            self.showcase_policy = Some(policy.clone());
         }
-        let refused = self.nodes.activate(&policy, reason).await;
-        refused.context("activating the demo's policy")?;
+        let result = self.nodes.activate(&policy, reason).await;
+        result.context("activating the demo's policy")?;
         match &self.showcase {
             Some(showcase) => Box::pin(showcase.prepare(&self.nodes, &policy)).await,
             None => Ok(()),
@@ -341,28 +358,28 @@ impl<'a> Demo<'a> {
     /// Makes all sensors required when a drill defines its own lanes, because such a drill tests their detectors.
     async fn prepare_for_drill(&mut self, event: &str) {
         self.in_drill = event == "drill_began" || (self.in_drill && event != "drill_ended");
-        let Some(own) = self
-            .visitors_policy
+        let Some(showcase_policy) = self
+            .showcase_policy
             .take_if(|_| self.in_drill && event == "lane_defined")
         else {
             return;
         };
-        match Box::pin(policy::require_all_sensors(&self.nodes, own)).await {
+        match Box::pin(policy::require_all_sensors(&self.nodes, showcase_policy)).await {
             Ok(true) => self
                 .progress
-                .say("policy     a drill tests the lanes, so all their sensors are required from now on"),
+                .println("policy     a drill tests the lanes, so all their sensors are required from now on"),
             Ok(false) => {}
             Err(error) => self
                 .progress
-                .say(&format!("requiring all sensors for the drill: {error:#}")),
+                .println(&format!("requiring all sensors for the drill: {error:#}")),
         }
     }
 
     /// Collects finished examinations. A refusal is fatal only with `--until-done`: in an open-ended demo, the user may
     /// have decided the case first.
     fn collect_examinations(&mut self) -> anyhow::Result<()> {
-        match self.selective.as_mut().map_or(Ok(()), Selective::collect) {
-            Err(error) if !self.args.until_done => self.progress.say(&format!("{error:#}")),
+        match self.selective.as_mut().map_or(Ok(()), SelectionTracker::join_finished) {
+            Err(error) if !self.args.until_done => self.progress.println(&format!("{error:#}")),
             other => other?,
         }
         Ok(())
@@ -370,8 +387,8 @@ impl<'a> Demo<'a> {
 
     /// Waits until all nodes have rejoined. A resumed node sends commands until it discovers that it was declared down.
     /// Those commands are fenced, and the report must count them.
-    async fn rejoined(&self) {
-        let deadline = Instant::now() + REJOIN_WITHIN;
+    async fn wait_for_rejoin(&self) {
+        let deadline = Instant::now() + REJOIN_TIMEOUT;
         while Instant::now() < deadline {
             if let Ok(status) = self.nodes.status().await
                 && status.nodes.iter().all(|node| node.up)
@@ -382,7 +399,7 @@ impl<'a> Demo<'a> {
         }
     }
 
-    async fn introduce(&self, ready_s: f64, installed: Option<&InstalledLane>) -> anyhow::Result<()> {
+    async fn print_banner(&self, ready_s: f64, installed: Option<&InstalledLane>) -> anyhow::Result<()> {
         let spare = self.cluster.spare_lane;
         let endpoints: Vec<String> = self
             .cluster
@@ -390,7 +407,7 @@ impl<'a> Demo<'a> {
             .values()
             .map(|node| format!("node {} http://{}", node.id, node.address))
             .collect();
-        self.progress.say(&format!(
+        self.progress.println(&format!(
             "SIMULATED DATA. Ready after {ready_s:.1} s; {} port seconds per real second; listening on loopback only, {}.",
             self.clock.rate.speed,
             match self.cluster.certificates {
@@ -398,24 +415,24 @@ impl<'a> Demo<'a> {
                 None => "without TLS",
             }
         ));
-        self.progress.say(&format!("nodes      {}", endpoints.join(", ")));
-        self.progress.say(&format!(
+        self.progress.println(&format!("nodes      {}", endpoints.join(", ")));
+        self.progress.println(&format!(
             "files      {} (logs in node-*/log.txt, device keys in keys/); removed by the next demo",
             self.cluster.dir.display()
         ));
-        self.progress.say(&format!(
+        self.progress.println(&format!(
             "open lane  {spare} has no device: `portcullis lane replay --lane {}` connects one",
             spare.0
         ));
         if !self.args.until_done {
             let folder = scanner::folder(&self.cluster.dir);
-            self.progress.say(&format!(
+            self.progress.println(&format!(
                 "scanner    copy an X-ray image or a scanner's record into {}",
                 folder.display()
             ));
         }
         if let Some(lane) = installed {
-            self.progress.say(&format!(
+            self.progress.println(&format!(
                 "installed  lane {} has an X-ray, a portal and a weighbridge that write files into {}",
                 installed_lane::LANE,
                 lane.folder.display()
@@ -423,14 +440,14 @@ impl<'a> Demo<'a> {
         }
         if self.showcase.is_some() {
             self.progress
-                .say("reading    scans wait for your verdict in the console's reading room");
+                .println("reading    scans wait for your verdict in the console's reading room");
         }
-        if let days @ 1.. = past::days(self.args) {
-            self.progress.say(&format!(
+        if let days @ 1.. = history::days(self.args) {
+            self.progress.println(&format!(
                 "history    {days} simulated days, with container numbers from SIMU and lanes from 901"
             ));
         }
-        let first = self
+        let first_address = self
             .cluster
             .nodes
             .values()
@@ -440,40 +457,41 @@ impl<'a> Demo<'a> {
         match &self.cluster.certificates {
             None => self
                 .progress
-                .say(&format!("look       open http://{first} in a browser")),
+                .println(&format!("look       open http://{first_address} in a browser")),
             Some(certificates) => {
-                self.progress
-                    .say("who        each with a link for a browser on this machine, and a certificate for commands");
-                for person in certificates.people(&first).await? {
-                    self.progress.say(&format!("who        {person}"));
+                self.progress.println(
+                    "who        each with a link for a browser on this machine, and a certificate for commands",
+                );
+                for person in certificates.login_instructions(&first_address).await? {
+                    self.progress.println(&format!("who        {person}"));
                 }
             }
         }
         if let Some(container) = self.showcase.as_ref().and_then(Showcase::tip_off) {
-            self.progress.say(&format!(
+            self.progress.println(&format!(
                 "tip-off    {container} hides narcotics; put it on hold under Targeting, and it arrives"
             ));
         }
         let identity = self.cluster.certificates.as_ref().map(Certificates::operator);
         let identity = identity.map_or_else(String::new, |file| format!(" --identity {}", file.display()));
-        self.progress.say(&format!(
-            "try        portcullis cluster status --endpoint http://{first}{identity}, inspection ls, events tail, log head"
+        self.progress.println(&format!(
+            "try        portcullis cluster status --endpoint http://{first_address}{identity}, inspection ls, events tail, log head"
         ));
         Ok(())
     }
 
-    fn healed(&self) -> bool {
-        self.faults.is_empty() && self.injected.iter().all(Injected::is_over)
+    fn all_faults_healed(&self) -> bool {
+        self.faults.is_empty() && self.injected.iter().all(InjectedFault::is_healed)
     }
 
     /// Restarts nodes that exited unexpectedly after a delay, as a process supervisor would.
-    fn restart_ended(&mut self) -> anyhow::Result<()> {
-        for node in self.cluster.ended()? {
-            self.progress.say(&format!(
+    fn restart_exited_nodes(&mut self) -> anyhow::Result<()> {
+        for node in self.cluster.reap_exited()? {
+            self.progress.println(&format!(
                 "node {node} has exited; restarting it in {} s",
-                RESTART_AFTER.as_secs()
+                RESTART_DELAY.as_secs()
             ));
-            self.restarts.push((node, Instant::now() + RESTART_AFTER));
+            self.restarts.push((node, Instant::now() + RESTART_DELAY));
         }
         let due: Vec<u64> = self
             .restarts
@@ -483,44 +501,44 @@ impl<'a> Demo<'a> {
         for node in due {
             if let Some(process) = self.cluster.nodes.get_mut(&node) {
                 process.start()?;
-                self.progress.say(&format!("node {node} was restarted"));
+                self.progress.println(&format!("node {node} was restarted"));
             }
         }
         Ok(())
     }
 
-    async fn judge_drills(&mut self, last: bool) {
+    async fn evaluate_drills(&mut self, is_final: bool) {
         for injected in &mut self.injected {
-            if let Some(verdict) = injected.judge(&self.nodes, &self.course, last).await {
-                self.progress.say(&verdict);
+            if let Some(verdict) = injected.try_end_drill(&self.nodes, &self.tracker, is_final).await {
+                self.progress.println(&verdict);
             }
         }
     }
 
-    async fn break_and_heal(&mut self) -> anyhow::Result<()> {
+    async fn inject_and_heal_faults(&mut self) -> anyhow::Result<()> {
         for injected in &mut self.injected {
-            let before = injected.is_over();
+            let was_over = injected.is_healed();
             injected.heal_when_due(self.cluster)?;
-            if !before && injected.is_over() {
+            if !was_over && injected.is_healed() {
                 self.progress
-                    .say(&format!("fault over: node {} is back", injected.node));
+                    .println(&format!("fault over: node {} is back", injected.node));
             }
         }
         let total = self.args.containers.unwrap_or(u32::MAX) as usize;
         let Some(due) = self.faults.last().copied() else {
             return Ok(());
         };
-        if self.course.decided() * 100 < total * usize::from(due.at_percent) {
+        if self.tracker.decided() * 100 < total * usize::from(due.at_percent) {
             return Ok(());
         }
         let Ok(status) = self.nodes.status().await else {
             return Ok(());
         };
-        if let Some(injected) = inject(due, self.cluster, &self.nodes, &status, &self.course).await? {
-            self.progress.say(&format!("fault {due}: node {}", injected.node));
-            if let Some(why) = &injected.no_drill {
-                self.progress.say(&format!(
-                    "injecting it with a signal, because no drill can start: {why}"
+        if let Some(injected) = inject(due, self.cluster, &self.nodes, &status, &self.tracker).await? {
+            self.progress.println(&format!("fault {due}: node {}", injected.node));
+            if let Some(reason) = &injected.drill_error {
+                self.progress.println(&format!(
+                    "injecting it with a signal, because no drill can start: {reason}"
                 ));
             }
             self.injected.push(injected);
@@ -531,8 +549,8 @@ impl<'a> Demo<'a> {
 
     async fn report(&mut self, started: Instant, ready_s: f64) -> anyhow::Result<Report> {
         let inspections = self.nodes.inspections().await.context("listing the inspections")?;
-        let (by_tier, digest) = decisions(&inspections);
-        let (replicas, replicas_agree) = self.replicas().await;
+        let (by_tier, digest) = summarize_decisions(&inspections);
+        let (replicas, replicas_agree) = self.wait_for_replicas().await;
         let status = self.nodes.status().await.context("reading the status")?;
         let assessment = Assessment::of(&self.port.plan, |equipment| tier_of(&inspections, equipment));
         let planned = self.port.plan.visits().len();
@@ -543,18 +561,18 @@ impl<'a> Demo<'a> {
             speed: self.clock.rate.speed,
             lanes: self.args.lanes,
             faults,
-            containers: Containers {
-                announced: self.course.announced(),
-                concluded: self.course.concluded(),
-                on_documents: (self.selective.as_ref()).map(|_| self.course.decided() - self.course.concluded()),
-                lost: planned - self.course.decided().min(planned),
-                double_concluded: self.course.double_concluded(),
-                double_assigned: self.course.double_assigned(),
-                second_looks: self.course.second_looks(),
+            containers: ContainerCounts {
+                announced: self.tracker.announced(),
+                concluded: self.tracker.concluded(),
+                on_documents: (self.selective.as_ref()).map(|_| self.tracker.decided() - self.tracker.concluded()),
+                lost: planned - self.tracker.decided().min(planned),
+                double_concluded: self.tracker.double_concluded(),
+                double_assigned: self.tracker.double_assigned(),
+                second_looks: self.tracker.rescans(),
             },
             decisions: by_tier,
             decisions_sha256: digest,
-            truth: Truth {
+            truth: ConfusionMatrix {
                 honest: assessment.honest,
                 threats: assessment.threats,
                 order: ["release", "review", "exam"],
@@ -564,7 +582,7 @@ impl<'a> Demo<'a> {
             replicas_agree,
             fenced_commands: status.fenced_commands,
             stale_barrier_orders: self.port.stale_orders.load(Ordering::Relaxed),
-            conclusion_latency_ms: Latency::of(&self.course, self.clock.rate.speed),
+            conclusion_latency_ms: Latency::in_real_time(&self.tracker, self.clock.rate.speed),
             recovery_ms: self
                 .injected
                 .first()
@@ -576,24 +594,24 @@ impl<'a> Demo<'a> {
     }
 
     /// Waits up to 15 s for the replicas to converge. Returns their states and whether they agree.
-    async fn replicas(&self) -> (Vec<super::report::ReplicaState>, bool) {
+    async fn wait_for_replicas(&self) -> (Vec<super::report::ReplicaState>, bool) {
         let deadline = Instant::now() + Duration::from_secs(15);
         loop {
             let states: Vec<_> = self
                 .nodes
-                .each()
+                .node_statuses()
                 .await
                 .iter()
-                .filter_map(|answer| replica(answer.as_ref().ok()?))
+                .filter_map(|response| replica_state(response.as_ref().ok()?))
                 .collect();
-            let all = states.len() == self.cluster.nodes.len();
+            let all_responded = states.len() == self.cluster.nodes.len();
             let equal = states.windows(2).all(|pair| {
                 pair[0].applied == pair[1].applied
                     && pair[0].log_size == pair[1].log_size
                     && pair[0].root == pair[1].root
             });
-            if (all && equal) || Instant::now() > deadline {
-                return (states, all && equal);
+            if (all_responded && equal) || Instant::now() > deadline {
+                return (states, all_responded && equal);
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }

@@ -8,14 +8,14 @@ use portcullis_gateway::scanner::watch;
 use portcullis_proto::v1 as pb;
 
 use crate::client::Cluster;
-use crate::failure::{Failure, plain};
+use crate::failure::{Failure, sanitize_text};
 use crate::simulated_port::TERMINAL;
 
 const NAME: &str = "demo-scanner";
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) fn folder(demo: &Path) -> PathBuf {
-    demo.join("scanner")
+pub(super) fn folder(demo_dir: &Path) -> PathBuf {
+    demo_dir.join("scanner")
 }
 
 /// Registers the scanner.
@@ -32,20 +32,24 @@ pub(super) async fn register(addresses: &[String]) -> Result<(), Failure> {
             ..pb::ScannerDefinition::default()
         }),
     };
-    Cluster::new(addresses, TIMEOUT)?.ask(&request).await.map(drop)
+    Cluster::new(addresses, TIMEOUT)?.call(&request).await.map(drop)
 }
 
 /// Watches the folder and appends a message to `lines` for each scanned container.
-pub(super) async fn run(addresses: Vec<String>, demo: PathBuf, lines: &RefCell<Vec<String>>) -> Result<(), Failure> {
-    let first = addresses.first().cloned().unwrap_or_default();
-    let told = |file: &str, response: &pb::SubmitScanResponse| {
+pub(super) async fn run(
+    addresses: Vec<String>,
+    demo_dir: PathBuf,
+    lines: &RefCell<Vec<String>>,
+) -> Result<(), Failure> {
+    let first_address = addresses.first().cloned().unwrap_or_default();
+    let on_submitted = |file: &str, response: &pb::SubmitScanResponse| {
         for part in &response.parts {
             let (number, case) = (&part.equipment_id, part.inspection);
-            lines.borrow_mut().push(plain(&format!(
-                "scan       {file} is {number}: http://{first}/case/{case}"
+            lines.borrow_mut().push(sanitize_text(&format!(
+                "scan       {file} is {number}: http://{first_address}/case/{case}"
             )));
         }
     };
-    let (cluster, state) = (Cluster::new(&addresses, TIMEOUT)?, demo.join("scanner-state"));
-    watch(cluster, (NAME, &folder(&demo)), &state, &told).await
+    let (cluster, state) = (Cluster::new(&addresses, TIMEOUT)?, demo_dir.join("scanner-state"));
+    watch(cluster, (NAME, &folder(&demo_dir)), &state, &on_submitted).await
 }

@@ -12,21 +12,21 @@ use portcullis_wire::selection::encode_channel;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::simulated_port::{Happened, Port, examine};
+use crate::simulated_port::{Port, WatchedEvent, examine};
 
 /// Tracks the demo's selections and running examinations.
-pub(super) struct Selective {
-    pub(super) section: SelectionPolicy,
+pub(super) struct SelectionTracker {
+    pub(super) policy: SelectionPolicy,
     /// The kinds of selection reasons, such as `random` or `budget`, by inspection number.
     grounds: BTreeMap<u64, Vec<String>>,
     examinations: JoinSet<anyhow::Result<()>>,
 }
 
-impl Selective {
+impl SelectionTracker {
     pub(super) fn new(budget_percent: f64) -> Self {
         let budget_ppm = (budget_percent / 100.0 * f64::from(CERTAIN_PPM)).round() as u32;
         Self {
-            section: SelectionPolicy::with_budget(budget_ppm),
+            policy: SelectionPolicy::with_budget(budget_ppm),
             grounds: BTreeMap::new(),
             examinations: JoinSet::new(),
         }
@@ -34,14 +34,17 @@ impl Selective {
 
     /// Records a selection, and starts an examination if the container's first selection or its conclusion requires
     /// one. Later referrals are left to the user who made them.
-    pub(super) fn take_in(&mut self, event: &Happened, port: &Arc<Port>) {
-        let Some(&no) = event.inspections.first() else { return };
-        let again = (event.grounds.clone()).is_some_and(|grounds| self.grounds.insert(no, grounds).is_some());
+    pub(super) fn handle_event(&mut self, event: &WatchedEvent, port: &Arc<Port>) {
+        let Some(&inspection) = event.inspections.first() else {
+            return;
+        };
+        let is_reselection =
+            (event.grounds.clone()).is_some_and(|grounds| self.grounds.insert(inspection, grounds).is_some());
         if event.decided == Some(pb::Tier::Exam)
-            && !again
+            && !is_reselection
             && let Ok(equipment) = event.equipment.parse()
         {
-            let examination = examine(port.clone(), no, equipment);
+            let examination = examine(port.clone(), inspection, equipment);
             let context = format!("recording the examination of {}", event.equipment);
             self.examinations
                 .spawn(async move { examination.await.context(context) });
@@ -52,9 +55,9 @@ impl Selective {
     ///
     /// # Errors
     /// Fails if the cluster refused an examination.
-    pub(super) fn collect(&mut self) -> anyhow::Result<()> {
-        while let Some(ended) = self.examinations.try_join_next() {
-            ended??;
+    pub(super) fn join_finished(&mut self) -> anyhow::Result<()> {
+        while let Some(result) = self.examinations.try_join_next() {
+            result??;
         }
         Ok(())
     }
@@ -65,22 +68,22 @@ impl Selective {
 
     pub(super) fn report(&self, inspections: &[pb::Inspection], port: &Port) -> SelectionReport {
         let mut report = SelectionReport {
-            budget_percent: f64::from(self.section.budget_ppm) * 100.0 / f64::from(CERTAIN_PPM),
+            budget_percent: f64::from(self.policy.budget_ppm) * 100.0 / f64::from(CERTAIN_PPM),
             channels: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
             ..SelectionReport::default()
         };
         for inspection in inspections {
-            let is_own = |channel: &Channel| encode_channel(*channel) == inspection.channel();
-            let Some(channel) = Channel::ALL.into_iter().find(is_own) else {
+            let matches_inspection = |channel: &Channel| encode_channel(*channel) == inspection.channel();
+            let Some(channel) = Channel::ALL.into_iter().find(matches_inspection) else {
                 continue;
             };
             *report.channels.entry(channel.as_str()).or_default() += 1;
             let grounds = self.grounds.get(&inspection.number).map_or(&[][..], Vec::as_slice);
-            let has = |kind: &str| grounds.iter().any(|ground| ground == kind);
+            let has_ground = |kind: &str| grounds.iter().any(|ground| ground == kind);
             match channel {
                 Channel::Release | Channel::DocumentCheck => {}
-                _ if has("random") => report.random += 1,
-                _ if has("budget") => report.by_risk += 1,
+                _ if has_ground("random") => report.random += 1,
+                _ if has_ground("budget") => report.by_risk += 1,
                 _ => report.mandatory += 1,
             }
             let found = inspection.examination() == ExaminationResult::Found;
@@ -91,8 +94,8 @@ impl Selective {
                 report.threats.add(inspection, found);
             }
         }
-        let all = f64::from(report.channels.values().sum::<u32>().max(1));
-        let percent = |count: u32| (f64::from(count) * 10_000.0 / all).round() / 100.0;
+        let total = f64::from(report.channels.values().sum::<u32>().max(1));
+        let percent = |count: u32| (f64::from(count) * 10_000.0 / total).round() / 100.0;
         report.budget_used_percent = percent(report.random + report.by_risk);
         report.scanned_percent = percent(report.random + report.by_risk + report.mandatory);
         report
@@ -114,12 +117,12 @@ pub(super) struct SelectionReport {
     mandatory: u32,
     /// Containers with an examination record.
     examinations: u32,
-    threats: Threats,
+    threats: ThreatOutcomes,
 }
 
 /// Outcomes of the containers that conceal a threat.
 #[derive(Debug, Default, Serialize)]
-struct Threats {
+struct ThreatOutcomes {
     /// Found by an examination.
     found: u32,
     /// Stopped and not examined.
@@ -128,7 +131,7 @@ struct Threats {
     released_on_documents: u32,
 }
 
-impl Threats {
+impl ThreatOutcomes {
     fn add(&mut self, inspection: &pb::Inspection, found: bool) {
         let released = matches!(inspection.stage(), pb::Stage::Released | pb::Stage::Departed);
         *match (found, released, inspection.conclusion.is_some()) {

@@ -12,15 +12,15 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortPlan, Shielding, SourceKind, Visit};
 use portcullis_wire::policy::encode_policy;
 
-use super::policy::READING_RULE;
-use super::vessels::{AT_SEA_CONTAINERS, Reporter, documents_at_sea, on_vessel};
+use super::policy::IMAGE_REVIEW_RULE;
+use super::vessels::{AT_SEA_CONTAINERS, VesselReporter, documents_at_sea, with_vessel_call};
 use crate::cli::{DemoArgs, Sensors};
-use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_context, with_names};
+use crate::simulated_port::{Nodes, Port, WatchedEvent, announce, announcement, demo_context, with_names};
 
 /// Demos with fewer containers have no showcase.
 const CONTAINERS_MIN: u32 = 20;
 /// Amount by which the shadow policy lowers the review thresholds, in milli-decibans.
-const SHADOW_SHIFT: i32 = 4_000;
+const SHADOW_THRESHOLD_OFFSET: i32 = 4_000;
 
 const FRUIT_IMPORTER: &str = "Lindqvarn Fruit Import AB";
 const FRUIT_ORIGINS: [&str; 4] = ["CO", "CR", "EC", "PA"];
@@ -39,7 +39,7 @@ pub(super) struct Showcase {
     /// Visits that arrive immediately, with party names filled in.
     early: Vec<Visit>,
     /// Visits that arrive after `early`. Their scans wait for an image analyst.
-    to_read: Vec<Visit>,
+    for_image_review: Vec<Visit>,
     /// Container number of the early visit that is put on hold.
     held: Option<String>,
     /// A visit that arrives once the user puts its container on hold.
@@ -49,51 +49,53 @@ pub(super) struct Showcase {
     /// Visits on vessels that are still days from the port.
     at_sea: Vec<Visit>,
     /// `None` if the demo has a fixed number of containers.
-    reporter: Option<Reporter>,
+    reporter: Option<VesselReporter>,
 }
 
 impl Showcase {
     /// Returns whether the demo has a showcase. An `--until-done` demo must follow its plan exactly, and the example
     /// cases need all sensors.
-    pub(super) fn is_wanted(args: &DemoArgs) -> bool {
+    pub(super) fn is_enabled(args: &DemoArgs) -> bool {
         !args.until_done && args.sensors == Sensors::All && args.containers.is_none_or(|count| count >= CONTAINERS_MIN)
     }
 
     pub(super) fn choose(plan: &PortPlan) -> Self {
-        let mut pool: Vec<&Visit> = plan.visits().iter().filter(|visit| is_plain(visit)).collect();
+        let mut pool: Vec<&Visit> = plan.visits().iter().filter(|visit| is_clear_example(visit)).collect();
         // Removes the highest-scoring visit from the pool. A score of `None` excludes a visit.
         let mut take = |importer: Option<&str>, score: &dyn Fn(&Visit) -> Option<u64>| {
             let scores = pool
                 .iter()
                 .enumerate()
-                .filter_map(|(at, visit)| Some((score(visit)?, Reverse(at))));
-            let (_, Reverse(at)) = scores.max()?;
-            let mut visit = with_names(pool.remove(at), importer);
+                .filter_map(|(index, visit)| Some((score(visit)?, Reverse(index))));
+            let (_, Reverse(index)) = scores.max()?;
+            let mut visit = with_names(pool.remove(index), importer);
             visit.ready_after_ms = 0;
             Some(visit)
         };
-        let narcotics =
-            |visit: &Visit| Some(hidden_g(visit, ThreatFamily::Narcotics)? * if is_fruit(visit) { 10 } else { 1 });
-        let honest = |visit: &Visit, wanted: bool| (wanted && visit.truth.is_honest()).then_some(0);
+        let narcotics = |visit: &Visit| {
+            Some(concealed_mass_g(visit, ThreatFamily::Narcotics)? * if is_fruit(visit) { 10 } else { 1 })
+        };
+        let compliant = |visit: &Visit, eligible: bool| (eligible && visit.truth.is_honest()).then_some(0);
         let tip_off = take(Some(FRUIT_IMPORTER), &narcotics);
         let held = take(None, &|visit| {
-            hidden_g(visit, ThreatFamily::Weapons).filter(|_| !visit.announcement.manifest.empty)
+            concealed_mass_g(visit, ThreatFamily::Weapons).filter(|_| !visit.announcement.manifest.empty)
         });
         let early = [
-            take(None, &bare_source_cps),
+            take(None, &unshielded_source_cps),
             take(Some(FRUIT_IMPORTER), &narcotics),
             held.clone(),
             take(None, &|visit| {
-                hidden_g(visit, ThreatFamily::Undeclared).filter(|_| is_dangerous(visit))
+                concealed_mass_g(visit, ThreatFamily::Undeclared).filter(|_| is_dangerous(visit))
             }),
-            take(Some(LISTED_IMPORTER), &|visit| honest(visit, is_dangerous(visit))).map(with_importers_details),
-            take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
-            take(Some(FRUIT_IMPORTER), &|visit| honest(visit, is_fruit(visit))),
+            take(Some(LISTED_IMPORTER), &|visit| compliant(visit, is_dangerous(visit))).map(with_importer_details),
+            take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
+            take(Some(FRUIT_IMPORTER), &|visit| compliant(visit, is_fruit(visit))),
         ];
         let awaited = take(None, &|visit| Some(visit.index.into()));
-        let last_laden = |visit: &Visit| honest(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
+        let last_laden =
+            |visit: &Visit| compliant(visit, !visit.announcement.manifest.empty).map(|_| visit.index.into());
         let is_laden = |visit: &Visit| !visit.announcement.manifest.empty;
-        let to_read = [
+        let for_image_review = [
             None,
             None,
             Some(ThreatFamily::People),
@@ -101,14 +103,14 @@ impl Showcase {
             None,
             Some(ThreatFamily::Narcotics),
         ]
-        .map(|hides| {
-            take(None, &|visit| match hides {
-                Some(family) => hidden_g(visit, family).filter(|_| is_laden(visit)).map(|_| 0),
-                None => honest(visit, is_laden(visit)),
+        .map(|threat| {
+            take(None, &|visit| match threat {
+                Some(family) => concealed_mass_g(visit, family).filter(|_| is_laden(visit)).map(|_| 0),
+                None => compliant(visit, is_laden(visit)),
             })
         });
         Self {
-            to_read: to_read.into_iter().flatten().collect(),
+            for_image_review: for_image_review.into_iter().flatten().collect(),
             at_sea: Vec::from_iter((0..AT_SEA_CONTAINERS).filter_map(|_| take(None, &last_laden))),
             reporter: None,
             early: early.into_iter().flatten().collect(),
@@ -122,18 +124,18 @@ impl Showcase {
     pub(super) fn start_vessels(&mut self, port: &Arc<Port>) {
         let documents = documents_at_sea(&self.at_sea, port.plan.options().starts_at);
         let early = self.visits().map(|visit| visit.equipment.to_string()).collect();
-        self.reporter = Some(Reporter::start(port.clone(), documents, early));
+        self.reporter = Some(VesselReporter::start(port.clone(), documents, early));
     }
 
     /// Returns the visits to announce: the example cases, then the rest of the plan.
     pub(super) fn arrivals(&self, port: Arc<Port>, count: u32) -> impl Iterator<Item = Visit> + use<> {
         let taken: Vec<u32> = self.visits().chain(&self.at_sea).map(|visit| visit.index).collect();
-        let others = (0..port.plan.visits().len()).filter(move |at| !taken.contains(&(*at as u32)));
-        let others = others.map(move |at| with_names(&port.plan.visits()[at], None));
+        let others = (0..port.plan.visits().len()).filter(move |index| !taken.contains(&(*index as u32)));
+        let others = others.map(move |index| with_names(&port.plan.visits()[index], None));
         self.early
             .clone()
             .into_iter()
-            .chain(self.to_read.clone())
+            .chain(self.for_image_review.clone())
             .chain(others)
             .take(count as usize)
     }
@@ -141,12 +143,12 @@ impl Showcase {
     fn visits(&self) -> impl Iterator<Item = &Visit> {
         self.early
             .iter()
-            .chain(&self.to_read)
+            .chain(&self.for_image_review)
             .chain(&self.tip_off)
             .chain(&self.awaited)
     }
 
-    pub(super) fn has(&self, equipment: &str) -> bool {
+    pub(super) fn contains(&self, equipment: &str) -> bool {
         self.visits().any(|visit| visit.equipment.as_str() == equipment)
     }
 
@@ -157,7 +159,7 @@ impl Showcase {
 
     /// Reacts to a log event: records an air measurement for the held container, reports discharges, and announces the
     /// tip-off container once it is on hold. Announcing is idempotent.
-    pub(super) fn take_in(&self, event: &Happened, port: &Arc<Port>) {
+    pub(super) fn handle_event(&self, event: &WatchedEvent, port: &Arc<Port>) {
         if event.kind == "announced"
             && self.held.as_ref() == Some(&event.equipment)
             && let [inspection] = event.inspections[..]
@@ -166,18 +168,19 @@ impl Showcase {
         }
         if let Some(reporter) = self.reporter.as_ref().filter(|_| event.kind == "announced")
             && let Some(visit) = event.equipment.parse().ok().and_then(|id| port.plan.visit(&id))
-            && self.at_sea.iter().all(|one| one.index != visit.index)
+            && self.at_sea.iter().all(|at_sea| at_sea.index != visit.index)
         {
             reporter.discharge(visit);
         }
-        let is_named = |visit: &&Visit| event.kind == "hold_placed" && visit.equipment.as_str() == event.equipment;
+        let is_put_on_hold =
+            |visit: &&Visit| event.kind == "hold_placed" && visit.equipment.as_str() == event.equipment;
         if let Some(visit) = self
             .tip_off
             .as_ref()
-            .filter(is_named)
+            .filter(is_put_on_hold)
             .filter(|_| event.inspections.is_empty())
         {
-            let visit = on_vessel(visit.clone(), port.plan.options().starts_at);
+            let visit = with_vessel_call(visit.clone(), port.plan.options().starts_at);
             let (port, request) = (port.clone(), announcement(&visit, port.clock.now()));
             tokio::spawn(async move { announce(&port, request, 0).await });
         }
@@ -228,7 +231,7 @@ impl Showcase {
         start_shadow(nodes, active).await.context("starting the shadow policy")
     }
 
-    /// Adds the targeting rules, including `READING_RULE`, which the policy refers to.
+    /// Adds the targeting rules, including `IMAGE_REVIEW_RULE`, which the policy refers to.
     pub(super) async fn add_rules(&self, nodes: &Nodes, active: &Policy) -> anyhow::Result<()> {
         for rule in self.rules(active) {
             let request = pb::AddRuleRequest {
@@ -256,9 +259,9 @@ impl Showcase {
             "Cocaine was found in fruit on this route twice last quarter.",
             "Check the reefer unit, the floor and the pallets behind the first row.",
         )];
-        let numbers = Vec::from_iter(self.to_read.iter().map(|visit| visit.equipment.as_str()));
+        let numbers = Vec::from_iter(self.for_image_review.iter().map(|visit| visit.equipment.as_str()));
         rules.push(scan(
-            READING_RULE,
+            IMAGE_REVIEW_RULE,
             format!("container.number in {numbers:?}"),
             "An image analyst reads these scans before the release.",
             "",
@@ -278,7 +281,7 @@ impl Showcase {
 }
 
 /// Adds an address and a registration number that distinguish the importer from the company on the watch list.
-fn with_importers_details(mut visit: Visit) -> Visit {
+fn with_importer_details(mut visit: Visit) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     let details = PartyDetails {
         name: LISTED_IMPORTER,
@@ -322,7 +325,7 @@ async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Statu
         ..active.clone()
     };
     for family in &mut candidate.families {
-        family.review -= SHADOW_SHIFT;
+        family.review -= SHADOW_THRESHOLD_OFFSET;
     }
     let proposal = pb::ProposePolicyRequest {
         context: Some(demo_context("candidate")),
@@ -341,7 +344,7 @@ async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Statu
 
 /// Returns whether the visit is free of distractions: it has a valid number, an accurate declared mass and at most one
 /// threat.
-fn is_plain(visit: &Visit) -> bool {
+fn is_clear_example(visit: &Visit) -> bool {
     let truth = &visit.truth;
     visit.equipment.findings().is_empty()
         && truth.painted == visit.equipment
@@ -349,15 +352,16 @@ fn is_plain(visit: &Visit) -> bool {
         && truth.families.len() <= 1
 }
 
-fn hidden_g(visit: &Visit, family: ThreatFamily) -> Option<u64> {
-    let hidden = visit.truth.concealed.iter().find(|one| one.family == family);
-    hidden.map(|one| one.mass_g)
+fn concealed_mass_g(visit: &Visit, family: ThreatFamily) -> Option<u64> {
+    let hidden = visit.truth.concealed.iter().find(|item| item.family == family);
+    hidden.map(|item| item.mass_g)
 }
 
-fn bare_source_cps(visit: &Visit) -> Option<u64> {
-    hidden_g(visit, ThreatFamily::Nuclear)?;
+fn unshielded_source_cps(visit: &Visit) -> Option<u64> {
+    concealed_mass_g(visit, ThreatFamily::Nuclear)?;
     let mut sources = visit.truth.sources.iter();
-    let source = sources.find(|one| one.kind == SourceKind::Industrial && one.shielding == Shielding::None)?;
+    let source =
+        sources.find(|candidate| candidate.kind == SourceKind::Industrial && candidate.shielding == Shielding::None)?;
     Some(source.gamma_cps.into())
 }
 
@@ -381,7 +385,7 @@ mod tests {
     use crate::simulated_port::TERMINAL;
 
     #[test]
-    fn each_case_has_a_container_of_its_own() {
+    fn each_case_uses_a_distinct_container() {
         for seed in [1, 7] {
             let showcase = Showcase::choose(&PortPlan::new(
                 seed,
@@ -390,7 +394,12 @@ mod tests {
             ));
             let numbers: BTreeSet<_> = showcase.visits().map(|visit| &visit.equipment).collect();
             assert_eq!(numbers.len(), 15, "seed {seed}");
-            assert!(showcase.early.iter().any(|visit| bare_source_cps(visit).is_some()));
+            assert!(
+                showcase
+                    .early
+                    .iter()
+                    .any(|visit| unshielded_source_cps(visit).is_some())
+            );
             assert!(showcase.tip_off.is_some_and(|visit| !visit.truth.is_honest()));
         }
     }

@@ -27,33 +27,33 @@ const FLEET: [(&str, &str); 5] = [
 ];
 const PORT: &str = "NLRTM";
 /// Interval between vessel calls, in port time.
-const CALL_EVERY_MS: u64 = 3_600_000;
+const CALL_INTERVAL_MS: u64 = 3_600_000;
 /// The calls of the vessels at sea, due 3 and 5 days after the demo starts, each with the number of containers that
 /// have a manifest.
 const AT_SEA: [(Call, usize); 2] = [(Call(72), 9), (Call(123), 0)];
-const ON_EACH_VESSEL_AT_SEA: usize = 12;
+const CONTAINERS_PER_VESSEL: usize = 12;
 /// Total number of containers on the vessels at sea.
-pub(super) const AT_SEA_CONTAINERS: usize = AT_SEA.len() * ON_EACH_VESSEL_AT_SEA;
-const CONTAINERS_OF_A_BILL: usize = 3;
+pub(super) const AT_SEA_CONTAINERS: usize = AT_SEA.len() * CONTAINERS_PER_VESSEL;
+const CONTAINERS_PER_BILL: usize = 3;
 /// Wall-clock interval over which discharges are batched into one report.
-const REPORT_EVERY: Duration = Duration::from_secs(3);
+const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A vessel call, numbered from the start of the demo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Call(u64);
 
 impl Call {
-    fn of(visit: &Visit) -> Self {
-        Self(visit.ready_after_ms / CALL_EVERY_MS)
+    fn for_visit(visit: &Visit) -> Self {
+        Self(visit.ready_after_ms / CALL_INTERVAL_MS)
     }
 
     fn details(self, start: Timestamp) -> VesselCall {
-        let (name, sign) = FLEET[self.0 as usize % FLEET.len()];
+        let (name, call_sign) = FLEET[self.0 as usize % FLEET.len()];
         VesselCall {
-            vessel_id: sign.into(),
+            vessel_id: call_sign.into(),
             vessel_name: name.into(),
             voyage: format!("{}W", 101 + self.0).into(),
-            arrives_at: Some(start.plus_millis(self.0 * CALL_EVERY_MS)),
+            arrives_at: Some(start.plus_millis(self.0 * CALL_INTERVAL_MS)),
             departs_at: None,
         }
     }
@@ -76,13 +76,13 @@ impl Call {
 
 /// Adds a vessel call and a bill of lading to the visit. Each visit gets a separate bill, so that contraband found in
 /// one container does not put others on hold.
-pub(super) fn on_vessel(mut visit: Visit, start: Timestamp) -> Visit {
+pub(super) fn with_vessel_call(mut visit: Visit, start: Timestamp) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     let bill = BillNo::new(&format!("EXL26{:06}", visit.index + 1)).ok();
     let bill = bill.filter(|_| !manifest.empty);
     manifest.routing = Routing {
         direction: Some(Direction::Import),
-        inbound: Some(Call::of(&visit).details(start)),
+        inbound: Some(Call::for_visit(&visit).details(start)),
         discharge_port: PORT.into(),
         bills: Vec::from_iter(bill.map(|number| Bill { number, house: false })),
         ..Routing::default()
@@ -94,29 +94,29 @@ pub(super) fn on_vessel(mut visit: Visit, start: Timestamp) -> Visit {
 /// Builds the stowage plans and manifests of the vessels at sea, which carry the laden containers in `visits`.
 pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String> {
     let mut documents = Vec::new();
-    for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(ON_EACH_VESSEL_AT_SEA)) {
-        let stowed = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment(visit));
+    for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(CONTAINERS_PER_VESSEL)) {
+        let stowed = |(slot, visit)| format!("LOC+147+001{slot:02}82'LOC+11+{PORT}'{}", equipment_segment(visit));
         let plan = String::from_iter((1..).zip(visits).map(stowed));
         documents.push(call.message(start, ("BAPLIE", &format!("+PLAN{}", call.0), 61), &plan));
         let declared = &visits[..declared.min(visits.len())];
         if !declared.is_empty() {
-            let mut body = String::from_iter(declared.iter().map(equipment));
-            let bills = (1..).zip(declared.chunks(CONTAINERS_OF_A_BILL));
-            body.extend(bills.map(|(number, visits)| consignment(number, visits)));
+            let mut body = String::from_iter(declared.iter().map(equipment_segment));
+            let bills = (1..).zip(declared.chunks(CONTAINERS_PER_BILL));
+            body.extend(bills.map(|(number, visits)| consignment_segments(number, visits)));
             documents.push(call.message(start, ("CUSCAR", &format!("85+MAN{}", call.0), 60), &body));
         }
     }
     documents
 }
 
-fn equipment(visit: &Visit) -> String {
+fn equipment_segment(visit: &Visit) -> String {
     let manifest = &visit.announcement.manifest;
     let load = if manifest.empty { 4 } else { 5 };
     format!("EQD+CN+{}+{}++3+{load}'", visit.equipment, manifest.size_type)
 }
 
 /// Builds the segments of one bill of lading, using the parties of its first container.
-fn consignment(number: u32, visits: &[Visit]) -> String {
+fn consignment_segments(number: u32, visits: &[Visit]) -> String {
     let mut segments = vec![format!("CNI+{number}'RFF+BM:EXL2690000{number}'LOC+11+{PORT}'")];
     let first = visits.iter().take(1);
     for party in first.flat_map(|visit| &visit.announcement.manifest.parties) {
@@ -124,8 +124,8 @@ fn consignment(number: u32, visits: &[Visit]) -> String {
             continue;
         };
         segments.extend(match party.role {
-            PartyRole::Importer => Some(format!("NAD+CN+++{}'", plain(value))),
-            PartyRole::Exporter => Some(format!("NAD+CZ+++{}'", plain(value))),
+            PartyRole::Importer => Some(format!("NAD+CN+++{}'", strip_separators(value))),
+            PartyRole::Exporter => Some(format!("NAD+CZ+++{}'", strip_separators(value))),
             _ => None,
         });
     }
@@ -133,7 +133,10 @@ fn consignment(number: u32, visits: &[Visit]) -> String {
     for visit in visits {
         for goods in &visit.announcement.manifest.goods {
             item += 1;
-            segments.push(format!("GID+{item}'FTX+AAA+++{}'", plain(&goods.description)));
+            segments.push(format!(
+                "GID+{item}'FTX+AAA+++{}'",
+                strip_separators(&goods.description)
+            ));
             segments.extend(goods.gross_mass_g.map(|g| format!("MEA+AAE+G+KGM:{}'", g / 1_000)));
             segments.push(format!("SGP+{}'", visit.equipment));
             segments.extend(goods.dangerous_goods.map(|un| format!("DGS+IMD++{un:04}'")));
@@ -144,17 +147,17 @@ fn consignment(number: u32, visits: &[Visit]) -> String {
 }
 
 /// Replaces EDIFACT separators with spaces.
-fn plain(text: &str) -> String {
+fn strip_separators(text: &str) -> String {
     text.replace(['\'', '+', ':', '?'], " ")
 }
 
 /// Sends documents and discharge reports in the background. Failures are logged and do not stop the demo.
-pub(super) struct Reporter {
+pub(super) struct VesselReporter {
     early: BTreeSet<String>,
     discharged: mpsc::UnboundedSender<(Call, String)>,
 }
 
-impl Reporter {
+impl VesselReporter {
     /// Spawns the background task. Containers in `early` are reported with the first call, regardless of the plan.
     pub(super) fn start(port: Arc<Port>, documents: Vec<String>, early: BTreeSet<String>) -> Self {
         let (discharged, mut queue) = mpsc::unbounded_channel::<(Call, String)>();
@@ -174,7 +177,7 @@ impl Reporter {
                     let report = call.message(start, ("COARRI", &format!("98+DIS{number}"), 11), &body);
                     submit(&port, &format!("discharge-{number}"), report).await;
                 }
-                tokio::time::sleep(REPORT_EVERY).await;
+                tokio::time::sleep(REPORT_INTERVAL).await;
             }
         });
         Self { early, discharged }
@@ -184,10 +187,10 @@ impl Reporter {
     pub(super) fn discharge(&self, visit: &Visit) {
         let call = match self.early.contains(visit.equipment.as_str()) {
             true => Call(0),
-            false => Call::of(visit),
+            false => Call::for_visit(visit),
         };
         // The receiver is dropped only when the demo stops.
-        let _ = self.discharged.send((call, equipment(visit)));
+        let _ = self.discharged.send((call, equipment_segment(visit)));
     }
 }
 
@@ -215,7 +218,7 @@ mod tests {
     use crate::simulated_port::with_names;
 
     #[test]
-    fn the_messages_are_read_with_their_calls_and_bills_and_without_unscreened_text() {
+    fn messages_parse_completely_with_their_calls_and_bills() {
         let plan = PortPlan::new(1, 100, PortOptions::for_terminal(TERMINAL).unwrap());
         let start = plan.options().starts_at;
         let laden = plan.visits().iter().filter(|visit| {
@@ -224,23 +227,26 @@ mod tests {
         });
         let visits = Vec::from_iter(laden.take(AT_SEA_CONTAINERS).map(|visit| with_names(visit, None)));
         let mut documents = documents_at_sea(&visits, start);
-        documents.push(Call(0).message(start, ("COARRI", "98+DIS1", 11), &equipment(&visits[0])));
+        documents.push(Call(0).message(start, ("COARRI", "98+DIS1", 11), &equipment_segment(&visits[0])));
         let expected = [(Call(72), 12), (Call(72), 9), (Call(123), 12), (Call(0), 1)];
         assert_eq!(documents.len(), expected.len());
         for (document, (call, containers)) in documents.iter().zip(expected) {
-            let read = portcullis_edifact::read(document.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
-            let message = &read.messages[0];
+            let parsed = portcullis_edifact::read(document.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
+            let message = &parsed.messages[0];
             assert_eq!(message.items.len(), containers, "{document}");
-            let of_items = message.items.iter().flat_map(|item| &item.findings);
-            let mut findings = read.findings.iter().chain(&message.findings).chain(of_items);
-            assert_eq!(findings.find(|one| one.code == FindingCode::TextUnread), None);
+            let item_findings = message.items.iter().flat_map(|item| &item.findings);
+            let mut findings = parsed.findings.iter().chain(&message.findings).chain(item_findings);
+            assert_eq!(findings.find(|finding| finding.code == FindingCode::TextUnread), None);
             for item in &message.items {
                 let (Action::Plan(manifest) | Action::Declare(manifest) | Action::Discharged(manifest)) = &item.action
                 else {
                     panic!("{item:?}");
                 };
-                let (stated, own) = (manifest.routing.inbound.clone().unwrap(), call.details(start));
-                assert_eq!((stated.vessel_id, stated.voyage), (own.vessel_id, own.voyage));
+                let (parsed_call, expected_call) = (manifest.routing.inbound.clone().unwrap(), call.details(start));
+                assert_eq!(
+                    (parsed_call.vessel_id, parsed_call.voyage),
+                    (expected_call.vessel_id, expected_call.voyage)
+                );
                 let declares = matches!(item.action, Action::Declare(_));
                 assert_eq!(manifest.routing.bills.len(), usize::from(declares), "{item:?}");
                 assert_eq!(manifest.parties.is_empty(), !declares, "{item:?}");

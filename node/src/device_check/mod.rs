@@ -4,7 +4,7 @@
 //! A temporary node runs a real lane. `tap` proxies and records the traffic between driver and lane, `checks` validates
 //! that traffic, and `phantom` compares the measurements with the expected values.
 
-mod judge;
+mod checks;
 mod phantom;
 mod picture;
 mod tap;
@@ -26,7 +26,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Channel;
 
-use self::judge::{Check, Grade};
+use self::checks::{Check, Grade};
 use self::phantom::Phantom;
 use self::tap::Tap;
 use crate::cli::{DeviceCheckArgs, GlobalOptions, print_document};
@@ -37,10 +37,10 @@ const LANE: u32 = 1;
 /// The phantom's container number.
 const CONTAINER: &str = "MSKU1234565";
 /// Time limit for the node to start and accept the container's announcement.
-const READY_WITHIN: Duration = Duration::from_secs(30);
-const CALL: Duration = Duration::from_secs(3);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
+const RPC_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to wait after the pass for the barrier order, which the driver may be expecting.
-const BARRIER_WITHIN: Duration = Duration::from_secs(10);
+const BARRIER_ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Checks a driver.
 ///
@@ -53,9 +53,9 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
         .unwrap_or_else(|| std::env::temp_dir().join("portcullis-device-check"));
     std::fs::create_dir_all(&dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
     let device = DeviceId::new(args.device.clone()).context("--device")?;
-    let (key, key_file) = key(&args, &dir)?;
-    let phantom = Phantom::of(args.modality).filter(|_| !args.no_phantom);
-    let played = phantom.as_ref().map(|phantom| phantom.write(&dir)).transpose()?;
+    let (key, key_file) = verifying_key(&args, &dir)?;
+    let phantom = Phantom::for_modality(args.modality).filter(|_| !args.no_phantom);
+    let phantom_file = phantom.as_ref().map(|phantom| phantom.write(&dir)).transpose()?;
 
     let address = *addresses(1, args.port)?.first_entry().context("no address")?.get();
     let data = tempfile::tempdir().context("creating a directory for the node")?;
@@ -71,9 +71,9 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
         usual_pass_s: 90,
         scheduled: false,
     };
-    let behind = free_port()?;
+    let node_address = free_port()?;
     let cluster = ClusterId(rand::random());
-    let mut nodes = Server::nodes(data.path(), cluster, &[(1, behind)].into(), &[], |config| {
+    let mut nodes = Server::nodes(data.path(), cluster, &[(1, node_address)].into(), &[], |config| {
         "device-check".clone_into(&mut config.cluster.name);
         config.lanes = vec![spec.clone()];
         // Advertise the tap's address, so that a driver that looks up the lane's node still connects through the tap.
@@ -84,40 +84,40 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     for node in nodes.values_mut() {
         node.start()?;
     }
-    let checked = async {
-        let node = channel(behind);
+    let outcome = async {
+        let node = channel(node_address);
         announce(&node).await?;
         let tap = Tap::listen(address, node).await?;
-        tell(
+        print_instructions(
             &args,
             &device,
             address,
             key_file.as_deref(),
-            played.as_deref(),
+            phantom_file.as_deref(),
             phantom.as_ref(),
         );
-        watch(&tap, args.patience).await;
-        anyhow::Ok(judge::judge(&tap.heard(), &key, phantom.as_ref()))
+        wait_for_pass(&tap, args.patience).await;
+        anyhow::Ok(checks::run_checks(&tap.transcript(), &key, phantom.as_ref()))
     };
-    let checked = tokio::select! {
-        checked = checked => checked,
-        () = portcullis_client::signal::asked_to_stop() => Ok(Vec::new()),
+    let outcome = tokio::select! {
+        outcome = outcome => outcome,
+        () = portcullis_client::signal::shutdown_signal() => Ok(Vec::new()),
     };
     stop_all(nodes.values_mut()).await;
-    let checks = checked?;
+    let checks = outcome?;
     if checks.is_empty() {
         return Ok(ExitCode::from(130));
     }
     print(global, &args, &checks)?;
-    Ok(match worst(&checks) {
-        Grade::Good | Grade::Advice => ExitCode::SUCCESS,
-        Grade::Wrong => ExitCode::from(12),
+    Ok(match worst_grade(&checks) {
+        Grade::Passed | Grade::Warning => ExitCode::SUCCESS,
+        Grade::Failed => ExitCode::from(12),
     })
 }
 
 /// Returns the key for verifying readings. Without `--public-key`, loads or generates a key pair and also returns the
 /// path of the private key.
-fn key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(VerifyingKey, Option<PathBuf>)> {
+fn verifying_key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(VerifyingKey, Option<PathBuf>)> {
     if let Some(text) = &args.public_key {
         let bytes = hex::decode(text.trim()).ok().and_then(|bytes| bytes.try_into().ok());
         let bytes: [u8; 32] = bytes.context("--public-key: an Ed25519 public key has 64 hexadecimal digits")?;
@@ -125,9 +125,9 @@ fn key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(Verifyi
         return Ok((key, None));
     }
     let file = dir.join("device.key");
-    let known = std::fs::read_to_string(&file).ok();
-    let known = known.and_then(|text| hex::decode(text.trim()).ok()?.try_into().ok());
-    let seed: [u8; 32] = known.unwrap_or_else(rand::random);
+    let stored_seed = std::fs::read_to_string(&file).ok();
+    let stored_seed = stored_seed.and_then(|text| hex::decode(text.trim()).ok()?.try_into().ok());
+    let seed: [u8; 32] = stored_seed.unwrap_or_else(rand::random);
     std::fs::write(&file, hex::encode(seed)).with_context(|| format!("writing {}", file.display()))?;
     Ok((SigningKey::from_bytes(&seed).verifying_key(), Some(file)))
 }
@@ -147,9 +147,9 @@ async fn announce(node: &Channel) -> anyhow::Result<()> {
             ..pb::Announcement::default()
         }),
     };
-    let deadline = Instant::now() + READY_WITHIN;
+    let deadline = Instant::now() + READY_TIMEOUT;
     loop {
-        match call(node, &request, CALL).await {
+        match call(node, &request, RPC_TIMEOUT).await {
             Ok(_) => return Ok(()),
             Err(status) if Instant::now() > deadline => {
                 return Err(anyhow::Error::new(status).context("the test node is not ready"));
@@ -160,12 +160,12 @@ async fn announce(node: &Channel) -> anyhow::Result<()> {
 }
 
 /// Prints instructions for starting the driver.
-fn tell(
+fn print_instructions(
     args: &DeviceCheckArgs,
     device: &DeviceId,
     address: std::net::SocketAddr,
     key: Option<&std::path::Path>,
-    played: Option<&std::path::Path>,
+    phantom_file: Option<&std::path::Path>,
     phantom: Option<&Phantom>,
 ) {
     eprintln!("A lane waits for your {} driver. Start it with:", args.modality);
@@ -179,7 +179,7 @@ fn tell(
             key.display()
         );
     }
-    if let (Some(file), Some(phantom)) = (played, phantom) {
+    if let (Some(file), Some(phantom)) = (phantom_file, phantom) {
         eprintln!(
             "Let it measure the phantom in {}:\n{}",
             file.display(),
@@ -189,27 +189,29 @@ fn tell(
 }
 
 /// Waits up to `time_limit` for a pass to end, then for the barrier order unless the pass was aborted.
-async fn watch(tap: &Tap, patience: Duration) {
-    if timeout(patience, tap.until(|heard| heard.report.is_some()))
+async fn wait_for_pass(tap: &Tap, time_limit: Duration) {
+    if timeout(time_limit, tap.wait_until(|transcript| transcript.report.is_some()))
         .await
         .is_ok()
     {
-        let over = |heard: &tap::Heard| heard.ordered || heard.report.as_ref().is_some_and(|report| report.broke_off);
-        let _ = timeout(BARRIER_WITHIN, tap.until(over)).await;
+        let is_finished = |transcript: &tap::Transcript| {
+            transcript.barrier_ordered || transcript.report.as_ref().is_some_and(|report| report.broke_off)
+        };
+        let _ = timeout(BARRIER_ORDER_TIMEOUT, tap.wait_until(is_finished)).await;
     }
 }
 
-fn worst(checks: &[Check]) -> Grade {
-    checks.iter().map(|check| check.grade).max().unwrap_or(Grade::Wrong)
+fn worst_grade(checks: &[Check]) -> Grade {
+    checks.iter().map(|check| check.grade).max().unwrap_or(Grade::Failed)
 }
 
 fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> anyhow::Result<()> {
-    let passed = worst(checks) < Grade::Wrong;
+    let passed = worst_grade(checks) < Grade::Failed;
     print_document(
         global,
         || {
             let rows = checks.iter().map(|check| {
-                json!({ "check": check.name, "result": check.grade.as_str(), "found": check.found, "mend": check.mend })
+                json!({ "check": check.name, "result": check.grade.as_str(), "found": check.found, "mend": check.fix })
             });
             json!({
                 "device": args.device,
@@ -230,7 +232,7 @@ fn print(global: &GlobalOptions, args: &DeviceCheckArgs, checks: &[Check]) -> an
                     check.name.to_owned(),
                     check.grade.as_str().to_owned(),
                     check.found.clone(),
-                    check.mend.clone(),
+                    check.fix.clone(),
                 ]
             });
             let table = layout.table(&columns, rows.collect());

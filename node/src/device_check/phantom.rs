@@ -9,8 +9,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
 use super::CONTAINER;
-use super::judge::{Check, Grade};
-use super::picture::{self, Picture, Recognition};
+use super::checks::{Check, Grade};
+use super::picture::{self, PhantomMatch, Picture};
 
 /// Duration of one time slice of the radiation phantom, in seconds.
 const SLICE_S: f64 = 0.2;
@@ -54,14 +54,14 @@ pub(super) fn manifest() -> pb::Manifest {
 
 /// Returns the gamma and neutron counts of a time slice. The front third of the container holds a weak source.
 fn counts(slice: usize) -> (u32, u32) {
-    let wobble = (slice * 7 % 13) as u32;
-    let more = if (10..20).contains(&slice) { 60 } else { 0 };
-    (790 + wobble + more, 2 + (slice % 2) as u32)
+    let noise = (slice * 7 % 13) as u32;
+    let source_counts = if (10..20).contains(&slice) { 60 } else { 0 };
+    (790 + noise + source_counts, 2 + (slice % 2) as u32)
 }
 
 impl Phantom {
     /// Returns `None` if the modality has no phantom. Its measurements are then checked only by the lane.
-    pub(super) fn of(modality: Modality) -> Option<Self> {
+    pub(super) fn for_modality(modality: Modality) -> Option<Self> {
         match modality {
             Modality::Radiation => Some(Self::Radiation),
             Modality::Radiography => Some(Self::Radiography),
@@ -101,8 +101,8 @@ impl Phantom {
     /// Writes the file that the driver replays, and returns its path.
     pub(super) fn write(self, dir: &Path) -> anyhow::Result<PathBuf> {
         let (name, bytes) = match self {
-            Self::Radiation => ("phantom.txt", self.lines().into_bytes()),
-            Self::Radiography => ("phantom.pgm", Picture::phantom().pgm()),
+            Self::Radiation => ("phantom.txt", self.radiation_file_text().into_bytes()),
+            Self::Radiography => ("phantom.pgm", Picture::phantom().to_pgm()),
             Self::Weighbridge => {
                 let text = format!(
                     "gross_mass {GROSS_KG} kg\nvehicle_mass {VEHICLE_KG} kg\nspeed {} m/s\n",
@@ -120,7 +120,7 @@ impl Phantom {
         Ok(file)
     }
 
-    fn lines(self) -> String {
+    fn radiation_file_text(self) -> String {
         let line = |(gamma, neutron): (u32, u32)| format!("{SLICE_S} {gamma} {neutron}\n");
         let background: String = (0..BACKGROUND_SLICES).map(|slice| line(counts(20 + slice))).collect();
         let pass: String = (0..PASS_SLICES).map(|slice| line(counts(slice))).collect();
@@ -131,43 +131,43 @@ impl Phantom {
     pub(super) fn compare(self, readings: &[pb::ReadingBody]) -> Vec<Check> {
         let contents = readings.iter().filter_map(|body| body.content.as_ref());
         match self {
-            Self::Radiation => radiation(contents),
-            Self::Radiography => radiography(contents),
-            Self::Weighbridge => weighing(contents),
-            Self::Ocr => recognition(contents),
+            Self::Radiation => check_radiation(contents),
+            Self::Radiography => check_radiography(contents),
+            Self::Weighbridge => check_weighing(contents),
+            Self::Ocr => check_recognition(contents),
         }
     }
 }
 
-fn nothing(what: &str) -> Vec<Check> {
+fn missing_readings(kind: &str) -> Vec<Check> {
     vec![Check::new(
         "phantom",
-        Grade::Wrong,
-        format!("the pass has no {what}"),
-        format!("send each {what} with the inspection, the pass and a sample number from 1"),
+        Grade::Failed,
+        format!("the pass has no {kind}"),
+        format!("send each {kind} with the inspection, the pass and a sample number from 1"),
     )]
 }
 
 /// Compares a value with the phantom's. `wrong_units` lists the scale factors and names of likely unit mistakes.
-fn figure(field: &str, found: f64, expected: f64, unit: &str, others: &[(f64, &str)]) -> Check {
+fn check_value(field: &str, found: f64, expected: f64, unit: &str, wrong_units: &[(f64, &str)]) -> Check {
     let ratio = found / expected;
-    let is = |factor: f64| (ratio / factor - 1.0).abs() <= TOLERANCE;
-    let (grade, found) = match others.iter().find(|(factor, _)| is(*factor)) {
-        _ if is(1.0) => (Grade::Good, format!("{found}")),
-        Some((_, other)) => (
-            Grade::Wrong,
-            format!("{found}, which looks like {other}; expected {expected}"),
+    let matches_factor = |factor: f64| (ratio / factor - 1.0).abs() <= TOLERANCE;
+    let (grade, found) = match wrong_units.iter().find(|(factor, _)| matches_factor(*factor)) {
+        _ if matches_factor(1.0) => (Grade::Passed, format!("{found}")),
+        Some((_, wrong_unit)) => (
+            Grade::Failed,
+            format!("{found}, which looks like {wrong_unit}; expected {expected}"),
         ),
-        None => (Grade::Wrong, format!("{found}; expected {expected}")),
+        None => (Grade::Failed, format!("{found}; expected {expected}")),
     };
-    let mend = match grade {
-        Grade::Wrong => format!("send `{field}` in {unit}"),
+    let fix = match grade {
+        Grade::Failed => format!("send `{field}` in {unit}"),
         _ => String::new(),
     };
-    Check::new(field.to_owned(), grade, found, mend)
+    Check::new(field.to_owned(), grade, found, fix)
 }
 
-fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
+fn check_radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     let (mut samples, mut background) = (Vec::new(), false);
     for content in contents {
         match content {
@@ -177,7 +177,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         }
     }
     if samples.is_empty() {
-        return nothing("radiation sample");
+        return missing_readings("radiation sample");
     }
     let sum = |kind: pb::RadiationKind| -> f64 {
         let detectors = samples.iter().flat_map(|sample| &sample.detectors);
@@ -193,44 +193,44 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         (sum.0 + f64::from(gamma), sum.1 + f64::from(neutron))
     });
     let time_us: u64 = samples.iter().map(|sample| sample.real_time_us).sum();
-    let times = [(1e-6, "seconds"), (1e-3, "milliseconds"), (1e3, "nanoseconds")];
-    let rate = [(1.0 / SLICE_S, "counts in a second instead of in the slice")];
-    let mut checks = vec![figure(
+    let time_units = [(1e-6, "seconds"), (1e-3, "milliseconds"), (1e3, "nanoseconds")];
+    let rate_units = [(1.0 / SLICE_S, "counts in a second instead of in the slice")];
+    let mut checks = vec![check_value(
         "real_time_us",
         time_us as f64 / samples.len() as f64,
         SLICE_S * 1e6,
         "microseconds",
-        &times,
+        &time_units,
     )];
     if gamma < neutron {
         let found = format!("{gamma} gamma rays and {neutron} neutrons: they are mixed up");
         checks.push(Check::new(
             "kind",
-            Grade::Wrong,
+            Grade::Failed,
             found,
             "set each detector's `kind` to the radiation that it counts",
         ));
     } else {
-        checks.push(figure(
+        checks.push(check_value(
             "counts (gamma)",
             gamma,
             expected.0,
             "counts of the slice",
-            &rate,
+            &rate_units,
         ));
-        checks.push(figure(
+        checks.push(check_value(
             "counts (neutron)",
             neutron,
             expected.1,
             "counts of the slice",
-            &rate,
+            &rate_units,
         ));
     }
     checks.push(match background {
-        true => Check::good("background", "received before the pass"),
+        true => Check::passed("background", "received before the pass"),
         false => Check::new(
             "background",
-            Grade::Advice,
+            Grade::Warning,
             "none received",
             "send `radiation_background` while nothing is in the portal; without it weak sources are not seen",
         ),
@@ -238,7 +238,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     checks
 }
 
-fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
+fn check_radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     let strips: Vec<&pb::ImageStrip> = contents
         .filter_map(|content| match content {
             // The lane refuses strips that exceed the limits, which is reported separately.
@@ -247,23 +247,23 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         })
         .collect();
     let Some(first) = strips.first() else {
-        return nothing("image strip");
+        return missing_readings("image strip");
     };
-    let mut checks = match Picture::judge(&strips) {
-        Recognition::Phantom(mistakes, level) if mistakes.is_empty() => vec![
-            Check::good("orientation", "front end first, top first, matching the phantom"),
-            open_beam(f64::from(level) * picture::OPEN),
+    let mut checks = match Picture::match_phantom(&strips) {
+        PhantomMatch::Recognised(mistakes, level) if mistakes.is_empty() => vec![
+            Check::passed("orientation", "front end first, top first, matching the phantom"),
+            check_open_beam(f64::from(level) * picture::OPEN_BEAM),
         ],
-        Recognition::Phantom(mistakes, _) => mistakes
+        PhantomMatch::Recognised(mistakes, _) => mistakes
             .into_iter()
             .map(|mistake| {
-                let (found, mend) = mistake.words();
-                Check::new("orientation", Grade::Wrong, found, mend)
+                let (found, fix) = mistake.description_and_fix();
+                Check::new("orientation", Grade::Failed, found, fix)
             })
             .collect(),
-        Recognition::SomethingElse => vec![Check::new(
+        PhantomMatch::Unrecognised => vec![Check::new(
             "phantom",
-            Grade::Wrong,
+            Grade::Failed,
             "the image does not look like the phantom, whichever way it is read",
             "send all columns, each strip with its `first_column`; with another object use --no-phantom",
         )],
@@ -273,16 +273,22 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         .map(|strip| strip.first_column.saturating_add(strip.width))
         .max()
         .unwrap_or(0);
-    checks.push(extent("column_um", columns, first.column_um, picture::WIDTH));
-    checks.push(extent("row_um", first.height, first.row_um, picture::HEIGHT));
+    checks.push(check_extent("column_um", columns, first.column_um, picture::WIDTH));
+    checks.push(check_extent("row_um", first.height, first.row_um, picture::HEIGHT));
     let endpoint = first.energies.first().map_or(0, |energy| energy.endpoint_kev);
     let energies = [(1e-3, "MeV"), (1e3, "eV")];
-    checks.push(figure("endpoint_kev", f64::from(endpoint), 6_000.0, "keV", &energies));
+    checks.push(check_value(
+        "endpoint_kev",
+        f64::from(endpoint),
+        6_000.0,
+        "keV",
+        &energies,
+    ));
     checks.push(match &first.container_rows {
-        Some(rows) => Check::good("container_rows", format!("{} to {}", rows.first, rows.end)),
+        Some(rows) => Check::passed("container_rows", format!("{} to {}", rows.first, rows.end)),
         None => Check::new(
             "container_rows",
-            Grade::Advice,
+            Grade::Warning,
             "not given",
             "specify which rows show the container; without them the view is degraded",
         ),
@@ -291,40 +297,40 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
 }
 
 /// Checks the physical length or height of the image, at any resolution.
-fn extent(field: &str, pixels: u32, um: u32, expected: usize) -> Check {
-    let others = [(1e-3, "millimetres"), (1e-4, "centimetres"), (1e3, "nanometres")];
+fn check_extent(field: &str, pixels: u32, um: u32, expected: usize) -> Check {
+    let wrong_units = [(1e-3, "millimetres"), (1e-4, "centimetres"), (1e3, "nanometres")];
     let expected = expected as f64 * f64::from(picture::PIXEL_UM);
     let unit = "micrometres at the middle of the container";
-    let check = figure(field, f64::from(pixels) * f64::from(um), expected, unit, &others);
+    let check = check_value(field, f64::from(pixels) * f64::from(um), expected, unit, &wrong_units);
     let found = match check.grade {
-        Grade::Good => format!("{pixels} pixels of {um}"),
+        Grade::Passed => format!("{pixels} pixels of {um}"),
         _ => format!("{pixels} pixels of {um} make {}", check.found),
     };
     Check { found, ..check }
 }
 
 /// Checks the pixel value of the open (unattenuated) beam.
-fn open_beam(found: f64) -> Check {
-    let is = |level: f64| (found / level - 1.0).abs() < 0.04;
-    if is(picture::OPEN) {
-        return Check::good("open beam", "60,000, or by references");
+fn check_open_beam(found: f64) -> Check {
+    let is_near = |level: f64| (found / level - 1.0).abs() < 0.04;
+    if is_near(picture::OPEN_BEAM) {
+        return Check::passed("open beam", "60,000, or by references");
     }
-    let known = [(65_535.0, "16 bits"), (4_095.0, "12 bits"), (255.0, "8 bits")];
-    let looks = known.iter().find(|(level, _)| is(*level));
-    let looks = looks.map_or(String::new(), |(_, bits)| {
+    let bit_depths = [(65_535.0, "16 bits"), (4_095.0, "12 bits"), (255.0, "8 bits")];
+    let hint = bit_depths.iter().find(|(level, _)| is_near(*level));
+    let hint = hint.map_or(String::new(), |(_, bits)| {
         format!(", which looks like the maximum value of {bits}")
     });
-    let mend = "scale corrected pixels so that open beam is 60,000, or send raw ones with `references`";
-    Check::new("open beam", Grade::Wrong, format!("{found:.0}{looks}"), mend)
+    let fix = "scale corrected pixels so that open beam is 60,000, or send raw ones with `references`";
+    Check::new("open beam", Grade::Failed, format!("{found:.0}{hint}"), fix)
 }
 
-fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
+fn check_weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     let weighing = contents.find_map(|content| match content {
         Content::Weighing(weighing) => Some(weighing),
         _ => None,
     });
     let Some(weighing) = weighing else {
-        return nothing("weighing");
+        return missing_readings("weighing");
     };
     let masses = [
         (2.204_62, "pounds"),
@@ -333,7 +339,7 @@ fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         (9.81, "newtons"),
     ];
     let speeds = [(3.6e-3, "km/h"), (1e-3, "m/s"), (0.1, "centimetres a second")];
-    let mut checks = vec![figure(
+    let mut checks = vec![check_value(
         "gross_mass_kg",
         weighing.gross_mass_kg as f64,
         GROSS_KG as f64,
@@ -341,7 +347,7 @@ fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         &masses,
     )];
     if let Some(vehicle) = weighing.vehicle_mass_kg {
-        checks.push(figure(
+        checks.push(check_value(
             "vehicle_mass_kg",
             vehicle as f64,
             VEHICLE_KG as f64,
@@ -351,59 +357,59 @@ fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     }
     // An integer speed in m/s or km/h may be rounded beyond `TOLERANCE`, so that case is detected separately.
     let speed = f64::from(weighing.speed_mm_s);
-    let mut check = figure(
+    let mut check = check_value(
         "speed_mm_s",
         speed,
         f64::from(SPEED_MM_S),
         "millimetres a second",
         &speeds,
     );
-    if check.grade == Grade::Wrong && speed <= 5.0 {
+    if check.grade == Grade::Failed && speed <= 5.0 {
         check.found = format!("{speed}, which looks like m/s or km/h; expected {SPEED_MM_S}");
     }
     checks.push(check);
     checks
 }
 
-fn recognition<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
+fn check_recognition<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     let best = contents.find_map(|content| match content {
         Content::Recognition(recognition) => Some(recognition.candidates.first()),
         _ => None,
     });
     let Some(best) = best else {
-        return nothing("recognition");
+        return missing_readings("recognition");
     };
     let Some(best) = best else {
         let found = "there are no candidates, which means that nothing could be read";
         return vec![Check::new(
             "candidates",
-            Grade::Wrong,
+            Grade::Failed,
             found,
             "send the candidates, best first",
         )];
     };
     let text = match best.text == CONTAINER {
-        true => Check::good("text", best.text.clone()),
+        true => Check::passed("text", best.text.clone()),
         false => Check::new(
             "text",
-            Grade::Wrong,
+            Grade::Failed,
             format!("{:?}; expected {CONTAINER}", best.text),
             "send owner code, number and check digit without spaces, `?` for what could not be read",
         ),
     };
-    let shares = [(0.1, "per cent")];
-    let sure = f64::from(best.confidence_permille);
+    let wrong_units = [(0.1, "per cent")];
+    let confidence = f64::from(best.confidence_permille);
     let expected = f64::from(CONFIDENCE_PERMILLE);
     vec![
         text,
-        figure("confidence_permille", sure, expected, "thousandths", &shares),
+        check_value("confidence_permille", confidence, expected, "thousandths", &wrong_units),
     ]
 }
 
 #[cfg(test)]
 mod tests {
     use super::picture::Mistake;
-    use super::picture::tests::sent;
+    use super::picture::tests::phantom_strips;
     use super::*;
 
     fn body(content: Content) -> pb::ReadingBody {
@@ -413,14 +419,14 @@ mod tests {
         }
     }
 
-    fn wrong(phantom: Phantom, contents: Vec<Content>) -> Vec<String> {
+    fn failures(phantom: Phantom, contents: Vec<Content>) -> Vec<String> {
         let readings: Vec<_> = contents.into_iter().map(body).collect();
         let checks = phantom.compare(&readings).into_iter();
-        let wrong = checks.filter(|check| check.grade == Grade::Wrong);
-        wrong.map(|check| format!("{}: {}", check.name, check.found)).collect()
+        let failed = checks.filter(|check| check.grade == Grade::Failed);
+        failed.map(|check| format!("{}: {}", check.name, check.found)).collect()
     }
 
-    fn slice(number: usize, spoil: impl Fn(&mut pb::RadiationSample)) -> Content {
+    fn slice(number: usize, mutate: impl Fn(&mut pb::RadiationSample)) -> Content {
         let (gamma, neutron) = counts(number);
         let detector = |name: &str, kind: pb::RadiationKind, counts: u32| pb::DetectorCounts {
             name: name.to_owned(),
@@ -437,16 +443,16 @@ mod tests {
                 detector("neutron", pb::RadiationKind::Neutron, neutron),
             ],
         };
-        spoil(&mut sample);
+        mutate(&mut sample);
         Content::Radiation(sample)
     }
 
     #[test]
-    fn counts_in_wrong_units_are_told_from_right_ones() {
-        let pass = |spoil: fn(&mut pb::RadiationSample)| {
-            wrong(
+    fn detects_wrong_radiation_units() {
+        let pass = |mutate: fn(&mut pb::RadiationSample)| {
+            failures(
                 Phantom::Radiation,
-                (0..PASS_SLICES).map(|number| slice(number, spoil)).collect(),
+                (0..PASS_SLICES).map(|number| slice(number, mutate)).collect(),
             )
         };
         assert_eq!(pass(|_| {}), [""; 0]);
@@ -457,48 +463,48 @@ mod tests {
             (sample.detectors[0].counts, sample.detectors[1].counts) = (neutron, gamma);
         });
         assert!(swapped[0].contains("mixed up"), "{swapped:?}");
-        assert_eq!(wrong(Phantom::Radiation, Vec::new()).len(), 1);
+        assert_eq!(failures(Phantom::Radiation, Vec::new()).len(), 1);
     }
 
     #[test]
-    fn an_image_is_judged_by_its_orientation_its_units_and_its_open_beam() {
-        let image = |mistakes: &[Mistake], spoil: fn(&mut pb::ImageStrip)| {
-            let strips = sent(mistakes).into_iter().map(|mut strip| {
-                spoil(&mut strip);
+    fn checks_image_orientation_units_and_open_beam() {
+        let image = |mistakes: &[Mistake], mutate: fn(&mut pb::ImageStrip)| {
+            let strips = phantom_strips(mistakes).into_iter().map(|mut strip| {
+                mutate(&mut strip);
                 Content::ImageStrip(strip)
             });
-            wrong(Phantom::Radiography, strips.collect())
+            failures(Phantom::Radiography, strips.collect())
         };
         assert_eq!(image(&[], |_| {}), [""; 0]);
-        let turned = image(&[Mistake::Mirrored, Mistake::UpsideDown], |_| {});
+        let flipped = image(&[Mistake::Mirrored, Mistake::UpsideDown], |_| {});
         assert!(
-            turned[0].contains("mirrored") && turned[1].contains("upside down"),
-            "{turned:?}"
+            flipped[0].contains("mirrored") && flipped[1].contains("upside down"),
+            "{flipped:?}"
         );
         assert!(image(&[], |strip| strip.column_um = 10)[0].contains("millimetres"));
         assert!(image(&[], |strip| strip.energies[0].endpoint_kev = 6)[0].contains("MeV"));
-        let narrow = image(&[], |strip| {
+        let eight_bit = image(&[], |strip| {
             let pixels = strip.energies[0].pixels.as_chunks::<2>().0.iter();
-            let narrow = pixels.flat_map(|word| (u16::from_be_bytes(*word) / 235).to_be_bytes());
-            strip.energies[0].pixels = narrow.collect::<Vec<u8>>().into();
+            let eight_bit = pixels.flat_map(|word| (u16::from_be_bytes(*word) / 235).to_be_bytes());
+            strip.energies[0].pixels = eight_bit.collect::<Vec<u8>>().into();
         });
-        assert!(narrow[0].contains("8 bits"), "{narrow:?}");
+        assert!(eight_bit[0].contains("8 bits"), "{eight_bit:?}");
     }
 
     #[test]
-    fn weights_and_numbers_in_wrong_units_are_told_from_right_ones() {
-        let weighed = |gross_mass_kg, speed_mm_s| {
+    fn detects_wrong_weighbridge_and_ocr_values() {
+        let weighing_failures = |gross_mass_kg, speed_mm_s| {
             let weighing = pb::Weighing {
                 gross_mass_kg,
                 speed_mm_s,
                 ..pb::Weighing::default()
             };
-            wrong(Phantom::Weighbridge, vec![Content::Weighing(weighing)])
+            failures(Phantom::Weighbridge, vec![Content::Weighing(weighing)])
         };
-        assert_eq!(weighed(GROSS_KG, SPEED_MM_S), [""; 0]);
-        assert!(weighed(71_606, SPEED_MM_S)[0].contains("pounds"));
-        assert!(weighed(GROSS_KG, 1)[0].contains("m/s"));
-        let read = |text: &str, confidence_permille| {
+        assert_eq!(weighing_failures(GROSS_KG, SPEED_MM_S), [""; 0]);
+        assert!(weighing_failures(71_606, SPEED_MM_S)[0].contains("pounds"));
+        assert!(weighing_failures(GROSS_KG, 1)[0].contains("m/s"));
+        let ocr_failures = |text: &str, confidence_permille| {
             let candidate = pb::recognition::Candidate {
                 text: text.to_owned(),
                 confidence_permille,
@@ -507,10 +513,10 @@ mod tests {
                 candidates: vec![candidate],
                 seal: None,
             };
-            wrong(Phantom::Ocr, vec![Content::Recognition(recognition)])
+            failures(Phantom::Ocr, vec![Content::Recognition(recognition)])
         };
-        assert_eq!(read(CONTAINER, 970), [""; 0]);
-        assert!(read(CONTAINER, 97)[0].contains("per cent"));
-        assert!(read("MSKU 123456 5", 970)[0].contains("expected"));
+        assert_eq!(ocr_failures(CONTAINER, 970), [""; 0]);
+        assert!(ocr_failures(CONTAINER, 97)[0].contains("per cent"));
+        assert!(ocr_failures("MSKU 123456 5", 970)[0].contains("expected"));
     }
 }

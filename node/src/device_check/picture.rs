@@ -9,13 +9,13 @@ pub(super) const PIXEL_UM: u32 = 10_000;
 /// Rows from the roof to the floor of the container.
 pub(super) const ROWS: std::ops::Range<u32> = 20..280;
 /// The corrected pixel value of the open (unattenuated) beam.
-pub(super) const OPEN: f64 = 60_000.0;
+pub(super) const OPEN_BEAM: f64 = 60_000.0;
 /// Columns and rows of the grid that images are downsampled to, so that comparisons are independent of resolution.
-const CELLS: (usize, usize) = (40, 20);
+const GRID_SIZE: (usize, usize) = (40, 20);
 /// An image with a lower correlation is not recognised as the phantom.
-const ALIKE: f32 = 0.85;
+const MIN_CORRELATION: f32 = 0.85;
 /// An alternative decoding is preferred only if it improves the correlation by more than this.
-const CLEARLY: f32 = 0.03;
+const CORRELATION_MARGIN: f32 = 0.03;
 
 /// An image of X-ray transmission values from 0 to 1, in column-major order from top to bottom.
 #[derive(Debug, Clone)]
@@ -50,7 +50,7 @@ impl Mistake {
     ];
 
     /// Returns a description of the mistake and a suggested fix.
-    pub(super) fn words(self) -> (&'static str, &'static str) {
+    pub(super) fn description_and_fix(self) -> (&'static str, &'static str) {
         match self {
             Self::LittleEndian => (
                 "the bytes of each pixel are swapped",
@@ -78,10 +78,10 @@ impl Mistake {
 
 /// The result of comparing an image with the phantom.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Recognition {
+pub(super) enum PhantomMatch {
     /// The image shows the phantom. Contains the encoding mistakes and the relative open-beam level (1 is correct).
-    Phantom(Vec<Mistake>, f32),
-    SomethingElse,
+    Recognised(Vec<Mistake>, f32),
+    Unrecognised,
 }
 
 /// Returns whether the strip is within the protocol's size limits and the maximum width of a container image.
@@ -116,11 +116,11 @@ impl Picture {
     }
 
     /// Encodes the image as a 16-bit, row-major PGM file.
-    pub(super) fn pgm(&self) -> Vec<u8> {
+    pub(super) fn to_pgm(&self) -> Vec<u8> {
         let mut file = format!("P5\n{} {}\n65535\n", self.width, self.height).into_bytes();
         for row in 0..self.height {
             for column in 0..self.width {
-                let value = (self.pixels[column * self.height + row] * OPEN as f32).round() as u16;
+                let value = (self.pixels[column * self.height + row] * OPEN_BEAM as f32).round() as u16;
                 file.extend(value.to_be_bytes());
             }
         }
@@ -128,37 +128,37 @@ impl Picture {
     }
 
     /// Returns the mean transmission of each grid cell.
-    fn cells(&self) -> Vec<f32> {
-        let share = |column: usize, row: usize| Some(self.pixels[column * self.height + row]);
-        cells(self.width, self.height, share).unwrap_or_default()
+    fn downsampled(&self) -> Vec<f32> {
+        let transmission = |column: usize, row: usize| Some(self.pixels[column * self.height + row]);
+        downsample(self.width, self.height, transmission).unwrap_or_default()
     }
 
     /// Compares the strips with the phantom, trying every combination of mistakes.
-    pub(super) fn judge(strips: &[&pb::ImageStrip]) -> Recognition {
-        let phantom = Self::phantom().cells();
-        let read = [(false, false), (true, false), (false, true), (true, true)];
-        let Some(read) = read
-            .map(|(little_endian, by_row)| received(strips, little_endian, by_row))
+    pub(super) fn match_phantom(strips: &[&pb::ImageStrip]) -> PhantomMatch {
+        let phantom = Self::phantom().downsampled();
+        let decodings = [(false, false), (true, false), (false, true), (true, true)];
+        let Some(decodings) = decodings
+            .map(|(little_endian, by_row)| downsample_strips(strips, little_endian, by_row))
             .into_iter()
             .collect::<Option<Vec<_>>>()
         else {
-            return Recognition::SomethingElse;
+            return PhantomMatch::Unrecognised;
         };
         let mut best: Option<(f32, Vec<Mistake>, Vec<f32>)> = None;
-        for ways in 0..1_u32 << Mistake::ALL.len() {
+        for mask in 0..1_u32 << Mistake::ALL.len() {
             let mistakes: Vec<Mistake> = (0..)
                 .zip(Mistake::ALL)
-                .filter_map(|(bit, mistake)| (ways >> bit & 1 == 1).then_some(mistake))
+                .filter_map(|(bit, mistake)| (mask >> bit & 1 == 1).then_some(mistake))
                 .collect();
             let has = |mistake| mistakes.contains(&mistake);
             let mut cells =
-                read[usize::from(has(Mistake::LittleEndian)) + 2 * usize::from(has(Mistake::ByRow))].clone();
+                decodings[usize::from(has(Mistake::LittleEndian)) + 2 * usize::from(has(Mistake::ByRow))].clone();
             if has(Mistake::Mirrored) {
-                cells = cells.chunks(CELLS.1).rev().flatten().copied().collect();
+                cells = cells.chunks(GRID_SIZE.1).rev().flatten().copied().collect();
             }
             if has(Mistake::UpsideDown) {
                 cells = cells
-                    .chunks(CELLS.1)
+                    .chunks(GRID_SIZE.1)
                     .flat_map(|column| column.iter().rev())
                     .copied()
                     .collect();
@@ -166,79 +166,90 @@ impl Picture {
             if has(Mistake::Negative) {
                 cells.iter_mut().for_each(|cell| *cell = 1.0 - *cell);
             }
-            let alike = correlation(&phantom, &cells);
+            let similarity = correlation(&phantom, &cells);
             // Simpler explanations are tried first, so a mistake is reported only if it clearly improves the match.
-            if best.as_ref().is_none_or(|(known, ..)| alike > known + CLEARLY) {
-                best = Some((alike, mistakes, cells));
+            if best
+                .as_ref()
+                .is_none_or(|(best_similarity, ..)| similarity > best_similarity + CORRELATION_MARGIN)
+            {
+                best = Some((similarity, mistakes, cells));
             }
         }
         match best {
-            Some((alike, mistakes, cells)) if alike >= ALIKE => {
+            Some((similarity, mistakes, cells)) if similarity >= MIN_CORRELATION => {
                 let open = phantom.iter().zip(&cells).filter(|(phantom, _)| **phantom > 0.999);
                 let open: Vec<f32> = open.map(|(_, cell)| *cell).collect();
                 let level = open.iter().sum::<f32>() / open.len().max(1) as f32;
-                Recognition::Phantom(mistakes, level)
+                PhantomMatch::Recognised(mistakes, level)
             }
-            _ => Recognition::SomethingElse,
+            _ => PhantomMatch::Unrecognised,
         }
     }
 }
 
 /// Downsamples an image to `GRID_SIZE` cells in column-major order, averaging a few pixels per cell. Returns `None` if
 /// a pixel is missing.
-fn cells(width: usize, height: usize, share: impl Fn(usize, usize) -> Option<f32>) -> Option<Vec<f32>> {
-    const ALONG: usize = 4;
-    let (across, down) = CELLS;
-    let pixel = |at: usize, of: usize, size: usize| (2 * at + 1) * size / (2 * of);
-    let mut cells = Vec::with_capacity(across * down);
-    for column in 0..across {
-        for row in 0..down {
+fn downsample(width: usize, height: usize, transmission: impl Fn(usize, usize) -> Option<f32>) -> Option<Vec<f32>> {
+    const SAMPLES_PER_AXIS: usize = 4;
+    let (columns, rows) = GRID_SIZE;
+    let pixel = |index: usize, count: usize, size: usize| (2 * index + 1) * size / (2 * count);
+    let mut cells = Vec::with_capacity(columns * rows);
+    for column in 0..columns {
+        for row in 0..rows {
             let mut sum = 0.0;
-            for part in 0..ALONG * ALONG {
-                let x = pixel(column * ALONG + part / ALONG, across * ALONG, width);
-                let y = pixel(row * ALONG + part % ALONG, down * ALONG, height);
-                sum += share(x, y)?;
+            for sample in 0..SAMPLES_PER_AXIS * SAMPLES_PER_AXIS {
+                let x = pixel(
+                    column * SAMPLES_PER_AXIS + sample / SAMPLES_PER_AXIS,
+                    columns * SAMPLES_PER_AXIS,
+                    width,
+                );
+                let y = pixel(
+                    row * SAMPLES_PER_AXIS + sample % SAMPLES_PER_AXIS,
+                    rows * SAMPLES_PER_AXIS,
+                    height,
+                );
+                sum += transmission(x, y)?;
             }
-            cells.push(sum / (ALONG * ALONG) as f32);
+            cells.push(sum / (SAMPLES_PER_AXIS * SAMPLES_PER_AXIS) as f32);
         }
     }
     Some(cells)
 }
 
 /// Decodes the strips with the given byte and pixel order, and downsamples the combined image.
-fn received(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Option<Vec<f32>> {
+fn downsample_strips(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Option<Vec<f32>> {
     let mut strips = strips.to_vec();
     strips.sort_by_key(|strip| strip.first_column);
     let height = strips.first()?.height as usize;
     let end = |strip: &&pb::ImageStrip| strip.first_column as usize + strip.width as usize;
     let width = strips.iter().map(end).max()?;
-    let word = |bytes: &[u8], at: usize| {
-        let pair = [*bytes.get(2 * at)?, *bytes.get(2 * at + 1)?];
+    let word = |bytes: &[u8], index: usize| {
+        let pair = [*bytes.get(2 * index)?, *bytes.get(2 * index + 1)?];
         Some(f32::from(match little_endian {
             true => u16::from_le_bytes(pair),
             false => u16::from_be_bytes(pair),
         }))
     };
-    cells(width, height, |column, row| {
+    downsample(width, height, |column, row| {
         let after = strips.partition_point(|strip| strip.first_column as usize <= column);
         let strip = strips.get(after.checked_sub(1)?)?;
-        let within = column - strip.first_column as usize;
-        if within >= strip.width as usize {
+        let strip_column = column - strip.first_column as usize;
+        if strip_column >= strip.width as usize {
             // Treat gaps between strips as open beam, which distorts the comparison least.
             return Some(1.0);
         }
         let image = strip.energies.first()?;
-        let at = match by_row {
-            true => row * strip.width as usize + within,
-            false => within * height + row,
+        let index = match by_row {
+            true => row * strip.width as usize + strip_column,
+            false => strip_column * height + row,
         };
-        let raw = word(&image.pixels, at)?;
+        let raw = word(&image.pixels, index)?;
         Some(match &image.references {
             Some(references) => {
                 let (dark, air) = (word(&references.dark, row)?, word(&references.air, row)?);
                 (raw - dark) / (air - dark).max(1.0)
             }
-            None => raw / OPEN as f32,
+            None => raw / OPEN_BEAM as f32,
         })
     })
 }
@@ -262,7 +273,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Encodes the phantom as a driver with the given mistakes would.
-    pub(in super::super) fn sent(mistakes: &[Mistake]) -> Vec<pb::ImageStrip> {
+    pub(in super::super) fn phantom_strips(mistakes: &[Mistake]) -> Vec<pb::ImageStrip> {
         let phantom = Picture::phantom();
         let has = |mistake| mistakes.contains(&mistake);
         let value = |column: usize, row: usize| {
@@ -276,9 +287,13 @@ pub(super) mod tests {
             } else {
                 row
             };
-            let share = phantom.pixels[column * HEIGHT + row];
-            let share = if has(Mistake::Negative) { 1.0 - share } else { share };
-            let value = (share * OPEN as f32) as u16;
+            let transmission = phantom.pixels[column * HEIGHT + row];
+            let transmission = if has(Mistake::Negative) {
+                1.0 - transmission
+            } else {
+                transmission
+            };
+            let value = (transmission * OPEN_BEAM as f32) as u16;
             if has(Mistake::LittleEndian) {
                 value.to_le_bytes()
             } else {
@@ -317,33 +332,41 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn every_mistake_and_every_two_of_them_are_told_from_the_picture() {
-        let judge = |mistakes: &[Mistake]| Picture::judge(&sent(mistakes).iter().collect::<Vec<_>>());
-        let Recognition::Phantom(none, level) = judge(&[]) else {
+    fn detects_every_mistake_alone_and_in_pairs() {
+        let match_with =
+            |mistakes: &[Mistake]| Picture::match_phantom(&phantom_strips(mistakes).iter().collect::<Vec<_>>());
+        let PhantomMatch::Recognised(false_positives, level) = match_with(&[]) else {
             panic!("the phantom was not recognised");
         };
-        assert!(none.is_empty() && (level - 1.0).abs() < 0.01, "{none:?} {level}");
-        for (at, one) in Mistake::ALL.into_iter().enumerate() {
-            for two in &Mistake::ALL[at..] {
-                let made = if one == *two { vec![one] } else { vec![one, *two] };
-                let Recognition::Phantom(told, _) = judge(&made) else {
-                    panic!("{made:?} hides the phantom");
+        assert!(
+            false_positives.is_empty() && (level - 1.0).abs() < 0.01,
+            "{false_positives:?} {level}"
+        );
+        for (index, first) in Mistake::ALL.into_iter().enumerate() {
+            for second in &Mistake::ALL[index..] {
+                let injected = if first == *second {
+                    vec![first]
+                } else {
+                    vec![first, *second]
                 };
-                assert_eq!(told, made);
+                let PhantomMatch::Recognised(detected, _) = match_with(&injected) else {
+                    panic!("{injected:?} hides the phantom");
+                };
+                assert_eq!(detected, injected);
             }
         }
     }
 
     #[test]
-    fn an_empty_scan_is_not_taken_for_the_phantom() {
-        let mut strips = sent(&[]);
+    fn empty_scan_does_not_match_the_phantom() {
+        let mut strips = phantom_strips(&[]);
         for strip in &mut strips {
             strip.energies[0].pixels = vec![0xea; strip.energies[0].pixels.len()].into();
         }
         assert_eq!(
-            Picture::judge(&strips.iter().collect::<Vec<_>>()),
-            Recognition::SomethingElse
+            Picture::match_phantom(&strips.iter().collect::<Vec<_>>()),
+            PhantomMatch::Unrecognised
         );
-        assert_eq!(Picture::judge(&[]), Recognition::SomethingElse);
+        assert_eq!(Picture::match_phantom(&[]), PhantomMatch::Unrecognised);
     }
 }

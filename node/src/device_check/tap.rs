@@ -29,44 +29,44 @@ use super::CONTAINER;
 
 /// If the driver has not reported the container's arrival after this delay, the tap reports it. Sensors may leave that
 /// to the lane's controller.
-const ARRIVES_AFTER: Duration = Duration::from_secs(3);
+const AUTO_ARRIVAL_DELAY: Duration = Duration::from_secs(3);
 /// Number of messages buffered in each direction.
-const WAITING: usize = 64;
-const MESSAGE_MAX: usize = 4 << 20;
+const CHANNEL_CAPACITY: usize = 64;
+const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
 /// A reading as received from the driver.
 #[derive(Debug, Clone)]
-pub(super) struct HeardReading {
+pub(super) struct RecordedReading {
     pub(super) signed: pb::SignedReading,
     /// Time of receipt, in milliseconds since 1970. The test node's port clock runs in real time.
-    pub(super) at_ms: u64,
+    pub(super) received_at_ms: u64,
 }
 
 /// The recorded traffic between the driver and the lane.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Heard {
+pub(super) struct Transcript {
     pub(super) hello: Option<pb::Hello>,
     /// The error message if the node rejected the `Attach` call.
-    pub(super) turned_away: Option<String>,
-    pub(super) readings: Vec<HeardReading>,
+    pub(super) attach_error: Option<String>,
+    pub(super) readings: Vec<RecordedReading>,
     pub(super) arrived: bool,
     pub(super) start: Option<pb::StartPass>,
     /// Number of readings received when the last pass ended. They are discarded when the next pass starts.
-    pub(super) done: usize,
-    pub(super) ended: bool,
+    pub(super) previous_pass_readings: usize,
+    pub(super) pass_ended: bool,
     pub(super) refused: Vec<pb::DeviceRefusal>,
     pub(super) report: Option<pb::PassReport>,
     /// Whether the lane has sent an order to the barrier.
-    pub(super) ordered: bool,
+    pub(super) barrier_ordered: bool,
     pub(super) slowest_pong: Duration,
-    pub(super) unanswered: Option<(u64, Instant)>,
+    pub(super) pending_ping: Option<(u64, Instant)>,
 }
 
 /// The recording proxy.
 #[derive(Clone)]
 pub(super) struct Tap {
     node: Channel,
-    heard: Arc<watch::Sender<Heard>>,
+    transcript: Arc<watch::Sender<Transcript>>,
 }
 
 impl Tap {
@@ -74,12 +74,12 @@ impl Tap {
     pub(super) async fn listen(address: SocketAddr, node: Channel) -> anyhow::Result<Self> {
         let tap = Self {
             node: node.clone(),
-            heard: Arc::new(watch::Sender::new(Heard::default())),
+            transcript: Arc::new(watch::Sender::new(Transcript::default())),
         };
         let listener = tokio::net::TcpListener::bind(address).await;
         let listener = listener.with_context(|| format!("--port: cannot listen on {address}"))?;
         let server = Server::builder()
-            .add_service(LaneServiceServer::new(tap.clone()).max_decoding_message_size(MESSAGE_MAX))
+            .add_service(LaneServiceServer::new(tap.clone()).max_decoding_message_size(MAX_MESSAGE_BYTES))
             .add_service(Cluster(node.clone()))
             .add_service(Inspections(node.clone()))
             .add_service(Reflection(node.clone()))
@@ -90,40 +90,40 @@ impl Tap {
     }
 
     /// Returns a snapshot of the transcript.
-    pub(super) fn heard(&self) -> Heard {
-        self.heard.borrow().clone()
+    pub(super) fn transcript(&self) -> Transcript {
+        self.transcript.borrow().clone()
     }
 
     /// Waits until the transcript satisfies `predicate`.
-    pub(super) async fn until(&self, holds: impl Fn(&Heard) -> bool) {
+    pub(super) async fn wait_until(&self, predicate: impl Fn(&Transcript) -> bool) {
         // This cannot fail, because `self` keeps the sender alive.
-        let _ = self.heard.subscribe().wait_for(holds).await;
+        let _ = self.transcript.subscribe().wait_for(predicate).await;
     }
 
-    fn hear(&self, message: &mut pb::DeviceMessage) {
-        self.heard.send_modify(|heard| match &mut message.message {
+    fn record_device_message(&self, message: &mut pb::DeviceMessage) {
+        self.transcript.send_modify(|transcript| match &mut message.message {
             Some(Said::Hello(hello)) => {
                 // A restarted driver resends everything, so reset the transcript.
-                *heard = Heard {
+                *transcript = Transcript {
                     hello: Some(hello.clone()),
-                    arrived: heard.arrived,
-                    slowest_pong: heard.slowest_pong,
-                    ..Heard::default()
+                    arrived: transcript.arrived,
+                    slowest_pong: transcript.slowest_pong,
+                    ..Transcript::default()
                 };
                 hello.pass_reports = true;
             }
-            Some(Said::Reading(reading)) => heard.readings.push(HeardReading {
+            Some(Said::Reading(reading)) => transcript.readings.push(RecordedReading {
                 signed: reading.clone(),
-                at_ms: unix_ms(),
+                received_at_ms: unix_ms(),
             }),
-            Some(Said::Arrived(_)) => heard.arrived = true,
+            Some(Said::Arrived(_)) => transcript.arrived = true,
             Some(Said::PassEnded(_)) => {
-                heard.ended = true;
-                heard.done = heard.readings.len();
+                transcript.pass_ended = true;
+                transcript.previous_pass_readings = transcript.readings.len();
             }
             Some(Said::Pong(pong)) => {
-                if let Some((_, since)) = heard.unanswered.take_if(|(nonce, _)| *nonce == pong.nonce) {
-                    heard.slowest_pong = heard.slowest_pong.max(since.elapsed());
+                if let Some((_, since)) = transcript.pending_ping.take_if(|(nonce, _)| *nonce == pong.nonce) {
+                    transcript.slowest_pong = transcript.slowest_pong.max(since.elapsed());
                 }
             }
             None => {}
@@ -132,58 +132,58 @@ impl Tap {
 
     /// Records a message from the lane and returns whether to forward it. Pass reports are forwarded only if the driver
     /// requested them.
-    fn tell(&self, message: &pb::LaneMessage) -> bool {
-        let mut meant = true;
-        self.heard.send_modify(|heard| match &message.message {
+    fn record_lane_message(&self, message: &pb::LaneMessage) -> bool {
+        let mut should_forward = true;
+        self.transcript.send_modify(|transcript| match &message.message {
             Some(Told::StartPass(start)) => {
-                heard.start = Some(start.clone());
-                let done = std::mem::take(&mut heard.done);
-                heard.readings.drain(..done);
-                heard.ended = false;
+                transcript.start = Some(start.clone());
+                let stale_count = std::mem::take(&mut transcript.previous_pass_readings);
+                transcript.readings.drain(..stale_count);
+                transcript.pass_ended = false;
             }
-            Some(Told::Refused(refused)) => heard.refused.push(refused.clone()),
+            Some(Told::Refused(refused)) => transcript.refused.push(refused.clone()),
             Some(Told::PassReport(report)) => {
-                heard.report = Some(report.clone());
-                meant = heard.hello.as_ref().is_some_and(|hello| hello.pass_reports);
+                transcript.report = Some(report.clone());
+                should_forward = transcript.hello.as_ref().is_some_and(|hello| hello.pass_reports);
             }
-            Some(Told::Barrier(_)) => heard.ordered = true,
+            Some(Told::Barrier(_)) => transcript.barrier_ordered = true,
             Some(Told::Ping(ping)) => {
-                heard.unanswered.get_or_insert((ping.nonce, Instant::now()));
+                transcript.pending_ping.get_or_insert((ping.nonce, Instant::now()));
             }
             _ => {}
         });
-        meant
+        should_forward
     }
 
     /// Forwards the lane's messages to the driver until either side disconnects.
-    async fn answer(
+    async fn forward_to_driver(
         self,
         mut from_node: Streaming<pb::LaneMessage>,
         to_node: mpsc::Sender<pb::DeviceMessage>,
-        out: mpsc::Sender<Result<pb::LaneMessage, Status>>,
+        to_driver: mpsc::Sender<Result<pb::LaneMessage, Status>>,
     ) {
         loop {
             let message = match from_node.message().await {
                 Ok(Some(message)) => message,
                 Ok(None) => return,
                 Err(status) => {
-                    let _ = out.send(Err(status)).await;
+                    let _ = to_driver.send(Err(status)).await;
                     return;
                 }
             };
             if matches!(message.message, Some(Told::Welcome(_))) {
-                tokio::spawn(self.clone().arrive(to_node.clone()));
+                tokio::spawn(self.clone().report_arrival_if_missing(to_node.clone()));
             }
-            if self.tell(&message) && out.send(Ok(message)).await.is_err() {
+            if self.record_lane_message(&message) && to_driver.send(Ok(message)).await.is_err() {
                 return;
             }
         }
     }
 
     /// Reports the container's arrival if the driver does not do so in time.
-    async fn arrive(self, to_node: mpsc::Sender<pb::DeviceMessage>) {
-        sleep(ARRIVES_AFTER).await;
-        if !self.heard.borrow().arrived {
+    async fn report_arrival_if_missing(self, to_node: mpsc::Sender<pb::DeviceMessage>) {
+        sleep(AUTO_ARRIVAL_DELAY).await;
+        if !self.transcript.borrow().arrived {
             let arrived = pb::Arrived {
                 equipment_id: CONTAINER.to_owned(),
             };
@@ -202,30 +202,33 @@ impl LaneService for Tap {
         request: Request<Streaming<pb::DeviceMessage>>,
     ) -> Result<Response<Self::AttachStream>, Status> {
         let mut from_driver = request.into_inner();
-        let (to_node, messages) = mpsc::channel(WAITING);
+        let (to_node, messages) = mpsc::channel(CHANNEL_CAPACITY);
         let (tap, forward) = (self.clone(), to_node.clone());
-        let listening = tokio::spawn(async move {
+        let inbound_task = tokio::spawn(async move {
             while let Ok(Some(mut message)) = from_driver.message().await {
-                tap.hear(&mut message);
+                tap.record_device_message(&mut message);
                 if forward.send(message).await.is_err() {
                     return;
                 }
             }
         });
-        let mut lane = LaneServiceClient::new(self.node.clone()).max_decoding_message_size(MESSAGE_MAX);
+        let mut lane = LaneServiceClient::new(self.node.clone()).max_decoding_message_size(MAX_MESSAGE_BYTES);
         let from_node = lane.attach(ReceiverStream::new(messages)).await.inspect_err(|status| {
-            listening.abort();
-            let why = status.message().to_owned();
-            self.heard.send_modify(|heard| heard.turned_away = Some(why));
+            inbound_task.abort();
+            let reason = status.message().to_owned();
+            self.transcript
+                .send_modify(|transcript| transcript.attach_error = Some(reason));
         })?;
-        let (out, answers) = mpsc::channel(WAITING);
-        let answering = self.clone().answer(from_node.into_inner(), to_node, out);
+        let (to_driver, responses) = mpsc::channel(CHANNEL_CAPACITY);
+        let outbound = self
+            .clone()
+            .forward_to_driver(from_node.into_inner(), to_node, to_driver);
         tokio::spawn(async move {
-            answering.await;
+            outbound.await;
             // Close the other direction too, so that the remaining peer sees its stream end.
-            listening.abort();
+            inbound_task.abort();
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(answers))))
+        Ok(Response::new(Box::pin(ReceiverStream::new(responses))))
     }
 
     async fn define_lane(
@@ -282,7 +285,7 @@ macro_rules! passed_on {
 
             fn call(&mut self, request: http::Request<Body>) -> Self::Future {
                 let node = self.0.clone();
-                Box::pin(async move { Ok(pass_on(node, request).await) })
+                Box::pin(async move { Ok(forward_request(node, request).await) })
             }
         }
     )*};
@@ -295,11 +298,11 @@ passed_on! {
     ReflectionAlpha "grpc.reflection.v1alpha.ServerReflection"
 }
 
-async fn pass_on(mut node: Channel, request: http::Request<Body>) -> http::Response<Body> {
-    let answer = async {
+async fn forward_request(mut node: Channel, request: http::Request<Body>) -> http::Response<Body> {
+    let response = async {
         poll_fn(|context| node.poll_ready(context)).await?;
         node.call(request).await
     };
-    let answer: Result<_, tonic::transport::Error> = answer.await;
-    answer.unwrap_or_else(|error| Status::unavailable(error.to_string()).into_http())
+    let response: Result<_, tonic::transport::Error> = response.await;
+    response.unwrap_or_else(|error| Status::unavailable(error.to_string()).into_http())
 }

@@ -8,25 +8,25 @@ use portcullis_domain::drill::PLAN_MAX;
 use crate::failure::{Exit, Failure};
 
 /// No valid plan is larger than this in any text encoding.
-const FILE_MAX: usize = 4 * PLAN_MAX;
+const MAX_FILE_BYTES: usize = 4 * PLAN_MAX;
 
 /// Returns the built-in drills.
-pub(crate) fn shipped() -> impl Iterator<Item = DrillFile> {
+pub(crate) fn built_in() -> impl Iterator<Item = DrillFile> {
     SHIPPED_DRILLS.iter().filter_map(|text| drill_from_toml(text).ok())
 }
 
 /// Returns the built-in drill called `name`, or else reads a drill from the file at that path.
 pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
-    let bad = |error: String| {
+    let invalid = |error: String| {
         Failure::new(Exit::Usage, format!("Invalid drill file: {error}"))
             .field(name)
             .next("see an example: portcullis drill show leader-lost")
     };
-    if let Some(drill) = shipped().find(|drill| drill.name == name) {
+    if let Some(drill) = built_in().find(|drill| drill.name == name) {
         return Ok(drill);
     }
     let mut bytes = Vec::new();
-    let read = std::fs::File::open(name).and_then(|file| file.take(FILE_MAX as u64 + 1).read_to_end(&mut bytes));
+    let read = std::fs::File::open(name).and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes));
     read.map_err(|error| {
         Failure::new(
             Exit::NotFound,
@@ -35,8 +35,8 @@ pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
         .field(name)
         .next("list the built-in drills: portcullis drill ls")
     })?;
-    if bytes.len() > FILE_MAX {
-        return Err(bad(format!("it is longer than the limit of {PLAN_MAX} bytes")));
+    if bytes.len() > MAX_FILE_BYTES {
+        return Err(invalid(format!("it is longer than the limit of {PLAN_MAX} bytes")));
     }
-    drill_from_toml(&bytes).map_err(|error| bad(error.to_string()))
+    drill_from_toml(&bytes).map_err(|error| invalid(error.to_string()))
 }

@@ -5,9 +5,9 @@ use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
 
 use futures::future::join_all;
-use portcullis_config::{Does, DrillFile, On, PlannedFault};
+use portcullis_config::{DrillFile, FaultAction, FaultTarget, PlannedFault};
 use portcullis_proto::v1::{self, fault::Kind};
-use portcullis_server::platform::faults::ANSWERED;
+use portcullis_server::platform::faults::PROCESS_FAULT_DELAY;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tonic::Code;
@@ -15,68 +15,68 @@ use tonic::Code;
 use super::members::{Member, Members};
 use super::ms;
 use crate::output::remark;
-use crate::simulated_port::{Scene, host_of};
+use crate::simulated_port::{DrillCoordinator, host_of};
 
 /// A node reverts a fault this long after the last renewal.
-const LEASE: Duration = Duration::from_secs(5);
-const RENEW: Duration = Duration::from_millis(1500);
+const LEASE_TTL: Duration = Duration::from_secs(5);
+const LEASE_RENEW_INTERVAL: Duration = Duration::from_millis(1500);
 /// How long to retry on a node that has not yet applied the start of the drill.
-const HEARS_WITHIN: Duration = Duration::from_secs(5);
-const LOOK: Duration = Duration::from_millis(100);
+const DRILL_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A node counts as alive if its last heartbeat is more recent than this.
-const HEARD_MS: u64 = 1_500;
-const LEADS_WITHIN: Duration = Duration::from_secs(10);
+const MAX_HEARTBEAT_AGE_MS: u64 = 1_500;
+const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The record of one attempted fault. Times are relative to the start of the drill.
 #[derive(Debug, Clone)]
-pub(super) struct Done {
+pub(super) struct FaultRecord {
     /// The target node, or `None` if the fault was skipped.
     pub(super) node: Option<u64>,
-    pub(super) does: Does,
+    pub(super) kind: FaultAction,
     /// When the fault took effect.
-    pub(super) at: Duration,
+    pub(super) injected_at: Duration,
     /// When a new leader was observed, if the target was the leader.
-    pub(super) new_leader: Option<Duration>,
+    pub(super) new_leader_at: Option<Duration>,
     /// When the node was observed back in service without the fault.
-    pub(super) back: Option<Duration>,
+    pub(super) recovered_at: Option<Duration>,
     /// Whether the node kept running after its disk failed.
-    pub(super) ignored: bool,
+    pub(super) ignored_disk_failure: bool,
     /// Evidence that the fault had an effect, or the reason why there is none.
     pub(super) proof: Result<String, String>,
 }
 
-pub(super) struct Faults<'a> {
+pub(super) struct FaultInjector<'a> {
     pub(super) members: &'a Members,
-    pub(super) scene: &'a Scene,
+    pub(super) scene: &'a DrillCoordinator,
     pub(super) drill: u64,
-    begun: Instant,
+    started_at: Instant,
     /// How long to wait for nodes to recover before the next one is taken down.
-    back_within: Duration,
+    recovery_timeout: Duration,
     /// Held from taking a node down until it recovers, so that such faults never overlap.
-    one_at_a_time: Mutex<()>,
+    outage_lock: Mutex<()>,
     /// Set if a node did not confirm a fault. The fault may be active, so no more are injected.
-    unsure: Cell<bool>,
+    has_unconfirmed_fault: Cell<bool>,
     /// Updated incrementally, so that an aborted drill can still report its faults.
-    done: RefCell<Vec<Done>>,
+    records: RefCell<Vec<FaultRecord>>,
 }
 
-impl<'a> Faults<'a> {
+impl<'a> FaultInjector<'a> {
     pub(super) fn new(
         members: &'a Members,
-        scene: &'a Scene,
+        scene: &'a DrillCoordinator,
         drill: u64,
-        begun: Instant,
-        back_within: Duration,
+        started_at: Instant,
+        recovery_timeout: Duration,
     ) -> Self {
         Self {
             members,
             scene,
             drill,
-            begun,
-            back_within,
-            one_at_a_time: Mutex::new(()),
-            unsure: Cell::new(false),
-            done: RefCell::default(),
+            started_at,
+            recovery_timeout,
+            outage_lock: Mutex::new(()),
+            has_unconfirmed_fault: Cell::new(false),
+            records: RefCell::default(),
         }
     }
 
@@ -84,241 +84,259 @@ impl<'a> Faults<'a> {
     /// recovers later than that.
     ///
     /// `trigger_timeout` limits how long a fault waits for an event on the simulated lanes.
-    pub(super) async fn carry_out(&self, drill: &DrillFile, screening: Duration) -> Instant {
-        let each = drill.faults.iter().map(async |fault| {
-            let over = self.planned(fault, screening).await;
+    pub(super) async fn inject_all(&self, drill: &DrillFile, trigger_timeout: Duration) -> Instant {
+        let injections = drill.faults.iter().map(async |fault| {
+            let ended_at = self.inject_planned(fault, trigger_timeout).await;
             if fault.during.is_some() {
-                self.scene.go_on();
+                self.scene.resume();
             }
-            over.unwrap_or_else(|why| {
-                self.note(None, fault, why);
+            ended_at.unwrap_or_else(|reason| {
+                self.add_record(None, fault, reason);
                 Instant::now()
             })
         });
-        join_all(each).await.into_iter().max().unwrap_or_else(Instant::now)
+        join_all(injections)
+            .await
+            .into_iter()
+            .max()
+            .unwrap_or_else(Instant::now)
     }
 
     /// Returns the faults recorded so far.
-    pub(super) fn done(&self) -> Vec<Done> {
-        self.done.borrow().clone()
+    pub(super) fn records(&self) -> Vec<FaultRecord> {
+        self.records.borrow().clone()
     }
 
     /// Returns whether the drill took `node` down and has not yet seen it recover.
-    pub(super) fn hurts(&self, node: u64) -> bool {
-        self.done
+    pub(super) fn has_taken_down(&self, node: u64) -> bool {
+        self.records
             .borrow()
             .iter()
-            .any(|done| done.node == Some(node) && done.does.takes_away() && done.back.is_none())
+            .any(|record| record.node == Some(node) && record.kind.makes_unavailable() && record.recovered_at.is_none())
     }
 
-    async fn planned(&self, fault: &PlannedFault, screening: Duration) -> Result<Instant, &'static str> {
-        sleep_until(self.begun + fault.after).await;
+    async fn inject_planned(&self, fault: &PlannedFault, trigger_timeout: Duration) -> Result<Instant, &'static str> {
+        sleep_until(self.started_at + fault.after).await;
         if let Some(moment) = fault.during
-            && timeout(screening, self.scene.hold(moment)).await != Ok(true)
+            && timeout(trigger_timeout, self.scene.pause_at(moment)).await != Ok(true)
         {
             return Err("its trigger never occurred");
         }
         let lane = match fault.on {
-            On::LaneHost => timeout(screening, self.scene.lane()).await.ok().flatten(),
+            FaultTarget::LaneHost => timeout(trigger_timeout, self.scene.lane()).await.ok().flatten(),
             _ => None,
         };
         let ids = || self.members.0.iter().map(|member| member.id);
-        let away = match fault.does.takes_away() {
-            true => Some(self.one_at_a_time.lock().await),
+        let outage_guard = match fault.does.makes_unavailable() {
+            true => Some(self.outage_lock.lock().await),
             false => None,
         };
-        let turns = match fault.on {
-            On::EachNode => ids().map(On::Node).collect(),
-            on => vec![on],
+        let targets = match fault.on {
+            FaultTarget::EachNode => ids().map(FaultTarget::Node).collect(),
+            target => vec![target],
         };
-        let mut over = Instant::now();
-        for on in turns {
-            if away.is_some() && !self.all_back().await {
+        let mut ends_at = Instant::now();
+        for target in targets {
+            if outage_guard.is_some() && !self.wait_for_all_nodes().await {
                 return Err("the other nodes had not recovered, and losing another could have cost the quorum");
             }
-            if self.unsure.get() {
+            if self.has_unconfirmed_fault.get() {
                 return Err("a node had not confirmed an earlier fault");
             }
-            let status = self.led().await.ok_or("no node knew a leader")?;
-            let meant = |id: u64| match on {
-                On::Leader => status.leader == Some(id),
-                On::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
-                On::LaneHost => lane.and_then(|lane| host_of(lane.0, &status)) == Some(id),
-                On::Node(node) => node == id,
-                On::EveryNode | On::EachNode => true,
+            let status = self.wait_for_leader().await.ok_or("no node knew a leader")?;
+            let is_target = |id: u64| match target {
+                FaultTarget::Leader => status.leader == Some(id),
+                FaultTarget::Follower => ids().find(|id| Some(*id) != status.leader) == Some(id),
+                FaultTarget::LaneHost => lane.and_then(|lane| host_of(lane.0, &status)) == Some(id),
+                FaultTarget::Node(node) => node == id,
+                FaultTarget::EveryNode | FaultTarget::EachNode => true,
             };
-            over = Instant::now() + fault.lasts;
-            let nodes = self.members.0.iter().filter(|member| meant(member.id));
-            if join_all(nodes.map(|member| self.one(fault, member, &status)))
+            ends_at = Instant::now() + fault.lasts;
+            let nodes = self.members.0.iter().filter(|member| is_target(member.id));
+            if join_all(nodes.map(|member| self.inject_on_node(fault, member, &status)))
                 .await
                 .is_empty()
             {
                 return Err("no such node existed");
             }
         }
-        Ok(over)
+        Ok(ends_at)
     }
 
     /// Records a fault that has had no effect yet, and returns the record's index.
-    fn note(&self, node: Option<u64>, fault: &PlannedFault, why: &str) -> usize {
-        let mut done = self.done.borrow_mut();
-        done.push(Done {
+    fn add_record(&self, node: Option<u64>, fault: &PlannedFault, reason: &str) -> usize {
+        let mut records = self.records.borrow_mut();
+        records.push(FaultRecord {
             node,
-            does: fault.does,
-            at: self.begun.elapsed(),
-            new_leader: None,
-            back: None,
-            ignored: false,
-            proof: Err(why.to_owned()),
+            kind: fault.does,
+            injected_at: self.started_at.elapsed(),
+            new_leader_at: None,
+            recovered_at: None,
+            ignored_disk_failure: false,
+            proof: Err(reason.to_owned()),
         });
-        done.len() - 1
+        records.len() - 1
     }
 
     /// Waits for a leader and returns the cluster status, or `None` on timeout.
-    async fn led(&self) -> Option<v1::GetStatusResponse> {
-        let led = async {
+    async fn wait_for_leader(&self) -> Option<v1::GetStatusResponse> {
+        let poll = async {
             loop {
                 match self.members.status(|status| status.leader.is_some()).await {
                     Some(status) => return status,
-                    None => sleep(LOOK).await,
+                    None => sleep(POLL_INTERVAL).await,
                 }
             }
         };
-        timeout(LEADS_WITHIN, led).await.ok()
+        timeout(LEADER_TIMEOUT, poll).await.ok()
     }
 
     /// Waits until it is safe to take another node down: all nodes are up, send heartbeats, have caught up and have all
     /// personal data. Returns `false` on timeout.
-    async fn all_back(&self) -> bool {
-        let all = self.members.0.len();
-        let back = async {
-            let now = self.led().await.unwrap_or_default();
-            let size = now.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
-            let up = |status: &v1::GetStatusResponse| {
-                let heard = |node: &&v1::Node| {
+    async fn wait_for_all_nodes(&self) -> bool {
+        let node_count = self.members.0.len();
+        let poll = async {
+            let initial = self.wait_for_leader().await.unwrap_or_default();
+            let log_size = initial.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
+            let all_healthy = |status: &v1::GetStatusResponse| {
+                let is_healthy = |node: &&v1::Node| {
                     // The responding node receives no heartbeats from itself.
-                    let lately = node.heartbeat_age_ms.is_some_and(|age| age < HEARD_MS);
-                    node.up && node.log_size >= size && (lately || node.id == status.answering_node)
+                    let has_recent_heartbeat = node.heartbeat_age_ms.is_some_and(|age| age < MAX_HEARTBEAT_AGE_MS);
+                    node.up && node.log_size >= log_size && (has_recent_heartbeat || node.id == status.answering_node)
                 };
-                status.nodes.iter().filter(heard).count() >= all
+                status.nodes.iter().filter(is_healthy).count() >= node_count
             };
-            while self.members.status(up).await.is_none() || self.members.personal_gap().await.is_some() {
-                sleep(LOOK).await;
+            while self.members.status(all_healthy).await.is_none() || self.members.personal_data_gap().await.is_some() {
+                sleep(POLL_INTERVAL).await;
             }
         };
-        timeout(self.back_within, back).await.is_ok()
+        timeout(self.recovery_timeout, poll).await.is_ok()
     }
 
     /// Waits until `node` is up with a different boot ID than in `before`. Returns `false` on timeout.
-    async fn started_again(&self, node: u64, before: &v1::GetStatusResponse) -> bool {
+    async fn wait_for_restart(&self, node: u64, before: &v1::GetStatusResponse) -> bool {
         let boot = |status: &v1::GetStatusResponse| {
             status
                 .nodes
                 .iter()
-                .find(|one| one.id == node && one.up)
-                .map(|one| one.boot)
+                .find(|peer| peer.id == node && peer.up)
+                .map(|peer| peer.boot)
         };
-        let again = |status: &v1::GetStatusResponse| boot(status).is_some() && boot(status) != boot(before);
-        let started = async {
-            while self.members.status(again).await.is_none() {
-                sleep(LOOK).await;
+        let has_restarted = |status: &v1::GetStatusResponse| boot(status).is_some() && boot(status) != boot(before);
+        let poll = async {
+            while self.members.status(has_restarted).await.is_none() {
+                sleep(POLL_INTERVAL).await;
             }
         };
-        timeout(self.back_within, started).await.is_ok()
+        timeout(self.recovery_timeout, poll).await.is_ok()
     }
 
-    async fn one(&self, fault: &PlannedFault, member: &Member, status: &v1::GetStatusResponse) {
+    async fn inject_on_node(&self, fault: &PlannedFault, member: &Member, status: &v1::GetStatusResponse) {
         let node = member.id;
-        let noted = self.note(Some(node), fault, "the drill was stopped meanwhile");
-        let done = || RefMut::map(self.done.borrow_mut(), |done| &mut done[noted]);
+        let index = self.add_record(Some(node), fault, "the drill was stopped meanwhile");
+        let record = || RefMut::map(self.records.borrow_mut(), |record| &mut record[index]);
         remark(format!(
             "{:5.1} s  node-{node} {}",
-            done().at.as_secs_f64(),
+            record().injected_at.as_secs_f64(),
             words(fault.does)
         ));
-        let (own, of_others) = harms(fault.does, node);
-        let harmed = self.members.0.iter().filter_map(|one| {
-            let kind = if one.id == node { own.clone() } else { of_others.clone() };
-            Some(Lease::take(one, self.drill, kind?, fault))
+        let (target_fault, peer_fault) = node_faults(fault.does, node);
+        let acquisitions = self.members.0.iter().filter_map(|peer| {
+            let kind = if peer.id == node {
+                target_fault.clone()
+            } else {
+                peer_fault.clone()
+            };
+            Some(FaultLease::acquire(peer, self.drill, kind?, fault))
         });
-        let leases: Vec<Lease<'_>> = match join_all(harmed).await.into_iter().collect() {
+        let leases: Vec<FaultLease<'_>> = match join_all(acquisitions).await.into_iter().collect() {
             Ok(leases) => leases,
-            Err(why) => {
-                done().proof = Err(why);
-                self.unsure.set(true);
+            Err(reason) => {
+                record().proof = Err(reason);
+                self.has_unconfirmed_fault.set(true);
                 return;
             }
         };
-        if matches!(fault.does, Does::End | Does::Stop | Does::Stall | Does::LoseStore) {
-            sleep(ANSWERED).await;
+        if matches!(
+            fault.does,
+            FaultAction::End | FaultAction::Stop | FaultAction::Stall | FaultAction::LoseStore
+        ) {
+            sleep(PROCESS_FAULT_DELAY).await;
         }
-        done().at = self.begun.elapsed();
+        record().injected_at = self.started_at.elapsed();
         if fault.during.is_some() {
-            self.scene.go_on();
+            self.scene.resume();
         }
-        let lasting = async {
-            let proof = if fault.does.ends_process() && self.started_again(node, status).await {
+        let hold_and_recover = async {
+            let proof = if fault.does.ends_process() && self.wait_for_restart(node, status).await {
                 Ok("the process was restarted".to_owned())
             } else {
-                let touched: u64 = join_all(leases.into_iter().map(Lease::hold)).await.into_iter().sum();
-                done().ignored = fault.does == Does::FailingDisk && touched > 0;
-                match touched {
+                let hits: u64 = join_all(leases.into_iter().map(FaultLease::hold))
+                    .await
+                    .into_iter()
+                    .sum();
+                record().ignored_disk_failure = fault.does == FaultAction::FailingDisk && hits > 0;
+                match hits {
                     0 if fault.does.ends_process() => Err("the process was not restarted".to_owned()),
                     0 => Err("it had no effect".to_owned()),
                     1 => Ok("it took effect once".to_owned()),
                     times => Ok(format!("it took effect {times} times")),
                 }
             };
-            done().proof = proof;
-            if !fault.does.takes_away() || self.all_back().await {
-                done().back = Some(self.begun.elapsed());
+            record().proof = proof;
+            if !fault.does.makes_unavailable() || self.wait_for_all_nodes().await {
+                record().recovered_at = Some(self.started_at.elapsed());
             }
         };
-        let succession = async {
-            if status.leader == Some(node) && fault.on != On::EveryNode {
-                let another = |status: &v1::GetStatusResponse| status.leader.is_some_and(|leader| leader != node);
-                while self.members.status_without(Some(node), another).await.is_none() {
-                    sleep(LOOK).await;
+        let watch_failover = async {
+            if status.leader == Some(node) && fault.on != FaultTarget::EveryNode {
+                let has_new_leader =
+                    |status: &v1::GetStatusResponse| status.leader.is_some_and(|leader| leader != node);
+                while self.members.status_without(Some(node), has_new_leader).await.is_none() {
+                    sleep(POLL_INTERVAL).await;
                 }
-                done().new_leader = Some(self.begun.elapsed());
+                record().new_leader_at = Some(self.started_at.elapsed());
             }
             std::future::pending().await
         };
         tokio::select! {
-            () = lasting => {}
-            () = succession => {}
+            () = hold_and_recover => {}
+            () = watch_failover => {}
         }
     }
 }
 
 /// A fault that stays active on a node for as long as it is renewed.
-struct Lease<'a> {
+struct FaultLease<'a> {
     member: &'a Member,
     request: v1::SetFaultRequest,
     until: Instant,
     /// `false` for a stall, because a stalled node cannot handle renewals.
-    renewed: bool,
+    renewable: bool,
 }
 
-impl<'a> Lease<'a> {
-    async fn take(member: &'a Member, drill: u64, kind: Kind, fault: &PlannedFault) -> Result<Self, String> {
-        let lasts = match fault.does {
-            Does::Stall => fault.lasts,
-            does if does.ends_process() => LEASE,
-            _ => fault.lasts.min(LEASE),
+impl<'a> FaultLease<'a> {
+    async fn acquire(member: &'a Member, drill: u64, kind: Kind, fault: &PlannedFault) -> Result<Self, String> {
+        let ttl = match fault.does {
+            FaultAction::Stall => fault.lasts,
+            does if does.ends_process() => LEASE_TTL,
+            _ => fault.lasts.min(LEASE_TTL),
         };
         let mut request = v1::SetFaultRequest {
             drill,
             fault: Some(v1::Fault { kind: Some(kind) }),
-            lasts_ms: ms(lasts) as u32,
+            lasts_ms: ms(ttl) as u32,
             number: 0,
         };
-        let asked = Instant::now();
+        let first_attempt = Instant::now();
         request.number = loop {
-            match member.ask(&request).await {
-                Ok(answer) => break answer.number,
-                Err(status) if status.code() == Code::FailedPrecondition && asked.elapsed() < HEARS_WITHIN => {
-                    sleep(LOOK).await
+            match member.call(&request).await {
+                Ok(response) => break response.number,
+                Err(status)
+                    if status.code() == Code::FailedPrecondition
+                        && first_attempt.elapsed() < DRILL_PROPAGATION_TIMEOUT =>
+                {
+                    sleep(POLL_INTERVAL).await
                 }
                 Err(status) => return Err(format!("node-{}: {}", member.id, status.message())),
             }
@@ -327,74 +345,84 @@ impl<'a> Lease<'a> {
             member,
             request,
             until: Instant::now() + fault.lasts,
-            renewed: fault.does != Does::Stall,
+            renewable: fault.does != FaultAction::Stall,
         })
     }
 
     /// Renews the lease until the fault is due to end. Returns the last observed count of operations that the fault
     /// affected, because a node loses the count when it exits.
     async fn hold(mut self) -> u64 {
-        let mut touched = 0;
+        let mut hits = 0;
         loop {
-            sleep_until(match self.renewed {
-                true => self.until.min(Instant::now() + RENEW),
-                false => self.until + ANSWERED,
+            sleep_until(match self.renewable {
+                true => self.until.min(Instant::now() + LEASE_RENEW_INTERVAL),
+                false => self.until + PROCESS_FAULT_DELAY,
             })
             .await;
-            let left = ms(self.until.saturating_duration_since(Instant::now()).min(LEASE));
-            if left > 0 {
-                self.request.lasts_ms = left as u32;
-                let _ = self.member.ask(&self.request).await;
+            let remaining_ms = ms(self.until.saturating_duration_since(Instant::now()).min(LEASE_TTL));
+            if remaining_ms > 0 {
+                self.request.lasts_ms = remaining_ms as u32;
+                let _ = self.member.call(&self.request).await;
             }
-            let faults = self.member.drill().await.map(|known| known.faults).unwrap_or_default();
-            let this = faults
+            let faults = self
+                .member
+                .drill_state()
+                .await
+                .map(|state| state.faults)
+                .unwrap_or_default();
+            let leased = faults
                 .iter()
                 .find(|fault| (fault.number, fault.drill) == (self.request.number, self.request.drill));
-            touched = this.map_or(touched, |fault| fault.touched);
-            if left == 0 {
-                return touched;
+            hits = leased.map_or(hits, |fault| fault.touched);
+            if remaining_ms == 0 {
+                return hits;
             }
         }
     }
 }
 
 /// Returns the fault to set on the target node, and the fault to set on each of its peers.
-fn harms(does: Does, node: u64) -> (Option<Kind>, Option<Kind>) {
-    let (all, it) = (v1::CutOff::default(), v1::CutOff { from: vec![node] });
-    let own = match does {
-        Does::Deaf => return (None, Some(Kind::CutOff(it))),
-        Does::CutOff => return (Some(Kind::CutOff(all)), Some(Kind::CutOff(it))),
-        Does::CertificateOver => return (Some(Kind::CertificateOver(all)), Some(Kind::CertificateOver(it))),
-        Does::Mute => Kind::CutOff(all),
-        Does::End => Kind::End(true),
-        Does::Stop => Kind::Stop(true),
-        Does::Stall => Kind::Stall(true),
-        Does::SlowLink(by) => Kind::SlowLinkMs(by),
-        Does::SlowDisk(by) => Kind::SlowDiskMs(by),
-        Does::FullDisk => Kind::FullDisk(true),
-        Does::FailingDisk => Kind::FailingDisk(true),
-        Does::LoseStore => Kind::LoseStore(true),
-        Does::ClockOff(by) => Kind::ClockOffMs(by.into()),
+fn node_faults(kind: FaultAction, node: u64) -> (Option<Kind>, Option<Kind>) {
+    let (from_all, from_target) = (v1::CutOff::default(), v1::CutOff { from: vec![node] });
+    let target_fault = match kind {
+        FaultAction::Deaf => return (None, Some(Kind::CutOff(from_target))),
+        FaultAction::CutOff => return (Some(Kind::CutOff(from_all)), Some(Kind::CutOff(from_target))),
+        FaultAction::CertificateOver => {
+            return (
+                Some(Kind::CertificateOver(from_all)),
+                Some(Kind::CertificateOver(from_target)),
+            );
+        }
+        FaultAction::Mute => Kind::CutOff(from_all),
+        FaultAction::End => Kind::End(true),
+        FaultAction::Stop => Kind::Stop(true),
+        FaultAction::Stall => Kind::Stall(true),
+        FaultAction::SlowLink(millis) => Kind::SlowLinkMs(millis),
+        FaultAction::SlowDisk(millis) => Kind::SlowDiskMs(millis),
+        FaultAction::FullDisk => Kind::FullDisk(true),
+        FaultAction::FailingDisk => Kind::FailingDisk(true),
+        FaultAction::LoseStore => Kind::LoseStore(true),
+        FaultAction::ClockOff(millis) => Kind::ClockOffMs(millis.into()),
     };
-    (Some(own), None)
+    (Some(target_fault), None)
 }
 
 /// Describes a fault, as a phrase that follows the node's name.
-pub(crate) fn words(does: Does) -> String {
-    match does {
-        Does::End => "ends".to_owned(),
-        Does::Stop => "shuts down cleanly".to_owned(),
-        Does::FailingDisk => "has a disk that fails".to_owned(),
-        Does::LoseStore => "loses its personal data store".to_owned(),
-        Does::CertificateOver => "has an expired certificate".to_owned(),
-        Does::Stall => "stands still".to_owned(),
-        Does::CutOff => "is cut off from the others".to_owned(),
-        Does::Mute => "reaches no other node".to_owned(),
-        Does::Deaf => "is reached by no other node".to_owned(),
-        Does::SlowLink(by) => format!("reaches the others {by} ms later"),
-        Does::SlowDisk(by) => format!("has a disk that takes {by} ms longer"),
-        Does::FullDisk => "has a full disk".to_owned(),
-        Does::ClockOff(by) if by > 0 => format!("has a clock that is {by} ms ahead"),
-        Does::ClockOff(by) => format!("has a clock that is {} ms behind", by.unsigned_abs()),
+pub(crate) fn words(kind: FaultAction) -> String {
+    match kind {
+        FaultAction::End => "ends".to_owned(),
+        FaultAction::Stop => "shuts down cleanly".to_owned(),
+        FaultAction::FailingDisk => "has a disk that fails".to_owned(),
+        FaultAction::LoseStore => "loses its personal data store".to_owned(),
+        FaultAction::CertificateOver => "has an expired certificate".to_owned(),
+        FaultAction::Stall => "stands still".to_owned(),
+        FaultAction::CutOff => "is cut off from the others".to_owned(),
+        FaultAction::Mute => "reaches no other node".to_owned(),
+        FaultAction::Deaf => "is reached by no other node".to_owned(),
+        FaultAction::SlowLink(millis) => format!("reaches the others {millis} ms later"),
+        FaultAction::SlowDisk(millis) => format!("has a disk that takes {millis} ms longer"),
+        FaultAction::FullDisk => "has a full disk".to_owned(),
+        FaultAction::ClockOff(millis) if millis > 0 => format!("has a clock that is {millis} ms ahead"),
+        FaultAction::ClockOff(millis) => format!("has a clock that is {} ms behind", millis.unsigned_abs()),
     }
 }

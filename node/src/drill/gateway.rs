@@ -53,8 +53,8 @@ impl SimulatedGateway<'_> {
         // signature.
         self.send_heartbeat(false).await?;
         let mut checks = vec![self.submit_forgery().await?];
-        for (state, what) in STEPS {
-            checks.push(self.enter(state, what).await?);
+        for (state, description) in STEPS {
+            checks.push(self.simulate_state(state, description).await?);
         }
         Ok(checks)
     }
@@ -85,28 +85,30 @@ impl SimulatedGateway<'_> {
             record: Some(record),
             signature: signature.to_bytes().to_vec().into(),
         };
-        let what = "A record with a forged signature was refused";
+        let description = "A record with a forged signature was refused";
         match self.members.write(&request).await {
-            Ok(_) => Ok(Check::new(what, false, "it was accepted")),
-            Err(status) if status.code() == Code::PermissionDenied => Ok(Check::new(what, true, status.message())),
+            Ok(_) => Ok(Check::new(description, false, "it was accepted")),
+            Err(status) if status.code() == Code::PermissionDenied => {
+                Ok(Check::new(description, true, status.message()))
+            }
             Err(status) => Err(status),
         }
     }
 
     /// Simulates a gateway in `state` until the cluster's scanner state and alarm reflect it.
-    async fn enter(&self, state: ScannerState, what: &str) -> Result<Check, Status> {
+    async fn simulate_state(&self, state: ScannerState, description: &str) -> Result<Check, Status> {
         let (started, name) = (Instant::now(), format!("scanner:{NAME}"));
         while started.elapsed() < STEP_TIMEOUT {
             if state != ScannerState::GatewaySilent {
                 self.send_heartbeat(state == ScannerState::FolderUnreadable).await?;
             }
-            let all = alarms(self.members).await;
-            let is_raised = all
+            let all_alarms = alarms(self.members).await;
+            let is_raised = all_alarms
                 .iter()
                 .any(|alarm| alarm.name == name && alarm.returned_at_ms.is_none());
             if self.state().await? == Some(state) && is_raised == (state != ScannerState::Ok) {
                 return Ok(Check::new(
-                    what,
+                    description,
                     true,
                     format!("after {}", seconds(ms(started.elapsed()))),
                 ));
@@ -114,7 +116,7 @@ impl SimulatedGateway<'_> {
             sleep(POLL_INTERVAL).await;
         }
         Ok(Check::new(
-            what,
+            description,
             false,
             format!("not within {}", seconds(ms(STEP_TIMEOUT))),
         ))
@@ -134,10 +136,10 @@ impl SimulatedGateway<'_> {
             consistency: v1::Consistency::Quorum.into(),
         };
         let scanners = self.members.write(&request).await?.scanners;
-        let own = scanners
+        let simulated = scanners
             .iter()
-            .find(|one| one.definition.as_ref().is_some_and(|defined| defined.name == NAME));
-        Ok(own.map(|one| one.state()))
+            .find(|scanner| scanner.definition.as_ref().is_some_and(|defined| defined.name == NAME));
+        Ok(simulated.map(|scanner| scanner.state()))
     }
 
     fn new_context(&self) -> v1::RequestContext {

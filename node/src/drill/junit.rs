@@ -7,31 +7,31 @@ use super::report::Report;
 impl Report {
     /// Renders the report with one test case per check.
     pub(super) fn junit(&self) -> String {
-        let broken = self.checks.iter().filter(|check| !check.held).count();
+        let failures = self.checks.iter().filter(|check| !check.held).count();
         let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
         let mut xml = format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{}\" failures=\"{broken}\" skipped=\"{skipped}\" time=\"{:.1}\">\n",
+            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" skipped=\"{skipped}\" time=\"{:.1}\">\n",
             escape(&self.drill),
             self.checks.len() + skipped,
             self.seconds
         );
-        let mut case = |what: &str, inside: String| {
+        let mut write_case = |name: &str, body: String| {
             let _ = writeln!(
                 xml,
-                "  <testcase classname=\"{}\" name=\"{}\">{inside}</testcase>",
+                "  <testcase classname=\"{}\" name=\"{}\">{body}</testcase>",
                 escape(&self.drill),
-                escape(what)
+                escape(name)
             );
         };
         for check in &self.checks {
-            let inside = match check.held {
+            let body = match check.held {
                 true => String::new(),
                 false => format!("<failure message=\"{}\"/>", escape(&check.found)),
             };
-            case(&check.what, inside);
+            write_case(&check.what, body);
         }
         if skipped > 0 {
-            case(
+            write_case(
                 &self.verdict,
                 format!("<skipped message=\"{}\"/>", escape(&self.reason)),
             );

@@ -4,36 +4,36 @@
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
-use portcullis_config::{SimulatedLanes, Wrong};
+use portcullis_config::{DetectorFault, SimulatedLanes};
 use portcullis_proto::v1;
 use tokio_util::sync::CancellationToken;
 
 use super::members::Members;
 use super::report::Check;
-use crate::exercise::{Outcome, containers_for_drill};
-use crate::simulated_port::Scene;
+use crate::exercise::{Outcome, run_drill_containers};
+use crate::simulated_port::DrillCoordinator;
 
-pub(super) struct Lanes {
-    wanted: SimulatedLanes,
-    scene: Arc<Scene>,
+pub(super) struct LaneSimulation {
+    config: SimulatedLanes,
+    scene: Arc<DrillCoordinator>,
     stop: CancellationToken,
     thread: JoinHandle<anyhow::Result<Vec<Outcome>>>,
 }
 
-impl Lanes {
-    pub(super) fn start(wanted: &SimulatedLanes, scene: &Arc<Scene>, members: &Members) -> Self {
+impl LaneSimulation {
+    pub(super) fn start(config: &SimulatedLanes, scene: &Arc<DrillCoordinator>, members: &Members) -> Self {
         let stop = CancellationToken::new();
         let addresses: Vec<String> = members.0.iter().map(|member| member.address.clone()).collect();
         let thread = std::thread::spawn({
-            let (wanted, scene, stop) = (wanted.clone(), Arc::clone(scene), stop.clone());
+            let (config, scene, stop) = (config.clone(), Arc::clone(scene), stop.clone());
             move || {
-                let _over = scene.over.clone().drop_guard();
+                let _finished_guard = scene.over.clone().drop_guard();
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-                runtime.block_on(containers_for_drill(&addresses, &wanted, scene, stop))
+                runtime.block_on(run_drill_containers(&addresses, &config, scene, stop))
             }
         });
         Self {
-            wanted: wanted.clone(),
+            config: config.clone(),
             scene: Arc::clone(scene),
             stop,
             thread,
@@ -41,45 +41,52 @@ impl Lanes {
     }
 
     /// Stops the simulation and returns its checks, or the reason why the containers could not be screened.
-    pub(super) async fn end(self) -> Result<Vec<Check>, String> {
+    pub(super) async fn finish(self) -> Result<Vec<Check>, String> {
         self.stop.cancel();
-        self.scene.go_on();
+        self.scene.resume();
         self.scene.over.cancelled().await;
         match self.thread.join() {
-            Ok(Ok(_)) if self.wanted.wrong.is_some() && self.scene.spoiled() == 0 => {
+            Ok(Ok(_)) if self.config.wrong.is_some() && self.scene.faulty_passes() == 0 => {
                 Err("the faulty detector took part in no scan".to_owned())
             }
-            Ok(Ok(outcomes)) => Ok(checks(&self.wanted, &outcomes, self.scene.spoiled())),
+            Ok(Ok(outcomes)) => Ok(checks(&self.config, &outcomes, self.scene.faulty_passes())),
             Ok(Err(error)) => Err(format!("the simulated containers could not be screened: {error:#}")),
             Err(_) => Err("the simulated port stopped unexpectedly".to_owned()),
         }
     }
 }
 
-fn checks(wanted: &SimulatedLanes, outcomes: &[Outcome], spoiled: u32) -> Vec<Check> {
-    let all = outcomes.len();
-    let at = |tier| outcomes.iter().filter(move |one| one.proposed == tier);
-    let waiting: Vec<_> = at(v1::Tier::Unspecified).map(|one| one.container.as_str()).collect();
-    let let_go = at(v1::Tier::Release).count();
+fn checks(config: &SimulatedLanes, outcomes: &[Outcome], faulty_scans: u32) -> Vec<Check> {
+    let total = outcomes.len();
+    let with_tier = |tier| outcomes.iter().filter(move |outcome| outcome.proposed == tier);
+    let undecided: Vec<_> = with_tier(v1::Tier::Unspecified)
+        .map(|outcome| outcome.container.as_str())
+        .collect();
+    let released = with_tier(v1::Tier::Release).count();
     let mut checks = vec![Check::new(
         "Every simulated container got its decision",
-        waiting.is_empty(),
-        match waiting.is_empty() {
-            true if spoiled > 0 => format!("{let_go} of {all} released; scans with the faulty detector: {spoiled}"),
-            true => format!("{let_go} of {all} released"),
-            false => format!("none for {}", waiting.join(", ")),
+        undecided.is_empty(),
+        match undecided.is_empty() {
+            true if faulty_scans > 0 => {
+                format!("{released} of {total} released; scans with the faulty detector: {faulty_scans}")
+            }
+            true => format!("{released} of {total} released"),
+            false => format!("none for {}", undecided.join(", ")),
         },
     )];
-    if let Some((detector, Wrong::Silent | Wrong::Forging | Wrong::Replaying)) = wanted.wrong {
+    if let Some((detector, DetectorFault::Silent | DetectorFault::Forging | DetectorFault::Replaying)) = config.wrong {
         let what = format!("No container was let go without {detector}");
-        checks.push(Check::new(what, let_go == 0, format!("{let_go} of {all} were")));
+        checks.push(Check::new(what, released == 0, format!("{released} of {total} were")));
     }
-    if wanted.officer {
-        let once = outcomes.iter().filter(|one| one.ruling_counted == Some(1)).count();
+    if config.officer {
+        let applied_once = outcomes
+            .iter()
+            .filter(|outcome| outcome.ruling_apply_count == Some(1))
+            .count();
         checks.push(Check::new(
             "Every ruling counts once",
-            once == all,
-            format!("{once} of {all} do, each sent twice"),
+            applied_once == total,
+            format!("{applied_once} of {total} do, each sent twice"),
         ));
     }
     checks

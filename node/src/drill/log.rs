@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::{Audit, Promise};
+use portcullis_domain::audit::{Audit, AuditInvariant};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event, Leaf};
@@ -24,112 +24,114 @@ use super::probe_writes::ProbeResults;
 use super::report::Check;
 
 /// Number of entries requested from a node concurrently.
-const AT_ONCE: u64 = 16;
+const BATCH_SIZE: u64 = 16;
 /// Minimum time per batch, to stay below the nodes' default rate limit per identity.
-const EVERY: Duration = Duration::from_millis(40);
+const BATCH_INTERVAL: Duration = Duration::from_millis(40);
 /// Maximum number of entries checked. Covers one hour at the busiest port.
 const ENTRIES_MAX: u64 = 100_000;
 /// Maximum number of consecutive attempts to read the same entry from a node.
-const TRIES: u32 = 5;
-const AGAIN: Duration = Duration::from_millis(200);
+const MAX_ATTEMPTS: u32 = 5;
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
-const AUDITED: [(Promise, &str); 6] = [
-    (Promise::OneConclusion, "No container was concluded twice"),
-    (Promise::OneLane, "No lane or container was taken twice"),
+const AUDITED_INVARIANTS: [(AuditInvariant, &str); 6] = [
+    (AuditInvariant::OneConclusion, "No container was concluded twice"),
+    (AuditInvariant::OneLane, "No lane or container was taken twice"),
     (
-        Promise::Fenced,
+        AuditInvariant::Fenced,
         "Nothing was changed by a lane or engine that had moved",
     ),
-    (Promise::LeavesFree, "No container departed that was not free to"),
+    (AuditInvariant::LeavesFree, "No container departed that was not free to"),
     (
-        Promise::SelectionStands,
+        AuditInvariant::SelectionStands,
         "No selection or hold was undone by one person",
     ),
     (
-        Promise::ReleaseGate,
+        AuditInvariant::ReleaseGate,
         "No container was released with an open entry in its release gate",
     ),
 ];
 
 /// Reads log entries and accumulates the state needed to check the invariants.
 #[derive(Debug, Default)]
-pub(super) struct Log {
-    first: u64,
+pub(super) struct LogReader {
+    first_entry: u64,
     /// Each entry's leaf hash, and its mark if it is a probe write.
     entries: Vec<(Digest, Option<u64>)>,
     /// Whether the node's log ends before the last expected entry.
-    falls_short: bool,
+    truncated: bool,
     audit: Audit,
     /// Some entries were confidential, so selections and the release gate cannot be audited.
     redacted: bool,
     conclusions: usize,
     began_at: Option<Timestamp>,
     /// Node failures that the cluster detected, as (node ID, port-clock milliseconds since the drill started).
-    pub(super) noticed: Vec<(u64, u64)>,
+    pub(super) detections: Vec<(u64, u64)>,
     /// Raised alarms, and whether each was acknowledged. Tracked here because `ListAlarms` omits an acknowledged alarm
     /// once it clears.
-    raised: BTreeMap<AlarmKey, bool>,
+    raised_alarms: BTreeMap<AlarmKey, bool>,
     /// A container that a gate reported as leaving without a release.
     pub(super) left_unreleased: Option<EquipmentId>,
 }
 
-impl Log {
-    pub(super) fn from_entry(first: u64) -> Self {
+impl LogReader {
+    pub(super) fn from_entry(first_entry: u64) -> Self {
         Self {
-            first,
+            first_entry,
             ..Self::default()
         }
     }
 
     /// Returns the number of the next entry to read.
     fn end(&self) -> u64 {
-        self.first + self.entries.len() as u64
+        self.first_entry + self.entries.len() as u64
     }
 
     /// Reads the remaining entries below `size` from `member`.
     pub(super) async fn read(&mut self, member: &Member, size: u64) -> Result<(), Status> {
-        let size = size.min(self.first + ENTRIES_MAX);
+        let size = size.min(self.first_entry + ENTRIES_MAX);
         while self.end() < size {
-            let some = self.end()..size.min(self.end() + AT_ONCE);
-            let asked = join_all(some.map(async |entry| member.ask(&v1::GetEntryRequest { entry }).await));
-            for answer in tokio::join!(asked, sleep(EVERY)).0 {
-                let answer = answer?;
-                match answer.event.filter(v1::Event::redacted) {
-                    Some(event) => self.take_in_redacted(&event, &answer.leaf_hash)?,
-                    None => self.take_in(&answer.leaf)?,
+            let batch = self.end()..size.min(self.end() + BATCH_SIZE);
+            let requests = join_all(batch.map(async |entry| member.call(&v1::GetEntryRequest { entry }).await));
+            for response in tokio::join!(requests, sleep(BATCH_INTERVAL)).0 {
+                let response = response?;
+                match response.event.filter(v1::Event::redacted) {
+                    Some(event) => self.ingest_redacted(&event, &response.leaf_hash)?,
+                    None => self.ingest(&response.leaf)?,
                 }
             }
         }
         Ok(())
     }
 
-    fn take_in(&mut self, bytes: &[u8]) -> Result<(), Status> {
+    fn ingest(&mut self, bytes: &[u8]) -> Result<(), Status> {
         let entry = self.end();
         let leaf: Leaf =
             from_bytes(bytes).map_err(|error| Status::data_loss(format!("this version cannot read it: {error}")))?;
         self.audit.follow(entry, &leaf);
-        let after = leaf.at.millis_since(*self.began_at.get_or_insert(leaf.at));
-        let mut sign = None;
+        let elapsed_ms = leaf.at.millis_since(*self.began_at.get_or_insert(leaf.at));
+        let mut probe_mark = None;
         match &leaf.event {
-            Event::DrillMarked { mark } => sign = Some(*mark),
-            Event::NodeDown { node, .. } => self.notice(AlarmKey::Node(*node), after),
-            Event::AlarmRaised { alarm, .. } => self.notice(alarm.clone(), after),
+            Event::DrillMarked { mark } => probe_mark = Some(*mark),
+            Event::NodeDown { node, .. } => self.record_alarm(AlarmKey::Node(*node), elapsed_ms),
+            Event::AlarmRaised { alarm, .. } => self.record_alarm(alarm.clone(), elapsed_ms),
             Event::AlarmAcknowledged { alarm, .. } => {
-                self.raised.entry(alarm.clone()).and_modify(|answered| *answered = true);
+                self.raised_alarms
+                    .entry(alarm.clone())
+                    .and_modify(|acknowledged| *acknowledged = true);
             }
             Event::LeftUnreleased { equipment, .. } => self.left_unreleased = Some(equipment.clone()),
             Event::Concluded { .. } | Event::Observed { .. } => self.conclusions += 1,
             _ => {}
         }
-        self.entries.push((leaf_hash(bytes), sign));
+        self.entries.push((leaf_hash(bytes), probe_mark));
         Ok(())
     }
 
     /// Ingests a confidential entry, of which an operator sees only the hash and the effect on clearance. The audit
     /// gets a substitute event with the same effect, which suffices for all invariants except those on selections and
     /// the release gate.
-    fn take_in_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
-        let invalid = |what: &str| Status::data_loss(format!("its {what} is invalid"));
+    fn ingest_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
+        let invalid = |field: &str| Status::data_loss(format!("its {field} is invalid"));
         let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
         let observed = matches!(event.details, Some(v1::event::Details::Observed(_)));
         if observed {
@@ -179,32 +181,32 @@ impl Log {
     }
 
     /// Returns the names of the alarms that were raised and acknowledged.
-    pub(super) fn answered(&self) -> impl Iterator<Item = String> {
-        self.raised
+    pub(super) fn acknowledged_alarms(&self) -> impl Iterator<Item = String> {
+        self.raised_alarms
             .iter()
-            .filter(|(_, answered)| **answered)
+            .filter(|(_, acknowledged)| **acknowledged)
             .map(|(alarm, _)| alarm.to_string())
     }
 
-    fn notice(&mut self, alarm: AlarmKey, after: u64) {
+    fn record_alarm(&mut self, alarm: AlarmKey, elapsed_ms: u64) {
         if let AlarmKey::Node(node) | AlarmKey::Clock(node) | AlarmKey::Disk(node) = &alarm {
-            self.noticed.push((node.0, after));
+            self.detections.push((node.0, elapsed_ms));
         }
-        self.raised.entry(alarm).or_default();
+        self.raised_alarms.entry(alarm).or_default();
     }
 
     /// Returns whether `entry` is known not to be the probe write `mark`. Returns `false` if the entry is still unread.
-    fn lacks(&self, entry: u64, mark: u64) -> bool {
-        match entry.checked_sub(self.first) {
-            Some(at) => self
+    fn contradicts_write(&self, entry: u64, mark: u64) -> bool {
+        match entry.checked_sub(self.first_entry) {
+            Some(index) => self
                 .entries
-                .get(at as usize)
+                .get(index as usize)
                 .is_some_and(|(_, found)| *found != Some(mark)),
             None => true,
         }
     }
 
-    fn repeated(&self) -> usize {
+    fn duplicate_writes(&self) -> usize {
         let marks = || self.entries.iter().filter_map(|(_, mark)| *mark);
         marks().count() - marks().collect::<BTreeSet<_>>().len()
     }
@@ -212,46 +214,52 @@ impl Log {
 
 /// Reads entries `first..=last` from every node. Also returns the first reason, if any, why a log was not read
 /// completely.
-pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Log>, Option<String>) {
-    let each = members.0.iter().map(async |member| {
-        let mut log = Log::from_entry(first);
+pub(super) async fn read_from_all_nodes(members: &Members, first: u64, last: u64) -> (Vec<LogReader>, Option<String>) {
+    let reads = members.0.iter().map(async |member| {
+        let mut log = LogReader::from_entry(first);
         let (mut stuck_at, mut tries) = (first, 0);
         while let Err(status) = log.read(member, last + 1).await {
             tries = if stuck_at == log.end() { tries + 1 } else { 1 };
             stuck_at = log.end();
-            if tries == TRIES {
-                log.falls_short = status.code() == Code::OutOfRange;
-                let why = format!(
+            if tries == MAX_ATTEMPTS {
+                log.truncated = status.code() == Code::OutOfRange;
+                let reason = format!(
                     "node-{} did not return entry {stuck_at}: {}",
                     member.id,
                     status.message()
                 );
-                return (log, Some(why));
+                return (log, Some(reason));
             }
-            sleep(AGAIN).await;
+            sleep(RETRY_DELAY).await;
         }
         let too_long = (log.end() <= last).then(|| format!("only the first {ENTRIES_MAX} entries were checked"));
         (log, too_long)
     });
-    let (logs, unread): (Vec<_>, Vec<_>) = join_all(each).await.into_iter().unzip();
-    (logs, unread.into_iter().flatten().next())
+    let (logs, errors): (Vec<_>, Vec<_>) = join_all(reads).await.into_iter().unzip();
+    (logs, errors.into_iter().flatten().next())
 }
 
 /// Checks the invariants that must hold under any fault. `barrier_orders` lists the orders sent to the barriers of
 /// simulated lanes, if the drill has such lanes.
-pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Option<&[EquipmentId]>) -> Vec<Check> {
+pub(super) fn check_invariants(
+    logs: &[LogReader],
+    probes: &ProbeResults,
+    barrier_orders: Option<&[EquipmentId]>,
+) -> Vec<Check> {
     let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
         return Vec::new();
     };
     // An entry that no node has is lost. A node that lacks an entry that others have is merely lagging.
-    let nowhere = |entry| entry >= longest.end() && logs.iter().all(|log| log.falls_short);
+    let is_on_no_node = |entry| entry >= longest.end() && logs.iter().all(|log| log.truncated);
     let writes = probes.acknowledged.iter();
     let lost = writes
-        .filter(|write| nowhere(write.entry) || logs.iter().any(|log| log.lacks(write.entry, write.mark)))
+        .filter(|write| {
+            is_on_no_node(write.entry) || logs.iter().any(|log| log.contradicts_write(write.entry, write.mark))
+        })
         .count();
-    let repeated = logs.iter().map(Log::repeated).max().unwrap_or(0);
+    let repeated = logs.iter().map(LogReader::duplicate_writes).max().unwrap_or(0);
     let pairs = logs.iter().flat_map(|log| log.entries.iter().zip(&longest.entries));
-    let different = pairs.filter(|(one, other)| one != other).count();
+    let different = pairs.filter(|(actual, reference)| actual != reference).count();
     let (writes, entries) = (probes.acknowledged.len(), longest.entries.len());
     let mut checks = vec![
         Check::new(
@@ -265,35 +273,35 @@ pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Opti
             different == 0,
             format!("{entries} entries compared, {different} different"),
         ),
-        Check::unless(
+        Check::from_violation(
             "Reads saw what was acknowledged",
-            probes.stale.clone(),
+            probes.stale_read.clone(),
             format!("{} reads", probes.reads),
         ),
     ];
     let concluded = longest.conclusions;
     let redacted = logs.iter().any(|log| log.redacted);
-    let audited = AUDITED
-        .into_iter()
-        .filter(|(promise, _)| !(redacted && matches!(promise, Promise::SelectionStands | Promise::ReleaseGate)));
-    checks.extend(audited.map(|(promise, what)| {
+    let audited = AUDITED_INVARIANTS.into_iter().filter(|(invariant, _)| {
+        !(redacted && matches!(invariant, AuditInvariant::SelectionStands | AuditInvariant::ReleaseGate))
+    });
+    checks.extend(audited.map(|(invariant, description)| {
         let mut breaches = logs.iter().flat_map(|log| log.audit.breaches());
         let breach = breaches
-            .find(|breach| breach.promise == promise)
+            .find(|breach| breach.promise == invariant)
             .map(|breach| breach.what.clone());
-        let looked_at = match promise {
-            Promise::OneConclusion => format!("{concluded} recommendations"),
+        let coverage = match invariant {
+            AuditInvariant::OneConclusion => format!("{concluded} recommendations"),
             _ => format!("{entries} entries followed"),
         };
-        Check::unless(what, breach, looked_at)
+        Check::from_violation(description, breach, coverage)
     }));
     checks.extend(barrier_orders.map(|barrier_orders| {
-        let wrong = barrier_orders
+        let violation = barrier_orders
             .first()
             .map(|container| format!("one was for {container}"));
-        Check::unless(
+        Check::from_violation(
             "No barrier was ordered for a simulated container",
-            wrong,
+            violation,
             "none was".to_owned(),
         )
     }));
@@ -302,12 +310,12 @@ pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Opti
 
 #[cfg(test)]
 mod tests {
-    use super::super::probe_writes::Acknowledged;
+    use super::super::probe_writes::AcknowledgedWrite;
     use super::*;
 
     /// Builds a log of these probe writes, starting at entry 10. The tests treat marks 1 and 2 as acknowledged.
-    fn log(marks: &[u64]) -> Log {
-        let mut log = Log::from_entry(10);
+    fn log(marks: &[u64]) -> LogReader {
+        let mut log = LogReader::from_entry(10);
         for &mark in marks {
             let leaf = Leaf {
                 number: CommandNo(log.end()),
@@ -315,43 +323,43 @@ mod tests {
                 actor: Actor::Cluster,
                 event: Event::DrillMarked { mark },
             };
-            log.take_in(&leaf.bytes()).unwrap();
+            log.ingest(&leaf.bytes()).unwrap();
         }
-        log.falls_short = marks.len() < 2;
+        log.truncated = marks.len() < 2;
         log
     }
 
-    fn broken(logs: &[Log], barrier_orders: &[EquipmentId]) -> Vec<String> {
-        let write = |mark| Acknowledged {
+    fn violations(logs: &[LogReader], barrier_orders: &[EquipmentId]) -> Vec<String> {
+        let write = |mark| AcknowledgedWrite {
             mark,
             entry: 9 + mark,
-            ..Acknowledged::default()
+            ..AcknowledgedWrite::default()
         };
         let probes = ProbeResults {
             acknowledged: vec![write(1), write(2)],
             ..ProbeResults::default()
         };
-        let checks = promises(logs, &probes, Some(barrier_orders)).into_iter();
+        let checks = check_invariants(logs, &probes, Some(barrier_orders)).into_iter();
         checks.filter(|check| !check.held).map(|check| check.what).collect()
     }
 
     #[test]
-    fn the_log_tells_what_is_lost_doubled_and_different_from_what_is_late() {
+    fn detects_lost_duplicate_and_divergent_entries_but_tolerates_lag() {
         let lost = "No acknowledged write is lost";
-        assert_eq!(broken(&[log(&[1, 2]), log(&[1])], &[]), [""; 0]);
-        assert_eq!(broken(&[log(&[1]), log(&[1])], &[]), [lost]);
+        assert_eq!(violations(&[log(&[1, 2]), log(&[1])], &[]), [""; 0]);
+        assert_eq!(violations(&[log(&[1]), log(&[1])], &[]), [lost]);
         assert_eq!(
-            broken(&[log(&[1, 2]), log(&[1, 3])], &[]),
+            violations(&[log(&[1, 2]), log(&[1, 3])], &[]),
             [lost, "All nodes have the same log"]
         );
         assert_eq!(
-            broken(&[log(&[1, 2]), log(&[1, 2, 1])], &[]),
+            violations(&[log(&[1, 2]), log(&[1, 2, 1])], &[]),
             ["No write took effect twice"]
         );
     }
 
     #[test]
-    fn a_departure_is_judged_by_the_clearance_of_a_redacted_selection() {
+    fn departure_is_checked_against_redacted_selection() {
         let may_depart_after = |may_leave| {
             let mut log = log(&[1, 2]);
             let selected = v1::Event {
@@ -360,7 +368,7 @@ mod tests {
                 may_leave: Some(may_leave),
                 ..v1::Event::default()
             };
-            log.take_in_redacted(&selected, &[7; 32]).unwrap();
+            log.ingest_redacted(&selected, &[7; 32]).unwrap();
             let departed = Leaf {
                 number: CommandNo(60),
                 at: Timestamp(0),
@@ -370,17 +378,17 @@ mod tests {
                     equipment: selected.equipment_id.parse().unwrap(),
                 },
             };
-            log.take_in(&departed.bytes()).unwrap();
+            log.ingest(&departed.bytes()).unwrap();
             let mut breaches = log.audit.breaches().iter();
-            breaches.all(|breach| breach.promise != Promise::LeavesFree)
+            breaches.all(|breach| breach.promise != AuditInvariant::LeavesFree)
         };
         assert!(may_depart_after(true) && !may_depart_after(false));
     }
 
     #[test]
-    fn any_order_to_a_barrier_of_a_simulated_lane_breaks_a_promise() {
+    fn barrier_order_on_simulated_lane_violates_invariant() {
         assert_eq!(
-            broken(&[log(&[1, 2])], &["MSKU1234565".parse().unwrap()]),
+            violations(&[log(&[1, 2])], &["MSKU1234565".parse().unwrap()]),
             ["No barrier was ordered for a simulated container"]
         );
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt as _, future::join_all};
-use portcullis_client::nodes::{Nodes, write_again_after};
+use portcullis_client::nodes::{Nodes, write_retry_delay};
 use portcullis_proto::{Call, v1};
 use tonic::{Code, Status};
 
@@ -12,22 +12,22 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::personal_copies;
 
-const ANSWERS_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Member {
     pub(crate) id: u64,
     pub(crate) address: String,
-    nodes: Nodes,
+    client: Nodes,
 }
 
 impl Member {
-    pub(crate) async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
-        self.nodes.ask(request).await.map_err(|unanswered| unanswered.status)
+    pub(crate) async fn call<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
+        self.client.call(request).await.map_err(|error| error.status)
     }
 
     /// Returns this node's drill state, including its faults.
-    pub(crate) async fn drill(&self) -> Result<v1::GetDrillResponse, Status> {
-        self.ask(&v1::GetDrillRequest::default()).await
+    pub(crate) async fn drill_state(&self) -> Result<v1::GetDrillResponse, Status> {
+        self.call(&v1::GetDrillRequest::default()).await
     }
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct Members(pub(crate) Vec<Member>);
 impl Members {
     /// Connects to the current members at the addresses that the cluster reports. Excludes standbys and nodes that are
     /// leaving.
-    pub(crate) async fn of(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
+    pub(crate) async fn discover(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
         let status = without_standbys(cluster.status().await?);
         let staying = status.nodes.iter().filter(|node| !node.leaving);
         let member = |node: &v1::Node| {
@@ -44,13 +44,13 @@ impl Members {
                 true => &node.address,
                 false => &node.found_at,
             };
-            let nodes = Nodes::new([address.as_str()], ANSWERS_WITHIN).map_err(|error| {
+            let client = Nodes::new([address.as_str()], REQUEST_TIMEOUT).map_err(|error| {
                 Failure::new(Exit::Error, format!("cannot connect to node-{}: {error}", node.id)).field(address.clone())
             })?;
             Ok(Member {
                 id: node.id,
                 address: address.clone(),
-                nodes,
+                client,
             })
         };
         let members = staying.map(member).collect::<Result<_, Failure>>()?;
@@ -59,34 +59,37 @@ impl Members {
 
     /// Sends a write to each node in turn, until it succeeds or fails with a non-retryable error.
     pub(crate) async fn write<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
-        let mut last = Status::unavailable("the cluster has no nodes");
+        let mut last_error = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
-            match member.ask(request).await {
+            match member.call(request).await {
                 // The write may have been applied, but its request ID makes the retry idempotent.
-                Err(status) if write_again_after(&status).is_some() => last = status,
-                answer => return answer,
+                Err(status) if write_retry_delay(&status).is_some() => last_error = status,
+                result => return result,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
     /// Queries all nodes and returns the first status that reports a quorum and satisfies `predicate`.
-    pub(crate) async fn status(&self, fits: impl Fn(&v1::GetStatusResponse) -> bool) -> Option<v1::GetStatusResponse> {
-        self.status_without(None, fits).await
+    pub(crate) async fn status(
+        &self,
+        predicate: impl Fn(&v1::GetStatusResponse) -> bool,
+    ) -> Option<v1::GetStatusResponse> {
+        self.status_without(None, predicate).await
     }
 
     /// Like `status`, but skips the node `excluded`, which may be unresponsive or stale.
     pub(crate) async fn status_without(
         &self,
-        one: Option<u64>,
-        fits: impl Fn(&v1::GetStatusResponse) -> bool,
+        excluded: Option<u64>,
+        predicate: impl Fn(&v1::GetStatusResponse) -> bool,
     ) -> Option<v1::GetStatusResponse> {
-        let asked = self.0.iter().filter(|member| Some(member.id) != one);
-        let mut answers: FuturesUnordered<_> = asked.map(|member| member.ask(&v1::GetStatusRequest {})).collect();
-        while let Some(answer) = answers.next().await {
-            if let Ok(status) = answer.map(without_standbys)
+        let queried = self.0.iter().filter(|member| Some(member.id) != excluded);
+        let mut responses: FuturesUnordered<_> = queried.map(|member| member.call(&v1::GetStatusRequest {})).collect();
+        while let Some(response) = responses.next().await {
+            if let Ok(status) = response.map(without_standbys)
                 && status.has_quorum
-                && fits(&status)
+                && predicate(&status)
             {
                 return Some(status);
             }
@@ -97,22 +100,22 @@ impl Members {
     /// Returns the replication status of personal data from the first node that responds, or `None` if the nodes are
     /// older than 0.4.0.
     pub(crate) async fn personal_copies(&self) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Status> {
-        let mut last = Status::unavailable("the cluster has no nodes");
+        let mut last_error = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
-            match member.ask(&v1::GetPersonalDataCopiesRequest {}).await {
+            match member.call(&v1::GetPersonalDataCopiesRequest {}).await {
                 Ok(copies) => return Ok(Some(copies)),
-                Err(status) => last = status,
+                Err(status) => last_error = status,
             }
         }
-        if last.code() == Code::Unimplemented {
+        if last_error.code() == Code::Unimplemented {
             Ok(None)
         } else {
-            Err(last)
+            Err(last_error)
         }
     }
 
     /// Returns a message about the first member that is not known to have every personal record.
-    pub(crate) async fn personal_gap(&self) -> Option<String> {
+    pub(crate) async fn personal_data_gap(&self) -> Option<String> {
         match self.personal_copies().await {
             Ok(copies) => {
                 let is_member = |(node, _): &(u64, String)| self.0.iter().any(|member| member.id == *node);
@@ -130,28 +133,31 @@ impl Members {
         let request = v1::GetHeadRequest {
             consistency: v1::Consistency::Local.into(),
         };
-        let heads = join_all(self.0.iter().map(|member| member.ask(&request))).await;
+        let heads = join_all(self.0.iter().map(|member| member.call(&request))).await;
         heads.iter().flatten().map(|head| head.size).max().unwrap_or(0)
     }
 
     /// Returns each node's drill state.
-    pub(crate) async fn drills(&self, request: &v1::GetDrillRequest) -> Vec<Result<v1::GetDrillResponse, Status>> {
-        join_all(self.0.iter().map(|member| member.ask(request))).await
+    pub(crate) async fn drill_states(
+        &self,
+        request: &v1::GetDrillRequest,
+    ) -> Vec<Result<v1::GetDrillResponse, Status>> {
+        join_all(self.0.iter().map(|member| member.call(request))).await
     }
 
     /// Reverts the faults of one drill (or of all, if `None`) on every node. Returns the number of faults ended, and
     /// the nodes on which the request failed.
     pub(crate) async fn end_faults(&self, drill: Option<u64>) -> (u32, Vec<(u64, Status)>) {
         let request = v1::EndFaultsRequest { drill };
-        let answers = join_all(self.0.iter().map(|member| member.ask(&request))).await;
-        let mut ended = (0, Vec::new());
-        for (member, answer) in self.0.iter().zip(answers) {
-            match answer {
-                Ok(answer) => ended.0 += answer.ended,
-                Err(status) => ended.1.push((member.id, status)),
+        let responses = join_all(self.0.iter().map(|member| member.call(&request))).await;
+        let mut outcome = (0, Vec::new());
+        for (member, response) in self.0.iter().zip(responses) {
+            match response {
+                Ok(response) => outcome.0 += response.ended,
+                Err(status) => outcome.1.push((member.id, status)),
             }
         }
-        ended
+        outcome
     }
 }
 

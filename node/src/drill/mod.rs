@@ -21,10 +21,10 @@
 //! | `site_loss` | the loss of a whole site, on a dedicated cluster |
 
 mod catalog;
+mod evaluate;
 mod faults;
 mod gateway;
 mod guards;
-mod judge;
 mod junit;
 mod lanes;
 mod log;
@@ -42,10 +42,10 @@ mod stop;
 
 use std::time::Duration;
 
-pub(crate) use catalog::{find, shipped};
+pub(crate) use catalog::{built_in, find};
 pub(crate) use faults::words;
 pub(crate) use members::Members;
-pub(crate) use plan::{hindrances, interrupts, refused};
+pub(crate) use plan::{blockers, interrupts_port, refusal};
 pub(crate) use report::{Report, Summary};
 pub(crate) use run::Run;
 pub(crate) use stop::{Stopped, stop};

@@ -40,7 +40,7 @@ impl Report {
                     table {
                         @for check in &self.checks {
                             tr {
-                                td class=(check.mark().to_lowercase()) { (check.mark()) }
+                                td class=(check.status_label().to_lowercase()) { (check.status_label()) }
                                 td { (check.what) }
                                 td { (check.found) }
                             }
@@ -64,17 +64,17 @@ impl Report {
     fn chart(&self) -> Markup {
         // Drop the last second, which is incomplete.
         let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, whole)| whole);
-        let most = counts.iter().copied().fold(1, u32::max);
+        let max_count = counts.iter().copied().fold(1, u32::max);
         let step = WIDTH / counts.len().max(1) as f64;
         let x = |ms: u64| ms as f64 / 1000.0 * step;
-        let legend = format!("The highest bar is {most} writes. Red: from a fault until its node recovered.");
+        let legend = format!("The highest bar is {max_count} writes. Red: from a fault until its node recovered.");
         html! {
             svg viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 20.0) } role="img" aria-label=(legend) {
                 @for fault in self.faults.iter().filter(|fault| fault.node.is_some()) {
                     rect.fault x=(x(fault.after_ms)) width=(fault.back_ms.map_or(WIDTH, x)) height=(HEIGHT) {}
                 }
                 @for (second, count) in counts.iter().enumerate() {
-                    @let (left, high) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(most));
+                    @let (left, high) = (second as f64 * step, 0.9 * HEIGHT * f64::from(*count) / f64::from(max_count));
                     rect x=(left + 0.15 * step) y=(HEIGHT - high) width=(0.7 * step) height=(high) {}
                     @if second % (5 * counts.len().div_ceil(50)) == 0 {
                         text x=(left) y=(HEIGHT + 16.0) { (second) " s" }
@@ -86,10 +86,10 @@ impl Report {
     }
 }
 
-fn table(heads: [&str; 6], rows: impl Iterator<Item = [String; 6]>) -> Markup {
+fn table(headers: [&str; 6], rows: impl Iterator<Item = [String; 6]>) -> Markup {
     html! {
         table {
-            tr { @for head in heads { th scope="col" { (head) } } }
+            tr { @for head in headers { th scope="col" { (head) } } }
             @for row in rows { tr { @for cell in row { td { (cell) } } } }
         }
     }

@@ -1,6 +1,6 @@
 //! Assesses a drill's impact and checks the preconditions for starting it.
 
-use portcullis_config::{Does, DrillFile, On, PlannedFault};
+use portcullis_config::{DrillFile, FaultAction, FaultTarget, PlannedFault};
 use portcullis_domain::version::Version;
 use portcullis_proto::v1;
 use portcullis_wire::context::Context;
@@ -11,36 +11,39 @@ use crate::exercise::{TERMINAL, serves_exercise};
 use crate::failure::{Exit, Failure};
 
 /// With this much added latency on the leader or a quorum, the cluster commits almost nothing.
-const CRAWLS_MS: u32 = 1_000;
+const DISRUPTIVE_DELAY_MS: u32 = 1_000;
 /// A drill that tolerates a longer outage counts as interrupting the port.
-const BEARABLE_S: u32 = 30;
+const MAX_TOLERABLE_OUTAGE_S: u32 = 30;
 
-pub(crate) fn refused(drill: &DrillFile, why: &[String]) -> Failure {
-    let what = format!("The drill {} cannot start now: {}", drill.name, why.join("; "));
-    Failure::new(Exit::DrillRefused, what)
+pub(crate) fn refusal(drill: &DrillFile, reasons: &[String]) -> Failure {
+    let message = format!("The drill {} cannot start now: {}", drill.name, reasons.join("; "));
+    Failure::new(Exit::DrillRefused, message)
         .next("resolve this and run it again; `portcullis drill plan` checks without starting it")
 }
 
 /// Returns whether the drill may halt the port for longer than a leader election.
-pub(crate) fn interrupts(drill: &DrillFile) -> bool {
-    let stops = |fault: &PlannedFault| match fault.does {
-        Does::SlowLink(by) | Does::SlowDisk(by) => by >= CRAWLS_MS && fault.on != On::Follower,
-        does => does.takes_away() && fault.on == On::EveryNode,
+pub(crate) fn interrupts_port(drill: &DrillFile) -> bool {
+    let halts_port = |fault: &PlannedFault| match fault.does {
+        FaultAction::SlowLink(delay_ms) | FaultAction::SlowDisk(delay_ms) => {
+            delay_ms >= DISRUPTIVE_DELAY_MS && fault.on != FaultTarget::Follower
+        }
+        kind => kind.makes_unavailable() && fault.on == FaultTarget::EveryNode,
     };
-    drill.faults.iter().any(stops) || drill.holds.silent_at_most_ms / 1000 + drill.guards.patience_s > BEARABLE_S
+    drill.faults.iter().any(halts_port)
+        || drill.holds.silent_at_most_ms / 1000 + drill.guards.patience_s > MAX_TOLERABLE_OUTAGE_S
 }
 
 /// Returns the reasons why the principal in `context` cannot start the drill now.
-pub(crate) async fn hindrances(
+pub(crate) async fn blockers(
     members: &Members,
     status: &v1::GetStatusResponse,
     drill: &DrillFile,
     context: &Context,
 ) -> Vec<String> {
-    let mut why = Vec::new();
-    let mut add = |one: String| {
-        if !one.is_empty() && !why.contains(&one) {
-            why.push(one);
+    let mut reasons = Vec::new();
+    let mut add = |reason: String| {
+        if !reason.is_empty() && !reasons.contains(&reason) {
+            reasons.push(reason);
         }
     };
     if !status.has_quorum {
@@ -50,31 +53,31 @@ pub(crate) async fn hindrances(
         add("gateway drills need cluster version 6 (see `portcullis cluster upgrade`)".to_owned());
     }
     for fault in &drill.faults {
-        if let On::Node(node) = fault.on
+        if let FaultTarget::Node(node) = fault.on
             && members.0.iter().all(|member| member.id != node)
         {
             add(format!("the cluster has no node-{node}"));
         }
     }
-    let has = |such: fn(Does) -> bool| drill.faults.iter().any(|fault| such(fault.does));
+    let has_fault = |predicate: fn(FaultAction) -> bool| drill.faults.iter().any(|fault| predicate(fault.does));
     let request = v1::GetDrillRequest {
         plan: drill.text.clone(),
         principal: context.principal.to_string(),
     };
     let mut unsupervised = Vec::new();
-    for (member, known) in members.0.iter().zip(members.drills(&request).await) {
+    for (member, state) in members.0.iter().zip(members.drill_states(&request).await) {
         let node = format!("node-{}", member.id);
-        match known {
+        match state {
             Err(status) if status.code() == Code::Unimplemented => {
                 add(format!("{node} runs an older version that does not support drills"))
             }
             Err(_) => add(format!("{node} at {} does not respond", member.address)),
-            Ok(known) => {
-                add(known.not_now);
-                if !known.certified && has(|does| does == Does::CertificateOver) {
+            Ok(state) => {
+                add(state.not_now);
+                if !state.certified && has_fault(|kind| kind == FaultAction::CertificateOver) {
                     add("the nodes have no certificates (those of `demo --tls` do)".to_owned());
                 }
-                if !known.supervised && has(Does::ends_process) {
+                if !state.supervised && has_fault(FaultAction::ends_process) {
                     unsupervised.push(node);
                 }
             }
@@ -87,7 +90,7 @@ pub(crate) async fn hindrances(
         ));
     }
     if let Some(member) = members.0.first().filter(|_| drill.lanes.is_some())
-        && let Ok(list) = member.ask(&v1::ListLanesRequest::default()).await
+        && let Ok(list) = member.call(&v1::ListLanesRequest::default()).await
     {
         if list.lanes.iter().any(serves_exercise) {
             add("the simulated lanes are in use by an exercise".to_owned());
@@ -96,16 +99,16 @@ pub(crate) async fn hindrances(
             add("it tests live detectors, and all sensors of this port write files (use `portcullis drill run gateway-faults`)".to_owned());
         }
     }
-    why.extend(missing_roles(members, drill).await);
-    why
+    reasons.extend(missing_roles(members, drill).await);
+    reasons
 }
 
 /// Whether the port has installed scanners and no live sensor.
 fn has_only_file_sensors(lanes: &[v1::Lane]) -> bool {
     let definitions = lanes.iter().filter_map(|lane| lane.definition.as_ref());
     let mut devices = definitions
-        .filter(|one| one.terminal != TERMINAL)
-        .flat_map(|one| &one.devices);
+        .filter(|definition| definition.terminal != TERMINAL)
+        .flat_map(|definition| &definition.devices);
     lanes.iter().any(|lane| !lane.scanners.is_empty())
         && devices.all(|device| matches!(device.kind, Some(v1::device::Kind::Controller(_))))
 }
@@ -113,7 +116,7 @@ fn has_only_file_sensors(lanes: &[v1::Lane]) -> bool {
 /// Checks that the caller has every role that the drill will need. If not, returns a message that lists the missing
 /// grants.
 async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
-    let me = members.0.first()?.ask(&v1::GetLoginRequest {}).await.ok()?;
+    let login = members.0.first()?.call(&v1::GetLoginRequest {}).await.ok()?;
     let lanes = drill.lanes.as_ref();
     let needs = [
         (true, "DrillService/BeginDrill", "operator"),
@@ -128,9 +131,9 @@ async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
     ];
     let missing = needs
         .iter()
-        .filter(|(needed, method, _)| *needed && me.methods.iter().all(|may| may != method));
+        .filter(|(needed, method, _)| *needed && login.methods.iter().all(|allowed| allowed != method));
     let mut grants: Vec<_> = missing
-        .map(|(.., role)| format!("`access grant {} {role}`", me.name))
+        .map(|(.., role)| format!("`access grant {} {role}`", login.name))
         .collect();
     grants.dedup();
     (!grants.is_empty()).then(|| {
@@ -148,15 +151,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_total_restart_interrupts_and_what_crawls_or_is_hardly_guarded() {
+    fn only_total_restart_long_delays_and_lax_guards_interrupt_the_port() {
         for text in SHIPPED_DRILLS {
             let drill = drill_from_toml(text).unwrap();
-            assert_eq!(interrupts(&drill), drill.name == "total-restart", "{}", drill.name);
+            assert_eq!(interrupts_port(&drill), drill.name == "total-restart", "{}", drill.name);
         }
-        let mut crawls = drill_from_toml(SHIPPED_DRILLS[0]).unwrap();
-        let mut unguarded = crawls.clone();
-        crawls.faults[0].does = Does::SlowDisk(10_000);
+        let mut slow_disk = drill_from_toml(SHIPPED_DRILLS[0]).unwrap();
+        let mut unguarded = slow_disk.clone();
+        slow_disk.faults[0].does = FaultAction::SlowDisk(10_000);
         unguarded.guards.patience_s = 600;
-        assert!(interrupts(&crawls) && interrupts(&unguarded));
+        assert!(interrupts_port(&slow_disk) && interrupts_port(&unguarded));
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use portcullis_client::nodes::write_again_after;
+use portcullis_client::nodes::write_retry_delay;
 use portcullis_client::{call, channel};
 use portcullis_config::Load;
 use portcullis_domain::id::RequestId;
@@ -36,7 +36,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A write that was acknowledged.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Acknowledged {
+pub(super) struct AcknowledgedWrite {
     pub(super) mark: u64,
     pub(super) entry: u64,
     pub(super) sent_at: u64,
@@ -49,7 +49,7 @@ pub(super) struct ProbeResults {
     /// How many writes were sent.
     pub(super) sent: u64,
     /// In order of acknowledgement.
-    pub(super) acknowledged: Vec<Acknowledged>,
+    pub(super) acknowledged: Vec<AcknowledgedWrite>,
     /// Writes that failed with a non-retryable error.
     pub(super) refused: u64,
     /// The reason for the last refusal.
@@ -59,38 +59,37 @@ pub(super) struct ProbeResults {
     /// Linearizable reads that succeeded.
     pub(super) reads: u64,
     /// The first stale read: it missed a write that was acknowledged before it.
-    pub(super) stale: Option<String>,
+    pub(super) stale_read: Option<String>,
 }
 
 impl ProbeResults {
     /// Returns the duration and start time of the longest gap between acknowledgements, up to `end`.
-    pub(super) fn longest_silence(&self, end: u64) -> (u64, u64) {
+    pub(super) fn longest_gap(&self, end: u64) -> (u64, u64) {
         let acks = || self.acknowledged.iter().map(|write| write.acknowledged_at);
-        let silences = [0].into_iter().chain(acks()).zip(acks().chain([end]));
-        silences
-            .map(|(from, to)| (to.saturating_sub(from), from))
+        let gaps = [0].into_iter().chain(acks()).zip(acks().chain([end]));
+        gaps.map(|(from, to)| (to.saturating_sub(from), from))
             .max()
             .unwrap_or_default()
     }
 
     /// The newest entry that was acknowledged; 0 before the first.
-    pub(super) fn newest(&self) -> u64 {
+    pub(super) fn newest_entry(&self) -> u64 {
         self.acknowledged.iter().map(|write| write.entry).max().unwrap_or(0)
     }
 
-    fn since(&self, at: u64) -> impl Iterator<Item = &Acknowledged> {
+    fn sent_since(&self, at: u64) -> impl Iterator<Item = &AcknowledgedWrite> {
         self.acknowledged.iter().filter(move |write| write.sent_at >= at)
     }
 
     /// The time from `at` to the first acknowledgement of a write sent since then.
     pub(super) fn time_to_first_ack(&self, at: u64) -> Option<u64> {
-        self.since(at).next().map(|write| write.acknowledged_at - at)
+        self.sent_since(at).next().map(|write| write.acknowledged_at - at)
     }
 
     /// The median latency of the writes sent since `at`.
     pub(super) fn median_latency(&self, at: u64) -> Option<u64> {
         let mut latencies: Vec<u64> = self
-            .since(at)
+            .sent_since(at)
             .map(|write| write.acknowledged_at - write.sent_at)
             .collect();
         latencies.sort_unstable();
@@ -108,13 +107,13 @@ struct Shared {
     nodes: Vec<(u64, Channel)>,
     drill: u64,
     context: Context,
-    begun: Instant,
+    started_at: Instant,
     probes: Mutex<ProbeResults>,
     stop: CancellationToken,
 }
 
 impl Writers {
-    pub(super) fn start(members: &Members, load: &Load, drill: u64, context: &Context, begun: Instant) -> Self {
+    pub(super) fn start(members: &Members, load: &Load, drill: u64, context: &Context, started_at: Instant) -> Self {
         let shared = Arc::new(Shared {
             nodes: members
                 .0
@@ -123,15 +122,15 @@ impl Writers {
                 .collect(),
             drill,
             context: context.clone(),
-            begun,
+            started_at,
             probes: Mutex::default(),
             stop: CancellationToken::new(),
         });
         let pause = Duration::from_secs(members.0.len() as u64) / load.writes_per_s;
         let mut tasks = JoinSet::new();
-        for own in 0..members.0.len() {
-            tasks.spawn(Arc::clone(&shared).write(own, pause));
-            tasks.spawn(Arc::clone(&shared).read(own));
+        for node_index in 0..members.0.len() {
+            tasks.spawn(Arc::clone(&shared).write(node_index, pause));
+            tasks.spawn(Arc::clone(&shared).read(node_index));
         }
         Self { shared, tasks }
     }
@@ -141,13 +140,16 @@ impl Writers {
         self.shared.probes()
     }
 
-    pub(super) fn silent_for(&self) -> Duration {
+    pub(super) fn time_since_last_ack(&self) -> Duration {
         let last = self
             .probes()
             .acknowledged
             .last()
             .map_or(0, |write| write.acknowledged_at);
-        self.shared.begun.elapsed().saturating_sub(Duration::from_millis(last))
+        self.shared
+            .started_at
+            .elapsed()
+            .saturating_sub(Duration::from_millis(last))
     }
 
     pub(super) async fn stop(mut self) -> ProbeResults {
@@ -162,7 +164,7 @@ impl Shared {
         self.probes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn write(self: Arc<Self>, own: usize, pause: Duration) {
+    async fn write(self: Arc<Self>, node_index: usize, pause: Duration) {
         while !self.stop.is_cancelled() {
             let mark = {
                 let mut probes = self.probes();
@@ -177,12 +179,12 @@ impl Shared {
                 ..self.context.clone()
             }));
             let request = v1::MarkDrillRequest { context, mark };
-            let sent_at = ms(self.begun.elapsed());
-            match self.send_with_retries(own, &request).await {
+            let sent_at = ms(self.started_at.elapsed());
+            match self.send_with_retries(node_index, &request).await {
                 Ok(entry) => {
                     let mut probes = self.probes();
-                    let acknowledged_at = ms(self.begun.elapsed());
-                    probes.acknowledged.push(Acknowledged {
+                    let acknowledged_at = ms(self.started_at.elapsed());
+                    probes.acknowledged.push(AcknowledgedWrite {
                         mark,
                         entry,
                         sent_at,
@@ -198,7 +200,7 @@ impl Shared {
             }
             if mark.is_multiple_of(RESEND_EVERY) {
                 // The log shows whether the duplicate took effect.
-                let _ = self.send_with_retries(own, &request).await;
+                let _ = self.send_with_retries(node_index, &request).await;
             }
             // Cancellation cuts the pause short.
             let _ = timeout(pause, self.stop.cancelled()).await;
@@ -206,16 +208,20 @@ impl Shared {
     }
 
     /// Tries the writer's own node and then the others, until the write succeeds or fails with a non-retryable error.
-    async fn send_with_retries(&self, own: usize, request: &v1::MarkDrillRequest) -> Result<u64, Status> {
+    async fn send_with_retries(&self, node_index: usize, request: &v1::MarkDrillRequest) -> Result<u64, Status> {
         let mut round = 1;
         loop {
-            for (_, node) in self.nodes.iter().cycle().skip(own).take(self.nodes.len()) {
+            for (_, node) in self.nodes.iter().cycle().skip(node_index).take(self.nodes.len()) {
                 let response = call(node, request, REQUEST_TIMEOUT * round).await;
                 let code = response.as_ref().map_or_else(Status::code, |_| Code::Ok);
-                *self.probes().codes.entry(calls::word(code).to_owned()).or_default() += 1;
+                *self
+                    .probes()
+                    .codes
+                    .entry(calls::status_code_name(code).to_owned())
+                    .or_default() += 1;
                 match response {
                     Ok(response) => return Ok(response.applied.and_then(|applied| applied.entry).unwrap_or_default()),
-                    Err(status) if write_again_after(&status).is_none() => return Err(status),
+                    Err(status) if write_retry_delay(&status).is_none() => return Err(status),
                     Err(_) => sleep(RETRY_DELAY).await,
                 }
             }
@@ -224,13 +230,13 @@ impl Shared {
     }
 
     /// A node may refuse a linearizable read, but its response must include every acknowledged write.
-    async fn read(self: Arc<Self>, own: usize) {
-        let (id, node) = &self.nodes[own];
+    async fn read(self: Arc<Self>, node_index: usize) {
+        let (id, node) = &self.nodes[node_index];
         for consistency in [v1::Consistency::Quorum, v1::Consistency::Lease].into_iter().cycle() {
             if timeout(READ_INTERVAL, self.stop.cancelled()).await.is_ok() {
                 return;
             }
-            let known = self
+            let last_acknowledged = self
                 .probes()
                 .acknowledged
                 .last()
@@ -241,10 +247,10 @@ impl Shared {
             if let Ok(head) = call(node, &request, REQUEST_TIMEOUT).await {
                 let mut probes = self.probes();
                 probes.reads += 1;
-                if head.size <= known {
+                if head.size <= last_acknowledged {
                     probes
-                        .stale
-                        .get_or_insert(format!("node-{id} responded without entry {known}"));
+                        .stale_read
+                        .get_or_insert(format!("node-{id} responded without entry {last_acknowledged}"));
                 }
             }
         }
@@ -256,10 +262,10 @@ mod tests {
     use super::*;
 
     fn probes(times: &[(u64, u64)]) -> ProbeResults {
-        let write = |&(sent_at, acknowledged_at)| Acknowledged {
+        let write = |&(sent_at, acknowledged_at)| AcknowledgedWrite {
             sent_at,
             acknowledged_at,
-            ..Acknowledged::default()
+            ..AcknowledgedWrite::default()
         };
         ProbeResults {
             acknowledged: times.iter().map(write).collect(),
@@ -268,17 +274,14 @@ mod tests {
     }
 
     #[test]
-    fn silence_counts_from_the_beginning_and_to_the_end() {
-        assert_eq!(
-            probes(&[(0, 100), (0, 300), (0, 900)]).longest_silence(1_000),
-            (600, 300)
-        );
-        assert_eq!(probes(&[(0, 100)]).longest_silence(1_000), (900, 100));
-        assert_eq!(probes(&[]).longest_silence(1_000), (1_000, 0));
+    fn longest_gap_includes_leading_and_trailing_gaps() {
+        assert_eq!(probes(&[(0, 100), (0, 300), (0, 900)]).longest_gap(1_000), (600, 300));
+        assert_eq!(probes(&[(0, 100)]).longest_gap(1_000), (900, 100));
+        assert_eq!(probes(&[]).longest_gap(1_000), (1_000, 0));
     }
 
     #[test]
-    fn an_answer_that_was_on_its_way_is_no_recovery() {
+    fn write_sent_before_the_fault_does_not_count_as_recovery() {
         let probes = probes(&[(490, 510), (520, 1_400), (1_500, 1_510), (1_600, 1_620)]);
         assert_eq!(
             (probes.time_to_first_ack(500), probes.median_latency(500)),

@@ -10,47 +10,47 @@ use tokio::time::{Instant, sleep};
 
 use super::members::Members;
 
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Waits until every node is up and fault-free, has the log through `entry` and has all personal data, and until no
 /// fault alarm raised after `before` is active.
 ///
 /// Returns the time elapsed since `since`, or the unmet condition if `time_limit` is exceeded.
-pub(super) async fn all_back(
+pub(super) async fn wait_for_recovery(
     members: &Members,
     entry: u64,
-    before: &Alarms,
+    before: &AlarmCounts,
     since: Instant,
-    within: Duration,
+    time_limit: Duration,
 ) -> Result<Duration, String> {
     loop {
-        let missing = match missing(members, entry).await {
-            None => standing(members, before).await,
-            missing => missing,
+        let problem = match unmet_condition(members, entry).await {
+            None => active_fault_alarm(members, before).await,
+            problem => problem,
         };
-        match missing {
-            None if since.elapsed() <= within => return Ok(since.elapsed()),
+        match problem {
+            None if since.elapsed() <= time_limit => return Ok(since.elapsed()),
             None => return Err(format!("it took {:.0} s", since.elapsed().as_secs_f64())),
-            Some(missing) if since.elapsed() >= within => return Err(missing),
-            Some(_) => sleep(LOOK).await,
+            Some(problem) if since.elapsed() >= time_limit => return Err(problem),
+            Some(_) => sleep(POLL_INTERVAL).await,
         }
     }
 }
 
 /// Describes a fault alarm that was raised after `before` and is still active, if there is one.
-async fn standing(members: &Members, before: &Alarms) -> Option<String> {
+async fn active_fault_alarm(members: &Members, before: &AlarmCounts) -> Option<String> {
     let new = new_alarms(members, before).await.into_iter();
-    let mut caused = new.filter(|alarm| {
+    let mut active = new.filter(|alarm| {
         let kind = alarm.name.split(':').next().unwrap_or_default();
         alarm.returned_at_ms.is_none() && FAULT_ALARMS.contains(&kind)
     });
-    caused
+    active
         .next()
         .map(|alarm| format!("the alarm {} is still active", alarm.name))
 }
 
 /// The number of times each alarm has been raised, by name.
-pub(super) type Alarms = BTreeMap<String, u32>;
+pub(super) type AlarmCounts = BTreeMap<String, u32>;
 
 /// Lists the current alarms, including acknowledged and shelved ones.
 pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
@@ -59,7 +59,7 @@ pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
         with_shelved: true,
     };
     for member in &members.0 {
-        if let Ok(list) = member.ask(&request).await {
+        if let Ok(list) = member.call(&request).await {
             return list.alarms;
         }
     }
@@ -75,15 +75,16 @@ fn is_about_cargo(name: &str) -> bool {
 }
 
 /// Returns the alarms raised or re-raised after `before`, except cargo alarms.
-pub(super) async fn new_alarms(members: &Members, before: &Alarms) -> Vec<v1::Alarm> {
-    let now = alarms(members).await.into_iter();
+pub(super) async fn new_alarms(members: &Members, before: &AlarmCounts) -> Vec<v1::Alarm> {
+    let current = alarms(members).await.into_iter();
     let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);
-    now.filter(raised)
+    current
+        .filter(raised)
         .filter(|alarm| !is_about_cargo(&alarm.name))
         .collect()
 }
 
-async fn missing(members: &Members, entry: u64) -> Option<String> {
+async fn unmet_condition(members: &Members, entry: u64) -> Option<String> {
     let Some(status) = members.status(|status| status.leader.is_some()).await else {
         return Some("no node knows a leader".to_owned());
     };
@@ -93,19 +94,19 @@ async fn missing(members: &Members, entry: u64) -> Option<String> {
     let request = v1::GetHeadRequest {
         consistency: v1::Consistency::Local.into(),
     };
-    let each = members.0.iter().map(async |member| {
-        let Ok(head) = member.ask(&request).await else {
+    let node_checks = members.0.iter().map(async |member| {
+        let Ok(head) = member.call(&request).await else {
             return Some(format!("node-{} does not respond", member.id));
         };
         if head.size <= entry {
             return Some(format!("node-{} has not caught up", member.id));
         }
-        let faults = member.drill().await.map(|drill| drill.faults).unwrap_or_default();
-        let left = faults.iter().any(|fault| fault.left_ms > 0);
-        left.then(|| format!("node-{} still has a fault", member.id))
+        let faults = member.drill_state().await.map(|drill| drill.faults).unwrap_or_default();
+        let has_active_fault = faults.iter().any(|fault| fault.left_ms > 0);
+        has_active_fault.then(|| format!("node-{} still has a fault", member.id))
     });
-    match join_all(each).await.into_iter().flatten().next() {
-        None => members.personal_gap().await,
-        missing => missing,
+    match join_all(node_checks).await.into_iter().flatten().next() {
+        None => members.personal_data_gap().await,
+        problem => problem,
     }
 }

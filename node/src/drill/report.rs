@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::probe_writes::ProbeResults;
 use crate::layout::{Column, Layout, or_dash};
 
-const EARLIER: usize = 10;
+const MAX_EARLIER_RUNS: usize = 10;
 
 /// The results of one drill run. Field names are JSON keys in saved reports.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub(crate) struct Report {
     /// The log entry that started the drill.
     pub(super) entry: u64,
     /// Probe write statistics.
-    pub(super) writes: Writes,
+    pub(super) writes: WriteStats,
     /// The longest gap between acknowledged writes.
     pub(super) silent_ms: u64,
     pub(super) faults: Vec<FaultReport>,
@@ -45,7 +45,7 @@ pub(crate) struct Report {
 
 /// Counts of probe writes: the total sent (`asked`), and their outcomes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Writes {
+pub(super) struct WriteStats {
     asked: u64,
     acknowledged: u64,
     refused: u64,
@@ -56,8 +56,8 @@ pub(super) struct Writes {
     pub(super) each_second: Vec<u32>,
 }
 
-impl Writes {
-    pub(super) fn of(probes: ProbeResults) -> Self {
+impl WriteStats {
+    pub(super) fn from_probes(probes: ProbeResults) -> Self {
         let acknowledged = probes.acknowledged.len() as u64;
         let mut each_second = Vec::new();
         for write in &probes.acknowledged {
@@ -111,7 +111,7 @@ pub(crate) struct Summary {
 impl Summary {
     pub(super) fn cells(&self) -> [String; 6] {
         [
-            minute(&self.began_at),
+            truncate_to_minute(&self.began_at),
             self.drill.clone(),
             self.verdict.clone(),
             seconds(self.silent_ms),
@@ -134,8 +134,8 @@ impl Summary {
 }
 
 /// Shortens an RFC 3339 timestamp to `YYYY-MM-DD HH:MM`.
-fn minute(exact: &str) -> String {
-    exact.get(..16).unwrap_or(exact).replace('T', " ")
+fn truncate_to_minute(timestamp: &str) -> String {
+    timestamp.get(..16).unwrap_or(timestamp).replace('T', " ")
 }
 
 /// A checked condition: its description (`what`), whether it `held`, and the observed result (`found`).
@@ -156,16 +156,16 @@ impl Check {
     }
 
     /// Creates a check that fails with `violation` if there is one, and otherwise passes with `coverage` as its result.
-    pub(super) fn unless(what: &str, against: Option<String>, looked_at: String) -> Self {
-        Self::new(what, against.is_none(), against.unwrap_or(looked_at))
+    pub(super) fn from_violation(what: &str, violation: Option<String>, coverage: String) -> Self {
+        Self::new(what, violation.is_none(), violation.unwrap_or(coverage))
     }
 
     /// Formats a failed check as the reason for a verdict.
-    pub(super) fn complaint(&self) -> String {
+    pub(super) fn failure_message(&self) -> String {
         format!("\"{}\" did not hold: {}", self.what, self.found)
     }
 
-    pub(super) fn mark(&self) -> &'static str {
+    pub(super) fn status_label(&self) -> &'static str {
         if self.held { "held" } else { "BROKEN" }
     }
 }
@@ -176,7 +176,7 @@ pub(super) fn seconds(ms: u64) -> String {
 
 impl FaultReport {
     /// Describes the fault and its target, which is "a node" if the fault was skipped.
-    pub(super) fn said(&self) -> String {
+    pub(super) fn description(&self) -> String {
         match self.node {
             None => format!("a node {}", self.what),
             Some(node) => format!("node-{node} {}", self.what),
@@ -185,25 +185,25 @@ impl FaultReport {
 
     pub(super) fn cells(&self) -> [String; 6] {
         let time = |ms: Option<u64>| or_dash(ms.map(seconds));
-        let shown = self.proof.as_deref().or(self.why_not.as_deref()).unwrap_or_default();
+        let effect = self.proof.as_deref().or(self.why_not.as_deref()).unwrap_or_default();
         [
             seconds(self.after_ms),
             time(self.new_leader_ms),
             time(self.first_answer_ms),
             time(self.noticed_ms),
             time(self.back_ms),
-            format!("{}: {shown}", self.said()),
+            format!("{}: {effect}", self.description()),
         ]
     }
 }
 
 impl Report {
     /// Attaches the most recent runs of the same drill on the same cluster.
-    pub(crate) fn follows(&mut self, runs: &[Summary]) {
+    pub(crate) fn set_earlier_runs(&mut self, runs: &[Summary]) {
         let same = runs
             .iter()
             .filter(|run| run.drill == self.drill && run.cluster == self.cluster);
-        self.earlier = same.rev().take(EARLIER).cloned().collect();
+        self.earlier = same.rev().take(MAX_EARLIER_RUNS).cloned().collect();
     }
 
     fn summary(self) -> Summary {
@@ -233,7 +233,7 @@ impl Report {
             Column::main("FOUND").prose(),
         ];
         let faults = self.faults.iter().map(|fault| fault.cells().into()).collect();
-        let check = |check: &Check| vec![check.mark().to_owned(), check.what.clone(), check.found.clone()];
+        let check = |check: &Check| vec![check.status_label().to_owned(), check.what.clone(), check.found.clone()];
         let checks = self.checks.iter().map(check).collect();
         let facts = layout.facts(&self.facts());
         let (faults, checks) = (layout.table(&FAULTS, faults), layout.table(&CHECKS, checks));
@@ -244,7 +244,7 @@ impl Report {
     }
 
     pub(super) fn facts(&self) -> [(&'static str, String); 8] {
-        let Writes {
+        let WriteStats {
             asked,
             acknowledged,
             refused,
@@ -253,7 +253,7 @@ impl Report {
             ..
         } = &self.writes;
         let codes: Vec<_> = codes.iter().map(|(code, count)| format!("{count} {code}")).collect();
-        let before = self
+        let previous_gap = self
             .earlier
             .first()
             .map(|run| format!("; {} the last time", seconds(run.silent_ms)));
@@ -262,7 +262,7 @@ impl Report {
             ("verdict", format!("{}: {}", self.verdict.to_uppercase(), self.reason)),
             (
                 "began",
-                format!("{} UTC, log entry {}", minute(&self.began_at), self.entry),
+                format!("{} UTC, log entry {}", truncate_to_minute(&self.began_at), self.entry),
             ),
             ("took", format!("{:.0} s", self.seconds)),
             (
@@ -270,7 +270,10 @@ impl Report {
                 format!("{asked} sent: {acknowledged} acknowledged, {refused} refused, {unknown} unknown"),
             ),
             ("tries", codes.join(", ")),
-            ("longest silence", seconds(self.silent_ms) + &before.unwrap_or_default()),
+            (
+                "longest silence",
+                seconds(self.silent_ms) + &previous_gap.unwrap_or_default(),
+            ),
             ("alarms", self.alarms.join(", ")),
         ]
     }
@@ -298,7 +301,7 @@ impl Report {
         let mut reports = Vec::new();
         for file in std::fs::read_dir(folder)? {
             let path = file?.path();
-            if path.extension().is_some_and(|ending| ending == "json") {
+            if path.extension().is_some_and(|extension| extension == "json") {
                 reports.extend(
                     serde_json::from_slice::<Self>(&std::fs::read(path)?)
                         .ok()
@@ -325,7 +328,7 @@ mod tests {
             seconds: 31.0,
             entry: 7,
             cluster: "c1".to_owned(),
-            writes: Writes::default(),
+            writes: WriteStats::default(),
             earlier: Vec::new(),
             silent_ms: 1_234,
             faults: vec![FaultReport {
@@ -346,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_is_saved_in_three_forms_and_read_again() {
+    fn report_is_saved_in_three_formats_and_read_back() {
         let folder = tempfile::tempdir().unwrap();
         let page = report("failed").save(folder.path()).unwrap();
         assert!(page.ends_with("leader-lost-20260301-120000.html"), "{}", page.display());
@@ -358,19 +361,19 @@ mod tests {
             "{xml}"
         );
         std::fs::write(folder.path().join("other.json"), "{}").unwrap();
-        let read = Report::read_all(folder.path()).unwrap();
-        assert_eq!(read.len(), 1);
-        assert_eq!(read[0].silent_ms, 1_234);
+        let summaries = Report::read_all(folder.path()).unwrap();
+        assert_eq!(summaries.len(), 1);
+        assert_eq!(summaries[0].silent_ms, 1_234);
         let mut next = report("passed");
-        next.follows(&read);
+        next.set_earlier_runs(&summaries);
         assert!(next.text(Layout::unbounded()).contains("1.2 s the last time"));
         next.cluster = "another".to_owned();
-        next.follows(&read);
+        next.set_earlier_runs(&summaries);
         assert!(next.earlier.is_empty());
     }
 
     #[test]
-    fn people_see_what_was_done_and_what_held() {
+    fn rendered_report_shows_faults_and_checks() {
         let text = report("failed").text(Layout::unbounded());
         for part in [
             "FAILED",

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_client::signal::asked_to_stop;
-use portcullis_config::{DrillFile, On, PlannedFault};
-use portcullis_domain::drill::{DrillVerdict, LASTS_MAX_MS};
+use portcullis_client::signal::shutdown_signal;
+use portcullis_config::{DrillFile, FaultTarget, PlannedFault};
+use portcullis_domain::drill::{DURATION_MAX_MS, DrillVerdict};
 use portcullis_domain::id::RequestId;
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::v1;
@@ -14,29 +14,29 @@ use portcullis_wire::drill::encode_verdict;
 use tokio::time::{Instant, sleep};
 use tonic::Code;
 
-use super::faults::Faults;
+use super::evaluate::{self, Observations};
+use super::faults::FaultInjector;
 use super::gateway::{self, SimulatedGateway};
-use super::judge::{self, Observations};
-use super::lanes::Lanes;
+use super::lanes::LaneSimulation;
 use super::members::Members;
-use super::plan::refused;
+use super::plan::refusal;
 use super::probe_writes::{ProbeResults, Writers};
-use super::readiness::Readiness;
-use super::recovery::{Alarms, alarms, all_back, new_alarms};
-use super::report::{Report, Writes};
-use super::standstill::Standstill;
+use super::readiness::ReadinessMonitor;
+use super::recovery::{AlarmCounts, alarms, new_alarms, wait_for_recovery};
+use super::report::{Report, WriteStats};
+use super::standstill::LaneStallMonitor;
 use super::{guards, log, ms};
 use crate::failure::{CallKind, Exit, Failure};
 use crate::output::remark;
-use crate::simulated_port::Scene;
-use crate::time::{exact, now};
+use crate::simulated_port::DrillCoordinator;
+use crate::time::{format_rfc3339, now};
 
 /// How long write latency is measured before the first fault and after the last.
-const WATCHED: Duration = Duration::from_secs(3);
+const STEADY_STATE_WINDOW: Duration = Duration::from_secs(3);
 /// Upper bound for screening one simulated container, in port time.
-const CONTAINER: Duration = Duration::from_secs(900);
+const MAX_TIME_PER_CONTAINER: Duration = Duration::from_secs(900);
 /// Time allowed for the parts of a drill other than its faults.
-const MARGIN: Duration = Duration::from_secs(60);
+const DURATION_MARGIN: Duration = Duration::from_secs(60);
 
 /// One run of a drill.
 pub(crate) struct Run {
@@ -45,81 +45,90 @@ pub(crate) struct Run {
     pub(crate) drill: DrillFile,
     pub(crate) context: Context,
     /// The command that repeats this drill.
-    pub(crate) again: String,
+    pub(crate) rerun_command: String,
 }
 
 impl Run {
     pub(crate) async fn run(self) -> Result<Report, Failure> {
         let (members, drill) = (&self.members, &self.drill);
-        let asked = asked_to_stop();
-        let before: Alarms = alarms(members)
+        let shutdown_signal = shutdown_signal();
+        let before: AlarmCounts = alarms(members)
             .await
             .into_iter()
             .map(|alarm| (alarm.name, alarm.times))
             .collect();
         let personal_before = members.personal_copies().await.ok().flatten();
         let entry = self.begin().await?;
-        let (begun, began_at) = (Instant::now(), exact(now()));
+        let (started, began_at) = (Instant::now(), format_rfc3339(now()));
         remark(format!(
             "The drill {} has started, log entry {entry}. Ctrl-C reverts all faults.",
             drill.name
         ));
-        let writers = Writers::start(members, &drill.load, entry, &self.context, begun);
-        let scene = Arc::new(Scene::new(drill.lanes.as_ref().and_then(|lanes| lanes.wrong)));
-        let faults = Faults::new(members, &scene, entry, begun, self.back_within());
-        let (mut seen, mut lanes) = (Observations::default(), None);
+        let writers = Writers::start(members, &drill.load, entry, &self.context, started);
+        let scene = Arc::new(DrillCoordinator::new(
+            drill.lanes.as_ref().and_then(|lanes| lanes.wrong),
+        ));
+        let faults = FaultInjector::new(members, &scene, entry, started, self.recovery_timeout());
+        let (mut observations, mut lanes) = (Observations::default(), None);
         let simulated_gateway = drill.gateway.then_some(SimulatedGateway {
             members,
             context: &self.context,
         });
 
-        let steady = async |when| {
-            let since = ms(begun.elapsed());
-            sleep(WATCHED).await;
-            judge::steady(drill, when, writers.probes().median_latency(since))
+        let check_steady_state = async |phase| {
+            let since = ms(started.elapsed());
+            sleep(STEADY_STATE_WINDOW).await;
+            evaluate::check_steady_state(drill, phase, writers.probes().median_latency(since))
         };
-        let course = async {
-            let at_first = steady("before").await;
-            seen.expected.push(at_first.clone());
-            if !at_first.held {
-                return Some(at_first.complaint());
+        let scenario = async {
+            let baseline = check_steady_state("before").await;
+            observations.expectations.push(baseline.clone());
+            if !baseline.held {
+                return Some(baseline.failure_message());
             }
-            lanes = drill.lanes.as_ref().map(|wanted| Lanes::start(wanted, &scene, members));
+            lanes = drill
+                .lanes
+                .as_ref()
+                .map(|config| LaneSimulation::start(config, &scene, members));
             if let Some(simulated) = &simulated_gateway {
                 match Box::pin(simulated.run()).await {
-                    Ok(checks) => seen.expected.extend(checks),
+                    Ok(checks) => observations.expectations.extend(checks),
                     Err(status) => return Some(format!("the simulated gateway failed: {}", status.message())),
                 }
             }
-            let over = faults.carry_out(drill, self.screening()).await;
-            let newest = writers.probes().newest();
-            let back = all_back(members, newest, &before, over, self.back_within()).await;
-            seen.expected.push(judge::back(drill, &back));
+            let faults_ended_at = faults.inject_all(drill, self.screening_timeout()).await;
+            let newest = writers.probes().newest_entry();
+            let recovery = wait_for_recovery(members, newest, &before, faults_ended_at, self.recovery_timeout()).await;
+            observations
+                .expectations
+                .push(evaluate::check_recovery(drill, &recovery));
             if lanes.is_some() {
                 // Containers that take longer are reported as undecided.
-                let _ = tokio::time::timeout(self.screening(), scene.over.cancelled()).await;
+                let _ = tokio::time::timeout(self.screening_timeout(), scene.over.cancelled()).await;
             }
-            seen.expected.push(steady("afterwards").await);
+            observations.expectations.push(check_steady_state("afterwards").await);
             None
         };
-        let mut standstill = Standstill::default();
-        let mut readiness = Readiness::default();
-        let bearable = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
-        seen.aborted = tokio::select! {
-            unsteady = course => unsteady,
-            () = asked => Some(guards::STOPPED.to_owned()),
-            why = guards::broken(drill, &faults, &writers) => Some(why),
-            why = standstill.watch(&faults, bearable) => Some(why),
+        let mut stall_monitor = LaneStallMonitor::default();
+        let mut readiness = ReadinessMonitor::default();
+        let max_lane_stall = Duration::from_secs((drill.holds.lane_stands_at_most_s + drill.guards.patience_s).into());
+        observations.aborted = tokio::select! {
+            abort_reason = scenario => abort_reason,
+            () = shutdown_signal => Some(guards::STOPPED_BY_USER.to_owned()),
+            cause = guards::wait_for_abort(drill, &faults, &writers) => Some(cause),
+            cause = stall_monitor.watch(&faults, max_lane_stall) => Some(cause),
             never = readiness.watch(members) => match never {},
         };
-        seen.expected.extend(standstill.check(&drill.holds));
-        let watched = ms(begun.elapsed());
-        tokio::spawn(end_at_once());
+        observations.expectations.extend(stall_monitor.check(&drill.holds));
+        let observed_ms = ms(started.elapsed());
+        tokio::spawn(exit_on_signal());
         members.end_faults(Some(entry)).await;
-        if let Some(why) = &seen.aborted {
-            remark(format!("Reverting all faults: {why}. Ctrl-C exits without a report."));
-            let back = all_back(members, entry, &before, Instant::now(), self.back_within()).await;
-            seen.expected.push(judge::back(drill, &back));
+        if let Some(cause) = &observations.aborted {
+            remark(format!("Reverting all faults: {cause}. Ctrl-C exits without a report."));
+            let recovery = wait_for_recovery(members, entry, &before, Instant::now(), self.recovery_timeout()).await;
+            observations
+                .expectations
+                .push(evaluate::check_recovery(drill, &recovery));
         }
         if let Some(simulated) = &simulated_gateway
             && let Err(status) = Box::pin(simulated.remove()).await
@@ -134,24 +143,30 @@ impl Run {
             if !scene.over.is_cancelled() {
                 remark("The simulated lanes are removed once their scans are over, which can take minutes.");
             }
-            match lanes.end().await {
-                Ok(checks) => seen.expected.extend(checks),
-                Err(why) => seen.unseen = Some(why),
+            match lanes.finish().await {
+                Ok(checks) => observations.expectations.extend(checks),
+                Err(cause) => observations.unverified = Some(cause),
             }
         }
 
         let probes = writers.stop().await;
-        let silence = probes.longest_silence(watched);
-        seen.expected.insert(0, judge::answering(drill, silence));
-        let alarms = self.look_back(&mut seen, &faults, &probes, &before).await;
-        seen.promises.extend(readiness.check());
+        let longest_gap = probes.longest_gap(observed_ms);
+        observations
+            .expectations
+            .insert(0, evaluate::check_availability(drill, longest_gap));
+        let alarms = self
+            .run_final_checks(&mut observations, &faults, &probes, &before)
+            .await;
+        observations.invariants.extend(readiness.check());
         if let (Some(before), Ok(Some(after))) = (personal_before, members.personal_copies().await) {
-            seen.promises.extend(judge::personal_data(before.lost, &after));
+            observations
+                .invariants
+                .extend(evaluate::check_personal_data(before.lost, &after));
         }
-        let (verdict, reason) = seen.verdict();
-        if let Err(why) = end(members, &self.context, Some(entry), verdict, &reason).await {
+        let (verdict, reason) = observations.verdict();
+        if let Err(cause) = end_drill(members, &self.context, Some(entry), verdict, &reason).await {
             remark(format!(
-                "The verdict could not be recorded; the drill will expire automatically: {why}"
+                "The verdict could not be recorded; the drill will expire automatically: {cause}"
             ));
         }
         Ok(Report {
@@ -161,26 +176,26 @@ impl Run {
             reason,
             cluster: self.status.cluster_id.clone(),
             began_at,
-            seconds: begun.elapsed().as_secs_f64(),
+            seconds: started.elapsed().as_secs_f64(),
             entry,
-            writes: Writes::of(probes),
-            silent_ms: silence.0,
-            faults: seen.faults,
-            checks: [seen.promises, seen.expected].concat(),
+            writes: WriteStats::from_probes(probes),
+            silent_ms: longest_gap.0,
+            faults: observations.faults,
+            checks: [observations.invariants, observations.expectations].concat(),
             alarms,
             earlier: Vec::new(),
-            again: self.again.clone(),
+            again: self.rerun_command.clone(),
         })
     }
 
     /// Adds the checks that need the final logs and alarms to `observations`. Returns the alarms raised during the
     /// drill.
-    async fn look_back(
+    async fn run_final_checks(
         &self,
-        seen: &mut Observations,
-        faults: &Faults<'_>,
+        observations: &mut Observations,
+        faults: &FaultInjector<'_>,
         probes: &ProbeResults,
-        before: &Alarms,
+        before: &AlarmCounts,
     ) -> Vec<String> {
         // Read to the end of the log, because a duplicate write would follow the acknowledged one.
         let last = self
@@ -188,37 +203,37 @@ impl Run {
             .log_size()
             .await
             .saturating_sub(1)
-            .max(probes.newest())
+            .max(probes.newest_entry())
             .max(faults.drill);
         // Let the last writes replicate to all nodes before reading them.
-        let _ = all_back(&self.members, last, before, Instant::now(), WATCHED).await;
-        let (logs, unread) = log::of_each(&self.members, faults.drill, last).await;
+        let _ = wait_for_recovery(&self.members, last, before, Instant::now(), STEADY_STATE_WINDOW).await;
+        let (logs, read_error) = log::read_from_all_nodes(&self.members, faults.drill, last).await;
         let barrier_orders = self.drill.lanes.as_ref().map(|_| faults.scene.barrier_orders());
-        seen.promises = log::promises(&logs, probes, barrier_orders.as_deref());
-        let done = faults.done();
-        seen.promises.extend(judge::disks(&done));
-        seen.unseen = seen.unseen.take().or(unread);
-        seen.acknowledged = probes.acknowledged.len();
-        seen.faults = done
+        observations.invariants = log::check_invariants(&logs, probes, barrier_orders.as_deref());
+        let records = faults.records();
+        observations.invariants.extend(evaluate::check_disk_failures(&records));
+        observations.unverified = observations.unverified.take().or(read_error);
+        observations.acknowledged = probes.acknowledged.len();
+        observations.faults = records
             .iter()
-            .map(|done| judge::fault(done, probes, &logs, self.speed()))
+            .map(|records| evaluate::fault_report(records, probes, &logs, self.speed()))
             .collect();
         let mut alarms: Vec<String> = new_alarms(&self.members, before)
             .await
             .into_iter()
             .map(|alarm| alarm.name)
             .collect();
-        alarms.extend(logs.iter().flat_map(log::Log::answered));
+        alarms.extend(logs.iter().flat_map(log::LogReader::acknowledged_alarms));
         alarms.sort();
         alarms.dedup();
         // A fault without effect cannot be expected to raise an alarm.
-        if seen.aborted.is_none() && seen.faults.iter().all(|fault| fault.proof.is_some()) {
-            seen.expected.extend(
+        if observations.aborted.is_none() && observations.faults.iter().all(|fault| fault.proof.is_some()) {
+            observations.expectations.extend(
                 self.drill
                     .holds
                     .alarms
                     .iter()
-                    .map(|kind| judge::alarmed(kind, &alarms, &done)),
+                    .map(|kind| evaluate::check_alarm(kind, &alarms, &records)),
             );
         }
         alarms
@@ -229,30 +244,35 @@ impl Run {
         f64::from(self.status.port_speed_permille.max(1)) / 1000.0
     }
 
-    fn back_within(&self) -> Duration {
+    fn recovery_timeout(&self) -> Duration {
         Duration::from_secs(self.drill.holds.back_within_s.into())
     }
 
     /// Returns the wall-clock time limit for screening all simulated containers.
-    fn screening(&self) -> Duration {
+    fn screening_timeout(&self) -> Duration {
         let containers = self.drill.lanes.as_ref().map_or(0, |lanes| lanes.containers);
-        CONTAINER.div_f64(self.speed()).max(MARGIN) * containers
+        MAX_TIME_PER_CONTAINER.div_f64(self.speed()).max(DURATION_MARGIN) * containers
     }
 
     /// Returns the drill's worst-case duration, with all faults running sequentially.
-    fn longest(&self) -> Duration {
+    fn max_duration(&self) -> Duration {
         let faults = || self.drill.faults.iter();
-        let takes = |fault: &PlannedFault| {
-            let turns = if fault.on == On::EachNode {
+        let fault_duration = |fault: &PlannedFault| {
+            let repetitions = if fault.on == FaultTarget::EachNode {
                 self.members.0.len() as u32
             } else {
                 1
             };
-            (fault.lasts + self.back_within()) * turns
+            (fault.lasts + self.recovery_timeout()) * repetitions
         };
-        let last = faults().map(|fault| fault.after).max().unwrap_or_default();
-        let of_gateway = gateway::DURATION_MAX * u32::from(self.drill.gateway);
-        last + of_gateway + faults().map(takes).sum::<Duration>() + self.screening() + self.back_within() + MARGIN
+        let last_start = faults().map(|fault| fault.after).max().unwrap_or_default();
+        let gateway_duration = gateway::DURATION_MAX * u32::from(self.drill.gateway);
+        last_start
+            + gateway_duration
+            + faults().map(fault_duration).sum::<Duration>()
+            + self.screening_timeout()
+            + self.recovery_timeout()
+            + DURATION_MARGIN
     }
 
     /// Records the start of the drill and returns its log entry.
@@ -261,12 +281,12 @@ impl Run {
             context: Some(encode_context(&self.context)),
             name: self.drill.name.clone(),
             plan: self.drill.text.clone(),
-            lasts_ms: ms(self.longest().mul_f64(self.speed())).clamp(1, LASTS_MAX_MS),
+            lasts_ms: ms(self.max_duration().mul_f64(self.speed())).clamp(1, DURATION_MAX_MS),
         };
         match self.members.write(&request).await {
-            Ok(answer) => Ok(answer.applied.and_then(|applied| applied.entry).unwrap_or_default()),
+            Ok(response) => Ok(response.applied.and_then(|applied| applied.entry).unwrap_or_default()),
             Err(status) if status.code() == Code::FailedPrecondition => {
-                Err(refused(&self.drill, &[status.message().to_owned()]))
+                Err(refusal(&self.drill, &[status.message().to_owned()]))
             }
             Err(status) => Err(Failure::of_status(
                 &status,
@@ -277,13 +297,13 @@ impl Run {
 }
 
 /// Exits on the next stop signal, without waiting for recovery. Nodes revert their faults when the leases expire.
-async fn end_at_once() {
-    asked_to_stop().await;
+async fn exit_on_signal() {
+    shutdown_signal().await;
     std::process::exit(i32::from(Exit::Interrupted as u8));
 }
 
 /// Records the end of the drill that started at entry `drill`, or of the running drill if `None`.
-pub(super) async fn end(
+pub(super) async fn end_drill(
     members: &Members,
     context: &Context,
     drill: Option<u64>,

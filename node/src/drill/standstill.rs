@@ -8,51 +8,51 @@ use portcullis_config::Holds;
 use portcullis_proto::v1;
 use tokio::time::{Instant, sleep};
 
-use super::faults::Faults;
+use super::faults::FaultInjector;
 use super::report::{Check, seconds};
 use super::{gateway, ms};
 use crate::exercise::TERMINAL;
 
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Default)]
-pub(super) struct Standstill {
+pub(super) struct LaneStallMonitor {
     /// When each open lane was last seen with a node and all of its devices. Lanes that were never healthy are omitted,
     /// because the drill did not cause their outage.
-    whole: BTreeMap<u32, Instant>,
+    last_healthy: BTreeMap<u32, Instant>,
     /// The longest stall so far, and its lane.
     longest: Option<(Duration, u32)>,
 }
 
-impl Standstill {
+impl LaneStallMonitor {
     /// Polls the lanes until one has stalled for longer than `limit`, then returns the reason for aborting the drill.
-    pub(super) async fn watch(&mut self, faults: &Faults<'_>, bearable: Duration) -> String {
+    pub(super) async fn watch(&mut self, faults: &FaultInjector<'_>, limit: Duration) -> String {
         let request = v1::ListLanesRequest {
             consistency: v1::Consistency::Local.into(),
             ..v1::ListLanesRequest::default()
         };
         loop {
-            if let Some(member) = faults.members.0.iter().find(|member| !faults.hurts(member.id))
-                && let Ok(list) = member.ask(&request).await
+            if let Some(member) = faults.members.0.iter().find(|member| !faults.has_taken_down(member.id))
+                && let Ok(list) = member.call(&request).await
             {
-                list.lanes.iter().for_each(|lane| self.see(lane, Instant::now()));
+                list.lanes.iter().for_each(|lane| self.observe(lane, Instant::now()));
             }
-            if let Some((time, lane)) = self.longest.filter(|(time, _)| *time > bearable) {
+            if let Some((time, lane)) = self.longest.filter(|(time, _)| *time > limit) {
                 return format!(
                     "lane-{lane} has been without a node or a device for {}",
                     seconds(ms(time))
                 );
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    fn see(&mut self, lane: &v1::Lane, now: Instant) {
+    fn observe(&mut self, lane: &v1::Lane, now: Instant) {
         let Some(id) = lane
             .definition
             .as_ref()
-            .filter(|defined| defined.terminal != TERMINAL && defined.terminal != gateway::NAME)
-            .map(|defined| defined.lane)
+            .filter(|definition| definition.terminal != TERMINAL && definition.terminal != gateway::NAME)
+            .map(|definition| definition.lane)
         else {
             return;
         };
@@ -64,24 +64,26 @@ impl Standstill {
             )
         };
         if !lane.open {
-            self.whole.remove(&id);
+            self.last_healthy.remove(&id);
         } else if lane.node.is_some() && lane.absent.is_empty() && !lane.scanners.iter().any(is_down) {
-            self.whole.insert(id, now);
+            self.last_healthy.insert(id, now);
         } else {
-            self.longest = self.longest.max(self.whole.get(&id).map(|since| (now - *since, id)));
+            self.longest = self
+                .longest
+                .max(self.last_healthy.get(&id).map(|since| (now - *since, id)));
         }
     }
 
     /// Checks the longest stall against the drill's limit. Returns `None` if the port has no working lane.
-    pub(super) fn check(&self, holds: &Holds) -> Option<Check> {
-        let most = holds.lane_stands_at_most_s;
+    pub(super) fn check(&self, limits: &Holds) -> Option<Check> {
+        let limit_s = limits.lane_stands_at_most_s;
         let (held, found) = match self.longest {
-            None if self.whole.is_empty() => return None,
-            None => (true, format!("none of {} was seen without", self.whole.len())),
+            None if self.last_healthy.is_empty() => return None,
+            None => (true, format!("none of {} was seen without", self.last_healthy.len())),
             Some((time, lane)) => (
-                time <= Duration::from_secs(most.into()),
+                time <= Duration::from_secs(limit_s.into()),
                 format!(
-                    "lane-{lane} was without for {}; {most} s are allowed",
+                    "lane-{lane} was without for {}; {limit_s} s are allowed",
                     seconds(ms(time))
                 ),
             ),
@@ -95,8 +97,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lane_stands_still_without_its_gateway_but_not_without_traffic() {
-        let (mut standstill, start) = (Standstill::default(), Instant::now());
+    fn silent_gateway_counts_as_a_stall_but_idle_scanner_does_not() {
+        let (mut monitor, start) = (LaneStallMonitor::default(), Instant::now());
         let states = [
             v1::ScannerState::Ok,
             v1::ScannerState::Quiet,
@@ -113,8 +115,8 @@ mod tests {
                 }],
                 ..Default::default()
             };
-            standstill.see(&lane, start + Duration::from_secs(second));
+            monitor.observe(&lane, start + Duration::from_secs(second));
         }
-        assert_eq!(standstill.longest, Some((Duration::from_secs(1), 0)));
+        assert_eq!(monitor.longest, Some((Duration::from_secs(1), 0)));
     }
 }

@@ -5,7 +5,7 @@ use portcullis_wire::context::Context;
 use tonic::Code;
 
 use super::members::Members;
-use super::run::end;
+use super::run::end_drill;
 use crate::client::Cluster;
 use crate::failure::{CallKind, Failure};
 
@@ -14,25 +14,25 @@ pub(crate) struct Stopped {
     /// Number of faults that were reverted.
     pub(crate) ended: u32,
     /// Nodes that did not confirm.
-    pub(crate) silent: Vec<u64>,
+    pub(crate) unconfirmed: Vec<u64>,
     /// Whether the end of the drill was written to the log, or why not.
     pub(crate) logged: Result<(), String>,
 }
 
 /// Reverts the faults on every node and records the drill as aborted.
 pub(crate) async fn stop(cluster: &Cluster, context: &Context) -> Result<Stopped, Failure> {
-    let (members, _) = Members::of(cluster).await?;
-    let (ended, others) = members.end_faults(None).await;
-    if let Some((_, denied)) = others
+    let (members, _) = Members::discover(cluster).await?;
+    let (ended, failures) = members.end_faults(None).await;
+    if let Some((_, denied)) = failures
         .iter()
         .find(|(_, status)| status.code() == Code::PermissionDenied)
-        .filter(|_| others.len() == members.0.len())
+        .filter(|_| failures.len() == members.0.len())
     {
         return Err(Failure::of_status(denied, CallKind::Read)
             .next("the drill is still running: ask an operator or an administrator to stop it"));
     }
-    let silent: Vec<u64> = others.into_iter().map(|(node, _)| node).collect();
-    let logged = end(
+    let unconfirmed: Vec<u64> = failures.into_iter().map(|(node, _)| node).collect();
+    let logged = end_drill(
         &members,
         context,
         None,
@@ -40,5 +40,9 @@ pub(crate) async fn stop(cluster: &Cluster, context: &Context) -> Result<Stopped
         "stopped with `drill stop`",
     )
     .await;
-    Ok(Stopped { ended, silent, logged })
+    Ok(Stopped {
+        ended,
+        unconfirmed,
+        logged,
+    })
 }

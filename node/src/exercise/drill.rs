@@ -10,12 +10,12 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::Outfit;
 use tokio_util::sync::CancellationToken;
 
-use super::{Exercise, Judges, Options, Outcome, plan};
-use crate::simulated_port::{self, Port, Scene};
+use super::{Decider, Exercise, Options, Outcome, plan};
+use crate::simulated_port::{self, DrillCoordinator, Port};
 
 /// Interval between containers, in port time.
-const EVERY: Duration = Duration::from_secs(60);
-const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
+const ARRIVAL_INTERVAL: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The source system named in the announcements.
 const SOURCE: &str = "drill";
 
@@ -23,51 +23,56 @@ const SOURCE: &str = "drill";
 ///
 /// # Errors
 /// Fails if the simulation cannot start, or if a request or the cleanup fails.
-pub(crate) async fn containers_for_drill(
+pub(crate) async fn run_drill_containers(
     addresses: &[String],
-    wanted: &SimulatedLanes,
-    scene: Arc<Scene>,
+    config: &SimulatedLanes,
+    scene: Arc<DrillCoordinator>,
     stop: CancellationToken,
 ) -> anyhow::Result<Vec<Outcome>> {
-    let nodes = Nodes::new(addresses.iter().map(String::as_str), ANSWERS_WITHIN)?;
-    let judges = match wanted.officer {
-        true => Judges::Simulated(Arc::clone(&scene)),
-        false => Judges::Engine,
+    let nodes = Nodes::new(addresses.iter().map(String::as_str), REQUEST_TIMEOUT)?;
+    let decider = match config.officer {
+        true => Decider::Simulated(Arc::clone(&scene)),
+        false => Decider::Engine,
     };
-    let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), judges).await?;
+    let (exercise, clock) = Exercise::begin(nodes, SOURCE.to_owned(), decider).await?;
     let options = Options {
-        containers: wanted.containers,
-        every: EVERY,
+        containers: config.containers,
+        interval: ARRIVAL_INTERVAL,
         unmarked: false,
         source: SOURCE.to_owned(),
         threats: 0,
         seed: rand::random(),
     };
-    let devices = CancellationToken::new();
-    let _ended = devices.clone().drop_guard();
-    let port = Port::playing(
+    let stop_devices = CancellationToken::new();
+    let _stop_guard = stop_devices.clone().drop_guard();
+    let port = Port::from_plan(
         plan(&options, clock.origin)?,
         Outfit::Full,
         clock,
         simulated_port::Nodes::new(&exercise.nodes.addresses()),
-        devices,
+        stop_devices,
     );
-    let port = Arc::new(port.in_scene(scene));
-    let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::of).collect();
-    let ended = tokio::select! {
-        done = exercise.hold(&port, &options, &mut outcomes) => done,
+    let port = Arc::new(port.with_drill(scene));
+    let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::for_visit).collect();
+    let run_result = tokio::select! {
+        result = exercise.execute(&port, &options, &mut outcomes) => result,
         () = stop.cancelled() => Ok(()),
     };
-    let told = exercise.look_at_all(&mut outcomes).await;
-    let tidied = exercise.tidy().await.context("cleaning up");
-    ended.and(told).and(tidied)?;
+    let refresh_result = exercise.refresh_outcomes(&mut outcomes).await;
+    let cleanup_result = exercise.clean_up().await.context("cleaning up");
+    run_result.and(refresh_result).and(cleanup_result)?;
     Ok(outcomes)
 }
 
 impl Exercise {
     /// Submits a ruling twice, like a browser that retries after a lost response. Returns how many times the ruling was
     /// applied.
-    pub(super) async fn rule(&self, case: u64, proposed: pb::Tier, scene: &Scene) -> anyhow::Result<usize> {
+    pub(super) async fn adjudicate_twice(
+        &self,
+        case: u64,
+        proposed: pb::Tier,
+        scene: &DrillCoordinator,
+    ) -> anyhow::Result<usize> {
         let ruling = match proposed {
             pb::Tier::Exam => pb::Ruling::Seize,
             _ => pb::Ruling::Hold,
@@ -80,15 +85,15 @@ impl Exercise {
             ..pb::AdjudicateRequest::default()
         };
         scene.reach(Moment::Ruling).await;
-        self.ask(&request).await.context("ruling")?;
-        self.ask(&request).await.context("sending a ruling again")?;
-        let look = pb::GetInspectionRequest {
+        self.call(&request).await.context("ruling")?;
+        self.call(&request).await.context("sending a ruling again")?;
+        let query = pb::GetInspectionRequest {
             target: Some(pb::get_inspection_request::Target::Inspection(case)),
             consistency: pb::Consistency::Quorum.into(),
             ..pb::GetInspectionRequest::default()
         };
-        let found = self.ask(&look).await?.inspection.unwrap_or_default();
+        let inspection = self.call(&query).await?.inspection.unwrap_or_default();
         // If the policy requires four-eyes approval, the ruling stays sealed in `awaited`.
-        Ok(found.adjudications.len() + found.awaited.map_or(0, |awaited| awaited.by.len()))
+        Ok(inspection.adjudications.len() + inspection.awaited.map_or(0, |awaited| awaited.by.len()))
     }
 }

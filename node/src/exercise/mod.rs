@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use portcullis_client::nodes::{Nodes, Unanswered, read_again_after};
+use portcullis_client::nodes::{CallError, Nodes, read_retry_delay};
 use portcullis_config::PortClock;
 use portcullis_domain::id::{LaneId, Timestamp};
 use portcullis_domain::lane::LaneSpec;
@@ -29,26 +29,26 @@ use portcullis_wire::lane::encode_lane_spec;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::drill::containers_for_drill;
+pub(crate) use self::drill::run_drill_containers;
 pub(crate) use self::outcome::Outcome;
-use crate::simulated_port::{self, Port, Scene, announcement, simulated_lane, start_devices};
+use crate::simulated_port::{self, DrillCoordinator, Port, announcement, simulated_lane, start_devices};
 
 /// The terminal reserved for exercises.
 pub(crate) const TERMINAL: &str = "exercise";
 /// The first cluster version whose log can record exercises.
-const CLUSTER_VERSION: u32 = 2;
-const PER_LANE: u64 = 30;
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const MIN_CLUSTER_VERSION: u32 = 2;
+const SCANS_PER_LANE_PER_HOUR: u64 = 30;
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long cleanup waits for the lanes to empty. A pass takes minutes.
-const TIDY_WITHIN: Duration = Duration::from_secs(600);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(600);
 /// The exercise fails if the cluster is unavailable for longer than this.
-const AWAY_AT_MOST: Duration = Duration::from_secs(600);
+const MAX_CLUSTER_OUTAGE: Duration = Duration::from_secs(600);
 
 /// The containers of an exercise, and how they arrive.
 pub(crate) struct Options {
     pub(crate) containers: u32,
     /// Interval between containers, on the port's clock.
-    pub(crate) every: Duration,
+    pub(crate) interval: Duration,
     /// Officers do not see that a container is simulated until they have decided.
     pub(crate) unmarked: bool,
     /// The system that announces the containers.
@@ -66,68 +66,69 @@ pub(crate) struct Options {
 /// Fails if the exercise cannot start, for example because a role is missing.
 pub(crate) async fn run(
     nodes: Nodes,
-    wanted: &Options,
-    asked_to_stop: impl Future<Output = ()>,
+    options: &Options,
+    shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<(Vec<Outcome>, anyhow::Result<()>)> {
-    let (exercise, clock) = Exercise::begin(nodes, wanted.source.clone(), Judges::Officers).await?;
+    let (exercise, clock) = Exercise::begin(nodes, options.source.clone(), Decider::Officers).await?;
 
     let stop = CancellationToken::new();
-    let _ended = stop.clone().drop_guard();
-    let port = Port::playing(
-        plan(wanted, clock.origin)?,
+    let _stop_guard = stop.clone().drop_guard();
+    let port = Port::from_plan(
+        plan(options, clock.origin)?,
         Outfit::Full,
         clock,
         simulated_port::Nodes::new(&exercise.nodes.addresses()),
         stop.clone(),
     );
     let port = Arc::new(port);
-    let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::of).collect();
-    let ended = tokio::select! {
-        done = exercise.hold(&port, wanted, &mut outcomes) => done,
-        () = asked_to_stop => Ok(()),
+    let mut outcomes: Vec<_> = port.plan.visits().iter().map(Outcome::for_visit).collect();
+    let run_result = tokio::select! {
+        result = exercise.execute(&port, options, &mut outcomes) => result,
+        () = shutdown => Ok(()),
     };
-    let told = exercise.look_at_all(&mut outcomes).await;
+    let refresh_result = exercise.refresh_outcomes(&mut outcomes).await;
     // Clean up even after an error. The devices must still be running, so that passes in progress can finish.
-    let tidied = exercise.tidy().await.context("cleaning up");
-    Ok((outcomes, ended.and(told).and(tidied)))
+    let cleanup_result = exercise.clean_up().await.context("cleaning up");
+    Ok((outcomes, run_result.and(refresh_result).and(cleanup_result)))
 }
 
-fn plan(wanted: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
+fn plan(exercise: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
     let mut options = PortOptions::for_terminal(TERMINAL)?;
     options.starts_at = starts_at;
     options.arrivals = Arrivals::Constant {
-        every_ms: u64::try_from(wanted.every.as_millis())?.max(1_000),
+        every_ms: u64::try_from(exercise.interval.as_millis())?.max(1_000),
     };
     // Make all threat families equally likely, so that officers encounter each of them.
-    let honest = 1.0 - f64::from(wanted.threats) / 100.0;
-    options.threat_permille = [((1.0 - honest.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
+    let compliant_share = 1.0 - f64::from(exercise.threats) / 100.0;
+    options.threat_permille = [((1.0 - compliant_share.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
     options.swapped_permille = 0;
-    Ok(PortPlan::new(wanted.seed, wanted.containers, options))
+    Ok(PortPlan::new(exercise.seed, exercise.containers, options))
 }
 
 /// A running exercise and its cluster connection.
 struct Exercise {
     nodes: Nodes,
-    run: String,
+    run_id: String,
     /// The source system named in the announcements.
     source: String,
-    judges: Judges,
+    decider: Decider,
 }
 
 /// The party that makes the final decision on an exercise's containers.
-enum Judges {
+enum Decider {
     Officers,
     Engine,
     /// The simulated officer of a drill.
-    Simulated(Arc<Scene>),
+    Simulated(Arc<DrillCoordinator>),
 }
 
 impl Exercise {
     /// Checks that the cluster can run an exercise, reads its clock, and cleans up after any earlier exercise.
-    async fn begin(nodes: Nodes, source: String, judges: Judges) -> anyhow::Result<(Self, PortClock)> {
-        let status = asked(nodes.ask(&pb::GetStatusRequest {}).await).context("reading the cluster status")?;
-        if status.cluster_version < CLUSTER_VERSION {
-            bail!("exercises need cluster version {CLUSTER_VERSION}: see `portcullis cluster upgrade`");
+    async fn begin(nodes: Nodes, source: String, decider: Decider) -> anyhow::Result<(Self, PortClock)> {
+        let status =
+            with_status_message(nodes.call(&pb::GetStatusRequest {}).await).context("reading the cluster status")?;
+        if status.cluster_version < MIN_CLUSTER_VERSION {
+            bail!("exercises need cluster version {MIN_CLUSTER_VERSION}: see `portcullis cluster upgrade`");
         }
         let clock = PortClock {
             origin: Timestamp(status.port_time_ms),
@@ -136,21 +137,21 @@ impl Exercise {
         };
         let exercise = Self {
             nodes,
-            run: format!("{:016x}", rand::random::<u64>()),
+            run_id: format!("{:016x}", rand::random::<u64>()),
             source,
-            judges,
+            decider,
         };
-        exercise.refuse_a_second().await?;
-        exercise.tidy().await.context("ending an earlier exercise")?;
+        exercise.ensure_none_running().await?;
+        exercise.clean_up().await.context("ending an earlier exercise")?;
         Ok((exercise, clock))
     }
 
-    fn is_over(&self, outcome: &Outcome) -> bool {
-        outcome.is_over() || (!matches!(self.judges, Judges::Officers) && outcome.is_concluded())
+    fn is_finished(&self, outcome: &Outcome) -> bool {
+        outcome.is_finished() || (!matches!(self.decider, Decider::Officers) && outcome.is_concluded())
     }
 
     /// Fails if another exercise is running, because the two would remove each other's lanes.
-    async fn refuse_a_second(&self) -> anyhow::Result<()> {
+    async fn ensure_none_running(&self) -> anyhow::Result<()> {
         if self.lanes(TERMINAL).await?.iter().any(serves_exercise) {
             bail!("an exercise is already running: stop it, or wait until it finishes");
         }
@@ -158,51 +159,52 @@ impl Exercise {
     }
 
     /// Defines the lanes, starts their devices and sends the containers through.
-    async fn hold(&self, port: &Arc<Port>, wanted: &Options, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
-        let every_s = wanted.every.as_secs().max(1);
-        let count = (3_600 / every_s).div_ceil(PER_LANE).clamp(1, 16) as u32;
-        let taken = self.lanes("").await?;
-        let taken = taken.iter().filter_map(|lane| lane.definition.as_ref());
-        let first = taken.map(|definition| definition.lane).max().unwrap_or(0) + 1;
+    async fn execute(&self, port: &Arc<Port>, options: &Options, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
+        let interval_s = options.interval.as_secs().max(1);
+        let lane_count = (3_600 / interval_s).div_ceil(SCANS_PER_LANE_PER_HOUR).clamp(1, 16) as u32;
+        let existing = self.lanes("").await?;
+        let existing = existing.iter().filter_map(|lane| lane.definition.as_ref());
+        let first = existing.map(|definition| definition.lane).max().unwrap_or(0) + 1;
         let mut keys = BTreeMap::new();
-        let specs = (first..first + count).map(|lane| simulated_lane(TERMINAL, lane, Outfit::Full, &mut keys));
+        let specs = (first..first + lane_count).map(|lane| simulated_lane(TERMINAL, lane, Outfit::Full, &mut keys));
         let specs: Vec<LaneSpec> = specs.collect::<Result<_, _>>()?;
         for spec in &specs {
-            self.define(spec).await?;
+            self.define_lane(spec).await?;
         }
         start_devices(&specs, &keys, port);
-        if matches!(self.judges, Judges::Officers) {
+        if matches!(self.decider, Decider::Officers) {
             eprintln!(
-                "Sending {} containers to terminal {TERMINAL}, one every {every_s} s; those that are not released appear in the officers' queue. Press Ctrl-C to stop.",
-                wanted.containers
+                "Sending {} containers to terminal {TERMINAL}, one every {interval_s} s; those that are not released appear in the officers' queue. Press Ctrl-C to stop.",
+                options.containers
             );
         }
-        self.play(port, wanted.unmarked, outcomes).await
+        self.drive_containers(port, options.unmarked, outcomes).await
     }
 
     /// Announces each container when it is due, and closes its case once it is decided.
-    async fn play(&self, port: &Port, unmarked: bool, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
+    async fn drive_containers(&self, port: &Port, unmarked: bool, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
         let begin = port.clock.now();
-        while outcomes.iter().any(|outcome| !self.is_over(outcome)) {
+        while outcomes.iter().any(|outcome| !self.is_finished(outcome)) {
             let now = port.clock.now();
             for (visit, outcome) in port.plan.visits().iter().zip(&mut *outcomes) {
-                if self.is_over(outcome) || begin.plus_millis(visit.ready_after_ms) > now {
+                if self.is_finished(outcome) || begin.plus_millis(visit.ready_after_ms) > now {
                     continue;
                 }
                 match outcome.case {
                     None => outcome.case = Some(self.announce(visit, begin, unmarked).await?),
                     Some(case) => {
-                        self.look(case, outcome).await?;
-                        if self.is_over(outcome) {
-                            if let Judges::Simulated(scene) = &self.judges {
-                                outcome.ruling_counted = Some(self.rule(case, outcome.proposed, scene).await?);
+                        self.refresh_outcome(case, outcome).await?;
+                        if self.is_finished(outcome) {
+                            if let Decider::Simulated(scene) = &self.decider {
+                                outcome.ruling_apply_count =
+                                    Some(self.adjudicate_twice(case, outcome.proposed, scene).await?);
                             }
                             self.depart(visit.equipment.as_str(), case).await?;
                         }
                     }
                 }
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
@@ -217,30 +219,30 @@ impl Exercise {
                 truth: visit.truth.summary(),
             });
         }
-        let answer = self.ask(&request).await;
-        Ok(answer
+        let response = self.call(&request).await;
+        Ok(response
             .with_context(|| format!("announcing {}", visit.equipment))?
             .inspection)
     }
 
     /// Refreshes all unfinished outcomes. Must run before cleanup closes their cases.
-    async fn look_at_all(&self, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
-        for outcome in outcomes.iter_mut().filter(|outcome| !outcome.is_over()) {
+    async fn refresh_outcomes(&self, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
+        for outcome in outcomes.iter_mut().filter(|outcome| !outcome.is_finished()) {
             if let Some(case) = outcome.case {
-                self.look(case, outcome).await?;
+                self.refresh_outcome(case, outcome).await?;
             }
         }
         Ok(())
     }
 
-    async fn look(&self, case: u64, outcome: &mut Outcome) -> anyhow::Result<()> {
+    async fn refresh_outcome(&self, case: u64, outcome: &mut Outcome) -> anyhow::Result<()> {
         let request = pb::GetInspectionRequest {
             target: Some(pb::get_inspection_request::Target::Inspection(case)),
             view: pb::InspectionView::Basic.into(),
             ..pb::GetInspectionRequest::default()
         };
-        let found = self.ask(&request).await?.inspection.unwrap_or_default();
-        outcome.take_in(&found);
+        let inspection = self.call(&request).await?.inspection.unwrap_or_default();
+        outcome.update(&inspection);
         Ok(())
     }
 
@@ -249,48 +251,48 @@ impl Exercise {
             context: self.context(&format!("depart-{case}")),
             equipment_id: equipment.to_owned(),
         };
-        self.ask(&request).await.map(drop)
+        self.call(&request).await.map(drop)
     }
 
-    async fn define(&self, spec: &LaneSpec) -> anyhow::Result<()> {
+    async fn define_lane(&self, spec: &LaneSpec) -> anyhow::Result<()> {
         let request = pb::DefineLaneRequest {
             context: self.context(&format!("define-{}", spec.id.0)),
             definition: Some(encode_lane_spec(spec)),
         };
-        self.ask(&request)
+        self.call(&request)
             .await
             .map(drop)
             .with_context(|| format!("defining {}", spec.id))
     }
 
     /// Closes the remaining exercise cases, and removes the lanes once they are empty.
-    async fn tidy(&self) -> anyhow::Result<()> {
-        let end = Instant::now() + TIDY_WITHIN;
+    async fn clean_up(&self) -> anyhow::Result<()> {
+        let deadline = Instant::now() + CLEANUP_TIMEOUT;
         loop {
             let lanes = self.remove_lanes().await?;
-            let left = self.end_cases().await?;
-            if left == 0 && lanes.is_empty() {
+            let remaining = self.close_cases().await?;
+            if remaining == 0 && lanes.is_empty() {
                 return Ok(());
             }
-            if Instant::now() > end {
+            if Instant::now() > deadline {
                 bail!(
-                    "{left} containers of terminal {TERMINAL} are still on their lanes; run the command again to close their cases"
+                    "{remaining} containers of terminal {TERMINAL} are still on their lanes; run the command again to close their cases"
                 );
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Closes as many of the exercise terminal's cases as possible, and returns the number remaining.
-    async fn end_cases(&self) -> anyhow::Result<usize> {
+    async fn close_cases(&self) -> anyhow::Result<usize> {
         let request = pb::ListInspectionsRequest {
             terminal: TERMINAL.to_owned(),
             page_size: 500,
             ..pb::ListInspectionsRequest::default()
         };
-        let open = self.ask(&request).await?;
+        let open = self.call(&request).await?;
         // Count further pages as one remaining case, so that the caller runs another round.
-        let mut left = usize::from(!open.next_page_token.is_empty());
+        let mut remaining = usize::from(!open.next_page_token.is_empty());
         for case in open.inspections {
             match case.stage() {
                 pb::Stage::Announced | pb::Stage::Profiled | pb::Stage::Queued => {
@@ -300,18 +302,18 @@ impl Exercise {
                         reason: "the exercise is over".to_owned(),
                     };
                     // The withdrawal fails if the container was assigned to a lane in the meantime.
-                    left += usize::from(self.nodes.ask(&request).await.is_err());
+                    remaining += usize::from(self.nodes.call(&request).await.is_err());
                 }
-                pb::Stage::Assigned | pb::Stage::InPass => left += 1,
+                pb::Stage::Assigned | pb::Stage::InPass => remaining += 1,
                 _ => self.depart(&case.equipment_id, case.number).await?,
             }
         }
-        Ok(left)
+        Ok(remaining)
     }
 
     /// Closes the lanes of the terminal, removes those that are empty, and returns the others.
     async fn remove_lanes(&self) -> anyhow::Result<Vec<LaneId>> {
-        let mut left = Vec::new();
+        let mut remaining = Vec::new();
         for lane in self.lanes(TERMINAL).await? {
             let number = lane.definition.map_or(0, |definition| definition.lane);
             let close = pb::CloseLaneRequest {
@@ -319,16 +321,16 @@ impl Exercise {
                 lane: number,
                 reason: "the exercise is over".to_owned(),
             };
-            self.ask(&close).await?;
+            self.call(&close).await?;
             let remove = pb::RemoveLaneRequest {
                 context: self.context(&format!("remove-{number}-{:08x}", rand::random::<u32>())),
                 lane: number,
             };
-            if self.nodes.ask(&remove).await.is_err() {
-                left.push(LaneId(number));
+            if self.nodes.call(&remove).await.is_err() {
+                remaining.push(LaneId(number));
             }
         }
-        Ok(left)
+        Ok(remaining)
     }
 
     /// Lists the lanes of `terminal`, or all lanes if `terminal` is empty.
@@ -337,21 +339,20 @@ impl Exercise {
             terminal: terminal.to_owned(),
             consistency: pb::Consistency::Lease.into(),
         };
-        Ok(self.ask(&request).await?.lanes)
+        Ok(self.call(&request).await?.lanes)
     }
 
     /// Sends a request and retries through cluster outages, because an exercise may run for days.
-    async fn ask<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
-        let end = Instant::now() + AWAY_AT_MOST;
+    async fn call<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
+        let deadline = Instant::now() + MAX_CLUSTER_OUTAGE;
         loop {
-            match self.nodes.ask(request).await {
-                Err(unanswered)
-                    if (unanswered.unknown || read_again_after(&unanswered.status).is_some())
-                        && Instant::now() < end =>
+            match self.nodes.call(request).await {
+                Err(error)
+                    if (error.unknown || read_retry_delay(&error.status).is_some()) && Instant::now() < deadline =>
                 {
-                    sleep(LOOK_EVERY).await;
+                    sleep(POLL_INTERVAL).await;
                 }
-                answer => return asked(answer),
+                result => return with_status_message(result),
             }
         }
     }
@@ -359,7 +360,7 @@ impl Exercise {
     fn context(&self, request: &str) -> Option<pb::RequestContext> {
         Some(pb::RequestContext {
             source: self.source.clone(),
-            request_id: format!("{}-{request}", self.run),
+            request_id: format!("{}-{request}", self.run_id),
             principal: self.source.clone(),
         })
     }
@@ -368,12 +369,13 @@ impl Exercise {
 /// Returns whether a running exercise is using the lane. Lanes left behind by a killed exercise have no attached
 /// devices and do not count.
 pub(crate) fn serves_exercise(lane: &pb::Lane) -> bool {
-    let attached =
-        |defined: &pb::LaneDefinition| defined.terminal == TERMINAL && lane.absent.len() < defined.devices.len();
+    let attached = |definition: &pb::LaneDefinition| {
+        definition.terminal == TERMINAL && lane.absent.len() < definition.devices.len()
+    };
     lane.open && lane.node.is_some() && lane.definition.as_ref().is_some_and(attached)
 }
 
 /// Reduces a call's error to its status message.
-fn asked<A>(answer: Result<A, Unanswered>) -> anyhow::Result<A> {
-    answer.map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
+fn with_status_message<A>(result: Result<A, CallError>) -> anyhow::Result<A> {
+    result.map_err(|error| anyhow::anyhow!("{}", error.status.message()))
 }

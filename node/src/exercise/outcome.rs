@@ -16,28 +16,28 @@ pub(crate) struct Outcome {
     /// The engine's recommendation, or `Unspecified` until there is a conclusion.
     pub(crate) proposed: pb::Tier,
     /// How many times the simulated officer's ruling was applied. Should be exactly once.
-    pub(crate) ruling_counted: Option<usize>,
+    pub(crate) ruling_apply_count: Option<usize>,
     /// Whether the case has departed, been withdrawn or been closed.
     ended: bool,
     /// Each officer's name and ruling, in order.
-    pub(crate) decided: Vec<(String, pb::Ruling)>,
+    pub(crate) rulings: Vec<(String, pb::Ruling)>,
 }
 
 impl Outcome {
-    pub(super) fn of(visit: &Visit) -> Self {
+    pub(super) fn for_visit(visit: &Visit) -> Self {
         Self {
             container: visit.equipment.to_string(),
             threat: !visit.truth.is_honest(),
             truth: visit.truth.summary(),
             case: None,
             proposed: pb::Tier::Unspecified,
-            ruling_counted: None,
+            ruling_apply_count: None,
             ended: false,
-            decided: Vec::new(),
+            rulings: Vec::new(),
         }
     }
 
-    pub(super) fn take_in(&mut self, case: &pb::Inspection) {
+    pub(super) fn update(&mut self, case: &pb::Inspection) {
         self.proposed = case
             .conclusion
             .as_ref()
@@ -46,8 +46,11 @@ impl Outcome {
             case.stage(),
             pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
         );
-        let decided = case.adjudications.iter().map(|one| (one.by.clone(), one.ruling()));
-        self.decided = decided.collect();
+        let rulings = case
+            .adjudications
+            .iter()
+            .map(|adjudication| (adjudication.by.clone(), adjudication.ruling()));
+        self.rulings = rulings.collect();
     }
 
     pub(super) fn is_concluded(&self) -> bool {
@@ -55,13 +58,13 @@ impl Outcome {
     }
 
     /// Returns whether the container needs no further decision.
-    pub(super) fn is_over(&self) -> bool {
-        self.ended || self.proposed == pb::Tier::Release || !self.decided.is_empty()
+    pub(super) fn is_finished(&self) -> bool {
+        self.ended || self.proposed == pb::Tier::Release || !self.rulings.is_empty()
     }
 
     /// Returns whether the decision matches the true contents, or `None` if there is no decision yet.
-    pub(crate) fn is_right(&self) -> Option<bool> {
-        let released = match self.decided.last() {
+    pub(crate) fn is_correct(&self) -> Option<bool> {
+        let released = match self.rulings.last() {
             Some((_, ruling)) => *ruling == pb::Ruling::Release,
             None if self.proposed == pb::Tier::Release => true,
             None => return None,
@@ -75,23 +78,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_exercise_is_right_when_only_honest_containers_go() {
-        let mut one = Outcome {
+    fn releasing_a_threat_is_incorrect() {
+        let mut outcome = Outcome {
             container: "MSKU1234565".to_owned(),
             threat: true,
             truth: "weapons (20 kg)".to_owned(),
             case: Some(7),
             proposed: pb::Tier::Exam,
-            ruling_counted: None,
+            ruling_apply_count: None,
             ended: false,
-            decided: Vec::new(),
+            rulings: Vec::new(),
         };
-        assert_eq!((one.is_over(), one.is_right()), (false, None));
-        one.decided = vec![("person/ana".to_owned(), pb::Ruling::Release)];
-        assert_eq!((one.is_over(), one.is_right()), (true, Some(false)));
-        one.decided.push(("person/ben".to_owned(), pb::Ruling::Seize));
-        assert_eq!(one.is_right(), Some(true));
-        (one.decided, one.proposed) = (Vec::new(), pb::Tier::Release);
-        assert_eq!((one.is_over(), one.is_right()), (true, Some(false)));
+        assert_eq!((outcome.is_finished(), outcome.is_correct()), (false, None));
+        outcome.rulings = vec![("person/ana".to_owned(), pb::Ruling::Release)];
+        assert_eq!((outcome.is_finished(), outcome.is_correct()), (true, Some(false)));
+        outcome.rulings.push(("person/ben".to_owned(), pb::Ruling::Seize));
+        assert_eq!(outcome.is_correct(), Some(true));
+        (outcome.rulings, outcome.proposed) = (Vec::new(), pb::Tier::Release);
+        assert_eq!((outcome.is_finished(), outcome.is_correct()), (true, Some(false)));
     }
 }

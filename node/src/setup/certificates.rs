@@ -12,18 +12,20 @@ use portcullis_identity::{Files, Identity};
 
 use super::{commands, network};
 use crate::cli::SetupArgs;
-use crate::installation::{DOCUMENTS, GATEWAY, Holder, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER};
+use crate::installation::{
+    CertificateHolder, DOCUMENTS, GATEWAY, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER,
+};
 use crate::output::remark;
 
 const CA_DIRECTORY: &str = "pki";
-const HOLDERS: [Holder; 5] = [NODE, GATEWAY, DOCUMENTS, WORKER, ROOT];
+const HOLDERS: [CertificateHolder; 5] = [NODE, GATEWAY, DOCUMENTS, WORKER, ROOT];
 const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 /// Renew well ahead of the expiry warnings, which start 14 days before a certificate expires.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Kept short, because a suspended machine may wake up with expired certificates.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-pub(super) fn authority(installation: &Installation) -> anyhow::Result<Authority> {
+pub(super) fn open_ca(installation: &Installation) -> anyhow::Result<Authority> {
     let dir = installation.file(CA_DIRECTORY);
     ensure!(
         dir.exists(),
@@ -51,7 +53,7 @@ pub(super) fn check(installation: &Installation, settings: &Settings, args: &Set
             "--certificate: it has expired; give a current one"
         );
     } else if settings.provisioned {
-        let authority = authority(installation)?;
+        let authority = open_ca(installation)?;
         let mut others = authority.records()?;
         others.retain(|record| !record.revoked && HOLDERS.iter().all(|holder| holder.name != record.name));
         ensure!(
@@ -82,10 +84,10 @@ pub(super) fn install(installation: &Installation, settings: &Settings, allow: &
         let staged = dir.with_extension("new");
         let _ = std::fs::remove_dir_all(&staged);
         std::fs::DirBuilder::new().mode(0o700).create(&staged)?;
-        Authority::found_constrained(&staged, "port", &hosts)?;
+        Authority::init_constrained(&staged, "port", &hosts)?;
         std::fs::rename(&staged, &dir)?;
     }
-    let authority = authority(installation)?;
+    let authority = open_ca(installation)?;
     if !hosts.iter().all(|host| authority.permits(host)) {
         authority.permit(&hosts)?;
         remark(
@@ -121,8 +123,12 @@ pub(super) async fn renew_forever(installation: &Installation, settings: &Settin
     }
 }
 
-fn issue_due(installation: &Installation, settings: &Settings, now: SystemTime) -> anyhow::Result<Vec<Holder>> {
-    let (authority, dir) = (authority(installation)?, installation.file(CA_DIRECTORY));
+fn issue_due(
+    installation: &Installation,
+    settings: &Settings,
+    now: SystemTime,
+) -> anyhow::Result<Vec<CertificateHolder>> {
+    let (authority, dir) = (open_ca(installation)?, installation.file(CA_DIRECTORY));
     // Lock the CA, because the renewal timer may fire while setup is running.
     let lock = File::open(&dir)?;
     lock.lock()?;
@@ -148,11 +154,11 @@ fn issue_due(installation: &Installation, settings: &Settings, now: SystemTime) 
     Ok(renewed)
 }
 
-fn is_current(installation: &Installation, holder: Holder, hosts: &[String], now: SystemTime) -> bool {
+fn is_current(installation: &Installation, holder: CertificateHolder, hosts: &[String], now: SystemTime) -> bool {
     let file = installation.file(holder.file);
     let files = Files {
         revoked: Some(installation.file(CA_DIRECTORY).join(REVOKED)),
-        ..Files::one(&file)
+        ..Files::from_bundle(&file)
     };
     Identity::read(files, Vec::new()).is_ok_and(|identity| !identity.is_invalid())
         && WebCertificate::read(&file, &file).is_ok_and(|leaf| {
@@ -198,7 +204,7 @@ mod tests {
         assert_eq!(due(&settings, 61), HOLDERS);
         assert_eq!(due(&settings, 400), HOLDERS);
 
-        authority(installation)
+        open_ca(installation)
             .unwrap()
             .revoke(&WORKER.name.parse().unwrap())
             .unwrap();

@@ -6,13 +6,13 @@ use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::installation::{Holder, Installation, ROOT, Settings};
+use crate::installation::{CertificateHolder, Installation, ROOT, Settings};
 
 /// Builds a command that runs this binary in the configuration directory, with the cluster's endpoints and the identity
 /// of `holder`.
-pub(super) fn command(installation: &Installation, settings: &Settings, holder: Holder) -> Command {
-    let running = std::env::current_exe().ok().filter(|program| program.exists());
-    let mut command = Command::new(running.as_ref().unwrap_or(&settings.program));
+pub(super) fn command(installation: &Installation, settings: &Settings, holder: CertificateHolder) -> Command {
+    let current_exe = std::env::current_exe().ok().filter(|program| program.exists());
+    let mut command = Command::new(current_exe.as_ref().unwrap_or(&settings.program));
     command
         .current_dir(&installation.config)
         .env("PORTCULLIS_ENDPOINT", settings.endpoints().join(","))
@@ -29,19 +29,20 @@ pub(super) struct RootShell<'a>(pub(super) &'a Installation, pub(super) &'a Sett
 
 impl RootShell<'_> {
     /// Runs a command and returns its JSON output. `subcommand` is split at spaces; `values` are passed verbatim.
-    pub(super) async fn run(&self, fixed: &str, values: &[&str]) -> anyhow::Result<Value> {
+    pub(super) async fn run(&self, subcommand: &str, values: &[&str]) -> anyhow::Result<Value> {
         let mut command = command(self.0, self.1, ROOT);
         command
-            .args(fixed.split(' '))
+            .args(subcommand.split(' '))
             .args(values)
             .args(["--output=json", "--timeout=30s"]);
         let output = Box::pin(command.output()).await.context("starting portcullis")?;
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(
             output.status.success(),
-            "`portcullis {fixed}` failed: {}",
+            "`portcullis {subcommand}` failed: {}",
             errors.trim()
         );
-        serde_json::from_slice(&output.stdout).with_context(|| format!("reading the output of `portcullis {fixed}`"))
+        serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("reading the output of `portcullis {subcommand}`"))
     }
 }

@@ -9,11 +9,11 @@ use anyhow::{Context as _, ensure};
 use portcullis_config::NodeConfig;
 use portcullis_domain::id::{ClusterId, NodeId};
 use portcullis_identity::authority::REVOKED;
-use portcullis_server::backup::first_folder;
+use portcullis_server::backup::init_first_node;
 use toml::{Table, Value};
 
 use super::questions::backup_directory;
-use super::token::PACKAGED;
+use super::token::PACKAGED_CONFIG;
 use crate::installation::{
     DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, ROOT, Settings, WEB_CERTIFICATE,
 };
@@ -41,7 +41,7 @@ pub(super) fn check_existing(installation: &Installation, saved: Option<&Setting
 }
 
 fn is_packaged(config: &Path) -> bool {
-    std::fs::read(config).is_ok_and(|content| content == PACKAGED.as_bytes())
+    std::fs::read(config).is_ok_and(|content| content == PACKAGED_CONFIG.as_bytes())
 }
 
 /// Ignores `lost+found`, so that a newly formatted ext4 volume counts as empty.
@@ -99,7 +99,7 @@ pub(super) fn create_directories(
             create_directory(&backups, 0o700).context("--backup-to")?;
             if is_default || is_empty(&backups) {
                 // A network share may reject `chown` and still be writable.
-                let _ = hand_over(installation, &backups);
+                let _ = chown_to_service_user(installation, &backups);
             }
         }
         match check_access(installation, &backups, "-w", "write to") {
@@ -110,7 +110,7 @@ pub(super) fn create_directories(
     create_directory(&installation.config, 0o755)?;
     for directory in [&installation.gateway_state, &installation.worker_state] {
         create_directory(directory, 0o700)?;
-        hand_over(installation, directory)?;
+        chown_to_service_user(installation, directory)?;
     }
     Ok(())
 }
@@ -147,10 +147,10 @@ pub(super) fn check_access(
 }
 
 /// Transfers the root-owned files in `directory` to the service user.
-pub(super) fn hand_over(installation: &Installation, directory: &Path) -> anyhow::Result<()> {
+pub(super) fn chown_to_service_user(installation: &Installation, directory: &Path) -> anyhow::Result<()> {
     installation
         .service_user()
-        .map_or(Ok(()), |user| user.take_over(directory))
+        .map_or(Ok(()), |user| user.chown_root_files(directory))
 }
 
 /// Writes the node and gateway configurations, and bootstraps a new cluster if the data directory is empty.
@@ -190,11 +190,11 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
         let staged = data.with_extension("setup");
         let _ = std::fs::remove_dir_all(&staged);
         create_directory(&staged, 0o700)?;
-        first_folder(&staged, ClusterId(rand::random()), NodeId(1), &listen)?;
+        init_first_node(&staged, ClusterId(rand::random()), NodeId(1), &listen)?;
         std::fs::rename(&staged, &data)
             .with_context(|| format!("creating {}; mount a data disk one level above it", data.display()))?;
     }
-    hand_over(installation, &data)
+    chown_to_service_user(installation, &data)
 }
 
 pub(super) fn write_gateway_environment(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {

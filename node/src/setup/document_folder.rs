@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use toml::Value;
 
-use super::configuration::{check_access, create_directory, hand_over, read, update};
+use super::configuration::{check_access, chown_to_service_user, create_directory, read, update};
 use super::questions::backup_directory;
 use crate::installation::{Installation, PARTNERS_CONFIG, Settings};
 use crate::output::remark;
@@ -52,7 +52,7 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
     let is_new = previous != Some(folder);
     if is_new && !folder.exists() {
         create_directory(folder, 0o770).context("--document-folder")?;
-        hand_over(installation, folder)?;
+        chown_to_service_user(installation, folder)?;
         remark(format!(
             "Created {}. Share it with those who receive the documents.",
             folder.display()
@@ -70,7 +70,7 @@ pub(super) fn create(installation: &Installation, folder: &Path, previous: Optio
         result => result.context("--document-folder")?,
     }
     create_directory(&installation.edi_state, 0o700)?;
-    hand_over(installation, &installation.edi_state)
+    chown_to_service_user(installation, &installation.edi_state)
 }
 
 pub(super) fn configure(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::commands;
 use crate::installation::{
-    DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Holder, Installation, NODE, NODE_CONFIG, PARTNERS_CONFIG, Settings,
+    CertificateHolder, DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, PARTNERS_CONFIG, Settings,
 };
 use crate::output::remark;
 
@@ -34,7 +34,7 @@ pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
 
 impl Children {
     /// Starts the node, a gateway or the worker, and restarts it whenever it exits.
-    pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: Holder) {
+    pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: CertificateHolder) {
         let mut command = commands::command(installation, settings, service);
         match service {
             NODE => command

@@ -18,7 +18,7 @@ use std::fs::File;
 use std::net::TcpListener;
 
 use anyhow::{Context as _, bail, ensure};
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::signal::shutdown_signal;
 use serde_json::json;
 
 use self::foreground::Children;
@@ -106,7 +106,7 @@ async fn run_in_foreground(
     installation: &Installation,
     mut settings: Settings,
 ) -> anyhow::Result<()> {
-    let stop = asked_to_stop();
+    let stop = shutdown_signal();
     let mut children = Children::default();
     let serve = async {
         children.start(installation, &settings, NODE);

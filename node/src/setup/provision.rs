@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::commands::{self, RootShell};
-use super::configuration::{SCANNER, hand_over, write_gateway_environment};
+use super::configuration::{SCANNER, chown_to_service_user, write_gateway_environment};
 use crate::installation::{DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
 
 const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
@@ -76,20 +76,22 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let RootShell(installation, settings) = shell;
     let key = shell.run("scanner key --config", &[GATEWAY_CONFIG]).await?;
     let key = key["public_key"].as_str().context("the gateway has no key")?;
-    hand_over(installation, &installation.gateway_state)?;
+    chown_to_service_user(installation, &installation.gateway_state)?;
 
     let listed = shell.run("scanner ls", &[]).await?;
     let mut definitions = items(&listed["scanners"]).iter().map(|scanner| &scanner["definition"]);
-    let known = definitions.find(|definition| definition["name"] == SCANNER);
-    let known_key = known.and_then(|known| known["public_key"].as_str()).unwrap_or_default();
-    let terminal = known
-        .and_then(|known| known["terminal"].as_str())
+    let existing = definitions.find(|definition| definition["name"] == SCANNER);
+    let existing_key = existing
+        .and_then(|existing| existing["public_key"].as_str())
+        .unwrap_or_default();
+    let terminal = existing
+        .and_then(|existing| existing["terminal"].as_str())
         .unwrap_or(&settings.terminal);
     // After provisioning, a missing scanner or key means that the administrator removed it.
-    if known_key == key || (known_key.is_empty() && settings.provisioned) {
+    if existing_key == key || (existing_key.is_empty() && settings.provisioned) {
         return Ok(());
     }
-    if known_key.is_empty() {
+    if existing_key.is_empty() {
         add_observed_scanner(shell, terminal).await?;
     }
     shell

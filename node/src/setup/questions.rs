@@ -107,14 +107,14 @@ pub(super) fn resolve(
         parse_store,
     )?;
     let backups = backup_directory(&backup_to);
-    for own in backups
+    for directory in backups
         .iter()
         .chain([&installation.data, &installation.gateway_state, &installation.config])
     {
         ensure!(
-            !own.starts_with(&scanner_folder),
+            !directory.starts_with(&scanner_folder),
             "--scanner-folder: it contains {}, whose files would be mistaken for scans; choose another folder",
-            own.display()
+            directory.display()
         );
     }
     let admin = prompt.ask(
@@ -282,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_answer_is_asked_again_and_a_wrong_flag_is_refused() {
+    fn invalid_answer_prompts_again_and_invalid_flag_fails() {
         let mut prompt = Prompt(Some(Box::new(&b"Berlin\n Europe/Berlin \n\n"[..])));
         let mut ask = |given: Option<&str>| prompt.ask(("--time-zone", given), "Zone", "UTC", parse_time_zone);
         assert_eq!(ask(Some("Mars")).unwrap_err().to_string(), "--time-zone");

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::certificates::authority;
+use super::certificates::open_ca;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
 use crate::installation::{Installation, NODE_CONFIG, ROOT, Settings};
 
@@ -15,7 +15,7 @@ pub(super) fn print(
 ) -> anyhow::Result<()> {
     let (console, authority) = (
         format!("https://{}", settings.public_endpoint()),
-        authority(installation)?,
+        open_ca(installation)?,
     );
     let (endpoint, identity) = (settings.command_endpoints().join(","), installation.file(ROOT.file));
     let user = settings.admin.trim_start_matches("person/");

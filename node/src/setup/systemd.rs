@@ -10,7 +10,7 @@ use anyhow::{Context as _, ensure};
 use super::configuration::create_directory;
 use super::questions::backup_directory;
 use crate::cli::SetupArgs;
-use crate::installation::{INSTALLED_PROGRAM, Installation, Settings};
+use crate::installation::{INSTALLED_BINARY, Installation, Settings};
 
 const NODE: &str = "portcullis.service";
 const GATEWAY: &str = "portcullis-scanner.service";
@@ -69,8 +69,8 @@ pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &S
     );
     if has_package() {
         ensure!(
-            settings.program == Path::new(INSTALLED_PROGRAM),
-            "the package is installed; run `{INSTALLED_PROGRAM} setup`"
+            settings.program == Path::new(INSTALLED_BINARY),
+            "the package is installed; run `{INSTALLED_BINARY} setup`"
         );
         return Ok(());
     }
@@ -93,8 +93,8 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
             "portcullis-restore-test.timer",
         ])?;
     } else {
-        if settings.program != Path::new(INSTALLED_PROGRAM) {
-            write(Path::new(INSTALLED_PROGRAM), &std::fs::read(&settings.program)?, 0o755)?;
+        if settings.program != Path::new(INSTALLED_BINARY) {
+            write(Path::new(INSTALLED_BINARY), &std::fs::read(&settings.program)?, 0o755)?;
         }
         for (name, unit) in UNITS {
             write(&Path::new("/lib/systemd/system").join(name), unit.as_bytes(), 0o644)?;
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_stays_one_word_without_specifiers() {
+    fn quote_escapes_quotes_backslashes_and_specifiers() {
         assert_eq!(quote(r#"/mnt/a "b" %h\"#), r#""/mnt/a \"b\" %%h\\""#);
     }
 }

@@ -11,12 +11,12 @@ use crate::invitation::Invitation;
 use crate::ownership::Owner;
 
 /// The default configuration installed by the package. No other configuration may be overwritten.
-pub(super) const PACKAGED: &str = include_str!("../../../deploy/debian/node.toml");
+pub(super) const PACKAGED_CONFIG: &str = include_str!("../../../deploy/debian/node.toml");
 
 pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Result<()> {
     let invitation = Invitation::read(&args.token)?;
     let config = args.config_dir.join("node.toml");
-    if std::fs::read(&config).is_ok_and(|known| known != PACKAGED.as_bytes()) {
+    if std::fs::read(&config).is_ok_and(|existing| existing != PACKAGED_CONFIG.as_bytes()) {
         bail!(
             "{} already configures this machine; move it away to set the machine up as another node",
             config.display()
@@ -29,15 +29,16 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
         .filter(|parent| !parent.as_os_str().is_empty() && !parent.exists())
     {
         std::fs::create_dir_all(parent).with_context(|| format!("creating {}", parent.display()))?;
-        owner.map(|owner| owner.take_over(parent)).transpose()?;
+        owner.map(|owner| owner.chown_root_files(parent)).transpose()?;
     }
     let files = invitation.install(&args.config_dir, &args.data_dir)?;
     if let Some(owner) = owner {
         files.iter().try_for_each(|file| {
-            share(file, owner).with_context(|| format!("granting the service read access to {}", file.display()))
+            grant_read_access(file, owner)
+                .with_context(|| format!("granting the service read access to {}", file.display()))
         })?;
         if args.data_dir.exists() {
-            owner.take_over(&args.data_dir)?;
+            owner.chown_root_files(&args.data_dir)?;
         }
     }
     print_document(
@@ -53,7 +54,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
 }
 
 /// Makes a file readable by the service and writable only by root.
-fn share(file: &Path, owner: Owner) -> std::io::Result<()> {
+fn grant_read_access(file: &Path, owner: Owner) -> std::io::Result<()> {
     chown(file, None, Some(owner.group))?;
     std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o640))
 }

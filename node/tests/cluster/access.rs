@@ -6,13 +6,13 @@ use portcullis_identity::authority::replace;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
-use crate::certified::{Port, RUN, refused, run};
 use crate::support::{Timeouts, eventually, free_port, program};
+use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
-    let port = Port::found().await;
+async fn roles_are_enforced_and_the_log_records_the_authenticated_name() {
+    let port = Port::launch().await;
     let announce = |terminal: &'static str, equipment: &'static str| {
         [
             "announce",
@@ -26,19 +26,22 @@ async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
             "the-minister",
         ]
     };
-    refused(
-        &port.by("system-tos-1", &announce("T1", "MSKU1234565")).await,
+    assert_denied(
+        &port.run_as("system-tos-1", &announce("T1", "MSKU1234565")).await,
         "NOT_PERMITTED",
     );
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
-    let announced = port.by("system-tos-1", &announce("T1", "MSKU1234565")).await.good();
-    refused(
-        &port.by("system-tos-1", &announce("T2", "TEMU3412100")).await,
+    let announced = port
+        .run_as("system-tos-1", &announce("T1", "MSKU1234565"))
+        .await
+        .ok_json();
+    assert_denied(
+        &port.run_as("system-tos-1", &announce("T2", "TEMU3412100")).await,
         "NOT_PERMITTED",
     );
-    refused(&port.by("system-tos-1", &["access", "ls"]).await, "administrator");
+    assert_denied(&port.run_as("system-tos-1", &["access", "ls"]).await, "administrator");
     let entry = announced["announced"][0]["entry"].to_string();
-    let logged = port.by("person-ana", &["log", "entry", &entry]).await;
+    let logged = port.run_as("person-ana", &["log", "entry", &entry]).await;
     assert!(
         logged.stdout.contains("system/tos-1") && !logged.stdout.contains("the-minister"),
         "{logged:?}"
@@ -46,51 +49,53 @@ async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
 
     // Revoking a role takes effect on every node without a restart.
     port.grant("person/ben", "viewer", &[]).await;
-    port.by("person-ben", &["lane", "ls"]).await.good();
+    port.run_as("person-ben", &["lane", "ls"]).await.ok_json();
     port.grant("person/ben", "officer", &["--terminal", "T2"]).await;
     let revoke = ["access", "revoke", "person/ben", "--reason", "has left"];
-    port.by("person-ana", &revoke).await.good();
+    port.run_as("person-ana", &revoke).await.ok_json();
     eventually("ben is refused", async || {
-        let seen = port.by("person-ben", &["lane", "ls"]).await;
-        if seen.code == Some(4) {
+        let output = port.run_as("person-ben", &["lane", "ls"]).await;
+        if output.code == Some(4) {
             Ok(())
         } else {
-            Err(format!("{seen:?}"))
+            Err(format!("{output:?}"))
         }
     })
     .await;
-    let last = ["access", "revoke", "person/ana", "administrator", "--reason", "bored"];
-    let last = port.by("person-ana", &last).await;
+    let revoke_last_admin = ["access", "revoke", "person/ana", "administrator", "--reason", "bored"];
+    let revoke_last_admin = port.run_as("person-ana", &revoke_last_admin).await;
     assert!(
-        last.code == Some(6) && last.stderr.contains("LAST_ADMINISTRATOR"),
-        "{last:?}"
+        revoke_last_admin.code == Some(6) && revoke_last_admin.stderr.contains("LAST_ADMINISTRATOR"),
+        "{revoke_last_admin:?}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_honest_hear_why() {
-    let port = Port::found().await;
+async fn missing_foreign_and_revoked_certificates_are_refused_with_a_reason() {
+    let port = Port::launch().await;
     let endpoints = port.addresses.join(",");
     // Without a certificate, the command fails immediately, names the missing option and states that nothing was
     // written.
     let announce = ["announce", "--equipment", "TEMU3412100", "--goods", "steel"];
-    let plain = run(&[&announce[..], &["--endpoint", &endpoints]].concat()).await;
-    refused(&plain, "--identity FILE");
-    assert!(plain.stderr.contains("without any effect"), "{plain:?}");
+    let anonymous = run(&[&announce[..], &["--endpoint", &endpoints]].concat()).await;
+    assert_denied(&anonymous, "--identity FILE");
+    assert!(anonymous.stderr.contains("without any effect"), "{anonymous:?}");
 
-    let other = port.path("other");
-    run(&["pki", "init", "--dir", &other, "--name", "north"]).await.good();
+    let foreign_ca = port.path("other");
+    run(&["pki", "init", "--dir", &foreign_ca, "--name", "north"])
+        .await
+        .ok_json();
     std::fs::rename(port.path("person-ben.pem"), port.path("ben-before.pem")).unwrap();
-    port.issue(&other, "person", "ben").await;
-    let foreign = port.by("person-ben", &["cluster", "status"]).await;
-    refused(&foreign, "cannot be verified with the CA in your identity file");
+    port.issue(&foreign_ca, "person", "ben").await;
+    let foreign = port.run_as("person-ben", &["cluster", "status"]).await;
+    assert_denied(&foreign, "cannot be verified with the CA in your identity file");
 
     port.grant("system/tos-1", "viewer", &[]).await;
-    port.by("system-tos-1", &["lane", "ls"]).await.good();
+    port.run_as("system-tos-1", &["lane", "ls"]).await.ok_json();
     let endpoints = port.addresses.join(",");
     let identity = port.path("system-tos-1.pem");
-    let mut following = program()
+    let mut tail = program()
         .args([
             "events",
             "tail",
@@ -105,40 +110,47 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
         .stderr(std::process::Stdio::piped())
         .spawn()
         .unwrap();
-    let mut events = BufReader::new(following.stdout.take().unwrap());
-    let mut remarks = BufReader::new(following.stderr.take().unwrap());
+    let mut events = BufReader::new(tail.stdout.take().unwrap());
+    let mut stderr = BufReader::new(tail.stderr.take().unwrap());
     assert!(events.read_line(&mut String::new()).await.unwrap() > 0);
     run(&["pki", "revoke", "--dir", &port.path("pki"), "system/tos-1"])
         .await
-        .good();
+        .ok_json();
     eventually("the certificate is rejected", async || {
-        let seen = port.by("system-tos-1", &["lane", "ls"]).await;
-        if seen.code == Some(0) { Err(seen.stdout) } else { Ok(()) }
+        let output = port.run_as("system-tos-1", &["lane", "ls"]).await;
+        if output.code == Some(0) {
+            Err(output.stdout)
+        } else {
+            Ok(())
+        }
     })
     .await;
     // Each node reloads the revocation list independently.
     let revoked = eventually("the leader refuses the certificate", async || {
-        let seen = port.by("system-tos-1", &announce).await;
-        if seen.stderr.contains("NOT_PERMITTED") {
-            Err(seen.stderr)
+        let output = port.run_as("system-tos-1", &announce).await;
+        if output.stderr.contains("NOT_PERMITTED") {
+            Err(output.stderr)
         } else {
-            Ok(seen)
+            Ok(output)
         }
     })
     .await;
-    refused(&revoked, "CERTIFICATE_REFUSED");
+    assert_denied(&revoked, "CERTIFICATE_REFUSED");
 
     // A node's certificate permits only the operations that nodes need.
-    port.by("node-2", &["lane", "ls"]).await.good();
+    port.run_as("node-2", &["lane", "ls"]).await.ok_json();
     let by_node = ["access", "grant", "person/eve", "officer", "--reason", "night"];
-    refused(&port.by("node-2", &by_node).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as("node-2", &by_node).await, "NOT_PERMITTED");
 
     // The revocation also closes the event stream that was already open.
-    let mut remark = String::new();
-    let cut = remarks.read_line(&mut remark);
-    tokio::time::timeout(RUN, cut).await.expect("the stream should be closed").unwrap();
-    assert!(remark.contains("unavailable on all nodes"), "{remark}");
-    following.kill().await.unwrap();
+    let mut error_line = String::new();
+    let read_error = stderr.read_line(&mut error_line);
+    tokio::time::timeout(COMMAND_TIMEOUT, read_error)
+        .await
+        .expect("the stream should be closed")
+        .unwrap();
+    assert!(error_line.contains("unavailable on all nodes"), "{error_line}");
+    tail.kill().await.unwrap();
 
     // A node refuses to start with another node's certificate.
     let text = std::fs::read_to_string(port.path("node-2.toml")).unwrap();
@@ -152,66 +164,68 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
 }
 
 async fn run_node(config: &str) -> String {
-    let ended = program().args(["node", "run", "--config", config]).output();
-    let ended = tokio::time::timeout(RUN, ended).await.unwrap().unwrap();
-    String::from_utf8_lossy(&ended.stderr).into_owned()
+    let output = program().args(["node", "run", "--config", config]).output();
+    let output = tokio::time::timeout(COMMAND_TIMEOUT, output).await.unwrap().unwrap();
+    String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn certificates_and_their_authority_are_exchanged_under_load_and_no_request_fails() {
-    let port = Port::found().await;
+async fn certificates_and_ca_rotate_under_load_without_failed_requests() {
+    let port = Port::launch().await;
     port.grant("system/tos-1", "system", &[]).await;
-    let times = |node: usize| {
+    let reload_count = |node: usize| {
         let log = std::fs::read_to_string(port.path(&format!("log-{node}"))).unwrap();
-        log.matches("new certificates hold").count()
+        log.matches("new certificates are in effect").count()
     };
     let mut sent = 0;
     // Keeps announcing containers until all nodes have reloaded their certificates.
-    let mut until_read = async |before: [usize; 3]| {
-        let from = sent;
-        while (1..=3).any(|node| times(node) == before[node - 1]) || sent < from + 5 {
+    let mut announce_until_reloaded = async |before: [usize; 3]| {
+        let sent_before = sent;
+        while (1..=3).any(|node| reload_count(node) == before[node - 1]) || sent < sent_before + 5 {
             let equipment = format!("TESU{sent:07}");
             let announce = ["announce", "--equipment", &equipment, "--goods", "steel"];
-            port.by("system-tos-1", &announce).await.good();
+            port.run_as("system-tos-1", &announce).await.ok_json();
             sent += 1;
-            assert!(sent < from + 200, "the nodes did not reload their certificates");
+            assert!(sent < sent_before + 200, "the nodes did not reload their certificates");
         }
     };
-    let now = || [1, 2, 3].map(times);
-    let everybody = ["node-1", "node-2", "node-3", "system-tos-1", "person-ana"];
+    let reload_counts = || [1, 2, 3].map(reload_count);
+    let identities = ["node-1", "node-2", "node-3", "system-tos-1", "person-ana"];
     let read = |name: &str| std::fs::read_to_string(port.path(name)).unwrap();
     let write = |name: &str, content: &str| replace(Path::new(&port.path(name)), content).unwrap();
 
-    let (pki, before) = (port.path("pki"), now());
-    for node in &everybody[..3] {
+    let (pki, before) = (port.path("pki"), reload_counts());
+    for node in &identities[..3] {
         let file = port.path(&format!("{node}.pem"));
         let old = std::fs::read(&file).unwrap();
-        run(&["pki", "renew", "--dir", &pki, &file]).await.good();
+        run(&["pki", "renew", "--dir", &pki, &file]).await.ok_json();
         assert_ne!(std::fs::read(&file).unwrap(), old);
     }
-    until_read(before).await;
+    announce_until_reloaded(before).await;
 
     // Rotate the CA: trust both CAs, issue certificates from the new one, then remove the old one.
-    let next = port.path("next");
-    run(&["pki", "init", "--dir", &next, "--name", "north"]).await.good();
+    let new_ca_dir = port.path("next");
+    run(&["pki", "init", "--dir", &new_ca_dir, "--name", "north"])
+        .await
+        .ok_json();
     let (old, new) = (read("pki/authority.pem"), read("next/authority.pem"));
-    let before = now();
+    let before = reload_counts();
     write("authorities.pem", &format!("{old}{new}"));
-    for name in &everybody[3..] {
+    for name in &identities[3..] {
         let file = format!("{name}.pem");
         write(&file, &format!("{}{new}", read(&file)));
     }
-    until_read(before).await;
-    let before = now();
-    for name in everybody {
+    announce_until_reloaded(before).await;
+    let before = reload_counts();
+    for name in identities {
         let (kind, id) = name.split_once('-').unwrap();
         let to = port.path(&format!("{name}.next"));
         run(&[
             "pki",
             "issue",
             "--dir",
-            &next,
+            &new_ca_dir,
             kind,
             id,
             "--address",
@@ -220,24 +234,24 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
             &to,
         ])
         .await
-        .good();
+        .ok_json();
         let issued = std::fs::read_to_string(&to).unwrap();
         write(&format!("{name}.pem"), &format!("{issued}{old}"));
     }
-    until_read(before).await;
-    let before = now();
+    announce_until_reloaded(before).await;
+    let before = reload_counts();
     write("authorities.pem", &new);
-    until_read(before).await;
+    announce_until_reloaded(before).await;
     // Ben's certificate is still from the old CA.
-    refused(&port.by("person-ben", &["cluster", "status"]).await, "with the CA");
-    let status = port.by("person-ana", &["cluster", "status"]).await.good();
+    assert_denied(&port.run_as("person-ben", &["cluster", "status"]).await, "with the CA");
+    let status = port.run_as("person-ana", &["cluster", "status"]).await.ok_json();
     assert_eq!(status["health"], "healthy", "{status}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked() {
-    let port = Port::found().await;
+async fn node_joins_by_token_and_its_removal_logs_the_authenticated_caller() {
+    let port = Port::launch().await;
     let (pki, token, dir) = (port.path("pki"), port.path("node-4.token"), port.path("node-4"));
     let (address, join) = (free_port().unwrap().to_string(), port.addresses.join(","));
     let invite = [
@@ -253,7 +267,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
         "--to",
         &token,
     ];
-    run(&invite).await.good();
+    run(&invite).await.ok_json();
     let log = std::fs::File::create(port.path("log-4")).unwrap();
     let mut joining = program();
     joining.args(["node", "join", &token, "--dir", &dir]).stderr(log);
@@ -261,13 +275,13 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
     joining.envs(Timeouts::Long.environment());
     let _joining = joining.spawn().unwrap();
     eventually("node 4 votes", async || {
-        let status = port.by("person-ana", &["cluster", "status"]).await;
-        let seen: Value = serde_json::from_str(&status.stdout).unwrap_or_default();
-        let nodes = seen["nodes"].as_array().cloned().unwrap_or_default();
+        let status = port.run_as("person-ana", &["cluster", "status"]).await;
+        let json: Value = serde_json::from_str(&status.stdout).unwrap_or_default();
+        let nodes = json["nodes"].as_array().cloned().unwrap_or_default();
         match nodes.iter().any(|node| node["id"] == 4 && node["voter"] == true) {
             true => Ok(()),
             false => Err(format!(
-                "{seen} {}",
+                "{json} {}",
                 std::fs::read_to_string(port.path("log-4")).unwrap()
             )),
         }
@@ -275,18 +289,18 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
     .await;
 
     // Send the request to a follower, which must forward it to the leader.
-    let status = port.by("person-ana", &["cluster", "status"]).await.good();
+    let status = port.run_as("person-ana", &["cluster", "status"]).await.ok_json();
     let follower = (1..=3).find(|node| status["leader"] != *node).unwrap();
     let remove = ["cluster", "remove", "4", "--principal", "person/ben"];
     let identity = port.path("person-ana.pem");
-    let asked = [
+    let args = [
         &remove[..],
         &["--identity", &identity, "--endpoint", &port.addresses[follower - 1]],
     ]
     .concat();
-    run(&asked).await.good();
+    run(&args).await.ok_json();
     let events = ["events", "tail", "--from", "0", "--no-follow", "--kind", "node_removed"];
-    let events = port.by("person-ana", &events).await.stdout;
+    let events = port.run_as("person-ana", &events).await.stdout;
     assert!(
         events.contains("person/ana") && !events.contains("person/ben"),
         "{events}"
@@ -295,7 +309,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn a_cluster_without_certificates_gets_them_and_keeps_all_that_it_has() {
+async fn enabling_tls_preserves_existing_data() {
     let mut port = Port::prepare_with_short_timeouts().await;
     port.start(false);
     port.init(&[]).await;
@@ -309,18 +323,23 @@ async fn a_cluster_without_certificates_gets_them_and_keeps_all_that_it_has() {
         "--principal",
         "person/ana",
     ];
-    let announced = run(&[&announce[..], &["--endpoint", &endpoints]].concat()).await.good();
+    let announced = run(&[&announce[..], &["--endpoint", &endpoints]].concat())
+        .await
+        .ok_json();
     let entry = announced["announced"][0]["entry"].to_string();
     for mut node in std::mem::take(&mut port.nodes) {
         node.kill().await.unwrap();
     }
 
     port.start(true);
-    port.administered().await;
-    let kept = port.by("person-ana", &["inspection", "ls"]).await.good();
-    assert!(kept.to_string().contains("MSKU1234565"), "{kept}");
-    let logged = port.by("person-ana", &["log", "entry", &entry]).await.good();
+    port.wait_for_administrator().await;
+    let inspections = port.run_as("person-ana", &["inspection", "ls"]).await.ok_json();
+    assert!(inspections.to_string().contains("MSKU1234565"), "{inspections}");
+    let logged = port.run_as("person-ana", &["log", "entry", &entry]).await.ok_json();
     assert!(logged.to_string().contains("claimed/person/ana"), "{logged}");
-    let plain = run(&["inspection", "ls", "--endpoint", &endpoints]).await;
-    assert!(plain.code != Some(0) && plain.stdout.is_empty(), "{plain:?}");
+    let anonymous = run(&["inspection", "ls", "--endpoint", &endpoints]).await;
+    assert!(
+        anonymous.code != Some(0) && anonymous.stdout.is_empty(),
+        "{anonymous:?}"
+    );
 }

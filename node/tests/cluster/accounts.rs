@@ -12,10 +12,10 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
-use crate::certified::{Port, refused, run};
 use crate::python_client::interpreter;
-use crate::security::{curl, has};
-use crate::support::{Finished, eventually};
+use crate::security::{curl, has_program};
+use crate::support::{CommandOutput, eventually};
+use crate::tls_cluster::{Port, assert_denied, run};
 
 const PASSWORD: &str = "gulls over the quay";
 const NEW_PASSWORD: &str = "cranes in the fog";
@@ -28,13 +28,16 @@ const PRINT_LAKE: &str = "import duckdb, glob, sys
 for file in glob.glob(sys.argv[1] + '/*/*.parquet'): print(duckdb.read_parquet(file).fetchall())";
 
 /// An independent TOTP implementation. Its arguments are the key and an offset in time steps.
-const APP: &str = "import base64, hmac, sys, time
+const TOTP_SCRIPT: &str = "import base64, hmac, sys, time
 step = int(time.time()) // 30 + int(sys.argv[2])
 mac = hmac.digest(base64.b32decode(sys.argv[1]), step.to_bytes(8, 'big'), 'sha1')
 print('%06d' % (int.from_bytes(mac[mac[19] & 15:][:4], 'big') % 2**31 % 10**6), end='')";
 
-async fn app_code(key: &str, offset: &str) -> String {
-    let output = Command::new("python3").args(["-c", APP, key, offset]).output().await;
+async fn totp_code(key: &str, offset: &str) -> String {
+    let output = Command::new("python3")
+        .args(["-c", TOTP_SCRIPT, key, offset])
+        .output()
+        .await;
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
 
@@ -45,7 +48,7 @@ fn between(text: &str, start: &str, end: char) -> Vec<String> {
         .collect()
 }
 
-struct Person {
+struct Credentials {
     key: String,
     recovery_codes: Vec<String>,
 }
@@ -60,7 +63,7 @@ struct Office {
 impl Office {
     async fn start(configuration: &str) -> Self {
         let office = Self {
-            port: Port::found_with(configuration).await,
+            port: Port::launch_with_config(configuration).await,
             console: 0,
             secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
         };
@@ -75,48 +78,48 @@ impl Office {
         std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
         office
             .port
-            .by(ADMINISTRATOR, &["policy", "activate", &file])
+            .run_as(ADMINISTRATOR, &["policy", "activate", &file])
             .await
-            .good();
+            .ok_json();
         office
     }
 
     async fn kill_leader(&mut self) {
-        let leader = self.by(ADMINISTRATOR, "cluster status").await.json()["leader"]
+        let leader = self.run_as(ADMINISTRATOR, "cluster status").await.json()["leader"]
             .as_u64()
             .unwrap() as usize;
         self.port.nodes[leader - 1].kill().await.unwrap();
         self.console = leader % 3;
-        self.until(ADMINISTRATOR, "users").await;
+        self.retry_as(ADMINISTRATOR, "users").await;
     }
 
-    async fn by(&self, who: &str, line: &str) -> Finished {
-        self.port.by(who, &Vec::from_iter(line.split(' '))).await
+    async fn run_as(&self, identity: &str, line: &str) -> CommandOutput {
+        self.port.run_as(identity, &Vec::from_iter(line.split(' '))).await
     }
 
-    async fn until(&self, who: &str, line: &str) -> Value {
+    async fn retry_as(&self, identity: &str, line: &str) -> Value {
         eventually(line, async || {
-            let done = self.by(who, line).await;
-            if done.code == Some(0) {
-                Ok(done.json())
+            let output = self.run_as(identity, line).await;
+            if output.code == Some(0) {
+                Ok(output.json())
             } else {
-                Err(done.stderr)
+                Err(output.stderr)
             }
         })
         .await
     }
 
-    async fn open(&self, path: &str, fields: &[(&str, &str)]) -> String {
-        let mut words = vec![format!("https://{}{path}", self.port.addresses[self.console])];
+    async fn fetch_page(&self, path: &str, fields: &[(&str, &str)]) -> String {
+        let mut args = vec![format!("https://{}{path}", self.port.addresses[self.console])];
         for (name, value) in fields {
-            words.extend(["--data-urlencode".to_owned(), format!("{name}={value}")]);
+            args.extend(["--data-urlencode".to_owned(), format!("{name}={value}")]);
         }
-        curl(&self.port, &Vec::from_iter(words.iter().map(String::as_str))).await
+        curl(&self.port, &Vec::from_iter(args.iter().map(String::as_str))).await
     }
 
     /// Submits a login form and saves the session for the CLI. Returns the response page, as `Err` if the login failed.
     async fn submit(&self, name: &str, path: &str, fields: &[(&str, &str)]) -> Result<String, String> {
-        let page = self.open(path, &[fields, &[("name", name)]].concat()).await;
+        let page = self.fetch_page(path, &[fields, &[("name", name)]].concat()).await;
         let Some(secret) = between(&page, "portcullis-session=", ';').pop() else {
             return Err(page);
         };
@@ -124,7 +127,7 @@ impl Office {
         let mut file = tempfile::NamedTempFile::new_in(self.port.path("")).unwrap();
         std::io::Write::write_all(&mut file, session_file(&secret, &authorities).as_bytes()).unwrap();
         file.persist(self.port.path(&format!("{name}.pem"))).unwrap();
-        self.until(name, "access sessions").await;
+        self.retry_as(name, "access sessions").await;
         Ok(page)
     }
 
@@ -133,8 +136,8 @@ impl Office {
             .await
     }
 
-    async fn invite(&mut self, by: &str, line: &str) -> String {
-        let invited = self.by(by, line).await.good();
+    async fn invite(&mut self, inviter: &str, line: &str) -> String {
+        let invited = self.run_as(inviter, line).await.ok_json();
         let (_, secret) = invited["url"]
             .as_str()
             .unwrap()
@@ -145,11 +148,11 @@ impl Office {
     }
 
     /// Runs `user add NAME` or `user reset NAME`, and follows its link.
-    async fn enrol(&mut self, by: &str, line: &str) -> Person {
-        let invitation = self.invite(by, line).await;
-        let page = self.open(&format!("/enrol?invitation={invitation}"), &[]).await;
+    async fn enrol(&mut self, inviter: &str, line: &str) -> Credentials {
+        let invitation = self.invite(inviter, line).await;
+        let page = self.fetch_page(&format!("/enrol?invitation={invitation}"), &[]).await;
         let key = between(&page, "name=\"key\" value=\"", '"').pop().expect(&page);
-        let code = app_code(&key, "0").await;
+        let code = totp_code(&key, "0").await;
         let fields = [
             ("invitation", invitation.as_str()),
             ("new-password", PASSWORD),
@@ -165,63 +168,65 @@ impl Office {
         assert_eq!(recovery_codes.len(), 10, "{page}");
         self.secrets.push(key.clone());
         self.secrets.push(recovery_codes[0].clone());
-        Person { key, recovery_codes }
+        Credentials { key, recovery_codes }
     }
 
-    async fn can_lift(&self, first: &str, second: &str, container: &str) -> bool {
-        self.by(first, &format!("hold place {container} --reason tip"))
+    async fn can_lift_hold(&self, first: &str, second: &str, container: &str) -> bool {
+        self.run_as(first, &format!("hold place {container} --reason tip"))
             .await
-            .good();
+            .ok_json();
         let lift = format!("hold lift {container} --reason checked");
-        self.by(first, &lift).await.good();
-        let approval = self.by(second, &lift).await;
+        self.run_as(first, &lift).await.ok_json();
+        let approval = self.run_as(second, &lift).await;
         let lifted = approval.code == Some(0);
         assert!(lifted || approval.stderr.contains("OWN_RULING"), "{approval:?}");
         lifted
     }
 
-    async fn cannot_confirm(&self, by: &str, name: &str) {
-        let tried = self.by(by, &format!("user confirm {name} --reason seen")).await;
-        assert!(tried.stderr.contains("NOT_CONFIRMABLE"), "{tried:?}");
+    async fn assert_cannot_confirm(&self, confirmer: &str, name: &str) {
+        let output = self
+            .run_as(confirmer, &format!("user confirm {name} --reason seen"))
+            .await;
+        assert!(output.stderr.contains("NOT_CONFIRMABLE"), "{output:?}");
     }
 
     /// Creates a disputed case: after an examination finds undeclared goods, `eva` rules to release and `kim` to seize.
-    async fn disagree(&self, container: &str) {
-        self.until(
+    async fn create_dispute(&self, container: &str) {
+        self.retry_as(
             "system-tos-1",
             &format!("announce --equipment {container} --goods tiles"),
         )
         .await;
-        self.until("eva", &format!("inspection refer {container} --reason tip"))
+        self.retry_as("eva", &format!("inspection refer {container} --reason tip"))
             .await;
         let examine = format!("inspection examine {container} --method full --found undeclared --goods cigars");
-        self.until("eva", &examine).await;
+        self.retry_as("eva", &examine).await;
         for (officer, ruling) in [("eva", "release"), ("kim", "seize")] {
             let line = format!("inspection adjudicate {container} {ruling} --reason examined");
-            assert_eq!(self.by(officer, &line).await.good()["awaits_officer"], true);
+            assert_eq!(self.run_as(officer, &line).await.ok_json()["awaits_officer"], true);
         }
     }
 
-    async fn concede(&self, container: &str) {
+    async fn resolve_dispute(&self, container: &str) {
         let seize = format!("inspection adjudicate {container} seize --reason agreed");
-        let insisted = self.by("kim", &seize).await;
-        assert!(insisted.stderr.contains("OWN_RULING"), "{insisted:?}");
-        assert_eq!(self.by("eva", &seize).await.good()["awaits_officer"], false);
+        let repeated = self.run_as("kim", &seize).await;
+        assert!(repeated.stderr.contains("OWN_RULING"), "{repeated:?}");
+        assert_eq!(self.run_as("eva", &seize).await.ok_json()["awaits_officer"], false);
     }
 
     /// Asserts that no account controlled by the administrator can act as a second officer or confirm one.
     async fn assert_one_person(&self, container: &str) {
         let link = self
-            .by(ADMINISTRATOR, "access link person/ghost --reason test")
+            .run_as(ADMINISTRATOR, "access link person/ghost --reason test")
             .await
-            .good();
+            .ok_json();
         self.submit("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
             .await
             .unwrap();
-        for by in ["ghost", "it2", "spare", "x"] {
-            self.cannot_confirm(by, "x").await;
+        for confirmer in ["ghost", "it2", "spare", "x"] {
+            self.assert_cannot_confirm(confirmer, "x").await;
         }
-        assert!(!self.can_lift("x", "spare", container).await);
+        assert!(!self.can_lift_hold("x", "spare", container).await);
     }
 
     async fn stop(&mut self) {
@@ -292,7 +297,7 @@ fn assert_no_secrets(office: &Office) {
     assert!(needles.len() > office.secrets.len(), "the store has no credentials");
     needles.sort_unstable();
     needles.dedup();
-    for place in [
+    for location in [
         format!("data-{node}").as_str(),
         format!("log-{node}").as_str(),
         "pack",
@@ -301,8 +306,8 @@ fn assert_no_secrets(office: &Office) {
         "events",
         "telemetry",
     ] {
-        let files = files_under(Path::new(&office.port.path(place)));
-        assert!(!files.is_empty(), "{place}");
+        let files = files_under(Path::new(&office.port.path(location)));
+        assert!(!files.is_empty(), "{location}");
         for file in files.iter().filter(|file| !file.starts_with(&store)) {
             let content = hex_of(file);
             assert!(
@@ -316,31 +321,31 @@ fn assert_no_secrets(office: &Office) {
 
 /// Asserts that the administrator cannot pose as two officers by using new accounts, a second administrator account or
 /// a promoted spare account.
-async fn takeovers_fail(office: &mut Office) -> [(&'static str, Person); 3] {
+async fn takeovers_fail(office: &mut Office) -> [(&'static str, Credentials); 3] {
     let it2 = office
         .enrol(ADMINISTRATOR, "user add it2 --role administrator --role officer")
         .await;
     let x = office.enrol("it2", "user add x --role officer").await;
     let spare = office.enrol(ADMINISTRATOR, "user add spare --role viewer").await;
-    office.by("eva", "user confirm spare --reason seen").await.good();
+    office.run_as("eva", "user confirm spare --reason seen").await.ok_json();
     office.port.grant("person/spare", "officer", &[]).await;
-    office.until("spare", "user ls").await;
+    office.retry_as("spare", "user ls").await;
     office.port.grant("person/ghost", "officer", &[]).await;
     office.assert_one_person("CSQU3054383").await;
-    let page = office.open("/targeting", &[]).await;
+    let page = office.fetch_page("/targeting", &[]).await;
     assert!(
         page.contains("count as one person") && !page.contains(">Approve<"),
         "{page}"
     );
-    refused(
-        &office.by(ADMINISTRATOR, "user confirm x --reason seen").await,
+    assert_denied(
+        &office.run_as(ADMINISTRATOR, "user confirm x --reason seen").await,
         "NOT_PERMITTED",
     );
     [("it2", it2), ("x", x), ("spare", spare)]
 }
 
 /// Failed logins must not lock the officer out, even if they come from the officer's own IP address.
-async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Person) {
+async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Credentials) {
     eventually("the stranger is delayed", async || {
         let page = office.log_in("eva", "not her password", "000000").await.unwrap_err();
         page.contains("many failed logins").then_some(()).ok_or(page)
@@ -349,13 +354,13 @@ async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Person) {
     office.log_in("eva", PASSWORD, &eva.recovery_codes[3]).await.unwrap();
 }
 
-async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, kim: &Person) {
-    let code = app_code(&eva.key, "1").await;
+async fn used_codes_stay_invalid_after_a_failover(office: &mut Office, eva: &Credentials, kim: &Credentials) {
+    let code = totp_code(&eva.key, "1").await;
     office.log_in("eva", PASSWORD, &code).await.unwrap();
     office.log_in("eva", PASSWORD, &eva.recovery_codes[0]).await.unwrap();
     office.kill_leader().await;
 
-    let mut answers = Vec::new();
+    let mut errors = Vec::new();
     for (name, password, code) in [
         ("eva", PASSWORD, &code),
         ("eva", PASSWORD, &eva.recovery_codes[0]),
@@ -363,14 +368,14 @@ async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, ki
         ("nobody", PASSWORD, &code),
     ] {
         let page = office.log_in(name, password, code).await.unwrap_err();
-        answers.push(between(&page, "role=\"alert\">", '<').concat());
+        errors.push(between(&page, "role=\"alert\">", '<').concat());
     }
     assert!(
-        answers[0].contains("is wrong") && answers.iter().all(|one| *one == answers[0]),
-        "{answers:?}"
+        errors[0].contains("is wrong") && errors.iter().all(|error| *error == errors[0]),
+        "{errors:?}"
     );
 
-    let code = app_code(&kim.key, "1").await;
+    let code = totp_code(&kim.key, "1").await;
     let fields = [
         ("recovery", kim.recovery_codes[0].as_str()),
         ("code", code.as_str()),
@@ -385,68 +390,71 @@ async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, ki
     let codes = between(&page, "<li><code>", '<');
     office.log_in("kim", PASSWORD, &codes[0]).await.unwrap_err();
     office.log_in("kim", NEW_PASSWORD, &codes[0]).await.unwrap();
-    assert!(office.can_lift("eva", "kim", "MSKU1234565").await);
+    assert!(office.can_lift_hold("eva", "kim", "MSKU1234565").await);
     office.assert_one_person("TSTU2044032").await;
 }
 
-async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Person, invitation: &str) {
+async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Credentials, invitation: &str) {
     let node = office.console + 1;
     let [data, config, backup] =
         [format!("data-{node}"), format!("node-{node}.toml"), "backup".to_owned()].map(|name| office.port.path(&name));
     run(&["cluster", "backup", "--data-dir", &data, "--to", &backup])
         .await
-        .good();
+        .ok_json();
     std::fs::remove_dir_all(&data).unwrap();
     run(&["cluster", "restore", "--config", &config, "--from", &backup])
         .await
-        .good();
+        .ok_json();
     office.port.nodes = vec![office.port.node(node, true)];
     let listed = eventually("the freeze lists the accounts", async || {
-        let shown = office.by(ADMINISTRATOR, "recovery show").await;
-        if shown.stdout.contains("account person/eva") {
-            Ok(shown.json())
+        let output = office.run_as(ADMINISTRATOR, "recovery show").await;
+        if output.stdout.contains("account person/eva") {
+            Ok(output.json())
         } else {
-            Err(format!("{shown:?}"))
+            Err(format!("{output:?}"))
         }
     })
     .await;
-    refused(&office.by("eva", "user ls").await, "SESSION_ENDED");
-    let page = office.open(&format!("/enrol?invitation={invitation}"), &[]).await;
+    assert_denied(&office.run_as("eva", "user ls").await, "SESSION_ENDED");
+    let page = office.fetch_page(&format!("/enrol?invitation={invitation}"), &[]).await;
     assert!(page.contains("has expired"), "{page}");
     office.log_in("eva", PASSWORD, &eva.recovery_codes[1]).await.unwrap();
 
     // One officer is an administrator and resets the other, so only root can confirm.
     office.enrol("eva", "user reset kim").await;
-    office.cannot_confirm("eva", "kim").await;
-    office.cannot_confirm("kim", "kim").await;
+    office.assert_cannot_confirm("eva", "kim").await;
+    office.assert_cannot_confirm("kim", "kim").await;
     let entries = Vec::from_iter((1..=listed["entries"].as_array().unwrap().len()).map(|number| number.to_string()));
     let confirm = format!("recovery confirm --reason checked --accept {}", entries.join(","));
-    office.by("eva", &confirm).await.good();
-    assert!(office.by("kim", &confirm).await.stderr.contains("OWN_RULING"));
-    office.by(ROOT, "user confirm kim --reason seen").await.good();
-    refused(
-        &office.by(ROOT, "alarm ack recovery:frozen --reason seen").await,
+    office.run_as("eva", &confirm).await.ok_json();
+    assert!(office.run_as("kim", &confirm).await.stderr.contains("OWN_RULING"));
+    office.run_as(ROOT, "user confirm kim --reason seen").await.ok_json();
+    assert_denied(
+        &office.run_as(ROOT, "alarm ack recovery:frozen --reason seen").await,
         "NOT_PERMITTED",
     );
-    assert_eq!(office.by("kim", &confirm).await.good()["frozen"], false);
-    office.by(ROOT, "alarm ack account:kim --reason seen").await.good();
-    office.disagree("TEST0000001").await;
-    office.concede("TEST0000001").await;
+    assert_eq!(office.run_as("kim", &confirm).await.ok_json()["frozen"], false);
+    office
+        .run_as(ROOT, "alarm ack account:kim --reason seen")
+        .await
+        .ok_json();
+    office.create_dispute("TEST0000001").await;
+    office.resolve_dispute("TEST0000001").await;
 }
 
-async fn takeovers_fail_after_a_restore(office: &mut Office, eva: &Person, controlled: &[(&str, Person)]) {
+async fn takeovers_fail_after_a_restore(office: &mut Office, eva: &Credentials, controlled: &[(&str, Credentials)]) {
     for (name, person) in controlled {
         office.log_in(name, PASSWORD, &person.recovery_codes[0]).await.unwrap();
     }
     office.assert_one_person("TEST0000002").await;
 
-    refused(&office.by(ROOT, "user reset kim").await, "NOT_PERMITTED");
+    assert_denied(&office.run_as(ROOT, "user reset kim").await, "NOT_PERMITTED");
     office.enrol(ROOT, "user reset it2").await;
     for name in ["eva", "kim"] {
         office
-            .by("it2", &format!("user remove {name} --reason left"))
+            .run_as("it2", &format!("user remove {name} --reason left"))
             .await
-            .good();
+            .ok_json();
     }
     office
         .log_in("eva", PASSWORD, &eva.recovery_codes[2])
@@ -454,13 +462,13 @@ async fn takeovers_fail_after_a_restore(office: &mut Office, eva: &Person, contr
         .unwrap_err();
     office.enrol("it2", "user add eva --role officer").await;
     office.enrol("it2", "user add y --role officer").await;
-    assert!(!office.can_lift("eva", "y", "MSKU1234565").await);
+    assert!(!office.can_lift_hold("eva", "y", "MSKU1234565").await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: accounts"]
-async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
-    if !has("curl").await || !has("python3").await {
+async fn four_eyes_approval_and_secrecy_survive_failover_and_restore() {
+    if !has_program("curl").await || !has_program("python3").await {
         return;
     }
     let Some(python) = interpreter("duckdb").await else {
@@ -484,20 +492,24 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
         .await;
     let kim = office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
     let controlled = Box::pin(takeovers_fail(office)).await;
-    office.disagree(DISPUTED).await;
-    Box::pin(codes_stay_spent_after_a_failover(office, &eva, &kim)).await;
-    office.concede(DISPUTED).await;
+    office.create_dispute(DISPUTED).await;
+    Box::pin(used_codes_stay_invalid_after_a_failover(office, &eva, &kim)).await;
+    office.resolve_dispute(DISPUTED).await;
     Box::pin(a_stranger_cannot_lock_an_officer_out(office, &eva)).await;
     let invitation = office.invite(ADMINISTRATOR, "user add late --role officer").await;
 
     let (pack, lake) = (office.port.path("pack"), office.port.path("lake"));
     office
         .port
-        .by(ADMINISTRATOR, &["audit", "export", "--to", &pack])
+        .run_as(ADMINISTRATOR, &["audit", "export", "--to", &pack])
         .await
-        .good();
-    run(&["audit", "verify", &pack]).await.good();
-    office.port.by(ADMINISTRATOR, &["export", "--to", &lake]).await.good();
+        .ok_json();
+    run(&["audit", "verify", &pack]).await.ok_json();
+    office
+        .port
+        .run_as(ADMINISTRATOR, &["export", "--to", &lake])
+        .await
+        .ok_json();
     let rows = Command::new(python)
         .args(["-c", PRINT_LAKE, &lake])
         .output()
@@ -508,7 +520,7 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
         "{rows:?}"
     );
     std::fs::write(office.port.path("lake-rows"), rows.stdout).unwrap();
-    let events = office.by(ADMINISTRATOR, "events tail --no-follow").await.stdout;
+    let events = office.run_as(ADMINISTRATOR, "events tail --no-follow").await.stdout;
     assert!(events.contains("credentials_replaced"), "{events}");
     std::fs::write(office.port.path("events"), events).unwrap();
     eventually("the ruling's span arrives", async || {
@@ -527,7 +539,7 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: accounts"]
 async fn resetting_or_replacing_an_officer_gives_no_second_approval_after_a_failover() {
-    if !has("curl").await || !has("python3").await {
+    if !has_program("curl").await || !has_program("python3").await {
         return;
     }
     let office = &mut Office::start("").await;
@@ -538,18 +550,18 @@ async fn resetting_or_replacing_an_officer_gives_no_second_approval_after_a_fail
     office.enrol("eva", "user reset kim").await;
     office.kill_leader().await;
 
-    office.cannot_confirm("eva", "kim").await;
-    assert!(!office.can_lift("eva", "kim", "CSQU3054383").await);
-    office.by(ROOT, "user confirm kim --reason seen").await.good();
-    assert!(office.can_lift("eva", "kim", "MSKU1234565").await);
+    office.assert_cannot_confirm("eva", "kim").await;
+    assert!(!office.can_lift_hold("eva", "kim", "CSQU3054383").await);
+    office.run_as(ROOT, "user confirm kim --reason seen").await.ok_json();
+    assert!(office.can_lift_hold("eva", "kim", "MSKU1234565").await);
 
     for name in ["eva", "kim"] {
         office
-            .by(ADMINISTRATOR, &format!("user remove {name} --reason left"))
+            .run_as(ADMINISTRATOR, &format!("user remove {name} --reason left"))
             .await
-            .good();
+            .ok_json();
     }
     office.enrol(ADMINISTRATOR, "user add eva --role officer").await;
     office.enrol(ADMINISTRATOR, "user add y --role officer").await;
-    assert!(!office.can_lift("eva", "y", "TSTU2044032").await);
+    assert!(!office.can_lift_hold("eva", "y", "TSTU2044032").await);
 }

@@ -8,9 +8,9 @@ use portcullis_proto::v1::alarm_service_client::AlarmServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
 use tonic::Code;
 
-use crate::support::{Cluster, Refused, announcing, context, deadline, full_lane, scanned};
+use crate::support::{Cluster, Refused, context, deadline, full_lane, scan_visit, visit_announcement};
 
-const CALL: Duration = Duration::from_secs(5);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn document(reference: &str) -> pb::Document {
     pb::Document {
@@ -48,17 +48,21 @@ fn announcement(request: &str, manifest: pb::Manifest) -> pb::AnnounceRequest {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn declarations_of_one_container_count_together_and_can_be_amended_and_withdrawn() {
+async fn declarations_are_merged_and_can_be_amended_and_withdrawn() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let first = cluster
         .announce(&announcement("a", declaration("A-1", "0901", 1_300)))
         .await;
     assert!(!first.known);
     let second = announcement("b", declaration("B-7", "850760", 9_900));
-    let met = cluster.announce(&second).await;
-    assert_eq!((met.known, met.inspection), (true, first.inspection));
-    assert_eq!(met.stage(), pb::Stage::Announced);
-    assert_eq!(cluster.announce(&second).await, met, "a retry returns the same response");
+    let merged = cluster.announce(&second).await;
+    assert_eq!((merged.known, merged.inspection), (true, first.inspection));
+    assert_eq!(merged.stage(), pb::Stage::Announced);
+    assert_eq!(
+        cluster.announce(&second).await,
+        merged,
+        "a retry returns the same response"
+    );
 
     let case = cluster.inspection(1, first.inspection).await.inspection.unwrap();
     let manifest = case.manifest.unwrap();
@@ -84,7 +88,7 @@ async fn declarations_of_one_container_count_together_and_can_be_amended_and_wit
     };
     let amended = cluster
         .inspections(1)
-        .amend_announcement(deadline(amend, CALL))
+        .amend_announcement(deadline(amend, RPC_TIMEOUT))
         .await
         .unwrap()
         .into_inner();
@@ -99,23 +103,23 @@ async fn declarations_of_one_container_count_together_and_can_be_amended_and_wit
     };
     cluster
         .inspections(1)
-        .withdraw_announcement(deadline(withdraw, CALL))
+        .withdraw_announcement(deadline(withdraw, RPC_TIMEOUT))
         .await
         .unwrap();
-    cluster.at_stage(1, first.inspection, pb::Stage::Withdrawn).await;
-    let again = cluster
+    cluster.wait_for_stage(1, first.inspection, pb::Stage::Withdrawn).await;
+    let reannounced = cluster
         .announce(&announcement("f", declaration("A-1", "0901", 1_300)))
         .await;
-    assert!(!again.known, "a withdrawn container can be announced anew");
+    assert!(!reannounced.known, "a withdrawn container can be announced anew");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_released_one_can_still_be_held() {
+async fn unauthorised_exit_raises_an_alarm_and_released_container_can_be_held() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let visit = &plan.visits()[0];
-    let no = cluster.announce(&announcing(visit, "visit-0")).await.inspection;
+    let inspection_no = cluster.announce(&visit_announcement(visit, "visit-0")).await.inspection;
     let equipment_id = visit.equipment.to_string();
     let exit = |request: &str| {
         let request = pb::RecordExitRequest {
@@ -124,38 +128,41 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
             gate: "west".to_owned(),
             ..pb::RecordExitRequest::default()
         };
-        deadline(request, CALL)
+        deadline(request, RPC_TIMEOUT)
     };
-    let seen = cluster
+    let unauthorised_exit = cluster
         .inspections(1)
         .record_exit(exit("exit-1"))
         .await
         .unwrap()
         .into_inner();
-    assert_eq!((seen.was_free, seen.inspection), (false, Some(no)));
+    assert_eq!(
+        (unauthorised_exit.was_free, unauthorised_exit.inspection),
+        (false, Some(inspection_no))
+    );
     let mut alarms = cluster.alarms(1);
     let list = async |alarms: &mut AlarmServiceClient<_>| {
         let request = pb::ListAlarmsRequest {
             consistency: pb::Consistency::Quorum.into(),
             with_shelved: true,
         };
-        let answer = alarms.list_alarms(deadline(request, CALL)).await.unwrap();
-        answer.into_inner().alarms
+        let message = alarms.list_alarms(deadline(request, RPC_TIMEOUT)).await.unwrap();
+        message.into_inner().alarms
     };
     let name = format!("exit:{equipment_id}");
-    let standing = list(&mut alarms).await;
-    assert_eq!(standing.iter().map(|alarm| &alarm.name).collect::<Vec<_>>(), [&name]);
-    let answer = |request: &str, alarm: &str| {
+    let active = list(&mut alarms).await;
+    assert_eq!(active.iter().map(|alarm| &alarm.name).collect::<Vec<_>>(), [&name]);
+    let message = |request: &str, alarm: &str| {
         let request = pb::AcknowledgeAlarmRequest {
             context: context(request),
             alarm: alarm.to_owned(),
             reason: "it was brought back".to_owned(),
         };
-        deadline(request, CALL)
+        deadline(request, RPC_TIMEOUT)
     };
-    alarms.acknowledge_alarm(answer("ack-1", &name)).await.unwrap();
+    alarms.acknowledge_alarm(message("ack-1", &name)).await.unwrap();
     let unknown = alarms
-        .acknowledge_alarm(answer("ack-2", "exit:MSKU1234565"))
+        .acknowledge_alarm(message("ack-2", "exit:MSKU1234565"))
         .await
         .unwrap_err();
     assert_eq!(
@@ -164,22 +171,22 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
     );
 
     // The container is brought back and scanned.
-    scanned(&cluster, no, visit, 1).await;
+    scan_visit(&cluster, inspection_no, visit, 1).await;
     let adjudicate = async |request: &str, ruling: pb::Ruling| {
         let request = pb::AdjudicateRequest {
             context: context(request),
-            inspection: no,
+            inspection: inspection_no,
             ruling: ruling.into(),
             reason: "looked at".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
         cluster
             .inspections(1)
-            .adjudicate(deadline(request, CALL))
+            .adjudicate(deadline(request, RPC_TIMEOUT))
             .await
             .map(drop)
     };
-    let case = cluster.inspection(1, no).await.inspection.unwrap();
+    let case = cluster.inspection(1, inspection_no).await.inspection.unwrap();
     assert_ne!(
         case.stage(),
         pb::Stage::Released,
@@ -188,20 +195,20 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
     adjudicate("release-1", pb::Ruling::Release).await.unwrap();
     adjudicate("hold", pb::Ruling::Hold).await.unwrap();
     adjudicate("release-2", pb::Ruling::Release).await.unwrap();
-    let gone = cluster
+    let authorised_exit = cluster
         .inspections(1)
         .record_exit(exit("exit-2"))
         .await
         .unwrap()
         .into_inner();
-    assert!(gone.was_free);
+    assert!(authorised_exit.was_free);
     let departed = pb::ReportDepartureRequest {
         context: context("gone"),
         equipment_id: equipment_id.clone(),
     };
     cluster
         .inspections(1)
-        .report_departure(deadline(departed, CALL))
+        .report_departure(deadline(departed, RPC_TIMEOUT))
         .await
         .expect("reporting a departure is idempotent");
     assert_eq!(list(&mut alarms).await, []);

@@ -11,42 +11,49 @@ use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan};
 use portcullis_test_support::Missing;
-use portcullis_wire::kept::decode_kept;
+use portcullis_wire::kept::readings_to_blob;
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Finished, concluded, deadline, eventually, free_port, full_lane, left, portcullis};
+use crate::support::{
+    Cluster, CommandOutput, announce_and_scan, deadline, eventually, free_port, full_lane, portcullis,
+    release_and_depart,
+};
 
-const CALL: Duration = Duration::from_secs(10);
-const RUN: Duration = Duration::from_secs(60);
+const RPC_TIMEOUT: Duration = Duration::from_secs(10);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
-async fn run(cluster: &Cluster, words: &[&str]) -> Finished {
+async fn run(cluster: &Cluster, args: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
-    portcullis(&[words, &["--endpoint", &endpoint, "-o", "json"]].concat(), RUN).await
+    portcullis(
+        &[args, &["--endpoint", &endpoint, "-o", "json"]].concat(),
+        COMMAND_TIMEOUT,
+    )
+    .await
 }
 
 /// Fetches the readings stored under `digest` from a node, and returns the digest of the received data. With
 /// `local_only`, the node reads only its own disk.
-async fn get(cluster: &Cluster, node: u64, digest: Digest, here: bool) -> Result<Digest, Status> {
+async fn fetch_and_hash(cluster: &Cluster, node: u64, digest: Digest, local_only: bool) -> Result<Digest, Status> {
     let request = pb::GetReadingRequest {
         target: Some(Target::Digest(digest.0.to_vec().into())),
-        here,
+        here: local_only,
     };
     let mut client = ReadingServiceClient::new(cluster.nodes[&node].channel.clone());
-    let mut answers = client.get_reading(deadline(request, CALL)).await?.into_inner();
+    let mut responses = client.get_reading(deadline(request, RPC_TIMEOUT)).await?.into_inner();
     let mut readings = Vec::new();
-    while let Some(answer) = answers.message().await? {
-        readings.extend(answer.readings);
+    while let Some(response) = responses.message().await? {
+        readings.extend(response.readings);
     }
-    Ok(Digest::of(&decode_kept(&readings)))
+    Ok(Digest::of(&readings_to_blob(&readings)))
 }
 
 /// Scans a container, lets it depart, archives its readings and fetches them back. Returns their digests.
-async fn moved_and_back(archive: &str) -> Vec<Digest> {
+async fn archive_round_trip(archive_config: &str) -> Vec<Digest> {
     let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
-    let inspection = concluded(&cluster, &plan.visits()[0], 1).await;
-    left(&cluster, &inspection).await;
-    let rule = [
+    let inspection = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
+    release_and_depart(&cluster, &inspection).await;
+    let set_retention = [
         "retention",
         "set",
         "--released",
@@ -58,16 +65,16 @@ async fn moved_and_back(archive: &str) -> Vec<Digest> {
         "--reason",
         "space",
     ];
-    let refused = run(&cluster, &rule).await;
+    let refused = run(&cluster, &set_retention).await;
     assert!(refused.stderr.contains("archive.url"), "{refused:?}");
     for node in cluster.ids() {
         cluster.node(node).stop().await;
         cluster.node(node).move_clock(3);
-        cluster.node(node).configure(archive);
+        cluster.node(node).configure(archive_config);
         cluster.node(node).start();
     }
     cluster.ready().await;
-    run(&cluster, &rule).await.good();
+    run(&cluster, &set_retention).await.ok_json();
 
     let evidence = inspection
         .evidence
@@ -79,7 +86,7 @@ async fn moved_and_back(archive: &str) -> Vec<Digest> {
     assert!(digests.len() >= 3);
     eventually("no node has the readings on its disk", async || {
         for node in cluster.ids() {
-            match get(&cluster, node, digests[0], true).await {
+            match fetch_and_hash(&cluster, node, digests[0], true).await {
                 Err(status) if status.code() == Code::NotFound => {}
                 other => return Err(format!("{other:?}")),
             }
@@ -89,7 +96,7 @@ async fn moved_and_back(archive: &str) -> Vec<Digest> {
     .await;
     for digest in &digests {
         for node in cluster.ids() {
-            assert_eq!(get(&cluster, node, *digest, false).await.unwrap(), *digest);
+            assert_eq!(fetch_and_hash(&cluster, node, *digest, false).await.unwrap(), *digest);
         }
     }
     let number = inspection.number.to_string();
@@ -100,20 +107,20 @@ async fn moved_and_back(archive: &str) -> Vec<Digest> {
         &["inspection", "readings", &number, "--to", to.to_str().unwrap()],
     )
     .await;
-    assert_eq!(saved.good()["saved"].as_array().unwrap().len(), digests.len());
-    let status = run(&cluster, &["cluster", "status"]).await.good();
+    assert_eq!(saved.ok_json()["saved"].as_array().unwrap().len(), digests.len());
+    let status = run(&cluster, &["cluster", "status"]).await.ok_json();
     assert_eq!(status["readings"]["lost"], 0, "{status}");
     digests
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn readings_move_to_a_folder_and_come_back_from_it() {
+async fn readings_round_trip_through_a_directory_archive() {
     let folder = tempfile::tempdir().unwrap();
     let archive = format!("[archive]\nurl = \"file://{}\"", folder.path().display());
-    for digest in moved_and_back(&archive).await {
-        let kinds = ["released", "held", "seized"].map(|kind| folder.path().join(kind).join(digest.to_string()));
-        let file = kinds
+    for digest in archive_round_trip(&archive).await {
+        let candidates = ["released", "held", "seized"].map(|kind| folder.path().join(kind).join(digest.to_string()));
+        let file = candidates
             .iter()
             .find(|file| file.exists())
             .expect("each reading is stored in a file named by its digest");
@@ -124,7 +131,7 @@ async fn readings_move_to_a_folder_and_come_back_from_it() {
 /// Needs the SeaweedFS binary in `PORTCULLIS_TEST_S3`, and dummy keys in the AWS environment variables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
+async fn readings_round_trip_through_an_s3_archive() {
     let variable = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
     let (Some(server), Some(_)) = (variable("PORTCULLIS_TEST_S3"), variable("AWS_SECRET_ACCESS_KEY")) else {
         Missing::S3.skip("set PORTCULLIS_TEST_S3 and the AWS keys, as .ci/run does");
@@ -132,7 +139,7 @@ async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
     };
     let (mut store, port, _folder) = s3_server(&server).await;
     let archive = format!("[archive]\nurl = \"s3://readings/north\"\nendpoint = \"http://127.0.0.1:{port}\"");
-    moved_and_back(&archive).await;
+    archive_round_trip(&archive).await;
     store.kill().await.unwrap();
 }
 
@@ -164,12 +171,12 @@ pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tem
     eventually("the bucket can be listed", async || {
         let mut list = crate::support::program();
         list.args(["cluster", "list-backups", "--from", "s3://readings/empty"]);
-        let ended = list
+        let output = list
             .env("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{port}"))
             .output()
             .await
             .unwrap();
-        ended.status.success().then_some(()).ok_or(format!("{ended:?}"))
+        output.status.success().then_some(()).ok_or(format!("{output:?}"))
     })
     .await;
     (store, port, folder)

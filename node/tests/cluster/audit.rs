@@ -7,19 +7,19 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, RUN, refused};
-use crate::support::{Demo, Finished, eventually, portcullis};
+use crate::support::{CommandOutput, Demo, eventually, portcullis};
+use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied};
 
 const CONTAINER: &str = "MSKU1234565";
-const OTHER: &str = "CSQU3054383";
+const OTHER_CONTAINER: &str = "CSQU3054383";
 
 /// Runs a command whose arguments have no spaces.
-async fn run(line: &str) -> Finished {
-    portcullis(&Vec::from_iter(line.split(' ')), 3 * RUN).await
+async fn run(line: &str) -> CommandOutput {
+    portcullis(&Vec::from_iter(line.split(' ')), 3 * COMMAND_TIMEOUT).await
 }
 
-async fn by(port: &Port, who: &str, line: &str) -> Finished {
-    port.by(who, &Vec::from_iter(line.split(' '))).await
+async fn run_as(port: &Port, identity: &str, line: &str) -> CommandOutput {
+    port.run_as(identity, &Vec::from_iter(line.split(' '))).await
 }
 
 fn files(directory: &Path) -> Vec<PathBuf> {
@@ -36,16 +36,16 @@ fn mentions(pack: &str, text: &str) -> bool {
     contents.any(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
 }
 
-fn count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
+fn file_count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
     let mut files = report["files"].as_array().unwrap().iter();
-    let found = files.find(|one| one["kind"] == kind && one["omitted"] == json!(omitted));
-    found.map_or(0, |one| one["count"].as_u64().unwrap())
+    let found = files.find(|file| file["kind"] == kind && file["omitted"] == json!(omitted));
+    found.map_or(0, |file| file["count"].as_u64().unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() {
-    let mut port = Port::found_with_short_timeouts().await;
+async fn evidence_pack_covers_one_case_lists_omissions_and_requires_a_role() {
+    let mut port = Port::launch_with_short_timeouts().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;
@@ -53,59 +53,63 @@ async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() 
         selection: Some(SelectionPolicy::with_budget(0)),
         ..Policy::first()
     };
-    let [file, list, photo, key, kept] =
+    let [file, list, photo, key, checkpoint] =
         ["policy.toml", "list.csv", "floor.jpg", "key", "kept"].map(|name| port.path(name));
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    by(&port, ana, &format!("policy activate {file}")).await.good();
-    let rows = format!("container,goods,consignee\n{CONTAINER},flour,Okonkwo\n{OTHER},tyres,Lindqvist\n");
+    run_as(&port, ana, &format!("policy activate {file}")).await.ok_json();
+    let rows = format!("container,goods,consignee\n{CONTAINER},flour,Okonkwo\n{OTHER_CONTAINER},tyres,Lindqvist\n");
     std::fs::write(&list, rows).unwrap();
-    by(&port, tos, &format!("announce --declaration {list} --terminal T1"))
+    run_as(&port, tos, &format!("announce --declaration {list} --terminal T1"))
         .await
-        .good();
-    std::fs::write(&key, by(&port, ana, "log key").await.stdout).unwrap();
-    std::fs::write(&kept, by(&port, ana, "log checkpoint").await.stdout).unwrap();
+        .ok_json();
+    std::fs::write(&key, run_as(&port, ana, "log key").await.stdout).unwrap();
+    std::fs::write(&checkpoint, run_as(&port, ana, "log checkpoint").await.stdout).unwrap();
     eventually("the container is selected and can be referred", async || {
-        let referred = by(&port, ben, &format!("inspection refer {CONTAINER} --reason tip-off")).await;
+        let referred = run_as(&port, ben, &format!("inspection refer {CONTAINER} --reason tip-off")).await;
         (referred.code == Some(0)).then_some(()).ok_or(referred.stderr)
     })
     .await;
     std::fs::write(&photo, b"\xff\xd8\xff\xe0photo-of-the-floor").unwrap();
     let examine =
         format!("inspection examine {CONTAINER} --method full --found narcotics --goods <b>cocaine --photo {photo}");
-    by(&port, ben, &format!("{examine} --notes driver-ran")).await.good();
-    by(
+    run_as(&port, ben, &format!("{examine} --notes driver-ran"))
+        .await
+        .ok_json();
+    run_as(
         &port,
         ben,
         &format!("inspection adjudicate {CONTAINER} seize --reason found"),
     )
     .await
-    .good();
+    .ok_json();
 
-    let [full, shared, bare, erased] =
+    let [full, shared, no_personal_data, erased] =
         ["full", "shared", "bare", "erased"].map(|name| port.path(&format!("packs/{name}")));
-    let export = |to: &str| format!("audit export --case {CONTAINER} --checkpoint {kept} --to {to}");
+    let export = |to: &str| format!("audit export --case {CONTAINER} --checkpoint {checkpoint} --to {to}");
     let verify = async |pack: &str| {
-        let report = run(&format!("audit verify {pack} --key {key} --checkpoint {kept}"))
+        let report = run(&format!("audit verify {pack} --key {key} --checkpoint {checkpoint}"))
             .await
-            .good();
+            .ok_json();
         assert_eq!((&report["verified"], &report["trusted"]), (&json!(true), &json!(true)));
         report
     };
-    refused(&by(&port, ben, &export(&full)).await, "NOT_PERMITTED");
+    assert_denied(&run_as(&port, ben, &export(&full)).await, "NOT_PERMITTED");
     assert_eq!(files(Path::new(&port.path("packs"))), [""; 0].map(PathBuf::from));
     port.grant("person/ana", "auditor", &[]).await;
     port.grant("person/ana", "privacy-officer", &[]).await;
 
-    by(&port, ana, &export(&full)).await.good();
+    run_as(&port, ana, &export(&full)).await.ok_json();
     let report = verify(&full).await;
     assert_eq!(
         (
-            count(&report, "personal", None),
-            count(&report, "documents", Some("shared"))
+            file_count(&report, "personal", None),
+            file_count(&report, "documents", Some("shared"))
         ),
         (3, 1)
     );
-    assert!(mentions(&full, "photo-of-the-floor") && !mentions(&full, OTHER) && !mentions(&full, "Lindqvist"));
+    assert!(
+        mentions(&full, "photo-of-the-floor") && !mentions(&full, OTHER_CONTAINER) && !mentions(&full, "Lindqvist")
+    );
     let summary = std::fs::read_to_string(format!("{full}/summary.html")).unwrap();
     for part in [
         "Okonkwo",
@@ -116,89 +120,106 @@ async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() 
     ] {
         assert!(summary.contains(part), "{part}");
     }
-    assert!(by(&port, ana, "access looks").await.stdout.contains("audit-export"));
-    by(&port, ana, &format!("{} --shared-documents", export(&shared)))
+    assert!(run_as(&port, ana, "access looks").await.stdout.contains("audit-export"));
+    run_as(&port, ana, &format!("{} --shared-documents", export(&shared)))
         .await
-        .good();
-    assert_eq!(count(&verify(&shared).await, "documents", None), 1);
-    by(&port, ana, &format!("{} --no-personal-data", export(&bare)))
+        .ok_json();
+    assert_eq!(file_count(&verify(&shared).await, "documents", None), 1);
+    run_as(&port, ana, &format!("{} --no-personal-data", export(&no_personal_data)))
         .await
-        .good();
-    assert_eq!(count(&verify(&bare).await, "personal", Some("left_out")), 3);
+        .ok_json();
+    assert_eq!(
+        file_count(&verify(&no_personal_data).await, "personal", Some("left_out")),
+        3
+    );
     assert!(
         !["Okonkwo", "driver-ran", "photo-of"]
             .iter()
-            .any(|text| mentions(&bare, text))
+            .any(|text| mentions(&no_personal_data, text))
     );
 
     let period = port.path("packs/period");
-    by(&port, ana, &format!("audit export --to {period}")).await.good();
-    assert_eq!(count(&verify(&period).await, "documents", None), 1);
+    run_as(&port, ana, &format!("audit export --to {period}"))
+        .await
+        .ok_json();
+    assert_eq!(file_count(&verify(&period).await, "documents", None), 1);
     assert!(mentions(&period, "Lindqvist"));
 
     // Even after departure, a seizure protects the case's records from erasure, including the list shared with another
     // trader.
-    for container in [CONTAINER, OTHER] {
+    for container in [CONTAINER, OTHER_CONTAINER] {
         eventually("the container leaves", async || {
-            let left = by(&port, tos, &format!("inspection depart {container}")).await;
-            (left.code == Some(0)).then_some(()).ok_or(left.stderr)
+            let departure = run_as(&port, tos, &format!("inspection depart {container}")).await;
+            (departure.code == Some(0)).then_some(()).ok_or(departure.stderr)
         })
         .await;
     }
-    let parties = by(&port, ana, &format!("privacy parties {CONTAINER}")).await.good();
+    let parties = run_as(&port, ana, &format!("privacy parties {CONTAINER}"))
+        .await
+        .ok_json();
     let seized = json!([parties["inspection"]]);
     for (name, erased_parties) in [("Okonkwo", 0), ("Lindqvist", 1)] {
-        let done = by(&port, ana, &format!("privacy erase {name} --reason request")).await;
-        assert_eq!(done.code, Some(6), "{done:?}");
-        let done = done.json();
-        assert_eq!(done["erased"]["parties"], erased_parties, "{done}");
-        assert_eq!(done["spared"]["documents"], 1, "{done}");
-        assert_eq!((&done["spared_seized"], &done["spared_open"]), (&seized, &json!([])));
+        let erasure = run_as(&port, ana, &format!("privacy erase {name} --reason request")).await;
+        assert_eq!(erasure.code, Some(6), "{erasure:?}");
+        let erasure = erasure.json();
+        assert_eq!(erasure["erased"]["parties"], erased_parties, "{erasure}");
+        assert_eq!(erasure["spared"]["documents"], 1, "{erasure}");
+        assert_eq!(
+            (&erasure["spared_seized"], &erasure["spared_open"]),
+            (&seized, &json!([]))
+        );
     }
-    let forced = by(&port, ana, "privacy erase Okonkwo --force --reason request").await;
-    assert_eq!(forced.good()["forced"], seized);
+    let forced = run_as(&port, ana, "privacy erase Okonkwo --force --reason request").await;
+    assert_eq!(forced.ok_json()["forced"], seized);
     port.nodes[0].kill().await.unwrap();
-    by(&port, ana, &format!("{} --timeout 30s", export(&erased)))
+    run_as(&port, ana, &format!("{} --timeout 30s", export(&erased)))
         .await
-        .good();
-    assert_eq!(count(&verify(&erased).await, "personal", Some("erased")), 3);
+        .ok_json();
+    assert_eq!(file_count(&verify(&erased).await, "personal", Some("erased")), 3);
     assert!(!mentions(&erased, "Okonkwo"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn the_log_of_a_working_port_verifies_and_a_changed_reading_fails_at_its_entry() {
+async fn demo_log_verifies_and_a_tampered_reading_fails_at_its_entry() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name).display().to_string();
     let demo = Demo::start(&directory.path().join("demo"), &["--lanes", "2", "--containers", "6"]).await;
-    let at = format!("--endpoint {} --timeout 30s", demo.endpoints.join(","));
-    let concluded = run(&format!("events tail --from 0 --kind concluded --max 3 {at}")).await;
+    let connection = format!("--endpoint {} --timeout 30s", demo.endpoints.join(","));
+    let concluded = run(&format!("events tail --from 0 --kind concluded --max 3 {connection}")).await;
     assert_eq!(concluded.code, Some(0), "{concluded:?}");
     let first: Value = serde_json::from_str(concluded.stdout.lines().next().unwrap()).unwrap();
     let (key, period, case) = (path("key"), path("period"), path("case"));
-    std::fs::write(&key, run(&format!("log key {at}")).await.stdout).unwrap();
-    run(&format!("audit export --to {period} {at}")).await.good();
+    std::fs::write(&key, run(&format!("log key {connection}")).await.stdout).unwrap();
+    run(&format!("audit export --to {period} {connection}")).await.ok_json();
     let number = &first["inspections"][0];
-    run(&format!("audit export --case {number} --to {case} {at}"))
+    run(&format!("audit export --case {number} --to {case} {connection}"))
         .await
-        .good();
-    let future = run(&format!("audit export --since 2999-01-01 --to {} {at}", path("none"))).await;
+        .ok_json();
+    let future = run(&format!(
+        "audit export --since 2999-01-01 --to {} {connection}",
+        path("none")
+    ))
+    .await;
     assert!(
         future.code == Some(5) && !Path::new(&path("none")).exists(),
         "{future:?}"
     );
-    let alone = run(&format!("audit export --cosigned --to {} {at}", path("none"))).await;
-    assert!(alone.code != Some(0) && !Path::new(&path("none")).exists(), "{alone:?}");
+    let without_witness = run(&format!("audit export --cosigned --to {} {connection}", path("none"))).await;
+    assert!(
+        without_witness.code != Some(0) && !Path::new(&path("none")).exists(),
+        "{without_witness:?}"
+    );
     demo.interrupt().await;
 
-    let report = run(&format!("audit verify {period} --key {key}")).await.good();
+    let report = run(&format!("audit verify {period} --key {key}")).await.ok_json();
     assert!(report["checked"]["conclusions"].as_u64() >= Some(3), "{report}");
     assert!(
-        report["signed_readings"].as_u64() > Some(0) && count(&report, "models", None) > 0,
+        report["signed_readings"].as_u64() > Some(0) && file_count(&report, "models", None) > 0,
         "{report}"
     );
     let untrusted = run(&format!("audit verify {case}")).await;
-    assert_eq!(untrusted.good()["trusted"], false);
+    assert_eq!(untrusted.ok_json()["trusted"], false);
     assert!(untrusted.stderr.contains("proves nothing"), "{untrusted:?}");
     assert!(mentions(&case, "data:image/png"), "the summary shows the X-ray image");
 

@@ -11,70 +11,74 @@ use portcullis_domain::message::FromDevice;
 use portcullis_domain::reading::{Candidate, ReadingContent, Recognition, Weighing};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use portcullis_wire::token::{Conditions, encode_page_token, encode_resume_token};
 use tonic::{Code, Response, Status};
 
-use crate::support::{Attached, Cluster, Refused, announce, context, deadline, device, portcullis, sensor_of, sign_as};
+use crate::support::{
+    Cluster, Refused, TestDevice, announce, context, deadline, device, portcullis, sensor_of, sign_as,
+};
 
-const CALL: Duration = Duration::from_secs(5);
-const QUIET: &str = "T9";
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
+const TERMINAL_WITHOUT_LANES: &str = "T9";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn bad_requests_are_refused_with_reason_and_field_leave_no_trace_and_do_no_harm() {
+async fn invalid_requests_are_refused_without_side_effects() {
     let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
-    let good = announce("req-1", "MSKU1234565", QUIET);
+    let good = announce("req-1", "MSKU1234565", TERMINAL_WITHOUT_LANES);
     let inspection = cluster.announce(&good).await.inspection;
-    cluster.at_stage(1, inspection, pb::Stage::Queued).await;
+    cluster.wait_for_stage(1, inspection, pb::Stage::Queued).await;
     let before = cluster.head().await.size;
 
-    announcements_that_cannot_be(&cluster, &good).await;
-    tokens_that_cannot_be(&cluster).await;
-    names_of_nothing(&cluster).await;
-    attachments_that_cannot_be(&cluster).await;
-    a_message_beyond_the_limit(&cluster).await;
+    check_invalid_announcements(&cluster, &good).await;
+    check_invalid_tokens(&cluster).await;
+    check_unknown_ids(&cluster).await;
+    check_invalid_device_attachments(&cluster).await;
+    check_size_limits(&cluster).await;
 
     // Only the cluster's internal events may have been logged in the meantime.
     let after = cluster.head().await.size;
     for event in cluster.events(2, before, after).await {
-        let ours = matches!(
+        let is_external = matches!(
             event.actor.as_ref().and_then(|actor| actor.actor.as_ref()),
             Some(pb::actor::Actor::External(_))
         );
         assert!(
-            !ours && event.inspections.is_empty(),
+            !is_external && event.inspections.is_empty(),
             "a refused request left {event:?}"
         );
     }
-    a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_certain(&cluster).await;
-    let answer = cluster.announce(&announce("req-good", "CSQU3054383", QUIET)).await;
-    assert!(!answer.known && answer.applied.unwrap().entry.is_some());
-    cluster.at_stage(3, answer.inspection, pb::Stage::Queued).await;
+    check_retry_after_expired_deadline(&cluster).await;
+    let response = cluster
+        .announce(&announce("req-good", "CSQU3054383", TERMINAL_WITHOUT_LANES))
+        .await;
+    assert!(!response.known && response.applied.unwrap().entry.is_some());
+    cluster.wait_for_stage(3, response.inspection, pb::Stage::Queued).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a_release() {
+async fn invalid_readings_become_findings_and_never_cause_a_release() {
     let cluster = Cluster::start(3, vec![spare_lane(1)]).await;
     let channel = cluster.nodes[&2].channel.clone();
     let inspection = cluster
         .announce(&announce("req-1", "MSKU1234565", "T1"))
         .await
         .inspection;
-    let mut scale = Attached::attach(&channel, 1, "lane-1-weighbridge", 5).await;
-    let mut camera = Attached::attach(&channel, 1, "lane-1-ocr", 5).await;
-    let mut controller = Attached::attach(&channel, 1, "lane-1-controller", 5).await;
+    let mut scale = TestDevice::attach(&channel, 1, "lane-1-weighbridge", 5).await;
+    let mut camera = TestDevice::attach(&channel, 1, "lane-1-ocr", 5).await;
+    let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", 5).await;
 
     // A reading before the pass starts is refused, as is the arrival of an unannounced container.
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
-    let first = (InspectionNo(inspection), PassNo(1));
-    let about = Some((first, &equipment));
-    let early = scale.reading(weighing(), about, SampleNo(1));
-    scale.say(FromDevice::Reading(early)).await;
+    let first_pass = (InspectionNo(inspection), PassNo(1));
+    let subject = Some((first_pass, &equipment));
+    let early = scale.reading(weighing(), subject, SampleNo(1));
+    scale.send(FromDevice::Reading(early)).await;
     assert_eq!(scale.refusal().await, (1, "NO_PASS".to_owned()));
     controller
-        .say(FromDevice::Arrived {
+        .send(FromDevice::Arrived {
             equipment: EquipmentId::new("TGHU7654322").unwrap(),
         })
         .await;
@@ -82,7 +86,7 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
 
     // Start a pass for the announced container.
     controller
-        .say(FromDevice::Arrived {
+        .send(FromDevice::Arrived {
             equipment: equipment.clone(),
         })
         .await;
@@ -91,25 +95,25 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     assert_eq!(camera.start_of_pass().await, (started, pass));
     let before = cluster.head().await.size;
 
-    let mut forged = scale.reading(weighing(), about, SampleNo(1));
+    let mut forged = scale.reading(weighing(), subject, SampleNo(1));
     forged.signature[10] ^= 1;
-    scale.say(FromDevice::Reading(forged)).await;
+    scale.send(FromDevice::Reading(forged)).await;
     assert_eq!(scale.refusal().await.1, "SIGNATURE_INVALID");
     // A weighbridge reading signed with the key of another device on the lane.
-    let mut foreign = scale.reading(weighing(), about, SampleNo(1));
+    let mut foreign = scale.reading(weighing(), subject, SampleNo(1));
     sign_as("lane-1-ocr", &mut foreign);
-    scale.say(FromDevice::Reading(foreign)).await;
+    scale.send(FromDevice::Reading(foreign)).await;
     assert_eq!(scale.refusal().await.1, "SIGNATURE_INVALID");
     let other = EquipmentId::new("TGHU7654322").unwrap();
-    let elsewhere = scale.reading(weighing(), Some((first, &other)), SampleNo(1));
-    scale.say(FromDevice::Reading(elsewhere)).await;
+    let wrong_container = scale.reading(weighing(), Some((first_pass, &other)), SampleNo(1));
+    scale.send(FromDevice::Reading(wrong_container)).await;
     assert_eq!(scale.refusal().await, (4, "READING_FOR_ANOTHER_CONTAINER".to_owned()));
-    let unlike = scale.reading(recognition(), about, SampleNo(1));
-    scale.say(FromDevice::Reading(unlike)).await;
+    let wrong_modality = scale.reading(recognition(), subject, SampleNo(1));
+    scale.send(FromDevice::Reading(wrong_modality)).await;
     assert_eq!(scale.refusal().await, (5, "WRONG_MODALITY".to_owned()));
-    let true_one = scale.reading(weighing(), about, SampleNo(1));
-    scale.say(FromDevice::Reading(true_one.clone())).await;
-    scale.say(FromDevice::Reading(true_one)).await;
+    let valid = scale.reading(weighing(), subject, SampleNo(1));
+    scale.send(FromDevice::Reading(valid.clone())).await;
+    scale.send(FromDevice::Reading(valid)).await;
     assert_eq!(scale.refusal().await, (6, "READING_REPLAYED".to_owned()));
     // Alarms and membership entries may be logged meanwhile.
     let size = cluster.head().await.size;
@@ -123,16 +127,16 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     }
 
     // The device streams remain usable after the refusals.
-    let read = camera.reading(recognition(), about, SampleNo(1));
-    camera.say(FromDevice::Reading(read)).await;
+    let ocr_reading = camera.reading(recognition(), subject, SampleNo(1));
+    camera.send(FromDevice::Reading(ocr_reading)).await;
     camera
-        .say(FromDevice::PassEnded {
+        .send(FromDevice::PassEnded {
             inspection: started,
             pass,
         })
         .await;
     scale
-        .say(FromDevice::PassEnded {
+        .send(FromDevice::PassEnded {
             inspection: started,
             pass: PassNo(pass.0),
         })
@@ -151,21 +155,24 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
         matches!(tier, pb::Tier::Review | pb::Tier::Exam),
         "must not be released without radiation evidence: {tier:?}"
     );
-    let weighed = case
+    let weighbridge_evidence = case
         .evidence
         .iter()
         .find(|evidence| evidence.modality() == pb::Modality::Weighbridge)
         .unwrap();
-    let noted: Vec<&str> = weighed
+    let reported: Vec<&str> = weighbridge_evidence
         .findings
         .iter()
-        .filter_map(|noted| Some(noted.finding.as_ref()?.field.as_str()))
+        .filter_map(|reported| Some(reported.finding.as_ref()?.field.as_str()))
         .collect();
     for reason in ["SIGNATURE_INVALID", "READING_REPLAYED", "READING_FOR_ANOTHER_CONTAINER"] {
-        assert!(noted.contains(&reason), "{reason} is not among the findings {noted:?}");
+        assert!(
+            reported.contains(&reason),
+            "{reason} is not among the findings {reported:?}"
+        );
     }
     crate::support::eventually("three forged readings raise an alarm", async || {
-        let alarms = portcullis(&["alarm", "ls", "--endpoint", &cluster.endpoint(1)], CALL)
+        let alarms = portcullis(&["alarm", "ls", "--endpoint", &cluster.endpoint(1)], RPC_TIMEOUT)
             .await
             .stdout;
         alarms.contains("security:forgery").then_some(()).ok_or(alarms)
@@ -175,15 +182,15 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
 
 #[tokio::test]
 #[ignore = "slow: consensus"]
-async fn every_reason_that_a_node_or_a_lane_gives_is_explained_by_the_command_line() {
-    let listed = portcullis(&["errors", "-o", "json"], CALL).await.good();
+async fn errors_command_lists_node_and_lane_reasons() {
+    let listed = portcullis(&["errors", "-o", "json"], RPC_TIMEOUT).await.ok_json();
     let known: Vec<&str> = listed["reasons"]
         .as_array()
         .unwrap()
         .iter()
         .filter_map(|row| row["code"].as_str())
         .collect();
-    let given = [
+    let expected = [
         "ASSIGNED_ELSEWHERE",
         "COMMAND_UNREADABLE",
         "DEADLINE_BEFORE_SUBMIT",
@@ -206,7 +213,7 @@ async fn every_reason_that_a_node_or_a_lane_gives_is_explained_by_the_command_li
         "UNKNOWN_CONTAINER",
         "UNKNOWN_DEVICE",
     ];
-    for reason in given {
+    for reason in expected {
         assert!(known.contains(&reason), "{reason} is not among {known:?}");
     }
 }
@@ -247,14 +254,14 @@ fn recognition() -> ReadingContent {
     })
 }
 
-fn refusal<T: std::fmt::Debug>(answer: Result<Response<T>, Status>) -> Refused {
-    Refused::of(&answer.expect_err("the request should be refused"))
+fn refusal<T: std::fmt::Debug>(result: Result<Response<T>, Status>) -> Refused {
+    Refused::of(&result.expect_err("the request should be refused"))
 }
 
-async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequest) {
+async fn check_invalid_announcements(cluster: &Cluster, good: &pb::AnnounceRequest) {
     let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
     let altered = |alter: &dyn Fn(&mut pb::AnnounceRequest)| {
-        let mut request = announce("req-bad", "CSQU3054383", QUIET);
+        let mut request = announce("req-bad", "CSQU3054383", TERMINAL_WITHOUT_LANES);
         alter(&mut request);
         request
     };
@@ -268,7 +275,12 @@ async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequ
         "MSKU_1234565",
     ]
     .into_iter()
-    .map(|id| (announce("req-bad", id, QUIET), invalid("announcement.equipment_id")))
+    .map(|id| {
+        (
+            announce("req-bad", id, TERMINAL_WITHOUT_LANES),
+            invalid("announcement.equipment_id"),
+        )
+    })
     .collect();
     cases.push((altered(&|request| request.context = None), invalid("context")));
     cases.push((
@@ -300,29 +312,32 @@ async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequ
     let mut reused = good.clone();
     reused.announcement.as_mut().unwrap().equipment_id = "CSQU3054383".to_owned();
     for _ in cluster.ids() {
-        let wanted = Refused::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id");
-        cases.push((reused.clone(), wanted));
+        let expected = Refused::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id");
+        cases.push((reused.clone(), expected));
     }
     let mut node = cluster.ids().into_iter().cycle();
-    for (request, wanted) in cases {
+    for (request, expected) in cases {
         let id = node.next().unwrap();
-        let answer = cluster.inspections(id).announce(deadline(request.clone(), CALL)).await;
-        assert_eq!(refusal(answer), wanted, "{request:?}");
+        let result = cluster
+            .inspections(id)
+            .announce(deadline(request.clone(), RPC_TIMEOUT))
+            .await;
+        assert_eq!(refusal(result), expected, "{request:?}");
     }
-    let nameless = pb::ReportDepartureRequest {
+    let invalid_container = pb::ReportDepartureRequest {
         context: context("req-bad"),
         equipment_id: "*".to_owned(),
     };
     assert_eq!(
-        refusal(cluster.inspections(1).report_departure(nameless).await),
+        refusal(cluster.inspections(1).report_departure(invalid_container).await),
         invalid("equipment_id")
     );
-    let targetless = pb::GetInspectionRequest::default();
+    let missing_target = pb::GetInspectionRequest::default();
     assert_eq!(
-        refusal(cluster.inspections(1).get_inspection(targetless).await),
+        refusal(cluster.inspections(1).get_inspection(missing_target).await),
         invalid("inspection")
     );
-    let groundless = pb::AdjudicateRequest {
+    let blank_reason = pb::AdjudicateRequest {
         context: context("req-bad"),
         inspection: 1,
         ruling: pb::Ruling::Hold.into(),
@@ -330,32 +345,32 @@ async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequ
         ..pb::AdjudicateRequest::default()
     };
     assert_eq!(
-        refusal(cluster.inspections(1).adjudicate(groundless).await),
+        refusal(cluster.inspections(1).adjudicate(blank_reason).await),
         invalid("reason")
     );
 }
 
-async fn tokens_that_cannot_be(cluster: &Cluster) {
-    let none = Conditions([0; 8]);
-    let strange = ClusterId([9; 16]);
-    let (bad, over) = (Code::InvalidArgument, Code::OutOfRange);
+async fn check_invalid_tokens(cluster: &Cluster) {
+    let conditions = Conditions([0; 8]);
+    let other_cluster = ClusterId([9; 16]);
+    let (invalid, out_of_range) = (Code::InvalidArgument, Code::OutOfRange);
     let tokens = [
-        ("garbage".to_owned(), bad, "TOKEN_MALFORMED"),
-        ("ä".repeat(40), bad, "TOKEN_MALFORMED"),
-        ("A".repeat(5000), bad, "TOKEN_MALFORMED"),
+        ("garbage".to_owned(), invalid, "TOKEN_MALFORMED"),
+        ("ä".repeat(40), invalid, "TOKEN_MALFORMED"),
+        ("A".repeat(5000), invalid, "TOKEN_MALFORMED"),
         (
-            encode_page_token(strange, InspectionNo(1), none),
-            over,
+            encode_page_token(other_cluster, InspectionNo(1), conditions),
+            out_of_range,
             "TOKEN_OF_OTHER_CLUSTER",
         ),
         (
-            encode_resume_token(cluster.id, EntryNo(1), none),
-            bad,
+            encode_resume_token(cluster.id, EntryNo(1), conditions),
+            invalid,
             "TOKEN_OF_OTHER_CALL",
         ),
         (
-            encode_page_token(cluster.id, InspectionNo(1), none),
-            bad,
+            encode_page_token(cluster.id, InspectionNo(1), conditions),
+            invalid,
             "TOKEN_OF_OTHER_CONDITIONS",
         ),
     ];
@@ -364,19 +379,19 @@ async fn tokens_that_cannot_be(cluster: &Cluster) {
             page_token,
             ..pb::ListInspectionsRequest::default()
         };
-        let answer = cluster.inspections(1).list_inspections(request).await;
-        assert_eq!(refusal(answer), Refused::new(code, reason, "page_token"));
+        let result = cluster.inspections(1).list_inspections(request).await;
+        assert_eq!(refusal(result), Refused::new(code, reason, "page_token"));
     }
     let tokens = [
-        ("garbage".to_owned(), bad, "TOKEN_MALFORMED"),
+        ("garbage".to_owned(), invalid, "TOKEN_MALFORMED"),
         (
-            encode_resume_token(strange, EntryNo(1), none),
-            over,
+            encode_resume_token(other_cluster, EntryNo(1), conditions),
+            out_of_range,
             "TOKEN_OF_OTHER_CLUSTER",
         ),
         (
-            encode_page_token(cluster.id, InspectionNo(1), none),
-            bad,
+            encode_page_token(cluster.id, InspectionNo(1), conditions),
+            invalid,
             "TOKEN_OF_OTHER_CALL",
         ),
     ];
@@ -390,47 +405,50 @@ async fn tokens_that_cannot_be(cluster: &Cluster) {
             Refused::new(code, reason, "resume_token")
         );
     }
-    let beyond = pb::WatchRequest {
+    let beyond_head = pb::WatchRequest {
         from_entry: Some(u64::MAX),
         ..pb::WatchRequest::default()
     };
-    let wanted = Refused::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry");
-    assert_eq!(refusal(cluster.inspections(2).watch(beyond).await), wanted);
+    let expected = Refused::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry");
+    assert_eq!(refusal(cluster.inspections(2).watch(beyond_head).await), expected);
     let unknown_kind = pb::WatchRequest {
         kinds: vec!["conclude".to_owned()],
         ..pb::WatchRequest::default()
     };
-    let wanted = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "kinds[0]");
-    assert_eq!(refusal(cluster.inspections(2).watch(unknown_kind).await), wanted);
+    let expected = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "kinds[0]");
+    assert_eq!(refusal(cluster.inspections(2).watch(unknown_kind).await), expected);
 }
 
-async fn names_of_nothing(cluster: &Cluster) {
-    let absent = |reason: &str, field: &str| Refused::new(Code::NotFound, reason, field);
+async fn check_unknown_ids(cluster: &Cluster) {
+    let not_found = |reason: &str, field: &str| Refused::new(Code::NotFound, reason, field);
     for id in cluster.ids() {
         let request = pb::OpenLaneRequest {
             context: context("req-no-lane"),
             lane: 99,
             reason: String::new(),
         };
-        let answer = cluster.lanes(id).open_lane(deadline(request, CALL)).await;
-        assert_eq!(refusal(answer), absent("UNKNOWN_LANE", "lane"));
+        let result = cluster.lanes(id).open_lane(deadline(request, RPC_TIMEOUT)).await;
+        assert_eq!(refusal(result), not_found("UNKNOWN_LANE", "lane"));
     }
     let by_number = pb::GetInspectionRequest {
         target: Some(pb::get_inspection_request::Target::Inspection(999_999)),
         ..pb::GetInspectionRequest::default()
     };
-    let wanted = absent("UNKNOWN_INSPECTION", "inspection");
-    assert_eq!(refusal(cluster.inspections(1).get_inspection(by_number).await), wanted);
+    let expected = not_found("UNKNOWN_INSPECTION", "inspection");
+    assert_eq!(
+        refusal(cluster.inspections(1).get_inspection(by_number).await),
+        expected
+    );
     let by_container = pb::GetInspectionRequest {
         target: Some(pb::get_inspection_request::Target::EquipmentId(
             "TGHU7654322".to_owned(),
         )),
         ..pb::GetInspectionRequest::default()
     };
-    let wanted = absent("UNKNOWN_CONTAINER", "equipment_id");
+    let expected = not_found("UNKNOWN_CONTAINER", "equipment_id");
     assert_eq!(
         refusal(cluster.inspections(2).get_inspection(by_container).await),
-        wanted
+        expected
     );
     let departure = pb::ReportDepartureRequest {
         context: context("req-gone"),
@@ -438,7 +456,7 @@ async fn names_of_nothing(cluster: &Cluster) {
     };
     assert_eq!(
         refusal(cluster.inspections(3).report_departure(departure).await),
-        wanted
+        expected
     );
     let ruling = pb::AdjudicateRequest {
         context: context("req-nothing"),
@@ -447,43 +465,43 @@ async fn names_of_nothing(cluster: &Cluster) {
         reason: "suspicious".to_owned(),
         ..pb::AdjudicateRequest::default()
     };
-    let wanted = absent("UNKNOWN_INSPECTION", "inspection");
-    assert_eq!(refusal(cluster.inspections(1).adjudicate(ruling).await), wanted);
+    let expected = not_found("UNKNOWN_INSPECTION", "inspection");
+    assert_eq!(refusal(cluster.inspections(1).adjudicate(ruling).await), expected);
 }
 
-async fn attachments_that_cannot_be(cluster: &Cluster) {
+async fn check_invalid_device_attachments(cluster: &Cluster) {
     let channel = || cluster.nodes[&1].channel.clone();
     let refused = async |lane, name: &str| {
-        let answer = Attached::try_attach(channel(), lane, name, 1).await;
-        Refused::of(&answer.err().expect("the device should be refused"))
+        let result = TestDevice::try_attach(channel(), lane, name, 1).await;
+        Refused::of(&result.err().expect("the device should be refused"))
     };
-    let wanted = Refused::new(Code::NotFound, "UNKNOWN_LANE", "hello.lane");
-    assert_eq!(refused(99, "lane-1-ocr").await, wanted);
-    let wanted = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "hello.device");
-    assert_eq!(refused(1, "stranger").await, wanted);
+    let expected = Refused::new(Code::NotFound, "UNKNOWN_LANE", "hello.lane");
+    assert_eq!(refused(99, "lane-1-ocr").await, expected);
+    let expected = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "hello.device");
+    assert_eq!(refused(1, "stranger").await, expected);
     // The first message must be `hello`.
     let pong = pb::DeviceMessage {
         message: Some(pb::device_message::Message::Pong(pb::Pong { nonce: 1 })),
     };
-    let answer = LaneServiceClient::new(channel())
+    let result = LaneServiceClient::new(channel())
         .attach(futures::stream::iter([pong]))
         .await;
     assert_eq!(
-        refusal(answer),
+        refusal(result),
         Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
     );
     let empty = pb::DeviceMessage { message: None };
-    let answer = LaneServiceClient::new(channel())
+    let result = LaneServiceClient::new(channel())
         .attach(futures::stream::iter([empty]))
         .await;
     assert_eq!(
-        refusal(answer),
+        refusal(result),
         Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "message")
     );
 }
 
-async fn a_message_beyond_the_limit(cluster: &Cluster) {
-    let mut request = announce("req-large", "CSQU3054383", QUIET);
+async fn check_size_limits(cluster: &Cluster) {
+    let mut request = announce("req-large", "CSQU3054383", TERMINAL_WITHOUT_LANES);
     request
         .announcement
         .as_mut()
@@ -494,7 +512,7 @@ async fn a_message_beyond_the_limit(cluster: &Cluster) {
         .size_type = "x".repeat(5 << 20);
     let status = cluster
         .inspections(2)
-        .announce(deadline(request, CALL))
+        .announce(deadline(request, RPC_TIMEOUT))
         .await
         .unwrap_err();
     assert!(
@@ -503,21 +521,21 @@ async fn a_message_beyond_the_limit(cluster: &Cluster) {
     );
     assert!(status.message().contains("4194304"), "the limit is named: {status:?}");
     // A field can exceed its own limit even if the message is small enough.
-    let mut request = announce("req-long", "CSQU3054383", QUIET);
+    let mut request = announce("req-long", "CSQU3054383", TERMINAL_WITHOUT_LANES);
     request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0].description = "x".repeat(513);
-    let answer = cluster.inspections(2).announce(deadline(request, CALL)).await;
+    let result = cluster.inspections(2).announce(deadline(request, RPC_TIMEOUT)).await;
     let field = "announcement.manifest.goods[0].description";
     assert_eq!(
-        refusal(answer),
+        refusal(result),
         Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field)
     );
 }
 
-async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_certain(cluster: &Cluster) {
-    let request = announce("req-hurry", "HLXU2008419", QUIET);
+async fn check_retry_after_expired_deadline(cluster: &Cluster) {
+    let request = announce("req-hurry", "HLXU2008419", TERMINAL_WITHOUT_LANES);
     let follower = cluster.follower().await;
-    let hurried = deadline(request.clone(), Duration::from_millis(1));
-    if let Err(status) = cluster.inspections(follower).announce(hurried).await {
+    let short_deadline = deadline(request.clone(), Duration::from_millis(1));
+    if let Err(status) = cluster.inspections(follower).announce(short_deadline).await {
         let codes = [
             Code::DeadlineExceeded,
             Code::Cancelled,
@@ -526,8 +544,8 @@ async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_cer
         ];
         assert!(codes.contains(&status.code()), "{status:?}");
         // The outcome is unknown, or the request expired before it was submitted. Both are safe to retry.
-        let answer = WriteAnswer::from_status(&status);
-        assert!(answer.again_after().is_some(), "{status:?}");
+        let outcome = WriteFailure::from_status(&status);
+        assert!(outcome.retry_delay().is_some(), "{status:?}");
     }
     let first = cluster.announce(&request).await;
     assert_eq!(
@@ -544,9 +562,9 @@ async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_cer
         .await
     {
         // Either side may detect the timeout first. If the node does, it reports that it was waiting for a quorum.
-        let told = status.code() == Code::Unavailable && status.message().starts_with("NO_QUORUM");
+        let is_no_quorum = status.code() == Code::Unavailable && status.message().starts_with("NO_QUORUM");
         assert!(
-            told || matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled),
+            is_no_quorum || matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled),
             "{status:?}"
         );
     }

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::certified::{Port, refused};
-use crate::support::{Cluster, DEADLINE, Finished, announce, eventually, free_port, program};
+use crate::support::{Cluster, CommandOutput, DEADLINE, announce, eventually, free_port, program};
+use crate::tls_cluster::{Port, assert_denied};
 
 const MANUAL: &str = concat!(
     include_str!("../../../docs/audit.md"),
@@ -24,19 +24,19 @@ const MANUAL: &str = concat!(
 const GO_PATH: &str = "/usr/share/gocode";
 
 /// An auditor's working directory and the endpoint that their commands use.
-struct Desk {
+struct Auditor {
     directory: TempDir,
     endpoint: String,
 }
 
-impl Desk {
+impl Auditor {
     /// Runs a command line, which may end in `> FILE`.
-    async fn run(&self, line: &str) -> Finished {
-        let (words, file) = line
+    async fn run(&self, line: &str) -> CommandOutput {
+        let (args, file) = line
             .split_once(" > ")
-            .map_or((line, None), |(words, file)| (words, Some(file)));
+            .map_or((line, None), |(args, file)| (args, Some(file)));
         let mut command = program();
-        command.args(words.split_whitespace()).current_dir(&self.directory);
+        command.args(args.split_whitespace()).current_dir(&self.directory);
         command
             .env("PORTCULLIS_ENDPOINT", &self.endpoint)
             .env("PORTCULLIS_TIMEOUT", "30s");
@@ -44,32 +44,32 @@ impl Desk {
         if let Some(file) = file {
             std::fs::write(self.directory.path().join(file), &output.stdout).unwrap();
         }
-        Finished {
+        CommandOutput {
             code: output.status.code(),
             stdout: String::from_utf8(output.stdout).unwrap(),
             stderr: String::from_utf8(output.stderr).unwrap(),
-            took: std::time::Duration::ZERO,
+            elapsed: std::time::Duration::ZERO,
         }
     }
 
-    async fn ok(&self, line: &str) -> Finished {
+    async fn run_ok(&self, line: &str) -> CommandOutput {
         let finished = self.run(line).await;
         assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
         finished
     }
 
     /// Like `run_ok`, but also asserts that the command appears in the manual.
-    async fn documented(&self, line: &str) -> Finished {
+    async fn run_documented(&self, line: &str) -> CommandOutput {
         assert!(
             MANUAL.contains(&format!("portcullis {line}")),
             "the manual lacks {line:?}"
         );
-        self.ok(line).await
+        self.run_ok(line).await
     }
 
-    async fn fails(&self, line: &str, why: &str) {
+    async fn assert_fails(&self, line: &str, message: &str) {
         let finished = self.run(line).await;
-        let as_expected = finished.code == Some(12) && finished.stderr.contains(why) && finished.stdout.is_empty();
+        let as_expected = finished.code == Some(12) && finished.stderr.contains(message) && finished.stdout.is_empty();
         assert!(as_expected, "{line}: {finished:?}");
     }
 
@@ -82,7 +82,7 @@ impl Desk {
     }
 }
 
-async fn grow(cluster: &Cluster, containers: std::ops::Range<u32>) {
+async fn grow_log(cluster: &Cluster, containers: std::ops::Range<u32>) {
     let announced = stream::iter(containers).for_each_concurrent(100, async |number| {
         let request = announce(&format!("load-{number}"), &format!("LOAD{number}"), "T9");
         cluster.announce(&request).await;
@@ -92,105 +92,127 @@ async fn grow(cluster: &Cluster, containers: std::ops::Range<u32>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_agrees() {
+async fn checkpoints_verify_across_growth_key_rotation_and_restore() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let mut desk = Desk {
+    let mut auditor = Auditor {
         directory: tempfile::tempdir().unwrap(),
         endpoint: cluster.endpoint(2),
     };
-    grow(&cluster, 0..150).await;
-    desk.documented("log key > port.vkey").await;
-    desk.documented("log checkpoint --key port.vkey > monday.checkpoint")
+    grow_log(&cluster, 0..150).await;
+    auditor.run_documented("log key > port.vkey").await;
+    auditor
+        .run_documented("log checkpoint --key port.vkey > monday.checkpoint")
         .await;
-    desk.documented("log tiles --to tiles").await;
-    let monday = desk.ok("log verify monday.checkpoint --key port.vkey").await.json();
+    auditor.run_documented("log tiles --to tiles").await;
+    let monday = auditor
+        .run_ok("log verify monday.checkpoint --key port.vkey")
+        .await
+        .json();
 
     // Grow the log past its first bundle file, and switch to another node.
-    grow(&cluster, 150..2200).await;
+    grow_log(&cluster, 150..2200).await;
     eventually("every container is profiled", async || {
-        let size = desk.ok("log head").await.json()["size"].as_u64().unwrap();
+        let size = auditor.run_ok("log head").await.json()["size"].as_u64().unwrap();
         (size > 4200).then_some(()).ok_or(format!("{size} entries"))
     })
     .await;
-    desk.endpoint = cluster.endpoint(3);
-    desk.documented("log checkpoint --key port.vkey --since monday.checkpoint > tuesday.checkpoint")
+    auditor.endpoint = cluster.endpoint(3);
+    auditor
+        .run_documented("log checkpoint --key port.vkey --since monday.checkpoint > tuesday.checkpoint")
         .await;
-    desk.documented("log proof 42 --receipt > entry-42.tlog-proof").await;
-    let verified = desk
-        .documented("log verify entry-42.tlog-proof --key port.vkey")
+    auditor
+        .run_documented("log proof 42 --receipt > entry-42.tlog-proof")
+        .await;
+    let verified = auditor
+        .run_documented("log verify entry-42.tlog-proof --key port.vkey")
         .await
         .json();
     assert_eq!(
         (&verified["trusted"], &verified["event"]["entry"]),
         (&json!(true), &json!(42))
     );
-    desk.documented("log consistency --since monday.checkpoint > growth.proof")
+    auditor
+        .run_documented("log consistency --since monday.checkpoint > growth.proof")
         .await;
-    desk.documented("log verify growth.proof --since monday.checkpoint --key port.vkey")
+    auditor
+        .run_documented("log verify growth.proof --since monday.checkpoint --key port.vkey")
         .await;
-    desk.ok("log proof 42 --checkpoint monday.checkpoint > monday.tlog-proof")
+    auditor
+        .run_ok("log proof 42 --checkpoint monday.checkpoint > monday.tlog-proof")
         .await;
-    desk.write(
+    auditor.write(
         "mailed",
         &format!(
             "\u{feff}{}",
-            desk.read("monday.tlog-proof").trim().replace('\n', "\r\n")
+            auditor.read("monday.tlog-proof").trim().replace('\n', "\r\n")
         ),
     );
-    desk.ok("log verify mailed --key port.vkey").await;
-    desk.ok("log tiles --to tiles").await;
-    go_verifies(&desk).await;
-    proofs_at_any_size_are_those_of_the_definition(&cluster).await;
-    unsigned_proofs_are_trusted_only_with_a_root(&desk, &monday).await;
+    auditor.run_ok("log verify mailed --key port.vkey").await;
+    auditor.run_ok("log tiles --to tiles").await;
+    verify_with_go(&auditor).await;
+    proofs_match_the_reference_implementation(&cluster).await;
+    unsigned_proofs_are_trusted_only_with_a_root(&auditor, &monday).await;
 
-    desk.write(
+    auditor.write(
         "moved",
-        &desk.read("entry-42.tlog-proof").replace("index 42", "index 43"),
+        &auditor.read("entry-42.tlog-proof").replace("index 42", "index 43"),
     );
-    desk.fails("log verify moved --key port.vkey", "entry 43").await;
-    let (monday, tuesday) = (desk.read("monday.checkpoint"), desk.read("tuesday.checkpoint"));
+    auditor
+        .assert_fails("log verify moved --key port.vkey", "entry 43")
+        .await;
+    let (monday, tuesday) = (auditor.read("monday.checkpoint"), auditor.read("tuesday.checkpoint"));
     let root = |checkpoint: &str| checkpoint.lines().nth(2).unwrap().to_owned();
-    desk.write("fork", &monday.replace(&root(&monday), &root(&tuesday)));
-    desk.fails("log verify fork --key port.vkey", "changed after signing")
+    auditor.write("fork", &monday.replace(&root(&monday), &root(&tuesday)));
+    auditor
+        .assert_fails("log verify fork --key port.vkey", "changed after signing")
         .await;
-    desk.fails("log checkpoint --since fork", "does not extend").await;
+    auditor
+        .assert_fails("log checkpoint --since fork", "does not extend")
+        .await;
 
-    let rotated = desk.documented("log rotate-key --reason yearly").await.json();
+    let rotated = auditor.run_documented("log rotate-key --reason yearly").await.json();
     assert_eq!(rotated["endorsed"], true);
-    let followed = desk.documented("log key --follow port.vkey > new.vkey").await;
+    let followed = auditor.run_documented("log key --follow port.vkey > new.vkey").await;
     assert_eq!(followed.stdout.trim(), rotated["key"]);
-    assert_ne!(followed.stdout, desk.read("port.vkey"));
-    desk.documented("log key --chain > port.chain").await;
-    desk.ok("log proof 42 --receipt > entry-42.tlog-proof").await;
-    desk.fails("log verify entry-42.tlog-proof --key port.vkey", "key chain")
+    assert_ne!(followed.stdout, auditor.read("port.vkey"));
+    auditor.run_documented("log key --chain > port.chain").await;
+    auditor.run_ok("log proof 42 --receipt > entry-42.tlog-proof").await;
+    auditor
+        .assert_fails("log verify entry-42.tlog-proof --key port.vkey", "key chain")
         .await;
-    desk.documented("log verify entry-42.tlog-proof --key port.vkey --key-chain port.chain")
+    auditor
+        .run_documented("log verify entry-42.tlog-proof --key port.vkey --key-chain port.chain")
         .await;
 
     // The new signing key is replicated, so the other nodes can sign after the node that generated it stops.
     cluster.head().await;
     cluster.node(3).stop().await;
-    let data = cluster.node(3).data();
-    desk.ok(&format!("cluster backup --data-dir {} --to backup", data.display()))
+    let data = cluster.node(3).data_dir();
+    auditor
+        .run_ok(&format!("cluster backup --data-dir {} --to backup", data.display()))
         .await;
-    desk.endpoint = cluster.endpoint(1);
-    grow(&cluster, 2200..2210).await;
-    desk.ok("log checkpoint --key new.vkey > late.checkpoint").await;
+    auditor.endpoint = cluster.endpoint(1);
+    grow_log(&cluster, 2200..2210).await;
+    auditor.run_ok("log checkpoint --key new.vkey > late.checkpoint").await;
     for node in [1, 2] {
         cluster.node(node).kill().await;
     }
 
     let address = free_port().unwrap();
     let restore = format!("cluster restore --from backup --data-dir restored --node-id 3 --address {address}");
-    let id = &desk.ok(&restore).await.json()["cluster_id"];
+    let id = &auditor.run_ok(&restore).await.json()["cluster_id"];
     let config = format!("[cluster]\nid = {id}\n[node]\nid = 3\ndata_dir = \"restored\"\nlisten = \"{address}\"\n");
-    desk.write("restored.toml", &config);
+    auditor.write("restored.toml", &config);
     let mut node = program();
     node.args(["node", "run", "--config", "restored.toml"]);
-    let _node = node.current_dir(&desk.directory).stderr(Stdio::null()).spawn().unwrap();
-    desk.endpoint = address.to_string();
+    let _node = node
+        .current_dir(&auditor.directory)
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    auditor.endpoint = address.to_string();
     let restored = eventually("the restored cluster signs", async || {
-        let finished = desk
+        let finished = auditor
             .run("log checkpoint --key port.vkey --since tuesday.checkpoint")
             .await;
         (finished.code == Some(0))
@@ -199,37 +221,38 @@ async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_a
     })
     .await;
     assert!(restored.starts_with(&format!("portcullis/{}\n", id.as_str().unwrap())));
-    desk.fails(
-        "log checkpoint --key new.vkey --since late.checkpoint",
-        "restore from a backup",
-    )
-    .await;
+    auditor
+        .assert_fails(
+            "log checkpoint --key new.vkey --since late.checkpoint",
+            "restore from a backup",
+        )
+        .await;
 }
 
-async fn go_verifies(desk: &Desk) {
+async fn verify_with_go(auditor: &Auditor) {
     if !Path::new(GO_PATH).join("src/golang.org/x/mod/sumdb").is_dir() {
         return Missing::Program("go").skip("golang-golang-x-mod-dev is not installed");
     }
-    if !crate::security::has("go").await {
+    if !crate::security::has_program("go").await {
         return;
     }
-    let judge = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/tlog_judge.go");
+    let verifier = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/tlog_judge.go");
     let mut go = Command::new("go");
-    go.args(["run", judge, "port.vkey", "tiles", "entry-42.tlog-proof"]);
+    go.args(["run", verifier, "port.vkey", "tiles", "entry-42.tlog-proof"]);
     go.args(["monday.checkpoint", "growth.proof"])
-        .current_dir(&desk.directory);
+        .current_dir(&auditor.directory);
     go.env("GO111MODULE", "off").env("GOPATH", GO_PATH);
     let output = go
-        .env("GOCACHE", desk.directory.path().join("go"))
+        .env("GOCACHE", auditor.directory.path().join("go"))
         .output()
         .await
         .unwrap();
-    let size = desk.read("tiles/checkpoint").lines().nth(1).unwrap().to_owned();
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(said, format!("verified {size} entries\n"), "{output:?}");
+    let size = auditor.read("tiles/checkpoint").lines().nth(1).unwrap().to_owned();
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(stdout, format!("verified {size} entries\n"), "{output:?}");
 }
 
-async fn proofs_at_any_size_are_those_of_the_definition(cluster: &Cluster) {
+async fn proofs_match_the_reference_implementation(cluster: &Cluster) {
     let (mut log, mut hashes) = (cluster.log(1), Vec::new());
     while hashes.len() < 4200 {
         let request = pb::GetEntriesRequest {
@@ -264,21 +287,29 @@ async fn proofs_at_any_size_are_those_of_the_definition(cluster: &Cluster) {
     assert_eq!(beyond.await.unwrap_err().code(), tonic::Code::OutOfRange);
 }
 
-async fn unsigned_proofs_are_trusted_only_with_a_root(desk: &Desk, head: &Value) {
+async fn unsigned_proofs_are_trusted_only_with_a_root(auditor: &Auditor, head: &Value) {
     let with_root = format!("log verify plain --root {} -o table", head["root"].as_str().unwrap());
-    desk.ok("log proof 42 > plain").await;
-    desk.fails(&with_root, "--size").await;
-    desk.ok(&format!("log proof 42 --size {} > plain", head["size"])).await;
-    assert!(desk.ok(&with_root).await.stdout.starts_with("In the log, unchanged"));
+    auditor.run_ok("log proof 42 > plain").await;
+    auditor.assert_fails(&with_root, "--size").await;
+    auditor
+        .run_ok(&format!("log proof 42 --size {} > plain", head["size"]))
+        .await;
+    assert!(
+        auditor
+            .run_ok(&with_root)
+            .await
+            .stdout
+            .starts_with("In the log, unchanged")
+    );
 
     let with_receipt = with_root.replace("plain", "monday.tlog-proof").replace("table", "json");
-    let checked = desk.ok(&with_receipt).await.json();
+    let checked = auditor.run_ok(&with_receipt).await.json();
     assert!(checked["trusted"] == true && checked["size"].is_null(), "{checked}");
 
-    let leaf = desk.read("plain").lines().next().unwrap().to_owned();
+    let leaf = auditor.read("plain").lines().next().unwrap().to_owned();
     let root = leaf_hash(&hex::decode(&leaf["leaf ".len()..]).unwrap());
-    desk.write("handmade", &format!("{leaf}\nroot {root}\n"));
-    let checked = desk.ok("log verify handmade").await;
+    auditor.write("handmade", &format!("{leaf}\nroot {root}\n"));
+    let checked = auditor.run_ok("log verify handmade").await;
     assert_eq!(
         (&checked.json()["verified"], &checked.json()["trusted"]),
         (&json!(true), &json!(false))
@@ -288,56 +319,60 @@ async fn unsigned_proofs_are_trusted_only_with_a_root(desk: &Desk, head: &Value)
         "{checked:?}"
     );
     assert!(
-        desk.ok("log verify handmade -o table")
+        auditor
+            .run_ok("log verify handmade -o table")
             .await
             .stdout
             .starts_with("Not trusted")
     );
-    desk.fails("log verify handmade --key port.vkey", "no signature").await;
+    auditor
+        .assert_fails("log verify handmade --key port.vkey", "no signature")
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn an_outside_witness_cosigns_and_raises_an_alarm_when_it_refuses_or_stalls() {
+async fn external_witness_cosigns_and_its_failures_raise_an_alarm() {
     let Some(program) = std::env::var_os("PORTCULLIS_TEST_WITNESS") else {
         return Missing::Program("aics-witness").skip("PORTCULLIS_TEST_WITNESS is not set");
     };
     let directory = tempfile::tempdir().unwrap();
-    let witness = |words: &[&str]| {
+    let witness = |args: &[&str]| {
         let mut command = Command::new(&program);
-        command.args(words).current_dir(&directory).kill_on_drop(true);
+        command.args(args).current_dir(&directory).kill_on_drop(true);
         command
     };
     let created = witness(&["init", "--name", "audit.example/w"]).output().await.unwrap();
-    let said = String::from_utf8(created.stdout).unwrap();
-    let key = said
+    let stdout = String::from_utf8(created.stdout).unwrap();
+    let key = stdout
         .split_whitespace()
         .find(|word| word.starts_with("audit.example/w+"))
         .unwrap();
     let address = free_port().unwrap().to_string();
-    let mut serving = witness(&["serve", "--listen", &address]);
-    let mut serving = serving.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut server = witness(&["serve", "--listen", &address]);
+    let mut server = server.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     eventually("the witness listens", async || {
         let connected = tokio::net::TcpStream::connect(&address).await;
         connected.map_err(|error| error.to_string())
     })
     .await;
-    let pid = Pid::from_raw(serving.id().unwrap().cast_signed()).unwrap();
+    let pid = Pid::from_raw(server.id().unwrap().cast_signed()).unwrap();
 
     let settings = format!("[[witnesses]]\nurl = \"http://{address}\"\nkey = \"{key}\"\ninterval_s = 1\n");
-    let port = Port::found_with(&settings).await;
+    let port = Port::launch_with_config(&settings).await;
     port.grant("person/ben", "auditor", &[]).await;
     port.grant("system/tos-1", "system", &[]).await;
-    let by = async |who: &str, words: &[&str]| port.by(who, &[words, &["--timeout", "30s"]].concat()).await;
-    let ben = async |words: &[&str]| by("person-ben", words).await;
-    let alarm = async |why: Option<&str>| {
+    let run_as =
+        async |identity: &str, args: &[&str]| port.run_as(identity, &[args, &["--timeout", "30s"]].concat()).await;
+    let ben = async |args: &[&str]| run_as("person-ben", args).await;
+    let wait_for_alarm = async |expected: Option<&str>| {
         eventually("the alarm reflects the state of the witness", async || {
             let alarms = ben(&["alarm", "ls"]).await.json();
             let mut all = alarms["alarms"].as_array().unwrap().iter();
-            let open = all.find(|one| one["name"] == "witness:audit.example/w" && one["returned_at_ms"].is_null());
-            match (open.and_then(|one| one["detail"].as_str()), why) {
+            let open = all.find(|item| item["name"] == "witness:audit.example/w" && item["returned_at_ms"].is_null());
+            match (open.and_then(|item| item["detail"].as_str()), expected) {
                 (None, None) => Ok(()),
-                (Some(detail), Some(why)) if detail.contains(why) => Ok(()),
+                (Some(detail), Some(expected)) if detail.contains(expected) => Ok(()),
                 _ => Err(alarms.to_string()),
             }
         })
@@ -352,35 +387,38 @@ async fn an_outside_witness_cosigns_and_raises_an_alarm_when_it_refuses_or_stall
         key
     };
 
-    alarm(Some("does not know this log")).await;
-    let first = ben(&["log", "key"]).await.stdout.trim().to_owned();
-    let check = ["log", "checkpoint", "--key", &first, "--witness", key];
+    wait_for_alarm(Some("does not know this log")).await;
+    let first_key = ben(&["log", "key"]).await.stdout.trim().to_owned();
+    let check = ["log", "checkpoint", "--key", &first_key, "--witness", key];
     let unwitnessed = ben(&check).await;
     assert_eq!(unwitnessed.code, Some(12), "{unwitnessed:?}");
-    let cosigned = async || {
-        alarm(None).await;
+    let wait_for_cosignature = async || {
+        wait_for_alarm(None).await;
         eventually("the witness cosigns", async || {
             let finished = ben(&check).await;
             (finished.code == Some(0)).then_some(()).ok_or(finished.stderr)
         })
         .await;
     };
-    assert_eq!(register().await, first);
-    cosigned().await;
+    assert_eq!(register().await, first_key);
+    wait_for_cosignature().await;
 
     let (rotate, tiles) = (["log", "rotate-key", "--reason", "yearly"], port.path("tiles"));
-    refused(&ben(&rotate).await, "administrator");
-    refused(&by("system-tos-1", &["log", "tiles", "--to", &tiles]).await, "auditor");
-    by("person-ana", &rotate).await.good();
-    alarm(Some("current key")).await;
+    assert_denied(&ben(&rotate).await, "administrator");
+    assert_denied(
+        &run_as("system-tos-1", &["log", "tiles", "--to", &tiles]).await,
+        "auditor",
+    );
+    run_as("person-ana", &rotate).await.ok_json();
+    wait_for_alarm(Some("current key")).await;
     register().await;
-    cosigned().await;
+    wait_for_cosignature().await;
 
-    serving.kill().await.unwrap();
-    alarm(Some("unavailable")).await;
-    let alone = ben(&["log", "checkpoint", "--key", &first]).await;
+    server.kill().await.unwrap();
+    wait_for_alarm(Some("unavailable")).await;
+    let without_witness = ben(&["log", "checkpoint", "--key", &first_key]).await;
     assert!(
-        alone.code == Some(0) && alone.stderr.contains("warning: witness"),
-        "{alone:?}"
+        without_witness.code == Some(0) && without_witness.stderr.contains("warning: witness"),
+        "{without_witness:?}"
     );
 }

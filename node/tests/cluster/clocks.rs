@@ -22,14 +22,14 @@ use crate::support::{Timeouts, announce, eventually, free_port};
 
 const HOUR_MS: i64 = 3_600_000;
 /// Slightly more than the bound documented in `docs/running.md`.
-const OFF_MS: u64 = 2_500;
+const MAX_TIMESTAMP_ERROR_MS: u64 = 2_500;
 
 /// An in-process node with an adjustable clock.
 struct Machine {
     config: NodeConfig,
     ahead_ms: Arc<AtomicI64>,
     stop: CancellationToken,
-    runs: JoinHandle<anyhow::Result<()>>,
+    task: JoinHandle<anyhow::Result<()>>,
 }
 
 impl Machine {
@@ -40,42 +40,42 @@ impl Machine {
             ..Platform::real()
         };
         let stop = CancellationToken::new();
-        let asked = stop.clone();
-        let (keeps, configs) = watch::channel(config.clone());
-        let runs = tokio::spawn(async move {
-            let _keeps = keeps;
-            process::run_on(&platform, configs, asked, &|_| {}).await
+        let shutdown = stop.clone();
+        let (config_tx, config_rx) = watch::channel(config.clone());
+        let task = tokio::spawn(async move {
+            let _config_tx = config_tx;
+            process::run_on(&platform, config_rx, shutdown, &|_| {}).await
         });
         Self {
             config,
             ahead_ms,
             stop,
-            runs,
+            task,
         }
     }
 
     /// Stops the node gracefully, awaits `while_stopped`, and starts the node again.
-    async fn restart(self, while_away: impl Future<Output = ()>) -> Self {
+    async fn restart(self, while_stopped: impl Future<Output = ()>) -> Self {
         self.stop.cancel();
-        self.runs.await.unwrap().unwrap();
-        while_away.await;
+        self.task.await.unwrap().unwrap();
+        while_stopped.await;
         Self::start(self.config, self.ahead_ms)
     }
 }
 
-fn machines(folder: &std::path::Path) -> (Vec<Machine>, Vec<SocketAddr>) {
+fn start_machines(folder: &std::path::Path) -> (Vec<Machine>, Vec<SocketAddr>) {
     let addresses: Vec<SocketAddr> = (0..3).map(|_| free_port().unwrap()).collect();
-    let peer = |(at, address): (usize, &SocketAddr)| Peer {
-        id: NodeId(at as u64 + 1),
+    let peer = |(index, address): (usize, &SocketAddr)| Peer {
+        id: NodeId(index as u64 + 1),
         address: PeerAddress::from(*address),
     };
     let peers: Vec<Peer> = addresses.iter().enumerate().map(peer).collect();
     let cluster = ClusterId(rand::random());
-    let start = |(at, address): (usize, &SocketAddr)| {
-        let id = peers[at].id;
+    let start = |(index, address): (usize, &SocketAddr)| {
+        let id = peers[index].id;
         let mut config = NodeConfig::with_defaults(id, &folder.join(id.to_string()), *address).unwrap();
         config.cluster.id = Some(cluster);
-        config.cluster.bootstrap = at == 0;
+        config.cluster.bootstrap = index == 0;
         config.cluster.peers = peers.clone();
         Timeouts::Short.apply(&mut config);
         Machine::start(config, Arc::default())
@@ -85,66 +85,60 @@ fn machines(folder: &std::path::Path) -> (Vec<Machine>, Vec<SocketAddr>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn no_entry_is_stamped_by_a_clock_that_is_an_hour_off_whoever_leads_and_whoever_is_away() {
+async fn skewed_clock_never_timestamps_an_entry() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut machines, addresses) = machines(folder.path());
-    let texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    let nodes = Nodes::new(texts.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
+    let (mut machines, addresses) = start_machines(folder.path());
+    let endpoints: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+    let nodes = Nodes::new(endpoints.iter().map(String::as_str), Duration::from_secs(10)).unwrap();
     let mut announced = 0;
-    let mut next = || {
+    let mut next_request = || {
         announced += 1;
         announce(&format!("req-{announced}"), &format!("CLOCK{announced}"), "T9")
     };
     let write = async |request: pb::AnnounceRequest| {
         let before = unix_ms();
         let applied = eventually("the announcement is applied", async || {
-            nodes
-                .ask(&request)
-                .await
-                .map_err(|unanswered| unanswered.status.to_string())
+            nodes.call(&request).await.map_err(|error| error.status.to_string())
         });
         let entry = applied.await.applied.unwrap().entry.unwrap();
         let request = pb::GetEntryRequest { entry };
         let leaf = eventually("the entry is read", async || {
-            nodes
-                .ask(&request)
-                .await
-                .map_err(|unanswered| unanswered.status.to_string())
+            nodes.call(&request).await.map_err(|error| error.status.to_string())
         });
         let leaf: Leaf = from_bytes(&leaf.await.leaf).unwrap();
-        let (from, to) = (before - OFF_MS, unix_ms() + OFF_MS);
+        let (from, to) = (before - MAX_TIMESTAMP_ERROR_MS, unix_ms() + MAX_TIMESTAMP_ERROR_MS);
         assert!(
             (from..=to).contains(&leaf.at.0),
             "entry {entry} has timestamp {}, expected {from} to {to}",
             leaf.at.0
         );
     };
-    write(next()).await;
-    for at in [0, 1, 2] {
-        for off in [HOUR_MS, -HOUR_MS] {
-            let clock = Arc::clone(&machines[at].ahead_ms);
-            clock.store(off, Ordering::Relaxed);
-            write(next()).await;
+    write(next_request()).await;
+    for index in [0, 1, 2] {
+        for skew_ms in [HOUR_MS, -HOUR_MS] {
+            let clock = Arc::clone(&machines[index].ahead_ms);
+            clock.store(skew_ms, Ordering::Relaxed);
+            write(next_request()).await;
             // If the skewed node becomes leader, it hands leadership on. The test does not depend on the transfer
             // succeeding.
-            let lead = pb::TransferLeaderRequest {
-                context: next().context,
-                node: Some(at as u64 + 1),
+            let transfer = pb::TransferLeaderRequest {
+                context: next_request().context,
+                node: Some(index as u64 + 1),
             };
-            let _ = nodes.ask(&lead).await;
-            write(next()).await;
+            let _ = nodes.call(&transfer).await;
+            write(next_request()).await;
             // Stop another node, so that one of the two remaining nodes has the skewed clock.
-            let other = machines.remove((at + 1) % 3);
-            let other = other.restart(write(next())).await;
-            machines.insert((at + 1) % 3, other);
-            write(next()).await;
+            let other = machines.remove((index + 1) % 3);
+            let other = other.restart(write(next_request())).await;
+            machines.insert((index + 1) % 3, other);
+            write(next_request()).await;
             clock.store(0, Ordering::Relaxed);
         }
     }
-    let status = nodes.ask(&pb::GetStatusRequest {}).await.unwrap();
+    let status = nodes.call(&pb::GetStatusRequest {}).await.unwrap();
     assert!(status.has_quorum, "{status:?}");
     for machine in machines {
         machine.stop.cancel();
-        machine.runs.await.unwrap().unwrap();
+        machine.task.await.unwrap().unwrap();
     }
 }

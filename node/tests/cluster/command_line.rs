@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::support::{Cluster, announce, eventually, full_lane, portcullis, program};
 
-const WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 const CONTAINER: &str = "MSKU1234565";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -20,36 +20,36 @@ async fn shortcuts_ages_and_output_formats_work() {
     cluster.ready().await;
     let endpoint = cluster.endpoint(1);
     let run = async |line: &str| {
-        let words = Vec::from_iter(line.split(' ').chain(["--endpoint", &endpoint]));
-        portcullis(&words, WITHIN).await
+        let args = Vec::from_iter(line.split(' ').chain(["--endpoint", &endpoint]));
+        portcullis(&args, COMMAND_TIMEOUT).await
     };
 
     assert!(run("status").await.json()["nodes"].is_array());
     assert!(run("version").await.stdout.starts_with("portcullis "));
-    assert_eq!(run("list").await.good()["inspections"][0]["equipment_id"], CONTAINER);
+    assert_eq!(run("list").await.ok_json()["inspections"][0]["equipment_id"], CONTAINER);
     for line in ["queue", "lane list", "watchlist hits"] {
-        run(line).await.good();
+        run(line).await.ok_json();
     }
-    assert_eq!(run("policy show").await.good()["record"]["active"], true);
+    assert_eq!(run("policy show").await.ok_json()["record"]["active"], true);
 
     eventually("the search finds the container", async || {
         let found = run("inspection search --since 7d --until 24h").await;
         found.stdout.contains(CONTAINER).then_some(()).ok_or(found.stderr)
     })
     .await;
-    let recent = run("inspection search --since 24h").await.good();
+    let recent = run("inspection search --since 24h").await.ok_json();
     assert!(!recent.to_string().contains(CONTAINER), "{recent}");
 
     let key = run("log key").await.stdout;
-    assert_eq!(run("log key -o json").await.good()["key"], key.trim());
+    assert_eq!(run("log key -o json").await.ok_json()["key"], key.trim());
     let mut preferring_json = program();
     preferring_json
         .env("PORTCULLIS_OUTPUT", "json")
         .args(["log", "key", "--endpoint", &endpoint]);
     assert_eq!(preferring_json.output().await.unwrap().stdout, key.as_bytes());
-    assert!(run("log checkpoint -o json").await.good()["checkpoint"].is_string());
+    assert!(run("log checkpoint -o json").await.ok_json()["checkpoint"].is_string());
     assert!(run("lane show").await.stdout.contains("[[lanes]]"));
-    assert!(run("lane show -o json").await.good()["lanes"].is_array());
+    assert!(run("lane show -o json").await.ok_json()["lanes"].is_array());
     assert_eq!(run("completion bash -o json").await.code, Some(2));
 
     let alarm = format!("exit:{number}");
@@ -59,29 +59,29 @@ async fn shortcuts_ages_and_output_formats_work() {
         "{refused:?}"
     );
     assert!(!run("alarm list").await.stdout.contains(&alarm));
-    let forced = run(&format!("inspection exit {number} --container")).await.good();
+    let forced = run(&format!("inspection exit {number} --container")).await.ok_json();
     assert_eq!(forced["was_free"], false);
     assert!(run("alarm list").await.stdout.contains(&alarm));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn guessed_commands_do_what_they_say() {
+async fn command_aliases_and_csv_output_work() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let endpoint = cluster.endpoint(1);
     let run = async |line: &str| {
         let line = line.replace("BOX", CONTAINER);
         portcullis(
             &Vec::from_iter(line.split(' ').chain(["--endpoint", &endpoint])),
-            WITHIN,
+            COMMAND_TIMEOUT,
         )
         .await
     };
     let csv = async |line: &str| {
-        let done = run(&format!("{line} -o csv")).await;
-        assert_eq!(done.code, Some(0), "{done:?}");
-        let mut reader = csv::Reader::from_reader(done.stdout.as_bytes());
-        assert!(reader.headers().unwrap().len() > 1, "{line}: {done:?}");
+        let output = run(&format!("{line} -o csv")).await;
+        assert_eq!(output.code, Some(0), "{output:?}");
+        let mut reader = csv::Reader::from_reader(output.stdout.as_bytes());
+        assert!(reader.headers().unwrap().len() > 1, "{line}: {output:?}");
         Vec::<BTreeMap<String, String>>::from_iter(reader.deserialize().map(Result::unwrap))
     };
     let listings = "ls,queue,approvals,alarms,holds,lanes,rules,vessels,permits,policies,scanners,watchlists,webhooks,hits,errors,\
@@ -90,7 +90,7 @@ async fn guessed_commands_do_what_they_say() {
         csv(line).await;
     }
 
-    run("announce --equipment BOX --goods =1+1,\"bananas\"").await.good();
+    run("announce --equipment BOX --goods =1+1,\"bananas\"").await.ok_json();
     eventually("a search by goods finds the container", async || {
         let found = run("search bananas").await;
         found
@@ -112,20 +112,22 @@ async fn guessed_commands_do_what_they_say() {
 
     assert_eq!(run("hold add BOX --reason tip -o csv").await.code, Some(2));
     assert!(csv("holds").await.is_empty());
-    let placed = run("hold add BOX --reason tip").await.good();
-    assert_eq!(run("whoami").await.good()["name"], placed["principal"]);
-    for (answer, holds) in [("reject", 1), ("approve", 0)] {
-        run("hold remove BOX --reason checked --principal ana").await.good();
+    let placed = run("hold add BOX --reason tip").await.ok_json();
+    assert_eq!(run("whoami").await.ok_json()["name"], placed["principal"]);
+    for (action, holds) in [("reject", 1), ("approve", 0)] {
+        run("hold remove BOX --reason checked --principal ana").await.ok_json();
         assert_eq!(csv("approvals").await[0]["officer"], "ana");
-        run(&format!("approvals {answer} BOX --reason seen --principal ben"))
+        run(&format!("approvals {action} BOX --reason seen --principal ben"))
             .await
-            .good();
+            .ok_json();
         assert_eq!((csv("approvals").await.len(), csv("holds").await.len()), (0, holds));
     }
 
     assert_eq!(run("inspection exit 484484").await.code, Some(1));
     assert!(!run("alarms").await.stdout.contains("exit:"));
-    run("inspection exit CSQU3054383").await.good();
-    let acknowledged = run("alarm ack csqu3054383 --reason seen --principal ben").await.good();
+    run("inspection exit CSQU3054383").await.ok_json();
+    let acknowledged = run("alarm ack csqu3054383 --reason seen --principal ben")
+        .await
+        .ok_json();
     assert_eq!(acknowledged["alarm"], "exit:CSQU3054383");
 }

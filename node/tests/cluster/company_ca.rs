@@ -6,15 +6,15 @@ use portcullis_test_support::Missing;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-use crate::certified::{refused, run};
-use crate::support::{Finished, eventually, free_port, program};
+use crate::support::{CommandOutput, eventually, free_port, program};
+use crate::tls_cluster::{assert_denied, run};
 
-const BOTH: &str = "serverAuth,clientAuth";
-const NODE: &str = "URI:spiffe://corp.example/ns/port/sa/node-1";
-const NODES: &str = "spiffe://corp.example/ns/port/sa/node-*";
-const NAMES: &str = "[[tls.names]]\ncertificate = \"spiffe://corp.example/ns/port/sa/node-*\"\nname = \"node/*\"\n\
+const SERVER_AND_CLIENT_AUTH: &str = "serverAuth,clientAuth";
+const NODE_SAN: &str = "URI:spiffe://corp.example/ns/port/sa/node-1";
+const NODE_NAME_PATTERN: &str = "spiffe://corp.example/ns/port/sa/node-*";
+const NAME_MAPPINGS: &str = "[[tls.names]]\ncertificate = \"spiffe://corp.example/ns/port/sa/node-*\"\nname = \"node/*\"\n\
                      [[tls.names]]\ncertificate = \"dns:tos.corp.example\"\nname = \"system/tos-1\"\n";
-const KEY: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
+const NEW_KEY_ARGS: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
 
 struct Company {
     folder: TempDir,
@@ -33,30 +33,35 @@ impl Company {
         };
         company
             .sh(&format!(
-                "openssl req -x509 {KEY} -keyout root.key -subj /CN=root -days 3650 -out root.crt"
+                "openssl req -x509 {NEW_KEY_ARGS} -keyout root.key -subj /CN=root -days 3650 -out root.crt"
             ))
             .await;
-        company.issue("node", "root", NODE, BOTH).await;
+        company.issue("node", "root", NODE_SAN, SERVER_AND_CLIENT_AUTH).await;
         company
-            .issue("ana", "root", "URI:spiffe://corp.example/person/ana", BOTH)
+            .issue(
+                "ana",
+                "root",
+                "URI:spiffe://corp.example/person/ana",
+                SERVER_AND_CLIENT_AUTH,
+            )
             .await;
         Some(company)
     }
 
     async fn sh(&self, script: &str) {
-        let ended = Command::new("sh")
+        let output = Command::new("sh")
             .args(["-ec", &format!("umask 077; {script}")])
             .current_dir(self.folder.path())
             .output()
             .await
             .unwrap();
-        assert!(ended.status.success(), "{script}: {ended:?}");
+        assert!(output.status.success(), "{script}: {output:?}");
     }
 
     async fn sign(&self, name: &str, issuer: &str, days: u32, extensions: &str) {
         std::fs::write(self.path("extensions"), extensions).unwrap();
         self.sh(&format!(
-            "openssl req -new {KEY} -keyout {name}.key -subj /CN={name} | \
+            "openssl req -new {NEW_KEY_ARGS} -keyout {name}.key -subj /CN={name} | \
              openssl x509 -req -CA {issuer}.crt -CAkey {issuer}.key -days {days} -extfile extensions -out {name}.crt
              cat {name}.key {name}.crt {issuer}.crt > new; mv new {name}.pem"
         ))
@@ -86,26 +91,26 @@ impl Company {
         let (data, certificate, address) = (self.path("data"), self.path("node.pem"), &self.address);
         let text = format!(
             "[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = {data:?}\nlisten = {address:?}\n[access]\nadministrator = \"person/ana\"\n\
-             [tls]\ncertificate = {certificate:?}\n{files}{NAMES}"
+             [tls]\ncertificate = {certificate:?}\n{files}{NAME_MAPPINGS}"
         );
         std::fs::write(self.path("node.toml"), text).unwrap();
     }
 
     /// Runs `doctor` and returns its finding about the certificate.
     async fn doctor(&self) -> String {
-        let told = program()
+        let output = program()
             .args(["doctor", "--config", &self.path("node.toml"), "-o", "json"])
             .output()
             .await
             .unwrap();
-        let told: serde_json::Value = serde_json::from_slice(&told.stdout).unwrap();
-        let lists = told
+        let output: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let findings = output
             .as_object()
             .unwrap()
             .values()
             .filter_map(|value| value.as_array())
             .flatten();
-        lists
+        findings
             .map(ToString::to_string)
             .find(|finding| finding.contains("\"certificate\""))
             .unwrap()
@@ -118,44 +123,46 @@ impl Company {
             .stderr(log)
             .spawn()
             .unwrap();
-        self.by("ana", &["cluster", "wait", "--timeout", "30s"]).await.good();
-        self.until("ana", "ana is an administrator", |told| {
-            told.stdout.contains("person/ana")
+        self.run_as("ana", &["cluster", "wait", "--timeout", "30s"])
+            .await
+            .ok_json();
+        self.poll_access_list("ana", "ana is an administrator", |output| {
+            output.stdout.contains("person/ana")
         })
         .await;
         node
     }
 
-    async fn by(&self, who: &str, words: &[&str]) -> Finished {
-        let identity = self.path(&format!("{who}.pem"));
+    async fn run_as(&self, name: &str, args: &[&str]) -> CommandOutput {
+        let identity = self.path(&format!("{name}.pem"));
         run(&[
-            words,
+            args,
             &[
                 "--identity",
                 &identity,
                 "--endpoint",
                 &self.address,
                 "--server-name",
-                NODES,
+                NODE_NAME_PATTERN,
             ],
         ]
         .concat())
         .await
     }
 
-    async fn until(&self, who: &str, what: &str, fits: impl Fn(&Finished) -> bool) {
-        eventually(what, async || {
-            Some(self.by(who, &["access", "ls"]).await)
-                .filter(&fits)
+    async fn poll_access_list(&self, name: &str, description: &str, predicate: impl Fn(&CommandOutput) -> bool) {
+        eventually(description, async || {
+            Some(self.run_as(name, &["access", "ls"]).await)
+                .filter(&predicate)
                 .ok_or("not yet".to_owned())
         })
         .await;
     }
 
-    async fn logs(&self, words: &str) {
-        eventually(words, async || {
+    async fn wait_for_log(&self, text: &str) {
+        eventually(text, async || {
             let log = std::fs::read_to_string(self.path("log")).unwrap();
-            log.contains(words).then_some(()).ok_or(log)
+            log.contains(text).then_some(()).ok_or(log)
         })
         .await;
     }
@@ -163,27 +170,34 @@ impl Company {
 
 #[tokio::test]
 #[ignore = "slow: access"]
-async fn the_documented_rules_work_for_doctor_and_the_command_line_and_another_trust_domain_gets_no_role() {
+async fn documented_name_mappings_work_and_foreign_trust_domain_is_refused() {
     let Some(company) = Company::new().await else { return };
-    company.issue("tos", "root", "DNS:tos.corp.example", BOTH).await;
     company
-        .issue("staging", "root", "URI:spiffe://staging.example/person/ana", BOTH)
+        .issue("tos", "root", "DNS:tos.corp.example", SERVER_AND_CLIENT_AUTH)
+        .await;
+    company
+        .issue(
+            "staging",
+            "root",
+            "URI:spiffe://staging.example/person/ana",
+            SERVER_AND_CLIENT_AUTH,
+        )
         .await;
     company.configure(&[]);
     assert!(company.doctor().await.contains("is for node/1"));
     let _node = company.start().await;
     company
-        .by(
+        .run_as(
             "ana",
             &["access", "grant", "system/tos-1", "monitor", "--reason", "test"],
         )
         .await
-        .good();
-    company.by("tos", &["cluster", "status"]).await.good();
-    refused(&company.by("tos", &["inspection", "ls"]).await, "NOT_PERMITTED");
-    refused(&company.by("staging", &["access", "ls"]).await, "trust domain");
+        .ok_json();
+    company.run_as("tos", &["cluster", "status"]).await.ok_json();
+    assert_denied(&company.run_as("tos", &["inspection", "ls"]).await, "NOT_PERMITTED");
+    assert_denied(&company.run_as("staging", &["access", "ls"]).await, "trust domain");
 
-    let unaided = [
+    let without_server_name = [
         "cluster",
         "status",
         "--identity",
@@ -191,27 +205,32 @@ async fn the_documented_rules_work_for_doctor_and_the_command_line_and_another_t
         "--endpoint",
         &company.address,
     ];
-    refused(&run(&unaided).await, "--server-name");
+    assert_denied(&run(&without_server_name).await, "--server-name");
     company
-        .issue("node", "root", &format!("{NODE},IP:127.0.0.1"), BOTH)
+        .issue(
+            "node",
+            "root",
+            &format!("{NODE_SAN},IP:127.0.0.1"),
+            SERVER_AND_CLIENT_AUTH,
+        )
         .await;
     eventually("a certificate for the dialled host needs no option", async || {
-        let status = run(&unaided).await;
+        let status = run(&without_server_name).await;
         (status.code == Some(0)).then_some(()).ok_or(status.stderr)
     })
     .await;
 
     // The node keeps its current certificate if the new one is unusable.
-    company.issue("node", "root", NODE, "serverAuth").await;
-    company.logs("lacks clientAuth").await;
-    run(&unaided).await.good();
+    company.issue("node", "root", NODE_SAN, "serverAuth").await;
+    company.wait_for_log("lacks clientAuth").await;
+    run(&without_server_name).await.ok_json();
 }
 
 #[tokio::test]
 #[ignore = "slow: access"]
-async fn doctor_and_the_start_refuse_the_same_certificates_and_both_see_the_whole_chain() {
+async fn doctor_agrees_with_startup_and_checks_the_whole_chain() {
     let Some(company) = Company::new().await else { return };
-    company.issue("node", "root", NODE, "serverAuth").await;
+    company.issue("node", "root", NODE_SAN, "serverAuth").await;
     company.configure(&[]);
     assert!(company.doctor().await.contains("lacks clientAuth"));
     let started = program()
@@ -233,23 +252,28 @@ async fn doctor_and_the_start_refuse_the_same_certificates_and_both_see_the_whol
             "basicConstraints=critical,CA:true\nkeyUsage=keyCertSign\n",
         )
         .await;
-    company.issue("node", "middle", NODE, BOTH).await;
+    company.issue("node", "middle", NODE_SAN, SERVER_AND_CLIENT_AUTH).await;
     company.sh("openssl x509 -in root.crt -outform DER -out root.cer").await;
     company.configure(&[("authorities", "root.cer")]);
-    let told = company.doctor().await;
+    let finding = company.doctor().await;
     assert!(
-        told.contains("expires in 23 h") || told.contains("expires in 24 h"),
-        "the intermediate expires first: {told}"
+        finding.contains("expires in 23 h") || finding.contains("expires in 24 h"),
+        "the intermediate expires first: {finding}"
     );
 }
 
 #[tokio::test]
 #[ignore = "slow: access"]
-async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_key() {
+async fn revocation_lists_work_in_all_formats_and_after_ca_key_renewal() {
     let Some(company) = Company::new().await else { return };
-    company.sh(&format!("openssl req -x509 {KEY} -keyout renewed.key -subj /CN=root -days 3650 -out renewed.crt; cat root.crt renewed.crt > both.crt")).await;
+    company.sh(&format!("openssl req -x509 {NEW_KEY_ARGS} -keyout renewed.key -subj /CN=root -days 3650 -out renewed.crt; cat root.crt renewed.crt > both.crt")).await;
     company
-        .issue("ben", "renewed", "URI:spiffe://corp.example/person/ben", BOTH)
+        .issue(
+            "ben",
+            "renewed",
+            "URI:spiffe://corp.example/person/ben",
+            SERVER_AND_CLIENT_AUTH,
+        )
         .await;
     company.sh("cat root.crt >> ben.pem; : > index; printf '[ca]\\ndefault_ca=c\\n[c]\\ndatabase=index\\ndefault_md=sha256\\n' > ca.cnf").await;
     let ca = |name: &str| format!("openssl ca -config ca.cnf -keyfile {name}.key -cert {name}.crt");
@@ -265,10 +289,10 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
     company.configure(&[("authorities", "both.crt"), ("revoked", "list")]);
     assert!(company.doctor().await.contains("nextUpdate"));
     let _node = company.start().await;
-    refused(&company.by("ben", &["access", "ls"]).await, "NOT_PERMITTED");
+    assert_denied(&company.run_as("ben", &["access", "ls"]).await, "NOT_PERMITTED");
 
     // A DER-encoded version 2 CRL larger than 1 MiB.
-    let many: String = (0..40_000_u64)
+    let revoked_entries: String = (0..40_000_u64)
         .map(|number| {
             format!(
                 "R\t300101000000Z\t200101000000Z\t{:040X}\tunknown\t/CN=gone\n",
@@ -276,24 +300,29 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
             )
         })
         .collect();
-    std::fs::write(company.path("index"), many).unwrap();
+    std::fs::write(company.path("index"), revoked_entries).unwrap();
     let renewed = ca("renewed");
     company.sh(&format!("echo 01 > number; echo crlnumber=number >> ca.cnf; {renewed} -revoke ben.crt; {renewed} -gencrl -crldays 7 | openssl crl -outform DER -out new; mv new list")).await;
     assert!(std::fs::metadata(company.path("list")).unwrap().len() > 1 << 20);
     company
-        .until("ben", "ben is refused", |told| {
-            told.stderr.contains("CERTIFICATE_REFUSED")
+        .poll_access_list("ben", "ben is refused", |output| {
+            output.stderr.contains("CERTIFICATE_REFUSED")
         })
         .await;
-    company.by("ana", &["access", "ls"]).await.good();
+    company.run_as("ana", &["access", "ls"]).await.ok_json();
 }
 
 #[tokio::test]
 #[ignore = "slow: access"]
-async fn an_older_list_raises_an_alarm_and_readmits_nobody_even_after_a_restart() {
+async fn older_crl_raises_an_alarm_and_is_ignored_even_after_restart() {
     let Some(company) = Company::new().await else { return };
     company
-        .issue("ben", "root", "URI:spiffe://corp.example/person/ben", BOTH)
+        .issue(
+            "ben",
+            "root",
+            "URI:spiffe://corp.example/person/ben",
+            SERVER_AND_CLIENT_AUTH,
+        )
         .await;
     company
         .sh(
@@ -305,32 +334,32 @@ async fn an_older_list_raises_an_alarm_and_readmits_nobody_even_after_a_restart(
     company.configure(&[("revoked", "list")]);
     let mut node = company.start().await;
     company
-        .by(
+        .run_as(
             "ana",
             &["access", "grant", "person/ana", "operator", "--reason", "test"],
         )
         .await
-        .good();
-    let alarm_is_listed = async |wanted: bool| {
+        .ok_json();
+    let alarm_is_listed = async |expected: bool| {
         eventually("the alarm follows the file", async || {
-            let alarms = company.by("ana", &["alarm", "ls"]).await;
-            let as_wanted = alarms.code == Some(0) && alarms.stdout.contains("revocation:1") == wanted;
-            as_wanted.then_some(()).ok_or(alarms.stdout)
+            let alarms = company.run_as("ana", &["alarm", "ls"]).await;
+            let as_expected = alarms.code == Some(0) && alarms.stdout.contains("revocation:1") == expected;
+            as_expected.then_some(()).ok_or(alarms.stdout)
         })
         .await;
     };
     company.sh("mv older list").await;
     alarm_is_listed(true).await;
-    refused(&company.by("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
+    assert_denied(&company.run_as("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
 
     node.kill().await.unwrap();
     assert!(company.doctor().await.contains("the file has an older one"));
     let _node = company.start().await;
-    refused(&company.by("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
+    assert_denied(&company.run_as("ben", &["access", "ls"]).await, "CERTIFICATE_REFUSED");
     company
-        .by("ana", &["alarm", "ack", "revocation:1", "--reason", "stale mirror"])
+        .run_as("ana", &["alarm", "ack", "revocation:1", "--reason", "stale mirror"])
         .await
-        .good();
+        .ok_json();
     company.sh("mv current list").await;
     alarm_is_listed(false).await;
 }

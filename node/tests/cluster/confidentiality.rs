@@ -5,9 +5,9 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused};
-use crate::security::{curl, has};
+use crate::security::{curl, has_program};
 use crate::support::eventually;
+use crate::tls_cluster::{Port, assert_denied};
 
 const OFFICER: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
@@ -18,18 +18,18 @@ const DECLARANT: &str = "XX000000001";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_channel_and_clearance() {
-    let port = Port::found().await;
+async fn officer_sees_full_case_but_terminal_sees_only_channel_and_clearance() {
+    let port = Port::launch().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &[]).await;
     activate_document_checks(&port).await;
 
     let declaration = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples/declaration.xml");
-    port.by(TERMINAL, &["announce", "--declaration", declaration])
+    port.run_as(TERMINAL, &["announce", "--declaration", declaration])
         .await
-        .good();
+        .ok_json();
     let queue = eventually("the container waits for an officer", async || {
-        let queue = port.by(OFFICER, &["inspection", "queue"]).await.good();
+        let queue = port.run_as(OFFICER, &["inspection", "queue"]).await.ok_json();
         match queue["cases"][0].is_object() {
             true => Ok(queue),
             false => Err(queue.to_string()),
@@ -42,18 +42,18 @@ async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_chann
         "Held for review. Selected for a document check (declaration risk score)."
     );
     assert_eq!(queue["counts"][3], json!({ "tier": "unspecified", "count": 1 }));
-    let public = port.by(TERMINAL, &["inspection", "queue"]).await.good();
+    let public = port.run_as(TERMINAL, &["inspection", "queue"]).await.ok_json();
     assert_eq!(
         public["cases"][0]["because"],
         "Held for review. Selected for a document check."
     );
 
     let show = ["inspection", "show", CONTAINER];
-    let (all, public) = (
-        port.by(OFFICER, &show).await.good(),
-        port.by(TERMINAL, &show).await.good(),
+    let (full, public) = (
+        port.run_as(OFFICER, &show).await.ok_json(),
+        port.run_as(TERMINAL, &show).await.ok_json(),
     );
-    assert_eq!(all["parties"][0]["name"], DECLARANT);
+    assert_eq!(full["parties"][0]["name"], DECLARANT);
     assert_eq!(public["inspection"]["channel"], "document_check");
     assert!(
         !public.to_string().contains(DECLARANT) && !public.to_string().contains("risk_milli"),
@@ -65,22 +65,22 @@ async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_chann
         (&json!("selected"), &json!(false))
     );
     for command in ["entry", "proof"] {
-        refused(
+        assert_denied(
             &port
-                .by(TERMINAL, &["log", command, &selected["entry"].to_string()])
+                .run_as(TERMINAL, &["log", command, &selected["entry"].to_string()])
                 .await,
             "customs role",
         );
     }
 
     // The terminal's stream has no gaps: the event with the random sampling key appears as `withheld`.
-    let events = port.by(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
+    let events = port.run_as(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
     let events: Vec<Value> = events.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!((0..).zip(&events).all(|(entry, event)| event["entry"] == entry));
     assert!(events.iter().any(|event| event["kind"] == "withheld"));
     assert!(events.iter().all(|event| event["kind"] != "draw_key_set"));
 
-    if has("curl").await {
+    if has_program("curl").await {
         decide_in_the_console(&port, &case["inspection"]["number"]).await;
     }
 }
@@ -96,28 +96,31 @@ async fn activate_document_checks(port: &Port) {
     };
     let (file, digest) = (port.path("checks.toml"), policy.digest().to_string());
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+    port.run_as("person-ana", &["policy", "activate", &file, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
     let show = ["policy", "show", &digest];
-    assert!(port.by(OFFICER, &show).await.stdout.contains("987654"));
-    refused(&port.by(TERMINAL, &show).await, "NOT_PERMITTED");
+    assert!(port.run_as(OFFICER, &show).await.stdout.contains("987654"));
+    assert_denied(&port.run_as(TERMINAL, &show).await, "NOT_PERMITTED");
     port.issue(&port.path("pki"), "person", "olga").await;
     port.grant("person/olga", "observer", &[]).await;
-    let public = port.by(OBSERVER, &show).await.good();
+    let public = port.run_as(OBSERVER, &show).await.ok_json();
     assert_eq!(
         (&public["digest"], &public["selection_redacted"]),
         (&json!(digest), &json!(true))
     );
     assert!(!public.to_string().contains("987654"), "{public}");
-    refused(&port.by(OBSERVER, &["policy", "export", &digest]).await, "customs role");
+    assert_denied(
+        &port.run_as(OBSERVER, &["policy", "export", &digest]).await,
+        "customs role",
+    );
 }
 
 async fn decide_in_the_console(port: &Port, number: &Value) {
     let base = format!("https://{}", port.addresses[0]);
-    let get = async |who: &str, path: &str, more: &[&str]| {
-        let (identity, address) = (port.path(&format!("{who}.pem")), format!("{base}{path}"));
-        curl(port, &[&["--cert", &identity, &address], more].concat()).await
+    let get = async |name: &str, path: &str, extra_args: &[&str]| {
+        let (identity, address) = (port.path(&format!("{name}.pem")), format!("{base}{path}"));
+        curl(port, &[&["--cert", &identity, &address], extra_args].concat()).await
     };
     let case = format!("/case/{number}");
     let queue = get(OFFICER, "/queue", &[]).await;
@@ -138,13 +141,13 @@ async fn decide_in_the_console(port: &Port, number: &Value) {
 
     let form = "request=decide-1&ruling=1&reason=invoice+seen&signed=1";
     let origin = format!("Origin: {base}");
-    let answer = get(
+    let response = get(
         OFFICER,
         &format!("{case}/decision"),
         &["--header", &origin, "--data", form],
     )
     .await;
-    assert!(answer.contains(" 303"), "{answer}");
+    assert!(response.contains(" 303"), "{response}");
     let page = get(OFFICER, &case, &[]).await;
     assert!(page.contains("Released by an officer"), "{page}");
     eventually("the selection is counted", async || {

@@ -12,10 +12,10 @@ use tokio::process::{Child, ChildStdout, Command};
 
 use crate::monitoring::kill;
 use crate::python_client::interpreter;
-use crate::support::{DEADLINE, Demo, Finished, eventually, portcullis, test_data};
+use crate::support::{CommandOutput, DEADLINE, Demo, eventually, portcullis, test_data};
 
 /// Arguments for the smallest demo that includes the showcase cases and the tip-off.
-const SMALL: [&str; 4] = ["--lanes", "3", "--containers", "20"];
+const SMALL_DEMO: [&str; 4] = ["--lanes", "3", "--containers", "20"];
 
 /// Python with Playwright, and Chromium.
 struct Tools {
@@ -24,9 +24,9 @@ struct Tools {
 }
 
 /// A running browser script, synchronised with the test through its standard input and output.
-struct Shift {
+struct BrowserScript {
     script: Child,
-    said: Lines<BufReader<ChildStdout>>,
+    stdout: Lines<BufReader<ChildStdout>>,
 }
 
 fn on_path(name: &str) -> Option<String> {
@@ -54,8 +54,8 @@ impl Tools {
         Some(Self { python, browser })
     }
 
-    async fn start(self, script: &str, demo: &Demo, addresses: &[&str]) -> Shift {
-        let tip = demo.line("tip-off ").await;
+    async fn start(self, script: &str, demo: &Demo, addresses: &[&str]) -> BrowserScript {
+        let tip = demo.wait_for_line("tip-off ").await;
         let script = format!("{}/tests/support/{script}", env!("CARGO_MANIFEST_DIR"));
         let mut script = Command::new(self.python)
             .args(["-B", &script, &self.browser, tip.split_whitespace().nth(1).unwrap()])
@@ -65,59 +65,62 @@ impl Tools {
             .kill_on_drop(true)
             .spawn()
             .unwrap();
-        let said = BufReader::new(script.stdout.take().unwrap()).lines();
-        Shift { script, said }
+        let stdout = BufReader::new(script.stdout.take().unwrap()).lines();
+        BrowserScript { script, stdout }
     }
 }
 
-impl Shift {
-    async fn reaches(&mut self, step: &str) {
+impl BrowserScript {
+    async fn wait_for_step(&mut self, step: &str) {
         // This timeout is a backstop. Each step of the script has its own deadline and reports what it was waiting for.
-        let line = tokio::time::timeout(Duration::from_secs(600), self.said.next_line()).await;
-        assert_eq!(line.expect("the browser script timed out").unwrap().as_deref(), Some(step));
+        let line = tokio::time::timeout(Duration::from_secs(600), self.stdout.next_line()).await;
+        assert_eq!(
+            line.expect("the browser script timed out").unwrap().as_deref(),
+            Some(step)
+        );
     }
 
-    async fn tell(&mut self, line: &str) {
+    async fn send_line(&mut self, line: &str) {
         let input = self.script.stdin.as_mut().unwrap();
         input.write_all(format!("{line}\n").as_bytes()).await.unwrap();
     }
 
-    async fn ends(mut self) {
-        self.reaches("done").await;
+    async fn wait_for_success(mut self) {
+        self.wait_for_step("done").await;
         assert!(self.script.wait().await.unwrap().success());
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
-async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
+async fn shift_workflow_on_a_phone_without_tls() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--nodes", "1"]].concat()).await;
+    let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--nodes", "1"]].concat()).await;
     tools
         .start("console.py", &demo, &[&demo.endpoints[0]])
         .await
-        .ends()
+        .wait_for_success()
         .await;
     demo.interrupt().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: browser"]
-async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_the_leader_is_killed() {
+async fn shift_workflow_with_tls_and_four_eyes_release_during_failover() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
     // Use long timeouts even though they slow the failover, because no election may happen earlier in the shift.
-    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--tls"]].concat()).await;
-    let link = async |who: &str| {
-        let line = demo.line(&format!(" {who}: ")).await;
+    let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--tls"]].concat()).await;
+    let link = async |role: &str| {
+        let line = demo.wait_for_line(&format!(" {role}: ")).await;
         let link = line.split(' ').find(|word| word.contains("/login?link="));
         link.unwrap().to_owned()
     };
     let (first, second) = (link("officer").await, link("senior-officer").await);
     let analyst = link("analyst").await;
     let mut shift = tools.start("console.py", &demo, &[&first, &second, &analyst]).await;
-    shift.reaches("first").await;
+    shift.wait_for_step("first").await;
     downloads_are_logged_with_their_inspection(&demo).await;
     let (leader, term) = eventually("all nodes are healthy", async || {
         let status = cluster_status(&demo, 1).await;
@@ -125,19 +128,19 @@ async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_t
         leader.flatten().ok_or(format!("{status:?}"))
     })
     .await;
-    shift.tell(&demo.endpoints[leader as usize - 1]).await;
-    shift.reaches("watching").await;
+    shift.send_line(&demo.endpoints[leader as usize - 1]).await;
+    shift.wait_for_step("watching").await;
     kill(&demo, &[leader]);
     for node in (1..=3).filter(|node| *node != leader) {
         eventually("the node knows a new leader", async || {
             let status = cluster_status(&demo, node).await;
-            let elected = leader_and_term(&status).filter(|(_, now)| *now > term);
+            let elected = leader_and_term(&status).filter(|(_, new_term)| *new_term > term);
             elected.ok_or(format!("{status:?}"))
         })
         .await;
     }
-    shift.tell("elected").await;
-    shift.ends().await;
+    shift.send_line("elected").await;
+    shift.wait_for_success().await;
     demo.interrupt().await;
 }
 
@@ -147,12 +150,12 @@ async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() 
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
     let with_history = ["--nodes", "1", "--history", "36"];
-    let demo = Demo::start(dir.path(), &[&SMALL[..], &with_history].concat()).await;
-    let desk = tools.start("console_desk.py", &demo, &[&demo.endpoints[0]]).await;
-    desk.ends().await;
+    let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &with_history].concat()).await;
+    let script = tools.start("console_desk.py", &demo, &[&demo.endpoints[0]]).await;
+    script.wait_for_success().await;
     // The node must have every reading and personal record that the simulated history refers to.
     let wait = ["cluster", "wait", "--timeout", "60s", "--endpoint", &demo.endpoints[0]];
-    portcullis(&wait, DEADLINE).await.good();
+    portcullis(&wait, DEADLINE).await.ok_json();
     demo.interrupt().await;
 }
 
@@ -161,15 +164,15 @@ async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() 
 async fn an_open_case_stays_current_requests_are_rejected_and_supervisors_drill_down() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
-    let demo = Demo::start(dir.path(), &[&SMALL[..], &["--nodes", "1"]].concat()).await;
+    let demo = Demo::start(dir.path(), &[&SMALL_DEMO[..], &["--nodes", "1"]].concat()).await;
     let script = tools.start("console_case.py", &demo, &[&demo.endpoints[0]]).await;
-    script.ends().await;
+    script.wait_for_success().await;
     demo.interrupt().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: reading-mode"]
-async fn thirty_real_scans_are_read_by_keyboard_with_tls_and_the_marks_reach_the_examiner() {
+async fn keyboard_review_of_real_scans_passes_marks_to_the_examiner() {
     let Some(tools) = Tools::find().await else { return };
     let Some(data) = test_data("reading mode") else { return };
     take_cluster_slot();
@@ -220,14 +223,14 @@ async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcemen
 }
 
 /// Runs `cluster status` against one node of a demo with TLS.
-async fn cluster_status(demo: &Demo, node: u64) -> Finished {
+async fn cluster_status(demo: &Demo, node: u64) -> CommandOutput {
     let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());
     let endpoint = &demo.endpoints[node as usize - 1];
     let arguments = ["cluster", "status", "--endpoint", endpoint, "--identity", &identity];
     portcullis(&arguments, DEADLINE).await
 }
 
-fn leader_and_term(status: &Finished) -> Option<(u64, u64)> {
+fn leader_and_term(status: &CommandOutput) -> Option<(u64, u64)> {
     let status: Value = serde_json::from_str(&status.stdout).ok()?;
     let leader = status["leader"].as_u64()?;
     let node = status["nodes"].as_array()?.iter().find(|node| node["id"] == leader)?;
@@ -237,21 +240,21 @@ fn leader_and_term(status: &Finished) -> Option<(u64, u64)> {
 /// Downloads the tip-off container's readings as an officer, and asserts that the access log lists the downloads under
 /// that inspection.
 async fn downloads_are_logged_with_their_inspection(demo: &Demo) {
-    let by = async |who: &str, arguments: &[&str]| {
-        let identity = format!("{}/certificates/{who}.pem", demo.dir.display());
+    let run_as = async |name: &str, arguments: &[&str]| {
+        let identity = format!("{}/certificates/{name}.pem", demo.dir.display());
         let connection = ["--endpoint", &demo.endpoints[0], "--identity", &identity];
-        portcullis(&[arguments, &connection].concat(), DEADLINE).await.good()
+        portcullis(&[arguments, &connection].concat(), DEADLINE).await.ok_json()
     };
-    let tip = demo.line("tip-off ").await;
+    let tip = demo.wait_for_line("tip-off ").await;
     let (container, to) = (tip.split_whitespace().nth(1).unwrap(), demo.dir.join("download"));
-    let saved = by(
+    let saved = run_as(
         "person-officer-3",
         &["inspection", "readings", container, "--to", to.to_str().unwrap()],
     )
     .await;
     let number = saved["inspection"].to_string();
-    let log = by("system-admin-of-operator", &["access", "log", "--inspection", &number]).await;
-    let looks = log["looks"].as_array().unwrap().iter();
-    let downloads = looks.filter(|one| one["name"] == "person/officer-3" && one["what"] == "readings");
+    let log = run_as("system-admin-of-operator", &["access", "log", "--inspection", &number]).await;
+    let accesses = log["looks"].as_array().unwrap().iter();
+    let downloads = accesses.filter(|access| access["name"] == "person/officer-3" && access["what"] == "readings");
     assert_eq!(downloads.count(), saved["saved"].as_array().unwrap().len(), "{log}");
 }

@@ -13,14 +13,14 @@ use portcullis_test_support::Missing;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::support::{Cluster, Finished, announce, eventually, portcullis};
+use crate::support::{Cluster, CommandOutput, announce, eventually, portcullis};
 
 const CONTAINERS: [&str; 3] = ["MSKU1234565", "CSQU3054383", "CBHU6192031"];
-const NAME: &str = "Quillfeather";
+const IMPORTER: &str = "Quillfeather";
 const ERASE: &str = "privacy erase Quillfeather --force --reason request";
-const KEY: [u8; 32] = [0xa5; 32];
+const PSEUDONYM_KEY: [u8; 32] = [0xa5; 32];
 
-async fn at(cluster: &Cluster, node: u64, line: &str) -> Finished {
+async fn run_on(cluster: &Cluster, node: u64, line: &str) -> CommandOutput {
     let timeout = if line.contains("--timeout") {
         ""
     } else {
@@ -30,19 +30,19 @@ async fn at(cluster: &Cluster, node: u64, line: &str) -> Finished {
     portcullis(&Vec::from_iter(line.split_whitespace()), Duration::from_secs(120)).await
 }
 
-async fn shows(cluster: &Cluster, line: &str, text: &str) {
+async fn wait_for_output(cluster: &Cluster, line: &str, text: &str) {
     eventually(&format!("`{line}` shows {text}"), async || {
-        let run = at(cluster, 1, line).await;
-        (run.stdout.contains(text) || run.stderr.contains(text))
+        let output = run_on(cluster, 1, line).await;
+        (output.stdout.contains(text) || output.stderr.contains(text))
             .then_some(())
-            .ok_or(format!("{run:?}"))
+            .ok_or(format!("{output:?}"))
     })
     .await;
 }
 
 /// Waits until the alarm is active (or has cleared, if `active` is false), and returns its detail.
-async fn alarm(cluster: &Cluster, name: &str, stands: bool) -> String {
-    eventually(&format!("{name} active: {stands}"), async || {
+async fn wait_for_alarm(cluster: &Cluster, name: &str, active: bool) -> String {
+    eventually(&format!("{name} active: {active}"), async || {
         let listed = cluster
             .alarms(1)
             .list_alarms(portcullis_proto::v1::ListAlarmsRequest::default())
@@ -50,17 +50,17 @@ async fn alarm(cluster: &Cluster, name: &str, stands: bool) -> String {
         let alarms = listed.map_err(|status| status.to_string())?.into_inner().alarms;
         let found = alarms
             .iter()
-            .find(|one| one.name == name && one.returned_at_ms.is_none() == stands);
-        found.map(|one| one.detail.clone()).ok_or(format!("{alarms:?}"))
+            .find(|alarm| alarm.name == name && alarm.returned_at_ms.is_none() == active);
+        found.map(|alarm| alarm.detail.clone()).ok_or(format!("{alarms:?}"))
     })
     .await
 }
 
-async fn degraded(cluster: &Cluster, name: &str, says: &[&str]) {
-    let detail = alarm(cluster, name, true).await;
-    let status = at(cluster, 1, "cluster status").await;
+async fn assert_degraded(cluster: &Cluster, name: &str, expected_texts: &[&str]) {
+    let detail = wait_for_alarm(cluster, name, true).await;
+    let status = run_on(cluster, 1, "cluster status").await;
     assert_eq!(status.code, Some(11), "{status:?}");
-    for text in says {
+    for text in expected_texts {
         assert!(
             detail.contains(text) && status.stdout.contains(text),
             "{text}: {detail}: {status:?}"
@@ -68,13 +68,13 @@ async fn degraded(cluster: &Cluster, name: &str, says: &[&str]) {
     }
 }
 
-async fn repaired(cluster: &Cluster, name: &str) {
-    shows(cluster, "cluster status", "\"healthy\"").await;
-    alarm(cluster, name, false).await;
+async fn wait_until_repaired(cluster: &Cluster, name: &str) {
+    wait_for_output(cluster, "cluster status", "\"healthy\"").await;
+    wait_for_alarm(cluster, name, false).await;
 }
 
-fn file(cluster: &Cluster, name: &str, content: &str) -> String {
-    let path = cluster.nodes[&1].data().with_file_name(name);
+fn write_file(cluster: &Cluster, name: &str, content: &str) -> String {
+    let path = cluster.nodes[&1].data_dir().with_file_name(name);
     std::fs::write(&path, content).unwrap();
     path.display().to_string()
 }
@@ -82,7 +82,7 @@ fn file(cluster: &Cluster, name: &str, content: &str) -> String {
 fn declaration(cluster: &Cluster, container: &str, importer: &str) -> String {
     let party = format!("<Importer><Name>{importer}</Name></Importer><ExportCountry>");
     let text = include_str!("../../../docs/samples/declaration.xml").replace(CONTAINERS[0], container);
-    file(cluster, "declaration.xml", &text.replace("<ExportCountry>", &party))
+    write_file(cluster, "declaration.xml", &text.replace("<ExportCountry>", &party))
 }
 
 /// Announces `CONTAINERS` for one importer and waits until they are released on their documents.
@@ -91,38 +91,41 @@ async fn release_all(cluster: &Cluster) {
         selection: Some(SelectionPolicy::with_budget(0)),
         ..Policy::first()
     };
-    let policy = file(cluster, "policy.toml", &policy_to_toml(&policy).unwrap());
-    at(cluster, 1, &format!("policy activate {policy}")).await.good();
+    let policy = write_file(cluster, "policy.toml", &policy_to_toml(&policy).unwrap());
+    run_on(cluster, 1, &format!("policy activate {policy}")).await.ok_json();
     for container in CONTAINERS {
         let line = format!(
             "announce --terminal T1 --declaration {}",
-            declaration(cluster, container, NAME)
+            declaration(cluster, container, IMPORTER)
         );
-        at(cluster, 1, &line).await.good();
-        shows(cluster, "inspection ls --stage released", container).await;
+        run_on(cluster, 1, &line).await.ok_json();
+        wait_for_output(cluster, "inspection ls --stage released", container).await;
     }
-    at(cluster, 1, "cluster wait").await.good();
+    run_on(cluster, 1, "cluster wait").await.ok_json();
 }
 
 async fn stage(cluster: &Cluster, container: &str) -> Value {
-    at(cluster, 1, &format!("inspection show {container}")).await.good()["inspection"]["stage"].clone()
+    run_on(cluster, 1, &format!("inspection show {container}"))
+        .await
+        .ok_json()["inspection"]["stage"]
+        .clone()
 }
 
-fn personal(cluster: &Cluster, node: u64) -> PathBuf {
-    cluster.nodes[&node].data().join("personal")
+fn personal_data_dir(cluster: &Cluster, node: u64) -> PathBuf {
+    cluster.nodes[&node].data_dir().join("personal")
 }
 
 /// Stops a node, calls `change` with its personal data directory, and starts it again.
 async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.node(node).stop().await;
-    change(&personal(cluster, node));
+    change(&personal_data_dir(cluster, node));
     cluster.node(node).start();
     cluster.ready().await;
 }
 
 /// Applies `change` to the database file at every occurrence of `marker`.
 fn corrupt(directory: &Path, marker: &[u8], change: impl Fn(&mut [u8], usize)) {
-    assert!(Store::open(directory, KEY).unwrap().checkpoint().unwrap());
+    assert!(Store::open(directory, PSEUDONYM_KEY).unwrap().checkpoint().unwrap());
     let path = directory.join("records.sqlite");
     let mut bytes = std::fs::read(&path).unwrap();
     let offsets = Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(marker)));
@@ -131,40 +134,40 @@ fn corrupt(directory: &Path, marker: &[u8], change: impl Fn(&mut [u8], usize)) {
     std::fs::write(path, bytes).unwrap();
 }
 
-fn zero_page(bytes: &mut [u8], at: usize) {
-    bytes[at / 4096 * 4096..][..4096].fill(0);
+fn zero_page(bytes: &mut [u8], offset: usize) {
+    bytes[offset / 4096 * 4096..][..4096].fill(0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until_it_is_repaired() {
+async fn corrupt_key_is_reported_and_blocks_erasure_confirmation_until_repaired() {
     let mut cluster = Cluster::start(3, Vec::new()).await;
     restart(&mut cluster, 3, |store| {
         std::fs::remove_dir_all(store).unwrap();
-        Store::open(store, KEY).unwrap();
+        Store::open(store, PSEUDONYM_KEY).unwrap();
     })
     .await;
     release_all(&cluster).await;
     restart(&mut cluster, 3, |store| {
-        corrupt(store, &KEY, |bytes, at| bytes[at] ^= 1)
+        corrupt(store, &PSEUDONYM_KEY, |bytes, at| bytes[at] ^= 1)
     })
     .await;
-    degraded(
+    assert_degraded(
         &cluster,
         "store:3:personal",
         &["node-3", "pseudonym key", "move `personal`"],
     )
     .await;
     // Ignore the result: node 3 leads so briefly that the command may not observe it.
-    at(&cluster, 1, "cluster transfer-leader 3 --timeout 10s").await;
+    run_on(&cluster, 1, "cluster transfer-leader 3 --timeout 10s").await;
     eventually("node 3 hands leadership on", async || {
-        let said = cluster.nodes[&3].said();
-        (said.contains("whose personal data store works") && cluster.leader().await != 3)
+        let log = cluster.nodes[&3].stderr();
+        (log.contains("whose personal data store works") && cluster.leader().await != 3)
             .then_some(())
-            .ok_or(said)
+            .ok_or(log)
     })
     .await;
-    let erased = at(&cluster, 1, ERASE).await;
+    let erased = run_on(&cluster, 1, ERASE).await;
     assert_eq!(
         (erased.code, &erased.json()["faulty_nodes"]),
         (Some(11), &json!([3])),
@@ -173,39 +176,41 @@ async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until
     assert_eq!(erased.json()["erased"]["parties"], 3);
 
     restart(&mut cluster, 3, |store| std::fs::remove_dir_all(store).unwrap()).await;
-    repaired(&cluster, "store:3:personal").await;
-    shows(&cluster, &format!("{ERASE} -o table"), "Every node has confirmed").await;
+    wait_until_repaired(&cluster, "store:3:personal").await;
+    wait_for_output(&cluster, &format!("{ERASE} -o table"), "Every node has confirmed").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn with_zeroed_pages_of_names_officers_still_refer_find_and_seize_but_erase_nothing() {
+async fn zeroed_name_pages_block_erasure_but_not_casework() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     release_all(&cluster).await;
-    restart(&mut cluster, 1, |store| corrupt(store, NAME.as_bytes(), zero_page)).await;
-    degraded(
+    restart(&mut cluster, 1, |store| corrupt(store, IMPORTER.as_bytes(), zero_page)).await;
+    assert_degraded(
         &cluster,
         "store:1:personal",
         &["personal data store of node-1 is damaged"],
     )
     .await;
-    shows(&cluster, &format!("{ERASE} --timeout 2s"), "is damaged").await;
+    wait_for_output(&cluster, &format!("{ERASE} --timeout 2s"), "is damaged").await;
     let container = CONTAINERS[0];
     for line in [
-        format!("inspection refer {container} --reason {NAME}"),
-        format!("inspection examine {container} --method full --found narcotics --goods {NAME}"),
-        format!("inspection adjudicate {container} seize --reason {NAME}"),
-        format!("privacy hold {container} --reason {NAME}"),
+        format!("inspection refer {container} --reason {IMPORTER}"),
+        format!("inspection examine {container} --method full --found narcotics --goods {IMPORTER}"),
+        format!("inspection adjudicate {container} seize --reason {IMPORTER}"),
+        format!("privacy hold {container} --reason {IMPORTER}"),
     ] {
         assert_eq!(
-            at(&cluster, 1, &line).await.good()["warning"],
+            run_on(&cluster, 1, &line).await.ok_json()["warning"],
             "text_withheld",
             "{line}"
         );
     }
     assert_eq!(stage(&cluster, container).await, "seized");
-    let shown = at(&cluster, 1, &format!("inspection show {container}")).await.stdout;
-    assert!(shown.contains("[withheld") && !shown.contains(NAME), "{shown}");
+    let output = run_on(&cluster, 1, &format!("inspection show {container}"))
+        .await
+        .stdout;
+    assert!(output.contains("[withheld") && !output.contains(IMPORTER), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -218,20 +223,20 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
     restart(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
     let announce = format!(
         "announce --terminal T1 --declaration {}",
-        declaration(&cluster, "TGHU0000008", NAME)
+        declaration(&cluster, "TGHU0000008", IMPORTER)
     );
-    at(&cluster, 1, &announce).await.good();
-    shows(&cluster, "inspection show TGHU0000008", "unscreened").await;
+    run_on(&cluster, 1, &announce).await.ok_json();
+    wait_for_output(&cluster, "inspection show TGHU0000008", "unscreened").await;
     assert_eq!(stage(&cluster, "TGHU0000008").await, "under_review");
-    alarm(&cluster, "store:1:personal", true).await;
+    wait_for_alarm(&cluster, "store:1:personal", true).await;
 
-    let aside = cluster.nodes[&1].data().with_file_name("aside");
+    let aside = cluster.nodes[&1].data_dir().with_file_name("aside");
     restart(&mut cluster, 1, |store| std::fs::rename(store, &aside).unwrap()).await;
-    at(&cluster, 1, &format!("cluster import --from {}", aside.display()))
+    run_on(&cluster, 1, &format!("cluster import --from {}", aside.display()))
         .await
-        .good();
-    repaired(&cluster, "store:1:personal").await;
-    shows(&cluster, &format!("privacy search {NAME}"), "TGHU0000008").await;
+        .ok_json();
+    wait_until_repaired(&cluster, "store:1:personal").await;
+    wait_for_output(&cluster, &format!("privacy search {IMPORTER}"), "TGHU0000008").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -239,21 +244,23 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
 async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
     let cluster = Cluster::start(1, Vec::new()).await;
     release_all(&cluster).await;
-    let list = file(&cluster, "own.csv", "Vessel\nQuillon Star\n");
-    at(&cluster, 1, &format!("watchlist import own {list}")).await.good();
+    let list = write_file(&cluster, "own.csv", "Vessel\nQuillon Star\n");
+    run_on(&cluster, 1, &format!("watchlist import own {list}"))
+        .await
+        .ok_json();
     let mut rows =
         "Container,Goods,Consignee,Vessel\nTGHU0000008,Ceramic tiles,Example BV,M/V QUILLON STAR 042W\n".to_owned();
     rows.extend((0..600).map(|serial| format!("TSTU{serial:07},Ceramic tiles,Example {serial} BV,DAWN\n")));
-    let rows = file(&cluster, "containers.csv", &rows);
-    at(&cluster, 1, &format!("announce --terminal T1 --declaration {rows}"))
+    let rows = write_file(&cluster, "containers.csv", &rows);
+    run_on(&cluster, 1, &format!("announce --terminal T1 --declaration {rows}"))
         .await
-        .good();
+        .ok_json();
     cluster.nodes[&1].signal(Signal::STOP);
     // Longer than both the timeout of a store call and the grace period.
     tokio::time::sleep(Duration::from_secs(9)).await;
     cluster.nodes[&1].signal(Signal::CONT);
     eventually("all other containers are released", async || {
-        let open = at(&cluster, 1, "inspection ls --stage announced,profiled,under_review")
+        let open = run_on(&cluster, 1, "inspection ls --stage announced,profiled,under_review")
             .await
             .stdout;
         (open.contains("TGHU0000008") && !open.contains("TSTU"))
@@ -261,7 +268,7 @@ async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
             .ok_or(open)
     })
     .await;
-    shows(&cluster, "inspection ls --stage under_review", "TGHU0000008").await;
+    wait_for_output(&cluster, "inspection ls --stage under_review", "TGHU0000008").await;
 }
 
 /// A small tmpfs mount, unmounted on drop.
@@ -287,7 +294,7 @@ impl Drop for Volume {
 }
 
 /// Sends a raw HTTP request with a form body to the console, and returns the response.
-fn console(cluster: &Cluster, request: &str, form: &str) -> String {
+fn console_request(cluster: &Cluster, request: &str, form: &str) -> String {
     let (address, length, mut response) = (cluster.nodes[&1].address, form.len(), String::new());
     let mut stream = std::net::TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
@@ -317,7 +324,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
     release_all(&cluster).await;
     let ballast = volume.0.path().join("ballast");
     std::fs::write(&ballast, vec![1; 17 << 20]).unwrap_err();
-    degraded(
+    assert_degraded(
         &cluster,
         "store:1:personal",
         &["cannot be written", "Enlarge the volume"],
@@ -326,11 +333,11 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
 
     let [first, second, third] = CONTAINERS;
     for target in [first, &format!("{first} --agency police"), "--bill B1"] {
-        let held = at(&cluster, 1, &format!("hold place {target} --reason informant")).await;
-        assert_eq!(held.good()["warning"], "note_not_stored");
+        let held = run_on(&cluster, 1, &format!("hold place {target} --reason informant")).await;
+        assert_eq!(held.ok_json()["warning"], "note_not_stored");
         assert!(held.stderr.contains("in effect"), "{held:?}");
     }
-    let placed = console(
+    let placed = console_request(
         &cluster,
         "POST /targeting",
         &format!("container={second}&reason=dog&request=r1"),
@@ -339,13 +346,15 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         .lines()
         .find_map(|line| line.strip_prefix("location: "))
         .expect(&placed);
-    let page = console(&cluster, &format!("GET {}", next.trim_end_matches("#top")), "");
+    let page = console_request(&cluster, &format!("GET {}", next.trim_end_matches("#top")), "");
     assert!(
         page.contains("its note is not stored yet") && page.contains("informant"),
         "{page}"
     );
     for container in [first, second] {
-        let case = &at(&cluster, 1, &format!("inspection show {container}")).await.good()["inspection"];
+        let case = &run_on(&cluster, 1, &format!("inspection show {container}"))
+            .await
+            .ok_json()["inspection"];
         assert!(
             case["may_leave"] == false && case["release_gate"][0]["kind"] == "hold",
             "{case}"
@@ -356,64 +365,67 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         "inspection amend {third} --timeout 3s --declaration {}",
         declaration(&cluster, third, "Other")
     );
-    shows(&cluster, &amend, "PERSONAL_DATA_UNAVAILABLE").await;
-    assert!(alarm(&cluster, "refused:T1", true).await.contains(third));
+    wait_for_output(&cluster, &amend, "PERSONAL_DATA_UNAVAILABLE").await;
+    assert!(wait_for_alarm(&cluster, "refused:T1", true).await.contains(third));
 
     std::fs::remove_file(ballast).unwrap();
-    repaired(&cluster, "store:1:personal").await;
+    wait_until_repaired(&cluster, "store:1:personal").await;
     restart(&mut cluster, 1, |_| {}).await;
-    assert_eq!(at(&cluster, 1, "hold ls").await.stdout.matches("informant").count(), 3);
-    assert!(!cluster.nodes[&1].said().contains("panicked"));
+    assert_eq!(
+        run_on(&cluster, 1, "hold ls").await.stdout.matches("informant").count(),
+        3
+    );
+    assert!(!cluster.nodes[&1].stderr().contains("panicked"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn damaged_logs_are_reported_indexes_are_rebuilt_and_open_inspections_are_shown_meanwhile() {
+async fn damaged_logs_are_reported_and_inspections_stay_readable_during_reindexing() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     // Write enough entries to fill a log bundle.
     let requests = Vec::from_iter((0..2200).map(|n| announce(&format!("r{n}"), &format!("MORE{n}"), "T9")));
-    for some in requests.chunks(100) {
-        futures::future::join_all(some.iter().map(|one| cluster.announce(one))).await;
+    for batch in requests.chunks(100) {
+        futures::future::join_all(batch.iter().map(|request| cluster.announce(request))).await;
     }
-    let data = cluster.nodes[&1].data();
+    let data = cluster.nodes[&1].data_dir();
     let bundle = eventually("a bundle is written", async || {
         let mut files = data.join("tlog").read_dir().unwrap().map(|file| file.unwrap().path());
         files
-            .find(|path| path.extension().is_some_and(|end| end == "bundle"))
+            .find(|path| path.extension().is_some_and(|extension| extension == "bundle"))
             .ok_or_else(String::new)
     })
     .await;
     // The backup forces a snapshot. Without one, the node would rebuild the bundle from its Raft log.
-    at(
+    run_on(
         &cluster,
         1,
         &format!("cluster backup --data-dir {0} --to {0}.backup", data.display()),
     )
     .await
-    .good();
-    let (whole, day) = (std::fs::read(&bundle).unwrap(), data.join("looks/2026-01-01.jsonl"));
+    .ok_json();
+    let (intact_bundle, access_log) = (std::fs::read(&bundle).unwrap(), data.join("looks/2026-01-01.jsonl"));
     restart(&mut cluster, 1, |_| {
         std::fs::remove_file(&bundle).unwrap();
         std::fs::remove_dir_all(data.join("sled")).unwrap();
         std::fs::create_dir_all(data.join("looks")).unwrap();
-        std::fs::write(&day, [0; 100]).unwrap();
+        std::fs::write(&access_log, [0; 100]).unwrap();
     })
     .await;
     // Without the bundle, the index is never complete.
-    let shown = at(&cluster, 1, "inspection show MORE7").await.good();
+    let output = run_on(&cluster, 1, "inspection show MORE7").await.ok_json();
     assert_eq!(
-        (&shown["inspection"]["equipment_id"], &shown["timeline_truncated"]),
+        (&output["inspection"]["equipment_id"], &output["timeline_truncated"]),
         (&json!("MORE7"), &json!(true))
     );
-    degraded(&cluster, "store:1:tlog", &[".bundle is missing"]).await;
-    degraded(&cluster, "store:1:looks", &["line 1 of 2026-01-01.jsonl"]).await;
+    assert_degraded(&cluster, "store:1:tlog", &[".bundle is missing"]).await;
+    assert_degraded(&cluster, "store:1:looks", &["line 1 of 2026-01-01.jsonl"]).await;
 
     restart(&mut cluster, 1, |_| {
-        std::fs::write(&bundle, whole).unwrap();
-        std::fs::remove_file(&day).unwrap();
+        std::fs::write(&bundle, intact_bundle).unwrap();
+        std::fs::remove_file(&access_log).unwrap();
     })
     .await;
-    repaired(&cluster, "store:1:tlog").await;
-    repaired(&cluster, "store:1:looks").await;
-    shows(&cluster, "inspection show MORE7", "\"announced\"").await;
+    wait_until_repaired(&cluster, "store:1:tlog").await;
+    wait_until_repaired(&cluster, "store:1:looks").await;
+    wait_for_output(&cluster, "inspection show MORE7", "\"announced\"").await;
 }

@@ -13,15 +13,15 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::python_client::{Script, interpreter};
-use crate::support::{Attached, PROGRAM, device, free_port};
+use crate::support::{PROGRAM, TestDevice, device, free_port};
 
 /// A running `device check` process.
-struct Check {
+struct CheckProcess {
     child: Child,
     address: String,
 }
 
-impl Check {
+impl CheckProcess {
     fn start(arguments: &[&str]) -> Self {
         let address = free_port().unwrap();
         let child = Command::new(PROGRAM)
@@ -38,27 +38,28 @@ impl Check {
     }
 
     /// Waits for the process to exit, and returns its JSON report and exit code.
-    async fn end(self) -> (Value, Option<i32>) {
+    async fn finish(self) -> (Value, Option<i32>) {
         let output = timeout(Duration::from_secs(60), self.child.wait_with_output())
             .await
             .expect("the check timed out")
             .unwrap();
-        let found = serde_json::from_slice(&output.stdout);
-        let found = found.unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
-        (found, output.status.code())
+        let report = serde_json::from_slice(&output.stdout);
+        let report = report.unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
+        (report, output.status.code())
     }
 }
 
-fn results(found: &Value, result: &str) -> Vec<String> {
-    let checks = found["checks"].as_array().unwrap().iter();
-    let with = checks.filter(|check| check["result"] == result);
-    with.map(|check| format!("{}: {}", check["check"], check["found"]))
+fn checks_with_result(report: &Value, result: &str) -> Vec<String> {
+    let checks = report["checks"].as_array().unwrap().iter();
+    let matching = checks.filter(|check| check["result"] == result);
+    matching
+        .map(|check| format!("{}: {}", check["check"], check["found"]))
         .collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
+async fn correct_driver_passes_and_wrong_unit_is_reported() {
     let key = hex::encode(device("camera-1", portcullis_domain::lane::DeviceKind::Controller).public_key);
     for (confidence_permille, passes) in [(970, true), (97, false)] {
         let dir = tempfile::tempdir().unwrap();
@@ -73,8 +74,8 @@ async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
             "--dir",
             folder,
         ];
-        let check = Check::start(&arguments);
-        let mut camera = Attached::attach(&channel(&check.address), 1, "camera-1", 5).await;
+        let check = CheckProcess::start(&arguments);
+        let mut camera = TestDevice::attach(&channel(&check.address), 1, "camera-1", 5).await;
         // The driver does not report the container's arrival, so the check does.
         let (equipment, pass) = camera
             .expect("start", |message| match message {
@@ -91,17 +92,17 @@ async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
             text: equipment.to_string(),
             confidence_permille,
         }];
-        let read = ReadingContent::Recognition(Recognition { candidates, seal: None });
-        let reading = camera.reading(read, Some((pass, &equipment)), SampleNo(1));
-        camera.say(FromDevice::Reading(reading)).await;
+        let content = ReadingContent::Recognition(Recognition { candidates, seal: None });
+        let reading = camera.reading(content, Some((pass, &equipment)), SampleNo(1));
+        camera.send(FromDevice::Reading(reading)).await;
         let (inspection, pass) = pass;
-        camera.say(FromDevice::PassEnded { inspection, pass }).await;
-        let (found, code) = check.end().await;
-        assert_eq!(found["passed"], passes, "{found:#}");
+        camera.send(FromDevice::PassEnded { inspection, pass }).await;
+        let (output, code) = check.finish().await;
+        assert_eq!(output["passed"], passes, "{output:#}");
         assert_eq!(code, Some(if passes { 0 } else { 12 }));
-        let wrong = results(&found, "wrong");
-        let named = wrong.iter().any(|found| found.contains("per cent"));
-        assert_eq!((wrong.is_empty(), named), (passes, !passes), "{wrong:?}");
+        let failures = checks_with_result(&output, "wrong");
+        let names_unit = failures.iter().any(|output| output.contains("per cent"));
+        assert_eq!((failures.is_empty(), names_unit), (passes, !passes), "{failures:?}");
     }
 }
 
@@ -112,7 +113,7 @@ async fn the_python_device_passes_the_check() {
         return;
     };
     let dir = tempfile::tempdir().unwrap();
-    let check = Check::start(&["--modality", "radiation", "--dir", dir.path().to_str().unwrap()]);
+    let check = CheckProcess::start(&["--modality", "radiation", "--dir", dir.path().to_str().unwrap()]);
     let key = dir.path().join("device.key");
     let arguments = [
         "--endpoint",
@@ -128,20 +129,20 @@ async fn the_python_device_passes_the_check() {
         "--timeout",
         "50",
     ];
-    listens(&check.address).await;
+    wait_until_listening(&check.address).await;
     let mut driver = Script::start(&python, "device.py", &arguments);
-    driver.hear(&lines(dir.path())).await;
-    driver.end().await;
-    let (found, code) = check.end().await;
-    assert_eq!(results(&found, "wrong"), [""; 0], "{found:#}");
+    driver.write_stdin(&phantom_text(dir.path())).await;
+    driver.finish().await;
+    let (report, code) = check.finish().await;
+    assert_eq!(checks_with_result(&report, "wrong"), [""; 0], "{report:#}");
     assert_eq!(code, Some(0));
 }
 
-fn lines(dir: &Path) -> String {
+fn phantom_text(dir: &Path) -> String {
     std::fs::read_to_string(dir.join("phantom.txt")).unwrap()
 }
 
-async fn listens(address: &str) {
+async fn wait_until_listening(address: &str) {
     crate::support::eventually("the check listens", async || {
         tokio::net::TcpStream::connect(address)
             .await

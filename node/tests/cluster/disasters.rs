@@ -9,15 +9,15 @@ use portcullis_test_support::Missing;
 use serde_json::Value;
 
 use crate::archive::s3_server;
-use crate::certified::run;
 use crate::monitoring::get;
-use crate::support::{Cluster, Finished, announce, concluded, eventually, full_lane, program};
+use crate::support::{Cluster, CommandOutput, announce, announce_and_scan, eventually, full_lane, program};
+use crate::tls_cluster::run;
 
-async fn at(cluster: &Cluster, node: u64, words: &[&str]) -> Finished {
-    run(&[words, &["--endpoint", &cluster.endpoint(node), "--timeout", "30s"]].concat()).await
+async fn run_on(cluster: &Cluster, node: u64, args: &[&str]) -> CommandOutput {
+    run(&[args, &["--endpoint", &cluster.endpoint(node), "--timeout", "30s"]].concat()).await
 }
 
-fn text(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
@@ -25,17 +25,17 @@ async fn scan(cluster: &Cluster, visits: std::ops::Range<usize>) -> Vec<pb::Insp
     let plan = PortPlan::new(7, 8, PortOptions::for_terminal("T1").unwrap());
     let mut cases = Vec::new();
     for number in visits {
-        cases.push(concluded(cluster, &plan.visits()[number], number as u64 + 1).await);
+        cases.push(announce_and_scan(cluster, &plan.visits()[number], number as u64 + 1).await);
     }
     cases
 }
 
-async fn status_until(cluster: &Cluster, node: u64, what: &str, fits: impl Fn(&Value) -> bool) -> Value {
-    eventually(what, async || {
-        let status = at(cluster, node, &["cluster", "status"]).await;
+async fn wait_for_status(cluster: &Cluster, node: u64, description: &str, predicate: impl Fn(&Value) -> bool) -> Value {
+    eventually(description, async || {
+        let status = run_on(cluster, node, &["cluster", "status"]).await;
         serde_json::from_str(&status.stdout)
             .ok()
-            .filter(&fits)
+            .filter(&predicate)
             .ok_or(format!("{status:?}"))
     })
     .await
@@ -45,7 +45,7 @@ async fn status_until(cluster: &Cluster, node: u64, what: &str, fits: impl Fn(&V
 async fn assert_readable(cluster: &Cluster, node: u64, cases: &[pb::Inspection]) {
     for case in cases {
         let to = tempfile::tempdir().unwrap();
-        at(
+        run_on(
             cluster,
             node,
             &[
@@ -53,11 +53,11 @@ async fn assert_readable(cluster: &Cluster, node: u64, cases: &[pb::Inspection])
                 "readings",
                 &case.number.to_string(),
                 "--to",
-                text(to.path()),
+                path_str(to.path()),
             ],
         )
         .await
-        .good();
+        .ok_json();
         assert!(to.path().read_dir().unwrap().count() >= 2);
     }
 }
@@ -72,62 +72,70 @@ fn has_readings(data_dir: &Path) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_readings_are_imported_again() {
+async fn removing_last_replicas_needs_force_and_readings_can_be_reimported() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     let cases = scan(&cluster, 0..1).await;
     let (holders, others): (Vec<u64>, Vec<u64>) = cluster
         .ids()
         .into_iter()
-        .partition(|id| has_readings(&cluster.nodes[id].data()));
+        .partition(|id| has_readings(&cluster.nodes[id].data_dir()));
     for id in &holders[..2] {
         cluster.node(*id).kill().await;
     }
     // On a busy machine, a third node may store a fallback replica, even after the write was acknowledged. Delete such
     // replicas too.
     let extras: Vec<u64> = (holders[2..].iter().chain(&others).copied())
-        .filter(|id| has_readings(&cluster.nodes[id].data()))
+        .filter(|id| has_readings(&cluster.nodes[id].data_dir()))
         .collect();
     for extra in &extras {
         cluster.node(*extra).kill().await;
     }
     for extra in &extras {
-        std::fs::remove_dir_all(cluster.nodes[extra].data().join("blobs")).unwrap();
+        std::fs::remove_dir_all(cluster.nodes[extra].data_dir().join("blobs")).unwrap();
         cluster.node(*extra).start();
     }
     let (alive, dead) = (others[0], [holders[0].to_string(), holders[1].to_string()]);
-    status_until(&cluster, alive, "both are down", |status| {
+    wait_for_status(&cluster, alive, "both are down", |status| {
         status["troubles"].as_array().unwrap().len() == 2 && status["health"] == "degraded"
     })
     .await;
-    let refused = at(&cluster, alive, &["cluster", "remove", &dead[0]]).await;
+    let refused = run_on(&cluster, alive, &["cluster", "remove", &dead[0]]).await;
     assert!(
         refused.code == Some(6) && refused.stderr.contains("READINGS_AT_RISK"),
         "{refused:?}"
     );
     for node in &dead {
-        at(&cluster, alive, &["cluster", "remove", node, "--force"])
+        run_on(&cluster, alive, &["cluster", "remove", node, "--force"])
             .await
-            .good();
+            .ok_json();
     }
 
-    let count = cases[0].evidence.iter().filter(|one| one.readings.is_some()).count();
-    let status = status_until(&cluster, alive, "all readings are lost", |status| {
+    let count = cases[0]
+        .evidence
+        .iter()
+        .filter(|evidence| evidence.readings.is_some())
+        .count();
+    let status = wait_for_status(&cluster, alive, "all readings are lost", |status| {
         status["readings"]["lost"] == count
     })
     .await;
     assert_eq!(status["health"], "degraded");
     eventually("an alarm reports the lost readings", async || {
-        let alarms = at(&cluster, alive, &["alarm", "ls"]).await.stdout;
+        let alarms = run_on(&cluster, alive, &["alarm", "ls"]).await.stdout;
         alarms.contains(&format!("lost:{count}")).then_some(()).ok_or(alarms)
     })
     .await;
 
-    let disk = cluster.nodes[&holders[0]].data();
-    let imported = at(&cluster, alive, &["cluster", "import-readings", "--from", text(&disk)])
-        .await
-        .good();
+    let disk = cluster.nodes[&holders[0]].data_dir();
+    let imported = run_on(
+        &cluster,
+        alive,
+        &["cluster", "import-readings", "--from", path_str(&disk)],
+    )
+    .await
+    .ok_json();
     assert_eq!(imported["imported"], count);
-    status_until(&cluster, alive, "the cluster is healthy again", |status| {
+    wait_for_status(&cluster, alive, "the cluster is healthy again", |status| {
         status["health"] == "healthy"
     })
     .await;
@@ -136,16 +144,16 @@ async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_re
 
 /// Removes the cluster ID and the other peers from a node's configuration, as on a new machine.
 fn forget_cluster(config: &Path) {
-    let read = portcullis_config::NodeConfig::load(Some(config), std::iter::empty(), &[]);
-    let mut read = read.unwrap();
-    (read.cluster.id, read.cluster.bootstrap) = (None, false);
-    read.cluster.peers.retain(|peer| peer.id == read.node.id);
-    std::fs::write(config, portcullis_config::to_toml(&read)).unwrap();
+    let loaded = portcullis_config::NodeConfig::load(Some(config), std::iter::empty(), &[]);
+    let mut loaded = loaded.unwrap();
+    (loaded.cluster.id, loaded.cluster.bootstrap) = (None, false);
+    loaded.cluster.peers.retain(|peer| peer.id == loaded.node.id);
+    std::fs::write(config, portcullis_config::to_toml(&loaded)).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_alone() {
+async fn cluster_survives_zone_loss_and_restores_from_backup_store_alone() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     for (id, zone) in (1..).zip(["a", "b", "b", "c", "c"]) {
         let node = cluster.node(id);
@@ -157,9 +165,9 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
         )
         .unwrap();
         node.start();
-        at(&cluster, id, &["cluster", "wait"]).await.good();
+        run_on(&cluster, id, &["cluster", "wait"]).await.ok_json();
     }
-    status_until(&cluster, 1, "all have a zone", |status| {
+    wait_for_status(&cluster, 1, "all have a zone", |status| {
         status["nodes"]
             .as_array()
             .unwrap()
@@ -180,35 +188,35 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     };
     let (url, endpoint) = match &s3 {
         Some((_, port, _)) => ("s3://readings/backups".to_owned(), format!("http://127.0.0.1:{port}")),
-        None => (format!("file://{}", text(folder.path())), String::new()),
+        None => (format!("file://{}", path_str(folder.path())), String::new()),
     };
-    let with_store = async |words: &[&str]| {
-        let ended = program()
-            .args(words)
+    let with_store = async |args: &[&str]| {
+        let output = program()
+            .args(args)
             .args(["-o", "json"])
             .env("AWS_ENDPOINT_URL", &endpoint)
             .output()
             .await
             .unwrap();
-        assert!(ended.status.success(), "{ended:?}");
-        serde_json::from_slice::<Value>(&ended.stdout).unwrap()
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice::<Value>(&output.stdout).unwrap()
     };
     let config = cluster.nodes[&1].config.clone();
-    let backup = ["cluster", "backup", "--config", text(&config), "--to", &url];
+    let backup = ["cluster", "backup", "--config", path_str(&config), "--to", &url];
     let mut cases = scan(&cluster, 0..6).await;
     let first = with_store(&backup).await;
 
     for id in [4, 5] {
         cluster.node(id).kill().await;
     }
-    status_until(&cluster, 1, "the zone is down", |status| {
+    wait_for_status(&cluster, 1, "the zone is down", |status| {
         status["troubles"].as_array().unwrap().len() == 2 && status["health"] == "degraded"
     })
     .await;
     assert_readable(&cluster, 1, &cases).await;
     cases.extend(scan(&cluster, 6..7).await);
     let second = with_store(&backup).await;
-    let uploaded = |made: &Value| made["uploaded_bytes"].as_u64().unwrap();
+    let uploaded = |report: &Value| report["uploaded_bytes"].as_u64().unwrap();
     assert!(
         uploaded(&second) < uploaded(&first),
         "the second backup is incremental: {first} {second}"
@@ -216,7 +224,7 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     let (_, metrics) = get(&cluster.nodes[&1].address.to_string(), "/metrics").await.unwrap();
     assert!(metrics.contains("portcullis_backup_timestamp_seconds 1"), "{metrics}");
     // No zone holds all replicas of a reading, so `--force` is not needed.
-    at(&cluster, 1, &["cluster", "remove", "5"]).await.good();
+    run_on(&cluster, 1, &["cluster", "remove", "5"]).await.ok_json();
     for _ in 0..11 {
         with_store(&backup).await;
     }
@@ -236,23 +244,27 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
         cluster.node(id).kill().await;
     }
     for node in cluster.nodes.values() {
-        std::fs::remove_dir_all(node.data()).unwrap();
+        std::fs::remove_dir_all(node.data_dir()).unwrap();
     }
     forget_cluster(&config);
-    let restored = with_store(&["cluster", "restore", "--config", text(&config), "--from", &url]).await;
+    let restored = with_store(&["cluster", "restore", "--config", path_str(&config), "--from", &url]).await;
     assert_eq!(restored["readings_missing"], 0);
     assert_eq!(
-        cluster.nodes[&1].data().metadata().unwrap().permissions().mode() & 0o077,
+        cluster.nodes[&1].data_dir().metadata().unwrap().permissions().mode() & 0o077,
         0
     );
     cluster.node(1).start();
-    at(&cluster, 1, &["cluster", "wait"]).await.good();
+    run_on(&cluster, 1, &["cluster", "wait"]).await.ok_json();
     assert_readable(&cluster, 1, &cases).await;
 
     with_store(&backup).await;
-    let mut again = program();
-    again.args(["cluster", "restore", "--config", text(&config), "--from", &url]);
-    let refused = again.env("AWS_ENDPOINT_URL", &endpoint).output().await.unwrap();
+    let mut second_restore = program();
+    second_restore.args(["cluster", "restore", "--config", path_str(&config), "--from", &url]);
+    let refused = second_restore
+        .env("AWS_ENDPOINT_URL", &endpoint)
+        .output()
+        .await
+        .unwrap();
     assert!(
         String::from_utf8_lossy(&refused.stderr).contains("several clusters"),
         "{refused:?}"
@@ -261,7 +273,7 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn the_last_node_keeps_an_entry_that_it_did_not_know_to_be_committed() {
+async fn recovery_keeps_entries_not_yet_known_to_be_committed() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (leader, survivor) = (cluster.leader().await, cluster.follower().await);
     // Kill the third node first, so that every acknowledged entry must be on the survivor.
@@ -272,7 +284,9 @@ async fn the_last_node_keeps_an_entry_that_it_did_not_know_to_be_committed() {
         cluster.node(id).kill().await;
     }
     let config = cluster.nodes[&survivor].config.clone();
-    let recovered = run(&["cluster", "recover", "--config", text(&config)]).await.good();
+    let recovered = run(&["cluster", "recover", "--config", path_str(&config)])
+        .await
+        .ok_json();
     assert!(
         recovered["next"]
             .to_string()
@@ -281,17 +295,20 @@ async fn the_last_node_keeps_an_entry_that_it_did_not_know_to_be_committed() {
     );
     forget_cluster(&config);
     cluster.node(survivor).start();
-    at(&cluster, survivor, &["cluster", "wait"]).await.good();
-    let again = run(&["cluster", "recover", "--config", text(&config)]).await;
-    assert!(again.stderr.contains("stop the node first"), "{again:?}");
-    let shown = at(
+    run_on(&cluster, survivor, &["cluster", "wait"]).await.ok_json();
+    let while_running = run(&["cluster", "recover", "--config", path_str(&config)]).await;
+    assert!(
+        while_running.stderr.contains("stop the node first"),
+        "{while_running:?}"
+    );
+    let output = run_on(
         &cluster,
         survivor,
         &["inspection", "show", &last.inspection.to_string()],
     )
     .await;
     assert!(
-        shown.code == Some(0) && shown.stdout.contains("MSKU1234565"),
-        "{shown:?}"
+        output.code == Some(0) && output.stdout.contains("MSKU1234565"),
+        "{output:?}"
     );
 }

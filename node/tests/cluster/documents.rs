@@ -10,12 +10,12 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_edifact::{Action, ReadOptions};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused};
-use crate::support::{Finished, eventually, test_data};
+use crate::support::{CommandOutput, eventually, test_data};
+use crate::tls_cluster::{Port, assert_denied};
 
 const TOS: &str = "system-tos-1";
 const BEN: &str = "person-ben";
-const BOXES: [&str; 3] = ["MSKU1234565", "TEMU3412100", "CSQU3054383"];
+const CONTAINERS: [&str; 3] = ["MSKU1234565", "TEMU3412100", "CSQU3054383"];
 
 /// An interchange with one message.
 fn interchange(kind: &str, number: &str, function: u8, body: &str) -> String {
@@ -24,7 +24,7 @@ fn interchange(kind: &str, number: &str, function: u8, body: &str) -> String {
     format!("UNB+UNOA:2+LINE+PORT+260301:1200+7'{message}UNT+{count}+1'UNZ+1+7'")
 }
 
-fn plan(function: u8, containers: &[(&str, &str)]) -> String {
+fn stowage_plan(function: u8, containers: &[(&str, &str)]) -> String {
     let stow =
         |(id, port): &(&str, &str)| format!("LOC+147+0010182::5'MEA+WT++KGM:20000'LOC+11+{port}'EQD+CN+{id}+45G1+++5'");
     interchange(
@@ -36,7 +36,7 @@ fn plan(function: u8, containers: &[(&str, &str)]) -> String {
 }
 
 fn manifest(function: u8, goods: &str) -> String {
-    let id = BOXES[0];
+    let id = CONTAINERS[0];
     let body = format!(
         "EQD+CN+{id}++++5'CNI+1+BL1'RFF+BM:BL1'NAD+CN+++QUILLFEATHER TRADING'NAD+N1+++WILMA NOTIFIED'GID+1+10:CT'\
          FTX+AAA+++{goods}'MEA+AAE+G+KGM:16000'SGP+{id}+10'"
@@ -44,39 +44,39 @@ fn manifest(function: u8, goods: &str) -> String {
     interchange("CUSCAR", "85+M1", function, &body)
 }
 
-async fn send(port: &Port, content: &str, more: &[&str]) -> Finished {
+async fn send(port: &Port, content: &str, extra_args: &[&str]) -> CommandOutput {
     let file = port.path("document");
     std::fs::write(&file, content).unwrap();
-    port.by(
+    port.run_as(
         TOS,
-        &[&["announce", "--timeout", "35s", "--declaration", &file], more].concat(),
+        &[&["announce", "--timeout", "35s", "--declaration", &file], extra_args].concat(),
     )
     .await
 }
 
 /// Returns the non-zero counts of a response.
-fn counts(sent: &Finished) -> Value {
+fn counts(sent: &CommandOutput) -> Value {
     let mut counts = sent.json()["counts"].as_object().unwrap().clone();
     counts.retain(|_, count| *count != 0);
     counts.into()
 }
 
-async fn shown(port: &Port, container: &str) -> Value {
-    port.by(BEN, &["inspection", "show", container]).await.good()["inspection"].clone()
+async fn get_inspection(port: &Port, container: &str) -> Value {
+    port.run_as(BEN, &["inspection", "show", container]).await.ok_json()["inspection"].clone()
 }
 
-async fn reaches(port: &Port, container: &str, stage: &str) {
+async fn wait_for_stage(port: &Port, container: &str, stage: &str) {
     eventually("the container reaches its stage", async || {
-        let now = shown(port, container).await["stage"].clone();
-        (now == stage)
+        let current = get_inspection(port, container).await["stage"].clone();
+        (current == stage)
             .then_some(())
-            .ok_or(format!("{container} is {now}, not {stage}"))
+            .ok_or(format!("{container} is {current}, not {stage}"))
     })
     .await;
 }
 
 /// Builds a manifest without masses, so that it cannot contradict a stowage plan.
-fn cargo(number: &str, transport: &str, container: &str, discharge: &str) -> String {
+fn minimal_manifest(number: &str, transport: &str, container: &str, discharge: &str) -> String {
     let body =
         format!("{transport}EQD+CN+{container}++++5'CNI+1'LOC+11+{discharge}'GID+1'FTX+AAA+++TEA'SGP+{container}'");
     interchange("CUSCAR", &format!("85+{number}"), 9, &body)
@@ -91,15 +91,15 @@ async fn activate_selection(port: &Port) {
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+    port.run_as("person-ana", &["policy", "activate", &file, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
 }
 
 /// Asserts that a stowage plan alone releases no laden container. Sends the plan, then a manifest for its last laden
 /// container without dangerous goods or unparsed text. Returns that container, the only laden one released.
-async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
-    let read = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
+async fn assert_release_requires_manifest(port: &Port, plan: &str) -> String {
+    let parsed = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
     let sent = eventually("the plan is applied", async || {
         let sent = send(port, plan, &[]).await;
         if sent.code == Some(0) {
@@ -111,24 +111,29 @@ async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
     .await;
     let announced = sent["announced"].as_array().unwrap();
     let (mut laden, mut declared) = (BTreeSet::new(), String::new());
-    for item in &read.messages[0].items {
+    for item in &parsed.messages[0].items {
         let container = item.equipment.as_str();
         if let Action::Plan(stowed) = &item.action
             && !stowed.empty
-            && announced.iter().any(|one| one["equipment_id"] == container)
+            && announced.iter().any(|entry| entry["equipment_id"] == container)
         {
             laden.insert(container);
-            if stowed.goods.is_empty() && item.findings.iter().all(|one| one.code != FindingCode::TextUnread) {
+            if stowed.goods.is_empty() && item.findings.iter().all(|entry| entry.code != FindingCode::TextUnread) {
                 container.clone_into(&mut declared);
             }
         }
     }
-    reaches(port, &declared, "profiled").await;
-    send(port, &cargo(&declared, "", &declared, "NLRTM"), &[]).await.good();
-    reaches(port, &declared, "released").await;
-    let listed = port.by(BEN, &["inspection", "ls", "--stage", "released"]).await.good();
+    wait_for_stage(port, &declared, "profiled").await;
+    send(port, &minimal_manifest(&declared, "", &declared, "NLRTM"), &[])
+        .await
+        .ok_json();
+    wait_for_stage(port, &declared, "released").await;
+    let listed = port
+        .run_as(BEN, &["inspection", "ls", "--stage", "released"])
+        .await
+        .ok_json();
     let released = listed["inspections"].as_array().unwrap().iter();
-    let released = released.map(|one| one["equipment_id"].as_str().unwrap());
+    let released = released.map(|entry| entry["equipment_id"].as_str().unwrap());
     assert_eq!(
         Vec::from_iter(released.filter(|id| laden.contains(id))),
         [declared.as_str()]
@@ -137,19 +142,21 @@ async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
 }
 
 /// Runs the EDI gateway once, and returns for each container whether the gateway reported a release.
-async fn told_released<const N: usize>(port: &Port, containers: [&str; N]) -> [bool; N] {
+async fn reported_as_released<const N: usize>(port: &Port, containers: [&str; N]) -> [bool; N] {
     let partners = port.path("partners.toml");
     std::fs::write(&partners, include_str!("../../../docs/samples/partners.toml")).unwrap();
     std::fs::create_dir_all(port.path("north-quay/inbox")).unwrap();
-    let ran = port.by(TOS, &["edi", "run", "--partners", &partners, "--once"]).await;
-    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let output = port
+        .run_as(TOS, &["edi", "run", "--partners", &partners, "--once"])
+        .await;
+    assert_eq!(output.code, Some(0), "{output:?}");
     let files = std::fs::read_dir(port.path("north-quay/outbox")).unwrap();
-    let told: String = files
+    let messages: String = files
         .filter_map(|file| std::fs::read_to_string(file.unwrap().path()).ok())
         .collect();
     containers.map(|container| {
-        assert!(told.contains(container), "{container}: {told}");
-        told.contains(&format!("GIS+4'EQD+CN+{container}'"))
+        assert!(messages.contains(container), "{container}: {messages}");
+        messages.contains(&format!("GIS+4'EQD+CN+{container}'"))
     })
 }
 
@@ -161,21 +168,21 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
         interchange("COARRI", name, function, &moves.iter().map(moved).collect::<String>())
     };
     let (waiting, released, unknown) = ("VSLU000001", "VSLU000002", "VSLU000003");
-    let stowed = plan(9, &[(waiting, "NLRTM"), (released, "NLRTM")]).replace("+P1+", "+P2+");
-    assert_eq!(only_the_manifest_releases(port, &stowed).await, released);
-    assert_eq!(told_released(port, [waiting, released]).await, [false, true]);
+    let stowed = stowage_plan(9, &[(waiting, "NLRTM"), (released, "NLRTM")]).replace("+P1+", "+P2+");
+    assert_eq!(assert_release_requires_manifest(port, &stowed).await, released);
+    assert_eq!(reported_as_released(port, [waiting, released]).await, [false, true]);
 
-    let first_visit = shown(port, released).await["number"].clone();
+    let first_visit = get_inspection(port, released).await["number"].clone();
     let restows = report("270+R1", 9, &[(released, 14), (unknown, 5), (waiting, 14)]);
     assert_eq!(apply(&restows).await, json!({ "skipped": 3 }));
-    let alarms = port.by(BEN, &["alarm", "ls"]).await.stdout;
+    let alarms = port.run_as(BEN, &["alarm", "ls"]).await.stdout;
     assert!(
         alarms.contains(&format!("{waiting} as restowed")) && !alarms.contains(released),
         "{alarms}"
     );
     let loading = report("270+L1", 9, &[(released, 2), (waiting, 2)]);
     assert_eq!(apply(&loading).await, json!({ "departed": 1, "left_unreleased": 1 }));
-    let alarms = port.by(BEN, &["alarm", "ls"]).await.stdout;
+    let alarms = port.run_as(BEN, &["alarm", "ls"]).await.stdout;
     assert!(
         alarms.contains(&format!("exit:{waiting}")) && alarms.contains("gate vessel"),
         "{alarms}"
@@ -189,47 +196,49 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
         let at = chrono::DateTime::from_timestamp_millis(i64::try_from(at).unwrap()).unwrap();
         format!("LOC+60+NLRTM'DTM+132:{}:204'", at.format("%Y%m%d%H%M%S"))
     };
-    let ready = async |container: &str| shown(port, container).await["ready_at_ms"].as_u64().unwrap();
+    let ready_at_ms = async |container: &str| get_inspection(port, container).await["ready_at_ms"].as_u64().unwrap();
     let eta = now + 72 * HOUR_MS;
     assert_eq!(
-        apply(&cargo("M2", &arriving(eta), released, "DEHAM")).await,
+        apply(&minimal_manifest("M2", &arriving(eta), released, "DEHAM")).await,
         json!({ "skipped": 1 })
     );
     assert_eq!(
-        apply(&cargo("M5", "", released, "NLRTM")).await,
+        apply(&minimal_manifest("M5", "", released, "NLRTM")).await,
         json!({ "unchanged": 1 }),
         "a late manifest of the same call belongs to the visit that ended"
     );
     let next_voyage = |document: String| document.replace("+V12+", "+V13+");
     assert_eq!(
-        apply(&next_voyage(cargo("M2", &arriving(eta), released, "NLRTM"))).await,
+        apply(&next_voyage(minimal_manifest("M2", &arriving(eta), released, "NLRTM"))).await,
         json!({ "announced": 1 })
     );
-    assert_ne!(shown(port, released).await["number"], first_visit);
-    assert_eq!(ready(released).await, eta);
+    assert_ne!(get_inspection(port, released).await["number"], first_visit);
+    assert_eq!(ready_at_ms(released).await, eta);
     let discharge = next_voyage(report("98+D1", 9, &[(released, 3), (unknown, 3)]));
     assert_eq!(apply(&discharge).await, json!({ "amended": 1, "announced": 1 }));
-    assert!(ready(released).await < now + HOUR_MS);
+    assert!(ready_at_ms(released).await < now + HOUR_MS);
     assert_eq!(apply(&discharge).await, json!({ "duplicates": 2 }));
 
     let far = arriving(now + 100 * 24 * HOUR_MS);
-    let implausible = send(port, &cargo("M3", &far, "VSLU000004", "NLRTM"), &[]).await.good();
+    let implausible = send(port, &minimal_manifest("M3", &far, "VSLU000004", "NLRTM"), &[])
+        .await
+        .ok_json();
     assert_eq!(implausible["messages"][0]["findings"][0]["code"], "ELEMENT_UNUSED");
-    assert!(ready("VSLU000004").await < now + HOUR_MS);
+    assert!(ready_at_ms("VSLU000004").await < now + HOUR_MS);
     send(
         port,
-        &cargo("M4", &arriving(eta), "VSLU000005", "NLRTM"),
+        &minimal_manifest("M4", &arriving(eta), "VSLU000005", "NLRTM"),
         &["--ready", "+5d"],
     )
     .await
-    .good();
-    assert!(ready("VSLU000005").await > eta + 24 * HOUR_MS);
+    .ok_json();
+    assert!(ready_at_ms("VSLU000005").await > eta + 24 * HOUR_MS);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn fumigation_is_read_from_remarks_and_handling_instructions() {
-    let port = Port::found_with("[cluster]\nlocodes = [\"NLRTM\"]\n").await;
+    let port = Port::launch_with_config("[cluster]\nlocodes = [\"NLRTM\"]\n").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
     let remarks = [
@@ -237,7 +246,7 @@ async fn fumigation_is_read_from_remarks_and_handling_instructions() {
         ("HAN+++GASSED", true),
         ("AAI+++NOT FUMIGATED", false),
     ];
-    for (id, (remark, warns)) in BOXES.into_iter().zip(remarks) {
+    for (id, (remark, warns)) in CONTAINERS.into_iter().zip(remarks) {
         let body = format!("EQD+CN+{id}++++5'CNI+1'LOC+11+NLRTM'FTX+{remark}'GID+1'FTX+AAA+++TEA'SGP+{id}'");
         send(
             &port,
@@ -245,26 +254,37 @@ async fn fumigation_is_read_from_remarks_and_handling_instructions() {
             &[],
         )
         .await
-        .good();
-        assert_eq!(shown(&port, id).await["air"]["fumigation_declared"], warns, "{remark}");
+        .ok_json();
+        assert_eq!(
+            get_inspection(&port, id).await["air"]["fumigation_declared"],
+            warns,
+            "{remark}"
+        );
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
+async fn documents_are_merged_deduplicated_and_erased_with_their_trader() {
     // Announcing a whole vessel keeps every core busy.
     portcullis_test_support::take_all_cluster_slots();
-    let port = Port::found_with("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\", \"BHBAH\", \"BHKBS\"]\n").await;
+    let port = Port::launch_with_config("[cluster]\nlocodes = [\"NLRTM\", \"CAHAL\", \"BHBAH\", \"BHKBS\"]\n").await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     for role in ["officer", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
     }
     let apply = async |content: &str| counts(&send(&port, content, &[]).await);
-    let goods = async || shown(&port, BOXES[0]).await["manifest"]["goods"][0]["description"].clone();
+    let goods = async || get_inspection(&port, CONTAINERS[0]).await["manifest"]["goods"][0]["description"].clone();
 
-    let first = plan(9, &[(BOXES[0], "NLRTM"), (BOXES[1], "NLRTM"), (BOXES[2], "DEHAM")]);
-    refused(&send(&port, &first, &["--terminal", "T2"]).await, "NOT_PERMITTED");
+    let first = stowage_plan(
+        9,
+        &[
+            (CONTAINERS[0], "NLRTM"),
+            (CONTAINERS[1], "NLRTM"),
+            (CONTAINERS[2], "DEHAM"),
+        ],
+    );
+    assert_denied(&send(&port, &first, &["--terminal", "T2"]).await, "NOT_PERMITTED");
     let truncated = send(&port, &first[..first.len() - 30], &[]).await;
     assert!(
         truncated.code == Some(1) && truncated.stderr.contains("truncated"),
@@ -274,7 +294,7 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
 
     assert_eq!(apply(&manifest(9, "COFFEE")).await, json!({ "amended": 1 }));
     assert_eq!(
-        shown(&port, BOXES[0]).await["manifest"]["size_type"],
+        get_inspection(&port, CONTAINERS[0]).await["manifest"]["size_type"],
         "45G1",
         "from the plan"
     );
@@ -282,77 +302,82 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
     assert_eq!(apply(&manifest(9, "COFFEE")).await, json!({ "duplicates": 1 }));
 
     // The replacement omits both containers. The one with a manifest stays.
-    let second = plan(5, &[(BOXES[2], "NLRTM")]);
+    let second = stowage_plan(5, &[(CONTAINERS[2], "NLRTM")]);
     assert_eq!(
         apply(&second).await,
         json!({ "announced": 1, "unchanged": 1, "withdrawn": 1 })
     );
     assert_eq!(goods().await, "COCOA");
-    let again = send(&port, &first, &["--source", "another"]).await;
-    assert_eq!(counts(&again), json!({ "duplicates": 2, "skipped": 1 }));
-    assert_eq!(shown(&port, BOXES[1]).await["stage"], "withdrawn");
+    let resent = send(&port, &first, &["--source", "another"]).await;
+    assert_eq!(counts(&resent), json!({ "duplicates": 2, "skipped": 1 }));
+    assert_eq!(get_inspection(&port, CONTAINERS[1]).await["stage"], "withdrawn");
     assert_eq!(
-        apply(&plan(5, &[(BOXES[1], "NLRTM"), (BOXES[2], "NLRTM")])).await["announced"],
+        apply(&stowage_plan(5, &[(CONTAINERS[1], "NLRTM"), (CONTAINERS[2], "NLRTM")])).await["announced"],
         1
     );
     assert_eq!(apply(&second).await, json!({ "duplicates": 3 }));
     assert_ne!(
-        shown(&port, BOXES[1]).await["stage"],
+        get_inspection(&port, CONTAINERS[1]).await["stage"],
         "withdrawn",
         "an old replacement cancels nothing"
     );
 
-    let list = send(&port, &format!("Container;Goods\n{};tea\nsee note;\n", BOXES[2]), &[]).await;
+    let list = send(
+        &port,
+        &format!("Container;Goods\n{};tea\nsee note;\n", CONTAINERS[2]),
+        &[],
+    )
+    .await;
     assert_eq!(
         (list.code, counts(&list)),
         (Some(6), json!({ "amended": 1, "refused": 1 }))
     );
-    let gate_out = interchange("CODECO", "36+G1", 9, &format!("EQD+CN+{}+45G1++3+5'", BOXES[2]));
+    let gate_out = interchange("CODECO", "36+G1", 9, &format!("EQD+CN+{}+45G1++3+5'", CONTAINERS[2]));
     assert_eq!(apply(&gate_out).await, json!({ "left_unreleased": 1 }));
 
-    refused(
-        &port.by(TOS, &["privacy", "documents", BOXES[0]]).await,
+    assert_denied(
+        &port.run_as(TOS, &["privacy", "documents", CONTAINERS[0]]).await,
         "NOT_PERMITTED",
     );
     let originals = async || {
         let listed = port
-            .by(
+            .run_as(
                 BEN,
-                &["privacy", "documents", BOXES[0], "--out", &port.path("originals")],
+                &["privacy", "documents", CONTAINERS[0], "--out", &port.path("originals")],
             )
             .await
-            .good();
+            .ok_json();
         let files = listed["documents"].as_array().unwrap().iter();
         files
-            .map(|one| std::fs::read_to_string(one["file"].as_str().unwrap()).unwrap())
+            .map(|entry| std::fs::read_to_string(entry["file"].as_str().unwrap()).unwrap())
             .collect::<Vec<_>>()
     };
-    let kept = originals().await;
+    let stored = originals().await;
     assert!(
         [first.clone(), manifest(9, "COFFEE"), manifest(5, "COCOA")]
             .iter()
-            .all(|sent| kept.contains(sent)),
-        "{kept:?}"
+            .all(|sent| stored.contains(sent)),
+        "{stored:?}"
     );
     assert!(
-        port.by("person-ana", &["access", "looks"])
+        port.run_as("person-ana", &["access", "looks"])
             .await
             .stdout
             .contains("\"document\"")
     );
     let erased = port
-        .by(
+        .run_as(
             BEN,
             &["privacy", "erase", "Wilma Notified", "--force", "--reason", "request 7"],
         )
         .await
-        .good();
+        .ok_json();
     assert_eq!(erased["erased"]["documents"], 2, "{erased}");
     assert_eq!(apply(&manifest(5, "COCOA")).await, json!({ "duplicates": 1 }));
-    let kept = originals().await;
+    let stored = originals().await;
     assert!(
-        kept.contains(&first) && kept.iter().all(|text| !text.contains("WILMA")),
-        "{kept:?}"
+        stored.contains(&first) && stored.iter().all(|text| !text.contains("WILMA")),
+        "{stored:?}"
     );
 
     assert_eq!(
@@ -360,7 +385,7 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         json!({ "withdrawn": 1 }),
         "neither a plan nor a manifest lists it any more"
     );
-    assert_eq!(shown(&port, BOXES[0]).await["stage"], "withdrawn");
+    assert_eq!(get_inspection(&port, CONTAINERS[0]).await["stage"], "withdrawn");
 
     activate_selection(&port).await;
     Box::pin(loading_ends_a_visit_and_discharge_or_arrival_begins_one(&port)).await;
@@ -369,7 +394,7 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         return;
     };
     let public = std::fs::read(data.join("edifact-more/baplie_smdg22.edi")).unwrap();
-    only_the_manifest_releases(&port, &String::from_utf8_lossy(&public)).await;
+    assert_release_requires_manifest(&port, &String::from_utf8_lossy(&public)).await;
     let file = data.join("edifact-more/baplie_smdg15.edi");
     let vessel = [
         "announce",
@@ -381,8 +406,8 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         "30s",
     ];
     // On a busy machine a call times out before the document is applied.
-    let done = eventually("the vessel is announced", async || {
-        let sent = port.by(TOS, &vessel).await;
+    let response = eventually("the vessel is announced", async || {
+        let sent = port.run_as(TOS, &vessel).await;
         if sent.code == Some(0) {
             Ok(sent.json())
         } else {
@@ -390,19 +415,19 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         }
     })
     .await;
-    let inspections = done["announced"]
+    let inspections = response["announced"]
         .as_array()
         .unwrap()
         .iter()
-        .map(|one| one["inspection"].as_u64().unwrap());
+        .map(|entry| entry["inspection"].as_u64().unwrap());
     assert_eq!(inspections.collect::<BTreeSet<_>>().len(), 9_995);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn an_asycuda_manifest_takes_house_bills_an_appended_bill_and_a_reload() {
+async fn asycuda_manifest_supports_house_bills_appending_and_reloading() {
     let Some(data) = test_data("ASYCUDA") else { return };
-    let port = Port::found_with("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
+    let port = Port::launch_with_config("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
     activate_selection(&port).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
@@ -426,7 +451,7 @@ async fn an_asycuda_manifest_takes_house_bills_an_appended_bill_and_a_reload() {
         ("EXLU1000042", "Cotton towels", false),
         ("EXLU1000084", "Ceramic tiles", false),
     ] {
-        let visit = shown(&port, container).await;
+        let visit = get_inspection(&port, container).await;
         assert!(visit["manifest"]["goods"].to_string().contains(goods), "{visit}");
         assert_eq!(visit.to_string().contains("GOODS_DIFFER"), differs, "{visit}");
     }

@@ -10,14 +10,14 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use portcullis_wire::policy::encode_policy;
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Refused, concluded, context, deadline, full_lane};
+use crate::support::{Cluster, Refused, announce_and_scan, context, deadline, full_lane};
 
-const CALL: Duration = Duration::from_secs(5);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the drift chart for the weighbridge of [`full_lane`].
 const CHART: &str = "device:lane-1-weighbridge";
 
 /// Returns a policy with an unreachable reference for the weighbridge, so the first container raises a drift alarm.
-fn watching() -> Policy {
+fn drift_policy() -> Policy {
     Policy {
         name: "watching".to_owned(),
         watch: Some(Watch {
@@ -41,15 +41,15 @@ fn watching() -> Policy {
 }
 
 async fn charts(cluster: &Cluster, node: u64) -> pb::ListChartsResponse {
-    let ask = async |_| {
+    let rpc = async |_| {
         let request = pb::ListChartsRequest {
             consistency: pb::Consistency::Quorum.into(),
         };
         PolicyServiceClient::new(cluster.nodes[&node].channel.clone())
-            .list_charts(deadline(request, CALL))
+            .list_charts(deadline(request, RPC_TIMEOUT))
             .await
     };
-    cluster.ask("the charts are listed", ask).await.unwrap()
+    cluster.call_with_retry("the charts are listed", rpc).await.unwrap()
 }
 
 async fn reset(cluster: &Cluster, id: &str, chart: &str, reason: &str) -> Result<pb::ResetChartResponse, Status> {
@@ -58,26 +58,26 @@ async fn reset(cluster: &Cluster, id: &str, chart: &str, reason: &str) -> Result
         chart: chart.to_owned(),
         reason: reason.to_owned(),
     };
-    let ask = async |channel| {
+    let rpc = async |channel| {
         PolicyServiceClient::new(channel)
-            .reset_chart(deadline(request.clone(), CALL))
+            .reset_chart(deadline(request.clone(), RPC_TIMEOUT))
             .await
     };
-    cluster.ask("the reset gets a response", ask).await
+    cluster.call_with_retry("the reset gets a response", rpc).await
 }
 
-async fn adrift(cluster: &Cluster, node: u64) -> (Vec<String>, Vec<String>) {
-    let status = cluster.status_of(node).get_status(pb::GetStatusRequest {}).await;
+async fn drifting_charts_and_devices(cluster: &Cluster, node: u64) -> (Vec<String>, Vec<String>) {
+    let status = cluster.cluster_client(node).get_status(pb::GetStatusRequest {}).await;
     let request = pb::ListLanesRequest {
         terminal: String::new(),
         consistency: pb::Consistency::Quorum.into(),
     };
-    let lanes = cluster.lanes(node).list_lanes(deadline(request, CALL)).await;
+    let lanes = cluster.lanes(node).list_lanes(deadline(request, RPC_TIMEOUT)).await;
     let mut lanes = lanes.unwrap().into_inner().lanes;
     (status.unwrap().into_inner().adrift, lanes.remove(0).adrift)
 }
 
-fn drifting(case: &pb::Inspection) -> Vec<(String, pb::Tier)> {
+fn drift_reasons(case: &pb::Inspection) -> Vec<(String, pb::Tier)> {
     use pb::reason::Reason;
     let reasons = &case.conclusion.as_ref().expect("the case is concluded").reasons;
     let charts = reasons.iter().filter_map(|reason| match &reason.reason {
@@ -89,33 +89,33 @@ fn drifting(case: &pb::Inspection) -> Vec<(String, pb::Tier)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_looked() {
+async fn drifting_device_raises_an_alarm_and_is_distrusted_until_reset() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 4, PortOptions::for_terminal("T1").unwrap());
-    let ask = async |channel| {
+    let rpc = async |channel| {
         let request = pb::ActivatePolicyRequest {
             context: context("watching"),
-            policy: Some(encode_policy(&watching())),
+            policy: Some(encode_policy(&drift_policy())),
             reason: "watch the scale".to_owned(),
         };
         PolicyServiceClient::new(channel)
-            .activate_policy(deadline(request, CALL))
+            .activate_policy(deadline(request, RPC_TIMEOUT))
             .await
     };
-    cluster.ask("the policy is active", ask).await.unwrap();
+    cluster.call_with_retry("the policy is active", rpc).await.unwrap();
     assert_eq!(charts(&cluster, 1).await.charts, []);
 
     // The alarm does not affect the container that triggers it, only later containers.
-    let raising = concluded(&cluster, &plan.visits()[0], 1).await;
-    assert_eq!(drifting(&raising), []);
-    let entry = raising.conclusion.unwrap().entry;
+    let trigger = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
+    assert_eq!(drift_reasons(&trigger), []);
+    let entry = trigger.conclusion.unwrap().entry;
     let event = cluster.events(2, entry + 1, entry + 2).await.remove(0);
     assert_eq!((event.kind.as_str(), event.lane), ("drift_alarmed", Some(1)));
     let detail: serde_json::Value = serde_json::from_str(&event.detail_json).unwrap();
     assert_eq!((&detail["chart"], &detail["trend"]), (&CHART.into(), &"falls".into()));
-    assert_eq!(detail["raised_by_inspection"], raising.number);
-    let concerned = concluded(&cluster, &plan.visits()[1], 2).await;
-    assert_eq!(drifting(&concerned), [(CHART.to_owned(), pb::Tier::Exam)]);
+    assert_eq!(detail["raised_by_inspection"], trigger.number);
+    let affected = announce_and_scan(&cluster, &plan.visits()[1], 2).await;
+    assert_eq!(drift_reasons(&affected), [(CHART.to_owned(), pb::Tier::Exam)]);
 
     // Every node reports the alarm, even after a crash of the whole cluster.
     cluster.kill_all().await;
@@ -131,9 +131,9 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
         let alarm = chart.alarm.as_ref().unwrap();
         assert_eq!((chart.chart.as_str(), chart.seen), (CHART, 1));
         assert_eq!((alarm.entry, alarm.trend()), (entry + 1, pb::DriftTrend::Falls));
-        assert_eq!((alarm.inspection, alarm.tier()), (raising.number, pb::Tier::Exam));
+        assert_eq!((alarm.inspection, alarm.tier()), (trigger.number, pb::Tier::Exam));
         let expected = (vec![CHART.to_owned()], vec!["lane-1-weighbridge".to_owned()]);
-        assert_eq!(adrift(&cluster, node).await, expected);
+        assert_eq!(drifting_charts_and_devices(&cluster, node).await, expected);
     }
 
     // An operator checks the weighbridge and resets the chart.
@@ -147,11 +147,11 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
         Refused::of(&refused),
         Refused::new(Code::NotFound, "UNKNOWN_CHART", "chart")
     );
-    let done = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
-    let entry = done.applied.unwrap().entry.expect("the reset is logged");
-    let again = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
+    let response = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
+    let entry = response.applied.unwrap().entry.expect("the reset is logged");
+    let retried = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
     assert_eq!(
-        again.applied.unwrap().entry,
+        retried.applied.unwrap().entry,
         Some(entry),
         "a retry returns the same entry"
     );
@@ -160,6 +160,6 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
     assert_eq!(event.actor.unwrap().text, "gate-clerk via tos-1");
     assert!(event.detail_json.contains("weighed with test masses"));
     assert_eq!(charts(&cluster, 2).await.charts, []);
-    let after = concluded(&cluster, &plan.visits()[2], 3).await;
-    assert_eq!(drifting(&after), []);
+    let after = announce_and_scan(&cluster, &plan.visits()[2], 3).await;
+    assert_eq!(drift_reasons(&after), []);
 }

@@ -11,20 +11,20 @@ use serde_json::Value;
 
 use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, program, test_data};
 
-const CALL: Duration = Duration::from_secs(5);
-const DRILL: Duration = Duration::from_secs(120);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
+const DRILL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Writes a custom drill with time limits long enough for a busy machine, and returns its path.
-pub(crate) fn own(dir: &Path, what: &str) -> String {
+pub(crate) fn write_custom_drill(dir: &Path, body: &str) -> String {
     let file = dir.join("mine.toml");
-    let holds = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40\nlane_stands_at_most_s = 120";
-    std::fs::write(&file, format!("name = \"mine\"\nabout = \"\"\n{what}\n{holds}\n")).unwrap();
+    let limits = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40\nlane_stands_at_most_s = 120";
+    std::fs::write(&file, format!("name = \"mine\"\nabout = \"\"\n{body}\n{limits}\n")).unwrap();
     file.to_str().unwrap().to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_nothing_was_lost() {
+async fn supervised_nodes_lose_no_writes_on_crash_stop_or_disk_failure() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     for node in cluster.nodes.values_mut() {
         node.kill().await;
@@ -32,14 +32,17 @@ async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_
     }
     cluster.ready().await;
     let dir = tempfile::tempdir().unwrap();
-    let (to, endpoint) = (dir.path().to_str().unwrap(), cluster.endpoint(1));
+    let (report_dir, endpoint) = (dir.path().to_str().unwrap(), cluster.endpoint(1));
     let faults =
-        ["end", "failing-disk", "stop"].map(|does| format!("[[faults]]\ndoes = \"{does}\"\non = \"leader\"\n"));
-    let mine = own(dir.path(), &faults.concat());
-    may_begin(&[&mine, "--endpoint", &endpoint]).await;
-    let report = portcullis(&["drill", "run", &mine, "--to", to, "--endpoint", &endpoint], DRILL)
-        .await
-        .good();
+        ["end", "failing-disk", "stop"].map(|kind| format!("[[faults]]\ndoes = \"{kind}\"\non = \"leader\"\n"));
+    let drill_file = write_custom_drill(dir.path(), &faults.concat());
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoint]).await;
+    let report = portcullis(
+        &["drill", "run", &drill_file, "--to", report_dir, "--endpoint", &endpoint],
+        DRILL_TIMEOUT,
+    )
+    .await
+    .ok_json();
     assert_eq!(report["verdict"], "passed", "{report}");
     for fault in 0..3 {
         let fault = &report["faults"][fault];
@@ -52,9 +55,9 @@ async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_
         cluster
             .nodes
             .values()
-            .any(|node| node.said().contains("made by a drill"))
+            .any(|node| node.stderr().contains("made by a drill"))
     );
-    let compared = portcullis(&["drill", "report", to], DEADLINE).await.good();
+    let compared = portcullis(&["drill", "report", report_dir], DEADLINE).await.ok_json();
     assert_eq!(compared["reports"][0]["drill"], "mine");
 }
 
@@ -65,30 +68,32 @@ async fn a_port_with_only_file_lanes_drills_a_gateway_instead_of_live_detectors(
     let endpoint = cluster.endpoint(1);
     let run = async |line: &str| {
         let arguments = Vec::from_iter(line.split(' ').chain(["--endpoint", endpoint.as_str()]));
-        portcullis(&arguments, 2 * DRILL).await
+        portcullis(&arguments, 2 * DRILL_TIMEOUT).await
     };
-    run("scanner add north --terminal T1 --kind radiography").await.good();
+    run("scanner add north --terminal T1 --kind radiography")
+        .await
+        .ok_json();
     let dir = tempfile::tempdir().unwrap();
-    let mine = own(dir.path(), "gateway = true");
-    may_begin(&[&mine, "--endpoint", &endpoint]).await;
+    let drill_file = write_custom_drill(dir.path(), "gateway = true");
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoint]).await;
     let refused = run("drill run detector-silent").await;
     assert!(
         refused.code != Some(0) && refused.stderr.contains("gateway-faults"),
         "{refused:?}"
     );
 
-    let report = run(&format!("drill run {mine}")).await.good();
+    let report = run(&format!("drill run {drill_file}")).await.ok_json();
     assert_eq!(report["verdict"], "passed", "{report}");
     assert!(
         report.to_string().contains("A silent gateway raised an alarm"),
         "{report}"
     );
-    let lanes = run("lane ls").await.good()["lanes"].take();
+    let lanes = run("lane ls").await.ok_json()["lanes"].take();
     assert_eq!(lanes.as_array().unwrap().len(), 1, "{lanes}");
 }
 
 /// Waits until every node agrees that the drill's preconditions are met.
-pub(crate) async fn may_begin(arguments: &[&str]) {
+pub(crate) async fn wait_until_drill_can_start(arguments: &[&str]) {
     eventually("the drill may begin", async || {
         let plan = portcullis(&[&["drill", "plan"], arguments].concat(), DEADLINE).await;
         (plan.code == Some(0)).then_some(()).ok_or(format!("{plan:?}"))
@@ -98,9 +103,9 @@ pub(crate) async fn may_begin(arguments: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rules() {
+async fn certificate_expiry_drill_requires_roles_and_second_approver() {
     let dir = tempfile::tempdir().unwrap();
-    let port = [
+    let demo_args = [
         "--tls",
         "--sensors",
         "basic",
@@ -111,31 +116,31 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
         "--speed",
         "40",
     ];
-    let demo = Demo::start_with_short_timeouts(&dir.path().join("demo"), &port).await;
+    let demo = Demo::start_with_short_timeouts(&dir.path().join("demo"), &demo_args).await;
     let endpoints = demo.endpoints.join(",");
-    let identity = |who: &str| format!("{}/certificates/{who}.pem", demo.dir.display());
-    let by = async |who: &str, words: &str| {
-        let identity = identity(who);
-        let arguments: Vec<_> = words
+    let identity = |user: &str| format!("{}/certificates/{user}.pem", demo.dir.display());
+    let run_as = async |user: &str, line: &str| {
+        let identity = identity(user);
+        let arguments: Vec<_> = line
             .split(' ')
             .chain(["--endpoint", &endpoints, "--identity", &identity])
             .collect();
-        portcullis(&arguments, DRILL).await
+        portcullis(&arguments, DRILL_TIMEOUT).await
     };
     let (administrator, operator) = ("system-demo", "person-operator");
-    let mine = own(
+    let drill_file = write_custom_drill(
         dir.path(),
         "[lanes]\ncontainers = 1\nofficer = true\n\
          [[faults]]\ndoes = \"certificate-over\"\non = \"leader\"\nduring = \"ruling\"\nlasts_s = 3",
     );
-    let (run, approve) = (format!("drill run {mine}"), format!("drill approve {mine}"));
-    by(administrator, "drill rules --second-person yes --reason test")
+    let (run, approve) = (format!("drill run {drill_file}"), format!("drill approve {drill_file}"));
+    run_as(administrator, "drill rules --second-person yes --reason test")
         .await
-        .good();
-    let denied = by(operator, "drill rules --second-person no --reason test").await;
+        .ok_json();
+    let denied = run_as(operator, "drill rules --second-person no --reason test").await;
     assert!(denied.stderr.contains("administrator"), "{denied:?}");
-    by(operator, &approve).await.good();
-    let refused = by(operator, &run).await;
+    run_as(operator, &approve).await.ok_json();
+    let refused = run_as(operator, &run).await;
     assert_eq!(refused.code, Some(16), "{refused:?}");
     assert!(
         refused.stderr.contains("second person") && refused.stderr.contains("lack a required role"),
@@ -143,30 +148,32 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
     );
 
     for role in ["device", "officer"] {
-        by(
+        run_as(
             administrator,
             &format!("access grant person/operator {role} --terminal exercise --reason test"),
         )
         .await
-        .good();
+        .ok_json();
     }
-    by("person-officer-2", &approve).await.good();
-    may_begin(&[&mine, "--endpoint", &endpoints, "--identity", &identity(operator)]).await;
-    let denied = by("person-officer-2", "drill stop").await;
+    run_as("person-officer-2", &approve).await.ok_json();
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoints, "--identity", &identity(operator)]).await;
+    let denied = run_as("person-officer-2", "drill stop").await;
     assert!(denied.stderr.contains("the drill is still running"), "{denied:?}");
-    let report = by(operator, &run).await.good();
+    let report = run_as(operator, &run).await.ok_json();
     assert!(
         report["checks"].to_string().contains("Every ruling counts once"),
         "{report}"
     );
-    let began = by(operator, &format!("log entry {}", report["entry"])).await.good();
-    assert!(began.to_string().contains("person/officer-2"), "{began}");
-    assert_eq!(by(operator, &run).await.code, Some(16), "an approval is single-use");
+    let start_entry = run_as(operator, &format!("log entry {}", report["entry"]))
+        .await
+        .ok_json();
+    assert!(start_entry.to_string().contains("person/officer-2"), "{start_entry}");
+    assert_eq!(run_as(operator, &run).await.code, Some(16), "an approval is single-use");
 
     if let Some(data) = test_data("a role at the terminal of exercises") {
-        by(operator, "announce --equipment MSKU1234565 --goods tea")
+        run_as(operator, "announce --equipment MSKU1234565 --goods tea")
             .await
-            .good();
+            .ok_json();
         let (pass, key) = (
             data.join("n42/passthrough.n42"),
             demo.dir.join("keys/lane-2-radiation.key"),
@@ -176,9 +183,9 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
             pass.display(),
             key.display()
         );
-        let denied = by(operator, &replay).await;
+        let denied = run_as(operator, &replay).await;
         assert!(
-            denied.stderr.contains("another place"),
+            denied.stderr.contains("a different scope"),
             "the role must not cover real lanes: {denied:?}"
         );
     }
@@ -187,12 +194,12 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn lanes_and_their_devices_leave_a_follower_that_is_cut_off_or_deaf() {
-    lanes_leave("cut-off").await;
-    lanes_leave("deaf").await;
+async fn lanes_and_devices_fail_over_from_a_partitioned_follower() {
+    assert_lanes_fail_over("cut-off").await;
+    assert_lanes_fail_over("deaf").await;
 }
 
-async fn lanes_leave(does: &str) {
+async fn assert_lanes_fail_over(fault_kind: &str) {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start_with_short_timeouts(
         &dir.path().join("demo"),
@@ -201,40 +208,42 @@ async fn lanes_leave(does: &str) {
     .await;
     let endpoint = |node: u64| demo.endpoints[node as usize - 1].as_str();
     // Returns (lane, hosting node) for each lane whose devices are all attached.
-    let whole_at = async |node| -> Vec<(u32, u64)> {
-        let listed = call(&channel(endpoint(node)), &pb::ListLanesRequest::default(), CALL)
+    let complete_lanes = async |node| -> Vec<(u32, u64)> {
+        let listed = call(&channel(endpoint(node)), &pb::ListLanesRequest::default(), RPC_TIMEOUT)
             .await
             .unwrap_or_default();
-        let whole = listed.lanes.into_iter().filter(|lane| lane.absent.is_empty());
-        whole
+        let complete = listed.lanes.into_iter().filter(|lane| lane.absent.is_empty());
+        complete
             .filter_map(|lane| Some((lane.definition.filter(|defined| defined.lane <= 6)?.lane, lane.node?)))
             .collect()
     };
     let status = async |node| {
-        call(&channel(endpoint(node)), &pb::GetStatusRequest {}, CALL)
+        call(&channel(endpoint(node)), &pb::GetStatusRequest {}, RPC_TIMEOUT)
             .await
             .unwrap_or_default()
     };
     let host = eventually("a follower runs a lane", async || {
         let leader = status(1).await.leader.ok_or("no leader")?;
-        let mut hosts = whole_at(1).await.into_iter().map(|(_, node)| node);
-        hosts.find(|node| *node != leader).ok_or("no follower runs a lane".to_owned())
+        let mut hosts = complete_lanes(1).await.into_iter().map(|(_, node)| node);
+        hosts
+            .find(|node| *node != leader)
+            .ok_or("no follower runs a lane".to_owned())
     })
     .await;
     let other = host % 3 + 1;
-    let mine = own(
+    let drill_file = write_custom_drill(
         dir.path(),
-        &format!("[[faults]]\ndoes = \"{does}\"\non = \"node-{host}\"\nlasts_s = 120"),
+        &format!("[[faults]]\ndoes = \"{fault_kind}\"\non = \"node-{host}\"\nlasts_s = 120"),
     );
-    may_begin(&[&mine, "--endpoint", endpoint(other)]).await;
-    let mut leads = program()
-        .args(["drill", "run", &mine, "--endpoint", endpoint(other)])
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", endpoint(other)]).await;
+    let mut drill_process = program()
+        .args(["drill", "run", &drill_file, "--endpoint", endpoint(other)])
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
     eventually("all lanes and devices have moved to other nodes", async || {
-        let (there, lanes) = (status(host).await, whole_at(other).await);
-        let load = there
+        let (host_status, lanes) = (status(host).await, complete_lanes(other).await);
+        let load = host_status
             .nodes
             .iter()
             .find(|node| node.id == host)
@@ -242,58 +251,60 @@ async fn lanes_leave(does: &str) {
         let moved = lanes.iter().filter(|(_, node)| *node != host).count() == 6;
         (moved && load.is_some_and(|load| load.devices == 0))
             .then_some(())
-            .ok_or(format!("{does}: {lanes:?} {load:?}"))
+            .ok_or(format!("{fault_kind}: {lanes:?} {load:?}"))
     })
     .await;
     let remove = ["cluster", "remove", &other.to_string(), "--endpoint", endpoint(other)];
     let refused = portcullis(&remove, DEADLINE).await;
-    assert!(refused.stderr.contains("QUORUM_AT_RISK"), "{does}: {refused:?}");
-    leads.kill().await.unwrap();
+    assert!(refused.stderr.contains("QUORUM_AT_RISK"), "{fault_kind}: {refused:?}");
+    drill_process.kill().await.unwrap();
     demo.interrupt().await;
 }
 
 /// Waits until `node` has `expected` active faults.
-async fn faults_at(cluster: &Cluster, node: u64, wanted: usize) {
+async fn wait_for_faults(cluster: &Cluster, node: u64, expected: usize) {
     let mut client = DrillServiceClient::new(cluster.nodes[&node].channel.clone());
-    eventually(&format!("node {node} has {wanted} faults"), async || {
-        let answer = client.get_drill(deadline(pb::GetDrillRequest::default(), CALL)).await;
-        let known = answer.map_err(|status| status.to_string())?.into_inner();
-        let faults = known.faults.iter().filter(|fault| fault.left_ms > 0).count();
-        (faults == wanted).then_some(()).ok_or(format!("{known:?}"))
+    eventually(&format!("node {node} has {expected} faults"), async || {
+        let response = client
+            .get_drill(deadline(pb::GetDrillRequest::default(), RPC_TIMEOUT))
+            .await;
+        let state = response.map_err(|status| status.to_string())?.into_inner();
+        let faults = state.faults.iter().filter(|fault| fault.left_ms > 0).count();
+        (faults == expected).then_some(()).ok_or(format!("{state:?}"))
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: membership"]
-async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_is() {
+async fn faults_are_cleared_when_the_drill_process_or_another_node_dies() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let endpoint = cluster.endpoint(1);
     let run = async |arguments: &[&str]| {
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--endpoint", &endpoint]).collect();
-        portcullis(&arguments, DRILL).await
+        portcullis(&arguments, DRILL_TIMEOUT).await
     };
     let refused = run(&["drill", "run", "leader-lost"]).await;
     assert_eq!(refused.code, Some(16), "the nodes have no supervisor: {refused:?}");
     assert!(refused.stderr.contains("PORTCULLIS_SUPERVISED"), "{refused:?}");
 
     let dir = tempfile::tempdir().unwrap();
-    let mine = own(
+    let drill_file = write_custom_drill(
         dir.path(),
         "[[faults]]\ndoes = \"cut-off\"\non = \"follower\"\nlasts_s = 120",
     );
-    may_begin(&[&mine, "--endpoint", &endpoint]).await;
-    let mut leads = program()
-        .args(["drill", "run", &mine, "--endpoint", &endpoint])
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoint]).await;
+    let mut drill_process = program()
+        .args(["drill", "run", &drill_file, "--endpoint", &endpoint])
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
     for node in 1..=3 {
-        faults_at(&cluster, node, 1).await;
+        wait_for_faults(&cluster, node, 1).await;
     }
-    leads.kill().await.unwrap();
+    drill_process.kill().await.unwrap();
     for node in 1..=3 {
-        faults_at(&cluster, node, 0).await;
+        wait_for_faults(&cluster, node, 0).await;
     }
     cluster.ready().await;
 
@@ -301,36 +312,36 @@ async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_i
     assert_eq!(second.code, Some(16), "{second:?}");
     assert!(second.stderr.contains("is under way"), "{second:?}");
     let mut client = DrillServiceClient::new(cluster.nodes[&1].channel.clone());
-    let known = client
-        .get_drill(deadline(pb::GetDrillRequest::default(), CALL))
+    let state = client
+        .get_drill(deadline(pb::GetDrillRequest::default(), RPC_TIMEOUT))
         .await
         .unwrap();
     let unplanned = pb::SetFaultRequest {
-        drill: known.into_inner().drill.unwrap().entry,
+        drill: state.into_inner().drill.unwrap().entry,
         fault: Some(pb::Fault {
             kind: Some(pb::fault::Kind::FullDisk(true)),
         }),
         lasts_ms: 1_000,
         number: 0,
     };
-    let refused = client.set_fault(deadline(unplanned, CALL)).await.unwrap_err();
+    let refused = client.set_fault(deadline(unplanned, RPC_TIMEOUT)).await.unwrap_err();
     assert!(refused.message().contains("no such fault"), "{refused}");
-    let stopped: Value = run(&["drill", "stop"]).await.good();
+    let stopped: Value = run(&["drill", "stop"]).await.ok_json();
     assert_eq!(stopped["in_log"], true, "{stopped}");
 
-    let mine = own(
+    let drill_file = write_custom_drill(
         dir.path(),
         "[[faults]]\ndoes = \"slow-disk\"\non = \"node-1\"\nby_ms = 5\nlasts_s = 120",
     );
-    may_begin(&[&mine, "--endpoint", &endpoint]).await;
-    let another_is_lost = async {
-        faults_at(&cluster, 1, 1).await;
+    wait_until_drill_can_start(&[&drill_file, "--endpoint", &endpoint]).await;
+    let crash_another_node = async {
+        wait_for_faults(&cluster, 1, 1).await;
         cluster.node(3).kill().await;
-        faults_at(&cluster, 1, 0).await;
+        wait_for_faults(&cluster, 1, 0).await;
         cluster.node(3).start();
     };
-    let arguments = ["drill", "run", &mine];
-    let (aborted, ()) = tokio::join!(run(&arguments), another_is_lost);
+    let arguments = ["drill", "run", &drill_file];
+    let (aborted, ()) = tokio::join!(run(&arguments), crash_another_node);
     assert_eq!(aborted.code, Some(15), "{aborted:?}");
     assert!(
         aborted.json()["reason"]

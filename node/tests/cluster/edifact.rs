@@ -10,9 +10,9 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
-use crate::certified::Port;
 use crate::python_client::interpreter;
 use crate::support::{eventually, program};
+use crate::tls_cluster::Port;
 
 const MANIFEST: &str = include_str!("../../../docs/samples/manifest.edi");
 const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
@@ -20,11 +20,11 @@ const COFFEE: &str = "MSKU1234565";
 const ETHANOL: &str = "CSQU3054383";
 const TIP: &str = "informant Nightjar";
 /// A document number that would add a release to the acknowledgement if it were not escaped.
-const HOSTILE: &str = "X'GIS+4'A:B?";
+const INJECTION_ATTEMPT: &str = "X'GIS+4'A:B?";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a_node_failure() {
+async fn responses_are_sent_once_and_in_order_across_gateway_and_node_failures() {
     let Some(python) = interpreter("pydifact").await else {
         return;
     };
@@ -42,38 +42,38 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     fs::create_dir_all(&inbox).unwrap();
     fs::write(inbox.join("1.edi"), &MANIFEST[..200]).unwrap();
     fs::write(inbox.join("2.edi"), MANIFEST.replace("CUSCAR", "IFTSTA")).unwrap();
-    let first = port.by("system-tos-1", &once).await;
+    let first = port.run_as("system-tos-1", &once).await;
     assert!(
         first.code == Some(0) && first.stdout.contains("\"incomplete\""),
         "{first:?}"
     );
     assert_eq!(files(&inbox), [inbox.join("1.edi")]);
-    let aside = files(Path::new(&port.path("state/north-quay/rejected")));
+    let rejected = files(Path::new(&port.path("state/north-quay/rejected")));
     assert!(
-        fs::read_to_string(&aside[1])
+        fs::read_to_string(&rejected[1])
             .unwrap()
             .contains("segment 2 begins a message of type IFTSTA")
     );
 
-    let mut gateway = start(&port, &partners);
+    let mut gateway = start_gateway(&port, &partners);
     fs::write(inbox.join("1.edi"), MANIFEST.replace("MAN-0042", "X?'GIS?+4?'A?:B??")).unwrap();
-    last_code(&python, &outbox, COFFEE, "4").await;
-    last_code(&python, &outbox, ETHANOL, "4").await;
-    let second = port.by("system-tos-1", &once).await;
+    wait_for_last_code(&python, &outbox, COFFEE, "4").await;
+    wait_for_last_code(&python, &outbox, ETHANOL, "4").await;
+    let second = port.run_as("system-tos-1", &once).await;
     assert!(second.stderr.contains("another gateway uses"), "{second:?}");
 
     // Kill the node at the gateway's first endpoint, then the gateway.
     port.nodes[0].kill().await.unwrap();
     hold(&port, COFFEE).await;
-    last_code(&python, &outbox, COFFEE, "7").await;
+    wait_for_last_code(&python, &outbox, COFFEE, "7").await;
     gateway.kill().await.unwrap();
     hold(&port, ETHANOL).await;
     for _ in 0..2 {
-        let again = port.by("system-tos-1", &once).await;
+        let again = port.run_as("system-tos-1", &once).await;
         assert_eq!(again.code, Some(0), "{again:?}");
     }
 
-    let interchanges = parsed(&python, &outbox).await;
+    let interchanges = parse_outbox(&python, &outbox).await;
     for container in [COFFEE, ETHANOL] {
         let codes = codes(&interchanges, container);
         // The first hold is omitted if the container is already released when the gateway polls.
@@ -84,7 +84,7 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     }
     let references: Vec<u64> = interchanges
         .iter()
-        .map(|one| one["reference"].as_str().unwrap().parse().unwrap())
+        .map(|interchange| interchange["reference"].as_str().unwrap().parse().unwrap())
         .collect();
     assert!(references.is_sorted_by(|a, b| a < b), "{references:?}");
     let of_type = |name: &'static str| messages(&interchanges).filter(move |message| message["type"] == name);
@@ -92,10 +92,10 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
         .map(|contrl| segment(contrl, "UCI")[4].clone())
         .collect();
     assert_eq!(actions, ["4", "7"]);
-    let answers: Vec<Value> = of_type("APERAK")
+    let responses: Vec<Value> = of_type("APERAK")
         .map(|aperak| json!([segment(aperak, "BGM")[4], segment(aperak, "RFF")[1][1]]))
         .collect();
-    assert_eq!(answers, [json!(["RE", "1001"]), json!(["AP", HOSTILE])]);
+    assert_eq!(responses, [json!(["RE", "1001"]), json!(["AP", INJECTION_ATTEMPT])]);
     assert!(!json!(interchanges).to_string().contains(TIP));
     assert!(files(&inbox).is_empty() && files(Path::new(&port.path("state/north-quay/processed"))).is_empty());
 }
@@ -108,11 +108,11 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
     fs::write(&partners, format!("settle_ms = 100\n{PARTNERS}")).unwrap();
     fs::create_dir_all(&inbox).unwrap();
     let once = ["edi", "run", "--partners", &partners, "--once"];
-    let alarms = async || port.by("person-ben", &["alarm", "ls"]).await.stdout;
+    let alarms = async || port.run_as("person-ben", &["alarm", "ls"]).await.stdout;
     for (function, is_rejected) in [(29, false), (27, true)] {
         let aperak = format!("UNH+1+APERAK:D:00B:UN'BGM+7+A1+{function}'RFF+EQ:{COFFEE}'UNT+4+1'");
         fs::write(inbox.join("1.edi"), aperak).unwrap();
-        assert_eq!(port.by("system-tos-1", &once).await.code, Some(0));
+        assert_eq!(port.run_as("system-tos-1", &once).await.code, Some(0));
         let alarms = alarms().await;
         assert_eq!(
             alarms.contains(&format!("PARTNER_REJECTED for {COFFEE}")),
@@ -124,7 +124,7 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
     // Replace the inbox with a file. Unlike a permission change, this also blocks root.
     fs::remove_dir(&inbox).unwrap();
     fs::write(&inbox, "").unwrap();
-    assert_ne!(port.by("system-tos-1", &once).await.code, Some(0));
+    assert_ne!(port.run_as("system-tos-1", &once).await.code, Some(0));
     let alarms = alarms().await;
     assert!(
         alarms.contains("refused:T1") && alarms.contains("INBOX_BLOCKED"),
@@ -134,7 +134,7 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
 
 /// A cluster that releases on documents unless an officer objects.
 async fn selective_port() -> Port {
-    let port = Port::found_with_short_timeouts().await;
+    let port = Port::launch_with_short_timeouts().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     let policy = Policy {
@@ -144,13 +144,13 @@ async fn selective_port() -> Port {
     };
     let file = port.path("selective.toml");
     fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+    port.run_as("person-ana", &["policy", "activate", &file, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
     port
 }
 
-fn start(port: &Port, partners: &str) -> Child {
+fn start_gateway(port: &Port, partners: &str) -> Child {
     let (identity, endpoints) = (port.path("system-tos-1.pem"), port.addresses.join(","));
     let arguments = [
         "edi",
@@ -168,7 +168,7 @@ fn start(port: &Port, partners: &str) -> Child {
 async fn hold(port: &Port, container: &str) {
     eventually("the hold is placed", async || {
         let placed = port
-            .by(
+            .run_as(
                 "person-ben",
                 &["hold", "place", container, "--reason", TIP, "--request-id", container],
             )
@@ -190,7 +190,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 }
 
 /// Parses the outbox with pydifact, in file name order.
-async fn parsed(python: &OsString, outbox: &Path) -> Vec<Value> {
+async fn parse_outbox(python: &OsString, outbox: &Path) -> Vec<Value> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/support/parse_edifact.py");
     let output = Command::new(python)
         .arg(script)
@@ -203,7 +203,9 @@ async fn parsed(python: &OsString, outbox: &Path) -> Vec<Value> {
 }
 
 fn messages(interchanges: &[Value]) -> impl Iterator<Item = &Value> {
-    interchanges.iter().flat_map(|one| one["messages"].as_array().unwrap())
+    interchanges
+        .iter()
+        .flat_map(|interchange| interchange["messages"].as_array().unwrap())
 }
 
 fn segment<'a>(message: &'a Value, tag: &str) -> &'a Value {
@@ -212,15 +214,15 @@ fn segment<'a>(message: &'a Value, tag: &str) -> &'a Value {
 }
 
 fn codes<'a>(interchanges: &'a [Value], container: &str) -> Vec<&'a str> {
-    let about = messages(interchanges).filter(|message| segment(message, "EQD")[2] == container);
-    about
+    let matching = messages(interchanges).filter(|message| segment(message, "EQD")[2] == container);
+    matching
         .map(|message| segment(message, "GIS")[1].as_str().unwrap())
         .collect()
 }
 
-async fn last_code(python: &OsString, outbox: &Path, container: &str, code: &str) {
+async fn wait_for_last_code(python: &OsString, outbox: &Path, container: &str, code: &str) {
     eventually("the status is sent", async || {
-        let interchanges = parsed(python, outbox).await;
+        let interchanges = parse_outbox(python, outbox).await;
         let codes = codes(&interchanges, container);
         if codes.last() == Some(&code) {
             Ok(())

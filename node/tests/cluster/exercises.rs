@@ -8,16 +8,16 @@ use serde_json::Value;
 
 use crate::support::{Demo, eventually, portcullis, program};
 
-const CALL: Duration = Duration::from_secs(20);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leaves_nothing_behind() {
+async fn unmarked_exercise_is_revealed_after_the_ruling_and_cleaned_up() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "1", "--sensors", "basic", "--speed", "60"]).await;
-    let ask = async |words: &[&str]| -> Value {
-        let all = [words, &["--endpoint", &demo.endpoints[0], "-o", "json"]].concat();
-        portcullis(&all, CALL).await.good()
+    let run = async |args: &[&str]| -> Value {
+        let all_args = [args, &["--endpoint", &demo.endpoints[0], "-o", "json"]].concat();
+        portcullis(&all_args, COMMAND_TIMEOUT).await.ok_json()
     };
     let exercise = [
         "exercise",
@@ -38,7 +38,7 @@ async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leave
         .unwrap();
 
     let case = eventually("a case is queued", async || {
-        let queue = ask(&["inspection", "queue", "--terminal", "exercise"]).await;
+        let queue = run(&["inspection", "queue", "--terminal", "exercise"]).await;
         match queue["cases"][0]["inspection"].clone() {
             Value::Null => Err(queue.to_string()),
             case => Ok(case),
@@ -46,25 +46,25 @@ async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leave
     })
     .await;
     let number = case["number"].to_string();
-    let told = ask(&["inspection", "show", &number]).await;
-    let told = &told["inspection"];
+    let shown = run(&["inspection", "show", &number]).await;
+    let shown = &shown["inspection"];
     assert!(
-        told["exercise"].is_null() && !told["findings"].to_string().contains("EXERCISE"),
-        "{told}"
+        shown["exercise"].is_null() && !shown["findings"].to_string().contains("EXERCISE"),
+        "{shown}"
     );
-    let keep = if told["stage"] == "held" { "seize" } else { "hold" };
-    ask(&[
+    let ruling = if shown["stage"] == "held" { "seize" } else { "hold" };
+    run(&[
         "inspection",
         "adjudicate",
         &number,
-        keep,
+        ruling,
         "--reason",
         "opened",
         "--alone",
     ])
     .await;
-    let told = ask(&["inspection", "show", &number]).await;
-    let truth = &told["inspection"]["exercise"];
+    let shown = run(&["inspection", "show", &number]).await;
+    let truth = &shown["inspection"]["exercise"];
     assert!(
         truth["threat"] == true && truth["truth"].as_str().is_some_and(|truth| !truth.is_empty()),
         "{truth}"
@@ -75,16 +75,16 @@ async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leave
         .and_then(|id| Pid::from_raw(i32::try_from(id).ok()?))
         .unwrap();
     kill_process(pid, Signal::INT).unwrap();
-    let ended = tokio::time::timeout(Duration::from_secs(60), exercise.wait_with_output()).await;
-    let ended = ended.expect("the exercise cleans up and exits").unwrap();
-    let report: Value = serde_json::from_slice(&ended.stdout).unwrap();
+    let output = tokio::time::timeout(Duration::from_secs(60), exercise.wait_with_output()).await;
+    let output = output.expect("the exercise cleans up and exits").unwrap();
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(
-        ended.status.success() && report["right"].as_u64() >= Some(1),
+        output.status.success() && report["right"].as_u64() >= Some(1),
         "{report}"
     );
-    let left = ask(&["inspection", "ls", "--terminal", "exercise"]).await;
-    assert_eq!(left["inspections"], serde_json::json!([]));
-    let lanes = ask(&["lane", "ls", "--terminal", "exercise"]).await;
+    let remaining = run(&["inspection", "ls", "--terminal", "exercise"]).await;
+    assert_eq!(remaining["inspections"], serde_json::json!([]));
+    let lanes = run(&["lane", "ls", "--terminal", "exercise"]).await;
     assert_eq!(lanes["lanes"], serde_json::json!([]));
     demo.interrupt().await;
 }

@@ -26,37 +26,37 @@ use rustix::process::Signal;
 
 use self::model_server::ModelServer;
 use crate::monitoring::get;
-use crate::support::{Attached, Cluster, announce, device, eventually, full_lane, portcullis, sensor_of};
+use crate::support::{Cluster, TestDevice, announce, device, eventually, full_lane, portcullis, sensor_of};
 
-const WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn docs(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(file)
 }
 
-fn text(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 /// Writes the example policy, calibrated on the neural network's scores for the two sample images.
-async fn calibrated(dir: &Path, server: &ModelServer) -> PathBuf {
+async fn write_calibrated_policy(dir: &Path, server: &ModelServer) -> PathBuf {
     let example = docs("../actors/network/policy.toml");
     let score = async |image: &str| {
         let image = docs("samples").join(image);
         let screen = [
             "screen",
             "--image",
-            text(&image),
+            path_str(&image),
             "--policy",
-            text(&example),
+            path_str(&example),
             "--model-server",
             &server.url,
         ];
-        let said = portcullis(&screen, WITHIN).await.stdout;
-        let mut scores = said
+        let stdout = portcullis(&screen, COMMAND_TIMEOUT).await.stdout;
+        let mut scores = stdout
             .split('"')
-            .filter_map(|one| one.strip_prefix("score ")?.parse::<f64>().ok());
-        scores.next().expect(&said)
+            .filter_map(|part| part.strip_prefix("score ")?.parse::<f64>().ok());
+        scores.next().expect(&stdout)
     };
     let (honest, hidden) = (score("honest.png").await, score("hidden.png").await);
     assert!(honest < hidden, "{honest} against {hidden}");
@@ -69,8 +69,8 @@ async fn calibrated(dir: &Path, server: &ModelServer) -> PathBuf {
 }
 
 struct Lane {
-    controller: Attached,
-    scanner: Attached,
+    controller: TestDevice,
+    scanner: TestDevice,
 }
 
 impl Lane {
@@ -80,33 +80,35 @@ impl Lane {
         &mut self,
         cluster: &Cluster,
         (container, image): (&str, &str),
-        meanwhile: impl FnOnce(),
-        then: impl AsyncFnOnce(),
+        before_end: impl FnOnce(),
+        after_end: impl AsyncFnOnce(),
     ) -> (InspectionNo, bool) {
         cluster.announce(&announce(container, container, "T1")).await;
         let equipment = EquipmentId::new(container).unwrap();
         let arrived = FromDevice::Arrived {
             equipment: equipment.clone(),
         };
-        self.controller.say(arrived).await;
+        self.controller.send(arrived).await;
         let (inspection, pass) = self.scanner.start_of_pass().await;
         let scan = Scan::read(&std::fs::read(docs("samples").join(image)).unwrap()).unwrap();
         for (sample, strip) in (1..).zip(scan.strips(&Geometry::default()).unwrap()) {
-            let about = Some(((inspection, pass), &equipment));
+            let subject = Some(((inspection, pass), &equipment));
             let reading = self
                 .scanner
-                .reading(ReadingContent::ImageStrip(strip), about, SampleNo(sample));
-            self.scanner.say(FromDevice::Reading(reading)).await;
+                .reading(ReadingContent::ImageStrip(strip), subject, SampleNo(sample));
+            self.scanner.send(FromDevice::Reading(reading)).await;
         }
-        meanwhile();
-        self.scanner.say(FromDevice::PassEnded { inspection, pass }).await;
-        then().await;
+        before_end();
+        self.scanner.send(FromDevice::PassEnded { inspection, pass }).await;
+        after_end().await;
         let order = self
             .controller
             .expect("an order to the barrier", |message| match message {
                 ToDevice::Barrier {
-                    inspection: of, open, ..
-                } if of == inspection => Some(open),
+                    inspection: target,
+                    open,
+                    ..
+                } if target == inspection => Some(open),
                 _ => None,
             });
         (inspection, order.await)
@@ -114,27 +116,27 @@ impl Lane {
 }
 
 /// Rebuilds the inspections from the raw decision log alone.
-async fn rebuilt(cluster: &Cluster, numbers: &[InspectionNo]) -> Vec<Inspection> {
+async fn rebuild_from_log(cluster: &Cluster, numbers: &[InspectionNo]) -> Vec<Inspection> {
     let mut leaves = Vec::new();
     for entry in 0..cluster.head().await.size {
-        let answer = cluster.log(1).get_entry(pb::GetEntryRequest { entry }).await.unwrap();
-        leaves.push((EntryNo(entry), from_bytes::<Leaf>(&answer.get_ref().leaf).unwrap()));
+        let response = cluster.log(1).get_entry(pb::GetEntryRequest { entry }).await.unwrap();
+        leaves.push((EntryNo(entry), from_bytes::<Leaf>(&response.get_ref().leaf).unwrap()));
     }
-    let of = |no: &InspectionNo| {
-        let about = |(_, leaf): &&(EntryNo, Leaf)| leaf.event.subjects().inspections.contains(no);
-        rebuild(leaves.iter().filter(about).cloned()).unwrap()
+    let rebuild_inspection = |number: &InspectionNo| {
+        let is_relevant = |(_, leaf): &&(EntryNo, Leaf)| leaf.event.subjects().inspections.contains(number);
+        rebuild(leaves.iter().filter(is_relevant).cloned()).unwrap()
     };
-    numbers.iter().map(of).collect()
+    numbers.iter().map(rebuild_inspection).collect()
 }
 
-fn of_algorithm(case: &Inspection) -> &Evidence {
+fn algorithm_evidence(case: &Inspection) -> &Evidence {
     let mut all = case.evidence.iter().map(|recorded| &*recorded.evidence);
-    all.find(|one| one.interpreter == "cargo/1").unwrap()
+    all.find(|item| item.interpreter == "cargo/1").unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: algorithms"]
-async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_rederived_without_it() {
+async fn model_server_failure_blocks_release_and_verdicts_stay_reproducible() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = ModelServer::start(dir.path(), &[]).await else {
         return;
@@ -149,24 +151,24 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
     node.configure(&format!("[[model_servers]]\nurl = \"{}\"", server.url));
     node.start();
     cluster.ready().await;
-    let (endpoint, policy) = (cluster.endpoint(1), calibrated(dir.path(), &server).await);
+    let (endpoint, policy) = (cluster.endpoint(1), write_calibrated_policy(dir.path(), &server).await);
     let activate = [
         "policy",
         "activate",
-        text(&policy),
+        path_str(&policy),
         "--reason",
         "trial",
         "--endpoint",
         &endpoint,
     ];
-    portcullis(&activate, WITHIN).await.good();
+    portcullis(&activate, COMMAND_TIMEOUT).await.ok_json();
     let channel = &cluster.nodes[&1].channel;
     let mut lane = Lane {
-        controller: Attached::attach(channel, 1, "lane-1-controller", 1).await,
-        scanner: Attached::attach(channel, 1, "lane-1-radiography", 1).await,
+        controller: TestDevice::attach(channel, 1, "lane-1-controller", 1).await,
+        scanner: TestDevice::attach(channel, 1, "lane-1-radiography", 1).await,
     };
     let address = cluster.nodes[&1].address.to_string();
-    let metric = async |line: &str| {
+    let wait_for_metric = async |line: &str| {
         let scrape = async || {
             let (_, page) = get(&address, "/metrics").await?;
             page.contains(line).then_some(()).ok_or(page)
@@ -183,20 +185,24 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
     ];
     passes.push(lane.pass(&cluster, honest("TGHU7654322"), stall, async || ()).await);
     server.signal(Signal::CONT);
-    metric(&format!("{up} 1")).await;
+    wait_for_metric(&format!("{up} 1")).await;
     passes.push(lane.pass(&cluster, honest("MSKU1234565"), || (), async || ()).await);
     // Suspend the server first, so that it cannot respond before it is killed.
     passes.push(lane.pass(&cluster, honest("CBHU6192031"), stall, kill).await);
-    metric(&format!("{up} 0")).await;
-    metric("outcome=\"ok\"} 2").await;
+    wait_for_metric(&format!("{up} 0")).await;
+    wait_for_metric("outcome=\"ok\"} 2").await;
     eventually("the alarm", async || {
-        let alarms = portcullis(&["alarm", "ls", "--endpoint", &endpoint], WITHIN)
+        let alarms = portcullis(&["alarm", "ls", "--endpoint", &endpoint], COMMAND_TIMEOUT)
             .await
             .stdout;
         alarms.contains("algorithm:1").then_some(()).ok_or(alarms)
     })
     .await;
-    let doctor = portcullis(&["doctor", "--config", text(&cluster.nodes[&1].config)], WITHIN).await;
+    let doctor = portcullis(
+        &["doctor", "--config", path_str(&cluster.nodes[&1].config)],
+        COMMAND_TIMEOUT,
+    )
+    .await;
     assert!(
         doctor.stdout.contains(&format!("{}: unreachable", server.url)),
         "{doctor:?}"
@@ -204,10 +210,10 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
 
     let (numbers, opened): (Vec<InspectionNo>, Vec<bool>) = passes.into_iter().unzip();
     assert_eq!(opened, [false, false, true, false]);
-    let cases = rebuilt(&cluster, &numbers).await;
+    let cases = rebuild_from_log(&cluster, &numbers).await;
     let policy = policy_from_toml(&std::fs::read(&policy).unwrap()).unwrap();
     for (case, failure) in cases.iter().zip([None, Some("timeout"), None, Some("unreachable")]) {
-        let (conclusion, evidence) = (case.conclusion.as_ref().unwrap(), of_algorithm(case));
+        let (conclusion, evidence) = (case.conclusion.as_ref().unwrap(), algorithm_evidence(case));
         assert_eq!(
             case.judged(&policy, &case.evidence_set(), conclusion.at, &[]),
             conclusion.verdict
@@ -218,6 +224,6 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
         assert_eq!((case.passes.0, evidence.score.is_some()), (1, failure.is_none()));
         assert!(failure.is_none() || conclusion.verdict.tier == Tier::Review);
     }
-    let mut findings = of_algorithm(&cases[0]).findings.iter();
+    let mut findings = algorithm_evidence(&cases[0]).findings.iter();
     assert!(findings.any(|noted| Place::of(&noted.finding.detail).is_some_and(|place| place.pixels.is_some())));
 }

@@ -10,7 +10,7 @@ use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, geteuid, kill_process_group};
 
 use crate::scanner_lanes::{port_with_scanner, wait_for_alarm, wait_for_state};
-use crate::scanners::case_when;
+use crate::scanners::wait_for_case;
 use crate::support::{eventually, free_port};
 
 /// A process and its children, which are killed on drop.
@@ -84,7 +84,7 @@ async fn start_samba(dir: &Path, port: u16) -> ProcessGroup {
             .arg(run),
     );
     eventually("Samba listens", async || {
-        std::net::TcpStream::connect(("127.0.0.1", port)).map_err(|why| why.to_string())
+        std::net::TcpStream::connect(("127.0.0.1", port)).map_err(|error| error.to_string())
     })
     .await;
     server
@@ -104,7 +104,7 @@ async fn mount(port: u16, point: &Path) -> Mount {
         ),
     };
     eventually("the share is mounted", async || {
-        point.join("archive").metadata().map_err(|why| why.to_string())
+        point.join("archive").metadata().map_err(|error| error.to_string())
     })
     .await;
     mount
@@ -131,27 +131,28 @@ async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() 
     let mounted = mount(smb_port, &site.folder).await;
     let mut gateway = site.start(&port, &port.addresses);
     scan("honest.png", "MSKU1234565.png");
-    site.reports(&[("submissions_total", 1), ("failing", 0)]).await;
+    site.wait_for_metrics(&[("submissions_total", 1), ("failing", 0)]).await;
 
     server.signal(Signal::STOP);
-    site.reports(&[("failing", 1)]).await;
+    site.wait_for_metrics(&[("failing", 1)]).await;
     wait_for_state(&port, "folder_unreadable").await;
     server.signal(Signal::CONT);
-    site.reports(&[("failing", 0)]).await;
+    site.wait_for_metrics(&[("failing", 0)]).await;
     wait_for_state(&port, "ok").await;
 
     gateway.kill().await.unwrap();
     drop(mounted);
     let _gateway = site.start(&port, &port.addresses);
-    site.reports(&[("failing", 1), ("last_listing_timestamp_seconds", 0)])
+    site.wait_for_metrics(&[("failing", 1), ("last_listing_timestamp_seconds", 0)])
         .await;
     wait_for_state(&port, "folder_unreadable").await;
     wait_for_alarm(&port, "scanner:north", Some("check the mount")).await;
     fs::rename(export.join("MSKU1234565.png"), export.join("archive/MSKU1234565.png")).unwrap();
     let _mounted = mount(smb_port, &site.folder).await;
-    site.reports(&[("failing", 0)]).await;
+    site.wait_for_metrics(&[("failing", 0)]).await;
     scan("hidden.png", "TSTU1000019.png");
-    case_when(&port, "TSTU1000019", |case| case["scans"][0].is_object()).await;
+    wait_for_case(&port, "TSTU1000019", |case| case["scans"][0].is_object()).await;
     wait_for_alarm(&port, "scanner:north", None).await;
-    site.reports(&[("submissions_total", 1), ("pending_scans", 0)]).await;
+    site.wait_for_metrics(&[("submissions_total", 1), ("pending_scans", 0)])
+        .await;
 }

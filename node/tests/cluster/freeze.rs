@@ -10,20 +10,22 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use serde_json::Value;
 use tokio::net::TcpListener;
 
-use crate::support::{Attached, Cluster, DEADLINE, Finished, concluded, deadline, eventually, full_lane, portcullis};
-use crate::webhooks::scripted::Pending;
+use crate::support::{
+    Cluster, CommandOutput, DEADLINE, TestDevice, announce_and_scan, deadline, eventually, full_lane, portcullis,
+};
+use crate::webhooks::scripted::PendingDelivery;
 
-const HONEST: &str = "MSKU1234565";
+const COMPLIANT: &str = "MSKU1234565";
 const HELD: &str = "CSQU3054383";
 const UNKNOWN: &str = "TCLU1234568";
 
-async fn run(cluster: &Cluster, line: &str) -> Finished {
+async fn run(cluster: &Cluster, line: &str) -> CommandOutput {
     let line = format!("{line} --endpoint {} --timeout 30s", cluster.endpoint(1));
     portcullis(&Vec::from_iter(line.split(' ')), DEADLINE).await
 }
 
 fn path(cluster: &Cluster, name: &str) -> String {
-    cluster.nodes[&1].data().with_extension(name).display().to_string()
+    cluster.nodes[&1].data_dir().with_extension(name).display().to_string()
 }
 
 async fn back_up(cluster: &Cluster) -> String {
@@ -33,14 +35,14 @@ async fn back_up(cluster: &Cluster) -> String {
         "cluster backup --config {} --to file://{store}",
         cluster.nodes[&1].config.display()
     );
-    run(cluster, &line).await.good()["id"].as_str().unwrap().to_owned()
+    run(cluster, &line).await.ok_json()["id"].as_str().unwrap().to_owned()
 }
 
 /// Restores `backup` over the node's data and starts it as a new cluster at the same address.
 async fn restore(cluster: &mut Cluster, backup: &str) {
     cluster.kill_all().await;
     let (node, id) = (&cluster.nodes[&1], ClusterId(rand::random()));
-    std::fs::remove_dir_all(node.data()).unwrap();
+    std::fs::remove_dir_all(node.data_dir()).unwrap();
     let settings = std::fs::read_to_string(&node.config).unwrap();
     std::fs::write(&node.config, settings.replace(&cluster.id.to_string(), &id.to_string())).unwrap();
     let (config, store) = (node.config.display(), path(cluster, "store"));
@@ -49,13 +51,13 @@ async fn restore(cluster: &mut Cluster, backup: &str) {
         &format!("cluster restore --config {config} --from file://{store} --backup {backup} --cluster-id {id}"),
     )
     .await
-    .good();
+    .ok_json();
     cluster.id = id;
     cluster.node(1).start();
-    run(cluster, "cluster wait").await.good();
+    run(cluster, "cluster wait").await.ok_json();
 }
 
-async fn confirm(cluster: &Cluster, officer: &str) -> Finished {
+async fn confirm(cluster: &Cluster, officer: &str) -> CommandOutput {
     run(
         cluster,
         &format!("recovery confirm --reason compared --principal {officer}"),
@@ -69,20 +71,20 @@ async fn announce(cluster: &Cluster, container: &str) -> Value {
         &format!("announce --equipment {container} --goods tea --terminal T1"),
     )
     .await
-    .good()
+    .ok_json()
 }
 
-async fn until(cluster: &Cluster, line: &str, pointer: &str, wanted: Value) {
+async fn wait_for_field(cluster: &Cluster, line: &str, pointer: &str, expected: Value) {
     eventually(line, async || {
         let shown = run(cluster, line).await.stdout;
         let json = serde_json::from_str(&shown).unwrap_or(Value::Null);
-        (json.pointer(pointer) == Some(&wanted)).then_some(()).ok_or(shown)
+        (json.pointer(pointer) == Some(&expected)).then_some(()).ok_or(shown)
     })
     .await;
 }
 
-async fn until_stage(cluster: &Cluster, container: &str, stage: &str) {
-    until(
+async fn wait_for_stage(cluster: &Cluster, container: &str, stage: &str) {
+    wait_for_field(
         cluster,
         &format!("inspection show {container}"),
         "/inspection/stage",
@@ -110,7 +112,7 @@ async fn next_of_kind(events: &mut tonic::Streaming<pb::WatchResponse>, kind: &s
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: recovery"]
-async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_never_a_container_that_was_held() {
+async fn releases_resume_only_after_confirmation_and_exclude_held_containers() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", receiver.local_addr().unwrap());
@@ -130,25 +132,30 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
     .unwrap();
     run(&cluster, &format!("policy activate {file} --reason no-scans"))
         .await
-        .good();
-    for container in [HELD, HONEST] {
+        .ok_json();
+    for container in [HELD, COMPLIANT] {
         announce(&cluster, container).await;
-        until_stage(&cluster, container, "released").await;
+        wait_for_stage(&cluster, container, "released").await;
     }
     run(&cluster, &format!("webhook add tos {url} --kind clearance_changed"))
         .await
-        .good();
+        .ok_json();
     let older = back_up(&cluster).await;
-    run(&cluster, "webhook remove tos").await.good();
-    run(&cluster, &format!("hold place {HELD} --reason tip")).await.good();
+    run(&cluster, "webhook remove tos").await.ok_json();
+    run(&cluster, &format!("hold place {HELD} --reason tip"))
+        .await
+        .ok_json();
     back_up(&cluster).await;
     restore(&mut cluster, &older).await;
 
-    until_stage(&cluster, HONEST, "under_review").await;
-    assert!(!announce(&cluster, HONEST).await.to_string().contains("released"));
+    wait_for_stage(&cluster, COMPLIANT, "under_review").await;
+    assert!(!announce(&cluster, COMPLIANT).await.to_string().contains("released"));
     for line in ["inspection ls", "inspection search"] {
         let listed = run(&cluster, line).await.stdout;
-        assert!(listed.contains(HONEST) && !listed.contains("\"released\""), "{listed}");
+        assert!(
+            listed.contains(COMPLIANT) && !listed.contains("\"released\""),
+            "{listed}"
+        );
     }
     let status = run(&cluster, "cluster status").await.json();
     assert!(status["frozen"] == true && status["health"] == "degraded", "{status}");
@@ -164,37 +171,37 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
         .into_inner();
     next_of_kind(&mut events, "release_suspended").await;
 
-    until(&cluster, "recovery show", "/entries/2/subject", HELD.into()).await;
+    wait_for_field(&cluster, "recovery show", "/entries/2/subject", HELD.into()).await;
     run(&cluster, &format!("recovery report {UNKNOWN} --terminal T1"))
         .await
-        .good();
+        .ok_json();
     assert_eq!(
-        run(&cluster, "recovery hold").await.good()["open_entries"],
+        run(&cluster, "recovery hold").await.ok_json()["open_entries"],
         2,
         "the webhook, and its removal"
     );
     assert!(confirm(&cluster, "ana").await.stderr.contains("CONTROL_OUTSTANDING"));
-    assert_eq!(confirm(&cluster, "ana --accept 2,4").await.good()["frozen"], true);
+    assert_eq!(confirm(&cluster, "ana --accept 2,4").await.ok_json()["frozen"], true);
     assert!(
         confirm(&cluster, "ana --accept 2,4")
             .await
             .stderr
             .contains("OWN_RULING")
     );
-    assert_eq!(confirm(&cluster, "ben --accept 2,4").await.good()["frozen"], false);
+    assert_eq!(confirm(&cluster, "ben --accept 2,4").await.ok_json()["frozen"], false);
 
     let resumed = next_of_kind(&mut events, "release_resumed").await;
-    assert!(resumed.may_leave() && resumed.equipment_id == HONEST);
+    assert!(resumed.may_leave() && resumed.equipment_id == COMPLIANT);
     loop {
-        let delivered = Pending::accept(&receiver).await.answer(200).await;
+        let delivered = PendingDelivery::accept(&receiver).await.respond(200).await;
         if delivered["data"]["mayLeave"] == true {
-            break assert_eq!(delivered["subject"], HONEST);
+            break assert_eq!(delivered["subject"], COMPLIANT);
         }
     }
-    until_stage(&cluster, HONEST, "released").await;
+    wait_for_stage(&cluster, COMPLIANT, "released").await;
     announce(&cluster, UNKNOWN).await;
     for container in [HELD, UNKNOWN] {
-        until(
+        wait_for_field(
             &cluster,
             &format!("inspection show {container}"),
             "/inspection/on_hold",
@@ -202,7 +209,7 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
         )
         .await;
     }
-    until(&cluster, "cluster status", "/health", "healthy".into()).await;
+    wait_for_field(&cluster, "cluster status", "/health", "healthy".into()).await;
     // The backup would fail if the holds referred to missing notes.
     back_up(&cluster).await;
 }
@@ -214,19 +221,19 @@ async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation
     let backup = back_up(&cluster).await;
     restore(&mut cluster, &backup).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
-    let case = concluded(&cluster, &plan.visits()[0], 1).await;
+    let case = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
     assert_eq!(
         (case.stage(), case.release_gate[0].kind.as_str()),
         (pb::Stage::UnderReview, "frozen")
     );
-    let mut controller = Attached::attach(&cluster.nodes[&1].channel, 1, "lane-1-controller", 2).await;
+    let mut controller = TestDevice::attach(&cluster.nodes[&1].channel, 1, "lane-1-controller", 2).await;
     let opens = |message| match message {
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
     };
     assert!(!controller.expect("the order during the freeze", opens).await);
     for officer in ["ana", "ben"] {
-        confirm(&cluster, officer).await.good();
+        confirm(&cluster, officer).await.ok_json();
     }
     assert!(controller.expect("the order after the freeze", opens).await);
 }

@@ -9,9 +9,9 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 use tokio::process::Child;
 
-use crate::certified::{Port, run};
-use crate::security::{curl, has};
-use crate::support::{Finished, eventually, free_port, program};
+use crate::security::{curl, has_program};
+use crate::support::{CommandOutput, eventually, free_port, program};
+use crate::tls_cluster::{Port, run};
 
 const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
 const ANA: &str = "person-ana";
@@ -25,7 +25,7 @@ const ORDINARY: &str = "ZLXU8782101";
 /// The `LATE_*` containers are announced after the backup.
 const LATE_HELD: &str = "SIMU0000002";
 const LATE_ORDINARY: &str = "MSKU0000011";
-const LATE_GONE: &str = "MSKU0000027";
+const LATE_DEPARTED: &str = "MSKU0000027";
 /// Node indices: the first of the main site's three nodes, and the recovery site's node.
 const MAIN: usize = 0;
 const RECOVERY: usize = 3;
@@ -35,7 +35,7 @@ struct Sites(Port);
 impl Sites {
     /// A cluster that releases on documents unless an officer objects.
     async fn start(partner_settings: &str) -> Self {
-        let mut port = Port::found().await;
+        let mut port = Port::launch().await;
         port.issue(&port.path("pki"), "node", "4").await;
         port.grant("person/ana", "senior-officer", &[]).await;
         port.grant("person/ben", "officer", &[]).await;
@@ -55,13 +55,13 @@ impl Sites {
             fs::create_dir_all(port.path(directory)).unwrap();
         }
         let sites = Self(port);
-        sites.ok(MAIN, ANA, "policy activate ./policy.toml").await;
+        sites.run_ok(MAIN, ANA, "policy activate ./policy.toml").await;
         sites
     }
 
     /// Splits `line` at spaces, resolves `./` paths against the test directory, and adds the connection flags.
-    fn arguments(&self, endpoints: &str, who: &str, line: &str) -> Vec<String> {
-        let line = format!("{line} --identity ./{who}.pem --endpoint {endpoints}");
+    fn arguments(&self, endpoints: &str, user: &str, line: &str) -> Vec<String> {
+        let line = format!("{line} --identity ./{user}.pem --endpoint {endpoints}");
         let word = |word: &str| {
             word.strip_prefix("./")
                 .map_or(word.to_owned(), |name| self.0.path(name))
@@ -69,28 +69,28 @@ impl Sites {
         line.split(' ').map(word).collect()
     }
 
-    async fn at(&self, node: usize, who: &str, line: &str) -> Finished {
-        let arguments = self.arguments(&self.0.addresses[node], who, line);
+    async fn run_at(&self, node: usize, user: &str, line: &str) -> CommandOutput {
+        let arguments = self.arguments(&self.0.addresses[node], user, line);
         run(&Vec::from_iter(arguments.iter().map(String::as_str))).await
     }
 
     /// Retries a command until it succeeds and its output contains `part`.
-    async fn shows(&self, node: usize, who: &str, line: &str, part: &str) -> Finished {
-        eventually(line, async || match self.at(node, who, line).await {
-            done if done.code == Some(0) && done.stdout.contains(part) => Ok(done),
+    async fn wait_for_output(&self, node: usize, user: &str, line: &str, part: &str) -> CommandOutput {
+        eventually(line, async || match self.run_at(node, user, line).await {
+            output if output.code == Some(0) && output.stdout.contains(part) => Ok(output),
             other => Err(format!("{other:?}")),
         })
         .await
     }
 
-    async fn ok(&self, node: usize, who: &str, line: &str) -> Value {
-        self.at(node, who, line).await.good()
+    async fn run_ok(&self, node: usize, user: &str, line: &str) -> Value {
+        self.run_at(node, user, line).await.ok_json()
     }
 
     /// Starts a gateway with the endpoints of both sites, the main site's first.
-    fn gateway(&self, who: &str, line: &str) -> Child {
+    fn start_gateway(&self, user: &str, line: &str) -> Child {
         let log = File::create(self.0.path("gateway.log")).unwrap();
-        let arguments = self.arguments(&self.0.addresses.join(","), who, line);
+        let arguments = self.arguments(&self.0.addresses.join(","), user, line);
         program()
             .args(arguments)
             .stdout(log.try_clone().unwrap())
@@ -99,20 +99,20 @@ impl Sites {
             .unwrap()
     }
 
-    fn edi(&self) -> Child {
-        self.gateway(GATEWAY, "edi run --partners ./partners.toml")
+    fn start_edi_gateway(&self) -> Child {
+        self.start_gateway(GATEWAY, "edi run --partners ./partners.toml")
     }
 
     fn log(&self) -> String {
         fs::read_to_string(self.0.path("gateway.log")).unwrap()
     }
 
-    async fn logs(&self, part: &str) {
+    async fn wait_for_log(&self, part: &str) {
         eventually(part, async || self.log().contains(part).then_some(()).ok_or(self.log())).await;
     }
 
     async fn back_up(&self) {
-        self.ok(MAIN, ANA, "cluster backup --data-dir ./data-1 --to ./backup")
+        self.run_ok(MAIN, ANA, "cluster backup --data-dir ./data-1 --to ./backup")
             .await;
     }
 
@@ -122,19 +122,19 @@ impl Sites {
         }
         let address = &self.0.addresses[RECOVERY];
         let restore = format!("cluster restore --from ./backup --data-dir ./data-4 --node-id 4 --address {address}");
-        self.ok(RECOVERY, ANA, &restore).await;
+        self.run_ok(RECOVERY, ANA, &restore).await;
         let node = self.0.node(4, true);
         self.0.nodes.push(node);
-        self.shows(RECOVERY, BEN, "recovery show", "").await;
+        self.wait_for_output(RECOVERY, BEN, "recovery show", "").await;
     }
 
     /// Restarts the main site's nodes and returns their cluster ID.
-    async fn main_site_returns(&mut self) -> String {
-        for at in 0..3 {
-            self.0.nodes[at] = self.0.node(at + 1, true);
+    async fn restart_main_site(&mut self) -> String {
+        for index in 0..3 {
+            self.0.nodes[index] = self.0.node(index + 1, true);
         }
-        self.shows(MAIN, BEN, "hold ls", "").await;
-        self.ok(MAIN, ANA, "log head").await["cluster_id"]
+        self.wait_for_output(MAIN, BEN, "hold ls", "").await;
+        self.run_ok(MAIN, ANA, "log head").await["cluster_id"]
             .as_str()
             .unwrap()
             .to_owned()
@@ -153,7 +153,7 @@ impl Sites {
         .await;
     }
 
-    async fn manifest(&self, container: &str) {
+    async fn deliver_manifest(&self, container: &str) {
         let consignee = if container == LISTED {
             "Zarvenko Shipping"
         } else {
@@ -183,7 +183,7 @@ impl Sites {
             .collect()
     }
 
-    async fn told(&self, containers: &[&str], code: char) {
+    async fn wait_for_code(&self, containers: &[&str], code: char) {
         for container in containers {
             eventually(&format!("{container} gets {code}"), async || {
                 match self.codes(container) {
@@ -197,18 +197,21 @@ impl Sites {
 
     async fn release(&self, containers: &[&str]) {
         for container in containers {
-            self.manifest(container).await;
+            self.deliver_manifest(container).await;
         }
-        self.told(containers, '4').await;
+        self.wait_for_code(containers, '4').await;
     }
 
-    fn releases(&self, containers: &[&str]) -> usize {
-        containers.iter().map(|one| self.codes(one).matches('4').count()).sum()
+    fn release_count(&self, containers: &[&str]) -> usize {
+        containers
+            .iter()
+            .map(|container| self.codes(container).matches('4').count())
+            .sum()
     }
 
-    async fn https(&self, node: usize, who: &str, path: &str, options: &[&str]) -> String {
+    async fn https(&self, node: usize, user: &str, path: &str, options: &[&str]) -> String {
         let base = format!("https://{}", self.0.addresses[node]);
-        let (identity, origin) = (self.0.path(&format!("{who}.pem")), format!("Origin: {base}"));
+        let (identity, origin) = (self.0.path(&format!("{user}.pem")), format!("Origin: {base}"));
         curl(
             &self.0,
             &[
@@ -231,7 +234,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 /// Two officers place the lost holds again and end the freeze.
 async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     let get = async |path| sites.https(RECOVERY, BEN, path, &[]).await;
-    let post = async |who, path, form| sites.https(RECOVERY, who, path, &["--data", form]).await;
+    let post = async |user, path, form| sites.https(RECOVERY, user, path, &["--data", form]).await;
     for path in ["/queue", "/targeting", "/alarms", "/live/frame"] {
         assert_has(&get(path).await, &["Releases are frozen."]);
     }
@@ -260,7 +263,7 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
         &post(BEN, "/recovery", "request=3&reason=checked").await,
         &["done=confirmed"],
     );
-    sites.told(stopped, '7').await;
+    sites.wait_for_code(stopped, '7').await;
     assert!(sites.codes(ORDINARY).ends_with('5'));
     assert_has(
         &post(ANA, "/recovery", "request=4&reason=checked").await,
@@ -272,16 +275,16 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: recovery"]
 async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_former_cluster() {
-    if !has("curl").await {
+    if !has_program("curl").await {
         return;
     }
     let mut sites = Sites::start("keep_processed_days = 2").await;
-    let mut gateway = sites.edi();
+    let mut gateway = sites.start_edi_gateway();
     sites.release(&[HELD, SEIZED, ON_BILL, LISTED, ORDINARY]).await;
     sites.back_up().await;
-    sites.release(&[LATE_HELD, LATE_ORDINARY, LATE_GONE]).await;
+    sites.release(&[LATE_HELD, LATE_ORDINARY, LATE_DEPARTED]).await;
     let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now()).format("%Y%m%d%H%M%S");
-    let gate_out = format!("BGM+36+G1+9'EQD+CN+{LATE_GONE}+45G1++3+5'DTM+7:{now}:204'");
+    let gate_out = format!("BGM+36+G1+9'EQD+CN+{LATE_DEPARTED}+45G1++3+5'DTM+7:{now}:204'");
     sites.deliver("gate-out", "CODECO", &gate_out).await;
     fs::write(sites.0.path("list.csv"), "Name\nZarvenko Shipping\n").unwrap();
     for line in [
@@ -293,36 +296,47 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         format!("inspection adjudicate {SEIZED} seize --reason found"),
         "watchlist import local ./list.csv".to_owned(),
     ] {
-        sites.ok(MAIN, ANA, &line).await;
+        sites.run_ok(MAIN, ANA, &line).await;
     }
     sites
-        .shows(MAIN, BEN, &format!("inspection show {LISTED}"), "watchlist_hit")
+        .wait_for_output(MAIN, BEN, &format!("inspection show {LISTED}"), "watchlist_hit")
         .await;
-    sites.told(&[HELD, SEIZED, ON_BILL, LATE_HELD], '7').await;
-    sites.told(&[LISTED], '5').await;
+    sites.wait_for_code(&[HELD, SEIZED, ON_BILL, LATE_HELD], '7').await;
+    sites.wait_for_code(&[LISTED], '5').await;
     let stopped = [HELD, SEIZED, ON_BILL, LISTED, LATE_HELD];
-    let releases = sites.releases(&stopped);
+    let releases = sites.release_count(&stopped);
 
     sites.lose_and_restore().await;
-    sites.told(&[ORDINARY, LATE_ORDINARY], '5').await;
+    sites.wait_for_code(&[ORDINARY, LATE_ORDINARY], '5').await;
     sites
-        .shows(RECOVERY, BEN, &format!("inspection show {LATE_GONE}"), "\"departed\"")
+        .wait_for_output(
+            RECOVERY,
+            BEN,
+            &format!("inspection show {LATE_DEPARTED}"),
+            "\"departed\"",
+        )
         .await;
     recover_in_the_console(&sites, &stopped).await;
-    sites.told(&[ORDINARY, LATE_ORDINARY], '4').await;
+    sites.wait_for_code(&[ORDINARY, LATE_ORDINARY], '4').await;
     assert_eq!(sites.log().matches("\"resubmitted\"").count(), 4, "{}", sites.log());
 
     // The former cluster, which comes first in --endpoint, still considers this container released.
     sites
-        .ok(RECOVERY, BEN, &format!("hold place {ORDINARY} --reason tip"))
+        .run_ok(RECOVERY, BEN, &format!("hold place {ORDINARY} --reason tip"))
         .await;
-    sites.told(&[ORDINARY], '7').await;
-    let former = sites.main_site_returns().await;
+    sites.wait_for_code(&[ORDINARY], '7').await;
+    let former = sites.restart_main_site().await;
     let refusal = format!("is refused: it belongs to the former cluster {former}");
-    sites.logs(&refusal).await;
+    sites.wait_for_log(&refusal).await;
     let fresh = "MSKU0000032";
     sites.release(&[fresh]).await;
-    assert!(!sites.ok(MAIN, BEN, "inspection ls").await.to_string().contains(fresh));
+    assert!(
+        !sites
+            .run_ok(MAIN, BEN, "inspection ls")
+            .await
+            .to_string()
+            .contains(fresh)
+    );
     let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former}")];
     for (node, expected) in [(MAIN, "clusterId"), (RECOVERY, "OTHER_CLUSTER")] {
         assert_has(
@@ -336,83 +350,83 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     // A restarted gateway also rejects the former cluster, even if no other cluster responds.
     gateway.kill().await.unwrap();
     let once = "edi run --partners ./partners.toml --once";
-    let refused = sites.at(MAIN, GATEWAY, once).await;
+    let refused = sites.run_at(MAIN, GATEWAY, once).await;
     assert!(
         refused.code == Some(6) && refused.stderr.contains(&refusal),
         "{refused:?}"
     );
     // Even the `edi follow` override does not release containers that the restored cluster stopped.
     sites
-        .ok(
+        .run_ok(
             MAIN,
             GATEWAY,
             &format!("edi follow --partners ./partners.toml {former}"),
         )
         .await;
     assert_has(
-        &sites.at(MAIN, GATEWAY, once).await.stdout,
+        &sites.run_at(MAIN, GATEWAY, once).await.stdout,
         &["stops_kept", ORDINARY, fresh],
     );
-    assert_eq!(sites.at(RECOVERY, GATEWAY, once).await.code, Some(6));
+    assert_eq!(sites.run_at(RECOVERY, GATEWAY, once).await.code, Some(6));
     assert!(sites.codes(ORDINARY).ends_with('7'));
-    assert_eq!(sites.releases(&stopped), releases);
+    assert_eq!(sites.release_count(&stopped), releases);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: recovery"]
-async fn a_gateway_that_was_down_until_after_the_confirmation_keeps_its_stops_and_names_the_lost_files() {
+async fn gateway_that_missed_the_recovery_preserves_holds_and_reports_lost_files() {
     let mut sites = Sites::start("").await;
-    let mut gateway = sites.edi();
+    let mut gateway = sites.start_edi_gateway();
     sites.release(&[HELD]).await;
     sites.release(&[ORDINARY]).await;
     sites.back_up().await;
     sites.release(&[LATE_HELD, LATE_ORDINARY]).await;
     for container in [HELD, LATE_HELD] {
         sites
-            .ok(MAIN, BEN, &format!("hold place {container} --reason tip"))
+            .run_ok(MAIN, BEN, &format!("hold place {container} --reason tip"))
             .await;
     }
-    sites.told(&[HELD, LATE_HELD], '7').await;
+    sites.wait_for_code(&[HELD, LATE_HELD], '7').await;
     gateway.kill().await.unwrap();
 
     sites.lose_and_restore().await;
     for officer in [ANA, BEN] {
         sites
-            .ok(RECOVERY, officer, "recovery confirm --reason checked --accept 1")
+            .run_ok(RECOVERY, officer, "recovery confirm --reason checked --accept 1")
             .await;
     }
     // Both clusters respond when the gateway starts.
-    sites.main_site_returns().await;
-    let _gateway = sites.edi();
-    sites.logs("Switched to cluster").await;
-    sites.shows(RECOVERY, BEN, "recovery show", "(2 lost)").await;
+    sites.restart_main_site().await;
+    let _gateway = sites.start_edi_gateway();
+    sites.wait_for_log("Switched to cluster").await;
+    sites.wait_for_output(RECOVERY, BEN, "recovery show", "(2 lost)").await;
     let log = sites.log();
     let lost: String = log.lines().filter(|line| line.contains("\"lost\"")).collect();
     assert_has(&lost, &[LATE_HELD, LATE_ORDINARY]);
-    sites.told(&[LATE_ORDINARY], '5').await;
+    sites.wait_for_code(&[LATE_ORDINARY], '5').await;
 
-    sites.manifest(LATE_HELD).await;
+    sites.deliver_manifest(LATE_HELD).await;
     sites.release(&[LATE_ORDINARY]).await;
     assert_has(
-        &sites.ok(RECOVERY, BEN, "hold ls").await.to_string(),
+        &sites.run_ok(RECOVERY, BEN, "hold ls").await.to_string(),
         &[HELD, LATE_HELD],
     );
-    sites.told(&[HELD, LATE_HELD], '7').await;
-    assert_eq!(sites.releases(&[HELD, LATE_HELD]), 2, "no release after the holds");
+    sites.wait_for_code(&[HELD, LATE_HELD], '7').await;
+    assert_eq!(sites.release_count(&[HELD, LATE_HELD]), 2, "no release after the holds");
     assert!(sites.codes(ORDINARY).ends_with('4'));
 
     // Once two officers lift the hold, the gateway drops it too. The scan that the hold ordered is still pending.
     for officer in [ANA, BEN] {
         sites
-            .ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))
+            .run_ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))
             .await;
     }
-    sites.told(&[HELD], '5').await;
+    sites.wait_for_code(&[HELD], '5').await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: recovery"]
-async fn a_folder_without_an_outbox_submits_mapped_files_again_and_its_freeze_can_be_ended() {
+async fn inbox_only_partner_resubmits_mapped_files_and_can_be_unfrozen() {
     let mut sites = Sites::start("").await;
     let put = |name: &str, text: &str| fs::write(sites.0.path(name), text).unwrap();
     put(
@@ -426,15 +440,15 @@ async fn a_folder_without_an_outbox_submits_mapped_files_again_and_its_freeze_ca
         "name = 'own'\nkey = [['call']]\n[bill]\neach = 'bills'\nnumber = 'id'\n[container]\neach = 'boxes'\nnumber = 'id'\n\
          [goods]\neach = 'cargo'\ndescription = 'text'",
     );
-    let _gateway = sites.edi();
+    let _gateway = sites.start_edi_gateway();
     let mut transfer = File::create(sites.0.path("north-quay/inbox/list.csv")).unwrap();
     let mut append = |rows: String| transfer.write_all(rows.as_bytes()).unwrap();
     append(format!("Kiste,Goods\n{ORDINARY},Tea\n"));
-    sites.logs("\"accepted\"").await;
+    sites.wait_for_log("\"accepted\"").await;
     sites.back_up().await;
 
     append(format!("{LATE_ORDINARY},Tiles\n"));
-    let bill = json!({ "id": "BILL001", "boxes": [{ "id": LATE_GONE, "cargo": [{ "text": "Rice" }] }] });
+    let bill = json!({ "id": "BILL001", "boxes": [{ "id": LATE_DEPARTED, "cargo": [{ "text": "Rice" }] }] });
     put(
         "north-quay/inbox/own.json",
         &json!({ "call": "42", "bills": [bill] }).to_string(),
@@ -447,31 +461,33 @@ async fn a_folder_without_an_outbox_submits_mapped_files_again_and_its_freeze_ca
     .await;
 
     sites.lose_and_restore().await;
-    for (container, goods) in [(LATE_ORDINARY, "Tiles"), (LATE_GONE, "Rice")] {
+    for (container, goods) in [(LATE_ORDINARY, "Tiles"), (LATE_DEPARTED, "Rice")] {
         sites
-            .shows(RECOVERY, BEN, &format!("inspection show {container}"), goods)
+            .wait_for_output(RECOVERY, BEN, &format!("inspection show {container}"), goods)
             .await;
     }
-    sites.ok(RECOVERY, BEN, "recovery report --terminal T1").await;
+    sites.run_ok(RECOVERY, BEN, "recovery report --terminal T1").await;
     for officer in [ANA, BEN] {
-        sites.ok(RECOVERY, officer, "recovery confirm --reason checked").await;
+        sites
+            .run_ok(RECOVERY, officer, "recovery confirm --reason checked")
+            .await;
     }
-    assert_ne!(sites.ok(RECOVERY, BEN, "recovery show").await["frozen"], true);
+    assert_ne!(sites.run_ok(RECOVERY, BEN, "recovery show").await["frozen"], true);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: recovery"]
-async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_cluster() {
+async fn scanner_gateway_resubmits_lost_scans_and_rejects_the_former_cluster() {
     let mut sites = Sites::start("").await;
     let config = "state_dir = 'state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
     fs::write(sites.0.path("gateway.toml"), config).unwrap();
     sites.0.issue(&sites.0.path("pki"), "system", "north").await;
     sites.0.grant("system/north", "device", &["--terminal", "T1"]).await;
-    sites.ok(MAIN, ANA, "scanner add north --terminal T1").await;
+    sites.run_ok(MAIN, ANA, "scanner add north --terminal T1").await;
     let has_scan = async |sites: &Sites, node, container: &str| {
         let (show, file) = (format!("inspection show {container}"), format!("{container}.png"));
-        sites.logs(&file).await;
-        let case = sites.shows(node, BEN, &show, "scan_recorded").await;
+        sites.wait_for_log(&file).await;
+        let case = sites.wait_for_output(node, BEN, &show, "scan_recorded").await;
         assert_eq!(case.json()["inspection"]["scans"].as_array().unwrap().len(), 1);
     };
     let scan = async |sites: &Sites, node, container: &str| {
@@ -483,32 +499,41 @@ async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_c
         .unwrap();
         has_scan(sites, node, container).await;
     };
-    let mut gateway = sites.gateway("system-north", "scanner run --config ./gateway.toml");
+    let mut gateway = sites.start_gateway("system-north", "scanner run --config ./gateway.toml");
     scan(&sites, MAIN, ORDINARY).await;
     sites.back_up().await;
     scan(&sites, MAIN, LATE_ORDINARY).await;
 
     sites.lose_and_restore().await;
-    sites.logs("1 files are submitted again").await;
+    sites.wait_for_log("1 files are submitted again").await;
     has_scan(&sites, RECOVERY, LATE_ORDINARY).await;
     has_scan(&sites, RECOVERY, ORDINARY).await;
     // No EDI gateway runs, so only the scanner's entry can resolve.
-    let recovery = sites.shows(RECOVERY, BEN, "recovery show", "\"resolved\"").await.json();
+    let recovery = sites
+        .wait_for_output(RECOVERY, BEN, "recovery show", "\"resolved\"")
+        .await
+        .json();
     let entries = recovery["entries"].as_array().unwrap();
     assert!(
         entries
             .iter()
-            .any(|one| one["subject"] == "north" && one["state"] == "resolved"),
+            .any(|entry| entry["subject"] == "north" && entry["state"] == "resolved"),
         "{recovery}"
     );
 
-    sites.main_site_returns().await;
-    sites.logs("belongs to the former cluster").await;
+    sites.restart_main_site().await;
+    sites.wait_for_log("belongs to the former cluster").await;
     scan(&sites, RECOVERY, HELD).await;
     gateway.kill().await.unwrap();
     let refused = sites
-        .at(MAIN, "system-north", "scanner submit ./scans --config ./gateway.toml")
+        .run_at(MAIN, "system-north", "scanner submit ./scans --config ./gateway.toml")
         .await;
     assert_has(&refused.stderr, &["belongs to the former cluster", "scanner follow"]);
-    assert!(!sites.ok(MAIN, BEN, "inspection ls").await.to_string().contains(HELD));
+    assert!(
+        !sites
+            .run_ok(MAIN, BEN, "inspection ls")
+            .await
+            .to_string()
+            .contains(HELD)
+    );
 }

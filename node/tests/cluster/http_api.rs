@@ -10,15 +10,15 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::time::timeout;
 
-use crate::certified::Port;
 use crate::python_client::interpreter;
 use crate::support::{Cluster, DEADLINE, announce, eventually, spare_lane};
+use crate::tls_cluster::Port;
 
 const MANUAL: &str = include_str!("../../../docs/integrating.md");
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Returns the manual's curl commands, rewritten to call `address`.
-fn documented(address: &str) -> Vec<String> {
+fn documented_commands(address: &str) -> Vec<String> {
     let blocks = MANUAL
         .split("```sh\n")
         .skip(1)
@@ -57,21 +57,21 @@ async fn call(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
 }
 
 /// Like `call`, but retries on 429 and 5xx responses, as a client would.
-async fn settled(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
+async fn call_with_retry(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
     eventually(line, async || match call(&directory, line).await {
         (429 | 500.., body) => Err(body.to_string()),
-        certain => Ok(certain),
+        response => Ok(response),
     })
     .await
 }
 
 /// A curl process that reads server-sent events.
-struct Stream(
+struct EventStream(
     Lines<BufReader<ChildStdout>>,
     #[expect(dead_code, reason = "killed on drop")] Child,
 );
 
-impl Stream {
+impl EventStream {
     fn open(directory: impl AsRef<Path>, line: &str) -> Self {
         let mut command = shell(directory, &format!("exec {line} -sS"));
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
@@ -98,41 +98,44 @@ impl Stream {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn the_manual_announces_queries_follows_and_posts_a_document_with_curl() {
+async fn documented_curl_commands_work() {
     if !has_curl().await {
         return;
     }
     let cluster = Cluster::start(1, vec![spare_lane()]).await;
-    let commands = documented(&cluster.nodes[&1].address.to_string());
+    let commands = documented_commands(&cluster.nodes[&1].address.to_string());
     let [announce, query, follow, ..] = &commands[..] else {
         panic!("{commands:?}")
     };
-    let (status, announced) = settled(ROOT, announce).await;
+    let (status, announced) = call_with_retry(ROOT, announce).await;
     assert_eq!(status, 200, "{announced}");
     assert_eq!(
-        settled(ROOT, announce).await.1,
+        call_with_retry(ROOT, announce).await.1,
         announced,
         "a retry has the same response"
     );
-    let (status, reused) = settled(ROOT, &announce.replace("cocoa", "shea")).await;
+    let (status, reused) = call_with_retry(ROOT, &announce.replace("cocoa", "shea")).await;
     assert_eq!((status, &reused["outcome"]), (409, &json!("refused")), "{reused}");
     assert_eq!(reused["details"][0]["debug"]["reason"], "REQUEST_ID_REUSED");
-    let (_, misspelt) = settled(ROOT, &announce.replace("\"T1\"", "1")).await;
+    let (_, misspelt) = call_with_retry(ROOT, &announce.replace("\"T1\"", "1")).await;
     assert_eq!(misspelt["field"], "announcement.terminal", "{misspelt}");
-    let (_, found) = settled(ROOT, query).await;
+    let (_, found) = call_with_retry(ROOT, query).await;
     assert_eq!(found["inspection"]["number"], announced["inspection"], "{found}");
 
-    let mut events = Stream::open(ROOT, follow);
+    let mut events = EventStream::open(ROOT, follow);
     let (id, first) = events.next("").await;
     assert_eq!(
         (&first["kind"], &first["entry"]),
         (&json!("announced"), &announced["applied"]["entry"])
     );
-    let mut resumed = Stream::open(ROOT, &format!("{follow} -H 'Last-Event-ID: {id}'"));
+    let mut resumed = EventStream::open(ROOT, &format!("{follow} -H 'Last-Event-ID: {id}'"));
     assert_eq!(resumed.next("").await, events.next("").await);
 
-    let document = commands.iter().find(|one| one.contains("SubmitDocument")).unwrap();
-    let (status, submitted) = settled(ROOT, document).await;
+    let document = commands
+        .iter()
+        .find(|command| command.contains("SubmitDocument"))
+        .unwrap();
+    let (status, submitted) = call_with_retry(ROOT, document).await;
     assert_eq!(
         (status, &submitted["format"]),
         (200, &json!("DOCUMENT_FORMAT_WCO")),
@@ -147,16 +150,16 @@ async fn the_manual_announces_queries_follows_and_posts_a_document_with_curl() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_is_revoked() {
+async fn roles_are_enforced_and_streams_end_on_revocation_but_not_on_timeout() {
     if !has_curl().await {
         return;
     }
-    let port = Port::found_with("[limits]\ncall_ms = 4000\n").await;
+    let port = Port::launch_with_config("[limits]\ncall_ms = 4000\n").await;
     let (directory, address) = (port.path(""), &port.addresses[1]);
-    let commands = documented(address);
-    let query = commands.iter().find(|one| one.contains("https://")).unwrap();
+    let commands = documented_commands(address);
+    let query = commands.iter().find(|command| command.contains("https://")).unwrap();
     let refusal = async |line: &str| {
-        let (status, body) = settled(&directory, line).await;
+        let (status, body) = call_with_retry(&directory, line).await;
         (status, body["reason"].as_str().unwrap_or_default().to_owned())
     };
     assert_eq!(refusal(query).await, (403, "NOT_PERMITTED".to_owned()));
@@ -171,14 +174,14 @@ async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_i
         assert_eq!(refusal(line).await, (401, "NO_CERTIFICATE".to_owned()));
     }
     for version in ["--http1.1", "--http2"] {
-        let own = format!("{query} {version} -H 'Origin: https://{address}'");
-        assert_eq!(refusal(&own).await.0, 200);
-        let foreign = format!("{query} {version} -H 'Origin: https://other.example'");
-        assert_eq!(refusal(&foreign).await, (403, "CROSS_ORIGIN".to_owned()));
+        let same_origin = format!("{query} {version} -H 'Origin: https://{address}'");
+        assert_eq!(refusal(&same_origin).await.0, 200);
+        let cross_origin = format!("{query} {version} -H 'Origin: https://other.example'");
+        assert_eq!(refusal(&cross_origin).await, (403, "CROSS_ORIGIN".to_owned()));
     }
 
     let curl = format!("curl -N --cert system-tos-1.pem --cacert pki/authority.pem https://{address}");
-    let mut events = Stream::open(&directory, &format!("{curl}/events?kinds=announced"));
+    let mut events = EventStream::open(&directory, &format!("{curl}/events?kinds=announced"));
     // The second keep-alive follows the first by five seconds.
     events.next("bookmark").await;
     events.next("bookmark").await;
@@ -201,7 +204,7 @@ async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_i
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
     let revoke = ["access", "revoke", "system/tos-1", "system", "--reason", "left"];
-    port.by("person-ana", &revoke).await.good();
+    port.run_as("person-ana", &revoke).await.ok_json();
     assert_eq!(events.next("error").await.1["code"], "permission_denied");
     assert_eq!(
         timeout(DEADLINE, events.0.next_line())
@@ -216,7 +219,7 @@ async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_i
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn schemathesis_finds_no_server_error_and_no_response_that_differs_from_the_description() {
+async fn schemathesis_finds_no_server_errors_or_schema_violations() {
     let Some(python) = interpreter("schemathesis, openapi_spec_validator").await else {
         return;
     };
@@ -229,6 +232,6 @@ async fn schemathesis_finds_no_server_error_and_no_response_that_differs_from_th
     command.args("--seed 46 --phases fuzzing --mode positive --max-examples 3 --no-shrink".split(' '));
     let output = timeout(Duration::from_secs(600), command.kill_on_drop(true).output()).await;
     let output = output.unwrap().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&said));
+    let combined_output = [output.stdout, output.stderr].concat();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&combined_output));
 }

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::certified::{Port, refused};
-use crate::security::{curl, has};
+use crate::security::{curl, has_program};
 use crate::support::{eventually, portcullis, program};
+use crate::tls_cluster::{Port, assert_denied};
 
 const TRAINING_TIMEOUT: Duration = Duration::from_secs(180);
 const POLICY: &str = concat!(
@@ -15,8 +15,10 @@ const POLICY: &str = concat!(
     "/../cluster-config/policies/x-ray-only.toml"
 );
 
-async fn ana(port: &Port, line: &str) -> Value {
-    port.by("person-ana", &Vec::from_iter(line.split(' '))).await.good()
+async fn run_as_ana(port: &Port, line: &str) -> Value {
+    port.run_as("person-ana", &Vec::from_iter(line.split(' ')))
+        .await
+        .ok_json()
 }
 
 /// Gets a page, or posts a form, on a node other than the worker's.
@@ -25,9 +27,9 @@ async fn console(port: &Port, path: &str, form: Option<&str>) -> String {
         port.path("person-ana.pem"),
         format!("https://{}{path}", port.addresses[2]),
     );
-    let mut words = vec!["--cert", identity.as_str(), address.as_str()];
-    words.extend(form.into_iter().flat_map(|form| ["--data", form]));
-    curl(port, &words).await
+    let mut args = vec!["--cert", identity.as_str(), address.as_str()];
+    args.extend(form.into_iter().flat_map(|form| ["--data", form]));
+    curl(port, &args).await
 }
 
 async fn post(port: &Port, path: &str, form: &str) {
@@ -46,15 +48,15 @@ async fn scan_a_sample_site(port: &Port) {
     let site = port.path("site");
     portcullis(&["sample-site", "--to", &site], TRAINING_TIMEOUT)
         .await
-        .good();
-    port.by("person-ana", &["policy", "activate", POLICY, "--reason", "pilot"])
+        .ok_json();
+    port.run_as("person-ana", &["policy", "activate", POLICY, "--reason", "pilot"])
         .await
-        .good();
-    ana(port, "scanner add north --terminal T1").await;
+        .ok_json();
+    run_as_ana(port, "scanner add north --terminal T1").await;
     let files = fs::read_dir(&site).unwrap().map(|entry| entry.unwrap().file_name());
     let numbers = Vec::from_iter(files.filter_map(|file| Some(file.to_str()?.strip_suffix(".jpg")?.to_owned())));
     for number in &numbers {
-        ana(
+        run_as_ana(
             port,
             &format!("announce --declaration {site}/{number}.xml --terminal T1"),
         )
@@ -62,11 +64,11 @@ async fn scan_a_sample_site(port: &Port) {
         let scan = port.path(&format!("{number}/{number}.jpg"));
         fs::create_dir(port.path(number)).unwrap();
         fs::copy(format!("{site}/{number}.jpg"), &scan).unwrap();
-        ana(port, &format!("scanner submit {scan} --scanner north")).await;
+        run_as_ana(port, &format!("scanner submit {scan} --scanner north")).await;
     }
     for number in &numbers {
         eventually("the scan is assessed", async || {
-            let case = ana(port, &format!("inspection show {number}")).await;
+            let case = run_as_ana(port, &format!("inspection show {number}")).await;
             case["inspection"]["conclusion"]
                 .is_object()
                 .then_some(())
@@ -79,10 +81,10 @@ async fn scan_a_sample_site(port: &Port) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: jobs"]
 async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
-    if !has("curl").await {
+    if !has_program("curl").await {
         return;
     }
-    let port = Port::found().await;
+    let port = Port::launch().await;
     port.issue(&port.path("pki"), "system", "worker").await;
     port.grant("system/worker", "worker", &[]).await;
     for role in ["analyst", "operator"] {
@@ -100,19 +102,19 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     }
     let _worker = command.spawn().unwrap();
     Box::pin(scan_a_sample_site(&port)).await;
-    assert!(ana(&port, "scanner status").await.to_string().contains("north"));
+    assert!(run_as_ana(&port, "scanner status").await.to_string().contains("north"));
 
     // The first backup is due immediately, but the backup disk is not mounted.
     eventually("the failed backup raises an alarm", async || {
-        let alarms = ana(&port, "alarm ls").await.to_string();
+        let alarms = run_as_ana(&port, "alarm ls").await.to_string();
         alarms.contains("backup:failed").then_some(()).ok_or(alarms)
     })
     .await;
     assert!(console(&port, "/equipment", None).await.contains("mount its disk"));
     fs::create_dir(port.path("backup disk")).unwrap();
-    assert_eq!(ana(&port, "backup").await["state"], "succeeded");
+    assert_eq!(run_as_ana(&port, "backup").await["state"], "succeeded");
     eventually("the backup is tested", async || {
-        let status = ana(&port, "backup status").await;
+        let status = run_as_ana(&port, "backup status").await;
         status["last_good_test_restore"]
             .is_object()
             .then_some(())
@@ -138,7 +140,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     assert!(report.contains("content-security-policy: sandbox;") && report.contains(&format!("trained-{job}")));
 
     let activate = ["policy", "activate", POLICY, "--reason", "unattended"];
-    refused(&port.by("system-worker", &activate).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as("system-worker", &activate).await, "NOT_PERMITTED");
     let settings = "/policies/second-readings";
     let form = console(&port, settings, None).await;
     let active = attribute(&form, "name=\"policy\" value=\"");

@@ -5,7 +5,7 @@ use tokio::process::Command;
 
 use crate::python_client::interpreter;
 use crate::support::PROGRAM;
-use crate::upgrade::release;
+use crate::upgrade::unpack_release;
 
 /// `unshare` flags: the script gets a loopback-only network, and all its processes die when it exits.
 const NAMESPACES: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
@@ -29,11 +29,11 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         Missing::S3.skip("set PORTCULLIS_TEST_S3, as .ci/run does");
         return;
     };
-    let released = release("upgrading pods", "0.3.0/portcullis.xz").await;
+    let released = unpack_release("upgrading pods", "0.3.0/portcullis.xz").await;
     // The pods use the default election timeouts, which would expire if other test clusters shared the CPU.
     take_all_cluster_slots();
     let work = tempfile::tempdir().unwrap();
-    let ended = Command::new("unshare")
+    let output = Command::new("unshare")
         .args(NAMESPACES)
         .arg(python)
         .args([
@@ -48,5 +48,5 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         .output()
         .await
         .unwrap();
-    assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -10,17 +10,17 @@ use serde_json::Value;
 use tokio::process::Command;
 
 use crate::python_client::interpreter;
-use crate::support::{Demo, Finished, announce, channel, eventually, portcullis, program};
+use crate::support::{CommandOutput, Demo, announce, channel, eventually, portcullis, program};
 
 const CONTAINERS: u64 = 30;
 
 /// Runs a command whose arguments have no spaces.
-async fn run(demo: &Demo, line: &str) -> Finished {
-    let words = line.split(' ').chain(["--endpoint", &demo.endpoints[0], "-o", "json"]);
-    portcullis(&Vec::from_iter(words), Duration::from_secs(60)).await
+async fn run(demo: &Demo, line: &str) -> CommandOutput {
+    let args = line.split(' ').chain(["--endpoint", &demo.endpoints[0], "-o", "json"]);
+    portcullis(&Vec::from_iter(args), Duration::from_secs(60)).await
 }
 
-async fn succeeds(demo: &Demo, line: &str) -> Value {
+async fn run_until_ok(demo: &Demo, line: &str) -> Value {
     eventually(line, async || {
         let finished = run(demo, line).await;
         (finished.code == Some(0))
@@ -43,7 +43,7 @@ fn count(report: &Value, id: &str) -> u64 {
 }
 
 async fn report(demo: &Demo) -> Value {
-    succeeds(demo, "report kpi --since 2020-01-01 --until 2099-12-31").await
+    run_until_ok(demo, "report kpi --since 2020-01-01 --until 2099-12-31").await
 }
 
 /// Adds kinds of cases that the demo does not generate, under a policy that scans nothing.
@@ -62,13 +62,13 @@ async fn add_cases(demo: &Demo) {
     };
     let file = demo.dir.join("no-scans.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    succeeds(demo, &format!("policy activate {}", file.display())).await;
+    run_until_ok(demo, &format!("policy activate {}", file.display())).await;
     for (container, result, ruling) in [
         ("TEST0000001", "--nothing-found", "release"),
         ("TEST0000002", "--found weapons --goods Wanjiru", "seize"),
         ("TEST0000003", "--nothing-found", "release"),
     ] {
-        succeeds(
+        run_until_ok(
             demo,
             &format!("announce --equipment {container} --goods Wanjiru --terminal T9"),
         )
@@ -78,7 +78,7 @@ async fn add_cases(demo: &Demo) {
             format!("examine {container} --method full {result}"),
             format!("adjudicate {container} {ruling} --reason Wanjiru"),
         ] {
-            succeeds(demo, &format!("inspection {line} --principal Wanjiru")).await;
+            run_until_ok(demo, &format!("inspection {line} --principal Wanjiru")).await;
         }
     }
     for line in [
@@ -86,7 +86,7 @@ async fn add_cases(demo: &Demo) {
         "announce --equipment TEST0000004 --goods tea --terminal T9",
         "inspection withdraw TEST0000004 --reason Wanjiru",
     ] {
-        succeeds(demo, line).await;
+        run_until_ok(demo, line).await;
     }
     let mut exercise = announce("exercise-1", "TEST0000005", "T9");
     exercise.announcement.as_mut().unwrap().simulated = true;
@@ -99,7 +99,7 @@ async fn add_cases(demo: &Demo) {
     .await;
 }
 
-async fn agrees_with_the_report(engine: &str, module: &str) {
+async fn assert_sql_matches_report(engine: &str, module: &str) {
     let Some(python) = interpreter(module).await else {
         return;
     };
@@ -120,15 +120,15 @@ async fn agrees_with_the_report(engine: &str, module: &str) {
     })
     .await;
     follow.kill().await.unwrap();
-    run(&demo, &export).await.good();
+    run(&demo, &export).await.ok_json();
     let late = "inspection examine TEST0000001 --method full --found narcotics --goods Wanjiru --correct Wanjiru";
-    succeeds(&demo, late).await;
+    run_until_ok(&demo, late).await;
 
     // The demo is still running, so retry until the log does not grow between the export and the report.
     let report = eventually("the export and the report cover the same entries", async || {
-        let exported = run(&demo, &export).await.good();
+        let exported = run(&demo, &export).await.ok_json();
         let report = report(&demo).await;
-        let head = run(&demo, "log head").await.good();
+        let head = run(&demo, "log head").await.ok_json();
         match head["size"] == exported["entries"] {
             true => Ok(report),
             false => Err(format!("{exported} {head}")),
@@ -185,11 +185,11 @@ async fn agrees_with_the_report(engine: &str, module: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
 async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_duckdb() {
-    agrees_with_the_report("duckdb", "duckdb").await;
+    assert_sql_matches_report("duckdb", "duckdb").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "manual: needs Java 17, and PORTCULLIS_TEST_PYTHON set to a Python with pyspark"]
 async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_spark() {
-    agrees_with_the_report("spark", "pyspark").await;
+    assert_sql_matches_report("spark", "pyspark").await;
 }

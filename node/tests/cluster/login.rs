@@ -8,23 +8,23 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::certified::{Port, RUN, refused, run};
 use crate::python_client::interpreter;
 use crate::support::{eventually, free_port, program};
+use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied, run};
 
-const SHOWS: &str = "events tail --from 0 --follow --timeout 3s";
+const TAIL_COMMAND: &str = "events tail --from 0 --follow --timeout 3s";
 
 /// Logs in with `link`, saves the session to `{file}.pem`, and returns the command's output.
 async fn log_in(port: &Port, link: &str, file: &str) -> Output {
-    let to = port.path(&format!("{file}.pem"));
-    let mut logging_in = program()
+    let session_path = port.path(&format!("{file}.pem"));
+    let mut login = program()
         .args([
             "login",
             "--with-link",
             "--authority",
             &port.path("person-ana.pem"),
             "--to",
-            &to,
+            &session_path,
         ])
         .args(["--endpoint", &port.addresses.join(","), "-o", "json"])
         .stdin(Stdio::piped())
@@ -32,32 +32,32 @@ async fn log_in(port: &Port, link: &str, file: &str) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut stdin = logging_in.stdin.take().unwrap();
+    let mut stdin = login.stdin.take().unwrap();
     stdin.write_all(format!("{link}\n").as_bytes()).await.unwrap();
     drop(stdin);
-    tokio::time::timeout(RUN, logging_in.wait_with_output())
+    tokio::time::timeout(COMMAND_TIMEOUT, login.wait_with_output())
         .await
         .unwrap()
         .unwrap()
 }
 
-async fn link_for(port: &Port, by: &str, name: &str) -> Value {
-    let words = ["access", "link", name, "--reason", "first day"];
-    port.by(by, &words).await.good()["link"].clone()
+async fn link_for(port: &Port, issuer: &str, name: &str) -> Value {
+    let args = ["access", "link", name, "--reason", "first day"];
+    port.run_as(issuer, &args).await.ok_json()["link"].clone()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second_of_a_revocation() {
-    let port = Port::found().await;
+async fn login_link_is_single_use_and_revocation_ends_the_session_on_all_nodes() {
+    let port = Port::launch().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("person/ana", "system", &[]).await;
     let link = link_for(&port, "person-ana", "person/ben").await;
     let link = link.as_str().unwrap();
-    let said = log_in(&port, link, "ben").await;
+    let output = log_in(&port, link, "ben").await;
     assert!(
-        said.status.success() && String::from_utf8_lossy(&said.stdout).contains("person/ben"),
-        "{said:?}"
+        output.status.success() && String::from_utf8_lossy(&output.stdout).contains("person/ben"),
+        "{output:?}"
     );
     let again = log_in(&port, link, "eve").await;
     assert!(
@@ -67,75 +67,77 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
 
     // A session authenticates like a certificate, and the access log records its owner.
     let announce = ["announce", "--equipment", "MSKU1234565", "--goods", "steel"];
-    let announced = port.by("person-ana", &announce).await.good();
+    let announced = port.run_as("person-ana", &announce).await.ok_json();
     let inspection = announced["announced"][0]["inspection"].to_string();
-    port.by("ben", &["inspection", "show", &inspection]).await.good();
-    refused(&port.by("ben", &announce).await, "NOT_PERMITTED");
-    let sessions = port.by("ben", &["access", "sessions"]).await.good();
+    port.run_as("ben", &["inspection", "show", &inspection]).await.ok_json();
+    assert_denied(&port.run_as("ben", &announce).await, "NOT_PERMITTED");
+    let sessions = port.run_as("ben", &["access", "sessions"]).await.ok_json();
     assert_eq!(sessions["sessions"][0]["own"], true, "{sessions}");
-    let looks = port
-        .by("person-ana", &["access", "looks", "--inspection", &inspection])
+    let access_log = port
+        .run_as("person-ana", &["access", "looks", "--inspection", &inspection])
         .await
-        .good();
-    assert_eq!(looks["looks"][0]["name"], "person/ben", "{looks}");
-    assert_eq!(looks["looks"][0]["detail"], "MSKU1234565", "{looks}");
-    refused(&port.by("ben", &["access", "looks"]).await, "NOT_PERMITTED");
+        .ok_json();
+    assert_eq!(access_log["looks"][0]["name"], "person/ben", "{access_log}");
+    assert_eq!(access_log["looks"][0]["detail"], "MSKU1234565", "{access_log}");
+    assert_denied(&port.run_as("ben", &["access", "looks"]).await, "NOT_PERMITTED");
 
-    let mut following = program()
-        .args(SHOWS.split(' '))
+    let mut tail = program()
+        .args(TAIL_COMMAND.split(' '))
         .args(["--identity", &port.path("ben.pem"), "--endpoint", &port.addresses[0]])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut events = BufReader::new(following.stdout.take().unwrap());
+    let mut events = BufReader::new(tail.stdout.take().unwrap());
     assert!(events.read_line(&mut String::new()).await.unwrap() > 0);
-    let mut remarks = BufReader::new(following.stderr.take().unwrap());
+    let mut stderr = BufReader::new(tail.stderr.take().unwrap());
 
     let revoke = ["access", "revoke", "person/ben", "--reason", "has left"];
-    port.by("person-ana", &revoke).await.good();
+    port.run_as("person-ana", &revoke).await.ok_json();
     for address in &port.addresses {
         let identity = port.path("ben.pem");
-        let asked = ["lane", "ls", "--identity", &identity, "--endpoint", address];
+        let args = ["lane", "ls", "--identity", &identity, "--endpoint", address];
         eventually(&format!("{address} rejects the revoked session"), async || {
-            let ended = run(&asked).await;
-            (ended.code == Some(4)).then_some(()).ok_or(ended.stderr)
+            let result = run(&args).await;
+            (result.code == Some(4)).then_some(()).ok_or(result.stderr)
         })
         .await;
-        refused(&run(&asked).await, "SESSION_ENDED");
+        assert_denied(&run(&args).await, "SESSION_ENDED");
     }
-    let mut remark = String::new();
-    let cut = remarks.read_line(&mut remark);
-    tokio::time::timeout(RUN, cut).await.expect("the stream is closed").unwrap();
-    assert!(remark.contains("session has ended"), "{remark}");
-    following.kill().await.unwrap();
+    let mut error_line = String::new();
+    let read = stderr.read_line(&mut error_line);
+    tokio::time::timeout(COMMAND_TIMEOUT, read)
+        .await
+        .expect("the stream is closed")
+        .unwrap();
+    assert!(error_line.contains("session has ended"), "{error_line}");
+    tail.kill().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_is_cut_off_shows_people_its_status_alone()
- {
-    let mut port = Port::found_with_short_timeouts().await;
+async fn node_identity_issues_only_admin_links_and_isolated_node_serves_only_status() {
+    let mut port = Port::launch_with_short_timeouts().await;
     let for_ben = ["access", "link", "person/ben", "--reason", "night"];
-    refused(&port.by("node-1", &for_ben).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as("node-1", &for_ben).await, "NOT_PERMITTED");
     let link = link_for(&port, "node-1", "person/ana").await;
-    let said = log_in(&port, link.as_str().unwrap(), "ana").await;
-    assert!(said.status.success(), "{said:?}");
-    port.by("ana", &["access", "ls"]).await.good();
+    let output = log_in(&port, link.as_str().unwrap(), "ana").await;
+    assert!(output.status.success(), "{output:?}");
+    port.run_as("ana", &["access", "ls"]).await.ok_json();
     // Logging out deletes the session file.
-    let left = port.by("ana", &["logout"]).await;
+    let logout = port.run_as("ana", &["logout"]).await;
     assert!(
-        left.code == Some(0) && !Path::new(&port.path("ana.pem")).exists(),
-        "{left:?}"
+        logout.code == Some(0) && !Path::new(&port.path("ana.pem")).exists(),
+        "{logout:?}"
     );
 
     for node in &mut port.nodes[1..] {
         node.kill().await.unwrap();
     }
     let identity = port.path("person-ana.pem");
-    let ask = async |words: &[&str]| {
+    let run_on_survivor = async |args: &[&str]| {
         run(&[
-            words,
+            args,
             &[
                 "--identity",
                 &identity,
@@ -149,7 +151,7 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
         .await
     };
     eventually("the node detects the loss of quorum", async || {
-        let refused = ask(&["inspection", "ls"]).await;
+        let refused = run_on_survivor(&["inspection", "ls"]).await;
         if refused.stderr.contains("cut off") {
             Ok(())
         } else {
@@ -157,7 +159,7 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
         }
     })
     .await;
-    let status = ask(&["cluster", "status"]).await;
+    let status = run_on_survivor(&["cluster", "status"]).await;
     assert!(
         status.code == Some(10) && status.json()["nodes"].is_array(),
         "{status:?}"
@@ -168,20 +170,20 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
 struct Provider {
     python: OsString,
     issuer: String,
-    _serving: Child,
+    _server: Child,
 }
 
 impl Provider {
     async fn start(python: &OsString, redirects: &[String]) -> Self {
         let port = free_port().unwrap().port().to_string();
-        let mut serving = script(python, "serve")
+        let mut server = script(python, "serve")
             .arg(&port)
             .args(redirects)
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        let mut lines = BufReader::new(serving.stdout.take().unwrap()).lines();
-        let ready = tokio::time::timeout(RUN, lines.next_line())
+        let mut lines = BufReader::new(server.stdout.take().unwrap()).lines();
+        let ready = tokio::time::timeout(COMMAND_TIMEOUT, lines.next_line())
             .await
             .expect("the provider starts")
             .unwrap();
@@ -189,55 +191,55 @@ impl Provider {
         Self {
             python: python.clone(),
             issuer: format!("http://127.0.0.1:{port}"),
-            _serving: serving,
+            _server: server,
         }
     }
 
     /// Runs a scripted browser action and returns the last page that the user sees.
-    async fn person(&self, what: &str, with: &[&str]) -> String {
-        let seen = script(&self.python, what).args(with).arg(&self.issuer).output();
-        let seen = tokio::time::timeout(RUN, seen).await.unwrap().unwrap();
-        assert!(seen.status.success(), "{}", String::from_utf8_lossy(&seen.stderr));
-        String::from_utf8(seen.stdout).unwrap()
+    async fn simulate_user(&self, action: &str, args: &[&str]) -> String {
+        let output = script(&self.python, action).args(args).arg(&self.issuer).output();
+        let output = tokio::time::timeout(COMMAND_TIMEOUT, output).await.unwrap().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
     }
 }
 
-fn script(python: &OsString, what: &str) -> Command {
+fn script(python: &OsString, action: &str) -> Command {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/support/provider.py");
     let mut script = Command::new(python);
-    script.arg(path).arg(what).stderr(Stdio::piped()).kill_on_drop(true);
+    script.arg(path).arg(action).stderr(Stdio::piped()).kill_on_drop(true);
     script
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_the_command_line() {
+async fn identity_provider_login_works_in_browser_and_cli() {
     let Some(python) = interpreter("oauth2_provider, jwcrypto").await else {
         return;
     };
     // The provider needs the nodes' redirect URIs, and the nodes need the provider's URL.
     let mut port = Port::prepare_with_short_timeouts().await;
-    let back = |address: &String| format!("http://{address}/login/done");
-    let provider = Provider::start(&python, &port.addresses.iter().map(back).collect::<Vec<_>>()).await;
+    let redirect_uri = |address: &String| format!("http://{address}/login/done");
+    let provider = Provider::start(&python, &port.addresses.iter().map(redirect_uri).collect::<Vec<_>>()).await;
     let login = |client: &str| {
         let issuer = &provider.issuer;
         format!(
             "[login]\nissuer = {issuer:?}\nclient = {client:?}\ndevice_endpoint = \"{issuer}/device-authorization/\"\n"
         )
     };
-    port.more = login("browsers");
+    port.extra_config = login("browsers");
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
-    port.administered().await;
+    port.wait_for_administrator().await;
     let node = format!("http://{}", port.addresses[1]);
     // The account is called ana, like the administrator's certificate.
-    let seen = provider.person("browse", &[&node]).await;
+    let page = provider.simulate_user("browse", &[&node]).await;
     assert!(
-        seen.contains("bound to no person") && !seen.contains("Log out"),
-        "{seen}"
+        page.contains("bound to no person") && !page.contains("Log out"),
+        "{page}"
     );
-    assert!(seen.contains("access bind") && seen.contains("--subject="), "{seen}");
-    port.by(
+    assert!(page.contains("access bind") && page.contains("--subject="), "{page}");
+    port.run_as(
         "person-ana",
         &[
             "access",
@@ -250,19 +252,19 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
         ],
     )
     .await
-    .good();
-    let seen = provider.person("browse", &[&node]).await;
-    assert!(seen.contains(">ana</a>") && seen.contains("Log out"), "{seen}");
+    .ok_json();
+    let page = provider.simulate_user("browse", &[&node]).await;
+    assert!(page.contains(">ana</a>") && page.contains("Log out"), "{page}");
 
     // The CLI uses a separate OAuth client.
-    port.more = login("commands");
+    port.extra_config = login("commands");
     for mut node in std::mem::take(&mut port.nodes) {
         node.kill().await.unwrap();
     }
     port.start(true);
-    port.administered().await;
+    port.wait_for_administrator().await;
     let file = port.path("session.pem");
-    let mut logging_in = program()
+    let mut login_process = program()
         .args([
             "login",
             "--authority",
@@ -277,18 +279,18 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut told = String::new();
-    let mut remarks = BufReader::new(logging_in.stderr.take().unwrap());
-    remarks.read_line(&mut told).await.unwrap();
-    let words: Vec<&str> = told.split_whitespace().collect();
+    let mut prompt = String::new();
+    let mut stderr = BufReader::new(login_process.stderr.take().unwrap());
+    stderr.read_line(&mut prompt).await.unwrap();
+    let words: Vec<&str> = prompt.split_whitespace().collect();
     let ["Open", url, .., code] = words[..] else {
-        panic!("{told}")
+        panic!("{prompt}")
     };
-    provider.person("approve", &[url, code]).await;
-    let ended = tokio::time::timeout(RUN, logging_in.wait_with_output())
+    provider.simulate_user("approve", &[url, code]).await;
+    let output = tokio::time::timeout(COMMAND_TIMEOUT, login_process.wait_with_output())
         .await
         .unwrap()
         .unwrap();
-    assert!(ended.status.success(), "{ended:?}");
-    port.by("session", &["access", "ls"]).await.good();
+    assert!(output.status.success(), "{output:?}");
+    port.run_as("session", &["access", "ls"]).await.ok_json();
 }

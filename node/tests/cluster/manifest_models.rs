@@ -11,21 +11,21 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use tonic::Code;
 
-use crate::support::{Cluster, Finished, Refused, announce, context, deadline, full_lane, portcullis};
+use crate::support::{Cluster, CommandOutput, Refused, announce, context, deadline, full_lane, portcullis};
 
-const WITHIN: Duration = Duration::from_secs(60);
-const CALL: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
-async fn typed(cluster: &Cluster, arguments: &[&str]) -> Finished {
+async fn run_cli(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
     let (group, rest) = arguments.split_first().unwrap();
     let mut all = vec![*group, "--endpoint", &endpoint, "--timeout", "30s"];
     all.extend(rest);
-    portcullis(&all, WITHIN).await
+    portcullis(&all, COMMAND_TIMEOUT).await
 }
 
 /// Writes a variant of the initial policy that scores narcotics with `model`, and returns its path.
-fn policy(folder: &Path, model: Digest) -> String {
+fn write_policy(folder: &Path, model: Digest) -> String {
     let mut policy = Policy::first();
     policy.name = "with a model".to_owned();
     policy.manifest_models.push(ManifestModel {
@@ -38,7 +38,7 @@ fn policy(folder: &Path, model: Digest) -> String {
 }
 
 /// Announces a container and returns the evidence derived from its manifest.
-async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -> pb::Evidence {
+async fn manifest_evidence(cluster: &Cluster, node: u64, request: &str, equipment: &str) -> pb::Evidence {
     let mut request = announce(request, equipment, "T1");
     let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
     manifest.dispatch_country = "EC".to_owned();
@@ -47,7 +47,7 @@ async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -
         item.origin = "EC".to_owned();
     }
     let number = cluster.announce(&request).await.inspection;
-    let mut case = cluster.at_stage(node, number, pb::Stage::Queued).await;
+    let mut case = cluster.wait_for_stage(node, number, pb::Stage::Queued).await;
     if case.evidence.is_empty() {
         case = cluster.inspection(node, number).await.inspection.unwrap();
     }
@@ -56,7 +56,7 @@ async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: models"]
-async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_forgets_it() {
+async fn trained_model_scores_manifests_on_every_node_and_survives_a_crash() {
     // No device is attached to the lane, so the manifest is the only evidence.
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
@@ -72,54 +72,56 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
         "--to",
         file,
     ];
-    let learned = portcullis(&train, WITHIN).await.good();
+    let trained = portcullis(&train, COMMAND_TIMEOUT).await.ok_json();
     let bytes = std::fs::read(file).unwrap();
     let digest = Digest::of(&bytes);
-    assert_eq!(learned["digest"], digest.to_string());
-    assert_eq!(learned["fits_the_log"], true);
+    assert_eq!(trained["digest"], digest.to_string());
+    assert_eq!(trained["fits_the_log"], true);
 
-    let by_rules = Box::pin(weighed(&cluster, 2, "before", "MSKU1234565")).await;
+    let by_rules = Box::pin(manifest_evidence(&cluster, 2, "before", "MSKU1234565")).await;
     assert_eq!(by_rules.interpreter, "manifest-rules/2");
 
     // A model must be added before a policy can reference it. The policy goes in a separate directory, because a model
     // file next to it would be uploaded automatically.
-    let elsewhere = tempfile::tempdir().unwrap();
-    let with_model = policy(elsewhere.path(), digest);
-    let early = typed(&cluster, &["policy", "activate", &with_model]).await;
+    let policy_dir = tempfile::tempdir().unwrap();
+    let with_model = write_policy(policy_dir.path(), digest);
+    let early = run_cli(&cluster, &["policy", "activate", &with_model]).await;
     assert!(
         early.stderr.contains("UNKNOWN_MODEL") && early.stderr.contains("policy.manifest_models.narcotics"),
         "{}",
         early.stderr
     );
-    let added = typed(&cluster, &["risk", "add", file, "--request-id", "m-1"])
+    let added = run_cli(&cluster, &["risk", "add", file, "--request-id", "m-1"])
         .await
-        .good();
+        .ok_json();
     assert_eq!(
         (&added["digest"], &added["write"]),
-        (&learned["digest"], &"applied".into())
+        (&trained["digest"], &"applied".into())
     );
-    let again = typed(&cluster, &["risk", "add", file]).await.good();
+    let again = run_cli(&cluster, &["risk", "add", file]).await.ok_json();
     assert!(again["entry"].is_null(), "the model already exists: {again}");
-    typed(&cluster, &["policy", "activate", &with_model]).await.good();
+    run_cli(&cluster, &["policy", "activate", &with_model]).await.ok_json();
 
-    let by_model = Box::pin(weighed(&cluster, 3, "after", "CBHU6192031")).await;
+    let by_model = Box::pin(manifest_evidence(&cluster, 3, "after", "CBHU6192031")).await;
     assert!(
         by_model.interpreter.starts_with("manifest-learned/2:"),
         "{}",
         by_model.interpreter
     );
-    let said = by_model.findings.iter().filter_map(|noted| noted.finding.clone());
-    let said: Vec<_> = said.filter(|finding| finding.code == "DECLARATION_WEIGHED").collect();
-    let [only] = &said[..] else { panic!("{said:?}") };
+    let findings = by_model.findings.iter().filter_map(|noted| noted.finding.clone());
+    let findings: Vec<_> = findings
+        .filter(|finding| finding.code == "DECLARATION_WEIGHED")
+        .collect();
+    let [only] = &findings[..] else { panic!("{findings:?}") };
     assert_eq!(only.field, "narcotics");
     let weight = by_model.total.unwrap().weights.unwrap().narcotics;
-    let stated = format!(
+    let expected = format!(
         "goods item 1: {}{}.{:03} dB by simulated trade = ",
         if weight < 0 { '-' } else { '+' },
         weight.abs() / 1000,
         weight.abs() % 1000
     );
-    assert!(only.detail.contains(&stated), "{weight}: {}", only.detail);
+    assert!(only.detail.contains(&expected), "{weight}: {}", only.detail);
     // The goods are bananas from Ecuador, whose simulated narcotics rate is four times that of other origins.
     assert!(weight > 2_000, "{}", only.detail);
 
@@ -128,24 +130,24 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
         cluster.node(id).start();
     }
     cluster.ready().await;
-    let later = Box::pin(weighed(&cluster, 1, "later", "HLXU8095617")).await;
+    let later = Box::pin(manifest_evidence(&cluster, 1, "later", "HLXU8095617")).await;
     assert_eq!(later.interpreter, by_model.interpreter);
     assert_eq!(later.total.unwrap().weights.unwrap().narcotics, weight);
-    let listed = typed(&cluster, &["risk", "ls"]).await.good();
+    let listed = run_cli(&cluster, &["risk", "ls"]).await.ok_json();
     assert_eq!(listed["models"].as_array().unwrap().len(), 1, "{listed}");
-    let table = typed(&cluster, &["risk", "ls", "-o", "table"]).await.stdout;
+    let table = run_cli(&cluster, &["risk", "ls", "-o", "table"]).await.stdout;
     assert!(table.contains("narcotics") && table.contains("declarations"), "{table}");
     let copy = folder.path().join("copy.model");
     let to = copy.to_str().unwrap();
-    typed(&cluster, &["risk", "export", &digest.to_string(), "--to", to])
+    run_cli(&cluster, &["risk", "export", &digest.to_string(), "--to", to])
         .await
-        .good();
+        .ok_json();
     assert_eq!(std::fs::read(&copy).unwrap(), bytes);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: models"]
-async fn what_is_no_model_is_refused_and_leaves_no_trace() {
+async fn invalid_model_is_rejected_without_a_log_entry() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let before = cluster.head().await;
     let client = || PolicyServiceClient::new(cluster.nodes[&1].channel.clone());
@@ -158,26 +160,32 @@ async fn what_is_no_model_is_refused_and_leaves_no_trace() {
             context: context(&format!("bad-{number}")),
             model: bytes.to_vec().into(),
         };
-        let refused = client().add_model(deadline(request, CALL)).await.unwrap_err();
+        let refused = client().add_model(deadline(request, RPC_TIMEOUT)).await.unwrap_err();
         assert_eq!(Refused::of(&refused), invalid("model"), "{refused}");
     }
-    let absent = |sha256: &[u8]| pb::GetModelRequest {
+    let get_request = |sha256: &[u8]| pb::GetModelRequest {
         sha256: sha256.to_vec().into(),
         consistency: pb::Consistency::Quorum.into(),
     };
-    let refused = client().get_model(deadline(absent(&[7; 32]), CALL)).await.unwrap_err();
+    let refused = client()
+        .get_model(deadline(get_request(&[7; 32]), RPC_TIMEOUT))
+        .await
+        .unwrap_err();
     assert_eq!(
         Refused::of(&refused),
         Refused::new(Code::NotFound, "UNKNOWN_MODEL", "sha256")
     );
-    let refused = client().get_model(deadline(absent(&[7; 5]), CALL)).await.unwrap_err();
+    let refused = client()
+        .get_model(deadline(get_request(&[7; 5]), RPC_TIMEOUT))
+        .await
+        .unwrap_err();
     assert_eq!(Refused::of(&refused), invalid("sha256"));
     assert_eq!(cluster.head().await.size, before.size);
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("no.model");
     std::fs::write(&file, "seizures of March").unwrap();
-    let refused = typed(&cluster, &["risk", "add", file.to_str().unwrap()]).await;
+    let refused = run_cli(&cluster, &["risk", "add", file.to_str().unwrap()]).await;
     assert!(
         refused.stderr.contains("no.model") && refused.stderr.contains("risk model"),
         "{}",

@@ -20,27 +20,27 @@ use tonic_health::pb::health_client::HealthClient;
 
 use crate::support::{Demo, eventually, free_port, portcullis};
 
-fn deploy(file: &str) -> PathBuf {
+fn deploy_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
 }
 
 /// Sends a plain HTTP GET and returns the status and body.
 pub(crate) async fn get(address: &str, path: &str) -> Result<(u16, String), String> {
-    let ask = async {
+    let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        std::io::Result::Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+        std::io::Result::Ok(response)
     };
-    let answer = tokio::time::timeout(Duration::from_secs(5), ask)
+    let response = tokio::time::timeout(Duration::from_secs(5), exchange)
         .await
         .map_err(|error| error.to_string())?;
-    let answer = answer.map_err(|error| error.to_string())?;
-    let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
-    let body = answer.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
-    status.zip(body).ok_or(answer)
+    let response = response.map_err(|error| error.to_string())?;
+    let status = response.split(' ').nth(1).and_then(|status| status.parse().ok());
+    let body = response.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
+    status.zip(body).ok_or(response)
 }
 
 /// Returns the gRPC health status of `service` on a node.
@@ -51,26 +51,26 @@ async fn health(address: &str, service: &str) -> ServingStatus {
     let request = HealthCheckRequest {
         service: service.to_owned(),
     };
-    let answer = HealthClient::new(channel).check(request).await.unwrap().into_inner();
-    answer.status()
+    let response = HealthClient::new(channel).check(request).await.unwrap().into_inner();
+    response.status()
 }
 
 /// A Prometheus process that evaluates the shipped alert rules every second, with their `for:` delays set to zero.
 struct Prometheus {
     address: String,
     _folder: tempfile::TempDir,
-    _running: Child,
+    _process: Child,
 }
 
 impl Prometheus {
     /// Starts scraping the given targets. Reports a skip and returns `None` if Prometheus is not installed.
-    async fn watch(nodes: &[String], scanner_gateways: &[String], edi_gateways: &[String]) -> Option<Self> {
+    async fn start(nodes: &[String], scanner_gateways: &[String], edi_gateways: &[String]) -> Option<Self> {
         if Command::new("prometheus").arg("--version").output().await.is_err() {
             Missing::Program("prometheus").skip("not installed");
             return None;
         }
         let folder = tempfile::tempdir().unwrap();
-        let config = std::fs::read_to_string(deploy("prometheus/prometheus.yml")).unwrap();
+        let config = std::fs::read_to_string(deploy_path("prometheus/prometheus.yml")).unwrap();
         let config = config
             .replace("scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s")
             .replace(
@@ -79,15 +79,19 @@ impl Prometheus {
             )
             .replace("targets: []", &format!("targets: {edi_gateways:?}"))
             .replace(r#"["127.0.0.1:7491"]"#, &format!("{scanner_gateways:?}"));
-        let rules = std::fs::read_to_string(deploy("prometheus/alerts.yml")).unwrap();
-        let at_once = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
+        let rules = std::fs::read_to_string(deploy_path("prometheus/alerts.yml")).unwrap();
+        let undelayed = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
             true => "        for: 0s",
             false => line,
         });
-        std::fs::write(folder.path().join("alerts.yml"), at_once.collect::<Vec<_>>().join("\n")).unwrap();
+        std::fs::write(
+            folder.path().join("alerts.yml"),
+            undelayed.collect::<Vec<_>>().join("\n"),
+        )
+        .unwrap();
         std::fs::write(folder.path().join("prometheus.yml"), config).unwrap();
         let address = free_port().unwrap().to_string();
-        let running = Command::new("prometheus")
+        let process = Command::new("prometheus")
             .arg(format!(
                 "--config.file={}",
                 folder.path().join("prometheus.yml").display()
@@ -100,42 +104,42 @@ impl Prometheus {
         Some(Self {
             address,
             _folder: folder,
-            _running: running.unwrap(),
+            _process: process.unwrap(),
         })
     }
 
     async fn query(&self, expression: &str) -> Result<Vec<Value>, String> {
-        let coded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
-        let (_, body) = get(&self.address, &format!("/api/v1/query?query={coded}")).await?;
+        let encoded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
+        let (_, body) = get(&self.address, &format!("/api/v1/query?query={encoded}")).await?;
         // Strip the chunked-encoding framing. The JSON arrives as a single chunk.
         let json = &body[body.find('{').ok_or("no answer")?..=body.rfind('}').ok_or("no answer")?];
-        let answer: Value = serde_json::from_str(json).map_err(|error| format!("{error}: {body}"))?;
-        match answer["status"] == "success" {
-            true => Ok(answer["data"]["result"].as_array().cloned().unwrap_or_default()),
-            false => Err(format!("{expression}: {answer}")),
+        let response: Value = serde_json::from_str(json).map_err(|error| format!("{error}: {body}"))?;
+        match response["status"] == "success" {
+            true => Ok(response["data"]["result"].as_array().cloned().unwrap_or_default()),
+            false => Err(format!("{expression}: {response}")),
         }
     }
 
     /// Waits until a query returns data, and prints it.
     async fn print(&self, expression: &str) {
-        let all = eventually(expression, async || match self.query(expression).await? {
-            all if all.is_empty() => Err("no data".to_owned()),
-            all => Ok(all),
+        let results = eventually(expression, async || match self.query(expression).await? {
+            results if results.is_empty() => Err("no data".to_owned()),
+            results => Ok(results),
         })
         .await;
         eprintln!("{expression}");
-        for series in all {
+        for series in results {
             eprintln!("    {} {}", series["value"][1], series["metric"]);
         }
     }
 
     async fn print_panels(&self, dashboard: &str) {
-        for expression in panels(dashboard) {
+        for expression in panel_queries(dashboard) {
             self.print(&expression).await;
         }
     }
 
-    async fn until(&self, alert: &str, fires: bool) {
+    async fn wait_for_alert(&self, alert: &str, fires: bool) {
         let expression = format!("ALERTS{{alertname=\"Portcullis{alert}\",alertstate=\"firing\"}}");
         eventually(&format!("{alert} fires: {fires}"), async || {
             let found = self.query(&expression).await?;
@@ -150,8 +154,8 @@ impl Prometheus {
 }
 
 /// Returns the PromQL expressions of all panels in a dashboard.
-fn panels(file: &str) -> Vec<String> {
-    let board: Value = serde_json::from_slice(&std::fs::read(deploy(file)).unwrap()).unwrap();
+fn panel_queries(file: &str) -> Vec<String> {
+    let board: Value = serde_json::from_slice(&std::fs::read(deploy_path(file)).unwrap()).unwrap();
     let panels = board["panels"].as_array().unwrap().iter();
     let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
     targets
@@ -166,8 +170,8 @@ pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
         .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<i32>().ok());
     for process in processes {
         let command = std::fs::read_to_string(format!("/proc/{process}/cmdline")).unwrap_or_default();
-        let is_one = |node: &u64| command.contains(&format!("{}/node-{node}/", demo.dir.display()));
-        if command.contains("\0run\0") && nodes.iter().any(is_one) {
+        let is_target = |node: &u64| command.contains(&format!("{}/node-{node}/", demo.dir.display()));
+        if command.contains("\0run\0") && nodes.iter().any(is_target) {
             kill_process(Pid::from_raw(process).unwrap(), Signal::KILL).unwrap();
         }
     }
@@ -175,12 +179,12 @@ pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
-async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
+async fn every_panel_has_data_and_faults_fire_and_resolve_alerts() {
     let dir = tempfile::tempdir().unwrap();
     let demo =
         Demo::start_with_short_timeouts(dir.path(), &["--lanes", "3", "--speed", "60", "--sensors", "basic"]).await;
     let nodes: Vec<String> = demo.endpoints.iter().map(|url| url.replace("http://", "")).collect();
-    let Some(prometheus) = Prometheus::watch(&nodes, &[], &[]).await else {
+    let Some(prometheus) = Prometheus::start(&nodes, &[], &[]).await else {
         return;
     };
     assert_eq!(get(&nodes[0], "/healthz").await.unwrap().0, 200);
@@ -191,16 +195,16 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
 
     // A held container leaves through a gate, and an officer acknowledges the alarm.
     let endpoint = &demo.endpoints[0];
-    let ask = async |words: &str| {
-        let words: Vec<&str> = words.split(' ').chain(["--endpoint", endpoint]).collect();
-        portcullis(&words, Duration::from_secs(20)).await
+    let run = async |args: &str| {
+        let args: Vec<&str> = args.split(' ').chain(["--endpoint", endpoint]).collect();
+        portcullis(&args, Duration::from_secs(20)).await
     };
     // The time to the first hold depends on machine speed, so time out only on lack of progress, and cap the number of
     // log entries instead.
     let mut entries = 0;
     let held = loop {
         let list = eventually("the log grows", async || {
-            let list = ask("inspection ls --stage held -o json").await.good();
+            let list = run("inspection ls --stage held -o json").await.ok_json();
             let grown = list["read_point"]["log_size"].as_u64() > Some(entries + 20);
             grown.then(|| list.clone()).ok_or_else(|| list.to_string())
         })
@@ -211,52 +215,54 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
         entries = list["read_point"]["log_size"].as_u64().unwrap();
         assert!(entries < 3000, "no container is held: {list}");
     };
-    ask(&format!("inspection exit {held} --gate 4 -o json")).await.good();
-    prometheus.until("ContainerLeft", true).await;
-    ask(&format!("alarm ack exit:{held} --reason stopped -o json"))
+    run(&format!("inspection exit {held} --gate 4 -o json")).await.ok_json();
+    prometheus.wait_for_alert("ContainerLeft", true).await;
+    run(&format!("alarm ack exit:{held} --reason stopped -o json"))
         .await
-        .good();
-    prometheus.until("ContainerLeft", false).await;
+        .ok_json();
+    prometheus.wait_for_alert("ContainerLeft", false).await;
 
     // The container is brought back, and one officer releases it, overriding four-eyes approval.
-    let policies = ask("policy ls -o json").await.good();
+    let policies = run("policy ls -o json").await.ok_json();
     let digest = policies["policies"][0]["sha256"].as_str().unwrap();
     let file = dir.path().join("two.toml");
-    ask(&format!("policy export {digest} --to {}", file.display())).await;
+    run(&format!("policy export {digest} --to {}", file.display())).await;
     let rule = "\n[[two_officers]]\nconcluded = \"exam\"\nruling = \"release\"\n";
     let policy = std::fs::read_to_string(&file).unwrap() + rule;
     std::fs::write(&file, policy).unwrap();
-    ask(&format!("policy activate {} -o json", file.display())).await.good();
-    ask(&format!(
+    run(&format!("policy activate {} -o json", file.display()))
+        .await
+        .ok_json();
+    run(&format!(
         "inspection adjudicate {held} release --alone --reason burning -o json"
     ))
     .await
-    .good();
-    prometheus.until("DecidedAlone", true).await;
-    ask(&format!(
+    .ok_json();
+    prometheus.wait_for_alert("DecidedAlone", true).await;
+    run(&format!(
         "alarm ack alone:{held} --principal ben --reason checked -o json"
     ))
     .await
-    .good();
-    prometheus.until("DecidedAlone", false).await;
+    .ok_json();
+    prometheus.wait_for_alert("DecidedAlone", false).await;
 
     kill(&demo, &[2]);
-    prometheus.until("NodeDown", true).await;
-    prometheus.until("NodeDown", false).await;
+    prometheus.wait_for_alert("NodeDown", true).await;
+    prometheus.wait_for_alert("NodeDown", false).await;
     kill(&demo, &[1, 3]);
-    prometheus.until("NoLeader", true).await;
+    prometheus.wait_for_alert("NoLeader", true).await;
     assert_eq!(get(&nodes[1], "/readyz").await.unwrap().0, 503);
     assert_eq!(
         health(&nodes[1], "portcullis.v1.LogService").await,
         ServingStatus::Serving
     );
-    let writing = health(&nodes[1], "portcullis.v1.InspectionService").await;
-    assert_eq!(writing, ServingStatus::NotServing);
-    prometheus.until("NoLeader", false).await;
+    let write_health = health(&nodes[1], "portcullis.v1.InspectionService").await;
+    assert_eq!(write_health, ServingStatus::NotServing);
+    prometheus.wait_for_alert("NoLeader", false).await;
 
     eventually("LeaderChanges fires", async || {
         for node in 1..=3 {
-            ask(&format!("cluster transfer-leader {node}")).await;
+            run(&format!("cluster transfer-leader {node}")).await;
         }
         let firing = "ALERTS{alertname=\"PortcullisLeaderChanges\",alertstate=\"firing\"}";
         match prometheus.query(firing).await?.is_empty() {
@@ -279,9 +285,9 @@ pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile
         .unwrap();
     let agent = Path::new(String::from_utf8(module.stdout).unwrap().trim()).join("rotel-agent");
     let folder = tempfile::tempdir().unwrap();
-    let told = folder.path().join("told");
+    let log_path = folder.path().join("told");
     let (grpc, http) = (free_port().unwrap().to_string(), free_port().unwrap().to_string());
-    let running = Command::new(agent)
+    let process = Command::new(agent)
         .args([
             "start",
             "--exporter",
@@ -294,56 +300,56 @@ pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile
             "detailed",
         ])
         .args(["--otlp-grpc-endpoint", &grpc, "--otlp-http-endpoint", &http])
-        .stdout(std::fs::File::create(&told).unwrap())
+        .stdout(std::fs::File::create(&log_path).unwrap())
         .kill_on_drop(true)
         .spawn();
     Some((
-        running.unwrap(),
-        [grpc, http].map(|at| format!("http://{at}")),
-        told,
+        process.unwrap(),
+        [grpc, http].map(|address| format!("http://{address}")),
+        log_path,
         folder,
     ))
 }
 
 /// Parses the collector's log and returns (name, node) for each span of `trace`.
-fn steps(told: &str, trace: &str) -> Vec<(String, String)> {
-    let (mut node, mut of) = ("", "");
-    let mut steps = Vec::new();
-    for line in told.lines().map(str::trim) {
+fn trace_spans(collector_log: &str, trace: &str) -> Vec<(String, String)> {
+    let (mut node, mut current_trace) = ("", "");
+    let mut spans = Vec::new();
+    for line in collector_log.lines().map(str::trim) {
         let value = line.rsplit(": ").next().unwrap_or_default();
         if line.contains("service.instance.id") {
             node = value;
         } else if line.starts_with("Trace ID") {
-            of = value;
-        } else if line.starts_with("Name") && of == trace {
-            steps.push((value.to_owned(), node.to_owned()));
+            current_trace = value;
+        } else if line.starts_with("Name") && current_trace == trace {
+            spans.push((value.to_owned(), node.to_owned()));
         }
     }
-    steps
+    spans
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
-async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
-    let Some((_running, [address, _], told, _folder)) = collector().await else {
+async fn held_container_has_a_trace_with_spans_from_all_nodes() {
+    let Some((_collector, [address, _], collector_log, _folder)) = collector().await else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();
     let settings = [("PORTCULLIS_TELEMETRY__COLLECTOR", address)];
     let arguments = ["--lanes", "3"];
     let demo = Demo::start_with(dir.path(), &arguments, &settings).await;
-    let ask = async |words: &[&str]| {
-        let words = [words, &["-o", "json", "--endpoint", &demo.endpoints[0]]].concat();
-        portcullis(&words, Duration::from_secs(20)).await.good()
+    let run = async |args: &[&str]| {
+        let args = [args, &["-o", "json", "--endpoint", &demo.endpoints[0]]].concat();
+        portcullis(&args, Duration::from_secs(20)).await.ok_json()
     };
     eventually("a trace has spans from three nodes", async || {
-        let held = ask(&["inspection", "ls", "--stage", "held"]).await;
-        let told = std::fs::read_to_string(&told).unwrap();
+        let held = run(&["inspection", "ls", "--stage", "held"]).await;
+        let collector_log = std::fs::read_to_string(&collector_log).unwrap();
         let mut seen = Vec::new();
         for inspection in held["inspections"].as_array().into_iter().flatten() {
-            let case = ask(&["inspection", "show", &inspection["number"].to_string()]).await;
-            let steps = steps(&told, case["trace_id"].as_str().unwrap());
-            let nodes: BTreeSet<_> = steps.iter().map(|(_, node)| node).collect();
+            let case = run(&["inspection", "show", &inspection["number"].to_string()]).await;
+            let spans = trace_spans(&collector_log, case["trace_id"].as_str().unwrap());
+            let nodes: BTreeSet<_> = spans.iter().map(|(_, node)| node).collect();
             let names = [
                 "screen a container",
                 "wait for a lane",
@@ -355,11 +361,11 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
             if nodes.len() == 3
                 && names
                     .iter()
-                    .all(|name| steps.iter().any(|(step, _)| step.contains(name)))
+                    .all(|name| spans.iter().any(|(span, _)| span.contains(name)))
             {
                 return Ok(());
             }
-            seen.push(steps);
+            seen.push(spans);
         }
         Err(format!("{seen:?}"))
     })
@@ -367,8 +373,8 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
 
     // The debug bundle collects diagnostics from all nodes.
     let bundle = dir.path().join("bundle.tar.gz");
-    let made = ask(&["debug", "bundle", "--to", bundle.to_str().unwrap()]).await;
-    assert_eq!(made["nodes"], serde_json::json!([1, 2, 3]));
+    let summary = run(&["debug", "bundle", "--to", bundle.to_str().unwrap()]).await;
+    assert_eq!(summary["nodes"], serde_json::json!([1, 2, 3]));
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(&bundle).arg("-C").arg(dir.path());
     assert!(unpack.status().await.unwrap().success());
@@ -379,13 +385,16 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
 
     // `doctor` also works on the host of a running node.
     let config = dir.path().join("node-1/node.toml");
-    let found = ask(&["doctor", "--config", config.to_str().unwrap()]).await;
-    let found = found["findings"].as_array().unwrap();
-    let says = |text: &str| {
-        found
+    let findings = run(&["doctor", "--config", config.to_str().unwrap()]).await;
+    let findings = findings["findings"].as_array().unwrap();
+    let has_finding = |text: &str| {
+        findings
             .iter()
             .any(|finding| finding["what"].as_str().unwrap().contains(text))
     };
-    assert!(says("the node runs at") && says("responds within"), "{found:?}");
+    assert!(
+        has_finding("the node runs at") && has_finding("responds within"),
+        "{findings:?}"
+    );
     demo.interrupt().await;
 }

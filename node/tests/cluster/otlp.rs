@@ -20,16 +20,18 @@ use crate::support::{eventually, free_port, program};
 /// accepts the rest.
 #[derive(Clone, Default)]
 struct Collector {
-    lines: Arc<Mutex<Vec<String>>>,
+    log_batches: Arc<Mutex<Vec<String>>>,
     metrics: Arc<Mutex<Vec<ExportMetricsServiceRequest>>>,
 }
 
 fn authenticate<T>(request: &Request<T>) -> Result<(), Status> {
-    let known = request
+    let is_valid = request
         .metadata()
         .get("authorization")
         .is_some_and(|value| value == "Bearer secret");
-    known.then_some(()).ok_or_else(|| Status::unauthenticated("no token"))
+    is_valid
+        .then_some(())
+        .ok_or_else(|| Status::unauthenticated("no token"))
 }
 
 #[tonic::async_trait]
@@ -39,7 +41,7 @@ impl LogsService for Collector {
         request: Request<ExportLogsServiceRequest>,
     ) -> Result<Response<ExportLogsServiceResponse>, Status> {
         authenticate(&request)?;
-        let mut batches = self.lines.lock().unwrap();
+        let mut batches = self.log_batches.lock().unwrap();
         batches.push(format!("{:?}", request.get_ref()));
         let partial_success = match batches.len() {
             1 => return Err(Status::resource_exhausted("not retryable without RetryInfo")),
@@ -67,8 +69,8 @@ impl MetricsService for Collector {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
-async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_are_flushed() {
-    let (collector, at, address) = (
+async fn exporter_uses_otel_variables_drops_rejected_batches_and_flushes_on_exit() {
+    let (collector, collector_address, address) = (
         Collector::default(),
         free_port().unwrap(),
         free_port().unwrap().to_string(),
@@ -77,7 +79,7 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
     tokio::spawn(
         services
             .add_service(MetricsServiceServer::new(collector.clone()))
-            .serve(at),
+            .serve(collector_address),
     );
     let folder = tempfile::tempdir().unwrap();
     let config = format!("[cluster]\nbootstrap = true\n[node]\nid = 1\ndata_dir = \"data\"\nlisten = {address:?}\n");
@@ -88,7 +90,10 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
             .args(["node", "run", "--config", "node.toml"])
             .current_dir(folder.path())
             .envs([
-                ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{at}").as_str()),
+                (
+                    "OTEL_EXPORTER_OTLP_ENDPOINT",
+                    format!("http://{collector_address}").as_str(),
+                ),
                 ("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20secret"),
                 ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
                 ("OTEL_SERVICE_NAME", "gatehouse"),
@@ -116,7 +121,7 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
     .unwrap();
     assert!(node.wait().await.unwrap().success());
 
-    let lines = collector.lines.lock().unwrap();
+    let lines = collector.log_batches.lock().unwrap();
     assert_ne!(lines[0], lines[1], "a refused batch is not sent again");
     let last = lines.last().unwrap();
     assert!(
@@ -139,8 +144,8 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
 
 #[tokio::test]
 #[ignore = "slow: telemetry"]
-async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doctor_does() {
-    let Some((_running, [_, url], told, folder)) = crate::monitoring::collector().await else {
+async fn http_export_works_and_unsupported_variables_only_warn() {
+    let Some((_collector, [_, url], collector_log, folder)) = crate::monitoring::collector().await else {
         return;
     };
     let address = free_port().unwrap().to_string();
@@ -162,13 +167,13 @@ async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doc
         command
     };
     eventually("doctor warns, and reaches the collector", async || {
-        let found = String::from_utf8(command(&["doctor"]).output().await.unwrap().stdout).unwrap();
-        let wanted = ["OTEL_METRICS_EXPORTER", "accepts traces", "accepts logs"];
-        wanted
+        let stdout = String::from_utf8(command(&["doctor"]).output().await.unwrap().stdout).unwrap();
+        let expected = ["OTEL_METRICS_EXPORTER", "accepts traces", "accepts logs"];
+        expected
             .iter()
-            .all(|words| found.contains(words))
+            .all(|words| stdout.contains(words))
             .then_some(())
-            .ok_or(found)
+            .ok_or(stdout)
     })
     .await;
     let log = folder.path().join("log");
@@ -177,10 +182,11 @@ async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doc
         .spawn()
         .unwrap();
     eventually("the collector has the node's log", async || {
-        let told = std::fs::read_to_string(&told).unwrap();
-        told.contains("Body: Str(the cluster has a leader)")
+        let collector_log = std::fs::read_to_string(&collector_log).unwrap();
+        collector_log
+            .contains("Body: Str(the cluster has a leader)")
             .then_some(())
-            .ok_or(told)
+            .ok_or(collector_log)
     })
     .await;
     assert!(

@@ -12,9 +12,9 @@ use prost::Message as _;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Refused, concluded, context, deadline, full_lane};
+use crate::support::{Cluster, Refused, announce_and_scan, context, deadline, full_lane};
 
-const CALL: Duration = Duration::from_secs(5);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn client(cluster: &Cluster, node: u64) -> PolicyServiceClient<Channel> {
     PolicyServiceClient::new(cluster.nodes[&node].channel.clone())
@@ -42,68 +42,72 @@ async fn activate(
     cluster: &Cluster,
     request: &pb::ActivatePolicyRequest,
 ) -> Result<pb::ActivatePolicyResponse, Status> {
-    let ask = async |channel| {
-        let request = deadline(request.clone(), CALL);
+    let rpc = async |channel| {
+        let request = deadline(request.clone(), RPC_TIMEOUT);
         PolicyServiceClient::new(channel).activate_policy(request).await
     };
-    cluster.ask("the activation gets a response", ask).await
+    cluster.call_with_retry("the activation gets a response", rpc).await
 }
 
-async fn listed(cluster: &Cluster, node: u64) -> Vec<pb::PolicyRecord> {
-    let ask = async |_| {
+async fn list_policies(cluster: &Cluster, node: u64) -> Vec<pb::PolicyRecord> {
+    let rpc = async |_| {
         let consistency = pb::Consistency::Quorum.into();
-        let request = deadline(pb::ListPoliciesRequest { consistency }, CALL);
+        let request = deadline(pb::ListPoliciesRequest { consistency }, RPC_TIMEOUT);
         client(cluster, node).list_policies(request).await
     };
-    cluster.ask("the policies are listed", ask).await.unwrap().policies
+    cluster
+        .call_with_retry("the policies are listed", rpc)
+        .await
+        .unwrap()
+        .policies
 }
 
-async fn got(cluster: &Cluster, node: u64, sha256: &[u8]) -> Result<pb::GetPolicyResponse, Status> {
-    let ask = async |_| {
+async fn get_policy(cluster: &Cluster, node: u64, sha256: &[u8]) -> Result<pb::GetPolicyResponse, Status> {
+    let rpc = async |_| {
         let request = pb::GetPolicyRequest {
             sha256: sha256.to_vec().into(),
             consistency: pb::Consistency::Quorum.into(),
         };
-        client(cluster, node).get_policy(deadline(request, CALL)).await
+        client(cluster, node).get_policy(deadline(request, RPC_TIMEOUT)).await
     };
-    cluster.ask("the policy is returned", ask).await
+    cluster.call_with_retry("the policy is returned", rpc).await
 }
 
-fn judged_by(case: &pb::Inspection) -> (&[u8], pb::Tier) {
+fn policy_and_tier(case: &pb::Inspection) -> (&[u8], pb::Tier) {
     let conclusion = case.conclusion.as_ref().expect("the case is concluded");
     (&conclusion.policy_sha256, conclusion.tier())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets_it() {
+async fn activated_policy_applies_to_later_conclusions_and_survives_a_crash() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 2, PortOptions::for_terminal("T1").unwrap());
     let (first, strict) = (Policy::first(), strict());
 
-    let founded = listed(&cluster, 2).await;
-    let [only] = &founded[..] else { panic!("{founded:?}") };
+    let initial = list_policies(&cluster, 2).await;
+    let [only] = &initial[..] else { panic!("{initial:?}") };
     assert_eq!(only.sha256.as_ref(), first.digest().0);
     assert_eq!((only.name.as_str(), only.algorithm, only.active), ("first", 1, true));
     let activation = only.activation.as_ref().unwrap();
     assert_eq!((activation.entry, activation.principal.as_str()), (0, ""));
-    let before = concluded(&cluster, &plan.visits()[0], 1).await;
-    assert_eq!(judged_by(&before).0, first.digest().0);
+    let before = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
+    assert_eq!(policy_and_tier(&before).0, first.digest().0);
 
     // Activation works through a follower, and a retry on any node is idempotent.
     let follower = cluster.follower().await;
-    let asked = request("strict-1", &strict);
-    let answer = client(&cluster, follower)
-        .activate_policy(deadline(asked.clone(), CALL))
+    let activate_request = request("strict-1", &strict);
+    let response = client(&cluster, follower)
+        .activate_policy(deadline(activate_request.clone(), RPC_TIMEOUT))
         .await;
-    let answer = answer.unwrap().into_inner();
-    assert_eq!(answer.sha256.as_ref(), strict.digest().0);
-    let entry = answer.applied.unwrap().entry.expect("the activation is logged");
+    let response = response.unwrap().into_inner();
+    assert_eq!(response.sha256.as_ref(), strict.digest().0);
+    let entry = response.applied.unwrap().entry.expect("the activation is logged");
     for node in cluster.ids() {
         let again = client(&cluster, node)
-            .activate_policy(deadline(asked.clone(), CALL))
+            .activate_policy(deadline(activate_request.clone(), RPC_TIMEOUT))
             .await;
-        assert_eq!(again.unwrap().into_inner().encode_to_vec(), answer.encode_to_vec());
+        assert_eq!(again.unwrap().into_inner().encode_to_vec(), response.encode_to_vec());
     }
     let once_more = activate(&cluster, &request("strict-2", &strict)).await.unwrap();
     assert_eq!(once_more.applied.unwrap().entry, None, "the policy is already active");
@@ -119,13 +123,13 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     );
 
     // The new policy applies to later conclusions. Earlier conclusions do not change.
-    let after = concluded(&cluster, &plan.visits()[1], 2).await;
-    assert_eq!(judged_by(&after).0, strict.digest().0);
-    assert_ne!(judged_by(&after).1, pb::Tier::Release);
-    let still = cluster.inspection(2, before.number).await.inspection.unwrap();
-    assert_eq!(judged_by(&still), judged_by(&before));
+    let after = announce_and_scan(&cluster, &plan.visits()[1], 2).await;
+    assert_eq!(policy_and_tier(&after).0, strict.digest().0);
+    assert_ne!(policy_and_tier(&after).1, pb::Tier::Release);
+    let reloaded = cluster.inspection(2, before.number).await.inspection.unwrap();
+    assert_eq!(policy_and_tier(&reloaded), policy_and_tier(&before));
     assert_eq!(
-        still.explanation, before.explanation,
+        reloaded.explanation, before.explanation,
         "the explanation uses the original policy"
     );
 
@@ -135,8 +139,8 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     }
     cluster.ready().await;
     for node in cluster.ids() {
-        let policies = listed(&cluster, node).await;
-        let names: Vec<_> = policies.iter().map(|one| (one.name.as_str(), one.active)).collect();
+        let policies = list_policies(&cluster, node).await;
+        let names: Vec<_> = policies.iter().map(|item| (item.name.as_str(), item.active)).collect();
         assert_eq!(names, [("strict", true), ("first", false)]);
         let activation = policies[0].activation.clone().unwrap();
         assert_eq!(activation.entry, entry);
@@ -147,44 +151,44 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
         assert_eq!(activation.reason, "a seizure upstream");
         assert_eq!(activation.at_ms, event.at_ms);
     }
-    let given = got(&cluster, 3, &first.digest().0).await.unwrap();
-    assert_eq!(decode_policy(given.policy.unwrap()), Ok(first.clone()));
-    assert!(!given.record.unwrap().active);
-    let active = got(&cluster, 3, &[]).await.unwrap();
+    let fetched = get_policy(&cluster, 3, &first.digest().0).await.unwrap();
+    assert_eq!(decode_policy(fetched.policy.unwrap()), Ok(first.clone()));
+    assert!(!fetched.record.unwrap().active);
+    let active = get_policy(&cluster, 3, &[]).await.unwrap();
     assert_eq!(decode_policy(active.policy.unwrap()), Ok(strict));
 
     // Dry-run the previous policy on both containers before rolling back.
-    let ask = async |_| {
+    let rpc = async |_| {
         let request = pb::TryPolicyRequest {
             policy: Some(encode_policy(&first)),
             ..pb::TryPolicyRequest::default()
         };
-        client(&cluster, 2).try_policy(deadline(request, CALL)).await
+        client(&cluster, 2).try_policy(deadline(request, RPC_TIMEOUT)).await
     };
-    let tried = cluster.ask("the policy is tried", ask).await.unwrap();
+    let tried = cluster.call_with_retry("the policy is tried", rpc).await.unwrap();
     assert_eq!(tried.containers, 2);
-    assert!(tried.counts.iter().all(|one| one.active() != pb::Tier::Release));
-    let released = tried.differences.iter().find(|one| one.inspection == before.number);
-    assert_eq!(released.unwrap().tried(), judged_by(&before).1);
+    assert!(tried.counts.iter().all(|item| item.active() != pb::Tier::Release));
+    let released = tried.differences.iter().find(|item| item.inspection == before.number);
+    assert_eq!(released.unwrap().tried(), policy_and_tier(&before).1);
     assert!(!released.unwrap().because.is_empty());
 
     // Roll back to the previous policy.
     activate(&cluster, &request("back", &first)).await.unwrap();
-    let names: Vec<_> = listed(&cluster, 1)
+    let names: Vec<_> = list_policies(&cluster, 1)
         .await
         .into_iter()
-        .map(|one| (one.name, one.active))
+        .map(|item| (item.name, item.active))
         .collect();
     assert_eq!(names, [("first".to_owned(), true), ("strict".to_owned(), false)]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_policy_that_cannot_be_is_refused_with_its_field_and_changes_nothing() {
+async fn invalid_policy_is_rejected_with_its_field_and_changes_nothing() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
-    type Spoil = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);
+    type Mutation = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);
     let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
-    let cases: [(Spoil, Refused); 11] = [
+    let cases: [(Mutation, Refused); 11] = [
         (|r, _| r.context = None, invalid("context")),
         (|r, _| r.reason = "x".repeat(513), invalid("reason")),
         (|_, p| p.algorithm = 2, invalid("policy.algorithm")),
@@ -210,22 +214,22 @@ async fn a_policy_that_cannot_be_is_refused_with_its_field_and_changes_nothing()
         ),
     ];
     let before = cluster.head().await;
-    for (number, (spoil, expected)) in cases.into_iter().enumerate() {
-        let mut asked = request(&format!("bad-{number}"), &strict());
-        let mut policy = asked.policy.take().unwrap();
-        spoil(&mut asked, &mut policy);
-        asked.policy = Some(policy);
-        let refused = activate(&cluster, &asked).await.unwrap_err();
+    for (number, (mutate, expected)) in cases.into_iter().enumerate() {
+        let mut bad_request = request(&format!("bad-{number}"), &strict());
+        let mut policy = bad_request.policy.take().unwrap();
+        mutate(&mut bad_request, &mut policy);
+        bad_request.policy = Some(policy);
+        let refused = activate(&cluster, &bad_request).await.unwrap_err();
         assert_eq!(Refused::of(&refused), expected, "{refused}");
     }
-    let nothing = pb::ActivatePolicyRequest {
+    let without_policy = pb::ActivatePolicyRequest {
         policy: None,
         ..request("nothing", &strict())
     };
-    let refused = activate(&cluster, &nothing).await.unwrap_err();
+    let refused = activate(&cluster, &without_policy).await.unwrap_err();
     assert_eq!(Refused::of(&refused), invalid("policy"));
     assert_eq!(cluster.head().await.size, before.size, "the log is unchanged");
-    let [only] = &listed(&cluster, 1).await[..] else {
+    let [only] = &list_policies(&cluster, 1).await[..] else {
         panic!("expected exactly one policy")
     };
     assert!(only.active);
@@ -238,11 +242,11 @@ async fn a_policy_that_cannot_be_is_refused_with_its_field_and_changes_nothing()
         Refused::of(&refused),
         Refused::new(Code::AlreadyExists, "REQUEST_ID_REUSED", "context.request_id")
     );
-    let refused = got(&cluster, 1, &Digest::of(b"nobody's").0).await.unwrap_err();
+    let refused = get_policy(&cluster, 1, &Digest::of(b"nobody's").0).await.unwrap_err();
     assert_eq!(
         Refused::of(&refused),
         Refused::new(Code::NotFound, "UNKNOWN_POLICY", "sha256")
     );
-    let refused = got(&cluster, 1, &[7; 31]).await.unwrap_err();
+    let refused = get_policy(&cluster, 1, &[7; 31]).await.unwrap_err();
     assert_eq!(Refused::of(&refused), invalid("sha256"));
 }

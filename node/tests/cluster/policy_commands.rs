@@ -6,19 +6,19 @@ use std::time::Duration;
 use portcullis_config::{policy_from_toml, policy_to_toml};
 use portcullis_domain::policy::Policy;
 
-use crate::support::{Cluster, Finished, full_lane, portcullis};
+use crate::support::{Cluster, CommandOutput, full_lane, portcullis};
 
-const WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs `portcullis policy` against node 1.
-async fn policy(cluster: &Cluster, arguments: &[&str]) -> Finished {
+async fn policy(cluster: &Cluster, arguments: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
     let mut all = vec!["policy", "--endpoint", &endpoint, "--timeout", "30s"];
     all.extend(arguments);
-    portcullis(&all, WITHIN).await
+    portcullis(&all, COMMAND_TIMEOUT).await
 }
 
-fn written(folder: &Path, name: &str, change: impl FnOnce(&mut Policy)) -> (String, Policy) {
+fn write_policy(folder: &Path, name: &str, change: impl FnOnce(&mut Policy)) -> (String, Policy) {
     let mut policy = Policy::first();
     policy.name = name.to_owned();
     change(&mut policy);
@@ -29,15 +29,15 @@ fn written(folder: &Path, name: &str, change: impl FnOnce(&mut Policy)) -> (Stri
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
+async fn policy_round_trips_through_activate_and_export() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
-    let (calm, learned) = written(folder.path(), "calm", |policy| policy.families[5].review = -7_000);
-    let (first, digest) = (Policy::first().digest().to_string(), learned.digest().to_string());
+    let (calm_file, calm_policy) = write_policy(folder.path(), "calm", |policy| policy.families[5].review = -7_000);
+    let (first, digest) = (Policy::first().digest().to_string(), calm_policy.digest().to_string());
 
     let activate = [
         "activate",
-        &calm,
+        &calm_file,
         "--reason",
         "learned in March",
         "--principal",
@@ -45,24 +45,27 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
         "--request-id",
         "p-1",
     ];
-    let done = policy(&cluster, &activate).await.good();
-    assert_eq!((&done["write"], &done["principal"]), (&"applied".into(), &"ana".into()));
+    let activated = policy(&cluster, &activate).await.ok_json();
     assert_eq!(
-        (&done["digest"], &done["name"]),
+        (&activated["write"], &activated["principal"]),
+        (&"applied".into(), &"ana".into())
+    );
+    assert_eq!(
+        (&activated["digest"], &activated["name"]),
         (&digest.as_str().into(), &"calm".into())
     );
-    assert!(done["entry"].is_u64(), "{done}");
+    assert!(activated["entry"].is_u64(), "{activated}");
     assert_eq!(
-        policy(&cluster, &activate).await.good(),
-        done,
+        policy(&cluster, &activate).await.ok_json(),
+        activated,
         "a retry returns the same response"
     );
 
-    let listed = policy(&cluster, &["ls"]).await.good();
+    let listed = policy(&cluster, &["ls"]).await.ok_json();
     let listed = listed["policies"].as_array().unwrap();
     let states: Vec<_> = listed
         .iter()
-        .map(|one| (one["name"].as_str().unwrap(), one["active"] == true))
+        .map(|entry| (entry["name"].as_str().unwrap(), entry["active"] == true))
         .collect();
     assert_eq!(states, [("calm", true), ("first", false)]);
     assert_eq!(listed[0]["activation"]["reason"], "learned in March");
@@ -74,56 +77,63 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
     );
 
     // A policy can be referenced by file, digest or digest prefix.
-    let from_file = policy(&cluster, &["show", &calm]).await.good();
-    let from_cluster = policy(&cluster, &["show", &digest[..8]]).await.good();
+    let from_file = policy(&cluster, &["show", &calm_file]).await.ok_json();
+    let from_cluster = policy(&cluster, &["show", &digest[..8]]).await.ok_json();
     assert_eq!(from_cluster["policy"], from_file["policy"]);
     assert_eq!(from_cluster["digest"], digest);
     assert_eq!(
         (&from_cluster["record"]["active"], from_file.get("record")),
         (&true.into(), None)
     );
-    let changed = policy(&cluster, &["diff", &first, &calm]).await.good();
+    let changed = policy(&cluster, &["diff", &first, &calm_file]).await.ok_json();
     let changed: Vec<_> = changed["changed"]
         .as_array()
         .unwrap()
         .iter()
-        .map(|one| one["key"].clone())
+        .map(|entry| entry["key"].clone())
         .collect();
     assert_eq!(changed, ["families.undeclared.review", "name"]);
 
     let out = policy(&cluster, &["export", &digest]).await;
-    assert_eq!(policy_from_toml(&out.stdout).unwrap(), learned, "TOML, also when piped");
-    let to = folder.path().join("again.toml");
-    policy(&cluster, &["export", &first[..12], "--to", to.to_str().unwrap()])
-        .await
-        .good();
-    let text = std::fs::read_to_string(&to).unwrap();
+    assert_eq!(
+        policy_from_toml(&out.stdout).unwrap(),
+        calm_policy,
+        "TOML, also when piped"
+    );
+    let export_path = folder.path().join("again.toml");
+    policy(
+        &cluster,
+        &["export", &first[..12], "--to", export_path.to_str().unwrap()],
+    )
+    .await
+    .ok_json();
+    let text = std::fs::read_to_string(&export_path).unwrap();
     assert_eq!(policy_from_toml(&text).unwrap(), Policy::first());
 
     // Reactivate the previous policy by its digest.
-    let back = policy(&cluster, &["activate", &first, "--reason", "too many reviews"])
+    let reactivated = policy(&cluster, &["activate", &first, "--reason", "too many reviews"])
         .await
-        .good();
-    assert_eq!(back["name"], "first");
-    let listed = policy(&cluster, &["ls"]).await.good();
+        .ok_json();
+    assert_eq!(reactivated["name"], "first");
+    let listed = policy(&cluster, &["ls"]).await.ok_json();
     assert_eq!(listed["policies"][0]["name"], "first");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn what_cannot_be_done_says_why_and_where() {
+async fn errors_name_the_cause_and_the_field() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
-    let (unread, _) = written(folder.path(), "newer", |policy| policy.algorithm = 9);
-    let (crossed, _) = written(folder.path(), "crossed", |policy| policy.families[0].review = 6_000);
-    let (wanting, _) = written(folder.path(), "wanting", |policy| {
+    let (unknown_algorithm, _) = write_policy(folder.path(), "newer", |policy| policy.algorithm = 9);
+    let (inverted_thresholds, _) = write_policy(folder.path(), "crossed", |policy| policy.families[0].review = 6_000);
+    let (needs_missing_sensor, _) = write_policy(folder.path(), "wanting", |policy| {
         policy.required[0].modality = portcullis_domain::evidence::Modality::Nqr;
     });
     let unknown = "0".repeat(64);
-    for (arguments, code, said) in [
-        (["activate", &unread], 1, "algorithm"),
-        (["activate", &crossed], 1, "families.narcotics.review"),
-        (["activate", &wanting], 6, "policy.required[0]"),
+    for (arguments, code, expected) in [
+        (["activate", &unknown_algorithm], 1, "algorithm"),
+        (["activate", &inverted_thresholds], 1, "families.narcotics.review"),
+        (["activate", &needs_missing_sensor], 6, "policy.required[0]"),
         (["activate", "nowhere.toml"], 1, "nowhere.toml"),
         (["activate", &unknown], 5, "UNKNOWN_POLICY"),
         (["show", "0123456789"], 5, "policy ls"),
@@ -135,8 +145,8 @@ async fn what_cannot_be_done_says_why_and_where() {
             (Some(code), ""),
             "{arguments:?} {refused:?}"
         );
-        assert!(refused.stderr.contains(said), "{arguments:?}: {}", refused.stderr);
+        assert!(refused.stderr.contains(expected), "{arguments:?}: {}", refused.stderr);
     }
-    let listed = policy(&cluster, &["ls"]).await.good();
+    let listed = policy(&cluster, &["ls"]).await.ok_json();
     assert_eq!(listed["policies"].as_array().unwrap().len(), 1, "{listed}");
 }

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused, run};
 use crate::support::{eventually, free_port, program};
+use crate::tls_cluster::{Port, assert_denied, run};
 
 const DECLARATION: &str = include_str!("../../../docs/samples/declaration.xml");
 const NAME: &str = "Quillfeather Trading GmbH";
-const NUMBER: &str = "DE99887766";
+const TRADER_ID: &str = "DE99887766";
 const OTHER: &str = "Bluebell Foods";
 const SYSTEM: &str = "system-tos-1";
 /// An officer and privacy officer.
@@ -28,7 +28,10 @@ fn declaration(port: &Port, container: &str, importer: &str) -> String {
 }
 
 async fn announce(port: &Port, file: &str) -> Value {
-    port.by(SYSTEM, &["announce", "--declaration", file]).await.good()["announced"][0].clone()
+    port.run_as(SYSTEM, &["announce", "--declaration", file])
+        .await
+        .ok_json()["announced"][0]
+        .clone()
 }
 
 /// Returns the name of each importer entry, or the entry's state if the name is not stored.
@@ -86,8 +89,8 @@ fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
 }
 
 async fn erase(port: &Port) -> Value {
-    let reason = format!("request by {NAME}, {NUMBER}");
-    port.by(
+    let reason = format!("request by {NAME}, {TRADER_ID}");
+    port.run_as(
         BEN,
         &[
             "privacy",
@@ -99,31 +102,31 @@ async fn erase(port: &Port) -> Value {
         ],
     )
     .await
-    .good()
+    .ok_json()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_proofs_still_verify() {
-    let mut port = Port::found_with_short_timeouts().await;
+async fn erasure_reaches_every_node_despite_downtime_and_proofs_still_verify() {
+    let mut port = Port::launch_with_short_timeouts().await;
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "officer", &[]).await;
-    refused(
+    assert_denied(
         &port
-            .by("person-ana", &["privacy", "erase", NAME, "--reason", "x"])
+            .run_as("person-ana", &["privacy", "erase", NAME, "--reason", "x"])
             .await,
         "privacy-officer",
     );
     port.grant("person/ben", "privacy-officer", &[]).await;
 
-    let trader = format!("<ID>{NUMBER}</ID><Name>{NAME}</Name>");
+    let trader = format!("<ID>{TRADER_ID}</ID><Name>{NAME}</Name>");
     let file = declaration(&port, "MSKU1234565", &trader);
     let first = announce(&port, &file).await;
     assert_eq!(announce(&port, &file).await["entry"], first["entry"]);
     let unchanged = port
-        .by(SYSTEM, &["inspection", "amend", "MSKU1234565", "--declaration", &file])
+        .run_as(SYSTEM, &["inspection", "amend", "MSKU1234565", "--declaration", &file])
         .await
-        .good();
+        .ok_json();
     assert_eq!(
         unchanged["entry"],
         Value::Null,
@@ -135,60 +138,60 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
         &declaration(&port, "CSQU3054383", &format!("<Name>{OTHER}</Name>")),
     )
     .await;
-    let because = format!("{} cancelled", NAME.to_uppercase());
-    port.by(SYSTEM, &["inspection", "withdraw", "TEMU3412100", "--reason", &because])
+    let reason = format!("{} cancelled", NAME.to_uppercase());
+    port.run_as(SYSTEM, &["inspection", "withdraw", "TEMU3412100", "--reason", &reason])
         .await
-        .good();
+        .ok_json();
     let tip = format!("same driver as {NAME}");
-    port.by(BEN, &["hold", "place", "CSQU3054383", "--reason", &tip])
+    port.run_as(BEN, &["hold", "place", "CSQU3054383", "--reason", &tip])
         .await
-        .good();
-    port.by(BEN, &["privacy", "hold", "TEMU3412100", "--reason", &because])
+        .ok_json();
+    port.run_as(BEN, &["privacy", "hold", "TEMU3412100", "--reason", &reason])
         .await
-        .good();
+        .ok_json();
 
-    refused(
-        &port.by(SYSTEM, &["privacy", "parties", "MSKU1234565"]).await,
+    assert_denied(
+        &port.run_as(SYSTEM, &["privacy", "parties", "MSKU1234565"]).await,
         "NOT_PERMITTED",
     );
-    let parties = async |port: &Port, container| port.by(BEN, &["privacy", "parties", container]).await.good();
-    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [NUMBER, NAME]);
-    let found = port.by(BEN, &["privacy", "search", "QUILL"]).await.good();
+    let parties = async |port: &Port, container| port.run_as(BEN, &["privacy", "parties", container]).await.ok_json();
+    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [TRADER_ID, NAME]);
+    let found = port.run_as(BEN, &["privacy", "search", "QUILL"]).await.ok_json();
     let trader = &found["traders"][0];
     assert_eq!(
         (&trader["name"], trader["visits"].as_array().unwrap().len()),
         (&json!(NAME), 2),
         "{found}"
     );
-    let export = port.by(BEN, &["privacy", "export", NAME]).await.good();
+    let export = port.run_as(BEN, &["privacy", "export", NAME]).await.ok_json();
     let texts = Vec::from_iter(
         export["records"]
             .as_array()
             .unwrap()
             .iter()
-            .map(|one| one["text"].as_str().unwrap()),
+            .map(|record| record["text"].as_str().unwrap()),
     );
     assert!(
-        texts.len() == 7 && texts.contains(&&*tip) && texts.contains(&NUMBER),
+        texts.len() == 7 && texts.contains(&&*tip) && texts.contains(&TRADER_ID),
         "{export}"
     );
-    let looks = port.by("person-ana", &["access", "looks"]).await.stdout;
+    let access_log = port.run_as("person-ana", &["access", "looks"]).await.stdout;
     assert!(
         ["parties", "party-search", "export"]
             .iter()
-            .all(|what| looks.contains(what)),
-        "{looks}"
+            .all(|kind| access_log.contains(kind)),
+        "{access_log}"
     );
 
     let data = [1, 2, 3].map(|node| PathBuf::from(port.path(&format!("data-{node}"))));
     let backup = format!("file://{}", port.path("backups"));
     std::fs::create_dir(port.path("backups")).unwrap();
-    port.by(
+    port.run_as(
         "node-1",
         &["cluster", "backup", "--data-dir", &port.path("data-1"), "--to", &backup],
     )
     .await
-    .good();
+    .ok_json();
     for data in &data {
         let files = files_with(data, "Quillfeather");
         assert!(
@@ -199,7 +202,9 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
 
     let counts = |parties, notes| json!({ "parties": parties, "hits": 0, "notes": notes, "photos": 0, "documents": 1 });
     let open = json!([first["inspection"], mentioning["inspection"]]);
-    let unforced = port.by(BEN, &["privacy", "erase", NAME, "--reason", "request"]).await;
+    let unforced = port
+        .run_as(BEN, &["privacy", "erase", NAME, "--reason", "request"])
+        .await;
     assert_eq!(unforced.code, Some(6), "{unforced:?}");
     let unforced = unforced.json();
     assert_eq!(
@@ -208,24 +213,24 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
         "{unforced}"
     );
     assert!(unforced["next_step"].as_str().unwrap().contains("--force"));
-    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [NUMBER, NAME]);
+    assert_eq!(importer(&parties(&port, "MSKU1234565").await), [TRADER_ID, NAME]);
 
     // Force overrides the open inspections, but not the legal hold.
     port.nodes[2].kill().await.unwrap();
-    let partly = erase(&port).await;
-    assert_eq!(partly["forced"], open, "{partly}");
+    let partial = erase(&port).await;
+    assert_eq!(partial["forced"], open, "{partial}");
     assert_eq!(
-        (&partly["erased"], &partly["kept"]),
+        (&partial["erased"], &partial["kept"]),
         (&counts(2, 1), &counts(2, 0)),
-        "{partly}"
+        "{partial}"
     );
-    assert_eq!(importer(&parties(&port, "TEMU3412100").await), [NUMBER, NAME]);
-    port.by(
+    assert_eq!(importer(&parties(&port, "TEMU3412100").await), [TRADER_ID, NAME]);
+    port.run_as(
         BEN,
         &["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"],
     )
     .await
-    .good();
+    .ok_json();
     let rest = erase(&port).await;
     assert_eq!(rest["erased"], counts(2, 0), "{rest}");
     assert!(
@@ -236,31 +241,28 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
     announce(&port, &declaration(&port, "MSCU6639870", "<Name>Latecomer Ltd</Name>")).await;
 
     port.nodes[2] = port.node(3, true);
-    eventually(
-        "every node confirms the erasure, and node 3 catches up",
-        async || {
-            let again = erase(&port).await;
-            let done = again["unconfirmed_nodes"] == json!([])
-                && !files_with(&data[2].join("personal"), "Latecomer").is_empty();
-            done.then_some(()).ok_or(again.to_string())
-        },
-    )
+    eventually("every node confirms the erasure, and node 3 catches up", async || {
+        let again = erase(&port).await;
+        let done =
+            again["unconfirmed_nodes"] == json!([]) && !files_with(&data[2].join("personal"), "Latecomer").is_empty();
+        done.then_some(()).ok_or(again.to_string())
+    })
     .await;
     let bundle = port.path("debug.tar.gz");
-    port.by("person-ana", &["debug", "bundle", "--to", &bundle])
+    port.run_as("person-ana", &["debug", "bundle", "--to", &bundle])
         .await
-        .good();
+        .ok_json();
     let others = [bundle, port.path("log-1"), port.path("log-2"), port.path("log-3")].map(PathBuf::from);
     for path in data.iter().chain(&others) {
-        for text in ["Quillfeather", NUMBER] {
+        for text in ["Quillfeather", TRADER_ID] {
             assert_eq!(files_with(path, text), Vec::<PathBuf>::new(), "{text}");
         }
     }
     assert_eq!(importer(&parties(&port, "MSKU1234565").await), ["erased", "erased"]);
     assert_eq!(importer(&parties(&port, "CSQU3054383").await), [OTHER]);
-    let proof = port.by(BEN, &["log", "proof", &first["entry"].to_string()]).await;
+    let proof = port.run_as(BEN, &["log", "proof", &first["entry"].to_string()]).await;
     std::fs::write(port.path("proof"), proof.stdout).unwrap();
-    run(&["log", "verify", &port.path("proof")]).await.good();
+    run(&["log", "verify", &port.path("proof")]).await.ok_json();
 
     a_restored_cluster_has_the_names_and_they_expire(&port, &backup).await;
 }
@@ -283,7 +285,7 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
         "--address",
         &address,
     ];
-    run(&restore).await.good();
+    run(&restore).await.ok_json();
     std::fs::write(
         &config,
         format!("[node]\nid = 9\ndata_dir = {data:?}\nlisten = {address:?}\n"),
@@ -295,24 +297,24 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
         .stderr(log)
         .spawn()
         .unwrap();
-    let ask = async |words: &[&str]| run(&[words, &["--endpoint", &address]].concat()).await;
-    let shows = async |container, expected: [&str; 2]| {
+    let run_restored = async |args: &[&str]| run(&[args, &["--endpoint", &address]].concat()).await;
+    let wait_for_importer = async |container, expected: [&str; 2]| {
         eventually("the parties are as expected", async || {
-            let shown = ask(&["privacy", "parties", container]).await;
+            let shown = run_restored(&["privacy", "parties", container]).await;
             (shown.code == Some(0) && importer(&shown.json()) == expected)
                 .then_some(())
                 .ok_or(format!("{shown:?}"))
         })
         .await;
     };
-    shows("TEMU3412100", [NUMBER, NAME]).await;
-    ask(&["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"])
+    wait_for_importer("TEMU3412100", [TRADER_ID, NAME]).await;
+    run_restored(&["privacy", "hold", "TEMU3412100", "--lift", "--reason", "case closed"])
         .await
-        .good();
-    ask(&["privacy", "retention", "--days", "0", "--reason", "keep nothing"])
+        .ok_json();
+    run_restored(&["privacy", "retention", "--days", "0", "--reason", "keep nothing"])
         .await
-        .good();
-    shows("TEMU3412100", ["erased", "erased"]).await;
+        .ok_json();
+    wait_for_importer("TEMU3412100", ["erased", "erased"]).await;
     // This container's inspection is still open, so its parties are retained.
-    shows("MSKU1234565", [NUMBER, NAME]).await;
+    wait_for_importer("MSKU1234565", [TRADER_ID, NAME]).await;
 }

@@ -40,7 +40,7 @@ async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusio
     .await;
     let endpoint = demo.endpoints[1].trim_start_matches("http://").to_owned();
     let arguments = ["--endpoint", &endpoint, "--container", "CSQU3054383", "--timeout", "50"];
-    let lines = Script::start(&python, "client.py", &arguments).end().await;
+    let lines = Script::start(&python, "client.py", &arguments).finish().await;
     assert_eq!(lines[0]["announced"], "CSQU3054383");
     let kinds: Vec<&str> = lines[1..].iter().map(|line| line["kind"].as_str().unwrap()).collect();
     assert_eq!(
@@ -50,13 +50,13 @@ async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusio
     );
     let entries: Vec<u64> = lines[1..].iter().map(|line| line["entry"].as_u64().unwrap()).collect();
     assert!(entries.is_sorted_by(|a, b| a < b), "{entries:?}");
-    let (ended, _) = demo.interrupt().await;
-    assert!(ended.success());
+    let (exit_status, _) = demo.interrupt().await;
+    assert!(exit_status.success());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_its_lane_dies() {
+async fn python_device_completes_a_pass_across_a_lane_failover() {
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
@@ -93,15 +93,15 @@ async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_
     ];
     let mut device = Script::start(&python, "device.py", &arguments);
     let (background, half_a_pass) = ("0.5 400 1\n".repeat(20), "0.2 150 0\n".repeat(15));
-    device.hear(&format!("{background}\n{half_a_pass}")).await;
-    cluster.at_stage(1, inspection, pb::Stage::InPass).await;
+    device.write_stdin(&format!("{background}\n{half_a_pass}")).await;
+    cluster.wait_for_stage(1, inspection, pb::Stage::InPass).await;
     cluster.node(2).kill().await;
-    device.hear(&half_a_pass).await;
+    device.write_stdin(&half_a_pass).await;
 
-    let said = device.end().await;
-    let attached: Vec<&str> = said.iter().filter_map(|line| line["attached"].as_str()).collect();
+    let output = device.finish().await;
+    let attached: Vec<&str> = output.iter().filter_map(|line| line["attached"].as_str()).collect();
     assert_eq!(attached, [&first, &second], "the device follows its lane");
-    let order = said.last().unwrap();
+    let order = output.last().unwrap();
     assert_eq!(
         (&order["inspection"], &order["samples"]),
         (&inspection.into(), &30.into())
@@ -148,7 +148,7 @@ impl Script {
         Self(child.unwrap())
     }
 
-    pub(super) async fn hear(&mut self, lines: &str) {
+    pub(super) async fn write_stdin(&mut self, lines: &str) {
         self.0
             .stdin
             .as_mut()
@@ -159,7 +159,7 @@ impl Script {
     }
 
     /// Closes stdin, waits for a successful exit, and returns the JSON lines that the script printed.
-    pub(super) async fn end(self) -> Vec<Value> {
+    pub(super) async fn finish(self) -> Vec<Value> {
         let output = timeout(Duration::from_secs(60), self.0.wait_with_output())
             .await
             .expect("the script ends")

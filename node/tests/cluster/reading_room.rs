@@ -5,10 +5,10 @@ use std::fs;
 use portcullis_config::{policy_from_toml, policy_to_toml};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused, run};
-use crate::scanners::{Site, announce, by, case_when, images};
-use crate::security::{curl, has};
+use crate::scanners::{Site, announce, images, run_as, wait_for_case};
+use crate::security::{curl, has_program};
 use crate::support::{eventually, test_data};
+use crate::tls_cluster::{Port, assert_denied, run};
 
 const AUDITOR: &str = "person-ana";
 const SENIOR: &str = "person-ben";
@@ -20,7 +20,7 @@ const TERMINAL: &str = "system-tos-1";
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
 const SUSPICIOUS: &str = "suspicious --mark 4,55,9,90:slab<b> --remark Stirnwand";
 
-async fn staff(port: &Port) {
+async fn set_up_users(port: &Port) {
     for name in ["ida", "jon"] {
         port.issue(&port.path("pki"), "person", name).await;
     }
@@ -41,44 +41,44 @@ async fn activate(port: &Port, second_read_ppm: u32, timeout_s: u32) {
     (section.second_read_ppm, section.timeout_s) = (second_read_ppm, timeout_s);
     let file = port.path("policy.toml");
     fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    by(port, AUDITOR, &format!("policy activate {file} --reason test"))
+    run_as(port, AUDITOR, &format!("policy activate {file} --reason test"))
         .await
-        .good();
+        .ok_json();
 }
 
 /// Retries a command until it succeeds and its JSON output satisfies `predicate`.
-async fn when(port: &Port, who: &str, line: &str, holds: impl Fn(&Value) -> bool) -> Value {
+async fn run_until(port: &Port, user: &str, line: &str, predicate: impl Fn(&Value) -> bool) -> Value {
     eventually(line, async || {
-        let done = by(port, who, line).await;
-        let shown = (done.code == Some(0)).then(|| done.json());
-        shown.filter(&holds).ok_or_else(|| format!("{done:?}"))
+        let output = run_as(port, user, line).await;
+        let shown = (output.code == Some(0)).then(|| output.json());
+        shown.filter(&predicate).ok_or_else(|| format!("{output:?}"))
     })
     .await
 }
 
-async fn current(port: &Port, who: &str) -> Value {
-    when(port, who, "images next", |shown| shown["work"]["tasks"][0].is_object()).await["work"]["tasks"][0].take()
+async fn current_task(port: &Port, user: &str) -> Value {
+    run_until(port, user, "images next", |shown| shown["work"]["tasks"][0].is_object()).await["work"]["tasks"][0].take()
 }
 
 /// Submits verdicts for `count` images, sending each twice to check idempotency.
-async fn read(port: &Port, who: &str, count: usize, suspected: &[&String]) {
+async fn review_images(port: &Port, user: &str, count: usize, suspected: &[&String]) {
     for _ in 0..count {
-        let task = current(port, who).await;
+        let task = current_task(port, user).await;
         let is_suspected = suspected
             .iter()
             .any(|number| task["inspection"]["equipment_id"] == **number);
         let (review, verdict) = (&task["review"], if is_suspected { SUSPICIOUS } else { "clear" });
-        let line = format!("images verdict {review} {verdict} --request-id {who}-{review}");
-        let first = when(port, who, &line, |_| true).await;
-        let again = when(port, who, &line, |shown| shown["work"].is_object()).await;
+        let line = format!("images verdict {review} {verdict} --request-id {user}-{review}");
+        let first = run_until(port, user, &line, |_| true).await;
+        let again = run_until(port, user, &line, |shown| shown["work"].is_object()).await;
         assert_eq!(first["entry"], again["entry"]);
         assert_ne!(again["work"]["tasks"][0]["review"], *review);
     }
 }
 
 /// Calls a method as JSON over HTTPS.
-async fn call(port: &Port, who: &str, method: &str, request: Value) -> Value {
-    let (identity, body) = (port.path(&format!("{who}.pem")), request.to_string());
+async fn call(port: &Port, user: &str, method: &str, request: Value) -> Value {
+    let (identity, body) = (port.path(&format!("{user}.pem")), request.to_string());
     let url = format!("https://{}/portcullis.v1.{method}", port.addresses[0]);
     eventually(method, async || {
         let text = curl(
@@ -97,12 +97,12 @@ async fn call(port: &Port, who: &str, method: &str, request: Value) -> Value {
         let response = text
             .split_once("\r\n\r\n")
             .and_then(|(_, body)| serde_json::from_str::<Value>(body).ok());
-        response.filter(|one| one["code"] != "unavailable").ok_or(text)
+        response.filter(|value| value["code"] != "unavailable").ok_or(text)
     })
     .await
 }
 
-async fn assert_no_verdict_is_told(port: &Port, who: &str, container: &str) {
+async fn assert_verdict_is_hidden(port: &Port, user: &str, container: &str) {
     for line in [
         &format!("inspection show {container}"),
         "events tail --no-follow",
@@ -110,24 +110,24 @@ async fn assert_no_verdict_is_told(port: &Port, who: &str, container: &str) {
         "queue",
         "alarm ls",
     ] {
-        let shown = by(port, who, line).await;
+        let shown = run_as(port, user, line).await;
         assert_eq!(shown.code, Some(0), "{shown:?}");
         for secret in ["suspicious", "slab<b>", "Stirnwand", "\"marks\""] {
             assert!(
                 !shown.stdout.contains(secret),
-                "{who} finds {secret} in `{line}`: {}",
+                "{user} finds {secret} in `{line}`: {}",
                 shown.stdout
             );
         }
     }
 }
 
-fn figure(report: &Value, section: &str, analyst: &str, column: &str) -> Value {
+fn report_cell(report: &Value, section: &str, analyst: &str, column: &str) -> Value {
     let with_id = |list: &Value, id: &str| {
         list.as_array()
             .unwrap()
             .iter()
-            .find(|one| one["id"] == id)
+            .find(|item| item["id"] == id)
             .unwrap()
             .clone()
     };
@@ -140,11 +140,11 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     let Some(data) = test_data("reading_room") else {
         return;
     };
-    if !has("curl").await {
+    if !has_program("curl").await {
         return;
     }
-    let mut port = Port::found().await;
-    staff(&port).await;
+    let mut port = Port::launch().await;
+    set_up_users(&port).await;
     port.grant("person/ida", "image-analyst", &[]).await;
     activate(&port, 1_000_000, 600).await;
     let numbers = [
@@ -163,23 +163,26 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     let _gateway = site.start(&port, &port.addresses);
     let mut ordinary = Vec::new();
     for number in &numbers {
-        let case = case_when(&port, number, |case| case["conclusion"].is_object()).await;
+        let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert_eq!(case["may_leave"], false);
         ordinary.extend(case["release_gate"][1].is_null().then_some(number));
     }
-    let [honest, disputed, loaded, ..] = ordinary[..] else {
+    let [compliant, disputed, contraband, ..] = ordinary[..] else {
         panic!("too few containers are blocked only by image review: {ordinary:?}")
     };
-    assert!(!by(&port, SENIOR, "queue").await.stdout.contains(honest));
+    assert!(!run_as(&port, SENIOR, "queue").await.stdout.contains(compliant));
 
-    by(&port, IDA, "images start").await.good();
-    read(&port, IDA, numbers.len(), &[disputed, loaded]).await;
-    assert_no_verdict_is_told(&port, JON, loaded).await;
-    let show = format!("images show {loaded}");
-    assert_eq!(by(&port, JON, &show).await.good()["reviews"][0]["readings"], json!([]));
-    let report = by(&port, SENIOR, "report analysts").await.good();
-    assert_eq!(figure(&report, "analyst_volume", "all analysts", "images"), 0);
-    let events = by(&port, JON, "events tail --no-follow").await.stdout;
+    run_as(&port, IDA, "images start").await.ok_json();
+    review_images(&port, IDA, numbers.len(), &[disputed, contraband]).await;
+    assert_verdict_is_hidden(&port, JON, contraband).await;
+    let show = format!("images show {contraband}");
+    assert_eq!(
+        run_as(&port, JON, &show).await.ok_json()["reviews"][0]["readings"],
+        json!([])
+    );
+    let report = run_as(&port, SENIOR, "report analysts").await.ok_json();
+    assert_eq!(report_cell(&report, "analyst_volume", "all analysts", "images"), 0);
+    let events = run_as(&port, JON, "events tail --no-follow").await.stdout;
     let first: Value =
         serde_json::from_str(events.lines().find(|line| line.contains("\"image_read\"")).unwrap()).unwrap();
     for (method, key, bytes) in [
@@ -187,43 +190,45 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         ("GetProof", "entry", "leaf"),
         ("GetEntries", "from", "leaves"),
     ] {
-        for (who, gets) in [(JON, false), (AUDITOR, true)] {
+        for (user, is_visible) in [(JON, false), (AUDITOR, true)] {
             let response = call(
                 &port,
-                who,
+                user,
                 &format!("LogService/{method}"),
                 json!({ key: first["entry"] }),
             )
             .await;
             assert_eq!(
                 response.get(bytes).is_some_and(|bytes| bytes != ""),
-                gets,
-                "{who}, {method}: {response}"
+                is_visible,
+                "{user}, {method}: {response}"
             );
         }
     }
 
     // The second analyst stays on duty, with the same image, across a leader failure.
-    by(&port, JON, "images start").await.good();
-    let before = current(&port, JON).await;
-    let leader = by(&port, AUDITOR, "cluster status").await.json()["leader"]
+    run_as(&port, JON, "images start").await.ok_json();
+    let before = current_task(&port, JON).await;
+    let leader = run_as(&port, AUDITOR, "cluster status").await.json()["leader"]
         .as_u64()
         .unwrap() as usize;
     port.nodes[leader - 1].kill().await.unwrap();
-    assert_eq!(current(&port, JON).await, before);
-    read(&port, JON, numbers.len(), &[loaded]).await;
-    case_when(&port, honest, |case| case["may_leave"] == true).await;
-    case_when(&port, loaded, |case| {
+    assert_eq!(current_task(&port, JON).await, before);
+    review_images(&port, JON, numbers.len(), &[contraband]).await;
+    wait_for_case(&port, compliant, |case| case["may_leave"] == true).await;
+    wait_for_case(&port, contraband, |case| {
         case["release_gate"][0]["kind"] == "suspicious_image"
     })
     .await;
-    assert!(by(&port, SENIOR, "queue").await.stdout.contains(loaded));
+    assert!(run_as(&port, SENIOR, "queue").await.stdout.contains(contraband));
 
     // A terminal cannot distinguish a suspicious container from one that is still waiting.
-    assert_no_verdict_is_told(&port, TERMINAL, loaded).await;
+    assert_verdict_is_hidden(&port, TERMINAL, contraband).await;
     let mut public = Vec::new();
-    for number in [disputed, loaded] {
-        let shown = by(&port, TERMINAL, &format!("inspection show {number}")).await.good();
+    for number in [disputed, contraband] {
+        let shown = run_as(&port, TERMINAL, &format!("inspection show {number}"))
+            .await
+            .ok_json();
         let fields = [
             "stage",
             "may_leave",
@@ -243,36 +248,39 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         "inspection search --tier review",
         "inspection search --tier release",
     ] {
-        let listed = by(&port, TERMINAL, line).await.good().to_string();
-        assert_eq!(listed.contains(disputed), listed.contains(loaded), "{line}");
+        let listed = run_as(&port, TERMINAL, line).await.ok_json().to_string();
+        assert_eq!(listed.contains(disputed), listed.contains(contraband), "{line}");
     }
 
-    assert_eq!(by(&port, IDA, "images status").await.good()["disputes"], json!([]));
-    let room = by(&port, SENIOR, "images status").await.good();
+    assert_eq!(
+        run_as(&port, IDA, "images status").await.ok_json()["disputes"],
+        json!([])
+    );
+    let room = run_as(&port, SENIOR, "images status").await.ok_json();
     assert_eq!([&room["waiting"], &room["disputed"]], [0, 1]);
     let arbitrate = format!("images arbitrate {} clear", room["disputes"][0]["review"]);
-    refused(&by(&port, JON, &arbitrate).await, "senior-officer");
-    by(&port, SENIOR, &arbitrate).await.good();
-    case_when(&port, disputed, |case| case["may_leave"] == true).await;
+    assert_denied(&run_as(&port, JON, &arbitrate).await, "senior-officer");
+    run_as(&port, SENIOR, &arbitrate).await.ok_json();
+    wait_for_case(&port, disputed, |case| case["may_leave"] == true).await;
 
-    let reading = by(&port, JON, &show).await.good()["reviews"][0]["readings"][0].take();
+    let reading = run_as(&port, JON, &show).await.ok_json()["reviews"][0]["readings"][0].take();
     assert_eq!(
         [&reading["by"], &reading["remark"], &reading["marks"][0]["comment"]],
         ["person/ida", "Stirnwand", "slab<b>"]
     );
-    by(&port, JON, &format!("inspection refer {loaded} --reason marked"))
+    run_as(&port, JON, &format!("inspection refer {contraband} --reason marked"))
         .await
-        .good();
-    by(
+        .ok_json();
+    run_as(
         &port,
         JON,
-        &format!("inspection examine {loaded} --method full --found narcotics --goods cocaine"),
+        &format!("inspection examine {contraband} --method full --found narcotics --goods cocaine"),
     )
     .await
-    .good();
-    refused(&by(&port, JON, "report analysts").await, "senior-officer");
-    let report = when(&port, SENIOR, "report analysts", |report| {
-        figure(report, "analyst_outcomes", "all analysts", "hits") == 2
+    .ok_json();
+    assert_denied(&run_as(&port, JON, "report analysts").await, "senior-officer");
+    let report = run_until(&port, SENIOR, "report analysts", |report| {
+        report_cell(report, "analyst_outcomes", "all analysts", "hits") == 2
     })
     .await;
     for (section, column, expected) in [
@@ -282,7 +290,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         ("analyst_agreement", "overturned", [1, 0]),
     ] {
         assert_eq!(
-            ["person/ida", "person/jon"].map(|name| figure(&report, section, name, column)),
+            ["person/ida", "person/jon"].map(|name| report_cell(&report, section, name, column)),
             expected,
             "{column}"
         );
@@ -297,7 +305,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     )
     .await;
     let listed = listed["inspections"].as_array().unwrap();
-    let found = listed.iter().find(|one| one["equipmentId"] == **loaded).unwrap();
+    let found = listed.iter().find(|item| item["equipmentId"] == **contraband).unwrap();
     let review = &found["imageReviews"][0];
     assert_eq!(listed.len(), numbers.len());
     assert_eq!(review["readings"][0]["marks"][0]["mark"]["top"], 5500);
@@ -307,13 +315,13 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     );
 
     let [key, log, case] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
-    fs::write(&key, by(&port, AUDITOR, "log key").await.stdout).unwrap();
-    for (scope, pack) in [(String::new(), &log), (format!(" --case {loaded}"), &case)] {
-        by(&port, AUDITOR, &format!("audit export{scope} --to {pack}"))
+    fs::write(&key, run_as(&port, AUDITOR, "log key").await.stdout).unwrap();
+    for (scope, pack) in [(String::new(), &log), (format!(" --case {contraband}"), &case)] {
+        run_as(&port, AUDITOR, &format!("audit export{scope} --to {pack}"))
             .await
-            .good();
+            .ok_json();
         assert_eq!(
-            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
+            run(&["audit", "verify", pack, "--key", &key]).await.ok_json()["verified"],
             true
         );
     }
@@ -321,25 +329,25 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: image-review"]
-async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with_the_role() {
+async fn analyst_sees_only_allocated_images_until_timeout_or_revocation() {
     const CONTAINER: &str = "MSKU1234565";
-    if !has("curl").await {
+    if !has_program("curl").await {
         return;
     }
-    let port = Port::found().await;
-    staff(&port).await;
+    let port = Port::launch().await;
+    set_up_users(&port).await;
     port.grant("person/ida", "image-analyst", &["--terminal", "T2"]).await;
     activate(&port, 0, 600).await;
     let (site, declaration) = (
         Site::register(&port, "north", "T1").await,
         format!("{SAMPLES}/declaration.xml"),
     );
-    port.by(
+    port.run_as(
         TERMINAL,
         &["announce", "--declaration", &declaration, "--terminal", "T1"],
     )
     .await
-    .good();
+    .ok_json();
     let scan = |name: &str| {
         fs::copy(
             format!("{SAMPLES}/{name}"),
@@ -349,20 +357,28 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
     };
     scan("honest.png");
     let _gateway = site.start(&port, &port.addresses);
-    let case = case_when(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
-    let verdict = |words: &str| format!("images verdict {} {words}", case["image_reviews"][0]["id"]);
+    let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+    let verdict = |args: &str| format!("images verdict {} {args}", case["image_reviews"][0]["id"]);
     let file = async |decode: bool| {
         let request = json!({ "inspection": case["number"], "pass": case["scans"][0]["pass"], "decode": decode });
         call(&port, IDA, "ScanService/GetScanFile", request).await
     };
-    let references = async |who| {
+    let references = async |user| {
         let request = json!({ "inspection": case["number"], "consistency": "CONSISTENCY_QUORUM" });
-        call(&port, who, "ReadingRoomService/ListReferenceImages", request).await
+        call(&port, user, "ReadingRoomService/ListReferenceImages", request).await
     };
 
     // The image belongs to another terminal.
-    assert_eq!(by(&port, IDA, "images start").await.good()["work"]["tasks"], json!([]));
-    assert!(by(&port, IDA, &verdict("clear")).await.stderr.contains("another place"));
+    assert_eq!(
+        run_as(&port, IDA, "images start").await.ok_json()["work"]["tasks"],
+        json!([])
+    );
+    assert!(
+        run_as(&port, IDA, &verdict("clear"))
+            .await
+            .stderr
+            .contains("a different scope")
+    );
     assert_eq!(file(true).await["code"], "permission_denied");
     assert_eq!(references(IDA).await["code"], "permission_denied");
     for line in [
@@ -370,11 +386,11 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
         "queue",
         "images stop --analyst person/jon",
     ] {
-        refused(&by(&port, IDA, line).await, "none of the roles");
+        assert_denied(&run_as(&port, IDA, line).await, "none of the roles");
     }
 
     port.grant("person/ida", "image-analyst", &["--terminal", "T1"]).await;
-    let started = when(&port, IDA, "images start", |shown| {
+    let started = run_until(&port, IDA, "images start", |shown| {
         shown["work"]["tasks"][0].is_object()
     })
     .await;
@@ -383,35 +399,35 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
     assert!(file(true).await["strips"][0].is_object());
     assert_eq!(file(false).await["code"], "permission_denied");
     assert!(
-        by(&port, IDA, &verdict("suspicious"))
+        run_as(&port, IDA, &verdict("suspicious"))
             .await
             .stderr
             .contains("mark at least one place")
     );
-    let looks = by(&port, AUDITOR, "access looks --name person/ida").await;
-    assert!(looks.stdout.contains(CONTAINER), "{looks:?}");
+    let access_log = run_as(&port, AUDITOR, "access looks --name person/ida").await;
+    assert!(access_log.stdout.contains(CONTAINER), "{access_log:?}");
 
-    by(&port, JON, "images start").await.good();
-    by(
+    run_as(&port, JON, "images start").await.ok_json();
+    run_as(
         &port,
         AUDITOR,
         "access revoke person/ida image-analyst --terminal T1 --reason moved",
     )
     .await
-    .good();
-    current(&port, JON).await;
+    .ok_json();
+    current_task(&port, JON).await;
     activate(&port, 0, 1).await;
-    when(&port, JON, "images next", |shown| shown["work"]["on_duty"] == false).await;
-    when(&port, SENIOR, "report analysts", |report| {
-        figure(report, "analyst_volume", "all analysts", "timeouts") == 1
+    run_until(&port, JON, "images next", |shown| shown["work"]["on_duty"] == false).await;
+    run_until(&port, SENIOR, "report analysts", |report| {
+        report_cell(report, "analyst_volume", "all analysts", "timeouts") == 1
     })
     .await;
     // The image has not been reallocated yet, so the late verdict is still accepted.
-    by(&port, JON, &verdict("clear")).await.good();
-    case_when(&port, CONTAINER, |case| case["may_leave"] == true).await;
+    run_as(&port, JON, &verdict("clear")).await.ok_json();
+    wait_for_case(&port, CONTAINER, |case| case["may_leave"] == true).await;
 
     scan("hidden.png");
-    case_when(&port, CONTAINER, |case| {
+    wait_for_case(&port, CONTAINER, |case| {
         case["may_leave"] == false && case["image_reviews"][1]["state"] == "waiting"
     })
     .await;
@@ -421,16 +437,16 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
 
     // When a scan is reassigned to another container, its verdict and comment move with it.
     activate(&port, 0, 600).await;
-    by(&port, JON, "images start").await.good();
-    read(&port, JON, 1, &[&CONTAINER.to_owned()]).await;
-    by(
+    run_as(&port, JON, "images start").await.ok_json();
+    review_images(&port, JON, 1, &[&CONTAINER.to_owned()]).await;
+    run_as(
         &port,
         SENIOR,
         &format!("scanner identify {CONTAINER} CSQU3054383 --scan 2"),
     )
     .await
-    .good();
-    let moved = by(&port, SENIOR, "images show CSQU3054383").await.good()["reviews"][0].take();
+    .ok_json();
+    let moved = run_as(&port, SENIOR, "images show CSQU3054383").await.ok_json()["reviews"][0].take();
     assert_eq!(
         [&moved["outcome"], &moved["readings"][0]["marks"][0]["comment"]],
         ["suspicious", "slab<b>"]

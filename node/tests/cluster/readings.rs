@@ -8,14 +8,16 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
-use portcullis_wire::kept::decode_kept;
+use portcullis_wire::kept::readings_to_blob;
 use serde_json::{Value, json};
 use tonic::{Code, Status};
 
-use crate::support::{Cluster, Finished, Refused, concluded, deadline, eventually, full_lane, left, portcullis};
+use crate::support::{
+    Cluster, CommandOutput, Refused, announce_and_scan, deadline, eventually, full_lane, portcullis, release_and_depart,
+};
 
-const CALL: Duration = Duration::from_secs(5);
-const RUN: Duration = Duration::from_secs(60);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn visits(count: u32) -> Vec<Visit> {
     PortPlan::new(7, count, PortOptions::for_terminal("T1").unwrap())
@@ -24,17 +26,17 @@ fn visits(count: u32) -> Vec<Visit> {
 }
 
 /// Fetches readings from `node`. With `local_only`, the node reads only its own disk.
-async fn get(cluster: &Cluster, node: u64, target: Target, here: bool) -> Result<Vec<pb::SignedReading>, Status> {
+async fn get(cluster: &Cluster, node: u64, target: Target, local_only: bool) -> Result<Vec<pb::SignedReading>, Status> {
     let request = pb::GetReadingRequest {
         target: Some(target),
-        here,
+        here: local_only,
     };
     let mut client = ReadingServiceClient::new(cluster.nodes[&node].channel.clone());
-    let mut answers = client.get_reading(deadline(request, CALL)).await?.into_inner();
+    let mut responses = client.get_reading(deadline(request, RPC_TIMEOUT)).await?.into_inner();
     let (mut readings, mut count) = (Vec::new(), 0);
-    while let Some(answer) = answers.message().await? {
-        count = answer.count as usize;
-        readings.extend(answer.readings);
+    while let Some(response) = responses.message().await? {
+        count = response.count as usize;
+        readings.extend(response.readings);
     }
     assert_eq!(readings.len(), count);
     Ok(readings)
@@ -58,7 +60,7 @@ async fn holders(cluster: &Cluster, digest: Digest) -> Vec<u64> {
         let target = Target::Digest(digest.0.to_vec().into());
         match get(cluster, node, target, true).await {
             Ok(readings) => {
-                assert_eq!(Digest::of(&decode_kept(&readings)), digest);
+                assert_eq!(Digest::of(&readings_to_blob(&readings)), digest);
                 holders.push(node);
             }
             Err(status) => assert_eq!(status.code(), Code::NotFound, "{status}"),
@@ -68,7 +70,7 @@ async fn holders(cluster: &Cluster, digest: Digest) -> Vec<u64> {
 }
 
 /// Waits until each digest is stored on at least two nodes.
-async fn doubled(cluster: &Cluster, digests: &[Digest]) {
+async fn wait_until_replicated(cluster: &Cluster, digests: &[Digest]) {
     eventually("all readings are on two nodes", async || {
         for digest in digests {
             let holders = holders(cluster, *digest).await;
@@ -81,25 +83,25 @@ async fn doubled(cluster: &Cluster, digests: &[Digest]) {
     .await;
 }
 
-async fn run(cluster: &Cluster, at: u64, words: &[&str]) -> Finished {
-    let endpoint = cluster.endpoint(at);
-    let mut arguments = words.to_vec();
+async fn run(cluster: &Cluster, node: u64, command: &[&str]) -> CommandOutput {
+    let endpoint = cluster.endpoint(node);
+    let mut arguments = command.to_vec();
     arguments.extend(["--endpoint", &endpoint, "-o", "json", "--timeout", "30s"]);
-    portcullis(&arguments, RUN).await
+    portcullis(&arguments, COMMAND_TIMEOUT).await
 }
 
-fn text(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_after_the_other() {
+async fn readings_are_replicated_by_conclusion_and_survive_replacing_every_node() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut all = Vec::new();
     let mut inspections = Vec::new();
     for (boot, visit) in (1..).zip(visits(4)) {
-        let inspection = concluded(&cluster, &visit, boot).await;
+        let inspection = announce_and_scan(&cluster, &visit, boot).await;
         let digests = digests(&inspection);
         assert!(digests.len() >= 3, "{inspection:?}");
         for digest in &digests {
@@ -117,57 +119,63 @@ async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_
         cluster.node(lost).kill().await;
         cluster.nodes.remove(&lost);
         let new = cluster.join(&format!("instead-of-{lost}"), 1).await;
-        let done = run(&cluster, 1, &["cluster", "remove", &lost.to_string()]).await.good();
-        assert_eq!(done["readings"]["lost"], 0, "{done}");
-        doubled(&cluster, &all).await;
+        let removal = run(&cluster, 1, &["cluster", "remove", &lost.to_string()])
+            .await
+            .ok_json();
+        assert_eq!(removal["readings"]["lost"], 0, "{removal}");
+        wait_until_replicated(&cluster, &all).await;
         cluster.ready().await;
         assert!(cluster.ids().contains(&new));
     }
 
     // Removing a live node must not lose readings either.
-    let done = run(&cluster, 4, &["cluster", "remove", "1"]).await.good();
+    let removal = run(&cluster, 4, &["cluster", "remove", "1"]).await.ok_json();
     assert_eq!(
-        (&done["left"], &done["readings"]["lost"]),
+        (&removal["left"], &removal["readings"]["lost"]),
         (&true.into(), &0.into()),
-        "{done}"
+        "{removal}"
     );
-    let mut gone = cluster.nodes.remove(&1).unwrap();
-    assert!(!gone.ended().await, "a removed node stops itself");
-    doubled(&cluster, &all).await;
-    let status = run(&cluster, 5, &["cluster", "status"]).await.good();
+    let mut removed_node = cluster.nodes.remove(&1).unwrap();
+    assert!(!removed_node.wait_for_exit().await, "a removed node stops itself");
+    wait_until_replicated(&cluster, &all).await;
+    let status = run(&cluster, 5, &["cluster", "status"]).await.ok_json();
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
         (&0.into(), &0.into())
     );
 
-    the_command_line_saves_them(&cluster, &inspections[0]).await;
-    what_is_not_there_is_refused(&cluster, &inspections[0]).await;
+    cli_saves_readings(&cluster, &inspections[0]).await;
+    requests_for_missing_readings_fail(&cluster, &inspections[0]).await;
 }
 
-async fn the_command_line_saves_them(cluster: &Cluster, inspection: &pb::Inspection) {
+async fn cli_saves_readings(cluster: &Cluster, inspection: &pb::Inspection) {
     let folder = tempfile::tempdir().unwrap();
-    let to = folder.path().join("saved");
+    let output_dir = folder.path().join("saved");
     let number = inspection.number.to_string();
-    let saved = run(cluster, 4, &["inspection", "readings", &number, "--to", text(&to)])
-        .await
-        .good();
+    let saved = run(
+        cluster,
+        4,
+        &["inspection", "readings", &number, "--to", path_str(&output_dir)],
+    )
+    .await
+    .ok_json();
     let files = saved["saved"].as_array().unwrap();
     assert_eq!(files.len(), digests(inspection).len(), "{saved}");
-    for one in files {
-        let kept = std::fs::read(to.join(one["files"][0].as_str().unwrap())).unwrap();
-        assert_eq!(Digest::of(&kept).to_string(), one["sha256"].as_str().unwrap());
-        let lines = std::fs::read_to_string(to.join(one["files"][1].as_str().unwrap())).unwrap();
+    for entry in files {
+        let bytes = std::fs::read(output_dir.join(entry["files"][0].as_str().unwrap())).unwrap();
+        assert_eq!(Digest::of(&bytes).to_string(), entry["sha256"].as_str().unwrap());
+        let lines = std::fs::read_to_string(output_dir.join(entry["files"][1].as_str().unwrap())).unwrap();
         let readings: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        assert_eq!(readings.len() as u64, one["readings"].as_u64().unwrap());
-        assert!(readings.iter().all(|reading| reading["device"] == one["device"]));
+        assert_eq!(readings.len() as u64, entry["readings"].as_u64().unwrap());
+        assert!(readings.iter().all(|reading| reading["device"] == entry["device"]));
     }
 }
 
-async fn what_is_not_there_is_refused(cluster: &Cluster, inspection: &pb::Inspection) {
+async fn requests_for_missing_readings_fail(cluster: &Cluster, inspection: &pb::Inspection) {
     let device = inspection
         .evidence
         .iter()
-        .find_map(|one| one.readings.as_ref())
+        .find_map(|item| item.readings.as_ref())
         .unwrap()
         .device
         .clone();
@@ -201,13 +209,13 @@ async fn what_is_not_there_is_refused(cluster: &Cluster, inspection: &pb::Inspec
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
+async fn unreplicated_readings_are_reported_and_copied_to_a_new_node() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let visits = visits(2);
-    let inspection = concluded(&cluster, &visits[0], 1).await;
+    let inspection = announce_and_scan(&cluster, &visits[0], 1).await;
     let digests = digests(&inspection);
     eventually("the status counts the unreplicated readings", async || {
-        let status = run(&cluster, 1, &["cluster", "status"]).await.good();
+        let status = run(&cluster, 1, &["cluster", "status"]).await.ok_json();
         match status["readings"]["alone"].as_u64() {
             Some(alone) if alone == digests.len() as u64 => Ok(()),
             _ => Err(status["readings"].to_string()),
@@ -215,53 +223,70 @@ async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
     })
     .await;
     cluster.join("second", 1).await;
-    doubled(&cluster, &digests).await;
+    wait_until_replicated(&cluster, &digests).await;
 
     // Both nodes now store the same readings, so a backup of the new node is complete.
-    let (data, to) = (cluster.node(2).data(), cluster.node(2).data().with_extension("backup"));
+    let (data, to) = (
+        cluster.node(2).data_dir(),
+        cluster.node(2).data_dir().with_extension("backup"),
+    );
     cluster.node(2).stop().await;
-    let made = run(
+    let backup = run(
         &cluster,
         1,
-        &["cluster", "backup", "--data-dir", text(&data), "--to", text(&to)],
+        &[
+            "cluster",
+            "backup",
+            "--data-dir",
+            path_str(&data),
+            "--to",
+            path_str(&to),
+        ],
     )
     .await
-    .good();
+    .ok_json();
     assert_eq!(
-        (&made["readings"], &made["readings_missing"]),
+        (&backup["readings"], &backup["readings_missing"]),
         (&digests.len().into(), &0.into()),
-        "{made}"
+        "{backup}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_lacks_if_none_does() {
+async fn backup_fetches_readings_from_peers_or_reports_them_missing() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut count = 0;
     for (boot, visit) in (1..).zip(visits(6)) {
-        count += digests(&concluded(&cluster, &visit, boot).await).len() as u64;
+        count += digests(&announce_and_scan(&cluster, &visit, boot).await).len() as u64;
     }
-    let data = cluster.node(3).data();
+    let data = cluster.node(3).data_dir();
     cluster.node(3).stop().await;
     let backup = async |cluster: &Cluster, name: &str| {
         let to = data.with_extension(name);
-        let words = ["cluster", "backup", "--data-dir", text(&data), "--to", text(&to)];
-        let made = run(cluster, 1, &words).await;
-        (to, made)
+        let args = [
+            "cluster",
+            "backup",
+            "--data-dir",
+            path_str(&data),
+            "--to",
+            path_str(&to),
+        ];
+        let output = run(cluster, 1, &args).await;
+        (to, output)
     };
-    let (to, made) = backup(&cluster, "whole").await;
-    let made = made.good();
+    let (to, output) = backup(&cluster, "whole").await;
+    let output = output.ok_json();
     assert_eq!(
-        (&made["readings"], &made["readings_missing"]),
+        (&output["readings"], &output["readings_missing"]),
         (&count.into(), &0.into()),
-        "{made}"
+        "{output}"
     );
     // The backup is self-contained.
     let target = data.with_extension("restored");
-    let words = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
-    let words = [&words[..], &["--from", text(&to), "--data-dir", text(&target)]].concat();
-    let restored = run(&cluster, 1, &words).await.good();
+    let args = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
+    let args = [&args[..], &["--from", path_str(&to), "--data-dir", path_str(&target)]].concat();
+    let restored = run(&cluster, 1, &args).await.ok_json();
     assert_eq!(restored["readings_missing"], 0, "{restored}");
 
     cluster.node(1).stop().await;
@@ -271,25 +296,25 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
     for pack in std::fs::read_dir(data.join("blobs")).unwrap() {
         std::fs::remove_file(pack.unwrap().path()).unwrap();
     }
-    let (_, made) = backup(&cluster, "part").await;
-    assert_eq!(made.code, Some(1), "an incomplete backup must fail: {made:?}");
-    assert_eq!(made.json()["readings_missing"], count);
-    let says = format!("The backup lacks {count} of {count} raw readings");
-    assert!(made.stderr.contains(&says), "{made:?}");
+    let (_, output) = backup(&cluster, "part").await;
+    assert_eq!(output.code, Some(1), "an incomplete backup must fail: {output:?}");
+    assert_eq!(output.json()["readings_missing"], count);
+    let expected = format!("The backup lacks {count} of {count} raw readings");
+    assert!(output.stderr.contains(&expected), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_explained() {
+async fn retention_deletes_readings_but_preserves_evidence() {
     let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let mut scanned = Vec::new();
     for (boot, visit) in (1..).zip(visits(2)) {
-        scanned.push(concluded(&cluster, &visit, boot).await);
+        scanned.push(announce_and_scan(&cluster, &visit, boot).await);
     }
-    let [gone, stays] = &scanned[..] else {
+    let [departed, in_port] = &scanned[..] else {
         panic!("two containers")
     };
-    left(&cluster, gone).await;
+    release_and_depart(&cluster, departed).await;
     for node in cluster.ids() {
         cluster.node(node).stop().await;
         cluster.node(node).move_clock(3);
@@ -298,9 +323,9 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
         cluster.node(node).start();
     }
     cluster.ready().await;
-    let kept = run(&cluster, 1, &["retention", "show"]).await.good();
+    let settings = run(&cluster, 1, &["retention", "show"]).await.ok_json();
     assert_eq!(
-        kept["retention"],
+        settings["retention"],
         json!({ "archive": false }),
         "nothing is deleted by default"
     );
@@ -315,10 +340,10 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
         "--reason",
         "the code",
     ];
-    run(&cluster, 1, &rule).await.good();
+    run(&cluster, 1, &rule).await.ok_json();
     eventually("the readings of the container that left are deleted", async || {
         let mut left = 0;
-        for digest in digests(gone) {
+        for digest in digests(departed) {
             left += holders(&cluster, digest).await.len();
         }
         if left == 0 {
@@ -328,23 +353,23 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
         }
     })
     .await;
-    doubled(&cluster, &digests(stays)).await;
+    wait_until_replicated(&cluster, &digests(in_port)).await;
 
     let source = Target::Source(pb::ReadingSource {
-        inspection: gone.number,
+        inspection: departed.number,
         device: "anything".to_owned(),
         pass: 0,
     });
     let refused = get(&cluster, 2, source, false).await.unwrap_err();
     assert!(refused.message().contains("deleted by the port's rules"), "{refused}");
-    let shown = cluster.inspection(2, gone.number).await;
+    let shown = cluster.inspection(2, departed.number).await;
     assert_eq!(
         shown.inspection.unwrap().evidence,
-        gone.evidence,
+        departed.evidence,
         "the evidence is preserved"
     );
     assert_eq!(shown.timeline.last().unwrap().kind, "readings_deleted");
-    let status = run(&cluster, 1, &["cluster", "status"]).await.good();
+    let status = run(&cluster, 1, &["cluster", "status"]).await.ok_json();
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
         (&0.into(), &0.into()),
@@ -354,14 +379,14 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn readings_that_are_damaged_under_a_running_node_are_copied_again() {
+async fn corrupted_readings_are_repaired_on_a_running_node() {
     let cluster = Cluster::start(3, vec![full_lane()]).await;
-    let all = digests(&concluded(&cluster, &visits(1)[0], 1).await);
-    run(&cluster, 1, &["cluster", "wait"]).await.good();
+    let all = digests(&announce_and_scan(&cluster, &visits(1)[0], 1).await);
+    run(&cluster, 1, &["cluster", "wait"]).await.ok_json();
     // Corrupt all copies but one.
     for node in &holders(&cluster, all[0]).await[1..] {
         for file in cluster.nodes[node]
-            .data()
+            .data_dir()
             .join("blobs")
             .read_dir()
             .unwrap()
@@ -370,5 +395,5 @@ async fn readings_that_are_damaged_under_a_running_node_are_copied_again() {
             std::fs::write(file.path(), vec![0; file.metadata().unwrap().len() as usize]).unwrap();
         }
     }
-    doubled(&cluster, &all).await;
+    wait_until_replicated(&cluster, &all).await;
 }

@@ -5,34 +5,34 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Cluster, Finished, portcullis, seed_of, spare_lane, test_data};
+use crate::support::{Cluster, CommandOutput, portcullis, seed_of, spare_lane, test_data};
 
-const WITHIN: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs CLI commands against one node.
-struct Console {
+struct Cli {
     endpoint: String,
 }
 
-impl Console {
-    async fn run(&self, arguments: &[&str]) -> Finished {
+impl Cli {
+    async fn run(&self, arguments: &[&str]) -> CommandOutput {
         let mut all = arguments.to_vec();
         all.extend(["--endpoint", &self.endpoint, "-o", "json"]);
-        portcullis(&all, WITHIN).await
+        portcullis(&all, COMMAND_TIMEOUT).await
     }
 
-    async fn good(&self, arguments: &[&str]) -> Value {
-        self.run(arguments).await.good()
+    async fn run_ok(&self, arguments: &[&str]) -> Value {
+        self.run(arguments).await.ok_json()
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_finding_of_both_files() {
+async fn declaration_and_recorded_pass_lead_to_a_review_with_all_findings() {
     let Some(data) = test_data("the recorded pass") else {
         return;
     };
     let cluster = Cluster::start(3, vec![spare_lane()]).await;
-    let console = Console {
+    let cli = Cli {
         endpoint: cluster.endpoint(cluster.follower().await),
     };
     let dir = tempfile::tempdir().unwrap();
@@ -40,8 +40,8 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
     std::fs::write(&key, seed_of("lane-1-radiation")).unwrap();
 
     let declaration = data.join("wco-dm/declarations/TT_IM004a.xml");
-    let announced = console
-        .good(&[
+    let announced = cli
+        .run_ok(&[
             "announce",
             "--declaration",
             path(&declaration),
@@ -50,9 +50,9 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         ])
         .await;
     let announced = &announced["announced"][0];
-    let of_declaration = announced["findings"].as_array().unwrap();
-    let again = console
-        .good(&[
+    let declaration_findings = announced["findings"].as_array().unwrap();
+    let again = cli
+        .run_ok(&[
             "announce",
             "--declaration",
             path(&declaration),
@@ -79,12 +79,12 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         "--key",
         path(&key),
     ];
-    let played = console.good(&replay).await;
+    let played = cli.run_ok(&replay).await;
     assert_eq!(played["samples_recorded"], 133, "{played}");
     assert_eq!(played["passes"], 1, "{played}");
     assert_eq!(played["refused"], Value::Array(Vec::new()), "{played}");
 
-    let shown = console.good(&["inspection", "show", "MSKU1234565"]).await;
+    let shown = cli.run_ok(&["inspection", "show", "MSKU1234565"]).await;
     let case = &shown["inspection"];
     assert_eq!(case["conclusion"]["tier"], "review", "{case}");
     assert_eq!(shown["sums_add_up"], true);
@@ -95,7 +95,7 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         let contributions = family["contributions"].as_array().unwrap();
         let added: i64 = contributions
             .iter()
-            .filter_map(|one| one["adds_milli_decibans"].as_i64())
+            .filter_map(|item| item["adds_milli_decibans"].as_i64())
             .sum();
         assert_eq!(
             number("prior_milli_decibans") + added,
@@ -104,12 +104,12 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         );
     }
     // The case shows every finding from both the declaration and the N42 record.
-    let of_case = case["findings"].as_array().unwrap();
-    for finding in of_declaration {
-        let same = |one: &&Value| one["code"] == finding["code"] && one["detail"] == finding["detail"];
+    let case_findings = case["findings"].as_array().unwrap();
+    for finding in declaration_findings {
+        let same = |item: &&Value| item["code"] == finding["code"] && item["detail"] == finding["detail"];
         assert!(
-            of_case.iter().any(|one| same(&one)),
-            "{finding} is not shown: {of_case:?}"
+            case_findings.iter().any(|item| same(&item)),
+            "{finding} is not shown: {case_findings:?}"
         );
     }
     let radiation = case["evidence"]
@@ -130,11 +130,11 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         let code = finding.code.as_str();
         let shown = noted
             .iter()
-            .any(|one| one["code"] == code && one["field"] == finding.field.as_str());
+            .any(|item| item["code"] == code && item["field"] == finding.field.as_str());
         assert!(shown, "{finding:?} is not shown: {noted:?}");
     }
 
-    every_looking_command_works_against_a_follower(&console).await;
+    read_commands_work_against_a_follower(&cli).await;
 }
 
 /// Parses a `u64` from a JSON number, or from the string that protobuf's JSON mapping uses.
@@ -145,17 +145,17 @@ fn number(value: &Value) -> u64 {
         .unwrap_or_else(|| panic!("{value} is not a number"))
 }
 
-async fn every_looking_command_works_against_a_follower(console: &Console) {
-    let status = console.good(&["cluster", "status"]).await;
+async fn read_commands_work_against_a_follower(cli: &Cli) {
+    let status = cli.run_ok(&["cluster", "status"]).await;
     assert_eq!(status["health"], "healthy", "{status}");
     assert_ne!(
         number(&status["leader"]),
         number(&status["answering_node"]),
         "the response comes from a follower"
     );
-    let lanes = console.good(&["lane", "ls"]).await;
+    let lanes = cli.run_ok(&["lane", "ls"]).await;
     assert_eq!(lanes["lanes"].as_array().unwrap().len(), 1, "{lanes}");
-    let inspections = console.good(&["inspection", "ls"]).await;
+    let inspections = cli.run_ok(&["inspection", "ls"]).await;
     let listed = inspections["inspections"].as_array().unwrap();
     assert!(
         listed
@@ -163,7 +163,7 @@ async fn every_looking_command_works_against_a_follower(console: &Console) {
             .any(|inspection| inspection["equipment_id"] == "MSKU1234565"),
         "{inspections}"
     );
-    let tail = console.run(&["events", "tail", "--from", "0", "--max", "5"]).await;
+    let tail = cli.run(&["events", "tail", "--from", "0", "--max", "5"]).await;
     assert_eq!(tail.code, Some(0), "{tail:?}");
     let lines: Vec<Value> = tail
         .stdout
@@ -171,9 +171,9 @@ async fn every_looking_command_works_against_a_follower(console: &Console) {
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
     assert_eq!(lines.len(), 5, "{tail:?}");
-    let head = console.good(&["log", "head"]).await;
+    let head = cli.run_ok(&["log", "head"]).await;
     assert!(number(&head["size"]) > 5, "{head}");
-    let entry = console.good(&["log", "entry", "0"]).await;
+    let entry = cli.run_ok(&["log", "entry", "0"]).await;
     assert_eq!(
         (&entry["verified"], &entry["event"]["kind"]),
         (&true.into(), &"founded".into()),
@@ -187,35 +187,35 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
         return;
     };
     let cluster = Cluster::start(1, vec![spare_lane()]).await;
-    let console = Console {
+    let cli = Cli {
         endpoint: cluster.endpoint(1),
     };
     let mut announced = 0;
     for file in files(&data.join("wco-dm/declarations")) {
-        let ended = console
+        let output = cli
             .run(&["announce", "--declaration", path(&file), "--terminal", "T9"])
             .await;
-        if ended.code == Some(0) {
-            announced += ended.json()["announced"].as_array().unwrap().len();
+        if output.code == Some(0) {
+            announced += output.json()["announced"].as_array().unwrap().len();
         } else {
-            assert!(ended.stderr.contains(path(&file)), "{ended:?}");
+            assert!(output.stderr.contains(path(&file)), "{output:?}");
             assert!(
-                ended.stderr.contains("TransportEquipment"),
-                "the element is named: {ended:?}"
+                output.stderr.contains("TransportEquipment"),
+                "the element is named: {output:?}"
             );
-            assert_eq!(ended.stdout, "");
+            assert_eq!(output.stdout, "");
         }
     }
     assert!(announced > 0, "some of the declarations name containers");
     // A malformed declaration is rejected with its file name, and announces nothing.
-    let before = number(&console.good(&["log", "head"]).await["size"]);
-    let whole = std::fs::read(data.join("wco-dm/declarations/TT_IM004a.xml")).unwrap();
+    let before = number(&cli.run_ok(&["log", "head"]).await["size"]);
+    let valid = std::fs::read(data.join("wco-dm/declarations/TT_IM004a.xml")).unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let depth = "<a>".repeat(100_000);
+    let deeply_nested = "<a>".repeat(100_000);
     let bomb = "<?xml version=\"1.0\"?><!DOCTYPE a [<!ENTITY b \"cccccccccc\"><!ENTITY d \"&b;&b;&b;\">]><a>&d;</a>";
     let hostile: [(&str, &[u8]); 5] = [
-        ("truncated.xml", &whole[..whole.len() / 2]),
-        ("deep.xml", depth.as_bytes()),
+        ("truncated.xml", &valid[..valid.len() / 2]),
+        ("deep.xml", deeply_nested.as_bytes()),
         ("bomb.xml", bomb.as_bytes()),
         ("empty.xml", b""),
         ("other.xml", b"<html/>"),
@@ -223,17 +223,17 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
     for (name, bytes) in hostile {
         let file = dir.path().join(name);
         std::fs::write(&file, bytes).unwrap();
-        let ended = console
+        let output = cli
             .run(&["announce", "--declaration", path(&file), "--terminal", "T9"])
             .await;
-        assert_eq!(ended.code, Some(1), "{ended:?}");
+        assert_eq!(output.code, Some(1), "{output:?}");
         assert!(
-            ended.stderr.contains(path(&file)) && ended.stderr.contains("nothing was announced"),
-            "{ended:?}"
+            output.stderr.contains(path(&file)) && output.stderr.contains("nothing was announced"),
+            "{output:?}"
         );
-        assert!(ended.took < Duration::from_secs(10), "{ended:?}");
+        assert!(output.elapsed < Duration::from_secs(10), "{output:?}");
     }
-    assert_eq!(number(&console.good(&["log", "head"]).await["size"]), before);
+    assert_eq!(number(&cli.run_ok(&["log", "head"]).await["size"]), before);
 }
 
 fn files(folder: &Path) -> Vec<std::path::PathBuf> {

@@ -10,20 +10,20 @@ use crate::week::messages::{Cargo, Vessel, gate_move};
 const PETREL: Vessel = Vessel::new("AMBER PETREL", "ZZA101", "101W");
 
 async fn hold_bill(week: &Week, bill: &str) {
-    week.good(
+    week.run_ok(
         POLICE[0],
         &format!("hold place --bill {bill} --agency police --reason tip"),
     )
     .await;
 }
 
-async fn watch(week: &Week, name: &str, rows: &str) {
+async fn import_watchlist(week: &Week, name: &str, rows: &str) {
     let file = week.port.path("list.csv");
     fs::write(&file, rows).unwrap();
     week.port
-        .by(OFFICER, &["watchlist", "import", name, &file])
+        .run_as(OFFICER, &["watchlist", "import", name, &file])
         .await
-        .good();
+        .ok_json();
 }
 
 /// Submits a document and returns the command's exit code.
@@ -31,14 +31,14 @@ async fn announce(week: &Week, content: impl AsRef<[u8]>) -> Option<i32> {
     let file = week.port.path("document");
     fs::write(&file, content).unwrap();
     week.port
-        .by(T1.identity, &["announce", "--declaration", &file, "--terminal", "T1"])
+        .run_as(T1.identity, &["announce", "--declaration", &file, "--terminal", "T1"])
         .await
         .code
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_held_bill_or_listed_number_in_any_cell_stops_its_container_before_and_after() {
+async fn holds_and_watch_lists_match_any_cell_before_or_after_announcement() {
     let week = Box::pin(Week::start()).await;
     let cells = [
         ("Goods", "tiles"),
@@ -52,27 +52,31 @@ async fn a_held_bill_or_listed_number_in_any_cell_stops_its_container_before_and
         ("Ref", ""),
         ("Misc", ""),
     ];
-    let planted = ["EXL2600124", "TIP7700124", "EXL2600125", "TIP7700125"];
+    let flagged_values = ["EXL2600124", "TIP7700124", "EXL2600125", "TIP7700125"];
     let container = |value: usize, cell: usize| format!("TSTU{value:03}{cell:03}");
     let mut rows = vec![format!("Container,{}", cells.map(|(header, _)| header).join(","))];
-    for (number, value) in planted.into_iter().enumerate() {
+    for (number, value) in flagged_values.into_iter().enumerate() {
         // The last container is a control, with no flagged value.
-        for at in 0..=cells.len() {
+        for column in 0..=cells.len() {
             let row = (0..)
                 .zip(cells)
-                .map(|(cell, (_, usual))| if cell == at { value } else { usual });
-            rows.push(format!("{},{}", container(number, at), Vec::from_iter(row).join(",")));
+                .map(|(cell, (_, usual))| if cell == column { value } else { usual });
+            rows.push(format!(
+                "{},{}",
+                container(number, column),
+                Vec::from_iter(row).join(",")
+            ));
         }
     }
-    hold_bill(&week, planted[0]).await;
-    watch(&week, "before", &format!("Identifier\n{}\n", planted[1])).await;
+    hold_bill(&week, flagged_values[0]).await;
+    import_watchlist(&week, "before", &format!("Identifier\n{}\n", flagged_values[1])).await;
     assert_eq!(announce(&week, rows.join("\n")).await, Some(0));
-    week.told(&T1, &[&container(3, cells.len())], RELEASED).await;
-    hold_bill(&week, planted[2]).await;
-    watch(&week, "after", &format!("Identifier\n{}\n", planted[3])).await;
+    week.wait_for_status(&T1, &[&container(3, cells.len())], RELEASED).await;
+    hold_bill(&week, flagged_values[2]).await;
+    import_watchlist(&week, "after", &format!("Identifier\n{}\n", flagged_values[3])).await;
     for (number, entry) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
-        for at in 0..cells.len() {
-            week.blocked_by(&container(number, at), entry).await;
+        for column in 0..cells.len() {
+            week.wait_until_blocked(&container(number, column), entry).await;
         }
         assert_eq!(week.case(&container(number, cells.len())).await["may_leave"], true);
     }
@@ -80,51 +84,51 @@ async fn a_held_bill_or_listed_number_in_any_cell_stops_its_container_before_and
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn customs_hears_of_refused_and_late_documents_and_a_test_changes_nothing() {
-    let (week, [cut_off, gone, empty]) = (
+async fn rejected_and_late_documents_raise_alarms_but_test_messages_do_not() {
+    let (week, [truncated, departed, empty]) = (
         Box::pin(Week::start()).await,
         ["MSKU1234565", "TEMU3412100", "CSQU3054383"],
     );
-    watch(&week, "own", "Name,Seal\nNordlicht Handel GmbH,\n,TIP777001\n").await;
-    let both = [cut_off, gone];
+    import_watchlist(&week, "own", "Name,Seal\nNordlicht Handel GmbH,\n,TIP777001\n").await;
+    let both = [truncated, departed];
     let manifest = |function| PETREL.manifest("M1", function, &[Cargo::new("EXL100", &both, "COFFEE")]);
     assert_ne!(announce(&week, manifest(53)).await, Some(0));
-    week.fails(OFFICER, &format!("inspection show {gone}"), "UNKNOWN_CONTAINER")
+    week.assert_fails(OFFICER, &format!("inspection show {departed}"), "UNKNOWN_CONTAINER")
         .await;
-    assert!(!week.good(OFFICER, "alarm ls").await.to_string().contains("refused"));
+    assert!(!week.run_ok(OFFICER, "alarm ls").await.to_string().contains("refused"));
     week.send(&T1, &manifest(9)).await;
-    week.told(&T1, &both, RELEASED).await;
+    week.wait_for_status(&T1, &both, RELEASED).await;
 
-    week.send(&T1, &gate_move(36, "G1", gone)).await;
+    week.send(&T1, &gate_move(36, "G1", departed)).await;
     let listed = Cargo::new("EXL100", &both[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
     week.send(&T1, &PETREL.manifest("M1", 4, &[listed])).await;
-    week.alarm(&format!("late:{gone}")).await;
-    assert_eq!(week.case(gone).await["stage"], "departed");
+    week.wait_for_alarm(&format!("late:{departed}")).await;
+    assert_eq!(week.case(departed).await["stage"], "departed");
 
     assert_ne!(
         announce(
             &week,
-            format!("UNH+1+CUSCAR:D:95B:UN'BGM+85+M2+9'EQD+CN+{cut_off}'FTX+AAA+++RIF")
+            format!("UNH+1+CUSCAR:D:95B:UN'BGM+85+M2+9'EQD+CN+{truncated}'FTX+AAA+++RIF")
         )
         .await,
         Some(0)
     );
-    week.alarm("refused:T1").await;
-    week.send(&T1, &gate_move(36, "G2", cut_off)).await;
-    week.alarm(&format!("late:{cut_off}")).await;
+    week.wait_for_alarm("refused:T1").await;
+    week.send(&T1, &gate_move(36, "G2", truncated)).await;
+    week.wait_for_alarm(&format!("late:{truncated}")).await;
 
     announce(
         &week,
         format!("UNH+1+CODECO:D:95B:UN'BGM+36+G3+9'EQD+CN+{empty}+45G1++2+4'SEL+TIP777001'UNT+5+1'"),
     )
     .await;
-    week.shows(
+    week.wait_for_output(
         OFFICER,
         &format!("events tail --equipment {empty} --no-follow"),
         "gate_out",
     )
     .await;
-    week.alarm(&format!("late:{empty}")).await;
+    week.wait_for_alarm(&format!("late:{empty}")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -134,7 +138,7 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
         return;
     };
     let (week, folder) = (Box::pin(Week::start()).await, data.join("faults-0.4"));
-    watch(
+    import_watchlist(
         &week,
         "own",
         &fs::read_to_string(folder.join("watch-list.csv")).unwrap(),
@@ -143,7 +147,7 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
     for bill in ["EXL2600500", "EXLU6265500153", "EXL2600124"] {
         hold_bill(&week, bill).await;
     }
-    week.good(POLICE[0], "hold place TSTU5400604 --agency police --reason tip")
+    week.run_ok(POLICE[0], "hold place TSTU5400604 --agency police --reason tip")
         .await;
     for file in [
         "52-master-bill-in-cni.edi",
@@ -161,12 +165,13 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
         announce(&week, fs::read(folder.join(file)).unwrap()).await;
     }
     for container in ["TSTU5400522", "TSTU5400538", "TSTU5400570"] {
-        week.blocked_by(container, "agency_hold").await;
+        week.wait_until_blocked(container, "agency_hold").await;
     }
     for container in ["TSTU5400543", "TSTU5400559"] {
-        week.blocked_by(container, "watchlist_hit").await;
+        week.wait_until_blocked(container, "watchlist_hit").await;
     }
-    week.told(&T1, &["TSTU5400564", "TSTU5400590"], RELEASED).await;
+    week.wait_for_status(&T1, &["TSTU5400564", "TSTU5400590"], RELEASED)
+        .await;
     let resealed = week.case("TSTU5400564").await.to_string();
     assert!(
         ["EX100231", "ZZ999888", "SEAL_CHANGED"]
@@ -174,5 +179,5 @@ async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
             .all(|text| resealed.contains(text)),
         "{resealed}"
     );
-    week.alarm("exit:TSTU5400604").await;
+    week.wait_for_alarm("exit:TSTU5400604").await;
 }

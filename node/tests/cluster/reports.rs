@@ -12,8 +12,8 @@ use portcullis_reports::simulation::{Bias, Scenario, Truth, write_log};
 use portcullis_server::clock::unix_ms;
 use serde_json::Value;
 
-use crate::certified::{Port, refused};
 use crate::support::eventually;
+use crate::tls_cluster::{Port, assert_denied};
 
 const CONTAINERS: u64 = 9000;
 
@@ -39,10 +39,10 @@ fn write_history(port: &Port, period: Period) -> Truth {
 }
 
 /// Runs a report, retrying while the index is being built.
-async fn report(port: &Port, who: &str, line: &str) -> Value {
+async fn report(port: &Port, user: &str, line: &str) -> Value {
     eventually("the report is ready", async || {
         let finished = port
-            .by(who, &Vec::from_iter(["report"].into_iter().chain(line.split(' '))))
+            .run_as(user, &Vec::from_iter(["report"].into_iter().chain(line.split(' '))))
             .await;
         match finished.code {
             Some(0) => Ok(finished.json()),
@@ -54,7 +54,7 @@ async fn report(port: &Port, who: &str, line: &str) -> Value {
 
 /// Returns the cells of a row, or null if the row does not exist.
 fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
-    let with_id = |list: &'a Value, id: &str| list.as_array()?.iter().find(|one| one["id"] == id);
+    let with_id = |list: &'a Value, id: &str| list.as_array()?.iter().find(|item| item["id"] == id);
     let row = with_id(&report["sections"], section).and_then(|section| with_id(&section["rows"], row));
     row.map_or(&Value::Null, |row| &row["cells"])
 }
@@ -64,11 +64,11 @@ fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
 async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() {
     let mut port = Port::prepare_with_short_timeouts().await;
     port.addresses.truncate(1);
-    port.more = "[costs]\ncurrency = \"EUR\"\nscan = 12\n".to_owned();
+    port.extra_config = "[costs]\ncurrency = \"EUR\"\nscan = 12\n".to_owned();
     let period = Period::last_days(28, Timestamp(unix_ms() - DAY_MS));
     let truth = write_history(&port, period);
     port.nodes = vec![port.node(1, true)];
-    port.administered().await;
+    port.wait_for_administrator().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
     port.grant("system/tos-1", "system", &[]).await;
     port.grant("person/ben", "analyst", &[]).await;
@@ -84,7 +84,7 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     let scanned =
         ["value", "compared"].map(|column| cells(&quantum, "counts", "scanned")[column]["value"].as_u64().unwrap());
     assert_eq!(scanned[0] + scanned[1], truth.scanned.events);
-    let unknown = port.by(ben, &["report", "kpi", "--lanes", "9"]).await;
+    let unknown = port.run_as(ben, &["report", "kpi", "--lanes", "9"]).await;
     assert!(unknown.stderr.contains("lane-9 did not exist"), "{unknown:?}");
 
     let fairness = report(&port, ben, "fairness").await;
@@ -94,17 +94,17 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     );
     assert!(!fairness.to_string().contains("officer-1"));
     eventually("the alarm names the origin", async || {
-        let alarms = port.by(ben, &["alarm", "ls"]).await.stdout;
+        let alarms = port.run_as(ben, &["alarm", "ls"]).await.stdout;
         alarms.contains("origin XD (delayed)").then_some(()).ok_or(alarms)
     })
     .await;
-    let alarms = port.by(tos, &["alarm", "ls"]).await.stdout;
+    let alarms = port.run_as(tos, &["alarm", "ls"]).await.stdout;
     assert!(
         alarms.contains("fairness:disparity") && !alarms.contains("XD"),
         "{alarms}"
     );
 
-    refused(&port.by(ben, &["report", "compliance"]).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as(ben, &["report", "compliance"]).await, "NOT_PERMITTED");
     port.grant("person/ben", "auditor", &[]).await;
     assert!(report(&port, ben, "compliance").await.to_string().contains("simulated"));
     assert!(
@@ -114,12 +114,16 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
     );
     let public = report(&port, ana, "transparency").await;
     // Only completed months are reported. Late in a month, the whole history may fall within the current month.
-    let is_over = Date::of(period.from).month_number() < Date::of(Timestamp(unix_ms())).month_number();
-    assert_eq!(cells(&public, "counts", "total").is_object(), is_over, "{public}");
+    let has_completed_month = Date::of(period.from).month_number() < Date::of(Timestamp(unix_ms())).month_number();
+    assert_eq!(
+        cells(&public, "counts", "total").is_object(),
+        has_completed_month,
+        "{public}"
+    );
 
-    refused(&port.by(tos, &["report", "transparency"]).await, "NOT_PERMITTED");
+    assert_denied(&port.run_as(tos, &["report", "transparency"]).await, "NOT_PERMITTED");
     for name in ["kpi", "fairness", "compliance", "forecast"] {
-        refused(&port.by(ana, &["report", name]).await, "NOT_PERMITTED");
+        assert_denied(&port.run_as(ana, &["report", name]).await, "NOT_PERMITTED");
     }
     port.grant("person/ana", "senior-officer", &[]).await;
     assert!(cells(&report(&port, ana, "fairness").await, "officers", "officer-1").is_object());

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use prost::Message as _;
 use tokio::task::JoinHandle;
 use tonic::transport::Channel;
@@ -16,137 +16,151 @@ use tonic::transport::Channel;
 use crate::support::{Cluster, announce, channel, context, deadline, eventually};
 
 /// Upper bound for a request including its retries, even during a restart.
-const CALL: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const CLIENTS: u64 = 4;
 
 /// The encoded responses that clients received, by request ID, with latency and retry statistics.
 #[derive(Default)]
-pub(super) struct Told {
-    answers: BTreeMap<String, Vec<u8>>,
+pub(super) struct LoadResults {
+    responses: BTreeMap<String, Vec<u8>>,
     slowest: Duration,
     /// Number of attempts that had to be retried on another node.
-    repeated: u64,
+    retries: u64,
 }
 
 /// Clients that announce containers continuously, round-robin over all endpoints.
 pub(super) struct Load {
     stop: Arc<AtomicBool>,
-    answered: Arc<AtomicU64>,
-    clients: Vec<JoinHandle<Told>>,
+    completed: Arc<AtomicU64>,
+    clients: Vec<JoinHandle<LoadResults>>,
 }
 
 impl Load {
     /// Starts the clients. A request is sent up to `max_attempts` times under the same ID, each time to the next node.
-    fn start(cluster: &Cluster, tries: usize) -> Self {
-        Self::numbered(0, cluster, tries)
+    fn start(cluster: &Cluster, max_attempts: usize) -> Self {
+        Self::start_from(0, cluster, max_attempts)
     }
 
     /// Like `start`, but numbers requests from `first`. The number determines the request ID, so a reused number counts
     /// as a retry.
-    pub(super) fn numbered(first: u64, cluster: &Cluster, tries: usize) -> Self {
+    pub(super) fn start_from(first: u64, cluster: &Cluster, max_attempts: usize) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let answered = Arc::new(AtomicU64::new(0));
+        let completed = Arc::new(AtomicU64::new(0));
         let addresses: Vec<_> = cluster.nodes.values().map(|node| node.address).collect();
         let clients = (0..CLIENTS).map(|client| {
-            let (stop, answered) = (Arc::clone(&stop), Arc::clone(&answered));
+            let (stop, completed) = (Arc::clone(&stop), Arc::clone(&completed));
             let channels: Vec<Channel> = addresses.iter().map(|address| channel(*address)).collect();
             tokio::spawn(async move {
-                let mut told = Told::default();
+                let mut results = LoadResults::default();
                 for number in first.. {
                     if stop.load(Ordering::Relaxed) {
                         break;
                     }
-                    let turn = usize::try_from(client + number).unwrap();
+                    let first_node = usize::try_from(client + number).unwrap();
                     let id = format!("c{client}-{number}");
-                    let began = Instant::now();
-                    let answer = ask(&id, &format!("C{client}N{number}"), &channels, turn, tries, &mut told).await;
-                    told.slowest = told.slowest.max(began.elapsed());
-                    told.answers.insert(id, answer.encode_to_vec());
-                    answered.fetch_add(1, Ordering::Relaxed);
+                    let started = Instant::now();
+                    let response = announce_with_retry(
+                        &id,
+                        &format!("C{client}N{number}"),
+                        &channels,
+                        first_node,
+                        max_attempts,
+                        &mut results,
+                    )
+                    .await;
+                    results.slowest = results.slowest.max(started.elapsed());
+                    results.responses.insert(id, response.encode_to_vec());
+                    completed.fetch_add(1, Ordering::Relaxed);
                     tokio::time::sleep(Duration::from_millis(2)).await;
                 }
-                told
+                results
             })
         });
         Self {
             clients: clients.collect(),
             stop,
-            answered,
+            completed,
         }
     }
 
     /// Waits until `count` more requests have completed.
-    pub(super) async fn flows(&self, more: u64) {
-        let until = self.answered.load(Ordering::Relaxed) + more;
+    pub(super) async fn wait_for_responses(&self, count: u64) {
+        let target = self.completed.load(Ordering::Relaxed) + count;
         eventually("requests complete", async || {
-            match self.answered.load(Ordering::Relaxed) {
-                answered if answered >= until => Ok(()),
-                answered => Err(format!("{answered} of {until}")),
+            match self.completed.load(Ordering::Relaxed) {
+                completed if completed >= target => Ok(()),
+                completed => Err(format!("{completed} of {target}")),
             }
         })
         .await;
     }
 
-    pub(super) async fn end(self) -> Told {
+    pub(super) async fn finish(self) -> LoadResults {
         self.stop.store(true, Ordering::Relaxed);
-        let mut all = Told::default();
+        let mut all = LoadResults::default();
         for client in self.clients {
-            let told = client.await.unwrap();
-            all.answers.extend(told.answers);
-            all.slowest = all.slowest.max(told.slowest);
-            all.repeated += told.repeated;
+            let results = client.await.unwrap();
+            all.responses.extend(results.responses);
+            all.slowest = all.slowest.max(results.slowest);
+            all.retries += results.retries;
         }
         all
     }
 }
 
 /// Sends an announcement, retrying until it succeeds. Panics on a refusal, a timeout, or after `max_attempts`.
-async fn ask(
+async fn announce_with_retry(
     id: &str,
     container: &str,
     channels: &[Channel],
-    turn: usize,
-    tries: usize,
-    told: &mut Told,
+    first_node: usize,
+    max_attempts: usize,
+    results: &mut LoadResults,
 ) -> pb::AnnounceResponse {
-    let end = Instant::now() + CALL;
-    let mut said = Vec::new();
-    for number in 0..tries {
-        let left = end.saturating_duration_since(Instant::now());
-        assert!(!left.is_zero(), "{id} got no response within {CALL:?}: {said:?}");
-        let mut client = InspectionServiceClient::new(channels[(turn + number) % channels.len()].clone());
-        match client.announce(deadline(announce(id, container, "T9"), left)).await {
-            Ok(answer) => return answer.into_inner(),
+    let end = Instant::now() + REQUEST_TIMEOUT;
+    let mut errors = Vec::new();
+    for attempt in 0..max_attempts {
+        let remaining = end.saturating_duration_since(Instant::now());
+        assert!(
+            !remaining.is_zero(),
+            "{id} got no response within {REQUEST_TIMEOUT:?}: {errors:?}"
+        );
+        let mut client = InspectionServiceClient::new(channels[(first_node + attempt) % channels.len()].clone());
+        match client
+            .announce(deadline(announce(id, container, "T9"), remaining))
+            .await
+        {
+            Ok(response) => return response.into_inner(),
             Err(status) => {
-                let pause = WriteAnswer::from_status(&status).again_after();
+                let pause = WriteFailure::from_status(&status).retry_delay();
                 let pause = pause.unwrap_or_else(|| panic!("{id} is refused: {status}"));
-                said.push(status.message().to_owned());
-                told.repeated += 1;
+                errors.push(status.message().to_owned());
+                results.retries += 1;
                 // Back off only after every node has been tried once.
-                if number + 1 >= channels.len() {
+                if attempt + 1 >= channels.len() {
                     tokio::time::sleep(pause.min(Duration::from_millis(50))).await;
                 }
             }
         }
     }
-    panic!("{id} got no response after {tries} attempts: {said:?}");
+    panic!("{id} got no response after {max_attempts} attempts: {errors:?}");
 }
 
 /// Asserts that no acknowledged write was lost: replaying each request returns its original response.
-pub(super) async fn nothing_is_lost(cluster: &Cluster, told: &Told) {
-    for (number, (id, answer)) in told.answers.iter().enumerate() {
+pub(super) async fn assert_no_lost_writes(cluster: &Cluster, results: &LoadResults) {
+    for (number, (id, response)) in results.responses.iter().enumerate() {
         let (client, container) = id[1..].split_once('-').unwrap();
         let container = format!("C{client}N{container}");
         let node = cluster.ids()[number % cluster.ids().len()];
-        let again = eventually("the replayed request succeeds", async || {
-            let request = deadline(announce(id, &container, "T9"), CALL);
-            let answer = cluster.inspections(node).announce(request).await;
-            answer
+        let replayed = eventually("the replayed request succeeds", async || {
+            let request = deadline(announce(id, &container, "T9"), REQUEST_TIMEOUT);
+            let response = cluster.inspections(node).announce(request).await;
+            response
                 .map(tonic::Response::into_inner)
                 .map_err(|status| status.to_string())
         })
         .await;
-        assert_eq!(again.encode_to_vec(), *answer, "{id}");
+        assert_eq!(replayed.encode_to_vec(), *response, "{id}");
     }
     cluster.head().await;
 }
@@ -160,17 +174,21 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
         cluster.node(id).stop().await;
         cluster.node(id).start();
         cluster.ready().await;
-        load.flows(40).await;
+        load.wait_for_responses(40).await;
     }
-    let told = load.end().await;
+    let results = load.finish().await;
     eprintln!(
         "{} requests, slowest {:?}, {} retries",
-        told.answers.len(),
-        told.slowest,
-        told.repeated
+        results.responses.len(),
+        results.slowest,
+        results.retries
     );
-    assert!(told.answers.len() > 100, "too few requests: {}", told.answers.len());
-    nothing_is_lost(&cluster, &told).await;
+    assert!(
+        results.responses.len() > 100,
+        "too few requests: {}",
+        results.responses.len()
+    );
+    assert_no_lost_writes(&cluster, &results).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -178,28 +196,31 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
 async fn leadership_moves_under_load_and_no_request_has_to_be_sent_twice() {
     let cluster = Cluster::start(3, Vec::new()).await;
     let load = Load::start(&cluster, 1);
-    let mut held = Vec::new();
+    let mut pauses = Vec::new();
     for _ in 0..2 {
-        for to in cluster.ids() {
-            load.flows(40).await;
+        for target in cluster.ids() {
+            load.wait_for_responses(40).await;
             let request = pb::TransferLeaderRequest {
-                context: context(&format!("move-{}", held.len())),
-                node: Some(to),
+                context: context(&format!("move-{}", pauses.len())),
+                node: Some(target),
             };
-            let moved = cluster.status_of(to).transfer_leader(deadline(request, CALL)).await;
+            let moved = cluster
+                .cluster_client(target)
+                .transfer_leader(deadline(request, REQUEST_TIMEOUT))
+                .await;
             let moved = moved.unwrap().into_inner();
-            assert_eq!(moved.leader, to);
-            held.push(Duration::from_micros(moved.held_us));
-            assert_eq!(cluster.leader().await, to);
+            assert_eq!(moved.leader, target);
+            pauses.push(Duration::from_micros(moved.held_us));
+            assert_eq!(cluster.leader().await, target);
         }
     }
-    load.flows(40).await;
-    let told = load.end().await;
+    load.wait_for_responses(40).await;
+    let results = load.finish().await;
     eprintln!(
-        "commands held for {held:?}; {} requests, slowest {:?}",
-        told.answers.len(),
-        told.slowest
+        "commands held for {pauses:?}; {} requests, slowest {:?}",
+        results.responses.len(),
+        results.slowest
     );
-    assert_eq!(told.repeated, 0);
-    nothing_is_lost(&cluster, &told).await;
+    assert_eq!(results.retries, 0);
+    assert_no_lost_writes(&cluster, &results).await;
 }

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Cluster, DEADLINE, Finished, PROGRAM, announce, eventually, portcullis};
-use crate::upgrade::release;
+use crate::support::{Cluster, CommandOutput, DEADLINE, PROGRAM, announce, eventually, portcullis};
+use crate::upgrade::unpack_release;
 
 /// Runs the upgrade script on three nodes, upgrading the first endpoint last. The restart command signals this test
 /// through a file and does not wait for readiness, like `systemctl restart` of a simple service. Returns the restarted
@@ -38,10 +38,10 @@ async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec
     let mut script = std::pin::pin!(script);
     let mut restarted = Vec::new();
     loop {
-        if let Ok(ended) = tokio::time::timeout(Duration::from_millis(10), &mut script).await {
-            let ended = ended.unwrap();
-            let said = String::from_utf8_lossy(&ended.stderr).into_owned();
-            return (restarted, ended.status.success().then_some(()).ok_or(said));
+        if let Ok(output) = tokio::time::timeout(Duration::from_millis(10), &mut script).await {
+            let output = output.unwrap();
+            let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+            return (restarted, output.status.success().then_some(()).ok_or(stderr));
         }
         let next = 3 - restarted.len() as u64;
         if folder.path().join(format!("asked-{next}")).exists() {
@@ -63,12 +63,12 @@ fn endpoints(cluster: &Cluster) -> Vec<String> {
 }
 
 /// Runs a command whose arguments have no spaces.
-async fn at(endpoint: &str, line: &str) -> Finished {
-    let words: Vec<&str> = line
+async fn run_at(endpoint: &str, line: &str) -> CommandOutput {
+    let args: Vec<&str> = line
         .split(' ')
         .chain(["--endpoint", endpoint, "--timeout", "30s"])
         .collect();
-    portcullis(&words, DEADLINE).await
+    portcullis(&args, DEADLINE).await
 }
 
 fn importer_of(container: &str) -> String {
@@ -76,13 +76,13 @@ fn importer_of(container: &str) -> String {
 }
 
 async fn assert_importers(node: &str, announced: &[(u64, String)]) {
-    let only = Nodes::new([node], Duration::from_secs(30)).unwrap();
+    let client = Nodes::new([node], Duration::from_secs(30)).unwrap();
     for (inspection, container) in announced {
         let request = pb::GetPartiesRequest {
             inspection: *inspection,
             ..Default::default()
         };
-        let parties = only.ask(&request).await.unwrap().parties;
+        let parties = client.call(&request).await.unwrap().parties;
         assert_eq!(parties[0].name, importer_of(container));
     }
 }
@@ -91,19 +91,19 @@ async fn assert_importers(node: &str, announced: &[(u64, String)]) {
 /// once. Returns their inspections and container numbers.
 async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
     let endpoints = endpoints(cluster);
-    let early = at(&endpoints[0], "cluster upgrade finish").await;
+    let early = run_at(&endpoints[0], "cluster upgrade finish").await;
     assert!(
         early.code == Some(6) && early.stderr.contains("is not finished"),
         "{early:?}"
     );
 
     let nodes = Nodes::new(endpoints.iter().map(String::as_str), Duration::from_secs(30)).unwrap();
-    let over = CancellationToken::new();
+    let stop = CancellationToken::new();
     let load = async {
         let mut acknowledged = Vec::new();
         // The rate limit keeps the checks afterwards short.
         let mut pace = tokio::time::interval(Duration::from_millis(20));
-        while !over.is_cancelled() {
+        while !stop.is_cancelled() {
             pace.tick().await;
             let container = format!("LOAD{}", acknowledged.len());
             let mut request = announce(&container, &container, "T9");
@@ -113,17 +113,17 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
                 identity: Some(pb::party::Identity::Value(importer_of(&container))),
                 ..Default::default()
             });
-            let announced = nodes.ask(&request).await.expect("no write fails");
+            let announced = nodes.call(&request).await.expect("no write fails");
             acknowledged.push((announced.inspection, container));
         }
         acknowledged
     };
     let upgrading = async {
-        let _ends_the_load = over.clone().drop_guard();
-        let (restarted, ended) = upgrade(cluster, "60s", None).await;
-        assert_eq!((restarted, ended), (vec![3, 2, 1], Ok(())));
-        at(&endpoints.join(","), "cluster upgrade finish").await.good();
-        at(&endpoints.join(","), "cluster wait").await.good();
+        let _stop_guard = stop.clone().drop_guard();
+        let (restarted, result) = upgrade(cluster, "60s", None).await;
+        assert_eq!((restarted, result), (vec![3, 2, 1], Ok(())));
+        run_at(&endpoints.join(","), "cluster upgrade finish").await.ok_json();
+        run_at(&endpoints.join(","), "cluster wait").await.ok_json();
     };
     let (acknowledged, ()) = tokio::join!(load, upgrading);
     let events = cluster.events(1, 0, cluster.head().await.size).await;
@@ -141,28 +141,30 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
-async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_what_it_cannot_reach() {
-    let Some(released) = release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
+async fn upgrade_from_0_2_0_keeps_every_write_and_erasure_reports_legacy_data() {
+    let Some(released) = unpack_release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
         return;
     };
-    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
     let acknowledged = upgrade_under_load(&mut cluster).await;
     let first = acknowledged[0].0;
 
     let node = cluster.endpoint(1);
     // This includes any announcement that was in flight when the new cluster version was activated.
     assert_importers(&node, &acknowledged).await;
-    let export = at(&node, "privacy export importer-of-load0").await.good();
+    let export = run_at(&node, "privacy export importer-of-load0").await.ok_json();
     assert_eq!(export["legacy"]["open_inspections"], json!([first]), "{export}");
     let erase = "privacy erase importer-of-load0 --force --reason request";
-    let open = at(&node, &format!("{erase} -o table")).await;
+    let open = run_at(&node, &format!("{erase} -o table")).await;
     assert_eq!(open.code, Some(6), "{open:?}");
     assert!(
         open.stdout.starts_with("Nothing was erased") && open.stdout.contains(&format!("parties`): insp-{first}.")),
         "{open:?}"
     );
-    at(&node, "inspection withdraw LOAD0 --reason cancelled").await.good();
-    let closed = at(&node, erase).await.good();
+    run_at(&node, "inspection withdraw LOAD0 --reason cancelled")
+        .await
+        .ok_json();
+    let closed = run_at(&node, erase).await.ok_json();
     assert_eq!(closed["legacy"]["open_inspections"], json!([]), "{closed}");
     assert!(closed["legacy"]["warning"].as_str().unwrap().contains("Raft log"));
 }
@@ -190,10 +192,10 @@ async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
 /// `image_model` overrides the shipped policy's image model, for releases that do not support the current model.
 async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
-    let Some(released) = release("the rolling upgrade", binary).await else {
+    let Some(released) = unpack_release("the rolling upgrade", binary).await else {
         return;
     };
-    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, content: &[u8]| {
         let path = folder.path().join(name);
@@ -212,24 +214,26 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
     // Screening needs both the watch list and the secret key for random sampling. `selection show` verifies the draw.
     let screen = async |container: &str| {
         let declared = file(&format!("{container}.xml"), declaration(container).as_bytes());
-        at(&node, &format!("announce --declaration {declared}")).await.good();
+        run_at(&node, &format!("announce --declaration {declared}"))
+            .await
+            .ok_json();
         eventually("the importer is a hit", async || {
-            let hits = at(&node, &format!("watchlist hits {container}")).await;
+            let hits = run_at(&node, &format!("watchlist hits {container}")).await;
             hits.stdout
                 .contains("Zarvenko Shipping")
                 .then_some(())
                 .ok_or(format!("{hits:?}"))
         })
         .await;
-        let shown = at(&node, &format!("selection show {container}")).await.good();
+        let shown = run_at(&node, &format!("selection show {container}")).await.ok_json();
         let key = shown["selection"]["draw"]["public_key"].as_str();
         key.unwrap_or_else(|| panic!("no draw: {shown}")).to_owned()
     };
 
     let shipped = portcullis_config::selective_policy().unwrap();
-    let today = shipped.image_model.unwrap().to_string();
-    let text =
-        include_str!("../../../cluster-config/policies/selective.toml").replace(&today, image_model.unwrap_or(&today));
+    let current_model = shipped.image_model.unwrap().to_string();
+    let text = include_str!("../../../cluster-config/policies/selective.toml")
+        .replace(&current_model, image_model.unwrap_or(&current_model));
     // Set the budget to zero, so that random sampling cannot send the container to a lane.
     let text = text
         .replace("budget = 5.0", "budget = 0.0")
@@ -240,19 +244,23 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
         DEADLINE,
     )
     .await
-    .good();
+    .ok_json();
     let list = file("list.csv", b"Name,Type\nZarvenko Shipping,company\n");
-    at(&node, &format!("watchlist import local {list}")).await.good();
+    run_at(&node, &format!("watchlist import local {list}")).await.ok_json();
     let draw_key = screen("MSKU1234565").await;
-    at(&node, "inspection note MSKU1234565 nervous-driver").await.good();
-    at(&node, "inspection refer MSKU1234565 --reason tip").await.good();
-    let examine = "inspection examine MSKU1234565 --method full --nothing-found --notes broker-present";
-    at(&node, &format!("{examine} --photo {}", file("photo.png", PHOTO)))
+    run_at(&node, "inspection note MSKU1234565 nervous-driver")
         .await
-        .good();
-    let log_key = at(&node, "log key").await.stdout;
-    let checkpoint = file("checkpoint", at(&node, "log checkpoint").await.stdout.as_bytes());
-    let export = at(&node, "privacy export zarvenko-shipping").await.good();
+        .ok_json();
+    run_at(&node, "inspection refer MSKU1234565 --reason tip")
+        .await
+        .ok_json();
+    let examine = "inspection examine MSKU1234565 --method full --nothing-found --notes broker-present";
+    run_at(&node, &format!("{examine} --photo {}", file("photo.png", PHOTO)))
+        .await
+        .ok_json();
+    let log_key = run_at(&node, "log key").await.stdout;
+    let checkpoint = file("checkpoint", run_at(&node, "log checkpoint").await.stdout.as_bytes());
+    let export = run_at(&node, "privacy export zarvenko-shipping").await.ok_json();
     let records = export["records"].as_array().unwrap();
     let mut kinds = Vec::from_iter(records.iter().map(|record| record["kind"].as_str().unwrap()));
     kinds.sort_unstable();
@@ -261,7 +269,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
     let acknowledged = upgrade_under_load(&mut cluster).await;
 
     for (id, node) in endpoints(&cluster).iter().enumerate() {
-        let after = at(node, "privacy export zarvenko-shipping").await.good();
+        let after = run_at(node, "privacy export zarvenko-shipping").await.ok_json();
         assert_eq!((&after, &after["legacy"]), (&export, &Value::Null));
         for (command, content) in [
             ("inspection examination MSKU1234565 --photos-to", PHOTO),
@@ -271,7 +279,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
             ),
         ] {
             let to = folder.path().join(format!("saved-{id}-{}", content.len()));
-            at(node, &format!("{command} {}", to.display())).await.good();
+            run_at(node, &format!("{command} {}", to.display())).await.ok_json();
             let saved = to
                 .read_dir()
                 .unwrap()
@@ -279,8 +287,8 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
             assert!(Vec::from_iter(saved) == [content], "{command} on {node}");
         }
         assert_importers(node, &acknowledged).await;
-        assert_eq!(at(node, "log key").await.stdout, log_key);
-        let signed = at(
+        assert_eq!(run_at(node, "log key").await.stdout, log_key);
+        let signed = run_at(
             node,
             &format!("log checkpoint --key {} --since {checkpoint}", log_key.trim()),
         )
@@ -288,7 +296,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
         assert_eq!(signed.code, Some(0), "{signed:?}");
     }
     assert_eq!(screen("CSQU3054383").await, draw_key);
-    at(&node, "cluster wait").await.good();
+    run_at(&node, "cluster wait").await.ok_json();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -296,10 +304,10 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
     // The nodes already run the target version, so only the readiness check can stop the script.
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
-    let (restarted, ended) = upgrade(&mut cluster, "12s", Some(3)).await;
+    let (restarted, result) = upgrade(&mut cluster, "12s", Some(3)).await;
     assert_eq!(restarted, [3]);
-    let said = ended.unwrap_err();
-    assert!(said.contains("node-3 is down"), "{said}");
+    let stderr = result.unwrap_err();
+    assert!(stderr.contains("node-3 is down"), "{stderr}");
     cluster.announce(&announce("after", "MSKU1234565", "T9")).await;
 }
 
@@ -317,10 +325,10 @@ async fn a_cluster_mixed_with_0_5_0_elects_and_transfers_leadership_in_both_dire
 }
 
 async fn elects_and_transfers_leadership(binary: &str) {
-    let Some(released) = release("the mixed cluster", binary).await else {
+    let Some(released) = unpack_release("the mixed cluster", binary).await else {
         return;
     };
-    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let mut cluster = Cluster::start_with_binary(&released.program, 3, Vec::new()).await;
     let all = endpoints(&cluster).join(",");
     let mut acknowledged = Vec::new();
     let mut write = async |cluster: &Cluster| {
@@ -334,17 +342,17 @@ async fn elects_and_transfers_leadership(binary: &str) {
         node.stop().await;
         node.program = PROGRAM.into();
         node.start();
-        at(&all, "cluster wait").await.good();
+        run_at(&all, "cluster wait").await.ok_json();
         // Every ordered pair of nodes.
         for to in [1, 2, 3, 1, 3, 2, 1] {
-            let moved = at(&all, &format!("cluster transfer-leader {to}")).await.good();
+            let moved = run_at(&all, &format!("cluster transfer-leader {to}")).await.ok_json();
             assert_eq!(moved["leader"], to, "{moved}");
             write(&cluster).await;
         }
     }
     // Only the survivor with the longer log can win, and it needs the vote of the other release.
     for (winner, voter) in [(1, 3), (3, 1)] {
-        at(&all, "cluster transfer-leader 2").await.good();
+        run_at(&all, "cluster transfer-leader 2").await.ok_json();
         cluster.node(voter).kill().await;
         write(&cluster).await;
         cluster.node(2).kill().await;
@@ -352,7 +360,7 @@ async fn elects_and_transfers_leadership(binary: &str) {
         write(&cluster).await;
         assert_eq!(cluster.leader().await, winner);
         cluster.node(2).start();
-        at(&all, "cluster wait").await.good();
+        run_at(&all, "cluster wait").await.ok_json();
     }
     let size = cluster.head().await.size;
     for node in cluster.ids() {

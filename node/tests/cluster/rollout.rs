@@ -15,7 +15,8 @@ use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 use serde_json::{Value, json};
 
 use crate::support::{
-    Attached, Cluster, Finished, announced, context, device, eventually, full_lane, left, portcullis, sensor_of,
+    Cluster, CommandOutput, TestDevice, announce_visit, context, device, eventually, full_lane, portcullis,
+    release_and_depart, sensor_of,
 };
 
 const SENSORS: [Modality; 4] = [
@@ -33,20 +34,20 @@ struct Port {
 }
 
 impl Port {
-    async fn typed(&self, by: &str, line: &str) -> Finished {
+    async fn run_as(&self, principal: &str, line: &str) -> CommandOutput {
         let endpoints = Vec::from_iter(self.cluster.ids().into_iter().map(|id| self.cluster.endpoint(id))).join(",");
         let mut arguments: Vec<&str> = line.split(' ').collect();
         arguments.extend(["--endpoint", &endpoints, "--timeout", "30s"]);
-        if !by.is_empty() {
-            arguments.extend(["--principal", by]);
+        if !principal.is_empty() {
+            arguments.extend(["--principal", principal]);
         }
         portcullis(&arguments, Duration::from_secs(60)).await
     }
 
     /// Waits until the rollout has compared the given number of containers, and returns its status.
-    async fn run_after(&self, containers: u64) -> Value {
+    async fn wait_for_rollout(&self, containers: u64) -> Value {
         eventually("the rollout has compared the containers", async || {
-            let run = self.typed("", "policy rollout").await.good()["rollout"].clone();
+            let run = self.run_as("", "policy rollout").await.ok_json()["rollout"].clone();
             (run["containers"] == containers)
                 .then(|| run.clone())
                 .ok_or(run.to_string())
@@ -55,21 +56,21 @@ impl Port {
     }
 
     /// Scans the container on the lane. Returns the concluded inspection and the lane's controller.
-    async fn pass(&mut self) -> (pb::Inspection, Attached) {
+    async fn pass(&mut self) -> (pb::Inspection, TestDevice) {
         self.passes += 1;
         let (cluster, visit, boot) = (&self.cluster, &self.visit, self.passes);
-        let number = announced(cluster, visit, &format!("visit-{boot}")).await;
+        let number = announce_visit(cluster, visit, &format!("visit-{boot}")).await;
         let (channel, source) = (&cluster.nodes[&1].channel, ReadingSource::new(7, Outfit::Full));
-        let controller = Attached::attach(channel, 1, "lane-1-controller", boot).await;
+        let controller = TestDevice::attach(channel, 1, "lane-1-controller", boot).await;
         let mut sensors = Vec::new();
         for modality in SENSORS {
             sensors.push((
                 modality,
-                Attached::attach(channel, 1, &format!("lane-1-{modality}"), boot).await,
+                TestDevice::attach(channel, 1, &format!("lane-1-{modality}"), boot).await,
             ));
         }
         let equipment = visit.equipment.clone();
-        controller.say(FromDevice::Arrived { equipment }).await;
+        controller.send(FromDevice::Arrived { equipment }).await;
         let passes = sensors
             .iter_mut()
             .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
@@ -82,9 +83,9 @@ impl Port {
         (case, controller)
     }
 
-    async fn screened(&mut self) -> pb::Inspection {
+    async fn scan_and_depart(&mut self) -> pb::Inspection {
         let (case, _) = self.pass().await;
-        left(&self.cluster, &case).await;
+        release_and_depart(&self.cluster, &case).await;
         case
     }
 
@@ -103,7 +104,7 @@ impl Port {
     }
 }
 
-fn decided_by(case: &pb::Inspection) -> (pb::Tier, Digest) {
+fn tier_and_policy(case: &pb::Inspection) -> (pb::Tier, Digest) {
     let conclusion = case.conclusion.as_ref().unwrap();
     (
         conclusion.tier(),
@@ -112,11 +113,11 @@ fn decided_by(case: &pb::Inspection) -> (pb::Tier, Digest) {
 }
 
 /// Returns the X-ray evidence, reduced to its interpreter and total weights.
-fn image(case: &pb::Inspection) -> pb::Evidence {
+fn image_evidence(case: &pb::Inspection) -> pb::Evidence {
     let mut images = case
         .evidence
         .iter()
-        .filter(|one| one.modality() == pb::Modality::Radiography);
+        .filter(|evidence| evidence.modality() == pb::Modality::Radiography);
     let (image, None) = (images.next().unwrap(), images.next()) else {
         panic!("two images")
     };
@@ -154,10 +155,10 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     std::fs::write(&evaluation, report.to_string()).unwrap();
     let released = (pb::Tier::Release, Policy::first().digest());
 
-    port.typed("ana", "lane observe 1 --reason trial").await.good();
+    port.run_as("ana", "lane observe 1 --reason trial").await.ok_json();
     let (observed, mut controller) = port.pass().await;
     assert_eq!(
-        (observed.stage(), decided_by(&observed)),
+        (observed.stage(), tier_and_policy(&observed)),
         (pb::Stage::Observed, released)
     );
     let depart = pb::ReportDepartureRequest {
@@ -165,7 +166,7 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         equipment_id: observed.equipment_id.clone(),
     };
     port.cluster.inspections(1).report_departure(depart).await.unwrap();
-    port.typed("ana", "lane enforce 1 --reason done").await.good();
+    port.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
     let events = port.cluster.events(1, 0, port.cluster.head().await.size).await;
     assert!(events.iter().any(|event| event.kind == "observed"));
     assert!(
@@ -175,63 +176,73 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     );
     assert!(
         !controller
-            .heard_so_far()
+            .drain_inbox()
             .any(|message| matches!(message, ToDevice::Barrier { .. }))
     );
 
     let require = "policy require --evaluation --shadow-containers 2 --fairness 2 --second-approver --reason rules";
-    port.typed("ana", require).await.good();
+    port.run_as("ana", require).await.ok_json();
     let shadow = format!("policy shadow {file} --evaluation {evaluation}");
-    port.typed("ana", &shadow).await.good();
+    port.run_as("ana", &shadow).await.ok_json();
     let canary = format!("policy canary {file} --share 100");
-    let early = port.typed("ana", &canary).await;
+    let early = port.run_as("ana", &canary).await;
     assert!(early.stderr.contains("CHECKPOINT_UNMET"), "{early:?}");
-    assert_eq!(decided_by(&port.screened().await), released);
+    assert_eq!(tier_and_policy(&port.scan_and_depart().await), released);
     port.fail_over().await;
-    let in_shadow = port.screened().await;
+    let in_shadow = port.scan_and_depart().await;
     assert_eq!(
-        (decided_by(&in_shadow), image(&in_shadow)),
-        (released, image(&observed))
+        (tier_and_policy(&in_shadow), image_evidence(&in_shadow)),
+        (released, image_evidence(&observed))
     );
-    let run = port.run_after(2).await;
+    let run = port.wait_for_rollout(2).await;
     assert_eq!((&run["disagreed"], &run["skipped"]), (&json!(2), &json!(0)), "{run}");
     assert_eq!(run["disagreements"][0]["inspection"], in_shadow.number);
     eventually("the candidate has its fairness check", async || {
-        let check = port.typed("", "policy rollout").await.good()["candidates"][0]["fairness"].clone();
+        let check = port.run_as("", "policy rollout").await.ok_json()["candidates"][0]["fairness"].clone();
         (check == json!({ "containers": 2, "disparities": 0 }))
             .then_some(())
             .ok_or(check.to_string())
     })
     .await;
-    let fairness = port.typed("", "report fairness").await;
+    let fairness = port.run_as("", "report fairness").await;
     assert!(fairness.stdout.contains("Candidate policy bad"), "{fairness:?}");
 
-    port.typed("ben", &format!("policy approve {file} --reason read"))
+    port.run_as("ben", &format!("policy approve {file} --reason read"))
         .await
-        .good();
-    port.typed("ana", &canary).await.good();
-    let by_canary = port.screened().await;
-    assert_eq!(decided_by(&by_canary), (pb::Tier::Review, bad.digest()));
-    assert_ne!(image(&by_canary).interpreter, image(&observed).interpreter);
+        .ok_json();
+    port.run_as("ana", &canary).await.ok_json();
+    let by_canary = port.scan_and_depart().await;
+    assert_eq!(tier_and_policy(&by_canary), (pb::Tier::Review, bad.digest()));
+    assert_ne!(
+        image_evidence(&by_canary).interpreter,
+        image_evidence(&observed).interpreter
+    );
     port.fail_over().await;
-    assert_eq!(decided_by(&port.screened().await).1, bad.digest());
-    port.screened().await;
-    assert_eq!(decided_by(&port.screened().await), released, "the fourth hold triggers the rollback");
-    assert_eq!(port.run_after(4).await["state"], "rolled_back_high");
-    let alarms = port.typed("", "alarm ls").await;
+    assert_eq!(tier_and_policy(&port.scan_and_depart().await).1, bad.digest());
+    port.scan_and_depart().await;
+    assert_eq!(
+        tier_and_policy(&port.scan_and_depart().await),
+        released,
+        "the fourth hold triggers the rollback"
+    );
+    assert_eq!(port.wait_for_rollout(4).await["state"], "rolled_back_high");
+    let alarms = port.run_as("", "alarm ls").await;
     assert!(alarms.stdout.contains("rollout:canary"), "{alarms:?}");
 
     // Once the candidate is active, the lane produces the same image evidence as the canary did.
-    port.typed("ben", &format!("policy approve {file} --reason anyway"))
+    port.run_as("ben", &format!("policy approve {file} --reason anyway"))
         .await
-        .good();
-    port.typed("ana", &format!("policy activate {file}")).await.good();
-    assert_eq!(image(&port.screened().await), image(&by_canary));
+        .ok_json();
+    port.run_as("ana", &format!("policy activate {file}")).await.ok_json();
+    assert_eq!(
+        image_evidence(&port.scan_and_depart().await),
+        image_evidence(&by_canary)
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_enforcement() {
+async fn observe_only_pilot_compares_reference_results_and_switches_to_enforcement() {
     let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
     devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
     let mut port = Port {
@@ -239,11 +250,11 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
         visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
         passes: 0,
     };
-    port.typed("ana", "lane observe 1 --reason pilot").await.good();
+    port.run_as("ana", "lane observe 1 --reason pilot").await.ok_json();
     let (first, _) = port.pass().await;
     let mut login = LoginServiceClient::new(port.cluster.nodes[&1].channel.clone());
-    let about = login.get_login(pb::GetLoginRequest {}).await.unwrap();
-    assert_eq!(about.get_ref().observe_only_lanes, [1]);
+    let login_info = login.get_login(pb::GetLoginRequest {}).await.unwrap();
+    assert_eq!(login_info.get_ref().observe_only_lanes, [1]);
     let depart = pb::ReportDepartureRequest {
         context: context("gone"),
         equipment_id: first.equipment_id.clone(),
@@ -271,7 +282,7 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
             results: vec![result],
         };
         pilot.record_reference_results(request).await.unwrap();
-        let report = port.typed("", "report agreement").await.good().to_string();
+        let report = port.run_as("", "report agreement").await.ok_json().to_string();
         assert_eq!(report.contains(&first.equipment_id), differs, "{report}");
     }
 
@@ -286,7 +297,7 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
     assert_eq!((progress.compliant_scans, progress.shipments), (2, 1));
 
     let granted = port
-        .typed("ana", "access grant system/tos system --reason terminal")
+        .run_as("ana", "access grant system/tos system --reason terminal")
         .await;
     assert!(granted.stderr.contains("lane 1 is observe-only"), "{granted:?}");
     let affected = pilot
@@ -294,6 +305,8 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
         .await
         .unwrap();
     assert_eq!(affected.get_ref().containers[0].inspection, second.number);
-    port.typed("ana", "lane enforce 1 --reason done").await.good();
-    port.cluster.at_stage(1, second.number, pb::Stage::UnderReview).await;
+    port.run_as("ana", "lane enforce 1 --reason done").await.ok_json();
+    port.cluster
+        .wait_for_stage(1, second.number, pb::Stage::UnderReview)
+        .await;
 }

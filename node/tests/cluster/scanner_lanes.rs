@@ -5,9 +5,9 @@ use std::fs;
 use portcullis_command::time;
 use serde_json::{Value, json};
 
-use crate::certified::{Port, run};
-use crate::scanners::{Site, by, case_when};
-use crate::support::{Finished, eventually};
+use crate::scanners::{Site, run_as, wait_for_case};
+use crate::support::{CommandOutput, eventually};
+use crate::tls_cluster::{Port, run};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -19,7 +19,7 @@ fn repository_file(path: &str) -> String {
 
 /// Starts a cluster with the X-ray scanner `north` on lane 3 and the shipped `x-ray-only` policy.
 pub(crate) async fn port_with_scanner() -> (Port, Site) {
-    let port = Port::found_with_short_timeouts().await;
+    let port = Port::launch_with_short_timeouts().await;
     for (name, role) in [
         ("system/tos-1", "system"),
         ("person/ben", "officer"),
@@ -28,22 +28,22 @@ pub(crate) async fn port_with_scanner() -> (Port, Site) {
         port.grant(name, role, &[]).await;
     }
     let site = Site::register(&port, "north", "T1").await;
-    let added = by(
+    let added = run_as(
         &port,
         ANA,
         "scanner add north --terminal T1 --lane 3 --kind radiography",
     )
     .await;
-    assert_eq!(added.good()["lane"], 3);
+    assert_eq!(added.ok_json()["lane"], 3);
     let policy = repository_file("cluster-config/policies/x-ray-only.toml");
-    by(&port, ANA, &format!("policy activate {policy} --reason test"))
+    run_as(&port, ANA, &format!("policy activate {policy} --reason test"))
         .await
-        .good();
+        .ok_json();
     (port, site)
 }
 
 #[track_caller]
-fn assert_fails(finished: &Finished, message: &str) {
+fn assert_fails(finished: &CommandOutput, message: &str) {
     assert!(
         finished.code == Some(1) && finished.stderr.contains(message),
         "{finished:?}"
@@ -51,14 +51,14 @@ fn assert_fails(finished: &Finished, message: &str) {
 }
 
 async fn only_lane(port: &Port) -> Value {
-    let mut lanes = by(port, ANA, "lane ls").await.good()["lanes"].take();
+    let mut lanes = run_as(port, ANA, "lane ls").await.ok_json()["lanes"].take();
     assert!(lanes[1].is_null(), "{lanes}");
     lanes[0].take()
 }
 
 pub(crate) async fn wait_for_state(port: &Port, state: &str) {
     eventually(&format!("the scanner is {state}"), async || {
-        let scanner = by(port, ANA, "scanner ls").await.good()["scanners"][0].take();
+        let scanner = run_as(port, ANA, "scanner ls").await.ok_json()["scanners"][0].take();
         (scanner["state"] == state).then_some(()).ok_or(scanner.to_string())
     })
     .await;
@@ -67,9 +67,9 @@ pub(crate) async fn wait_for_state(port: &Port, state: &str) {
 /// Waits until the alarm is active with `cause` in its detail or, if `cause` is `None`, until it is inactive.
 pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
     eventually(&format!("the alarm {name} is {cause:?}"), async || {
-        let listed = by(port, ANA, "alarm ls").await.good();
+        let listed = run_as(port, ANA, "alarm ls").await.ok_json();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
-        let active = alarms.find(|one| one["name"] == name && one["returned_at_ms"].is_null());
+        let active = alarms.find(|entry| entry["name"] == name && entry["returned_at_ms"].is_null());
         let matches = match (active, cause) {
             (Some(alarm), Some(cause)) => alarm["detail"].as_str().is_some_and(|detail| detail.contains(cause)),
             (alarm, cause) => alarm.is_none() && cause.is_none(),
@@ -84,11 +84,13 @@ async fn verify_audit_packs(port: &Port) {
     let directory = tempfile::tempdir().unwrap();
     let [key, log, pack] =
         ["key", "log-pack", "case-pack"].map(|name| format!("{}/{name}", directory.path().display()));
-    fs::write(&key, by(port, ANA, "log key").await.stdout).unwrap();
+    fs::write(&key, run_as(port, ANA, "log key").await.stdout).unwrap();
     for (scope, pack) in [(String::new(), &log), (format!(" --case {CONTAINER}"), &pack)] {
-        by(port, ANA, &format!("audit export{scope} --to {pack}")).await.good();
+        run_as(port, ANA, &format!("audit export{scope} --to {pack}"))
+            .await
+            .ok_json();
         assert_eq!(
-            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
+            run(&["audit", "verify", pack, "--key", &key]).await.ok_json()["verified"],
             true
         );
     }
@@ -102,14 +104,14 @@ fn without_dates(record: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_counts_in_its_reports() {
+async fn lane_mode_canary_and_reports_apply_to_file_scans() {
     let (port, site) = port_with_scanner().await;
     let _gateway = site.start(&port, &port.addresses);
     assert_fails(
-        &by(&port, ANA, "scanner add south --terminal T2 --lane 3").await,
+        &run_as(&port, ANA, "scanner add south --terminal T2 --lane 3").await,
         "lane-3 is at terminal T1",
     );
-    by(&port, ANA, "lane observe 3 --reason trial").await.good();
+    run_as(&port, ANA, "lane observe 3 --reason trial").await.ok_json();
 
     // The candidate has the built-in image analysis instead of the shipped model, so the image is interpreted again.
     let shipped = fs::read_to_string(repository_file("cluster-config/policies/x-ray-only.toml")).unwrap();
@@ -122,30 +124,30 @@ async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_co
             .replace("\"x-ray-only\"", "\"candidate\""),
     )
     .unwrap();
-    by(
+    run_as(
         &port,
         ANA,
         &format!("policy canary {candidate} --lane 3 --hold-rate 0..50"),
     )
     .await
-    .good();
+    .ok_json();
 
     let declaration = repository_file("docs/samples/declaration.xml");
-    by(
+    run_as(
         &port,
         "system-tos-1",
         &format!("announce --declaration {declaration} --terminal T1"),
     )
     .await
-    .good();
+    .ok_json();
     let image = repository_file("docs/samples/honest.png");
     fs::copy(image, site.folder.join(format!("{CONTAINER}.png"))).unwrap();
-    let case = case_when(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+    let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
     assert_eq!(
         (&case["stage"], &case["scans"][0]["scanner_lane"]),
         (&json!("observed"), &json!(3))
     );
-    let rollout = by(&port, ANA, "policy rollout").await.good()["rollout"].take();
+    let rollout = run_as(&port, ANA, "policy rollout").await.ok_json()["rollout"].take();
     assert_eq!(
         (&rollout["containers"], &rollout["skipped"]),
         (&json!(1), &json!(0)),
@@ -157,12 +159,12 @@ async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_co
     let scanners = json!([{ "name": "north", "sensors": ["radiography"], "state": "ok", "drifting": false }]);
     assert_eq!((&lane["scanners"], &lane["scanned"]), (&scanners, &json!(1)));
     eventually("the lane's report has the container", async || {
-        let report = by(&port, ANA, "report kpi --since 1h --lanes 3").await.good();
+        let report = run_as(&port, ANA, "report kpi --since 1h --lanes 3").await.ok_json();
         let lanes = report["sections"]
             .as_array()
             .unwrap()
             .iter()
-            .find(|one| one["id"] == "lanes")
+            .find(|section| section["id"] == "lanes")
             .unwrap();
         (lanes["rows"][0]["cells"]["containers"]["value"] == 1)
             .then_some(())
@@ -194,11 +196,11 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     wait_for_state(&port, "gateway_silent").await;
     wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 
-    by(&port, ANA, "lane close 3 --reason maintenance").await.good();
+    run_as(&port, ANA, "lane close 3 --reason maintenance").await.ok_json();
     wait_for_state(&port, "closed").await;
     wait_for_alarm(&port, "scanner:north", None).await;
     assert_fails(
-        &by(&port, ANA, "lane remove 3").await,
+        &run_as(&port, ANA, "lane remove 3").await,
         "the scanner north belongs to lane-3",
     );
 }
@@ -210,7 +212,9 @@ async fn an_unknown_data_file_is_reported_by_the_dry_run_and_by_the_gateway() {
     fs::write(site.folder.join("2026-03-01.txt"), "occupancy 17: gamma high\n").unwrap();
     let dry_run = run(&["scanner", "submit", site.folder.to_str().unwrap(), "--dry-run"]).await;
     assert!(
-        dry_run.stderr.contains("no reader takes them: 2026-03-01.txt"),
+        dry_run
+            .stderr
+            .contains("their format is not recognised: 2026-03-01.txt"),
         "{dry_run:?}"
     );
 
@@ -225,22 +229,22 @@ async fn an_unknown_data_file_is_reported_by_the_dry_run_and_by_the_gateway() {
 async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_opens_no_case() {
     let (port, x_ray) = port_with_scanner().await;
     let portal = Site::register(&port, "portal", "T1").await;
-    by(
+    run_as(
         &port,
         ANA,
         "scanner add portal --terminal T1 --lane 3 --kind radiation --offset -5s --window 2m",
     )
     .await
-    .good();
+    .ok_json();
     let _gateways = [&x_ray, &portal].map(|site| site.start(&port, &port.addresses));
     let declaration = repository_file("docs/samples/declaration.xml");
-    by(
+    run_as(
         &port,
         "system-tos-1",
         &format!("announce --declaration {declaration} --terminal T1"),
     )
     .await
-    .good();
+    .ok_json();
     fs::copy(
         repository_file("docs/samples/honest.png"),
         x_ray.folder.join(format!("{CONTAINER}.png")),
@@ -252,25 +256,28 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     }
 
     let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation" && case["conclusion"].is_object();
-    case_when(&port, CONTAINER, is_stopped).await;
+    wait_for_case(&port, CONTAINER, is_stopped).await;
     wait_for_alarm(&port, &format!("radiation:{CONTAINER}"), Some("Cs-137")).await;
-    let queue = by(&port, OFFICER, "inspection queue").await.good();
+    let queue = run_as(&port, OFFICER, "inspection queue").await.ok_json();
     let cases = queue["cases"].as_array().unwrap().iter();
     let numbers = Vec::from_iter(cases.map(|case| case["inspection"]["equipment_id"].as_str().unwrap()));
     let [unidentified] = Vec::from_iter(numbers.iter().filter(|number| **number != CONTAINER))[..] else {
         panic!("only the alarm has a case of its own: {numbers:?}");
     };
-    let candidate = by(&port, OFFICER, &format!("scanner show {unidentified}")).await.good()["candidates"][0].take();
+    let candidate = run_as(&port, OFFICER, &format!("scanner show {unidentified}"))
+        .await
+        .ok_json()["candidates"][0]
+        .take();
     assert_eq!(
         (&candidate["equipment_id"], &candidate["nearby"]),
         (&json!(CONTAINER), &json!(true))
     );
     verify_audit_packs(&port).await;
 
-    by(&port, OFFICER, &format!("scanner identify {unidentified} {CONTAINER}"))
+    run_as(&port, OFFICER, &format!("scanner identify {unidentified} {CONTAINER}"))
         .await
-        .good();
-    let case = case_when(&port, CONTAINER, |case| case["scans"][2].is_object()).await;
+        .ok_json();
+    let case = wait_for_case(&port, CONTAINER, |case| case["scans"][2].is_object()).await;
     assert!(is_stopped(&case), "{}", case["release_gate"]);
     verify_audit_packs(&port).await;
 }
@@ -278,10 +285,10 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
 /// Waits until both the API and the latest CUSRES message give the terminal this instruction.
 async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
     eventually(&format!("the instruction is {text}"), async || {
-        let shown = by(port, "system-tos-1", &format!("inspection show {CONTAINER}"))
+        let shown = run_as(port, "system-tos-1", &format!("inspection show {CONTAINER}"))
             .await
-            .good();
-        by(
+            .ok_json();
+        run_as(
             port,
             "system-tos-1",
             &format!("edi run --partners {} --once", port.path("partners.toml")),
@@ -302,17 +309,17 @@ async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
 
 async fn read_image(port: &Port, verdict: &str) {
     let review = eventually("an image is allocated", async || {
-        let work = by(port, OFFICER, "images next").await.good();
+        let work = run_as(port, OFFICER, "images next").await.ok_json();
         work["work"]["tasks"][0]["review"].as_u64().ok_or(work.to_string())
     });
-    by(port, OFFICER, &format!("images verdict {} {verdict}", review.await))
+    run_as(port, OFFICER, &format!("images verdict {} {verdict}", review.await))
         .await
-        .good();
+        .ok_json();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_told_each_step() {
+async fn three_scanners_feed_one_decision_and_the_terminal_gets_each_instruction() {
     let (mut port, x_ray) = port_with_scanner().await;
     port.grant("person/ben", "image-analyst", &[]).await;
     let (portal, scale) = (
@@ -320,13 +327,13 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
         Site::register(&port, "scale", "T1").await,
     );
     for device in ["portal --kind radiation", "scale --kind weighbridge"] {
-        by(
+        run_as(
             &port,
             ANA,
             &format!("scanner add {device} --terminal T1 --lane 3 --window 4s"),
         )
         .await
-        .good();
+        .ok_json();
     }
     let read = |path: &str| fs::read_to_string(repository_file(path)).unwrap();
     let mapping = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
@@ -341,22 +348,22 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
     let policy = read("cluster-config/policies/x-ray-only.toml").replace("second_read = 5.0", "second_read = 0")
         + "[[required]]\nmodality = 'radiation'\nscope = 'every'\ndegraded_is_enough = true\notherwise = 'review'\n";
     fs::write(port.path("policy.toml"), policy).unwrap();
-    by(
+    run_as(
         &port,
         ANA,
         &format!("policy activate {} --reason test", port.path("policy.toml")),
     )
     .await
-    .good();
+    .ok_json();
     let _gateways = [&x_ray, &portal, &scale].map(|site| site.start(&port, &port.addresses));
     let declaration = repository_file("docs/samples/declaration.xml");
-    by(
+    run_as(
         &port,
         "system-tos-1",
         &format!("announce --declaration {declaration} --terminal T1"),
     )
     .await
-    .good();
+    .ok_json();
     wait_for_instruction(&port, "go_to_lane", "GO TO LANE 3").await;
 
     let mut image = fs::read(repository_file("docs/samples/honest.png")).unwrap();
@@ -367,11 +374,14 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
         without_dates(&read("docs/samples/quiet.n42")),
     )
     .unwrap();
-    let ticket = format!("Time;Gross;Vehicle\n{};29900;14000\n", time::exact(time::now()));
+    let ticket = format!(
+        "Time;Gross;Vehicle\n{};29900;14000\n",
+        time::format_rfc3339(time::now())
+    );
     fs::write(scale.folder.join("tickets.csv"), ticket).unwrap();
     port.nodes[1].kill().await.unwrap();
     port.nodes[1] = port.node(1, true);
-    let case = case_when(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+    let case = wait_for_case(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
     let joined = Vec::from_iter(
         case["scans"]
             .as_array()
@@ -382,15 +392,15 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
     assert_eq!(joined, [false, true, true], "{case}");
     wait_for_instruction(&port, "wait", "WAIT").await;
 
-    by(&port, OFFICER, "images start").await.good();
+    run_as(&port, OFFICER, "images start").await.ok_json();
     read_image(&port, "unreadable --remark blurred").await;
-    by(
+    run_as(
         &port,
         OFFICER,
         &format!("inspection refer {CONTAINER} --scan --reason blurred"),
     )
     .await
-    .good();
+    .ok_json();
     wait_for_instruction(&port, "scan_again", "SCAN AGAIN AT LANE 3").await;
     let is_back = async || (first_pass.elapsed().as_secs() > 20).then_some(()).ok_or(String::new());
     eventually("the truck has had time to return", is_back).await;
@@ -402,20 +412,26 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
         without_dates(&read("docs/samples/quiet.n42")) + "\n",
     )
     .unwrap();
-    let ticket = format!("Time;Gross;Vehicle\n{};29920;14000\n", time::exact(time::now()));
+    let ticket = format!(
+        "Time;Gross;Vehicle\n{};29920;14000\n",
+        time::format_rfc3339(time::now())
+    );
     fs::write(scale.folder.join("tickets-2.csv"), ticket).unwrap();
     read_image(&port, "clear").await;
     wait_for_instruction(&port, "leave", "LEAVE").await;
-    assert_eq!(by(&port, OFFICER, "inspection queue").await.good()["cases"], json!([]));
+    assert_eq!(
+        run_as(&port, OFFICER, "inspection queue").await.ok_json()["cases"],
+        json!([])
+    );
     verify_audit_packs(&port).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_of_the_log() {
+async fn licence_plate_matches_a_weighing_to_its_truck_and_is_not_logged() {
     let (port, _) = port_with_scanner().await;
     let now = time::now();
-    let [first, second] = [now - 9_000, now - 8_000].map(time::exact);
+    let [first, second] = [now - 9_000, now - 8_000].map(time::format_rfc3339);
     let camera = format!("Time;Plate;Box\n{first};HH-AB 123;CSQU3054383\n{second};HH-CD 456;{CONTAINER}\n");
     let ticket = format!("Time;Plate;Gross\n{first};hhcd456;29900\n");
     let mut gateways = Vec::new();
@@ -424,13 +440,13 @@ async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_o
         ("weighbridge", "gross_mass = 'Gross'\nmass_unit = 'kg'", ticket, 2),
     ] {
         let site = Site::register(&port, kind, "T1").await;
-        by(
+        run_as(
             &port,
             ANA,
             &format!("scanner add {kind} --kind {kind} --terminal T1 --lane 3 --window 2s"),
         )
         .await
-        .good();
+        .ok_json();
         fs::write(
             port.path(&format!("{kind}-rows.toml")),
             format!("time = 'Time'\nplates = ['Plate']\n{columns}\n"),
@@ -440,13 +456,16 @@ async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_o
         fs::write(&site.config, format!("{config}mapping = '{kind}-rows.toml'\n")).unwrap();
         fs::write(site.folder.join("rows.csv"), rows).unwrap();
         gateways.push(site.start(&port, &port.addresses));
-        case_when(&port, CONTAINER, |case| {
+        wait_for_case(&port, CONTAINER, |case| {
             case["scans"].as_array().map(Vec::len) == Some(scans)
         })
         .await;
     }
-    case_when(&port, "CSQU3054383", |case| case["scans"][1].is_null()).await;
-    let events = by(&port, ANA, "events tail --no-follow").await.stdout.to_uppercase();
+    wait_for_case(&port, "CSQU3054383", |case| case["scans"][1].is_null()).await;
+    let events = run_as(&port, ANA, "events tail --no-follow")
+        .await
+        .stdout
+        .to_uppercase();
     assert!(events.contains("RECORD_RECEIVED") && !events.contains("HHCD") && !events.contains("HH-CD"));
     verify_audit_packs(&port).await;
 }

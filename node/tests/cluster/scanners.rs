@@ -16,8 +16,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Child;
 use tokio::task::{JoinHandle, JoinSet};
 
-use crate::certified::{Port, refused, run};
-use crate::support::{Cluster, Finished, eventually, free_port, portcullis, program, test_data};
+use crate::support::{Cluster, CommandOutput, eventually, free_port, portcullis, program, test_data};
+use crate::tls_cluster::{Port, assert_denied, run};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -39,8 +39,8 @@ pub(crate) struct Site {
 }
 
 /// Runs a command whose arguments have no spaces.
-pub(crate) async fn by(port: &Port, who: &str, line: &str) -> Finished {
-    port.by(who, &Vec::from_iter(line.split(' '))).await
+pub(crate) async fn run_as(port: &Port, user: &str, line: &str) -> CommandOutput {
+    port.run_as(user, &Vec::from_iter(line.split(' '))).await
 }
 
 pub(crate) fn images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
@@ -52,7 +52,7 @@ pub(crate) fn images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + 
     Vec::from_iter(rows.map(|row| fs::read(data.join("scans").join(row[0])).unwrap())).into_iter()
 }
 
-fn day(data: &Path) -> Vec<Scan> {
+fn load_scans(data: &Path) -> Vec<Scan> {
     let (mut single, mut twins) = (images(data, "empty"), images(data, "two"));
     let expected = fs::read_to_string(data.join("scanner-xml/expected.csv")).unwrap();
     let scan = |row: &str| {
@@ -91,15 +91,15 @@ impl Scan {
     }
 
     /// Writes the image and the record, each truncated to the given number of tenths (10 is the whole file).
-    fn write(&self, site: &Site, record: &[u8], [of_image, of_record]: [usize; 2]) {
+    fn write(&self, site: &Site, record: &[u8], [image_tenths, record_tenths]: [usize; 2]) {
         fs::write(
             site.folder.join(&self.image_name),
-            &self.image[..self.image.len() * of_image / 10],
+            &self.image[..self.image.len() * image_tenths / 10],
         )
         .unwrap();
         fs::write(
             site.folder.join(self.record.file_name().unwrap()),
-            &record[..record.len() * of_record / 10],
+            &record[..record.len() * record_tenths / 10],
         )
         .unwrap();
     }
@@ -121,21 +121,21 @@ impl Site {
         port.grant(&format!("system/{name}"), "device", &["--terminal", terminal])
             .await;
         let key = run(&["scanner", "key", "--config", &config]).await.stdout;
-        by(
+        run_as(
             port,
             ANA,
             &format!("scanner add {name} --terminal {terminal} --key {}", key.trim()),
         )
         .await
-        .good();
+        .ok_json();
         // Updating the scanner without `--key` preserves its key.
-        by(
+        run_as(
             port,
             ANA,
             &format!("scanner add {name} --terminal {terminal} --quiet 9h"),
         )
         .await
-        .good();
+        .ok_json();
         let folder = folder.into();
         Self {
             name,
@@ -167,11 +167,13 @@ impl Site {
     }
 
     /// Waits until the gateway's metrics have these values.
-    pub(crate) async fn reports(&self, values: &[(&str, u64)]) {
+    pub(crate) async fn wait_for_metrics(&self, values: &[(&str, u64)]) {
         eventually(&format!("{} reports {values:?}", self.name), async || {
             let (mut text, mut stream) = (
                 String::new(),
-                TcpStream::connect(&self.metrics).await.map_err(|why| why.to_string())?,
+                TcpStream::connect(&self.metrics)
+                    .await
+                    .map_err(|error| error.to_string())?,
             );
             stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await.unwrap();
             let _ = stream.read_to_string(&mut text).await;
@@ -184,9 +186,9 @@ impl Site {
 }
 
 /// Proxies each of `proxy_addresses` to one node. Aborting the task drops every connection.
-async fn link(near: &[String], port: &Port) -> JoinHandle<()> {
+async fn start_proxy(proxy_addresses: &[String], port: &Port) -> JoinHandle<()> {
     let mut listeners = JoinSet::new();
-    for (address, node) in near.iter().zip(port.addresses.clone()) {
+    for (address, node) in proxy_addresses.iter().zip(port.addresses.clone()) {
         let listener = TcpListener::bind(address).await.unwrap();
         listeners.spawn(async move {
             let mut connections = JoinSet::new();
@@ -205,37 +207,41 @@ pub(crate) async fn announce(port: &Port, containers: &[&String], terminal: &str
         containers.iter().map(|number| format!("{number},yes\n")),
     );
     fs::write(&list, format!("container,empty\n{}", rows.collect::<String>())).unwrap();
-    by(
+    run_as(
         port,
         "system-tos-1",
         &format!("announce --declaration {list} --terminal {terminal}"),
     )
     .await
-    .good();
+    .ok_json();
 }
 
-pub(crate) async fn case_when(port: &Port, container: &str, holds: impl Fn(&Value) -> bool) -> Value {
+pub(crate) async fn wait_for_case(port: &Port, container: &str, predicate: impl Fn(&Value) -> bool) -> Value {
     eventually(&format!("{container} is as expected"), async || {
-        let shown = by(port, OFFICER, &format!("inspection show {container}")).await;
+        let shown = run_as(port, OFFICER, &format!("inspection show {container}")).await;
         let case = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?["inspection"].take();
-        let brief = format!("{} {} {}", case["stage"], case["headline"], case["scans"]);
-        holds(&case).then_some(case).ok_or(brief)
+        let summary = format!("{} {} {}", case["stage"], case["headline"], case["scans"]);
+        predicate(&case).then_some(case).ok_or(summary)
     })
     .await
 }
 
 /// Has the analysts clear every image, including any second readings.
 async fn clear_images(port: &Port, analysts: [&str; 2]) {
-    for who in analysts {
-        by(port, who, "images start").await.good();
+    for analyst in analysts {
+        run_as(port, analyst, "images start").await.ok_json();
     }
     eventually("every image is read", async || {
-        for who in analysts {
-            while let Some(review) = by(port, who, "images next").await.good()["work"]["tasks"][0]["review"].as_u64() {
-                by(port, who, &format!("images verdict {review} clear")).await.good();
+        for analyst in analysts {
+            while let Some(review) =
+                run_as(port, analyst, "images next").await.ok_json()["work"]["tasks"][0]["review"].as_u64()
+            {
+                run_as(port, analyst, &format!("images verdict {review} clear"))
+                    .await
+                    .ok_json();
             }
         }
-        let status = by(port, OFFICER, "images status").await.good();
+        let status = run_as(port, OFFICER, "images status").await.ok_json();
         (status["waiting"] == 0).then_some(()).ok_or(status.to_string())
     })
     .await;
@@ -243,9 +249,9 @@ async fn clear_images(port: &Port, analysts: [&str; 2]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive() {
+async fn two_sites_record_every_scan_once_and_decisions_are_reproducible() {
     let Some(data) = test_data("scanners") else { return };
-    let mut port = Port::found_with_short_timeouts().await;
+    let mut port = Port::launch_with_short_timeouts().await;
     for (name, role) in [
         ("system/tos-1", "system"),
         ("person/ben", "officer"),
@@ -260,88 +266,101 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
         env!("CARGO_MANIFEST_DIR"),
         "/../cluster-config/policies/x-ray-only.toml"
     );
-    port.by(ANA, &["policy", "activate", policy, "--reason", "test"])
+    port.run_as(ANA, &["policy", "activate", policy, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
     let (north, south) = (
         Site::register(&port, "north", "T1").await,
         Site::register(&port, "south", "T2").await,
     );
     let (scans, now) = (
-        day(&data),
-        portcullis_command::time::exact(portcullis_command::time::now()),
+        load_scans(&data),
+        portcullis_command::time::format_rfc3339(portcullis_command::time::now()),
     );
-    let (of_north, of_south) = scans.split_at(8);
+    let (north_scans, south_scans) = scans.split_at(8);
     let deliver = |scans: &[Scan], site| {
         scans
             .iter()
-            .for_each(|one| one.write(site, &one.record(&now, ("\0", "")), [10; 2]))
+            .for_each(|scan| scan.write(site, &scan.record(&now, ("\0", "")), [10; 2]))
     };
-    let numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|one| &one.containers));
-    announce(&port, &numbers(of_north), "T1").await;
+    let numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|scan| &scan.containers));
+    announce(&port, &numbers(north_scans), "T1").await;
 
     // Half-written files wait, and do not block the scans after them.
-    of_north[0].write(&north, &of_north[0].record(&now, ("\0", "")), [5, 10]);
-    of_north[1].write(&north, &of_north[1].record(&now, ("\0", "")), [10, 5]);
-    deliver(&of_north[2..3], &north);
+    north_scans[0].write(&north, &north_scans[0].record(&now, ("\0", "")), [5, 10]);
+    north_scans[1].write(&north, &north_scans[1].record(&now, ("\0", "")), [10, 5]);
+    deliver(&north_scans[2..3], &north);
     let mut gateway = north.start(&port, &port.addresses);
-    north.reports(&[("submissions_total", 1), ("pending_scans", 2)]).await;
+    north
+        .wait_for_metrics(&[("submissions_total", 1), ("pending_scans", 2)])
+        .await;
 
     // The gateway is killed while it works, and its journal is lost.
-    deliver(&of_north[..2], &north);
-    deliver(&of_north[3..7], &north);
-    case_when(&port, &of_north[3].containers[0], |case| case["scans"][0].is_object()).await;
+    deliver(&north_scans[..2], &north);
+    deliver(&north_scans[3..7], &north);
+    wait_for_case(&port, &north_scans[3].containers[0], |case| {
+        case["scans"][0].is_object()
+    })
+    .await;
     gateway.kill().await.unwrap();
     let state = fs::read_dir(port.path("north-state"))
         .unwrap()
         .map(|file| file.unwrap().path());
     state
-        .filter(|file| file.extension().is_some_and(|end| end == "journal"))
+        .filter(|file| file.extension().is_some_and(|extension| extension == "journal"))
         .for_each(|file| fs::remove_file(file).unwrap());
     let _north_gateway = north.start(&port, &port.addresses);
 
     // The remote site loses its connection. The leader crashes while the site catches up, and the site's containers are
     // announced only afterwards.
-    let near = Vec::from_iter((0..3).map(|_| free_port().unwrap().to_string()));
-    let (connected, _south_gateway) = (link(&near, &port).await, south.start(&port, &near));
-    deliver(&of_south[..1], &south);
-    south.reports(&[("submissions_total", 1)]).await;
-    connected.abort();
-    deliver(&of_south[1..], &south);
+    let proxy_addresses = Vec::from_iter((0..3).map(|_| free_port().unwrap().to_string()));
+    let (proxy, _south_gateway) = (
+        start_proxy(&proxy_addresses, &port).await,
+        south.start(&port, &proxy_addresses),
+    );
+    deliver(&south_scans[..1], &south);
+    south.wait_for_metrics(&[("submissions_total", 1)]).await;
+    proxy.abort();
+    deliver(&south_scans[1..], &south);
     south
-        .reports(&[("submissions_total", 1), ("pending_scans", 7), ("failing", 1)])
+        .wait_for_metrics(&[("submissions_total", 1), ("pending_scans", 7), ("failing", 1)])
         .await;
-    let leader = by(&port, ANA, "cluster status").await.json()["leader"]
+    let leader = run_as(&port, ANA, "cluster status").await.json()["leader"]
         .as_u64()
         .unwrap() as usize;
-    let _connected = link(&near, &port).await;
-    case_when(&port, &of_south[1].containers[0], |case| case["scans"][0].is_object()).await;
+    let _proxy = start_proxy(&proxy_addresses, &port).await;
+    wait_for_case(&port, &south_scans[1].containers[0], |case| {
+        case["scans"][0].is_object()
+    })
+    .await;
     port.nodes[leader - 1].kill().await.unwrap();
-    south.reports(&[("pending_scans", 0), ("failing", 0)]).await;
+    south.wait_for_metrics(&[("pending_scans", 0), ("failing", 0)]).await;
     port.nodes[leader - 1] = port.node(leader, true);
-    announce(&port, &numbers(of_south), "T2").await;
+    announce(&port, &numbers(south_scans), "T2").await;
 
     // A misread container number goes to an officer, with the correct number as a suggestion.
-    let (misread, right) = ("TSTU1000887", &of_north[7].containers[0]);
-    of_north[7].write(&north, &of_north[7].record(&now, (right, misread)), [10; 2]);
-    case_when(&port, misread, |case| {
+    let (misread, correct) = ("TSTU1000887", &north_scans[7].containers[0]);
+    north_scans[7].write(&north, &north_scans[7].record(&now, (correct, misread)), [10; 2]);
+    wait_for_case(&port, misread, |case| {
         case["headline"]["control"] == "unidentified" && case["scans"][0].is_object()
     })
     .await;
-    let shown = by(&port, OFFICER, &format!("scanner show {misread}")).await.good();
-    assert_eq!(shown["candidates"][0]["equipment_id"], json!(right));
-    by(&port, OFFICER, &format!("scanner identify {misread} {right}"))
+    let shown = run_as(&port, OFFICER, &format!("scanner show {misread}"))
         .await
-        .good();
+        .ok_json();
+    assert_eq!(shown["candidates"][0]["equipment_id"], json!(correct));
+    run_as(&port, OFFICER, &format!("scanner identify {misread} {correct}"))
+        .await
+        .ok_json();
 
     for number in numbers(&scans) {
-        let case = case_when(&port, number, |case| case["conclusion"].is_object()).await;
+        let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert_eq!(case["may_leave"], false, "{number} is unread");
     }
     clear_images(&port, [OFFICER, "person-ida"]).await;
     let mut stages: BTreeMap<String, Vec<&String>> = BTreeMap::new();
     for number in numbers(&scans) {
-        let case = case_when(&port, number, |case| case["conclusion"].is_object()).await;
+        let case = wait_for_case(&port, number, |case| case["conclusion"].is_object()).await;
         assert!(
             case["scans"][1].is_null() && case["scans"][0]["signed_by_gateway"] == true,
             "{}",
@@ -358,16 +377,16 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
     );
 
     // A rewritten record with a vendor's alarm, and a second scan that shows a load, each revoke a release.
-    let alarmed = of_south
+    let alarmed = south_scans
         .iter()
-        .rfind(|one| one.containers.len() == 1 && stages["released"].contains(&&one.containers[0]))
+        .rfind(|scan| scan.containers.len() == 1 && stages["released"].contains(&&scan.containers[0]))
         .unwrap();
     alarmed.write(
         &south,
         &alarmed.record(&now, ("<Result>None<", "<Result>Alarm<")),
         [10; 2],
     );
-    case_when(&port, &alarmed.containers[0], |case| {
+    wait_for_case(&port, &alarmed.containers[0], |case| {
         case["stage"] == "under_review" && case["scans"][1].is_null()
     })
     .await;
@@ -376,50 +395,52 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
         port.path(&format!("{}.jpg", stages["released"][0])),
     );
     fs::write(&file, images(&data, "laden").next().unwrap()).unwrap();
-    refused(
-        &by(&port, "system-north", &format!("scanner submit {file} --scanner north")).await,
+    assert_denied(
+        &run_as(&port, "system-north", &format!("scanner submit {file} --scanner north")).await,
         "have to be signed",
     );
     let submit = format!("scanner submit {file} --config {}", north.config);
     assert_eq!(
-        by(&port, "system-south", &submit).await.code,
+        run_as(&port, "system-south", &submit).await.code,
         Some(5),
         "this gateway belongs to another terminal"
     );
     for result in ["recorded", "known"] {
-        assert_eq!(by(&port, "system-north", &submit).await.good()["result"], result);
+        assert_eq!(run_as(&port, "system-north", &submit).await.ok_json()["result"], result);
     }
-    case_when(&port, loaded, |case| {
+    wait_for_case(&port, loaded, |case| {
         case["stage"] != "released" && case["scans"][1]["leading"] == true
     })
     .await;
 
-    let listed = by(&port, ANA, "scanner ls").await.good();
+    let listed = run_as(&port, ANA, "scanner ls").await.ok_json();
     assert_eq!(
-        [0, 1].map(|at| listed["scanners"][at]["scans_last_day"].clone()),
+        [0, 1].map(|index| listed["scanners"][index]["scans_last_day"].clone()),
         [9, 8]
     );
     let (originals, twin) = (port.path("originals"), &scans[13]);
-    let shown = by(
+    let shown = run_as(
         &port,
         OFFICER,
         &format!("scanner show {} --to {originals}", twin.containers[1]),
     )
     .await
-    .good();
+    .ok_json();
     assert_eq!(shown["records"][0]["plates"], json!(["ZZZ0Z06"]));
     assert!(fs::read(format!("{originals}/1-1-{}", twin.image_name)).unwrap() == twin.image);
 
     let [key, log, case] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
-    fs::write(&key, by(&port, ANA, "log key").await.stdout).unwrap();
+    fs::write(&key, run_as(&port, ANA, "log key").await.stdout).unwrap();
     for (scope, pack) in [(String::new(), &log), (format!(" --case {loaded}"), &case)] {
-        by(&port, ANA, &format!("audit export{scope} --to {pack}")).await.good();
+        run_as(&port, ANA, &format!("audit export{scope} --to {pack}"))
+            .await
+            .ok_json();
         assert_eq!(
-            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
+            run(&["audit", "verify", pack, "--key", &key]).await.ok_json()["verified"],
             true
         );
     }
-    let events = by(&port, ANA, "events tail --no-follow").await.stdout;
+    let events = run_as(&port, ANA, "events tail --no-follow").await.stdout;
     let submitted = |kind: &str| {
         events
             .lines()
@@ -442,7 +463,7 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-async fn at(cluster: &Cluster, node: u64, line: &str) -> Finished {
+async fn run_at(cluster: &Cluster, node: u64, line: &str) -> CommandOutput {
     let line = format!("{line} --endpoint {} -o json", cluster.endpoint(node));
     portcullis(&Vec::from_iter(line.split(' ')), Duration::from_secs(120)).await
 }
@@ -457,36 +478,36 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
     let (directory, image) = (scratch.path().display(), images(&data, "laden").next().unwrap());
     let file = format!("{directory}/{CONTAINER}.jpg");
     fs::write(&file, &image).unwrap();
-    at(&cluster, 1, "scanner add north --terminal T1").await.good();
-    at(&cluster, 1, &format!("scanner submit {file} --scanner north"))
+    run_at(&cluster, 1, "scanner add north --terminal T1").await.ok_json();
+    run_at(&cluster, 1, &format!("scanner submit {file} --scanner north"))
         .await
-        .good();
+        .ok_json();
     let assert_copies = |files: &[PathBuf], copies: usize| {
         let bytes: u64 = files.iter().map(|file| file.metadata().unwrap().len()).sum();
         let ratio = bytes as f64 / (copies * image.len()) as f64;
         assert!((1.0..1.1).contains(&ratio), "{ratio}");
     };
-    let stores = [1, 2, 3].map(|node| cluster.nodes[&node].data().join("blobs"));
+    let stores = [1, 2, 3].map(|node| cluster.nodes[&node].data_dir().join("blobs"));
     assert_copies(&Vec::from_iter(stores.iter().flat_map(|store| files_below(store))), 2);
 
     // The command compares the readings with the digest that was logged for the analysed strips. One node has no replica.
     let save = format!("inspection readings {CONTAINER} --to {directory}/saved");
-    let saved = at(&cluster, 1, &save).await.good();
+    let saved = run_at(&cluster, 1, &save).await.ok_json();
     assert!(saved["saved"][0]["bytes"].as_u64().unwrap() > 5 * image.len() as u64);
     for node in [2, 3] {
-        assert_eq!(at(&cluster, node, &save).await.good(), saved);
+        assert_eq!(run_at(&cluster, node, &save).await.ok_json(), saved);
     }
 
     let backup = scratch.path().join("backup");
     fs::create_dir(&backup).unwrap();
-    let (url, data_dir) = (format!("file://{}", backup.display()), cluster.nodes[&1].data());
-    at(
+    let (url, data_dir) = (format!("file://{}", backup.display()), cluster.nodes[&1].data_dir());
+    run_at(
         &cluster,
         1,
         &format!("cluster backup --data-dir {} --to {url}", data_dir.display()),
     )
     .await
-    .good();
+    .ok_json();
     let mut objects = files_below(&backup);
     objects.retain(|path| path.iter().any(|part| part == "readings"));
     assert_copies(&objects, 1);
@@ -515,22 +536,22 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
             files_below(store).iter().any(is_full)
         };
         eventually("there are two replicas", async || {
-            let copies = at(&cluster, 1, "cluster status").await.json()["readings"].take();
+            let copies = run_at(&cluster, 1, "cluster status").await.json()["readings"].take();
             let repaired = stores.iter().filter(has_pack).count() >= 2 && copies["missing"] == 0;
             repaired.then_some(()).ok_or(copies.to_string())
         })
         .await;
-        assert_eq!(at(&cluster, 1, &save).await.good(), saved);
+        assert_eq!(run_at(&cluster, 1, &save).await.ok_json(), saved);
         for node in lost {
             cluster.node(*node).stop().await;
-            fs::remove_dir_all(cluster.node(*node).data().join("blobs")).unwrap();
+            fs::remove_dir_all(cluster.node(*node).data_dir().join("blobs")).unwrap();
             // Without this checkpoint, the node checks the whole log for missing readings at once.
-            let _ = fs::remove_file(cluster.node(*node).data().join("meta/copies"));
+            let _ = fs::remove_file(cluster.node(*node).data_dir().join("meta/copies"));
         }
         lost.iter().for_each(|node| cluster.node(*node).start());
         eventually("every node serves again", async || {
             for node in [1, 2, 3] {
-                let shown = at(&cluster, node, &format!("inspection show {CONTAINER}")).await;
+                let shown = run_at(&cluster, node, &format!("inspection show {CONTAINER}")).await;
                 (shown.code == Some(0)).then_some(()).ok_or(shown.stderr)?;
             }
             Ok(())
@@ -538,11 +559,11 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
         .await;
     }
     eventually("the original and the recipe are reported as lost", async || {
-        let copies = at(&cluster, 1, "cluster status").await.json()["readings"].take();
+        let copies = run_at(&cluster, 1, "cluster status").await.json()["readings"].take();
         (copies["lost"] == 2).then_some(()).ok_or(copies.to_string())
     })
     .await;
-    let imported = at(&cluster, 1, &format!("cluster import --from {url}")).await;
+    let imported = run_at(&cluster, 1, &format!("cluster import --from {url}")).await;
     assert_eq!(imported.json()["imported"], 2, "{imported:?}");
-    assert_eq!(at(&cluster, 2, &save).await.good(), saved);
+    assert_eq!(run_at(&cluster, 2, &save).await.ok_json(), saved);
 }

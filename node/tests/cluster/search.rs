@@ -6,9 +6,9 @@ use std::time::Duration;
 use portcullis_simulator::{PortOptions, PortPlan};
 use serde_json::Value;
 
-use crate::support::{Cluster, announce, concluded, eventually, full_lane, left, portcullis};
+use crate::support::{Cluster, announce, announce_and_scan, eventually, full_lane, portcullis, release_and_depart};
 
-const WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a search, retrying until the node's index has caught up.
 async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
@@ -19,7 +19,7 @@ async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
     ]
     .concat();
     eventually("the search succeeds", async || {
-        let run = portcullis(&arguments, WITHIN).await;
+        let run = portcullis(&arguments, COMMAND_TIMEOUT).await;
         match run.code {
             Some(0) => Ok(run.json()["results"].as_array().unwrap().clone()),
             _ => Err(format!("{run:?}")),
@@ -47,9 +47,9 @@ async fn declare(cluster: &Cluster, container: &str, code: &str, description: &s
 async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_same_results() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
-    let case = concluded(&cluster, &plan.visits()[0], 1).await;
-    left(&cluster, &case).await;
-    let (gone, tyres, coffee) = (case.equipment_id.as_str(), "MSKU1234565", "CSQU3054383");
+    let case = announce_and_scan(&cluster, &plan.visits()[0], 1).await;
+    release_and_depart(&cluster, &case).await;
+    let (departed, tyres, coffee) = (case.equipment_id.as_str(), "MSKU1234565", "CSQU3054383");
     declare(&cluster, tyres, "40122000", "Used TYRES, retreadable", "NL").await;
     declare(&cluster, coffee, "090111", "Café vert", "BR").await;
 
@@ -61,10 +61,10 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
         .as_str_name()
         .trim_start_matches("TIER_");
     let cases: [(&[&str], &[&str]); 10] = [
-        (&[], &[coffee, tyres, gone]),
+        (&[], &[coffee, tyres, departed]),
         (&["--limit", "1"], &[coffee]),
         (&["u 1234"], &[tyres]),
-        (&["--container", &gone[2..9]], &[gone]),
+        (&["--container", &departed[2..9]], &[departed]),
         (&["--goods", "tyre used"], &[tyres]),
         (&["--hs", "4012.20,0901", "--outcome", "pending"], &[coffee, tyres]),
         (
@@ -72,7 +72,7 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
             &[coffee],
         ),
         (&["--until", "2020-01-01"], &[]),
-        (&["--tier", tier, "--outcome", "released"], &[gone]),
+        (&["--tier", tier, "--outcome", "released"], &[departed]),
         (&["--outcome", "seized,held"], &[]),
     ];
     for (arguments, expected) in cases {
@@ -87,7 +87,7 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
             "--origin",
             "China",
         ],
-        WITHIN,
+        COMMAND_TIMEOUT,
     )
     .await;
     assert!(
@@ -95,20 +95,24 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
         "{refused:?}"
     );
 
-    let before = search(&cluster, &[gone]).await;
-    let index = cluster.node(1).data().join("search");
+    let before = search(&cluster, &[departed]).await;
+    let index = cluster.node(1).data_dir().join("search");
     std::fs::remove_dir_all(&index).unwrap();
-    assert_eq!(search(&cluster, &[gone]).await, before, "deleted while the node runs");
+    assert_eq!(
+        search(&cluster, &[departed]).await,
+        before,
+        "deleted while the node runs"
+    );
     cluster.kill_all().await;
     cluster.node(1).start();
-    assert_eq!(search(&cluster, &[gone]).await, before, "after a crash");
-    assert_eq!(containers(&cluster, &[]).await, [coffee, tyres, gone]);
+    assert_eq!(search(&cluster, &[departed]).await, before, "after a crash");
+    assert_eq!(containers(&cluster, &[]).await, [coffee, tyres, departed]);
 
     cluster.kill_all().await;
     let mut other = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     declare(&other, coffee, "090111", "Coffee", "BR").await;
     other.kill_all().await;
-    let foreign = other.node(1).data().join("search");
+    let foreign = other.node(1).data_dir().join("search");
     std::fs::remove_dir_all(&foreign).unwrap();
     std::fs::rename(&index, &foreign).unwrap();
     other.node(1).start();
@@ -128,10 +132,15 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
     }
     assert_eq!(containers(&cluster, &[]).await.len(), 4);
     let endpoint = cluster.endpoint(1);
-    let test =
-        async |more: &[&str]| portcullis(&[&["rule", "test", "--endpoint", &endpoint], more].concat(), WITHIN).await;
+    let test = async |args: &[&str]| {
+        portcullis(
+            &[&["rule", "test", "--endpoint", &endpoint], args].concat(),
+            COMMAND_TIMEOUT,
+        )
+        .await
+    };
     let rule = "goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')";
-    let tested = test(&[rule]).await.good();
+    let tested = test(&[rule]).await.ok_json();
     assert_eq!(
         [&tested["inspections"], &tested["matched"], &tested["unknown"]],
         [4, 2, 1],
@@ -142,7 +151,7 @@ async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss
         tested["unknown_reason"].as_str().unwrap().contains("origin"),
         "{tested}"
     );
-    assert_eq!(test(&[rule, "--until", "2020-01-01"]).await.good()["inspections"], 0);
+    assert_eq!(test(&[rule, "--until", "2020-01-01"]).await.ok_json()["inspections"], 0);
     let misspelt = test(&["container.gros_kg > 1"]).await;
     assert!(
         misspelt.code == Some(1) && misspelt.stderr.contains("container.gross_kg"),

@@ -7,13 +7,13 @@ use portcullis_identity::authority::{Authority, replace};
 use portcullis_test_support::Missing;
 use tokio::process::Command;
 
-use crate::certified::{Port, refused, run};
 use crate::monitoring::get;
 use crate::support::{eventually, free_port};
+use crate::tls_cluster::{Port, assert_denied, run};
 
-async fn alarm(port: &Port, name: &str) {
+async fn wait_for_alarm(port: &Port, name: &str) {
     eventually(name, async || {
-        let alarms = port.by("person-ana", &["alarm", "ls"]).await.stdout;
+        let alarms = port.run_as("person-ana", &["alarm", "ls"]).await.stdout;
         alarms.contains(name).then_some(()).ok_or(alarms)
     })
     .await;
@@ -22,28 +22,28 @@ async fn alarm(port: &Port, name: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
-    let port = Port::found_with("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
+    let port = Port::launch_with_config("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
     for role in ["operator", "device", "auditor"] {
         port.grant("person/ana", role, &[]).await;
     }
     assert!(
         !port
-            .by("person-ana", &["alarm", "ls"])
+            .run_as("person-ana", &["alarm", "ls"])
             .await
             .stdout
             .contains("security")
     );
-    let ana = async |line: &str| port.by("person-ana", &line.split(' ').collect::<Vec<_>>()).await;
+    let ana = async |line: &str| port.run_as("person-ana", &line.split(' ').collect::<Vec<_>>()).await;
 
     for _ in 0..20 {
-        refused(&port.by("person-ben", &["access", "ls"]).await, "NOT_PERMITTED");
-        refused(
+        assert_denied(&port.run_as("person-ben", &["access", "ls"]).await, "NOT_PERMITTED");
+        assert_denied(
             &run(&["cluster", "status", "--endpoint", &port.addresses[0]]).await,
             "NO_CERTIFICATE",
         );
     }
-    alarm(&port, "security:denied").await;
-    alarm(&port, "security:authentication").await;
+    wait_for_alarm(&port, "security:denied").await;
+    wait_for_alarm(&port, "security:authentication").await;
     let log = std::fs::read_to_string(port.path("log-1")).unwrap();
     let events = log
         .lines()
@@ -52,11 +52,11 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
         .filter(|line| line["target"] == "portcullis::security")
         .map(|line| line.to_string())
         .collect();
-    let of_ben = |line: &&String| {
+    let is_denial_for_ben = |line: &&String| {
         line.contains(r#""event":"denied""#) && line.contains(r#""subject":"person/ben""#) && line.contains("127.0.0.1")
     };
     assert_eq!(
-        denied.iter().filter(of_ben).count(),
+        denied.iter().filter(is_denial_for_ben).count(),
         21,
         "one event per call, plus the alarm: {denied:?}"
     );
@@ -69,53 +69,55 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
         "lane add 1 --terminal T1 --device portal=radiation --unscheduled --keys {keys}"
     ))
     .await
-    .good();
+    .ok_json();
     ana("announce --equipment MSKU1234565 --goods pipes --terminal T1")
         .await
-        .good();
+        .ok_json();
     ana(&format!(
         "lane replay --lane 1 --container MSKU1234565 --key {keys} --fast --n42 {}",
         scan.display()
     ))
     .await
-    .good();
+    .ok_json();
     ana(&format!("inspection readings MSKU1234565 --to {}", port.path("saved")))
         .await
-        .good();
-    let number = ana("inspection ls").await.good()["inspections"][0]["number"].clone();
-    let looks = ana(&format!("access looks --inspection {number}")).await.stdout;
+        .ok_json();
+    let number = ana("inspection ls").await.ok_json()["inspections"][0]["number"].clone();
+    let access_log = ana(&format!("access looks --inspection {number}")).await.stdout;
     assert!(
-        looks.contains(r#""what":"readings""#),
-        "a download by digest is listed under its inspection: {looks}"
+        access_log.contains(r#""what":"readings""#),
+        "a download by digest is listed under its inspection: {access_log}"
     );
     for _ in 0..5 {
-        ana("inspection show MSKU1234565").await.good();
+        ana("inspection show MSKU1234565").await.ok_json();
     }
-    alarm(&port, "security:bulk-read").await;
-    ana("alarm ack security:bulk-read --reason audit").await.good();
+    wait_for_alarm(&port, "security:bulk-read").await;
+    ana("alarm ack security:bulk-read --reason audit").await.ok_json();
     assert!(!ana("alarm ls").await.stdout.contains("bulk-read"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_by_renewal() {
-    let port = Port::found_with_short_timeouts().await;
-    port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
+async fn leader_with_expired_certificate_steps_down_and_recovers_after_renewal() {
+    let port = Port::launch_with_short_timeouts().await;
+    port.run_as("person-ana", &["cluster", "wait", "--timeout", "30s"])
         .await
-        .good();
-    port.by("person-ana", &["cluster", "transfer-leader", "3"]).await.good();
+        .ok_json();
+    port.run_as("person-ana", &["cluster", "transfer-leader", "3"])
+        .await
+        .ok_json();
     let authority = Authority::open(Path::new(&port.path("pki"))).unwrap();
-    let brief = authority
+    let short_lived = authority
         .issue(&"node/3".parse().unwrap(), &[], Duration::from_secs(10))
         .unwrap();
-    replace(Path::new(&port.path("node-3.pem")), &brief.pem).unwrap();
+    replace(Path::new(&port.path("node-3.pem")), &short_lived.pem).unwrap();
     eventually("the expiry is reported, and another node leads", async || {
-        let status = port.by("person-ana", &["cluster", "status"]).await;
-        let said = status.code == Some(11)
+        let status = port.run_as("person-ana", &["cluster", "status"]).await;
+        let is_reported = status.code == Some(11)
             && status
                 .stdout
                 .contains("node-3 is not ready: its certificate is expired");
-        (said && status.json()["leader"] != 3)
+        (is_reported && status.json()["leader"] != 3)
             .then_some(())
             .ok_or(format!("{status:?}"))
     })
@@ -139,7 +141,7 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
             .ok_or(direct.stderr)
     })
     .await;
-    let listed = run(&["pki", "ls", "--dir", &port.path("pki")]).await.good();
+    let listed = run(&["pki", "ls", "--dir", &port.path("pki")]).await.ok_json();
     assert_eq!(
         (&listed["certificates"][0]["name"], &listed["certificates"][0]["state"]),
         (&"node/3".into(), &"expired".into())
@@ -155,14 +157,14 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
         "30",
     ])
     .await
-    .good();
-    port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
+    .ok_json();
+    port.run_as("person-ana", &["cluster", "wait", "--timeout", "30s"])
         .await
-        .good();
+        .ok_json();
 }
 
 /// Runs curl with a cookie jar, and returns the response's status line, headers and body.
-pub(crate) async fn curl(port: &Port, words: &[&str]) -> String {
+pub(crate) async fn curl(port: &Port, args: &[&str]) -> String {
     let jar = port.path("cookies");
     let options = [
         "--silent",
@@ -176,17 +178,17 @@ pub(crate) async fn curl(port: &Port, words: &[&str]) -> String {
         "--cookie-jar",
         &jar,
     ];
-    let answer = Command::new("curl")
+    let output = Command::new("curl")
         .args(options)
         .args(["--cacert", &port.path("authorities.pem")])
-        .args(words)
+        .args(args)
         .output()
         .await
         .unwrap();
-    String::from_utf8_lossy(&answer.stdout).into_owned()
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-pub(crate) async fn has(program: &str) -> bool {
+pub(crate) async fn has_program(program: &str) -> bool {
     let found = Command::new("sh")
         .args(["-c", &format!("command -v {program}")])
         .output()
@@ -202,14 +204,14 @@ pub(crate) async fn has(program: &str) -> bool {
 
 /// Logs a user in to the web console. Like an older browser, sends `Origin` but not `Sec-Fetch-Site`.
 async fn log_in(port: &Port, name: &str, base: &str) -> String {
-    let made = port
-        .by(
+    let created = port
+        .run_as(
             "person-ana",
             &["access", "link", name, "--reason", "test", "--base-url", base],
         )
         .await
-        .good();
-    let secret = made["link"]
+        .ok_json();
+    let secret = created["link"]
         .as_str()
         .unwrap()
         .strip_prefix(&format!("{base}/login?link="))
@@ -231,7 +233,7 @@ async fn log_in(port: &Port, name: &str, base: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
 async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
-    if !has("nginx").await || !has("curl").await {
+    if !has_program("nginx").await || !has_program("curl").await {
         return;
     }
     let mut port = Port::prepare().await;
@@ -247,15 +249,15 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
             .unwrap();
         replace(Path::new(&port.path(&format!("node-{node}.pem"))), &issued.pem).unwrap();
     }
-    port.more = "[login]\ntrusted_proxies = [\"127.0.0.1\"]\n".to_owned();
+    port.extra_config = "[login]\ntrusted_proxies = [\"127.0.0.1\"]\n".to_owned();
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
-    port.administered().await;
+    port.wait_for_administrator().await;
 
     let public = free_port().unwrap();
     let mut site =
         std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/nginx/portcullis.conf")).unwrap();
-    for (shipped, here) in [
+    for (shipped, local) in [
         ("10.0.0.1:7401", port.addresses[0].clone()),
         ("10.0.0.2:7401", port.addresses[1].clone()),
         ("10.0.0.3:7401", port.addresses[2].clone()),
@@ -265,13 +267,13 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
         ("/etc/nginx/portcullis-authority.pem", port.path("authorities.pem")),
     ] {
         assert!(site.contains(shipped), "{shipped}");
-        site = site.replace(shipped, &here);
+        site = site.replace(shipped, &local);
     }
-    let places: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    let temp_paths: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
         .map(|kind| format!("{kind}_temp_path {};", port.path(kind)))
         .concat();
     let config = format!(
-        "daemon off; master_process off; pid {}; events {{}} http {{ access_log off; {places} {site} }}",
+        "daemon off; master_process off; pid {}; events {{}} http {{ access_log off; {temp_paths} {site} }}",
         port.path("pid")
     );
     std::fs::write(port.path("nginx.conf"), config).unwrap();
@@ -310,18 +312,24 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: access"]
-async fn a_page_that_only_refreshes_itself_lets_its_session_expire() {
-    if !has("curl").await {
+async fn auto_refresh_does_not_extend_an_idle_session() {
+    if !has_program("curl").await {
         return;
     }
-    let port = Port::found_with("[login]\nidle_minutes = 1\n").await;
+    let port = Port::launch_with_config("[login]\nidle_minutes = 1\n").await;
     port.grant("person/ben", "viewer", &[]).await;
     let base = format!("https://{}", port.addresses[0]);
     log_in(&port, "person/ben", &base).await;
-    let began = tokio::time::Instant::now();
+    let started = tokio::time::Instant::now();
     while curl(&port, &[&format!("{base}/live/queue")]).await.contains(" 200") {
-        assert!(began.elapsed() < Duration::from_secs(120), "the session is still alive");
+        assert!(
+            started.elapsed() < Duration::from_secs(120),
+            "the session is still alive"
+        );
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert!(began.elapsed() > Duration::from_secs(30), "the session expired too early");
+    assert!(
+        started.elapsed() > Duration::from_secs(30),
+        "the session expired too early"
+    );
 }

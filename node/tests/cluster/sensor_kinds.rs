@@ -7,14 +7,14 @@ use futures::future::join_all;
 use portcullis_proto::v1 as pb;
 
 use crate::python_client::{Script, interpreter};
-use crate::support::{Cluster, Finished, announce, portcullis};
+use crate::support::{Cluster, CommandOutput, announce, portcullis};
 
 const PAGE: &str = include_str!("../../../docs/sensor-kinds.md");
 
-async fn run(cluster: &Cluster, line: &str, more: &[&str]) -> Finished {
+async fn run(cluster: &Cluster, line: &str, extra_args: &[&str]) -> CommandOutput {
     let endpoint = cluster.endpoint(1);
     let mut arguments = vec!["--endpoint", &endpoint, "--timeout", "30s"];
-    arguments.extend(line.split(' ').chain(more.iter().copied()));
+    arguments.extend(line.split(' ').chain(extra_args.iter().copied()));
     portcullis(&arguments, Duration::from_secs(60)).await
 }
 
@@ -33,14 +33,14 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let dir = tempfile::tempdir().unwrap();
     let keys = ["--keys", dir.path().to_str().unwrap()];
     let add = documented("lane add 20 --terminal T1 --device bio-20=custom:bio_agent --unscheduled");
-    run(&cluster, add, &keys).await.good();
+    run(&cluster, add, &keys).await.ok_json();
     let add = "lane add 21 --terminal T1 --device bio-21=custom:bio_agent --device rpm-21=radiation --unscheduled";
-    run(&cluster, add, &keys).await.good();
+    run(&cluster, add, &keys).await.ok_json();
     let policy = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/policies/bio-agent.toml");
     documented("policy activate cluster-config/policies/bio-agent.toml");
     run(&cluster, "policy activate", &[policy.to_str().unwrap()])
         .await
-        .good();
+        .ok_json();
 
     let address = cluster.nodes[&1].address.to_string();
     let drive = async |container: &str, &(script, lane, device, lines): &(&str, u32, &str, &str)| {
@@ -48,8 +48,8 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         let line = format!("--endpoint {address} --lane {lane} --device {device} --container {container} --key");
         let arguments: Vec<&str> = line.split(' ').chain(key.to_str()).collect();
         let mut driver = Script::start(&python, script, &arguments);
-        driver.hear(lines).await;
-        driver.end().await.pop().unwrap()
+        driver.write_stdin(lines).await;
+        driver.finish().await.pop().unwrap()
     };
     let pass = async |container: &str, drivers: &[(&str, u32, &str, &str)]| {
         let number = cluster.announce(&announce(container, container, "T1")).await.inspection;
@@ -66,7 +66,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
         (reason.tier(), reason.custom_family.as_str()),
         (pb::Tier::Exam, "biological")
     );
-    let evidence = held.evidence.iter().find(|one| one.sensor_kind == "bio_agent");
+    let evidence = held.evidence.iter().find(|item| item.sensor_kind == "bio_agent");
     assert_eq!(evidence.unwrap().score_millionths, Some(930_000));
     let explanation = held.explanation.as_ref().unwrap();
     let worst = &explanation.families[0];
@@ -106,15 +106,15 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     assert!(refused.stderr.contains("no policy defines"), "{refused:?}");
     run(&cluster, examine, &["custom:biological", "--goods", "cultures"])
         .await
-        .good();
+        .ok_json();
     for (line, shown) in [
         (documented("inspection show CSQU3054383"), "biological"),
         ("lane ls", "bio_agent"),
         ("lane show", "custom:bio_agent"),
         ("inspection examination CSQU3054383", "biological: cultures"),
     ] {
-        let done = run(&cluster, line, &["-o", "table"]).await;
-        assert!(done.code == Some(0) && done.stdout.contains(shown), "{done:?}");
+        let output = run(&cluster, line, &["-o", "table"]).await;
+        assert!(output.code == Some(0) && output.stdout.contains(shown), "{output:?}");
     }
 
     cluster.node(1).kill().await;
@@ -128,21 +128,21 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn a_gas_analyser_finds_people_and_its_hazard_stands_until_an_officer_measures_after_venting() {
+async fn gas_analyser_detects_people_and_hazard_persists_until_remeasured_after_venting() {
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;
     };
     let cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let dir = tempfile::tempdir().unwrap();
     let add = "lane add 20 --terminal T1 --device air-20=custom:air --unscheduled --keys";
-    run(&cluster, add, &[dir.path().to_str().unwrap()]).await.good();
+    run(&cluster, add, &[dir.path().to_str().unwrap()]).await.ok_json();
     run(
         &cluster,
         "announce --equipment CSQU3054383 --goods pumps --terminal T1",
         &[],
     )
     .await
-    .good();
+    .ok_json();
     let (address, key) = (cluster.nodes[&1].address.to_string(), dir.path().join("air-20.key"));
     let line = format!("--endpoint {address} --lane 20 --device air-20 --container CSQU3054383 --key");
     let mut driver = Script::start(
@@ -151,9 +151,9 @@ async fn a_gas_analyser_finds_people_and_its_hazard_stands_until_an_officer_meas
         &Vec::from_iter(line.split(' ').chain(key.to_str())),
     );
     driver
-        .hear("PH3 400 10 ppb; CO2 0.3 0.001 %; chloropicrin nd 0.5 ppm; methyl benzoate 0.2 0.1 ppm\n")
+        .write_stdin("PH3 400 10 ppb; CO2 0.3 0.001 %; chloropicrin nd 0.5 ppm; methyl benzoate 0.2 0.1 ppm\n")
         .await;
-    driver.end().await;
+    driver.finish().await;
 
     let shown = run(&cluster, "inspection show CSQU3054383 -o table", &[]).await.stdout;
     for part in [
@@ -168,7 +168,7 @@ async fn a_gas_analyser_finds_people_and_its_hazard_stands_until_an_officer_meas
     }
     for (vented, expected) in [("", "HAZARDOUS AIR"), (" --vented", "Toxic gas is not ruled out")] {
         let record = format!("inspection record-air CSQU3054383 -o table{vented} --gas");
-        let done = run(&cluster, &record, &["phosphine nd 0.01 ppm"]).await;
-        assert!(done.stdout.contains(expected), "{done:?}");
+        let output = run(&cluster, &record, &["phosphine nd 0.01 ppm"]).await;
+        assert!(output.stdout.contains(expected), "{output:?}");
     }
 }

@@ -4,8 +4,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused};
 use crate::support::eventually;
+use crate::tls_cluster::{Port, assert_denied};
 use crate::watchlists::announce;
 
 /// A senior officer in the list owner's cluster, and an analyst and officer in the port's cluster.
@@ -14,7 +14,7 @@ const TERMINAL: &str = "system-tos-1";
 
 const LISTED: &str = "CBHU6192031";
 const CLEAN: &str = "MSKU1234565";
-const OF_LISTED_TRADER: &str = "CSQU3054383";
+const LISTED_TRADER_CONTAINER: &str = "CSQU3054383";
 const OVER_QUOTA: &str = "TEMU3412100";
 /// On the list, and never announced.
 const UNSEEN: &str = "FLDU0000504";
@@ -24,7 +24,7 @@ const CLEAN_TRADER: &str = "NL998877665";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
-    let mut owner = Port::found_with_short_timeouts().await;
+    let mut owner = Port::launch_with_short_timeouts().await;
     owner.grant("person/ben", "senior-officer", &[]).await;
     owner.issue(&owner.path("pki"), "system", "north-port").await;
     import(
@@ -37,7 +37,7 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
 
     let (addresses, certificate) = (&owner.addresses, owner.path("system-north-port.pem"));
     let entry = format!("[[partners]]\nname = \"customs\"\naddresses = {addresses:?}\ncertificate = {certificate:?}\n");
-    let port = Port::found_with(&entry).await;
+    let port = Port::launch_with_config(&entry).await;
     for (name, role) in [
         ("person/ben", "analyst"),
         ("person/ben", "officer"),
@@ -50,22 +50,25 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     // container.
     add_partner(&port, "south", &foreign_key).await;
     announce(&port, LISTED, CLEAN_TRADER).await;
-    assert_eq!(screened(&port, LISTED, &["customs"]).await, json!([]));
-    until_problem(&port, "refuses access").await;
+    assert_eq!(wait_for_hits(&port, LISTED, &["customs"]).await, json!([]));
+    wait_for_problem(&port, "refuses access").await;
     add_partner(&port, "north", &foreign_key).await;
-    until_problem(&port, "not the pinned one").await;
+    wait_for_problem(&port, "not the pinned one").await;
 
     // With the correct key, the container is checked without a new announcement.
     add_partner(&port, "north", &key).await;
-    let hit = &screened(&port, LISTED, &[]).await[0];
+    let hit = &wait_for_hits(&port, LISTED, &[]).await[0];
     assert_eq!(
         [&hit["field"], &hit["listed"]["list"]],
         ["container", "partner:customs"]
     );
     announce(&port, CLEAN, CLEAN_TRADER).await;
-    assert_eq!(screened(&port, CLEAN, &[]).await, json!([]));
-    announce(&port, OF_LISTED_TRADER, "de 123 456 789").await;
-    assert_eq!(screened(&port, OF_LISTED_TRADER, &[]).await[0]["field"], "importer");
+    assert_eq!(wait_for_hits(&port, CLEAN, &[]).await, json!([]));
+    announce(&port, LISTED_TRADER_CONTAINER, "de 123 456 789").await;
+    assert_eq!(
+        wait_for_hits(&port, LISTED_TRADER_CONTAINER, &[]).await[0]["field"],
+        "importer"
+    );
 
     // Three containers and two traders have used up a quota of five. Restarting the owner's cluster does not reset the
     // quota.
@@ -75,63 +78,69 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     }
     owner.start(true);
     announce(&port, OVER_QUOTA, CLEAN_TRADER).await;
-    screened(&port, OVER_QUOTA, &["customs"]).await;
-    until_problem(&port, "quota is spent").await;
-    let shares = owner.by(BEN, &["sharing", "ls"]).await.good();
+    wait_for_hits(&port, OVER_QUOTA, &["customs"]).await;
+    wait_for_problem(&port, "quota is spent").await;
+    let shares = owner.run_as(BEN, &["sharing", "ls"]).await.ok_json();
     // Usage exceeds five only if a response was lost.
     assert!(shares["shares"][0]["used_today"].as_u64() >= Some(5), "{shares}");
 
     // A rotation keeps the pinned key. Everything is checked again, and known hits are not repeated.
     let rotate = ["sharing", "rotate", "north", "--reason", "test"];
-    owner.by(BEN, &rotate).await.good();
+    owner.run_as(BEN, &rotate).await.ok_json();
     assert_eq!(grant(&owner, "north", "system/north-port", 100).await, key);
-    assert_eq!(screened(&port, OVER_QUOTA, &[]).await, json!([]));
-    assert_eq!(screened(&port, LISTED, &[]).await.as_array().unwrap().len(), 1);
-    until_problem(&port, "").await;
+    assert_eq!(wait_for_hits(&port, OVER_QUOTA, &[]).await, json!([]));
+    assert_eq!(wait_for_hits(&port, LISTED, &[]).await.as_array().unwrap().len(), 1);
+    wait_for_problem(&port, "").await;
 
-    refused(&port.by(TERMINAL, &["sharing", "ls"]).await, "NOT_PERMITTED");
-    let seen = port.by(TERMINAL, &["inspection", "show", LISTED]).await.good();
+    assert_denied(&port.run_as(TERMINAL, &["sharing", "ls"]).await, "NOT_PERMITTED");
+    let seen = port.run_as(TERMINAL, &["inspection", "show", LISTED]).await.ok_json();
     assert!(!seen.to_string().contains("partner"), "{seen}");
-    refused(
-        &owner.by("system-north-port", &["watchlist", "ls"]).await,
+    assert_denied(
+        &owner.run_as("system-north-port", &["watchlist", "ls"]).await,
         "NOT_PERMITTED",
     );
 
     // The first identifier in each list is a positive control for the file search.
-    let secrets = [UNSEEN, CLEAN, OF_LISTED_TRADER, OVER_QUOTA, CLEAN_TRADER];
+    let secrets = [UNSEEN, CLEAN, LISTED_TRADER_CONTAINER, OVER_QUOTA, CLEAN_TRADER];
     assert_eq!(
-        secrets.map(|one| has_file_with(&owner, one)),
+        secrets.map(|identifier| has_file_with(&owner, identifier)),
         [true, false, false, false, false]
     );
-    assert_eq!([CLEAN, UNSEEN].map(|one| has_file_with(&port, one)), [true, false]);
+    assert_eq!(
+        [CLEAN, UNSEEN].map(|identifier| has_file_with(&port, identifier)),
+        [true, false]
+    );
 }
 
 async fn import(owner: &Port, csv: &str) {
     let file = owner.path("tips.csv");
     std::fs::write(&file, csv).unwrap();
-    owner.by(BEN, &["watchlist", "import", "tips", &file]).await.good();
+    owner
+        .run_as(BEN, &["watchlist", "import", "tips", &file])
+        .await
+        .ok_json();
     std::fs::remove_file(file).unwrap();
 }
 
 /// Returns the key to pin.
 async fn grant(owner: &Port, share: &str, to: &str, quota: u32) -> String {
-    let words = format!("sharing grant {share} --list tips --to {to} --quota {quota} --reason test");
-    let granted = owner.by(BEN, &Vec::from_iter(words.split(' '))).await.good();
+    let line = format!("sharing grant {share} --list tips --to {to} --quota {quota} --reason test");
+    let granted = owner.run_as(BEN, &Vec::from_iter(line.split(' '))).await.ok_json();
     granted["key"].as_str().unwrap().to_owned()
 }
 
 async fn add_partner(port: &Port, share: &str, key: &str) {
-    let words = format!("sharing add-partner customs --share {share} --key {key} --reason test");
-    port.by(BEN, &Vec::from_iter(words.split(' '))).await.good();
+    let line = format!("sharing add-partner customs --share {share} --key {key} --reason test");
+    port.run_as(BEN, &Vec::from_iter(line.split(' '))).await.ok_json();
 }
 
 /// Waits until selection has completed and exactly the partners in `not_checked` are outstanding. Returns the
 /// container's hits.
-async fn screened(port: &Port, container: &str, not_checked: &[&str]) -> Value {
+async fn wait_for_hits(port: &Port, container: &str, not_checked: &[&str]) -> Value {
     eventually(
         &format!("{container} lacks the checks of {not_checked:?}"),
         async || {
-            let listed = port.by(BEN, &["watchlist", "hits", container]).await;
+            let listed = port.run_as(BEN, &["watchlist", "hits", container]).await;
             let json = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
             let done = json["pending"] == false && json["not_checked"] == json!(not_checked);
             done.then(|| json["hits"].clone()).ok_or(listed.stdout)
@@ -141,9 +150,9 @@ async fn screened(port: &Port, container: &str, not_checked: &[&str]) -> Value {
 }
 
 /// Waits until the partner's problem contains `cause` or, if `cause` is empty, until the problem has cleared.
-async fn until_problem(port: &Port, cause: &str) {
+async fn wait_for_problem(port: &Port, cause: &str) {
     eventually(&format!("the partner's problem is {cause:?}"), async || {
-        let listed = port.by(BEN, &["sharing", "ls"]).await;
+        let listed = port.run_as(BEN, &["sharing", "ls"]).await;
         let json = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
         let problem = json["partners"][0]["problem"].as_str().unwrap();
         let is_wanted = problem.contains(cause) && problem.is_empty() == cause.is_empty();

@@ -13,16 +13,16 @@ use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
 
-use crate::support::{Attached, Cluster, full_lane};
+use crate::support::{Cluster, TestDevice, full_lane};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_device_that_answers_no_ping_loses_its_place_after_five_seconds_and_one_that_does_keeps_it() {
+async fn unresponsive_device_is_dropped_after_five_seconds_but_idle_device_is_not() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let channel = cluster.nodes[&1].channel.clone();
-    let mut idle = Attached::attach(&channel, 1, "lane-1-controller", 5).await;
+    let mut idle = TestDevice::attach(&channel, 1, "lane-1-controller", 5).await;
 
-    let (say, said) = mpsc::channel(1);
+    let (sender, receiver) = mpsc::channel(1);
     let hello = pb::Hello {
         lane: 1,
         device: "lane-1-ocr".to_owned(),
@@ -30,11 +30,13 @@ async fn a_device_that_answers_no_ping_loses_its_place_after_five_seconds_and_on
         ..pb::Hello::default()
     };
     let message = Some(Message::Hello(hello));
-    say.send(pb::DeviceMessage { message }).await.unwrap();
-    let lane = LaneServiceClient::new(channel).attach(ReceiverStream::new(said)).await;
-    let (mut lane, attached) = (lane.unwrap().into_inner(), Instant::now());
+    sender.send(pb::DeviceMessage { message }).await.unwrap();
+    let lane = LaneServiceClient::new(channel)
+        .attach(ReceiverStream::new(receiver))
+        .await;
+    let (mut lane, attached_at) = (lane.unwrap().into_inner(), Instant::now());
     let mut pings = 0;
-    let given_up = async {
+    let disconnected = async {
         loop {
             match lane.message().await {
                 Ok(Some(message)) => pings += u32::from(matches!(message.message, Some(LaneMessageKind::Ping(_)))),
@@ -43,14 +45,18 @@ async fn a_device_that_answers_no_ping_loses_its_place_after_five_seconds_and_on
         }
     };
     // Wait well under 30 s, so that the general stream timeout cannot be what closes the stream.
-    let ended = timeout(Duration::from_secs(20), given_up)
+    let result = timeout(Duration::from_secs(20), disconnected)
         .await
         .expect("the device is disconnected");
-    assert_eq!(ended.unwrap_err().code(), Code::DeadlineExceeded);
-    assert!(attached.elapsed() >= Duration::from_secs(5), "{:?}", attached.elapsed());
+    assert_eq!(result.unwrap_err().code(), Code::DeadlineExceeded);
+    assert!(
+        attached_at.elapsed() >= Duration::from_secs(5),
+        "{:?}",
+        attached_at.elapsed()
+    );
     assert!(pings >= 4, "only {pings} pings were sent");
 
     let equipment = EquipmentId::new("TGHU7654322").unwrap();
-    idle.say(FromDevice::Arrived { equipment }).await;
+    idle.send(FromDevice::Arrived { equipment }).await;
     assert_eq!(idle.refusal().await.1, "UNKNOWN_CONTAINER");
 }

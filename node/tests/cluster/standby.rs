@@ -8,27 +8,29 @@ use portcullis_simulator::{PortOptions, PortPlan};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::certified::run;
 use crate::monitoring::get;
-use crate::support::{Cluster, Finished, Node, announce, concluded, eventually, full_lane, portcullis, test_data};
+use crate::support::{
+    Cluster, CommandOutput, Node, announce, announce_and_scan, eventually, full_lane, portcullis, test_data,
+};
+use crate::tls_cluster::run;
 
-const KEPT: &str = "Yarrowden";
-const ERASED: &str = "Brenholm";
+const RETAINED_NAME: &str = "Yarrowden";
+const ERASED_NAME: &str = "Brenholm";
 
-async fn at(cluster: &Cluster, node: u64, command: &str) -> Finished {
+async fn run_at(cluster: &Cluster, node: u64, command: &str) -> CommandOutput {
     let command = format!("{command} --endpoint {} --timeout 35s", cluster.endpoint(node));
     run(&Vec::from_iter(command.split(' '))).await
 }
 
 /// Runs a command with the configuration file of a node.
-async fn on(node: &Node, command: &str) -> Finished {
+async fn run_with_config(node: &Node, command: &str) -> CommandOutput {
     run(&Vec::from_iter(
         command.split(' ').chain(["--config", node.config.to_str().unwrap()]),
     ))
     .await
 }
 
-fn assert_fails(finished: &Finished, text: &str) {
+fn assert_fails(finished: &CommandOutput, text: &str) {
     assert!(
         finished.code != Some(0) && finished.stderr.contains(text),
         "{finished:?}"
@@ -37,14 +39,14 @@ fn assert_fails(finished: &Finished, text: &str) {
 
 /// Adds node 2 as a standby to a single-node cluster.
 async fn add_standby(cluster: &Cluster) -> Node {
-    let mut config = cluster.joining("standby", 1);
+    let mut config = cluster.join_config("standby", 1);
     (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
-    let standby = Node::started(&config);
-    at(cluster, 1, "cluster wait --node 2").await.good();
+    let standby = Node::spawn(&config);
+    run_at(cluster, 1, "cluster wait --node 2").await.ok_json();
     standby
 }
 
-async fn announce_to(cluster: &Cluster, container: &str, consignee: &str) {
+async fn announce_with_consignee(cluster: &Cluster, container: &str, consignee: &str) {
     // T2 has no lane.
     let mut request = announce(container, container, "T2");
     let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
@@ -58,19 +60,26 @@ async fn announce_to(cluster: &Cluster, container: &str, consignee: &str) {
 
 async fn assert_has_data(cluster: &Cluster, node: u64, cases: &[pb::Inspection]) {
     for case in cases {
-        let to = tempfile::tempdir().unwrap();
-        let command = format!("inspection readings {} --to {}", case.number, to.path().display());
-        at(cluster, node, &command).await.good();
-        assert!(to.path().read_dir().unwrap().count() >= 2);
+        let directory = tempfile::tempdir().unwrap();
+        let command = format!(
+            "inspection readings {} --to {}",
+            case.number,
+            directory.path().display()
+        );
+        run_at(cluster, node, &command).await.ok_json();
+        assert!(directory.path().read_dir().unwrap().count() >= 2);
     }
-    for (name, container, found) in [(KEPT, "MSKU1234565", true), (ERASED, "CSQU3054383", false)] {
-        let result = at(cluster, node, &format!("privacy search {name}")).await.good();
+    for (name, container, found) in [
+        (RETAINED_NAME, "MSKU1234565", true),
+        (ERASED_NAME, "CSQU3054383", false),
+    ] {
+        let result = run_at(cluster, node, &format!("privacy search {name}")).await.ok_json();
         assert_eq!(result.to_string().contains(container), found, "{result}");
     }
 }
 
-async fn off_site(node: &Node) -> Value {
-    let report = on(node, "doctor").await.json();
+async fn off_site_copy_state(node: &Node) -> Value {
+    let report = run_with_config(node, "doctor").await.json();
     let mut findings = report["findings"].as_array().unwrap().iter();
     findings.find(|finding| finding["about"] == "off-site copy").unwrap()["state"].clone()
 }
@@ -80,7 +89,7 @@ async fn off_site(node: &Node) -> Value {
 async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
     eventually("only voters run actors", async || {
         let status = cluster
-            .status_of(node)
+            .cluster_client(node)
             .get_status(pb::GetStatusRequest {})
             .await
             .unwrap()
@@ -108,26 +117,29 @@ async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
 async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failback() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 8, PortOptions::for_terminal("T1").unwrap());
-    let mut cases = vec![concluded(&cluster, &plan.visits()[0], 1).await];
-    announce_to(&cluster, "CSQU3054383", ERASED).await;
-    assert_eq!(off_site(&cluster.nodes[&1]).await, "doubtful");
+    let mut cases = vec![announce_and_scan(&cluster, &plan.visits()[0], 1).await];
+    announce_with_consignee(&cluster, "CSQU3054383", ERASED_NAME).await;
+    assert_eq!(off_site_copy_state(&cluster.nodes[&1]).await, "doubtful");
     let standby = add_standby(&cluster).await;
-    assert_eq!(off_site(&cluster.nodes[&1]).await, "good");
+    assert_eq!(off_site_copy_state(&cluster.nodes[&1]).await, "good");
     assert_eq!(voters(&cluster, 1).await, [1]);
-    assert_fails(&on(&standby, "cluster promote").await, "still responds");
-    assert_fails(&on(&cluster.nodes[&1], "cluster promote").await, "not a standby");
-    assert_fails(&at(&cluster, 1, "cluster demote 1").await, "QUORUM_AT_RISK");
+    assert_fails(&run_with_config(&standby, "cluster promote").await, "still responds");
+    assert_fails(
+        &run_with_config(&cluster.nodes[&1], "cluster promote").await,
+        "not a standby",
+    );
+    assert_fails(&run_at(&cluster, 1, "cluster demote 1").await, "QUORUM_AT_RISK");
 
     // If the hung standby were a voter or a synchronous replica, all of the following steps would block.
     standby.signal(Signal::STOP);
-    announce_to(&cluster, "MSKU1234565", KEPT).await;
-    cases.push(concluded(&cluster, &plan.visits()[1], 2).await);
-    at(&cluster, 1, "cluster wait").await.good();
+    announce_with_consignee(&cluster, "MSKU1234565", RETAINED_NAME).await;
+    cases.push(announce_and_scan(&cluster, &plan.visits()[1], 2).await);
+    run_at(&cluster, 1, "cluster wait").await.ok_json();
     let erased = run(&[
         "privacy",
         "erase",
         "--force",
-        ERASED,
+        ERASED_NAME,
         "--reason",
         "request",
         "--endpoint",
@@ -141,38 +153,40 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
             .lines()
             .filter(|line| line.starts_with("portcullis_standby_lag_seconds{"));
         let lags = Vec::from_iter(lags.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()));
-        let health = at(&cluster, 1, "cluster status").await.json()["health"].take();
+        let health = run_at(&cluster, 1, "cluster status").await.json()["health"].take();
         let shown = lags.len() == 3 && lags.iter().all(|lag| *lag > 3.0) && health == "degraded";
         shown.then_some(()).ok_or(format!("{lags:?}, {health}"))
     })
     .await;
     standby.signal(Signal::CONT);
-    at(&cluster, 1, "cluster wait --node 2").await.good();
+    run_at(&cluster, 1, "cluster wait --node 2").await.ok_json();
 
     let mut old = cluster.nodes.remove(&1).unwrap();
     old.kill().await;
-    let promoted = on(&standby, "cluster promote").await.good();
+    let promoted = run_with_config(&standby, "cluster promote").await.ok_json();
     cluster.id = promoted["cluster_id"].as_str().unwrap().parse::<ClusterId>().unwrap();
     cluster.nodes.insert(2, standby);
     assert_has_data(&cluster, 2, &cases).await;
     old.start();
     assert!(
-        !old.ended().await && old.said().contains("CLUSTER_SUPERSEDED"),
+        !old.wait_for_exit().await && old.stderr().contains("CLUSTER_SUPERSEDED"),
         "{}",
-        old.said()
+        old.stderr()
     );
 
     let home = cluster.join("home", 2).await;
-    at(&cluster, home, "cluster demote 2").await.good();
-    at(&cluster, home, "cluster wait --node 2").await.good();
+    run_at(&cluster, home, "cluster demote 2").await.ok_json();
+    run_at(&cluster, home, "cluster wait --node 2").await.ok_json();
     assert_eq!(voters(&cluster, home).await, [home]);
     cluster.node(2).kill().await;
     assert_has_data(&cluster, home, &cases).await;
-    at(&cluster, home, "hold place MSKU1234565 --reason tip").await.good();
+    run_at(&cluster, home, "hold place MSKU1234565 --reason tip")
+        .await
+        .ok_json();
     // The old node has persisted that it was superseded, so it refuses to start even with the promoted node
     // unreachable.
-    assert_fails(&on(&old, "node run").await, "superseded");
-    assert_fails(&on(&old, "cluster recover").await, "superseded");
+    assert_fails(&run_with_config(&old, "node run").await, "superseded");
+    assert_fails(&run_with_config(&old, "cluster recover").await, "superseded");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -181,19 +195,25 @@ async fn a_refused_promotion_changes_nothing_and_a_forced_one_stops_the_main_sit
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let mut standby = add_standby(&cluster).await;
     standby.kill().await;
-    assert_fails(&on(&standby, "cluster promote").await, "still responds");
-    announce_to(&cluster, "MSKU1234565", KEPT).await;
+    assert_fails(&run_with_config(&standby, "cluster promote").await, "still responds");
+    announce_with_consignee(&cluster, "MSKU1234565", RETAINED_NAME).await;
     standby.start();
-    at(&cluster, 1, "cluster wait --node 2").await.good();
+    run_at(&cluster, 1, "cluster wait --node 2").await.ok_json();
 
     standby.kill().await;
-    assert_eq!(on(&standby, "cluster promote --force").await.good()["serving"], false);
-    assert_fails(&on(&standby, "cluster promote --force").await, "already promoted");
+    assert_eq!(
+        run_with_config(&standby, "cluster promote --force").await.ok_json()["serving"],
+        false
+    );
+    assert_fails(
+        &run_with_config(&standby, "cluster promote --force").await,
+        "already promoted",
+    );
     standby.start();
-    assert!(!cluster.node(1).ended().await && cluster.nodes[&1].said().contains("CLUSTER_SUPERSEDED"));
+    assert!(!cluster.node(1).wait_for_exit().await && cluster.nodes[&1].stderr().contains("CLUSTER_SUPERSEDED"));
     cluster.nodes.insert(2, standby);
-    at(&cluster, 2, "cluster wait").await.good();
-    assert_eq!(at(&cluster, 2, "recovery show").await.json()["frozen"], true);
+    run_at(&cluster, 2, "cluster wait").await.ok_json();
+    assert_eq!(run_at(&cluster, 2, "recovery show").await.json()["frozen"], true);
     assert_has_data(&cluster, 2, &[]).await;
 }
 
@@ -202,7 +222,7 @@ async fn a_refused_promotion_changes_nothing_and_a_forced_one_stops_the_main_sit
 async fn the_site_loss_drill_releases_no_stopped_container_and_meets_its_objectives() {
     portcullis_test_support::take_all_cluster_slots();
     let drill = portcullis(&["drill", "site-loss", "--containers", "60"], Duration::from_secs(300)).await;
-    let report = drill.good();
+    let report = drill.ok_json();
     let count = |name: &str| report[name].as_u64().unwrap();
     assert_eq!(report["released_wrongly"], json!([]), "{report}");
     assert!(
@@ -221,7 +241,7 @@ async fn drill_with_scans(flag: &str) -> Option<Value> {
     let scans = format!("--scans={}", test_data("site loss")?.join("scans/images").display());
     portcullis_test_support::take_all_cluster_slots();
     let command = ["drill", "site-loss", "--containers=30", &scans, flag];
-    let report = portcullis(&command, Duration::from_secs(300)).await.good();
+    let report = portcullis(&command, Duration::from_secs(300)).await.ok_json();
     assert_eq!(report["released_wrongly"], json!([]), "{report}");
     let counts = ["stopped", "released", "images_identical", "images_listed_as_lost"]
         .map(|name| report["scans"][name].as_array().unwrap().len());

@@ -7,35 +7,35 @@ use std::time::Duration;
 
 use tokio::process::Child;
 
-use crate::support::{Finished, eventually, free_port, portcullis, program};
+use crate::support::{CommandOutput, eventually, free_port, portcullis, program};
 
 /// Generous enough for a busy machine. These commands normally exit immediately.
-const AT_ONCE: Duration = Duration::from_secs(15);
-const CLUSTER: &str = "00112233445566778899aabbccddeeff";
+const EXIT_TIMEOUT: Duration = Duration::from_secs(15);
+const CLUSTER_ID: &str = "00112233445566778899aabbccddeeff";
 
 /// A temporary directory for the configuration and data of a single-node cluster.
-struct Place {
+struct Fixture {
     dir: tempfile::TempDir,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         Self {
             dir: tempfile::tempdir().unwrap(),
         }
     }
 
-    fn data(&self) -> PathBuf {
+    fn data_dir(&self) -> PathBuf {
         self.dir.path().join("data")
     }
 
     /// Writes a configuration file with the given cluster ID, listen address and extra TOML, and returns its path.
-    fn config(&self, name: &str, cluster: &str, listen: impl std::fmt::Display, more: &str) -> PathBuf {
+    fn config(&self, name: &str, cluster: &str, listen: impl std::fmt::Display, extra: &str) -> PathBuf {
         let path = self.dir.path().join(name);
         let text = format!(
             "[cluster]\nid = \"{cluster}\"\nbootstrap = true\n\n[node]\nid = 1\ndata_dir = {data:?}\nlisten = \
-             \"{listen}\"\n\n{more}",
-            data = self.data(),
+             \"{listen}\"\n\n{extra}",
+            data = self.data_dir(),
         );
         std::fs::write(&path, text).unwrap();
         path
@@ -43,26 +43,26 @@ impl Place {
 }
 
 /// Runs a node and asserts that it exits with an error.
-async fn refused(config: &Path) -> Finished {
-    let ended = portcullis(&["node", "run", "--config", config.to_str().unwrap()], AT_ONCE).await;
-    assert!(ended.code.is_some_and(|code| code != 0), "{ended:?}");
-    assert_eq!(ended.stdout, "", "errors must not go to stdout");
-    assert!(!ended.stderr.contains("panicked"), "{ended:?}");
-    ended
+async fn run_failing_node(config: &Path) -> CommandOutput {
+    let output = portcullis(&["node", "run", "--config", config.to_str().unwrap()], EXIT_TIMEOUT).await;
+    assert!(output.code.is_some_and(|code| code != 0), "{output:?}");
+    assert_eq!(output.stdout, "", "errors must not go to stdout");
+    assert!(!output.stderr.contains("panicked"), "{output:?}");
+    output
 }
 
-fn assert_says(ended: &Finished, phrases: &[&str]) {
+fn assert_stderr_contains(output: &CommandOutput, phrases: &[&str]) {
     for phrase in phrases {
         assert!(
-            ended.stderr.contains(phrase),
+            output.stderr.contains(phrase),
             "{phrase:?} is missing in:\n{}",
-            ended.stderr
+            output.stderr
         );
     }
 }
 
 /// Starts a node and waits until it is healthy.
-async fn running(config: &Path, address: SocketAddr) -> Child {
+async fn start_node(config: &Path, address: SocketAddr) -> Child {
     let child = program()
         .args(["node", "run", "--stop-with-stdin", "--config"])
         .arg(config)
@@ -73,7 +73,7 @@ async fn running(config: &Path, address: SocketAddr) -> Child {
         .unwrap();
     eventually("the node is healthy", async || {
         let endpoint = format!("http://{address}");
-        let status = portcullis(&["cluster", "status", "--endpoint", &endpoint], AT_ONCE).await;
+        let status = portcullis(&["cluster", "status", "--endpoint", &endpoint], EXIT_TIMEOUT).await;
         if status.code == Some(0) {
             Ok(())
         } else {
@@ -85,27 +85,27 @@ async fn running(config: &Path, address: SocketAddr) -> Child {
 }
 
 #[tokio::test]
-async fn an_unknown_key_is_refused_with_its_place_and_the_key_that_was_meant() {
-    let place = Place::new();
-    let config = place.config(
+async fn unknown_key_error_has_a_location_and_a_suggestion() {
+    let fixture = Fixture::new();
+    let config = fixture.config(
         "node.toml",
-        CLUSTER,
+        CLUSTER_ID,
         free_port().unwrap(),
         "[raft]\nhartbeat_ms = 100\n",
     );
-    let ended = refused(&config).await;
+    let output = run_failing_node(&config).await;
     let line = format!("{}:11:1", config.display());
-    assert_says(&ended, &[&line, "raft.hartbeat_ms", "did you mean raft.heartbeat_ms?"]);
-    assert!(!place.data().exists(), "no data directory is created");
+    assert_stderr_contains(&output, &[&line, "raft.hartbeat_ms", "did you mean raft.heartbeat_ms?"]);
+    assert!(!fixture.data_dir().exists(), "no data directory is created");
 }
 
 #[tokio::test]
-async fn a_configuration_file_that_is_not_there_is_named() {
-    let place = Place::new();
-    let missing = place.dir.path().join("no-such.toml");
-    let ended = refused(&missing).await;
-    assert_says(
-        &ended,
+async fn missing_config_file_error_names_the_file() {
+    let fixture = Fixture::new();
+    let missing = fixture.dir.path().join("no-such.toml");
+    let output = run_failing_node(&missing).await;
+    assert_stderr_contains(
+        &output,
         &[
             "cannot read the configuration file",
             missing.to_str().unwrap(),
@@ -116,39 +116,39 @@ async fn a_configuration_file_that_is_not_there_is_named() {
 
 #[tokio::test]
 async fn an_address_that_is_not_loopback_is_refused() {
-    let place = Place::new();
-    let ended = refused(&place.config("node.toml", CLUSTER, "0.0.0.0:7401", "")).await;
-    assert_says(
-        &ended,
+    let fixture = Fixture::new();
+    let output = run_failing_node(&fixture.config("node.toml", CLUSTER_ID, "0.0.0.0:7401", "")).await;
+    assert_stderr_contains(
+        &output,
         &["node.listen", "0.0.0.0:7401", "only loopback addresses", "127.0.0.1"],
     );
 }
 
 #[tokio::test]
-async fn a_port_in_use_is_named_with_the_key_to_choose_another() {
-    let place = Place::new();
+async fn port_in_use_error_names_the_address_and_the_setting() {
+    let fixture = Fixture::new();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
-    let ended = refused(&place.config("node.toml", CLUSTER, address, "")).await;
-    assert_says(
-        &ended,
+    let output = run_failing_node(&fixture.config("node.toml", CLUSTER_ID, address, "")).await;
+    assert_stderr_contains(
+        &output,
         &["node.listen", &address.to_string(), "in use", "--set node.listen="],
     );
 }
 
 #[tokio::test]
-async fn a_data_folder_is_refused_while_another_process_has_it_and_ever_after_by_another_cluster_or_node() {
-    let place = Place::new();
+async fn data_directory_is_locked_and_bound_to_its_cluster_and_node() {
+    let fixture = Fixture::new();
     let address = free_port().unwrap();
-    let config = place.config("node.toml", CLUSTER, address, "");
-    let mut first = running(&config, address).await;
+    let config = fixture.config("node.toml", CLUSTER_ID, address, "");
+    let mut first = start_node(&config, address).await;
 
-    let second = place.config("second.toml", CLUSTER, free_port().unwrap(), "");
-    let folder = place.data();
+    let second = fixture.config("second.toml", CLUSTER_ID, free_port().unwrap(), "");
+    let folder = fixture.data_dir();
     let folder = folder.to_str().unwrap();
-    let ended = refused(&second).await;
-    assert_says(
-        &ended,
+    let output = run_failing_node(&second).await;
+    assert_stderr_contains(
+        &output,
         &[
             folder,
             "in use by another process",
@@ -158,31 +158,31 @@ async fn a_data_folder_is_refused_while_another_process_has_it_and_ever_after_by
 
     // The node stops when its stdin is closed.
     drop(first.stdin.take());
-    let status = tokio::time::timeout(AT_ONCE, first.wait())
+    let status = tokio::time::timeout(EXIT_TIMEOUT, first.wait())
         .await
         .expect("the node exits")
         .unwrap();
     assert!(status.success(), "{status}");
 
     let other = "ffeeddccbbaa99887766554433221100";
-    let ended = refused(&place.config("other.toml", other, free_port().unwrap(), "")).await;
-    assert_says(
-        &ended,
+    let output = run_failing_node(&fixture.config("other.toml", other, free_port().unwrap(), "")).await;
+    assert_stderr_contains(
+        &output,
         &[
             folder,
-            &format!("belongs to cluster {CLUSTER}"),
+            &format!("belongs to cluster {CLUSTER_ID}"),
             other,
             "correct the cluster id",
         ],
     );
-    let as_two = place.config("two.toml", CLUSTER, free_port().unwrap(), "");
-    let text = std::fs::read_to_string(&as_two)
+    let node_2_config = fixture.config("two.toml", CLUSTER_ID, free_port().unwrap(), "");
+    let text = std::fs::read_to_string(&node_2_config)
         .unwrap()
         .replace("\nid = 1\n", "\nid = 2\n");
-    std::fs::write(&as_two, text).unwrap();
-    let ended = refused(&as_two).await;
-    assert_says(
-        &ended,
+    std::fs::write(&node_2_config, text).unwrap();
+    let output = run_failing_node(&node_2_config).await;
+    assert_stderr_contains(
+        &output,
         &[
             folder,
             "belongs to node 1",
@@ -192,6 +192,6 @@ async fn a_data_folder_is_refused_while_another_process_has_it_and_ever_after_by
     );
 
     // The failed starts have not damaged the data directory.
-    let again = running(&config, address).await;
-    drop(again);
+    let restarted = start_node(&config, address).await;
+    drop(restarted);
 }

@@ -11,14 +11,14 @@ use tonic::transport::Channel;
 use crate::support::{Cluster, DEADLINE, announce, context};
 
 /// Containers announced for this terminal are never scanned, so their state is stable.
-const QUIET: &str = "T9";
+const LANELESS_TERMINAL: &str = "T9";
 
 fn submission(command: Command) -> pb::Submission {
     pb::Submission { command: Some(command) }
 }
 
-fn announcing(request_id: &str, equipment: &str) -> pb::Submission {
-    submission(Command::Announce(announce(request_id, equipment, QUIET)))
+fn announce_submission(request_id: &str, equipment: &str) -> pb::Submission {
+    submission(Command::Announce(announce(request_id, equipment, LANELESS_TERMINAL)))
 }
 
 fn inspection(result: &pb::SubmitResult) -> u64 {
@@ -36,37 +36,37 @@ fn failure(result: &pb::SubmitResult) -> &pb::Failure {
 }
 
 /// Sends `batches` over one stream and returns the results by batch number. Panics on a duplicate response.
-async fn answers(
+async fn submit_batches(
     mut client: InspectionServiceClient<Channel>,
-    sent: impl IntoIterator<Item = pb::SubmitRequest, IntoIter: Send + 'static>,
+    batches: impl IntoIterator<Item = pb::SubmitRequest, IntoIter: Send + 'static>,
 ) -> BTreeMap<u64, Vec<pb::SubmitResult>> {
-    let stream = client.submit(tokio_stream::iter(sent)).await;
+    let stream = client.submit(tokio_stream::iter(batches)).await;
     let mut stream = stream.unwrap().into_inner();
     let mut results = BTreeMap::new();
-    while let Some(answer) = tokio::time::timeout(DEADLINE, stream.message()).await.unwrap().unwrap() {
-        assert!(results.insert(answer.batch, answer.results).is_none());
+    while let Some(response) = tokio::time::timeout(DEADLINE, stream.message()).await.unwrap().unwrap() {
+        assert!(results.insert(response.batch, response.results).is_none());
     }
     results
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_what_was_written() {
+async fn each_batch_gets_a_response_and_writes_are_readable_on_every_node() {
     let cluster = Cluster::start(3, Vec::new()).await;
     let follower = cluster.follower().await;
     let first = [
-        announcing("req-1", "MSKU1234565"),
+        announce_submission("req-1", "MSKU1234565"),
         // Invalid: no command.
         pb::Submission { command: None },
-        announcing("req-2", "CSQU3054383"),
+        announce_submission("req-2", "CSQU3054383"),
         // A retry of the first request, which must return the same result.
-        announcing("req-1", "MSKU1234565"),
+        announce_submission("req-1", "MSKU1234565"),
         submission(Command::ReportDeparture(pb::ReportDepartureRequest {
             context: context("req-3"),
             equipment_id: "MSKU1234565".to_owned(),
         })),
     ];
-    let sent = [
+    let batches = [
         pb::SubmitRequest {
             batch: 7,
             submissions: first.to_vec(),
@@ -74,7 +74,7 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
         pb::SubmitRequest {
             batch: 8,
             submissions: (0..200)
-                .map(|n| announcing(&format!("many-{n}"), &format!("BULK{n:07}")))
+                .map(|n| announce_submission(&format!("many-{n}"), &format!("BULK{n:07}")))
                 .collect(),
         },
         pb::SubmitRequest {
@@ -82,32 +82,36 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
             submissions: Vec::new(),
         },
     ];
-    let results = answers(cluster.inspections(follower), sent).await;
+    let results = submit_batches(cluster.inspections(follower), batches).await;
     assert_eq!(results.keys().copied().collect::<Vec<_>>(), [7, 8, 9]);
 
     let mixed = &results[&7];
-    let no = inspection(&mixed[0]);
-    assert!(no > 0 && inspection(&mixed[2]) > 0 && inspection(&mixed[2]) != no);
+    let number = inspection(&mixed[0]);
+    assert!(number > 0 && inspection(&mixed[2]) > 0 && inspection(&mixed[2]) != number);
     assert_eq!(mixed[3], mixed[0]);
-    let nothing = failure(&mixed[1]);
-    assert_eq!(nothing.code, tonic::Code::InvalidArgument as i32);
+    let missing_command = failure(&mixed[1]);
+    assert_eq!(missing_command.code, tonic::Code::InvalidArgument as i32);
     assert!(
-        nothing.message.contains("submissions[1].command"),
+        missing_command.message.contains("submissions[1].command"),
         "{}",
-        nothing.message
+        missing_command.message
     );
     let not_released = failure(&mixed[4]);
     assert_eq!(not_released.code, tonic::Code::FailedPrecondition as i32);
     assert!(!not_released.details.is_empty());
 
-    let many: std::collections::BTreeSet<u64> = results[&8].iter().map(inspection).collect();
-    assert_eq!(many.len(), 200, "each container has an inspection of its own");
+    let bulk_inspections: std::collections::BTreeSet<u64> = results[&8].iter().map(inspection).collect();
+    assert_eq!(
+        bulk_inspections.len(),
+        200,
+        "each container has an inspection of its own"
+    );
     assert!(results[&9].is_empty());
 
     for id in cluster.ids() {
         for consistency in [pb::Consistency::Lease, pb::Consistency::Quorum] {
             let request = pb::GetInspectionRequest {
-                target: Some(pb::get_inspection_request::Target::Inspection(no)),
+                target: Some(pb::get_inspection_request::Target::Inspection(number)),
                 consistency: consistency.into(),
                 view: pb::InspectionView::Basic.into(),
             };
@@ -127,12 +131,12 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
 /// positions.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {
+async fn coalesced_batches_each_get_their_own_results() {
     const BATCHES: u64 = 150;
     let cluster = Cluster::start(1, Vec::new()).await;
     let equipment = |batch: u64| format!("PART{batch:07}");
-    let sent = (0..BATCHES).map(move |batch| {
-        let mut submissions = vec![announcing(&format!("part-{batch}"), &equipment(batch))];
+    let batches = (0..BATCHES).map(move |batch| {
+        let mut submissions = vec![announce_submission(&format!("part-{batch}"), &equipment(batch))];
         if batch % 5 == 0 {
             submissions.insert(0, pb::Submission { command: None });
         }
@@ -141,7 +145,7 @@ async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {
         }
         pb::SubmitRequest { batch, submissions }
     });
-    let results = answers(cluster.inspections(1), sent).await;
+    let results = submit_batches(cluster.inspections(1), batches).await;
     assert!(results.keys().copied().eq(0..BATCHES));
     for (batch, results) in results {
         if batch % 7 == 0 {
@@ -167,19 +171,19 @@ async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
-async fn a_batch_that_is_too_large_and_a_consistency_that_does_not_exist_are_refused_by_name() {
+async fn oversized_batch_and_unknown_consistency_errors_name_the_field() {
     let cluster = Cluster::start(1, Vec::new()).await;
     let batch = pb::SubmitRequest {
         batch: 1,
         submissions: vec![pb::Submission { command: None }; 1025],
     };
-    let mut answers = cluster
+    let mut responses = cluster
         .inspections(1)
         .submit(tokio_stream::once(batch))
         .await
         .unwrap()
         .into_inner();
-    let refused = answers.message().await.unwrap_err();
+    let refused = responses.message().await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::InvalidArgument);
     assert!(refused.message().contains("submissions"), "{refused}");
 

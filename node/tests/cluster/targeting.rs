@@ -4,8 +4,8 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, RUN, refused};
-use crate::support::{Finished, eventually, portcullis};
+use crate::support::{CommandOutput, eventually, portcullis};
+use crate::tls_cluster::{COMMAND_TIMEOUT, Port, assert_denied};
 
 /// An officer and auditor of the whole port.
 const BEN: &str = "person-ben";
@@ -15,8 +15,8 @@ const CLEO: &str = "person-cleo";
 const DAN: &str = "person-dan";
 const TERMINAL: &str = "system-tos-1";
 
-const RULED: &str = "MSKU1234565";
-const TIPPED: &str = "CSQU3054383";
+const RULE_TARGET: &str = "MSKU1234565";
+const TIP_TARGET: &str = "CSQU3054383";
 
 const RULE: &str = "kestrel";
 const EXPRESSION: &str = "goods.exists(g, g.description.contains('steel') || g.description == 'zirconium')";
@@ -26,10 +26,10 @@ const TIP: &str = "informant Nightjar";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_learns_why() {
+async fn selection_takes_two_officers_to_undo_and_its_reasons_are_hidden_from_terminals() {
     let port = selective_port().await;
-    let first = announce(&port, RULED, "steel").await;
-    let released = at_stage(&port, RULED, "released").await["selection"].take();
+    let first = announce(&port, RULE_TARGET, "steel").await;
+    let released = wait_for_stage(&port, RULE_TARGET, "released").await["selection"].take();
     assert_eq!(
         (&released["channel"], &released["grounds"]),
         (&json!("release"), &json!([]))
@@ -39,42 +39,49 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
     a_new_rule_reselects(&port).await;
 
     // Re-announcing with goods that the rule does not match changes neither the random draw nor the required scan.
-    let withdraw = ["inspection", "withdraw", RULED, "--reason", "rebooked"];
-    port.by(TERMINAL, &withdraw).await.good();
-    let second = announce(&port, RULED, "flowers").await;
+    let withdraw = ["inspection", "withdraw", RULE_TARGET, "--reason", "rebooked"];
+    port.run_as(TERMINAL, &withdraw).await.ok_json();
+    let second = announce(&port, RULE_TARGET, "flowers").await;
     assert_ne!(first, second);
-    let again = at_stage(&port, RULED, "queued").await["selection"].take();
+    let again = wait_for_stage(&port, RULE_TARGET, "queued").await["selection"].take();
     assert_eq!(
         (&again["draw"], &again["grounds"][0]["kind"]),
         (&released["draw"], &json!("carried"))
     );
-    let closed = port.by(BEN, &["selection", "show", &first]).await.good();
+    let closed = port.run_as(BEN, &["selection", "show", &first]).await.ok_json();
     assert_eq!(closed["selection"]["grounds"][0]["rule"]["definition"]["name"], RULE);
 
-    let waive = ["selection", "waive", RULED, "--reason", "diplomatic consignment"];
-    two_officers(&port, &waive, RULED, "queued").await;
+    let waive = ["selection", "waive", RULE_TARGET, "--reason", "diplomatic consignment"];
+    assert_needs_two_officers(&port, &waive, RULE_TARGET, "queued").await;
     // After the waiver, the changed goods still require a review.
     assert_eq!(
-        at_stage(&port, RULED, "under_review").await["selection"]["waived"],
+        wait_for_stage(&port, RULE_TARGET, "under_review").await["selection"]["waived"],
         true
     );
-    let release = ["inspection", "adjudicate", RULED, "release", "--reason", "rebooked"];
-    port.by(BEN, &release).await.good();
-    at_stage(&port, RULED, "released").await;
+    let release = [
+        "inspection",
+        "adjudicate",
+        RULE_TARGET,
+        "release",
+        "--reason",
+        "rebooked",
+    ];
+    port.run_as(BEN, &release).await.ok_json();
+    wait_for_stage(&port, RULE_TARGET, "released").await;
 
     let tipped = a_hold_precedes_the_announcement(&port).await;
     let proof = released["draw"]["proof"].as_str().unwrap();
-    the_terminal_learns_nothing(&port, &[&first, &second, &tipped], proof).await;
-    two_officers(
+    assert_no_leak_to_terminal(&port, &[&first, &second, &tipped], proof).await;
+    assert_needs_two_officers(
         &port,
-        &["hold", "lift", TIPPED, "--reason", "wrong container"],
-        TIPPED,
+        &["hold", "lift", TIP_TARGET, "--reason", "wrong container"],
+        TIP_TARGET,
         "queued",
     )
     .await;
-    assert_eq!(port.by(BEN, &["hold", "ls"]).await.good()["holds"], json!([]));
+    assert_eq!(port.run_as(BEN, &["hold", "ls"]).await.ok_json()["holds"], json!([]));
 
-    let status = port.by(BEN, &["selection", "status"]).await.good();
+    let status = port.run_as(BEN, &["selection", "status"]).await.ok_json();
     assert_eq!(status["public_key"], released["draw"]["public_key"]);
     let total = |count: &str| {
         ["today", "yesterday"]
@@ -89,20 +96,20 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
             .contains("exceed the scan budget")
     );
 
-    port.by(DAN, &["rule", "retire", RULE, "--reason", "no finds"])
+    port.run_as(DAN, &["rule", "retire", RULE, "--reason", "no finds"])
         .await
-        .good();
-    assert_eq!(port.by(BEN, &["rule", "ls"]).await.good()["rules"], json!([]));
+        .ok_json();
+    assert_eq!(port.run_as(BEN, &["rule", "ls"]).await.ok_json()["rules"], json!([]));
     assert_eq!(
-        port.by(BEN, &["rule", "ls", "--all"]).await.good()["rules"][0]["state"],
+        port.run_as(BEN, &["rule", "ls", "--all"]).await.ok_json()["rules"][0]["state"],
         "retired"
     );
 
-    let reads = port.by(BEN, &["access", "looks"]).await.good();
+    let reads = port.run_as(BEN, &["access", "looks"]).await.ok_json();
     for (field, read) in [("what", "selection"), ("detail", "rules"), ("detail", "holds")] {
-        let mut looks = reads["looks"].as_array().unwrap().iter();
+        let mut entries = reads["looks"].as_array().unwrap().iter();
         assert!(
-            looks.any(|look| look["name"] == "person/ben" && look[field] == read),
+            entries.any(|entry| entry["name"] == "person/ben" && entry[field] == read),
             "{read}: {reads}"
         );
     }
@@ -110,7 +117,7 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
 
 /// A cluster whose policy has a budget of 0, so that only rules and holds select.
 async fn selective_port() -> Port {
-    let port = Port::found().await;
+    let port = Port::launch().await;
     for person in ["cleo", "dan"] {
         port.issue(&port.path("pki"), "person", person).await;
     }
@@ -127,9 +134,9 @@ async fn selective_port() -> Port {
     };
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    port.by("person-ana", &["policy", "activate", &file, "--reason", "test"])
+    port.run_as("person-ana", &["policy", "activate", &file, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
     port
 }
 
@@ -146,19 +153,19 @@ async fn a_new_rule_reselects(port: &Port) {
         "--instructions",
         INSTRUCTIONS,
     ];
-    refused(&port.by(CLEO, &add).await, "NOT_PERMITTED");
-    failed(
-        &port.by(DAN, &[&add[..], &["--until", "2020-01-01"]].concat()).await,
+    assert_denied(&port.run_as(CLEO, &add).await, "NOT_PERMITTED");
+    assert_fails_with(
+        &port.run_as(DAN, &[&add[..], &["--until", "2020-01-01"]].concat()).await,
         "--until",
     );
-    port.by(DAN, &add).await.good();
-    failed(&port.by(DAN, &add).await, "has this name");
-    at_stage(port, RULED, "queued").await;
-    let shown = table(port, &["selection", "show", RULED]).await;
+    port.run_as(DAN, &add).await.ok_json();
+    assert_fails_with(&port.run_as(DAN, &add).await, "has this name");
+    wait_for_stage(port, RULE_TARGET, "queued").await;
+    let shown = table(port, &["selection", "show", RULE_TARGET]).await;
     for part in [RULE, RULE_REASON, INSTRUCTIONS, "yes, on this machine"] {
         assert!(shown.contains(part), "{shown}");
     }
-    let rule = port.by(BEN, &["rule", "ls"]).await.good()["rules"][0].take();
+    let rule = port.run_as(BEN, &["rule", "ls"]).await.ok_json()["rules"][0].take();
     assert_eq!(
         (&rule["hits"], &rule["definition"]["owner"]),
         (&json!(1), &json!("person/dan"))
@@ -167,24 +174,24 @@ async fn a_new_rule_reselects(port: &Port) {
     // The deepest rule that is allowed fits on the stack of a node's worker thread.
     let depth = portcullis_rules::BRACKETS_MAX;
     let deep = format!("{}true{}", "(".repeat(depth), ")".repeat(depth));
-    assert_eq!(port.by(DAN, &["rule", "test", &deep]).await.good()["matched"], 1);
+    assert_eq!(port.run_as(DAN, &["rule", "test", &deep]).await.ok_json()["matched"], 1);
 }
 
 async fn a_hold_precedes_the_announcement(port: &Port) -> String {
-    let place = ["hold", "place", TIPPED, "--reason", TIP, "--request-id", "tip-1"];
-    refused(&port.by(CLEO, &place).await, "NOT_PERMITTED");
-    let placed = port.by(BEN, &place).await.good();
+    let place = ["hold", "place", TIP_TARGET, "--reason", TIP, "--request-id", "tip-1"];
+    assert_denied(&port.run_as(CLEO, &place).await, "NOT_PERMITTED");
+    let placed = port.run_as(BEN, &place).await.ok_json();
     assert_eq!(placed["inspection"], Value::Null);
     let listed = table(port, &["hold", "ls"]).await;
     assert!(listed.contains("not announced") && listed.contains(TIP), "{listed}");
-    let inspection = announce(port, TIPPED, "flowers").await;
-    let shown = at_stage(port, TIPPED, "queued").await;
+    let inspection = announce(port, TIP_TARGET, "flowers").await;
+    let shown = wait_for_stage(port, TIP_TARGET, "queued").await;
     assert_eq!(
         (&shown["hold"]["reason"], &shown["selection"]["grounds"][0]["kind"]),
         (&json!(TIP), &json!("hold"))
     );
     assert_eq!(
-        port.by(BEN, &place).await.good(),
+        port.run_as(BEN, &place).await.ok_json(),
         placed,
         "a retry gets the first response"
     );
@@ -193,29 +200,29 @@ async fn a_hold_precedes_the_announcement(port: &Port) -> String {
 
 /// Asserts that `command` needs a second officer. Neither a repeat by the first officer nor an officer of another
 /// terminal counts.
-async fn two_officers(port: &Port, command: &[&str], container: &str, stage: &str) {
-    assert_eq!(port.by(BEN, command).await.good()["awaits_officer"], true);
-    failed(&port.by(BEN, command).await, "another officer");
-    refused(&port.by(DAN, command).await, "NOT_PERMITTED");
-    let unchanged = port.by(BEN, &["selection", "show", container]).await.good();
+async fn assert_needs_two_officers(port: &Port, command: &[&str], container: &str, stage: &str) {
+    assert_eq!(port.run_as(BEN, command).await.ok_json()["awaits_officer"], true);
+    assert_fails_with(&port.run_as(BEN, command).await, "another officer");
+    assert_denied(&port.run_as(DAN, command).await, "NOT_PERMITTED");
+    let unchanged = port.run_as(BEN, &["selection", "show", container]).await.ok_json();
     assert_eq!(unchanged["stage"], stage);
-    let approvals = port.by(CLEO, &["selection", "approvals"]).await.good()["approvals"].take();
+    let approvals = port.run_as(CLEO, &["selection", "approvals"]).await.ok_json()["approvals"].take();
     assert_eq!(
         (&approvals[0]["requested_by"], &approvals),
         (&json!("person/ben"), &unchanged["approvals"])
     );
-    assert_eq!(port.by(CLEO, command).await.good()["awaits_officer"], false);
+    assert_eq!(port.run_as(CLEO, command).await.ok_json()["awaits_officer"], false);
 }
 
-async fn the_terminal_learns_nothing(port: &Port, inspections: &[&str], proof: &str) {
+async fn assert_no_leak_to_terminal(port: &Port, inspections: &[&str], proof: &str) {
     for command in [
         &["rule", "ls"][..],
         &["hold", "ls"],
-        &["selection", "show", RULED],
+        &["selection", "show", RULE_TARGET],
         &["selection", "status"],
         &["selection", "approvals"],
     ] {
-        refused(&port.by(TERMINAL, command).await, "NOT_PERMITTED");
+        assert_denied(&port.run_as(TERMINAL, command).await, "NOT_PERMITTED");
     }
     let texts = [RULE, "zirconium", RULE_REASON, INSTRUCTIONS, TIP];
     let mut secrets: Vec<_> = texts
@@ -223,10 +230,10 @@ async fn the_terminal_learns_nothing(port: &Port, inspections: &[&str], proof: &
         .flat_map(|text| [(*text).to_owned(), hex::encode(text)])
         .collect();
     secrets.push(proof.to_owned());
-    let leaked = |seen: &Finished| {
+    let leaked = |output: &CommandOutput| {
         let found = secrets
             .iter()
-            .filter(|secret| seen.stdout.contains(*secret) || seen.stderr.contains(*secret));
+            .filter(|secret| output.stdout.contains(*secret) || output.stderr.contains(*secret));
         found.cloned().collect::<Vec<_>>()
     };
 
@@ -243,27 +250,27 @@ async fn the_terminal_learns_nothing(port: &Port, inspections: &[&str], proof: &
             .map(|inspection| vec!["inspection", "show", inspection]),
     );
     for command in commands {
-        let seen = port.by(TERMINAL, &command).await;
+        let output = port.run_as(TERMINAL, &command).await;
         assert!(
-            seen.code == Some(0) && leaked(&seen).is_empty(),
-            "{command:?}: {seen:?}"
+            output.code == Some(0) && leaked(&output).is_empty(),
+            "{command:?}: {output:?}"
         );
     }
 
-    let events = port.by(BEN, &tail).await.stdout;
+    let events = port.run_as(BEN, &tail).await.stdout;
     let events = events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let kinds = ["rule_added", "selected", "hold_placed"].map(Value::from);
     let mut audited = Vec::new();
     for event in events.filter(|event| kinds.contains(&event["kind"])) {
         let entry = event["entry"].to_string();
         for command in [["log", "entry", &entry], ["log", "proof", &entry]] {
-            let seen = port.by(TERMINAL, &command).await;
+            let output = port.run_as(TERMINAL, &command).await;
             assert!(
-                matches!(seen.code, Some(0 | 4)) && leaked(&seen).is_empty(),
-                "{command:?}: {seen:?}"
+                matches!(output.code, Some(0 | 4)) && leaked(&output).is_empty(),
+                "{command:?}: {output:?}"
             );
         }
-        audited.extend(leaked(&port.by(BEN, &["log", "entry", &entry]).await));
+        audited.extend(leaked(&port.run_as(BEN, &["log", "entry", &entry]).await));
     }
     // An auditor does find the rule and the proof in these entries. Notes are not in the log at all.
     assert!(
@@ -279,15 +286,15 @@ async fn the_terminal_learns_nothing(port: &Port, inspections: &[&str], proof: &
 /// Returns the number of the inspection.
 async fn announce(port: &Port, container: &str, goods: &str) -> String {
     let announced = port
-        .by(TERMINAL, &["announce", "--equipment", container, "--goods", goods])
+        .run_as(TERMINAL, &["announce", "--equipment", container, "--goods", goods])
         .await;
-    announced.good()["announced"][0]["inspection"].to_string()
+    announced.ok_json()["announced"][0]["inspection"].to_string()
 }
 
 /// Waits until a container is at a stage, and returns `selection show`.
-async fn at_stage(port: &Port, container: &str, stage: &str) -> Value {
+async fn wait_for_stage(port: &Port, container: &str, stage: &str) -> Value {
     eventually(&format!("{container} is {stage}"), async || {
-        let shown = port.by(BEN, &["selection", "show", container]).await.good();
+        let shown = port.run_as(BEN, &["selection", "show", container]).await.ok_json();
         if shown["stage"] == stage {
             Ok(shown)
         } else {
@@ -301,12 +308,12 @@ async fn at_stage(port: &Port, container: &str, stage: &str) -> Value {
 async fn table(port: &Port, command: &[&str]) -> String {
     let (identity, endpoints) = (port.path(&format!("{BEN}.pem")), port.addresses.join(","));
     let options = ["--identity", &identity, "--endpoint", &endpoints, "-o", "table"];
-    let shown = portcullis(&[command, &options].concat(), RUN).await;
+    let shown = portcullis(&[command, &options].concat(), COMMAND_TIMEOUT).await;
     assert_eq!(shown.code, Some(0), "{shown:?}");
     shown.stdout
 }
 
-fn failed(finished: &Finished, message: &str) {
+fn assert_fails_with(finished: &CommandOutput, message: &str) {
     assert!(
         finished.code != Some(0) && finished.stderr.contains(message),
         "{finished:?}"

@@ -10,7 +10,7 @@ use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watch_response::Item;
 use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource};
-use portcullis_wire::status::{LaneHome, WriteAnswer};
+use portcullis_wire::status::{LaneHome, WriteFailure};
 use prost::Message as _;
 use tonic::Code;
 use tonic_health::pb::HealthCheckRequest;
@@ -18,60 +18,61 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 use crate::support::{
-    Attached, Cluster, DEADLINE, Refused, announce, announced, context, deadline, eventually, full_lane, spare_lane,
+    Cluster, DEADLINE, Refused, TestDevice, announce, announce_visit, context, deadline, eventually, full_lane,
+    spare_lane,
 };
 
 /// Containers announced for this terminal are never scanned, so their state is stable.
-const QUIET: &str = "T9";
-const CALL: Duration = Duration::from_secs(5);
+const LANELESS_TERMINAL: &str = "T9";
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_once_lose_nothing() {
+async fn nodes_respond_consistently_and_survive_leader_and_full_cluster_crashes() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![spare_lane()]).await;
-    status_health_and_reflection_answer_on_every_node(&cluster).await;
+    every_node_serves_status_health_and_reflection(&cluster).await;
 
-    let first = announce("req-1", "MSKU1234565", QUIET);
-    let answer = a_container_announced_on_a_follower_is_seen_by_linearizable_reads_everywhere(&cluster, &first).await;
-    let refused = what_is_not_allowed_is_refused_the_same_way_twice(&cluster, answer.inspection).await;
-    a_list_comes_in_pages_from_any_node(&cluster).await;
+    let first = announce("req-1", "MSKU1234565", LANELESS_TERMINAL);
+    let response = write_through_follower_is_visible_to_linearizable_reads(&cluster, &first).await;
+    let refused = refusals_are_identical_on_retry(&cluster, response.inspection).await;
+    pagination_works_across_nodes(&cluster).await;
     a_lane_closes_and_opens(&cluster).await;
-    the_log_is_the_same_everywhere_and_hashes_to_its_root(&cluster).await;
-    let token = a_watch_goes_on_at_another_node_without_gap_or_repetition(&cluster).await;
+    verify_log(&cluster).await;
+    let token = watch_resumes_on_another_node_without_gaps_or_duplicates(&cluster).await;
     let before = cluster.head().await;
 
     // The leader dies.
     let leader = cluster.leader().await;
     cluster.node(leader).kill().await;
-    let again = cluster.announce(&first).await;
+    let retried = cluster.announce(&first).await;
     assert_eq!(
-        again.encode_to_vec(),
-        answer.encode_to_vec(),
+        retried.encode_to_vec(),
+        response.encode_to_vec(),
         "a retry returns identical bytes"
     );
-    let second = announce("req-2", "CSQU3054383", QUIET);
-    let answer_to_second = cluster.announce(&second).await;
-    assert!(!answer_to_second.known);
+    let second = announce("req-2", "CSQU3054383", LANELESS_TERMINAL);
+    let second_response = cluster.announce(&second).await;
+    assert!(!second_response.known);
     cluster.node(leader).start();
     cluster.ready().await;
 
     // All nodes crash at once. Every acknowledged write must be on disk.
     cluster.kill_all().await;
     cluster.node(1).start();
-    one_node_of_three_says_that_it_cannot_answer_for_the_cluster(&cluster, 1).await;
+    node_without_quorum_serves_only_local_reads(&cluster, 1).await;
     for id in [2, 3] {
         cluster.node(id).start();
     }
     cluster.ready().await;
-    for (request, answer) in [(&first, &answer), (&second, &answer_to_second)] {
-        let again = cluster.announce(request).await;
+    for (request, response) in [(&first, &response), (&second, &second_response)] {
+        let retried = cluster.announce(request).await;
         assert_eq!(
-            again.encode_to_vec(),
-            answer.encode_to_vec(),
+            retried.encode_to_vec(),
+            response.encode_to_vec(),
             "a retry returns identical bytes"
         );
     }
     assert_eq!(depart(&cluster, 3, "req-depart", "MSKU1234565").await, refused);
-    let after = the_log_is_the_same_everywhere_and_hashes_to_its_root(&cluster).await;
+    let after = verify_log(&cluster).await;
     assert_eq!(
         root_of(&after[..usize::try_from(before.size).unwrap()]),
         before.root.as_ref(),
@@ -87,16 +88,13 @@ async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_o
         1,
     )
     .await;
-    assert_eq!(
-        missed[0].0, token.1,
-        "the resume token survives a restart"
-    );
+    assert_eq!(missed[0].0, token.1, "the resume token survives a restart");
 }
 
-async fn a_device_that_wants_no_relay_is_sent_home(cluster: &Cluster) {
+async fn home_only_device_is_redirected_to_the_lanes_node(cluster: &Cluster) {
     let attach = async |node: u64| {
         let channel = cluster.nodes[&node].channel.clone();
-        Attached::try_attach_at_home(channel, 1, "lane-1-controller", 1).await
+        TestDevice::try_attach_at_home(channel, 1, "lane-1-controller", 1).await
     };
     let refused = attach(3).await.err().expect("another node runs the lane");
     assert_eq!(
@@ -114,14 +112,14 @@ async fn a_device_that_wants_no_relay_is_sent_home(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_to_its_conclusion() {
+async fn devices_complete_a_pass_through_a_relaying_node() {
     let lane = LaneSpec {
         nodes: vec![NodeId(2)],
         ..full_lane()
     };
     let cluster = Cluster::start(3, vec![lane]).await;
     let status = cluster
-        .status_of(1)
+        .cluster_client(1)
         .get_status(pb::GetStatusRequest {})
         .await
         .unwrap()
@@ -133,21 +131,21 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
         .expect("the lane is placed");
     assert_eq!(home.node, 2, "the lane runs on its configured node");
     let channel = cluster.nodes[&3].channel.clone();
-    a_device_that_wants_no_relay_is_sent_home(&cluster).await;
+    home_only_device_is_redirected_to_the_lanes_node(&cluster).await;
 
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
     let visit = &plan.visits()[0];
     let source = ReadingSource::new(7, Outfit::Basic);
-    let mut controller = Attached::attach(&channel, 1, "lane-1-controller", 1).await;
+    let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", 1).await;
     let mut sensors = Vec::new();
     for modality in Outfit::Basic.modalities().iter().copied() {
         sensors.push((
             modality,
-            Attached::attach(&channel, 1, &format!("lane-1-{modality}"), 1).await,
+            TestDevice::attach(&channel, 1, &format!("lane-1-{modality}"), 1).await,
         ));
     }
 
-    let inspection = announced(&cluster, visit, "visit-0").await;
+    let inspection = announce_visit(&cluster, visit, "visit-0").await;
     let called = controller
         .expect("a call-up", |message| match message {
             ToDevice::CallUp {
@@ -158,7 +156,7 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
         .await;
     assert_eq!(called, (inspection, visit.equipment.clone()));
     controller
-        .say(FromDevice::Arrived {
+        .send(FromDevice::Arrived {
             equipment: visit.equipment.clone(),
         })
         .await;
@@ -166,39 +164,39 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
         .iter_mut()
         .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
     futures::future::join_all(passes).await;
-    let (open, of) = controller
+    let (open, barrier_inspection) = controller
         .expect("an order to the barrier", |message| match message {
             ToDevice::Barrier { open, inspection, .. } => Some((open, inspection.0)),
             _ => None,
         })
         .await;
-    assert_eq!(of, inspection);
+    assert_eq!(barrier_inspection, inspection);
 
-    let answer = cluster.inspection(1, inspection).await;
-    let case = answer.inspection.unwrap();
+    let response = cluster.inspection(1, inspection).await;
+    let case = response.inspection.unwrap();
     let conclusion = case.conclusion.clone().expect("the case is concluded");
     assert_eq!(
         open,
         conclusion.tier() == pb::Tier::Release,
         "the barrier opens for a release and for nothing else"
     );
-    let mut seen: Vec<_> = case.evidence.iter().map(pb::Evidence::modality).collect();
-    seen.sort_unstable();
+    let mut modalities: Vec<_> = case.evidence.iter().map(pb::Evidence::modality).collect();
+    modalities.sort_unstable();
     use pb::Modality::{Manifest, Ocr, Radiation, Weighbridge};
-    assert_eq!(seen, [Manifest, Radiation, Weighbridge, Ocr]);
+    assert_eq!(modalities, [Manifest, Radiation, Weighbridge, Ocr]);
     assert!(case.evidence.iter().all(|evidence| evidence.digest.len() == 32));
     let explanation = case.explanation.expect("the case has an explanation");
     assert_eq!(explanation.families.len(), 6);
     for family in &explanation.families {
-        let added: i32 = family.contributions.iter().map(|one| one.adds_milli_decibans).sum();
+        let added: i32 = family.contributions.iter().map(|item| item.adds_milli_decibans).sum();
         assert_eq!(
             family.prior_milli_decibans + added,
             family.score_milli_decibans,
             "{family:?}"
         );
     }
-    let story: Vec<&str> = answer.timeline.iter().map(|event| event.kind.as_str()).collect();
-    let whole = [
+    let kinds: Vec<&str> = response.timeline.iter().map(|event| event.kind.as_str()).collect();
+    let expected = [
         "announced",
         "profiled",
         "assigned",
@@ -206,14 +204,14 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
         "evidence_recorded",
         "concluded",
     ];
-    assert!(whole.iter().all(|kind| story.contains(kind)), "{story:?}");
+    assert!(expected.iter().all(|kind| kinds.contains(kind)), "{kinds:?}");
 }
 
-async fn status_health_and_reflection_answer_on_every_node(cluster: &Cluster) {
+async fn every_node_serves_status_health_and_reflection(cluster: &Cluster) {
     let leader = cluster.leader().await;
     for id in cluster.ids() {
         let status = cluster
-            .status_of(id)
+            .cluster_client(id)
             .get_status(pb::GetStatusRequest {})
             .await
             .unwrap()
@@ -223,16 +221,16 @@ async fn status_health_and_reflection_answer_on_every_node(cluster: &Cluster) {
             (status.answering_node, status.leader, status.nodes.len()),
             (id, Some(leader), 3)
         );
-        let own = cluster
-            .status_of(id)
+        let node_status = cluster
+            .cluster_client(id)
             .get_node_status(pb::GetNodeStatusRequest {})
             .await
             .unwrap()
             .into_inner();
-        assert_eq!(own.node.as_ref().map(|node| node.id), Some(id));
-        assert!(own.has_quorum);
+        assert_eq!(node_status.node.as_ref().map(|node| node.id), Some(id));
+        assert!(node_status.has_quorum);
 
-        health_is(cluster, id, ServingStatus::Serving).await;
+        wait_for_health(cluster, id, ServingStatus::Serving).await;
         let channel = cluster.nodes[&id].channel.clone();
         let (services, described) = reflect_v1(channel.clone()).await;
         assert_eq!(reflect_v1alpha(channel).await, (services.clone(), described));
@@ -250,14 +248,14 @@ async fn status_health_and_reflection_answer_on_every_node(cluster: &Cluster) {
     }
 }
 
-async fn health_is(cluster: &Cluster, id: u64, wanted: ServingStatus) {
+async fn wait_for_health(cluster: &Cluster, id: u64, wanted: ServingStatus) {
     eventually(&format!("node {id} is {wanted:?}"), async || {
         let mut client = HealthClient::new(cluster.nodes[&id].channel.clone());
-        let answer = client
+        let response = client
             .check(HealthCheckRequest::default())
             .await
             .map_err(|status| status.to_string())?;
-        let found = answer.into_inner().status();
+        let found = response.into_inner().status();
         if found == wanted {
             Ok(())
         } else {
@@ -316,21 +314,21 @@ macro_rules! reflect {
 reflect!(reflect_v1, v1);
 reflect!(reflect_v1alpha, v1alpha);
 
-async fn a_container_announced_on_a_follower_is_seen_by_linearizable_reads_everywhere(
+async fn write_through_follower_is_visible_to_linearizable_reads(
     cluster: &Cluster,
     request: &pb::AnnounceRequest,
 ) -> pb::AnnounceResponse {
     let follower = cluster.follower().await;
-    let answer = cluster
+    let response = cluster
         .inspections(follower)
-        .announce(deadline(request.clone(), CALL))
+        .announce(deadline(request.clone(), RPC_TIMEOUT))
         .await
         .unwrap()
         .into_inner();
-    assert!(!answer.known && answer.inspection > 0);
-    let applied = answer.applied.unwrap();
+    assert!(!response.known && response.inspection > 0);
+    let applied = response.applied.unwrap();
     assert_eq!(
-        applied.command_number, answer.inspection,
+        applied.command_number, response.inspection,
         "an inspection has the number of its command"
     );
     for id in cluster.ids() {
@@ -343,36 +341,38 @@ async fn a_container_announced_on_a_follower_is_seen_by_linearizable_reads_every
         };
         let found = cluster
             .inspections(id)
-            .get_inspection(deadline(request, CALL))
+            .get_inspection(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
             .into_inner();
         let point = found.read_point.unwrap();
         assert!(point.linearizable && point.node == id && point.command_number >= applied.command_number);
-        assert_eq!(found.inspection.unwrap().number, answer.inspection);
+        assert_eq!(found.inspection.unwrap().number, response.inspection);
         assert_eq!(found.timeline[0].kind, "announced");
     }
     for id in cluster.ids() {
-        let again = cluster
+        let retried = cluster
             .inspections(id)
-            .announce(deadline(request.clone(), CALL))
+            .announce(deadline(request.clone(), RPC_TIMEOUT))
             .await
             .unwrap()
             .into_inner();
         assert_eq!(
-            again.encode_to_vec(),
-            answer.encode_to_vec(),
+            retried.encode_to_vec(),
+            response.encode_to_vec(),
             "node {id}: a retry returns identical bytes"
         );
     }
     // A new request for the same container returns the existing open inspection.
-    let met = cluster.announce(&announce("req-1-again", "MSKU1234565", QUIET)).await;
-    assert_eq!((met.inspection, met.known), (answer.inspection, true));
-    answer
+    let duplicate = cluster
+        .announce(&announce("req-1-again", "MSKU1234565", LANELESS_TERMINAL))
+        .await;
+    assert_eq!((duplicate.inspection, duplicate.known), (response.inspection, true));
+    response
 }
 
-async fn what_is_not_allowed_is_refused_the_same_way_twice(cluster: &Cluster, inspection: u64) -> Refused {
-    cluster.at_stage(1, inspection, pb::Stage::Queued).await;
+async fn refusals_are_identical_on_retry(cluster: &Cluster, inspection: u64) -> Refused {
+    cluster.wait_for_stage(1, inspection, pb::Stage::Queued).await;
     let refused = depart(cluster, 1, "req-depart", "MSKU1234565").await;
     assert_eq!(
         refused,
@@ -389,7 +389,7 @@ async fn what_is_not_allowed_is_refused_the_same_way_twice(cluster: &Cluster, in
     for id in cluster.ids() {
         let status = cluster
             .inspections(id)
-            .adjudicate(deadline(request.clone(), CALL))
+            .adjudicate(deadline(request.clone(), RPC_TIMEOUT))
             .await
             .unwrap_err();
         assert_eq!(
@@ -408,13 +408,13 @@ async fn depart(cluster: &Cluster, node: u64, request_id: &str, equipment_id: &s
     Refused::of(
         &cluster
             .inspections(node)
-            .report_departure(deadline(request, CALL))
+            .report_departure(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap_err(),
     )
 }
 
-async fn a_list_comes_in_pages_from_any_node(cluster: &Cluster) {
+async fn pagination_works_across_nodes(cluster: &Cluster) {
     let mut announced = Vec::new();
     for number in 0..7 {
         let request = announce(&format!("page-{number}"), &format!("PAGE{number}"), "T8");
@@ -433,7 +433,7 @@ async fn a_list_comes_in_pages_from_any_node(cluster: &Cluster) {
         let node = 1 + pages % 3;
         let page = cluster
             .inspections(node)
-            .list_inspections(deadline(request, CALL))
+            .list_inspections(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
             .into_inner();
@@ -463,7 +463,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
             };
             cluster
                 .lanes(node)
-                .open_lane(deadline(request, CALL))
+                .open_lane(deadline(request, RPC_TIMEOUT))
                 .await
                 .unwrap()
                 .into_inner()
@@ -476,7 +476,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
             };
             cluster
                 .lanes(node)
-                .close_lane(deadline(request, CALL))
+                .close_lane(deadline(request, RPC_TIMEOUT))
                 .await
                 .unwrap()
                 .into_inner()
@@ -489,7 +489,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
         };
         let lanes = cluster
             .lanes(3)
-            .list_lanes(deadline(request, CALL))
+            .list_lanes(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
             .into_inner()
@@ -499,7 +499,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
 }
 
 /// Reads the whole log, round-robin over the nodes, checks its hashes, and returns the leaves.
-async fn the_log_is_the_same_everywhere_and_hashes_to_its_root(cluster: &Cluster) -> Vec<Vec<u8>> {
+async fn verify_log(cluster: &Cluster) -> Vec<Vec<u8>> {
     let head = cluster.head().await;
     let mut leaves: Vec<Vec<u8>> = Vec::new();
     for entry in 0..head.size {
@@ -507,7 +507,7 @@ async fn the_log_is_the_same_everywhere_and_hashes_to_its_root(cluster: &Cluster
         let request = pb::GetEntryRequest { entry };
         let found = cluster
             .log(node)
-            .get_entry(deadline(request, CALL))
+            .get_entry(deadline(request, RPC_TIMEOUT))
             .await
             .unwrap()
             .into_inner();
@@ -526,7 +526,11 @@ async fn the_log_is_the_same_everywhere_and_hashes_to_its_root(cluster: &Cluster
     let beyond = pb::GetEntryRequest {
         entry: head.size + 1000,
     };
-    let status = cluster.log(1).get_entry(deadline(beyond, CALL)).await.unwrap_err();
+    let status = cluster
+        .log(1)
+        .get_entry(deadline(beyond, RPC_TIMEOUT))
+        .await
+        .unwrap_err();
     assert_eq!(
         Refused::of(&status),
         Refused::new(Code::OutOfRange, "ENTRY_BEYOND_HEAD", "entry")
@@ -541,7 +545,7 @@ fn root_of(leaves: &[Vec<u8>]) -> [u8; 32] {
 
 /// Watches the first half of the log on one node and resumes on another. Returns the resume token and the entry at
 /// which it resumes.
-async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Cluster) -> (String, u64) {
+async fn watch_resumes_on_another_node_without_gaps_or_duplicates(cluster: &Cluster) -> (String, u64) {
     let size = cluster.head().await.size;
     let half = usize::try_from(size / 2).unwrap();
     let from_start = pb::WatchRequest {
@@ -550,23 +554,23 @@ async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Clu
     };
     let first = watch(cluster, 1, from_start, half).await;
     let resume_token = first[half - 1].1.clone();
-    let go_on = pb::WatchRequest {
+    let resume = pb::WatchRequest {
         resume_token: resume_token.clone(),
         ..pb::WatchRequest::default()
     };
-    let rest = watch(cluster, 3, go_on, usize::try_from(size).unwrap() - half).await;
+    let rest = watch(cluster, 3, resume, usize::try_from(size).unwrap() - half).await;
     let entries: Vec<u64> = first.iter().chain(&rest).map(|(entry, _)| *entry).collect();
     assert_eq!(entries, (0..size).collect::<Vec<_>>());
 
     // A watch can also start from a timestamp, here on the third node.
     let events = cluster.events(1, 0, size).await;
-    let at = events[half].at_ms;
+    let start_ms = events[half].at_ms;
     let since = pb::WatchRequest {
-        from_time_ms: Some(at),
+        from_time_ms: Some(start_ms),
         ..pb::WatchRequest::default()
     };
-    let then = events.iter().find(|event| event.at_ms >= at).unwrap().entry;
-    assert_eq!(watch(cluster, 2, since, 1).await[0].0, then);
+    let expected_entry = events.iter().find(|event| event.at_ms >= start_ms).unwrap().entry;
+    assert_eq!(watch(cluster, 2, since, 1).await[0].0, expected_entry);
     (resume_token, half as u64)
 }
 
@@ -574,7 +578,7 @@ async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Clu
 async fn watch(cluster: &Cluster, node: u64, request: pb::WatchRequest, count: usize) -> Vec<(u64, String)> {
     let mut stream = cluster.inspections(node).watch(request).await.unwrap().into_inner();
     let mut events = Vec::new();
-    let all = async {
+    let receive_all = async {
         while events.len() < count {
             let response = stream.message().await.unwrap().expect("the stream is open");
             if let Some(Item::Event(event)) = response.item {
@@ -582,27 +586,27 @@ async fn watch(cluster: &Cluster, node: u64, request: pb::WatchRequest, count: u
             }
         }
     };
-    tokio::time::timeout(DEADLINE, all)
+    tokio::time::timeout(DEADLINE, receive_all)
         .await
         .expect("the events come in time");
     events
 }
 
-async fn one_node_of_three_says_that_it_cannot_answer_for_the_cluster(cluster: &Cluster, id: u64) {
-    health_is(cluster, id, ServingStatus::NotServing).await;
+async fn node_without_quorum_serves_only_local_reads(cluster: &Cluster, id: u64) {
+    wait_for_health(cluster, id, ServingStatus::NotServing).await;
     let request = |consistency: pb::Consistency| pb::GetHeadRequest {
         consistency: consistency.into(),
     };
     // A local read succeeds, and is marked as not linearizable.
-    let own = cluster
+    let local = cluster
         .log(id)
-        .get_head(deadline(request(pb::Consistency::Local), CALL))
+        .get_head(deadline(request(pb::Consistency::Local), RPC_TIMEOUT))
         .await
         .unwrap()
         .into_inner();
-    assert!(!own.read_point.unwrap().linearizable);
+    assert!(!local.read_point.unwrap().linearizable);
     let (mut log, mut inspections) = (cluster.log(id), cluster.inspections(id));
-    let write = announce("req-alone", "HLXU2008419", QUIET);
+    let write = announce("req-alone", "HLXU2008419", LANELESS_TERMINAL);
     let (read, written) = tokio::join!(
         // The server responds before the client's deadline, so that the error carries a reason.
         log.get_head(deadline(request(pb::Consistency::Quorum), Duration::from_secs(2))),
@@ -612,9 +616,6 @@ async fn one_node_of_three_says_that_it_cannot_answer_for_the_cluster(cluster: &
         Refused::of(&read.unwrap_err()),
         Refused::new(Code::Unavailable, "NO_QUORUM", "")
     );
-    let answer = WriteAnswer::from_status(&written.unwrap_err());
-    assert!(
-        answer.again_after().is_some(),
-        "the write is retryable: {answer:?}"
-    );
+    let outcome = WriteFailure::from_status(&written.unwrap_err());
+    assert!(outcome.retry_delay().is_some(), "the write is retryable: {outcome:?}");
 }

@@ -7,14 +7,14 @@ use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_domain::reading::{ReadingContent, Weighing};
 
-use crate::certified::run;
-use crate::support::{Attached, Cluster, announce, device, eventually, full_lane, sensor_of};
+use crate::support::{Cluster, TestDevice, announce, device, eventually, full_lane, sensor_of};
+use crate::tls_cluster::run;
 
 const CONTAINER: &str = "MSKU1234565";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_that_follows() {
+async fn unannounced_container_is_weighed_and_checked_against_its_late_manifest() {
     let lane = LaneSpec {
         devices: vec![
             device("lane-1-controller", DeviceKind::Controller),
@@ -25,11 +25,11 @@ async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_th
     };
     let cluster = Cluster::start(1, vec![lane]).await;
     let channel = cluster.nodes[&1].channel.clone();
-    let mut scale = Attached::attach(&channel, 1, "lane-1-weighbridge", 5).await;
-    let mut controller = Attached::attach(&channel, 1, "lane-1-controller", 5).await;
+    let mut scale = TestDevice::attach(&channel, 1, "lane-1-weighbridge", 5).await;
+    let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", 5).await;
     let equipment = EquipmentId::new(CONTAINER).unwrap();
     controller
-        .say(FromDevice::Arrived {
+        .send(FromDevice::Arrived {
             equipment: equipment.clone(),
         })
         .await;
@@ -46,8 +46,8 @@ async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_th
         Some(((inspection, pass), &equipment)),
         SampleNo(1),
     );
-    scale.say(FromDevice::Reading(reading)).await;
-    scale.say(FromDevice::PassEnded { inspection, pass }).await;
+    scale.send(FromDevice::Reading(reading)).await;
+    scale.send(FromDevice::PassEnded { inspection, pass }).await;
     let opens = |message| match message {
         ToDevice::Barrier { open, .. } => Some(open),
         _ => None,
@@ -75,7 +75,7 @@ async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_th
     std::fs::write(&key, run(&["log", "key", "--endpoint", &endpoint]).await.stdout).unwrap();
     run(&["audit", "export", "--to", &log, "--endpoint", &endpoint])
         .await
-        .good();
+        .ok_json();
     run(&[
         "audit",
         "export",
@@ -87,10 +87,10 @@ async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_th
         &endpoint,
     ])
     .await
-    .good();
+    .ok_json();
     for pack in [log, pack] {
         assert_eq!(
-            run(&["audit", "verify", &pack, "--key", &key]).await.good()["verified"],
+            run(&["audit", "verify", &pack, "--key", &key]).await.ok_json()["verified"],
             true
         );
     }

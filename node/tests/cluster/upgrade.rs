@@ -14,25 +14,26 @@ use portcullis_wire::announcement::encode_announcement;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::rolling_restart::{Load, nothing_is_lost};
+use super::rolling_restart::{Load, assert_no_lost_writes};
 use crate::support::{
-    Cluster, Finished, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, program, scanned, test_data,
+    Cluster, CommandOutput, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, program, scan_visit,
+    test_data,
 };
 
 const NEWEST: u32 = Version::NEWEST as u32;
-const CALL: Duration = Duration::from_secs(5);
-const RUN: Duration = Duration::from_secs(40);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 /// Keeps the request numbers of successive load generators from overlapping.
-const APART: u64 = 1_000_000;
+const REQUEST_NUMBER_STRIDE: u64 = 1_000_000;
 
 /// An unpacked binary of an earlier release. Deleted on drop.
-pub(crate) struct FirstRelease {
+pub(crate) struct ReleasedBinary {
     pub(crate) program: PathBuf,
     _folder: TempDir,
 }
 
-async fn first_release(test: &str) -> Option<FirstRelease> {
-    release(test, "portcullis.xz").await
+async fn first_release(test: &str) -> Option<ReleasedBinary> {
+    unpack_release(test, "portcullis.xz").await
 }
 
 /// Resolves `path` in the directory of earlier releases. Records a skip if the file is missing.
@@ -46,7 +47,7 @@ fn released_file(test: &str, path: &str) -> Option<PathBuf> {
 }
 
 /// Unpacks the binary at `path` in the directory of earlier releases.
-pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
+pub(crate) async fn unpack_release(test: &str, path: &str) -> Option<ReleasedBinary> {
     let packed = released_file(test, path)?;
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("portcullis");
@@ -58,27 +59,27 @@ pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
         .status();
     assert!(xz.await.unwrap().success(), "xz unpacks {}", packed.display());
     std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
-    Some(FirstRelease {
+    Some(ReleasedBinary {
         program,
         _folder: folder,
     })
 }
 
-async fn upgrade(cluster: &Cluster, at: u64, words: &[&str]) -> Finished {
-    let endpoint = cluster.endpoint(at);
+async fn upgrade(cluster: &Cluster, node: u64, subcommand: &[&str]) -> CommandOutput {
+    let endpoint = cluster.endpoint(node);
     let mut arguments = vec!["cluster", "upgrade"];
-    arguments.extend(words);
+    arguments.extend(subcommand);
     arguments.extend(["--endpoint", &endpoint, "-o", "json"]);
-    portcullis(&arguments, RUN).await
+    portcullis(&arguments, COMMAND_TIMEOUT).await
 }
 
-async fn version(cluster: &Cluster, at: u64) -> u32 {
-    let request = deadline(pb::GetStatusRequest {}, CALL);
-    let status = cluster.status_of(at).get_status(request).await.unwrap();
+async fn version(cluster: &Cluster, node: u64) -> u32 {
+    let request = deadline(pb::GetStatusRequest {}, RPC_TIMEOUT);
+    let status = cluster.cluster_client(node).get_status(request).await.unwrap();
     status.into_inner().cluster_version
 }
 
-async fn restarted_as(cluster: &mut Cluster, id: u64, program: &Path) {
+async fn restart_with_binary(cluster: &mut Cluster, id: u64, program: &Path) {
     let node = cluster.node(id);
     node.stop().await;
     node.program = program.to_owned();
@@ -87,7 +88,7 @@ async fn restarted_as(cluster: &mut Cluster, id: u64, program: &Path) {
 }
 
 /// Announces and scans the next container, and asserts that it is concluded.
-async fn judged(cluster: &Cluster, visits: &mut impl Iterator<Item = (u64, Visit)>) {
+async fn screen_next_container(cluster: &Cluster, visits: &mut impl Iterator<Item = (u64, Visit)>) {
     let (number, visit) = visits.next().unwrap();
     let mut announcement = encode_announcement(&visit.announcement);
     announcement.ready_at_ms = None;
@@ -97,38 +98,38 @@ async fn judged(cluster: &Cluster, visits: &mut impl Iterator<Item = (u64, Visit
         announcement: Some(announcement),
     };
     let announced = cluster.announce(&request).await;
-    scanned(cluster, announced.inspection, &visit, number).await;
+    scan_visit(cluster, announced.inspection, &visit, number).await;
     let inspection = cluster.inspection(1, announced.inspection).await.inspection.unwrap();
     assert!(inspection.conclusion.is_some());
 }
 
-async fn activations(cluster: &Cluster, at: u64) -> Vec<pb::Event> {
+async fn activations(cluster: &Cluster, node: u64) -> Vec<pb::Event> {
     let head = cluster.head().await;
-    let mut events = cluster.events(at, 0, head.size).await;
+    let mut events = cluster.events(node, 0, head.size).await;
     events.retain(|event| event.kind == "version_activated");
     events
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
-async fn a_cluster_of_the_first_release_is_upgraded_under_load_and_then_keeps_old_programs_out() {
+async fn first_release_upgrades_under_load_and_then_rejects_old_binaries() {
     let Some(first) = first_release("upgrading a cluster").await else {
         return;
     };
     let new = Path::new(PROGRAM);
-    let mut cluster = Cluster::start_as(&first.program, 3, vec![full_lane()]).await;
+    let mut cluster = Cluster::start_with_binary(&first.program, 3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 6, PortOptions::for_terminal("T1").unwrap());
     let mut visits = (1..).zip(plan.visits().to_vec());
-    judged(&cluster, &mut visits).await;
+    screen_next_container(&cluster, &mut visits).await;
 
     for id in cluster.ids() {
-        let load = Load::numbered(id * APART, &cluster, usize::MAX);
-        restarted_as(&mut cluster, id, new).await;
-        load.flows(40).await;
-        let told = load.end().await;
-        judged(&cluster, &mut visits).await;
+        let load = Load::start_from(id * REQUEST_NUMBER_STRIDE, &cluster, usize::MAX);
+        restart_with_binary(&mut cluster, id, new).await;
+        load.wait_for_responses(40).await;
+        let results = load.finish().await;
+        screen_next_container(&cluster, &mut visits).await;
         // This also checks that old and new binaries wrote identical logs.
-        nothing_is_lost(&cluster, &told).await;
+        assert_no_lost_writes(&cluster, &results).await;
         if id < 3 {
             let early = upgrade(&cluster, id, &["finish"]).await;
             assert_eq!(early.code, Some(6), "{early:?}");
@@ -141,39 +142,36 @@ async fn a_cluster_of_the_first_release_is_upgraded_under_load_and_then_keeps_ol
             );
         }
     }
-    a_node_goes_back_to_the_first_release_and_that_counts_also_while_it_is_down(&mut cluster, &first).await;
+    downgraded_node_blocks_the_upgrade_even_while_down(&mut cluster, &first).await;
     assert_eq!(
         activations(&cluster, 2).await,
         [],
         "starting new binaries activates nothing"
     );
 
-    an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished(&mut cluster, &first).await;
-    an_old_program_with_an_empty_folder_is_not_taken_in(&cluster, &first).await;
-    judged(&cluster, &mut visits).await;
+    node_downgraded_while_offline_exits_at_the_version_activation(&mut cluster, &first).await;
+    new_node_with_an_old_binary_cannot_join(&cluster, &first).await;
+    screen_next_container(&cluster, &mut visits).await;
     cluster.head().await;
 }
 
-async fn a_node_goes_back_to_the_first_release_and_that_counts_also_while_it_is_down(
-    cluster: &mut Cluster,
-    first: &FirstRelease,
-) {
-    let ready = upgrade(cluster, 1, &["status"]).await.good();
+async fn downgraded_node_blocks_the_upgrade_even_while_down(cluster: &mut Cluster, first: &ReleasedBinary) {
+    let ready = upgrade(cluster, 1, &["status"]).await.ok_json();
     assert_eq!(
         (&ready["progress"], &ready["cluster_version"]),
         (&"ready".into(), &1.into())
     );
-    restarted_as(cluster, 3, &first.program).await;
+    restart_with_binary(cluster, 3, &first.program).await;
     // The first release reports ready before the leader has logged its version.
     crate::support::eventually("the old version is logged", async || {
-        let status = upgrade(cluster, 1, &["status"]).await.good();
+        let status = upgrade(cluster, 1, &["status"]).await.ok_json();
         (status["progress"] == "waiting")
             .then_some(())
             .ok_or(status.to_string())
     })
     .await;
     cluster.node(3).stop().await;
-    let waiting = upgrade(cluster, 1, &["status"]).await.good();
+    let waiting = upgrade(cluster, 1, &["status"]).await.ok_json();
     assert_eq!(
         (&waiting["progress"], &waiting["behind"][0]["node"]),
         (&"waiting".into(), &3.into())
@@ -185,10 +183,7 @@ async fn a_node_goes_back_to_the_first_release_and_that_counts_also_while_it_is_
     cluster.ready().await;
 }
 
-async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished(
-    cluster: &mut Cluster,
-    first: &FirstRelease,
-) {
+async fn node_downgraded_while_offline_exits_at_the_version_activation(cluster: &mut Cluster, first: &ReleasedBinary) {
     cluster.node(3).stop().await;
     let finished = upgrade(
         cluster,
@@ -196,7 +191,7 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
         &["finish", "--principal", "ana", "--request-id", "last-step"],
     )
     .await;
-    let finished: Value = finished.good();
+    let finished: Value = finished.ok_json();
     assert_eq!(finished["cluster_version"], NEWEST);
     let again = upgrade(
         cluster,
@@ -204,7 +199,11 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
         &["finish", "--principal", "ana", "--request-id", "last-step"],
     )
     .await;
-    assert_eq!(again.good()["entry"], finished["entry"], "a retry returns the same entry");
+    assert_eq!(
+        again.ok_json()["entry"],
+        finished["entry"],
+        "a retry returns the same entry"
+    );
 
     // On its first start the node receives the activation entry through replication. On the second it finds the entry
     // in its own log.
@@ -212,8 +211,8 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
     for _ in 0..2 {
         let node = cluster.node(3);
         node.start();
-        assert!(!node.ended().await, "{}", node.said());
-        assert!(node.said().contains("start that version"), "{}", node.said());
+        assert!(!node.wait_for_exit().await, "{}", node.stderr());
+        assert!(node.stderr().contains("start that version"), "{}", node.stderr());
     }
     cluster.node(3).program = PROGRAM.into();
     cluster.node(3).start();
@@ -221,44 +220,44 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
     let activations = activations(cluster, 3).await;
     assert_eq!(activations.len(), 1);
     assert_eq!(activations[0].actor.clone().unwrap().text, "ana via cli");
-    let status = upgrade(cluster, 3, &["status"]).await.good();
+    let status = upgrade(cluster, 3, &["status"]).await.ok_json();
     assert_eq!(
         (&status["progress"], &status["finished_by"]),
         (&"finished".into(), &"ana via cli".into())
     );
 }
 
-async fn an_old_program_with_an_empty_folder_is_not_taken_in(cluster: &Cluster, first: &FirstRelease) {
-    let mut late = Node::started_as(&first.program, &cluster.joining("late", 1));
-    assert!(!late.ended().await);
+async fn new_node_with_an_old_binary_cannot_join(cluster: &Cluster, first: &ReleasedBinary) {
+    let mut late = Node::spawn_with_binary(&first.program, &cluster.join_config("late", 1));
+    assert!(!late.wait_for_exit().await);
     assert!(
-        late.said()
+        late.stderr()
             .contains(concat!("install portcullis ", env!("CARGO_PKG_VERSION"), " or newer")),
         "{}",
-        late.said()
+        late.stderr()
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
-async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go_there_by_itself() {
+async fn only_new_clusters_get_the_newest_version_automatically() {
     let new = Cluster::start(1, Vec::new()).await;
     assert_eq!(version(&new, 1).await, NEWEST);
 
     let Some(first) = first_release("starting an old cluster with a new program").await else {
         return;
     };
-    let mut old = Cluster::start_as(&first.program, 1, Vec::new()).await;
+    let mut old = Cluster::start_with_binary(&first.program, 1, Vec::new()).await;
     old.announce(&announce("r-1", "MSKU1234565", "T9")).await;
     // A single node becomes leader before it has replayed its log.
-    restarted_as(&mut old, 1, Path::new(PROGRAM)).await;
+    restart_with_binary(&mut old, 1, Path::new(PROGRAM)).await;
     old.announce(&announce("r-2", "MSKU1234570", "T9")).await;
     assert_eq!(version(&old, 1).await, 1);
     assert_eq!(activations(&old, 1).await, []);
 
     // The model is refused, because a node rolled back to the old release could not read the shipped models.
     let model = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/narcotics.model");
-    let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], RUN).await;
+    let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], COMMAND_TIMEOUT).await;
     assert!(early.stderr.contains("needs cluster version 3"), "{early:?}");
 }
 
@@ -324,8 +323,8 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     }
     let run = async |endpoint: &str, line: &str| {
         let line = line.replace("$DIR", folder.path().to_str().unwrap());
-        let words = line.split(' ').chain(["--endpoint", endpoint, "--timeout", "30s"]);
-        let finished = portcullis(&Vec::from_iter(words), RUN).await;
+        let args = line.split(' ').chain(["--endpoint", endpoint, "--timeout", "30s"]);
+        let finished = portcullis(&Vec::from_iter(args), COMMAND_TIMEOUT).await;
         assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
         finished
     };
@@ -333,11 +332,14 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
 
     let nodes = start_stored_nodes(folder.path());
     run(&all, "cluster wait").await;
-    assert_eq!(run(&all, "cluster upgrade status").await.good()["cluster_version"], 5);
-    let scans = run(&all, "scanner show 244").await.good()["scans"].take();
+    assert_eq!(
+        run(&all, "cluster upgrade status").await.ok_json()["cluster_version"],
+        5
+    );
+    let scans = run(&all, "scanner show 244").await.ok_json()["scans"].take();
     assert!(!scans.as_array().unwrap().is_empty());
     run(&all, "scanner add old-gateway --terminal T1").await;
-    let Some(old) = release("a gateway of 0.5.0", "0.5.0/portcullis.xz").await else {
+    let Some(old) = unpack_release("a gateway of 0.5.0", "0.5.0/portcullis.xz").await else {
         return;
     };
     let _gateway = start_gateway(&old.program, folder.path(), &all);
@@ -345,7 +347,7 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
         let sample = format!("{}/../docs/samples/{sample}", env!("CARGO_MANIFEST_DIR"));
         std::fs::copy(sample, folder.path().join(format!("incoming/{container}.png"))).unwrap();
         crate::support::eventually("the old gateway has delivered the scan", async || {
-            let shown = portcullis(&["scanner", "show", container, "--endpoint", &all], RUN).await;
+            let shown = portcullis(&["scanner", "show", container, "--endpoint", &all], COMMAND_TIMEOUT).await;
             let scan = (shown.code == Some(0)).then(|| shown.json()["scans"][0].clone());
             scan.filter(|scan| scan.is_object()).ok_or(shown.stderr)
         })
@@ -355,15 +357,15 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     let decided = async || {
         let listed = run(&all, "inspection ls --stage released,under_review,held --limit 0")
             .await
-            .good();
+            .ok_json();
         let cases = listed["inspections"].as_array().unwrap().iter();
         Vec::from_iter(cases.map(|case| (case["number"].clone(), case["stage"].clone())))
     };
     let before = decided().await;
     let finished = crate::support::eventually("the upgrade is finished", async || {
-        let finished = portcullis(&["cluster", "upgrade", "finish", "--endpoint", &all], RUN).await;
+        let finished = portcullis(&["cluster", "upgrade", "finish", "--endpoint", &all], COMMAND_TIMEOUT).await;
         match finished.code {
-            Some(0) => Ok(finished.good()),
+            Some(0) => Ok(finished.ok_json()),
             _ => Err(finished.stderr),
         }
     })
@@ -385,9 +387,9 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     run(&all, "cluster wait").await;
     run(&all, "announce --equipment TSTU2000029 --goods pipes").await;
     for node in NODES {
-        let status = run(node, "cluster upgrade status").await.good();
+        let status = run(node, "cluster upgrade status").await.ok_json();
         assert_eq!(status["cluster_version"], NEWEST, "{node}");
-        assert_eq!(run(node, "scanner show 244").await.good()["scans"], scans, "{node}");
+        assert_eq!(run(node, "scanner show 244").await.ok_json()["scans"], scans, "{node}");
     }
     run(&all, "log checkpoint --key $DIR/key.txt --since $DIR/checkpoint.txt").await;
     run(&all, "audit export --to $DIR/new-pack --no-readings").await;

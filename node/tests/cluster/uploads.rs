@@ -2,16 +2,16 @@
 
 use tokio::process::Command;
 
-use crate::certified::Port;
-use crate::scanners::{Site, by};
-use crate::security::has;
+use crate::scanners::{Site, run_as};
+use crate::security::has_program;
 use crate::support::eventually;
+use crate::tls_cluster::Port;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const CONTAINER: &str = "TEMU3412100";
 
 /// Sends curl's `arguments` to a page below `/uploads`, and returns the response, which must have the status `code`.
-async fn send(port: &Port, who: &str, page: &str, arguments: &[&str], code: u16) -> String {
+async fn send(port: &Port, user: &str, page: &str, arguments: &[&str], code: u16) -> String {
     // Send confirmations to a different node than previews.
     let address = &port.addresses[usize::from(page.ends_with("confirm"))];
     let output = Command::new("curl")
@@ -24,7 +24,7 @@ async fn send(port: &Port, who: &str, page: &str, arguments: &[&str], code: u16)
             "--cacert",
             &port.path("authorities.pem"),
         ])
-        .args(["--cert", &port.path(&format!("person-{who}.pem"))])
+        .args(["--cert", &port.path(&format!("person-{user}.pem"))])
         .args(arguments)
         .arg(format!("https://{address}/uploads{page}"))
         .output()
@@ -76,17 +76,17 @@ async fn send_list(port: &Port, goods: &str, voyage: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
 async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan() {
-    if !has("curl").await {
+    if !has_program("curl").await {
         return;
     }
-    let port = Port::found().await;
+    let port = Port::launch().await;
     port.issue(&port.path("pki"), "person", "kim").await;
     port.grant("person/kim", "clerk", &[]).await;
     port.grant("person/ben", "senior-officer", &[]).await;
     let policy = format!("{ROOT}/cluster-config/policies/x-ray-only.toml");
-    port.by("person-ana", &["policy", "activate", &policy, "--reason", "test"])
+    port.run_as("person-ana", &["policy", "activate", &policy, "--reason", "test"])
         .await
-        .good();
+        .ok_json();
     Site::register(&port, "north", "T1").await;
 
     assert!(send(&port, "kim", "", &[], 200).await.contains("Upload scan"));
@@ -123,11 +123,11 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
     port.grant("person/kim", "officer", &[]).await;
     let release = format!("inspection release {CONTAINER} --reason checked --alone");
     eventually("the uploader's release is refused", async || {
-        let refusal = by(&port, "person-kim", &release).await.stderr;
+        let refusal = run_as(&port, "person-kim", &release).await.stderr;
         refusal.contains("uploaded a scan").then_some(()).ok_or(refusal)
     })
     .await;
-    by(&port, "person-ben", &release).await.good();
+    run_as(&port, "person-ben", &release).await.ok_json();
 
     let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
     assert!(preview.contains(" checked>"), "{preview}");

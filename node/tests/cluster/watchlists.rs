@@ -6,8 +6,8 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused};
-use crate::support::{Finished, eventually};
+use crate::support::{CommandOutput, eventually};
+use crate::tls_cluster::{Port, assert_denied};
 
 /// An officer, analyst, auditor and privacy officer.
 const BEN: &str = "person-ben";
@@ -26,28 +26,28 @@ const TRADER: &str = "Sarwenko Shipping LLC";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_leaders() {
+async fn hit_requires_review_and_dismissal_survives_list_updates_new_visits_and_failover() {
     let mut port = selective_port().await;
-    failed(
-        &port.by(BEN, &["watchlist", "check", TRADER]).await,
+    assert_fails_with(
+        &port.run_as(BEN, &["watchlist", "check", TRADER]).await,
         "has no watch list",
     );
     announce(&port, EARLIER, TRADER).await;
-    at_stage(&port, EARLIER, "released").await;
+    wait_for_stage(&port, EARLIER, "released").await;
 
     // An import also rescreens containers that were already released.
     let first = "Name,Container,Reason\nOOO Zarvenko Shipping,,undervaluation\nBrellik Marine,,\nQuillon Oil,,\n";
-    let imported = import(&port, first, &["--max-age-days", "2"]).await.good();
+    let imported = import(&port, first, &["--max-age-days", "2"]).await.ok_json();
     assert_eq!(imported["entries"], 3);
-    at_stage(&port, EARLIER, "under_review").await;
+    wait_for_stage(&port, EARLIER, "under_review").await;
     let hit = hits(&port, EARLIER).await.remove(0);
     assert_eq!([&hit["field"], &hit["declared"]], ["importer", TRADER]);
     assert_eq!(hit["listed"]["version"], imported["version"]);
     assert!(hit["listed"]["reason"].to_string().contains("sounds like"), "{hit}");
-    let checked = port.by(BEN, &["watchlist", "check", TRADER]).await.good();
+    let checked = port.run_as(BEN, &["watchlist", "check", TRADER]).await.ok_json();
     assert_eq!(checked["checks"][0]["hits"], json!([hit["listed"]]));
-    for words in [&["watchlist", "hits", EARLIER][..], &["watchlist", "ls"]] {
-        refused(&port.by(TERMINAL, words).await, "NOT_PERMITTED");
+    for args in [&["watchlist", "hits", EARLIER][..], &["watchlist", "ls"]] {
+        assert_denied(&port.run_as(TERMINAL, args).await, "NOT_PERMITTED");
     }
 
     let release = [
@@ -58,91 +58,100 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
         "--reason",
         "known trader",
     ];
-    failed(&port.by(BEN, &release).await, "CONTROL_OUTSTANDING");
+    assert_fails_with(&port.run_as(BEN, &release).await, "CONTROL_OUTSTANDING");
 
     damaged_files_leave_the_list_alone(&port, first, &imported["version"]).await;
     two_officers_dismiss(&port).await;
 
     // In the new version the entry is on another line.
     let second = first.replace("Reason\n", &format!("Reason\n,{LISTED},tip-off\nDorvath Metals,,\n"));
-    assert_eq!(import(&port, &second, &[]).await.good()["previous_entries"], 3);
+    assert_eq!(import(&port, &second, &[]).await.ok_json()["previous_entries"], 3);
     announce(&port, LISTED, "Honest Cocoa BV").await;
-    at_stage(&port, LISTED, "queued").await;
+    wait_for_stage(&port, LISTED, "queued").await;
     assert_eq!(hits(&port, LISTED).await[0]["listed"]["exact"], true);
 
     names_in_goods_and_plans_are_hits(&port).await;
     a_visit_that_ends_before_its_screening_raises_an_alarm(&port).await;
 
     // The new leader has the lists, the dismissal and the key for random sampling.
-    let leader = port.by(BEN, &["cluster", "status"]).await.good()["leader"].as_u64();
+    let leader = port.run_as(BEN, &["cluster", "status"]).await.ok_json()["leader"].as_u64();
     port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
     announce(&port, RETURNING, TRADER).await;
     announce(&port, LATER, "Metals Dorvath Ltd").await;
-    at_stage(&port, RETURNING, "released").await;
-    at_stage(&port, LATER, "under_review").await;
+    wait_for_stage(&port, RETURNING, "released").await;
+    wait_for_stage(&port, LATER, "under_review").await;
     for (container, count) in [(EARLIER, 1), (LISTED, 1), (RETURNING, 0), (LATER, 1)] {
         assert_eq!(hits(&port, container).await.len(), count, "{container}");
     }
 
-    port.by(TERMINAL, &["announce", "--equipment", UNDECLARED]).await.good();
+    port.run_as(TERMINAL, &["announce", "--equipment", UNDECLARED])
+        .await
+        .ok_json();
     restart_days_later(&mut port, 3).await;
-    until_alarm_stands(&port, "list:local", true).await;
-    assert_eq!(import(&port, &second, &[]).await.good()["renewed"], true);
-    until_alarm_stands(&port, "list:local", false).await;
+    wait_for_alarm_state(&port, "list:local", true).await;
+    assert_eq!(import(&port, &second, &[]).await.ok_json()["renewed"], true);
+    wait_for_alarm_state(&port, "list:local", false).await;
     an_overdue_manifest_raises_an_alarm_until_it_comes(&port).await;
 
     // A released container whose importer was erased cannot be screened against the next list version, so it needs a
     // review.
     let erase = ["privacy", "erase", TRADER, "--force", "--reason", "request"];
-    port.by(BEN, &erase).await.good();
-    import(&port, &format!("{second}Tessaly Grain,,\n"), &[]).await.good();
-    at_stage(&port, RETURNING, "under_review").await;
-    let listed = port.by(BEN, &["watchlist", "hits", RETURNING]).await.good();
+    port.run_as(BEN, &erase).await.ok_json();
+    import(&port, &format!("{second}Tessaly Grain,,\n"), &[])
+        .await
+        .ok_json();
+    wait_for_stage(&port, RETURNING, "under_review").await;
+    let listed = port.run_as(BEN, &["watchlist", "hits", RETURNING]).await.ok_json();
     assert_eq!(listed["unscreened"], true, "{listed}");
 
     let remove = ["watchlist", "remove", "local", "--reason", "ended"];
-    refused(&port.by(CLEO, &remove).await, "NOT_PERMITTED");
-    port.by(BEN, &remove).await.good();
-    assert_eq!(port.by(BEN, &["watchlist", "ls"]).await.good()["lists"], json!([]));
-    assert_eq!(hits(&port, LATER).await[0]["listed"]["entry_name"], "Dorvath Metals");
-    let looks = port.by(BEN, &["access", "looks"]).await.stdout;
-    assert!(
-        looks.contains("watchlist hits") && looks.contains("watchlist check"),
-        "{looks}"
+    assert_denied(&port.run_as(CLEO, &remove).await, "NOT_PERMITTED");
+    port.run_as(BEN, &remove).await.ok_json();
+    assert_eq!(
+        port.run_as(BEN, &["watchlist", "ls"]).await.ok_json()["lists"],
+        json!([])
     );
-    assert!(!looks.contains("Sarwenko"), "{looks}");
+    assert_eq!(hits(&port, LATER).await[0]["listed"]["entry_name"], "Dorvath Metals");
+    let access_log = port.run_as(BEN, &["access", "looks"]).await.stdout;
+    assert!(
+        access_log.contains("watchlist hits") && access_log.contains("watchlist check"),
+        "{access_log}"
+    );
+    assert!(!access_log.contains("Sarwenko"), "{access_log}");
 }
 
 async fn send(port: &Port, kind: &str, body: &str) {
     let file = port.path("message.edi");
     let count = body.matches('\'').count() + 2;
     std::fs::write(&file, format!("UNH+1+{kind}:D:95B:UN'{body}UNT+{count}+1'")).unwrap();
-    port.by(TERMINAL, &["announce", "--declaration", &file]).await.good();
+    port.run_as(TERMINAL, &["announce", "--declaration", &file])
+        .await
+        .ok_json();
 }
 
 async fn names_in_goods_and_plans_are_hits(port: &Port) {
-    let [described, planned, replanned, honest] = ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
+    let [described, planned, replanned, compliant] = ["MSKU0000011", "MSKU0000027", "MSKU0000032", "MSKU0000048"];
     let declare = async |id: &str, goods: &str| {
         let body = format!("BGM+85+M{id}+9'EQD+CN+{id}'CNI+1'GID+1'FTX+AAA+++{goods}'SGP+{id}'");
         send(port, "CUSCAR", &body).await;
     };
     declare(described, "Bilge pumps for Brellik Marine in crates").await;
     declare(replanned, "Cocoa butter").await;
-    declare(honest, "Cocoa butter").await;
+    declare(compliant, "Cocoa butter").await;
     let cells = [
         (planned, "Dorvath Metals"),
         (replanned, "Dorvath Metals"),
-        (honest, "Example Line"),
+        (compliant, "Example Line"),
     ];
     let cells = cells.map(|(id, carrier)| format!("LOC+147+1'EQD+CN+{id}+45G1+++5'NAD+CA+++{carrier}'"));
     send(port, "BAPLIE", &format!("BGM++P1+9'{}", cells.concat())).await;
     declare(planned, "Cocoa butter").await;
     for (id, field) in [(described, "goods"), (planned, "carrier")] {
-        at_stage(port, id, "under_review").await;
+        wait_for_stage(port, id, "under_review").await;
         assert_eq!(hits(port, id).await[0]["field"], field);
     }
-    at_stage(port, replanned, "under_review").await;
-    at_stage(port, honest, "released").await;
+    wait_for_stage(port, replanned, "under_review").await;
+    wait_for_stage(port, compliant, "released").await;
 }
 
 /// Uses a container without a manifest, which is guaranteed to be still unscreened, regardless of timing.
@@ -154,54 +163,54 @@ async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &Port) {
         &format!("BGM+43+O1+9'EQD+CN+{id}+45G1+++5'NAD+CN+++Dorvath Metals'"),
     )
     .await;
-    port.by(TERMINAL, &["inspection", "exit", id]).await;
-    port.by(BEN, &["inspection", "close", id, "--reason", "it has left"])
+    port.run_as(TERMINAL, &["inspection", "exit", id]).await;
+    port.run_as(BEN, &["inspection", "close", id, "--reason", "it has left"])
         .await
-        .good();
-    until_alarm_stands(port, &format!("late:{id}"), true).await;
+        .ok_json();
+    wait_for_alarm_state(port, &format!("late:{id}"), true).await;
 }
 
 async fn an_overdue_manifest_raises_an_alarm_until_it_comes(port: &Port) {
     let alarm = format!("manifest:{UNDECLARED}");
-    until_alarm_stands(port, &alarm, true).await;
-    at_stage(port, UNDECLARED, "profiled").await;
+    wait_for_alarm_state(port, &alarm, true).await;
+    wait_for_stage(port, UNDECLARED, "profiled").await;
     for (reader, entry) in [(CLEO, "manifest"), (TERMINAL, "customs")] {
-        let shown = port.by(reader, &["inspection", "show", UNDECLARED]).await.good();
+        let shown = port.run_as(reader, &["inspection", "show", UNDECLARED]).await.ok_json();
         assert_eq!(shown["inspection"]["release_gate"][0]["kind"], entry, "{shown}");
     }
     announce(port, UNDECLARED, "Honest Cocoa BV").await;
-    at_stage(port, UNDECLARED, "released").await;
-    until_alarm_stands(port, &alarm, false).await;
+    wait_for_stage(port, UNDECLARED, "released").await;
+    wait_for_alarm_state(port, &alarm, false).await;
 }
 
-async fn damaged_files_leave_the_list_alone(port: &Port, whole: &str, version: &Value) {
-    failed(&import(port, "", &["--allow-shrink"]).await, "is empty");
-    let cut_in_a_row = &whole[..whole.find("Marine").unwrap()];
-    failed(&import(port, cut_in_a_row, &["--allow-shrink"]).await, "local.csv");
-    let cut_between_rows = &whole[..whole.find("Quillon").unwrap()];
-    failed(
+async fn damaged_files_leave_the_list_alone(port: &Port, complete_csv: &str, version: &Value) {
+    assert_fails_with(&import(port, "", &["--allow-shrink"]).await, "is empty");
+    let cut_in_a_row = &complete_csv[..complete_csv.find("Marine").unwrap()];
+    assert_fails_with(&import(port, cut_in_a_row, &["--allow-shrink"]).await, "local.csv");
+    let cut_between_rows = &complete_csv[..complete_csv.find("Quillon").unwrap()];
+    assert_fails_with(
         &import(port, cut_between_rows, &[]).await,
         "2 entries and the old one has 3",
     );
-    let listed = port.by(BEN, &["watchlist", "ls"]).await.good();
+    let listed = port.run_as(BEN, &["watchlist", "ls"]).await.ok_json();
     assert_eq!(&listed["lists"][0]["version"], version);
     assert_eq!(
-        import(port, cut_between_rows, &["--allow-shrink"]).await.good()["entries"],
+        import(port, cut_between_rows, &["--allow-shrink"]).await.ok_json()["entries"],
         2
     );
-    import(port, whole, &[]).await.good();
+    import(port, complete_csv, &[]).await.ok_json();
 }
 
 async fn two_officers_dismiss(port: &Port) {
     let reason = format!("{TRADER} is not OOO Zarvenko Shipping");
     let dismiss = ["watchlist", "dismiss", EARLIER, "1", "--reason", &reason];
-    assert_eq!(port.by(BEN, &dismiss).await.good()["awaits_officer"], true);
-    failed(&port.by(BEN, &dismiss).await, "another officer");
+    assert_eq!(port.run_as(BEN, &dismiss).await.ok_json()["awaits_officer"], true);
+    assert_fails_with(&port.run_as(BEN, &dismiss).await, "another officer");
     assert_eq!(hits(port, EARLIER).await[0]["dismissal_requested_by"], "person/ben");
-    let entry = port.by(CLEO, &dismiss).await.good()["entry"].to_string();
+    let entry = port.run_as(CLEO, &dismiss).await.ok_json()["entry"].to_string();
     assert_eq!(hits(port, EARLIER).await[0]["dismissed"], true);
     let logged = eventually("the node has the entry", async || {
-        let logged = port.by(BEN, &["log", "entry", &entry]).await;
+        let logged = port.run_as(BEN, &["log", "entry", &entry]).await;
         (logged.code == Some(0)).then_some(logged.stdout).ok_or(logged.stderr)
     })
     .await;
@@ -210,7 +219,7 @@ async fn two_officers_dismiss(port: &Port) {
 
 /// A cluster whose policy has a budget of 0, so that only the lists select.
 async fn selective_port() -> Port {
-    let port = Port::found_with_short_timeouts().await;
+    let port = Port::launch_with_short_timeouts().await;
     port.issue(&port.path("pki"), "person", "cleo").await;
     for role in ["officer", "analyst", "auditor", "privacy-officer"] {
         port.grant("person/ben", role, &[]).await;
@@ -225,7 +234,7 @@ async fn selective_port() -> Port {
     let file = port.path("selective.toml");
     std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
     let activate = ["policy", "activate", &file, "--reason", "test"];
-    port.by("person-ana", &activate).await.good();
+    port.run_as("person-ana", &activate).await.ok_json();
     port
 }
 
@@ -235,44 +244,44 @@ async fn restart_days_later(port: &mut Port, days: u64) {
         let _ = node.kill().await;
     }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
-    port.more = format!(
+    port.extra_config = format!(
         "[clock]\nepoch_ms = {now}\norigin_ms = {}\n",
         now + days * 24 * 3600 * 1000
     );
     port.start(true);
 }
 
-async fn until_alarm_stands(port: &Port, name: &str, wanted: bool) {
+async fn wait_for_alarm_state(port: &Port, name: &str, expect_active: bool) {
     eventually(&format!("the alarm {name} changes"), async || {
-        let listed = port.by("person-ana", &["alarm", "ls"]).await;
+        let listed = port.run_as("person-ana", &["alarm", "ls"]).await;
         let alarms = serde_json::from_str::<Value>(&listed.stdout).map_err(|_| listed.stderr)?;
-        let mut each = alarms["alarms"].as_array().unwrap().iter();
-        let stands = each.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
-        (stands == wanted).then_some(()).ok_or(listed.stdout)
+        let mut entries = alarms["alarms"].as_array().unwrap().iter();
+        let is_active = entries.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
+        (is_active == expect_active).then_some(()).ok_or(listed.stdout)
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: screening"]
-async fn a_threshold_outlasts_imports_and_a_lower_one_screens_again() {
+async fn threshold_persists_across_imports_and_lowering_it_rescreens() {
     let port = selective_port().await;
     let (first, second) = ("Name\nBrellik Marine\n", "Name\nOOO Zarvenko Shipping\n");
-    import(&port, first, &["--threshold", "99"]).await.good();
-    assert_eq!(import(&port, second, &[]).await.good()["threshold"], 99);
-    let checked = port.by(BEN, &["watchlist", "check", TRADER]).await.good();
+    import(&port, first, &["--threshold", "99"]).await.ok_json();
+    assert_eq!(import(&port, second, &[]).await.ok_json()["threshold"], 99);
+    let checked = port.run_as(BEN, &["watchlist", "check", TRADER]).await.ok_json();
     assert_eq!(checked["lists"][0]["threshold"], 99);
     assert_eq!(checked["checks"][0]["hits"], json!([]));
     announce(&port, EARLIER, TRADER).await;
-    at_stage(&port, EARLIER, "released").await;
-    import(&port, second, &["--threshold", "70"]).await.good();
-    at_stage(&port, EARLIER, "under_review").await;
+    wait_for_stage(&port, EARLIER, "released").await;
+    import(&port, second, &["--threshold", "70"]).await.ok_json();
+    wait_for_stage(&port, EARLIER, "under_review").await;
 }
 
-async fn import(port: &Port, csv: &str, options: &[&str]) -> Finished {
+async fn import(port: &Port, csv: &str, options: &[&str]) -> CommandOutput {
     let file = port.path("local.csv");
     std::fs::write(&file, csv).unwrap();
-    port.by(BEN, &[&["watchlist", "import", "local", &file], options].concat())
+    port.run_as(BEN, &[&["watchlist", "import", "local", &file], options].concat())
         .await
 }
 
@@ -290,12 +299,14 @@ pub(crate) async fn announce(port: &Port, container: &str, importer: &str) {
     );
     let file = port.path("declaration.xml");
     std::fs::write(&file, declaration).unwrap();
-    port.by(TERMINAL, &["announce", "--declaration", &file]).await.good();
+    port.run_as(TERMINAL, &["announce", "--declaration", &file])
+        .await
+        .ok_json();
 }
 
-async fn at_stage(port: &Port, container: &str, stage: &str) {
+async fn wait_for_stage(port: &Port, container: &str, stage: &str) {
     eventually(&format!("{container} is {stage}"), async || {
-        let shown = port.by(CLEO, &["inspection", "show", container]).await;
+        let shown = port.run_as(CLEO, &["inspection", "show", container]).await;
         let json = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?;
         (json["inspection"]["stage"] == stage).then_some(()).ok_or(shown.stdout)
     })
@@ -303,14 +314,14 @@ async fn at_stage(port: &Port, container: &str, stage: &str) {
 }
 
 async fn hits(port: &Port, container: &str) -> Vec<Value> {
-    let listed = port.by(CLEO, &["watchlist", "hits", container]).await.good();
+    let listed = port.run_as(CLEO, &["watchlist", "hits", container]).await.ok_json();
     assert_eq!(listed["unscreened"], false, "{listed}");
     listed["hits"].as_array().unwrap().clone()
 }
 
-fn failed(finished: &Finished, why: &str) {
+fn assert_fails_with(finished: &CommandOutput, message: &str) {
     assert!(
-        finished.code != Some(0) && finished.stderr.contains(why),
+        finished.code != Some(0) && finished.stderr.contains(message),
         "{finished:?}"
     );
 }

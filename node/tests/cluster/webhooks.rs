@@ -15,9 +15,9 @@ use portcullis_wire::webhook::decode_secret;
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
-use crate::certified::{Port, refused};
 use crate::python_client::interpreter;
 use crate::support::{eventually, free_port};
+use crate::tls_cluster::{Port, assert_denied};
 
 const ADMIN: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -66,8 +66,8 @@ fn first_arrivals(port: &Port) -> Vec<Value> {
         .lines()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let events = lines.map(|mut line| line["event"].take());
-    let new = |event: &Value| event["sequence"].is_string() && seen.insert(event["id"].to_string());
-    events.filter(new).collect()
+    let is_new = |event: &Value| event["sequence"].is_string() && seen.insert(event["id"].to_string());
+    events.filter(is_new).collect()
 }
 
 fn entry(event: &Value) -> u64 {
@@ -75,12 +75,12 @@ fn entry(event: &Value) -> u64 {
 }
 
 /// Waits until a container's clearances have arrived as expected; a superseded release counts as `null`.
-async fn clearances(port: &Port, container: &str, expected: Value) {
+async fn wait_for_clearances(port: &Port, container: &str, expected: Value) {
     eventually("the clearances arrive", async || {
-        let about = first_arrivals(port)
+        let events = first_arrivals(port)
             .into_iter()
             .filter(|event| event["subject"] == container);
-        let clearing = about.filter(|event| event["data"]["mayLeave"].is_boolean() || event["superseded"] == true);
+        let clearing = events.filter(|event| event["data"]["mayLeave"].is_boolean() || event["superseded"] == true);
         let mut arrived = Vec::from_iter(clearing.map(|event| event["data"]["mayLeave"].clone()));
         // A hold triggers a new selection event with the same `mayLeave` value.
         arrived.dedup();
@@ -92,16 +92,16 @@ async fn clearances(port: &Port, container: &str, expected: Value) {
 }
 
 /// Waits until `field` of the named webhook contains `text` in `webhook ls`.
-async fn listed(port: &Port, name: &str, field: &str, text: &str) -> Value {
+async fn wait_for_webhook_field(port: &Port, name: &str, field: &str, text: &str) -> Value {
     eventually(text, async || {
-        let listing = port.by(ADMIN, &["webhook", "ls"]).await;
+        let listing = port.run_as(ADMIN, &["webhook", "ls"]).await;
         let json = serde_json::from_str(&listing.stdout).unwrap_or(Value::Null);
         let found = json["webhooks"]
             .as_array()
             .into_iter()
             .flatten()
-            .find(|one| one["name"] == name);
-        match found.is_some_and(|one| one[field].as_str().unwrap().contains(text)) {
+            .find(|webhook| webhook["name"] == name);
+        match found.is_some_and(|webhook| webhook[field].as_str().unwrap().contains(text)) {
             true => Ok(json),
             false => Err(format!("{listing:?}")),
         }
@@ -110,11 +110,11 @@ async fn listed(port: &Port, name: &str, field: &str, text: &str) -> Value {
 }
 
 /// Runs a write command, retrying with the same request ID in case an election is in progress.
-async fn write(port: &Port, who: &str, words: &[&str]) {
+async fn write(port: &Port, user: &str, args: &[&str]) {
     let id = format!("r{}", rand::random::<u64>());
     eventually("the write is applied", async || {
-        let done = port.by(who, &[words, &["--request-id", &id]].concat()).await;
-        (done.code == Some(0)).then_some(()).ok_or(done.stderr)
+        let output = port.run_as(user, &[args, &["--request-id", &id]].concat()).await;
+        (output.code == Some(0)).then_some(()).ok_or(output.stderr)
     })
     .await;
 }
@@ -135,7 +135,7 @@ async fn release(port: &Port, container: &str) {
     )
     .await;
     eventually("the container is released", async || {
-        let shown = port.by(TERMINAL, &["inspection", "show", container]).await.stdout;
+        let shown = port.run_as(TERMINAL, &["inspection", "show", container]).await.stdout;
         let stage = serde_json::from_str(&shown).unwrap_or(Value::Null)["inspection"]["stage"].take();
         (stage == "released").then_some(()).ok_or(shown)
     })
@@ -149,7 +149,7 @@ async fn hold(port: &Port, container: &str) {
 /// Kills the leader, which delivers the webhooks, and returns its node ID.
 async fn kill_leader(port: &mut Port) -> usize {
     let leader = eventually("the leader responds", async || {
-        let listing = port.by(ADMIN, &["webhook", "ls"]).await.stdout;
+        let listing = port.run_as(ADMIN, &["webhook", "ls"]).await.stdout;
         let json = serde_json::from_str(&listing).unwrap_or(Value::Null);
         json["read_point"]["node"]
             .as_u64()
@@ -166,12 +166,12 @@ async fn releasing_port(allowed: &[&str]) -> Port {
     let mut port = Port::prepare_with_short_timeouts().await;
     port.issue(&port.path("pki"), "node", "9").await;
     let authorities = port.path("authorities.pem");
-    port.more = format!(
+    port.extra_config = format!(
         "[webhooks]\nallow = {allowed:?}\nauthorities = {authorities:?}\ntimeout_ms = 3000\nalarm_after_ms = 1000\n"
     );
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
-    port.administered().await;
+    port.wait_for_administrator().await;
     port.grant("person/ben", "officer", &[]).await;
     port.grant("system/tos-1", "system", &[]).await;
     let policy = Policy {
@@ -186,7 +186,7 @@ async fn releasing_port(allowed: &[&str]) -> Port {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn with_leader_and_receiver_killed_in_turn_no_event_is_missing_and_no_release_follows_its_hold() {
+async fn delivery_is_complete_and_ordered_across_leader_and_receiver_crashes() {
     let Some(python) = interpreter("standardwebhooks, cloudevents").await else {
         return;
     };
@@ -214,51 +214,64 @@ async fn with_leader_and_receiver_killed_in_turn_no_event_is_missing_and_no_rele
         "--subscriber",
         "system/tos-1",
     ];
-    refused(&port.by(TERMINAL, &add).await, "administrator");
-    assert!(port.by(ADMIN, &add[..6]).await.stderr.contains("needs a subscriber"));
-    let elsewhere = port
-        .by(ADMIN, &["webhook", "add", "tos", &format!("https://{address}/other")])
+    assert_denied(&port.run_as(TERMINAL, &add).await, "administrator");
+    assert!(
+        port.run_as(ADMIN, &add[..6])
+            .await
+            .stderr
+            .contains("needs a subscriber")
+    );
+    let disallowed = port
+        .run_as(ADMIN, &["webhook", "add", "tos", &format!("https://{address}/other")])
         .await;
-    assert!(elsewhere.stderr.contains("not on the allow list"), "{elsewhere:?}");
-    let secret = port.by(ADMIN, &add).await.good()["secret"].as_str().unwrap().to_owned();
+    assert!(disallowed.stderr.contains("not on the allow list"), "{disallowed:?}");
+    let secret = port.run_as(ADMIN, &add).await.ok_json()["secret"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     std::fs::write(port.path("secret"), &secret).unwrap();
     let add_silent = ["webhook", "add", "silent", &silent_url, "--subscriber", "system/tos-1"];
-    port.by(ADMIN, &add_silent).await.good();
+    port.run_as(ADMIN, &add_silent).await.ok_json();
     receiver.start(&port);
 
     release(&port, FIRST).await;
-    clearances(&port, FIRST, json!([false, true])).await;
-    listed(&port, "silent", "state", "stalled").await;
-    assert!(port.by(ADMIN, &["alarm", "ls"]).await.stdout.contains("webhook:silent"));
+    wait_for_clearances(&port, FIRST, json!([false, true])).await;
+    wait_for_webhook_field(&port, "silent", "state", "stalled").await;
+    assert!(
+        port.run_as(ADMIN, &["alarm", "ls"])
+            .await
+            .stdout
+            .contains("webhook:silent")
+    );
 
     let killed = kill_leader(&mut port).await;
     hold(&port, FIRST).await;
     port.nodes[killed - 1] = port.node(killed, true);
-    clearances(&port, FIRST, json!([false, true, false])).await;
+    wait_for_clearances(&port, FIRST, json!([false, true, false])).await;
 
     receiver.kill().await;
     release(&port, SECOND).await;
     hold(&port, SECOND).await;
     kill_leader(&mut port).await;
     receiver.start(&port);
-    clearances(&port, SECOND, json!([false, null, false])).await;
-    clearances(&port, FIRST, json!([false, true, false])).await;
+    wait_for_clearances(&port, SECOND, json!([false, null, false])).await;
+    wait_for_clearances(&port, FIRST, json!([false, true, false])).await;
 
-    the_receiver_has_what_watch_gives(&port).await;
-    a_rotation_overlaps(&port).await;
+    delivered_events_match_the_watch_stream(&port).await;
+    old_secret_is_valid_only_during_the_overlap(&port).await;
     the_secret_is_in_the_personal_store_alone(&port, &secret).await;
     grants_apply_to_the_next_delivery(&port).await;
 
     write(&port, ADMIN, &["webhook", "remove", "silent"]).await;
     eventually("the webhook's alarm clears", async || {
-        let alarms = port.by(ADMIN, &["alarm", "ls"]).await.stdout;
+        let alarms = port.run_as(ADMIN, &["alarm", "ls"]).await.stdout;
         (!alarms.contains("webhook:silent")).then_some(()).ok_or(alarms)
     })
     .await;
 }
 
-async fn the_receiver_has_what_watch_gives(port: &Port) {
-    let watched = port.by(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
+async fn delivered_events_match_the_watch_stream(port: &Port) {
+    let watched = port.run_as(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
     let watched = Vec::from_iter(watched.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
     let shown = watched.iter().filter(|event| event["kind"] != "withheld");
     let expected = Vec::from_iter(shown.map(|event| (event["entry"].as_u64().unwrap(), event["kind"].clone())));
@@ -291,10 +304,10 @@ async fn the_receiver_has_what_watch_gives(port: &Port) {
     }
 }
 
-async fn a_rotation_overlaps(port: &Port) {
+async fn old_secret_is_valid_only_during_the_overlap(port: &Port) {
     let test = async || {
         eventually("the receiver responds to a test event", async || {
-            let tested = port.by(ADMIN, &["webhook", "test", "tos"]).await;
+            let tested = port.run_as(ADMIN, &["webhook", "test", "tos"]).await;
             match tested.stdout.contains("http_status") {
                 true => Ok(tested),
                 false => Err(format!("{tested:?}")),
@@ -304,25 +317,25 @@ async fn a_rotation_overlaps(port: &Port) {
     };
     let rotate = async |hours: &str| {
         let rotated = port
-            .by(ADMIN, &["webhook", "rotate", "tos", "--overlap-hours", hours])
+            .run_as(ADMIN, &["webhook", "rotate", "tos", "--overlap-hours", hours])
             .await;
-        rotated.good()["secret"].as_str().unwrap().to_owned()
+        rotated.ok_json()["secret"].as_str().unwrap().to_owned()
     };
     let second = rotate("1").await;
-    assert_eq!(test().await.good()["http_status"], 204, "under the old secret");
+    assert_eq!(test().await.ok_json()["http_status"], 204, "under the old secret");
     std::fs::write(port.path("secret"), second).unwrap();
-    test().await.good();
+    test().await.ok_json();
     let third = rotate("0").await;
     let rejected = test().await;
     assert_eq!((rejected.code, &rejected.json()["http_status"]), (Some(1), &json!(401)));
     std::fs::write(port.path("secret"), third).unwrap();
-    test().await.good();
+    test().await.ok_json();
 }
 
 async fn the_secret_is_in_the_personal_store_alone(port: &Port, secret: &str) {
     let (key, encoded) = (decode_secret(secret).unwrap().0, &secret["whsec_".len()..]);
     for command in [&["webhook", "ls"][..], &["events", "tail", "--no-follow"]] {
-        let printed = port.by(ADMIN, command).await.stdout;
+        let printed = port.run_as(ADMIN, command).await.stdout;
         assert!(printed.contains("/hooks") && !printed.contains(encoded) && !printed.contains(&hex::encode(&key)));
     }
     let (mut paths, mut holders) = (
@@ -340,7 +353,7 @@ async fn the_secret_is_in_the_personal_store_alone(port: &Port, secret: &str) {
         let bytes = std::fs::read(&path).unwrap_or_default();
         if [&key[..], encoded.as_bytes()]
             .iter()
-            .any(|part| bytes.windows(part.len()).any(|one| one == *part))
+            .any(|part| bytes.windows(part.len()).any(|window| window == *part))
         {
             holders.push(path);
         }
@@ -367,7 +380,7 @@ async fn grants_apply_to_the_next_delivery(port: &Port) {
         ],
     )
     .await;
-    listed(port, "tos", "problem", "has no role").await;
+    wait_for_webhook_field(port, "tos", "problem", "has no role").await;
     // A hold on an unannounced container is visible only to customs roles.
     hold(port, "TGHU0000008").await;
     assert!(

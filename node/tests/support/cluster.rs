@@ -17,7 +17,7 @@ use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -26,7 +26,7 @@ use tonic::{Request, Response, Status};
 
 use super::{PROGRAM, Timeouts, channel, deadline, eventually, free_port, program_at};
 
-const CALL: Duration = Duration::from_secs(5);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running test cluster. Dropping it kills the nodes and deletes their data.
 pub(crate) struct Cluster {
@@ -62,7 +62,7 @@ impl Cluster {
 
     /// Like `start`, with the binary of another release. Uses [`Timeouts::Short`], because an upgrade restarts every
     /// node.
-    pub(crate) async fn start_as(program: &Path, nodes: u64, lanes: Vec<LaneSpec>) -> Self {
+    pub(crate) async fn start_with_binary(program: &Path, nodes: u64, lanes: Vec<LaneSpec>) -> Self {
         Self::launch(program, Timeouts::Short, nodes, lanes).await
     }
 
@@ -86,7 +86,7 @@ impl Cluster {
                 address: PeerAddress::from(*address),
             };
             config.cluster.peers = addresses.iter().map(peer).collect();
-            cluster.nodes.insert(*number, Node::started_as(program, &config));
+            cluster.nodes.insert(*number, Node::spawn_with_binary(program, &config));
         }
         cluster.ready().await;
         cluster
@@ -109,20 +109,20 @@ impl Cluster {
     }
 
     /// Returns the configuration for a new node that joins through the member `via`.
-    pub(crate) fn joining(&self, name: &str, at: u64) -> NodeConfig {
+    pub(crate) fn join_config(&self, name: &str, via: u64) -> NodeConfig {
         let mut config = self.config(name, 1, free_port().unwrap());
         config.node.id = NodeId::NONE;
-        config.cluster.join = vec![PeerAddress::from(self.nodes[&at].address)];
+        config.cluster.join = vec![PeerAddress::from(self.nodes[&via].address)];
         config.cluster.peers.clear();
         config
     }
 
     /// Starts a new node that joins through `via`, waits until it is a voter, and returns its assigned ID.
-    pub(crate) async fn join(&mut self, name: &str, at: u64) -> u64 {
-        let node = Node::started(&self.joining(name, at));
-        let mut status = self.status_of(at);
+    pub(crate) async fn join(&mut self, name: &str, via: u64) -> u64 {
+        let node = Node::spawn(&self.join_config(name, via));
+        let mut status = self.cluster_client(via);
         let id = eventually("the new node votes", async || {
-            let status = call(status.get_status(deadline(pb::GetStatusRequest {}, CALL))).await?;
+            let status = call(status.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await?;
             let address = node.address.to_string();
             let new = status.nodes.iter().find(|new| new.address == address);
             match new {
@@ -163,27 +163,27 @@ impl Cluster {
         LogServiceClient::new(self.nodes[&id].channel.clone())
     }
 
-    pub(crate) fn status_of(&self, id: u64) -> ClusterServiceClient<Channel> {
+    pub(crate) fn cluster_client(&self, id: u64) -> ClusterServiceClient<Channel> {
         ClusterServiceClient::new(self.nodes[&id].channel.clone())
     }
 
     /// Waits until every node reports a leader, a quorum, all nodes up and all actors running.
     pub(crate) async fn ready(&self) {
         let terminals: BTreeSet<_> = self.lanes.iter().map(|lane| &lane.terminal).collect();
-        let wanted = self.lanes.len() + usize::from(FUSION_SHARDS) + terminals.len();
+        let expected_actors = self.lanes.len() + usize::from(FUSION_SHARDS) + terminals.len();
         eventually("the cluster is ready", async || {
             for id in self.nodes.keys() {
-                let mut client = self.status_of(*id);
-                let status = call(client.get_status(deadline(pb::GetStatusRequest {}, CALL)))
+                let mut client = self.cluster_client(*id);
+                let status = call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT)))
                     .await
-                    .map_err(|why| format!("{why}; {}", self.tail()))?;
+                    .map_err(|error| format!("{error}; {}", self.log_tails()))?;
                 let up = status.nodes.iter().filter(|node| node.up).count();
                 let live = status.placements.iter().filter(|placement| placement.live).count();
-                if up != self.nodes.len() || live != wanted || status.leader.is_none() || !status.has_quorum {
+                if up != self.nodes.len() || live != expected_actors || status.leader.is_none() || !status.has_quorum {
                     return Err(format!(
-                        "node {id} sees {up} nodes up, {live} of {wanted} actors, leader {:?}; see {}",
+                        "node {id} sees {up} nodes up, {live} of {expected_actors} actors, leader {:?}; see {}",
                         status.leader,
-                        self.tail()
+                        self.log_tails()
                     ));
                 }
             }
@@ -197,8 +197,8 @@ impl Cluster {
         eventually("there is a leader", async || {
             let mut votes: BTreeMap<u64, usize> = BTreeMap::new();
             for id in self.nodes.keys() {
-                let mut client = self.status_of(*id);
-                if let Ok(status) = call(client.get_status(deadline(pb::GetStatusRequest {}, CALL))).await
+                let mut client = self.cluster_client(*id);
+                if let Ok(status) = call(client.get_status(deadline(pb::GetStatusRequest {}, RPC_TIMEOUT))).await
                     && let Some(leader) = status.leader.filter(|_| status.has_quorum)
                 {
                     *votes.entry(leader).or_default() += 1;
@@ -217,17 +217,17 @@ impl Cluster {
     }
 
     /// Calls `rpc` on each node in turn, as a client would, until it succeeds or fails with a non-retryable error.
-    pub(crate) async fn ask<T>(
+    pub(crate) async fn call_with_retry<T>(
         &self,
-        what: &str,
-        mut ask: impl AsyncFnMut(Channel) -> Result<Response<T>, Status>,
+        description: &str,
+        mut rpc: impl AsyncFnMut(Channel) -> Result<Response<T>, Status>,
     ) -> Result<T, Status> {
-        let mut turn = self.ids().into_iter().cycle();
-        eventually(what, async || {
-            let id = turn.next().unwrap();
-            match ask(self.nodes[&id].channel.clone()).await {
+        let mut node_ids = self.ids().into_iter().cycle();
+        eventually(description, async || {
+            let id = node_ids.next().unwrap();
+            match rpc(self.nodes[&id].channel.clone()).await {
                 Ok(response) => Ok(Ok(response.into_inner())),
-                Err(status) => match WriteAnswer::from_status(&status).again_after() {
+                Err(status) => match WriteFailure::from_status(&status).retry_delay() {
                     Some(_) => Err(format!("node {id}: {status}")),
                     None => Ok(Err(status)),
                 },
@@ -238,9 +238,9 @@ impl Cluster {
 
     /// Announces a container through any available node.
     pub(crate) async fn announce(&self, request: &pb::AnnounceRequest) -> pb::AnnounceResponse {
-        self.ask("the announcement gets a response", async |channel| {
+        self.call_with_retry("the announcement gets a response", async |channel| {
             InspectionServiceClient::new(channel)
-                .announce(deadline(request.clone(), CALL))
+                .announce(deadline(request.clone(), RPC_TIMEOUT))
                 .await
         })
         .await
@@ -255,13 +255,13 @@ impl Cluster {
                 consistency: pb::Consistency::Quorum.into(),
                 ..pb::GetInspectionRequest::default()
             };
-            call(self.inspections(node).get_inspection(deadline(request, CALL))).await
+            call(self.inspections(node).get_inspection(deadline(request, RPC_TIMEOUT))).await
         })
         .await
     }
 
     /// Waits until an inspection is at a stage.
-    pub(crate) async fn at_stage(&self, node: u64, number: u64, stage: pb::Stage) -> pb::Inspection {
+    pub(crate) async fn wait_for_stage(&self, node: u64, number: u64, stage: pb::Stage) -> pb::Inspection {
         eventually(&format!("inspection {number} is at {stage:?}"), async || {
             let found = self.inspection(node, number).await.inspection.unwrap();
             if found.stage() == stage {
@@ -282,7 +282,7 @@ impl Cluster {
                     pb::GetHeadRequest {
                         consistency: pb::Consistency::Quorum.into(),
                     },
-                    CALL,
+                    RPC_TIMEOUT,
                 );
                 heads.push(call(self.log(*id).get_head(request)).await?);
             }
@@ -304,9 +304,9 @@ impl Cluster {
         for entry in from..to {
             // Retry, because a follower may apply the entry slightly later than the node that handled the write.
             let event = eventually("the node has the entry", async || {
-                let request = deadline(pb::GetEntryRequest { entry }, CALL);
-                let answer = self.log(node).get_entry(request).await;
-                answer.map_err(|status| status.message().to_owned())
+                let request = deadline(pb::GetEntryRequest { entry }, RPC_TIMEOUT);
+                let response = self.log(node).get_entry(request).await;
+                response.map_err(|status| status.message().to_owned())
             });
             events.push(event.await.into_inner().event.unwrap());
         }
@@ -324,7 +324,7 @@ impl Cluster {
     }
 
     /// Returns the last lines of each node's log, for failure messages.
-    fn tail(&self) -> String {
+    fn log_tails(&self) -> String {
         self.nodes
             .values()
             .map(|node| last_lines(&node.log))
@@ -335,17 +335,17 @@ impl Cluster {
 
 impl Node {
     /// Writes `config` next to the data directory and starts a node with it.
-    pub(crate) fn started(config: &NodeConfig) -> Self {
-        Self::started_as(Path::new(PROGRAM), config)
+    pub(crate) fn spawn(config: &NodeConfig) -> Self {
+        Self::spawn_with_binary(Path::new(PROGRAM), config)
     }
 
     /// Like `spawn`, with the binary of another release.
-    pub(crate) fn started_as(program: &Path, config: &NodeConfig) -> Self {
+    pub(crate) fn spawn_with_binary(program: &Path, config: &NodeConfig) -> Self {
         let folder = config.node.data_dir.parent().unwrap();
         let path = folder.join("node.toml");
         let text = to_toml(config);
         let text = match is_older(program) {
-            true => known_to_every_release(&text),
+            true => strip_newer_sections(&text),
             false => text,
         };
         std::fs::write(&path, text).unwrap();
@@ -362,11 +362,11 @@ impl Node {
     }
 
     /// Returns everything that the node has written to stderr, across restarts.
-    pub(crate) fn said(&self) -> String {
+    pub(crate) fn stderr(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    pub(crate) fn data(&self) -> PathBuf {
+    pub(crate) fn data_dir(&self) -> PathBuf {
         self.config.parent().unwrap().join("data")
     }
 
@@ -392,7 +392,7 @@ impl Node {
     }
 
     /// Waits for the process to exit on its own, and returns whether it succeeded.
-    pub(crate) async fn ended(&mut self) -> bool {
+    pub(crate) async fn wait_for_exit(&mut self) -> bool {
         let mut child = self.child.take().unwrap();
         // Keep stdin open: `wait` would close it, which makes the node stop.
         let _stdin = child.stdin.take();
@@ -409,12 +409,16 @@ impl Node {
     /// Sends SIGTERM and waits for a clean exit.
     pub(crate) async fn stop(&mut self) {
         self.signal(Signal::TERM);
-        assert!(self.ended().await, "the node exits cleanly: {}", last_lines(&self.log));
+        assert!(
+            self.wait_for_exit().await,
+            "the node exits cleanly: {}",
+            last_lines(&self.log)
+        );
     }
 
     /// Starts the node's process. It exits when the test process does.
     pub(crate) fn start(&mut self) {
-        self.start_by(program_at(&self.program));
+        self.start_with_command(program_at(&self.program));
     }
 
     /// Like `start`, under a supervisor that mimics systemd: it restarts the node a second after each exit, for five
@@ -423,10 +427,10 @@ impl Node {
         let supervisor = r#"for _ in 1 2 3 4 5; do sh -c 'SYSTEMD_EXEC_PID=$$ exec "$@"' - "$@"; sleep 1; done"#;
         let mut command = program_at(Path::new("sh"));
         command.args(["-c", supervisor, "-"]).arg(&self.program);
-        self.start_by(command);
+        self.start_with_command(command);
     }
 
-    fn start_by(&mut self, mut command: Command) {
+    fn start_with_command(&mut self, mut command: Command) {
         let log = File::options().create(true).append(true).open(&self.log).unwrap();
         let child = command
             .args(["node", "run", "--stop-with-stdin", "--config"])
@@ -458,21 +462,21 @@ fn is_older(program: &Path) -> bool {
 }
 
 /// Removes the configuration sections that the first release does not support.
-fn known_to_every_release(text: &str) -> String {
+fn strip_newer_sections(text: &str) -> String {
     let known = ["cluster", "node", "raft", "liveness", "lanes"];
-    let mut keeps = true;
+    let mut keep_section = true;
     let lines = text.lines().filter(|line| {
         if line.starts_with('[') {
             let name = line.trim_start_matches('[').split(['.', ']']).next();
-            keeps = name.is_some_and(|name| known.contains(&name));
+            keep_section = name.is_some_and(|name| known.contains(&name));
         }
-        keeps
+        keep_section
     });
     lines.fold(String::new(), |text, line| text + line + "\n")
 }
 
-async fn call<T>(answer: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
-    match tokio::time::timeout(CALL, answer).await {
+async fn call<T>(rpc: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
+    match tokio::time::timeout(RPC_TIMEOUT, rpc).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(status.to_string()),
         Err(_) => Err("timed out".to_owned()),

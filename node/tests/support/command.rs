@@ -12,22 +12,22 @@ use super::Timeouts;
 
 /// The captured result of a command.
 #[derive(Debug)]
-pub(crate) struct Finished {
+pub(crate) struct CommandOutput {
     /// The exit code, or `None` if a signal killed the process.
     pub(crate) code: Option<i32>,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
-    pub(crate) took: Duration,
+    pub(crate) elapsed: Duration,
 }
 
-impl Finished {
+impl CommandOutput {
     /// Parses stdout as a single JSON document.
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("not one JSON document: {error}: {self:?}"))
     }
 
     /// Asserts that the command succeeded, and parses stdout as JSON.
-    pub(crate) fn good(&self) -> Value {
+    pub(crate) fn ok_json(&self) -> Value {
         assert_eq!(self.code, Some(0), "{self:?}");
         self.json()
     }
@@ -56,26 +56,26 @@ pub(crate) fn program_at(path: &Path) -> Command {
 }
 
 /// Runs the binary to completion. Panics if it takes longer than `time_limit`.
-pub(crate) async fn portcullis(arguments: &[&str], within: Duration) -> Finished {
-    finish(&mut program(), arguments, within).await
+pub(crate) async fn portcullis(arguments: &[&str], time_limit: Duration) -> CommandOutput {
+    run_to_completion(&mut program(), arguments, time_limit).await
 }
 
 /// Like `portcullis`, for a command that starts nodes. The nodes inherit `timeouts`.
-pub(crate) async fn portcullis_with(timeouts: Timeouts, arguments: &[&str], within: Duration) -> Finished {
-    finish(program().envs(timeouts.environment()), arguments, within).await
+pub(crate) async fn portcullis_with(timeouts: Timeouts, arguments: &[&str], time_limit: Duration) -> CommandOutput {
+    run_to_completion(program().envs(timeouts.environment()), arguments, time_limit).await
 }
 
-async fn finish(command: &mut Command, arguments: &[&str], within: Duration) -> Finished {
+async fn run_to_completion(command: &mut Command, arguments: &[&str], time_limit: Duration) -> CommandOutput {
     let started = Instant::now();
-    let output = tokio::time::timeout(within, command.args(arguments).output())
+    let output = tokio::time::timeout(time_limit, command.args(arguments).output())
         .await
-        .unwrap_or_else(|_| panic!("{arguments:?} did not end within {within:?}"))
+        .unwrap_or_else(|_| panic!("{arguments:?} did not end within {time_limit:?}"))
         .unwrap();
-    Finished {
+    CommandOutput {
         code: output.status.code(),
         stdout: String::from_utf8(output.stdout).unwrap(),
         stderr: String::from_utf8(output.stderr).unwrap(),
-        took: started.elapsed(),
+        elapsed: started.elapsed(),
     }
 }
 

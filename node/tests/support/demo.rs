@@ -19,8 +19,8 @@ pub(crate) struct Demo {
     pub(crate) endpoints: Vec<String>,
     pub(crate) dir: PathBuf,
     child: Child,
-    remarks: JoinHandle<()>,
-    said: Arc<Mutex<Vec<String>>>,
+    stderr_reader: JoinHandle<()>,
+    stderr_lines: Arc<Mutex<Vec<String>>>,
 }
 
 impl Demo {
@@ -57,47 +57,47 @@ impl Demo {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        let mut remarks = BufReader::new(child.stderr.take().unwrap()).lines();
-        let mut said = Vec::new();
+        let mut stderr_reader = BufReader::new(child.stderr.take().unwrap()).lines();
+        let mut stderr_lines = Vec::new();
         // A demo with a history first has to write and index it.
         let endpoints = timeout(3 * DEADLINE, async {
             loop {
-                let line = remarks
+                let line = stderr_reader
                     .next_line()
                     .await
                     .unwrap()
-                    .unwrap_or_else(|| panic!("the demo ended: {said:?}"));
+                    .unwrap_or_else(|| panic!("the demo ended: {stderr_lines:?}"));
                 if line.starts_with("nodes ") {
                     return endpoints(&line);
                 }
-                said.push(line);
+                stderr_lines.push(line);
             }
         })
         .await
         .expect("the demo is ready in time");
         // Keep draining the pipe, or the demo would block.
-        let said = Arc::new(Mutex::new(said));
-        let heard = Arc::clone(&said);
-        let remarks = tokio::spawn(async move {
-            while let Ok(Some(line)) = remarks.next_line().await {
-                heard.lock().unwrap().push(line);
+        let stderr_lines = Arc::new(Mutex::new(stderr_lines));
+        let shared_lines = Arc::clone(&stderr_lines);
+        let stderr_reader = tokio::spawn(async move {
+            while let Ok(Some(line)) = stderr_reader.next_line().await {
+                shared_lines.lock().unwrap().push(line);
             }
         });
         Self {
             endpoints,
             dir: dir.to_owned(),
             child,
-            remarks,
-            said,
+            stderr_reader,
+            stderr_lines,
         }
     }
 
     /// Waits for a line on stderr that contains `text`, and returns it.
-    pub(crate) async fn line(&self, with: &str) -> String {
-        eventually(with, async || {
-            let said = self.said.lock().unwrap();
-            let found = said.iter().find(|line| line.contains(with));
-            found.cloned().ok_or_else(|| format!("{said:?}"))
+    pub(crate) async fn wait_for_line(&self, text: &str) -> String {
+        eventually(text, async || {
+            let lines = self.stderr_lines.lock().unwrap();
+            let found = lines.iter().find(|line| line.contains(text));
+            found.cloned().ok_or_else(|| format!("{lines:?}"))
         })
         .await
     }
@@ -123,7 +123,7 @@ impl Demo {
             .read_to_string(&mut printed)
             .await
             .unwrap();
-        self.remarks.abort();
+        self.stderr_reader.abort();
         (status, printed)
     }
 }

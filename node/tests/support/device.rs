@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use portcullis_client::device::{Attachment, Author, ToLane};
+use portcullis_client::device::{Attachment, LaneSender, ReadingSigner};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
@@ -22,10 +22,10 @@ use tonic::transport::Channel;
 use super::{DEADLINE, eventually};
 
 /// A device that is attached to a lane.
-pub(crate) struct Attached {
-    pub(crate) author: Arc<Author>,
-    to_lane: ToLane,
-    heard: mpsc::Receiver<ToDevice>,
+pub(crate) struct TestDevice {
+    pub(crate) author: Arc<ReadingSigner>,
+    to_lane: LaneSender,
+    inbox: mpsc::Receiver<ToDevice>,
 }
 
 /// Derives a device's signing key from its name.
@@ -57,19 +57,19 @@ pub(crate) fn sensor_of(lane: u32, modality: Modality) -> DeviceSpec {
     device(&format!("lane-{lane}-{modality}"), DeviceKind::Sensor(modality))
 }
 
-impl Attached {
+impl TestDevice {
     /// Makes one attempt to attach through a node, and returns the node's error if it refuses.
     pub(crate) async fn try_attach(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
-        Self::greet(channel, lane, name, boot, false).await
+        Self::handshake(channel, lane, name, boot, false).await
     }
 
     /// Like `try_attach`, but fails unless that node hosts the lane.
     pub(crate) async fn try_attach_at_home(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
-        Self::greet(channel, lane, name, boot, true).await
+        Self::handshake(channel, lane, name, boot, true).await
     }
 
-    async fn greet(channel: Channel, lane: u32, name: &str, boot: u64, home_only: bool) -> Result<Self, Status> {
-        let author = Author::new(DeviceId::new(name).unwrap(), boot, key_of(name));
+    async fn handshake(channel: Channel, lane: u32, name: &str, boot: u64, home_only: bool) -> Result<Self, Status> {
+        let author = ReadingSigner::new(DeviceId::new(name).unwrap(), boot, key_of(name));
         let hello = Hello {
             lane: LaneId(lane),
             device: author.id().clone(),
@@ -79,17 +79,17 @@ impl Attached {
         };
         let mut attachment = Attachment::open(channel, hello, 256, DEADLINE).await?;
         let to_lane = attachment.to_lane();
-        let (hears, heard) = mpsc::channel(256);
+        let (sender, inbox) = mpsc::channel(256);
         // Poll in the background, so that pings get a response while the test is busy.
         tokio::spawn(async move {
             while let Ok(message) = attachment.next().await {
-                let _ = hears.send(message).await;
+                let _ = sender.send(message).await;
             }
         });
         Ok(Self {
             author: Arc::new(author),
             to_lane,
-            heard,
+            inbox,
         })
     }
 
@@ -99,7 +99,7 @@ impl Attached {
             let mut device = Self::try_attach(channel.clone(), lane, name, boot)
                 .await
                 .map_err(|status| status.to_string())?;
-            match timeout(Duration::from_secs(5), device.heard.recv()).await {
+            match timeout(Duration::from_secs(5), device.inbox.recv()).await {
                 Ok(Some(ToDevice::Welcome { .. })) => Ok(device),
                 other => Err(format!("{other:?}")),
             }
@@ -108,10 +108,10 @@ impl Attached {
     }
 
     /// Waits for the first message for which `pick` returns a value, discarding earlier messages.
-    pub(crate) async fn expect<T>(&mut self, what: &str, mut pick: impl FnMut(ToDevice) -> Option<T>) -> T {
+    pub(crate) async fn expect<T>(&mut self, description: &str, mut pick: impl FnMut(ToDevice) -> Option<T>) -> T {
         let mut others = Vec::new();
         let found = timeout(DEADLINE, async {
-            while let Some(message) = self.heard.recv().await {
+            while let Some(message) = self.inbox.recv().await {
                 others.push(format!("{message:?}"));
                 if let Some(found) = pick(message) {
                     return Some(found);
@@ -120,12 +120,17 @@ impl Attached {
             None
         });
         let found = found.await.ok().flatten();
-        found.unwrap_or_else(|| panic!("{}: {what} did not arrive; received {others:?}", self.author.id()))
+        found.unwrap_or_else(|| {
+            panic!(
+                "{}: {description} did not arrive; received {others:?}",
+                self.author.id()
+            )
+        })
     }
 
     /// The messages that have arrived and were not read yet.
-    pub(crate) fn heard_so_far(&mut self) -> impl Iterator<Item = ToDevice> {
-        std::iter::from_fn(|| self.heard.try_recv().ok())
+    pub(crate) fn drain_inbox(&mut self) -> impl Iterator<Item = ToDevice> {
+        std::iter::from_fn(|| self.inbox.try_recv().ok())
     }
 
     /// Waits for the start of a pass.
@@ -153,20 +158,20 @@ impl Attached {
         .await
     }
 
-    pub(crate) async fn say(&self, message: FromDevice) {
-        assert!(self.to_lane.say(message).await, "the stream is open");
+    pub(crate) async fn send(&self, message: FromDevice) {
+        assert!(self.to_lane.send(message).await, "the stream is open");
     }
 
     /// Builds and signs a reading with the next sequence number.
     pub(crate) fn reading(
         &mut self,
         content: ReadingContent,
-        about: Option<((InspectionNo, PassNo), &EquipmentId)>,
+        subject: Option<((InspectionNo, PassNo), &EquipmentId)>,
         sample: SampleNo,
     ) -> SignedReading {
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
         let now = Timestamp(u64::try_from(since_1970.as_millis()).unwrap());
-        let (pass, equipment) = about.unzip();
+        let (pass, equipment) = subject.unzip();
         self.author.reading(content, now, pass, equipment, sample)
     }
 
@@ -186,13 +191,13 @@ impl Attached {
         visit: &Visit,
     ) {
         for (sample, content) in source.readings(modality, visit) {
-            if matches!(self.heard.try_recv(), Ok(ToDevice::Stop { .. })) {
+            if matches!(self.inbox.try_recv(), Ok(ToDevice::Stop { .. })) {
                 break;
             }
-            let about = (sample != SampleNo(0)).then_some(((inspection, pass), &visit.equipment));
-            let reading = self.reading(content, about, sample);
-            self.say(FromDevice::Reading(reading)).await;
+            let subject = (sample != SampleNo(0)).then_some(((inspection, pass), &visit.equipment));
+            let reading = self.reading(content, subject, sample);
+            self.send(FromDevice::Reading(reading)).await;
         }
-        self.say(FromDevice::PassEnded { inspection, pass }).await;
+        self.send(FromDevice::PassEnded { inspection, pass }).await;
     }
 }

@@ -1,9 +1,5 @@
 //! Shared helpers for the integration tests: clusters of real node processes, devices, CLI runners and polling.
-#![allow(
-    dead_code,
-    unused_imports,
-    reason = "each test binary uses only some helpers"
-)]
+#![allow(dead_code, unused_imports, reason = "each test binary uses only some helpers")]
 
 mod cluster;
 mod command;
@@ -15,12 +11,14 @@ mod timeouts;
 mod wait;
 
 pub(crate) use cluster::{Cluster, Node};
-pub(crate) use command::{Finished, PROGRAM, portcullis, portcullis_with, program, program_at, test_data};
+pub(crate) use command::{CommandOutput, PROGRAM, portcullis, portcullis_with, program, program_at, test_data};
 pub(crate) use demo::Demo;
-pub(crate) use device::{Attached, device, seed_of, sensor_of, sign_as};
-pub(crate) use pass::{announced, announcing, concluded, full_lane, left, scanned, spare_lane};
+pub(crate) use device::{TestDevice, device, seed_of, sensor_of, sign_as};
+pub(crate) use pass::{
+    announce_and_scan, announce_visit, full_lane, release_and_depart, scan_visit, spare_lane, visit_announcement,
+};
 pub(crate) use portcullis_client::channel;
-pub(crate) use portcullis_client::within as deadline;
+pub(crate) use portcullis_client::request_with_timeout as deadline;
 pub(crate) use request::{Refused, announce, context, manifest};
 pub(crate) use timeouts::Timeouts;
 pub(crate) use wait::{DEADLINE, eventually};

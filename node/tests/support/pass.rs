@@ -10,9 +10,9 @@ use portcullis_proto::v1 as pb;
 use portcullis_simulator::{Outfit, ReadingSource, Visit};
 use portcullis_wire::announcement::encode_announcement;
 
-use super::{Attached, Cluster, context, deadline, device, sensor_of};
+use super::{Cluster, TestDevice, context, deadline, device, sensor_of};
 
-const CALL: Duration = Duration::from_secs(5);
+const RPC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Lane 1 of terminal T1, with a controller and the sensors that the simulator has readings for.
 pub(crate) fn full_lane() -> LaneSpec {
@@ -43,7 +43,7 @@ pub(crate) fn spare_lane() -> LaneSpec {
 }
 
 /// Builds the announcement for a visit. The container can be called to a lane immediately.
-pub(crate) fn announcing(visit: &Visit, request_id: &str) -> pb::AnnounceRequest {
+pub(crate) fn visit_announcement(visit: &Visit, request_id: &str) -> pb::AnnounceRequest {
     let mut announcement = encode_announcement(&visit.announcement);
     announcement.ready_at_ms = None;
     announcement.due_at_ms = None;
@@ -54,29 +54,32 @@ pub(crate) fn announcing(visit: &Visit, request_id: &str) -> pb::AnnounceRequest
 }
 
 /// Announces a visit's container and returns its inspection number.
-pub(crate) async fn announced(cluster: &Cluster, visit: &Visit, request_id: &str) -> u64 {
-    cluster.announce(&announcing(visit, request_id)).await.inspection
+pub(crate) async fn announce_visit(cluster: &Cluster, visit: &Visit, request_id: &str) -> u64 {
+    cluster
+        .announce(&visit_announcement(visit, request_id))
+        .await
+        .inspection
 }
 
 /// Announces a visit's container, scans it on [`full_lane`] with [`scan_visit`], and returns its inspection.
-pub(crate) async fn concluded(cluster: &Cluster, visit: &Visit, boot: u64) -> pb::Inspection {
-    let number = announced(cluster, visit, &format!("visit-{boot}")).await;
-    scanned(cluster, number, visit, boot).await;
+pub(crate) async fn announce_and_scan(cluster: &Cluster, visit: &Visit, boot: u64) -> pb::Inspection {
+    let number = announce_visit(cluster, visit, &format!("visit-{boot}")).await;
+    scan_visit(cluster, number, visit, boot).await;
     cluster.inspection(1, number).await.inspection.unwrap()
 }
 
 /// Runs a complete pass on [`full_lane`] through node 1, up to the barrier order. `boot` must increase with each call.
-pub(crate) async fn scanned(cluster: &Cluster, inspection: u64, visit: &Visit, boot: u64) {
+pub(crate) async fn scan_visit(cluster: &Cluster, inspection: u64, visit: &Visit, boot: u64) {
     let channel = cluster.nodes[&1].channel.clone();
     let source = ReadingSource::new(7, Outfit::Basic);
-    let mut controller = Attached::attach(&channel, 1, "lane-1-controller", boot).await;
+    let mut controller = TestDevice::attach(&channel, 1, "lane-1-controller", boot).await;
     let mut sensors = Vec::new();
     for modality in Outfit::Basic.modalities().iter().copied() {
-        let sensor = Attached::attach(&channel, 1, &format!("lane-1-{modality}"), boot).await;
+        let sensor = TestDevice::attach(&channel, 1, &format!("lane-1-{modality}"), boot).await;
         sensors.push((modality, sensor));
     }
     let equipment = visit.equipment.clone();
-    controller.say(FromDevice::Arrived { equipment }).await;
+    controller.send(FromDevice::Arrived { equipment }).await;
     let passes = sensors
         .iter_mut()
         .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
@@ -103,7 +106,10 @@ async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
             reason: "looked at".to_owned(),
             ..pb::AdjudicateRequest::default()
         };
-        let ruled = cluster.inspections(1).adjudicate(deadline(adjudicate, CALL)).await;
+        let ruled = cluster
+            .inspections(1)
+            .adjudicate(deadline(adjudicate, RPC_TIMEOUT))
+            .await;
         if !ruled.unwrap().into_inner().awaits_officer {
             return;
         }
@@ -112,7 +118,7 @@ async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
 }
 
 /// Releases the container if necessary, and reports its departure.
-pub(crate) async fn left(cluster: &Cluster, case: &pb::Inspection) {
+pub(crate) async fn release_and_depart(cluster: &Cluster, case: &pb::Inspection) {
     if case.stage() != pb::Stage::Released {
         release(cluster, case.number, &format!("release-{}", case.number)).await;
     }
@@ -122,7 +128,7 @@ pub(crate) async fn left(cluster: &Cluster, case: &pb::Inspection) {
     };
     cluster
         .inspections(1)
-        .report_departure(deadline(depart, CALL))
+        .report_departure(deadline(depart, RPC_TIMEOUT))
         .await
         .unwrap();
 }

@@ -7,20 +7,20 @@ use portcullis_test_support::take_cluster_slot;
 
 /// The longest wait for any condition, chosen to be enough on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(40);
-const POLL: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(320));
+const POLL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(320));
 
 /// Polls `probe` until it returns `Ok`. After `DEADLINE`, panics with the last error.
-pub(crate) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
+pub(crate) async fn eventually<T>(description: &str, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
     // The probe may start a process. Take the cluster slot first, so that waiting for it does not count against the
     // deadline.
     take_cluster_slot();
     let end = Instant::now() + DEADLINE;
     // Back off, because most probes start a process that competes with the nodes for CPU.
-    let mut backoff = POLL;
+    let mut backoff = POLL_BACKOFF;
     loop {
         match probe().await {
             Ok(value) => return value,
-            Err(why) if Instant::now() > end => panic!("{what}: not within {DEADLINE:?}: {why}"),
+            Err(error) if Instant::now() > end => panic!("{description}: not within {DEADLINE:?}: {error}"),
             Err(_) => tokio::time::sleep(backoff.next_delay()).await,
         }
     }

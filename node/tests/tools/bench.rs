@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::support::{Timeouts, eventually, portcullis, program};
 
 /// Long enough for any of these benchmarks on a busy machine.
-const WITHIN: Duration = Duration::from_secs(150);
+const BENCH_TIMEOUT: Duration = Duration::from_secs(150);
 const ETCD: &str = "/usr/bin/etcd";
 
 /// Runs `bench` with a private `TMPDIR`, asserts that it leaves no files there, and returns its report.
@@ -36,7 +36,7 @@ async fn bench(arguments: &[&str]) -> Value {
     for (key, ms) in settings {
         command.args(["--set", &format!("{key}={ms}")]);
     }
-    let output = tokio::time::timeout(WITHIN, command.output())
+    let output = tokio::time::timeout(BENCH_TIMEOUT, command.output())
         .await
         .expect("the benchmark finishes in time")
         .unwrap();
@@ -47,12 +47,12 @@ async fn bench(arguments: &[&str]) -> Value {
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr)
     );
-    let left: Vec<_> = std::fs::read_dir(dir.path())
+    let leftovers: Vec<_> = std::fs::read_dir(dir.path())
         .unwrap()
         .flatten()
         .map(|entry| entry.path())
         .collect();
-    assert!(left.is_empty(), "{left:?}");
+    assert!(leftovers.is_empty(), "{leftovers:?}");
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
@@ -63,7 +63,7 @@ fn number(row: &Value, key: &str) -> f64 {
 }
 
 /// Asserts that a result row has the given parameters, no failures, and consistent latency percentiles.
-fn good_row(row: &Value, system: &str, mode: &str, clients: u64, batch: u64) {
+fn assert_valid_row(row: &Value, system: &str, mode: &str, clients: u64, batch: u64) {
     assert_eq!(
         (
             &row["system"],
@@ -82,7 +82,7 @@ fn good_row(row: &Value, system: &str, mode: &str, clients: u64, batch: u64) {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_named() {
+async fn commit_bench_reports_each_client_count_and_the_machine() {
     let report = bench(&[
         "commit",
         "--clients",
@@ -97,8 +97,8 @@ async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_name
     .await;
     let rows = report["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 2, "{report}");
-    good_row(&rows[0], "portcullis", "commit", 1, 1);
-    good_row(&rows[1], "portcullis", "commit", 4, 1);
+    assert_valid_row(&rows[0], "portcullis", "commit", 1, 1);
+    assert_valid_row(&rows[1], "portcullis", "commit", 4, 1);
     assert!(number(&rows[0], "server_cpu_us") > 0.0, "{report}");
     assert_eq!(report["ratios"], Value::Array(Vec::new()), "no baseline was requested");
     let machine = &report["machine"];
@@ -125,7 +125,7 @@ async fn a_standby_catches_up_over_a_slow_link_without_repeated_transfers() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn a_given_rate_is_kept_and_not_exceeded() {
+async fn commit_bench_respects_the_target_rate() {
     let report = bench(&[
         "commit",
         "--clients",
@@ -139,26 +139,26 @@ async fn a_given_rate_is_kept_and_not_exceeded() {
     ])
     .await;
     let row = &report["rows"][0];
-    good_row(row, "portcullis", "commit", 8, 1);
+    assert_valid_row(row, "portcullis", "commit", 8, 1);
     let rate = number(row, "ops_per_s");
     assert!((20.0..=45.0).contains(&rate), "{row}");
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn batches_over_a_stream_and_the_ceilings_of_this_machine_are_measured() {
+async fn stream_bench_measures_batches_and_echo_baselines() {
     let small = ["--seconds", "1", "--rounds", "1", "--warm-up", "100ms"];
     let report = bench(&[&["stream", "--window", "8", "--batch", "16", "--ceilings"][..], &small].concat()).await;
     let rows = report["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 3, "{report}");
-    good_row(&rows[0], "portcullis", "stream", 8, 16);
-    good_row(&rows[1], "echo", "echo unary", 8, 1);
-    good_row(&rows[2], "echo", "echo stream", 8, 1);
+    assert_valid_row(&rows[0], "portcullis", "stream", 8, 16);
+    assert_valid_row(&rows[1], "echo", "echo unary", 8, 1);
+    assert_valid_row(&rows[2], "echo", "echo stream", 8, 1);
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn reads_of_every_consistency_find_what_was_written_at_leader_and_follower() {
+async fn read_bench_covers_every_consistency_on_leader_and_follower() {
     let small = [
         "--clients",
         "4",
@@ -174,11 +174,11 @@ async fn reads_of_every_consistency_find_what_was_written_at_leader_and_follower
     let report = bench(&[&["read"][..], &small].concat()).await;
     let rows = report["rows"].as_array().unwrap();
     let modes: Vec<_> = rows.iter().map(|row| row["mode"].as_str().unwrap()).collect();
-    let wanted =
-        ["local", "lease", "quorum"].map(|seen| [format!("read {seen} leader"), format!("read {seen} follower")]);
-    assert_eq!(modes, wanted.concat(), "{report}");
+    let expected =
+        ["local", "lease", "quorum"].map(|level| [format!("read {level} leader"), format!("read {level} follower")]);
+    assert_eq!(modes, expected.concat(), "{report}");
     for (row, mode) in rows.iter().zip(modes) {
-        good_row(row, "portcullis", mode, 4, 1);
+        assert_valid_row(row, "portcullis", mode, 4, 1);
     }
 }
 
@@ -205,12 +205,12 @@ async fn killing_the_leader_loses_no_acknowledged_write() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn inspections_come_to_their_conclusions_at_the_rate_they_are_announced() {
+async fn inspect_bench_keeps_up_with_the_announcement_rate() {
     let report = bench(&["inspect", "--rate", "5", "--seconds", "5", "--lanes", "8"]).await;
     let rows = report["rows"].as_array().unwrap();
     assert_eq!(rows.len(), 2, "{report}");
-    good_row(&rows[0], "portcullis", "inspect", 8, 1);
-    good_row(&rows[1], "portcullis", "inspect, from record", 8, 1);
+    assert_valid_row(&rows[0], "portcullis", "inspect", 8, 1);
+    assert_valid_row(&rows[1], "portcullis", "inspect, from record", 8, 1);
     assert!(number(&rows[1], "p50_us") <= number(&rows[0], "p50_us"), "{report}");
 }
 
@@ -264,7 +264,7 @@ async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
-    for (name, written) in [
+    for (name, dir_prefix) in [
         ("audit", ".incomplete-pack-"),
         ("report", "data"),
         ("search", "data"),
@@ -275,7 +275,7 @@ async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
         command.args(["bench", name]).env("TMPDIR", dir.path());
         let mut child = command.stdout(Stdio::null()).spawn().unwrap();
         eventually("the benchmark writes its log", async || {
-            has_directory(dir.path(), written)
+            has_directory(dir.path(), dir_prefix)
                 .then_some(())
                 .ok_or_else(|| name.to_owned())
         })
@@ -288,8 +288,8 @@ async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
     }
 }
 
-fn has_directory(below: &Path, prefix: &str) -> bool {
-    let mut entries = std::fs::read_dir(below).into_iter().flatten().flatten();
+fn has_directory(root: &Path, prefix: &str) -> bool {
+    let mut entries = std::fs::read_dir(root).into_iter().flatten().flatten();
     entries.any(|entry| entry.file_name().to_string_lossy().starts_with(prefix) || has_directory(&entry.path(), prefix))
 }
 
@@ -333,8 +333,8 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
     ];
     let report = bench(&[&["commit", "--clients", "4"][..], &small].concat()).await;
     let rows = report["rows"].as_array().unwrap();
-    good_row(&rows[0], "portcullis", "commit", 4, 1);
-    good_row(&rows[1], "etcd", "commit", 4, 1);
+    assert_valid_row(&rows[0], "portcullis", "commit", 4, 1);
+    assert_valid_row(&rows[1], "etcd", "commit", 4, 1);
     let ratio = &report["ratios"][0];
     let expected = number(&rows[0], "ops_per_s") / number(&rows[1], "ops_per_s");
     assert!((number(ratio, "ops_per_s") - expected).abs() < 0.01, "{report}");
@@ -367,10 +367,10 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn without_etcd_it_is_said_how_to_get_it() {
+async fn missing_etcd_error_has_install_instructions() {
     let run = portcullis(
         &["bench", "commit", "--beside", "etcd", "--etcd", "no-such-etcd"],
-        WITHIN,
+        BENCH_TIMEOUT,
     )
     .await;
     assert_eq!(run.code, Some(1), "{run:?}");
@@ -379,8 +379,8 @@ async fn without_etcd_it_is_said_how_to_get_it() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn what_cannot_be_measured_is_refused_before_anything_is_started() {
-    for (arguments, code, says) in [
+async fn invalid_options_are_rejected_before_starting() {
+    for (arguments, code, expected) in [
         (&["failover", "--nodes", "2"][..], 1, "3 nodes or more"),
         (&["restart", "--nodes", "2"], 1, "3 nodes or more"),
         (
@@ -391,18 +391,22 @@ async fn what_cannot_be_measured_is_refused_before_anything_is_started() {
         (&["restart", "--beside", "etcd"], 2, "--beside"),
         (&["read", "--ceilings"], 2, "--ceilings"),
     ] {
-        let run = portcullis(&[&["bench"], arguments].concat(), WITHIN).await;
+        let run = portcullis(&[&["bench"], arguments].concat(), BENCH_TIMEOUT).await;
         assert_eq!(run.code, Some(code), "{run:?}");
-        assert!(run.stderr.contains(says), "{run:?}");
+        assert!(run.stderr.contains(expected), "{run:?}");
     }
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn a_folder_with_something_in_it_is_not_used() {
+async fn non_empty_directory_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("letter"), "dear").unwrap();
-    let run = portcullis(&["bench", "commit", "--dir", dir.path().to_str().unwrap()], WITHIN).await;
+    let run = portcullis(
+        &["bench", "commit", "--dir", dir.path().to_str().unwrap()],
+        BENCH_TIMEOUT,
+    )
+    .await;
     assert_eq!(run.code, Some(1), "{run:?}");
     assert!(
         run.stderr.contains("--dir") && run.stderr.contains("not empty"),
@@ -412,7 +416,7 @@ async fn a_folder_with_something_in_it_is_not_used() {
 }
 
 /// Starts a long benchmark and waits until its nodes are running. Returns the benchmark process and the nodes' PIDs.
-async fn long_measurement(dir: &TempDir) -> (tokio::process::Child, Vec<Pid>) {
+async fn start_long_benchmark(dir: &TempDir) -> (tokio::process::Child, Vec<Pid>) {
     let mut command = program();
     command
         .args(["bench", "commit", "--clients", "1", "--seconds", "600"])
@@ -436,19 +440,19 @@ fn children(parent: i32) -> Vec<Pid> {
         .collect()
 }
 
-async fn all_gone(nodes: &[Pid]) {
+async fn wait_until_exited(nodes: &[Pid]) {
     eventually("the nodes are gone", async || {
-        let left: Vec<_> = nodes.iter().filter(|pid| test_kill_process(**pid).is_ok()).collect();
-        left.is_empty().then_some(()).ok_or_else(|| format!("{left:?}"))
+        let alive: Vec<_> = nodes.iter().filter(|pid| test_kill_process(**pid).is_ok()).collect();
+        alive.is_empty().then_some(()).ok_or_else(|| format!("{alive:?}"))
     })
     .await;
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn ctrl_c_ends_a_measurement_and_leaves_neither_process_nor_file() {
+async fn sigint_stops_a_benchmark_and_leaves_no_processes_or_files() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut child, nodes) = long_measurement(&dir).await;
+    let (mut child, nodes) = start_long_benchmark(&dir).await;
     let pid = Pid::from_raw(i32::try_from(child.id().unwrap()).unwrap()).unwrap();
     kill_process(pid, Signal::INT).unwrap();
     let status = tokio::time::timeout(Duration::from_secs(30), child.wait())
@@ -456,17 +460,17 @@ async fn ctrl_c_ends_a_measurement_and_leaves_neither_process_nor_file() {
         .expect("the benchmark exits")
         .unwrap();
     assert_eq!(status.code(), Some(130));
-    all_gone(&nodes).await;
+    wait_until_exited(&nodes).await;
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn nodes_end_with_a_measurement_that_is_killed() {
+async fn nodes_exit_when_the_benchmark_is_killed() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut child, nodes) = long_measurement(&dir).await;
+    let (mut child, nodes) = start_long_benchmark(&dir).await;
     child.kill().await.unwrap();
-    all_gone(&nodes).await;
+    wait_until_exited(&nodes).await;
 }
 
 #[tokio::test]
@@ -524,7 +528,7 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn with_a_failing_lane_advice_misses_at_most_half_as_many_deadlines_as_round_robin() {
+async fn scheduler_misses_at_most_half_as_many_deadlines_as_round_robin_when_a_lane_fails() {
     let report = bench(&["schedule"]).await;
     let row = &report["results"][0];
     assert!(number(row, "missed_by_round_robin") > 300.0, "{row}");

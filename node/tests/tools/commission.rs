@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::{Demo, Finished, PROGRAM, portcullis};
+use crate::support::{CommandOutput, Demo, PROGRAM, portcullis};
 
-const WITHIN: Duration = Duration::from_secs(900);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 const PAGE: &str = include_str!("../../../docs/commissioning.md");
 
-async fn run(arguments: &[&str]) -> Finished {
-    portcullis(arguments, WITHIN).await
+async fn run(arguments: &[&str]) -> CommandOutput {
+    portcullis(arguments, COMMAND_TIMEOUT).await
 }
 
-fn read(file: &Path) -> Value {
+fn read_json(file: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
 }
 
@@ -31,7 +31,7 @@ fn script() -> String {
 
 #[tokio::test]
 #[ignore = "slow: models"]
-async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_as_stated() {
+async fn documented_procedure_activates_a_policy_with_the_reported_hold_rate() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = "--nodes 1 --lanes 1 --containers 1";
     assert!(PAGE.contains(&format!("portcullis demo {arguments}\n")));
@@ -45,10 +45,10 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
         .env("PORTCULLIS_DEVICE_KEY", demo.dir.join("keys"))
         .kill_on_drop(true)
         .output();
-    let ran = tokio::time::timeout(WITHIN, shell).await.unwrap().unwrap();
-    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    let output = tokio::time::timeout(COMMAND_TIMEOUT, shell).await.unwrap().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let [report, second, rollout, search] = ["result/report", "second/report", "policy-rollout", "inspection-search"]
-        .map(|name| read(&folder.path().join(format!("{name}.json"))));
+        .map(|name| read_json(&folder.path().join(format!("{name}.json"))));
 
     let stated = &report["hold_rate"];
     assert_eq!((&stated["count"], &stated["of"]), (&json!(3), &json!(30)), "{report}");
@@ -78,7 +78,7 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
     assert!(page.contains("of projected threats found in laden containers") && page.contains("Before: commissioned"));
     assert_eq!(rollout["rollout"]["state"], "running", "{rollout}");
     let tiers = search["results"].as_array().unwrap().iter();
-    let tiers = Vec::from_iter(tiers.map(|one| one["inspection"]["conclusion"]["tier"].as_str().unwrap()));
+    let tiers = Vec::from_iter(tiers.map(|item| item["inspection"]["conclusion"]["tier"].as_str().unwrap()));
     let held = tiers.iter().filter(|tier| **tier != "release").count() as f64 / tiers.len() as f64;
     let interval = stated["low"].as_f64().unwrap()..=stated["high"].as_f64().unwrap();
     assert!(
@@ -86,12 +86,12 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
         "{tiers:?} against {stated}"
     );
 
-    let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.good();
+    let policies = run(&["policy", "ls", "--endpoint", &demo.endpoints[0]]).await.ok_json();
     assert_eq!(policies["policies"][0]["name"], "commissioned", "{policies}");
     assert!(second["image_model"]["scans"].as_u64() >= Some(30), "{second}");
     for report in [report, second] {
         let families = report["thresholds"].as_array().unwrap();
-        let nuclear = families.iter().find(|one| one["family"] == "nuclear").unwrap();
+        let nuclear = families.iter().find(|item| item["family"] == "nuclear").unwrap();
         assert_eq!(nuclear["before"], nuclear["after"]);
     }
     demo.interrupt().await;
@@ -99,15 +99,18 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
 
 #[tokio::test]
 #[ignore = "slow: models"]
-async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
+async fn insufficient_training_data_is_rejected_or_only_evaluated() {
     let folder = tempfile::tempdir().unwrap();
     let [site, out] = ["site", "out"].map(|name| folder.path().join(name));
     let (from, to) = (site.to_str().unwrap(), out.to_str().unwrap());
-    run(&["sample-site", "--to", from, "--containers", "24"]).await.good();
-    let commission =
-        async |more: &[&str]| run(&[&["commission", "--quick", "--from", from, "--to", to], more].concat()).await;
-    let refused = async |more: &[&str], cause: &str| {
-        let finished = commission(more).await;
+    run(&["sample-site", "--to", from, "--containers", "24"])
+        .await
+        .ok_json();
+    let commission = async |extra_args: &[&str]| {
+        run(&[&["commission", "--quick", "--from", from, "--to", to], extra_args].concat()).await
+    };
+    let refused = async |extra_args: &[&str], cause: &str| {
+        let finished = commission(extra_args).await;
         assert!(
             finished.code == Some(1) && finished.stderr.contains(cause),
             "{finished:?}"
@@ -118,7 +121,7 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
             "nothing is left behind"
         );
     };
-    let with = |extension: &str| {
+    let files_with_extension = |extension: &str| {
         let files = std::fs::read_dir(&site).unwrap().map(|entry| entry.unwrap().path());
         let mut files = Vec::from_iter(files.filter(|file| file.extension().unwrap() == extension));
         files.sort();
@@ -126,11 +129,11 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
     };
     refused(&["--hold-rate", "1"], "needs at least 100 compliant scans").await;
 
-    let scans = with("jpg");
+    let scans = files_with_extension("jpg");
     scans[1..].iter().for_each(|file| std::fs::remove_file(file).unwrap());
     std::fs::copy(&scans[0], site.join("copy.jpg")).unwrap();
     std::fs::write(site.join("<b>broken.png"), "no image").unwrap();
-    let passes = with("n42");
+    let passes = files_with_extension("n42");
     let quiet = Vec::from_iter(passes.iter().map(|file| std::fs::read_to_string(file).unwrap()));
     for (file, xml) in passes.iter().zip(&quiet) {
         let (background, pass) = xml.split_once("Foreground").unwrap();
@@ -146,7 +149,7 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
         .iter()
         .zip(&quiet)
         .for_each(|(file, xml)| std::fs::write(file, xml).unwrap());
-    let report = commission(&[]).await.good();
+    let report = commission(&[]).await.ok_json();
     assert_eq!(report["image_model"], Value::Null);
     assert_eq!(report["data"]["duplicates"][0]["file"], "copy.jpg");
     assert_eq!(report["data"]["unreadable"][0]["file"], "<b>broken.png");
@@ -162,7 +165,7 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
 
 #[tokio::test]
 #[ignore = "slow: models"]
-async fn outcomes_cannot_be_weighed_by_another_image_model() {
+async fn policy_learn_rejects_outcomes_combined_with_an_image_model() {
     let finished = run(&["policy", "learn", "--outcomes", "a.jsonl", "--image-model", "a.model"]).await;
     assert!(
         finished.code == Some(2) && finished.stderr.contains("portcullis commission"),

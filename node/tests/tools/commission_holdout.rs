@@ -9,7 +9,7 @@ use crate::support::{portcullis, test_data};
 
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 /// File names end in a counter. A larger gap between consecutive counters starts a new shipment.
-const SHIPMENT_STEP: u32 = 16;
+const MAX_COUNTER_GAP: u32 = 16;
 
 /// Copies the scans of the selected shipments to `to`, and adds a shipment column to their labels.
 fn subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
@@ -21,7 +21,7 @@ fn subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
     for row in rows {
         let (name, _) = row.split_once(".jpg").unwrap();
         let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
-        shipment += u32::from(last.abs_diff(counter) > SHIPMENT_STEP);
+        shipment += u32::from(last.abs_diff(counter) > MAX_COUNTER_GAP);
         last = counter;
         if is_selected(shipment) {
             let file = format!("{name}.jpg");
@@ -48,10 +48,10 @@ async fn unseen_shipments_are_held_no_more_often_than_the_report_allows() {
 
     let report = portcullis(&["commission", "--quick", "--from", training, "--to", result], TIMEOUT)
         .await
-        .good();
+        .ok_json();
     let evaluation = portcullis(&["evaluate", "recorded", unseen, "--policy", policy], TIMEOUT)
         .await
-        .good();
+        .ok_json();
     let files = evaluation["files"].as_array().unwrap();
     let held = files.iter().filter(|file| file["held"] == true).count();
     let stated = &report["hold_rate"];

@@ -11,20 +11,20 @@ use serde_json::Value;
 use crate::support::{Demo, Timeouts, portcullis, portcullis_with};
 
 /// Longer than a demo of this size takes on a busy machine.
-const WITHIN: Duration = Duration::from_secs(110);
+const DEMO_TIMEOUT: Duration = Duration::from_secs(110);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
-async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_killed_or_a_lanes_host_is_paused() {
+async fn leader_crash_and_paused_lane_host_do_not_change_conclusions() {
     // One demo at a time: the test holds one cluster slot.
-    let (plain, _) = demo(None).await;
+    let (baseline, _) = demo(None).await;
     let killed = drill("kill-leader@40", |_| true).await;
     // In about one run in ten, the paused node has no command in flight and nothing is fenced, so retry.
     let paused = drill("pause-lane-host@40", |report| {
         report["fenced_commands"].as_u64() > Some(0)
     })
     .await;
-    for report in [&plain].into_iter().chain(&killed).chain(&paused) {
+    for report in [&baseline].into_iter().chain(&killed).chain(&paused) {
         let containers = &report["containers"];
         assert_eq!(
             (&containers["announced"], &containers["concluded"]),
@@ -47,7 +47,7 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
         assert_eq!(by_tier.values().filter_map(Value::as_u64).sum::<u64>(), 320, "{report}");
         assert_eq!(report["decisions_sha256"].as_str().unwrap().len(), 64);
         assert_eq!(
-            report["decisions_sha256"], plain["decisions_sha256"],
+            report["decisions_sha256"], baseline["decisions_sha256"],
             "the same seed gives the same decisions: {report}"
         );
         assert!(
@@ -66,7 +66,9 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     let line = "demo --scan-budget 30 --containers 200 --lanes 16 --sensors basic --speed 200 --tls --until-done";
     let mut arguments: Vec<&str> = line.split(' ').collect();
     arguments.extend(["--port", "0", "--dir", dir.path().to_str().unwrap(), "-o", "json"]);
-    let report = portcullis_with(Timeouts::Long, &arguments, WITHIN).await.good();
+    let report = portcullis_with(Timeouts::Long, &arguments, DEMO_TIMEOUT)
+        .await
+        .ok_json();
     let count = |pointer: &str| report.pointer(pointer).and_then(Value::as_u64).unwrap();
     let sum = |values: &mut dyn Iterator<Item = &Value>| values.filter_map(Value::as_u64).sum::<u64>();
     let selection = &report["selection"];
@@ -90,13 +92,13 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
 
 /// Reruns the demo until the fault has run as a passing drill and some report satisfies `accept`. Returns the reports
 /// of all attempts, because the invariants must hold in each.
-async fn drill(fault: &str, wanted: impl Fn(&Value) -> bool) -> Vec<Value> {
+async fn drill(fault: &str, accept: impl Fn(&Value) -> bool) -> Vec<Value> {
     let (mut reports, mut any_passed) = (Vec::new(), false);
     for _ in 0..4 {
         let (report, passed) = demo(Some(fault)).await;
         any_passed |= passed;
         reports.push(report);
-        if any_passed && reports.iter().any(&wanted) {
+        if any_passed && reports.iter().any(&accept) {
             return reports;
         }
     }
@@ -129,10 +131,10 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
     arguments.extend(fault.into_iter().flat_map(|fault| ["--fault", fault]));
     let finished = match fault {
         // The demo's own timeouts are short.
-        Some(_) => portcullis(&arguments, WITHIN).await,
-        None => portcullis_with(Timeouts::Long, &arguments, WITHIN).await,
+        Some(_) => portcullis(&arguments, DEMO_TIMEOUT).await,
+        None => portcullis_with(Timeouts::Long, &arguments, DEMO_TIMEOUT).await,
     };
-    let report = finished.good();
+    let report = finished.ok_json();
     let passed = finished.stderr.contains("drill passed");
     // On a busy machine the failure detector may suspect a node just then. The cluster then refuses the drill, and the
     // demo injects the fault with a signal instead.
@@ -144,29 +146,29 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
-async fn every_detector_gives_evidence_of_raw_readings_and_the_case_file_explains_it() {
+async fn every_detector_contributes_evidence_to_the_explanation() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "2", "--containers", "6", "--speed", "40"]).await;
     let endpoint = demo.endpoints[0].clone();
-    let deadline = tokio::time::Instant::now() + WITHIN;
+    let deadline = tokio::time::Instant::now() + DEMO_TIMEOUT;
     let container = loop {
         let arguments = ["inspection", "ls", "--endpoint", &endpoint, "-o", "json"];
-        let listed = portcullis(&arguments, WITHIN).await.good();
+        let listed = portcullis(&arguments, DEMO_TIMEOUT).await.ok_json();
         let all = listed["inspections"].as_array().unwrap();
-        let concluded = all.iter().find(|one| !one["conclusion"].is_null());
-        if let Some(one) = concluded {
-            break one["equipment_id"].as_str().unwrap().to_owned();
+        let concluded = all.iter().find(|item| !item["conclusion"].is_null());
+        if let Some(item) = concluded {
+            break item["equipment_id"].as_str().unwrap().to_owned();
         }
         assert!(tokio::time::Instant::now() < deadline, "{listed}");
         tokio::time::sleep(Duration::from_millis(200)).await;
     };
     let arguments = ["inspection", "show", &container, "--endpoint", &endpoint, "-o", "json"];
-    let shown = portcullis(&arguments, WITHIN).await.good();
+    let shown = portcullis(&arguments, DEMO_TIMEOUT).await.ok_json();
     let inspection = &shown["inspection"];
     let evidence = inspection["evidence"].as_array().unwrap();
-    let mut seen: Vec<&str> = evidence.iter().map(|one| one["modality"].as_str().unwrap()).collect();
-    seen.sort_unstable();
-    seen.dedup();
+    let mut modalities: Vec<&str> = evidence.iter().map(|item| item["modality"].as_str().unwrap()).collect();
+    modalities.sort_unstable();
+    modalities.dedup();
     let all = [
         "magnetometer",
         "manifest",
@@ -177,10 +179,10 @@ async fn every_detector_gives_evidence_of_raw_readings_and_the_case_file_explain
         "trace",
         "weighbridge",
     ];
-    assert_eq!(seen, all, "{inspection}");
+    assert_eq!(modalities, all, "{inspection}");
     let interpreters: Vec<&str> = evidence
         .iter()
-        .map(|one| one["interpreter"].as_str().unwrap())
+        .map(|item| item["interpreter"].as_str().unwrap())
         .collect();
     assert!(interpreters.contains(&"radiation-spectral/3"), "{interpreters:?}");
     let explanation = &inspection["explanation"];
@@ -190,13 +192,13 @@ async fn every_detector_gives_evidence_of_raw_readings_and_the_case_file_explain
         "{explanation}"
     );
     assert_eq!(shown["sums_add_up"], true);
-    let (ended, _) = demo.interrupt().await;
-    assert!(ended.success(), "{ended}");
+    let (exit_status, _) = demo.interrupt().await;
+    assert!(exit_status.success(), "{exit_status}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
-async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind() {
+async fn demo_locks_its_directory_and_sigint_stops_all_nodes() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "1", "--nodes", "3"]).await;
     assert_eq!(demo.endpoints.len(), 3);
@@ -221,11 +223,11 @@ async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind()
         Duration::from_secs(15),
     )
     .await;
-    assert_eq!(status.good()["health"], "healthy", "the first demo is unaffected");
+    assert_eq!(status.ok_json()["health"], "healthy", "the first demo is unaffected");
 
     let endpoints = demo.endpoints.clone();
-    let (ended, printed) = demo.interrupt().await;
-    assert!(ended.success(), "{ended}");
+    let (exit_status, printed) = demo.interrupt().await;
+    assert!(exit_status.success(), "{exit_status}");
     assert_eq!(printed, "", "without --until-done there is nothing to report");
     for endpoint in endpoints {
         let address = endpoint.trim_start_matches("http://");

@@ -8,18 +8,18 @@ use tokio::process::Command;
 use crate::support::{DEADLINE, Demo, eventually, portcullis};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 
 async fn run(demo: &Demo, arguments: &[&str]) -> Value {
     let arguments = [arguments, &["--endpoint", &demo.endpoints[0], "-o", "json"]].concat();
-    portcullis(&arguments, DEADLINE).await.good()
+    portcullis(&arguments, DEADLINE).await.ok_json()
 }
 
-async fn until(demo: &Demo, container: &str, stage: &str, scans: usize) {
+async fn wait_for_stage(demo: &Demo, container: &str, stage: &str, scans: usize) {
     eventually(&format!("{container} is {stage}"), async || {
         let case = run(demo, &["inspection", "show", container]).await["inspection"].take();
-        let holds = case["stage"] == stage && case["scans"].as_array().map_or(0, Vec::len) == scans;
-        holds
+        let reached = case["stage"] == stage && case["scans"].as_array().map_or(0, Vec::len) == scans;
+        reached
             .then_some(())
             .ok_or_else(|| format!("{} {}", case["stage"], case["scans"]))
     })
@@ -28,7 +28,7 @@ async fn until(demo: &Demo, container: &str, stage: &str, scans: usize) {
 
 #[tokio::test]
 #[ignore = "slow: scanners"]
-async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copied_file_opens_a_case() {
+async fn demo_screens_scans_from_http_lane_replay_and_watched_directory() {
     if Command::new("curl").arg("--version").output().await.is_err() {
         return Missing::Program("curl").skip("the manual's request needs it");
     }
@@ -52,8 +52,11 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
         .output()
         .await
         .unwrap();
-    assert!(String::from_utf8_lossy(&response.stdout).contains(BOX), "{response:?}");
-    until(&demo, BOX, "under_review", 1).await;
+    assert!(
+        String::from_utf8_lossy(&response.stdout).contains(CONTAINER),
+        "{response:?}"
+    );
+    wait_for_stage(&demo, CONTAINER, "under_review", 1).await;
     // Use two analysts, because the policy sends some images for a second reading.
     for analyst in ["ida", "ivo"] {
         run(&demo, &["images", "start", "--principal", analyst]).await;
@@ -76,48 +79,48 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
                 .await;
             }
         }
-        let stage = run(&demo, &["show", BOX]).await["inspection"]["stage"].take();
+        let stage = run(&demo, &["show", CONTAINER]).await["inspection"]["stage"].take();
         (stage == "released").then_some(()).ok_or(stage.to_string())
     })
     .await;
 
     let keys = demo.dir.join("keys");
-    let replay = ["lane", "replay", "--lane", "2", "--container", BOX, "--fast"];
+    let replay = ["lane", "replay", "--lane", "2", "--container", CONTAINER, "--fast"];
     run(
         &demo,
         &[&replay[..], &["--image", &hidden, "--key", keys.to_str().unwrap()]].concat(),
     )
     .await;
-    until(&demo, BOX, "held", 2).await;
+    wait_for_stage(&demo, CONTAINER, "held", 2).await;
     eventually("the search has the later scan's tier", async || {
-        let found = run(&demo, &["inspection", "search", BOX, "--tier", "exam"])
+        let found = run(&demo, &["inspection", "search", CONTAINER, "--tier", "exam"])
             .await
             .to_string();
         found.contains(r#""proposed_tier":"exam""#).then_some(()).ok_or(found)
     })
     .await;
 
-    let line = demo.line("scanner's record into ").await;
+    let line = demo.wait_for_line("scanner's record into ").await;
     let (_, folder) = line.split_once(" into ").unwrap();
     std::fs::copy(&hidden, format!("{folder}/CSQU3054383.png")).unwrap();
-    demo.line("CSQU3054383.png is CSQU3054383: http").await;
-    until(&demo, "CSQU3054383", "held", 1).await;
+    demo.wait_for_line("CSQU3054383.png is CSQU3054383: http").await;
+    wait_for_stage(&demo, "CSQU3054383", "held", 1).await;
     demo.interrupt().await;
 }
 
 #[tokio::test]
 #[ignore = "slow: scanners"]
-async fn the_endless_demo_decides_on_the_files_of_three_installed_devices() {
+async fn continuous_demo_joins_files_from_three_devices_into_one_case() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--nodes", "1", "--lanes", "1"]).await;
-    let line = demo.line("that write files into ").await;
+    let line = demo.wait_for_line("that write files into ").await;
     let images = std::path::Path::new(line.split_once(" into ").unwrap().1.trim()).join("x-ray");
     let image = eventually("a truck has been scanned", async || {
         std::fs::read_dir(&images).unwrap().next().ok_or(String::new())
     });
     let name = image.await.unwrap().file_name().into_string().unwrap();
     let case = eventually("its container is decided", async || {
-        let case = run(&demo, &["inspection", "show", &name[..BOX.len()]]).await["inspection"].take();
+        let case = run(&demo, &["inspection", "show", &name[..CONTAINER.len()]]).await["inspection"].take();
         let is_decided = case["conclusion"].is_object() && case["scans"][2].is_object();
         is_decided.then(|| case.clone()).ok_or(case.to_string())
     })

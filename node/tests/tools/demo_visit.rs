@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use portcullis_client::call;
 use portcullis_client::channel::endpoint;
-use portcullis_client::identity::{Speaker, connect_as};
+use portcullis_client::identity::{Credentials, connect_as};
 use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::judge_practice_response::Outcome;
@@ -15,42 +15,42 @@ use serde_json::Value;
 use tonic::Code;
 use tonic::transport::Channel;
 
-use crate::support::{DEADLINE, Demo, Finished, eventually, portcullis};
+use crate::support::{CommandOutput, DEADLINE, Demo, eventually, portcullis};
 
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
 
 /// Runs a command with the certificate of `user`, or without a certificate if `user` is empty.
-async fn run(demo: &Demo, who: &str, line: &str) -> Finished {
-    let identity = format!("{}/certificates/person-{who}.pem", demo.dir.display());
+async fn run(demo: &Demo, user: &str, line: &str) -> CommandOutput {
+    let identity = format!("{}/certificates/person-{user}.pem", demo.dir.display());
     let line = line.split(' ').map(|word| {
         word.replace("SAMPLES", SAMPLES)
             .replace("DEMO", demo.dir.to_str().unwrap())
     });
     let line = Vec::from_iter(line);
-    let mut words = Vec::from_iter(
+    let mut args = Vec::from_iter(
         line.iter()
             .map(String::as_str)
             .chain(["--endpoint", &demo.endpoints[0]]),
     );
-    if !who.is_empty() {
-        words.extend(["--identity", &identity]);
+    if !user.is_empty() {
+        args.extend(["--identity", &identity]);
     }
-    portcullis(&words, 3 * DEADLINE).await
+    portcullis(&args, 3 * DEADLINE).await
 }
 
 /// Retries a command until its JSON output has a value at `pointer`, and returns that value.
-async fn first(demo: &Demo, who: &str, line: &str, pointer: &str) -> Value {
+async fn wait_for_value(demo: &Demo, user: &str, line: &str, pointer: &str) -> Value {
     eventually(line, async || {
-        let done = run(demo, who, line).await;
-        let json: Value = serde_json::from_str(&done.stdout).unwrap_or_default();
-        json.pointer(pointer).cloned().ok_or(format!("{done:?}"))
+        let output = run(demo, user, line).await;
+        let json: Value = serde_json::from_str(&output.stdout).unwrap_or_default();
+        json.pointer(pointer).cloned().ok_or(format!("{output:?}"))
     })
     .await
 }
 
-async fn connect(demo: &Demo, who: &str) -> Channel {
-    let file = demo.dir.join(format!("certificates/person-{who}.pem"));
-    let Speaker::Certificate(identity) = Speaker::read(&file).unwrap() else {
+async fn connect(demo: &Demo, user: &str) -> Channel {
+    let file = demo.dir.join(format!("certificates/person-{user}.pem"));
+    let Credentials::Certificate(identity) = Credentials::read(&file).unwrap() else {
         panic!("expected a certificate")
     };
     connect_as(&endpoint(&demo.endpoints[0]).unwrap(), identity)
@@ -75,20 +75,20 @@ async fn image(channel: &Channel, exercise: &str, original: bool) -> Result<Vec<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
-async fn the_past_has_goods_images_and_verdicts_and_analysts_practise_only_on_its_cleared_scans() {
+async fn history_is_populated_and_practice_uses_only_cleared_scans() {
     let dir = tempfile::tempdir().unwrap();
     let options = "--nodes 1 --lanes 1 --containers 1 --history 12 --tls";
     let demo = Demo::start(dir.path(), &Vec::from_iter(options.split(' '))).await;
-    demo.line("starting   simulating 12 days").await;
-    let bananas = first(&demo, "officer-2", "search bananas", "/results/0").await;
+    demo.wait_for_line("starting   simulating 12 days").await;
+    let bananas = wait_for_value(&demo, "officer-2", "search bananas", "/results/0").await;
     assert!(bananas["hs_code"].as_str().unwrap().starts_with("0803"), "{bananas}");
-    let finds = first(&demo, "officer-2", "search --found", "/results").await;
+    let finds = wait_for_value(&demo, "officer-2", "search --found", "/results").await;
     let finds = Vec::from_iter(
         finds
             .as_array()
             .unwrap()
             .iter()
-            .map(|one| one["inspection"]["number"].as_u64().unwrap()),
+            .map(|result| result["inspection"]["number"].as_u64().unwrap()),
     );
     for find in &finds {
         let saved = run(
@@ -97,12 +97,12 @@ async fn the_past_has_goods_images_and_verdicts_and_analysts_practise_only_on_it
             &format!("inspection readings {find} --to DEMO/{find}"),
         )
         .await
-        .good();
+        .ok_json();
         assert_eq!(saved["saved"].as_array().unwrap().len(), 1, "{saved}");
     }
     let report = run(&demo, "officer-2", "report analysts -o csv").await;
     assert!(report.stdout.contains("analyst_volume,image-analyst-3"), "{report:?}");
-    run(&demo, "operator", "cluster wait --timeout 60s").await.good();
+    run(&demo, "operator", "cluster wait --timeout 60s").await.ok_json();
     let me = run(&demo, "image-analyst-1", "whoami -o table").await.stdout;
     assert!(me.contains("person/image-analyst-1\nroles  image-analyst"), "{me}");
 
@@ -150,7 +150,7 @@ async fn the_past_has_goods_images_and_verdicts_and_analysts_practise_only_on_it
         "access grant person/operator image-analyst --terminal T2 --reason test",
     )
     .await
-    .good();
+    .ok_json();
     assert_eq!(image(&other, &exercise, true).await.err(), Some(Code::NotFound));
     let drawn = call(&other, &pb::DrawPracticeRequest {}, DEADLINE).await;
     assert_eq!(drawn.unwrap_err().code(), Code::NotFound);
@@ -159,17 +159,17 @@ async fn the_past_has_goods_images_and_verdicts_and_analysts_practise_only_on_it
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: demo"]
-async fn scans_wait_to_be_read_an_own_scan_is_judged_alone_and_a_drill_has_all_sensors_required() {
+async fn demo_supports_user_scans_image_review_and_a_detector_drill() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "3", "--containers", "20"]).await;
     run(&demo, "", "announce --declaration SAMPLES/declaration.xml")
         .await
-        .good();
+        .ok_json();
     let replay = "lane replay --lane 4 --container MSKU1234565 --image SAMPLES/honest.png --fast --key DEMO/keys";
-    let own = run(&demo, "", replay).await.good()["inspection"].take();
-    assert_eq!(own["stage"], "released", "{}", own["headline"]);
+    let replayed = run(&demo, "", replay).await.ok_json()["inspection"].take();
+    assert_eq!(replayed["stage"], "released", "{}", replayed["headline"]);
 
-    let hit = first(&demo, "", "hits", "/inspections/0/hits/0").await;
+    let hit = wait_for_value(&demo, "", "hits", "/inspections/0/hits/0").await;
     assert_eq!(hit["declared_address"], "Alkenkade 48, Rotterdam");
     assert_eq!(hit["declared_identifiers"][0], "NL900482716");
     assert!(
@@ -179,27 +179,29 @@ async fn scans_wait_to_be_read_an_own_scan_is_judged_alone_and_a_drill_has_all_s
         "{hit}"
     );
 
-    let radioactive = first(&demo, "", "search Co-60 --outcome held", "/results/0/inspection/number").await;
+    let radioactive = wait_for_value(&demo, "", "search Co-60 --outcome held", "/results/0/inspection/number").await;
     let shown = run(&demo, "", &format!("show {radioactive} -o table")).await.stdout;
     assert!(
         shown.contains("Closed by: two officers") && shown.lines().count() < 45,
         "{shown}"
     );
 
-    run(&demo, "", &format!("reserve {radioactive}")).await.good();
-    let mine = run(&demo, "", "queue --mine").await.good()["cases"].take();
+    run(&demo, "", &format!("reserve {radioactive}")).await.ok_json();
+    let mine = run(&demo, "", "queue --mine").await.ok_json()["cases"].take();
     assert!(
         mine[0]["inspection"]["number"] == radioactive && mine[1].is_null(),
         "{mine}"
     );
-    let late = run(&demo, "", "queue --overdue").await.good();
+    let late = run(&demo, "", "queue --overdue").await.ok_json();
     assert_eq!(late["late"], late["cases"].as_array().unwrap().len());
 
-    run(&demo, "", "images start").await.good();
-    let review = first(&demo, "", "images next", "/work/tasks/0/review").await;
-    run(&demo, "", &format!("images verdict {review} clear")).await.good();
+    run(&demo, "", "images start").await.ok_json();
+    let review = wait_for_value(&demo, "", "images next", "/work/tasks/0/review").await;
+    run(&demo, "", &format!("images verdict {review} clear"))
+        .await
+        .ok_json();
 
-    run(&demo, "", "drill run detector-silent").await.good();
-    demo.line("all their sensors are required").await;
+    run(&demo, "", "drill run detector-silent").await.ok_json();
+    demo.wait_for_line("all their sensors are required").await;
     demo.interrupt().await;
 }

@@ -12,14 +12,14 @@ use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::rebuilding::{advance, open};
-use portcullis_domain::rescan::worth_another;
-use portcullis_learning::screening::{Given, Screening, screen};
+use portcullis_domain::rescan::recommend_rescan;
+use portcullis_learning::screening::{Screening, ScreeningInput, screen};
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 use portcullis_wire::audience::Audience;
 use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
 
-const NO: InspectionNo = InspectionNo(1);
+const INSPECTION: InspectionNo = InspectionNo(1);
 
 fn leaf(number: u64, event: Event) -> Leaf {
     Leaf {
@@ -34,56 +34,61 @@ fn leaf(number: u64, event: Event) -> Leaf {
     }
 }
 
-fn then(case: &Inspection, event: Event) -> Inspection {
+fn with_event(case: &Inspection, event: Event) -> Inspection {
     let (mut case, number) = (case.clone(), case.version.0 + 1);
     advance(&mut case, EntryNo(number), leaf(number, event));
     case
 }
 
 /// Screens a visit with every detector, and from above too if the policy orders a rescan.
-fn concluded(policy: &Policy, models: &LearnedModels, source: &ReadingSource, visit: &Visit) -> Inspection {
-    let readings = |modality| (modality, source.readings(modality, visit).map(|(_, one)| one).collect());
-    let mut given = Given {
+fn screen_visit(policy: &Policy, models: &LearnedModels, source: &ReadingSource, visit: &Visit) -> Inspection {
+    let readings = |modality| {
+        (
+            modality,
+            source.readings(modality, visit).map(|(_, content)| content).collect(),
+        )
+    };
+    let mut given = ScreeningInput {
         equipment: Some(visit.equipment.clone()),
         manifest: Manifest::clone(&visit.announcement.manifest),
         declared: true,
         sensors: Outfit::Full.modalities().iter().copied().map(readings).collect(),
     };
     let announced = Event::Announced {
-        inspection: NO,
+        inspection: INSPECTION,
         announcement: visit.announcement.clone(),
         findings: Vec::new(),
     };
     let case = open(EntryNo(1), leaf(1, announced)).unwrap();
     let mut screened = screen(policy, models, &given, Timestamp::ZERO);
     let first = Vec::from_iter(&screened.evidence);
-    if worth_another(policy, &case.as_case(&first, Timestamp::ZERO, &[]), &screened.verdict).is_some() {
+    if recommend_rescan(policy, &case.as_case(&first, Timestamp::ZERO, &[]), &screened.verdict).is_some() {
         given.sensors.push(readings(Modality::RadiographyAbove));
         screened = screen(policy, models, &given, Timestamp::ZERO);
     }
     let Screening { evidence, verdict, .. } = screened;
     let conclusion = Event::Concluded {
-        inspection: NO,
+        inspection: INSPECTION,
         equipment: visit.equipment.clone(),
         policy: policy.digest(),
         evidence: (0..).take(evidence.len()).collect(),
         verdict,
     };
     let recorded = Event::EvidenceRecorded {
-        inspection: NO,
+        inspection: INSPECTION,
         pass: PassNo(1),
         evidence,
         completes_pass: true,
     };
-    then(&then(&case, recorded), conclusion)
+    with_event(&with_event(&case, recorded), conclusion)
 }
 
 /// Returns the case as concluded and after each possible officer action, paired with the expected status text.
-fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
-    let (inspection, equipment) = (NO, case.equipment.clone());
+fn later_states(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
+    let (inspection, equipment) = (INSPECTION, case.equipment.clone());
     let ruled = |case: &Inspection, ruling| {
         let (equipment, reason) = (equipment.clone(), "seen".to_owned());
-        then(
+        with_event(
             case,
             Event::Adjudicated {
                 inspection,
@@ -94,7 +99,7 @@ fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
         )
     };
     let hold = Event::HoldPlaced {
-        inspection: Some(NO),
+        inspection: Some(INSPECTION),
         equipment: equipment.clone(),
         note: Digest::of(b"tip-off"),
     };
@@ -108,9 +113,9 @@ fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
     let seized = ruled(&held, Ruling::Seize);
     vec![
         (case.clone(), status),
-        (then(case, hold), "On hold."),
+        (with_event(case, hold), "On hold."),
         (
-            then(
+            with_event(
                 &seized,
                 Event::Departed {
                     inspection,
@@ -121,7 +126,10 @@ fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
         ),
         (seized, "Seized."),
         (held, "Held for examination."),
-        (then(&released, Event::Departed { inspection, equipment }), "Departed."),
+        (
+            with_event(&released, Event::Departed { inspection, equipment }),
+            "Departed.",
+        ),
         (released, "Released by an officer."),
     ]
 }
@@ -184,9 +192,9 @@ fn check(seed: u64, cases: u32) -> Tally {
             break;
         }
         tally.containers += 1;
-        let case = concluded(&policy, &models, &source, visit);
+        let case = screen_visit(&policy, &models, &source, visit);
         let tier = case.conclusion.as_ref().unwrap().verdict.tier;
-        for (case, status) in courses(&case, tier) {
+        for (case, status) in later_states(&case, tier) {
             let (page, shown) = shown(&case);
             let headline = shown.headline.unwrap();
             assert_eq!(headline.sentence, format!("{status} {}", headline.reason));
@@ -208,17 +216,17 @@ fn check(seed: u64, cases: u32) -> Tally {
         let largest = sum
             .contributions
             .iter()
-            .max_by_key(|one| one.adds_milli_decibans)
+            .max_by_key(|item| item.adds_milli_decibans)
             .unwrap();
         // The base rate alone can be above a threshold that a rescan has lowered.
         let largest = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
         // The headline may cite a finding that adds at least 3 dB instead of a larger contribution that has no finding.
-        let stands_in = headline.decisive.as_ref().is_some_and(|named| {
-            let mut own = sum.contributions.iter().filter(|one| one.modality == named.modality);
-            named.finding.is_some() && own.any(|one| one.adds_milli_decibans >= 3_000)
+        let cites_finding = headline.decisive.as_ref().is_some_and(|named| {
+            let mut matching = sum.contributions.iter().filter(|item| item.modality == named.modality);
+            named.finding.is_some() && matching.any(|item| item.adds_milli_decibans >= 3_000)
         });
-        let named = headline.decisive.as_ref().map(|one| one.modality);
-        assert!(named == largest || stands_in, "{}", headline.sentence);
+        let named = headline.decisive.as_ref().map(|item| item.modality);
+        assert!(named == largest || cites_finding, "{}", headline.sentence);
         tally.by_score += 1;
 
         let Some(decisive) = headline.decisive else { continue };
@@ -234,9 +242,9 @@ fn check(seed: u64, cases: u32) -> Tally {
         let image = shown
             .evidence
             .iter()
-            .find(|one| one.modality == decisive.modality)
+            .find(|item| item.modality == decisive.modality)
             .unwrap();
-        let mut marks = image.findings.iter().filter_map(|one| one.finding.as_ref()?.place);
+        let mut marks = image.findings.iter().filter_map(|item| item.finding.as_ref()?.place);
         let place = decisive
             .finding
             .and_then(|finding| finding.place)

@@ -12,37 +12,37 @@ use tokio::process::Command;
 
 use crate::support::{PROGRAM, eventually};
 
-fn deploy(file: &str) -> PathBuf {
+fn deploy_path(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
 }
 
 /// Runs a command and returns its stdout. On failure, the error includes both stdout and stderr.
 async fn run(command: &mut Command) -> Result<String, String> {
-    let ended = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
-    let ended = ended.map_err(|error| format!("{command:?}: {error}"))?;
-    let told = String::from_utf8_lossy(&ended.stdout).trim().to_owned();
-    match ended.status.success() {
-        true => Ok(told),
+    let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
+    let output = output.map_err(|error| format!("{command:?}: {error}"))?;
+    let stdout = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    match output.status.success() {
+        true => Ok(stdout),
         false => Err(format!(
-            "{command:?}: {told} {}",
-            String::from_utf8_lossy(&ended.stderr)
+            "{command:?}: {stdout} {}",
+            String::from_utf8_lossy(&output.stderr)
         )),
     }
 }
 
 /// A cluster started from `deploy/compose`.
 #[derive(Clone)]
-struct Composed {
+struct ComposeCluster {
     compose: &'static [&'static str],
     project: String,
     image: String,
 }
 
-impl Composed {
+impl ComposeCluster {
     async fn new(project: String, image: String) -> Self {
-        let alone = run(Command::new("docker-compose").arg("version")).await.is_ok();
+        let has_standalone_compose = run(Command::new("docker-compose").arg("version")).await.is_ok();
         Self {
-            compose: if alone {
+            compose: if has_standalone_compose {
                 &["docker-compose"]
             } else {
                 &["docker", "compose"]
@@ -52,24 +52,24 @@ impl Composed {
         }
     }
 
-    fn command(&self, words: &str) -> std::process::Command {
+    fn command(&self, line: &str) -> std::process::Command {
         let mut command = std::process::Command::new(self.compose[0]);
         command.args(&self.compose[1..]);
         command
             .args(["--project-name", &self.project, "--file"])
-            .arg(deploy("compose/compose.yaml"));
+            .arg(deploy_path("compose/compose.yaml"));
         // Port 0 selects a free port.
         command.env("PORTCULLIS_IMAGE", &self.image).env("PORTCULLIS_PORT", "0");
-        command.args(words.split(' '));
+        command.args(line.split(' '));
         command
     }
 
-    async fn compose(&self, words: &str) -> Result<String, String> {
-        run(&mut Command::from(self.command(words))).await
+    async fn compose(&self, line: &str) -> Result<String, String> {
+        run(&mut Command::from(self.command(line))).await
     }
 
     /// Runs a CLI command in a separate container on the nodes' network.
-    async fn ask(&self, words: &str) -> Result<String, String> {
+    async fn run_cli(&self, line: &str) -> Result<String, String> {
         let (network, volume) = (
             format!("{}_default", self.project),
             format!("{}_certificates:/certificates:ro", self.project),
@@ -82,21 +82,21 @@ impl Composed {
             "PORTCULLIS_ENDPOINT=node-1:7401,node-2:7401,node-3:7401",
             &self.image,
         ]);
-        run(command.args(words.split(' '))).await
+        run(command.args(line.split(' '))).await
     }
 
-    async fn healthy(&self) {
+    async fn wait_until_healthy(&self) {
         eventually("the cluster in containers is healthy", async || {
-            self.ask("cluster status").await
+            self.run_cli("cluster status").await
         })
         .await;
     }
 }
 
 /// Removes the cluster and its images on drop, even if the test panics.
-struct Gone(Composed, [String; 2]);
+struct CleanupGuard(ComposeCluster, [String; 2]);
 
-impl Drop for Gone {
+impl Drop for CleanupGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let _ = self.0.command("logs --tail 20").status();
@@ -108,29 +108,31 @@ impl Drop for Gone {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: deployment"]
-async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_request_fails() {
+async fn compose_cluster_survives_crash_partition_upgrade_and_drill() {
     if !getuid().is_root() {
         Missing::Root.skip("the cluster in containers needs root");
         return;
     }
-    if let Err(why) = run(Command::new("docker").arg("ps")).await {
-        Missing::Docker.skip(why);
+    if let Err(error) = run(Command::new("docker").arg("ps")).await {
+        Missing::Docker.skip(error);
         return;
     }
     // The nodes use the election timeouts from `deploy/compose`, which would expire if other tests shared the CPU.
     take_all_cluster_slots();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
-    run(Command::new(deploy("container/build")).args([PROGRAM, &images[0]]))
+    run(Command::new(deploy_path("container/build")).args([PROGRAM, &images[0]]))
         .await
         .unwrap();
     run(Command::new("docker").arg("tag").args(&images)).await.unwrap();
-    let mut cluster = Composed::new(project, images[0].clone()).await;
-    let _gone = Gone(cluster.clone(), images.clone());
+    let mut cluster = ComposeCluster::new(project, images[0].clone()).await;
+    let _cleanup = CleanupGuard(cluster.clone(), images.clone());
     cluster.compose("up --detach").await.unwrap();
-    cluster.healthy().await;
+    cluster.wait_until_healthy().await;
     eventually("the operator role is granted", async || {
-        cluster.ask("access grant person/admin operator --reason test").await
+        cluster
+            .run_cli("access grant person/admin operator --reason test")
+            .await
     })
     .await;
 
@@ -143,27 +145,27 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
                 let number = announced.load(Ordering::Relaxed);
                 let announce =
                     format!("announce --equipment C{number} --goods tea --terminal T1 --request-id load-{number}");
-                cluster.ask(&announce).await.unwrap();
+                cluster.run_cli(&announce).await.unwrap();
                 announced.fetch_add(1, Ordering::Relaxed);
             }
         }
     });
-    let flows = async |more| {
-        let until = announced.load(Ordering::Relaxed) + more;
+    let wait_for_writes = async |count| {
+        let target = announced.load(Ordering::Relaxed) + count;
         eventually("containers are announced", async || {
-            match announced.load(Ordering::Relaxed) >= until {
+            match announced.load(Ordering::Relaxed) >= target {
                 true => Ok(()),
                 false => Err(format!("{announced:?}")),
             }
         })
         .await;
     };
-    flows(2).await;
+    wait_for_writes(2).await;
 
     cluster.compose("kill node-2").await.unwrap();
-    flows(3).await;
+    wait_for_writes(3).await;
     cluster.compose("start node-2").await.unwrap();
-    cluster.healthy().await;
+    cluster.wait_until_healthy().await;
 
     let (network, container) = (
         format!("{}_default", cluster.project),
@@ -172,11 +174,11 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     run(Command::new("docker").args(["network", "disconnect", &network, &container]))
         .await
         .unwrap();
-    flows(3).await;
+    wait_for_writes(3).await;
     run(Command::new("docker").args(["network", "connect", "--alias", "node-3", &network, &container]))
         .await
         .unwrap();
-    cluster.healthy().await;
+    cluster.wait_until_healthy().await;
 
     cluster.image.clone_from(&images[1]);
     for node in 1..=3 {
@@ -184,19 +186,19 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
             .compose(&format!("up --detach --no-deps node-{node}"))
             .await
             .unwrap();
-        cluster.healthy().await;
-        flows(1).await;
+        cluster.wait_until_healthy().await;
+        wait_for_writes(1).await;
     }
     stop.store(true, Ordering::Relaxed);
     load.await.unwrap();
     // In a container the node is PID 1, which a signal from inside the container cannot kill. The drill must still
     // work.
     eventually("a drill may begin", async || {
-        cluster.ask("drill plan leader-lost").await
+        cluster.run_cli("drill plan leader-lost").await
     })
     .await;
     cluster.compose("run --rm node-1 drill run leader-lost").await.unwrap();
-    let head: serde_json::Value = serde_json::from_str(&cluster.ask("log head -o json").await.unwrap()).unwrap();
+    let head: serde_json::Value = serde_json::from_str(&cluster.run_cli("log head -o json").await.unwrap()).unwrap();
     assert!(
         head["size"].as_u64().unwrap() >= announced.load(Ordering::Relaxed),
         "{head}"

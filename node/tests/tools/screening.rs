@@ -5,30 +5,30 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::{Demo, Finished, portcullis, test_data};
+use crate::support::{CommandOutput, Demo, portcullis, test_data};
 
-const WITHIN: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
-fn text(path: PathBuf) -> String {
+fn path_string(path: PathBuf) -> String {
     path.into_os_string().into_string().unwrap()
 }
 
 fn sample(name: &str) -> String {
-    text(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples").join(name))
+    path_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples").join(name))
 }
 
-async fn run(arguments: &[&str]) -> Finished {
-    portcullis(arguments, WITHIN).await
+async fn run(arguments: &[&str]) -> CommandOutput {
+    portcullis(arguments, COMMAND_TIMEOUT).await
 }
 
 async fn screen(arguments: &[&str]) -> Value {
-    run(&[&["screen"], arguments].concat()).await.good()
+    run(&[&["screen"], arguments].concat()).await.ok_json()
 }
 
 fn evidence<'a>(case: &'a Value, modality: &str) -> &'a Value {
     let all = case["evidence"].as_array().unwrap();
     all.iter()
-        .find(|one| one["modality"] == modality)
+        .find(|item| item["modality"] == modality)
         .unwrap_or_else(|| panic!("no {modality} in {case}"))
 }
 
@@ -37,7 +37,7 @@ fn sentence(case: &Value) -> &str {
 }
 
 #[tokio::test]
-async fn the_text_fits_one_screen_and_leaves_out_what_contributed_nothing() {
+async fn table_output_fits_one_screen_and_omits_zero_contributions() {
     let (declaration, pass) = (sample("declaration.xml"), sample("caesium.n42"));
     let line = ["screen", "--declaration", &declaration, "--n42", &pass, "-o", "table"];
     let short = run(&line).await.stdout;
@@ -55,7 +55,7 @@ async fn the_text_fits_one_screen_and_leaves_out_what_contributed_nothing() {
 }
 
 #[tokio::test]
-async fn a_case_says_that_the_image_model_was_trained_on_simulated_scans() {
+async fn output_discloses_that_the_image_model_was_trained_on_simulated_scans() {
     let shown = run(&["screen", "--image", &sample("honest.png"), "-o", "table"])
         .await
         .stdout;
@@ -63,7 +63,7 @@ async fn a_case_says_that_the_image_model_was_trained_on_simulated_scans() {
 }
 
 #[tokio::test]
-async fn honest_samples_are_released_and_the_sensors_not_given_are_listed() {
+async fn compliant_samples_are_released_and_missing_sensors_are_listed() {
     let (declaration, image, pass) = (sample("declaration.xml"), sample("honest.png"), sample("quiet.n42"));
     let screened = screen(&["--declaration", &declaration, "--image", &image, "--n42", &pass]).await;
     assert_eq!(screened["tier"], "release", "{screened}");
@@ -75,9 +75,9 @@ async fn honest_samples_are_released_and_the_sensors_not_given_are_listed() {
 }
 
 #[tokio::test]
-async fn the_report_shows_the_marked_image_and_the_spectrum_and_keeps_declared_text_as_text() {
+async fn html_report_shows_image_and_spectrum_and_escapes_declared_text() {
     let folder = tempfile::tempdir().unwrap();
-    let [declaration, report] = ["declaration.xml", "case.html"].map(|name| text(folder.path().join(name)));
+    let [declaration, report] = ["declaration.xml", "case.html"].map(|name| path_string(folder.path().join(name)));
     let declared = std::fs::read_to_string(sample("declaration.xml")).unwrap();
     std::fs::write(&declaration, declared.replace("Green coffee", "&lt;script&gt;")).unwrap();
     let (image, pass) = (sample("hidden.png"), sample("caesium.n42"));
@@ -112,7 +112,7 @@ async fn the_report_shows_the_marked_image_and_the_spectrum_and_keeps_declared_t
 async fn a_file_of_the_wrong_type_is_named_and_no_report_is_written() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("case.html");
-    for (option, file, named) in [
+    for (option, file, detected_type) in [
         ("--n42", "honest.png", "PNG"),
         ("--declaration", "honest.png", "PNG"),
         ("--image", "quiet.n42", "N42"),
@@ -120,7 +120,7 @@ async fn a_file_of_the_wrong_type_is_named_and_no_report_is_written() {
         let refused = run(&["screen", option, &sample(file), "--report", report.to_str().unwrap()]).await;
         assert_eq!(refused.code, Some(1), "{refused:?}");
         assert!(
-            refused.stderr.contains(file) && refused.stderr.contains(named),
+            refused.stderr.contains(file) && refused.stderr.contains(detected_type),
             "{refused:?}"
         );
     }
@@ -136,7 +136,7 @@ async fn a_file_of_the_wrong_type_is_named_and_no_report_is_written() {
 
 #[tokio::test]
 async fn a_labelled_folder_is_scored_by_detector_and_an_unreadable_file_fails_the_run() {
-    let report = run(&["evaluate", "recorded", &sample("")]).await.good();
+    let report = run(&["evaluate", "recorded", &sample("")]).await.ok_json();
     let [spectra, images] = report["by_detector"].as_array().unwrap().as_slice() else {
         panic!("{report}")
     };
@@ -176,12 +176,12 @@ async fn a_labelled_folder_is_scored_by_detector_and_an_unreadable_file_fails_th
 }
 
 #[tokio::test]
-async fn three_of_four_real_scans_are_released_uncut_as_well_as_cut() {
+async fn three_of_four_real_scans_are_released_cropped_or_not() {
     let Some(data) = test_data("screening real scans") else {
         return;
     };
     let recorded = data.join("recorded");
-    let cut = run(&[
+    let cropped = run(&[
         "evaluate",
         "recorded",
         recorded.to_str().unwrap(),
@@ -189,12 +189,12 @@ async fn three_of_four_real_scans_are_released_uncut_as_well_as_cut() {
         "xray_laden",
     ])
     .await
-    .good();
-    let held = &cut["totals"][0]["held"]["none"];
-    assert!(held["of"] == 4 && held["count"].as_u64().unwrap() <= 1, "{cut}");
+    .ok_json();
+    let held = &cropped["totals"][0]["held"]["none"];
+    assert!(held["of"] == 4 && held["count"].as_u64().unwrap() <= 1, "{cropped}");
     let mut held = Vec::new();
     for (name, size_type) in [("00", "22G1"), ("01", "22G1"), ("02", "45G1"), ("03", "22G1")] {
-        let image = text(recorded.join(format!("xray-original/{name}.jpg")));
+        let image = path_string(recorded.join(format!("xray-original/{name}.jpg")));
         let screened = screen(&["--image", &image, "--size-type", size_type]).await;
         held.extend((screened["tier"] != "release").then(|| screened["sentence"].clone()));
     }
@@ -202,7 +202,7 @@ async fn three_of_four_real_scans_are_released_uncut_as_well_as_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price() {
+async fn live_and_offline_screening_identify_cobalt_with_or_without_a_declared_price() {
     let Some(data) = test_data("the main job on real input") else {
         return;
     };
@@ -211,21 +211,22 @@ async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price
     // machine.
     let arguments = ["--nodes", "1", "--lanes", "1", "--containers", "1", "--speed", "1"];
     let demo = Demo::start(folder.path(), &arguments).await;
-    let ask = async |arguments: &[&str]| {
+    let run_on_demo = async |arguments: &[&str]| {
         run(&[arguments, &["--endpoint", &demo.endpoints[0]]].concat())
             .await
-            .good()
+            .ok_json()
     };
-    let [pass, image] = ["n42/passthrough.n42", "recorded/xray-original/02.jpg"].map(|name| text(data.join(name)));
+    let [pass, image] =
+        ["n42/passthrough.n42", "recorded/xray-original/02.jpg"].map(|name| path_string(data.join(name)));
     let files = ["--n42", &pass, "--image", &image, "--size-type", "45G1"];
-    let key = text(demo.dir.join("keys/lane-2-radiation.key"));
+    let key = path_string(demo.dir.join("keys/lane-2-radiation.key"));
     for (declaration, container) in [
         ("wco-dm/declarations/TT_IM004a.xml", "TSTU2000013"),
         ("faults-0.2/17-no-invoice-line.xml", "TSTU2000179"),
     ] {
-        let declaration = text(data.join(declaration));
+        let declaration = path_string(data.join(declaration));
         let declared = ["--declaration", &declaration, "--equipment", container];
-        ask(&[&["announce"], &declared[..]].concat()).await;
+        run_on_demo(&[&["announce"], &declared[..]].concat()).await;
         let replay = [
             "lane",
             "replay",
@@ -237,7 +238,7 @@ async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price
             "--key",
             &key,
         ];
-        let played = ask(&[&replay[..], &files].concat()).await;
+        let played = run_on_demo(&[&replay[..], &files].concat()).await;
         for device in played["devices"].as_array().unwrap() {
             assert_eq!(
                 (&device["samples_sent"], &device["refused"]),

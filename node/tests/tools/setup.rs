@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use portcullis_identity::authority::{Authority, replace};
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use portcullis_test_support::Missing;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
@@ -102,7 +102,7 @@ impl Office {
 
     /// Fetches a page as a browser that trusts only the CA in the directory `ca`.
     async fn browse(&self, ca: &str, host: &str, path: &str) -> Result<String, String> {
-        let web = Web::believing(Some(&self.path(ca).join("authority.pem"))).unwrap();
+        let web = WebTlsClient::with_trust_roots(Some(&self.path(ca).join("authority.pem"))).unwrap();
         let mut stream = Box::pin(web.dial(host, self.port))
             .await
             .map_err(|error| error.to_string())?;
@@ -142,7 +142,7 @@ async fn stop(mut setup: Child) {
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices_choices() {
+async fn setup_handles_a_scan_and_settings_survive_restore_at_a_new_address() {
     let mut office = Office::new();
     let setup = office
         .setup("--address 127.0.0.1 --time-zone Africa/Accra --admin ana --role clerk")
@@ -241,7 +241,7 @@ async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn expired_certificates_are_renewed_and_a_running_gateway_loads_its_new_one() {
+async fn expired_certificates_are_renewed_and_reloaded_by_a_running_gateway() {
     let mut office = Office::new();
     stop(office.setup("--address 127.0.0.1").await).await;
     office.shorten_certificates(Duration::ZERO);
@@ -265,7 +265,7 @@ async fn expired_certificates_are_renewed_and_a_running_gateway_loads_its_new_on
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn browsers_get_the_offices_certificate_and_its_replacement() {
+async fn custom_certificate_is_served_and_can_be_replaced() {
     let mut office = Office::new();
     for ca in ["first", "second"] {
         office.run(&format!("pki init --dir {ca} --name office")).await;
@@ -315,7 +315,7 @@ async fn browsers_get_the_offices_certificate_and_its_replacement() {
 
 #[tokio::test]
 #[ignore = "slow: setup"]
-async fn documents_of_every_format_in_the_folder_become_visits_and_get_answers() {
+async fn document_folder_imports_every_format_and_writes_responses() {
     let Some(data) = test_data("the document folder") else {
         return;
     };
@@ -324,24 +324,25 @@ async fn documents_of_every_format_in_the_folder_become_visits_and_get_answers()
     let sample = |path: &str| std::fs::read(data.join(path)).unwrap();
     let barbados = |name: &str| sample(&format!("asycuda-manifest/barbados-{name}.xml"));
     let put = |name: &str, content: &[u8]| std::fs::write(office.path("in").join(name), content).unwrap();
-    let answer = async |ending: &str| {
+    let wait_for_response = async |suffix: &str| {
         Box::pin(eventually("the file is answered", async || {
             let entries = std::fs::read_dir(office.path("in/answers")).into_iter().flatten();
             let paths = Vec::from_iter(entries.map(|entry| entry.unwrap().path()));
-            let found = paths.iter().find(|path| path.to_string_lossy().ends_with(ending));
+            let found = paths.iter().find(|path| path.to_string_lossy().ends_with(suffix));
             found
                 .map(|path| std::fs::read_to_string(path).unwrap())
-                .ok_or_else(|| format!("no {ending} in {paths:?}"))
+                .ok_or_else(|| format!("no {suffix} in {paths:?}"))
         }))
         .await
     };
-    let shown = async |container: &str| office.run(&format!("inspection show {container}")).await["inspection"].clone();
-    let awaits_houses = |case: &Value| case["release_gate"].to_string().contains("house_bills");
+    let show_case =
+        async |container: &str| office.run(&format!("inspection show {container}")).await["inspection"].clone();
+    let awaits_house_bills = |case: &Value| case["release_gate"].to_string().contains("house_bills");
 
     put("0.xml", &barbados("2-houses")[..2000]);
     put("1.xml", &barbados("1-manifest"));
-    answer("-ACCEPTED-1.xml.txt").await;
-    assert!(awaits_houses(&shown("EXLU1000042").await) && office.path("in/0.xml").exists());
+    wait_for_response("-ACCEPTED-1.xml.txt").await;
+    assert!(awaits_house_bills(&show_case("EXLU1000042").await) && office.path("in/0.xml").exists());
 
     let files = [
         ("0.xml", barbados("2-houses")),
@@ -357,9 +358,13 @@ async fn documents_of_every_format_in_the_folder_become_visits_and_get_answers()
     }
     put("8.xml", b"<Invoice><Total>12</Total></Invoice>");
     for (name, _) in &files {
-        answer(&format!("-ACCEPTED-{name}.txt")).await;
+        wait_for_response(&format!("-ACCEPTED-{name}.txt")).await;
     }
-    assert!(answer("-REJECTED-8.xml.txt").await.contains("Correct the file"));
+    assert!(
+        wait_for_response("-REJECTED-8.xml.txt")
+            .await
+            .contains("Correct the file")
+    );
     assert!(office.run("alarm ls").await.to_string().contains("refused:T1"));
     assert!(office.path("in/~$other.xlsx").exists() && !office.path("in/7.edi").exists());
     for (container, expected) in [
@@ -372,10 +377,10 @@ async fn documents_of_every_format_in_the_folder_become_visits_and_get_answers()
         ("TSTU3000131", "felt"),
         ("EXLU6000030", "ethanol"),
     ] {
-        let case = shown(container).await;
+        let case = show_case(container).await;
         let is_open = case["release_gate"][0].is_object();
         assert!(
-            is_open && !awaits_houses(&case) && case.to_string().to_lowercase().contains(expected),
+            is_open && !awaits_house_bills(&case) && case.to_string().to_lowercase().contains(expected),
             "{case}"
         );
     }

@@ -11,14 +11,14 @@ use tokio::time::timeout;
 use crate::support::{DEADLINE, Demo, PROGRAM, eventually, portcullis};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-const START: &str = "portcullis demo --dir /tmp/tour --port 7501";
+const START_COMMAND: &str = "portcullis demo --dir /tmp/tour --port 7501";
 
 struct Step<'a> {
     commands: &'a str,
     excerpt: &'a str,
 }
 
-fn steps(page: &str) -> Vec<Step<'_>> {
+fn parse_steps(page: &str) -> Vec<Step<'_>> {
     let mut steps: Vec<Step<'_>> = Vec::new();
     for block in page.split("```").skip(1).step_by(2) {
         match block.split_once('\n').unwrap() {
@@ -31,11 +31,16 @@ fn steps(page: &str) -> Vec<Step<'_>> {
 }
 
 /// Returns whether the output contains the excerpt's parts in order, ignoring wrapping and alignment.
-fn shows(output: &str, excerpt: &str) -> bool {
-    let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let mut parts = excerpt.lines().flat_map(|line| line.split("...")).map(unwrapped);
+fn matches_excerpt(output: &str, excerpt: &str) -> bool {
+    let collapse_whitespace = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut parts = excerpt
+        .lines()
+        .flat_map(|line| line.split("..."))
+        .map(collapse_whitespace);
     parts
-        .try_fold(unwrapped(output).as_str(), |rest, part| Some(rest.split_once(&part)?.1))
+        .try_fold(collapse_whitespace(output).as_str(), |rest, part| {
+            Some(rest.split_once(&part)?.1)
+        })
         .is_some()
 }
 
@@ -51,44 +56,47 @@ async fn run(commands: &str, excerpt: &str) -> Result<(), String> {
         .env("PATH", format!("{binaries}:{}", std::env::var("PATH").unwrap()))
         .envs([("PORTCULLIS_OUTPUT", "table"), ("USER", "reader")])
         .kill_on_drop(true);
-    let ended = timeout(3 * DEADLINE, shell.output()).await.unwrap().unwrap();
-    let output = String::from_utf8_lossy(&ended.stdout);
-    (ended.status.success() && shows(&output, excerpt))
+    let result = timeout(3 * DEADLINE, shell.output()).await.unwrap().unwrap();
+    let output = String::from_utf8_lossy(&result.stdout);
+    (result.status.success() && matches_excerpt(&output, excerpt))
         .then_some(())
-        .ok_or_else(|| format!("{commands}\nshould print\n{excerpt}\n{}:\n{output}", ended.status))
+        .ok_or_else(|| format!("{commands}\nshould print\n{excerpt}\n{}:\n{output}", result.status))
 }
 
 #[tokio::test]
 #[ignore = "slow: demo"]
-async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
+async fn tour_runs_from_scan_to_seizure_and_cleans_up() {
     let page = std::fs::read_to_string(format!("{ROOT}/docs/tour.md")).unwrap();
-    let steps = steps(&page);
+    let steps = parse_steps(&page);
     let [start, steps @ .., clean_up] = &steps[..] else {
         panic!("the tour has no commands");
     };
-    let mut options = Vec::from_iter(start.commands.strip_prefix(START).unwrap().split_whitespace());
+    let mut options = Vec::from_iter(start.commands.strip_prefix(START_COMMAND).unwrap().split_whitespace());
     let scratch = tempfile::tempdir().unwrap();
     let dir = scratch.path().join("tour");
     // Restore the command's defaults, which the `Demo` helper would override.
     options.extend(["--history", "36", "--speed", "6"]);
     let demo = Demo::start(&dir, &options).await;
     let endpoint = demo.endpoints[0].clone();
-    let local = |text: &str| {
+    let substitute = |text: &str| {
         text.replace("/tmp/tour", dir.to_str().unwrap())
             .replace("http://127.0.0.1:7501", &endpoint)
     };
     for line in start.excerpt.lines() {
-        demo.line(&local(line)).await;
+        demo.wait_for_line(&substitute(line)).await;
     }
 
     let mut exports = String::new();
     for step in steps {
-        let (commands, excerpt) = (local(&format!("{exports}{}", step.commands)), local(step.excerpt));
+        let (commands, excerpt) = (
+            substitute(&format!("{exports}{}", step.commands)),
+            substitute(step.excerpt),
+        );
         // Copied files are processed asynchronously, so `show` is retried. All other commands run once.
         if step.commands.lines().all(|line| line.starts_with("portcullis show ")) {
             eventually("the case", async || run(&commands, &excerpt).await).await;
-        } else if let Err(why) = run(&commands, &excerpt).await {
-            panic!("{why}");
+        } else if let Err(error) = run(&commands, &excerpt).await {
+            panic!("{error}");
         }
         exports.extend(
             step.commands
@@ -97,10 +105,10 @@ async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
         );
     }
 
-    demo.line(&format!("MSKU1234565.png is MSKU1234565: {endpoint}/case/"))
+    demo.wait_for_line(&format!("MSKU1234565.png is MSKU1234565: {endpoint}/case/"))
         .await;
     let shown = portcullis(&["show", "MSKU1234565", "--endpoint", &endpoint], DEADLINE).await;
-    let case = &shown.good()["inspection"];
+    let case = &shown.ok_json()["inspection"];
     assert_eq!(case["stage"], "seized");
     assert_ne!(case["may_leave"], true);
     assert_eq!(case["scans"].as_array().unwrap().len(), 1);
@@ -111,6 +119,6 @@ async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
     );
 
     demo.interrupt().await;
-    run(&local(clean_up.commands), "").await.unwrap();
+    run(&substitute(clean_up.commands), "").await.unwrap();
     assert!(!dir.exists());
 }

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_future_that_is_always_busy_times_out() {
+    async fn busy_future_times_out() {
         let busy = async {
             let start = Instant::now();
             while start.elapsed() < Duration::from_secs(20) {
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_timeout_counts_from_the_latest_progress() {
+    async fn progress_resets_the_timeout() {
         let (activity, start) = (Activity::default(), Instant::now());
         let transfer = async {
             for _ in 0..10 {

@@ -57,11 +57,11 @@ fn upload(body: Body, channel: Channel, activity: Activity) -> Body {
 }
 
 fn download(body: Body, channel: Channel, activity: Activity) -> Body {
-    let mut probed = Instant::now();
+    let mut last_probe = Instant::now();
     on_progress(body, move || {
         activity.record();
-        if probed.elapsed() >= DOWNLOAD_PROBE_INTERVAL {
-            probed = Instant::now();
+        if last_probe.elapsed() >= DOWNLOAD_PROBE_INTERVAL {
+            last_probe = Instant::now();
             tokio::spawn(probe(channel.clone()));
         }
     })
@@ -92,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    const BYTES: usize = 3 << 20;
+    const MESSAGE_BYTES: usize = 3 << 20;
     const TIMEOUT: Duration = Duration::from_secs(2);
 
     /// Forwards 2 Mbit/s.
@@ -119,8 +119,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn one_large_message_outlasts_the_timeout_and_the_keepalives_in_both_directions() {
-        let ((client, near), (far, server)) = (duplex(2 * BYTES), duplex(2 * BYTES));
+    async fn slow_upload_and_download_survive_idle_and_keepalive_timeouts() {
+        let ((client, near), (far, server)) = (duplex(2 * MESSAGE_BYTES), duplex(2 * MESSAGE_BYTES));
         let ((from_client, to_client), (from_server, to_server)) = (split(near), split(far));
         tokio::spawn(throttle(from_client, to_server));
         tokio::spawn(throttle(from_server, to_client));
@@ -141,13 +141,13 @@ mod tests {
 
         let (activity, start) = (Activity::default(), Instant::now());
         let request = Request::post("/echo").extension(activity.clone());
-        let request = request.body(Body::new("x".repeat(BYTES))).unwrap();
+        let request = request.body(Body::new("x".repeat(MESSAGE_BYTES))).unwrap();
         let call = activity.timeout(TIMEOUT, async {
             let response = PacedChannel::new(channel).oneshot(request).await.unwrap();
             length(response.into_body()).await
         });
         tokio::select! {
-            received = call => assert_eq!(received, Ok(BYTES)),
+            received = call => assert_eq!(received, Ok(MESSAGE_BYTES)),
             result = Box::pin(serving) => panic!("the server has stopped: {result:?}"),
         }
         assert!(start.elapsed() > 10 * TIMEOUT);

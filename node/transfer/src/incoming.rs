@@ -11,9 +11,9 @@ use tonic::body::Body;
 use crate::activity::Activity;
 
 /// Progress is reported only after this many bytes, so that a slow trickle cannot keep a request open.
-const PROGRESS_BYTES: usize = 4 << 10;
+const MIN_PROGRESS_BYTES: usize = 4 << 10;
 
-struct Observed<F> {
+struct ProgressBody<F> {
     body: Body,
     unreported: usize,
     report: F,
@@ -26,14 +26,14 @@ pub fn watch_body(body: Body, activity: &Activity) -> Body {
 }
 
 pub(crate) fn on_progress(body: Body, report: impl FnMut() + Send + Unpin + 'static) -> Body {
-    Body::new(Observed {
+    Body::new(ProgressBody {
         body,
         unreported: 0,
         report,
     })
 }
 
-impl<F: FnMut() + Unpin> http_body::Body for Observed<F> {
+impl<F: FnMut() + Unpin> http_body::Body for ProgressBody<F> {
     type Data = Bytes;
     type Error = Status;
 
@@ -42,7 +42,7 @@ impl<F: FnMut() + Unpin> http_body::Body for Observed<F> {
         let next = ready!(Pin::new(&mut this.body).poll_frame(cx));
         if let Some(Ok(frame)) = &next {
             this.unreported += frame.data_ref().map_or(0, Bytes::len);
-            if this.unreported >= PROGRESS_BYTES {
+            if this.unreported >= MIN_PROGRESS_BYTES {
                 this.unreported = 0;
                 (this.report)();
             }

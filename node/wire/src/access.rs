@@ -151,8 +151,8 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn a_grant_comes_back_and_bad_fields_are_named() {
-        let asked = |name: &str, role: pb::Role, terminal: &str| {
+    fn grant_round_trips_and_invalid_fields_are_reported() {
+        let decode = |name: &str, role: pb::Role, terminal: &str| {
             let request = pb::GrantRoleRequest {
                 context: Some(encode_context(&samples::context())),
                 grant: Some(pb::Grant {
@@ -165,19 +165,19 @@ mod tests {
             decode_grant_role(request).map_err(|invalid| invalid.field)
         };
         for role in Role::ALL {
-            let command = asked("person/ana", encode_role(*role), "T1").unwrap();
+            let command = decode("person/ana", encode_role(*role), "T1").unwrap();
             let ExternalBody::GrantRole { grant, .. } = command.body else {
                 panic!("expected a grant")
             };
             assert_eq!((grant.role, encode_grant(&grant).terminal), (*role, "T1".to_owned()));
         }
-        assert_eq!(asked("ana", pb::Role::Viewer, "").unwrap_err(), "grant.name");
+        assert_eq!(decode("ana", pb::Role::Viewer, "").unwrap_err(), "grant.name");
         assert_eq!(
-            asked("person/ana", pb::Role::Unspecified, "").unwrap_err(),
+            decode("person/ana", pb::Role::Unspecified, "").unwrap_err(),
             "grant.role"
         );
         assert_eq!(
-            asked("person/ana", pb::Role::Viewer, "a b").unwrap_err(),
+            decode("person/ana", pb::Role::Viewer, "a b").unwrap_err(),
             "grant.terminal"
         );
     }

@@ -17,7 +17,7 @@ use crate::vocabulary::encode_family;
 const MOLAR_VOLUME: f64 = 24.45;
 /// A spectrometer's fit scatters around zero, so negative readings within this many detection limits count as zero.
 /// Lower readings indicate a fault.
-const NEGATIVE_NOISE: f64 = 3.0;
+const NEGATIVE_NOISE_FACTOR: f64 = 3.0;
 /// The abbreviations that gas meters use for the lower explosive limit (LEL), without the percent sign.
 const LEL_UNITS: [&str; 4] = ["lel", "lfl", "ueg", "lie"];
 /// Labels of a meter's flammability channel, including its calibration gases. Toxic gases are left out: 1 %LEL is far above
@@ -26,8 +26,8 @@ const FLAMMABLE_NAMES: &str = "flammability flammable flammables flammable_gas f
     combustible_gas comb ex methane ch4 propane c3h8 butane c4h10 pentane c5h12 hydrogen h2";
 
 /// Returns the gas under which a reading is stored, and the factor that converts `unit` to that gas's unit.
-fn resolve(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField> {
-    let refuse = |why: &str| Err(InvalidField::new("unit", format!("{gas}: {why}")));
+fn resolve_gas_and_unit(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField> {
+    let refuse = |reason: &str| Err(InvalidField::new("unit", format!("{gas}: {reason}")));
     let is_named_lel = LEL_UNITS.contains(&gas.as_str());
     let is_in_lel =
         LEL_UNITS.contains(&unit.to_lowercase().trim_matches(['%', ' '])) || (is_named_lel && unit.trim() == "%");
@@ -41,7 +41,7 @@ fn resolve(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField> {
 }
 
 fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
-    let refuse = |why: String| InvalidField::new("unit", format!("{gas}: {why}"));
+    let refuse = |reason: String| InvalidField::new("unit", format!("{gas}: {reason}"));
     let milligrams = match unit.trim().to_lowercase().replace('³', "3").as_str() {
         "ppm" | "ppmv" | "ml/m3" => return Ok(1.0),
         "ppb" | "ppbv" => return Ok(1e-3),
@@ -62,7 +62,7 @@ fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
 }
 
 fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
-    let (gas, factor) = resolve(invalid::parse("gas", &reading.gas)?, &reading.unit)?;
+    let (gas, factor) = resolve_gas_and_unit(invalid::parse("gas", &reading.gas)?, &reading.unit)?;
     let ppm = |field: &str, value: f64| {
         Score::from_f64(value * factor)
             .map_err(|_| InvalidField::new(field, format!("{gas}: give a number between 0 and 100 %")))
@@ -73,7 +73,7 @@ fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
             format!("{gas}: give either a concentration or not_detected"),
         ));
     }
-    let noise = -NEGATIVE_NOISE * reading.detection_limit..0.0;
+    let noise = -NEGATIVE_NOISE_FACTOR * reading.detection_limit..0.0;
     let value = reading
         .concentration
         .map(|value| if noise.contains(&value) { 0.0 } else { value });
@@ -87,7 +87,7 @@ fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
 
 pub(crate) fn decode_gases(gases: Vec<pb::GasReading>) -> Result<Vec<GasReading>, InvalidField> {
     let gases = invalid::list("gases", gases, GASES_MAX, decode_gas)?;
-    GasReading::check_all(&gases).map_err(|why| InvalidField::new("gases", why))?;
+    GasReading::check_all(&gases).map_err(|reason| InvalidField::new("gases", reason))?;
     Ok(gases)
 }
 
@@ -134,29 +134,29 @@ fn encode_exposure(exposure: Exposure) -> pb::Exposure {
     }
 }
 
-pub(crate) fn encode_measurement(one: &Measurement<'_>) -> pb::AirMeasurement {
+pub(crate) fn encode_measurement(measurement: &Measurement<'_>) -> pb::AirMeasurement {
     pb::AirMeasurement {
-        gases: encode_gases(one.gases),
-        by: one.by.to_owned(),
-        measured_at_ms: one.at.0,
-        vented: one.vented,
+        gases: encode_gases(measurement.gases),
+        by: measurement.by.to_owned(),
+        measured_at_ms: measurement.at.0,
+        vented: measurement.vented,
     }
 }
 
 pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> pb::ContainerAir {
     let air = case.air(policy, now);
-    let result = |one: &GasResult<'_>| pb::GasResult {
-        gas: one.gas.to_string(),
-        exposure: encode_exposure(one.exposure).into(),
-        limit_ppm: one.limit.filter(|_| !one.gas.is_flammability()).map(Score::to_f64),
-        limit_percent_lel: one.limit.filter(|_| one.gas.is_flammability()).map(Score::to_f64),
-        maximum_ppm: one.gas.maximum().map(Score::to_f64),
-        limit_is_minimum: one.gas.has_minimum(),
-        reading: one.reading.map(|(reading, _)| encode_gas(&reading)),
-        by: one.reading.map_or("", |(_, taken)| taken.by).to_owned(),
-        measured_at_ms: one.reading.map(|(_, taken)| taken.at.0),
-        marker_of: one.marker_of.map_or(0, |family| encode_family(family).into()),
-        weight_milli_decibans: one.weight,
+    let result = |item: &GasResult<'_>| pb::GasResult {
+        gas: item.gas.to_string(),
+        exposure: encode_exposure(item.exposure).into(),
+        limit_ppm: item.limit.filter(|_| !item.gas.is_flammability()).map(Score::to_f64),
+        limit_percent_lel: item.limit.filter(|_| item.gas.is_flammability()).map(Score::to_f64),
+        maximum_ppm: item.gas.maximum().map(Score::to_f64),
+        limit_is_minimum: item.gas.has_minimum(),
+        reading: item.reading.map(|(reading, _)| encode_gas(&reading)),
+        by: item.reading.map_or("", |(_, measurement)| measurement.by).to_owned(),
+        measured_at_ms: item.reading.map(|(_, measurement)| measurement.at.0),
+        marker_of: item.marker_of.map_or(0, |family| encode_family(family).into()),
+        weight_milli_decibans: item.weight,
     };
     pb::ContainerAir {
         exposure: encode_exposure(air.exposure).into(),
@@ -173,7 +173,7 @@ pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> 
 mod tests {
     use super::*;
 
-    fn read(
+    fn decode_reading(
         gas: &str,
         concentration: Option<f64>,
         detection_limit: f64,
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn every_unit_becomes_ppm_and_reads_back() {
+    fn units_convert_to_ppm_and_round_trip() {
         for (gas, value, unit, ppm) in [
             ("PH3", 300.0, "ppb", 0.3),
             ("Methyl bromide", 3.89, "mg/m³", 1.0),
@@ -197,7 +197,7 @@ mod tests {
             ("O2", 20.9, "%", 209_000.0),
             ("benzene", -0.02, "PPM", 0.0),
         ] {
-            let gases = read(gas, Some(value), 0.01, unit).unwrap();
+            let gases = decode_reading(gas, Some(value), 0.01, unit).unwrap();
             assert!(
                 (gases[0].concentration.unwrap().to_f64() - ppm).abs() < 0.005,
                 "{gases:?}"
@@ -207,8 +207,8 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_or_impossible_reading_is_refused_and_never_taken_for_clean_air() {
-        for (gas, value, limit, unit, why) in [
+    fn incomplete_or_impossible_readings_are_rejected() {
+        for (gas, value, limit, unit, expected) in [
             ("PH3", None, 0.1, "ppm", "not_detected"),
             ("PH3", Some(0.0), 0.0, "ppm", "detection limit"),
             ("PH3", Some(-999.0), 0.1, "ppm", "between 0"),
@@ -219,26 +219,26 @@ mod tests {
             ("flammability", Some(2.0), 0.1, "%", "use %LEL"),
             ("styrene", Some(1.0), 0.1, "mg/m3", "molar mass"),
         ] {
-            let refused = read(gas, value, limit, unit).unwrap_err();
-            assert!(refused.reason.contains(why), "{refused:?}");
+            let error = decode_reading(gas, value, limit, unit).unwrap_err();
+            assert!(error.reason.contains(expected), "{error:?}");
         }
     }
 
     #[test]
-    fn a_reading_in_percent_of_the_explosive_limit_is_flammability() {
+    fn percent_lel_readings_decode_as_flammability() {
         for (gas, unit) in [
             ("flammable gas", "%LEL"),
             ("CH4", "% lel"),
             ("LEL", "%"),
             ("Ex", "%UEG"),
         ] {
-            let gases = read(gas, Some(60.0), 1.0, unit).unwrap();
-            let shown = encode_gases(&gases);
+            let gases = decode_reading(gas, Some(60.0), 1.0, unit).unwrap();
+            let encoded = encode_gases(&gases);
             assert_eq!(
-                (&*shown[0].gas, shown[0].concentration, &*shown[0].unit),
+                (&*encoded[0].gas, encoded[0].concentration, &*encoded[0].unit),
                 ("flammability", Some(60.0), "%LEL")
             );
-            assert_eq!(decode_gases(shown), Ok(gases));
+            assert_eq!(decode_gases(encoded), Ok(gases));
         }
     }
 }

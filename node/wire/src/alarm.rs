@@ -38,11 +38,11 @@ pub fn decode_shelve_alarm(request: pb::ShelveAlarmRequest) -> Result<ExternalCo
 /// Encodes the ledger's alarms, ordered by name.
 pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) -> Vec<pb::Alarm> {
     let now = ledger.now();
-    let wanted = ledger
+    let visible = ledger
         .alarms()
         .iter()
         .filter(|(_, alarm)| with_shelved || !alarm.is_shelved(now));
-    wanted
+    visible
         .map(|(key, alarm)| encode_alarm(key, alarm, now, audience))
         .collect()
 }
@@ -51,10 +51,10 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
 pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
     let withheld = audience != Audience::Customs && is_confidential_alarm(key);
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();
-    let response = |said: &Response| pb::AlarmResponse {
-        by: said.by.to_string(),
-        at_ms: said.at.0,
-        reason: text(&said.reason),
+    let encode_response = |action: &Response| pb::AlarmResponse {
+        by: action.by.to_string(),
+        at_ms: action.at.0,
+        reason: text(&action.reason),
     };
     let shelved = alarm.shelved.as_ref().filter(|_| alarm.is_shelved(now));
     pb::Alarm {
@@ -64,8 +64,8 @@ pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Aud
         raised_at_ms: alarm.raised_at.0,
         times: alarm.times,
         returned_at_ms: alarm.returned_at.map(|at| at.0),
-        acknowledged: alarm.acknowledged.as_ref().map(response),
-        shelved: shelved.map(|(_, said)| response(said)),
+        acknowledged: alarm.acknowledged.as_ref().map(encode_response),
+        shelved: shelved.map(|(_, action)| encode_response(action)),
         shelved_until_ms: shelved.map(|(until, _)| until.0),
     }
 }
@@ -77,8 +77,8 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn each_bad_field_of_a_response_is_named() {
-        let field = |alarm: &str, reason: &str| {
+    fn invalid_acknowledgement_fields_are_reported() {
+        let decode = |alarm: &str, reason: &str| {
             let request = pb::AcknowledgeAlarmRequest {
                 context: Some(encode_context(&samples::context())),
                 alarm: alarm.to_owned(),
@@ -86,14 +86,14 @@ mod tests {
             };
             decode_acknowledge_alarm(request).map_err(|invalid| invalid.field)
         };
-        assert!(field("node:3", "a cable").is_ok());
-        assert_eq!(field("node-3", "a cable").unwrap_err(), "alarm");
-        assert_eq!(field("node:3", " ").unwrap_err(), "reason");
+        assert!(decode("node:3", "a cable").is_ok());
+        assert_eq!(decode("node-3", "a cable").unwrap_err(), "alarm");
+        assert_eq!(decode("node:3", " ").unwrap_err(), "reason");
     }
 
     #[test]
-    fn an_alarm_shows_who_said_what_about_it() {
-        let said = |at| Response {
+    fn encoded_alarm_includes_responses_and_withholds_confidential_text() {
+        let response_at = |at| Response {
             by: "officer-7".parse().unwrap(),
             at: Timestamp(at),
             reason: "a cable".to_owned(),
@@ -104,13 +104,13 @@ mod tests {
             detail: "gone".to_owned(),
             times: 2,
             returned_at: None,
-            acknowledged: Some(said(11)),
-            shelved: Some((Timestamp(20), said(12))),
+            acknowledged: Some(response_at(11)),
+            shelved: Some((Timestamp(20), response_at(12))),
         };
         let key: AlarmKey = "node:3".parse().unwrap();
-        let shown = encode_alarm(&key, &alarm, Timestamp(15), Audience::default());
-        assert_eq!((shown.name.as_str(), shown.shelved_until_ms), ("node:3", Some(20)));
-        assert_eq!(shown.acknowledged.unwrap().reason, "a cable");
+        let encoded = encode_alarm(&key, &alarm, Timestamp(15), Audience::default());
+        assert_eq!((encoded.name.as_str(), encoded.shelved_until_ms), ("node:3", Some(20)));
+        assert_eq!(encoded.acknowledged.unwrap().reason, "a cable");
         assert_eq!(
             encode_alarm(&key, &alarm, Timestamp(20), Audience::default()).shelved,
             None
@@ -123,11 +123,11 @@ mod tests {
             "collector:MSKU1234565",
         ] {
             let texts = |audience| {
-                let shown = encode_alarm(&name.parse().unwrap(), &alarm, Timestamp(15), audience);
+                let encoded = encode_alarm(&name.parse().unwrap(), &alarm, Timestamp(15), audience);
                 [
-                    shown.detail,
-                    shown.acknowledged.unwrap().reason,
-                    shown.shelved.unwrap().reason,
+                    encoded.detail,
+                    encoded.acknowledged.unwrap().reason,
+                    encoded.shelved.unwrap().reason,
                 ]
             };
             assert_eq!(texts(Audience::Customs), ["gone", "a cable", "a cable"]);

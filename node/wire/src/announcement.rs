@@ -26,8 +26,8 @@ pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> R
         time("due_at_ms", announcement.due_at_ms)?,
     );
     if ready_at.zip(due_at).is_some_and(|(ready_at, due_at)| due_at < ready_at) {
-        let why = "the container would have to leave before it can be called up (ready_at_ms)";
-        return Err(InvalidField::new("due_at_ms", why));
+        let reason = "the container would have to leave before it can be called up (ready_at_ms)";
+        return Err(InvalidField::new("due_at_ms", reason));
     }
     let mut findings = invalid::list("findings", announcement.findings, FINDINGS_MAX, decode_finding)?;
     let exercise = announcement
@@ -60,22 +60,22 @@ pub(crate) fn decode_priority(priority: u32) -> Result<u8, InvalidField> {
 
 /// Encodes an announcement for a client to send, with party names in clear text.
 pub fn encode_announcement(announcement: &Announcement) -> pb::Announcement {
-    announcement_with(announcement, true)
+    encode_announcement_inner(announcement, true)
 }
 
 /// Encodes an announcement with party names sealed, so that it is safe to show to any reader.
 pub(crate) fn encode_sealed_announcement(announcement: &Announcement) -> pb::Announcement {
-    announcement_with(announcement, false)
+    encode_announcement_inner(announcement, false)
 }
 
-fn announcement_with(announcement: &Announcement, names_open: bool) -> pb::Announcement {
+fn encode_announcement_inner(announcement: &Announcement, reveal_names: bool) -> pb::Announcement {
     pb::Announcement {
         equipment_id: announcement.equipment.to_string(),
         terminal: announcement.terminal.to_string(),
         ready_at_ms: announcement.ready_at.map(|at| at.0),
         due_at_ms: announcement.due_at.map(|at| at.0),
         priority: u32::from(announcement.priority),
-        manifest: Some(encode_manifest(&announcement.manifest, names_open)),
+        manifest: Some(encode_manifest(&announcement.manifest, reveal_names)),
         findings: announcement.findings.iter().map(encode_finding).collect(),
         simulated: is_exercise(&announcement.findings),
         exercise: Exercise::of(&announcement.findings).map(encode_exercise),
@@ -85,8 +85,8 @@ fn announcement_with(announcement: &Announcement, names_open: bool) -> pb::Annou
 fn decode_exercise(exercise: pb::Exercise) -> Result<Exercise, InvalidField> {
     let truth: String = invalid::text("truth", exercise.truth, DETAIL_MAX)?;
     if exercise.threat.is_none() && !truth.is_empty() {
-        let why = "specify whether an officer should find something in it";
-        return Err(InvalidField::new("threat", why));
+        let reason = "specify whether an officer should find something in it";
+        return Err(InvalidField::new("threat", reason));
     }
     Ok(Exercise {
         unmarked: exercise.unmarked,
@@ -126,7 +126,7 @@ pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result
         })?,
         parties: invalid::list("parties", manifest.parties, PARTIES_MAX, |party| {
             number += 1;
-            decode_party(party, salt_of(salt, number))
+            decode_party(party, derive_salt(salt, number))
         })?,
         routing: decode_routing(manifest.routing.unwrap_or_default()).within("routing")?,
     })
@@ -134,17 +134,17 @@ pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result
 
 /// Encodes a manifest for a client to send, with party names in clear text.
 pub fn encode_declaration(manifest: &Manifest) -> pb::Manifest {
-    let (mut sent, details) = (encode_manifest(manifest, true), &manifest.routing.details);
+    let (mut encoded, details) = (encode_manifest(manifest, true), &manifest.routing.details);
     if !details.references.is_empty() || !details.vessels.is_empty() {
-        let routing = sent.routing.get_or_insert_default();
+        let routing = encoded.routing.get_or_insert_default();
         [routing.references, routing.vessels] =
             [&details.references, &details.vessels].map(|all| all.iter().map(ToString::to_string).collect());
     }
-    sent
+    encoded
 }
 
 /// Encodes a manifest. Party names are sealed unless `reveal_names` is set.
-pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
+pub(crate) fn encode_manifest(manifest: &Manifest, reveal_names: bool) -> pb::Manifest {
     pb::Manifest {
         document: manifest.document.as_ref().map(encode_document),
         goods: manifest.goods.iter().map(encode_goods_item).collect(),
@@ -154,7 +154,11 @@ pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
         empty: manifest.empty,
         dispatch_country: manifest.dispatch_country.to_string(),
         seals: manifest.seals.iter().map(ToString::to_string).collect(),
-        parties: manifest.parties.iter().map(|party| encode_party(party, open)).collect(),
+        parties: manifest
+            .parties
+            .iter()
+            .map(|party| encode_party(party, reveal_names))
+            .collect(),
         routing: encode_routing(&manifest.routing),
     }
 }
@@ -183,8 +187,11 @@ fn decode_document(document: pb::Document) -> Result<Document, InvalidField> {
 }
 
 fn decode_goods_item(item: pb::GoodsItem) -> Result<GoodsItem, InvalidField> {
-    if let Some(odd) = item.commodity_code.chars().find(|c| !c.is_ascii_digit()) {
-        return Err(InvalidField::new("commodity_code", format!("{odd:?} is not a digit")));
+    if let Some(non_digit) = item.commodity_code.chars().find(|c| !c.is_ascii_digit()) {
+        return Err(InvalidField::new(
+            "commodity_code",
+            format!("{non_digit:?} is not a digit"),
+        ));
     }
     Ok(GoodsItem {
         sequence: item.sequence,
@@ -306,11 +313,11 @@ fn decode_party(party: pb::Party, salt: [u8; 16]) -> Result<Party, InvalidField>
     }
 }
 
-pub(crate) fn encode_party(party: &Party, open: bool) -> pb::Party {
+pub(crate) fn encode_party(party: &Party, reveal_name: bool) -> pb::Party {
     use pb::party::Identity;
     let mut details = PartyDetails::default();
     let identity = match &party.identity {
-        Personal::Open { value, .. } if open => {
+        Personal::Open { value, .. } if reveal_name => {
             details = PartyDetails::of(value);
             Identity::Value(details.name.to_owned())
         }
@@ -328,13 +335,13 @@ pub(crate) fn encode_party(party: &Party, open: bool) -> pb::Party {
     }
 }
 
-pub(crate) fn salt_of(salt: &[u8; 16], number: u32) -> [u8; 16] {
+pub(crate) fn derive_salt(salt: &[u8; 16], number: u32) -> [u8; 16] {
     let mut bytes = b"portcullis.salt.v1\0".to_vec();
     bytes.extend_from_slice(salt);
     bytes.extend_from_slice(&number.to_be_bytes());
-    let mut own = [0; 16];
-    own.copy_from_slice(&Digest::of(&bytes).0[..16]);
-    own
+    let mut derived = [0; 16];
+    derived.copy_from_slice(&Digest::of(&bytes).0[..16]);
+    derived
 }
 
 #[cfg(test)]
@@ -345,15 +352,15 @@ mod tests {
     const SALT: [u8; 16] = [7; 16];
 
     #[test]
-    fn an_announcement_reads_back() {
+    fn announcement_round_trips() {
         let sent = encode_announcement(&samples::announcement());
-        let read = decode_announcement(sent.clone(), &SALT).unwrap();
-        assert_eq!(encode_announcement(&read), sent);
+        let decoded = decode_announcement(sent.clone(), &SALT).unwrap();
+        assert_eq!(encode_announcement(&decoded), sent);
         // Everything but the salts is the same.
         assert_eq!(
             Announcement {
                 manifest: Manifest::default().into(),
-                ..read.clone()
+                ..decoded.clone()
             },
             Announcement {
                 manifest: Manifest::default().into(),
@@ -363,7 +370,7 @@ mod tests {
         assert_eq!(
             Manifest {
                 parties: vec![],
-                ..Manifest::clone(&read.manifest)
+                ..Manifest::clone(&decoded.manifest)
             },
             Manifest {
                 parties: vec![],
@@ -377,37 +384,37 @@ mod tests {
         let mut sent = encode_announcement(&samples::announcement());
         let manifest = sent.manifest.as_mut().unwrap();
         manifest.parties = vec![manifest.parties[0].clone(); 2];
-        let read = decode_announcement(sent, &SALT).unwrap().manifest.sealed();
-        assert_ne!(read.parties[0].identity, read.parties[1].identity);
+        let decoded = decode_announcement(sent, &SALT).unwrap().manifest.sealed();
+        assert_ne!(decoded.parties[0].identity, decoded.parties[1].identity);
     }
 
     #[test]
-    fn names_are_sealed_in_everything_that_is_not_the_announcement_itself() {
-        let shown = encode_manifest(&samples::announcement().manifest, false);
-        for party in shown.parties {
+    fn encode_manifest_seals_party_names() {
+        let encoded = encode_manifest(&samples::announcement().manifest, false);
+        for party in encoded.parties {
             assert!(matches!(party.identity, Some(pb::party::Identity::SealedSha256(digest)) if digest.len() == 32));
         }
     }
 
     #[test]
-    fn an_address_is_sealed_with_the_name_and_reads_back() {
+    fn address_round_trips_and_is_sealed_with_the_name() {
         let mut sent = encode_announcement(&samples::announcement());
         let party = &mut sent.manifest.as_mut().unwrap().parties[0];
         (party.address, party.country) = ("1 Quay Road".to_owned(), "NL".to_owned());
         party.set_role(pb::PartyRole::Consignee);
-        let read = decode_announcement(sent.clone(), &SALT).unwrap();
-        assert_eq!(encode_announcement(&read), sent);
-        assert!(!format!("{:?}", encode_sealed_announcement(&read)).contains("Quay"));
+        let decoded = decode_announcement(sent.clone(), &SALT).unwrap();
+        assert_eq!(encode_announcement(&decoded), sent);
+        assert!(!format!("{:?}", encode_sealed_announcement(&decoded)).contains("Quay"));
     }
 
-    type Spoil = fn(&mut pb::Announcement);
+    type Mutation = fn(&mut pb::Announcement);
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
+    fn invalid_fields_are_reported_by_path() {
         fn manifest(a: &mut pb::Announcement) -> &mut pb::Manifest {
             a.manifest.as_mut().unwrap()
         }
-        let cases: [(&str, Spoil); 24] = [
+        let cases: [(&str, Mutation); 24] = [
             ("manifest.parties[0].country", |a| {
                 manifest(a).parties[0].country = "NLD".into()
             }),
@@ -460,9 +467,9 @@ mod tests {
                 manifest(a).parties[0].identity = Some(pb::party::Identity::SealedSha256(vec![0; 32].into()));
             }),
         ];
-        for (field, spoil) in cases {
+        for (field, mutate) in cases {
             let mut sent = encode_announcement(&samples::announcement());
-            spoil(&mut sent);
+            mutate(&mut sent);
             let invalid = decode_announcement(sent, &SALT).unwrap_err();
             assert_eq!(invalid.field, field, "{invalid}");
             assert!(!invalid.reason.is_empty());

@@ -256,13 +256,13 @@ pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
 
 /// An event's kind and subjects as disclosed to an audience. Responses and filters both use this, so that a filter
 /// cannot reveal more than a response.
-pub(crate) struct Outline {
+pub(crate) struct DisclosedSummary {
     pub(crate) kind: &'static str,
     pub(crate) subjects: Subjects,
 }
 
-impl Outline {
-    pub(crate) fn of(event: &Event, audience: Audience) -> Self {
+impl DisclosedSummary {
+    pub(crate) fn new(event: &Event, audience: Audience) -> Self {
         let (kind, subjects) = match audience.disclosure(event) {
             Disclosure::Withheld => (WITHHELD, Subjects::default()),
             Disclosure::Clearance => (CLEARANCE_CHANGED, event.subjects()),
@@ -284,22 +284,22 @@ mod tests {
     use crate::event::{encode_entry, encode_event};
     use crate::samples::{self, SECRET};
 
-    fn entry(audience: Audience, event: Event) -> pb::GetEntryResponse {
+    fn encode_for(audience: Audience, event: Event) -> pb::GetEntryResponse {
         let leaf = Leaf {
             number: CommandNo(9),
             at: Timestamp(1_000),
             actor: samples::actors().remove(0),
             event,
         };
-        let shown = encode_entry(audience, EntryNo(3), &leaf.bytes(), &leaf);
+        let encoded = encode_entry(audience, EntryNo(3), &leaf.bytes(), &leaf);
         if audience == Audience::Logistics {
-            assert_eq!(shown.event, Some(encode_event(EntryNo(3), &leaf)), "default audience");
+            assert_eq!(encoded.event, Some(encode_event(EntryNo(3), &leaf)), "default audience");
         }
-        shown
+        encoded
     }
 
     #[test]
-    fn logistics_learns_only_container_channel_sensors_and_clearance_from_targeting() {
+    fn logistics_sees_only_public_fields_of_targeting_events() {
         let opaque = pb::Event {
             entry: 3,
             command_number: 9,
@@ -310,7 +310,7 @@ mod tests {
             ..pb::Event::default()
         };
         let equipment_id = samples::equipment().to_string();
-        let about = |kind: &str, may_leave, details| pb::Event {
+        let public_event = |kind: &str, may_leave, details| pb::Event {
             kind: kind.to_owned(),
             inspections: vec![9],
             equipment_id: equipment_id.clone(),
@@ -334,7 +334,7 @@ mod tests {
                         sensors: vec![pb::Modality::Radiation.into(), pb::Modality::Nqr.into()],
                         ..Default::default()
                     };
-                    about("selected", false, Some(Details::Selected(public)))
+                    public_event("selected", false, Some(Details::Selected(public)))
                 }
                 Event::HoldPlaced {
                     inspection: Some(_), ..
@@ -344,17 +344,17 @@ mod tests {
                         equipment_id: equipment_id.clone(),
                         ..Default::default()
                     };
-                    about("hold_placed", false, Some(Details::HoldPlaced(public)))
+                    public_event("hold_placed", false, Some(Details::HoldPlaced(public)))
                 }
-                Event::Approved { stage: Some(_), .. } => about(CLEARANCE_CHANGED, true, None),
+                Event::Approved { stage: Some(_), .. } => public_event(CLEARANCE_CHANGED, true, None),
                 Event::ExaminationRecorded {
                     correction: Some(_), ..
-                } => about(CLEARANCE_CHANGED, false, None),
+                } => public_event(CLEARANCE_CHANGED, false, None),
                 _ => opaque.clone(),
             };
             let (public, all) = (
-                entry(Audience::Logistics, event.clone()),
-                entry(Audience::Customs, event),
+                encode_for(Audience::Logistics, event.clone()),
+                encode_for(Audience::Customs, event),
             );
             assert_eq!((public.event, public.leaf.len()), (Some(expected), 0));
             assert_eq!(public.leaf_hash, all.leaf_hash);
@@ -396,23 +396,30 @@ mod tests {
             },
         ];
         for event in events {
-            let tells = |audience| {
-                let shown = entry(audience, event.clone());
-                assert_eq!(shown.event.as_ref().unwrap().kind, event.kind());
-                let text = format!("{:?} {}", shown.event, String::from_utf8_lossy(&shown.encode_to_vec()));
-                (text.contains(SECRET) || text.contains("54321"), !shown.leaf.is_empty())
+            let leaks = |audience| {
+                let encoded = encode_for(audience, event.clone());
+                assert_eq!(encoded.event.as_ref().unwrap().kind, event.kind());
+                let text = format!(
+                    "{:?} {}",
+                    encoded.event,
+                    String::from_utf8_lossy(&encoded.encode_to_vec())
+                );
+                (
+                    text.contains(SECRET) || text.contains("54321"),
+                    !encoded.leaf.is_empty(),
+                )
             };
-            assert_eq!(tells(Audience::Customs), (true, true), "{}", event.kind());
-            assert_eq!(tells(Audience::Logistics), (false, false), "{}", event.kind());
+            assert_eq!(leaks(Audience::Customs), (true, true), "{}", event.kind());
+            assert_eq!(leaks(Audience::Logistics), (false, false), "{}", event.kind());
         }
     }
 
     #[test]
-    fn logistics_learns_of_permits_and_clearances_but_no_agency_officer_reason_find_or_listing() {
+    fn logistics_sees_permits_and_clearances_without_confidential_details() {
         let mut kinds = Vec::new();
         for event in samples::visit_events() {
-            let shown = entry(Audience::Logistics, event.clone());
-            let public = shown.event.unwrap();
+            let encoded = encode_for(Audience::Logistics, event.clone());
+            let public = encoded.event.unwrap();
             let text = format!("{public:?}");
             for part in [
                 SECRET,
@@ -427,7 +434,7 @@ mod tests {
             }
             assert_eq!(public.may_leave, event.clearance());
             assert_eq!(
-                (shown.leaf.is_empty(), public.actor.is_none()),
+                (encoded.leaf.is_empty(), public.actor.is_none()),
                 (public.redacted(), public.redacted())
             );
             kinds.push(public.kind);
@@ -438,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn other_events_are_the_same_for_everybody() {
+    fn non_confidential_events_are_identical_for_all_audiences() {
         let targeting = [
             samples::targeting_events(),
             samples::candidate_events(),
@@ -480,14 +487,14 @@ mod tests {
             })
         {
             assert_eq!(
-                entry(Audience::Logistics, event.clone()),
-                entry(Audience::Customs, event)
+                encode_for(Audience::Logistics, event.clone()),
+                encode_for(Audience::Customs, event)
             );
         }
     }
 
     #[test]
-    fn a_terminal_learns_of_a_scan_or_its_review_only_whether_the_container_may_leave() {
+    fn logistics_sees_only_clearance_of_scans_and_image_reviews() {
         for event in samples::events() {
             if matches!(
                 event,
@@ -499,28 +506,31 @@ mod tests {
                     | Event::EvidenceCompleted { .. }
                     | events_in!(ImageReview)
             ) {
-                let (may_leave, shown) = (event.clearance(), entry(Audience::Logistics, event));
-                let event = shown.event.unwrap();
-                assert!(shown.leaf.is_empty() && event.details.is_none() && event.may_leave == may_leave);
+                let (may_leave, encoded) = (event.clearance(), encode_for(Audience::Logistics, event));
+                let event = encoded.event.unwrap();
+                assert!(encoded.leaf.is_empty() && event.details.is_none() && event.may_leave == may_leave);
             }
         }
     }
 
     #[test]
     fn only_customs_gets_the_proposal_of_an_observe_only_lane() {
-        for (audience, told) in [(Audience::Logistics, false), (Audience::Customs, true)] {
-            let shown = entry(audience, samples::observing_events().remove(1));
-            let event = shown.event.unwrap();
+        for (audience, visible) in [(Audience::Logistics, false), (Audience::Customs, true)] {
+            let encoded = encode_for(audience, samples::observing_events().remove(1));
+            let event = encoded.event.unwrap();
             let Some(Details::Observed(observed)) = event.details else {
                 panic!("{event:?}")
             };
-            assert_eq!((observed.proposal.is_some(), !shown.leaf.is_empty()), (told, told));
+            assert_eq!(
+                (observed.proposal.is_some(), !encoded.leaf.is_empty()),
+                (visible, visible)
+            );
             assert_eq!((observed.inspection, event.may_leave), (event.inspections[0], None));
         }
     }
 
     #[test]
-    fn only_these_roles_are_kept_from_targeting() {
+    fn non_customs_roles_match_expected_list() {
         let others = Role::ALL.iter().filter(|role| !Audience::CUSTOMS_ROLES.contains(role));
         let others: Vec<_> = others.map(|role| role.as_str()).collect();
         assert_eq!(
@@ -540,13 +550,13 @@ mod tests {
     }
 
     #[test]
-    fn logistics_learns_only_the_clearance_from_reports_and_withdrawals() {
+    fn logistics_sees_only_clearance_of_reports_and_withdrawals() {
         let mut kinds = Vec::new();
         for event in samples::reconciliation_events() {
-            let shown = entry(Audience::Logistics, event.clone());
-            let text = String::from_utf8_lossy(&shown.encode_to_vec()).into_owned();
+            let encoded = encode_for(Audience::Logistics, event.clone());
+            let text = String::from_utf8_lossy(&encoded.encode_to_vec()).into_owned();
             assert!(!text.contains(SECRET) && !text.contains("ofac"), "{text}");
-            let public = shown.event.unwrap();
+            let public = encoded.event.unwrap();
             assert_eq!(public.may_leave, event.clearance());
             kinds.push(public.kind);
         }

@@ -14,7 +14,7 @@ use crate::reader::Reader;
 use crate::routing::encode_call;
 use crate::search::page_size;
 use crate::token::{Conditions, decode_page_token};
-use crate::watch::Unusable;
+use crate::watch::InvalidQuery;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -47,7 +47,7 @@ impl CallFilter {
 
     /// Returns the call whose ID equals the `vessel` text or, if there is none, all calls that match the text.
     pub fn select(&self, mut calls: Vec<Call>) -> Vec<Call> {
-        match calls.iter().position(|call| id(call) == self.vessel) {
+        match calls.iter().position(|call| call_id(call) == self.vessel) {
             Some(at) => vec![calls.swap_remove(at)],
             None => calls.into_iter().filter(|call| call.matches(&self.vessel)).collect(),
         }
@@ -78,32 +78,34 @@ impl CallPage {
     /// The containers that pass the filters, in order, and the position at which the page starts.
     pub fn select<'a>(&self, ledger: &'a Ledger, call: &Call) -> (Vec<(CallContainer, &'a Inspection)>, usize) {
         let mut all: Vec<(CallContainer, &Inspection)> = Vec::new();
-        for one in &call.containers {
-            let Some(case) = ledger.inspection(one.inspection) else {
+        for container in &call.containers {
+            let Some(case) = ledger.inspection(container.inspection) else {
                 continue;
             };
             if self
                 .progress
-                .is_none_or(|wanted| wanted == encode_progress(one.progress))
+                .is_none_or(|wanted| wanted == encode_progress(container.progress))
                 && self.matches(case)
             {
-                all.push((*one, case));
+                all.push((*container, case));
             }
         }
         match self.order_by.as_str() {
-            "status" => all.sort_by_key(|(one, case)| {
+            "status" => all.sort_by_key(|(container, case)| {
                 (
                     case.stage != Stage::Seized,
-                    one.progress != Progress::Held,
-                    encode_progress(one.progress),
+                    container.progress != Progress::Held,
+                    encode_progress(container.progress),
                 )
             }),
-            "container" => all.sort_by(|(_, one), (_, other)| one.equipment.as_str().cmp(other.equipment.as_str())),
+            "container" => {
+                all.sort_by(|(_, container), (_, other)| container.equipment.as_str().cmp(other.equipment.as_str()))
+            }
             "goods" => all.sort_by_cached_key(|(_, case)| goods_summary(case).to_lowercase()),
             _ => {}
         }
         let start = match self.order_by.is_empty() {
-            true => all.partition_point(|(one, _)| Some(one.inspection) <= self.after),
+            true => all.partition_point(|(container, _)| Some(container.inspection) <= self.after),
             false => self.after.map_or(0, |before| all.len().min(before.0 as usize)),
         };
         (all, start)
@@ -112,7 +114,7 @@ impl CallPage {
     /// Returns the `after` cursor for the next page, given all containers up to the end of this page.
     pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
         match self.order_by.is_empty() {
-            true => listed.last().map(|(one, _)| one.inspection),
+            true => listed.last().map(|(container, _)| container.inspection),
             false => Some(InspectionNo(listed.len() as u64)),
         }
     }
@@ -129,7 +131,7 @@ impl CallPage {
 ///
 /// # Errors
 /// Fails if a field or the page token is invalid.
-pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) -> Result<CallPage, Unusable> {
+pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) -> Result<CallPage, InvalidQuery> {
     if request.vessel.is_empty() {
         return Err(InvalidField::missing("vessel").into());
     }
@@ -162,14 +164,14 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
 }
 
 /// Returns a call's unique ID. Calls without a voyage number are distinguished by their day of arrival.
-fn id(one: &Call) -> String {
-    let call = &one.call;
+fn call_id(terminal_call: &Call) -> String {
+    let call = &terminal_call.call;
     let voyage = match (call.voyage_key(), call.arrives_at) {
         (key, Some(at)) if key.is_empty() => format!("day{}", at.0 / DAY_MS),
         (key, _) => key,
     };
     let [name, number] = [&call.vessel_name, &call.vessel_id].map(|text| search_key(text));
-    format!("{name}.{number}.{voyage}.{}", one.terminal)
+    format!("{name}.{number}.{voyage}.{}", terminal_call.terminal)
 }
 
 /// Encodes a call with its container counts.
@@ -177,7 +179,7 @@ pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     let mut summary = pb::VesselCallSummary {
         call: Some(encode_call(&call.call)),
         terminal: call.terminal.to_string(),
-        id: id(call),
+        id: call_id(call),
         ..Default::default()
     };
     for container in &call.containers {
@@ -204,7 +206,7 @@ pub fn encode_row(
     container: &CallContainer,
     case: &Inspection,
 ) -> pb::CallContainer {
-    let shown = match case.stage {
+    let inspection = match case.stage {
         Stage::UnderReview | Stage::Held | Stage::Seized => {
             let row = encode_waiting_case(ledger, now, None, case, reader.audience());
             reader.redact_case(case, row).inspection.unwrap_or_default()
@@ -213,7 +215,7 @@ pub fn encode_row(
     };
     pb::CallContainer {
         goods: goods_summary(case),
-        ..encode_container(container, shown)
+        ..encode_container(container, inspection)
     }
 }
 
@@ -268,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_selects_one_call_and_a_name_all_of_that_vessel() {
+    fn id_selects_one_call_and_name_selects_all_calls_of_vessel() {
         let calls = vec![call("1W", "T1"), call("1W", "T2"), call("2W", "T1")];
         let select = |text: &str| CallFilter::decode(text, "").unwrap().select(calls.clone());
         assert_eq!(

@@ -11,7 +11,7 @@ use crate::audience::Audience;
 use crate::casework::encode_radiation_alarm;
 use crate::inspection::{InspectionView, encode_headline, encode_sum, encode_with_policy};
 
-const GOODS_MAX: usize = 60;
+const GOODS_SUMMARY_MAX_CHARS: usize = 60;
 
 /// Encodes a case that is waiting for an officer.
 pub fn encode_waiting_case(
@@ -54,7 +54,7 @@ pub fn call_name(case: &Inspection) -> String {
 pub fn goods_summary(case: &Inspection) -> String {
     match case.manifest.goods.first() {
         _ if case.manifest.empty => "empty".to_owned(),
-        Some(item) => item.description.chars().take(GOODS_MAX).collect(),
+        Some(item) => item.description.chars().take(GOODS_SUMMARY_MAX_CHARS).collect(),
         None => String::new(),
     }
 }

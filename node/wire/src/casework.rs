@@ -17,11 +17,11 @@ use crate::vocabulary::{decode_modality, encode_modality};
 pub fn decode_note(request: &pb::AddNoteRequest) -> Result<(Option<&str>, Option<ImageMark>), InvalidField> {
     let text = request.text.trim();
     if text.len() > NOTE_BYTES_MAX {
-        let why = format!(
+        let reason = format!(
             "it has {} bytes; split it into notes of at most {NOTE_BYTES_MAX}",
             text.len()
         );
-        return Err(InvalidField::new("text", why));
+        return Err(InvalidField::new("text", reason));
     }
     let mark = request.mark.as_ref().map(decode_mark).transpose()?;
     Ok(((!text.is_empty()).then_some(text), mark))

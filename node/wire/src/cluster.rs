@@ -10,9 +10,9 @@ use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag, encode_store_faults};
 use crate::vocabulary::encode_actor_key;
 
 /// Returns the message shown to users when too few nodes respond to form a quorum.
-pub fn no_majority(answering: usize, voters: usize) -> String {
-    let answer = if answering == 1 { "answers" } else { "answer" };
-    format!("No quorum: {answering} of {voters} nodes {answer}")
+pub fn no_majority(responding: usize, voters: usize) -> String {
+    let verb = if responding == 1 { "answers" } else { "answer" };
+    format!("No quorum: {responding} of {voters} nodes {verb}")
 }
 
 /// Encodes an actor's placement.
@@ -110,15 +110,15 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn a_placement_shows_its_key_in_words() {
-        let shown = encode_placement(&ActorKey::Fusion(7), &samples::placement());
-        assert_eq!(shown.text, "fusion/7");
-        assert_eq!(shown.epoch, samples::placement().epoch.0);
+    fn placement_includes_key_as_text() {
+        let encoded = encode_placement(&ActorKey::Fusion(7), &samples::placement());
+        assert_eq!(encoded.text, "fusion/7");
+        assert_eq!(encoded.epoch, samples::placement().epoch.0);
         assert_eq!(encode_policy_name(&Policy::first()).sha256.len(), 32);
     }
 
     #[test]
-    fn the_heartbeat_of_a_former_process_is_not_shown_as_the_nodes() {
+    fn heartbeat_from_previous_boot_is_ignored() {
         let heartbeat = samples::heartbeat();
         let mut record = NodeRecord {
             boot: heartbeat.boot,
@@ -127,13 +127,13 @@ mod tests {
             version: 1,
             since: Timestamp(5),
         };
-        let shown = encode_node(heartbeat.node, &record, Some(&heartbeat));
+        let encoded = encode_node(heartbeat.node, &record, Some(&heartbeat));
         assert_eq!(
-            (shown.log_size, shown.address),
+            (encoded.log_size, encoded.address),
             (heartbeat.head.size, heartbeat.address.clone())
         );
         record.boot = BootId(heartbeat.boot.0 + 1);
-        let shown = encode_node(heartbeat.node, &record, Some(&heartbeat));
-        assert_eq!((shown.log_size, shown.load), (0, None));
+        let encoded = encode_node(heartbeat.node, &record, Some(&heartbeat));
+        assert_eq!((encoded.log_size, encoded.load), (0, None));
     }
 }

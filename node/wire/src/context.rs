@@ -36,14 +36,14 @@ impl Context {
 /// starts with `context`.
 pub fn decode_context(context: Option<pb::RequestContext>) -> Result<Context, InvalidField> {
     let context = invalid::required("context", context)?;
-    let read = || {
+    let decode = || {
         Ok(Context {
             source: invalid::parse("source", &context.source)?,
             request: invalid::parse("request_id", &context.request_id)?,
             principal: invalid::parse("principal", &context.principal)?,
         })
     };
-    read().within("context")
+    decode().within("context")
 }
 
 /// Encodes the `context` field of a write request.
@@ -61,13 +61,13 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn a_context_reads_back() {
+    fn context_round_trips() {
         let context = samples::context();
         assert_eq!(decode_context(Some(encode_context(&context))), Ok(context));
     }
 
     #[test]
-    fn what_is_missing_or_odd_is_named() {
+    fn missing_or_invalid_fields_are_reported() {
         let good = encode_context(&samples::context());
         let field = |context| decode_context(context).unwrap_err().field;
         assert_eq!(field(None), "context");

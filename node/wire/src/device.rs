@@ -121,9 +121,9 @@ pub fn decode_lane_message(message: pb::LaneMessage) -> Result<LaneFrame, Invali
             pass: PassNo(start.pass),
             lane_epoch: Epoch(start.lane_epoch),
         },
-        Message::ContinuePass(go_on) => ToDevice::Continue {
-            inspection: InspectionNo(go_on.inspection),
-            sample: SampleNo(go_on.sample),
+        Message::ContinuePass(continue_pass) => ToDevice::Continue {
+            inspection: InspectionNo(continue_pass.inspection),
+            sample: SampleNo(continue_pass.sample),
         },
         Message::StopPass(stop) => ToDevice::Stop {
             inspection: InspectionNo(stop.inspection),
@@ -270,7 +270,7 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn everything_a_device_sends_reads_back() {
+    fn device_frames_round_trip() {
         let hello = DeviceFrame::Hello(samples::hello());
         let messages = samples::from_device().into_iter().map(DeviceFrame::Message);
         for frame in messages.chain([hello, DeviceFrame::Pong(7)]) {
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_a_lane_sends_reads_back() {
+    fn lane_frames_round_trip() {
         for frame in samples::to_device()
             .into_iter()
             .map(LaneFrame::Message)
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
+    fn invalid_fields_are_reported_by_path() {
         use pb::device_message::Message;
         let field = |message| decode_device_message(pb::DeviceMessage { message }).unwrap_err().field;
         assert_eq!(field(None), "message");

@@ -26,7 +26,7 @@ pub const CONTAINERS_MAX: usize = 25_000;
 /// Maximum size of a column mapping.
 const MAPPING_BYTES_MAX: usize = 64 << 10;
 /// Maximum total size of the findings and refusal details in one response.
-const DETAILS_MAX: usize = 3 << 19;
+const DETAILS_BYTES_MAX: usize = 3 << 19;
 
 /// A request to apply a document.
 #[derive(Debug, Clone)]
@@ -62,14 +62,14 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
     if request.content.is_empty() {
         return Err(InvalidField::new("content", "the file is empty"));
     } else if request.content.len() > BYTES_MAX {
-        let why = format!(
+        let reason = format!(
             "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
             BYTES_MAX >> 20
         );
-        return Err(InvalidField::new("content", why));
+        return Err(InvalidField::new("content", reason));
     } else if request.column_mapping.len() > MAPPING_BYTES_MAX {
-        let why = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);
-        return Err(InvalidField::new("column_mapping", why));
+        let reason = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);
+        return Err(InvalidField::new("column_mapping", reason));
     }
     let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
     let (ready_at, due_at) = (
@@ -141,7 +141,7 @@ pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: Comman
 }
 
 /// Like [`record`], with `is_declare` set if the command was a `Declare`.
-pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, declares: bool) {
+pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, is_declare: bool) {
     // A restow is always reported as skipped, because its log entry would reveal a hold to the sender.
     if result.outcome() == Effect::Skipped {
         return;
@@ -179,13 +179,13 @@ pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: C
             free: false,
         } => (Effect::LeftUnreleased, *inspection, None),
         Answer::Moving { inspection } => (Effect::Moving, Some(*inspection), None),
-        _ if declares => {
-            let why = "it came in empty and was not announced, or it has already left";
-            return decline(result, Effect::Skipped, "NO_VISIT", why.to_owned());
+        _ if is_declare => {
+            let detail = "it came in empty and was not announced, or it has already left";
+            return decline(result, Effect::Skipped, "NO_VISIT", detail.to_owned());
         }
         _ => {
-            let why = "it left empty and was not announced";
-            return decline(result, Effect::Skipped, "EMPTY_OUT", why.to_owned());
+            let detail = "it left empty and was not announced";
+            return decline(result, Effect::Skipped, "EMPTY_OUT", detail.to_owned());
         }
     };
     result.set_outcome(effect);
@@ -217,8 +217,8 @@ pub fn finish(response: &mut pb::SubmitDocumentResponse) {
     let (mut counts, mut bytes) = (pb::DocumentCounts::default(), 0);
     let mut fits = |findings: &[pb::Finding], refusal: Option<&pb::DocumentRefusal>| {
         bytes +=
-            findings.iter().map(pb::Finding::encoded_len).sum::<usize>() + refusal.map_or(0, |one| one.detail.len());
-        bytes <= DETAILS_MAX
+            findings.iter().map(pb::Finding::encoded_len).sum::<usize>() + refusal.map_or(0, |item| item.detail.len());
+        bytes <= DETAILS_BYTES_MAX
     };
     for message in &mut response.messages {
         counts.refused += u32::from(message.refusal.is_some());
@@ -257,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_result_that_has_expired_is_a_duplicate_and_no_refusal() {
+    fn expired_request_is_reported_as_duplicate() {
         let mut result = pb::ContainerResult::default();
         let expired = Outcome::Refused(Refusal::new(RefusalReason::RequestExpired, "", ""));
         record(&mut result, &expired, CommandNo(9));
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_move_under_a_permit_is_counted_as_such() {
+    fn permitted_move_counts_as_moving_not_departed() {
         let mut response = pb::SubmitDocumentResponse::default();
         response.messages.push(pb::DocumentMessage::default());
         response.messages[0].containers.push(pb::ContainerResult {
@@ -276,7 +276,10 @@ mod tests {
             ..pb::ContainerResult::default()
         });
         finish(&mut response);
-        assert_eq!(response.counts.map(|all| (all.moving, all.departed)), Some((1, 0)));
+        assert_eq!(
+            response.counts.map(|counts| (counts.moving, counts.departed)),
+            Some((1, 0))
+        );
     }
 
     #[test]

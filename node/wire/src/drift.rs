@@ -1,7 +1,7 @@
 //! Protobuf conversions for drift monitoring: policy settings, drift charts and chart resets.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
-use portcullis_domain::drift::{Chart, ChartKey, Standing, Trend};
+use portcullis_domain::drift::{ActiveDriftAlarm, Chart, ChartKey, Trend};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::{SENSOR_KINDS_MAX, Share, ShareReference, Watch, WeightReference};
@@ -35,24 +35,24 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
             "weights",
             watch.weights,
             Modality::ALL.len() + SENSOR_KINDS_MAX,
-            |one| {
+            |reference| {
                 Ok(WeightReference {
-                    modality: decode_any_modality(one.modality, &one.sensor_kind)?,
-                    low: one.low_milli_decibans,
-                    high: one.high_milli_decibans,
-                    mean: one.mean_milli_decibans,
-                    deviation: one.deviation_milli_decibans,
-                    rise_toll: one.rise_toll_micro_nats,
-                    fall_toll: one.fall_toll_micro_nats,
+                    modality: decode_any_modality(reference.modality, &reference.sensor_kind)?,
+                    low: reference.low_milli_decibans,
+                    high: reference.high_milli_decibans,
+                    mean: reference.mean_milli_decibans,
+                    deviation: reference.deviation_milli_decibans,
+                    rise_toll: reference.rise_toll_micro_nats,
+                    fall_toll: reference.fall_toll_micro_nats,
                 })
             },
         )?,
-        shares: invalid::list("shares", watch.shares, Share::ALL.len(), |one| {
+        shares: invalid::list("shares", watch.shares, Share::ALL.len(), |reference| {
             Ok(ShareReference {
-                share: decode_share("share", one.share)?,
-                ppm: one.ppm,
-                hit: one.hit_micro_nats,
-                toll: one.toll_micro_nats,
+                share: decode_share("share", reference.share)?,
+                ppm: reference.ppm,
+                hit: reference.hit_micro_nats,
+                toll: reference.toll_micro_nats,
             })
         })?,
         device_tier: decode_tier("device_tier", watch.device_tier)?,
@@ -62,21 +62,21 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
 
 /// Encodes a policy's drift monitoring settings.
 pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
-    let weight = |one: &WeightReference| pb::PolicyWeightReference {
-        modality: encode_modality(one.modality).into(),
-        sensor_kind: encode_sensor_kind(one.modality),
-        low_milli_decibans: one.low,
-        high_milli_decibans: one.high,
-        mean_milli_decibans: one.mean,
-        deviation_milli_decibans: one.deviation,
-        rise_toll_micro_nats: one.rise_toll,
-        fall_toll_micro_nats: one.fall_toll,
+    let weight = |reference: &WeightReference| pb::PolicyWeightReference {
+        modality: encode_modality(reference.modality).into(),
+        sensor_kind: encode_sensor_kind(reference.modality),
+        low_milli_decibans: reference.low,
+        high_milli_decibans: reference.high,
+        mean_milli_decibans: reference.mean,
+        deviation_milli_decibans: reference.deviation,
+        rise_toll_micro_nats: reference.rise_toll,
+        fall_toll_micro_nats: reference.fall_toll,
     };
-    let share = |one: &ShareReference| pb::PolicyShareReference {
-        share: encode_share(one.share).into(),
-        ppm: one.ppm,
-        hit_micro_nats: one.hit,
-        toll_micro_nats: one.toll,
+    let share = |reference: &ShareReference| pb::PolicyShareReference {
+        share: encode_share(reference.share).into(),
+        ppm: reference.ppm,
+        hit_micro_nats: reference.hit,
+        toll_micro_nats: reference.toll,
     };
     pb::PolicyWatch {
         shift_permille: watch.shift_permille,
@@ -89,7 +89,7 @@ pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
 }
 
 fn decode_share(field: &str, value: i32) -> Result<Share, InvalidField> {
-    invalid::known(field, value, |word| match word {
+    invalid::known(field, value, |variant| match variant {
         pb::DriftShare::Unspecified => None,
         pb::DriftShare::Held => Some(Share::Held),
         pb::DriftShare::Examined => Some(Share::Examined),
@@ -123,7 +123,7 @@ pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
         .iter()
         .map(|(key, chart)| pb::DriftChart {
             lane: lane_of(ledger, key),
-            ..encode_chart(watch, key, chart, charts.standing(key))
+            ..encode_chart(watch, key, chart, charts.active_alarm(key))
         })
         .collect()
 }
@@ -134,11 +134,21 @@ fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
     let ChartKey::Device(device) = key else { return None };
     let mut lanes = ledger.lanes();
     let found = lanes.find(|(_, lane)| lane.spec.device(device).is_some());
-    let of_scanner = || ledger.scanners().find(|one| one.devices().contains(device))?.lane();
-    found.map(|(id, _)| id).or_else(of_scanner).map(|id| id.0)
+    let scanner_lane = || {
+        ledger
+            .scanners()
+            .find(|scanner| scanner.devices().contains(device))?
+            .lane()
+    };
+    found.map(|(id, _)| id).or_else(scanner_lane).map(|id| id.0)
 }
 
-fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: Option<&Standing>) -> pb::DriftChart {
+fn encode_chart(
+    watch: Option<&Watch>,
+    key: &ChartKey,
+    chart: &Chart,
+    active: Option<&ActiveDriftAlarm>,
+) -> pb::DriftChart {
     pb::DriftChart {
         chart: key.to_string(),
         lane: chart.lane.map(|lane| lane.0),
@@ -147,23 +157,26 @@ fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: 
         seen: chart.seen,
         rises_micro_nats: chart.rises.nats,
         falls_micro_nats: chart.falls.nats,
-        alarm: standing.map(|standing| pb::DriftAlarm {
-            trend: encode_trend(standing.alarm.trend).into(),
-            after: standing.alarm.after,
-            run: standing.alarm.run,
-            since_ms: standing.alarm.since.0,
-            inspection: standing.alarm.inspection.0,
-            entry: standing.entry.0,
-            at_ms: standing.at.0,
+        alarm: active.map(|active| pb::DriftAlarm {
+            trend: encode_trend(active.alarm.trend).into(),
+            after: active.alarm.after,
+            run: active.alarm.run,
+            since_ms: active.alarm.since.0,
+            inspection: active.alarm.inspection.0,
+            entry: active.entry.0,
+            at_ms: active.at.0,
             tier: watch.map_or(0, |watch| encode_tier(watch.tier(key)).into()),
         }),
     }
 }
 
 /// Returns the names of the charts with an active drift alarm.
-pub fn encode_adrift(ledger: &Ledger) -> Vec<String> {
-    ledger.charts().adrift().iter().map(ToString::to_string).collect()
+pub fn encode_drifting_charts(ledger: &Ledger) -> Vec<String> {
+    ledger.charts().drifting().iter().map(ToString::to_string).collect()
 }
+
+#[doc(hidden)]
+pub use self::encode_drifting_charts as encode_adrift;
 
 #[cfg(test)]
 mod tests {
@@ -202,32 +215,32 @@ mod tests {
     }
 
     #[test]
-    fn what_is_watched_reads_back_as_it_was_written() {
+    fn drift_settings_round_trip() {
         assert_eq!(decode_watch(encode_watch(&watch())), Ok(watch()));
     }
 
     #[test]
-    fn each_bad_field_of_a_watch_is_named() {
-        type Spoil = fn(&mut pb::PolicyWatch);
-        let field = |spoil: Spoil| {
+    fn invalid_drift_settings_are_reported_by_path() {
+        type Mutation = fn(&mut pb::PolicyWatch);
+        let field = |mutate: Mutation| {
             let mut watch = encode_watch(&watch());
-            spoil(&mut watch);
+            mutate(&mut watch);
             decode_watch(watch).map_err(|invalid| invalid.field)
         };
-        let cases: [(Spoil, &str); 5] = [
+        let cases: [(Mutation, &str); 5] = [
             (|w| w.weights[0].modality = 0, "weights[0].modality"),
             (|w| w.shares[1].share = 9, "shares[1].share"),
             (|w| w.shares.extend_from_within(..), "shares"),
             (|w| w.device_tier = 0, "device_tier"),
             (|w| w.port_tier = -1, "port_tier"),
         ];
-        for (spoil, expected) in cases {
-            assert_eq!(field(spoil), Err(expected.to_owned()));
+        for (mutate, expected) in cases {
+            assert_eq!(field(mutate), Err(expected.to_owned()));
         }
     }
 
     #[test]
-    fn a_chart_is_reset_with_a_reason_or_not_at_all() {
+    fn reset_requires_valid_chart_and_reason() {
         let request = |chart: &str, reason: &str| pb::ResetChartRequest {
             context: Some(encode_context(&samples::context())),
             chart: chart.to_owned(),
@@ -246,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_shows_its_sums_and_the_alarm_that_stands() {
+    fn encoded_chart_includes_sums_and_active_alarm() {
         let key = ChartKey::Device("portal".parse().unwrap());
         let chart = Chart {
             lane: Some(LaneId(3)),
@@ -259,7 +272,7 @@ mod tests {
                 since: Timestamp(5),
             },
         };
-        let standing = Standing {
+        let active = ActiveDriftAlarm {
             alarm: DriftAlarm {
                 chart: key.clone(),
                 trend: Trend::Falls,
@@ -273,10 +286,10 @@ mod tests {
             entry: EntryNo(100),
             at: Timestamp(6),
         };
-        let shown = encode_chart(Some(&watch()), &key, &chart, Some(&standing));
-        assert_eq!((shown.chart.as_str(), shown.lane), ("device:portal", Some(3)));
-        assert_eq!((shown.rises_micro_nats, shown.falls_micro_nats), (0, 15_000_000));
-        let alarm = shown.alarm.unwrap();
+        let encoded = encode_chart(Some(&watch()), &key, &chart, Some(&active));
+        assert_eq!((encoded.chart.as_str(), encoded.lane), ("device:portal", Some(3)));
+        assert_eq!((encoded.rises_micro_nats, encoded.falls_micro_nats), (0, 15_000_000));
+        let alarm = encoded.alarm.unwrap();
         assert_eq!((alarm.trend(), alarm.tier()), (pb::DriftTrend::Falls, pb::Tier::Exam));
         assert_eq!((alarm.after, alarm.run, alarm.entry), (77, 40, 100));
         assert_eq!(encode_chart(None, &key, &chart, None).alarm, None);

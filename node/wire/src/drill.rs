@@ -61,7 +61,7 @@ pub fn decode_mark_drill(request: pb::MarkDrillRequest) -> Result<ExternalComman
 /// Fails on the first invalid field.
 pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    let verdict = invalid::known("verdict", request.verdict, |word| match word {
+    let verdict = invalid::known("verdict", request.verdict, |variant| match variant {
         pb::DrillVerdict::Unspecified => None,
         pb::DrillVerdict::Passed => Some(DrillVerdict::Passed),
         pb::DrillVerdict::Failed => Some(DrillVerdict::Failed),
@@ -112,7 +112,7 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn each_verdict_reads_back_and_none_is_refused() {
+    fn verdicts_round_trip_and_unspecified_is_rejected() {
         let mut request = pb::EndDrillRequest {
             context: Some(encode_context(&samples::context())),
             verdict: 0,
@@ -123,12 +123,12 @@ mod tests {
         for verdict in DrillVerdict::ALL {
             request.verdict = encode_verdict(verdict).into();
             let command = decode_end_drill(request.clone()).unwrap();
-            assert!(matches!(command.body, ExternalBody::EndDrill { verdict: read, .. } if read == verdict));
+            assert!(matches!(command.body, ExternalBody::EndDrill { verdict: decoded, .. } if decoded == verdict));
         }
     }
 
     #[test]
-    fn a_plan_that_is_too_long_is_refused() {
+    fn oversized_plan_is_rejected() {
         let request = pb::BeginDrillRequest {
             context: Some(encode_context(&samples::context())),
             name: "leader-cut-off".to_owned(),

@@ -31,7 +31,7 @@ use portcullis_domain::merkle::leaf_hash;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
-use crate::audience::{Audience, Disclosure, Outline};
+use crate::audience::{Audience, DisclosedSummary, Disclosure};
 use crate::json::event_json;
 use crate::vocabulary::encode_actor_key;
 
@@ -42,8 +42,8 @@ pub fn encode_event(entry: EntryNo, leaf: &Leaf) -> pb::Event {
 
 /// Encodes a leaf, redacted for `audience`.
 pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::Event {
-    let Outline { kind, subjects } = Outline::of(&leaf.event, audience);
-    let outline = pb::Event {
+    let DisclosedSummary { kind, subjects } = DisclosedSummary::new(&leaf.event, audience);
+    let summary = pb::Event {
         entry: entry.0,
         command_number: leaf.number.0,
         at_ms: leaf.at.0,
@@ -62,20 +62,20 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
         details: None,
     };
     match audience.disclosure(&leaf.event) {
-        Disclosure::Withheld | Disclosure::Clearance => outline,
+        Disclosure::Withheld | Disclosure::Clearance => summary,
         Disclosure::PublicFields => pb::Event {
             details: targeting::encode_public_details(&leaf.event)
                 .or_else(|| scan::encode_public_details(&leaf.event))
                 .or_else(|| reconciliation::encode_details(&leaf.event, audience))
                 .or_else(|| movement::encode_details(&leaf.event, audience)),
-            ..outline
+            ..summary
         },
         disclosure @ (Disclosure::Whole | Disclosure::Redacted) => pb::Event {
             actor: Some(encode_actor(&leaf.actor)),
             detail_json: event_json(&leaf.event).to_string(),
             redacted: (disclosure == Disclosure::Redacted).then_some(true),
             details: encode_details(entry, leaf, audience),
-            ..outline
+            ..summary
         },
     }
 }
@@ -126,10 +126,10 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
 /// Encodes a log entry with its hash and event. The raw leaf bytes are included only if `audience` may see the whole
 /// event.
 pub fn encode_entry(audience: Audience, entry: EntryNo, bytes: &[u8], leaf: &Leaf) -> pb::GetEntryResponse {
-    let whole = audience.disclosure(&leaf.event) == Disclosure::Whole;
+    let fully_disclosed = audience.disclosure(&leaf.event) == Disclosure::Whole;
     pb::GetEntryResponse {
         entry: entry.0,
-        leaf: if whole { bytes.to_vec() } else { Vec::new() }.into(),
+        leaf: if fully_disclosed { bytes.to_vec() } else { Vec::new() }.into(),
         leaf_hash: encode_digest(&leaf_hash(bytes)),
         event: Some(encode_event_for(audience, entry, leaf)),
     }
@@ -180,24 +180,19 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_event_has_details_of_its_name_and_a_sample_here() {
+    fn every_event_kind_has_a_sample_and_a_matching_details_field() {
         let mut kinds = Vec::new();
         for event in samples::events() {
             let tag = to_bytes(&event)[0];
-            let shown = encode_event_for(Audience::Customs, EntryNo(3), &leaf(event));
+            let encoded = encode_event_for(Audience::Customs, EntryNo(3), &leaf(event));
             let only_details = pb::Event {
-                details: shown.details,
+                details: encoded.details,
                 ..pb::Event::default()
             };
             let mut bytes = &*only_details.encode_to_vec();
             let (field, _) = decode_key(&mut bytes).unwrap();
-            assert_eq!(
-                field,
-                100 + u32::from(tag),
-                "details field number of {}",
-                shown.kind
-            );
-            kinds.push(shown.kind);
+            assert_eq!(field, 100 + u32::from(tag), "details field number of {}", encoded.kind);
+            kinds.push(encoded.kind);
         }
         kinds.sort_unstable();
         kinds.dedup();
@@ -208,33 +203,33 @@ mod tests {
 
     /// Users' scripts parse `detail_json`, so it must match the golden file of released output.
     #[test]
-    fn details_as_json_do_not_change() {
-        let shown: String = samples::events()
+    fn detail_json_is_stable() {
+        let encoded: String = samples::events()
             .into_iter()
             .map(|event| encode_event(EntryNo(3), &leaf(event)))
             .map(|event| format!("{} {}\n", event.kind, event.detail_json))
             .collect();
         let released = include_str!("../tests/golden/detail_json.txt");
-        for (now, then) in shown.lines().zip(released.lines()) {
-            assert_eq!(now, then);
+        for (actual, expected) in encoded.lines().zip(released.lines()) {
+            assert_eq!(actual, expected);
         }
-        assert!(shown.starts_with(released), "a kind is missing");
+        assert!(encoded.starts_with(released), "a kind is missing");
     }
 
     #[test]
-    fn a_name_is_never_shown_open() {
+    fn party_names_are_never_in_clear_text() {
         let announced = Event::Announced {
             inspection: InspectionNo(1),
             announcement: samples::announcement(),
             findings: Vec::new(),
         };
-        let shown = encode_event(EntryNo(3), &leaf(announced)).encode_to_vec();
+        let encoded = encode_event(EntryNo(3), &leaf(announced)).encode_to_vec();
         let name = samples::PARTY.as_bytes();
-        assert!(!shown.windows(name.len()).any(|part| part == name));
+        assert!(!encoded.windows(name.len()).any(|part| part == name));
     }
 
     #[test]
-    fn an_entry_carries_the_bytes_that_its_hash_is_of() {
+    fn entry_hash_matches_leaf_bytes() {
         for actor in samples::actors() {
             let text = actor.to_string();
             let leaf = Leaf {
@@ -242,10 +237,10 @@ mod tests {
                 ..leaf(samples::events().remove(0))
             };
             let bytes = leaf.bytes();
-            let shown = encode_entry(Audience::default(), EntryNo(0), &bytes, &leaf);
-            assert_eq!(shown.leaf, bytes);
-            assert_eq!(shown.leaf_hash, leaf_hash(&bytes).0.as_slice());
-            assert_eq!(shown.event.unwrap().actor.unwrap().text, text);
+            let encoded = encode_entry(Audience::default(), EntryNo(0), &bytes, &leaf);
+            assert_eq!(encoded.leaf, bytes);
+            assert_eq!(encoded.leaf_hash, leaf_hash(&bytes).0.as_slice());
+            assert_eq!(encoded.event.unwrap().actor.unwrap().text, text);
         }
     }
 }

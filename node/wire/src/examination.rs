@@ -16,9 +16,9 @@ use crate::search::encode_outcome;
 use crate::vocabulary::{decode_any_family, encode_custom_family, encode_family};
 
 /// Limits the size of notes so that all records of an inspection fit in one response.
-const NOTES_MAX: usize = 64 << 10;
+const NOTES_MAX_BYTES: usize = 64 << 10;
 /// Timestamps in this range were probably given in seconds by mistake. As milliseconds, they fall in the early 1970s.
-const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
+const LIKELY_SECONDS_RANGE: std::ops::Range<u64> = 100_000_000..100_000_000_000;
 
 fn encode_method(method: Method) -> pb::ExaminationMethod {
     match method {
@@ -45,31 +45,34 @@ pub fn decode_result(
     corrected: Option<&ExaminationRecord>,
 ) -> Result<(Examination, String), InvalidField> {
     let result = result.ok_or_else(|| InvalidField::missing("result"))?;
-    let refused = |field: &str, why: &str| Err(InvalidField::new(field, why).within("result"));
+    let reject = |field: &str, reason: &str| Err(InvalidField::new(field, reason).within("result"));
     let mut methods = Method::ALL.into_iter();
     let Some(method) = methods.find(|method| encode_method(*method) == result.method()) else {
-        return refused("method", "expected tailgate, partial, full, dog or sampling");
+        return reject("method", "expected tailgate, partial, full, dog or sampling");
     };
     if result.nothing_found != result.finds.is_empty() {
-        return refused("nothing_found", "either list finds or set nothing_found");
+        return reject("nothing_found", "either list finds or set nothing_found");
     }
-    if result.notes.len() > NOTES_MAX {
-        return refused("notes", "the notes are longer than 64 KiB; shorten them");
+    if result.notes.len() > NOTES_MAX_BYTES {
+        return reject("notes", "the notes are longer than 64 KiB; shorten them");
     }
-    if result.examined_at_ms.is_some_and(|ms| SECONDS.contains(&ms)) {
-        return refused("examined_at_ms", "it looks like seconds; give milliseconds since 1970");
+    if result
+        .examined_at_ms
+        .is_some_and(|ms| LIKELY_SECONDS_RANGE.contains(&ms))
+    {
+        return reject("examined_at_ms", "it looks like seconds; give milliseconds since 1970");
     }
     let finds = result.finds.into_iter().enumerate();
-    let finds = finds.map(|(at, find)| decode_find(find).map_err(|bad| bad.within(format!("result.finds[{at}]"))));
-    let before = corrected.map(|record| &record.examination);
+    let finds = finds.map(|(at, find)| decode_find(find).map_err(|error| error.within(format!("result.finds[{at}]"))));
+    let previous = corrected.map(|record| &record.examination);
     let examination = Examination {
         method,
         examined_at: result.examined_at_ms.map(Timestamp).or(corrected.map(examined_at)),
-        minutes: result.minutes.or(before.and_then(|before| before.minutes)),
+        minutes: result.minutes.or(previous.and_then(|previous| previous.minutes)),
         finds: finds.collect::<Result<_, _>>()?,
         new_seal: result
             .new_seal
-            .or_else(|| Some(before?.new_seal.clone()))
+            .or_else(|| Some(previous?.new_seal.clone()))
             .unwrap_or_default(),
         notes: None,
     };
@@ -168,8 +171,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_incomplete_or_contradictory_result_is_refused_with_its_field() {
-        type Spoil = fn(&mut pb::ExaminationResult);
+    fn invalid_result_is_rejected_with_field_path() {
+        type Mutation = fn(&mut pb::ExaminationResult);
         let good = pb::ExaminationResult {
             method: pb::ExaminationMethod::Dog.into(),
             finds: vec![pb::ExaminationFind {
@@ -180,18 +183,18 @@ mod tests {
             ..Default::default()
         };
         assert_eq!(decode_result(Some(good.clone()), None).unwrap().0.method, Method::Dog);
-        let cases: [(&str, Spoil); 7] = [
+        let cases: [(&str, Mutation); 7] = [
             ("method", |result| result.method = 9),
             ("nothing_found", |result| result.nothing_found = true),
             ("nothing_found", |result| result.finds.clear()),
-            ("notes", |result| result.notes = "x".repeat(NOTES_MAX + 1)),
+            ("notes", |result| result.notes = "x".repeat(NOTES_MAX_BYTES + 1)),
             ("examined_at_ms", |result| result.examined_at_ms = Some(1_800_000_000)),
             ("finds[0].family", |result| result.finds[0].family = 0),
             ("finds[0].unit", |result| result.finds[0].unit = "kg".to_owned()),
         ];
-        for (field, spoil) in cases {
+        for (field, mutate) in cases {
             let mut result = good.clone();
-            spoil(&mut result);
+            mutate(&mut result);
             assert_eq!(
                 decode_result(Some(result), None).unwrap_err().field,
                 format!("result.{field}")

@@ -15,7 +15,7 @@ use crate::invalid::{self, InvalidField, Within};
 const CHECKPOINTS_MAX: usize = 16;
 const ADDRESS_MAX: usize = 261;
 /// Enough for the devices of 1,000 lanes.
-const ABSENT_MAX: usize = 32_768;
+const ABSENT_DEVICES_MAX: usize = 32_768;
 
 /// The status that a node periodically sends to its peers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -159,9 +159,12 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
         incarnation: Incarnation(invalid::cluster_id("incarnation", &heartbeat.incarnation)?.0),
         version: heartbeat.version,
         listens_on: invalid::text("listens_on", heartbeat.listens_on, ADDRESS_MAX)?,
-        absent: invalid::list("absent_devices", heartbeat.absent_devices, ABSENT_MAX, |device| {
-            invalid::parse("", &device)
-        })?,
+        absent: invalid::list(
+            "absent_devices",
+            heartbeat.absent_devices,
+            ABSENT_DEVICES_MAX,
+            |device| invalid::parse("", &device),
+        )?,
         health: NodeHealth {
             program: invalid::text("program", heartbeat.program, LABEL_MAX)?,
             not_ready: invalid::text("not_ready", heartbeat.not_ready, TEXT_MAX)?,
@@ -231,22 +234,22 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
 ///
 /// # Errors
 /// Fails if the boot id is missing.
-pub fn decode_heartbeat_answer(answer: pb::BeatResponse) -> Result<HeartbeatAnswer, InvalidField> {
+pub fn decode_heartbeat_answer(response: pb::BeatResponse) -> Result<HeartbeatAnswer, InvalidField> {
     Ok(HeartbeatAnswer {
-        node: NodeId(answer.node),
-        boot: invalid::boot("boot", answer.boot)?,
-        port_time: Timestamp(answer.port_time_ms),
-        unix_time_ms: answer.unix_time_ms,
+        node: NodeId(response.node),
+        boot: invalid::boot("boot", response.boot)?,
+        port_time: Timestamp(response.port_time_ms),
+        unix_time_ms: response.unix_time_ms,
     })
 }
 
 /// Encodes a heartbeat response.
-pub fn encode_heartbeat_answer(answer: &HeartbeatAnswer) -> pb::BeatResponse {
+pub fn encode_heartbeat_answer(response: &HeartbeatAnswer) -> pb::BeatResponse {
     pb::BeatResponse {
-        node: answer.node.0,
-        boot: answer.boot.0,
-        port_time_ms: answer.port_time.0,
-        unix_time_ms: answer.unix_time_ms,
+        node: response.node.0,
+        boot: response.boot.0,
+        port_time_ms: response.port_time.0,
+        unix_time_ms: response.unix_time_ms,
     }
 }
 
@@ -299,23 +302,26 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn heartbeats_and_answers_read_back() {
+    fn heartbeat_and_response_round_trip() {
         let heartbeat = samples::heartbeat();
         assert_eq!(decode_heartbeat(encode_heartbeat(&heartbeat)), Ok(heartbeat));
-        let answer = HeartbeatAnswer {
+        let response = HeartbeatAnswer {
             node: NodeId(2),
             boot: BootId(9),
             port_time: Timestamp(7),
             unix_time_ms: 8,
         };
-        assert_eq!(decode_heartbeat_answer(encode_heartbeat_answer(&answer)), Ok(answer));
+        assert_eq!(
+            decode_heartbeat_answer(encode_heartbeat_answer(&response)),
+            Ok(response)
+        );
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
-        let field = |spoil: fn(&mut pb::BeatRequest)| {
+    fn errors_report_the_field_path() {
+        let field = |corrupt: fn(&mut pb::BeatRequest)| {
             let mut heartbeat = encode_heartbeat(&samples::heartbeat());
-            spoil(&mut heartbeat);
+            corrupt(&mut heartbeat);
             decode_heartbeat(heartbeat).unwrap_err().field
         };
         assert_eq!(

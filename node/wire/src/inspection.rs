@@ -9,7 +9,7 @@ pub(crate) mod scans;
 use std::collections::BTreeSet;
 
 use portcullis_domain::evidence::{Evidence, Modality};
-use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, explain, explain_verdict, why_again};
+use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, describe_rescan, explain, explain_verdict};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict, required_of};
 use portcullis_domain::gate::Blocker;
@@ -47,11 +47,11 @@ pub enum InspectionView {
 }
 
 /// Decodes the requested view. Returns `fallback` if the value is unspecified or unknown.
-pub fn decode_view(view: i32, otherwise: InspectionView) -> InspectionView {
+pub fn decode_view(view: i32, fallback: InspectionView) -> InspectionView {
     match pb::InspectionView::try_from(view) {
         Ok(pb::InspectionView::Basic) => InspectionView::Basic,
         Ok(pb::InspectionView::Full) => InspectionView::Full,
-        Ok(pb::InspectionView::Unspecified) | Err(_) => otherwise,
+        Ok(pb::InspectionView::Unspecified) | Err(_) => fallback,
     }
 }
 
@@ -77,11 +77,11 @@ pub fn encode_with_policy(
         Some(digest) => ledger.policy_of(digest),
         None => ledger.policy().map(|(_, active)| active),
     };
-    let limits = ledger
+    let air_policy = ledger
         .policy()
         .filter(|_| view == InspectionView::Full && audience == Audience::Customs);
-    let mut shown = pb::Inspection {
-        air: limits.map(|(_, active)| encode_air(case, active, now)),
+    let mut encoded = pb::Inspection {
+        air: air_policy.map(|(_, active)| encode_air(case, active, now)),
         release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
         may_leave: Some(ledger.may_leave(case)),
         instruction: ledger
@@ -89,21 +89,21 @@ pub fn encode_with_policy(
             .map(crate::instruction::encode_instruction),
         ..encode_inspection_for(audience, &ledger.shown(case), policy.map(AsRef::as_ref), view, now)
     };
-    if !shown.evidence.is_empty() {
+    if !encoded.evidence.is_empty() {
         let simulated = ledger.models().filter(|(_, model)| model.is_simulated());
         let simulated = Vec::from_iter(simulated.map(|(digest, _)| *digest));
-        shown.simulated_models = simulated_sources(&shown.evidence, policy.map(AsRef::as_ref), &simulated);
+        encoded.simulated_models = simulated_sources(&encoded.evidence, policy.map(AsRef::as_ref), &simulated);
     }
-    if let Some(headline) = shown.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
-        let why = Blocker::Frozen.description().to_owned();
+    if let Some(headline) = encoded.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
+        let reason = Blocker::Frozen.description().to_owned();
         *headline = pb::Headline {
             status: headline.status,
-            sentence: why.clone(),
-            reason: why,
+            sentence: reason.clone(),
+            reason,
             ..Default::default()
         };
     }
-    shown
+    encoded
 }
 
 /// Encodes an inspection as of `now`. `policy` is the policy used for its conclusion, or else the active policy. If
@@ -117,16 +117,16 @@ pub fn encode_inspection_for(
 ) -> pb::Inspection {
     let full = view == InspectionView::Full;
     // A terminal system must not act on the recommendation of an observe-only lane.
-    let concluded = audience == Audience::Customs || !inspection.rollout.observed;
-    let exercise = shown_exercise(inspection);
+    let show_conclusion = audience == Audience::Customs || !inspection.rollout.observed;
+    let exercise = encode_visible_exercise(inspection);
     let explanation = policy
-        .filter(|_| full && concluded)
+        .filter(|_| full && show_conclusion)
         .and_then(|policy| explain(policy, inspection));
     let required = policy
         .into_iter()
         .flat_map(|policy| required_sensors(inspection, policy));
     let (custom, built_in): (BTreeSet<_>, BTreeSet<_>) = required.partition(|one| one.custom().is_some());
-    let shown = |finding: &&Finding| match finding.code {
+    let is_visible = |finding: &&Finding| match finding.code {
         FindingCode::HiddenInExercise => false,
         FindingCode::Simulated => exercise.is_some(),
         _ => true,
@@ -143,7 +143,12 @@ pub fn encode_inspection_for(
         due_at_ms: inspection.due_at.map(|at| at.0),
         priority: u32::from(inspection.priority),
         manifest: full.then(|| encode_manifest(&inspection.manifest, false)),
-        findings: inspection.findings.iter().filter(shown).map(encode_finding).collect(),
+        findings: inspection
+            .findings
+            .iter()
+            .filter(is_visible)
+            .map(encode_finding)
+            .collect(),
         stage: encode_stage(inspection.stage) as i32,
         lane: inspection.stage.lane().map(|lane| lane.0),
         passes: inspection.passes.0,
@@ -159,12 +164,12 @@ pub fn encode_inspection_for(
         conclusion: inspection
             .conclusion
             .as_deref()
-            .filter(|_| concluded)
+            .filter(|_| show_conclusion)
             .map(encode_conclusion),
         adjudications: inspection
             .adjudications
             .iter()
-            .map(|one| shown_adjudication(one, audience))
+            .map(|one| encode_adjudication_for(one, audience))
             .collect(),
         departed_at_ms: inspection.departed_at.map(|at| at.0),
         headline: full.then(|| encode_headline(audience, inspection, explanation.as_ref())),
@@ -175,7 +180,7 @@ pub fn encode_inspection_for(
             .filter(|_| full)
             .map(|declaration| encode_manifest(declaration, false))
             .collect(),
-        facts: inspection.facts().0,
+        facts: inspection.facts_version().0,
         reservation: inspection.reserved(now).map(|one| pb::Reservation {
             by: one.by.to_string(),
             ends_at_ms: one.ends.0,
@@ -215,7 +220,7 @@ pub fn encode_inspection_for(
                     tier
                 }
             })
-            .filter(|_| concluded)
+            .filter(|_| show_conclusion)
             .map_or(0, |tier| encode_tier(tier).into()),
         scans: if full {
             scans::encode_scans(inspection)
@@ -230,19 +235,19 @@ fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
         return Vec::new();
     }
     let policy = inspection.policy_for(policy);
-    let required = required_of(&policy, &inspection.manifest).map(|one| one.modality);
+    let required = required_of(&policy, &inspection.manifest).map(|requirement| requirement.modality);
     required.filter(|modality| modality.is_measured()).collect()
 }
 
 /// Encodes an adjudication for `audience`. A seizure reversal is listed among the rulings, but its reason comes from an
 /// approval and is visible only to customs.
-fn shown_adjudication(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
+fn encode_adjudication_for(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
     const REVERSED: &str = "seizure reversed";
-    let mut shown = encode_adjudication(adjudication);
-    if audience != Audience::Customs && shown.reason.starts_with(REVERSED) {
-        shown.reason.truncate(REVERSED.len());
+    let mut encoded = encode_adjudication(adjudication);
+    if audience != Audience::Customs && encoded.reason.starts_with(REVERSED) {
+        encoded.reason.truncate(REVERSED.len());
     }
-    shown
+    encoded
 }
 
 /// Encodes a verdict computed without a cluster as an inspection that has no number, stage, timestamps or log entries.
@@ -262,17 +267,17 @@ pub fn encode_verdict(
         entry: EntryNo(0),
     };
     let explanation = explain_verdict(policy, manifest, &Vec::from_iter(evidence), verdict);
-    let encoded = |one: &Evidence| {
+    let encode_item = |item: &Evidence| {
         encode_evidence(
-            one,
+            item,
             EntryNo(0),
-            PassNo(u32::from(one.modality.is_measured())),
+            PassNo(u32::from(item.modality.is_measured())),
             Timestamp::ZERO,
         )
     };
     pb::Inspection {
         manifest: Some(encode_manifest(manifest, false)),
-        evidence: evidence.iter().map(encoded).collect(),
+        evidence: evidence.iter().map(encode_item).collect(),
         conclusion: Some(encode_conclusion(&conclusion)),
         explanation: Some(encode_explanation(&explanation)),
         headline: Some(headline::encode(&Headline::of_verdict(verdict.tier, explanation.cause))),
@@ -280,22 +285,22 @@ pub fn encode_verdict(
     }
 }
 
-fn encode_second_look(look: &SecondLook) -> pb::SecondLook {
+fn encode_second_look(rescan: &SecondLook) -> pb::SecondLook {
     pb::SecondLook {
-        with: encode_modality(look.with) as i32,
-        after_pass: look.after.0,
-        granted_at_ms: look.at.0,
-        ends_at_ms: look.ends.0,
-        entry: look.entry.0,
-        tier: encode_tier(look.verdict.tier) as i32,
-        reasons: look.verdict.reasons.iter().map(encode_reason).collect(),
-        scores: Some(encode_weights(look.verdict.scores)),
-        sentence: why_again(look),
+        with: encode_modality(rescan.with) as i32,
+        after_pass: rescan.after.0,
+        granted_at_ms: rescan.at.0,
+        ends_at_ms: rescan.ends.0,
+        entry: rescan.entry.0,
+        tier: encode_tier(rescan.verdict.tier) as i32,
+        reasons: rescan.verdict.reasons.iter().map(encode_reason).collect(),
+        scores: Some(encode_weights(rescan.verdict.scores)),
+        sentence: describe_rescan(rescan),
     }
 }
 
 /// Encodes the exercise, withholding its details while it is undecided so that officers treat it like any other case.
-fn shown_exercise(inspection: &Inspection) -> Option<pb::Exercise> {
+fn encode_visible_exercise(inspection: &Inspection) -> Option<pb::Exercise> {
     let exercise = Exercise::of(&inspection.findings).filter(|_| inspection.is_known_exercise())?;
     Some(match inspection.is_undecided() {
         true => pb::Exercise::default(),
@@ -465,7 +470,7 @@ fn encode_explanation(explanation: &Explanation) -> pb::Explanation {
                 modality: encode_modality(view.modality) as i32,
                 sensor_kind: encode_sensor_kind(view.modality),
                 ability: encode_ability(view.ability) as i32,
-                says: view.says(),
+                says: view.summary(),
             })
             .collect(),
     }
@@ -477,12 +482,12 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn the_full_view_shows_a_sum_that_adds_up_exactly() {
+    fn full_view_contributions_add_up_to_the_score() {
         let policy = Policy::first();
-        let inspection = samples::concluded(&policy);
-        let shown = encode_inspection(&inspection, Some(&policy), InspectionView::Full, Timestamp(0));
-        let conclusion = shown.conclusion.unwrap();
-        let explanation = shown.explanation.unwrap();
+        let inspection = samples::concluded_inspection(&policy);
+        let encoded = encode_inspection(&inspection, Some(&policy), InspectionView::Full, Timestamp(0));
+        let conclusion = encoded.conclusion.unwrap();
+        let explanation = encoded.explanation.unwrap();
         assert_eq!(explanation.families.len(), 6);
         for family in explanation.families {
             let sum: i32 = family.contributions.iter().map(|c| c.adds_milli_decibans).sum();
@@ -491,8 +496,8 @@ mod tests {
                 assert_eq!(conclusion.scores.unwrap().nuclear, family.score_milli_decibans);
             }
         }
-        assert_eq!(shown.evidence.len(), inspection.evidence.len());
-        assert_eq!(shown.manifest.unwrap().goods.len(), 1);
+        assert_eq!(encoded.evidence.len(), inspection.evidence.len());
+        assert_eq!(encoded.manifest.unwrap().goods.len(), 1);
         assert!(!conclusion.reasons.is_empty());
         assert!(
             conclusion
@@ -503,76 +508,80 @@ mod tests {
     }
 
     #[test]
-    fn the_basic_view_leaves_out_what_is_large() {
+    fn basic_view_omits_large_fields() {
         let policy = Policy::first();
-        let shown = encode_inspection(
-            &samples::concluded(&policy),
+        let encoded = encode_inspection(
+            &samples::concluded_inspection(&policy),
             Some(&policy),
             InspectionView::Basic,
             Timestamp(0),
         );
         assert_eq!(
-            (shown.manifest, shown.evidence.len(), shown.explanation),
+            (encoded.manifest, encoded.evidence.len(), encoded.explanation),
             (None, 0, None)
         );
-        assert!(shown.conclusion.is_some());
+        assert!(encoded.conclusion.is_some());
     }
 
     #[test]
     fn without_the_policy_there_is_no_explanation() {
-        let shown = encode_inspection(
-            &samples::concluded(&Policy::first()),
+        let encoded = encode_inspection(
+            &samples::concluded_inspection(&Policy::first()),
             None,
             InspectionView::Full,
             Timestamp(0),
         );
-        assert_eq!(shown.explanation, None);
+        assert_eq!(encoded.explanation, None);
     }
 
     #[test]
-    fn every_reader_sees_channel_sensors_and_hold_and_only_customs_the_examination() {
+    fn controls_are_public_but_examination_results_are_customs_only() {
         use pb::inspection::ExaminationResult;
         let policy = samples::selective_policy();
-        let mut case = samples::examined();
-        let shown = |case: &Inspection, audience| {
+        let mut case = samples::examined_inspection();
+        let encode = |case: &Inspection, audience| {
             encode_inspection_for(audience, case, Some(&policy), InspectionView::Full, Timestamp(0))
         };
-        let (all, public) = (shown(&case, Audience::Customs), shown(&case, Audience::default()));
-        assert_eq!((all.channel(), all.on_hold), (pb::Channel::Examination, true));
-        let sensors: Vec<_> = all.required_sensors().collect();
+        let (customs, public) = (encode(&case, Audience::Customs), encode(&case, Audience::default()));
+        assert_eq!((customs.channel(), customs.on_hold), (pb::Channel::Examination, true));
+        let sensors: Vec<_> = customs.required_sensors().collect();
         assert!(sensors.contains(&pb::Modality::Nqr) && sensors.contains(&pb::Modality::Weighbridge));
-        assert_eq!(all.examination(), ExaminationResult::Found);
-        let mut expected = all.clone();
-        assert_eq!(all.reports[0].kind, "declaration");
+        assert_eq!(customs.examination(), ExaminationResult::Found);
+        let mut expected = customs.clone();
+        assert_eq!(customs.reports[0].kind, "declaration");
         expected.reports.clear();
         expected.set_examination(ExaminationResult::Unspecified);
         expected.adjudications[0].reason = "seizure reversed".to_owned();
-        assert!(all.headline.as_ref().unwrap().sentence.contains("hold"));
-        assert_ne!(expected.adjudications, all.adjudications);
-        assert!(all.headline.as_ref().unwrap().reason.starts_with("Found: "));
-        let told = public.headline.as_ref().unwrap();
-        assert!(told.finds.is_empty() && told.reason.contains("hold") && !told.sentence.contains("Found"));
+        assert!(customs.headline.as_ref().unwrap().sentence.contains("hold"));
+        assert_ne!(expected.adjudications, customs.adjudications);
+        assert!(customs.headline.as_ref().unwrap().reason.starts_with("Found: "));
+        let public_headline = public.headline.as_ref().unwrap();
+        assert!(
+            public_headline.finds.is_empty()
+                && public_headline.reason.contains("hold")
+                && !public_headline.sentence.contains("Found")
+        );
         expected.headline.clone_from(&public.headline);
         assert_eq!(public, expected);
 
         let selection = case.targeting.selection.as_mut().map(std::sync::Arc::make_mut).unwrap();
         selection.controls = Default::default();
-        let released = shown(&case, Audience::default());
+        let released = encode(&case, Audience::default());
         assert_eq!(released.channel(), pb::Channel::Release);
         assert_eq!(released.required_sensors, [pb::Modality::Radiation as i32]);
     }
 
     #[test]
-    fn each_reason_has_its_message() {
+    fn every_reason_is_encoded() {
         for reason in samples::reasons() {
-            let shown = encode_reason(&reason);
-            assert_eq!(shown.tier, encode_tier(reason.tier()) as i32);
-            assert!(shown.reason.is_some());
+            let encoded = encode_reason(&reason);
+            assert_eq!(encoded.tier, encode_tier(reason.tier()) as i32);
+            assert!(encoded.reason.is_some());
         }
     }
 
     #[test]
-    fn a_view_that_is_not_given_is_the_one_of_the_call() {
+    fn unspecified_or_unknown_view_uses_the_fallback() {
         assert_eq!(decode_view(0, InspectionView::Full), InspectionView::Full);
         assert_eq!(decode_view(1, InspectionView::Full), InspectionView::Basic);
         assert_eq!(decode_view(2, InspectionView::Basic), InspectionView::Full);

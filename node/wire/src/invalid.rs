@@ -101,10 +101,10 @@ pub(crate) fn reason(reason: String) -> Result<String, InvalidField> {
 /// Decodes a timestamp on the port's clock, rejecting values that appear to be in seconds.
 pub(crate) fn time(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
     // As seconds, these values are dates from 1973 on. As milliseconds, they are dates from 1970 to 1973.
-    const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
-    if SECONDS.contains(&ms) {
-        let why = format!("{ms} looks like seconds; give milliseconds since 1970, {ms}000");
-        return Err(InvalidField::new(field, why));
+    const LIKELY_SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
+    if LIKELY_SECONDS.contains(&ms) {
+        let reason = format!("{ms} looks like seconds; give milliseconds since 1970, {ms}000");
+        return Err(InvalidField::new(field, reason));
     }
     Ok(Timestamp(ms))
 }
@@ -114,7 +114,7 @@ pub(crate) fn list<A, B>(
     field: &str,
     values: Vec<A>,
     max: usize,
-    mut each: impl FnMut(A) -> Result<B, InvalidField>,
+    mut decode: impl FnMut(A) -> Result<B, InvalidField>,
 ) -> Result<Vec<B>, InvalidField> {
     if values.len() > max {
         return Err(InvalidField::new(
@@ -126,7 +126,7 @@ pub(crate) fn list<A, B>(
         .into_iter()
         .enumerate()
         .map(|(index, value)| {
-            each(value).map_err(|mut invalid| {
+            decode(value).map_err(|mut invalid| {
                 // A scalar element has no field name.
                 invalid.field = match invalid.field.as_str() {
                     "" => format!("{field}[{index}]"),
@@ -172,7 +172,7 @@ pub fn positive<T: PartialEq + From<u8>>(field: &str, value: T) -> Result<T, Inv
 }
 
 /// Decodes a required enum field, rejecting unknown values.
-pub(crate) fn known<P, D>(field: &str, value: i32, domain: impl FnOnce(P) -> Option<D>) -> Result<D, InvalidField>
+pub(crate) fn known<P, D>(field: &str, value: i32, to_domain: impl FnOnce(P) -> Option<D>) -> Result<D, InvalidField>
 where
     P: TryFrom<i32>,
 {
@@ -181,6 +181,6 @@ where
     }
     P::try_from(value)
         .ok()
-        .and_then(domain)
+        .and_then(to_domain)
         .ok_or_else(|| InvalidField::new(field, format!("{value} is not a value that this version supports")))
 }

@@ -27,10 +27,10 @@ pub(crate) fn event_json(event: &Event) -> Value {
             version,
             aborted,
         } => json!({
-            "node": node.0, "boot": boot.0, "capacity": capacity, "version": version, "aborted": numbers(aborted),
+            "node": node.0, "boot": boot.0, "capacity": capacity, "version": version, "aborted": inspection_numbers(aborted),
         }),
         Event::NodeDown { node, boot, aborted } => json!({
-            "node": node.0, "boot": boot.0, "aborted": numbers(aborted),
+            "node": node.0, "boot": boot.0, "aborted": inspection_numbers(aborted),
         }),
         Event::Placed {
             key,
@@ -39,7 +39,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
             boot,
             aborted,
         } => json!({
-            "key": key.to_string(), "epoch": epoch.0, "node": node.0, "boot": boot.0, "aborted": numbers(aborted),
+            "key": key.to_string(), "epoch": epoch.0, "node": node.0, "boot": boot.0, "aborted": inspection_numbers(aborted),
         }),
         Event::VersionActivated { version } => json!({ "version": version }),
         Event::NodeEnrolled {
@@ -166,7 +166,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
     }
 }
 
-fn numbers(inspections: &[InspectionNo]) -> Vec<u64> {
+fn inspection_numbers(inspections: &[InspectionNo]) -> Vec<u64> {
     inspections.iter().map(|inspection| inspection.0).collect()
 }
 
@@ -220,12 +220,12 @@ fn manifest_json(manifest: &Manifest) -> Value {
                 Personal::Sealed(digest) => Some(digest.to_string()),
                 Personal::Open { .. } => None,
             };
-            json!({ "role": role(party.role), "sealed_sha256": sealed })
+            json!({ "role": role_name(party.role), "sealed_sha256": sealed })
         }).collect::<Vec<_>>(),
     })
 }
 
-fn role(role: PartyRole) -> &'static str {
+fn role_name(role: PartyRole) -> &'static str {
     match role {
         PartyRole::Importer => "importer",
         PartyRole::Exporter => "exporter",
@@ -434,31 +434,31 @@ mod tests {
             .into_iter()
             .find(|event| event.kind() == "concluded")
             .unwrap();
-        let shown = event_json(&event);
-        assert_eq!(shown["tier"], "review");
-        assert_eq!(shown["scores_milli_decibans"]["nuclear"], 3);
-        assert_eq!(shown["reasons"].as_array().unwrap().len(), samples::reasons().len());
-        assert_eq!(shown["equipment_id"], samples::equipment().as_str());
+        let rendered = event_json(&event);
+        assert_eq!(rendered["tier"], "review");
+        assert_eq!(rendered["scores_milli_decibans"]["nuclear"], 3);
+        assert_eq!(rendered["reasons"].as_array().unwrap().len(), samples::reasons().len());
+        assert_eq!(rendered["equipment_id"], samples::equipment().as_str());
     }
 
     #[test]
-    fn a_name_is_never_shown_open() {
+    fn party_names_never_appear_in_plaintext() {
         let event = Event::Announced {
             inspection: InspectionNo(1),
             announcement: samples::announcement(),
             findings: vec![samples::finding()],
         };
-        let shown = event_json(&event).to_string();
-        assert!(!shown.contains(samples::PARTY), "{shown}");
-        assert!(shown.contains("sealed_sha256"));
-        assert!(shown.contains("CHECK_DIGIT_WRONG"));
+        let rendered = event_json(&event).to_string();
+        assert!(!rendered.contains(samples::PARTY), "{rendered}");
+        assert!(rendered.contains("sealed_sha256"));
+        assert!(rendered.contains("CHECK_DIGIT_WRONG"));
     }
 
     #[test]
     fn a_policy_shows_all_its_parts() {
-        let shown = policy_json(&Policy::first());
-        assert_eq!(shown["families_milli_decibans"]["narcotics"]["prior"], -24_000);
-        assert_eq!(shown["required"][1]["of"], "laden");
-        assert_eq!(shown["coefficients_permille"]["ocr"], 900);
+        let rendered = policy_json(&Policy::first());
+        assert_eq!(rendered["families_milli_decibans"]["narcotics"]["prior"], -24_000);
+        assert_eq!(rendered["required"][1]["of"], "laden");
+        assert_eq!(rendered["coefficients_permille"]["ocr"], 900);
     }
 }

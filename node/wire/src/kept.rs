@@ -9,37 +9,43 @@ use prost::bytes::Bytes;
 ///
 /// # Errors
 /// Fails if the blob is truncated or has trailing bytes.
-pub fn encode_kept(kept: &Bytes) -> Result<Vec<pb::SignedReading>, CodecError> {
-    let from = &mut Reader::new(kept);
-    let part = |from: &mut Reader<'_>| {
-        let length = u32::take(from)? as usize;
-        Ok::<_, CodecError>(kept.slice_ref(from.take(length, "reading")?))
+pub fn readings_from_blob(blob: &Bytes) -> Result<Vec<pb::SignedReading>, CodecError> {
+    let reader = &mut Reader::new(blob);
+    let read_part = |reader: &mut Reader<'_>| {
+        let length = u32::take(reader)? as usize;
+        Ok::<_, CodecError>(blob.slice_ref(reader.take(length, "reading")?))
     };
-    let count = u32::take(from)?;
+    let count = u32::take(reader)?;
     let mut readings = Vec::new();
     for _ in 0..count {
-        let (body, signature) = (part(from)?, part(from)?);
+        let (body, signature) = (read_part(reader)?, read_part(reader)?);
         readings.push(pb::SignedReading { body, signature });
     }
-    match from.remaining() {
+    match reader.remaining() {
         0 => Ok(readings),
         count => Err(CodecError::Trailing { count }),
     }
 }
 
+#[doc(hidden)]
+pub use self::readings_from_blob as encode_kept;
+
 /// Rebuilds the stored blob from its readings. The digest in the decision log covers exactly these bytes.
-pub fn decode_kept(readings: &[pb::SignedReading]) -> Vec<u8> {
+pub fn readings_to_blob(readings: &[pb::SignedReading]) -> Vec<u8> {
     let length = |bytes: &Bytes| u32::try_from(bytes.len()).unwrap_or(u32::MAX);
-    let mut kept = Vec::new();
-    u32::try_from(readings.len()).unwrap_or(u32::MAX).put(&mut kept);
+    let mut blob = Vec::new();
+    u32::try_from(readings.len()).unwrap_or(u32::MAX).put(&mut blob);
     for reading in readings {
         for part in [&reading.body, &reading.signature] {
-            length(part).put(&mut kept);
-            kept.extend_from_slice(part);
+            length(part).put(&mut blob);
+            blob.extend_from_slice(part);
         }
     }
-    kept
+    blob
 }
+
+#[doc(hidden)]
+pub use self::readings_to_blob as decode_kept;
 
 #[cfg(test)]
 mod tests {
@@ -49,20 +55,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_lane_keeps_comes_back_as_messages_and_gives_the_same_bytes_again() {
+    fn blob_round_trips_and_malformed_blobs_are_rejected() {
         let signed = |byte: u8| SignedReading {
             body: vec![byte; 300],
             signature: vec![byte + 1; 64],
         };
-        let kept = Bytes::from(to_bytes(&vec![signed(1), signed(5)]));
-        let readings = encode_kept(&kept).unwrap();
+        let blob = Bytes::from(to_bytes(&vec![signed(1), signed(5)]));
+        let readings = readings_from_blob(&blob).unwrap();
         let bodies: Vec<&[u8]> = readings.iter().map(|reading| &reading.body[..]).collect();
         assert_eq!(bodies, [&[1; 300], &[5; 300]]);
         assert_eq!(readings[1].signature[..], [6; 64]);
-        assert_eq!(decode_kept(&readings), kept);
-        for cut in [0, 3, 40, kept.len() - 1] {
-            assert!(encode_kept(&kept.slice(..cut)).is_err(), "{cut}");
+        assert_eq!(readings_to_blob(&readings), blob);
+        for cut in [0, 3, 40, blob.len() - 1] {
+            assert!(readings_from_blob(&blob.slice(..cut)).is_err(), "{cut}");
         }
-        assert!(encode_kept(&Bytes::from([&kept[..], &[0]].concat())).is_err());
+        assert!(readings_from_blob(&Bytes::from([&blob[..], &[0]].concat())).is_err());
     }
 }

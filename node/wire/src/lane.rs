@@ -45,21 +45,21 @@ pub fn encode_lane_spec(spec: &LaneSpec) -> pb::LaneDefinition {
 /// Encodes a lane's current state, including the node that runs it, its terminal's queue length and its drifting
 /// devices.
 pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, charts: &Charts) -> pb::Lane {
-    let adrift = lane.spec.devices.iter().filter(|device| {
+    let drifting = lane.spec.devices.iter().filter(|device| {
         let chart = ChartKey::Device(device.id.clone());
-        charts.standing(&chart).is_some()
+        charts.active_alarm(&chart).is_some()
     });
-    let home = placement.filter(|placement| placement.live);
+    let live_placement = placement.filter(|placement| placement.live);
     pb::Lane {
         definition: Some(encode_lane_spec(&lane.spec)),
         open: lane.open,
         next_inspection: lane.next.map(|inspection| inspection.0),
         current_inspection: lane.current.map(|inspection| inspection.0),
         entry: lane.entry.0,
-        node: home.map(|placement| placement.node.0),
+        node: live_placement.map(|placement| placement.node.0),
         epoch: placement.map_or(0, |placement| placement.epoch.0),
         queued,
-        adrift: adrift.map(|device| device.id.to_string()).collect(),
+        adrift: drifting.map(|device| device.id.to_string()).collect(),
         // Filled in by callers that have access to the decision log.
         changed_at_ms: 0,
         reason: String::new(),
@@ -107,16 +107,16 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn a_definition_reads_back() {
+    fn lane_spec_round_trips() {
         let spec = samples::lane_spec();
         assert_eq!(decode_lane_spec(encode_lane_spec(&spec)), Ok(spec));
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
-        let field = |spoil: fn(&mut pb::LaneDefinition)| {
+    fn errors_report_the_field_path() {
+        let field = |corrupt: fn(&mut pb::LaneDefinition)| {
             let mut definition = encode_lane_spec(&samples::lane_spec());
-            spoil(&mut definition);
+            corrupt(&mut definition);
             decode_lane_spec(definition).unwrap_err().field
         };
         assert_eq!(field(|d| d.terminal.clear()), "terminal");
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_shows_its_home_only_while_the_home_lives() {
+    fn node_is_reported_only_for_a_live_placement() {
         let lane = Lane {
             spec: samples::lane_spec(),
             open: true,
@@ -150,8 +150,8 @@ mod tests {
             Some(placement.node.0)
         );
         placement.live = false;
-        let shown = encode_lane(&lane, Some(&placement), 3, &Charts::default());
-        assert_eq!((shown.node, Epoch(shown.epoch)), (None, placement.epoch));
+        let encoded = encode_lane(&lane, Some(&placement), 3, &Charts::default());
+        assert_eq!((encoded.node, Epoch(encoded.epoch)), (None, placement.epoch));
         assert_eq!(encode_lane(&lane, None, 3, &Charts::default()).epoch, 0);
     }
 }

@@ -430,15 +430,15 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn every_frame_reads_back() {
+    fn every_frame_round_trips() {
         for frame in samples::frames() {
             assert_eq!(decode_frame(encode_frame(&frame)), Ok(frame));
         }
     }
 
     #[test]
-    fn a_message_without_a_time_to_live_gets_the_usual_one() {
-        let mut sent = encode_frame(&Frame::Tell(samples::tell()));
+    fn missing_ttl_uses_the_default() {
+        let mut sent = encode_frame(&Frame::Tell(samples::actor_message()));
         let Some(pb::link_frame::Frame::Tell(tell)) = &mut sent.frame else {
             panic!("expected a Tell frame")
         };
@@ -447,7 +447,7 @@ mod tests {
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
+    fn errors_report_the_field_path() {
         use pb::link_frame::Frame as Kind;
         let field = |frame| decode_frame(pb::LinkFrame { frame }).unwrap_err().field;
         assert_eq!(field(None), "frame");
@@ -476,7 +476,7 @@ mod tests {
             }))),
             "device_out.message"
         );
-        let mut sent = encode_frame(&Frame::Tell(samples::tell()));
+        let mut sent = encode_frame(&Frame::Tell(samples::actor_message()));
         let Some(Kind::Tell(tell)) = &mut sent.frame else {
             panic!("expected a Tell frame")
         };
@@ -490,14 +490,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_bytes_are_read_or_refused_and_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn decoding_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             if let Ok(frame) = pb::LinkFrame::decode(bytes.as_slice()) {
                 let _ = decode_frame(frame);
             }
         }
 
         #[test]
-        fn a_damaged_frame_is_read_or_refused_and_never_panics(
+        fn decoding_a_corrupt_frame_never_panics(
             which in any::<prop::sample::Index>(), at in any::<prop::sample::Index>(), byte in any::<u8>(),
         ) {
             let frames = samples::frames();

@@ -15,7 +15,7 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
 /// The default lifetime of a login link.
-const LINK_MINUTES: u32 = 15;
+const LINK_MINUTES_DEFAULT: u32 = 15;
 /// The maximum lifetime of a login link.
 const LINK_MINUTES_MAX: u32 = 7 * 24 * 60;
 /// Returns the digest that is stored in place of a secret.
@@ -48,7 +48,7 @@ pub fn decode_create_login_link(
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let minutes = match request.minutes {
-        0 => LINK_MINUTES,
+        0 => LINK_MINUTES_DEFAULT,
         minutes if minutes <= LINK_MINUTES_MAX => minutes,
         _ => {
             return Err(InvalidField::new(
@@ -71,11 +71,11 @@ pub fn decode_create_login_link(
 /// Returns the first invalid field.
 pub fn decode_end_sessions(
     request: pb::EndSessionsRequest,
-    own: Option<&Name>,
+    caller: Option<&Name>,
 ) -> Result<(ExternalCommand, Name), InvalidField> {
     let context = decode_context(request.context)?;
-    let name = match (request.name.is_empty(), own) {
-        (true, Some(own)) => own.clone(),
+    let name = match (request.name.is_empty(), caller) {
+        (true, Some(caller)) => caller.clone(),
         _ => decode_person("name", &request.name)?,
     };
     let session = match request.id.is_empty() {
@@ -122,17 +122,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_secret_is_refused_without_repeating_it() {
+    fn invalid_secrets_are_rejected_without_being_echoed() {
         assert!(digest_of_secret("secret", &encode_secret([251; 32])).is_ok());
-        for odd in ["", "short", &"a".repeat(44), &"é".repeat(21), &"/".repeat(43)] {
-            let invalid = digest_of_secret("secret", odd).unwrap_err();
-            assert!(invalid.field == "secret" && (odd.is_empty() || !invalid.reason.contains(odd)));
+        for input in ["", "short", &"a".repeat(44), &"é".repeat(21), &"/".repeat(43)] {
+            let invalid = digest_of_secret("secret", input).unwrap_err();
+            assert!(invalid.field == "secret" && (input.is_empty() || !invalid.reason.contains(input)));
         }
     }
 
     #[test]
-    fn a_link_is_for_a_person_and_for_a_week_at_most() {
-        let ask = |name: &str, minutes| {
+    fn login_link_requires_a_person_and_lasts_at_most_a_week() {
+        let decode = |name: &str, minutes| {
             let request = pb::CreateLoginLinkRequest {
                 context: Some(crate::context::encode_context(&crate::samples::context())),
                 name: name.to_owned(),
@@ -142,11 +142,11 @@ mod tests {
             };
             decode_create_login_link(request, |real| real.as_secs() * 2000).map_err(|invalid| invalid.field)
         };
-        let ExternalBody::MakeLoginLink { lasts_ms, .. } = ask("person/ana", 0).unwrap().body else {
+        let ExternalBody::MakeLoginLink { lasts_ms, .. } = decode("person/ana", 0).unwrap().body else {
             panic!("expected MakeLoginLink")
         };
         assert_eq!(lasts_ms, 15 * 60_000 * 2);
-        assert_eq!(ask("system/tos-1", 0).unwrap_err(), "name");
-        assert_eq!(ask("person/ana", 10_081).unwrap_err(), "minutes");
+        assert_eq!(decode("system/tos-1", 0).unwrap_err(), "name");
+        assert_eq!(decode("person/ana", 10_081).unwrap_err(), "minutes");
     }
 }

@@ -37,11 +37,11 @@ pub fn decode_model_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
 /// Encodes the ledger's record of a model. `name` is the model's own description of its training data.
 pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name: String) -> pb::ModelRecord {
     let policy = ledger.policy().map(|(_, policy)| policy);
-    let weighs = |family: &ThreatFamily| {
+    let scores_family = |family: &ThreatFamily| {
         policy.is_some_and(|policy| {
-            let of_manifests = policy.manifest_models.iter().filter(|one| one.family == *family);
-            let mut named = of_manifests.map(|one| one.model).chain(policy.image_model);
-            named.any(|model| model == *digest)
+            let manifest_models = policy.manifest_models.iter().filter(|one| one.family == *family);
+            let mut digests = manifest_models.map(|one| one.model).chain(policy.image_model);
+            digests.any(|model| model == *digest)
         })
     };
     pb::ModelRecord {
@@ -50,7 +50,7 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
         name,
         weighs: ThreatFamily::ALL
             .into_iter()
-            .filter(weighs)
+            .filter(scores_family)
             .map(|family| encode_family(family).into())
             .collect(),
     }
@@ -60,10 +60,10 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
 /// `Inspection.simulated_models`.
 pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, simulated: &[Digest]) -> Vec<i32> {
     let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
-    let is_in_policy = manifest_models.any(|one| simulated.contains(&one.model));
-    let is_simulated = |one: &&pb::Evidence| match one.modality() {
+    let is_in_policy = manifest_models.any(|item| simulated.contains(&item.model));
+    let is_simulated = |item: &&pb::Evidence| match item.modality() {
         // Findings from 0.5.0 lack the `SIMULATED_TRADE` marker, so also check the policy.
-        pb::Modality::Manifest => one
+        pb::Modality::Manifest => item
             .findings
             .iter()
             .filter_map(|noted| noted.finding.as_ref())
@@ -72,14 +72,14 @@ pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, sim
                     && (is_in_policy || finding.detail.contains(SIMULATED_TRADE))
             }),
         // The interpreter's name ends with a prefix of its model's digest.
-        pb::Modality::Radiography | pb::Modality::RadiographyAbove => one
+        pb::Modality::Radiography | pb::Modality::RadiographyAbove => item
             .interpreter
             .split_once(':')
             .is_some_and(|(_, prefix)| simulated.iter().any(|digest| digest.to_string().starts_with(prefix))),
         _ => false,
     };
     Vec::from_iter(BTreeSet::from_iter(
-        evidence.iter().filter(is_simulated).map(|one| one.modality),
+        evidence.iter().filter(is_simulated).map(|item| item.modality),
     ))
 }
 
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_model_is_taken_as_it_is_and_none_is_refused() {
+    fn model_bytes_pass_through_and_empty_models_are_rejected() {
         let command = decode_add_model(request(&[1, 2, 3])).unwrap();
         let model = Model::new([1, 2, 3].as_slice()).unwrap();
         assert_eq!(command.body, ExternalBody::AddModel(model));
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_names_the_families_that_the_active_policy_has_weighed_by_it() {
+    fn record_lists_the_families_scored_under_the_active_policy() {
         let model = Model::new([1, 2, 3].as_slice()).unwrap();
         let mut policy = Policy::first();
         policy.manifest_models.push(ManifestModel {
@@ -130,10 +130,10 @@ mod tests {
     #[test]
     fn an_image_is_attributed_to_the_model_that_scored_it() {
         let (simulated, modality) = (Digest::of(b"simulated"), pb::Modality::Radiography.into());
-        let by = |model: Digest| format!("radiography-learned/4:{:.16}", model.to_string());
+        let interpreter_for = |model: Digest| format!("radiography-learned/4:{:.16}", model.to_string());
         for (interpreter, expected) in [
-            (by(simulated), vec![modality]),
-            (by(Digest::of(b"site")), vec![]),
+            (interpreter_for(simulated), vec![modality]),
+            (interpreter_for(Digest::of(b"site")), vec![]),
             ("radiography-areal/5".to_owned(), vec![]),
         ] {
             let evidence = pb::Evidence {

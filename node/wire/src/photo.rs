@@ -19,13 +19,13 @@ pub struct PhotoFormat {
 /// # Errors
 /// Fails if the photo is too large or is not a JPEG, PNG or WebP file.
 pub fn photo_format(bytes: &[u8]) -> Result<PhotoFormat, InvalidField> {
-    let refused = |why: &str| Err(InvalidField::new("photo", why));
+    let reject = |reason: &str| Err(InvalidField::new("photo", reason));
     let (media_type, extension) = match bytes {
-        _ if bytes.len() > PHOTO_BYTES_MAX => return refused("the photo is larger than 16 MiB; scale it down"),
+        _ if bytes.len() > PHOTO_BYTES_MAX => return reject("the photo is larger than 16 MiB; scale it down"),
         [0xff, 0xd8, 0xff, _, ..] => ("image/jpeg", "jpg"),
         [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', _, ..] => ("image/png", "png"),
         [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', _, ..] => ("image/webp", "webp"),
-        _ => return refused("the photo is not a JPEG, PNG or WebP file; convert it to one of these formats"),
+        _ => return reject("the photo is not a JPEG, PNG or WebP file; convert it to one of these formats"),
     };
     Ok(PhotoFormat { media_type, extension })
 }
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn photos_are_recognised_by_their_bytes_up_to_the_limit() {
+    fn detects_formats_and_enforces_the_size_limit() {
         let extension = |bytes: &[u8]| photo_format(bytes).ok().map(|format| format.extension);
         assert_eq!(extension(b"\x89PNG\r\n\x1a\n\0"), Some("png"));
         assert_eq!(extension(b"RIFF\0\0\0\0WEBPVP8 "), Some("webp"));

@@ -8,7 +8,7 @@ use portcullis_reports::pilot::Progress;
 
 use crate::invalid::{self, InvalidField};
 
-const CONTAINERS_LISTED: usize = 200;
+const LISTED_CONTAINERS_MAX: usize = 200;
 
 /// Decodes a request's reference results. An outcome of `None` retracts the earlier result.
 ///
@@ -90,6 +90,6 @@ pub fn encode_enforcement(cases: &[&Inspection]) -> pb::PreviewEnforcementRespon
     });
     pb::PreviewEnforcementResponse {
         total: cases.len() as u64,
-        containers: containers.take(CONTAINERS_LISTED).collect(),
+        containers: containers.take(LISTED_CONTAINERS_MAX).collect(),
     }
 }

@@ -14,7 +14,7 @@ use portcullis_domain::policy::{
     CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, Difference, FamilyRule, FindingRule, ManifestModel, MaximumAge,
     NAME_MAX, POINTS_MAX, Policy, RULES_MAX, Requirement, Response, SENSOR_KINDS_MAX, Scope, Stopping,
 };
-use portcullis_domain::rescan::LookAgain;
+use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::ruling::TwoOfficers;
 use portcullis_proto::v1 as pb;
 
@@ -48,13 +48,16 @@ pub fn decode_activate_policy(request: pb::ActivatePolicyRequest) -> Result<Exte
 ///
 /// # Errors
 /// Returns the first invalid field.
-pub fn decode_tried_policy(policy: Option<pb::Policy>) -> Result<Policy, InvalidField> {
+pub fn decode_candidate_policy(policy: Option<pb::Policy>) -> Result<Policy, InvalidField> {
     let policy = decode_policy(invalid::required("policy", policy)?).within("policy")?;
     match policy.check() {
         Ok(()) => Ok(policy),
         Err(error) => Err(InvalidField::new(error.field, error.why)).within("policy"),
     }
 }
+
+#[doc(hidden)]
+pub use self::decode_candidate_policy as decode_tried_policy;
 
 /// Decodes the digest of the requested policy. Returns `None`, meaning the active policy, if the field is empty.
 ///
@@ -73,47 +76,52 @@ pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidFiel
 /// Returns the first invalid field, with a path relative to the policy.
 pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
     if policy.differences_redacted() {
-        let why = "this copy lacks its table of differences; get the policy with a customs role";
-        return Err(InvalidField::new("differences_redacted", why));
+        let reason = "this copy lacks its table of differences; get the policy with a customs role";
+        return Err(InvalidField::new("differences_redacted", reason));
     }
     let stopping = invalid::required("stopping", policy.stopping)?;
-    let [modalities, families] = [
+    let [modality_count, family_count] = [
         Modality::ALL.len() + policy.sensor_kinds.len().min(SENSOR_KINDS_MAX),
         ThreatFamily::ALL.len(),
     ];
-    let rules = invalid::list("families", policy.families, families + CUSTOM_FAMILIES_MAX, |one| {
-        Ok(FamilyRule {
-            family: decode_any_family(one.family, &one.custom_family)?,
-            prior: one.prior_milli_decibans,
-            review: one.review_milli_decibans,
-            exam: one.exam_milli_decibans,
-        })
-    })?;
+    let rules = invalid::list(
+        "families",
+        policy.families,
+        family_count + CUSTOM_FAMILIES_MAX,
+        |entry| {
+            Ok(FamilyRule {
+                family: decode_any_family(entry.family, &entry.custom_family)?,
+                prior: entry.prior_milli_decibans,
+                review: entry.review_milli_decibans,
+                exam: entry.exam_milli_decibans,
+            })
+        },
+    )?;
     let (custom_families, built_in) = rules.into_iter().partition(|rule| rule.family.custom().is_some());
     let policy = Policy {
         name: invalid::text("name", policy.name, NAME_MAX)?,
         algorithm: u16::try_from(policy.algorithm)
             .map_err(|_| InvalidField::new("algorithm", format!("version {} is not known", policy.algorithm)))?,
-        coefficients: invalid::list("coefficients", policy.coefficients, modalities, |one| {
+        coefficients: invalid::list("coefficients", policy.coefficients, modality_count, |entry| {
             Ok(Coefficient {
-                modality: decode_any_modality(one.modality, &one.sensor_kind)?,
-                permille: one.permille,
+                modality: decode_any_modality(entry.modality, &entry.sensor_kind)?,
+                permille: entry.permille,
             })
         })?,
         families: built_in,
         custom_families,
         sensor_kinds: invalid::list("sensor_kinds", policy.sensor_kinds, SENSOR_KINDS_MAX, decode_kind)?,
         required: invalid::list("required", policy.required, RULES_MAX, decode_requirement)?,
-        findings: invalid::list("findings", policy.findings, RULES_MAX, |one| {
+        findings: invalid::list("findings", policy.findings, RULES_MAX, |entry| {
             Ok(FindingRule {
-                code: invalid::parse("code", &one.code)?,
-                tier: decode_tier("tier", one.tier)?,
+                code: invalid::parse("code", &entry.code)?,
+                tier: decode_tier("tier", entry.tier)?,
             })
         })?,
-        maximum_ages: invalid::list("maximum_ages", policy.maximum_ages, modalities, |one| {
+        maximum_ages: invalid::list("maximum_ages", policy.maximum_ages, modality_count, |entry| {
             Ok(MaximumAge {
-                modality: decode_any_modality(one.modality, &one.sensor_kind)?,
-                seconds: one.seconds,
+                modality: decode_any_modality(entry.modality, &entry.sensor_kind)?,
+                seconds: entry.seconds,
             })
         })?,
         stopping: Stopping {
@@ -128,10 +136,10 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
                 ppm: point.ppm,
             })
         })?,
-        manifest_models: invalid::list("manifest_models", policy.manifest_models, families, |one| {
+        manifest_models: invalid::list("manifest_models", policy.manifest_models, family_count, |entry| {
             Ok(ManifestModel {
-                family: decode_family("family", one.family)?,
-                model: invalid::digest("model_sha256", &one.model_sha256)?,
+                family: decode_family("family", entry.family)?,
+                model: invalid::digest("model_sha256", &entry.model_sha256)?,
             })
         })?,
         exchange_rates: policy
@@ -140,10 +148,10 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             .transpose()
             .within("exchange_rates")?,
         watch: policy.watch.map(decode_watch).transpose().within("watch")?,
-        two_officers: invalid::list("two_officers", policy.two_officers, RULES_MAX, |one| {
+        two_officers: invalid::list("two_officers", policy.two_officers, RULES_MAX, |entry| {
             Ok(TwoOfficers {
-                concluded: decode_tier("concluded", one.concluded)?,
-                ruling: decode_ruling("ruling", one.ruling)?,
+                concluded: decode_tier("concluded", entry.concluded)?,
+                ruling: decode_ruling("ruling", entry.ruling)?,
             })
         })?,
         image_model: match policy.image_model_sha256.is_empty() {
@@ -182,30 +190,30 @@ fn decode_differences(rows: Vec<pb::PolicyDifference>) -> Result<Vec<(Difference
     Ok(rows)
 }
 
-fn decode_look_again(again: pb::PolicyLookAgain) -> Result<LookAgain, InvalidField> {
-    Ok(LookAgain {
-        with: decode_modality("with", again.with)?,
-        from: again.from_milli_decibans,
-        lowers: again.lowers_milli_decibans,
-        makes_up_for: decode_modality("makes_up_for", again.makes_up_for)?,
-        wait_s: again.wait_s,
+fn decode_look_again(rescan: pb::PolicyLookAgain) -> Result<RescanPolicy, InvalidField> {
+    Ok(RescanPolicy {
+        with: decode_modality("with", rescan.with)?,
+        from: rescan.from_milli_decibans,
+        lowers: rescan.lowers_milli_decibans,
+        makes_up_for: decode_modality("makes_up_for", rescan.makes_up_for)?,
+        wait_s: rescan.wait_s,
     })
 }
 
-fn decode_requirement(one: pb::PolicyRequirement) -> Result<Requirement, InvalidField> {
+fn decode_requirement(requirement: pb::PolicyRequirement) -> Result<Requirement, InvalidField> {
     use pb::policy_requirement::Scope as Wire;
     let only_true = |field: &str| InvalidField::new(field, "it can only be true");
     Ok(Requirement {
-        modality: decode_any_modality(one.modality, &one.sensor_kind)?,
-        scope: match invalid::required("scope", one.scope)? {
+        modality: decode_any_modality(requirement.modality, &requirement.sensor_kind)?,
+        scope: match invalid::required("scope", requirement.scope)? {
             Wire::Every(true) => Scope::Every,
             Wire::Laden(true) => Scope::Laden,
             Wire::Every(false) => return Err(only_true("every")),
             Wire::Laden(false) => return Err(only_true("laden")),
             Wire::CommodityCodePrefix(prefix) => Scope::Commodity(prefix),
         },
-        degraded_is_enough: one.degraded_is_enough,
-        otherwise: decode_tier("otherwise", one.otherwise)?,
+        degraded_is_enough: requirement.degraded_is_enough,
+        otherwise: decode_tier("otherwise", requirement.otherwise)?,
     })
 }
 
@@ -216,30 +224,30 @@ pub fn encode_policy(policy: &Policy) -> pb::Policy {
 
 /// Encodes the parts of a policy that `audience` may read.
 pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
-    let coefficient = |one: &Coefficient| pb::PolicyCoefficient {
-        modality: encode_modality(one.modality).into(),
-        sensor_kind: encode_sensor_kind(one.modality),
-        permille: one.permille,
+    let coefficient = |entry: &Coefficient| pb::PolicyCoefficient {
+        modality: encode_modality(entry.modality).into(),
+        sensor_kind: encode_sensor_kind(entry.modality),
+        permille: entry.permille,
     };
-    let family = |one: &FamilyRule| pb::PolicyFamily {
-        family: encode_family(one.family).into(),
-        custom_family: encode_custom_family(one.family),
-        prior_milli_decibans: one.prior,
-        review_milli_decibans: one.review,
-        exam_milli_decibans: one.exam,
+    let family = |entry: &FamilyRule| pb::PolicyFamily {
+        family: encode_family(entry.family).into(),
+        custom_family: encode_custom_family(entry.family),
+        prior_milli_decibans: entry.prior,
+        review_milli_decibans: entry.review,
+        exam_milli_decibans: entry.exam,
     };
-    let finding = |one: &FindingRule| pb::PolicyFinding {
-        code: one.code.as_str().to_owned(),
-        tier: encode_tier(one.tier).into(),
+    let finding = |entry: &FindingRule| pb::PolicyFinding {
+        code: entry.code.as_str().to_owned(),
+        tier: encode_tier(entry.tier).into(),
     };
-    let maximum_age = |one: &MaximumAge| pb::PolicyMaximumAge {
-        modality: encode_modality(one.modality).into(),
-        sensor_kind: encode_sensor_kind(one.modality),
-        seconds: one.seconds,
+    let maximum_age = |entry: &MaximumAge| pb::PolicyMaximumAge {
+        modality: encode_modality(entry.modality).into(),
+        sensor_kind: encode_sensor_kind(entry.modality),
+        seconds: entry.seconds,
     };
-    let point = |one: &CalibrationPoint| pb::PolicyCalibrationPoint {
-        score_milli_decibans: one.score,
-        ppm: one.ppm,
+    let point = |entry: &CalibrationPoint| pb::PolicyCalibrationPoint {
+        score_milli_decibans: entry.score,
+        ppm: entry.ppm,
     };
     pb::Policy {
         name: policy.name.clone(),
@@ -262,26 +270,26 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
         manifest_models: policy
             .manifest_models
             .iter()
-            .map(|one| pb::PolicyManifestModel {
-                family: encode_family(one.family).into(),
-                model_sha256: encode_digest(&one.model),
+            .map(|entry| pb::PolicyManifestModel {
+                family: encode_family(entry.family).into(),
+                model_sha256: encode_digest(&entry.model),
             })
             .collect(),
         two_officers: policy
             .two_officers
             .iter()
-            .map(|one| pb::PolicyTwoOfficers {
-                concluded: encode_tier(one.concluded).into(),
-                ruling: encode_ruling(one.ruling).into(),
+            .map(|entry| pb::PolicyTwoOfficers {
+                concluded: encode_tier(entry.concluded).into(),
+                ruling: encode_ruling(entry.ruling).into(),
             })
             .collect(),
         image_model_sha256: policy.image_model.as_ref().map(encode_digest).unwrap_or_default(),
-        look_again: policy.look_again.map(|again| pb::PolicyLookAgain {
-            with: encode_modality(again.with).into(),
-            from_milli_decibans: again.from,
-            lowers_milli_decibans: again.lowers,
-            makes_up_for: encode_modality(again.makes_up_for).into(),
-            wait_s: again.wait_s,
+        look_again: policy.look_again.map(|rescan| pb::PolicyLookAgain {
+            with: encode_modality(rescan.with).into(),
+            from_milli_decibans: rescan.from,
+            lowers_milli_decibans: rescan.lowers,
+            makes_up_for: encode_modality(rescan.makes_up_for).into(),
+            wait_s: rescan.wait_s,
         }),
         selection: policy
             .selection
@@ -332,18 +340,18 @@ fn encode_rates(table: &ExchangeRates) -> pb::PolicyExchangeRates {
     }
 }
 
-fn encode_requirement(one: &Requirement) -> pb::PolicyRequirement {
+fn encode_requirement(requirement: &Requirement) -> pb::PolicyRequirement {
     use pb::policy_requirement::Scope as Wire;
     pb::PolicyRequirement {
-        modality: encode_modality(one.modality).into(),
-        sensor_kind: encode_sensor_kind(one.modality),
-        scope: Some(match &one.scope {
+        modality: encode_modality(requirement.modality).into(),
+        sensor_kind: encode_sensor_kind(requirement.modality),
+        scope: Some(match &requirement.scope {
             Scope::Every => Wire::Every(true),
             Scope::Laden => Wire::Laden(true),
             Scope::Commodity(prefix) => Wire::CommodityCodePrefix(prefix.clone()),
         }),
-        degraded_is_enough: one.degraded_is_enough,
-        otherwise: encode_tier(one.otherwise).into(),
+        degraded_is_enough: requirement.degraded_is_enough,
+        otherwise: encode_tier(requirement.otherwise).into(),
     }
 }
 
@@ -395,7 +403,7 @@ mod tests {
             model: Digest([5; 32]),
         });
         policy.image_model = Some(Digest([6; 32]));
-        policy.look_again = Some(LookAgain {
+        policy.look_again = Some(RescanPolicy {
             with: Modality::RadiographyAbove,
             from: -20_000,
             lowers: 1_500,
@@ -415,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_reads_back_with_the_same_digest_in_whatever_order_it_is_listed() {
+    fn policy_round_trips_and_digest_ignores_list_order() {
         let mut sent = encode_policy(&policy());
         assert_eq!(decode_policy(sent.clone()), Ok(policy()));
         sent.coefficients.reverse();
@@ -425,19 +433,19 @@ mod tests {
     }
 
     #[test]
-    fn a_redacted_policy_has_only_its_passive_sensors_and_is_refused_as_input() {
-        let shown = encode_policy_for(Audience::default(), &policy());
+    fn redacted_policy_shows_only_passive_sensors_and_is_rejected_as_input() {
+        let redacted = encode_policy_for(Audience::default(), &policy());
         let expected = pb::PolicySelection {
             passive: vec![pb::Modality::Radiation.into()],
             redacted: true,
             ..pb::PolicySelection::default()
         };
-        assert_eq!(shown.selection, Some(expected));
-        assert_eq!(decode_policy(shown).unwrap_err().field, "selection.redacted");
+        assert_eq!(redacted.selection, Some(expected));
+        assert_eq!(decode_policy(redacted).unwrap_err().field, "selection.redacted");
     }
 
     #[test]
-    fn a_request_becomes_the_command_of_whoever_asked() {
+    fn activation_command_carries_the_callers_principal() {
         let command = decode_activate_policy(request()).unwrap();
         assert_eq!(command.principal, samples::context().principal);
         let expected = ExternalBody::AdoptPolicy {
@@ -448,17 +456,17 @@ mod tests {
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path_within_the_request() {
-        type Spoil = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);
-        let field = |spoil: Spoil| {
+    fn errors_report_the_field_path() {
+        type Corruption = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);
+        let field = |corrupt: Corruption| {
             let mut request = request();
             let mut policy = request.policy.take().unwrap();
-            spoil(&mut request, &mut policy);
+            corrupt(&mut request, &mut policy);
             request.policy = Some(policy);
             decode_activate_policy(request).map_err(|invalid| invalid.field)
         };
         use pb::policy_requirement::Scope as Wire;
-        let cases: [(Spoil, &str); 16] = [
+        let cases: [(Corruption, &str); 16] = [
             (|r, _| r.context = None, "context"),
             (|r, _| r.reason = "x".repeat(513), "reason"),
             (|_, p| p.name = "n".repeat(129), "policy.name"),
@@ -485,18 +493,18 @@ mod tests {
             (|_, p| p.maximum_ages[0].modality = 0, "policy.maximum_ages[0].modality"),
             (|_, p| p.stopping = None, "policy.stopping"),
         ];
-        for (spoil, expected) in cases {
-            assert_eq!(field(spoil), Err(expected.to_owned()));
+        for (corrupt, expected) in cases {
+            assert_eq!(field(corrupt), Err(expected.to_owned()));
         }
-        let nothing = pb::ActivatePolicyRequest {
+        let without_policy = pb::ActivatePolicyRequest {
             policy: None,
             ..request()
         };
-        assert_eq!(decode_activate_policy(nothing).unwrap_err().field, "policy");
+        assert_eq!(decode_activate_policy(without_policy).unwrap_err().field, "policy");
     }
 
     #[test]
-    fn a_record_says_which_policy_is_active_since_when_and_through_whom() {
+    fn record_reports_activation_status_time_and_principal() {
         let mut ledger = Ledger::new();
         let mut apply = |at, body| {
             let application = ledger.apply(Command {
@@ -507,11 +515,11 @@ mod tests {
             assert_eq!(application.outcome.refusal(), None);
         };
         let cluster = ClusterId([7; 16]);
-        let found = ClusterCommand::Found {
+        let bootstrap = ClusterCommand::Found {
             cluster,
             policy: Policy::first().into(),
         };
-        apply(1_000, CommandBody::Cluster(found));
+        apply(1_000, CommandBody::Cluster(bootstrap));
         let mut other = Policy::first();
         other.name = "other".to_owned();
         let body = ExternalBody::AdoptPolicy {
@@ -534,24 +542,24 @@ mod tests {
             reason: "as learned in March".to_owned(),
         };
         assert_eq!(adopted.activation, Some(expected));
-        let founded = record(&Policy::first());
-        assert!(!founded.active);
+        let initial = record(&Policy::first());
+        assert!(!initial.active);
         let expected = pb::PolicyActivation {
             at_ms: 1_000,
             ..pb::PolicyActivation::default()
         };
-        assert_eq!(founded.activation, Some(expected));
+        assert_eq!(initial.activation, Some(expected));
     }
 
     #[test]
-    fn a_digest_has_32_bytes_or_is_left_out() {
+    fn digest_must_be_empty_or_32_bytes() {
         assert_eq!(decode_policy_digest(&[]), Ok(None));
         assert_eq!(decode_policy_digest(&[7; 32]), Ok(Some(Digest([7; 32]))));
         assert_eq!(decode_policy_digest(&[7; 31]).unwrap_err().field, "sha256");
     }
 
     #[test]
-    fn differences_read_back_in_any_order_and_only_customs_gets_them() {
+    fn differences_round_trip_in_any_order_and_are_customs_only() {
         let mut policy = Policy::first().in_order();
         policy.differences = vec![(Difference::Seal, Response::Stop), (Difference::Load, Response::Note)];
         let mut sent = encode_policy(&policy);

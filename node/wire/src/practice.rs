@@ -35,8 +35,8 @@ pub fn decode_answer(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidF
     if marks.len() > MARKS_MAX {
         return Err(InvalidField::new("marks", format!("expected at most {MARKS_MAX}")));
     }
-    let decode = |(at, sent): (usize, &pb::ImageMark)| {
-        let invalid = |why: String| InvalidField::new(format!("marks[{at}]"), why);
+    let decode = |(index, sent): (usize, &pb::ImageMark)| {
+        let invalid = |reason: String| InvalidField::new(format!("marks[{index}]"), reason);
         if sent.view() != pb::Modality::Radiography {
             return Err(invalid("an exercise has only the view RADIOGRAPHY".to_owned()));
         }

@@ -49,21 +49,21 @@ impl Reader {
     /// Creates a reader from a caller's grants. A customs role can read the whole port. Without a read role, no
     /// container is visible.
     pub fn with_grants<'a>(grants: impl IntoIterator<Item = &'a Grant>) -> Self {
-        let mut reading = Vec::new();
+        let mut read_grants = Vec::new();
         for grant in grants {
             if Audience::CUSTOMS_ROLES.contains(&grant.role) {
                 return Audience::Customs.into();
             }
             if LOGISTICS_ROLES.contains(&grant.role) {
-                reading.push(grant);
+                read_grants.push(grant);
             }
         }
         Self {
             audience: Audience::Logistics,
-            status_only: reading
+            status_only: read_grants
                 .iter()
                 .all(|grant| matches!(grant.role, Role::System | Role::Clerk)),
-            terminals: reading.iter().map(|grant| grant.terminal.clone()).collect(),
+            terminals: read_grants.iter().map(|grant| grant.terminal.clone()).collect(),
         }
     }
 
@@ -103,50 +103,50 @@ impl Reader {
 
     /// Removes the fields that the reader may not see from `encoded`, which is `case` encoded for the reader's
     /// audience. The caller must check [`Self::covers`] first.
-    pub fn redact_inspection(&self, case: &Inspection, shown: pb::Inspection) -> pb::Inspection {
+    pub fn redact_inspection(&self, case: &Inspection, encoded: pb::Inspection) -> pb::Inspection {
         if !self.status_only {
-            return shown;
+            return encoded;
         }
-        let ruling = |all: &pb::Adjudication| pb::Adjudication {
-            ruling: all.ruling,
-            adjudicated_at_ms: all.adjudicated_at_ms,
+        let ruling = |full: &pb::Adjudication| pb::Adjudication {
+            ruling: full.ruling,
+            adjudicated_at_ms: full.adjudicated_at_ms,
             ..Default::default()
         };
-        let rescan = |all: &pb::SecondLook| pb::SecondLook {
-            with: all.with,
-            after_pass: all.after_pass,
-            granted_at_ms: all.granted_at_ms,
-            ends_at_ms: all.ends_at_ms,
-            entry: all.entry,
+        let rescan = |full: &pb::SecondLook| pb::SecondLook {
+            with: full.with,
+            after_pass: full.after_pass,
+            granted_at_ms: full.granted_at_ms,
+            ends_at_ms: full.ends_at_ms,
+            entry: full.entry,
             ..Default::default()
         };
         pb::Inspection {
             evidence: Vec::new(),
             simulated_models: Vec::new(),
             scans: Vec::new(),
-            proposed_tier: shown.conclusion.as_ref().map_or(0, |one| one.tier),
+            proposed_tier: encoded.conclusion.as_ref().map_or(0, |one| one.tier),
             explanation: None,
             reservation: None,
             awaited: None,
-            conclusion: shown.conclusion.as_ref().map(tier_only),
-            adjudications: shown.adjudications.iter().map(ruling).collect(),
-            second_look: shown.second_look.as_ref().map(rescan),
-            headline: shown.headline.as_ref().map(|_| encode_status_headline(case)),
-            ..shown
+            conclusion: encoded.conclusion.as_ref().map(tier_only),
+            adjudications: encoded.adjudications.iter().map(ruling).collect(),
+            second_look: encoded.second_look.as_ref().map(rescan),
+            headline: encoded.headline.as_ref().map(|_| encode_status_headline(case)),
+            ..encoded
         }
     }
 
     /// Removes the fields that the reader may not see from a row of the case list.
-    pub fn redact_case(&self, case: &Inspection, shown: pb::WaitingCase) -> pb::WaitingCase {
+    pub fn redact_case(&self, case: &Inspection, encoded: pb::WaitingCase) -> pb::WaitingCase {
         if !self.status_only {
-            return shown;
+            return encoded;
         }
         pb::WaitingCase {
-            inspection: shown.inspection.map(|all| self.redact_inspection(case, all)),
+            inspection: encoded.inspection.map(|full| self.redact_inspection(case, full)),
             because: encode_status_headline(case).sentence,
-            decide_by_ms: shown.decide_by_ms,
-            goods: shown.goods,
-            call: shown.call,
+            decide_by_ms: encoded.decide_by_ms,
+            goods: encoded.goods,
+            call: encoded.call,
             worst: None,
             radiation: None,
             notes: 0,
@@ -156,21 +156,21 @@ impl Reader {
 
     /// Redacts an alarm, or returns `None` if it is hidden from the reader. For an alarm about a container, the caller
     /// must check the terminal first.
-    pub fn redact_alarm(&self, key: &AlarmKey, mut shown: pb::Alarm) -> Option<pb::Alarm> {
-        if !self.reads_alarm_texts(key) {
-            WITHHELD_TEXT.clone_into(&mut shown.detail);
-            for response in shown.acknowledged.iter_mut().chain(&mut shown.shelved) {
+    pub fn redact_alarm(&self, key: &AlarmKey, mut encoded: pb::Alarm) -> Option<pb::Alarm> {
+        if !self.can_read_alarm_texts(key) {
+            WITHHELD_TEXT.clone_into(&mut encoded.detail);
+            for response in encoded.acknowledged.iter_mut().chain(&mut encoded.shelved) {
                 response.by.clear();
                 WITHHELD_TEXT.clone_into(&mut response.reason);
             }
         }
-        self.knows_of_alarm(key).then_some(shown)
+        self.can_see_alarm(key).then_some(encoded)
     }
 
     /// Returns whether the reader may see that the alarm exists. Some alarm names leak information by themselves:
     /// `late:` reveals that customs is pursuing a departed container, `collector:` that a driver is on a watch list,
     /// and `scan:` or `image-review:` that a scan is suspicious.
-    fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
+    fn can_see_alarm(&self, key: &AlarmKey) -> bool {
         match key {
             AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) | AlarmKey::ImageReview(_) => {
                 !self.is_restricted()
@@ -182,7 +182,7 @@ impl Reader {
 
     /// Returns whether the reader may see the alarm's free text. Readers limited to terminals see it only for alarms
     /// about one container or about equipment, because other alarms can mention containers at any terminal.
-    fn reads_alarm_texts(&self, key: &AlarmKey) -> bool {
+    fn can_read_alarm_texts(&self, key: &AlarmKey) -> bool {
         use AlarmKey as A;
         let about_one_container = matches!(
             key,
@@ -203,11 +203,11 @@ impl Reader {
     }
 }
 
-fn tier_only(all: &pb::Conclusion) -> pb::Conclusion {
+fn tier_only(conclusion: &pb::Conclusion) -> pb::Conclusion {
     pb::Conclusion {
-        tier: all.tier,
-        concluded_at_ms: all.concluded_at_ms,
-        entry: all.entry,
+        tier: conclusion.tier,
+        concluded_at_ms: conclusion.concluded_at_ms,
+        entry: conclusion.entry,
         ..Default::default()
     }
 }

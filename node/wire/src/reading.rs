@@ -345,12 +345,12 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn each_kind_of_reading_reads_back() {
+    fn every_reading_kind_round_trips() {
         let readings = samples::readings();
         let has_sample = |modality| {
             readings
                 .iter()
-                .any(|one| one.content.modality().is_some() && one.content.is_of(modality))
+                .any(|one| one.content.modality().is_some() && one.content.is_valid_for(modality))
         };
         for modality in Modality::ALL.into_iter().filter(|one| one.is_measured()) {
             assert!(has_sample(modality), "`samples::readings` has none of {modality}");
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signed_reading_keeps_its_bytes() {
+    fn signed_reading_round_trips_and_lengths_are_checked() {
         let signed = SignedReading {
             body: vec![1, 2, 3],
             signature: vec![9; 64],
@@ -382,9 +382,9 @@ mod tests {
         assert_eq!(decode_signed_reading(empty).unwrap_err().field, "body");
     }
 
-    fn refused(spoil: impl FnOnce(&mut pb::ReadingBody)) -> String {
+    fn rejected_field(corrupt: impl FnOnce(&mut pb::ReadingBody)) -> String {
         let mut body = pb::ReadingBody::decode(encode_reading(&samples::readings()[0]).as_slice()).unwrap();
-        spoil(&mut body);
+        corrupt(&mut body);
         decode_reading(&body.encode_to_vec()).unwrap_err().field
     }
 
@@ -396,24 +396,27 @@ mod tests {
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path() {
+    fn errors_report_the_field_path() {
         use pb::reading_body::Content;
-        assert_eq!(refused(|body| body.device.clear()), "device");
-        assert_eq!(refused(|body| body.sequence = 0), "sequence");
-        assert_eq!(refused(|body| body.pass = Some(0)), "pass");
-        assert_eq!(refused(|body| body.equipment_id = "?".into()), "equipment_id");
-        assert_eq!(refused(|body| body.content = None), "content");
-        assert_eq!(refused(|body| detector(body).kind = 0), "radiation.detectors[0].kind");
+        assert_eq!(rejected_field(|body| body.device.clear()), "device");
+        assert_eq!(rejected_field(|body| body.sequence = 0), "sequence");
+        assert_eq!(rejected_field(|body| body.pass = Some(0)), "pass");
+        assert_eq!(rejected_field(|body| body.equipment_id = "?".into()), "equipment_id");
+        assert_eq!(rejected_field(|body| body.content = None), "content");
         assert_eq!(
-            refused(|body| detector(body).name = "x".repeat(65)),
+            rejected_field(|body| detector(body).kind = 0),
+            "radiation.detectors[0].kind"
+        );
+        assert_eq!(
+            rejected_field(|body| detector(body).name = "x".repeat(65)),
             "radiation.detectors[0].name"
         );
         assert_eq!(
-            refused(|body| detector(body).material = 99),
+            rejected_field(|body| detector(body).material = 99),
             "radiation.detectors[0].material"
         );
         assert_eq!(
-            refused(|body| detector(body).fwhm_662_kev = Some(f64::NAN)),
+            rejected_field(|body| detector(body).fwhm_662_kev = Some(f64::NAN)),
             "radiation.detectors[0].fwhm_662_kev"
         );
         let backwards = pb::EnergyWindow {
@@ -422,7 +425,7 @@ mod tests {
             counts: 1,
         };
         assert_eq!(
-            refused(|body| detector(body).windows = vec![backwards]),
+            rejected_field(|body| detector(body).windows = vec![backwards]),
             "radiation.detectors[0].windows[0].high_kev"
         );
         let spectrum = |counts, calibration_kev| {
@@ -432,15 +435,15 @@ mod tests {
             })
         };
         assert_eq!(
-            refused(|body| detector(body).spectrum = spectrum(vec![0; CHANNELS_MAX + 1], vec![])),
+            rejected_field(|body| detector(body).spectrum = spectrum(vec![0; CHANNELS_MAX + 1], vec![])),
             "radiation.detectors[0].spectrum.counts"
         );
         assert_eq!(
-            refused(|body| detector(body).spectrum = spectrum(vec![], vec![0.0, f64::NAN])),
+            rejected_field(|body| detector(body).spectrum = spectrum(vec![], vec![0.0, f64::NAN])),
             "radiation.detectors[0].spectrum.calibration_kev[1]"
         );
         assert_eq!(
-            refused(|body| {
+            rejected_field(|body| {
                 let detectors = vec![
                     pb::DetectorCounts {
                         kind: 1,
@@ -456,7 +459,7 @@ mod tests {
             "radiation_background.detectors"
         );
         assert_eq!(
-            refused(|body| {
+            rejected_field(|body| {
                 let candidate = pb::recognition::Candidate {
                     text: "A".into(),
                     confidence_permille: 1001,
@@ -469,7 +472,7 @@ mod tests {
             "recognition.candidates[0].confidence_permille"
         );
         assert_eq!(
-            refused(|body| {
+            rejected_field(|body| {
                 body.content = Some(Content::Recognition(pb::Recognition {
                     candidates: Vec::new(),
                     seal: Some(pb::SealReading::default()),
@@ -478,7 +481,7 @@ mod tests {
             "recognition.seal.state"
         );
         assert_eq!(
-            refused(|body| body.content = Some(Content::SourceDocument(pb::SourceDocument::default()))),
+            rejected_field(|body| body.content = Some(Content::SourceDocument(pb::SourceDocument::default()))),
             "source_document.sha256"
         );
         assert_eq!(
@@ -488,53 +491,53 @@ mod tests {
     }
 
     /// Corrupts the content of the sample reading at `index` and returns the path of the rejected field.
-    fn refused_content(which: usize, spoil: impl FnOnce(&mut pb::reading_body::Content)) -> String {
-        let mut body = pb::ReadingBody::decode(encode_reading(&samples::readings()[which]).as_slice()).unwrap();
-        spoil(body.content.as_mut().unwrap());
+    fn rejected_content_field(index: usize, corrupt: impl FnOnce(&mut pb::reading_body::Content)) -> String {
+        let mut body = pb::ReadingBody::decode(encode_reading(&samples::readings()[index]).as_slice()).unwrap();
+        corrupt(body.content.as_mut().unwrap());
         decode_reading(&body.encode_to_vec()).unwrap_err().field
     }
 
     #[test]
-    fn each_bad_field_of_an_image_strip_is_named_by_its_path() {
-        let refused = |spoil: fn(&mut pb::ImageStrip)| {
-            refused_content(7, |content| match content {
-                pb::reading_body::Content::ImageStrip(strip) => spoil(strip),
+    fn image_strip_errors_report_the_field_path() {
+        let rejected = |corrupt: fn(&mut pb::ImageStrip)| {
+            rejected_content_field(7, |content| match content {
+                pb::reading_body::Content::ImageStrip(strip) => corrupt(strip),
                 other => panic!("expected an image strip, got {other:?}"),
             })
         };
-        assert_eq!(refused(|strip| strip.width = 0), "image_strip.width");
-        assert_eq!(refused(|strip| strip.width = u32::MAX), "image_strip.width");
-        assert_eq!(refused(|strip| strip.height = 5_000), "image_strip.height");
-        assert_eq!(refused(|strip| strip.column_um = 0), "image_strip.column_um");
-        assert_eq!(refused(|strip| strip.row_um = 0), "image_strip.row_um");
+        assert_eq!(rejected(|strip| strip.width = 0), "image_strip.width");
+        assert_eq!(rejected(|strip| strip.width = u32::MAX), "image_strip.width");
+        assert_eq!(rejected(|strip| strip.height = 5_000), "image_strip.height");
+        assert_eq!(rejected(|strip| strip.column_um = 0), "image_strip.column_um");
+        assert_eq!(rejected(|strip| strip.row_um = 0), "image_strip.row_um");
         assert_eq!(
-            refused(|strip| strip.first_column = u32::MAX),
+            rejected(|strip| strip.first_column = u32::MAX),
             "image_strip.first_column"
         );
-        assert_eq!(refused(|strip| strip.energies.clear()), "image_strip.energies");
+        assert_eq!(rejected(|strip| strip.energies.clear()), "image_strip.energies");
         assert_eq!(
-            refused(|strip| strip.energies.push(strip.energies[0].clone())),
+            rejected(|strip| strip.energies.push(strip.energies[0].clone())),
             "image_strip.energies"
         );
         assert_eq!(
-            refused(|strip| strip.energies[1].pixels = vec![0; 11].into()),
+            rejected(|strip| strip.energies[1].pixels = vec![0; 11].into()),
             "image_strip.energies[1].pixels"
         );
         assert_eq!(
-            refused(|strip| strip.energies[0].references.as_mut().unwrap().air = Vec::new().into()),
+            rejected(|strip| strip.energies[0].references.as_mut().unwrap().air = Vec::new().into()),
             "image_strip.energies[0].references.air"
         );
         assert_eq!(
-            refused(|strip| strip.container_rows = Some(pb::RowRange { first: 1, end: 4 })),
+            rejected(|strip| strip.container_rows = Some(pb::RowRange { first: 1, end: 4 })),
             "image_strip.container_rows.end"
         );
     }
 
     #[test]
-    fn each_bad_field_of_report_and_analysis_is_named_by_its_path() {
-        let report = |spoil: fn(&mut pb::ThreatReport)| {
-            refused_content(8, |content| match content {
-                pb::reading_body::Content::ThreatReport(report) => spoil(report),
+    fn threat_report_and_ion_mobility_errors_report_the_field_path() {
+        let report = |corrupt: fn(&mut pb::ThreatReport)| {
+            rejected_content_field(8, |content| match content {
+                pb::reading_body::Content::ThreatReport(report) => corrupt(report),
                 other => panic!("expected a threat report, got {other:?}"),
             })
         };
@@ -547,9 +550,9 @@ mod tests {
             report(|report| report.objects[0].ability = 0),
             "threat_report.objects[0].ability"
         );
-        let analysis = |spoil: fn(&mut pb::IonMobility)| {
-            refused_content(9, |content| match content {
-                pb::reading_body::Content::IonMobility(analysis) => spoil(analysis),
+        let analysis = |corrupt: fn(&mut pb::IonMobility)| {
+            rejected_content_field(9, |content| match content {
+                pb::reading_body::Content::IonMobility(analysis) => corrupt(analysis),
                 other => panic!("expected an ion mobility analysis, got {other:?}"),
             })
         };
@@ -593,12 +596,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arbitrary_bytes_are_read_or_refused_and_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+        fn decoding_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
             let _ = decode_reading(&bytes);
         }
 
         #[test]
-        fn a_damaged_reading_is_read_or_refused_and_never_panics(
+        fn decoding_a_corrupt_reading_never_panics(
             which in 0_usize..samples::readings().len(), at in any::<prop::sample::Index>(), byte in any::<u8>(),
         ) {
             let mut bytes = encode_reading(&samples::readings()[which]);

@@ -76,7 +76,7 @@ pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Ins
     let scans = case
         .scans
         .iter()
-        .filter(|one| images.iter().any(|image| image.pass == one.pass));
+        .filter(|recorded| images.iter().any(|image| image.pass == recorded.pass));
     pb::Inspection {
         number: case.no.0,
         equipment_id: case.equipment.to_string(),
@@ -86,11 +86,11 @@ pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Ins
         evidence: Vec::from_iter(
             images
                 .iter()
-                .map(|one| encode_evidence(&one.evidence, one.entry, one.pass, one.at)),
+                .map(|recorded| encode_evidence(&recorded.evidence, recorded.entry, recorded.pass, recorded.at)),
         ),
-        scans: Vec::from_iter(scans.map(|one| pb::Scan {
-            pass: one.pass.0,
-            ..encode_scan(&one.scan)
+        scans: Vec::from_iter(scans.map(|recorded| pb::Scan {
+            pass: recorded.pass.0,
+            ..encode_scan(&recorded.scan)
         })),
         ..pb::Inspection::default()
     }
@@ -106,7 +106,7 @@ pub fn encode_work(ledger: &Ledger, now: Timestamp, analyst: &Principal, tasks: 
         on_duty: duty.is_some(),
         tasks,
         expires_at_ms: busy.map(|duty| duty.current_since.plus_millis(timeout_ms).0),
-        waiting: count(backlog.first + backlog.second + backlog.allocated),
+        waiting: saturating_u32(backlog.first + backlog.second + backlog.allocated),
         port_time_ms: now.0,
     }
 }
@@ -118,7 +118,7 @@ pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::
         name: name.to_string(),
         since_ms: duty.since.0,
         terminals: duty.terminals.iter().map(ToString::to_string).collect(),
-        allocated: count(duty.held.len()),
+        allocated: saturating_u32(duty.held.len()),
     });
     let disputes = ledger
         .disputed_reviews()
@@ -132,8 +132,8 @@ pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::
     });
     pb::GetReadingRoomResponse {
         enabled: ledger.policy().is_some_and(|(_, policy)| policy.image_review.is_some()),
-        waiting: count(backlog.first + backlog.second + backlog.allocated),
-        disputed: count(backlog.disputed),
+        waiting: saturating_u32(backlog.first + backlog.second + backlog.allocated),
+        disputed: saturating_u32(backlog.disputed),
         oldest_at_ms: backlog.oldest.map(|at| at.0),
         analysts: analysts.collect(),
         disputes: disputes.collect(),
@@ -142,7 +142,7 @@ pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::
     }
 }
 
-fn count(count: usize) -> u32 {
+fn saturating_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn each_comment_returns_to_its_mark_whatever_was_typed() {
+    fn comments_stay_with_their_marks_despite_separators_in_the_text() {
         let (_, note) = decode_image_report(Some(report("a\u{c}b", &["", "Stirnwand\n<b>", ""]))).unwrap();
         let mut reading = pb::ImageReading {
             marks: report("", &[""; 3]).marks,
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_report_names_its_field() {
+    fn errors_report_the_field_path() {
         let long = "x".repeat(NOTE_BYTES_MAX + 1);
         for (report, field) in [
             (None, "report"),

@@ -166,11 +166,11 @@ pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::Stan
         Audience::Customs => text.to_owned(),
         Audience::Logistics => String::new(),
     };
-    let own = ledger
+    let visible = ledger
         .standing_permits()
         .filter(|_| reader.audience() == Audience::Customs || !ledger.is_frozen())
         .filter(|((from, to), _)| reader.covers(from) || reader.covers(to));
-    Vec::from_iter(own.map(|((from, to), permit)| pb::StandingPermit {
+    Vec::from_iter(visible.map(|((from, to), permit)| pb::StandingPermit {
         origin: from.to_string(),
         destination: to.to_string(),
         within_ms: permit.within_ms,
@@ -187,7 +187,7 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn a_cause_reads_back_and_is_required() {
+    fn cause_round_trips_and_is_required() {
         for cause in [Cause::Find(InspectionNo(7)), Cause::List("ofac".parse().unwrap())] {
             assert_eq!(decode_cause(Some(encode_cause(&cause))), Ok(cause));
         }
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_move_needs_a_named_call_and_a_destination() {
+    fn move_requires_a_vessel_call_and_a_destination() {
         let field = |voyage: &str, destination: &str| {
             let request = pb::MoveVesselCallRequest {
                 context: Some(encode_context(&samples::context())),

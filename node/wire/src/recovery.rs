@@ -25,9 +25,9 @@ pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<Extern
     let terminal = (!request.terminal.is_empty())
         .then(|| invalid::parse("terminal", &request.terminal))
         .transpose()?;
-    let mut lost = invalid::list("containers", request.containers, REPORT_MAX, |one| {
-        let equipment = decode_equipment("equipment_id", &one.equipment_id)?;
-        Ok(if one.review_only {
+    let mut lost = invalid::list("containers", request.containers, REPORT_MAX, |container| {
+        let equipment = decode_equipment("equipment_id", &container.equipment_id)?;
+        Ok(if container.review_only {
             Lost::Review(equipment)
         } else {
             Lost::hold(equipment)
@@ -50,7 +50,7 @@ pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<Extern
 /// Returns the first invalid field.
 pub fn decode_place_holds(request: pb::PlaceRecoveryHoldsRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    let entries = decode_numbers("entries", request.entries)?;
+    let entries = decode_entry_numbers("entries", request.entries)?;
     Ok(context.command(ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries))))
 }
 
@@ -62,11 +62,11 @@ pub fn decode_confirm(request: pb::ConfirmRecoveryRequest) -> Result<ExternalCom
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Recovery(RecoveryCommand::Confirm {
         reason: invalid::reason(request.reason)?,
-        accepted: decode_numbers("accepted", request.accepted)?,
+        accepted: decode_entry_numbers("accepted", request.accepted)?,
     })))
 }
 
-fn decode_numbers(field: &str, numbers: Vec<u32>) -> Result<Vec<u16>, InvalidField> {
+fn decode_entry_numbers(field: &str, numbers: Vec<u32>) -> Result<Vec<u16>, InvalidField> {
     let decode = |number: u32| {
         u16::try_from(number).map_err(|_| InvalidField::new(field, format!("there is no entry {number}")))
     };
@@ -84,7 +84,7 @@ pub fn encode_recovery(
         .former_clusters()
         .last()
         .map_or((0, 0), |(_, size, at)| (size, at.0));
-    let mut shown = pb::GetRecoveryResponse {
+    let mut response = pb::GetRecoveryResponse {
         cluster_id: cluster.to_string(),
         former_cluster_ids: ledger.former_clusters().map(|(id, ..)| id.to_string()).collect(),
         former_log_sizes: ledger.former_clusters().map(|(_, size, _)| size).collect(),
@@ -95,25 +95,25 @@ pub fn encode_recovery(
         redacted: audience != Audience::Customs,
         ..Default::default()
     };
-    if let Some(recovery) = ledger.recovery().filter(|_| !shown.redacted) {
-        shown.reporters = recovery.reporters.iter().map(ToString::to_string).collect();
-        shown.confirmations = ledger.recovery_confirmations().map(encode_confirmation).collect();
+    if let Some(recovery) = ledger.recovery().filter(|_| !response.redacted) {
+        response.reporters = recovery.reporters.iter().map(ToString::to_string).collect();
+        response.confirmations = ledger.recovery_confirmations().map(encode_confirmation).collect();
         for (number, entry, state) in ledger.recovery_entries() {
-            shown.open_entries += u32::from(state == EntryState::Open);
-            shown
+            response.open_entries += u32::from(state == EntryState::Open);
+            response
                 .entries
                 .extend(with_entries.then(|| encode_entry(ledger, number, entry, state)));
         }
     }
-    shown
+    response
 }
 
-fn encode_confirmation(one: &Confirmation) -> pb::RecoveryConfirmation {
+fn encode_confirmation(confirmation: &Confirmation) -> pb::RecoveryConfirmation {
     pb::RecoveryConfirmation {
-        by: one.by.to_string(),
-        at_ms: one.at.0,
-        reason: one.reason.clone(),
-        accepted: one.accepted.iter().copied().map(u32::from).collect(),
+        by: confirmation.by.to_string(),
+        at_ms: confirmation.at.0,
+        reason: confirmation.reason.clone(),
+        accepted: confirmation.accepted.iter().copied().map(u32::from).collect(),
     }
 }
 
@@ -123,7 +123,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         EntryState::Resolved => State::Resolved,
         EntryState::Accepted => State::Accepted,
     };
-    let (mut shown, check) = (encode_lost(&entry.lost), ledger.recovery_check(number));
+    let (mut encoded, check) = (encode_lost(&entry.lost), ledger.recovery_check(number));
     if let Some(check) = check {
         let (kind, subject, check) = match check {
             Check::Scanner(id) => (Kind::Gateway, id.to_string(), recovery_entry::Check::Scanner),
@@ -132,10 +132,10 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
             }
             Check::Exit { equipment, .. } => (Kind::Container, equipment.to_string(), recovery_entry::Check::Exit),
         };
-        (shown.kind, shown.subject, shown.check) = (kind.into(), subject, check.into());
+        (encoded.kind, encoded.subject, encoded.check) = (kind.into(), subject, check.into());
     } else if ledger.is_explained_by_reading(&entry.lost) {
-        shown.set_check(recovery_entry::Check::Verdict);
-        "was under review; its image is the only known cause and takes two readers".clone_into(&mut shown.detail);
+        encoded.set_check(recovery_entry::Check::Verdict);
+        "was under review; its image is the only known cause and takes two readers".clone_into(&mut encoded.detail);
     }
     let checked = check.and_then(Check::equipment).cloned().map(StopTarget::Container);
     let stage = match entry.lost.target().or(checked) {
@@ -154,27 +154,27 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         source: entry.by.as_ref().map_or("restore", |by| by.as_str()).to_owned(),
         state: state.into(),
         stage: stage.to_owned(),
-        ..shown
+        ..encoded
     }
 }
 
 pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
     let (kind, subject, detail) = match lost {
         Lost::Hold(key) => match (&key.target, key.agency) {
-            (StopTarget::Container(one), Agency::Customs) => {
-                (Kind::Container, one.to_string(), "was held or seized".to_owned())
+            (StopTarget::Container(id), Agency::Customs) => {
+                (Kind::Container, id.to_string(), "was held or seized".to_owned())
             }
-            (StopTarget::Container(one), agency) => (Kind::Container, one.to_string(), format!("had a {agency} hold")),
-            (StopTarget::Bill(one), agency) => (Kind::Bill, one.to_string(), format!("the bill had a {agency} hold")),
+            (StopTarget::Container(id), agency) => (Kind::Container, id.to_string(), format!("had a {agency} hold")),
+            (StopTarget::Bill(id), agency) => (Kind::Bill, id.to_string(), format!("the bill had a {agency} hold")),
         },
-        Lost::Review(one) => (
+        Lost::Review(id) => (
             Kind::Container,
-            one.to_string(),
+            id.to_string(),
             "awaited an officer or a control".to_owned(),
         ),
-        Lost::Gateway(one) => (
+        Lost::Gateway(id) => (
             Kind::Gateway,
-            one.to_string(),
+            id.to_string(),
             "the terminal's report of stopped containers".to_owned(),
         ),
         Lost::Webhook(name) => (
@@ -182,7 +182,7 @@ pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
             String::new(),
             format!("the restore suspended a webhook; tell its receiver of the freeze with `webhook replay {name}`"),
         ),
-        Lost::Change(what) => (Kind::Change, String::new(), what.clone()),
+        Lost::Change(description) => (Kind::Change, String::new(), description.clone()),
     };
     pb::RecoveryEntry {
         kind: kind.into(),
@@ -194,21 +194,22 @@ pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
 
 /// Sets `may_leave` to false if the freeze overrides the event's clearance. The details remain as a record of the
 /// decision.
-pub fn freeze_clearance(ledger: &Ledger, shown: &mut pb::Event) {
-    if shown.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(shown.entry)) {
-        shown.may_leave = Some(false);
+pub fn freeze_clearance(ledger: &Ledger, encoded: &mut pb::Event) {
+    if encoded.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(encoded.entry)) {
+        encoded.may_leave = Some(false);
     }
 }
 
 /// Like `freeze_clearance`, but also masks the kind and details of an event that permits an exit, because stream and
 /// webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
 /// `event` as encoded for the reader.
-pub fn freeze_event(ledger: &Ledger, event: &Event, shown: &mut pb::Event) {
-    freeze_clearance(ledger, shown);
-    if ledger.is_frozen_at(EntryNo(shown.entry)) && event.permits_exit() {
-        let names_container = !shown.inspections.is_empty();
-        let kind = if names_container { CLEARANCE_CHANGED } else { WITHHELD };
-        (shown.kind, shown.may_leave) = (kind.to_owned(), names_container.then_some(false));
-        (shown.actor, shown.details, shown.detail_json, shown.redacted) = (None, None, "{}".to_owned(), Some(true));
+pub fn freeze_event(ledger: &Ledger, event: &Event, encoded: &mut pb::Event) {
+    freeze_clearance(ledger, encoded);
+    if ledger.is_frozen_at(EntryNo(encoded.entry)) && event.permits_exit() {
+        let has_container = !encoded.inspections.is_empty();
+        let kind = if has_container { CLEARANCE_CHANGED } else { WITHHELD };
+        (encoded.kind, encoded.may_leave) = (kind.to_owned(), has_container.then_some(false));
+        (encoded.actor, encoded.details, encoded.detail_json, encoded.redacted) =
+            (None, None, "{}".to_owned(), Some(true));
     }
 }

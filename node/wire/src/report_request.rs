@@ -42,14 +42,17 @@ pub enum ReportRequest {
 /// Returns the first field that is invalid or does not apply to the requested report.
 pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Result<ReportRequest, InvalidField> {
     let kind = request.kind();
-    let of_kpi = [
+    let kpi_only_fields = [
         ("compare_since_ms", request.compare_since_ms.is_some()),
         ("compare_until_ms", request.compare_until_ms.is_some()),
         ("lanes", !request.lanes.is_empty()),
         ("compare_lanes", !request.compare_lanes.is_empty()),
         ("compare_sensors", !request.compare_sensors.is_empty()),
     ];
-    if let Some((field, _)) = of_kpi.iter().find(|(_, given)| *given && kind != ReportKind::Kpi) {
+    if let Some((field, _)) = kpi_only_fields
+        .iter()
+        .find(|(_, given)| *given && kind != ReportKind::Kpi)
+    {
         return Err(InvalidField::new(*field, "only the kpi report uses it; leave it out"));
     }
     if request.shifts > 0 && kind != ReportKind::Forecast {
@@ -60,15 +63,15 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
     }
     // The end is exclusive, so add 1 ms to include events at `now`.
     let end = now.plus_millis(1);
-    let main = |default: &dyn Fn(Timestamp) -> Period| {
-        period(
+    let main_period = |default: &dyn Fn(Timestamp) -> Period| {
+        decode_period(
             [("since_ms", request.since_ms), ("until_ms", request.until_ms)],
             end,
             end,
             default,
         )
     };
-    let days = |days| main(&|until| Period::last_days(days, until));
+    let period_or_last_days = |period_or_last_days| main_period(&|until| Period::last_days(period_or_last_days, until));
     Ok(match kind {
         ReportKind::Unspecified => {
             return Err(InvalidField::new(
@@ -77,11 +80,11 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             ));
         }
         ReportKind::Kpi => {
-            let period = days(kpi::DEFAULT_DAYS)?;
+            let period = period_or_last_days(kpi::DEFAULT_DAYS)?;
             ReportRequest::Kpi(kpi::Request {
                 period,
-                lanes: lanes("lanes", &request.lanes)?,
-                comparison: comparison(&request, period, end)?,
+                lanes: decode_lanes("lanes", &request.lanes)?,
+                comparison: decode_comparison(&request, period, end)?,
             })
         }
         ReportKind::Today if request.since_ms.or(request.until_ms).is_some() => {
@@ -96,19 +99,19 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             ));
         }
         ReportKind::Today => ReportRequest::Today,
-        ReportKind::Agreement => ReportRequest::Agreement(days(agreement::DEFAULT_DAYS)?),
-        ReportKind::Analysts => ReportRequest::Analysts(days(analysts::DEFAULT_DAYS)?),
-        ReportKind::Fairness => ReportRequest::Fairness(days(fairness::DEFAULT_DAYS)?),
-        ReportKind::Transparency => ReportRequest::Transparency(main(&transparency::default_period)?),
-        ReportKind::Compliance => ReportRequest::Compliance(main(&|until| Period {
+        ReportKind::Agreement => ReportRequest::Agreement(period_or_last_days(agreement::DEFAULT_DAYS)?),
+        ReportKind::Analysts => ReportRequest::Analysts(period_or_last_days(analysts::DEFAULT_DAYS)?),
+        ReportKind::Fairness => ReportRequest::Fairness(period_or_last_days(fairness::DEFAULT_DAYS)?),
+        ReportKind::Transparency => ReportRequest::Transparency(main_period(&transparency::default_period)?),
+        ReportKind::Compliance => ReportRequest::Compliance(main_period(&|until| Period {
             from: Timestamp::ZERO,
             until,
         })?),
-        ReportKind::Forecast => ReportRequest::Forecast(days(forecast::HISTORY_DAYS)?, request.shifts),
+        ReportKind::Forecast => ReportRequest::Forecast(period_or_last_days(forecast::HISTORY_DAYS)?, request.shifts),
     })
 }
 
-fn period(
+fn decode_period(
     [since, until]: [(&str, Option<u64>); 2],
     default_until: Timestamp,
     end: Timestamp,
@@ -126,7 +129,7 @@ fn period(
         None => Ok(default(until)),
         Some(from) if from < until => Ok(Period { from, until }),
         Some(from) => {
-            let what = if from >= end {
+            let bound_name = if from >= end {
                 "the current port time"
             } else {
                 "the end of the period"
@@ -135,7 +138,7 @@ fn period(
             Err(InvalidField::new(
                 since.0,
                 format!(
-                    "{} is not before {what}, {bound} UTC; give an earlier start",
+                    "{} is not before {bound_name}, {bound} UTC; give an earlier start",
                     format_time(from)
                 ),
             ))
@@ -143,7 +146,11 @@ fn period(
     }
 }
 
-fn comparison(request: &GetReportRequest, main: Period, end: Timestamp) -> Result<Option<Comparison>, InvalidField> {
+fn decode_comparison(
+    request: &GetReportRequest,
+    main: Period,
+    end: Timestamp,
+) -> Result<Option<Comparison>, InvalidField> {
     let mut given = Vec::new();
     if request.compare_since_ms.or(request.compare_until_ms).is_some() {
         let fields = [
@@ -153,22 +160,27 @@ fn comparison(request: &GetReportRequest, main: Period, end: Timestamp) -> Resul
         // By default, the comparison period is as long as the main period, but stops where the main period begins.
         let since = Timestamp(request.compare_since_ms.unwrap_or(0));
         let limit = if since < main.from { main.from } else { end };
-        let as_long = |until: Timestamp| Period {
+        let same_length = |until: Timestamp| Period {
             from: Timestamp(until.0.saturating_sub(main.millis())),
             until,
         };
-        let period = period(fields, since.plus_millis(main.millis()).min(limit), end, &as_long)?;
+        let period = decode_period(fields, since.plus_millis(main.millis()).min(limit), end, &same_length)?;
         given.push(("compare_since_ms", Comparison::Period(period)));
     }
     if !request.compare_lanes.is_empty() {
         given.push((
             "compare_lanes",
-            Comparison::Lanes(lanes("compare_lanes", &request.compare_lanes)?),
+            Comparison::Lanes(decode_lanes("compare_lanes", &request.compare_lanes)?),
         ));
     }
     if !request.compare_sensors.is_empty() {
-        let mut kinds =
-            invalid::list("compare_sensors", request.compare_sensors.clone(), VALUES_MAX, sensors)?.concat();
+        let mut kinds = invalid::list(
+            "compare_sensors",
+            request.compare_sensors.clone(),
+            VALUES_MAX,
+            decode_sensors,
+        )?
+        .concat();
         kinds.sort_unstable();
         kinds.dedup();
         given.push(("compare_sensors", Comparison::Sensors(kinds)));
@@ -182,14 +194,14 @@ fn comparison(request: &GetReportRequest, main: Period, end: Timestamp) -> Resul
     }
 }
 
-fn lanes(field: &str, texts: &[String]) -> Result<BTreeSet<LaneId>, InvalidField> {
-    let each = |text: String| invalid::parse("", &text.trim().to_ascii_lowercase());
-    Ok(invalid::list(field, texts.to_vec(), VALUES_MAX, each)?
+fn decode_lanes(field: &str, texts: &[String]) -> Result<BTreeSet<LaneId>, InvalidField> {
+    let parse_lane = |text: String| invalid::parse("", &text.trim().to_ascii_lowercase());
+    Ok(invalid::list(field, texts.to_vec(), VALUES_MAX, parse_lane)?
         .into_iter()
         .collect())
 }
 
-fn sensors(text: String) -> Result<Vec<Modality>, InvalidField> {
+fn decode_sensors(text: String) -> Result<Vec<Modality>, InvalidField> {
     let word = text.trim().to_ascii_lowercase();
     match word.parse() {
         _ if word == "quantum" => Ok(vec![Modality::Magnetometer, Modality::Nqr]),
@@ -229,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_period_ends_now_at_the_latest_and_the_compared_one_is_as_long() {
+    fn period_is_clamped_to_now_and_comparison_has_equal_length() {
         let week = |request: &mut GetReportRequest| {
             (request.since_ms, request.until_ms) = (Some(NOW - 7 * DAY_MS), Some(NOW + DAY_MS));
             request.compare_since_ms = Some(NOW - 21 * DAY_MS);
@@ -247,27 +259,35 @@ mod tests {
     }
 
     #[test]
-    fn a_field_that_is_invalid_or_unused_is_named() {
+    fn errors_report_the_invalid_or_unused_field() {
         type Case = (ReportKind, fn(&mut GetReportRequest), &'static str);
         let cases: [Case; 8] = [
             (ReportKind::Unspecified, |_| {}, "kind"),
-            (ReportKind::Transparency, |one| one.lanes = vec!["1".into()], "lanes"),
-            (ReportKind::Kpi, |one| one.shifts = 3, "shifts"),
-            (ReportKind::Kpi, |one| one.since_ms = Some(NOW), "since_ms"),
-            (ReportKind::Fairness, |one| one.until_ms = Some(u64::MAX), "until_ms"),
+            (
+                ReportKind::Transparency,
+                |request| request.lanes = vec!["1".into()],
+                "lanes",
+            ),
+            (ReportKind::Kpi, |request| request.shifts = 3, "shifts"),
+            (ReportKind::Kpi, |request| request.since_ms = Some(NOW), "since_ms"),
+            (
+                ReportKind::Fairness,
+                |request| request.until_ms = Some(u64::MAX),
+                "until_ms",
+            ),
             (
                 ReportKind::Kpi,
-                |one| one.lanes = vec!["lane-1".into(), "north".into()],
+                |request| request.lanes = vec!["lane-1".into(), "north".into()],
                 "lanes[1]",
             ),
             (
                 ReportKind::Kpi,
-                |one| one.compare_sensors = vec!["controller".into()],
+                |request| request.compare_sensors = vec!["controller".into()],
                 "compare_sensors[0]",
             ),
             (
                 ReportKind::Kpi,
-                |one| (one.compare_until_ms, one.compare_lanes) = (Some(DAY_MS), vec!["2".into()]),
+                |request| (request.compare_until_ms, request.compare_lanes) = (Some(DAY_MS), vec!["2".into()]),
                 "compare_lanes",
             ),
         ];

@@ -50,12 +50,12 @@ pub fn encode_retention(rules: &Retention) -> pb::Retention {
 
 /// Encodes the ledger's current retention rules and who set them.
 pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
-    let (rules, set) = ledger.retention();
+    let (rules, change) = ledger.retention();
     pb::GetRetentionResponse {
         retention: Some(encode_retention(&rules)),
-        by: set.map(|set| set.by.to_string()).unwrap_or_default(),
-        set_at_ms: set.map_or(0, |set| set.at.0),
-        reason: set.map(|set| set.reason.clone()).unwrap_or_default(),
+        by: change.map(|change| change.by.to_string()).unwrap_or_default(),
+        set_at_ms: change.map_or(0, |change| change.at.0),
+        reason: change.map(|change| change.reason.clone()).unwrap_or_default(),
         archive: String::new(),
     }
 }
@@ -79,8 +79,8 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn rules_come_back_and_bad_fields_are_named() {
-        let asked = |retention, reason: &str| {
+    fn rules_round_trip_and_errors_report_the_field() {
+        let decode = |retention, reason: &str| {
             let request = pb::SetRetentionRequest {
                 context: Some(encode_context(&samples::context())),
                 retention,
@@ -95,19 +95,22 @@ mod tests {
             ..pb::Retention::default()
         };
         let Ok(ExternalCommand {
-            body: ExternalBody::SetRetention { rules: read, .. },
+            body: ExternalBody::SetRetention { rules: decoded, .. },
             ..
-        }) = asked(Some(rules), "space")
+        }) = decode(Some(rules), "space")
         else {
             panic!("expected SetRetention")
         };
-        assert_eq!(encode_retention(&read), rules);
-        assert_eq!(asked(None, "space").unwrap_err(), "retention");
-        assert_eq!(asked(Some(rules), "").unwrap_err(), "reason");
-        let beyond = pb::Retention {
+        assert_eq!(encode_retention(&decoded), rules);
+        assert_eq!(decode(None, "space").unwrap_err(), "retention");
+        assert_eq!(decode(Some(rules), "").unwrap_err(), "reason");
+        let out_of_range = pb::Retention {
             free_percent: Some(300),
             ..rules
         };
-        assert_eq!(asked(Some(beyond), "space").unwrap_err(), "retention.free_percent");
+        assert_eq!(
+            decode(Some(out_of_range), "space").unwrap_err(),
+            "retention.free_percent"
+        );
     }
 }

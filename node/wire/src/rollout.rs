@@ -13,7 +13,7 @@ use portcullis_proto::v1 as pb;
 use crate::announcement::encode_digest;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
-use crate::policy::{decode_tried_policy, encode_activation};
+use crate::policy::{decode_candidate_policy, encode_activation};
 use crate::vocabulary::encode_tier;
 
 /// The maximum number of lanes in a canary.
@@ -29,19 +29,19 @@ pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> Decoded {
     let context = decode_context(request.context)?;
     let evaluation = request.evaluation.as_ref().map(decode_evaluation);
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Propose {
-        policy: decode_tried_policy(request.policy)?.into(),
+        policy: decode_candidate_policy(request.policy)?.into(),
         evaluation: evaluation.transpose()?,
     })))
 }
 
-pub(crate) fn decode_evaluation(one: &pb::PolicyEvaluation) -> Result<Evaluation, InvalidField> {
+pub(crate) fn decode_evaluation(evaluation: &pb::PolicyEvaluation) -> Result<Evaluation, InvalidField> {
     Ok(Evaluation {
-        report: invalid::digest("evaluation.report_sha256", &one.report_sha256)?,
-        honest: one.honest,
-        held: one.held,
-        interval: decode_band("evaluation.interval", one.interval)?,
-        threats: one.threats,
-        detected: one.detected,
+        report: invalid::digest("evaluation.report_sha256", &evaluation.report_sha256)?,
+        honest: evaluation.honest,
+        held: evaluation.held,
+        interval: decode_band("evaluation.interval", evaluation.interval)?,
+        threats: evaluation.threats,
+        detected: evaluation.detected,
     })
 }
 
@@ -63,11 +63,11 @@ pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
 /// Returns the first invalid field.
 pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
     let context = decode_context(request.context)?;
-    let canary = request.canary.map(|one| {
+    let canary = request.canary.map(|spec| {
         Ok::<_, InvalidField>(Canary {
-            share_ppm: one.share_ppm,
-            lanes: invalid::list("canary.lanes", one.lanes, LANES_MAX, |lane| Ok(LaneId(lane)))?,
-            band: decode_band("canary.band", one.band)?,
+            share_ppm: spec.share_ppm,
+            lanes: invalid::list("canary.lanes", spec.lanes, LANES_MAX, |lane| Ok(LaneId(lane)))?,
+            band: decode_band("canary.band", spec.band)?,
         })
     });
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Start {

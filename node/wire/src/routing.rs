@@ -13,12 +13,12 @@ use crate::invalid::{self, InvalidField, Within as _};
 /// Decodes a routing. Rejects `arrived`, which only an arrival report may set.
 pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidField> {
     if routing.arrived != 0 {
-        let why = "it is output only; report an arrival with RecordArrival";
-        return Err(InvalidField::new("arrived", why));
+        let reason = "it is output only; report an arrival with RecordArrival";
+        return Err(InvalidField::new("arrived", reason));
     }
     let direction = (routing.direction != 0).then(|| decode_direction("direction", routing.direction));
-    let texts = |field, all| {
-        invalid::list(field, all, REFERENCES_MAX, |text| {
+    let texts = |field, values| {
+        invalid::list(field, values, REFERENCES_MAX, |text| {
             invalid::text::<Text>("", text, NAME_MAX)
         })
     };
@@ -54,8 +54,8 @@ pub(crate) fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidFie
     // A call with no vessel id, vessel name or voyage would match every other call.
     let names = [&call.vessel_id, &call.vessel_name, &call.voyage];
     if names.iter().all(|name| search_key(name).is_empty()) {
-        let why = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
-        return Err(InvalidField::new("vessel_name", why));
+        let reason = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
+        return Err(InvalidField::new("vessel_name", reason));
     }
     let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
     Ok(VesselCall {
@@ -73,7 +73,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         number: bill.number.to_string(),
         house: bill.house,
     };
-    let shown = (!routing.is_empty()).then(|| pb::Routing {
+    let encoded = (!routing.is_empty()).then(|| pb::Routing {
         direction: routing.direction.map_or(0, |one| encode_direction(one).into()),
         inbound: routing.inbound.as_ref().map(encode_call),
         outbound: routing.outbound.as_ref().map(encode_call),
@@ -85,7 +85,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         ..Default::default()
     });
     // A routing that has only `details`, which are not encoded, also yields an empty message.
-    shown.filter(|shown| *shown != pb::Routing::default())
+    encoded.filter(|encoded| *encoded != pb::Routing::default())
 }
 
 pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {
@@ -99,8 +99,8 @@ pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {
 }
 
 pub(crate) fn decode_direction(field: &str, value: i32) -> Result<Direction, InvalidField> {
-    invalid::known(field, value, |word: pb::Direction| {
-        Direction::ALL.into_iter().find(|one| encode_direction(*one) == word)
+    invalid::known(field, value, |encoded: pb::Direction| {
+        Direction::ALL.into_iter().find(|one| encode_direction(*one) == encoded)
     })
 }
 
@@ -126,7 +126,7 @@ pub(crate) fn encode_arrival(mode: Option<ArrivalMode>) -> pb::ArrivalMode {
 mod tests {
     use super::*;
 
-    fn sent() -> pb::Routing {
+    fn sample_routing() -> pb::Routing {
         pb::Routing {
             direction: pb::Direction::Import.into(),
             inbound: Some(pb::VesselCall {
@@ -146,28 +146,35 @@ mod tests {
     }
 
     #[test]
-    fn a_routing_reads_back_and_an_empty_one_is_left_out() {
-        assert_eq!(encode_routing(&decode_routing(sent()).unwrap()), Some(sent()));
+    fn routing_round_trips_and_is_omitted_if_empty() {
+        assert_eq!(
+            encode_routing(&decode_routing(sample_routing()).unwrap()),
+            Some(sample_routing())
+        );
         assert_eq!(encode_routing(&Routing::default()), None);
     }
 
     #[test]
-    fn each_bad_field_is_named_and_a_caller_cannot_claim_an_arrival() {
-        type Spoil = fn(&mut pb::Routing);
-        let cases: [(&str, Spoil); 7] = [
-            ("arrived", |one| one.set_arrived(pb::ArrivalMode::Discharge)),
-            ("direction", |one| one.direction = 9),
-            ("outbound.vessel_name", |one| one.outbound = Some(Default::default())),
-            ("inbound.arrives_at_ms", |one| {
-                one.inbound.as_mut().unwrap().arrives_at_ms = Some(1_800_000_000);
+    fn rejects_invalid_and_output_only_fields() {
+        type Corruption = fn(&mut pb::Routing);
+        let cases: [(&str, Corruption); 7] = [
+            ("arrived", |input| input.set_arrived(pb::ArrivalMode::Discharge)),
+            ("direction", |input| input.direction = 9),
+            ("outbound.vessel_name", |input| {
+                input.outbound = Some(Default::default())
             }),
-            ("loading_port", |one| one.loading_port = "x".repeat(NAME_MAX + 1)),
-            ("bills[0].number", |one| one.bills[0].number = " - ".to_owned()),
-            ("bills", |one| one.bills = vec![one.bills[0].clone(); BILLS_MAX + 1]),
+            ("inbound.arrives_at_ms", |input| {
+                input.inbound.as_mut().unwrap().arrives_at_ms = Some(1_800_000_000);
+            }),
+            ("loading_port", |input| input.loading_port = "x".repeat(NAME_MAX + 1)),
+            ("bills[0].number", |input| input.bills[0].number = " - ".to_owned()),
+            ("bills", |input| {
+                input.bills = vec![input.bills[0].clone(); BILLS_MAX + 1]
+            }),
         ];
-        for (field, spoil) in cases {
-            let mut routing = sent();
-            spoil(&mut routing);
+        for (field, corrupt) in cases {
+            let mut routing = sample_routing();
+            corrupt(&mut routing);
             assert_eq!(decode_routing(routing).unwrap_err().field, field);
         }
     }

@@ -15,7 +15,9 @@ use portcullis_domain::command::AbortCause;
 use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Event};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, Reason, Verdict, judge};
 use portcullis_domain::id::{
@@ -44,7 +46,7 @@ use self::golden_events::golden_events;
 pub(crate) use self::reconciliation::reconciliation_events;
 pub(crate) use self::rollout::{candidate_events, observing_events};
 pub(crate) use self::scan::scan_events;
-pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
+pub(crate) use self::targeting::{SECRET, examined_inspection, selective_policy, targeting_events};
 pub(crate) use self::visit::visit_events;
 use crate::context::Context;
 use crate::device::Hello;
@@ -461,7 +463,7 @@ pub(crate) fn to_device() -> Vec<ToDevice> {
     ]
 }
 
-pub(crate) fn tell() -> Tell {
+pub(crate) fn actor_message() -> Tell {
     let feature = Feature {
         lane: LaneId(3),
         lane_epoch: Epoch(5),
@@ -489,8 +491,8 @@ pub(crate) fn tell() -> Tell {
 }
 
 pub(crate) fn frames() -> Vec<Frame> {
-    let with = |message| {
-        let Tell { id, ttl, envelope } = tell();
+    let frame_with = |message| {
+        let Tell { id, ttl, envelope } = actor_message();
         Frame::Tell(Tell {
             id,
             ttl,
@@ -507,14 +509,14 @@ pub(crate) fn frames() -> Vec<Frame> {
             applied: CommandNo(40),
             to: NodeId(2),
         }),
-        Frame::Tell(tell()),
-        with(Message::Steer(Steer {
+        Frame::Tell(actor_message()),
+        frame_with(Message::Steer(Steer {
             inspection: InspectionNo(9),
             pass: PassNo(1),
             sample: SampleNo(6),
             stop: true,
         })),
-        with(Message::LaneLoad(LaneLoad {
+        frame_with(Message::LaneLoad(LaneLoad {
             lane: LaneId(3),
             epoch: Epoch(5),
             live: vec![Modality::Radiation, Modality::Ocr],
@@ -639,7 +641,7 @@ fn evidence(modality: Modality, weights: Weights, ability: Ability) -> Evidence 
         score: None,
         gases: Vec::new(),
         captured_at: Timestamp(5_000),
-        findings: vec![Noted {
+        findings: vec![SampleFinding {
             sample: SampleNo(0),
             finding: finding(),
         }],
@@ -695,7 +697,7 @@ pub(crate) fn reasons() -> Vec<Reason> {
 }
 
 /// Returns an inspection with evidence and a conclusion reached under `policy`.
-pub(crate) fn concluded(policy: &Policy) -> Inspection {
+pub(crate) fn concluded_inspection(policy: &Policy) -> Inspection {
     let manifest = announcement().manifest.sealed();
     let evidence: Vec<Evidence> = vec![
         evidence(Modality::Manifest, Weights([1_234, 0, 0, 7, 0, 999]), Ability::Clear),
@@ -764,7 +766,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         }],
         departed_at: None,
         declarations: Vec::new(),
-        attention: portcullis_domain::ruling::Attention::default(),
+        attention: portcullis_domain::ruling::RulingState::default(),
         second_look: None,
         rollout: Default::default(),
         targeting: portcullis_domain::selection::Targeting::default(),
@@ -779,7 +781,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
 /// `portcullis-domain`.
 pub(crate) fn events() -> Vec<Event> {
     [
-        released_events(),
+        events_with_json_form(),
         golden_events(),
         variations(),
         targeting_events(),
@@ -806,10 +808,10 @@ fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -
 
 /// Returns the inputs for `tests/golden/detail_json.txt`, in file order. Newer kinds have no JSON form, so this list
 /// does not grow.
-fn released_events() -> Vec<Event> {
+fn events_with_json_form() -> Vec<Event> {
     let policy = Policy::first();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
-    let one = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), Ability::Clear);
+    let radiation_evidence = || evidence(Modality::Radiation, Weights([1, 2, 3, 4, 5, 6]), Ability::Clear);
     let verdict = Verdict {
         tier: Tier::Review,
         scores: Weights([1, 2, 3, 4, 5, 6]),
@@ -873,7 +875,7 @@ fn released_events() -> Vec<Event> {
         },
         Event::Profiled {
             inspection,
-            evidence: one(),
+            evidence: radiation_evidence(),
             queued: true,
         },
         Event::Enqueued { inspection },
@@ -890,7 +892,7 @@ fn released_events() -> Vec<Event> {
         Event::EvidenceRecorded {
             inspection,
             pass: PassNo(1),
-            evidence: vec![one()],
+            evidence: vec![radiation_evidence()],
             completes_pass: true,
         },
         Event::Aborted {
@@ -907,7 +909,7 @@ fn released_events() -> Vec<Event> {
         },
         Event::EvidenceAfterConclusion {
             inspection,
-            evidence: vec![one()],
+            evidence: vec![radiation_evidence()],
             reopened: false,
         },
         Event::Adjudicated {

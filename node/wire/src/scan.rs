@@ -41,7 +41,7 @@ const KINDS: [(FileKind, Kind); 9] = [
 
 /// Encodes the kind of a scan file.
 pub fn encode_file_kind(kind: FileKind) -> Kind {
-    let found = KINDS.into_iter().find(|(own, _)| *own == kind);
+    let found = KINDS.into_iter().find(|(candidate, _)| *candidate == kind);
     found.map_or(Kind::Unspecified, |(_, encoded)| encoded)
 }
 
@@ -137,12 +137,12 @@ pub fn encode_state(state: ScannerState) -> pb::ScannerState {
 
 /// Encodes the status of a lane's installed scanners as of `now`.
 pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Vec<pb::LaneScanner> {
-    let drifts = |device| ledger.charts().standing(&ChartKey::Device(device)).is_some();
+    let is_drifting = |device| ledger.charts().active_alarm(&ChartKey::Device(device)).is_some();
     let encode = |scanner: &Scanner| pb::LaneScanner {
         name: scanner.spec.id.to_string(),
         sensors: encode_sensors(&scanner.sensors()),
         state: encode_state(ledger.scanner_state(scanner, now)).into(),
-        drifting: scanner.devices().into_iter().any(drifts),
+        drifting: scanner.devices().into_iter().any(is_drifting),
     };
     ledger.scanners_of(lane).map(encode).collect()
 }

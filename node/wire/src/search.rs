@@ -16,14 +16,14 @@ use crate::routing::decode_direction;
 use crate::stop::decode_bill;
 use crate::token::{Conditions, decode_page_token};
 use crate::vocabulary::decode_tier;
-use crate::watch::Unusable;
+use crate::watch::InvalidQuery;
 
 /// The maximum number of values per search condition.
 const VALUES_MAX: usize = 32;
 /// The maximum number of words in a free-text condition, such as `goods`.
 const WORDS_MAX: usize = 16;
-const PAGE_DEFAULT: usize = 50;
-const PAGE_MAX: usize = 500;
+const PAGE_SIZE_DEFAULT: usize = 50;
+const PAGE_SIZE_MAX: usize = 500;
 
 const OUTCOMES: [(pb::InspectionOutcome, Disposition); 7] = [
     (pb::InspectionOutcome::Pending, Disposition::Pending),
@@ -50,31 +50,31 @@ pub struct Search {
 ///
 /// # Errors
 /// Fails if a field or the page token is invalid.
-pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) -> Result<Search, Unusable> {
+pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) -> Result<Search, InvalidQuery> {
     let mut query = Query {
-        container: container(&request.container)?,
-        goods: words("goods", &request.goods)?,
-        hs_codes: invalid::list("hs_codes", request.hs_codes, VALUES_MAX, hs_code)?,
-        origins: invalid::list("origins", request.origins, VALUES_MAX, origin)?,
+        container: decode_container_fragment(&request.container)?,
+        goods: decode_words("goods", &request.goods)?,
+        hs_codes: invalid::list("hs_codes", request.hs_codes, VALUES_MAX, decode_hs_code)?,
+        origins: invalid::list("origins", request.origins, VALUES_MAX, decode_origin)?,
         bill: (!request.bill.is_empty())
             .then(|| decode_bill(&request.bill))
             .transpose()?,
-        vessel: name("vessel", request.vessel)?,
-        voyage: name("voyage", request.voyage)?,
-        seal: name("seal", request.seal)?,
+        vessel: decode_term("vessel", request.vessel)?,
+        voyage: decode_term("voyage", request.voyage)?,
+        seal: decode_term("seal", request.seal)?,
         examiners_seals: false,
-        reference: name("reference", request.reference)?,
-        find: words("find", &request.find)?,
+        reference: decode_term("reference", request.reference)?,
+        find: decode_words("find", &request.find)?,
         found: request.found,
-        threat: name("threat", request.threat)?,
-        officer: words("officer", &request.officer)?,
+        threat: decode_term("threat", request.threat)?,
+        officer: decode_words("officer", &request.officer)?,
         directions: invalid::list("directions", request.directions, VALUES_MAX, |one| {
             decode_direction("", one)
         })?,
         since: request.since_ms.map(Timestamp),
         until: request.until_ms.map(Timestamp),
         tiers: invalid::list("tiers", request.tiers, VALUES_MAX, |tier| decode_tier("", tier))?,
-        dispositions: invalid::list("outcomes", request.outcomes, VALUES_MAX, disposition)?,
+        dispositions: invalid::list("outcomes", request.outcomes, VALUES_MAX, decode_disposition)?,
         before: None,
     };
     if query
@@ -124,40 +124,37 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
     })
 }
 
-pub(crate) fn page_size(wanted: u32) -> usize {
-    match wanted as usize {
-        0 => PAGE_DEFAULT,
-        size => size.min(PAGE_MAX),
+pub(crate) fn page_size(requested: u32) -> usize {
+    match requested as usize {
+        0 => PAGE_SIZE_DEFAULT,
+        size => size.min(PAGE_SIZE_MAX),
     }
 }
 
 /// Validates a search term such as a vessel, voyage, seal or reference. Rejects pure punctuation, which would match
 /// every container.
-fn name(field: &str, text: String) -> Result<String, InvalidField> {
+fn decode_term(field: &str, text: String) -> Result<String, InvalidField> {
     match !text.is_empty() && search_key(&text).is_empty() {
         true => Err(InvalidField::new(field, "give at least one letter or digit")),
         false => invalid::text(field, text, NAME_MAX),
     }
 }
 
-fn container(text: &str) -> Result<String, InvalidField> {
-    let part: String = text
-        .chars()
-        .filter(|sign| !sign.is_whitespace() && *sign != '-')
-        .collect();
+fn decode_container_fragment(text: &str) -> Result<String, InvalidField> {
+    let part: String = text.chars().filter(|c| !c.is_whitespace() && *c != '-').collect();
     let valid = (Query::CONTAINER_MIN..=EQUIPMENT_ID_MAX).contains(&part.len())
-        && part.chars().all(|sign| sign.is_ascii_alphanumeric());
+        && part.chars().all(|c| c.is_ascii_alphanumeric());
     if text.is_empty() || valid {
         return Ok(part.to_ascii_uppercase());
     }
-    let why = format!(
+    let reason = format!(
         "expected {} to {EQUIPMENT_ID_MAX} letters and digits from any part of the container number, without wildcards",
         Query::CONTAINER_MIN
     );
-    Err(InvalidField::new("container", why))
+    Err(InvalidField::new("container", reason))
 }
 
-fn words(field: &str, text: &str) -> Result<Vec<String>, InvalidField> {
+fn decode_words(field: &str, text: &str) -> Result<Vec<String>, InvalidField> {
     let too_long = || {
         InvalidField::new(
             field,
@@ -167,7 +164,7 @@ fn words(field: &str, text: &str) -> Result<Vec<String>, InvalidField> {
     if text.chars().nth(TEXT_MAX).is_some() {
         return Err(too_long());
     }
-    let parts = text.split(|sign: char| sign.is_whitespace() || [',', ';'].contains(&sign));
+    let parts = text.split(|c: char| c.is_whitespace() || [',', ';'].contains(&c));
     let words: Vec<String> = parts
         .filter(|word| word.contains(char::is_alphanumeric))
         .map(str::to_lowercase)
@@ -182,12 +179,9 @@ fn words(field: &str, text: &str) -> Result<Vec<String>, InvalidField> {
     }
 }
 
-fn hs_code(text: String) -> Result<String, InvalidField> {
-    let digits: String = text
-        .chars()
-        .filter(|sign| !sign.is_whitespace() && *sign != '.')
-        .collect();
-    match (2..=22).contains(&digits.len()) && digits.chars().all(|sign| sign.is_ascii_digit()) {
+fn decode_hs_code(text: String) -> Result<String, InvalidField> {
+    let digits: String = text.chars().filter(|c| !c.is_whitespace() && *c != '.').collect();
+    match (2..=22).contains(&digits.len()) && digits.chars().all(|c| c.is_ascii_digit()) {
         true => Ok(digits),
         false => Err(InvalidField::new(
             "",
@@ -196,15 +190,15 @@ fn hs_code(text: String) -> Result<String, InvalidField> {
     }
 }
 
-fn origin(text: String) -> Result<String, InvalidField> {
+fn decode_origin(text: String) -> Result<String, InvalidField> {
     let code = text.trim();
-    match code.len() == 2 && code.chars().all(|sign| sign.is_ascii_alphabetic()) {
+    match code.len() == 2 && code.chars().all(|c| c.is_ascii_alphabetic()) {
         true => Ok(code.to_ascii_uppercase()),
         false => Err(InvalidField::new("", "expected a two-letter country code, such as CN")),
     }
 }
 
-fn disposition(value: i32) -> Result<Disposition, InvalidField> {
+fn decode_disposition(value: i32) -> Result<Disposition, InvalidField> {
     let found = OUTCOMES.iter().find(|(outcome, _)| *outcome as i32 == value);
     let unknown = || InvalidField::new("", format!("{value} is not a value of InspectionOutcome"));
     found.map(|(_, disposition)| *disposition).ok_or_else(unknown)
@@ -254,14 +248,14 @@ mod tests {
 
     const CLUSTER: ClusterId = ClusterId([7; 16]);
 
-    fn decoded(change: impl FnOnce(&mut pb::SearchInspectionsRequest)) -> Result<Search, Unusable> {
+    fn decoded(change: impl FnOnce(&mut pb::SearchInspectionsRequest)) -> Result<Search, InvalidQuery> {
         let mut request = pb::SearchInspectionsRequest::default();
         change(&mut request);
         decode_search(request, CLUSTER)
     }
 
     #[test]
-    fn conditions_are_read_as_people_type_them() {
+    fn user_input_is_normalised() {
         let Search { query, .. } = decoded(|request| {
             request.container = "msku 123-4".to_owned();
             request.goods = " Used,TYRES & T-shirts ".to_owned();
@@ -275,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_that_cannot_be_used_is_refused_by_name() {
+    fn invalid_conditions_report_their_field() {
         type Change = fn(&mut pb::SearchInspectionsRequest);
         let cases: [(&str, Change); 10] = [
             ("container", |request| request.container = "12".to_owned()),
@@ -292,8 +286,8 @@ mod tests {
             }),
         ];
         for (field, change) in cases {
-            let refused = format!("{:?}", decoded(change).unwrap_err());
-            assert!(refused.contains(&format!("{field:?}")), "{field}: {refused}");
+            let error = format!("{:?}", decoded(change).unwrap_err());
+            assert!(error.contains(&format!("{field:?}")), "{field}: {error}");
         }
     }
 

@@ -79,8 +79,8 @@ pub(crate) fn encode_selection_policy(section: &SelectionPolicy, audience: Audie
 
 pub(crate) fn decode_selection_policy(section: pb::PolicySelection) -> Result<SelectionPolicy, InvalidField> {
     if section.redacted {
-        let why = "this copy lacks the rates and thresholds; read the policy with a customs role, such as analyst";
-        return Err(InvalidField::new("redacted", why));
+        let reason = "this copy lacks the rates and thresholds; read the policy with a customs role, such as analyst";
+        return Err(InvalidField::new("redacted", reason));
     }
     Ok(SelectionPolicy {
         budget_ppm: section.budget_ppm,
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn channels_read_back_and_bad_values_name_their_field() {
+    fn channels_round_trip_and_errors_report_the_field() {
         for channel in Channel::ALL {
             assert_eq!(decode_channel("action", encode_channel(channel).into()), Ok(channel));
         }

@@ -109,7 +109,7 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
             ("rule_unknown", text)
         }
         Ground::List(hit) => {
-            let what = match hit.exact {
+            let summary = match hit.exact {
                 true => format!("An identifier is on the watch list {}", hit.list),
                 false => format!(
                     "A name is {} % similar to one on the watch list {}",
@@ -118,8 +118,8 @@ fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static st
                 ),
             };
             match case.targeting.dismissed.contains(&hit.record) {
-                true => ("list", format!("{what}; the hit was dismissed.")),
-                false => ("list", format!("{what}; see `watchlist hits`.")),
+                true => ("list", format!("{summary}; the hit was dismissed.")),
+                false => ("list", format!("{summary}; see `watchlist hits`.")),
             }
         }
         Ground::Unscreened => (

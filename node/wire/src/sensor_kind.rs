@@ -12,14 +12,14 @@ use crate::vocabulary::{decode_ability, decode_modality, encode_ability, encode_
 
 pub(crate) fn decode_kind(kind: pb::PolicySensorKind) -> Result<SensorKind, InvalidField> {
     let name = invalid::parse("name", &kind.name)?;
-    let algorithm = |one: pb::PolicyAlgorithm| {
+    let algorithm = |spec: pb::PolicyAlgorithm| {
         Ok::<_, InvalidField>(Algorithm {
-            input: match one.input() {
+            input: match spec.input() {
                 pb::Modality::Custom => Modality::Custom(name),
-                _ => decode_modality("algorithm.input", one.input)?,
+                _ => decode_modality("algorithm.input", spec.input)?,
             },
-            model: invalid::text("algorithm.model", one.model, NAME_MAX)?,
-            version: invalid::text("algorithm.version", one.version, NAME_MAX)?,
+            model: invalid::text("algorithm.model", spec.model, NAME_MAX)?,
+            version: invalid::text("algorithm.version", spec.version, NAME_MAX)?,
         })
     };
     let families_max = ThreatFamily::ALL.len() + CUSTOM_FAMILIES_MAX;
@@ -36,10 +36,10 @@ pub(crate) fn decode_kind(kind: pb::PolicySensorKind) -> Result<SensorKind, Inva
 pub(crate) fn encode_kind(kind: &SensorKind) -> pb::PolicySensorKind {
     pb::PolicySensorKind {
         name: kind.name.to_string(),
-        algorithm: kind.algorithm.as_ref().map(|one| pb::PolicyAlgorithm {
-            model: one.model.clone(),
-            version: one.version.clone(),
-            input: encode_modality(one.input).into(),
+        algorithm: kind.algorithm.as_ref().map(|algorithm| pb::PolicyAlgorithm {
+            model: algorithm.model.clone(),
+            version: algorithm.version.clone(),
+            input: encode_modality(algorithm.input).into(),
         }),
         families: kind.families.iter().map(ToString::to_string).collect(),
         calibration: encode_points(&kind.calibration),
@@ -92,8 +92,8 @@ pub(crate) fn decode_score(reading: pb::ScoreReading) -> Result<ScoreReading, In
     let score = reading.score.map(Score::from_f64).transpose();
     let score = score.map_err(|error| InvalidField::new("score", error.to_string()))?;
     if score.is_none() && ability != Ability::Shielded {
-        let why = "it is required; if the sensor could not measure, send ABILITY_SHIELDED";
-        return Err(InvalidField::new("score", why));
+        let reason = "it is required; if the sensor could not measure, send ABILITY_SHIELDED";
+        return Err(InvalidField::new("score", reason));
     }
     Ok(ScoreReading { score, ability })
 }
@@ -111,16 +111,16 @@ mod tests {
 
     #[test]
     fn a_score_is_a_finite_number_unless_the_sensor_reports_a_fault() {
-        let read = |score, ability: pb::Ability| {
+        let decode = |score, ability: pb::Ability| {
             let ability = ability.into();
             decode_score(pb::ScoreReading { score, ability }).map_err(|invalid| invalid.field)
         };
-        let clear = read(Some(0.25), pb::Ability::Unspecified).unwrap();
+        let clear = decode(Some(0.25), pb::Ability::Unspecified).unwrap();
         assert_eq!((clear.score, clear.ability), (Some(Score(250_000)), Ability::Clear));
         assert_eq!(decode_score(encode_score(&clear)), Ok(clear));
-        assert_eq!(read(None, pb::Ability::Shielded).unwrap().score, None);
+        assert_eq!(decode(None, pb::Ability::Shielded).unwrap().score, None);
         for score in [None, Some(f64::NAN), Some(f64::NEG_INFINITY), Some(2e9)] {
-            assert_eq!(read(score, pb::Ability::Clear), Err("score".to_owned()));
+            assert_eq!(decode(score, pb::Ability::Clear), Err("score".to_owned()));
         }
     }
 }

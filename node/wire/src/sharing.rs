@@ -40,7 +40,7 @@ pub fn decode_change(
 
 /// Decodes a request to add a partner.
 pub fn decode_add_partner(request: pb::AddPartnerRequest) -> Result<ExternalCommand, InvalidField> {
-    let wrong = |_| {
+    let invalid_key = |_| {
         InvalidField::new(
             "key",
             "expected the 32 bytes that `sharing grant` printed at the other agency",
@@ -48,7 +48,7 @@ pub fn decode_add_partner(request: pb::AddPartnerRequest) -> Result<ExternalComm
     };
     let partner = Partner {
         share: decode_name("share", &request.share)?,
-        key: request.key[..].try_into().map_err(wrong)?,
+        key: request.key[..].try_into().map_err(invalid_key)?,
     };
     let kind = ChangeKind::AddPartner(partner);
     decode_change(request.context, &request.name, kind, request.reason)
@@ -80,7 +80,7 @@ pub fn encode_partner(name: &ListName, partner: &Partner, not_checked: u32, prob
 }
 
 pub(crate) fn encode_change(change: &Change) -> Details {
-    let mut shown = of::SharingChanged {
+    let mut encoded = of::SharingChanged {
         change: change.kind.as_str().to_owned(),
         name: change.name.to_string(),
         reason: change.reason.clone(),
@@ -88,15 +88,15 @@ pub(crate) fn encode_change(change: &Change) -> Details {
     };
     match &change.kind {
         ChangeKind::Grant(terms) => {
-            (shown.list, shown.grantee) = (terms.list.to_string(), terms.grantee.to_string());
-            (shown.quota, shown.key) = (terms.quota, terms.key.to_vec().into());
+            (encoded.list, encoded.grantee) = (terms.list.to_string(), terms.grantee.to_string());
+            (encoded.quota, encoded.key) = (terms.quota, terms.key.to_vec().into());
         }
         ChangeKind::AddPartner(partner) => {
-            (shown.list, shown.key) = (partner.share.to_string(), partner.key.to_vec().into());
+            (encoded.list, encoded.key) = (partner.share.to_string(), partner.key.to_vec().into());
         }
         ChangeKind::Rotate | ChangeKind::Revoke | ChangeKind::RemovePartner => {}
     }
-    Details::SharingChanged(shown)
+    Details::SharingChanged(encoded)
 }
 
 pub(crate) fn encode_query(share: &ListName, grantee: &Principal, identifiers: u32) -> Details {

@@ -15,7 +15,7 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::invalid::InvalidField;
 use crate::token::TokenError;
-use crate::watch::Unusable;
+use crate::watch::InvalidQuery;
 
 /// The `ErrorInfo` domain of every status.
 pub const DOMAIN: &str = "portcullis";
@@ -36,55 +36,55 @@ pub const OTHER_CLUSTER: &str = "OTHER_CLUSTER";
 /// Error reason: an internal error on this node.
 pub const INTERNAL: &str = "INTERNAL";
 
-const WRITE: &str = "write";
-const FIELD: &str = "field";
-const NODE: &str = "node";
-const ADDRESS: &str = "address";
+const WRITE_KEY: &str = "write";
+const FIELD_KEY: &str = "field";
+const NODE_KEY: &str = "node";
+const ADDRESS_KEY: &str = "address";
 const REFUSED: &str = "refused";
 const UNKNOWN: &str = "unknown";
 
 /// Statuses are sent in headers, whose size is limited.
-const MESSAGE_MAX: usize = 1024;
+const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// The category of a refusal, which determines its gRPC code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum RefusalKind {
     /// The request is invalid.
     Argument,
     /// The request id was used before.
     Reuse,
     /// A resource of the given type does not exist.
-    Absent(&'static str),
+    NotFound(&'static str),
     /// The current state does not allow the request.
     Precondition,
     /// A limit is reached.
     Limit,
 }
 
-fn kind(reason: RefusalReason) -> Kind {
+fn classify(reason: RefusalReason) -> RefusalKind {
     use RefusalReason as R;
     match reason {
-        R::InvalidArgument => Kind::Argument,
-        R::RequestIdReused => Kind::Reuse,
-        R::UnknownInspection => Kind::Absent("inspection"),
-        R::UnknownContainer => Kind::Absent("container"),
-        R::UnknownLane => Kind::Absent("lane"),
-        R::UnknownPolicy => Kind::Absent("policy"),
-        R::UnknownNode => Kind::Absent("node"),
-        R::UnknownChart => Kind::Absent("chart"),
-        R::UnknownModel => Kind::Absent("model"),
-        R::UnknownAlarm => Kind::Absent("alarm"),
-        R::UnknownLink => Kind::Absent("link"),
-        R::UnknownUser => Kind::Absent("user"),
-        R::UserExists | R::CodeRefused | R::NotConfirmable => Kind::Precondition,
-        R::UnknownRule => Kind::Absent("rule"),
-        R::UnknownList => Kind::Absent("list"),
-        R::UnknownWebhook => Kind::Absent("webhook"),
-        R::UnknownJob => Kind::Absent("job"),
-        R::JobConflict => Kind::Precondition,
-        R::UnknownScanner => Kind::Absent("scanner"),
-        R::DestinationNotAllowed => Kind::Precondition,
-        R::TooMany | R::QuotaSpent => Kind::Limit,
+        R::InvalidArgument => RefusalKind::Argument,
+        R::RequestIdReused => RefusalKind::Reuse,
+        R::UnknownInspection => RefusalKind::NotFound("inspection"),
+        R::UnknownContainer => RefusalKind::NotFound("container"),
+        R::UnknownLane => RefusalKind::NotFound("lane"),
+        R::UnknownPolicy => RefusalKind::NotFound("policy"),
+        R::UnknownNode => RefusalKind::NotFound("node"),
+        R::UnknownChart => RefusalKind::NotFound("chart"),
+        R::UnknownModel => RefusalKind::NotFound("model"),
+        R::UnknownAlarm => RefusalKind::NotFound("alarm"),
+        R::UnknownLink => RefusalKind::NotFound("link"),
+        R::UnknownUser => RefusalKind::NotFound("user"),
+        R::UserExists | R::CodeRefused | R::NotConfirmable => RefusalKind::Precondition,
+        R::UnknownRule => RefusalKind::NotFound("rule"),
+        R::UnknownList => RefusalKind::NotFound("list"),
+        R::UnknownWebhook => RefusalKind::NotFound("webhook"),
+        R::UnknownJob => RefusalKind::NotFound("job"),
+        R::JobConflict => RefusalKind::Precondition,
+        R::UnknownScanner => RefusalKind::NotFound("scanner"),
+        R::DestinationNotAllowed => RefusalKind::Precondition,
+        R::TooMany | R::QuotaSpent => RefusalKind::Limit,
         R::NotFounded
         | R::AlreadyFounded
         | R::RequestExpired
@@ -122,7 +122,7 @@ fn kind(reason: RefusalReason) -> Kind {
         | R::CheckpointUnmet
         | R::ControlOutstanding
         | R::LegalHold
-        | R::LastAdministrator => Kind::Precondition,
+        | R::LastAdministrator => RefusalKind::Precondition,
     }
 }
 
@@ -130,26 +130,26 @@ fn kind(reason: RefusalReason) -> Kind {
 pub fn refused(refusal: &Refusal) -> Status {
     let reason = refusal.reason;
     let field = refusal.field.as_str();
-    let detail = cut(&refusal.detail);
-    let mut details = details(reason.as_str(), &[(WRITE, REFUSED), (FIELD, field)]);
-    let code = match kind(reason) {
-        Kind::Argument => {
+    let detail = truncate(&refusal.detail);
+    let mut details = details(reason.as_str(), &[(WRITE_KEY, REFUSED), (FIELD_KEY, field)]);
+    let code = match classify(reason) {
+        RefusalKind::Argument => {
             details.add_bad_request_violation(field, detail);
             Code::InvalidArgument
         }
-        Kind::Reuse => {
+        RefusalKind::Reuse => {
             details.add_bad_request_violation(field, detail);
             Code::AlreadyExists
         }
-        Kind::Absent(what) => {
-            details.set_resource_info(what, field, "", detail);
+        RefusalKind::NotFound(resource_type) => {
+            details.set_resource_info(resource_type, field, "", detail);
             Code::NotFound
         }
-        Kind::Precondition => {
+        RefusalKind::Precondition => {
             details.add_precondition_failure_violation(reason.as_str(), field, detail);
             Code::FailedPrecondition
         }
-        Kind::Limit => {
+        RefusalKind::Limit => {
             details.add_quota_failure_violation(field, detail);
             Code::ResourceExhausted
         }
@@ -160,38 +160,38 @@ pub fn refused(refusal: &Refusal) -> Status {
 /// Returns the status for a request that failed validation and was therefore never proposed.
 pub fn invalid(invalid: &InvalidField) -> Status {
     let reason = RefusalReason::InvalidArgument.as_str();
-    let (field, why) = (cut(&invalid.field), cut(&invalid.reason));
-    let mut details = details(reason, &[(WRITE, REFUSED), (FIELD, field)]);
-    details.add_bad_request_violation(field, why);
-    Status::with_error_details(Code::InvalidArgument, message(reason, field, why), details)
+    let (field, detail) = (truncate(&invalid.field), truncate(&invalid.reason));
+    let mut details = details(reason, &[(WRITE_KEY, REFUSED), (FIELD_KEY, field)]);
+    details.add_bad_request_violation(field, detail);
+    Status::with_error_details(Code::InvalidArgument, message(reason, field, detail), details)
 }
 
 /// Returns the status for an invalid resume or page token.
 pub fn token(field: &str, error: TokenError) -> Status {
-    let why = error.to_string();
-    let mut details = details(error.reason(), &[(WRITE, REFUSED), (FIELD, field)]);
+    let detail = error.to_string();
+    let mut details = details(error.reason(), &[(WRITE_KEY, REFUSED), (FIELD_KEY, field)]);
     let code = match error {
         TokenError::TooOld | TokenError::OtherCluster(_) => Code::OutOfRange,
         TokenError::Malformed | TokenError::Version(_) | TokenError::OtherCall | TokenError::OtherConditions => {
-            details.add_bad_request_violation(field, why.as_str());
+            details.add_bad_request_violation(field, detail.as_str());
             Code::InvalidArgument
         }
     };
-    Status::with_error_details(code, message(error.reason(), field, &why), details)
+    Status::with_error_details(code, message(error.reason(), field, &detail), details)
 }
 
 /// Returns the status for an invalid watch or list request. `token_field` is the name of the request's token field.
-pub fn unusable(token_field: &str, unusable: &Unusable) -> Status {
+pub fn unusable(token_field: &str, unusable: &InvalidQuery) -> Status {
     match unusable {
-        Unusable::Field(field) => invalid(field),
-        Unusable::Token(error) => token(token_field, *error),
+        InvalidQuery::Field(field) => invalid(field),
+        InvalidQuery::Token(error) => token(token_field, *error),
     }
 }
 
 /// Returns the status for an unauthenticated or unauthorised request.
 pub fn denied(code: Code, reason: &str, detail: &str) -> Status {
-    let details = details(reason, &[(WRITE, REFUSED)]);
-    Status::with_error_details(code, message(reason, "", cut(detail)), details)
+    let details = details(reason, &[(WRITE_KEY, REFUSED)]);
+    Status::with_error_details(code, message(reason, "", truncate(detail)), details)
 }
 
 /// Returns the status for a write that was rejected outside the ledger and is guaranteed to have no effect.
@@ -204,29 +204,29 @@ pub fn not_applied(reason: &str, detail: &str, retry_after: Duration) -> Status 
         "COMMAND_UNREADABLE" => Code::FailedPrecondition,
         _ => Code::Unavailable,
     };
-    passing(code, reason, detail, retry_after, &[(WRITE, REFUSED)])
+    with_retry_info(code, reason, detail, retry_after, &[(WRITE_KEY, REFUSED)])
 }
 
 /// Returns the status for a read that cannot be served right now, such as a linearizable read without a quorum.
 pub fn unavailable(reason: &str, detail: &str, retry_after: Duration) -> Status {
-    passing(Code::Unavailable, reason, detail, retry_after, &[])
+    with_retry_info(Code::Unavailable, reason, detail, retry_after, &[])
 }
 
 /// Returns the status for a read that cannot finish within the call's deadline.
 pub fn timed_out(reason: &str, detail: &str) -> Status {
     Status::with_error_details(
         Code::DeadlineExceeded,
-        message(reason, "", cut(detail)),
+        message(reason, "", truncate(detail)),
         details(reason, &[]),
     )
 }
 
 /// Returns the status for a write that may have taken effect or may still do so.
 pub fn unknown(detail: &str) -> Status {
-    let detail = cut(detail);
-    let written = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
+    let detail = truncate(detail);
+    let outcome = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
     let text = format!("{OUTCOME_UNKNOWN}: {detail}; retry with the same request id and body");
-    Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE, written)]))
+    Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE_KEY, outcome)]))
 }
 
 /// Returns the status for an entry beyond the end of the log.
@@ -238,15 +238,15 @@ pub fn beyond_head(entry: u64, log_size: u64) -> Status {
     let (entry, size) = (entry.to_string(), log_size.to_string());
     let details = details(
         ENTRY_BEYOND_HEAD,
-        &[(FIELD, "entry"), ("entry", &entry), ("log_size", &size)],
+        &[(FIELD_KEY, "entry"), ("entry", &entry), ("log_size", &size)],
     );
     Status::with_error_details(Code::OutOfRange, text, details)
 }
 
 /// Returns the status for missing readings.
-pub fn reading_missing(field: &str, why: &str) -> Status {
-    let text = message(READING_MISSING, field, cut(why));
-    Status::with_error_details(Code::NotFound, text, details(READING_MISSING, &[(FIELD, field)]))
+pub fn reading_missing(field: &str, detail: &str) -> Status {
+    let text = message(READING_MISSING, field, truncate(detail));
+    Status::with_error_details(Code::NotFound, text, details(READING_MISSING, &[(FIELD_KEY, field)]))
 }
 
 /// Returns the status that redirects a device to its lane's node, for devices that opted out of relaying.
@@ -256,7 +256,11 @@ pub fn lane_elsewhere(lane: LaneId, home: &LaneHome) -> Status {
     let node = node.0.to_string();
     let details = details(
         LANE_ELSEWHERE,
-        &[(FIELD, "hello.home_only"), (NODE, &node), (ADDRESS, address)],
+        &[
+            (FIELD_KEY, "hello.home_only"),
+            (NODE_KEY, &node),
+            (ADDRESS_KEY, address),
+        ],
     );
     Status::with_error_details(Code::FailedPrecondition, text, details)
 }
@@ -278,8 +282,8 @@ impl LaneHome {
             return None;
         }
         Some(Self {
-            node: NodeId(info.metadata.get(NODE)?.parse().ok()?),
-            address: info.metadata.get(ADDRESS)?.clone(),
+            node: NodeId(info.metadata.get(NODE_KEY)?.parse().ok()?),
+            address: info.metadata.get(ADDRESS_KEY)?.clone(),
         })
     }
 }
@@ -289,24 +293,24 @@ impl LaneHome {
 pub fn internal(detail: &str) -> Status {
     Status::with_error_details(
         Code::Internal,
-        message(INTERNAL, "", cut(detail)),
+        message(INTERNAL, "", truncate(detail)),
         details(INTERNAL, &[]),
     )
 }
 
-fn passing(code: Code, reason: &str, detail: &str, retry_after: Duration, metadata: &[(&str, &str)]) -> Status {
+fn with_retry_info(code: Code, reason: &str, detail: &str, retry_after: Duration, metadata: &[(&str, &str)]) -> Status {
     let mut details = details(portcullis_domain::mutant!(ReasonLeftOut, "", reason), metadata);
     if !retry_after.is_zero() {
         details.set_retry_info(Some(retry_after));
     }
-    Status::with_error_details(code, message(reason, "", cut(detail)), details)
+    Status::with_error_details(code, message(reason, "", truncate(detail)), details)
 }
 
 fn details(reason: &str, metadata: &[(&str, &str)]) -> ErrorDetails {
     let metadata: HashMap<String, String> = metadata
         .iter()
         .filter(|(_, value)| !value.is_empty())
-        .map(|(key, value)| ((*key).to_owned(), cut(value).to_owned()))
+        .map(|(key, value)| ((*key).to_owned(), truncate(value).to_owned()))
         .collect();
     ErrorDetails::with_error_info(reason, DOMAIN, metadata)
 }
@@ -318,8 +322,8 @@ fn message(reason: &str, field: &str, detail: &str) -> String {
     }
 }
 
-fn cut(text: &str) -> &str {
-    let end = (0..=MESSAGE_MAX.min(text.len()))
+fn truncate(text: &str) -> &str {
+    let end = (0..=MESSAGE_BYTES_MAX.min(text.len()))
         .rev()
         .find(|at| text.is_char_boundary(*at))
         .unwrap_or(0);
@@ -328,7 +332,7 @@ fn cut(text: &str) -> &str {
 
 /// The outcome of a write that returned an error status instead of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum WriteAnswer {
+pub enum WriteFailure {
     /// The write is guaranteed to have had no effect.
     Refused {
         /// The gRPC status code.
@@ -349,15 +353,22 @@ pub enum WriteAnswer {
     },
 }
 
-impl WriteAnswer {
+#[doc(hidden)]
+pub use self::WriteFailure as WriteAnswer;
+
+impl WriteFailure {
     /// Classifies a status. The outcome is unknown unless the details mark it as a refusal, so DEADLINE_EXCEEDED,
     /// CANCELLED and a bare UNAVAILABLE are unknown. Without details, only codes that are returned before a node
     /// processes the request count as refusals.
     pub fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
-        let ours = details.error_info().filter(|info| info.domain == DOMAIN);
-        let word = |key: &str| ours.and_then(|info| info.metadata.get(key)).map_or("", String::as_str);
-        let refused = match word(WRITE) {
+        let our_info = details.error_info().filter(|info| info.domain == DOMAIN);
+        let metadata = |key: &str| {
+            our_info
+                .and_then(|info| info.metadata.get(key))
+                .map_or("", String::as_str)
+        };
+        let refused = match metadata(WRITE_KEY) {
             REFUSED => true,
             UNKNOWN => false,
             _ => matches!(
@@ -371,8 +382,8 @@ impl WriteAnswer {
         }
         Self::Refused {
             code: status.code(),
-            reason: ours.map(|info| info.reason.clone()).unwrap_or_default(),
-            field: word(FIELD).to_owned(),
+            reason: our_info.map(|info| info.reason.clone()).unwrap_or_default(),
+            field: metadata(FIELD_KEY).to_owned(),
             detail,
             retry_after: details.retry_info().and_then(|info| info.retry_delay),
         }
@@ -380,11 +391,16 @@ impl WriteAnswer {
 
     /// Returns the delay before retrying with the same request id, or `None` if the refusal is final. An unknown
     /// outcome must be retried and has no delay.
-    pub fn again_after(&self) -> Option<Duration> {
+    pub fn retry_delay(&self) -> Option<Duration> {
         match self {
             Self::Refused { retry_after, .. } => *retry_after,
             Self::Unknown { .. } => Some(Duration::ZERO),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn again_after(&self) -> Option<Duration> {
+        self.retry_delay()
     }
 }
 
@@ -402,17 +418,17 @@ mod tests {
     }
 
     #[test]
-    fn every_reason_of_the_ledger_reaches_the_client_as_a_refusal_with_its_field() {
+    fn every_ledger_refusal_reaches_the_client_with_its_field() {
         for reason in RefusalReason::ALL {
             let status = received(&refused(&Refusal::new(*reason, "some.field", "what was found")));
             assert_ne!(status.code(), Code::Unknown);
-            let WriteAnswer::Refused {
+            let WriteFailure::Refused {
                 code,
                 reason: text,
                 field,
                 detail,
                 retry_after,
-            } = WriteAnswer::from_status(&status)
+            } = WriteFailure::from_status(&status)
             else {
                 panic!("{reason} should be a refusal");
             };
@@ -433,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn the_codes_that_clients_were_promised_stay() {
+    fn documented_status_codes_are_stable() {
         let code = |reason| refused(&Refusal::new(reason, "f", "d")).code();
         assert_eq!(code(RefusalReason::InvalidArgument), Code::InvalidArgument);
         assert_eq!(code(RefusalReason::RequestIdReused), Code::AlreadyExists);
@@ -443,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_field_is_a_violation_that_names_it() {
+    fn invalid_field_maps_to_a_field_violation() {
         let status = received(&invalid(&InvalidField::new(
             "announcement.priority",
             "300 is above 255",
@@ -453,12 +469,12 @@ mod tests {
         let violation = &details.bad_request().unwrap().field_violations[0];
         assert_eq!(violation.field, "announcement.priority");
         assert!(
-            matches!(WriteAnswer::from_status(&status), WriteAnswer::Refused { field, .. } if field == "announcement.priority")
+            matches!(WriteFailure::from_status(&status), WriteFailure::Refused { field, .. } if field == "announcement.priority")
         );
     }
 
     #[test]
-    fn what_passes_says_when_to_come_again() {
+    fn transient_errors_include_a_retry_delay() {
         let wait = Duration::from_millis(50);
         for (reason, code) in [
             ("OVERLOADED", Code::ResourceExhausted),
@@ -466,10 +482,10 @@ mod tests {
         ] {
             let status = received(&not_applied(reason, "busy", wait));
             assert_eq!(status.code(), code);
-            assert_eq!(WriteAnswer::from_status(&status).again_after(), Some(wait));
+            assert_eq!(WriteFailure::from_status(&status).retry_delay(), Some(wait));
         }
-        let final_one = received(&not_applied("COMMAND_TOO_LARGE", "5 MiB", Duration::ZERO));
-        assert_eq!(WriteAnswer::from_status(&final_one).again_after(), None);
+        let permanent = received(&not_applied("COMMAND_TOO_LARGE", "5 MiB", Duration::ZERO));
+        assert_eq!(WriteFailure::from_status(&permanent).retry_delay(), None);
         assert!(
             unavailable("NO_LEADER", "no quorum", wait)
                 .get_error_details()
@@ -479,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_reads_where_its_lane_runs() {
+    fn lane_redirect_round_trips() {
         let home = LaneHome {
             node: NodeId(3),
             address: "10.0.0.3:7443".to_owned(),
@@ -491,21 +507,21 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_outcome_says_so_and_asks_to_be_repeated() {
+    fn unknown_outcome_is_reported_and_retried_immediately() {
         let status = received(&unknown("the leader was lost"));
         assert_eq!(status.code(), Code::Unknown);
         assert_eq!(status.get_error_details().error_info().unwrap().reason, OUTCOME_UNKNOWN);
-        let answer = WriteAnswer::from_status(&status);
-        assert!(matches!(answer, WriteAnswer::Unknown { .. }));
-        assert_eq!(answer.again_after(), Some(Duration::ZERO));
+        let failure = WriteFailure::from_status(&status);
+        assert!(matches!(failure, WriteFailure::Unknown { .. }));
+        assert_eq!(failure.retry_delay(), Some(Duration::ZERO));
     }
 
     #[test]
-    fn bare_codes_are_unknown_unless_nobody_can_have_looked_at_the_request() {
+    fn bare_codes_are_unknown_unless_rejected_before_processing() {
         for code in (0..=16).map(Code::from_i32) {
             let refused = matches!(
-                WriteAnswer::from_status(&Status::new(code, "")),
-                WriteAnswer::Refused { .. }
+                WriteFailure::from_status(&Status::new(code, "")),
+                WriteFailure::Refused { .. }
             );
             let expected = matches!(
                 code,
@@ -516,31 +532,34 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_of_another_domain_is_not_believed() {
-        let metadata = HashMap::from([(WRITE.to_owned(), REFUSED.to_owned())]);
+    fn refusal_from_another_domain_is_treated_as_unknown() {
+        let metadata = HashMap::from([(WRITE_KEY.to_owned(), REFUSED.to_owned())]);
         let foreign = ErrorDetails::with_error_info("X", "proxy.example", metadata);
         let status = Status::with_error_details(Code::Unavailable, "", foreign);
-        assert!(matches!(WriteAnswer::from_status(&status), WriteAnswer::Unknown { .. }));
+        assert!(matches!(
+            WriteFailure::from_status(&status),
+            WriteFailure::Unknown { .. }
+        ));
     }
 
     #[test]
-    fn tokens_that_are_of_no_use_any_more_are_out_of_range_and_others_invalid() {
+    fn stale_tokens_are_out_of_range_and_malformed_tokens_are_invalid() {
         assert_eq!(token("resume_token", TokenError::TooOld).code(), Code::OutOfRange);
         assert_eq!(
             token("resume_token", TokenError::OtherCluster(ClusterId([1; 16]))).code(),
             Code::OutOfRange
         );
         assert_eq!(
-            unusable("page_token", &Unusable::Token(TokenError::Malformed)).code(),
+            unusable("page_token", &InvalidQuery::Token(TokenError::Malformed)).code(),
             Code::InvalidArgument
         );
-        let field = Unusable::Field(InvalidField::missing("stages"));
+        let field = InvalidQuery::Field(InvalidField::missing("stages"));
         assert_eq!(unusable("page_token", &field).code(), Code::InvalidArgument);
         assert_eq!(beyond_head(7, 7).code(), Code::OutOfRange);
     }
 
     #[test]
-    fn a_long_or_odd_detail_still_fits_into_headers() {
+    fn long_detail_with_control_characters_fits_in_headers() {
         let status = received(&refused(&Refusal::new(
             RefusalReason::WrongStage,
             "f",

@@ -10,14 +10,14 @@ use crate::invalid::{self, InvalidField};
 use crate::vocabulary::encode_stage;
 
 /// Marks a pagination cursor as a bill number. This is unambiguous because container numbers contain no colon.
-const BILL: &str = "bill:";
+const BILL_PREFIX: &str = "bill:";
 
 /// Decodes the `agency` field. Returns `None` if it is unspecified.
 ///
 /// # Errors
 /// Fails if the value is unknown.
 pub fn decode_agency(value: i32) -> Result<Option<Agency>, InvalidField> {
-    let find = |word: pb::Agency| Agency::ALL.into_iter().find(|one| encode_agency(*one) == word);
+    let find = |encoded: pb::Agency| Agency::ALL.into_iter().find(|one| encode_agency(*one) == encoded);
     (value != 0).then(|| invalid::known("agency", value, find)).transpose()
 }
 
@@ -57,7 +57,7 @@ pub fn decode_stop_key(equipment_id: &str, bill: &str, agency: i32) -> Result<St
 /// # Errors
 /// Fails if `after` is neither a container number nor a result of [`encode_position`].
 pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> {
-    Ok(match after.strip_prefix(BILL) {
+    Ok(match after.strip_prefix(BILL_PREFIX) {
         Some(bill) => Some(StopTarget::Bill(invalid::parse("after", bill)?)),
         None if after.is_empty() => None,
         None => Some(StopTarget::Container(decode_equipment("after", after)?)),
@@ -68,7 +68,7 @@ pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> 
 pub fn encode_position(last: &StopTarget) -> String {
     match last {
         StopTarget::Container(equipment) => equipment.to_string(),
-        StopTarget::Bill(number) => format!("{BILL}{number}"),
+        StopTarget::Bill(number) => format!("{BILL_PREFIX}{number}"),
     }
 }
 
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hold_is_on_a_container_or_on_a_bill_and_is_customs_by_default() {
+    fn stop_key_requires_one_target_and_defaults_to_customs() {
         let key = |container, bill, agency| match decode_stop_key(container, bill, agency) {
             Ok(key) => {
                 let position = decode_position(&encode_position(&key.target));

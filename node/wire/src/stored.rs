@@ -1,6 +1,6 @@
 //! Decodes inspection data from API responses, for clients that re-evaluate stored cases.
 
-use portcullis_domain::evidence::{Evidence, Noted, ReadingRange, Score, Step};
+use portcullis_domain::evidence::{Evidence, ReadingRange, SampleFinding, Score, Step};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
 use portcullis_proto::v1 as pb;
@@ -34,7 +34,7 @@ pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, Invali
         })
     });
     let noted = |noted: pb::NotedFinding| {
-        Some(Noted {
+        Some(SampleFinding {
             sample: SampleNo(noted.sample),
             finding: decode_finding(noted.finding?).ok()?,
         })

@@ -25,8 +25,8 @@ pub fn check_note(field: &str, text: &str, required: bool) -> Result<(), Invalid
     if required && text.trim().is_empty() {
         Err(InvalidField::missing(field))
     } else if text.len() > NOTE_MAX {
-        let why = format!("it has {} bytes and the limit is {NOTE_MAX}; shorten it", text.len());
-        Err(InvalidField::new(field, why))
+        let reason = format!("it has {} bytes and the limit is {NOTE_MAX}; shorten it", text.len());
+        Err(InvalidField::new(field, reason))
     } else {
         Ok(())
     }

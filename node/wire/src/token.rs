@@ -11,7 +11,7 @@ use portcullis_domain::id::{ClusterId, Digest, EntryNo, InspectionNo};
 use thiserror::Error;
 
 const VERSION: u8 = 1;
-const LENGTH: usize = 2 + 16 + 8 + 8 + 4;
+const TOKEN_BYTES: usize = 2 + 16 + 8 + 8 + 4;
 
 /// The reason why a token was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
@@ -67,9 +67,9 @@ impl Conditions {
     /// hash, so callers must first sort and deduplicate lists where these should not matter.
     pub fn of(lists: &[Vec<String>]) -> Self {
         let digest = Digest::of(&to_bytes(&lists.to_vec()));
-        let mut first = [0; 8];
-        first.copy_from_slice(&digest.0[..8]);
-        Self(first)
+        let mut prefix = [0; 8];
+        prefix.copy_from_slice(&digest.0[..8]);
+        Self(prefix)
     }
 }
 
@@ -99,25 +99,25 @@ pub fn decode_page_token(text: &str, cluster: ClusterId, conditions: Conditions)
     decode(TokenKind::Page, text, cluster, conditions).map(InspectionNo)
 }
 
-fn check(bytes: &[u8]) -> [u8; 4] {
-    let mut first = [0; 4];
-    first.copy_from_slice(&Digest::of(bytes).0[..4]);
-    first
+fn checksum(bytes: &[u8]) -> [u8; 4] {
+    let mut prefix = [0; 4];
+    prefix.copy_from_slice(&Digest::of(bytes).0[..4]);
+    prefix
 }
 
 fn encode(kind: TokenKind, cluster: ClusterId, position: u64, conditions: Conditions) -> String {
-    let mut bytes = Vec::with_capacity(LENGTH);
+    let mut bytes = Vec::with_capacity(TOKEN_BYTES);
     bytes.extend([VERSION, kind as u8]);
     bytes.extend(cluster.0);
     bytes.extend(position.to_be_bytes());
     bytes.extend(conditions.0);
-    bytes.extend(check(&bytes));
+    bytes.extend(checksum(&bytes));
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
 fn decode(kind: TokenKind, text: &str, cluster: ClusterId, conditions: Conditions) -> Result<u64, TokenError> {
     // Reject oversized input before spending time on decoding it.
-    if text.len() > 4 * LENGTH {
+    if text.len() > 4 * TOKEN_BYTES {
         return Err(TokenError::Malformed);
     }
     let bytes = URL_SAFE_NO_PAD.decode(text).map_err(|_| TokenError::Malformed)?;
@@ -126,19 +126,19 @@ fn decode(kind: TokenKind, text: &str, cluster: ClusterId, conditions: Condition
         Some(&VERSION) => {}
         Some(&version) => return Err(TokenError::Version(version)),
     }
-    let bytes: [u8; LENGTH] = bytes.try_into().map_err(|_| TokenError::Malformed)?;
-    let (body, sum) = bytes.split_at(LENGTH - 4);
-    if sum != check(body) {
+    let bytes: [u8; TOKEN_BYTES] = bytes.try_into().map_err(|_| TokenError::Malformed)?;
+    let (body, sum) = bytes.split_at(TOKEN_BYTES - 4);
+    if sum != checksum(body) {
         return Err(TokenError::Malformed);
     }
-    let mut from = ClusterId([0; 16]);
-    from.0.copy_from_slice(&body[2..18]);
+    let mut issuer = ClusterId([0; 16]);
+    issuer.0.copy_from_slice(&body[2..18]);
     let mut position = [0; 8];
     position.copy_from_slice(&body[18..26]);
     if body[1] != kind as u8 {
         Err(TokenError::OtherCall)
-    } else if from != cluster {
-        Err(TokenError::OtherCluster(from))
+    } else if issuer != cluster {
+        Err(TokenError::OtherCluster(issuer))
     } else if body[26..34] != conditions.0 {
         Err(TokenError::OtherConditions)
     } else {
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_read_back_and_are_safe_in_a_url() {
+    fn tokens_round_trip_and_are_url_safe() {
         let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
         assert_eq!(decode_resume_token(&token, CLUSTER, conditions("a")), Ok(EntryNo(77)));
         assert!(token.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_'));
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_of_another_cluster_call_or_condition_says_so() {
+    fn each_mismatch_has_a_distinct_error() {
         let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
         assert_eq!(
             decode_resume_token(&token, OTHER, conditions("a")),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_that_run_together_are_not_the_same_conditions() {
+    fn hash_depends_on_list_and_string_boundaries() {
         let texts = |list: &[&str]| list.iter().map(ToString::to_string).collect::<Vec<_>>();
         assert_ne!(
             Conditions::of(&[texts(&["a", "b"]), vec![]]),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typing_error_is_seen() {
+    fn typos_are_detected() {
         let token = encode_resume_token(CLUSTER, EntryNo(77), conditions("a"));
         for at in 0..token.len() {
             let mut typed = token.clone().into_bytes();

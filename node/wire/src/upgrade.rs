@@ -1,7 +1,7 @@
 //! Encodes the progress of a cluster upgrade for operators.
 
 use portcullis_domain::id::NodeId;
-use portcullis_domain::ledger::{Behind, Ledger};
+use portcullis_domain::ledger::{Ledger, UpgradeBlocker};
 use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 
@@ -11,7 +11,7 @@ pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>
     let newest = Version::NEWEST;
     let activation = ledger.version_activation();
     let behind = match ledger.version() < newest.number() {
-        true => ledger.behind(newest, members),
+        true => ledger.upgrade_blockers(newest, members),
         false => Vec::new(),
     };
     pb::UpgradeStatus {
@@ -25,7 +25,7 @@ pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>
     }
 }
 
-fn encode_behind(behind: &Behind) -> pb::MemberBehind {
+fn encode_behind(behind: &UpgradeBlocker) -> pb::MemberBehind {
     pb::MemberBehind {
         node: behind.node.0,
         version: behind.knows,
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_upgrade_waits_for_members_that_are_behind_and_says_afterwards_who_finished_it() {
+    fn status_lists_outdated_members_and_who_finished_the_upgrade() {
         let mut ledger = Ledger::new();
         let mut apply = |body| {
             let command = Command {
@@ -57,7 +57,7 @@ mod tests {
             cluster: ClusterId([1; 16]),
             policy: Policy::first().into(),
         }));
-        let mut up = |boot, expect, version| {
+        let mut start_node = |boot, expect, version| {
             apply(CommandBody::Cluster(ClusterCommand::NodeUp {
                 node: NodeId(1),
                 boot: BootId(boot),
@@ -66,17 +66,17 @@ mod tests {
                 version,
             }))
         };
-        let released = encode_upgrade(&up(1, None, 1), [NodeId(1), NodeId(2)]);
-        let behind: Vec<_> = released.behind.iter().map(|one| (one.node, one.version)).collect();
+        let outdated = encode_upgrade(&start_node(1, None, 1), [NodeId(1), NodeId(2)]);
+        let behind: Vec<_> = outdated.behind.iter().map(|one| (one.node, one.version)).collect();
         assert_eq!(behind, [(1, Some(1)), (2, None)]);
-        assert!(released.behind[0].detail.contains(&format!(
+        assert!(outdated.behind[0].detail.contains(&format!(
             "start portcullis {} or newer there",
             Version::NEWEST.program()
         )));
-        assert!(released.behind[1].detail.contains("never came up"));
+        assert!(outdated.behind[1].detail.contains("never came up"));
 
-        let rolled = encode_upgrade(&up(2, Some(BootId(1)), Version::NEWEST.number()), [NodeId(1)]);
-        assert_eq!((rolled.behind.len(), rolled.active_since_ms), (0, None));
+        let upgraded = encode_upgrade(&start_node(2, Some(BootId(1)), Version::NEWEST.number()), [NodeId(1)]);
+        assert_eq!((upgraded.behind.len(), upgraded.active_since_ms), (0, None));
         let finished = apply(CommandBody::External(ExternalCommand {
             source: SourceId::new("cli").unwrap(),
             request: RequestId::new("r").unwrap(),
@@ -86,7 +86,11 @@ mod tests {
             },
         }));
         let finished = encode_upgrade(&finished, [NodeId(1), NodeId(2)]);
-        assert_eq!(finished.behind, [], "nodes added later have their version checked when they join");
+        assert_eq!(
+            finished.behind,
+            [],
+            "nodes added later have their version checked when they join"
+        );
         assert_eq!(
             (finished.active_since_ms, finished.finished_by.as_str()),
             (Some(7), "ana via cli")

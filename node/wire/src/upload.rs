@@ -19,17 +19,17 @@ const PREVIEW_ITEMS_MAX: usize = 5;
 
 /// Summarises the command that a document produces for one container.
 pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&DocumentCommand>) -> pb::PreviewedContainer {
-    let nothing = Manifest::default();
+    let empty_manifest = Manifest::default();
     let (kind, manifest): (&str, &Manifest) = match command {
         Some(DocumentCommand::Declare { announcement, .. }) => match ReportKind::of(&announcement.manifest) {
             ReportKind::Document => ("declaration", &*announcement.manifest),
             kind => (kind.as_str(), &*announcement.manifest),
         },
         Some(DocumentCommand::Report(command)) => (command.report.kind.as_str(), &*command.report.content),
-        Some(DocumentCommand::Cancel { .. } | DocumentCommand::CancelBills { .. }) => ("cancellation", &nothing),
-        Some(DocumentCommand::Exit { .. } | DocumentCommand::GateOut { .. }) => ("gate_out", &nothing),
-        Some(DocumentCommand::Restow(_)) => ("restow", &nothing),
-        _ => ("", &nothing),
+        Some(DocumentCommand::Cancel { .. } | DocumentCommand::CancelBills { .. }) => ("cancellation", &empty_manifest),
+        Some(DocumentCommand::Exit { .. } | DocumentCommand::GateOut { .. }) => ("gate_out", &empty_manifest),
+        Some(DocumentCommand::Restow(_)) => ("restow", &empty_manifest),
+        _ => ("", &empty_manifest),
     };
     let parties = manifest.parties.iter().filter_map(|party| match &party.identity {
         Personal::Open { value, .. } => Some(PartyDetails::of(value).name),
@@ -82,13 +82,13 @@ pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb:
 /// Fails if the container number is invalid.
 pub fn decode_gate_out(
     context: &Context,
-    seen: &pb::GateOut,
+    previewed: &pb::GateOut,
     preview: impl FnOnce(&EquipmentId) -> ExitPreview,
 ) -> Result<Option<ExternalCommand>, InvalidField> {
-    let equipment = decode_equipment("gate_outs.equipment_id", &seen.equipment_id)?;
+    let equipment = decode_equipment("gate_outs.equipment_id", &previewed.equipment_id)?;
     let current = preview(&equipment);
     let is_unchanged =
-        current.inspection.map(|no| no.0) == seen.inspection && (seen.left_before || !current.left_before);
+        current.inspection.map(|no| no.0) == previewed.inspection && (previewed.left_before || !current.left_before);
     let digest = Digest::of(format!("{} {equipment}", context.request).as_bytes()).to_string();
     let context = Context {
         request: invalid::parse("context.request_id", &format!("exit-{digest:.32}"))?,
@@ -105,12 +105,12 @@ pub fn encode_gate_out_result(equipment_id: String, applied: Option<&Applied>) -
         ..Default::default()
     };
     let Some(exit) = applied.map(encode_record_exit) else {
-        let why = "its exit was recorded or another visit began since the preview; preview the list again";
+        let reason = "its exit was recorded or another visit began since the preview; preview the list again";
         crate::document::decline(
             &mut result,
             pb::ContainerOutcome::Skipped,
             "CASE_CHANGED",
-            why.to_owned(),
+            reason.to_owned(),
         );
         return result;
     };

@@ -27,8 +27,8 @@ fn command(
     change: UserChange,
     roles: Vec<Role>,
 ) -> Result<ExternalCommand, InvalidField> {
-    let why = "a user name has 1 to 57 ASCII characters without spaces, / or *, such as ana.mueller";
-    let name = parse_user_name(name).map_err(|_| InvalidField::new("name", why))?;
+    let reason = "a user name has 1 to 57 ASCII characters without spaces, / or *, such as ana.mueller";
+    let name = parse_user_name(name).map_err(|_| InvalidField::new("name", reason))?;
     let command = UserCommand {
         name,
         change,

@@ -11,14 +11,14 @@ use portcullis_domain::visit::{
 };
 use portcullis_proto::v1 as pb;
 
-use crate::announcement::{decode_equipment, encode_party, salt_of};
+use crate::announcement::{decode_equipment, derive_salt, encode_party};
 use crate::audience::Audience;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::routing::{encode_arrival, encode_routing};
 use crate::stop::encode_stop;
 
-const BASIC_BILLS: usize = 10;
+const BASIC_VIEW_BILLS_MAX: usize = 10;
 
 /// Decodes the report of a discharge or gate-in.
 ///
@@ -114,19 +114,19 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
     let equipment = decode_equipment("equipment_id", &request.equipment_id)?;
     let gate = invalid::text("gate", request.gate, TEXT_MAX)?;
     let mut collector = Collector::default();
-    let named = [
+    let party_fields = [
         ("haulier", PartyRole::Haulier, request.haulier),
         ("driver", PartyRole::Driver, request.driver),
         ("plate", PartyRole::Vehicle, request.plate),
     ];
-    for (number, (field, role, name)) in (1..).zip(named) {
+    for (number, (field, role, name)) in (1..).zip(party_fields) {
         let name: String = invalid::text(field, name, TEXT_MAX)?;
         if !name.trim().is_empty() {
             let details = PartyDetails {
                 name: &name,
                 ..PartyDetails::default()
             };
-            let (salt, value) = (salt_of(salt, number), details.to_value());
+            let (salt, value) = (derive_salt(salt, number), details.to_value());
             let identity = Personal::Open { salt, value };
             collector.parties.push(Party { role, identity });
         }
@@ -150,17 +150,21 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
 
 /// Encodes the parts of a visit that `audience` may see. Returns `None` if the result is empty.
 pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: bool) -> Option<pb::Visit> {
-    let (visit, customs) = (&case.visit, audience == Audience::Customs);
+    let (visit, is_customs) = (&case.visit, audience == Audience::Customs);
     let mut routing = case.routing();
     if !all_bills {
         routing.bills.sort_by_key(|bill| bill.house);
-        routing.bills.truncate(BASIC_BILLS);
+        routing.bills.truncate(BASIC_VIEW_BILLS_MAX);
     }
     let permit = |permit: &Permit| pb::Permit {
         destination: permit.destination.to_string(),
         within_ms: permit.within_ms,
         returns: permit.returns,
-        by: if customs { permit.by.to_string() } else { String::new() },
+        by: if is_customs {
+            permit.by.to_string()
+        } else {
+            String::new()
+        },
         issued_at_ms: permit.at.0,
         left_at_ms: permit.left_at.map(|at| at.0),
         due_at_ms: permit.due_at().map(|at| at.0),
@@ -171,34 +175,34 @@ pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: boo
         bill: find.bill.to_string(),
         reviewed: find.reviewed.is_some(),
     };
-    let stops = visit.stops.iter().filter(|_| customs);
-    let shown = pb::Visit {
+    let stops = visit.stops.iter().filter(|_| is_customs);
+    let encoded = pb::Visit {
         routing: encode_routing(&routing),
         arrival: encode_arrival(visit.arrival.map(|one| one.mode)).into(),
         arrived_at_ms: visit.arrival.map(|one| one.at.0),
         permit: visit.permit.as_deref().filter(|_| case.is_open()).map(permit),
         holds: stops.map(|stop| encode_stop(stop)).collect(),
-        related_find: visit.related_find.as_deref().filter(|_| customs).map(find),
+        related_find: visit.related_find.as_deref().filter(|_| is_customs).map(find),
         collectors: Vec::from_iter(visit.collectors.iter().map(|one| encode_collector(audience, one))),
         closure: visit.closure.as_deref().map(|one| encode_closure(audience, one)),
     };
-    (shown != pb::Visit::default()).then_some(shown)
+    (encoded != pb::Visit::default()).then_some(encoded)
 }
 
 /// Encodes a collector with sealed names. Only customs receives the watch list screening result.
 pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb::Collector {
-    let customs = audience == Audience::Customs;
+    let is_customs = audience == Audience::Customs;
     let check = match collector.identity_check {
         IdentityCheck::NotReported => pb::IdentityCheck::Unspecified,
         IdentityCheck::Passed => pb::IdentityCheck::Passed,
         IdentityCheck::Failed => pb::IdentityCheck::Failed,
     };
-    let lists = collector.listed_on.iter().filter(|_| customs);
+    let lists = collector.listed_on.iter().filter(|_| is_customs);
     pb::Collector {
         parties: collector.parties.iter().map(|one| encode_party(one, false)).collect(),
         identity_check: check.into(),
         listed_on: lists.map(ToString::to_string).collect(),
-        unscreened: customs && collector.unscreened,
+        unscreened: is_customs && collector.unscreened,
     }
 }
 
@@ -274,8 +278,8 @@ mod tests {
     }
 
     #[test]
-    fn logistics_learns_of_a_hold_but_not_its_agency_a_find_a_listing_or_a_reason() {
-        let mut case = samples::concluded(&Policy::first());
+    fn logistics_sees_a_hold_but_no_confidential_details() {
+        let mut case = samples::concluded_inspection(&Policy::first());
         for event in samples::visit_events() {
             match event {
                 Event::StopApplied { stop, .. } => case.visit.stops.push(stop),
@@ -295,19 +299,19 @@ mod tests {
                 _ => {}
             }
         }
-        for (audience, told) in [(Audience::Customs, true), (Audience::Logistics, false)] {
-            let shown = encode_inspection_for(audience, &case, None, InspectionView::Full, Timestamp(0));
-            assert!(shown.on_hold);
-            let visit = shown.visit.unwrap();
+        for (audience, expect_visible) in [(Audience::Customs, true), (Audience::Logistics, false)] {
+            let encoded = encode_inspection_for(audience, &case, None, InspectionView::Full, Timestamp(0));
+            assert!(encoded.on_hold);
+            let visit = encoded.visit.unwrap();
             let collector = &visit.collectors[0];
-            let known = [
+            let visible = [
                 !visit.holds.is_empty(),
                 visit.related_find.is_some(),
                 !collector.listed_on.is_empty(),
                 collector.unscreened,
                 visit.closure.unwrap().reason == SECRET,
             ];
-            assert_eq!(known, [told; 5]);
+            assert_eq!(visible, [expect_visible; 5]);
         }
     }
 }

@@ -45,9 +45,9 @@ enum_conversions! {
 /// # Errors
 /// Fails if the value is unspecified, unknown or custom.
 pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidField> {
-    invalid::known(field, value, |word: pb::ThreatFamily| {
+    invalid::known(field, value, |encoded: pb::ThreatFamily| {
         let mut all = ThreatFamily::ALL.into_iter();
-        all.find(|family| encode_family(*family) == word)
+        all.find(|family| encode_family(*family) == encoded)
     })
 }
 
@@ -274,16 +274,16 @@ mod tests {
     use crate::samples;
 
     #[test]
-    fn each_word_reads_back_and_none_and_unknown_ones_are_refused() {
+    fn enums_round_trip_and_invalid_values_are_rejected() {
         for family in ThreatFamily::ALL {
             assert_eq!(decode_family("f", encode_family(family) as i32), Ok(family));
         }
         for modality in Modality::ALL {
-            let written = encode_modality(modality);
-            assert_eq!(decode_modality("m", written as i32), Ok(modality));
+            let encoded = encode_modality(modality);
+            assert_eq!(decode_modality("m", encoded as i32), Ok(modality));
             let name = format!("MODALITY_{}", modality.as_str().to_ascii_uppercase());
             assert_eq!(
-                written.as_str_name(),
+                encoded.as_str_name(),
                 name,
                 "the protobuf value is missing or has a different number"
             );
@@ -304,12 +304,12 @@ mod tests {
     }
 
     #[test]
-    fn the_contract_has_every_reason_that_a_device_is_told_and_no_other() {
+    fn protobuf_and_domain_device_reasons_match() {
         for reason in DeviceReason::ALL {
             assert_ne!(encode_device_reason(reason), pb::DeviceReason::Unspecified, "{reason}");
         }
-        let written = (1..=u8::MAX).filter(|number| pb::DeviceReason::try_from(i32::from(*number)).is_ok());
-        assert_eq!(written.count(), DeviceReason::ALL.len());
+        let proto_values = (1..=u8::MAX).filter(|number| pb::DeviceReason::try_from(i32::from(*number)).is_ok());
+        assert_eq!(proto_values.count(), DeviceReason::ALL.len());
         assert_eq!(
             encode_device_reason(&"OF_TOMORROW".into()),
             pb::DeviceReason::Unspecified
@@ -317,29 +317,32 @@ mod tests {
     }
 
     #[test]
-    fn weights_keep_their_family() {
+    fn weights_round_trip_in_family_order() {
         let weights = Weights([1, -2, 3, -4, 5, -6]);
         assert_eq!(decode_weights(encode_weights(weights)), weights);
         assert_eq!(encode_weights(weights).undeclared, weights.of(ThreatFamily::Undeclared));
     }
 
     #[test]
-    fn actor_keys_read_back_and_impossible_ones_name_the_field() {
+    fn actor_keys_round_trip_and_errors_report_the_field() {
         for key in samples::actor_keys() {
             assert_eq!(decode_actor_key(encode_actor_key(&key)), Ok(key));
         }
-        let bad = |key| decode_actor_key(pb::ActorKey { key }).unwrap_err().field;
-        assert_eq!(bad(None), "key");
-        assert_eq!(bad(Some(pb::actor_key::Key::FusionShard(64))), "fusion_shard");
+        let rejected_field = |key| decode_actor_key(pb::ActorKey { key }).unwrap_err().field;
+        assert_eq!(rejected_field(None), "key");
         assert_eq!(
-            bad(Some(pb::actor_key::Key::SchedulerTerminal("a b".into()))),
+            rejected_field(Some(pb::actor_key::Key::FusionShard(64))),
+            "fusion_shard"
+        );
+        assert_eq!(
+            rejected_field(Some(pb::actor_key::Key::SchedulerTerminal("a b".into()))),
             "scheduler_terminal"
         );
-        assert_eq!(bad(Some(pb::actor_key::Key::Placement(false))), "placement");
+        assert_eq!(rejected_field(Some(pb::actor_key::Key::Placement(false))), "placement");
     }
 
     #[test]
-    fn findings_read_back_and_unknown_codes_are_refused() {
+    fn findings_round_trip_and_unknown_codes_are_rejected() {
         let finding = samples::finding();
         assert_eq!(decode_finding(encode_finding(&finding)), Ok(finding));
         let unknown = pb::Finding {

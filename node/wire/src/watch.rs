@@ -9,7 +9,7 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_proto::{EVENT_KINDS, v1 as pb};
 
 use crate::announcement::decode_equipment;
-use crate::audience::{Audience, CLEARANCE_CHANGED, Outline};
+use crate::audience::{Audience, CLEARANCE_CHANGED, DisclosedSummary};
 use crate::inspection::{InspectionView, decode_view};
 use crate::invalid::{self, InvalidField};
 use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_token};
@@ -25,7 +25,7 @@ pub const PAGE_SIZE_MAX: usize = 500;
 
 /// A validation error in a watch, list or search request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Unusable {
+pub enum InvalidQuery {
     /// A field is invalid.
     #[error(transparent)]
     Field(#[from] InvalidField),
@@ -33,6 +33,9 @@ pub enum Unusable {
     #[error(transparent)]
     Token(#[from] TokenError),
 }
+
+#[doc(hidden)]
+pub use self::InvalidQuery as Unusable;
 
 /// Selects the events of a watch. An event must match all conditions, and an empty condition matches every event.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -78,7 +81,7 @@ impl WatchFilter {
         audience: Audience,
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
-        let Outline { kind, subjects } = Outline::of(event, audience);
+        let DisclosedSummary { kind, subjects } = DisclosedSummary::new(event, audience);
         self.matches_outline(kind, &subjects, event.clearance().is_some(), equipment_of)
     }
 
@@ -102,18 +105,18 @@ impl WatchFilter {
     pub fn may_match_at_terminal(&self, event: &Event) -> bool {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
-            Event::MovePermitted { .. } | Event::Moved { .. } => self.wants_kind("permit_cancelled"),
-            _ => (event.closes().is_some() || voids_permit(event)) && self.wants_kind("permit_cancelled"),
+            Event::MovePermitted { .. } | Event::Moved { .. } => self.matches_kind("permit_cancelled"),
+            _ => (event.closes().is_some() || voids_permit(event)) && self.matches_kind("permit_cancelled"),
         }
     }
 
-    fn wants_kind(&self, kind: &str) -> bool {
+    fn matches_kind(&self, kind: &str) -> bool {
         self.kinds.is_empty() || self.kinds.contains(kind)
     }
 
     /// Returns whether the filter includes every hold and release of the selected containers.
     pub fn follows_clearance(&self) -> bool {
-        self.wants_kind(CLEARANCE_CHANGED)
+        self.matches_kind(CLEARANCE_CHANGED)
     }
 
     fn matches_outline(
@@ -123,7 +126,7 @@ impl WatchFilter {
         sets_clearance: bool,
         equipment_of: impl Fn(InspectionNo) -> Option<EquipmentId>,
     ) -> bool {
-        let kind = self.wants_kind(kind) || (sets_clearance && self.follows_clearance());
+        let kind = self.matches_kind(kind) || (sets_clearance && self.follows_clearance());
         let lane = self.lanes.is_empty() || subjects.lane.is_some_and(|lane| self.lanes.contains(&lane));
         let inspection = self.inspections.is_empty()
             || subjects
@@ -160,7 +163,7 @@ pub enum WatchFrom {
 ///
 /// # Errors
 /// Fails if a field or the resume token is invalid.
-pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(WatchFilter, WatchFrom), Unusable> {
+pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(WatchFilter, WatchFrom), InvalidQuery> {
     let inspections = invalid::list("inspections", request.inspections, VALUES_MAX, |number| {
         Ok(InspectionNo(number))
     })?;
@@ -181,8 +184,8 @@ pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(Wa
         ("", None, Some(at)) => WatchFrom::Time(Timestamp(at)),
         (token, None, None) => WatchFrom::Entry(decode_resume_token(token, cluster, filter.conditions())?),
         (_, _, Some(_)) => {
-            let why = "it cannot be given together with resume_token or from_entry";
-            return Err(InvalidField::new("from_time_ms", why).into());
+            let reason = "it cannot be given together with resume_token or from_entry";
+            return Err(InvalidField::new("from_time_ms", reason).into());
         }
         (_, Some(_), None) => {
             return Err(InvalidField::new("from_entry", "it cannot be given together with resume_token").into());
@@ -273,7 +276,7 @@ fn list_conditions(
 ///
 /// # Errors
 /// Fails if a field or the page token is invalid.
-pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> Result<ListQuery, Unusable> {
+pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> Result<ListQuery, InvalidQuery> {
     let stages: BTreeSet<i32> = invalid::list("stages", request.stages, VALUES_MAX, |stage| {
         decode_stage("", stage).map(|stage| stage as i32)
     })?
@@ -281,11 +284,12 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     .collect();
     let closed =
         [pb::Stage::Departed, pb::Stage::Withdrawn, pb::Stage::Closed].map(|stage| stages.contains(&(stage as i32)));
-    let open_ones = stages.len() > closed.iter().filter(|asked| **asked).count();
+    let has_open_stages = stages.len() > closed.iter().filter(|requested| **requested).count();
     let closed = closed.contains(&true);
-    if closed && open_ones {
-        let why = "DEPARTED, WITHDRAWN and CLOSED cannot be requested together with other stages; list them separately";
-        return Err(InvalidField::new("stages", why).into());
+    if closed && has_open_stages {
+        let reason =
+            "DEPARTED, WITHDRAWN and CLOSED cannot be requested together with other stages; list them separately";
+        return Err(InvalidField::new("stages", reason).into());
     }
     let terminal = match request.terminal.as_str() {
         "" => None,
@@ -293,8 +297,8 @@ pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> R
     };
     let prefix = request.equipment_id_prefix.to_ascii_uppercase();
     if prefix.len() > EQUIPMENT_ID_MAX || !prefix.chars().all(|c| c.is_ascii_alphanumeric()) {
-        let why = format!("it may contain only letters and digits, at most {EQUIPMENT_ID_MAX}");
-        return Err(InvalidField::new("equipment_id_prefix", why).into());
+        let reason = format!("it may contain only letters and digits, at most {EQUIPMENT_ID_MAX}");
+        return Err(InvalidField::new("equipment_id_prefix", reason).into());
     }
     let container: Option<EquipmentId> = match request.equipment_id.as_str() {
         "" => None,
@@ -339,154 +343,157 @@ mod tests {
         decode_watch(request, CLUSTER).unwrap().0
     }
 
-    fn no_one(_: InspectionNo) -> Option<EquipmentId> {
+    fn no_equipment(_: InspectionNo) -> Option<EquipmentId> {
         None
     }
 
     #[test]
-    fn an_empty_filter_wants_everything() {
+    fn empty_filter_matches_every_event() {
         for event in samples::events() {
-            assert!(WatchFilter::default().matches(&event, Audience::default(), no_one));
+            assert!(WatchFilter::default().matches(&event, Audience::default(), no_equipment));
         }
     }
 
     #[test]
-    fn no_filter_reveals_a_withheld_event_and_every_change_of_clearance_arrives() {
-        let nothing = pb::WatchRequest::default;
-        let of_kind = |kind: &str| {
+    fn filters_hide_withheld_events_but_match_clearance_changes() {
+        let defaults = pb::WatchRequest::default;
+        let kind_filter = |kind: &str| {
             filter(pb::WatchRequest {
                 kinds: vec![kind.to_owned()],
-                ..nothing()
+                ..defaults()
             })
         };
-        let of_container = filter(pb::WatchRequest {
+        let container_filter = filter(pb::WatchRequest {
             equipment_ids: vec![samples::equipment().to_string()],
-            ..nothing()
+            ..defaults()
         });
-        let of_inspection = filter(pb::WatchRequest {
+        let inspection_filter = filter(pb::WatchRequest {
             inspections: vec![9],
-            ..nothing()
+            ..defaults()
         });
         for event in samples::targeting_events() {
-            let (kind, clears) = (event.kind(), event.clearance().is_some());
+            let (kind, sets_clearance) = (event.kind(), event.clearance().is_some());
             let public =
                 |filter: &WatchFilter| filter.matches(&event, Audience::default(), |_| Some(samples::equipment()));
-            assert!(of_kind(kind).matches(&event, Audience::Customs, no_one), "{kind}");
-            assert_eq!(
-                public(&of_kind(kind)),
-                clears && matches!(kind, "selected" | "hold_placed"),
+            assert!(
+                kind_filter(kind).matches(&event, Audience::Customs, no_equipment),
                 "{kind}"
             );
-            for filter in [&of_kind(CLEARANCE_CHANGED), &of_container, &of_inspection] {
-                assert_eq!(public(filter), clears, "{kind}");
+            assert_eq!(
+                public(&kind_filter(kind)),
+                sets_clearance && matches!(kind, "selected" | "hold_placed"),
+                "{kind}"
+            );
+            for filter in [&kind_filter(CLEARANCE_CHANGED), &container_filter, &inspection_filter] {
+                assert_eq!(public(filter), sets_clearance, "{kind}");
             }
         }
     }
 
     #[test]
-    fn each_condition_keeps_only_its_own() {
+    fn each_condition_filters_on_its_field() {
         let event = Event::Assigned {
             inspection: InspectionNo(5),
             lane: LaneId(3),
             claimed: false,
         };
         let matches = |request| filter(request).matches(&event, Audience::default(), |_| Some(samples::equipment()));
-        let nothing = pb::WatchRequest::default;
+        let defaults = pb::WatchRequest::default;
         assert!(matches(pb::WatchRequest {
             inspections: vec![4, 5],
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::WatchRequest {
             inspections: vec![4],
-            ..nothing()
+            ..defaults()
         }));
         assert!(matches(pb::WatchRequest {
             lanes: vec![3],
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::WatchRequest {
             lanes: vec![4],
-            ..nothing()
+            ..defaults()
         }));
         assert!(matches(pb::WatchRequest {
             kinds: vec!["assigned".into()],
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::WatchRequest {
             kinds: vec!["concluded".into()],
-            ..nothing()
+            ..defaults()
         }));
         assert!(matches(pb::WatchRequest {
             equipment_ids: vec!["msku 123456-5".into()],
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::WatchRequest {
             equipment_ids: vec!["CBHU6192031".into()],
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::WatchRequest {
             inspections: vec![5],
             lanes: vec![4],
-            ..nothing()
+            ..defaults()
         }));
     }
 
     #[test]
     fn a_watch_begins_now_at_an_entry_at_a_time_or_at_its_token() {
         let from = |request| decode_watch(request, CLUSTER).map(|(_, from)| from);
-        let nothing = pb::WatchRequest::default;
-        assert_eq!(from(nothing()), Ok(WatchFrom::Now));
+        let defaults = pb::WatchRequest::default;
+        assert_eq!(from(defaults()), Ok(WatchFrom::Now));
         assert_eq!(
             from(pb::WatchRequest {
                 from_entry: Some(0),
-                ..nothing()
+                ..defaults()
             }),
             Ok(WatchFrom::Entry(EntryNo(0)))
         );
         let since = pb::WatchRequest {
             from_time_ms: Some(1_772_366_400_000),
-            ..nothing()
+            ..defaults()
         };
         assert_eq!(from(since.clone()), Ok(WatchFrom::Time(Timestamp(1_772_366_400_000))));
-        let with = pb::WatchRequest {
+        let original = pb::WatchRequest {
             lanes: vec![2, 1, 1],
-            ..nothing()
+            ..defaults()
         };
-        let resume_token = encode_resume_token(CLUSTER, EntryNo(9), filter(with).conditions());
+        let resume_token = encode_resume_token(CLUSTER, EntryNo(9), filter(original).conditions());
         // Order and duplicates do not affect the filter's hash.
-        let again = pb::WatchRequest {
+        let resumed = pb::WatchRequest {
             lanes: vec![1, 2],
             resume_token: resume_token.clone(),
-            ..nothing()
+            ..defaults()
         };
-        assert_eq!(from(again.clone()), Ok(WatchFrom::Entry(EntryNo(9))));
+        assert_eq!(from(resumed.clone()), Ok(WatchFrom::Entry(EntryNo(9))));
         let other = pb::WatchRequest {
             lanes: vec![1],
-            ..again.clone()
+            ..resumed.clone()
         };
-        assert_eq!(from(other), Err(Unusable::Token(TokenError::OtherConditions)));
+        assert_eq!(from(other), Err(InvalidQuery::Token(TokenError::OtherConditions)));
         let both = pb::WatchRequest {
             from_entry: Some(1),
-            ..again
+            ..resumed
         };
-        assert!(matches!(from(both), Err(Unusable::Field(invalid)) if invalid.field == "from_entry"));
+        assert!(matches!(from(both), Err(InvalidQuery::Field(invalid)) if invalid.field == "from_entry"));
         for (resume_token, from_entry) in [("AQEx".to_owned(), None), (String::new(), Some(1))] {
             let both = pb::WatchRequest {
                 resume_token,
                 from_entry,
                 ..since.clone()
             };
-            assert!(matches!(from(both), Err(Unusable::Field(invalid)) if invalid.field == "from_time_ms"));
+            assert!(matches!(from(both), Err(InvalidQuery::Field(invalid)) if invalid.field == "from_time_ms"));
         }
     }
 
     #[test]
-    fn a_kind_that_does_not_exist_is_refused_with_those_that_do() {
+    fn unknown_kind_error_lists_the_valid_kinds() {
         let request = pb::WatchRequest {
             kinds: vec!["concluded".into(), "conclude".into()],
             ..Default::default()
         };
-        let Err(Unusable::Field(invalid)) = decode_watch(request, CLUSTER) else {
+        let Err(InvalidQuery::Field(invalid)) = decode_watch(request, CLUSTER) else {
             panic!("expected a field error")
         };
         assert_eq!(invalid.field, "kinds[1]");
@@ -494,37 +501,37 @@ mod tests {
     }
 
     #[test]
-    fn a_list_keeps_what_its_conditions_say() {
-        let inspection = samples::concluded(&Policy::first());
+    fn list_filters_by_stage_prefix_and_terminal() {
+        let inspection = samples::concluded_inspection(&Policy::first());
         let stage = encode_stage(inspection.stage) as i32;
         let matches = |request| decode_list(request, CLUSTER).unwrap().matches(&inspection);
-        let nothing = pb::ListInspectionsRequest::default;
-        assert!(matches(nothing()));
+        let defaults = pb::ListInspectionsRequest::default;
+        assert!(matches(defaults()));
         assert!(matches(pb::ListInspectionsRequest {
             stages: vec![stage],
-            ..nothing()
+            ..defaults()
         }));
         let queued = encode_stage(Stage::Queued) as i32;
         assert!(!matches(pb::ListInspectionsRequest {
             stages: vec![queued],
-            ..nothing()
+            ..defaults()
         }));
         assert!(matches(pb::ListInspectionsRequest {
             equipment_id_prefix: "msk".into(),
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::ListInspectionsRequest {
             equipment_id_prefix: "X".into(),
-            ..nothing()
+            ..defaults()
         }));
         assert!(!matches(pb::ListInspectionsRequest {
             terminal: "elsewhere".into(),
-            ..nothing()
+            ..defaults()
         }));
     }
 
     #[test]
-    fn closed_inspections_are_listed_by_themselves() {
+    fn open_and_closed_stages_cannot_be_mixed() {
         let list = |stages: &[pb::Stage]| {
             let stages = stages.iter().map(|stage| *stage as i32).collect();
             let request = pb::ListInspectionsRequest {
@@ -538,52 +545,52 @@ mod tests {
         assert_eq!(list(&[pb::Stage::Departed]), Ok(true));
         assert_eq!(list(&[pb::Stage::Closed, pb::Stage::Withdrawn]), Ok(true));
         let mixed = list(&[pb::Stage::Held, pb::Stage::Departed]);
-        assert!(matches!(mixed, Err(Unusable::Field(invalid)) if invalid.field == "stages"));
+        assert!(matches!(mixed, Err(InvalidQuery::Field(invalid)) if invalid.field == "stages"));
     }
 
     #[test]
     fn page_sizes_are_coerced_and_page_tokens_need_the_same_conditions() {
         let list = |request| decode_list(request, CLUSTER);
-        let nothing = pb::ListInspectionsRequest::default;
-        assert_eq!(list(nothing()).unwrap().page_size, PAGE_SIZE);
+        let defaults = pb::ListInspectionsRequest::default;
+        assert_eq!(list(defaults()).unwrap().page_size, PAGE_SIZE);
         let large = pb::ListInspectionsRequest {
             page_size: u32::MAX,
-            ..nothing()
+            ..defaults()
         };
         assert_eq!(list(large).unwrap().page_size, PAGE_SIZE_MAX);
-        let page_token = encode_page_token(CLUSTER, InspectionNo(9), list(nothing()).unwrap().conditions());
+        let page_token = encode_page_token(CLUSTER, InspectionNo(9), list(defaults()).unwrap().conditions());
         let next = pb::ListInspectionsRequest {
             page_token,
-            ..nothing()
+            ..defaults()
         };
         assert_eq!(list(next.clone()).unwrap().after, Some(InspectionNo(9)));
         let other = pb::ListInspectionsRequest {
             terminal: "north".into(),
             ..next
         };
-        assert_eq!(list(other), Err(Unusable::Token(TokenError::OtherConditions)));
+        assert_eq!(list(other), Err(InvalidQuery::Token(TokenError::OtherConditions)));
         let field = |request| match list(request) {
-            Err(Unusable::Field(invalid)) => invalid.field,
+            Err(InvalidQuery::Field(invalid)) => invalid.field,
             other => panic!("{other:?}"),
         };
         assert_eq!(
             field(pb::ListInspectionsRequest {
                 stages: vec![3, 99],
-                ..nothing()
+                ..defaults()
             }),
             "stages[1]"
         );
         assert_eq!(
             field(pb::ListInspectionsRequest {
                 terminal: "a b".into(),
-                ..nothing()
+                ..defaults()
             }),
             "terminal"
         );
-        let odd = pb::ListInspectionsRequest {
+        let wildcard = pb::ListInspectionsRequest {
             equipment_id_prefix: "*".into(),
-            ..nothing()
+            ..defaults()
         };
-        assert_eq!(field(odd), "equipment_id_prefix");
+        assert_eq!(field(wildcard), "equipment_id_prefix");
     }
 }

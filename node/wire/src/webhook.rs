@@ -52,10 +52,10 @@ pub fn encode_secret(secret: &Secret) -> String {
 pub fn decode_secret(text: &str) -> Result<Secret, InvalidField> {
     let encoded = text.strip_prefix(SECRET_PREFIX);
     let key = encoded.and_then(|encoded| STANDARD_NO_PAD.decode(encoded.trim_end_matches('=')).ok());
-    let why = "expected whsec_ followed by the base64 of 24 to 64 random bytes";
+    let reason = "expected whsec_ followed by the base64 of 24 to 64 random bytes";
     key.filter(|key| (24..=64).contains(&key.len()))
         .map(Secret)
-        .ok_or_else(|| InvalidField::new("secret", why))
+        .ok_or_else(|| InvalidField::new("secret", reason))
 }
 
 /// Decodes the field `name`.
@@ -72,7 +72,7 @@ pub fn decode_name(name: &str) -> Result<WebhookName, InvalidField> {
 /// Returns the first invalid field.
 pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, InvalidField> {
     let target = invalid::required("target", target)?;
-    let read = || {
+    let decode = || {
         let mut kinds = decode_kinds(target.kinds)?;
         kinds.sort_unstable();
         kinds.dedup();
@@ -84,24 +84,24 @@ pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, Invali
             .into_iter()
             .find(|kind| has(kind) && !has(CLEARANCE_CHANGED))
         {
-            let why = format!(
+            let reason = format!(
                 "{kind} can release a container; add {CLEARANCE_CHANGED}, so that the receiver also gets a later hold"
             );
-            return Err(InvalidField::new("kinds", why));
+            return Err(InvalidField::new("kinds", reason));
         }
         if has("move_permitted") && !(has("permit_cancelled") && has(CLEARANCE_CHANGED)) {
-            let why =
+            let reason =
                 format!("add permit_cancelled and {CLEARANCE_CHANGED}, so that the receiver learns when a permit ends");
-            return Err(InvalidField::new("kinds", why));
+            return Err(InvalidField::new("kinds", reason));
         }
-        let named = Some(target.subscriber.as_str()).filter(|name| !name.is_empty());
+        let subscriber = Some(target.subscriber.as_str()).filter(|name| !name.is_empty());
         Ok(Target {
             url: invalid::text("url", target.url, URL_MAX)?,
-            subscriber: named.map(|name| invalid::parse("subscriber", name)).transpose()?,
+            subscriber: subscriber.map(|name| invalid::parse("subscriber", name)).transpose()?,
             kinds,
         })
     };
-    read().within("target")
+    decode().within("target")
 }
 
 /// Decodes the fields common to all webhook writes and combines them with `command`.
@@ -153,9 +153,9 @@ pub fn encode_webhook(
     now: Timestamp,
 ) -> pb::Webhook {
     let (state, problem) = match (webhook.suspended, delivery.problem) {
-        (Some(why), _) => (pb::WebhookState::Suspended, why.explain(name)),
-        (None, Some(why)) if delivery.stalled => (pb::WebhookState::Stalled, why.to_owned()),
-        (None, Some(why)) => (pb::WebhookState::Retrying, why.to_owned()),
+        (Some(cause), _) => (pb::WebhookState::Suspended, cause.explain(name)),
+        (None, Some(cause)) if delivery.stalled => (pb::WebhookState::Stalled, cause.to_owned()),
+        (None, Some(cause)) => (pb::WebhookState::Retrying, cause.to_owned()),
         (None, None) => (pb::WebhookState::Active, String::new()),
     };
     pb::Webhook {
@@ -173,7 +173,7 @@ pub fn encode_webhook(
 
 /// Encodes the details of the event at `entry`, omitting the commitments to secrets.
 pub(crate) fn encode_change(entry: EntryNo, name: &WebhookName, change: &WebhookChange) -> Details {
-    let bare = |action: &str| pb::WebhookChange {
+    let base = |action: &str| pb::WebhookChange {
         name: name.to_string(),
         action: action.to_owned(),
         ..Default::default()
@@ -182,18 +182,18 @@ pub(crate) fn encode_change(entry: EntryNo, name: &WebhookName, change: &Webhook
         WebhookChange::Added { target, from, .. } => pb::WebhookChange {
             target: Some(encode_target(target)),
             from_entry: Some(from.map_or(entry.0 + 1, |from| from.0)),
-            ..bare("added")
+            ..base("added")
         },
-        WebhookChange::Removed => bare("removed"),
+        WebhookChange::Removed => base("removed"),
         WebhookChange::Replayed { from } => pb::WebhookChange {
             from_entry: Some(from.0),
-            ..bare("replayed")
+            ..base("replayed")
         },
         WebhookChange::SecretRotated { until, .. } => pb::WebhookChange {
             previous_secret_until_ms: Some(until.0),
-            ..bare("secret_rotated")
+            ..base("secret_rotated")
         },
-        WebhookChange::Suspended => bare("suspended"),
+        WebhookChange::Suspended => base("suspended"),
     })
 }
 
@@ -240,7 +240,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn no_filter_delivers_releases_without_holds() {
+    fn subscribing_to_releases_requires_subscribing_to_holds() {
         let mut releasing = Vec::new();
         for mut event in samples::events() {
             match &mut event {
@@ -267,7 +267,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_secret_reads_back_and_an_invalid_one_is_not_quoted() {
+    fn secrets_round_trip_and_errors_do_not_leak_them() {
         for length in [24, 32, 64] {
             let secret = Secret(vec![0xfb; length]);
             let text = encode_secret(&secret);

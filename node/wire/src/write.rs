@@ -122,12 +122,12 @@ pub fn decode_withdraw_announcement(request: pb::WithdrawAnnouncementRequest) ->
 /// # Errors
 /// Returns the first invalid field.
 pub fn decode_record_exit(request: pb::RecordExitRequest) -> Result<ExternalCommand, InvalidField> {
-    let named = [
+    let party_fields = [
         ("haulier", &request.haulier),
         ("plate", &request.plate),
         ("driver", &request.driver),
     ];
-    match named.iter().find(|(_, name)| !name.is_empty()) {
+    match party_fields.iter().find(|(_, name)| !name.is_empty()) {
         Some((field, _)) => Err(InvalidField::new(*field, "a name needs a salt; use visit::decode_exit")),
         None => decode_exit(request, &[0; 16]),
     }
@@ -170,7 +170,7 @@ pub fn decode_remove_lane(request: pb::RemoveLaneRequest) -> Result<ExternalComm
 /// Returns the first invalid field.
 pub fn decode_open_lane(request: pb::OpenLaneRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    Ok(context.command(switch(LaneId(request.lane), true, request.reason)?))
+    Ok(context.command(open_or_close_lane(LaneId(request.lane), true, request.reason)?))
 }
 
 /// Decodes a request to close a lane.
@@ -179,10 +179,10 @@ pub fn decode_open_lane(request: pb::OpenLaneRequest) -> Result<ExternalCommand,
 /// Returns the first invalid field.
 pub fn decode_close_lane(request: pb::CloseLaneRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    Ok(context.command(switch(LaneId(request.lane), false, request.reason)?))
+    Ok(context.command(open_or_close_lane(LaneId(request.lane), false, request.reason)?))
 }
 
-fn switch(lane: LaneId, open: bool, reason: String) -> Result<ExternalBody, InvalidField> {
+fn open_or_close_lane(lane: LaneId, open: bool, reason: String) -> Result<ExternalBody, InvalidField> {
     let reason: String = invalid::text("reason", reason, TEXT_MAX)?;
     Ok(match (reason.trim().is_empty(), open) {
         (true, true) => ExternalBody::OpenLane { lane },
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_become_commands_of_whoever_asked() {
+    fn requests_decode_to_commands_with_the_callers_context() {
         let announcement = Some(encode_announcement(&samples::announcement()));
         let command = decode_announce(
             pb::AnnounceRequest {
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn each_bad_field_is_named_by_its_path_within_the_request() {
+    fn errors_report_the_field_path() {
         let field = |result: Result<ExternalCommand, InvalidField>| result.unwrap_err().field;
         let announce = |announcement| {
             decode_announce(
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_names_its_bad_field_and_leaves_out_what_is_not_given() {
+    fn amendment_omits_unset_fields_and_reports_invalid_fields() {
         let amend = |change: fn(&mut pb::AmendAnnouncementRequest)| {
             let mut request = pb::AmendAnnouncementRequest {
                 context: context(),
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_tells_the_inspection_and_the_entry() {
+    fn announce_response_includes_inspection_and_entry() {
         let applied = Applied {
             number: CommandNo(12),
             entry: Some(EntryNo(0)),

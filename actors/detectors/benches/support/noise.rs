@@ -32,8 +32,8 @@ impl Noise {
         if mean > 50.0 {
             return (mean + self.normal() * mean.sqrt()).round().max(0.0) as u64;
         }
-        let (end, mut count, mut product) = ((-mean).exp(), 0, self.unit());
-        while product > end {
+        let (threshold, mut count, mut product) = ((-mean).exp(), 0, self.unit());
+        while product > threshold {
             count += 1;
             product *= self.unit();
         }

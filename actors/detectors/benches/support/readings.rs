@@ -25,19 +25,19 @@ pub fn bananas() -> Manifest {
 /// Generates a portal sample covering 0 to 3 MeV, with a background that falls with energy, the potassium line and two
 /// neutrons.
 pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usize) -> RadiationSample {
-    let kev = 3_000.0 / channels as f64;
+    let kev_per_channel = 3_000.0 / channels as f64;
     let real_time_us = (real_s * 1e6) as u64;
     let mut all: Vec<DetectorCounts> = (0..detectors)
         .map(|number| {
             let mut counts: Vec<u32> = (0..channels)
                 .map(|channel| {
-                    let mean = real_s * 5.0 * kev * (-(channel as f64) * kev / 280.0).exp();
+                    let mean = real_s * 5.0 * kev_per_channel * (-(channel as f64) * kev_per_channel / 280.0).exp();
                     mean as u32 + u32::from(noise.unit() < mean.fract())
                 })
                 .collect();
             for _ in 0..(60.0 * real_s) as usize {
                 let width = if channels > 4_096 { 0.8 } else { 30.0 };
-                let channel = ((1_460.8 + width * noise.normal()) / kev) as usize;
+                let channel = ((1_460.8 + width * noise.normal()) / kev_per_channel) as usize;
                 counts[channel.min(channels - 1)] += 1;
             }
             DetectorCounts {
@@ -46,7 +46,7 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
                 live_time_us: real_time_us - real_time_us / 50,
                 counts: counts.iter().copied().map(u64::from).sum(),
                 spectrum: Some(Spectrum {
-                    calibration_kev: vec![0.01 * number as f64, kev, 0.0],
+                    calibration_kev: vec![0.01 * number as f64, kev_per_channel, 0.0],
                     counts,
                 }),
                 windows: Vec::new(),
@@ -75,7 +75,7 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
     const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
     const NOISE_PT: f64 = 200.0;
     let strength = EARTH.iter().map(|part| part * part).sum::<f64>().sqrt();
-    let iron: [([f64; 3], [f64; 3]); 4] = [
+    let dipoles: [([f64; 3], [f64; 3]); 4] = [
         ([-3.0, 0.0, 1.0], [120.0, 10.0, -270.0]),
         ([0.0, 0.0, 2.5], [16.0, 0.0, -36.0]),
         ([12.192, 0.0, 2.5], [16.0, 0.0, -36.0]),
@@ -89,15 +89,15 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
     for y in [-2.2, 2.2] {
         for z in [1.0, 2.0, 3.0, 4.0] {
             let field = |front: f64| {
-                let of = |(place, moment): &([f64; 3], [f64; 3])| {
-                    let r = [-(front - place[0]), y - place[1], z - place[2]];
+                let dipole_field = |(source, moment): &([f64; 3], [f64; 3])| {
+                    let r = [-(front - source[0]), y - source[1], z - source[2]];
                     let square: f64 = r.iter().map(|part| part * part).sum();
                     let along: f64 = r.iter().zip(moment).map(|(r, m)| r * m).sum();
                     let axis =
                         |axis: usize| 1e5 * (3.0 * r[axis] * along / square - moment[axis]) / (square * square.sqrt());
-                    (0..3).map(|at| axis(at) * EARTH[at] / strength).sum::<f64>()
+                    (0..3).map(|index| axis(index) * EARTH[index] / strength).sum::<f64>()
                 };
-                strength + iron.iter().map(of).sum::<f64>()
+                strength + dipoles.iter().map(dipole_field).sum::<f64>()
             };
             let values = positions.iter().zip(&drift);
             sensors.push(MagneticSensor {
@@ -122,7 +122,7 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
 /// Generates an NQR echo train at the RDX frequency: 48 samples per echo at 100 kHz, one echo every 500 us. The
 /// reference is 20 echoes long.
 pub fn resonance(noise: &mut Noise, echoes: u32) -> NqrWaveform {
-    const LENGTH: u32 = 48;
+    const SAMPLES_PER_ECHO: u32 = 48;
     let mut samples = |count: u32| -> Vec<Iq> {
         let count_of = |value: f64| (4_000.0 * value) as i32;
         (0..count)
@@ -143,8 +143,8 @@ pub fn resonance(noise: &mut Noise, echoes: u32) -> NqrWaveform {
         quality_factor: 100,
         quality_factor_empty: 100,
         picovolts_per_mole: 50,
-        echo_train: samples(echoes * LENGTH),
-        reference: samples(20 * LENGTH),
+        echo_train: samples(echoes * SAMPLES_PER_ECHO),
+        reference: samples(20 * SAMPLES_PER_ECHO),
     }
 }
 
@@ -155,8 +155,8 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
     let rows = 2_400_000 / pitch_um;
     let air = 200_000 / pitch_um;
     let pixel = |column: u32, row: u32| {
-        let at = |value: u32| f64::from(value) * f64::from(pitch_um) / 1e6;
-        let (x, y) = (at(column), at(row));
+        let metres = |value: u32| f64::from(value) * f64::from(pitch_um) / 1e6;
+        let (x, y) = (metres(column), metres(row));
         let goods = if y > 1.3 { 0.05 } else { 1.0 };
         let block = if (3.0..3.4).contains(&x) && (1.6..2.0).contains(&y) {
             0.8
@@ -195,7 +195,7 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
 /// Generates a blank and a cocaine swab in positive polarity, each with 1,500 points and an instrument alarm.
 pub fn swabs() -> Vec<IonMobility> {
     const EXPECTED_NS: u64 = 12_000_000;
-    let of = |purpose: SwabPurpose, peaks: &[(f64, f64)]| {
+    let swab = |purpose: SwabPurpose, peaks: &[(f64, f64)]| {
         let intensities = (0..1_500_u32)
             .map(|point| {
                 let time = f64::from(point) * 20_000.0;
@@ -235,5 +235,8 @@ pub fn swabs() -> Vec<IonMobility> {
             }],
         }
     };
-    vec![of(SwabPurpose::Blank, &[]), of(SwabPurpose::Sample, &[(1.161, 600.0)])]
+    vec![
+        swab(SwabPurpose::Blank, &[]),
+        swab(SwabPurpose::Sample, &[(1.161, 600.0)]),
+    ]
 }

@@ -38,13 +38,13 @@ impl Image {
     pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
         let first = strips.first().ok_or("the scanner sent no image")?;
         let geometry = |strip: &ImageStrip| (strip.height, strip.column_um, strip.row_um, strip.energies.len());
-        if let Some(odd) = strips
+        if let Some(invalid) = strips
             .iter()
             .find(|strip| geometry(strip) != geometry(first) || !is_complete(strip))
         {
             return Err(format!(
                 "the strip at column {} is malformed or does not match the first strip",
-                odd.first_column
+                invalid.first_column
             ));
         }
         let end = |strip: &&ImageStrip| strip.first_column as usize + strip.width as usize;
@@ -63,34 +63,34 @@ impl Image {
                 }
             }
         }
-        let mut locating = RadiographyInterpreter::seen_from(view);
+        let mut locator = RadiographyInterpreter::seen_from(view);
         for strip in strips {
-            locating.push_strip(strip);
+            locator.push_strip(strip);
         }
-        locating.finish();
-        let outline = locating.outline(manifest);
+        locator.finish();
+        let outline = locator.outline(manifest);
         Ok(Self {
             columns,
             rows,
             energies_kev: first.energies.iter().map(|energy| energy.endpoint_kev).collect(),
             pitch_um: [first.column_um, first.row_um],
             pixels,
-            containers: outline.iter().flat_map(|one| &one.boxes).map(bounds).collect(),
+            containers: outline.iter().flat_map(|located| &located.boxes).map(bounds).collect(),
             view,
-            front_at_left: outline.is_none_or(|one| one.front_at_left),
+            front_at_left: outline.is_none_or(|located| located.front_at_left),
         })
     }
 
     /// Describes a rectangle's size and position in the format shared by all image findings. Distances are measured
     /// from the image's edges if no container was located.
-    pub(super) fn place(&self, [column, row, width, height]: [u32; 4]) -> String {
+    pub(super) fn describe_region(&self, [column, row, width, height]: [u32; 4]) -> String {
         let (right, bottom) = (column.saturating_add(width), row.saturating_add(height));
-        let holding = self
+        let enclosing = self
             .containers
             .iter()
-            .find(|one| column.midpoint(right) < one[0] + one[2]);
+            .find(|container| column.midpoint(right) < container[0] + container[2]);
         let whole = [0, 0, self.columns as u32, 0];
-        let [first, roof, length, _] = *holding.or(self.containers.last()).unwrap_or(&whole);
+        let [first, roof, length, _] = *enclosing.or(self.containers.last()).unwrap_or(&whole);
         let from_front = match self.front_at_left {
             true => column.saturating_sub(first),
             false => (first + length).saturating_sub(right),

@@ -11,7 +11,9 @@ mod tests;
 use std::fmt;
 use std::str::FromStr;
 
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted, Score, Step, Weights};
+use portcullis_domain::evidence::{
+    Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, SampleFinding, Score, Step, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::manifest::Manifest;
@@ -115,7 +117,7 @@ impl Input {
             }
         }
         match modality.custom() {
-            None => Self::of_strips(&strips, modality, manifest),
+            None => Self::from_strips(&strips, modality, manifest),
             Some(_) if opaque.is_empty() => Err(Cause::BadInput.because("the sensor sent no opaque reading")),
             Some(_) => Ok(Self::Readings(opaque)),
         }
@@ -126,15 +128,15 @@ impl Input {
     /// # Errors
     /// Fails if the strips do not form a valid image.
     pub fn image(strips: &[ImageStrip], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
-        Self::of_strips(&Vec::from_iter(strips), modality, manifest)
+        Self::from_strips(&Vec::from_iter(strips), modality, manifest)
     }
 
-    fn of_strips(strips: &[&ImageStrip], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
+    fn from_strips(strips: &[&ImageStrip], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
         let view = match modality {
             Modality::RadiographyAbove => View::Above,
             _ => View::Side,
         };
-        let image = Image::of(strips, view, manifest).map_err(|why| Cause::BadInput.because(why))?;
+        let image = Image::of(strips, view, manifest).map_err(|error| Cause::BadInput.because(error))?;
         Ok(Self::Image(image))
     }
 }
@@ -143,7 +145,7 @@ impl Algorithm {
     /// Converts a model's result into evidence. The evidence refers to the same readings as `sensor`, and its `Ability`
     /// is never better than the sensor's.
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
-        let (sample, seen) = sensor
+        let (sample, sensor_ability) = sensor
             .total()
             .map_or((SampleNo(0), Ability::Shielded), |step| (step.sample, step.ability));
         let scored = result.and_then(|(input, output)| {
@@ -151,7 +153,7 @@ impl Algorithm {
             Ok((score, self.findings(score, input, &output.regions)))
         });
         let (score, ability, findings) = match scored {
-            Ok((score, findings)) => (Some(score), seen, findings),
+            Ok((score, findings)) => (Some(score), sensor_ability, findings),
             Err(Failure { cause, detail }) => {
                 // Strip control characters: the text comes from another process and ends up in logs and terminals.
                 let detail = format!("{}: {detail}", self.model).replace(char::is_control, " ");
@@ -167,7 +169,10 @@ impl Algorithm {
             score,
             gases: Vec::new(),
             captured_at: sensor.captured_at,
-            findings: findings.into_iter().map(|finding| Noted { sample, finding }).collect(),
+            findings: findings
+                .into_iter()
+                .map(|finding| SampleFinding { sample, finding })
+                .collect(),
             steps: vec![Step {
                 sample,
                 ability,
@@ -186,11 +191,11 @@ impl Algorithm {
         if let Input::Image(image) = input {
             for (rank, region) in (1..=REGIONS_MAX).zip(regions) {
                 let score =
-                    Score::from_f64(region.score).map_or_else(|_| "beyond 1e9".to_owned(), |one| one.to_string());
+                    Score::from_f64(region.score).map_or_else(|_| "beyond 1e9".to_owned(), |value| value.to_string());
                 let detail = format!(
                     "marked by {}: score {score}, {}",
                     self.model.name,
-                    image.place(region.bounds)
+                    image.describe_region(region.bounds)
                 );
                 findings.push(Finding::new(
                     FindingCode::AlgorithmRegion,
@@ -206,15 +211,19 @@ impl Algorithm {
 /// Adds the algorithms' evidence to the sensors' evidence. For opaque readings, the algorithm's evidence replaces the
 /// sensor's and inherits its findings.
 pub fn merge(evidence: &mut Vec<Evidence>, scored: Vec<Evidence>) {
-    for mut one in scored {
-        let same_source = |own: &&mut Evidence| (own.modality, &own.readings) == (one.modality, &one.readings);
+    for mut incoming in scored {
+        let same_source = |existing: &&mut Evidence| {
+            (existing.modality, &existing.readings) == (incoming.modality, &incoming.readings)
+        };
         match evidence.iter_mut().find(same_source) {
-            Some(own) => {
-                own.findings.truncate(EVIDENCE_FINDINGS_MAX - one.findings.len());
-                one.findings.splice(..0, std::mem::take(&mut own.findings));
-                *own = one;
+            Some(existing) => {
+                existing
+                    .findings
+                    .truncate(EVIDENCE_FINDINGS_MAX - incoming.findings.len());
+                incoming.findings.splice(..0, std::mem::take(&mut existing.findings));
+                *existing = incoming;
             }
-            None => evidence.push(one),
+            None => evidence.push(incoming),
         }
     }
 }

@@ -48,7 +48,7 @@ fn sensor(modality: Modality, ability: Ability) -> Evidence {
         score: None,
         gases: Vec::new(),
         captured_at: Timestamp(5),
-        findings: vec![Noted {
+        findings: vec![SampleFinding {
             sample,
             finding: Finding::new(FindingCode::ReadingGap, "sequence", "4 is missing"),
         }],
@@ -61,7 +61,7 @@ fn sensor(modality: Modality, ability: Ability) -> Evidence {
 }
 
 #[test]
-fn strips_in_any_order_become_rows_with_missing_columns_dark_and_references_applied() {
+fn joins_unordered_strips_with_gaps_and_references() {
     let mut raw = strip(3, &[600, 100]);
     raw.energies[0].references = Some(References {
         dark: vec![100, 100],
@@ -73,7 +73,7 @@ fn strips_in_any_order_become_rows_with_missing_columns_dark_and_references_appl
 }
 
 #[test]
-fn strips_that_make_no_image_are_refused_before_memory_is_taken() {
+fn rejects_invalid_strips_before_allocating() {
     let taller = ImageStrip {
         height: 4,
         width: 1,
@@ -86,7 +86,7 @@ fn strips_that_make_no_image_are_refused_before_memory_is_taken() {
 }
 
 #[test]
-fn a_result_records_the_raw_score_and_regions_that_the_case_can_place() {
+fn evidence_records_raw_score_and_region_positions() {
     let input = Input::Image(Image {
         containers: vec![[100, 10, 1_200, 130]],
         front_at_left: false,
@@ -115,7 +115,7 @@ fn a_result_records_the_raw_score_and_regions_that_the_case_can_place() {
 }
 
 #[test]
-fn a_failure_or_an_impossible_score_could_not_see_and_names_its_cause() {
+fn failure_or_invalid_score_gives_shielded_evidence_with_cause() {
     let input = Input::Readings(vec![vec![1]]);
     let scored = |score| {
         let regions = Vec::new();
@@ -139,16 +139,16 @@ fn a_failure_or_an_impossible_score_could_not_see_and_names_its_cause() {
 }
 
 #[test]
-fn evidence_of_opaque_readings_replaces_the_sensors_own_and_that_of_an_image_joins_it() {
-    let failed = |own: &Evidence| algorithm().evidence(own, Err(Cause::Timeout.because("late")));
-    for (modality, pieces, findings) in [(algorithm().kind, 1, 2), (Modality::Radiography, 2, 1)] {
+fn merge_replaces_opaque_evidence_and_appends_image_evidence() {
+    let failed = |source: &Evidence| algorithm().evidence(source, Err(Cause::Timeout.because("late")));
+    for (modality, evidence_count, finding_count) in [(algorithm().kind, 1, 2), (Modality::Radiography, 2, 1)] {
         let mut evidence = vec![sensor(modality, Ability::Clear)];
         let scored = vec![failed(&evidence[0])];
         merge(&mut evidence, scored);
         let last = evidence.last().unwrap();
         assert_eq!(
             (evidence.len(), last.findings.len(), &*last.interpreter),
-            (pieces, findings, "cargo/7")
+            (evidence_count, finding_count, "cargo/7")
         );
     }
 }

@@ -30,14 +30,14 @@ pub(super) fn orthonormal(w: f64) -> [f64; 3] {
 }
 
 /// A dipole that passes a sensor on a straight line.
-pub(super) struct Passing {
+pub(super) struct PassingDipole {
     /// For each axis, the coefficients of the three functions for a moment of 1 A m2, in picotesla.
     coefficients: [[f64; 3]; 3],
     /// Distance at closest approach, in metres.
     closest: f64,
 }
 
-impl Passing {
+impl PassingDipole {
     /// Derives the coefficients from B = mu0/4pi (3 r (m r) / r^5 - m / r^3), with mu0/4pi = 1e-7 T m / A. Returns
     /// `None` if the dipole lies on the sensor's line.
     ///
@@ -51,7 +51,7 @@ impl Passing {
         let unit = [0.0, across[0] / closest, across[1] / closest];
         let earth_across = earth[1] * unit[1] + earth[2] * unit[2];
         let scale = 1e5 / closest.powi(3);
-        let of_axis = |axis: usize| {
+        let axis_coefficients = |axis: usize| {
             let along = f64::from(u8::from(axis == 0));
             [
                 scale * (3.0 * unit[axis] * earth_across - earth[axis]),
@@ -60,7 +60,7 @@ impl Passing {
             ]
         };
         Some(Self {
-            coefficients: [of_axis(0), of_axis(1), of_axis(2)],
+            coefficients: [axis_coefficients(0), axis_coefficients(1), axis_coefficients(2)],
             closest,
         })
     }
@@ -73,15 +73,20 @@ impl Passing {
 }
 
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-fn write_field(passing: &Passing, nearest: f64, positions: &[f64], inverse_noise: &[f64], columns: [&mut [f64]; 3]) {
-    let Passing { coefficients, closest } = passing;
+fn write_field(
+    passing: &PassingDipole,
+    nearest: f64,
+    positions: &[f64],
+    inverse_noise: &[f64],
+    columns: [&mut [f64]; 3],
+) {
+    let PassingDipole { coefficients, closest } = passing;
     let [x, y, z] = columns;
     let values = x.iter_mut().zip(y).zip(z);
     for ((((x, y), z), position), inverse_noise) in values.zip(positions).zip(inverse_noise) {
         let [first, second, third] = functions((nearest - position) / closest).map(|function| function * inverse_noise);
-        let [of_x, of_y, of_z] =
-            coefficients.map(|of_axis| of_axis[0] * first + of_axis[1] * second + of_axis[2] * third);
-        (*x, *y, *z) = (of_x, of_y, of_z);
+        let [field_x, field_y, field_z] = coefficients.map(|row| row[0] * first + row[1] * second + row[2] * third);
+        (*x, *y, *z) = (field_x, field_y, field_z);
     }
 }
 
@@ -103,30 +108,29 @@ mod tests {
         }
         for (i, row) in products.iter().enumerate() {
             for (j, product) in row.iter().enumerate() {
-                let wanted = f64::from(u8::from(i == j));
-                assert!((product - wanted).abs() < 1e-4, "{i} {j}: {product}");
+                let expected = f64::from(u8::from(i == j));
+                assert!((product - expected).abs() < 1e-4, "{i} {j}: {product}");
             }
         }
     }
 
     #[test]
-    fn the_functions_sum_up_to_the_field_of_a_dipole() {
+    fn expansion_matches_dipole_field() {
         let earth = [0.36, 0.1, -0.928_8];
         let moment = [3.0, -7.0, 11.0];
         let across = [1.3, -0.8];
-        let Passing { coefficients, closest } = Passing::new(across, earth).unwrap();
+        let PassingDipole { coefficients, closest } = PassingDipole::new(across, earth).unwrap();
         for x in [-4.0, -1.0, 0.0, 0.3, 2.5] {
             let r: [f64; 3] = [x, across[0], across[1]];
             let distance = r.iter().map(|part| part * part).sum::<f64>().sqrt();
-            let along = |a: [f64; 3], b: [f64; 3]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>();
-            let direct = 1e5
-                * (3.0 * along(moment, r) * along(earth, r) / distance.powi(5)
-                    - along(moment, earth) / distance.powi(3));
+            let dot = |a: [f64; 3], b: [f64; 3]| a.iter().zip(b).map(|(a, b)| a * b).sum::<f64>();
+            let direct =
+                1e5 * (3.0 * dot(moment, r) * dot(earth, r) / distance.powi(5) - dot(moment, earth) / distance.powi(3));
             let values = functions(x / closest);
             let summed: f64 = coefficients
                 .iter()
                 .zip(moment)
-                .map(|(of_axis, moment)| moment * of_axis.iter().zip(values).map(|(c, f)| c * f).sum::<f64>())
+                .map(|(row, moment)| moment * row.iter().zip(values).map(|(c, f)| c * f).sum::<f64>())
                 .sum();
             assert!(
                 (direct - summed).abs() < 1e-6 * direct.abs().max(1.0),

@@ -3,28 +3,28 @@
 
 use portcullis_domain::reading::{MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile};
 
-use super::nuisance::{Column, Columns, Gram, INDEPENDENT, Nuisance, Projected, inner};
-use super::wander::Wander;
+use super::drift::DriftFilter;
+use super::nuisance::{Column, Columns, Gram, INDEPENDENCE_TOLERANCE, Nuisance, Projected, inner};
 use super::{anderson, vehicle};
 
 /// Minimum number of samples in a usable profile.
 const SAMPLES_MIN: usize = 16;
 /// Larger profiles are downsampled to about this many values by averaging adjacent samples.
-const VALUES: usize = 2_048;
+const TARGET_VALUES: usize = 2_048;
 /// Samples are used up to this distance beyond either end of the container.
 const MARGIN_M: f64 = 1.5;
 /// Relative error of the vehicle model. Panels are bent, axle positions vary, and a sensor does not measure exactly the
 /// component along the Earth's field.
 const MODEL_ERROR: f64 = 0.02;
 /// A dipole is observable only if at least this fraction of its power lies outside the nuisance subspace.
-pub(super) const TOLD_APART: f64 = 0.005;
+pub(super) const MIN_OBSERVABLE_FRACTION: f64 = 0.005;
 
 /// A position in the container, in metres: distance from the front, offset left of centre, and height above the road.
 pub(super) type Position = [f64; 3];
 
 /// A sensor's position, in metres.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Row {
+pub(super) struct SensorPosition {
     x: f64,
     y: f64,
     z: f64,
@@ -33,7 +33,7 @@ pub(super) struct Row {
 /// A preprocessed profile to which dipoles can be fitted.
 #[derive(Debug, Clone)]
 pub(super) struct Gradient {
-    pub(super) rows: Vec<Row>,
+    pub(super) sensors: Vec<SensorPosition>,
     /// The x coordinate of the container's front at each retained sample, in metres.
     positions: Vec<f64>,
     earth: [f64; 3],
@@ -45,9 +45,9 @@ pub(super) struct Gradient {
     noise: Column,
     /// Whitening filter for per-sensor drift, if the drift is significant. Applied to both the measurement and the
     /// dipole responses.
-    wander: Option<Wander>,
+    drift_filter: Option<DriftFilter>,
     /// The noise-normalised measurement with the nuisance subspace removed.
-    pub(super) left: Column,
+    pub(super) residual: Column,
     /// The subspace that is projected out of the measurement and of every dipole response.
     nuisance: Nuisance,
 }
@@ -61,8 +61,8 @@ impl Gradient {
     pub(super) fn new(profile: &MagneticProfile) -> Result<Self, (&'static str, String)> {
         let metres = |mm: i32| f64::from(mm) / 1_000.0;
         if !(1_000..=20_000).contains(&profile.box_length_mm) {
-            let why = format!("{} mm is not a plausible container length", profile.box_length_mm);
-            return Err(("box_length_mm", why));
+            let reason = format!("{} mm is not a plausible container length", profile.box_length_mm);
+            return Err(("box_length_mm", reason));
         }
         let strength = profile
             .earth_pt
@@ -78,9 +78,12 @@ impl Gradient {
             ));
         }
         let samples = profile.positions_mm.len();
-        let sensors = profile.sensors.len();
-        if sensors == 0 || sensors > MAGNETIC_SENSORS_MAX || sensors.saturating_mul(samples) > MAGNETIC_VALUES_MAX {
-            return Err(("sensors", format!("{sensors} sensors with {samples} samples")));
+        let sensor_count = profile.sensors.len();
+        if sensor_count == 0
+            || sensor_count > MAGNETIC_SENSORS_MAX
+            || sensor_count.saturating_mul(samples) > MAGNETIC_VALUES_MAX
+        {
+            return Err(("sensors", format!("{sensor_count} sensors with {samples} samples")));
         }
         if profile.sensors.iter().any(|sensor| sensor.field_pt.len() != samples) {
             return Err(("sensors", "not every sensor has a value at each position".to_owned()));
@@ -95,136 +98,141 @@ impl Gradient {
             .fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), sensor| {
                 (low.min(metres(sensor.x_mm)), high.max(metres(sensor.x_mm)))
             });
-        let beside = |position: f64| position > first - MARGIN_M && position < last + length + MARGIN_M;
+        let is_in_range = |position: f64| position > first - MARGIN_M && position < last + length + MARGIN_M;
         let used: Vec<usize> = (0..samples)
-            .filter(|at| beside(metres(profile.positions_mm[*at])))
+            .filter(|index| is_in_range(metres(profile.positions_mm[*index])))
             .collect();
         if used.len() < SAMPLES_MIN {
-            let why = format!(
+            let reason = format!(
                 "{} samples beside the container; at least {SAMPLES_MIN} are needed",
                 used.len()
             );
-            return Err(("positions_mm", why));
+            return Err(("positions_mm", reason));
         }
         // Even next to a tractor the field stays below a millitesla, and these sensors do not work above that.
-        let absurd = |value: &i64| !(0..=1_000_000_000).contains(value);
-        if profile.sensors.iter().any(|sensor| sensor.field_pt.iter().any(absurd)) {
+        let is_implausible = |value: &i64| !(0..=1_000_000_000).contains(value);
+        if profile
+            .sensors
+            .iter()
+            .any(|sensor| sensor.field_pt.iter().any(is_implausible))
+        {
             return Err(("field_pt", "a value is not between 0 and 1 mT".to_owned()));
         }
-        let thinning = (used.len() * sensors).div_ceil(VALUES).max(1);
-        let groups: Vec<&[usize]> = used.chunks(thinning).collect();
+        let decimation = (used.len() * sensor_count).div_ceil(TARGET_VALUES).max(1);
+        let groups: Vec<&[usize]> = used.chunks(decimation).collect();
         let mean = |group: &[usize], value: &dyn Fn(usize) -> f64| {
-            group.iter().map(|at| value(*at)).sum::<f64>() / group.len() as f64
+            group.iter().map(|index| value(*index)).sum::<f64>() / group.len() as f64
         };
         let positions: Vec<f64> = groups
             .iter()
-            .map(|group| mean(group, &|at| metres(profile.positions_mm[at])))
+            .map(|group| mean(group, &|index| metres(profile.positions_mm[index])))
             .collect();
-        let rows: Vec<Row> = profile
+        let sensor_positions: Vec<SensorPosition> = profile
             .sensors
             .iter()
-            .map(|sensor| Row {
+            .map(|sensor| SensorPosition {
                 x: metres(sensor.x_mm),
                 y: metres(sensor.y_mm),
                 z: metres(sensor.z_mm),
             })
             .collect();
-        let mut measured = Column::with_capacity(groups.len() * sensors);
-        let mut noise = Column::with_capacity(groups.len() * sensors);
+        let mut measured = Column::with_capacity(groups.len() * sensor_count);
+        let mut noise = Column::with_capacity(groups.len() * sensor_count);
         for sensor in &profile.sensors {
             for group in &groups {
-                measured.push(mean(group, &|at| sensor.field_pt[at] as f64 - strength));
+                measured.push(mean(group, &|index| sensor.field_pt[index] as f64 - strength));
                 // Use a floor of one picotesla, because vehicle vibration alone exceeds that.
-                noise.push((f64::from(sensor.noise_pt) / (thinning as f64).sqrt()).max(1.0));
+                noise.push((f64::from(sensor.noise_pt) / (decimation as f64).sqrt()).max(1.0));
             }
         }
-        let seen = |behind: f64| {
-            rows.iter().all(|row| {
-                positions.first().is_some_and(|first| first - row.x <= behind)
-                    && positions.last().is_some_and(|last| last - row.x >= behind)
+        let is_covered = |from_front: f64| {
+            sensor_positions.iter().all(|row| {
+                positions.first().is_some_and(|first| first - row.x <= from_front)
+                    && positions.last().is_some_and(|last| last - row.x >= from_front)
             })
         };
         let covered = (0..40)
-            .filter(|part| seen(length * (f64::from(*part) + 0.5) / 40.0))
+            .filter(|part| is_covered(length * (f64::from(*part) + 0.5) / 40.0))
             .count() as f64
             / 40.0;
         let mut gradient = Self {
-            rows,
+            sensors: sensor_positions,
             positions,
             earth: profile.earth_pt.map(|part| f64::from(part) / strength),
             length,
             covered,
-            nuisance: Nuisance::new(sensors, &noise),
+            nuisance: Nuisance::new(sensor_count, &noise),
             noise,
-            wander: None,
-            left: Vec::new(),
+            drift_filter: None,
+            residual: Vec::new(),
         };
         // Fit the vehicle twice: first with sensor noise only, to estimate its field, then with `MODEL_ERROR` of that
         // field added to the noise.
         let mut columns = vehicle::columns(&gradient);
-        let vehicle = gradient.take_vehicle(&measured, &columns);
-        let left = gradient.left.iter().zip(&gradient.noise);
-        let left: Column = left.map(|(left, noise)| left * noise).collect();
-        for (at, (noise, vehicle)) in gradient.noise.iter_mut().zip(vehicle).enumerate() {
+        let vehicle = gradient.remove_vehicle(&measured, &columns);
+        let residual = gradient.residual.iter().zip(&gradient.noise);
+        let residual: Column = residual.map(|(residual, noise)| residual * noise).collect();
+        for (index, (noise, vehicle)) in gradient.noise.iter_mut().zip(vehicle).enumerate() {
             let before = *noise;
             *noise = noise.hypot(MODEL_ERROR * vehicle);
-            for value in columns.iter_mut().flatten().filter_map(|column| column.get_mut(at)) {
+            for value in columns.iter_mut().flatten().filter_map(|column| column.get_mut(index)) {
                 *value *= before / *noise;
             }
         }
-        gradient.wander = Wander::of(&left, &gradient.noise, groups.len());
-        if let Some(wander) = gradient.wander {
+        gradient.drift_filter = DriftFilter::estimate(&residual, &gradient.noise, groups.len());
+        if let Some(filter) = gradient.drift_filter {
             gradient
                 .noise
                 .iter_mut()
-                .for_each(|noise| *noise = wander.noise(*noise));
-            gradient.nuisance = Nuisance::new(sensors, &gradient.noise);
+                .for_each(|noise| *noise = filter.noise(*noise));
+            gradient.nuisance = Nuisance::new(sensor_count, &gradient.noise);
             columns = vehicle::columns(&gradient);
-            measured.chunks_mut(groups.len()).for_each(|row| wander.whiten(row));
+            measured.chunks_mut(groups.len()).for_each(|row| filter.whiten(row));
         }
-        gradient.take_vehicle(&measured, &columns);
+        gradient.remove_vehicle(&measured, &columns);
         Ok(gradient)
     }
 
     /// Removes the sensor offsets and the vehicle's field from `measured`, which is in picotesla. The `vehicle` columns
     /// are noise-normalised. Returns the fitted vehicle field without the common mode, in picotesla.
-    fn take_vehicle(&mut self, measured: &[f64], vehicle: &[Columns]) -> Column {
+    fn remove_vehicle(&mut self, measured: &[f64], vehicle: &[Columns]) -> Column {
         let samples = self.positions.len();
-        self.nuisance = Nuisance::new(self.rows.len(), &self.noise);
-        for sensor in 0..self.rows.len() {
+        self.nuisance = Nuisance::new(self.sensors.len(), &self.noise);
+        for sensor in 0..self.sensors.len() {
             let mut offset = vec![0.0; measured.len()];
-            let of_sensor = sensor * samples..(sensor + 1) * samples;
-            offset[of_sensor.clone()].copy_from_slice(&self.nuisance.inverse_noise()[of_sensor.clone()]);
-            self.whiten(&mut offset[of_sensor], sensor);
+            let range = sensor * samples..(sensor + 1) * samples;
+            offset[range.clone()].copy_from_slice(&self.nuisance.inverse_noise()[range.clone()]);
+            self.whiten(&mut offset[range], sensor);
             self.nuisance.add(offset);
         }
         let measured = measured.iter().zip(&self.noise).map(|(field, noise)| field / noise);
-        let with_vehicle = self.nuisance.without(measured.collect());
-        self.left.clone_from(&with_vehicle);
+        let with_vehicle = self.nuisance.project_out(measured.collect());
+        self.residual.clone_from(&with_vehicle);
         for columns in vehicle {
-            self.nuisance.add_each(columns.clone(), INDEPENDENT, &mut self.left);
+            self.nuisance
+                .add_each(columns.clone(), INDEPENDENCE_TOLERANCE, &mut self.residual);
         }
-        let parts = with_vehicle.iter().zip(&self.left).zip(&self.noise);
+        let parts = with_vehicle.iter().zip(&self.residual).zip(&self.noise);
         parts.map(|((with, without), noise)| (with - without) * noise).collect()
     }
 
     /// Returns the noise-normalised response to a moment of 1 A m2 along each axis at `position`.
-    pub(super) fn dipole(&self, place: Position) -> Columns {
+    pub(super) fn dipole_response(&self, position: Position) -> Columns {
         let mut columns = [0; 3].map(|_| vec![0.0; self.noise.len()]);
         let samples = self.positions.len();
-        for (sensor, row) in self.rows.iter().enumerate() {
-            let across = [row.y - place[1], row.z - place[2]];
-            let Some(passing) = anderson::Passing::new(across, self.earth) else {
+        for (sensor, location) in self.sensors.iter().enumerate() {
+            let across = [location.y - position[1], location.z - position[2]];
+            let Some(passing) = anderson::PassingDipole::new(across, self.earth) else {
                 continue;
             };
-            let of_sensor = sensor * samples..(sensor + 1) * samples;
-            let inverse_noise = &self.nuisance.inverse_noise()[of_sensor.clone()];
-            let columns = columns.each_mut().map(|column| &mut column[of_sensor.clone()]);
-            passing.field(row.x + place[0], &self.positions, inverse_noise, columns);
+            let range = sensor * samples..(sensor + 1) * samples;
+            let inverse_noise = &self.nuisance.inverse_noise()[range.clone()];
+            let columns = columns.each_mut().map(|column| &mut column[range.clone()]);
+            passing.field(location.x + position[0], &self.positions, inverse_noise, columns);
         }
         for column in &mut columns {
-            for (sensor, row) in column.chunks_mut(samples).enumerate() {
-                self.whiten(row, sensor);
+            for (sensor, location) in column.chunks_mut(samples).enumerate() {
+                self.whiten(location, sensor);
             }
         }
         columns
@@ -232,12 +240,12 @@ impl Gradient {
 
     /// Applies the drift filter, if any, to one sensor's noise-normalised values.
     fn whiten(&self, row: &mut [f64], sensor: usize) {
-        if let Some(wander) = self.wander {
+        if let Some(filter) = self.drift_filter {
             let first = sensor * row.len();
             row.iter_mut()
                 .zip(&self.noise[first..])
                 .for_each(|(value, noise)| *value *= noise);
-            wander.whiten(row);
+            filter.whiten(row);
             let inverse_noise = &self.nuisance.inverse_noise()[first..];
             row.iter_mut()
                 .zip(inverse_noise)
@@ -257,24 +265,37 @@ impl Gradient {
 
     /// Returns the columns' inner products with each other and with the residual, after removing the nuisance subspace.
     pub(super) fn gram(&self, columns: &Projected) -> Gram {
-        self.nuisance.gram(columns, &self.left)
+        self.nuisance.gram(columns, &self.residual)
     }
 
     /// Updates `gram`, computed from `base`, for the nuisance directions that `self` has added since.
-    pub(super) fn gram_beyond(&self, base: &Self, gram: &Gram, columns: &Columns) -> Gram {
-        self.nuisance.gram_from(base.nuisance.len(), gram, columns, &self.left)
+    pub(super) fn updated_gram(&self, base: &Self, gram: &Gram, columns: &Columns) -> Gram {
+        self.nuisance
+            .updated_gram(base.nuisance.len(), gram, columns, &self.residual)
     }
 
     /// Adds a dipole of arbitrary moment at `position` to the nuisance subspace, and removes it from the residual.
-    pub(super) fn take_out_dipole(&mut self, place: Position) {
-        self.nuisance.add_each(self.dipole(place), TOLD_APART, &mut self.left);
+    pub(super) fn remove_dipole(&mut self, position: Position) {
+        self.nuisance.add_each(
+            self.dipole_response(position),
+            MIN_OBSERVABLE_FRACTION,
+            &mut self.residual,
+        );
     }
 
     /// Returns the reduced chi-squared: the residual power per degree of freedom, which is 1 for nominal noise.
     pub(super) fn misfit(&self) -> f64 {
-        let shared = if self.rows.len() > 1 { self.positions.len() } else { 0 };
-        let free = self.left.len().saturating_sub(self.nuisance.len() + shared).max(1);
-        inner(&self.left, &self.left) / free as f64
+        let common_modes = if self.sensors.len() > 1 {
+            self.positions.len()
+        } else {
+            0
+        };
+        let degrees_of_freedom = self
+            .residual
+            .len()
+            .saturating_sub(self.nuisance.len() + common_modes)
+            .max(1);
+        inner(&self.residual, &self.residual) / degrees_of_freedom as f64
     }
 
     /// Returns true if the residual near `position` is concentrated in one sensor, as for an electrical spike. Compares
@@ -282,29 +303,31 @@ impl Gradient {
     ///
     /// With n sensors, common-mode removal leaves 1 - 1/n of a spike's energy in its own sensor and spreads the rest.
     /// The test therefore needs more than two sensors.
-    pub(super) fn stands_in_one_row(&self, place: Position, misfit: f64) -> bool {
-        let sensors = self.rows.len();
+    pub(super) fn is_single_sensor_signal(&self, position: Position, misfit: f64) -> bool {
+        let sensors = self.sensors.len();
         let energies: Vec<f64> = (0..sensors)
-            .map(|sensor| (self.row_energy(sensor, place) - 3.0 * misfit).max(0.0))
+            .map(|sensor| (self.sensor_energy(sensor, position) - 3.0 * misfit).max(0.0))
             .collect();
-        let (sum, most) = energies
-            .iter()
-            .fold((0.0, 0.0_f64), |(sum, most), energy| (sum + energy, most.max(*energy)));
-        sensors > 2 && most > sum * (1.0 - 1.5 / sensors as f64)
+        let (sum, largest) = energies.iter().fold((0.0, 0.0_f64), |(sum, largest), energy| {
+            (sum + energy, largest.max(*energy))
+        });
+        sensors > 2 && largest > sum * (1.0 - 1.5 / sensors as f64)
     }
 
-    fn row_energy(&self, sensor: usize, place: Position) -> f64 {
-        let (row, samples) = (&self.rows[sensor], self.positions.len());
-        let closest = (row.y - place[1]).hypot(row.z - place[2]).max(0.05);
-        let (mut along, mut power) = ([0.0; 3], [0.0; 3]);
-        for (position, value) in self.positions.iter().zip(&self.left[sensor * samples..]) {
-            let basis = anderson::orthonormal((row.x - (position - place[0])) / closest);
+    fn sensor_energy(&self, sensor: usize, source: Position) -> f64 {
+        let (location, samples) = (&self.sensors[sensor], self.positions.len());
+        let closest = (location.y - source[1]).hypot(location.z - source[2]).max(0.05);
+        let (mut projection, mut power) = ([0.0; 3], [0.0; 3]);
+        for (position, value) in self.positions.iter().zip(&self.residual[sensor * samples..]) {
+            let basis = anderson::orthonormal((location.x - (position - source[0])) / closest);
             for (index, basis) in basis.into_iter().enumerate() {
-                along[index] += basis * value;
+                projection[index] += basis * value;
                 power[index] += basis * basis;
             }
         }
-        let energies = along.iter().zip(power).filter(|(_, power)| *power > 0.0);
-        energies.map(|(along, power)| along * along / power).sum()
+        let energies = projection.iter().zip(power).filter(|(_, power)| *power > 0.0);
+        energies
+            .map(|(projection, power)| projection * projection / power)
+            .sum()
     }
 }

@@ -14,11 +14,11 @@ pub(super) type Column = Vec<f64>;
 pub(super) type Columns = [Column; 3];
 
 /// A column is linearly independent if more than this fraction of its power remains after orthogonalisation.
-pub(super) const INDEPENDENT: f64 = 1e-6;
+pub(super) const INDEPENDENCE_TOLERANCE: f64 = 1e-6;
 /// Number of independent accumulators, which allow SIMD vectorisation.
 const LANES: usize = 16;
 /// Number of values processed against all directions at a time, so that they stay in the L1 cache.
-const PART: usize = 512;
+const BLOCK_LEN: usize = 512;
 
 /// A basis of the nuisance subspace.
 #[derive(Debug, Clone)]
@@ -27,7 +27,7 @@ pub(super) struct Nuisance {
     /// 1/noise for each value. This is also the direction of each sample's common mode after noise normalisation.
     inverse_noise: Column,
     /// Squared norm of each sample's common-mode direction. Empty if there is only one sensor.
-    shared_power: Vec<f64>,
+    common_mode_power: Vec<f64>,
     /// Orthonormal, and orthogonal to the common mode.
     directions: Vec<Column>,
 }
@@ -37,20 +37,20 @@ pub(super) struct Nuisance {
 pub(super) struct Projected {
     pub(super) columns: Columns,
     /// Coordinates along each sample's normalised common-mode direction.
-    shared: Columns,
+    common_mode: Columns,
     /// Coordinates along each of the nuisance `directions`.
-    onto: Vec<[f64; 3]>,
+    coordinates: Vec<[f64; 3]>,
 }
 
 /// The inner products needed to fit three columns to the residual.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Gram {
     /// Power of each column before the nuisance subspace is removed.
-    pub(super) before: [f64; 3],
+    pub(super) raw_power: [f64; 3],
     /// Gram matrix after the nuisance subspace is removed.
     pub(super) products: [[f64; 3]; 3],
     /// Inner product of each column with the residual.
-    pub(super) along: [f64; 3],
+    pub(super) rhs: [f64; 3],
 }
 
 impl Nuisance {
@@ -58,13 +58,13 @@ impl Nuisance {
     pub(super) fn new(sensors: usize, noise: &[f64]) -> Self {
         let inverse_noise: Column = noise.iter().map(|noise| 1.0 / noise).collect();
         let samples = (noise.len() / sensors.max(1)).max(1);
-        let mut shared_power = vec![0.0; if sensors > 1 { samples } else { 0 }];
-        for of_sensor in inverse_noise.chunks(samples) {
-            add_products(&mut shared_power, of_sensor, of_sensor);
+        let mut common_mode_power = vec![0.0; if sensors > 1 { samples } else { 0 }];
+        for sensor_row in inverse_noise.chunks(samples) {
+            add_products(&mut common_mode_power, sensor_row, sensor_row);
         }
         Self {
             samples,
-            shared_power,
+            common_mode_power,
             inverse_noise,
             directions: Vec::new(),
         }
@@ -81,72 +81,73 @@ impl Nuisance {
     }
 
     /// Returns the column's coordinate along each sample's normalised common-mode direction.
-    fn shared(&self, column: &[f64]) -> Column {
-        let mut shared = vec![0.0; self.shared_power.len()];
+    fn common_mode(&self, column: &[f64]) -> Column {
+        let mut common = vec![0.0; self.common_mode_power.len()];
         for (column, inverse) in column.chunks(self.samples).zip(self.inverse_noise.chunks(self.samples)) {
-            add_products(&mut shared, column, inverse);
+            add_products(&mut common, column, inverse);
         }
-        for (shared, power) in shared.iter_mut().zip(&self.shared_power) {
-            *shared /= power.sqrt();
+        for (common, power) in common.iter_mut().zip(&self.common_mode_power) {
+            *common /= power.sqrt();
         }
-        shared
+        common
     }
 
     /// Returns `column` with its nuisance component removed.
-    pub(super) fn without(&self, column: Column) -> Column {
-        let mut column = self.without_shared(column);
+    pub(super) fn project_out(&self, column: Column) -> Column {
+        let mut column = self.remove_common_mode(column);
         for direction in &self.directions {
-            take_out(&mut column, direction);
+            subtract_projection(&mut column, direction);
         }
         column
     }
 
-    fn without_shared(&self, mut column: Column) -> Column {
-        let mut shared = self.shared(&column);
-        for (shared, power) in shared.iter_mut().zip(&self.shared_power) {
-            *shared /= power.sqrt();
+    fn remove_common_mode(&self, mut column: Column) -> Column {
+        let mut common = self.common_mode(&column);
+        for (common, power) in common.iter_mut().zip(&self.common_mode_power) {
+            *common /= power.sqrt();
         }
         for (column, inverse) in column
             .chunks_mut(self.samples)
             .zip(self.inverse_noise.chunks(self.samples))
         {
-            for ((value, inverse), shared) in column.iter_mut().zip(inverse).zip(&shared) {
-                *value -= shared * inverse;
+            for ((value, inverse), common) in column.iter_mut().zip(inverse).zip(&common) {
+                *value -= common * inverse;
             }
         }
         column
     }
 
     /// Like [`Nuisance::project_out`], for three columns at once.
-    fn without_each(&self, columns: Columns) -> Columns {
-        let mut columns = columns.map(|column| self.without_shared(column));
-        let onto = onto_each(&columns, &self.directions);
-        take_out_each(&mut columns, &self.directions, &onto);
+    fn project_out_each(&self, columns: Columns) -> Columns {
+        let mut columns = columns.map(|column| self.remove_common_mode(column));
+        let coordinates = coordinates_along_each(&columns, &self.directions);
+        subtract_projections(&mut columns, &self.directions, &coordinates);
         columns
     }
 
     /// Extends the subspace with `column`. Returns false if the subspace already contains it.
     pub(super) fn add(&mut self, column: Column) -> bool {
-        let before = inner(&column, &column);
-        let rest = self.without(self.without(column));
-        self.add_rest(rest, INDEPENDENT * before)
+        let raw_power = inner(&column, &column);
+        let orthogonal = self.project_out(self.project_out(column));
+        self.push_direction(orthogonal, INDEPENDENCE_TOLERANCE * raw_power)
     }
 
     /// Extends the subspace with each column that has more than `min_fraction` of its power outside it. Removes the new
     /// directions from `residual`.
-    pub(super) fn add_each(&mut self, columns: Columns, least: f64, left: &mut [f64]) {
-        let known = self.directions.len();
-        let before = columns.each_ref().map(|column| inner(column, column));
-        let rest = self.without_each(self.without_each(columns));
-        for (mut rest, before) in rest.into_iter().zip(before) {
+    pub(super) fn add_each(&mut self, columns: Columns, min_fraction: f64, residual: &mut [f64]) {
+        let first_new = self.directions.len();
+        let raw_power = columns.each_ref().map(|column| inner(column, column));
+        let orthogonal = self.project_out_each(self.project_out_each(columns));
+        for (mut orthogonal, raw_power) in orthogonal.into_iter().zip(raw_power) {
             for _ in 0..2 {
-                let new = &self.directions[known..];
-                new.iter().for_each(|direction| take_out(&mut rest, direction));
+                let new = &self.directions[first_new..];
+                new.iter()
+                    .for_each(|direction| subtract_projection(&mut orthogonal, direction));
             }
-            if self.add_rest(rest, least * before)
+            if self.push_direction(orthogonal, min_fraction * raw_power)
                 && let Some(direction) = self.directions.last()
             {
-                take_out(left, direction);
+                subtract_projection(residual, direction);
             }
         }
     }
@@ -154,13 +155,13 @@ impl Nuisance {
     /// Normalises `orthogonal` and adds it as a direction if its power exceeds `min_power`. The caller must have
     /// orthogonalised it twice, which leaves only rounding error (Giraud, Langou and Rozloznik, Computers and
     /// Mathematics with Applications 50 (2005) 1069).
-    fn add_rest(&mut self, mut rest: Column, least: f64) -> bool {
-        let power = inner(&rest, &rest);
-        let is_new = power.is_finite() && power > least;
+    fn push_direction(&mut self, mut orthogonal: Column, min_power: f64) -> bool {
+        let power = inner(&orthogonal, &orthogonal);
+        let is_new = power.is_finite() && power > min_power;
         if is_new {
             let length = power.sqrt();
-            rest.iter_mut().for_each(|value| *value /= length);
-            self.directions.push(rest);
+            orthogonal.iter_mut().for_each(|value| *value /= length);
+            self.directions.push(orthogonal);
         }
         is_new
     }
@@ -168,8 +169,8 @@ impl Nuisance {
     /// Precomputes the coordinates that [`Nuisance::products`] needs.
     pub(super) fn project(&self, columns: Columns) -> Projected {
         Projected {
-            shared: columns.each_ref().map(|column| self.shared(column)),
-            onto: onto_each(&columns, &self.directions),
+            common_mode: columns.each_ref().map(|column| self.common_mode(column)),
+            coordinates: coordinates_along_each(&columns, &self.directions),
             columns,
         }
     }
@@ -177,44 +178,44 @@ impl Nuisance {
     /// Returns the pairwise inner products of two sets of columns, excluding their nuisance components.
     pub(super) fn products(&self, a: &Projected, b: &Projected) -> [[f64; 3]; 3] {
         let mut products = inner_products(&a.columns, &b.columns);
-        for (products, shared) in products.iter_mut().zip(inner_products(&a.shared, &b.shared)) {
+        for (products, common) in products.iter_mut().zip(inner_products(&a.common_mode, &b.common_mode)) {
             products
                 .iter_mut()
-                .zip(shared)
-                .for_each(|(product, shared)| *product -= shared);
+                .zip(common)
+                .for_each(|(product, common)| *product -= common);
         }
-        for (a, b) in a.onto.iter().zip(&b.onto) {
-            take_out_products(&mut products, a, b);
+        for (a, b) in a.coordinates.iter().zip(&b.coordinates) {
+            subtract_outer_product(&mut products, a, b);
         }
         products
     }
 
     /// Returns the columns' inner products with each other and with `residual`.
-    pub(super) fn gram(&self, of: &Projected, left: &[f64]) -> Gram {
+    pub(super) fn gram(&self, projected: &Projected, residual: &[f64]) -> Gram {
         Gram {
-            before: of.columns.each_ref().map(|column| inner(column, column)),
-            products: self.products(of, of),
-            along: of.columns.each_ref().map(|column| inner(column, left)),
+            raw_power: projected.columns.each_ref().map(|column| inner(column, column)),
+            products: self.products(projected, projected),
+            rhs: projected.columns.each_ref().map(|column| inner(column, residual)),
         }
     }
 
     /// Updates `gram` for the directions added from index `first` onwards. `residual` must already have those
     /// directions removed.
-    pub(super) fn gram_from(&self, first: usize, gram: &Gram, columns: &Columns, left: &[f64]) -> Gram {
+    pub(super) fn updated_gram(&self, first: usize, gram: &Gram, columns: &Columns, residual: &[f64]) -> Gram {
         let mut products = gram.products;
-        for onto in onto_each(columns, &self.directions[first..]) {
-            take_out_products(&mut products, &onto, &onto);
+        for coordinates in coordinates_along_each(columns, &self.directions[first..]) {
+            subtract_outer_product(&mut products, &coordinates, &coordinates);
         }
         Gram {
-            before: gram.before,
+            raw_power: gram.raw_power,
             products,
-            along: columns.each_ref().map(|column| inner(column, left)),
+            rhs: columns.each_ref().map(|column| inner(column, residual)),
         }
     }
 }
 
 /// Subtracts one direction's contribution from `products`, given both column sets' coordinates along it.
-fn take_out_products(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 3]) {
+fn subtract_outer_product(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 3]) {
     for i in 0..3 {
         for j in 0..3 {
             products[i][j] -= a[i] * b[j];
@@ -226,14 +227,14 @@ fn take_out_products(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 3]) {
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 pub(super) fn inner(left: &[f64], right: &[f64]) -> f64 {
     let mut sums = [0.0; LANES];
-    let (left, left_over) = left.as_chunks::<LANES>();
-    let (right, right_over) = right.as_chunks::<LANES>();
+    let (left, left_tail) = left.as_chunks::<LANES>();
+    let (right, right_tail) = right.as_chunks::<LANES>();
     for (left, right) in left.iter().zip(right) {
         for lane in 0..LANES {
             sums[lane] += left[lane] * right[lane];
         }
     }
-    for ((sum, left), right) in sums.iter_mut().zip(left_over).zip(right_over) {
+    for ((sum, left), right) in sums.iter_mut().zip(left_tail).zip(right_tail) {
         *sum += left * right;
     }
     sums.iter().sum()
@@ -252,15 +253,18 @@ fn add_products(sums: &mut [f64], left: &[f64], right: &[f64]) {
 }
 
 /// Returns the inner products of the columns with each direction.
-fn onto_each(columns: &Columns, directions: &[Column]) -> Vec<[f64; 3]> {
-    directions.iter().map(|direction| onto(columns, direction)).collect()
+fn coordinates_along_each(columns: &Columns, directions: &[Column]) -> Vec<[f64; 3]> {
+    directions
+        .iter()
+        .map(|direction| coordinates_along(columns, direction))
+        .collect()
 }
 
 /// Returns the inner products of the columns with one direction.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-fn onto(columns: &Columns, direction: &[f64]) -> [f64; 3] {
+fn coordinates_along(columns: &Columns, direction: &[f64]) -> [f64; 3] {
     let mut sums = [[0.0; LANES]; 3];
-    let (direction, left_over) = direction.as_chunks::<LANES>();
+    let (direction, tail) = direction.as_chunks::<LANES>();
     let [x, y, z] = columns.each_ref().map(|column| column.as_chunks::<LANES>());
     for (((x, y), z), direction) in x.0.iter().zip(y.0).zip(z.0).zip(direction) {
         for lane in 0..LANES {
@@ -270,7 +274,7 @@ fn onto(columns: &Columns, direction: &[f64]) -> [f64; 3] {
         }
     }
     for (sums, column) in sums.iter_mut().zip([x.1, y.1, z.1]) {
-        for ((sum, value), direction) in sums.iter_mut().zip(column).zip(left_over) {
+        for ((sum, value), direction) in sums.iter_mut().zip(column).zip(tail) {
             *sum += value * direction;
         }
     }
@@ -279,24 +283,24 @@ fn onto(columns: &Columns, direction: &[f64]) -> [f64; 3] {
 
 /// Subtracts from each column its components along `directions`, given their precomputed `coordinates`.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-fn take_out_each(columns: &mut Columns, directions: &[Column], onto: &[[f64; 3]]) {
-    let (fours, others) = directions.as_chunks::<4>();
-    let (onto_fours, onto_others) = onto.as_chunks::<4>();
+fn subtract_projections(columns: &mut Columns, directions: &[Column], coordinates: &[[f64; 3]]) {
+    let (quads, tail) = directions.as_chunks::<4>();
+    let (quad_coordinates, tail_coordinates) = coordinates.as_chunks::<4>();
     let values = columns[0].len();
-    for first in (0..values).step_by(PART) {
-        let part = first..(first + PART).min(values);
+    for first in (0..values).step_by(BLOCK_LEN) {
+        let block = first..(first + BLOCK_LEN).min(values);
         for (axis, column) in columns.iter_mut().enumerate() {
-            let column = &mut column[part.clone()];
-            for (directions, onto) in fours.iter().zip(onto_fours) {
-                let [a, b, c, d] = directions.each_ref().map(|one| &one[part.clone()]);
-                let [of_a, of_b, of_c, of_d] = onto.map(|onto| onto[axis]);
+            let column = &mut column[block.clone()];
+            for (directions, coordinates) in quads.iter().zip(quad_coordinates) {
+                let [a, b, c, d] = directions.each_ref().map(|vector| &vector[block.clone()]);
+                let [scale_a, scale_b, scale_c, scale_d] = coordinates.map(|coordinates| coordinates[axis]);
                 for ((((value, a), b), c), d) in column.iter_mut().zip(a).zip(b).zip(c).zip(d) {
-                    *value -= of_a * a + of_b * b + of_c * c + of_d * d;
+                    *value -= scale_a * a + scale_b * b + scale_c * c + scale_d * d;
                 }
             }
-            for (direction, onto) in others.iter().zip(onto_others) {
-                for (value, along) in column.iter_mut().zip(&direction[part.clone()]) {
-                    *value -= onto[axis] * along;
+            for (direction, coordinates) in tail.iter().zip(tail_coordinates) {
+                for (value, element) in column.iter_mut().zip(&direction[block.clone()]) {
+                    *value -= coordinates[axis] * element;
                 }
             }
         }
@@ -304,10 +308,10 @@ fn take_out_each(columns: &mut Columns, directions: &[Column], onto: &[[f64; 3]]
 }
 
 /// Subtracts from `column` its component along the unit vector `direction`.
-fn take_out(column: &mut [f64], direction: &[f64]) {
-    let along = inner(direction, column);
+fn subtract_projection(column: &mut [f64], direction: &[f64]) {
+    let coordinate = inner(direction, column);
     for (value, direction) in column.iter_mut().zip(direction) {
-        *value -= along * direction;
+        *value -= coordinate * direction;
     }
 }
 
@@ -324,37 +328,37 @@ mod tests {
     }
 
     #[test]
-    fn inner_products_are_those_of_columns_without_the_nuisance_however_many_directions_there_are() {
+    fn inner_products_match_explicit_projection() {
         let mut noise = Noise(5);
         let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.unit()).collect();
         let mut nuisance = Nuisance::new(SENSORS, &sigma);
-        let mut few = None;
+        let mut early_gram = None;
         let columns = [0; 3].map(|_| column(&mut noise));
         let others = [0; 3].map(|_| column(&mut noise));
         for directions in 1..=10 {
             assert!(nuisance.add(column(&mut noise)));
-            let left = nuisance.without(column(&mut noise));
+            let residual = nuisance.project_out(column(&mut noise));
             let projected = nuisance.project(columns.clone());
-            let gram = nuisance.gram(&projected, &left);
+            let gram = nuisance.gram(&projected, &residual);
             let with_others = nuisance.products(&projected, &nuisance.project(others.clone()));
-            let rest = columns.clone().map(|column| nuisance.without(column));
+            let orthogonal = columns.clone().map(|column| nuisance.project_out(column));
             for a in 0..3 {
                 for b in 0..3 {
-                    assert!((gram.products[a][b] - inner(&rest[a], &rest[b])).abs() < 1e-9);
-                    assert!((with_others[a][b] - inner(&rest[a], &others[b])).abs() < 1e-9);
+                    assert!((gram.products[a][b] - inner(&orthogonal[a], &orthogonal[b])).abs() < 1e-9);
+                    assert!((with_others[a][b] - inner(&orthogonal[a], &others[b])).abs() < 1e-9);
                 }
-                assert!((gram.along[a] - inner(&rest[a], &left)).abs() < 1e-9);
+                assert!((gram.rhs[a] - inner(&orthogonal[a], &residual)).abs() < 1e-9);
             }
             if directions == 3 {
-                few = Some(gram);
-            } else if let Some(few) = &few {
-                let later = nuisance.gram_from(3, few, &columns, &left);
+                early_gram = Some(gram);
+            } else if let Some(early_gram) = &early_gram {
+                let updated = nuisance.updated_gram(3, early_gram, &columns, &residual);
                 for a in 0..3 {
                     assert!(
-                        (later.products[a][0] - gram.products[a][0]).abs() < 1e-9,
+                        (updated.products[a][0] - gram.products[a][0]).abs() < 1e-9,
                         "{directions}"
                     );
-                    assert!((later.along[a] - gram.along[a]).abs() < 1e-9);
+                    assert!((updated.rhs[a] - gram.rhs[a]).abs() < 1e-9);
                 }
             }
         }
@@ -362,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_added_twice_and_what_all_share_is_nothing() {
+    fn rejects_duplicate_direction_and_removes_common_mode() {
         let mut noise = Noise(6);
         let sigma: Column = (0..VALUES).map(|_| 1.0 + noise.unit()).collect();
         let mut nuisance = Nuisance::new(SENSORS, &sigma);
@@ -373,7 +377,7 @@ mod tests {
         let drift: Column = (0..VALUES)
             .map(|at| ((at % (VALUES / SENSORS)) as f64).sin() / sigma[at])
             .collect();
-        let left = nuisance.without(drift);
-        assert!(inner(&left, &left) < 1e-20);
+        let residual = nuisance.project_out(drift);
+        assert!(inner(&residual, &residual) < 1e-20);
     }
 }

@@ -16,11 +16,11 @@ type Source = ([f64; 3], [f64; 3]);
 /// Anderson functions.
 fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
     let mut total = EARTH;
-    for (place, moment) in sources {
+    for (position, moment) in sources {
         let r = [
-            sensor[0] - (front - place[0]),
-            sensor[1] - place[1],
-            sensor[2] - place[2],
+            sensor[0] - (front - position[0]),
+            sensor[1] - position[1],
+            sensor[2] - position[2],
         ];
         let square: f64 = r.iter().map(|part| part * part).sum();
         let distance = square.sqrt();
@@ -93,7 +93,7 @@ fn profile(load: &[Source], seed: u64) -> MagneticProfile {
     }
 }
 
-fn declared(code: &str) -> Manifest {
+fn manifest_with_code(code: &str) -> Manifest {
     Manifest {
         goods: vec![GoodsItem {
             commodity_code: code.into(),
@@ -119,7 +119,7 @@ fn count(result: &Interpretation, code: FindingCode) -> usize {
 const CRATE: Source = ([5.3, 0.4, 1.9], [10.0, 0.0, -28.3]);
 
 #[test]
-fn place_and_moment_of_a_dipole_are_recovered() {
+fn recovers_dipole_position_and_moment() {
     for (number, source) in [
         CRATE,
         ([8.1, -0.7, 2.4], [-20.0, 20.0, 10.0]),
@@ -133,18 +133,21 @@ fn place_and_moment_of_a_dipole_are_recovered() {
             let gradient = Gradient::new(&profile(&[source], seed)).unwrap();
             let (found, _) = dipole::find(&gradient, &dipole::candidates(&gradient));
             let first = found.first().expect("a dipole");
-            let wanted = source.1.iter().map(|part| part * part).sum::<f64>().sqrt();
-            let off: f64 = first.place.iter().zip(source.0).map(|(a, b)| (a - b).powi(2)).sum();
-            assert!((first.size() / wanted - 1.0).abs() < 0.2, "{number} {seed}: {found:?}");
-            assert!(off.sqrt() < 0.3, "{number} {seed}: {found:?}");
+            let expected = source.1.iter().map(|part| part * part).sum::<f64>().sqrt();
+            let squared_error: f64 = first.position.iter().zip(source.0).map(|(a, b)| (a - b).powi(2)).sum();
+            assert!(
+                (first.magnitude() / expected - 1.0).abs() < 0.2,
+                "{number} {seed}: {found:?}"
+            );
+            assert!(squared_error.sqrt() < 0.3, "{number} {seed}: {found:?}");
         }
     }
 }
 
 #[test]
-fn an_ordinary_container_shows_no_dipole_and_speaks_a_little_against_threats() {
+fn ordinary_container_has_no_dipole_and_slightly_negative_weights() {
     for seed in 0..10 {
-        let result = interpret(&profile(&[], seed), &declared("080390"));
+        let result = interpret(&profile(&[], seed), &manifest_with_code("080390"));
         assert_eq!(count(&result, FindingCode::MagneticDipole), 0, "{seed}: {result:?}");
         assert_eq!(result.ability, Ability::Clear, "{result:?}");
         assert!((-6_000..-1_000).contains(&weapons(&result)), "{result:?}");
@@ -153,21 +156,21 @@ fn an_ordinary_container_shows_no_dipole_and_speaks_a_little_against_threats() {
 }
 
 #[test]
-fn bananas_do_not_explain_a_dipole_and_machines_do() {
-    let found = profile(&[CRATE], 1);
-    let bananas = interpret(&found, &declared("080390"));
+fn dipole_is_suspicious_in_bananas_but_not_in_machinery() {
+    let reading = profile(&[CRATE], 1);
+    let bananas = interpret(&reading, &manifest_with_code("080390"));
     assert!(weapons(&bananas) > 5_000 && undeclared(&bananas) > 2_000, "{bananas:?}");
     assert!(count(&bananas, FindingCode::MagneticDipole) >= 1, "{bananas:?}");
-    let furniture = interpret(&found, &declared("940360"));
+    let furniture = interpret(&reading, &manifest_with_code("940360"));
     assert!(weapons(&furniture) < weapons(&bananas) - 3_000, "{furniture:?}");
-    let machines = interpret(&found, &declared("842951"));
+    let machines = interpret(&reading, &manifest_with_code("842951"));
     assert_eq!(machines.weights, Weights::ZERO);
     assert_eq!(count(&machines, FindingCode::MagneticDipole), 0);
     assert!(count(&machines, FindingCode::MagneticExplained) >= 1);
 }
 
 #[test]
-fn a_container_declared_empty_that_holds_iron_stands_out() {
+fn iron_in_container_declared_empty_is_suspicious() {
     let empty = Manifest {
         empty: true,
         ..Manifest::default()
@@ -180,43 +183,46 @@ fn a_container_declared_empty_that_holds_iron_stands_out() {
 }
 
 #[test]
-fn goods_of_iron_explain_everything_whichever_item_they_are() {
+fn most_ferrous_item_determines_expected_iron() {
     let mixed = Manifest {
-        goods: vec![declared("080390").goods.remove(0), declared("730890").goods.remove(0)],
+        goods: vec![
+            manifest_with_code("080390").goods.remove(0),
+            manifest_with_code("730890").goods.remove(0),
+        ],
         ..Manifest::default()
     };
-    assert_eq!(goods::explained(&mixed), Explains::Everything);
-    for (code, wanted) in [
-        ("080390", Explains::Nothing),
-        ("440711", Explains::Nothing),
-        ("610910", Explains::Nothing),
-        ("950300", Explains::Some),
-        ("", Explains::Some),
-        ("9", Explains::Some),
-        ("äö", Explains::Some),
-        ("870323", Explains::Everything),
-        ("930190", Explains::Everything),
+    assert_eq!(goods::expected_iron(&mixed), ExpectedIron::Unlimited);
+    for (code, expected) in [
+        ("080390", ExpectedIron::Negligible),
+        ("440711", ExpectedIron::Negligible),
+        ("610910", ExpectedIron::Negligible),
+        ("950300", ExpectedIron::Moderate),
+        ("", ExpectedIron::Moderate),
+        ("9", ExpectedIron::Moderate),
+        ("äö", ExpectedIron::Moderate),
+        ("870323", ExpectedIron::Unlimited),
+        ("930190", ExpectedIron::Unlimited),
     ] {
-        assert_eq!(goods::explained(&declared(code)), wanted, "{code}");
+        assert_eq!(goods::expected_iron(&manifest_with_code(code)), expected, "{code}");
     }
-    assert_eq!(goods::explained(&Manifest::default()), Explains::Some);
+    assert_eq!(goods::expected_iron(&Manifest::default()), ExpectedIron::Moderate);
 }
 
 #[test]
-fn a_spark_in_one_sensor_is_no_dipole() {
+fn single_sensor_spike_is_not_reported_as_dipole() {
     let mut reading = profile(&[], 2);
     for (number, value) in reading.sensors[3].field_pt.iter_mut().enumerate() {
         if (70..74).contains(&number) {
             *value += 40_000;
         }
     }
-    let result = interpret(&reading, &declared("080390"));
+    let result = interpret(&reading, &manifest_with_code("080390"));
     assert_eq!(count(&result, FindingCode::MagneticDipole), 0, "{result:?}");
     assert!(weapons(&result) < 5_000, "{result:?}");
 }
 
 #[test]
-fn noisy_sensors_and_half_a_pass_claim_less_or_nothing() {
+fn noisy_or_partial_pass_is_degraded_or_shielded() {
     let mut noisy = profile(&[], 1);
     let mut noise = Noise(9);
     for sensor in &mut noisy.sensors {
@@ -225,7 +231,7 @@ fn noisy_sensors_and_half_a_pass_claim_less_or_nothing() {
             *value += (3e6 * noise.normal()) as i64;
         }
     }
-    let blind = interpret(&noisy, &declared("080390"));
+    let blind = interpret(&noisy, &manifest_with_code("080390"));
     assert_eq!(
         (blind.ability, blind.weights),
         (Ability::Shielded, Weights::ZERO),
@@ -233,24 +239,24 @@ fn noisy_sensors_and_half_a_pass_claim_less_or_nothing() {
     );
     assert_eq!(count(&blind, FindingCode::MagneticBlind), 1);
 
-    let cut = |to: usize| {
+    let truncated = |samples: usize| {
         let mut reading = profile(&[], 1);
-        reading.positions_mm.truncate(to);
+        reading.positions_mm.truncate(samples);
         for sensor in &mut reading.sensors {
-            sensor.field_pt.truncate(to);
+            sensor.field_pt.truncate(samples);
         }
-        interpret(&reading, &declared("080390"))
+        interpret(&reading, &manifest_with_code("080390"))
     };
-    assert_eq!(cut(60).ability, Ability::Shielded);
-    assert_eq!(cut(60).weights, Weights::ZERO);
-    assert_eq!(cut(110).ability, Ability::Degraded);
-    assert_eq!(count(&cut(110), FindingCode::MagneticIncomplete), 1);
+    assert_eq!(truncated(60).ability, Ability::Shielded);
+    assert_eq!(truncated(60).weights, Weights::ZERO);
+    assert_eq!(truncated(110).ability, Ability::Degraded);
+    assert_eq!(count(&truncated(110), FindingCode::MagneticIncomplete), 1);
 }
 
 #[test]
-fn a_profile_that_cannot_be_is_refused_with_its_field() {
-    type Spoil = fn(&mut MagneticProfile);
-    let spoils: [(&str, Spoil); 8] = [
+fn invalid_profile_is_rejected_with_field_name() {
+    type Corruption = fn(&mut MagneticProfile);
+    let cases: [(&str, Corruption); 8] = [
         ("box_length_mm", |profile| profile.box_length_mm = 0),
         ("box_length_mm", |profile| profile.box_length_mm = u32::MAX),
         ("earth_pt", |profile| profile.earth_pt = [0; 3]),
@@ -260,10 +266,10 @@ fn a_profile_that_cannot_be_is_refused_with_its_field() {
         ("positions_mm", |profile| profile.positions_mm.fill(i32::MIN)),
         ("field_pt", |profile| profile.sensors[1].field_pt[60] = i64::MIN),
     ];
-    for (field, spoil) in spoils {
+    for (field, corrupt) in cases {
         let mut reading = profile(&[], 1);
-        spoil(&mut reading);
-        let result = interpret(&reading, &declared("080390"));
+        corrupt(&mut reading);
+        let result = interpret(&reading, &manifest_with_code("080390"));
         assert_eq!(result.findings[0].code, FindingCode::MagneticUnusable, "{field}");
         assert_eq!(result.findings[0].field, field);
         assert_eq!((result.ability, result.weights), (Ability::Shielded, Weights::ZERO));
@@ -274,7 +280,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
     #[test]
-    fn arbitrary_profiles_never_panic_and_unusable_ones_weigh_nothing(
+    fn never_panics_and_gives_unusable_profiles_zero_weight(
         earth_pt in prop_oneof![any::<[i32; 3]>(), Just([18_000_000, 0, -44_000_000])],
         box_length_mm in prop_oneof![any::<u32>(), 1_000_u32..20_000],
         mut positions_mm in prop::collection::vec(prop_oneof![any::<i32>(), -2_000_i32..16_000], 0..60),
@@ -297,7 +303,7 @@ proptest! {
             MagneticSensor { x_mm: place[0], y_mm: place[1], z_mm: place[2], noise_pt, field_pt }
         }).collect();
         let reading = MagneticProfile { earth_pt, box_length_mm, positions_mm, sensors };
-        let result = interpret(&reading, &declared("080390"));
+        let result = interpret(&reading, &manifest_with_code("080390"));
         for family in ThreatFamily::ALL {
             prop_assert!(result.weights.of(family).abs() <= WEIGHT_CAP);
         }

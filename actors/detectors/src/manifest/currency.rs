@@ -43,7 +43,7 @@ impl Rate {
     }
 
     /// Returns the approximate rate, for display.
-    pub(super) fn approximately(self) -> f64 {
+    pub(super) fn to_f64(self) -> f64 {
         self.numerator as f64 / self.denominator as f64
     }
 }

@@ -34,14 +34,14 @@ pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
 }
 
 /// Prepares a manifest's goods items for scoring, and records which inputs were converted or dropped.
-pub(super) struct Screening<'a> {
+pub(super) struct InputFilter<'a> {
     manifest: &'a Manifest,
     exchange: Exchange<'a>,
     /// The numbers of the goods items that each remark applies to.
     remarks: BTreeMap<(FindingCode, Input, String), BTreeSet<u32>>,
 }
 
-impl<'a> Screening<'a> {
+impl<'a> InputFilter<'a> {
     pub(super) fn new(manifest: &'a Manifest, exchange: Exchange<'a>) -> Self {
         Self {
             manifest,
@@ -52,20 +52,20 @@ impl<'a> Screening<'a> {
 
     /// Returns the item with unusable inputs removed. Returns `None` if the model must abstain, because no input
     /// remains or the goods are outside its training data.
-    pub(super) fn admit(&mut self, model: &RiskModel, goods: &GoodsItem) -> Option<DeclaredItem> {
+    pub(super) fn prepare(&mut self, model: &RiskModel, goods: &GoodsItem) -> Option<DeclaredItem> {
         let mut item = declared_item(self.manifest, goods);
-        if model.reads(Input::Price) {
+        if model.uses_input(Input::Price) {
             self.convert_price(model, goods, &mut item);
         }
         if !Input::Code.is_missing(&item) && !model.has_seen(Input::Code, &item) && !model.expects_new_goods() {
-            let why = "these goods are not in the training data, so rules were used instead of the model";
-            self.remark(FindingCode::InputNotWeighed, Input::Code, goods, why);
+            let reason = "these goods are not in the training data, so rules were used instead of the model";
+            self.remark(FindingCode::InputNotWeighed, Input::Code, goods, reason);
             return None;
         }
-        let inputs = || Input::ALL.into_iter().filter(|input| model.reads(*input));
+        let inputs = || Input::ALL.into_iter().filter(|input| model.uses_input(*input));
         for input in inputs() {
-            if let Some(why) = objection(model, input, &item) {
-                self.remark(FindingCode::InputNotWeighed, input, goods, why);
+            if let Some(reason) = exclusion_reason(model, input, &item) {
+                self.remark(FindingCode::InputNotWeighed, input, goods, reason);
                 input.remove(&mut item);
             }
         }
@@ -77,7 +77,7 @@ impl<'a> Screening<'a> {
     fn convert_price(&mut self, model: &RiskModel, goods: &GoodsItem, item: &mut DeclaredItem) {
         let stated = goods.amount.as_ref().filter(|_| item.price > 0);
         let stated = stated.map(|amount| amount.currency.as_str());
-        let why = match (stated, model.currency().or(self.exchange.base())) {
+        let reason = match (stated, model.currency().or(self.exchange.base())) {
             (None, _) => "not stated".to_owned(),
             (Some(_), None) => "the model records no currency, and the policy has no exchange rates".to_owned(),
             (Some(from), Some(to)) if from == to => return,
@@ -85,13 +85,13 @@ impl<'a> Screening<'a> {
                 None => format!("the policy has no valid exchange rate from {from} to {to}"),
                 Some(rate) => {
                     item.price = rate.convert(item.price);
-                    let detail = format!("converted at 1 {from} = {:.6} {to}", rate.approximately());
+                    let detail = format!("converted at 1 {from} = {:.6} {to}", rate.to_f64());
                     return self.remark(FindingCode::CurrencyConverted, Input::Price, goods, detail);
                 }
             },
         };
         Input::Price.remove(item);
-        self.remark(FindingCode::PriceNotWeighed, Input::Price, goods, why);
+        self.remark(FindingCode::PriceNotWeighed, Input::Price, goods, reason);
     }
 
     fn remark(&mut self, code: FindingCode, input: Input, goods: &GoodsItem, detail: impl Into<String>) {
@@ -115,8 +115,8 @@ impl<'a> Screening<'a> {
 
 /// Returns the reason to exclude `input`, if any. Earlier inputs in [`Input::ALL`] must already have been filtered. A
 /// missing price is reported separately.
-fn objection(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'static str> {
-    let lacks = |needed: Input| model.reads(needed) && needed.is_missing(item);
+fn exclusion_reason(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'static str> {
+    let lacks = |needed: Input| model.uses_input(needed) && needed.is_missing(item);
     match input {
         _ if input.is_missing(item) => (input != Input::Price).then_some("not stated"),
         Input::Mass | Input::Price if lacks(Input::Code) => Some("it cannot be scored without a known commodity code"),

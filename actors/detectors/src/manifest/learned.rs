@@ -5,17 +5,17 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::model::SIMULATED_TRADE;
 
-use super::inputs::Screening;
+use super::inputs::InputFilter;
 use crate::risk::RiskModel;
 
 /// Maximum absolute weight that documents alone can give a threat family, in milli-decibans: a likelihood ratio of
 /// about 30.
 pub const LEARNED_CAP: i32 = 15_000;
 /// Number of feature contributions listed in a finding. The rest are summed.
-const NAMED: usize = 4;
+const LISTED_CONTRIBUTIONS: usize = 4;
 
 /// A model's weight for a container, with an explanatory finding.
-pub(super) struct Weighed {
+pub(super) struct ModelAssessment {
     /// In milli-decibans.
     pub(super) weight: i32,
     pub(super) finding: Finding,
@@ -29,12 +29,12 @@ pub(super) fn weigh(
     model: &RiskModel,
     family: ThreatFamily,
     manifest: &Manifest,
-    screening: &mut Screening<'_>,
-) -> Option<Weighed> {
+    filter: &mut InputFilter<'_>,
+) -> Option<ModelAssessment> {
     let scored: Vec<_> = manifest
         .goods
         .iter()
-        .filter_map(|item| Some((item, model.score_in_manifest(&screening.admit(model, item)?))))
+        .filter_map(|item| Some((item, model.score_manifest_item(&filter.prepare(model, item)?))))
         .collect();
     let partial = scored.len() < manifest.goods.len();
     let (item, score) = scored
@@ -42,12 +42,16 @@ pub(super) fn weigh(
         .max_by_key(|(item, score)| (score.total, std::cmp::Reverse(item.sequence)))?;
     let ratio = i64::from(score.total) - i64::from(model.parts().prior);
     let weight = ratio.clamp(-i64::from(LEARNED_CAP), i64::from(LEARNED_CAP)) as i32;
-    let named = model.explain(&score, NAMED);
+    let listed = model.explain(&score, LISTED_CONTRIBUTIONS);
     // The bias term plus the unlisted features.
-    let rest = ratio - named.iter().map(|(_, adds)| i64::from(*adds)).sum::<i64>();
-    let mut terms: Vec<String> = named
+    let rest = ratio
+        - listed
+            .iter()
+            .map(|(_, contribution)| i64::from(*contribution))
+            .sum::<i64>();
+    let mut terms: Vec<String> = listed
         .iter()
-        .map(|(what, adds)| format!("{what} {}", decibans(i64::from(*adds))))
+        .map(|(feature, contribution)| format!("{feature} {}", decibans(i64::from(*contribution))))
         .collect();
     terms.push(format!("other factors {}", decibans(rest)));
     let capped = if i64::from(weight) == ratio {
@@ -63,7 +67,7 @@ pub(super) fn weigh(
         terms.join(", ")
     );
     let finding = Finding::new(FindingCode::DeclarationWeighed, family.as_str(), detail);
-    Some(Weighed {
+    Some(ModelAssessment {
         weight,
         finding,
         partial,
@@ -73,8 +77,8 @@ pub(super) fn weigh(
 /// Formats milli-decibans as signed decibans.
 fn decibans(milli: i64) -> String {
     let sign = if milli < 0 { '-' } else { '+' };
-    let size = milli.unsigned_abs();
-    format!("{sign}{}.{:03}", size / 1_000, size % 1_000)
+    let magnitude = milli.unsigned_abs();
+    format!("{sign}{}.{:03}", magnitude / 1_000, magnitude % 1_000)
 }
 
 #[cfg(test)]
@@ -89,7 +93,7 @@ mod tests {
 
     /// Builds a model trained on origins CO and BE. Its tree splits on the origin's odds, then on mass. `risky_score`
     /// is the value of the CO branch.
-    fn model(far: i32) -> RiskModel {
+    fn model(risky_score: i32) -> RiskModel {
         let category = |key: &str, odds| Category {
             key: key.to_owned(),
             odds,
@@ -121,9 +125,9 @@ mod tests {
                 nodes: vec![
                     node(0, Some((0, -18_000, 1, 2))),
                     node(-1_500, None),
-                    node(far, Some((1, 70_000, 3, 4))),
-                    node(far - 250, None),
-                    node(far + 1_000, None),
+                    node(risky_score, Some((1, 70_000, 3, 4))),
+                    node(risky_score - 250, None),
+                    node(risky_score + 1_000, None),
                 ],
             }],
         })
@@ -147,68 +151,71 @@ mod tests {
         }
     }
 
-    fn number() -> portcullis_domain::equipment::EquipmentId {
+    fn equipment_id() -> portcullis_domain::equipment::EquipmentId {
         portcullis_domain::equipment::EquipmentId::new("CBHU6192031").unwrap()
     }
 
-    fn narcotics(far: i32) -> ManifestModels {
-        ManifestModels::none().with(ThreatFamily::Narcotics, Some(Arc::new(model(far))))
+    fn narcotics(risky_score: i32) -> ManifestModels {
+        ManifestModels::none().with(ThreatFamily::Narcotics, Some(Arc::new(model(risky_score))))
     }
 
     #[test]
-    fn the_item_that_speaks_most_for_it_counts_and_its_sum_adds_up() {
-        let known = interpret(&manifest(&["BE", "CO"]), &number(), &narcotics(5_000));
+    fn riskiest_item_sets_weight_and_contributions_add_up() {
+        let result = interpret(&manifest(&["BE", "CO"]), &equipment_id(), &narcotics(5_000));
         // A bias of -20.5 dB plus a leaf of 6 dB, relative to a prior of -20 dB.
-        assert_eq!(known.weights.of(ThreatFamily::Narcotics), 5_500);
-        let said = &known.findings.last().unwrap().detail;
+        assert_eq!(result.weights.of(ThreatFamily::Narcotics), 5_500);
+        let detail = &result.findings.last().unwrap().detail;
         assert_eq!(
-            said,
+            detail,
             "narcotics, goods item 2: +5.500 dB = origin: past finds +5.000, mass +1.000, other factors -0.500"
         );
     }
 
     #[test]
-    fn other_families_keep_the_weight_of_the_rules() {
-        let by_rules = interpret(&manifest(&["BE"]), &number(), &ManifestModels::none());
-        let known = interpret(&manifest(&["BE"]), &number(), &narcotics(5_000));
-        assert_eq!(known.weights.of(ThreatFamily::Narcotics), -2_000);
+    fn families_without_model_use_rule_weights() {
+        let by_rules = interpret(&manifest(&["BE"]), &equipment_id(), &ManifestModels::none());
+        let result = interpret(&manifest(&["BE"]), &equipment_id(), &narcotics(5_000));
+        assert_eq!(result.weights.of(ThreatFamily::Narcotics), -2_000);
         assert_eq!(
-            known.weights.with(ThreatFamily::Narcotics, 0),
+            result.weights.with(ThreatFamily::Narcotics, 0),
             by_rules.weights.with(ThreatFamily::Narcotics, 0)
         );
-        assert!(by_rules.weights.of(ThreatFamily::Narcotics) > 0, "the rules should flag fruit");
+        assert!(
+            by_rules.weights.of(ThreatFamily::Narcotics) > 0,
+            "the rules should flag fruit"
+        );
     }
 
     #[test]
-    fn papers_alone_do_not_condemn() {
-        let known = interpret(&manifest(&["CO"]), &number(), &narcotics(60_000));
-        assert_eq!(known.weights.of(ThreatFamily::Narcotics), LEARNED_CAP);
-        let said = &known.findings.last().unwrap().detail;
-        assert!(said.contains("+60.500 dB, capped at +15.000 dB"), "{said}");
+    fn model_weight_is_capped() {
+        let result = interpret(&manifest(&["CO"]), &equipment_id(), &narcotics(60_000));
+        assert_eq!(result.weights.of(ThreatFamily::Narcotics), LEARNED_CAP);
+        let detail = &result.findings.last().unwrap().detail;
+        assert!(detail.contains("+60.500 dB, capped at +15.000 dB"), "{detail}");
     }
 
     #[test]
-    fn a_container_without_goods_is_left_to_the_rules() {
+    fn container_without_goods_uses_rules() {
         let empty = Manifest {
             empty: true,
             ..Manifest::default()
         };
-        let known = interpret(&empty, &number(), &narcotics(5_000));
-        assert_eq!((known.weights, known.findings.len()), (Weights::ZERO, 0));
+        let result = interpret(&empty, &equipment_id(), &narcotics(5_000));
+        assert_eq!((result.weights, result.findings.len()), (Weights::ZERO, 0));
     }
 
     #[test]
-    fn a_model_that_cannot_be_read_is_said_and_rules_take_its_place() {
+    fn unreadable_model_is_reported_and_falls_back_to_rules() {
         let models = ManifestModels::none().with(ThreatFamily::Narcotics, None);
-        let known = interpret(&manifest(&["CO"]), &number(), &models);
-        assert_eq!(known.ability, Ability::Degraded);
-        assert_eq!(known.findings.last().unwrap().code, FindingCode::ModelUnreadable);
-        assert!(known.weights.of(ThreatFamily::Narcotics) > 0);
+        let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
+        assert_eq!(result.ability, Ability::Degraded);
+        assert_eq!(result.findings.last().unwrap().code, FindingCode::ModelUnreadable);
+        assert!(result.weights.of(ThreatFamily::Narcotics) > 0);
         assert_eq!(models.version(), "manifest-rules/2");
     }
 
     #[test]
-    fn the_version_names_the_models() {
+    fn version_identifies_the_models() {
         let models = narcotics(5_000);
         let version = models.version();
         assert!(
@@ -222,15 +229,15 @@ mod tests {
     }
 
     #[test]
-    fn a_model_of_simulated_trade_cites_no_finds_and_can_be_removed() {
+    fn simulated_model_is_labelled_and_can_be_removed() {
         let parts = ModelParts {
             name: "9 declarations from simulation to simulation, seed 7".to_owned(),
             ..model(5_000).parts().clone()
         };
         let mut models =
             narcotics(5_000).with(ThreatFamily::Undeclared, Some(Arc::new(RiskModel::new(parts).unwrap())));
-        let known = interpret(&manifest(&["CO"]), &number(), &models);
-        let detail = &known.findings.last().unwrap().detail;
+        let result = interpret(&manifest(&["CO"]), &equipment_id(), &models);
+        let detail = &result.findings.last().unwrap().detail;
         assert!(
             detail.contains("+5.500 dB by simulated trade = origin: simulated risk +5.000"),
             "{detail}"

@@ -23,7 +23,7 @@ use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Manifest;
 
 use self::currency::Exchange;
-use self::inputs::Screening;
+use self::inputs::InputFilter;
 use crate::interpretation::Interpretation;
 use crate::risk::RiskModel;
 
@@ -61,8 +61,8 @@ impl ManifestModels {
     /// Sets or replaces the model for `family`. `None` means that a model is configured but could not be loaded.
     #[must_use]
     pub fn with(mut self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
-        self.models.retain(|(known, _)| *known != family);
-        self.unreadable.retain(|known| *known != family);
+        self.models.retain(|(existing, _)| *existing != family);
+        self.unreadable.retain(|existing| *existing != family);
         match model {
             Some(model) => self.models.push((family, model)),
             None => self.unreadable.push(family),
@@ -131,29 +131,29 @@ fn weigh(
     models: &ManifestModels,
     at: Option<Timestamp>,
 ) -> Interpretation {
-    let mut known = rules::weigh(manifest, equipment);
+    let mut result = rules::weigh(manifest, equipment);
     let table = models.rates.as_deref();
-    let mut screening = Screening::new(manifest, Exchange { table, at });
-    let mut sums = Vec::new();
+    let mut filter = InputFilter::new(manifest, Exchange { table, at });
+    let mut breakdowns = Vec::new();
     for (family, model) in &models.models {
-        let Some(weighed) = learned::weigh(model, *family, manifest, &mut screening) else {
+        let Some(assessment) = learned::weigh(model, *family, manifest, &mut filter) else {
             continue;
         };
         // If the model skipped some items, its score for the others must not lower the rules' weight.
-        if !weighed.partial || weighed.weight >= known.weights.of(*family) {
-            known.weights = known.weights.with(*family, weighed.weight);
-            sums.push(weighed.finding);
+        if !assessment.partial || assessment.weight >= result.weights.of(*family) {
+            result.weights = result.weights.with(*family, assessment.weight);
+            breakdowns.push(assessment.finding);
         }
     }
-    known.findings.extend(screening.findings().chain(sums));
+    result.findings.extend(filter.findings().chain(breakdowns));
     for family in &models.unreadable {
         // The rules' weight is valid, but the policy relies on the model.
-        known.ability = known.ability.max(Ability::Degraded);
-        known.findings.push(Finding::new(
+        result.ability = result.ability.max(Ability::Degraded);
+        result.findings.push(Finding::new(
             FindingCode::ModelUnreadable,
             family.as_str(),
             "rules were used instead; upgrade all nodes to the same version, or retrain the model",
         ));
     }
-    known
+    result
 }

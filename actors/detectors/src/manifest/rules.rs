@@ -58,7 +58,7 @@ const HEADINGS: [(&str, ThreatFamily, i32, &str); 3] = [
 ];
 
 /// Phrases that do not identify any goods.
-const VAGUE: [&str; 8] = [
+const VAGUE_PHRASES: [&str; 8] = [
     "general cargo",
     "said to contain",
     "freight all kinds",
@@ -124,22 +124,32 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     );
     rule(any(is_vague), "a vague goods description", undeclared, 1_500);
     rule(
-        any(|item| !item.commodity_code.is_empty() && odd_code(item)),
+        any(|item| !item.commodity_code.is_empty() && has_invalid_code(item)),
         "a malformed commodity code",
         undeclared,
         1_000,
     );
-    let odd_id = !equipment.findings().is_empty();
-    rule(odd_id, "the container number deviates from ISO 6346", undeclared, 500);
+    let malformed_id = !equipment.findings().is_empty();
+    rule(
+        malformed_id,
+        "the container number deviates from ISO 6346",
+        undeclared,
+        500,
+    );
     rule(
         manifest.empty && !goods.is_empty(),
         "goods in a container declared empty",
         undeclared,
         2_000,
     );
-    let complete = mass.is_some_and(|mass| mass > 0) && !any(odd_code);
-    let sound = laden && !blank && complete && !odd_id && !any(net_above_gross) && !any(is_vague);
-    rule(sound, "a complete and consistent declaration", undeclared, -1_000);
+    let complete = mass.is_some_and(|mass| mass > 0) && !any(has_invalid_code);
+    let is_consistent = laden && !blank && complete && !malformed_id && !any(net_above_gross) && !any(is_vague);
+    rule(
+        is_consistent,
+        "a complete and consistent declaration",
+        undeclared,
+        -1_000,
+    );
     for (code, family, weight, statement) in CHAPTERS.into_iter().chain(HEADINGS) {
         let declared = goods.iter().any(|item| item.commodity_code.starts_with(code));
         rule(declared, statement, family, weight);
@@ -163,36 +173,36 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
 
 fn findings(manifest: &Manifest) -> Vec<Finding> {
     /// A manifest may have 999 items. Reporting the first few is enough.
-    const EACH_MAX: usize = 10;
+    const MAX_FINDINGS_PER_CODE: usize = 10;
     let mut findings = Vec::new();
-    let mut each = |code, test: fn(&GoodsItem) -> bool, detail: &str| {
+    let mut report_items = |code, test: fn(&GoodsItem) -> bool, detail: &str| {
         findings.extend(
             manifest
                 .goods
                 .iter()
                 .filter(|item| test(item))
-                .take(EACH_MAX)
+                .take(MAX_FINDINGS_PER_CODE)
                 .map(|item| Finding::new(code, format!("goods item {}", item.sequence), detail)),
         );
     };
-    each(
+    report_items(
         FindingCode::MassMissing,
         |item| item.gross_mass_g.is_none() && item.net_mass_g.is_none(),
         "no mass is declared",
     );
-    each(
+    report_items(
         FindingCode::MassZero,
         |item| item.gross_mass_g == Some(0) || item.net_mass_g == Some(0),
         "a mass of zero is declared",
     );
-    each(
+    report_items(
         FindingCode::MassInconsistent,
         net_above_gross,
         "the net mass exceeds the gross mass",
     );
-    each(
+    report_items(
         FindingCode::CommodityCodeOdd,
-        odd_code,
+        has_invalid_code,
         "the commodity code is missing or malformed",
     );
     if !manifest.empty && manifest.goods.is_empty() {
@@ -210,7 +220,7 @@ fn net_above_gross(item: &GoodsItem) -> bool {
 }
 
 /// HS codes have 6 digits, and national codes have 8 to 12.
-fn odd_code(item: &GoodsItem) -> bool {
+fn has_invalid_code(item: &GoodsItem) -> bool {
     let code = &item.commodity_code;
     !matches!(code.len(), 6 | 8..=12) || !code.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -218,8 +228,8 @@ fn odd_code(item: &GoodsItem) -> bool {
 fn is_vague(item: &GoodsItem) -> bool {
     let description = item.description.to_lowercase();
     // A valid commodity code makes up for a missing description.
-    let wordless = description.trim().chars().count() < 3 && odd_code(item);
-    wordless || VAGUE.iter().any(|words| description.contains(words))
+    let is_undescribed = description.trim().chars().count() < 3 && has_invalid_code(item);
+    is_undescribed || VAGUE_PHRASES.iter().any(|words| description.contains(words))
 }
 
 #[cfg(test)]
@@ -241,23 +251,23 @@ mod tests {
         }
     }
 
-    fn number() -> EquipmentId {
+    fn equipment_id() -> EquipmentId {
         EquipmentId::new("CBHU6192031").unwrap()
     }
 
     #[test]
-    fn a_complete_declaration_speaks_a_little_for_the_declarant() {
-        let result = weigh(&cocoa(), &number());
+    fn complete_declaration_slightly_lowers_risk() {
+        let result = weigh(&cocoa(), &equipment_id());
         assert_eq!(result.weights, Weights::ZERO.with(ThreatFamily::Undeclared, -1_000));
         assert_eq!((result.ability, result.findings.len()), (Ability::Clear, 0));
     }
 
     #[test]
-    fn what_is_not_stated_weighs_neither_for_nor_against() {
+    fn missing_fields_add_no_weight() {
         let undeclared = |change: fn(&mut Manifest)| {
             let mut manifest = cocoa();
             change(&mut manifest);
-            weigh(&manifest, &number()).weights.of(ThreatFamily::Undeclared)
+            weigh(&manifest, &equipment_id()).weights.of(ThreatFamily::Undeclared)
         };
         assert_eq!(undeclared(|manifest| manifest.goods[0].gross_mass_g = None), 0);
         assert_eq!(undeclared(|manifest| manifest.goods[0].commodity_code = "".into()), 0);
@@ -271,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn declared_arms_explosives_and_radioactive_material_weigh_for_their_family() {
+    fn declared_dangerous_goods_raise_their_threat_family() {
         for (code, family) in [
             ("93062100", ThreatFamily::Weapons),
             ("360410", ThreatFamily::Explosives),
@@ -279,13 +289,13 @@ mod tests {
         ] {
             let mut manifest = cocoa();
             manifest.goods[0].commodity_code = code.into();
-            assert!(weigh(&manifest, &number()).weights.of(family) >= 1_000, "{code}");
+            assert!(weigh(&manifest, &equipment_id()).weights.of(family) >= 1_000, "{code}");
         }
     }
 
     #[test]
-    fn a_manifest_that_says_nothing_was_not_really_seen() {
-        let result = weigh(&Manifest::default(), &number());
+    fn blank_manifest_is_degraded() {
+        let result = weigh(&Manifest::default(), &equipment_id());
         assert_eq!(result.ability, Ability::Degraded);
         assert_eq!(result.weights.of(ThreatFamily::Undeclared), 2_000);
         assert_eq!(result.findings[0].code, FindingCode::ElementMissing);
@@ -297,12 +307,12 @@ mod tests {
             empty: true,
             ..Manifest::default()
         };
-        let result = weigh(&manifest, &number());
+        let result = weigh(&manifest, &equipment_id());
         assert_eq!((result.weights, result.findings.len()), (Weights::ZERO, 0));
     }
 
     #[test]
-    fn everything_odd_at_once_stays_below_the_cap_and_is_explained_by_the_rules() {
+    fn combined_rule_weight_is_capped() {
         let mut manifest = cocoa();
         manifest.seals.clear();
         manifest.empty = true;
@@ -313,9 +323,9 @@ mod tests {
             commodity_code: "123".into(),
             ..GoodsItem::default()
         };
-        let odd = EquipmentId::new("DM1234").unwrap();
-        let result = weigh(&manifest, &odd);
+        let malformed_id = EquipmentId::new("DM1234").unwrap();
+        let result = weigh(&manifest, &malformed_id);
         assert_eq!(result.weights.of(ThreatFamily::Undeclared), CAP);
-        assert!(applied(&manifest, &odd).len() >= 5);
+        assert!(applied(&manifest, &malformed_id).len() >= 5);
     }
 }

@@ -45,13 +45,13 @@ const PACKAGING: &str = "bag bale barrel bottle box bundle carton case colli con
 const MATERIALS: &str = "iron leather metal plastic polyester rubber steel synthetic wood wooden";
 
 /// Maximum number of goods items listed in a finding.
-const ITEMS_NAMED: usize = 10;
+const MAX_LISTED_ITEMS: usize = 10;
 
 /// Finds goods descriptions in which nothing is left after vague terms, filler, quantities and packaging are removed.
 #[derive(Debug, Clone)]
 pub struct VagueGoods {
     terms: BTreeSet<Vec<String>>,
-    longest: usize,
+    max_term_words: usize,
     packaging: BTreeSet<String>,
     materials: BTreeSet<String>,
 }
@@ -63,7 +63,7 @@ impl VagueGoods {
         let all = single.into_iter().flatten().chain(PHRASES.split(','));
         let terms: BTreeSet<_> = all.chain(extra_terms.iter().map(String::as_str)).map(words).collect();
         Self {
-            longest: terms.iter().map(Vec::len).max().unwrap_or(0),
+            max_term_words: terms.iter().map(Vec::len).max().unwrap_or(0),
             terms,
             packaging: words(PACKAGING).into_iter().collect(),
             materials: words(MATERIALS).into_iter().collect(),
@@ -76,17 +76,17 @@ impl VagueGoods {
         let items = (1_usize..).zip(&manifest.goods);
         let vague = items.filter(|(_, item)| !manifest.empty && self.is_vague_item(item));
         let vague = Vec::from_iter(vague.map(|(position, _)| position.to_string()));
-        let which = match vague.as_slice() {
+        let item_list = match vague.as_slice() {
             [] => return Vec::new(),
             [one] => format!("item {one}"),
-            few if few.len() <= ITEMS_NAMED => format!("items {}", few.join(", ")),
+            few if few.len() <= MAX_LISTED_ITEMS => format!("items {}", few.join(", ")),
             many => format!(
                 "items {} and {} more",
-                many[..ITEMS_NAMED].join(", "),
-                many.len() - ITEMS_NAMED
+                many[..MAX_LISTED_ITEMS].join(", "),
+                many.len() - MAX_LISTED_ITEMS
             ),
         };
-        let detail = format!("the description of {which} does not say what the goods are; ask for a precise one");
+        let detail = format!("the description of {item_list} does not say what the goods are; ask for a precise one");
         vec![Finding::new(FindingCode::GoodsVague, "goods.description", detail)]
     }
 
@@ -110,7 +110,7 @@ impl VagueGoods {
         }
         let mut covered = 0;
         (0..words.len()).all(|start| {
-            let mut ends = (start + 1..=words.len().min(start + self.longest)).rev();
+            let mut ends = (start + 1..=words.len().min(start + self.max_term_words)).rev();
             let end = ends.find(|end| self.terms.contains(&words[start..*end]));
             covered = covered.max(end.unwrap_or(0));
             start < covered
@@ -120,7 +120,7 @@ impl VagueGoods {
 
 /// Splits `text` into lower-case singular words, dropping numbers and single ASCII letters.
 fn words(text: &str) -> Vec<String> {
-    let all = text.split(|sign: char| !sign.is_alphabetic());
+    let all = text.split(|ch: char| !ch.is_alphabetic());
     let singular = |word: String| match (
         word.strip_suffix("ies"),
         word.strip_suffix("xes"),
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_adds_words_and_phrases() {
+    fn supports_custom_terms() {
         let list = VagueGoods::new(&["Stückgut".to_owned(), "project load".to_owned()]);
         assert!(list.is_vague("3 pallets STÜCKGUT") && list.is_vague("Project-Loads, various"));
         assert!(
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn one_finding_names_the_items_and_a_code_stands_in_for_missing_words() {
+    fn finding_lists_vague_items_and_accepts_code_only_items() {
         let item = |(description, code): (&str, &str)| GoodsItem {
             description: description.into(),
             commodity_code: code.into(),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn held_out_descriptions_of_hmrc() {
+    fn flag_rates_on_held_out_hmrc_descriptions() {
         let list = VagueGoods::new(&[]);
         let flagged = |file: &str, has_codes: bool| {
             let text = String::from_utf8(test_data::load(&format!("goods-hmrc/{file}"))?).unwrap();
@@ -228,8 +228,8 @@ mod tests {
                     None => cell.to_owned(),
                 },
             );
-            let held_out = Vec::from_iter(unquoted.filter(|one| is_held_out(one)));
-            let count = held_out.iter().filter(|one| list.is_vague(one)).count();
+            let held_out = Vec::from_iter(unquoted.filter(|description| is_held_out(description)));
+            let count = held_out.iter().filter(|description| list.is_vague(description)).count();
             println!("{file}: {count} of {} flagged", held_out.len());
             Some(count as f64 / held_out.len() as f64)
         };

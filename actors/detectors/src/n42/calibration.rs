@@ -20,7 +20,7 @@ const HIGHEST_KEV: f64 = 50_000.0;
 /// Lowest plausible end of a spectrum. Weaker photons cannot penetrate a detector's housing.
 const LOWEST_KEV: f64 = 10.0;
 /// Spectra with fewer channels are coarse counts, so their energy range is not checked.
-const CHANNELS_LEAST: usize = 32;
+const MIN_CHANNELS_FOR_RANGE_CHECK: usize = 32;
 
 /// An energy calibration as written in the document. All energies are in keV.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,7 +39,7 @@ pub(super) enum Scale {
 
 /// An energy scale resolved for a specific number of channels.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(super) struct Placed {
+pub(super) struct ResolvedScale {
     /// Evaluated at i, gives the lower edge of channel i. Empty if the calibration is unknown.
     pub(super) polynomial: Vec<f64>,
     /// The original channel edges, if no polynomial fits them. The counts must then be rebinned to the channels of
@@ -47,7 +47,7 @@ pub(super) struct Placed {
     pub(super) edges: Option<Vec<f64>>,
 }
 
-impl Placed {
+impl ResolvedScale {
     /// Energy of the lower edge of a channel.
     pub(super) fn energy(&self, channel: usize) -> Option<f64> {
         let energy = evaluate(&self.polynomial, channel as f64);
@@ -55,28 +55,28 @@ impl Placed {
     }
 
     /// Rebins counts from the original edges to the channels of `polynomial`, if they differ. Preserves the total.
-    pub(super) fn spread(&self, counts: Vec<u32>) -> Vec<u32> {
+    pub(super) fn rebin(&self, counts: Vec<u32>) -> Vec<u32> {
         let Some(edges) = &self.edges else { return counts };
         let mut below = 0_f64;
-        let mut own = edges.iter().zip(edges.iter().skip(1)).zip(&counts).peekable();
-        let mut before = 0_u64;
+        let mut source_bins = edges.iter().zip(edges.iter().skip(1)).zip(&counts).peekable();
+        let mut assigned = 0_u64;
         (1..=counts.len())
             .map(|channel| {
                 let energy = match channel == counts.len() {
                     true => f64::INFINITY,
                     false => evaluate(&self.polynomial, channel as f64),
                 };
-                while let Some(((_, _), count)) = own.next_if(|((_, high), _)| **high <= energy) {
+                while let Some(((_, _), count)) = source_bins.next_if(|((_, high), _)| **high <= energy) {
                     below += f64::from(*count);
                 }
-                let part = own.peek().map_or(0.0, |((low, high), count)| {
+                let part = source_bins.peek().map_or(0.0, |((low, high), count)| {
                     let share = (energy.min(**high) - **low) / (**high - **low);
                     f64::from(**count) * share.clamp(0.0, 1.0)
                 });
-                let upto = (below + part).round() as u64;
-                let here = upto.saturating_sub(before);
-                before = before.max(upto);
-                u32::try_from(here).unwrap_or(u32::MAX)
+                let cumulative = (below + part).round() as u64;
+                let bin_count = cumulative.saturating_sub(assigned);
+                assigned = assigned.max(cumulative);
+                u32::try_from(bin_count).unwrap_or(u32::MAX)
             })
             .collect()
     }
@@ -84,7 +84,7 @@ impl Placed {
 
 impl Scale {
     /// Parses a 2006 `Calibration`. Returns `None` if it is invalid or is not an energy calibration.
-    pub(super) fn of_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let is_energy = |kind: &str| kind.is_empty() || kind.eq_ignore_ascii_case("Energy");
         if !calibration.attribute("Type").is_none_or(is_energy) {
             return None;
@@ -110,18 +110,20 @@ impl Scale {
             };
             let model = equation.attribute("Model").unwrap_or_default();
             let form = equation.attribute("Form").unwrap_or_default().to_ascii_lowercase();
-            let is = |name: &str| model.eq_ignore_ascii_case(name);
-            let edges = is("LowerChannelEdge") || is("LowerBinEdge") || (is("Other") && form.contains("lower edge"));
-            let mut values = match edges {
-                true => edge_list(text, coefficients.name, notes),
-                false => polynomial(text, coefficients.name, notes),
+            let model_is = |name: &str| model.eq_ignore_ascii_case(name);
+            let lists_edges = model_is("LowerChannelEdge")
+                || model_is("LowerBinEdge")
+                || (model_is("Other") && form.contains("lower edge"));
+            let mut values = match lists_edges {
+                true => parse_edges(text, coefficients.name, notes),
+                false => parse_polynomial(text, coefficients.name, notes),
             }?;
             values.iter_mut().for_each(|value| *value *= unit);
-            return Some(match edges {
+            return Some(match lists_edges {
                 true => Self::Edges(values),
-                false if is("FullRangeFraction") => Self::FullRangeFraction(values),
+                false if model_is("FullRangeFraction") => Self::FullRangeFraction(values),
                 false => {
-                    if !(model.is_empty() || is("Polynomial")) {
+                    if !(model.is_empty() || model_is("Polynomial")) {
                         notes.add(FindingCode::CalibrationOdd, "Model", || {
                             format!("{:?} is unknown; a polynomial was assumed", shortened(model))
                         });
@@ -141,22 +143,22 @@ impl Scale {
             return Some(Self::Polynomial(vec![0.0, energy / channel]));
         }
         if points.len() < 2 {
-            odd(notes, "ArrayXY");
+            report_unreadable(notes, "ArrayXY");
             return None;
         }
         Some(Self::Points(points))
     }
 
     /// Parses a 2012 `EnergyCalibration`.
-    pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let scale = match calibration.child("CoefficientValues") {
-            Some(values) => Self::Polynomial(polynomial(&values.text, values.name, notes)?),
+            Some(values) => Self::Polynomial(parse_polynomial(&values.text, values.name, notes)?),
             None => {
                 let values = calibration.child("EnergyBoundaryValues")?;
-                Self::Edges(edge_list(&values.text, values.name, notes)?)
+                Self::Edges(parse_edges(&values.text, values.name, notes)?)
             }
         };
-        Some(match Deviations::of_2012(calibration, notes) {
+        Some(match Deviations::parse_2012(calibration, notes) {
             Some(deviations) => Self::Corrected(Rc::new(scale), Rc::new(deviations)),
             None => scale,
         })
@@ -164,7 +166,7 @@ impl Scale {
 
     /// Resolves the scale for a spectrum with `channels` channels. An implausible calibration is reported as a finding,
     /// and invalid edges give an empty scale.
-    pub(super) fn place(&self, channels: usize, notes: &mut Notes) -> Placed {
+    pub(super) fn resolve(&self, channels: usize, notes: &mut Notes) -> ResolvedScale {
         let size = channels.max(1) as f64;
         let as_fraction = |values: &[f64]| -> Vec<f64> {
             let mut scale = 1.0;
@@ -175,48 +177,50 @@ impl Scale {
             };
             values.iter().take(4).map(term).collect()
         };
-        let known = |polynomial| Placed {
+        let from_polynomial = |polynomial| ResolvedScale {
             polynomial,
             edges: None,
         };
         match self {
             Self::Corrected(scale, deviations) => {
-                let plain = scale.place(channels, notes);
-                let edges = plain.edges.clone();
-                let edges = edges.or_else(|| (0..=channels).map(|channel| plain.energy(channel)).collect());
+                let uncorrected = scale.resolve(channels, notes);
+                let edges = uncorrected.edges.clone();
+                let edges = edges.or_else(|| (0..=channels).map(|channel| uncorrected.energy(channel)).collect());
                 let corrected = |edges: Vec<f64>| edges.into_iter().map(|edge| deviations.corrected(edge)).collect();
-                edges.map_or(plain, |edges| by_edges(corrected(edges), notes))
+                edges.map_or(uncorrected, |edges| fit_edges(corrected(edges), notes))
             }
             Self::Polynomial(values) => {
                 let highest = evaluate(values, size);
-                if channels < CHANNELS_LEAST || (LOWEST_KEV..=HIGHEST_KEV).contains(&highest) {
-                    return known(values.clone());
+                if channels < MIN_CHANNELS_FOR_RANGE_CHECK || (LOWEST_KEV..=HIGHEST_KEV).contains(&highest) {
+                    return from_polynomial(values.clone());
                 }
                 // The model or unit may be mislabelled, so try the likely alternatives.
                 let fraction = as_fraction(values);
-                let million: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
-                for (meant, as_what) in [(fraction, "fractions of the full range"), (million, "MeV")] {
-                    if (300.0..=HIGHEST_KEV).contains(&evaluate(&meant, size)) {
+                let from_mev: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
+                for (candidate, label) in [(fraction, "fractions of the full range"), (from_mev, "MeV")] {
+                    if (300.0..=HIGHEST_KEV).contains(&evaluate(&candidate, size)) {
                         notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
-                            format!("a spectrum would end at {highest:.0} keV; the coefficients were interpreted as {as_what}")
+                            format!(
+                                "a spectrum would end at {highest:.0} keV; the coefficients were interpreted as {label}"
+                            )
                         });
-                        return known(meant);
+                        return from_polynomial(candidate);
                     }
                 }
                 notes.add(FindingCode::CalibrationOdd, "Coefficients", || {
                     format!("a spectrum of {channels} channels would end at {highest:.0} keV")
                 });
-                known(values.clone())
+                from_polynomial(values.clone())
             }
             Self::FullRangeFraction(values) => match values.get(4) {
-                None | Some(0.0) => known(as_fraction(values)),
+                None | Some(0.0) => from_polynomial(as_fraction(values)),
                 Some(last) => {
                     let edge = |channel: usize| {
                         let part = channel as f64 / size;
                         let polynomial: Vec<f64> = values.iter().take(4).copied().collect();
                         evaluate(&polynomial, part) + last / (1.0 + 60.0 * part)
                     };
-                    by_edges((0..=channels).map(edge).collect(), notes)
+                    fit_edges((0..=channels).map(edge).collect(), notes)
                 }
             },
             Self::Edges(edges) => {
@@ -233,23 +237,25 @@ impl Scale {
                             edges.len()
                         )
                     });
-                    return Placed::default();
+                    return ResolvedScale::default();
                 }
-                by_edges(edges, notes)
+                fit_edges(edges, notes)
             }
             Self::Points(points) => {
-                let mut at = 0;
+                let mut segment = 0;
                 let edge = |channel: usize| {
                     let channel = channel as f64;
-                    while at + 2 < points.len() && points.get(at + 1).is_some_and(|(next, _)| *next <= channel) {
-                        at += 1;
+                    while segment + 2 < points.len()
+                        && points.get(segment + 1).is_some_and(|(next, _)| *next <= channel)
+                    {
+                        segment += 1;
                     }
-                    match points.get(at..at + 2) {
+                    match points.get(segment..segment + 2) {
                         Some([(low, from), (high, to)]) => from + (to - from) * (channel - low) / (high - low),
                         _ => f64::NAN,
                     }
                 };
-                by_edges((0..=channels).map(edge).collect(), notes)
+                fit_edges((0..=channels).map(edge).collect(), notes)
             }
         }
     }
@@ -268,45 +274,45 @@ pub(super) fn points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f
 /// Extrapolates the next edge, continuing the trend in channel widths.
 fn next_edge(edges: &[f64]) -> Option<f64> {
     let [.., before, last] = edges else { return None };
-    let bent = edges.iter().rev().nth(2).map(|first| first + 3.0 * (last - before));
-    Some(bent.filter(|next| next > last).unwrap_or(2.0 * last - before))
+    let quadratic = edges.iter().rev().nth(2).map(|first| first + 3.0 * (last - before));
+    Some(quadratic.filter(|next| next > last).unwrap_or(2.0 * last - before))
 }
 
 /// Fits a polynomial through five of the edges. If it misses any edge by more than half a channel, returns a linear
 /// scale and keeps the edges for rebinning.
-fn by_edges(edges: Vec<f64>, notes: &mut Notes) -> Placed {
+fn fit_edges(edges: Vec<f64>, notes: &mut Notes) -> ResolvedScale {
     let channels = edges.len().saturating_sub(1);
     let rising = edges.iter().zip(edges.iter().skip(1)).all(|(low, high)| low <= high);
     let (Some(first), Some(last)) = (edges.first(), edges.last()) else {
-        return Placed::default();
+        return ResolvedScale::default();
     };
     if channels == 0 || !rising || !first.is_finite() || !last.is_finite() || first >= last {
-        odd(notes, "edges");
-        return Placed::default();
+        report_unreadable(notes, "edges");
+        return ResolvedScale::default();
     }
-    let at = |part: usize| channels * part / 4;
-    let mut nodes: Vec<usize> = (0..=4).map(at).collect();
+    let quartile = |part: usize| channels * part / 4;
+    let mut nodes: Vec<usize> = (0..=4).map(quartile).collect();
     nodes.dedup();
-    let polynomial = through(&nodes, &edges);
-    let near = edges.iter().enumerate().all(|(channel, edge)| {
+    let polynomial = interpolate(&nodes, &edges);
+    let fits = edges.iter().enumerate().all(|(channel, edge)| {
         let neighbour = edges.get(channel + 1).or_else(|| edges.get(channel.wrapping_sub(1)));
         let width = neighbour.map_or(0.0, |other| (other - edge).abs());
         (evaluate(&polynomial, channel as f64) - edge).abs() <= 0.5 * width
     });
-    if near {
-        return Placed {
+    if fits {
+        return ResolvedScale {
             polynomial,
             edges: None,
         };
     }
-    Placed {
+    ResolvedScale {
         polynomial: vec![*first, (last - first) / channels as f64],
         edges: Some(edges),
     }
 }
 
 /// Returns the coefficients of the polynomial through the edges at `nodes`, using Newton's divided differences.
-fn through(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
+fn interpolate(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
     // Normalise x to the unit interval, so that its powers stay small.
     let size = nodes.last().copied().unwrap_or(1).max(1) as f64;
     let x: Vec<f64> = nodes.iter().map(|node| *node as f64 / size).collect();
@@ -340,8 +346,8 @@ pub(super) fn evaluate(polynomial: &[f64], x: f64) -> f64 {
 }
 
 /// Parses polynomial coefficients. The schema requires three, but devices write two to five.
-fn polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
-    let values = numbers(text, COEFFICIENTS_MAX, field, notes)?;
+fn parse_polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+    let values = parse_numbers(text, COEFFICIENTS_MAX, field, notes)?;
     if values.len() != 3 {
         notes.add(FindingCode::CalibrationOdd, field, || {
             format!("{} coefficients; the standard specifies 3", values.len())
@@ -350,30 +356,30 @@ fn polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     Some(values)
 }
 
-fn edge_list(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
-    numbers(text, CHANNELS_MAX + 1, field, notes)
+fn parse_edges(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+    parse_numbers(text, CHANNELS_MAX + 1, field, notes)
 }
 
 /// Parses up to `max_len` whitespace-separated numbers. Decimal commas and comma separators are accepted with a
 /// finding.
-pub(super) fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
-    let read = |text: &str, between: fn(char) -> bool| -> Option<Vec<f64>> {
-        text.split(between)
+pub(super) fn parse_numbers(text: &str, max_len: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
+    let read = |text: &str, is_separator: fn(char) -> bool| -> Option<Vec<f64>> {
+        text.split(is_separator)
             .filter(|token| !token.is_empty())
-            .take(most + 1)
+            .take(max_len + 1)
             .map(|number| number.parse().ok().filter(|value: &f64| value.is_finite()))
             .collect()
     };
-    let plain = |c: char| c.is_ascii_whitespace();
-    let listed = |c: char| c.is_ascii_whitespace() || c == ',' || c == ';';
-    let mut values = read(text, plain);
-    if values.is_none() && text.len() <= 64 * most {
+    let is_space = |c: char| c.is_ascii_whitespace();
+    let is_list_separator = |c: char| c.is_ascii_whitespace() || c == ',' || c == ';';
+    let mut values = read(text, is_space);
+    if values.is_none() && text.len() <= 64 * max_len {
         let tokens = || text.split_ascii_whitespace();
-        let decimal =
+        let has_decimal_commas =
             tokens().count() > 1 && tokens().all(|token| token.matches(',').count() <= 1 && !token.ends_with(','));
-        values = match decimal {
-            true => read(&text.replace(',', "."), plain),
-            false => read(text, listed),
+        values = match has_decimal_commas {
+            true => read(&text.replace(',', "."), is_space),
+            false => read(text, is_list_separator),
         };
         if values.is_some() {
             notes.add(FindingCode::ValueSpelling, field, || {
@@ -381,14 +387,14 @@ pub(super) fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -
             });
         }
     }
-    let values = values.filter(|values| (1..=most).contains(&values.len()));
+    let values = values.filter(|values| (1..=max_len).contains(&values.len()));
     if values.is_none() {
-        odd(notes, field);
+        report_unreadable(notes, field);
     }
     values
 }
 
-fn odd(notes: &mut Notes, field: &str) {
+fn report_unreadable(notes: &mut Notes, field: &str) {
     notes.add(FindingCode::CalibrationOdd, field, || {
         "the calibration is unreadable and was ignored".to_owned()
     });
@@ -402,54 +408,57 @@ fn shortened(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn placed(scale: &Scale, channels: usize) -> (Placed, Vec<FindingCode>) {
+    fn resolve_with_findings(scale: &Scale, channels: usize) -> (ResolvedScale, Vec<FindingCode>) {
         let mut notes = Notes::new(Vec::new());
-        let placed = scale.place(channels, &mut notes);
-        (placed, notes.finish().iter().map(|finding| finding.code).collect())
+        let resolved = scale.resolve(channels, &mut notes);
+        (resolved, notes.finish().iter().map(|finding| finding.code).collect())
     }
 
-    fn near(placed: &Placed, energies: &[(usize, f64)]) {
-        for (channel, wanted) in energies {
-            let found = placed.energy(*channel).unwrap();
+    fn assert_energies(scale: &ResolvedScale, energies: &[(usize, f64)]) {
+        for (channel, expected) in energies {
+            let actual = scale.energy(*channel).unwrap();
             assert!(
-                (found - wanted).abs() < 1e-6 * wanted.max(1.0),
-                "channel {channel}: {found}, {wanted}"
+                (actual - expected).abs() < 1e-6 * expected.max(1.0),
+                "channel {channel}: {actual}, {expected}"
             );
         }
     }
 
     #[test]
-    fn a_fraction_of_the_full_range_counts_channels_as_parts_of_all() {
-        let (scale, notes) = placed(&Scale::FullRangeFraction(vec![-4.0, 3_000.0, 40.0]), 1_024);
-        near(&scale, &[(0, -4.0), (512, 1_506.0), (1_024, 3_036.0)]);
+    fn full_range_fraction_is_scaled_by_channel_count() {
+        let (scale, notes) = resolve_with_findings(&Scale::FullRangeFraction(vec![-4.0, 3_000.0, 40.0]), 1_024);
+        assert_energies(&scale, &[(0, -4.0), (512, 1_506.0), (1_024, 3_036.0)]);
         assert_eq!((scale.edges, notes), (None, vec![]));
         // The fifth term matters only at low energies.
-        let (scale, _) = placed(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 6.0]), 64);
-        near(&scale, &[(0, 6.0)]);
-        let (scale, _) = placed(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 30.0]), 1_024);
+        let (scale, _) = resolve_with_findings(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 6.0]), 64);
+        assert_energies(&scale, &[(0, 6.0)]);
+        let (scale, _) = resolve_with_findings(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 30.0]), 1_024);
         assert!((scale.edges.unwrap()[512] - (1_500.0 + 30.0 / 31.0)).abs() < 1e-9);
     }
 
     #[test]
     fn listed_edges_become_a_polynomial_where_one_fits() {
-        let roots: Vec<f64> = (0..=256)
+        let quadratic_edges: Vec<f64> = (0..=256)
             .map(|channel| 20.0 + 0.045 * f64::from(channel * channel))
             .collect();
-        for given in [&roots[..], &roots[..256]] {
-            let (scale, notes) = placed(&Scale::Edges(given.to_vec()), 256);
-            near(&scale, &[(0, 20.0), (100, 470.0), (200, 1_820.0)]);
+        for given in [&quadratic_edges[..], &quadratic_edges[..256]] {
+            let (scale, notes) = resolve_with_findings(&Scale::Edges(given.to_vec()), 256);
+            assert_energies(&scale, &[(0, 20.0), (100, 470.0), (200, 1_820.0)]);
             assert_eq!((scale.edges, notes), (None, vec![]));
         }
-        assert_eq!(placed(&Scale::Edges(roots), 100).1, [FindingCode::CalibrationOdd]);
+        assert_eq!(
+            resolve_with_findings(&Scale::Edges(quadratic_edges), 100).1,
+            [FindingCode::CalibrationOdd]
+        );
         let falling = Scale::Edges(vec![0.0, 10.0, 5.0]);
         assert_eq!(
-            placed(&falling, 2),
-            (Placed::default(), vec![FindingCode::CalibrationOdd])
+            resolve_with_findings(&falling, 2),
+            (ResolvedScale::default(), vec![FindingCode::CalibrationOdd])
         );
     }
 
     #[test]
-    fn counts_between_edges_that_no_polynomial_meets_are_spread_and_stay() {
+    fn irregular_edges_are_rebinned_preserving_total() {
         // Narrow channels up to 100 keV, wide ones above.
         let edges: Vec<f64> = (0..=40)
             .map(|channel| {
@@ -460,37 +469,37 @@ mod tests {
                 }
             })
             .collect();
-        let (scale, _) = placed(&Scale::Edges(edges), 40);
-        near(&scale, &[(0, 0.0), (40, 2_100.0)]);
+        let (scale, _) = resolve_with_findings(&Scale::Edges(edges), 40);
+        assert_energies(&scale, &[(0, 0.0), (40, 2_100.0)]);
         let mut counts = vec![0; 40];
         counts[30] = 1_000;
-        let spread = scale.spread(counts);
-        assert_eq!(spread.iter().sum::<u32>(), 1_000);
+        let rebinned = scale.rebin(counts);
+        assert_eq!(rebinned.iter().sum::<u32>(), 1_000);
         // From 1,100 to 1,200 keV, in channels of 52.5 keV.
-        assert_eq!(spread[19..24], [0, 25, 525, 450, 0]);
+        assert_eq!(rebinned[19..24], [0, 25, 525, 450, 0]);
     }
 
     #[test]
-    fn a_scale_that_cannot_be_is_taken_as_it_must_be_meant_and_noted() {
+    fn implausible_scale_is_reinterpreted_and_reported() {
         for (values, highest) in [(vec![0.0, 3_000.0, 0.0], 3_000.0), (vec![0.0, 0.003, 0.0], 3_072.0)] {
-            let (scale, notes) = placed(&Scale::Polynomial(values), 1_024);
-            near(&scale, &[(1_024, highest)]);
+            let (scale, notes) = resolve_with_findings(&Scale::Polynomial(values), 1_024);
+            assert_energies(&scale, &[(1_024, highest)]);
             assert_eq!(notes, [FindingCode::CalibrationOdd]);
         }
-        let (sound, notes) = placed(&Scale::Polynomial(vec![0.0, 3.0, 0.0]), 1_024);
-        near(&sound, &[(100, 300.0)]);
+        let (valid, notes) = resolve_with_findings(&Scale::Polynomial(vec![0.0, 3.0, 0.0]), 1_024);
+        assert_energies(&valid, &[(100, 300.0)]);
         assert_eq!(notes, []);
     }
 
     #[test]
-    fn points_are_joined_by_straight_lines() {
-        let (scale, _) = placed(&Scale::Points(vec![(0.0, 0.0), (512.0, 1_500.0)]), 1_024);
-        near(&scale, &[(512, 1_500.0), (1_024, 3_000.0)]);
+    fn points_are_interpolated_linearly() {
+        let (scale, _) = resolve_with_findings(&Scale::Points(vec![(0.0, 0.0), (512.0, 1_500.0)]), 1_024);
+        assert_energies(&scale, &[(512, 1_500.0), (1_024, 3_000.0)]);
     }
 
     #[test]
-    fn numbers_are_read_with_commas_in_and_between_them() {
-        for (text, wanted) in [
+    fn accepts_decimal_commas_and_comma_separators() {
+        for (text, expected) in [
             ("0 3 0", Some(vec![0.0, 3.0, 0.0])),
             ("0,5 3,02 0", Some(vec![0.5, 3.02, 0.0])),
             ("0, 3, 0", Some(vec![0.0, 3.0, 0.0])),
@@ -499,7 +508,11 @@ mod tests {
             ("", None),
             ("nan 1", None),
         ] {
-            assert_eq!(numbers(text, 16, "x", &mut Notes::new(Vec::new())), wanted, "{text}");
+            assert_eq!(
+                parse_numbers(text, 16, "x", &mut Notes::new(Vec::new())),
+                expected,
+                "{text}"
+            );
         }
     }
 }

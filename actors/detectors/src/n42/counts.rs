@@ -8,7 +8,7 @@ use super::values::shortened;
 
 /// Summary of parsed channel data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Channels {
+pub(super) struct ChannelSummary {
     /// Number of channels.
     pub(super) len: usize,
     /// Sum of all counts, rounded.
@@ -28,19 +28,19 @@ pub(super) enum BadCounts {
 
 /// Parses at most `limit` channels, appending the values to `output` if given. With `counted_zeros`, `0 n` encodes n
 /// zeros and stays encoded in `output`. Runs may cross lines.
-pub(super) fn channels(
+pub(super) fn parse_channels(
     text: &str,
     counted_zeros: bool,
-    mut words: Option<&mut Vec<u32>>,
+    mut output: Option<&mut Vec<u32>>,
     limit: usize,
-) -> Result<Channels, BadCounts> {
+) -> Result<ChannelSummary, BadCounts> {
     let mut tally = Tally::new(counted_zeros);
-    let read = quick(text.as_bytes(), &mut tally, words.as_deref_mut(), limit);
-    let rest = text.get(read..).unwrap_or_default();
-    thorough(rest, &mut tally, words, limit)?;
-    Ok(Channels {
+    let consumed = parse_fast(text.as_bytes(), &mut tally, output.as_deref_mut(), limit);
+    let rest = text.get(consumed..).unwrap_or_default();
+    parse_slow(rest, &mut tally, output, limit)?;
+    Ok(ChannelSummary {
         len: tally.len,
-        total: tally.whole.saturating_add(tally.parts.round() as u64),
+        total: tally.integer_sum.saturating_add(tally.fractional_sum.round() as u64),
         fractional: tally.fractional,
     })
 }
@@ -50,10 +50,10 @@ pub(super) fn channels(
 struct Tally {
     counted_zeros: bool,
     /// The last value was a zero, so the next is its run length.
-    zero_waits: bool,
+    expects_run_length: bool,
     len: usize,
-    whole: u64,
-    parts: f64,
+    integer_sum: u64,
+    fractional_sum: f64,
     fractional: bool,
 }
 
@@ -61,10 +61,10 @@ impl Tally {
     fn new(counted_zeros: bool) -> Self {
         Self {
             counted_zeros,
-            zero_waits: false,
+            expects_run_length: false,
             len: 0,
-            whole: 0,
-            parts: 0.0,
+            integer_sum: 0,
+            fractional_sum: 0.0,
             fractional: false,
         }
     }
@@ -74,53 +74,55 @@ impl Tally {
     /// Since no valid run length is zero, every zero either starts a run or is an error. The loop is branchless because
     /// zeros are unpredictable.
     #[inline(always)]
-    fn take(&mut self, numbers: &[u32]) -> bool {
-        let mut all: u64 = 0;
-        let (mut runs, mut zeros, mut ends, mut wrong) = (0_u64, 0_usize, 0_usize, false);
-        let mut after_zero = self.zero_waits;
+    fn add_integers(&mut self, numbers: &[u32]) -> bool {
+        let mut sum: u64 = 0;
+        let (mut run_length_sum, mut zeros, mut run_count, mut invalid) = (0_u64, 0_usize, 0_usize, false);
+        let mut after_zero = self.expects_run_length;
         for number in numbers {
             let zero = *number == 0;
-            all += u64::from(*number);
-            runs += if after_zero { u64::from(*number) } else { 0 };
+            sum += u64::from(*number);
+            run_length_sum += if after_zero { u64::from(*number) } else { 0 };
             zeros += usize::from(zero);
-            ends += usize::from(after_zero);
-            wrong |= after_zero & zero;
+            run_count += usize::from(after_zero);
+            invalid |= after_zero & zero;
             after_zero = zero;
         }
         if self.counted_zeros {
-            let singles = numbers.len().saturating_sub(zeros + ends);
-            self.len = self.len.saturating_add(runs as usize).saturating_add(singles);
-            self.whole += all - runs;
-            self.zero_waits = after_zero;
-            return !wrong;
+            let singles = numbers.len().saturating_sub(zeros + run_count);
+            self.len = self.len.saturating_add(run_length_sum as usize).saturating_add(singles);
+            self.integer_sum += sum - run_length_sum;
+            self.expects_run_length = after_zero;
+            return !invalid;
         }
         self.len = self.len.saturating_add(numbers.len());
-        self.whole += all;
+        self.integer_sum += sum;
         true
     }
 
-    fn take_part(&mut self, value: f64) {
+    fn add_fractional(&mut self, value: f64) {
         self.fractional = true;
-        self.parts += value;
+        self.fractional_sum += value;
         self.len = self.len.saturating_add(1);
     }
 }
 
 /// Block size of the fast path: one byte per bit of a `u64` mask.
-const BLOCK: usize = 64;
+const BLOCK_BYTES: usize = 64;
 
 /// Parses the numbers that end within the leading full blocks. Stops before the first block with unsupported or invalid
 /// content. Returns the number of bytes consumed.
-fn quick(bytes: &[u8], tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limit: usize) -> usize {
-    let mut read = 0;
-    for (index, block) in bytes.as_chunks::<BLOCK>().0.iter().enumerate() {
-        let Some(mut spaces) = spaces(block) else { break };
+fn parse_fast(bytes: &[u8], tally: &mut Tally, mut output: Option<&mut Vec<u32>>, limit: usize) -> usize {
+    let mut consumed = 0;
+    for (index, block) in bytes.as_chunks::<BLOCK_BYTES>().0.iter().enumerate() {
+        let Some(mut spaces) = whitespace_mask(block) else {
+            break;
+        };
         // Each number takes at least two bytes, including its separator.
-        let mut numbers = [0_u32; BLOCK / 2];
+        let mut numbers = [0_u32; BLOCK_BYTES / 2];
         let mut found = 0;
-        let mut start = read;
+        let mut start = consumed;
         while spaces != 0 {
-            let end = index * BLOCK + spaces.trailing_zeros() as usize;
+            let end = index * BLOCK_BYTES + spaces.trailing_zeros() as usize;
             spaces &= spaces - 1;
             let digits = end - start;
             start = end + 1;
@@ -130,7 +132,7 @@ fn quick(bytes: &[u8], tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limi
             let number = match digits {
                 1..=4 => up_to_4_digits(bytes, end, digits),
                 5..=8 => up_to_8_digits(bytes, end, digits),
-                _ => return read,
+                _ => return consumed,
             };
             if let Some(slot) = numbers.get_mut(found) {
                 *slot = number;
@@ -139,35 +141,35 @@ fn quick(bytes: &[u8], tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limi
         }
         let Some(numbers) = numbers.get(..found) else { break };
         let mut next = *tally;
-        if !next.take(numbers) || next.len > limit {
+        if !next.add_integers(numbers) || next.len > limit {
             break;
         }
         *tally = next;
-        if let Some(words) = &mut words {
-            words.extend_from_slice(numbers);
+        if let Some(output) = &mut output {
+            output.extend_from_slice(numbers);
         }
-        read = start;
+        consumed = start;
     }
-    read
+    consumed
 }
 
 /// Returns a bit mask of the whitespace bytes, with the first byte in the lowest bit. Returns `None` if any other byte
 /// is not a digit.
 #[inline(always)]
-fn spaces(block: &[u8; BLOCK]) -> Option<u64> {
+fn whitespace_mask(block: &[u8; BLOCK_BYTES]) -> Option<u64> {
     /// Multiplying by this gathers the low bits of eight bytes into the top byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;
-    let mut is_space = [0_u8; BLOCK];
-    let mut odd = false;
+    let mut is_space = [0_u8; BLOCK_BYTES];
+    let mut has_other = false;
     for (flag, byte) in is_space.iter_mut().zip(block) {
         let space = (*byte == b' ') | (*byte == b'\n') | (*byte == b'\r') | (*byte == b'\t');
         *flag = u8::from(space);
-        odd |= !space & !byte.is_ascii_digit();
+        has_other |= !space & !byte.is_ascii_digit();
     }
     let bits = is_space.as_chunks::<8>().0.iter().rev().fold(0, |bits, eight| {
         bits << 8 | u64::from_le_bytes(*eight).wrapping_mul(GATHER) >> 56
     });
-    (!odd).then_some(bits)
+    (!has_other).then_some(bits)
 }
 
 /// Parses the `digits` digits before `end` using SWAR (D. Lemire, "Number parsing at a gigabyte per second", Softw.
@@ -195,32 +197,32 @@ fn up_to_8_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
 }
 
 /// Parses the remaining text one token at a time.
-fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limit: usize) -> Result<(), BadCounts> {
-    let mut keep = |word: u32| {
-        if let Some(words) = &mut words {
-            words.push(word);
+fn parse_slow(text: &str, tally: &mut Tally, mut output: Option<&mut Vec<u32>>, limit: usize) -> Result<(), BadCounts> {
+    let mut emit = |word: u32| {
+        if let Some(output) = &mut output {
+            output.push(word);
         }
     };
     for token in text.split_ascii_whitespace() {
-        let wrong_run = || {
-            let why = format!("{:?} is not the length of a run of zeros", shortened(token));
-            BadCounts::Value(why)
+        let invalid_run = || {
+            let reason = format!("{:?} is not the length of a run of zeros", shortened(token));
+            BadCounts::Value(reason)
         };
-        match count(token).map_err(BadCounts::Value)? {
-            Count::Whole(number) => {
-                if !tally.take(&[number]) {
-                    return Err(wrong_run());
+        match parse_count(token).map_err(BadCounts::Value)? {
+            Count::Integer(number) => {
+                if !tally.add_integers(&[number]) {
+                    return Err(invalid_run());
                 }
-                keep(number);
+                emit(number);
             }
-            Count::Part(_) if tally.zero_waits => return Err(wrong_run()),
-            Count::Part(value) => {
-                tally.take_part(value);
+            Count::Fractional(_) if tally.expects_run_length => return Err(invalid_run()),
+            Count::Fractional(value) => {
+                tally.add_fractional(value);
                 // `parse_count` has checked that the value fits in a `u32`.
                 let rounded = value.round() as u32;
-                keep(rounded);
+                emit(rounded);
                 if tally.counted_zeros && rounded == 0 {
-                    keep(1);
+                    emit(1);
                 }
             }
         }
@@ -228,7 +230,7 @@ fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, lim
             return Err(BadCounts::TooMany);
         }
     }
-    if tally.zero_waits {
+    if tally.expects_run_length {
         return Err(BadCounts::Value(
             "the data ends in the middle of a run of zeros".to_owned(),
         ));
@@ -237,14 +239,14 @@ fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, lim
 }
 
 enum Count {
-    Whole(u32),
-    Part(f64),
+    Integer(u32),
+    Fractional(f64),
 }
 
 /// Parses a count in any format: with a fraction, an exponent, a sign or many digits.
-fn count(token: &str) -> Result<Count, String> {
+fn parse_count(token: &str) -> Result<Count, String> {
     if let Ok(number) = token.parse() {
-        return Ok(Count::Whole(number));
+        return Ok(Count::Integer(number));
     }
     let value: f64 = token
         .parse()
@@ -253,9 +255,9 @@ fn count(token: &str) -> Result<Count, String> {
         return Err(format!("{:?} is negative, too large or not a number", shortened(token)));
     }
     if value.fract() == 0.0 {
-        Ok(Count::Whole(value as u32))
+        Ok(Count::Integer(value as u32))
     } else {
-        Ok(Count::Part(value))
+        Ok(Count::Fractional(value))
     }
 }
 
@@ -268,44 +270,44 @@ mod tests {
     use super::*;
 
     /// Returns the unpacked counts and their summary.
-    fn counts_of(text: &str, counted_zeros: bool) -> Result<(Vec<u32>, Channels), BadCounts> {
+    fn counts_of(text: &str, counted_zeros: bool) -> Result<(Vec<u32>, ChannelSummary), BadCounts> {
         let mut words = Vec::new();
-        let read = channels(text, counted_zeros, Some(&mut words), 100)?;
-        let counts = PackedCounts::new(&words, counted_zeros, read.len).unpack();
-        assert_eq!(counts.len(), read.len);
-        Ok((counts, read))
+        let summary = parse_channels(text, counted_zeros, Some(&mut words), 100)?;
+        let counts = PackedCounts::new(&words, counted_zeros, summary.len).unpack();
+        assert_eq!(counts.len(), summary.len);
+        Ok((counts, summary))
     }
 
     #[test]
-    fn runs_of_zeros_are_expanded_also_across_lines() {
-        let (counts, read) = counts_of(" 0 2 5\n 0\n 3 7", true).unwrap();
+    fn expands_zero_runs_across_lines() {
+        let (counts, summary) = counts_of(" 0 2 5\n 0\n 3 7", true).unwrap();
         assert_eq!(counts, [0, 0, 5, 0, 0, 0, 7]);
-        assert_eq!((read.len, read.total, read.fractional), (7, 12, false));
+        assert_eq!((summary.len, summary.total, summary.fractional), (7, 12, false));
         let (plain, _) = counts_of("0 2 5", false).unwrap();
         assert_eq!(plain, [0, 2, 5]);
-        assert_eq!(channels(" 0 2 5\n 0\n 3 7", true, None, 100), Ok(read));
+        assert_eq!(parse_channels(" 0 2 5\n 0\n 3 7", true, None, 100), Ok(summary));
     }
 
     #[test]
-    fn short_long_and_odd_spellings_of_counts_are_read_alike() {
+    fn parses_all_number_formats() {
         let text = "0007\t123456789\r\n4294967295 1e3 +5 2. 4294967295.0\n000000000012";
-        let (counts, read) = counts_of(text, false).unwrap();
+        let (counts, summary) = counts_of(text, false).unwrap();
         assert_eq!(counts, [7, 123_456_789, u32::MAX, 1_000, 5, 2, u32::MAX, 12]);
-        assert_eq!(read.total, counts.iter().copied().map(u64::from).sum::<u64>());
+        assert_eq!(summary.total, counts.iter().copied().map(u64::from).sum::<u64>());
         for text in ["4294967296", "12x", "1\u{a0}2", "\u{663}", "1-", "--1"] {
             for padded in [
                 text.to_owned(),
                 format!("{text}          "),
                 format!("         {text} 1 2 3 4"),
             ] {
-                assert!(channels(&padded, false, None, 100).is_err(), "{padded}");
+                assert!(parse_channels(&padded, false, None, 100).is_err(), "{padded}");
             }
         }
-        assert_eq!(channels(" \n\t", true, None, 100).unwrap().len, 0);
+        assert_eq!(parse_channels(" \n\t", true, None, 100).unwrap().len, 0);
     }
 
     #[test]
-    fn counts_of_any_length_are_read_alike_wherever_a_text_ends() {
+    fn parses_every_digit_count_and_separator() {
         // The smallest and largest number of each length, combined with each separator.
         let numbers: Vec<u64> = (0..=9)
             .flat_map(|digits| [10_u64.pow(digits), 10_u64.pow(digits) - 1])
@@ -315,67 +317,69 @@ mod tests {
                 for space in [" ", "\n", "\t", "\r\n", "   "] {
                     let text = format!("{first}{space}{second:09}{space}{second}");
                     let (counts, _) = counts_of(&text, false).unwrap();
-                    let wanted = [*first, *second, *second].map(|number| number as u32);
-                    assert_eq!(counts, wanted, "{text:?}");
+                    let expected = [*first, *second, *second].map(|number| number as u32);
+                    assert_eq!(counts, expected, "{text:?}");
                 }
             }
         }
     }
 
     #[test]
-    fn a_fraction_that_rounds_to_nothing_is_one_channel_among_runs_too() {
-        let (counts, read) = counts_of("0 2 0.25 3 0.75 0 1", true).unwrap();
+    fn fraction_rounding_to_zero_counts_as_one_channel() {
+        let (counts, summary) = counts_of("0 2 0.25 3 0.75 0 1", true).unwrap();
         assert_eq!(counts, [0, 0, 0, 3, 1, 0]);
-        assert_eq!((read.len, read.total, read.fractional), (6, 4, true));
+        assert_eq!((summary.len, summary.total, summary.fractional), (6, 4, true));
     }
 
     #[test]
     fn fractional_counts_are_summed_before_rounding() {
-        let (counts, read) = counts_of("0.4 0.4 0.4 2.000", false).unwrap();
-        assert_eq!((read.total, read.fractional), (3, true));
+        let (counts, summary) = counts_of("0.4 0.4 0.4 2.000", false).unwrap();
+        assert_eq!((summary.total, summary.fractional), (3, true));
         assert_eq!(counts, [0, 0, 0, 2]);
     }
 
     #[test]
-    fn unreadable_counts_and_endless_runs_are_refused() {
+    fn rejects_invalid_counts_and_oversized_runs() {
         for text in ["1 x", "-1", "nan", "inf", "1e99", "0", "0 0", "0 1.5"] {
             assert!(
-                matches!(channels(text, true, None, 10), Err(BadCounts::Value(_))),
+                matches!(parse_channels(text, true, None, 10), Err(BadCounts::Value(_))),
                 "{text}"
             );
         }
-        assert_eq!(channels("0 11", true, None, 10), Err(BadCounts::TooMany));
-        assert_eq!(channels("0 4294967295", true, None, 10), Err(BadCounts::TooMany));
+        assert_eq!(parse_channels("0 11", true, None, 10), Err(BadCounts::TooMany));
+        assert_eq!(parse_channels("0 4294967295", true, None, 10), Err(BadCounts::TooMany));
     }
 
     /// Generates channel data with the irregular numbers and separators that devices produce.
-    fn spelled() -> impl Strategy<Value = String> {
+    fn channel_data() -> impl Strategy<Value = String> {
         let number = prop_oneof![
             6 => Just("0".to_owned()),
             12 => (0_u32..100).prop_map(|number| number.to_string()),
             3 => any::<u32>().prop_map(|number| number.to_string()),
             1 => (any::<u32>(), 1_usize..12).prop_map(|(number, width)| format!("{number:0width$}")),
         ];
-        let odd = prop_oneof![
+        let irregular = prop_oneof![
             60 => Just(None),
             1 => prop_oneof![Just("2.50"), Just("1e2"), Just("x"), Just("-1"), Just("\u{a0}"), Just("+7")].prop_map(Some),
         ];
         let space = prop_oneof![20 => Just(" "), 1 => Just("\n\t  "), 1 => Just("\r\n"), 1 => Just("\u{c}")];
-        collection::vec((number, odd, space), 0..120).prop_map(|tokens| {
-            let word = |(number, odd, space): (String, Option<&str>, &str)| odd.map_or(number, str::to_owned) + space;
+        collection::vec((number, irregular, space), 0..120).prop_map(|tokens| {
+            let word = |(number, irregular, space): (String, Option<&str>, &str)| {
+                irregular.map_or(number, str::to_owned) + space
+            };
             tokens.into_iter().map(word).collect()
         })
     }
 
     proptest! {
         #[test]
-        fn blocks_and_single_numbers_are_read_alike(text in spelled(), counted_zeros: bool, limit in prop_oneof![Just(50_usize), Just(1 << 40)]) {
+        fn fast_path_matches_slow_path(text in channel_data(), counted_zeros: bool, limit in prop_oneof![Just(50_usize), Just(1 << 40)]) {
             let (mut words, mut expected_words) = (Vec::new(), Vec::new());
-            let read = channels(&text, counted_zeros, Some(&mut words), limit);
+            let read = parse_channels(&text, counted_zeros, Some(&mut words), limit);
             let mut tally = Tally::new(counted_zeros);
-            let expected = thorough(&text, &mut tally, Some(&mut expected_words), limit).map(|()| Channels {
+            let expected = parse_slow(&text, &mut tally, Some(&mut expected_words), limit).map(|()| ChannelSummary {
                 len: tally.len,
-                total: tally.whole + tally.parts.round() as u64,
+                total: tally.integer_sum + tally.fractional_sum.round() as u64,
                 fractional: tally.fractional,
             });
             prop_assert_eq!(&read, &expected);

@@ -4,7 +4,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
 
 use super::CHANNELS_MAX;
-use super::calibration::{Placed, evaluate, numbers, points};
+use super::calibration::{ResolvedScale, evaluate, parse_numbers, points};
 use super::notes::Notes;
 use crate::xml::Element;
 
@@ -21,12 +21,12 @@ pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> Detect
             material: text.split(|c: char| !c.is_ascii_alphabetic()).find_map(material),
             fwhm_662_kev: quoted_fwhm(&text),
         };
-        completed(known, named)
+        merge(known, named)
     })
 }
 
 /// Returns `known` with its missing fields filled from `other`.
-pub(super) fn completed(known: DetectorDescription, other: DetectorDescription) -> DetectorDescription {
+pub(super) fn merge(known: DetectorDescription, other: DetectorDescription) -> DetectorDescription {
     DetectorDescription {
         material: known.material.or(other.material),
         fwhm_662_kev: known.fwhm_662_kev.or(other.fwhm_662_kev),
@@ -81,37 +81,37 @@ const TERMS_MAX: usize = 6;
 
 impl Resolution {
     /// Parses a 2012 `FWHMCalibration`.
-    pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
-        let mut list = |name| numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        let mut list = |name| parse_numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
         let pairs = list("EnergyValues").zip(list("FWHMValues"));
-        let read = pairs
+        let fwhm = pairs
             .filter(|(energies, widths)| energies.len() == widths.len())
             .and_then(|(energies, widths)| interpolated(energies.into_iter().zip(widths)));
-        or_reported(read.map(Self::Kev), notes)
+        report_if_none(fwhm.map(Self::Kev), notes)
     }
 
     /// Parses a 2006 `Calibration`. Returns `None` if it is unusable or its type is not `FWHM`.
-    pub(super) fn of_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         if !calibration.attribute("Type")?.eq_ignore_ascii_case("FWHM") {
             return None;
         }
-        let is = |name: &str, value: &str| {
+        let attribute_is = |name: &str, value: &str| {
             let found = calibration.attribute(name);
             found.is_some_and(|found| found.eq_ignore_ascii_case(value))
         };
-        let in_channels = is("FWHMUnits", "Channels");
-        let in_kev = !in_channels && !is("EnergyUnits", "eV") && !is("EnergyUnits", "MeV");
-        let read = match (polynomial(calibration, notes), calibration.child("ArrayXY")) {
+        let in_channels = attribute_is("FWHMUnits", "Channels");
+        let in_kev = !in_channels && !attribute_is("EnergyUnits", "eV") && !attribute_is("EnergyUnits", "MeV");
+        let resolution = match (polynomial(calibration, notes), calibration.child("ArrayXY")) {
             (Some(terms), _) if in_channels => Some(Self::Channels(terms)),
             (Some(terms), _) if in_kev => plausible(evaluate(&terms, REFERENCE_KEV)).map(Self::Kev),
             (None, Some(array)) if in_kev => interpolated(points(array)).map(Self::Kev),
             _ => None,
         };
-        or_reported(read, notes)
+        report_if_none(resolution, notes)
     }
 
     /// Returns the FWHM at 662 keV, in keV, for a spectrum with the given energy scale.
-    pub(super) fn fwhm_662_kev(&self, scale: &Placed, channels: usize, notes: &mut Notes) -> Option<f64> {
+    pub(super) fn fwhm_662_kev(&self, scale: &ResolvedScale, channels: usize, notes: &mut Notes) -> Option<f64> {
         let terms = match self {
             Self::Kev(fwhm) => return Some(*fwhm),
             Self::Channels(terms) => terms,
@@ -127,7 +127,7 @@ impl Resolution {
             }
             plausible(evaluate(terms, low as f64) * (scale.energy(low + 1)? - scale.energy(low)?))
         };
-        or_reported(from_channels(), notes)
+        report_if_none(from_channels(), notes)
     }
 }
 
@@ -137,7 +137,7 @@ fn polynomial(calibration: &Element<'_>, notes: &mut Notes) -> Option<[f64; TERM
     if !model.is_none_or(|model| model.eq_ignore_ascii_case("Polynomial")) {
         return None;
     }
-    let values = numbers(equation.text_at(&["Coefficients"])?, TERMS_MAX, "FWHM", notes)?;
+    let values = parse_numbers(equation.text_at(&["Coefficients"])?, TERMS_MAX, "FWHM", notes)?;
     Some(std::array::from_fn(|power| values.get(power).copied().unwrap_or(0.0)))
 }
 
@@ -156,13 +156,13 @@ fn interpolated(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
     plausible(fwhm * libm::pow(REFERENCE_KEV / energy, exponent))
 }
 
-fn or_reported<T>(read: Option<T>, notes: &mut Notes) -> Option<T> {
-    if read.is_none() {
+fn report_if_none<T>(value: Option<T>, notes: &mut Notes) -> Option<T> {
+    if value.is_none() {
         notes.add(FindingCode::ElementUnused, "FWHM", || {
             "the resolution calibration gives no usable width at 662 keV".to_owned()
         });
     }
-    read
+    value
 }
 
 #[cfg(test)]
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn materials_are_recognised_in_codes_and_descriptions() {
-        for (text, wanted) in [
+        for (text, expected) in [
             ("PVT", Some(DetectorMaterial::Pvt)),
             ("Plastic scintillator panel", Some(DetectorMaterial::Pvt)),
             ("2x4x16 NaI(Tl) in a plastic housing", Some(DetectorMaterial::NaI)),
@@ -182,7 +182,7 @@ mod tests {
             ("Container scanner", None),
             ("BGO", None),
         ] {
-            assert_eq!(from_texts([text]).material, wanted, "{text}");
+            assert_eq!(from_texts([text]).material, expected, "{text}");
         }
     }
 

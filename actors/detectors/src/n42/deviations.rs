@@ -5,7 +5,7 @@
 
 use portcullis_domain::finding::FindingCode;
 
-use super::calibration::numbers;
+use super::calibration::parse_numbers;
 use super::notes::Notes;
 use crate::xml::Element;
 
@@ -19,8 +19,9 @@ pub(super) struct Deviations(Vec<(f64, f64)>);
 impl Deviations {
     /// Parses a 2006 `NonlinearityCorrection`. Returns `None` if all offsets are zero or the pairs are invalid. Invalid
     /// pairs also produce a finding.
-    pub(super) fn of_2006(correction: &Element<'_>, notes: &mut Notes) -> Option<Self> {
-        let pair = |deviation: &Element<'_>| match numbers(&deviation.text, 2, correction.name, notes)?.as_slice() {
+    pub(super) fn parse_2006(correction: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+        let pair = |deviation: &Element<'_>| match parse_numbers(&deviation.text, 2, correction.name, notes)?.as_slice()
+        {
             [energy, offset] => Some((*energy, *offset)),
             _ => None,
         };
@@ -29,12 +30,12 @@ impl Deviations {
     }
 
     /// Like `parse_2006`, for a 2012 `EnergyCalibration`.
-    pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
+    pub(super) fn parse_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         const FIELD: &str = "EnergyDeviationValues";
-        let offsets = numbers(calibration.text_at(&[FIELD])?, PAIRS_MAX, FIELD, notes)?;
+        let offsets = parse_numbers(calibration.text_at(&[FIELD])?, PAIRS_MAX, FIELD, notes)?;
         let energies = calibration.text_at(&["EnergyValues"]);
         let pairs = energies
-            .and_then(|text| numbers(text, PAIRS_MAX, FIELD, notes))
+            .and_then(|text| parse_numbers(text, PAIRS_MAX, FIELD, notes))
             .filter(|energies| energies.len() == offsets.len())
             .map(|energies| energies.into_iter().zip(offsets).collect());
         Self::checked(pairs, FIELD, notes)
@@ -47,13 +48,13 @@ impl Deviations {
         {
             return None;
         }
-        let read = pairs.filter(|pairs| pairs.len() <= PAIRS_MAX).and_then(Self::new);
-        if read.is_none() {
+        let deviations = pairs.filter(|pairs| pairs.len() <= PAIRS_MAX).and_then(Self::new);
+        if deviations.is_none() {
             notes.add(FindingCode::CalibrationOdd, field, || {
                 "the deviation pairs are incomplete or contradict each other; they were not applied".to_owned()
             });
         }
-        read
+        deviations
     }
 
     /// Returns `None` unless the corrected energy strictly increases with the uncorrected energy.
@@ -88,21 +89,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pair_names_the_true_energy_and_its_offset() {
+    fn pairs_map_measured_energy_to_true_energy() {
         let deviations = Deviations::new(vec![(660.0, -40.0), (60.0, -20.0)]).unwrap();
-        for (read, wanted) in [
+        for (measured, expected) in [
             (0.0, 0.0),
             (80.0, 60.0),
             (390.0, 360.0),
             (700.0, 660.0),
             (2_040.0, 2_000.0),
         ] {
-            assert!((deviations.corrected(read) - wanted).abs() < 1e-9, "{read}");
+            assert!((deviations.corrected(measured) - expected).abs() < 1e-9, "{measured}");
         }
     }
 
     #[test]
-    fn pairs_that_fold_the_scale_back_are_refused() {
+    fn rejects_non_monotonic_pairs() {
         assert_eq!(Deviations::new(vec![(60.0, -50.0), (70.0, 0.0)]), None);
     }
 }

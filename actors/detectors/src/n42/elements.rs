@@ -3,7 +3,7 @@
 use portcullis_domain::finding::FindingCode;
 
 use super::notes::Notes;
-use super::{N42Error, place, values};
+use super::{N42Error, location_of, values};
 use crate::xml::Element;
 
 /// Parses a duration, in microseconds, from the child with one of `names`. An empty element counts as missing.
@@ -14,18 +14,18 @@ pub(super) fn duration(element: &Element<'_>, names: &[&str], notes: &mut Notes)
     if found.trimmed().is_empty() {
         return Ok(None);
     }
-    let read = values::duration(found.trimmed()).map_err(|why| N42Error::Value {
+    let parsed = values::duration(found.trimmed()).map_err(|why| N42Error::Value {
         element: found.name.to_owned(),
-        place: place(found, element.name),
+        place: location_of(found, element.name),
         why,
     })?;
-    if !read.proper {
+    if !parsed.is_standard {
         notes.add(FindingCode::ValueSpelling, found.name, || {
             let written = values::shortened(found.trimmed());
-            format!("{written:?} was read as {} s", read.us as f64 / 1e6)
+            format!("{written:?} was read as {} s", parsed.us as f64 / 1e6)
         });
     }
-    Ok(Some(read.us))
+    Ok(Some(parsed.us))
 }
 
 /// Real and live time inherited from the elements that enclose the counts.
@@ -33,15 +33,15 @@ pub(super) fn duration(element: &Element<'_>, names: &[&str], notes: &mut Notes)
 /// A parse error is deferred, and is fatal only for counts without a time of their own. Markers, which have no counts,
 /// are unaffected.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Around {
+pub(super) struct InheritedTimes {
     pub(super) real_us: Option<u64>,
     pub(super) live_us: Option<u64>,
-    unreadable: Option<Box<N42Error>>,
+    deferred_error: Option<Box<N42Error>>,
 }
 
-impl Around {
+impl InheritedTimes {
     /// Reads the times of an enclosing element. They override those from outer elements.
-    pub(super) fn take(&mut self, element: &Element<'_>, real: &[&str], live: &[&str], notes: &mut Notes) {
+    pub(super) fn update(&mut self, element: &Element<'_>, real: &[&str], live: &[&str], notes: &mut Notes) {
         for (names, time) in [(real, &mut self.real_us), (live, &mut self.live_us)] {
             match duration(element, names, notes) {
                 Ok(None) => {}
@@ -51,7 +51,7 @@ impl Around {
                         notes.add(FindingCode::ValueUnreadable, element, || why.clone());
                     }
                     *time = None;
-                    self.unreadable = Some(Box::new(error));
+                    self.deferred_error = Some(Box::new(error));
                 }
             }
         }
@@ -71,9 +71,9 @@ impl Around {
                 notes.add(FindingCode::ValueUnreadable, &element, || why);
                 None
             }
-            read => read?,
+            result => result?,
         };
-        match &self.unreadable {
+        match &self.deferred_error {
             Some(error) if live_us.is_none() && real_us.is_none() => Err(N42Error::clone(error)),
             _ => Ok((real_us, live_us)),
         }
@@ -95,8 +95,8 @@ pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Note
             });
             None
         }
-        Err(why) => {
-            notes.add(FindingCode::ValueUnreadable, found.name, || why);
+        Err(reason) => {
+            notes.add(FindingCode::ValueUnreadable, found.name, || reason);
             None
         }
     }
@@ -111,11 +111,16 @@ pub(super) fn local_start_time(element: &Element<'_>, names: &[&str]) -> Option<
 
 /// Returns whether `data` uses `CountedZeroes` compression. Also accepts the other edition's attribute name, with a
 /// finding.
-pub(super) fn compression(data: &Element<'_>, own: &str, other: &str, notes: &mut Notes) -> Result<bool, N42Error> {
-    let value = data.attribute(own).or_else(|| {
-        let value = data.attribute(other)?;
-        notes.add(FindingCode::AttributeSpelling, other, || {
-            format!("the attribute is called {own} in this edition")
+pub(super) fn compression(
+    data: &Element<'_>,
+    attribute_name: &str,
+    fallback_name: &str,
+    notes: &mut Notes,
+) -> Result<bool, N42Error> {
+    let value = data.attribute(attribute_name).or_else(|| {
+        let value = data.attribute(fallback_name)?;
+        notes.add(FindingCode::AttributeSpelling, fallback_name, || {
+            format!("the attribute is called {attribute_name} in this edition")
         });
         Some(value)
     });
@@ -128,14 +133,14 @@ pub(super) fn compression(data: &Element<'_>, own: &str, other: &str, notes: &mu
                 .iter()
                 .any(|known| value.eq_ignore_ascii_case(known)) =>
         {
-            notes.add(FindingCode::AttributeSpelling, own, || {
+            notes.add(FindingCode::AttributeSpelling, attribute_name, || {
                 format!("{value} for CountedZeroes")
             });
             Ok(true)
         }
         Some(unknown) => Err(N42Error::Value {
             element: data.name.to_owned(),
-            place: place(data, "Spectrum"),
+            place: location_of(data, "Spectrum"),
             why: format!(
                 "compression {:?} is neither CountedZeroes nor None",
                 unknown.chars().take(40).collect::<String>()

@@ -13,11 +13,13 @@ use portcullis_domain::reading::DetectorDescription;
 use super::calibration::Scale;
 use super::description::{self, Resolution};
 use super::deviations::Deviations;
-use super::elements::{Around, compression, flag_value, local_start_time, start_time};
+use super::elements::{InheritedTimes, compression, flag_value, local_start_time, start_time};
 use super::notes::Notes;
-use super::samples::{Interval, Key, Samples, Share, channel_text};
+use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
 use super::windows::Windows;
-use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, place, values, windows};
+use super::{
+    DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, location_of, values, windows,
+};
 use crate::xml::Element;
 
 /// Elements that contain a count without a spectrum. Their structure varies between devices.
@@ -37,18 +39,18 @@ const COUNT_VALUES: [&str; 6] = [
     "GammaCounts",
 ];
 /// Element names for real and live time. The second in each list is the 2012 name.
-pub(super) const REAL: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
-pub(super) const LIVE: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
+pub(super) const REAL_TIME_NAMES: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
+pub(super) const LIVE_TIME_NAMES: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
 
 /// Values inherited from enclosing elements.
 #[derive(Debug, Clone)]
 struct Context {
     position: usize,
-    number: Option<u32>,
+    sample_number: Option<u32>,
     start_ms: Option<i64>,
     local_start_ms: Option<i64>,
-    own_start: bool,
-    around: Around,
+    has_own_start: bool,
+    inherited_times: InheritedTimes,
     occupied: Option<bool>,
     detector: String,
     kind: Option<DetectorKind>,
@@ -59,7 +61,7 @@ struct Context {
 #[derive(Default)]
 struct Scales<'e> {
     by_id: BTreeMap<&'e str, Rc<Scale>>,
-    of_detector: BTreeMap<String, Rc<Scale>>,
+    by_detector: BTreeMap<String, Rc<Scale>>,
     resolutions: BTreeMap<&'e str, Resolution>,
     /// Non-linearity corrections by detector name. The empty name applies to all detectors.
     deviations: BTreeMap<&'e str, Option<Rc<Deviations>>>,
@@ -67,21 +69,21 @@ struct Scales<'e> {
 
 impl<'e> Scales<'e> {
     /// Collects the `NonlinearityCorrection`s of an element and its `InstrumentInformation`. They apply until replaced.
-    fn take_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut Notes) {
-        for holder in element.children("InstrumentInformation").chain([element]) {
-            for correction in holder.children("NonlinearityCorrection") {
+    fn collect_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut Notes) {
+        for parent in element.children("InstrumentInformation").chain([element]) {
+            for correction in parent.children("NonlinearityCorrection") {
                 let detector = correction.attribute("Detector").unwrap_or(detector);
                 self.deviations
-                    .insert(detector, Deviations::of_2006(correction, notes).map(Rc::new));
+                    .insert(detector, Deviations::parse_2006(correction, notes).map(Rc::new));
             }
         }
     }
 
     /// Applies the spectrum's non-linearity correction to `scale`, falling back to the detector's.
     fn corrected(&self, scale: Rc<Scale>, spectrum: &Element<'_>, detector: &str, notes: &mut Notes) -> Rc<Scale> {
-        let mut holders = spectrum.children("Calibration").chain([spectrum]);
-        let deviations = match holders.find_map(|holder| holder.child("NonlinearityCorrection")) {
-            Some(own) => Deviations::of_2006(own, notes).map(Rc::new),
+        let mut parents = spectrum.children("Calibration").chain([spectrum]);
+        let deviations = match parents.find_map(|parent| parent.child("NonlinearityCorrection")) {
+            Some(own) => Deviations::parse_2006(own, notes).map(Rc::new),
             None => self
                 .deviations
                 .get(detector)
@@ -99,7 +101,7 @@ impl<'e> Scales<'e> {
     fn resolution(&self, spectrum: &Element<'_>, notes: &mut Notes) -> Option<Resolution> {
         let own = spectrum
             .children("Calibration")
-            .find_map(|own| Resolution::of_2006(own, notes));
+            .find_map(|own| Resolution::parse_2006(own, notes));
         let mut references = spectrum
             .attribute("CalibrationIDs")
             .unwrap_or_default()
@@ -113,40 +115,40 @@ impl<'e> Scales<'e> {
 pub(super) fn read<'e>(
     roots: &[&'e Element<'_>],
     records: &[&'e Element<'_>],
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
 ) -> Result<Instrument, N42Error> {
     let mut scales = Scales::default();
-    let everything = || roots.iter().flat_map(|root| root.all());
-    let shared = everything().filter(|element| element.name == "Calibration");
+    let all_elements = || roots.iter().flat_map(|root| root.all());
+    let shared = all_elements().filter(|element| element.name == "Calibration");
     for calibration in shared {
         if let Some(id) = calibration.attribute("ID")
             && !scales.by_id.contains_key(id)
-            && let Some(scale) = Scale::of_2006(calibration, notes)
+            && let Some(scale) = Scale::parse_2006(calibration, notes)
         {
             scales.by_id.insert(id, Rc::new(scale));
         }
         if let Some(id) = calibration.attribute("ID")
-            && let Some(resolution) = Resolution::of_2006(calibration, notes)
+            && let Some(resolution) = Resolution::parse_2006(calibration, notes)
         {
             scales.resolutions.entry(id).or_insert(resolution);
         }
     }
     for root in roots {
-        scales.take_deviations(root, "", notes);
+        scales.collect_deviations(root, "", notes);
     }
     let mut instrument: Option<Instrument> = None;
     let mut position = 0;
     for record in records {
         if !roots.iter().any(|root| std::ptr::eq(*root, *record)) {
-            scales.take_deviations(record, "", notes);
+            scales.collect_deviations(record, "", notes);
         }
         // Some devices describe the instrument once for all measurements.
-        let of_record = record.child("InstrumentInformation").into_iter();
-        let of_measurements = record
+        let record_info = record.child("InstrumentInformation").into_iter();
+        let measurement_info = record
             .children("Measurement")
-            .filter_map(|one| one.child("InstrumentInformation"));
-        for information in of_record.chain(of_measurements) {
+            .filter_map(|child| child.child("InstrumentInformation"));
+        for information in record_info.chain(measurement_info) {
             let found = read_instrument(information);
             declare_detectors(information, samples)?;
             match &instrument {
@@ -161,22 +163,22 @@ pub(super) fn read<'e>(
         }
         for measurement in record.children("Measurement") {
             position += 1;
-            let above = Context {
+            let outer = Context {
                 position,
-                number: None,
+                sample_number: None,
                 start_ms: None,
                 local_start_ms: None,
-                own_start: false,
-                around: Around::default(),
+                has_own_start: false,
+                inherited_times: InheritedTimes::default(),
                 occupied: None,
                 detector: String::new(),
                 kind: None,
                 description: DetectorDescription::default(),
             };
-            let mut here = context(measurement, &above, notes);
+            let mut ctx = context(measurement, &outer, notes);
             // The start time of a whole measurement is not the start time of each interval.
-            here.own_start = false;
-            walk(measurement, &here, &mut position, &mut scales, samples, notes)?;
+            ctx.has_own_start = false;
+            walk(measurement, &ctx, &mut position, &mut scales, samples, notes)?;
         }
     }
     let mut corrected = scales.deviations.keys();
@@ -190,7 +192,7 @@ pub(super) fn read<'e>(
     }
     if instrument.is_none() {
         // In event documents, the instrument information is outside the record.
-        let outside = everything().find(|element| element.name == "InstrumentInformation");
+        let outside = all_elements().find(|element| element.name == "InstrumentInformation");
         instrument = outside.map(read_instrument);
     }
     if instrument.is_none() {
@@ -214,7 +216,7 @@ fn read_instrument(information: &Element<'_>) -> Instrument {
     }
 }
 
-fn declare_detectors(information: &Element<'_>, samples: &mut Samples<'_>) -> Result<(), N42Error> {
+fn declare_detectors(information: &Element<'_>, samples: &mut SampleCollector<'_>) -> Result<(), N42Error> {
     for status in information.children("DetectorStatus") {
         if let Some(name) = status.attribute("Detector").or_else(|| status.attribute("Sensor")) {
             let kind = DetectorKind::Other;
@@ -234,24 +236,24 @@ fn declare_detectors(information: &Element<'_>, samples: &mut Samples<'_>) -> Re
 /// Recursively parses the children of `element`, whose context is `ctx`.
 fn walk<'e>(
     element: &'e Element<'_>,
-    here: &Context,
+    ctx: &Context,
     position: &mut usize,
     scales: &mut Scales<'e>,
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
 ) -> Result<(), N42Error> {
-    scales.take_deviations(element, element.attribute("Detector").unwrap_or_default(), notes);
+    scales.collect_deviations(element, element.attribute("Detector").unwrap_or_default(), notes);
     for child in &element.children {
         match child.name {
-            "Spectrum" => spectrum(child, &context(child, here, notes), scales, samples, notes)?,
+            "Spectrum" => read_spectrum(child, &context(child, ctx, notes), scales, samples, notes)?,
             "DetectorData" => {
                 // Each `DetectorData` is a separate interval, unless sample numbers group them differently.
                 *position += 1;
-                let above = Context {
+                let outer = Context {
                     position: *position,
-                    ..here.clone()
+                    ..ctx.clone()
                 };
-                let inner = context(child, &above, notes);
+                let inner = context(child, &outer, notes);
                 walk(child, &inner, position, scales, samples, notes)?;
             }
             "InstrumentInformation"
@@ -259,10 +261,12 @@ fn walk<'e>(
             | "AnalysisResults"
             | "Calibration"
             | "NonlinearityCorrection" => {}
-            name if GROSS_COUNTS.contains(&name) => gross_counts(child, &context(child, here, notes), samples, notes)?,
+            name if GROSS_COUNTS.contains(&name) => {
+                read_gross_counts(child, &context(child, ctx, notes), samples, notes)?
+            }
             _ if child.children.is_empty() => {}
             _ => {
-                let inner = context(child, here, notes);
+                let inner = context(child, ctx, notes);
                 walk(child, &inner, position, scales, samples, notes)?;
             }
         }
@@ -271,25 +275,25 @@ fn walk<'e>(
 }
 
 /// Returns the context inside `element`, whose own values override those of `outer`.
-fn context(element: &Element<'_>, above: &Context, notes: &mut Notes) -> Context {
-    let mut here = above.clone();
+fn context(element: &Element<'_>, outer: &Context, notes: &mut Notes) -> Context {
+    let mut ctx = outer.clone();
     if let Some(name) = detector_name(element, notes) {
-        here.detector = name.to_owned();
+        ctx.detector = name.to_owned();
     }
-    if let Some(kind) = element.attribute("DetectorType").and_then(kind) {
-        here.kind = Some(kind);
+    if let Some(kind) = element.attribute("DetectorType").and_then(parse_kind) {
+        ctx.kind = Some(kind);
     }
     let types = element
         .text_at(&["DetectorType"])
         .into_iter()
         .chain(element.attribute("DetectorType"));
-    here.description = description::completed(description::from_texts(types), above.description);
+    ctx.description = description::merge(description::from_texts(types), outer.description);
     if let Some(number) = element
         .attribute("SampleNumber")
         .or_else(|| element.attribute("Number"))
     {
         match number.parse() {
-            Ok(number) => here.number = Some(number),
+            Ok(number) => ctx.sample_number = Some(number),
             Err(_) => notes.add(FindingCode::ValueUnreadable, "SampleNumber", || {
                 format!(
                     "{:?} is not a sample number; the position was used",
@@ -298,23 +302,23 @@ fn context(element: &Element<'_>, above: &Context, notes: &mut Notes) -> Context
             }),
         }
     }
-    here.local_start_ms = local_start_time(element, &["StartTime", "StartDateTime"]).or(here.local_start_ms);
+    ctx.local_start_ms = local_start_time(element, &["StartTime", "StartDateTime"]).or(ctx.local_start_ms);
     if let Some(start) = start_time(element, &["StartTime", "StartDateTime"], notes) {
-        here.start_ms = Some(start);
-        here.own_start = true;
+        ctx.start_ms = Some(start);
+        ctx.has_own_start = true;
     }
-    here.around.take(element, &["SampleRealTime"], &[], notes);
+    ctx.inherited_times.update(element, &["SampleRealTime"], &[], notes);
     if let Some(flag) = element.text_at(&["Occupied"]) {
-        here.occupied = flag_value(flag, "Occupied", notes);
+        ctx.occupied = flag_value(flag, "Occupied", notes);
     }
-    here
+    ctx
 }
 
-fn spectrum<'e>(
+fn read_spectrum<'e>(
     element: &'e Element<'_>,
-    here: &Context,
+    ctx: &Context,
     scales: &mut Scales<'e>,
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
 ) -> Result<(), N42Error> {
     let Some(data) = element
@@ -324,61 +328,63 @@ fn spectrum<'e>(
         notes.add(FindingCode::ElementMissing, "ChannelData", || {
             format!(
                 "a spectrum of detector {:?} has no channel data and was ignored",
-                here.detector
+                ctx.detector
             )
         });
         return Ok(());
     };
     let detector_type = element.text_at(&["DetectorType"]);
-    if detector_type.is_some_and(|name| has(name, "GMTube") || has(name, "Geiger")) {
+    if detector_type.is_some_and(|name| contains_ignore_case(name, "GMTube") || contains_ignore_case(name, "Geiger")) {
         notes.add(FindingCode::ValueUnreadable, "DetectorType", || {
             format!(
                 "detector {:?} is a Geiger tube, which measures dose; it was ignored",
-                here.detector
+                ctx.detector
             )
         });
         return Ok(());
     }
     let kind = detector_type
-        .and_then(kind)
-        .or(here.kind.filter(|kind| *kind != DetectorKind::Other))
-        .or_else(|| has(&here.detector, "neutron").then_some(DetectorKind::Neutron))
+        .and_then(parse_kind)
+        .or(ctx.kind.filter(|kind| *kind != DetectorKind::Other))
+        .or_else(|| contains_ignore_case(&ctx.detector, "neutron").then_some(DetectorKind::Neutron))
         .unwrap_or(DetectorKind::Gamma);
     let counted_zeros = compression(data, "Compression", "compressionCode", notes)?;
-    let (scale, on_scales) = match kind {
-        DetectorKind::Gamma => scale_of(element, &here.detector, scales, notes),
+    let (scale, scale_count) = match kind {
+        DetectorKind::Gamma => scale_of(element, &ctx.detector, scales, notes),
         _ => (None, 1),
     };
-    let scale = scale.map(|scale| scales.corrected(scale, element, &here.detector, notes));
-    let read = samples.spectrum(data, counted_zeros, scale.as_deref(), on_scales, &here.detector, notes)?;
-    let (real, live) = here.around.times(element, &REAL, &LIVE, notes)?;
-    let gamma = kind == DetectorKind::Gamma;
-    let resolution = scales.resolution(element, notes).filter(|_| gamma);
+    let scale = scale.map(|scale| scales.corrected(scale, element, &ctx.detector, notes));
+    let parsed = samples.parse_spectrum(data, counted_zeros, scale.as_deref(), scale_count, &ctx.detector, notes)?;
+    let (real, live) = ctx
+        .inherited_times
+        .times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+    let is_gamma = kind == DetectorKind::Gamma;
+    let resolution = scales.resolution(element, notes).filter(|_| is_gamma);
     let calibrated = DetectorDescription {
         material: None,
-        fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&read.scale, read.channels, notes)),
+        fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&parsed.scale, parsed.channels, notes)),
     };
-    let share = Share {
+    let share = DetectorEntry {
         sample: DetectorSample {
-            detector: here.detector.clone(),
+            detector: ctx.detector.clone(),
             kind,
             real_time_us: real,
             live_time_us: live,
-            counts: read.counts,
-            spectrum: read.spectrum.filter(|_| gamma),
+            counts: parsed.counts,
+            spectrum: parsed.spectrum.filter(|_| is_gamma),
             windows: Vec::new(),
-            description: description::completed(calibrated, here.description),
+            description: description::merge(calibrated, ctx.description),
         },
         gross: None,
-        channels_text: if gamma { channel_text(data) } else { "" },
-        channels: if gamma { read.channels } else { 0 },
-        range_kev: read.range_kev,
+        channels_text: if is_gamma { channel_text(data) } else { "" },
+        channels: if is_gamma { parsed.channels } else { 0 },
+        range_kev: parsed.range_kev,
         start_ms: None,
     };
     let description = detector_type
-        .filter(|name| self::kind(name).is_none())
+        .filter(|name| self::parse_kind(name).is_none())
         .map(str::to_owned);
-    let interval = interval(element, here, notes);
+    let interval = interval(element, ctx, notes);
     samples.add(element, interval, share, description, notes)
 }
 
@@ -392,13 +398,13 @@ fn scale_of<'e>(
     notes: &mut Notes,
 ) -> (Option<Rc<Scale>>, usize) {
     let own = spectrum.children("Calibration").find_map(|calibration| {
-        let scale = Scale::of_2006(calibration, notes)?;
+        let scale = Scale::parse_2006(calibration, notes)?;
         let sets = calibration
             .child("Equation")
             .map_or(1, |equation| equation.children("Coefficients").count());
         // With several coefficient sets, `SpectrumSize` is the size of each concatenated part.
-        let several = sets > 1 && spectrum.child("SpectrumSize").is_some();
-        Some((Rc::new(scale), if several { sets } else { 1 }))
+        let is_concatenated = sets > 1 && spectrum.child("SpectrumSize").is_some();
+        Some((Rc::new(scale), if is_concatenated { sets } else { 1 }))
     });
     let mut references = spectrum
         .attribute("CalibrationIDs")
@@ -411,7 +417,7 @@ fn scale_of<'e>(
     };
     let found = own.or_else(referred).or_else(|| {
         let only = scales.by_id.values().next().filter(|_| scales.by_id.len() == 1);
-        let found = scales.of_detector.get(detector).or(only)?;
+        let found = scales.by_detector.get(detector).or(only)?;
         notes.add(FindingCode::CalibrationOdd, "Calibration", || {
             "a spectrum has no energy calibration; that of other spectra was used".to_owned()
         });
@@ -423,26 +429,26 @@ fn scale_of<'e>(
         });
         return (None, 1);
     };
-    match scales.of_detector.get_mut(detector) {
+    match scales.by_detector.get_mut(detector) {
         Some(last) => *last = Rc::clone(&scale),
-        None => _ = scales.of_detector.insert(detector.to_owned(), Rc::clone(&scale)),
+        None => _ = scales.by_detector.insert(detector.to_owned(), Rc::clone(&scale)),
     }
     (Some(scale), sets)
 }
 
-fn gross_counts(
+fn read_gross_counts(
     element: &Element<'_>,
-    here: &Context,
-    samples: &mut Samples<'_>,
+    ctx: &Context,
+    samples: &mut SampleCollector<'_>,
     notes: &mut Notes,
 ) -> Result<(), N42Error> {
     let kind = element
         .text_at(&["DetectorType"])
-        .and_then(kind)
-        .or(here.kind)
-        .or_else(|| samples.kind_of(&here.detector))
-        .or_else(|| has(&here.detector, "neutron").then_some(DetectorKind::Neutron))
-        .or(here.description.material.map(|_| DetectorKind::Gamma))
+        .and_then(parse_kind)
+        .or(ctx.kind)
+        .or_else(|| samples.kind_of(&ctx.detector))
+        .or_else(|| contains_ignore_case(&ctx.detector, "neutron").then_some(DetectorKind::Neutron))
+        .or(ctx.description.material.map(|_| DetectorKind::Gamma))
         .unwrap_or(DetectorKind::Other);
     let value = count_element(element);
     // Use a bare rate only for neutrons. Dose rates are common but irrelevant here, and a gamma rate duplicates its
@@ -458,22 +464,26 @@ fn gross_counts(
         }
         return Ok(());
     }
-    let holder = value.map_or(element, |value| holder(element, value));
-    let (real, live) = here.around.times(holder, &REAL, &LIVE, notes)?;
-    let time = live.or(real).or(here.around.real_us);
-    let ranges = value.into_iter().chain([holder, element]).find_map(Windows::of_2006);
+    let parent = value.map_or(element, |value| timing_parent(element, value));
+    let (real, live) = ctx
+        .inherited_times
+        .times(parent, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+    let time = live.or(real).or(ctx.inherited_times.real_us);
+    let ranges = value.into_iter().chain([parent, element]).find_map(Windows::parse_2006);
     let ranges = ranges.as_ref().map(Option::as_ref);
     let counts = match (value, rate) {
-        (Some(value), _) => windows::counts(&value.text, kind, ranges, time, notes).map_err(|why| N42Error::Value {
-            element: value.name.to_owned(),
-            place: place(value, element.name),
-            why,
-        })?,
+        (Some(value), _) => {
+            windows::parse_counts(&value.text, kind, ranges, time, notes).map_err(|why| N42Error::Value {
+                element: value.name.to_owned(),
+                place: location_of(value, element.name),
+                why,
+            })?
+        }
         (None, rate) => {
             let rate = rate
                 .unwrap_or_default()
                 .trim_end_matches(|c: char| c.is_ascii_alphabetic());
-            match windows::counts(&format!("{rate} cps"), kind, None, time, notes) {
+            match windows::parse_counts(&format!("{rate} cps"), kind, None, time, notes) {
                 Ok(counts) => counts,
                 Err(why) => {
                     notes.add(FindingCode::ValueUnreadable, "CountRate", || why);
@@ -486,13 +496,13 @@ fn gross_counts(
         notes.add(FindingCode::ElementMissing, "DetectorType", || {
             format!(
                 "the type of detector {:?} is not stated; its counts were ignored",
-                here.detector
+                ctx.detector
             )
         });
     }
-    let mut share = Share::gross(here.detector.clone(), kind, (real, live), counts);
-    share.sample.description = here.description;
-    let interval = interval(element, here, notes);
+    let mut share = DetectorEntry::gross(ctx.detector.clone(), kind, (real, live), counts);
+    share.sample.description = ctx.description;
+    let interval = interval(element, ctx, notes);
     samples.add(element, interval, share, None, notes)
 }
 
@@ -503,12 +513,12 @@ fn count_element<'e, 'a>(element: &'e Element<'a>) -> Option<&'e Element<'a>> {
         .iter()
         .filter(|child| COUNT_VALUES.contains(&child.name) || GROSS_COUNTS.contains(&child.name))
         .find_map(count_element);
-    let own = element.children.is_empty() && !element.trimmed().is_empty();
-    inner.or(own.then_some(element))
+    let has_value = element.children.is_empty() && !element.trimmed().is_empty();
+    inner.or(has_value.then_some(element))
 }
 
 /// Returns the element whose times apply to `value`: the child of `element` that contains it, or else `element`.
-fn holder<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e Element<'a> {
+fn timing_parent<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e Element<'a> {
     element
         .children
         .iter()
@@ -516,17 +526,19 @@ fn holder<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e Element<
         .unwrap_or(element)
 }
 
-fn interval(element: &Element<'_>, here: &Context, notes: &mut Notes) -> Interval {
+fn interval(element: &Element<'_>, ctx: &Context, notes: &mut Notes) -> Interval {
     Interval {
-        key: here.number.map_or(Key::Position(here.position), Key::Number),
-        position: here.position,
+        key: ctx
+            .sample_number
+            .map_or(IntervalKey::Position(ctx.position), IntervalKey::Number),
+        position: ctx.position,
         class: class(element, notes),
-        start_ms: here.start_ms,
-        local_start_ms: here.local_start_ms,
-        own_start: here.own_start,
-        real_time_us: here.around.real_us,
-        occupied: here.occupied,
-        certain: false,
+        start_ms: ctx.start_ms,
+        local_start_ms: ctx.local_start_ms,
+        has_own_start: ctx.has_own_start,
+        real_time_us: ctx.inherited_times.real_us,
+        occupied: ctx.occupied,
+        key_is_unique: false,
     }
 }
 
@@ -573,13 +585,13 @@ fn detector_name<'e>(element: &'e Element<'_>, notes: &mut Notes) -> Option<&'e 
 
 /// Returns the kind of radiation in a detector type, or `None` if the type only describes the hardware, such as
 /// `HPGe 50%`.
-fn kind(text: &str) -> Option<DetectorKind> {
-    if has(text, "neutron") {
+fn parse_kind(text: &str) -> Option<DetectorKind> {
+    if contains_ignore_case(text, "neutron") {
         return Some(DetectorKind::Neutron);
     }
-    has(text, "gamma").then_some(DetectorKind::Gamma)
+    contains_ignore_case(text, "gamma").then_some(DetectorKind::Gamma)
 }
 
-fn has(text: &str, word: &str) -> bool {
+fn contains_ignore_case(text: &str, word: &str) -> bool {
     text.to_ascii_lowercase().contains(&word.to_ascii_lowercase())
 }

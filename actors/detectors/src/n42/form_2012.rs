@@ -8,16 +8,18 @@ use portcullis_domain::reading::DetectorDescription;
 
 use super::calibration::Scale;
 use super::description::{self, Resolution};
-use super::elements::{Around, compression, flag_value, local_start_time, start_time};
+use super::elements::{InheritedTimes, compression, flag_value, local_start_time, start_time};
 use super::notes::Notes;
-use super::samples::{Interval, Key, Samples, Share, channel_text};
+use super::samples::{DetectorEntry, Interval, IntervalKey, SampleCollector, channel_text};
 use super::windows::Windows;
-use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, once, place, values};
+use super::{
+    DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, dedup, location_of, values,
+};
 use crate::xml::Element;
 
 /// Element names for real time and live time. The second name of each pair is the 2006 spelling.
-pub(super) const REAL: [&str; 2] = ["RealTimeDuration", "RealTime"];
-pub(super) const LIVE: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
+pub(super) const REAL_TIME_NAMES: [&str; 2] = ["RealTimeDuration", "RealTime"];
+pub(super) const LIVE_TIME_NAMES: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 
 /// Definitions that measurements refer to, keyed by id.
 struct References<'e> {
@@ -25,13 +27,13 @@ struct References<'e> {
     resolutions: BTreeMap<&'e str, Resolution>,
     windows: BTreeMap<&'e str, Windows>,
     /// Detectors that report gamma rays as spectra and neutrons as gross counts.
-    both: BTreeSet<&'e str>,
+    dual_mode_detectors: BTreeSet<&'e str>,
 }
 
 /// Parses `records` as a single record, because a device may write one per interval.
 pub(super) fn read<'e>(
     records: &[&'e Element<'_>],
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
 ) -> Result<Instrument, N42Error> {
     let children = |name: &'static str| records.iter().flat_map(move |record| record.children(name));
@@ -39,19 +41,19 @@ pub(super) fn read<'e>(
         scales: BTreeMap::new(),
         resolutions: BTreeMap::new(),
         windows: BTreeMap::new(),
-        both: BTreeSet::new(),
+        dual_mode_detectors: BTreeSet::new(),
     };
     for information in children("RadDetectorInformation") {
         let name = information.attribute("id").unwrap_or_default();
         let description = information.text_at(&["RadDetectorDescription"]).unwrap_or_default();
-        if names(description, "gamma") && names(description, "neutron") {
-            references.both.insert(name);
+        if mentions(description, "gamma") && mentions(description, "neutron") {
+            references.dual_mode_detectors.insert(name);
         }
         samples.declare(
             information,
             DetectorInfo {
                 name: name.to_owned(),
-                kind: kind(information.text_at(&["RadDetectorCategoryCode"])),
+                kind: parse_detector_kind(information.text_at(&["RadDetectorCategoryCode"])),
                 description: information.text_at(&["RadDetectorKindCode"]).map(str::to_owned),
             },
         )?;
@@ -66,21 +68,21 @@ pub(super) fn read<'e>(
     }
     for calibration in children("FWHMCalibration") {
         let id = calibration.attribute("id").unwrap_or_default();
-        if let Some(resolution) = Resolution::of_2012(calibration, notes) {
+        if let Some(resolution) = Resolution::parse_2012(calibration, notes) {
             references.resolutions.entry(id).or_insert(resolution);
         }
     }
     for calibration in children("EnergyCalibration") {
         let id = calibration.attribute("id").unwrap_or_default();
         if !references.scales.contains_key(id)
-            && let Some(scale) = Scale::of_2012(calibration, notes)
+            && let Some(scale) = Scale::parse_2012(calibration, notes)
         {
             references.scales.insert(id, scale);
         }
     }
     for windows in children("EnergyWindows") {
-        match windows.attribute("id").zip(Windows::of_2012(windows)) {
-            Some((id, read)) => _ = references.windows.entry(id).or_insert(read),
+        match windows.attribute("id").zip(Windows::parse_2012(windows)) {
+            Some((id, parsed)) => _ = references.windows.entry(id).or_insert(parsed),
             None => notes.add(FindingCode::ElementUnused, "EnergyWindows", || {
                 "the element was ignored: it lacks an id, or a window does not end above its start".to_owned()
             }),
@@ -98,19 +100,19 @@ pub(super) fn read<'e>(
         SampleClass::Calibration,
         SampleClass::Unspecified,
     ]
-    .map(|class| (class, samples.has(class)));
-    let anything = measured
+    .map(|class| (class, samples.has_class(class)));
+    let has_non_background = measured
         .iter()
-        .any(|(class, has)| *has && *class != SampleClass::Background);
+        .any(|(class, present)| *present && *class != SampleClass::Background);
     let mut intervals: BTreeMap<(Option<&str>, Option<&str>), usize> = BTreeMap::new();
     for derived in children("DerivedData") {
-        let class = class(derived, &mut Notes::new(Vec::new()));
-        let known = match class {
+        let class = parse_class(derived, &mut Notes::new(Vec::new()));
+        let has_original = match class {
             SampleClass::Background => measured.contains(&(class, true)),
-            _ => anything,
+            _ => has_non_background,
         };
-        if known {
-            once::note(notes, "DerivedData", || {
+        if has_original {
+            dedup::report_duplicate(notes, "DerivedData", || {
                 "the derived data was ignored because the original measurements are present".to_owned()
             });
             continue;
@@ -119,19 +121,22 @@ pub(super) fn read<'e>(
             "the record has no other measurements, so the derived counts were used".to_owned()
         });
         // Derived results with the same start and duration describe one exposure, so they share a position.
-        let times = (derived.text_at(&["StartDateTime"]), derived.text_at(&[REAL[0]]));
+        let times = (
+            derived.text_at(&["StartDateTime"]),
+            derived.text_at(&[REAL_TIME_NAMES[0]]),
+        );
         position += 1;
-        let at = match times {
+        let interval_position = match times {
             (None, None) => position,
             times => *intervals.entry(times).or_insert(position),
         };
-        read_measurement(derived, at, &references, samples, notes)?;
+        read_measurement(derived, interval_position, &references, samples, notes)?;
     }
     let information = children("RadInstrumentInformation").next();
     Ok(information.map(read_instrument).unwrap_or_default())
 }
 
-fn names(text: &str, word: &str) -> bool {
+fn mentions(text: &str, word: &str) -> bool {
     text.to_ascii_lowercase().contains(word)
 }
 
@@ -150,46 +155,46 @@ fn read_measurement<'e>(
     measurement: &'e Element<'_>,
     position: usize,
     references: &References<'e>,
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
 ) -> Result<(), N42Error> {
-    let mut around = Around::default();
-    around.take(measurement, &REAL, &LIVE, notes);
+    let mut inherited = InheritedTimes::default();
+    inherited.update(measurement, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes);
     let interval = Interval {
-        key: Key::Position(position),
+        key: IntervalKey::Position(position),
         position,
-        class: class(measurement, notes),
+        class: parse_class(measurement, notes),
         start_ms: start_time(measurement, &["StartDateTime", "StartTime"], notes),
         local_start_ms: local_start_time(measurement, &["StartDateTime", "StartTime"]),
-        own_start: true,
-        real_time_us: around.real_us,
+        has_own_start: true,
+        real_time_us: inherited.real_us,
         occupied: measurement
             .text_at(&["OccupancyIndicator"])
             .or_else(|| measurement.text_at(&["Occupied"]))
             .and_then(|flag| flag_value(flag, "OccupancyIndicator", notes)),
-        certain: true,
+        key_is_unique: true,
     };
     for element in &measurement.children {
-        let share = match element.name {
-            "Spectrum" => spectrum(element, &around, references, samples, notes)?,
-            "GrossCounts" => gross_counts(element, &around, references, samples, notes)?,
+        let entry = match element.name {
+            "Spectrum" => read_spectrum(element, &inherited, references, samples, notes)?,
+            "GrossCounts" => read_gross_counts(element, &inherited, references, samples, notes)?,
             _ => None,
         };
-        if let Some(share) = share {
-            samples.add(element, interval, share, None, notes)?;
+        if let Some(entry) = entry {
+            samples.add(element, interval, entry, None, notes)?;
         }
     }
     Ok(())
 }
 
-fn spectrum<'e>(
+fn read_spectrum<'e>(
     element: &'e Element<'_>,
-    around: &Around,
+    inherited: &InheritedTimes,
     references: &References<'e>,
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
-) -> Result<Option<Share<'e>>, N42Error> {
-    let Some(data) = counted(element, "ChannelData", notes) else {
+) -> Result<Option<DetectorEntry<'e>>, N42Error> {
+    let Some(data) = data_element(element, "ChannelData", notes) else {
         return Ok(None);
     };
     let detector = detector_name(element, DetectorKind::Gamma, samples);
@@ -217,55 +222,61 @@ fn spectrum<'e>(
             None
         }
     };
-    let read = samples.spectrum(data, counted_zeros, scale, 1, &detector, notes)?;
-    let (real, live) = around.times(element, &REAL, &LIVE, notes)?;
+    let parsed = samples.parse_spectrum(data, counted_zeros, scale, 1, &detector, notes)?;
+    let (real, live) = inherited.times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
     let resolution = resolution(element, references, samples);
-    Ok(Some(Share {
+    Ok(Some(DetectorEntry {
         sample: DetectorSample {
             detector,
             kind,
-            real_time_us: real.or(around.real_us),
+            real_time_us: real.or(inherited.real_us),
             live_time_us: live,
-            counts: read.counts,
-            spectrum: read.spectrum,
+            counts: parsed.counts,
+            spectrum: parsed.spectrum,
             windows: Vec::new(),
             description: DetectorDescription {
                 material: None,
-                fwhm_662_kev: resolution.and_then(|known| known.fwhm_662_kev(&read.scale, read.channels, notes)),
+                fwhm_662_kev: resolution.and_then(|curve| curve.fwhm_662_kev(&parsed.scale, parsed.channels, notes)),
             },
         },
         gross: None,
         channels_text: channel_text(data),
-        channels: read.channels,
-        range_kev: read.range_kev,
+        channels: parsed.channels,
+        range_kev: parsed.range_kev,
         start_ms: None,
     }))
 }
 
 /// Returns the resolution calibration that `spectrum` refers to. Falls back to the record's only one if there is also
 /// exactly one gamma detector.
-fn resolution(spectrum: &Element<'_>, references: &References<'_>, samples: &Samples<'_>) -> Option<Resolution> {
-    let known = &references.resolutions;
-    let referred = spectrum
+fn resolution(
+    spectrum: &Element<'_>,
+    references: &References<'_>,
+    samples: &SampleCollector<'_>,
+) -> Option<Resolution> {
+    let resolutions = &references.resolutions;
+    let referenced = spectrum
         .attribute("FWHMCalibrationReference")
-        .and_then(|id| known.get(id));
-    let unambiguous = known.len() == 1 && samples.only(DetectorKind::Gamma).is_some();
-    referred.or(known.values().next().filter(|_| unambiguous)).copied()
+        .and_then(|id| resolutions.get(id));
+    let unambiguous = resolutions.len() == 1 && samples.sole_detector(DetectorKind::Gamma).is_some();
+    referenced
+        .or(resolutions.values().next().filter(|_| unambiguous))
+        .copied()
 }
 
-fn gross_counts<'e>(
+fn read_gross_counts<'e>(
     element: &'e Element<'_>,
-    around: &Around,
+    inherited: &InheritedTimes,
     references: &References<'e>,
-    samples: &mut Samples<'e>,
+    samples: &mut SampleCollector<'e>,
     notes: &mut Notes,
-) -> Result<Option<Share<'e>>, N42Error> {
-    let Some(data) = counted(element, "CountData", notes) else {
+) -> Result<Option<DetectorEntry<'e>>, N42Error> {
+    let Some(data) = data_element(element, "CountData", notes) else {
         return Ok(None);
     };
     let detector = detector_name(element, DetectorKind::Neutron, samples);
-    let by_name = names(&detector, "neutron").then_some(DetectorKind::Neutron);
-    let kind = match references.both.contains(detector.as_str()) {
+    let by_name = mentions(&detector, "neutron").then_some(DetectorKind::Neutron);
+    let kind = match references.dual_mode_detectors.contains(detector.as_str()) {
         true => DetectorKind::Neutron,
         false => samples.kind_of(&detector).or(by_name).unwrap_or(DetectorKind::Other),
     };
@@ -274,22 +285,23 @@ fn gross_counts<'e>(
             format!("the type of detector {detector:?} is not stated; its counts were ignored")
         });
     }
-    let (real, live) = around.times(element, &REAL, &LIVE, notes)?;
-    let real = real.or(around.real_us);
+    let (real, live) = inherited.times(element, &REAL_TIME_NAMES, &LIVE_TIME_NAMES, notes)?;
+    let real = real.or(inherited.real_us);
     let reference = element.attribute("energyWindowsReference").filter(|id| !id.is_empty());
     let windows = reference.map(|id| references.windows.get(id));
-    let counts = super::windows::counts(channel_text(data), kind, windows, live.or(real), notes).map_err(|why| {
-        N42Error::Value {
-            element: data.name.to_owned(),
-            place: place(data, "GrossCounts"),
-            why,
-        }
-    })?;
-    Ok(Some(Share::gross(detector, kind, (real, live), counts)))
+    let counts =
+        super::windows::parse_counts(channel_text(data), kind, windows, live.or(real), notes).map_err(|why| {
+            N42Error::Value {
+                element: data.name.to_owned(),
+                place: location_of(data, "GrossCounts"),
+                why,
+            }
+        })?;
+    Ok(Some(DetectorEntry::gross(detector, kind, (real, live), counts)))
 }
 
 /// Returns the child `name`, which holds the counts. Adds a finding and returns `None` if it is missing or empty.
-fn counted<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Notes) -> Option<&'e Element<'a>> {
+fn data_element<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Notes) -> Option<&'e Element<'a>> {
     let data = element.child(name).filter(|data| !channel_text(data).trim().is_empty());
     if data.is_none() {
         notes.add(FindingCode::ElementMissing, name, || {
@@ -301,14 +313,14 @@ fn counted<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Not
 
 /// Returns the name of the detector that `element` refers to. Without a reference, falls back to the only detector of
 /// `default_kind`, or else to an empty name.
-fn detector_name(element: &Element<'_>, usual: DetectorKind, samples: &Samples<'_>) -> String {
+fn detector_name(element: &Element<'_>, default_kind: DetectorKind, samples: &SampleCollector<'_>) -> String {
     match element.attribute("radDetectorInformationReference") {
-        None | Some("") => samples.only(usual).unwrap_or_default().to_owned(),
+        None | Some("") => samples.sole_detector(default_kind).unwrap_or_default().to_owned(),
         Some(name) => name.to_owned(),
     }
 }
 
-fn kind(text: Option<&str>) -> DetectorKind {
+fn parse_detector_kind(text: Option<&str>) -> DetectorKind {
     match text {
         Some(text) if text.eq_ignore_ascii_case("Gamma") => DetectorKind::Gamma,
         Some(text) if text.eq_ignore_ascii_case("Neutron") => DetectorKind::Neutron,
@@ -316,7 +328,7 @@ fn kind(text: Option<&str>) -> DetectorKind {
     }
 }
 
-fn class(measurement: &Element<'_>, notes: &mut Notes) -> SampleClass {
+fn parse_class(measurement: &Element<'_>, notes: &mut Notes) -> SampleClass {
     let Some(code) = measurement.text_at(&["MeasurementClassCode"]) else {
         notes.add(FindingCode::ElementMissing, "MeasurementClassCode", || {
             "a measurement has no class code".to_owned()

@@ -8,6 +8,7 @@
 
 mod calibration;
 mod counts;
+mod dedup;
 mod description;
 mod deviations;
 mod elements;
@@ -15,7 +16,6 @@ mod form_2006;
 mod form_2012;
 mod join;
 mod notes;
-mod once;
 mod packed;
 mod passes;
 mod samples;
@@ -33,7 +33,7 @@ use crate::file_type;
 use crate::xml::{Element, Limits, Place, Source, XmlError};
 use notes::Notes;
 pub use packed::{PackedCounts, PackedSpectrum};
-use samples::Samples;
+use samples::SampleCollector;
 
 /// Maximum channels per spectrum. Germanium portals have 16,384.
 pub const CHANNELS_MAX: usize = 65_536;
@@ -224,14 +224,14 @@ pub enum N42Error {
 
 /// Returns advice for a user who supplied a file of type `name` instead of N42.
 fn advice(name: &str) -> &'static str {
-    let is = |words: &[&str]| words.iter().any(|word| name.contains(word));
-    if is(&["spectrum"]) {
+    let mentions_any = |words: &[&str]| words.iter().any(|word| name.contains(word));
+    if mentions_any(&["spectrum"]) {
         "convert it to N42 with the instrument's software or a converter such as InterSpec"
-    } else if is(&["image"]) {
+    } else if mentions_any(&["image"]) {
         "use it as the X-ray image, and provide the portal's N42 file here"
-    } else if is(&["declaration"]) {
+    } else if mentions_any(&["declaration"]) {
         "use it as the declaration, and provide the portal's N42 file here"
-    } else if is(&["archive", "compressed", "UFF"]) {
+    } else if mentions_any(&["archive", "compressed", "UFF"]) {
         "unpack it and provide the N42 file inside"
     } else {
         "export the measurement as N42 from the portal's software"
@@ -273,8 +273,8 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
             format!("{} bytes of padding follow the record", bytes.len() - content.len())
         });
     }
-    let mut samples = Samples::new(spectra);
-    let (form, records) = records(&document.root, &document.further, &mut notes)?;
+    let mut samples = SampleCollector::new(spectra);
+    let (form, records) = find_records(&document.root, &document.further, &mut notes)?;
     let namespace = match form {
         Form::Form2006 => "ANSIN4242",
         Form::Form2012 => "N42/2011/N42",
@@ -295,11 +295,11 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
         Form::Form2012 => form_2012::read(&records, &mut samples, &mut notes)?,
     };
     for root in std::iter::once(&document.root).chain(&document.further) {
-        note_local_times(root, &mut notes);
+        report_local_times(root, &mut notes);
     }
     let (detectors, samples) = samples.finish(&mut notes);
     if samples.is_empty() {
-        return Err(nothing_measured(form, &records));
+        return Err(empty_record_error(form, &records));
     }
     let document_id = ["n42DocUUID", "UUID"]
         .iter()
@@ -328,15 +328,17 @@ fn without_padding(bytes: &[u8]) -> &[u8] {
     let end = bytes.iter().rposition(|byte| !matches!(byte, 0 | 0x1a));
     let end = end.map_or(bytes.len(), |last| last + 1);
     // In little-endian UTF-16 the last character ends with a zero.
-    let is_wide = matches!(bytes, [0xff, 0xfe, ..] | [_, 0, ..]);
-    bytes.get(..end + usize::from(is_wide && end % 2 == 1)).unwrap_or(bytes)
+    let is_utf16_le = matches!(bytes, [0xff, 0xfe, ..] | [_, 0, ..]);
+    bytes
+        .get(..end + usize::from(is_utf16_le && end % 2 == 1))
+        .unwrap_or(bytes)
 }
 
 /// Returns the document's edition and all its record elements, which are then parsed as one. A record can be the root,
 /// be nested in an envelope or another record, or follow the root in the same file.
-fn records<'e, 'a>(
+fn find_records<'e, 'a>(
     root: &'e Element<'a>,
-    further: &'e [Element<'a>],
+    extra_roots: &'e [Element<'a>],
     notes: &mut Notes,
 ) -> Result<(Form, Vec<&'e Element<'a>>), N42Error> {
     let form_of = |element: &Element<'_>| {
@@ -344,7 +346,7 @@ fn records<'e, 'a>(
             .into_iter()
             .find(|form| form.root() == element.name)
     };
-    let all = || std::iter::once(root).chain(further).flat_map(Element::all);
+    let all = || std::iter::once(root).chain(extra_roots).flat_map(Element::all);
     // A document with both editions contains the same data twice. Prefer 2012.
     let form = all().filter_map(form_of).min_by_key(|form| *form == Form::Form2006);
     let Some(form) = form else {
@@ -354,7 +356,7 @@ fn records<'e, 'a>(
     };
     let found: Vec<&Element<'_>> = all().filter(|element| form_of(element) == Some(form)).collect();
     if all().any(|element| form_of(element).is_some_and(|other| other != form)) {
-        once::note(notes, Form::Form2006.root(), || {
+        dedup::report_duplicate(notes, Form::Form2006.root(), || {
             "the file has both 2006 and 2012 records; the 2012 record was read".to_owned()
         });
     }
@@ -375,7 +377,7 @@ fn records<'e, 'a>(
 }
 
 /// Builds the error for a record with no samples, naming any other data that it contains.
-fn nothing_measured(form: Form, records: &[&Element<'_>]) -> N42Error {
+fn empty_record_error(form: Form, records: &[&Element<'_>]) -> N42Error {
     let element = match form {
         Form::Form2006 => "Measurement",
         Form::Form2012 => "RadMeasurement",
@@ -424,9 +426,9 @@ impl RadiationRecord {
 impl Sample {
     /// Returns the total counts of all detectors of `kind`, or `None` if there is no such detector.
     pub fn counts(&self, kind: DetectorKind) -> Option<u64> {
-        let mut of_kind = self.detectors.iter().filter(|d| d.kind == kind).peekable();
-        of_kind.peek()?;
-        Some(of_kind.map(|detector| detector.counts).fold(0, u64::saturating_add))
+        let mut matching = self.detectors.iter().filter(|d| d.kind == kind).peekable();
+        matching.peek()?;
+        Some(matching.map(|detector| detector.counts).fold(0, u64::saturating_add))
     }
 }
 
@@ -436,23 +438,23 @@ impl Sample {
 /// Only gamma and neutron detectors are included. Runs of zeros are expanded, at 4 bytes per channel.
 impl From<Sample> for RadiationSample {
     fn from(sample: Sample) -> Self {
-        let longest = sample.detectors.iter().filter_map(|share| share.real_time_us).max();
+        let longest = sample.detectors.iter().filter_map(|entry| entry.real_time_us).max();
         let real_time_us = sample.real_time_us.or(longest);
-        let detectors = sample.detectors.into_iter().filter_map(|share| {
-            let kind = match share.kind {
+        let detectors = sample.detectors.into_iter().filter_map(|entry| {
+            let kind = match entry.kind {
                 DetectorKind::Gamma => RadiationKind::Gamma,
                 DetectorKind::Neutron => RadiationKind::Neutron,
                 DetectorKind::Other => return None,
             };
-            let live = share.live_time_us.or(share.real_time_us).or(real_time_us);
+            let live = entry.live_time_us.or(entry.real_time_us).or(real_time_us);
             Some(DetectorCounts {
-                name: share.detector,
+                name: entry.detector,
                 kind,
                 live_time_us: live.unwrap_or(0),
-                counts: share.counts,
-                spectrum: share.spectrum.map(Spectrum::from),
-                windows: share.windows,
-                description: share.description,
+                counts: entry.counts,
+                spectrum: entry.spectrum.map(Spectrum::from),
+                windows: entry.windows,
+                description: entry.description,
             })
         });
         let detectors: Vec<DetectorCounts> = detectors.collect();
@@ -465,7 +467,7 @@ impl From<Sample> for RadiationSample {
 }
 
 /// Reports remarks that contain a local time. Such times must not be compared with the UTC start time.
-fn note_local_times(element: &Element<'_>, notes: &mut Notes) {
+fn report_local_times(element: &Element<'_>, notes: &mut Notes) {
     for child in &element.children {
         if child.name == "Remark" && child.text.contains("Local") && child.text.contains("Time") {
             notes.add(FindingCode::TimesMixed, "Remark", || {
@@ -475,13 +477,13 @@ fn note_local_times(element: &Element<'_>, notes: &mut Notes) {
                 )
             });
         } else {
-            note_local_times(child, notes);
+            report_local_times(child, notes);
         }
     }
 }
 
 /// Returns the location of `element` for error messages.
-fn place(element: &Element<'_>, parent: &str) -> Place {
+fn location_of(element: &Element<'_>, parent: &str) -> Place {
     Place {
         path: format!("{parent}/{}", element.name),
         offset: element.offset,

@@ -9,14 +9,14 @@ const NOTES_MAX: usize = 48;
 
 /// Collects one finding per code and field, with an occurrence count.
 pub(super) struct Notes {
-    before: Vec<Finding>,
+    xml_findings: Vec<Finding>,
     notes: BTreeMap<(FindingCode, String), (String, usize)>,
 }
 
 impl Notes {
-    pub(super) fn new(before: Vec<Finding>) -> Self {
+    pub(super) fn new(xml_findings: Vec<Finding>) -> Self {
         Self {
-            before,
+            xml_findings,
             notes: BTreeMap::new(),
         }
     }
@@ -31,7 +31,7 @@ impl Notes {
     }
 
     pub(super) fn finish(self) -> Vec<Finding> {
-        let mut findings = self.before;
+        let mut findings = self.xml_findings;
         findings.extend(self.notes.into_iter().map(|((code, field), (detail, count))| {
             let detail = if count == 1 {
                 detail

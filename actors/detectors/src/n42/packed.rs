@@ -20,16 +20,16 @@ pub struct PackedSpectrum {
 pub struct PackedCounts {
     /// The counts. If `run_length_encoded`, each zero is followed by the length of its run.
     words: Vec<u32>,
-    runs: bool,
+    run_length_encoded: bool,
     channels: usize,
 }
 
 impl PackedCounts {
     /// Copies the encoded `words`. `channels` is their length after expanding runs of zeros.
-    pub(super) fn new(words: &[u32], runs: bool, channels: usize) -> Self {
+    pub(super) fn new(words: &[u32], run_length_encoded: bool, channels: usize) -> Self {
         Self {
             words: words.to_vec(),
-            runs,
+            run_length_encoded,
             channels,
         }
     }
@@ -46,7 +46,7 @@ impl PackedCounts {
 
     /// Returns one count per channel, expanding runs of zeros.
     pub fn unpack(&self) -> Vec<u32> {
-        if !self.runs {
+        if !self.run_length_encoded {
             return self.words.clone();
         }
         let mut counts = vec![0; self.channels];

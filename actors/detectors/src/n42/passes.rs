@@ -19,7 +19,7 @@ const VACANT_MAX_MS: i64 = 5_000;
 
 /// An interruption in the sequence of samples.
 struct Break {
-    sample: u32,
+    next_sample: u32,
     /// Whether the timestamps prove that a new pass begins here.
     certain: bool,
 }
@@ -28,14 +28,14 @@ impl RadiationRecord {
     /// Returns the number of passes (at least 1), based on start times and occupancy flags. An ambiguous interruption
     /// only produces a finding.
     pub fn passes(&self) -> usize {
-        1 + breaks(&self.samples).iter().filter(|one| one.certain).count()
+        1 + find_breaks(&self.samples).iter().filter(|gap| gap.certain).count()
     }
 }
 
 pub(super) fn report(samples: &[Sample], records: &[&Element<'_>], notes: &mut Notes) {
-    for Break { sample, .. } in breaks(samples) {
+    for Break { next_sample, .. } in find_breaks(samples) {
         notes.add(FindingCode::SampleGap, "passes", || {
-            format!("the pass is interrupted before sample {sample}, so the record may hold several vehicles")
+            format!("the pass is interrupted before sample {next_sample}, so the record may hold several vehicles")
         });
     }
     let all = || records.iter().flat_map(|record| record.all());
@@ -56,22 +56,24 @@ pub(super) fn report(samples: &[Sample], records: &[&Element<'_>], notes: &mut N
     }
 }
 
-fn breaks(samples: &[Sample]) -> Vec<Break> {
+fn find_breaks(samples: &[Sample]) -> Vec<Break> {
     let start = |sample: &Sample| sample.start_ms.or(sample.local_start_ms);
-    let is_of_pass = |sample: &Sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified);
+    let belongs_to_pass = |sample: &Sample| matches!(sample.class, SampleClass::Foreground | SampleClass::Unspecified);
     let mut ordered = Vec::from_iter(samples);
-    let timed = samples.iter().all(|one| start(one).is_some() || !is_of_pass(one));
-    if timed {
+    let has_start_times = samples
+        .iter()
+        .all(|item| start(item).is_some() || !belongs_to_pass(item));
+    if has_start_times {
         ordered.sort_by_key(|sample| start(sample));
     }
     let mut breaks = Vec::new();
     // The start and end of the latest sample of a pass, and the end of the latest occupied one.
     let (mut latest, mut occupied_until) = (None::<(i64, i64)>, None);
-    let (mut begun, mut was_occupied, mut vacated, mut background_between) = (false, false, false, false);
+    let (mut pass_started, mut was_occupied, mut vacated, mut background_between) = (false, false, false, false);
     for sample in ordered {
         vacated |= was_occupied && sample.occupied == Some(false);
-        if !is_of_pass(sample) {
-            background_between |= begun && !timed && sample.class == SampleClass::Background;
+        if !belongs_to_pass(sample) {
+            background_between |= pass_started && !has_start_times && sample.class == SampleClass::Background;
             continue;
         }
         let since = |end: Option<i64>| {
@@ -81,27 +83,27 @@ fn breaks(samples: &[Sample]) -> Vec<Break> {
         };
         let pause = since(latest.map(|(_, end)| end));
         let occupied = sample.occupied == Some(true);
-        let returned = occupied && vacated;
-        if pause > PAUSE_REPORTED_MS || returned || background_between {
+        let reoccupied = occupied && vacated;
+        if pause > PAUSE_REPORTED_MS || reoccupied || background_between {
             // Unoccupied samples do not form a separate pass.
             let paused = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
-            let vacant = returned && since(occupied_until) > VACANT_MAX_MS;
+            let vacant = reoccupied && since(occupied_until) > VACANT_MAX_MS;
             breaks.push(Break {
-                sample: sample.number,
-                certain: timed && (paused || vacant),
+                next_sample: sample.number,
+                certain: has_start_times && (paused || vacant),
             });
         }
         if let Some(start) = start(sample) {
             let longest = sample
                 .detectors
                 .iter()
-                .filter_map(|one| one.real_time_us.or(one.live_time_us))
+                .filter_map(|item| item.real_time_us.or(item.live_time_us))
                 .max();
             let length = (sample.real_time_us.or(longest).unwrap_or(0) / 1_000).cast_signed();
             let end = match latest {
                 // Samples that inherit the same start time are consecutive.
-                Some((same, end)) if same == start => end.saturating_add(length),
-                Some((_, end)) if timed => end.max(start.saturating_add(length)),
+                Some((previous_start, end)) if previous_start == start => end.saturating_add(length),
+                Some((_, end)) if has_start_times => end.max(start.saturating_add(length)),
                 _ => start.saturating_add(length),
             };
             latest = Some((start, end));
@@ -109,7 +111,7 @@ fn breaks(samples: &[Sample]) -> Vec<Break> {
         if occupied {
             (was_occupied, vacated, occupied_until) = (true, false, latest.map(|(_, end)| end));
         }
-        (begun, background_between) = (true, false);
+        (pass_started, background_between) = (true, false);
     }
     breaks
 }
@@ -153,9 +155,12 @@ mod tests {
     }
 
     /// Returns the number of passes, and whether a finding warns of multiple vehicles.
-    fn judged(bytes: impl AsRef<[u8]>) -> (usize, bool) {
+    fn passes_and_warning(bytes: impl AsRef<[u8]>) -> (usize, bool) {
         let record = read(bytes.as_ref()).unwrap();
-        let reported = record.findings.iter().any(|one| one.detail.contains("vehicles"));
+        let reported = record
+            .findings
+            .iter()
+            .any(|finding| finding.detail.contains("vehicles"));
         (record.passes(), reported)
     }
 
@@ -163,7 +168,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_planted_second_pass_is_counted_or_reported(
+        fn second_pass_is_counted_or_reported(
             lengths in (1..8_u32, 1..8_u32),
             pause in prop_oneof![3..60_u32, 61..50_000_u32],
             zone in prop::sample::select(vec![Some("Z"), Some("+02:00"), Some(""), None]),
@@ -172,11 +177,11 @@ mod tests {
             let flags = flags || zone.is_none();
             let pass = |from: u32, length: u32| Vec::from_iter((0..length + 2).map(|at| (from + at, (1..=length).contains(&at))));
             let mut passes = [pass(0, lengths.0), pass(lengths.0 + 2 + pause, lengths.1)];
-            prop_assert_eq!(judged(record(&passes[0], form_2006, zone, flags)), (1, false));
+            prop_assert_eq!(passes_and_warning(record(&passes[0], form_2006, zone, flags)), (1, false));
             passes.rotate_left(reversed.into());
             let certain = zone.is_some() && pause > if flags { 3 } else { 60 };
             let expected = (1 + usize::from(certain), true);
-            prop_assert_eq!(judged(record(&passes.concat(), form_2006, zone, flags)), expected);
+            prop_assert_eq!(passes_and_warning(record(&passes.concat(), form_2006, zone, flags)), expected);
         }
     }
 
@@ -189,22 +194,22 @@ mod tests {
             ("n42/U235_Unshielded_6000.n42", (1, false)),
         ] {
             if let Some(bytes) = crate::test_data::load(file) {
-                assert_eq!(judged(bytes), expected, "{file}");
+                assert_eq!(passes_and_warning(bytes), expected, "{file}");
             }
         }
     }
 
     #[test]
-    fn a_flickering_flag_and_several_named_items_are_reported_only() {
+    fn flickering_occupancy_or_multiple_items_only_warn() {
         let flickering = record(&[(0, true), (1, false), (2, true)], true, Some("Z"), true);
-        assert_eq!(judged(flickering), (1, true));
+        assert_eq!(passes_and_warning(flickering), (1, true));
         let items = "<RadItemInformation id='a'/><RadItemInformation id='b'/><RadMeasurement ";
         let named = record(&[(0, true)], false, None, false).replace("<RadMeasurement ", items);
-        assert_eq!(judged(named), (1, true));
+        assert_eq!(passes_and_warning(named), (1, true));
     }
 
     #[test]
-    fn padding_after_a_record_is_ignored_in_every_encoding_but_nothing_behind_it_is() {
+    fn ignores_trailing_padding_but_rejects_data_after_it() {
         let text = record(&[(0, true), (1, true)], false, Some("Z"), true);
         let utf16 = |unit: fn(u16) -> [u8; 2]| Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(unit));
         for bytes in [

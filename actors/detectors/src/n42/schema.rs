@@ -15,7 +15,7 @@ use super::{Form, form_2006, form_2012};
 use crate::xml::Element;
 
 /// Maximum number of element names that get their own finding. Further names share one finding.
-const NAMED_MAX: usize = 8;
+const REPORTED_NAMES_MAX: usize = 8;
 
 /// How the parser handles an element.
 #[derive(Debug, Clone, Copy)]
@@ -38,30 +38,30 @@ use Role::{Calibration, Each, Harmless, One, Unused};
 #[derive(Debug)]
 struct Scope {
     rows: &'static [(&'static [&'static str], Role)],
-    unknown: Unknown,
+    unknown: OnUnknown,
 }
 
 /// How to handle an element that its scope does not list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Unknown {
-    Reported,
+enum OnUnknown {
+    Report,
     /// Report the element only if it contains counts or a calibration.
-    Searched,
+    ReportIfData,
     /// If the element has children, treat it as a nested level of the same scope, as the parser does.
-    Entered,
+    Descend,
 }
 
 const fn strict(rows: &'static [(&'static [&'static str], Role)]) -> Scope {
     Scope {
         rows,
-        unknown: Unknown::Reported,
+        unknown: OnUnknown::Report,
     }
 }
 
 /// Elements that are allowed in any scope. Nested records are checked separately.
-const ANYWHERE: [&str; 3] = ["Remark", "RadInstrumentData", "N42InstrumentData"];
+const ALLOWED_ANYWHERE: [&str; 3] = ["Remark", "RadInstrumentData", "N42InstrumentData"];
 /// Outside measurements, an unknown element is reported only if it is or contains one of these.
-const DATA: [&str; 8] = [
+const DATA_ELEMENTS: [&str; 8] = [
     "ChannelData",
     "CountData",
     "GrossCounts",
@@ -106,17 +106,17 @@ static RECORD_2012: Scope = Scope {
             Unused,
         ),
     ],
-    unknown: Unknown::Searched,
+    unknown: OnUnknown::ReportIfData,
 };
 static DESCRIPTION: Scope = Scope {
     rows: &[],
-    unknown: Unknown::Searched,
+    unknown: OnUnknown::ReportIfData,
 };
 static MEASUREMENT_2012: Scope = strict(&[
     (&["MeasurementClassCode"], One(&VALUE)),
     (&["StartDateTime", "StartTime"], One(&VALUE)),
-    (&form_2012::REAL, One(&VALUE)),
-    (&form_2012::LIVE, One(&VALUE)),
+    (&form_2012::REAL_TIME_NAMES, One(&VALUE)),
+    (&form_2012::LIVE_TIME_NAMES, One(&VALUE)),
     (&["OccupancyIndicator", "Occupied"], One(&VALUE)),
     (&["Spectrum"], Each(&SPECTRUM_2012)),
     (&["GrossCounts"], Each(&GROSS_2012)),
@@ -134,13 +134,13 @@ static MEASUREMENT_2012: Scope = strict(&[
     ),
 ]);
 static SPECTRUM_2012: Scope = strict(&[
-    (&form_2012::REAL, One(&VALUE)),
-    (&form_2012::LIVE, One(&VALUE)),
+    (&form_2012::REAL_TIME_NAMES, One(&VALUE)),
+    (&form_2012::LIVE_TIME_NAMES, One(&VALUE)),
     (&["ChannelData"], One(&CHANNELS)),
 ]);
 static GROSS_2012: Scope = strict(&[
-    (&form_2012::REAL, One(&VALUE)),
-    (&form_2012::LIVE, One(&VALUE)),
+    (&form_2012::REAL_TIME_NAMES, One(&VALUE)),
+    (&form_2012::LIVE_TIME_NAMES, One(&VALUE)),
     (&["CountData"], One(&CHANNELS)),
     (&["TotalCountData"], Unused),
 ]);
@@ -168,14 +168,14 @@ static RECORD_2006: Scope = Scope {
         (&["NonlinearityCorrection"], Each(&DEVIATIONS_2006)),
         (&["AnalysisResults"], Harmless),
     ],
-    unknown: Unknown::Searched,
+    unknown: OnUnknown::ReportIfData,
 };
 static INSTRUMENT_2006: Scope = Scope {
     rows: &[
         (&["Calibration"], Calibration(&SHARED_CALIBRATION_2006)),
         (&["NonlinearityCorrection"], Each(&DEVIATIONS_2006)),
     ],
-    unknown: Unknown::Searched,
+    unknown: OnUnknown::ReportIfData,
 };
 /// Any level between `Measurement` and the counts.
 static LEVEL_2006: Scope = Scope {
@@ -203,15 +203,15 @@ static LEVEL_2006: Scope = Scope {
             Harmless,
         ),
     ],
-    unknown: Unknown::Entered,
+    unknown: OnUnknown::Descend,
 };
 static SPECTRUM_2006: Scope = strict(&[
     (&["ChannelData"], One(&CHANNELS)),
     (&["Calibration"], Calibration(&CALIBRATION_2006)),
     (&["NonlinearityCorrection"], One(&DEVIATIONS_2006)),
     (&["StartTime", "StartDateTime"], One(&VALUE)),
-    (&form_2006::REAL, One(&VALUE)),
-    (&form_2006::LIVE, One(&VALUE)),
+    (&form_2006::REAL_TIME_NAMES, One(&VALUE)),
+    (&form_2006::LIVE_TIME_NAMES, One(&VALUE)),
     (&["SourceType"], One(&VALUE)),
     (&["DetectorType"], One(&VALUE)),
     (&["Occupied"], One(&VALUE)),
@@ -235,8 +235,8 @@ static GROSS_2006: Scope = strict(&[
     ),
     (&["CountRate"], One(&VALUE)),
     (&["StartTime", "StartDateTime"], One(&VALUE)),
-    (&form_2006::REAL, One(&VALUE)),
-    (&form_2006::LIVE, One(&VALUE)),
+    (&form_2006::REAL_TIME_NAMES, One(&VALUE)),
+    (&form_2006::LIVE_TIME_NAMES, One(&VALUE)),
     (&["WindowStart"], One(&VALUE)),
     (&["WindowEnd"], One(&VALUE)),
     (&["SourceType"], One(&VALUE)),
@@ -272,7 +272,7 @@ pub(super) fn report_unused(form: Form, records: &[&Element<'_>], notes: &mut No
         form,
         notes,
         calibrations: BTreeMap::new(),
-        named: BTreeSet::new(),
+        reported_names: BTreeSet::new(),
     };
     let scope = match form {
         Form::Form2006 => &RECORD_2006,
@@ -288,14 +288,18 @@ struct Audit<'e, 'a, 'n> {
     notes: &'n mut Notes,
     /// The first shared calibration of each name, type and id.
     calibrations: BTreeMap<(&'a str, String, &'e str), &'e Element<'a>>,
-    named: BTreeSet<&'a str>,
+    reported_names: BTreeSet<&'a str>,
 }
 
 impl<'e, 'a> Audit<'e, 'a, '_> {
     fn check(&mut self, parent: &'e Element<'a>, scope: &Scope) {
         // The (row, calibration type) pairs that have already matched a child.
-        let mut met: BTreeSet<(usize, String)> = BTreeSet::new();
-        for child in parent.children.iter().filter(|child| !ANYWHERE.contains(&child.name)) {
+        let mut seen: BTreeSet<(usize, String)> = BTreeSet::new();
+        for child in parent
+            .children
+            .iter()
+            .filter(|child| !ALLOWED_ANYWHERE.contains(&child.name))
+        {
             let mut rows = scope.rows.iter().enumerate();
             let Some((row, (_, role))) = rows.find(|(_, (names, _))| names.contains(&child.name)) else {
                 self.check_unknown(child, parent, scope);
@@ -305,15 +309,15 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
                 Harmless => continue,
                 Unused => Err("is not used"),
                 Each(inner) => Ok(inner),
-                One(inner) if met.insert((row, String::new())) => Ok(inner),
+                One(inner) if seen.insert((row, String::new())) => Ok(inner),
                 One(_) => Err("repeats another element; only one was used"),
                 Calibration(inner) => self
-                    .check_calibration(child, parent, |kind| met.insert((row, kind)))
+                    .check_calibration(child, parent, |kind| seen.insert((row, kind)))
                     .map(|()| inner),
             };
             match outcome {
                 Ok(inner) => self.check(child, inner),
-                Err(why) => self.report(child, parent, why),
+                Err(reason) => self.report(child, parent, reason),
             }
         }
         let shifted = parent
@@ -334,8 +338,8 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
 
     fn check_unknown(&mut self, element: &'e Element<'a>, parent: &Element<'a>, scope: &Scope) {
         match scope.unknown {
-            Unknown::Entered if !element.children.is_empty() => self.check(element, scope),
-            Unknown::Searched if !has_data(element) => {}
+            OnUnknown::Descend if !element.children.is_empty() => self.check(element, scope),
+            OnUnknown::ReportIfData if !has_data(element) => {}
             _ if element.children.is_empty() && element.attributes.is_empty() && element.trimmed().is_empty() => {}
             _ => self.report(element, parent, "is not expected there and was not used"),
         }
@@ -347,7 +351,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
         &mut self,
         calibration: &'e Element<'a>,
         parent: &Element<'a>,
-        first: impl FnOnce(String) -> bool,
+        is_first: impl FnOnce(String) -> bool,
     ) -> Result<(), &'static str> {
         let kind = calibration.attribute("Type").filter(|kind| !kind.is_empty());
         let kind = kind.unwrap_or("Energy").to_ascii_lowercase();
@@ -355,7 +359,7 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
             return Err("is neither an energy nor a resolution calibration and is not used");
         }
         if parent.name == "Spectrum" {
-            return first(kind)
+            return is_first(kind)
                 .then_some(())
                 .ok_or("repeats another of its type; only one was used");
         }
@@ -363,41 +367,46 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
             (None, Form::Form2006) => return Err("has no ID that a spectrum could refer to and was not used"),
             (id, _) => id.unwrap_or_default(),
         };
-        let known = *self
+        let existing = *self
             .calibrations
             .entry((calibration.name, kind, id))
             .or_insert(calibration);
-        same(known, calibration)
+        same_content(existing, calibration)
             .then_some(())
             .ok_or("has the same id as a different calibration; only the first was used")
     }
 
-    fn report(&mut self, element: &Element<'a>, parent: &Element<'a>, why: &str) {
-        if self.named.len() < NAMED_MAX {
-            self.named.insert(element.name);
+    fn report(&mut self, element: &Element<'a>, parent: &Element<'a>, reason: &str) {
+        if self.reported_names.len() < REPORTED_NAMES_MAX {
+            self.reported_names.insert(element.name);
         }
         let name = shortened(element.name);
-        let field = if self.named.contains(element.name) {
+        let field = if self.reported_names.contains(element.name) {
             &name
         } else {
             "element"
         };
         self.notes.add(FindingCode::ElementUnused, field, || {
-            format!("{name} in {} {why}", shortened(parent.name))
+            format!("{name} in {} {reason}", shortened(parent.name))
         });
     }
 }
 
 fn has_data(element: &Element<'_>) -> bool {
-    !ANYWHERE.contains(&element.name) && (DATA.contains(&element.name) || element.children.iter().any(has_data))
+    !ALLOWED_ANYWHERE.contains(&element.name)
+        && (DATA_ELEMENTS.contains(&element.name) || element.children.iter().any(has_data))
 }
 
 /// Returns whether two elements have the same names and values, recursively. The work is bounded by the size of
 /// `right`.
-fn same(one: &Element<'_>, two: &Element<'_>) -> bool {
-    one.name == two.name
-        && one.text.len() <= 2 * two.text.len() + 64
-        && one.trimmed() == two.trimmed()
-        && one.children.len() == two.children.len()
-        && one.children.iter().zip(&two.children).all(|(one, two)| same(one, two))
+fn same_content(left: &Element<'_>, right: &Element<'_>) -> bool {
+    left.name == right.name
+        && left.text.len() <= 2 * right.text.len() + 64
+        && left.trimmed() == right.trimmed()
+        && left.children.len() == right.children.len()
+        && left
+            .children
+            .iter()
+            .zip(&right.children)
+            .all(|(left, right)| same_content(left, right))
 }

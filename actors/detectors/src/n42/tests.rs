@@ -21,7 +21,7 @@ fn gamma(sample: &Sample) -> u64 {
 }
 
 #[test]
-fn the_portal_pass_has_its_published_figures() {
+fn portal_pass_matches_published_values() {
     let Some(bytes) = test_data::load("n42/passthrough.n42") else {
         return;
     };
@@ -55,12 +55,12 @@ fn the_portal_pass_has_its_published_figures() {
     assert_eq!(first.detectors.len(), 8);
     assert_eq!(first.detectors[1].live_time_us, Some(230_000));
     assert_eq!(first.counts(DetectorKind::Neutron), None);
-    for share in record.samples.iter().flat_map(|sample| &sample.detectors) {
-        let spectrum = share.spectrum.as_ref().unwrap();
+    for detector_sample in record.samples.iter().flat_map(|sample| &sample.detectors) {
+        let spectrum = detector_sample.spectrum.as_ref().unwrap();
         assert_eq!(spectrum.counts.len(), 16_384);
         assert_eq!(
             spectrum.counts.unpack().into_iter().map(u64::from).sum::<u64>(),
-            share.counts
+            detector_sample.counts
         );
         assert_eq!(spectrum.calibration_kev.len(), 3);
     }
@@ -80,20 +80,20 @@ fn the_portal_pass_has_its_published_figures() {
 }
 
 #[test]
-fn the_portal_pass_is_read_fast_enough_to_follow_a_lane() {
+fn portal_pass_parses_faster_than_real_time() {
     let Some(bytes) = test_data::load("n42/passthrough.n42") else {
         return;
     };
     let start = Instant::now();
     let record = read(&bytes).unwrap();
-    let taken = start.elapsed();
-    eprintln!("{} samples in {taken:?}", record.samples.len());
+    let elapsed = start.elapsed();
+    eprintln!("{} samples in {elapsed:?}", record.samples.len());
     // The pass itself lasts 33 s. The `n42` bench measures the actual speed.
-    assert!(taken < Duration::from_secs(33), "{taken:?}");
+    assert!(elapsed < Duration::from_secs(33), "{elapsed:?}");
 }
 
 #[test]
-fn the_background_and_the_barium_source_have_their_published_figures() {
+fn background_and_barium_files_match_published_values() {
     for (file, total, live_min) in [
         ("n42/background_20100317.n42", 467_199, 596_520_000),
         ("n42/ba133_source_640s_20100317.n42", 2_621_142, 624_460_000),
@@ -117,7 +117,7 @@ fn the_background_and_the_barium_source_have_their_published_figures() {
 }
 
 #[test]
-fn the_helicopter_flight_has_a_measurement_for_each_sample_and_names_sensors() {
+fn parses_helicopter_file_with_one_measurement_per_sample() {
     let Some(bytes) = test_data::load("n42/Q8910_Helicopter.N42") else {
         return;
     };
@@ -135,7 +135,7 @@ fn the_helicopter_flight_has_a_measurement_for_each_sample_and_names_sensors() {
 }
 
 #[test]
-fn the_uranium_file_is_read_although_a_strict_parser_stops_at_it() {
+fn parses_uranium_file_despite_undeclared_prefix() {
     let Some(bytes) = test_data::load("n42/U235_Unshielded_6000.n42") else {
         return;
     };
@@ -163,7 +163,7 @@ fn the_uranium_file_is_read_although_a_strict_parser_stops_at_it() {
 }
 
 #[test]
-fn every_file_of_the_test_data_is_read() {
+fn parses_every_test_data_file() {
     for file in test_data::list("n42") {
         let Some(bytes) = test_data::load(&file) else {
             continue;
@@ -174,7 +174,7 @@ fn every_file_of_the_test_data_is_read() {
 }
 
 #[test]
-fn a_real_file_cut_anywhere_is_refused_with_the_place_where_it_ends() {
+fn truncated_file_error_reports_the_offset() {
     let Some(bytes) = test_data::load("n42/U235_Unshielded_6000.n42") else {
         return;
     };
@@ -218,7 +218,7 @@ const CALIBRATION: &str =
     "<Calibration Type='Energy'><Equation><Coefficients>0 3 0</Coefficients></Equation></Calibration>";
 
 #[test]
-fn gamma_and_neutron_counts_without_spectra_are_read_in_the_form_of_2012() {
+fn parses_2012_gamma_and_neutron_gross_counts() {
     let text = form_2012(
         "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
          <RadDetectorInformation id='n'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
@@ -243,7 +243,7 @@ fn gamma_and_neutron_counts_without_spectra_are_read_in_the_form_of_2012() {
 }
 
 #[test]
-fn neutrons_of_2006_are_read_beside_spectra() {
+fn parses_2006_neutron_counts_alongside_spectra() {
     let text = form_2006(&format!(
         "<Spectrum Detector='A' SampleNumber='1'><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime>{CALIBRATION}<ChannelData>1 2</ChannelData></Spectrum>"
     ))
@@ -260,14 +260,14 @@ fn neutrons_of_2006_are_read_beside_spectra() {
 }
 
 /// Detectors `g` (gamma) and `n` (neutrons), and calibrations `c`, `wide` and `part`.
-const PARTS: &str = "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
+const DEFINITIONS: &str = "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode></RadDetectorInformation>\
     <RadDetectorInformation id='n'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
     <EnergyCalibration id='c'><CoefficientValues>0 60 0</CoefficientValues></EnergyCalibration>\
     <EnergyCalibration id='wide'><CoefficientValues>0 180 0</CoefficientValues></EnergyCalibration>\
     <EnergyCalibration id='part'><CoefficientValues>0 10 0</CoefficientValues></EnergyCalibration>";
 
 /// Returns channel data for 50 channels with `counts` in each.
-fn flat(counts: u32) -> String {
+fn flat_channels(counts: u32) -> String {
     format!("{counts} ").repeat(50)
 }
 
@@ -275,7 +275,7 @@ fn spectrum_2012(detector: &str, calibration: &str, counts: u32) -> String {
     format!(
         "<Spectrum radDetectorInformationReference='{detector}' energyCalibrationReference='{calibration}'>\
          <LiveTimeDuration>PT1S</LiveTimeDuration><ChannelData>{}</ChannelData></Spectrum>",
-        flat(counts)
+        flat_channels(counts)
     )
 }
 
@@ -293,11 +293,15 @@ fn measurement(class: &str, start: u32, seconds: u32, content: &str) -> String {
 }
 
 #[test]
-fn one_exposure_on_several_energy_scales_is_one_sample_of_the_fullest() {
+fn exposure_on_several_energy_scales_keeps_the_best_spectrum() {
     let content =
         [("part", 7), ("c", 9), ("wide", 9)].map(|(calibration, counts)| spectrum_2012("g", calibration, counts));
     let all = content.concat() + &gross_2012("g", 1_000) + &gross_2012("n", 3);
-    let record = read_text(&form_2012(&format!("{PARTS}{}", measurement("Foreground", 0, 1, &all)))).unwrap();
+    let record = read_text(&form_2012(&format!(
+        "{DEFINITIONS}{}",
+        measurement("Foreground", 0, 1, &all)
+    )))
+    .unwrap();
     assert_eq!(record.samples.len(), 1);
     let sample = &record.samples[0];
     assert_eq!((gamma(sample), sample.counts(DetectorKind::Neutron)), (450, Some(3)));
@@ -311,7 +315,7 @@ fn one_exposure_on_several_energy_scales_is_one_sample_of_the_fullest() {
         format!(
             "<Spectrum Detector='A'><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime><Calibration><Equation>\
              <Coefficients>0 {width} 0</Coefficients></Equation></Calibration><ChannelData>{}</ChannelData></Spectrum>",
-            flat(counts)
+            flat_channels(counts)
         )
     };
     let scales = read_text(&form_2006(&(spectrum(10, 7) + &spectrum(60, 9) + &spectrum(180, 9)))).unwrap();
@@ -321,7 +325,7 @@ fn one_exposure_on_several_energy_scales_is_one_sample_of_the_fullest() {
 }
 
 #[test]
-fn a_sum_beside_its_parts_is_not_counted_again() {
+fn drops_sample_that_sums_the_others() {
     let slices: Vec<u32> = (0..10).map(|slice| 100 + 7 * slice).collect();
     let parts: String = slices
         .iter()
@@ -329,17 +333,17 @@ fn a_sum_beside_its_parts_is_not_counted_again() {
         .map(|(counts, start)| measurement("Foreground", start, 1, &spectrum_2012("g", "c", *counts)))
         .collect();
     let whole = spectrum_2012("g", "c", slices.iter().sum());
-    let wanted: Vec<u64> = slices.iter().map(|counts| u64::from(50 * counts)).collect();
+    let expected: Vec<u64> = slices.iter().map(|counts| u64::from(50 * counts)).collect();
     let gammas = |content: &str| {
-        let record = read_text(&form_2012(&format!("{PARTS}{content}"))).unwrap();
+        let record = read_text(&form_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
         let numbers: Vec<u32> = record.samples.iter().map(|sample| sample.number).collect();
         assert_eq!(numbers, (1..).take(numbers.len()).collect::<Vec<_>>());
         record.samples.iter().map(gamma).collect::<Vec<_>>()
     };
-    assert_eq!(gammas(&parts), wanted);
+    assert_eq!(gammas(&parts), expected);
     assert_eq!(
         gammas(&(measurement("Foreground", 0, 10, &whole) + &parts)),
-        wanted,
+        expected,
         "sum precedes its parts"
     );
     // Without start times, the sum is recognised from its counts.
@@ -352,13 +356,13 @@ fn a_sum_beside_its_parts_is_not_counted_again() {
             "{parts}{}",
             measurement("Foreground", 0, 10, &whole)
         ))),
-        wanted
+        expected
     );
     // A sum with a rounding error is recognised because it covers the same time span.
     let near = spectrum_2012("g", "c", slices.iter().sum::<u32>() + 1);
     assert_eq!(
         gammas(&(parts.clone() + &measurement("Foreground", 0, 10, &near))),
-        wanted
+        expected
     );
     // A sample with a different class, detector or time is new data, not a duplicate.
     let background = measurement("Background", 0, 10, &whole);
@@ -368,7 +372,7 @@ fn a_sum_beside_its_parts_is_not_counted_again() {
 }
 
 #[test]
-fn a_detector_that_is_the_sum_of_the_others_is_not_counted_again() {
+fn drops_detector_that_sums_the_others() {
     let names = ["a", "b", "c", "d"];
     let declared: String = names
         .iter()
@@ -398,16 +402,17 @@ fn a_detector_that_is_the_sum_of_the_others_is_not_counted_again() {
 }
 
 #[test]
-fn records_in_records_and_after_each_other_are_read_as_one() {
+fn merges_nested_and_consecutive_records() {
     let outer = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
     let inner = measurement("Foreground", 1, 1, &spectrum_2012("g", "c", 6));
     let nested = form_2012(&format!(
-        "{PARTS}{outer}<RadInstrumentData>{inner}<RadInstrumentData/></RadInstrumentData>"
+        "{DEFINITIONS}{outer}<RadInstrumentData>{inner}<RadInstrumentData/></RadInstrumentData>"
     ));
-    let joined = form_2012(&format!("{PARTS}{outer}")) + "\r\n\u{feff}" + &form_2012(&format!("{PARTS}{inner}"));
+    let joined =
+        form_2012(&format!("{DEFINITIONS}{outer}")) + "\r\n\u{feff}" + &form_2012(&format!("{DEFINITIONS}{inner}"));
     // A copy of an earlier measurement does not add a sample.
     let copied = form_2012(&format!(
-        "{PARTS}{outer}{inner}<Extension><RadInstrumentData>{outer}</RadInstrumentData></Extension>"
+        "{DEFINITIONS}{outer}{inner}<Extension><RadInstrumentData>{outer}</RadInstrumentData></Extension>"
     ));
     for text in [nested, joined, copied] {
         let record = read_text(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
@@ -421,31 +426,31 @@ fn records_in_records_and_after_each_other_are_read_as_one() {
 }
 
 #[test]
-fn what_software_derived_is_used_only_where_nothing_was_measured() {
+fn derived_data_is_only_a_fallback() {
     let measured = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
     let derived = |class: &str, counts| {
         measurement(class, 0, 1, &spectrum_2012("g", "c", counts)).replace("RadMeasurement", "DerivedData")
     };
-    let read = |content: String| read_text(&form_2012(&format!("{PARTS}{content}"))).unwrap();
-    let beside = read(measured.clone() + &derived("Foreground", 4) + &derived("Background", 3));
-    let found: Vec<_> = beside
+    let read = |content: String| read_text(&form_2012(&format!("{DEFINITIONS}{content}"))).unwrap();
+    let mixed = read(measured.clone() + &derived("Foreground", 4) + &derived("Background", 3));
+    let found: Vec<_> = mixed
         .samples
         .iter()
         .map(|sample| (sample.class, gamma(sample)))
         .collect();
     assert_eq!(found, [(SampleClass::Foreground, 250), (SampleClass::Background, 150)]);
-    assert!(codes(&beside).is_superset(&BTreeSet::from([
+    assert!(codes(&mixed).is_superset(&BTreeSet::from([
         FindingCode::CountedOnce,
         FindingCode::ElementMisplaced
     ])));
     // Derived results for the same interval count as one exposure.
-    let alone = read(derived("Foreground", 4) + &derived("Foreground", 3));
-    assert_eq!(alone.samples.iter().map(gamma).collect::<Vec<_>>(), [200]);
+    let derived_only = read(derived("Foreground", 4) + &derived("Foreground", 3));
+    assert_eq!(derived_only.samples.iter().map(gamma).collect::<Vec<_>>(), [200]);
 }
 
 #[test]
-fn gross_counts_of_a_detector_of_both_kinds_are_neutrons() {
-    let parts = PARTS.replace(
+fn gross_counts_of_dual_mode_detector_are_neutrons() {
+    let parts = DEFINITIONS.replace(
         "Gamma</RadDetectorCategoryCode>",
         "Gamma</RadDetectorCategoryCode><RadDetectorDescription>Gamma and Neutron</RadDetectorDescription>",
     );
@@ -466,7 +471,7 @@ fn gross_counts_of_a_detector_of_both_kinds_are_neutrons() {
 }
 
 #[test]
-fn least_and_greatest_rates_beside_a_total_are_no_detectors() {
+fn drops_minimum_and_maximum_pseudo_detectors() {
     let names = ["minimumNeutrons", "maximumNeutrons", "totalNeutrons"];
     let declared = names.map(|name| {
         format!("<RadDetectorInformation id='{name}'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>")
@@ -485,11 +490,11 @@ fn least_and_greatest_rates_beside_a_total_are_no_detectors() {
 }
 
 #[test]
-fn a_calibration_holds_in_its_model_and_unit_and_by_reference() {
+fn calibrations_agree_across_models_units_and_references() {
     let spectrum = |attributes: &str, inner: &str| {
         form_2006(&format!(
             "<Spectrum {attributes}><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime>{inner}<ChannelData>{}</ChannelData></Spectrum>",
-            flat(1)
+            flat_channels(1)
         ))
     };
     let equation = |attributes: &str, model: &str, values: &str| {
@@ -528,9 +533,9 @@ fn a_calibration_holds_in_its_model_and_unit_and_by_reference() {
             .as_ref()
             .unwrap()
             .calibration_kev;
-        let at = |channel: f64| calibration.iter().rev().fold(0.0, |sum, term| sum * channel + term);
+        let energy_at = |channel: f64| calibration.iter().rev().fold(0.0, |sum, term| sum * channel + term);
         assert!(
-            at(0.0).abs() < 1e-6 && (at(50.0) - 3_000.0).abs() < 1e-6,
+            energy_at(0.0).abs() < 1e-6 && (energy_at(50.0) - 3_000.0).abs() < 1e-6,
             "{text}: {calibration:?}"
         );
         assert!(
@@ -542,13 +547,13 @@ fn a_calibration_holds_in_its_model_and_unit_and_by_reference() {
 }
 
 #[test]
-fn one_list_with_two_energy_scales_is_one_spectrum() {
+fn uses_first_of_two_concatenated_energy_scales() {
     let text = form_2006(&format!(
         "<Spectrum><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime><ray:SpectrumSize>50</ray:SpectrumSize><Calibration><Equation>\
          <Coefficients>0 60 0</Coefficients><Coefficients>0 180 0</Coefficients></Equation></Calibration>\
          <ChannelData>{}{}</ChannelData></Spectrum>",
-        flat(7),
-        flat(3)
+        flat_channels(7),
+        flat_channels(3)
     ));
     for spectra in [Spectra::Keep, Spectra::SumOnly] {
         let record = read_with(text.as_bytes(), spectra).unwrap();
@@ -562,24 +567,24 @@ fn one_list_with_two_energy_scales_is_one_spectrum() {
 }
 
 #[test]
-fn times_that_cannot_be_read_matter_only_to_counts_without_others() {
-    let counted = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
+fn invalid_duration_fails_only_if_counts_have_no_valid_duration() {
+    let with_counts = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
     for marker in ["PT-0.5S", "soon", ""] {
         let marker = format!(
             "<RadMeasurement><MeasurementClassCode>NotSpecified</MeasurementClassCode><RealTimeDuration>{marker}</RealTimeDuration></RadMeasurement>"
         );
-        let record = read_text(&form_2012(&format!("{PARTS}{marker}{counted}"))).unwrap();
+        let record = read_text(&form_2012(&format!("{DEFINITIONS}{marker}{with_counts}"))).unwrap();
         assert_eq!(record.samples.len(), 1);
     }
-    let odd = read_text(&form_2012(&format!(
-        "{PARTS}{}",
-        counted.replace("<RealTimeDuration>PT1S", "<RealTimeDuration>soon")
+    let bad_real_time = read_text(&form_2012(&format!(
+        "{DEFINITIONS}{}",
+        with_counts.replace("<RealTimeDuration>PT1S", "<RealTimeDuration>soon")
     )))
     .unwrap();
-    assert_eq!(odd.samples[0].detectors[0].live_time_us, Some(1_000_000));
-    assert!(codes(&odd).contains(&FindingCode::ValueUnreadable));
-    let neither = counted.replace("PT1S", "soon");
-    assert!(read_text(&form_2012(&format!("{PARTS}{neither}"))).is_err());
+    assert_eq!(bad_real_time.samples[0].detectors[0].live_time_us, Some(1_000_000));
+    assert!(codes(&bad_real_time).contains(&FindingCode::ValueUnreadable));
+    let both_times_bad = with_counts.replace("PT1S", "soon");
+    assert!(read_text(&form_2012(&format!("{DEFINITIONS}{both_times_bad}"))).is_err());
 }
 
 #[test]
@@ -656,7 +661,7 @@ fn each_deviation_of_a_spectrum_is_a_finding() {
 }
 
 #[test]
-fn the_attribute_of_2006_is_taken_in_the_form_of_2012() {
+fn accepts_2006_compression_attribute_in_2012_document() {
     let text = form_2012(
         "<RadMeasurement><MeasurementClassCode>Background</MeasurementClassCode><Spectrum><LiveTimeDuration>PT1S</LiveTimeDuration>\
          <ChannelData Compression='CountedZeroes'>0 5 7</ChannelData></Spectrum></RadMeasurement>",
@@ -670,9 +675,9 @@ fn the_attribute_of_2006_is_taken_in_the_form_of_2012() {
 }
 
 #[test]
-fn what_cannot_be_used_is_refused_with_element_and_reason() {
+fn errors_name_the_element_and_reason() {
     let spectrum = |inner: &str| form_2006(&format!("<Spectrum>{inner}</Spectrum>"));
-    for (text, words) in [
+    for (text, expected) in [
         ("<gpx/>".to_owned(), "gpx"),
         (form_2012(""), "RadMeasurement"),
         (form_2012("<RadMeasurement/>"), "RadMeasurement"),
@@ -699,14 +704,14 @@ fn what_cannot_be_used_is_refused_with_element_and_reason() {
         ),
     ] {
         let error = read_text(&text).unwrap_err().to_string();
-        assert!(error.contains(words), "{text}: {error}");
+        assert!(error.contains(expected), "{text}: {error}");
     }
 }
 
 #[test]
 fn runs_of_zeros_cannot_fill_memory() {
-    let one = "<Spectrum><ChannelData Compression='CountedZeroes'>0 65536</ChannelData></Spectrum>";
-    let text = form_2006(&one.repeat(RECORD_CHANNELS_MAX / CHANNELS_MAX + 1));
+    let spectrum = "<Spectrum><ChannelData Compression='CountedZeroes'>0 65536</ChannelData></Spectrum>";
+    let text = form_2006(&spectrum.repeat(RECORD_CHANNELS_MAX / CHANNELS_MAX + 1));
     let error = read_with(text.as_bytes(), Spectra::SumOnly).unwrap_err();
     assert!(
         matches!(
@@ -721,7 +726,7 @@ fn runs_of_zeros_cannot_fill_memory() {
 }
 
 #[test]
-fn hostile_documents_are_refused_quickly() {
+fn rejects_malicious_documents_quickly() {
     let deep = "<a>".repeat(100_000);
     let large = vec![b'1'; 50 << 20];
     let wide = format!("<N42InstrumentData>{}</N42InstrumentData>", "<a/>".repeat(1_000_000));
@@ -757,7 +762,7 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_values_in_a_real_frame_never_panic(counts in "[ 0-9.eE+-]{0,60}", time in "[-PTDHMS0-9.]{0,12}", start in "[-TZ:+0-9.]{0,24}", flag in "[01a]?") {
+    fn arbitrary_values_in_valid_xml_never_panic(counts in "[ 0-9.eE+-]{0,60}", time in "[-PTDHMS0-9.]{0,12}", start in "[-TZ:+0-9.]{0,24}", flag in "[01a]?") {
         let text = form_2006(&format!(
             "<Spectrum SampleNumber='{flag}'><StartTime>{start}</StartTime><LiveTime>{time}</LiveTime><Occupied>{flag}</Occupied>\
              <ChannelData Compression='CountedZeroes'>{counts}</ChannelData></Spectrum>"

@@ -8,22 +8,22 @@ pub(super) struct Duration {
     /// Microseconds.
     pub(super) us: u64,
     /// Whether the text was a valid `xs:duration`, as the standard requires.
-    pub(super) proper: bool,
+    pub(super) is_standard: bool,
 }
 
 /// Parses an `xs:duration` of days and smaller units (years and months have no fixed length). Also accepts non-standard
 /// forms: plain seconds (`1`, `0.25 s`), clock time (`00:01:30`) and decimal commas.
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let standard = duration_us(text);
-    let proper = |us| Duration { us, proper: true };
-    standard.map(proper).or_else(|why| {
+    let from_standard = |us| Duration { us, is_standard: true };
+    standard.map(from_standard).or_else(|error| {
         let text = text.replace(',', ".").to_ascii_uppercase();
         let us = if text.starts_with('P') {
             duration_us(&text).ok()
         } else {
             seconds_us(&text)
         };
-        us.map(|us| Duration { us, proper: false }).ok_or(why)
+        us.map(|us| Duration { us, is_standard: false }).ok_or(error)
     })
 }
 
@@ -45,14 +45,14 @@ fn seconds_us(text: &str) -> Option<u64> {
 /// Parses an `xs:duration` into microseconds.
 fn duration_us(text: &str) -> Result<u64, String> {
     const SECOND: u64 = 1_000_000;
-    let why = |what: &str| {
+    let invalid = |reason: &str| {
         Err(format!(
-            "{:?} is not a duration such as PT0.25S: {what}",
+            "{:?} is not a duration such as PT0.25S: {reason}",
             shortened(text)
         ))
     };
     let Some(mut rest) = text.strip_prefix('P') else {
-        return why(if text.starts_with('-') {
+        return invalid(if text.starts_with('-') {
             "it is negative"
         } else {
             "it does not start with P"
@@ -60,11 +60,11 @@ fn duration_us(text: &str) -> Result<u64, String> {
     };
     let mut total: u64 = 0;
     let mut in_time = false;
-    let mut any = false;
+    let mut has_component = false;
     while !rest.is_empty() {
         if let Some(time) = rest.strip_prefix('T') {
             if in_time {
-                return why("it contains T twice");
+                return invalid("it contains T twice");
             }
             in_time = true;
             rest = time;
@@ -81,19 +81,23 @@ fn duration_us(text: &str) -> Result<u64, String> {
             (Some('M'), true) => 60 * SECOND,
             (Some('S'), true) => SECOND,
             (Some('Y' | 'M'), false) if number.bytes().all(|digit| digit == b'0') && !number.is_empty() => 0,
-            _ => return why("units are D, then T, then H, M and S"),
+            _ => return invalid("units are D, then T, then H, M and S"),
         };
         let Some(part) = scaled(number, scale) else {
-            return why("a number is missing, malformed or too large");
+            return invalid("a number is missing, malformed or too large");
         };
         let Some(sum) = total.checked_add(part) else {
-            return why("it is too long");
+            return invalid("it is too long");
         };
         total = sum;
-        any = true;
+        has_component = true;
         rest = unit.as_str();
     }
-    if any { Ok(total) } else { why("it has no number") }
+    if has_component {
+        Ok(total)
+    } else {
+        invalid("it has no number")
+    }
 }
 
 /// Parses the decimal `number` and multiplies it by `scale`, rounding half up.
@@ -117,8 +121,8 @@ fn scaled(number: &str, scale: u64) -> Option<u64> {
 /// Parses an `xs:dateTime` into milliseconds since 1970 UTC. Accepts a space in place of the `T`. Returns `None` if
 /// there is no time zone.
 pub(super) fn time_ms(text: &str) -> Result<Option<i64>, String> {
-    let bad = || format!("{:?} is not a time such as 2010-01-24T00:08:24.078Z", shortened(text));
-    let (date, time) = text.split_once(['T', 't', ' ']).ok_or_else(bad)?;
+    let invalid = || format!("{:?} is not a time such as 2010-01-24T00:08:24.078Z", shortened(text));
+    let (date, time) = text.split_once(['T', 't', ' ']).ok_or_else(invalid)?;
     let mut parts = date.splitn(3, '-');
     let mut number = |low: i64, high: i64| -> Option<i64> {
         let part = parts.next()?;
@@ -127,18 +131,18 @@ pub(super) fn time_ms(text: &str) -> Result<Option<i64>, String> {
     };
     let (year, month, day) = (number(1900, 9999), number(1, 12), number(1, 31));
     let (Some(year), Some(month), Some(day)) = (year, month, day) else {
-        return Err(bad());
+        return Err(invalid());
     };
     let zone_at = time.find(['Z', '+', '-']);
     let (clock, zone) = time.split_at(zone_at.unwrap_or(time.len()));
-    let clock = clock_ms(clock).ok_or_else(bad)?;
+    let clock = clock_ms(clock).ok_or_else(invalid)?;
     let offset_minutes = match zone {
         "" => return Ok(None),
         "Z" => 0,
-        zone => offset_minutes(zone).ok_or_else(bad)?,
+        zone => offset_minutes(zone).ok_or_else(invalid)?,
     };
     // A day beyond the end of its month rolls over into the next.
-    let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).ok_or_else(bad)?;
+    let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).ok_or_else(invalid)?;
     let days = i64::from(first.to_epoch_days()) + day - 1;
     Ok(Some((days * 86_400_000) + clock - offset_minutes * 60_000))
 }
@@ -219,10 +223,10 @@ mod tests {
     }
 
     #[test]
-    fn lengths_of_time_are_read_as_devices_write_them() {
-        let us = |text: &str| duration(text).map(|read| (read.us, read.proper));
+    fn parses_non_standard_durations() {
+        let us = |text: &str| duration(text).map(|parsed| (parsed.us, parsed.is_standard));
         assert_eq!(us("PT0.25S"), Ok((250_000, true)));
-        for (text, wanted) in [
+        for (text, expected) in [
             ("1", 1_000_000),
             ("0.25", 250_000),
             ("0,25", 250_000),
@@ -232,7 +236,7 @@ mod tests {
             ("pt1m30s", 90_000_000),
             ("00:01:30.5", 90_500_000),
         ] {
-            assert_eq!(us(text), Ok((wanted, false)), "{text}");
+            assert_eq!(us(text), Ok((expected, false)), "{text}");
         }
         for text in [
             "",
@@ -248,13 +252,13 @@ mod tests {
             "1 min",
             "99999999999999999999",
         ] {
-            let why = us(text).unwrap_err();
-            assert!(why.contains("is not a duration such as PT0.25S"), "{why}");
+            let error = us(text).unwrap_err();
+            assert!(error.contains("is not a duration such as PT0.25S"), "{error}");
         }
     }
 
     #[test]
-    fn times_need_a_zone_to_be_an_instant() {
+    fn timestamps_require_a_time_zone() {
         assert_eq!(time_ms("1970-01-01T00:00:00Z"), Ok(Some(0)));
         assert_eq!(time_ms("2010-01-24T00:08:24.078Z"), Ok(Some(1_264_291_704_078)));
         assert_eq!(time_ms("2016-02-29T01:00:00+01:00"), Ok(Some(1_456_704_000_000)));

@@ -7,8 +7,8 @@ use portcullis_domain::reading::NqrWaveform;
 use portcullis_domain::visit::NqrStatus;
 
 use super::line_table::LineTable;
-use super::search::{Searches, Seen};
-use super::view::view;
+use super::search::{SearchResults, Signal};
+use super::view::assess_reading;
 
 /// A higher detection limit is meaningless for a package, so the substance is reported as not checked.
 const LIMIT_MAX_KG: f64 = 100.0;
@@ -74,39 +74,43 @@ impl Check {
             .collect();
         let (mut findings, mut jammed) = (Vec::new(), vec![false; substances.len()]);
         for reading in readings {
-            let Some((train, _)) = view(reading, &mut findings) else {
+            let Some((train, _)) = assess_reading(reading, &mut findings) else {
                 continue;
             };
-            let searches = Searches::of(&train, table);
+            let searches = SearchResults::compute(&train, table);
             for search in &searches.lines {
-                let detection = match search.seen {
-                    Seen::Line(fit) => Detection::Found {
+                let detection = match search.signal {
+                    Signal::Line(fit) => Detection::Found {
                         hertz: fit.hertz,
                         score: fit.score,
                     },
-                    Seen::MaskedBy(other) => Detection::Masked {
+                    Signal::MaskedBy(other) => Detection::Masked {
                         by: table.substances[other].name.clone(),
                     },
-                    Seen::Nothing => match searches.limit_kg(search) {
+                    Signal::Nothing => match searches.limit_kg(search) {
                         Some(limit_kg) if limit_kg <= LIMIT_MAX_KG => Detection::NotFound { limit_kg },
                         _ => Detection::NotChecked,
                     },
                 };
-                jammed[search.substance] |= !search.left_out.is_empty();
-                let known = &mut substances[search.substance].detection;
-                if detection.rank() > known.rank() {
-                    *known = detection;
+                jammed[search.substance] |= !search.excluded_hz.is_empty();
+                let best = &mut substances[search.substance].detection;
+                if detection.rank() > best.rank() {
+                    *best = detection;
                 }
             }
         }
-        let is_lost = |one: &SubstanceResult| one.family.is_some() && one.detection == Detection::NotChecked;
-        let lost = substances
+        let is_unchecked_threat =
+            |result: &SubstanceResult| result.family.is_some() && result.detection == Detection::NotChecked;
+        let jammed_threats = substances
             .iter()
             .zip(jammed)
-            .filter(|(one, jammed)| *jammed && is_lost(one));
-        let lost = Vec::from_iter(lost.map(|(one, _)| one.name.as_str()));
-        if !lost.is_empty() {
-            let detail = format!("interference covers the lines of {}; repeat the check", lost.join(", "));
+            .filter(|(result, jammed)| *jammed && is_unchecked_threat(result));
+        let jammed_threats = Vec::from_iter(jammed_threats.map(|(result, _)| result.name.as_str()));
+        if !jammed_threats.is_empty() {
+            let detail = format!(
+                "interference covers the lines of {}; repeat the check",
+                jammed_threats.join(", ")
+            );
             findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
         }
         findings.sort_by_key(|finding| finding.code);
@@ -116,10 +120,10 @@ impl Check {
 
     /// Returns the overall status, which is never [`NqrStatus::Ordered`].
     pub fn verdict(&self) -> NqrStatus {
-        let mut threats = self.substances.iter().filter(|one| one.family.is_some());
+        let mut threats = self.substances.iter().filter(|result| result.family.is_some());
         if self.alarms().next().is_some() {
             NqrStatus::Alarm
-        } else if threats.any(|one| matches!(one.detection, Detection::NotFound { .. })) {
+        } else if threats.any(|result| matches!(result.detection, Detection::NotFound { .. })) {
             NqrStatus::NoAlarm
         } else {
             NqrStatus::Inconclusive
@@ -128,9 +132,9 @@ impl Check {
 
     /// Returns the detected threats that the declared goods do not explain.
     pub fn alarms(&self) -> impl Iterator<Item = &SubstanceResult> {
-        let found = |one: &&SubstanceResult| matches!(one.detection, Detection::Found { .. });
-        let threats = self.substances.iter().filter(|one| one.family.is_some());
-        threats.filter(found).filter(|one| !one.declared)
+        let found = |result: &&SubstanceResult| matches!(result.detection, Detection::Found { .. });
+        let threats = self.substances.iter().filter(|result| result.family.is_some());
+        threats.filter(found).filter(|result| !result.declared)
     }
 }
 

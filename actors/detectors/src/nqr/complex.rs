@@ -13,14 +13,14 @@ impl Complex {
     pub(super) const ZERO: Self = Self { re: 0.0, im: 0.0 };
 
     /// Returns `exp(i * angle)`, with `angle` in radians.
-    pub(super) fn turn(angle: f64) -> Self {
+    pub(super) fn from_phase(angle: f64) -> Self {
         Self {
             re: angle.cos(),
             im: angle.sin(),
         }
     }
 
-    pub(super) fn times(self, factor: f64) -> Self {
+    pub(super) fn scale(self, factor: f64) -> Self {
         Self {
             re: self.re * factor,
             im: self.im * factor,

@@ -12,7 +12,7 @@ use super::lines::{Line, Substance};
 use crate::table::{Place, Row, Table, TableError};
 
 /// The required numeric columns and their valid ranges. The ranges also bound the search time.
-const NUMBERS: [(&str, RangeInclusive<f64>); 7] = [
+const NUMERIC_COLUMNS: [(&str, RangeInclusive<f64>); 7] = [
     ("khz", 10.0..=100_000.0),
     ("khz_tolerance", 0.01..=50.0),
     ("hz_per_k", -20_000.0..=20_000.0),
@@ -21,7 +21,7 @@ const NUMBERS: [(&str, RangeInclusive<f64>); 7] = [
     ("decay_ms", 0.01..=10_000.0),
     ("moles_per_kg", 0.01..=100.0),
 ];
-const TEXTS: [&str; 3] = ["substance", "family", "source"];
+const TEXT_COLUMNS: [&str; 3] = ["substance", "family", "source"];
 const NAME_BYTES_MAX: usize = 40;
 /// Maximum rows per file.
 const ROWS_MAX: usize = 200;
@@ -74,11 +74,11 @@ impl LineTable {
     }
 
     fn with_rows(mut self, file: &[u8]) -> Result<Self, LineTableError> {
-        let numbers = NUMBERS.map(|(name, _)| name);
-        let mut table = Table::read(file, &[&TEXTS[..], &numbers[..]].concat())?;
-        let named = numbers.into_iter().chain(["share"]);
-        let columns: Vec<usize> = named.filter_map(|name| table.column(name)).collect();
-        table.learn_marks(columns.into_iter())?;
+        let numbers = NUMERIC_COLUMNS.map(|(name, _)| name);
+        let mut table = Table::read(file, &[&TEXT_COLUMNS[..], &numbers[..]].concat())?;
+        let column_names = numbers.into_iter().chain(["share"]);
+        let columns: Vec<usize> = column_names.filter_map(|name| table.column(name)).collect();
+        table.infer_decimal_mark(columns.into_iter())?;
         let rows = table.rows().count();
         if !(1..=ROWS_MAX).contains(&rows) {
             return Err(LineTableError::Rows(rows));
@@ -91,18 +91,19 @@ impl LineTable {
 
     fn add(&mut self, cells: Cells<'_>) -> Result<(), LineTableError> {
         let new = cells.substance()?;
-        let mut known = self.substances.iter_mut();
-        let Some(known) = known.find(|one| one.name.eq_ignore_ascii_case(&new.name)) else {
+        let mut existing = self.substances.iter_mut();
+        let Some(existing) = existing.find(|substance| substance.name.eq_ignore_ascii_case(&new.name)) else {
             self.substances.push(new);
             return Ok(());
         };
-        let differs = |column| Err(cells.invalid(column, format!("differs from the earlier rows of {}", known.name)));
-        if new.family != known.family {
+        let differs =
+            |column| Err(cells.invalid(column, format!("differs from the earlier rows of {}", existing.name)));
+        if new.family != existing.family {
             return differs("family");
-        } else if !new.headings.is_empty() && new.headings != known.headings {
+        } else if !new.headings.is_empty() && new.headings != existing.headings {
             return differs("headings");
         }
-        known.lines.extend(new.lines);
+        existing.lines.extend(new.lines);
         Ok(())
     }
 }
@@ -135,7 +136,7 @@ impl<'t> Cells<'t> {
         if self.text("source").is_empty() {
             return Err(self.invalid("source", "is empty; name the publication or the measurement"));
         }
-        let is_number = |column: &str| NUMBERS.iter().any(|(name, _)| *name == column);
+        let is_number = |column: &str| NUMERIC_COLUMNS.iter().any(|(name, _)| *name == column);
         if !self.text("assumed").split_whitespace().all(is_number) {
             return Err(self.invalid("assumed", "is not a list of columns, such as width_hz decay_ms"));
         }
@@ -143,13 +144,20 @@ impl<'t> Cells<'t> {
             "" => 0.0,
             _ => self.number("share", &(0.0..=1.0))?,
         };
-        let [khz, khz_off, slope, slope_off, width, decay_ms, moles_per_kg] =
-            NUMBERS.map(|(column, range)| self.number(column, &range));
+        let [
+            khz,
+            khz_tolerance,
+            slope,
+            slope_tolerance,
+            width,
+            decay_ms,
+            moles_per_kg,
+        ] = NUMERIC_COLUMNS.map(|(column, range)| self.number(column, &range));
         let line = Line {
             hertz: khz? * 1e3,
-            hertz_off: khz_off? * 1e3,
+            tolerance_hz: khz_tolerance? * 1e3,
             slope: slope?,
-            slope_off: slope_off?,
+            slope_tolerance: slope_tolerance?,
             width: width?,
             decay_s: decay_ms? * 1e-3,
             moles_per_kg: moles_per_kg?,
@@ -170,8 +178,8 @@ impl<'t> Cells<'t> {
     fn number(self, column: &str, range: &RangeInclusive<f64>) -> Result<f64, LineTableError> {
         let number = self.table.column(column).and_then(|at| self.row.number(at).ok());
         number.filter(|number| range.contains(number)).ok_or_else(|| {
-            let why = format!("is not a number from {} to {}", range.start(), range.end());
-            self.invalid(column, why)
+            let reason = format!("is not a number from {} to {}", range.start(), range.end());
+            self.invalid(column, reason)
         })
     }
 
@@ -211,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_cell_is_named_by_line_and_column() {
+    fn invalid_cell_error_gives_line_and_column() {
         for (good, bad, column) in [
             ("HMX", "", "substance"),
             ("explosives", "drugs", "family"),

@@ -6,9 +6,9 @@ use portcullis_domain::manifest::Manifest;
 /// The temperature at which line frequencies are tabulated, in kelvin.
 pub(super) const REFERENCE_K: f64 = 297.0;
 /// The range assumed for goods of unknown temperature, in kelvin. Covers containers in frost and in direct sun.
-pub(super) const UNKNOWN_K: (f64, f64) = (258.0, 328.0);
+pub(super) const DEFAULT_RANGE_K: (f64, f64) = (258.0, 328.0);
 /// Maximum difference between the measured temperature and that inside the load, in kelvin.
-pub(super) const MEASURED_OFF_K: f64 = 5.0;
+pub(super) const TEMPERATURE_TOLERANCE_K: f64 = 5.0;
 
 /// A substance with its lines.
 #[derive(Debug, Clone)]
@@ -29,11 +29,11 @@ pub(super) struct Line {
     /// Frequency at 297 K, in hertz.
     pub(super) hertz: f64,
     /// Uncertainty of the frequency at 297 K.
-    pub(super) hertz_off: f64,
+    pub(super) tolerance_hz: f64,
     /// Temperature coefficient, in hertz per kelvin.
     pub(super) slope: f64,
     /// Uncertainty of `slope`, in hertz per kelvin.
-    pub(super) slope_off: f64,
+    pub(super) slope_tolerance: f64,
     /// Full width at half maximum, in hertz.
     pub(super) width: f64,
     /// Decay time of the echo train (T2e), in seconds.
@@ -53,12 +53,14 @@ impl Substance {
 impl Line {
     /// Returns the range of possible line frequencies, in hertz. `kelvin` is the temperature of the goods, if measured.
     pub(super) fn window(&self, kelvin: Option<f64>) -> (f64, f64) {
-        let (cold, warm) = kelvin.map_or(UNKNOWN_K, |kelvin| (kelvin - MEASURED_OFF_K, kelvin + MEASURED_OFF_K));
+        let (cold, warm) = kelvin.map_or(DEFAULT_RANGE_K, |kelvin| {
+            (kelvin - TEMPERATURE_TOLERANCE_K, kelvin + TEMPERATURE_TOLERANCE_K)
+        });
         let ends = [cold, warm].map(|kelvin| {
             let from_reference = kelvin - REFERENCE_K;
-            let middle = self.hertz + self.slope * from_reference;
-            let off = self.hertz_off + self.slope_off * from_reference.abs();
-            (middle - off, middle + off)
+            let centre = self.hertz + self.slope * from_reference;
+            let tolerance = self.tolerance_hz + self.slope_tolerance * from_reference.abs();
+            (centre - tolerance, centre + tolerance)
         });
         (ends[0].0.min(ends[1].0), ends[0].1.max(ends[1].1))
     }
@@ -74,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_of_rdx_follow_from_its_coupling_constants() {
+    fn rdx_frequencies_match_coupling_constants() {
         let measured = [(5.735e6, 0.6215), (5.799e6, 0.6146), (5.604e6, 0.6024)];
         for ((coupling, asymmetry), line) in measured.into_iter().zip(&substances()[0].lines) {
             let low = coupling / 4.0 * (3.0 - asymmetry);
@@ -83,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn amounts_of_nuclei_follow_from_molar_masses() {
+    fn moles_per_kg_match_molar_masses() {
         // Molar mass in g/mol, and resonant nuclei per molecule.
         let expected = [
             (222.12, 1.0),
@@ -113,8 +115,8 @@ mod tests {
     #[test]
     fn shares_add_up_and_a_measured_temperature_narrows_the_window() {
         for family in [ThreatFamily::Explosives, ThreatFamily::Narcotics] {
-            let of_family = substances().iter().filter(|one| one.family == Some(family));
-            let sum: f64 = of_family.map(|substance| substance.share).sum();
+            let members = substances().iter().filter(|entry| entry.family == Some(family));
+            let sum: f64 = members.map(|substance| substance.share).sum();
             assert!((sum - 1.0).abs() < 1e-12);
         }
         for line in substances().iter().flat_map(|substance| &substance.lines) {
@@ -128,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn every_published_line_stays_inside_its_window_from_frost_to_heat() {
+    fn windows_contain_published_lines_at_all_temperatures() {
         let Some(bytes) = crate::test_data::load("nqr-lines/lines.csv") else {
             return;
         };
@@ -142,8 +144,10 @@ mod tests {
             };
             let name = row.text(compound).to_lowercase().replace("hcl", "hydrochloride");
             let name = if name == "cocaine" { "cocaine base" } else { &name };
-            let named = substances().iter().filter(|one| one.name.eq_ignore_ascii_case(name));
-            let mut lines = named.flat_map(|one| &one.lines);
+            let matching = substances()
+                .iter()
+                .filter(|substance| substance.name.eq_ignore_ascii_case(name));
+            let mut lines = matching.flat_map(|substance| &substance.lines);
             let Some(line) = lines.find(|line| (line.hertz - khz * 1e3).abs() < 2e3) else {
                 continue;
             };

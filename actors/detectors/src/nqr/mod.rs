@@ -35,8 +35,8 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::NqrWaveform;
 
-use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum, milli_decibans};
-use search::{Search, Searches, Seen};
+use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
+use search::{LineSearch, SearchResults, Signal};
 
 pub use check::{Check, Detection, SubstanceResult};
 pub use line_table::{LineTable, LineTableError};
@@ -52,41 +52,41 @@ pub const QUALITY_DEGRADED: f64 = 0.8;
 pub const FALSE_ALARM: f64 = 1e-3;
 
 /// The mass that must be detectable for a reading to count as clear.
-const VISIBLE_KG: f64 = 2.0;
+const REFERENCE_MASS_KG: f64 = 2.0;
 /// Fraction of hidden threats that this sensor cannot detect.
-const OUT_OF_REACH: f64 = 0.3;
+const UNDETECTABLE_FRACTION: f64 = 0.3;
 /// Minimum expected score of the reference mass in a clear reading. Pure noise reaches it once in 3,000 trials.
 const SCORE_CLEAR: f64 = 8.0;
 /// If the reference mass has a lower expected score, the reading is too insensitive to use.
 const SCORE_BLIND: f64 = 2.0;
 /// Prior probability that a threat's mass fits a detected line when none of the candidate masses does.
-const OTHER_MASS: f64 = 0.01;
+const OTHER_MASS_PRIOR: f64 = 0.01;
 
 /// Interprets the readings of one pass incrementally. The weights apply only to goods within range of the coil.
 #[derive(Debug, Clone)]
 pub struct NqrInterpreter {
     /// One entry per substance in the built-in table.
-    support: Vec<Support>,
-    best: Option<Ability>,
-    worst: Ability,
+    log_ratios: Vec<LogRatios>,
+    best_ability: Option<Ability>,
+    worst_ability: Ability,
 }
 
 /// Natural log-likelihood ratios for one substance.
 #[derive(Debug, Clone, Copy, Default)]
-struct Support {
+struct LogRatios {
     /// Summed over all readings, assuming the candidate masses.
     summed: f64,
     /// The ratio of the strongest detected line, assuming the best-fitting mass. Ensures that a detected line always
     /// counts as evidence for the substance.
-    named: Option<f64>,
+    best_line: Option<f64>,
 }
 
 impl Default for NqrInterpreter {
     fn default() -> Self {
         Self {
-            support: vec![Support::default(); LineTable::built_in().substances.len()],
-            best: None,
-            worst: Ability::Clear,
+            log_ratios: vec![LogRatios::default(); LineTable::built_in().substances.len()],
+            best_ability: None,
+            worst_ability: Ability::Clear,
         }
     }
 }
@@ -100,15 +100,15 @@ impl NqrInterpreter {
     /// Adds a reading. Returns the cumulative weights and the findings for this reading.
     pub fn push(&mut self, waveform: &NqrWaveform, manifest: &Manifest) -> Interpretation {
         let mut findings = Vec::new();
-        let ability = self.take(waveform, manifest, &mut findings);
-        self.best = Some(self.best.map_or(ability, |best| best.min(ability)));
-        self.worst = self.worst.max(ability);
+        let ability = self.process(waveform, manifest, &mut findings);
+        self.best_ability = Some(self.best_ability.map_or(ability, |best| best.min(ability)));
+        self.worst_ability = self.worst_ability.max(ability);
         Interpretation {
             weights: self.weights(),
             // Clear if all readings were clear, shielded if all were shielded, and otherwise degraded.
-            ability: match self.best {
+            ability: match self.best_ability {
                 Some(Ability::Shielded) => Ability::Shielded,
-                _ => self.worst.min(Ability::Degraded),
+                _ => self.worst_ability.min(Ability::Degraded),
             },
             findings,
         }
@@ -116,12 +116,17 @@ impl NqrInterpreter {
 
     fn weights(&self) -> Weights {
         let weight = |family: ThreatFamily| {
-            let substances = LineTable::built_in().substances.iter().zip(&self.support);
-            let seen: Vec<f64> = substances
+            let substances = LineTable::built_in().substances.iter().zip(&self.log_ratios);
+            let terms: Vec<f64> = substances
                 .filter(|(substance, _)| substance.family == Some(family))
-                .map(|(substance, one)| substance.share.ln() + one.named.map_or(one.summed, |n| n.max(one.summed)))
+                .map(|(substance, ratios)| {
+                    substance.share.ln() + ratios.best_line.map_or(ratios.summed, |n| n.max(ratios.summed))
+                })
                 .collect();
-            let ratio = log_sum(&[OUT_OF_REACH.ln(), (1.0 - OUT_OF_REACH).ln() + log_sum(&seen)]);
+            let ratio = log_sum_exp(&[
+                UNDETECTABLE_FRACTION.ln(),
+                (1.0 - UNDETECTABLE_FRACTION).ln() + log_sum_exp(&terms),
+            ]);
             milli_decibans(ratio, -WEIGHT_CAP, WEIGHT_CAP)
         };
         [ThreatFamily::Explosives, ThreatFamily::Narcotics]
@@ -129,58 +134,59 @@ impl NqrInterpreter {
             .fold(Weights::ZERO, |weights, family| weights.with(family, weight(family)))
     }
 
-    fn take(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
-        let Some((train, ability)) = view::view(waveform, findings) else {
+    fn process(&mut self, waveform: &NqrWaveform, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
+        let Some((train, ability)) = view::assess_reading(waveform, findings) else {
             return Ability::Shielded;
         };
-        let searches = Searches::of(&train, LineTable::built_in());
-        self.weigh(&searches, manifest, findings).max(ability)
+        let searches = SearchResults::compute(&train, LineTable::built_in());
+        self.accumulate(&searches, manifest, findings).max(ability)
     }
 
-    fn weigh(&mut self, searches: &Searches, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
+    fn accumulate(&mut self, searches: &SearchResults, manifest: &Manifest, findings: &mut Vec<Finding>) -> Ability {
         let substances = &LineTable::built_in().substances;
-        let of_threats = |search: &&Search| substances[search.substance].family.is_some();
-        let threats: Vec<&Search> = searches.lines.iter().filter(of_threats).collect();
-        let left_out: Vec<f64> = threats.iter().flat_map(|search| &search.left_out).copied().collect();
-        if let Some(first) = left_out.first() {
+        let is_threat = |search: &&LineSearch| substances[search.substance].family.is_some();
+        let threats: Vec<&LineSearch> = searches.lines.iter().filter(is_threat).collect();
+        let excluded_hz: Vec<f64> = threats.iter().flat_map(|search| &search.excluded_hz).copied().collect();
+        if let Some(first) = excluded_hz.first() {
             let detail = format!(
                 "{} frequencies, the first at {:.2} kHz",
-                left_out.len(),
+                excluded_hz.len(),
                 first / 1_000.0
             );
             findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
         }
         let per_kg2 = threats.iter().map(|search| search.score_per_kg2).fold(0.0, f64::max);
-        let visible = per_kg2 * VISIBLE_KG * VISIBLE_KG;
+        let reference_score = per_kg2 * REFERENCE_MASS_KG * REFERENCE_MASS_KG;
         // A large mass can produce a signal even if the reference mass would not.
-        if visible < SCORE_BLIND && threats.iter().all(|search| matches!(search.seen, Seen::Nothing)) {
+        if reference_score < SCORE_BLIND && threats.iter().all(|search| matches!(search.signal, Signal::Nothing)) {
             let detail = if threats.is_empty() {
                 "no target line can be near this carrier frequency".to_owned()
             } else {
-                format!("{VISIBLE_KG:.0} kg would have a score of {visible:.1}")
+                format!("{REFERENCE_MASS_KG:.0} kg would have a score of {reference_score:.1}")
             };
             findings.push(Finding::new(FindingCode::NqrBlind, "carrier_hz", detail));
             return Ability::Shielded;
         }
         let mut masked = false;
         for search in threats {
-            let (substance, support) = (&substances[search.substance], &mut self.support[search.substance]);
+            let (substance, ratios) = (&substances[search.substance], &mut self.log_ratios[search.substance]);
             let declared = substance.is_declared(manifest);
-            match search.seen {
-                Seen::Nothing if declared => {}
-                Seen::Nothing => support.summed += search.log_ratio,
-                Seen::MaskedBy(other) => {
+            match search.signal {
+                Signal::Nothing if declared => {}
+                Signal::Nothing => ratios.summed += search.log_ratio,
+                Signal::MaskedBy(other) => {
                     masked = true;
                     let detail = format!("{} is masked by {}", substance.name, substances[other].name);
                     findings.push(Finding::new(FindingCode::NqrInterference, "echo_train", detail));
                 }
-                Seen::Line(fit) => {
+                Signal::Line(fit) => {
                     let code = if declared {
                         FindingCode::NqrLineExplained
                     } else {
-                        let named = fit.score + (OTHER_MASS / searches.places as f64).ln();
-                        support.summed += search.log_ratio;
-                        support.named = Some(support.named.map_or(named, |before| before.max(named)));
+                        let line_ratio = fit.score + (OTHER_MASS_PRIOR / searches.frequency_count as f64).ln();
+                        ratios.summed += search.log_ratio;
+                        ratios.best_line =
+                            Some(ratios.best_line.map_or(line_ratio, |previous| previous.max(line_ratio)));
                         FindingCode::NqrLineFound
                     };
                     let detail = format!(
@@ -193,7 +199,7 @@ impl NqrInterpreter {
                 }
             }
         }
-        if masked || visible < SCORE_CLEAR || left_out.len() * 2 > searches.places {
+        if masked || reference_score < SCORE_CLEAR || excluded_hz.len() * 2 > searches.frequency_count {
             Ability::Degraded
         } else {
             Ability::Clear

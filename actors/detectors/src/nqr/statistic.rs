@@ -18,10 +18,10 @@
 
 use super::complex::{Complex, dot};
 use super::lines::Line;
-use super::train::Train;
+use super::train::EchoTrain;
 
 /// The tone search first sums adjacent echoes into at most this many blocks.
-const SUMS_MAX: usize = 512;
+const TONE_BLOCKS_MAX: usize = 512;
 
 /// The fit of one line at one frequency.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -41,7 +41,7 @@ pub(super) struct Fit {
 /// The matched filter for one line in one echo train.
 #[derive(Debug)]
 pub(super) struct Filter<'a> {
-    train: &'a Train,
+    train: &'a EchoTrain,
     line: &'a Line,
     /// The expected decay at each echo, with the mean subtracted.
     decay: Vec<f64>,
@@ -49,13 +49,13 @@ pub(super) struct Filter<'a> {
 }
 
 /// The filter's output for each echo, and its response to an echo of unit amplitude (`shape_power`).
-pub(super) struct Filtered {
+pub(super) struct FilterOutput {
     pub(super) echoes: Vec<Complex>,
     shape_power: f64,
 }
 
 impl<'a> Filter<'a> {
-    pub(super) fn new(train: &'a Train, line: &'a Line) -> Self {
+    pub(super) fn new(train: &'a EchoTrain, line: &'a Line) -> Self {
         let echoes = train.echoes.len();
         let mut decay: Vec<f64> = (0..echoes)
             .map(|echo| (-(echo as f64) * train.spacing_s / line.decay_s).exp())
@@ -79,7 +79,7 @@ impl<'a> Filter<'a> {
     }
 
     /// Correlates each echo with the line's echo shape at frequency `hertz`.
-    pub(super) fn apply(&self, hertz: f64) -> Filtered {
+    pub(super) fn apply(&self, hertz: f64) -> FilterOutput {
         use std::f64::consts::{PI, TAU};
         let offset = hertz - self.train.carrier_hz;
         let mut shape_power = 0.0;
@@ -90,10 +90,10 @@ impl<'a> Filter<'a> {
             .map(|time| {
                 let envelope = (-PI * self.line.width * time.abs()).exp();
                 shape_power += envelope * envelope;
-                Complex::turn(-TAU * offset * time).times(envelope)
+                Complex::from_phase(-TAU * offset * time).scale(envelope)
             })
             .collect();
-        Filtered {
+        FilterOutput {
             echoes: self.train.echoes.iter().map(|echo| dot(echo, &shape)).collect(),
             shape_power,
         }
@@ -102,16 +102,16 @@ impl<'a> Filter<'a> {
     /// Fits the line at frequency `hertz`. Returns `None` if the noise cannot be estimated, as with a dead receiver.
     pub(super) fn fit(&self, hertz: f64) -> Option<Fit> {
         let filtered = self.apply(hertz);
-        let left_over = self.decay.len().checked_sub(2).filter(|left| *left > 0)? as f64;
-        let (line, power, rest) = self.split(&filtered);
-        let noise = (rest - line) / left_over;
+        let degrees_of_freedom = self.decay.len().checked_sub(2).filter(|left| *left > 0)? as f64;
+        let (line, power, centred_power) = self.decompose_power(&filtered);
+        let noise = (centred_power - line) / degrees_of_freedom;
         // A residual this small is rounding error, not noise.
         if noise.is_nan() || noise <= power * 1e-12 {
             return None;
         }
         Some(Fit {
             hertz,
-            score: left_over * (line / noise / left_over).ln_1p(),
+            score: degrees_of_freedom * (line / noise / degrees_of_freedom).ln_1p(),
             gain: self.decay_power * filtered.shape_power / noise,
             power: line,
             noise,
@@ -119,16 +119,16 @@ impl<'a> Filter<'a> {
     }
 
     /// Returns the power of the decaying line, the total power, and the total minus the constant component.
-    fn split(&self, filtered: &Filtered) -> (f64, f64, f64) {
-        let (mut along, mut sum, mut power) = (Complex::ZERO, Complex::ZERO, 0.0);
+    fn decompose_power(&self, filtered: &FilterOutput) -> (f64, f64, f64) {
+        let (mut projection, mut sum, mut power) = (Complex::ZERO, Complex::ZERO, 0.0);
         for (decay, echo) in self.decay.iter().zip(&filtered.echoes) {
-            along += echo.times(*decay);
+            projection += echo.scale(*decay);
             sum += *echo;
             power += echo.power();
         }
         let shape = filtered.shape_power;
         let constant = sum.power() / (self.decay.len() as f64 * shape);
-        let line = along.power() / (self.decay_power * shape);
+        let line = projection.power() / (self.decay_power * shape);
         (line, power / shape, power / shape - constant)
     }
 
@@ -139,40 +139,40 @@ impl<'a> Filter<'a> {
         // Only a tone whose phase changes slowly between echoes can resemble a line, and summing adjacent echoes
         // preserves such tones.
         let sums: Vec<Complex> = echoes
-            .chunks(echoes.len().div_ceil(SUMS_MAX).max(1))
-            .map(|some| some.iter().fold(Complex::ZERO, |sum, echo| sum + *echo))
+            .chunks(echoes.len().div_ceil(TONE_BLOCKS_MAX).max(1))
+            .map(|block| block.iter().fold(Complex::ZERO, |sum, echo| sum + *echo))
             .collect();
         // A tone's phase advances by a constant angle per echo.
-        let tone = |angle: f64| {
-            let turn = Complex::turn(-angle);
+        let tone_power = |angle: f64| {
+            let rotation = Complex::from_phase(-angle);
             let (mut phase, mut sum) = (Complex { re: 1.0, im: 0.0 }, Complex::ZERO);
             for echo in &sums {
                 sum += *echo * phase;
-                phase = phase * turn;
+                phase = phase * rotation;
             }
             sum.power() / echoes.len() as f64
         };
         let mut step = std::f64::consts::PI / sums.len() as f64;
         let mut best = (0..2 * sums.len())
             .map(|number| step * number as f64)
-            .map(|angle| (tone(angle), angle))
+            .map(|angle| (tone_power(angle), angle))
             .fold((0.0, 0.0), |best, other| if other.0 > best.0 { other } else { best });
         for _ in 0..4 {
             step /= 2.0;
             for angle in [best.1 - step, best.1 + step] {
-                let power = tone(angle);
+                let power = tone_power(angle);
                 if power > best.0 {
                     best = (power, angle);
                 }
             }
         }
-        let (mut along, mut power) = (Complex::ZERO, 0.0);
+        let (mut projection, mut power) = (Complex::ZERO, 0.0);
         for (number, echo) in echoes.iter().enumerate() {
             let decay = (-(number as f64) * self.train.spacing_s / self.line.decay_s).exp();
-            along += echo.times(decay);
+            projection += echo.scale(decay);
             power += decay * decay;
         }
-        best.0 > along.power() / power
+        best.0 > projection.power() / power
     }
 }
 
@@ -180,8 +180,8 @@ impl Fit {
     /// Returns the natural log-likelihood ratio of a line with this amplitude and unknown phase, against noise. The
     /// ratio is exp(-L) I0(2 sqrt(L S)), where L is the expected increase in the score S.
     pub(super) fn log_ratio(&self, picovolts: f64) -> f64 {
-        let rise = self.gain * picovolts * picovolts;
-        log_bessel_i0(2.0 * (rise * self.score.max(0.0)).sqrt()) - rise
+        let expected_increase = self.gain * picovolts * picovolts;
+        log_bessel_i0(2.0 * (expected_increase * self.score.max(0.0)).sqrt()) - expected_increase
     }
 }
 

@@ -3,7 +3,7 @@ use portcullis_domain::reading::Iq;
 use proptest::prelude::*;
 
 use super::statistic::Filter;
-use super::train::Train;
+use super::train::EchoTrain;
 use super::*;
 use crate::test_noise::Noise;
 use portcullis_domain::visit::NqrStatus;
@@ -42,13 +42,13 @@ const QUIET: Scene = Scene {
     kelvin: Some(297.0),
 };
 
-const LENGTH: usize = 48;
+const SAMPLES_PER_ECHO: usize = 48;
 
-fn record(scene: &Scene, seed: u64) -> NqrWaveform {
+fn simulate(scene: &Scene, seed: u64) -> NqrWaveform {
     let mut noise = Noise(seed.wrapping_mul(0x2545_f491_4f6c_dd1d).wrapping_add(1));
     let rate = 100_000.0;
     let spacing_s = f64::from(scene.spacing_us) * 1e-6;
-    let start_s = spacing_s / 2.0 - 0.5 * LENGTH as f64 / rate;
+    let start_s = spacing_s / 2.0 - 0.5 * SAMPLES_PER_ECHO as f64 / rate;
     let mut previous = (0.0, 0.0);
     let mut sample = |time: f64, extra: (f64, f64)| {
         let fresh = (noise.normal() * scene.noise_pv, noise.normal() * scene.noise_pv);
@@ -64,8 +64,8 @@ fn record(scene: &Scene, seed: u64) -> NqrWaveform {
             q: count(value.1 + tone.1 + extra.1),
         }
     };
-    let always = scene.tone.is_none_or(|(_, _, always)| always);
-    let reference = if always {
+    let has_reference = scene.tone.is_none_or(|(_, _, has_reference)| has_reference);
+    let reference = if has_reference {
         (0..1_024)
             .map(|number| sample(f64::from(number) / rate - 1.0, (0.0, 0.0)))
             .collect()
@@ -74,19 +74,19 @@ fn record(scene: &Scene, seed: u64) -> NqrWaveform {
     };
     let mut echo_train = Vec::new();
     for echo in 0..scene.echoes {
-        for number in 0..LENGTH {
-            let after = start_s + number as f64 / rate;
-            let t = after - spacing_s / 2.0;
-            let begun = f64::from(echo) * spacing_s;
+        for number in 0..SAMPLES_PER_ECHO {
+            let since_pulse = start_s + number as f64 / rate;
+            let t = since_pulse - spacing_s / 2.0;
+            let pulse_time = f64::from(echo) * spacing_s;
             let mut extra = scene.line.map_or((0.0, 0.0), |(hertz, picovolts, decay)| {
                 let phase = std::f64::consts::TAU * (hertz - f64::from(scene.carrier_hz)) * t + 2.1;
-                let size = picovolts * (-begun / decay - std::f64::consts::PI * 300.0 * t.abs()).exp();
-                (size * phase.cos(), size * phase.sin())
+                let amplitude = picovolts * (-pulse_time / decay - std::f64::consts::PI * 300.0 * t.abs()).exp();
+                (amplitude * phase.cos(), amplitude * phase.sin())
             });
             if let Some((picovolts, decay)) = scene.ringing {
-                extra.0 += picovolts * (-(after - start_s) / decay).exp();
+                extra.0 += picovolts * (-(since_pulse - start_s) / decay).exp();
             }
-            echo_train.push(sample(begun + after, extra));
+            echo_train.push(sample(pulse_time + since_pulse, extra));
         }
     }
     NqrWaveform {
@@ -105,20 +105,20 @@ fn record(scene: &Scene, seed: u64) -> NqrWaveform {
     }
 }
 
-fn read(scene: &Scene, seed: u64) -> Interpretation {
-    NqrInterpreter::new().push(&record(scene, seed), &Manifest::default())
+fn interpret_scene(scene: &Scene, seed: u64) -> Interpretation {
+    NqrInterpreter::new().push(&simulate(scene, seed), &Manifest::default())
 }
 
-fn weight(result: &Interpretation) -> i32 {
+fn explosives_weight(result: &Interpretation) -> i32 {
     result.weights.of(ThreatFamily::Explosives)
 }
 
-fn named(result: &Interpretation) -> Option<&str> {
+fn detected(result: &Interpretation) -> Option<&str> {
     let found = |finding: &&Finding| finding.code == FindingCode::NqrLineFound;
     result.findings.iter().find(found).map(|finding| finding.field.as_str())
 }
 
-fn noted(result: &Interpretation, code: FindingCode) -> bool {
+fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
@@ -130,11 +130,11 @@ const RDX: Scene = Scene {
 };
 
 #[test]
-fn two_kilograms_are_found_nearly_always_and_weigh_much() {
-    let results: Vec<_> = (0..40).map(|seed| read(&RDX, seed)).collect();
-    let found = results.iter().filter(|result| named(result) == Some("RDX")).count();
+fn reliably_detects_two_kg_of_rdx() {
+    let results: Vec<_> = (0..40).map(|seed| interpret_scene(&RDX, seed)).collect();
+    let found = results.iter().filter(|result| detected(result) == Some("RDX")).count();
     assert!(found >= 36, "{found} of 40");
-    let mut weights: Vec<i32> = results.iter().map(weight).collect();
+    let mut weights: Vec<i32> = results.iter().map(explosives_weight).collect();
     weights.sort_unstable();
     assert!(weights[4] > 10_000 && weights[20] == WEIGHT_CAP, "{weights:?}");
     assert!(
@@ -146,15 +146,15 @@ fn two_kilograms_are_found_nearly_always_and_weigh_much() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn noise_alone_raises_no_more_false_alarms_than_stated() {
+fn false_alarm_rate_is_within_the_stated_bound() {
     const TRIALS: u64 = 2_000;
     let mut alarms = 0;
     let mut sum = 0.0;
     for seed in 0..TRIALS {
-        let result = read(&QUIET, seed);
-        alarms += u32::from(named(&result).is_some());
+        let result = interpret_scene(&QUIET, seed);
+        alarms += u32::from(detected(&result).is_some());
         // Expected likelihood ratios without a threat are 1.
-        sum += 10_f64.powf(f64::from(weight(&result)) / 10_000.0);
+        sum += 10_f64.powf(f64::from(explosives_weight(&result)) / 10_000.0);
     }
     // At a rate of 1 in 1,000, eight or more alarms in 2,000 trials have a probability below 1 in 800.
     assert!(alarms <= 7, "{alarms}");
@@ -163,28 +163,30 @@ fn noise_alone_raises_no_more_false_alarms_than_stated() {
 }
 
 #[test]
-fn the_score_of_one_place_has_its_stated_distribution_in_white_and_in_coloured_noise() {
+fn score_is_exponential_in_white_and_coloured_noise() {
     for colour in [0.0, 0.8] {
         let scene = Scene { colour, ..QUIET };
         let line = &LineTable::built_in().substances[0].lines[0];
         let trials = 2_000;
-        let mut beyond = [0; 2];
+        let mut exceedances = [0; 2];
         for seed in 0..trials {
-            let train = Train::new(&record(&scene, seed)).unwrap();
+            let train = EchoTrain::new(&simulate(&scene, seed)).unwrap();
             let score = Filter::new(&train, line).fit(3_413_000.0).unwrap().score;
-            beyond[0] += u32::from(score > 10_f64.ln());
-            beyond[1] += u32::from(score > 1_000_f64.ln());
+            exceedances[0] += u32::from(score > 10_f64.ln());
+            exceedances[1] += u32::from(score > 1_000_f64.ln());
         }
         // Expect 10 % and 0.1 % of trials, within four binomial standard deviations.
-        assert!((146..=254).contains(&beyond[0]), "{beyond:?}");
-        assert!(beyond[1] <= 8, "{beyond:?}");
+        assert!((146..=254).contains(&exceedances[0]), "{exceedances:?}");
+        assert!(exceedances[1] <= 8, "{exceedances:?}");
     }
 }
 
 #[test]
-fn finding_nothing_speaks_against_explosives_by_what_could_have_been_seen() {
+fn negative_evidence_scales_with_sensitivity() {
     let median = |scene: &Scene| {
-        let mut weights: Vec<i32> = (0..21).map(|seed| weight(&read(scene, seed))).collect();
+        let mut weights: Vec<i32> = (0..21)
+            .map(|seed| explosives_weight(&interpret_scene(scene, seed)))
+            .collect();
         weights.sort_unstable();
         weights[10]
     };
@@ -192,16 +194,16 @@ fn finding_nothing_speaks_against_explosives_by_what_could_have_been_seen() {
     // RDX is a quarter of the explosives prior and 30 % of threats are undetectable, so the weight is limited to about
     // -0.8 decibans.
     assert!((-900..-300).contains(&clear), "{clear}");
-    let loud = median(&Scene {
+    let noisy = median(&Scene {
         noise_pv: 2_500.0,
         ..QUIET
     });
-    assert!((clear + 100..0).contains(&loud), "{loud}");
+    assert!((clear + 100..0).contains(&noisy), "{noisy}");
 }
 
 #[test]
-fn a_steady_tone_at_the_line_is_no_alarm() {
-    for (hertz, always) in [
+fn steady_tone_at_line_frequency_does_not_alarm() {
+    for (hertz, in_reference) in [
         (3_410_200.0, true),
         (3_410_200.0, false),
         // Tones that are exactly or nearly synchronous with the pulses.
@@ -214,14 +216,18 @@ fn a_steady_tone_at_the_line_is_no_alarm() {
         for picovolts in [100.0, 1_000.0, 30_000.0] {
             for seed in 0..8 {
                 let scene = Scene {
-                    tone: Some((hertz, picovolts, always)),
+                    tone: Some((hertz, picovolts, in_reference)),
                     ..QUIET
                 };
-                let result = read(&scene, seed);
-                assert_eq!(named(&result), None, "{hertz} {picovolts} {always} {seed}: {result:?}");
+                let result = interpret_scene(&scene, seed);
+                assert_eq!(
+                    detected(&result),
+                    None,
+                    "{hertz} {picovolts} {in_reference} {seed}: {result:?}"
+                );
                 assert!(
-                    weight(&result) < 8_000,
-                    "{hertz} {picovolts} {always} {seed}: {result:?}"
+                    explosives_weight(&result) < 8_000,
+                    "{hertz} {picovolts} {in_reference} {seed}: {result:?}"
                 );
             }
         }
@@ -229,38 +235,38 @@ fn a_steady_tone_at_the_line_is_no_alarm() {
 }
 
 #[test]
-fn a_strong_tone_is_noted_and_does_not_hide_a_line_elsewhere() {
+fn strong_tone_is_reported_and_does_not_mask_distant_line() {
     let scene = Scene {
         tone: Some((3_425_000.0, 20_000.0, true)),
         ..RDX
     };
-    assert_eq!(named(&read(&scene, 3)), Some("RDX"));
+    assert_eq!(detected(&interpret_scene(&scene, 3)), Some("RDX"));
     let near = Scene {
         tone: Some((3_411_000.0, 20_000.0, true)),
         ..QUIET
     };
-    assert!(noted(&read(&near, 3), FindingCode::NqrInterference));
+    assert!(has_finding(&interpret_scene(&near, 3), FindingCode::NqrInterference));
 }
 
 #[test]
-fn a_line_moved_by_twenty_kelvin_is_found_with_and_without_a_thermometer() {
-    for warmer in [-20.0, 20.0] {
+fn detects_temperature_shifted_line_with_or_without_thermometer() {
+    for delta_k in [-20.0, 20.0] {
         let moved = Scene {
-            line: Some((3_410_200.0 - 60.0 * warmer, 1.5 * TWO_KG_PV, 0.010)),
+            line: Some((3_410_200.0 - 60.0 * delta_k, 1.5 * TWO_KG_PV, 0.010)),
             ..QUIET
         };
-        for kelvin in [None, Some(297.0 + warmer)] {
+        for kelvin in [None, Some(297.0 + delta_k)] {
             let scene = Scene { kelvin, ..moved };
             let found = (0..20)
-                .filter(|seed| named(&read(&scene, *seed)) == Some("RDX"))
+                .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("RDX"))
                 .count();
-            assert!(found >= 18, "{warmer} K, {kelvin:?}: {found} of 20");
+            assert!(found >= 18, "{delta_k} K, {kelvin:?}: {found} of 20");
         }
     }
 }
 
 #[test]
-fn low_lines_of_tnt_are_found() {
+fn detects_low_frequency_tnt_line() {
     let scene = Scene {
         carrier_hz: 850_000,
         spacing_us: 1_000,
@@ -269,34 +275,34 @@ fn low_lines_of_tnt_are_found() {
         ..QUIET
     };
     let found = (0..20)
-        .filter(|seed| named(&read(&scene, *seed)) == Some("TNT"))
+        .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("TNT"))
         .count();
     assert!(found >= 18, "{found} of 20");
 }
 
 #[test]
-fn chlorate_is_found_ten_kelvin_warmer_forty_nine_kilohertz_lower() {
+fn chlorate_window_follows_temperature() {
     let scene = Scene {
         carrier_hz: 28_048_000,
         line: Some((28_096_600.0 - 49_000.0, 900.0, 0.006)),
         kelvin: Some(307.0),
         ..QUIET
     };
-    let found = (0..20).filter(|seed| named(&read(&scene, *seed)) == Some("potassium chlorate"));
+    let found = (0..20).filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("potassium chlorate"));
     let found = found.count();
     assert!(found >= 17, "{found} of 20");
     // The line shifts by 49 kHz per 10 K, so at 297 K this frequency cannot be chlorate.
-    let elsewhere = Scene {
+    let colder = Scene {
         kelvin: Some(297.0),
         ..scene
     };
-    assert!((0..20).all(|seed| named(&read(&elsewhere, seed)).is_none()));
+    assert!((0..20).all(|seed| detected(&interpret_scene(&colder, seed)).is_none()));
 }
 
 #[test]
-fn behind_metal_nothing_is_claimed() {
+fn metal_shielding_gives_no_evidence() {
     for line in [None, RDX.line] {
-        let shut = read(
+        let shielded = interpret_scene(
             &Scene {
                 quality: 39,
                 line,
@@ -304,32 +310,32 @@ fn behind_metal_nothing_is_claimed() {
             },
             1,
         );
-        assert_eq!((shut.ability, shut.weights), (Ability::Shielded, Weights::ZERO));
-        assert!(noted(&shut, FindingCode::NqrMetalLoad));
+        assert_eq!((shielded.ability, shielded.weights), (Ability::Shielded, Weights::ZERO));
+        assert!(has_finding(&shielded, FindingCode::NqrMetalLoad));
     }
-    let some = read(&Scene { quality: 70, ..QUIET }, 1);
-    assert_eq!(some.ability, Ability::Degraded);
-    assert!(noted(&some, FindingCode::NqrMetalLoad));
-    let odd = read(&Scene { quality: 126, ..QUIET }, 1);
-    assert_eq!(odd.ability, Ability::Shielded);
-    assert!(noted(&odd, FindingCode::NqrUnusable));
+    let degraded = interpret_scene(&Scene { quality: 70, ..QUIET }, 1);
+    assert_eq!(degraded.ability, Ability::Degraded);
+    assert!(has_finding(&degraded, FindingCode::NqrMetalLoad));
+    let implausible = interpret_scene(&Scene { quality: 126, ..QUIET }, 1);
+    assert_eq!(implausible.ability, Ability::Shielded);
+    assert!(has_finding(&implausible, FindingCode::NqrUnusable));
 }
 
 #[test]
-fn ringing_is_cut_off_and_a_line_found_behind_it() {
+fn detects_line_after_trimming_ringing() {
     // 100 / (pi x 3.41 MHz) is 9.3 us.
     let scene = Scene {
         ringing: Some((3e6, 9.3e-6)),
         ..RDX
     };
     let found = (0..20)
-        .filter(|seed| named(&read(&scene, *seed)) == Some("RDX"))
+        .filter(|seed| detected(&interpret_scene(&scene, *seed)) == Some("RDX"))
         .count();
     assert!(found >= 15, "{found} of 20");
     let quiet = Scene { line: None, ..scene };
-    assert!((0..40).all(|seed| named(&read(&quiet, seed)).is_none()));
+    assert!((0..40).all(|seed| detected(&interpret_scene(&quiet, seed)).is_none()));
     // At 423 kHz the same coil rings eight times as long, which covers the whole 0.5 ms window.
-    let low = read(
+    let low = interpret_scene(
         &Scene {
             carrier_hz: 423_500,
             ringing: Some((3e6, 75e-6)),
@@ -338,7 +344,7 @@ fn ringing_is_cut_off_and_a_line_found_behind_it() {
         1,
     );
     assert_eq!((low.ability, low.weights), (Ability::Shielded, Weights::ZERO));
-    assert!(noted(&low, FindingCode::NqrRinging));
+    assert!(has_finding(&low, FindingCode::NqrRinging));
 }
 
 #[test]
@@ -357,21 +363,21 @@ fn fertiliser_explains_ammonium_nitrate_and_nothing_else() {
         }],
         ..Manifest::default()
     };
-    let reading = record(&scene, 5);
-    let bare = NqrInterpreter::new().push(&reading, &declared("080390"));
-    assert_eq!(named(&bare), Some("ammonium nitrate"));
-    assert!(weight(&bare) > 20_000, "{bare:?}");
+    let reading = simulate(&scene, 5);
+    let unexplained = NqrInterpreter::new().push(&reading, &declared("080390"));
+    assert_eq!(detected(&unexplained), Some("ammonium nitrate"));
+    assert!(explosives_weight(&unexplained) > 20_000, "{unexplained:?}");
     let explained = NqrInterpreter::new().push(&reading, &declared("310230"));
-    assert_eq!((named(&explained), weight(&explained)), (None, 0));
-    assert!(noted(&explained, FindingCode::NqrLineExplained));
+    assert_eq!((detected(&explained), explosives_weight(&explained)), (None, 0));
+    assert!(has_finding(&explained, FindingCode::NqrLineExplained));
 }
 
 #[test]
-fn carriers_of_one_pass_add_up_and_a_blind_one_takes_nothing_away() {
+fn evidence_accumulates_over_carriers_and_ignores_blind_ones() {
     let mut pass = NqrInterpreter::new();
-    let first = pass.push(&record(&QUIET, 1), &Manifest::default());
+    let first = pass.push(&simulate(&QUIET, 1), &Manifest::default());
     let blind = pass.push(
-        &record(
+        &simulate(
             &Scene {
                 carrier_hz: 2_000_000,
                 ..QUIET
@@ -380,7 +386,7 @@ fn carriers_of_one_pass_add_up_and_a_blind_one_takes_nothing_away() {
         ),
         &Manifest::default(),
     );
-    assert!(noted(&blind, FindingCode::NqrBlind));
+    assert!(has_finding(&blind, FindingCode::NqrBlind));
     assert_eq!((blind.weights, blind.ability), (first.weights, Ability::Degraded));
     let tnt = Scene {
         carrier_hz: 850_000,
@@ -388,13 +394,16 @@ fn carriers_of_one_pass_add_up_and_a_blind_one_takes_nothing_away() {
         echoes: 128,
         ..QUIET
     };
-    let more = pass.push(&record(&tnt, 2), &Manifest::default());
-    assert!(weight(&more) < weight(&first), "{more:?} {first:?}");
+    let more = pass.push(&simulate(&tnt, 2), &Manifest::default());
+    assert!(
+        explosives_weight(&more) < explosives_weight(&first),
+        "{more:?} {first:?}"
+    );
 }
 
 #[test]
-fn a_train_too_short_to_decay_or_a_weak_coil_sees_nothing() {
-    let short = read(
+fn short_train_or_weak_coil_is_reported_as_blind() {
+    let short = interpret_scene(
         &Scene {
             carrier_hz: 423_000,
             echoes: 16,
@@ -402,25 +411,25 @@ fn a_train_too_short_to_decay_or_a_weak_coil_sees_nothing() {
         },
         1,
     );
-    let mut weak = record(&QUIET, 1);
+    let mut weak = simulate(&QUIET, 1);
     weak.picovolts_per_mole = 5;
     for result in [short, NqrInterpreter::new().push(&weak, &Manifest::default())] {
         assert_eq!((result.ability, result.weights), (Ability::Shielded, Weights::ZERO));
-        assert!(noted(&result, FindingCode::NqrBlind), "{result:?}");
+        assert!(has_finding(&result, FindingCode::NqrBlind), "{result:?}");
     }
 }
 
 #[test]
-fn without_a_reference_the_view_is_degraded() {
-    let mut reading = record(&QUIET, 1);
+fn missing_noise_reference_degrades_the_reading() {
+    let mut reading = simulate(&QUIET, 1);
     reading.reference.clear();
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
     assert_eq!(result.ability, Ability::Degraded);
-    assert!(noted(&result, FindingCode::NqrReferenceMissing));
+    assert!(has_finding(&result, FindingCode::NqrReferenceMissing));
 }
 
 #[test]
-fn a_dead_receiver_sees_nothing() {
+fn dead_receiver_gives_no_evidence() {
     for value in [
         Iq::default(),
         Iq { i: 7, q: -7 },
@@ -429,7 +438,7 @@ fn a_dead_receiver_sees_nothing() {
             q: i32::MIN,
         },
     ] {
-        let mut reading = record(&QUIET, 1);
+        let mut reading = simulate(&QUIET, 1);
         reading.echo_train.fill(value);
         reading.reference.fill(value);
         let result = NqrInterpreter::new().push(&reading, &Manifest::default());
@@ -451,91 +460,100 @@ const COCAINE: Scene = Scene {
 };
 
 fn check(table: &LineTable, scenes: &[Scene]) -> Check {
-    let readings: Vec<NqrWaveform> = scenes.iter().map(|scene| record(scene, 1)).collect();
+    let readings: Vec<NqrWaveform> = scenes.iter().map(|scene| simulate(scene, 1)).collect();
     Check::of(&readings, table, &Manifest::default())
 }
 
 fn detection<'a>(check: &'a Check, name: &str) -> &'a Detection {
-    &check.substances.iter().find(|one| one.name == name).unwrap().detection
+    &check
+        .substances
+        .iter()
+        .find(|result| result.name == name)
+        .unwrap()
+        .detection
 }
 
 #[test]
 fn a_cocaine_line_counts_for_narcotics_and_not_for_explosives() {
     for seed in 0..10 {
-        let result = read(&COCAINE, seed);
-        assert_eq!(named(&result), Some("cocaine base"), "{result:?}");
+        let result = interpret_scene(&COCAINE, seed);
+        assert_eq!(detected(&result), Some("cocaine base"), "{result:?}");
         assert!(result.weights.of(ThreatFamily::Narcotics) > 10_000, "{result:?}");
-        assert_eq!(weight(&result), 0);
+        assert_eq!(explosives_weight(&result), 0);
     }
-    assert_eq!(read(&RDX, 1).weights.of(ThreatFamily::Narcotics), 0);
+    assert_eq!(interpret_scene(&RDX, 1).weights.of(ThreatFamily::Narcotics), 0);
 }
 
 #[test]
-fn a_named_line_counts_even_if_its_mass_is_far_below_those_looked_for() {
-    let mut reading = record(&COCAINE, 1);
+fn detected_line_counts_even_far_below_candidate_masses() {
+    let mut reading = simulate(&COCAINE, 1);
     reading.picovolts_per_mole *= 100;
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
-    assert_eq!(named(&result), Some("cocaine base"));
+    assert_eq!(detected(&result), Some("cocaine base"));
     assert!(result.weights.of(ThreatFamily::Narcotics) > 10_000, "{result:?}");
 }
 
 #[test]
-fn a_large_mass_is_named_by_a_coil_that_is_too_weak_for_two_kilograms() {
-    let mut reading = record(&COCAINE, 1);
+fn weak_coil_still_detects_large_mass() {
+    let mut reading = simulate(&COCAINE, 1);
     reading.picovolts_per_mole = 1;
     let result = NqrInterpreter::new().push(&reading, &Manifest::default());
     assert_eq!(
-        (named(&result), result.ability),
+        (detected(&result), result.ability),
         (Some("cocaine base"), Ability::Degraded)
     );
 }
 
 #[test]
 fn ammonium_nitrate_is_found_at_its_upper_line_in_cold_and_in_warm_goods() {
-    for warmer in [-20.0, 20.0] {
+    for delta_k in [-20.0, 20.0] {
         let scene = Scene {
             carrier_hz: 497_000,
             spacing_us: 5_000,
             echoes: 200,
-            line: Some((497_000.0 - 460.0 * warmer, 500.0, 0.3)),
-            kelvin: Some(297.0 + warmer),
+            line: Some((497_000.0 - 460.0 * delta_k, 500.0, 0.3)),
+            kelvin: Some(297.0 + delta_k),
             ..QUIET
         };
-        assert_eq!(named(&read(&scene, 1)), Some("ammonium nitrate"), "{warmer}");
+        assert_eq!(
+            detected(&interpret_scene(&scene, 1)),
+            Some("ammonium nitrate"),
+            "{delta_k}"
+        );
     }
 }
 
 #[test]
-fn on_a_lane_finding_nothing_never_speaks_for_the_container() {
+fn lane_interpreter_clamps_negative_weights_to_zero() {
     use portcullis_domain::evidence::Modality;
     use portcullis_domain::reading::ReadingContent;
 
     let (manifest, equipment) = (Manifest::default(), "MSKU1234565".parse().unwrap());
-    let on_a_lane = |scene: &Scene| {
+    let lane_weights = |scene: &Scene| {
         let declared = crate::Declared {
             manifest: &manifest,
             equipment: &equipment,
         };
-        let reading = ReadingContent::Nqr(record(scene, 1));
+        let reading = ReadingContent::Nqr(simulate(scene, 1));
         let result = crate::Interpreter::new(Modality::Nqr).push(&reading, declared);
         result.unwrap().weights
     };
     for scene in [QUIET, Scene { line: None, ..COCAINE }] {
-        assert!(read(&scene, 1).weights.0.iter().any(|weight| *weight < 0));
-        assert_eq!(on_a_lane(&scene), Weights::ZERO);
+        assert!(interpret_scene(&scene, 1).weights.0.iter().any(|weight| *weight < 0));
+        assert_eq!(lane_weights(&scene), Weights::ZERO);
     }
-    assert_eq!(on_a_lane(&COCAINE), read(&COCAINE, 1).weights);
+    assert_eq!(lane_weights(&COCAINE), interpret_scene(&COCAINE, 1).weights);
 }
 
 #[test]
-fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
+fn masking_by_strong_benign_line_is_inconclusive() {
     let tablets = Scene {
         line: Some((3_827_000.0, 100_000.0, 0.010)),
         ..COCAINE
     };
-    let result = read(&tablets, 1);
-    assert_eq!((named(&result), result.weights), (None, Weights::ZERO));
-    assert!(noted(&result, FindingCode::NqrInterference));
+    let result = interpret_scene(&tablets, 1);
+    assert_eq!((detected(&result), result.weights), (None, Weights::ZERO));
+    assert!(has_finding(&result, FindingCode::NqrInterference));
     let checked = check(LineTable::built_in(), &[tablets]);
     assert!(matches!(detection(&checked, "carbamazepine"), Detection::Found { .. }));
     let by = "carbamazepine".to_owned();
@@ -549,14 +567,14 @@ fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
     };
     for scenes in [[tablets, other_line], [other_line, tablets]] {
         let both = check(LineTable::built_in(), &scenes);
-        let alarms: Vec<_> = both.alarms().map(|one| (one.name.as_str(), one.family)).collect();
+        let alarms: Vec<_> = both.alarms().map(|alarm| (alarm.name.as_str(), alarm.family)).collect();
         assert_eq!(alarms, [("cocaine base", Some(ThreatFamily::Narcotics))]);
         assert_eq!(both.verdict(), NqrStatus::Alarm);
     }
 }
 
 #[test]
-fn a_check_states_a_limit_that_holds_and_none_for_what_it_could_not_see() {
+fn detection_limit_is_accurate_and_absent_for_unchecked_substances() {
     let empty = Scene { line: None, ..COCAINE };
     let checked = check(LineTable::built_in(), &[empty]);
     assert_eq!(checked.verdict(), NqrStatus::NoAlarm);
@@ -566,8 +584,8 @@ fn a_check_states_a_limit_that_holds_and_none_for_what_it_could_not_see() {
     };
     let found = |kg: f64| {
         let line = Some((3_817_000.0, kg * 3.297 * 50.0, 0.081));
-        let is_named = |seed: &u64| named(&read(&Scene { line, ..COCAINE }, *seed)).is_some();
-        (0..60).filter(is_named).count()
+        let is_detected = |seed: &u64| detected(&interpret_scene(&Scene { line, ..COCAINE }, *seed)).is_some();
+        (0..60).filter(is_detected).count()
     };
     assert!(found(limit_kg) >= 46 && found(limit_kg / 2.0) <= 30, "{limit_kg}");
 
@@ -576,13 +594,13 @@ fn a_check_states_a_limit_that_holds_and_none_for_what_it_could_not_see() {
         in_steel
             .substances
             .iter()
-            .all(|one| one.detection == Detection::NotChecked)
+            .all(|result| result.detection == Detection::NotChecked)
     );
     assert_eq!(in_steel.findings[0].code, FindingCode::NqrMetalLoad);
 }
 
 #[test]
-fn a_substance_of_the_port_is_found_only_with_its_table() {
+fn custom_substance_is_detected_only_with_extended_table() {
     let rows = "substance,family,khz,khz_tolerance,hz_per_k,hz_per_k_tolerance,width_hz,decay_ms,moles_per_kg,source
 HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     let table = LineTable::extended(rows.as_bytes()).unwrap();
@@ -593,7 +611,10 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     };
     assert_eq!(check(LineTable::built_in(), &[scene]).alarms().count(), 0);
     let checked = check(&table, &[scene]);
-    assert_eq!(Vec::from_iter(checked.alarms().map(|one| one.name.as_str())), ["HMX"]);
+    assert_eq!(
+        Vec::from_iter(checked.alarms().map(|alarm| alarm.name.as_str())),
+        ["HMX"]
+    );
 }
 
 fn iq() -> impl Strategy<Value = Iq> {
@@ -607,9 +628,9 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn arbitrary_readings_never_panic_and_refused_ones_weigh_nothing(
+    fn arbitrary_readings_never_panic_and_shielded_ones_have_zero_weight(
         numbers in prop::array::uniform9(prop_oneof![any::<u32>(), 0_u32..2_000, Just(0), Just(u32::MAX)]),
-        fits in any::<bool>(),
+        valid_header in any::<bool>(),
         kelvin in prop::option::of(any::<u32>()),
         echo_train in prop::collection::vec(iq(), 0..1_200),
         reference in prop::collection::vec(iq(), 0..300),
@@ -628,15 +649,15 @@ proptest! {
             echo_train,
             reference,
         };
-        if fits {
+        if valid_header {
             // Use valid parameters so that the samples are actually processed.
-            let good = record(&Scene { echoes: 16, ..QUIET }, 1);
+            let good = simulate(&Scene { echoes: 16, ..QUIET }, 1);
             let echo_train = reading.echo_train.iter().copied().cycle();
             let echo_train = echo_train.take(good.echo_train.len()).collect();
             reading = NqrWaveform { echo_train, reference: reading.reference, ..good };
         }
         let result = NqrInterpreter::new().push(&reading, &Manifest::default());
-        prop_assert!(weight(&result).abs() <= WEIGHT_CAP);
+        prop_assert!(explosives_weight(&result).abs() <= WEIGHT_CAP);
         if result.ability == Ability::Shielded {
             prop_assert_eq!(result.weights, Weights::ZERO);
         }

@@ -11,7 +11,7 @@ const WINDOW_SAMPLES: std::ops::RangeInclusive<usize> = 16..=512;
 
 /// A validated echo train.
 #[derive(Debug)]
-pub(super) struct Train {
+pub(super) struct EchoTrain {
     pub(super) carrier_hz: f64,
     pub(super) rate_hz: f64,
     /// Time between echoes, in seconds.
@@ -31,35 +31,36 @@ pub(super) struct Train {
     pub(super) ringing: f64,
 }
 
-impl Train {
+impl EchoTrain {
     /// Validates a reading and converts it to picovolts.
     ///
     /// # Errors
     /// Fails if a field is invalid, returning its name and the reason.
     pub(super) fn new(waveform: &NqrWaveform) -> Result<Self, (&'static str, String)> {
-        let within = |field: &'static str, value: u32, low: u32, high: u32| {
+        let check_range = |field: &'static str, value: u32, low: u32, high: u32| {
             if (low..=high).contains(&value) {
                 Ok(f64::from(value))
             } else {
                 Err((field, format!("{value} is not between {low} and {high}")))
             }
         };
-        let carrier_hz = within("carrier_hz", waveform.carrier_hz, 10_000, 100_000_000)?;
-        let rate_hz = within("sample_rate_hz", waveform.sample_rate_hz, 1_000, 10_000_000)?;
-        let picovolts_per_count = within("femtovolts_per_count", waveform.femtovolts_per_count, 1, u32::MAX)? / 1_000.0;
-        let spacing_s = within("echo_spacing_us", waveform.echo_spacing_us, 20, 1_000_000)? * 1e-6;
-        let empty = within("quality_factor_empty", waveform.quality_factor_empty, 1, 100_000)?;
-        let loaded = within("quality_factor", waveform.quality_factor, 1, 100_000)?;
-        let per_mole = within("picovolts_per_mole", waveform.picovolts_per_mole, 1, u32::MAX)?;
+        let carrier_hz = check_range("carrier_hz", waveform.carrier_hz, 10_000, 100_000_000)?;
+        let rate_hz = check_range("sample_rate_hz", waveform.sample_rate_hz, 1_000, 10_000_000)?;
+        let picovolts_per_count =
+            check_range("femtovolts_per_count", waveform.femtovolts_per_count, 1, u32::MAX)? / 1_000.0;
+        let spacing_s = check_range("echo_spacing_us", waveform.echo_spacing_us, 20, 1_000_000)? * 1e-6;
+        let empty = check_range("quality_factor_empty", waveform.quality_factor_empty, 1, 100_000)?;
+        let loaded = check_range("quality_factor", waveform.quality_factor, 1, 100_000)?;
+        let per_mole = check_range("picovolts_per_mole", waveform.picovolts_per_mole, 1, u32::MAX)?;
         let kelvin = waveform
             .goods_temperature_mk
-            .map(|millikelvin| within("goods_temperature_mk", millikelvin, 200_000, 400_000))
+            .map(|millikelvin| check_range("goods_temperature_mk", millikelvin, 200_000, 400_000))
             .transpose()?
             .map(|millikelvin| millikelvin / 1_000.0);
         let quality = loaded / empty;
         if quality > 1.25 {
-            let why = format!("the loaded Q factor {loaded} exceeds that of the empty coil, {empty}");
-            return Err(("quality_factor", why));
+            let reason = format!("the loaded Q factor {loaded} exceeds that of the empty coil, {empty}");
+            return Err(("quality_factor", reason));
         }
         let samples = waveform.echo_train.len();
         if samples.saturating_add(waveform.reference.len()) > NQR_SAMPLES_MAX {
@@ -67,10 +68,10 @@ impl Train {
         }
         let count = waveform.echoes as usize;
         if count < ECHOES_MIN || !samples.is_multiple_of(count) {
-            let why = format!(
+            let reason = format!(
                 "{samples} samples do not divide into {count} windows of equal length, or there are fewer than {ECHOES_MIN} windows"
             );
-            return Err(("echoes", why));
+            return Err(("echoes", reason));
         }
         let length = samples / count;
         if !WINDOW_SAMPLES.contains(&length) {
@@ -84,17 +85,17 @@ impl Train {
         let end_s = start_s + (length - 1) as f64 / rate_hz;
         let middle_s = spacing_s / 2.0;
         if start_s >= middle_s || end_s <= middle_s || end_s > spacing_s {
-            let why = format!("windows from {start_s} s to {end_s} s do not fit echoes every {spacing_s} s");
-            return Err(("window_start_us", why));
+            let reason = format!("windows from {start_s} s to {end_s} s do not fit echoes every {spacing_s} s");
+            return Err(("window_start_us", reason));
         }
-        let volts = |samples: &[Iq]| -> Vec<Complex> {
-            let volts = |sample: &Iq| Complex {
+        let to_picovolts = |samples: &[Iq]| -> Vec<Complex> {
+            let to_picovolts = |sample: &Iq| Complex {
                 re: f64::from(sample.i) * picovolts_per_count,
                 im: f64::from(sample.q) * picovolts_per_count,
             };
-            samples.iter().map(volts).collect()
+            samples.iter().map(to_picovolts).collect()
         };
-        let mut echoes: Vec<Vec<Complex>> = waveform.echo_train.chunks(length).map(volts).collect();
+        let mut echoes: Vec<Vec<Complex>> = waveform.echo_train.chunks(length).map(to_picovolts).collect();
         let mut times: Vec<f64> = (0..length)
             .map(|sample| start_s + sample as f64 / rate_hz - middle_s)
             .collect();
@@ -112,7 +113,7 @@ impl Train {
             quality,
             times,
             echoes,
-            reference: volts(&waveform.reference),
+            reference: to_picovolts(&waveform.reference),
             ringing: cut as f64 / length as f64,
         })
     }
@@ -129,7 +130,7 @@ impl Train {
 /// pulse, so it shows in the mean of the echoes. The noise of that mean is estimated from the second half of the
 /// window. Samples are trimmed until the ringing falls to half that noise.
 fn ringing_samples(echoes: &[Vec<Complex>], quality: f64, carrier_hz: f64, rate_hz: f64) -> usize {
-    const STANDS_OUT: f64 = 5.0;
+    const THRESHOLD_SIGMAS: f64 = 5.0;
     let count = echoes.len() as f64;
     let length = echoes.first().map_or(0, Vec::len);
     let mean = |sample: usize| {
@@ -137,22 +138,22 @@ fn ringing_samples(echoes: &[Vec<Complex>], quality: f64, carrier_hz: f64, rate_
         for echo in echoes {
             sum += echo[sample];
         }
-        sum.times(1.0 / count)
+        sum.scale(1.0 / count)
     };
-    let late = length / 2..length;
+    let second_half = length / 2..length;
     let mut spread = 0.0;
-    for sample in late.clone() {
+    for sample in second_half.clone() {
         let mean = mean(sample);
         spread += echoes.iter().map(|echo| (echo[sample] - mean).power()).sum::<f64>();
     }
-    let noise = (spread / (late.len() as f64 * (count - 1.0) * count)).sqrt();
-    let first = (0..length.min(4))
+    let noise = (spread / (second_half.len() as f64 * (count - 1.0) * count)).sqrt();
+    let initial_amplitude = (0..length.min(4))
         .map(|sample| mean(sample).power().sqrt())
         .fold(0.0, f64::max);
-    if noise.is_nan() || first <= STANDS_OUT * noise || noise <= 0.0 {
+    if noise.is_nan() || initial_amplitude <= THRESHOLD_SIGMAS * noise || noise <= 0.0 {
         return 0;
     }
     let decay_s = quality / (std::f64::consts::PI * carrier_hz);
-    let seconds = decay_s * (first / (0.5 * noise)).ln();
+    let seconds = decay_s * (initial_amplitude / (0.5 * noise)).ln();
     (seconds * rate_hz).ceil().clamp(0.0, length as f64) as usize
 }

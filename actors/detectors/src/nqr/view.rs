@@ -4,7 +4,7 @@ use portcullis_domain::evidence::Ability;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::reading::NqrWaveform;
 
-use super::train::Train;
+use super::train::EchoTrain;
 use super::{QUALITY_DEGRADED, QUALITY_SHIELDED};
 
 /// A reading is degraded if ringing covers more than this fraction of the window, and unusable above twice this
@@ -13,11 +13,11 @@ const RINGING_DEGRADED: f64 = 0.3;
 
 /// Returns the reading's echo train and whether it is clear or degraded, or `None` if it is unusable. Appends the
 /// reasons to `findings`.
-pub(super) fn view(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(Train, Ability)> {
-    let train = match Train::new(waveform) {
+pub(super) fn assess_reading(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(EchoTrain, Ability)> {
+    let train = match EchoTrain::new(waveform) {
         Ok(train) => train,
-        Err((field, why)) => {
-            findings.push(Finding::new(FindingCode::NqrUnusable, field, why));
+        Err((field, reason)) => {
+            findings.push(Finding::new(FindingCode::NqrUnusable, field, reason));
             return None;
         }
     };

@@ -11,17 +11,17 @@ use std::sync::LazyLock;
 /// Alphabet size: digits, letters, and a placeholder for an illegible character.
 pub(super) const SYMBOLS: usize = 37;
 /// Index of the placeholder for an illegible character.
-const UNREAD: usize = 36;
+const ILLEGIBLE: usize = 36;
 
 /// Assumed probability that a character is illegible.
-const UNREAD_SHARE: f64 = 0.002;
+const P_ILLEGIBLE: f64 = 0.002;
 /// Assumed total probability of misreading a character as any dissimilar one.
-const UNLIKE_SHARE: f64 = 0.000_2;
+const P_DISSIMILAR: f64 = 0.000_2;
 
 /// Lookalike pairs, with the assumed probability of confusion in each direction. The first group comes from a licence
 /// plate reader vendor (Genetec, "OCR equivalence": 0 O D Q, 1 I, 2 Z, 5 S, 8 B, 6 G). The rest come from a review of
 /// plate readers.
-const ALIKE: [(char, char, f64); 26] = [
+const LOOKALIKES: [(char, char, f64); 26] = [
     ('0', 'O', 0.003),
     ('0', 'D', 0.001),
     ('0', 'Q', 0.001),
@@ -51,7 +51,7 @@ const ALIKE: [(char, char, f64); 26] = [
 ];
 
 /// Assumed probability of misreading a character when the reader is not confident.
-const BLURRED_SHARE: f64 = 0.25;
+const P_BLURRED_ERROR: f64 = 0.25;
 
 /// One character of OCR output: a digit, a letter, or illegible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,7 +59,7 @@ pub(super) struct Symbol(usize);
 
 impl Symbol {
     /// Returns the symbol for an ASCII digit or letter (ignoring case), or `None` for any other character.
-    pub(super) fn of(c: char) -> Option<Self> {
+    pub(super) fn from_char(c: char) -> Option<Self> {
         let c = c.to_ascii_uppercase();
         match c {
             '0'..='9' => Some(Self(c as usize - '0' as usize)),
@@ -70,7 +70,7 @@ impl Symbol {
 
     /// Returns whether this is a digit or letter.
     pub(super) fn is_legible(self) -> bool {
-        self.0 < UNREAD
+        self.0 < ILLEGIBLE
     }
 
     /// All digits.
@@ -80,7 +80,7 @@ impl Symbol {
 
     /// All letters.
     pub(super) fn letters() -> impl Iterator<Item = Self> + Clone {
-        (10..UNREAD).map(Self)
+        (10..ILLEGIBLE).map(Self)
     }
 
     pub(super) fn is_digit(self) -> bool {
@@ -90,8 +90,8 @@ impl Symbol {
 
 impl fmt::Display for Symbol {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sign = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ".get(self.0);
-        f.write_char(sign.map_or('?', |sign| char::from(*sign)))
+        let byte = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ".get(self.0);
+        f.write_char(byte.map_or('?', |byte| char::from(*byte)))
     }
 }
 
@@ -99,7 +99,7 @@ impl fmt::Display for Symbol {
 pub(super) fn symbols(text: &str) -> Vec<Symbol> {
     text.chars()
         .filter(|c| !matches!(c, ' ' | '-' | '/'))
-        .map(|c| Symbol::of(c).unwrap_or(Symbol(UNREAD)))
+        .map(|c| Symbol::from_char(c).unwrap_or(Symbol(ILLEGIBLE)))
         .collect()
 }
 
@@ -109,7 +109,7 @@ pub(super) struct Character([f64; SYMBOLS]);
 
 /// Selects the OCR error model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sight {
+pub(super) enum ReadQuality {
     /// The reader is confident.
     Sharp,
     /// The reader is not confident.
@@ -118,44 +118,44 @@ pub(super) enum Sight {
 
 impl Character {
     /// Returns the distribution for a position where `symbol` is painted.
-    pub(super) fn painted(symbol: Symbol, sight: Sight) -> Self {
-        let row = match sight {
-            Sight::Sharp => MATRIX.get(symbol.0).copied(),
-            Sight::Blurred => Some(blurred(symbol)),
+    pub(super) fn painted(symbol: Symbol, quality: ReadQuality) -> Self {
+        let row = match quality {
+            ReadQuality::Sharp => MATRIX.get(symbol.0).copied(),
+            ReadQuality::Blurred => Some(blurred(symbol)),
         };
         // Only the illegible symbol has no row, and it is never painted.
         Self(row.unwrap_or([1.0 / SYMBOLS as f64; SYMBOLS]))
     }
 
     /// Returns the distribution for a position where each symbol in `painted` is equally likely.
-    pub(super) fn any_of(painted: impl Iterator<Item = Symbol>, sight: Sight) -> Self {
+    pub(super) fn any_of(painted: impl Iterator<Item = Symbol>, quality: ReadQuality) -> Self {
         let mut sum = [0.0; SYMBOLS];
         let mut count = 0.0;
         for symbol in painted {
             count += 1.0;
-            for (total, share) in sum.iter_mut().zip(Self::painted(symbol, sight).0) {
-                *total += share;
+            for (total, probability) in sum.iter_mut().zip(Self::painted(symbol, quality).0) {
+                *total += probability;
             }
         }
         Self(sum.map(|total| total / f64::max(count, 1.0)))
     }
 
     /// Returns the probability of reading `symbol` at this position.
-    pub(super) fn read_as(&self, symbol: Symbol) -> f64 {
+    pub(super) fn probability_of(&self, symbol: Symbol) -> f64 {
         self.0.get(symbol.0).copied().unwrap_or(0.0)
     }
 }
 
-static MATRIX: LazyLock<[[f64; SYMBOLS]; UNREAD]> = LazyLock::new(|| {
-    let mut matrix = [[UNLIKE_SHARE / (UNREAD - 1) as f64; SYMBOLS]; UNREAD];
-    for (a, b, share) in ALIKE {
-        if let (Some(Symbol(a)), Some(Symbol(b))) = (Symbol::of(a), Symbol::of(b)) {
+static MATRIX: LazyLock<[[f64; SYMBOLS]; ILLEGIBLE]> = LazyLock::new(|| {
+    let mut matrix = [[P_DISSIMILAR / (ILLEGIBLE - 1) as f64; SYMBOLS]; ILLEGIBLE];
+    for (a, b, share) in LOOKALIKES {
+        if let (Some(Symbol(a)), Some(Symbol(b))) = (Symbol::from_char(a), Symbol::from_char(b)) {
             matrix[a][b] = share;
             matrix[b][a] = share;
         }
     }
     for (at, row) in matrix.iter_mut().enumerate() {
-        row[UNREAD] = UNREAD_SHARE;
+        row[ILLEGIBLE] = P_ILLEGIBLE;
         row[at] = 0.0;
         row[at] = 1.0 - row.iter().sum::<f64>();
     }
@@ -163,11 +163,11 @@ static MATRIX: LazyLock<[[f64; SYMBOLS]; UNREAD]> = LazyLock::new(|| {
 });
 
 /// Returns the confusion row for a blurred character, where all substitutions are equally likely.
-fn blurred(Symbol(at): Symbol) -> [f64; SYMBOLS] {
-    let mut row = [BLURRED_SHARE / (UNREAD - 1) as f64; SYMBOLS];
-    row[UNREAD] = UNREAD_SHARE;
-    if let Some(right) = row.get_mut(at) {
-        *right = 1.0 - BLURRED_SHARE - UNREAD_SHARE;
+fn blurred(Symbol(index): Symbol) -> [f64; SYMBOLS] {
+    let mut row = [P_BLURRED_ERROR / (ILLEGIBLE - 1) as f64; SYMBOLS];
+    row[ILLEGIBLE] = P_ILLEGIBLE;
+    if let Some(correct) = row.get_mut(index) {
+        *correct = 1.0 - P_BLURRED_ERROR - P_ILLEGIBLE;
     }
     row
 }
@@ -176,39 +176,43 @@ fn blurred(Symbol(at): Symbol) -> [f64; SYMBOLS] {
 mod tests {
     use super::*;
 
-    fn read(painted: char, read: char, sight: Sight) -> f64 {
-        Character::painted(Symbol::of(painted).unwrap(), sight).read_as(Symbol::of(read).unwrap())
+    fn read(painted: char, read: char, quality: ReadQuality) -> f64 {
+        Character::painted(Symbol::from_char(painted).unwrap(), quality)
+            .probability_of(Symbol::from_char(read).unwrap())
     }
 
     #[test]
-    fn what_is_read_of_a_character_adds_up_to_certainty() {
-        for sight in [Sight::Sharp, Sight::Blurred] {
+    fn distributions_sum_to_one() {
+        for quality in [ReadQuality::Sharp, ReadQuality::Blurred] {
             for symbol in Symbol::digits().chain(Symbol::letters()) {
-                let total: f64 = Character::painted(symbol, sight).0.iter().sum();
+                let total: f64 = Character::painted(symbol, quality).0.iter().sum();
                 assert!((total - 1.0).abs() < 1e-12, "{symbol:?}");
             }
-            let total: f64 = Character::any_of(Symbol::letters(), sight).0.iter().sum();
+            let total: f64 = Character::any_of(Symbol::letters(), quality).0.iter().sum();
             assert!((total - 1.0).abs() < 1e-12);
         }
     }
 
     #[test]
-    fn what_looks_alike_is_mixed_up_a_hundred_times_as_often_as_what_does_not() {
-        for (a, b, _) in ALIKE {
-            assert!(read(a, b, Sight::Sharp) > 40.0 * read('7', 'M', Sight::Sharp), "{a}{b}");
-            assert_eq!(read(a, b, Sight::Sharp), read(b, a, Sight::Sharp));
+    fn lookalikes_are_confused_far_more_often_than_other_pairs() {
+        for (a, b, _) in LOOKALIKES {
+            assert!(
+                read(a, b, ReadQuality::Sharp) > 40.0 * read('7', 'M', ReadQuality::Sharp),
+                "{a}{b}"
+            );
+            assert_eq!(read(a, b, ReadQuality::Sharp), read(b, a, ReadQuality::Sharp));
         }
-        assert!(read('0', 'O', Sight::Sharp) > 400.0 * read('7', 'M', Sight::Sharp));
+        assert!(read('0', 'O', ReadQuality::Sharp) > 400.0 * read('7', 'M', ReadQuality::Sharp));
     }
 
     #[test]
-    fn a_whole_number_is_read_right_as_often_as_gate_readers_are() {
-        let whole: f64 = "CBHU6192031".chars().map(|c| read(c, c, Sight::Sharp)).product();
+    fn whole_number_accuracy_matches_gate_readers() {
+        let whole: f64 = "CBHU6192031".chars().map(|c| read(c, c, ReadQuality::Sharp)).product();
         assert!((0.95..0.99).contains(&whole), "{whole}");
     }
 
     #[test]
-    fn separators_are_left_out_and_other_signs_count_as_not_read() {
+    fn skips_separators_and_marks_other_characters_illegible() {
         let text = symbols("cbhu 61-9/2?ä");
         assert_eq!(text.len(), 10);
         assert_eq!(text.iter().filter(|symbol| symbol.is_legible()).count(), 8);

@@ -3,7 +3,7 @@
 use super::confusion::Symbol;
 
 /// Letters with equal value modulo 11 under ISO 6346; the check digit cannot tell them apart.
-pub(super) const SAME_TO_CHECK_DIGIT: [&str; 10] = ["AKU", "BLV", "CMW", "DNX", "EOY", "FPZ", "GQ", "HR", "IS", "JT"];
+pub(super) const EQUIVALENT_LETTERS: [&str; 10] = ["AKU", "BLV", "CMW", "DNX", "EOY", "FPZ", "GQ", "HR", "IS", "JT"];
 
 /// Describes the differences, as a suffix (starting with a colon) for a finding's detail.
 pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
@@ -26,15 +26,20 @@ pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
     }
     let pairs = || at.iter().filter_map(|at| read.get(*at).zip(announced.get(*at)));
     let mut text = format!(": {} characters differ", at.len());
-    if !at.is_empty() && pairs().all(|(a, b)| same_to_check_digit(*a, *b)) {
+    if !at.is_empty() && pairs().all(|(a, b)| are_equivalent_letters(*a, *b)) {
         text.push_str("; the check digit cannot distinguish these letters");
     }
     text
 }
 
-fn same_to_check_digit(a: Symbol, b: Symbol) -> bool {
-    let has = |group: &str, symbol| group.chars().filter_map(Symbol::of).any(|one| one == symbol);
-    SAME_TO_CHECK_DIGIT.iter().any(|group| has(group, a) && has(group, b))
+fn are_equivalent_letters(a: Symbol, b: Symbol) -> bool {
+    let has = |group: &str, symbol| {
+        group
+            .chars()
+            .filter_map(Symbol::from_char)
+            .any(|letter| letter == symbol)
+    };
+    EQUIVALENT_LETTERS.iter().any(|group| has(group, a) && has(group, b))
 }
 
 #[cfg(test)]
@@ -45,8 +50,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_officer_is_told_what_differs() {
-        for (read, wanted) in [
+    fn describes_each_kind_of_difference() {
+        for (read, expected) in [
             ("CBHU6192O31", ": 1 characters differ"),
             ("CBHU6129031", ": characters 7 and 8 are transposed"),
             ("CBHU61?2031", ": 1 characters could not be read"),
@@ -57,13 +62,13 @@ mod tests {
                 ": 1 characters differ; the check digit cannot distinguish these letters",
             ),
         ] {
-            assert_eq!(differences(&symbols(read), &symbols("CBHU6192031")), wanted, "{read}");
+            assert_eq!(differences(&symbols(read), &symbols("CBHU6192031")), expected, "{read}");
         }
     }
 
     #[test]
     fn letters_of_a_group_have_the_same_check_digit() {
-        for group in SAME_TO_CHECK_DIGIT {
+        for group in EQUIVALENT_LETTERS {
             let digits: Vec<_> = group
                 .chars()
                 .map(|letter| match Iso6346::of(&format!("{letter}SKU1234565")) {

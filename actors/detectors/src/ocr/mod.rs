@@ -32,10 +32,10 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{Candidate, Recognition};
 
-use self::confusion::Sight;
+use self::confusion::ReadQuality;
 use self::differences::differences;
-use self::numbers::{Numbers, Text};
-use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum, milli_decibans};
+use self::numbers::{NumberModel, Text};
+use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum_exp, milli_decibans};
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "ocr-match/2";
@@ -43,81 +43,88 @@ pub const VERSION: &str = "ocr-match/2";
 /// A read is ignored unless a candidate has at least this confidence, in thousandths.
 pub const CONFIDENCE_MIN: u32 = 300;
 /// Maximum number of camera reads combined per pass. Further reads are ignored.
-pub const LOOKS_MAX: usize = 16;
+pub const READS_MAX: usize = 16;
+
+#[doc(hidden)]
+pub use self::READS_MAX as LOOKS_MAX;
 /// Maximum candidates per read. The most confident are used.
 const CANDIDATES_MAX: usize = 16;
 
 /// Assumed probability that a compliant container is not the announced one, because of a mix-up at the depot.
-const MIXED_UP_SHARE: f64 = 0.002;
+const P_MIXED_UP: f64 = 0.002;
 /// Probability that a container with undeclared goods is not the announced one. No data is published, so the prior is
 /// uninformative.
-const SWAPPED_SHARE: f64 = 0.5;
+const P_SWAPPED: f64 = 0.5;
 /// Assumed fraction of a read's residual probability that is uninformative. The rest goes to numbers similar to the
 /// candidates.
-const UNRELATED_SHARE: f64 = 0.5;
+const UNINFORMATIVE_FRACTION: f64 = 0.5;
 /// Assumed correlation between the errors of reads of the same container.
-const LOOKS_CORRELATION: f64 = 0.5;
+const READ_CORRELATION: f64 = 0.5;
 /// The likelihood ratio at which a hypothesis is accepted.
-const DECISIVE: f64 = 10.0;
+const DECISIVE_RATIO: f64 = 10.0;
 
 /// Compares all camera reads of a pass with the announced number and declared seals. The order of reads and candidates
 /// does not matter.
 pub fn interpret(recognitions: &[Recognition], announced: &EquipmentId, manifest: &Manifest) -> Interpretation {
-    let recognitions = recognitions.get(..LOOKS_MAX).unwrap_or(recognitions);
-    let mut seen = number(recognitions, announced);
+    let recognitions = recognitions.get(..READS_MAX).unwrap_or(recognitions);
+    let mut result = interpret_number(recognitions, announced);
     let seals = seal::interpret(recognitions, manifest);
     for (family, weight) in seals.weights {
-        let sum = seen.weights.of(family).saturating_add(weight);
-        seen.weights = seen.weights.with(family, sum.clamp(-WEIGHT_CAP, WEIGHT_CAP));
+        let sum = result.weights.of(family).saturating_add(weight);
+        result.weights = result.weights.with(family, sum.clamp(-WEIGHT_CAP, WEIGHT_CAP));
     }
-    seen.findings.extend(seals.findings);
-    seen
+    result.findings.extend(seals.findings);
+    result
 }
 
 /// One evaluated camera read of the container number.
-struct Look {
+struct CameraRead {
     /// Candidates and their probabilities, most confident first. Ties are ordered by text.
     texts: Vec<(Text, f64)>,
     /// One minus the total probability of the candidates.
-    doubt: f64,
+    residual: f64,
     /// Likelihood ratio for each variant of the announced number, including the residual probability.
-    factors: Vec<f64>,
+    variant_ratios: Vec<f64>,
     /// Likelihood ratio of the announced number against another number, excluding the residual probability.
-    as_read: f64,
+    candidate_ratio: f64,
     /// Whether a sufficiently confident candidate equals the announced number.
-    exact: bool,
+    has_exact_match: bool,
 }
 
-impl Look {
-    fn new(candidates: &[Candidate], numbers: &Numbers) -> Option<Self> {
-        let (texts, doubt) = texts(candidates)?;
-        let sure = 1.0 - doubt;
-        let mut factors = vec![0.0; numbers.ways().count()];
-        let mut as_read = 0.0;
-        for (text, share) in &texts {
+impl CameraRead {
+    fn new(candidates: &[Candidate], model: &NumberModel) -> Option<Self> {
+        let (texts, residual) = rank_candidates(candidates)?;
+        let total_confidence = 1.0 - residual;
+        let mut variant_ratios = vec![0.0; model.variant_priors().count()];
+        let mut candidate_ratio = 0.0;
+        for (text, probability) in &texts {
             // A partial number is never evidence of a different container.
-            let least = if text.is_whole() { 0.0 } else { 1.0 };
-            let sharp = numbers.factors(text, Sight::Sharp);
-            let blurred = numbers.factors(text, Sight::Blurred);
-            for ((sum, sharp), blurred) in factors.iter_mut().zip(&sharp).zip(&blurred) {
-                let near = doubt * (1.0 - UNRELATED_SHARE) * share / sure;
-                *sum += share * sharp.max(least) + near * blurred.max(least);
+            let min_ratio = if text.is_complete() { 0.0 } else { 1.0 };
+            let sharp = model.variant_ratios(text, ReadQuality::Sharp);
+            let blurred = model.variant_ratios(text, ReadQuality::Blurred);
+            for ((sum, sharp), blurred) in variant_ratios.iter_mut().zip(&sharp).zip(&blurred) {
+                let blurred_weight = residual * (1.0 - UNINFORMATIVE_FRACTION) * probability / total_confidence;
+                *sum += probability * sharp.max(min_ratio) + blurred_weight * blurred.max(min_ratio);
             }
-            let of_all: f64 = numbers.ways().zip(&sharp).map(|(share, factor)| share * factor).sum();
-            as_read += share / sure * of_all.max(least);
+            let mean_ratio: f64 = model
+                .variant_priors()
+                .zip(&sharp)
+                .map(|(probability, factor)| probability * factor)
+                .sum();
+            candidate_ratio += probability / total_confidence * mean_ratio.max(min_ratio);
         }
-        for sum in &mut factors {
-            *sum += doubt * UNRELATED_SHARE;
+        for sum in &mut variant_ratios {
+            *sum += residual * UNINFORMATIVE_FRACTION;
         }
-        let exact = texts
+        let has_exact_match = texts
             .iter()
-            .any(|(text, share)| *share >= least_share() && text.symbols == numbers.symbols());
+            .any(|(text, probability)| *probability >= min_confidence() && text.symbols == model.symbols());
         Some(Self {
             texts,
-            doubt,
-            factors,
-            as_read,
-            exact,
+            residual,
+            variant_ratios,
+            candidate_ratio,
+            has_exact_match,
         })
     }
 
@@ -126,53 +133,56 @@ impl Look {
     }
 }
 
-fn least_share() -> f64 {
+fn min_confidence() -> f64 {
     f64::from(CONFIDENCE_MIN) / 1_000.0
 }
 
 /// Returns the legible candidates with their probabilities, and the residual probability. Returns `None` if no
 /// candidate is confident enough.
-fn texts(candidates: &[Candidate]) -> Option<(Vec<(Text, f64)>, f64)> {
+fn rank_candidates(candidates: &[Candidate]) -> Option<(Vec<(Text, f64)>, f64)> {
     let mut legible: Vec<(Text, f64)> = candidates
         .iter()
-        .filter_map(|one| {
+        .filter_map(|candidate| {
             Some((
-                Text::of(&one.text)?,
-                f64::from(one.confidence_permille.min(1_000)) / 1_000.0,
+                Text::parse(&candidate.text)?,
+                f64::from(candidate.confidence_permille.min(1_000)) / 1_000.0,
             ))
         })
-        .filter(|(_, share)| *share > 0.0)
+        .filter(|(_, probability)| *probability > 0.0)
         .collect();
     legible.sort_by(|a, b| b.1.total_cmp(&a.1).then_with(|| a.0.cmp(&b.0)));
     legible.truncate(CANDIDATES_MAX);
-    if legible.first().is_none_or(|(_, share)| *share < least_share()) {
+    if legible
+        .first()
+        .is_none_or(|(_, probability)| *probability < min_confidence())
+    {
         return None;
     }
     // If a reader scores candidates independently, the confidences can sum to more than 1.
-    let total: f64 = legible.iter().map(|(_, share)| share).sum::<f64>().max(1.0);
-    for (_, share) in &mut legible {
-        *share /= total;
+    let total: f64 = legible.iter().map(|(_, probability)| probability).sum::<f64>().max(1.0);
+    for (_, probability) in &mut legible {
+        *probability /= total;
     }
-    let doubt = (1.0 - legible.iter().map(|(_, share)| share).sum::<f64>()).clamp(0.0, 1.0);
-    Some((legible, doubt))
+    let residual = (1.0 - legible.iter().map(|(_, probability)| probability).sum::<f64>()).clamp(0.0, 1.0);
+    Some((legible, residual))
 }
 
-fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretation {
-    let numbers = Numbers::new(announced);
-    let mut looks: Vec<Look> = recognitions
+fn interpret_number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretation {
+    let model = NumberModel::new(announced);
+    let mut reads: Vec<CameraRead> = recognitions
         .iter()
-        .filter_map(|recognition| Look::new(&recognition.candidates, &numbers))
+        .filter_map(|recognition| CameraRead::new(&recognition.candidates, &model))
         .collect();
     // Floating-point sums depend on order, so sort to make the result independent of the input order.
-    looks.sort_by(|a, b| {
+    reads.sort_by(|a, b| {
         a.texts
             .iter()
             .map(|(text, _)| text)
             .cmp(b.texts.iter().map(|(text, _)| text))
-            .then(a.doubt.total_cmp(&b.doubt))
+            .then(a.residual.total_cmp(&b.residual))
     });
-    if looks.is_empty() {
-        let count: usize = recognitions.iter().map(|one| one.candidates.len()).sum();
+    if reads.is_empty() {
+        let count: usize = recognitions.iter().map(|read| read.candidates.len()).sum();
         let detail = format!("{count} candidates, none readable with enough confidence");
         return Interpretation {
             weights: Weights::ZERO,
@@ -180,12 +190,12 @@ fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretati
             findings: vec![Finding::new(FindingCode::OcrUnreadable, "ocr", detail)],
         };
     }
-    let announced_ratio = combine(&looks, &numbers);
+    let announced_ratio = combine(&reads, &model);
     let comparable = Iso6346::of(announced.as_str()) != Iso6346::Other;
-    let (ability, findings) = judge(&looks, announced_ratio.exp(), announced, &numbers, comparable);
+    let (ability, findings) = assess_reads(&reads, announced_ratio.exp(), announced, &model, comparable);
     // If the announced id is not a container number (a trailer's plate, for example), a mismatch is not evidence.
-    let high = if comparable { WEIGHT_CAP } else { 0 };
-    let weight = milli_decibans(log_ratio(announced_ratio), -WEIGHT_CAP, high);
+    let max_weight = if comparable { WEIGHT_CAP } else { 0 };
+    let weight = milli_decibans(log_ratio(announced_ratio), -WEIGHT_CAP, max_weight);
     Interpretation {
         weights: Weights::ZERO.with(ThreatFamily::Undeclared, weight),
         ability,
@@ -195,60 +205,62 @@ fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretati
 
 /// Returns the natural log-likelihood ratio of the announced number (possibly mistyped) against another number, over
 /// all reads.
-fn combine(looks: &[Look], numbers: &Numbers) -> f64 {
-    let scale = scale(looks.len());
-    let ways: Vec<f64> = numbers
-        .ways()
+fn combine(reads: &[CameraRead], model: &NumberModel) -> f64 {
+    let scale = correlation_discount(reads.len());
+    let terms: Vec<f64> = model
+        .variant_priors()
         .enumerate()
-        .map(|(way, share)| {
-            let sum: f64 = looks
+        .map(|(variant, prior)| {
+            let sum: f64 = reads
                 .iter()
-                .map(|look| look.factors.get(way).copied().unwrap_or(1.0).ln())
+                .map(|read| read.variant_ratios.get(variant).copied().unwrap_or(1.0).ln())
                 .sum();
-            share.ln() + scale * sum
+            prior.ln() + scale * sum
         })
         .collect();
-    log_sum(&ways)
+    log_sum_exp(&terms)
 }
 
 /// Returns the factor that discounts a sum of log-likelihoods for correlated errors.
-fn scale(looks: usize) -> f64 {
-    1.0 / (1.0 + (looks.max(1) - 1) as f64 * LOOKS_CORRELATION)
+fn correlation_discount(read_count: usize) -> f64 {
+    1.0 / (1.0 + (read_count.max(1) - 1) as f64 * READ_CORRELATION)
 }
 
 /// Converts the natural log-likelihood ratio of the announced number into that of undeclared goods.
 fn log_ratio(announced: f64) -> f64 {
-    let honest = log_sum(&[(1.0 - MIXED_UP_SHARE).ln() + announced, MIXED_UP_SHARE.ln()]);
-    log_sum(&[(1.0 - SWAPPED_SHARE).ln(), SWAPPED_SHARE.ln() - honest])
+    let compliant = log_sum_exp(&[(1.0 - P_MIXED_UP).ln() + announced, P_MIXED_UP.ln()]);
+    log_sum_exp(&[(1.0 - P_SWAPPED).ln(), P_SWAPPED.ln() - compliant])
 }
 
 /// Returns how clearly the number was read, and the findings for the officer.
-fn judge(
-    looks: &[Look],
+fn assess_reads(
+    reads: &[CameraRead],
     ratio: f64,
     announced: &EquipmentId,
-    numbers: &Numbers,
+    model: &NumberModel,
     comparable: bool,
 ) -> (Ability, Vec<Finding>) {
-    let another = looks.iter().find(|look| look.as_read <= 1.0 / DECISIVE);
-    let exact = looks.iter().any(|look| look.exact);
-    let Some(shown) = another.or_else(|| looks.first()) else {
+    let mismatch = reads
+        .iter()
+        .find(|camera_read| camera_read.candidate_ratio <= 1.0 / DECISIVE_RATIO);
+    let exact = reads.iter().any(|camera_read| camera_read.has_exact_match);
+    let Some(reported) = mismatch.or_else(|| reads.first()) else {
         return (Ability::Shielded, Vec::new());
     };
-    let Some(read) = shown.best() else {
+    let Some(read) = reported.best() else {
         return (Ability::Shielded, Vec::new());
     };
-    if exact && another.is_none() {
+    if exact && mismatch.is_none() {
         return (Ability::Clear, Vec::new());
     }
     let mut findings = Vec::new();
-    if let Some(digit) = read.check_digit.filter(|digit| !digit.fits) {
+    if let Some(digit) = read.check_digit.filter(|digit| !digit.is_valid) {
         let detail = format!("read {read}, whose check digit should be {}", digit.expected);
         findings.push(Finding::new(FindingCode::CheckDigitWrong, "ocr", detail));
     }
     let mut detail = format!("read {read}, announced {announced}");
-    let (ability, code) = match another {
-        Some(_) if exact || ratio >= DECISIVE => {
+    let (ability, code) = match mismatch {
+        Some(_) if exact || ratio >= DECISIVE_RATIO => {
             detail.push_str("; reads of this container disagree, so check the images");
             (Ability::Degraded, FindingCode::OcrUncertain)
         }
@@ -257,13 +269,13 @@ fn judge(
             (Ability::Degraded, FindingCode::OcrMismatch)
         }
         Some(_) => {
-            let seen = ratio <= 1.0 / DECISIVE;
-            detail.push_str(&differences(&read.symbols, numbers.symbols()));
-            let ability = if seen { Ability::Clear } else { Ability::Degraded };
+            let decisive = ratio <= 1.0 / DECISIVE_RATIO;
+            detail.push_str(&differences(&read.symbols, model.symbols()));
+            let ability = if decisive { Ability::Clear } else { Ability::Degraded };
             (ability, FindingCode::OcrMismatch)
         }
         None => {
-            detail.push_str(&differences(&read.symbols, numbers.symbols()));
+            detail.push_str(&differences(&read.symbols, model.symbols()));
             (Ability::Degraded, FindingCode::OcrUncertain)
         }
     };

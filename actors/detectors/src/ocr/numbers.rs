@@ -6,51 +6,52 @@ use std::fmt;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 
 use super::alignment::likelihood;
-use super::confusion::{Character, Sight, Symbol, symbols};
+use super::confusion::{Character, ReadQuality, Symbol, symbols};
 
 /// Assumed probability that an announced number has a typo: one substitution, or one transposition of adjacent
 /// characters.
-const MISTYPED_SHARE: f64 = 0.003;
+const P_TYPO: f64 = 0.003;
 /// Assumed fraction of typos that are transpositions.
-const EXCHANGED_SHARE: f64 = 0.4;
+const TRANSPOSITION_FRACTION: f64 = 0.4;
 /// Assumed probability that a swapped container has the same owner. Yards group containers by owner.
-const SAME_OWNER_SHARE: f64 = 0.1;
+const P_SAME_OWNER: f64 = 0.1;
 /// Probability that a real container has a valid ISO 6346 check digit. Some were assigned a wrong one.
-const CHECK_DIGIT_HOLDS: f64 = 0.98;
+const P_PAINTED_DIGIT_VALID: f64 = 0.98;
 /// Probability of reading a number without error. Gate readers achieve at least 95 %, and typically 98 to 99 %.
-const READ_WHOLE: f64 = 0.97;
+const P_CORRECT_READ: f64 = 0.97;
 /// Probability that a complete read of a real container has a valid check digit. One erroneous read in ten is valid by
 /// chance.
-const FITS_AS_READ: f64 = CHECK_DIGIT_HOLDS * READ_WHOLE + (1.0 - CHECK_DIGIT_HOLDS * READ_WHOLE) / 10.0;
+const P_READ_DIGIT_VALID: f64 =
+    P_PAINTED_DIGIT_VALID * P_CORRECT_READ + (1.0 - P_PAINTED_DIGIT_VALID * P_CORRECT_READ) / 10.0;
 /// Assumed probability that a read captures stray text, such as another number in view or garbage.
-const STRAY_SHARE: f64 = 0.005;
+const P_STRAY: f64 = 0.005;
 /// Assumed mix of stray texts: real numbers, texts in the format of a number, and arbitrary texts.
 const STRAY_REAL: f64 = 0.45;
-const STRAY_SHAPED: f64 = 0.45;
-const STRAY_ANY: f64 = 0.1;
+const STRAY_WELL_FORMED: f64 = 0.45;
+const STRAY_ARBITRARY: f64 = 0.1;
 /// The number of equally likely lengths of an arbitrary text.
-const LENGTHS: f64 = 17.0;
+const TEXT_LENGTH_COUNT: f64 = 17.0;
 
 /// A hypothesis about the painted number, with its prior probability.
-struct Painted {
-    share: f64,
+struct Hypothesis {
+    prior: f64,
     sharp: Vec<Character>,
     blurred: Vec<Character>,
 }
 
-impl Painted {
-    fn new(share: f64, places: impl Fn(Sight) -> Vec<Character>) -> Self {
+impl Hypothesis {
+    fn new(prior: f64, characters: impl Fn(ReadQuality) -> Vec<Character>) -> Self {
         Self {
-            share,
-            sharp: places(Sight::Sharp),
-            blurred: places(Sight::Blurred),
+            prior,
+            sharp: characters(ReadQuality::Sharp),
+            blurred: characters(ReadQuality::Blurred),
         }
     }
 
-    fn places(&self, sight: Sight) -> &[Character] {
-        match sight {
-            Sight::Sharp => &self.sharp,
-            Sight::Blurred => &self.blurred,
+    fn characters(&self, quality: ReadQuality) -> &[Character] {
+        match quality {
+            ReadQuality::Sharp => &self.sharp,
+            ReadQuality::Blurred => &self.blurred,
         }
     }
 }
@@ -69,7 +70,7 @@ pub(super) struct CheckDigit {
     /// The digit computed from the rest of the number.
     pub(super) expected: u8,
     /// Whether the digit that was read equals `expected`.
-    pub(super) fits: bool,
+    pub(super) is_valid: bool,
 }
 
 /// A longer text cannot be a container number, even allowing for OCR errors.
@@ -85,7 +86,7 @@ impl fmt::Display for Text {
 
 impl Text {
     /// Parses raw OCR output. Returns `None` if it has no legible character or is far too long to be a number.
-    pub(super) fn of(text: &str) -> Option<Self> {
+    pub(super) fn parse(text: &str) -> Option<Self> {
         let symbols = symbols(text);
         if symbols.len() > SYMBOLS_MAX || !symbols.iter().any(|symbol| symbol.is_legible()) {
             return None;
@@ -95,7 +96,7 @@ impl Text {
             .and_then(|id| match Iso6346::of(id.as_str()) {
                 Iso6346::Number { expected, found, .. } => found.map(|found| CheckDigit {
                     expected,
-                    fits: found == expected,
+                    is_valid: found == expected,
                 }),
                 Iso6346::Other => None,
             });
@@ -104,24 +105,24 @@ impl Text {
 
     /// Returns whether enough characters are legible to treat this as a complete number. A partial number can support a
     /// match, but cannot distinguish another container from a poor image.
-    pub(super) fn is_whole(&self) -> bool {
-        self.legible() >= LEGIBLE_MIN
+    pub(super) fn is_complete(&self) -> bool {
+        self.legible_count() >= LEGIBLE_MIN
     }
 
-    fn legible(&self) -> usize {
+    fn legible_count(&self) -> usize {
         self.symbols.iter().filter(|symbol| symbol.is_legible()).count()
     }
 }
 
 /// All hypotheses about the painted number, given the announced one.
-pub(super) struct Numbers {
+pub(super) struct NumberModel {
     symbols: Vec<Symbol>,
-    announced: Vec<Painted>,
-    same_owner: Option<Painted>,
-    any_owner: Painted,
+    announced: Vec<Hypothesis>,
+    same_owner: Option<Hypothesis>,
+    any_owner: Hypothesis,
 }
 
-impl Numbers {
+impl NumberModel {
     /// Builds the model for `announced`. Appends the check digit if an ISO 6346 number lacks one.
     pub(super) fn new(announced: &EquipmentId) -> Self {
         let mut text = announced.as_str().to_owned();
@@ -135,9 +136,10 @@ impl Numbers {
         let symbols = symbols(&text);
         let owner = symbols.get(..4).filter(|_| shape != Iso6346::Other);
         Self {
-            same_owner: owner.map(|owner| Painted::new(SAME_OWNER_SHARE, |sight| number_of(Some(owner), sight))),
-            any_owner: Painted::new(1.0 - SAME_OWNER_SHARE, |sight| number_of(None, sight)),
-            announced: ways(&symbols),
+            same_owner: owner
+                .map(|owner| Hypothesis::new(P_SAME_OWNER, |quality| iso_number_pattern(Some(owner), quality))),
+            any_owner: Hypothesis::new(1.0 - P_SAME_OWNER, |quality| iso_number_pattern(None, quality)),
+            announced: typo_variants(&symbols),
             symbols,
         }
     }
@@ -148,32 +150,33 @@ impl Numbers {
     }
 
     /// Returns the prior probability of each variant of the announced number. They sum to 1.
-    pub(super) fn ways(&self) -> impl Iterator<Item = f64> {
-        self.announced.iter().map(|painted| painted.share)
+    pub(super) fn variant_priors(&self) -> impl Iterator<Item = f64> {
+        self.announced.iter().map(|variant| variant.prior)
     }
 
     /// Returns the likelihood ratio of `text` for each variant, against another container's number.
-    pub(super) fn factors(&self, text: &Text, sight: Sight) -> Vec<f64> {
-        let shaped = self.shaped(text, sight);
+    pub(super) fn variant_ratios(&self, text: &Text, quality: ReadQuality) -> Vec<f64> {
+        let well_formed = self.well_formed_likelihood(text, quality);
         // In a blurred read, the check digit is valid only by chance.
-        let real = match (sight, text.check_digit) {
-            (Sight::Sharp, Some(digit)) => shaped * check_digit_factor(digit),
-            _ => shaped,
+        let real = match (quality, text.check_digit) {
+            (ReadQuality::Sharp, Some(digit)) => well_formed * check_digit_factor(digit),
+            _ => well_formed,
         };
-        let stray = STRAY_REAL * real + STRAY_SHAPED * shaped + STRAY_ANY * any_text(text);
-        let seen = |likelihood: f64| (1.0 - STRAY_SHARE) * likelihood + STRAY_SHARE * stray;
-        let other = seen(real);
+        let stray =
+            STRAY_REAL * real + STRAY_WELL_FORMED * well_formed + STRAY_ARBITRARY * arbitrary_text_likelihood(text);
+        let with_stray = |likelihood: f64| (1.0 - P_STRAY) * likelihood + P_STRAY * stray;
+        let other = with_stray(real);
         self.announced
             .iter()
-            .map(|painted| seen(likelihood(painted.places(sight), &text.symbols)) / other)
+            .map(|variant| with_stray(likelihood(variant.characters(quality), &text.symbols)) / other)
             .collect()
     }
 
     /// Returns the likelihood of `text` given another ISO 6346 number, ignoring the check digit.
-    fn shaped(&self, text: &Text, sight: Sight) -> f64 {
-        let any = likelihood(self.any_owner.places(sight), &text.symbols);
+    fn well_formed_likelihood(&self, text: &Text, quality: ReadQuality) -> f64 {
+        let any = likelihood(self.any_owner.characters(quality), &text.symbols);
         match &self.same_owner {
-            Some(same) => same.share * likelihood(same.places(sight), &text.symbols) + self.any_owner.share * any,
+            Some(same) => same.prior * likelihood(same.characters(quality), &text.symbols) + self.any_owner.prior * any,
             None => any,
         }
     }
@@ -181,137 +184,150 @@ impl Numbers {
 
 /// Returns the likelihood ratio of this check digit result for a real container, against a uniformly random digit.
 fn check_digit_factor(digit: CheckDigit) -> f64 {
-    if digit.fits {
-        FITS_AS_READ * 10.0
+    if digit.is_valid {
+        P_READ_DIGIT_VALID * 10.0
     } else {
-        (1.0 - FITS_AS_READ) * 10.0 / 9.0
+        (1.0 - P_READ_DIGIT_VALID) * 10.0 / 9.0
     }
 }
 
 /// Returns the likelihood of `text` as a uniformly random string.
-fn any_text(text: &Text) -> f64 {
-    let each = 1.0 / (Symbol::digits().count() + Symbol::letters().count()) as f64;
-    text.symbols.iter().map(|_| each).product::<f64>() / LENGTHS
+fn arbitrary_text_likelihood(text: &Text) -> f64 {
+    let per_symbol = 1.0 / (Symbol::digits().count() + Symbol::letters().count()) as f64;
+    text.symbols.iter().map(|_| per_symbol).product::<f64>() / TEXT_LENGTH_COUNT
 }
 
 /// Returns the pattern of an ISO 6346 number: three letters, U, six digits and a check digit. `owner`, if given, fixes
 /// the owner code and category.
-fn number_of(owner: Option<&[Symbol]>, sight: Sight) -> Vec<Character> {
+fn iso_number_pattern(owner: Option<&[Symbol]>, quality: ReadQuality) -> Vec<Character> {
     let letters = match owner {
-        Some(owner) => owner.iter().map(|letter| Character::painted(*letter, sight)).collect(),
+        Some(owner) => owner
+            .iter()
+            .map(|letter| Character::painted(*letter, quality))
+            .collect(),
         None => {
-            let mut letters = vec![Character::any_of(Symbol::letters(), sight); 3];
-            letters.extend(Symbol::of('U').map(|category| Character::painted(category, sight)));
+            let mut letters = vec![Character::any_of(Symbol::letters(), quality); 3];
+            letters.extend(Symbol::from_char('U').map(|category| Character::painted(category, quality)));
             letters
         }
     };
-    let digit = Character::any_of(Symbol::digits(), sight);
+    let digit = Character::any_of(Symbol::digits(), quality);
     letters.into_iter().chain(std::iter::repeat_n(digit, 7)).collect()
 }
 
 /// Returns the announced number and all variants that are one typo away.
-fn ways(announced: &[Symbol]) -> Vec<Painted> {
-    let plain = |symbols: &[Symbol], sight: Sight| -> Vec<Character> {
+fn typo_variants(announced: &[Symbol]) -> Vec<Hypothesis> {
+    let to_characters = |symbols: &[Symbol], quality: ReadQuality| -> Vec<Character> {
         symbols
             .iter()
-            .map(|symbol| Character::painted(*symbol, sight))
+            .map(|symbol| Character::painted(*symbol, quality))
             .collect()
     };
-    let exchanges: Vec<Vec<Symbol>> = (1..announced.len())
-        .filter_map(|at| {
-            let mut exchanged = announced.to_vec();
-            exchanged.swap(at - 1, at);
-            (exchanged != announced).then_some(exchanged)
+    let transpositions: Vec<Vec<Symbol>> = (1..announced.len())
+        .filter_map(|index| {
+            let mut transposed = announced.to_vec();
+            transposed.swap(index - 1, index);
+            (transposed != announced).then_some(transposed)
         })
         .collect();
-    let exchanged_share = if exchanges.is_empty() { 0.0 } else { EXCHANGED_SHARE };
-    let replaced_share = 1.0 - exchanged_share;
-    let mut ways = vec![Painted::new(1.0 - MISTYPED_SHARE, |sight| plain(announced, sight))];
-    for (at, typed) in announced.iter().enumerate() {
-        let share = MISTYPED_SHARE * replaced_share / announced.len() as f64;
-        let of_its_kind = |symbol: &Symbol| *symbol != *typed;
-        ways.push(Painted::new(share, |sight| {
-            let mut places = plain(announced, sight);
-            if let Some(place) = places.get_mut(at) {
-                *place = if typed.is_digit() {
-                    Character::any_of(Symbol::digits().filter(of_its_kind), sight)
+    let transposition_fraction = if transpositions.is_empty() {
+        0.0
+    } else {
+        TRANSPOSITION_FRACTION
+    };
+    let substitution_fraction = 1.0 - transposition_fraction;
+    let mut variants = vec![Hypothesis::new(1.0 - P_TYPO, |quality| {
+        to_characters(announced, quality)
+    })];
+    for (index, typed) in announced.iter().enumerate() {
+        let prior = P_TYPO * substitution_fraction / announced.len() as f64;
+        let differs_from_typed = |symbol: &Symbol| *symbol != *typed;
+        variants.push(Hypothesis::new(prior, |quality| {
+            let mut characters = to_characters(announced, quality);
+            if let Some(character) = characters.get_mut(index) {
+                *character = if typed.is_digit() {
+                    Character::any_of(Symbol::digits().filter(differs_from_typed), quality)
                 } else {
-                    Character::any_of(Symbol::letters().filter(of_its_kind), sight)
+                    Character::any_of(Symbol::letters().filter(differs_from_typed), quality)
                 };
             }
-            places
+            characters
         }));
     }
-    for exchanged in &exchanges {
-        let share = MISTYPED_SHARE * exchanged_share / exchanges.len() as f64;
-        ways.push(Painted::new(share, |sight| plain(exchanged, sight)));
+    for transposed in &transpositions {
+        let prior = P_TYPO * transposition_fraction / transpositions.len() as f64;
+        variants.push(Hypothesis::new(prior, |quality| to_characters(transposed, quality)));
     }
-    ways
+    variants
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn numbers(announced: &str) -> Numbers {
-        Numbers::new(&EquipmentId::new(announced).unwrap())
+    fn model_for(announced: &str) -> NumberModel {
+        NumberModel::new(&EquipmentId::new(announced).unwrap())
     }
 
     /// Returns the likelihood ratio of `text` for the announced number (possibly mistyped), against another number.
-    fn factor(announced: &str, text: &str) -> f64 {
-        let numbers = numbers(announced);
-        let factors = numbers.factors(&Text::of(text).unwrap(), Sight::Sharp);
-        numbers.ways().zip(factors).map(|(share, factor)| share * factor).sum()
+    fn match_ratio(announced: &str, text: &str) -> f64 {
+        let model = model_for(announced);
+        let factors = model.variant_ratios(&Text::parse(text).unwrap(), ReadQuality::Sharp);
+        model
+            .variant_priors()
+            .zip(factors)
+            .map(|(prior, factor)| prior * factor)
+            .sum()
     }
 
     #[test]
-    fn the_ways_of_a_number_add_up_to_certainty() {
+    fn variant_priors_sum_to_one() {
         for announced in ["CBHU6192031", "CBHU619203", "DM1234", "A", "AAAA", "MSTI6415664"] {
-            let total: f64 = numbers(announced).ways().sum();
+            let total: f64 = model_for(announced).variant_priors().sum();
             assert!((total - 1.0).abs() < 1e-9, "{announced}: {total}");
         }
     }
 
     #[test]
-    fn one_wrong_character_is_a_misreading_and_another_number_is_another_box() {
+    fn distinguishes_single_misread_from_different_number() {
         // Another container of the same owner has a one-in-a-million chance of having this serial.
-        assert!(factor("CBHU6192031", "CBHU6192031") > 1e6);
-        assert!(factor("CBHU619203", "CBHU6192031") > 1e6);
+        assert!(match_ratio("CBHU6192031", "CBHU6192031") > 1e6);
+        assert!(match_ratio("CBHU619203", "CBHU6192031") > 1e6);
         for text in ["CBHU6I92031", "CBHU6192038", "CBHU619203", "CBHU6192O31"] {
-            assert!(factor("CBHU6192031", text) > 100.0, "{text}");
+            assert!(match_ratio("CBHU6192031", text) > 100.0, "{text}");
         }
-        assert!(factor("CBHU6192031", "TTNU4873285") < 0.01);
+        assert!(match_ratio("CBHU6192031", "TTNU4873285") < 0.01);
     }
 
     #[test]
-    fn a_check_digit_that_does_not_fit_speaks_for_a_garbled_reading() {
-        let (fits, does_not) = (
-            factor("CBHU6192031", "TTNU4873285"),
-            factor("CBHU6192031", "TTNU4873280"),
+    fn invalid_check_digit_suggests_a_misread() {
+        let (valid, invalid) = (
+            match_ratio("CBHU6192031", "TTNU4873285"),
+            match_ratio("CBHU6192031", "TTNU4873280"),
         );
-        assert!(does_not > 5.0 * fits, "{fits} {does_not}");
-        assert!(does_not < 0.1, "{does_not}");
+        assert!(invalid > 5.0 * valid, "{valid} {invalid}");
+        assert!(invalid < 0.1, "{invalid}");
     }
 
     #[test]
-    fn a_mistyped_number_is_more_likely_than_another_box_with_nearly_the_same_number() {
+    fn typo_is_likelier_than_similarly_numbered_container() {
         // A transposition, which OCR rarely produces. It also invalidates the check digit.
-        assert!(factor("CBHU6192031", "CBHU6129031") > 10.0);
+        assert!(match_ratio("CBHU6192031", "CBHU6129031") > 10.0);
     }
 
     #[test]
-    fn a_sister_of_the_same_owner_is_told_from_a_misreading_by_its_check_digit() {
+    fn valid_check_digit_distinguishes_nearby_serial_from_misread() {
         // Serial 619205 instead of 619203, with a valid check digit, so two digits differ.
         let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619205") else {
             panic!("expected an ISO 6346 number")
         };
-        let sister = factor("CBHU6192031", &format!("CBHU619205{expected}"));
-        assert!(sister < 1.0, "{sister}");
+        let ratio = match_ratio("CBHU6192031", &format!("CBHU619205{expected}"));
+        assert!(ratio < 1.0, "{ratio}");
     }
 
     #[test]
-    fn texts_without_a_legible_character_and_far_too_long_ones_are_none() {
-        assert!(Text::of("").is_none() && Text::of("????").is_none() && Text::of(&"A1".repeat(13)).is_none());
-        assert_eq!(Text::of("cbhu 619203-1"), Text::of("CBHU6192031"));
+    fn rejects_illegible_and_overlong_texts() {
+        assert!(Text::parse("").is_none() && Text::parse("????").is_none() && Text::parse(&"A1".repeat(13)).is_none());
+        assert_eq!(Text::parse("cbhu 619203-1"), Text::parse("CBHU6192031"));
     }
 }

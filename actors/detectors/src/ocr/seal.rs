@@ -13,137 +13,141 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{Recognition, SealReading, SealState};
 
 use super::alignment::likelihood;
-use super::confusion::{Character, Sight, Symbol};
+use super::confusion::{Character, ReadQuality, Symbol};
 use super::numbers::Text;
-use super::{DECISIVE, texts};
+use super::{DECISIVE_RATIO, rank_candidates};
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 
 /// Probability that a compliant container's seal differs from those declared.
-const HONEST_OTHER: f64 = 0.03;
+const P_COMPLIANT_MISMATCH: f64 = 0.03;
 /// Probability that a compliant container's declared seal is broken or missing.
-const HONEST_OPEN: f64 = 0.005;
+const P_COMPLIANT_OPEN: f64 = 0.005;
 /// Maximum number of declared seals to compare. A declaration can list a hundred.
 const SEALS_MAX: usize = 16;
 
 /// Seal anomaly rates for containers that carry a threat of `family`.
-struct Habit {
+struct SealRates {
     family: ThreatFamily,
     /// Probability that the seal matches none of those declared.
-    other: f64,
+    mismatch: f64,
     /// Probability that the seal is broken or missing.
     open: f64,
 }
 
-const HABITS: [Habit; 2] = [
-    Habit {
+const THREAT_RATES: [SealRates; 2] = [
+    SealRates {
         family: ThreatFamily::Narcotics,
-        other: 0.20,
+        mismatch: 0.20,
         open: 0.04,
     },
-    Habit {
+    SealRates {
         family: ThreatFamily::Undeclared,
-        other: 0.10,
+        mismatch: 0.10,
         open: 0.03,
     },
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Seals {
+pub(super) struct SealEvidence {
     /// Weight for each affected threat family, in milli-decibans.
     pub(super) weights: Vec<(ThreatFamily, i32)>,
     pub(super) findings: Vec<Finding>,
 }
 
-impl Seals {
-    fn heaviest(&self) -> i32 {
+impl SealEvidence {
+    fn max_weight(&self) -> i32 {
         self.weights.iter().map(|(_, weight)| *weight).max().unwrap_or(i32::MIN)
     }
 }
 
 /// Compares the seal readings with the declared seals. Returns empty evidence if none was declared.
-pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> Seals {
+pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> SealEvidence {
     let declared: Vec<Text> = manifest
         .seals
         .iter()
         .take(SEALS_MAX)
-        .filter_map(|seal| Text::of(seal))
+        .filter_map(|seal| Text::parse(seal))
         .collect();
     if declared.is_empty() {
-        return Seals::default();
+        return SealEvidence::default();
     }
-    let mut looks: Vec<Seals> = recognitions
+    let mut reads: Vec<SealEvidence> = recognitions
         .iter()
         .filter_map(|recognition| recognition.seal.as_ref())
-        .map(|seal| look(seal, &declared))
+        .map(|seal| evaluate_read(seal, &declared))
         .collect();
     // Break ties by findings, so that the input order does not matter.
-    looks.sort_by(|a, b| {
-        b.heaviest()
-            .cmp(&a.heaviest())
+    reads.sort_by(|a, b| {
+        b.max_weight()
+            .cmp(&a.max_weight())
             .then_with(|| a.findings.cmp(&b.findings))
     });
-    looks.into_iter().next().unwrap_or_default()
+    reads.into_iter().next().unwrap_or_default()
 }
 
-fn look(seal: &SealReading, declared: &[Text]) -> Seals {
+fn evaluate_read(seal: &SealReading, declared: &[Text]) -> SealEvidence {
     let names = || {
         let names: Vec<String> = declared.iter().map(Text::to_string).collect();
         names.join(", ")
     };
-    let open = |code, what: &str| Seals {
-        weights: weights(|habit| habit.open / HONEST_OPEN),
-        findings: vec![Finding::new(code, "seal", format!("{what}; declared {}", names()))],
+    let open = |code, problem: &str| SealEvidence {
+        weights: weights(|rates| rates.open / P_COMPLIANT_OPEN),
+        findings: vec![Finding::new(code, "seal", format!("{problem}; declared {}", names()))],
     };
     match seal.state {
         SealState::Broken => return open(FindingCode::SealBroken, "the seal is broken or open"),
         SealState::Absent => return open(FindingCode::SealAbsent, "there is no seal on the doors"),
         SealState::Intact => {}
     }
-    let Some((read, doubt)) = texts(&seal.candidates) else {
+    let Some((read, residual)) = rank_candidates(&seal.candidates) else {
         let detail = format!(
             "{} candidates, none readable; declared {}",
             seal.candidates.len(),
             names()
         );
-        return Seals {
+        return SealEvidence {
             weights: Vec::new(),
             findings: vec![Finding::new(FindingCode::SealUnreadable, "seal", detail)],
         };
     };
     // Likelihood ratio of a declared seal against any other. The residual probability has a neutral ratio of 1.
-    let as_read: f64 = read.iter().map(|(text, share)| share * factor(text, declared)).sum();
-    let ratio = as_read + doubt;
+    let candidate_ratio: f64 = read
+        .iter()
+        .map(|(text, probability)| probability * match_ratio(text, declared))
+        .sum();
+    let ratio = candidate_ratio + residual;
     let mut findings = Vec::new();
-    if as_read <= (1.0 - doubt) / DECISIVE
+    if candidate_ratio <= (1.0 - residual) / DECISIVE_RATIO
         && let Some((text, _)) = read.first()
     {
         let detail = format!("read {text}, declared {}", names());
         findings.push(Finding::new(FindingCode::SealDiffers, "seal", detail));
     }
-    Seals {
-        weights: weights(|habit| {
-            ((1.0 - habit.other) * ratio + habit.other) / ((1.0 - HONEST_OTHER) * ratio + HONEST_OTHER)
+    SealEvidence {
+        weights: weights(|rates| {
+            ((1.0 - rates.mismatch) * ratio + rates.mismatch)
+                / ((1.0 - P_COMPLIANT_MISMATCH) * ratio + P_COMPLIANT_MISMATCH)
         }),
         findings,
     }
 }
 
-fn weights(ratio: impl Fn(&Habit) -> f64) -> Vec<(ThreatFamily, i32)> {
-    HABITS
+fn weights(ratio: impl Fn(&SealRates) -> f64) -> Vec<(ThreatFamily, i32)> {
+    THREAT_RATES
         .iter()
-        .map(|habit| (habit.family, milli_decibans(ratio(habit).ln(), -WEIGHT_CAP, WEIGHT_CAP)))
+        .map(|rates| (rates.family, milli_decibans(ratio(rates).ln(), -WEIGHT_CAP, WEIGHT_CAP)))
         .collect()
 }
 
 /// Returns the likelihood ratio of `text` for a declared seal, against a random alphanumeric seal of the same length.
-fn factor(text: &Text, declared: &[Text]) -> f64 {
+fn match_ratio(text: &Text, declared: &[Text]) -> f64 {
     let painted = |seal: &Text| -> Vec<Character> {
         seal.symbols
             .iter()
-            .map(|symbol| Character::painted(*symbol, Sight::Sharp))
+            .map(|symbol| Character::painted(*symbol, ReadQuality::Sharp))
             .collect()
     };
-    let any = Character::any_of(Symbol::digits().chain(Symbol::letters()), Sight::Sharp);
+    let any = Character::any_of(Symbol::digits().chain(Symbol::letters()), ReadQuality::Sharp);
     let other = likelihood(&vec![any; text.symbols.len()], &text.symbols);
     let announced: f64 = declared
         .iter()
@@ -158,7 +162,7 @@ mod tests {
 
     use super::*;
 
-    fn seen(state: SealState, text: &str, confidence_permille: u32) -> Recognition {
+    fn seal_read(state: SealState, text: &str, confidence_permille: u32) -> Recognition {
         Recognition {
             seal: Some(SealReading {
                 state,
@@ -178,14 +182,14 @@ mod tests {
         }
     }
 
-    fn weight(seals: &Seals, family: ThreatFamily) -> i32 {
-        seals.weights.iter().find(|(one, _)| *one == family).unwrap().1
+    fn weight(seals: &SealEvidence, family: ThreatFamily) -> i32 {
+        seals.weights.iter().find(|(other, _)| *other == family).unwrap().1
     }
 
     #[test]
-    fn a_declared_seal_says_little_even_if_a_character_is_misread() {
+    fn matching_seal_is_weak_negative_evidence_even_if_misread() {
         for text in ["SL0012345", "SLOO12345", "eu 884411", "SL001234"] {
-            let seals = interpret(&[seen(SealState::Intact, text, 900)], &declared());
+            let seals = interpret(&[seal_read(SealState::Intact, text, 900)], &declared());
             assert!(
                 (-1_000..0).contains(&weight(&seals, ThreatFamily::Narcotics)),
                 "{text}: {seals:?}"
@@ -195,8 +199,8 @@ mod tests {
     }
 
     #[test]
-    fn another_seal_weighs_for_narcotics_more_than_for_undeclared_goods() {
-        let seals = interpret(&[seen(SealState::Intact, "QX7755119", 950)], &declared());
+    fn mismatch_suggests_narcotics_more_than_undeclared_goods() {
+        let seals = interpret(&[seal_read(SealState::Intact, "QX7755119", 950)], &declared());
         let (narcotics, undeclared) = (
             weight(&seals, ThreatFamily::Narcotics),
             weight(&seals, ThreatFamily::Undeclared),
@@ -207,12 +211,12 @@ mod tests {
     }
 
     #[test]
-    fn an_open_seal_weighs_as_much_as_the_stated_shares_say() {
+    fn open_seal_weight_follows_from_assumed_rates() {
         for (state, code) in [
             (SealState::Broken, FindingCode::SealBroken),
             (SealState::Absent, FindingCode::SealAbsent),
         ] {
-            let seals = interpret(&[seen(state, "", 0)], &declared());
+            let seals = interpret(&[seal_read(state, "", 0)], &declared());
             // 0.04 against 0.005 is 9.03 decibans.
             assert_eq!(weight(&seals, ThreatFamily::Narcotics), 9_031);
             assert_eq!(seals.findings[0].code, code);
@@ -220,27 +224,30 @@ mod tests {
     }
 
     #[test]
-    fn a_seal_that_cannot_be_read_says_nothing_and_it_is_said() {
-        let seals = interpret(&[seen(SealState::Intact, "????", 900)], &declared());
+    fn unreadable_seal_gives_a_finding_but_no_weight() {
+        let seals = interpret(&[seal_read(SealState::Intact, "????", 900)], &declared());
         assert!(seals.weights.is_empty());
         assert_eq!(seals.findings[0].code, FindingCode::SealUnreadable);
     }
 
     #[test]
-    fn without_a_declared_seal_or_a_look_at_it_there_is_nothing_to_compare() {
-        let look = seen(SealState::Broken, "", 0);
-        assert_eq!(interpret(&[look], &Manifest::default()), Seals::default());
-        assert_eq!(interpret(&[Recognition::default()], &declared()), Seals::default());
+    fn evidence_requires_both_declared_seal_and_reading() {
+        let read = seal_read(SealState::Broken, "", 0);
+        assert_eq!(interpret(&[read], &Manifest::default()), SealEvidence::default());
+        assert_eq!(
+            interpret(&[Recognition::default()], &declared()),
+            SealEvidence::default()
+        );
     }
 
     #[test]
-    fn of_two_looks_the_one_that_speaks_most_for_a_threat_counts_whichever_came_first() {
-        let looks = [
-            seen(SealState::Broken, "", 0),
-            seen(SealState::Intact, "SL0012345", 990),
+    fn most_suspicious_read_wins_in_any_order() {
+        let reads = [
+            seal_read(SealState::Broken, "", 0),
+            seal_read(SealState::Intact, "SL0012345", 990),
         ];
-        let reversed = [looks[1].clone(), looks[0].clone()];
-        assert_eq!(interpret(&looks, &declared()), interpret(&reversed, &declared()));
-        assert_eq!(interpret(&looks, &declared()).findings[0].code, FindingCode::SealBroken);
+        let reversed = [reads[1].clone(), reads[0].clone()];
+        assert_eq!(interpret(&reads, &declared()), interpret(&reversed, &declared()));
+        assert_eq!(interpret(&reads, &declared()).findings[0].code, FindingCode::SealBroken);
     }
 }

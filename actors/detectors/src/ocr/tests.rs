@@ -12,13 +12,16 @@ fn candidate(text: &str, confidence_permille: u32) -> Candidate {
 
 fn recognition(candidates: &[(&str, u32)]) -> Recognition {
     Recognition {
-        candidates: candidates.iter().map(|(text, sure)| candidate(text, *sure)).collect(),
+        candidates: candidates
+            .iter()
+            .map(|(text, confidence)| candidate(text, *confidence))
+            .collect(),
         seal: None,
     }
 }
 
-fn of_looks(looks: &[Recognition], announced: &str) -> (i32, Ability, Vec<FindingCode>) {
-    let result = interpret(looks, &EquipmentId::new(announced).unwrap(), &Manifest::default());
+fn interpret_reads(reads: &[Recognition], announced: &str) -> (i32, Ability, Vec<FindingCode>) {
+    let result = interpret(reads, &EquipmentId::new(announced).unwrap(), &Manifest::default());
     (
         result.weights.of(ThreatFamily::Undeclared),
         result.ability,
@@ -26,36 +29,36 @@ fn of_looks(looks: &[Recognition], announced: &str) -> (i32, Ability, Vec<Findin
     )
 }
 
-fn of_one(text: &str, confidence: u32, announced: &str) -> (i32, Ability, Vec<FindingCode>) {
-    of_looks(&[recognition(&[(text, confidence)])], announced)
+fn interpret_text(text: &str, confidence: u32, announced: &str) -> (i32, Ability, Vec<FindingCode>) {
+    interpret_reads(&[recognition(&[(text, confidence)])], announced)
 }
 
 #[test]
-fn the_announced_number_speaks_a_little_against_another_box() {
+fn matching_number_is_weak_negative_evidence() {
     // Half of undeclared goods are assumed to arrive in a swapped container, so a match halves the odds. Confidence
     // does not matter, because no other container has this exact number.
     for confidence in [500, 1_000] {
         assert_eq!(
-            of_one("CBHU 619203-1", confidence, "CBHU6192031"),
+            interpret_text("CBHU 619203-1", confidence, "CBHU6192031"),
             (-3_010, Ability::Clear, vec![])
         );
     }
 }
 
 #[test]
-fn a_number_with_remainder_ten_and_digit_zero_is_as_good_as_any() {
-    assert_eq!(of_one("FSCU8710190", 1_000, "FSCU8710190").2, []);
-    let (weight, ability, codes) = of_one("FSCU8710190", 1_000, "CBHU6192031");
+fn check_digit_zero_from_remainder_ten_is_valid() {
+    assert_eq!(interpret_text("FSCU8710190", 1_000, "FSCU8710190").2, []);
+    let (weight, ability, codes) = interpret_text("FSCU8710190", 1_000, "CBHU6192031");
     assert_eq!((ability, codes), (Ability::Clear, vec![FindingCode::OcrMismatch]));
     assert!((15_000..25_000).contains(&weight), "{weight}");
 }
 
 #[test]
-fn a_single_wrong_character_is_a_misreading_also_where_the_check_digit_is_blind() {
+fn single_wrong_character_is_a_misread_even_with_valid_check_digit() {
     // Reading S as I leaves the check digit valid, but a swapped container is very unlikely to differ by just one
     // letter.
     for read in ["MIKU1234565", "M5KU1234565", "MSKU1234S65", "MSKU1234665"] {
-        let (weight, ability, codes) = of_one(read, 950, "MSKU1234565");
+        let (weight, ability, codes) = interpret_text(read, 950, "MSKU1234565");
         assert!((-3_011..-2_000).contains(&weight), "{read}: {weight}");
         assert_eq!(ability, Ability::Degraded);
         assert_eq!(codes.last(), Some(&FindingCode::OcrUncertain));
@@ -63,120 +66,127 @@ fn a_single_wrong_character_is_a_misreading_also_where_the_check_digit_is_blind(
 }
 
 #[test]
-fn a_sister_of_the_same_owner_is_held_for_another_box_if_its_check_digit_fits() {
+fn same_owner_number_with_valid_check_digit_is_a_mismatch() {
     let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619757") else {
         panic!("expected an ISO 6346 number")
     };
-    let (weight, _, codes) = of_one(&format!("CBHU619757{expected}"), 980, "CBHU6192031");
+    let (weight, _, codes) = interpret_text(&format!("CBHU619757{expected}"), 980, "CBHU6192031");
     assert!(weight > 10_000, "{weight}");
     assert_eq!(codes, [FindingCode::OcrMismatch]);
 }
 
 #[test]
-fn a_wrong_check_digit_makes_the_reading_doubtful_and_not_the_box() {
-    let (_, ability, codes) = of_one("CBHU6192081", 1_000, "CBHU6192031");
+fn invalid_check_digit_weakens_a_mismatch() {
+    let (_, ability, codes) = interpret_text("CBHU6192081", 1_000, "CBHU6192031");
     assert_eq!(ability, Ability::Degraded);
     assert_eq!(codes, [FindingCode::CheckDigitWrong, FindingCode::OcrUncertain]);
-    let (doubtful, _, codes) = of_one("TTNU4873280", 1_000, "CBHU6192031");
+    let (invalid, _, codes) = interpret_text("TTNU4873280", 1_000, "CBHU6192031");
     assert_eq!(codes, [FindingCode::CheckDigitWrong, FindingCode::OcrMismatch]);
-    let (sound, ..) = of_one("TTNU4873285", 1_000, "CBHU6192031");
-    assert!(doubtful > 5_000 && doubtful + 5_000 < sound, "{doubtful} {sound}");
+    let (valid, ..) = interpret_text("TTNU4873285", 1_000, "CBHU6192031");
+    assert!(invalid > 5_000 && invalid + 5_000 < valid, "{invalid} {valid}");
 }
 
 #[test]
-fn a_box_that_carries_the_wrong_digit_it_was_announced_with_matches() {
-    assert_eq!(of_one("CONU1234567", 1_000, "CONU1234567").2, []);
-    assert_eq!(of_one("MSTI6415664", 1_000, "MSTI6415664").2, []);
+fn invalid_check_digit_matches_if_announced_identically() {
+    assert_eq!(interpret_text("CONU1234567", 1_000, "CONU1234567").2, []);
+    assert_eq!(interpret_text("MSTI6415664", 1_000, "MSTI6415664").2, []);
 }
 
 #[test]
-fn exchanged_neighbours_are_a_typing_error_rather_than_another_box() {
-    let (weight, ability, codes) = of_one("CBHU6129031", 980, "CBHU6192031");
+fn transposition_is_treated_as_a_typo() {
+    let (weight, ability, codes) = interpret_text("CBHU6129031", 980, "CBHU6192031");
     assert!(weight < -1_000, "{weight}");
     assert_eq!(ability, Ability::Degraded);
     assert_eq!(codes.last(), Some(&FindingCode::OcrUncertain));
 }
 
 #[test]
-fn nothing_readable_is_not_the_same_as_nothing_wrong() {
+fn unreadable_number_is_shielded_not_clear() {
     for (text, confidence) in [("CBHU6192031", 299), ("", 1_000), ("????", 1_000), ("Ω", 1_000)] {
         assert_eq!(
-            of_one(text, confidence, "CBHU6192031"),
+            interpret_text(text, confidence, "CBHU6192031"),
             (0, Ability::Shielded, vec![FindingCode::OcrUnreadable])
         );
     }
-    assert_eq!(of_looks(&[], "CBHU6192031").1, Ability::Shielded);
+    assert_eq!(interpret_reads(&[], "CBHU6192031").1, Ability::Shielded);
 }
 
 #[test]
-fn parts_of_a_number_may_excuse_a_box_and_never_accuse_it() {
+fn partial_number_can_lower_but_never_raise_the_weight() {
     for text in ["CBHU61", "CBHU61?2031", "6192031"] {
-        let (weight, ability, codes) = of_one(text, 900, "CBHU6192031");
+        let (weight, ability, codes) = interpret_text(text, 900, "CBHU6192031");
         assert!(weight < -2_000, "{text}: {weight}");
         assert_eq!((ability, codes), (Ability::Degraded, vec![FindingCode::OcrUncertain]));
     }
     for text in ["TTNU48", "TTNU48?32?5", "MAERSK"] {
-        let (weight, ability, codes) = of_one(text, 1_000, "CBHU6192031");
+        let (weight, ability, codes) = interpret_text(text, 1_000, "CBHU6192031");
         assert_eq!(
             (weight, ability, codes),
             (0, Ability::Degraded, vec![FindingCode::OcrUncertain]),
             "{text}"
         );
     }
-    assert_eq!(of_one("CBHU6192031", 900, "CBHU619203").2, []);
+    assert_eq!(interpret_text("CBHU6192031", 900, "CBHU619203").2, []);
 }
 
 #[test]
-fn a_declaration_with_another_kind_of_id_cannot_be_compared() {
-    let (weight, ability, codes) = of_one("CBHU6192031", 1_000, "DM1234");
+fn mismatch_with_non_iso_id_has_no_weight() {
+    let (weight, ability, codes) = interpret_text("CBHU6192031", 1_000, "DM1234");
     assert_eq!(
         (weight, ability, codes),
         (0, Ability::Degraded, vec![FindingCode::OcrMismatch])
     );
-    assert_eq!(of_one("DM1234", 1_000, "DM1234"), (-3_010, Ability::Clear, vec![]));
+    assert_eq!(
+        interpret_text("DM1234", 1_000, "DM1234"),
+        (-3_010, Ability::Clear, vec![])
+    );
 }
 
 #[test]
-fn doubt_takes_weight_from_another_number() {
-    let weights = [400, 600, 800, 950, 1_000].map(|sure| of_one("TTNU4873285", sure, "CBHU6192031").0);
+fn mismatch_weight_grows_with_confidence() {
+    let weights =
+        [400, 600, 800, 950, 1_000].map(|confidence| interpret_text("TTNU4873285", confidence, "CBHU6192031").0);
     assert!(weights.is_sorted_by(|a, b| a < b), "{weights:?}");
     assert!(weights[0] > 0 && weights[4] > 15_000, "{weights:?}");
 }
 
 #[test]
-fn candidates_of_one_look_are_alternatives() {
+fn candidates_of_one_read_are_mutually_exclusive() {
     // The announced number matches even if another candidate has higher confidence.
     let both = recognition(&[("TTNU4873285", 600), ("CBHU6192031", 380)]);
-    assert_eq!(of_looks(&[both], "CBHU6192031"), (-3_010, Ability::Clear, vec![]));
+    assert_eq!(
+        interpret_reads(&[both], "CBHU6192031"),
+        (-3_010, Ability::Clear, vec![])
+    );
     // If it matches only with low confidence, the result is degraded.
-    let faint = recognition(&[("TTNU4873285", 900), ("CBHU6192031", 60)]);
-    assert_eq!(of_looks(&[faint], "CBHU6192031").1, Ability::Degraded);
+    let low_confidence = recognition(&[("TTNU4873285", 900), ("CBHU6192031", 60)]);
+    assert_eq!(interpret_reads(&[low_confidence], "CBHU6192031").1, Ability::Degraded);
     // A repeated candidate is not independent evidence.
-    let once = of_one("TTNU4873285", 900, "CBHU6192031").0;
+    let once = interpret_text("TTNU4873285", 900, "CBHU6192031").0;
     let twice = recognition(&[("TTNU4873285", 450), ("TTNU 487328-5", 450)]);
-    assert!((of_looks(&[twice], "CBHU6192031").0 - once).abs() <= 1);
+    assert!((interpret_reads(&[twice], "CBHU6192031").0 - once).abs() <= 1);
 }
 
 #[test]
-fn looks_add_up_to_less_than_if_their_errors_were_independent() {
-    let look = recognition(&[("TTNU4873285", 700)]);
+fn repeated_reads_are_discounted_for_correlation() {
+    let read = recognition(&[("TTNU4873285", 700)]);
     let weights: Vec<i32> = (1..=3)
-        .map(|count| of_looks(&vec![look.clone(); count], "CBHU6192031").0)
+        .map(|count| interpret_reads(&vec![read.clone(); count], "CBHU6192031").0)
         .collect();
     assert!(weights.is_sorted_by(|a, b| a < b), "{weights:?}");
     assert!(weights[1] < 2 * weights[0], "{weights:?}");
 }
 
 #[test]
-fn looks_that_disagree_are_a_finding_and_not_an_average() {
-    let looks = [
+fn conflicting_reads_produce_a_finding() {
+    let reads = [
         recognition(&[("CBHU6192031", 980)]),
         recognition(&[("TTNU4873285", 980)]),
     ];
-    let (_, ability, codes) = of_looks(&looks, "CBHU6192031");
+    let (_, ability, codes) = interpret_reads(&reads, "CBHU6192031");
     assert_eq!((ability, codes), (Ability::Degraded, vec![FindingCode::OcrUncertain]));
     let unclear = [recognition(&[("CBHU6192031", 980)]), recognition(&[("CBHU??", 400)])];
-    assert_eq!(of_looks(&unclear, "CBHU6192031").1, Ability::Clear);
+    assert_eq!(interpret_reads(&unclear, "CBHU6192031").1, Ability::Clear);
 }
 
 #[test]
@@ -185,12 +195,12 @@ fn the_seal_adds_its_weight_and_its_finding() {
         seals: vec!["SL0012345".into()],
         ..Manifest::default()
     };
-    let mut look = recognition(&[("CBHU6192031", 980)]);
-    look.seal = Some(SealReading {
+    let mut read = recognition(&[("CBHU6192031", 980)]);
+    read.seal = Some(SealReading {
         state: SealState::Broken,
         candidates: Vec::new(),
     });
-    let result = interpret(&[look], &EquipmentId::new("CBHU6192031").unwrap(), &manifest);
+    let result = interpret(&[read], &EquipmentId::new("CBHU6192031").unwrap(), &manifest);
     assert_eq!(result.weights.of(ThreatFamily::Narcotics), 9_031);
     assert_eq!(result.weights.of(ThreatFamily::Undeclared), 7_782 - 3_010);
     assert_eq!(result.findings[0].code, FindingCode::SealBroken);
@@ -210,25 +220,25 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn weights_are_bounded_and_the_order_of_looks_and_candidates_does_not_matter(
-        looks in prop::collection::vec(prop::collection::vec((any_text(), 0..=2_000_u32), 0..4), 0..4),
+    fn weights_are_bounded_and_independent_of_input_order(
+        reads in prop::collection::vec(prop::collection::vec((any_text(), 0..=2_000_u32), 0..4), 0..4),
         announced in "[A-Z0-9]{1,17}|CBHU6192031",
     ) {
-        let looks: Vec<Recognition> = looks
+        let reads: Vec<Recognition> = reads
             .iter()
             .map(|candidates| Recognition {
-                candidates: candidates.iter().map(|(text, sure)| candidate(text, *sure)).collect(),
+                candidates: candidates.iter().map(|(text, confidence)| candidate(text, *confidence)).collect(),
                 seal: None,
             })
             .collect();
         let announced = EquipmentId::new(&announced).unwrap();
-        let result = interpret(&looks, &announced, &Manifest::default());
+        let result = interpret(&reads, &announced, &Manifest::default());
         let weight = result.weights.of(ThreatFamily::Undeclared);
         prop_assert!((-3_011..=WEIGHT_CAP).contains(&weight), "{weight}");
-        let mut reversed = looks;
+        let mut reversed = reads;
         reversed.reverse();
-        for look in &mut reversed {
-            look.candidates.reverse();
+        for read in &mut reversed {
+            read.candidates.reverse();
         }
         prop_assert_eq!(result, interpret(&reversed, &announced, &Manifest::default()));
     }

@@ -2,12 +2,12 @@
 
 use portcullis_domain::reading::RadiationSample;
 
-use super::{Counted, SampleCounts};
+use super::{SampleCounts, SummedCounts};
 
 /// Relative systematic error of a measured background, caused by weather, season and nearby objects.
-pub(super) const SYSTEMATIC: f64 = 0.02;
+pub(super) const MEASURED_SYSTEMATIC_ERROR: f64 = 0.02;
 /// Relative systematic error of a background estimated from the pass, with the vehicle in or near the portal.
-const SYSTEMATIC_PASS: f64 = 0.10;
+const PASS_SYSTEMATIC_ERROR: f64 = 0.10;
 /// Maximum number of samples at each end of a pass that are used to estimate the background.
 const END_SAMPLES: usize = 8;
 
@@ -45,14 +45,18 @@ pub struct Background {
 impl Background {
     /// Estimates the background from samples of an empty portal. Returns `None` if they give no usable rate.
     pub fn measured<'s>(samples: impl IntoIterator<Item = &'s RadiationSample>) -> Option<Self> {
-        Self::of(samples.into_iter().map(SampleCounts::of), SYSTEMATIC, Origin::Measured)
+        Self::estimate(
+            samples.into_iter().map(SampleCounts::from_sample),
+            MEASURED_SYSTEMATIC_ERROR,
+            Origin::Measured,
+        )
     }
 
     /// Estimates the background from the quieter end of a pass. Returns `None` until both ends have samples with
     /// counts.
     pub fn from_quiet_ends(samples: &[RadiationSample]) -> Option<Self> {
-        let counted: Vec<SampleCounts> = samples.iter().map(SampleCounts::of).collect();
-        Self::from_quiet_counts(&counted)
+        let counts: Vec<SampleCounts> = samples.iter().map(SampleCounts::from_sample).collect();
+        Self::from_quiet_counts(&counts)
     }
 
     /// Like `from_quiet_ends`, but takes per-sample totals.
@@ -61,14 +65,16 @@ impl Background {
         if count == 0 {
             return None;
         }
-        let of = |end: &mut dyn Iterator<Item = &SampleCounts>| Self::of(end.copied(), SYSTEMATIC_PASS, Origin::Pass);
-        let first = of(&mut samples.iter().take(count))?;
-        let last = of(&mut samples.iter().rev().take(count))?;
+        let estimate = |end: &mut dyn Iterator<Item = &SampleCounts>| {
+            Self::estimate(end.copied(), PASS_SYSTEMATIC_ERROR, Origin::Pass)
+        };
+        let first = estimate(&mut samples.iter().take(count))?;
+        let last = estimate(&mut samples.iter().rev().take(count))?;
         let rate = |background: &Self| background.gamma.or(background.neutron).map_or(0.0, |rate| rate.cps);
         Some(if rate(&last) < rate(&first) { last } else { first })
     }
 
-    fn of(samples: impl IntoIterator<Item = SampleCounts>, systematic: f64, origin: Origin) -> Option<Self> {
+    fn estimate(samples: impl IntoIterator<Item = SampleCounts>, systematic: f64, origin: Origin) -> Option<Self> {
         let (mut gamma, mut neutron) = (Vec::new(), Vec::new());
         for sample in samples {
             gamma.extend(sample.gamma);
@@ -83,16 +89,16 @@ impl Background {
 
 /// Returns total counts divided by live time. Adds `prior` pseudo-counts (1/2 for the Jeffreys prior), so that zero
 /// counts need not give a zero rate.
-fn rate(samples: &[Counted], systematic: f64, prior: f64) -> Option<Rate> {
+fn rate(samples: &[SummedCounts], systematic: f64, prior: f64) -> Option<Rate> {
     let live: f64 = samples.iter().map(|sample| sample.live_us as f64 / 1e6).sum();
     if live <= 0.0 {
         return None;
     }
     let counts: f64 = samples.iter().map(|sample| sample.counts as f64).sum::<f64>() + prior;
-    let counting = if counts > 0.0 { 1.0 / counts } else { 1.0 };
+    let counting_variance = if counts > 0.0 { 1.0 / counts } else { 1.0 };
     Some(Rate {
         cps: counts / live,
-        relative_sigma: (systematic * systematic + counting).sqrt(),
+        relative_sigma: (systematic * systematic + counting_variance).sqrt(),
         detectors: samples.iter().map(|sample| sample.detectors).max().unwrap_or(0),
     })
 }

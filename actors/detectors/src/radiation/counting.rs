@@ -4,11 +4,11 @@ use super::scan::{Hypotheses, Scan};
 use super::{Background, SampleCounts};
 
 /// Maximum number of samples buffered to estimate the background.
-pub(super) const SEARCH_SAMPLES: usize = 240;
+pub(super) const BACKGROUND_SAMPLES_MAX: usize = 240;
 
 /// Selects the counts that contribute evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Weighed {
+pub(super) enum ScoredCounts {
     /// Gamma and neutron counts.
     Both,
     /// Neutrons only. Gamma counts are still used to pick the quieter end of the pass.
@@ -17,97 +17,101 @@ pub(super) enum Weighed {
 
 /// Running analysis of the samples so far, against the current background estimate.
 #[derive(Debug, Clone)]
-pub(super) struct Counting {
-    weighed: Weighed,
-    planned: usize,
+pub(super) struct CountAnalysis {
+    scored: ScoredCounts,
+    planned_samples: usize,
     measured: Option<Background>,
     /// Samples buffered to estimate the background. `None` if the measured background is sufficient.
-    pub(super) searched: Option<Vec<SampleCounts>>,
+    pub(super) buffered: Option<Vec<SampleCounts>>,
     pub(super) background: Option<Background>,
-    pub(super) view: View,
+    pub(super) stats: CountStats,
 }
 
 /// Statistics accumulated against one background estimate.
 #[derive(Debug, Clone)]
-pub(super) struct View {
+pub(super) struct CountStats {
     pub(super) gamma: Option<Scan>,
     pub(super) neutron: Option<Scan>,
     pub(super) samples: usize,
     pub(super) gamma_seen: bool,
     pub(super) neutron_seen: bool,
-    pub(super) live_share_min: f64,
-    pub(super) detectors_differ: Option<(u16, u16)>,
+    pub(super) min_live_fraction: f64,
+    pub(super) detector_count_mismatch: Option<(u16, u16)>,
 }
 
-impl Counting {
+impl CountAnalysis {
     /// Creates an empty analysis. Rates missing from `measured` are estimated from the pass.
-    pub(super) fn new(measured: Option<Background>, planned: usize, weighed: Weighed) -> Self {
+    pub(super) fn new(measured: Option<Background>, planned_samples: usize, scored: ScoredCounts) -> Self {
         let complete = measured.is_some_and(|measured| {
-            measured.neutron.is_some() && (weighed == Weighed::Neutrons || measured.gamma.is_some())
+            measured.neutron.is_some() && (scored == ScoredCounts::Neutrons || measured.gamma.is_some())
         });
         Self {
-            weighed,
-            planned,
+            scored,
+            planned_samples,
             measured,
-            searched: (!complete).then(Vec::new),
+            buffered: (!complete).then(Vec::new),
             background: measured,
-            view: View::new(measured.as_ref(), planned, weighed),
+            stats: CountStats::new(measured.as_ref(), planned_samples, scored),
         }
     }
 
     /// Adds a sample.
-    pub(super) fn push(&mut self, counted: SampleCounts) {
-        if let Some(samples) = self.searched.as_mut().filter(|samples| samples.len() < SEARCH_SAMPLES) {
-            samples.push(counted);
-            let found = Background::from_quiet_counts(samples);
-            let background = match (self.measured, found) {
-                (Some(measured), Some(found)) => Some(Background {
-                    gamma: measured.gamma.or(found.gamma),
-                    neutron: measured.neutron.or(found.neutron),
+    pub(super) fn push(&mut self, counts: SampleCounts) {
+        if let Some(samples) = self
+            .buffered
+            .as_mut()
+            .filter(|samples| samples.len() < BACKGROUND_SAMPLES_MAX)
+        {
+            samples.push(counts);
+            let estimated = Background::from_quiet_counts(samples);
+            let background = match (self.measured, estimated) {
+                (Some(measured), Some(estimated)) => Some(Background {
+                    gamma: measured.gamma.or(estimated.gamma),
+                    neutron: measured.neutron.or(estimated.neutron),
                     origin: measured.origin,
                 }),
-                (measured, found) => measured.or(found),
+                (measured, estimated) => measured.or(estimated),
             };
             // Replay the earlier samples only if the estimate changed. It is stable while the start of the pass is the
             // quieter end.
             if background != self.background {
-                self.view = View::new(background.as_ref(), self.planned, self.weighed);
-                let (_, before) = samples.split_last().unwrap_or((&counted, &[]));
-                for sample in before {
-                    self.view.push(sample, background.as_ref());
+                self.stats = CountStats::new(background.as_ref(), self.planned_samples, self.scored);
+                let (_, earlier) = samples.split_last().unwrap_or((&counts, &[]));
+                for sample in earlier {
+                    self.stats.push(sample, background.as_ref());
                 }
                 self.background = background;
             }
         }
-        self.view.push(&counted, self.background.as_ref());
+        self.stats.push(&counts, self.background.as_ref());
     }
 
     /// Returns the measured neutron background, in counts per second.
-    pub(super) fn neutrons_measured(&self) -> Option<f64> {
+    pub(super) fn measured_neutron_cps(&self) -> Option<f64> {
         self.measured?.neutron.map(|rate| rate.cps)
     }
 
     /// Returns the neutron background estimated from the pass, in counts per second, or `None` if one was measured.
-    pub(super) fn neutrons_from_pass(&self) -> Option<f64> {
-        let found = self.background?.neutron?;
-        self.neutrons_measured().is_none().then_some(found.cps)
+    pub(super) fn estimated_neutron_cps(&self) -> Option<f64> {
+        let estimated = self.background?.neutron?;
+        self.measured_neutron_cps().is_none().then_some(estimated.cps)
     }
 }
 
-impl View {
-    fn new(background: Option<&Background>, planned: usize, weighed: Weighed) -> Self {
+impl CountStats {
+    fn new(background: Option<&Background>, planned_samples: usize, scored: ScoredCounts) -> Self {
         let gamma = background.and_then(|background| background.gamma);
         let neutron = background.and_then(|background| background.neutron);
         Self {
             gamma: gamma
-                .filter(|_| weighed == Weighed::Both)
-                .map(|rate| Scan::new(Hypotheses::gamma(), rate, planned)),
-            neutron: neutron.map(|rate| Scan::new(Hypotheses::neutron(rate.cps), rate, planned)),
+                .filter(|_| scored == ScoredCounts::Both)
+                .map(|rate| Scan::new(Hypotheses::gamma(), rate, planned_samples)),
+            neutron: neutron.map(|rate| Scan::new(Hypotheses::neutron(rate.cps), rate, planned_samples)),
             samples: 0,
             gamma_seen: false,
             neutron_seen: false,
-            live_share_min: 1.0,
-            detectors_differ: None,
+            min_live_fraction: 1.0,
+            detector_count_mismatch: None,
         }
     }
 
@@ -120,15 +124,15 @@ impl View {
             background.and_then(|background| background.gamma),
             background.and_then(|background| background.neutron),
         );
-        for (counted, rate, scan) in [(gamma, rates.0, &mut self.gamma), (neutron, rates.1, &mut self.neutron)] {
-            let Some(counted) = counted else { continue };
-            let share = counted.live_us as f64 / counted.real_us.max(1) as f64;
-            self.live_share_min = self.live_share_min.min(share);
-            if let Some(rate) = rate.filter(|rate| rate.detectors != counted.detectors) {
-                self.detectors_differ = Some((counted.detectors, rate.detectors));
+        for (counts, rate, scan) in [(gamma, rates.0, &mut self.gamma), (neutron, rates.1, &mut self.neutron)] {
+            let Some(counts) = counts else { continue };
+            let live_fraction = counts.live_us as f64 / counts.real_us.max(1) as f64;
+            self.min_live_fraction = self.min_live_fraction.min(live_fraction);
+            if let Some(rate) = rate.filter(|rate| rate.detectors != counts.detectors) {
+                self.detector_count_mismatch = Some((counts.detectors, rate.detectors));
             }
             if let Some(scan) = scan {
-                scan.push(&counted);
+                scan.push(&counts);
             }
         }
     }

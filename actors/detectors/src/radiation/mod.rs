@@ -46,7 +46,7 @@ pub use background::{Background, Origin, Rate};
 pub use portal::PortalInterpreter;
 
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
-use counting::{Counting, Weighed};
+use counting::{CountAnalysis, ScoredCounts};
 use gross::{Monitor, Verdict};
 
 /// Name and version of this interpreter.
@@ -65,13 +65,13 @@ const QUIET_CAP: i32 = 2_000;
 pub const PLANNED_SAMPLES: usize = 64;
 
 /// Below this ratio of live time to real time, counts are too distorted for a clear result.
-const LIVE_SHARE_CLEAR: f64 = 0.5;
+const MIN_LIVE_FRACTION: f64 = 0.5;
 /// The natural log-likelihood ratio that raises a neutron alarm: 1,000 to 1.
-const NEUTRON_ALARM: f64 = 6.9;
+const NEUTRON_ALARM_LOG_RATIO: f64 = 6.9;
 
 /// Counts of all detectors of one kind in one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Counted {
+struct SummedCounts {
     counts: u64,
     /// Mean live time of the detectors, in microseconds.
     live_us: u64,
@@ -83,8 +83,8 @@ struct Counted {
 /// The gamma and neutron totals of one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct SampleCounts {
-    gamma: Option<Counted>,
-    neutron: Option<Counted>,
+    gamma: Option<SummedCounts>,
+    neutron: Option<SummedCounts>,
 }
 
 /// The cumulative result after a sample.
@@ -100,27 +100,27 @@ pub struct Progress {
 /// Interprets the gross counts of a pass incrementally.
 #[derive(Debug, Clone)]
 pub struct RadiationInterpreter {
-    counting: Counting,
+    analysis: CountAnalysis,
     monitor: Monitor,
     /// Whether any gamma counts were recorded. If not, the portal is considered dead.
-    gamma_counted: bool,
+    has_gamma_counts: bool,
     /// The gamma result. Set when the pass ends.
     verdict: Option<Verdict>,
 }
 
-impl Counted {
+impl SummedCounts {
     /// Sums the detectors of `kind`. Returns `None` if there are none.
-    fn of(sample: &RadiationSample, kind: RadiationKind) -> Option<Self> {
-        let of_kind = || sample.detectors.iter().filter(|detector| detector.kind == kind);
-        let detectors = u16::try_from(of_kind().count()).unwrap_or(u16::MAX);
+    fn from_sample(sample: &RadiationSample, kind: RadiationKind) -> Option<Self> {
+        let matching = || sample.detectors.iter().filter(|detector| detector.kind == kind);
+        let detectors = u16::try_from(matching().count()).unwrap_or(u16::MAX);
         if detectors == 0 {
             return None;
         }
-        let live = of_kind()
+        let live = matching()
             .map(|detector| detector.live_time_us)
             .fold(0, u64::saturating_add);
         Some(Self {
-            counts: of_kind().map(|detector| detector.counts).fold(0, u64::saturating_add),
+            counts: matching().map(|detector| detector.counts).fold(0, u64::saturating_add),
             live_us: live / u64::from(detectors),
             real_us: sample.real_time_us,
             detectors,
@@ -129,10 +129,10 @@ impl Counted {
 }
 
 impl SampleCounts {
-    fn of(sample: &RadiationSample) -> Self {
+    fn from_sample(sample: &RadiationSample) -> Self {
         Self {
-            gamma: Counted::of(sample, RadiationKind::Gamma),
-            neutron: Counted::of(sample, RadiationKind::Neutron),
+            gamma: SummedCounts::from_sample(sample, RadiationKind::Gamma),
+            neutron: SummedCounts::from_sample(sample, RadiationKind::Neutron),
         }
     }
 }
@@ -144,9 +144,9 @@ impl RadiationInterpreter {
     pub fn new(background: Option<Background>, planned: usize) -> Self {
         let measured = background.filter(|background| background.origin == Origin::Measured);
         Self {
-            counting: Counting::new(background, planned, Weighed::Both),
-            monitor: Monitor::of_rate(measured.and_then(|background| background.gamma)),
-            gamma_counted: false,
+            analysis: CountAnalysis::new(background, planned, ScoredCounts::Both),
+            monitor: Monitor::from_rate(measured.and_then(|background| background.gamma)),
+            has_gamma_counts: false,
             verdict: None,
         }
     }
@@ -174,24 +174,24 @@ impl RadiationInterpreter {
 
     /// Adds a sample and returns the cumulative result.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
-        let counts = SampleCounts::of(sample);
-        self.gamma_counted |= counts.gamma.is_some_and(|gamma| gamma.counts > 0);
-        self.counting.push(counts);
+        let counts = SampleCounts::from_sample(sample);
+        self.has_gamma_counts |= counts.gamma.is_some_and(|gamma| gamma.counts > 0);
+        self.analysis.push(counts);
         self.monitor.push(sample);
         self.progress()
     }
 
     /// Returns the cumulative result.
     pub fn progress(&self) -> Progress {
-        let neutron = self.counting.view.neutron.as_ref();
+        let neutron = self.analysis.stats.neutron.as_ref();
         let neutron = neutron.map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
         let weight = (self.gamma_weight() + neutron).clamp(self.weight_floor(), WEIGHT_CAP);
         Progress {
             weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
             ability: match &self.verdict {
                 None => Ability::Shielded,
-                Some(_) if !self.gamma_counted => Ability::Shielded,
-                Some(verdict) if self.saw_clearly(verdict) => Ability::Clear,
+                Some(_) if !self.has_gamma_counts => Ability::Shielded,
+                Some(verdict) if self.is_clear(verdict) => Ability::Clear,
                 Some(_) => Ability::Degraded,
             },
         }
@@ -207,7 +207,7 @@ impl RadiationInterpreter {
             Some(None) if !background_known => (0, 0),
             Some(None) | None => (-WEIGHT_CAP, QUIET_CAP),
         };
-        let scan = self.counting.view.gamma.as_ref();
+        let scan = self.analysis.stats.gamma.as_ref();
         milli_decibans(scan.map_or(0.0, |scan| scan.log_ratio()), low, high)
     }
 
@@ -224,45 +224,45 @@ impl RadiationInterpreter {
         }
     }
 
-    fn saw_clearly(&self, verdict: &Verdict) -> bool {
-        let view = &self.counting.view;
-        view.live_share_min >= LIVE_SHARE_CLEAR
-            && view.gamma_seen
-            && view.gamma.is_some()
-            && view.neutron.is_some() == view.neutron_seen
-            && self.neutrons_borrowed().is_none()
+    fn is_clear(&self, verdict: &Verdict) -> bool {
+        let stats = &self.analysis.stats;
+        stats.min_live_fraction >= MIN_LIVE_FRACTION
+            && stats.gamma_seen
+            && stats.gamma.is_some()
+            && stats.neutron.is_some() == stats.neutron_seen
+            && self.fallback_neutron_cps().is_none()
             && verdict.background_known
             && verdict.dead_panels.is_empty()
     }
 
     fn neutron_alarm(&self) -> Option<String> {
-        let scan = self.counting.view.neutron.as_ref()?;
-        (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
+        let scan = self.analysis.stats.neutron.as_ref()?;
+        (scan.evidence() > NEUTRON_ALARM_LOG_RATIO).then(|| scan.describe_peak())
     }
 
     /// Returns the background in use.
     pub fn background(&self) -> Option<&Background> {
-        self.counting.background.as_ref()
+        self.analysis.background.as_ref()
     }
 
     /// Returns the neutron background estimated from the pass, if only the gamma background was measured.
-    fn neutrons_borrowed(&self) -> Option<f64> {
+    fn fallback_neutron_cps(&self) -> Option<f64> {
         let measured = self.background()?.origin == Origin::Measured;
-        self.counting.neutrons_from_pass().filter(|_| measured)
+        self.analysis.estimated_neutron_cps().filter(|_| measured)
     }
 
     /// Returns the alarms and data quality findings so far.
     pub fn findings(&self) -> Vec<Finding> {
-        let view = &self.counting.view;
+        let stats = &self.analysis.stats;
         let mut findings = Vec::new();
-        let mut note = |code, field: &str, detail: String| {
+        let mut report = |code, field: &str, detail: String| {
             findings.push(Finding::new(code, field, detail));
         };
         // A background estimated from the pass is final only once the pass has ended.
-        let passed = self.verdict.is_some();
-        let unknown = self.verdict.as_ref().is_some_and(|verdict| !verdict.background_known);
-        match self.background().filter(|_| passed && !unknown) {
-            None if passed => note(
+        let finished = self.verdict.is_some();
+        let background_unknown = self.verdict.as_ref().is_some_and(|verdict| !verdict.background_known);
+        match self.background().filter(|_| finished && !background_unknown) {
+            None if finished => report(
                 FindingCode::BackgroundMissing,
                 "background",
                 "no background was measured, and the pass has no empty-lane samples".to_owned(),
@@ -271,7 +271,7 @@ impl RadiationInterpreter {
                 origin: Origin::Pass,
                 gamma,
                 ..
-            }) => note(
+            }) => report(
                 FindingCode::BackgroundFromPass,
                 "background",
                 format!(
@@ -281,53 +281,57 @@ impl RadiationInterpreter {
             ),
             _ => {}
         }
-        if let Some(cps) = self.neutrons_borrowed().filter(|_| passed) {
-            note(FindingCode::BackgroundFromPass, "neutron", neutrons_from_pass(cps));
+        if let Some(cps) = self.fallback_neutron_cps().filter(|_| finished) {
+            report(
+                FindingCode::BackgroundFromPass,
+                "neutron",
+                estimated_neutron_detail(cps),
+            );
         }
-        if view.samples > 0 && !view.neutron_seen {
-            note(
+        if stats.samples > 0 && !stats.neutron_seen {
+            report(
                 FindingCode::NeutronsAbsent,
                 "neutron",
                 "no neutron counts were received".to_owned(),
             );
         }
-        if passed && view.neutron_seen && view.neutron.is_none() && self.background().is_some() {
+        if finished && stats.neutron_seen && stats.neutron.is_none() && self.background().is_some() {
             let detail = "neutrons were counted, but the neutron background is unknown".to_owned();
-            note(FindingCode::BackgroundMissing, "neutron", detail);
+            report(FindingCode::BackgroundMissing, "neutron", detail);
         }
-        if view.samples > 0 && !view.gamma_seen {
-            note(
+        if stats.samples > 0 && !stats.gamma_seen {
+            report(
                 FindingCode::DetectorSilent,
                 "gamma",
                 "no gamma counts were received".to_owned(),
             );
         }
-        if let Some((found, wanted)) = view.detectors_differ {
-            note(
+        if let Some((found, expected)) = stats.detector_count_mismatch {
+            report(
                 FindingCode::DetectorSilent,
                 "detectors",
-                format!("{found} detectors reported counts; the background covers {wanted} and was scaled"),
+                format!("{found} detectors reported counts; the background covers {expected} and was scaled"),
             );
         }
         if let Some(name) = self.verdict.as_ref().and_then(|verdict| verdict.dead_panels.first()) {
-            note(
+            report(
                 FindingCode::DetectorSilent,
                 "panel",
                 format!("panel {name:.40} reported no counts"),
             );
         }
-        if view.live_share_min < 0.9 {
-            note(
+        if stats.min_live_fraction < 0.9 {
+            report(
                 FindingCode::DeadTimeHigh,
                 "live_time",
-                format!("live time was {:.0} % of a sample", view.live_share_min * 100.0),
+                format!("live time was {:.0} % of a sample", stats.min_live_fraction * 100.0),
             );
         }
-        if let Some(share) = view.gamma.as_ref().and_then(|scan| scan.suppression()) {
-            note(
+        if let Some(fraction) = stats.gamma.as_ref().and_then(|scan| scan.suppression()) {
+            report(
                 FindingCode::BackgroundSuppressed,
                 "gamma",
-                format!("counts fell to {:.0} % of the background", share * 100.0),
+                format!("counts fell to {:.0} % of the background", fraction * 100.0),
             );
         }
         findings.extend(self.alarms());
@@ -340,8 +344,8 @@ impl RadiationInterpreter {
         let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_deref());
         let explanation = verdict.and_then(|verdict| verdict.explanation.as_ref());
         let conclusion = gamma.zip(explanation).map(|(alarm, explanation)| match explanation {
-            Ok(how) => Finding::new(FindingCode::NaturalExplained, "commodity_code", how.as_str()),
-            Err(why) => Finding::new(FindingCode::GammaUnexplained, "gamma", format!("{alarm}: {why}")),
+            Ok(detail) => Finding::new(FindingCode::NaturalExplained, "commodity_code", detail.as_str()),
+            Err(reason) => Finding::new(FindingCode::GammaUnexplained, "gamma", format!("{alarm}: {reason}")),
         });
         let gamma = gamma.map(|alarm| Finding::new(FindingCode::GammaAlarm, "gamma", alarm));
         let neutron = self
@@ -352,7 +356,7 @@ impl RadiationInterpreter {
 }
 
 /// Formats the finding detail for a neutron background estimated from the pass.
-fn neutrons_from_pass(cps: f64) -> String {
+fn estimated_neutron_detail(cps: f64) -> String {
     format!("estimated from the quieter end of the pass: {cps:.1} neutrons/s")
 }
 

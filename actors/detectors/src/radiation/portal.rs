@@ -28,30 +28,30 @@ impl PortalInterpreter {
     /// Starts a pass, inferring the portal type from the detectors in the `first` sample. `backgrounds` are samples of
     /// the empty portal, and may be empty.
     pub fn new(first: &RadiationSample, backgrounds: &[RadiationSample], manifest: &Manifest) -> Self {
-        let by_counts = |backgrounds: &[RadiationSample]| {
+        let count_interpreter = |backgrounds: &[RadiationSample]| {
             Box::new(RadiationInterpreter::with_backgrounds(
                 backgrounds,
                 manifest,
                 PLANNED_SAMPLES,
             ))
         };
-        let Some(detector) = detector_of(&part(first, Part::Spectrometers)) else {
-            return Self::Counts(by_counts(backgrounds));
+        let Some(detector) = detector_of(&select_group(first, DetectorGroup::Spectrometers)) else {
+            return Self::Counts(count_interpreter(backgrounds));
         };
-        let of = |wanted| -> Vec<RadiationSample> {
+        let backgrounds_for = |group| -> Vec<RadiationSample> {
             backgrounds
                 .iter()
-                .map(|sample| part(sample, wanted).into_owned())
+                .map(|sample| select_group(sample, group).into_owned())
                 .collect()
         };
-        let background = SpectralBackground::measured(&detector, &of(Part::Spectrometers));
+        let background = SpectralBackground::measured(&detector, &backgrounds_for(DetectorGroup::Spectrometers));
         let spectra = Box::new(SpectralInterpreter::new(background, Some(manifest), PLANNED_SECONDS));
         match first
             .detectors
             .iter()
-            .any(|one| is_plastic(one) || has_counts_only(one))
+            .any(|counts| is_plastic(counts) || has_counts_only(counts))
         {
-            true => Self::Hybrid(by_counts(&of(Part::Plastic)), spectra),
+            true => Self::Hybrid(count_interpreter(&backgrounds_for(DetectorGroup::Plastic)), spectra),
             false => Self::Spectra(spectra),
         }
     }
@@ -60,12 +60,16 @@ impl PortalInterpreter {
     pub fn push(&mut self, sample: &RadiationSample) -> Interpretation {
         match self {
             Self::Counts(counts) => interpretation(counts.push(sample), counts.findings()),
-            Self::Spectra(spectra) => {
-                interpretation(spectra.push(&part(sample, Part::Spectrometers)), spectra.findings())
-            }
+            Self::Spectra(spectra) => interpretation(
+                spectra.push(&select_group(sample, DetectorGroup::Spectrometers)),
+                spectra.findings(),
+            ),
             Self::Hybrid(counts, spectra) => {
-                counts.push(&part(sample, Part::Plastic));
-                interpretation(spectra.push(&part(sample, Part::Spectrometers)), spectra.findings())
+                counts.push(&select_group(sample, DetectorGroup::Plastic));
+                interpretation(
+                    spectra.push(&select_group(sample, DetectorGroup::Spectrometers)),
+                    spectra.findings(),
+                )
             }
         }
     }
@@ -102,9 +106,10 @@ fn interpretation(progress: Progress, findings: Vec<Finding>) -> Interpretation 
 /// Returns the spectral result, unless the panels have a higher weight from an unexplained alarm and the spectra
 /// identify no nuclide.
 fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
-    let has = |found: &Interpretation, code| found.findings.iter().any(|finding| finding.code == code);
-    let weight = |found: &Interpretation| found.weights.of(ThreatFamily::Nuclear);
-    let unidentified = has(&panels, FindingCode::GammaUnexplained) && !has(&spectra, FindingCode::NuclideFound);
+    let has_finding = |result: &Interpretation, code| result.findings.iter().any(|finding| finding.code == code);
+    let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Nuclear);
+    let unidentified =
+        has_finding(&panels, FindingCode::GammaUnexplained) && !has_finding(&spectra, FindingCode::NuclideFound);
     if unidentified && weight(&panels) > weight(&spectra) {
         panels
     } else {
@@ -114,7 +119,7 @@ fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
 
 /// A group of gamma detectors. Neutron detectors and counts-only detectors belong to both groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum DetectorGroup {
     Plastic,
     Spectrometers,
 }
@@ -134,11 +139,11 @@ fn has_counts_only(detector: &DetectorCounts) -> bool {
     detector.kind == RadiationKind::Gamma && detector.spectrum.is_none() && detector.windows.is_empty()
 }
 
-fn part(sample: &RadiationSample, wanted: Part) -> Cow<'_, RadiationSample> {
+fn select_group(sample: &RadiationSample, group: DetectorGroup) -> Cow<'_, RadiationSample> {
     let belongs = |detector: &&DetectorCounts| {
         detector.kind == RadiationKind::Neutron
             || has_counts_only(detector)
-            || is_plastic(detector) == (wanted == Part::Plastic)
+            || is_plastic(detector) == (group == DetectorGroup::Plastic)
     };
     if sample.detectors.iter().all(|detector| belongs(&detector)) {
         return Cow::Borrowed(sample);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::manifest::Manifest;
 
-use super::spectral::tests::{sample, source, surroundings};
+use super::spectral::tests::{ambient_spectrum, sample, source};
 use super::*;
 use crate::Interpretation;
 use crate::test_noise::Noise;
@@ -31,7 +31,7 @@ impl Portal {
     fn sample(&self, noise: &mut Noise, seconds: f64, source_cps: f64) -> RadiationSample {
         let neutrons = Some(noise.poisson(self.neutron_cps * seconds));
         if self.spectra {
-            let parts = [surroundings(self.cps), source(CAESIUM, source_cps)];
+            let parts = [ambient_spectrum(self.cps), source(CAESIUM, source_cps)];
             return sample(noise, seconds, &[&parts[0], &parts[1]], neutrons);
         }
         let mut sample = sample(noise, seconds, &[], neutrons);
@@ -45,26 +45,26 @@ impl Portal {
     fn pass(&self, seed: u64, source_cps: f64) -> (i32, BTreeSet<FindingCode>) {
         let mut noise = Noise(seed);
         let background = (self.background_s > 0.0).then(|| self.sample(&mut noise, self.background_s, 0.0));
-        let mut found = BTreeSet::new();
+        let mut codes = BTreeSet::new();
         let mut interpreter: Option<PortalInterpreter> = None;
         for second in 0..30 {
-            let there = if (10..20).contains(&second) { source_cps } else { 0.0 };
-            let sample = self.sample(&mut noise, 1.0, there);
+            let current_source_cps = if (10..20).contains(&second) { source_cps } else { 0.0 };
+            let sample = self.sample(&mut noise, 1.0, current_source_cps);
             let interpreter = interpreter
                 .get_or_insert_with(|| PortalInterpreter::new(&sample, background.as_slice(), &Manifest::default()));
-            found.extend(interpreter.push(&sample).findings.iter().map(|finding| finding.code));
+            codes.extend(interpreter.push(&sample).findings.iter().map(|finding| finding.code));
         }
         let last = interpreter.unwrap().finish();
-        found.extend(last.findings.iter().map(|finding| finding.code));
-        (last.weights.of(ThreatFamily::Nuclear), found)
+        codes.extend(last.findings.iter().map(|finding| finding.code));
+        (last.weights.of(ThreatFamily::Nuclear), codes)
     }
 }
 
 #[test]
-fn quiet_passes_raise_no_alarm_however_briefly_the_background_was_counted() {
+fn no_false_alarms_for_any_background_duration() {
     for spectra in [true, false] {
         for background_s in [0.0, 2.0, 10.0, 300.0] {
-            let (mut ratios, mut passes) = (0.0, 0.0);
+            let (mut ratio_sum, mut passes) = (0.0, 0.0);
             for cps in [100.0, 250.0, 690.0, 2_000.0] {
                 let portal = Portal {
                     cps,
@@ -73,19 +73,19 @@ fn quiet_passes_raise_no_alarm_however_briefly_the_background_was_counted() {
                     spectra,
                 };
                 for seed in 0..8 {
-                    let (weight, found) = portal.pass(1_000 * seed + cps as u64, 0.0);
+                    let (weight, codes) = portal.pass(1_000 * seed + cps as u64, 0.0);
                     assert!(
-                        ALARMS.iter().all(|code| !found.contains(code)),
-                        "{portal:?} {seed}: {weight} {found:?}"
+                        ALARMS.iter().all(|code| !codes.contains(code)),
+                        "{portal:?} {seed}: {weight} {codes:?}"
                     );
-                    ratios += 10_f64.powf(f64::from(weight) / 10_000.0);
+                    ratio_sum += 10_f64.powf(f64::from(weight) / 10_000.0);
                     passes += 1.0;
                 }
             }
             // Calibration check: without a source, the mean likelihood ratio is at most 1. It is exactly 1 if the
             // background is unknown.
             assert!(
-                ratios / passes <= 1.0,
+                ratio_sum / passes <= 1.0,
                 "spectra {spectra}, background of {background_s} s"
             );
         }
@@ -93,7 +93,7 @@ fn quiet_passes_raise_no_alarm_however_briefly_the_background_was_counted() {
 }
 
 #[test]
-fn sources_stand_out_of_a_background_of_a_moment() {
+fn detects_sources_for_any_background_duration() {
     for spectra in [true, false] {
         for background_s in [0.0, 2.0, 300.0] {
             for cps in [100.0, 690.0, 2_000.0] {
@@ -104,8 +104,8 @@ fn sources_stand_out_of_a_background_of_a_moment() {
                     spectra,
                 };
                 for seed in 0..3 {
-                    let (_, found) = portal.pass(seed, cps);
-                    assert!(found.contains(&FindingCode::GammaAlarm), "{portal:?} {seed}: {found:?}");
+                    let (_, codes) = portal.pass(seed, cps);
+                    assert!(codes.contains(&FindingCode::GammaAlarm), "{portal:?} {seed}: {codes:?}");
                 }
             }
         }
@@ -113,35 +113,40 @@ fn sources_stand_out_of_a_background_of_a_moment() {
 }
 
 #[test]
-fn neutrons_without_a_measured_background_are_judged_by_the_quiet_ends_of_the_pass() {
-    let passing = |neutrons: f64| {
+fn missing_neutron_background_is_estimated_from_the_pass() {
+    let run_pass = |neutrons: f64| {
         let mut noise = Noise(5);
         let mut interpreter: Option<PortalInterpreter> = None;
         for second in 0..30 {
             let rate = if (10..20).contains(&second) { neutrons } else { 1.0 };
-            let sample = sample(&mut noise, 1.0, &[&surroundings(690.0)], Some(noise_of(second, rate)));
+            let sample = sample(
+                &mut noise,
+                1.0,
+                &[&ambient_spectrum(690.0)],
+                Some(neutron_counts(second, rate)),
+            );
             interpreter
                 .get_or_insert_with(|| PortalInterpreter::new(&sample, &[], &Manifest::default()))
                 .push(&sample);
         }
         interpreter.unwrap().finish()
     };
-    let codes = |found: &Interpretation| -> BTreeSet<FindingCode> {
-        found.findings.iter().map(|finding| finding.code).collect()
+    let codes = |result: &Interpretation| -> BTreeSet<FindingCode> {
+        result.findings.iter().map(|finding| finding.code).collect()
     };
-    let (source, quiet) = (passing(60.0), passing(1.0));
+    let (source, quiet) = (run_pass(60.0), run_pass(1.0));
     assert!(codes(&source).contains(&FindingCode::NeutronAlarm), "{source:?}");
     assert!(source.weights.of(ThreatFamily::Nuclear) > 10_000, "{source:?}");
     assert!(!codes(&quiet).contains(&FindingCode::NeutronAlarm), "{quiet:?}");
     assert!(quiet.weights.of(ThreatFamily::Nuclear) < 1_000, "{quiet:?}");
-    for found in [source, quiet] {
-        assert!(codes(&found).contains(&FindingCode::BackgroundFromPass));
-        assert!(!codes(&found).contains(&FindingCode::BackgroundMissing));
-        assert_eq!(found.ability, Ability::Degraded);
+    for result in [source, quiet] {
+        assert!(codes(&result).contains(&FindingCode::BackgroundFromPass));
+        assert!(!codes(&result).contains(&FindingCode::BackgroundMissing));
+        assert_eq!(result.ability, Ability::Degraded);
     }
 }
 
 /// Returns a Poisson count for one second, seeded by `second`.
-fn noise_of(second: u64, rate: f64) -> u64 {
+fn neutron_counts(second: u64, rate: f64) -> u64 {
     Noise(second).poisson(rate)
 }

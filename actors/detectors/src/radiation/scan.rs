@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::{Counted, Rate};
-use crate::interpretation::log_sum;
+use super::{Rate, SummedCounts};
+use crate::interpretation::log_sum_exp;
 
 /// Window lengths, in samples.
 const WIDTHS: [usize; 3] = [1, 4, 16];
@@ -15,9 +15,9 @@ const MULTIPLIERS_MAX: usize = 12;
 #[derive(Debug, Clone)]
 pub(super) struct Hypotheses {
     /// One level per background multiplier.
-    without: Vec<Level>,
+    without_source: Vec<Level>,
     /// Indexed by source strength, then by background multiplier.
-    with: Vec<Vec<Level>>,
+    with_source: Vec<Vec<Level>>,
     /// Log prior of each strength, given nuclear material.
     threat: Vec<f64>,
     /// Log prior of each strength, given no nuclear material.
@@ -33,7 +33,7 @@ pub(super) struct Hypotheses {
 struct Level {
     level: f64,
     /// Natural log of `level`, precomputed because every window uses it.
-    log: f64,
+    log_level: f64,
     /// Log prior of this level's background multiplier.
     prior: f64,
 }
@@ -43,19 +43,19 @@ impl Hypotheses {
     /// shadowing, weather and overdispersion. `strengths` are relative to the background.
     fn levels<const N: usize>(background: [(f64, f64); N], strengths: &[f64]) -> (Vec<Level>, Vec<Vec<Level>>) {
         const { assert!(N <= MULTIPLIERS_MAX) };
-        let of_strength = |strength: f64| {
+        let levels_for = |strength: f64| {
             Vec::from(background.map(|(multiplier, prior)| {
                 let level = multiplier + strength;
                 Level {
                     level,
-                    log: level.ln(),
+                    log_level: level.ln(),
                     prior,
                 }
             }))
         };
         (
-            of_strength(0.0),
-            strengths.iter().map(|strength| of_strength(*strength)).collect(),
+            levels_for(0.0),
+            strengths.iter().map(|strength| levels_for(*strength)).collect(),
         )
     }
 
@@ -63,17 +63,17 @@ impl Hypotheses {
     /// radioactivity. The 1 % for all other benign sources is deliberately generous. Half of all nuclear material is
     /// assumed to be shielded beyond detection.
     pub(super) fn gamma() -> Self {
-        const NATURAL: f64 = 0.05;
-        const OTHER: f64 = 0.01;
-        const HIDDEN: f64 = 0.5;
+        const P_NATURAL: f64 = 0.05;
+        const P_OTHER_BENIGN: f64 = 0.01;
+        const P_UNDETECTABLE: f64 = 0.5;
         let strengths = log_spaced(0.05, 100.0, 24);
-        let even = 1.0 / strengths.len() as f64;
+        let uniform = 1.0 / strengths.len() as f64;
         // Natural goods rarely more than double the background, so the prior falls off quickly above that.
         let natural = |strength: f64| strength.max(1.0).powi(-2);
         let natural_sum: f64 = strengths.iter().map(|strength| natural(*strength)).sum();
         let harmless = strengths
             .iter()
-            .map(|strength| (NATURAL * natural(*strength) / natural_sum + OTHER * even).ln());
+            .map(|strength| (P_NATURAL * natural(*strength) / natural_sum + P_OTHER_BENIGN * uniform).ln());
         // A shadow of up to 50 % in steps of 5 %, and 5 % above for rain and drift.
         let background = normalised([
             (1.05, 0.04),
@@ -89,14 +89,14 @@ impl Hypotheses {
             (0.55, 0.04),
             (0.50, 0.03),
         ]);
-        let (without, with) = Self::levels(background, &strengths);
+        let (without_source, with_source) = Self::levels(background, &strengths);
         Self {
-            without,
-            with,
+            without_source,
+            with_source,
             harmless: harmless.collect(),
-            threat: vec![((1.0 - HIDDEN) * even).ln(); strengths.len()],
-            hidden: f64::ln(HIDDEN),
-            clean: (1.0 - NATURAL - OTHER).ln(),
+            threat: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
+            hidden: f64::ln(P_UNDETECTABLE),
+            clean: (1.0 - P_NATURAL - P_OTHER_BENIGN).ln(),
         }
     }
 
@@ -104,14 +104,14 @@ impl Hypotheses {
     /// source (moisture or well-logging gauges). Uranium emits almost no neutrons, so most nuclear material is
     /// undetectable.
     pub(super) fn neutron(cps: f64) -> Self {
-        const OTHER: f64 = 0.001;
-        const HIDDEN: f64 = 0.6;
+        const P_BENIGN: f64 = 0.001;
+        const P_UNDETECTABLE: f64 = 0.6;
         let floor = cps.max(0.01);
         let strengths: Vec<f64> = log_spaced(0.3, 3_000.0, 20)
             .into_iter()
             .map(|excess| excess / floor)
             .collect();
-        let even = 1.0 / strengths.len() as f64;
+        let uniform = 1.0 / strengths.len() as f64;
         let background = normalised([
             (0.5, 0.03),
             (0.7, 0.10),
@@ -122,14 +122,14 @@ impl Hypotheses {
             (2.0, 0.045),
             (3.0, 0.015),
         ]);
-        let (without, with) = Self::levels(background, &strengths);
+        let (without_source, with_source) = Self::levels(background, &strengths);
         Self {
-            without,
-            with,
-            harmless: vec![(OTHER * even).ln(); strengths.len()],
-            threat: vec![((1.0 - HIDDEN) * even).ln(); strengths.len()],
-            hidden: f64::ln(HIDDEN),
-            clean: (1.0 - OTHER).ln(),
+            without_source,
+            with_source,
+            harmless: vec![(P_BENIGN * uniform).ln(); strengths.len()],
+            threat: vec![((1.0 - P_UNDETECTABLE) * uniform).ln(); strengths.len()],
+            hidden: f64::ln(P_UNDETECTABLE),
+            clean: (1.0 - P_BENIGN).ln(),
         }
     }
 }
@@ -141,7 +141,7 @@ pub(super) struct Scan {
     rate: Rate,
     /// Relative variance that does not decrease with more counts.
     systematic: f64,
-    planned: usize,
+    planned_samples: usize,
     /// Counts and expected counts of the last samples.
     recent: VecDeque<(f64, f64)>,
     samples: usize,
@@ -154,37 +154,37 @@ pub(super) struct Scan {
 }
 
 impl Scan {
-    pub(super) fn new(hypotheses: Hypotheses, rate: Rate, planned: usize) -> Self {
+    pub(super) fn new(hypotheses: Hypotheses, rate: Rate, planned_samples: usize) -> Self {
         /// Discretisation error. Background multipliers are 5 % apart, and half a step must not look like a source.
-        const GRID: f64 = 0.02;
-        let none = vec![f64::NEG_INFINITY; hypotheses.with.len()];
+        const GRID_ERROR: f64 = 0.02;
+        let empty = vec![f64::NEG_INFINITY; hypotheses.with_source.len()];
         Self {
             hypotheses,
             rate,
-            systematic: rate.relative_sigma * rate.relative_sigma + GRID * GRID,
-            planned,
+            systematic: rate.relative_sigma * rate.relative_sigma + GRID_ERROR * GRID_ERROR,
+            planned_samples,
             recent: VecDeque::with_capacity(WIDTH_MAX),
             samples: 0,
             windows: [0; WIDTHS.len()],
-            sums: [none.clone(), none.clone(), none],
+            sums: [empty.clone(), empty.clone(), empty],
             highest: (0.0, 0),
             lowest: f64::INFINITY,
         }
     }
 
     /// Adds a sample. A sample with no live time or no detectors contributes no evidence.
-    pub(super) fn push(&mut self, counted: &Counted) {
+    pub(super) fn push(&mut self, totals: &SummedCounts) {
         self.samples += 1;
-        let detectors = f64::from(counted.detectors) / f64::from(self.rate.detectors.max(1));
-        let expected = self.rate.cps * detectors * counted.live_us as f64 / 1e6;
+        let detectors = f64::from(totals.detectors) / f64::from(self.rate.detectors.max(1));
+        let expected = self.rate.cps * detectors * totals.live_us as f64 / 1e6;
         if expected <= 0.0 {
             return;
         }
         if self.recent.len() == WIDTH_MAX {
             self.recent.pop_front();
         }
-        self.recent.push_back((counted.counts as f64, expected));
-        let ratio = counted.counts as f64 / expected;
+        self.recent.push_back((totals.counts as f64, expected));
+        let ratio = totals.counts as f64 / expected;
         if ratio > self.highest.0 {
             self.highest = (ratio, self.samples);
         }
@@ -205,35 +205,43 @@ impl Scan {
     fn add_window(&mut self, index: usize, counts: f64, expected: f64) {
         if index > 0 {
             // Record suppression only if it exceeds the combined uncertainty of this window and the background.
-            let known = self.rate.relative_sigma;
-            let chance = 3.0 * (known * known + 1.0 / expected).sqrt();
-            let share = counts / expected;
-            if 1.0 - share > chance {
-                self.lowest = self.lowest.min(share);
+            let background_sigma = self.rate.relative_sigma;
+            let noise_margin = 3.0 * (background_sigma * background_sigma + 1.0 / expected).sqrt();
+            let ratio = counts / expected;
+            if 1.0 - ratio > noise_margin {
+                self.lowest = self.lowest.min(ratio);
             }
         }
         // Quasi-Poisson likelihood: discount the counts by the systematic variance, so that a 2 % drift over ten
         // minutes does not become overwhelming evidence.
-        let worth = 1.0 / (1.0 + self.systematic * counts.max(expected));
+        let discount = 1.0 / (1.0 + self.systematic * counts.max(expected));
         let likelihood = |levels: &[Level]| {
             let mut terms = [0.0; MULTIPLIERS_MAX];
-            for (term, Level { level, log, prior }) in terms.iter_mut().zip(levels) {
-                *term = prior + worth * (counts * log - expected * level);
+            for (
+                term,
+                Level {
+                    level,
+                    log_level,
+                    prior,
+                },
+            ) in terms.iter_mut().zip(levels)
+            {
+                *term = prior + discount * (counts * log_level - expected * level);
             }
-            log_sum(&terms[..levels.len()])
+            log_sum_exp(&terms[..levels.len()])
         };
-        let without = likelihood(&self.hypotheses.without);
+        let without_source = likelihood(&self.hypotheses.without_source);
         self.windows[index] += 1;
-        for (sum, levels) in self.sums[index].iter_mut().zip(&self.hypotheses.with) {
-            *sum = log_sum(&[*sum, likelihood(levels) - without]);
+        for (sum, levels) in self.sums[index].iter_mut().zip(&self.hypotheses.with_source) {
+            *sum = log_sum_exp(&[*sum, likelihood(levels) - without_source]);
         }
     }
 
     /// Returns, for each strength, the log of the likelihood ratio averaged over widths and windows. Future windows
     /// have a ratio of 1.
     fn averages(&self) -> impl Iterator<Item = f64> + '_ {
-        let samples = self.planned.max(self.samples);
-        (0..self.hypotheses.with.len()).map(move |strength| {
+        let samples = self.planned_samples.max(self.samples);
+        (0..self.hypotheses.with_source.len()).map(move |strength| {
             let mut terms = [f64::NEG_INFINITY; WIDTHS.len()];
             let mut widths = 0_u32;
             for (index, width) in WIDTHS.into_iter().enumerate() {
@@ -242,15 +250,15 @@ impl Scan {
                     continue;
                 };
                 let seen = self.windows[index];
-                let all = (rest + 1).max(seen);
-                let to_come = ((all - seen) as f64).ln();
-                terms[index] = log_sum(&[self.sums[index][strength], to_come]) - (all as f64).ln();
+                let total = (rest + 1).max(seen);
+                let log_remaining = ((total - seen) as f64).ln();
+                terms[index] = log_sum_exp(&[self.sums[index][strength], log_remaining]) - (total as f64).ln();
                 widths += 1;
             }
             if widths == 0 {
                 0.0
             } else {
-                log_sum(&terms) - f64::from(widths).ln()
+                log_sum_exp(&terms) - f64::from(widths).ln()
             }
         })
     }
@@ -264,17 +272,17 @@ impl Scan {
             threat.push(hypotheses.threat[index] + average);
             harmless.push(hypotheses.harmless[index] + average);
         }
-        log_sum(&threat) - log_sum(&harmless)
+        log_sum_exp(&threat) - log_sum_exp(&harmless)
     }
 
     /// Returns the natural log-likelihood ratio of any source, benign or not, against none.
     pub(super) fn evidence(&self) -> f64 {
         let averages: Vec<f64> = self.averages().collect();
-        log_sum(&averages) - (averages.len() as f64).ln()
+        log_sum_exp(&averages) - (averages.len() as f64).ln()
     }
 
     /// Describes the sample with the highest rate, for a finding.
-    pub(super) fn highest(&self) -> String {
+    pub(super) fn describe_peak(&self) -> String {
         let (ratio, sample) = self.highest;
         format!("{ratio:.1} times the background at sample {sample}")
     }

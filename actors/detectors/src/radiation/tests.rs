@@ -5,7 +5,7 @@ use std::time::Instant;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::reading::DetectorCounts;
 
-use super::counting::SEARCH_SAMPLES;
+use super::counting::BACKGROUND_SAMPLES_MAX;
 use super::*;
 use crate::n42::{self, SampleClass, Spectra};
 use crate::test_data;
@@ -38,14 +38,14 @@ fn pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -
     let mut noise = Noise(seed);
     (0..samples)
         .map(|index| {
-            let at = index as f64 / samples as f64;
-            let shadow = if (0.2..0.8).contains(&at) {
+            let position = index as f64 / samples as f64;
+            let scale = if (0.2..0.8).contains(&position) {
                 1.0 - suppression
             } else {
                 1.0
             };
-            let source = if (0.4..0.65).contains(&at) { 1.0 } else { 0.0 };
-            let counts = noise.poisson((BACKGROUND_CPS * shadow + gamma * source) * 0.25);
+            let source = if (0.4..0.65).contains(&position) { 1.0 } else { 0.0 };
+            let counts = noise.poisson((BACKGROUND_CPS * scale + gamma * source) * 0.25);
             sample(counts, Some(noise.poisson((NEUTRON_CPS + neutron * source) * 0.25)))
         })
         .collect()
@@ -81,7 +81,7 @@ fn codes(interpreter: &RadiationInterpreter) -> Vec<FindingCode> {
 }
 
 #[test]
-fn an_innocent_pass_speaks_a_little_against_nuclear_material() {
+fn pass_without_source_has_small_negative_weight() {
     for seed in 0..20 {
         for suppression in [0.0, 0.1, 0.3, 0.5] {
             let (weight, interpreter) = interpret(Some(background()), &pass(seed, 60, suppression, 0.0, 0.0));
@@ -92,7 +92,7 @@ fn an_innocent_pass_speaks_a_little_against_nuclear_material() {
 }
 
 #[test]
-fn a_shadowed_background_is_noted_and_is_no_evidence() {
+fn suppressed_background_is_reported_without_alarm() {
     let (weight, interpreter) = interpret(Some(background()), &pass(1, 60, 0.3, 0.0, 0.0));
     assert!(weight < 0, "{weight}");
     assert_eq!(codes(&interpreter), [FindingCode::BackgroundSuppressed]);
@@ -114,14 +114,14 @@ fn weight_rises_with_the_strength_of_a_gamma_source_up_to_its_cap() {
 }
 
 #[test]
-fn an_alarm_that_no_goods_explain_is_held_however_weak_it_is() {
+fn weak_unexplained_alarm_gets_minimum_alarm_weight() {
     let (weight, interpreter) = interpret(Some(background()), &pass(3, 60, 0.1, 600.0, 0.0));
     assert!(weight >= UNEXPLAINED_WEIGHT, "{weight}");
     assert!(codes(&interpreter).contains(&FindingCode::GammaUnexplained));
 }
 
 #[test]
-fn neutrons_may_weigh_more_than_gamma_counts() {
+fn neutron_weight_can_exceed_gamma_cap() {
     let (weight, interpreter) = interpret(Some(background()), &pass(4, 60, 0.1, 0.0, 100.0));
     assert!(weight > GAMMA_CAP, "{weight}");
     assert!(codes(&interpreter).contains(&FindingCode::NeutronAlarm));
@@ -130,7 +130,7 @@ fn neutrons_may_weigh_more_than_gamma_counts() {
 }
 
 #[test]
-fn a_longer_pass_does_not_collect_evidence_by_waiting() {
+fn longer_pass_does_not_inflate_evidence() {
     let mut worst = i32::MIN;
     for seed in 0..10 {
         for samples in [60, 200, 600] {
@@ -141,7 +141,7 @@ fn a_longer_pass_does_not_collect_evidence_by_waiting() {
 }
 
 #[test]
-fn over_innocent_traffic_the_likelihood_ratio_averages_to_one_or_less() {
+fn mean_likelihood_ratio_of_compliant_traffic_is_at_most_one() {
     // A calibrated likelihood ratio has an expected value of 1 without a threat. One container in 20 is naturally
     // radioactive. Its goods are declared, because an unexplained alarm gets the weight that the policy needs,
     // regardless of its likelihood.
@@ -172,7 +172,7 @@ fn over_innocent_traffic_the_likelihood_ratio_averages_to_one_or_less() {
 }
 
 #[test]
-fn before_the_vehicle_is_through_little_is_claimed() {
+fn negative_weight_builds_up_gradually_during_pass() {
     let samples = pass(5, 60, 0.1, 0.0, 0.0);
     let mut interpreter = RadiationInterpreter::new(Some(background()), 60);
     let weights: Vec<i32> = samples
@@ -184,7 +184,7 @@ fn before_the_vehicle_is_through_little_is_claimed() {
 }
 
 #[test]
-fn without_a_background_the_quiet_ends_of_the_pass_are_used_and_said() {
+fn missing_background_is_estimated_from_pass_ends_and_reported() {
     let (weight, interpreter) = interpret(None, &pass(6, 60, 0.1, 10_000.0, 0.0));
     assert!(weight > 5_000, "{weight}");
     assert!(codes(&interpreter).contains(&FindingCode::BackgroundFromPass));
@@ -197,14 +197,14 @@ fn from_scratch(samples: &[RadiationSample]) -> RadiationInterpreter {
     let mut interpreter = RadiationInterpreter::new(Background::from_quiet_ends(samples), PLANNED_SAMPLES);
     if interpreter.background().is_none() {
         // These samples yield no background, so disable the incremental background search too.
-        interpreter.counting.searched = None;
+        interpreter.analysis.buffered = None;
     }
     samples.iter().for_each(|sample| _ = interpreter.push(sample));
     interpreter
 }
 
 #[test]
-fn without_a_background_each_sample_gives_the_evidence_of_the_pass_made_anew() {
+fn incremental_background_estimate_matches_full_recomputation() {
     let mut rising = pass(11, 70, 0.2, 5_000.0, 20.0);
     rising.sort_by_key(|sample| sample.detectors[0].counts);
     let mut falling = rising.clone();
@@ -218,31 +218,31 @@ fn without_a_background_each_sample_gives_the_evidence_of_the_pass_made_anew() {
             _ => {}
         }
     }
-    let shadow = pass(13, 70, 0.3, 0.0, 0.0);
-    let long = pass(14, SEARCH_SAMPLES + 8, 0.1, 300.0, 3.0);
-    let mut kept = 0;
-    for samples in [rising, falling, gaps, shadow, long] {
+    let suppressed = pass(13, 70, 0.3, 0.0, 0.0);
+    let long = pass(14, BACKGROUND_SAMPLES_MAX + 8, 0.1, 300.0, 3.0);
+    let mut reused = 0;
+    for samples in [rising, falling, gaps, suppressed, long] {
         let mut interpreter = RadiationInterpreter::new(None, PLANNED_SAMPLES);
-        let mut before = None;
+        let mut previous = None;
         for (index, sample) in samples.iter().enumerate() {
             interpreter.push(sample);
-            kept += usize::from(interpreter.background().is_some() && interpreter.background() == before.as_ref());
-            before = interpreter.background().copied();
-            // The background search stops after `SEARCH_SAMPLES`, so later samples are not compared.
-            let so_far = &samples[..=index.min(SEARCH_SAMPLES - 1)];
-            if index < SEARCH_SAMPLES && (index < 80 || index % 40 == 0) {
-                let anew = from_scratch(so_far);
-                assert_eq!(interpreter.progress(), anew.progress(), "sample {index}");
-                assert_eq!(interpreter.findings(), anew.findings(), "sample {index}");
-                assert_eq!(interpreter.background(), anew.background(), "sample {index}");
+            reused += usize::from(interpreter.background().is_some() && interpreter.background() == previous.as_ref());
+            previous = interpreter.background().copied();
+            // The background search stops after `BACKGROUND_SAMPLES_MAX`, so later samples are not compared.
+            let so_far = &samples[..=index.min(BACKGROUND_SAMPLES_MAX - 1)];
+            if index < BACKGROUND_SAMPLES_MAX && (index < 80 || index % 40 == 0) {
+                let expected = from_scratch(so_far);
+                assert_eq!(interpreter.progress(), expected.progress(), "sample {index}");
+                assert_eq!(interpreter.findings(), expected.findings(), "sample {index}");
+                assert_eq!(interpreter.background(), expected.background(), "sample {index}");
             }
         }
     }
-    assert!(kept > 50, "the background was reused for only {kept} samples");
+    assert!(reused > 50, "the background was reused for only {reused} samples");
 }
 
 #[test]
-fn no_counts_are_no_evidence_and_not_a_clear_view() {
+fn pass_without_counts_is_inconclusive_with_zero_weight() {
     let empty = RadiationSample {
         real_time_us: 250_000,
         detectors: Vec::new(),
@@ -256,7 +256,7 @@ fn no_counts_are_no_evidence_and_not_a_clear_view() {
 }
 
 #[test]
-fn a_saturated_detector_is_degraded_and_stays_a_strong_hint() {
+fn saturated_detector_is_degraded_but_weight_stays_high() {
     let mut samples = pass(8, 60, 0.1, 50_000.0, 0.0);
     for sample in &mut samples[24..39] {
         sample.detectors[0].live_time_us = 40_000;
@@ -268,8 +268,8 @@ fn a_saturated_detector_is_degraded_and_stays_a_strong_hint() {
 }
 
 #[test]
-fn a_detector_less_than_in_the_background_is_scaled_and_noted() {
-    let two = |sample: &RadiationSample| {
+fn missing_detector_scales_background_and_is_reported() {
+    let add_second_detector = |sample: &RadiationSample| {
         let mut sample = sample.clone();
         let mut other = sample.detectors[0].clone();
         other.name = "second".to_owned();
@@ -277,7 +277,7 @@ fn a_detector_less_than_in_the_background_is_scaled_and_noted() {
         sample
     };
     let quiet = pass(9, 600, 0.0, 0.0, 0.0);
-    let doubled: Vec<_> = quiet.iter().map(two).collect();
+    let doubled: Vec<_> = quiet.iter().map(add_second_detector).collect();
     let background = Background::measured(&doubled).unwrap();
     let (weight, interpreter) = interpret(Some(background), &quiet[..60]);
     assert!((-8_000..0).contains(&weight), "{weight}");
@@ -288,34 +288,34 @@ fn a_detector_less_than_in_the_background_is_scaled_and_noted() {
 fn extreme_counts_and_times_give_bounded_weights() {
     for counts in [0, 1, u64::MAX] {
         for live in [0, 1, u64::MAX] {
-            let mut odd = sample(counts, Some(counts));
-            for detector in &mut odd.detectors {
+            let mut extreme = sample(counts, Some(counts));
+            for detector in &mut extreme.detectors {
                 detector.live_time_us = live;
             }
-            let (weight, _) = interpret(Some(background()), &[odd.clone(), odd.clone()]);
+            let (weight, _) = interpret(Some(background()), &[extreme.clone(), extreme.clone()]);
             assert!(weight.abs() <= WEIGHT_CAP);
-            let (weight, _) = interpret(None, &[odd.clone(), odd]);
+            let (weight, _) = interpret(None, &[extreme.clone(), extreme]);
             assert!(weight.abs() <= WEIGHT_CAP);
         }
     }
 }
 
-fn real(path: &str, class: SampleClass) -> Option<Vec<RadiationSample>> {
+fn load_recording(path: &str, class: SampleClass) -> Option<Vec<RadiationSample>> {
     let bytes = test_data::load(path)?;
     let record = n42::read_with(&bytes, Spectra::SumOnly).unwrap();
     Some(record.of_class(class).cloned().map(RadiationSample::from).collect())
 }
 
 #[test]
-fn real_files_weigh_what_their_counts_allow() {
+fn recorded_files_have_expected_weights() {
     let class = SampleClass::Foreground;
-    let (Some(empty), Some(barium), Some(pass), Some(flight), Some(uranium), Some(beside)) = (
-        real("n42/background_20100317.n42", class),
-        real("n42/ba133_source_640s_20100317.n42", class),
-        real("n42/passthrough.n42", class),
-        real("n42/Q8910_Helicopter.N42", class),
-        real("n42/U235_Unshielded_6000.n42", class),
-        real("n42/U235_Unshielded_6000.n42", SampleClass::Background),
+    let (Some(empty), Some(barium), Some(pass), Some(flight), Some(uranium), Some(uranium_background)) = (
+        load_recording("n42/background_20100317.n42", class),
+        load_recording("n42/ba133_source_640s_20100317.n42", class),
+        load_recording("n42/passthrough.n42", class),
+        load_recording("n42/Q8910_Helicopter.N42", class),
+        load_recording("n42/U235_Unshielded_6000.n42", class),
+        load_recording("n42/U235_Unshielded_6000.n42", SampleClass::Background),
     ) else {
         return;
     };
@@ -328,13 +328,23 @@ fn real_files_weigh_what_their_counts_allow() {
         ("pass", interpret(background, &pass).0),
         ("pass, own background", interpret(None, &pass).0),
         ("flight, own background", interpret(None, &flight).0),
-        ("uranium", interpret(Background::measured(&beside), &uranium).0),
+        (
+            "uranium",
+            interpret(Background::measured(&uranium_background), &uranium).0,
+        ),
     ];
     eprintln!("{weights:?} in {:?}", start.elapsed());
-    let [(_, quiet), (_, barium), (_, pass), (_, own), (_, flight), (_, uranium)] = weights;
+    let [
+        (_, quiet),
+        (_, barium),
+        (_, pass),
+        (_, own_background),
+        (_, flight),
+        (_, uranium),
+    ] = weights;
     assert!((-4_000..-1_000).contains(&quiet), "{weights:?}");
     assert_eq!((barium, pass), (GAMMA_CAP, GAMMA_CAP), "{weights:?}");
-    assert!(own > 10_000 && flight > 10_000, "{weights:?}");
+    assert!(own_background > 10_000 && flight > 10_000, "{weights:?}");
     // The uranium's gross counts are in the range of potassium, but no declared goods explain them.
     assert_eq!(uranium, UNEXPLAINED_WEIGHT, "{weights:?}");
 }

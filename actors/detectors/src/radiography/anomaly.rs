@@ -8,34 +8,34 @@
 pub(super) mod blobs;
 pub(super) mod field;
 pub(super) mod greys;
-mod like;
+mod prediction;
 pub(super) mod scene;
 pub(super) mod search;
 
 use field::{Field, Window, quantile, regions};
-use greys::Greys;
+use greys::GreyDepth;
 use scene::Scene;
-use search::{Peak, Sign, Windows};
+use search::{Peak, Sign, WindowScores};
 
 use super::body::{self, Silhouette};
-use super::goods::Order;
+use super::goods::Packing;
 use super::grid::Grid;
 
 /// Windows with a lower score are not outlined.
 const SCORE_MIN: f32 = 1.0;
-const KEPT: usize = 12;
+const MAX_ANOMALIES: usize = 12;
 /// The maximum distance that an object can extend beyond its best window.
-const REACH_MM: f64 = 450.0;
+const MAX_GROWTH_MM: f64 = 450.0;
 /// If a load's median prediction error is below this value in g/cm², the tolerance for edges shrinks proportionally,
 /// down to a factor of `IRREGULARITY_MIN`. This only applies if at least one in `MAX_CELLS_PER_GOODS_CELL` cells
 /// contains goods.
-const MISFIT_USUAL: f32 = 3.0;
+const TYPICAL_MISFIT: f32 = 3.0;
 const IRREGULARITY_MIN: f32 = 0.25;
-const GOODS_ONE_IN: usize = 10;
+const MAX_CELLS_PER_GOODS_CELL: usize = 10;
 /// The minimum width and height of a cavity in the goods.
-const HOLLOW_MM: (f64, f64) = (180.0, 180.0);
+const MIN_HOLLOW_MM: (f64, f64) = (180.0, 180.0);
 /// Parts that are at most this many cells apart are one object.
-const TOUCHING: usize = 2;
+const MAX_GAP_CELLS: usize = 2;
 
 /// An object that differs from the goods around it.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,11 +47,11 @@ pub(super) struct Anomaly {
     /// Areal mass above the prediction in the object's thicker part, in g/cm². Negative for a deficit.
     pub(super) contrast: f64,
     /// The predicted areal mass without the object, in g/cm².
-    pub(super) around: f64,
+    pub(super) background: f64,
     /// Signal-to-clutter ratio of its best window.
     pub(super) score: f64,
     /// The score without the tolerance for fittings and edges.
-    pub(super) bare_score: f64,
+    pub(super) raw_score: f64,
     /// Height of the lower edge above the floor, in millimetres. In a top view, the distance from the right wall.
     pub(super) clearance_mm: f64,
     /// The object's fraction of the total mass of the goods.
@@ -68,7 +68,7 @@ pub(super) struct Outliers {
     /// Possible people, largest first.
     pub(super) silhouettes: Vec<Silhouette>,
     /// All scored windows, including those too faint to become anomalies.
-    pub(super) windows: Windows,
+    pub(super) windows: WindowScores,
     /// Median absolute prediction error over the goods, in g/cm². High for irregular loads.
     pub(super) misfit: f64,
     /// The area in cm² where most of the predicted goods are missing, and the remainder is as thick as a limb or body.
@@ -77,41 +77,43 @@ pub(super) struct Outliers {
 
 /// Returns each cell's areal mass minus its prediction from similar columns, in g/cm².
 pub(super) fn residual(scene: &Scene) -> Field {
-    let expected = like::expected(scene);
-    expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row))
+    let expected = prediction::expected(scene);
+    expected.map_cells(|column, row| scene.mass.at(column, row) - expected.at(column, row))
 }
 
 /// Searches the scene for anomalies, silhouettes and cavities.
-pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Order) -> Outliers {
+pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Packing) -> Outliers {
     let cells = scene.mass.values.iter().zip(&residual.values);
     let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
     let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
     let misfit = quantile(&mut misfits, 0.5);
     // A low misfit is not evidence of a regular load if there are few goods or they are uniformly black.
-    let telling = scene.greys == Greys::Fine && misfits.len() * GOODS_ONE_IN >= residual.values.len();
-    let irregularity = if telling {
-        (misfit / MISFIT_USUAL).clamp(IRREGULARITY_MIN, 1.0)
+    let misfit_is_reliable =
+        scene.greys == GreyDepth::Fine && misfits.len() * MAX_CELLS_PER_GOODS_CELL >= residual.values.len();
+    let irregularity = if misfit_is_reliable {
+        (misfit / TYPICAL_MISFIT).clamp(IRREGULARITY_MIN, 1.0)
     } else {
         1.0
     };
-    let windows = search::windows(scene, residual, irregularity);
+    let windows = search::score_windows(scene, residual, irregularity);
     let mut anomalies: Vec<Anomaly> = Vec::new();
     for peak in windows.peaks.iter().take_while(|peak| peak.score >= SCORE_MIN) {
-        let touching = |window: &Window| {
-            let near = window.grown(TOUCHING, residual);
-            anomalies.iter().any(|known| known.window.overlaps(&near))
+        let touches_existing = |window: &Window| {
+            let near = window.grown(MAX_GAP_CELLS, residual);
+            anomalies.iter().any(|existing| existing.window.overlaps(&near))
         };
-        if anomalies.len() == KEPT {
+        if anomalies.len() == MAX_ANOMALIES {
             break;
         }
-        if !touching(&peak.window) {
-            let anomaly = outlined(peak, grid, scene, residual).filter(|anomaly| !touching(&anomaly.window));
+        if !touches_existing(&peak.window) {
+            let anomaly =
+                grow_anomaly(peak, grid, scene, residual).filter(|anomaly| !touches_existing(&anomaly.window));
             anomalies.extend(anomaly);
         }
     }
-    let hollow = residual.solid_regions(scene.cells(HOLLOW_MM), |column, row| {
+    let hollow = residual.solid_regions(scene.cells(MIN_HOLLOW_MM), |column, row| {
         let mass = scene.mass.at(column, row);
-        (scene.goods_min..body::AREAL.end).contains(&mass) && mass < -residual.at(column, row)
+        (scene.goods_min..body::AREAL_MASS.end).contains(&mass) && mass < -residual.at(column, row)
     });
     Outliers {
         hollow_cm2: hollow.iter().map(|region| region.cells.len()).sum::<usize>() as f64 * scene.cell_cm2(),
@@ -123,18 +125,18 @@ pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Order) -
 }
 
 /// Grows a window into an anomaly: the connected region of cells with at least half the window's contrast.
-fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option<Anomaly> {
+fn grow_anomaly(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option<Anomaly> {
     let excess = |(column, row): (usize, usize)| peak.sign.factor() * residual.at(column, row);
     let mut inside: Vec<f32> = peak.window.cells().map(excess).collect();
-    let edge = 0.5 * quantile(&mut inside, 0.7).max(peak.contrast);
-    let reach = peak.window.grown(scene.cells((REACH_MM, 0.0)).0, residual);
+    let threshold = 0.5 * quantile(&mut inside, 0.7).max(peak.contrast);
+    let search_area = peak.window.grown(scene.cells((MAX_GROWTH_MM, 0.0)).0, residual);
     let in_window =
         |(column, row): &&(usize, usize)| peak.window.columns.contains(column) && peak.window.rows.contains(row);
-    let region = regions(&reach, |column, row| excess((column, row)) >= edge)
+    let region = regions(&search_area, |column, row| excess((column, row)) >= threshold)
         .into_iter()
         .max_by_key(|region| region.cells.iter().filter(in_window).count())?;
     let mut excesses: Vec<f32> = region.cells.iter().copied().map(excess).collect();
-    let likes = region
+    let predicted = region
         .cells
         .iter()
         .map(|&(column, row)| scene.mass.at(column, row) - residual.at(column, row));
@@ -151,9 +153,9 @@ fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option
         share: sum / f64::from(goods).max(sum),
         excess_kg: factor * sum * scene.cell_cm2() / 1_000.0,
         contrast: factor * f64::from(quantile(&mut excesses, 0.7)),
-        around: f64::from(quantile(&mut likes.collect::<Vec<_>>(), 0.5)),
+        background: f64::from(quantile(&mut predicted.collect::<Vec<_>>(), 0.5)),
         score: f64::from(peak.score),
-        bare_score: f64::from(search::size_factor(peak.size) * peak.bare_score()),
+        raw_score: f64::from(search::size_factor(peak.size) * peak.raw_score()),
         opaque: peak.sign == Sign::Denser && dark * 4 >= region.cells.len(),
         window: region.bounds,
     })

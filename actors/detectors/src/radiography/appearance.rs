@@ -13,36 +13,38 @@ const NEIGHBOUR_MM: f64 = 380.0;
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Appearance {
     /// The fraction of the cargo space's area covered by goods.
-    pub(super) filled: f64,
+    pub(super) fill_fraction: f64,
     /// Median relative difference in thickness between neighbouring packages.
-    pub(super) uneven: f64,
+    pub(super) thickness_variation: f64,
     /// Median absolute deviation of the load's height, as a fraction of the container's height.
-    pub(super) ragged: f64,
+    pub(super) height_variation: f64,
     /// The area covered by goods.
     pub(super) area_cm2: f64,
 }
 
 impl Appearance {
-    pub(super) fn of(scene: &Scene) -> Self {
+    pub(super) fn measure(scene: &Scene) -> Self {
         let mass = &scene.mass;
         let is_goods = |cell: &&f32| **cell > scene.goods_min;
         let goods = mass.values.iter().filter(is_goods).count() as f64;
         let mut heights: Vec<f32> = (0..mass.columns)
             .map(|column| mass.column(column).iter().filter(is_goods).count() as f32 / mass.rows as f32)
             .collect();
-        let usual = quantile(&mut heights, 0.5);
-        heights.iter_mut().for_each(|height| *height = (*height - usual).abs());
-        let (apart, _) = scene.cells((NEIGHBOUR_MM, 0.0));
-        let neighbours = mass.values.iter().zip(mass.values.iter().skip(apart * mass.rows));
+        let median_height = quantile(&mut heights, 0.5);
+        heights
+            .iter_mut()
+            .for_each(|height| *height = (*height - median_height).abs());
+        let (offset, _) = scene.cells((NEIGHBOUR_MM, 0.0));
+        let neighbours = mass.values.iter().zip(mass.values.iter().skip(offset * mass.rows));
         let mut differences: Vec<f32> = neighbours
             .step_by(7)
-            .filter(|(one, other)| is_goods(one) && is_goods(other))
-            .map(|(one, other)| (one - other).abs() / one)
+            .filter(|(left, right)| is_goods(left) && is_goods(right))
+            .map(|(left, right)| (left - right).abs() / left)
             .collect();
         Self {
-            filled: goods / mass.values.len() as f64,
-            uneven: f64::from(quantile(&mut differences, 0.5)),
-            ragged: f64::from(quantile(&mut heights, 0.5)),
+            fill_fraction: goods / mass.values.len() as f64,
+            thickness_variation: f64::from(quantile(&mut differences, 0.5)),
+            height_variation: f64::from(quantile(&mut heights, 0.5)),
             area_cm2: goods * scene.cell_cm2(),
         }
     }

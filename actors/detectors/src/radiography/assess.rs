@@ -1,86 +1,86 @@
 //! Computes weights and findings for a located load, combining rules, a trained model and vendor reports.
 
-mod by_site;
+mod assessment;
 mod duct;
 mod empty;
 mod machinery;
 mod marks;
+mod site_model;
 pub(super) mod study;
 mod unmodelled;
-mod weighed;
 
+use assessment::ImageAssessment;
 use machinery::Machinery;
 use marks::Marks;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use study::Study;
-use weighed::Weighed;
 
-use super::anomaly::{self, greys::Greys, scene::Scene};
-use super::features::Subject;
-use super::goods::Declared;
+use super::anomaly::{self, greys::GreyDepth, scene::Scene};
+use super::features::FeatureGroup;
+use super::goods::DeclaredGoods;
 use super::grid::Grid;
 use super::load::Load;
 use super::model::ImageModel;
-use super::report::Opinion;
+use super::report::VendorAssessment;
 use super::signature::Signature;
 use super::site::candidates::{self, Candidate};
-use super::site::structure::{Mounting, Structure, StructurePicture};
+use super::site::structure::{Structure, StructureLocation, StructurePicture};
 use super::{
-    Bounds, COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, ImageWeighing, Look, RadiographyInterpreter, View,
-    weigh,
+    Bounds, COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, ImageFeatures, ImageWeighing, RadiographyInterpreter,
+    View, weigh,
 };
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
 /// An image's weight for each threat family, in milli-decibans. `None` means no evidence.
-type Own = [Option<i32>; 6];
+type ImageWeights = [Option<i32>; 6];
 
 impl RadiographyInterpreter {
     /// Assesses the pass against the manifest. The image only contributes once the pass has ended.
     pub fn interpret(&self, manifest: &Manifest) -> Interpretation {
-        self.with_reports(self.passed.then(|| self.weigh_image(manifest)).flatten())
+        self.with_reports(self.finished.then(|| self.assess_image(manifest)).flatten())
     }
 
     /// Assesses two containers on one trailer separately, from left to right. Returns `None` unless the pass has ended
     /// and shows two containers. [`Self::interpret`] returns the worse of the two.
     pub fn interpret_twins(&self, manifest: &Manifest) -> Option<[Interpretation; 2]> {
-        let grid = self.grid.as_ref().filter(|_| self.passed)?;
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
-        Some(load.twins(grid, self.view, manifest)?.map(|(grid, load)| {
-            let weighed = self.weigh_container(&grid, &load, manifest, None);
-            self.with_reports(Some(self.with_quality(weighed, &grid, &load)))
+        let grid = self.grid.as_ref().filter(|_| self.finished)?;
+        let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
+        Some(load.split_twins(grid, self.view, manifest)?.map(|(grid, load)| {
+            let assessment = self.assess_container(&grid, &load, manifest, None);
+            self.with_reports(Some(self.with_quality(assessment, &grid, &load)))
         }))
     }
 
-    fn with_reports(&self, image: Option<Weighed>) -> Interpretation {
-        let opinion = Opinion::of(&self.reports);
-        let mut findings = opinion.findings;
-        let (own, mut ability) = match image {
+    fn with_reports(&self, image: Option<ImageAssessment>) -> Interpretation {
+        let vendor = VendorAssessment::from_reports(&self.reports);
+        let mut findings = vendor.findings;
+        let (image_weights, mut ability) = match image {
             Some(image) => {
-                let seen = (image.own, image.ability.max(opinion.ability));
+                let result = (image.weights, image.ability.max(vendor.ability));
                 findings.extend(image.into_findings());
-                seen
+                result
             }
-            None if self.passed && !self.reports.is_empty() => {
+            None if self.finished && !self.reports.is_empty() => {
                 let detail = "a threat report was received without its image";
                 findings.push(Finding::new(FindingCode::ImageUnusable, "image", detail));
-                (Own::default(), Ability::Shielded)
+                (ImageWeights::default(), Ability::Shielded)
             }
-            _ => (Own::default(), Ability::Shielded),
+            _ => (ImageWeights::default(), Ability::Shielded),
         };
-        if let Some(why) = &self.why_refused {
-            let detail = format!("{} strips were rejected; the first: {why}", self.strips_refused);
+        if let Some(reason) = &self.first_rejection {
+            let detail = format!("{} strips were rejected; the first: {reason}", self.strips_rejected);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
         // A shielded view cannot rule out a threat, so its weights are never negative.
-        let low = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
+        let min_weight = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
             // Both weights come from the same image, so take the maximum rather than the sum.
-            let reported = opinion.log_ratios[family.index()].map(weight);
-            if let Some(greater) = own[family.index()].max(reported) {
-                weights = weights.with(family, greater.max(low));
+            let reported = vendor.log_ratios[family.index()].map(weight);
+            if let Some(greater) = image_weights[family.index()].max(reported) {
+                weights = weights.with(family, greater.max(min_weight));
             }
         }
         if matches!(self.weighing, ImageWeighing::Unreadable) {
@@ -99,45 +99,62 @@ impl RadiographyInterpreter {
     }
 
     /// Extracts the image's features for training. Returns `None` unless the whole load was imaged.
-    pub fn look(&self, manifest: &Manifest) -> Option<Look> {
-        let declared = Declared::of(manifest);
+    pub fn features(&self, manifest: &Manifest) -> Option<ImageFeatures> {
+        let declared = DeclaredGoods::from_manifest(manifest);
         let grid = self.grid.as_ref()?;
-        let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.saw_all(grid, load))?;
-        let study = Study::of(grid, &load, self.view, Greys::of(grid, &load), manifest, &declared)?;
-        Some(Look::of(&study))
+        let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_fully_imaged(grid, load))?;
+        let study = Study::new(
+            grid,
+            &load,
+            self.view,
+            GreyDepth::detect(grid, &load),
+            manifest,
+            &declared,
+        )?;
+        Some(ImageFeatures::extract(&study))
+    }
+
+    #[doc(hidden)]
+    pub fn look(&self, manifest: &Manifest) -> Option<ImageFeatures> {
+        self.features(manifest)
     }
 
     /// Returns the image features and load signature for training a site model. Returns `None` if site models do not
     /// apply to this image.
-    pub fn overview(&self, manifest: &Manifest) -> Option<(Look, Option<Signature>)> {
-        let declared = Declared::of(manifest);
+    pub fn site_features(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<Signature>)> {
+        let declared = DeclaredGoods::from_manifest(manifest);
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &declared).filter(|load| self.is_searchable(grid, load))?;
-        let study = Study::of(
+        let study = Study::new(
             grid,
             &load,
             self.view,
-            Greys::by_values(grid, &load),
+            GreyDepth::detect_for_site(grid, &load),
             manifest,
             &declared,
         )?;
-        Some((Look::of(&study), self.signature(&study)))
+        Some((ImageFeatures::extract(&study), self.signature(&study)))
+    }
+
+    #[doc(hidden)]
+    pub fn overview(&self, manifest: &Manifest) -> Option<(ImageFeatures, Option<Signature>)> {
+        self.site_features(manifest)
     }
 
     /// Returns the windows that a site model would classify, filtered by `wanted`. Returns `None` if site models do not
     /// apply to this image.
     pub fn candidates(&self, manifest: &Manifest, wanted: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
         let grid = self.grid.as_ref()?;
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
+        let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));
         let load = load.filter(|load| self.is_searchable(grid, load))?;
-        let of = |grid: &Grid, load: &Load| {
-            let scene = Scene::of(grid, load, self.view, Greys::by_values(grid, load), manifest)?;
+        let search = |grid: &Grid, load: &Load| {
+            let scene = Scene::new(grid, load, self.view, GreyDepth::detect_for_site(grid, load), manifest)?;
             let found = candidates::find(grid, &scene, &anomaly::residual(&scene), wanted);
             Some(Vec::from_iter(found.into_iter().map(|(candidate, _)| candidate)))
         };
-        match load.twins(grid, self.view, manifest) {
-            Some([left, right]) => Some([of(&left.0, &left.1)?, of(&right.0, &right.1)?].concat()),
-            None => of(grid, &load),
+        match load.split_twins(grid, self.view, manifest) {
+            Some([left, right]) => Some([search(&left.0, &left.1)?, search(&right.0, &right.1)?].concat()),
+            None => search(grid, &load),
         }
     }
 
@@ -145,103 +162,113 @@ impl RadiographyInterpreter {
     /// reefer is declared.
     pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
         let Some(grid) = &self.grid else { return Vec::new() };
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
+        let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest));
         let Some(load) = load.filter(|load| self.is_searchable(grid, load)) else {
             return Vec::new();
         };
-        let mut mountings = Mounting::all(grid, &load, manifest.empty);
-        mountings.retain(|one| load.reefer_declared || one.structure != Structure::ReeferUnit);
-        let greys = Greys::by_values(grid, &load);
-        mountings.iter().map(|one| one.picture(greys)).collect()
+        let mut mountings = StructureLocation::locate_all(grid, &load, manifest.empty);
+        mountings.retain(|mounting| load.reefer_declared || mounting.structure != Structure::ReeferUnit);
+        let greys = GreyDepth::detect_for_site(grid, &load);
+        mountings.iter().map(|mounting| mounting.picture(greys)).collect()
     }
 
     /// Assesses the image, or returns `None` if it shows no load.
-    fn weigh_image(&self, manifest: &Manifest) -> Option<Weighed> {
+    fn assess_image(&self, manifest: &Manifest) -> Option<ImageAssessment> {
         let grid = self.grid.as_ref()?;
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
-        let weighed = match load.twins(grid, self.view, manifest) {
-            Some([left, right]) => Weighed::worse_of([
-                self.weigh_container(&left.0, &left.1, manifest, Some("left")),
-                self.weigh_container(&right.0, &right.1, manifest, Some("right")),
+        let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
+        let assessment = match load.split_twins(grid, self.view, manifest) {
+            Some([left, right]) => ImageAssessment::worse_of([
+                self.assess_container(&left.0, &left.1, manifest, Some("left")),
+                self.assess_container(&right.0, &right.1, manifest, Some("right")),
             ]),
-            None => self.weigh_container(grid, &load, manifest, None),
+            None => self.assess_container(grid, &load, manifest, None),
         };
-        Some(self.with_quality(weighed, grid, &load))
+        Some(self.with_quality(assessment, grid, &load))
     }
 
-    fn with_quality(&self, mut weighed: Weighed, grid: &Grid, load: &Load) -> Weighed {
+    fn with_quality(&self, mut assessment: ImageAssessment, grid: &Grid, load: &Load) -> ImageAssessment {
         let mut findings = Vec::new();
-        self.note_quality(grid, load, &mut findings);
-        findings.append(&mut weighed.findings);
-        Weighed { findings, ..weighed }
+        self.report_quality(grid, load, &mut findings);
+        findings.append(&mut assessment.findings);
+        ImageAssessment { findings, ..assessment }
     }
 
     /// Assesses one container. `side` labels it if the trailer carries two.
-    fn weigh_container(&self, grid: &Grid, load: &Load, manifest: &Manifest, side: Option<&str>) -> Weighed {
+    fn assess_container(&self, grid: &Grid, load: &Load, manifest: &Manifest, side: Option<&str>) -> ImageAssessment {
         let greys = match &self.weighing {
             ImageWeighing::Learned(model) if model.exports().unwrap_or(model).site().is_some() => {
-                Greys::by_values(grid, load)
+                GreyDepth::detect_for_site(grid, load)
             }
-            _ => Greys::of(grid, load),
+            _ => GreyDepth::detect(grid, load),
         };
-        let Some(study) = Study::of(grid, load, self.view, greys, manifest, &Declared::of(manifest)) else {
-            return Weighed::UNSEEN;
+        let Some(study) = Study::new(
+            grid,
+            load,
+            self.view,
+            greys,
+            manifest,
+            &DeclaredGoods::from_manifest(manifest),
+        ) else {
+            return ImageAssessment::INCONCLUSIVE;
         };
-        let mut own = ThreatFamily::ALL.map(|family| weigh::by_rules(family, &study).map(weight));
+        let mut weights = ThreatFamily::ALL.map(|family| weigh::rules_log_ratio(family, &study).map(weight));
         let (mut marks, mut findings) = (Marks::new(&study), Vec::new());
         match &self.weighing {
-            ImageWeighing::Learned(model) => self.weigh_learned(model, &study, &mut own, &mut marks, &mut findings),
+            ImageWeighing::Learned(model) => self.apply_model(model, &study, &mut weights, &mut marks, &mut findings),
             ImageWeighing::Rules | ImageWeighing::Unreadable => mark_by_rules(&study, &mut marks),
         }
-        unmodelled::search_blobs(&study, &mut own, &mut marks, &mut findings);
-        unmodelled::search_duct(&study, &mut own, &mut marks, &mut findings);
+        unmodelled::search_blobs(&study, &mut weights, &mut marks, &mut findings);
+        unmodelled::search_duct(&study, &mut weights, &mut marks, &mut findings);
         let marks = marks.details(side);
-        findings.extend(about_the_whole(&study, marks.is_empty()));
-        Weighed {
-            own,
+        findings.extend(whole_load_finding(&study, marks.is_empty()));
+        ImageAssessment {
+            weights,
             ability: self.ability(grid, load),
             findings,
             marks,
         }
     }
 
-    fn weigh_learned(
+    fn apply_model(
         &self,
         model: &ImageModel,
         study: &Study<'_>,
-        own: &mut Own,
+        weights: &mut ImageWeights,
         marks: &mut Marks<'_>,
         findings: &mut Vec<Finding>,
     ) {
-        let whole = self.saw_all(study.grid, study.load);
+        let fully_imaged = self.is_fully_imaged(study.grid, study.load);
         let signature = self.signature(study);
-        let exports = model.exports().filter(|_| study.scene.greys == Greys::Coarse);
-        let searcher = exports.unwrap_or(model);
-        match searcher.site().filter(|_| self.is_searchable(study.grid, study.load)) {
-            Some(site) => match searcher.unlike(View::Side, &Look::of(study)) {
-                None if exports.is_some() => {
-                    let by_rules = *own;
-                    let by_model = by_site::find_objects(site, study, whole, own, marks);
-                    findings.extend(by_site::corroborate(study, own, marks).or(by_model));
-                    by_site::keep_of_rules(&by_rules, study, own, marks);
-                    by_site::weigh_as_undeclared(study, own);
-                    mark_beside_the_search(study, marks);
+        let export_model = model.exports().filter(|_| study.scene.greys == GreyDepth::Coarse);
+        let search_model = export_model.unwrap_or(model);
+        match search_model
+            .site()
+            .filter(|_| self.is_searchable(study.grid, study.load))
+        {
+            Some(site) => match search_model.abstention_reason(View::Side, &ImageFeatures::extract(study)) {
+                None if export_model.is_some() => {
+                    let rule_weights = *weights;
+                    let model_finding = site_model::find_objects(site, study, fully_imaged, weights, marks);
+                    findings.extend(site_model::corroborate(study, weights, marks).or(model_finding));
+                    site_model::restore_rule_results(&rule_weights, study, weights, marks);
+                    site_model::weigh_as_undeclared(study, weights);
+                    mark_machinery_and_load(study, marks);
                 }
                 None => {
-                    findings.extend(by_site::find_objects(site, study, whole, own, marks));
-                    findings.extend(by_site::match_structures(model.structures(), study, own, marks));
-                    findings.extend(signature.and_then(|load| by_site::match_goods(site, study, &load, own)));
-                    mark_beside_the_search(study, marks);
+                    findings.extend(site_model::find_objects(site, study, fully_imaged, weights, marks));
+                    findings.extend(site_model::match_structures(model.structures(), study, weights, marks));
+                    findings.extend(signature.and_then(|load| site_model::match_goods(site, study, &load, weights)));
+                    mark_machinery_and_load(study, marks);
                 }
-                Some(why) => {
-                    findings.push(Finding::new(FindingCode::ModelAbstained, "image", why));
+                Some(reason) => {
+                    findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason));
                     mark_by_rules(study, marks);
                 }
             },
             None => {
                 mark_by_rules(study, marks);
-                if whole {
-                    ask(model, study, own, marks, findings);
+                if fully_imaged {
+                    apply_whole_image_model(model, study, weights, marks, findings);
                 }
             }
         }
@@ -251,14 +278,15 @@ impl RadiographyInterpreter {
     /// Returns whether a site model can search the image. It needs a side view with known container rows and enough
     /// coverage, but accepts dark or degraded images.
     fn is_searchable(&self, grid: &Grid, load: &Load) -> bool {
-        let rows_known = grid.outlined() || grid.raster().stated_rows().is_some();
+        let rows_known = grid.is_located() || grid.raster().reported_rows().is_some();
         self.view == View::Side && rows_known && load.coverage >= COVERAGE_MIN
     }
 
     /// Returns the load's signature if the image shows the whole load of a single container from the side.
     fn signature(&self, study: &Study<'_>) -> Option<Signature> {
-        let comparable = self.view == View::Side && self.saw_all(study.grid, study.load) && study.load.mass_comparable;
-        comparable.then(|| Signature::of(&study.scene, &study.residual))?
+        let comparable =
+            self.view == View::Side && self.is_fully_imaged(study.grid, study.load) && study.load.mass_comparable;
+        comparable.then(|| Signature::from_scene(&study.scene, &study.residual))?
     }
 }
 
@@ -268,70 +296,76 @@ fn weight(log_ratio: f64) -> i32 {
 
 fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
     if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
-        marks.in_machinery(packets);
+        marks.add_in_machinery(packets);
     }
     // In a mostly unpenetrated load, the remaining anomalies are just edges.
     if study.load.dark_share > DARK_MAX {
         return;
     }
     let silhouettes = study.outliers.silhouettes.iter();
-    silhouettes.for_each(|silhouette| marks.silhouette(silhouette));
+    silhouettes.for_each(|silhouette| marks.add_silhouette(silhouette));
     let anomalies = study.outliers.anomalies.iter();
     let suspect = anomalies.filter(|anomaly| weigh::is_suspect(anomaly, study));
-    suspect.for_each(|anomaly| marks.anomaly(anomaly));
+    suspect.for_each(|anomaly| marks.add_anomaly(anomaly));
     if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
-        marks.load(contents);
+        marks.add_load(contents);
     }
 }
 
 /// Adds the rule-based marks that a site model does not cover: packets in the reefer unit, and a load in a container
 /// declared empty.
-fn mark_beside_the_search(study: &Study<'_>, marks: &mut Marks<'_>) {
+fn mark_machinery_and_load(study: &Study<'_>, marks: &mut Marks<'_>) {
     if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
-        marks.in_machinery(packets);
+        marks.add_in_machinery(packets);
     }
     if let Some(contents) = study.contents.as_ref().filter(|contents| contents.is_load()) {
-        marks.load(contents);
+        marks.add_load(contents);
     }
 }
 
 /// Replaces the rule-based weights with the model's, unless the model abstains.
-fn ask(model: &ImageModel, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
-    let weighed = match model.weigh(study.scene.view, &Look::of(study)) {
-        Ok(weighed) => weighed,
-        Err(why) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", why)),
+fn apply_whole_image_model(
+    model: &ImageModel,
+    study: &Study<'_>,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+    findings: &mut Vec<Finding>,
+) {
+    let scores = match model.weigh(study.scene.view, &ImageFeatures::extract(study)) {
+        Ok(scores) => scores,
+        Err(reason) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", reason)),
     };
     // The model needs a mass comparison to detect undeclared goods. Without it, keep the rule-based weight, which only
     // covers containers declared empty.
-    let learned = |family| family != ThreatFamily::Undeclared || study.mass.is_some();
-    for one in weighed.into_iter().filter(|one| learned(one.family)) {
-        own[one.family.index()] = Some(one.weight);
-        let Some((finding, subject)) = one.reason else { continue };
+    let uses_model = |family| family != ThreatFamily::Undeclared || study.mass.is_some();
+    for score in scores.into_iter().filter(|score| uses_model(score.family)) {
+        weights[score.family.index()] = Some(score.weight);
+        let Some((finding, group)) = score.reason else { continue };
         findings.push(finding);
         let best = |denser: bool| {
             let mut anomalies = study.outliers.anomalies.iter();
             anomalies.find(|anomaly| (anomaly.excess_kg > 0.0) == denser)
         };
-        match (subject, &study.machinery) {
-            (Subject::Thicker | Subject::Thinner, _) => {
-                best(subject == Subject::Thicker).inspect(|anomaly| marks.anomaly(anomaly));
+        match (group, &study.machinery) {
+            (FeatureGroup::Thicker | FeatureGroup::Thinner, _) => {
+                best(group == FeatureGroup::Thicker).inspect(|anomaly| marks.add_anomaly(anomaly));
             }
-            (Subject::Machinery, Some(unit)) => marks.in_machinery(unit.packets().unwrap_or(unit.thickest())),
+            (FeatureGroup::Machinery, Some(unit)) => marks.add_in_machinery(unit.packets().unwrap_or(unit.thickest())),
             _ => {}
         }
     }
 }
 
 /// Returns the finding, if any, about the total mass or about a container declared empty.
-fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
+fn whole_load_finding(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
     let Study { load, manifest, .. } = study;
     if let Some(contents) = &study.contents {
         if contents.is_load() {
             let detail = format!("about {:.0} kg in the image", contents.kg);
             return Some(Finding::new(FindingCode::LoadInEmpty, "image", detail));
         }
-        let whole = !load.cut_off && study.grid.row_counts(load.columns).lost == 0;
-        let verified = unmarked && whole && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
+        let complete = !load.truncated && study.grid.row_counts(load.columns).lost == 0;
+        let verified = unmarked && complete && load.coverage >= COVERAGE_CLEAR && load.dark_share <= 5.0 * DARK_CLEAR;
         let detail = match load.machinery {
             Some(_) => "no load and no object in the cargo space; this does not cover the reefer unit's machinery",
             None => "no load and no object in the cargo space",
@@ -342,7 +376,7 @@ fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
         let detail = "the manifest declares no mass to compare with the mass in the image";
         return Some(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail));
     }
-    let mass = study.mass.as_ref().filter(|mass| mass.differs())?;
+    let mass = study.mass.as_ref().filter(|mass| mass.is_significant())?;
     let code = if mass.excess_kg > 0.0 {
         FindingCode::MassOverDeclared
     } else {

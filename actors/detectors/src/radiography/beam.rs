@@ -48,10 +48,10 @@ const TUNGSTEN: [f64; POINTS] = [
 ];
 
 /// Half the target's thickness (3 mm of tungsten), in g/cm².
-const TARGET: f64 = 5.8;
+const TARGET_THICKNESS: f64 = 5.8;
 /// 25 mm of cadmium tungstate, in g/cm².
-const SCINTILLATOR: f64 = 19.8;
-const BINS: u32 = 64;
+const SCINTILLATOR_THICKNESS: f64 = 19.8;
+const ENERGY_BINS: u32 = 64;
 /// Curves are tabulated up to this areal mass, in steps of 1 g/cm².
 const MASS_MAX: u16 = 420;
 
@@ -89,33 +89,33 @@ fn interpolate(values: &[f64; POINTS], mev: f64) -> f64 {
         0 => values[0],
         POINTS => values[POINTS - 1],
         _ => {
-            let along = (mev / ENERGIES_MEV[above - 1]).ln() / (ENERGIES_MEV[above] / ENERGIES_MEV[above - 1]).ln();
-            values[above - 1] * (values[above] / values[above - 1]).powf(along)
+            let fraction = (mev / ENERGIES_MEV[above - 1]).ln() / (ENERGIES_MEV[above] / ENERGIES_MEV[above - 1]).ln();
+            values[above - 1] * (values[above] / values[above - 1]).powf(fraction)
         }
     }
 }
 
 /// An invertible table of transmission against areal mass, for one material and endpoint.
 #[derive(Debug, Clone)]
-struct Curve {
+struct TransmissionCurve {
     /// Natural log of the transmission at 0, 1, 2, ... g/cm². Strictly decreasing.
     log: Vec<f64>,
 }
 
-impl Curve {
+impl TransmissionCurve {
     fn new(spectrum: &[(f64, f64)], material: Material) -> Self {
         let attenuation: Vec<(f64, f64)> = spectrum
             .iter()
             .map(|(mev, weight)| (material.attenuation(*mev), *weight))
             .collect();
-        let whole: f64 = spectrum.iter().map(|(_, weight)| weight).sum();
+        let total: f64 = spectrum.iter().map(|(_, weight)| weight).sum();
         let log = (0..=MASS_MAX)
             .map(|mass| {
-                let through: f64 = attenuation
+                let transmitted: f64 = attenuation
                     .iter()
                     .map(|(per_mass, weight)| weight * (-per_mass * f64::from(mass)).exp())
                     .sum();
-                (through / whole).ln()
+                (transmitted / total).ln()
             })
             .collect();
         Self { log }
@@ -139,7 +139,7 @@ impl Curve {
     }
 
     /// Returns the log transmission of an areal mass, extrapolating linearly below 0.
-    fn log(&self, mass: f64) -> f64 {
+    fn log_transmission(&self, mass: f64) -> f64 {
         let at = (mass.max(0.0) as usize).min(self.log.len() - 2);
         self.log[at] + (self.log[at + 1] - self.log[at]) * (mass - at as f64)
     }
@@ -148,9 +148,9 @@ impl Curve {
 /// Lookup tables for a beam with a given endpoint energy, including the detector response.
 #[derive(Debug, Clone)]
 pub(super) struct Beam {
-    curves: [Curve; 4],
+    curves: [TransmissionCurve; 4],
     /// The cellulose-equivalent areal mass of each corrected pixel value, in g/cm².
-    by_pixel: Vec<f32>,
+    mass_by_level: Vec<f32>,
     /// For each material, the first curve index that transmits no more than 0, 1, 2, ... g/cm² of cellulose.
     from_cellulose: [Vec<usize>; 4],
 }
@@ -158,7 +158,7 @@ pub(super) struct Beam {
 impl Beam {
     /// Returns the beam for an endpoint, or `None` outside [`ENDPOINTS_KEV`]. Multiples of 500 keV are cached per
     /// process.
-    pub(super) fn of(endpoint_kev: u32) -> Option<Cow<'static, Self>> {
+    pub(super) fn for_endpoint(endpoint_kev: u32) -> Option<Cow<'static, Self>> {
         const STEP_KEV: u32 = 500;
         const SLOTS: usize = (*ENDPOINTS_KEV.end() / STEP_KEV) as usize + 1;
         static CACHE: [OnceLock<Beam>; SLOTS] = [const { OnceLock::new() }; SLOTS];
@@ -173,18 +173,18 @@ impl Beam {
     fn new(endpoint_kev: u32) -> Self {
         let endpoint = f64::from(endpoint_kev) / 1_000.0;
         let lowest = ENERGIES_MEV[0];
-        let width = (endpoint - lowest) / f64::from(BINS);
-        let spectrum: Vec<(f64, f64)> = (0..BINS)
+        let width = (endpoint - lowest) / f64::from(ENERGY_BINS);
+        let spectrum: Vec<(f64, f64)> = (0..ENERGY_BINS)
             .map(|bin| {
                 let mev = lowest + (f64::from(bin) + 0.5) * width;
                 let tungsten = interpolate(&TUNGSTEN, mev);
-                let absorbed = 1.0 - (-tungsten * SCINTILLATOR).exp();
+                let absorbed = 1.0 - (-tungsten * SCINTILLATOR_THICKNESS).exp();
                 // The photon count (E0 - E) / E, weighted by the energy E.
-                (mev, (endpoint - mev) * (-tungsten * TARGET).exp() * absorbed)
+                (mev, (endpoint - mev) * (-tungsten * TARGET_THICKNESS).exp() * absorbed)
             })
             .collect();
-        let curves = Material::ALL.map(|material| Curve::new(&spectrum, material));
-        let by_pixel = (0..=u16::MAX)
+        let curves = Material::ALL.map(|material| TransmissionCurve::new(&spectrum, material));
+        let mass_by_level = (0..=u16::MAX)
             .map(|pixel| {
                 let transmission = f64::from(pixel) / f64::from(TRANSMISSION_FULL);
                 curves[0].mass(transmission.max(PENETRATION_LIMIT).ln()) as f32
@@ -196,7 +196,7 @@ impl Beam {
         });
         Self {
             curves,
-            by_pixel,
+            mass_by_level,
             from_cellulose,
         }
     }
@@ -205,27 +205,27 @@ impl Beam {
     #[inline(always)]
     pub(super) fn level(transmission: f64) -> u16 {
         /// Adding 2^52 rounds a smaller value to an integer, which ends up in the low mantissa bits.
-        const WHOLE: f64 = (1_u64 << 52) as f64;
+        const ROUNDING_BIAS: f64 = (1_u64 << 52) as f64;
         let pixel = (transmission * f64::from(TRANSMISSION_FULL))
             .max(0.0)
             .min(f64::from(u16::MAX));
         // This rounds ties to even, which the next line corrects.
-        let nearest = (pixel + WHOLE) - WHOLE;
+        let nearest = (pixel + ROUNDING_BIAS) - ROUNDING_BIAS;
         let up = if pixel - nearest >= 0.5 { 1.0 } else { 0.0 };
-        (nearest + up + WHOLE).to_bits() as u16
+        (nearest + up + ROUNDING_BIAS).to_bits() as u16
     }
 
     /// Returns the cellulose-equivalent areal mass for a [`Beam::level`], in g/cm².
     #[inline]
     pub(super) fn cellulose(&self, level: u16) -> f32 {
-        self.by_pixel[usize::from(level)]
+        self.mass_by_level[usize::from(level)]
     }
 
     /// The sum of [`Beam::cellulose`] over these levels, added in order.
     #[inline(always)]
     pub(super) fn cellulose_sum(&self, levels: &[u16]) -> f32 {
         // One bounds check instead of one for each level.
-        let (by_pixel, mut sum) = (&self.by_pixel[..1 << 16], 0.0);
+        let (by_pixel, mut sum) = (&self.mass_by_level[..1 << 16], 0.0);
         for level in levels {
             sum += by_pixel[usize::from(*level)];
         }
@@ -237,20 +237,20 @@ impl Beam {
         match material {
             Material::Cellulose => cellulose,
             _ => {
-                let log = self.curves[0].log(cellulose);
+                let log = self.curves[0].log_transmission(cellulose);
                 let curve = &self.curves[material as usize];
                 // The target is only a step or two past the precomputed index, so search linearly.
-                let whole = (cellulose.max(0.0) as usize).min(usize::from(MASS_MAX));
-                let from = self.from_cellulose[material as usize][whole];
-                let further = curve.log[from..].iter().take_while(|value| **value > log).count();
-                curve.mass_between(from + further, log)
+                let index = (cellulose.max(0.0) as usize).min(usize::from(MASS_MAX));
+                let from = self.from_cellulose[material as usize][index];
+                let steps = curve.log[from..].iter().take_while(|value| **value > log).count();
+                curve.mass_between(from + steps, log)
             }
         }
     }
 
     /// Converts an areal mass of `material` to the mass of cellulose with the same transmission, in g/cm².
     pub(super) fn as_cellulose(&self, mass: f64, material: Material) -> f64 {
-        self.curves[0].mass(self.curves[material as usize].log(mass))
+        self.curves[0].mass(self.curves[material as usize].log_transmission(mass))
     }
 }
 
@@ -259,29 +259,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mass_and_transmission_agree_both_ways_and_the_beam_hardens() {
+    fn mass_round_trips_and_beam_hardens() {
         for endpoint in [2_000, 6_000, 7_500, 9_000, 10_000] {
-            let beam = Beam::of(endpoint).unwrap();
+            let beam = Beam::for_endpoint(endpoint).unwrap();
             for material in Material::ALL {
                 let curve = &beam.curves[material as usize];
                 assert!(curve.log.is_sorted_by(|a, b| a > b));
                 for mass in [0.0, 0.4, 7.3, 55.5, 180.0] {
-                    assert!((curve.mass(curve.log(mass)) - mass).abs() < 1e-9);
+                    assert!((curve.mass(curve.log_transmission(mass)) - mass).abs() < 1e-9);
                 }
                 // Attenuation per gram decreases with depth.
-                assert!(curve.log(1.0).abs() > (curve.log(100.0) - curve.log(99.0)).abs());
+                assert!(
+                    curve.log_transmission(1.0).abs()
+                        > (curve.log_transmission(100.0) - curve.log_transmission(99.0)).abs()
+                );
             }
         }
-        assert!(Beam::of(160).is_none() && Beam::of(15_000).is_none());
+        assert!(Beam::for_endpoint(160).is_none() && Beam::for_endpoint(15_000).is_none());
     }
 
     #[test]
-    fn steel_absorbs_nine_tenths_in_somewhat_less_than_broad_beams_need() {
+    fn steel_tenth_value_layer_is_slightly_below_broad_beam_value() {
         // Broad-beam tenth-value layers of steel, which include scatter: 10 cm at 6 MV, 11 cm at 10 MV (NCRP 151).
         for (endpoint, broad_cm) in [(6_000, 10.0), (10_000, 11.0)] {
-            let beam = Beam::of(endpoint).unwrap();
+            let beam = Beam::for_endpoint(endpoint).unwrap();
             let steel = &beam.curves[Material::Iron as usize];
-            let tenth_cm = (steel.mass(steel.log(80.0) - 10.0_f64.ln()) - 80.0) / 7.86;
+            let tenth_cm = (steel.mass(steel.log_transmission(80.0) - 10.0_f64.ln()) - 80.0) / 7.86;
             assert!(
                 (0.75 * broad_cm..broad_cm).contains(&tenth_cm),
                 "{endpoint}: {tenth_cm}"
@@ -290,8 +293,8 @@ mod tests {
     }
 
     #[test]
-    fn no_transmission_is_beyond_the_tables() {
-        let beam = Beam::of(6_000).unwrap();
+    fn any_transmission_maps_to_a_finite_mass() {
+        let beam = Beam::for_endpoint(6_000).unwrap();
         for transmission in [-1.0, 0.0, 1e-9, 2.0, f64::NAN, f64::INFINITY, f64::NEG_INFINITY] {
             assert!(beam.cellulose(Beam::level(transmission)).is_finite());
         }

@@ -8,23 +8,23 @@
 //! left to the anomaly search, because the soft upper edge of any load is a long band of the same thickness.
 
 use super::View;
-use super::anomaly::field::{Region, Sums, Window, flanks, quantile};
+use super::anomaly::field::{IntegralImage, Region, Window, flanks, quantile};
 use super::anomaly::scene::Scene;
-use super::goods::Order;
+use super::goods::Packing;
 
 /// Areal mass of a body, in g/cm².
-pub(super) const AREAL: std::ops::Range<f32> = 8.0..40.0;
+pub(super) const AREAL_MASS: std::ops::Range<f32> = 8.0..40.0;
 /// The minimum width and height of a seated or standing person.
-const UPRIGHT_MM: (f64, f64) = (250.0, 600.0);
+const MIN_SIZE_MM: (f64, f64) = (250.0, 600.0);
 /// The maximum height of a person.
 const HEIGHT_MAX_MM: f64 = 1_950.0;
 /// Set low, because part of a child may be hidden by an adjacent pallet.
 const MASS_MIN_KG: f64 = 20.0;
 /// A region counts as goods if the ratio of the goods' thickness to its own is in this range.
-const LIKE_GOODS: std::ops::Range<f32> = 0.6..1.6;
+const GOODS_THICKNESS_RATIO: std::ops::Range<f32> = 0.6..1.6;
 /// A region counts as a soft edge if its lower third is more than this many times as thick as its upper third.
 const SLOPE_MAX: f32 = 1.6;
-const KEPT: usize = 16;
+const MAX_SILHOUETTES: usize = 16;
 
 /// An image region that may be a person.
 #[derive(Debug, Clone, PartialEq)]
@@ -37,50 +37,51 @@ pub(super) struct Silhouette {
 }
 
 /// Returns possible people, heaviest first. Always empty for a top view.
-pub(super) fn find(scene: &Scene, order: Order) -> Vec<Silhouette> {
+pub(super) fn find(scene: &Scene, packing: Packing) -> Vec<Silhouette> {
     if scene.view == View::Above {
         return Vec::new();
     }
     let mass = &scene.mass;
-    let regions = mass.solid_regions(scene.cells(UPRIGHT_MM), |column, row| {
-        AREAL.contains(&mass.at(column, row))
+    let regions = mass.solid_regions(scene.cells(MIN_SIZE_MM), |column, row| {
+        AREAL_MASS.contains(&mass.at(column, row))
     });
-    let sums = Sums::of(mass);
+    let sums = IntegralImage::new(mass);
     let mut goods: Vec<f32> = mass
         .values
         .iter()
         .copied()
         .filter(|mass| *mass > scene.goods_min)
         .collect();
-    let goods = (order != Order::Empty).then(|| quantile(&mut goods, 0.5));
+    let goods = (packing != Packing::Empty).then(|| quantile(&mut goods, 0.5));
     let mut found: Vec<Silhouette> = regions
         .into_iter()
         .filter_map(|region| silhouette(region, scene, &sums, goods))
         .collect();
     found.sort_by(|a, b| b.kg.total_cmp(&a.kg));
-    found.truncate(KEPT);
+    found.truncate(MAX_SILHOUETTES);
     found
 }
 
 /// Converts a region to a silhouette. Returns `None` if it resembles goods or their edge, or is too tall or too light.
 /// `goods` is the median thickness of the goods.
-fn silhouette(region: Region, scene: &Scene, sums: &Sums, goods: Option<f32>) -> Option<Silhouette> {
+fn silhouette(region: Region, scene: &Scene, sums: &IntegralImage, goods: Option<f32>) -> Option<Silhouette> {
     let Region { cells, bounds } = region;
     let mut masses: Vec<f32> = cells.iter().map(|&(column, row)| scene.mass.at(column, row)).collect();
-    let third = |from: usize| {
+    let median_of_third = |from: usize| {
         let rows = from..from + bounds.rows.len() / 3;
         let part = cells.iter().zip(&masses).filter(|((_, row), _)| rows.contains(row));
         quantile(&mut part.map(|(_, mass)| *mass).collect::<Vec<_>>(), 0.5)
     };
-    let level = third(bounds.rows.end - bounds.rows.len() / 3) <= SLOPE_MAX * third(bounds.rows.start);
+    let uniform =
+        median_of_third(bounds.rows.end - bounds.rows.len() / 3) <= SLOPE_MAX * median_of_third(bounds.rows.start);
     let areal = quantile(&mut masses, 0.5);
     let band = sums.band(&bounds.rows);
     let [left, right] = flanks(&bounds.columns, 2, 3).map(|side| band.mean(&side));
     let mut others = [left, right].into_iter().chain(goods);
-    let distinct = !others.any(|other| LIKE_GOODS.contains(&(other / areal)));
+    let distinct = !others.any(|other| GOODS_THICKNESS_RATIO.contains(&(other / areal)));
     let kg = f64::from(areal) * cells.len() as f64 * scene.cell_cm2() / 1_000.0;
     let fits = kg >= MASS_MIN_KG && scene.bounds_mm(&bounds)[3] <= HEIGHT_MAX_MM;
-    (level && distinct && fits).then_some(Silhouette {
+    (uniform && distinct && fits).then_some(Silhouette {
         window: bounds,
         areal,
         kg,
@@ -90,18 +91,18 @@ fn silhouette(region: Region, scene: &Scene, sums: &Sums, goods: Option<f32>) ->
 /// Returns the natural-log likelihood ratio for people, given whether a silhouette was found.
 ///
 /// Additional silhouettes add no weight, because an uneven load tends to produce several false positives.
-pub(super) fn log_ratio(found: bool, order: Order, seen: f64) -> f64 {
+pub(super) fn log_ratio(found: bool, packing: Packing, visible_fraction: f64) -> f64 {
     // Working estimates of the probability of a silhouette, without and with people inside.
-    let (honest, shown): (f64, f64) = match order {
-        Order::Empty => (0.005, 0.9),
-        Order::Homogeneous => (0.02, 0.7),
-        Order::Packed | Order::Unknown => (0.04, 0.6),
-        Order::Mixed => (0.08, 0.5),
+    let (false_positive_rate, detection_rate): (f64, f64) = match packing {
+        Packing::Empty => (0.005, 0.9),
+        Packing::Homogeneous => (0.02, 0.7),
+        Packing::Packed | Packing::Unknown => (0.04, 0.6),
+        Packing::Mixed => (0.08, 0.5),
     };
     if found {
-        (shown / honest).ln()
+        (detection_rate / false_positive_rate).ln()
     } else {
-        (1.0 - shown * seen).ln()
+        (1.0 - detection_rate * visible_fraction).ln()
     }
 }
 
@@ -110,11 +111,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeing_nobody_weighs_less_the_less_was_seen_and_somebody_weighs_most_in_even_goods() {
-        let nobody = |seen| log_ratio(false, Order::Packed, seen);
-        assert_eq!(nobody(0.0), 0.0);
-        assert!(nobody(1.0) < nobody(0.5) && nobody(0.5) < 0.0);
-        let weights = [Order::Empty, Order::Packed, Order::Mixed].map(|order| log_ratio(true, order, 1.0));
+    fn weight_scales_with_visibility_and_load_uniformity() {
+        let without_silhouette = |visible| log_ratio(false, Packing::Packed, visible);
+        assert_eq!(without_silhouette(0.0), 0.0);
+        assert!(without_silhouette(1.0) < without_silhouette(0.5) && without_silhouette(0.5) < 0.0);
+        let weights = [Packing::Empty, Packing::Packed, Packing::Mixed].map(|packing| log_ratio(true, packing, 1.0));
         assert!(weights.is_sorted_by(|a, b| a > b) && weights[2] > 0.0, "{weights:?}");
     }
 }

@@ -10,36 +10,36 @@ use multiversion::multiversion;
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
 /// Detects dark rows by comparing each row's brightest pixel with its neighbours'.
-const DARK: Dip = Dip {
+const DARK: DipDetector = DipDetector {
     ratio: 0.6,
-    beside_min: 0.3,
+    neighbour_min: 0.3,
 };
 /// Detects stuck rows by comparing each row's range of values with its neighbours'.
-const STUCK: Dip = Dip {
+const STUCK: DipDetector = DipDetector {
     ratio: 0.1,
-    beside_min: 0.2,
+    neighbour_min: 0.2,
 };
 
 /// Matches a run of rows whose values are below `ratio` times those of the adjacent rows.
-struct Dip {
+struct DipDetector {
     ratio: f32,
     /// The minimum value of the adjacent rows, as a fraction of open beam.
-    beside_min: f32,
+    neighbour_min: f32,
 }
 
-impl Dip {
+impl DipDetector {
     /// Flags matching runs of up to `max_run` rows in `dead`. `above` is the value assumed above the first row.
-    fn mark(&self, values: &[u16], above: u16, longest: usize, dead: &mut [bool]) {
-        let beside_min = self.beside_min * f32::from(TRANSMISSION_FULL);
+    fn mark(&self, values: &[u16], above: u16, max_run: usize, dead: &mut [bool]) {
+        let neighbour_min = self.neighbour_min * f32::from(TRANSMISSION_FULL);
         let mut first = 0;
         while first < values.len() {
             let before = f32::from(first.checked_sub(1).map_or(above, |row| values[row]));
             let low = |value: &&u16| f32::from(**value) < self.ratio * before;
-            let run = &values[first..][..values[first..].iter().take(longest + 1).take_while(low).count()];
+            let run = &values[first..][..values[first..].iter().take(max_run + 1).take_while(low).count()];
             let end = first + run.len();
-            let beside = values.get(end).map_or(before, |after| before.min(f32::from(*after)));
-            let deep = run.iter().all(|value| f32::from(*value) < self.ratio * beside);
-            if (1..=longest).contains(&run.len()) && beside >= beside_min && deep {
+            let neighbour = values.get(end).map_or(before, |after| before.min(f32::from(*after)));
+            let deep = run.iter().all(|value| f32::from(*value) < self.ratio * neighbour);
+            if (1..=max_run).contains(&run.len()) && neighbour >= neighbour_min && deep {
                 dead[first..end].fill(true);
                 first = end;
             }
@@ -69,11 +69,11 @@ impl RowExtremes {
     }
 
     /// Flags runs of up to `max_run` dark or stuck rows in `dead`.
-    pub(super) fn mark_dead(&self, longest: usize, dead: &mut [bool]) {
+    pub(super) fn mark_dead(&self, max_run: usize, dead: &mut [bool]) {
         let range = |(brightest, darkest): (&u16, &u16)| brightest.saturating_sub(*darkest);
         let ranges: Vec<u16> = self.brightest.iter().zip(&self.darkest).map(range).collect();
-        DARK.mark(&self.brightest, TRANSMISSION_FULL, longest, dead);
-        STUCK.mark(&ranges, 0, longest, dead);
+        DARK.mark(&self.brightest, TRANSMISSION_FULL, max_run, dead);
+        STUCK.mark(&ranges, 0, max_run, dead);
     }
 }
 
@@ -97,14 +97,14 @@ pub(super) struct DeadRows {
 }
 
 impl DeadRows {
-    pub(super) fn of(dead: &[bool], longest: usize) -> Self {
+    pub(super) fn from_flags(dead: &[bool], max_run: usize) -> Self {
         let mut rows = Self::default();
         let mut first = 0;
         for run in dead.chunk_by(|a, b| a == b) {
             let range = first..first + run.len();
             first = range.end;
             match run[0] {
-                true if run.len() <= longest && run.len() < dead.len() => rows.interpolated.push(range),
+                true if run.len() <= max_run && run.len() < dead.len() => rows.interpolated.push(range),
                 true => rows.lost.push(range),
                 false => {}
             }
@@ -130,6 +130,6 @@ impl DeadRows {
 
 /// Counts the rows of `runs` that lie within `rows`.
 pub(super) fn count_within(runs: &[Range<usize>], rows: &Range<usize>) -> usize {
-    let shared = |run: &Range<usize>| run.end.min(rows.end).saturating_sub(run.start.max(rows.start));
-    runs.iter().map(shared).sum()
+    let overlap = |run: &Range<usize>| run.end.min(rows.end).saturating_sub(run.start.max(rows.start));
+    runs.iter().map(overlap).sum()
 }

@@ -8,7 +8,7 @@ use super::beam::Material;
 
 /// How evenly goods fill a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Order {
+pub(super) enum Packing {
     /// The container is declared empty.
     Empty,
     /// One kind of goods in bulk or in bags. No dense spots are expected.
@@ -23,24 +23,24 @@ pub(super) enum Order {
 
 /// The properties of the declared goods that affect an X-ray image.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Declared {
-    pub(super) order: Order,
+pub(super) struct DeclaredGoods {
+    pub(super) packing: Packing,
     /// Materials and their mass fractions, which sum to 1. Empty if commodity codes are missing.
     pub(super) materials: Vec<(Material, f64)>,
 }
 
-impl Declared {
-    pub(super) fn of(manifest: &Manifest) -> Self {
+impl DeclaredGoods {
+    pub(super) fn from_manifest(manifest: &Manifest) -> Self {
         if manifest.empty {
             return Self {
-                order: Order::Empty,
+                packing: Packing::Empty,
                 materials: vec![(Material::Iron, 1.0)],
             };
         }
         let chapters = chapters(manifest);
         if chapters.is_empty() {
             return Self {
-                order: Order::Unknown,
+                packing: Packing::Unknown,
                 materials: Vec::new(),
             };
         }
@@ -55,12 +55,12 @@ impl Declared {
                 (share > 0.0).then_some((material, share))
             })
             .collect();
-        let order = match chapters[..] {
-            [(chapter, _)] if is_bulk(chapter) => Order::Homogeneous,
-            [(chapter, _)] if !is_machinery(chapter) => Order::Packed,
-            _ => Order::Mixed,
+        let packing = match chapters[..] {
+            [(chapter, _)] if is_bulk(chapter) => Packing::Homogeneous,
+            [(chapter, _)] if !is_machinery(chapter) => Packing::Packed,
+            _ => Packing::Mixed,
         };
-        Self { order, materials }
+        Self { packing, materials }
     }
 
     /// Returns the relative standard deviation of the measured mass, due to composition, ray direction and scatter. The
@@ -80,7 +80,7 @@ impl Declared {
 /// Items are weighted equally if any of them has no mass.
 pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
-    let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
+    let all_have_mass = manifest.goods.iter().all(|item| grams(item).is_some());
     let mut chapters: BTreeMap<u8, f64> = BTreeMap::new();
     for item in &manifest.goods {
         let chapter = item.commodity_code.get(..2).and_then(|digits| digits.parse().ok());
@@ -89,12 +89,12 @@ pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
         let Some(chapter @ 1..=97) = chapter else {
             return Vec::new();
         };
-        *chapters.entry(chapter).or_default() += grams(item).filter(|_| weighed).unwrap_or(1) as f64;
+        *chapters.entry(chapter).or_default() += grams(item).filter(|_| all_have_mass).unwrap_or(1) as f64;
     }
-    let whole: f64 = chapters.values().sum();
+    let total: f64 = chapters.values().sum();
     chapters
         .into_iter()
-        .map(|(chapter, part)| (chapter, part / whole))
+        .map(|(chapter, part)| (chapter, part / total))
         .collect()
 }
 
@@ -140,12 +140,18 @@ mod tests {
     }
 
     #[test]
-    fn bulk_goods_explain_nothing_and_groupage_explains_much() {
-        assert_eq!(Declared::of(&manifest(&[("100630", 1)])).order, Order::Homogeneous);
-        assert_eq!(Declared::of(&manifest(&[("950300", 1)])).order, Order::Packed);
+    fn packing_is_derived_from_commodity_codes() {
         assert_eq!(
-            Declared::of(&manifest(&[("950300", 1), ("100630", 1)])).order,
-            Order::Mixed
+            DeclaredGoods::from_manifest(&manifest(&[("100630", 1)])).packing,
+            Packing::Homogeneous
+        );
+        assert_eq!(
+            DeclaredGoods::from_manifest(&manifest(&[("950300", 1)])).packing,
+            Packing::Packed
+        );
+        assert_eq!(
+            DeclaredGoods::from_manifest(&manifest(&[("950300", 1), ("100630", 1)])).packing,
+            Packing::Mixed
         );
         for unknown in [
             vec![],
@@ -155,10 +161,10 @@ mod tests {
             vec![("é", 1)],
             vec![("100630", 1), ("", 1)],
         ] {
-            let declared = Declared::of(&manifest(&unknown));
+            let declared = DeclaredGoods::from_manifest(&manifest(&unknown));
             assert_eq!(
-                (declared.order, declared.materials.len()),
-                (Order::Unknown, 0),
+                (declared.packing, declared.materials.len()),
+                (Packing::Unknown, 0),
                 "{unknown:?}"
             );
         }
@@ -166,12 +172,12 @@ mod tests {
             empty: true,
             ..Manifest::default()
         };
-        assert_eq!(Declared::of(&empty).order, Order::Empty);
+        assert_eq!(DeclaredGoods::from_manifest(&empty).packing, Packing::Empty);
     }
 
     #[test]
-    fn materials_are_shared_out_by_mass() {
-        let declared = Declared::of(&manifest(&[("100630", 3), ("721049", 1)]));
+    fn materials_are_weighted_by_mass() {
+        let declared = DeclaredGoods::from_manifest(&manifest(&[("100630", 3), ("721049", 1)]));
         assert_eq!(
             declared.materials,
             [(Material::Cellulose, 0.75), (Material::Iron, 0.25)]

@@ -11,9 +11,9 @@ use portcullis_domain::reading::ImageStrip;
 use super::View;
 use super::beam::Beam;
 use super::dead_rows;
-use super::locate::{Body, Frame, Vehicle};
+use super::locate::{ContainerBody, Frame, Vehicle};
 use super::outline::Corners;
-use super::raster::{Cell, Raster, Taken};
+use super::raster::{Cell, PushOutcome, Raster};
 
 /// The image received so far, with a lazily rectified view of the container.
 #[derive(Debug, Clone)]
@@ -38,14 +38,14 @@ struct Rectified {
 /// Counts of total and dead pixel rows across the container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RowCounts {
-    pub(super) all: usize,
+    pub(super) total: usize,
     pub(super) interpolated: usize,
     /// Dead rows in runs that are too long to interpolate.
     pub(super) lost: usize,
 }
 
 impl Rectified {
-    fn of(raster: &Raster, vehicle: Option<&Vehicle>) -> Self {
+    fn new(raster: &Raster, vehicle: Option<&Vehicle>) -> Self {
         let parts: Vec<(Frame, Range<usize>, usize)> = match vehicle.map(|vehicle| vehicle.bodies.as_slice()) {
             Some([a, b]) => vec![
                 (a.frame, a.columns.start..a.interior.end, a.rows),
@@ -53,7 +53,7 @@ impl Rectified {
             ],
             Some([body, ..]) => vec![(body.frame, body.columns.clone(), body.rows)],
             Some([]) | None => {
-                let rows = unlocated_rows(raster);
+                let rows = fallback_rows(raster);
                 vec![(Frame::level(rows.start), 0..raster.columns(), rows.len())]
             }
         };
@@ -70,8 +70,8 @@ impl Rectified {
     }
 }
 
-fn unlocated_rows(raster: &Raster) -> Range<usize> {
-    raster.stated_rows().unwrap_or(0..raster.rows())
+fn fallback_rows(raster: &Raster) -> Range<usize> {
+    raster.reported_rows().unwrap_or(0..raster.rows())
 }
 
 /// Samples a cell in `frame` coordinates by bilinear interpolation.
@@ -85,9 +85,9 @@ fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Ce
     let (left, top) = (x as usize, y as usize);
     let (right_share, lower_share) = ((x - left as f64) as f32, (y - top as f64) as f32);
     let at = |column, row| raster.cell(column, row).unwrap_or(nearest).areal;
-    let mix = |a: [f32; 2], b: [f32; 2], share: f32| [a[0] + share * (b[0] - a[0]), a[1] + share * (b[1] - a[1])];
-    let along = |row| mix(at(left, row), at(left + 1, row), right_share);
-    let areal = mix(along(top), along(top + 1), lower_share);
+    let lerp = |a: [f32; 2], b: [f32; 2], share: f32| [a[0] + share * (b[0] - a[0]), a[1] + share * (b[1] - a[1])];
+    let lerp_row = |row| lerp(at(left, row), at(left + 1, row), right_share);
+    let areal = lerp(lerp_row(top), lerp_row(top + 1), lower_share);
     Some(Cell { areal, ..nearest })
 }
 
@@ -104,7 +104,7 @@ impl Grid {
     }
 
     /// Adds a strip, skipping columns that were already received.
-    pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
+    pub(super) fn push(&mut self, strip: &ImageStrip) -> PushOutcome {
         self.vehicle.take();
         self.rectified.take();
         Arc::make_mut(&mut self.raster).push(strip)
@@ -122,11 +122,11 @@ impl Grid {
     #[inline]
     fn rectified(&self) -> &Rectified {
         self.rectified
-            .get_or_init(|| Rectified::of(&self.raster, self.vehicle()))
+            .get_or_init(|| Rectified::new(&self.raster, self.vehicle()))
     }
 
     /// Returns a separate grid for each container, from left to right, if there are exactly two.
-    pub(super) fn twins(&self) -> Option<[Self; 2]> {
+    pub(super) fn split_twins(&self) -> Option<[Self; 2]> {
         let vehicle = self.vehicle()?;
         let [left, right] = vehicle.bodies.as_slice() else {
             return None;
@@ -158,7 +158,7 @@ impl Grid {
     }
 
     /// Whether the container was located.
-    pub(super) fn outlined(&self) -> bool {
+    pub(super) fn is_located(&self) -> bool {
         self.vehicle().is_some()
     }
 
@@ -183,7 +183,7 @@ impl Grid {
     }
 
     /// Like `areal`, but in the frame of `body`. `row` may be below the floor.
-    pub(super) fn areal_of(&self, body: &Body, column: usize, row: usize) -> Option<f32> {
+    pub(super) fn areal_in_body(&self, body: &ContainerBody, column: usize, row: usize) -> Option<f32> {
         sample(&self.raster, body.frame, column, row).map(|cell| cell.areal[0])
     }
 
@@ -200,16 +200,16 @@ impl Grid {
     }
 
     /// Returns the first container that ends after `column`, or else the last container.
-    pub(super) fn body_at(&self, column: f64) -> Option<&Body> {
+    pub(super) fn body_at(&self, column: f64) -> Option<&ContainerBody> {
         let bodies = &self.vehicle()?.bodies;
-        let holding = bodies.iter().find(|body| column < body.columns.end as f64);
-        holding.or(bodies.last())
+        let containing = bodies.iter().find(|body| column < body.columns.end as f64);
+        containing.or(bodies.last())
     }
 
     /// Maps a rectangle of the grid to its corners in image pixels.
     pub(super) fn corners(&self, [left, top, right, bottom]: [f64; 4]) -> Corners {
         let body = self.body_at(left.midpoint(right));
-        let frame = body.map_or_else(|| Frame::level(unlocated_rows(&self.raster).start), |body| body.frame);
+        let frame = body.map_or_else(|| Frame::level(fallback_rows(&self.raster).start), |body| body.frame);
         [(left, top), (right, top), (right, bottom), (left, bottom)].map(|(column, row)| {
             let (x, y) = frame.in_image(column, row);
             self.raster.pixel(x, y)
@@ -225,12 +225,12 @@ impl Grid {
     /// Counts the container's pixel columns in which the beam intensity changed too much to be corrected.
     pub(super) fn unsteady_columns(&self) -> usize {
         let bodies = self.vehicle().map(|vehicle| &vehicle.bodies);
-        let under_air = |column: &usize| {
+        let has_headroom = |column: &usize| {
             let at = *column as f64;
             let within = bodies.is_none_or(|bodies| bodies.iter().any(|body| body.columns.contains(column)));
-            within && self.roof_row(at) >= Raster::HEADROOM
+            within && self.roof_row(at) >= Raster::MIN_HEADROOM_ROWS
         };
-        self.raster.unfollowed().filter(under_air).count()
+        self.raster.uncorrected_columns().filter(has_headroom).count()
     }
 
     /// The pixel row of the top of the roof in a column.
@@ -245,7 +245,7 @@ impl Grid {
         let rows = a.1.min(b.1) as usize..c.1.max(d.1) as usize;
         let dead = self.raster.dead_rows();
         RowCounts {
-            all: rows.len(),
+            total: rows.len(),
             interpolated: dead_rows::count_within(&dead.interpolated, &rows),
             lost: dead_rows::count_within(&dead.lost, &rows),
         }

@@ -9,9 +9,9 @@ use portcullis_domain::manifest::Manifest;
 
 use super::View;
 use super::beam::Material;
-use super::goods::Declared;
+use super::goods::DeclaredGoods;
 use super::grid::Grid;
-use super::locate::{Body, END_MM, Floor, Side, Unit};
+use super::locate::{ContainerBody, END_MM, FloorSource, ReeferUnit, Side};
 use super::outline::Outline;
 use super::size_type::SizeType;
 
@@ -20,7 +20,7 @@ use super::size_type::SizeType;
 pub(super) const WALLS: f64 = 3.0;
 const WALLS_SIGMA: f64 = 0.3;
 /// Areal mass of a reefer's two insulated walls, in g/cm²: thin steel or aluminium skins, foam and lining.
-const INSULATED: f64 = 4.5;
+const INSULATED_WALLS: f64 = 4.5;
 const INSULATED_SIGMA: f64 = 1.2;
 /// Areal mass of the roof and floor, in g/cm²: one wall sheet, 28 mm of plywood and an average of 2.2 for cross
 /// members. The standard deviation covers variation in the sheet, and members of 3 to 4.5 mm.
@@ -30,10 +30,10 @@ const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
 const INSULATED_ROOF_AND_FLOOR: f64 = 7.4;
 /// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed. Lengths
 /// are corrected beyond `LENGTH_TOLERANCE`, which covers doors and rounding to cells.
-const LENGTH_OFF_MAX: f64 = 1.25;
-const LENGTH_OFF_USUAL: f64 = 1.04;
+const MAX_LENGTH_RATIO: f64 = 1.25;
+const LENGTH_TOLERANCE: f64 = 1.04;
 /// The areal mass of a container filled with solid steel, in g/cm².
-const SOLID: f64 = 235.0 * 7.86;
+const MAX_AREAL_MASS: f64 = 235.0 * 7.86;
 /// The minimum areal mass that counts as goods, in g/cm². Top views need a higher value, because floor cross members
 /// are denser than light goods.
 const GOODS_MIN: f64 = 5.0;
@@ -55,12 +55,12 @@ pub(super) struct Load {
     /// The end of the image that the front of the container points to.
     pub(super) front: Side,
     /// The ratio of true lengths to lengths derived from the reported pixel size.
-    stretch: f64,
+    length_scale: f64,
     /// The fraction of the load that was scanned, from 0 to 1.
     pub(super) coverage: f64,
-    pub(super) length: Length,
+    pub(super) length: LengthCheck,
     /// An end of a container is outside the image.
-    pub(super) cut_off: bool,
+    pub(super) truncated: bool,
     /// The unpenetrated fraction of the imaged area. With two containers, the larger of their fractions.
     pub(super) dark_share: f64,
     /// The mass of the goods in the imaged columns. `sigma_kg` is its standard deviation.
@@ -73,17 +73,17 @@ pub(super) struct Load {
     /// The minimum areal mass that counts as goods, in g/cm².
     pub(super) goods_min: f64,
     /// Median cellulose-equivalent areal mass of the cells with goods, excluding the walls, in g/cm².
-    pub(super) typical: f64,
+    pub(super) median_areal: f64,
 }
 
 /// The result of comparing the container's imaged and expected lengths.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Length {
+pub(super) enum LengthCheck {
     /// There is no way to verify that the whole container was imaged.
     Unknown,
-    Fits,
+    Consistent,
     /// Either this is not the declared container, or the reported pixel size is badly wrong.
-    Misfit {
+    Mismatch {
         seen_mm: f64,
         declared_mm: f64,
     },
@@ -92,24 +92,24 @@ pub(super) enum Length {
 /// The columns of the load, and how they compare with the declared container.
 struct Extent {
     columns: (usize, usize),
-    unit: Option<Unit>,
+    unit: Option<ReeferUnit>,
     /// The number of columns in the load, including any that were not received.
-    expected: f64,
-    length: Length,
-    stretch: f64,
+    expected_columns: f64,
+    length: LengthCheck,
+    length_scale: f64,
 }
 
 impl Extent {
     /// Returns `None` if no container has been found yet and more strips are expected.
-    fn of(grid: &Grid, size_type: SizeType) -> Option<Self> {
+    fn measure(grid: &Grid, size_type: SizeType) -> Option<Self> {
         let Some(vehicle) = grid.vehicle() else {
             let columns = grid.size().0;
             return grid.is_finished().then_some(Self {
                 columns: (0, columns),
                 unit: None,
-                expected: columns as f64,
-                length: Length::Unknown,
-                stretch: 1.0,
+                expected_columns: columns as f64,
+                length: LengthCheck::Unknown,
+                length_scale: 1.0,
             });
         };
         let (bodies, cell_mm) = (&vehicle.bodies, grid.cell_mm().0);
@@ -128,33 +128,33 @@ impl Extent {
         let found = (interiors + columns.1 - columns.0).saturating_sub(ends.1 - ends.0) as f64;
         let seen_mm =
             bodies.iter().map(|body| body.columns.len()).sum::<usize>() as f64 * cell_mm / bodies.len() as f64;
-        let whole = bodies.iter().all(|body| body.whole);
+        let whole = bodies.iter().all(|body| body.complete);
         let mut extent = Self {
             columns,
             unit,
-            expected: found,
-            length: Length::Fits,
-            stretch: 1.0,
+            expected_columns: found,
+            length: LengthCheck::Consistent,
+            length_scale: 1.0,
         };
         let Some(declared_mm) = size_type.length_mm() else {
-            if !whole && grid.raster().share_of_planned().is_none() {
-                extent.length = Length::Unknown;
+            if !whole && grid.raster().fraction_received().is_none() {
+                extent.length = LengthCheck::Unknown;
             }
             return Some(extent);
         };
-        let off = (seen_mm / declared_mm).max(declared_mm / seen_mm);
+        let ratio = (seen_mm / declared_mm).max(declared_mm / seen_mm);
         // A short length is not a mismatch if an end is out of view.
         let measured = whole || seen_mm > declared_mm;
-        if measured && off <= LENGTH_OFF_MAX {
-            extent.stretch = if off > LENGTH_OFF_USUAL {
+        if measured && ratio <= MAX_LENGTH_RATIO {
+            extent.length_scale = if ratio > LENGTH_TOLERANCE {
                 declared_mm / seen_mm
             } else {
                 1.0
             };
         } else {
-            extent.expected += (declared_mm - seen_mm - END_MM).max(0.0) / cell_mm * bodies.len() as f64;
+            extent.expected_columns += (declared_mm - seen_mm - END_MM).max(0.0) / cell_mm * bodies.len() as f64;
             if measured {
-                extent.length = Length::Misfit { seen_mm, declared_mm };
+                extent.length = LengthCheck::Mismatch { seen_mm, declared_mm };
             }
         }
         Some(extent)
@@ -169,25 +169,25 @@ impl Extent {
 
 /// Returns whether a container end is outside the image. An image cropped to the container also has no air around it,
 /// but is recognised by its matching ends and declared length.
-fn is_cut_off(grid: &Grid, size_type: SizeType) -> bool {
+fn is_truncated(grid: &Grid, size_type: SizeType) -> bool {
     match grid.vehicle().map_or(&[][..], |vehicle| &vehicle.bodies) {
-        [body] if !body.whole => {
+        [body] if !body.complete => {
             let long_enough = match size_type.length_mm() {
                 Some(declared_mm) => {
-                    LENGTH_OFF_USUAL * (body.columns.len() as f64 * grid.cell_mm().0 + 2.0 * END_MM) >= declared_mm
+                    LENGTH_TOLERANCE * (body.columns.len() as f64 * grid.cell_mm().0 + 2.0 * END_MM) >= declared_mm
                 }
                 None => body.columns.len() + 2 >= grid.size().0,
             };
             body.posts[0] != body.posts[1] || !long_enough
         }
-        bodies => bodies.iter().any(|body| !body.whole),
+        bodies => bodies.iter().any(|body| !body.complete),
     }
 }
 
 /// Returns the larger unpenetrated fraction of two containers, so that a light container cannot offset a dark one.
 /// Returns `None` unless there are two.
 fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
-    let share = |body: &Body| {
+    let share = |body: &ContainerBody| {
         let columns = body.columns.start.max(from)..body.columns.end.min(to);
         let cells = columns.flat_map(|column| (0..body.rows).map(move |row| (column, row)));
         let (dark, area) = cells.fold((0.0, 0.0), |(dark, area), (column, row)| {
@@ -201,25 +201,25 @@ fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
 }
 
 /// Returns the uncertainty of the floor's position, in rows.
-fn floor_sigma_rows(body: &Body) -> f64 {
+fn floor_sigma_rows(body: &ContainerBody) -> f64 {
     match body.floor {
-        Floor::Stated => 0.0,
-        Floor::Seen if body.frame.is_level() => 1.0,
-        Floor::Seen => 2.0,
-        Floor::Estimated => 0.04 * body.rows as f64,
+        FloorSource::Reported => 0.0,
+        FloorSource::Detected if body.frame.is_level() => 1.0,
+        FloorSource::Detected => 2.0,
+        FloorSource::Estimated => 0.04 * body.rows as f64,
     }
 }
 
 impl Load {
     /// Measures the load. Returns `None` if no container has been found yet and more strips are expected.
-    pub(super) fn find(grid: &Grid, view: View, manifest: &Manifest, declared: &Declared) -> Option<Self> {
+    pub(super) fn find(grid: &Grid, view: View, manifest: &Manifest, declared: &DeclaredGoods) -> Option<Self> {
         let beam = grid.beam(0)?;
         let size_type = SizeType(&manifest.size_type);
-        let extent = Extent::of(grid, size_type)?;
+        let extent = Extent::measure(grid, size_type)?;
         let ((from, to), rows) = (extent.columns, grid.size().1);
         let (walls, walls_sigma) = match (view, size_type.is_insulated()) {
             (View::Side, false) => (WALLS, WALLS_SIGMA),
-            (View::Side, true) => (INSULATED, INSULATED_SIGMA),
+            (View::Side, true) => (INSULATED_WALLS, INSULATED_SIGMA),
             (View::Above, false) => (ROOF_AND_FLOOR, ROOF_AND_FLOOR_SIGMA),
             (View::Above, true) => (INSULATED_ROOF_AND_FLOOR, INSULATED_SIGMA),
         };
@@ -237,59 +237,61 @@ impl Load {
         };
         let walls_as_goods = as_goods(walls);
         let (mut goods_g, mut area, mut dark, mut seen_columns) = (0.0, 0.0, 0.0, 0_usize);
-        let mut laden = Vec::new();
+        let mut goods_areals = Vec::new();
         let mut floor_sigma_g = 0.0;
         for column in from..to {
-            let mut lowest_g = None;
+            let mut bottom_cell_g = None;
             for row in 0..rows {
                 let Some(areal) = grid.areal(column, row, 0) else {
                     continue;
                 };
-                let cell = grid.area_cm2(column, row) * extent.stretch;
-                laden.extend(Some(areal - walls).filter(|goods| *goods > goods_min));
-                goods_g += *lowest_g.insert((as_goods(areal) - walls_as_goods) * cell);
+                let cell = grid.area_cm2(column, row) * extent.length_scale;
+                goods_areals.extend(Some(areal - walls).filter(|goods| *goods > goods_min));
+                goods_g += *bottom_cell_g.insert((as_goods(areal) - walls_as_goods) * cell);
                 area += cell;
                 dark += if grid.is_dark(column, row) { cell } else { 0.0 };
             }
-            seen_columns += usize::from(lowest_g.is_some());
-            floor_sigma_g += lowest_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
+            seen_columns += usize::from(bottom_cell_g.is_some());
+            floor_sigma_g += bottom_cell_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
         }
         // Either the scanner's planned length or the declared length may be wrong, so use the lower coverage.
-        let planned = grid.raster().share_of_planned().unwrap_or(1.0);
-        let coverage = (seen_columns as f64 / extent.expected.max(1.0)).min(planned).min(1.0);
+        let planned = grid.raster().fraction_received().unwrap_or(1.0);
+        let coverage = (seen_columns as f64 / extent.expected_columns.max(1.0))
+            .min(planned)
+            .min(1.0);
         let vehicle = grid.vehicle();
-        let one_box = vehicle.is_some_and(|vehicle| vehicle.bodies.len() == 1);
+        let single_container = vehicle.is_some_and(|vehicle| vehicle.bodies.len() == 1);
         let goods_kg = goods_g / 1_000.0;
         Some(Self {
             columns: (from, to),
             machinery: extent.unit.as_ref().map(|unit| (unit.columns.start, unit.columns.end)),
             reefer_declared: size_type.is_reefer() == Some(true),
-            mass_comparable: one_box && !matches!(extent.length, Length::Misfit { .. }),
+            mass_comparable: single_container && !matches!(extent.length, LengthCheck::Mismatch { .. }),
             front: extent.front(grid),
-            stretch: extent.stretch,
+            length_scale: extent.length_scale,
             coverage,
             length: extent.length,
-            cut_off: is_cut_off(grid, size_type),
+            truncated: is_truncated(grid, size_type),
             dark_share: darkest_share(grid, (from, to)).unwrap_or(if area > 0.0 { dark / area } else { 1.0 }),
             goods_kg,
             sigma_kg: (declared.relative_sigma() * goods_kg).hypot((walls_sigma * area).hypot(floor_sigma_g) / 1_000.0),
-            hidden_kg_max: dark * SOLID / 1_000.0,
+            hidden_kg_max: dark * MAX_AREAL_MASS / 1_000.0,
             walls,
             goods_min,
-            typical: median(&mut laden),
+            median_areal: median(&mut goods_areals),
         })
     }
 
     /// Returns the grid and load of each container, from left to right, if there are exactly two. Mass and length are
     /// not checked per container: either may be the declared one, and the truck's speed may have changed between them.
-    pub(super) fn twins(&self, grid: &Grid, view: View, manifest: &Manifest) -> Option<[(Grid, Self); 2]> {
-        let [left, right] = grid.twins()?.map(|grid| {
+    pub(super) fn split_twins(&self, grid: &Grid, view: View, manifest: &Manifest) -> Option<[(Grid, Self); 2]> {
+        let [left, right] = grid.split_twins()?.map(|grid| {
             let load = Self {
                 mass_comparable: false,
                 coverage: self.coverage,
                 length: self.length,
-                cut_off: grid.body_at(0.0).is_some_and(|body| !body.whole),
-                ..Self::find(&grid, view, manifest, &Declared::of(manifest))?
+                truncated: grid.body_at(0.0).is_some_and(|body| !body.complete),
+                ..Self::find(&grid, view, manifest, &DeclaredGoods::from_manifest(manifest))?
             };
             Some((grid, load))
         });
@@ -298,7 +300,7 @@ impl Load {
 
     /// Formats a region's size and position for a finding. `bounds_mm` is left, top, width and height, relative to the
     /// grid's origin.
-    pub(super) fn place(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
+    pub(super) fn describe_region(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
         let (from, to) = (left / cell_width, (left + width) / cell_width);
@@ -309,12 +311,12 @@ impl Load {
             Side::Left => from - columns.start as f64,
             Side::Right => columns.end as f64 - to,
         };
-        let [from_front, width] = [from_front.max(0.0) * cell_width, width].map(|mm| mm * self.stretch / 1_000.0);
+        let [from_front, width] = [from_front.max(0.0) * cell_width, width].map(|mm| mm * self.length_scale / 1_000.0);
         format!(
             "{width:.2} x {:.2} m at {from_front:.2} m from the front, {:.2} m {} (pixels {},{} to {},{})",
             height / 1_000.0,
             top / 1_000.0,
-            view.rows_from(),
+            view.row_origin_label(),
             a.0.min(d.0),
             a.1.min(b.1),
             b.0.max(c.0),
@@ -326,14 +328,14 @@ impl Load {
 /// Returns the pixel outlines of the containers and the reefer unit, or `None` if no container was located.
 pub(super) fn outline(grid: &Grid, manifest: &Manifest) -> Option<Outline> {
     let vehicle = grid.vehicle()?;
-    let extent = Extent::of(grid, SizeType(&manifest.size_type))?;
+    let extent = Extent::measure(grid, SizeType(&manifest.size_type))?;
     Some(Outline {
         boxes: vehicle
             .bodies
             .iter()
             .map(|body| grid.span_corners(&body.columns))
             .collect(),
-        whole: vehicle.bodies.iter().all(|body| body.whole),
+        whole: vehicle.bodies.iter().all(|body| body.complete),
         front_at_left: extent.front(grid) == Side::Left,
         reefer_unit: extent.unit.map(|unit| grid.span_corners(&unit.columns)),
     })
@@ -349,19 +351,19 @@ fn median(values: &mut [f64]) -> f64 {
 }
 
 /// Returns the declared materials, falling back to a dual-energy estimate and then to cellulose.
-fn materials(grid: &Grid, columns: (usize, usize), declared: &Declared, walls: f64) -> Vec<(Material, f64)> {
+fn materials(grid: &Grid, columns: (usize, usize), declared: &DeclaredGoods, walls: f64) -> Vec<(Material, f64)> {
     if !declared.materials.is_empty() {
         return declared.materials.clone();
     }
     vec![(
-        by_two_energies(grid, columns, walls).unwrap_or(Material::Cellulose),
+        dual_energy_material(grid, columns, walls).unwrap_or(Material::Cellulose),
         1.0,
     )]
 }
 
 /// Returns the material for which the two energies agree best on the mass. Returns `None` with a single energy or too
 /// little mass.
-fn by_two_energies(grid: &Grid, columns: (usize, usize), walls: f64) -> Option<Material> {
+fn dual_energy_material(grid: &Grid, columns: (usize, usize), walls: f64) -> Option<Material> {
     let (low, high) = (grid.beam(0)?, grid.beam(1)?);
     let (_, rows) = grid.size();
     let cells: Vec<(f64, f64)> = (columns.0..columns.1)

@@ -62,14 +62,22 @@ use std::sync::Arc;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ThreatReport};
 
+#[doc(hidden)]
+pub use self::ConcealmentMethod as Way;
+#[doc(hidden)]
+pub use self::GoodsBaseline as Customary;
+#[doc(hidden)]
+pub use self::ImageFeatures as Look;
+#[doc(hidden)]
+pub use self::TraitStats as Looks;
 pub use beam::ENDPOINTS_KEV;
-pub use features::{Look, TRAITS};
-use goods::Declared;
+pub use features::{ImageFeatures, TRAITS};
+use goods::DeclaredGoods;
 use grid::Grid;
 use load::Load;
-pub use model::{Customary, ImageModel, ImageParts, Looks, ViewParts, Way};
+pub use model::{ConcealmentMethod, GoodsBaseline, ImageModel, ImageParts, TraitStats, ViewParts};
 pub use outline::{Bounds, Corners, Outline};
-use raster::Taken;
+use raster::PushOutcome;
 pub use raster::{HEIGHT_MAX_UM, LENGTH_MAX_UM, PITCH_UM};
 pub use signature::{COMPONENTS, Signature};
 pub use site::candidates::{Candidate, FEATURES};
@@ -93,7 +101,7 @@ const COVERAGE_CLEAR: f64 = 0.93;
 const DARK_MAX: f64 = 0.25;
 const DARK_CLEAR: f64 = 0.01;
 /// `push_strip` requests a new interpretation each time the image grows by this length.
-const STRIDE_MM: f64 = 500.0;
+const UPDATE_INTERVAL_MM: f64 = 500.0;
 
 /// The direction from which an image is taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -107,7 +115,7 @@ pub enum View {
 
 impl View {
     /// Returns the phrase that follows a row distance in findings.
-    fn rows_from(self) -> &'static str {
+    fn row_origin_label(self) -> &'static str {
         match self {
             Self::Side => "below the roof",
             Self::Above => "from the left wall",
@@ -134,11 +142,11 @@ pub struct RadiographyInterpreter {
     grid: Option<Grid>,
     reports: Vec<ThreatReport>,
     /// The number of columns received when image growth last triggered an update.
-    weighed_columns: usize,
-    strips_refused: u32,
-    why_refused: Option<String>,
-    strips_disordered: u32,
-    passed: bool,
+    columns_at_last_update: usize,
+    strips_rejected: u32,
+    first_rejection: Option<String>,
+    strips_out_of_order: u32,
+    finished: bool,
     weighing: ImageWeighing,
     /// Overrides `VERSION` when a trained model is used.
     version: Option<String>,
@@ -181,37 +189,37 @@ impl RadiographyInterpreter {
     /// Adds a strip. Returns `true` if the caller should interpret again: after the first accepted or first rejected
     /// strip, and whenever the image has grown enough.
     pub fn push_strip(&mut self, strip: &ImageStrip) -> bool {
-        let taken = match &mut self.grid {
+        let outcome = match &mut self.grid {
             Some(grid) => grid.push(strip),
             None => match Grid::new(strip, self.view) {
                 Ok(mut grid) => {
-                    let taken = grid.push(strip);
+                    let outcome = grid.push(strip);
                     // A rejected first strip must not determine the geometry for later strips.
-                    if !matches!(taken, Taken::Refused(_)) {
+                    if !matches!(outcome, PushOutcome::Rejected(_)) {
                         self.grid = Some(grid);
                     }
-                    taken
+                    outcome
                 }
-                Err(why) => Taken::Refused(why),
+                Err(reason) => PushOutcome::Rejected(reason),
             },
         };
-        match taken {
-            Taken::InOrder => {}
-            Taken::OutOfOrder => self.strips_disordered += 1,
-            Taken::Refused(why) => {
-                self.strips_refused += 1;
-                self.why_refused.get_or_insert(why);
-                return self.strips_refused == 1;
+        match outcome {
+            PushOutcome::InOrder => {}
+            PushOutcome::OutOfOrder => self.strips_out_of_order += 1,
+            PushOutcome::Rejected(reason) => {
+                self.strips_rejected += 1;
+                self.first_rejection.get_or_insert(reason);
+                return self.strips_rejected == 1;
             }
         }
         let Some(grid) = &self.grid else { return false };
-        let seen = grid.raster().columns_seen();
-        let grown_mm = seen.saturating_sub(self.weighed_columns) as f64 * grid.raster().column_mm();
-        let worth = self.weighed_columns == 0 || grown_mm >= STRIDE_MM;
-        if worth {
-            self.weighed_columns = seen;
+        let received = grid.raster().columns_received();
+        let grown_mm = received.saturating_sub(self.columns_at_last_update) as f64 * grid.raster().column_mm();
+        let update_due = self.columns_at_last_update == 0 || grown_mm >= UPDATE_INTERVAL_MM;
+        if update_due {
+            self.columns_at_last_update = received;
         }
-        worth
+        update_due
     }
 
     /// Adds a vendor's threat report for the image.
@@ -223,7 +231,7 @@ impl RadiographyInterpreter {
 
     /// Ends the pass, after which the image can be assessed.
     pub fn finish(&mut self) {
-        self.passed = true;
+        self.finished = true;
         if let Some(grid) = &mut self.grid {
             grid.finish();
         }
@@ -231,14 +239,14 @@ impl RadiographyInterpreter {
 
     /// Returns `true` if no strip was rejected.
     pub fn took_all_strips(&self) -> bool {
-        self.strips_refused == 0
+        self.strips_rejected == 0
     }
 
     /// Returns the mass of the imaged load and its standard deviation, in kilograms, or `None` if the container was not
     /// located.
     pub fn goods_kg(&self, manifest: &Manifest) -> Option<(f64, f64)> {
-        let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
+        let grid = self.grid.as_ref().filter(|grid| grid.is_located())?;
+        let load = Load::find(grid, self.view, manifest, &DeclaredGoods::from_manifest(manifest))?;
         Some((load.goods_kg, load.sigma_kg))
     }
 

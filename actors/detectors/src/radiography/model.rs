@@ -21,47 +21,47 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
-use training::Training;
+use training::TrainingRanges;
 
 use super::View;
-use super::features::{IMAGE_FEATURES, Look, Subject, TRAITS, UNKNOWN, thousandths};
+use super::features::{FeatureGroup, IMAGE_FEATURES, ImageFeatures, TRAITS, UNKNOWN, thousandths};
 use super::site::SiteParts;
 use super::site::structure::{Structure, StructurePicture};
 use super::site::structure_match::StructureMatch;
-use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
-use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
+use crate::interpretation::{WEIGHT_CAP, log_sum_exp, milli_decibans};
+use crate::tree::{self, Tree, check_count, put_list, put_trees, take_list, take_trees};
 
 /// The prefix of an encoded model. The algorithm version follows it.
 const MAGIC: [u8; 6] = *b"PCIMAG";
 /// The algorithm version of tree models, which defines their features and scoring. Unknown versions are rejected.
-const ALGORITHM: u16 = 2;
+const ALGORITHM_TREES: u16 = 2;
 /// Site models, which have a different layout.
-const SITE: u16 = 3;
+const ALGORITHM_SITE: u16 = 3;
 /// Site models with baselines for reefer units, floors or end walls.
-const SITE_WITH_STRUCTURES: u16 = 4;
+const ALGORITHM_SITE_STRUCTURES: u16 = 4;
 /// Tree models with an embedded site model for 8-bit exports.
-const WITH_EXPORTS: u16 = 5;
+const ALGORITHM_EXPORTS: u16 = 5;
 /// Tree models that do not record their training ranges.
-const UNRECORDED: u16 = 1;
-const NAME: usize = 200;
+const ALGORITHM_LEGACY: u16 = 1;
+const MAX_NAME_BYTES: usize = 200;
 /// The maximum number of concealment methods per view.
-const WAYS: usize = 64;
+const MAX_METHODS: usize = 64;
 /// The number of Harmonised System chapters.
 const CHAPTERS: usize = 99;
 /// A chapter needs this many training images to be considered as an alternative to the declared chapters.
 const IMAGES_MIN: u32 = 5;
 /// The number of inputs to the trees.
-const FIGURES: usize = IMAGE_FEATURES + 1 + TRAITS;
+const TREE_INPUTS: usize = IMAGE_FEATURES + 1 + TRAITS;
 /// Limit on the sum of absolute contributions along any path through a method's trees, in milli-decibans.
 const SUM_LIMIT: i64 = 1_000_000_000;
 /// The number of feature groups listed in a finding. The rest are reported as one sum.
-const NAMED: usize = 2;
+const MAX_LISTED_GROUPS: usize = 2;
 /// The minimum weight that produces an explanatory finding, in milli-decibans. Equals a likelihood ratio of 2.
-const EXPLAINED: i32 = 3_000;
+const EXPLANATION_THRESHOLD: i32 = 3_000;
 
 /// The distribution of each load trait (such as density) for a class of goods, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Looks {
+pub struct TraitStats {
     /// The central value of each trait.
     pub middle: [i32; TRAITS],
     /// The standard deviation of each trait. Must be positive.
@@ -70,86 +70,102 @@ pub struct Looks {
     pub images: u32,
 }
 
-impl Looks {
-    fn middle(&self, at: usize) -> f64 {
-        f64::from(self.middle[at]) / 1_000.0
+#[doc(hidden)]
+pub use self::TraitStats as Looks;
+
+impl TraitStats {
+    fn middle(&self, index: usize) -> f64 {
+        f64::from(self.middle[index]) / 1_000.0
     }
 
-    fn spread(&self, at: usize) -> f64 {
-        f64::from(self.spread[at].max(1)) / 1_000.0
+    fn spread(&self, index: usize) -> f64 {
+        f64::from(self.spread[index].max(1)) / 1_000.0
     }
 }
 
 /// The typical appearance of goods, estimated from images of compliant containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Customary {
+pub struct GoodsBaseline {
     /// Statistics over all goods, used for unlisted chapters.
-    pub all: Looks,
+    pub all: TraitStats,
     /// Statistics per Harmonised System chapter, sorted by chapter.
-    pub chapters: Vec<(u8, Looks)>,
+    pub chapters: Vec<(u8, TraitStats)>,
 }
 
-impl Customary {
-    fn of(&self, chapter: u8) -> &Looks {
-        let found = self.chapters.binary_search_by_key(&chapter, |(known, _)| *known);
+#[doc(hidden)]
+pub use self::GoodsBaseline as Customary;
+
+impl GoodsBaseline {
+    fn for_chapter(&self, chapter: u8) -> &TraitStats {
+        let found = self.chapters.binary_search_by_key(&chapter, |(key, _)| *key);
         found
             .ok()
             .and_then(|at| self.chapters.get(at))
-            .map_or(&self.all, |(_, looks)| looks)
+            .map_or(&self.all, |(_, stats)| stats)
     }
 
     /// Returns the inputs to the trees: the image's features, followed by its comparison with the declared goods.
-    pub fn figures(&self, look: &Look) -> Vec<i32> {
-        let against = self
-            .against(look)
-            .map_or([UNKNOWN; 1 + TRAITS], |figures| figures.map(thousandths));
-        look.own.into_iter().chain(against).collect()
+    pub fn tree_inputs(&self, features: &ImageFeatures) -> Vec<i32> {
+        let comparison = self
+            .compare_with_declared(features)
+            .map_or([UNKNOWN; 1 + TRAITS], |values| values.map(thousandths));
+        features.values.into_iter().chain(comparison).collect()
+    }
+
+    #[doc(hidden)]
+    pub fn figures(&self, features: &ImageFeatures) -> Vec<i32> {
+        self.tree_inputs(features)
     }
 
     /// Returns the natural-log likelihood ratio of other chapters to the declared chapters, followed by each trait's
     /// z-score against the declared chapters. Returns `None` unless goods and mass are declared.
-    fn against(&self, look: &Look) -> Option<[f64; 1 + TRAITS]> {
+    fn compare_with_declared(&self, features: &ImageFeatures) -> Option<[f64; 1 + TRAITS]> {
         /// Z-scores are clamped, because the normal model is unreliable in its tails.
-        const TAIL: f64 = 4.0;
-        let mut figures = [0.0; 1 + TRAITS];
-        let traits = look.traits.filter(|_| !look.chapters.is_empty())?;
-        let fits = |middle: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
-            let of = |(at, value): (usize, &f64)| {
-                let deviations = ((value - middle(at)) / spread(at)).clamp(-TAIL, TAIL);
-                -0.5 * deviations * deviations - libm::log(spread(at))
+        const MAX_Z_SCORE: f64 = 4.0;
+        let mut comparison = [0.0; 1 + TRAITS];
+        let traits = features.traits.filter(|_| !features.chapters.is_empty())?;
+        let log_likelihood = |middle: &dyn Fn(usize) -> f64, spread: &dyn Fn(usize) -> f64| -> f64 {
+            let term = |(index, value): (usize, &f64)| {
+                let deviations = ((value - middle(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
+                -0.5 * deviations * deviations - libm::log(spread(index))
             };
-            traits.iter().enumerate().map(of).sum()
+            traits.iter().enumerate().map(term).sum()
         };
-        let mixed = |of: fn(&Looks, usize) -> f64, at: usize| -> f64 {
-            let chapters = look.chapters.iter();
-            chapters.map(|(chapter, share)| share * of(self.of(*chapter), at)).sum()
+        let weighted_mean = |term: fn(&TraitStats, usize) -> f64, index: usize| -> f64 {
+            let chapters = features.chapters.iter();
+            chapters
+                .map(|(chapter, share)| share * term(self.for_chapter(*chapter), index))
+                .sum()
         };
-        let (middle, spread) = (|at| mixed(Looks::middle, at), |at| mixed(Looks::spread, at));
-        let own = fits(&middle, &spread);
-        let is_other = |(chapter, looks): &&(u8, Looks)| {
-            looks.images >= IMAGES_MIN && look.chapters.iter().all(|(declared, _)| declared != chapter)
+        let (middle, spread) = (
+            |index| weighted_mean(TraitStats::middle, index),
+            |index| weighted_mean(TraitStats::spread, index),
+        );
+        let declared_fit = log_likelihood(&middle, &spread);
+        let is_other = |(chapter, stats): &&(u8, TraitStats)| {
+            stats.images >= IMAGES_MIN && features.chapters.iter().all(|(declared, _)| declared != chapter)
         };
         let others = || self.chapters.iter().filter(is_other);
-        let images: f64 = others().map(|(_, looks)| f64::from(looks.images)).sum();
+        let images: f64 = others().map(|(_, stats)| f64::from(stats.images)).sum();
         let terms: Vec<f64> = others()
-            .map(|(_, looks)| {
-                let share = f64::from(looks.images) / images;
-                libm::log(share) + fits(&|at| looks.middle(at), &|at| looks.spread(at))
+            .map(|(_, stats)| {
+                let share = f64::from(stats.images) / images;
+                libm::log(share) + log_likelihood(&|index| stats.middle(index), &|index| stats.spread(index))
             })
             .collect();
         if !terms.is_empty() {
-            figures[0] = (log_sum(&terms) - own).clamp(-8.0, 8.0);
+            comparison[0] = (log_sum_exp(&terms) - declared_fit).clamp(-8.0, 8.0);
         }
-        for (at, value) in traits.iter().enumerate() {
-            figures[1 + at] = ((value - middle(at)) / spread(at)).clamp(-TAIL, TAIL);
+        for (index, value) in traits.iter().enumerate() {
+            comparison[1 + index] = ((value - middle(index)) / spread(index)).clamp(-MAX_Z_SCORE, MAX_Z_SCORE);
         }
-        Some(figures)
+        Some(comparison)
     }
 }
 
 /// A concealment method and the trees that detect it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Way {
+pub struct ConcealmentMethod {
     /// The threat that is concealed.
     pub family: ThreatFamily,
     /// The description used in findings, such as `goods in the place of others`.
@@ -160,13 +176,16 @@ pub struct Way {
     pub trees: Vec<Tree>,
 }
 
+#[doc(hidden)]
+pub use self::ConcealmentMethod as Way;
+
 /// A model's parameters for one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ViewParts {
     /// The typical appearance of goods.
-    pub customary: Customary,
+    pub customary: GoodsBaseline,
     /// The concealment methods that the model detects.
-    pub ways: Vec<Way>,
+    pub ways: Vec<ConcealmentMethod>,
 }
 
 /// The unvalidated parameters of a model.
@@ -183,24 +202,28 @@ pub struct ImageParts {
 
 impl ViewParts {
     fn check(&self) -> Result<(), String> {
-        within("concealment methods", self.ways.len(), WAYS)?;
-        within("chapters", self.customary.chapters.len(), CHAPTERS)?;
+        check_count("concealment methods", self.ways.len(), MAX_METHODS)?;
+        check_count("chapters", self.customary.chapters.len(), CHAPTERS)?;
         if !self.customary.chapters.is_sorted_by(|a, b| a.0 < b.0) {
             return Err("chapters are unsorted or duplicated".to_owned());
         }
-        for way in &self.ways {
-            within("bytes in the name of a concealment method", way.name.len(), NAME)?;
-            tree::check_sizes(&way.trees)?;
-            let mut sum = i64::from(way.bias).abs();
-            for (at, tree) in way.trees.iter().enumerate() {
+        for method in &self.ways {
+            check_count(
+                "bytes in the name of a concealment method",
+                method.name.len(),
+                MAX_NAME_BYTES,
+            )?;
+            tree::check_sizes(&method.trees)?;
+            let mut sum = i64::from(method.bias).abs();
+            for (index, tree) in method.trees.iter().enumerate() {
                 sum += tree
-                    .check(FIGURES)
-                    .map_err(|why| format!("{}, tree {at}: {why}", way.name))?;
+                    .check(TREE_INPUTS)
+                    .map_err(|error| format!("{}, tree {index}: {error}", method.name))?;
             }
             if sum > SUM_LIMIT {
                 return Err(format!(
                     "{}: the trees can add up to {sum} milli-decibans, which exceeds the limit",
-                    way.name
+                    method.name
                 ));
             }
         }
@@ -209,7 +232,7 @@ impl ViewParts {
 }
 
 impl ImageParts {
-    fn of(&self, view: View) -> &ViewParts {
+    fn for_view(&self, view: View) -> &ViewParts {
         match view {
             View::Side => &self.side,
             View::Above => &self.above,
@@ -222,7 +245,7 @@ impl ImageParts {
 pub struct ImageModel {
     parts: ImageParts,
     /// The training ranges for side and top views.
-    training: Option<[Training; 2]>,
+    training: Option<[TrainingRanges; 2]>,
     /// Set for site models, whose `parts` contain only a name.
     site: Option<SiteParts>,
     /// Baselines for the structures that had enough compliant examples at the site.
@@ -250,7 +273,7 @@ impl ImageModel {
     /// # Errors
     /// Fails if a limit is exceeded, the chapters are unsorted or duplicated, or a tree is malformed.
     pub fn new(parts: ImageParts) -> Result<Self, String> {
-        within("bytes in the name", parts.name.len(), NAME)?;
+        check_count("bytes in the name", parts.name.len(), MAX_NAME_BYTES)?;
         parts.side.check()?;
         parts.above.check()?;
         Ok(Self {
@@ -268,18 +291,22 @@ impl ImageModel {
     ///
     /// # Errors
     /// Fails if `site` is invalid.
-    pub fn of_site<'a>(name: &str, site: SiteParts, looks: impl IntoIterator<Item = &'a Look>) -> Result<Self, String> {
-        let name = &name[..(0..=NAME.min(name.len()))
+    pub fn of_site<'a>(
+        name: &str,
+        site: SiteParts,
+        images: impl IntoIterator<Item = &'a ImageFeatures>,
+    ) -> Result<Self, String> {
+        let name = &name[..(0..=MAX_NAME_BYTES.min(name.len()))
             .rfind(|at| name.is_char_boundary(*at))
             .unwrap_or(0)];
-        Self::with_site(name.to_owned(), site, Training::of(looks).widened())
+        Self::with_site(name.to_owned(), site, TrainingRanges::from_images(images).widened())
     }
 
-    fn with_site(name: String, site: SiteParts, training: Training) -> Result<Self, String> {
+    fn with_site(name: String, site: SiteParts, training: TrainingRanges) -> Result<Self, String> {
         site.check()?;
-        let nothing = || ViewParts {
-            customary: Customary {
-                all: Looks {
+        let empty_view = || ViewParts {
+            customary: GoodsBaseline {
+                all: TraitStats {
                     middle: [0; TRAITS],
                     spread: [1_000; TRAITS],
                     images: 0,
@@ -288,9 +315,9 @@ impl ImageModel {
             },
             ways: Vec::new(),
         };
-        let (side, above) = (nothing(), nothing());
+        let (side, above) = (empty_view(), empty_view());
         Ok(Self {
-            training: Some([training, Training::of([])]),
+            training: Some([training, TrainingRanges::from_images([])]),
             site: Some(site),
             ..Self::new(ImageParts { name, side, above })?
         })
@@ -315,7 +342,7 @@ impl ImageModel {
         let exports = Self::with_site(other.parts.name.clone(), site.clone(), training)?;
         Ok(Self {
             exports: Some(Box::new(exports)),
-            ..self.changed()
+            ..self.reset_digest()
         })
     }
 
@@ -329,7 +356,7 @@ impl ImageModel {
     pub fn without_exports(self) -> Self {
         Self {
             exports: None,
-            ..self.changed()
+            ..self.reset_digest()
         }
     }
 
@@ -339,15 +366,17 @@ impl ImageModel {
     pub fn with_structures(self, pictures: &[(u64, &StructurePicture)]) -> Self {
         let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
         Self {
-            structures: wanted.filter_map(|one| StructureMatch::of(one, pictures)).collect(),
-            ..self.changed()
+            structures: wanted
+                .filter_map(|structure| StructureMatch::train(structure, pictures))
+                .collect(),
+            ..self.reset_digest()
         }
     }
 
     /// Returns the number of compliant reference pictures for `structure`.
     pub fn references(&self, structure: Structure) -> usize {
-        let known = self.structures.iter().find(|known| known.structure == structure);
-        known.map_or(0, StructureMatch::len)
+        let baseline = self.structures.iter().find(|baseline| baseline.structure == structure);
+        baseline.map_or(0, StructureMatch::len)
     }
 
     pub(super) fn structures(&self) -> &[StructureMatch] {
@@ -367,9 +396,9 @@ impl ImageModel {
     }
 
     /// Returns the reason why the model abstains on an image, if any.
-    pub(super) fn unlike(&self, view: View, look: &Look) -> Option<String> {
+    pub(super) fn abstention_reason(&self, view: View, features: &ImageFeatures) -> Option<String> {
         match &self.training {
-            Some([side, above]) => if view == View::Side { side } else { above }.unlike(look),
+            Some([side, above]) => if view == View::Side { side } else { above }.out_of_range(features),
             None => Some("the model does not record its training data; retrain it".to_owned()),
         }
     }
@@ -378,12 +407,12 @@ impl ImageModel {
     #[must_use]
     pub fn trained_on<'a>(
         self,
-        side: impl IntoIterator<Item = &'a Look>,
-        above: impl IntoIterator<Item = &'a Look>,
+        side: impl IntoIterator<Item = &'a ImageFeatures>,
+        above: impl IntoIterator<Item = &'a ImageFeatures>,
     ) -> Self {
         Self {
-            training: Some([Training::of(side), Training::of(above)]),
-            ..self.changed()
+            training: Some([TrainingRanges::from_images(side), TrainingRanges::from_images(above)]),
+            ..self.reset_digest()
         }
     }
 
@@ -393,7 +422,7 @@ impl ImageModel {
     }
 
     /// Returns whether `bytes` start with the image model header.
-    pub(crate) fn begins(bytes: &[u8]) -> bool {
+    pub(crate) fn has_magic(bytes: &[u8]) -> bool {
         bytes.starts_with(&MAGIC)
     }
 
@@ -415,7 +444,7 @@ impl ImageModel {
         *self.digest.0.get_or_init(|| Digest::of(&to_bytes(self)))
     }
 
-    fn changed(self) -> Self {
+    fn reset_digest(self) -> Self {
         Self {
             digest: CachedDigest::default(),
             ..self
@@ -423,109 +452,116 @@ impl ImageModel {
     }
 
     /// Scores an image for each family that the model covers. Fails with the reason if the model abstains.
-    pub(super) fn weigh(&self, view: View, look: &Look) -> Result<Vec<Weighed>, String> {
-        let ViewParts { customary, ways } = self.parts.of(view);
-        if ways.is_empty() {
+    pub(super) fn weigh(&self, view: View, features: &ImageFeatures) -> Result<Vec<FamilyScore>, String> {
+        let ViewParts {
+            customary: baseline,
+            ways: methods,
+        } = self.parts.for_view(view);
+        if methods.is_empty() {
             return Ok(Vec::new());
         }
-        if let Some(why) = self.unlike(view, look) {
-            return Err(why);
+        if let Some(reason) = self.abstention_reason(view, features) {
+            return Err(reason);
         }
-        let figures = customary.figures(look);
-        let of_family = |family| {
-            let ways = ways.iter().filter(|way| way.family == family);
-            let scores: Vec<Score<'_>> = ways.map(|way| way.score(&figures)).collect();
+        let inputs = baseline.tree_inputs(features);
+        let score_family = |family| {
+            let methods = methods.iter().filter(|method| method.family == family);
+            let scores: Vec<Score<'_>> = methods.map(|method| method.score(&inputs)).collect();
             let best = scores.iter().max_by_key(|score| score.total)?;
             let weight = match view {
                 // Each method's bias includes its prior share of the family, so the likelihood ratios can be summed.
-                View::Side => together(&scores),
+                View::Side => combined_weight(&scores),
                 View::Above => best.total.clamp(-WEIGHT_CAP, WEIGHT_CAP),
             };
-            Some(Weighed {
+            Some(FamilyScore {
                 family,
                 weight,
-                reason: (weight >= EXPLAINED).then(|| best.reason(weight)),
+                reason: (weight >= EXPLANATION_THRESHOLD).then(|| best.explain(weight)),
             })
         };
-        Ok(ThreatFamily::ALL.into_iter().filter_map(of_family).collect())
+        Ok(ThreatFamily::ALL.into_iter().filter_map(score_family).collect())
     }
 }
 
 /// A model's result for one threat family.
-pub(super) struct Weighed {
+pub(super) struct FamilyScore {
     pub(super) family: ThreatFamily,
     /// In milli-decibans.
     pub(super) weight: i32,
     /// The weight's breakdown and its largest contributor, if the weight reaches `EXPLANATION_THRESHOLD`.
-    pub(super) reason: Option<(Finding, Subject)>,
+    pub(super) reason: Option<(Finding, FeatureGroup)>,
 }
 
 /// Sums the likelihood ratios of `scores`, and returns the result in milli-decibans.
-fn together(scores: &[Score<'_>]) -> i32 {
-    let natural = |score: &Score<'_>| f64::from(score.total) * std::f64::consts::LN_10 / 10_000.0;
-    let terms: Vec<f64> = scores.iter().map(natural).collect();
-    milli_decibans(log_sum(&terms), -WEIGHT_CAP, WEIGHT_CAP)
+fn combined_weight(scores: &[Score<'_>]) -> i32 {
+    let natural_log = |score: &Score<'_>| f64::from(score.total) * std::f64::consts::LN_10 / 10_000.0;
+    let terms: Vec<f64> = scores.iter().map(natural_log).collect();
+    milli_decibans(log_sum_exp(&terms), -WEIGHT_CAP, WEIGHT_CAP)
 }
 
 /// The score of one concealment method.
 struct Score<'a> {
-    way: &'a Way,
+    method: &'a ConcealmentMethod,
     total: i32,
     /// The contribution of each input.
-    shares: [i32; FIGURES],
+    contributions: [i32; TREE_INPUTS],
 }
 
-impl Way {
-    fn score(&self, figures: &[i32]) -> Score<'_> {
-        let mut shares = [0; FIGURES];
-        let sum: i32 = self.trees.iter().map(|tree| tree.walk(figures, &mut shares)).sum();
+impl ConcealmentMethod {
+    fn score(&self, inputs: &[i32]) -> Score<'_> {
+        let mut contributions = [0; TREE_INPUTS];
+        let sum: i32 = self
+            .trees
+            .iter()
+            .map(|tree| tree.walk(inputs, &mut contributions))
+            .sum();
         Score {
-            way: self,
+            method: self,
             total: self.bias + sum,
-            shares,
+            contributions,
         }
     }
 }
 
 impl Score<'_> {
     /// Returns a finding that breaks down the family's `weight`, and the feature group that contributes most.
-    fn reason(&self, weight: i32) -> (Finding, Subject) {
-        let mut sums = Subject::ALL.map(|subject| {
-            let of_it = self
-                .shares
+    fn explain(&self, weight: i32) -> (Finding, FeatureGroup) {
+        let mut sums = FeatureGroup::ALL.map(|group| {
+            let members = self
+                .contributions
                 .iter()
                 .enumerate()
-                .filter(|(at, _)| Subject::of(*at) == subject);
-            (subject, of_it.map(|(_, share)| share).sum::<i32>())
+                .filter(|(at, _)| FeatureGroup::for_index(*at) == group);
+            (group, members.map(|(_, share)| share).sum::<i32>())
         });
         sums.sort_by_key(|(_, sum)| std::cmp::Reverse(*sum));
-        let named = sums.iter().take(NAMED).filter(|(_, sum)| *sum > 0);
+        let listed = sums.iter().take(MAX_LISTED_GROUPS).filter(|(_, sum)| *sum > 0);
         let mut rest = weight;
         let mut terms = Vec::new();
-        for (subject, sum) in named {
+        for (group, sum) in listed {
             rest -= sum;
-            terms.push(format!("{} {:+.1}", subject.words(), f64::from(*sum) / 1_000.0));
+            terms.push(format!("{} {:+.1}", group.label(), f64::from(*sum) / 1_000.0));
         }
         terms.push(format!("other factors {:+.1}", f64::from(rest) / 1_000.0));
         let detail = format!(
             "{}: {:+.1} dB = {}",
-            self.way.name,
+            self.method.name,
             f64::from(weight) / 1_000.0,
             terms.join(", ")
         );
-        let finding = Finding::new(FindingCode::ImageWeighed, self.way.family.as_str(), detail);
+        let finding = Finding::new(FindingCode::ImageWeighed, self.method.family.as_str(), detail);
         (finding, sums[0].0)
     }
 }
 
-fn put_looks(looks: &Looks, out: &mut Vec<u8>) {
-    looks.middle.put(out);
-    looks.spread.put(out);
-    looks.images.put(out);
+fn put_stats(stats: &TraitStats, out: &mut Vec<u8>) {
+    stats.middle.put(out);
+    stats.spread.put(out);
+    stats.images.put(out);
 }
 
-fn take_looks(from: &mut Reader<'_>) -> Result<Looks, CodecError> {
-    Ok(Looks {
+fn take_stats(from: &mut Reader<'_>) -> Result<TraitStats, CodecError> {
+    Ok(TraitStats {
         middle: Canonical::take(from)?,
         spread: Canonical::take(from)?,
         images: u32::take(from)?,
@@ -533,29 +569,29 @@ fn take_looks(from: &mut Reader<'_>) -> Result<Looks, CodecError> {
 }
 
 fn put_view(view: &ViewParts, out: &mut Vec<u8>) {
-    put_looks(&view.customary.all, out);
-    put_list(&view.customary.chapters, out, |(chapter, looks), out| {
+    put_stats(&view.customary.all, out);
+    put_list(&view.customary.chapters, out, |(chapter, stats), out| {
         chapter.put(out);
-        put_looks(looks, out);
+        put_stats(stats, out);
     });
-    put_list(&view.ways, out, |way, out| {
-        way.family.put(out);
-        way.name.put(out);
-        way.bias.put(out);
-        put_trees(&way.trees, out);
+    put_list(&view.ways, out, |method, out| {
+        method.family.put(out);
+        method.name.put(out);
+        method.bias.put(out);
+        put_trees(&method.trees, out);
     });
 }
 
 fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
     Ok(ViewParts {
-        customary: Customary {
-            all: take_looks(from)?,
+        customary: GoodsBaseline {
+            all: take_stats(from)?,
             chapters: take_list(from, CHAPTERS, "chapters", |from| {
-                Ok((u8::take(from)?, take_looks(from)?))
+                Ok((u8::take(from)?, take_stats(from)?))
             })?,
         },
-        ways: take_list(from, WAYS, "concealment methods", |from| {
-            Ok(Way {
+        ways: take_list(from, MAX_METHODS, "concealment methods", |from| {
+            Ok(ConcealmentMethod {
                 family: ThreatFamily::take(from)?,
                 name: String::take(from)?,
                 bias: i32::take(from)?,
@@ -565,10 +601,13 @@ fn take_view(from: &mut Reader<'_>) -> Result<ViewParts, CodecError> {
     })
 }
 
-const WHAT: &str = "image model";
+const TYPE_NAME: &str = "image model";
 
-fn invalid(why: String) -> CodecError {
-    CodecError::Invalid { what: WHAT, why }
+fn invalid(reason: String) -> CodecError {
+    CodecError::Invalid {
+        what: TYPE_NAME,
+        why: reason,
+    }
 }
 
 impl ImageModel {
@@ -581,7 +620,7 @@ impl ImageModel {
     }
 
     fn take_site(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Self::with_site(String::take(from)?, SiteParts::take(from)?, Training::take(from)?).map_err(invalid)
+        Self::with_site(String::take(from)?, SiteParts::take(from)?, TrainingRanges::take(from)?).map_err(invalid)
     }
 }
 
@@ -590,17 +629,17 @@ impl Canonical for ImageModel {
         MAGIC.put(out);
         if self.site.is_some() {
             if self.structures.is_empty() {
-                SITE.put(out);
+                ALGORITHM_SITE.put(out);
                 return self.put_site(out);
             }
-            SITE_WITH_STRUCTURES.put(out);
+            ALGORITHM_SITE_STRUCTURES.put(out);
             self.put_site(out);
             return put_list(&self.structures, out, StructureMatch::put);
         }
         match (&self.exports, self.training) {
-            (Some(_), _) => WITH_EXPORTS,
-            (None, Some(_)) => ALGORITHM,
-            (None, None) => UNRECORDED,
+            (Some(_), _) => ALGORITHM_EXPORTS,
+            (None, Some(_)) => ALGORITHM_TREES,
+            (None, None) => ALGORITHM_LEGACY,
         }
         .put(out);
         self.parts.name.put(out);
@@ -611,22 +650,22 @@ impl Canonical for ImageModel {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        if from.array(WHAT)? != MAGIC {
+        if from.array(TYPE_NAME)? != MAGIC {
             return Err(invalid("the data does not start with an image model header".to_owned()));
         }
         let algorithm = u16::take(from)?;
-        if matches!(algorithm, SITE | SITE_WITH_STRUCTURES) {
+        if matches!(algorithm, ALGORITHM_SITE | ALGORITHM_SITE_STRUCTURES) {
             let site = Self::take_site(from)?;
-            let structures = (algorithm == SITE_WITH_STRUCTURES)
+            let structures = (algorithm == ALGORITHM_SITE_STRUCTURES)
                 .then(|| take_list(from, Structure::ALL.len(), "structures", StructureMatch::take));
             return Ok(Self {
                 structures: structures.transpose()?.unwrap_or_default(),
                 ..site
             });
         }
-        if !matches!(algorithm, UNRECORDED | ALGORITHM | WITH_EXPORTS) {
+        if !matches!(algorithm, ALGORITHM_LEGACY | ALGORITHM_TREES | ALGORITHM_EXPORTS) {
             return Err(invalid(format!(
-                "algorithm {algorithm} is unknown; this version supports up to {WITH_EXPORTS}: retrain the model"
+                "algorithm {algorithm} is unknown; this version supports up to {ALGORITHM_EXPORTS}: retrain the model"
             )));
         }
         let parts = ImageParts {
@@ -635,11 +674,11 @@ impl Canonical for ImageModel {
             above: take_view(from)?,
         };
         let training = match algorithm {
-            UNRECORDED => None,
-            _ => Some([Training::take(from)?, Training::take(from)?]),
+            ALGORITHM_LEGACY => None,
+            _ => Some([TrainingRanges::take(from)?, TrainingRanges::take(from)?]),
         };
         let checked = Self::new(parts).map_err(invalid)?;
-        let exports = (algorithm == WITH_EXPORTS).then(|| Self::take_site(from).map(Box::new));
+        let exports = (algorithm == ALGORITHM_EXPORTS).then(|| Self::take_site(from).map(Box::new));
         Ok(Self {
             training,
             exports: exports.transpose()?,

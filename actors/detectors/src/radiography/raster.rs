@@ -39,7 +39,7 @@ const DARK_LEVEL: u16 = (PENETRATION_LIMIT * TRANSMISSION_FULL as f64 + 0.5) as 
 /// more.
 const COARSE_STEP: RangeInclusive<u16> = 2 * DARK_LEVEL..=480;
 /// The sampling stride for counting distinct pixel values.
-const COUNTED_ONE_IN: usize = 13;
+const VALUE_SAMPLE_STRIDE: usize = 13;
 
 /// The properties that all strips of an image must share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +54,7 @@ struct Geometry {
 }
 
 impl Geometry {
-    fn of(strip: &ImageStrip) -> Result<Self, String> {
+    fn from_strip(strip: &ImageStrip) -> Result<Self, String> {
         let pitches = [strip.column_um, strip.row_um];
         if !pitches.iter().all(|pitch| PITCH_UM.contains(pitch)) {
             return Err(format!(
@@ -96,8 +96,8 @@ impl Geometry {
     /// reported container rows.
     fn row_edges(&self, step: usize) -> Vec<usize> {
         let height = self.height as usize;
-        let stated = self.container_rows;
-        let (first, end) = stated.map_or((0, height), |rows| (rows.first as usize, rows.end as usize));
+        let reported = self.container_rows;
+        let (first, end) = reported.map_or((0, height), |rows| (rows.first as usize, rows.end as usize));
         let mut edges = vec![0];
         edges.extend((first % step..end).step_by(step));
         edges.extend((end..height).step_by(step));
@@ -109,7 +109,7 @@ impl Geometry {
 
 /// Sums over the pixels of a cell.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-struct Sums {
+struct CellSums {
     /// Cellulose-equivalent areal mass at each energy, in g/cm².
     areal: [f32; 2],
     pixels: u16,
@@ -136,13 +136,13 @@ pub(super) struct Cell {
 
 /// The result of adding a strip.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Taken {
+pub(super) enum PushOutcome {
     /// The strip follows the previous strip and has only new columns.
     InOrder,
     /// The strip does not start where the previous strip ended, or repeats columns.
     OutOfOrder,
     /// The strip is unusable, for the given reason.
-    Refused(String),
+    Rejected(String),
 }
 
 /// The binned, uncropped image received so far.
@@ -154,7 +154,7 @@ pub(super) struct Raster {
     cell_pixels: (usize, usize),
     row_edges: Vec<usize>,
     /// In column-major order, top to bottom.
-    sums: Vec<Sums>,
+    sums: Vec<CellSums>,
     /// Derived from `sums`.
     cells: Vec<Option<Cell>>,
     /// Mean areal mass at the first energy per fine column and cell row, in g/cm². Zero where no data was received.
@@ -164,28 +164,28 @@ pub(super) struct Raster {
     next_column: u32,
     columns_planned: Option<u32>,
     /// Pixel columns whose top rows were flat like air, but too far from open beam for drift correction.
-    unfollowed: Vec<usize>,
+    uncorrected: Vec<usize>,
     extremes: RowExtremes,
     /// Rows whose references showed no beam in at least one strip.
     reported_dead: Vec<bool>,
     dead_rows: DeadRows,
     /// The lowest non-zero level of any pixel.
-    least_signal: u16,
+    min_signal: u16,
     /// A bitset of the sampled pixel values. Updates stop once there are more than 8 bits can represent.
-    values: Vec<u64>,
-    distinct: usize,
+    seen_values: Vec<u64>,
+    distinct_values: usize,
 }
 
 impl Raster {
     /// Creates an empty raster with the geometry of `strip`. The caller must still push the strip.
     pub(super) fn new(strip: &ImageStrip) -> Result<Self, String> {
-        let geometry = Geometry::of(strip)?;
+        let geometry = Geometry::from_strip(strip)?;
         let beams = geometry.endpoints_kev[..geometry.energies]
             .iter()
-            .filter_map(|endpoint| Beam::of(*endpoint))
+            .filter_map(|endpoint| Beam::for_endpoint(*endpoint))
             .collect();
-        let across = |pitch: u32| ((CELL_UM + pitch / 2) / pitch).max(1) as usize;
-        let cell_pixels = (across(geometry.column_um), across(geometry.row_um));
+        let pixels_per_cell = |pitch: u32| ((CELL_UM + pitch / 2) / pitch).max(1) as usize;
+        let cell_pixels = (pixels_per_cell(geometry.column_um), pixels_per_cell(geometry.row_um));
         Ok(Self {
             geometry,
             beams,
@@ -197,27 +197,27 @@ impl Raster {
             covered: Vec::new(),
             next_column: strip.first_column,
             columns_planned: None,
-            unfollowed: Vec::new(),
+            uncorrected: Vec::new(),
             extremes: RowExtremes::new(strip.height as usize),
             reported_dead: vec![false; strip.height as usize],
             dead_rows: DeadRows::default(),
-            least_signal: u16::MAX,
-            values: vec![0; (1 << 16) / 64],
-            distinct: 0,
+            min_signal: u16::MAX,
+            seen_values: vec![0; (1 << 16) / 64],
+            distinct_values: 0,
         })
     }
 
     /// Adds a strip, skipping columns that were already received.
-    pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
-        if let Err(why) = self.check(strip) {
-            return Taken::Refused(why);
+    pub(super) fn push(&mut self, strip: &ImageStrip) -> PushOutcome {
+        if let Err(reason) = self.check(strip) {
+            return PushOutcome::Rejected(reason);
         }
         let (first, rows) = (strip.first_column as usize, strip.height as usize);
         let end = first + strip.width as usize;
         if self.covered.len() < end {
             self.covered.resize(end, false);
             let cells = end.div_ceil(self.cell_pixels.0) * self.rows();
-            self.sums.resize(cells, Sums::default());
+            self.sums.resize(cells, CellSums::default());
             self.cells.resize(cells, None);
             self.fine.resize(end.div_ceil(self.fine_pixels()) * self.rows(), 0.0);
         }
@@ -232,16 +232,16 @@ impl Raster {
                 repeated = true;
                 continue;
             }
-            let within = (column - first) * rows..(column - first + 1) * rows;
-            let mut followed = true;
+            let pixel_range = (column - first) * rows..(column - first + 1) * rows;
+            let mut corrected = true;
             for levels in &mut energies {
-                self.dead_rows.interpolate(&mut levels[within.clone()]);
-                followed &= self.follow_beam(&mut levels[within.clone()]);
+                self.dead_rows.interpolate(&mut levels[pixel_range.clone()]);
+                corrected &= self.correct_drift(&mut levels[pixel_range.clone()]);
             }
-            self.unfollowed.extend((!followed).then_some(column));
+            self.uncorrected.extend((!corrected).then_some(column));
             let (low, high) = (
-                &energies[0][within.clone()],
-                energies.get(1).map(|levels| &levels[within]),
+                &energies[0][pixel_range.clone()],
+                energies.get(1).map(|levels| &levels[pixel_range]),
             );
             for run in &runs {
                 self.bin(column, run, low, high);
@@ -258,11 +258,15 @@ impl Raster {
         self.columns_planned = strip.columns_planned.or(self.columns_planned);
         let in_order = strip.first_column == self.next_column && !repeated;
         self.next_column = strip.first_column + strip.width;
-        if in_order { Taken::InOrder } else { Taken::OutOfOrder }
+        if in_order {
+            PushOutcome::InOrder
+        } else {
+            PushOutcome::OutOfOrder
+        }
     }
 
     fn check(&self, strip: &ImageStrip) -> Result<(), String> {
-        if Geometry::of(strip)? != self.geometry {
+        if Geometry::from_strip(strip)? != self.geometry {
             return Err("its geometry differs from that of the previous strips".to_owned());
         }
         let pixels = u64::from(strip.width) * u64::from(strip.height);
@@ -299,46 +303,46 @@ impl Raster {
                 apply_references(column, &references.dark, &gains);
             }
         }
-        self.least_signal = self.least_signal.min(least_signal(&levels));
+        self.min_signal = self.min_signal.min(min_signal(&levels));
         levels
     }
 
     fn count_values(&mut self, pixels: &[u16]) {
-        for pixel in pixels.iter().step_by(COUNTED_ONE_IN) {
+        for pixel in pixels.iter().step_by(VALUE_SAMPLE_STRIDE) {
             if !self.has_8_bits() {
                 return;
             }
-            let (word, bit) = (&mut self.values[usize::from(pixel / 64)], 1 << (pixel % 64));
+            let (word, bit) = (&mut self.seen_values[usize::from(pixel / 64)], 1 << (pixel % 64));
             if *word & bit == 0 {
                 *word |= bit;
-                self.distinct += 1;
+                self.distinct_values += 1;
             }
         }
     }
 
     /// Returns whether the distinct pixel values fit in 8 bits.
     pub(super) fn has_8_bits(&self) -> bool {
-        self.distinct <= 256
+        self.distinct_values <= 256
     }
 
     /// Returns whether the distinct pixel values fit in 8 bits and use most of that range.
     pub(super) fn fills_8_bits(&self) -> bool {
-        self.has_8_bits() && self.distinct > 200
+        self.has_8_bits() && self.distinct_values > 200
     }
 
     fn find_dead_rows(&mut self, levels: &[u16]) {
         let mut dead = self.reported_dead.clone();
         self.extremes.observe(levels);
-        let longest = (INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
-        self.extremes.mark_dead(longest, &mut dead);
-        self.dead_rows = DeadRows::of(&dead, longest);
+        let max_run = (INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
+        self.extremes.mark_dead(max_run, &mut dead);
+        self.dead_rows = DeadRows::from_flags(&dead, max_run);
     }
 
     /// Scales a column so that the air at its top reads as open beam. Returns `false` if the drift is too large to
     /// correct.
-    fn follow_beam(&self, levels: &mut [u16]) -> bool {
-        let stated = self.geometry.container_rows;
-        let above = stated.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
+    fn correct_drift(&self, levels: &mut [u16]) -> bool {
+        let reported = self.geometry.container_rows;
+        let above = reported.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
         let lost = self.dead_rows.lost.first().filter(|run| run.start == 0);
         let top = levels.get(lost.map_or(0, |run| run.end)..above).unwrap_or_default();
         match air_level(top) {
@@ -408,7 +412,7 @@ impl Raster {
 
     /// The level of one grey step, if the image is coarsely quantised.
     fn coarse_step(&self) -> Option<u16> {
-        Some(self.least_signal).filter(|step| COARSE_STEP.contains(step))
+        Some(self.min_signal).filter(|step| COARSE_STEP.contains(step))
     }
 
     /// Converts sums to a cell. Returns `None` if too few of its pixels have arrived.
@@ -416,7 +420,7 @@ impl Raster {
     /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image, a zero
     /// pixel only means less than half a grey step, which is several times that limit. Such pixels are treated as half
     /// a step, and a cell is only dark if all its pixels are zero.
-    fn resolve(&self, sums: Sums) -> Option<Cell> {
+    fn resolve(&self, sums: CellSums) -> Option<Cell> {
         // Require only a quarter of a full cell, because edge cells are partial.
         if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
             return None;
@@ -504,7 +508,7 @@ impl Raster {
     }
 
     /// Returns the container rows reported by the scanner, in cells.
-    pub(super) fn stated_rows(&self) -> Option<Range<usize>> {
+    pub(super) fn reported_rows(&self) -> Option<Range<usize>> {
         let cell_row = |row: u32| self.row_edges.partition_point(|edge| *edge < row as usize);
         let rows = self.geometry.container_rows?;
         Some(cell_row(rows.first)..cell_row(rows.end))
@@ -513,22 +517,22 @@ impl Raster {
     /// Converts cell coordinates to the nearest pixel corner, clamped to the image.
     pub(super) fn pixel(&self, column: f64, row: f64) -> (u32, u32) {
         let row = row.clamp(0.0, self.rows() as f64);
-        let whole = (row as usize).min(self.rows() - 1);
-        let (top, bottom) = (self.row_edges[whole] as f64, self.row_edges[whole + 1] as f64);
+        let cell_row = (row as usize).min(self.rows() - 1);
+        let (top, bottom) = (self.row_edges[cell_row] as f64, self.row_edges[cell_row + 1] as f64);
         let column = (column * self.cell_pixels.0 as f64).min(self.covered.len() as f64);
-        let row = top + (row - whole as f64) * (bottom - top);
+        let row = top + (row - cell_row as f64) * (bottom - top);
         (column.round() as u32, row.round() as u32)
     }
 
     /// Returns the number of pixel columns received.
-    pub(super) fn columns_seen(&self) -> usize {
+    pub(super) fn columns_received(&self) -> usize {
         self.covered.iter().filter(|covered| **covered).count()
     }
 
     /// Returns the fraction of the planned columns received, or `None` if the scanner reports no planned length.
-    pub(super) fn share_of_planned(&self) -> Option<f64> {
+    pub(super) fn fraction_received(&self) -> Option<f64> {
         let planned = self.columns_planned.filter(|planned| *planned > 0)?;
-        Some(self.columns_seen() as f64 / f64::from(planned))
+        Some(self.columns_received() as f64 / f64::from(planned))
     }
 
     /// Whether columns between the first and the last are missing.
@@ -538,12 +542,12 @@ impl Raster {
     }
 
     /// Returns the cell column of each pixel column whose beam drift could not be corrected.
-    pub(super) fn unfollowed(&self) -> impl Iterator<Item = usize> {
-        self.unfollowed.iter().map(|column| column / self.cell_pixels.0)
+    pub(super) fn uncorrected_columns(&self) -> impl Iterator<Item = usize> {
+        self.uncorrected.iter().map(|column| column / self.cell_pixels.0)
     }
 
     /// The number of pixel rows of air above the container that drift correction needs.
-    pub(super) const HEADROOM: u32 = *AIR_ROWS.start() as u32 + AIR_MARGIN as u32;
+    pub(super) const MIN_HEADROOM_ROWS: u32 = *AIR_ROWS.start() as u32 + AIR_MARGIN as u32;
 
     pub(super) fn dead_rows(&self) -> &DeadRows {
         &self.dead_rows
@@ -588,7 +592,7 @@ fn scale(levels: &mut [u16], gain: f64) {
 
 /// Returns the lowest non-zero level.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
-fn least_signal(levels: &[u16]) -> u16 {
+fn min_signal(levels: &[u16]) -> u16 {
     // Subtracting 1 wraps 0 to `u16::MAX`, so the minimum ignores zeros.
     let below = levels
         .iter()
@@ -603,7 +607,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scaling_to_open_beam_changes_no_level() {
+    fn scaling_by_open_beam_is_identity() {
         let mut levels = Vec::from_iter(0..=u16::MAX);
         scale(&mut levels, 1.0 / f64::from(TRANSMISSION_FULL));
         assert!(levels.into_iter().eq(0..=u16::MAX));
@@ -611,7 +615,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn binning_equals_summing_each_cell_on_its_own(
+        fn binning_matches_naive_per_cell_sums(
             levels in prop::collection::vec(prop::collection::vec(prop_oneof![0..2 * DARK_LEVEL, any::<u16>()], 100), 1..=2),
             cell_height in 1_u32..14,
             (first, end) in (0_u32..30, 60_u32..=100),
@@ -628,13 +632,13 @@ mod tests {
                 container_rows: Some(RowRange { first, end }),
                 energies: levels.iter().cloned().zip([6_000, 9_000]).map(energy).collect(),
             }).unwrap();
-            (raster.sums, raster.fine) = (vec![Sums::default(); raster.rows()], vec![0.0; raster.rows()]);
+            (raster.sums, raster.fine) = (vec![CellSums::default(); raster.rows()], vec![0.0; raster.rows()]);
             raster.dead_rows.lost.push(lost.clone());
             for run in raster.row_runs() {
                 raster.bin(0, &run, &levels[0], levels.get(1).map(Vec::as_slice));
             }
             for (cell, edges) in raster.row_edges.windows(2).enumerate() {
-                let (rows, mut expected) = (edges[0]..edges[1], Sums::default());
+                let (rows, mut expected) = (edges[0]..edges[1], CellSums::default());
                 let is_lost = rows.clone().any(|row| lost.contains(&row));
                 for row in rows.clone().filter(|_| !is_lost) {
                     expected.pixels += 1;

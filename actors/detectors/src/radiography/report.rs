@@ -15,9 +15,9 @@ use portcullis_domain::reading::{
 };
 
 /// Probabilities are clamped to this range.
-const BELIEVED: std::ops::RangeInclusive<f64> = 0.005..=0.995;
+const PROBABILITY_RANGE: std::ops::RangeInclusive<f64> = 0.005..=0.995;
 /// Assumed share of threats in the vendor's test if the report omits it.
-const TEST_PREVALENCE: f64 = 0.5;
+const DEFAULT_TEST_PREVALENCE: f64 = 0.5;
 /// Detection rate and false alarm rate, used when no probability is reported.
 const OPERATING_POINT: (f64, f64) = (0.90, 0.06);
 /// Cap on the natural-log likelihood ratio (a ratio of 200), so that a vendor's calibration alone cannot determine the
@@ -26,52 +26,52 @@ const LOG_RATIO_MAX: f64 = 5.3;
 
 /// The combined result of all threat reports of a pass.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Opinion {
+pub(super) struct VendorAssessment {
     /// Natural-log likelihood ratios by family, or `None` for a family without a reported object.
     pub(super) log_ratios: [Option<f64>; 6],
     pub(super) ability: Ability,
     pub(super) findings: Vec<Finding>,
 }
 
-impl Opinion {
+impl VendorAssessment {
     /// Takes the highest ratio per family over all objects and reports, because they share one image and its errors.
-    pub(super) fn of(reports: &[ThreatReport]) -> Self {
-        let mut opinion = Self {
+    pub(super) fn from_reports(reports: &[ThreatReport]) -> Self {
+        let mut assessment = Self {
             log_ratios: [None; 6],
             ability: Ability::Clear,
             findings: Vec::new(),
         };
         for report in reports {
-            opinion.add(report);
+            assessment.add(report);
         }
-        opinion
+        assessment
     }
 
     fn add(&mut self, report: &ThreatReport) {
-        let who = format!("{} {} {}", report.maker, report.algorithm, report.version);
-        let mut incomplete = |why: String| {
+        let recognizer = format!("{} {} {}", report.maker, report.algorithm, report.version);
+        let mut mark_incomplete = |reason: String| {
             self.ability = self.ability.max(Ability::Degraded);
-            let finding = Finding::new(FindingCode::RecognitionIncomplete, "threat_report", why);
+            let finding = Finding::new(FindingCode::RecognitionIncomplete, "threat_report", reason);
             self.findings.push(finding);
         };
         if let Some(abort) = &report.abort {
-            incomplete(format!("{who} aborted: {abort}"));
+            mark_incomplete(format!("{recognizer} aborted: {abort}"));
         } else if report.decision == AlarmDecision::Unknown {
-            incomplete(format!("{who} could not decide"));
+            mark_incomplete(format!("{recognizer} could not decide"));
         }
         let count = |ability| report.objects.iter().filter(|object| object.ability == ability).count();
         let (shielded, unknown) = (count(AbilityAssessment::Shield), count(AbilityAssessment::Unknown));
         if shielded + unknown > 0 {
-            incomplete(format!(
-                "{who}: {shielded} objects are shielded, {unknown} were not assessed"
+            mark_incomplete(format!(
+                "{recognizer}: {shielded} objects are shielded, {unknown} were not assessed"
             ));
         }
         if report.objects.is_empty() && report.decision == AlarmDecision::Alarm {
-            self.take(ThreatFamily::Undeclared, alarm());
+            self.record_max(ThreatFamily::Undeclared, alarm_log_ratio());
         }
         let prevalence = report
             .test_prevalence_ppm
-            .map_or(TEST_PREVALENCE, |ppm| f64::from(ppm) / 1e6);
+            .map_or(DEFAULT_TEST_PREVALENCE, |ppm| f64::from(ppm) / 1e6);
         for object in &report.objects {
             if object.ability == AbilityAssessment::Shield {
                 continue;
@@ -79,40 +79,40 @@ impl Opinion {
             // An aborted report can give evidence for a threat, but not against one.
             let ratio = log_ratio(object, prevalence).filter(|ratio| *ratio > 0.0 || report.abort.is_none());
             if let Some(ratio) = ratio {
-                self.take(family(object.category), ratio);
+                self.record_max(family(object.category), ratio);
             }
         }
         if report.decision == AlarmDecision::Alarm {
-            let detail = format!("{who}: alarm, {} objects", report.objects.len());
+            let detail = format!("{recognizer}: alarm, {} objects", report.objects.len());
             let finding = Finding::new(FindingCode::RecognitionAlarm, "threat_report", detail);
             self.findings.push(finding);
         }
     }
 
-    fn take(&mut self, family: ThreatFamily, ratio: f64) {
+    fn record_max(&mut self, family: ThreatFamily, ratio: f64) {
         let slot = &mut self.log_ratios[family.index()];
-        *slot = Some(slot.map_or(ratio, |known| known.max(ratio)));
+        *slot = Some(slot.map_or(ratio, |current| current.max(ratio)));
     }
 }
 
-fn alarm() -> f64 {
+fn alarm_log_ratio() -> f64 {
     (OPERATING_POINT.0 / OPERATING_POINT.1).ln()
 }
 
-fn no_alarm() -> f64 {
+fn no_alarm_log_ratio() -> f64 {
     ((1.0 - OPERATING_POINT.0) / (1.0 - OPERATING_POINT.1)).ln()
 }
 
 /// Returns an object's log-likelihood ratio, or `None` if it has no probability and its flag is unknown.
 fn log_ratio(object: &ThreatObject, prevalence: f64) -> Option<f64> {
     let logit = |share: f64| {
-        let share = share.clamp(*BELIEVED.start(), *BELIEVED.end());
+        let share = share.clamp(*PROBABILITY_RANGE.start(), *PROBABILITY_RANGE.end());
         (share / (1.0 - share)).ln()
     };
     let ratio = match (object.probability_ppm, object.flag) {
         (Some(ppm), _) => logit(f64::from(ppm) / 1e6) - logit(prevalence),
-        (None, ThreatFlag::HighThreat | ThreatFlag::Threat) => alarm(),
-        (None, ThreatFlag::NoThreat) => no_alarm(),
+        (None, ThreatFlag::HighThreat | ThreatFlag::Threat) => alarm_log_ratio(),
+        (None, ThreatFlag::NoThreat) => no_alarm_log_ratio(),
         (None, ThreatFlag::Unknown) => return None,
     };
     Some(ratio.clamp(-LOG_RATIO_MAX, LOG_RATIO_MAX))

@@ -10,9 +10,9 @@ use super::anomaly::scene::Scene;
 /// Number of components in a signature.
 pub const COMPONENTS: usize = 24;
 /// Typical spread of a component across all kinds of goods, in quantisation steps.
-const SPREAD: f32 = 24.0;
+const QUANTIZED_SPREAD: f32 = 24.0;
 /// Minimum areal mass of goods, in g/cm². The roof and floor, seen at an angle, stay below it.
-const GOODS_MIN: f32 = 10.0;
+const MIN_GOODS_MASS: f32 = 10.0;
 /// Minimum filled fraction of the side view (to count as a load) and of a column (to count as laden).
 const FILLED_MIN: (f32, f32) = (0.02, 0.1);
 /// Distances at which texture is measured.
@@ -26,10 +26,10 @@ pub struct Signature(pub [u8; COMPONENTS]);
 
 impl Signature {
     /// Returns `None` if the scene contains no load.
-    pub(super) fn of(scene: &Scene, residual: &Field) -> Option<Self> {
+    pub(super) fn from_scene(scene: &Scene, residual: &Field) -> Option<Self> {
         let (closed, open) = (&scene.mass, &scene.with_gaps);
-        let is_goods = |&(column, row): &(usize, usize)| closed.at(column, row) > GOODS_MIN;
-        let goods: Vec<(usize, usize)> = closed.whole().cells().filter(is_goods).collect();
+        let is_goods = |&(column, row): &(usize, usize)| closed.at(column, row) > MIN_GOODS_MASS;
+        let goods: Vec<(usize, usize)> = closed.bounds().cells().filter(is_goods).collect();
         let mut heights = vec![0.0; closed.columns];
         goods
             .iter()
@@ -39,12 +39,12 @@ impl Signature {
         if filled < FILLED_MIN.0 || laden.is_empty() {
             return None;
         }
-        let at_goods = |value: &dyn Fn(usize, usize) -> Option<f32>| -> Vec<f32> {
+        let sample_goods = |value: &dyn Fn(usize, usize) -> Option<f32>| -> Vec<f32> {
             let cells = goods.iter().step_by(3);
             cells.filter_map(|&(column, row)| value(column, row)).collect()
         };
         let texture = |along: usize, down: usize| {
-            let mut steps = at_goods(&|column, row| {
+            let mut steps = sample_goods(&|column, row| {
                 let other = (column + along, row + down);
                 let inside = other.0 < open.columns && other.1 < open.rows && is_goods(&other);
                 inside.then(|| (open.at(column, row) - open.at(other.0, other.1)).abs())
@@ -53,7 +53,7 @@ impl Signature {
         };
         let lags = LAGS_MM.map(|mm| scene.cells((mm, mm)));
         let (along, down) = (lags.map(|lag| texture(lag.0, 0)), lags.map(|lag| texture(0, lag.1)));
-        let ragged = |mm: f64| {
+        let height_roughness = |mm: f64| {
             let lag = scene.cells((mm, 0.0)).0;
             let pairs = laden
                 .iter()
@@ -61,35 +61,35 @@ impl Signature {
             let steps = pairs.filter(|pair| pair.1 > FILLED_MIN.1).map(|(a, b)| (a - b).abs());
             log(mean(&steps.collect::<Vec<_>>()), 0.01)
         };
-        let mut masses = at_goods(&|column, row| Some(closed.at(column, row)));
-        let [thin, usual, thick] = [0.2, 0.5, 0.9].map(|share| quantile(&mut masses, share));
-        let gaps = at_goods(&|column, row| Some((closed.at(column, row) - open.at(column, row)) / usual));
-        let mut misfits = at_goods(&|column, row| Some(residual.at(column, row).abs()));
+        let mut masses = sample_goods(&|column, row| Some(closed.at(column, row)));
+        let [thin, typical, thick] = [0.2, 0.5, 0.9].map(|share| quantile(&mut masses, share));
+        let gaps = sample_goods(&|column, row| Some((closed.at(column, row) - open.at(column, row)) / typical));
+        let mut abs_residuals = sample_goods(&|column, row| Some(residual.at(column, row).abs()));
         let profile: Vec<f32> = (0..open.columns).map(|column| mean(open.column(column))).collect();
-        let (period, rhythm) = period(scene, &profile[laden[0]..=laden[laden.len() - 1]]);
-        let metre = scene.cells((1_000.0, 0.0)).0 as f32;
-        let seam = |at: &&usize| {
+        let (period, periodicity) = period(scene, &profile[laden[0]..=laden[laden.len() - 1]]);
+        let cells_per_metre = scene.cells((1_000.0, 0.0)).0 as f32;
+        let is_seam = |at: &&usize| {
             let around = &profile[at.saturating_sub(3)..(**at + 4).min(profile.len())];
             around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(closed.column(**at))
         };
-        let seams = laden.iter().filter(seam).count() as f32 * metre / laden.len() as f32;
+        let seams = laden.iter().filter(is_seam).count() as f32 * cells_per_metre / laden.len() as f32;
         // Each entry is (value, typical value, spread).
         let components: [(f32, f32, f32); COMPONENTS] = [
             (filled, 0.55, 0.25),
             (laden.len() as f32 / closed.columns as f32, 0.8, 0.25),
             (filled * closed.columns as f32 / laden.len() as f32, 0.65, 0.2),
-            (log(closed.columns as f32 / metre, 0.0), 2.1, 0.6),
-            (ragged(150.0), -3.5, 0.6),
-            (ragged(900.0), -3.0, 0.7),
-            (log(usual, 0.0), 4.2, 0.45),
+            (log(closed.columns as f32 / cells_per_metre, 0.0), 2.1, 0.6),
+            (height_roughness(150.0), -3.5, 0.6),
+            (height_roughness(900.0), -3.0, 0.7),
+            (log(typical, 0.0), 4.2, 0.45),
             (log(thick, 0.0), 4.5, 0.45),
             (thin / thick, 0.55, 0.2),
-            (usual / thick, 0.8, 0.15),
+            (typical / thick, 0.8, 0.15),
             (log(mean(&gaps), 0.005), -3.2, 0.7),
             (log(seams, 0.2), 0.0, 0.6),
-            (log(quantile(&mut misfits, 0.5), 0.3), 0.5, 0.6),
-            (log(period / metre, 0.0), -0.3, 0.6),
-            (rhythm, 0.4, 0.3),
+            (log(quantile(&mut abs_residuals, 0.5), 0.3), 0.5, 0.6),
+            (log(period / cells_per_metre, 0.0), -0.3, 0.6),
+            (periodicity, 0.4, 0.3),
             (along[0].0, 0.5, 0.7),
             (along[1].0, 1.3, 0.8),
             (along[2].0, 1.8, 0.8),
@@ -100,8 +100,9 @@ impl Signature {
             (down[0].1 - down[0].0, 0.4, 0.35),
             (along[1].1 - down[1].1, 0.0, 0.6),
         ];
-        let byte = |(value, usual, spread): (f32, f32, f32)| (128.5 + SPREAD * (value - usual) / spread) as u8;
-        Some(Self(components.map(byte)))
+        let quantize =
+            |(value, typical, spread): (f32, f32, f32)| (128.5 + QUANTIZED_SPREAD * (value - typical) / spread) as u8;
+        Some(Self(components.map(quantize)))
     }
 
     /// Parses the signature recorded in a scan's findings, if any.
@@ -123,8 +124,8 @@ impl Signature {
 
     /// Returns the similarity of two loads: 1,000 for equal signatures, about 350 for unrelated goods.
     pub fn similarity_permille(&self, other: &Self) -> u32 {
-        let apart: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
-        (1_000.0 * libm::expf(-apart / (SPREAD * COMPONENTS as f32))).round() as u32
+        let distance: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
+        (1_000.0 * libm::expf(-distance / (QUANTIZED_SPREAD * COMPONENTS as f32))).round() as u32
     }
 }
 
@@ -150,11 +151,16 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
         .windows(5)
         .map(|five| five[4] + five[3] - five[1] - five[0])
         .collect();
-    let at = |lag: usize| -> f32 { slopes.iter().zip(slopes.iter().skip(lag)).map(|(a, b)| a * b).sum() };
-    let whole = at(0).max(f32::MIN_POSITIVE);
-    let all: Vec<(usize, f32)> = (shortest..=longest).map(|lag| (lag, at(lag) / whole)).collect();
-    let best = all.iter().map(|(_, rhythm)| *rhythm).fold(0.0, f32::max);
+    let autocovariance = |lag: usize| -> f32 { slopes.iter().zip(slopes.iter().skip(lag)).map(|(a, b)| a * b).sum() };
+    let zero_lag = autocovariance(0).max(f32::MIN_POSITIVE);
+    let correlations: Vec<(usize, f32)> = (shortest..=longest)
+        .map(|lag| (lag, autocovariance(lag) / zero_lag))
+        .collect();
+    let best = correlations
+        .iter()
+        .map(|(_, correlation)| *correlation)
+        .fold(0.0, f32::max);
     // Multiples of the period correlate almost equally well, so take the shortest strong lag.
-    let first = all.iter().find(|(_, rhythm)| *rhythm >= 0.7 * best);
+    let first = correlations.iter().find(|(_, correlation)| *correlation >= 0.7 * best);
     (first.map_or(longest, |(lag, _)| *lag) as f32, best)
 }

@@ -16,14 +16,14 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use self::candidates::{Candidate, FEATURES};
 use self::goods_match::{GoodsMatch, REFERENCES_MAX};
-use crate::tree::{self, Tree, put_trees, take_trees, within};
+use crate::tree::{self, Tree, check_count, put_trees, take_trees};
 
 /// Natural-log odds of one milli-deciban.
 const MILLI_DECIBAN: f64 = std::f64::consts::LN_10 / 10_000.0;
 /// Bound on the ranking weight, as a natural log (6 dB).
 const RANKING_MAX: f64 = 1.38;
 /// Maximum number of trees used to shortlist candidates, and the length of the shortlist.
-const SHORTLIST: (usize, usize) = (200, 48);
+const SHORTLIST_LIMITS: (usize, usize) = (200, 48);
 
 /// A linear map from a score to a natural-log likelihood ratio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,13 +41,13 @@ impl Line {
         Self { slope, offset }
     }
 
-    fn at(self, score: f64) -> f64 {
+    fn evaluate(self, score: f64) -> f64 {
         (f64::from(self.offset) + f64::from(self.slope) * score) / 1_000.0
     }
 
     /// Returns the likelihood ratio, which approaches `cap` asymptotically to preserve the order of scores.
-    fn ratio(self, score: f64, most: f64) -> f64 {
-        1.0 / (libm::exp(-self.at(score)) + 1.0 / most)
+    fn ratio(self, score: f64, cap: f64) -> f64 {
+        1.0 / (libm::exp(-self.evaluate(score)) + 1.0 / cap)
     }
 }
 
@@ -74,25 +74,25 @@ pub struct Classifier {
 impl Classifier {
     /// Returns the natural-log odds that a candidate shows an object, at the prevalence of the training set.
     pub fn score(&self, candidate: &Candidate) -> f64 {
-        self.log_odds(self.trees.iter().filter_map(|tree| leaf(tree, candidate)).sum())
+        self.log_odds(self.trees.iter().filter_map(|tree| leaf_value(tree, candidate)).sum())
     }
 
     /// Returns the top `count` candidates with their scores, highest first. Shortlisting with a subset of the trees
     /// saves most of the run time.
-    pub(super) fn best<T>(&self, found: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
-        let step = self.trees.len().div_ceil(SHORTLIST.0).max(1);
-        let shortlist = self.ranked(found, step).take(SHORTLIST.1.max(count));
-        let best = self.ranked(shortlist.map(|(_, one)| one).collect(), 1).take(count);
-        best.map(|(sum, (_, with))| (self.log_odds(sum), with)).collect()
+    pub(super) fn top_candidates<T>(&self, candidates: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
+        let step = self.trees.len().div_ceil(SHORTLIST_LIMITS.0).max(1);
+        let shortlist = self.ranked(candidates, step).take(SHORTLIST_LIMITS.1.max(count));
+        let best = self.ranked(shortlist.map(|(_, entry)| entry).collect(), 1).take(count);
+        best.map(|(sum, (_, payload))| (self.log_odds(sum), payload)).collect()
     }
 
     /// Scores candidates with every `step`th tree, in milli-decibans, and returns them highest first.
-    fn ranked<T>(&self, found: Vec<(Candidate, T)>, step: usize) -> impl Iterator<Item = (f64, (Candidate, T))> {
-        let mut ranked = Vec::from_iter(found.into_iter().map(|one| (0.0_f64, one)));
+    fn ranked<T>(&self, candidates: Vec<(Candidate, T)>, step: usize) -> impl Iterator<Item = (f64, (Candidate, T))> {
+        let mut ranked = Vec::from_iter(candidates.into_iter().map(|entry| (0.0_f64, entry)));
         // Trees are the outer loop because the whole ensemble does not fit in the CPU cache.
         for tree in self.trees.iter().step_by(step) {
             for (sum, (candidate, _)) in &mut ranked {
-                *sum += leaf(tree, candidate).unwrap_or(0.0);
+                *sum += leaf_value(tree, candidate).unwrap_or(0.0);
             }
         }
         ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
@@ -105,7 +105,7 @@ impl Classifier {
 }
 
 /// Returns the value of the leaf that a candidate reaches, in milli-decibans.
-fn leaf(tree: &Tree, candidate: &Candidate) -> Option<f64> {
+fn leaf_value(tree: &Tree, candidate: &Candidate) -> Option<f64> {
     let mut node = tree.nodes.first()?;
     while let Some(split) = node.split {
         let left = i32::from(*candidate.features.get(usize::from(split.feature))?) <= split.threshold;
@@ -136,29 +136,30 @@ pub struct SiteParts {
 impl SiteParts {
     pub(super) fn check(&self) -> Result<(), String> {
         tree::check_sizes(&self.classifier.trees)?;
-        for (at, tree) in self.classifier.trees.iter().enumerate() {
-            tree.check(FEATURES).map_err(|why| format!("tree {at}: {why}"))?;
+        for (index, tree) in self.classifier.trees.iter().enumerate() {
+            tree.check(FEATURES)
+                .map_err(|reason| format!("tree {index}: {reason}"))?;
         }
         if self.ratio_max == 0 || self.shown >= 1_000 {
             return Err("the calibration is out of range".to_owned());
         }
         let references = self.goods.as_ref().map_or(0, |goods| goods.references.len());
-        within("reference scans", references, REFERENCES_MAX)
+        check_count("reference scans", references, REFERENCES_MAX)
     }
 
     /// Returns the natural-log likelihood ratio of a hidden object. `fit` is the share of such objects that would
     /// resemble the one scored.
     pub(super) fn log_ratio(&self, score: f64, fit: f64) -> f64 {
-        let shown = f64::from(self.shown) / 1_000.0;
-        libm::log(1.0 - shown + shown * fit * self.calibration.ratio(score, f64::from(self.ratio_max)))
+        let visible_share = f64::from(self.shown) / 1_000.0;
+        libm::log(1.0 - visible_share + visible_share * fit * self.calibration.ratio(score, f64::from(self.ratio_max)))
     }
 
     /// Returns a weight based only on rank: 0 for the median compliant scan, 3 dB at the 90th percentile, at most 6 dB.
     ///
     /// A policy can hold a container only if its evidence has positive weight, but the likelihood ratio at a 10 % hold
     /// rate is often below 1. Without the rank weight, no threshold could reach that rate.
-    pub(super) fn by_rank(&self, score: f64) -> f64 {
-        let rank = self.ranking.at(score);
+    pub(super) fn rank_weight(&self, score: f64) -> f64 {
+        let rank = self.ranking.evaluate(score);
         RANKING_MAX * rank / (1.0 + rank.abs())
     }
 }

@@ -8,18 +8,18 @@ pub(super) struct SortedWindow {
 }
 
 /// Maps float bits to an integer that sorts like [`f32::total_cmp`]. The mapping is its own inverse.
-fn ordered(bits: i32) -> i32 {
+fn sort_key(bits: i32) -> i32 {
     bits ^ (((bits >> 31) as u32) >> 1) as i32
 }
 
 impl SortedWindow {
     /// Removes `outgoing`, which must be in the window, and inserts `incoming`. Pass NaN to skip either step.
-    pub(super) fn replace(&mut self, leaving: f32, coming: f32) {
-        let key = |value: f32| (!value.is_nan()).then(|| ordered(value.to_bits() as i32));
-        let place = |sorted: &[i32], key: i32| sorted.partition_point(|other| *other < key);
-        match (key(leaving), key(coming)) {
+    pub(super) fn replace(&mut self, outgoing: f32, incoming: f32) {
+        let key = |value: f32| (!value.is_nan()).then(|| sort_key(value.to_bits() as i32));
+        let position = |sorted: &[i32], key: i32| sorted.partition_point(|other| *other < key);
+        match (key(outgoing), key(incoming)) {
             (Some(old), Some(new)) => {
-                let (from, to) = (place(&self.sorted, old), place(&self.sorted, new));
+                let (from, to) = (position(&self.sorted, old), position(&self.sorted, new));
                 if from < to {
                     self.sorted.copy_within(from + 1..to, from);
                     self.sorted[to - 1] = new;
@@ -28,8 +28,8 @@ impl SortedWindow {
                     self.sorted[to] = new;
                 }
             }
-            (Some(old), None) => _ = self.sorted.remove(place(&self.sorted, old)),
-            (None, Some(new)) => self.sorted.insert(place(&self.sorted, new), new),
+            (Some(old), None) => _ = self.sorted.remove(position(&self.sorted, old)),
+            (None, Some(new)) => self.sorted.insert(position(&self.sorted, new), new),
             (None, None) => {}
         }
     }
@@ -37,7 +37,7 @@ impl SortedWindow {
     /// Returns the median (the upper one for an even count), or `None` if the window is empty.
     pub(super) fn median(&self) -> Option<f32> {
         let middle = self.sorted.get(self.sorted.len() / 2)?;
-        Some(f32::from_bits(ordered(*middle) as u32))
+        Some(f32::from_bits(sort_key(*middle) as u32))
     }
 }
 
@@ -49,7 +49,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_median_is_that_of_the_window_sorted_anew(
+        fn median_matches_full_sort(
             values in prop::collection::vec(
                 prop_oneof![8 => -3.0_f32..3.0, 2 => Just(0.5), 1 => Just(-0.0), 1 => Just(f32::NAN), 1 => Just(f32::INFINITY)],
                 1..60,
@@ -63,8 +63,8 @@ mod tests {
                 let mut sorted: Vec<f32> = values[(at + 1).saturating_sub(length)..=at].to_vec();
                 sorted.retain(|value| !value.is_nan());
                 sorted.sort_by(f32::total_cmp);
-                let wanted = sorted.get(sorted.len() / 2).map(|value| value.to_bits());
-                prop_assert_eq!(window.median().map(f32::to_bits), wanted);
+                let expected = sorted.get(sorted.len() / 2).map(|value| value.to_bits());
+                prop_assert_eq!(window.median().map(f32::to_bits), expected);
             }
         }
     }

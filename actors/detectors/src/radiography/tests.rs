@@ -81,7 +81,7 @@ fn with_block(column: u32, row: u32) -> f64 {
     half_full(column, row) * if block { 0.8 } else { 1.0 }
 }
 
-fn look(strips: &[ImageStrip]) -> RadiographyInterpreter {
+fn interpreter_with(strips: &[ImageStrip]) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::new();
     for strip in strips {
         interpreter.push_strip(strip);
@@ -90,7 +90,7 @@ fn look(strips: &[ImageStrip]) -> RadiographyInterpreter {
 }
 
 fn interpret(strips: &[ImageStrip]) -> Interpretation {
-    let mut interpreter = look(strips);
+    let mut interpreter = interpreter_with(strips);
     interpreter.finish();
     interpreter.interpret(&rice())
 }
@@ -102,30 +102,34 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
 }
 
 /// Parses the distance from the front out of a finding's detail.
-fn from_front(detail: &str) -> f64 {
+fn metres_from_front(detail: &str) -> f64 {
     let (_, place) = detail.split_once(" m at ").unwrap();
     place.split(' ').next().unwrap().parse().unwrap()
 }
 
-fn narcotics(result: &Interpretation) -> i32 {
+fn narcotics_weight(result: &Interpretation) -> i32 {
     result.weights.of(ThreatFamily::Narcotics)
 }
 
 #[test]
-fn a_block_in_even_goods_stands_out_with_its_place_and_even_goods_do_not() {
-    let even = interpret(&strips(half_full));
-    assert_eq!((even.ability, codes(&even)), (Ability::Clear, vec![]), "{even:?}");
-    assert!((-10_000..0).contains(&narcotics(&even)), "{even:?}");
+fn detects_and_locates_block_in_uniform_goods() {
+    let uniform = interpret(&strips(half_full));
+    assert_eq!(
+        (uniform.ability, codes(&uniform)),
+        (Ability::Clear, vec![]),
+        "{uniform:?}"
+    );
+    assert!((-10_000..0).contains(&narcotics_weight(&uniform)), "{uniform:?}");
     let result = interpret(&strips(with_block));
     assert_eq!(codes(&result), [FindingCode::DensityAnomaly]);
     // The block is 0.4 m square and begins 2.8 m behind the front wall; cells are 3 cm.
     let mark = &result.findings.last().unwrap().detail;
     assert!(
-        mark.contains("0.39 x 0.39 m") && (from_front(mark) - 2.8).abs() < 0.06,
+        mark.contains("0.39 x 0.39 m") && (metres_from_front(mark) - 2.8).abs() < 0.06,
         "{mark}"
     );
-    assert!(narcotics(&result) > 10_000, "{result:?}");
-    assert_eq!(narcotics(&result), result.weights.of(ThreatFamily::Explosives));
+    assert!(narcotics_weight(&result) > 10_000, "{result:?}");
+    assert_eq!(narcotics_weight(&result), result.weights.of(ThreatFamily::Explosives));
 }
 
 /// Cartons of about 65 g/cm², stacked 1.7 m high.
@@ -134,21 +138,21 @@ fn cartons(_: u32, row: u32) -> f64 {
 }
 
 /// `cartons` with a person (about 15 g/cm² of water) whose head rises above them.
-fn with_somebody(column: u32, row: u32) -> f64 {
-    let room = (300..345).contains(&column) && (40..150).contains(&row);
-    if room { 0.58 } else { cartons(column, row) }
+fn with_person(column: u32, row: u32) -> f64 {
+    let in_cavity = (300..345).contains(&column) && (40..150).contains(&row);
+    if in_cavity { 0.58 } else { cartons(column, row) }
 }
 
 /// `cartons` with an empty cavity.
-fn with_a_room(column: u32, row: u32) -> f64 {
-    let room = (300..345).contains(&column) && (40..150).contains(&row);
-    if room { 1.0 } else { cartons(column, row) }
+fn with_cavity(column: u32, row: u32) -> f64 {
+    let in_cavity = (300..345).contains(&column) && (40..150).contains(&row);
+    if in_cavity { 1.0 } else { cartons(column, row) }
 }
 
 /// `cartons` plus a crate of weapons, equivalent to 13 cm of steel.
-fn with_arms(column: u32, row: u32) -> f64 {
-    let crate_of_arms = (300..345).contains(&column) && (160..195).contains(&row);
-    cartons(column, row) * if crate_of_arms { 0.05 } else { 1.0 }
+fn with_weapons(column: u32, row: u32) -> f64 {
+    let in_crate = (300..345).contains(&column) && (160..195).contains(&row);
+    cartons(column, row) * if in_crate { 0.05 } else { 1.0 }
 }
 
 fn shoes() -> Manifest {
@@ -158,45 +162,45 @@ fn shoes() -> Manifest {
 }
 
 #[test]
-fn somebody_among_goods_is_lighter_than_they_are_and_heavier_than_nothing() {
+fn distinguishes_person_from_goods_and_empty_cavity() {
     let people = |goods: fn(u32, u32) -> f64| {
-        let mut interpreter = look(&strips(goods));
+        let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
         let result = interpreter.interpret(&shoes());
-        let like_a_body = result
+        let person_reported = result
             .findings
             .iter()
             .any(|finding| finding.detail.contains("possible person"));
-        (result.weights.of(ThreatFamily::People), like_a_body)
+        (result.weights.of(ThreatFamily::People), person_reported)
     };
-    let (weight, like_a_body) = people(with_somebody);
-    assert!(weight > 10_000 && like_a_body, "{weight}");
-    for goods in [cartons, with_a_room, with_arms] {
-        let (weight, like_a_body) = people(goods);
-        assert!(weight < 0 && !like_a_body, "{weight}");
+    let (weight, person_reported) = people(with_person);
+    assert!(weight > 10_000 && person_reported, "{weight}");
+    for goods in [cartons, with_cavity, with_weapons] {
+        let (weight, person_reported) = people(goods);
+        assert!(weight < 0 && !person_reported, "{weight}");
     }
 }
 
 #[test]
-fn arms_are_thicker_than_the_goods_of_their_stack() {
-    let arms = |goods: fn(u32, u32) -> f64| {
-        let mut interpreter = look(&strips(goods));
+fn detects_weapons_denser_than_surrounding_goods() {
+    let weapons_weight = |goods: fn(u32, u32) -> f64| {
+        let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
         interpreter.interpret(&shoes()).weights.of(ThreatFamily::Weapons)
     };
-    assert!(arms(with_arms) > 6_000, "{}", arms(with_arms));
+    assert!(weapons_weight(with_weapons) > 6_000, "{}", weapons_weight(with_weapons));
     // If some stacks lack a carton, the full stacks are denser than the rest of that row but no denser than the goods.
     let uneven: fn(u32, u32) -> f64 = |column, row| {
         let lower = (column / 45).is_multiple_of(3) && row < 100;
         if lower { 1.0 } else { cartons(column, row) }
     };
-    for goods in [cartons, with_a_room, uneven] {
-        assert!(arms(goods) < 0, "{}", arms(goods));
+    for goods in [cartons, with_cavity, uneven] {
+        assert!(weapons_weight(goods) < 0, "{}", weapons_weight(goods));
     }
 }
 
 #[test]
-fn raw_pixels_with_references_say_the_same_as_corrected_ones() {
+fn raw_pixels_with_references_match_corrected_pixels() {
     let corrected = strips(with_block);
     let raw: Vec<ImageStrip> = corrected
         .iter()
@@ -223,7 +227,7 @@ fn raw_pixels_with_references_say_the_same_as_corrected_ones() {
 }
 
 #[test]
-fn a_wandering_beam_is_followed_in_the_air_and_a_failing_one_is_noted() {
+fn beam_drift_is_corrected_and_beam_failure_is_reported() {
     let dim = |share: f64| {
         let mut strips = strips(with_block);
         for (number, strip) in strips.iter_mut().enumerate() {
@@ -234,74 +238,77 @@ fn a_wandering_beam_is_followed_in_the_air_and_a_failing_one_is_noted() {
         }
         interpret(&strips)
     };
-    let (steady, wandering, failing) = (dim(1.0), dim(0.9), dim(0.6));
+    let (steady, drifting, failing) = (dim(1.0), dim(0.9), dim(0.6));
     assert!(
-        (narcotics(&steady) - narcotics(&wandering)).abs() < 300,
-        "{steady:?} {wandering:?}"
+        (narcotics_weight(&steady) - narcotics_weight(&drifting)).abs() < 300,
+        "{steady:?} {drifting:?}"
     );
-    assert_eq!(wandering.ability, Ability::Clear);
+    assert_eq!(drifting.ability, Ability::Clear);
     assert!(codes(&failing).contains(&FindingCode::BeamUnsteady));
     assert_eq!(failing.ability, Ability::Degraded);
 }
 
 #[test]
-fn until_the_pass_has_ended_nothing_was_seen_however_much_has_come() {
-    let interpreter = look(&strips(half_full));
+fn unfinished_pass_is_inconclusive() {
+    let interpreter = interpreter_with(&strips(half_full));
     assert_eq!(interpreter.interpret(&rice()).ability, Ability::Shielded);
-    let nothing = RadiographyInterpreter::new().interpret(&rice());
-    assert_eq!((nothing.ability, nothing.weights), (Ability::Shielded, Weights::ZERO));
+    let no_strips = RadiographyInterpreter::new().interpret(&rice());
+    assert_eq!(
+        (no_strips.ability, no_strips.weights),
+        (Ability::Shielded, Weights::ZERO)
+    );
 }
 
 #[test]
-fn missing_repeated_and_disordered_columns_are_found_and_the_rest_is_used() {
-    let whole = strips(with_block);
-    let mut hole = whole.clone();
-    hole.remove(1);
-    let result = interpret(&hole);
+fn reports_and_tolerates_missing_duplicate_and_reordered_columns() {
+    let complete = strips(with_block);
+    let mut with_gap = complete.clone();
+    with_gap.remove(1);
+    let result = interpret(&with_gap);
     assert_eq!(result.ability, Ability::Degraded);
     assert!(codes(&result).contains(&FindingCode::ColumnsMissing), "{result:?}");
-    assert!(narcotics(&result) > 10_000, "{result:?}");
+    assert!(narcotics_weight(&result) > 10_000, "{result:?}");
 
-    let mut swapped = whole.clone();
+    let mut swapped = complete.clone();
     swapped.swap(1, 2);
     let result = interpret(&swapped);
     assert!(codes(&result).contains(&FindingCode::ColumnsDisordered));
     assert_eq!(result.ability, Ability::Degraded);
-    assert_eq!(result.weights, interpret(&whole).weights);
+    assert_eq!(result.weights, interpret(&complete).weights);
 
-    let mut repeated = whole.clone();
+    let mut repeated = complete.clone();
     repeated.insert(2, strip(100, 100, |_, _| 1e-5));
     let result = interpret(&repeated);
     assert!(codes(&result).contains(&FindingCode::ColumnsDisordered));
-    assert_eq!(result.weights, interpret(&whole).weights);
+    assert_eq!(result.weights, interpret(&complete).weights);
 
-    let third = interpret(&whole[..2]);
+    let third = interpret(&complete[..2]);
     assert_eq!(third.ability, Ability::Shielded, "{third:?}");
 }
 
 #[test]
-fn dark_parts_are_shielded_by_their_share_and_hide_what_is_missing() {
+fn opaque_area_degrades_or_shields_depending_on_size() {
     let mut heavy = rice();
     heavy.goods[0].gross_mass_g = Some(25_000_000);
     let dark = |rows: u32| {
-        let mut interpreter = look(&strips(move |_, row| if row >= ROWS - rows { 1e-6 } else { 1.0 }));
+        let mut interpreter = interpreter_with(&strips(move |_, row| if row >= ROWS - rows { 1e-6 } else { 1.0 }));
         interpreter.finish();
         interpreter.interpret(&heavy)
     };
-    let little = dark(30);
-    assert_eq!(little.ability, Ability::Degraded);
-    assert_eq!(codes(&little), [FindingCode::NotPenetrated], "{little:?}");
+    let small_area = dark(30);
+    assert_eq!(small_area.ability, Ability::Degraded);
+    assert_eq!(codes(&small_area), [FindingCode::NotPenetrated], "{small_area:?}");
     // The opaque area may hide the missing mass, so the shortfall is not evidence.
-    assert!(little.weights.of(ThreatFamily::Undeclared) < 0, "{little:?}");
-    let much = dark(100);
-    assert_eq!(much.ability, Ability::Shielded);
-    assert!(much.weights.0.iter().all(|weight| *weight == 0), "{much:?}");
+    assert!(small_area.weights.of(ThreatFamily::Undeclared) < 0, "{small_area:?}");
+    let large_area = dark(100);
+    assert_eq!(large_area.ability, Ability::Shielded);
+    assert!(large_area.weights.0.iter().all(|weight| *weight == 0), "{large_area:?}");
 }
 
 #[test]
-fn strips_of_no_use_are_left_out_with_a_reason() {
+fn invalid_strips_are_skipped_and_reported() {
     let good = strips(half_full);
-    let spoil: [fn(&mut ImageStrip); 9] = [
+    let corrupt: [fn(&mut ImageStrip); 9] = [
         |strip| strip.column_um = 100,
         |strip| strip.row_um = 5_000_000,
         |strip| strip.width = 0,
@@ -312,15 +319,15 @@ fn strips_of_no_use_are_left_out_with_a_reason() {
         |strip| strip.energies[0].references = Some(References::default()),
         |strip| strip.container_rows = Some(RowRange { first: 9, end: 9 }),
     ];
-    for spoil in spoil {
+    for corrupt in corrupt {
         let mut bad = good[1].clone();
-        spoil(&mut bad);
+        corrupt(&mut bad);
         let alone = interpret(&[bad.clone()]);
         assert_eq!((alone.ability, alone.weights), (Ability::Shielded, Weights::ZERO));
         assert_eq!(codes(&alone), [FindingCode::ImageUnusable]);
-        let mut among = good.clone();
-        among.insert(0, bad);
-        let result = interpret(&among);
+        let mut mixed = good.clone();
+        mixed.insert(0, bad);
+        let result = interpret(&mixed);
         assert_eq!(result.ability, Ability::Degraded);
         assert!(codes(&result).contains(&FindingCode::ImageUnusable), "{result:?}");
         assert_eq!(result.weights, interpret(&good).weights);
@@ -328,7 +335,7 @@ fn strips_of_no_use_are_left_out_with_a_reason() {
 }
 
 #[test]
-fn without_stated_rows_the_container_is_located_and_weighed_alike() {
+fn container_is_located_when_its_rows_are_not_given() {
     let mut unstated = strips(with_block);
     for strip in &mut unstated {
         strip.container_rows = None;
@@ -336,22 +343,22 @@ fn without_stated_rows_the_container_is_located_and_weighed_alike() {
     let (result, stated) = (interpret(&unstated), interpret(&strips(with_block)));
     assert_eq!((result.ability, codes(&result)), (stated.ability, codes(&stated)));
     assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
-    assert!(narcotics(&result) > 10_000, "{result:?}");
+    assert!(narcotics_weight(&result) > 10_000, "{result:?}");
 }
 
 #[test]
-fn two_energies_tell_steel_from_straw_where_nobody_names_the_goods() {
+fn dual_energy_estimates_mass_without_commodity_code() {
     use beam::{Beam, Material};
-    let (six, nine) = (Beam::of(6_000).unwrap(), Beam::of(9_000).unwrap());
+    let (six, nine) = (Beam::for_endpoint(6_000).unwrap(), Beam::for_endpoint(9_000).unwrap());
     let mut manifest = rice();
     manifest.goods[0].commodity_code = "".into();
     for (material, areal) in [(Material::Iron, 90.0), (Material::Water, 60.0)] {
         let energies = [(6_000, &six), (9_000, &nine)].map(|(endpoint_kev, beam)| {
             // Find the pixel value that corresponds to this areal mass of the material.
-            let wanted = beam.as_cellulose(areal, material);
+            let target = beam.as_cellulose(areal, material);
             let full = f64::from(TRANSMISSION_FULL);
             let value = (1..60_000_u16)
-                .find(|pixel| f64::from(beam.cellulose(Beam::level(f64::from(*pixel) / full))) <= wanted);
+                .find(|pixel| f64::from(beam.cellulose(Beam::level(f64::from(*pixel) / full))) <= target);
             (endpoint_kev, f64::from(value.unwrap()) / full / 0.87)
         });
         let mut interpreter = RadiographyInterpreter::new();
@@ -393,32 +400,32 @@ fn object(category: ThreatCategory, probability_ppm: Option<u32>) -> ThreatObjec
 }
 
 fn with_report(report: &ThreatReport) -> Interpretation {
-    let mut interpreter = look(&strips(half_full));
+    let mut interpreter = interpreter_with(&strips(half_full));
     interpreter.push_report(report);
     interpreter.finish();
     interpreter.interpret(&rice())
 }
 
 #[test]
-fn a_vendors_probability_is_weighed_against_the_odds_of_its_test() {
+fn vendor_probability_is_adjusted_for_test_prevalence() {
     let weapons = |report: &ThreatReport| with_report(report).weights.of(ThreatFamily::Weapons);
-    let of = |probability, prevalence| {
+    let weight_for = |probability, prevalence| {
         let mut report = report(vec![object(ThreatCategory::ProhibitedItem, probability)]);
         report.test_prevalence_ppm = prevalence;
         weapons(&report)
     };
     // 9 to 1 in a balanced test: 9.5 decibans.
-    assert_eq!(of(Some(900_000), None), 9_542);
+    assert_eq!(weight_for(Some(900_000), None), 9_542);
     // At 90 % prevalence, the same probability is no evidence.
-    assert_eq!(of(Some(900_000), Some(900_000)), 0);
+    assert_eq!(weight_for(Some(900_000), Some(900_000)), 0);
     // Certainty is clamped. A missing probability uses the operating point of 90 % detection at 6 % false alarms: 11.8
     // decibans.
-    assert!((20_000..WEIGHT_CAP).contains(&of(Some(1_000_000), None)));
-    assert!((of(None, None) - 11_761).abs() < 2);
+    assert!((20_000..WEIGHT_CAP).contains(&weight_for(Some(1_000_000), None)));
+    assert!((weight_for(None, None) - 11_761).abs() < 2);
 }
 
 #[test]
-fn what_recognition_could_not_look_at_is_not_clear() {
+fn incomplete_recognition_degrades_the_result() {
     let mut shielded = object(ThreatCategory::Explosive, Some(0));
     shielded.ability = AbilityAssessment::Shield;
     let result = with_report(&report(vec![shielded]));
@@ -428,47 +435,47 @@ fn what_recognition_could_not_look_at_is_not_clear() {
         "{result:?}"
     );
     // The evidence from the image itself is unchanged.
-    let own = interpret(&strips(half_full)).weights;
-    assert_eq!(result.weights, own);
+    let image_weights = interpret(&strips(half_full)).weights;
+    assert_eq!(result.weights, image_weights);
 
-    let mut broken = report(vec![object(ThreatCategory::ProhibitedItem, Some(1_000))]);
-    broken.abort = Some("TIME_OUT".to_owned());
-    broken.decision = AlarmDecision::Clear;
-    let result = with_report(&broken);
-    assert_eq!((result.ability, result.weights), (Ability::Degraded, own));
+    let mut aborted = report(vec![object(ThreatCategory::ProhibitedItem, Some(1_000))]);
+    aborted.abort = Some("TIME_OUT".to_owned());
+    aborted.decision = AlarmDecision::Clear;
+    let result = with_report(&aborted);
+    assert_eq!((result.ability, result.weights), (Ability::Degraded, image_weights));
 
     let mut clear = report(Vec::new());
     clear.decision = AlarmDecision::Clear;
-    assert_eq!(with_report(&clear).weights, own);
+    assert_eq!(with_report(&clear).weights, image_weights);
 }
 
 #[test]
-fn a_report_without_an_image_weighs_and_sees_nothing() {
+fn report_without_image_adds_evidence_but_is_inconclusive() {
     let mut interpreter = RadiographyInterpreter::new();
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
     interpreter.finish();
     let result = interpreter.interpret(&rice());
     assert_eq!(result.ability, Ability::Shielded);
-    assert!(narcotics(&result) > 0);
+    assert!(narcotics_weight(&result) > 0);
     assert!(codes(&result).contains(&FindingCode::ImageUnusable));
 }
 
 #[test]
-fn reports_beyond_the_limit_are_left_out() {
-    let mut interpreter = look(&strips(half_full));
+fn reports_beyond_the_limit_are_ignored() {
+    let mut interpreter = interpreter_with(&strips(half_full));
     let mut unknown = report(Vec::new());
     unknown.decision = AlarmDecision::Unknown;
     (0..REPORTS_MAX).for_each(|_| interpreter.push_report(&unknown));
     interpreter.push_report(&report(vec![object(ThreatCategory::Contraband, None)]));
     interpreter.finish();
-    assert!(narcotics(&interpreter.interpret(&rice())) < 0);
+    assert!(narcotics_weight(&interpreter.interpret(&rice())) < 0);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn arbitrary_strips_never_panic_and_rubbish_never_clears(
+    fn arbitrary_strips_never_panic_and_unusable_images_never_lower_risk(
         shapes in prop::collection::vec(
             (
                 prop_oneof![0_u32..300, any::<u32>()],

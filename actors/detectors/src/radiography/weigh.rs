@@ -17,23 +17,23 @@
 use portcullis_domain::evidence::ThreatFamily;
 
 use super::anomaly::Anomaly;
-use super::anomaly::greys::Greys;
+use super::anomaly::greys::GreyDepth;
 use super::assess::study::Study;
-use super::goods::Order;
+use super::goods::Packing;
 use super::load::Load;
-use super::locate::Floor;
+use super::locate::FloorSource;
 use super::{DARK_MAX, View, body};
 use crate::weighbridge;
 
 /// A log-logistic distribution of scores.
 #[derive(Clone, Copy)]
-struct Scores {
+struct LogLogistic {
     median: f64,
     /// Higher values give a narrower distribution.
     shape: f64,
 }
 
-impl Scores {
+impl LogLogistic {
     /// Density over the logarithm of the score.
     fn density(self, score: f64) -> f64 {
         let odds = (score / self.median).powf(self.shape);
@@ -43,35 +43,35 @@ impl Scores {
 
 /// The expected score distributions for one image.
 #[derive(Clone, Copy)]
-struct Expectation {
+struct ScoreModel {
     /// Top score of a compliant load.
-    honest: Scores,
+    compliant: LogLogistic,
     /// Score of a visible threat.
-    threat: Scores,
+    threat: LogLogistic,
     /// Cap on the likelihood ratio, because the modelled tails are unreliable.
     ratio_max: f64,
 }
 
-impl Expectation {
-    fn of(order: Order, greys: Greys) -> Self {
+impl ScoreModel {
+    fn new(order: Packing, greys: GreyDepth) -> Self {
         let (median, shape) = match (greys, order) {
-            (Greys::Fine, Order::Empty | Order::Homogeneous) => (1.3, 6.0),
-            (Greys::Coarse, Order::Empty) => (1.6, 6.0),
-            (Greys::Fine, Order::Packed | Order::Unknown) => (1.7, 4.5),
-            (Greys::Fine, Order::Mixed) => (2.6, 3.5),
-            (Greys::Coarse, Order::Mixed) => (1.9, 8.0),
-            (Greys::Coarse, _) => (1.33, 10.0),
+            (GreyDepth::Fine, Packing::Empty | Packing::Homogeneous) => (1.3, 6.0),
+            (GreyDepth::Coarse, Packing::Empty) => (1.6, 6.0),
+            (GreyDepth::Fine, Packing::Packed | Packing::Unknown) => (1.7, 4.5),
+            (GreyDepth::Fine, Packing::Mixed) => (2.6, 3.5),
+            (GreyDepth::Coarse, Packing::Mixed) => (1.9, 8.0),
+            (GreyDepth::Coarse, _) => (1.33, 10.0),
         };
         let (threat, ratio_max) = match (greys, order) {
-            (Greys::Fine, Order::Empty | Order::Homogeneous) => (5.0, 100.0),
+            (GreyDepth::Fine, Packing::Empty | Packing::Homogeneous) => (5.0, 100.0),
             // A compliant package is occasionally much heavier than the others.
-            (Greys::Fine, Order::Packed | Order::Unknown) => (5.0, 25.0),
-            (Greys::Fine, Order::Mixed) => (5.0, 10.0),
-            (Greys::Coarse, _) => (3.5, 50.0),
+            (GreyDepth::Fine, Packing::Packed | Packing::Unknown) => (5.0, 25.0),
+            (GreyDepth::Fine, Packing::Mixed) => (5.0, 10.0),
+            (GreyDepth::Coarse, _) => (3.5, 50.0),
         };
         Self {
-            honest: Scores { median, shape },
-            threat: Scores {
+            compliant: LogLogistic { median, shape },
+            threat: LogLogistic {
                 median: threat,
                 shape: 2.5,
             },
@@ -82,29 +82,29 @@ impl Expectation {
     /// Returns the likelihood ratio of a score: visible threat versus compliant load.
     fn ratio(self, score: f64) -> f64 {
         // Below the median the ratio would rise again, an artefact of the assumed tails.
-        let score = score.clamp(self.honest.median, 100.0);
-        (self.threat.density(score) / self.honest.density(score)).min(self.ratio_max)
+        let score = score.clamp(self.compliant.median, 100.0);
+        (self.threat.density(score) / self.compliant.density(score)).min(self.ratio_max)
     }
 }
 
 /// (Rank, score range). If the anomaly at this rank scores within the range, the anomalies are the load's texture (such
 /// as tyres) and all scores are scaled down in proportion. Higher scores indicate many real objects and cause no
 /// further reduction.
-const CROWD: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
+const CLUTTER: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
 /// Start of the `CLUTTER` range for a load in an 8-bit image, where scores are lower.
-const CROWD_COARSE: f64 = 1.4;
+const CLUTTER_START_8_BIT: f64 = 1.4;
 /// Minimum likelihood ratio for marking an anomaly in (raw, 8-bit) images. Ratios are overstated in the latter.
-const RATIO_MARKED: (f64, f64) = (2.2, 5.0);
+const MIN_RATIO_TO_MARK: (f64, f64) = (2.2, 5.0);
 /// Likelihood ratio for narcotics given a thick block in a reefer unit's evaporator section. Units vary by
 /// manufacturer.
-pub(super) const RATIO_PACKETS: f64 = 15.0;
+pub(super) const REEFER_PACKETS_RATIO: f64 = 15.0;
 /// Score discount for a region that is lighter than the goods, which has many benign causes.
-const LIGHTER: f64 = 0.5;
+const LIGHT_REGION_FACTOR: f64 = 0.5;
 /// Score discount for a free-standing object such as a single package: less than `PALLET_MM` above the floor, with
 /// surroundings thinner than `FREE_STANDING_MAX_BACKGROUND` times its own thickness.
-const STANDING: f64 = 0.5;
+const FREE_STANDING_FACTOR: f64 = 0.5;
 const PALLET_MM: f64 = 200.0;
-const FREE: f64 = 0.3;
+const FREE_STANDING_MAX_BACKGROUND: f64 = 0.3;
 /// (Maximum rows, minimum columns, score discount) for a long thin anomaly, which is usually a step in the surface of
 /// the goods.
 const SLIVER: (usize, usize, f64) = (2, 8, 0.5);
@@ -113,9 +113,9 @@ const SLIVER: (usize, usize, f64) = (2, 8, 0.5);
 const STEELWORK: (f64, f64) = (260.0, 0.5);
 /// Minimum mass in kilograms and minimum goods-to-object thickness ratio at which an object in uniform goods cannot be
 /// a fitting or an edge.
-const BURIED: (f64, f64) = (4.0, 10.0);
+const BURIED_OBJECT: (f64, f64) = (4.0, 10.0);
 /// An anomaly with a larger share of the total mass is taken to be the declared load.
-const SHARE_MAX: f64 = 0.25;
+const MASS_SHARE_MAX: f64 = 0.25;
 /// Maximum areal mass of a hidden organic block, in g/cm² (one metre of powder).
 const ORGANIC_MAX: f64 = 100.0;
 /// Minimum areal mass of a dense object, in g/cm² (4 cm of steel).
@@ -145,115 +145,123 @@ impl Anomaly {
     /// Returns whether the anomaly resembles steelwork in an 8-bit image. There, a load hides the floor edge, so the
     /// lowest rows may show twist locks and cross members. A tall anomaly one or two cells wide is an edge, a strap or
     /// a post.
-    fn is_like_steelwork(&self, study: &Study<'_>) -> bool {
+    fn resembles_steelwork(&self, study: &Study<'_>) -> bool {
         let [_, _, _, height_mm] = study.scene.bounds_mm(&self.window);
         let (columns, rows) = (self.window.columns.len(), self.window.rows.len());
         let body = study
             .grid
             .body_at(study.scene.bounds_mm(&self.window)[0] / study.grid.cell_mm().0);
-        let in_floor =
-            body.is_some_and(|body| body.floor == Floor::Estimated) && self.clearance_mm + height_mm <= STEELWORK.0;
-        study.scene.greys == Greys::Coarse && (in_floor || (columns <= SLIVER.0 && rows >= 3 * columns))
+        let in_floor = body.is_some_and(|body| body.floor == FloorSource::Estimated)
+            && self.clearance_mm + height_mm <= STEELWORK.0;
+        study.scene.greys == GreyDepth::Coarse && (in_floor || (columns <= SLIVER.0 && rows >= 3 * columns))
     }
 
-    fn could_be(&self, family: ThreatFamily, order: Order) -> bool {
+    fn could_be(&self, family: ThreatFamily, order: Packing) -> bool {
         match family {
             // Includes negative contrast, where goods were removed to make room for something lighter.
             ThreatFamily::Narcotics | ThreatFamily::Explosives => self.contrast < ORGANIC_MAX,
             ThreatFamily::Weapons => self.is_dense(),
             ThreatFamily::Nuclear => self.contrast >= SHIELD_MIN || (self.opaque && self.is_dense()),
             // In a container declared empty, any object is undeclared.
-            ThreatFamily::Undeclared => order == Order::Empty,
+            ThreatFamily::Undeclared => order == Packing::Empty,
             ThreatFamily::People | ThreatFamily::Custom(_) => false,
         }
     }
 
     /// Returns the anomaly's likelihood ratio: visible threat versus compliant load.
     fn ratio(&self, study: &Study<'_>) -> f64 {
-        let goods = study.order != Order::Empty;
-        let even = (study.order, study.scene.greys) == (Order::Homogeneous, Greys::Fine);
+        let has_goods = study.packing != Packing::Empty;
+        let uniform = (study.packing, study.scene.greys) == (Packing::Homogeneous, GreyDepth::Fine);
         let score = match () {
-            () if goods && self.share > SHARE_MAX => 0.0,
-            () if self.excess_kg < 0.0 => LIGHTER * self.score,
-            () if goods && self.clearance_mm < PALLET_MM && self.around < FREE * self.contrast => STANDING * self.score,
-            () if goods && self.is_like_steelwork(study) => STEELWORK.1 * self.score,
-            () if goods && self.is_sliver() => SLIVER.2 * self.score,
-            () if even && self.excess_kg >= BURIED.0 && self.around >= BURIED.1 * self.contrast => {
-                self.score.max(self.bare_score)
+            () if has_goods && self.share > MASS_SHARE_MAX => 0.0,
+            () if self.excess_kg < 0.0 => LIGHT_REGION_FACTOR * self.score,
+            () if has_goods
+                && self.clearance_mm < PALLET_MM
+                && self.background < FREE_STANDING_MAX_BACKGROUND * self.contrast =>
+            {
+                FREE_STANDING_FACTOR * self.score
+            }
+            () if has_goods && self.resembles_steelwork(study) => STEELWORK.1 * self.score,
+            () if has_goods && self.is_sliver() => SLIVER.2 * self.score,
+            () if uniform
+                && self.excess_kg >= BURIED_OBJECT.0
+                && self.background >= BURIED_OBJECT.1 * self.contrast =>
+            {
+                self.score.max(self.raw_score)
             }
             () => self.score,
         };
-        let crowd = study.outliers.anomalies.get(CROWD.0).map_or(0.0, |other| other.score);
-        let least = match study.scene.greys {
-            Greys::Coarse if goods => CROWD_COARSE,
-            _ => *CROWD.1.start(),
+        let clutter = study.outliers.anomalies.get(CLUTTER.0).map_or(0.0, |other| other.score);
+        let clutter_start = match study.scene.greys {
+            GreyDepth::Coarse if has_goods => CLUTTER_START_8_BIT,
+            _ => *CLUTTER.1.start(),
         };
-        let crowd = crowd.clamp(least, *CROWD.1.end()) / least;
-        Expectation::of(study.order, study.scene.greys).ratio(score / crowd)
+        let clutter = clutter.clamp(clutter_start, *CLUTTER.1.end()) / clutter_start;
+        ScoreModel::new(study.packing, study.scene.greys).ratio(score / clutter)
     }
 }
 
 /// Returns whether an anomaly is strong enough to show to an officer.
 pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
-    let least = match study.scene.greys {
-        Greys::Fine => RATIO_MARKED.0,
-        Greys::Coarse => RATIO_MARKED.1,
+    let threshold = match study.scene.greys {
+        GreyDepth::Fine => MIN_RATIO_TO_MARK.0,
+        GreyDepth::Coarse => MIN_RATIO_TO_MARK.1,
     };
-    anomaly.ratio(study) >= least
+    anomaly.ratio(study) >= threshold
 }
 
 /// Returns the share of a family's threats that are visible in an image of the whole load.
-fn shown(family: ThreatFamily, order: Order) -> f64 {
+fn visible_share(family: ThreatFamily, order: Packing) -> f64 {
     match (family, order) {
         // Only the shielding is visible.
         (ThreatFamily::Nuclear, _) => 0.4,
-        (_, Order::Empty | Order::Homogeneous) => 0.8,
-        (_, Order::Packed | Order::Unknown) => 0.7,
-        (_, Order::Mixed) => 0.5,
+        (_, Packing::Empty | Packing::Homogeneous) => 0.8,
+        (_, Packing::Packed | Packing::Unknown) => 0.7,
+        (_, Packing::Mixed) => 0.5,
     }
 }
 
 /// Returns the natural-log likelihood ratio for a family, or `None` if the image gives no evidence on it.
-pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
+pub(super) fn rules_log_ratio(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
     // If too much of the load is opaque, only edges remain to compare.
-    let searched = study.load.dark_share <= DARK_MAX;
+    let searchable = study.load.dark_share <= DARK_MAX;
     match family {
         ThreatFamily::Undeclared => match &study.contents {
             Some(contents) if contents.is_load() => Some((LOAD_IN_EMPTY.1 / LOAD_IN_EMPTY.0).ln()),
-            Some(_) => searched.then(|| by_anomalies(family, study)),
+            Some(_) => searchable.then(|| anomaly_log_ratio(family, study)),
             None => study.mass.as_ref().map(|mass| mass.log_ratio),
         },
         // In the top view, a person is indistinguishable from the surrounding goods.
-        ThreatFamily::People => (searched && study.scene.view == View::Side).then(|| {
+        ThreatFamily::People => (searchable && study.scene.view == View::Side).then(|| {
             let found = !study.outliers.silhouettes.is_empty();
-            body::log_ratio(found, study.order, study.seen())
+            body::log_ratio(found, study.packing, study.visible_fraction())
         }),
         ThreatFamily::Narcotics if study.machinery.as_ref().is_some_and(|unit| unit.packets().is_some()) => {
-            Some(by_anomalies(family, study).max(RATIO_PACKETS.ln()))
+            Some(anomaly_log_ratio(family, study).max(REEFER_PACKETS_RATIO.ln()))
         }
-        _ => searched.then(|| by_anomalies(family, study)),
+        _ => searchable.then(|| anomaly_log_ratio(family, study)),
     }
 }
 
-fn by_anomalies(family: ThreatFamily, study: &Study<'_>) -> f64 {
-    by_anomalies_among(study.outliers.anomalies.iter(), family, study)
+fn anomaly_log_ratio(family: ThreatFamily, study: &Study<'_>) -> f64 {
+    log_ratio_for_anomalies(study.outliers.anomalies.iter(), family, study)
 }
 
 /// Returns the natural-log likelihood ratio for a family, considering only the given anomalies.
-pub(super) fn by_anomalies_among<'a>(
+pub(super) fn log_ratio_for_anomalies<'a>(
     anomalies: impl Iterator<Item = &'a Anomaly>,
     family: ThreatFamily,
     study: &Study<'_>,
 ) -> f64 {
-    let fitting = anomalies.filter(|anomaly| anomaly.could_be(family, study.order));
-    let ratio = fitting.map(|anomaly| anomaly.ratio(study)).fold(0.0, f64::max);
+    let relevant = anomalies.filter(|anomaly| anomaly.could_be(family, study.packing));
+    let ratio = relevant.map(|anomaly| anomaly.ratio(study)).fold(0.0, f64::max);
     // Partial coverage weakens only negative evidence, because a threat may lie in the unseen part.
-    let shown = shown(family, study.order) * if ratio < 1.0 { study.seen() } else { 1.0 };
-    (1.0 - shown + shown * ratio).ln()
+    let visibility = visible_share(family, study.packing) * if ratio < 1.0 { study.visible_fraction() } else { 1.0 };
+    (1.0 - visibility + visibility * ratio).ln()
 }
 
 /// The result of comparing the measured mass of the load with the declared mass.
-pub(super) struct Mass {
+pub(super) struct MassComparison {
     /// Declared mass of the scanned part.
     pub(super) declared_kg: f64,
     /// Measured minus declared mass.
@@ -263,15 +271,15 @@ pub(super) struct Mass {
     pub(super) log_ratio: f64,
 }
 
-impl Mass {
+impl MassComparison {
     /// Compares the load's mass with the declared mass. Goods are unevenly distributed, so the declared mass of a
     /// partial scan has a relative error of half the unscanned fraction. Opaque regions may hide as much mass as fits
     /// in them.
-    pub(super) fn of(load: &Load, greys: Greys, declared_kg: f64) -> Self {
+    pub(super) fn new(load: &Load, greys: GreyDepth, declared_kg: f64) -> Self {
         let part_kg = declared_kg * load.coverage;
         let relative = match greys {
-            Greys::Fine => FAN_SIGMA.hypot(load.dark_share),
-            Greys::Coarse => COARSE_SIGMA,
+            GreyDepth::Fine => FAN_SIGMA.hypot(load.dark_share),
+            GreyDepth::Coarse => COARSE_SIGMA,
         };
         let sigma_kg = (load.sigma_kg)
             .hypot(0.5 * (1.0 - load.coverage) * part_kg)
@@ -293,7 +301,7 @@ impl Mass {
     }
 
     /// Returns whether the difference exceeds both three standard errors and the usual 5 % tolerance.
-    pub(super) fn differs(&self) -> bool {
+    pub(super) fn is_significant(&self) -> bool {
         self.excess_kg.abs() > (3.0 * self.sigma_kg).max(0.05 * self.declared_kg)
     }
 }

@@ -6,20 +6,20 @@ use super::feature::Feature;
 use super::item::Field;
 use super::tables::{Category, CategoryTable, PriceTable, UsualPrice};
 use super::{ALGORITHM, ModelParts, RiskModel, TrainingData};
-use crate::tree::{self, put_list, put_trees, take_list, take_trees, within};
+use crate::tree::{self, check_count, put_list, put_trees, take_list, take_trees};
 
 /// Prefix of every encoded model, followed by the algorithm version.
 const MAGIC: [u8; 6] = *b"PCRISK";
 /// Algorithm version of models without `TrainingData`.
 const FIRST_ALGORITHM: u16 = 1;
 
-const NAME: usize = 200;
+const MAX_NAME_BYTES: usize = 200;
 
 /// Applies separately to category tables and price tables.
-const TABLES: usize = 256;
-const FIELDS: usize = 8;
-const CATEGORIES: usize = 4_000_000;
-const FEATURES: usize = 1024;
+const MAX_TABLES: usize = 256;
+const MAX_KEY_FIELDS: usize = 8;
+const MAX_TABLE_ENTRIES: usize = 4_000_000;
+const MAX_FEATURES: usize = 1024;
 
 fn invalid(what: &'static str, why: String) -> CodecError {
     CodecError::Invalid { what, why }
@@ -48,10 +48,10 @@ fn put_table(table: &CategoryTable, out: &mut Vec<u8>) {
 
 fn take_table(from: &mut Reader<'_>) -> Result<CategoryTable, CodecError> {
     Ok(CategoryTable {
-        fields: take_list(from, FIELDS, "fields", take_field)?,
+        fields: take_list(from, MAX_KEY_FIELDS, "fields", take_field)?,
         prior: i32::take(from)?,
         critical_prior: i32::take(from)?,
-        categories: take_list(from, CATEGORIES, "categories", |from| {
+        categories: take_list(from, MAX_TABLE_ENTRIES, "categories", |from| {
             Ok(Category {
                 key: String::take(from)?,
                 odds: i32::take(from)?,
@@ -73,9 +73,9 @@ fn put_prices(table: &PriceTable, out: &mut Vec<u8>) {
 
 fn take_prices(from: &mut Reader<'_>) -> Result<PriceTable, CodecError> {
     Ok(PriceTable {
-        fields: take_list(from, FIELDS, "fields", take_field)?,
+        fields: take_list(from, MAX_KEY_FIELDS, "fields", take_field)?,
         otherwise: i32::take(from)?,
-        prices: take_list(from, CATEGORIES, "prices", |from| {
+        prices: take_list(from, MAX_TABLE_ENTRIES, "prices", |from| {
             Ok(UsualPrice {
                 key: String::take(from)?,
                 median: i32::take(from)?,
@@ -117,16 +117,16 @@ fn take_feature(from: &mut Reader<'_>) -> Result<Feature, CodecError> {
 
 fn put_training_data(data: &TrainingData, out: &mut Vec<u8>) {
     data.currency.put(out);
-    put_list(&data.ranges, out, |(least, greatest), out| {
-        least.put(out);
-        greatest.put(out);
+    put_list(&data.ranges, out, |(min, max), out| {
+        min.put(out);
+        max.put(out);
     });
 }
 
 fn take_training_data(from: &mut Reader<'_>) -> Result<TrainingData, CodecError> {
     Ok(TrainingData {
         currency: Canonical::take(from)?,
-        ranges: take_list(from, FEATURES, "ranges", |from| {
+        ranges: take_list(from, MAX_FEATURES, "ranges", |from| {
             Ok((i32::take(from)?, i32::take(from)?))
         })?,
     })
@@ -134,17 +134,17 @@ fn take_training_data(from: &mut Reader<'_>) -> Result<TrainingData, CodecError>
 
 /// Rejects lists that exceed the decoder's limits.
 pub(super) fn check_sizes(parts: &ModelParts) -> Result<(), String> {
-    within("bytes in the name", parts.name.len(), NAME)?;
-    within("category tables", parts.categories.len(), TABLES)?;
-    within("price tables", parts.prices.len(), TABLES)?;
-    within("features", parts.features.len(), FEATURES)?;
+    check_count("bytes in the name", parts.name.len(), MAX_NAME_BYTES)?;
+    check_count("category tables", parts.categories.len(), MAX_TABLES)?;
+    check_count("price tables", parts.prices.len(), MAX_TABLES)?;
+    check_count("features", parts.features.len(), MAX_FEATURES)?;
     for table in &parts.categories {
-        within("fields in a key", table.fields.len(), FIELDS)?;
-        within("categories", table.categories.len(), CATEGORIES)?;
+        check_count("fields in a key", table.fields.len(), MAX_KEY_FIELDS)?;
+        check_count("categories", table.categories.len(), MAX_TABLE_ENTRIES)?;
     }
     for table in &parts.prices {
-        within("fields in a key", table.fields.len(), FIELDS)?;
-        within("prices", table.prices.len(), CATEGORIES)?;
+        check_count("fields in a key", table.fields.len(), MAX_KEY_FIELDS)?;
+        check_count("prices", table.prices.len(), MAX_TABLE_ENTRIES)?;
     }
     tree::check_sizes(&parts.trees)
 }
@@ -186,16 +186,16 @@ impl Canonical for RiskModel {
         }
         let algorithm = u16::take(from)?;
         if !(FIRST_ALGORITHM..=ALGORITHM).contains(&algorithm) {
-            let why =
+            let reason =
                 format!("algorithm {algorithm} is unknown; this version supports up to {ALGORITHM}: retrain the model");
-            return Err(invalid("risk model", why));
+            return Err(invalid("risk model", reason));
         }
         let parts = ModelParts {
             name: String::take(from)?,
             prior: i32::take(from)?,
-            categories: take_list(from, TABLES, "category tables", take_table)?,
-            prices: take_list(from, TABLES, "price tables", take_prices)?,
-            features: take_list(from, FEATURES, "features", take_feature)?,
+            categories: take_list(from, MAX_TABLES, "category tables", take_table)?,
+            prices: take_list(from, MAX_TABLES, "price tables", take_prices)?,
+            features: take_list(from, MAX_FEATURES, "features", take_feature)?,
             bias: i32::take(from)?,
             trees: take_trees(from)?,
         };

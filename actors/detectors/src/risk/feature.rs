@@ -47,7 +47,7 @@ impl Feature {
     /// Returns the key fields of this feature's table, or an empty slice if it has no table.
     pub(super) fn fields<'a>(self, categories: &'a [CategoryTable], prices: &'a [PriceTable]) -> &'a [Field] {
         self.category_table()
-            .and_then(|at| categories.get(usize::from(at)))
+            .and_then(|index| categories.get(usize::from(index)))
             .map(|table| table.fields.as_slice())
             .or_else(|| Some(prices.get(usize::from(self.price_table()?))?.fields.as_slice()))
             .unwrap_or_default()
@@ -61,38 +61,38 @@ impl Feature {
             Self::UnitPrice | Self::Overprice(_) => &[Input::Price, Input::Mass],
             Self::Odds(_) | Self::CriticalOdds(_) | Self::Count(_) | Self::Unseen(_) | Self::TaxRate => &[],
         };
-        let of_key = self.fields(categories, prices).iter().copied().filter_map(Input::of);
-        of_key.chain(quantities.iter().copied()).collect()
+        let key_inputs = self.fields(categories, prices).iter().copied().filter_map(Input::of);
+        key_inputs.chain(quantities.iter().copied()).collect()
     }
 
     /// Returns the feature's name in explanations, which is stable for a given model.
-    pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> String {
-        let of = join(self.fields(categories, prices));
+    pub(super) fn label(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> String {
+        let key_label = join_labels(self.fields(categories, prices));
         match self {
-            Self::Odds(_) if is_simulated => format!("{of}: simulated risk"),
-            Self::CriticalOdds(_) if is_simulated => format!("{of}: simulated critical risk"),
-            Self::Odds(_) => format!("{of}: past finds"),
-            Self::CriticalOdds(_) => format!("{of}: past critical finds"),
-            Self::Count(_) => format!("{of}: how often seen"),
-            Self::Unseen(_) => format!("{of}: never seen"),
+            Self::Odds(_) if is_simulated => format!("{key_label}: simulated risk"),
+            Self::CriticalOdds(_) if is_simulated => format!("{key_label}: simulated critical risk"),
+            Self::Odds(_) => format!("{key_label}: past finds"),
+            Self::CriticalOdds(_) => format!("{key_label}: past critical finds"),
+            Self::Count(_) => format!("{key_label}: how often seen"),
+            Self::Unseen(_) => format!("{key_label}: never seen"),
             Self::TaxRate => "tax rate".to_owned(),
             Self::Price => "price".to_owned(),
             Self::Mass => "mass".to_owned(),
             Self::UnitPrice => "unit price".to_owned(),
-            Self::Overprice(_) => format!("unit price against the usual for {of}"),
+            Self::Overprice(_) => format!("unit price against the usual for {key_label}"),
         }
     }
 
     /// Computes the feature's value. `lookups` has one entry per category table.
-    pub fn value(self, item: &DeclaredItem, known: &[Known<'_>], prices: &[PriceTable]) -> i32 {
-        let at = |table: u16| known.get(usize::from(table)).copied().unwrap_or_default();
+    pub fn value(self, item: &DeclaredItem, lookups: &[CategoryLookup<'_>], prices: &[PriceTable]) -> i32 {
+        let lookup = |table: u16| lookups.get(usize::from(table)).copied().unwrap_or_default();
         match self {
-            Self::Odds(table) => at(table).odds(),
-            Self::CriticalOdds(table) => at(table).critical_odds(),
-            Self::Count(table) => at(table)
+            Self::Odds(table) => lookup(table).odds(),
+            Self::CriticalOdds(table) => lookup(table).critical_odds(),
+            Self::Count(table) => lookup(table)
                 .category
                 .map_or(MISSING, |category| log_quantity(u64::from(category.count))),
-            Self::Unseen(table) => i32::from(at(table).category.is_none()),
+            Self::Unseen(table) => i32::from(lookup(table).category.is_none()),
             Self::TaxRate => i32::try_from(item.tax_rate).unwrap_or(i32::MAX),
             Self::Price => log_quantity(item.price),
             Self::Mass => log_quantity(item.net_mass_g),
@@ -107,12 +107,15 @@ impl Feature {
 
 /// The result of looking up an item in a category table.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Known<'a> {
+pub struct CategoryLookup<'a> {
     table: Option<&'a CategoryTable>,
     category: Option<&'a Category>,
 }
 
-impl<'a> Known<'a> {
+#[doc(hidden)]
+pub use self::CategoryLookup as Known;
+
+impl<'a> CategoryLookup<'a> {
     /// Looks up `item` in `table`.
     pub fn new(table: &'a CategoryTable, item: &DeclaredItem) -> Self {
         Self {
@@ -136,7 +139,7 @@ impl<'a> Known<'a> {
     }
 }
 
-fn join(fields: &[Field]) -> String {
-    let words: Vec<&str> = fields.iter().map(|field| field.words()).collect();
-    words.join(" + ")
+fn join_labels(fields: &[Field]) -> String {
+    let labels: Vec<&str> = fields.iter().map(|field| field.words()).collect();
+    labels.join(" + ")
 }

@@ -110,7 +110,7 @@ fields! {
 }
 
 /// Separates the values of a composite key. No code list uses this character.
-const BETWEEN: char = '\u{1f}';
+const KEY_SEPARATOR: char = '\u{1f}';
 
 impl DeclaredItem {
     /// Returns a copy with only the manifest fields that the decision log stores in plain text: commodity code,
@@ -158,7 +158,7 @@ impl DeclaredItem {
             [first, rest @ ..] => {
                 let mut key = self.text(*first).to_owned();
                 for field in rest {
-                    key.push(BETWEEN);
+                    key.push(KEY_SEPARATOR);
                     key.push_str(self.text(*field));
                 }
                 Cow::Owned(key)
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_commodity_code_that_is_short_or_not_ascii_has_a_chapter_all_the_same() {
+    fn short_or_non_ascii_code_still_yields_heading_and_chapter() {
         for (hs6, heading, chapter) in [
             ("010129", "0101", "01"),
             ("9", "9", "9"),
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn every_field_comes_back_from_its_tag() {
+    fn field_tags_round_trip() {
         for field in Field::ALL {
             assert_eq!(Field::of_tag(field.tag()), Some(*field));
         }

@@ -28,8 +28,10 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::model::is_simulated_name;
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::CategoryLookup as Known;
 pub use crate::tree::{NODE_LIMIT, Node, Split, Tree};
-pub use feature::{Feature, Known};
+pub use feature::{CategoryLookup, Feature};
 pub use input::{Input, Inputs};
 pub use item::{DeclaredItem, Field};
 pub use tables::{Category, CategoryTable, MISSING, PriceTable, UsualPrice, log_quantity, log_unit_price};
@@ -110,10 +112,10 @@ impl RiskModel {
         let names = parts
             .features
             .iter()
-            .map(|feature| feature.words(&parts.categories, &parts.prices, is_simulated_name(&parts.name)))
+            .map(|feature| feature.label(&parts.categories, &parts.prices, is_simulated_name(&parts.name)))
             .collect();
         Ok(Self {
-            coverage: Coverage::of_features(&parts),
+            coverage: Coverage::for_features(&parts),
             parts,
             training_data: None,
             names,
@@ -142,7 +144,7 @@ impl RiskModel {
     }
 
     /// Returns whether the model has a training data summary. Models from 0.2.0 do not.
-    pub(crate) fn records_training(&self) -> bool {
+    pub(crate) fn has_training_data(&self) -> bool {
         self.training_data.is_some()
     }
 
@@ -171,7 +173,11 @@ impl RiskModel {
     }
 
     /// Scores an item by the features that are `usable`, averaging over the others.
-    fn score_with(&self, item: &DeclaredItem, usable: impl Fn(Feature, &Coverage, &[Known<'_>]) -> bool) -> Score {
+    fn score_with(
+        &self,
+        item: &DeclaredItem,
+        usable: impl Fn(Feature, &Coverage, &[CategoryLookup<'_>]) -> bool,
+    ) -> Score {
         let ModelParts {
             categories,
             prices,
@@ -180,11 +186,14 @@ impl RiskModel {
             trees,
             ..
         } = &self.parts;
-        let known: Vec<Known<'_>> = categories.iter().map(|table| Known::new(table, item)).collect();
+        let lookups: Vec<CategoryLookup<'_>> = categories
+            .iter()
+            .map(|table| CategoryLookup::new(table, item))
+            .collect();
         let missing = Inputs::missing_from(item);
         let value = |(feature, coverage): (&Feature, &Coverage)| match coverage.inputs.intersects(missing) {
             true => self.training_data.is_some().then_some(MISSING),
-            false => usable(*feature, coverage, &known).then(|| feature.value(item, &known, prices)),
+            false => usable(*feature, coverage, &lookups).then(|| feature.value(item, &lookups, prices)),
         };
         let values: Vec<Option<i32>> = features.iter().zip(&self.coverage).map(value).collect();
         let mut contributions = contributions(trees, &values);
@@ -202,7 +211,7 @@ impl RiskModel {
     }
 
     /// Returns up to `limit` non-zero contributions with their feature names, largest magnitude first.
-    pub fn explain(&self, score: &Score, most: usize) -> Vec<(&str, i32)> {
+    pub fn explain(&self, score: &Score, limit: usize) -> Vec<(&str, i32)> {
         let mut terms: Vec<(&str, i32)> = self
             .names
             .iter()
@@ -211,7 +220,7 @@ impl RiskModel {
             .filter(|(_, weight)| *weight != 0)
             .collect();
         terms.sort_by_key(|(_, weight)| std::cmp::Reverse(weight.unsigned_abs()));
-        terms.truncate(most);
+        terms.truncate(limit);
         terms
     }
 }
@@ -220,47 +229,47 @@ impl RiskModel {
 /// every platform.
 fn contributions(trees: &[Tree], values: &[Option<i32>]) -> Vec<i32> {
     if let Some(values) = values.iter().copied().collect::<Option<Vec<i32>>>() {
-        let mut shares = vec![0; values.len()];
+        let mut sums = vec![0; values.len()];
         for tree in trees {
-            tree.walk(&values, &mut shares);
+            tree.walk(&values, &mut sums);
         }
-        return shares;
+        return sums;
     }
-    let mut shares = vec![0.0; values.len()];
+    let mut sums = vec![0.0; values.len()];
     for tree in trees {
-        tree.walk_averaging(values, &mut shares);
+        tree.walk_averaging(values, &mut sums);
     }
-    shares.into_iter().map(|share| libm::round(share) as i32).collect()
+    sums.into_iter().map(|sum| libm::round(sum) as i32).collect()
 }
 
 fn check(parts: &ModelParts) -> Result<(), String> {
     bytes::check_sizes(parts)?;
-    for (at, table) in parts.categories.iter().enumerate() {
+    for (index, table) in parts.categories.iter().enumerate() {
         if !table.categories.is_sorted_by(|a, b| a.key < b.key) {
-            return Err(format!("category table {at} is unsorted or has a duplicate value"));
+            return Err(format!("category table {index} is unsorted or has a duplicate value"));
         }
     }
-    for (at, table) in parts.prices.iter().enumerate() {
+    for (index, table) in parts.prices.iter().enumerate() {
         if !table.prices.is_sorted_by(|a, b| a.key < b.key) {
-            return Err(format!("price table {at} is unsorted or has a duplicate value"));
+            return Err(format!("price table {index} is unsorted or has a duplicate value"));
         }
     }
-    for (at, feature) in parts.features.iter().enumerate() {
-        let category = feature
+    for (index, feature) in parts.features.iter().enumerate() {
+        let bad_category_table = feature
             .category_table()
             .is_some_and(|table| usize::from(table) >= parts.categories.len());
-        let price = feature
+        let bad_price_table = feature
             .price_table()
             .is_some_and(|table| usize::from(table) >= parts.prices.len());
-        if category || price {
-            return Err(format!("feature {at} refers to a table that does not exist"));
+        if bad_category_table || bad_price_table {
+            return Err(format!("feature {index} refers to a table that does not exist"));
         }
     }
     let mut sum = i64::from(parts.bias).abs() + i64::from(parts.prior).abs();
-    for (at, tree) in parts.trees.iter().enumerate() {
+    for (index, tree) in parts.trees.iter().enumerate() {
         sum += tree
             .check(parts.features.len())
-            .map_err(|why| format!("tree {at}: {why}"))?;
+            .map_err(|reason| format!("tree {index}: {reason}"))?;
     }
     if sum > SUM_LIMIT {
         return Err(format!(

@@ -36,11 +36,11 @@ impl CategoryTable {
     /// Returns the entry for an item's key, or `None` if the key was not seen in training.
     pub fn look_up(&self, item: &DeclaredItem) -> Option<&Category> {
         let key = item.key(&self.fields);
-        let at = self
+        let index = self
             .categories
             .binary_search_by(|category| category.key.as_str().cmp(&key))
             .ok()?;
-        self.categories.get(at)
+        self.categories.get(index)
     }
 }
 
@@ -68,11 +68,11 @@ impl PriceTable {
     /// Returns the entry for an item's key, or `None` if the key was too rare in training.
     pub fn look_up(&self, item: &DeclaredItem) -> Option<&UsualPrice> {
         let key = item.key(&self.fields);
-        let at = self
+        let index = self
             .prices
             .binary_search_by(|price| price.key.as_str().cmp(&key))
             .ok()?;
-        self.prices.get(at)
+        self.prices.get(index)
     }
 
     /// Returns the median log unit price for an item's key in milli-decibans, falling back to the overall median.
@@ -114,14 +114,14 @@ mod tests {
     }
 
     #[test]
-    fn ten_times_the_quantity_is_ten_decibans_more() {
+    fn factor_of_ten_adds_ten_decibans() {
         assert_eq!(log_quantity(1), 0);
         assert_eq!(log_quantity(1_000), 30_000);
         assert_eq!(log_quantity(u64::MAX), 192_659);
     }
 
     #[test]
-    fn a_key_without_a_usual_price_takes_the_one_of_all() {
+    fn unknown_key_falls_back_to_overall_median() {
         let table = PriceTable {
             fields: vec![Field::Hs6],
             otherwise: 7,

@@ -72,14 +72,14 @@ fn item(origin: &str, price: u64) -> DeclaredItem {
     }
 }
 
-fn refused(change: impl FnOnce(&mut ModelParts)) -> String {
+fn validation_error(change: impl FnOnce(&mut ModelParts)) -> String {
     let mut changed = parts();
     change(&mut changed);
     RiskModel::new(changed).unwrap_err().to_string()
 }
 
 #[test]
-fn each_step_of_a_walk_is_put_down_to_the_feature_that_was_asked() {
+fn each_step_is_attributed_to_its_split_feature() {
     let model = RiskModel::new(parts()).unwrap();
     let score = model.score(&item("XX", 2_000));
     assert_eq!(score.contributions, [-700, 1_100, 250]);
@@ -88,7 +88,7 @@ fn each_step_of_a_walk_is_put_down_to_the_feature_that_was_asked() {
 }
 
 #[test]
-fn a_value_that_was_never_seen_takes_the_prior_and_says_so() {
+fn unseen_category_uses_prior_and_appears_in_explanation() {
     let model = RiskModel::new(parts()).unwrap();
     let score = model.score(&item("XX", 2_000));
     assert_eq!(
@@ -99,7 +99,7 @@ fn a_value_that_was_never_seen_takes_the_prior_and_says_so() {
 }
 
 #[test]
-fn a_split_on_a_missing_input_is_averaged_over_both_ways() {
+fn split_on_missing_input_averages_both_branches() {
     let model = RiskModel::new(parts()).unwrap();
     assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
     // 12/19 of the training rows went left at the root, and 2/13 of those reached the price split.
@@ -115,7 +115,7 @@ fn training_data() -> TrainingData {
 }
 
 #[test]
-fn a_model_that_was_trained_with_inputs_left_out_takes_its_own_branch_for_them() {
+fn model_trained_with_dropped_inputs_takes_missing_value_branch() {
     let model = RiskModel::new(parts()).unwrap().trained_on(training_data()).unwrap();
     assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
     assert_eq!(
@@ -126,23 +126,23 @@ fn a_model_that_was_trained_with_inputs_left_out_takes_its_own_branch_for_them()
 }
 
 #[test]
-fn training_data_and_currency_come_back_from_the_bytes_and_are_checked() {
-    let first = RiskModel::new(parts()).unwrap();
-    assert_eq!(to_bytes(&first)[..8], *b"PCRISK\0\x01");
-    assert!(first.clone().priced_in("KRW").is_err());
-    let trained = first.clone().trained_on(training_data()).unwrap();
+fn training_data_and_currency_round_trip_and_are_validated() {
+    let v1_model = RiskModel::new(parts()).unwrap();
+    assert_eq!(to_bytes(&v1_model)[..8], *b"PCRISK\0\x01");
+    assert!(v1_model.clone().priced_in("KRW").is_err());
+    let trained = v1_model.clone().trained_on(training_data()).unwrap();
     assert!(trained.clone().priced_in("won").is_err());
     let model = trained.priced_in("KRW").unwrap();
-    let read: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
-    assert_eq!((read.currency(), &read), (Some("KRW"), &model));
+    let decoded: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
+    assert_eq!((decoded.currency(), &decoded), (Some("KRW"), &model));
     let mut short = training_data();
     short.ranges.pop();
-    let error = first.trained_on(short).unwrap_err();
+    let error = v1_model.trained_on(short).unwrap_err();
     assert!(error.to_string().contains("2 ranges for 3 features"), "{error}");
 }
 
 #[test]
-fn odds_become_the_probability_that_they_stand_for() {
+fn converts_odds_to_probability() {
     assert_eq!(probability_ppm(0), 500_000);
     assert_eq!(probability_ppm(10_000), 909_091);
     assert_eq!(probability_ppm(-10_000), 90_909);
@@ -150,15 +150,15 @@ fn odds_become_the_probability_that_they_stand_for() {
 }
 
 #[test]
-fn a_model_comes_back_from_its_bytes_with_the_same_digest() {
+fn model_round_trips_with_same_digest() {
     let model = RiskModel::new(parts()).unwrap();
-    let read: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
-    assert_eq!(read, model);
-    assert_eq!(read.digest(), model.digest());
+    let decoded: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
+    assert_eq!(decoded, model);
+    assert_eq!(decoded.digest(), model.digest());
 }
 
 #[test]
-fn bytes_that_are_cut_short_or_of_something_else_are_refused() {
+fn rejects_truncated_trailing_and_unrelated_bytes() {
     let bytes = to_bytes(&RiskModel::new(parts()).unwrap());
     for length in 0..bytes.len() {
         assert!(from_bytes::<RiskModel>(&bytes[..length]).is_err(), "{length} bytes");
@@ -173,7 +173,7 @@ fn bytes_that_are_cut_short_or_of_something_else_are_refused() {
 }
 
 #[test]
-fn a_model_for_another_way_of_scoring_is_refused() {
+fn rejects_unknown_algorithm_version() {
     let mut bytes = to_bytes(&RiskModel::new(parts()).unwrap());
     bytes[7] = 3;
     let error = from_bytes::<RiskModel>(&bytes).unwrap_err();
@@ -181,7 +181,7 @@ fn a_model_for_another_way_of_scoring_is_refused() {
 }
 
 #[test]
-fn a_list_that_claims_more_than_is_allowed_is_refused_before_it_is_read() {
+fn rejects_oversized_list_before_reading_it() {
     let mut bytes = to_bytes(&RiskModel::new(parts()).unwrap());
     // The category table count follows the magic bytes, algorithm, name and prior.
     bytes[23..27].copy_from_slice(&u32::MAX.to_be_bytes());
@@ -190,8 +190,8 @@ fn a_list_that_claims_more_than_is_allowed_is_refused_before_it_is_read() {
 }
 
 #[test]
-fn what_is_not_a_tree_is_refused() {
-    let node = |at: usize, node: Node| refused(|parts| parts.trees[0].nodes[at] = node);
+fn rejects_malformed_trees() {
+    let node = |index: usize, node: Node| validation_error(|parts| parts.trees[0].nodes[index] = node);
     assert!(node(0, split(0, 0, 0, 0, 2)).contains("node 0 leads back to node 0"));
     assert!(node(4, split(400, 2, 0, 3, 6)).contains("node 4 leads back to node 3"));
     assert!(node(1, split(-700, 1, 0, 2, 4)).contains("node 1 leads back to node 2"));
@@ -200,28 +200,30 @@ fn what_is_not_a_tree_is_refused() {
     assert!(node(4, split(400, 3, 0, 5, 6)).contains("feature 3, which does not exist"));
     assert!(node(0, split(1, 0, 0, 1, 2)).contains("root"));
     assert!(node(5, leaf(100_001)).contains("exceeds 100000"));
-    assert!(refused(|parts| parts.trees[0].nodes.clear()).contains("no nodes"));
+    assert!(validation_error(|parts| parts.trees[0].nodes.clear()).contains("no nodes"));
 }
 
 #[test]
-fn tables_out_of_order_and_features_without_their_table_are_refused() {
-    assert!(refused(|parts| parts.categories[0].categories.reverse()).contains("unsorted"));
-    let twice = |parts: &mut ModelParts| parts.categories[0].categories[1].key = "BE".to_owned();
-    assert!(refused(twice).contains("has a duplicate value"));
-    assert!(refused(|parts| parts.features[0] = Feature::Odds(1)).contains("feature 0 refers to a table"));
-    assert!(refused(|parts| parts.features[2] = Feature::Overprice(1)).contains("feature 2 refers to a table"));
+fn rejects_unsorted_tables_and_invalid_table_indices() {
+    assert!(validation_error(|parts| parts.categories[0].categories.reverse()).contains("unsorted"));
+    let duplicate_key = |parts: &mut ModelParts| parts.categories[0].categories[1].key = "BE".to_owned();
+    assert!(validation_error(duplicate_key).contains("has a duplicate value"));
+    assert!(validation_error(|parts| parts.features[0] = Feature::Odds(1)).contains("feature 0 refers to a table"));
+    assert!(
+        validation_error(|parts| parts.features[2] = Feature::Overprice(1)).contains("feature 2 refers to a table")
+    );
 }
 
 #[test]
-fn a_model_whose_sums_could_overflow_is_refused() {
-    assert!(refused(|parts| parts.bias = i32::MIN).contains("at most 1000000000"));
-    let deep = |parts: &mut ModelParts| {
+fn rejects_model_whose_sums_could_overflow() {
+    assert!(validation_error(|parts| parts.bias = i32::MIN).contains("at most 1000000000"));
+    let many_trees = |parts: &mut ModelParts| {
         let tree = Tree {
             nodes: vec![split(0, 0, 0, 1, 2), leaf(100_000), leaf(-100_000)],
         };
         parts.trees = vec![tree; 10_001];
     };
-    assert!(refused(deep).contains("can add up to"));
+    assert!(validation_error(many_trees).contains("can add up to"));
 }
 
 fn any_item() -> impl Strategy<Value = DeclaredItem> {
@@ -334,7 +336,7 @@ proptest! {
     }
 
     #[test]
-    fn any_model_comes_back_from_its_bytes(model in any_model()) {
+    fn any_model_round_trips(model in any_model()) {
         prop_assert_eq!(from_bytes::<RiskModel>(&to_bytes(&model)).unwrap(), model);
     }
 
@@ -345,7 +347,7 @@ proptest! {
     }
 
     #[test]
-    fn a_model_with_a_changed_byte_is_refused_or_still_adds_up(
+    fn corrupted_model_is_rejected_or_scores_consistently(
         model in any_model(), at in any::<prop::sample::Index>(), byte in any::<u8>(), item in any_item(),
     ) {
         let mut bytes = to_bytes(&model);

@@ -10,9 +10,9 @@ pub const SIMULATED_CURRENCY: &str = "EUR";
 
 /// Algorithm 1 models record no feature ranges, so ranges are estimated as the outermost split thresholds plus this
 /// margin, in milli-decibans (a factor of ten).
-const BEYOND_THRESHOLDS: i32 = 10_000;
+const THRESHOLD_MARGIN: i32 = 10_000;
 /// Minimum number of categories seen exactly once for the model to have learned how to score unseen categories.
-const SINGLETONS_LEAST: usize = 100;
+const MIN_SINGLETONS: usize = 100;
 
 /// A summary of a model's training data. Models that have one were trained with randomly dropped inputs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,14 +45,14 @@ pub(super) struct Coverage {
     /// Whether a manifest alone is enough to compute the feature.
     in_manifest: bool,
     /// Whether unseen categories were common for the feature's table in training.
-    open: bool,
+    handles_unseen: bool,
     /// Minimum and maximum value in training.
     pub(super) range: (i32, i32),
 }
 
 impl Coverage {
-    pub(super) fn of_features(parts: &ModelParts) -> Vec<Self> {
-        let open: Vec<bool> = parts.categories.iter().map(is_open).collect();
+    pub(super) fn for_features(parts: &ModelParts) -> Vec<Self> {
+        let handles_unseen: Vec<bool> = parts.categories.iter().map(has_many_singletons).collect();
         let mut thresholds: Vec<Option<(i32, i32)>> = vec![None; parts.features.len()];
         let splits = parts
             .trees
@@ -61,31 +61,31 @@ impl Coverage {
             .filter_map(|node| node.split);
         for split in splits.filter(|split| split.threshold != MISSING) {
             if let Some(range) = thresholds.get_mut(usize::from(split.feature)) {
-                let (least, greatest) = range.unwrap_or((split.threshold, split.threshold));
-                *range = Some((least.min(split.threshold), greatest.max(split.threshold)));
+                let (low, high) = range.unwrap_or((split.threshold, split.threshold));
+                *range = Some((low.min(split.threshold), high.max(split.threshold)));
             }
         }
-        let of_feature = |(feature, thresholds): (&Feature, Option<(i32, i32)>)| {
+        let feature_coverage = |(feature, thresholds): (&Feature, Option<(i32, i32)>)| {
             let fields = feature.fields(&parts.categories, &parts.prices);
             let table = feature.category_table().map(usize::from);
             Self {
                 inputs: feature.inputs(&parts.categories, &parts.prices),
                 in_manifest: *feature != Feature::TaxRate && fields.iter().all(|field| Input::of(*field).is_some()),
-                open: table.is_some_and(|table| open.get(table) == Some(&true)),
-                range: thresholds.map_or((i32::MIN, i32::MAX), |(least, greatest)| {
+                handles_unseen: table.is_some_and(|table| handles_unseen.get(table) == Some(&true)),
+                range: thresholds.map_or((i32::MIN, i32::MAX), |(low, high)| {
                     (
-                        least.saturating_sub(BEYOND_THRESHOLDS),
-                        greatest.saturating_add(BEYOND_THRESHOLDS),
+                        low.saturating_sub(THRESHOLD_MARGIN),
+                        high.saturating_add(THRESHOLD_MARGIN),
                     )
                 }),
             }
         };
-        parts.features.iter().zip(thresholds).map(of_feature).collect()
+        parts.features.iter().zip(thresholds).map(feature_coverage).collect()
     }
 }
 
-fn is_open(table: &CategoryTable) -> bool {
-    table.categories.iter().filter(|category| category.count == 1).count() >= SINGLETONS_LEAST
+fn has_many_singletons(table: &CategoryTable) -> bool {
+    table.categories.iter().filter(|category| category.count == 1).count() >= MIN_SINGLETONS
 }
 
 impl RiskModel {
@@ -98,17 +98,17 @@ impl RiskModel {
     }
 
     /// Returns whether any feature depends on `input`.
-    pub(crate) fn reads(&self, input: Input) -> bool {
+    pub(crate) fn uses_input(&self, input: Input) -> bool {
         self.coverage.iter().any(|feature| feature.inputs.contains(input))
     }
 
     /// Returns whether the training data covers the item's value for `input`.
     pub(crate) fn has_seen(&self, input: Input, item: &DeclaredItem) -> bool {
         let known = |field| self.table_of(field).is_none_or(|table| table.look_up(item).is_some());
-        let in_range = |of_input: fn(&Feature) -> bool| {
+        let in_range = |is_relevant: fn(&Feature) -> bool| {
             let features = self.parts.features.iter().zip(&self.coverage);
             features
-                .filter(|(feature, _)| of_input(feature) && self.has_usual_price(**feature, item))
+                .filter(|(feature, _)| is_relevant(feature) && self.has_reference_price(**feature, item))
                 .all(|(feature, Coverage { range, .. })| {
                     let value = feature.value(item, &[], &self.parts.prices);
                     value == MISSING || (range.0..=range.1).contains(&value)
@@ -128,24 +128,26 @@ impl RiskModel {
     /// Returns whether new commodity codes were common in training. If not, an unseen code indicates a different trade
     /// from the one in the training data.
     pub(crate) fn expects_new_goods(&self) -> bool {
-        self.table_of(Field::Hs6).is_none_or(is_open)
+        self.table_of(Field::Hs6).is_none_or(has_many_singletons)
     }
 
     /// Scores a manifest item. Unlike [`score`](Self::score), averages over features that a manifest cannot supply or
     /// that have no matching table entry.
-    pub(crate) fn score_in_manifest(&self, item: &DeclaredItem) -> Score {
-        self.score_with(item, |feature, coverage, known| {
-            let table = feature.category_table().and_then(|at| known.get(usize::from(at)));
-            let seen = coverage.open || table.is_none_or(|table| table.is_seen());
-            coverage.in_manifest && seen && self.has_usual_price(feature, item)
+    pub(crate) fn score_manifest_item(&self, item: &DeclaredItem) -> Score {
+        self.score_with(item, |feature, coverage, lookups| {
+            let table = feature
+                .category_table()
+                .and_then(|index| lookups.get(usize::from(index)));
+            let seen = coverage.handles_unseen || table.is_none_or(|table| table.is_seen());
+            coverage.in_manifest && seen && self.has_reference_price(feature, item)
         })
     }
 
     /// Returns false only if the feature needs a median price and its table has none for the item.
-    fn has_usual_price(&self, feature: Feature, item: &DeclaredItem) -> bool {
+    fn has_reference_price(&self, feature: Feature, item: &DeclaredItem) -> bool {
         let table = feature
             .price_table()
-            .and_then(|at| self.parts.prices.get(usize::from(at)));
+            .and_then(|index| self.parts.prices.get(usize::from(index)));
         table.is_none_or(|table| table.look_up(item).is_some())
     }
 

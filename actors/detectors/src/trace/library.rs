@@ -40,12 +40,12 @@ impl Ion {
     /// Returns whether both are the same ion, allowing a 3 % difference between calibrations.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.polarity == other.polarity
-            && (self.is_named_by(&other.substance) || other.is_named_by(&self.substance))
+            && (self.matches_name(&other.substance) || other.matches_name(&self.substance))
             && (self.reduced_mobility / other.reduced_mobility - 1.0).abs() <= 0.03
     }
 
     /// Returns whether a vendor's name, such as `RDX-Cl`, refers to this ion's substance.
-    pub(super) fn is_named_by(&self, name: &str) -> bool {
+    pub(super) fn matches_name(&self, name: &str) -> bool {
         let is_abbreviated = self.substance == "nitroglycerin" && name.eq_ignore_ascii_case("ng");
         is_abbreviated || name.to_lowercase().contains(&self.substance.to_lowercase())
     }
@@ -122,10 +122,10 @@ const EXPLOSIVES: [&str; 16] = [
 /// Returns the threat family for a vendor's substance name, or `None` if the name is not recognised.
 pub(super) fn family_of(substance: &str) -> Option<ThreatFamily> {
     let name = substance.to_lowercase();
-    let is_in = |names: &[&str]| names.iter().any(|known| name.contains(known));
-    if is_in(&EXPLOSIVES) || matches!(name.trim(), "ng" | "an" | "nc") {
+    let matches_any = |names: &[&str]| names.iter().any(|known| name.contains(known));
+    if matches_any(&EXPLOSIVES) || matches!(name.trim(), "ng" | "an" | "nc") {
         Some(ThreatFamily::Explosives)
-    } else if is_in(&NARCOTICS) {
+    } else if matches_any(&NARCOTICS) {
         Some(ThreatFamily::Narcotics)
     } else {
         None
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn vendors_names_find_their_family() {
+    fn maps_vendor_names_to_threat_families() {
         for (name, family) in [
             ("Cocaine-1", Some(ThreatFamily::Narcotics)),
             ("METHAMPHETAMINE", Some(ThreatFamily::Narcotics)),

@@ -27,7 +27,7 @@ use portcullis_domain::reading::{CALIBRATED_IONS_MAX, DriftSpectrum, IonMobility
 
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 use library::{IONS, Ion};
-use spectrum::{Peak, Scaled, Unusable};
+use spectrum::{Peak, ScaledSpectrum, Unusable};
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "trace-ims/2";
@@ -36,13 +36,13 @@ pub const VERSION: &str = "trace-ims/2";
 pub const ANALYSES_MAX: usize = 64;
 
 /// Minimum signal-to-noise ratio of a peak.
-const SIGNIFICANCE: f64 = 5.0;
+const MIN_PEAK_SNR: f64 = 5.0;
 /// A sample peak up to this multiple of the blank's peak is attributed to carry-over.
-const BLANK_EXPLAINS: f64 = 3.0;
+const MAX_CARRYOVER_RATIO: f64 = 3.0;
 
 /// Instrument contamination detected on a blank.
 #[derive(Debug, Clone, PartialEq)]
-struct Carried {
+struct Carryover {
     ion: Ion,
     height: f64,
 }
@@ -53,12 +53,12 @@ pub struct TraceInterpreter {
     analyses: usize,
     /// Polarities with a usable blank.
     blanks: Vec<Polarity>,
-    carried: Vec<Carried>,
+    carryover: Vec<Carryover>,
     /// Polarities with a sample spectrum, usable or not.
     analysed: Vec<Polarity>,
     /// Polarities with a usable sample spectrum.
-    seen: Vec<Polarity>,
-    alarms: bool,
+    usable: Vec<Polarity>,
+    has_alarms: bool,
     log_ratios: [Option<f64>; 6],
     degraded: bool,
     findings: Vec<Finding>,
@@ -83,26 +83,26 @@ impl TraceInterpreter {
                 self.analysed.push(analysis.polarity);
             }
             let ions = self.ions(spectrum, analysis.polarity);
-            match (Scaled::of(spectrum), analysis.purpose) {
-                (Ok(scaled), SwabPurpose::Blank) => self.take_blank(&scaled, &ions, analysis.polarity),
-                (Ok(scaled), SwabPurpose::Sample) => self.take_sample(&scaled, &ions, analysis),
+            match (ScaledSpectrum::new(spectrum), analysis.purpose) {
+                (Ok(scaled), SwabPurpose::Blank) => self.process_blank(&scaled, &ions, analysis.polarity),
+                (Ok(scaled), SwabPurpose::Sample) => self.process_sample(&scaled, &ions, analysis),
                 (Err(unusable), _) => {
                     self.degraded = true;
-                    let (code, why) = match unusable {
-                        Unusable::Spectrum(why) => (FindingCode::TraceUnusable, why),
-                        Unusable::Calibrant(why) => (FindingCode::CalibrantMissing, why),
+                    let (code, reason) = match unusable {
+                        Unusable::Spectrum(reason) => (FindingCode::TraceUnusable, reason),
+                        Unusable::Calibrant(reason) => (FindingCode::CalibrantMissing, reason),
                     };
-                    self.note(code, &analysis.swab, why);
+                    self.add_finding(code, &analysis.swab, reason);
                 }
             }
         }
         match analysis.purpose {
-            SwabPurpose::Sample => analysis.alarms.iter().for_each(|alarm| self.take_alarm(alarm)),
+            SwabPurpose::Sample => analysis.alarms.iter().for_each(|alarm| self.process_alarm(alarm)),
             SwabPurpose::Blank => {
                 for alarm in &analysis.alarms {
                     self.degraded = true;
                     let detail = format!("the instrument reports an alarm for {} on a blank", alarm.substance);
-                    self.note(FindingCode::BlankContaminated, &alarm.substance, detail);
+                    self.add_finding(FindingCode::BlankContaminated, &alarm.substance, detail);
                 }
             }
         }
@@ -111,36 +111,36 @@ impl TraceInterpreter {
     /// Returns the device's calibrated ions, plus library ions for any uncalibrated substances.
     fn ions(&mut self, spectrum: &DriftSpectrum, polarity: Polarity) -> Vec<Ion> {
         let mut ions = Vec::new();
-        for stated in spectrum.calibration.iter().take(CALIBRATED_IONS_MAX) {
-            match Ion::calibrated(stated, polarity) {
+        for entry in spectrum.calibration.iter().take(CALIBRATED_IONS_MAX) {
+            match Ion::calibrated(entry, polarity) {
                 Ok(ion) => ions.push(ion),
-                Err(why) => {
-                    let detail = format!("the calibration of {} was not used: {why}", stated.substance);
-                    self.note(FindingCode::ElementUnused, &stated.substance, detail);
+                Err(reason) => {
+                    let detail = format!("the calibration of {} was not used: {reason}", entry.substance);
+                    self.add_finding(FindingCode::ElementUnused, &entry.substance, detail);
                 }
             }
         }
         if ions.is_empty() {
             self.degraded = true;
             let detail = "the spectrum has no calibration; send the mobilities that this device measures for reference standards";
-            self.note(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
+            self.add_finding(FindingCode::TraceUncalibrated, "calibration", detail.to_owned());
         }
         for published in IONS {
-            if published.polarity == polarity && !ions.iter().any(|own| published.is_named_by(&own.substance)) {
+            if published.polarity == polarity && !ions.iter().any(|own| published.matches_name(&own.substance)) {
                 ions.push(published);
             }
         }
         ions
     }
 
-    fn take_blank(&mut self, scaled: &Scaled<'_>, ions: &[Ion], polarity: Polarity) {
+    fn process_blank(&mut self, scaled: &ScaledSpectrum<'_>, ions: &[Ion], polarity: Polarity) {
         self.blanks.push(polarity);
         // Only the latest blank reflects the instrument's current state.
-        self.carried.retain(|carried| carried.ion.polarity != polarity);
+        self.carryover.retain(|carryover| carryover.ion.polarity != polarity);
         for ion in ions {
-            let peaks = scaled.peaks(ion.reduced_mobility, SIGNIFICANCE).unwrap_or_default();
-            if let Some(peak) = peaks.iter().find(|peak| weigh::fits(ion, peak)) {
-                self.carried.push(Carried {
+            let peaks = scaled.peaks(ion.reduced_mobility, MIN_PEAK_SNR).unwrap_or_default();
+            if let Some(peak) = peaks.iter().find(|peak| weigh::is_match(ion, peak)) {
+                self.carryover.push(Carryover {
                     ion: ion.clone(),
                     height: peak.height,
                 });
@@ -148,61 +148,63 @@ impl TraceInterpreter {
         }
     }
 
-    fn take_sample(&mut self, scaled: &Scaled<'_>, ions: &[Ion], analysis: &IonMobility) {
-        let clean = self.blanks.contains(&analysis.polarity);
-        if !clean {
+    fn process_sample(&mut self, scaled: &ScaledSpectrum<'_>, ions: &[Ion], analysis: &IonMobility) {
+        let has_blank = self.blanks.contains(&analysis.polarity);
+        if !has_blank {
             self.degraded = true;
-            self.note(
+            self.add_finding(
                 FindingCode::BlankMissing,
                 &analysis.swab,
                 "no blank confirms that the instrument was clean".to_owned(),
             );
         }
         for ion in ions {
-            let Some(peaks) = scaled.peaks(ion.reduced_mobility, SIGNIFICANCE) else {
+            let Some(peaks) = scaled.peaks(ion.reduced_mobility, MIN_PEAK_SNR) else {
                 self.degraded = true;
                 let detail = format!("the drift time of {} is outside the spectrum", ion.substance);
-                self.note(FindingCode::TraceUnusable, &ion.substance, detail);
+                self.add_finding(FindingCode::TraceUnusable, &ion.substance, detail);
                 continue;
             };
-            if !self.seen.contains(&ion.polarity) {
-                self.seen.push(ion.polarity);
+            if !self.usable.contains(&ion.polarity) {
+                self.usable.push(ion.polarity);
             }
-            let nearest = peaks.iter().min_by(|a, b| a.off.abs().total_cmp(&b.off.abs()));
+            let nearest = peaks.iter().min_by(|a, b| a.offset.abs().total_cmp(&b.offset.abs()));
             match nearest {
-                Some(peak) => self.take_peak(ion, peak, clean),
-                None => self.take_ratio(ion.family, weigh::nothing_found(ion)),
+                Some(peak) => self.process_peak(ion, peak, has_blank),
+                None => self.record_ratio(ion.family, weigh::no_peak_log_ratio(ion)),
             }
         }
     }
 
-    fn take_peak(&mut self, ion: &Ion, peak: &Peak, clean: bool) {
-        let ratio = weigh::peak_found(ion, peak, clean);
-        let fits = weigh::fits(ion, peak);
+    fn process_peak(&mut self, ion: &Ion, peak: &Peak, has_blank: bool) {
+        let ratio = weigh::peak_log_ratio(ion, peak, has_blank);
+        let fits = weigh::is_match(ion, peak);
         if peak.saturated && fits {
             self.degraded = true;
             let detail = format!("at the peak of {}", ion.substance);
-            self.note(FindingCode::SpectrumSaturated, &ion.substance, detail);
+            self.add_finding(FindingCode::SpectrumSaturated, &ion.substance, detail);
         }
-        let carried = self.carried.iter().find(|carried| carried.ion.is_same(ion));
-        if let Some(carried) = carried.filter(|carried| fits && peak.height <= BLANK_EXPLAINS * carried.height) {
+        let carryover = self.carryover.iter().find(|carryover| carryover.ion.is_same(ion));
+        if let Some(carryover) =
+            carryover.filter(|carryover| fits && peak.height <= MAX_CARRYOVER_RATIO * carryover.height)
+        {
             self.degraded = true;
             let detail = format!(
                 "{}: {:.0} on the swab, {:.0} on the blank before it",
-                ion.substance, peak.height, carried.height
+                ion.substance, peak.height, carryover.height
             );
-            self.note(FindingCode::BlankContaminated, &ion.substance, detail);
+            self.add_finding(FindingCode::BlankContaminated, &ion.substance, detail);
             // The substance may still be present, so the absence of the family's other ions must not yield a negative
             // weight.
-            self.take_ratio(ion.family, 0.0);
+            self.record_ratio(ion.family, 0.0);
             return;
         }
         if fits {
             let detail = format!(
                 "{}: reduced mobility {:.3} cm2/(V s), {:+.2} % from {}, {:.0} times the noise",
                 ion.substance,
-                ion.reduced_mobility * (1.0 + peak.off),
-                peak.off * 100.0,
+                ion.reduced_mobility * (1.0 + peak.offset),
+                peak.offset * 100.0,
                 if ion.calibrated { "calibrated" } else { "published" },
                 peak.significance
             );
@@ -211,33 +213,33 @@ impl TraceInterpreter {
             } else {
                 FindingCode::TraceUncalibrated
             };
-            self.note(code, &ion.substance, detail);
+            self.add_finding(code, &ion.substance, detail);
         }
-        self.take_ratio(ion.family, ratio);
+        self.record_ratio(ion.family, ratio);
     }
 
-    fn take_alarm(&mut self, alarm: &TraceAlarm) {
-        self.alarms = true;
+    fn process_alarm(&mut self, alarm: &TraceAlarm) {
+        self.has_alarms = true;
         let family = library::family_of(&alarm.substance);
-        let known = family.map_or("not a known threat", ThreatFamily::as_str);
-        let detail = format!("{} ({known}), channel {}", alarm.substance, alarm.channel);
-        self.note(FindingCode::TraceAlarm, &alarm.substance, detail);
+        let family_name = family.map_or("not a known threat", ThreatFamily::as_str);
+        let detail = format!("{} ({family_name}), channel {}", alarm.substance, alarm.channel);
+        self.add_finding(FindingCode::TraceAlarm, &alarm.substance, detail);
         if let Some(family) = family {
-            self.take_ratio(family, weigh::alarm_raised(family, alarm));
+            self.record_ratio(family, weigh::alarm_log_ratio(family, alarm));
         }
     }
 
     /// Keeps the highest ratio per family instead of the sum, because substances and swabs share contamination sources
     /// and one instrument.
-    fn take_ratio(&mut self, family: ThreatFamily, ratio: f64) {
+    fn record_ratio(&mut self, family: ThreatFamily, ratio: f64) {
         let slot = &mut self.log_ratios[family.index()];
-        *slot = Some(slot.map_or(ratio, |known| known.max(ratio)));
+        *slot = Some(slot.map_or(ratio, |current| current.max(ratio)));
     }
 
-    fn note(&mut self, code: FindingCode, field: &str, detail: String) {
+    fn add_finding(&mut self, code: FindingCode, field: &str, detail: String) {
         let finding = Finding::new(code, field, detail);
-        let known = |noted: &Finding| noted.code == finding.code && noted.field == finding.field;
-        if !self.findings.iter().any(known) {
+        let is_duplicate = |existing: &Finding| existing.code == finding.code && existing.field == finding.field;
+        if !self.findings.iter().any(is_duplicate) {
             self.findings.push(finding);
         }
     }
@@ -250,7 +252,7 @@ impl TraceInterpreter {
     /// Returns the interpretation of all analyses so far.
     pub fn interpret(&self) -> Interpretation {
         let mut findings = self.findings.clone();
-        let one_sign = self.seen.len() == 1;
+        let single_polarity = self.usable.len() == 1;
         if let ([only], true) = (self.analysed.as_slice(), self.ended) {
             let (sign, missed) = match only {
                 Polarity::Positive => ("positive", ThreatFamily::Explosives),
@@ -259,10 +261,10 @@ impl TraceInterpreter {
             let detail = format!("{sign} ions only: {} were not tested for", missed.as_str());
             findings.push(Finding::new(FindingCode::ElementMissing, "polarity", detail));
         }
-        let ability = match (self.seen.is_empty(), self.alarms) {
+        let ability = match (self.usable.is_empty(), self.has_alarms) {
             (true, false) => Ability::Shielded,
             (true, true) => Ability::Degraded,
-            (false, _) if self.degraded || one_sign => Ability::Degraded,
+            (false, _) if self.degraded || single_polarity => Ability::Degraded,
             (false, _) => Ability::Clear,
         };
         let mut weights = Weights::ZERO;

@@ -11,24 +11,24 @@ const POINTS_MIN: usize = 64;
 /// Upper bound on the drift time of any drift tube.
 const DRIFT_MAX_NS: f64 = 1e9;
 /// Relative search range around the calibrant's expected drift time. Pressure and temperature cause smaller shifts.
-const CALIBRANT_WITHIN: f64 = 0.06;
+const CALIBRANT_TOLERANCE: f64 = 0.06;
 /// Minimum signal-to-noise ratio of the calibrant's peak.
 const CALIBRANT_SNR: f64 = 10.0;
 /// Plausible range of drift time divided by full width at half maximum (FWHM).
 const RESOLVING_POWER: std::ops::RangeInclusive<f64> = 10.0..=250.0;
 /// Ratio of FWHM to standard deviation for a Gaussian peak.
-const FWHM: f64 = 2.354_82;
+const FWHM_PER_SIGMA: f64 = 2.354_82;
 /// Relative search range on each side of an ion's mobility, covered in `SEARCH_STEPS` steps.
-pub(super) const AROUND: f64 = 0.04;
-const STEPS: i32 = 54;
+pub(super) const SEARCH_RADIUS: f64 = 0.04;
+const SEARCH_STEPS: i32 = 54;
 /// Valid reduced mobilities in a calibration, in cm²/(V s).
 pub(super) const MOBILITIES: std::ops::RangeInclusive<f64> = 0.3..=4.0;
 /// Upper bound on reduced mobility in air. The spectrum before the corresponding drift time contains only noise.
-const FASTEST_ION: f64 = 3.2;
+const MAX_ION_MOBILITY: f64 = 3.2;
 /// Initial fraction of the noise-only region that is disturbed by gate switching.
 const GATE_TRANSIENT: f64 = 0.1;
 /// Half-width of the peak filter, in standard deviations.
-const REACH: f64 = 3.5;
+const FILTER_RADIUS: f64 = 3.5;
 /// Minimum number of filter outputs for a noise estimate.
 const NOISE_SAMPLES_MIN: usize = 12;
 
@@ -45,7 +45,7 @@ pub(super) enum Unusable {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Peak {
     /// Relative deviation from the ion's mobility.
-    pub(super) off: f64,
+    pub(super) offset: f64,
     /// In instrument units.
     pub(super) height: f64,
     /// Height divided by its standard deviation.
@@ -56,63 +56,63 @@ pub(super) struct Peak {
 
 /// A spectrum with its mobility scale and noise estimate.
 #[derive(Debug, Clone)]
-pub(super) struct Scaled<'a> {
+pub(super) struct ScaledSpectrum<'a> {
     spectrum: &'a DriftSpectrum,
     /// Standard deviation of one point in instrument units, assuming white noise. A lower bound if the spectrum is
     /// smoothed.
     noise: f64,
     /// Reduced mobility times drift time, in cm²/(V s) x ns.
-    constant: f64,
+    drift_constant: f64,
     resolving_power: f64,
 }
 
-impl<'a> Scaled<'a> {
+impl<'a> ScaledSpectrum<'a> {
     /// Validates the spectrum, estimates its noise, and derives the scale and peak width from the calibrant.
-    pub(super) fn of(spectrum: &'a DriftSpectrum) -> Result<Self, Unusable> {
+    pub(super) fn new(spectrum: &'a DriftSpectrum) -> Result<Self, Unusable> {
         let points = &spectrum.intensities;
         if !(POINTS_MIN..=DRIFT_POINTS_MAX).contains(&points.len()) {
-            let why = format!(
+            let reason = format!(
                 "{} points; {POINTS_MIN} to {DRIFT_POINTS_MAX} are supported",
                 points.len()
             );
-            return Err(Unusable::Spectrum(why));
+            return Err(Unusable::Spectrum(reason));
         }
         let end = spectrum.start_ns as f64 + f64::from(spectrum.step_ns) * points.len() as f64;
         if spectrum.step_ns == 0 || end > DRIFT_MAX_NS {
-            let why = format!(
+            let reason = format!(
                 "drift times up to {:.1} ms in steps of {} ns",
                 end / 1e6,
                 spectrum.step_ns
             );
-            return Err(Unusable::Spectrum(why));
+            return Err(Unusable::Spectrum(reason));
         }
         let Some(calibrant) = &spectrum.calibrant else {
             return Err(Unusable::Calibrant("the instrument reports no calibrant".to_owned()));
         };
         let mobility = f64::from(calibrant.reduced_mobility) / 1e4;
         if !MOBILITIES.contains(&mobility) {
-            let why = format!("no ion has a reduced mobility of {mobility} cm2/(V s)");
-            return Err(Unusable::Calibrant(why));
+            let reason = format!("no ion has a reduced mobility of {mobility} cm2/(V s)");
+            return Err(Unusable::Calibrant(reason));
         }
         let mut scaled = Self {
             spectrum,
             noise: noise(points),
-            constant: 0.0,
+            drift_constant: 0.0,
             resolving_power: 0.0,
         };
         let (time, width) = scaled
-            .highest(calibrant.expected_ns as f64)
-            .map_err(|why| Unusable::Calibrant(format!("{}: {why}", calibrant.name)))?;
-        scaled.constant = mobility * time;
+            .highest_peak(calibrant.expected_ns as f64)
+            .map_err(|reason| Unusable::Calibrant(format!("{}: {reason}", calibrant.name)))?;
+        scaled.drift_constant = mobility * time;
         scaled.resolving_power = time / width;
         let peak = scaled.fit(mobility, 0.0, scaled.filtered_noise(mobility));
         if peak.is_some_and(|peak| peak.significance < CALIBRANT_SNR) {
-            let why = format!(
+            let reason = format!(
                 "{}: the peak near {:.2} ms is within the noise",
                 calibrant.name,
                 time / 1e6
             );
-            return Err(Unusable::Calibrant(why));
+            return Err(Unusable::Calibrant(reason));
         }
         Ok(scaled)
     }
@@ -132,10 +132,16 @@ impl<'a> Scaled<'a> {
     }
 
     /// Returns the drift time and FWHM of the highest peak near the `expected` drift time.
-    fn highest(&self, expected: f64) -> Result<(f64, f64), String> {
-        let range = self.between(expected * (1.0 - CALIBRANT_WITHIN), expected * (1.0 + CALIBRANT_WITHIN));
+    fn highest_peak(&self, expected: f64) -> Result<(f64, f64), String> {
+        let range = self.between(
+            expected * (1.0 - CALIBRANT_TOLERANCE),
+            expected * (1.0 + CALIBRANT_TOLERANCE),
+        );
         let points = &self.spectrum.intensities;
-        let (Some(top), Some(low)) = (range.clone().max_by_key(|at| points[*at]), points[range].iter().min()) else {
+        let (Some(top), Some(low)) = (
+            range.clone().max_by_key(|index| points[*index]),
+            points[range].iter().min(),
+        ) else {
             return Err(format!("no drift times near {:.2} ms", expected / 1e6));
         };
         let base = f64::from(*low);
@@ -143,14 +149,14 @@ impl<'a> Scaled<'a> {
         if height < CALIBRANT_SNR * self.noise {
             return Err(format!("no peak near {:.2} ms", expected / 1e6));
         }
-        let is_high = |at: &usize| f64::from(points[*at]) - base >= height / 2.0;
+        let is_high = |index: &usize| f64::from(points[*index]) - base >= height / 2.0;
         let first = (0..=top).rev().take_while(is_high).last().unwrap_or(top);
         let last = (top..points.len()).take_while(is_high).last().unwrap_or(top);
         let (mut sum, mut moment) = (0.0, 0.0);
-        for (at, point) in points.iter().enumerate().take(last + 1).skip(first) {
+        for (index, point) in points.iter().enumerate().take(last + 1).skip(first) {
             let above = f64::from(*point) - base;
             sum += above;
-            moment += above * self.time(at);
+            moment += above * self.time(index);
         }
         let (time, width) = (moment / sum, self.time(last + 1) - self.time(first));
         if !RESOLVING_POWER.contains(&(time / width)) {
@@ -167,20 +173,30 @@ impl<'a> Scaled<'a> {
     /// range.
     pub(super) fn peaks(&self, mobility: f64, significance: f64) -> Option<Vec<Peak>> {
         let inside = self.between(
-            self.constant / mobility * (1.0 - AROUND),
-            self.constant / mobility * (1.0 + AROUND),
+            self.drift_constant / mobility * (1.0 - SEARCH_RADIUS),
+            self.drift_constant / mobility * (1.0 + SEARCH_RADIUS),
         );
         if inside.len() < 6 || inside.start == 0 || inside.end == self.spectrum.intensities.len() {
             return None;
         }
         let noise = self.filtered_noise(mobility);
-        let fits: Vec<Option<Peak>> = (-STEPS..=STEPS)
-            .map(|step| self.fit(mobility, f64::from(step) / f64::from(STEPS) * AROUND, noise))
+        let fits: Vec<Option<Peak>> = (-SEARCH_STEPS..=SEARCH_STEPS)
+            .map(|step| {
+                self.fit(
+                    mobility,
+                    f64::from(step) / f64::from(SEARCH_STEPS) * SEARCH_RADIUS,
+                    noise,
+                )
+            })
             .collect();
-        let at = |index: usize| fits[index].map_or(0.0, |peak| peak.significance);
+        let snr_at = |index: usize| fits[index].map_or(0.0, |peak| peak.significance);
         let last = fits.len() - 1;
         let found = (1..last)
-            .filter(|index| at(*index) > at(index - 1) && at(*index) >= at(index + 1) && at(*index) >= significance)
+            .filter(|index| {
+                snr_at(*index) > snr_at(index - 1)
+                    && snr_at(*index) >= snr_at(index + 1)
+                    && snr_at(*index) >= significance
+            })
             .filter_map(|index| fits[index])
             .collect();
         Some(found)
@@ -190,16 +206,16 @@ impl<'a> Scaled<'a> {
     /// the noise is measured by running the filter over the noise-only region, or over the whole spectrum if that
     /// region is too short.
     fn filtered_noise(&self, mobility: f64) -> f64 {
-        let sigma = self.constant / mobility / self.resolving_power / FWHM;
+        let sigma = self.drift_constant / mobility / self.resolving_power / FWHM_PER_SIGMA;
         let points = self.spectrum.intensities.len();
         let outputs = |from: f64, to: f64| -> Vec<f64> {
-            let centres = (0..points).map(|step| from + (REACH + step as f64) * sigma);
-            let centres = centres.take_while(|centre| centre + REACH * sigma <= to);
+            let centres = (0..points).map(|step| from + (FILTER_RADIUS + step as f64) * sigma);
+            let centres = centres.take_while(|centre| centre + FILTER_RADIUS * sigma <= to);
             centres
                 .filter_map(|centre| Some(self.filter(centre, sigma, 1.0)?.significance.abs()))
                 .collect()
         };
-        let first_ion = self.constant / FASTEST_ION;
+        let first_ion = self.drift_constant / MAX_ION_MOBILITY;
         let mut samples = outputs(self.time(0).max(GATE_TRANSIENT * first_ion), first_ion);
         if samples.len() < NOISE_SAMPLES_MIN {
             samples = outputs(self.time(0), self.time(points));
@@ -209,48 +225,44 @@ impl<'a> Scaled<'a> {
             return self.noise;
         };
         // Discard peaks and spikes: samples beyond five standard deviations, estimated from the median.
-        samples.retain(|one| *one <= 5.0 * 1.4826 * median);
+        samples.retain(|sample| *sample <= 5.0 * 1.4826 * median);
         let count = samples.len() as f64;
-        let deviation = (samples.iter().map(|one| one * one).sum::<f64>() / count).sqrt();
+        let deviation = (samples.iter().map(|sample| sample * sample).sum::<f64>() / count).sqrt();
         // The deviation is only an estimate, so widen the threshold z = 5 to Student's t, by a factor of about 1 +
         // (z² + 1) / 4n. Only every second output is independent.
         (deviation * (1.0 + 13.0 / count)).max(self.noise)
     }
 
-    fn fit(&self, mobility: f64, off: f64, noise: f64) -> Option<Peak> {
-        let centre = self.constant / (mobility * (1.0 + off));
-        let peak = self.filter(centre, centre / self.resolving_power / FWHM, noise)?;
-        Some(Peak { off, ..peak })
+    fn fit(&self, mobility: f64, offset: f64, noise: f64) -> Option<Peak> {
+        let centre = self.drift_constant / (mobility * (1.0 + offset));
+        let peak = self.filter(centre, centre / self.resolving_power / FWHM_PER_SIGMA, noise)?;
+        Some(Peak { offset, ..peak })
     }
 
     /// Fits a Gaussian peak of known position and width over a linear baseline by least squares.
     fn filter(&self, centre: f64, sigma: f64, noise: f64) -> Option<Peak> {
-        let range = self.between(centre - REACH * sigma, centre + REACH * sigma);
+        let range = self.between(centre - FILTER_RADIUS * sigma, centre + FILTER_RADIUS * sigma);
         if range.len() < 6 {
             return None;
         }
         let points = &self.spectrum.intensities[range.clone()];
         // Gram-Schmidt: project the linear baseline out of the peak shape.
         let count = range.len() as f64;
-        let along: Vec<f64> = range.map(|at| (self.time(at) - centre) / sigma).collect();
-        let shape: Vec<f64> = along.iter().map(|along| (-0.5 * along.powi(2)).exp()).collect();
-        let mean_along = along.iter().sum::<f64>() / count;
+        let x: Vec<f64> = range.map(|at| (self.time(at) - centre) / sigma).collect();
+        let shape: Vec<f64> = x.iter().map(|x| (-0.5 * x.powi(2)).exp()).collect();
+        let mean_x = x.iter().sum::<f64>() / count;
         let mean_shape = shape.iter().sum::<f64>() / count;
-        let spread: f64 = along.iter().map(|along| (along - mean_along).powi(2)).sum();
-        let both = shape.iter().zip(&along);
-        let slope = both
-            .clone()
-            .map(|(shape, along)| shape * (along - mean_along))
-            .sum::<f64>()
-            / spread;
+        let spread: f64 = x.iter().map(|x| (x - mean_x).powi(2)).sum();
+        let pairs = shape.iter().zip(&x);
+        let slope = pairs.clone().map(|(shape, x)| shape * (x - mean_x)).sum::<f64>() / spread;
         let (mut norm, mut product) = (0.0, 0.0);
-        for ((shape, along), point) in both.zip(points) {
-            let rest = shape - mean_shape - slope * (along - mean_along);
-            norm += rest * rest;
-            product += rest * f64::from(*point);
+        for ((shape, x), point) in pairs.zip(points) {
+            let residual = shape - mean_shape - slope * (x - mean_x);
+            norm += residual * residual;
+            product += residual * f64::from(*point);
         }
         let peak = Peak {
-            off: 0.0,
+            offset: 0.0,
             height: product / norm,
             significance: product / norm.sqrt() / noise,
             saturated: self

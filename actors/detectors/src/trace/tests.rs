@@ -48,8 +48,8 @@ fn analysis(purpose: SwabPurpose, polarity: Polarity, peaks: &[(f64, f64)], stre
         Polarity::Positive => ("nicotinamide", 1.860),
         Polarity::Negative => ("4-nitrobenzonitrile", 1.652),
     };
-    let own = IONS.into_iter().filter(|ion| ion.polarity == polarity);
-    let calibration = own
+    let ions = IONS.into_iter().filter(|ion| ion.polarity == polarity);
+    let calibration = ions
         .map(|ion| calibrated(&ion.substance, ion.reduced_mobility))
         .collect();
     IonMobility {
@@ -86,7 +86,7 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
 }
 
 #[test]
-fn each_substance_is_named_at_its_mobility_and_weighs_for_its_family() {
+fn identifies_each_substance_and_raises_its_family_weight() {
     for ion in IONS {
         let peaks = [(ion.reduced_mobility, 600.0)];
         let result = match ion.polarity {
@@ -108,7 +108,7 @@ fn each_substance_is_named_at_its_mobility_and_weighs_for_its_family() {
 }
 
 #[test]
-fn clean_swabs_speak_a_little_against() {
+fn clean_swabs_are_weak_negative_evidence() {
     let result = interpret(&swabs(&[], &[], 1.0));
     assert_eq!((result.ability, codes(&result)), (Ability::Clear, vec![]));
     for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
@@ -117,7 +117,7 @@ fn clean_swabs_speak_a_little_against() {
 }
 
 #[test]
-fn weather_moves_all_drift_times_and_changes_nothing() {
+fn calibrant_compensates_for_scaled_drift_times() {
     for stretch in [0.96, 0.985, 1.03, 1.05] {
         let result = interpret(&swabs(&[(1.161, 600.0)], &[], stretch));
         assert_eq!(codes(&result), [FindingCode::SubstanceFound], "{stretch}: {result:?}");
@@ -126,13 +126,13 @@ fn weather_moves_all_drift_times_and_changes_nothing() {
 }
 
 #[test]
-fn an_ion_two_percent_away_is_another_substance() {
+fn peak_two_percent_off_does_not_match() {
     let result = interpret(&swabs(&[(1.161 * 1.02, 600.0)], &[], 1.0));
     assert_eq!(codes(&result), []);
 }
 
 #[test]
-fn a_dirty_blank_is_no_alarm() {
+fn contaminated_blank_suppresses_matching_peak() {
     let mut analyses = swabs(&[(1.161, 600.0)], &[], 1.0);
     analyses[0] = analysis(SwabPurpose::Blank, Polarity::Positive, &[(1.161, 500.0)], 1.0);
     let result = interpret(&analyses);
@@ -154,7 +154,7 @@ fn a_dirty_blank_is_no_alarm() {
 }
 
 #[test]
-fn a_dirty_blank_counts_after_a_recalibration() {
+fn contaminated_blank_still_applies_after_recalibration() {
     let mut analyses = swabs(&[(1.161, 600.0)], &[], 1.0);
     analyses[0] = analysis(SwabPurpose::Blank, Polarity::Positive, &[(1.161, 500.0)], 1.0);
     analyses[0].spectrum.as_mut().unwrap().calibration = vec![calibrated("Cocaine-1", 1.162)];
@@ -162,7 +162,7 @@ fn a_dirty_blank_counts_after_a_recalibration() {
 }
 
 #[test]
-fn without_a_blank_the_same_peak_says_less() {
+fn missing_blank_reduces_peak_weight() {
     let analyses = swabs(&[(1.161, 600.0)], &[], 1.0);
     let result = interpret(&analyses[1..]);
     assert!(codes(&result).contains(&FindingCode::BlankMissing));
@@ -172,26 +172,26 @@ fn without_a_blank_the_same_peak_says_less() {
 }
 
 #[test]
-fn without_a_calibrant_nothing_was_seen() {
-    for spoil in [0, 1, 2] {
+fn missing_calibrant_is_inconclusive() {
+    for fault in [0, 1, 2] {
         let mut analyses = swabs(&[(1.161, 600.0)], &[(1.389, 600.0)], 1.0);
         for analysis in &mut analyses {
             let spectrum = analysis.spectrum.as_mut().unwrap();
-            match spoil {
+            match fault {
                 0 => spectrum.calibrant = None,
                 1 => spectrum.calibrant.as_mut().unwrap().expected_ns = 29_000_000,
                 _ => spectrum.intensities.fill(300),
             }
         }
         let result = interpret(&analyses);
-        assert_eq!(result.ability, Ability::Shielded, "{spoil}");
+        assert_eq!(result.ability, Ability::Shielded, "{fault}");
         assert_eq!(result.weights, Weights::ZERO);
         assert!(codes(&result).contains(&FindingCode::CalibrantMissing));
     }
 }
 
 #[test]
-fn a_peak_at_the_limit_of_the_instrument_still_counts_and_is_noted() {
+fn saturated_peak_is_scored_and_reported() {
     let mut analyses = swabs(&[(1.161, 6_000.0)], &[], 1.0);
     let spectrum = analyses[2].spectrum.as_mut().unwrap();
     spectrum.full_scale = Some(5_000);
@@ -205,7 +205,7 @@ fn a_peak_at_the_limit_of_the_instrument_still_counts_and_is_noted() {
 }
 
 #[test]
-fn one_sign_of_ions_says_nothing_about_the_other_family() {
+fn single_polarity_gives_no_evidence_on_other_family() {
     let analyses = swabs(&[], &[], 1.0);
     let result = interpret(&[analyses[0].clone(), analyses[2].clone()]);
     assert_eq!(result.ability, Ability::Degraded);
@@ -214,8 +214,8 @@ fn one_sign_of_ions_says_nothing_about_the_other_family() {
 }
 
 #[test]
-fn that_a_sign_is_missing_is_known_once_the_last_swab_was_analysed() {
-    let ended = |analyses: &[IonMobility]| {
+fn missing_polarity_is_reported_only_after_finish() {
+    let run_to_finish = |analyses: &[IonMobility]| {
         let mut interpreter = TraceInterpreter::new();
         for analysis in analyses {
             interpreter.push(analysis);
@@ -225,43 +225,43 @@ fn that_a_sign_is_missing_is_known_once_the_last_swab_was_analysed() {
         interpreter.interpret()
     };
     let analyses = swabs(&[], &[], 1.0);
-    assert_eq!(codes(&ended(&analyses)), []);
-    let one = ended(&[analyses[0].clone(), analyses[2].clone()]);
-    assert_eq!(codes(&one), [FindingCode::ElementMissing]);
+    assert_eq!(codes(&run_to_finish(&analyses)), []);
+    let positive_only = run_to_finish(&[analyses[0].clone(), analyses[2].clone()]);
+    assert_eq!(codes(&positive_only), [FindingCode::ElementMissing]);
     assert_eq!(
-        one.findings[0].detail,
+        positive_only.findings[0].detail,
         "positive ions only: explosives were not tested for"
     );
     // A polarity with an unusable spectrum is reported as unusable, not as missing.
     let mut uncalibrated = analyses;
     uncalibrated[3].spectrum.as_mut().unwrap().calibrant = None;
-    let half = ended(&uncalibrated);
-    assert_eq!(codes(&half), [FindingCode::CalibrantMissing]);
-    assert_eq!(half.ability, Ability::Degraded);
+    let partly_usable = run_to_finish(&uncalibrated);
+    assert_eq!(codes(&partly_usable), [FindingCode::CalibrantMissing]);
+    assert_eq!(partly_usable.ability, Ability::Degraded);
 }
 
 #[test]
-fn an_alarm_weighs_what_its_rates_say() {
+fn alarm_weight_follows_reported_error_rates() {
     let alarm = |true_alarm_ppm, false_alarm_ppm| {
-        let mut only = swabs(&[], &[], 1.0).remove(2);
-        only.spectrum = None;
-        only.alarms = vec![TraceAlarm {
+        let mut alarm_only = swabs(&[], &[], 1.0).remove(2);
+        alarm_only.spectrum = None;
+        alarm_only.alarms = vec![TraceAlarm {
             substance: "RDX".to_owned(),
             channel: "RDX-Cl".to_owned(),
             true_alarm_ppm,
             false_alarm_ppm,
         }];
-        interpret(&[only])
+        interpret(&[alarm_only])
     };
     let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Explosives);
     let good = alarm(Some(950_000), Some(1_000));
-    let usual = alarm(None, None);
+    let default_rates = alarm(None, None);
     let poor = alarm(Some(500_000), Some(400_000));
     assert_eq!(good.ability, Ability::Degraded);
     assert_eq!(codes(&good), [FindingCode::TraceAlarm]);
     assert!(
-        weight(&good) > weight(&usual) && weight(&usual) > weight(&poor),
-        "{good:?} {usual:?} {poor:?}"
+        weight(&good) > weight(&default_rates) && weight(&default_rates) > weight(&poor),
+        "{good:?} {default_rates:?} {poor:?}"
     );
     // (0.5 x 0.95 + 0.5 x 0.001) / (0.005 x 0.95 + 0.995 x 0.001) = 82.8, 19.2 decibans.
     assert!((weight(&good) - 19_180).abs() < 20, "{good:?}");
@@ -269,7 +269,7 @@ fn an_alarm_weighs_what_its_rates_say() {
 }
 
 #[test]
-fn an_alarm_on_a_blank_is_the_instruments_own() {
+fn alarm_on_blank_is_reported_as_contamination() {
     let mut analyses = swabs(&[], &[], 1.0);
     analyses[0].alarms = vec![TraceAlarm {
         substance: "cocaine".to_owned(),
@@ -283,7 +283,7 @@ fn an_alarm_on_a_blank_is_the_instruments_own() {
 }
 
 #[test]
-fn analyses_beyond_the_limit_are_left_out() {
+fn analyses_beyond_the_limit_are_ignored() {
     let mut interpreter = TraceInterpreter::new();
     let alarm = swabs(&[(1.161, 600.0)], &[], 1.0).remove(2);
     let blank = IonMobility {
@@ -296,31 +296,31 @@ fn analyses_beyond_the_limit_are_left_out() {
 }
 
 #[test]
-fn the_devices_calibration_names_a_substance_and_without_one_a_peak_has_little_weight() {
-    let with = |calibration: &[CalibratedIon], mobility: f64| {
+fn identification_and_full_weight_require_device_calibration() {
+    let run = |calibration: &[CalibratedIon], mobility: f64| {
         let mut analyses = swabs(&[(mobility, 600.0)], &[], 1.0);
         analyses[2].spectrum.as_mut().unwrap().calibration = calibration.to_vec();
         let result = interpret(&analyses);
         (codes(&result), result.weights.of(ThreatFamily::Narcotics))
     };
-    let own = [calibrated("Cocaine-1", 1.175), calibrated("MDMA", 1.47)];
+    let device_ions = [calibrated("Cocaine-1", 1.175), calibrated("MDMA", 1.47)];
     for mobility in [1.175, 1.47] {
-        let (codes, weight) = with(&own, mobility);
+        let (codes, weight) = run(&device_ions, mobility);
         assert!(
             codes == [FindingCode::SubstanceFound] && weight > 12_000,
             "{codes:?} {weight}"
         );
     }
-    assert_eq!(with(&own, 1.161).0, []);
+    assert_eq!(run(&device_ions, 1.161).0, []);
     for mobility in [1.161, 1.175] {
-        let (codes, weight) = with(&[], mobility);
+        let (codes, weight) = run(&[], mobility);
         assert_eq!(codes, [FindingCode::TraceUncalibrated; 2]);
         assert!((1_000..3_000).contains(&weight), "{weight}");
     }
 }
 
 /// 530 smoothed spectra of a harmless sample. The reactant ion is the calibrant.
-fn measured() -> Option<Vec<DriftSpectrum>> {
+fn measured_spectra() -> Option<Vec<DriftSpectrum>> {
     let (packed, mut bytes) = (crate::test_data::load("ims/small.mea.gz")?, Vec::new());
     std::io::copy(&mut flate2::read::GzDecoder::new(packed.as_slice()), &mut bytes).unwrap();
     let rows = bytes.splitn(2, |byte| *byte == 0).last().unwrap().chunks(2 * 1_670);
@@ -340,13 +340,13 @@ fn measured() -> Option<Vec<DriftSpectrum>> {
 }
 
 #[test]
-fn measured_spectra_have_no_peak_where_no_ion_arrives_and_name_no_narcotic() {
-    let Some(spectra) = measured() else { return };
+fn measured_spectra_give_no_false_peaks_or_detections() {
+    let Some(spectra) = measured_spectra() else { return };
     let (mut false_peaks, mut with_real_peak) = (Vec::new(), 0);
     assert_eq!(spectra.len(), 530);
     for spectrum in spectra {
-        let scaled = Scaled::of(&spectrum).unwrap();
-        let near = |ms: f64| scaled.peaks(2.06 * 7.74 / ms, SIGNIFICANCE).unwrap();
+        let scaled = ScaledSpectrum::new(&spectrum).unwrap();
+        let near = |ms: f64| scaled.peaks(2.06 * 7.74 / ms, MIN_PEAK_SNR).unwrap();
         // Overlapping windows from 3 to 6.5 ms.
         false_peaks.extend((0..=12).flat_map(|step| near(3.1 * 1.06_f64.powi(step))));
         // The sample has a real ion at 9.83 ms while it elutes.
@@ -367,7 +367,7 @@ fn measured_spectra_have_no_peak_where_no_ion_arrives_and_name_no_narcotic() {
 
 proptest! {
     #[test]
-    fn arbitrary_spectra_never_panic_and_never_weigh_beyond_the_cap(
+    fn arbitrary_spectra_never_panic_or_exceed_weight_cap(
         intensities in prop::collection::vec(prop_oneof![Just(0_u32), Just(u32::MAX), any::<u32>(), 0_u32..500], 0..400),
         start_ns in prop_oneof![Just(0_u64), any::<u64>(), 0_u64..20_000_000],
         step_ns in prop_oneof![Just(0_u32), any::<u32>(), 10_000_u32..100_000],
@@ -398,7 +398,7 @@ proptest! {
     }
 
     #[test]
-    fn noise_alone_names_nothing(seed in any::<u64>()) {
+    fn noise_alone_identifies_no_substance(seed in any::<u64>()) {
         let mut state = seed | 1;
         let mut analyses = swabs(&[], &[], 1.0);
         for analysis in &mut analyses {

@@ -2,7 +2,7 @@
 
 use portcullis_domain::reading::Weighing;
 
-use super::scale::{AXLE_OVER_GROSS, Tare, relative_sigma, sigma_kg, speed_kmh};
+use super::scale::{AXLE_ERROR_FACTOR, Tare, relative_sigma, sigma_kg, speed_kmh};
 
 /// Maximum rounding error of one axle load.
 const ROUNDING_KG: f64 = 10.0;
@@ -15,57 +15,57 @@ pub(super) enum Axles {
     /// The scale reports no axle loads.
     None,
     /// The axle loads add up to the gross mass.
-    Sound(Sound),
+    Consistent(AxleLoads),
     /// An axle reports zero, or all report exactly the same load.
-    Silent(String),
+    Implausible(String),
     /// The sum of the axle loads minus the gross mass, in kilograms.
-    Differ(f64),
+    SumMismatch(f64),
 }
 
 /// Validated axle loads.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Sound {
+pub(super) struct AxleLoads {
     axles_kg: Vec<f64>,
     /// Number of tractor axles, if it can be inferred from the total count.
-    tractor: Option<usize>,
+    tractor_axles: Option<usize>,
     /// Relative standard deviation of an axle load.
     sigma: f64,
 }
 
 impl Axles {
     /// Validates the axle loads of a weighing.
-    pub(super) fn of(weighing: &Weighing) -> Self {
+    pub(super) fn from_weighing(weighing: &Weighing) -> Self {
         let axles_kg: Vec<f64> = weighing.axles_kg.iter().map(|kg| f64::from(*kg)).collect();
         if axles_kg.is_empty() {
             return Self::None;
         }
-        if let Some(at) = axles_kg.iter().position(|kg| *kg <= 0.0) {
-            return Self::Silent(format!(
+        if let Some(index) = axles_kg.iter().position(|kg| *kg <= 0.0) {
+            return Self::Implausible(format!(
                 "axle {} reports no load: it is lifted, or its sensor has failed",
-                at + 1
+                index + 1
             ));
         }
         // Three or more identical loads indicate a repeated value, not measurements.
         if axles_kg.len() >= 3 && axles_kg.windows(2).all(|pair| pair.first() == pair.last()) {
-            return Self::Silent(format!("all {} axles weigh exactly the same", axles_kg.len()));
+            return Self::Implausible(format!("all {} axles weigh exactly the same", axles_kg.len()));
         }
         let gross = weighing.gross_mass_kg as f64;
-        let sigma = AXLE_OVER_GROSS * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
-        let off = axles_kg.iter().sum::<f64>() - gross;
+        let sigma = AXLE_ERROR_FACTOR * relative_sigma(speed_kmh(weighing)).max(sigma_kg(weighing) / gross.max(1.0));
+        let difference = axles_kg.iter().sum::<f64>() - gross;
         let scatter = axles_kg.iter().map(|kg| (sigma * kg).powi(2)).sum::<f64>().sqrt();
         let allowed = SIGMAS * scatter.hypot(sigma_kg(weighing)) + ROUNDING_KG * axles_kg.len() as f64;
-        if off.abs() > allowed {
-            return Self::Differ(off);
+        if difference.abs() > allowed {
+            return Self::SumMismatch(difference);
         }
         // Container trucks are a tractor plus a semi-trailer, with 2+2, 2+3 or 3+3 axles.
-        let tractor = match axles_kg.len() {
+        let tractor_axles = match axles_kg.len() {
             4 | 5 => Some(2),
             6 => Some(3),
             _ => None,
         };
-        Self::Sound(Sound {
+        Self::Consistent(AxleLoads {
             axles_kg,
-            tractor,
+            tractor_axles,
             sigma,
         })
     }
@@ -77,40 +77,40 @@ const SINGLE_MAX_KG: f64 = 11_500.0;
 const TANDEM_MAX_KG: f64 = 20_000.0;
 const TRIPLE_MAX_KG: f64 = 24_000.0;
 /// Gross mass limits by axle count (annex I, 2.2): 2+2 axles, then 2+3 and 3+3 in intermodal transport.
-const TRAINS_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_000.0)];
+const VEHICLE_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_000.0)];
 
-impl Sound {
+impl AxleLoads {
     /// Returns a message for the officer if a legal limit is exceeded by more than the scale's error.
-    pub(super) fn overloaded(&self) -> Option<String> {
-        let beyond = |kg: f64, limit: f64, axles: f64| kg * (1.0 - SIGMAS * self.sigma / axles.sqrt()) > limit;
-        if let Some((at, kg)) = self
+    pub(super) fn describe_overload(&self) -> Option<String> {
+        let exceeds = |kg: f64, limit: f64, axles: f64| kg * (1.0 - SIGMAS * self.sigma / axles.sqrt()) > limit;
+        if let Some((index, kg)) = self
             .axles_kg
             .iter()
             .enumerate()
-            .find(|(_, kg)| beyond(**kg, SINGLE_MAX_KG, 1.0))
+            .find(|(_, kg)| exceeds(**kg, SINGLE_MAX_KG, 1.0))
         {
             return Some(format!(
                 "axle {} carries {kg:.0} kg; the limit is {SINGLE_MAX_KG:.0} kg",
-                at + 1
+                index + 1
             ));
         }
         let (group, count) = self.trailer()?;
         let limit = if count == 2 { TANDEM_MAX_KG } else { TRIPLE_MAX_KG };
-        if beyond(group, limit, count as f64) {
+        if exceeds(group, limit, count as f64) {
             return Some(format!(
                 "{count} axles of the trailer carry {group:.0} kg; the limit is {limit:.0} kg"
             ));
         }
         let gross: f64 = self.axles_kg.iter().sum();
         let count = self.axles_kg.len();
-        let (_, limit) = TRAINS_MAX_KG.into_iter().find(|(axles, _)| *axles == count)?;
-        beyond(gross, limit, count as f64)
+        let (_, limit) = VEHICLE_MAX_KG.into_iter().find(|(axles, _)| *axles == count)?;
+        exceeds(gross, limit, count as f64)
             .then(|| format!("a vehicle of {count} axles weighs {gross:.0} kg; the limit is {limit:.0} kg"))
     }
 
     /// Returns the trailer axles' total load in kilograms, and their count.
     fn trailer(&self) -> Option<(f64, usize)> {
-        let trailer = self.axles_kg.get(self.tractor?..)?;
+        let trailer = self.axles_kg.get(self.tractor_axles?..)?;
         Some((trailer.iter().sum(), trailer.len()))
     }
 
@@ -119,23 +119,23 @@ impl Sound {
     /// The load rests on the king pin and the trailer axles, so the trailer axle load determines its position. The
     /// chassis geometry is not reported, so typical dimensions are assumed, with a wide error. Returns `None` if the
     /// load is too light.
-    pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, length: Length) -> Option<Offset> {
+    pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, geometry: ChassisGeometry) -> Option<Offset> {
         /// The effect of lighter goods is smaller than the uncertainty about the chassis.
         const GOODS_MIN_KG: f64 = 5_000.0;
         if goods_kg < GOODS_MIN_KG {
             return None;
         }
         let (group, count) = self.trailer()?;
-        let goods = group - CHASSIS_ON_AXLES_KG - length.even_share * container.kg;
+        let goods = group - CHASSIS_ON_AXLES_KG - geometry.even_share * container.kg;
         let share = goods / goods_kg;
         let sigma_group = self.sigma * group / (count as f64).sqrt();
         let sigma_goods = sigma_group
             .hypot(CHASSIS_SIGMA_KG)
-            .hypot(length.even_sigma * container.kg)
+            .hypot(geometry.even_sigma * container.kg)
             / goods_kg;
         Some(Offset {
-            metres: (share - length.even_share) * length.supports_m,
-            sigma_m: sigma_goods.hypot(length.even_sigma) * length.supports_m,
+            metres: (share - geometry.even_share) * geometry.wheelbase_m,
+            sigma_m: sigma_goods.hypot(geometry.even_sigma) * geometry.wheelbase_m,
         })
     }
 }
@@ -146,30 +146,30 @@ const CHASSIS_SIGMA_KG: f64 = 400.0;
 
 /// Typical chassis geometry for one container length, estimated from manufacturers' drawings.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Length {
-    pub(super) metres: f64,
+pub(super) struct ChassisGeometry {
+    pub(super) container_length_m: f64,
     /// Distance from the king pin to the centre of the trailer axles.
-    supports_m: f64,
+    wheelbase_m: f64,
     /// Share of an even load that the trailer's axles carry.
     even_share: f64,
     /// Standard deviation of `even_share` between chassis.
     even_sigma: f64,
 }
 
-impl Length {
+impl ChassisGeometry {
     /// Returns the geometry for an ISO 6346 size code, or `None` for uncommon lengths.
-    pub(super) fn of(size_type: &str) -> Option<Self> {
-        let of = |metres, supports_m, even_sigma| Self {
-            metres,
-            supports_m,
+    pub(super) fn for_size_type(size_type: &str) -> Option<Self> {
+        let geometry = |container_length_m, wheelbase_m, even_sigma| Self {
+            container_length_m,
+            wheelbase_m,
             even_share: 0.62,
             even_sigma,
         };
         match size_type.chars().next()? {
             // The position of a short container varies more between chassis.
-            '2' => Some(of(6.058, 4.8, 0.08)),
-            '4' => Some(of(12.192, 8.1, 0.05)),
-            'L' => Some(of(13.716, 8.3, 0.06)),
+            '2' => Some(geometry(6.058, 4.8, 0.08)),
+            '4' => Some(geometry(12.192, 8.1, 0.05)),
+            'L' => Some(geometry(13.716, 8.3, 0.06)),
             _ => None,
         }
     }
@@ -188,27 +188,27 @@ impl Offset {
     /// Returns whether the offset exceeds a tenth of the container length plus the measurement error. The CTU Code
     /// (IMO/ILO/UNECE 2014) allows at most 60 % of the load in one half, an offset of a twentieth if each half is
     /// evenly loaded.
-    pub(super) fn is_uneven(self, length: Length) -> bool {
-        self.metres.abs() > 0.1 * length.metres + 2.0 * self.sigma_m
+    pub(super) fn is_uneven(self, geometry: ChassisGeometry) -> bool {
+        self.metres.abs() > 0.1 * geometry.container_length_m + 2.0 * self.sigma_m
     }
 
     /// Returns the natural-log likelihood ratio for undeclared goods. A heavy addition at one end shifts the centre of
     /// mass, but compliant loads can also be uneven, so the weight is at most 4 decibans. The rates are assumptions.
-    pub(super) fn log_ratio(self, length: Length) -> f64 {
-        const UNEVEN_HONEST: f64 = 0.10;
-        const UNEVEN_THREAT: f64 = 0.25;
+    pub(super) fn log_ratio(self, geometry: ChassisGeometry) -> f64 {
+        const UNEVEN_RATE_COMPLIANT: f64 = 0.10;
+        const UNEVEN_RATE_THREAT: f64 = 0.25;
         let gauss = |share: f64| {
-            let sigma = self.sigma_m.hypot(share * length.metres);
+            let sigma = self.sigma_m.hypot(share * geometry.container_length_m);
             (-0.5 * (self.metres / sigma).powi(2)).exp() / sigma
         };
         let (even, uneven) = (gauss(0.05), gauss(0.15));
         let mixed = |share: f64| share * uneven + (1.0 - share) * even;
-        let ratio = mixed(UNEVEN_THREAT) / mixed(UNEVEN_HONEST);
+        let ratio = mixed(UNEVEN_RATE_THREAT) / mixed(UNEVEN_RATE_COMPLIANT);
         // Beyond about 40 sigma, both densities underflow to 0.
         if ratio.is_finite() {
             ratio.ln()
         } else {
-            (UNEVEN_THREAT / UNEVEN_HONEST).ln()
+            (UNEVEN_RATE_THREAT / UNEVEN_RATE_COMPLIANT).ln()
         }
     }
 }
@@ -227,76 +227,82 @@ mod tests {
         }
     }
 
-    fn sound(axles_kg: &[u32]) -> Sound {
-        match Axles::of(&weighing(axles_kg)) {
-            Axles::Sound(sound) => sound,
+    fn valid_loads(axles_kg: &[u32]) -> AxleLoads {
+        match Axles::from_weighing(&weighing(axles_kg)) {
+            Axles::Consistent(loads) => loads,
             other => panic!("{other:?}"),
         }
     }
 
     #[test]
-    fn axles_that_cannot_be_believed_are_told_from_sound_ones() {
-        assert_eq!(Axles::of(&weighing(&[])), Axles::None);
+    fn validates_axle_loads() {
+        assert_eq!(Axles::from_weighing(&weighing(&[])), Axles::None);
         assert!(matches!(
-            Axles::of(&weighing(&[6_000, 9_000, 0, 6_000, 6_000])),
-            Axles::Silent(_)
+            Axles::from_weighing(&weighing(&[6_000, 9_000, 0, 6_000, 6_000])),
+            Axles::Implausible(_)
         ));
-        assert!(matches!(Axles::of(&weighing(&[6_000; 5])), Axles::Silent(_)));
+        assert!(matches!(
+            Axles::from_weighing(&weighing(&[6_000; 5])),
+            Axles::Implausible(_)
+        ));
         let mut light = weighing(&[6_000, 9_000, 6_000, 6_020, 6_000]);
         light.gross_mass_kg += 4_000;
-        assert_eq!(Axles::of(&light), Axles::Differ(-4_000.0));
-        sound(&[6_000, 9_000, 6_000, 6_020, 6_000]);
-        sound(&[6_000, 6_000]);
+        assert_eq!(Axles::from_weighing(&light), Axles::SumMismatch(-4_000.0));
+        valid_loads(&[6_000, 9_000, 6_000, 6_020, 6_000]);
+        valid_loads(&[6_000, 6_000]);
     }
 
     #[test]
-    fn an_axle_a_group_and_a_whole_vehicle_have_limits() {
-        assert_eq!(sound(&[6_000, 11_000, 7_500, 7_500, 7_480]).overloaded(), None);
+    fn detects_axle_group_and_vehicle_overloads() {
+        assert_eq!(
+            valid_loads(&[6_000, 11_000, 7_500, 7_500, 7_480]).describe_overload(),
+            None
+        );
         for (axles, word) in [
             (&[6_000, 12_500, 7_000, 7_000, 7_100][..], "axle 2"),
             (&[6_000, 9_000, 8_600, 8_600, 8_620], "3 axles of the trailer"),
             (&[9_000, 11_400, 7_900, 7_900, 7_880], "weighs"),
         ] {
-            let found = sound(axles).overloaded().unwrap();
+            let found = valid_loads(axles).describe_overload().unwrap();
             assert!(found.contains(word), "{found}");
         }
     }
 
     #[test]
-    fn a_load_at_the_rear_end_lies_behind_the_middle_and_one_at_the_front_before_it() {
+    fn offset_is_positive_for_rear_load_and_negative_for_front_load() {
         let container = Tare {
             kg: 3_900.0,
             sigma_kg: 50.0,
         };
-        let forty = Length::of("45G1").unwrap();
+        let forty_foot = ChassisGeometry::for_size_type("45G1").unwrap();
         // 14 t of goods: the trailer carries 3.3 t of the chassis, 62 % of the box, and a share of the goods.
         let offset = |share: f64| {
             let group = 3_300.0 + 0.62 * 3_900.0 + share * 14_000.0;
             let axle = (group / 3.0) as u32;
-            sound(&[6_000, 9_000, axle, axle, axle + 20])
-                .load_offset(14_000.0, container, forty)
+            valid_loads(&[6_000, 9_000, axle, axle, axle + 20])
+                .load_offset(14_000.0, container, forty_foot)
                 .unwrap()
         };
         assert!(offset(0.62).metres.abs() < 0.05);
         assert!((offset(0.80).metres - 0.18 * 8.1).abs() < 0.05);
         assert!(offset(0.45).metres < -1.0);
-        assert!(!offset(0.66).is_uneven(forty) && offset(0.98).is_uneven(forty));
-        let ratios = [0.62, 0.80, 0.98].map(|share| offset(share).log_ratio(forty));
+        assert!(!offset(0.66).is_uneven(forty_foot) && offset(0.98).is_uneven(forty_foot));
+        let ratios = [0.62, 0.80, 0.98].map(|share| offset(share).log_ratio(forty_foot));
         assert!(ratios.is_sorted() && ratios[0] < 0.0 && ratios[2] > 0.3, "{ratios:?}");
         assert!(ratios[2] < 0.93, "{ratios:?}");
         assert_eq!(
-            sound(&[6_000, 9_000, 6_000, 6_000, 6_020]).load_offset(4_000.0, container, forty),
+            valid_loads(&[6_000, 9_000, 6_000, 6_000, 6_020]).load_offset(4_000.0, container, forty_foot),
             None
         );
     }
 
     #[test]
     fn absurd_offsets_stay_bounded() {
-        let forty = Length::of("45G1").unwrap();
+        let forty_foot = ChassisGeometry::for_size_type("45G1").unwrap();
         let absurd = Offset {
             metres: 1e6,
             sigma_m: 0.1,
         };
-        assert!(absurd.log_ratio(forty) <= 0.93);
+        assert!(absurd.log_ratio(forty_foot) <= 0.93);
     }
 }

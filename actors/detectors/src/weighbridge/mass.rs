@@ -1,6 +1,6 @@
 //! The likelihood model for the difference between measured and declared mass.
 
-use crate::interpretation::log_sum;
+use crate::interpretation::log_sum_exp;
 
 /// Modelled range of the mass added by undeclared goods.
 const ADDED_KG: (f64, f64) = (50.0, 12_000.0);
@@ -16,28 +16,28 @@ pub(super) fn nearest_modelled(excess: f64, declared_kg: f64) -> f64 {
 /// detector that measures mass can call this with its own `sigma`. All arguments are in kilograms.
 pub(crate) fn log_likelihood_ratio(excess: f64, declared_kg: f64, sigma: f64) -> f64 {
     /// Clerical errors are modelled as uniform over this range.
-    const ANYWHERE_KG: f64 = 40_000.0;
+    const CLERICAL_ERROR_RANGE_KG: f64 = 40_000.0;
     const STEPS: u32 = 24;
     let gauss = |mean: f64, sigma: f64| {
         -0.5 * ((excess - mean) / sigma).powi(2) - sigma.ln() - 0.5 * std::f64::consts::TAU.ln()
     };
-    let honest = log_sum(&[
+    let compliant = log_sum_exp(&[
         f64::ln(0.80) + gauss(0.0, sigma.hypot(0.015 * declared_kg)),
         f64::ln(0.15) + gauss(0.0, sigma.hypot(0.05 * declared_kg)),
         f64::ln(0.045) + gauss(0.0, sigma.hypot(0.20 * declared_kg)),
-        f64::ln(0.005) - ANYWHERE_KG.ln(),
+        f64::ln(0.005) - CLERICAL_ERROR_RANGE_KG.ln(),
     ]);
-    let careful = sigma.hypot(0.015 * declared_kg);
-    let even = -f64::from(STEPS).ln();
-    let mut threat = vec![f64::ln(0.35) + honest];
+    let narrow_sigma = sigma.hypot(0.015 * declared_kg);
+    let log_step_weight = -f64::from(STEPS).ln();
+    let mut threat = vec![f64::ln(0.35) + compliant];
     for step in 0..STEPS {
-        let at = f64::from(step) / f64::from(STEPS - 1);
-        let added = ADDED_KG.0 * ((ADDED_KG.1 / ADDED_KG.0).ln() * at).exp();
-        threat.push(f64::ln(0.5) + even + gauss(added, careful));
-        let missing = declared_kg * (MISSING_SHARE.0 + (MISSING_SHARE.1 - MISSING_SHARE.0) * at);
-        threat.push(f64::ln(0.15) + even + gauss(-missing, careful));
+        let fraction = f64::from(step) / f64::from(STEPS - 1);
+        let added = ADDED_KG.0 * ((ADDED_KG.1 / ADDED_KG.0).ln() * fraction).exp();
+        threat.push(f64::ln(0.5) + log_step_weight + gauss(added, narrow_sigma));
+        let missing = declared_kg * (MISSING_SHARE.0 + (MISSING_SHARE.1 - MISSING_SHARE.0) * fraction);
+        threat.push(f64::ln(0.15) + log_step_weight + gauss(-missing, narrow_sigma));
     }
-    log_sum(&threat) - honest
+    log_sum_exp(&threat) - compliant
 }
 
 #[cfg(test)]
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_small_surplus_says_nothing_and_a_large_one_speaks_for_undeclared_goods() {
+    fn only_large_mass_difference_indicates_undeclared_goods() {
         let ratio = |excess| log_likelihood_ratio(excess, 14_000.0, 200.0);
         assert!((ratio(0.0) - ratio(50.0)).abs() < 0.05);
         assert!(ratio(0.0) < 0.0 && ratio(5_000.0) > 1.0 && ratio(-5_000.0) > 0.0);

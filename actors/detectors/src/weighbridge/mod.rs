@@ -27,8 +27,8 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
-use self::axles::{Axles, Length, Sound};
-use self::scale::{Tare, container, sigma_kg, speed_kmh, vehicle};
+use self::axles::{AxleLoads, Axles, ChassisGeometry};
+use self::scale::{Tare, container_tare, sigma_kg, speed_kmh, vehicle_tare};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
 pub(crate) use self::mass::log_likelihood_ratio;
@@ -50,8 +50,8 @@ const DUNNAGE_KG: f64 = 80.0;
 /// Compares a weighing with what the manifest declares.
 pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let mut findings = Vec::new();
-    if let Some(why) = impossible(weighing) {
-        findings.push(Finding::new(FindingCode::WeighingImpossible, "gross_mass_kg", why));
+    if let Some(reason) = invalid_reason(weighing) {
+        findings.push(Finding::new(FindingCode::WeighingImpossible, "gross_mass_kg", reason));
         return Interpretation {
             weights: Weights::ZERO,
             ability: Ability::Shielded,
@@ -65,16 +65,16 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
         findings.push(Finding::new(FindingCode::WeighingTooFast, "speed_mm_s", detail));
         ability = Ability::Degraded;
     }
-    let (sound, unsure_kg, doubt) = believe(Axles::of(weighing));
-    if let Some(doubt) = doubt {
-        findings.push(doubt);
+    let (axle_loads, extra_sigma_kg, axle_finding) = assess_axles(Axles::from_weighing(weighing));
+    if let Some(axle_finding) = axle_finding {
+        findings.push(axle_finding);
         ability = Ability::Degraded;
     }
-    if let Some(detail) = sound.as_ref().and_then(Sound::overloaded) {
+    if let Some(detail) = axle_loads.as_ref().and_then(AxleLoads::describe_overload) {
         findings.push(Finding::new(FindingCode::AxleOverloaded, "axles_kg", detail));
     }
-    let (vehicle, container) = (vehicle(weighing), container(manifest));
-    let box_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(unsure_kg);
+    let (vehicle, container) = (vehicle_tare(weighing), container_tare(manifest));
+    let box_sigma = sigma_kg(weighing).hypot(vehicle.sigma_kg).hypot(extra_sigma_kg);
     let box_kg = weighing.gross_mass_kg as f64 - vehicle.kg;
     findings.extend(over_rating(box_kg, box_sigma));
     let declared_kg = match declared_kg(manifest) {
@@ -105,17 +105,17 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     let goods_kg = box_kg - container.kg;
     let dunnage_kg = if manifest.empty { DUNNAGE_KG } else { 0.0 };
     let sigma = box_sigma.hypot(container.sigma_kg).hypot(dunnage_kg);
-    let mismatch = beyond_tolerance(goods_kg, declared_kg, sigma);
+    let mismatch = mass_mismatch(goods_kg, declared_kg, sigma);
     let excess = goods_kg - declared_kg;
     let modelled = mass::nearest_modelled(excess, declared_kg);
-    let of_mass = match mismatch.is_some() && modelled != excess {
+    let mass_log_ratio = match mismatch.is_some() && modelled != excess {
         true => log_likelihood_ratio(modelled, declared_kg, sigma).max(0.0),
         false => log_likelihood_ratio(excess, declared_kg, sigma),
     };
     findings.extend(mismatch);
-    let (uneven, finding) = position(sound.as_ref(), goods_kg, container, manifest);
+    let (position_log_ratio, finding) = assess_position(axle_loads.as_ref(), goods_kg, container, manifest);
     findings.extend(finding);
-    let weight = milli_decibans(of_mass + uneven, -WEIGHT_CAP, WEIGHT_CAP);
+    let weight = milli_decibans(mass_log_ratio + position_log_ratio, -WEIGHT_CAP, WEIGHT_CAP);
     Interpretation {
         weights: Weights::ZERO.with(ThreatFamily::Undeclared, weight),
         ability,
@@ -142,7 +142,7 @@ fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
     Err(Finding::new(FindingCode::MassUnknown, "gross_mass_g", detail))
 }
 
-fn impossible(weighing: &Weighing) -> Option<String> {
+fn invalid_reason(weighing: &Weighing) -> Option<String> {
     let gross = weighing.gross_mass_kg;
     if gross <= 0 || gross > GROSS_MAX_KG {
         return Some(format!("{gross} kg is not between 1 and {GROSS_MAX_KG} kg"));
@@ -157,39 +157,39 @@ fn impossible(weighing: &Weighing) -> Option<String> {
 
 /// Returns the usable axle loads, the extra uncertainty of the gross mass in kilograms, and a finding if the loads are
 /// invalid.
-fn believe(axles: Axles) -> (Option<Sound>, f64, Option<Finding>) {
+fn assess_axles(axles: Axles) -> (Option<AxleLoads>, f64, Option<Finding>) {
     match axles {
         Axles::None => (None, 0.0, None),
-        Axles::Sound(sound) => (Some(sound), 0.0, None),
-        Axles::Silent(detail) => {
+        Axles::Consistent(loads) => (Some(loads), 0.0, None),
+        Axles::Implausible(detail) => {
             let finding = Finding::new(FindingCode::AxleSilent, "axles_kg", detail);
             (None, 0.0, Some(finding))
         }
-        Axles::Differ(off_kg) => {
+        Axles::SumMismatch(difference_kg) => {
             let detail = format!(
-                "the sum of the axle loads differs from the gross mass by {off_kg:+.0} kg; have the scale checked"
+                "the sum of the axle loads differs from the gross mass by {difference_kg:+.0} kg; have the scale checked"
             );
             let finding = Finding::new(FindingCode::AxlesDiffer, "axles_kg", detail);
             // Either the sum or the gross mass could be the wrong value.
-            (None, off_kg.abs() / 2.0, Some(finding))
+            (None, difference_kg.abs() / 2.0, Some(finding))
         }
     }
 }
 
 fn over_rating(box_kg: f64, sigma: f64) -> Option<Finding> {
-    let surely = box_kg - 2.0 * sigma;
-    let what = if surely > RATING_MAX_KG {
+    let lower_bound = box_kg - 2.0 * sigma;
+    let comparison = if lower_bound > RATING_MAX_KG {
         format!("more than the maximum container rating of {RATING_MAX_KG:.0} kg")
-    } else if surely > RATING_USUAL_KG {
+    } else if lower_bound > RATING_USUAL_KG {
         format!("more than the usual rating of {RATING_USUAL_KG:.0} kg; check the CSC plate")
     } else {
         return None;
     };
-    let detail = format!("container and goods weigh {box_kg:.0} kg, {what}");
+    let detail = format!("container and goods weigh {box_kg:.0} kg, {comparison}");
     Some(Finding::new(FindingCode::MassOverRating, "gross_mass_kg", detail))
 }
 
-fn beyond_tolerance(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Finding> {
+fn mass_mismatch(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Finding> {
     let excess = goods_kg - declared_kg;
     let tolerance = (3.0 * sigma).max(0.05 * declared_kg);
     let code = if excess > tolerance {
@@ -204,22 +204,27 @@ fn beyond_tolerance(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Findi
 }
 
 /// Returns the natural-log likelihood ratio of the load's position, and a finding if it is far off centre.
-fn position(sound: Option<&Sound>, goods_kg: f64, container: Tare, manifest: &Manifest) -> (f64, Option<Finding>) {
-    let length = Length::of(&manifest.size_type);
-    let Some((sound, length)) = sound.zip(length).filter(|_| !manifest.empty) else {
+fn assess_position(
+    loads: Option<&AxleLoads>,
+    goods_kg: f64,
+    container: Tare,
+    manifest: &Manifest,
+) -> (f64, Option<Finding>) {
+    let geometry = ChassisGeometry::for_size_type(&manifest.size_type);
+    let Some((loads, geometry)) = loads.zip(geometry).filter(|_| !manifest.empty) else {
         return (0.0, None);
     };
-    let Some(offset) = sound.load_offset(goods_kg, container, length) else {
+    let Some(offset) = loads.load_offset(goods_kg, container, geometry) else {
         return (0.0, None);
     };
-    let finding = offset.is_uneven(length).then(|| {
+    let finding = offset.is_uneven(geometry).then(|| {
         let (metres, sigma) = (offset.metres.abs(), offset.sigma_m);
         let end = if offset.metres > 0.0 { "doors" } else { "front" };
         let detail =
             format!("the centre of mass is {metres:.1} m (sigma {sigma:.1} m) from the middle, towards the {end}");
         Finding::new(FindingCode::LoadUneven, "axles_kg", detail)
     });
-    (offset.log_ratio(length), finding)
+    (offset.log_ratio(geometry), finding)
 }
 
 #[cfg(test)]

@@ -13,10 +13,10 @@ pub const SPEED_MAX_KMH: f64 = 30.0;
 ///
 /// Braking and acceleration shift load between axles and bounce the body. They are not modelled because readings do not
 /// report them.
-const LIMITS: [(f64, f64); 5] = [(0.0, 0.002), (5.0, 0.005), (10.0, 0.01), (30.0, 0.02), (80.0, 0.06)];
+const ERROR_LIMITS: [(f64, f64); 5] = [(0.0, 0.002), (5.0, 0.005), (10.0, 0.01), (30.0, 0.02), (80.0, 0.06)];
 
 /// Ratio of axle error to gross mass error. COST 323 allows 8 % for an axle where it allows 5 % for the vehicle.
-pub(super) const AXLE_OVER_GROSS: f64 = 1.6;
+pub(super) const AXLE_ERROR_FACTOR: f64 = 1.6;
 
 /// A mass to subtract from the reading, with its standard deviation.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -31,8 +31,8 @@ pub(super) fn speed_kmh(weighing: &Weighing) -> f64 {
 
 /// Returns the relative standard deviation of the gross mass at a speed: half the 95 % error limit.
 pub(super) fn relative_sigma(kmh: f64) -> f64 {
-    let [.., (_, widest)] = LIMITS;
-    LIMITS
+    let [.., (_, widest)] = ERROR_LIMITS;
+    ERROR_LIMITS
         .windows(2)
         .find_map(|pair| match pair {
             [(from, low), (to, high)] if kmh <= *to => Some(low + (high - low) * (kmh - from) / (to - from)),
@@ -52,7 +52,7 @@ pub(super) fn sigma_kg(weighing: &Weighing) -> f64 {
 
 /// Estimates the mass of tractor and chassis from the axle count. The assumed values follow manufacturers' data sheets:
 /// two-axle tractors weigh 7 to 8.5 t, three-axle tractors 9 to 10 t, and container chassis 4 to 6 t.
-pub(super) fn usual_vehicle(axles: usize) -> Tare {
+pub(super) fn typical_vehicle_tare(axles: usize) -> Tare {
     let (kg, sigma_kg) = match axles {
         3 => (11_000.0, 1_200.0),
         4 => (12_500.0, 1_100.0),
@@ -64,17 +64,17 @@ pub(super) fn usual_vehicle(axles: usize) -> Tare {
 }
 
 /// Returns the mass of tractor and chassis. If it is reported, the remaining error is mostly fuel and the driver.
-pub(super) fn vehicle(weighing: &Weighing) -> Tare {
+pub(super) fn vehicle_tare(weighing: &Weighing) -> Tare {
     weighing
         .vehicle_mass_kg
-        .map_or(usual_vehicle(weighing.axles_kg.len()), |kg| Tare {
+        .map_or(typical_vehicle_tare(weighing.axles_kg.len()), |kg| Tare {
             kg: kg as f64,
             sigma_kg: 150.0,
         })
 }
 
 /// Returns the declared container tare, or else the typical one for its length.
-pub(super) fn container(manifest: &Manifest) -> Tare {
+pub(super) fn container_tare(manifest: &Manifest) -> Tare {
     let estimate = tare::estimate(manifest);
     Tare {
         kg: estimate.mass_g as f64 / 1_000.0,
@@ -87,15 +87,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scale_knows_less_the_faster_the_vehicle_is() {
-        let at = [0.0, 2.0, 5.0, 10.0, 30.0, 80.0, 120.0].map(relative_sigma);
-        assert!(at.is_sorted(), "{at:?}");
-        assert_eq!([at[0], at[2], at[3], at[4], at[6]], [0.001, 0.0025, 0.005, 0.01, 0.03]);
+    fn error_grows_with_speed() {
+        let sigmas = [0.0, 2.0, 5.0, 10.0, 30.0, 80.0, 120.0].map(relative_sigma);
+        assert!(sigmas.is_sorted(), "{sigmas:?}");
+        assert_eq!(
+            [sigmas[0], sigmas[2], sigmas[3], sigmas[4], sigmas[6]],
+            [0.001, 0.0025, 0.005, 0.01, 0.03]
+        );
     }
 
     #[test]
     fn more_axles_mean_a_heavier_vehicle() {
-        let masses = [3, 4, 5, 6].map(|axles| usual_vehicle(axles).kg);
+        let masses = [3, 4, 5, 6].map(|axles| typical_vehicle_tare(axles).kg);
         assert!(masses.is_sorted());
     }
 }

@@ -35,46 +35,46 @@ fn spectrometer(seconds: u64, height: u64) -> DetectorCounts {
 }
 
 /// Interprets twelve one-second samples, against a five-minute background unless `background` is empty.
-fn pass(background: Vec<DetectorCounts>, second: impl Fn(u32) -> Vec<DetectorCounts>) -> Interpretation {
+fn interpret_pass(background: Vec<DetectorCounts>, counts_at: impl Fn(u32) -> Vec<DetectorCounts>) -> Interpretation {
     let sample = |seconds: u64, detectors| RadiationSample {
         real_time_us: seconds * 1_000_000,
         detectors,
     };
     let backgrounds = Vec::from_iter((!background.is_empty()).then(|| sample(300, background)));
-    let mut portal = PortalInterpreter::new(&sample(1, second(0)), &backgrounds, &Manifest::default());
-    for at in 0..12 {
-        portal.push(&sample(1, second(at)));
+    let mut portal = PortalInterpreter::new(&sample(1, counts_at(0)), &backgrounds, &Manifest::default());
+    for index in 0..12 {
+        portal.push(&sample(1, counts_at(index)));
     }
     portal.finish()
 }
 
-fn has(found: &Interpretation, code: FindingCode) -> bool {
-    found.findings.iter().any(|finding| finding.code == code)
+fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
+    result.findings.iter().any(|finding| finding.code == code)
 }
 
 #[test]
-fn a_portal_that_counts_nothing_could_not_see() {
-    let spectra = pass(vec![spectrometer(300, 400)], |_| vec![spectrometer(1, 0)]);
-    let panels = pass(vec![counter("panel", 300, 400)], |_| vec![counter("panel", 1, 0)]);
-    for found in [spectra, panels] {
+fn zero_counts_are_inconclusive() {
+    let spectra = interpret_pass(vec![spectrometer(300, 400)], |_| vec![spectrometer(1, 0)]);
+    let panels = interpret_pass(vec![counter("panel", 300, 400)], |_| vec![counter("panel", 1, 0)]);
+    for result in [spectra, panels] {
         assert!(
-            found.ability == Ability::Shielded && has(&found, FindingCode::DetectorSilent),
-            "{found:?}"
+            result.ability == Ability::Shielded && has_finding(&result, FindingCode::DetectorSilent),
+            "{result:?}"
         );
     }
 }
 
 #[test]
-fn seconds_without_spectra_leave_a_part_unseen() {
+fn gap_in_spectra_is_inconclusive() {
     let with_gap = |gap: std::ops::Range<u32>| {
-        let second = |at| {
+        let counts_at = |at| {
             vec![if gap.contains(&at) {
                 counter("crystal", 1, 50_000)
             } else {
                 spectrometer(1, 400)
             }]
         };
-        pass(vec![spectrometer(300, 400)], second).ability
+        interpret_pass(vec![spectrometer(300, 400)], counts_at).ability
     };
     assert_eq!((with_gap(0..0), with_gap(5..8)), (Ability::Clear, Ability::Shielded));
 }
@@ -82,14 +82,14 @@ fn seconds_without_spectra_leave_a_part_unseen() {
 #[test]
 fn a_counter_beside_a_spectrometer_raises_its_own_alarm() {
     let with_peak = |cps| {
-        let second = |at| {
+        let counts_at = |at| {
             vec![
                 spectrometer(1, 400),
                 counter("panel", 1, if at == 6 { cps } else { 400 }),
             ]
         };
-        has(
-            &pass(vec![spectrometer(300, 400), counter("panel", 300, 400)], second),
+        has_finding(
+            &interpret_pass(vec![spectrometer(300, 400), counter("panel", 300, 400)], counts_at),
             FindingCode::GammaUnexplained,
         )
     };
@@ -103,6 +103,6 @@ fn a_last_sample_without_counts_does_not_hide_a_source() {
         11 => 0,
         _ => 400,
     };
-    let found = pass(Vec::new(), |at| vec![counter("panel", 1, cps(at))]);
-    assert!(has(&found, FindingCode::GammaUnexplained), "{found:?}");
+    let result = interpret_pass(Vec::new(), |at| vec![counter("panel", 1, cps(at))]);
+    assert!(has_finding(&result, FindingCode::GammaUnexplained), "{result:?}");
 }

@@ -15,7 +15,7 @@ use portcullis_domain::policy::{ManifestModel, Policy};
 
 use crate::test_data;
 
-const SHIPPED: [(ThreatFamily, &[u8]); 2] = [
+const SHIPPED_MODELS: [(ThreatFamily, &[u8]); 2] = [
     (
         ThreatFamily::Narcotics,
         include_bytes!("../../../../cluster-config/models/narcotics.model"),
@@ -26,16 +26,16 @@ const SHIPPED: [(ThreatFamily, &[u8]); 2] = [
     ),
 ];
 /// The shipped policy's review threshold for undeclared goods, in milli-decibans.
-const REMARKABLE: i32 = 1_700;
+const REVIEW_THRESHOLD: i32 = 1_700;
 /// The only day on which [`yen_rates`] are valid.
-const DAY: u32 = 20_000;
-const ON_THE_DAY: Timestamp = Timestamp(DAY as u64 * DAY_MS);
+const RATE_DAY: u32 = 20_000;
+const RATE_DAY_START: Timestamp = Timestamp(RATE_DAY as u64 * DAY_MS);
 
-fn yen() -> ExchangeRates {
+fn yen_rates() -> ExchangeRates {
     let rate = |currency: &str, per_base| ExchangeRate {
         currency: currency.to_owned(),
-        first_day: DAY,
-        last_day: DAY,
+        first_day: RATE_DAY,
+        last_day: RATE_DAY,
         per_base,
     };
     ExchangeRates {
@@ -44,14 +44,14 @@ fn yen() -> ExchangeRates {
     }
 }
 
-fn shipped(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
-    let models = SHIPPED.map(|(family, bytes)| (family, LearnedModel::read(bytes).unwrap()));
-    let named = models.iter().map(|(family, model)| ManifestModel {
+fn shipped_models(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
+    let models = SHIPPED_MODELS.map(|(family, bytes)| (family, LearnedModel::read(bytes).unwrap()));
+    let entries = models.iter().map(|(family, model)| ManifestModel {
         family: *family,
         model: model.digest(),
     });
     let policy = Policy {
-        manifest_models: named.collect(),
+        manifest_models: entries.collect(),
         exchange_rates,
         ..Policy::first()
     };
@@ -64,7 +64,7 @@ fn shipped(exchange_rates: Option<ExchangeRates>) -> ManifestModels {
     LearnedModels::of(&policy, find).manifests
 }
 
-fn number() -> EquipmentId {
+fn equipment_id() -> EquipmentId {
     EquipmentId::new("CBHU6192031").unwrap()
 }
 
@@ -91,47 +91,54 @@ fn shirts(price: i64, currency: &str) -> Manifest {
 }
 
 /// The simulator's price for [`shirts`].
-const USUAL: i64 = 168_000;
-const LOW: i64 = USUAL / 8;
+const TYPICAL_PRICE: i64 = 168_000;
+const LOW_PRICE: i64 = TYPICAL_PRICE / 8;
 
-fn undeclared(known: &Interpretation) -> i32 {
-    known.weights.of(ThreatFamily::Undeclared)
+fn undeclared_weight(result: &Interpretation) -> i32 {
+    result.weights.of(ThreatFamily::Undeclared)
 }
 
-fn detail<'k>(known: &'k Interpretation, code: FindingCode, field: &str) -> &'k str {
-    let found = known.findings.iter().find(|one| one.code == code && one.field == field);
-    &found.unwrap_or_else(|| panic!("no {code} {field}: {known:?}")).detail
+fn detail<'k>(result: &'k Interpretation, code: FindingCode, field: &str) -> &'k str {
+    let found = result
+        .findings
+        .iter()
+        .find(|finding| finding.code == code && finding.field == field);
+    &found.unwrap_or_else(|| panic!("no {code} {field}: {result:?}")).detail
 }
 
 #[test]
-fn a_price_in_another_currency_weighs_the_same_by_the_rate_of_the_day_or_not_at_all() {
-    let models = shipped(Some(yen()));
-    for euros in [USUAL, LOW] {
-        let in_euros = interpret(&shirts(euros, "EUR"), &number(), &models);
-        assert_eq!(undeclared(&in_euros) > REMARKABLE, euros == LOW, "{in_euros:?}");
-        let in_yen = interpret_at(&shirts(euros * 200, "JPY"), &number(), &models, ON_THE_DAY);
+fn foreign_price_is_converted_at_valid_rate_or_ignored() {
+    let models = shipped_models(Some(yen_rates()));
+    for euros in [TYPICAL_PRICE, LOW_PRICE] {
+        let in_euros = interpret(&shirts(euros, "EUR"), &equipment_id(), &models);
+        assert_eq!(
+            undeclared_weight(&in_euros) > REVIEW_THRESHOLD,
+            euros == LOW_PRICE,
+            "{in_euros:?}"
+        );
+        let in_yen = interpret_at(&shirts(euros * 200, "JPY"), &equipment_id(), &models, RATE_DAY_START);
         assert_eq!(in_yen.weights, in_euros.weights);
-        let said = detail(&in_yen, FindingCode::CurrencyConverted, "price");
-        assert_eq!(said, "goods item 1: converted at 1 JPY = 0.005000 EUR");
+        let message = detail(&in_yen, FindingCode::CurrencyConverted, "price");
+        assert_eq!(message, "goods item 1: converted at 1 JPY = 0.005000 EUR");
     }
-    let unpriced = interpret(&shirts(0, "EUR"), &number(), &models);
+    let unpriced = interpret(&shirts(0, "EUR"), &equipment_id(), &models);
     assert_eq!(
         detail(&unpriced, FindingCode::PriceNotWeighed, "price"),
         "goods item 1: not stated"
     );
     for (currency, models, at) in [
-        ("JPY", &models, ON_THE_DAY.plus_millis(DAY_MS)),
-        ("KRW", &models, ON_THE_DAY),
-        ("JPY", &shipped(None), ON_THE_DAY),
+        ("JPY", &models, RATE_DAY_START.plus_millis(DAY_MS)),
+        ("KRW", &models, RATE_DAY_START),
+        ("JPY", &shipped_models(None), RATE_DAY_START),
     ] {
-        let known = interpret_at(&shirts(LOW, currency), &number(), models, at);
-        assert_eq!(known.weights, unpriced.weights);
-        assert!(detail(&known, FindingCode::PriceNotWeighed, "price").contains("no valid exchange rate"));
+        let result = interpret_at(&shirts(LOW_PRICE, currency), &equipment_id(), models, at);
+        assert_eq!(result.weights, unpriced.weights);
+        assert!(detail(&result, FindingCode::PriceNotWeighed, "price").contains("no valid exchange rate"));
     }
 }
 
 #[test]
-fn an_input_that_is_missing_or_outside_the_training_data_is_reported_and_weighs_little() {
+fn missing_or_out_of_range_input_is_reported_and_scores_low() {
     type Change = fn(&mut GoodsItem);
     let changes: [(&str, Change); 6] = [
         ("commodity code", |item| item.commodity_code = "".into()),
@@ -141,18 +148,21 @@ fn an_input_that_is_missing_or_outside_the_training_data_is_reported_and_weighs_
         ("price", |item| item.amount.as_mut().unwrap().hundredths /= 1_000),
         ("origin", |item| (item.origin, item.amount) = ("IS".into(), None)),
     ];
-    let models = shipped(None);
+    let models = shipped_models(None);
     for (input, change) in changes {
-        let mut manifest = shirts(USUAL, "EUR");
+        let mut manifest = shirts(TYPICAL_PRICE, "EUR");
         change(&mut manifest.goods[0]);
-        let known = interpret(&manifest, &number(), &models);
-        assert!(detail(&known, FindingCode::InputNotWeighed, input).starts_with("goods item 1: "));
-        assert!(undeclared(&known).abs() < REMARKABLE, "{input}: {known:?}");
+        let result = interpret(&manifest, &equipment_id(), &models);
+        assert!(detail(&result, FindingCode::InputNotWeighed, input).starts_with("goods item 1: "));
+        assert!(
+            undeclared_weight(&result).abs() < REVIEW_THRESHOLD,
+            "{input}: {result:?}"
+        );
     }
 }
 
 #[test]
-fn goods_that_are_only_described_weigh_nothing() {
+fn description_alone_gives_no_evidence() {
     let described = Manifest {
         goods: vec![GoodsItem {
             sequence: 1,
@@ -161,62 +171,66 @@ fn goods_that_are_only_described_weigh_nothing() {
         }],
         ..Manifest::default()
     };
-    let known = interpret(&described, &number(), &shipped(None));
-    assert_eq!(known.weights, Weights::ZERO);
+    let result = interpret(&described, &equipment_id(), &shipped_models(None));
+    assert_eq!(result.weights, Weights::ZERO);
     assert_eq!(
-        detail(&known, FindingCode::PriceNotWeighed, "price"),
+        detail(&result, FindingCode::PriceNotWeighed, "price"),
         "goods item 1: not stated"
     );
 }
 
 #[test]
-fn familiar_goods_do_not_vouch_for_unknown_ones_beside_them() {
-    let mut manifest = shirts(USUAL, "EUR");
-    assert!(undeclared(&interpret(&manifest, &number(), &shipped(None))) < 0);
+fn known_goods_do_not_lower_risk_of_unknown_goods() {
+    let mut manifest = shirts(TYPICAL_PRICE, "EUR");
+    assert!(undeclared_weight(&interpret(&manifest, &equipment_id(), &shipped_models(None))) < 0);
     manifest.goods.extend([2, 3].map(|sequence| GoodsItem {
         sequence,
         description: "steel pipes".into(),
         commodity_code: "730419".into(),
         ..GoodsItem::default()
     }));
-    let known = interpret(&manifest, &number(), &shipped(None));
-    assert_eq!(undeclared(&known), 0);
-    let said = detail(&known, FindingCode::InputNotWeighed, "commodity code");
+    let result = interpret(&manifest, &equipment_id(), &shipped_models(None));
+    assert_eq!(undeclared_weight(&result), 0);
+    let message = detail(&result, FindingCode::InputNotWeighed, "commodity code");
     assert!(
-        said.starts_with("goods item 2 and 1 more: these goods are not in the training data"),
-        "{said}"
+        message.starts_with("goods item 2 and 1 more: these goods are not in the training data"),
+        "{message}"
     );
 }
 
 #[test]
-fn a_model_without_a_currency_weighs_prices_in_the_base_currency_alone() {
-    let LearnedModel::Manifest(model) = LearnedModel::read(SHIPPED[1].1).unwrap() else {
+fn model_without_currency_scores_only_base_currency_prices() {
+    let LearnedModel::Manifest(model) = LearnedModel::read(SHIPPED_MODELS[1].1).unwrap() else {
         panic!("not a manifest model");
     };
     let parts = ModelParts {
         name: "a port's own".to_owned(),
         ..model.parts().clone()
     };
-    let first = ManifestModels::none().with(ThreatFamily::Undeclared, Some(RiskModel::new(parts).unwrap().into()));
-    let known = interpret(&shirts(LOW, "USD"), &number(), &first);
-    assert!(detail(&known, FindingCode::PriceNotWeighed, "price").contains("records no currency"));
-    assert!(undeclared(&known).abs() < REMARKABLE, "{known:?}");
-    let known = interpret(&shirts(LOW, "USD"), &number(), &first.with_rates(Some(yen())));
-    assert!(undeclared(&known) > REMARKABLE, "{known:?}");
+    let v1_models = ManifestModels::none().with(ThreatFamily::Undeclared, Some(RiskModel::new(parts).unwrap().into()));
+    let result = interpret(&shirts(LOW_PRICE, "USD"), &equipment_id(), &v1_models);
+    assert!(detail(&result, FindingCode::PriceNotWeighed, "price").contains("records no currency"));
+    assert!(undeclared_weight(&result).abs() < REVIEW_THRESHOLD, "{result:?}");
+    let result = interpret(
+        &shirts(LOW_PRICE, "USD"),
+        &equipment_id(),
+        &v1_models.with_rates(Some(yen_rates())),
+    );
+    assert!(undeclared_weight(&result) > REVIEW_THRESHOLD, "{result:?}");
 }
 
 fn manifest(name: &str) -> Option<Manifest> {
-    let read = declaration::read_amendment(&test_data::load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
-    Some(read.containers(|| [0; 16]).remove(0).manifest)
+    let parsed = declaration::read_amendment(&test_data::load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
+    Some(parsed.containers(|| [0; 16]).remove(0).manifest)
 }
 
 #[test]
-fn public_declarations_are_unremarkable() {
-    let models = shipped(None);
+fn public_declarations_score_below_review_threshold() {
+    let models = shipped_models(None);
     for name in test_data::list("wco-dm/declarations") {
-        let known = interpret(&manifest(&name).unwrap(), &number(), &models);
-        for (family, _) in SHIPPED {
-            assert!(known.weights.of(family).abs() < REMARKABLE, "{name}: {known:?}");
+        let result = interpret(&manifest(&name).unwrap(), &equipment_id(), &models);
+        for (family, _) in SHIPPED_MODELS {
+            assert!(result.weights.of(family).abs() < REVIEW_THRESHOLD, "{name}: {result:?}");
         }
     }
 }

@@ -12,14 +12,14 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
 
 /// File numbers are unique across these directories.
-const FOLDERS: [&str; 2] = ["faults", "faults-0.2"];
+const DATA_DIRS: [&str; 2] = ["faults", "faults-0.2"];
 
 fn load(name: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| {
-        FOLDERS
+        DATA_DIRS
             .iter()
-            .find_map(|folder| std::fs::read(root.join(folder).join(name)).ok())
+            .find_map(|dir| std::fs::read(root.join(dir).join(name)).ok())
     });
     if bytes.is_none() {
         portcullis_test_support::Missing::OutsideData.skip(name);
@@ -31,7 +31,7 @@ fn record(name: &str) -> Option<RadiationRecord> {
     Some(n42::read(&load(name)?).unwrap_or_else(|error| panic!("{name}: {error}")))
 }
 
-fn has(findings: &[Finding], code: FindingCode) -> bool {
+fn has_finding(findings: &[Finding], code: FindingCode) -> bool {
     findings.iter().any(|finding| finding.code == code)
 }
 
@@ -40,7 +40,7 @@ fn samples(record: &RadiationRecord, class: SampleClass) -> Vec<RadiationSample>
 }
 
 /// Interprets a pass the same way as a lane.
-fn interpreted(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) -> Interpretation {
+fn interpret_pass(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) -> Interpretation {
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let declared = Declared {
         manifest: &Manifest::default(),
@@ -57,33 +57,34 @@ fn interpreted(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) ->
 }
 
 #[test]
-fn a_background_finds_the_source_from_the_record_itself_and_from_another_one() {
-    let Some(own) = record("01-own-background.n42") else {
+fn detects_source_with_embedded_or_separate_background() {
+    let Some(combined) = record("01-own-background.n42") else {
         return;
     };
-    let (Some(pass), Some(empty)) = (record("01-foreground-only.n42"), record("01-background-only.n42")) else {
+    let (Some(pass), Some(background_only)) = (record("01-foreground-only.n42"), record("01-background-only.n42"))
+    else {
         return;
     };
-    let backgrounds = samples(&own, SampleClass::Background);
+    let backgrounds = samples(&combined, SampleClass::Background);
     assert_eq!(backgrounds.len(), 1);
     assert!(
         backgrounds[0].detectors[0].spectrum.is_some(),
         "the background must include a spectrum, not just count rates"
     );
     for (background, foreground) in [
-        (backgrounds, samples(&own, SampleClass::Foreground)),
+        (backgrounds, samples(&combined, SampleClass::Foreground)),
         (
-            samples(&empty, SampleClass::Background),
+            samples(&background_only, SampleClass::Background),
             samples(&pass, SampleClass::Foreground),
         ),
     ] {
-        let found = interpreted(background, foreground);
+        let result = interpret_pass(background, foreground);
         assert!(
-            !has(&found.findings, FindingCode::BackgroundMissing),
+            !has_finding(&result.findings, FindingCode::BackgroundMissing),
             "{:?}",
-            found.findings
+            result.findings
         );
-        let nuclide = found
+        let nuclide = result
             .findings
             .iter()
             .find(|finding| finding.code == FindingCode::NuclideFound);
@@ -92,7 +93,7 @@ fn a_background_finds_the_source_from_the_record_itself_and_from_another_one() {
 }
 
 #[test]
-fn one_exposure_on_three_scales_is_one_sample_and_shows_its_source_without_a_background() {
+fn exposure_on_three_energy_scales_is_interpreted_as_one_sample() {
     for (name, width_kev) in [("02-three-scales-source.n42", 6.0), ("02-three-scales-quiet.n42", 24.0)] {
         let Some(record) = record(name) else { continue };
         assert_eq!(record.samples.len(), 1, "{name}");
@@ -107,50 +108,54 @@ fn one_exposure_on_three_scales_is_one_sample_and_shows_its_source_without_a_bac
             calibration[1], width_kev,
             "{name}: expected the finest scale that covers the whole energy range"
         );
-        assert!(has(&record.findings, FindingCode::CountedOnce), "{name}");
-        let found = interpreted(Vec::new(), samples(&record, SampleClass::Foreground));
-        let source = name.contains("source");
+        assert!(has_finding(&record.findings, FindingCode::CountedOnce), "{name}");
+        let result = interpret_pass(Vec::new(), samples(&record, SampleClass::Foreground));
+        let has_source = name.contains("source");
         assert_eq!(
-            found.weights.of(ThreatFamily::Nuclear),
-            if source { 13_000 } else { 0 },
+            result.weights.of(ThreatFamily::Nuclear),
+            if has_source { 13_000 } else { 0 },
             "{name}"
         );
-        assert_eq!(has(&found.findings, FindingCode::NuclideFound), source, "{name}");
+        assert_eq!(
+            has_finding(&result.findings, FindingCode::NuclideFound),
+            has_source,
+            "{name}"
+        );
     }
 }
 
 #[test]
-fn a_marker_without_counts_does_not_refuse_the_record() {
+fn tolerates_marker_without_counts() {
     let Some(record) = record("03-marker-before-start.n42") else {
         return;
     };
     assert_eq!(record.samples.len(), 12);
-    assert!(has(&record.findings, FindingCode::ValueUnreadable));
-    let found = interpreted(Vec::new(), samples(&record, SampleClass::Foreground));
-    assert!(found.weights.of(ThreatFamily::Nuclear) > 0, "{:?}", found.findings);
+    assert!(has_finding(&record.findings, FindingCode::ValueUnreadable));
+    let result = interpret_pass(Vec::new(), samples(&record, SampleClass::Foreground));
+    assert!(result.weights.of(ThreatFamily::Nuclear) > 0, "{:?}", result.findings);
 }
 
 #[test]
-fn derived_data_and_records_in_events_are_read() {
+fn parses_derived_data_and_event_envelopes() {
     if let Some(record) = record("04-derived-data.n42") {
         assert_eq!(record.samples.len(), 1);
         assert_eq!(record.samples[0].detectors[0].live_time_us, Some(60_000_000));
-        let said = record
+        let reported = record
             .findings
             .iter()
             .find(|finding| finding.field == "DerivedData")
             .unwrap();
-        assert_eq!(said.code, FindingCode::ElementMisplaced);
+        assert_eq!(reported.code, FindingCode::ElementMisplaced);
     }
     if let Some(record) = record("05-event-envelope.n42") {
         assert!(record.samples.len() > 1);
         assert_eq!(record.instrument.class.as_deref(), Some("Portal"));
-        assert!(has(&record.findings, FindingCode::ElementMisplaced));
+        assert!(has_finding(&record.findings, FindingCode::ElementMisplaced));
     }
 }
 
 #[test]
-fn a_detector_that_an_element_calls_neutron_counts_neutrons() {
+fn recognises_neutron_detector_declared_in_an_element() {
     let Some(record) = record("07-neutron-named-by-element.n42") else {
         return;
     };
@@ -160,11 +165,11 @@ fn a_detector_that_an_element_calls_neutron_counts_neutrons() {
         .filter_map(|sample| sample.counts(DetectorKind::Neutron));
     assert_eq!(neutrons.sum::<u64>(), 120);
     assert!(record.samples.iter().all(|sample| sample.detectors.len() == 2));
-    assert!(!has(&record.findings, FindingCode::NeutronsAbsent));
+    assert!(!has_finding(&record.findings, FindingCode::NeutronsAbsent));
 }
 
 #[test]
-fn neutrons_are_judged_by_the_background_in_their_record() {
+fn neutron_alarm_uses_background_from_same_record() {
     let measurement = |class: &str, seconds: u32, neutrons: u32| {
         let gamma: Vec<String> = (0..64)
             .map(|channel| (seconds * (1_600 / (channel + 8))).to_string())
@@ -179,8 +184,10 @@ fn neutrons_are_judged_by_the_background_in_their_record() {
             gamma.join(" ")
         )
     };
-    for (passing, alarm) in [(40, true), (2, false)] {
-        let pass: String = (0..12).map(|_| measurement("Foreground", 1, passing)).collect();
+    for (foreground_counts, alarm) in [(40, true), (2, false)] {
+        let pass: String = (0..12)
+            .map(|_| measurement("Foreground", 1, foreground_counts))
+            .collect();
         let document = format!(
             "<RadInstrumentData><RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode>\
              </RadDetectorInformation><RadDetectorInformation id='n'><RadDetectorCategoryCode>Neutron\
@@ -190,18 +197,18 @@ fn neutrons_are_judged_by_the_background_in_their_record() {
         );
         let record = n42::read(document.as_bytes()).unwrap();
         let background = samples(&record, SampleClass::Background);
-        let found = interpreted(background, samples(&record, SampleClass::Foreground));
+        let result = interpret_pass(background, samples(&record, SampleClass::Foreground));
         assert_eq!(
-            has(&found.findings, FindingCode::NeutronAlarm),
+            has_finding(&result.findings, FindingCode::NeutronAlarm),
             alarm,
             "{:?}",
-            found.findings
+            result.findings
         );
     }
 }
 
 #[test]
-fn plain_seconds_are_a_length_of_time() {
+fn parses_bare_seconds_as_duration() {
     let Some(record) = record("08-plain-seconds.n42") else {
         return;
     };
@@ -209,22 +216,22 @@ fn plain_seconds_are_a_length_of_time() {
         .samples
         .iter()
         .flat_map(|sample| &sample.detectors)
-        .map(|share| share.live_time_us);
+        .map(|detector| detector.live_time_us);
     assert!(times.clone().count() > 1 && times.clone().all(|time| time == Some(1_000_000)));
-    assert!(has(&record.findings, FindingCode::ValueSpelling));
+    assert!(has_finding(&record.findings, FindingCode::ValueSpelling));
 }
 
 /// Returns the nuclides identified in a record, using its own background.
 fn nuclides(record: &RadiationRecord) -> String {
-    let found = interpreted(
+    let result = interpret_pass(
         samples(record, SampleClass::Background),
         samples(record, SampleClass::Foreground),
     );
-    let named = found
+    let identified = result
         .findings
         .into_iter()
         .filter(|finding| finding.code == FindingCode::NuclideFound);
-    named.map(|finding| finding.detail).collect()
+    identified.map(|finding| finding.detail).collect()
 }
 
 #[test]
@@ -240,10 +247,13 @@ fn neutrons_without_a_source_type_belong_to_the_spectrum_beside_them() {
 }
 
 #[test]
-fn americium_is_named_once_the_non_linearity_is_corrected() {
+fn identifies_americium_after_non_linearity_correction() {
     for name in ["19-nonlinear.n42", "19-same-linear.n42"] {
         let Some(record) = record(name) else { continue };
-        let named = nuclides(&record);
-        assert!(named.contains("Am241") && !named.contains("Xe133"), "{name}: {named}");
+        let identified = nuclides(&record);
+        assert!(
+            identified.contains("Am241") && !identified.contains("Xe133"),
+            "{name}: {identified}"
+        );
     }
 }

@@ -24,26 +24,26 @@ use crate::support::noise::Noise;
 use crate::support::{cases, documents, mutator};
 
 /// Heap budget per input byte. It mostly covers the element tree, since an element can take as few as four input bytes.
-const HELD_BY_BYTE: usize = 64;
+const HEAP_PER_INPUT_BYTE: usize = 64;
 /// Additional fixed heap budget.
-const HELD: usize = 64 << 10;
+const BASE_HEAP_BYTES: usize = 64 << 10;
 
-fn records() -> Vec<Vec<u8>> {
+fn seed_records() -> Vec<Vec<u8>> {
     let mut noise = Noise(7);
     let mut all = Vec::new();
     for zeros_counted in [false, true] {
         all.push(documents::form_2006(&mut noise, 3, 2, 64, zeros_counted).into_bytes());
         all.push(documents::form_2012(&mut noise, 3, 2, 64, zeros_counted).into_bytes());
     }
-    all.push(EVERY_WAY_2006.as_bytes().to_vec());
-    all.push(EVERY_WAY_2012.as_bytes().to_vec());
-    all.push(EVERY_WAY_2012.encode_utf16().flat_map(u16::to_le_bytes).collect());
+    all.push(QUIRKY_2006.as_bytes().to_vec());
+    all.push(QUIRKY_2012.as_bytes().to_vec());
+    all.push(QUIRKY_2012.encode_utf16().flat_map(u16::to_le_bytes).collect());
     all
 }
 
 /// An N42-2006 document with many device quirks: an envelope, referenced calibrations of every model, two scales in one
 /// list, every time format, and rates instead of counts.
-const EVERY_WAY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Event><N42InstrumentData>\
+const QUIRKY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Event><N42InstrumentData>\
     <Calibration ID='en' Type='Energy' EnergyUnits='MeV'><Equation Model='FullRangeFraction'><Coefficients>0 3 0.1 0 0.01</Coefficients></Equation></Calibration>\
     <Calibration ID='ed'><Equation Model='LowerChannelEdge'><Coefficients>0 9 20 30 45 90 200 210</Coefficients></Equation></Calibration>\
     <Calibration ID='xy'><ArrayXY><PointXY><X>0 0</X><Y>0 0</Y></PointXY><PointXY><X>9 0</X><Y>90 0</Y></PointXY></ArrayXY></Calibration>\
@@ -59,7 +59,7 @@ const EVERY_WAY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Even
 
 /// An N42-2012 document with many device quirks: repeated intervals, energy windows, sums, nested records and derived
 /// data.
-const EVERY_WAY_2012: &str = "<RadInstrumentData><RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode>\
+const QUIRKY_2012: &str = "<RadInstrumentData><RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode>\
     <RadDetectorDescription>gamma and neutron</RadDetectorDescription></RadDetectorInformation>\
     <RadDetectorInformation id='totaln'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
     <EnergyCalibration id='c'><EnergyBoundaryValues>0 10 50 60 300</EnergyBoundaryValues></EnergyCalibration>\
@@ -82,8 +82,8 @@ const EVERY_WAY_2012: &str = "<RadInstrumentData><RadDetectorInformation id='g'>
 fn check_record(record: &RadiationRecord) {
     assert!(!record.samples.is_empty() && record.samples.len() <= n42::SAMPLES_MAX);
     assert!(record.detectors.len() <= n42::DETECTORS_MAX);
-    for share in record.samples.iter().flat_map(|sample| &sample.detectors) {
-        let Some(spectrum) = &share.spectrum else { continue };
+    for detector in record.samples.iter().flat_map(|sample| &sample.detectors) {
+        let Some(spectrum) = &detector.spectrum else { continue };
         assert!(spectrum.counts.len() <= CHANNELS_MAX);
         assert!(spectrum.calibration_kev.iter().all(|term| term.is_finite()));
     }
@@ -96,38 +96,38 @@ fn check_record(record: &RadiationRecord) {
 }
 
 #[test]
-fn radiation_records_are_read_or_refused() {
-    let sound = records();
-    let (mut read, mut refused) = (0_u32, 0_u32);
+fn fuzz_radiation_records() {
+    let seeds = seed_records();
+    let (mut accepted, mut rejected) = (0_u32, 0_u32);
     cases::run("n42", 1, |noise| {
-        let mut bytes = sound[noise.below(sound.len())].clone();
-        let other = &sound[noise.below(sound.len())];
+        let mut bytes = seeds[noise.below(seeds.len())].clone();
+        let other = &seeds[noise.below(seeds.len())];
         mutator::text(noise, &mut bytes, other);
         // A few bytes of run-length-encoded zeros can expand to the maximum number of channels.
         let spectra = bytes.windows(8).filter(|window| window == b"<Spectru").count();
-        let allowed = HELD + HELD_BY_BYTE * bytes.len() + (spectra + 1) * 8 * CHANNELS_MAX;
-        let kept = n42::read(&bytes);
+        let heap_budget = BASE_HEAP_BYTES + HEAP_PER_INPUT_BYTE * bytes.len() + (spectra + 1) * 8 * CHANNELS_MAX;
+        let full = n42::read(&bytes);
         let summed = n42::read_with(&bytes, Spectra::SumOnly);
-        match (&kept, &summed) {
-            (Ok(kept), Ok(summed)) => {
-                read += 1;
-                check_record(kept);
-                assert_eq!(kept.findings, summed.findings);
+        match (&full, &summed) {
+            (Ok(full), Ok(summed)) => {
+                accepted += 1;
+                check_record(full);
+                assert_eq!(full.findings, summed.findings);
             }
-            (Err(kept), Err(summed)) => {
-                refused += 1;
-                assert_eq!(kept, summed);
-                assert!(kept.to_string().chars().count() < 1_000, "{kept}");
+            (Err(full), Err(summed)) => {
+                rejected += 1;
+                assert_eq!(full, summed);
+                assert!(full.to_string().chars().count() < 1_000, "{full}");
             }
-            _ => panic!("kept {kept:?}, summed {summed:?}"),
+            _ => panic!("kept {full:?}, summed {summed:?}"),
         }
-        allowed
+        heap_budget
     });
-    assert!(read > 0 && refused > 0, "{read} read, {refused} refused");
+    assert!(accepted > 0 && rejected > 0, "{accepted} read, {rejected} refused");
 }
 
 #[test]
-fn records_that_bend_the_standard_in_every_way_are_sound_to_begin_with() {
+fn quirky_seed_records_parse() {
     let samples = |text: &str| {
         let record = n42::read(text.as_bytes()).unwrap();
         let counts = record
@@ -136,16 +136,16 @@ fn records_that_bend_the_standard_in_every_way_are_sound_to_begin_with() {
             .map(|sample| sample.counts(n42::DetectorKind::Gamma));
         counts.collect::<Vec<_>>()
     };
-    assert_eq!(samples(EVERY_WAY_2012), [Some(1_056), Some(959), Some(10)]);
-    assert_eq!(samples(EVERY_WAY_2006), [Some(36 + 10 + 1)]);
+    assert_eq!(samples(QUIRKY_2012), [Some(1_056), Some(959), Some(10)]);
+    assert_eq!(samples(QUIRKY_2006), [Some(36 + 10 + 1)]);
 }
 
 #[test]
-fn counts_and_times_that_cannot_be_never_become_counts() {
-    let sound = String::from_utf8(records().swap_remove(0)).unwrap();
-    let data = sound.find("<ChannelData>").unwrap() + "<ChannelData>".len();
+fn invalid_counts_times_and_calibrations_are_not_accepted() {
+    let valid = String::from_utf8(seed_records().swap_remove(0)).unwrap();
+    let data = valid.find("<ChannelData>").unwrap() + "<ChannelData>".len();
     for value in ["-1", "NaN", "inf", "-inf", "1e99", "4294967296", "0x10", "1;", "--"] {
-        let text = format!("{}{value} {}", &sound[..data], &sound[data..]);
+        let text = format!("{}{value} {}", &valid[..data], &valid[data..]);
         let error = n42::read(text.as_bytes()).unwrap_err();
         assert!(matches!(error, N42Error::Value { .. }), "{value}: {error}");
     }
@@ -159,16 +159,16 @@ fn counts_and_times_that_cannot_be_never_become_counts() {
         "PT1e3S",
         "PT99999999999999999999S",
     ] {
-        let text = sound.replacen("PT0.245S", time, 1);
-        assert_ne!(text, sound);
+        let text = valid.replacen("PT0.245S", time, 1);
+        assert_ne!(text, valid);
         let error = n42::read(text.as_bytes()).unwrap_err();
         assert!(matches!(error, N42Error::Value { .. }), "{time}: {error}");
     }
     for energy in ["NaN 1 0", "inf 1 0", "0 x 0", ""] {
-        let text = sound.replace("0.1 0.1875 0", energy);
+        let text = valid.replace("0.1 0.1875 0", energy);
         let record = n42::read(text.as_bytes()).unwrap();
-        let shares = || record.samples.iter().flat_map(|sample| &sample.detectors);
-        assert!(shares().all(|share| share.spectrum.as_ref().unwrap().calibration_kev.is_empty()));
+        let detectors = || record.samples.iter().flat_map(|sample| &sample.detectors);
+        assert!(detectors().all(|detector| detector.spectrum.as_ref().unwrap().calibration_kev.is_empty()));
         assert!(
             record
                 .findings
@@ -202,29 +202,29 @@ const DECLARATION: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamod
     </GovernmentAgencyGoodsItem></GoodsShipment></Declaration></MetaData>";
 
 #[test]
-fn declarations_are_read_or_refused() {
-    let other = records().swap_remove(0);
+fn fuzz_declarations() {
+    let other = seed_records().swap_remove(0);
     let equipment = EquipmentId::new("CBHU6192031").unwrap();
-    let (mut read, mut refused) = (0_u32, 0_u32);
+    let (mut accepted, mut rejected) = (0_u32, 0_u32);
     cases::run("declaration", 1, |noise| {
         let mut bytes = [DECLARATION, SUBMITTED][noise.below(2)].as_bytes().to_vec();
         mutator::text(noise, &mut bytes, &other);
         match declaration::read(&bytes) {
             Ok(declared) => {
-                read += 1;
+                accepted += 1;
                 for container in declared.containers(|| [7; 16]) {
                     let result = manifest::interpret(&container.manifest, &equipment, &ManifestModels::none());
                     assert!(result.weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP));
                 }
             }
             Err(error) => {
-                refused += 1;
+                rejected += 1;
                 assert!(error.to_string().len() < 1_000, "{error}");
             }
         }
-        HELD + HELD_BY_BYTE * bytes.len()
+        BASE_HEAP_BYTES + HEAP_PER_INPUT_BYTE * bytes.len()
     });
-    assert!(read > 0 && refused > 0, "{read} read, {refused} refused");
+    assert!(accepted > 0 && rejected > 0, "{accepted} read, {rejected} refused");
 }
 
 fn model() -> RiskModel {
@@ -282,30 +282,30 @@ fn model() -> RiskModel {
 }
 
 #[test]
-fn risk_models_are_read_or_refused() {
-    let sound = to_bytes(&model());
+fn fuzz_risk_models() {
+    let valid = to_bytes(&model());
     let item = DeclaredItem {
         origin: "CN".to_owned(),
         price: u64::MAX,
         ..DeclaredItem::default()
     };
-    let (mut read, mut refused) = (0_u32, 0_u32);
+    let (mut accepted, mut rejected) = (0_u32, 0_u32);
     cases::run("risk model", 1, |noise| {
-        let mut bytes = sound.clone();
+        let mut bytes = valid.clone();
         for _ in 0..=noise.below(3) {
-            mutator::binary(noise, &mut bytes, &sound);
+            mutator::binary(noise, &mut bytes, &valid);
         }
         match from_bytes::<RiskModel>(&bytes) {
             Ok(model) => {
-                read += 1;
+                accepted += 1;
                 assert_eq!(to_bytes(&model), bytes, "accepted a non-canonical encoding");
                 let score = model.score(&item);
                 let sum: i32 = score.contributions.iter().sum();
                 assert_eq!(score.total, score.bias + sum);
             }
-            Err(_) => refused += 1,
+            Err(_) => rejected += 1,
         }
-        HELD + HELD_BY_BYTE * bytes.len()
+        BASE_HEAP_BYTES + HEAP_PER_INPUT_BYTE * bytes.len()
     });
-    assert!(read > 0 && refused > 0, "{read} read, {refused} refused");
+    assert!(accepted > 0 && rejected > 0, "{accepted} read, {rejected} refused");
 }

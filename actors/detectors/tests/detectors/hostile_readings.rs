@@ -22,7 +22,7 @@ use crate::support::{cases, readings};
 
 const MEBIBYTE: usize = 1 << 20;
 
-fn check(result: &Interpretation) {
+fn assert_within_limits(result: &Interpretation) {
     assert!(
         result.weights.0.iter().all(|weight| weight.abs() <= WEIGHT_CAP),
         "{result:?}"
@@ -35,36 +35,36 @@ fn check(result: &Interpretation) {
 }
 
 /// Asserts that the result is inconclusive and has a finding that explains why.
-fn nothing(result: &Interpretation, what: &str) {
+fn assert_inconclusive(result: &Interpretation, label: &str) {
     assert_eq!(
         (result.weights, result.ability),
         (Weights::ZERO, Ability::Shielded),
-        "{what}: {result:?}"
+        "{label}: {result:?}"
     );
-    assert!(!result.findings.is_empty(), "{what}");
+    assert!(!result.findings.is_empty(), "{label}");
 }
 
-fn spoiled<T: Spoil + Clone>(noise: &mut Noise, sound: &T) -> T {
-    let mut reading = sound.clone();
+fn corrupted<T: Spoil + Clone>(noise: &mut Noise, valid: &T) -> T {
+    let mut reading = valid.clone();
     for _ in 0..=noise.below(4) {
         reading.spoil(noise);
     }
     reading
 }
 
-fn pass() -> Vec<RadiationSample> {
+fn valid_samples() -> Vec<RadiationSample> {
     let mut noise = Noise(3);
     (0..10).map(|_| readings::radiation(&mut noise, 0.5, 2, 256)).collect()
 }
 
 #[test]
 fn radiation_samples() {
-    let sound = pass();
+    let valid = valid_samples();
     let mut interpreter = SpectralInterpreter::new(None, None, 5);
-    sound.iter().for_each(|sample| _ = interpreter.push(sample));
+    valid.iter().for_each(|sample| _ = interpreter.push(sample));
     assert_ne!(interpreter.finish().ability, Ability::Shielded);
     cases::run("radiation", 60, |noise| {
-        let samples = spoiled(noise, &sound);
+        let samples = corrupted(noise, &valid);
         let mut gross = RadiationInterpreter::new(None, samples.len());
         let mut spectral = SpectralInterpreter::new(None, None, 5);
         for sample in &samples {
@@ -76,21 +76,21 @@ fn radiation_samples() {
             );
         }
         let progress = gross.finish();
-        check(&Interpretation {
+        assert_within_limits(&Interpretation {
             weights: progress.weights,
             ability: progress.ability,
             findings: gross.findings(),
         });
         spectral.finish();
-        check(&spectral.interpretation());
+        assert_within_limits(&spectral.interpretation());
         8 * MEBIBYTE
     });
 }
 
 #[test]
-fn spectra_that_cannot_be_give_no_weight() {
+fn invalid_spectra_give_no_weight() {
     type Change = fn(&mut RadiationSample);
-    fn calibrated(sample: &mut RadiationSample, calibration: &[f64]) {
+    fn set_calibration(sample: &mut RadiationSample, calibration: &[f64]) {
         let spectra = sample
             .detectors
             .iter_mut()
@@ -104,16 +104,18 @@ fn spectra_that_cannot_be_give_no_weight() {
                 .iter_mut()
                 .for_each(|detector| detector.live_time_us = 0)
         }),
-        ("no calibration", |sample| calibrated(sample, &[])),
+        ("no calibration", |sample| set_calibration(sample, &[])),
         ("calibration not a number", |sample| {
-            calibrated(sample, &[0.0, f64::NAN])
+            set_calibration(sample, &[0.0, f64::NAN])
         }),
         ("infinite calibration", |sample| {
-            calibrated(sample, &[0.0, f64::INFINITY, 0.0])
+            set_calibration(sample, &[0.0, f64::INFINITY, 0.0])
         }),
-        ("falling calibration", |sample| calibrated(sample, &[3_000.0, -3.0])),
-        ("constant calibration", |sample| calibrated(sample, &[600.0, 0.0])),
-        ("huge energies", |sample| calibrated(sample, &[1e300, 1e290])),
+        ("falling calibration", |sample| {
+            set_calibration(sample, &[3_000.0, -3.0])
+        }),
+        ("constant calibration", |sample| set_calibration(sample, &[600.0, 0.0])),
+        ("huge energies", |sample| set_calibration(sample, &[1e300, 1e290])),
         ("no channels", |sample| {
             let spectra = sample
                 .detectors
@@ -122,8 +124,8 @@ fn spectra_that_cannot_be_give_no_weight() {
             spectra.for_each(|spectrum| spectrum.counts.clear());
         }),
     ];
-    for (what, change) in changes {
-        let mut samples = pass();
+    for (label, change) in changes {
+        let mut samples = valid_samples();
         for sample in &mut samples {
             sample
                 .detectors
@@ -133,20 +135,20 @@ fn spectra_that_cannot_be_give_no_weight() {
         let mut interpreter = SpectralInterpreter::new(None, None, 5);
         samples.iter().for_each(|sample| _ = interpreter.push(sample));
         interpreter.finish();
-        nothing(&interpreter.interpretation(), what);
+        assert_inconclusive(&interpreter.interpretation(), label);
     }
 }
 
 #[test]
 fn magnetic_profiles() {
-    let sound = readings::magnetic(&mut Noise(4), 60);
+    let valid = readings::magnetic(&mut Noise(4), 60);
     let manifest = readings::bananas();
-    assert_ne!(magnetometer::interpret(&sound, &manifest).ability, Ability::Shielded);
+    assert_ne!(magnetometer::interpret(&valid, &manifest).ability, Ability::Shielded);
     cases::run("magnetic profile", 60, |noise| {
-        let result = magnetometer::interpret(&spoiled(noise, &sound), &manifest);
-        check(&result);
+        let result = magnetometer::interpret(&corrupted(noise, &valid), &manifest);
+        assert_within_limits(&result);
         if result.ability == Ability::Shielded {
-            nothing(&result, "profile");
+            assert_inconclusive(&result, "profile");
         }
         24 * MEBIBYTE
     });
@@ -154,13 +156,13 @@ fn magnetic_profiles() {
 
 #[test]
 fn resonance_waveforms() {
-    let sound = readings::resonance(&mut Noise(5), 64);
+    let valid = readings::resonance(&mut Noise(5), 64);
     let manifest = readings::bananas();
-    assert_ne!(NqrInterpreter::new().push(&sound, &manifest).ability, Ability::Shielded);
+    assert_ne!(NqrInterpreter::new().push(&valid, &manifest).ability, Ability::Shielded);
     cases::run("resonance", 60, |noise| {
         let mut interpreter = NqrInterpreter::new();
-        check(&interpreter.push(&sound, &manifest));
-        check(&interpreter.push(&spoiled(noise, &sound), &manifest));
+        assert_within_limits(&interpreter.push(&valid, &manifest));
+        assert_within_limits(&interpreter.push(&corrupted(noise, &valid), &manifest));
         8 * MEBIBYTE
     });
 }
@@ -195,38 +197,38 @@ fn report() -> ThreatReport {
 fn image_strips_and_threat_reports() {
     let strips = readings::image(20_000);
     let manifest = readings::bananas();
-    let sound = report();
+    let valid_report = report();
     let mut interpreter = RadiographyInterpreter::new();
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
     assert_ne!(interpreter.interpret(&manifest).ability, Ability::Shielded);
     cases::run("image", 30, |noise| {
-        let strips = spoiled(noise, &strips);
+        let strips = corrupted(noise, &strips);
         let mut interpreter = RadiographyInterpreter::new();
         for strip in &strips {
             if interpreter.push_strip(strip) && noise.below(3) == 0 {
-                check(&interpreter.interpret(&manifest));
+                assert_within_limits(&interpreter.interpret(&manifest));
             }
         }
-        interpreter.push_report(&spoiled(noise, &sound));
+        interpreter.push_report(&corrupted(noise, &valid_report));
         interpreter.finish();
-        check(&interpreter.interpret(&manifest));
+        assert_within_limits(&interpreter.interpret(&manifest));
         24 * MEBIBYTE
     });
 }
 
 #[test]
 fn ion_mobility_spectra() {
-    let sound = readings::swabs();
+    let valid = readings::swabs();
     let mut interpreter = TraceInterpreter::new();
-    sound.iter().for_each(|swab| interpreter.push(swab));
+    valid.iter().for_each(|swab| interpreter.push(swab));
     assert_ne!(interpreter.interpret().ability, Ability::Shielded);
     cases::run("trace", 6, |noise| {
         let mut interpreter = TraceInterpreter::new();
-        for swab in spoiled(noise, &sound).iter().take(20) {
+        for swab in corrupted(noise, &valid).iter().take(20) {
             interpreter.push(swab);
         }
-        check(&interpreter.interpret());
+        assert_within_limits(&interpreter.interpret());
         4 * MEBIBYTE
     });
 }
@@ -256,19 +258,19 @@ fn weighings_and_recognitions() {
             }],
         }),
     };
-    let looks = vec![recognition; 3];
+    let recognitions = vec![recognition; 3];
     let manifest = readings::bananas();
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     cases::run("weighing", 1, |noise| {
-        let result = weighbridge::interpret(&spoiled(noise, &weighing), &manifest);
-        check(&result);
+        let result = weighbridge::interpret(&corrupted(noise, &weighing), &manifest);
+        assert_within_limits(&result);
         if result.ability == Ability::Shielded {
-            nothing(&result, "weighing");
+            assert_inconclusive(&result, "weighing");
         }
         MEBIBYTE
     });
     cases::run("recognition", 1, |noise| {
-        check(&ocr::interpret(&spoiled(noise, &looks), &equipment, &manifest));
+        assert_within_limits(&ocr::interpret(&corrupted(noise, &recognitions), &equipment, &manifest));
         MEBIBYTE
     });
 }

@@ -16,9 +16,9 @@ const LABR3: &str = "LaBr3_RadSeeker-CL-LaBr";
 const CZT: &str = "CZT_CZT_H3D_M400";
 const HPGE: &str = "HPGe_Detective-EX";
 /// The shipped policy's hold threshold, in milli-decibans.
-const HELD: i32 = 5_700;
+const HOLD_THRESHOLD: i32 = 5_700;
 /// Minimum weight of an unexplained alarm.
-const UNEXPLAINED: i32 = 13_000;
+const UNEXPLAINED_WEIGHT: i32 = 13_000;
 
 /// A pass with its background.
 struct Pass {
@@ -28,7 +28,7 @@ struct Pass {
 
 impl Pass {
     /// Loads the samples and background from one file.
-    fn of(path: &str) -> Option<Self> {
+    fn load(path: &str) -> Option<Self> {
         let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
         let Some(bytes) = root.and_then(|root| std::fs::read(root.join(path)).ok()) else {
             portcullis_test_support::Missing::OutsideData.skip(path);
@@ -45,27 +45,30 @@ impl Pass {
     }
 
     /// Loads a pass, using all samples of a second file as its background.
-    fn against(path: &str, background: &str) -> Option<Self> {
-        let other = Self::of(background)?;
+    fn load_with_background(path: &str, background: &str) -> Option<Self> {
+        let other = Self::load(background)?;
         Some(Self {
             background: [other.background, other.samples].concat(),
-            ..Self::of(path)?
+            ..Self::load(path)?
         })
     }
 
     fn recorded(detector: &str, name: &str) -> Option<Self> {
-        Self::against(
+        Self::load_with_background(
             &format!("recorded/{detector}/{name}.n42"),
             &format!("recorded/{detector}/background.n42"),
         )
     }
 
-    fn interpreted(&self) -> Interpretation {
+    fn interpret(&self) -> Interpretation {
         let mut portal = PortalInterpreter::new(&self.samples[0], &self.background, &Manifest::default());
         for sample in &self.samples {
-            let early = portal.push(sample);
-            assert!(finding(&early, FindingCode::NuclideFound).is_none(), "{early:?}");
-            assert!(finding(&early, FindingCode::GammaUnexplained).is_none(), "{early:?}");
+            let interim = portal.push(sample);
+            assert!(finding(&interim, FindingCode::NuclideFound).is_none(), "{interim:?}");
+            assert!(
+                finding(&interim, FindingCode::GammaUnexplained).is_none(),
+                "{interim:?}"
+            );
         }
         portal.finish()
     }
@@ -75,99 +78,99 @@ fn detectors(samples: &mut [RadiationSample]) -> impl Iterator<Item = &mut Detec
     samples.iter_mut().flat_map(|sample| &mut sample.detectors)
 }
 
-fn drift(samples: &mut [RadiationSample], gain: f64) {
+fn apply_gain_drift(samples: &mut [RadiationSample], gain: f64) {
     let spectra = detectors(samples).filter_map(|detector| detector.spectrum.as_mut());
     spectra
         .flat_map(|spectrum| &mut spectrum.calibration_kev)
         .for_each(|term| *term *= gain);
 }
 
-fn finding(found: &Interpretation, code: FindingCode) -> Option<&Finding> {
-    found.findings.iter().find(|finding| finding.code == code)
+fn finding(result: &Interpretation, code: FindingCode) -> Option<&Finding> {
+    result.findings.iter().find(|finding| finding.code == code)
 }
 
 /// Returns the nuclides shown to the officer.
-fn names(found: &Interpretation) -> Vec<&str> {
-    let named = finding(found, FindingCode::NuclideFound).map(|finding| finding.detail.split(", "));
-    named
+fn nuclide_names(result: &Interpretation) -> Vec<&str> {
+    let entries = finding(result, FindingCode::NuclideFound).map(|finding| finding.detail.split(", "));
+    entries
         .into_iter()
         .flatten()
         .filter_map(|part| part.split(' ').next())
         .collect()
 }
 
-fn weight(found: &Interpretation) -> i32 {
-    found.weights.of(ThreatFamily::Nuclear)
+fn weight(result: &Interpretation) -> i32 {
+    result.weights.of(ThreatFamily::Nuclear)
 }
 
-fn assert_held_for(found: &Interpretation, nuclide: &str) {
-    assert!(names(found).contains(&nuclide), "{nuclide}: {found:?}");
-    assert!(finding(found, FindingCode::GammaUnexplained).is_some(), "{found:?}");
-    assert!(weight(found) >= UNEXPLAINED, "{found:?}");
+fn assert_held_for(result: &Interpretation, nuclide: &str) {
+    assert!(nuclide_names(result).contains(&nuclide), "{nuclide}: {result:?}");
+    assert!(finding(result, FindingCode::GammaUnexplained).is_some(), "{result:?}");
+    assert!(weight(result) >= UNEXPLAINED_WEIGHT, "{result:?}");
 }
 
 #[test]
-fn measured_files_give_their_nuclides() {
+fn identifies_nuclides_in_measured_files() {
     let passes = [
-        (Pass::of("n42/passthrough.n42"), "Co60"),
-        (Pass::of("n42/U235_Unshielded_6000.n42"), "U235"),
+        (Pass::load("n42/passthrough.n42"), "Co60"),
+        (Pass::load("n42/U235_Unshielded_6000.n42"), "U235"),
         (
-            Pass::against("n42/ba133_source_640s_20100317.n42", "n42/background_20100317.n42"),
+            Pass::load_with_background("n42/ba133_source_640s_20100317.n42", "n42/background_20100317.n42"),
             "Ba133",
         ),
     ];
     for (pass, nuclide) in passes {
-        let Some(found) = pass.map(|pass| pass.interpreted()) else {
+        let Some(result) = pass.map(|pass| pass.interpret()) else {
             continue;
         };
-        assert_held_for(&found, nuclide);
-        assert_eq!(names(&found), [nuclide]);
+        assert_held_for(&result, nuclide);
+        assert_eq!(nuclide_names(&result), [nuclide]);
     }
 }
 
 #[test]
 fn a_source_is_found_in_one_spectrum_without_a_background() {
-    let Some(pass) = Pass::of("faults-0.2/20-one-spectrum.n42") else {
+    let Some(pass) = Pass::load("faults-0.2/20-one-spectrum.n42") else {
         return;
     };
-    let found = pass.interpreted();
-    assert_held_for(&found, "Am241");
-    assert!(finding(&found, FindingCode::BackgroundMissing).is_some());
-    assert_eq!(found.ability, Ability::Degraded);
+    let result = pass.interpret();
+    assert_held_for(&result, "Am241");
+    assert!(finding(&result, FindingCode::BackgroundMissing).is_some());
+    assert_eq!(result.ability, Ability::Degraded);
 }
 
 #[test]
-fn without_a_background_a_quiet_pass_speaks_for_nothing() {
+fn quiet_pass_without_background_gives_no_evidence() {
     for detector in [PORTAL_NAI, LABR3, CZT, HPGE] {
-        let Some(pass) = Pass::of(&format!("recorded/{detector}/quiet-0.n42")) else {
+        let Some(pass) = Pass::load(&format!("recorded/{detector}/quiet-0.n42")) else {
             continue;
         };
-        let found = pass.interpreted();
+        let result = pass.interpret();
         assert_eq!(
-            (weight(&found), found.ability),
+            (weight(&result), result.ability),
             (0, Ability::Degraded),
-            "{detector}: {found:?}"
+            "{detector}: {result:?}"
         );
     }
 }
 
 #[test]
-fn low_enriched_uranium_and_gallium_are_told_apart() {
+fn distinguishes_low_enriched_uranium_from_gallium() {
     for seconds in [5, 60] {
         let Some(uranium) = Pass::recorded(PORTAL_NAI, &format!("U235_Unshielded_0300-{seconds}s")) else {
             return;
         };
-        assert_held_for(&uranium.interpreted(), "U235");
+        assert_held_for(&uranium.interpret(), "U235");
         let gallium = Pass::recorded(PORTAL_NAI, &format!("Ga67_Unshielded-{seconds}s"))
             .unwrap()
-            .interpreted();
-        assert_eq!(names(&gallium), ["Ga67"]);
-        assert!(weight(&gallium) < HELD);
+            .interpret();
+        assert_eq!(nuclide_names(&gallium), ["Ga67"]);
+        assert!(weight(&gallium) < HOLD_THRESHOLD);
     }
 }
 
 #[test]
-fn a_longer_measurement_of_a_medical_source_adds_neither_nuclides_nor_a_hold() {
+fn long_measurement_of_medical_source_causes_no_false_positive() {
     for detector in [PORTAL_NAI, LABR3, CZT, HPGE] {
         for (name, nuclide) in [
             ("Lu177_Unshielded", "Lu177"),
@@ -177,15 +180,15 @@ fn a_longer_measurement_of_a_medical_source_adds_neither_nuclides_nor_a_hold() {
             let Some(pass) = Pass::recorded(detector, &format!("{name}-60s")) else {
                 return;
             };
-            let found = pass.interpreted();
-            assert_eq!(names(&found), [nuclide], "{detector}");
-            assert!(weight(&found) <= 0, "{detector}: {found:?}");
+            let result = pass.interpret();
+            assert_eq!(nuclide_names(&result), [nuclide], "{detector}");
+            assert!(weight(&result) <= 0, "{detector}: {result:?}");
         }
     }
 }
 
 #[test]
-fn neptunium_plutonium_and_a_source_that_piles_up_are_held() {
+fn holds_neptunium_plutonium_and_source_with_pile_up() {
     for (name, nuclide) in [
         ("Np237_Shielded", "Np237"),
         ("Pu238_Unshielded", "Pu238"),
@@ -194,89 +197,96 @@ fn neptunium_plutonium_and_a_source_that_piles_up_are_held() {
         let Some(pass) = Pass::recorded(HPGE, &format!("{name}-5s")) else {
             return;
         };
-        assert_held_for(&pass.interpreted(), nuclide);
+        assert_held_for(&pass.interpret(), nuclide);
     }
 }
 
 #[test]
-fn a_source_that_piles_up_beyond_recognition_is_not_taken_for_natural_goods() {
+fn severe_pile_up_is_not_mistaken_for_natural_radioactivity() {
     let Some(pass) = Pass::recorded(PORTAL_NAI, "Co60_Shielded-5s") else {
         return;
     };
-    let found = pass.interpreted();
-    assert!(finding(&found, FindingCode::GammaUnexplained).is_some(), "{found:?}");
+    let result = pass.interpret();
+    assert!(finding(&result, FindingCode::GammaUnexplained).is_some(), "{result:?}");
 }
 
 #[test]
-fn a_drifted_gain_raises_no_alarm_and_is_reported() {
+fn gain_drift_is_reported_without_alarm() {
     for (number, gain) in [0.95, 0.97, 1.03, 1.05].into_iter().enumerate() {
         let Some(mut pass) = Pass::recorded(PORTAL_NAI, &format!("quiet-{number}")) else {
             return;
         };
         pass.samples
             .extend(Pass::recorded(PORTAL_NAI, &format!("quiet-1{number}")).unwrap().samples);
-        drift(&mut pass.samples, gain);
-        let found = pass.interpreted();
+        apply_gain_drift(&mut pass.samples, gain);
+        let result = pass.interpret();
         assert!(
-            weight(&found) < 0 && finding(&found, FindingCode::GammaAlarm).is_none(),
-            "{gain}: {found:?}"
+            weight(&result) < 0 && finding(&result, FindingCode::GammaAlarm).is_none(),
+            "{gain}: {result:?}"
         );
         assert!(
-            finding(&found, FindingCode::GainCorrected).is_some(),
-            "{gain}: {found:?}"
+            finding(&result, FindingCode::GainCorrected).is_some(),
+            "{gain}: {result:?}"
         );
     }
 }
 
 #[test]
-fn the_source_is_named_first_at_a_drifted_gain() {
+fn correct_nuclide_ranks_first_despite_gain_drift() {
     for detector in [PORTAL_NAI, CZT, HPGE] {
         for background_too in [false, true] {
             let Some(mut pass) = Pass::recorded(detector, "Ba133_Unshielded-5s") else {
                 return;
             };
-            drift(&mut pass.samples, 1.03);
+            apply_gain_drift(&mut pass.samples, 1.03);
             if background_too {
-                drift(&mut pass.background, 1.03);
+                apply_gain_drift(&mut pass.background, 1.03);
             }
-            let found = pass.interpreted();
-            assert_eq!(names(&found).first(), Some(&"Ba133"), "{detector}, {background_too}");
+            let result = pass.interpret();
+            assert_eq!(
+                nuclide_names(&result).first(),
+                Some(&"Ba133"),
+                "{detector}, {background_too}"
+            );
         }
     }
 }
 
 #[test]
-fn an_undeclared_detector_is_inferred_from_the_width_of_its_peaks() {
+fn missing_detector_type_is_inferred_from_peak_width() {
     for (detector, kind) in [(PORTAL_NAI, "NaI"), (HPGE, "HPGe")] {
         let Some(mut pass) = Pass::recorded(detector, "Eu152_Unshielded-5s") else {
             return;
         };
-        assert!(finding(&pass.interpreted(), FindingCode::DetectorAssumed).is_none());
+        assert!(finding(&pass.interpret(), FindingCode::DetectorAssumed).is_none());
         detectors(&mut pass.samples).for_each(|detector| detector.description = DetectorDescription::default());
-        let found = pass.interpreted();
+        let result = pass.interpret();
         assert!(
-            finding(&found, FindingCode::DetectorAssumed)
+            finding(&result, FindingCode::DetectorAssumed)
                 .unwrap()
                 .detail
                 .contains(kind),
-            "{found:?}"
+            "{result:?}"
         );
-        assert_eq!(names(&found), ["Eu152"]);
+        assert_eq!(nuclide_names(&result), ["Eu152"]);
     }
 }
 
 #[test]
-fn a_bare_continuum_is_held_and_names_no_natural_nuclide() {
-    let Some(pass) = Pass::of("faults-0.4/68-beta-source.n42") else {
+fn pure_continuum_is_held_with_no_nuclide_identified() {
+    let Some(pass) = Pass::load("faults-0.4/68-beta-source.n42") else {
         return;
     };
-    let found = pass.interpreted();
-    assert!(finding(&found, FindingCode::GammaUnexplained).is_some(), "{found:?}");
-    assert!(weight(&found) >= UNEXPLAINED && names(&found).is_empty(), "{found:?}");
+    let result = pass.interpret();
+    assert!(finding(&result, FindingCode::GammaUnexplained).is_some(), "{result:?}");
+    assert!(
+        weight(&result) >= UNEXPLAINED_WEIGHT && nuclide_names(&result).is_empty(),
+        "{result:?}"
+    );
 }
 
 #[test]
-fn a_beta_source_is_held_beside_harmless_nuclides_that_pass_alone() {
+fn harmless_nuclides_do_not_mask_beta_source() {
     for (detector, name) in [
         (PORTAL_NAI, "K40_Unshielded-5s"),
         (PORTAL_NAI, "Tc99m_Phantom-5s"),
@@ -288,7 +298,7 @@ fn a_beta_source_is_held_beside_harmless_nuclides_that_pass_alone() {
         ) else {
             return;
         };
-        assert!(weight(&pass.interpreted()) < HELD, "{name}");
+        assert!(weight(&pass.interpret()) < HOLD_THRESHOLD, "{name}");
         for (own, added) in detectors(&mut pass.samples).zip(detectors(&mut beta.samples)) {
             own.counts += added.counts;
             let channels = own.spectrum.as_mut().unwrap().counts.iter_mut();
@@ -299,6 +309,6 @@ fn a_beta_source_is_held_beside_harmless_nuclides_that_pass_alone() {
         // The summed spectrum contains the background twice, so double the background rate.
         pass.background.iter_mut().for_each(|sample| sample.real_time_us /= 2);
         detectors(&mut pass.background).for_each(|detector| detector.live_time_us /= 2);
-        assert!(weight(&pass.interpreted()) >= UNEXPLAINED, "{name}");
+        assert!(weight(&pass.interpret()) >= UNEXPLAINED_WEIGHT, "{name}");
     }
 }

@@ -12,7 +12,7 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
 /// The shipped policy's hold threshold, in milli-decibans.
-const HELD: i32 = 5_700;
+const HOLD_THRESHOLD: i32 = 5_700;
 
 fn samples(path: &Path) -> Vec<RadiationSample> {
     let record = n42::read(&std::fs::read(path).unwrap()).unwrap();
@@ -25,7 +25,7 @@ fn samples(path: &Path) -> Vec<RadiationSample> {
     all.cloned().map(RadiationSample::from).collect()
 }
 
-fn interpreted(samples: &[RadiationSample], background: &[RadiationSample]) -> Interpretation {
+fn interpret_pass(samples: &[RadiationSample], background: &[RadiationSample]) -> Interpretation {
     let mut portal = PortalInterpreter::new(&samples[0], background, &Manifest::default());
     for sample in samples {
         portal.push(sample);
@@ -39,12 +39,12 @@ fn interpreted(samples: &[RadiationSample], background: &[RadiationSample]) -> I
 #[ignore = "manual: prints rates by detector; takes minutes"]
 #[allow(clippy::print_stdout, reason = "prints the measured rates")]
 fn measure_labelled_spectra() {
-    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("recorded");
-    let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {
+    let dir = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("recorded");
+    let Ok(labels) = std::fs::read_to_string(dir.join("labels.csv")) else {
         portcullis_test_support::Missing::OutsideData.skip("recorded/labels.csv");
         return;
     };
-    let only = std::env::var("SPECTRA").unwrap_or_default();
+    let path_filter = std::env::var("SPECTRA").unwrap_or_default();
     let mut backgrounds = BTreeMap::new();
     let mut rates: BTreeMap<(&str, &str, &str), (usize, usize)> = BTreeMap::new();
     for line in labels.lines().skip(1) {
@@ -64,36 +64,41 @@ fn measure_labelled_spectra() {
         else {
             continue;
         };
-        let paired = folder.join(file.replace("-5s.", "-60s.")).exists();
-        if class == "none" || !paired || !only.split(',').any(|part| file.contains(part)) {
+        let paired = dir.join(file.replace("-5s.", "-60s.")).exists();
+        if class == "none" || !paired || !path_filter.split(',').any(|part| file.contains(part)) {
             continue;
         }
         let background = backgrounds
             .entry(background)
-            .or_insert_with(|| samples(&folder.join(background)));
-        let found = interpreted(&samples(&folder.join(file)), background);
-        let named = found.findings.iter().find(|one| one.code == FindingCode::NuclideFound);
-        let mut names = named.iter().flat_map(|one| one.detail.split([' ', ',']));
-        let identified = names.any(|name| nuclides.split('|').any(|right| right == name));
-        let held = found.weights.of(ThreatFamily::Nuclear) >= HELD;
+            .or_insert_with(|| samples(&dir.join(background)));
+        let result = interpret_pass(&samples(&dir.join(file)), background);
+        let identification = result
+            .findings
+            .iter()
+            .find(|finding| finding.code == FindingCode::NuclideFound);
+        let mut names = identification
+            .iter()
+            .flat_map(|finding| finding.detail.split([' ', ',']));
+        let identified = names.any(|name| nuclides.split('|').any(|expected| expected == name));
+        let held = result.weights.of(ThreatFamily::Nuclear) >= HOLD_THRESHOLD;
         let class = if matches!(class, "natural" | "medical") {
             "harmless"
         } else {
             class
         };
-        let figures = [(class, held)]
+        let metrics = [(class, held)]
             .into_iter()
             .chain((in_library == "1").then_some(("identified", identified)));
-        for (figure, happened) in figures {
+        for (metric, happened) in metrics {
             for set in [set, "all"] {
-                let (events, total) = rates.entry((set, figure, seconds)).or_default();
+                let (events, total) = rates.entry((set, metric, seconds)).or_default();
                 (*events, *total) = (*events + usize::from(happened), *total + 1);
             }
         }
     }
-    assert!(!rates.is_empty(), "no spectrum matches {only}");
-    for ((set, figure, seconds), (events, total)) in rates {
-        let held = if figure == "identified" { "" } else { " held" };
-        println!("{set}, {seconds} s, {figure}{held}: {events} of {total}");
+    assert!(!rates.is_empty(), "no spectrum matches {path_filter}");
+    for ((set, metric, seconds), (events, total)) in rates {
+        let held = if metric == "identified" { "" } else { " held" };
+        println!("{set}, {seconds} s, {metric}{held}: {events} of {total}");
     }
 }

@@ -47,7 +47,7 @@ fn passes(name: &str) -> Option<Vec<Pass>> {
     Some(passes)
 }
 
-fn sample(windows: Windows, seconds: f64, resolved: bool) -> RadiationSample {
+fn sample(windows: Windows, seconds: f64, use_windows: bool) -> RadiationSample {
     let (time_us, counts) = ((seconds * 1e6) as u64, windows.map(|counts| counts.round() as u64));
     let window = |counts| EnergyWindow {
         range_kev: None,
@@ -59,7 +59,7 @@ fn sample(windows: Windows, seconds: f64, resolved: bool) -> RadiationSample {
         live_time_us: time_us,
         counts: counts.iter().sum(),
         spectrum: None,
-        windows: counts.into_iter().filter(|_| resolved).map(window).collect(),
+        windows: counts.into_iter().filter(|_| use_windows).map(window).collect(),
         description: DetectorDescription {
             material: Some(DetectorMaterial::Pvt),
             ..DetectorDescription::default()
@@ -72,13 +72,13 @@ fn sample(windows: Windows, seconds: f64, resolved: bool) -> RadiationSample {
 }
 
 impl Pass {
-    fn interpreted(&self, manifest: &Manifest, resolved: bool) -> Interpretation {
+    fn interpret(&self, manifest: &Manifest, use_windows: bool) -> Interpretation {
         let background = [sample(
             self.background.map(|cps| cps * BACKGROUND_S),
             BACKGROUND_S,
-            resolved,
+            use_windows,
         )];
-        let samples = Vec::from_iter(self.samples.iter().map(|one| sample(*one, SAMPLE_S, resolved)));
+        let samples = Vec::from_iter(self.samples.iter().map(|counts| sample(*counts, SAMPLE_S, use_windows)));
         let mut portal = PortalInterpreter::new(&samples[0], &background, manifest);
         for sample in &samples {
             portal.push(sample);
@@ -91,8 +91,8 @@ impl Pass {
     fn with_source(&self, other: &Self, strength: f64, random: &mut impl FnMut() -> f64) -> Self {
         let share = strength / SOURCE_PEAK;
         let mut thinned = |counts: f64, share: f64| (0..counts as u64).filter(|_| random() < share).count() as f64;
-        let mixed = self.samples.iter().zip(&other.samples).map(|(quiet, loud)| {
-            std::array::from_fn(|window| thinned(quiet[window], 1.0 - share) + thinned(loud[window], share))
+        let mixed = self.samples.iter().zip(&other.samples).map(|(quiet, source)| {
+            std::array::from_fn(|window| thinned(quiet[window], 1.0 - share) + thinned(source[window], share))
         });
         Self {
             samples: mixed.collect(),
@@ -101,17 +101,19 @@ impl Pass {
     }
 }
 
-fn held(passes: &[Pass], manifest: &Manifest, resolved: bool) -> usize {
+fn count_held(passes: &[Pass], manifest: &Manifest, use_windows: bool) -> usize {
     let unexplained = |pass: &&Pass| {
-        let findings = pass.interpreted(manifest, resolved).findings;
-        findings.iter().any(|one| one.code == FindingCode::GammaUnexplained)
+        let findings = pass.interpret(manifest, use_windows).findings;
+        findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::GammaUnexplained)
     };
     passes.iter().filter(unexplained).count()
 }
 
 #[test]
-fn real_shadows_raise_no_alarm_and_a_compact_source_is_held_whatever_is_declared() {
-    let (Some(quiet), Some(loud)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
+fn vehicle_shadowing_raises_no_alarm_but_compact_source_always_does() {
+    let (Some(quiet), Some(source_passes)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
         return;
     };
     let ore = Manifest {
@@ -122,23 +124,24 @@ fn real_shadows_raise_no_alarm_and_a_compact_source_is_held_whatever_is_declared
         }],
         ..Manifest::default()
     };
-    assert_eq!(held(&quiet, &Manifest::default(), true), 0);
-    assert_eq!(held(&loud, &Manifest::default(), true), 25);
-    assert_eq!(held(&loud, &ore, true), 25);
+    assert_eq!(count_held(&quiet, &Manifest::default(), true), 0);
+    assert_eq!(count_held(&source_passes, &Manifest::default(), true), 25);
+    assert_eq!(count_held(&source_passes, &ore, true), 25);
 }
 
 #[test]
 #[allow(clippy::print_stdout, reason = "prints results for docs/measurements.md")]
-fn real_windows_find_a_weakened_source_more_often_than_gross_counts() {
-    let (Some(quiet), Some(loud)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
+fn energy_windows_detect_weak_source_more_often_than_gross_counts() {
+    let (Some(quiet), Some(source)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
         return;
     };
     let mut noise = crate::support::noise::Noise(1);
     let (mut by_gross, mut by_windows) = (0, 0);
     for strength in [0.15, 0.25, 0.35, 0.5] {
-        let pairs = quiet.iter().zip(&loud);
-        let mixed = Vec::from_iter(pairs.map(|(quiet, loud)| quiet.with_source(loud, strength, &mut || noise.unit())));
-        let [gross, windows] = [false, true].map(|resolved| held(&mixed, &Manifest::default(), resolved));
+        let pairs = quiet.iter().zip(&source);
+        let mixed =
+            Vec::from_iter(pairs.map(|(quiet, source)| quiet.with_source(source, strength, &mut || noise.unit())));
+        let [gross, windows] = [false, true].map(|use_windows| count_held(&mixed, &Manifest::default(), use_windows));
         println!("{strength} times the background, of 25: gross counts {gross}, windows {windows}");
         assert!(strength < 0.5 || windows == 25, "{windows}");
         (by_gross, by_windows) = (by_gross + gross, by_windows + windows);

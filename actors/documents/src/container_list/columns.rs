@@ -55,9 +55,9 @@ pub(super) enum Column {
 
 /// A column's kind and, if the header specifies one, its unit of mass.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Meaning {
+pub(super) struct ColumnMeaning {
     pub(super) column: Column,
-    pub(super) grams: Option<f64>,
+    pub(super) grams_per_unit: Option<f64>,
 }
 
 /// (Column, canonical name in mappings, aliases). Aliases are lower-case, without punctuation, units or a suffix such
@@ -213,16 +213,16 @@ const ROLES: [(PartyRole, &str); 12] = [
 ];
 
 /// Header suffixes that do not change the meaning.
-const ENDINGS: [&str; 11] = [
+const IGNORED_SUFFIXES: [&str; 11] = [
     "nbr", "nbrs", "num", "number", "numbers", "no", "nos", "nr", "id", "code", "name",
 ];
 /// Words after a role that make the column an address.
-const ADDRESS: &str = "address addr street city town state zip postcode postal";
+const ADDRESS_WORDS: &str = "address addr street city town state zip postcode postal";
 /// Words after a role that make the column a party's name or identifier.
-const IDENTITY: &str = "party name company and eori vat tax id code no nr number contact email full";
+const IDENTITY_WORDS: &str = "party name company and eori vat tax id code no nr number contact email full";
 
 /// Non-Latin words for mass. Any other non-Latin word in a mass header may be a unit.
-const FOREIGN_MASS: &str =
+const NON_LATIN_MASS_WORDS: &str =
     "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
 
 static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
@@ -240,8 +240,9 @@ static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
 });
 
 /// Returns whether a space-separated list contains `word`, ignoring ASCII case.
-pub(super) fn among(list: &str, word: &str) -> bool {
-    list.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word))
+pub(super) fn contains_word(list: &str, word: &str) -> bool {
+    list.split_ascii_whitespace()
+        .any(|entry| entry.eq_ignore_ascii_case(word))
 }
 
 /// Splits text into lower-case words without accents.
@@ -256,7 +257,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
 }
 
 /// Returns the grams per unit for a unit name. "Ton" is excluded because it may be short, long or metric.
-pub(super) fn unit(name: &str) -> Option<f64> {
+pub(super) fn parse_mass_unit(name: &str) -> Option<f64> {
     Some(match words(name).concat().as_str() {
         "g" | "grams" => 1.0,
         "kg" | "kgs" | "kgm" | "kilo" | "kilos" | "kilogram" | "kilograms" | "кг" | "公斤" | "千克" => 1e3,
@@ -274,8 +275,10 @@ fn by_name(words: &[String]) -> Option<Column> {
     if joined.len() > unnumbered.len() + 2 {
         return None;
     }
-    let stems = ENDINGS.iter().filter_map(|ending| unnumbered.strip_suffix(ending));
-    let whole = BY_NAME.get(&joined).copied();
+    let stems = IGNORED_SUFFIXES
+        .iter()
+        .filter_map(|ending| unnumbered.strip_suffix(ending));
+    let exact = BY_NAME.get(&joined).copied();
     // "Weight 1000" must not match as a numbered weight column, nor "Cargo No." as a description.
     let numbered = || BY_NAME.get(unnumbered).copied().filter(|column| column.may_repeat());
     let stem = || {
@@ -285,11 +288,11 @@ fn by_name(words: &[String]) -> Option<Column> {
                 && (!column.is_ignored() || !joined.ends_with("name"))
         })
     };
-    whole.or_else(numbered).or_else(stem)
+    exact.or_else(numbered).or_else(stem)
 }
 
 /// Parses a header made of a role and an attribute, such as "Notify party 2 address".
-fn of_party(words: &[String]) -> Option<Column> {
+fn parse_party_header(words: &[String]) -> Option<Column> {
     let (role, rest) = (1..words.len()).rev().find_map(|end| match by_name(&words[..end]) {
         Some(Column::Party(role)) => Some((role, &words[end..])),
         _ => None,
@@ -298,77 +301,87 @@ fn of_party(words: &[String]) -> Option<Column> {
         .iter()
         .map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()));
     let rest: Vec<&str> = rest.filter(|word| !word.is_empty()).collect();
-    let has = |list: &str| rest.iter().any(|word| among(list, word));
+    let has = |list: &str| rest.iter().any(|word| contains_word(list, word));
     let known = |word: &&str| {
-        [ADDRESS, IDENTITY, "country line phone tel fax"]
+        [ADDRESS_WORDS, IDENTITY_WORDS, "country line phone tel fax"]
             .iter()
-            .any(|list| among(list, word))
+            .any(|list| contains_word(list, word))
     };
     rest.iter().all(known).then(|| match () {
         () if words.iter().any(|word| word == "name") => Column::Party(role),
-        () if has(ADDRESS) => Column::Address(Some(role)),
+        () if has(ADDRESS_WORDS) => Column::Address(Some(role)),
         () if has("country") => Column::Country(Some(role)),
         () if has("phone tel fax") => Column::Irrelevant,
         () => Column::Party(role),
     })
 }
 
-impl Meaning {
-    pub(super) const UNKNOWN: Self = Self::of(Column::Unknown);
+impl ColumnMeaning {
+    pub(super) const UNKNOWN: Self = Self::new(Column::Unknown);
 
-    pub(super) const fn of(column: Column) -> Self {
-        Self { column, grams: None }
+    pub(super) const fn new(column: Column) -> Self {
+        Self {
+            column,
+            grams_per_unit: None,
+        }
     }
 
     /// Parses a header, or returns `None` if it is not recognised.
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub(super) fn from_header(name: &str) -> Option<Self> {
         if name.len() > 100 {
             return None;
         } else if name.trim() == "#" {
-            return Some(Self::of(Column::Codes));
+            return Some(Self::new(Column::Codes));
         }
         // The non-Latin part of a bilingual header is used only for the mass unit. An unknown unit makes the whole
         // column unknown.
-        let (words, mut foreign): (Vec<_>, Vec<_>) = words(name).into_iter().partition(|word| word.is_ascii());
-        let mut meaning = Self::of_words(name, words)?;
-        if meaning.column.is_mass() && meaning.grams.is_none() {
-            foreign.retain(|word| !among(FOREIGN_MASS, word));
-            if !foreign.is_empty() {
-                meaning.grams = Some(foreign.iter().find_map(|word| unit(word))?);
+        let (words, mut non_latin): (Vec<_>, Vec<_>) = words(name).into_iter().partition(|word| word.is_ascii());
+        let mut meaning = Self::from_words(name, words)?;
+        if meaning.column.is_mass() && meaning.grams_per_unit.is_none() {
+            non_latin.retain(|word| !contains_word(NON_LATIN_MASS_WORDS, word));
+            if !non_latin.is_empty() {
+                meaning.grams_per_unit = Some(non_latin.iter().find_map(|word| parse_mass_unit(word))?);
             }
         }
         Some(meaning)
     }
 
-    fn of_words(name: &str, mut words: Vec<String>) -> Option<Self> {
+    fn from_words(name: &str, mut words: Vec<String>) -> Option<Self> {
         // "G.W. (t)" has the same letters as "G.Wt.", so check for a delimited unit first.
-        let set_off = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
-        if let Some((mass, grams)) = set_off.and_then(|(mass, last)| Some((mass, unit(last)?)))
+        let unit_split = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
+        if let Some((mass, grams)) = unit_split.and_then(|(mass, last)| Some((mass, parse_mass_unit(last)?)))
             && let Some(column) = by_name(&self::words(mass)).filter(|column| column.is_mass())
         {
             let grams = Some(grams);
-            return Some(Self { column, grams });
+            return Some(Self {
+                column,
+                grams_per_unit: grams,
+            });
         }
-        if let Some(column) = by_name(&words).or_else(|| of_party(&words)) {
-            return Some(Self::of(column));
+        if let Some(column) = by_name(&words).or_else(|| parse_party_header(&words)) {
+            return Some(Self::new(column));
         }
-        words.retain(|word| !among("in total metric", word));
-        let of_mass = |words: &[String]| {
+        words.retain(|word| !contains_word("in total metric", word));
+        let mass_column = |words: &[String]| {
             let reversed = || by_name(&Vec::from_iter(words.iter().rev().cloned()));
             match words {
                 [] => Some(Column::Gross),
                 words => by_name(words).or_else(reversed).filter(|column| column.is_mass()),
             }
         };
-        let with_unit = (0..words.len()).rev().find_map(|at| {
-            let metric = (among("ton tons", &words[at]) && name.to_lowercase().contains("metric")).then_some(1e6);
-            let grams = Some(unit(&words[at]).or(metric)?);
-            let rest = [&words[..at], &words[at + 1..]].concat();
+        let with_unit = (0..words.len()).rev().find_map(|index| {
+            let metric =
+                (contains_word("ton tons", &words[index]) && name.to_lowercase().contains("metric")).then_some(1e6);
+            let grams = Some(parse_mass_unit(&words[index]).or(metric)?);
+            let rest = [&words[..index], &words[index + 1..]].concat();
             // "MT" alone may also mean "empty".
-            let column = of_mass(&rest).filter(|_| !rest.is_empty() || words[at].starts_with(['k', 'l']))?;
-            Some(Self { column, grams })
+            let column = mass_column(&rest).filter(|_| !rest.is_empty() || words[index].starts_with(['k', 'l']))?;
+            Some(Self {
+                column,
+                grams_per_unit: grams,
+            })
         });
-        with_unit.or_else(|| of_mass(&words).filter(|_| !words.is_empty()).map(Self::of))
+        with_unit.or_else(|| mass_column(&words).filter(|_| !words.is_empty()).map(Self::new))
     }
 }
 
@@ -423,27 +436,29 @@ impl Column {
 }
 
 /// Formats the canonical name used in mappings.
-impl fmt::Display for Meaning {
+impl fmt::Display for ColumnMeaning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = |role| {
-            let names = ROLES.iter().find(|(one, _)| *one == role);
+            let names = ROLES.iter().find(|(key, _)| *key == role);
             names.and_then(|(_, names)| names.split(' ').next()).unwrap_or("party")
         };
         match self.column {
-            Column::Party(one) => f.write_str(role(one))?,
-            Column::Address(Some(one)) => write!(f, "{} address", role(one))?,
-            Column::Country(Some(one)) => write!(f, "{} country", role(one))?,
-            column => f.write_str(NAMES.iter().find(|(one, ..)| *one == column).map_or("", |name| name.1))?,
+            Column::Party(key) => f.write_str(role(key))?,
+            Column::Address(Some(key)) => write!(f, "{} address", role(key))?,
+            Column::Country(Some(key)) => write!(f, "{} country", role(key))?,
+            column => f.write_str(NAMES.iter().find(|(key, ..)| *key == column).map_or("", |name| name.1))?,
         }
-        let name = ["g", "kg", "t", "lb"].into_iter().find(|name| unit(name) == self.grams);
+        let name = ["g", "kg", "t", "lb"]
+            .into_iter()
+            .find(|name| parse_mass_unit(name) == self.grams_per_unit);
         name.map_or(Ok(()), |name| write!(f, " ({name})"))
     }
 }
 
 /// Returns the spreadsheet letters (A, B, ..., AA) for a zero-based column index.
-pub(super) fn letters(column: usize) -> String {
-    let before = (column / 26).checked_sub(1).map(letters).unwrap_or_default();
-    format!("{before}{}", char::from(b'A' + (column % 26) as u8))
+pub(super) fn column_letters(column: usize) -> String {
+    let prefix = (column / 26).checked_sub(1).map(column_letters).unwrap_or_default();
+    format!("{prefix}{}", char::from(b'A' + (column % 26) as u8))
 }
 
 #[cfg(test)]
@@ -451,8 +466,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_unit_after_an_abbreviation_is_no_part_of_it() {
-        for (header, meaning) in [
+    fn unit_is_separated_from_abbreviated_header() {
+        for (header, expected) in [
             ("G.W. (t)", "gross mass (t)"),
             ("GW [T]", "gross mass (t)"),
             ("N.W. t", "net mass (t)"),
@@ -460,7 +475,11 @@ mod tests {
             ("G.Wt.", "gross mass"),
             ("G.W.T", "gross mass"),
         ] {
-            assert_eq!(Meaning::named(header).unwrap().to_string(), meaning, "{header}");
+            assert_eq!(
+                ColumnMeaning::from_header(header).unwrap().to_string(),
+                expected,
+                "{header}"
+            );
         }
     }
 }

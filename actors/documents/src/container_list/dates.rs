@@ -22,7 +22,7 @@ const EPOCH_SERIAL: f64 = 25_569.0;
 
 /// Parses a date with an optional time, in UTC unless it has an offset. `day_first` disambiguates dates like
 /// `01/02/2027`.
-pub(super) fn read(text: &str, day_first: bool) -> Option<Timestamp> {
+pub(super) fn parse(text: &str, day_first: bool) -> Option<Timestamp> {
     let text = text.to_ascii_lowercase();
     if let Ok(serial) = text.parse::<f64>()
         && (36_526.0..73_051.0).contains(&serial)
@@ -33,20 +33,20 @@ pub(super) fn read(text: &str, day_first: bool) -> Option<Timestamp> {
         None => (text.as_str(), 0),
         Some(colon) => {
             let date = text[..colon].trim_end_matches(|c: char| c.is_ascii_digit());
-            (date.trim_end_matches('t'), time(&text[date.len()..])?)
+            (date.trim_end_matches('t'), parse_time(&text[date.len()..])?)
         }
     };
-    let midnight = day(date, day_first)?.and_hms_opt(0, 0, 0)?.and_utc().timestamp();
+    let midnight = parse_date(date, day_first)?.and_hms_opt(0, 0, 0)?.and_utc().timestamp();
     u64::try_from((midnight + seconds) * 1_000).ok().map(Timestamp)
 }
 
 /// Returns whether the day comes first, or `None` unless exactly one order gives a valid date.
-pub(super) fn proven_order(text: &str) -> Option<bool> {
-    let [day_first, month_first] = [true, false].map(|order| read(text, order).is_some());
+pub(super) fn infer_day_first(text: &str) -> Option<bool> {
+    let [day_first, month_first] = [true, false].map(|order| parse(text, order).is_some());
     (day_first != month_first).then_some(day_first)
 }
 
-fn day(text: &str, day_first: bool) -> Option<NaiveDate> {
+fn parse_date(text: &str, day_first: bool) -> Option<NaiveDate> {
     let is_weekday = |part: &str| {
         ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
             .iter()
@@ -67,7 +67,7 @@ fn day(text: &str, day_first: bool) -> Option<NaiveDate> {
         bare.unwrap_or(part).parse::<u32>().ok()
     };
     let (year, month, day) = match parts[..] {
-        [all] if all.len() == 8 => (&all[..4], number(&all[4..6])?, &all[6..]),
+        [compact] if compact.len() == 8 => (&compact[..4], number(&compact[4..6])?, &compact[6..]),
         [year, middle, day]
             if year.len() == 4 && number(year).is_some() && year.ends_with(|c: char| c.is_ascii_digit()) =>
         {
@@ -87,7 +87,7 @@ fn day(text: &str, day_first: bool) -> Option<NaiveDate> {
 }
 
 /// Parses a time of day into seconds after midnight UTC.
-fn time(text: &str) -> Option<i64> {
+fn parse_time(text: &str) -> Option<i64> {
     let (clock, rest) = text.split_at(
         text.find(|c: char| !matches!(c, '0'..='9' | ':' | '.'))
             .unwrap_or(text.len()),
@@ -105,15 +105,15 @@ fn time(text: &str) -> Option<i64> {
         zone => {
             let digits = zone.strip_prefix(['+', '-'])?.replace(':', "");
             let digits = Some(digits).filter(|digits| matches!(digits.len(), 2 | 4))?;
-            let both = i64::from(
+            let hhmm = i64::from(
                 format!("{digits:0<4}")
                     .parse::<u16>()
                     .ok()
-                    .filter(|both| *both <= 1_400)?,
+                    .filter(|hhmm| *hhmm <= 1_400)?,
             );
             (
                 hour,
-                (both / 100 * 60 + both % 100) * if zone.starts_with('-') { -60 } else { 60 },
+                (hhmm / 100 * 60 + hhmm % 100) * if zone.starts_with('-') { -60 } else { 60 },
             )
         }
     };

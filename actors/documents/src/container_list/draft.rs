@@ -12,41 +12,41 @@ use portcullis_domain::manifest::{
 };
 use portcullis_domain::routing::{BILLS_MAX, Direction, NAME_MAX, VesselCall, search_key};
 
-use super::columns::{Column, Meaning, among, unit, words};
+use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
 use super::mass_columns::MassColumns;
 use super::masses::Masses;
-use super::values::{self, cut, long_words, one_line};
+use super::values::{self, count_long_words, one_line, truncate};
 use super::{ListError, dates, references};
-use crate::decimal::{DecimalMark, NotPlain, plain};
+use crate::decimal::{DecimalError, DecimalMark, normalize_decimal};
 use crate::declaration::DeclaredContainer;
 use crate::goods_codes::{self, CODES_MAX};
 use crate::identifiers::Identifiers;
-use crate::table::{Place, code, shortened};
-use crate::unread::{Account, Relevance, is_phrase};
-use crate::{country, several};
+use crate::table::{Place, normalize_code, shortened};
+use crate::unread::{Relevance, UsageTracker, is_phrase};
+use crate::{country, multi_value};
 
 /// Upper bound on the mass of any container or its goods.
 const MASS_MAX_G: f64 = 200e6;
 
 /// Maximum number of blocking findings about pictures, totals and masses per container.
-const DOUBTS_MAX: usize = 10;
+const REVIEW_FINDINGS_MAX: usize = 10;
 
 /// The sheet, line and column of a cell.
-pub(super) type At = (usize, u64, usize);
+pub(super) type CellPosition = (usize, u64, usize);
 
 /// A non-empty cell and the meaning of its column or label.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Field<'a> {
-    pub(super) meaning: Meaning,
+    pub(super) meaning: ColumnMeaning,
     pub(super) header: &'a str,
     pub(super) text: &'a str,
-    pub(super) at: At,
+    pub(super) position: CellPosition,
 }
 
 /// A file's number and date conventions, where they can be inferred from its cells.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Notation {
-    pub(super) mark: Option<DecimalMark>,
+    pub(super) decimal_mark: Option<DecimalMark>,
     pub(super) day_first: Option<bool>,
 }
 
@@ -63,57 +63,61 @@ pub(super) enum Source {
 /// Builder for one manifest.
 #[derive(Default)]
 pub(super) struct Draft {
-    pub(super) account: Account<At>,
+    pub(super) usage: UsageTracker<CellPosition>,
     /// Whether a mass cell is merged across several rows, and so covers the items without their own mass.
     pub(super) shared_mass: bool,
     /// Goods descriptions in total rows. They stay unread even after being screened as names.
-    pub(super) unread_goods: Vec<At>,
+    pub(super) unread_goods: Vec<CellPosition>,
     manifest: Manifest,
     findings: Vec<Finding>,
     /// Reasons, other than unread cells, for an officer to read the original.
-    doubts: Vec<Finding>,
+    review_findings: Vec<Finding>,
     identifiers: Identifiers,
     /// Cells of the current row that were parsed as an amount, a date or a code.
-    parsed: Vec<At>,
+    parsed: Vec<CellPosition>,
     masses: Masses,
     mass_columns: MassColumns,
     /// Items for each commodity code and UN number after the first in a row.
-    further: Vec<GoodsItem>,
+    extra_items: Vec<GoodsItem>,
     parties: Vec<(PartyRole, String)>,
     /// Party names in the previous row, by column.
     names_above: Vec<(usize, String)>,
     /// "Same as" links between roles, such as from the notify party to the consignee.
-    same: BTreeMap<(PartyRole, PartyRole), At>,
+    role_aliases: BTreeMap<(PartyRole, PartyRole), CellPosition>,
     /// The sheet of each goods item.
-    sheets: Vec<usize>,
+    item_sheets: Vec<usize>,
     empty: bool,
     vessel: [Option<String>; 3],
     times: [Option<Timestamp>; 2],
     codes: [Option<String>; 4],
 }
 
-fn of<'f, 'a>(fields: &'f [Field<'a>], column: Column) -> impl Iterator<Item = &'f Field<'a>> {
+fn fields_in<'f, 'a>(fields: &'f [Field<'a>], column: Column) -> impl Iterator<Item = &'f Field<'a>> {
     fields.iter().filter(move |field| field.meaning.column == column)
 }
 
 /// Stores the first value of a single-valued attribute. A conflicting later value is registered as unused.
-fn once<T: PartialEq>(account: &mut Account<At>, slot: &mut Option<T>, value: Option<(T, At)>) {
+fn set_once<T: PartialEq>(
+    usage: &mut UsageTracker<CellPosition>,
+    slot: &mut Option<T>,
+    value: Option<(T, CellPosition)>,
+) {
     match (&slot, value) {
         (None, Some((value, _))) => *slot = Some(value),
-        (Some(first), Some((value, at))) if *first != value => account.register(at, Relevance::Value),
+        (Some(first), Some((value, position))) if *first != value => usage.register(position, Relevance::Value),
         _ => {}
     }
 }
 
 /// Classifies text in a bill or reference column that is not a valid bill or reference.
-fn unkept(text: &str) -> Relevance {
+fn invalid_reference_relevance(text: &str) -> Relevance {
     let is_name = values::has_prose(text)
-        || (text.contains(' ') && long_words(text) == 0 && !text.contains(|c: char| c.is_ascii_digit()));
+        || (text.contains(' ') && count_long_words(text) == 0 && !text.contains(|c: char| c.is_ascii_digit()));
     if is_name { Relevance::Text } else { Relevance::Value }
 }
 
 impl Draft {
-    pub(super) fn note(&mut self, code: FindingCode, field: &str, detail: &str) {
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: &str) {
         let finding = Finding::new(code, shortened(field), detail);
         if self.findings.len() < FINDINGS_MAX / 2 && !self.findings.contains(&finding) {
             self.findings.push(finding);
@@ -121,28 +125,28 @@ impl Draft {
     }
 
     /// Adds a finding that requires an officer to read the original document.
-    pub(super) fn doubt(&mut self, field: &str, detail: &str) {
+    pub(super) fn require_review(&mut self, field: &str, detail: &str) {
         let finding = Finding::new(FindingCode::TextUnread, field, detail);
-        if self.doubts.len() < DOUBTS_MAX && !self.doubts.contains(&finding) {
-            self.doubts.push(finding);
+        if self.review_findings.len() < REVIEW_FINDINGS_MAX && !self.review_findings.contains(&finding) {
+            self.review_findings.push(finding);
         }
     }
 
     /// Estimates the memory used by references and extra goods items, since one cell can produce many.
     pub(super) fn derived_bytes(&self) -> usize {
-        self.identifiers.count() * size_of::<String>() + self.further.len() * TEXT_MAX
+        self.identifiers.count() * size_of::<String>() + self.extra_items.len() * TEXT_MAX
     }
 
     pub(super) fn stated_mass_g(&self) -> u64 {
-        self.masses.stated(&self.manifest)
+        self.masses.listed_total_g(&self.manifest)
     }
 
     /// Requires a review if a mass without a unit is implausible in kilograms. `total_g` covers all of the container's
     /// manifests.
-    pub(super) fn check_unit(&mut self, stated: u64) {
-        if let Some((_, line, _)) = self.masses.doubtful(stated) {
+    pub(super) fn check_unit(&mut self, total_g: u64) {
+        if let Some((_, line, _)) = self.masses.implausible_cell(total_g) {
             let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
-            self.doubt("gross mass", &detail);
+            self.require_review("gross mass", &detail);
         }
     }
 
@@ -153,55 +157,57 @@ impl Draft {
         field: Option<&Field<'_>>,
         expected: &str,
         read: impl FnOnce(&str) -> Option<T>,
-    ) -> Option<(T, At)> {
+    ) -> Option<(T, CellPosition)> {
         let field = field?;
         let value = read(field.text);
-        let harmless_words = match field.meaning.column {
+        let max_ignorable_words = match field.meaning.column {
             Column::LoadingPort | Column::DischargePort => 2,
             Column::Status | Column::SizeType | Column::Direction | Column::Eta | Column::Etd | Column::Imo => 1,
             _ => 0,
         };
-        if value.is_some() || long_words(field.text) <= harmless_words {
-            self.account.mark_used(&field.at);
+        if value.is_some() || count_long_words(field.text) <= max_ignorable_words {
+            self.usage.mark_used(&field.position);
         }
         if value.is_some() && !matches!(field.meaning.column, Column::Voyage | Column::Imo) {
-            self.parsed.push(field.at);
+            self.parsed.push(field.position);
         }
         if value.is_none() {
-            self.note(
+            self.add_finding(
                 FindingCode::ValueUnreadable,
                 field.header,
                 &format!("ignored: it is not {expected}"),
             );
         }
-        Some((value?, field.at))
+        Some((value?, field.position))
     }
 
     /// Parses a mass into grams. Assumes kilograms unless the cell, row or header gives another unit.
-    fn grams(
+    fn parse_mass(
         &mut self,
         fields: &[Field<'_>],
         column: Column,
         notation: Notation,
-    ) -> Result<Option<(u64, At)>, ListError> {
-        let Some(field) = of(fields, column).next() else {
+    ) -> Result<Option<(u64, CellPosition)>, ListError> {
+        let Some(field) = fields_in(fields, column).next() else {
             return Ok(None);
         };
         let text = if field.text.is_ascii() {
             field.text.into()
         } else {
-            code(field.text)
+            normalize_code(field.text)
         };
-        let (number, of_cell) = values::split_unit(&text);
-        let of_row = of(fields, Column::MassUnit).next().map(|one| one.text);
-        let per_unit = of_cell.or(match of_row.filter(|text| !values::is_count(text)) {
-            Some(text) => unit(text),
-            None => field.meaning.grams.or(Some(1e3)),
+        let (number, cell_unit) = values::split_unit(&text);
+        let row_unit = fields_in(fields, Column::MassUnit)
+            .next()
+            .map(|unit_field| unit_field.text);
+        let per_unit = cell_unit.or(match row_unit.filter(|text| !values::is_count(text)) {
+            Some(text) => parse_mass_unit(text),
+            None => field.meaning.grams_per_unit.or(Some(1e3)),
         });
-        let number = match plain(number, notation.mark) {
-            Err(NotPlain::Ambiguous) if long_words(number) == 0 => {
+        let number = match normalize_decimal(number, notation.decimal_mark) {
+            Err(DecimalError::Ambiguous) if count_long_words(number) == 0 => {
                 return Err(ListError::Ambiguous(Place {
-                    line: field.at.1,
+                    line: field.position.1,
                     column: shortened(field.header),
                     value: shortened(field.text),
                 }));
@@ -210,9 +216,10 @@ impl Draft {
         };
         let grams = number.zip(per_unit).map(|(number, unit)| number * unit);
         let grams = grams.filter(|grams| (0.0..=MASS_MAX_G).contains(grams));
-        let has_unit = of_cell.or(field.meaning.grams).is_some() || of_row.is_some_and(|text| !values::is_count(text));
+        let has_unit = cell_unit.or(field.meaning.grams_per_unit).is_some()
+            || row_unit.is_some_and(|text| !values::is_count(text));
         if !has_unit && matches!(column, Column::Gross | Column::WithTare) {
-            let mass = grams.map(|grams| (grams as u64, field.at));
+            let mass = grams.map(|grams| (grams as u64, field.position));
             self.masses.without_unit = self.masses.without_unit.max(mass);
         }
         let expected = match per_unit.is_some_and(f64::is_finite) {
@@ -229,27 +236,27 @@ impl Draft {
                 Column::Irrelevant | Column::Container => Relevance::Irrelevant,
                 Column::Codes if values::has_prose(field.text) => Relevance::Text,
                 Column::Codes => Relevance::Irrelevant,
-                Column::MassUnit if long_words(field.text) <= 1 => Relevance::Irrelevant,
+                Column::MassUnit if count_long_words(field.text) <= 1 => Relevance::Irrelevant,
                 _ => Relevance::of_unknown(field.text),
             };
-            self.account.register(field.at, relevance);
+            self.usage.register(field.position, relevance);
         }
         let has_amounts = fields.iter().any(|field| {
             let column = field.meaning.column;
             column.is_mass() || matches!(column, Column::HsCode | Column::UnNumber | Column::Packages)
         });
-        let wraps = source == Source::Continuation && !has_amounts;
-        self.add_goods(fields, wraps || source == Source::Title, notation)?;
+        let is_wrapped_text = source == Source::Continuation && !has_amounts;
+        self.add_goods(fields, is_wrapped_text || source == Source::Title, notation)?;
         self.add_equipment(fields);
         self.add_routing(fields, notation);
         let above = std::mem::take(&mut self.names_above);
-        self.add_parties(fields, if wraps { &above } else { &[] });
+        self.add_parties(fields, if is_wrapped_text { &above } else { &[] });
         if source == Source::Title {
             self.names_above = above;
         }
         self.add_references(fields);
         let limit = |what, limit| Err(ListError::Limit { what, limit });
-        if self.manifest.goods.len() + self.further.len() > GOODS_ITEMS_MAX {
+        if self.manifest.goods.len() + self.extra_items.len() > GOODS_ITEMS_MAX {
             limit("goods items for one container", GOODS_ITEMS_MAX)
         } else if self.manifest.seals.len() > SEALS_MAX {
             limit("seals for one container", SEALS_MAX)
@@ -268,21 +275,25 @@ impl Draft {
     fn add_references(&mut self, fields: &[Field<'_>]) {
         let mut parsed = std::mem::take(&mut self.parsed);
         parsed.sort_unstable();
-        for field in fields.iter().filter(|field| parsed.binary_search(&field.at).is_err()) {
-            let is_unread = self.account.unused(&field.at) == Some(Relevance::Text);
+        for field in fields
+            .iter()
+            .filter(|field| parsed.binary_search(&field.position).is_err())
+        {
+            let is_unread = self.usage.unused(&field.position) == Some(Relevance::Text);
             match field.meaning.column {
                 Column::Container | Column::Party(_) | Column::Address(_) => {}
                 Column::Remarks if field.text.contains(char::is_alphabetic) => {}
                 Column::Remarks | Column::Country(_) => self.identifiers.add(field.text, |_| true),
                 Column::Unknown | Column::Irrelevant | Column::Codes => {
-                    if references::may_refer(field.text) {
+                    if references::may_contain_reference(field.text) {
                         self.identifiers
                             .add(field.text, |_| is_unread || references::may_be_personal(field.header));
                     }
                 }
                 Column::Bill | Column::HouseBill | Column::Seal => {
                     self.identifiers.add(field.text, |_| is_unread);
-                    several::abbreviated(field.text).for_each(|number| self.identifiers.add(&number, |_| is_unread));
+                    multi_value::expand_abbreviated(field.text)
+                        .for_each(|number| self.identifiers.add(&number, |_| is_unread));
                 }
                 _ => self.identifiers.add(field.text, |_| is_unread),
             }
@@ -292,32 +303,35 @@ impl Draft {
     /// Returns a row's commodity codes and UN numbers. A cell with any other content stays unread.
     fn goods_codes(&mut self, fields: &[Field<'_>]) -> (Vec<String>, Vec<u16>) {
         let (mut codes, mut numbers, mut cells) = (Vec::new(), Vec::new(), Vec::new());
-        for field in of(fields, Column::HsCode) {
-            let (written, is_clear) = goods_codes::commodity_codes(field.text);
-            let expected = codes.len() + written.len();
-            for (code, restored) in written.iter().filter_map(|code| values::hs_code(code)) {
+        for field in fields_in(fields, Column::HsCode) {
+            let (raw_codes, fully_parsed) = goods_codes::commodity_codes(field.text);
+            let expected = codes.len() + raw_codes.len();
+            for (code, restored) in raw_codes.iter().filter_map(|code| values::hs_code(code)) {
                 if restored {
-                    self.note(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
+                    self.add_finding(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
                 }
                 codes.push(code);
             }
-            cells.push((field.at, is_clear && codes.len() == expected && expected <= CODES_MAX));
+            cells.push((
+                field.position,
+                fully_parsed && codes.len() == expected && expected <= CODES_MAX,
+            ));
         }
         // "Dangerous goods: yes" counts as read only if the row also has a UN number.
         let (flags, others): (Vec<&Field<'_>>, Vec<_>) =
-            of(fields, Column::UnNumber).partition(|field| among("y yes true x dg", field.text));
+            fields_in(fields, Column::UnNumber).partition(|field| contains_word("y yes true x dg", field.text));
         for field in others {
-            let (read, is_clear) = goods_codes::un_numbers(field.text);
-            numbers.extend(read);
-            cells.push((field.at, is_clear && numbers.len() <= CODES_MAX));
+            let (parsed, fully_parsed) = goods_codes::un_numbers(field.text);
+            numbers.extend(parsed);
+            cells.push((field.position, fully_parsed && numbers.len() <= CODES_MAX));
         }
-        cells.extend(flags.iter().map(|field| (field.at, !numbers.is_empty())));
-        for (at, is_clear) in cells {
-            if is_clear {
-                self.account.mark_used(&at);
-                self.parsed.push(at);
+        cells.extend(flags.iter().map(|field| (field.position, !numbers.is_empty())));
+        for (position, fully_parsed) in cells {
+            if fully_parsed {
+                self.usage.mark_used(&position);
+                self.parsed.push(position);
             } else {
-                self.account.register(at, Relevance::Text);
+                self.usage.register(position, Relevance::Text);
             }
         }
         (codes, numbers)
@@ -326,47 +340,50 @@ impl Draft {
     /// Accumulates a row's goods and masses. If `continues` is set, a description on its own extends the previous
     /// item's.
     fn add_goods(&mut self, fields: &[Field<'_>], continues: bool, notation: Notation) -> Result<(), ListError> {
-        let first = |column| of(fields, column).next();
+        let first = |column| fields_in(fields, column).next();
         let (codes, un_numbers) = self.goods_codes(fields);
         let count = |text: &str| {
-            let number = plain(values::without_package(text), notation.mark)
+            let number = normalize_decimal(values::strip_package_type(text), notation.decimal_mark)
                 .ok()?
                 .parse::<f64>()
                 .ok()?;
             number.to_string().parse::<u32>().ok()
         };
         let packages = self.parse(first(Column::Packages), "a whole number", count);
-        let origin = self.parse(first(Column::Origin), "a country", country::named);
+        let origin = self.parse(first(Column::Origin), "a country", country::lookup);
         let (gross, net) = (
-            self.grams(fields, Column::Gross, notation)?,
-            self.grams(fields, Column::Net, notation)?,
+            self.parse_mass(fields, Column::Gross, notation)?,
+            self.parse_mass(fields, Column::Net, notation)?,
         );
         let (tare, vgm) = (
-            self.grams(fields, Column::Tare, notation)?,
-            self.grams(fields, Column::Vgm, notation)?,
+            self.parse_mass(fields, Column::Tare, notation)?,
+            self.parse_mass(fields, Column::Vgm, notation)?,
         );
-        once(&mut self.account, &mut self.manifest.tare_mass_g, tare);
-        let with_tare = self.grams(fields, Column::WithTare, notation)?;
-        once(&mut self.account, &mut self.masses.with_tare, with_tare);
+        set_once(&mut self.usage, &mut self.manifest.tare_mass_g, tare);
+        let with_tare = self.parse_mass(fields, Column::WithTare, notation)?;
+        set_once(&mut self.usage, &mut self.masses.with_tare, with_tare);
         self.mass_columns.add(gross, net, vgm.or(with_tare));
         let cargo = vgm.filter(|_| gross.is_none());
-        let cargo = cargo.and_then(|(total, at)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, at)));
-        if let Some((_, at)) = vgm.filter(|_| cargo.is_none()) {
-            self.account.register(at, Relevance::Value);
+        let cargo =
+            cargo.and_then(|(total, position)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, position)));
+        if let Some((_, position)) = vgm.filter(|_| cargo.is_none()) {
+            self.usage.register(position, Relevance::Value);
         }
-        once(&mut self.account, &mut self.manifest.gross_mass_g, cargo);
+        set_once(&mut self.usage, &mut self.manifest.gross_mass_g, cargo);
 
-        let whole = Vec::from_iter(of(fields, Column::Goods).map(|field| one_line(field.text))).join(" ");
-        let says_empty = codes.is_empty()
+        let full_description =
+            Vec::from_iter(fields_in(fields, Column::Goods).map(|field| one_line(field.text))).join(" ");
+        let described_as_empty = codes.is_empty()
             && ["empty", "empty container", "mty"]
                 .iter()
-                .any(|one| whole.eq_ignore_ascii_case(one));
-        self.empty |= says_empty;
+                .any(|value| full_description.eq_ignore_ascii_case(value));
+        self.empty |= described_as_empty;
         let item = GoodsItem {
             // `finish` assigns the sequence numbers, so that items can be compared until then.
             sequence: 0,
             commodity_code: codes.first().map_or("", String::as_str).into(),
-            description: String::from_iter(whole.chars().take(TEXT_MAX).filter(|_| !says_empty)).into(),
+            description: String::from_iter(full_description.chars().take(TEXT_MAX).filter(|_| !described_as_empty))
+                .into(),
             gross_mass_g: gross.map(|(grams, _)| grams),
             net_mass_g: net.map(|(grams, _)| grams),
             packages: packages.map(|(count, _)| count),
@@ -374,45 +391,49 @@ impl Draft {
             amount: None,
             dangerous_goods: un_numbers.first().copied(),
         };
-        if whole.chars().count() <= TEXT_MAX {
-            of(fields, Column::Goods).for_each(|field| self.account.mark_used(&field.at));
+        if full_description.chars().count() <= TEXT_MAX {
+            fields_in(fields, Column::Goods).for_each(|field| self.usage.mark_used(&field.position));
         }
-        let sheet = fields.first().map_or(0, |field| field.at.0);
+        let sheet = fields.first().map_or(0, |field| field.position.0);
         let is_coded = !item.commodity_code.is_empty() || item.dangerous_goods.is_some();
-        for more in goods_codes::further_items(&item, &codes, &un_numbers) {
-            if !self.further.contains(&more) {
-                self.further.push(more);
+        for extra in goods_codes::further_items(&item, &codes, &un_numbers) {
+            if !self.extra_items.contains(&extra) {
+                self.extra_items.push(extra);
             }
         }
-        let mut elsewhere = self
+        let mut on_other_sheets = self
             .manifest
             .goods
             .iter()
-            .zip(&self.sheets)
-            .filter(|(_, of)| **of != sheet);
+            .zip(&self.item_sheets)
+            .filter(|(_, item_sheet)| **item_sheet != sheet);
         if !is_coded && item.description.is_empty() {
             if self.manifest.gross_mass_g.is_some() {
-                once(&mut self.account, &mut self.manifest.gross_mass_g, gross);
-            } else if let Some((grams, at)) = gross
+                set_once(&mut self.usage, &mut self.manifest.gross_mass_g, gross);
+            } else if let Some((grams, position)) = gross
                 && !self.masses.add_lot(grams, sheet, fields)
             {
-                self.account.register(at, Relevance::Value);
+                self.usage.register(position, Relevance::Value);
             }
-            let unused = [net.map(|one| one.1), packages.map(|one| one.1), origin.map(|one| one.1)];
+            let unused = [
+                net.map(|value| value.1),
+                packages.map(|value| value.1),
+                origin.map(|value| value.1),
+            ];
             unused
                 .into_iter()
                 .flatten()
-                .for_each(|at| self.account.register(at, Relevance::Value));
-        } else if elsewhere.any(|(known, _)| *known == item) {
-            self.note(FindingCode::CountedOnce, "goods", "another sheet repeats an item");
+                .for_each(|position| self.usage.register(position, Relevance::Value));
+        } else if on_other_sheets.any(|(existing, _)| *existing == item) {
+            self.add_finding(FindingCode::CountedOnce, "goods", "another sheet repeats an item");
         } else if !(continues && !is_coded && origin.is_none() && self.extend_description(&item.description)) {
             self.manifest.goods.push(item);
-            self.sheets.push(sheet);
+            self.item_sheets.push(sheet);
         }
         // Store remarks as parties: they often contain names, and only party data can be erased.
-        for field in of(fields, Column::Remarks).filter(|field| field.text.contains(char::is_alphabetic)) {
-            self.account.mark_used(&field.at);
-            self.add_party(PartyRole::Other, [&one_line(field.text), "", ""], field.at);
+        for field in fields_in(fields, Column::Remarks).filter(|field| field.text.contains(char::is_alphabetic)) {
+            self.usage.mark_used(&field.position);
+            self.add_party(PartyRole::Other, [&one_line(field.text), "", ""], field.position);
         }
         Ok(())
     }
@@ -422,18 +443,18 @@ impl Draft {
         let Some(item) = self.manifest.goods.last_mut() else {
             return false;
         };
-        let whole = format!("{} {more}", item.description.as_str());
-        let fits = whole.chars().count() <= TEXT_MAX;
+        let combined = format!("{} {more}", item.description.as_str());
+        let fits = combined.chars().count() <= TEXT_MAX;
         if fits && item.description.as_str() != more {
-            item.description = whole.trim().into();
+            item.description = combined.trim().into();
         }
         fits
     }
 
     fn add_equipment(&mut self, fields: &[Field<'_>]) {
-        for field in of(fields, Column::Status) {
+        for field in fields_in(fields, Column::Status) {
             match self.parse(Some(field), "full or empty", |text| {
-                values::is_empty(text, field.header)
+                values::parse_empty_status(text, field.header)
             }) {
                 Some((true, _)) => self.empty = true,
                 Some((false, _)) => self.manifest.routing.full = true,
@@ -441,27 +462,27 @@ impl Draft {
             }
         }
         // Size and type may be in separate columns.
-        let parts: Vec<_> = of(fields, Column::SizeType).collect();
+        let parts: Vec<_> = fields_in(fields, Column::SizeType).collect();
         let joined = |parts: &mut dyn Iterator<Item = &&Field<'_>>| {
-            values::size_type(&String::from_iter(parts.map(|one| code(one.text))))
+            values::size_type(&String::from_iter(parts.map(|part| normalize_code(part.text))))
         };
         let together = joined(&mut parts.iter()).or_else(|| joined(&mut parts.iter().rev()));
         for field in parts {
             let read = |text: &str| together.clone().or_else(|| values::size_type(text));
             let size_type = self.parse(Some(field), "a size and type such as 45G1", read);
-            once(&mut self.account, &mut self.codes[0], size_type);
+            set_once(&mut self.usage, &mut self.codes[0], size_type);
         }
-        let read = |text: &str| country::named(text).map(str::to_owned);
-        let dispatch = self.parse(of(fields, Column::Dispatch).next(), "a country", read);
-        once(&mut self.account, &mut self.codes[1], dispatch);
-        for field in of(fields, Column::Seal) {
-            self.account.mark_used(&field.at);
-            for seal in several::numbers(field.text) {
-                if seal.len() > TEXT_MAX || long_words(&seal) > 1 {
-                    self.account.register(field.at, Relevance::Text);
+        let read = |text: &str| country::lookup(text).map(str::to_owned);
+        let dispatch = self.parse(fields_in(fields, Column::Dispatch).next(), "a country", read);
+        set_once(&mut self.usage, &mut self.codes[1], dispatch);
+        for field in fields_in(fields, Column::Seal) {
+            self.usage.mark_used(&field.position);
+            for seal in multi_value::numbers(field.text) {
+                if seal.len() > TEXT_MAX || count_long_words(&seal) > 1 {
+                    self.usage.register(field.position, Relevance::Text);
                 }
                 let is_name = is_phrase(&seal);
-                let (seal, seals) = (cut(&seal, TEXT_MAX).into(), &mut self.manifest.seals);
+                let (seal, seals) = (truncate(&seal, TEXT_MAX).into(), &mut self.manifest.seals);
                 if seals.len() <= SEALS_MAX && !is_name && !seals.contains(&seal) {
                     seals.push(seal);
                 }
@@ -470,25 +491,27 @@ impl Draft {
     }
 
     fn add_routing(&mut self, fields: &[Field<'_>], notation: Notation) {
-        let mut bills = of(fields, Column::Bill).chain(of(fields, Column::HouseBill));
+        let mut bills = fields_in(fields, Column::Bill).chain(fields_in(fields, Column::HouseBill));
         let has_bill = bills.any(|field| values::bills(field.text, false).any(|(_, bill)| bill.is_some()));
         // The first value wins, so put actual times before estimates and IMO numbers before call signs.
         let mut ordered = Vec::from_iter(fields);
         ordered.sort_by_cached_key(|field| match field.meaning.column {
-            Column::Eta | Column::Etd => !words(field.header).iter().any(|word| among("ata atd", word)),
+            Column::Eta | Column::Etd => !words(field.header).iter().any(|word| contains_word("ata atd", word)),
             Column::Imo => words(field.header).concat().contains("callsign"),
             _ => false,
         });
         let mut has_imo = false;
         for field in ordered {
-            let (column, at) = (field.meaning.column, field.at);
+            let (column, position) = (field.meaning.column, field.position);
             match column {
-                Column::Reference if !values::is_reference(field.text) => self.account.register(at, unkept(field.text)),
+                Column::Reference if !values::is_reference(field.text) => {
+                    self.usage.register(position, invalid_reference_relevance(field.text))
+                }
                 // A bill of lading takes precedence as the reference.
                 Column::Reference if has_bill || field.text.len() > TEXT_MAX => {
-                    self.account.register(at, Relevance::Value)
+                    self.usage.register(position, Relevance::Value)
                 }
-                Column::Reference => self.account.mark_used(&at),
+                Column::Reference => self.usage.mark_used(&position),
                 Column::Bill | Column::HouseBill => self.add_bills(field),
                 Column::Vessel | Column::VesselAndVoyage => {
                     let text = one_line(field.text);
@@ -498,60 +521,60 @@ impl Draft {
                             false => (text.as_str(), ""),
                         };
                     if text.len() <= NAME_MAX {
-                        self.account.mark_used(&at);
+                        self.usage.mark_used(&position);
                     }
-                    let name = cut(name, NAME_MAX);
+                    let name = truncate(name, NAME_MAX);
                     self.identifiers.add_vessel(name);
                     match &self.vessel[1] {
                         Some(first) if search_key(first) != search_key(name) => {
-                            self.account.register(at, Relevance::Text)
+                            self.usage.register(position, Relevance::Text)
                         }
                         _ => self.vessel[1] = Some(name.to_owned()),
                     }
-                    let voyage = (!voyage.is_empty()).then(|| (cut(voyage, NAME_MAX).to_owned(), at));
-                    once(&mut self.account, &mut self.vessel[2], voyage);
+                    let voyage = (!voyage.is_empty()).then(|| (truncate(voyage, NAME_MAX).to_owned(), position));
+                    set_once(&mut self.usage, &mut self.vessel[2], voyage);
                 }
                 Column::Voyage => {
                     let voyage = self.parse(Some(field), "a voyage number", |text| {
-                        Some(one_line(text)).filter(|text| text.len() <= NAME_MAX && long_words(text) <= 1)
+                        Some(one_line(text)).filter(|text| text.len() <= NAME_MAX && count_long_words(text) <= 1)
                     });
-                    once(&mut self.account, &mut self.vessel[2], voyage);
+                    set_once(&mut self.usage, &mut self.vessel[2], voyage);
                 }
                 Column::Imo => {
                     let id = self.parse(Some(field), "a vessel's IMO number or call sign", values::vessel_id);
                     id.iter().for_each(|(id, _)| self.identifiers.add_vessel(id));
                     // A call sign next to an IMO number identifies the same vessel, so it is not a conflict.
                     let is_number = id.as_ref().is_some_and(|(id, _)| id.parse::<u32>().is_ok());
-                    once(
-                        &mut self.account,
+                    set_once(
+                        &mut self.usage,
                         &mut self.vessel[0],
                         id.filter(|_| is_number || !has_imo),
                     );
                     has_imo |= is_number;
                 }
                 Column::Eta | Column::Etd => {
-                    let (time, expected) = match [true, false].map(|order| dates::read(field.text, order)) {
-                        [Some(one), Some(other)] if one != other => (
-                            notation.day_first.map(|day_first| if day_first { one } else { other }),
+                    let (time, expected) = match [true, false].map(|order| dates::parse(field.text, order)) {
+                        [Some(dmy), Some(mdy)] if dmy != mdy => (
+                            notation.day_first.map(|day_first| if day_first { dmy } else { mdy }),
                             "clear whether day or month comes first; write the date as 2027-03-01",
                         ),
-                        [one, other] => (one.or(other), "a date such as 2027-03-01"),
+                        [dmy, mdy] => (dmy.or(mdy), "a date such as 2027-03-01"),
                     };
                     let time = self.parse(Some(field), expected, |_| time);
-                    once(
-                        &mut self.account,
+                    set_once(
+                        &mut self.usage,
                         &mut self.times[usize::from(column == Column::Etd)],
                         time,
                     );
                 }
                 Column::Direction => {
                     let direction = self.parse(Some(field), "import, export or transhipment", values::direction);
-                    once(&mut self.account, &mut self.manifest.routing.direction, direction);
+                    set_once(&mut self.usage, &mut self.manifest.routing.direction, direction);
                 }
                 Column::LoadingPort | Column::DischargePort => {
                     let port = self.parse(Some(field), "a UN/LOCODE such as NLRTM", values::port);
-                    once(
-                        &mut self.account,
+                    set_once(
+                        &mut self.usage,
                         &mut self.codes[2 + usize::from(column == Column::DischargePort)],
                         port,
                     );
@@ -562,17 +585,17 @@ impl Draft {
     }
 
     fn add_bills(&mut self, field: &Field<'_>) {
-        self.account.mark_used(&field.at);
+        self.usage.mark_used(&field.position);
         for (text, bill) in values::bills(field.text, field.meaning.column == Column::HouseBill) {
             let bills = &mut self.manifest.routing.bills;
             let Some(bill) = bill else {
-                if self.account.unused(&field.at) != Some(Relevance::Text) {
-                    self.account.register(field.at, unkept(&text));
+                if self.usage.unused(&field.position) != Some(Relevance::Text) {
+                    self.usage.register(field.position, invalid_reference_relevance(&text));
                 }
                 continue;
             };
-            if let Some(known) = bills.iter_mut().find(|known| known.number == bill.number) {
-                known.house &= bill.house;
+            if let Some(existing) = bills.iter_mut().find(|existing| existing.number == bill.number) {
+                existing.house &= bill.house;
             } else if bills.len() <= BILLS_MAX {
                 bills.push(bill);
             }
@@ -593,19 +616,23 @@ impl Draft {
                 _ => continue,
             };
             if let Some(other) = values::same_as(field.text, field.meaning.column) {
-                self.account.mark_used(&field.at);
-                self.same.extend((part == 0).then_some(((role, other), field.at)));
+                self.usage.mark_used(&field.position);
+                self.role_aliases
+                    .extend((part == 0).then_some(((role, other), field.position)));
                 continue;
             }
-            let open = groups.iter().rposition(|(of, _)| *of == role).filter(|at| {
-                let [names, addresses, countries] = &groups[*at].1;
-                part > 0 || names.is_empty() || (addresses.is_empty() && countries.is_empty())
-            });
-            let at = open.unwrap_or_else(|| {
+            let open_group = groups
+                .iter()
+                .rposition(|(group_role, _)| *group_role == role)
+                .filter(|index| {
+                    let [names, addresses, countries] = &groups[*index].1;
+                    part > 0 || names.is_empty() || (addresses.is_empty() && countries.is_empty())
+                });
+            let index = open_group.unwrap_or_else(|| {
                 groups.push((role, Default::default()));
                 groups.len() - 1
             });
-            groups[at].1[part].push(field);
+            groups[index].1[part].push(field);
         }
         for (role, [mut names, mut addresses, countries]) in groups {
             if names.is_empty() {
@@ -613,54 +640,54 @@ impl Draft {
             }
             let mut country = None;
             for field in countries {
-                let read = self.parse(Some(field), "a party's country", |text| {
-                    country::named(text).filter(|_| !names.is_empty())
+                let parsed = self.parse(Some(field), "a party's country", |text| {
+                    country::lookup(text).filter(|_| !names.is_empty())
                 });
-                if country::named(field.text).is_some() {
-                    self.account.mark_used(&field.at);
+                if country::lookup(field.text).is_some() {
+                    self.usage.mark_used(&field.position);
                 }
-                once(&mut self.account, &mut country, read);
+                set_once(&mut self.usage, &mut country, parsed);
             }
             let address = Vec::from_iter(addresses.iter().map(|field| one_line(field.text))).join(", ");
             names
                 .iter()
                 .chain(&addresses)
-                .for_each(|field| self.account.mark_used(&field.at));
-            let mut is_whole = true;
+                .for_each(|field| self.usage.mark_used(&field.position));
+            let mut is_complete = true;
             for field in names {
                 let mut name = one_line(field.text);
                 if let Some((_, start)) = above
                     .iter()
-                    .find(|(column, start)| *column == field.at.2 && *start != name)
+                    .find(|(column, start)| *column == field.position.2 && *start != name)
                 {
-                    self.add_party(role, [&name, "", ""], field.at);
-                    name = format!("{} {name}", cut(start, TEXT_MAX));
+                    self.add_party(role, [&name, "", ""], field.position);
+                    name = format!("{} {name}", truncate(start, TEXT_MAX));
                 }
                 // Keep enough of the address for `add_party` to detect that it is too long.
-                let address = cut(&address, 2 * TEXT_MAX);
-                is_whole &= self.add_party(role, [&name, address, country.unwrap_or_default()], field.at);
-                self.names_above.push((field.at.2, name));
+                let address = truncate(&address, 2 * TEXT_MAX);
+                is_complete &= self.add_party(role, [&name, address, country.unwrap_or_default()], field.position);
+                self.names_above.push((field.position.2, name));
             }
-            for field in addresses.iter().filter(|_| !is_whole) {
-                self.account.register(field.at, Relevance::Text);
+            for field in addresses.iter().filter(|_| !is_complete) {
+                self.usage.register(field.position, Relevance::Text);
             }
         }
     }
 
     /// Adds a party. Returns false and marks the cell unread if the party is truncated or exceeds `PARTIES_MAX`.
-    fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], at: At) -> bool {
-        let whole = PartyDetails { name, address, country }.to_value();
-        let party = (role, cut(&whole, TEXT_MAX).to_owned());
+    fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], position: CellPosition) -> bool {
+        let full_value = PartyDetails { name, address, country }.to_value();
+        let party = (role, truncate(&full_value, TEXT_MAX).to_owned());
         let is_new = !self.parties.contains(&party);
         let is_full = is_new && self.parties.len() >= PARTIES_MAX;
-        let is_whole = !is_full && whole.len() <= TEXT_MAX;
-        if !is_whole {
-            self.account.register(at, Relevance::Text);
+        let is_complete = !is_full && full_value.len() <= TEXT_MAX;
+        if !is_complete {
+            self.usage.register(position, Relevance::Text);
         }
-        if is_new && !is_full && !whole.is_empty() {
+        if is_new && !is_full && !full_value.is_empty() {
             self.parties.push(party);
         }
-        is_whole
+        is_complete
     }
 
     pub(super) fn finish(
@@ -668,16 +695,16 @@ impl Draft {
         equipment: EquipmentId,
         document: Document,
         salt: &mut impl FnMut() -> [u8; 16],
-        describe: impl Fn(&At) -> (String, String),
+        describe: impl Fn(&CellPosition) -> (String, String),
     ) -> DeclaredContainer {
-        for at in &self.unread_goods {
-            self.account.register(*at, Relevance::Text);
+        for position in &self.unread_goods {
+            self.usage.register(*position, Relevance::Text);
         }
-        for ((role, other), at) in std::mem::take(&mut self.same) {
-            let named = self.parties.iter().filter(|(of, _)| *of == other);
-            let copies = Vec::from_iter(named.map(|(_, value)| (role, value.clone())));
+        for ((role, other), position) in std::mem::take(&mut self.role_aliases) {
+            let targets = self.parties.iter().filter(|(party_role, _)| *party_role == other);
+            let copies = Vec::from_iter(targets.map(|(_, value)| (role, value.clone())));
             if copies.is_empty() || self.parties.len() + copies.len() > PARTIES_MAX {
-                self.account.register(at, Relevance::Value);
+                self.usage.register(position, Relevance::Value);
                 continue;
             }
             for copy in copies {
@@ -688,31 +715,31 @@ impl Draft {
         }
         self.manifest.size_type = self.codes[0].as_deref().unwrap_or_default().into();
         let is_empty = self.empty && !self.manifest.routing.full;
-        if self.masses.settle(&mut self.manifest, is_empty) {
-            self.note(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
+        if self.masses.apply_to(&mut self.manifest, is_empty) {
+            self.add_finding(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
         }
         if !is_empty && self.mass_columns.remove_tare(&mut self.manifest) {
             self.mass_columns
                 .net_cells
                 .iter()
-                .for_each(|at| self.account.mark_used(at));
-            self.note(
+                .for_each(|position| self.usage.mark_used(position));
+            self.add_finding(
                 FindingCode::ValueSpelling,
                 "gross mass",
                 "it includes the tare, which was subtracted",
             );
         }
         if self.mass_columns.has_net_above_gross() {
-            self.note(FindingCode::MassInconsistent, "net mass", "it exceeds the gross mass");
+            self.add_finding(FindingCode::MassInconsistent, "net mass", "it exceeds the gross mass");
         }
         if is_empty && self.masses.is_laden(&self.manifest) {
-            self.doubt(
+            self.require_review(
                 "gross mass",
                 "it is too high for a container that is listed as empty; read the original",
             );
         }
         if self.empty && self.manifest.routing.full {
-            self.note(
+            self.add_finding(
                 FindingCode::ValueUnreadable,
                 "full/empty",
                 "it is listed as both, and counts as full",
@@ -720,7 +747,7 @@ impl Draft {
         } else if self.empty {
             self.manifest.empty = true;
             if self.manifest.gross_mass_g.take().is_some_and(|grams| grams > 0) {
-                self.note(
+                self.add_finding(
                     FindingCode::ElementUnused,
                     "gross mass",
                     "ignored: the container is listed as empty",
@@ -729,14 +756,14 @@ impl Draft {
         }
         let has_call = self.vessel.iter().any(Option::is_some);
         if !has_call && self.times.iter().any(Option::is_some) {
-            self.note(
+            self.add_finding(
                 FindingCode::ElementUnused,
                 "ETA, ETD",
                 "ignored: the list names no vessel or voyage",
             );
         }
         let mut manifest = self.manifest;
-        manifest.goods.append(&mut self.further);
+        manifest.goods.append(&mut self.extra_items);
         (1..)
             .zip(&mut manifest.goods)
             .for_each(|(number, item)| item.sequence = number);
@@ -785,9 +812,9 @@ impl Draft {
         manifest.parties = self.parties.into_iter().map(party).collect();
         manifest.document = Some(document);
         // Put unread text first, so that truncating the findings cannot drop it.
-        let mut findings = self.account.findings(describe);
+        let mut findings = self.usage.findings(describe);
         findings.extend(self.identifiers.store(&equipment, &mut manifest, |_| salt()));
-        findings.extend(self.doubts);
+        findings.extend(self.review_findings);
         findings.extend(self.findings);
         DeclaredContainer {
             equipment,

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::ColumnRead;
-use super::columns::{Meaning, words};
+use super::columns::{ColumnMeaning, words};
 use crate::table::{Table, shortened};
 
 /// Assigns meanings to column headers, overriding automatic recognition.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Mapping {
     /// Maps a normalised header to its meaning and its line in the mapping file.
-    pub(super) entries: BTreeMap<String, (Meaning, u64)>,
+    pub(super) entries: BTreeMap<String, (ColumnMeaning, u64)>,
 }
 
 /// The error returned for an invalid mapping.
@@ -19,7 +19,7 @@ pub struct Mapping {
 pub struct MappingError(String);
 
 /// Normalises a header for comparison.
-pub(super) fn key(header: &str) -> String {
+pub(super) fn header_key(header: &str) -> String {
     Some(words(header).concat())
         .filter(|key| !key.is_empty())
         .unwrap_or_else(|| header.trim().to_owned())
@@ -37,20 +37,22 @@ impl Mapping {
         let mut entries = BTreeMap::new();
         for row in table.rows() {
             let [header, meaning] = at.map(|at| row.text(at));
-            let refuse = |why: String| Err(MappingError(format!("line {}: {why}", row.line)));
-            let Some(meaning) = Meaning::named(meaning) else {
-                return refuse(format!(
+            let reject = |reason: String| Err(MappingError(format!("line {}: {reason}", row.line)));
+            let Some(meaning) = ColumnMeaning::from_header(meaning) else {
+                return reject(format!(
                     "{:?} is not a known meaning; use one such as goods, consignee, gross mass (t) or ignore",
                     shortened(meaning)
                 ));
             };
-            if meaning.column.is_ignored() && Meaning::named(header).is_some_and(|own| own.column.is_screened()) {
-                return refuse(format!(
+            if meaning.column.is_ignored()
+                && ColumnMeaning::from_header(header).is_some_and(|builtin| builtin.column.is_screened())
+            {
+                return reject(format!(
                     "{:?} names parties or goods and cannot be ignored",
                     shortened(header)
                 ));
-            } else if header.is_empty() || entries.insert(key(header), (meaning, row.line)).is_some() {
-                return refuse("name each column once".to_owned());
+            } else if header.is_empty() || entries.insert(header_key(header), (meaning, row.line)).is_some() {
+                return reject("name each column once".to_owned());
             }
         }
         match entries.is_empty() {
@@ -75,7 +77,7 @@ impl Mapping {
             } else {
                 ""
             };
-            if seen.insert(key(&name)) {
+            if seen.insert(header_key(&name)) {
                 text += &format!("\"{guard}{name}\",{}\n", column.meaning);
             }
         }
@@ -83,11 +85,11 @@ impl Mapping {
     }
 
     /// Returns a header's mapped meaning, falling back to automatic recognition.
-    pub(super) fn meaning(&self, header: &str) -> Option<Meaning> {
-        let entry = (!self.entries.is_empty()).then(|| self.entries.get(&key(header)));
+    pub(super) fn meaning(&self, header: &str) -> Option<ColumnMeaning> {
+        let entry = (!self.entries.is_empty()).then(|| self.entries.get(&header_key(header)));
         entry
             .flatten()
             .map(|(meaning, _)| *meaning)
-            .or_else(|| Meaning::named(header))
+            .or_else(|| ColumnMeaning::from_header(header))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::manifest::Manifest;
 
-use super::draft::At;
+use super::draft::CellPosition;
 use crate::tare;
 
 /// The masses of one row, in grams.
@@ -21,19 +21,24 @@ pub(super) struct MassColumns {
     sheets: BTreeMap<RowMasses, usize>,
     /// The VGM or the container's gross mass, in grams.
     total: Option<u64>,
-    pub(super) net_cells: Vec<At>,
+    pub(super) net_cells: Vec<CellPosition>,
 }
 
 /// Returns the common value if all values are equal.
-fn uniform(mut values: impl Iterator<Item = u64>) -> Option<u64> {
+fn common_value(mut values: impl Iterator<Item = u64>) -> Option<u64> {
     let first = values.next()?;
     values.all(|value| value == first).then_some(first)
 }
 
 impl MassColumns {
-    pub(super) fn add(&mut self, gross: Option<(u64, At)>, net: Option<(u64, At)>, total: Option<(u64, At)>) {
+    pub(super) fn add(
+        &mut self,
+        gross: Option<(u64, CellPosition)>,
+        net: Option<(u64, CellPosition)>,
+        total: Option<(u64, CellPosition)>,
+    ) {
         self.total = self.total.or(total.map(|(grams, _)| grams));
-        self.net_cells.extend(net.map(|(_, at)| at));
+        self.net_cells.extend(net.map(|(_, position)| position));
         let Some((_, (sheet, ..))) = gross.or(net) else { return };
         let [gross, net] = [gross, net].map(|cell| cell.map(|(grams, _)| grams));
         let row = RowMasses { gross, net };
@@ -55,9 +60,9 @@ impl MassColumns {
         };
         manifest.gross_mass_g = Some(cargo);
         let nets_add_up = manifest.goods.iter().filter_map(|item| item.net_mass_g).sum::<u64>() == cargo;
-        let of_only_item = (manifest.goods.len() == 1).then_some(cargo);
+        let single_item_mass = (manifest.goods.len() == 1).then_some(cargo);
         for item in &mut manifest.goods {
-            item.gross_mass_g = item.net_mass_g.filter(|_| nets_add_up).or(of_only_item);
+            item.gross_mass_g = item.net_mass_g.filter(|_| nets_add_up).or(single_item_mass);
         }
         true
     }
@@ -66,25 +71,25 @@ impl MassColumns {
         let grosses = || self.rows.iter().filter_map(|row| row.gross);
         let nets = || self.rows.iter().filter_map(|row| row.net);
         let net_sum: u64 = nets().sum();
-        let fits = |gross: Option<u64>, net: Option<u64>| {
+        let matching_net = |gross: Option<u64>, net: Option<u64>| {
             net.filter(|net| gross.is_some_and(|gross| tare::is_included(gross, tare, *net)))
         };
         // Each column holds either the container's total repeated in every row, or per-row amounts to be summed.
-        let repeated = uniform(grosses());
-        let by_net = fits(repeated, Some(net_sum))
-            .or_else(|| fits(repeated, uniform(nets())))
-            .or_else(|| fits(Some(grosses().sum()), Some(net_sum)));
+        let repeated = common_value(grosses());
+        let by_net = matching_net(repeated, Some(net_sum))
+            .or_else(|| matching_net(repeated, common_value(nets())))
+            .or_else(|| matching_net(Some(grosses().sum()), Some(net_sum)));
         let in_every_row = || {
             self.rows
                 .iter()
-                .map(|row| fits(row.gross, row.net))
+                .map(|row| matching_net(row.gross, row.net))
                 .sum::<Option<u64>>()
                 .filter(|cargo| *cargo > 0)
         };
-        let by_total = || fits(repeated, self.total?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
+        let by_total = || matching_net(repeated, self.total?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
         // Packaging may coincidentally weigh the same as the tare. If gross plus tare equals the total, gross excludes
         // the tare.
-        let excludes_tare = fits(self.total, Some(grosses().sum())).is_some();
+        let excludes_tare = matching_net(self.total, Some(grosses().sum())).is_some();
         by_net
             .or_else(in_every_row)
             .or_else(by_total)

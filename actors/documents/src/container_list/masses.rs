@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::manifest::Manifest;
 
-use super::columns::{Column, among, words};
-use super::draft::{At, Field};
+use super::columns::{Column, contains_word, words};
+use super::draft::{CellPosition, Field};
 use crate::tare;
 
 /// Upper bound on the payload of a standard container.
@@ -21,15 +21,15 @@ pub(super) struct Masses {
     lots: BTreeSet<(u64, Vec<String>)>,
     /// The sheet that lists the lots. Lots on other sheets are treated as duplicates.
     sheet: Option<usize>,
-    repeats: bool,
+    has_duplicates: bool,
     /// Mass including the tare, in grams.
     pub(super) with_tare: Option<u64>,
     /// The largest gross mass for which no unit is stated.
-    pub(super) without_unit: Option<(u64, At)>,
+    pub(super) without_unit: Option<(u64, CellPosition)>,
 }
 
 /// Detects a total repeated in every row: all masses are equal and their sum exceeds any payload.
-fn repeated(masses: &[u64]) -> Option<u64> {
+fn repeated_total(masses: &[u64]) -> Option<u64> {
     let (first, rest) = masses.split_first().filter(|(_, rest)| !rest.is_empty())?;
     (rest.iter().all(|mass| mass == first) && masses.iter().sum::<u64>() > PAYLOAD_MAX_G).then_some(*first)
 }
@@ -44,7 +44,7 @@ impl Masses {
                 .next()
                 .is_some();
         }
-        let of_lot = row.iter().filter(|field| match field.meaning.column {
+        let lot_fields = row.iter().filter(|field| match field.meaning.column {
             Column::Party(_)
             | Column::Packages
             | Column::Net
@@ -53,17 +53,17 @@ impl Masses {
             | Column::HouseBill => true,
             Column::Codes | Column::Unknown => words(field.header)
                 .iter()
-                .any(|word| among("lot batch item order po invoice booking", word)),
+                .any(|word| contains_word("lot batch item order po invoice booking", word)),
             _ => false,
         });
-        self.repeats |= !self
+        self.has_duplicates |= !self
             .lots
-            .insert((grams, of_lot.map(|field| field.text.to_owned()).collect()));
+            .insert((grams, lot_fields.map(|field| field.text.to_owned()).collect()));
         true
     }
 
     /// Returns the sum of all listed masses.
-    pub(super) fn stated(&self, manifest: &Manifest) -> u64 {
+    pub(super) fn listed_total_g(&self, manifest: &Manifest) -> u64 {
         let items = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
         items
             .chain(self.lots.iter().map(|lot| lot.0))
@@ -74,9 +74,9 @@ impl Masses {
 
     /// Returns the cell of a unitless mass that is implausible in kilograms. `total_g` covers all of the container's
     /// manifests.
-    pub(super) fn doubtful(&self, stated: u64) -> Option<At> {
-        let (largest, at) = self.without_unit.filter(|(grams, _)| *grams > 0)?;
-        (largest > PLAUSIBLE_MAX_G || stated <= PLAUSIBLE_MAX_G / 1_000).then_some(at)
+    pub(super) fn implausible_cell(&self, total_g: u64) -> Option<CellPosition> {
+        let (largest, position) = self.without_unit.filter(|(grams, _)| *grams > 0)?;
+        (largest > PLAUSIBLE_MAX_G || total_g <= PLAUSIBLE_MAX_G / 1_000).then_some(position)
     }
 
     /// Returns whether the container is too heavy to be empty, even if its mass includes the tare.
@@ -85,19 +85,29 @@ impl Masses {
     }
 
     /// Sets the manifest's cargo mass. Returns whether any repeated mass was deduplicated.
-    pub(super) fn settle(&self, manifest: &mut Manifest, is_empty: bool) -> bool {
+    pub(super) fn apply_to(&self, manifest: &mut Manifest, is_empty: bool) -> bool {
         let lots = Vec::from_iter(self.lots.iter().map(|lot| lot.0));
         let items = Vec::from_iter(manifest.goods.iter().filter_map(|item| item.gross_mass_g));
-        let (of_lots, of_items) = (repeated(&lots), repeated(&items));
-        if of_items.is_some() {
+        let (repeated_lot_mass, repeated_item_mass) = (repeated_total(&lots), repeated_total(&items));
+        if repeated_item_mass.is_some() {
             manifest.goods.iter_mut().for_each(|item| item.gross_mass_g = None);
         }
         let sum = lots.into_iter().reduce(u64::saturating_add);
         // Treat rows without goods as the total of the goods rows, unless they are clearly lighter, in which case add
         // both.
-        let of_goods = of_items.unwrap_or_else(|| items.iter().sum());
-        let sum = sum.map(|sum| if sum < of_goods / 100 * 95 { sum + of_goods } else { sum });
-        manifest.gross_mass_g = manifest.gross_mass_g.or(of_lots).or(sum).or(of_items);
+        let goods_mass = repeated_item_mass.unwrap_or_else(|| items.iter().sum());
+        let sum = sum.map(|sum| {
+            if sum < goods_mass / 100 * 95 {
+                sum + goods_mass
+            } else {
+                sum
+            }
+        });
+        manifest.gross_mass_g = manifest
+            .gross_mass_g
+            .or(repeated_lot_mass)
+            .or(sum)
+            .or(repeated_item_mass);
         if manifest.declared_mass_g().is_none() && !is_empty {
             let tare = tare::estimate(manifest).mass_g;
             manifest.gross_mass_g = self
@@ -105,6 +115,6 @@ impl Masses {
                 .filter(|grams| *grams > 0)
                 .map(|grams| grams.saturating_sub(tare));
         }
-        self.repeats || of_lots.or(of_items).is_some()
+        self.has_duplicates || repeated_lot_mass.or(repeated_item_mass).is_some()
     }
 }

@@ -27,12 +27,12 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{Document, FINDINGS_MAX};
 use thiserror::Error;
 
-use self::columns::{Column, Meaning, letters};
-use self::draft::{At, Notation};
+use self::columns::{Column, ColumnMeaning, column_letters};
+use self::draft::{CellPosition, Notation};
 use self::layout::Header;
 pub use self::mapping::{Mapping, MappingError};
 use self::reader::Reader;
-use crate::decimal::{DecimalMark, proven_mark};
+use crate::decimal::{DecimalMark, infer_mark};
 use crate::declaration::DeclaredContainer;
 use crate::file_type;
 use crate::table::{self, Place, Sheet, TableError, shortened};
@@ -48,7 +48,7 @@ pub struct ContainerList {
     /// Whether the file is an Excel workbook.
     pub workbook: bool,
     /// One entry per container and reference, in order of first appearance.
-    pub rows: Vec<Listed>,
+    pub rows: Vec<ListEntry>,
     /// All text that may name a party, including text in unused columns.
     pub names: BTreeSet<String>,
     /// File-level findings, such as unused sheets, columns and rows.
@@ -74,12 +74,15 @@ pub struct ColumnRead {
 
 /// One container's entry in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Listed {
+pub struct ListEntry {
     /// 1-based line number of the entry's first row.
     pub line: u64,
     /// The parsed container, or the cell's text if it is not a valid container number.
     pub container: Result<DeclaredContainer, String>,
 }
+
+#[doc(hidden)]
+pub use self::ListEntry as Listed;
 
 /// An error that rejects the whole list.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -170,9 +173,9 @@ pub fn read_mapped(
         what: "rows",
         limit: ROWS_MAX,
     };
-    let breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
+    let count_breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
     // Check before allocating the rows. The margin is wide because this count includes blank lines and titles.
-    if !workbook && breaks(b'\n').max(breaks(b'\r')) > 5 * ROWS_MAX {
+    if !workbook && count_breaks(b'\n').max(count_breaks(b'\r')) > 5 * ROWS_MAX {
         return Err(too_long);
     }
     let sheets = table::sheets(bytes, |sheet| {
@@ -198,32 +201,40 @@ pub fn read_mapped(
             .iter()
             .find_map(|sheet| Some((sheet, layout::header_rows(sheet, mapping).first()?.0)));
         return Err(match hidden {
-            Some((sheet, at)) => {
-                ListError::layout(sheet, sheet.rows[at].0, "the only list is on a hidden sheet; unhide it")
-            }
-            None => table::no_header(bytes, &sheets, &["Container"]).into(),
+            Some((sheet, index)) => ListError::layout(
+                sheet,
+                sheet.rows[index].0,
+                "the only list is on a hidden sheet; unhide it",
+            ),
+            None => table::no_header_error(bytes, &sheets, &["Container"]).into(),
         });
     }
-    let mut reader = Reader::new(mapping, notation(&sheets, &headers)?);
-    let all = || sheets.iter().zip(&headers).enumerate();
-    let covers = all().filter(|(_, (sheet, headers))| headers.is_empty() && !sheet.hidden);
-    let unit = notes::agreed(covers.flat_map(|(_, (sheet, _))| {
-        let rows = sheet.rows.iter().filter_map(|(_, row)| notes::general_unit(row));
-        rows.chain(sheet.annotations.texts.iter().filter_map(|text| notes::unit_in(text)))
+    let mut reader = Reader::new(mapping, infer_notation(&sheets, &headers)?);
+    let all_sheets = || sheets.iter().zip(&headers).enumerate();
+    let cover_sheets = all_sheets().filter(|(_, (sheet, headers))| headers.is_empty() && !sheet.hidden);
+    let unit = notes::common_unit(cover_sheets.flat_map(|(_, (sheet, _))| {
+        let rows = sheet.rows.iter().filter_map(|(_, row)| notes::default_unit(row));
+        rows.chain(
+            sheet
+                .annotations
+                .texts
+                .iter()
+                .filter_map(|text| notes::parse_unit_note(text)),
+        )
     }));
-    for (number, (sheet, headers)) in all().filter(|(_, (_, headers))| !headers.is_empty()) {
-        reader.tables(number, sheet, headers, unit)?;
+    for (number, (sheet, headers)) in all_sheets().filter(|(_, (_, headers))| !headers.is_empty()) {
+        reader.read_table_sheet(number, sheet, headers, unit)?;
     }
-    for (number, (sheet, _)) in all().filter(|(_, (_, headers))| headers.is_empty()) {
-        reader.aside(number, sheet)?;
+    for (number, (sheet, _)) in all_sheets().filter(|(_, (_, headers))| headers.is_empty()) {
+        reader.read_auxiliary_sheet(number, sheet)?;
     }
-    reader.settle_mentions()?;
+    reader.apply_mentions()?;
     reader.check_units();
     if reader.entries.is_empty() {
         return Err(ListError::Empty);
     }
     // Describe cells by position, since a sheet or column name may contain a party's name.
-    let describe = |(sheet, line, column): &At| {
+    let describe = |(sheet, line, column): &CellPosition| {
         let sheet = if sheets.len() > 1 {
             format!("sheet {}, ", sheets[*sheet].number)
         } else {
@@ -231,18 +242,21 @@ pub fn read_mapped(
         };
         match line {
             0 => (format!("{sheet}text box"), "a text box or page header".to_owned()),
-            line => (format!("{sheet}column {}", letters(*column)), format!("line {line}")),
+            line => (
+                format!("{sheet}column {}", column_letters(*column)),
+                format!("line {line}"),
+            ),
         }
     };
-    let (columns, mut findings) = survey(&sheets, &headers, mapping)?;
+    let (columns, mut findings) = describe_columns(&sheets, &headers, mapping)?;
     findings.append(&mut reader.wrong_totals);
-    findings.extend(reader.account.findings(describe));
+    findings.extend(reader.usage.findings(describe));
     let document = Document {
         digest: Digest::of(bytes),
         format: format!("{LIST_FORMAT}{}", if workbook { "xlsx" } else { "csv" }).into(),
         reference: None,
     };
-    let rows = reader.entries.into_iter().map(|entry| Listed {
+    let rows = reader.entries.into_iter().map(|entry| ListEntry {
         line: entry.line,
         container: entry.container.map(|(equipment, reference, draft)| {
             let reference = reference.map(Into::into);
@@ -267,7 +281,7 @@ pub fn read_mapped(
 }
 
 /// Infers a file's decimal mark and date order from its masses and dates.
-fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
+fn infer_notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
     let (mut point, mut comma, mut orders) = (None, None, BTreeSet::new());
     for (sheet, headers) in sheets.iter().zip(headers) {
         let ends = headers
@@ -279,10 +293,10 @@ fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, Table
             for (line, row) in &sheet.rows[header.rows.end..end] {
                 for (text, (name, meaning)) in row.iter().map(values::trimmed).zip(&header.columns) {
                     if matches!(meaning.column, Column::Eta | Column::Etd) {
-                        orders.extend(dates::proven_order(text));
+                        orders.extend(dates::infer_day_first(text));
                     } else if meaning.column.is_mass() {
                         let number = values::split_unit(text).0;
-                        let seen = match proven_mark(number).filter(|_| {
+                        let seen = match infer_mark(number).filter(|_| {
                             !number.contains(char::is_alphabetic)
                                 && !values::is_placeholder(number)
                                 && !values::is_ditto(number)
@@ -302,20 +316,20 @@ fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, Table
         }
     }
     Ok(Notation {
-        mark: table::decimal_mark(point, comma, sheets.first().and_then(|sheet| sheet.separator))?,
+        decimal_mark: table::decimal_mark(point, comma, sheets.first().and_then(|sheet| sheet.separator))?,
         day_first: orders.first().copied().filter(|_| orders.len() == 1),
     })
 }
 
 /// Returns a description of each column, and findings about unused sheets, columns and mapping entries.
-fn survey(
+fn describe_columns(
     sheets: &[Sheet],
     headers: &[Vec<Header>],
     mapping: &Mapping,
 ) -> Result<(Vec<ColumnRead>, Vec<Finding>), ListError> {
     let (mut columns, mut findings) = (Vec::new(), Vec::new());
     let mut unmatched: BTreeMap<_, _> = mapping.entries.iter().collect();
-    let mut note = |code, field: String, detail: &str| {
+    let mut add_finding = |code, field: String, detail: &str| {
         let finding = Finding::new(code, field, detail);
         if findings.len() < FINDINGS_MAX / 2 && !findings.contains(&finding) {
             findings.push(finding);
@@ -324,28 +338,28 @@ fn survey(
     for (sheet, headers) in sheets.iter().zip(headers) {
         let name = || format!("sheet {} {:?}", sheet.number, shortened(&sheet.name));
         if sheet.hidden {
-            note(
+            add_finding(
                 FindingCode::ElementUnused,
                 name(),
                 "it is hidden, so no container on it is announced",
             );
         } else if headers.is_empty() {
-            note(
+            add_finding(
                 FindingCode::ElementUnused,
                 name(),
                 "it has no container column, so no container on it is announced",
             );
         } else if sheet.annotations.has_hidden_columns {
-            note(FindingCode::ValueSpelling, name(), "its hidden columns were read");
+            add_finding(FindingCode::ValueSpelling, name(), "its hidden columns were read");
         }
-        for (at, header) in headers.iter().enumerate() {
-            if at > 0 && headers[at - 1].columns == header.columns {
+        for (index, header) in headers.iter().enumerate() {
+            if index > 0 && headers[index - 1].columns == header.columns {
                 continue;
             }
-            for (at, (name, meaning)) in header.columns.iter().enumerate() {
-                let position = format!("column {}", letters(at));
+            for (index, (name, meaning)) in header.columns.iter().enumerate() {
+                let position = format!("column {}", column_letters(index));
                 let is_mapped = [name, &position]
-                    .map(|one| unmatched.remove(&mapping::key(one)))
+                    .map(|label| unmatched.remove(&mapping::header_key(label)))
                     .iter()
                     .any(Option::is_some);
                 if name.is_empty() && !is_mapped {
@@ -359,15 +373,18 @@ fn survey(
                     }
                 };
                 if meaning.column == Column::Unknown {
-                    note(FindingCode::ElementUnused, field(), "the column is not used");
-                } else if meaning.column == Column::Irrelevant && is_mapped && Meaning::named(name) != Some(*meaning) {
-                    note(FindingCode::ElementUnused, field(), "the mapping ignores the column");
+                    add_finding(FindingCode::ElementUnused, field(), "the column is not used");
+                } else if meaning.column == Column::Irrelevant
+                    && is_mapped
+                    && ColumnMeaning::from_header(name) != Some(*meaning)
+                {
+                    add_finding(FindingCode::ElementUnused, field(), "the mapping ignores the column");
                 }
                 columns.extend((columns.len() < COLUMNS_SHOWN_MAX).then(|| ColumnRead {
                     sheet: shortened(&sheet.name),
                     line: header.line,
-                    letter: letters(at),
-                    header: values::cut(name, 200).to_owned(),
+                    letter: column_letters(index),
+                    header: values::truncate(name, 200).to_owned(),
                     meaning: meaning.to_string(),
                 }));
             }
@@ -377,7 +394,7 @@ fn survey(
         return Err(ListError::MappingUnused);
     }
     for (_, line) in unmatched.into_values() {
-        note(
+        add_finding(
             FindingCode::ElementUnused,
             format!("mapping, line {line}"),
             "the list has no such column",

@@ -3,22 +3,22 @@
 use csv::StringRecord;
 use portcullis_domain::manifest::PartyRole;
 
-use super::columns::{Column, Meaning, among, unit, words};
+use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
 use super::draft::Field;
-use super::layout::filled;
+use super::layout::non_empty_cells;
 use super::mapping::Mapping;
-use super::values::{is_common, is_placeholder, mentions_total, trimmed};
+use super::values::{is_boilerplate, is_placeholder, mentions_total, trimmed};
 
 /// Returns a label's meaning if it can apply to several containers. An amount outside the table is a total and belongs
 /// to no single container.
-fn label(text: &str, mapping: &Mapping) -> Option<Meaning> {
+fn label_meaning(text: &str, mapping: &Mapping) -> Option<ColumnMeaning> {
     use Column::{Codes, Container, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
     let meaning = mapping.meaning(text)?;
-    let of_one = matches!(
+    let is_table_only = matches!(
         meaning.column,
         Codes | Container | Irrelevant | MassUnit | Packages | Seal | SizeType | Status | Unknown
     );
-    (!of_one && !meaning.column.is_mass()).then_some(meaning)
+    (!is_table_only && !meaning.column.is_mass()).then_some(meaning)
 }
 
 /// Parses a row into fields such as `Shipper: X`, written in one or two cells. Free text gets an empty header and the
@@ -26,9 +26,9 @@ fn label(text: &str, mapping: &Mapping) -> Option<Meaning> {
 pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
     let split = |text: &'a str| {
         let (name, value) = text.split_once([':', '\u{ff1a}']).unwrap_or((text, ""));
-        Some((label(name, mapping)?, trimmed(name), trimmed(value)))
+        Some((label_meaning(name, mapping)?, trimmed(name), trimmed(value)))
     };
-    let (mut fields, mut cells) = (Vec::new(), filled(row).peekable());
+    let (mut fields, mut cells) = (Vec::new(), non_empty_cells(row).peekable());
     let mut party: Option<PartyRole> = None;
     while let Some((column, text)) = cells.next() {
         let (mut meaning, header, text, column) = match split(text) {
@@ -39,20 +39,20 @@ pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping
                 }
             }
             Some((meaning, header, value)) => (meaning, header, value, column),
-            None if is_common(text) || mapping.meaning(text).is_some() => continue,
-            None => (Meaning::UNKNOWN, "", text, column),
+            None if is_boilerplate(text) || mapping.meaning(text).is_some() => continue,
+            None => (ColumnMeaning::UNKNOWN, "", text, column),
         };
         match &mut meaning.column {
             Column::Party(role) => party = Some(*role),
             Column::Address(role) | Column::Country(role) => *role = role.or(party),
             _ => {}
         }
-        let at = (sheet, line, column);
+        let position = (sheet, line, column);
         fields.extend((!is_placeholder(text)).then_some(Field {
             meaning,
             header,
             text,
-            at,
+            position,
         }));
     }
     fields
@@ -60,12 +60,12 @@ pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping
 
 /// Splits lines such as `Notify: X` off a table cell. Returns the preceding text, the labelled fields, and whether the
 /// split is unambiguous. A label without a value, or an unlabelled line after a label, is ambiguous.
-pub(super) fn labelled<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<Field<'a>>, bool) {
-    let (mut end, mut fields, mut is_clear) = (0, Vec::new(), true);
+pub(super) fn split_labelled_lines<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<Field<'a>>, bool) {
+    let (mut end, mut fields, mut is_unambiguous) = (0, Vec::new(), true);
     for line in cell.text.split_inclusive('\n') {
         let field = line.split_once([':', '\u{ff1a}']).and_then(|(name, value)| {
-            let meaning = label(name, mapping)
-                .filter(|one| matches!(one.column, Column::Party(_) | Column::Address(_) | Column::Remarks))?;
+            let meaning = label_meaning(name, mapping)
+                .filter(|matched| matches!(matched.column, Column::Party(_) | Column::Address(_) | Column::Remarks))?;
             Some(Field {
                 meaning,
                 text: trimmed(value),
@@ -75,31 +75,31 @@ pub(super) fn labelled<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<
         match field {
             Some(field) => fields.push(field),
             None if fields.is_empty() => end += line.len(),
-            None => is_clear &= trimmed(line).is_empty(),
+            None => is_unambiguous &= trimmed(line).is_empty(),
         }
     }
-    is_clear &= fields.iter().all(|field| !field.text.is_empty());
+    is_unambiguous &= fields.iter().all(|field| !field.text.is_empty());
     fields.retain(|field| !is_placeholder(field.text));
-    (trimmed(&cell.text[..end]), fields, is_clear)
+    (trimmed(&cell.text[..end]), fields, is_unambiguous)
 }
 
 /// Joins a row's non-empty cells with spaces.
-pub(super) fn joined(row: &StringRecord) -> String {
-    Vec::from_iter(filled(row).map(|(_, text)| text)).join(" ")
+pub(super) fn join_cells(row: &StringRecord) -> String {
+    Vec::from_iter(non_empty_cells(row).map(|(_, text)| text)).join(" ")
 }
 
 /// Parses a note such as "All weights in tonnes" into grams per unit. Returns NaN for ambiguous tons and unknown units.
-pub(super) fn unit_in(text: &str) -> Option<f64> {
+pub(super) fn parse_unit_note(text: &str) -> Option<f64> {
     const MASS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
     const UNIT: &str = "unit units uom 单位 單位";
     let words = words(text);
-    let has = |list| words.iter().any(|word| among(list, word));
+    let has = |list| words.iter().any(|word| contains_word(list, word));
     let is_plain = |word: &String| {
-        is_common(word)
-            || unit(word).is_some()
+        is_boilerplate(word)
+            || parse_mass_unit(word).is_some()
             || [MASS, UNIT, "ton tons stated given в"]
                 .iter()
-                .any(|list| among(list, word))
+                .any(|list| contains_word(list, word))
     };
     let (last, before) = words.split_last().filter(|_| has(MASS) || has(UNIT))?;
     let all_plain = words.iter().all(is_plain);
@@ -107,36 +107,37 @@ pub(super) fn unit_in(text: &str) -> Option<f64> {
     // A unit that follows a number belongs to a total.
     let mut pairs = words.windows(2).filter(|pair| match all_plain {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
-        false => has(MASS) && among("in metric short long", &pair[0]),
+        false => has(MASS) && contains_word("in metric short long", &pair[0]),
     });
-    let known = pairs.find_map(|pair| unit(&pair[1]).or(among("ton tons", &pair[1]).then_some(tons)));
+    let known =
+        pairs.find_map(|pair| parse_mass_unit(&pair[1]).or(contains_word("ton tons", &pair[1]).then_some(tons)));
     let is_unit = before
         .last()
-        .is_some_and(|word| among("in unit uom", word) || (among(MASS, word) && text.ends_with(')')));
+        .is_some_and(|word| contains_word("in unit uom", word) || (contains_word(MASS, word) && text.ends_with(')')));
     let is_unknown = is_unit
         && has(MASS)
         && before.iter().all(is_plain)
         && last.chars().all(char::is_alphabetic)
-        && (last.len() < 3 || !is_common(last));
+        && (last.len() < 3 || !is_boilerplate(last));
     known.or(is_unknown.then_some(f64::NAN))
 }
 
 /// Returns the default mass unit declared by a footer or cover sheet row. Ignores totals and other tables' headers.
-pub(super) fn general_unit(row: &StringRecord) -> Option<f64> {
-    let text = joined(row);
+pub(super) fn default_unit(row: &StringRecord) -> Option<f64> {
+    let text = join_cells(row);
     let is_general = || {
-        filled(row).count() == 1
+        non_empty_cells(row).count() == 1
             || words(&text)
                 .iter()
-                .any(|word| among("weights masses gewichte unit uom", word))
+                .any(|word| contains_word("weights masses gewichte unit uom", word))
     };
     let is_amount = || !text.to_lowercase().contains("weights") && text.contains(|c: char| c.is_ascii_digit());
-    unit_in(&text).filter(|_| is_general() && !is_amount() && !mentions_total(&text))
+    parse_unit_note(&text).filter(|_| is_general() && !is_amount() && !mentions_total(&text))
 }
 
 /// Returns the unit on which all notes agree, NaN if they conflict, or `None` if there are none.
-pub(super) fn agreed(units: impl IntoIterator<Item = f64>) -> Option<f64> {
+pub(super) fn common_unit(units: impl IntoIterator<Item = f64>) -> Option<f64> {
     units
         .into_iter()
-        .reduce(|one, other| if one == other { one } else { f64::NAN })
+        .reduce(|first, other| if first == other { first } else { f64::NAN })
 }

@@ -2,58 +2,59 @@
 
 use portcullis_domain::routing::references_in;
 
-use super::columns::{Column, Meaning, among, words};
+use super::columns::{Column, ColumnMeaning, contains_word, words};
 use super::dates;
-use super::draft::{At, Field};
-use super::values::is_common;
-use crate::several::digits;
-use crate::table::code;
+use super::draft::{CellPosition, Field};
+use super::values::is_boilerplate;
+use crate::multi_value::digit_count;
+use crate::table::normalize_code;
 
 /// Header words that indicate identifiers of cargo or its documents.
-const OF_CARGO: &str = "ref reference references booking bkg job file order po invoice lot batch sku article part bl bol mbl hbl lading \
+const CARGO_WORDS: &str = "ref reference references booking bkg job file order po invoice lot batch sku article part bl bol mbl hbl lading \
     waybill seal mrn shipment consignment manifest container vessel feeder imo voyage visit yard";
 /// Header words that indicate identifiers of people, companies or vehicles.
-const OF_PERSONS: &str = "phone tel telephone fax mobile email contact driver truck plate licence license passport tax vat eori account \
+const PERSONAL_WORDS: &str = "phone tel telephone fax mobile email contact driver truck plate licence license passport tax vat eori account \
     customer client payer user by pin";
 
 /// Fallback label for unlabelled text that contains only common title words.
-pub(super) const UNLABELLED: &str = "reference";
+pub(super) const DEFAULT_LABEL: &str = "reference";
 
 /// Returns whether values under a header or label may be personal data. An unknown header counts as personal unless it
 /// contains a cargo word.
 pub(super) fn may_be_personal(header: &str) -> bool {
-    let words = words(super::values::cut(header, 200));
-    let has = |list| words.iter().any(|word| among(list, word));
-    let is_impersonal = |one: Meaning| !matches!(one.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
-    has(OF_PERSONS) || !(has(OF_CARGO) || Meaning::named(header).is_some_and(is_impersonal))
+    let words = words(super::values::truncate(header, 200));
+    let has = |list| words.iter().any(|word| contains_word(list, word));
+    let is_impersonal =
+        |meaning: ColumnMeaning| !matches!(meaning.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
+    has(PERSONAL_WORDS) || !(has(CARGO_WORDS) || ColumnMeaning::from_header(header).is_some_and(is_impersonal))
 }
 
 /// Returns whether a cell of unknown type may contain a reference. Dates and decimal amounts are excluded.
-pub(super) fn may_refer(text: &str) -> bool {
-    let text = code(text);
+pub(super) fn may_contain_reference(text: &str) -> bool {
+    let text = normalize_code(text);
     let is_amount = || {
         let decimals = text.rsplit_once(['.', ',']).map(|(_, decimals)| decimals.len());
         matches!(decimals, Some(1 | 2)) && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','))
     };
     let is_date = || {
-        digits(&text) < text.len()
+        digit_count(&text) < text.len()
             && [true, false]
                 .into_iter()
-                .any(|order| dates::read(&text, order).is_some())
+                .any(|order| dates::parse(&text, order).is_some())
     };
     !references_in(&text).is_empty() && !is_amount() && !is_date()
 }
 
 /// Wraps text in a field used only for reference extraction, or returns `None` if it cannot contain a reference.
-pub(super) fn stray<'a>(label: &'a str, text: &'a str, at: At) -> Option<Field<'a>> {
-    may_refer(text).then(|| Field {
-        meaning: Meaning::of(Column::Irrelevant),
-        header: if is_common(text) && !text.contains('+') {
+pub(super) fn reference_field<'a>(label: &'a str, text: &'a str, position: CellPosition) -> Option<Field<'a>> {
+    may_contain_reference(text).then(|| Field {
+        meaning: ColumnMeaning::new(Column::Irrelevant),
+        header: if is_boilerplate(text) && !text.contains('+') {
             label
         } else {
             ""
         },
         text,
-        at,
+        position,
     })
 }

@@ -4,7 +4,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::rollout::{REFERENCE_RESULTS_MAX, ReferenceOutcome, RowProblem};
 
-use super::columns::{Column, Meaning, among, words};
+use super::columns::{Column, ColumnMeaning, contains_word, words};
 use super::dates;
 use crate::table::{Table, TableError};
 
@@ -60,12 +60,17 @@ impl ListedResult {
                 .filter(|age| *age <= DAYS_AFTER_SCAN_MAX),
             None => Some(0),
         };
-        let least = visits
+        let min_age = visits
             .iter()
-            .filter_map(|(_, at)| age(*at))
+            .filter_map(|(_, scanned_at)| age(*scanned_at))
             .min()
             .ok_or(RowProblem::NoVisit)?;
-        match Vec::from_iter(visits.iter().filter(|(_, at)| age(*at) == Some(least)))[..] {
+        match Vec::from_iter(
+            visits
+                .iter()
+                .filter(|(_, scanned_at)| age(*scanned_at) == Some(min_age)),
+        )[..]
+        {
             [(no, _)] => Ok(*no),
             _ => Err(RowProblem::SeveralVisits),
         }
@@ -89,7 +94,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
         })
     })?;
     let find = |title: &str, matches: fn(&str) -> bool| {
-        let mut found = (0..table.header().len()).filter(|at| matches(&table.header()[*at]));
+        let mut found = (0..table.header().len()).filter(|index| matches(&table.header()[*index]));
         match (found.next(), found.next()) {
             (first, None) => Ok(first),
             _ => Err(format!("several columns could be the {title}; keep only one")),
@@ -97,13 +102,13 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
     };
     let columns = [
         find("container", |name| {
-            Meaning::named(name).is_some_and(|one| one.column == Column::Container)
+            ColumnMeaning::from_header(name).is_some_and(|meaning| meaning.column == Column::Container)
         })?,
-        find("result", |name| among("result ergebnis", &words(name).concat()))?,
+        find("result", |name| contains_word("result ergebnis", &words(name).concat()))?,
         find("date", |name| {
             words(name)
                 .iter()
-                .any(|word| among("date datum scandate scandatum", word))
+                .any(|word| contains_word("date datum scandate scandatum", word))
         })?,
     ];
     if columns[0].is_none() {
@@ -118,11 +123,11 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
     let orders = Vec::from_iter(
         table
             .rows()
-            .filter_map(|row| dates::proven_order(row.text(columns[2]?))),
+            .filter_map(|row| dates::infer_day_first(row.text(columns[2]?))),
     );
     let day_first = orders.first().copied().filter(|first| !orders.contains(&!*first));
     let rows = table.rows().map(|row| {
-        let cells = columns.map(|at| at.map_or("", |at| row.text(at)));
+        let cells = columns.map(|index| index.map_or("", |index| row.text(index)));
         ResultRow {
             line: row.line,
             cells: cells.map(|text| text.chars().take(CELL_CHARS_MAX).collect()),
@@ -134,19 +139,19 @@ pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
 
 fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Result<ListedResult, RowProblem> {
     let word = words(result).concat();
-    let outcome = OUTCOMES.into_iter().find(|(_, names)| among(names, &word));
+    let outcome = OUTCOMES.into_iter().find(|(_, names)| contains_word(names, &word));
     // Dates with dots always start with the day.
-    let order = dates::proven_order(date)
+    let order = dates::infer_day_first(date)
         .or(day_first)
         .or(date.contains('.').then_some(true));
-    let at =
-        dates::read(date, order.unwrap_or(true)).filter(|at| order.is_some() || dates::read(date, false) == Some(*at));
+    let timestamp = dates::parse(date, order.unwrap_or(true))
+        .filter(|timestamp| order.is_some() || dates::parse(date, false) == Some(*timestamp));
     Ok(ListedResult {
         equipment: EquipmentId::new(container).map_err(|_| RowProblem::Container)?,
         outcome: outcome.ok_or(RowProblem::Outcome)?.0,
         day: match date {
             "" => None,
-            _ => Some(at.ok_or(RowProblem::Date)?.0 / DAY_MS),
+            _ => Some(timestamp.ok_or(RowProblem::Date)?.0 / DAY_MS),
         },
     })
 }
@@ -164,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn other_spellings_give_the_clean_result_or_name_the_cell() {
+    fn accepts_alternative_spellings_and_reports_invalid_cells() {
         let clean = row("MSKU1234565,stopped,2027-02-01").unwrap();
         let german = "\u{feff}Datum;ERGEBNIS;Containernummer\r\n01.02.2027;Ohne Fund;msku 123456-5\r\n";
         assert_eq!(first_row(german), Ok(clean.clone()));
@@ -181,9 +186,9 @@ mod tests {
     }
 
     #[test]
-    fn the_date_chooses_among_the_visits_of_a_returning_container() {
+    fn date_selects_visit_of_returning_container() {
         let visits = [(1, "2027-02-01 23:00"), (2, "2027-02-05 08:00")]
-            .map(|(no, at)| (InspectionNo(no), dates::read(at, true).unwrap().0));
+            .map(|(no, at)| (InspectionNo(no), dates::parse(at, true).unwrap().0));
         for (date, expected) in [
             ("2027-01-31", Err(RowProblem::NoVisit)),
             ("2027-02-04", Ok(InspectionNo(1))),

@@ -17,16 +17,16 @@ const CLEAN: &str = "Container,Size type,Goods,HS code,Gross mass (kg),Consignee
 fn manifests(bytes: &[u8]) -> Vec<(String, Manifest)> {
     let list = read(bytes, || [0; 16]).unwrap_or_else(|error| panic!("{error}"));
     let containers = list.rows.into_iter().map(|row| row.container.unwrap());
-    let bare = |one: DeclaredContainer| {
+    let without_document = |container: DeclaredContainer| {
         (
-            one.equipment.to_string(),
+            container.equipment.to_string(),
             Manifest {
                 document: None,
-                ..one.manifest
+                ..container.manifest
             },
         )
     };
-    containers.map(bare).collect()
+    containers.map(without_document).collect()
 }
 
 fn error(text: &str) -> String {
@@ -34,20 +34,31 @@ fn error(text: &str) -> String {
 }
 
 #[test]
-fn rows_of_one_container_are_one_manifest_and_a_row_without_goods_is_a_plan() {
+fn merges_rows_by_container_and_treats_row_without_goods_as_load_plan() {
     let list = read(CLEAN.as_bytes(), || [0; 16]).unwrap();
-    let [full, bare] = [0, 1].map(|at| list.rows[at].container.clone().unwrap().manifest);
-    assert_eq!((full.goods.len(), full.declared_mass_g()), (2, Some(12_800_500)));
+    let [with_goods, without_goods] = [0, 1].map(|at| list.rows[at].container.clone().unwrap().manifest);
     assert_eq!(
-        (full.parties.len(), full.seals.len(), full.size_type.as_str()),
+        (with_goods.goods.len(), with_goods.declared_mass_g()),
+        (2, Some(12_800_500))
+    );
+    assert_eq!(
+        (
+            with_goods.parties.len(),
+            with_goods.seals.len(),
+            with_goods.size_type.as_str()
+        ),
         (1, 1, "45G1")
     );
     assert_eq!(
-        (bare.goods.len(), bare.gross_mass_g, bare.empty),
+        (
+            without_goods.goods.len(),
+            without_goods.gross_mass_g,
+            without_goods.empty
+        ),
         (0, Some(9_000_000), false)
     );
     assert_eq!(
-        [&full, &bare].map(DocumentKind::of),
+        [&with_goods, &without_goods].map(DocumentKind::of),
         [DocumentKind::List, DocumentKind::Plan]
     );
     assert_eq!((list.rows[1].line, list.findings.len()), (4, 0));
@@ -59,17 +70,17 @@ fn other_spellings_separators_and_encodings_give_the_same_containers() {
         msku 123456-5;45g1;Cafe\u{301} beans;90111;12,0005;Nordlicht GmbH;S1\r\n\
         MSKU1234565;45G1;Cocoa;1804.00;800 kg;Nordlicht GmbH;S1\r\n\
         CBHU6192031;22G1;-;;9;n/a;\r\nTotal;;;;21,8;;\r\n";
-    let wide: Vec<u8> = format!("\u{feff}{}", CLEAN.replace(',', "\t"))
+    let utf16: Vec<u8> = format!("\u{feff}{}", CLEAN.replace(',', "\t"))
         .encode_utf16()
         .flat_map(u16::to_le_bytes)
         .collect();
-    for bytes in [german.as_bytes(), &wide] {
+    for bytes in [german.as_bytes(), &utf16] {
         assert_eq!(manifests(bytes), manifests(CLEAN.as_bytes()));
     }
 }
 
 #[test]
-fn a_verified_gross_mass_counts_only_without_its_tare() {
+fn vgm_gives_cargo_mass_only_if_tare_is_known() {
     let all = manifests(b"Container,VGM,Tare\nMSKU1234565,24000,3800\nCBHU6192031,24000,\n");
     assert_eq!([all[0].1.gross_mass_g, all[1].1.gross_mass_g], [Some(20_200_000), None]);
 }
@@ -90,7 +101,7 @@ fn bad_cells_and_unknown_columns_are_reported_without_their_text() {
 }
 
 #[test]
-fn what_would_have_to_be_guessed_refuses_the_file() {
+fn rejects_ambiguous_empty_and_oversized_lists() {
     assert!(
         error("Container;Weight\nMSKU1234565;12.500\n").starts_with("line 2, column \"Weight\": \"12.500\" may have")
     );
@@ -105,7 +116,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn a_corrupted_list_is_refused_or_gives_valid_manifests(
+    fn corrupted_list_is_rejected_or_gives_valid_manifests(
         edits in prop::collection::vec((0..CLEAN.len(), 0_usize..12, "[,;\t\n\"]|[0-9.,eE-]{0,22}|\\PC{0,4}|é{600}| ?(kg|t|lbs)|VGM|Tare|UN|Empty"), 1..5),
     ) {
         let mut bytes = CLEAN.as_bytes().to_vec();

@@ -2,13 +2,13 @@
 
 use csv::StringRecord;
 
-use super::columns::{Column, among, unit, words};
+use super::columns::{Column, contains_word, parse_mass_unit, words};
 use super::layout::{Header, cell};
 use super::{notes, values};
-use crate::decimal::{DecimalMark, plain};
+use crate::decimal::{DecimalMark, normalize_decimal};
 
 /// The columns that are summed, with their labels in findings.
-const SUMMED: [(Column, &str); 4] = [
+const SUMMED_COLUMNS: [(Column, &str); 4] = [
     (Column::Gross, "gross mass"),
     (Column::Net, "net mass"),
     (Column::Packages, "number of packages"),
@@ -18,7 +18,7 @@ const SUMMED: [(Column, &str); 4] = [
 const MASS_TOLERANCE: f64 = 0.001;
 
 /// One value per entry of [`SUMMED_COLUMNS`]. Masses are in grams.
-type Sums = [f64; SUMMED.len()];
+type Sums = [f64; SUMMED_COLUMNS.len()];
 
 /// A table row. `cells` holds the raw values, so that a merged cell is counted only once.
 pub(super) struct Row<'a> {
@@ -27,51 +27,64 @@ pub(super) struct Row<'a> {
     pub(super) texts: &'a [&'a str],
     pub(super) header: &'a Header,
     /// The mass unit stated in a title or footer, in grams.
-    pub(super) unit: Option<f64>,
-    pub(super) mark: Option<DecimalMark>,
+    pub(super) unit_grams: Option<f64>,
+    pub(super) decimal_mark: Option<DecimalMark>,
 }
 
 impl Row<'_> {
     /// Parses the cell in `column`. Returns the number, the unit stated in this row, and the column's default unit.
     fn amount(&self, column: Column) -> Option<(f64, Option<f64>, f64)> {
-        let position = |column| self.header.columns.iter().position(|(_, one)| one.column == column);
-        let at = position(column).filter(|at| !cell(self.cells, *at).is_empty())?;
-        let (text, own, general) = if column.is_mass() {
-            let (text, of_cell) = values::split_unit(self.texts[at]);
-            let of_row = position(Column::MassUnit).and_then(|at| unit(self.texts[at]));
+        let position = |column| {
+            self.header
+                .columns
+                .iter()
+                .position(|(_, meaning)| meaning.column == column)
+        };
+        let index = position(column).filter(|index| !cell(self.cells, *index).is_empty())?;
+        let (text, stated_unit, default_unit) = if column.is_mass() {
+            let (text, cell_unit) = values::split_unit(self.texts[index]);
+            let row_unit = position(Column::MassUnit).and_then(|index| parse_mass_unit(self.texts[index]));
             (
                 text,
-                of_cell.or(of_row),
-                self.header.columns[at].1.grams.or(self.unit).unwrap_or(1e3),
+                cell_unit.or(row_unit),
+                self.header.columns[index]
+                    .1
+                    .grams_per_unit
+                    .or(self.unit_grams)
+                    .unwrap_or(1e3),
             )
         } else {
-            (values::without_package(self.texts[at]), None, 1.0)
+            (values::strip_package_type(self.texts[index]), None, 1.0)
         };
-        let number: f64 = plain(text, self.mark).ok()?.parse().ok()?;
-        (number >= 0.0 && (number * own.unwrap_or(general)).is_finite()).then_some((number, own, general))
+        let number: f64 = normalize_decimal(text, self.decimal_mark).ok()?.parse().ok()?;
+        (number >= 0.0 && (number * stated_unit.unwrap_or(default_unit)).is_finite()).then_some((
+            number,
+            stated_unit,
+            default_unit,
+        ))
     }
 }
 
 /// Extracts the count from a cell such as "3 containers" or "Total containers: 3".
 fn container_count(row: &StringRecord) -> Option<f64> {
-    let is_label = |word: &str| among("containers cntrs", word);
+    let is_label = |word: &str| contains_word("containers cntrs", word);
     row.iter().find_map(|text| {
         let words = words(text);
         let mut numbers = words.iter().filter_map(|word| word.parse::<u32>().ok());
-        let only = numbers.next().filter(|_| numbers.next().is_none())?;
-        let is_plain = |word: &String| {
+        let count = numbers.next().filter(|_| numbers.next().is_none())?;
+        let is_allowed = |word: &String| {
             is_label(word)
                 || values::mentions_total(word)
                 || word.parse::<u32>().is_ok()
-                || among("grand sub number no of", word)
+                || contains_word("grand sub number no of", word)
         };
-        (words.iter().any(|word| is_label(word)) && words.iter().all(is_plain)).then_some(f64::from(only))
+        (words.iter().any(|word| is_label(word)) && words.iter().all(is_allowed)).then_some(f64::from(count))
     })
 }
 
 /// The result of checking one amount in a total row.
-pub(super) struct Checked {
-    pub(super) what: &'static str,
+pub(super) struct TotalCheck {
+    pub(super) label: &'static str,
     /// The total equals the sum of the rows above.
     pub(super) agrees: bool,
     /// The total exceeds the sum of the rows, so some cargo may be missing from the list.
@@ -84,20 +97,20 @@ pub(super) struct Checked {
 pub(super) struct Totals {
     sums: Sums,
     /// The running sums at each header and total row, ascending. A total may cover all rows since any of these points.
-    starts: Vec<Sums>,
+    section_starts: Vec<Sums>,
     /// The running sums before the current container, used to check its subtotal.
     container_start: Sums,
     /// The unit last used in each column. A total row may omit the unit.
-    units: Sums,
+    last_units: Sums,
 }
 
 impl Totals {
     pub(super) fn start_section(&mut self) {
-        self.starts.push(self.sums);
+        self.section_starts.push(self.sums);
     }
 
     /// Counts an additional container listed in the most recent row.
-    pub(super) fn add_sharer(&mut self, is_new: bool) {
+    pub(super) fn add_extra_container(&mut self, is_new: bool) {
         let [.., containers] = &mut self.sums;
         *containers += f64::from(is_new);
     }
@@ -106,28 +119,28 @@ impl Totals {
         if is_new_container {
             self.container_start = self.sums;
         }
-        for (at, (column, _)) in SUMMED.into_iter().enumerate() {
+        for (index, (column, _)) in SUMMED_COLUMNS.into_iter().enumerate() {
             if column == Column::Container {
-                self.sums[at] += f64::from(is_new_container);
-            } else if let Some((number, own, general)) = row.amount(column) {
-                self.units[at] = own.unwrap_or(general);
-                self.sums[at] += number * self.units[at];
+                self.sums[index] += f64::from(is_new_container);
+            } else if let Some((number, stated_unit, default_unit)) = row.amount(column) {
+                self.last_units[index] = stated_unit.unwrap_or(default_unit);
+                self.sums[index] += number * self.last_units[index];
             }
         }
     }
 
     /// Compares each amount in a total row with the running sums, then starts a new section.
-    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<Checked> {
-        let text = notes::joined(row.cells);
-        let of_label = row.cells.iter().find_map(notes::unit_in);
-        let is_subtotal = text.to_lowercase().contains("sub") || values::numbers_in(&text).next().is_some();
-        let mut checked = Vec::new();
-        for (at, (column, name)) in SUMMED.into_iter().enumerate() {
+    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<TotalCheck> {
+        let text = notes::join_cells(row.cells);
+        let label_unit = row.cells.iter().find_map(notes::parse_unit_note);
+        let is_subtotal = text.to_lowercase().contains("sub") || values::find_container_numbers(&text).next().is_some();
+        let mut checks = Vec::new();
+        for (index, (column, name)) in SUMMED_COLUMNS.into_iter().enumerate() {
             let amount = match column {
                 Column::Container => container_count(row.cells).map(|count| (count, Some(1.0), 1.0)),
                 _ => row.amount(column),
             };
-            let Some((number, own, general)) = amount.filter(|_| self.sums[at] > 0.0) else {
+            let Some((number, row_unit, default_unit)) = amount.filter(|_| self.sums[index] > 0.0) else {
                 continue;
             };
             let agrees = |unit: f64| {
@@ -137,26 +150,27 @@ impl Totals {
                 } else {
                     rounding
                 };
-                let start = self.sums[at] - number * unit;
-                let nearest = self
-                    .starts
-                    .get(self.starts.partition_point(|sums| sums[at] < start - tolerance));
+                let start = self.sums[index] - number * unit;
+                let nearest = self.section_starts.get(
+                    self.section_starts
+                        .partition_point(|sums| sums[index] < start - tolerance),
+                );
                 let mut starts = nearest.into_iter().chain(is_subtotal.then_some(&self.container_start));
-                starts.any(|sums| (sums[at] - start).abs() <= tolerance)
+                starts.any(|sums| (sums[index] - start).abs() <= tolerance)
             };
-            let stated = own.or(of_label.filter(|_| column.is_mass()));
-            let units = stated.map_or([general, self.units[at]], |unit| [unit; 2]);
+            let stated_unit = row_unit.or(label_unit.filter(|_| column.is_mass()));
+            let units = stated_unit.map_or([default_unit, self.last_units[index]], |unit| [unit; 2]);
             let agrees = units.into_iter().any(agrees);
-            let section = self.starts.last().map(|start| self.sums[at] - start[at]);
-            let rows = section.filter(|sum| *sum > 0.0).unwrap_or(self.sums[at]);
-            checked.push(Checked {
-                what: name,
+            let section_sum = self.section_starts.last().map(|start| self.sums[index] - start[index]);
+            let row_sum = section_sum.filter(|sum| *sum > 0.0).unwrap_or(self.sums[index]);
+            checks.push(TotalCheck {
+                label: name,
                 agrees,
-                exceeds: !agrees && number * units[0] > rows,
+                exceeds: !agrees && number * units[0] > row_sum,
                 is_subtotal,
             });
         }
         self.start_section();
-        checked
+        checks
     }
 }

@@ -4,23 +4,23 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::{Bill, Direction};
 
-use super::columns::{Column, Meaning, among, unit, words};
-use crate::table::code;
+use super::columns::{Column, ColumnMeaning, contains_word, parse_mass_unit, words};
+use crate::table::normalize_code;
 use crate::unread::{self, Relevance};
-use crate::{country, several};
+use crate::{country, multi_value};
 
 /// Words that are common in titles, labels and totals, and identify neither a party nor goods.
-const COMMON: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
+const COMMON_WORDS: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
     packing loading load discharge manifest report summary overview export exported import generated printed created updated date \
     dated time page sheet table data end row rows record records item items unit units teu total totals subtotal sub grand sum summe \
     gesamt count weight weights mass masses gross net kg kgs tonnes metric lbs cbm packages pkgs ctns full empty version utc sep \
     signature january february march april may june july august september october november december jan feb mar apr jun jul aug \
     oct nov dec scanning scanned";
-const TOTALS: &str = "total totals subtotal sum summe gesamt ttl";
-const PACKAGES: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
+const TOTAL_WORDS: &str = "total totals subtotal sum summe gesamt ttl";
+const PACKAGE_WORDS: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
     case cases drum drums roll rolls bale bales crate crates bundle bundles units";
 /// Other words that need no screening: packaging terms and placeholders for pending values.
-const HARMLESS: &str = "wooden wood plastic steel paper cardboard jumbo big bulk loose sack sacks ibc ibcs palletized palletised \
+const HARMLESS_WORDS: &str = "wooden wood plastic steel paper cardboard jumbo big bulk loose sack sacks ibc ibcs palletized palletised \
     class pending follow follows advised confirmed not yet issued tba tbc tbd tbn";
 /// Ports whose names look like a UN/LOCODE.
 const PORT_NAMES: &str =
@@ -33,47 +33,49 @@ pub(super) fn trimmed(text: &str) -> &str {
 
 /// Collapses whitespace to single spaces and composes accents.
 pub(super) fn one_line(text: &str) -> String {
-    Vec::from_iter(code(text).split_whitespace()).join(" ")
+    Vec::from_iter(normalize_code(text).split_whitespace()).join(" ")
 }
 
 /// Returns whether a cell is a placeholder for a missing value, such as `n/a`.
 pub(super) fn is_placeholder(text: &str) -> bool {
     text.chars()
         .all(|c| matches!(c, '-' | '\u{2013}' | '\u{2014}' | '?' | '.' | '/'))
-        || among("n/a n.a. null nil none nan tba tbc tbd tbn unknown", text)
+        || contains_word("n/a n.a. null nil none nan tba tbc tbd tbn unknown", text)
 }
 
 /// Returns whether a cell holds a spreadsheet formula error.
-pub(super) fn is_error(text: &str) -> bool {
-    text.starts_with('#') && among("#N/A #REF! #VALUE! #NAME? #DIV/0! #NULL! #NUM! #SPILL! #DATA!", text)
+pub(super) fn is_formula_error(text: &str) -> bool {
+    text.starts_with('#') && contains_word("#N/A #REF! #VALUE! #NAME? #DIV/0! #NULL! #NUM! #SPILL! #DATA!", text)
 }
 
 /// Returns whether a cell is a ditto mark, which repeats the cell above. Upper-case `DO` is a country code instead.
 pub(super) fn is_ditto(text: &str) -> bool {
-    among(
+    contains_word(
         "\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do. ditto dito idem same",
         text,
     ) || text == "do"
         || ["same as above", "as above", "see above"]
             .iter()
-            .any(|one| text.eq_ignore_ascii_case(one))
+            .any(|phrase| text.eq_ignore_ascii_case(phrase))
 }
 
 /// Returns the role that a text such as `SAME AS CONSIGNEE` refers to. For a notify party, `SAME` alone means the
 /// consignee.
 pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
-    let own = column.role().filter(|_| text.len() <= 40)?;
+    let column_role = column.role().filter(|_| text.len() <= 40)?;
     let words = words(text);
-    let rest = words.iter().position(|word| !among("the same as see", word));
+    let rest = words.iter().position(|word| !contains_word("the same as see", word));
     match &words[rest.unwrap_or(words.len())..] {
         rest if rest.len() == words.len() => None,
         rest if rest == ["above"] || (rest.is_empty() && words.iter().any(|word| word == "same")) => {
-            (own == PartyRole::Notify).then_some(PartyRole::Consignee)
+            (column_role == PartyRole::Notify).then_some(PartyRole::Consignee)
         }
-        rest if words.iter().any(|word| word == "as") && text.is_ascii() => Meaning::named(&rest.join(" "))?
-            .column
-            .role()
-            .filter(|role| ![own, PartyRole::Other].contains(role)),
+        rest if words.iter().any(|word| word == "as") && text.is_ascii() => {
+            ColumnMeaning::from_header(&rest.join(" "))?
+                .column
+                .role()
+                .filter(|role| ![column_role, PartyRole::Other].contains(role))
+        }
         _ => None,
     }
 }
@@ -83,7 +85,9 @@ pub(super) fn has_prose(text: &str) -> bool {
     let is_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
         Relevance::of_unknown(word) == Relevance::Text
-            && ![COMMON, PACKAGES, HARMLESS].iter().any(|list| among(list, word))
+            && ![COMMON_WORDS, PACKAGE_WORDS, HARMLESS_WORDS]
+                .iter()
+                .any(|list| contains_word(list, word))
     });
     let is_prefix = |word: &str| is_number && word.len() <= 4 && word.bytes().all(|byte| byte.is_ascii_uppercase());
     words.any(|word| !is_prefix(word))
@@ -101,7 +105,7 @@ pub(super) fn is_reference(text: &str) -> bool {
 /// Splits a cell into bills of lading. Yields each part with its parsed bill, or with `None` for a phrase or
 /// placeholder.
 pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
-    several::numbers(text).into_iter().map(move |part| {
+    multi_value::numbers(text).into_iter().map(move |part| {
         let bill = unread::bill(&part, house).filter(|_| is_reference(&part));
         (part, bill)
     })
@@ -109,24 +113,27 @@ pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Op
 
 /// Returns whether a cell in a unit column holds a count or a package type rather than a mass unit.
 pub(super) fn is_count(text: &str) -> bool {
-    !text.contains(char::is_alphabetic) || among(PACKAGES, text) || among("ea each pc pce set sets", text)
+    !text.contains(char::is_alphabetic)
+        || contains_word(PACKAGE_WORDS, text)
+        || contains_word("ea each pc pce set sets", text)
 }
 
 /// Returns whether `text` contains only numbers, codes and common title words.
-pub(super) fn is_common(text: &str) -> bool {
-    let is_common =
-        |word: &String| word.len() < 3 || word.contains(|c: char| c.is_ascii_digit()) || among(COMMON, word);
+pub(super) fn is_boilerplate(text: &str) -> bool {
+    let is_common = |word: &String| {
+        word.len() < 3 || word.contains(|c: char| c.is_ascii_digit()) || contains_word(COMMON_WORDS, word)
+    };
     words(text).iter().all(|word| word.is_ascii() && is_common(word))
 }
 
 /// Returns whether `text` contains a word such as "total".
 pub(super) fn mentions_total(text: &str) -> bool {
     text.split(|c: char| !c.is_alphabetic())
-        .any(|word| word.len() > 2 && among(TOTALS, word))
+        .any(|word| word.len() > 2 && contains_word(TOTAL_WORDS, word))
 }
 
 /// Counts the words with at least three letters and no digits. A code has at most one such word.
-pub(super) fn long_words(text: &str) -> usize {
+pub(super) fn count_long_words(text: &str) -> usize {
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
         .filter(|word| word.len() >= 3 && word.chars().all(char::is_alphabetic))
@@ -136,27 +143,30 @@ pub(super) fn long_words(text: &str) -> usize {
 /// Parses a container number. Stricter than `EquipmentId`, which accepts any 17 letters and digits, so that footnotes,
 /// dates and totals are rejected.
 pub(super) fn container(text: &str) -> Option<EquipmentId> {
-    let id = EquipmentId::new(&code(text)).ok()?;
+    let id = EquipmentId::new(&normalize_code(text)).ok()?;
     let digits = id.as_str().bytes().filter(u8::is_ascii_digit).count();
     let is_label = mentions_total(text) || (text.matches(['-', '/']).count() == 2 && digits == id.as_str().len());
     (id.as_str().len() <= 12 && digits >= 4 && !is_label).then_some(id)
 }
 
 /// Finds the ISO 6346 container numbers in `text`.
-pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = EquipmentId> {
-    text.as_bytes().windows(4).enumerate().filter_map(move |(at, owner)| {
-        let starts = owner.iter().all(u8::is_ascii_alphabetic) && owner[3].eq_ignore_ascii_case(&b'U');
-        let rest = text.get(at + 4..).filter(|_| starts)?.bytes().take(11);
-        // More than seven digits indicate a bill of lading number.
-        if rest.clone().take_while(u8::is_ascii_digit).count() > 7 {
-            return None;
-        }
-        let rest = rest.take_while(|byte| matches!(byte, b'0'..=b'9' | b' ' | b'-'));
-        let digits: String = rest.filter(u8::is_ascii_digit).take(7).map(char::from).collect();
-        EquipmentId::new(&format!("{}{digits}", &text[at..at + 4]))
-            .ok()
-            .filter(|_| digits.len() == 7)
-    })
+pub(super) fn find_container_numbers(text: &str) -> impl Iterator<Item = EquipmentId> {
+    text.as_bytes()
+        .windows(4)
+        .enumerate()
+        .filter_map(move |(start, owner)| {
+            let is_owner_code = owner.iter().all(u8::is_ascii_alphabetic) && owner[3].eq_ignore_ascii_case(&b'U');
+            let rest = text.get(start + 4..).filter(|_| is_owner_code)?.bytes().take(11);
+            // More than seven digits indicate a bill of lading number.
+            if rest.clone().take_while(u8::is_ascii_digit).count() > 7 {
+                return None;
+            }
+            let rest = rest.take_while(|byte| matches!(byte, b'0'..=b'9' | b' ' | b'-'));
+            let digits: String = rest.filter(u8::is_ascii_digit).take(7).map(char::from).collect();
+            EquipmentId::new(&format!("{}{digits}", &text[start..start + 4]))
+                .ok()
+                .filter(|_| digits.len() == 7)
+        })
 }
 
 /// Strips a leading or trailing mass unit. Returns the remaining text and the unit in grams.
@@ -165,22 +175,22 @@ pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
     let start = text.find(|c: char| c.is_ascii_digit()).unwrap_or(0);
     match (&text[..start], &text[end..]) {
         ("", "") => (text, None),
-        (before, "") if before.ends_with(' ') && !before.contains('-') && unit(before).is_some() => {
-            (&text[start..], unit(before))
+        (before, "") if before.ends_with(' ') && !before.contains('-') && parse_mass_unit(before).is_some() => {
+            (&text[start..], parse_mass_unit(before))
         }
-        (_, after) => unit(after).map_or((text, None), |grams| (&text[..end], Some(grams))),
+        (_, after) => parse_mass_unit(after).map_or((text, None), |grams| (&text[..end], Some(grams))),
     }
 }
 
 /// Returns whether a cell has no letters other than a unit or a package type.
 pub(super) fn is_amount(text: &str) -> bool {
-    !without_package(split_unit(text).0).contains(char::is_alphabetic)
+    !strip_package_type(split_unit(text).0).contains(char::is_alphabetic)
 }
 
 /// Strips a trailing package type from a count.
-pub(super) fn without_package(text: &str) -> &str {
+pub(super) fn strip_package_type(text: &str) -> &str {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    if among(PACKAGES, &text[number.len()..]) {
+    if contains_word(PACKAGE_WORDS, &text[number.len()..]) {
         number
     } else {
         text
@@ -194,7 +204,7 @@ pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
         Some((heading, rest)) if (3..=4).contains(&heading.len()) && (1..=2).contains(&rest.len()) && rest != "0" => {
             format!("{heading}{rest:0<2}")
         }
-        _ => code(text).replace(['.', ' '], ""),
+        _ => normalize_code(text).replace(['.', ' '], ""),
     };
     let restored = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
     let valid = (1..=14).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -231,13 +241,17 @@ pub(super) fn size_type(text: &str) -> Option<String> {
 }
 
 /// Parses a full/empty status, returning true for empty. Yes/no values are accepted only under the header "Empty".
-pub(super) fn is_empty(text: &str, header: &str) -> Option<bool> {
-    let text = code(text);
-    let asks = || words(header) == ["empty"];
+pub(super) fn parse_empty_status(text: &str, header: &str) -> Option<bool> {
+    let text = normalize_code(text);
+    let is_yes_no_column = || words(header) == ["empty"];
     match () {
-        () if among("E EMPTY MT MTY", &text) || (among("Y YES TRUE 1", &text) && asks()) => Some(true),
-        () if among("F FULL FCL LCL FCL/FCL LCL/LCL LADEN LOADED", &text)
-            || (among("N NO FALSE 0", &text) && asks()) =>
+        () if contains_word("E EMPTY MT MTY", &text)
+            || (contains_word("Y YES TRUE 1", &text) && is_yes_no_column()) =>
+        {
+            Some(true)
+        }
+        () if contains_word("F FULL FCL LCL FCL/FCL LCL/LCL LADEN LOADED", &text)
+            || (contains_word("N NO FALSE 0", &text) && is_yes_no_column()) =>
         {
             Some(false)
         }
@@ -258,20 +272,20 @@ pub(super) fn direction(text: &str) -> Option<Direction> {
 pub(super) fn port(text: &str) -> Option<String> {
     let inner = text.strip_suffix(')').and_then(|text| text.rsplit_once('('));
     let inner = inner
-        .filter(|(name, _)| long_words(name) <= 2)
+        .filter(|(name, _)| count_long_words(name) <= 2)
         .map_or(text, |(_, code)| code);
-    let code = code(inner).replace(' ', "");
-    let one_case = code == code.to_uppercase() || code == code.to_lowercase();
+    let code = normalize_code(inner).replace(' ', "");
+    let is_uniform_case = code == code.to_uppercase() || code == code.to_lowercase();
     let code = code.to_uppercase();
     let valid =
         code.len() == 5 && code.bytes().all(|byte| byte.is_ascii_alphanumeric()) && country::is_known(&code[..2]);
-    (valid && one_case && !among(PORT_NAMES, &code)).then_some(code)
+    (valid && is_uniform_case && !contains_word(PORT_NAMES, &code)).then_some(code)
 }
 
 /// Parses an IMO number with a correct check digit, or a call sign. Rejects hazard classes, which also appear under the
 /// header "IMO".
 pub(super) fn vessel_id(text: &str) -> Option<String> {
-    let text = code(text).to_uppercase();
+    let text = normalize_code(text).to_uppercase();
     let id = text.trim_start_matches("IMO").trim();
     let digits: Vec<u32> = id.chars().filter_map(|c| c.to_digit(10)).collect();
     let valid = match digits.len() == id.len() {
@@ -296,8 +310,8 @@ pub(super) fn vessel_and_voyage(text: &str) -> (&str, &str) {
 }
 
 /// Truncates `text` to at most `max_bytes`, at a character boundary.
-pub(super) fn cut(text: &str, bytes: usize) -> &str {
-    let end = (0..=bytes.min(text.len()))
+pub(super) fn truncate(text: &str, max_bytes: usize) -> &str {
+    let end = (0..=max_bytes.min(text.len()))
         .rev()
         .find(|end| text.is_char_boundary(*end));
     &text[..end.unwrap_or(0)]

@@ -6,22 +6,22 @@ use portcullis_domain::finding::FindingCode;
 use super::reader::Reader;
 use super::shortened;
 use crate::goods_codes::{CODES_MAX, commodity_codes};
-use crate::several::digits;
+use crate::multi_value::digit_count;
 use crate::xml::Element;
 
 /// Types of codes that begin with the six digits of the Harmonized System.
-const WHOLE: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
+const FULL_CODE_TYPES: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
 /// Two-digit suffixes, as (length of the code to extend, suffix type): the Combined Nomenclature, then TARIC.
-const CONTINUATIONS: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
+const SUFFIX_TYPES: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
 /// Additional codes select a duty or tax and do not identify the goods.
-const ADDITIONAL: [&str; 2] = ["TRA", "GN"];
+const ADDITIONAL_CODE_TYPES: [&str; 2] = ["TRA", "GN"];
 /// The type of a chemical's CUS number, which has eight digits like a commodity code.
-const CHEMICAL: &str = "CV";
+const CUS_NUMBER_TYPE: &str = "CV";
 /// The longest national code, in digits.
 const DIGITS_MAX: usize = 12;
 
 /// A parsed `Classification` element.
-struct Class<'e> {
+struct Classification<'e> {
     /// The upper-cased type code, or empty if absent.
     kind: String,
     element: &'e Element<'e>,
@@ -29,7 +29,7 @@ struct Class<'e> {
     code: String,
 }
 
-impl Class<'_> {
+impl Classification<'_> {
     fn is_numeric(&self) -> bool {
         self.code.bytes().all(|byte| byte.is_ascii_digit())
     }
@@ -38,14 +38,18 @@ impl Class<'_> {
         self.is_numeric() && matches!(self.code.len(), 6 | 8..=DIGITS_MAX)
     }
 
-    fn is_known(&self) -> bool {
-        WHOLE.contains(&self.kind.as_str())
+    fn has_known_type(&self) -> bool {
+        FULL_CODE_TYPES.contains(&self.kind.as_str())
     }
 }
 
 impl Reader {
     /// Returns the digits of the commodity code, or an empty string if there is no usable code.
-    pub(super) fn commodity_code(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
+    pub(super) fn commodity_code(
+        &mut self,
+        commodity: Option<&Element<'_>>,
+        field_path: &impl Fn(&str) -> String,
+    ) -> String {
         let mut classes = Vec::new();
         for class in commodity
             .into_iter()
@@ -58,7 +62,7 @@ impl Reader {
                 .text_at(&["IdentificationTypeCode"])
                 .unwrap_or_default()
                 .to_ascii_uppercase();
-            if ADDITIONAL.contains(&kind.as_str()) {
+            if ADDITIONAL_CODE_TYPES.contains(&kind.as_str()) {
                 self.mark_used(element);
                 continue;
             }
@@ -67,32 +71,36 @@ impl Reader {
             let code = first
                 .map_or(element.trimmed(), String::as_str)
                 .replace(|c: char| c == '.' || c.is_whitespace(), "");
-            classes.push(Class { kind, element, code });
+            classes.push(Classification { kind, element, code });
         }
         let main = (classes
             .iter()
-            .find(|class| class.is_known() && class.is_commodity_code()))
-        .or_else(|| classes.iter().find(|class| class.is_known() && class.code.len() > 2))
+            .find(|class| class.has_known_type() && class.is_commodity_code()))
+        .or_else(|| {
+            classes
+                .iter()
+                .find(|class| class.has_known_type() && class.code.len() > 2)
+        })
         .or_else(|| classes.iter().find(|class| class.is_commodity_code()));
         let Some(main) = main else {
-            self.note(
+            self.add_finding(
                 FindingCode::CommodityCodeOdd,
-                &here("Classification"),
+                &field_path("Classification"),
                 "the commodity code is missing",
             );
             return String::new();
         };
         self.mark_used(main.element);
-        self.note_oddities(main, &here("Classification/ID"));
+        self.report_irregular_code(main, &field_path("Classification/ID"));
         match main.is_numeric() && main.code.len() <= DIGITS_MAX {
-            true => self.completed(main.code.clone(), &classes),
+            true => self.extend_code(main.code.clone(), &classes),
             false => String::new(),
         }
     }
 
     /// Returns every full commodity code in a goods item.
     pub(super) fn all_codes(&mut self, item: &Element<'_>) -> Vec<String> {
-        let mut all = Vec::new();
+        let mut item_codes = Vec::new();
         for class in item.all().filter(|element| element.name == "Classification") {
             let kind = class
                 .text_at(&["IdentificationTypeCode"])
@@ -100,52 +108,54 @@ impl Reader {
                 .to_ascii_uppercase();
             // If the type is unknown, recognise codes by their format.
             let is_code = |text: &str| match kind.as_str() {
-                kind if WHOLE.contains(&kind) => text.len() > 2,
-                kind if ADDITIONAL.contains(&kind) || kind == CHEMICAL => false,
+                kind if FULL_CODE_TYPES.contains(&kind) => text.len() > 2,
+                kind if ADDITIONAL_CODE_TYPES.contains(&kind) || kind == CUS_NUMBER_TYPE => false,
                 _ => {
-                    let (codes, is_clear) = commodity_codes(text);
-                    is_clear && !codes.is_empty() && codes.iter().all(|code| matches!(digits(code), 6 | 8 | 10))
+                    let (codes, is_fully_parsed) = commodity_codes(text);
+                    is_fully_parsed
+                        && !codes.is_empty()
+                        && codes.iter().all(|code| matches!(digit_count(code), 6 | 8 | 10))
                 }
             };
             for id in class.children("ID").filter(|id| is_code(id.trimmed())) {
-                let (written, mut is_clear) = commodity_codes(id.trimmed());
-                for code in written.iter().map(|code| code.replace(['.', ','], "")) {
-                    is_clear &= code.len() <= DIGITS_MAX;
-                    all.extend((code.len() <= DIGITS_MAX).then_some(code));
+                let (raw_codes, mut is_fully_parsed) = commodity_codes(id.trimmed());
+                for code in raw_codes.iter().map(|code| code.replace(['.', ','], "")) {
+                    is_fully_parsed &= code.len() <= DIGITS_MAX;
+                    item_codes.extend((code.len() <= DIGITS_MAX).then_some(code));
                 }
                 self.mark_used(id);
                 self.unreadable
-                    .extend((!is_clear || all.len() > CODES_MAX).then_some(id.offset));
+                    .extend((!is_fully_parsed || item_codes.len() > CODES_MAX).then_some(id.offset));
             }
         }
-        all
+        item_codes
     }
 
-    fn note_oddities(&mut self, main: &Class<'_>, field: &str) {
-        let written = shortened(main.element.trimmed());
+    fn report_irregular_code(&mut self, main: &Classification<'_>, field: &str) {
+        let raw = shortened(main.element.trimmed());
         if !main.is_commodity_code() {
-            let detail = format!("{written:?} is not 6 or 8 to {DIGITS_MAX} digits");
-            self.note(FindingCode::CommodityCodeOdd, field, detail);
-        } else if !main.is_known() {
+            let detail = format!("{raw:?} is not 6 or 8 to {DIGITS_MAX} digits");
+            self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
+        } else if !main.has_known_type() {
             let detail = format!(
-                "{written:?} of unknown type {:?} was used as the commodity code",
+                "{raw:?} of unknown type {:?} was used as the commodity code",
                 shortened(&main.kind)
             );
-            self.note(FindingCode::CommodityCodeOdd, field, detail);
-        } else if written != main.code {
-            self.note(
+            self.add_finding(FindingCode::CommodityCodeOdd, field, detail);
+        } else if raw != main.code {
+            self.add_finding(
                 FindingCode::ValueSpelling,
                 field,
-                format!("{written:?} was read as {}", main.code),
+                format!("{raw:?} was read as {}", main.code),
             );
         }
     }
 
     /// Extends `code` with digits from other classifications, which hold either a longer code or just a suffix.
-    fn completed(&mut self, mut code: String, classes: &[Class<'_>]) -> String {
+    fn extend_code(&mut self, mut code: String, classes: &[Classification<'_>]) -> String {
         for class in classes
             .iter()
-            .filter(|class| class.is_known() && class.is_commodity_code())
+            .filter(|class| class.has_known_type() && class.is_commodity_code())
         {
             if class.code.starts_with(&code) {
                 code.clone_from(&class.code);
@@ -154,9 +164,10 @@ impl Reader {
                 self.mark_used(class.element);
             }
         }
-        for (length, kind) in CONTINUATIONS {
-            let continues = |class: &&Class<'_>| class.kind == kind && class.code.len() == 2 && class.is_numeric();
-            if let Some(class) = classes.iter().find(continues).filter(|_| code.len() == length) {
+        for (length, kind) in SUFFIX_TYPES {
+            let is_suffix =
+                |class: &&Classification<'_>| class.kind == kind && class.code.len() == 2 && class.is_numeric();
+            if let Some(class) = classes.iter().find(is_suffix).filter(|_| code.len() == length) {
                 code.push_str(&class.code);
                 self.mark_used(class.element);
             }

@@ -12,14 +12,14 @@ use portcullis_domain::manifest::{
 use portcullis_domain::routing::{BILLS_MAX, Routing};
 use portcullis_domain::text::Text;
 
-use super::{Declaration, DeclaredContainer, Equipment, Particulars};
+use super::{Declaration, DeclaredContainer, Equipment, ScopedDetails};
 use crate::unread;
 
 /// Length of the declarant tag, in hex digits. Long enough to distinguish declarants that share a container, but too
 /// short to identify a trader.
 const TAG_DIGITS: usize = 2;
 /// Roles that may have issued the declaration's reference, in order of precedence.
-const ISSUERS: [PartyRole; 4] = [
+const ISSUER_ROLES: [PartyRole; 4] = [
     PartyRole::Declarant,
     PartyRole::Agent,
     PartyRole::Importer,
@@ -33,7 +33,7 @@ impl Declaration {
     /// omitted for goods spread over several containers, because their total must not be compared with the weight of a
     /// single container.
     pub fn containers(&self, mut salt: impl FnMut() -> [u8; 16]) -> Vec<DeclaredContainer> {
-        let shared = !self.is_alone()
+        let shared = !self.is_single_container()
             && self
                 .goods
                 .iter()
@@ -57,7 +57,7 @@ impl Declaration {
                 }
                 if let Some(grams) = self
                     .gross_mass_g
-                    .filter(|_| !self.is_alone() && !shared && lacks_masses)
+                    .filter(|_| !self.is_single_container() && !shared && lacks_masses)
                 {
                     let detail = format!("{grams} g is the total mass of all containers and was ignored");
                     findings.push(Finding::new(
@@ -66,17 +66,30 @@ impl Declaration {
                         detail,
                     ));
                 }
-                let concerns = |one: &&Particulars| one.equipment.contains(&equipment.id);
-                let own = Vec::from_iter(self.particulars.iter().filter(concerns));
-                findings.extend(own.iter().flat_map(|one| &one.findings).take(FINDINGS_MAX).cloned());
-                let parties = self.parties_with(&own, &mut findings).into_iter().map(|party| Party {
-                    role: party.0,
-                    identity: Personal::Open {
-                        salt: *salts.entry(party).or_insert_with(&mut salt),
-                        value: party.1.clone(),
-                    },
-                });
-                let mut manifest = self.manifest(equipment, parties.collect(), self.routing_with(&own, &mut findings));
+                let applies = |scope: &&ScopedDetails| scope.equipment.contains(&equipment.id);
+                let scopes = Vec::from_iter(self.particulars.iter().filter(applies));
+                findings.extend(
+                    scopes
+                        .iter()
+                        .flat_map(|scope| &scope.findings)
+                        .take(FINDINGS_MAX)
+                        .cloned(),
+                );
+                let parties = self
+                    .merged_parties(&scopes, &mut findings)
+                    .into_iter()
+                    .map(|party| Party {
+                        role: party.0,
+                        identity: Personal::Open {
+                            salt: *salts.entry(party).or_insert_with(&mut salt),
+                            value: party.1.clone(),
+                        },
+                    });
+                let mut manifest = self.manifest(
+                    equipment,
+                    parties.collect(),
+                    self.merged_routing(&scopes, &mut findings),
+                );
                 if manifest.goods.len() > GOODS_ITEMS_MAX {
                     manifest.goods.truncate(GOODS_ITEMS_MAX);
                     let detail =
@@ -84,7 +97,7 @@ impl Declaration {
                     findings.push(Finding::new(FindingCode::TextUnread, "Commodity", detail));
                 }
                 let mut identifiers = self.identifiers.clone();
-                own.iter().for_each(|one| identifiers.merge(&one.identifiers));
+                scopes.iter().for_each(|scope| identifiers.merge(&scope.identifiers));
                 let salt_of = |value: &str| *number_salts.entry(value.to_owned()).or_insert_with(&mut salt);
                 findings.extend(identifiers.store(&equipment.id, &mut manifest, salt_of));
                 unread::truncate(&mut findings, FINDINGS_MAX);
@@ -99,30 +112,40 @@ impl Declaration {
 
     /// Returns the deduplicated declaration-wide and scoped parties, sorted by role. A party already listed with a
     /// specific role is not repeated as `Other`.
-    fn parties_with<'a>(
+    fn merged_parties<'a>(
         &'a self,
-        own: &[&'a Particulars],
+        scopes: &[&'a ScopedDetails],
         findings: &mut Vec<Finding>,
     ) -> Vec<&'a (PartyRole, String)> {
         let (mut seen, mut values) = (BTreeSet::new(), BTreeSet::new());
-        let all = self.parties.iter().chain(own.iter().flat_map(|one| &one.parties));
-        let new = all.filter(|party| (values.insert(&party.1) || party.0 != PartyRole::Other) && seen.insert(*party));
-        let mut parties = Vec::from_iter(new.take(PARTIES_MAX + 1));
+        let all = self
+            .parties
+            .iter()
+            .chain(scopes.iter().flat_map(|scope| &scope.parties));
+        let unique =
+            all.filter(|party| (values.insert(&party.1) || party.0 != PartyRole::Other) && seen.insert(*party));
+        let mut parties = Vec::from_iter(unique.take(PARTIES_MAX + 1));
         parties.sort_by_key(|(role, _)| *role);
         // A source list above the manifest limit was truncated during parsing, so report it too.
-        let cut = own
+        let truncated_list = scopes
             .iter()
-            .map(|one| &one.parties)
+            .map(|scope| &scope.parties)
             .chain([&self.parties])
             .find(|list| list.len() > PARTIES_MAX);
-        let of_cut = cut.and_then(|list| unread::limit_parties(&mut Vec::from_iter(list), "Declaration"));
-        findings.extend(unread::limit_parties(&mut parties, "Declaration").or(of_cut));
+        let truncation_finding =
+            truncated_list.and_then(|list| unread::limit_parties(&mut Vec::from_iter(list), "Declaration"));
+        findings.extend(unread::limit_parties(&mut parties, "Declaration").or(truncation_finding));
         parties
     }
 
-    fn routing_with(&self, own: &[&Particulars], findings: &mut Vec<Finding>) -> Routing {
+    fn merged_routing(&self, scopes: &[&ScopedDetails], findings: &mut Vec<Finding>) -> Routing {
         let mut bills = BTreeSet::new();
-        for bill in self.routing.bills.iter().chain(own.iter().flat_map(|one| &one.bills)) {
+        for bill in self
+            .routing
+            .bills
+            .iter()
+            .chain(scopes.iter().flat_map(|scope| &scope.bills))
+        {
             if bills.len() == BILLS_MAX && !bills.contains(bill) {
                 let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
                 findings.push(Finding::new(
@@ -162,13 +185,13 @@ impl Declaration {
                 seals: Vec::new(),
             }),
             [only] if only.id != *id => {
-                let written = std::mem::replace(&mut only.id, id.clone());
-                let of_goods = self.goods.iter_mut().flat_map(|goods| &mut goods.equipment);
-                of_goods
-                    .chain(self.particulars.iter_mut().flat_map(|one| &mut one.equipment))
-                    .filter(|one| **one == written)
-                    .for_each(|one| *one = id.clone());
-                return Some(written);
+                let declared_id = std::mem::replace(&mut only.id, id.clone());
+                let goods_equipment = self.goods.iter_mut().flat_map(|goods| &mut goods.equipment);
+                goods_equipment
+                    .chain(self.particulars.iter_mut().flat_map(|entry| &mut entry.equipment))
+                    .filter(|entry| **entry == declared_id)
+                    .for_each(|entry| *entry = id.clone());
+                return Some(declared_id);
             }
             _ => {}
         }
@@ -184,8 +207,8 @@ impl Declaration {
         let Some(local) = &self.local_reference else {
             return self.movement_reference.clone();
         };
-        let named = |issuer: PartyRole| self.parties.iter().find(|(role, _)| *role == issuer);
-        let Some((_, issuer)) = ISSUERS.into_iter().find_map(named) else {
+        let find_party = |issuer: PartyRole| self.parties.iter().find(|(role, _)| *role == issuer);
+        let Some((_, issuer)) = ISSUER_ROLES.into_iter().find_map(find_party) else {
             return Some(local.clone());
         };
         let issuer = PartyDetails::of(issuer)
@@ -198,34 +221,44 @@ impl Declaration {
     }
 
     /// Returns whether all declared goods are in one container.
-    fn is_alone(&self) -> bool {
+    fn is_single_container(&self) -> bool {
         self.equipment.len() == 1 && self.equipment_named <= 1
     }
 
     fn manifest(&self, equipment: &Equipment, parties: Vec<Party>, routing: Routing) -> Manifest {
-        let alone = self.is_alone();
-        let inside = self.goods.iter().filter_map(|goods| match goods.equipment.as_slice() {
-            _ if alone => Some((goods, true)),
+        let is_single_container = self.is_single_container();
+        let contents = self.goods.iter().filter_map(|goods| match goods.equipment.as_slice() {
+            _ if is_single_container => Some((goods, true)),
             [only] if *only == equipment.id && !goods.elsewhere => Some((goods, true)),
             [] if goods.elsewhere => None,
             several if several.is_empty() || several.contains(&equipment.id) => Some((goods, false)),
             _ => None,
         });
-        let share = |item: &GoodsItem, is_whole: bool| GoodsItem {
+        let container_item = |item: &GoodsItem, is_whole: bool| GoodsItem {
             gross_mass_g: item.gross_mass_g.filter(|_| is_whole),
             net_mass_g: item.net_mass_g.filter(|_| is_whole),
             ..item.clone()
         };
-        let mut goods = Vec::from_iter(inside.clone().map(|(goods, is_whole)| share(&goods.item, is_whole)));
-        let by_item = goods
+        let mut goods = Vec::from_iter(
+            contents
+                .clone()
+                .map(|(goods, is_whole)| container_item(&goods.item, is_whole)),
+        );
+        let has_item_masses = goods
             .iter()
             .all(|item| item.gross_mass_g.is_some_and(|grams| grams > 0));
-        let last = self.goods.iter().map(|goods| goods.item.sequence).max().unwrap_or(0);
-        let further = inside.flat_map(|(goods, is_whole)| goods.further.iter().map(move |item| share(item, is_whole)));
-        goods.extend(further.take(GOODS_ITEMS_MAX).zip(1..).map(|(item, at)| GoodsItem {
-            sequence: last.saturating_add(at),
-            ..item
-        }));
+        let last_sequence = self.goods.iter().map(|goods| goods.item.sequence).max().unwrap_or(0);
+        let extra_items =
+            contents.flat_map(|(goods, is_whole)| goods.further.iter().map(move |item| container_item(item, is_whole)));
+        goods.extend(
+            extra_items
+                .take(GOODS_ITEMS_MAX)
+                .zip(1..)
+                .map(|(item, offset)| GoodsItem {
+                    sequence: last_sequence.saturating_add(offset),
+                    ..item
+                }),
+        );
         let version = self.model_version.as_deref().unwrap_or("unknown");
         Manifest {
             document: Some(Document {
@@ -233,7 +266,7 @@ impl Declaration {
                 format: format!("wco-dm/{version}").into(),
                 reference: self.reference().map(Text::from),
             }),
-            gross_mass_g: self.gross_mass_g.filter(|_| alone && !by_item),
+            gross_mass_g: self.gross_mass_g.filter(|_| is_single_container && !has_item_masses),
             goods,
             tare_mass_g: None,
             size_type: equipment.size_type.clone().into(),

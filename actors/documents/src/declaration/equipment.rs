@@ -8,7 +8,7 @@ use portcullis_domain::manifest::{SEALS_MAX, TEXT_MAX};
 
 use super::reader::Reader;
 use super::{DeclarationError, EQUIPMENT_MAX, Equipment, shortened};
-use crate::several;
+use crate::multi_value;
 use crate::xml::Element;
 
 /// The containers that an element refers to.
@@ -17,7 +17,7 @@ pub(super) enum ContainerReference {
     /// The container id is invalid.
     Unreadable,
     /// The element identifies no container.
-    Nothing,
+    Missing,
 }
 
 /// The containers found so far in a declaration.
@@ -25,7 +25,7 @@ pub(super) enum ContainerReference {
 pub(super) struct Containers {
     pub(super) known: Vec<Equipment>,
     /// Indices into `known`.
-    places: BTreeMap<EquipmentId, usize>,
+    index_by_id: BTreeMap<EquipmentId, usize>,
     by_sequence: BTreeMap<String, Vec<EquipmentId>>,
     /// The raw text of invalid container ids.
     pub(super) unreadable: BTreeSet<String>,
@@ -39,7 +39,7 @@ impl Reader {
         containers: &mut Containers,
     ) -> Result<ContainerReference, DeclarationError> {
         let sequence = element.text_at(&["SequenceNumeric"]).unwrap_or_default();
-        let Some(written) = element.child("ID").and_then(|id| self.take(id)) else {
+        let Some(raw_id) = element.child("ID").and_then(|id| self.take(id)) else {
             // A goods item may refer to a container of the consignment by sequence number alone.
             if let Some(ids) = containers.by_sequence.get(sequence) {
                 return Ok(ContainerReference::Known(ids.clone()));
@@ -48,26 +48,29 @@ impl Reader {
                 "equipment {:?} has no id, so it identifies no container",
                 shortened(sequence)
             );
-            self.note(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
-            return Ok(ContainerReference::Nothing);
+            self.add_finding(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
+            return Ok(ContainerReference::Missing);
         };
-        let one = EquipmentId::new(written).map(|id| vec![id]);
-        let ids = match one.or_else(|error| several::containers(written).ok_or(error)) {
+        let single_id = EquipmentId::new(raw_id).map(|id| vec![id]);
+        let ids = match single_id.or_else(|error| multi_value::containers(raw_id).ok_or(error)) {
             Ok(ids) => ids,
             Err(error) => {
                 let detail = format!(
                     "{error}; at most {EQUIPMENT_ID_MAX} letters and digits are allowed; this container and its \
                      goods were ignored"
                 );
-                self.note(FindingCode::ValueUnreadable, "TransportEquipment/ID", detail);
-                containers.unreadable.insert(shortened(written));
+                self.add_finding(FindingCode::ValueUnreadable, "TransportEquipment/ID", detail);
+                containers.unreadable.insert(shortened(raw_id));
                 return Ok(ContainerReference::Unreadable);
             }
         };
         for id in &ids {
-            let at = *containers.places.entry(id.clone()).or_insert(containers.known.len());
-            if at == containers.known.len() {
-                if at >= EQUIPMENT_MAX {
+            let index = *containers
+                .index_by_id
+                .entry(id.clone())
+                .or_insert(containers.known.len());
+            if index == containers.known.len() {
+                if index >= EQUIPMENT_MAX {
                     return Err(DeclarationError::Limit {
                         what: "containers",
                         limit: EQUIPMENT_MAX,
@@ -85,24 +88,26 @@ impl Reader {
                     seals: Vec::new(),
                 });
             }
-            self.add_details(element, &mut containers.known[at]);
+            self.add_details(element, &mut containers.known[index]);
         }
         Ok(ContainerReference::Known(ids))
     }
 
     /// Merges the details from one mention of a container.
-    fn add_details(&mut self, element: &Element<'_>, known: &mut Equipment) {
+    fn add_details(&mut self, element: &Element<'_>, equipment: &mut Equipment) {
         for seal in element.children("Seal") {
-            let written = (known.seals.len() < SEALS_MAX).then(|| self.text(seal, "ID")).flatten();
-            for seal in several::numbers(&written.unwrap_or_default()) {
+            let raw_seals = (equipment.seals.len() < SEALS_MAX)
+                .then(|| self.text(seal, "ID"))
+                .flatten();
+            for seal in multi_value::numbers(&raw_seals.unwrap_or_default()) {
                 // Seals that exceed these limits are still screened as references.
-                if known.seals.len() < SEALS_MAX && seal.len() <= TEXT_MAX && !known.seals.contains(&seal) {
-                    known.seals.push(seal);
+                if equipment.seals.len() < SEALS_MAX && seal.len() <= TEXT_MAX && !equipment.seals.contains(&seal) {
+                    equipment.seals.push(seal);
                 }
             }
         }
-        if known.size_type.is_empty() {
-            known.size_type = self.text(element, "CharacteristicCode").unwrap_or_default();
+        if equipment.size_type.is_empty() {
+            equipment.size_type = self.text(element, "CharacteristicCode").unwrap_or_default();
         }
     }
 }

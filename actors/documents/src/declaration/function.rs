@@ -15,7 +15,7 @@ pub(super) enum Function {
 impl Function {
     /// Parses the `FunctionCode` (UN/EDIFACT code list 1225). Some administrations send every follow-up message as a
     /// request (13) and distinguish them by `TypeCode`. A message without a code is an original.
-    pub(super) fn of(root: &Element<'_>) -> Result<Self, DeclarationError> {
+    pub(super) fn parse(root: &Element<'_>) -> Result<Self, DeclarationError> {
         let Some(element) = root.child("FunctionCode") else {
             return Ok(Self::Original);
         };
@@ -55,13 +55,13 @@ pub(super) fn is_complete(root: &Element<'_>) -> bool {
         .text_at(&["GoodsItemQuantity"])
         .and_then(|count| count.parse().ok());
     // A correction with pointers usually contains only the changed elements, so require evidence that it is complete.
-    let points = root.children("Amendment").any(|amendment| has(amendment, "Pointer"));
-    let whole = match points {
+    let has_pointers = root.children("Amendment").any(|amendment| has(amendment, "Pointer"));
+    let complete = match has_pointers {
         true => count == Some(items.len()) && all_have("Description") && all_have("Classification"),
         false => {
-            let names_goods = |item: &&Element<'_>| has(item, "Description") || has(item, "Classification");
-            count.is_none_or(|count| count <= items.len()) && items.iter().all(names_goods)
+            let identifies_goods = |item: &&Element<'_>| has(item, "Description") || has(item, "Classification");
+            count.is_none_or(|count| count <= items.len()) && items.iter().all(identifies_goods)
         }
     };
-    whole && !items.is_empty()
+    complete && !items.is_empty()
 }

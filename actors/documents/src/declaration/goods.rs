@@ -13,7 +13,7 @@ use crate::unread;
 use crate::xml::Element;
 
 impl Reader {
-    pub(super) fn goods(
+    pub(super) fn read_goods(
         &mut self,
         shipment: &Element<'_>,
         containers: &mut Containers,
@@ -27,12 +27,12 @@ impl Reader {
                 });
             }
             let position = u32::try_from(goods.len() + 1).unwrap_or(u32::MAX);
-            goods.push(self.item(element, position, containers)?);
+            goods.push(self.read_item(element, position, containers)?);
         }
         Ok(())
     }
 
-    fn item(
+    fn read_item(
         &mut self,
         element: &Element<'_>,
         position: u32,
@@ -41,35 +41,35 @@ impl Reader {
         let sequence = element.text_at(&["SequenceNumeric"]).and_then(|text| text.parse().ok());
         let sequence = sequence.unwrap_or_else(|| {
             let detail = format!("goods item {position} has no number; its position was used");
-            self.note(
+            self.add_finding(
                 FindingCode::ElementMissing,
                 "GovernmentAgencyGoodsItem/SequenceNumeric",
                 detail,
             );
             position
         });
-        let here = |name: &str| format!("goods item {sequence} {name}");
+        let field_path = |name: &str| format!("goods item {sequence} {name}");
         let commodity = element.child("Commodity");
-        let (mut own, mut elsewhere) = (Vec::new(), false);
-        for named in commodity
+        let (mut equipment, mut has_unreadable_container) = (Vec::new(), false);
+        for equipment_element in commodity
             .into_iter()
             .flat_map(|parent| parent.children("TransportEquipment"))
         {
-            self.note(
+            self.add_finding(
                 FindingCode::ElementMisplaced,
-                &here("TransportEquipment"),
+                &field_path("TransportEquipment"),
                 "the container is listed under Commodity instead of Consignment; it was accepted",
             );
-            match self.equipment(named, containers)? {
+            match self.equipment(equipment_element, containers)? {
                 ContainerReference::Known(ids) => {
                     for id in ids {
-                        if !own.contains(&id) {
-                            own.push(id);
+                        if !equipment.contains(&id) {
+                            equipment.push(id);
                         }
                     }
                 }
-                ContainerReference::Unreadable => elsewhere = true,
-                ContainerReference::Nothing => {}
+                ContainerReference::Unreadable => has_unreadable_container = true,
+                ContainerReference::Missing => {}
             }
         }
         // Some profiles make `GoodsMeasure` a sibling of `Commodity` rather than a child.
@@ -77,28 +77,28 @@ impl Reader {
             .into_iter()
             .chain([element])
             .find_map(|parent| parent.child("GoodsMeasure"));
-        let (gross, net) = self.masses(measure, &here);
+        let (gross, net) = self.masses(measure, &field_path);
         // Type 1 is the non-preferential origin and takes precedence over type 2, the preferential origin.
-        let (proper, others): (Vec<_>, Vec<_>) = element
+        let (non_preferential, others): (Vec<_>, Vec<_>) = element
             .children("Origin")
             .partition(|origin| origin.text_at(&["TypeCode"]) == Some("1"));
-        let origins = proper
+        let origins = non_preferential
             .into_iter()
             .chain(others)
             .filter_map(|origin| origin.child("CountryCode"));
         let origin = self.take_first(origins).unwrap_or_default();
         let mut item = GoodsItem {
             sequence,
-            commodity_code: self.commodity_code(commodity, &here).into(),
-            description: self.description(commodity, &here).into(),
+            commodity_code: self.commodity_code(commodity, &field_path).into(),
+            description: self.description(commodity, &field_path).into(),
             gross_mass_g: gross,
             net_mass_g: net,
-            packages: self.packages(element, &here),
-            origin: self.country(origin, &here("Origin/CountryCode")).into(),
-            amount: self.price(element, &here),
+            packages: self.packages(element, &field_path),
+            origin: self.country(origin, &field_path("Origin/CountryCode")).into(),
+            amount: self.price(element, &field_path),
             dangerous_goods: None,
         };
-        let (codes, numbers) = (self.all_codes(element), self.un_numbers(element, &here));
+        let (codes, numbers) = (self.all_codes(element), self.un_numbers(element, &field_path));
         if item.commodity_code.is_empty() {
             item.commodity_code = codes.first().map_or("", String::as_str).into();
         }
@@ -110,37 +110,37 @@ impl Reader {
         Ok(Goods {
             further: goods_codes::further_items(&item, &codes, &numbers),
             item,
-            equipment: own,
-            elsewhere,
+            equipment,
+            elsewhere: has_unreadable_container,
         })
     }
 
     /// Joins all descriptions of the goods, truncated to `TEXT_MAX` characters.
-    fn description(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
+    fn description(&mut self, commodity: Option<&Element<'_>>, field_path: &impl Fn(&str) -> String) -> String {
         let elements = commodity.into_iter().flat_map(|parent| &parent.children);
-        let describes = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
+        let is_description = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
         let mut texts: Vec<&str> = elements
-            .filter(describes)
+            .filter(is_description)
             .filter_map(|element| self.take(element))
             .collect();
         texts.dedup();
         let mut text = normalised(&texts.join("; "));
         if let Some((end, _)) = text.char_indices().nth(TEXT_MAX) {
-            self.cut_off
-                .get_or_insert_with(|| unread::cut_off(&here("Description")));
+            self.truncation
+                .get_or_insert_with(|| unread::truncation_finding(&field_path("Description")));
             text.truncate(end);
         }
         text
     }
 
     /// Sums the package counts of all packaging types. Returns `None` if no count is stated.
-    fn packages(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<u32> {
+    fn packages(&mut self, item: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u32> {
         let counts = item
             .children("Packaging")
             .filter_map(|packaging| packaging.child("QuantityQuantity"));
         let counts = counts.filter_map(|count| {
             let text = self.take(count)?;
-            self.number(text, 0, &here("Packaging"), "number of packages")
+            self.number(text, 0, &field_path("Packaging"), "number of packages")
         });
         counts
             .reduce(u64::saturating_add)
@@ -148,7 +148,11 @@ impl Reader {
     }
 
     /// Returns the gross and net mass, in grams.
-    fn masses(&mut self, measure: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> (Option<u64>, Option<u64>) {
+    fn masses(
+        &mut self,
+        measure: Option<&Element<'_>>,
+        field_path: &impl Fn(&str) -> String,
+    ) -> (Option<u64>, Option<u64>) {
         let gross = measure.and_then(|parent| parent.child("GrossMassMeasure"));
         let net = measure.and_then(|parent| {
             parent
@@ -156,36 +160,36 @@ impl Reader {
                 .or_else(|| parent.child("NetWeightMeasure"))
         });
         if gross.is_none() && net.is_none() {
-            self.note(
+            self.add_finding(
                 FindingCode::MassMissing,
-                &here("GoodsMeasure"),
+                &field_path("GoodsMeasure"),
                 "neither gross nor net mass is stated",
             );
         }
-        let gross = gross.and_then(|mass| self.mass(mass, here));
-        let net = net.and_then(|mass| self.mass(mass, here));
+        let gross = gross.and_then(|mass| self.mass(mass, field_path));
+        let net = net.and_then(|mass| self.mass(mass, field_path));
         if let (Some(gross), Some(net)) = (gross, net)
             && net > gross
         {
             let detail = format!("net mass {net} g exceeds gross mass {gross} g");
-            self.note(FindingCode::MassInconsistent, &here("GoodsMeasure"), detail);
+            self.add_finding(FindingCode::MassInconsistent, &field_path("GoodsMeasure"), detail);
         }
         (gross, net)
     }
 
     /// Returns the invoiced value of the goods, falling back to the first other non-zero value.
-    fn price(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
-        const OTHERS: [&[&str]; 3] = [
+    fn price(&mut self, item: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<Amount> {
+        const FALLBACK_PATHS: [&[&str]; 3] = [
             &["StatisticalValueAmount"],
             &["CustomsValueAmount"],
             &["Commodity", "ValueAmount"],
         ];
         let mut price = item
             .child("Commodity")
-            .and_then(|commodity| self.invoiced(commodity, here));
-        for element in OTHERS.into_iter().filter_map(|path| item.at(path)) {
+            .and_then(|commodity| self.invoice_total(commodity, field_path));
+        for element in FALLBACK_PATHS.into_iter().filter_map(|path| item.at(path)) {
             if price.as_ref().is_none_or(|price| price.hundredths == 0) {
-                price = self.amount(element, here).or(price);
+                price = self.amount(element, field_path).or(price);
             }
         }
         price
@@ -193,11 +197,11 @@ impl Reader {
 
     /// Sums the invoice lines. Returns `None` if any line is unusable, because a partial sum would look like
     /// undervaluation.
-    fn invoiced(&mut self, commodity: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
+    fn invoice_total(&mut self, commodity: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<Amount> {
         let lines = commodity
             .children("InvoiceLine")
             .filter_map(|line| line.child("ItemChargeAmount"));
-        let amounts: Vec<Option<Amount>> = lines.map(|line| self.amount(line, here)).collect();
+        let amounts: Vec<Option<Amount>> = lines.map(|line| self.amount(line, field_path)).collect();
         let mut amounts = amounts.into_iter().collect::<Option<Vec<Amount>>>()?.into_iter();
         let first = amounts.next()?;
         let sum = amounts.try_fold(first, |sum, line| {
@@ -206,24 +210,28 @@ impl Reader {
         });
         if sum.is_none() {
             let detail = "the invoice lines are in different currencies and were ignored";
-            self.note(FindingCode::ValueUnreadable, &here("ItemChargeAmount"), detail);
+            self.add_finding(FindingCode::ValueUnreadable, &field_path("ItemChargeAmount"), detail);
         }
         sum
     }
 
     /// Returns every UN number in a goods item.
-    fn un_numbers(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Vec<u16> {
+    fn un_numbers(&mut self, item: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Vec<u16> {
         let mut numbers = Vec::new();
         for element in item.all().filter(|element| element.name == "UNDGID") {
-            let Some(written) = self.take(element) else { continue };
-            let (read, is_clear) = goods_codes::un_numbers(written);
-            numbers.extend(read);
-            if !is_clear {
-                let detail = format!("{:?} is not a UN number", shortened(written));
-                self.note(FindingCode::ValueUnreadable, &here("DangerousGoods/UNDGID"), detail);
+            let Some(raw) = self.take(element) else { continue };
+            let (parsed, is_fully_parsed) = goods_codes::un_numbers(raw);
+            numbers.extend(parsed);
+            if !is_fully_parsed {
+                let detail = format!("{:?} is not a UN number", shortened(raw));
+                self.add_finding(
+                    FindingCode::ValueUnreadable,
+                    &field_path("DangerousGoods/UNDGID"),
+                    detail,
+                );
             }
             self.unreadable
-                .extend((!is_clear || numbers.len() > CODES_MAX).then_some(element.offset));
+                .extend((!is_fully_parsed || numbers.len() > CODES_MAX).then_some(element.offset));
         }
         numbers
     }

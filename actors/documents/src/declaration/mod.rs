@@ -75,7 +75,7 @@ pub struct Declaration {
     /// Direction, vessel, ports, and the bills of lading of all containers.
     pub routing: Routing,
     /// Data that applies to only some of the containers.
-    pub particulars: Vec<Particulars>,
+    pub particulars: Vec<ScopedDetails>,
     /// The references and vessels of all containers.
     pub identifiers: Identifiers,
 }
@@ -83,7 +83,7 @@ pub struct Declaration {
 /// Data that applies only to specific containers. It comes from a container's element, or from a goods item that lists
 /// its own containers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Particulars {
+pub struct ScopedDetails {
     /// The containers that the data applies to.
     pub equipment: Vec<EquipmentId>,
     /// Additional parties.
@@ -95,6 +95,9 @@ pub struct Particulars {
     /// Findings about text that the parser did not use.
     pub findings: Vec<Finding>,
 }
+
+#[doc(hidden)]
+pub use self::ScopedDetails as Particulars;
 
 /// A container of a declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -232,11 +235,11 @@ pub fn read_amendment(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
 pub fn names(bytes: &[u8]) -> Vec<String> {
     let collect = |source: Source<'_>| {
         let document = source.parse(&Limits::DECLARATION).ok()?;
-        let named = document
+        let elements = document
             .root
             .all()
             .filter(|element| matches!(element.name, "Name" | "ID"));
-        Some(named.map(|element| element.trimmed().to_owned()).collect())
+        Some(elements.map(|element| element.trimmed().to_owned()).collect())
     };
     Source::decode(bytes, &Limits::DECLARATION)
         .ok()
@@ -260,10 +263,10 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
     let document = source.parse(&Limits::DECLARATION)?;
     let mut reader = Reader::new(document.findings);
     let root = &document.root;
-    let (meta, declaration) = find(root)?;
+    let (meta, declaration) = find_declaration(root)?;
     let kind = meta.and_then(|meta| meta.text_at(&["WCOTypeName"]));
-    let answer = |holder: &Element<'_>| holder.child("Response").is_some();
-    if kind.is_some_and(|kind| kind == "RES") || meta.is_some_and(answer) {
+    let has_response = |parent: &Element<'_>| parent.child("Response").is_some();
+    if kind.is_some_and(|kind| kind == "RES") || meta.is_some_and(has_response) {
         let kind = kind.unwrap_or("not stated").chars().take(20).collect();
         return Err(DeclarationError::Answer { kind });
     }
@@ -271,7 +274,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         path: "MetaData/Declaration",
         why: "it contains all declared data",
     })?;
-    let function = Function::of(declaration)?;
+    let function = Function::parse(declaration)?;
     if function == Function::Correction && !function::is_complete(declaration) {
         return Err(DeclarationError::PartialCorrection);
     }
@@ -280,7 +283,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
     }
     let outermost = meta.unwrap_or(declaration);
     if !std::ptr::eq(outermost, root) {
-        reader.note(
+        reader.add_finding(
             FindingCode::ElementMisplaced,
             outermost.name,
             format!("the declaration is nested in {}", shortened(root.name)),
@@ -291,27 +294,29 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         .is_some_and(|uri| uri.starts_with("urn:wco:datamodel"))
     {
         let found = document.namespace.as_deref().unwrap_or("none");
-        reader.note(
+        reader.add_finding(
             FindingCode::NamespaceUnexpected,
             root.name,
             format!("namespace {found}"),
         );
     }
-    let mut read = reader.declaration(declaration)?;
-    read.digest = Digest::of(bytes);
-    read.model_version = meta
+    let mut parsed = reader.read_declaration(declaration)?;
+    parsed.digest = Digest::of(bytes);
+    parsed.model_version = meta
         .and_then(|meta| meta.text_at(&["WCODataModelVersionCode"]))
         .map(str::to_owned);
-    let (all, particulars) = walk::Walk::run(&mut reader, outermost, declaration);
-    (read.parties, read.routing.bills, read.particulars) = (all.parties, all.bills, particulars);
-    read.identifiers = all.identifiers;
-    read.findings = reader.finish(all.findings);
-    Ok(read)
+    let (shared, scoped) = walk::Walker::run(&mut reader, outermost, declaration);
+    (parsed.parties, parsed.routing.bills, parsed.particulars) = (shared.parties, shared.bills, scoped);
+    parsed.identifiers = shared.identifiers;
+    parsed.findings = reader.finish(shared.findings);
+    Ok(parsed)
 }
 
 /// Returns the `MetaData` and `Declaration` elements, which are at the root or inside a submission envelope.
-fn find<'e, 'a>(root: &'e Element<'a>) -> Result<(Option<&'e Element<'a>>, Option<&'e Element<'a>>), DeclarationError> {
-    let several = |count| DeclarationError::Several {
+fn find_declaration<'e, 'a>(
+    root: &'e Element<'a>,
+) -> Result<(Option<&'e Element<'a>>, Option<&'e Element<'a>>), DeclarationError> {
+    let too_many = |count| DeclarationError::Several {
         root: shortened(root.name),
         count,
     };
@@ -323,10 +328,10 @@ fn find<'e, 'a>(root: &'e Element<'a>) -> Result<(Option<&'e Element<'a>>, Optio
             let first = declarations.next();
             return match declarations.count() {
                 0 => Ok((Some(meta), first)),
-                more => Err(several(1 + more)),
+                more => Err(too_many(1 + more)),
             };
         }
-        metas => return Err(several(metas.len())),
+        metas => return Err(too_many(metas.len())),
     }
     if root.name == "Declaration" {
         return Ok((None, Some(root)));
@@ -340,7 +345,7 @@ fn find<'e, 'a>(root: &'e Element<'a>) -> Result<(Option<&'e Element<'a>>, Optio
             root: shortened(root.name),
         }),
         [declaration] => Ok((None, Some(declaration))),
-        declarations => Err(several(declarations.len())),
+        declarations => Err(too_many(declarations.len())),
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) struct Reader {
     /// Maps the offset of a container-specific element to the containers it applies to.
     pub(super) scopes: BTreeMap<usize, Vec<EquipmentId>>,
     /// The finding for the first truncated text, if any.
-    pub(super) cut_off: Option<Finding>,
+    pub(super) truncation: Option<Finding>,
 }
 
 impl Reader {
@@ -33,13 +33,13 @@ impl Reader {
             used: BTreeSet::new(),
             unreadable: BTreeSet::new(),
             scopes: BTreeMap::new(),
-            cut_off: None,
+            truncation: None,
         }
     }
 
     /// Returns all findings. Earlier findings are truncated if needed, so that those in `unused` always fit at the end.
     pub(super) fn finish(mut self, mut unused: Vec<Finding>) -> Vec<Finding> {
-        unused.extend(self.cut_off);
+        unused.extend(self.truncation);
         unread::truncate(&mut self.findings, FINDINGS_MAX - unused.len());
         self.findings.extend(unused);
         self.findings
@@ -73,16 +73,16 @@ impl Reader {
         first
     }
 
-    pub(super) fn note(&mut self, code: FindingCode, field: &str, detail: impl Into<String>) {
+    pub(super) fn add_finding(&mut self, code: FindingCode, field: &str, detail: impl Into<String>) {
         // Bound memory on malicious input. One finding beyond the limit signals truncation.
         if self.findings.len() <= FINDINGS_MAX {
             self.findings.push(Finding::new(code, field, detail));
         }
     }
 
-    pub(super) fn declaration(&mut self, root: &Element<'_>) -> Result<Declaration, DeclarationError> {
+    pub(super) fn read_declaration(&mut self, root: &Element<'_>) -> Result<Declaration, DeclarationError> {
         if root.child("FunctionCode").is_none() {
-            self.note(
+            self.add_finding(
                 FindingCode::ElementMissing,
                 "FunctionCode",
                 "assumed to be 9 (original)",
@@ -94,7 +94,7 @@ impl Reader {
             why: "it contains the containers and goods",
         })?;
         if shipments.len() > 1 {
-            self.note(
+            self.add_finding(
                 FindingCode::ElementMisplaced,
                 "GoodsShipment",
                 format!(
@@ -105,7 +105,7 @@ impl Reader {
         }
         let local_reference = self.text(root, "FunctionalReferenceID");
         if local_reference.is_none() {
-            self.note(
+            self.add_finding(
                 FindingCode::ElementMissing,
                 "FunctionalReferenceID",
                 "the trader's reference is missing",
@@ -114,7 +114,7 @@ impl Reader {
         let mut containers = Containers::default();
         let mut goods = Vec::new();
         for shipment in &shipments {
-            let before = containers.known.len();
+            let previous_count = containers.known.len();
             for element in shipment
                 .children("Consignment")
                 .flat_map(|parent| parent.children("TransportEquipment"))
@@ -123,23 +123,23 @@ impl Reader {
                     self.scopes.insert(element.offset, ids);
                 }
             }
-            let own: Vec<EquipmentId> = containers
+            let shipment_containers: Vec<EquipmentId> = containers
                 .known
                 .iter()
-                .skip(before)
+                .skip(previous_count)
                 .map(|known| known.id.clone())
                 .collect();
-            let first = goods.len();
-            self.goods(shipment, &mut containers, &mut goods)?;
+            let first_item = goods.len();
+            self.read_goods(shipment, &mut containers, &mut goods)?;
             if shipments.len() > 1 {
                 // Goods that list no container belong only to the containers of their own shipment.
-                let left = goods
+                let unassigned = goods
                     .iter_mut()
-                    .skip(first)
+                    .skip(first_item)
                     .filter(|goods| goods.equipment.is_empty() && !goods.elsewhere);
-                left.for_each(|goods| goods.equipment.clone_from(&own));
+                unassigned.for_each(|goods| goods.equipment.clone_from(&shipment_containers));
             }
-            for (element, goods) in shipment.children("GovernmentAgencyGoodsItem").zip(&goods[first..]) {
+            for (element, goods) in shipment.children("GovernmentAgencyGoodsItem").zip(&goods[first_item..]) {
                 if !goods.equipment.is_empty() {
                     self.scopes.insert(element.offset, goods.equipment.clone());
                 }
@@ -158,27 +158,27 @@ impl Reader {
             item.amount = self.amount(total, &str::to_owned);
         }
         let gross_mass_g = self.total_mass(root, &goods);
-        self.counts(root, &goods);
+        self.check_counts(root, &goods);
         let consignment = shipment.child("Consignment");
         match consignment.and_then(|parent| parent.text_at(&["ContainerCode"])) {
             Some("1") => {}
-            Some("0") => self.note(
+            Some("0") => self.add_finding(
                 FindingCode::NotContainerised,
                 "ContainerCode",
                 "0: the goods are declared as not containerised",
             ),
             Some(other) => {
                 let detail = format!("{other:?} is neither 0 nor 1");
-                self.note(FindingCode::ValueUnreadable, "ContainerCode", detail);
+                self.add_finding(FindingCode::ValueUnreadable, "ContainerCode", detail);
             }
-            None => self.note(
+            None => self.add_finding(
                 FindingCode::ElementMissing,
                 "ContainerCode",
                 "the declaration does not state whether the goods are containerised",
             ),
         }
         if containers.known.is_empty() {
-            self.note(
+            self.add_finding(
                 FindingCode::EquipmentMissing,
                 "TransportEquipment",
                 "no container is listed",
@@ -224,17 +224,17 @@ impl Reader {
     /// Returns the header's gross mass in grams. Adds a finding if it differs from the sum of the items.
     fn total_mass(&mut self, root: &Element<'_>, goods: &[Goods]) -> Option<u64> {
         let total = self.mass(root.child("TotalGrossMassMeasure")?, &|name| name.to_owned())?;
-        let mut of_items = goods.iter().map(|goods| goods.item.gross_mass_g);
-        let sum = of_items.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
+        let mut item_masses = goods.iter().map(|goods| goods.item.gross_mass_g);
+        let sum = item_masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?));
         if let Some(sum) = sum.filter(|sum| *sum != total) {
             let detail = format!("the declared total is {total} g, but the goods items add up to {sum} g");
-            self.note(FindingCode::MassInconsistent, "TotalGrossMassMeasure", detail);
+            self.add_finding(FindingCode::MassInconsistent, "TotalGrossMassMeasure", detail);
         }
         Some(total)
     }
 
     /// Compares the header's item and package counts with the goods items.
-    fn counts(&mut self, root: &Element<'_>, goods: &[Goods]) {
+    fn check_counts(&mut self, root: &Element<'_>, goods: &[Goods]) {
         let packages: u64 = goods
             .iter()
             .filter_map(|goods| goods.item.packages)
@@ -243,12 +243,12 @@ impl Reader {
         let items = goods.len() as u64;
         for (name, found) in [("GoodsItemQuantity", items), ("TotalPackageQuantity", packages)] {
             let Some(stated) = root.child(name).and_then(|count| self.take(count)) else {
-                self.note(FindingCode::ElementMissing, name, "the count is not stated");
+                self.add_finding(FindingCode::ElementMissing, name, "the count is not stated");
                 continue;
             };
             if stated.parse::<u64>().ok() != Some(found) {
                 let stated: String = stated.chars().take(20).collect();
-                self.note(
+                self.add_finding(
                     FindingCode::CountDiffers,
                     name,
                     format!("{stated:?} is stated, but {found} were found"),

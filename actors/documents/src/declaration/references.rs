@@ -8,7 +8,7 @@ use portcullis_domain::text::Text;
 use crate::xml::Element;
 
 /// Name suffixes of the groups whose codes and ids identify cargo, documents or places.
-const OF_CARGO: [&str; 19] = [
+const CARGO_GROUP_SUFFIXES: [&str; 19] = [
     "MetaData",
     "Declaration",
     "Shipment",
@@ -30,7 +30,7 @@ const OF_CARGO: [&str; 19] = [
     "TransportMeans",
 ];
 /// Children of cargo groups that do not identify a person.
-const IMPERSONAL: [&str; 8] = [
+const NON_PERSONAL_ELEMENTS: [&str; 8] = [
     "ID",
     "Name",
     "MarksNumbersID",
@@ -41,7 +41,7 @@ const IMPERSONAL: [&str; 8] = [
     "CargoDescription",
 ];
 /// Number of leading digits of a party's number that are enough to identify the party.
-const TELLTALE: usize = 8;
+const ID_PREFIX_LEN: usize = 8;
 
 /// Returns whether `element` describes a vessel. Identification types 10 and 11 are sea-going vessels, 80 and 81 are
 /// barges, and modes 1 and 8 are transport by water.
@@ -60,9 +60,9 @@ pub(super) fn is_personal_group(element: &Element<'_>) -> bool {
 }
 
 /// Returns whether an element is known not to identify a person.
-pub(super) fn is_impersonal(parent: &str, name: &str) -> bool {
-    OF_CARGO.iter().any(|ending| parent.ends_with(ending))
-        && (IMPERSONAL.contains(&name) || name.ends_with("Code") || name.ends_with("ReferenceID"))
+pub(super) fn is_non_personal(parent: &str, name: &str) -> bool {
+    CARGO_GROUP_SUFFIXES.iter().any(|suffix| parent.ends_with(suffix))
+        && (NON_PERSONAL_ELEMENTS.contains(&name) || name.ends_with("Code") || name.ends_with("ReferenceID"))
 }
 
 /// Prefixes of the parties' identification numbers. Consignment, authorisation and guarantee references often embed
@@ -74,25 +74,25 @@ impl PartyNumbers {
         let keys = parties
             .flat_map(|party| party.children("ID"))
             .map(|id| search_key(id.trimmed()));
-        let telltale = |key: String| {
+        let id_prefix = |key: String| {
             let digits = key.trim_start_matches(char::is_alphabetic);
-            let part = if digits.len() >= TELLTALE { digits } else { &key };
-            Vec::from_iter(part.bytes().take(TELLTALE))
+            let part = if digits.len() >= ID_PREFIX_LEN { digits } else { &key };
+            Vec::from_iter(part.bytes().take(ID_PREFIX_LEN))
         };
-        Self(keys.map(telltale).collect())
+        Self(keys.map(id_prefix).collect())
     }
 
-    pub(super) fn are_in(&self, keys: &[Text]) -> bool {
+    pub(super) fn occur_in(&self, keys: &[Text]) -> bool {
         let mut parts = keys
             .iter()
-            .flat_map(|key| key.as_bytes().windows(TELLTALE).chain([key.as_bytes()]));
+            .flat_map(|key| key.as_bytes().windows(ID_PREFIX_LEN).chain([key.as_bytes()]));
         // A unique consignment reference (UCR) is a year digit, a country code and a trader's number. That trader need
         // not be a listed party.
         let is_ucr = |key: &Text| {
-            key.as_bytes().get(..3 + TELLTALE).is_some_and(|start| {
+            key.as_bytes().get(..3 + ID_PREFIX_LEN).is_some_and(|start| {
                 (0..)
                     .zip(start)
-                    .all(|(at, byte)| byte.is_ascii_digit() != matches!(at, 1 | 2))
+                    .all(|(index, byte)| byte.is_ascii_digit() != matches!(index, 1 | 2))
             })
         };
         keys.iter().any(is_ucr) || parts.any(|part| self.0.contains(part))

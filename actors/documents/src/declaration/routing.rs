@@ -17,8 +17,8 @@ impl Reader {
             Some("EX") => Some(Direction::Export),
             _ => None,
         };
-        let leaves = direction == Some(Direction::Export);
-        let own = if leaves {
+        let is_export = direction == Some(Direction::Export);
+        let transport_element = if is_export {
             "DepartureTransportMeans"
         } else {
             "ArrivalTransportMeans"
@@ -33,8 +33,8 @@ impl Reader {
                 "LoadingLocation" => &mut routing.loading_port,
                 "UnloadingLocation" => &mut routing.discharge_port,
                 name => {
-                    if name == "BorderTransportMeans" || name == own {
-                        self.vessel(element, leaves, &mut call);
+                    if name == "BorderTransportMeans" || name == transport_element {
+                        self.read_vessel(element, is_export, &mut call);
                     }
                     continue;
                 }
@@ -44,11 +44,11 @@ impl Reader {
             element
                 .children("ID")
                 .filter(is_locode)
-                .for_each(|id| self.fill(port, id, element.name));
+                .for_each(|id| self.set_text_once(port, id, element.name));
             *port = port.to_ascii_uppercase().into();
         }
         let call = Some(call).filter(|call| !call.to_string().is_empty());
-        *(if leaves {
+        *(if is_export {
             &mut routing.outbound
         } else {
             &mut routing.inbound
@@ -58,7 +58,7 @@ impl Reader {
 
     /// Copies the details of a sea-going vessel into `call`. Identification type 10 is an IMO number, 11 is a vessel
     /// name, and mode 1 is sea transport.
-    fn vessel(&mut self, means: &Element<'_>, leaves: bool, call: &mut VesselCall) {
+    fn read_vessel(&mut self, means: &Element<'_>, is_export: bool, call: &mut VesselCall) {
         let kind = means.text_at(&["IdentificationTypeCode"]);
         if !(matches!(kind, Some("10" | "11")) || kind.is_none() && means.text_at(&["ModeCode"]) == Some("1")) {
             return;
@@ -67,28 +67,32 @@ impl Reader {
             let digits = child.trimmed().trim_start_matches("IMO").trim();
             let is_imo = digits.len() == 7 && digits.bytes().all(|c| c.is_ascii_digit());
             match child.name {
-                "ID" if is_imo => self.fill(&mut call.vessel_id, child, means.name),
-                "ID" if kind == Some("11") => self.fill(&mut call.vessel_name, child, means.name),
-                "Name" => self.fill(&mut call.vessel_name, child, means.name),
-                "JourneyID" => self.fill(&mut call.voyage, child, means.name),
+                "ID" if is_imo => self.set_text_once(&mut call.vessel_id, child, means.name),
+                "ID" if kind == Some("11") => self.set_text_once(&mut call.vessel_name, child, means.name),
+                "Name" => self.set_text_once(&mut call.vessel_name, child, means.name),
+                "JourneyID" => self.set_text_once(&mut call.voyage, child, means.name),
                 // An import's departure time and an export's arrival time refer to the other port, so skip them.
-                name if name.ends_with("ArrivalDateTime") && !leaves => self.time(&mut call.arrives_at, child),
-                name if name.ends_with("DepartureDateTime") && leaves => self.time(&mut call.departs_at, child),
+                name if name.ends_with("ArrivalDateTime") && !is_export => {
+                    self.set_time_once(&mut call.arrives_at, child)
+                }
+                name if name.ends_with("DepartureDateTime") && is_export => {
+                    self.set_time_once(&mut call.departs_at, child)
+                }
                 _ => {}
             }
         }
     }
 
-    fn fill(&mut self, known: &mut Text, element: &Element<'_>, parent: &str) {
+    fn set_text_once(&mut self, target: &mut Text, element: &Element<'_>, parent: &str) {
         let Some(text) = self.take(element) else { return };
-        if known.is_empty() && text.len() <= NAME_MAX {
-            *known = text.into();
-        } else if !known.eq_ignore_ascii_case(text) {
+        if target.is_empty() && text.len() <= NAME_MAX {
+            *target = text.into();
+        } else if !target.eq_ignore_ascii_case(text) {
             let detail = format!(
                 "the element at byte {} is a second value or too long, and was not used",
                 element.offset
             );
-            self.note(
+            self.add_finding(
                 FindingCode::ElementUnused,
                 &format!("{parent}/{}", element.name),
                 detail,
@@ -97,28 +101,32 @@ impl Reader {
     }
 
     /// Sets `target` from `element`. A conflicting or invalid time is left unused.
-    fn time(&mut self, known: &mut Option<Timestamp>, element: &Element<'_>) {
+    fn set_time_once(&mut self, target: &mut Option<Timestamp>, element: &Element<'_>) {
         let text = element.children.first().unwrap_or(element);
-        if let Some(at) = timestamp(text.trimmed()).filter(|at| known.is_none_or(|known| known == *at)) {
-            *known = Some(at);
+        if let Some(parsed) =
+            parse_timestamp(text.trimmed()).filter(|parsed| target.is_none_or(|target| target == *parsed))
+        {
+            *target = Some(parsed);
             self.mark_used(text);
         }
     }
 }
 
 /// Parses `CCYYMMDD[HHMM[SS]]` with an optional `Z` or UTC offset. Defaults to UTC.
-fn timestamp(text: &str) -> Option<Timestamp> {
+fn parse_timestamp(text: &str) -> Option<Timestamp> {
     let (digits, zone) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let digits = format!(
         "{:0<14}",
         Some(digits).filter(|digits| matches!(digits.len(), 8 | 12 | 14))?
     );
-    let part = |at: usize, length: usize, max: i64| digits[at..at + length].parse().ok().filter(|value| *value <= max);
+    let part = |start: usize, length: usize, max: i64| {
+        digits[start..start + length].parse().ok().filter(|value| *value <= max)
+    };
     let (year, month, day): (i64, i64, i64) = (part(0, 4, 9_999)?, part(4, 2, 12)?, part(6, 2, 31)?);
     let offset_minutes = match (zone.len(), zone.parse::<i64>()) {
         _ if matches!(zone, "" | "Z") => 0,
         (3, Ok(hours)) => hours * 60,
-        (5, Ok(both)) => both / 100 * 60 + both % 100,
+        (5, Ok(hhmm)) => hhmm / 100 * 60 + hhmm % 100,
         _ => return None,
     };
     // Count years from March, so that the leap day comes last.

@@ -16,7 +16,7 @@ use crate::test_data;
 
 /// Expected values: file name, LRN, kind, container, commodity code, description prefix, gross and net mass in grams,
 /// packages, origin, amount in hundredths of GBP, importer, declarant, dispatch country, findings.
-type Row = (
+type ExpectedRow = (
     &'static str,
     &'static str,
     &'static str,
@@ -41,7 +41,7 @@ use FindingCode::{
 
 /// Transcribed from the files, independently of the parser. Expect one finding per mass (all lack a unit) and one per
 /// kind of unused element.
-const TABLE: [Row; 9] = [
+const EXPECTED: [ExpectedRow; 9] = [
     (
         "Step1_TT_IM002a.XML",
         "7849431OU9IZ",
@@ -197,12 +197,12 @@ const TABLE: [Row; 9] = [
     ),
 ];
 
-fn codes(declaration: &Declaration) -> Vec<FindingCode> {
+fn finding_codes(declaration: &Declaration) -> Vec<FindingCode> {
     declaration.findings.iter().map(|finding| finding.code).collect()
 }
 
 #[test]
-fn every_real_declaration_is_read_as_the_table_says() {
+fn real_declarations_parse_to_expected_values() {
     for (
         file,
         lrn,
@@ -219,20 +219,20 @@ fn every_real_declaration_is_read_as_the_table_says() {
         declarant,
         dispatch,
         findings,
-    ) in TABLE
+    ) in EXPECTED
     {
         let Some(bytes) = test_data::load(&format!("wco-dm/declarations/{file}")) else {
             continue;
         };
-        let read = read(&bytes).unwrap_or_else(|error| panic!("{file}: {error:?}"));
-        assert_eq!(read.model_version.as_deref(), Some("3.6"), "{file}");
-        assert_eq!(read.local_reference.as_deref(), Some(lrn), "{file}");
-        assert_eq!(read.kind.as_deref(), Some(kind), "{file}");
-        assert_eq!(read.dispatch_country, dispatch, "{file}");
-        let ids: Vec<&str> = read.equipment.iter().map(|equipment| equipment.id.as_str()).collect();
+        let parsed = read(&bytes).unwrap_or_else(|error| panic!("{file}: {error:?}"));
+        assert_eq!(parsed.model_version.as_deref(), Some("3.6"), "{file}");
+        assert_eq!(parsed.local_reference.as_deref(), Some(lrn), "{file}");
+        assert_eq!(parsed.kind.as_deref(), Some(kind), "{file}");
+        assert_eq!(parsed.dispatch_country, dispatch, "{file}");
+        let ids: Vec<&str> = parsed.equipment.iter().map(|equipment| equipment.id.as_str()).collect();
         assert_eq!(ids, [equipment], "{file}");
-        assert_eq!(read.goods.len(), 1, "{file}");
-        let item = &read.goods[0].item;
+        assert_eq!(parsed.goods.len(), 1, "{file}");
+        let item = &parsed.goods[0].item;
         assert_eq!(item.commodity_code, code, "{file}");
         assert!(
             item.description.starts_with(description),
@@ -247,11 +247,17 @@ fn every_real_declaration_is_read_as_the_table_says() {
             .as_ref()
             .map(|amount| (amount.hundredths, amount.currency.as_str()));
         assert_eq!(money, amount.map(|hundredths| (hundredths, "GBP")), "{file}");
-        let party = |role| read.parties.iter().find(|(r, _)| *r == role).map(|(_, id)| id.as_str());
+        let party = |role| {
+            parsed
+                .parties
+                .iter()
+                .find(|(r, _)| *r == role)
+                .map(|(_, id)| id.as_str())
+        };
         assert_eq!(party(PartyRole::Importer), Some(importer), "{file}");
         assert_eq!(party(PartyRole::Declarant), Some(declarant), "{file}");
-        assert_eq!(codes(&read), findings, "{file}: {:?}", read.findings);
-        let containers = read.containers(|| [7; 16]);
+        assert_eq!(finding_codes(&parsed), findings, "{file}: {:?}", parsed.findings);
+        let containers = parsed.containers(|| [7; 16]);
         assert_eq!(containers.len(), 1, "{file}");
         assert_eq!(containers[0].equipment.as_str(), equipment, "{file}");
         assert_eq!(containers[0].manifest.check(), Ok(()), "{file}");
@@ -266,32 +272,32 @@ fn every_real_declaration_is_read_as_the_table_says() {
 }
 
 #[test]
-fn every_file_of_the_folder_is_in_the_table() {
+fn every_sample_file_has_expected_values() {
     for file in test_data::list("wco-dm/declarations") {
         let name = file.rsplit('/').next().unwrap();
-        assert!(TABLE.iter().any(|row| row.0 == name), "{file} has no row");
+        assert!(EXPECTED.iter().any(|row| row.0 == name), "{file} has no row");
     }
 }
 
 #[test]
-fn transport_and_place_of_the_goods_are_read() {
+fn parses_transport_and_goods_location() {
     let Some(bytes) = test_data::load("wco-dm/declarations/TT_IM004a.xml") else {
         return;
     };
-    let read = read(&bytes).unwrap();
-    assert_eq!(read.arrival_transport, Some(("12345".to_owned(), "10".to_owned())));
-    assert_eq!(read.goods_location.as_deref(), Some("CW1117770GB"));
-    let exporter = read.parties.iter().find(|(role, _)| *role == PartyRole::Exporter);
+    let parsed = read(&bytes).unwrap();
+    assert_eq!(parsed.arrival_transport, Some(("12345".to_owned(), "10".to_owned())));
+    assert_eq!(parsed.goods_location.as_deref(), Some("CW1117770GB"));
+    let exporter = parsed.parties.iter().find(|(role, _)| *role == PartyRole::Exporter);
     let exporter = PartyDetails::of(&exporter.unwrap().1);
     assert_eq!((exporter.name, exporter.country), ("US Trading Commodities Inc.", "US"));
     assert!(exporter.address.contains("New York"), "{exporter:?}");
 }
 
 #[test]
-fn answers_of_customs_are_refused_as_answers() {
-    let mut folders = test_data::list("wco-dm/notifications");
-    folders.extend(test_data::list("wco-dm/notification-sequences/im008a"));
-    for file in folders {
+fn rejects_customs_responses() {
+    let mut files = test_data::list("wco-dm/notifications");
+    files.extend(test_data::list("wco-dm/notification-sequences/im008a"));
+    for file in files {
         let Some(bytes) = test_data::load(&file) else {
             continue;
         };
@@ -301,7 +307,7 @@ fn answers_of_customs_are_refused_as_answers() {
 }
 
 #[test]
-fn a_real_file_cut_anywhere_is_refused_with_the_place_where_it_ends() {
+fn truncated_file_is_rejected_with_an_offset() {
     let Some(bytes) = test_data::load("wco-dm/declarations/TT_IM004a.xml") else {
         return;
     };
@@ -309,13 +315,13 @@ fn a_real_file_cut_anywhere_is_refused_with_the_place_where_it_ends() {
     for cut in (1..end).step_by(97) {
         let error = read(&bytes[..cut]).unwrap_err();
         let truncated = matches!(&error, DeclarationError::Xml(XmlError::Truncated { place }) if place.offset <= cut);
-        let nothing = matches!(&error, DeclarationError::Xml(XmlError::NoRoot)) && cut < 5;
-        assert!(truncated || nothing, "cut at {cut}: {error:?}");
+        let no_root = matches!(&error, DeclarationError::Xml(XmlError::NoRoot)) && cut < 5;
+        assert!(truncated || no_root, "cut at {cut}: {error:?}");
     }
 }
 
 /// A valid declaration of one container and one goods item.
-const SOUND: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO:DocumentMetaData-DMS:2'><WCODataModelVersionCode>3.6</WCODataModelVersionCode>\
+const VALID_XML: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO:DocumentMetaData-DMS:2'><WCODataModelVersionCode>3.6</WCODataModelVersionCode>\
     <WCOTypeName>DEC</WCOTypeName><Declaration><FunctionCode>9</FunctionCode><FunctionalReferenceID>L1</FunctionalReferenceID>\
     <TypeCode>IMA</TypeCode><GoodsItemQuantity>1</GoodsItemQuantity><TotalPackageQuantity>5</TotalPackageQuantity><Declarant><ID>D1</ID></Declarant>\
     <GoodsShipment><Consignment><ContainerCode>1</ContainerCode>\
@@ -328,16 +334,16 @@ const SOUND: &str = "<?xml version='1.0'?><MetaData xmlns='urn:wco:datamodel:WCO
     <Origin><CountryCode>BR</CountryCode></Origin><Packaging><QuantityQuantity>5</QuantityQuantity></Packaging>\
     </GovernmentAgencyGoodsItem></GoodsShipment></Declaration></MetaData>";
 
-fn changed(from: &str, to: &str) -> Result<Declaration, DeclarationError> {
-    assert!(SOUND.contains(from), "{from}");
-    read(SOUND.replace(from, to).as_bytes())
+fn parse_replacing(from: &str, to: &str) -> Result<Declaration, DeclarationError> {
+    assert!(VALID_XML.contains(from), "{from}");
+    read(VALID_XML.replace(from, to).as_bytes())
 }
 
 #[test]
-fn a_sound_declaration_has_no_findings_and_exact_numbers() {
-    let read = read(SOUND.as_bytes()).unwrap();
-    assert_eq!(codes(&read), []);
-    let item = &read.goods[0].item;
+fn valid_declaration_has_no_findings_and_exact_numbers() {
+    let parsed = read(VALID_XML.as_bytes()).unwrap();
+    assert_eq!(finding_codes(&parsed), []);
+    let item = &parsed.goods[0].item;
     assert_eq!((item.gross_mass_g, item.net_mass_g), (Some(15_500), Some(10_250)));
     assert_eq!(
         item.amount,
@@ -347,11 +353,11 @@ fn a_sound_declaration_has_no_findings_and_exact_numbers() {
         })
     );
     assert_eq!(item.dangerous_goods, Some(1_203));
-    let container = &read.containers(|| [1; 16])[0];
+    let container = &parsed.containers(|| [1; 16])[0];
     assert!(container.findings.is_empty());
     assert_eq!(container.manifest.seals, ["S1"]);
     let document = container.manifest.document.as_ref().unwrap();
-    assert_eq!(document.digest, Digest::of(SOUND.as_bytes()));
+    assert_eq!(document.digest, Digest::of(VALID_XML.as_bytes()));
     assert_eq!(
         (document.format.as_str(), document.reference.as_deref()),
         ("wco-dm/3.6", Some("L1@36"))
@@ -359,12 +365,15 @@ fn a_sound_declaration_has_no_findings_and_exact_numbers() {
 }
 
 #[test]
-fn words_in_place_of_a_code_are_unread() {
+fn words_in_a_code_field_are_flagged_unread() {
     for (from, to, code) in [
         ("<ID>18040000</ID>", "<ID>cocoa</ID>", FindingCode::CommodityCodeOdd),
         ("<UNDGID>1203<", "<UNDGID>petrol<", FindingCode::ValueUnreadable),
     ] {
-        assert_eq!(codes(&changed(from, to).unwrap()), [code, FindingCode::TextUnread]);
+        assert_eq!(
+            finding_codes(&parse_replacing(from, to).unwrap()),
+            [code, FindingCode::TextUnread]
+        );
     }
 }
 
@@ -411,50 +420,50 @@ fn each_deviation_is_a_finding() {
         ("'EUR'", "'euro'", FindingCode::ValueUnreadable),
         ("<SequenceNumeric>1</SequenceNumeric>", "", FindingCode::ElementMissing),
     ] {
-        let read = changed(from, to).unwrap_or_else(|error| panic!("{from} -> {to}: {error}"));
-        assert_eq!(codes(&read), [code], "{from} -> {to}: {:?}", read.findings);
+        let parsed = parse_replacing(from, to).unwrap_or_else(|error| panic!("{from} -> {to}: {error}"));
+        assert_eq!(finding_codes(&parsed), [code], "{from} -> {to}: {:?}", parsed.findings);
     }
 }
 
 #[test]
 fn missing_masses_and_containers_are_findings() {
-    let from = SOUND.find("<GoodsMeasure>").unwrap();
-    let to = SOUND.find("<InvoiceLine>").unwrap();
-    let read = read(format!("{}{}", &SOUND[..from], &SOUND[to..]).as_bytes()).unwrap();
-    assert_eq!(codes(&read), [FindingCode::MassMissing]);
-    let read = changed(
+    let from = VALID_XML.find("<GoodsMeasure>").unwrap();
+    let to = VALID_XML.find("<InvoiceLine>").unwrap();
+    let parsed = read(format!("{}{}", &VALID_XML[..from], &VALID_XML[to..]).as_bytes()).unwrap();
+    assert_eq!(finding_codes(&parsed), [FindingCode::MassMissing]);
+    let parsed = parse_replacing(
         "<TransportEquipment><ID>CBHU6192031</ID><Seal><ID>S1</ID></Seal></TransportEquipment>",
         "",
     )
     .unwrap();
-    assert_eq!(codes(&read), [FindingCode::EquipmentMissing]);
-    assert!(read.containers(|| [0; 16]).is_empty());
-    let read = changed("CBHU6192031", "box no. 1 on the left").unwrap();
+    assert_eq!(finding_codes(&parsed), [FindingCode::EquipmentMissing]);
+    assert!(parsed.containers(|| [0; 16]).is_empty());
+    let parsed = parse_replacing("CBHU6192031", "box no. 1 on the left").unwrap();
     assert_eq!(
-        codes(&read),
+        finding_codes(&parsed),
         [FindingCode::ValueUnreadable, FindingCode::EquipmentMissing, Unused],
         "the ignored container's seal should be reported as unused"
     );
 }
 
 #[test]
-fn an_id_that_breaks_iso_6346_is_announced_with_a_finding() {
-    let read = changed("CBHU6192031", "CBHU6192032").unwrap();
-    assert_eq!(codes(&read), []);
-    let container = &read.containers(|| [0; 16])[0];
+fn wrong_check_digit_is_accepted_with_a_finding() {
+    let parsed = parse_replacing("CBHU6192031", "CBHU6192032").unwrap();
+    assert_eq!(finding_codes(&parsed), []);
+    let container = &parsed.containers(|| [0; 16])[0];
     assert_eq!(container.findings[0].code, FindingCode::CheckDigitWrong);
 }
 
 #[test]
-fn goods_go_to_the_container_they_name() {
+fn goods_are_assigned_to_their_listed_container() {
     let second = "</Commodity><TransportEquipment/>";
-    let read = changed(
+    let parsed = parse_replacing(
         "</InvoiceLine></Commodity>",
         "</InvoiceLine><TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Commodity>",
     )
     .unwrap();
-    assert!(!SOUND.contains(second));
-    let containers = read.containers(|| [0; 16]);
+    assert!(!VALID_XML.contains(second));
+    let containers = parsed.containers(|| [0; 16]);
     assert_eq!(containers.len(), 2);
     assert_eq!(containers[0].manifest.goods.len(), 0);
     assert_eq!(containers[1].equipment.as_str(), "TTNU4873285");
@@ -462,13 +471,13 @@ fn goods_go_to_the_container_they_name() {
 }
 
 #[test]
-fn goods_that_containers_share_keep_their_words_and_lose_their_masses() {
-    let read = changed(
+fn shared_goods_have_descriptions_but_no_masses() {
+    let parsed = parse_replacing(
         "</Consignment>",
         "<TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Consignment>",
     )
     .unwrap();
-    for container in read.containers(|| [0; 16]) {
+    for container in parsed.containers(|| [0; 16]) {
         assert_eq!(container.findings.last().unwrap().code, FindingCode::SharedManifest);
         assert_eq!(container.manifest.goods[0].description, "Cocoa");
         assert_eq!(container.manifest.declared_mass_g(), None);
@@ -476,10 +485,10 @@ fn goods_that_containers_share_keep_their_words_and_lose_their_masses() {
 }
 
 #[test]
-fn parties_are_salted_each_on_its_own() {
-    let read = changed("<Declarant>", "<Exporter><Name>E</Name></Exporter><Declarant>").unwrap();
+fn each_party_gets_its_own_salt() {
+    let parsed = parse_replacing("<Declarant>", "<Exporter><Name>E</Name></Exporter><Declarant>").unwrap();
     let mut next = 0;
-    let containers = read.containers(|| {
+    let containers = parsed.containers(|| {
         next += 1;
         [next; 16]
     });
@@ -496,71 +505,76 @@ fn parties_are_salted_each_on_its_own() {
 }
 
 #[test]
-fn texts_are_the_same_however_their_accents_and_spaces_are_stored() {
-    let read = changed("Cocoa", "Cafe\u{301}\u{a0}cru").unwrap();
-    assert_eq!(read.goods[0].item.description, "Caf\u{e9} cru");
+fn accents_and_spaces_are_normalised() {
+    let parsed = parse_replacing("Cocoa", "Cafe\u{301}\u{a0}cru").unwrap();
+    assert_eq!(parsed.goods[0].item.description, "Caf\u{e9} cru");
 }
 
 #[test]
-fn over_long_texts_are_cut_and_noted() {
-    let read = changed("Cocoa", &"ä".repeat(512)).unwrap();
-    assert_eq!((read.goods[0].item.description.len(), codes(&read)), (1_024, vec![]));
-    let read = changed("Cocoa", &"ä".repeat(513)).unwrap();
-    assert_eq!(read.goods[0].item.description, "ä".repeat(512));
-    assert_eq!(codes(&read), [FindingCode::TextUnread]);
+fn long_text_is_truncated_with_a_finding() {
+    let parsed = parse_replacing("Cocoa", &"ä".repeat(512)).unwrap();
+    assert_eq!(
+        (parsed.goods[0].item.description.len(), finding_codes(&parsed)),
+        (1_024, vec![])
+    );
+    let parsed = parse_replacing("Cocoa", &"ä".repeat(513)).unwrap();
+    assert_eq!(parsed.goods[0].item.description, "ä".repeat(512));
+    assert_eq!(finding_codes(&parsed), [FindingCode::TextUnread]);
 }
 
 #[test]
-fn what_is_no_declaration_is_refused_with_the_reason() {
-    for (text, words) in [
+fn non_declarations_are_rejected_with_a_reason() {
+    for (text, expected) in [
         (
-            SOUND.replace("MetaData", "Invoice").replace("Declaration>", "Bill>"),
+            VALID_XML
+                .replace("MetaData", "Invoice")
+                .replace("Declaration>", "Bill>"),
             "Invoice",
         ),
-        (SOUND.replace(">DEC<", ">RES<"), "customs response"),
-        (SOUND.replace("Declaration>", "Other>"), "MetaData/Declaration"),
+        (VALID_XML.replace(">DEC<", ">RES<"), "customs response"),
+        (VALID_XML.replace("Declaration>", "Other>"), "MetaData/Declaration"),
         (
-            SOUND.replace("<FunctionCode>9<", "<FunctionCode>13<"),
+            VALID_XML.replace("<FunctionCode>9<", "<FunctionCode>13<"),
             "\"13\" is not 9",
         ),
         (
-            SOUND.replace("GoodsShipment>", "Shipment>"),
+            VALID_XML.replace("GoodsShipment>", "Shipment>"),
             "Declaration/GoodsShipment",
         ),
         (
-            SOUND.replace("GovernmentAgencyGoodsItem>", "Item>"),
+            VALID_XML.replace("GovernmentAgencyGoodsItem>", "Item>"),
             "GovernmentAgencyGoodsItem",
         ),
     ] {
         let error = read(text.as_bytes()).unwrap_err().to_string();
-        assert!(error.contains(words), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn hostile_declarations_are_refused_quickly() {
+fn malicious_declarations_are_rejected_quickly() {
     let start = Instant::now();
     let item = "<GovernmentAgencyGoodsItem/>";
-    let many = SOUND.replace("</GoodsShipment>", &format!("{}</GoodsShipment>", item.repeat(100_000)));
+    let oversized = VALID_XML.replace("</GoodsShipment>", &format!("{}</GoodsShipment>", item.repeat(100_000)));
     assert!(matches!(
-        read(many.as_bytes()),
+        read(oversized.as_bytes()),
         Err(DeclarationError::Limit {
             what: "goods items",
             ..
         })
     ));
-    let boxes: String = (0..10_000)
+    let equipment: String = (0..10_000)
         .map(|i| format!("<TransportEquipment><ID>A{i}</ID></TransportEquipment>"))
         .collect();
-    let many = SOUND.replace("</Consignment>", &format!("{boxes}</Consignment>"));
+    let oversized = VALID_XML.replace("</Consignment>", &format!("{equipment}</Consignment>"));
     assert!(matches!(
-        read(many.as_bytes()),
+        read(oversized.as_bytes()),
         Err(DeclarationError::Limit { what: "containers", .. })
     ));
     for bytes in ["<a>".repeat(100_000).into_bytes(), vec![b' '; 50 << 20]] {
         assert!(matches!(read(&bytes), Err(DeclarationError::Xml(_))));
     }
-    let items = SOUND.replace("</GoodsShipment>", &format!("{}</GoodsShipment>", item.repeat(900)));
+    let items = VALID_XML.replace("</GoodsShipment>", &format!("{}</GoodsShipment>", item.repeat(900)));
     assert_eq!(read(items.as_bytes()).unwrap().findings.len(), FINDINGS_MAX);
     assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
 }
@@ -572,9 +586,9 @@ proptest! {
     }
 
     #[test]
-    fn a_sound_declaration_with_one_part_replaced_never_panics(at in 0..SOUND.len(), len in 0_usize..40, text in r#"[ -~]{0,12}"#) {
-        let end = (at + len).min(SOUND.len());
-        let changed = format!("{}{text}{}", &SOUND[..at], &SOUND[end..]);
+    fn mutated_declarations_never_panic(at in 0..VALID_XML.len(), len in 0_usize..40, text in r#"[ -~]{0,12}"#) {
+        let end = (at + len).min(VALID_XML.len());
+        let changed = format!("{}{text}{}", &VALID_XML[..at], &VALID_XML[end..]);
         if let Ok(read) = read(changed.as_bytes()) {
             for container in read.containers(|| [0; 16]) {
                 prop_assert_eq!(container.manifest.check(), Ok(()));

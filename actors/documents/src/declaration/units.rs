@@ -8,7 +8,7 @@ const POUND: u64 = 453_592_370_000;
 const GRAIN: u64 = POUND / 7_000;
 
 /// Precision of a parsed mass: the maximum that the WCO Data Model allows.
-pub(super) const PLACES: usize = 6;
+pub(super) const DECIMAL_PLACES: usize = 6;
 
 /// A unit of mass.
 #[derive(Debug, Clone, Copy)]
@@ -23,7 +23,7 @@ impl Unit {
 
     /// Looks up an upper-case unit code. Also accepts `KG`, `KGS`, `LB` and `LBS`, which are non-standard but
     /// unambiguous.
-    pub(super) fn of(code: &str) -> Option<Self> {
+    pub(super) fn from_code(code: &str) -> Option<Self> {
         let nanograms = match code {
             "MC" => GRAM / 1_000_000,
             "MGM" => GRAM / 1_000,
@@ -53,7 +53,7 @@ impl Unit {
 
     /// Converts millionths of the unit to grams, rounded half up; `None` on overflow.
     pub(super) fn grams(self, millionths: u64) -> Option<u64> {
-        let per_gram = u128::from(GRAM) * 10_u128.pow(PLACES as u32);
+        let per_gram = u128::from(GRAM) * 10_u128.pow(DECIMAL_PLACES as u32);
         u64::try_from((u128::from(millionths) * u128::from(self.nanograms) + per_gram / 2) / per_gram).ok()
     }
 }

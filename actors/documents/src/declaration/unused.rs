@@ -1,18 +1,18 @@
 //! Classifies the elements and attributes that the parser did not use. The rules follow naming conventions, so repeated
 //! elements and those from unknown national profiles are reported too.
 
-use crate::goods_codes::says_none;
+use crate::goods_codes::is_placeholder_code;
 use crate::unread::{Relevance, is_phrase};
 use crate::xml::Element;
 
 /// Data Model names end in their value type. These suffixes mark masses, sizes, money, counts and times.
-const VALUES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
+const VALUE_SUFFIXES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
 /// Suffixes of codes, positions and references. Such elements are irrelevant unless they hold a phrase or are repeated.
-const CODES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
+const CODE_SUFFIXES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
 /// Name suffixes of groups that describe a place, a vehicle or a telephone number. Also applies to their descendants.
 const IRRELEVANT_GROUPS: [&str; 5] = ["Location", "Office", "TradeTerms", "TransportMeans", "Communication"];
 /// Elements that describe the message or the packing.
-const IRRELEVANT: [&str; 6] = [
+const IRRELEVANT_ELEMENTS: [&str; 6] = [
     "WCOTypeName",
     "ResponsibleAgencyName",
     "AgencyAssignedCustomizationName",
@@ -21,7 +21,7 @@ const IRRELEVANT: [&str; 6] = [
     "IssueLocationID",
 ];
 /// Name prefixes of attributes that only describe a value's format.
-const NOTATION: [&str; 9] = [
+const FORMAT_ATTRIBUTE_PREFIXES: [&str; 9] = [
     "unit",
     "currency",
     "format",
@@ -33,12 +33,12 @@ const NOTATION: [&str; 9] = [
     "nil",
 ];
 
-fn ends_in(name: &str, endings: &[&str]) -> bool {
-    endings.iter().any(|ending| name.ends_with(ending))
+fn ends_with_any(name: &str, suffixes: &[&str]) -> bool {
+    suffixes.iter().any(|suffix| name.ends_with(suffix))
 }
 
 pub(super) fn is_irrelevant_group(name: &str) -> bool {
-    ends_in(name, &IRRELEVANT_GROUPS)
+    ends_with_any(name, &IRRELEVANT_GROUPS)
 }
 
 /// Returns whether `name` is the child that holds the value of a `DateTime` parent.
@@ -48,7 +48,7 @@ fn is_time_text(parent: &str, name: &str) -> bool {
 
 /// Returns whether an element is a mass, amount, count or time, based on its name and text.
 pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
-    (ends_in(element.name, &VALUES) || is_time_text(parent, element.name))
+    (ends_with_any(element.name, &VALUE_SUFFIXES) || is_time_text(parent, element.name))
         && !element
             .trimmed()
             .contains(|c: char| c.is_alphabetic() && !matches!(c, 'T' | 'Z'))
@@ -56,22 +56,27 @@ pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
 
 /// Classifies an unused element's text. `repeated` is true if the previous sibling has the same name but different
 /// text.
-pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: bool, repeated: bool) -> Relevance {
+pub(super) fn element_relevance(
+    parent: &str,
+    element: &Element<'_>,
+    in_irrelevant_group: bool,
+    repeated: bool,
+) -> Relevance {
     let (name, text) = (element.name, element.trimmed());
-    let of_goods = match parent {
+    let describes_goods = match parent {
         "Classification" | "ExportCountry" | "Seal" => name == "ID",
         "TransportEquipment" => matches!(name, "ID" | "CharacteristicCode"),
         "DangerousGoods" => name == "UNDGID",
         "Origin" => name == "CountryCode",
         _ => false,
     };
-    let is_value = of_goods || ends_in(name, &VALUES) || is_time_text(parent, name);
-    let is_code = ends_in(name, &CODES);
-    if IRRELEVANT.contains(&name) || (in_irrelevant && !is_value) {
+    let is_value = describes_goods || ends_with_any(name, &VALUE_SUFFIXES) || is_time_text(parent, name);
+    let is_code = ends_with_any(name, &CODE_SUFFIXES);
+    if IRRELEVANT_ELEMENTS.contains(&name) || (in_irrelevant_group && !is_value) {
         Relevance::Irrelevant
     } else if !is_value && !is_code {
         Relevance::of_unknown(text)
-    } else if is_phrase(text) || (name == "UNDGID" && !says_none(text)) {
+    } else if is_phrase(text) || (name == "UNDGID" && !is_placeholder_code(text)) {
         Relevance::Text
     } else if is_value || repeated {
         Relevance::Value
@@ -80,11 +85,11 @@ pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: boo
     }
 }
 
-pub(super) fn of_attribute(name: &str, value: &str) -> Relevance {
+pub(super) fn attribute_relevance(name: &str, value: &str) -> Relevance {
     match value.trim().is_empty()
-        || NOTATION
+        || FORMAT_ATTRIBUTE_PREFIXES
             .iter()
-            .any(|known| name.to_lowercase().starts_with(&known.to_lowercase()))
+            .any(|prefix| name.to_lowercase().starts_with(&prefix.to_lowercase()))
     {
         true => Relevance::Irrelevant,
         false => Relevance::of_unknown(value),

@@ -8,38 +8,38 @@ use super::reader::Reader;
 use super::shortened;
 use super::units::{self, Unit};
 use crate::country;
-use crate::decimal::{self, NotPlain};
+use crate::decimal::{self, DecimalError};
 use crate::xml::Element;
 
 impl Reader {
-    pub(super) fn mass(&mut self, element: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<u64> {
+    pub(super) fn mass(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<u64> {
         self.mark_used(element);
-        let field = here(element.name);
+        let field = field_path(element.name);
         // A unit may carry a qualifier after `#`.
         let unit = element
             .attribute("unitCode")
             .map(|unit| unit.split('#').next().unwrap_or(unit).to_ascii_uppercase());
         let unit = match unit {
             None => {
-                self.note(
+                self.add_finding(
                     FindingCode::ElementMissing,
                     &format!("{field}@unitCode"),
                     "kilograms were assumed",
                 );
                 Unit::KILOGRAM
             }
-            Some(code) => Unit::of(&code).or_else(|| {
+            Some(code) => Unit::from_code(&code).or_else(|| {
                 let detail = format!(
                     "{:?} is not a UN/ECE Recommendation 20 unit of mass; the mass was ignored",
                     shortened(&code)
                 );
-                self.note(FindingCode::ValueUnreadable, &field, detail);
+                self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
             })?,
         };
-        let millionths = self.number(element.trimmed(), units::PLACES, &field, "mass")?;
+        let millionths = self.number(element.trimmed(), units::DECIMAL_PLACES, &field, "mass")?;
         let Some(grams) = unit.grams(millionths) else {
-            self.note(
+            self.add_finding(
                 FindingCode::ValueUnreadable,
                 &field,
                 "the mass is too large and was ignored",
@@ -47,26 +47,26 @@ impl Reader {
             return None;
         };
         if grams == 0 {
-            self.note(FindingCode::MassZero, &field, "the stated mass is zero");
+            self.add_finding(FindingCode::MassZero, &field, "the stated mass is zero");
         }
         Some(grams)
     }
 
-    pub(super) fn amount(&mut self, element: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
+    pub(super) fn amount(&mut self, element: &Element<'_>, field_path: &impl Fn(&str) -> String) -> Option<Amount> {
         self.mark_used(element);
-        let field = here(element.name);
+        let field = field_path(element.name);
         let hundredths = self.number(element.trimmed(), 2, &field, "monetary amount")?;
         let currency = element.attribute("currencyID").unwrap_or_default().to_ascii_uppercase();
-        let proper = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_valid_currency = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
         match i64::try_from(hundredths) {
-            Ok(hundredths) if proper => Some(Amount {
+            Ok(hundredths) if is_valid_currency => Some(Amount {
                 hundredths,
                 currency: currency.into(),
             }),
             _ => {
-                let (written, currency) = (shortened(element.trimmed()), shortened(&currency));
-                let detail = format!("{written:?} in currency {currency:?} is invalid and was ignored");
-                self.note(FindingCode::ValueUnreadable, &field, detail);
+                let (raw, currency) = (shortened(element.trimmed()), shortened(&currency));
+                let detail = format!("{raw:?} in currency {currency:?} is invalid and was ignored");
+                self.add_finding(FindingCode::ValueUnreadable, &field, detail);
                 None
             }
         }
@@ -74,32 +74,35 @@ impl Reader {
 
     /// Parses a number and scales it by 10^`places`. Reports non-standard formats, and returns `None` for an ambiguous
     /// or invalid number.
-    pub(super) fn number(&mut self, text: &str, places: usize, field: &str, what: &str) -> Option<u64> {
-        if let Some(value) = scaled(text, places) {
+    pub(super) fn number(&mut self, text: &str, places: usize, field: &str, label: &str) -> Option<u64> {
+        if let Some(value) = parse_scaled(text, places) {
             return Some(value);
         }
-        let written = shortened(text);
-        let read = decimal::plain(text, None);
-        let value = read.as_ref().ok().and_then(|plain| scaled(plain, places));
-        let (code, detail) = match (&read, value) {
-            (Ok(plain), Some(_)) => (FindingCode::ValueSpelling, format!("{written:?} was read as {plain}")),
-            (Err(NotPlain::Ambiguous), _) => (
+        let raw = shortened(text);
+        let result = decimal::normalize_decimal(text, None);
+        let value = result
+            .as_ref()
+            .ok()
+            .and_then(|canonical| parse_scaled(canonical, places));
+        let (code, detail) = match (&result, value) {
+            (Ok(canonical), Some(_)) => (FindingCode::ValueSpelling, format!("{raw:?} was read as {canonical}")),
+            (Err(DecimalError::Ambiguous), _) => (
                 FindingCode::ValueUnreadable,
-                format!("{written:?} is ambiguous (a comma before three digits) and was ignored"),
+                format!("{raw:?} is ambiguous (a comma before three digits) and was ignored"),
             ),
             _ => (
                 FindingCode::ValueUnreadable,
-                format!("{written:?} is not a {what} and was ignored"),
+                format!("{raw:?} is not a {label} and was ignored"),
             ),
         };
-        self.note(code, field, detail);
+        self.add_finding(code, field, detail);
         value
     }
 
     pub(super) fn country(&mut self, code: &str, field: &str) -> String {
         let upper = code.to_ascii_uppercase();
         if upper != code && country::is_known(&upper) {
-            self.note(
+            self.add_finding(
                 FindingCode::ValueSpelling,
                 field,
                 format!("{code:?} was read as {upper}"),
@@ -107,15 +110,15 @@ impl Reader {
             return upper;
         }
         if !country::is_known(code) {
-            let written: String = code.chars().take(20).collect();
-            self.note(
+            let raw: String = code.chars().take(20).collect();
+            self.add_finding(
                 FindingCode::CountryUnknown,
                 field,
-                format!("{written:?} is not a current country code"),
+                format!("{raw:?} is not a current country code"),
             );
         }
-        let shaped = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase());
-        if shaped { code.to_owned() } else { String::new() }
+        let is_well_formed = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase());
+        if is_well_formed { code.to_owned() } else { String::new() }
     }
 
     /// Returns the text of the child `name`, truncated to `TEXT_MAX` bytes.
@@ -124,7 +127,7 @@ impl Reader {
         if text.len() > TEXT_MAX {
             let end = (0..=TEXT_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
             let detail = format!("the text has {} bytes and was truncated to {end}", text.len());
-            self.note(FindingCode::ValueUnreadable, name, detail);
+            self.add_finding(FindingCode::ValueUnreadable, name, detail);
             text.truncate(end);
         }
         Some(text)
@@ -136,23 +139,27 @@ pub(super) fn normalised(text: &str) -> String {
     if text.is_ascii() {
         return text.to_owned();
     }
-    let plain = |c: char| if c.is_whitespace() && !c.is_ascii() { ' ' } else { c };
-    text.nfc().map(plain).collect()
+    let normalise_space = |c: char| if c.is_whitespace() && !c.is_ascii() { ' ' } else { c };
+    text.nfc().map(normalise_space).collect()
 }
 
 /// Parses a decimal and scales it by 10^`places`, rounding half up. Returns `None` if it is negative, malformed or too
 /// large.
-fn scaled(text: &str, places: usize) -> Option<u64> {
+fn parse_scaled(text: &str, places: usize) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    if (whole.is_empty() && fraction.is_empty()) || !digits(whole) || !digits(fraction) {
+    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    if (whole.is_empty() && fraction.is_empty()) || !is_digits(whole) || !is_digits(fraction) {
         return None;
     }
-    let kept: String = whole
+    let scaled_digits: String = whole
         .chars()
         .chain(fraction.chars().chain(std::iter::repeat('0')).take(places))
         .collect();
-    let value: u64 = if kept.is_empty() { 0 } else { kept.parse().ok()? };
-    let up = fraction.as_bytes().get(places).is_some_and(|digit| *digit >= b'5');
-    value.checked_add(u64::from(up))
+    let value: u64 = if scaled_digits.is_empty() {
+        0
+    } else {
+        scaled_digits.parse().ok()?
+    };
+    let round_up = fraction.as_bytes().get(places).is_some_and(|digit| *digit >= b'5');
+    value.checked_add(u64::from(round_up))
 }

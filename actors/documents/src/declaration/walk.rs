@@ -10,35 +10,35 @@ use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 use super::reader::Reader;
 use super::references::{self, PartyNumbers};
 use super::values::normalised;
-use super::{Particulars, shortened, unused};
-use crate::several;
-use crate::unread::{self, Account, Relevance};
+use super::{ScopedDetails, shortened, unused};
+use crate::multi_value;
+use crate::unread::{self, Relevance, UsageTracker};
 use crate::xml::Element;
 
 /// An element's byte offset, the parent's name, and the element or attribute name.
-type Place<'e> = (usize, &'e str, &'e str);
+type Location<'e> = (usize, &'e str, &'e str);
 
 /// Free-text elements that often mention a party, and are therefore screened as parties.
-const REMARKS: [&str; 3] = ["StatementDescription", "MarksNumbersID", "Content"];
+const REMARK_ELEMENTS: [&str; 3] = ["StatementDescription", "MarksNumbersID", "Content"];
 
 /// The data collected for one scope: either all containers or a subset.
 #[derive(Default)]
-struct Found<'e> {
-    particulars: Particulars,
-    seen: BTreeSet<(PartyRole, String)>,
-    text: Account<Place<'e>>,
+struct Scope<'e> {
+    details: ScopedDetails,
+    seen_parties: BTreeSet<(PartyRole, String)>,
+    unused_text: UsageTracker<Location<'e>>,
 }
 
-pub(super) struct Walk<'r, 'e> {
+pub(super) struct Walker<'r, 'e> {
     reader: &'r mut Reader,
-    current: Found<'e>,
-    values: Account<Place<'e>>,
-    scoped: Vec<Particulars>,
+    current: Scope<'e>,
+    unused_values: UsageTracker<Location<'e>>,
+    scoped: Vec<ScopedDetails>,
     party_numbers: PartyNumbers,
     /// The offsets of elements already included in a party.
-    in_parties: BTreeSet<usize>,
+    party_offsets: BTreeSet<usize>,
     /// True while visiting a party, an address or a vehicle.
-    is_personal: bool,
+    in_personal_group: bool,
 }
 
 fn role_of(name: &str) -> Option<PartyRole> {
@@ -60,8 +60,8 @@ fn role_of(name: &str) -> Option<PartyRole> {
     })
 }
 
-fn findings(account: &Account<Place<'_>>) -> Vec<Finding> {
-    account.findings(|(offset, parent, name)| {
+fn findings(tracker: &UsageTracker<Location<'_>>) -> Vec<Finding> {
+    tracker.findings(|(offset, parent, name)| {
         (
             format!("{}/{}", shortened(parent), shortened(name)),
             format!("the element at byte {offset}"),
@@ -69,140 +69,146 @@ fn findings(account: &Account<Place<'_>>) -> Vec<Finding> {
     })
 }
 
-impl Found<'_> {
-    fn finish(mut self) -> Particulars {
-        let particulars = &mut self.particulars;
-        particulars.findings.extend(findings(&self.text));
-        particulars.parties.sort_by_key(|(role, _)| *role);
+impl Scope<'_> {
+    fn finish(mut self) -> ScopedDetails {
+        let details = &mut self.details;
+        details.findings.extend(findings(&self.unused_text));
+        details.parties.sort_by_key(|(role, _)| *role);
         // Retain one party beyond the limit, so that the overflow is reported later.
-        particulars.parties.truncate(PARTIES_MAX + 1);
-        self.particulars
+        details.parties.truncate(PARTIES_MAX + 1);
+        self.details
     }
 }
 
-impl<'r, 'e> Walk<'r, 'e> {
+impl<'r, 'e> Walker<'r, 'e> {
     /// Returns the details shared by all containers, and the container-specific details. `root` is the declaration or
     /// its enclosing `MetaData`.
     pub(super) fn run(
         reader: &'r mut Reader,
         root: &'e Element<'e>,
         declaration: &'e Element<'e>,
-    ) -> (Particulars, Vec<Particulars>) {
+    ) -> (ScopedDetails, Vec<ScopedDetails>) {
         let mut walk = Self {
             reader,
-            current: Found::default(),
-            values: Account::default(),
+            current: Scope::default(),
+            unused_values: UsageTracker::default(),
             scoped: Vec::new(),
             party_numbers: PartyNumbers::new(root.all().filter(|element| role_of(element.name).is_some())),
-            in_parties: BTreeSet::new(),
-            is_personal: false,
+            party_offsets: BTreeSet::new(),
+            in_personal_group: false,
         };
         // Add these parties first. The first party of a role is hashed into the declaration's reference, so the order
         // must be stable across releases.
         let shipment = declaration.child("GoodsShipment");
-        let holders = [
+        let parents = [
             shipment,
             Some(declaration),
-            shipment.and_then(|one| one.child("Consignment")),
+            shipment.and_then(|goods_shipment| goods_shipment.child("Consignment")),
         ];
-        for party in holders.into_iter().flatten().flat_map(|holder| &holder.children) {
+        for party in parents.into_iter().flatten().flat_map(|parent| &parent.children) {
             if let Some(role) = role_of(party.name) {
-                walk.party(party, role, true);
+                walk.read_party(party, role, true);
             }
         }
         walk.visit("", root, false, false);
-        let mut all = walk.current.finish();
-        all.findings.extend(findings(&walk.values));
-        (all, walk.scoped)
+        let mut shared = walk.current.finish();
+        shared.findings.extend(findings(&walk.unused_values));
+        (shared, walk.scoped)
     }
 
     /// Visits `element` and its descendants. The XML parser's depth limit bounds the recursion.
-    fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant: bool, repeated: bool) {
+    fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant_group: bool, repeated: bool) {
         let scope = self.reader.scopes.remove(&element.offset);
         let outer = scope.is_some().then(|| std::mem::take(&mut self.current));
         let role = role_of(element.name);
-        let in_irrelevant = role.is_none() && (in_irrelevant || unused::is_irrelevant_group(element.name));
+        let in_irrelevant_group = role.is_none() && (in_irrelevant_group || unused::is_irrelevant_group(element.name));
         // Traders sometimes put free text in a document's `ID`.
         let is_reference = element.name == "ID" && parent.ends_with("Document");
         if let Some(role) = role {
-            self.party(element, role, true);
-        } else if REMARKS.contains(&element.name) || (is_reference && unread::is_phrase(element.trimmed())) {
-            self.remark(element);
-        } else if !in_irrelevant && element.name != "Commodity" && element.child("Name").is_some() {
-            self.party(element, PartyRole::Other, false);
+            self.read_party(element, role, true);
+        } else if REMARK_ELEMENTS.contains(&element.name) || (is_reference && unread::is_phrase(element.trimmed())) {
+            self.read_remark(element);
+        } else if !in_irrelevant_group && element.name != "Commodity" && element.child("Name").is_some() {
+            self.read_party(element, PartyRole::Other, false);
         }
         if element.name.ends_with("Document") {
-            self.bill(element);
+            self.read_bills(element);
         }
-        let was_personal = self.is_personal;
-        self.is_personal |= role.is_some() || references::is_personal_group(element);
-        self.identify(parent, element);
+        let was_personal = self.in_personal_group;
+        self.in_personal_group |= role.is_some() || references::is_personal_group(element);
+        self.collect_identifiers(parent, element);
         if self.reader.unreadable.contains(&element.offset) {
             self.register((element.offset, parent, element.name), Relevance::Text);
         } else if !element.trimmed().is_empty() && !self.reader.is_used(element) {
-            let relevance = unused::of_element(parent, element, in_irrelevant, repeated);
+            let relevance = unused::element_relevance(parent, element, in_irrelevant_group, repeated);
             self.register((element.offset, parent, element.name), relevance);
         }
         for (name, value) in &element.attributes {
-            self.register((element.offset, element.name, name), unused::of_attribute(name, value));
+            self.register(
+                (element.offset, element.name, name),
+                unused::attribute_relevance(name, value),
+            );
         }
-        let mut last: Option<&Element<'_>> = None;
+        let mut previous: Option<&Element<'_>> = None;
         for child in &element.children {
-            let repeated = last.is_some_and(|last| last.name == child.name && last.trimmed() != child.trimmed());
-            self.visit(element.name, child, in_irrelevant, repeated);
-            last = Some(child);
+            let repeated =
+                previous.is_some_and(|previous| previous.name == child.name && previous.trimmed() != child.trimmed());
+            self.visit(element.name, child, in_irrelevant_group, repeated);
+            previous = Some(child);
         }
-        self.is_personal = was_personal;
+        self.in_personal_group = was_personal;
         if let Some((equipment, outer)) = scope.zip(outer) {
             let found = std::mem::replace(&mut self.current, outer).finish();
-            if found != Particulars::default() {
-                self.scoped.push(Particulars { equipment, ..found });
+            if found != ScopedDetails::default() {
+                self.scoped.push(ScopedDetails { equipment, ..found });
             }
         }
     }
 
     /// Collects vessel names, and the references in any element that was not parsed as something else.
-    fn identify(&mut self, parent: &str, element: &Element<'_>) {
-        let (identifiers, text) = (&mut self.current.particulars.identifiers, element.trimmed());
+    fn collect_identifiers(&mut self, parent: &str, element: &Element<'_>) {
+        let (identifiers, text) = (&mut self.current.details.identifiers, element.trimmed());
         if references::is_vessel(element) {
             let names = element.children("ID").chain(element.children("Name"));
             names.for_each(|name| identifiers.add_vessel(name.trimmed()));
         }
         for (name, value) in &element.attributes {
-            if unused::of_attribute(name, value) != Relevance::Irrelevant {
+            if unused::attribute_relevance(name, value) != Relevance::Irrelevant {
                 identifiers.add(value, |_| true);
             }
         }
         let is_read = || self.reader.is_used(element) && !self.reader.unreadable.contains(&element.offset);
         let is_parsed = match (parent, element.name) {
             ("TransportEquipment", "ID") => {
-                is_read() && (EquipmentId::new(text).is_ok() || several::containers(text).is_some())
+                is_read() && (EquipmentId::new(text).is_ok() || multi_value::containers(text).is_some())
             }
             ("Classification", "ID") => {
-                is_read() && !text.contains(char::is_alphabetic) && several::digits(text).is_multiple_of(2)
+                is_read() && !text.contains(char::is_alphabetic) && multi_value::digit_count(text).is_multiple_of(2)
             }
             (_, "UNDGID") => is_read(),
             _ => unused::is_quantity(parent, element),
         };
-        if !is_parsed && !self.in_parties.contains(&element.offset) {
+        if !is_parsed && !self.party_offsets.contains(&element.offset) {
             identifiers.add(text, |keys| {
-                self.is_personal || !references::is_impersonal(parent, element.name) || self.party_numbers.are_in(keys)
+                self.in_personal_group
+                    || !references::is_non_personal(parent, element.name)
+                    || self.party_numbers.occur_in(keys)
             });
         }
     }
 
-    fn register(&mut self, place: Place<'e>, relevance: Relevance) {
+    fn register(&mut self, location: Location<'e>, relevance: Relevance) {
         match relevance {
-            Relevance::Text => self.current.text.register(place, relevance),
-            _ => self.values.register(place, relevance),
+            Relevance::Text => self.current.unused_text.register(location, relevance),
+            _ => self.unused_values.register(location, relevance),
         }
     }
 
     /// Adds a party's identifiers, then its name. The identifier comes first because it represents the trader. The name
     /// is needed because most watch lists have only names.
-    fn party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
+    fn read_party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
         let mut take = |part: &'e Element<'e>| {
-            self.in_parties.insert(part.offset);
+            self.party_offsets.insert(part.offset);
             self.reader.take(part)
         };
         let ids = element.children("ID").filter(|_| has_id).filter_map(&mut take);
@@ -226,7 +232,7 @@ impl<'r, 'e> Walk<'r, 'e> {
         let mut address = normalised(&lines.join(", "));
         let last = names.pop().unwrap_or_else(|| std::mem::take(&mut address));
         for name in &names {
-            self.add(
+            self.add_party(
                 role,
                 PartyDetails {
                     name,
@@ -235,7 +241,7 @@ impl<'r, 'e> Walk<'r, 'e> {
                 element.name,
             );
         }
-        self.add(
+        self.add_party(
             role,
             PartyDetails {
                 name: &last,
@@ -246,15 +252,15 @@ impl<'r, 'e> Walk<'r, 'e> {
         );
     }
 
-    fn remark(&mut self, element: &'e Element<'e>) {
+    fn read_remark(&mut self, element: &'e Element<'e>) {
         let text = self.reader.take(element).unwrap_or_default();
         // A statement that indicates the declarant contains only a role name, which needs no screening.
         let is_role = ["importer", "exporter"]
             .iter()
             .any(|role| text.eq_ignore_ascii_case(role));
         if unread::words(text).next().is_some() && !is_role {
-            self.in_parties.insert(element.offset);
-            self.add(
+            self.party_offsets.insert(element.offset);
+            self.add_party(
                 PartyRole::Other,
                 PartyDetails {
                     name: &normalised(text),
@@ -265,20 +271,22 @@ impl<'r, 'e> Walk<'r, 'e> {
         }
     }
 
-    fn add(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
-        let (value, whole) = unread::party_value(party);
-        let Found { particulars, seen, .. } = &mut self.current;
-        if !whole && particulars.findings.is_empty() {
-            particulars.findings.push(unread::cut_off(&shortened(field)));
+    fn add_party(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
+        let (value, is_complete) = unread::party_value(party);
+        let Scope {
+            details, seen_parties, ..
+        } = &mut self.current;
+        if !is_complete && details.findings.is_empty() {
+            details.findings.push(unread::truncation_finding(&shortened(field)));
         }
-        if !party.name.is_empty() && seen.insert((role, value.clone())) {
-            particulars.parties.push((role, value));
+        if !party.name.is_empty() && seen_parties.insert((role, value.clone())) {
+            details.parties.push((role, value));
         }
     }
 
     /// Adds the bills of lading in a transport document. Type codes follow UN/EDIFACT code list 1001, with or without
     /// the EU's `N` prefix.
-    fn bill(&mut self, document: &'e Element<'e>) {
+    fn read_bills(&mut self, document: &'e Element<'e>) {
         let house = match document.text_at(&["TypeCode"]).map(|code| code.trim_start_matches('N')) {
             Some("703" | "714") => true,
             Some("704" | "705" | "706" | "707" | "710") => false,
@@ -286,12 +294,12 @@ impl<'r, 'e> Walk<'r, 'e> {
             _ => return,
         };
         for id in document.children("ID") {
-            for bill in several::numbers(id.trimmed())
+            for bill in multi_value::numbers(id.trimmed())
                 .iter()
                 .filter_map(|number| unread::bill(number, house))
             {
                 self.reader.mark_used(id);
-                self.current.particulars.bills.push(bill);
+                self.current.details.bills.push(bill);
             }
         }
     }

@@ -11,7 +11,7 @@ use zip::ZipArchive;
 
 use super::TableError;
 use super::picture::{Picture, ROW_EMU};
-use super::workbook::{Budget, UNPACKED_MAX, damaged};
+use super::workbook::{Budget, UNPACKED_MAX, workbook_error};
 
 /// The annotations of one sheet. Lines count from 1, columns from 0.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub(crate) struct Annotations {
     pub(crate) hidden_rows: BTreeSet<u64>,
     pub(crate) has_hidden_columns: bool,
     /// Cell comments by (line, column). An empty string marks a formula that was saved without its value.
-    pub(crate) asides: BTreeMap<(u64, usize), String>,
+    pub(crate) cell_notes: BTreeMap<(u64, usize), String>,
     /// Text boxes, page headers and page footers.
     pub(crate) texts: Vec<String>,
     pub(crate) pictures: Vec<Picture>,
@@ -31,7 +31,7 @@ pub(crate) struct Annotations {
 pub(super) struct Package<'b> {
     archive: ZipArchive<Cursor<&'b [u8]>>,
     /// Limits the total bytes read, since several sheets may refer to the same part.
-    read: Budget,
+    read_budget: Budget,
     /// Maps sheet names to part paths.
     sheets: BTreeMap<String, String>,
 }
@@ -45,14 +45,14 @@ enum Node<'a> {
 impl<'b> Package<'b> {
     pub(super) fn open(bytes: &'b [u8]) -> Result<Self, TableError> {
         let mut package = Self {
-            archive: ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?,
-            read: Budget::new(UNPACKED_MAX, "bytes when unpacked"),
+            archive: ZipArchive::new(Cursor::new(bytes)).map_err(workbook_error)?,
+            read_budget: Budget::new(UNPACKED_MAX, "bytes when unpacked"),
             sheets: BTreeMap::new(),
         };
-        let mut roots = package.related("")?.into_values();
+        let mut roots = package.relationships("")?.into_values();
         let main = roots.find(|(kind, _)| kind == "officeDocument");
         let main = main.map_or_else(|| "xl/workbook.xml".to_owned(), |(_, part)| part);
-        let (parts, mut sheets) = (package.related(&main)?, BTreeMap::new());
+        let (parts, mut sheets) = (package.relationships(&main)?, BTreeMap::new());
         package.scan(&main, |node| {
             if let Node::Open("sheet", tag) = node
                 && let Some((_, part)) = parts.get(&attribute(tag, "id"))
@@ -64,90 +64,97 @@ impl<'b> Package<'b> {
     }
 
     pub(super) fn annotations(&mut self, sheet: &str) -> Result<Annotations, TableError> {
-        let missing = || damaged("a sheet is missing");
+        let missing = || workbook_error("a sheet is missing");
         let part = self.sheets.get(sheet).cloned().ok_or_else(missing)?;
-        let mut all = Annotations::default();
-        let (mut at, mut in_value, mut is_text, mut uncalculated) = ((0_u64, 0), false, false, false);
-        let mut margin: Option<String> = None;
+        let mut annotations = Annotations::default();
+        let (mut position, mut in_value, mut is_text, mut uncalculated) = ((0_u64, 0), false, false, false);
+        let mut header_footer: Option<String> = None;
         let is_hidden = |tag: &BytesStart<'_>| matches!(attribute(tag, "hidden").as_str(), "1" | "true");
         let found = self.scan(&part, |node| match node {
             Node::Open("row", tag) => {
-                at = (attribute(tag, "r").parse().unwrap_or(at.0.saturating_add(1)), 0);
-                all.hidden_rows.extend(is_hidden(tag).then_some(at.0));
+                position = (attribute(tag, "r").parse().unwrap_or(position.0.saturating_add(1)), 0);
+                annotations.hidden_rows.extend(is_hidden(tag).then_some(position.0));
             }
-            Node::Open("col", tag) => all.has_hidden_columns |= is_hidden(tag),
+            Node::Open("col", tag) => annotations.has_hidden_columns |= is_hidden(tag),
             Node::Open("c", tag) => {
-                at = cell(&attribute(tag, "r")).unwrap_or(at);
+                position = parse_cell_ref(&attribute(tag, "r")).unwrap_or(position);
                 is_text = attribute(tag, "t") == "str";
                 // A picture in a cell is an error value with metadata.
                 if attribute(tag, "t") == "e" && !attribute(tag, "vm").is_empty() {
-                    all.pictures.push(Picture {
-                        first: at.0,
+                    annotations.pictures.push(Picture {
+                        first_line: position.0,
                         ..Picture::default()
                     });
                 }
             }
-            Node::Open("oleObject", _) => all.pictures.push(Picture::default()),
+            Node::Open("oleObject", _) => annotations.pictures.push(Picture::default()),
             Node::Open("f", _) => uncalculated = true,
             Node::Open("v" | "is", _) => (in_value, uncalculated) = (true, uncalculated && !is_text),
             Node::Text(_) if in_value => uncalculated = false,
             Node::Close("v" | "is") => in_value = false,
             Node::Close("c") => {
-                all.asides
-                    .extend(std::mem::take(&mut uncalculated).then(|| (at, String::new())));
-                at.1 += 1;
+                annotations
+                    .cell_notes
+                    .extend(std::mem::take(&mut uncalculated).then(|| (position, String::new())));
+                position.1 += 1;
             }
             Node::Open("mergeCell", tag) => {
                 let range = attribute(tag, "ref");
-                if let Some((first, last)) = range.split_once(':').and_then(|(a, b)| cell(a).zip(cell(b)))
+                if let Some((first, last)) = range
+                    .split_once(':')
+                    .and_then(|(a, b)| parse_cell_ref(a).zip(parse_cell_ref(b)))
                     && first.0 < last.0
                 {
-                    all.merged.insert((first.1, first.0), last.0);
+                    annotations.merged.insert((first.1, first.0), last.0);
                 }
             }
-            Node::Open("headerFooter", _) => margin = Some(String::new()),
-            Node::Text(text) => margin.iter_mut().for_each(|all| all.push_str(text)),
-            Node::Close("headerFooter") => all.texts.extend(margin.take().as_deref().map(without_codes)),
+            Node::Open("headerFooter", _) => header_footer = Some(String::new()),
+            Node::Text(text) => header_footer
+                .iter_mut()
+                .for_each(|annotations| annotations.push_str(text)),
+            Node::Close("headerFooter") => annotations
+                .texts
+                .extend(header_footer.take().as_deref().map(strip_format_codes)),
             _ => {}
         })?;
         if !found {
             return Err(missing());
         }
-        for (kind, part) in self.related(&part)?.into_values() {
+        for (kind, part) in self.relationships(&part)?.into_values() {
             let (mut text, mut in_text) = (String::new(), false);
             let (mut anchor, mut in_row) = (Picture::default(), false);
             let rows = |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
             if kind == "comments" || kind == "drawing" {
                 self.scan(&part, |node| match node {
-                    Node::Open("comment", tag) => at = cell(&attribute(tag, "ref")).unwrap_or_default(),
+                    Node::Open("comment", tag) => position = parse_cell_ref(&attribute(tag, "ref")).unwrap_or_default(),
                     Node::Open("twoCellAnchor" | "oneCellAnchor" | "absoluteAnchor", _) => anchor = Picture::default(),
                     Node::Open("row", _) => in_row = true,
                     Node::Close("row") => in_row = false,
                     Node::Text(row) if in_row => {
                         let line = row.trim().parse::<u32>().map_or(0, |row| u64::from(row) + 1);
-                        match anchor.first {
-                            0 => anchor.first = line,
-                            _ => anchor.last = Some(line),
+                        match anchor.first_line {
+                            0 => anchor.first_line = line,
+                            _ => anchor.last_line = Some(line),
                         }
                     }
-                    Node::Open("pos", tag) => anchor.first = rows(tag, "y") + 1,
-                    Node::Open("ext", tag) => anchor.rows = anchor.rows.max(rows(tag, "cy")),
-                    Node::Close("pic" | "blipFill") => all.pictures.push(anchor),
+                    Node::Open("pos", tag) => anchor.first_line = rows(tag, "y") + 1,
+                    Node::Open("ext", tag) => anchor.height_rows = anchor.height_rows.max(rows(tag, "cy")),
+                    Node::Close("pic" | "blipFill") => annotations.pictures.push(anchor),
                     Node::Open("t", _) => in_text = true,
                     Node::Close("t") => in_text = false,
                     Node::Text(more) if in_text => text.push_str(more),
                     Node::Close("p") => text.push(' '),
-                    Node::Close("comment") => drop(all.asides.insert(at, std::mem::take(&mut text))),
-                    Node::Close("txBody") => all.texts.push(std::mem::take(&mut text)),
+                    Node::Close("comment") => drop(annotations.cell_notes.insert(position, std::mem::take(&mut text))),
+                    Node::Close("txBody") => annotations.texts.push(std::mem::take(&mut text)),
                     _ => {}
                 })?;
             }
         }
-        Ok(all)
+        Ok(annotations)
     }
 
     /// Returns the relationships of `part`, as a map from id to (type, target path).
-    fn related(&mut self, part: &str) -> Result<BTreeMap<String, (String, String)>, TableError> {
+    fn relationships(&mut self, part: &str) -> Result<BTreeMap<String, (String, String)>, TableError> {
         let (folder, name) = part.rsplit_once('/').unwrap_or(("", part));
         let mut related = BTreeMap::new();
         self.scan(&resolve(folder, &format!("_rels/{name}.rels")), |node| {
@@ -165,15 +172,18 @@ impl<'b> Package<'b> {
             return Ok(false);
         };
         let mut bytes = Vec::new();
-        member.take(UNPACKED_MAX + 1).read_to_end(&mut bytes).map_err(damaged)?;
-        self.read.spend(bytes.len() as u64)?;
+        member
+            .take(UNPACKED_MAX + 1)
+            .read_to_end(&mut bytes)
+            .map_err(workbook_error)?;
+        self.read_budget.spend(bytes.len() as u64)?;
         let text = String::from_utf8_lossy(&bytes);
         let mut reader = Reader::from_str(&text);
         reader.config_mut().expand_empty_elements = true;
         loop {
-            match reader.read_event().map_err(damaged)? {
-                Event::Start(tag) => visit(Node::Open(local(tag.name().0), &tag)),
-                Event::End(tag) => visit(Node::Close(local(tag.name().0))),
+            match reader.read_event().map_err(workbook_error)? {
+                Event::Start(tag) => visit(Node::Open(local_name(tag.name().0), &tag)),
+                Event::End(tag) => visit(Node::Close(local_name(tag.name().0))),
                 Event::Text(text) => visit(Node::Text(&text)),
                 Event::CData(text) => visit(Node::Text(&text)),
                 Event::GeneralRef(name) => visit(Node::Text(&unescape(&format!("&{};", &*name)).unwrap_or_default())),
@@ -184,17 +194,17 @@ impl<'b> Package<'b> {
     }
 }
 
-fn local(name: &str) -> &str {
+fn local_name(name: &str) -> &str {
     name.rsplit(':').next().unwrap_or(name)
 }
 
 fn attribute(tag: &BytesStart<'_>, name: &str) -> String {
-    let mut all = tag.attributes();
-    let found = all
+    let mut attributes = tag.attributes();
+    let found = attributes
         .with_checks(false)
         .map_while(Result::ok)
-        .find(|one| local(one.key.0) == name);
-    let value = found.and_then(|one| Some(unescape(&one.value).ok()?.into_owned()));
+        .find(|attr| local_name(attr.key.0) == name);
+    let value = found.and_then(|attr| Some(unescape(&attr.value).ok()?.into_owned()));
     value.unwrap_or_default()
 }
 
@@ -212,7 +222,7 @@ fn resolve(folder: &str, target: &str) -> String {
 }
 
 /// Parses a cell reference such as `B7` into (line, column).
-fn cell(reference: &str) -> Option<(u64, usize)> {
+fn parse_cell_ref(reference: &str) -> Option<(u64, usize)> {
     let (letters, line) = reference.split_at(reference.find(|c: char| !c.is_ascii_uppercase())?);
     let letters = Some(letters).filter(|letters| (1..=3).contains(&letters.len()))?;
     let column = letters
@@ -222,7 +232,7 @@ fn cell(reference: &str) -> Option<(u64, usize)> {
 }
 
 /// Strips formatting codes such as `&C`, `&12`, `&KFF0000` and `&"Arial,Bold"` from a page header.
-fn without_codes(text: &str) -> String {
+fn strip_format_codes(text: &str) -> String {
     let mut parts = text.split('&');
     let first = parts.next();
     let rest = parts.map(|part| match part.chars().next() {

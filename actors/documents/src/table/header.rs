@@ -8,7 +8,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::{TableError, shortened};
 
 /// Number of rows searched for the header, which may follow a title or export metadata.
-const HEADER_ROWS: usize = 20;
+const HEADER_SEARCH_ROWS: usize = 20;
 
 /// The row that contains the most required column names.
 pub(super) struct Header {
@@ -17,7 +17,7 @@ pub(super) struct Header {
     pub(super) line: u64,
     pub(super) names: Vec<String>,
     /// The number of required columns present.
-    found: usize,
+    match_count: usize,
 }
 
 impl Header {
@@ -25,15 +25,15 @@ impl Header {
     /// line number. The first match wins ties.
     pub(super) fn find<C: Copy>(
         candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
-        wanted: &[&str],
+        required: &[&str],
     ) -> Option<(C, Self)> {
-        let wanted: Vec<String> = wanted.iter().map(|name| folded(name)).collect();
+        let required: Vec<String> = required.iter().map(|name| normalize_name(name)).collect();
         let mut best: Option<(C, Self)> = None;
         for (candidate, rows) in candidates {
-            for (row, (line, record)) in rows.take(HEADER_ROWS).enumerate() {
-                let there: BTreeSet<String> = record.iter().map(folded).collect();
-                let found = wanted.iter().filter(|name| there.contains(*name)).count();
-                if found > best.as_ref().map_or(0, |(_, best)| best.found) {
+            for (row, (line, record)) in rows.take(HEADER_SEARCH_ROWS).enumerate() {
+                let present: BTreeSet<String> = record.iter().map(normalize_name).collect();
+                let match_count = required.iter().filter(|name| present.contains(*name)).count();
+                if match_count > best.as_ref().map_or(0, |(_, best)| best.match_count) {
                     let mut names: Vec<String> = record.iter().map(|name| name.trim().to_owned()).collect();
                     // Ignore an empty trailing column.
                     while names.pop_if(|name| name.is_empty()).is_some() {}
@@ -43,7 +43,7 @@ impl Header {
                             row,
                             line,
                             names,
-                            found,
+                            match_count,
                         },
                     ));
                 }
@@ -53,15 +53,15 @@ impl Header {
     }
 
     /// Formats the missing required columns for an error message. Returns `None` if all are present.
-    pub(super) fn missing(&self, wanted: &[&str]) -> Option<String> {
-        let there: BTreeSet<String> = self.names.iter().map(|name| folded(name)).collect();
-        let missing = wanted.iter().filter(|name| !there.contains(&folded(name)));
+    pub(super) fn missing(&self, required: &[&str]) -> Option<String> {
+        let present: BTreeSet<String> = self.names.iter().map(|name| normalize_name(name)).collect();
+        let missing = required.iter().filter(|name| !present.contains(&normalize_name(name)));
         let missing: Vec<String> = missing.map(|name| format!("{name:?}")).collect();
         (!missing.is_empty()).then(|| missing.join(", "))
     }
 
     /// Formats the column names for an error message.
-    pub(super) fn listed(&self) -> String {
+    pub(super) fn display_names(&self) -> String {
         let names = self.names.iter().map(String::as_str).filter(|name| !name.is_empty());
         let all = Vec::from_iter(names).join(", ");
         let shown: String = all.chars().take(200).collect();
@@ -70,16 +70,16 @@ impl Header {
 }
 
 /// Builds the error for a table with none of the required columns.
-pub(super) fn absent(wanted: &[&str], first_line: &str) -> TableError {
-    let some: Vec<String> = wanted.iter().take(3).map(|name| format!("{name:?}")).collect();
+pub(super) fn not_found_error(required: &[&str], first_line: &str) -> TableError {
+    let examples: Vec<String> = required.iter().take(3).map(|name| format!("{name:?}")).collect();
     TableError::Header {
-        wanted: some.join(", ") + if wanted.len() > 3 { " and so on" } else { "" },
+        wanted: examples.join(", ") + if required.len() > 3 { " and so on" } else { "" },
         found: shortened(first_line),
     }
 }
 
 /// Normalises a column name: ignores case, spaces, underscores and hyphens.
-pub(super) fn folded(name: &str) -> String {
+pub(super) fn normalize_name(name: &str) -> String {
     name.nfkc()
         .filter(|c| !c.is_whitespace() && !matches!(c, '_' | '-'))
         .flat_map(char::to_lowercase)

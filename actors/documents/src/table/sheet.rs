@@ -33,14 +33,14 @@ pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Ve
     let mut sheets = if file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK) {
         workbook::sheets(bytes)?
     } else {
-        let text = text_file::decode(bytes).map_err(|error| other_type(bytes).unwrap_or(error.into()))?;
-        let score = |separator: &u8| of_text(&text, *separator, SAMPLE_ROWS).map_or(0, |sample| score(&sample));
+        let text = text_file::decode(bytes).map_err(|error| file_type_error(bytes).unwrap_or(error.into()))?;
+        let score = |separator: &u8| parse_text(&text, *separator, SAMPLE_ROWS).map_or(0, |sample| score(&sample));
         let best = SEPARATORS
             .into_iter()
             .rev()
             .map(|(separator, _)| separator)
             .max_by_key(score);
-        vec![of_text(&text, best.unwrap_or(b','), usize::MAX)?]
+        vec![parse_text(&text, best.unwrap_or(b','), usize::MAX)?]
     };
     sheets.retain(|sheet| {
         !sheet.rows.is_empty() || !sheet.annotations.texts.is_empty() || !sheet.annotations.pictures.is_empty()
@@ -49,34 +49,34 @@ pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Ve
 }
 
 /// Builds the error for a file in which no header was found.
-pub(crate) fn no_header(bytes: &[u8], sheets: &[Sheet], wanted: &[&str]) -> TableError {
+pub(crate) fn no_header_error(bytes: &[u8], sheets: &[Sheet], required: &[&str]) -> TableError {
     let first = sheets
         .iter()
         .flat_map(|sheet| &sheet.rows)
         .take(1)
         .flat_map(|(_, row)| row);
-    other_type(bytes).unwrap_or_else(|| header::absent(wanted, &Vec::from_iter(first).join(", ")))
+    file_type_error(bytes).unwrap_or_else(|| header::not_found_error(required, &Vec::from_iter(first).join(", ")))
 }
 
-fn other_type(bytes: &[u8]) -> Option<TableError> {
+fn file_type_error(bytes: &[u8]) -> Option<TableError> {
     let name =
         file_type::name_of(bytes).filter(|name| ![file_type::CSV_TABLE, file_type::EXCEL_WORKBOOK].contains(name));
     name.map(TableError::FileType)
 }
 
-fn of_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableError> {
-    let (mut rows, mut line, mut counted) = (Vec::new(), 1, 0);
+fn parse_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableError> {
+    let (mut rows, mut line, mut offset) = (Vec::new(), 1, 0);
     let bytes = text.as_bytes();
     for row in reader(text, separator).into_records() {
         let row = row.map_err(|error| TableError::Quotes(error.to_string()))?;
         // The CSV parser reports a position before any line breaks that it skips, so count those too.
         let start = row.position().map_or(0, |position| position.byte() as usize);
         while let Some(byte) = bytes
-            .get(counted)
-            .filter(|byte| counted < start || matches!(byte, b'\n' | b'\r'))
+            .get(offset)
+            .filter(|byte| offset < start || matches!(byte, b'\n' | b'\r'))
         {
-            counted += 1;
-            line += u64::from(*byte == b'\n' || (*byte == b'\r' && bytes.get(counted) != Some(&b'\n')));
+            offset += 1;
+            line += u64::from(*byte == b'\n' || (*byte == b'\r' && bytes.get(offset) != Some(&b'\n')));
         }
         if row.iter().any(|cell| !cell.trim().is_empty()) {
             rows.push((line, row));

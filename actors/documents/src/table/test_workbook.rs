@@ -7,20 +7,20 @@ use flate2::{Compression, Crc};
 
 pub(crate) fn zip(members: &[(String, String)]) -> Vec<u8> {
     let (mut archive, mut directory) = (Vec::new(), Vec::new());
-    let word = |number: usize| (number as u32).to_le_bytes();
+    let le_u32 = |number: usize| (number as u32).to_le_bytes();
     for (name, content) in members {
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(content.as_bytes()).unwrap();
         let packed = encoder.finish().unwrap();
         let mut crc = Crc::new();
         crc.update(content.as_bytes());
-        let sizes = [crc.sum() as usize, packed.len(), content.len(), name.len()].map(word);
+        let sizes = [crc.sum() as usize, packed.len(), content.len(), name.len()].map(le_u32);
         let header = [b"\x14\0\0\0\x08\0\0\0\x21\0", sizes.as_flattened()].concat();
         let name = name.as_bytes();
-        directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &word(archive.len()), name].concat());
+        directory.extend([b"PK\x01\x02\x14\0", &header[..], &[0; 10], &le_u32(archive.len()), name].concat());
         archive.extend([b"PK\x03\x04", &header[..], name, &packed].concat());
     }
-    let end = [0, members.len() * 0x1_0001, directory.len(), archive.len()].map(word);
+    let end = [0, members.len() * 0x1_0001, directory.len(), archive.len()].map(le_u32);
     [&archive[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0; 2]].concat()
 }
 
@@ -33,12 +33,13 @@ pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
 /// Builds a workbook from the full XML content of each sheet. `hidden` lists 1-based sheet numbers, and `parts` adds
 /// archive entries. Style 2 displays tonnes, and style 3 displays kilograms as tonnes.
 pub(crate) fn package(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)]) -> Vec<u8> {
-    const KINDS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
-    let each = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
+    const RELS_NS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let per_sheet = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();
     let state = |n| if hidden.contains(&n) { "hidden" } else { "visible" };
-    let listed = each(&|n| format!("<sheet name='S{n}' sheetId='{n}' state='{}' r:id='r{n}'/>", state(n)));
-    let related = each(&|n| format!("<Relationship Id='r{n}' Type='{KINDS}/worksheet' Target='worksheets/{n}.xml'/>"));
-    let main = format!("<Relationship Id='r' Type='{KINDS}/officeDocument' Target='xl/workbook.xml'/>");
+    let sheet_list = per_sheet(&|n| format!("<sheet name='S{n}' sheetId='{n}' state='{}' r:id='r{n}'/>", state(n)));
+    let relationships =
+        per_sheet(&|n| format!("<Relationship Id='r{n}' Type='{RELS_NS}/worksheet' Target='worksheets/{n}.xml'/>"));
+    let main = format!("<Relationship Id='r' Type='{RELS_NS}/officeDocument' Target='xl/workbook.xml'/>");
     let styles = "<styleSheet><numFmts><numFmt numFmtId='164' formatCode='0.0&quot; t&quot;'/>\
         <numFmt numFmtId='165' formatCode='0.0,\\ \\t'/></numFmts>\
         <cellXfs><xf numFmtId='0'/><xf numFmtId='14'/><xf numFmtId='164'/><xf numFmtId='165'/></cellXfs></styleSheet>";
@@ -47,11 +48,11 @@ pub(crate) fn package(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)
             ("_rels/.rels", format!("<Relationships>{main}</Relationships>")),
             (
                 "xl/workbook.xml",
-                format!("<workbook xmlns:r='{KINDS}'><sheets>{listed}</sheets></workbook>"),
+                format!("<workbook xmlns:r='{RELS_NS}'><sheets>{sheet_list}</sheets></workbook>"),
             ),
             (
                 "xl/_rels/workbook.xml.rels",
-                format!("<Relationships>{related}</Relationships>"),
+                format!("<Relationships>{relationships}</Relationships>"),
             ),
             ("xl/sharedStrings.xml", "<sst><si><t>Name</t></si></sst>".to_owned()),
             ("xl/styles.xml", styles.to_owned()),

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read as _};
 
-use crate::decimal::proven_mark;
+use crate::decimal::infer_mark;
 use calamine::{DataRef, ExcelDateTime, Reader as _, SheetVisible, Xlsx, XlsxError};
 use csv::StringRecord;
 use flate2::bufread::DeflateDecoder;
@@ -21,33 +21,37 @@ const MEMBERS_MAX: u64 = 4_096;
 /// Maximum number of sheets.
 const SHEETS_MAX: u64 = 256;
 /// The serial number of 10000-01-01, the first date that Excel cannot display.
-const DAYS_END: f64 = 2_958_466.0;
+const DATE_SERIAL_END: f64 = 2_958_466.0;
 
 /// Tracks usage of a resource against a limit.
 pub(super) struct Budget {
-    what: &'static str,
+    resource: &'static str,
     limit: u64,
     spent: u64,
 }
 
 impl Budget {
-    pub(super) fn new(limit: u64, what: &'static str) -> Self {
-        Self { what, limit, spent: 0 }
+    pub(super) fn new(limit: u64, resource: &'static str) -> Self {
+        Self {
+            resource,
+            limit,
+            spent: 0,
+        }
     }
 
     pub(super) fn spend(&mut self, amount: u64) -> Result<(), TableError> {
         self.spent = self.spent.saturating_add(amount);
-        let Self { what, limit, spent } = *self;
+        let Self { resource, limit, spent } = *self;
         (spent <= limit)
             .then_some(())
-            .ok_or(TableError::WorkbookSize { what, limit })
+            .ok_or(TableError::WorkbookSize { what: resource, limit })
     }
 }
 
 /// Reads all worksheets, in order.
 pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     check_unpacked_size(bytes, UNPACKED_MAX)?;
-    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
+    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(workbook_error)?;
     let names = workbook.sheet_names();
     Budget::new(SHEETS_MAX, "sheets").spend(names.len() as u64)?;
     let mut cells = Budget::new(CELLS_MAX, "cells");
@@ -56,17 +60,17 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     let mut package = Package::open(bytes)?;
     let is_hidden = |sheet: &calamine::Sheet| sheet.visible != SheetVisible::Visible;
     let hidden: Vec<bool> = workbook.sheets_metadata().iter().map(is_hidden).collect();
-    for (at, (name, hidden)) in names.into_iter().zip(hidden).enumerate() {
+    for (index, (name, hidden)) in names.into_iter().zip(hidden).enumerate() {
         // Stream the cells: loading a dense range would allocate everything up to the furthest cell.
         let mut reader = match workbook.worksheet_cells_reader(&name) {
             Err(XlsxError::NotAWorksheet(_)) => continue,
-            reader => reader.map_err(damaged)?,
+            reader => reader.map_err(workbook_error)?,
         };
         let mut rows: Vec<(u64, StringRecord)> = Vec::new();
         let (mut units, mut with_units) = (BTreeMap::new(), BTreeMap::new());
-        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(damaged)? {
+        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             cells.spend(1)?;
-            let text = text(cell.get_value());
+            let text = cell_text(cell.get_value());
             texts.spend(text.len() as u64)?;
             if text.trim().is_empty() {
                 continue;
@@ -87,11 +91,11 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
             cells.spend(gap as u64)?;
             row.extend(std::iter::repeat_n("", gap));
             row.push_field(&text);
-            if let (DataRef::Float(value), Some(style_of)) = (cell.get_value(), reader.styles().get(style))
-                && let Some(format) = &style_of.number_format
+            if let (DataRef::Float(value), Some(cell_style)) = (cell.get_value(), reader.styles().get(style))
+                && let Some(format) = &cell_style.number_format
                 && let Some((divisor, unit)) = units.entry(style).or_insert_with(|| unit_of(&format.format_code))
             {
-                let shown = format!("{} {unit}", number(value / *divisor));
+                let shown = format!("{} {unit}", format_number(value / *divisor));
                 texts.spend(shown.len() as u64 + 64)?;
                 with_units.insert((line, column), shown);
             }
@@ -99,7 +103,7 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
         let annotations = package.annotations(&name)?;
         sheets.push(Sheet {
             name,
-            number: at + 1,
+            number: index + 1,
             hidden,
             separator: None,
             rows,
@@ -135,7 +139,7 @@ fn unit_of(format: &str) -> Option<(f64, String)> {
         .then(|| (divisor, unit.trim().to_owned()))
 }
 
-pub(super) fn damaged(error: impl std::fmt::Display) -> TableError {
+pub(super) fn workbook_error(error: impl std::fmt::Display) -> TableError {
     TableError::Workbook(error.to_string().chars().take(200).collect())
 }
 
@@ -143,25 +147,27 @@ pub(super) fn damaged(error: impl std::fmt::Display) -> TableError {
 fn packed_parts(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     const SIGNATURE: &[u8] = b"PK\x03\x04";
     /// The fixed part of a local file header, which ends with the lengths of the name and of the extra field.
-    const HEADER: usize = 30;
+    const HEADER_BYTES: usize = 30;
     let headers = bytes
-        .windows(HEADER)
+        .windows(HEADER_BYTES)
         .enumerate()
         .filter(|(_, header)| header.starts_with(SIGNATURE));
-    headers.map(move |(at, header)| {
-        let length = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
-        bytes.get(at + HEADER + length(26) + length(28)..).unwrap_or_default()
+    headers.map(move |(offset, header)| {
+        let length = |offset: usize| usize::from(u16::from_le_bytes([header[offset], header[offset + 1]]));
+        bytes
+            .get(offset + HEADER_BYTES + length(26) + length(28)..)
+            .unwrap_or_default()
     })
 }
 
 /// Decompresses and visits the parts of a possibly damaged archive, up to the size and entry limits.
 pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
-    let mut left = UNPACKED_MAX;
+    let mut remaining = UNPACKED_MAX;
     for data in packed_parts(bytes).take(MEMBERS_MAX as usize) {
         let (mut decoder, mut part) = (DeflateDecoder::new(data), Vec::new());
         // Ignore errors and use the data decoded so far.
-        let _ = decoder.by_ref().take(left).read_to_end(&mut part);
-        left = left.saturating_sub(decoder.total_out().max(decoder.total_in()));
+        let _ = decoder.by_ref().take(remaining).read_to_end(&mut part);
+        remaining = remaining.saturating_sub(decoder.total_out().max(decoder.total_in()));
         visit(&part);
     }
 }
@@ -183,33 +189,33 @@ fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
 }
 
 /// Formats a cell as it would appear in a CSV file. Formulas yield their cached value.
-fn text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
+fn cell_text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
     match cell {
         DataRef::Empty => "".into(),
         DataRef::SharedString(text) => (*text).into(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => text.into(),
         DataRef::Bool(value) => u8::from(*value).to_string().into(),
         DataRef::Int(value) => value.to_string().into(),
-        DataRef::Float(value) => number(*value).into(),
-        DataRef::DateTime(value) => moment(value).into(),
+        DataRef::Float(value) => format_number(*value).into(),
+        DataRef::DateTime(value) => format_datetime(value).into(),
         DataRef::Error(error) => error.to_string().into(),
     }
 }
 
 /// Formats a number unambiguously: 1.234 gets a trailing zero, so that its point is not read as a thousands separator.
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     let text = value.to_string();
-    match text.contains('.') && proven_mark(&text).is_none() {
+    match text.contains('.') && infer_mark(&text).is_none() {
         true => text + "0",
         false => text,
     }
 }
 
 /// Formats a date as ISO 8601. A duration, or a time without a date, is formatted in seconds.
-fn moment(value: &ExcelDateTime) -> String {
+fn format_datetime(value: &ExcelDateTime) -> String {
     let days = value.as_f64();
-    if value.is_duration() || !(1.0..DAYS_END).contains(&days) {
-        return number((days * 86_400_000.0).round() / 1_000.0);
+    if value.is_duration() || !(1.0..DATE_SERIAL_END).contains(&days) {
+        return format_number((days * 86_400_000.0).round() / 1_000.0);
     }
     match value.to_ymd_hms_milli() {
         (year, month, day, 0, 0, 0, _) => format!("{year:04}-{month:02}-{day:02}"),
@@ -234,10 +240,10 @@ mod tests {
         <row r='6'><c r='B6' t='b'><v>1</v></c><c r='C6'><v>2E3</v></c></row>";
 
     #[test]
-    fn the_sheet_with_the_columns_is_read_with_its_numbers_dates_and_row_numbers() {
+    fn reads_values_and_row_numbers_from_matching_sheet() {
         let bytes = workbook(&[TITLE, &format!("{TITLE}{TABLE}")]);
         let mut table = Table::read(&bytes, &["Name", "Mass", "Day"]).unwrap();
-        table.learn_marks(std::iter::once(2)).unwrap();
+        table.infer_decimal_mark(std::iter::once(2)).unwrap();
         let rows = table
             .rows()
             .map(|row| (row.line, row.text(1), row.number(2), row.text(3)));
@@ -248,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_sheet_the_damage_or_the_limit() {
+    fn errors_identify_the_sheet_corruption_or_limit() {
         let message = |bytes: &[u8]| Table::read(bytes, &["Name", "Price"]).unwrap_err().to_string();
         let bytes = workbook(&[TITLE, TABLE]);
         assert_eq!(
@@ -258,20 +264,20 @@ mod tests {
         assert!(message(&workbook(&[TITLE])).contains("the first line is \"Export\""));
         assert!(message(&bytes[..bytes.len() - 30]).contains("the Excel workbook cannot be read"));
         assert!(message(&workbook(&[&format!("{TABLE}{TITLE}")])).contains("row 1 are out of order"));
-        let far: String = (1..1_100)
+        let wide_rows: String = (1..1_100)
             .map(|n| format!("<row r='{n}'><c r='XFD{n}'><v>1</v></c></row>"))
             .collect();
-        assert!(message(&workbook(&[&far])).contains("more than 16777216 cells"));
+        assert!(message(&workbook(&[&wide_rows])).contains("more than 16777216 cells"));
     }
 
     #[test]
-    fn a_second_sheet_with_the_columns_is_not_dropped() {
+    fn two_matching_sheets_are_an_error() {
         let error = Table::read(&workbook(&[TABLE, TITLE, TABLE]), &["Name"]).unwrap_err();
         assert_eq!(error, TableError::Sheets("S1".to_owned(), "S3".to_owned()));
     }
 
     #[test]
-    fn an_archive_is_measured_by_what_it_unpacks_to() {
+    fn size_limit_applies_to_decompressed_data() {
         let bomb = zip(&[("xl/sharedStrings.xml".to_owned(), " ".repeat(200_000))]);
         assert!(bomb.len() < 10_000 && check_unpacked_size(&bomb, 210_000).is_ok());
         assert!(matches!(
@@ -303,7 +309,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_sheet_with_one_part_replaced_never_panics(at in 0..TABLE.len(), len in 0_usize..8, text in "[0-9]{0,12}|[A-Z]{0,9}|[ -~]{0,6}") {
+        fn mutated_sheets_never_panic(at in 0..TABLE.len(), len in 0_usize..8, text in "[0-9]{0,12}|[A-Z]{0,9}|[ -~]{0,6}") {
             let rows = format!("{}{text}{}", &TABLE[..at], &TABLE[(at + len).min(TABLE.len())..]);
             let _ = Table::read(&workbook(&[&rows]), &["Name"]);
         }

@@ -47,22 +47,23 @@ impl TryFrom<String> for Path {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is not a path such as a/b, //b/@c or //b[@type=x]; it starts below the root");
+        let syntax_error =
+            || format!("{text:?} is not a path such as a/b, //b/@c or //b[@type=x]; it starts below the root");
         let (mut rest, mut steps) = (text.trim(), Vec::new());
         while !rest.is_empty() || steps.is_empty() {
             let at_any_depth = rest.starts_with("//");
             rest = match (at_any_depth, steps.is_empty()) {
                 (true, _) => &rest[2..],
                 (false, true) => rest,
-                (false, false) => rest.strip_prefix('/').ok_or_else(wrong)?,
+                (false, false) => rest.strip_prefix('/').ok_or_else(syntax_error)?,
             };
             let name;
             (name, rest) = rest.split_at(rest.find(['/', '[']).unwrap_or(rest.len()));
             let mut predicates = Vec::new();
             while let Some(inside) = rest.strip_prefix('[') {
                 let predicate;
-                (predicate, rest) = inside.split_once(']').ok_or_else(wrong)?;
-                let (child, value) = predicate.split_once('=').ok_or_else(wrong)?;
+                (predicate, rest) = inside.split_once(']').ok_or_else(syntax_error)?;
+                let (child, value) = predicate.split_once('=').ok_or_else(syntax_error)?;
                 predicates.push(Predicate {
                     child: child.trim_end_matches('!').trim().to_owned(),
                     equal: !child.ends_with('!'),
@@ -71,7 +72,7 @@ impl TryFrom<String> for Path {
             }
             // A column may be named "Gross (kg)", but XPath's functions are not supported.
             if name.is_empty() || name.contains(']') || name.contains("()") || name.starts_with('.') {
-                return Err(wrong());
+                return Err(syntax_error());
             }
             steps.push(Step {
                 at_any_depth,
@@ -84,8 +85,8 @@ impl TryFrom<String> for Path {
 }
 
 impl Step {
-    fn takes(&self, node: &Node) -> bool {
-        let holds = |predicate: &Predicate| {
+    fn matches_node(&self, node: &Node) -> bool {
+        let is_satisfied = |predicate: &Predicate| {
             let mut children = node.children.iter();
             let child = children.find(|child| matches(&predicate.child, &child.name));
             let text = match predicate.child.as_str() {
@@ -100,7 +101,7 @@ impl Step {
         let is_attribute = node.name.starts_with('@');
         is_attribute == self.name.starts_with('@')
             && matches(&self.name, &node.name)
-            && self.predicates.iter().all(holds)
+            && self.predicates.iter().all(is_satisfied)
     }
 }
 
@@ -131,9 +132,9 @@ impl Path {
     /// Returns all matching nodes, including those without text.
     pub fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
         // Authors often start a path with the root's name.
-        let names_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.takes(root));
+        let starts_with_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.matches_node(root));
         let mut found = Vec::new();
-        self.walk(root, if names_root { &[0, 1] } else { &[0] }, &mut found);
+        self.walk(root, if starts_with_root { &[0, 1] } else { &[0] }, &mut found);
         found
     }
 
@@ -144,13 +145,17 @@ impl Path {
 
     /// Collects matches, visiting each node once. `active` holds the indices of the steps that a child of `node` may
     /// match.
-    fn walk<'a>(&self, node: &'a Node, open: &[usize], found: &mut Vec<&'a Node>) {
+    fn walk<'a>(&self, node: &'a Node, active: &[usize], found: &mut Vec<&'a Node>) {
         for child in &node.children {
-            let taken = open.iter().filter(|at| self.steps[**at].takes(child)).map(|at| at + 1);
-            let mut next = Vec::from_iter(taken.chain(open.iter().copied().filter(|at| self.steps[*at].at_any_depth)));
+            let advanced = active
+                .iter()
+                .filter(|step| self.steps[**step].matches_node(child))
+                .map(|step| step + 1);
+            let mut next =
+                Vec::from_iter(advanced.chain(active.iter().copied().filter(|step| self.steps[*step].at_any_depth)));
             next.sort_unstable();
             next.dedup();
-            if next.pop_if(|at| *at == self.steps.len()).is_some() {
+            if next.pop_if(|step| *step == self.steps.len()).is_some() {
                 found.push(child);
             }
             if !next.is_empty() {

@@ -67,10 +67,10 @@ impl<'a> Element<'a> {
 
     /// Iterates over this element and its descendants, in document order.
     pub fn all(&self) -> impl Iterator<Item = &Element<'a>> {
-        let mut open = vec![self];
+        let mut stack = vec![self];
         std::iter::from_fn(move || {
-            let next = open.pop()?;
-            open.extend(next.children.iter().rev());
+            let next = stack.pop()?;
+            stack.extend(next.children.iter().rev());
             Some(next)
         })
     }

@@ -54,45 +54,45 @@ impl<'a> Parser<'a> {
 
     pub(super) fn run(&mut self) -> Result<(), XmlError> {
         loop {
-            let before = self.position();
+            let event_offset = self.position();
             match self.reader.read_event() {
-                Ok(Event::Start(tag)) => self.open(&tag, before)?,
+                Ok(Event::Start(tag)) => self.open_element(&tag, event_offset)?,
                 Ok(Event::Empty(tag)) => {
-                    self.open(&tag, before)?;
-                    self.close();
+                    self.open_element(&tag, event_offset)?;
+                    self.close_element();
                 }
-                Ok(Event::End(_)) => self.close(),
-                Ok(Event::Text(text)) => self.text(text.into_inner(), before)?,
-                Ok(Event::CData(text)) => self.text(text.into_inner(), before)?,
+                Ok(Event::End(_)) => self.close_element(),
+                Ok(Event::Text(text)) => self.append_text(text.into_inner(), event_offset)?,
+                Ok(Event::CData(text)) => self.append_text(text.into_inner(), event_offset)?,
                 Ok(Event::GeneralRef(reference)) => {
-                    let character = self.reference(&reference, before)?;
-                    self.text(Cow::Owned(character), before)?;
+                    let character = self.resolve_reference(&reference, event_offset)?;
+                    self.append_text(Cow::Owned(character), event_offset)?;
                 }
                 Ok(Event::Decl(_)) => self.declaration = true,
                 Ok(Event::Comment(_) | Event::PI(_)) => {}
                 Ok(Event::DocType(_)) => {
                     return Err(XmlError::Doctype {
-                        place: self.place(before),
+                        place: self.place(event_offset),
                     });
                 }
-                Ok(Event::Eof) => return self.end(),
-                Err(error) => return Err(self.fault(&error)),
+                Ok(Event::Eof) => return self.check_eof(),
+                Err(error) => return Err(self.convert_error(&error)),
             }
         }
     }
 
-    fn open(&mut self, tag: &BytesStart<'a>, offset: usize) -> Result<(), XmlError> {
+    fn open_element(&mut self, tag: &BytesStart<'a>, offset: usize) -> Result<(), XmlError> {
         if self.root.is_some() && !self.joined {
             return Err(self.malformed("a second root element; send each document separately", offset));
         }
-        self.count(
+        self.check_limit(
             self.open.len() >= self.limits.depth,
             "levels of elements",
             self.limits.depth,
             offset,
         )?;
         self.elements += 1;
-        self.count(
+        self.check_limit(
             self.elements > self.limits.elements,
             "elements",
             self.limits.elements,
@@ -111,9 +111,14 @@ impl<'a> Parser<'a> {
         let mut attributes = Vec::new();
         for attribute in Attributes::new(content, qualified_len).with_checks(false) {
             let attribute = attribute.map_err(|error| self.malformed(&error.to_string(), offset))?;
-            let seen = attributes.len() + self.scope.iter().filter(|(at, ..)| *at == depth).count();
-            self.count(
-                seen >= self.limits.attributes,
+            let attribute_count = attributes.len()
+                + self
+                    .scope
+                    .iter()
+                    .filter(|(declared_depth, ..)| *declared_depth == depth)
+                    .count();
+            self.check_limit(
+                attribute_count >= self.limits.attributes,
                 "attributes in one element",
                 self.limits.attributes,
                 offset,
@@ -126,14 +131,14 @@ impl<'a> Parser<'a> {
                 name: bad_reference(&attribute.value),
                 place: self.place(offset),
             })?;
-            self.legal(&value, offset)?;
+            self.check_characters(&value, offset)?;
             let key: &'a str = attribute.key.0;
             match key.split_once(':') {
                 None if key == "xmlns" => self.scope.push((depth, "", value)),
                 Some(("xmlns", prefix)) => self.scope.push((depth, prefix, value)),
                 _ => attributes.push((key, value)),
             }
-            self.count(
+            self.check_limit(
                 self.scope.len() > self.limits.prefixes,
                 "namespace declarations in scope",
                 self.limits.prefixes,
@@ -141,10 +146,10 @@ impl<'a> Parser<'a> {
             )?;
         }
         for (key, _) in &mut attributes {
-            *key = self.local(key);
+            *key = self.local_name(key);
         }
         let qualified = content.get(..qualified_len).unwrap_or_default();
-        let name = self.local(qualified);
+        let name = self.local_name(qualified);
         if !name.starts_with(|c: char| c.is_alphabetic() || c == '_') {
             return Err(self.malformed("a tag without a valid name", offset));
         }
@@ -168,33 +173,33 @@ impl<'a> Parser<'a> {
     }
 
     /// Strips the prefix from a name, recording each undeclared prefix once.
-    fn local(&mut self, qualified: &'a str) -> &'a str {
+    fn local_name(&mut self, qualified: &'a str) -> &'a str {
         let Some((prefix, local)) = qualified.split_once(':') else {
             return qualified;
         };
         let known = prefix == "xml" || self.scope.iter().any(|(_, declared, _)| *declared == prefix);
-        let noted = self.undeclared.len() >= 8 || self.undeclared.iter().any(|(p, _)| p == prefix);
-        if !known && !noted {
+        let skip_report = self.undeclared.len() >= 8 || self.undeclared.iter().any(|(p, _)| p == prefix);
+        if !known && !skip_report {
             self.undeclared.push((prefix.to_owned(), qualified.to_owned()));
         }
         local
     }
 
-    fn close(&mut self) {
+    fn close_element(&mut self) {
         // The reader has checked that each end tag has its start tag.
-        let Some(done) = self.open.pop() else { return };
+        let Some(element) = self.open.pop() else { return };
         let depth = self.open.len();
-        self.scope.retain(|(at, ..)| *at < depth);
+        self.scope.retain(|(declared_depth, ..)| *declared_depth < depth);
         match self.open.last_mut() {
-            Some(parent) => parent.children.push(done),
-            None if self.root.is_some() => self.further.push(done),
-            None => self.root = Some((done, self.namespace.take())),
+            Some(parent) => parent.children.push(element),
+            None if self.root.is_some() => self.further.push(element),
+            None => self.root = Some((element, self.namespace.take())),
         }
     }
 
-    fn text(&mut self, piece: Cow<'a, str>, offset: usize) -> Result<(), XmlError> {
+    fn append_text(&mut self, piece: Cow<'a, str>, offset: usize) -> Result<(), XmlError> {
         let blank = piece.trim().is_empty();
-        self.legal(&piece, offset)?;
+        self.check_characters(&piece, offset)?;
         let limit = self.limits.text;
         let Some(element) = self.open.last_mut() else {
             // Concatenated files each start with a byte-order mark.
@@ -212,11 +217,11 @@ impl<'a> Parser<'a> {
         } else {
             element.text.to_mut().push_str(&piece);
         }
-        let long = element.text.len() > limit;
-        self.count(long, "bytes of text in one element", limit, offset)
+        let too_long = element.text.len() > limit;
+        self.check_limit(too_long, "bytes of text in one element", limit, offset)
     }
 
-    fn reference(&self, reference: &BytesRef<'_>, offset: usize) -> Result<String, XmlError> {
+    fn resolve_reference(&self, reference: &BytesRef<'_>, offset: usize) -> Result<String, XmlError> {
         let name: &str = reference.as_ref();
         let character = match reference.resolve_char_ref() {
             Ok(Some(character)) => Some(character.to_string()),
@@ -224,14 +229,14 @@ impl<'a> Parser<'a> {
             Err(_) => None,
         };
         character
-            .filter(|text| !text.contains(forbidden))
+            .filter(|text| !text.contains(is_forbidden))
             .ok_or_else(|| XmlError::Entity {
                 name: shortened(name),
                 place: self.place(offset),
             })
     }
 
-    fn end(&self) -> Result<(), XmlError> {
+    fn check_eof(&self) -> Result<(), XmlError> {
         if self.open.is_empty() {
             return Ok(());
         }
@@ -240,7 +245,7 @@ impl<'a> Parser<'a> {
         })
     }
 
-    fn fault(&self, error: &quick_xml::Error) -> XmlError {
+    fn convert_error(&self, error: &quick_xml::Error) -> XmlError {
         use quick_xml::errors::{IllFormedError, SyntaxError};
         let offset = usize::try_from(self.reader.error_position()).unwrap_or(0);
         match error {
@@ -313,12 +318,12 @@ impl<'a> Parser<'a> {
     fn place(&self, offset: usize) -> Place {
         /// Maximum number of path segments (the innermost are retained) and of characters per segment. Normal documents
         /// stay below both.
-        const NAMED: (usize, usize) = (12, 48);
-        let left_out = self.open.len().saturating_sub(NAMED.0);
-        let start = (left_out > 0).then(|| "...".to_owned());
-        let named = self.open.iter().skip(left_out);
-        let named = named.map(|element| element.name.chars().take(NAMED.1).collect());
-        let names: Vec<String> = start.into_iter().chain(named).collect();
+        const PATH_LIMITS: (usize, usize) = (12, 48);
+        let omitted = self.open.len().saturating_sub(PATH_LIMITS.0);
+        let ellipsis = (omitted > 0).then(|| "...".to_owned());
+        let segments = self.open.iter().skip(omitted);
+        let segments = segments.map(|element| element.name.chars().take(PATH_LIMITS.1).collect());
+        let names: Vec<String> = ellipsis.into_iter().chain(segments).collect();
         Place {
             path: names.join("/"),
             offset: offset.saturating_add(self.source.skipped),
@@ -332,7 +337,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn count(&self, exceeded: bool, what: &'static str, limit: usize, offset: usize) -> Result<(), XmlError> {
+    fn check_limit(&self, exceeded: bool, what: &'static str, limit: usize, offset: usize) -> Result<(), XmlError> {
         if exceeded {
             Err(XmlError::Limit {
                 what,
@@ -344,16 +349,20 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn legal(&self, text: &str, offset: usize) -> Result<(), XmlError> {
+    fn check_characters(&self, text: &str, offset: usize) -> Result<(), XmlError> {
         // Control characters are single bytes in UTF-8, so scan bytes. A block without an early exit
         // can be vectorised.
-        const BLOCK: usize = 64;
-        let spoiled = |block: &&[u8]| block.iter().fold(false, |bad, byte| bad | forbidden(char::from(*byte)));
+        const BLOCK_BYTES: usize = 64;
+        let has_forbidden = |block: &&[u8]| {
+            block
+                .iter()
+                .fold(false, |bad, byte| bad | is_forbidden(char::from(*byte)))
+        };
         let byte = text
             .as_bytes()
-            .chunks(BLOCK)
-            .find(spoiled)
-            .and_then(|block| block.iter().find(|byte| forbidden(char::from(**byte))));
+            .chunks(BLOCK_BYTES)
+            .find(has_forbidden)
+            .and_then(|block| block.iter().find(|byte| is_forbidden(char::from(**byte))));
         match byte {
             None => Ok(()),
             Some(byte) => Err(self.malformed(&format!("control character 0x{byte:02x}"), offset)),
@@ -374,7 +383,7 @@ fn bad_reference(text: &str) -> String {
 }
 
 /// Returns whether `character` is a control character that XML 1.0 forbids.
-fn forbidden(character: char) -> bool {
+fn is_forbidden(character: char) -> bool {
     (character < ' ') & (character != '\t') & (character != '\n') & (character != '\r')
 }
 

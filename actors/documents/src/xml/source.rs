@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use encoding_rs::{DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE};
-use portcullis_domain::text_file::{self, Marked, UnicodeForm};
+use portcullis_domain::text_file::{self, DetectedEncoding, UnicodeForm};
 
 use super::parser::Parser;
 use super::{Document, Limits, XmlError};
@@ -18,7 +18,7 @@ pub struct Source<'a> {
     /// The declared encoding, if it is wrong.
     pub(super) misdeclared: Option<String>,
     /// The offset of an incomplete character at the end of the input, if any.
-    pub(super) cut_at: Option<usize>,
+    pub(super) truncated_at: Option<usize>,
 }
 
 impl<'a> Source<'a> {
@@ -34,26 +34,26 @@ impl<'a> Source<'a> {
                 limit: limits.bytes,
             });
         }
-        let marked = Marked::of(bytes);
-        if marked.form != UnicodeForm::Utf8 {
-            return Self::utf16(bytes, marked);
+        let detected = DetectedEncoding::of(bytes);
+        if detected.form != UnicodeForm::Utf8 {
+            return Self::utf16(bytes, detected);
         }
-        let skipped = marked.mark;
+        let skipped = detected.mark;
         let rest = bytes.get(skipped..).unwrap_or_default();
         let mut source = Self {
             text: Cow::Borrowed(""),
             skipped,
             byte_order_mark: skipped > 0,
             misdeclared: None,
-            cut_at: None,
+            truncated_at: None,
         };
         // A byte-order mark overrides the declaration, which programs often copy from elsewhere.
         let declared = declared_encoding(rest).filter(|_| skipped == 0);
         match declared.as_deref().map(|label| (label, encoding_of(label))) {
-            None | Some((_, Some(Declared::Utf8))) => {}
+            None | Some((_, Some(DeclaredEncoding::Utf8))) => {}
             // The declaration itself was readable as single bytes, so it must be wrong.
-            Some((label, Some(Declared::Utf16))) => source.misdeclared = Some(label.to_owned()),
-            Some((label, Some(Declared::Legacy(encoding)))) => {
+            Some((label, Some(DeclaredEncoding::Utf16))) => source.misdeclared = Some(label.to_owned()),
+            Some((label, Some(DeclaredEncoding::Legacy(encoding)))) => {
                 let text = encoding.decode_without_bom_handling_and_without_replacement(rest);
                 source.text = text.ok_or_else(|| XmlError::Encoding {
                     offset: first_malformed(encoding, rest),
@@ -73,9 +73,9 @@ impl<'a> Source<'a> {
             Ok(text) => source.text = Cow::Borrowed(text),
             // The last character is incomplete. Parse the valid prefix, so that the error can report the open element.
             Err(error) if error.error_len().is_none() => {
-                let whole = rest.get(..error.valid_up_to()).unwrap_or_default();
-                source.text = String::from_utf8_lossy(whole);
-                source.cut_at = Some(skipped + whole.len());
+                let valid_prefix = rest.get(..error.valid_up_to()).unwrap_or_default();
+                source.text = String::from_utf8_lossy(valid_prefix);
+                source.truncated_at = Some(skipped + valid_prefix.len());
             }
             Err(error) => {
                 return Err(XmlError::Encoding {
@@ -90,18 +90,18 @@ impl<'a> Source<'a> {
         Ok(source)
     }
 
-    fn utf16(bytes: &'a [u8], marked: Marked) -> Result<Self, XmlError> {
-        let whole = bytes.get(..bytes.len() & !1).unwrap_or_default();
-        let text = text_file::decode(whole).map_err(|error| XmlError::Encoding {
+    fn utf16(bytes: &'a [u8], detected: DetectedEncoding) -> Result<Self, XmlError> {
+        let complete_units = bytes.get(..bytes.len() & !1).unwrap_or_default();
+        let text = text_file::decode(complete_units).map_err(|error| XmlError::Encoding {
             offset: error.offset,
             detail: "it starts like UTF-16 but is not valid UTF-16".to_owned(),
         })?;
         Ok(Self {
             text,
             skipped: 0,
-            byte_order_mark: marked.mark > 0,
+            byte_order_mark: detected.mark > 0,
             misdeclared: None,
-            cut_at: (whole.len() < bytes.len()).then_some(whole.len()),
+            truncated_at: (complete_units.len() < bytes.len()).then_some(complete_units.len()),
         })
     }
 
@@ -122,11 +122,11 @@ impl<'a> Source<'a> {
         self.read(limits, true)
     }
 
-    fn read(&self, limits: &Limits, joined: bool) -> Result<Document<'_>, XmlError> {
-        let mut parser = Parser::new(self, *limits, joined);
+    fn read(&self, limits: &Limits, multi_document: bool) -> Result<Document<'_>, XmlError> {
+        let mut parser = Parser::new(self, *limits, multi_document);
         parser.run()?;
         let (root, namespace) = parser.root.take().ok_or(XmlError::NoRoot)?;
-        if let Some(offset) = self.cut_at {
+        if let Some(offset) = self.truncated_at {
             let detail = "the last character is truncated".to_owned();
             return Err(XmlError::Encoding { offset, detail });
         }
@@ -161,14 +161,14 @@ fn declared_encoding(bytes: &[u8]) -> Option<String> {
 }
 
 /// A resolved encoding label.
-enum Declared {
+enum DeclaredEncoding {
     Utf8,
     Utf16,
     Legacy(&'static Encoding),
 }
 
 /// Resolves a lower-case encoding label. Returns `None` if it is unknown.
-fn encoding_of(label: &str) -> Option<Declared> {
+fn encoding_of(label: &str) -> Option<DeclaredEncoding> {
     let label = match label {
         // Bytes below 128 mean the same in ASCII and UTF-8, and a stray higher byte is an error in both.
         "us-ascii" | "ascii" | "utf8" => "utf-8",
@@ -182,11 +182,11 @@ fn encoding_of(label: &str) -> Option<Declared> {
     };
     let encoding = Encoding::for_label_no_replacement(label.as_bytes())?;
     Some(if encoding == UTF_8 {
-        Declared::Utf8
+        DeclaredEncoding::Utf8
     } else if encoding == UTF_16LE || encoding == UTF_16BE {
-        Declared::Utf16
+        DeclaredEncoding::Utf16
     } else {
-        Declared::Legacy(encoding)
+        DeclaredEncoding::Legacy(encoding)
     })
 }
 
@@ -194,15 +194,15 @@ fn encoding_of(label: &str) -> Option<Declared> {
 fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
     let mut decoder = encoding.new_decoder_without_bom_handling();
     let mut text = String::with_capacity(4096);
-    let mut at = 0;
+    let mut offset = 0;
     loop {
-        let rest = bytes.get(at..).unwrap_or_default();
+        let rest = bytes.get(offset..).unwrap_or_default();
         let (result, read) = decoder.decode_to_string_without_replacement(rest, &mut text, true);
-        at += read;
+        offset += read;
         match result {
             DecoderResult::InputEmpty => return bytes.len(),
             DecoderResult::OutputFull => text.clear(),
-            DecoderResult::Malformed(length, after) => return at.saturating_sub(usize::from(length + after)),
+            DecoderResult::Malformed(length, after) => return offset.saturating_sub(usize::from(length + after)),
         }
     }
 }

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-const SMALL: Limits = Limits {
+const SMALL_LIMITS: Limits = Limits {
     bytes: 4096,
     depth: 4,
     elements: 10,
@@ -14,17 +14,17 @@ const SMALL: Limits = Limits {
     prefixes: 4,
 };
 
-fn error(text: &str) -> XmlError {
-    Source::decode(text.as_bytes(), &SMALL)
+fn parse_error(text: &str) -> XmlError {
+    Source::decode(text.as_bytes(), &SMALL_LIMITS)
         .unwrap()
-        .parse(&SMALL)
+        .parse(&SMALL_LIMITS)
         .unwrap_err()
 }
 
-fn codes(bytes: &[u8]) -> Vec<FindingCode> {
-    let source = Source::decode(bytes, &SMALL).unwrap();
+fn finding_codes(bytes: &[u8]) -> Vec<FindingCode> {
+    let source = Source::decode(bytes, &SMALL_LIMITS).unwrap();
     source
-        .parse(&SMALL)
+        .parse(&SMALL_LIMITS)
         .unwrap()
         .findings
         .iter()
@@ -35,8 +35,8 @@ fn codes(bytes: &[u8]) -> Vec<FindingCode> {
 #[test]
 fn text_attributes_and_children_are_read_by_local_name() {
     let text = "<?xml version='1.0'?><?xml-model href='x'?>\r\n<p:a xmlns:p='urn:x' p:k=' 1 &lt; 2 '>x &amp;&#65;<![CDATA[<]]><b/><b>2</b></p:a>\r\n";
-    let source = Source::decode(text.as_bytes(), &SMALL).unwrap();
-    let document = source.parse(&SMALL).unwrap();
+    let source = Source::decode(text.as_bytes(), &SMALL_LIMITS).unwrap();
+    let document = source.parse(&SMALL_LIMITS).unwrap();
     assert_eq!(document.namespace.as_deref(), Some("urn:x"));
     assert_eq!(document.root.name, "a");
     assert_eq!(document.root.attribute("k"), Some("1 < 2"));
@@ -47,10 +47,10 @@ fn text_attributes_and_children_are_read_by_local_name() {
 }
 
 #[test]
-fn odd_forms_are_read_and_noted() {
-    assert_eq!(codes(b"<a/>"), [FindingCode::XmlDeclarationMissing]);
+fn irregular_xml_is_accepted_with_findings() {
+    assert_eq!(finding_codes(b"<a/>"), [FindingCode::XmlDeclarationMissing]);
     assert_eq!(
-        codes(b"\xef\xbb\xbf \r\n<a><q:b q:c='1'/></a>"),
+        finding_codes(b"\xef\xbb\xbf \r\n<a><q:b q:c='1'/></a>"),
         [
             FindingCode::ByteOrderMark,
             FindingCode::LeadingWhitespace,
@@ -61,36 +61,44 @@ fn odd_forms_are_read_and_noted() {
 }
 
 #[test]
-fn a_prefix_is_known_only_inside_the_element_that_declares_it() {
-    assert!(codes(b"<?xml version='1.0'?><a><b xmlns:p='u'><p:c/></b></a>").is_empty());
+fn prefix_is_scoped_to_its_declaring_element() {
+    assert!(finding_codes(b"<?xml version='1.0'?><a><b xmlns:p='u'><p:c/></b></a>").is_empty());
     assert_eq!(
-        codes(b"<?xml version='1.0'?><a><b xmlns:p='u'/><p:c/></a>"),
+        finding_codes(b"<?xml version='1.0'?><a><b xmlns:p='u'/><p:c/></a>"),
         [FindingCode::PrefixUndeclared]
     );
 }
 
 #[test]
 fn utf_16_and_declared_latin_1_are_decoded() {
-    let mut wide = vec![0xff, 0xfe];
-    wide.extend("<a>ä</a>".encode_utf16().flat_map(u16::to_le_bytes));
-    let source = Source::decode(&wide, &SMALL).unwrap();
-    assert_eq!(source.parse(&SMALL).unwrap().root.text, "ä");
+    let mut utf16 = vec![0xff, 0xfe];
+    utf16.extend("<a>ä</a>".encode_utf16().flat_map(u16::to_le_bytes));
+    let source = Source::decode(&utf16, &SMALL_LIMITS).unwrap();
+    assert_eq!(source.parse(&SMALL_LIMITS).unwrap().root.text, "ä");
     let latin = b"<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?><a>\xe4</a>";
-    let source = Source::decode(latin, &SMALL).unwrap();
-    assert_eq!(source.parse(&SMALL).unwrap().root.text, "ä");
+    let source = Source::decode(latin, &SMALL_LIMITS).unwrap();
+    assert_eq!(source.parse(&SMALL_LIMITS).unwrap().root.text, "ä");
     // No byte-order mark, and truncated within the last character.
-    let mut bare: Vec<u8> = "<a>ä</a>".encode_utf16().flat_map(u16::to_be_bytes).collect();
+    let mut without_bom: Vec<u8> = "<a>ä</a>".encode_utf16().flat_map(u16::to_be_bytes).collect();
     assert_eq!(
-        Source::decode(&bare, &SMALL).unwrap().parse(&SMALL).unwrap().root.text,
+        Source::decode(&without_bom, &SMALL_LIMITS)
+            .unwrap()
+            .parse(&SMALL_LIMITS)
+            .unwrap()
+            .root
+            .text,
         "ä"
     );
-    bare.pop();
-    let cut = Source::decode(&bare, &SMALL).unwrap();
-    assert!(matches!(cut.parse(&SMALL), Err(XmlError::Truncated { .. })));
+    without_bom.pop();
+    let truncated = Source::decode(&without_bom, &SMALL_LIMITS).unwrap();
+    assert!(matches!(
+        truncated.parse(&SMALL_LIMITS),
+        Err(XmlError::Truncated { .. })
+    ));
 }
 
 #[test]
-fn what_a_document_declares_is_decoded_as_windows_and_asian_systems_name_it() {
+fn decodes_declared_windows_and_asian_encodings() {
     for (label, bytes, text) in [
         ("windows-1252", &b"Gr\xf6\xdfe \x80"[..], "Größe €"),
         ("Windows-1251", b"\xd7\xe0\xe9", "Чай"),
@@ -108,45 +116,48 @@ fn what_a_document_declares_is_decoded_as_windows_and_asian_systems_name_it() {
     ] {
         let head = format!("<?xml version='1.0' encoding='{label}'?><a>");
         let document = [head.as_bytes(), bytes, b"</a>"].concat();
-        let source = Source::decode(&document, &SMALL).unwrap_or_else(|error| panic!("{label}: {error}"));
-        let read = source.parse(&SMALL).unwrap();
-        assert_eq!(read.root.text, text, "{label}");
-        assert_eq!(read.findings, [], "{label}");
+        let source = Source::decode(&document, &SMALL_LIMITS).unwrap_or_else(|error| panic!("{label}: {error}"));
+        let parsed = source.parse(&SMALL_LIMITS).unwrap();
+        assert_eq!(parsed.root.text, text, "{label}");
+        assert_eq!(parsed.findings, [], "{label}");
     }
-    let spoiled = b"<?xml version='1.0' encoding='EUC-KR'?><a>\xc2</a>";
-    let error = Source::decode(spoiled, &SMALL).unwrap_err();
+    let invalid = b"<?xml version='1.0' encoding='EUC-KR'?><a>\xc2</a>";
+    let error = Source::decode(invalid, &SMALL_LIMITS).unwrap_err();
     assert!(matches!(error, XmlError::Encoding { offset: 42, .. }), "{error}");
     assert!(error.to_string().contains("not valid euc-kr"), "{error}");
 }
 
 #[test]
-fn a_declaration_that_cannot_be_right_is_noted() {
+fn wrong_encoding_declaration_is_a_finding() {
     let text = "<?xml version='1.0' encoding='UTF-16'?><a>ä</a>".as_bytes();
-    assert_eq!(codes(text), [FindingCode::ValueSpelling]);
+    assert_eq!(finding_codes(text), [FindingCode::ValueSpelling]);
     // A byte-order mark overrides the declaration.
-    let marked = "\u{feff}<?xml version='1.0' encoding='ISO-8859-1'?><a>ä</a>";
-    let source = Source::decode(marked.as_bytes(), &SMALL).unwrap();
-    assert_eq!(source.parse(&SMALL).unwrap().root.text, "ä");
+    let with_bom = "\u{feff}<?xml version='1.0' encoding='ISO-8859-1'?><a>ä</a>";
+    let source = Source::decode(with_bom.as_bytes(), &SMALL_LIMITS).unwrap();
+    assert_eq!(source.parse(&SMALL_LIMITS).unwrap().root.text, "ä");
 }
 
 #[test]
-fn documents_that_follow_each_other_are_read_only_where_they_may() {
+fn only_parse_joined_accepts_concatenated_documents() {
     let text = "<?xml version='1.0'?><a>1</a>\r\n\u{feff}<?xml version='1.0'?><a>2</a><b/>";
-    let source = Source::decode(text.as_bytes(), &SMALL).unwrap();
-    assert!(matches!(source.parse(&SMALL), Err(XmlError::Malformed { .. })));
-    let document = source.parse_joined(&SMALL).unwrap();
+    let source = Source::decode(text.as_bytes(), &SMALL_LIMITS).unwrap();
+    assert!(matches!(source.parse(&SMALL_LIMITS), Err(XmlError::Malformed { .. })));
+    let document = source.parse_joined(&SMALL_LIMITS).unwrap();
     assert_eq!(document.root.text, "1");
-    let further: Vec<&str> = document.further.iter().map(|root| root.name).collect();
-    assert_eq!(further, ["a", "b"]);
-    let stray = Source::decode(b"<a/>x<a/>", &SMALL).unwrap();
-    assert!(matches!(stray.parse_joined(&SMALL), Err(XmlError::Malformed { .. })));
+    let extra_roots: Vec<&str> = document.further.iter().map(|root| root.name).collect();
+    assert_eq!(extra_roots, ["a", "b"]);
+    let stray = Source::decode(b"<a/>x<a/>", &SMALL_LIMITS).unwrap();
+    assert!(matches!(
+        stray.parse_joined(&SMALL_LIMITS),
+        Err(XmlError::Malformed { .. })
+    ));
 }
 
 #[test]
-fn elements_and_attributes_are_found_in_order_and_in_any_letter_case() {
+fn traversal_is_in_order_and_attribute_lookup_ignores_case() {
     let text = "<a K='1'><b><c/></b><d k='2' K='3'/></a>";
-    let source = Source::decode(text.as_bytes(), &SMALL).unwrap();
-    let root = source.parse(&SMALL).unwrap().root;
+    let source = Source::decode(text.as_bytes(), &SMALL_LIMITS).unwrap();
+    let root = source.parse(&SMALL_LIMITS).unwrap().root;
     let names: Vec<&str> = root.all().map(|element| element.name).collect();
     assert_eq!(names, ["a", "b", "c", "d"]);
     assert_eq!(root.attribute("k"), Some("1"));
@@ -154,45 +165,48 @@ fn elements_and_attributes_are_found_in_order_and_in_any_letter_case() {
 }
 
 #[test]
-fn unknown_encodings_and_bytes_that_are_no_text_are_refused_with_their_place() {
-    let error = Source::decode(b"<?xml version='1.0' encoding='EBCDIC'?><a/>", &SMALL);
+fn rejects_unknown_encodings_and_invalid_bytes() {
+    let error = Source::decode(b"<?xml version='1.0' encoding='EBCDIC'?><a/>", &SMALL_LIMITS);
     assert!(error.unwrap_err().to_string().contains("ebcdic"));
-    let error = Source::decode(b"<a>\xff</a>", &SMALL).unwrap_err();
+    let error = Source::decode(b"<a>\xff</a>", &SMALL_LIMITS).unwrap_err();
     assert!(matches!(error, XmlError::Encoding { offset: 3, .. }), "{error}");
 }
 
 #[test]
-fn document_types_and_their_entities_are_refused() {
+fn rejects_doctypes_and_unknown_entities() {
     let bomb = "<!DOCTYPE a [<!ENTITY b 'bb'><!ENTITY c '&b;&b;'>]><a>&c;</a>";
-    assert!(matches!(error(bomb), XmlError::Doctype { .. }));
-    assert!(matches!(error("<a>&nbsp;</a>"), XmlError::Entity { .. }));
-    let attribute = error("<a b='1 &amp; &x; 2'/>").to_string();
+    assert!(matches!(parse_error(bomb), XmlError::Doctype { .. }));
+    assert!(matches!(parse_error("<a>&nbsp;</a>"), XmlError::Entity { .. }));
+    let attribute = parse_error("<a b='1 &amp; &x; 2'/>").to_string();
     assert!(attribute.contains("the reference &x; at byte 0"), "{attribute}");
-    assert!(matches!(error("<a>&#0;</a>"), XmlError::Entity { .. }));
-    assert!(matches!(error("<a>&#1;</a>"), XmlError::Entity { .. }));
-    assert!(matches!(error("<a>\u{1}</a>"), XmlError::Malformed { .. }));
+    assert!(matches!(parse_error("<a>&#0;</a>"), XmlError::Entity { .. }));
+    assert!(matches!(parse_error("<a>&#1;</a>"), XmlError::Entity { .. }));
+    assert!(matches!(parse_error("<a>\u{1}</a>"), XmlError::Malformed { .. }));
 }
 
 #[test]
-fn every_limit_is_refused_by_name() {
-    for (text, what) in [
+fn limit_errors_identify_the_limit() {
+    for (text, expected) in [
         ("<a><a><a><a><a/></a></a></a></a>".to_owned(), "levels of elements"),
         (format!("<a>{}</a>", "<b/>".repeat(10)), "elements"),
         ("<a b='1' c='1' d='1' e='1'/>".to_owned(), "attributes in one element"),
         (format!("<a>{}</a>", "x".repeat(17)), "bytes of text in one element"),
     ] {
-        match error(&text) {
-            XmlError::Limit { what: found, .. } => assert_eq!(found, what),
+        match parse_error(&text) {
+            XmlError::Limit { what: found, .. } => assert_eq!(found, expected),
             other => panic!("{text}: {other}"),
         }
     }
     let large = vec![b' '; 5000];
-    assert!(matches!(Source::decode(&large, &SMALL), Err(XmlError::TooLarge { .. })));
+    assert!(matches!(
+        Source::decode(&large, &SMALL_LIMITS),
+        Err(XmlError::TooLarge { .. })
+    ));
 }
 
 #[test]
-fn a_cut_document_names_the_open_element_and_the_place() {
-    for cut in [
+fn truncation_error_reports_open_element_and_offset() {
+    for truncated in [
         "<a><b>te",
         "<a><b>",
         "<a><b",
@@ -201,36 +215,36 @@ fn a_cut_document_names_the_open_element_and_the_place() {
         "<a><b><![CD",
         "<a><b>&am",
     ] {
-        match error(cut) {
+        match parse_error(truncated) {
             XmlError::Truncated { place } => {
-                assert!(place.path.starts_with('a'), "{cut}: {place}");
-                assert_eq!(place.offset, cut.len(), "{cut}");
+                assert!(place.path.starts_with('a'), "{truncated}: {place}");
+                assert_eq!(place.offset, truncated.len(), "{truncated}");
             }
-            other => panic!("{cut}: {other}"),
+            other => panic!("{truncated}: {other}"),
         }
     }
-    assert!(matches!(error(" <!-- nothing --> "), XmlError::NoRoot));
+    assert!(matches!(parse_error(" <!-- nothing --> "), XmlError::NoRoot));
 }
 
 #[test]
-fn wrong_nesting_and_stray_text_are_refused() {
+fn rejects_bad_nesting_and_stray_text() {
     for text in ["<a></b>", "<a/><b/>", "x<a/>", "<a/>x", "</a>", "<a b></a>", "< a/>"] {
-        assert!(matches!(error(text), XmlError::Malformed { .. }), "{text}");
+        assert!(matches!(parse_error(text), XmlError::Malformed { .. }), "{text}");
     }
 }
 
 proptest! {
     #[test]
     fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
-        if let Ok(source) = Source::decode(&bytes, &SMALL) {
-            let _ = source.parse(&SMALL);
+        if let Ok(source) = Source::decode(&bytes, &SMALL_LIMITS) {
+            let _ = source.parse(&SMALL_LIMITS);
         }
     }
 
     #[test]
     fn arbitrary_markup_never_panics(text in r#"([<>/&;=!?'" \n]|a|b:c|<a>|</a>|<!\[CDATA\[|\]\]>|<!--|-->|&#x?|xmlns:b=){0,40}"#) {
-        if let Ok(source) = Source::decode(text.as_bytes(), &SMALL) {
-            let _ = source.parse(&SMALL);
+        if let Ok(source) = Source::decode(text.as_bytes(), &SMALL_LIMITS) {
+            let _ = source.parse(&SMALL_LIMITS);
         }
     }
 }

@@ -8,7 +8,7 @@ use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, Party, Part
 use portcullis_driver::{LedgerDriver, Version};
 
 /// 2026-01-01.
-const BEGIN: u64 = 1_767_225_600_000;
+const START_MS: u64 = 1_767_225_600_000;
 
 /// Builds the announcement of container `number`, with one goods item and one party.
 pub(crate) fn announce(number: u64) -> Command {
@@ -49,7 +49,7 @@ pub(crate) fn announce(number: u64) -> Command {
 
 fn command(body: CommandBody) -> Command {
     Command {
-        at: Timestamp(BEGIN),
+        at: Timestamp(START_MS),
         traceparent: String::new(),
         body,
     }

@@ -11,10 +11,10 @@ use crate::screening::targeting::Action;
 
 /// The requester and expiry time of each action's request, or `None` if the request was consumed or invalidated.
 #[derive(Debug, Default)]
-pub(super) struct Approvals(BTreeMap<Action, Option<(Principal, Timestamp)>>);
+pub(super) struct ApprovalAudit(BTreeMap<Action, Option<(Principal, Timestamp)>>);
 
-impl Approvals {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+impl ApprovalAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         let officer = match &leaf.actor {
             Actor::External { principal, .. } => Some(principal),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -23,44 +23,45 @@ impl Approvals {
             Event::ApprovalRequested { action, ends, .. } => {
                 // With the complete log, an unknown request is as invalid as a consumed or expired one, so those can be
                 // pruned.
-                if seen.is_all() {
+                if coverage.is_complete() {
                     self.0
                         .retain(|_, request| request.as_ref().is_some_and(|(_, ends)| leaf.at < *ends));
                 }
-                self.0.insert(action.clone(), officer.map(|by| (by.clone(), *ends)));
+                self.0
+                    .insert(action.clone(), officer.map(|requester| (requester.clone(), *ends)));
             }
             Event::Approved { action, first, .. } => {
                 if officer.is_none_or(|second| second == first) {
-                    found(format!("{first} alone decides to {action}"));
+                    report_violation(format!("{first} alone decides to {action}"));
                 }
                 let requested = match self.0.insert(action.clone(), None) {
-                    Some(request) => request.is_some_and(|(by, ends)| by == *first && leaf.at < ends),
+                    Some(request) => request.is_some_and(|(requester, ends)| requester == *first && leaf.at < ends),
                     None => match *action {
                         Action::Waive { inspection }
                         | Action::ReverseSeizure { inspection }
-                        | Action::DismissHit { inspection, .. } => !seen.all_of(inspection),
+                        | Action::DismissHit { inspection, .. } => !coverage.covers(inspection),
                         // A hold can be older than the announcement.
-                        Action::LiftHold { .. } => !seen.is_all(),
+                        Action::LiftHold { .. } => !coverage.is_complete(),
                     },
                 };
                 if !requested {
-                    found(format!("there is no current request of {first} to {action}"));
+                    report_violation(format!("there is no current request of {first} to {action}"));
                 }
             }
             Event::RequestRejected {
                 request: RequestKey::Action(action),
                 ..
-            } => self.outdate(action),
+            } => self.invalidate(action),
             // A new selection or hold invalidates the request, because the first officer has not seen it.
-            &Event::Selected { inspection, .. } => self.outdate(&Action::Waive { inspection }),
-            Event::HoldPlaced { equipment, .. } => self.outdate(&Action::LiftHold {
+            &Event::Selected { inspection, .. } => self.invalidate(&Action::Waive { inspection }),
+            Event::HoldPlaced { equipment, .. } => self.invalidate(&Action::LiftHold {
                 equipment: equipment.clone(),
             }),
             _ => {}
         }
     }
 
-    fn outdate(&mut self, action: &Action) {
+    fn invalidate(&mut self, action: &Action) {
         if let Some(request) = self.0.get_mut(action) {
             *request = None;
         }

@@ -20,37 +20,39 @@ struct Rates {
 
 /// The draw key and sampling rates found in the audited entries so far.
 #[derive(Debug, Default)]
-pub(super) struct Draws {
+pub(super) struct DrawAudit {
     /// The proof of the current entry is already verified.
-    pub(super) proved: bool,
+    pub(super) proof_verified: bool,
     key: Option<PublicKey>,
     selective_policies: BTreeMap<Digest, Rates>,
-    rates: Option<Rates>,
+    active_rates: Option<Rates>,
 }
 
 /// A selection to check, with the context of its visit.
-pub(super) struct Drawn<'a> {
+pub(super) struct SelectionContext<'a> {
     pub(super) inspection: InspectionNo,
     pub(super) equipment: &'a EquipmentId,
     pub(super) selection: &'a Selection,
     /// The container's previous draw, from this announcement or a withdrawn one.
     pub(super) earlier: Option<&'a Draw>,
     /// True if this is known to be the inspection's first selection.
-    pub(super) first: bool,
+    pub(super) is_first: bool,
 }
 
-impl Draws {
-    pub(super) fn follow(&mut self, event: &Event) {
+impl DrawAudit {
+    pub(super) fn apply(&mut self, event: &Event) {
         match event {
             Event::DrawKeySet { public, .. } => self.key = Some(*public),
-            Event::PolicyAdded { policy } => drop(self.shelve(policy)),
-            Event::Founded { policy, .. } | Event::PolicyAdopted { policy, .. } => self.rates = self.shelve(policy),
-            Event::PolicyActivated { policy } => self.rates = self.selective_policies.get(policy).copied(),
+            Event::PolicyAdded { policy } => drop(self.register_policy(policy)),
+            Event::Founded { policy, .. } | Event::PolicyAdopted { policy, .. } => {
+                self.active_rates = self.register_policy(policy)
+            }
+            Event::PolicyActivated { policy } => self.active_rates = self.selective_policies.get(policy).copied(),
             _ => {}
         }
     }
 
-    fn shelve(&mut self, policy: &Policy) -> Option<Rates> {
+    fn register_policy(&mut self, policy: &Policy) -> Option<Rates> {
         let section = policy.selection.as_ref()?;
         let rates = Rates {
             examination: section.random_examination_ppm,
@@ -61,54 +63,59 @@ impl Draws {
     }
 
     /// Returns whether the active policy is known to be selective.
-    pub(super) fn are_due(&self) -> bool {
-        self.rates.is_some()
+    pub(super) fn is_policy_selective(&self) -> bool {
+        self.active_rates.is_some()
     }
 
-    pub(super) fn check(&self, drawn: &Drawn<'_>, seen: Coverage, found: &mut impl FnMut(String)) {
-        let Drawn {
+    pub(super) fn check(
+        &self,
+        context: &SelectionContext<'_>,
+        coverage: Coverage,
+        report_violation: &mut impl FnMut(String),
+    ) {
+        let SelectionContext {
             inspection, equipment, ..
-        } = *drawn;
-        let mut found = |why: &str| found(format!("{equipment} ({inspection}) {why}"));
-        match (drawn.earlier, &drawn.selection.draw) {
+        } = *context;
+        let mut report_violation = |problem: &str| report_violation(format!("{equipment} ({inspection}) {problem}"));
+        match (context.earlier, &context.selection.draw) {
             (Some(earlier), draw) if draw.as_ref() != Some(earlier) => {
-                return found(&format!("loses the draw that was made for {}", earlier.visit));
+                return report_violation(&format!("loses the draw that was made for {}", earlier.visit));
             }
-            (_, None) if !drawn.selection.controls.scan => return found("has neither a draw nor a scan"),
+            (_, None) if !context.selection.controls.scan => return report_violation("has neither a draw nor a scan"),
             (None, Some(draw)) => {
-                if !self.proved && !is_proved(draw, equipment) {
-                    found("has a draw that its proof does not give");
+                if !self.proof_verified && !has_valid_proof(draw, equipment) {
+                    report_violation("has a draw that its proof does not give");
                 }
                 // A visit that predates the audited range may have been drawn under a key that the audit has not seen.
-                let is_new = seen.all_of(draw.visit);
+                let is_new = coverage.covers(draw.visit);
                 if is_new && draw.visit != inspection {
-                    found(&format!("has the draw of {}, which it does not inherit", draw.visit));
-                } else if is_new && self.key.map_or(seen.is_all(), |key| key != draw.key) {
-                    found("has a draw under another key than the logged one");
+                    report_violation(&format!("has the draw of {}, which it does not inherit", draw.visit));
+                } else if is_new && self.key.map_or(coverage.is_complete(), |key| key != draw.key) {
+                    report_violation("has a draw under another key than the logged one");
                 }
             }
             _ => {}
         }
-        let (Some(rates), Some(draw), true) = (self.rates, &drawn.selection.draw, drawn.first) else {
+        let (Some(rates), Some(draw), true) = (self.active_rates, &context.selection.draw, context.is_first) else {
             return;
         };
-        let due = match draw.lot.checked_sub(rates.examination) {
+        let required = match draw.lot.checked_sub(rates.examination) {
             None => Some(Channel::Examination),
             Some(rest) => (rest < rates.scan).then_some(Channel::Scan),
         };
-        let controls = &drawn.selection.controls;
-        let applied = due.is_none_or(|due| controls.scan && controls.channel() >= due);
-        if drawn.selection.drawn() != due || !applied {
-            let due = due.map_or("no control", Channel::as_str);
-            found(&format!(
-                "does not follow the logged rates, by which its lot {} means {due}",
+        let controls = &context.selection.controls;
+        let applied = required.is_none_or(|required| controls.scan && controls.channel() >= required);
+        if context.selection.drawn() != required || !applied {
+            let required = required.map_or("no control", Channel::as_str);
+            report_violation(&format!(
+                "does not follow the logged rates, by which its lot {} means {required}",
                 draw.lot
             ));
         }
     }
 }
 
-fn is_proved(draw: &Draw, equipment: &EquipmentId) -> bool {
+fn has_valid_proof(draw: &Draw, equipment: &EquipmentId) -> bool {
     verify(&draw.key, &input(equipment, draw.visit), &draw.proof).is_some_and(|output| {
         let (words, _) = output.as_chunks::<8>();
         let numbers = words.iter().map(|word| u64::from_be_bytes(*word) % 1_000_000);

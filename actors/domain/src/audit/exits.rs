@@ -12,26 +12,26 @@ use crate::screening::visit::Cause;
 use crate::sensing::scan::Origin;
 
 #[derive(Debug, Default)]
-pub(super) struct Exits {
-    free: BTreeSet<InspectionNo>,
+pub(super) struct ExitAudit {
+    cleared: BTreeSet<InspectionNo>,
     /// The subset of `cleared` that leaves in customs custody, regardless of any hold.
     seized: BTreeSet<InspectionNo>,
     /// Exercises may end regardless of the decision, since there is no real container.
     exercises: BTreeSet<InspectionNo>,
     /// Whether each lane is observe-only, for lanes whose mode appears in the audited entries.
-    observing: BTreeMap<LaneId, bool>,
+    observe_only: BTreeMap<LaneId, bool>,
     /// The lane of each pass in progress.
     passes: BTreeMap<InspectionNo, LaneId>,
     /// For each open inspection, maps scan ids to their lanes.
     scans: BTreeMap<InspectionNo, BTreeMap<Digest, LaneId>>,
 }
 
-impl Exits {
+impl ExitAudit {
     /// Checks that only observe-only lanes record an observation in place of a conclusion.
-    fn follow_modes(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+    fn check_lane_modes(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         match &leaf.event {
-            Event::LaneModeSet { lane, observe_only, .. } => drop(self.observing.insert(*lane, *observe_only)),
-            Event::LaneRemoved { lane } => drop(self.observing.insert(*lane, false)),
+            Event::LaneModeSet { lane, observe_only, .. } => drop(self.observe_only.insert(*lane, *observe_only)),
+            Event::LaneRemoved { lane } => drop(self.observe_only.insert(*lane, false)),
             Event::PassStarted { inspection, lane, .. } => drop(self.passes.insert(*inspection, *lane)),
             Event::Concluded { inspection, .. } | Event::Aborted { inspection, .. } => {
                 self.passes.remove(inspection);
@@ -58,10 +58,10 @@ impl Exits {
                 self.scans.get_mut(inspection).map(|scans| scans.remove(scan));
             }
             Event::Observed { inspection, .. } => {
-                let of_scans = self.scans.remove(inspection).unwrap_or_default().into_values();
-                for lane in BTreeSet::from_iter(of_scans.chain(self.passes.remove(inspection))) {
-                    if !self.observing.get(&lane).copied().unwrap_or(!seen.is_all()) {
-                        found(format!("{inspection} is only observed on {lane}, which enforces"));
+                let scan_lanes = self.scans.remove(inspection).unwrap_or_default().into_values();
+                for lane in BTreeSet::from_iter(scan_lanes.chain(self.passes.remove(inspection))) {
+                    if !self.observe_only.get(&lane).copied().unwrap_or(!coverage.is_complete()) {
+                        report_violation(format!("{inspection} is only observed on {lane}, which enforces"));
                     }
                 }
             }
@@ -71,8 +71,8 @@ impl Exits {
         }
     }
 
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
-        self.follow_modes(leaf, seen, found);
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
+        self.check_lane_modes(leaf, coverage, report_violation);
         match &leaf.event {
             Event::Announced {
                 inspection, findings, ..
@@ -82,7 +82,7 @@ impl Exits {
             Event::Concluded {
                 inspection, verdict, ..
             } if verdict.tier == Tier::Release => {
-                self.free.insert(*inspection);
+                self.cleared.insert(*inspection);
             }
             Event::Observed { inspection, .. }
             | Event::EvidenceCompleted {
@@ -94,7 +94,7 @@ impl Exits {
                 inspection,
                 released: true,
                 ..
-            } => drop(self.free.insert(*inspection)),
+            } => drop(self.cleared.insert(*inspection)),
             Event::Adjudicated {
                 inspection,
                 ruling: ruling @ (Ruling::Release | Ruling::Seize),
@@ -105,7 +105,7 @@ impl Exits {
                 ruling: ruling @ (Ruling::Release | Ruling::Seize),
                 ..
             } => {
-                self.free.insert(*inspection);
+                self.cleared.insert(*inspection);
                 if *ruling == Ruling::Seize {
                     self.seized.insert(*inspection);
                 }
@@ -128,8 +128,8 @@ impl Exits {
             } => {
                 self.seized.remove(inspection);
                 match stage {
-                    Stage::Released | Stage::Observed => self.free.insert(*inspection),
-                    _ => self.free.remove(inspection),
+                    Stage::Released | Stage::Observed => self.cleared.insert(*inspection),
+                    _ => self.cleared.remove(inspection),
                 };
             }
             Event::HoldPlaced {
@@ -140,12 +140,12 @@ impl Exits {
             | Event::RelatedFindNoted { inspection, .. }
                 if !self.seized.contains(inspection) =>
             {
-                self.free.remove(inspection);
+                self.cleared.remove(inspection);
             }
             Event::NqrReported { inspection, status, .. }
                 if status.stops_container() && !self.seized.contains(inspection) =>
             {
-                self.free.remove(inspection);
+                self.cleared.remove(inspection);
             }
             Event::ScanRecorded { inspection, .. }
             | Event::ScanDetached { inspection, .. }
@@ -153,7 +153,7 @@ impl Exits {
             | Event::ImageReviewOpened { inspection, .. }
                 if leaf.event.clearance() == Some(false) =>
             {
-                self.free.remove(inspection);
+                self.cleared.remove(inspection);
             }
             // A find recorded after a release revokes the release.
             Event::ExaminationRecorded {
@@ -162,7 +162,7 @@ impl Exits {
                 found_before: Some(false),
                 ..
             } if !examination.finds.is_empty() && !self.seized.contains(inspection) => {
-                self.free.remove(inspection);
+                self.cleared.remove(inspection);
             }
             Event::Concluded { inspection, .. }
             | Event::Adjudicated { inspection, .. }
@@ -184,7 +184,7 @@ impl Exits {
             }
             | Event::ObservationEnded { inspection, .. }
             | Event::Disputed { inspection, .. } => {
-                self.free.remove(inspection);
+                self.cleared.remove(inspection);
             }
             Event::Departed { inspection, equipment }
             | Event::VisitClosed {
@@ -193,28 +193,30 @@ impl Exits {
                 cleared: true,
                 ..
             } => {
-                let may = self.free.contains(inspection) || self.exercises.contains(inspection);
-                if !may && seen.all_of(*inspection) {
-                    found(format!(
+                let may_leave = self.cleared.contains(inspection) || self.exercises.contains(inspection);
+                if !may_leave && coverage.covers(*inspection) {
+                    report_violation(format!(
                         "it lets {equipment} ({inspection}) leave, which is not free to go"
                     ));
                 }
-                self.forget(*inspection);
+                self.remove_inspection(*inspection);
             }
             Event::ReleaseResumed {
                 inspection, equipment, ..
-            } if !self.free.contains(inspection) && seen.all_of(*inspection) => {
-                found(format!(
+            } if !self.cleared.contains(inspection) && coverage.covers(*inspection) => {
+                report_violation(format!(
                     "it resumes the release of {equipment} ({inspection}), which has none"
                 ));
             }
-            Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => self.forget(*inspection),
+            Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => {
+                self.remove_inspection(*inspection)
+            }
             _ => {}
         }
     }
 
-    fn forget(&mut self, inspection: InspectionNo) {
-        self.free.remove(&inspection);
+    fn remove_inspection(&mut self, inspection: InspectionNo) {
+        self.cleared.remove(&inspection);
         self.seized.remove(&inspection);
         self.exercises.remove(&inspection);
         self.passes.remove(&inspection);

@@ -18,21 +18,21 @@ struct Placement {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Placements(BTreeMap<ActorKey, Placement>);
+pub(super) struct FencingAudit(BTreeMap<ActorKey, Placement>);
 
-impl Placements {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+impl FencingAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         if let Actor::Placed { key, epoch } = &leaf.actor {
             let kind = leaf.event.kind();
-            match (self.0.get(key), seen) {
+            match (self.0.get(key), coverage) {
                 (Some(placement), _) if placement.live && placement.epoch == *epoch => {}
-                (Some(placement), _) => found(format!(
+                (Some(placement), _) => report_violation(format!(
                     "{kind} is of {key} under {epoch}, whose placement is {} and {}",
                     placement.epoch,
                     if placement.live { "live" } else { "over" }
                 )),
                 (None, Coverage::Since(first)) if epoch.0 % EPOCHS_PER_GENERATION < first.0 => {}
-                (None, _) => found(format!("{kind} is of {key}, which has no home")),
+                (None, _) => report_violation(format!("{kind} is of {key}, which has no home")),
             }
         }
         match &leaf.event {
@@ -42,11 +42,11 @@ impl Placements {
                     node: *node,
                     live: true,
                 };
-                let before = self.0.insert(key.clone(), placement).map(|placement| placement.epoch);
+                let previous_epoch = self.0.insert(key.clone(), placement).map(|placement| placement.epoch);
                 if epoch.0 % EPOCHS_PER_GENERATION != leaf.number.0 % EPOCHS_PER_GENERATION
-                    || before.is_some_and(|before| before >= *epoch)
+                    || previous_epoch.is_some_and(|previous_epoch| previous_epoch >= *epoch)
                 {
-                    found(format!("it places {key} under {epoch}, after {before:?}"));
+                    report_violation(format!("it places {key} under {epoch}, after {previous_epoch:?}"));
                 }
             }
             Event::NodeUp { node, .. } | Event::NodeDown { node, .. } => {

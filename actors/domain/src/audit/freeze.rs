@@ -10,27 +10,27 @@ use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::approval::RequestKey;
 
 #[derive(Debug, Default)]
-pub(super) struct Freeze {
+pub(super) struct FreezeAudit {
     enforced: bool,
-    since: Option<Timestamp>,
-    first: Option<Principal>,
+    frozen_since: Option<Timestamp>,
+    first_officer: Option<Principal>,
     /// Exercises, and containers that had left before the restore.
     exempt: BTreeSet<InspectionNo>,
 }
 
-impl Freeze {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+impl FreezeAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         let exempt = leaf
             .event
             .closes()
-            .is_some_and(|no| self.exempt.remove(&no) || !seen.all_of(no));
-        match (&leaf.event, self.since) {
+            .is_some_and(|no| self.exempt.remove(&no) || !coverage.covers(no));
+        match (&leaf.event, self.frozen_since) {
             (Event::VersionActivated { version }, _) => {
                 self.enforced = *version >= Rule::RestoresFreeze.since().number()
             }
             (Event::Restored { .. }, _) if !self.enforced => {}
             (Event::Restored { .. } | Event::RecoveryStarted { .. }, _) => {
-                (self.since, self.first) = (Some(leaf.at), None)
+                (self.frozen_since, self.first_officer) = (Some(leaf.at), None)
             }
             (
                 Event::Announced {
@@ -51,13 +51,15 @@ impl Freeze {
                     ..
                 },
                 _,
-            ) => self.first = None,
+            ) => self.first_officer = None,
             (Event::RecoveryConfirmed { first, .. }, Some(_)) => match &leaf.actor {
-                Actor::External { principal, .. } if first.is_none() => self.first = Some(principal.clone()),
-                Actor::External { principal, .. } if *first == self.first && first.as_ref() != Some(principal) => {
-                    self.since = None
+                Actor::External { principal, .. } if first.is_none() => self.first_officer = Some(principal.clone()),
+                Actor::External { principal, .. }
+                    if *first == self.first_officer && first.as_ref() != Some(principal) =>
+                {
+                    self.frozen_since = None
                 }
-                _ => found("it ends the freeze without two officers".to_owned()),
+                _ => report_violation("it ends the freeze without two officers".to_owned()),
             },
             (
                 Event::Departed { equipment, .. }
@@ -71,7 +73,7 @@ impl Freeze {
                 | Event::RemovalAuthorized { equipment, .. }
                 | Event::ReleaseResumed { equipment, .. },
                 Some(_),
-            ) if !exempt => found(format!("it lets {equipment} leave while releases are frozen")),
+            ) if !exempt => report_violation(format!("it lets {equipment} leave while releases are frozen")),
             _ => {}
         }
     }

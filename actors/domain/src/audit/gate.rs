@@ -22,22 +22,22 @@ use crate::sensing::evidence::{Modality, ThreatFamily};
 struct Visit {
     /// A document has listed the goods or declared the container empty.
     declared: bool,
-    drawn: bool,
+    has_draw: bool,
     hits: BTreeMap<Digest, ListName>,
-    dismissed: BTreeSet<Digest>,
-    contradicted: bool,
-    found: bool,
+    dismissed_hits: BTreeSet<Digest>,
+    documents_conflict: bool,
+    has_find: bool,
     examined: bool,
     rescan_ordered: bool,
     seized: bool,
-    unread: bool,
+    has_unread_text: bool,
     related_find: bool,
     left_unreleased: bool,
-    on_board: bool,
-    neutrons: bool,
-    gamma: bool,
+    remains_on_board: bool,
+    neutron_alarm: bool,
+    gamma_alarm: bool,
     /// The conclusion includes a radiation alarm.
-    radiation: bool,
+    radiation_alarm: bool,
     nqr_ordered: bool,
     nqr_alarm: bool,
     exercise: bool,
@@ -52,20 +52,20 @@ struct Visit {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum By {
+enum ReleasedBy {
     System,
     OneOfficer,
     TwoOfficers,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Gate {
+pub(super) struct GateAudit {
     enforced: bool,
     visits: BTreeMap<InspectionNo, Visit>,
 }
 
-impl Gate {
-    pub(super) fn follow(&mut self, leaf: &Leaf, found: &mut impl FnMut(String)) {
+impl GateAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, report_violation: &mut impl FnMut(String)) {
         match &leaf.event {
             Event::VersionActivated { version } => self.enforced = *version >= Rule::ReleasesAreGated.since().number(),
             Event::Announced {
@@ -75,12 +75,12 @@ impl Gate {
             } => {
                 let mut visit = Visit {
                     exercise: is_exercise(findings),
-                    unannounced: findings.iter().any(|one| one.code == FindingCode::Unannounced),
-                    on_board: announcement.manifest.routing.direction == Some(Direction::RemainingOnBoard),
-                    declared: is_exercise(findings) || declares(&announcement.manifest),
+                    unannounced: findings.iter().any(|finding| finding.code == FindingCode::Unannounced),
+                    remains_on_board: announcement.manifest.routing.direction == Some(Direction::RemainingOnBoard),
+                    declared: is_exercise(findings) || declares_contents(&announcement.manifest),
                     ..Visit::default()
                 };
-                visit.note(findings);
+                visit.record_findings(findings);
                 self.visits.insert(*inspection, visit);
             }
             Event::Departed { inspection, .. }
@@ -95,7 +95,7 @@ impl Gate {
                     return;
                 };
                 let Some(visit) = self.visits.get_mut(&no) else { return };
-                let open = visit.follow(event).and_then(|by| visit.open(by));
+                let unmet = visit.apply(event).and_then(|by| visit.unmet_condition(by));
                 if let Event::Adjudicated {
                     ruling: Ruling::Release,
                     ..
@@ -113,8 +113,8 @@ impl Gate {
                     visit.rescan_ordered &= *ruling == Ruling::Hold;
                 }
                 visit.cleared = event.clearance().unwrap_or(visit.cleared);
-                if let Some(what) = open.filter(|_| self.enforced) {
-                    found(format!("it releases {no} {what}"));
+                if let Some(condition) = unmet.filter(|_| self.enforced) {
+                    report_violation(format!("it releases {no} {condition}"));
                 }
             }
         }
@@ -124,68 +124,70 @@ impl Gate {
 impl Visit {
     /// Applies the event and, if it is a release, returns the releasing party. Emergency releases are exempt because
     /// they raise an alarm.
-    fn follow(&mut self, event: &Event) -> Option<By> {
+    fn apply(&mut self, event: &Event) -> Option<ReleasedBy> {
         match event {
-            Event::AnnouncedAgain { findings, .. } | Event::Disputed { findings, .. } => self.note(findings),
+            Event::AnnouncedAgain { findings, .. } | Event::Disputed { findings, .. } => self.record_findings(findings),
             Event::Amended {
                 declaration, findings, ..
             } => {
-                self.on_board = false;
+                self.remains_on_board = false;
                 self.unannounced &= declaration.is_none();
-                self.declared |= declaration.as_ref().is_some_and(|one| declares(one));
-                self.note(findings);
+                self.declared |= declaration.as_ref().is_some_and(|one| declares_contents(one));
+                self.record_findings(findings);
             }
             Event::Selected { selection, stage, .. } => {
                 let hits = selection.hits().map(|hit| (hit.record, hit.list.clone())).collect();
                 let restated = self.cleared && hits == self.hits;
-                (self.drawn, self.hits) = (selection.draw.is_some(), hits);
-                return (*stage == Stage::Released && !restated).then_some(By::System);
+                (self.has_draw, self.hits) = (selection.draw.is_some(), hits);
+                return (*stage == Stage::Released && !restated).then_some(ReleasedBy::System);
             }
             Event::Approved { action, stage, .. } => {
                 if let Action::DismissHit { hit, .. } = action {
-                    self.dismissed.insert(*hit);
+                    self.dismissed_hits.insert(*hit);
                 }
                 self.seized &= !matches!(action, Action::ReverseSeizure { .. });
-                return (*stage == Some(Stage::Released)).then_some(By::System);
+                return (*stage == Some(Stage::Released)).then_some(ReleasedBy::System);
             }
             Event::CauseRemoved { cause, stage, .. } => {
                 match cause {
                     Cause::Find(_) => self.related_find = false,
                     Cause::Scan(notice) => drop(self.scans.remove(notice)),
                     Cause::List(name) => self
-                        .dismissed
+                        .dismissed_hits
                         .extend(self.hits.iter().filter(|(_, list)| *list == name).map(|(hit, _)| *hit)),
                 }
-                return (*stage == Some(Stage::Released)).then_some(By::System);
+                return (*stage == Some(Stage::Released)).then_some(ReleasedBy::System);
             }
             Event::ExaminationRecorded { examination, .. } => {
-                (self.examined, self.found) = (true, !examination.finds.is_empty())
+                (self.examined, self.has_find) = (true, !examination.finds.is_empty())
             }
             Event::RescanOrdered { .. } => self.rescan_ordered = true,
             Event::EvidenceCompleted { released, .. } => {
                 self.rescan_ordered = false;
-                return released.then_some(By::System);
+                return released.then_some(ReleasedBy::System);
             }
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
                 let portal = evidence.iter().filter(|one| one.modality == Modality::Radiation);
-                for noted in portal.flat_map(|one| &one.findings) {
-                    self.neutrons |= noted.finding.code == FindingCode::NeutronAlarm;
-                    self.gamma |= noted.finding.code == FindingCode::GammaAlarm;
+                for recorded in portal.flat_map(|one| &one.findings) {
+                    self.neutron_alarm |= recorded.finding.code == FindingCode::NeutronAlarm;
+                    self.gamma_alarm |= recorded.finding.code == FindingCode::GammaAlarm;
                 }
             }
             Event::ScanRecorded { scan, result, .. } => {
                 // A suspicion can lapse: the first documents may explain the scan, or an officer may have cleared an
                 // earlier revision. A scan after an examination may also flag the examined cargo again; `Replay` checks
                 // that case.
-                let is_examined = self.examined && self.cleared && !self.found;
+                let is_examined = self.examined && self.cleared && !self.has_find;
                 let flagged = result.verdict.tier > Tier::Release && !is_examined;
                 let suspicious = self.scans.entry(scan.id).or_insert(flagged);
                 *suspicious = (*suspicious && flagged) || result.suspicion > Tier::Release;
                 let stays_cleared = matches!(result.stage, Some(Stage::Released | Stage::Observed));
-                return (*suspicious && stays_cleared).then_some(By::System);
+                return (*suspicious && stays_cleared).then_some(ReleasedBy::System);
             }
-            Event::ImageReviewSettled { stage, .. } => return (*stage == Some(Stage::Released)).then_some(By::System),
-            Event::Moved { routing, .. } => self.on_board &= routing.is_none(),
+            Event::ImageReviewSettled { stage, .. } => {
+                return (*stage == Some(Stage::Released)).then_some(ReleasedBy::System);
+            }
+            Event::Moved { routing, .. } => self.remains_on_board &= routing.is_none(),
             Event::LeftUnreleased { .. } => self.left_unreleased = true,
             Event::RelatedFindNoted { .. } => self.related_find = true,
             Event::NqrReported { status, .. } => match status {
@@ -197,7 +199,7 @@ impl Visit {
             Event::StopApplied { stop, .. } => drop(self.stops.insert(stop.key.clone())),
             Event::StopRemoved { key, released, .. } => {
                 self.stops.remove(key);
-                return released.then_some(By::System);
+                return released.then_some(ReleasedBy::System);
             }
             Event::Concluded { verdict, .. } => {
                 let is_nuclear = |reason: &Reason| {
@@ -209,45 +211,50 @@ impl Visit {
                         }
                     )
                 };
-                self.radiation = self.neutrons || (self.gamma && verdict.reasons.iter().any(is_nuclear));
-                return (verdict.tier == Tier::Release).then_some(By::System);
+                self.radiation_alarm =
+                    self.neutron_alarm || (self.gamma_alarm && verdict.reasons.iter().any(is_nuclear));
+                return (verdict.tier == Tier::Release).then_some(ReleasedBy::System);
             }
-            Event::Observed { .. } => return Some(By::System),
+            Event::Observed { .. } => return Some(ReleasedBy::System),
             Event::RulingsDiffer { .. } => self.disagreed = true,
             Event::Adjudicated { ruling, .. } => {
-                let third = std::mem::take(&mut self.disagreed);
-                return (*ruling == Ruling::Release).then_some(if third { By::TwoOfficers } else { By::OneOfficer });
+                let is_tiebreak = std::mem::take(&mut self.disagreed);
+                return (*ruling == Ruling::Release).then_some(if is_tiebreak {
+                    ReleasedBy::TwoOfficers
+                } else {
+                    ReleasedBy::OneOfficer
+                });
             }
             Event::Ruled { ruling, first, .. } => {
-                return (*ruling == Ruling::Release && first.is_some()).then_some(By::TwoOfficers);
+                return (*ruling == Ruling::Release && first.is_some()).then_some(ReleasedBy::TwoOfficers);
             }
             _ => {}
         }
         None
     }
 
-    fn note(&mut self, findings: &[Finding]) {
+    fn record_findings(&mut self, findings: &[Finding]) {
         use FindingCode::{GoodsDiffer, GoodsLate, PlanDiffers};
-        self.unread |= findings.iter().any(|one| one.code == FindingCode::TextUnread);
-        let mut codes = findings.iter().map(|one| one.code);
-        self.contradicted |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
+        self.has_unread_text |= findings.iter().any(|finding| finding.code == FindingCode::TextUnread);
+        let mut codes = findings.iter().map(|finding| finding.code);
+        self.documents_conflict |= codes.any(|code| matches!(code, GoodsDiffer | GoodsLate | PlanDiffers));
     }
 
-    fn open(&self, by: By) -> Option<&'static str> {
-        let unreviewed = by == By::System;
-        let entries = [
+    fn unmet_condition(&self, by: ReleasedBy) -> Option<&'static str> {
+        let unreviewed = by == ReleasedBy::System;
+        let conditions = [
             (self.seized, "although it is seized"),
             (!self.stops.is_empty(), "past an agency's hold"),
             (
-                self.radiation && by != By::TwoOfficers,
+                self.radiation_alarm && by != ReleasedBy::TwoOfficers,
                 "after a radiation alarm, without two officers",
             ),
             (
-                self.nqr_alarm && by != By::TwoOfficers,
+                self.nqr_alarm && by != ReleasedBy::TwoOfficers,
                 "after an NQR alarm, without two officers",
             ),
             (
-                self.nqr_ordered && by != By::TwoOfficers,
+                self.nqr_ordered && by != ReleasedBy::TwoOfficers,
                 "before its NQR check, without two officers",
             ),
             (
@@ -263,30 +270,38 @@ impl Visit {
                 "without a review of its suspicious scan",
             ),
             (
-                self.rescan_ordered && by != By::TwoOfficers,
+                self.rescan_ordered && by != ReleasedBy::TwoOfficers,
                 "before its rescan, without two officers",
             ),
             (self.unannounced, "although no document has named it"),
-            (self.unread && unreviewed, "without a review of its unread text"),
-            (self.on_board && unreviewed, "although its cargo is for another port"),
             (
-                self.hits.keys().any(|hit| !self.dismissed.contains(hit)),
+                self.has_unread_text && unreviewed,
+                "without a review of its unread text",
+            ),
+            (
+                self.remains_on_board && unreviewed,
+                "although its cargo is for another port",
+            ),
+            (
+                self.hits.keys().any(|hit| !self.dismissed_hits.contains(hit)),
                 "past an open watch-list hit",
             ),
-            (self.drawn && !self.declared, "before its goods are declared"),
+            (self.has_draw && !self.declared, "before its goods are declared"),
             (
-                self.found && by != By::TwoOfficers,
+                self.has_find && by != ReleasedBy::TwoOfficers,
                 "after a find, without two officers",
             ),
             (
-                self.contradicted && unreviewed,
+                self.documents_conflict && unreviewed,
                 "without a review of its contradicting documents",
             ),
         ];
-        entries.into_iter().find_map(|(open, what)| open.then_some(what))
+        conditions
+            .into_iter()
+            .find_map(|(is_unmet, description)| is_unmet.then_some(description))
     }
 }
 
-fn declares(manifest: &Manifest) -> bool {
+fn declares_contents(manifest: &Manifest) -> bool {
     manifest.empty || (DocumentKind::of(manifest) != DocumentKind::Plan && !manifest.goods.is_empty())
 }

@@ -19,43 +19,43 @@ use crate::sensing::evidence::Modality;
 struct Visit {
     /// The scans and passes that produced an image of the container.
     images: Vec<ImageSource>,
-    read: Vec<ImageSource>,
+    reviewed_images: Vec<ImageSource>,
     /// Keyed by the log entry that opened the review.
-    open: BTreeMap<u64, (ImageSource, Vec<ImageReading>)>,
+    open_reviews: BTreeMap<u64, (ImageSource, Vec<ImageReading>)>,
     /// The worst analyst verdict that has stopped the container since its last release.
-    stopped: Option<ImageVerdict>,
+    stopping_verdict: Option<ImageVerdict>,
     /// The worst such verdict not yet resolved by an examination or rescan.
-    unanswered: Option<ImageVerdict>,
+    unresolved_verdict: Option<ImageVerdict>,
     /// Two officers disagreed, so the next ruling comes from a third officer.
     disagreed: bool,
     /// Images that are read while the truck drives on. They block only a later conclusion.
-    unawaited: Vec<ImageSource>,
+    drive_on_images: Vec<ImageSource>,
     /// Since the last release, an officer has ordered a rescan or an image file was defective.
     image_replaceable: bool,
     cleared: bool,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct ImageReviews {
+pub(super) struct ImageReviewAudit {
     /// The policies that require every image to be read.
-    strict: BTreeSet<Digest>,
+    read_all_policies: BTreeSet<Digest>,
     reads_all: bool,
     visits: BTreeMap<InspectionNo, Visit>,
 }
 
-impl ImageReviews {
-    pub(super) fn follow(&mut self, entry: u64, leaf: &Leaf, found: &mut impl FnMut(String)) {
+impl ImageReviewAudit {
+    pub(super) fn apply(&mut self, entry: u64, leaf: &Leaf, report_violation: &mut impl FnMut(String)) {
         if let Some(policy) = leaf.event.policy()
             && policy
                 .image_review
                 .as_ref()
-                .is_some_and(|one| one.share_ppm == CERTAIN_PPM)
+                .is_some_and(|section| section.share_ppm == CERTAIN_PPM)
         {
-            self.strict.insert(policy.digest());
+            self.read_all_policies.insert(policy.digest());
         }
         match &leaf.event {
-            Event::PolicyActivated { policy } => self.reads_all = self.strict.contains(policy),
-            Event::PolicyAdopted { policy, .. } => self.reads_all = self.strict.contains(&policy.digest()),
+            Event::PolicyActivated { policy } => self.reads_all = self.read_all_policies.contains(policy),
+            Event::PolicyAdopted { policy, .. } => self.reads_all = self.read_all_policies.contains(&policy.digest()),
             Event::Announced {
                 inspection, findings, ..
             } if !is_exercise(findings) => {
@@ -69,11 +69,11 @@ impl ImageReviews {
                 } else if let [no] = event.subjects().inspections[..]
                     && let Some(visit) = self.visits.get_mut(&no)
                 {
-                    let faults = [visit.follow(entry, leaf), visit.check_release(event, self.reads_all)];
-                    faults
+                    let violations = [visit.apply(entry, leaf), visit.check_release(event, self.reads_all)];
+                    violations
                         .into_iter()
                         .flatten()
-                        .for_each(|what| found(format!("{no} {what}")));
+                        .for_each(|violation| report_violation(format!("{no} {violation}")));
                 }
             }
         }
@@ -81,10 +81,10 @@ impl ImageReviews {
 }
 
 impl Visit {
-    fn follow(&mut self, entry: u64, leaf: &Leaf) -> Option<&'static str> {
+    fn apply(&mut self, entry: u64, leaf: &Leaf) -> Option<&'static str> {
         self.image_replaceable |= leaf.event.evidence().iter().any(is_defective);
-        let mut sensors = leaf.event.evidence().iter().map(|one| one.modality);
-        let has_image = sensors.any(|one| matches!(one, Modality::Radiography | Modality::RadiographyAbove));
+        let mut sensors = leaf.event.evidence().iter().map(|item| item.modality);
+        let has_image = sensors.any(|item| matches!(item, Modality::Radiography | Modality::RadiographyAbove));
         match &leaf.event {
             Event::EvidenceRecorded {
                 pass,
@@ -92,33 +92,35 @@ impl Visit {
                 ..
             } if has_image => self.images.push(ImageSource::Pass(*pass)),
             Event::ScanRecorded { scan, .. } => {
-                self.images.retain(|one| *one != ImageSource::Scan(scan.id));
+                self.images.retain(|item| *item != ImageSource::Scan(scan.id));
                 self.images.extend(has_image.then_some(ImageSource::Scan(scan.id)));
             }
-            Event::ScanDetached { scan, .. } => self.images.retain(|one| *one != ImageSource::Scan(*scan)),
-            Event::ExaminationRecorded { correction: None, .. } => self.unanswered = None,
-            Event::Concluded { .. } => self.unawaited.clear(),
+            Event::ScanDetached { scan, .. } => self.images.retain(|item| *item != ImageSource::Scan(*scan)),
+            Event::ExaminationRecorded { correction: None, .. } => self.unresolved_verdict = None,
+            Event::Concluded { .. } => self.drive_on_images.clear(),
             Event::RescanOrdered { .. } => self.image_replaceable = true,
             Event::RulingsDiffer { .. } => self.disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
-                self.open.insert(entry, (task.source, task.inherited.clone()));
+                self.open_reviews.insert(entry, (task.source, task.inherited.clone()));
                 let drives_on = task.ground == ReviewGround::DriveOn;
-                self.unawaited.retain(|one| *one != task.source);
-                self.unawaited.extend(drives_on.then_some(task.source));
-                let stays = self.cleared && leaf.event.clearance().is_none() && !drives_on;
-                return stays.then_some("stays released with an unread image");
+                self.drive_on_images.retain(|item| *item != task.source);
+                self.drive_on_images.extend(drives_on.then_some(task.source));
+                let stays_released = self.cleared && leaf.event.clearance().is_none() && !drives_on;
+                return stays_released.then_some("stays released with an unread image");
             }
             Event::ImageRead { review, reading, .. } => {
-                let (_, earlier) = self.open.get_mut(&review.0)?;
-                let is_own = matches!(&leaf.actor, Actor::External { principal, .. } if *principal == reading.by);
+                let (_, earlier) = self.open_reviews.get_mut(&review.0)?;
+                let is_submitted_by_reader =
+                    matches!(&leaf.actor, Actor::External { principal, .. } if *principal == reading.by);
                 // A reader may settle a disagreement, but never supplies both readings that clear an image.
-                let is_clear = |one: &ImageReading| one.report.verdict == ImageVerdict::Clear;
+                let is_clear = |item: &ImageReading| item.report.verdict == ImageVerdict::Clear;
                 let settles = earlier.len() == 2;
                 let is_repeated = earlier
                     .iter()
-                    .any(|one| one.by == reading.by && (!settles || (is_clear(one) && is_clear(reading))));
+                    .any(|item| item.by == reading.by && (!settles || (is_clear(item) && is_clear(reading))));
                 earlier.push(reading.clone());
-                return (is_repeated || !is_own).then_some("has an image reading that is not another person's own");
+                return (is_repeated || !is_submitted_by_reader)
+                    .then_some("has an image reading that is not another person's own");
             }
             Event::ImageReviewSettled { review, outcome, .. } => return self.settle(review.0, *outcome),
             _ => {}
@@ -127,23 +129,24 @@ impl Visit {
     }
 
     fn settle(&mut self, review: u64, outcome: Option<ImageVerdict>) -> Option<&'static str> {
-        let (source, readings) = self.open.remove(&review)?;
+        let (source, readings) = self.open_reviews.remove(&review)?;
         let Some(verdict) = outcome else {
             return self
                 .images
                 .contains(&source)
                 .then_some("loses the review of an image that shows it");
         };
-        self.read.push(source);
+        self.reviewed_images.push(source);
         if verdict != ImageVerdict::Clear {
-            (self.stopped, self.unanswered) = (self.stopped.max(outcome), self.unanswered.max(outcome));
+            (self.stopping_verdict, self.unresolved_verdict) =
+                (self.stopping_verdict.max(outcome), self.unresolved_verdict.max(outcome));
             return None;
         }
         let clear = readings
             .iter()
-            .filter(|one| one.report.verdict == ImageVerdict::Clear)
+            .filter(|reading| reading.report.verdict == ImageVerdict::Clear)
             .count();
-        let needed = if readings.len() > 1 || readings.iter().any(|one| one.second_due) {
+        let needed = if readings.len() > 1 || readings.iter().any(|reading| reading.second_due) {
             2
         } else {
             1
@@ -162,15 +165,18 @@ impl Visit {
         if !self.cleared {
             return None;
         }
-        let (stopped, unanswered) = (self.stopped.take(), self.unanswered.take());
-        let is_rescanned = unanswered == Some(ImageVerdict::Unreadable) && self.read.len() > 1;
+        let (stopped, unresolved) = (self.stopping_verdict.take(), self.unresolved_verdict.take());
+        let is_rescanned = unresolved == Some(ImageVerdict::Unreadable) && self.reviewed_images.len() > 1;
         let is_replaced = !was_cleared
             && std::mem::take(&mut self.image_replaceable)
             && stopped == Some(ImageVerdict::Unreadable)
-            && self.read.len() > 1;
-        let unread = self.images.iter().filter(|one| reads_all && !self.read.contains(one));
-        let mut unread = unread.chain(self.open.values().map(|(source, _)| source));
-        let is_unread = unread.any(|one| !self.unawaited.contains(one));
+            && self.reviewed_images.len() > 1;
+        let unread = self
+            .images
+            .iter()
+            .filter(|image| reads_all && !self.reviewed_images.contains(image));
+        let mut unread = unread.chain(self.open_reviews.values().map(|(source, _)| source));
+        let is_unread = unread.any(|image| !self.drive_on_images.contains(image));
         match event {
             // Emergency releases are exempt because they raise an alarm.
             Event::Ruled { first: None, .. } => None,
@@ -178,7 +184,7 @@ impl Visit {
             _ if stopped.is_some() && !is_replaced && officers == 0 => {
                 Some("is released against an analyst's verdict, without an officer")
             }
-            _ if unanswered.is_some() && !is_rescanned && officers < 2 => {
+            _ if unresolved.is_some() && !is_rescanned && officers < 2 => {
                 Some("is released against an analyst's verdict, without an examination or two officers")
             }
             _ => None,

@@ -18,13 +18,13 @@ struct OnLane {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Lanes {
+pub(super) struct LaneAudit {
     lanes: BTreeMap<LaneId, OnLane>,
-    open: BTreeMap<EquipmentId, InspectionNo>,
+    open_inspections: BTreeMap<EquipmentId, InspectionNo>,
 }
 
-impl Lanes {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+impl LaneAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         match &leaf.event {
             Event::Announced {
                 inspection,
@@ -32,8 +32,8 @@ impl Lanes {
                 ..
             } => {
                 let equipment = &announcement.equipment;
-                if let Some(other) = self.open.insert(equipment.clone(), *inspection) {
-                    found(format!("{equipment} is opened as {inspection} and is open as {other}"));
+                if let Some(other) = self.open_inspections.insert(equipment.clone(), *inspection) {
+                    report_violation(format!("{equipment} is opened as {inspection} and is open as {other}"));
                 }
             }
             Event::Departed { inspection, equipment }
@@ -43,11 +43,11 @@ impl Lanes {
             | Event::Withdrawn {
                 inspection, equipment, ..
             } => {
-                if self.open.remove(equipment) != Some(*inspection) && seen.all_of(*inspection) {
-                    found(format!("{equipment} leaves as {inspection}, which was not open"));
+                if self.open_inspections.remove(equipment) != Some(*inspection) && coverage.covers(*inspection) {
+                    report_violation(format!("{equipment} leaves as {inspection}, which was not open"));
                 }
                 if let Some(lane) = self.lane_of(*inspection) {
-                    found(format!("{inspection} leaves the port and is on {lane}"));
+                    report_violation(format!("{inspection} leaves the port and is on {lane}"));
                 }
             }
             Event::Assigned {
@@ -58,63 +58,65 @@ impl Lanes {
                 match self.lane_of(*inspection) {
                     // The container arrived at a different lane from the one it was called up to.
                     Some(other) if *claimed && self.lanes[&other].in_pass != Some(*inspection) => {
-                        self.leave(*inspection)
+                        self.remove_from_lanes(*inspection)
                     }
-                    Some(other) => found(format!("{inspection} is assigned to {lane} and is on {other}")),
+                    Some(other) => report_violation(format!("{inspection} is assigned to {lane} and is on {other}")),
                     None => {}
                 }
                 let on_lane = self.lanes.entry(*lane).or_default();
                 if let Some(other) = on_lane.called.replace(*inspection) {
-                    found(format!(
+                    report_violation(format!(
                         "{inspection} is called up to {lane}, to which {other} is called up"
                     ));
                 }
             }
             Event::PassStarted { inspection, lane, .. } => {
                 let on_lane = self.lanes.entry(*lane).or_default();
-                if on_lane.called != Some(*inspection) && seen.all_of(*inspection) {
-                    found(format!(
+                if on_lane.called != Some(*inspection) && coverage.covers(*inspection) {
+                    report_violation(format!(
                         "a pass of {inspection} starts on {lane}, to which {:?} is called up",
                         on_lane.called
                     ));
                 }
                 on_lane.called = None;
                 if let Some(other) = on_lane.in_pass.replace(*inspection) {
-                    found(format!(
+                    report_violation(format!(
                         "a pass of {inspection} starts on {lane}, where {other} is in one"
                     ));
                 }
             }
-            Event::EvidenceRecorded { inspection, .. } if !self.is_in_pass(*inspection) && seen.all_of(*inspection) => {
-                found(format!("evidence of a pass of {inspection}, which is on no lane"));
+            Event::EvidenceRecorded { inspection, .. }
+                if !self.is_in_pass(*inspection) && coverage.covers(*inspection) =>
+            {
+                report_violation(format!("evidence of a pass of {inspection}, which is on no lane"));
             }
             Event::Aborted { inspection, lane, .. } => {
-                if self.lane_of(*inspection) != Some(*lane) && seen.all_of(*inspection) {
-                    found(format!("{inspection} breaks off on {lane} and was not there"));
+                if self.lane_of(*inspection) != Some(*lane) && coverage.covers(*inspection) {
+                    report_violation(format!("{inspection} breaks off on {lane} and was not there"));
                 }
-                self.leave(*inspection);
+                self.remove_from_lanes(*inspection);
             }
             Event::Concluded { inspection, .. }
             | Event::Observed { inspection, .. }
-            | Event::SecondLookGranted { inspection, .. } => self.leave(*inspection),
+            | Event::SecondLookGranted { inspection, .. } => self.remove_from_lanes(*inspection),
             Event::NodeUp { aborted, .. } | Event::NodeDown { aborted, .. } | Event::Placed { aborted, .. } => {
                 for inspection in aborted {
-                    self.leave(*inspection);
+                    self.remove_from_lanes(*inspection);
                 }
             }
             Event::LaneDefined { spec } => {
                 let on_lane = self.lanes.entry(spec.id).or_default();
                 let devices = spec.devices.iter().map(|device| (device.id.clone(), device.kind));
                 let before = on_lane.devices.replace(devices.collect());
-                let others = before.is_some() && before != on_lane.devices;
-                if (on_lane.called.is_some() || on_lane.in_pass.is_some()) && others {
-                    found(format!("{} gets other devices while it has {on_lane:?}", spec.id));
+                let devices_changed = before.is_some() && before != on_lane.devices;
+                if (on_lane.called.is_some() || on_lane.in_pass.is_some()) && devices_changed {
+                    report_violation(format!("{} gets other devices while it has {on_lane:?}", spec.id));
                 }
             }
             Event::LaneRemoved { lane } => {
                 let on_lane = self.lanes.remove(lane).unwrap_or_default();
                 if on_lane.called.is_some() || on_lane.in_pass.is_some() {
-                    found(format!("{lane} is removed while it has {on_lane:?}"));
+                    report_violation(format!("{lane} is removed while it has {on_lane:?}"));
                 }
             }
             _ => {}
@@ -126,14 +128,15 @@ impl Lanes {
     }
 
     fn lane_of(&self, inspection: InspectionNo) -> Option<LaneId> {
-        let has = |on_lane: &OnLane| on_lane.called == Some(inspection) || on_lane.in_pass == Some(inspection);
+        let has_inspection =
+            |on_lane: &OnLane| on_lane.called == Some(inspection) || on_lane.in_pass == Some(inspection);
         self.lanes
             .iter()
-            .find(|(_, on_lane)| has(on_lane))
+            .find(|(_, on_lane)| has_inspection(on_lane))
             .map(|(lane, _)| *lane)
     }
 
-    fn leave(&mut self, inspection: InspectionNo) {
+    fn remove_from_lanes(&mut self, inspection: InspectionNo) {
         for on_lane in self.lanes.values_mut() {
             on_lane.called.take_if(|called| *called == inspection);
             on_lane.in_pass.take_if(|in_pass| *in_pass == inspection);

@@ -15,24 +15,24 @@ mod selections;
 
 use std::collections::BTreeMap;
 
-use self::approvals::Approvals;
-use self::exits::Exits;
-use self::fencing::Placements;
-use self::freeze::Freeze;
-use self::gate::Gate;
-use self::image_review::ImageReviews;
-use self::lanes::Lanes;
-use self::selections::Selections;
+use self::approvals::ApprovalAudit;
+use self::exits::ExitAudit;
+use self::fencing::FencingAudit;
+use self::freeze::FreezeAudit;
+use self::gate::GateAudit;
+use self::image_review::ImageReviewAudit;
+use self::lanes::LaneAudit;
+use self::selections::SelectionAudit;
 use crate::base::id::{CommandNo, InspectionNo};
 use crate::freight::equipment::EquipmentId;
-use crate::ledger::Proved;
+use crate::ledger::DrawVerifiedLeaf;
 use crate::log::event::{Event, Leaf};
 use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
 
 /// An invariant checked by the audit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Promise {
+pub enum AuditInvariant {
     /// P2: an inspection has at most one conclusion.
     OneConclusion,
     /// P4: a container is on at most one lane, and a lane scans one container at a time.
@@ -48,11 +48,14 @@ pub enum Promise {
     ReleaseGate,
 }
 
+#[doc(hidden)]
+pub use self::AuditInvariant as Promise;
+
 /// A violation of an invariant by a log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Breach {
     /// The violated invariant.
-    pub promise: Promise,
+    pub promise: AuditInvariant,
     /// The entry number and a description of the violation.
     pub what: String,
 }
@@ -65,13 +68,13 @@ enum Coverage {
 }
 
 impl Coverage {
-    fn is_all(self) -> bool {
+    fn is_complete(self) -> bool {
         matches!(self, Self::All)
     }
 
     /// Returns whether the range includes the inspection's entire history. An inspection's number is that of the
     /// command that opened it.
-    fn all_of(self, inspection: InspectionNo) -> bool {
+    fn covers(self, inspection: InspectionNo) -> bool {
         match self {
             Self::All => true,
             Self::Since(first) => inspection.0 >= first.0,
@@ -85,20 +88,20 @@ impl Coverage {
 /// audit starts at entry 0, memory use is bounded by the number of open inspections and recent withdrawals.
 #[derive(Debug, Default)]
 pub struct Audit {
-    seen: Option<Coverage>,
+    coverage: Option<Coverage>,
     /// The input contains only one case's entries, so it has gaps.
-    one_case: bool,
+    single_case: bool,
     /// The open inspections, with the entry of their conclusion.
     concluded: BTreeMap<InspectionNo, Option<u64>>,
-    newest: Option<InspectionNo>,
-    lanes: Lanes,
-    placements: Placements,
-    exits: Exits,
-    gate: Gate,
-    image_reviews: ImageReviews,
-    freeze: Freeze,
-    selections: Selections,
-    approvals: Approvals,
+    newest_inspection: Option<InspectionNo>,
+    lanes: LaneAudit,
+    placements: FencingAudit,
+    exits: ExitAudit,
+    gate: GateAudit,
+    image_reviews: ImageReviewAudit,
+    freeze: FreezeAudit,
+    selections: SelectionAudit,
+    approvals: ApprovalAudit,
     breaches: Vec<Breach>,
 }
 
@@ -106,53 +109,56 @@ impl Audit {
     /// Creates an audit for only the entries of one case and its configuration. Lane and placement checks are skipped.
     pub fn of_case(inspection: InspectionNo) -> Self {
         Self {
-            seen: Some(Coverage::Since(CommandNo(inspection.0))),
-            one_case: true,
+            coverage: Some(Coverage::Since(CommandNo(inspection.0))),
+            single_case: true,
             ..Self::default()
         }
     }
 
     /// Checks the next entry.
     pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
-        self.selections.draws.proved = false;
+        self.selections.draws.proof_verified = false;
         self.check(entry, leaf);
     }
 
     /// Like `follow`, but skips the draw proof, which has already been verified.
-    pub fn follow_proved(&mut self, entry: u64, leaf: &Proved) {
-        self.selections.draws.proved = true;
+    pub fn follow_proved(&mut self, entry: u64, leaf: &DrawVerifiedLeaf) {
+        self.selections.draws.proof_verified = true;
         self.check(entry, leaf.leaf());
     }
 
     fn check(&mut self, entry: u64, leaf: &Leaf) {
-        let seen = *self.seen.get_or_insert(match entry {
+        let coverage = *self.coverage.get_or_insert(match entry {
             0 => Coverage::All,
             _ => Coverage::Since(leaf.number),
         });
-        let mut found = |promise, what: String| {
-            let what = format!("entry {entry}: {what}");
-            self.breaches.push(Breach { promise, what });
+        let mut report = |invariant, detail: String| {
+            let detail = format!("entry {entry}: {detail}");
+            self.breaches.push(Breach {
+                promise: invariant,
+                what: detail,
+            });
         };
         match leaf.event {
             Event::Announced { inspection, .. } => {
                 self.concluded.insert(inspection, None);
-                self.newest = self.newest.max(Some(inspection));
+                self.newest_inspection = self.newest_inspection.max(Some(inspection));
             }
             Event::Departed { inspection, .. }
             | Event::Withdrawn { inspection, .. }
             | Event::VisitClosed { inspection, .. }
-                if seen.all_of(inspection) =>
+                if coverage.covers(inspection) =>
             {
                 self.concluded.remove(&inspection);
             }
             Event::Concluded { inspection, .. } | Event::Observed { inspection, .. } => {
                 match self.concluded.insert(inspection, Some(entry)) {
-                    Some(Some(before)) => found(
-                        Promise::OneConclusion,
+                    Some(Some(before)) => report(
+                        AuditInvariant::OneConclusion,
                         format!("{inspection} is concluded at entry {before} and again at {entry}"),
                     ),
-                    None if seen.all_of(inspection) && Some(inspection) <= self.newest => found(
-                        Promise::OneConclusion,
+                    None if coverage.covers(inspection) && Some(inspection) <= self.newest_inspection => report(
+                        AuditInvariant::OneConclusion,
                         format!("{inspection} is concluded and is not open"),
                     ),
                     _ => {}
@@ -160,21 +166,24 @@ impl Audit {
             }
             _ => {}
         }
-        if !self.one_case {
-            self.lanes.follow(leaf, seen, &mut |what| found(Promise::OneLane, what));
+        if !self.single_case {
+            self.lanes
+                .apply(leaf, coverage, &mut |detail| report(AuditInvariant::OneLane, detail));
             self.placements
-                .follow(leaf, seen, &mut |what| found(Promise::Fenced, what));
+                .apply(leaf, coverage, &mut |detail| report(AuditInvariant::Fenced, detail));
         }
         self.exits
-            .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));
-        self.freeze
-            .follow(leaf, seen, &mut |what| found(Promise::ReleaseGate, what));
-        self.gate.follow(leaf, &mut |what| found(Promise::ReleaseGate, what));
+            .apply(leaf, coverage, &mut |detail| report(AuditInvariant::LeavesFree, detail));
+        self.freeze.apply(leaf, coverage, &mut |detail| {
+            report(AuditInvariant::ReleaseGate, detail)
+        });
+        self.gate
+            .apply(leaf, &mut |detail| report(AuditInvariant::ReleaseGate, detail));
         self.image_reviews
-            .follow(entry, leaf, &mut |what| found(Promise::ReleaseGate, what));
-        let mut found = |what| found(Promise::SelectionStands, what);
-        self.approvals.follow(leaf, seen, &mut found);
-        self.selections.follow(leaf, seen, &mut found);
+            .apply(entry, leaf, &mut |detail| report(AuditInvariant::ReleaseGate, detail));
+        let mut report = |detail| report(AuditInvariant::SelectionStands, detail);
+        self.approvals.apply(leaf, coverage, &mut report);
+        self.selections.apply(leaf, coverage, &mut report);
     }
 
     /// Returns the violations found so far, in log order.

@@ -7,7 +7,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Coverage;
-use super::draws::{Drawn, Draws};
+use super::draws::{DrawAudit, SelectionContext};
 use crate::base::finding::{FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::freight::equipment::EquipmentId;
@@ -20,11 +20,11 @@ use crate::screening::targeting::Action;
 use crate::screening::visit::Closure;
 
 /// A withdrawn container that is announced again within 90 days inherits its draw and controls.
-const INHERITED_MS: u64 = 90 * 24 * 3600 * 1000;
+const INHERITANCE_PERIOD_MS: u64 = 90 * 24 * 3600 * 1000;
 
 /// The controls and draw that any later selection of the container must preserve.
 #[derive(Debug)]
-struct Floor {
+struct Baseline {
     controls: Controls,
     draw: Option<Draw>,
 }
@@ -33,15 +33,15 @@ struct Floor {
 #[derive(Debug, Default)]
 struct Visit {
     /// `None` until the audit sees a selection.
-    floor: Option<Floor>,
+    baseline: Option<Baseline>,
     exercise: bool,
     /// The manifest was profiled under a selective policy, and no selection has followed.
-    unselected: bool,
+    awaits_selection: bool,
     /// A scan opened the inspection, and no document has been adopted as its announcement.
     unannounced: bool,
     /// A scan referred the unannounced container to an officer, so no draw or conclusion is required.
     stopped_by_scan: bool,
-    passive: bool,
+    needs_passive_scan: bool,
     review_due: bool,
     examination_due: bool,
     had_pass: bool,
@@ -50,19 +50,21 @@ struct Visit {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Selections {
-    pub(super) draws: Draws,
+pub(super) struct SelectionAudit {
+    pub(super) draws: DrawAudit,
     visits: BTreeMap<InspectionNo, Visit>,
-    withdrawn: BTreeMap<EquipmentId, (Floor, Timestamp)>,
+    withdrawn: BTreeMap<EquipmentId, (Baseline, Timestamp)>,
     holds: BTreeSet<EquipmentId>,
 }
 
-impl Selections {
-    pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
-        let was_selective = self.draws.are_due();
-        self.draws.follow(&leaf.event);
-        if was_selective && !self.draws.are_due() {
-            self.visits.values_mut().for_each(|visit| visit.unselected = false);
+impl SelectionAudit {
+    pub(super) fn apply(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
+        let was_selective = self.draws.is_policy_selective();
+        self.draws.apply(&leaf.event);
+        if was_selective && !self.draws.is_policy_selective() {
+            self.visits
+                .values_mut()
+                .for_each(|visit| visit.awaits_selection = false);
         }
         let mut released = None;
         match &leaf.event {
@@ -71,7 +73,7 @@ impl Selections {
             } => {
                 let visit = self.visit(*inspection);
                 visit.exercise = is_exercise(findings);
-                visit.unannounced = findings.iter().any(|one| one.code == FindingCode::Unannounced);
+                visit.unannounced = findings.iter().any(|finding| finding.code == FindingCode::Unannounced);
             }
             Event::Amended {
                 inspection,
@@ -93,14 +95,14 @@ impl Selections {
                 ..
             } => {
                 let visit = self.visit(*inspection);
-                if visit.unannounced && visit.floor.is_none() {
-                    (visit.stopped_by_scan, visit.unselected) = (true, false);
+                if visit.unannounced && visit.baseline.is_none() {
+                    (visit.stopped_by_scan, visit.awaits_selection) = (true, false);
                 }
             }
             Event::Profiled { inspection, .. } => {
-                let selective = self.draws.are_due() && seen.all_of(*inspection);
+                let selective = self.draws.is_policy_selective() && coverage.covers(*inspection);
                 let visit = self.visit(*inspection);
-                visit.unselected = selective && !visit.had_pass;
+                visit.awaits_selection = selective && !visit.had_pass;
                 visit.stopped_by_scan = false;
             }
             Event::PassStarted { inspection, .. } => self.visit(*inspection).had_pass = true,
@@ -110,7 +112,7 @@ impl Selections {
                 stage,
                 ..
             } => {
-                self.select(leaf, seen, found);
+                self.check_selection(leaf, coverage, report_violation);
                 released = (*stage == Stage::Released).then_some((inspection, equipment));
             }
             Event::HoldPlaced { equipment, .. } => drop(self.holds.insert(equipment.clone())),
@@ -121,7 +123,7 @@ impl Selections {
                 stage,
                 ..
             } => {
-                self.carry_out(action);
+                self.apply_action(action);
                 released = inspection
                     .as_ref()
                     .filter(|_| *stage == Some(Stage::Released))
@@ -178,10 +180,10 @@ impl Selections {
                 ..
             } => {
                 let visit = self.visit(*inspection);
-                if let Some((floor, controls)) = visit.floor.as_mut().zip(controls.as_ref()) {
+                if let Some((baseline, controls)) = visit.baseline.as_mut().zip(controls.as_ref()) {
                     visit.review_due &= controls.review;
-                    (floor.controls.review, floor.controls.scan) =
-                        (controls.review, controls.scan || floor.draw.is_none());
+                    (baseline.controls.review, baseline.controls.scan) =
+                        (controls.review, controls.scan || baseline.draw.is_none());
                 }
                 released = (*stage == Some(Stage::Released)).then_some((inspection, equipment));
             }
@@ -224,24 +226,27 @@ impl Selections {
                 let visit = self.visits.remove(inspection).filter(|visit| !visit.exercise);
                 // Skip inspections that predate the audit: they may have been exercises, whose selections are not
                 // inherited.
-                if let Some(floor) = visit.and_then(|visit| visit.floor).filter(|_| seen.all_of(*inspection)) {
-                    self.withdrawn.insert(equipment.clone(), (floor, leaf.at));
+                if let Some(baseline) = visit
+                    .and_then(|visit| visit.baseline)
+                    .filter(|_| coverage.covers(*inspection))
+                {
+                    self.withdrawn.insert(equipment.clone(), (baseline, leaf.at));
                     if self.withdrawn.len().is_multiple_of(1024) {
                         self.withdrawn
-                            .retain(|_, (_, at)| leaf.at.millis_since(*at) <= INHERITED_MS);
+                            .retain(|_, (_, at)| leaf.at.millis_since(*at) <= INHERITANCE_PERIOD_MS);
                     }
                 }
             }
             Event::Departed { inspection, equipment }
             | Event::VisitClosed {
                 inspection, equipment, ..
-            } => self.depart(*inspection, equipment, seen, found),
+            } => self.check_departure(*inspection, equipment, coverage, report_violation),
             _ => {}
         }
         if let Some((inspection, equipment)) = released
-            && let Some(why) = self.outstanding(*inspection, equipment)
+            && let Some(reason) = self.outstanding(*inspection, equipment)
         {
-            found(format!("it releases {equipment} ({inspection}) {why}"));
+            report_violation(format!("it releases {equipment} ({inspection}) {reason}"));
         }
     }
 
@@ -249,7 +254,7 @@ impl Selections {
         self.visits.entry(inspection).or_default()
     }
 
-    fn select(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
+    fn check_selection(&mut self, leaf: &Leaf, coverage: Coverage, report_violation: &mut impl FnMut(String)) {
         let Event::Selected {
             inspection,
             equipment,
@@ -263,45 +268,45 @@ impl Selections {
             return;
         };
         let visit = self.visits.entry(*inspection).or_default();
-        let (own, controls) = (visit.floor.take(), &selection.controls);
-        let first = own.is_none() && seen.all_of(*inspection);
-        let inherited = (first && !visit.exercise)
+        let (previous, controls) = (visit.baseline.take(), &selection.controls);
+        let is_first = previous.is_none() && coverage.covers(*inspection);
+        let inherited = (is_first && !visit.exercise)
             .then(|| self.withdrawn.remove(equipment))
             .flatten();
-        let inherited = inherited.filter(|(_, at)| leaf.at.millis_since(*at) <= INHERITED_MS);
-        let floor = own.as_ref().or(inherited.as_ref().map(|(floor, _)| floor));
-        let drawn = Drawn {
+        let inherited = inherited.filter(|(_, at)| leaf.at.millis_since(*at) <= INHERITANCE_PERIOD_MS);
+        let baseline = previous.as_ref().or(inherited.as_ref().map(|(baseline, _)| baseline));
+        let context = SelectionContext {
             inspection: *inspection,
             equipment,
             selection,
-            earlier: floor
-                .and_then(|floor| floor.draw.as_ref())
+            earlier: baseline
+                .and_then(|baseline| baseline.draw.as_ref())
                 .filter(|_| !visit.stopped_by_scan),
-            first,
+            is_first,
         };
-        self.draws.check(&drawn, seen, found);
-        if first && visit.unselected && selection.draw.is_none() {
-            found(format!(
+        self.draws.check(&context, coverage, report_violation);
+        if is_first && visit.awaits_selection && selection.draw.is_none() {
+            report_violation(format!(
                 "{equipment} ({inspection}) has no draw under a selective policy"
             ));
         }
-        if let Some(control) = floor.and_then(|floor| dropped(&floor.controls, controls)) {
-            found(format!(
+        if let Some(control) = baseline.and_then(|baseline| dropped_control(&baseline.controls, controls)) {
+            report_violation(format!(
                 "{equipment} ({inspection}) loses its {control} without a waiver"
             ));
         }
         // Controls that predate the audit may already have been carried out, so they are not marked as due.
-        let before = match &own {
-            Some(own) => own.controls.clone(),
-            None if first => Controls::default(),
+        let before = match &previous {
+            Some(previous) => previous.controls.clone(),
+            None if is_first => Controls::default(),
             None => controls.clone(),
         };
         visit.review_due |= added.review || (controls.review && !before.review);
         visit.examination_due |= added.examine || (controls.examine && !before.examine);
         visit.concluded |=
-            !seen.all_of(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
-        (visit.unselected, visit.passive) = (false, !selection.passive.is_empty());
-        visit.floor = Some(Floor {
+            !coverage.covers(*inspection) && matches!(stage, Stage::Released | Stage::UnderReview | Stage::Held);
+        (visit.awaits_selection, visit.needs_passive_scan) = (false, !selection.passive.is_empty());
+        visit.baseline = Some(Baseline {
             controls: controls.clone(),
             draw: selection.draw.clone(),
         });
@@ -310,15 +315,15 @@ impl Selections {
         }
     }
 
-    fn carry_out(&mut self, action: &Action) {
+    fn apply_action(&mut self, action: &Action) {
         match action {
             Action::Waive { inspection } => {
                 let visit = self.visit(*inspection);
                 (visit.review_due, visit.examination_due) = (false, false);
-                if let Some(floor) = &mut visit.floor {
+                if let Some(baseline) = &mut visit.baseline {
                     // Without a draw, the policy itself requires the scan, which cannot be waived.
-                    floor.controls = Controls {
-                        scan: floor.draw.is_none(),
+                    baseline.controls = Controls {
+                        scan: baseline.draw.is_none(),
                         ..Controls::default()
                     };
                 }
@@ -333,15 +338,21 @@ impl Selections {
 
     /// A seized container leaves in customs custody, which ends its hold. An exercise may end with controls
     /// outstanding.
-    fn depart(&mut self, no: InspectionNo, equipment: &EquipmentId, seen: Coverage, found: &mut impl FnMut(String)) {
+    fn check_departure(
+        &mut self,
+        no: InspectionNo,
+        equipment: &EquipmentId,
+        coverage: Coverage,
+        report_violation: &mut impl FnMut(String),
+    ) {
         let outstanding = self.outstanding(no, equipment);
         let visit = self.visits.remove(&no).unwrap_or_default();
         if visit.exercise {
             return;
         }
         self.holds.remove(equipment);
-        if let Some(why) = outstanding.filter(|_| !visit.seized && seen.all_of(no)) {
-            found(format!("it lets {equipment} ({no}) leave {why}"));
+        if let Some(reason) = outstanding.filter(|_| !visit.seized && coverage.covers(no)) {
+            report_violation(format!("it lets {equipment} ({no}) leave {reason}"));
         }
     }
 
@@ -351,25 +362,29 @@ impl Selections {
             return Some("while it is on hold");
         }
         let visit = self.visits.get(&no)?;
-        let lane = visit.passive || visit.floor.as_ref().is_some_and(|floor| floor.controls.scan);
+        let needs_scan =
+            visit.needs_passive_scan || visit.baseline.as_ref().is_some_and(|baseline| baseline.controls.scan);
         let reasons = [
-            (visit.unselected, "without a selection"),
-            (lane && !visit.concluded && !visit.stopped_by_scan, "before its scan"),
+            (visit.awaits_selection, "without a selection"),
+            (
+                needs_scan && !visit.concluded && !visit.stopped_by_scan,
+                "before its scan",
+            ),
             (visit.examination_due, "before its examination"),
             (visit.review_due, "before its document check"),
         ];
-        reasons.into_iter().find_map(|(due, why)| due.then_some(why))
+        reasons.into_iter().find_map(|(due, reason)| due.then_some(reason))
     }
 }
 
 /// Returns the name of a control that is in `before` but not in `after`.
-fn dropped(before: &Controls, now: &Controls) -> Option<&'static str> {
+fn dropped_control(before: &Controls, after: &Controls) -> Option<&'static str> {
     let controls = [
-        (before.examine && !now.examine, "examination"),
-        (before.scan && !now.scan, "scan"),
-        (before.review && !now.review, "document check"),
+        (before.examine && !after.examine, "examination"),
+        (before.scan && !after.scan, "scan"),
+        (before.review && !after.review, "document check"),
     ];
-    let sensor = before.sensors.iter().find(|sensor| !now.sensors.contains(sensor));
+    let sensor = before.sensors.iter().find(|sensor| !after.sensors.contains(sensor));
     let control = controls.into_iter().find_map(|(gone, name)| gone.then_some(name));
     control.or(sensor.map(|sensor| sensor.as_str()))
 }

@@ -55,12 +55,12 @@ impl Name {
     /// Fails if the name is too long, `id` is not a valid label or contains `/` or `*`, or a node's id is not a
     /// positive number.
     pub fn new(kind: NameKind, id: &str) -> Result<Self, InvalidId> {
-        let bad = |why: &str| InvalidId::new("name", id, why);
+        let invalid = |reason: &str| InvalidId::new("name", id, reason);
         if kind.as_str().len() + 1 + id.len() > LABEL_MAX || id.contains(['/', '*']) {
-            return Err(bad("expected visible characters without / and *, 64 with the kind"));
+            return Err(invalid("expected visible characters without / and *, 64 with the kind"));
         }
         if kind == NameKind::Node && !id.parse::<u64>().is_ok_and(|node| node > 0 && node.to_string() == id) {
-            return Err(bad("expected the number of a node"));
+            return Err(invalid("expected the number of a node"));
         }
         let id = Principal::new(id)?;
         Ok(Self { kind, id })
@@ -87,8 +87,8 @@ impl FromStr for Name {
             let kind = NameKind::ALL.into_iter().find(|known| known.as_str() == kind)?;
             Some((kind, id))
         });
-        let why = "expected node/3, device/ID, system/ID or person/ID";
-        let (kind, id) = parts.ok_or_else(|| InvalidId::new("name", text, why))?;
+        let reason = "expected node/3, device/ID, system/ID or person/ID";
+        let (kind, id) = parts.ok_or_else(|| InvalidId::new("name", text, reason))?;
         Self::new(kind, id)
     }
 }
@@ -166,8 +166,8 @@ impl FromStr for Role {
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let known = Self::ALL.iter().copied().find(|role| role.as_str() == text);
         known.ok_or_else(|| {
-            let words: Vec<_> = Self::ALL.iter().map(|role| role.as_str()).collect();
-            InvalidId::new("role", text, format!("expected one of {}", words.join(", ")))
+            let names: Vec<_> = Self::ALL.iter().map(|role| role.as_str()).collect();
+            InvalidId::new("role", text, format!("expected one of {}", names.join(", ")))
         })
     }
 }
@@ -194,8 +194,8 @@ impl Grant {
 
     /// Returns whether this grant includes `other`: same name and role, and either the same terminal or all terminals.
     pub fn covers(&self, other: &Self) -> bool {
-        let here = self.terminal.is_none() || self.terminal == other.terminal;
-        (&self.name, self.role) == (&other.name, other.role) && here
+        let covers_terminal = self.terminal.is_none() || self.terminal == other.terminal;
+        (&self.name, self.role) == (&other.name, other.role) && covers_terminal
     }
 }
 
@@ -214,14 +214,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_a_kind_and_an_id() {
+    fn parses_valid_names_and_rejects_invalid_ones() {
         for text in ["node/3", "device/l3-radiation", "system/tos-1", "person/ana.lopez"] {
             assert_eq!(text.parse::<Name>().unwrap().to_string(), text);
         }
         assert_eq!("node/3".parse::<Name>().unwrap().node(), Some(NodeId(3)));
         assert_eq!("system/3".parse::<Name>().unwrap().node(), None);
         let long = format!("person/{}", "a".repeat(58));
-        for odd in [
+        for invalid in [
             "ana",
             "king/ana",
             "node/x",
@@ -233,12 +233,12 @@ mod tests {
             "person/a/b",
             &long,
         ] {
-            assert!(odd.parse::<Name>().is_err(), "{odd:?}");
+            assert!(invalid.parse::<Name>().is_err(), "{invalid:?}");
         }
     }
 
     #[test]
-    fn roles_have_words() {
+    fn role_names_round_trip() {
         for role in Role::ALL {
             assert_eq!(role.as_str().parse(), Ok(*role));
         }

@@ -14,7 +14,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn issuer_and_subject_both_count_and_do_not_run_into_each_other() {
+    fn id_depends_on_issuer_subject_and_their_boundary() {
         let id = account_id("https://a.example", "17");
         assert_ne!(id, account_id("https://b.example", "17"));
         assert_ne!(id, account_id("https://a.example", "18"));

@@ -8,7 +8,10 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, Timestamp};
 
 /// The session limit per person. Beyond it, the least recently used session is evicted.
-pub const EACH_MAX: usize = 32;
+pub const MAX_SESSIONS_PER_PERSON: usize = 32;
+
+#[doc(hidden)]
+pub use self::MAX_SESSIONS_PER_PERSON as EACH_MAX;
 
 /// The credential used to log in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,13 +58,23 @@ canonical!(struct Session { name, began, by, ends, idle_ms, used });
 
 impl Session {
     /// Returns whether the session has reached neither its expiry time nor its idle timeout.
-    pub fn holds(&self, now: Timestamp) -> bool {
+    pub fn is_valid(&self, now: Timestamp) -> bool {
         now < self.ends && now.millis_since(self.used) < self.idle_ms
     }
 
+    #[doc(hidden)]
+    pub fn holds(&self, now: Timestamp) -> bool {
+        self.is_valid(now)
+    }
+
     /// Returns whether a use should be recorded now, early enough that an active user never reaches the idle timeout.
-    pub fn wants_record(&self, now: Timestamp) -> bool {
+    pub fn needs_refresh(&self, now: Timestamp) -> bool {
         now.millis_since(self.used) >= self.idle_ms / 3
+    }
+
+    #[doc(hidden)]
+    pub fn wants_record(&self, now: Timestamp) -> bool {
+        self.needs_refresh(now)
     }
 }
 
@@ -106,19 +119,24 @@ impl Sessions {
     }
 
     pub(crate) fn add_link(&mut self, digest: Digest, link: LoginLink, now: Timestamp) {
-        self.forget_what_is_over(now);
+        self.remove_expired(now);
         self.links.insert(digest, link);
     }
 
     pub(crate) fn begin(&mut self, digest: Digest, session: Session, link: Option<Digest>) {
-        self.forget_what_is_over(session.began);
+        self.remove_expired(session.began);
         if let Some(link) = link {
             self.links.remove(&link);
         }
-        let of_same = self.open.iter().filter(|(_, known)| known.name == session.name);
-        let least = of_same.clone().min_by_key(|(digest, known)| (known.used, **digest));
-        if let Some(least) = least.map(|(digest, _)| *digest).filter(|_| of_same.count() >= EACH_MAX) {
-            self.open.remove(&least);
+        let own_sessions = self.open.iter().filter(|(_, existing)| existing.name == session.name);
+        let least_recent = own_sessions
+            .clone()
+            .min_by_key(|(digest, existing)| (existing.used, **digest));
+        if let Some(least_recent) = least_recent
+            .map(|(digest, _)| *digest)
+            .filter(|_| own_sessions.count() >= MAX_SESSIONS_PER_PERSON)
+        {
+            self.open.remove(&least_recent);
         }
         self.open.insert(digest, session);
     }
@@ -142,19 +160,19 @@ impl Sessions {
         }
     }
 
-    fn forget_what_is_over(&mut self, now: Timestamp) {
-        remove_if(&mut self.open, |session| !session.holds(now));
+    fn remove_expired(&mut self, now: Timestamp) {
+        remove_if(&mut self.open, |session| !session.is_valid(now));
         remove_if(&mut self.links, |link| now >= link.ends);
     }
 }
 
-fn remove_if<T: Clone>(map: &mut OrdMap<Digest, T>, goes: impl Fn(&T) -> bool) {
-    let gone: Vec<Digest> = map
+fn remove_if<T: Clone>(map: &mut OrdMap<Digest, T>, predicate: impl Fn(&T) -> bool) {
+    let to_remove: Vec<Digest> = map
         .iter()
-        .filter(|(_, one)| goes(one))
+        .filter(|(_, value)| predicate(value))
         .map(|(digest, _)| *digest)
         .collect();
-    for digest in gone {
+    for digest in to_remove {
         map.remove(&digest);
     }
 }

@@ -181,8 +181,9 @@ impl Webhooks {
 
     /// Returns the commitments to the secrets that must not be erased.
     pub fn secrets(&self) -> impl Iterator<Item = Digest> {
-        let both = |one: &Webhook| std::iter::once(one.secret).chain(one.previous.map(|(secret, _)| secret));
-        self.by_name.values().flat_map(both)
+        let secrets_of =
+            |webhook: &Webhook| std::iter::once(webhook.secret).chain(webhook.previous.map(|(secret, _)| secret));
+        self.by_name.values().flat_map(secrets_of)
     }
 
     /// Returns the origin of an entry in the log of cluster `current`. The result is stable across later restores.

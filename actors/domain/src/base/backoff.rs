@@ -58,7 +58,7 @@ mod tests {
     const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(30));
 
     #[test]
-    fn the_delay_doubles_up_to_its_maximum_and_starts_again_after_a_reset() {
+    fn delay_doubles_up_to_max_and_resets() {
         let mut backoff = BACKOFF;
         assert_eq!([(); 5].map(|()| backoff.next_delay().as_millis()), [5, 10, 20, 30, 30]);
         backoff.reset();
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn no_number_of_attempts_overflows() {
+    fn large_attempt_counts_do_not_overflow() {
         assert_eq!(BACKOFF.delay(u32::MAX), BACKOFF.max());
         assert_eq!(Backoff::new(Duration::MAX, Duration::MAX).delay(40), Duration::MAX);
     }

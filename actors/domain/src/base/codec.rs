@@ -47,7 +47,7 @@ pub enum CodecError {
 #[derive(Debug)]
 pub struct Reader<'a> {
     rest: &'a [u8],
-    longest: usize,
+    longest_text: usize,
 }
 
 impl<'a> Reader<'a> {
@@ -55,7 +55,7 @@ impl<'a> Reader<'a> {
     pub fn new(bytes: &'a [u8]) -> Self {
         Self {
             rest: bytes,
-            longest: 0,
+            longest_text: 0,
         }
     }
 
@@ -79,7 +79,7 @@ impl<'a> Reader<'a> {
     /// Reads a string without copying it.
     pub(crate) fn text(&mut self) -> Result<&'a str, CodecError> {
         let len = u32::take(self)? as usize;
-        self.longest = self.longest.max(len);
+        self.longest_text = self.longest_text.max(len);
         std::str::from_utf8(self.take(len, "text")?).map_err(|error| CodecError::Invalid {
             what: "text",
             why: error.to_string(),
@@ -98,7 +98,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the length of the longest string read or skipped so far, in bytes.
     pub(crate) fn longest_text(&self) -> usize {
-        self.longest
+        self.longest_text
     }
 }
 
@@ -449,7 +449,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_that_claims_more_than_its_input_is_refused_before_anything_is_reserved() {
+    fn rejects_oversized_list_length_before_allocating() {
         let bytes = [0xff, 0xff, 0xff, 0xff, 1];
         assert_eq!(
             from_bytes::<Vec<u64>>(&bytes),
@@ -458,12 +458,12 @@ mod tests {
     }
 
     #[test]
-    fn left_over_bytes_are_refused() {
+    fn rejects_trailing_bytes() {
         assert_eq!(from_bytes::<u8>(&[1, 2]), Err(CodecError::Trailing { count: 1 }));
     }
 
     #[test]
-    fn a_map_out_of_order_is_refused() {
+    fn rejects_unsorted_map_keys() {
         let mut bytes = to_bytes(&2_u32);
         for key in [2_u8, 1] {
             bytes.extend([key, 0]);

@@ -257,7 +257,7 @@ impl FindingCode {
 
     /// Returns whether to omit this finding at cluster version `version`. Applies to newer informational codes whose
     /// only older substitutes would indicate a fault.
-    pub fn is_left_out_of(self, version: Version) -> bool {
+    pub fn is_omitted_at(self, version: Version) -> bool {
         version < self.since()
             && matches!(
                 self,
@@ -265,14 +265,19 @@ impl FindingCode {
             )
     }
 
+    #[doc(hidden)]
+    pub fn is_left_out_of(self, version: Version) -> bool {
+        self.is_omitted_at(version)
+    }
+
     /// Returns the closest code that `version` supports. The finding's detail still gives the specifics.
     ///
     /// Codes that affect how a case is processed have no substitute and are returned unchanged, so a command that
     /// contains one must wait for the upgrade.
-    pub fn in_words_of(self, version: Version) -> Self {
+    pub fn downgrade_to(self, version: Version) -> Self {
         match self {
             known if known.since() <= version => known,
-            Self::TextUnread => Self::ElementUnused.in_words_of(version),
+            Self::TextUnread => Self::ElementUnused.downgrade_to(version),
             Self::GoodsVague => Self::ValueUnreadable,
             Self::ValueSpelling => Self::AttributeSpelling,
             Self::CountedOnce => Self::ElementMisplaced,
@@ -292,6 +297,11 @@ impl FindingCode {
             Self::CarbonDioxideHigh => Self::SubstanceFound,
             other => other,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn in_words_of(self, version: Version) -> Self {
+        self.downgrade_to(version)
     }
 
     /// Returns whether the code concerns the container, its goods or its truck, as opposed to data, devices or
@@ -379,8 +389,8 @@ impl Finding {
     pub fn new(code: FindingCode, field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self {
             code,
-            field: cut(field.into()),
-            detail: cut(detail.into()),
+            field: truncate_text(field.into()),
+            detail: truncate_text(detail.into()),
         }
     }
 
@@ -413,10 +423,10 @@ impl Exercise {
     /// Extracts the details from the findings of an announcement or inspection. Returns `None` if it is not an
     /// exercise.
     pub fn of(findings: &[Finding]) -> Option<Self> {
-        let said = |code| findings.iter().find(|finding| finding.code == code);
-        let truth = said(FindingCode::HiddenInExercise);
+        let with_code = |code| findings.iter().find(|finding| finding.code == code);
+        let truth = with_code(FindingCode::HiddenInExercise);
         Some(Self {
-            unmarked: said(FindingCode::Simulated)?.field == UNMARKED,
+            unmarked: with_code(FindingCode::Simulated)?.field == UNMARKED,
             threat: truth.map(|truth| truth.field == THREAT),
             truth: truth.map(|truth| truth.detail.clone()).unwrap_or_default(),
         })
@@ -438,7 +448,7 @@ impl Exercise {
 
 /// Downgrades findings to the codes of cluster version 1.
 #[expect(clippy::owned_cow, reason = "`Canonical` is implemented for `Vec`, not for slices")]
-pub(crate) fn in_first_words(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
+pub(crate) fn downgrade_to_v1(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
     if findings.iter().any(|finding| finding.code.since() > Version::V1) {
         // The node adds `GoodsVague` from its own word list, and only since cluster version 4.
@@ -446,7 +456,7 @@ pub(crate) fn in_first_words(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
             .to_mut()
             .retain(|finding| finding.code != FindingCode::GoodsVague);
         for finding in findings.to_mut() {
-            finding.code = finding.code.in_words_of(Version::V1);
+            finding.code = finding.code.downgrade_to(Version::V1);
         }
     }
     findings
@@ -458,7 +468,7 @@ impl fmt::Display for Finding {
     }
 }
 
-fn cut(mut text: String) -> String {
+fn truncate_text(mut text: String) -> String {
     if text.len() > DETAIL_MAX {
         let end = (0..=DETAIL_MAX)
             .rev()
@@ -474,7 +484,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_code_reads_back_from_its_text_and_its_byte() {
+    fn codes_round_trip_through_text_and_bytes() {
         for code in FindingCode::ALL {
             assert_eq!(code.as_str().parse(), Ok(*code));
             let bytes = crate::base::codec::to_bytes(code);
@@ -483,9 +493,9 @@ mod tests {
     }
 
     #[test]
-    fn what_documents_and_readings_show_can_be_said_in_the_words_of_every_version_and_what_changes_a_case_cannot() {
+    fn codes_downgrade_to_every_version_unless_they_affect_a_case() {
         use FindingCode as F;
-        let changes_a_case = [
+        let not_downgradable = [
             F::GoodsDiffer,
             F::GoodsLate,
             F::TerminalUnknown,
@@ -524,9 +534,9 @@ mod tests {
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {
-                let known = code.in_words_of(*version).since() <= *version;
-                let waits = changes_a_case.contains(code) && code.since() > *version;
-                assert_eq!(known, !waits, "{code} {version:?}");
+                let is_supported = code.downgrade_to(*version).since() <= *version;
+                let needs_upgrade = not_downgradable.contains(code) && code.since() > *version;
+                assert_eq!(is_supported, !needs_upgrade, "{code} {version:?}");
             }
         }
     }

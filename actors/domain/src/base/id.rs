@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_refuse_emptiness_spaces_control_characters_and_length() {
+    fn rejects_invalid_labels() {
         assert!(SourceId::new("tos-1").is_ok());
         for bad in ["", "a b", "a\n", &"x".repeat(65)] {
             assert!(SourceId::new(bad).is_err(), "{bad:?}");
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_parses_what_it_prints() {
+    fn digest_round_trips_through_hex() {
         let digest = Digest::of(b"abc");
         assert_eq!(digest.to_string().parse(), Ok(digest));
         assert!(digest.to_string().starts_with("ba7816bf"));

@@ -13,7 +13,7 @@ pub fn leaf_hash(leaf: &[u8]) -> Digest {
 
 /// Returns the [`leaf_hash`] of each leaf, in order. Can be several times faster than hashing them individually.
 pub fn leaf_hashes(leaves: &[&[u8]]) -> Vec<Digest> {
-    hashing::each(&[0], leaves)
+    hashing::sha256_batch(&[0], leaves)
 }
 
 /// Hashes an inner node.
@@ -30,13 +30,16 @@ pub fn node_hash(left: &Digest, right: &Digest) -> Digest {
 
 /// Computes the root implied by an inclusion proof, which equals the log's root if the leaf is in the log. Each step of
 /// `path` is a flag that is true if the sibling is on the left, and the sibling's hash.
-pub fn follow(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
+pub fn root_from_proof(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
     path.iter()
-        .fold(leaf_hash(leaf), |hash, (is_left, beside)| match is_left {
-            true => node_hash(beside, &hash),
-            false => node_hash(&hash, beside),
+        .fold(leaf_hash(leaf), |hash, (is_left, sibling)| match is_left {
+            true => node_hash(sibling, &hash),
+            false => node_hash(&hash, sibling),
         })
 }
+
+#[doc(hidden)]
+pub use self::root_from_proof as follow;
 
 /// The right edge of an append-only tree: the roots of its perfect subtrees, largest first. Supports appending and
 /// computing the root in O(log n) space.
@@ -71,11 +74,11 @@ impl Frontier {
     pub fn extend(&mut self, leaves: impl IntoIterator<Item = Digest>) {
         // Process one tree level at a time: `row` holds its new nodes, and `existing` counts its earlier nodes.
         let mut row: Vec<[u8; 32]> = leaves.into_iter().map(|Digest(hash)| hash).collect();
-        let mut before = self.size;
+        let mut existing = self.size;
         self.size += row.len() as u64;
-        let mut alone = Vec::new();
+        let mut unpaired = Vec::new();
         while !row.is_empty() {
-            if !before.is_multiple_of(2) {
+            if !existing.is_multiple_of(2) {
                 let Digest(left) = self
                     .peaks
                     .pop()
@@ -83,14 +86,14 @@ impl Frontier {
                 row.insert(0, left);
             }
             if !row.len().is_multiple_of(2) {
-                alone.extend(row.pop());
+                unpaired.extend(row.pop());
             }
             let pairs: Vec<&[u8]> = row.as_flattened().chunks(64).collect();
-            let above = hashing::each(&[1], &pairs);
-            row = above.into_iter().map(|Digest(hash)| hash).collect();
-            before /= 2;
+            let parents = hashing::sha256_batch(&[1], &pairs);
+            row = parents.into_iter().map(|Digest(hash)| hash).collect();
+            existing /= 2;
         }
-        self.peaks.extend(alone.into_iter().rev().map(Digest));
+        self.peaks.extend(unpaired.into_iter().rev().map(Digest));
     }
 
     /// Returns the root hash. The root of an empty tree is the hash of the empty string.
@@ -134,23 +137,23 @@ mod tests {
     use super::*;
 
     /// A literal implementation of RFC 6962, section 2.1: split at the largest power of two below n.
-    fn by_definition(leaves: &[Vec<u8>]) -> Digest {
+    fn reference_root(leaves: &[Vec<u8>]) -> Digest {
         match leaves {
             [] => Digest::of(b""),
             [one] => leaf_hash(one),
             many => {
                 let split = many.len().next_power_of_two() / 2;
-                node_hash(&by_definition(&many[..split]), &by_definition(&many[split..]))
+                node_hash(&reference_root(&many[..split]), &reference_root(&many[split..]))
             }
         }
     }
 
     #[test]
-    fn the_frontier_gives_the_root_of_the_definition_at_every_size() {
+    fn frontier_root_matches_reference_at_every_size() {
         let leaves: Vec<Vec<u8>> = (0..70_u8).map(|i| vec![i; usize::from(i)]).collect();
         let mut frontier = Frontier::default();
         for size in 0..=leaves.len() {
-            assert_eq!(frontier.root(), by_definition(&leaves[..size]), "size {size}");
+            assert_eq!(frontier.root(), reference_root(&leaves[..size]), "size {size}");
             if let Some(next) = leaves.get(size) {
                 frontier.append(leaf_hash(next));
             }
@@ -158,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn leaves_that_come_together_grow_the_tree_as_one_by_one() {
+    fn extend_matches_repeated_append() {
         let leaves: Vec<Vec<u8>> = (0..90_u8).map(|i| vec![i; 5]).collect();
         let slices: Vec<&[u8]> = leaves.iter().map(Vec::as_slice).collect();
         let hashes = leaf_hashes(&slices);
@@ -169,19 +172,19 @@ mod tests {
         );
         let mut before = Frontier::default();
         for first in 0..=hashes.len() {
-            let mut slowly = before.clone();
+            let mut appended = before.clone();
             for end in first..=hashes.len() {
-                let mut together = before.clone();
-                together.extend(hashes[first..end].iter().copied());
-                assert_eq!(together, slowly, "{first}..{end}");
-                hashes.get(end).into_iter().for_each(|next| slowly.append(*next));
+                let mut extended = before.clone();
+                extended.extend(hashes[first..end].iter().copied());
+                assert_eq!(extended, appended, "{first}..{end}");
+                hashes.get(end).into_iter().for_each(|next| appended.append(*next));
             }
             hashes.get(first).into_iter().for_each(|next| before.append(*next));
         }
     }
 
     #[test]
-    fn the_root_of_the_published_test_tree_is_met() {
+    fn root_matches_published_test_vector() {
         // Leaves and root of the reference tree that Certificate Transparency implementations share.
         let leaves: [&[u8]; 8] = [
             &[],
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frontier_that_cannot_be_is_refused() {
+    fn decoding_rejects_wrong_peak_count() {
         let bytes = crate::base::codec::to_bytes(&(3_u64, vec![Digest::of(b"x")]));
         assert!(crate::base::codec::from_bytes::<Frontier>(&bytes).is_err());
     }

@@ -19,12 +19,15 @@ pub enum UnicodeForm {
 
 /// The encoding detected from a file's first bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Marked {
+pub struct DetectedEncoding {
     /// The encoding.
     pub form: UnicodeForm,
     /// Length of the byte-order mark in bytes, or 0 if there is none.
     pub mark: usize,
 }
+
+#[doc(hidden)]
+pub use self::DetectedEncoding as Marked;
 
 /// An error for input that is invalid in its detected encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +61,7 @@ impl fmt::Display for NotText {
 
 impl std::error::Error for NotText {}
 
-impl Marked {
+impl DetectedEncoding {
     /// Detects the encoding. Without a byte-order mark, a zero in the first two bytes implies UTF-16, since text does
     /// not start with NUL.
     pub fn of(bytes: &[u8]) -> Self {
@@ -79,22 +82,22 @@ impl Marked {
 /// # Errors
 /// Fails with [`NotText`], which gives the line and a remedy, if the input is invalid in its detected encoding.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
-    let Marked { form, mark } = Marked::of(bytes);
+    let DetectedEncoding { form, mark } = DetectedEncoding::of(bytes);
     let rest = bytes.get(mark..).unwrap_or_default();
-    let lines = |text: &str| text.matches('\n').count() + 1;
+    let line_count = |text: &str| text.matches('\n').count() + 1;
     match form {
         UnicodeForm::Utf8 => std::str::from_utf8(rest).map(Cow::Borrowed).map_err(|error| {
-            let sound = rest.get(..error.valid_up_to()).unwrap_or_default();
+            let valid_prefix = rest.get(..error.valid_up_to()).unwrap_or_default();
             NotText {
-                line: lines(&String::from_utf8_lossy(sound)),
-                offset: mark + sound.len(),
+                line: line_count(&String::from_utf8_lossy(valid_prefix)),
+                offset: mark + valid_prefix.len(),
                 form,
-                byte: error.error_len().and_then(|_| rest.get(sound.len()).copied()),
+                byte: error.error_len().and_then(|_| rest.get(valid_prefix.len()).copied()),
             }
         }),
         UnicodeForm::Utf16Little | UnicodeForm::Utf16Big => {
             let mut text = String::with_capacity(rest.len() / 2);
-            let (pairs, half) = rest.as_chunks::<2>();
+            let (pairs, odd_byte) = rest.as_chunks::<2>();
             let unit = |pair: &[u8; 2]| match form {
                 UnicodeForm::Utf16Big => u16::from_be_bytes(*pair),
                 _ => u16::from_le_bytes(*pair),
@@ -105,11 +108,11 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
                 units += character.len_utf16();
                 text.push(character);
             }
-            if units == pairs.len() && half.is_empty() {
+            if units == pairs.len() && odd_byte.is_empty() {
                 return Ok(Cow::Owned(text));
             }
             Err(NotText {
-                line: lines(&text),
+                line: line_count(&text),
                 offset: mark + 2 * units,
                 form,
                 byte: None,
@@ -127,7 +130,7 @@ mod tests {
     const TEXT: &str = "a = \"Größe 🚢\"\r\nb\n";
 
     /// Encodes `text` in every supported encoding.
-    fn forms(text: &str) -> [Vec<u8>; 6] {
+    fn all_encodings(text: &str) -> [Vec<u8>; 6] {
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         [
@@ -141,8 +144,8 @@ mod tests {
     }
 
     #[test]
-    fn every_form_gives_the_same_characters() {
-        for bytes in forms(TEXT) {
+    fn all_encodings_decode_to_the_same_text() {
+        for bytes in all_encodings(TEXT) {
             assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:x?}");
         }
         assert_eq!(decode(b"").unwrap(), "");
@@ -151,17 +154,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_with_its_line_and_what_to_do() {
+    fn error_reports_line_and_remedy() {
         let message = |bytes: &[u8]| decode(bytes).unwrap_err().to_string();
-        let page = message(b"a = 1\nb = \"Gr\xf6\xdfe\"\n");
-        assert!(page.starts_with("line 2: byte 0xf6 at 13 is not UTF-8"), "{page}");
-        assert!(page.ends_with("save it as UTF-8"), "{page}");
+        let latin1_error = message(b"a = 1\nb = \"Gr\xf6\xdfe\"\n");
+        assert!(
+            latin1_error.starts_with("line 2: byte 0xf6 at 13 is not UTF-8"),
+            "{latin1_error}"
+        );
+        assert!(latin1_error.ends_with("save it as UTF-8"), "{latin1_error}");
         assert!(
             message("a\nß".as_bytes().split_last().unwrap().1)
                 .contains("line 2: the file is truncated in the middle of a character")
         );
-        for wide in [&b"\xff\xfea\0\n\0\x00\xdcb\0"[..], b"\xff\xfea\0\n\0b"] {
-            let message = message(wide);
+        for invalid_utf16 in [&b"\xff\xfea\0\n\0\x00\xdcb\0"[..], b"\xff\xfea\0\n\0b"] {
+            let message = message(invalid_utf16);
             assert!(
                 message.contains("line 2") && message.contains("UTF-16 at byte 6"),
                 "{message}"
@@ -171,8 +177,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_survives_every_form(text in "[a-z][^\u{0}]{0,40}") {
-            for bytes in forms(&text) {
+        fn text_round_trips_in_all_encodings(text in "[a-z][^\u{0}]{0,40}") {
+            for bytes in all_encodings(&text) {
                 prop_assert_eq!(decode(&bytes).unwrap(), text.as_str());
             }
         }

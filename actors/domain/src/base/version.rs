@@ -16,7 +16,7 @@
 //! - **New ledger state:** leave the field at its default until its rule is active. Write it at the end of the
 //!   snapshot, and only if the rule is active (`ledger/snapshot.rs`).
 //! - **A new command:** declare the version required to decode it in
-//!   [`CommandBody::needs`](crate::command::CommandBody::needs).
+//!   [`CommandBody::required_version`](crate::command::CommandBody::required_version).
 //! - **A new finding code:** declare the first version whose commands may contain it in
 //!   [`FindingCode::since`](crate::finding::FindingCode::since), and its substitute for earlier versions in
 //!   `downgrade_to`.
@@ -164,22 +164,22 @@ impl Canonical for Version {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let number = u32::take(from)?;
-        let program = String::take(from)?;
+        let release = String::take(from)?;
         match Self::of(number) {
-            Some(version) if version.program() == program => Ok(version),
-            Some(version) => Err(unreadable(format!(
-                "{number} came with program {}, not {program:?}",
+            Some(version) if version.program() == release => Ok(version),
+            Some(version) => Err(version_decode_error(format!(
+                "{number} came with program {}, not {release:?}",
                 version.program()
             ))),
-            None => Err(unreadable(format!(
-                "{number} needs portcullis {program} or newer, and this is {}",
+            None => Err(version_decode_error(format!(
+                "{number} needs portcullis {release} or newer, and this is {}",
                 env!("CARGO_PKG_VERSION")
             ))),
         }
     }
 }
 
-pub(crate) fn unreadable(why: String) -> CodecError {
+pub(crate) fn version_decode_error(why: String) -> CodecError {
     CodecError::Invalid {
         what: "cluster version",
         why,
@@ -188,12 +188,12 @@ pub(crate) fn unreadable(why: String) -> CodecError {
 
 /// Builds the refusal for a node whose binary does not support the active version.
 pub fn outdated(active: u32) -> Refusal {
-    let program = Version::of(active).unwrap_or(Version::NEWEST).program();
+    let release = Version::of(active).unwrap_or(Version::NEWEST).program();
     Refusal::new(
         RefusalReason::ProgramOutdated,
         "version",
         format!(
-            "the cluster is at version {active}, which the program of this node does not know; install portcullis {program} or newer"
+            "the cluster is at version {active}, which the program of this node does not know; install portcullis {release} or newer"
         ),
     )
 }
@@ -204,7 +204,7 @@ mod tests {
     use crate::base::codec::{from_bytes, to_bytes};
 
     #[test]
-    fn a_version_that_is_not_known_says_which_program_is_needed() {
+    fn unknown_version_error_names_the_required_release() {
         for version in Version::ALL {
             assert_eq!(from_bytes(&to_bytes(version)), Ok(*version));
         }
@@ -216,14 +216,14 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_numbered_without_gaps_and_this_program_is_not_older_than_the_newest() {
+    fn versions_are_consecutive_and_none_is_newer_than_this_crate() {
         assert!(
             (1..)
                 .zip(Version::ALL)
                 .all(|(number, version)| version.number() == number)
         );
-        let parts = |program: &str| {
-            program
+        let parts = |release: &str| {
+            release
                 .split('.')
                 .map(|part| part.parse().unwrap())
                 .collect::<Vec<u32>>()

@@ -27,7 +27,7 @@ pub const ALARMS_MAX: usize = 10_000;
 pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Limits the earlier causes listed in an alarm's detail. The oldest are retained, so that a flood cannot push them
 /// out.
-const EARLIER_MAX: usize = 1000;
+const EARLIER_CAUSES_MAX_BYTES: usize = 1000;
 
 /// The kind and subject of an alarm. There is at most one alarm per key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -314,7 +314,7 @@ impl AlarmKey {
     }
 
     /// Returns whether a different detail text indicates a new cause, not just a newer measurement.
-    pub(crate) fn has_many_causes(&self) -> bool {
+    pub(crate) fn can_have_multiple_causes(&self) -> bool {
         self.is_incident()
             || matches!(
                 self,
@@ -362,7 +362,7 @@ impl fmt::Display for AlarmKey {
             Self::Recovery(RecoveryAlarm::Frozen) => f.write_str("frozen"),
             Self::Recovery(RecoveryAlarm::LateReport) => f.write_str("late-report"),
             Self::Recovery(RecoveryAlarm::Exits) => f.write_str("exits"),
-            Self::ImageReview(what) => f.write_str(what.as_str()),
+            Self::ImageReview(alarm) => f.write_str(alarm.as_str()),
             Self::Selection => f.write_str("stalled"),
             Self::Backup(BackupAlarm::Failed) => f.write_str("failed"),
             Self::Backup(BackupAlarm::Overdue) => f.write_str("overdue"),
@@ -394,7 +394,7 @@ impl FromStr for AlarmKey {
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let invalid = || {
-            let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
+            let reason = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
                        backup:<kind>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
@@ -402,7 +402,7 @@ impl FromStr for AlarmKey {
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
                        store:<id>:<directory>, lost-personal:<count>, recovery:<kind>, image-review:<kind>, \
                        account:<user>, selection:stalled, fairness:disparity or draw:changed";
-            InvalidId::new("alarm", text, why)
+            InvalidId::new("alarm", text, reason)
         };
         match text.split_once(':') {
             Some(("exit", equipment)) => EquipmentId::new(equipment).map(Self::Exit),
@@ -458,8 +458,8 @@ impl FromStr for AlarmKey {
             Some(("webhook", name)) => name.parse().map(Self::Webhook),
             Some(("partner", name)) => name.parse().map(Self::Partner),
             Some(("image-review", kind)) => {
-                let what = ReviewAlarm::ALL.into_iter().find(|what| what.as_str() == kind);
-                what.map(Self::ImageReview).ok_or_else(invalid)
+                let alarm = ReviewAlarm::ALL.into_iter().find(|alarm| alarm.as_str() == kind);
+                alarm.map(Self::ImageReview).ok_or_else(invalid)
             }
             Some(("security", kind)) => {
                 let threat = Threat::ALL.into_iter().find(|threat| threat.as_str() == kind);
@@ -529,8 +529,13 @@ impl Alarms {
     }
 
     /// Returns whether the alarm exists and its cause is still present, even if it is acknowledged or shelved.
-    pub fn stands(&self, key: &AlarmKey) -> bool {
+    pub fn is_raised(&self, key: &AlarmKey) -> bool {
         self.get(key).is_some_and(|alarm| alarm.returned_at.is_none())
+    }
+
+    #[doc(hidden)]
+    pub fn stands(&self, key: &AlarmKey) -> bool {
+        self.is_raised(key)
     }
 
     /// Returns whether `ALARMS_MAX` has been reached.
@@ -539,12 +544,12 @@ impl Alarms {
     }
 
     /// Removes the drift alarms whose charts have restarted, either on their own or because of a policy change.
-    pub(crate) fn keep_drift(&mut self, stands: impl Fn(&ChartKey) -> bool) {
-        let settled = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !stands(chart));
-        if self.0.keys().any(settled) {
+    pub(crate) fn retain_drift_alarms(&mut self, is_drifting: impl Fn(&ChartKey) -> bool) {
+        let is_resolved = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !is_drifting(chart));
+        if self.0.keys().any(is_resolved) {
             self.0 = std::mem::take(&mut self.0)
                 .into_iter()
-                .filter(|(key, _)| !settled(key))
+                .filter(|(key, _)| !is_resolved(key))
                 .collect();
         }
     }
@@ -553,12 +558,12 @@ impl Alarms {
     pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
         let full = self.is_full();
         match self.0.get_mut(&key) {
-            Some(known) if known.returned_at.is_none() => {}
-            Some(known) => {
-                known.times = known.times.saturating_add(1);
-                known.returned_at = None;
-                known.acknowledged = None;
-                known.detail = detail;
+            Some(existing) if existing.returned_at.is_none() => {}
+            Some(existing) => {
+                existing.times = existing.times.saturating_add(1);
+                existing.returned_at = None;
+                existing.acknowledged = None;
+                existing.detail = detail;
             }
             None if full => {}
             None => {
@@ -579,16 +584,20 @@ impl Alarms {
     /// Like [`Self::raise`], but a further incident or a new cause resets an existing alarm to unacknowledged and
     /// unshelved.
     pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut detail: String) {
-        let is_news = |known: &&Alarm| key.is_incident() || (key.has_many_causes() && !known.detail.contains(&detail));
-        let Some(known) = self.0.get(&key).filter(is_news) else {
+        let is_new_cause = |existing: &&Alarm| {
+            key.is_incident() || (key.can_have_multiple_causes() && !existing.detail.contains(&detail))
+        };
+        let Some(existing) = self.0.get(&key).filter(is_new_cause) else {
             return self.raise(key, entry, at, detail);
         };
-        let earlier = &known.detail;
+        let earlier = &existing.detail;
         if earlier.contains(&detail) {
             detail.clone_from(earlier);
-        } else if key.is_incident() || known.returned_at.is_none() {
+        } else if key.is_incident() || existing.returned_at.is_none() {
             let mut starts = earlier.char_indices().map(|(start, _)| start);
-            let start = starts.find(|start| earlier.len() - start <= EARLIER_MAX).unwrap_or(0);
+            let start = starts
+                .find(|start| earlier.len() - start <= EARLIER_CAUSES_MAX_BYTES)
+                .unwrap_or(0);
             let gap = if start > 0 { "(more in the log) ..." } else { "" };
             detail = format!("{detail}. Earlier: {gap}{}", &earlier[start..]);
         }
@@ -596,7 +605,7 @@ impl Alarms {
             entry,
             raised_at: at,
             detail,
-            times: known.times.saturating_add(1),
+            times: existing.times.saturating_add(1),
             returned_at: None,
             acknowledged: None,
             shelved: None,
@@ -611,37 +620,37 @@ impl Alarms {
             key,
             AlarmKey::Manifest(_) | AlarmKey::Storage(_) | AlarmKey::ImageReview(_)
         ) {
-            return self.forget(key);
+            return self.remove(key);
         }
-        if let Some(known) = self.0.get_mut(key) {
-            match known.acknowledged {
+        if let Some(alarm) = self.0.get_mut(key) {
+            match alarm.acknowledged {
                 Some(_) => drop(self.0.remove(key)),
-                None => known.returned_at = known.returned_at.or(Some(at)),
+                None => alarm.returned_at = alarm.returned_at.or(Some(at)),
             }
         }
     }
 
     /// Acknowledges an alarm, and removes it unless its cause is ongoing.
     pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
-        if let Some(known) = self.0.get_mut(key) {
+        if let Some(alarm) = self.0.get_mut(key) {
             // An incident has no condition that could clear later.
-            match known.returned_at.is_some() || key.is_incident() {
+            match alarm.returned_at.is_some() || key.is_incident() {
                 true => drop(self.0.remove(key)),
-                false => known.acknowledged = Some(response),
+                false => alarm.acknowledged = Some(response),
             }
         }
     }
 
     /// Shelves an alarm until `until`. A time in the past unshelves it.
     pub(crate) fn shelve(&mut self, key: &AlarmKey, until: Timestamp, response: Response) {
-        if let Some(known) = self.0.get_mut(key) {
-            known.shelved = (until > response.at).then_some((until, response));
+        if let Some(alarm) = self.0.get_mut(key) {
+            alarm.shelved = (until > response.at).then_some((until, response));
         }
     }
 
     /// Removes the alarms about nodes, for use when those nodes belong to a former cluster.
-    pub(crate) fn forget_nodes(&mut self) {
-        let of_nodes = |key: &AlarmKey| {
+    pub(crate) fn remove_node_alarms(&mut self) {
+        let is_node_alarm = |key: &AlarmKey| {
             matches!(
                 key,
                 AlarmKey::Node(_)
@@ -655,12 +664,12 @@ impl Alarms {
         };
         self.0 = std::mem::take(&mut self.0)
             .into_iter()
-            .filter(|(key, _)| !of_nodes(key))
+            .filter(|(key, _)| !is_node_alarm(key))
             .collect();
     }
 
     /// Removes an alarm without acknowledgement, because its subject no longer exists.
-    pub(crate) fn forget(&mut self, key: &AlarmKey) {
+    pub(crate) fn remove(&mut self, key: &AlarmKey) {
         self.0.remove(key);
     }
 }
@@ -686,22 +695,22 @@ mod tests {
     }
 
     #[test]
-    fn an_alarm_leaves_when_it_is_acknowledged_and_its_cause_is_gone_in_either_order() {
+    fn alarm_is_removed_once_acknowledged_and_cleared_in_either_order() {
         let mut alarms = raised();
         alarms.acknowledge(&KEY, response(11));
-        assert!(alarms.stands(&KEY));
+        assert!(alarms.is_raised(&KEY));
         alarms.clear(&KEY, Timestamp(12));
         assert_eq!(alarms.get(&KEY), None);
 
         let mut alarms = raised();
         alarms.clear(&KEY, Timestamp(12));
-        assert!(!alarms.stands(&KEY) && alarms.get(&KEY).is_some());
+        assert!(!alarms.is_raised(&KEY) && alarms.get(&KEY).is_some());
         alarms.acknowledge(&KEY, response(13));
         assert_eq!(alarms.get(&KEY), None);
     }
 
     #[test]
-    fn a_cause_that_comes_back_wants_an_answer_again_and_is_counted() {
+    fn recurring_cause_raises_alarm_again_and_is_counted() {
         let mut alarms = raised();
         alarms.raise(KEY, EntryNo(5), Timestamp(11), "still gone".to_owned());
         assert_eq!(alarms.get(&KEY).unwrap().times, 1);
@@ -709,11 +718,11 @@ mod tests {
         alarms.raise(KEY, EntryNo(6), Timestamp(13), "gone again".to_owned());
         let alarm = alarms.get(&KEY).unwrap();
         assert_eq!((alarm.times, alarm.raised_at), (2, Timestamp(10)));
-        assert!(alarms.stands(&KEY));
+        assert!(alarms.is_raised(&KEY));
     }
 
     #[test]
-    fn a_shelved_alarm_is_out_of_sight_until_its_time_and_not_after_it() {
+    fn shelving_expires_and_can_be_undone() {
         let mut alarms = raised();
         alarms.shelve(&KEY, Timestamp(20), response(11));
         let alarm = alarms.get(&KEY).unwrap();
@@ -723,7 +732,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_causes_keeps_the_first_and_the_last_in_bounded_space() {
+    fn detail_is_bounded_and_retains_first_and_last_cause() {
         let mut alarms = Alarms::default();
         for n in 0..500 {
             alarms.renew(AlarmKey::Draw, EntryNo(n), Timestamp(n), format!("Schlüssel <{n}>"));
@@ -733,11 +742,11 @@ mod tests {
             detail.starts_with("Schlüssel <499>") && detail.ends_with("Schlüssel <0>"),
             "{detail}"
         );
-        assert!(*times == 500 && detail.len() < EARLIER_MAX + 100);
+        assert!(*times == 500 && detail.len() < EARLIER_CAUSES_MAX_BYTES + 100);
     }
 
     #[test]
-    fn an_alarm_reads_back_from_its_name() {
+    fn alarm_keys_round_trip_through_text() {
         for name in [
             "exit:MSKU1234565",
             "drift:device:l3-radiation",

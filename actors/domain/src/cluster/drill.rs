@@ -12,10 +12,16 @@ pub const NAME_MAX: usize = 64;
 /// Maximum size of a drill's plan file, in bytes.
 pub const PLAN_MAX: usize = 16 << 10;
 /// Maximum duration of a drill, in milliseconds of log time.
-pub const LASTS_MAX_MS: u64 = 24 * 3_600_000;
+pub const DURATION_MAX_MS: u64 = 24 * 3_600_000;
+
+#[doc(hidden)]
+pub use self::DURATION_MAX_MS as LASTS_MAX_MS;
 
 /// Lifetime of an approval, in milliseconds of log time (one shift).
-pub const APPROVED_MS: u64 = 8 * 3_600_000;
+pub const APPROVAL_TTL_MS: u64 = 8 * 3_600_000;
+
+#[doc(hidden)]
+pub use self::APPROVAL_TTL_MS as APPROVED_MS;
 /// Maximum number of unused approvals.
 pub const APPROVALS_MAX: usize = 100;
 

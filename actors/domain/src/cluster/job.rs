@@ -191,21 +191,21 @@ impl Job {
         }
     }
 
-    fn enter(&mut self, state: JobState, detail: String, at: Timestamp) {
+    fn set_state(&mut self, state: JobState, detail: String, at: Timestamp) {
         (self.state, self.detail, self.updated_at, self.percent) = (state, detail, at, 0);
     }
 
     fn update(&mut self, update: JobUpdate, worker: Principal, at: Timestamp) {
         self.worker = Some(worker);
         match update {
-            JobUpdate::Claim => self.enter(JobState::Running, String::new(), at),
+            JobUpdate::Claim => self.set_state(JobState::Running, String::new(), at),
             JobUpdate::Progress { step, percent } => {
-                self.enter(JobState::Running, step, at);
+                self.set_state(JobState::Running, step, at);
                 self.percent = percent;
             }
-            JobUpdate::Failure(cause) => self.enter(JobState::Failed, cause, at),
+            JobUpdate::Failure(cause) => self.set_state(JobState::Failed, cause, at),
             JobUpdate::Success(result) => {
-                self.enter(JobState::Succeeded, String::new(), at);
+                self.set_state(JobState::Succeeded, String::new(), at);
                 self.result = result;
             }
         }
@@ -283,7 +283,7 @@ impl Jobs {
     pub(crate) fn apply(&mut self, change: JobChange, by: Principal, entry: EntryNo, at: Timestamp) {
         match change {
             JobChange::Request(spec) => {
-                self.make_room(spec.kind());
+                self.retire_earlier_jobs(spec.kind());
                 let job = Job {
                     id: entry,
                     spec,
@@ -298,25 +298,27 @@ impl Jobs {
                 };
                 self.recent.insert(entry, job);
             }
-            JobChange::Cancel { job, .. } => self.edit(job, |job| job.enter(JobState::Cancelled, String::new(), at)),
+            JobChange::Cancel { job, .. } => {
+                self.edit(job, |job| job.set_state(JobState::Cancelled, String::new(), at))
+            }
             JobChange::Update { job, update } => self.edit(job, |job| job.update(update, by, at)),
             JobChange::Schedule(nightly) => self.nightly_since = nightly.then_some(at),
         }
     }
 
     /// Cancels all open jobs after a restore, including the job that made the restored backup.
-    pub(crate) fn note_restore(&mut self, at: Timestamp) {
+    pub(crate) fn on_restore(&mut self, at: Timestamp) {
         let open = Vec::from_iter(self.newest_first().filter(|job| job.state.is_open()).map(|job| job.id));
         for id in open {
             self.edit(id, |job| {
-                job.enter(JobState::Cancelled, "the cluster was restored".to_owned(), at)
+                job.set_state(JobState::Cancelled, "the cluster was restored".to_owned(), at)
             });
         }
         self.nightly_since = self.nightly_since.and(Some(at));
     }
 
     /// Fences the worker of an expired job, and prunes the history.
-    fn make_room(&mut self, kind: JobKind) {
+    fn retire_earlier_jobs(&mut self, kind: JobKind) {
         let last_good = self.last_good(kind).map(|job| job.id);
         let earlier = Vec::from_iter(self.of_kind(kind).map(|job| (job.id, job.state)));
         for (age, (id, state)) in earlier.into_iter().enumerate() {

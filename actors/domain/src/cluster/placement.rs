@@ -73,7 +73,7 @@ canonical!(struct Placement { node, boot, epoch, live });
 
 /// A node that can run actors: it is marked as up in the ledger, and its heartbeats have been received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Home {
+pub struct EligibleNode {
     /// The node.
     pub node: NodeId,
     /// The boot id of the node's process.
@@ -84,9 +84,12 @@ pub struct Home {
     pub suspect: bool,
 }
 
+#[doc(hidden)]
+pub use self::EligibleNode as Home;
+
 /// The planner's input for one actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Tenant {
+pub struct PlaceableActor {
     /// The actor's key.
     pub key: ActorKey,
     /// The current placement, if any.
@@ -96,6 +99,9 @@ pub struct Tenant {
     /// The actor has work in progress that a move would abort.
     pub busy: bool,
 }
+
+#[doc(hidden)]
+pub use self::PlaceableActor as Tenant;
 
 /// A placement to propose.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,11 +124,11 @@ pub struct Move {
 /// a busy actor. Suspect nodes neither gain nor lose actors.
 ///
 /// Targets are chosen by rendezvous hashing with bounded load, so losing a node moves only that node's actors.
-pub fn solve(tenants: &[Tenant], homes: &[Home]) -> Vec<Move> {
+pub fn solve(actors: &[PlaceableActor], nodes: &[EligibleNode]) -> Vec<Move> {
     let mut moves = Vec::new();
-    for class in [is_lane as fn(&ActorKey) -> bool, is_fusion, is_scheduler] {
-        let group: Vec<&Tenant> = tenants.iter().filter(|tenant| class(&tenant.key)).collect();
-        solve_class(&group, homes, &mut moves);
+    for is_in_class in [is_lane as fn(&ActorKey) -> bool, is_fusion, is_scheduler] {
+        let group: Vec<&PlaceableActor> = actors.iter().filter(|actor| is_in_class(&actor.key)).collect();
+        solve_class(&group, nodes, &mut moves);
     }
     moves
 }
@@ -139,75 +145,80 @@ fn is_scheduler(key: &ActorKey) -> bool {
     matches!(key, ActorKey::Scheduler(_))
 }
 
-fn solve_class(tenants: &[&Tenant], homes: &[Home], moves: &mut Vec<Move>) {
-    let capacity: u64 = homes.iter().map(|home| u64::from(home.capacity)).sum();
+fn solve_class(actors: &[&PlaceableActor], nodes: &[EligibleNode], moves: &mut Vec<Move>) {
+    let capacity: u64 = nodes.iter().map(|host| u64::from(host.capacity)).sum();
     if capacity == 0 {
         return;
     }
-    let count = tenants.len() as u64;
+    let count = actors.len() as u64;
     // A quarter above the fair share, rounded up.
-    let bound = |home: &Home| (count * u64::from(home.capacity) * 5).div_ceil(capacity * 4);
-    let at_home = |tenant: &Tenant| {
-        let now = tenant.now.filter(|now| now.live)?;
-        homes
+    let max_load = |host: &EligibleNode| (count * u64::from(host.capacity) * 5).div_ceil(capacity * 4);
+    let current_host = |actor: &PlaceableActor| {
+        let current = actor.now.filter(|current| current.live)?;
+        nodes
             .iter()
-            .position(|home| home.node == now.node && home.boot == now.boot)
+            .position(|host| host.node == current.node && host.boot == current.boot)
     };
 
-    let mut load = vec![0_u64; homes.len()];
-    for home in tenants.iter().filter_map(|tenant| at_home(tenant)) {
-        load[home] += 1;
+    let mut load = vec![0_u64; nodes.len()];
+    for host in actors.iter().filter_map(|actor| current_host(actor)) {
+        load[host] += 1;
     }
-    let mut place = |tenant: &Tenant, load: &mut [u64], from: Option<usize>| {
-        let preferred = homes.iter().any(|home| tenant.prefers.contains(&home.node));
-        let takes = |index: &usize| homes[*index].capacity > 0 && !homes[*index].suspect && Some(*index) != from;
-        let target = (0..homes.len())
-            .filter(takes)
-            .filter(|index| load[*index] < bound(&homes[*index]))
+    let mut place = |actor: &PlaceableActor, load: &mut [u64], from: Option<usize>| {
+        let preferred = nodes.iter().any(|host| actor.prefers.contains(&host.node));
+        let is_valid_target =
+            |index: &usize| nodes[*index].capacity > 0 && !nodes[*index].suspect && Some(*index) != from;
+        let target = (0..nodes.len())
+            .filter(is_valid_target)
+            .filter(|index| load[*index] < max_load(&nodes[*index]))
             .max_by_key(|index| {
-                let node = homes[*index].node;
+                let node = nodes[*index].node;
                 (
-                    preferred && tenant.prefers.contains(&node),
-                    attraction(&tenant.key, node),
+                    preferred && actor.prefers.contains(&node),
+                    rendezvous_score(&actor.key, node),
                 )
             });
         // The load bounds reserve a share for suspect nodes, so all other nodes may be full. An unplaced actor cannot
         // wait, and falls back to the least loaded node.
-        let crowded = || (0..homes.len()).filter(takes).min_by_key(|index| load[*index]);
-        let Some(target) = target.or_else(|| from.is_none().then(crowded).flatten()) else {
+        let least_loaded = || {
+            (0..nodes.len())
+                .filter(is_valid_target)
+                .min_by_key(|index| load[*index])
+        };
+        let Some(target) = target.or_else(|| from.is_none().then(least_loaded).flatten()) else {
             return false;
         };
         load[target] += 1;
         moves.push(Move {
-            key: tenant.key.clone(),
-            expect: tenant.now.map_or(Epoch::NONE, |now| now.epoch),
-            node: homes[target].node,
-            boot: homes[target].boot,
+            key: actor.key.clone(),
+            expect: actor.now.map_or(Epoch::NONE, |current| current.epoch),
+            node: nodes[target].node,
+            boot: nodes[target].boot,
         });
         true
     };
 
-    for tenant in tenants.iter().filter(|tenant| at_home(tenant).is_none()) {
-        place(tenant, &mut load, None);
+    for actor in actors.iter().filter(|actor| current_host(actor).is_none()) {
+        place(actor, &mut load, None);
     }
-    let mut voluntary = (tenants.len() / 10).max(2);
-    for tenant in tenants.iter().filter(|tenant| !tenant.busy) {
-        let Some(home) = at_home(tenant) else {
+    let mut rebalance_budget = (actors.len() / 10).max(2);
+    for actor in actors.iter().filter(|actor| !actor.busy) {
+        let Some(host) = current_host(actor) else {
             continue;
         };
-        if voluntary == 0 || homes[home].suspect || load[home] <= bound(&homes[home]) {
+        if rebalance_budget == 0 || nodes[host].suspect || load[host] <= max_load(&nodes[host]) {
             continue;
         }
-        if place(tenant, &mut load, Some(home)) {
-            load[home] -= 1;
-            voluntary -= 1;
+        if place(actor, &mut load, Some(host)) {
+            load[host] -= 1;
+            rebalance_budget -= 1;
         }
     }
 }
 
 /// Returns the rendezvous hashing score of `node` for `key`, which may identify an actor or any other placed item. The
 /// highest score wins.
-pub(crate) fn attraction(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
+pub(crate) fn rendezvous_score(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
     let digest = crate::base::id::Digest::of(&crate::base::codec::to_bytes(&(key.clone(), node)));
     digest.0[..8]
         .iter()
@@ -218,10 +229,10 @@ pub(crate) fn attraction(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
 mod tests {
     use super::*;
 
-    fn homes(nodes: &[u64]) -> Vec<Home> {
+    fn eligible_nodes(nodes: &[u64]) -> Vec<EligibleNode> {
         nodes
             .iter()
-            .map(|node| Home {
+            .map(|node| EligibleNode {
                 node: NodeId(*node),
                 boot: BootId(*node),
                 capacity: 100,
@@ -230,29 +241,29 @@ mod tests {
             .collect()
     }
 
-    fn shards(now: impl Fn(u8) -> Option<Placement>) -> Vec<Tenant> {
+    fn shards(placement_of: impl Fn(u8) -> Option<Placement>) -> Vec<PlaceableActor> {
         (0..FUSION_SHARDS)
-            .map(|shard| Tenant {
+            .map(|shard| PlaceableActor {
                 key: ActorKey::Fusion(shard),
-                now: now(shard),
+                now: placement_of(shard),
                 prefers: vec![],
                 busy: false,
             })
             .collect()
     }
 
-    fn settle(mut tenants: Vec<Tenant>, homes: &[Home]) -> (Vec<Tenant>, usize) {
+    fn solve_until_stable(mut actors: Vec<PlaceableActor>, nodes: &[EligibleNode]) -> (Vec<PlaceableActor>, usize) {
         let mut moved = 0;
         for _ in 0..100 {
-            let moves = solve(&tenants, homes);
+            let moves = solve(&actors, nodes);
             if moves.is_empty() {
-                return (tenants, moved);
+                return (actors, moved);
             }
             for step in moves {
                 moved += 1;
-                let tenant = tenants.iter_mut().find(|tenant| tenant.key == step.key).unwrap();
+                let actor = actors.iter_mut().find(|actor| actor.key == step.key).unwrap();
                 let epoch = Epoch(step.expect.0 + 1);
-                tenant.now = Some(Placement {
+                actor.now = Some(Placement {
                     node: step.node,
                     boot: step.boot,
                     epoch,
@@ -263,85 +274,89 @@ mod tests {
         panic!("the plan never settles");
     }
 
-    fn carried(tenants: &[Tenant], node: u64) -> usize {
-        tenants
+    fn count_on_node(actors: &[PlaceableActor], node: u64) -> usize {
+        actors
             .iter()
-            .filter(|tenant| tenant.now.is_some_and(|now| now.node == NodeId(node)))
+            .filter(|actor| actor.now.is_some_and(|placement| placement.node == NodeId(node)))
             .count()
     }
 
     #[test]
-    fn everybody_gets_a_home_within_the_bound_and_the_plan_settles() {
-        let (tenants, _) = settle(shards(|_| None), &homes(&[1, 2, 3]));
+    fn placement_converges_within_the_load_bound() {
+        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
         for node in 1..=3 {
             assert!(
-                (1..=27).contains(&carried(&tenants, node)),
+                (1..=27).contains(&count_on_node(&actors, node)),
                 "{}",
-                carried(&tenants, node)
+                count_on_node(&actors, node)
             );
         }
     }
 
     #[test]
-    fn losing_a_node_moves_what_it_carried_and_little_else() {
-        let (tenants, _) = settle(shards(|_| None), &homes(&[1, 2, 3]));
-        let lost = carried(&tenants, 3);
-        let (after, moved) = settle(tenants, &homes(&[1, 2]));
-        assert_eq!(carried(&after, 3), 0);
+    fn losing_a_node_moves_only_its_actors() {
+        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
+        let lost = count_on_node(&actors, 3);
+        let (after, moved) = solve_until_stable(actors, &eligible_nodes(&[1, 2]));
+        assert_eq!(count_on_node(&after, 3), 0);
         assert_eq!(moved, lost);
     }
 
     #[test]
-    fn a_suspect_keeps_what_it_carries_and_gets_nothing_new() {
-        let (tenants, _) = settle(shards(|_| None), &homes(&[1, 2, 3]));
-        let kept = carried(&tenants, 2);
-        let mut doubtful = homes(&[1, 2, 3]);
-        doubtful[1].suspect = true;
-        assert_eq!(solve(&tenants, &doubtful), [], "suspicion alone must not move actors");
+    fn suspect_node_neither_gains_nor_loses_actors() {
+        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2, 3]));
+        let kept = count_on_node(&actors, 2);
+        let mut with_suspect = eligible_nodes(&[1, 2, 3]);
+        with_suspect[1].suspect = true;
+        assert_eq!(
+            solve(&actors, &with_suspect),
+            [],
+            "suspicion alone must not move actors"
+        );
         // Node 3 now fails, and all its actors go to the only node that is not suspect.
-        let (after, _) = settle(tenants, &doubtful[..2]);
-        assert_eq!(carried(&after, 2), kept);
-        assert_eq!(carried(&after, 1), usize::from(FUSION_SHARDS) - kept);
+        let (after, _) = solve_until_stable(actors, &with_suspect[..2]);
+        assert_eq!(count_on_node(&after, 2), kept);
+        assert_eq!(count_on_node(&after, 1), usize::from(FUSION_SHARDS) - kept);
     }
 
     #[test]
-    fn a_new_process_of_the_same_node_is_another_home() {
-        let (tenants, _) = settle(shards(|_| None), &homes(&[1]));
-        let again = [Home {
+    fn node_restart_places_all_its_actors_again() {
+        let (actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1]));
+        let restarted = [EligibleNode {
             node: NodeId(1),
             boot: BootId(99),
             capacity: 100,
             suspect: false,
         }];
-        assert_eq!(solve(&tenants, &again).len(), usize::from(FUSION_SHARDS));
+        assert_eq!(solve(&actors, &restarted).len(), usize::from(FUSION_SHARDS));
     }
 
     #[test]
-    fn a_joining_node_gets_its_share_slowly_and_never_from_the_busy() {
-        let (mut tenants, _) = settle(shards(|_| None), &homes(&[1, 2]));
-        for tenant in &mut tenants {
-            tenant.busy = carried(std::slice::from_ref(tenant), 1) == 1;
+    fn rebalancing_is_gradual_and_skips_busy_actors() {
+        let (mut actors, _) = solve_until_stable(shards(|_| None), &eligible_nodes(&[1, 2]));
+        for actor in &mut actors {
+            actor.busy = count_on_node(std::slice::from_ref(actor), 1) == 1;
         }
-        let first = solve(&tenants, &homes(&[1, 2, 3]));
+        let first = solve(&actors, &eligible_nodes(&[1, 2, 3]));
         assert!(first.len() <= 6, "{}", first.len());
         assert!(
             first
                 .iter()
-                .all(|step| { tenants.iter().any(|tenant| tenant.key == step.key && !tenant.busy) })
+                .all(|step| { actors.iter().any(|actor| actor.key == step.key && !actor.busy) })
         );
     }
 
     #[test]
-    fn lanes_go_to_the_nodes_they_are_wired_to() {
-        let lanes: Vec<Tenant> = (1..=3)
-            .map(|id| Tenant {
+    fn lanes_are_placed_on_their_preferred_nodes() {
+        let lanes: Vec<PlaceableActor> = (1..=3)
+            .map(|id| PlaceableActor {
                 key: ActorKey::Lane(crate::base::id::LaneId(id)),
                 now: None,
                 prefers: vec![NodeId(u64::from(id))],
                 busy: false,
             })
             .collect();
-        for step in solve(&lanes, &homes(&[1, 2, 3])) {
+        for step in solve(&lanes, &eligible_nodes(&[1, 2, 3])) {
             let ActorKey::Lane(lane) = step.key else {
                 panic!("expected a lane")
             };

@@ -102,44 +102,50 @@ mod tests {
     #[test]
     fn a_quorum_is_not_enough_to_be_ready() {
         let node = NodeId(2);
-        let other = |answers, behind_ms| Leader::Other {
+        let remote_leader = |answers, behind_ms| Leader::Other {
             node,
             answers,
             behind_ms,
         };
-        let well = Vitals {
+        let healthy = Vitals {
             certificate_invalid: false,
             has_quorum: true,
-            leader: other(true, Some(3_000)),
+            leader: remote_leader(true, Some(3_000)),
             registered: true,
             overtaken_ms: 0,
         };
-        let led = |leader| Vitals { leader, ..well };
+        let with_leader = |leader| Vitals { leader, ..healthy };
         for (vitals, expected) in [
-            (well, Ok(())),
-            (led(Leader::Itself), Ok(())),
-            (led(Leader::Unknown), Err(NotReady::NoLeader)),
-            (led(other(false, Some(0))), Err(NotReady::LeaderUnreachable(node))),
-            (led(other(true, Some(3_001))), Err(NotReady::Lagging(node))),
-            (led(other(true, None)), Err(NotReady::Lagging(node))),
+            (healthy, Ok(())),
+            (with_leader(Leader::Itself), Ok(())),
+            (with_leader(Leader::Unknown), Err(NotReady::NoLeader)),
+            (
+                with_leader(remote_leader(false, Some(0))),
+                Err(NotReady::LeaderUnreachable(node)),
+            ),
+            (
+                with_leader(remote_leader(true, Some(3_001))),
+                Err(NotReady::Lagging(node)),
+            ),
+            (with_leader(remote_leader(true, None)), Err(NotReady::Lagging(node))),
             (
                 Vitals {
                     registered: false,
-                    ..well
+                    ..healthy
                 },
                 Err(NotReady::Starting),
             ),
             (
                 Vitals {
                     has_quorum: false,
-                    ..led(Leader::Itself)
+                    ..with_leader(Leader::Itself)
                 },
                 Err(NotReady::NoQuorum),
             ),
             (
                 Vitals {
                     certificate_invalid: true,
-                    ..led(Leader::Itself)
+                    ..with_leader(Leader::Itself)
                 },
                 Err(NotReady::Certificate),
             ),

@@ -47,11 +47,11 @@ impl Lost {
     }
 
     /// Creates a `Change`, truncating the description to the log's length limit.
-    pub fn change(mut what: String) -> Self {
-        while what.len() > TEXT_MAX {
-            what.pop();
+    pub fn change(mut description: String) -> Self {
+        while description.len() > TEXT_MAX {
+            description.pop();
         }
-        Self::Change(what)
+        Self::Change(description)
     }
 
     /// Returns the container or bill to put on hold in place of the lost item, or `None` if a hold cannot replace it.

@@ -12,8 +12,8 @@ pub const COPIES_MAX: usize = 9;
 /// # Errors
 /// Fails with a description of the expected format if the name is invalid.
 pub fn check_zone(zone: &str) -> Result<(), String> {
-    let known = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    match (1..=LABEL_MAX).contains(&zone.len()) && zone.chars().all(known) {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    match (1..=LABEL_MAX).contains(&zone.len()) && zone.chars().all(is_allowed) {
         true => Ok(()),
         false => Err(format!(
             "expected 1 to {LABEL_MAX} letters, digits, hyphens, underscores or dots"

@@ -26,7 +26,7 @@ pub struct Enrolment {
 canonical!(struct Enrolment { incarnation, address, drained, removed });
 
 /// Builds the refusal for a node that was removed from the cluster.
-pub fn has_left(node: NodeId) -> Refusal {
+pub fn node_removed_refusal(node: NodeId) -> Refusal {
     Refusal::new(
         RefusalReason::NodeRemoved,
         "node",
@@ -36,8 +36,11 @@ pub fn has_left(node: NodeId) -> Refusal {
     )
 }
 
+#[doc(hidden)]
+pub use self::node_removed_refusal as has_left;
+
 /// Builds the refusal for a node whose id belongs to another data directory.
-pub fn taken(node: NodeId) -> Refusal {
+pub fn node_id_used_refusal(node: NodeId) -> Refusal {
     Refusal::new(
         RefusalReason::NodeIdUsed,
         "node.id",
@@ -47,3 +50,6 @@ pub fn taken(node: NodeId) -> Refusal {
         ),
     )
 }
+
+#[doc(hidden)]
+pub use self::node_id_used_refusal as taken;

@@ -4,7 +4,7 @@ use crate::base::codec::canonical;
 use crate::base::id::NodeId;
 
 /// Chosen so that the cause and its remedy fit into an alarm's detail.
-const CAUSE_MAX: usize = 200;
+const CAUSE_MAX_BYTES: usize = 200;
 
 /// One of a node's stores. Each store can be on a separate volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -76,7 +76,7 @@ impl StoreKind {
         }
     }
 
-    fn repair(self) -> &'static str {
+    fn repair_advice(self) -> &'static str {
         match self {
             Self::Personal => {
                 "Stop the node, move `personal` out of its data directory, and start it: it refills from the other nodes. Without \
@@ -129,7 +129,7 @@ impl StoreFault {
     pub fn new(store: StoreKind, condition: StoreCondition, cause: &str) -> Self {
         let fitting = cause
             .char_indices()
-            .take_while(|(at, c)| at + c.len_utf8() <= CAUSE_MAX);
+            .take_while(|(at, c)| at + c.len_utf8() <= CAUSE_MAX_BYTES);
         let cause = fitting.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect();
         Self {
             store,
@@ -144,7 +144,10 @@ impl StoreFault {
         let enlarge =
             format!("Enlarge the volume of `{directory}` or free space on it, but delete none of the node's files");
         match self.condition {
-            StoreCondition::Damaged => format!("the {title} of {node} is damaged: {cause}. {}", self.store.repair()),
+            StoreCondition::Damaged => format!(
+                "the {title} of {node} is damaged: {cause}. {}",
+                self.store.repair_advice()
+            ),
             StoreCondition::Unwritable => {
                 format!(
                     "the {title} of {node} cannot be written: {cause}. {enlarge}. If it is not full, check permissions and disk"
@@ -166,7 +169,7 @@ mod tests {
     use crate::freight::manifest::TEXT_MAX;
 
     #[test]
-    fn every_description_is_one_line_that_the_ledger_accepts_as_an_alarm() {
+    fn descriptions_are_single_lines_within_the_alarm_limit() {
         for store in StoreKind::ALL {
             for condition in [
                 StoreCondition::Damaged,

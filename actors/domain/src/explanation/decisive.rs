@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::facts::{is_image, of_declaration, opaque_percent};
+use super::facts::{declaration_fact, is_image, opaque_percent};
 use super::place::{Appearance, Place};
 use super::{Sum, View};
 use crate::evidence::{Modality, ThreatFamily};
@@ -12,11 +12,11 @@ use crate::manifest::Manifest;
 use crate::screening::radiation_alarm::nuclides;
 
 /// Nuclides that occur naturally in stone, ceramics and fertiliser.
-const NATURAL: [&str; 3] = ["K-40", "Ra-226", "Th-232"];
+const NATURAL_NUCLIDES: [&str; 3] = ["K-40", "Ra-226", "Th-232"];
 /// The contribution that doubles the odds. A source with at least this much can be cited instead of a stronger source
 /// that has only a score.
-const NOTABLE: i32 = 3_000;
-const KEY_FACTS: usize = 3;
+const NOTABLE_MILLI_DECIBANS: i32 = 3_000;
+const MAX_KEY_FACTS: usize = 3;
 
 /// Explains why the evidence led to the verdict's tier. Holds and selections are excluded because they are not
 /// evidence.
@@ -83,30 +83,32 @@ pub enum Observed {
 
 impl Cause {
     /// `sums` must be sorted worst first, and `views` must be in the same order as each sum's terms.
-    pub(super) fn of(verdict: &Verdict, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Self {
+    pub(super) fn from_verdict(verdict: &Verdict, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Self {
         let verdict = verdict.without_outstanding();
         let observations = |reason: &Reason| observations(reason, sums, views, manifest);
-        let of_tier = verdict.reasons.iter().filter(|reason| reason.tier() == verdict.tier);
-        let mut causes: Vec<_> = of_tier
-            .map(|one| (one, observations(one).into_iter().next().map(|(_, first)| first)))
+        let tier_reasons = verdict.reasons.iter().filter(|reason| reason.tier() == verdict.tier);
+        let mut causes: Vec<_> = tier_reasons
+            .map(|item| (item, observations(item).into_iter().next().map(|(_, first)| first)))
             .collect();
         // Radiation comes first because it determines how the container can be approached safely. Next is the score
         // furthest above its threshold.
         causes.sort_by_key(|(reason, decisive)| {
-            let radiates = decisive.as_ref().is_some_and(|one| one.modality == Modality::Radiation);
+            let is_radiation = decisive
+                .as_ref()
+                .is_some_and(|item| item.modality == Modality::Radiation);
             let rank = sums.iter().position(|sum| Some(sum.family) == family_of(reason));
-            (!radiates, rank.unwrap_or(sums.len()))
+            (!is_radiation, rank.unwrap_or(sums.len()))
         });
         let mut causes = causes.into_iter();
         let (reason, decisive) = causes.next().unwrap_or((&Reason::NothingAgainst, None));
         let unexplained = views.iter().filter(|view| !view.is_explained_by_goods());
         let mut nuclides = nuclides(unexplained.flat_map(|view| &view.findings));
-        if let Some(Observed::Nuclides(named)) = decisive.as_ref().map(|one| &one.observed) {
-            nuclides.retain(|one| !named.contains(one));
+        if let Some(Observed::Nuclides(named)) = decisive.as_ref().map(|item| &item.observed) {
+            nuclides.retain(|item| !named.contains(item));
         }
         let opaque_percent = opaque_percent(views);
-        let unmet = verdict.reasons.iter().filter(|one| match one {
-            Reason::Missing { .. } if verdict.unseen() => true,
+        let unmet = verdict.reasons.iter().filter(|item| match item {
+            Reason::Missing { .. } if verdict.lacks_required_evidence() => true,
             Reason::NotSeen { modality, .. } if is_image(*modality) && opaque_percent.is_some() => false,
             other => is_unmet(other) && is_unmet(reason),
         });
@@ -131,7 +133,7 @@ impl Cause {
 }
 
 impl Decisive {
-    fn of(view: &View, finding: Option<&Finding>) -> Self {
+    fn from_view(view: &View, finding: Option<&Finding>) -> Self {
         Self {
             source: view.source.clone(),
             modality: view.modality,
@@ -153,7 +155,7 @@ impl View {
     /// Returns whether the declared goods explain the gamma alarm and there is no other radiation alarm.
     fn is_explained_by_goods(&self) -> bool {
         let has = |code| self.finding(code).is_some();
-        let natural = |name: &String| NATURAL.contains(&name.as_str());
+        let natural = |name: &String| NATURAL_NUCLIDES.contains(&name.as_str());
         has(FindingCode::NaturalExplained)
             && !has(FindingCode::GammaUnexplained)
             && !has(FindingCode::NeutronAlarm)
@@ -183,13 +185,15 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
                 .iter()
                 .filter(|sum| sum.family == *family)
                 .flat_map(|sum| &sum.terms);
-            let raising = terms.zip(views).filter(|(term, _)| term.adds > 0);
-            let mut all = Vec::from_iter(raising.map(|(term, view)| (term.adds, observation(view, *family, manifest))));
-            all.sort_by_key(|(adds, one)| {
-                let is_vague = matches!(one.observed, Observed::Score | Observed::PastFinds);
-                let concrete = *adds >= NOTABLE && (!is_vague || one.modality == Modality::Radiation);
-                let whole = concrete && *family == ThreatFamily::Undeclared && one.is_about_the_whole_load();
-                (whole, concrete, *adds)
+            let positive_terms = terms.zip(views).filter(|(term, _)| term.adds > 0);
+            let mut all =
+                Vec::from_iter(positive_terms.map(|(term, view)| (term.adds, observation(view, *family, manifest))));
+            all.sort_by_key(|(contribution, fact)| {
+                let is_vague = matches!(fact.observed, Observed::Score | Observed::PastFinds);
+                let concrete =
+                    *contribution >= NOTABLE_MILLI_DECIBANS && (!is_vague || fact.modality == Modality::Radiation);
+                let whole = concrete && *family == ThreatFamily::Undeclared && fact.is_about_the_whole_load();
+                (whole, concrete, *contribution)
             });
             all.reverse();
             all
@@ -199,7 +203,10 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
             Vec::from_iter(view.map(|view| {
                 let nuclide = view.finding(FindingCode::NuclideFound);
                 let nuclide = nuclide.filter(|_| *code == FindingCode::GammaUnexplained);
-                (i32::MAX, Decisive::of(view, nuclide.or_else(|| view.finding(*code))))
+                (
+                    i32::MAX,
+                    Decisive::from_view(view, nuclide.or_else(|| view.finding(*code))),
+                )
             }))
         }
         _ => Vec::new(),
@@ -207,28 +214,37 @@ fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<
 }
 
 fn observation(view: &View, family: ThreatFamily, manifest: Option<&Manifest>) -> Decisive {
-    let is_weighing = |one: &&Finding| one.code == FindingCode::DeclarationWeighed && one.field == family.name();
-    let declared = view.findings.iter().find(is_weighing).and_then(|finding| {
+    let is_model_score =
+        |candidate: &&Finding| candidate.code == FindingCode::DeclarationWeighed && candidate.field == family.name();
+    let declared = view.findings.iter().find(is_model_score).and_then(|finding| {
         Some(Decisive {
-            observed: of_declaration(&finding.detail, manifest?)?,
-            ..Decisive::of(view, Some(finding))
+            observed: declaration_fact(&finding.detail, manifest?)?,
+            ..Decisive::from_view(view, Some(finding))
         })
     });
-    let ranked = view.findings.iter().filter_map(|one| Some((rank(one, family)?, one)));
-    declared.unwrap_or_else(|| Decisive::of(view, ranked.min_by_key(|(rank, _)| *rank).map(|(_, one)| one)))
+    let ranked = view
+        .findings
+        .iter()
+        .filter_map(|candidate| Some((rank(candidate, family)?, candidate)));
+    declared.unwrap_or_else(|| {
+        Decisive::from_view(
+            view,
+            ranked.min_by_key(|(rank, _)| *rank).map(|(_, candidate)| candidate),
+        )
+    })
 }
 
 /// Returns the decisive observation, then the other notable observations by contribution, with unexplained scores last.
 fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> Vec<Decisive> {
-    others.retain(|(adds, _)| *adds >= NOTABLE);
-    others.sort_by_key(|(adds, one)| (one.observed == Observed::Score, Reverse(*adds)));
+    others.retain(|(contribution, _)| *contribution >= NOTABLE_MILLI_DECIBANS);
+    others.sort_by_key(|(contribution, fact)| (fact.observed == Observed::Score, Reverse(*contribution)));
     let mut facts = Vec::from_iter(decisive.cloned());
-    for (_, one) in others {
-        let repeats = |known: &Decisive| {
-            known.modality == one.modality && (known.observed == one.observed || one.observed == Observed::Score)
+    for (_, fact) in others {
+        let is_duplicate = |known: &Decisive| {
+            known.modality == fact.modality && (known.observed == fact.observed || fact.observed == Observed::Score)
         };
-        if facts.len() < KEY_FACTS && !facts.iter().any(repeats) {
-            facts.push(one);
+        if facts.len() < MAX_KEY_FACTS && !facts.iter().any(is_duplicate) {
+            facts.push(fact);
         }
     }
     facts
@@ -238,14 +254,18 @@ fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> V
 /// ties by the source's order of findings.
 fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
     use FindingCode as F;
-    let names = |family: ThreatFamily| finding.field == family.name();
-    if !finding.code.is_about_the_container() || ThreatFamily::ALL.into_iter().any(|one| one != family && names(one)) {
+    let refers_to = |family: ThreatFamily| finding.field == family.name();
+    if !finding.code.is_about_the_container()
+        || ThreatFamily::ALL
+            .into_iter()
+            .any(|other| other != family && refers_to(other))
+    {
         return None;
     }
     let undeclared = family == ThreatFamily::Undeclared;
     if let Some(place) = Place::of(&finding.detail) {
         return Some(match (family, place.appearance) {
-            _ if names(family) => 1,
+            _ if refers_to(family) => 1,
             (ThreatFamily::Undeclared, _) => 5,
             (ThreatFamily::People, Appearance::Person)
             | (ThreatFamily::Nuclear, Appearance::Dense | Appearance::Opaque) => 1,
@@ -267,20 +287,20 @@ fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
 }
 
 fn observed(finding: &Finding, view: &View) -> Observed {
-    let alike = view.findings.iter().filter(|one| one.code == finding.code);
-    let particular = match finding.code {
+    let same_code = view.findings.iter().filter(|other| other.code == finding.code);
+    let specific = match finding.code {
         FindingCode::MassOverDeclared | FindingCode::MassUnderDeclared => {
             excess_kg(&finding.detail).map(Observed::ExcessMass)
         }
-        FindingCode::NuclideFound => Some(nuclides(alike))
+        FindingCode::NuclideFound => Some(nuclides(same_code))
             .filter(|named| !named.is_empty())
             .map(Observed::Nuclides),
-        FindingCode::SubstanceFound | FindingCode::NqrLineFound => {
-            Some(Observed::Substances(distinct(alike.map(|one| one.field.clone()))))
-        }
+        FindingCode::SubstanceFound | FindingCode::NqrLineFound => Some(Observed::Substances(distinct(
+            same_code.map(|other| other.field.clone()),
+        ))),
         _ => Place::of(&finding.detail).map(Observed::Object),
     };
-    particular.unwrap_or(Observed::Finding(finding.code))
+    specific.unwrap_or(Observed::Finding(finding.code))
 }
 
 /// Parses a detail such as `measured 21400 kg, declared 18600 kg` and returns the first mass minus the second.
@@ -360,7 +380,7 @@ mod tests {
             Vec::from_iter(families.iter().map(sum)),
             Vec::from_iter(sources.iter().map(view)),
         );
-        Cause::of(&verdict, &sums, &views, manifest)
+        Cause::from_verdict(&verdict, &sums, &views, manifest)
     }
 
     #[test]
@@ -406,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn a_custom_sensor_and_family_go_by_their_names() {
+    fn custom_sensor_and_family_are_shown_by_name() {
         let (kind, family) = (
             Modality::Custom("dog".parse().unwrap()),
             ThreatFamily::Custom("ivory".parse().unwrap()),
@@ -418,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn an_overweight_undervalued_load_is_not_headlined_by_a_seam_in_its_image() {
+    fn excess_mass_and_unit_price_outrank_a_small_image_anomaly() {
         let factors =
             "undeclared, goods item 1: +24.385 dB = mass -16.000, unit price against the usual for HS code +15.108";
         let declared = [Finding::new(FindingCode::DeclarationWeighed, "undeclared", factors)];
@@ -485,7 +505,7 @@ mod tests {
                 stopped: false,
                 reasons: reasons.to_vec(),
             };
-            Headline::of_verdict(reasons[0].tier(), Cause::of(&verdict, &[], views, None)).reason()
+            Headline::of_verdict(reasons[0].tier(), Cause::from_verdict(&verdict, &[], views, None)).reason()
         };
         let missing = [Modality::Magnetometer, Modality::Trace, Modality::Weighbridge];
         let mut reasons = Vec::from(missing.map(|modality| Reason::Missing { modality, tier }));

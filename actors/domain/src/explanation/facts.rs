@@ -24,19 +24,19 @@ pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
             .parse()
             .ok()
     };
-    let is_unseen = images.clone().all(|view| view.ability == Ability::Shielded);
-    images.filter_map(percent).min().filter(|_| is_unseen)
+    let all_shielded = images.clone().all(|view| view.ability == Ability::Shielded);
+    images.filter_map(percent).min().filter(|_| all_shielded)
 }
 
 /// Derives a fact from the largest positive factor in a model's score detail, such as
 /// `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`. Models trained on simulated data are
 /// ignored, because their factors do not describe this port.
-pub(super) fn of_declaration(detail: &str, manifest: &Manifest) -> Option<Observed> {
+pub(super) fn declaration_fact(detail: &str, manifest: &Manifest) -> Option<Observed> {
     let (head, terms) = detail
         .split_once(" = ")
         .filter(|(head, _)| !head.contains(SIMULATED_TRADE))?;
     let mut terms = terms.split(", ").filter_map(|term| term.rsplit_once(' '));
-    let (factor, _) = terms.find(|(_, adds)| adds.starts_with('+'))?;
+    let (factor, _) = terms.find(|(_, contribution)| contribution.starts_with('+'))?;
     if factor.ends_with(" finds") {
         return Some(Observed::PastFinds);
     }
@@ -67,7 +67,7 @@ mod tests {
     use crate::manifest::Amount;
 
     #[test]
-    fn a_model_of_simulated_trade_supplies_no_fact() {
+    fn ignores_models_trained_on_simulated_data() {
         let item = GoodsItem {
             sequence: 1,
             gross_mass_g: Some(1_000),
@@ -83,7 +83,7 @@ mod tests {
         };
         for factor in ["origin: past finds", "unit price"] {
             let fact = |mark| {
-                of_declaration(
+                declaration_fact(
                     &format!("undeclared, goods item 1: +4.000 dB{mark} = {factor} +4.000"),
                     &manifest,
                 )

@@ -127,12 +127,13 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Re
     let verdict = verdict.or(case.conclusion.as_ref().map(|concluded| &concluded.verdict));
     let cause = verdict.filter(|_| disclosed).map(|verdict| match explanation {
         Some(explanation) => explanation.cause.clone(),
-        None => Cause::of(verdict, &[], &[], None),
+        None => Cause::from_verdict(verdict, &[], &[], None),
     });
     let flagged = cause.as_ref().is_some_and(|one| one.reason != Reason::NothingAgainst);
     // "No risk indicators" would contradict the analyst.
-    let is_doubted = reader == Reader::Customs && case.image_reviews.iter().any(|one| one.is_adverse());
-    let cause = cause.filter(|one| flagged || !is_doubted || one.opaque_percent.is_some() || !one.nuclides.is_empty());
+    let has_adverse_review = reader == Reader::Customs && case.image_reviews.iter().any(|one| one.is_adverse());
+    let cause =
+        cause.filter(|one| flagged || !has_adverse_review || one.opaque_percent.is_some() || !one.nuclides.is_empty());
     let control = control(case, reader, flagged);
     let examined = case.targeting.examinations.last();
     let finds = examined.filter(|_| reader == Reader::Customs);
@@ -182,16 +183,16 @@ impl Headline {
 }
 
 fn last_ruling(case: &Inspection) -> Option<Ruling> {
-    case.adjudications.last().map(|one| one.ruling)
+    case.adjudications.last().map(|adjudication| adjudication.ruling)
 }
 
 /// A reversal is recorded as `Hold` rulings after the seizure. No other action can add such rulings.
-fn is_reversed(case: &Inspection) -> bool {
-    let last = case.adjudications.iter().rfind(|one| one.ruling != Ruling::Hold);
-    let seizure = last.filter(|one| case.stage == Stage::Held && one.ruling == Ruling::Seize);
+fn is_seizure_reversed(case: &Inspection) -> bool {
+    let last = case.adjudications.iter().rfind(|record| record.ruling != Ruling::Hold);
+    let seizure = last.filter(|record| case.stage == Stage::Held && record.ruling == Ruling::Seize);
     // The result of a later examination takes precedence.
     let mut records = case.targeting.examinations.iter();
-    seizure.is_some_and(|seizure| !records.any(|one| one.correction.is_none() && one.at > seizure.at))
+    seizure.is_some_and(|seizure| !records.any(|record| record.correction.is_none() && record.at > seizure.at))
 }
 
 fn status(case: &Inspection, control: Option<Control>) -> Status {
@@ -218,7 +219,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
     let targeting = &case.targeting;
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed);
     let pending = !cleared && !matches!(case.stage, Stage::Seized | Stage::Withdrawn | Stage::Closed);
-    let waits = matches!(case.stage, Stage::UnderReview | Stage::Held);
+    let is_stopped = matches!(case.stage, Stage::UnderReview | Stage::Held);
     let (examination, check, found) = match reader {
         Reader::Customs => (targeting.examination_due, targeting.review_due, targeting.found()),
         Reader::Public => {
@@ -228,22 +229,22 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         }
     };
     let adverse = case.image_reviews.iter().filter(|one| one.is_adverse());
-    let read = adverse.filter_map(|one| one.outcome).max().filter(|_| pending);
+    let adverse_verdict = adverse.filter_map(|one| one.outcome).max().filter(|_| pending);
     let is_customs = reader == Reader::Customs;
     Some(match found {
-        _ if (waits || case.stage == Stage::Seized) && case.left_unreleased() => Control::LeftUnreleased,
+        _ if (is_stopped || case.stage == Stage::Seized) && case.left_unreleased() => Control::LeftUnreleased,
         _ if pending && (targeting.hold.is_some() || !case.visit.stops.is_empty()) => Control::Hold,
         _ if pending && examination => Control::Examination,
-        _ if is_reversed(case) => Control::SeizureReversed,
+        _ if is_seizure_reversed(case) => Control::SeizureReversed,
         Some(true) => Control::Found,
         _ if pending && check => Control::DocumentCheck,
         Some(false) => Control::NothingFound,
         None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
-        None if is_customs && read == Some(ImageVerdict::Suspicious) => Control::ReadSuspicious,
-        None if is_customs && read == Some(ImageVerdict::Unreadable) => Control::ReadUnreadable,
+        None if is_customs && adverse_verdict == Some(ImageVerdict::Suspicious) => Control::ReadSuspicious,
+        None if is_customs && adverse_verdict == Some(ImageVerdict::Unreadable) => Control::ReadUnreadable,
         None if pending && case.is_unidentified() => Control::Unidentified,
         None if pending && case.is_unannounced() => Control::Unannounced,
-        None if waits
+        None if is_stopped
             && case
                 .scans
                 .iter()
@@ -251,18 +252,18 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         {
             Control::ScanDetached
         }
-        None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
-        None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
-        None if waits && is_customs && !flagged && case.has_only_clean_uploads_open() => Control::ScanUploaded,
-        None if waits && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
+        None if is_stopped && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
+        None if is_stopped && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
+        None if is_stopped && is_customs && !flagged && case.has_only_clean_uploads_open() => Control::ScanUploaded,
+        None if is_stopped && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
             Control::ScanRevised
         }
         // Readers outside customs must not be able to distinguish an adverse image verdict from a pending review.
-        None if waits && (read.is_some() || case.awaits_analyst()) => {
+        None if is_stopped && (adverse_verdict.is_some() || case.awaits_analyst()) => {
             return (is_customs && !flagged).then_some(Control::AwaitsReading);
         }
-        None if waits && case.needs_officer() && !flagged => Control::DocumentCheck,
-        None if waits && !flagged => Control::Ended,
+        None if is_stopped && case.needs_officer() && !flagged => Control::DocumentCheck,
+        None if is_stopped && !flagged => Control::Ended,
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,
         None => return None,
     })
@@ -270,7 +271,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
 
 fn grounds(case: &Inspection) -> Vec<&'static str> {
     let mut kinds = Vec::new();
-    for ground in case.targeting.selection.iter().flat_map(|one| &one.grounds) {
+    for ground in case.targeting.selection.iter().flat_map(|selection| &selection.grounds) {
         let kind = match ground {
             Ground::Everything | Ground::Budget | Ground::NotChecked(_) => continue,
             Ground::Rule(_) => "rule",

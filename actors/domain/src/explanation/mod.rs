@@ -1,11 +1,11 @@
 //! Explains a conclusion: the breakdown of each score, each source's findings, gaps in the evidence, and the changes
 //! that would lead to another tier.
 
-mod chances;
 mod decisive;
 mod facts;
 mod headline;
 mod place;
+mod probability;
 mod words;
 
 use crate::drift::ChartKey;
@@ -104,12 +104,12 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
 
 /// Explains the verdict on one scan, given the policy that produced it.
 pub fn explain_scan(policy: &Policy, inspection: &Inspection, scan: &RecordedScan) -> Explanation {
-    let unrequired = Policy {
+    let without_requirements = Policy {
         required: Vec::new(),
         ..policy.clone()
     };
     explain_case(
-        &unrequired,
+        &without_requirements,
         inspection,
         &inspection.evidence_at(&scan.evidence),
         &scan.verdict,
@@ -122,7 +122,7 @@ pub fn explain_verdict(policy: &Policy, manifest: &Manifest, evidence: &[&Eviden
 }
 
 fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verdict: &Verdict) -> Explanation {
-    let is_current = |one: &&Evidence| one.modality == Modality::Manifest && one.digest == case.manifest_digest();
+    let is_current = |item: &&Evidence| item.modality == Modality::Manifest && item.digest == case.manifest_digest();
     explain_with(
         policy,
         &case.manifest,
@@ -141,8 +141,8 @@ fn explain_with(
     verdict: &Verdict,
 ) -> Explanation {
     let terms = contributions(policy, evidence, verdict.at_sample);
-    let looks_again = policy.look_again.filter(|again| again.is_among(evidence));
-    let lowers = looks_again.map_or(0, |again| again.lowers);
+    let rescan_rule = policy.look_again.filter(|rescan| rescan.is_among(evidence));
+    let threshold_reduction = rescan_rule.map_or(0, |rescan| rescan.lowers);
 
     let views: Vec<View> = terms
         .iter()
@@ -167,17 +167,18 @@ fn explain_with(
                 .collect();
             // A verdict records the scores of the built-in families only.
             let score = family.custom().map_or(verdict.scores.of(family), |_| fused);
-            let at = |threshold| chances::at(policy, &verdict.scores, family, threshold);
+            let probability_at =
+                |threshold| probability::probability_at_score(policy, &verdict.scores, family, threshold);
             Sum {
                 family,
                 prior: rule.prior,
                 terms,
                 score,
-                probability_ppm: at(score),
-                review: rule.review.saturating_sub(lowers),
+                probability_ppm: probability_at(score),
+                review: rule.review.saturating_sub(threshold_reduction),
                 exam: rule.exam,
-                review_ppm: at(rule.review.saturating_sub(lowers)),
-                exam_ppm: at(rule.exam),
+                review_ppm: probability_at(rule.review.saturating_sub(threshold_reduction)),
+                exam_ppm: probability_at(rule.exam),
             }
         })
         .collect();
@@ -185,7 +186,7 @@ fn explain_with(
 
     let unseen = views
         .iter()
-        .filter_map(View::unseen)
+        .filter_map(View::describe_limitation)
         .chain(
             required_of(policy, manifest)
                 .filter(|requirement| !terms.iter().any(|term| term.modality == requirement.modality))
@@ -198,11 +199,11 @@ fn explain_with(
         )
         .collect();
 
-    let cause = Cause::of(verdict, &sums, &views, was_scored.then_some(manifest));
+    let cause = Cause::from_verdict(verdict, &sums, &views, was_scored.then_some(manifest));
     Explanation {
         sentence: Headline::of_verdict(verdict.tier, cause.clone()).sentence(),
         cause,
-        would_change: would_change(policy, verdict, &sums),
+        would_change: counterfactuals(policy, verdict, &sums),
         views,
         sums,
         unseen,
@@ -210,10 +211,10 @@ fn explain_with(
 }
 
 /// Returns a sentence that gives the modality of a rescan and the reason for it.
-pub fn why_again(look: &SecondLook) -> String {
+pub fn describe_rescan(rescan: &SecondLook) -> String {
     let families = ThreatFamily::ALL.into_iter();
-    let likeliest = families.max_by_key(|family| look.verdict.scores.of(*family));
-    let why = match (look.verdict.reasons.first(), likeliest) {
+    let likeliest = families.max_by_key(|family| rescan.verdict.scores.of(*family));
+    let reason = match (rescan.verdict.reasons.first(), likeliest) {
         (Some(Reason::NotSeen { modality, .. }), _) => format!("{} was inconclusive", modality.describe()),
         (Some(Reason::Missing { modality, .. }), _) => format!("{} gave no evidence", modality.describe()),
         (Some(Reason::Score { family, .. }), _) => {
@@ -222,8 +223,11 @@ pub fn why_again(look: &SecondLook) -> String {
         (_, Some(family)) => format!("the score for {} was borderline", words::family_name(family)),
         (_, None) => "the first scan was inconclusive".to_owned(),
     };
-    format!("Rescan with {}, because {why}.", look.with.describe())
+    format!("Rescan with {}, because {reason}.", rescan.with.describe())
 }
+
+#[doc(hidden)]
+pub use self::describe_rescan as why_again;
 
 /// Describes a reason in English.
 pub fn describe(reason: &Reason) -> String {
@@ -257,7 +261,7 @@ pub fn describe(reason: &Reason) -> String {
     }
 }
 
-fn would_change(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String> {
+fn counterfactuals(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String> {
     let tier = verdict.tier;
     if tier == Tier::Release {
         return sums
@@ -269,7 +273,12 @@ fn would_change(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String>
                     "{} points more for {} would mean a review ({} instead of {})",
                     decibans(distance),
                     words::family_name(sum.family),
-                    words::chance(chances::at(policy, &verdict.scores, sum.family, sum.review)),
+                    words::chance(probability::probability_at_score(
+                        policy,
+                        &verdict.scores,
+                        sum.family,
+                        sum.review
+                    )),
                     words::chance(sum.probability_ppm)
                 )
             })
@@ -277,11 +286,11 @@ fn would_change(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String>
     }
     let decisive = verdict.reasons.iter().filter(|reason| reason.tier() == tier);
     decisive
-        .map(|reason| would_take_away(policy, verdict, reason, sums))
+        .map(|reason| counterfactual_for(policy, verdict, reason, sums))
         .collect()
 }
 
-fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[Sum]) -> String {
+fn counterfactual_for(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[Sum]) -> String {
     match reason {
         Reason::Score {
             family,
@@ -289,19 +298,24 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
             threshold,
             ..
         } => {
-            let over = i64::from(*score) - i64::from(*threshold) + 1;
+            let excess = i64::from(*score) - i64::from(*threshold) + 1;
             let terms = sums.iter().find(|sum| sum.family == *family);
             let sources = terms.map_or_else(Vec::new, |sum| words::decisive_sources(&sum.terms, *score, *threshold));
-            let without = if sources.is_empty() {
+            let evidence_clause = if sources.is_empty() {
                 String::new()
             } else {
                 format!("; decisive evidence: {}", sources.join(" or "))
             };
             format!(
-                "the score for {1} is {0} points past its threshold of {2}{without}",
-                decibans(over),
+                "the score for {1} is {0} points past its threshold of {2}{evidence_clause}",
+                decibans(excess),
                 words::family_name(*family),
-                words::chance(chances::at(policy, &verdict.scores, *family, *threshold))
+                words::chance(probability::probability_at_score(
+                    policy,
+                    &verdict.scores,
+                    *family,
+                    *threshold
+                ))
             )
         }
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {

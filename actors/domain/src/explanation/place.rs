@@ -64,19 +64,19 @@ impl Place {
                 Some("in the reefer unit") => Appearance::InReeferUnit,
                 _ => Appearance::Other,
             },
-            from_front_mm: millimetres(left)?,
-            below_roof_mm: millimetres(top)?,
-            width_mm: millimetres(width)?,
-            height_mm: millimetres(height)?,
+            from_front_mm: parse_metres_as_mm(left)?,
+            below_roof_mm: parse_metres_as_mm(top)?,
+            width_mm: parse_metres_as_mm(width)?,
+            height_mm: parse_metres_as_mm(height)?,
             mass_kg: mass.and_then(|mass| mass.parse().ok()).unwrap_or(0),
             from_above: side.is_none(),
-            pixels: pixels(after),
+            pixels: parse_pixels(after),
         })
     }
 }
 
 /// Parses a decimal number of metres into millimetres, clamping negative values to 0.
-fn millimetres(metres: &str) -> Option<u32> {
+fn parse_metres_as_mm(metres: &str) -> Option<u32> {
     let unsigned = metres.strip_prefix('-').unwrap_or(metres);
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
     let thousandths: u32 = format!("{fraction:0<3.3}").parse().ok()?;
@@ -85,7 +85,7 @@ fn millimetres(metres: &str) -> Option<u32> {
 }
 
 /// Parses the pixel rectangle after a location, such as `(pixels 120,40 to 160,66)`.
-fn pixels(text: &str) -> Option<[u32; 4]> {
+fn parse_pixels(text: &str) -> Option<[u32; 4]> {
     let (corners, _) = text.split_once("(pixels ")?.1.split_once(')')?;
     let (first, last) = corners.split_once(" to ")?;
     let corner = |text: &str| -> Option<(u32, u32)> {
@@ -106,7 +106,7 @@ mod tests {
         "lighter: -22 kg, -18.4 g/cm2 over 134.8, 0.54 x 0.26 m at 1.92 m from the front, 2.18 m below the roof";
 
     #[test]
-    fn a_detail_gives_appearance_position_and_pixels() {
+    fn parses_appearance_position_and_pixels() {
         let expected = Place {
             appearance: Appearance::Lighter,
             from_front_mm: 1_920,
@@ -127,7 +127,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_in_place_of_a_number_causes_a_panic(text in "[-+.0-9é ]{0,14}") {
+        fn malformed_numbers_never_panic(text in "[-+.0-9é ]{0,14}") {
             for number in ["-22", "0.54", "1.92", "2.18"] {
                 let place = Place::of(&DETAIL.replace(number, &text));
                 prop_assert!(place.is_none_or(|place| place.height_mm == 260));

@@ -12,12 +12,12 @@ use crate::id::SampleNo;
 use crate::reading::SCORE_INTERPRETER;
 
 /// Limits the findings in a source's summary. The rest are listed with the evidence.
-const FINDINGS_SHOWN: usize = 3;
+const MAX_FINDINGS_SHOWN: usize = 3;
 /// Limits the examination finds listed in a headline.
-const FINDS_SHOWN: usize = 3;
-const PART: &str = "; ";
+const MAX_FINDS_SHOWN: usize = 3;
+const SEPARATOR: &str = "; ";
 /// The summary of a source with a clear view and no findings.
-const NOTHING_UNUSUAL: &str = "no findings";
+const NO_FINDINGS: &str = "no findings";
 
 /// Returns the display name of a threat family.
 pub fn threat(family: ThreatFamily) -> &'static str {
@@ -39,13 +39,13 @@ pub(super) fn family_name(family: ThreatFamily) -> String {
 pub fn chance(ppm: u32) -> String {
     match ppm {
         0 => "less than 1 in a million".to_owned(),
-        1..=333_333 => format!("about 1 in {}", grouped((1_000_000 + ppm / 2) / ppm)),
+        1..=333_333 => format!("about 1 in {}", group_thousands((1_000_000 + ppm / 2) / ppm)),
         _ => format!("about {} in 100", ((ppm + 5_000) / 10_000).min(99)),
     }
 }
 
 /// Formats a number with thousands separators, such as `12,345`.
-fn grouped(number: u32) -> String {
+fn group_thousands(number: u32) -> String {
     let digits = number.to_string();
     let mut out = String::new();
     for (index, digit) in digits.chars().enumerate() {
@@ -60,9 +60,10 @@ fn grouped(number: u32) -> String {
 /// Collects a source's findings up to and including sample `at`.
 pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View {
     // Load signatures serve only the similarity search and are not displayed.
-    let known = evidence.findings.iter();
-    let known = known.filter(|noted| noted.sample <= at && noted.finding.code != FindingCode::LoadSignature);
-    let mut findings: Vec<Finding> = known.map(|noted| noted.finding.clone()).collect();
+    let visible = evidence.findings.iter();
+    let visible =
+        visible.filter(|recorded| recorded.sample <= at && recorded.finding.code != FindingCode::LoadSignature);
+    let mut findings: Vec<Finding> = visible.map(|recorded| recorded.finding.clone()).collect();
     // External algorithms already report their score as a finding, so only scoring sensors need one added.
     if let Some(score) = evidence.score.filter(|_| evidence.interpreter == SCORE_INTERPRETER) {
         findings.push(Finding::new(FindingCode::SensorScored, "score", score.to_string()));
@@ -83,17 +84,32 @@ pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View 
 
 impl View {
     /// Summarises the source's limitations and findings in English.
-    pub fn says(&self) -> String {
-        let shown = self.findings.iter().take(FINDINGS_SHOWN).map(said);
-        let mut parts: Vec<String> = self.limits().map(str::to_owned).into_iter().chain(shown).collect();
-        if let Some(more) = self.findings.len().checked_sub(FINDINGS_SHOWN).filter(|more| *more > 0) {
+    pub fn summary(&self) -> String {
+        let shown = self.findings.iter().take(MAX_FINDINGS_SHOWN).map(describe_finding);
+        let mut parts: Vec<String> = self
+            .limitation_label()
+            .map(str::to_owned)
+            .into_iter()
+            .chain(shown)
+            .collect();
+        if let Some(more) = self
+            .findings
+            .len()
+            .checked_sub(MAX_FINDINGS_SHOWN)
+            .filter(|more| *more > 0)
+        {
             let noun = if more == 1 { "finding" } else { "findings" };
             parts.push(format!("{more} more {noun}"));
         }
         if parts.is_empty() {
-            return NOTHING_UNUSUAL.to_owned();
+            return NO_FINDINGS.to_owned();
         }
-        parts.join(PART)
+        parts.join(SEPARATOR)
+    }
+
+    #[doc(hidden)]
+    pub fn says(&self) -> String {
+        self.summary()
     }
 
     pub(super) fn finding(&self, code: FindingCode) -> Option<&Finding> {
@@ -101,22 +117,22 @@ impl View {
     }
 
     /// Describes an incomplete or inconclusive view, with the cause if known. Returns `None` for a clear view.
-    pub(super) fn unseen(&self) -> Option<String> {
-        let limits = self.limits()?;
+    pub(super) fn describe_limitation(&self) -> Option<String> {
+        let limitation = self.limitation_label()?;
         let about_the_data = |finding: &&Finding| {
             !finding.code.is_about_the_container() && finding.code != FindingCode::ContainerLocated
         };
-        let why = self.findings.iter().find(about_the_data).map(said);
-        let says: Vec<String> = std::iter::once(limits.to_owned()).chain(why).collect();
+        let cause = self.findings.iter().find(about_the_data).map(describe_finding);
+        let parts: Vec<String> = std::iter::once(limitation.to_owned()).chain(cause).collect();
         Some(format!(
             "{} ({}): {}",
             self.modality.describe(),
             self.source,
-            says.join(PART)
+            parts.join(SEPARATOR)
         ))
     }
 
-    fn limits(&self) -> Option<&'static str> {
+    fn limitation_label(&self) -> Option<&'static str> {
         match self.ability {
             Ability::Clear => None,
             Ability::Degraded => Some("incomplete"),
@@ -133,7 +149,7 @@ pub(super) fn source_of(evidence: &Evidence) -> String {
         .map_or_else(|| evidence.modality.to_string(), |range| range.device.to_string())
 }
 
-fn said(finding: &Finding) -> String {
+fn describe_finding(finding: &Finding) -> String {
     let meaning = finding.code.meaning().trim_end_matches('.');
     if finding.detail.is_empty() {
         meaning.to_owned()
@@ -165,9 +181,9 @@ pub(super) fn status(status: Status) -> &'static str {
 /// Returns the sentences that follow the status. Evidence that disagrees with the status is labelled as the screening
 /// result.
 pub(super) fn reason(headline: &Headline) -> String {
-    let finds = (!headline.finds.is_empty()).then(|| finds(&headline.finds));
+    let finds = (!headline.finds.is_empty()).then(|| describe_finds(&headline.finds));
     let control = headline.control.filter(|one| *one != Control::Found || finds.is_none());
-    let control = control.map(|one| self::control(one, &headline.grounds));
+    let control = control.map(|one| self::describe_control(one, &headline.grounds));
     let Some(cause) = &headline.cause else {
         return Vec::from_iter(finds.into_iter().chain(control)).join(" ");
     };
@@ -177,19 +193,19 @@ pub(super) fn reason(headline: &Headline) -> String {
         Status::Released | Status::ReleasedByOfficer | Status::Departed
     );
     let is_found = |family: ThreatFamily| headline.finds.iter().any(|find| find.family == family);
-    let radiates = cause
+    let is_radiation = cause
         .decisive
         .as_ref()
         .is_some_and(|one| one.modality == Modality::Radiation);
     // A find replaces the suspicion that it confirms.
-    let superseded = finds.is_some() && !radiates && (!flagged || cause.family().is_some_and(is_found));
-    let leads = flagged && finds.is_none() && headline.control != Some(Control::LeftUnreleased);
+    let superseded = finds.is_some() && !is_radiation && (!flagged || cause.family().is_some_and(is_found));
+    let evidence_first = flagged && finds.is_none() && headline.control != Some(Control::LeftUnreleased);
     let labelled = flagged == cleared || headline.status == Status::Observed || finds.is_some();
     let evidence = (!superseded).then(|| match labelled {
-        true => format!("Screening result: {}", evidence(cause)),
-        false => evidence(cause),
+        true => format!("Screening result: {}", describe_evidence(cause)),
+        false => describe_evidence(cause),
     });
-    let rest = if leads {
+    let rest = if evidence_first {
         [evidence, control]
     } else {
         [control, evidence]
@@ -207,24 +223,24 @@ pub(super) fn reason(headline: &Headline) -> String {
 }
 
 /// Formats finds as a sentence, such as `Found: cocaine, 12.5 kg.`
-fn finds(finds: &[Find]) -> String {
-    let named = |find: &Find| match &find.quantity {
+fn describe_finds(finds: &[Find]) -> String {
+    let describe = |find: &Find| match &find.quantity {
         Some(quantity) => {
             let whole = u32::try_from(quantity.thousandths / 1000).unwrap_or(u32::MAX);
-            let amount = format!("{}.{:03}", grouped(whole), quantity.thousandths % 1000);
+            let amount = format!("{}.{:03}", group_thousands(whole), quantity.thousandths % 1000);
             let amount = amount.trim_end_matches('0').trim_end_matches('.');
             format!("{}, {amount} {}", find.goods, quantity.unit)
         }
         None => find.goods.clone(),
     };
-    let mut parts: Vec<_> = finds.iter().take(FINDS_SHOWN).map(named).collect();
-    if finds.len() > FINDS_SHOWN {
-        parts.push(format!("and {} more", finds.len() - FINDS_SHOWN));
+    let mut parts: Vec<_> = finds.iter().take(MAX_FINDS_SHOWN).map(describe).collect();
+    if finds.len() > MAX_FINDS_SHOWN {
+        parts.push(format!("and {} more", finds.len() - MAX_FINDS_SHOWN));
     }
-    format!("Found: {}.", parts.join(PART))
+    format!("Found: {}.", parts.join(SEPARATOR))
 }
 
-fn control(control: Control, grounds: &[&str]) -> String {
+fn describe_control(control: Control, grounds: &[&str]) -> String {
     let text = match control {
         Control::Hold => "An officer placed a hold",
         Control::Examination => "Selected for examination",
@@ -266,7 +282,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
 }
 
 /// Returns a source's name without the leading article.
-fn name(modality: Modality) -> String {
+fn source_name(modality: Modality) -> String {
     match modality.custom() {
         Some(name) => name.to_string(),
         None => modality.instrument().trim_start_matches("the ").to_owned(),
@@ -276,19 +292,23 @@ fn name(modality: Modality) -> String {
 impl Decisive {
     /// Describes the observation and its source in English, without a full stop.
     pub fn sentence(&self) -> String {
-        format!("{} ({})", observed(&self.observed), name(self.modality))
+        format!("{} ({})", observed(&self.observed), source_name(self.modality))
     }
 }
 
 /// Describes the leading reason, followed by any gaps in the evidence.
-fn evidence(cause: &Cause) -> String {
+fn describe_evidence(cause: &Cause) -> String {
     let opaque = cause
         .opaque_percent
         .map(|percent| format!("X-rays did not penetrate {percent}% of the load."));
-    let mut parts = Vec::from_iter(seen(cause).into_iter().chain(opaque));
+    let mut parts = Vec::from_iter(describe_leading_reason(cause).into_iter().chain(opaque));
     for kind in ["missing", "inconclusive", "incomplete", "too old"] {
-        let of_kind = cause.unmet.iter().filter_map(unmet).filter(|(one, _)| *one == kind);
-        let sources = Vec::from_iter(of_kind.map(|(_, modality)| name(modality)));
+        let of_kind = cause
+            .unmet
+            .iter()
+            .filter_map(unmet_requirement)
+            .filter(|(label, _)| *label == kind);
+        let sources = Vec::from_iter(of_kind.map(|(_, modality)| source_name(modality)));
         if !sources.is_empty() {
             parts.push(format!("Required evidence is {kind} ({}).", sources.join(", ")));
         }
@@ -296,7 +316,7 @@ fn evidence(cause: &Cause) -> String {
     parts.join(" ")
 }
 
-fn unmet(reason: &Reason) -> Option<(&'static str, Modality)> {
+fn unmet_requirement(reason: &Reason) -> Option<(&'static str, Modality)> {
     Some(match *reason {
         Reason::Missing { modality, .. } => ("missing", modality),
         Reason::NotSeen {
@@ -310,13 +330,13 @@ fn unmet(reason: &Reason) -> Option<(&'static str, Modality)> {
     })
 }
 
-fn seen(cause: &Cause) -> Option<String> {
+fn describe_leading_reason(cause: &Cause) -> Option<String> {
     Some(match (&cause.reason, cause.decisive.as_ref().map(Decisive::sentence)) {
-        (Reason::Score { family, .. }, seen) => {
-            let seen = seen.unwrap_or_else(|| observed(&Observed::Score));
-            format!("{seen}: possible {}.", suspicion(*family))
+        (Reason::Score { family, .. }, observation) => {
+            let observation = observation.unwrap_or_else(|| observed(&Observed::Score));
+            format!("{observation}: possible {}.", suspicion(*family))
         }
-        (Reason::Found { .. }, Some(seen)) => format!("{seen}."),
+        (Reason::Found { .. }, Some(observation)) => format!("{observation}."),
         (Reason::Found { code, .. }, None) => code.meaning().to_owned(),
         (Reason::PassesExhausted { passes }, _) => format!("The scan was aborted {passes} times."),
         (Reason::Drifting { chart, .. }, _) => format!("A drift alarm affects the evidence ({chart})."),
@@ -353,8 +373,8 @@ fn observed(observed: &Observed) -> String {
             format!("{object} {}.{} m from the front", tenths / 10, tenths % 10)
         }
         Observed::ExcessMass(kg) => {
-            let way = if *kg < 0 { "lighter" } else { "heavier" };
-            format!("{} kg {way} than declared", grouped(kg.unsigned_abs()))
+            let comparison = if *kg < 0 { "lighter" } else { "heavier" };
+            format!("{} kg {comparison} than declared", group_thousands(kg.unsigned_abs()))
         }
         Observed::Nuclides(names) => format!("{} identified", names.join(", ")),
         Observed::Substances(names) => format!("Signs of {}", names.join(", ")),
@@ -367,10 +387,10 @@ fn observed(observed: &Observed) -> String {
 
 /// Returns the names of the sources whose removal alone would bring `score` below `threshold`.
 pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Vec<String> {
-    let over = i64::from(score) - i64::from(threshold);
+    let excess = i64::from(score) - i64::from(threshold);
     let mut names: Vec<String> = terms
         .iter()
-        .filter(|term| i64::from(term.adds) > over)
+        .filter(|term| i64::from(term.adds) > excess)
         .map(|term| term.modality.describe())
         .collect();
     names.dedup();
@@ -380,11 +400,11 @@ pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Ve
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::evidence::Noted;
+    use crate::evidence::SampleFinding;
     use crate::id::{Digest, Timestamp};
 
     #[test]
-    fn chances_are_such_as_people_can_picture() {
+    fn formats_probabilities_as_frequencies() {
         assert_eq!(chance(0), "less than 1 in a million");
         assert_eq!(chance(10), "about 1 in 100,000");
         assert_eq!(chance(163_000), "about 1 in 6");
@@ -394,16 +414,16 @@ mod tests {
 
     #[test]
     fn thousands_are_grouped() {
-        assert_eq!(grouped(7), "7");
-        assert_eq!(grouped(1_000), "1,000");
-        assert_eq!(grouped(1_234_567), "1,234,567");
+        assert_eq!(group_thousands(7), "7");
+        assert_eq!(group_thousands(1_000), "1,000");
+        assert_eq!(group_thousands(1_234_567), "1,234,567");
     }
 
     #[test]
-    fn what_is_about_the_container_comes_first_and_what_hid_it_explains_a_poor_look() {
+    fn container_findings_come_first_and_data_findings_explain_limitations() {
         let incomplete = Finding::new(FindingCode::ElementMissing, "ions", "one sign only");
         let substance = Finding::new(FindingCode::SubstanceFound, "peak", "TNT");
-        let findings = [incomplete, substance].map(|finding| Noted {
+        let findings = [incomplete, substance].map(|finding| SampleFinding {
             sample: SampleNo(1),
             finding,
         });
@@ -418,15 +438,15 @@ mod tests {
             findings: findings.into(),
             steps: Vec::new(),
         };
-        let seen = view(&evidence, Ability::Degraded, SampleNo(1));
+        let degraded = view(&evidence, Ability::Degraded, SampleNo(1));
         let found = "The drift time of a peak matches a known substance (TNT)";
         let missing = "An element required by the standard is missing (one sign only)";
-        assert_eq!(seen.says(), format!("incomplete; {found}; {missing}"));
+        assert_eq!(degraded.summary(), format!("incomplete; {found}; {missing}"));
         assert_eq!(
-            seen.unseen().unwrap(),
+            degraded.describe_limitation().unwrap(),
             format!("the trace detector (trace): incomplete; {missing}")
         );
-        assert_eq!(view(&evidence, Ability::Clear, SampleNo(1)).unseen(), None);
-        assert_eq!(view(&evidence, Ability::Clear, SampleNo(0)).says(), NOTHING_UNUSUAL);
+        assert_eq!(view(&evidence, Ability::Clear, SampleNo(1)).describe_limitation(), None);
+        assert_eq!(view(&evidence, Ability::Clear, SampleNo(0)).summary(), NO_FINDINGS);
     }
 }

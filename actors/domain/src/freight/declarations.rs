@@ -12,17 +12,19 @@ use crate::freight::routing::Routing;
 
 /// A plan's mass may differ from a manifest's by 10% plus this allowance, in grams, because senders disagree on whether
 /// the mass includes the tare.
-pub(crate) const TARE_G: u64 = 5_000_000;
+pub(crate) const TARE_ALLOWANCE_G: u64 = 5_000_000;
 
 /// Merges the declarations into one manifest. Plans only supply fields that the other documents lack.
-pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
+pub(crate) fn merge_declarations(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
     }
     let of_kind = |kind| {
-        let peers = declarations.iter().filter(|one| DocumentKind::of(one) == kind);
-        let peers: Vec<PackedManifest> = peers.cloned().collect();
-        (!peers.is_empty()).then(|| sum(&peers))
+        let same_kind = declarations
+            .iter()
+            .filter(|document| DocumentKind::of(document) == kind);
+        let same_kind: Vec<PackedManifest> = same_kind.cloned().collect();
+        (!same_kind.is_empty()).then(|| sum(&same_kind))
     };
     let kinds = [
         DocumentKind::Declaration,
@@ -30,24 +32,24 @@ pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
         DocumentKind::List,
     ];
     let manifests: Vec<PackedManifest> = kinds.into_iter().filter_map(of_kind).collect();
-    let mut all = match manifests.as_slice() {
+    let mut merged = match manifests.as_slice() {
         [] => return sum(declarations),
         [only] => only.clone(),
         several => {
-            let mut all = sum(several);
+            let mut merged = sum(several);
             // A cargo manifest and a customs declaration cover the same goods, so their masses are not added.
-            all.gross_mass_g = several.iter().filter_map(|one| one.declared_mass_g()).max();
-            all
+            merged.gross_mass_g = several.iter().filter_map(|document| document.declared_mass_g()).max();
+            merged
         }
     };
     if let Some(plan) = of_kind(DocumentKind::Plan) {
-        fill_gaps(&mut all, &plan);
+        fill_gaps(&mut merged, &plan);
     }
-    all
+    merged
 }
 
 fn fill_gaps(manifest: &mut Manifest, plan: &Manifest) {
-    if says_nothing(manifest) {
+    if lacks_cargo_info(manifest) {
         (manifest.goods, manifest.empty) = (plan.goods.clone(), plan.empty);
     }
     if manifest.declared_mass_g().is_none() && !manifest.empty && !plan.empty {
@@ -69,7 +71,7 @@ pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<S
     if plan.routing.full && manifest.empty {
         return Some("the plan says full, the manifest empty".to_owned());
     }
-    if says_nothing(plan) || says_nothing(manifest) {
+    if lacks_cargo_info(plan) || lacks_cargo_info(manifest) {
         return None;
     }
     if plan.empty != manifest.empty {
@@ -91,7 +93,7 @@ pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -
 /// Describes the difference between the `planned` mass, in grams, and the manifest's mass, if it exceeds the tolerance.
 pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<String> {
     let stated = manifest.declared_mass_g()?;
-    (planned.abs_diff(stated) > stated / 10 + TARE_G)
+    (planned.abs_diff(stated) > stated / 10 + TARE_ALLOWANCE_G)
         .then(|| format!("the plan says {} kg, the manifest {} kg", planned / 1000, stated / 1000))
 }
 
@@ -99,16 +101,16 @@ pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<Strin
 ///
 /// Carriers often classify only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
 /// without a code match anything.
-pub(crate) fn declarant_differences(all: &[PackedManifest]) -> Option<String> {
-    let of_kind = |kind| all.iter().filter(move |one| DocumentKind::of(one) == kind);
+pub(crate) fn declarant_differences(documents: &[PackedManifest]) -> Option<String> {
+    let of_kind = |kind| documents.iter().filter(move |one| DocumentKind::of(one) == kind);
     of_kind(DocumentKind::Declaration).find_map(|declaration| {
-        let own = &declaration.routing;
-        let covers = |other: &Routing| own.bills.is_empty() || other.bills.is_empty() || own.shares_bill(other);
+        let routing = &declaration.routing;
+        let covers = |other: &Routing| routing.bills.is_empty() || other.bills.is_empty() || routing.shares_bill(other);
         let manifests = Vec::from_iter(of_kind(DocumentKind::CargoManifest).filter(|one| covers(&one.routing)));
-        let is_hollow = |one: &Manifest, other: &Manifest| one.empty && !other.empty && declares_goods(other);
+        let is_falsely_empty = |one: &Manifest, other: &Manifest| one.empty && !other.empty && declares_goods(other);
         if manifests
             .iter()
-            .any(|one| is_hollow(one, declaration) || is_hollow(declaration, one))
+            .any(|one| is_falsely_empty(one, declaration) || is_falsely_empty(declaration, one))
         {
             return Some("the manifest and a declaration disagree on whether it is empty".to_owned());
         }
@@ -132,7 +134,7 @@ fn chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>> {
 pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
     let is_known = |number| plan.goods.iter().any(|item| item.dangerous_goods == number);
     let masses = plan.declared_mass_g().zip(report.declared_mass_g());
-    says_nothing(plan)
+    lacks_cargo_info(plan)
         || plan.empty != report.empty
         || report.goods.iter().any(|item| !is_known(item.dangerous_goods))
         || masses.is_some_and(|(planned, weighed)| planned.abs_diff(weighed) > planned / 10)
@@ -143,34 +145,42 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
     }
-    let first_text = |of: fn(&Manifest) -> &crate::base::text::Text| {
-        let said = declarations.iter().map(|one| of(one)).find(|text| !text.is_empty());
-        said.cloned().unwrap_or_default()
+    let first_text = |field: fn(&Manifest) -> &crate::base::text::Text| {
+        let found = declarations
+            .iter()
+            .map(|declaration| field(declaration))
+            .find(|text| !text.is_empty());
+        found.cloned().unwrap_or_default()
     };
     let mut seals: Vec<crate::base::text::Text> = Vec::new();
-    for seal in declarations.iter().flat_map(|one| &one.seals) {
+    for seal in declarations.iter().flat_map(|declaration| &declaration.seals) {
         if !seals.contains(seal) {
             seals.push(seal.clone());
         }
     }
     seals.truncate(SEALS_MAX);
-    let mut masses = declarations.iter().map(|one| one.declared_mass_g());
+    let mut masses = declarations.iter().map(|declaration| declaration.declared_mass_g());
     let mut routing = Routing::default();
-    declarations.iter().for_each(|one| routing.fill_gaps(&one.routing));
+    declarations
+        .iter()
+        .for_each(|declaration| routing.fill_gaps(&declaration.routing));
     Manifest {
         routing,
-        document: declarations.iter().find_map(|one| one.document.clone()),
-        goods: declarations.iter().flat_map(|one| one.goods.iter().cloned()).collect(),
+        document: declarations.iter().find_map(|declaration| declaration.document.clone()),
+        goods: declarations
+            .iter()
+            .flat_map(|declaration| declaration.goods.iter().cloned())
+            .collect(),
         // The total is unknown if any declaration has no mass.
         gross_mass_g: masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?)),
-        tare_mass_g: declarations.iter().find_map(|one| one.tare_mass_g),
-        size_type: first_text(|one| &one.size_type),
-        empty: declarations.iter().all(|one| one.empty),
-        dispatch_country: first_text(|one| &one.dispatch_country),
+        tare_mass_g: declarations.iter().find_map(|declaration| declaration.tare_mass_g),
+        size_type: first_text(|declaration| &declaration.size_type),
+        empty: declarations.iter().all(|declaration| declaration.empty),
+        dispatch_country: first_text(|declaration| &declaration.dispatch_country),
         seals,
         parties: declarations
             .iter()
-            .flat_map(|one| one.parties.iter().cloned())
+            .flat_map(|declaration| declaration.parties.iter().cloned())
             .take(PARTIES_MAX)
             .collect(),
     }
@@ -178,15 +188,19 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
 }
 
 /// Returns the declarations with one added, replaced or removed. An `index` without a `new` declaration is a removal.
-pub(crate) fn revised(known: &[PackedManifest], new: Option<PackedManifest>, at: Option<u32>) -> Vec<PackedManifest> {
+pub(crate) fn revised(
+    known: &[PackedManifest],
+    new: Option<PackedManifest>,
+    index: Option<u32>,
+) -> Vec<PackedManifest> {
     let mut declarations = known.to_vec();
-    let at = at
-        .and_then(|at| usize::try_from(at).ok())
-        .filter(|at| *at < known.len());
-    match (new, at) {
-        (Some(new), Some(at)) => declarations[at] = new,
+    let index = index
+        .and_then(|index| usize::try_from(index).ok())
+        .filter(|index| *index < known.len());
+    match (new, index) {
+        (Some(new), Some(index)) => declarations[index] = new,
         (Some(new), None) => declarations.push(new),
-        (None, Some(at)) => drop(declarations.remove(at)),
+        (None, Some(index)) => drop(declarations.remove(index)),
         (None, None) => {}
     }
     declarations
@@ -206,7 +220,7 @@ pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifes
 
 /// Returns whether two documents cover different consignments: their bills differ, or they are declarations with
 /// different parties.
-pub(crate) fn are_other_consignments(one: &Manifest, other: &Manifest) -> bool {
+pub(crate) fn are_different_consignments(one: &Manifest, other: &Manifest) -> bool {
     let has_own_bill = |one: &Manifest, other: &Manifest| {
         let known = BTreeSet::from_iter(other.routing.bills.iter().map(|bill| &bill.number));
         one.routing.bills.iter().any(|bill| !known.contains(&bill.number))
@@ -224,7 +238,7 @@ pub(crate) fn are_other_consignments(one: &Manifest, other: &Manifest) -> bool {
 }
 
 /// Returns whether the manifest has no information about the cargo.
-pub(crate) fn says_nothing(manifest: &Manifest) -> bool {
+pub(crate) fn lacks_cargo_info(manifest: &Manifest) -> bool {
     manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty
 }
 
@@ -249,9 +263,10 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     // Compare by commodity code only if the old version has one, and by description otherwise.
     let coded = old.goods.iter().any(|item| !item.commodity_code.is_empty());
     let known: BTreeSet<String> = old.goods.iter().flat_map(words).collect();
-    let mut by_words = new.goods.iter().filter(|item| !coded || item.commodity_code.is_empty());
+    let mut compared_by_description = new.goods.iter().filter(|item| !coded || item.commodity_code.is_empty());
     contradiction(new, old).or_else(|| {
-        let other = by_words.find(|item| !known.is_empty() && words(item).any(|word| !known.contains(&word)))?;
+        let other =
+            compared_by_description.find(|item| !known.is_empty() && words(item).any(|word| !known.contains(&word)))?;
         Some(format!("{:?}, which it did not before", other.description.as_str()))
     })
 }
@@ -268,23 +283,24 @@ pub(crate) fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
 /// subset. Goods without a code match anything.
 pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
     let comparable = known.goods.iter().any(|item| !item.commodity_code.is_empty());
-    match later.goods.is_empty() || says_nothing(known) {
+    match later.goods.is_empty() || lacks_cargo_info(known) {
         true => None,
         false => difference(later, known, comparable),
     }
 }
 
 /// Describes how the current load differs from the load declared at the time of the scan, if it does.
-pub(crate) fn change_of_load(now: &Manifest, then: &Manifest) -> Option<String> {
-    match (now.empty, then.empty) {
+pub(crate) fn change_of_load(current: &Manifest, at_scan: &Manifest) -> Option<String> {
+    match (current.empty, at_scan.empty) {
         (true, false) => return Some("the container is declared empty".to_owned()),
         (false, true) => return Some("goods in a container that was declared empty".to_owned()),
         _ => {}
     }
-    if says_nothing(then) && !says_nothing(now) {
+    if lacks_cargo_info(at_scan) && !lacks_cargo_info(current) {
         return Some("goods where none were declared".to_owned());
     }
-    difference(now, then, true).or_else(|| difference(then, now, true).map(|gone| format!("no more {gone}")))
+    difference(current, at_scan, true)
+        .or_else(|| difference(at_scan, current, true).map(|gone| format!("no more {gone}")))
 }
 
 fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<String> {
@@ -346,8 +362,8 @@ mod tests {
     }
 
     #[test]
-    fn goods_and_masses_of_all_declarations_count() {
-        let both = together(&[
+    fn merge_adds_up_goods_and_masses() {
+        let both = merge_declarations(&[
             manifest(&[("0901", 1_300)]).into(),
             manifest(&[("850760", 9_900)]).into(),
         ]);
@@ -358,12 +374,12 @@ mod tests {
             goods: vec![GoodsItem::default()],
             ..Manifest::default()
         };
-        let unknown = together(&[manifest(&[("0901", 1_300)]).into(), unweighed.into()]);
+        let unknown = merge_declarations(&[manifest(&[("0901", 1_300)]).into(), unweighed.into()]);
         assert_eq!(unknown.declared_mass_g(), None);
     }
 
     #[test]
-    fn the_same_or_less_is_no_contradiction_and_other_goods_are() {
+    fn different_goods_are_a_contradiction_but_a_subset_is_not() {
         let known = manifest(&[("090121", 10_000), ("1806", 2_000)]);
         for same in [
             manifest(&[]),
@@ -376,23 +392,30 @@ mod tests {
             contradiction(&manifest(&[("850760", 12_000)]), &Manifest::default()),
             None
         );
-        let other = |later: &Manifest| contradiction(later, &known).expect("a contradiction");
-        assert!(other(&manifest(&[("0901", 10_000), ("930200", 2_000)])).contains("930200"));
-        assert_eq!(other(&manifest(&[("0901", 20_000)])), "20000 kg instead of 12000 kg");
+        let contradiction_of = |later: &Manifest| contradiction(later, &known).expect("a contradiction");
+        assert!(contradiction_of(&manifest(&[("0901", 10_000), ("930200", 2_000)])).contains("930200"));
+        assert_eq!(
+            contradiction_of(&manifest(&[("0901", 20_000)])),
+            "20000 kg instead of 12000 kg"
+        );
         let mut dangerous = known.clone();
         dangerous.goods[0].dangerous_goods = Some(3480);
-        assert!(other(&dangerous).contains("UN 3480"));
+        assert!(contradiction_of(&dangerous).contains("UN 3480"));
         let empty = Manifest {
             empty: true,
             ..Manifest::default()
         };
         assert!(contradiction(&known, &empty).is_some());
-        let words_alone = manifest(&[("", 12_000)]);
-        assert_eq!(contradiction(&known, &words_alone), None, "goods without a code match anything");
+        let without_code = manifest(&[("", 12_000)]);
+        assert_eq!(
+            contradiction(&known, &without_code),
+            None,
+            "goods without a code match anything"
+        );
     }
 
     #[test]
-    fn a_load_is_another_one_when_anything_comes_or_goes_after_the_scan() {
+    fn adding_or_removing_goods_after_the_scan_changes_the_load() {
         let load = manifest(&[("090121", 10_000)]);
         let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("the load changed");
         let empty = Manifest {

@@ -142,16 +142,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_finds_only_its_own_senders_document_of_the_same_voyage() {
+    fn reference_matches_only_the_same_sender_and_voyage() {
         let stored = MessageReference::write(&["A", "B"], "MAEU CUSCAR", Some("OXYZ/12"));
-        let finds = |number, issuer, voyage| {
+        let matches_stored = |number, issuer, voyage| {
             let wanted = MessageReference::write(&[number], issuer, voyage);
             let [stored, wanted] = [&stored, &wanted].map(|one| MessageReference::read(one).unwrap());
             stored.matches(wanted)
         };
-        assert!(finds("A", "MAEU CUSCAR", Some("OXYZ/12")) && finds("B", "MAEU CUSCAR", None));
-        assert!(!finds("C", "MAEU CUSCAR", None) && !finds("A>B", "MAEU CUSCAR", None));
-        assert!(!finds("A", "MSCU CUSCAR", None) && !finds("A", "MAEU CUSCAR", Some("OXYZ/13")));
+        assert!(matches_stored("A", "MAEU CUSCAR", Some("OXYZ/12")) && matches_stored("B", "MAEU CUSCAR", None));
+        assert!(!matches_stored("C", "MAEU CUSCAR", None) && !matches_stored("A>B", "MAEU CUSCAR", None));
+        assert!(!matches_stored("A", "MSCU CUSCAR", None) && !matches_stored("A", "MAEU CUSCAR", Some("OXYZ/13")));
         assert_eq!(MessageReference::read("2026-0001@3f"), None);
     }
 }

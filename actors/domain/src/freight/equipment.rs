@@ -32,32 +32,32 @@ impl EquipmentId {
     /// Fails if the id is empty, exceeds 17 characters, or contains anything but the letters A to Z, digits, spaces,
     /// dashes and slashes.
     pub fn new(text: &str) -> Result<Self, InvalidId> {
-        const WHAT: &str = "equipment id";
+        const ID_KIND: &str = "equipment id";
         let mut id = Self {
             text: [0; EQUIPMENT_ID_MAX],
             len: 0,
         };
-        for written in text.chars() {
-            let c = match written {
-                'a'..='z' | 'A'..='Z' | '0'..='9' => written.to_ascii_uppercase() as u8,
+        for input_char in text.chars() {
+            let c = match input_char {
+                'a'..='z' | 'A'..='Z' | '0'..='9' => input_char.to_ascii_uppercase() as u8,
                 ' ' | '-' | '/' => continue,
-                other => match narrow(other) {
+                other => match full_width_to_ascii(other) {
                     Some(c) if c.is_ascii_alphanumeric() => c.to_ascii_uppercase() as u8,
                     _ if is_separator(other) => continue,
                     _ => {
                         // Include the code point, because letters of other scripts can look like Latin ones.
-                        let number = u32::from(other);
-                        let why =
-                            format!("character {other:?} (U+{number:04X}) is not a letter from A to Z or a digit");
-                        return Err(InvalidId::new(WHAT, text, why));
+                        let code_point = u32::from(other);
+                        let reason =
+                            format!("character {other:?} (U+{code_point:04X}) is not a letter from A to Z or a digit");
+                        return Err(InvalidId::new(ID_KIND, text, reason));
                     }
                 },
             };
             match id.text.get_mut(usize::from(id.len)) {
-                Some(place) => *place = c,
+                Some(slot) => *slot = c,
                 None => {
                     return Err(InvalidId::new(
-                        WHAT,
+                        ID_KIND,
                         text,
                         format!("it is longer than {EQUIPMENT_ID_MAX} characters"),
                     ));
@@ -66,7 +66,7 @@ impl EquipmentId {
             id.len += 1;
         }
         if id.len == 0 {
-            return Err(InvalidId::new(WHAT, text, "it is empty"));
+            return Err(InvalidId::new(ID_KIND, text, "it is empty"));
         }
         Ok(id)
     }
@@ -138,31 +138,31 @@ const ISO_6346_CATEGORIES: &[char] = &['U', 'J', 'Z'];
 const EN_13044_CATEGORIES: &[char] = &['A', 'B', 'D', 'E', 'K'];
 
 /// Converts a full-width character, as typed on East Asian keyboards, to ASCII.
-fn narrow(c: char) -> Option<char> {
-    const SHIFT: u32 = 0xfee0;
-    matches!(c, '\u{ff01}'..='\u{ff5e}').then(|| char::from_u32(u32::from(c) - SHIFT))?
+fn full_width_to_ascii(c: char) -> Option<char> {
+    const FULL_WIDTH_OFFSET: u32 = 0xfee0;
+    matches!(c, '\u{ff01}'..='\u{ff5e}').then(|| char::from_u32(u32::from(c) - FULL_WIDTH_OFFSET))?
 }
 
 /// Returns whether `c` is whitespace, a dash or an invisible formatting character.
 fn is_separator(c: char) -> bool {
     let dash = matches!(c, '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{ff0d}' | '\u{ff0f}');
-    let unseen = matches!(
+    let invisible = matches!(
         c,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}'
             | '\u{2060}'..='\u{206f}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}'
     );
-    c.is_whitespace() || dash || unseen
+    c.is_whitespace() || dash || invisible
 }
 
 /// Lexicographic order. Compares the ids as integers, which avoids a function call per comparison.
 impl Ord for EquipmentId {
     fn cmp(&self, other: &Self) -> Ordering {
         // Ids are zero-padded, so a prefix sorts before a longer id.
-        let number = |id: &Self| {
+        let sort_key = |id: &Self| {
             let [first @ .., last] = id.text;
             (u128::from_be_bytes(first), last)
         };
-        number(self).cmp(&number(other))
+        sort_key(self).cmp(&sort_key(other))
     }
 }
 
@@ -232,10 +232,10 @@ impl Iso6346 {
     /// Parses a normalised id.
     pub fn of(id: &str) -> Self {
         let bytes = id.as_bytes();
-        let shaped = matches!(bytes.len(), 10 | 11)
+        let well_formed = matches!(bytes.len(), 10 | 11)
             && bytes[..4].iter().all(u8::is_ascii_uppercase)
             && bytes[4..].iter().all(u8::is_ascii_digit);
-        if !shaped {
+        if !well_formed {
             return Self::Other;
         }
         Self::Number {
@@ -275,7 +275,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn ids_are_in_the_order_of_their_texts(one in "[A-C0-9]{1,17}", other in "[A-C0-9]{1,17}") {
+        fn ids_sort_lexicographically(one in "[A-C0-9]{1,17}", other in "[A-C0-9]{1,17}") {
             let id = |text: &str| EquipmentId::new(text).unwrap();
             prop_assert_eq!(id(&one).cmp(&id(&other)), one.cmp(&other));
         }
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn real_numbers_have_no_findings_also_those_with_remainder_ten() {
+    fn valid_ids_have_no_findings_even_with_remainder_ten() {
         for id in ["CBHU6192031", "FSCU8710190", "TEMU3412100", "msku 123456-5"] {
             assert_eq!(codes(id), [], "{id}");
         }
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn swap_bodies_and_semi_trailers_have_categories_of_their_own() {
+    fn accepts_swap_body_and_semi_trailer_categories() {
         for id in [
             "HGKA1234566",
             "HGKB1234561",
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_along_with_a_copied_number_is_no_part_of_it() {
+    fn normalises_separators_and_invisible_characters() {
         for id in [
             "NBSU 100002\u{a0}2",
             "NBSU\u{200b}1000022",
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_cannot_be_an_id_is_refused() {
+    fn rejects_only_malformed_ids() {
         for id in [
             "",
             " - ",

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::freight::consignments::{goods_bills, own_bills, without};
+use crate::freight::consignments::{consignment_bills, goods_bills, without_consignments};
 use crate::freight::declarations::declares_goods;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
@@ -40,24 +40,24 @@ impl Quantity {
     }
 }
 
-type ByBill = BTreeMap<BillNo, Quantity>;
+type QuantityByBill = BTreeMap<BillNo, Quantity>;
 
-fn quantities(document: &Manifest) -> ByBill {
-    let mut all = ByBill::new();
+fn quantities(document: &Manifest) -> QuantityByBill {
+    let mut by_bill = QuantityByBill::new();
     for (item, bill) in document.goods.iter().zip(goods_bills(document)) {
         let Some(bill) = bill else { continue };
-        let sum = all.entry(bill).or_default();
+        let sum = by_bill.entry(bill).or_default();
         *sum = sum.plus(&Quantity {
             mass_g: item.gross_mass_g.unwrap_or(0),
             packages: item.packages.map_or(0, u64::from),
         });
     }
-    if all.len() == 1 {
-        for only in all.values_mut().filter(|only| only.mass_g == 0) {
+    if by_bill.len() == 1 {
+        for only in by_bill.values_mut().filter(|only| only.mass_g == 0) {
             only.mass_g = document.gross_mass_g.unwrap_or(0);
         }
     }
-    all
+    by_bill
 }
 
 fn house_bills(document: &Manifest) -> BTreeSet<&BillNo> {
@@ -66,24 +66,24 @@ fn house_bills(document: &Manifest) -> BTreeSet<&BillNo> {
 }
 
 /// Records the largest quantity seen for `bill`, so that a bill in several documents counts once.
-fn record(all: &mut ByBill, bill: &BillNo, quantity: Quantity) {
-    let known = all.entry(bill.clone()).or_default();
+fn record_max(by_bill: &mut QuantityByBill, bill: &BillNo, quantity: Quantity) {
+    let known = by_bill.entry(bill.clone()).or_default();
     *known = quantity.max(*known);
 }
 
 /// Returns whether a master bill appears only as a reference from its house bills, which leaves its parties and total
 /// unknown.
-fn is_master_absent(masters: &ByBill, declarations: &[PackedManifest]) -> bool {
+fn is_master_absent(masters: &QuantityByBill, declarations: &[PackedManifest]) -> bool {
     let mut described = BTreeSet::new();
     for document in declarations {
         let kind = DocumentKind::of(document);
         if document.is_consolidated() || matches!(kind, DocumentKind::CargoManifest | DocumentKind::List) {
-            described.extend(own_bills(document).into_iter().flat_map(BillNo::spellings));
+            described.extend(consignment_bills(document).into_iter().flat_map(BillNo::spellings));
         }
     }
     !masters
         .keys()
-        .all(|master| master.spellings().any(|one| described.contains(&one)))
+        .all(|master| master.spellings().any(|spelling| described.contains(&spelling)))
 }
 
 /// Returns whether a container has a consolidated bill whose house bills are missing or do not add up to it.
@@ -91,33 +91,35 @@ fn is_master_absent(masters: &ByBill, declarations: &[PackedManifest]) -> bool {
 /// Documents do not record which house bill belongs to which master. Each master must therefore appear in a document
 /// with house bills, and only the totals are compared.
 pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
-    let mut masters = ByBill::new();
+    let mut masters = QuantityByBill::new();
     for document in declarations.iter().filter(|one| one.is_consolidated()) {
         if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {
             let stated = quantities(document);
             for bill in document.routing.consolidated_bills() {
-                record(&mut masters, &bill, stated.get(&bill).copied().unwrap_or_default());
+                record_max(&mut masters, &bill, stated.get(&bill).copied().unwrap_or_default());
             }
         }
     }
     if masters.is_empty() {
         return false;
     }
-    let (mut houses, mut named) = (ByBill::new(), BTreeSet::new());
+    let (mut houses, mut referenced_masters) = (QuantityByBill::new(), BTreeSet::new());
     for document in declarations.iter().filter(|one| declares_goods(one)) {
-        let (mut stated, own) = (quantities(document), house_bills(document));
-        stated.retain(|bill, _| own.contains(bill));
+        let (mut stated, document_houses) = (quantities(document), house_bills(document));
+        stated.retain(|bill, _| document_houses.contains(bill));
         let bills = BTreeSet::from_iter(document.routing.bills.iter().flat_map(|bill| bill.number.spellings()));
-        let above = Vec::from_iter(masters.keys().filter(|master| {
+        let document_masters = Vec::from_iter(masters.keys().filter(|master| {
             master.spellings().any(|one| bills.contains(&one)) && stated.keys().any(|house| house != *master)
         }));
-        for (bill, quantity) in stated.iter().filter(|_| !above.is_empty()) {
-            record(&mut houses, bill, *quantity);
+        for (bill, quantity) in stated.iter().filter(|_| !document_masters.is_empty()) {
+            record_max(&mut houses, bill, *quantity);
         }
-        named.extend(above);
+        referenced_masters.extend(document_masters);
     }
-    let total = |all: &ByBill| all.values().fold(Quantity::default(), Quantity::plus);
-    named.len() < masters.len() || !total(&houses).covers(total(&masters)) || is_master_absent(&masters, declarations)
+    let total = |all: &QuantityByBill| all.values().fold(Quantity::default(), Quantity::plus);
+    referenced_masters.len() < masters.len()
+        || !total(&houses).covers(total(&masters))
+        || is_master_absent(&masters, declarations)
 }
 
 /// Returns the load's mass without double-counting bills that appear in several formats, or in the same document as
@@ -128,33 +130,34 @@ pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
     if !documents.iter().any(|one| one.has_manifest_format()) {
         return None;
     }
-    let (mut all, mut masters, mut houses) = (ByBill::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut by_bill, mut masters, mut houses) = (QuantityByBill::new(), BTreeSet::new(), BTreeSet::new());
     for document in documents {
-        let is_weighed = !document.goods.is_empty() && document.goods.iter().all(|item| item.gross_mass_g.is_some());
-        if !is_weighed || goods_bills(document).contains(&None) {
+        let has_masses = !document.goods.is_empty() && document.goods.iter().all(|item| item.gross_mass_g.is_some());
+        if !has_masses || goods_bills(document).contains(&None) {
             return None;
         }
-        let (stated, own) = (quantities(document), house_bills(document));
+        let (stated, document_houses) = (quantities(document), house_bills(document));
         for (bill, quantity) in &stated {
-            record(&mut all, bill, *quantity);
+            record_max(&mut by_bill, bill, *quantity);
         }
-        if !own.is_empty() {
-            let above = Vec::from_iter(document.routing.bills.iter().filter(|bill| !bill.house));
-            let certain = above
+        if !document_houses.is_empty() {
+            let master_candidates = Vec::from_iter(document.routing.bills.iter().filter(|bill| !bill.house));
+            let definite_masters = master_candidates
                 .iter()
-                .filter(|bill| above.len() == 1 || !stated.contains_key(&bill.number));
-            masters.extend(certain.map(|bill| bill.number.clone()));
+                .filter(|bill| master_candidates.len() == 1 || !stated.contains_key(&bill.number));
+            masters.extend(definite_masters.map(|bill| bill.number.clone()));
             masters.extend(document.routing.consolidated_bills());
-            houses.extend(own.into_iter().cloned());
+            houses.extend(document_houses.into_iter().cloned());
         }
     }
     let sum = |bills: &BTreeSet<BillNo>| {
         bills
             .iter()
-            .try_fold(0_u64, |sum, bill| sum.checked_add(all.get(bill)?.mass_g))
+            .try_fold(0_u64, |sum, bill| sum.checked_add(by_bill.get(bill)?.mass_g))
     };
     let counted_twice = sum(&masters)?.min(sum(&(&houses - &masters))?);
-    all.values()
+    by_bill
+        .values()
         .fold(Quantity::default(), Quantity::plus)
         .mass_g
         .checked_sub(counted_twice)
@@ -169,12 +172,12 @@ pub(crate) fn split_added(new: &PackedManifest, old: &Manifest) -> Option<(Manif
     if !new.has_manifest_format() {
         return None;
     }
-    let (before, now) = (own_bills(old), own_bills(new));
+    let (before, now) = (consignment_bills(old), consignment_bills(new));
     let added = &(&now - &before) & &house_bills(new);
     if added.is_empty() || !before.is_subset(&now) {
         return None;
     }
-    without(new, &added).zip(without(new, &(&now - &added)))
+    without_consignments(new, &added).zip(without_consignments(new, &(&now - &added)))
 }
 
 #[cfg(test)]

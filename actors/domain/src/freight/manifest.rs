@@ -116,13 +116,18 @@ canonical!(enum PartyRole {
 impl PartyRole {
     /// Returns the closest role that the given cluster version supports.
     #[must_use]
-    pub fn in_words_of(self, version: Version) -> Self {
+    pub fn for_version(self, version: Version) -> Self {
         match self {
             _ if version >= Version::V4 || self <= Self::Carrier => self,
             Self::Consignor => Self::Exporter,
             Self::Consignee => Self::Importer,
             _ => Self::Agent,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn in_words_of(self, version: Version) -> Self {
+        self.for_version(version)
     }
 }
 
@@ -235,15 +240,15 @@ pub struct Manifest {
 
 /// Tag of the optional routing, which is encoded before the other fields. Without a routing, the encoding starts with 0
 /// or 1, as it did before cluster version 4.
-const ROUTED: u8 = 2;
+const ROUTING_TAG: u8 = 2;
 
 fn take_routing(from: &mut Reader<'_>) -> Result<Routing, CodecError> {
-    take_tagged(ROUTED, "routing", from)
+    take_tagged(ROUTING_TAG, "routing", from)
 }
 
 impl Canonical for Manifest {
     fn put(&self, out: &mut Vec<u8>) {
-        put_tagged(ROUTED, &self.routing, out);
+        put_tagged(ROUTING_TAG, &self.routing, out);
         self.document.put(out);
         self.goods.put(out);
         self.gross_mass_g.put(out);
@@ -287,19 +292,19 @@ impl Manifest {
 
     /// Validates the routing and the manifest's size limits.
     pub fn check(&self) -> Result<(), InvalidId> {
-        const WHAT: &str = "manifest";
+        const ID_KIND: &str = "manifest";
         self.routing.check()?;
         if self.goods.len() > GOODS_ITEMS_MAX {
             return Err(InvalidId::new(
-                WHAT,
+                ID_KIND,
                 "goods",
                 format!("more than {GOODS_ITEMS_MAX} goods items"),
             ));
         }
         if self.seals.len() > SEALS_MAX || self.parties.len() > PARTIES_MAX {
-            return Err(InvalidId::new(WHAT, "seals, parties", "more than 100 of a kind"));
+            return Err(InvalidId::new(ID_KIND, "seals, parties", "more than 100 of a kind"));
         }
-        let of_goods = self.goods.iter().flat_map(|item| {
+        let goods_texts = self.goods.iter().flat_map(|item| {
             [
                 (&item.commodity_code, item.commodity_code.len()),
                 (&item.description, item.description.chars().count()),
@@ -307,10 +312,10 @@ impl Manifest {
             ]
         });
         let others = [&self.size_type, &self.dispatch_country].into_iter().chain(&self.seals);
-        for (text, length) in of_goods.chain(others.map(|text| (text, text.len()))) {
+        for (text, length) in goods_texts.chain(others.map(|text| (text, text.len()))) {
             if length > TEXT_MAX {
                 return Err(InvalidId::new(
-                    WHAT,
+                    ID_KIND,
                     text,
                     format!("a text is longer than {TEXT_MAX} bytes"),
                 ));
@@ -354,7 +359,7 @@ impl Announcement {
         equipment.put(out);
         terminal.put(out);
         // Convert the findings to their version 1 form, so that a request retried after an upgrade still matches.
-        let findings = finding::in_first_words(findings);
+        let findings = finding::downgrade_to_v1(findings);
         ready_at.put(out);
         due_at.put(out);
         priority.put(out);

@@ -8,7 +8,7 @@ use crate::freight::routing::search_key;
 /// Maximum number of references per container and document.
 pub const REFERENCES_MAX: usize = 4000;
 /// Length of a reference, in letters and digits. Shorter values are codes, counts and masses.
-const LENGTH: RangeInclusive<usize> = 6..=35;
+const REFERENCE_LENGTH: RangeInclusive<usize> = 6..=35;
 /// Maximum number of groups in a number such as `EXLU 626 550 0153`.
 const GROUPS_MAX: usize = 4;
 
@@ -17,13 +17,13 @@ const GROUPS_MAX: usize = 4;
 /// duplicates.
 pub fn references_in(value: &str) -> Vec<Text> {
     let has_digit = |text: &str| text.bytes().any(|byte| byte.is_ascii_digit());
-    if value.len() < *LENGTH.start() || !has_digit(value) {
+    if value.len() < *REFERENCE_LENGTH.start() || !has_digit(value) {
         return Vec::new();
     }
-    let separates = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '.' | '/');
-    let words = Vec::from_iter(value.split(separates).filter(|word| !word.is_empty()));
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '.' | '/');
+    let words = Vec::from_iter(value.split(is_separator).filter(|word| !word.is_empty()));
     let mut keys = Vec::new();
-    for (at, word) in words.iter().enumerate() {
+    for (index, word) in words.iter().enumerate() {
         let mut key = search_key(word);
         keys.push(key.clone());
         if key.len() < word.len() {
@@ -31,7 +31,7 @@ pub fn references_in(value: &str) -> Vec<Text> {
         }
         // A grouped number starts with digits, or with a short carrier or country code.
         if has_digit(word) || key.len() <= 4 {
-            for group in words[at + 1..]
+            for group in words[index + 1..]
                 .iter()
                 .take(GROUPS_MAX - 1)
                 .take_while(|next| has_digit(next))
@@ -41,7 +41,7 @@ pub fn references_in(value: &str) -> Vec<Text> {
             }
         }
     }
-    keys.retain(|key| LENGTH.contains(&key.len()) && has_digit(key));
+    keys.retain(|key| REFERENCE_LENGTH.contains(&key.len()) && has_digit(key));
     keys.into_iter().map(Text::from).collect()
 }
 
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_found_however_it_is_embedded() {
+    fn extracts_numbers_from_surrounding_text() {
         for value in [
             "exl2600124",
             "EXL-260.0124",

@@ -14,9 +14,9 @@ pub const BILLS_MAX: usize = 1000;
 pub const NAME_MAX: usize = 128;
 /// Marks a reference as a consolidated bill. [`search_key`] strips this character, so it cannot come from a sender or
 /// an earlier release.
-const CONSOLIDATED: char = '*';
+const CONSOLIDATED_PREFIX: char = '*';
 /// Calls without a voyage number are distinct if their arrivals are more than 14 days apart.
-const CALLS_APART_MS: u64 = 14 * 24 * 3600 * 1000;
+const SAME_CALL_WINDOW_MS: u64 = 14 * 24 * 3600 * 1000;
 
 /// Where a container's cargo goes, as seen from this port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,8 +58,8 @@ impl FromStr for Direction {
             "TRANSHIPMENT" | "TRANSSHIPMENT" => Ok(Self::Transhipment),
             "REMAININGONBOARD" | "ROB" | "FROB" => Ok(Self::RemainingOnBoard),
             _ => {
-                let why = "expected import, export, transhipment or remaining_on_board";
-                Err(InvalidId::new("direction", text, why))
+                let reason = "expected import, export, transhipment or remaining_on_board";
+                Err(InvalidId::new("direction", text, reason))
             }
         }
     }
@@ -117,32 +117,31 @@ impl VesselCall {
 
     /// Returns whether both calls refer to the same vessel, or `None` if they have no comparable name or id.
     pub(crate) fn same_vessel(&self, other: &Self) -> Option<bool> {
-        let [one, two] = [self, other].map(|call| search_key(&call.vessel_id).trim_start_matches("IMO").to_owned());
+        let [left, right] = [self, other].map(|call| search_key(&call.vessel_id).trim_start_matches("IMO").to_owned());
         let is_imo = |id: &str| id.bytes().all(|byte| byte.is_ascii_digit());
-        if !one.is_empty() && !two.is_empty() && is_imo(&one) == is_imo(&two) {
-            return Some(one == two);
+        if !left.is_empty() && !right.is_empty() && is_imo(&left) == is_imo(&right) {
+            return Some(left == right);
         }
         // Match substrings, because name fields are short and some senders add an `MV` prefix.
-        let [one, two] = [self, other].map(|call| search_key(&call.vessel_name));
-        (!one.is_empty() && !two.is_empty()).then(|| one.contains(&two) || two.contains(&one))
+        let [left, right] = [self, other].map(|call| search_key(&call.vessel_name));
+        (!left.is_empty() && !right.is_empty()).then(|| left.contains(&right) || right.contains(&left))
     }
 
     /// Returns whether both could be the same call, judging by the fields that both have.
-    pub(crate) fn may_be(&self, other: &Self) -> bool {
+    pub(crate) fn is_compatible_with(&self, other: &Self) -> bool {
         let voyages = [self, other].map(Self::voyage_key);
         let same_voyage = match &voyages {
-            [one, two] if !one.is_empty() && !two.is_empty() => one == two,
-            _ => {
-                (self.arrives_at.zip(other.arrives_at)).is_none_or(|(one, two)| one.0.abs_diff(two.0) <= CALLS_APART_MS)
-            }
+            [left, right] if !left.is_empty() && !right.is_empty() => left == right,
+            _ => (self.arrives_at.zip(other.arrives_at))
+                .is_none_or(|(left, right)| left.0.abs_diff(right.0) <= SAME_CALL_WINDOW_MS),
         };
         same_voyage && self.same_vessel(other) != Some(false)
     }
 
     pub(crate) fn fill_gaps(&mut self, other: &Self) {
-        fill(&mut self.vessel_id, &other.vessel_id);
-        fill(&mut self.vessel_name, &other.vessel_name);
-        fill(&mut self.voyage, &other.voyage);
+        fill_if_empty(&mut self.vessel_id, &other.vessel_id);
+        fill_if_empty(&mut self.vessel_name, &other.vessel_name);
+        fill_if_empty(&mut self.voyage, &other.voyage);
         self.arrives_at = self.arrives_at.or(other.arrives_at);
         self.departs_at = self.departs_at.or(other.departs_at);
     }
@@ -157,8 +156,8 @@ impl fmt::Display for VesselCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let vessel = [&self.vessel_name, &self.vessel_id]
             .into_iter()
-            .find(|one| !one.is_empty());
-        let parts = vessel.into_iter().chain([&self.voyage]).filter(|one| !one.is_empty());
+            .find(|text| !text.is_empty());
+        let parts = vessel.into_iter().chain([&self.voyage]).filter(|text| !text.is_empty());
         f.write_str(&Vec::from_iter(parts.map(Text::as_str)).join(" "))
     }
 }
@@ -177,8 +176,8 @@ impl BillNo {
         match (1..=NAME_MAX).contains(&key.len()) {
             true => Ok(Self(key.into())),
             false => {
-                let why = format!("expected 1 to {NAME_MAX} letters and digits");
-                Err(InvalidId::new("bill of lading", text, why))
+                let reason = format!("expected 1 to {NAME_MAX} letters and digits");
+                Err(InvalidId::new("bill of lading", text, reason))
             }
         }
     }
@@ -189,7 +188,7 @@ impl BillNo {
     }
 
     /// Returns the number without its four-letter carrier code, if it appears to start with one.
-    pub(crate) fn stem(&self) -> Option<Self> {
+    pub(crate) fn without_carrier_code(&self) -> Option<Self> {
         let (code, rest) = self.0.split_at_checked(4)?;
         let is_code = code.bytes().all(|byte| byte.is_ascii_alphabetic());
         (is_code && rest.len() >= 6 && rest.bytes().any(|byte| byte.is_ascii_digit())).then(|| Self(rest.into()))
@@ -197,12 +196,19 @@ impl BillNo {
 
     /// Returns the number with and without its carrier code, because both forms are in use.
     pub fn spellings(&self) -> impl Iterator<Item = Self> + use<> {
-        std::iter::once(self.clone()).chain(self.stem())
+        std::iter::once(self.clone()).chain(self.without_carrier_code())
     }
 
     /// Returns whether the numbers are equal, allowing either to omit the carrier code.
+    pub fn is_compatible_with(&self, other: &Self) -> bool {
+        self == other
+            || self.without_carrier_code().as_ref() == Some(other)
+            || other.without_carrier_code().as_ref() == Some(self)
+    }
+
+    #[doc(hidden)]
     pub fn may_be(&self, other: &Self) -> bool {
-        self == other || self.stem().as_ref() == Some(other) || other.stem().as_ref() == Some(self)
+        self.is_compatible_with(other)
     }
 }
 
@@ -287,7 +293,7 @@ canonical!(struct Details { references, vessels, goods_bills, moved_at });
 
 /// Tag of the optional details, which are encoded before `full`. Since `full` is 0 or 1, a routing without details has
 /// the same encoding as in cluster version 4.
-const DETAILED: u8 = 2;
+const DETAILS_TAG: u8 = 2;
 
 impl Canonical for Routing {
     fn put(&self, out: &mut Vec<u8>) {
@@ -298,7 +304,7 @@ impl Canonical for Routing {
         self.discharge_port.put(out);
         self.bills.put(out);
         self.arrived.put(out);
-        put_tagged(DETAILED, &self.details, out);
+        put_tagged(DETAILS_TAG, &self.details, out);
         self.full.put(out);
     }
 
@@ -311,7 +317,7 @@ impl Canonical for Routing {
             discharge_port: Canonical::take(from)?,
             bills: Canonical::take(from)?,
             arrived: Canonical::take(from)?,
-            details: take_tagged(DETAILED, "details", from)?,
+            details: take_tagged(DETAILS_TAG, "details", from)?,
             full: Canonical::take(from)?,
         })
     }
@@ -335,7 +341,7 @@ impl Routing {
 
     /// Marks a bill as consolidated, so that its container waits for the house bills. Requires cluster version 6.
     pub fn await_house_bills(&mut self, master: &BillNo) {
-        let mark = Text::from(format!("{CONSOLIDATED}{master}"));
+        let mark = Text::from(format!("{CONSOLIDATED_PREFIX}{master}"));
         if let Err(at) = self.details.references.binary_search(&mark) {
             self.details.references.insert(at, mark);
         }
@@ -344,7 +350,7 @@ impl Routing {
     /// Returns the bills marked by [`Self::await_house_bills`].
     pub fn consolidated_bills(&self) -> impl Iterator<Item = BillNo> {
         let references = self.details.references.iter();
-        references.filter_map(|key| BillNo::new(key.strip_prefix(CONSOLIDATED)?).ok())
+        references.filter_map(|key| BillNo::new(key.strip_prefix(CONSOLIDATED_PREFIX)?).ok())
     }
 
     pub(crate) fn shares_bill(&self, other: &Self) -> bool {
@@ -356,7 +362,7 @@ impl Routing {
     pub(crate) fn same_call(&self, other: &Self) -> Option<bool> {
         let legs = [(&self.inbound, &other.inbound), (&self.outbound, &other.outbound)];
         legs.into_iter()
-            .filter_map(|(one, other)| Some(one.as_ref()?.may_be(other.as_ref()?)))
+            .filter_map(|(one, other)| Some(one.as_ref()?.is_compatible_with(other.as_ref()?)))
             .max()
     }
 
@@ -367,15 +373,15 @@ impl Routing {
     /// such field.
     pub fn check(&self) -> Result<(), InvalidId> {
         if self.bills.len() > BILLS_MAX {
-            let why = format!("more than {BILLS_MAX} bills of lading");
-            return Err(InvalidId::new("routing", "bills", why));
+            let reason = format!("more than {BILLS_MAX} bills of lading");
+            return Err(InvalidId::new("routing", "bills", reason));
         }
         let Details {
             references, vessels, ..
         } = &self.details;
         if references.len().max(vessels.len()) > REFERENCES_MAX {
-            let why = format!("more than {REFERENCES_MAX} references or vessels");
-            return Err(InvalidId::new("routing", "references", why));
+            let reason = format!("more than {REFERENCES_MAX} references or vessels");
+            return Err(InvalidId::new("routing", "references", reason));
         }
         let calls = self.inbound.iter().chain(&self.outbound).flat_map(VesselCall::names);
         let mut names = calls
@@ -383,8 +389,8 @@ impl Routing {
             .chain(references)
             .chain(vessels);
         names.find(|name| name.len() > NAME_MAX).map_or(Ok(()), |name| {
-            let why = format!("a vessel, voyage or port is longer than {NAME_MAX} bytes");
-            Err(InvalidId::new("routing", name, why))
+            let reason = format!("a vessel, voyage or port is longer than {NAME_MAX} bytes");
+            Err(InvalidId::new("routing", name, reason))
         })
     }
 
@@ -396,13 +402,13 @@ impl Routing {
             (&mut self.outbound, &other.outbound),
         ] {
             match (call, other) {
-                (Some(call), Some(other)) if call.may_be(other) => call.fill_gaps(other),
+                (Some(call), Some(other)) if call.is_compatible_with(other) => call.fill_gaps(other),
                 (call @ None, other) => call.clone_from(other),
                 _ => {}
             }
         }
-        fill(&mut self.loading_port, &other.loading_port);
-        fill(&mut self.discharge_port, &other.discharge_port);
+        fill_if_empty(&mut self.loading_port, &other.loading_port);
+        fill_if_empty(&mut self.discharge_port, &other.discharge_port);
         self.bills.extend(other.bills.iter().cloned());
         self.bills.sort_unstable();
         self.bills.dedup_by(|one, other| one.number == other.number);
@@ -428,7 +434,7 @@ impl Routing {
     }
 }
 
-fn fill(text: &mut Text, other: &Text) {
+fn fill_if_empty(text: &mut Text, other: &Text) {
     if text.is_empty() {
         text.clone_from(other);
     }
@@ -448,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn spellings_of_one_call_match_and_other_vessels_and_voyages_do_not() {
+    fn calls_match_by_vessel_and_voyage_regardless_of_spelling() {
         let known = call("9000003", "Nordic Star", "042W");
         for same in [
             call("IMO 9000003", "Renamed", "42-w"),
@@ -456,14 +462,14 @@ mod tests {
             call("", "", "042W"),
             call("9000003", "", ""),
         ] {
-            assert!(known.may_be(&same), "{same}");
+            assert!(known.is_compatible_with(&same), "{same}");
         }
         for other in [
             call("9000003", "Nordic Star", "043W"),
             call("9000015", "Nordic Star", "042W"),
             call("OXAB2", "Baltic Star", "042W"),
         ] {
-            assert!(!known.may_be(&other), "{other}");
+            assert!(!known.is_compatible_with(&other), "{other}");
         }
     }
 

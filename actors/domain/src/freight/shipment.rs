@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bill_is_one_shipment_whatever_its_document() {
+    fn bill_identifies_a_shipment_across_documents() {
         assert_ne!(keys(LIST, "tea", &["M1"]), keys(LIST, "tea", &["M2"]));
         assert_eq!(keys(LIST, "tea", &["M1"]), keys("wco-dm/3.6", "rice", &["M1"]));
         assert_eq!(keys(LIST, "tea", &["H1", "H2", "M1"]), ["bill H1", "bill H2"]);

@@ -43,13 +43,15 @@ impl Ledger {
     /// Returns a grant that gives `name` one of `roles` in `scope`. If `scope` is `None`, a grant at any terminal
     /// matches.
     pub fn grant_for(&self, name: &Name, roles: &[Role], scope: Option<&Scope>) -> Option<&Grant> {
-        let fits = |grant: &Grant| match (&grant.terminal, scope) {
+        let covers_scope = |grant: &Grant| match (&grant.terminal, scope) {
             (None, _) | (Some(_), None) => true,
             (Some(granted), Some(Scope::Terminal(terminal))) => granted == terminal,
             (Some(_), Some(Scope::Port)) => false,
         };
-        let of = self.grants.keys().filter(|grant| grant.name == *name);
-        of.into_iter().find(|grant| roles.contains(&grant.role) && fits(grant))
+        let own_grants = self.grants.keys().filter(|grant| grant.name == *name);
+        own_grants
+            .into_iter()
+            .find(|grant| roles.contains(&grant.role) && covers_scope(grant))
     }
 
     /// Returns the scopes of a request. The caller needs the role in all of them.
@@ -57,44 +59,46 @@ impl Ledger {
     /// An empty result means that a grant at any terminal suffices. This applies to exits, which a gate must be able to
     /// report for any container, and to unknown targets, which the ledger refuses later.
     pub fn scopes_of(&self, body: &ExternalBody) -> Vec<Scope> {
-        let of_container = |equipment| self.open_inspection(equipment).map(|case| &case.terminal);
-        let of_lane = |lane| self.lane(lane).map(|lane| &lane.spec.terminal);
-        let of_scanner = |id| self.scanner(id).map(|scanner| &scanner.spec.terminal);
+        let container_terminal = |equipment| self.open_inspection(equipment).map(|case| &case.terminal);
+        let lane_terminal = |lane| self.lane(lane).map(|lane| &lane.spec.terminal);
+        let scanner_terminal = |id| self.scanner(id).map(|scanner| &scanner.spec.terminal);
         let terminals = match body {
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
                 let open = self.open_inspection(&announcement.equipment);
-                let own = open.filter(|open| !open.is_unannounced() && !self.comes_to(open, announcement));
-                let own = own.filter(|open| {
-                    open.terminal == announcement.terminal
-                        || !(self.is_filed_late(announcement) || self.leaves_visit_alone(open, announcement))
+                let affected = open.filter(|open| {
+                    !open.is_unannounced() && !self.is_bound_for_announcing_terminal(open, announcement)
                 });
-                [Some(&announcement.terminal), own.map(|open| &open.terminal)]
+                let affected = affected.filter(|open| {
+                    open.terminal == announcement.terminal
+                        || !(self.is_filed_late(announcement) || self.is_unrelated_arrival(open, announcement))
+                });
+                [Some(&announcement.terminal), affected.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
                 equipment, terminal, ..
             }) => {
                 let open = self.open_inspection(equipment);
-                let own = open.filter(|open| !self.is_destination(open, terminal));
-                [Some(terminal), own.map(|open| &open.terminal)]
+                let affected = open.filter(|open| !self.is_destination(open, terminal));
+                [Some(terminal), affected.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. })
             | ExternalBody::Targeting(TargetingCommand::Reject {
                 request: RequestKey::LiftStop(key),
                 ..
             }) => match &key.target {
-                StopTarget::Container(equipment) if of_container(equipment).is_some() => {
-                    [of_container(equipment), None]
+                StopTarget::Container(equipment) if container_terminal(equipment).is_some() => {
+                    [container_terminal(equipment), None]
                 }
                 _ => return vec![Scope::Port],
             },
             ExternalBody::Amend {
                 equipment, amendment, ..
-            } => [of_container(equipment), amendment.terminal.as_ref()],
+            } => [container_terminal(equipment), amendment.terminal.as_ref()],
             ExternalBody::Scan(ScanCommand::Define(spec) | ScanCommand::Install { spec, .. }) => {
-                [Some(&spec.terminal), of_scanner(&spec.id)]
+                [Some(&spec.terminal), scanner_terminal(&spec.id)]
             }
-            ExternalBody::Scan(ScanCommand::Remove(id)) => [of_scanner(id), None],
+            ExternalBody::Scan(ScanCommand::Remove(id)) => [scanner_terminal(id), None],
             ExternalBody::Targeting(TargetingCommand::Reject {
                 request: RequestKey::Action(action),
                 ..
@@ -116,7 +120,7 @@ impl Ledger {
             // The handler checks each terminal, because the ledger does not retain the terminal of an ended visit.
             ExternalBody::Rollout(crate::log::command::RolloutCommand::RecordResults(_)) => [None, None],
             ExternalBody::ImageReview(_) => [None, None],
-            ExternalBody::DefineLane(spec) => [Some(&spec.terminal), of_lane(spec.id)],
+            ExternalBody::DefineLane(spec) => [Some(&spec.terminal), lane_terminal(spec.id)],
             ExternalBody::Adjudicate { inspection, .. }
             | ExternalBody::Decide { inspection, .. }
             | ExternalBody::AuthorizeRemoval { inspection, .. }
@@ -131,12 +135,12 @@ impl Ledger {
                 [self.inspection(*inspection).map(|case| &case.terminal), None]
             }
             ExternalBody::ReportDeparture { equipment } | ExternalBody::Withdraw { equipment, .. } => {
-                [of_container(equipment), None]
+                [container_terminal(equipment), None]
             }
             ExternalBody::OpenLane { lane }
             | ExternalBody::CloseLane { lane }
             | ExternalBody::SwitchLane { lane, .. }
-            | ExternalBody::RemoveLane { lane } => [of_lane(*lane), None],
+            | ExternalBody::RemoveLane { lane } => [lane_terminal(*lane), None],
             ExternalBody::Targeting(
                 TargetingCommand::Refer { inspection, .. }
                 | TargetingCommand::RecordExamination { inspection, .. }
@@ -156,7 +160,7 @@ impl Ledger {
                     action: Action::LiftHold { equipment },
                     ..
                 },
-            ) if of_container(equipment).is_some() => [of_container(equipment), None],
+            ) if container_terminal(equipment).is_some() => [container_terminal(equipment), None],
             ExternalBody::Visit(VisitCommand::ChangeCall(change)) => [Some(&change.terminal), change.to.as_ref()],
             ExternalBody::Visit(VisitCommand::SetStandingPermit { from, to, .. }) => [Some(from), Some(to)],
             ExternalBody::Document(DocumentCommand::Report(command)) => [Some(&command.report.terminal), None],
@@ -166,7 +170,7 @@ impl Ledger {
             ) => [Some(terminal), None],
             ExternalBody::Document(
                 DocumentCommand::Cancel { equipment, .. } | DocumentCommand::CancelBills { equipment, .. },
-            ) => [of_container(equipment), None],
+            ) => [container_terminal(equipment), None],
             ExternalBody::Recovery(RecoveryCommand::Report {
                 terminal: Some(terminal),
                 ..
@@ -180,7 +184,7 @@ impl Ledger {
 
     /// Returns whether a container is bound for the announcing terminal: it was rolled to another vessel, starts a
     /// later visit, moves under a permit, or is discharged there.
-    fn comes_to(&self, open: &Inspection, announcement: &Announcement) -> bool {
+    fn is_bound_for_announcing_terminal(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let manifest = &announcement.manifest;
         let reports_arrival = manifest.routing().arrived.is_some() && DocumentKind::of(manifest) == DocumentKind::Plan;
         // Require a matching vessel call, so that a mistyped number cannot take over another terminal's container.
@@ -188,7 +192,7 @@ impl Ledger {
             self.is_first_discharge(open, manifest.routing.arrived)
                 && open.routing().same_call(&manifest.routing) == Some(true)
         };
-        match self.journey(open, announcement) {
+        match self.classify_journey(open, announcement) {
             Journey::Later => true,
             Journey::Rolled => !open.was_seen(),
             Journey::Same => reports_arrival && (self.is_destination(open, &announcement.terminal) || is_discharged()),
@@ -198,40 +202,40 @@ impl Ledger {
     pub(super) fn grant_role(&self, grant: Grant, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !matches!(grant.name.kind, NameKind::System | NameKind::Person) {
-            let why = "nodes and devices need no role: they are members of the cluster, and devices of their lanes";
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.name", why));
+            let detail = "nodes and devices need no role: they are members of the cluster, and devices of their lanes";
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.name", detail));
         }
         if self.grants.contains_key(&grant) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         if self.grants.len() >= GRANTS_MAX {
-            let why = format!("there are {GRANTS_MAX} already; revoke some");
-            return Err(Refusal::new(RefusalReason::TooMany, "grant", why));
+            let detail = format!("there are {GRANTS_MAX} already; revoke some");
+            return Err(Refusal::new(RefusalReason::TooMany, "grant", detail));
         }
         Decision::event(Event::RoleGranted { grant, reason })
     }
 
     pub(super) fn revoke_role(&self, grant: Grant, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let mut of = self.grants.keys().filter(|known| grant.covers(known));
-        if of.next().is_none() {
-            let everywhere = Grant {
+        let mut matching = self.grants.keys().filter(|known| grant.covers(known));
+        if matching.next().is_none() {
+            let port_wide = Grant {
                 terminal: None,
                 ..grant.clone()
             };
-            if self.grants.contains_key(&everywhere) {
-                let why = format!("{everywhere}; revoke that, and grant the role again where it stays");
-                return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.terminal", why));
+            if self.grants.contains_key(&port_wide) {
+                let detail = format!("{port_wide}; revoke that, and grant the role again where it stays");
+                return Err(Refusal::new(RefusalReason::InvalidArgument, "grant.terminal", detail));
             }
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
-        let mut administer = self.grants.keys().filter(|known| known.administers());
-        if self.administrators() == 1 && administer.any(|known| grant.covers(known)) {
-            let why = format!(
+        let mut admin_grants = self.grants.keys().filter(|known| known.administers());
+        if self.administrators() == 1 && admin_grants.any(|known| grant.covers(known)) {
+            let detail = format!(
                 "{} is the last administrator; grant the role to somebody else first",
                 grant.name
             );
-            return Err(Refusal::new(RefusalReason::LastAdministrator, "grant", why));
+            return Err(Refusal::new(RefusalReason::LastAdministrator, "grant", detail));
         }
         Decision::event(Event::RoleRevoked { grant, reason })
     }
@@ -242,11 +246,11 @@ mod tests {
     use super::*;
     use crate::base::id::{LaneId, Principal, RequestId, SourceId};
     use crate::freight::equipment::EquipmentId;
-    use crate::ledger::testing::{apply, founded};
+    use crate::ledger::testing::{apply, bootstrapped_ledger};
     use crate::log::command::{CommandBody, ExternalCommand};
     use crate::sensing::lane::LaneSpec;
 
-    fn change(ledger: &mut Ledger, body: ExternalBody) -> Result<(), RefusalReason> {
+    fn submit(ledger: &mut Ledger, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
@@ -267,7 +271,7 @@ mod tests {
         }
     }
 
-    fn granting(grant: Grant) -> ExternalBody {
+    fn grant_command(grant: Grant) -> ExternalBody {
         ExternalBody::GrantRole {
             grant,
             reason: "works here".to_owned(),
@@ -275,20 +279,24 @@ mod tests {
     }
 
     #[test]
-    fn a_role_at_one_terminal_is_none_at_another_and_none_for_the_whole_port() {
-        let mut ledger = founded();
-        change(&mut ledger, granting(grant("system/tos-1", Role::System, Some("T1")))).unwrap();
+    fn terminal_grant_does_not_cover_other_terminals_or_the_port() {
+        let mut ledger = bootstrapped_ledger();
+        submit(
+            &mut ledger,
+            grant_command(grant("system/tos-1", Role::System, Some("T1"))),
+        )
+        .unwrap();
         let tos = "system/tos-1".parse().unwrap();
-        let may = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&tos, roles, scope.as_ref()).is_some();
+        let is_allowed = |roles: &[Role], scope: Option<Scope>| ledger.grant_for(&tos, roles, scope.as_ref()).is_some();
         let at = |terminal: &str| Some(Scope::Terminal(terminal.parse().unwrap()));
-        assert!(may(&[Role::System], None) && may(&[Role::Viewer, Role::System], at("T1")));
-        assert!(!may(&[Role::System], at("T2")) && !may(&[Role::System], Some(Scope::Port)));
-        assert!(!may(&[Role::Officer], None));
+        assert!(is_allowed(&[Role::System], None) && is_allowed(&[Role::Viewer, Role::System], at("T1")));
+        assert!(!is_allowed(&[Role::System], at("T2")) && !is_allowed(&[Role::System], Some(Scope::Port)));
+        assert!(!is_allowed(&[Role::Officer], None));
     }
 
     #[test]
-    fn what_touches_two_terminals_takes_the_role_at_both_and_a_gate_reports_whoever_leaves() {
-        let mut ledger = founded();
+    fn scopes_include_every_affected_terminal_except_for_exits() {
+        let mut ledger = bootstrapped_ledger();
         let lane = |terminal: &str| LaneSpec {
             id: LaneId(1),
             terminal: terminal.parse().unwrap(),
@@ -300,7 +308,7 @@ mod tests {
         let at = |terminal: &str| Scope::Terminal(terminal.parse().unwrap());
         let define = |terminal| ExternalBody::DefineLane(lane(terminal));
         assert_eq!(ledger.scopes_of(&define("T1")), [at("T1")]);
-        change(&mut ledger, define("T1")).unwrap();
+        submit(&mut ledger, define("T1")).unwrap();
         assert_eq!(
             ledger.scopes_of(&define("T2")),
             [at("T2"), at("T1")],
@@ -317,54 +325,57 @@ mod tests {
         };
         assert_eq!(ledger.scopes_of(&exit), []);
         assert_eq!(
-            ledger.scopes_of(&granting(grant("person/ana", Role::Viewer, None))),
+            ledger.scopes_of(&grant_command(grant("person/ana", Role::Viewer, None))),
             [Scope::Port]
         );
     }
 
     #[test]
-    fn a_role_is_taken_at_every_terminal_unless_one_is_named() {
-        let mut ledger = founded();
-        let revoking = |grant: Grant| ExternalBody::RevokeRole {
+    fn revoking_without_a_terminal_revokes_at_all_terminals() {
+        let mut ledger = bootstrapped_ledger();
+        let revoke_command = |grant: Grant| ExternalBody::RevokeRole {
             grant,
             reason: "left".to_owned(),
         };
-        let at = |terminal| grant("person/ben", Role::Officer, terminal);
+        let officer_at = |terminal| grant("person/ben", Role::Officer, terminal);
         for terminal in ["T1", "T2", "T3"] {
-            change(&mut ledger, granting(at(Some(terminal)))).unwrap();
+            submit(&mut ledger, grant_command(officer_at(Some(terminal)))).unwrap();
         }
-        change(&mut ledger, granting(grant("person/ben", Role::Viewer, None))).unwrap();
-        change(&mut ledger, revoking(at(Some("T2")))).unwrap();
+        submit(&mut ledger, grant_command(grant("person/ben", Role::Viewer, None))).unwrap();
+        submit(&mut ledger, revoke_command(officer_at(Some("T2")))).unwrap();
         assert_eq!(ledger.grants().count(), 3);
-        change(&mut ledger, revoking(at(None))).unwrap();
-        let left: Vec<_> = ledger.grants().map(|(grant, _)| grant.role).collect();
-        assert_eq!(left, [Role::Viewer]);
+        submit(&mut ledger, revoke_command(officer_at(None))).unwrap();
+        let remaining: Vec<_> = ledger.grants().map(|(grant, _)| grant.role).collect();
+        assert_eq!(remaining, [Role::Viewer]);
         // A port-wide grant cannot be revoked at a single terminal.
-        let at_one = revoking(grant("person/ben", Role::Viewer, Some("T1")));
-        assert_eq!(change(&mut ledger, at_one), Err(RefusalReason::InvalidArgument));
+        let revoke_at_terminal = revoke_command(grant("person/ben", Role::Viewer, Some("T1")));
+        assert_eq!(
+            submit(&mut ledger, revoke_at_terminal),
+            Err(RefusalReason::InvalidArgument)
+        );
     }
 
     #[test]
-    fn the_last_administrator_stays_and_machines_need_no_role() {
-        let mut ledger = founded();
+    fn refuses_to_revoke_the_last_administrator_or_grant_roles_to_machines() {
+        let mut ledger = bootstrapped_ledger();
         let (ana, ben) = (
             grant("person/ana", Role::Administrator, None),
             grant("person/ben", Role::Administrator, None),
         );
-        let revoking = |grant: &Grant| ExternalBody::RevokeRole {
+        let revoke_command = |grant: &Grant| ExternalBody::RevokeRole {
             grant: grant.clone(),
             reason: "left".to_owned(),
         };
-        change(&mut ledger, granting(ana.clone())).unwrap();
+        submit(&mut ledger, grant_command(ana.clone())).unwrap();
         assert_eq!(
-            change(&mut ledger, revoking(&ana)),
+            submit(&mut ledger, revoke_command(&ana)),
             Err(RefusalReason::LastAdministrator)
         );
-        change(&mut ledger, granting(ben.clone())).unwrap();
-        change(&mut ledger, revoking(&ana)).unwrap();
+        submit(&mut ledger, grant_command(ben.clone())).unwrap();
+        submit(&mut ledger, revoke_command(&ana)).unwrap();
         assert_eq!(ledger.grants().map(|(grant, _)| grant).collect::<Vec<_>>(), [&ben]);
         for machine in ["node/1", "device/l1-xray"] {
-            let refused = change(&mut ledger, granting(grant(machine, Role::Viewer, None)));
+            let refused = submit(&mut ledger, grant_command(grant(machine, Role::Viewer, None)));
             assert_eq!(refused, Err(RefusalReason::InvalidArgument));
         }
     }

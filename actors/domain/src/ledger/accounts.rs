@@ -1,6 +1,6 @@
 //! Binds identity provider accounts to people.
 
-use super::sessions::is_person;
+use super::sessions::check_is_person;
 use super::validation::check_reason;
 use super::{Decision, Ledger};
 use crate::auth::access::Name;
@@ -31,10 +31,10 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        is_person(&name)?;
-        let refuse = |why: String| Err(Refusal::new(RefusalReason::InvalidArgument, "account", why));
+        check_is_person(&name)?;
+        let refuse = |detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, "account", detail));
         match (self.accounts.get(&name), &account) {
-            (known, wanted) if known == wanted.as_ref() => return Decision::nothing_new(Answer::Done),
+            (known, wanted) if known == wanted.as_ref() => return Decision::no_change(Answer::Done),
             (Some(_), Some(_)) => {
                 return refuse(format!("{name} has another account; run `access unbind {name}` first"));
             }
@@ -46,8 +46,8 @@ impl Ledger {
             ));
         }
         if account.is_some() && self.accounts.len() >= ACCOUNTS_MAX {
-            let why = format!("{ACCOUNTS_MAX} accounts are bound already; unbind some");
-            return Err(Refusal::new(RefusalReason::TooMany, "account", why));
+            let detail = format!("{ACCOUNTS_MAX} accounts are bound already; unbind some");
+            return Err(Refusal::new(RefusalReason::TooMany, "account", detail));
         }
         Decision::event(Event::AccountBound { name, account, reason })
     }

@@ -27,22 +27,22 @@ impl Ledger {
     pub(super) fn fence(&mut self, command: &ActorCommand) -> Option<Outcome> {
         let refuse = |reason, field: &str, detail: String| Some(Outcome::Refused(Refusal::new(reason, field, detail)));
         let placement = self.placements.get(&command.key).copied();
-        let holds = mutant!(
+        let is_current = mutant!(
             OldEpochObeyed,
             placement.is_some(),
             placement.is_some_and(|placement| placement.live && placement.epoch == command.epoch),
         );
-        if !holds {
+        if !is_current {
             self.fenced += 1;
-            let why = match placement {
-                Some(now) if now.live => format!("it was placed again under {}", now.epoch),
+            let cause = match placement {
+                Some(current) if current.live => format!("it was placed again under {}", current.epoch),
                 Some(_) => "its process was lost, and nobody runs it yet".to_owned(),
                 None => "it was never placed".to_owned(),
             };
             return refuse(
                 RefusalReason::Fenced,
                 "epoch",
-                format!("{} does not run under {}: {why}", command.key, command.epoch),
+                format!("{} does not run under {}: {cause}", command.key, command.epoch),
             );
         }
         let window = self
@@ -50,24 +50,24 @@ impl Ledger {
             .entry(command.key.clone())
             .or_insert_with(|| SequenceWindow {
                 epoch: command.epoch,
-                high: crate::base::id::Sequence(0),
+                highest: crate::base::id::Sequence(0),
                 outcomes: imbl::OrdMap::new(),
             });
         if window.epoch != command.epoch {
             *window = SequenceWindow {
                 epoch: command.epoch,
-                high: crate::base::id::Sequence(0),
+                highest: crate::base::id::Sequence(0),
                 outcomes: imbl::OrdMap::new(),
             };
         }
         if let Some(known) = window.outcomes.get(&command.sequence) {
             return Some(known.clone());
         }
-        if command.sequence.0.saturating_add(OUTCOMES_KEPT) <= window.high.0 || command.sequence.0 == 0 {
+        if command.sequence.0.saturating_add(OUTCOMES_KEPT) <= window.highest.0 || command.sequence.0 == 0 {
             return refuse(
                 RefusalReason::SequenceTooOld,
                 "sequence",
-                format!("the last one was {}; {OUTCOMES_KEPT} are remembered", window.high),
+                format!("the last one was {}; {OUTCOMES_KEPT} are remembered", window.highest),
             );
         }
         None
@@ -79,9 +79,9 @@ impl Ledger {
             ActorBody::Profile { inspection, evidence } => self.profile(key, *inspection, evidence),
             ActorBody::Enqueue { inspection } => {
                 let case = self.known_inspection(*inspection)?;
-                allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
-                at_stage(case, case.stage == Stage::Profiled, "profiled")?;
-                at_stage(case, !self.awaits_selection(case), "selected")?;
+                require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
+                require_stage(case, case.stage == Stage::Profiled, "profiled")?;
+                require_stage(case, !self.awaits_selection(case), "selected")?;
                 if case.ready_at > self.now {
                     return Err(Refusal::new(
                         RefusalReason::StalePlan,
@@ -101,16 +101,16 @@ impl Ledger {
             } => self.assign(key, *inspection, *expect, *lane, *lane_epoch),
             ActorBody::Advise { inspection, lane } => {
                 let case = self.known_inspection(*inspection)?;
-                allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
+                require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
                 self.advise(case, *lane)
             }
             ActorBody::RecordPass {
                 inspection,
                 scan,
                 analysis,
-            } => self.record_pass(self.own_lane(key)?.0, *inspection, scan, analysis),
+            } => self.record_pass(self.actor_lane(key)?.0, *inspection, scan, analysis),
             ActorBody::OpenVisit { equipment } => {
-                let (id, lane) = self.own_lane(key)?;
+                let (id, lane) = self.actor_lane(key)?;
                 self.open_visit(id, Ok(&lane.spec.terminal), equipment.clone())
             }
             ActorBody::ReanalyseScan {
@@ -118,27 +118,27 @@ impl Ledger {
                 scan,
                 analysis,
             } => {
-                allow(key, &ActorKey::Fusion(shard_of(*inspection)))?;
+                require_actor(key, &ActorKey::Fusion(shard_of(*inspection)))?;
                 self.reanalyse_scan(*inspection, *scan, analysis.clone())
             }
             ActorBody::CompleteRescan { inspection } => {
-                allow(key, &ActorKey::Fusion(shard_of(*inspection)))?;
+                require_actor(key, &ActorKey::Fusion(shard_of(*inspection)))?;
                 self.complete_rescan(*inspection)
             }
             ActorBody::Claim { inspection } => self.claim(key, *inspection),
             ActorBody::StartPass { inspection } => {
-                let (id, lane) = self.own_lane(key)?;
+                let (id, lane) = self.actor_lane(key)?;
                 let case = self.known_inspection(*inspection)?;
-                at_stage(
+                require_stage(
                     case,
                     case.stage == Stage::Assigned { lane: id },
                     "assigned to this lane",
                 )?;
                 if lane.current.is_some() {
-                    return Err(busy(id));
+                    return Err(lane_busy(id));
                 }
                 let pass = PassNo(case.passes.0 + 1);
-                Decision::answered(
+                Decision::with_response(
                     Event::PassStarted {
                         inspection: *inspection,
                         lane: id,
@@ -152,22 +152,22 @@ impl Ledger {
                 pass,
                 evidence,
                 completes_pass,
-            } => self.record(key, *inspection, *pass, evidence, *completes_pass),
+            } => self.record_lane_evidence(key, *inspection, *pass, evidence, *completes_pass),
             ActorBody::Abort { inspection, cause } => self.abort(key, *inspection, *cause),
             ActorBody::LookAgain {
                 inspection,
                 policy,
                 verdict,
             } => {
-                let (case, active, rules) = self.judgeable(key, *inspection)?;
-                at_stage(
+                let (case, active, rules) = self.unconcluded_inspection(key, *inspection)?;
+                require_stage(
                     case,
-                    case.pass_complete || self.may_look_again_after_scans(case),
+                    case.pass_complete || self.may_rescan_after_scans(case),
                     "scanned completely",
                 )?;
-                judged_by(*policy, active)?;
-                let verdict = self.same_verdict(case, rules, verdict)?;
-                self.look_again(case, rules, verdict)
+                require_active_policy(*policy, active)?;
+                let verdict = self.verify_verdict(case, rules, verdict)?;
+                self.grant_rescan(case, rules, verdict)
             }
             ActorBody::Conclude {
                 inspection,
@@ -180,8 +180,8 @@ impl Ledger {
 
     fn profile(&self, key: &ActorKey, no: InspectionNo, evidence: &Evidence) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
-        allow(key, &ActorKey::Fusion(shard_of(no)))?;
-        at_stage(case, case.stage == Stage::Announced, "announced")?;
+        require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
+        require_stage(case, case.stage == Stage::Announced, "announced")?;
         evidence.check().map_err(|error| invalid("evidence", &error))?;
         if evidence.modality != Modality::Manifest || evidence.steps.iter().any(|step| step.sample != SampleNo(0)) {
             return Err(Refusal::new(
@@ -190,7 +190,7 @@ impl Ledger {
                 "profiling weighs the manifest and nothing else, before the first sample",
             ));
         }
-        if self.holds(Rule::DeclarationsAreJudged) && evidence.digest != case.manifest_digest() {
+        if self.is_rule_active(Rule::DeclarationsAreJudged) && evidence.digest != case.manifest_digest() {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "evidence.digest",
@@ -214,19 +214,19 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
         let case = self.known_inspection(no)?;
-        allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
+        require_actor(key, &ActorKey::Scheduler(case.terminal.clone()))?;
         if case.version != expect {
             return stale(
                 "expect",
                 format!("{no} changed at {}; it was planned at {expect}", case.version),
             );
         }
-        at_stage(case, case.stage == Stage::Queued, "queued")?;
+        require_stage(case, case.stage == Stage::Queued, "queued")?;
         if case.scan_to_reanalyse().is_some() || self.is_satisfied_by_scans(case) {
             return stale("inspection", format!("{no} is about to be judged by its scans"));
         }
         let lane = self.known_lane(id)?;
-        self.takes(lane, case)?;
+        self.check_lane_accepts(lane, case)?;
         if !lane.spec.scheduled {
             return Err(Refusal::new(
                 RefusalReason::LaneUnable,
@@ -239,9 +239,9 @@ impl Ledger {
             return stale("lane_epoch", format!("{id} does not run under {lane_epoch} any more"));
         }
         if mutant!(LaneTakenTwice, false, lane.next.is_some()) {
-            return Err(busy(id));
+            return Err(lane_busy(id));
         }
-        self.is_able(lane, case)?;
+        self.check_lane_sensors(lane, case)?;
         Decision::event(Event::Assigned {
             inspection: no,
             lane: id,
@@ -250,14 +250,14 @@ impl Ledger {
     }
 
     /// Checks that the lane has every sensor that the container still needs.
-    fn is_able(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
+    fn check_lane_sensors(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let (id, no) = (lane.spec.id, case.no);
-        let can = self.sensors_of(lane);
+        let available = self.sensors_of(lane);
         let (_, policy) = self.policy_in_force()?;
         if let Some(missing) = self
             .sensors_to_finish(case, policy)
             .into_iter()
-            .find(|one| !can.contains(one))
+            .find(|sensor| !available.contains(sensor))
         {
             return Err(Refusal::new(
                 RefusalReason::LaneUnable,
@@ -271,43 +271,45 @@ impl Ledger {
     /// Returns whether a pass on `lane` would skip a required X-ray scan that another enforcing lane can make (P15).
     /// Always false before cluster version 6, and on an observe-only lane, which must not stop ordinary cargo.
     fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
-        let Some((_, policy)) = self.policy().filter(|_| self.holds(Rule::AllPassesCount)) else {
+        let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
             return false;
         };
-        if self.is_observe_only(lane.spec.id) || self.lane_has(lane, &[Modality::Radiography]) {
+        if self.is_observe_only(lane.spec.id) || self.lane_has_sensors(lane, &[Modality::Radiography]) {
             return false;
         }
         let needs = self.sensors_to_finish(case, policy);
         needs.contains(&Modality::Radiography)
             && self.lanes.values().any(|other| {
-                !self.is_observe_only(other.spec.id) && self.lane_has(other, &needs) && self.takes(other, case).is_ok()
+                !self.is_observe_only(other.spec.id)
+                    && self.lane_has_sensors(other, &needs)
+                    && self.check_lane_accepts(other, case).is_ok()
             })
     }
 
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
-        let (id, lane) = self.own_lane(key)?;
+        let (id, lane) = self.actor_lane(key)?;
         let case = self.known_inspection(no)?;
         // A container that has arrived at this lane will not go to the lane that called it up.
-        let elsewhere = matches!(case.stage, Stage::Assigned { lane } if lane != id);
-        at_stage(
+        let assigned_elsewhere = matches!(case.stage, Stage::Assigned { lane } if lane != id);
+        require_stage(
             case,
-            elsewhere || matches!(case.stage, Stage::Profiled | Stage::Queued),
+            assigned_elsewhere || matches!(case.stage, Stage::Profiled | Stage::Queued),
             "waiting, or called up to another lane",
         )?;
-        at_stage(case, !self.awaits_selection(case), "selected")?;
-        self.takes(lane, case)?;
+        require_stage(case, !self.awaits_selection(case), "selected")?;
+        self.check_lane_accepts(lane, case)?;
         // Check the sensors, or a driver could turn a selected scan into a review by choosing a lane that lacks them.
-        let is_targeted = case.targeting.selection.as_ref().is_some_and(|one| {
-            let has_own_ground = one.grounds.iter().any(|ground| *ground != Ground::Everything);
-            one.draw.is_some()
-                || !one.controls.sensors.is_empty()
-                || (has_own_ground && self.holds(Rule::AllPassesCount))
+        let is_targeted = case.targeting.selection.as_ref().is_some_and(|selection| {
+            let has_specific_ground = selection.grounds.iter().any(|ground| *ground != Ground::Everything);
+            selection.draw.is_some()
+                || !selection.controls.sensors.is_empty()
+                || (has_specific_ground && self.is_rule_active(Rule::AllPassesCount))
         });
         if is_targeted || self.would_bypass_x_ray(lane, case) {
-            self.is_able(lane, case)?;
+            self.check_lane_sensors(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {
-            return Err(busy(id));
+            return Err(lane_busy(id));
         }
         Decision::event(Event::Assigned {
             inspection: no,
@@ -317,7 +319,7 @@ impl Ledger {
     }
 
     /// Checks that the lane may accept the container, regardless of its sensors.
-    fn takes(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
+    fn check_lane_accepts(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let id = lane.spec.id;
         if !lane.open {
             return Err(Refusal::new(
@@ -354,7 +356,7 @@ impl Ledger {
         Ok(())
     }
 
-    fn record(
+    fn record_lane_evidence(
         &self,
         key: &ActorKey,
         no: InspectionNo,
@@ -362,8 +364,8 @@ impl Ledger {
         evidence: &[Evidence],
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
-        let (id, lane) = self.own_lane(key)?;
-        let is_repeat = pass >= FIRST_SCAN_PASS && self.holds(Rule::ScansAreRecorded);
+        let (id, lane) = self.actor_lane(key)?;
+        let is_repeat = pass >= FIRST_SCAN_PASS && self.is_rule_active(Rule::ScansAreRecorded);
         let recorded = match self.known_inspection(no) {
             Err(_) if is_repeat => 0,
             case => case?.evidence.len(),
@@ -375,8 +377,8 @@ impl Ledger {
                 format!("{no} would have more than {EVIDENCE_MAX} pieces"),
             ));
         }
-        for (index, one) in evidence.iter().enumerate() {
-            self.check_evidence(lane, one, &evidence[..index])?;
+        for (index, item) in evidence.iter().enumerate() {
+            self.check_evidence(lane, item, &evidence[..index])?;
         }
         if is_repeat {
             return self.record_repeat_pass(id, no, evidence);
@@ -384,7 +386,7 @@ impl Ledger {
         let case = self.known_inspection(no)?;
         if case.conclusion.is_some() {
             if evidence.is_empty() {
-                return Decision::nothing_new(Answer::Done);
+                return Decision::no_change(Answer::Done);
             }
             return Decision::event(Event::EvidenceAfterConclusion {
                 inspection: no,
@@ -392,7 +394,7 @@ impl Ledger {
                 reopened: case.stage == Stage::Released,
             });
         }
-        at_stage(case, case.stage == Stage::InPass { lane: id }, "in a pass on this lane")?;
+        require_stage(case, case.stage == Stage::InPass { lane: id }, "in a pass on this lane")?;
         if pass != case.passes || case.pass_complete {
             return Err(Refusal::new(
                 RefusalReason::WrongPass,
@@ -411,20 +413,20 @@ impl Ledger {
         })
     }
 
-    fn check_evidence(&self, lane: &Lane, one: &Evidence, before: &[Evidence]) -> Result<(), Refusal> {
-        one.check().map_err(|error| invalid("evidence", &error))?;
-        let Some(range) = &one.readings else {
+    fn check_evidence(&self, lane: &Lane, evidence: &Evidence, earlier: &[Evidence]) -> Result<(), Refusal> {
+        evidence.check().map_err(|error| invalid("evidence", &error))?;
+        let Some(range) = &evidence.readings else {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
                 "evidence.readings",
                 "a lane records what its devices read",
             ));
         };
-        let is_source = |kind: DeviceKind| match (kind, one.modality) {
+        let is_source = |kind: DeviceKind| match (kind, evidence.modality) {
             // Evidence from an external algorithm refers to the imager's readings. The policy may have changed since
             // the pass began.
             (DeviceKind::Sensor(Modality::Radiography | Modality::RadiographyAbove), Modality::Custom(_)) => true,
-            _ => kind == DeviceKind::Sensor(one.modality),
+            _ => kind == DeviceKind::Sensor(evidence.modality),
         };
         if !lane
             .spec
@@ -434,21 +436,24 @@ impl Ledger {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
                 "evidence.readings.device",
-                format!("{} is not a {} sensor of {}", range.device, one.modality, lane.spec.id),
+                format!(
+                    "{} is not a {} sensor of {}",
+                    range.device, evidence.modality, lane.spec.id
+                ),
             ));
         }
-        let used = self.devices.get(&range.device);
-        let replayed = used.is_some_and(|mark| (range.boot, range.first) <= (mark.boot, mark.sequence));
-        let twice = before
+        let last_used = self.devices.get(&range.device);
+        let replayed = last_used.is_some_and(|mark| (range.boot, range.first) <= (mark.boot, mark.sequence));
+        let duplicate = earlier
             .iter()
-            .filter(|other| other.modality == one.modality)
+            .filter(|other| other.modality == evidence.modality)
             .any(|other| {
                 other
                     .readings
                     .as_ref()
                     .is_some_and(|other| other.device == range.device)
             });
-        if replayed || twice {
+        if replayed || duplicate {
             return Err(Refusal::new(
                 RefusalReason::ReadingReplayed,
                 "evidence.readings",
@@ -462,10 +467,10 @@ impl Ledger {
     }
 
     fn abort(&self, key: &ActorKey, no: InspectionNo, cause: AbortCause) -> Result<Decision, Refusal> {
-        let (id, _) = self.own_lane(key)?;
+        let (id, _) = self.actor_lane(key)?;
         let case = self.known_inspection(no)?;
         let running = case.stage.lane() == Some(id) && !case.pass_complete;
-        at_stage(
+        require_stage(
             case,
             running,
             "called up to or in a pass on this lane, with evidence outstanding",
@@ -485,7 +490,7 @@ impl Ledger {
         evidence: &[u32],
         verdict: &Verdict,
     ) -> Result<Decision, Refusal> {
-        let (case, active, policy) = self.judgeable(key, no)?;
+        let (case, active, policy) = self.unconcluded_inspection(key, no)?;
         let (active, policy) = self.deciding_policy(case).unwrap_or((active, policy));
         let case = &*case.as_judged_by(active);
         let exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
@@ -494,24 +499,28 @@ impl Ledger {
             || self.is_satisfied_by_scans(case)
             || self.is_evidence_overdue(case, self.now);
         let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
-        let in_vain = self.gave_up_second_look(case, self.now);
-        at_stage(case, scanned || exhausted || again || in_vain, "scanned completely")?;
+        let rescan_abandoned = self.should_abandon_rescan(case, self.now);
+        require_stage(
+            case,
+            scanned || exhausted || again || rescan_abandoned,
+            "scanned completely",
+        )?;
         if self.has_record_in_inbox(no) {
-            let why = format!("a record of {no} is not interpreted yet");
-            return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", why));
+            let detail = format!("a record of {no} is not interpreted yet");
+            return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", detail));
         }
-        judged_by(policy_digest, active)?;
-        let mut named = evidence.to_vec();
-        named.sort_unstable();
+        require_active_policy(policy_digest, active)?;
+        let mut proposed = evidence.to_vec();
+        proposed.sort_unstable();
         let recorded = case.evidence_set();
-        if named != recorded {
+        if proposed != recorded {
             return Err(Refusal::new(
                 RefusalReason::EvidenceChanged,
                 "evidence",
-                format!("recorded for this conclusion are {recorded:?}, named are {named:?}"),
+                format!("recorded for this conclusion are {recorded:?}, named are {proposed:?}"),
             ));
         }
-        let recomputed = self.same_verdict(case, policy, verdict)?;
+        let recomputed = self.verify_verdict(case, policy, verdict)?;
         if let Some(again) = self.second_look_due(case, policy, &recomputed) {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
@@ -519,8 +528,8 @@ impl Ledger {
                 format!("{no} has to be looked at again first, by {}", again.with.instrument()),
             ));
         }
-        let is_suspicious = self.holds(Rule::AllPassesCount) && case.is_suspected_by(&recomputed);
-        if self.only_observes(case) && !is_suspicious {
+        let is_suspicious = self.is_rule_active(Rule::AllPassesCount) && case.is_suspected_by(&recomputed);
+        if self.is_conclusion_advisory(case) && !is_suspicious {
             return Decision::event(Event::Observed {
                 inspection: no,
                 equipment: case.equipment.clone(),
@@ -540,9 +549,13 @@ impl Ledger {
 
     /// Returns the inspection and the active policy. Fails unless `key` is its fusion shard and it has no conclusion
     /// yet.
-    fn judgeable(&self, key: &ActorKey, no: InspectionNo) -> Result<(&Inspection, Digest, &Policy), Refusal> {
+    fn unconcluded_inspection(
+        &self,
+        key: &ActorKey,
+        no: InspectionNo,
+    ) -> Result<(&Inspection, Digest, &Policy), Refusal> {
         let case = self.known_inspection(no)?;
-        allow(key, &ActorKey::Fusion(shard_of(no)))?;
+        require_actor(key, &ActorKey::Fusion(shard_of(no)))?;
         if mutant!(ConcludedTwice, false, case.conclusion.is_some()) {
             return Err(Refusal::new(
                 RefusalReason::AlreadyConcluded,
@@ -555,7 +568,7 @@ impl Ledger {
     }
 
     /// Recomputes the verdict and returns it. Fails if it differs from the proposed `verdict`.
-    fn same_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
+    fn verify_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
         let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.verdict_of(case, policy));
         if !super::drift::same_drift(&recomputed, verdict) {
             return Err(Refusal::new(
@@ -577,12 +590,12 @@ impl Ledger {
     /// Computes the verdict from the recorded evidence at log time. The engine proposes this verdict, and the ledger
     /// verifies it.
     pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        self.verdict_with_drift(case, policy, &self.charts.adrift())
+        self.verdict_with_drift(case, policy, &self.charts.drifting())
     }
 
     pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
         let verdict = case.judged_by(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
-        if self.holds(Rule::AllPassesCount) {
+        if self.is_rule_active(Rule::AllPassesCount) {
             case.with_mandatory_findings(verdict)
         } else {
             verdict
@@ -595,19 +608,19 @@ impl Ledger {
             .ok_or_else(|| Refusal::new(RefusalReason::NotFounded, "policy", "no policy is active"))
     }
 
-    fn own_lane(&self, key: &ActorKey) -> Result<(LaneId, &Lane), Refusal> {
+    fn actor_lane(&self, key: &ActorKey) -> Result<(LaneId, &Lane), Refusal> {
         match key {
             ActorKey::Lane(id) => Ok((*id, self.known_lane(*id)?)),
-            other => Err(not_yours(other)),
+            other => Err(wrong_actor(other)),
         }
     }
 }
 
-fn allow(key: &ActorKey, owner: &ActorKey) -> Result<(), Refusal> {
-    if key == owner { Ok(()) } else { Err(not_yours(key)) }
+fn require_actor(key: &ActorKey, owner: &ActorKey) -> Result<(), Refusal> {
+    if key == owner { Ok(()) } else { Err(wrong_actor(key)) }
 }
 
-fn judged_by(policy: Digest, active: Digest) -> Result<(), Refusal> {
+fn require_active_policy(policy: Digest, active: Digest) -> Result<(), Refusal> {
     if policy == active {
         return Ok(());
     }
@@ -618,7 +631,7 @@ fn judged_by(policy: Digest, active: Digest) -> Result<(), Refusal> {
     ))
 }
 
-fn not_yours(key: &ActorKey) -> Refusal {
+fn wrong_actor(key: &ActorKey) -> Refusal {
     Refusal::new(
         RefusalReason::InvalidArgument,
         "key",
@@ -626,7 +639,7 @@ fn not_yours(key: &ActorKey) -> Refusal {
     )
 }
 
-fn busy(lane: LaneId) -> Refusal {
+fn lane_busy(lane: LaneId) -> Refusal {
     Refusal::new(
         RefusalReason::LaneBusy,
         "lane",
@@ -634,13 +647,13 @@ fn busy(lane: LaneId) -> Refusal {
     )
 }
 
-fn at_stage(case: &Inspection, holds: bool, wanted: &str) -> Result<(), Refusal> {
-    if holds {
+fn require_stage(case: &Inspection, condition: bool, expected: &str) -> Result<(), Refusal> {
+    if condition {
         return Ok(());
     }
     Err(Refusal::new(
         RefusalReason::WrongStage,
         "inspection",
-        format!("{} is {}; it would have to be {wanted}", case.no, case.stage),
+        format!("{} is {}; it would have to be {expected}", case.no, case.stage),
     ))
 }

@@ -14,13 +14,13 @@ impl Ledger {
     /// Returns whether `cause` requires raising the alarm: it is inactive, or active only for other causes. `cause` is
     /// the alarm's detail text or a part of it.
     pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
-        let renews = self.holds(Rule::AlarmsAreRenewed) && key.has_many_causes();
-        let standing = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
-        standing.is_none_or(|alarm| renews && !alarm.detail.contains(cause))
+        let renews = self.is_rule_active(Rule::AlarmsAreRenewed) && key.can_have_multiple_causes();
+        let active = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
+        active.is_none_or(|alarm| renews && !alarm.detail.contains(cause))
     }
 
     pub(super) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
-        match self.holds(Rule::AlarmsAreRenewed) {
+        match self.is_rule_active(Rule::AlarmsAreRenewed) {
             true => self.alarms.renew(key, entry, at, detail),
             false => self.alarms.raise(key, entry, at, detail),
         }
@@ -29,8 +29,8 @@ impl Ledger {
     /// Removes the alarm before cluster version 4, where raising an active alarm again would leave it shelved and with
     /// its old text.
     pub(super) fn forget_unless_renewed(&mut self, key: &AlarmKey) {
-        if !self.holds(Rule::AlarmsAreRenewed) {
-            self.alarms.forget(key);
+        if !self.is_rule_active(Rule::AlarmsAreRenewed) {
+            self.alarms.remove(key);
         }
     }
 
@@ -53,7 +53,7 @@ impl Ledger {
         check_reason(&reason)?;
         self.check_uninvolved(&alarm, by)?;
         match self.known_alarm(&alarm)?.acknowledged {
-            Some(_) => Decision::nothing_new(Answer::Done),
+            Some(_) => Decision::no_change(Answer::Done),
             None => Decision::event(Event::AlarmAcknowledged { alarm, reason }),
         }
     }
@@ -76,7 +76,7 @@ impl Ledger {
             ));
         }
         if until <= self.now && !known.is_shelved(self.now) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         Decision::event(Event::AlarmShelved { alarm, until, reason })
     }
@@ -89,9 +89,9 @@ impl Ledger {
                 format!("it has more than {TEXT_MAX} bytes"),
             ));
         }
-        let no_room = self.alarms.is_full() && self.alarms.get(alarm).is_none();
-        match !self.is_new_cause(alarm, detail) || no_room {
-            true => Decision::nothing_new(Answer::Done),
+        let at_capacity = self.alarms.is_full() && self.alarms.get(alarm).is_none();
+        match !self.is_new_cause(alarm, detail) || at_capacity {
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::AlarmRaised {
                 alarm: alarm.clone(),
                 detail: detail.to_owned(),
@@ -100,8 +100,8 @@ impl Ledger {
     }
 
     pub(super) fn clear_alarm(&self, alarm: &AlarmKey) -> Result<Decision, Refusal> {
-        match self.alarms.stands(alarm) {
-            false => Decision::nothing_new(Answer::Done),
+        match self.alarms.is_raised(alarm) {
+            false => Decision::no_change(Answer::Done),
             true => Decision::event(Event::AlarmCleared { alarm: alarm.clone() }),
         }
     }

@@ -24,20 +24,20 @@ pub(super) struct Cases {
 #[derive(Debug, Clone, PartialEq)]
 struct Case {
     inspection: Arc<Inspection>,
-    announced_by: Requests,
+    announced_by: AnnouncingRequests,
 }
 
 /// The sorted keys of the requests that announced an inspection, almost always just one. Their responses are retained
 /// while the inspection is open.
 #[derive(Debug, Clone, PartialEq, Default)]
-enum Requests {
+enum AnnouncingRequests {
     #[default]
     None,
     One(IdempotencyKey),
     More(OrdSet<IdempotencyKey>),
 }
 
-impl Requests {
+impl AnnouncingRequests {
     fn insert(&mut self, request: IdempotencyKey) {
         match self {
             Self::None => *self = Self::One(request),
@@ -70,12 +70,12 @@ impl Cases {
         self.by_number.get(&no).map(|case| &case.inspection)
     }
 
-    pub(super) fn of(&self, equipment: &EquipmentId) -> Option<&Arc<Inspection>> {
+    pub(super) fn get_by_equipment(&self, equipment: &EquipmentId) -> Option<&Arc<Inspection>> {
         self.get(*self.by_equipment.get(equipment)?)
     }
 
     /// Iterates over the inspections numbered `first` or higher.
-    pub(super) fn from(&self, first: InspectionNo) -> impl Iterator<Item = &Arc<Inspection>> {
+    pub(super) fn iter_from(&self, first: InspectionNo) -> impl Iterator<Item = &Arc<Inspection>> {
         self.by_number.range(first..).map(|(_, case)| &case.inspection)
     }
 
@@ -88,7 +88,7 @@ impl Cases {
             .filter_map(|(_, no)| self.get(*no))
             .peekable();
         let mut announced = self
-            .from(InspectionNo(after))
+            .iter_from(InspectionNo(after))
             .filter(|inspection| !has_changed(inspection))
             .peekable();
         std::iter::from_fn(move || match (changed.peek(), announced.peek()) {
@@ -106,7 +106,7 @@ impl Cases {
         }
         let case = Case {
             inspection: Arc::new(inspection),
-            announced_by: Requests::None,
+            announced_by: AnnouncingRequests::None,
         };
         self.by_number.insert(no, case);
     }
@@ -138,7 +138,7 @@ impl Cases {
     }
 
     /// Records a request that announced the inspection. Returns false if the inspection is not open.
-    pub(super) fn announced_by(&mut self, no: InspectionNo, request: IdempotencyKey) -> bool {
+    pub(super) fn record_announcing_request(&mut self, no: InspectionNo, request: IdempotencyKey) -> bool {
         let Some(case) = self.by_number.get_mut(&no) else {
             return false;
         };
@@ -150,101 +150,101 @@ impl Cases {
 /// Encodes the fields that [`Inspection`]'s own encoding omits, as (number, value) pairs for all non-default values.
 impl Cases {
     pub(super) fn put_declarations(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.declarations);
+        self.put_extra_field(out, |case| &case.declarations);
     }
 
     pub(super) fn take_declarations(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.declarations)
+        self.take_extra_field(from, |case| &mut case.declarations)
     }
 
     pub(super) fn put_attention(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.attention);
+        self.put_extra_field(out, |case| &case.attention);
     }
 
     pub(super) fn take_attention(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.attention)
+        self.take_extra_field(from, |case| &mut case.attention)
     }
 
     pub(super) fn put_second_looks(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.second_look);
+        self.put_extra_field(out, |case| &case.second_look);
     }
 
     pub(super) fn take_second_looks(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.second_look)
+        self.take_extra_field(from, |case| &mut case.second_look)
     }
 
     pub(super) fn put_targeting(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.targeting);
+        self.put_extra_field(out, |case| &case.targeting);
     }
 
     pub(super) fn take_targeting(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.targeting)
+        self.take_extra_field(from, |case| &mut case.targeting)
     }
 
     pub(super) fn put_rollout(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.rollout);
+        self.put_extra_field(out, |case| &case.rollout);
     }
 
     pub(super) fn take_rollout(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.rollout)
+        self.take_extra_field(from, |case| &mut case.rollout)
     }
 
     pub(super) fn put_visits(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.visit);
+        self.put_extra_field(out, |case| &case.visit);
     }
 
     pub(super) fn take_visits(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.visit)
+        self.take_extra_field(from, |case| &mut case.visit)
     }
 
     pub(super) fn put_scans(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.scans);
+        self.put_extra_field(out, |case| &case.scans);
     }
 
     pub(super) fn take_scans(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.scans)
+        self.take_extra_field(from, |case| &mut case.scans)
     }
 
     pub(super) fn put_reports(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.reports);
+        self.put_extra_field(out, |case| &case.reports);
     }
 
     pub(super) fn take_reports(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.reports)
+        self.take_extra_field(from, |case| &mut case.reports)
     }
 
     pub(super) fn put_image_reviews(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.image_reviews);
+        self.put_extra_field(out, |case| &case.image_reviews);
     }
 
     pub(super) fn take_image_reviews(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.image_reviews)
+        self.take_extra_field(from, |case| &mut case.image_reviews)
     }
 
     pub(super) fn put_lane_work(&self, out: &mut Vec<u8>) {
-        self.put_besides(out, |case| &case.visit.lane_work);
+        self.put_extra_field(out, |case| &case.visit.lane_work);
     }
 
     pub(super) fn take_lane_work(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.take_besides(from, |case| &mut case.visit.lane_work)
+        self.take_extra_field(from, |case| &mut case.visit.lane_work)
     }
 
-    fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
-        let some: Vec<_> = self
-            .from(InspectionNo(0))
-            .filter(|case| *part(case) != T::default())
+    fn put_extra_field<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, field: fn(&Inspection) -> &T) {
+        let non_default: Vec<_> = self
+            .iter_from(InspectionNo(0))
+            .filter(|case| *field(case) != T::default())
             .collect();
-        crate::base::codec::put_len(some.len(), out);
-        for case in some {
+        crate::base::codec::put_len(non_default.len(), out);
+        for case in non_default {
             case.no.put(out);
-            part(case).put(out);
+            field(case).put(out);
         }
     }
 
-    fn take_besides<T: Canonical>(
+    fn take_extra_field<T: Canonical>(
         &mut self,
         from: &mut Reader<'_>,
-        part: fn(&mut Inspection) -> &mut T,
+        field: fn(&mut Inspection) -> &mut T,
     ) -> Result<(), CodecError> {
         for (no, value) in Vec::<(InspectionNo, T)>::take(from)? {
             let Some(case) = self.by_number.get_mut(&no) else {
@@ -253,7 +253,7 @@ impl Cases {
                     why: format!("{no} is not open"),
                 });
             };
-            *part(Arc::make_mut(&mut case.inspection)) = value;
+            *field(Arc::make_mut(&mut case.inspection)) = value;
         }
         Ok(())
     }
@@ -280,7 +280,7 @@ impl Canonical for Cases {
                 });
             }
             mutant!(OpenNotRebuilt, {
-                let announced_by = Requests::None;
+                let announced_by = AnnouncingRequests::None;
                 let case = Case {
                     inspection,
                     announced_by,

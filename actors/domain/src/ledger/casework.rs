@@ -9,13 +9,13 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Answer;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::casework::{ImageMark, NOTE_BYTES_MAX, NOTES_MAX};
 use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
 use crate::screening::ruling::RESERVED_MAX_MS;
 
-const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
+const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
 impl Ledger {
     /// Returns the instruction shown to officers with a radiation alarm. Empty if the port has not set one.
@@ -35,15 +35,19 @@ impl Ledger {
             None => {}
             Some(mark) => {
                 mark.check()?;
-                if !case.evidence.iter().any(|one| one.evidence.modality == mark.view) {
-                    let why = format!("{no} has no {} image to mark", mark.view);
-                    return refuse(RefusalReason::WrongStage, "mark.view", why);
+                if !case
+                    .evidence
+                    .iter()
+                    .any(|recorded| recorded.evidence.modality == mark.view)
+                {
+                    let detail = format!("{no} has no {} image to mark", mark.view);
+                    return refuse(RefusalReason::WrongStage, "mark.view", detail);
                 }
             }
         }
         if case.targeting.notes.len() >= NOTES_MAX {
-            let why = format!("{no} has {NOTES_MAX} notes, which is the limit");
-            return refuse(RefusalReason::TooMany, "inspection", why);
+            let detail = format!("{no} has {NOTES_MAX} notes, which is the limit");
+            return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::NoteAdded {
             inspection: no,
@@ -55,16 +59,19 @@ impl Ledger {
 
     pub(super) fn retract_note(&self, by: &Principal, no: InspectionNo, note: EntryNo) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
-        match case.targeting.notes.iter().find(|one| one.entry == note) {
+        match case.targeting.notes.iter().find(|existing| existing.entry == note) {
             None => {
-                let why = format!("{no} has no note {}; `inspection notes` lists them", note.0);
-                refuse(RefusalReason::InvalidArgument, "note", why)
+                let detail = format!("{no} has no note {}; `inspection notes` lists them", note.0);
+                refuse(RefusalReason::InvalidArgument, "note", detail)
             }
-            Some(one) if one.by != *by => {
-                let why = format!("only its author, {}, can retract it; add a note of your own", one.by);
-                refuse(RefusalReason::InvalidArgument, "note", why)
+            Some(existing) if existing.by != *by => {
+                let detail = format!(
+                    "only its author, {}, can retract it; add a note of your own",
+                    existing.by
+                );
+                refuse(RefusalReason::InvalidArgument, "note", detail)
             }
-            Some(one) if one.retracted => Decision::nothing_new(Answer::Done),
+            Some(existing) if existing.retracted => Decision::no_change(Answer::Done),
             Some(_) => Decision::event(Event::NoteRetracted {
                 inspection: no,
                 equipment: case.equipment.clone(),
@@ -81,30 +88,30 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         match &to {
-            None if case.reserved(self.now).is_none() => return Decision::nothing_new(Answer::Done),
+            None if case.reserved(self.now).is_none() => return Decision::no_change(Answer::Done),
             None => {}
             Some(_) if !matches!(case.stage, Stage::UnderReview | Stage::Held) => {
-                let why = format!("{no} is {} and awaits no officer", case.stage);
-                return refuse(RefusalReason::WrongStage, "inspection", why);
+                let detail = format!("{no} is {} and awaits no officer", case.stage);
+                return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
-            Some(to) if case.awaited(self.now).is_some_and(|awaited| awaited.has(to)) => {
-                let why = format!("{to} has already decided on {no}; choose another officer");
-                return refuse(RefusalReason::OwnRuling, "to", why);
+            Some(to) if case.awaited(self.now).is_some_and(|awaited| awaited.has_ruling_by(to)) => {
+                let detail = format!("{to} has already decided on {no}; choose another officer");
+                return refuse(RefusalReason::OwnRuling, "to", detail);
             }
             Some(to) => {
                 let terminal = Scope::Terminal(case.terminal.clone());
-                let is_officer = |who: &Principal| {
-                    let name = who.as_str().parse::<Name>();
-                    name.is_ok_and(|name| self.grant_for(&name, OFFICERS, Some(&terminal)).is_some())
+                let is_officer = |principal: &Principal| {
+                    let name = principal.as_str().parse::<Name>();
+                    name.is_ok_and(|name| self.grant_for(&name, OFFICER_ROLES, Some(&terminal)).is_some())
                 };
                 // Without TLS, names are unauthenticated and roles are not required, so check `to` only if `by` has the
                 // role.
                 if is_officer(by) && !is_officer(to) {
-                    let why = format!(
+                    let detail = format!(
                         "{to} is no officer at {}; give a name such as person/ana",
                         case.terminal
                     );
-                    return refuse(RefusalReason::InvalidArgument, "to", why);
+                    return refuse(RefusalReason::InvalidArgument, "to", detail);
                 }
             }
         }
@@ -118,20 +125,20 @@ impl Ledger {
 
     pub(super) fn set_safety_instruction(&self, text: String) -> Result<Decision, Refusal> {
         if text.trim().is_empty() || text.len() > NOTE_BYTES_MAX {
-            let why = format!("give an instruction of 1 to {NOTE_BYTES_MAX} bytes");
-            return refuse(RefusalReason::InvalidArgument, "text", why);
+            let detail = format!("give an instruction of 1 to {NOTE_BYTES_MAX} bytes");
+            return refuse(RefusalReason::InvalidArgument, "text", detail);
         }
         match text == self.safety_instruction {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::SafetyInstructionSet { text }),
         }
     }
 
-    pub(super) fn evolve_casework(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(super) fn evolve_casework(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::NoteAdded { inspection, .. }
             | Event::NoteRetracted { inspection, .. }
-            | Event::Reassigned { inspection, .. } => self.follow(spot, inspection, actor, event),
+            | Event::Reassigned { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
             Event::RequestRejected {
                 inspection,
                 ref request,
@@ -139,7 +146,7 @@ impl Ledger {
             } => {
                 self.drop_request(request);
                 if let Some(no) = inspection {
-                    self.follow(spot, no, actor, event);
+                    self.apply_to_inspection(spot, no, actor, event);
                 }
             }
             Event::SafetyInstructionSet { text } => self.safety_instruction = text,
@@ -149,17 +156,18 @@ impl Ledger {
 
     /// Raises the radiation alarm for a stopped container, if it has one. Skips exercises, which must not trigger a
     /// real emergency response.
-    pub(super) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
+    pub(super) fn raise_radiation_alarm(&mut self, spot: LogPosition, no: InspectionNo) {
         let stopped = self.cases.get(no).filter(|case| {
             matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
         });
-        if let Some(case) = stopped.filter(|case| self.holds(Rule::RadiationRaisesAlarm) && !case.is_simulated())
+        if let Some(case) =
+            stopped.filter(|case| self.is_rule_active(Rule::RadiationRaisesAlarm) && !case.is_simulated())
             && let Some(alarm) = case.radiation_alarm()
         {
             let detail = match case
                 .scans
                 .iter()
-                .any(|one| one.scan.is_nearby_alarm() && !one.scan.is_candidate_notice())
+                .any(|recorded| recorded.scan.is_nearby_alarm() && !recorded.scan.is_candidate_notice())
             {
                 true => format!("the radiation portal detected {alarm} as {} passed", case.equipment),
                 false => format!("the radiation portal detected {alarm} in {}", case.equipment),
@@ -170,14 +178,14 @@ impl Ledger {
     }
 
     /// Requires another person to acknowledge the radiation alarm, so that an emergency ruling cannot clear it.
-    pub(super) fn keep_radiation_alarm(&mut self, no: InspectionNo, by: &Actor) {
+    pub(super) fn guard_radiation_alarm(&mut self, no: InspectionNo, by: &Actor) {
         if let (Some(case), Actor::External { principal, .. }) = (self.cases.get(no), by) {
-            self.involve(AlarmKey::Radiation(case.equipment.clone()), &[principal]);
+            self.mark_involved(AlarmKey::Radiation(case.equipment.clone()), &[principal]);
         }
     }
 
     /// Releasing or seizing the container resolves its alarm.
-    pub(super) fn settle_radiation_alarm(&mut self, no: InspectionNo) {
+    pub(super) fn resolve_radiation_alarm(&mut self, no: InspectionNo) {
         if let Some(case) = self
             .cases
             .get(no)
@@ -185,7 +193,7 @@ impl Ledger {
         {
             let key = AlarmKey::Radiation(case.equipment.clone());
             if !self.is_guarded(&key) {
-                self.alarms.forget(&key);
+                self.alarms.remove(&key);
             }
         }
     }

@@ -4,7 +4,7 @@ use super::{Decision, Ledger};
 use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
 use crate::base::version::{Rule, Version, outdated};
 use crate::cluster::placement::{ActorKey, FUSION_SHARDS};
-use crate::cluster::roster::{has_left, taken};
+use crate::cluster::roster::{node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ClusterCommand;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -63,7 +63,7 @@ impl Ledger {
                 root: *root,
             });
         }
-        self.founded()?;
+        self.check_bootstrapped()?;
         match command {
             ClusterCommand::Found { .. } | ClusterCommand::Restore { .. } => unreachable!("handled above"),
             ClusterCommand::RestoreFrozen { .. } => Err(Refusal::new(
@@ -126,7 +126,7 @@ impl Ledger {
                     answer: Answer::Done,
                 })
             }
-            ClusterCommand::NoteBill { inspection, bill } => self.note_bill(*inspection, bill),
+            ClusterCommand::NoteBill { inspection, bill } => self.add_held_bill(*inspection, bill),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,
@@ -143,10 +143,10 @@ impl Ledger {
             } => {
                 if let Some(known) = self.roster.get(node) {
                     if known.removed {
-                        return Err(has_left(*node));
+                        return Err(node_removed_refusal(*node));
                     }
                     if known.incarnation.is_some_and(|known| known != *incarnation) {
-                        return Err(taken(*node));
+                        return Err(node_id_used_refusal(*node));
                     }
                 }
                 self.check_address(address, Some(*incarnation))?;
@@ -160,25 +160,25 @@ impl Ledger {
                 version,
             } => {
                 if self.roster.get(node).is_some_and(|enrolment| enrolment.removed) {
-                    return Err(has_left(*node));
+                    return Err(node_removed_refusal(*node));
                 }
-                if self.holds(Rule::OutdatedStayDown) && *version < self.version {
+                if self.is_rule_active(Rule::OutdatedStayDown) && *version < self.version {
                     return Err(outdated(self.version));
                 }
                 let known = self.nodes.get(node);
                 if known.is_some_and(|known| known.up && known.boot == *boot) {
-                    return Decision::nothing_new(Answer::Done);
+                    return Decision::no_change(Answer::Done);
                 }
-                let seen = known.map(|known| known.boot);
-                if seen != *expect || seen == Some(*boot) {
-                    return Err(stale_boot(*node, seen, *boot));
+                let current_boot = known.map(|known| known.boot);
+                if current_boot != *expect || current_boot == Some(*boot) {
+                    return Err(stale_boot(*node, current_boot, *boot));
                 }
                 Decision::event(Event::NodeUp {
                     node: *node,
                     boot: *boot,
                     capacity: *capacity,
                     version: *version,
-                    aborted: self.runs_on(*node),
+                    aborted: self.inspections_in_progress_on(*node),
                 })
             }
             ClusterCommand::NodeDown { node, boot } => {
@@ -190,12 +190,12 @@ impl Ledger {
                     return Err(stale_boot(*node, Some(known.boot), *boot));
                 }
                 if !known.up {
-                    return Decision::nothing_new(Answer::Done);
+                    return Decision::no_change(Answer::Done);
                 }
                 Decision::event(Event::NodeDown {
                     node: *node,
                     boot: *boot,
-                    aborted: self.runs_on(*node),
+                    aborted: self.inspections_in_progress_on(*node),
                 })
             }
             ClusterCommand::Place {
@@ -212,14 +212,14 @@ impl Ledger {
             } => self.place(key, *expect, *node, *boot, true),
             ClusterCommand::ActivateVersion { version } => {
                 if *version == self.version {
-                    return Decision::nothing_new(Answer::Done);
+                    return Decision::no_change(Answer::Done);
                 }
-                let behind = self.nodes().find(|(_, node)| node.version < *version);
-                if *version != self.version + 1 || *version > Version::NEWEST.number() || behind.is_some() {
+                let outdated_node = self.nodes().find(|(_, node)| node.version < *version);
+                if *version != self.version + 1 || *version > Version::NEWEST.number() || outdated_node.is_some() {
                     return Err(Refusal::new(
                         RefusalReason::VersionNotActive,
                         "version",
-                        match behind {
+                        match outdated_node {
                             Some((node, _)) => {
                                 format!("{node} does not know version {version} yet")
                             }
@@ -240,13 +240,13 @@ impl Ledger {
         boot: BootId,
         at_safe_point: bool,
     ) -> Result<Decision, Refusal> {
-        let known = match key {
+        let is_placeable = match key {
             ActorKey::Lane(lane) => self.lanes.contains_key(lane),
             ActorKey::Fusion(shard) => *shard < FUSION_SHARDS,
             ActorKey::Scheduler(terminal) => self.lanes.values().any(|lane| lane.spec.terminal == *terminal),
             ActorKey::Placement => false,
         };
-        if !known {
+        if !is_placeable {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
                 "key",
@@ -257,18 +257,18 @@ impl Ledger {
             Some(record) if record.up && record.boot == boot => {}
             other => return Err(stale_boot(node, other.map(|record| record.boot), boot)),
         }
-        let seen = self
+        let current_epoch = self
             .placements
             .get(key)
             .map_or(Epoch::NONE, |placement| placement.epoch);
-        if seen != expect {
+        if current_epoch != expect {
             return Err(Refusal::new(
                 RefusalReason::StaleEpoch,
                 "expect",
-                format!("{key} is placed under {seen}, not {expect}"),
+                format!("{key} is placed under {current_epoch}, not {expect}"),
             ));
         }
-        let aborted = self.running(key);
+        let aborted = self.inspections_in_progress(key);
         if at_safe_point && !aborted.is_empty() {
             return Err(Refusal::new(
                 RefusalReason::LaneBusy,
@@ -277,7 +277,7 @@ impl Ledger {
             ));
         }
         let epoch = self.next_epoch();
-        Decision::answered(
+        Decision::with_response(
             Event::Placed {
                 key: key.clone(),
                 epoch,
@@ -291,7 +291,7 @@ impl Ledger {
 
     /// Returns the inspections to abort if this actor loses its placement. Completed passes are excluded, because their
     /// conclusion does not need a lane.
-    fn running(&self, key: &ActorKey) -> Vec<InspectionNo> {
+    fn inspections_in_progress(&self, key: &ActorKey) -> Vec<InspectionNo> {
         let ActorKey::Lane(id) = key else {
             return Vec::new();
         };
@@ -306,20 +306,20 @@ impl Ledger {
     }
 
     /// Returns the inspections to abort if this node's process is lost.
-    fn runs_on(&self, node: NodeId) -> Vec<InspectionNo> {
+    fn inspections_in_progress_on(&self, node: NodeId) -> Vec<InspectionNo> {
         self.placements
             .iter()
             .filter(|(_, placement)| placement.node == node && placement.live)
-            .flat_map(|(key, _)| self.running(key))
+            .flat_map(|(key, _)| self.inspections_in_progress(key))
             .collect()
     }
 }
 
-fn stale_boot(node: NodeId, known: Option<BootId>, meant: BootId) -> Refusal {
+fn stale_boot(node: NodeId, known: Option<BootId>, requested: BootId) -> Refusal {
     let known = known.map_or_else(|| "no process".to_owned(), |boot| boot.to_string());
     Refusal::new(
         RefusalReason::StaleBoot,
         "boot",
-        format!("{node} is known by {known}, which does not go with {meant}"),
+        format!("{node} is known by {known}, which does not go with {requested}"),
     )
 }

@@ -19,12 +19,12 @@ impl Ledger {
     }
 
     pub(super) fn set_zone(&self, node: NodeId, zone: &str) -> Result<Decision, Refusal> {
-        self.enrolled(node)?;
+        self.check_enrolled(node)?;
         if !zone.is_empty() {
-            check_zone(zone).map_err(|why| Refusal::new(RefusalReason::InvalidArgument, "zone", why))?;
+            check_zone(zone).map_err(|detail| Refusal::new(RefusalReason::InvalidArgument, "zone", detail))?;
         }
         match self.zone(node) == zone {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::NodeZoneSet {
                 node,
                 zone: zone.to_owned(),
@@ -35,11 +35,11 @@ impl Ledger {
     pub(super) fn set_copies(&self, copies: u8, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !(COPIES..=COPIES_MAX).contains(&usize::from(copies)) {
-            let why = format!("expected {COPIES} to {COPIES_MAX}: every reading has to survive the loss of a node");
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "copies", why));
+            let detail = format!("expected {COPIES} to {COPIES_MAX}: every reading has to survive the loss of a node");
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "copies", detail));
         }
         match self.copies() == usize::from(copies) {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::CopiesSet { copies, reason }),
         }
     }

@@ -47,7 +47,7 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
         for depth in 0.. {
             match node {
                 Node::Leaf(pairs) => return Some(&pairs[find(pairs, key).ok()?].1),
-                Node::Branch(children) => node = &children[half_byte(key, depth)],
+                Node::Branch(children) => node = &children[nibble(key, depth)],
             }
         }
         None
@@ -55,25 +55,25 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
 
     /// Returns how many of `keys` are present, and warms the CPU cache for them. The map is larger than the cache, so
     /// the lookups are interleaved to overlap their cache misses.
-    pub(super) fn known(&self, keys: impl Iterator<Item = Key>) -> usize {
-        let mut open: Vec<(Key, &Node<V, LEAF>)> = keys.map(|key| (key, &self.root)).collect();
-        let mut known = 0;
+    pub(super) fn count_present(&self, keys: impl Iterator<Item = Key>) -> usize {
+        let mut pending: Vec<(Key, &Node<V, LEAF>)> = keys.map(|key| (key, &self.root)).collect();
+        let mut count = 0;
         for depth in 0.. {
-            if open.is_empty() {
+            if pending.is_empty() {
                 break;
             }
-            open.retain_mut(|(key, node)| match node {
+            pending.retain_mut(|(key, node)| match node {
                 Node::Leaf(pairs) => {
-                    known += usize::from(find(pairs, key).is_ok());
+                    count += usize::from(find(pairs, key).is_ok());
                     false
                 }
                 Node::Branch(children) => {
-                    *node = &children[half_byte(key, depth)];
+                    *node = &children[nibble(key, depth)];
                     true
                 }
             });
         }
-        known
+        count
     }
 
     /// Inserts an entry, replacing any existing value.
@@ -88,17 +88,17 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
 
     /// Iterates over the entries in key order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &(Key, V)> {
-        let mut open = vec![std::slice::from_ref(&self.root).iter()];
+        let mut stack = vec![std::slice::from_ref(&self.root).iter()];
         let mut pairs = [].iter();
         std::iter::from_fn(move || {
             loop {
                 if let Some(pair) = pairs.next() {
                     return Some(pair);
                 }
-                match open.last_mut()?.next() {
+                match stack.last_mut()?.next() {
                     Some(Node::Leaf(leaf)) => pairs = leaf.iter(),
-                    Some(Node::Branch(children)) => open.push(children.iter()),
-                    None => drop(open.pop()),
+                    Some(Node::Branch(children)) => stack.push(children.iter()),
+                    None => drop(stack.pop()),
                 }
             }
         })
@@ -107,35 +107,35 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
 
 impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
     /// Builds a node from sorted pairs whose keys share their first `depth` nibbles.
-    fn of(pairs: &[(Key, V)], depth: usize) -> Self {
+    fn from_sorted(pairs: &[(Key, V)], depth: usize) -> Self {
         if pairs.len() <= LEAF {
             return Self::Leaf(pairs.into());
         }
         let mut rest = pairs;
         Self::Branch(Arc::new(std::array::from_fn(|child| {
-            let count = rest.partition_point(|(key, _)| half_byte(key, depth) <= child);
-            let (own, others) = rest.split_at(count);
+            let count = rest.partition_point(|(key, _)| nibble(key, depth) <= child);
+            let (child_pairs, others) = rest.split_at(count);
             rest = others;
-            Self::of(own, depth + 1)
+            Self::from_sorted(child_pairs, depth + 1)
         })))
     }
 
     /// Returns whether the key is new.
     fn insert(&mut self, key: Key, value: V, depth: usize) -> bool {
         match self {
-            Self::Branch(children) => Arc::make_mut(children)[half_byte(&key, depth)].insert(key, value, depth + 1),
+            Self::Branch(children) => Arc::make_mut(children)[nibble(&key, depth)].insert(key, value, depth + 1),
             Self::Leaf(pairs) => match find(pairs, &key) {
-                Ok(at) => {
-                    Arc::make_mut(pairs)[at].1 = value;
+                Ok(index) => {
+                    Arc::make_mut(pairs)[index].1 = value;
                     false
                 }
-                Err(at) => {
-                    let (before, after) = pairs.split_at(at);
+                Err(index) => {
+                    let (before, after) = pairs.split_at(index);
                     let new = std::iter::once((key, value));
-                    let more: Arc<[_]> = before.iter().cloned().chain(new).chain(after.iter().cloned()).collect();
-                    *self = match more.len() <= LEAF {
-                        true => Self::Leaf(more),
-                        false => Self::of(&more, depth),
+                    let extended: Arc<[_]> = before.iter().cloned().chain(new).chain(after.iter().cloned()).collect();
+                    *self = match extended.len() <= LEAF {
+                        true => Self::Leaf(extended),
+                        false => Self::from_sorted(&extended, depth),
                     };
                     true
                 }
@@ -148,18 +148,18 @@ impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
         match self {
             Self::Leaf(pairs) => {
                 let found = find(pairs, key);
-                if let Ok(at) = found {
-                    let (before, after) = pairs.split_at(at);
-                    let fewer = before.iter().chain(&after[1..]).cloned().collect();
-                    *self = Self::Leaf(fewer);
+                if let Ok(index) = found {
+                    let (before, after) = pairs.split_at(index);
+                    let remaining = before.iter().chain(&after[1..]).cloned().collect();
+                    *self = Self::Leaf(remaining);
                 }
                 found.is_ok()
             }
             Self::Branch(children) => {
                 let children = Arc::make_mut(children);
-                let removed = children[half_byte(key, depth)].remove(key, depth + 1);
-                if removed && let Some(fewer) = gathered(children) {
-                    *self = Self::Leaf(fewer);
+                let removed = children[nibble(key, depth)].remove(key, depth + 1);
+                if removed && let Some(remaining) = merge_leaves(children) {
+                    *self = Self::Leaf(remaining);
                 }
                 removed
             }
@@ -168,7 +168,7 @@ impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
 }
 
 /// Returns all pairs below a branch, if they fit in one leaf.
-fn gathered<V: Clone, const LEAF: usize>(children: &[Node<V, LEAF>; FANOUT]) -> Option<Arc<[(Key, V)]>> {
+fn merge_leaves<V: Clone, const LEAF: usize>(children: &[Node<V, LEAF>; FANOUT]) -> Option<Arc<[(Key, V)]>> {
     let mut len = 0;
     for child in children {
         match child {
@@ -185,10 +185,10 @@ fn gathered<V: Clone, const LEAF: usize>(children: &[Node<V, LEAF>; FANOUT]) -> 
 }
 
 fn find<V>(pairs: &[(Key, V)], key: &Key) -> Result<usize, usize> {
-    pairs.binary_search_by(|(one, _)| one.cmp(key))
+    pairs.binary_search_by(|(candidate, _)| candidate.cmp(key))
 }
 
-fn half_byte(key: &Key, depth: usize) -> usize {
+fn nibble(key: &Key, depth: usize) -> usize {
     let byte = key[depth / 2];
     usize::from(if depth.is_multiple_of(2) {
         byte >> 4
@@ -223,7 +223,7 @@ impl<V: Canonical + Clone, const LEAF: usize> Canonical for DigestMap<V, LEAF> {
             pairs.push((key, V::take(from)?));
         }
         Ok(Self {
-            root: Node::of(&pairs, 0),
+            root: Node::from_sorted(&pairs, 0),
             len,
         })
     }
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_added_is_found_and_nothing_else() {
+    fn finds_only_inserted_keys() {
         let set = set(0..5000);
         assert_eq!(set.len(), 5000);
         assert!((0..5000).all(|number| set.get(&key(number)).is_some()));
@@ -263,15 +263,15 @@ mod tests {
 
     #[test]
     fn order_and_repetition_of_additions_do_not_matter() {
-        let forth = set(0..3000);
-        let back = set((0..3000).rev().chain(10..500));
-        assert_eq!(forth, back);
-        assert_eq!(to_bytes(&forth), to_bytes(&back));
+        let ascending = set(0..3000);
+        let descending = set((0..3000).rev().chain(10..500));
+        assert_eq!(ascending, descending);
+        assert_eq!(to_bytes(&ascending), to_bytes(&descending));
     }
 
     proptest! {
         #[test]
-        fn it_is_a_map_and_its_shape_does_not_tell_its_history(
+        fn matches_btree_map_and_has_a_history_independent_shape(
             steps in prop::collection::vec((any::<bool>(), 0u64..200, any::<u32>()), 0..400),
         ) {
             let (mut map, mut model) = (Map::default(), BTreeMap::new());
@@ -291,7 +291,7 @@ mod tests {
             }
             prop_assert!(map.iter().copied().eq(model.clone()));
             prop_assert!((0..200).all(|number| map.get(&key(number)) == model.get(&key(number))));
-            prop_assert_eq!(map.known((0..200).map(key)), model.len());
+            prop_assert_eq!(map.count_present((0..200).map(key)), model.len());
             let mut fresh = Map::default();
             for (key, value) in model {
                 fresh.insert(key, value);
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn its_bytes_are_those_of_an_ordered_map() {
+    fn encodes_like_an_ordered_map() {
         for count in [0, 1, 4, 5, 64, 65, 4000] {
             let mut map = Map::default();
             let mut model = imbl::OrdMap::new();
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clone_does_not_see_what_changes_later() {
+    fn clone_is_unaffected_by_later_changes() {
         let mut set = set(0..1000);
         let before = set.clone();
         set.insert(key(1000), ());
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_out_of_order_twice_the_same_or_too_few_are_refused() {
+    fn rejects_unsorted_duplicate_or_truncated_input() {
         let bytes = |keys: &[Key], count: u32| [&count.to_be_bytes()[..], keys.as_flattened()].concat();
         for wrong in [
             bytes(&[[2; 16], [1; 16]], 2),
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_share_a_long_beginning_are_kept_apart() {
+    fn distinguishes_keys_with_a_long_common_prefix() {
         let mut set = Set::default();
         for last in 0..=255 {
             let mut key = [7; 16];

@@ -3,15 +3,15 @@
 //! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it (P15).
 
 use super::announcements::{
-    Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged, unread_text,
-    unstored,
+    AnnouncementChange, announced_by_another, check_exercise, differing_fields, is_changeable, reference,
+    references_match, unread_text, unstored_declaration_finding,
 };
 use super::idempotency::Fingerprint;
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Principal, RequestId, SourceId, Timestamp};
 use crate::base::version::Rule;
-use crate::freight::declarations::{corrects_plan, plan_differences, says_nothing, together};
+use crate::freight::declarations::{corrects_plan, lacks_cargo_info, merge_declarations, plan_differences};
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
@@ -24,7 +24,7 @@ use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
 /// Where to store a manifest among the declarations of an open inspection.
-pub(super) enum Placing {
+pub(super) enum ManifestSlot {
     /// Replaces the declaration at this index, or is appended if `None`.
     At(Option<usize>),
     /// Not stored, because it adds no information or is a plan superseded by a manifest.
@@ -35,7 +35,7 @@ impl Ledger {
     /// Returns the original outcome of the document command with this request id, if any. After a day, returns a
     /// `REQUEST_EXPIRED` refusal instead.
     pub fn document_outcome(&self, request: &RequestId) -> Option<Outcome> {
-        self.cached_response(Fingerprint::of_document(request), request)
+        self.cached_response(Fingerprint::for_document(request), request)
     }
 
     pub(super) fn decide_document(
@@ -45,7 +45,7 @@ impl Ledger {
         command: DocumentCommand,
     ) -> Result<Decision, Refusal> {
         match command {
-            DocumentCommand::Begin { .. } | DocumentCommand::End => Decision::nothing_new(Answer::Done),
+            DocumentCommand::Begin { .. } | DocumentCommand::End => Decision::no_change(Answer::Done),
             DocumentCommand::Declare { announcement, revision } => {
                 self.declare(source, announcement, revision).map(marked_if_amended)
             }
@@ -72,9 +72,9 @@ impl Ledger {
                 terminal,
                 document,
                 what,
-            } => self.note_refusal(by, terminal, document, &what),
+            } => self.report_refused_document(by, terminal, document, &what),
             // A report produces several events, so `apply_request` handles it.
-            DocumentCommand::Report(_) => Decision::nothing_new(Answer::Done),
+            DocumentCommand::Report(_) => Decision::no_change(Answer::Done),
             DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
@@ -94,60 +94,65 @@ impl Ledger {
             return self.announce(source, announcement);
         };
         check_exercise(open, &announcement)?;
-        if self.reconciles() {
-            return self.file(open, source, announcement, revision);
+        if self.reconciles_reports() {
+            return self.file_document(open, source, announcement, revision);
         }
         let kind = DocumentKind::of(&announcement.manifest);
-        let Some(at) = earlier_version(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan) else {
-            return match self.placing(open, &announcement.manifest) {
-                Some(placing) => self.place_manifest(open, source, announcement, placing),
+        let Some(index) = earlier_version(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan) else {
+            return match self.manifest_slot(open, &announcement.manifest) {
+                Some(slot) => self.place_manifest(open, source, announcement, slot),
                 None => self.announce(source, announcement),
             };
         };
         if revision == Revision::Addition {
             let document = announcement.manifest.document.clone();
-            announcement.manifest = together(&[open.each_declaration()[at].clone(), announcement.manifest]);
+            announcement.manifest =
+                merge_declarations(&[open.each_declaration()[index].clone(), announcement.manifest]);
             announcement.manifest.document = document;
         }
-        self.place_manifest(open, source, announcement, Placing::At(Some(at)))
+        self.place_manifest(open, source, announcement, ManifestSlot::At(Some(index)))
     }
 
     /// Returns where to store a manifest when documents of several kinds are involved. `None` means that the rules for
     /// repeated announcements apply.
-    pub(super) fn placing(&self, open: &Inspection, manifest: &PackedManifest) -> Option<Placing> {
+    pub(super) fn manifest_slot(&self, open: &Inspection, manifest: &PackedManifest) -> Option<ManifestSlot> {
         let (kind, known) = (DocumentKind::of(manifest), open.each_declaration());
-        let is_plain = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
-        if kind == DocumentKind::Declaration && known.iter().all(is_plain) {
+        let is_declaration = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
+        if kind == DocumentKind::Declaration && known.iter().all(is_declaration) {
             return None;
         }
-        let peers = || (0..known.len()).filter(|at| DocumentKind::of(&known[*at]) == kind);
+        let same_kind = || (0..known.len()).filter(|index| DocumentKind::of(&known[*index]) == kind);
         if kind == DocumentKind::Plan {
-            let earlier = peers().next();
+            let earlier = same_kind().next();
             // A less detailed plan, such as a bare container number, must not overwrite an earlier plan's data.
-            let less = earlier.is_some_and(|at| says_nothing(manifest) && !says_nothing(&known[at]));
-            let less = less && !fills_empty(open, manifest);
-            let same =
-                earlier.is_some_and(|at| known[at].same_cargo(manifest) && !is_revision_of(&known[at], manifest));
-            return Some(match has_manifest(open) || less || same {
-                true => Placing::Ignored,
-                false => Placing::At(earlier),
+            let less_detailed =
+                earlier.is_some_and(|index| lacks_cargo_info(manifest) && !lacks_cargo_info(&known[index]));
+            let less_detailed = less_detailed && !changes_empty_to_full(open, manifest);
+            let same = earlier
+                .is_some_and(|index| known[index].same_cargo(manifest) && !is_revision_of(&known[index], manifest));
+            return Some(match has_manifest(open) || less_detailed || same {
+                true => ManifestSlot::Ignored,
+                false => ManifestSlot::At(earlier),
             });
         }
         if is_blank(manifest) {
-            return Some(Placing::Ignored);
+            return Some(ManifestSlot::Ignored);
         }
-        if let Some(blank) = peers().find(|at| is_blank(&known[*at])) {
-            return Some(Placing::At(Some(blank)));
+        if let Some(blank) = same_kind().find(|index| is_blank(&known[*index])) {
+            return Some(ManifestSlot::At(Some(blank)));
         }
-        let unnamed = reference(manifest).is_none() || peers().any(|at| reference(&known[at]).is_none());
-        if earlier_version(open, manifest).is_some() || (unnamed && peers().next().is_some()) {
+        let lacks_reference =
+            reference(manifest).is_none() || same_kind().any(|index| reference(&known[index]).is_none());
+        if earlier_version(open, manifest).is_some() || (lacks_reference && same_kind().next().is_some()) {
             return None;
         }
         // The same cargo under a new reference is not a second consignment.
-        Some(match peers().find(|at| self.is_same_lot(&known[*at], manifest)) {
-            Some(at) if known[at].parties == manifest.clone().sealed().parties => Placing::Ignored,
-            same => Placing::At(same),
-        })
+        Some(
+            match same_kind().find(|index| self.is_same_consignment(&known[*index], manifest)) {
+                Some(index) if known[index].parties == manifest.clone().sealed().parties => ManifestSlot::Ignored,
+                same => ManifestSlot::At(same),
+            },
+        )
     }
 
     pub(super) fn place_manifest(
@@ -155,9 +160,9 @@ impl Ledger {
         open: &Inspection,
         source: &SourceId,
         announcement: Announcement,
-        mut placing: Placing,
+        mut slot: ManifestSlot,
     ) -> Result<Decision, Refusal> {
-        let unchanged = unchanged(open, &announcement, false);
+        let unchanged = differing_fields(open, &announcement, false);
         let manifest = announcement.manifest.sealed();
         let known = open.each_declaration();
         let findings = match DocumentKind::of(&manifest) {
@@ -166,36 +171,37 @@ impl Ledger {
             _ if has_manifest(open) => None,
             _ => plan_differences(&open.manifest, &manifest),
         };
-        let filled =
-            || fills_empty(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned());
+        let filled = || {
+            changes_empty_to_full(open, &manifest).then(|| "an earlier document says empty, this one full".to_owned())
+        };
         let mut findings = Vec::from_iter(
             findings
                 .or_else(filled)
                 .map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
         );
-        if self.holds(Rule::VisitsAreTracked) {
+        if self.is_rule_active(Rule::VisitsAreTracked) {
             findings.extend(unused_description(open, &manifest));
         }
-        if self.holds(Rule::ReleasesAreGated) {
-            if let at @ Some(_) = rolled(open, &manifest) {
+        if self.is_rule_active(Rule::ReleasesAreGated) {
+            if let at @ Some(_) = rolled_manifest_index(open, &manifest) {
                 // Replace the old manifest, so that its later cancellation does not withdraw the container.
-                placing = Placing::At(at);
-            } else if let Placing::At(Some(at)) = placing
+                slot = ManifestSlot::At(at);
+            } else if let ManifestSlot::At(Some(at)) = slot
                 && DocumentKind::of(&manifest) == DocumentKind::Plan
             {
                 let earlier = &known[at];
-                if manifest.empty && !earlier.empty && (earlier.routing.full || !says_nothing(earlier)) {
+                if manifest.empty && !earlier.empty && (earlier.routing.full || !lacks_cargo_info(earlier)) {
                     // Flag the change, because an empty container could be released without a manifest.
                     let detail = "an earlier plan says full, this one empty";
                     findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
                 } else if omits_dangerous_goods(&manifest, earlier)
                     && !is_revision_of(earlier, &manifest)
-                    && !fills_empty(open, &manifest)
+                    && !changes_empty_to_full(open, &manifest)
                 {
                     // Keep the earlier plan: the manifest must still be checked against its dangerous goods.
-                    placing = Placing::Ignored;
+                    slot = ManifestSlot::Ignored;
                 } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
-                    placing = Placing::Ignored;
+                    slot = ManifestSlot::Ignored;
                 }
             } else if is_of_another_voyage(open, &manifest) {
                 // The container may have left unreported and come back, and must not inherit a release.
@@ -206,26 +212,26 @@ impl Ledger {
                 findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
             }
         }
-        match placing {
-            Placing::At(at) if at.is_none_or(|at| !is_copy(&known[at], &manifest)) => {
-                let change = Change {
+        match slot {
+            ManifestSlot::At(at) if at.is_none_or(|at| !is_copy(&known[at], &manifest)) => {
+                let change = AnnouncementChange {
                     amendment: Amendment::default(),
                     declaration: Some(manifest),
                     replaces: at.and_then(|at| u32::try_from(at).ok()),
-                    of_document: announcement.findings,
+                    document_findings: announcement.findings,
                     unchanged,
                 };
-                self.change(open, change, findings)
+                self.change_announcement(open, change, findings)
             }
             _ => {
                 // Record a second sender, so that it is notified of holds and releases.
                 findings.extend(announced_by_another(open, source));
                 findings.extend(unread_text(&announcement.findings));
-                if self.holds(Rule::VisitsAreTracked) {
-                    findings.extend(unstored(open, &manifest));
+                if self.is_rule_active(Rule::VisitsAreTracked) {
+                    findings.extend(unstored_declaration_finding(open, &manifest));
                 }
-                let mut new = findings.iter().filter(|one| !open.findings.contains(one));
-                let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(needs_review);
+                let mut new = findings.iter().filter(|finding| !open.findings.contains(finding));
+                let contradicts = self.is_rule_active(Rule::ReleasesAreGated) && new.clone().any(needs_review);
                 let revokes = contradicts && self.is_revocable(open);
                 // The limit on findings must not drop a contradiction that blocks the release.
                 let has_room = open.findings.len() < FINDINGS_MAX
@@ -239,7 +245,7 @@ impl Ledger {
                     unchanged,
                 };
                 if new.next().is_none() || !has_room {
-                    return Decision::nothing_new(answer);
+                    return Decision::no_change(answer);
                 }
                 let (inspection, equipment) = (open.no, open.equipment.clone());
                 let event = match revokes {
@@ -254,13 +260,13 @@ impl Ledger {
                         findings,
                     },
                 };
-                Decision::answered(event, answer)
+                Decision::with_response(event, answer)
             }
         }
     }
 
-    pub(super) fn cancel(&self, equipment: EquipmentId, wanted: &str) -> Result<Decision, Refusal> {
-        let case = self.announced(&equipment)?;
+    pub(super) fn cancel(&self, equipment: EquipmentId, message_reference: &str) -> Result<Decision, Refusal> {
+        let case = self.announced_inspection(&equipment)?;
         let answer = |stage| Answer::Announced {
             inspection: case.no,
             known: true,
@@ -269,34 +275,38 @@ impl Ledger {
             unchanged: Vec::new(),
         };
         let known = case.each_declaration();
-        let at = known.iter().position(|one| is_message(one, wanted));
+        let index = known.iter().position(|one| is_from_message(one, message_reference));
         // The container is still expected if another document announced it, or if a manifest superseded the cancelled
         // plan.
-        let Some(at) = at.filter(|at| DocumentKind::of(&known[*at]) != DocumentKind::Plan || !has_manifest(case))
+        let Some(index) =
+            index.filter(|index| DocumentKind::of(&known[*index]) != DocumentKind::Plan || !has_manifest(case))
         else {
-            let plan = at.filter(|_| self.reconciles());
-            let event = plan.and_then(|at| self.learn(case, vec![cancelled_plan(&known[at])]));
+            let plan = index.filter(|_| self.reconciles_reports());
+            let event =
+                plan.and_then(|index| self.new_findings_event(case, vec![cancelled_plan_finding(&known[index])]));
             return Ok(Decision {
                 event,
                 answer: answer(case.stage),
             });
         };
-        let is_void = |other: usize| self.reconciles() && case.findings.contains(&cancelled_plan(&known[other]));
-        if (0..known.len()).all(|other| other == at || is_void(other)) {
+        let is_cancelled =
+            |other: usize| self.reconciles_reports() && case.findings.contains(&cancelled_plan_finding(&known[other]));
+        if (0..known.len()).all(|other| other == index || is_cancelled(other)) {
             let event = self
-                .withdraw(equipment, format!("message {wanted} was cancelled"))?
+                .withdraw(equipment, format!("message {message_reference} was cancelled"))?
                 .event;
             let answer = answer(Stage::Withdrawn);
             return Ok(Decision { event, answer });
         }
-        let change = Change {
+        let change = AnnouncementChange {
             amendment: Amendment::default(),
             declaration: None,
-            replaces: u32::try_from(at).ok(),
-            of_document: Vec::new(),
+            replaces: u32::try_from(index).ok(),
+            document_findings: Vec::new(),
             unchanged: Vec::new(),
         };
-        self.change(case, change, Vec::new()).map(marked_if_amended)
+        self.change_announcement(case, change, Vec::new())
+            .map(marked_if_amended)
     }
 
     fn gate_out(
@@ -311,24 +321,24 @@ impl Ledger {
         // Reports come in batches, often hours after the gate has reported the departure, or after the next announcement.
         let of_earlier_visit = open.is_none_or(|case| latest.is_some_and(|at| at < case.announced_at));
         if let inspection @ Some(_) = self.recent_departure(&equipment).filter(|_| of_earlier_visit) {
-            return Decision::nothing_new(Answer::Exit { inspection, free: true });
+            return Decision::no_change(Answer::Exit { inspection, free: true });
         }
-        if open.is_none() && empty && !self.is_wanted(&equipment) {
-            return Decision::nothing_new(Answer::Done);
+        if open.is_none() && empty && !self.has_pending_controls(&equipment) {
+            return Decision::no_change(Answer::Done);
         }
         // The gate-out of a transfer can be reported after the arrival at its destination.
         if let Some(case) = open
             && let Some((moved_at, origin)) = &case.visit.transferred
             && gate == origin.as_str()
-            && self.now.millis_since(*moved_at) <= super::ANSWERS_KEPT_MS
+            && self.now.millis_since(*moved_at) <= super::RESPONSE_RETENTION_MS
         {
-            return Decision::nothing_new(Answer::Moving { inspection: case.no });
+            return Decision::no_change(Answer::Moving { inspection: case.no });
         }
         self.record_exit(by, equipment, gate)
     }
 
     /// Returns whether controls are pending for a container that has no open inspection.
-    pub(super) fn is_wanted(&self, equipment: &EquipmentId) -> bool {
+    pub(super) fn has_pending_controls(&self, equipment: &EquipmentId) -> bool {
         self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_stopped(equipment)
     }
 
@@ -338,32 +348,32 @@ impl Ledger {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
         let routing = manifest.routing();
         let is_of_last_visit = |departed: Routing| match (&departed.inbound, &routing.inbound) {
-            (Some(earlier), Some(call)) => earlier.may_be(call),
+            (Some(earlier), Some(call)) => earlier.is_compatible_with(call),
             _ => departed.outbound.is_none(),
         };
-        let needless = match routing.arrived {
+        let can_skip = match routing.arrived {
             None => return false,
-            Some(ArrivalMode::GateIn) if self.reconciles() => self.is_plain_empty(manifest),
+            Some(ArrivalMode::GateIn) if self.reconciles_reports() => self.is_empty_without_held_bill(manifest),
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
-                self.just_left(equipment).is_some_and(is_of_last_visit)
+                self.recent_departure_routing(equipment).is_some_and(is_of_last_visit)
                     && self.contradicts_departed(equipment, manifest).is_none()
             }
         };
-        let needless = needless && !self.is_wanted(equipment);
-        needless && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
+        let can_skip = can_skip && !self.has_pending_controls(equipment);
+        can_skip && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
     }
 }
 
 /// Returns the finding for a plan cancelled after the manifest arrived. A cancelled plan alone does not keep a visit
 /// open.
-fn cancelled_plan(plan: &PackedManifest) -> Finding {
+fn cancelled_plan_finding(plan: &PackedManifest) -> Finding {
     let detail = format!("plan {} was cancelled", reference(plan).unwrap_or_default());
     Finding::new(FindingCode::ElementUnused, "plan", detail)
 }
 
 /// Returns the voyage tag of a cargo manifest.
-fn voyage(manifest: &PackedManifest) -> Option<&str> {
+fn voyage_tag(manifest: &PackedManifest) -> Option<&str> {
     let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
     MessageReference::read(reference?)?.voyage()
 }
@@ -378,7 +388,7 @@ pub(super) fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest)
 /// Returns whether two cargo manifests have the same voyage, or `None` if either lacks one. Each format derives its
 /// tags differently, so across formats a matching vessel call also counts.
 fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
-    let same_tag = voyage(one)? == voyage(other)?;
+    let same_tag = voyage_tag(one)? == voyage_tag(other)?;
     let formats = [one, other].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
     let mixed = formats[0] != formats[1] && (one.has_manifest_format() || other.has_manifest_format());
     Some(same_tag || (mixed && one.routing.same_call(&other.routing) == Some(true)))
@@ -386,9 +396,9 @@ fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
 
 /// Detects a container rolled to another voyage, and returns the index of the old voyage's manifest with the same
 /// cargo. Applies only if the container is outbound or has not been seen in the port.
-pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
+pub(super) fn rolled_manifest_index(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let unseen = is_changeable(open) && !open.was_seen() && open.adjudications.is_empty();
-    voyage(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
+    voyage_tag(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
     let is_same = |known: &PackedManifest| {
         same_voyage(known, manifest) == Some(false) && is_same_leg(known, manifest) && known.same_cargo(manifest)
     };
@@ -418,7 +428,7 @@ fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding
 }
 
 /// Returns whether `new` declares a container full that was so far empty, and so needed no manifest.
-fn fills_empty(open: &Inspection, new: &PackedManifest) -> bool {
+fn changes_empty_to_full(open: &Inspection, new: &PackedManifest) -> bool {
     open.manifest.empty && new.routing.full && !new.empty
 }
 
@@ -428,16 +438,16 @@ pub(super) fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManif
 }
 
 fn has_manifest(case: &Inspection) -> bool {
-    let is_manifest = |one: &PackedManifest| DocumentKind::of(one) != DocumentKind::Plan && !says_nothing(one);
+    let is_manifest = |one: &PackedManifest| DocumentKind::of(one) != DocumentKind::Plan && !lacks_cargo_info(one);
     case.each_declaration().iter().any(is_manifest)
 }
 
 fn is_blank(manifest: &PackedManifest) -> bool {
-    says_nothing(manifest) && manifest.parties.is_empty() && manifest.seals.is_empty()
+    lacks_cargo_info(manifest) && manifest.parties.is_empty() && manifest.seals.is_empty()
 }
 
 /// Returns whether a manifest came from the EDIFACT message with this reference.
-pub(super) fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
+pub(super) fn is_from_message(manifest: &PackedManifest, wanted: &str) -> bool {
     let known = reference(manifest).and_then(MessageReference::read);
     let from_message = DocumentKind::of(manifest) != DocumentKind::Declaration;
     from_message
@@ -447,7 +457,7 @@ pub(super) fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
 }
 
 pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) -> bool {
-    reference(manifest).is_some_and(|wanted| is_message(known, wanted))
+    reference(manifest).is_some_and(|wanted| is_from_message(known, wanted))
 }
 
 /// Returns the index of the declaration with the same kind and reference.
@@ -455,7 +465,7 @@ pub(super) fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> O
     let kind = DocumentKind::of(manifest);
     let same = |known: &PackedManifest| match (reference(known), reference(manifest)) {
         _ if kind == DocumentKind::CargoManifest => is_revision_of(known, manifest),
-        (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => may_be_same(known, wanted, true),
+        (Some(known), Some(wanted)) if kind == DocumentKind::Declaration => references_match(known, wanted, true),
         (known, wanted) => known == wanted,
     };
     let mut known = open.each_declaration().iter();

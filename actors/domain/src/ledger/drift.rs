@@ -8,7 +8,7 @@ use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::drift::{ChartKey, DriftAlarm, Observed};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::Inspection;
@@ -17,7 +17,7 @@ impl Ledger {
     /// Adds a conclusion to the drift charts, before it is applied to the inspection. Returns the alarms raised.
     pub(super) fn watch_for_drift(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         no: InspectionNo,
         evidence: &[u32],
         verdict: &Verdict,
@@ -42,8 +42,10 @@ impl Ledger {
         };
         // The baselines describe the active policy, so use its verdict even if a canary decided the case.
         let assessed = case.rollout.assessment.is_some();
-        let own = assessed.then(|| (case.evidence_set(), self.verdict_of(case, policy)));
-        let (evidence, verdict) = own.as_ref().map_or((evidence, verdict), |own| (&own.0[..], &own.1));
+        let active_result = assessed.then(|| (case.evidence_set(), self.verdict_of(case, policy)));
+        let (evidence, verdict) = active_result.as_ref().map_or((evidence, verdict), |active_result| {
+            (&active_result.0[..], &active_result.1)
+        });
         // The charted hold rate covers only holds caused by evidence, so ignore holds that are due only to the random
         // draw.
         let by_evidence =
@@ -62,20 +64,23 @@ impl Ledger {
     }
 
     /// Removes the charts of devices that no lane or scanner has any more, which bounds the number of charts.
-    pub(super) fn forget_charts(&mut self) {
+    pub(super) fn prune_charts(&mut self) {
         let lanes = &self.lanes;
-        let scanners = self.scanners().filter(|_| self.holds(Rule::ScannersBelongToLanes));
-        let of_scanners = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
+        let scanners = self
+            .scanners()
+            .filter(|_| self.is_rule_active(Rule::ScannersBelongToLanes));
+        let scanner_devices = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
         self.charts.keep_devices(|device| {
-            of_scanners.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
+            scanner_devices.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
         });
-        self.forget_settled_drift();
+        self.prune_drift_alarms();
     }
 
     /// Removes the drift alarms of charts that were restarted.
-    pub(super) fn forget_settled_drift(&mut self) {
+    pub(super) fn prune_drift_alarms(&mut self) {
         let charts = &self.charts;
-        self.alarms.keep_drift(|chart| charts.standing(chart).is_some());
+        self.alarms
+            .retain_drift_alarms(|chart| charts.active_alarm(chart).is_some());
     }
 
     pub(super) fn reset_chart(&self, chart: ChartKey, reason: String) -> Result<Decision, Refusal> {
@@ -94,8 +99,8 @@ impl Ledger {
             ));
         };
         // Resetting a chart that is not in alarm would only discard the deviation accumulated so far.
-        if self.charts.standing(&chart).is_none() {
-            return Decision::nothing_new(Answer::Done);
+        if self.charts.active_alarm(&chart).is_none() {
+            return Decision::no_change(Answer::Done);
         }
         let lane = known.lane;
         Decision::event(Event::ChartReset { chart, lane, reason })

@@ -7,7 +7,7 @@ use crate::base::id::{EntryNo, Principal, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{Alarm, AlarmKey};
 use crate::cluster::drill::{
-    APPROVALS_MAX, APPROVED_MS, Drill, DrillVerdict, Drills, LASTS_MAX_MS, NAME_MAX, PLAN_MAX, plan_digest,
+    APPROVAL_TTL_MS, APPROVALS_MAX, DURATION_MAX_MS, Drill, DrillVerdict, Drills, NAME_MAX, PLAN_MAX, plan_digest,
 };
 use crate::cluster::placement::ActorKey;
 use crate::log::event::Event;
@@ -25,14 +25,14 @@ impl Ledger {
     }
 
     /// Returns the reason why a drill cannot start now, or `None` if it can.
-    pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
-        if !self.holds(Rule::PortsPractise) {
+    pub fn drill_blocker(&self, now: Timestamp) -> Option<String> {
+        if !self.is_rule_active(Rule::PortsPractise) {
             return Some("drills need cluster version 2 (`cluster upgrade`)".to_owned());
         }
         if let Some(drill) = self.drill(now) {
             return Some(format!("{:?} is under way, led by {}", drill.name, drill.by));
         }
-        let open =
+        let is_open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
         // These alarms do not block a drill. Security alarms do not reduce fault tolerance, and a drill that forges
         // detector readings raises one itself. Radiation, late, image review and overdue alarms concern cargo, and
@@ -53,21 +53,30 @@ impl Ledger {
                     | AlarmKey::Webhook(_)
             )
         });
-        if let Some((key, _)) = blocking.find(|(_, alarm)| open(alarm)) {
+        if let Some((key, _)) = blocking.find(|(_, alarm)| is_open(alarm)) {
             return Some(format!("the alarm {key} is open; see to it first (`alarm ls`)"));
         }
-        let runs = |lane| self.placement(&ActorKey::Lane(lane)).is_some_and(|home| home.live);
-        if let Some((lane, _)) = self.lanes().find(|(id, lane)| lane.open && !runs(*id)) {
+        let is_running = |lane| {
+            self.placement(&ActorKey::Lane(lane))
+                .is_some_and(|placement| placement.live)
+        };
+        if let Some((lane, _)) = self.lanes().find(|(id, lane)| lane.open && !is_running(*id)) {
             return Some(format!("{lane} is open and no node runs it"));
         }
-        let members = self.main_members();
-        let (all, up) = members.fold((0, 0), |(all, up), (node, one)| {
-            let runs = !one.drained && self.nodes.get(&node).is_some_and(|record| record.up);
-            (all + 1, up + usize::from(runs))
+        let members = self.voting_members();
+        let (total, up) = members.fold((0, 0), |(total, up), (node, member)| {
+            let is_running = !member.drained && self.nodes.get(&node).is_some_and(|record| record.up);
+            (total + 1, up + usize::from(is_running))
         });
         // A quorum must remain after losing one node.
-        (2 * (up.max(1) - 1) <= all)
-            .then(|| format!("{up} of {all} nodes are in service, and without one of them there would be no majority"))
+        (2 * (up.max(1) - 1) <= total).then(|| {
+            format!("{up} of {total} nodes are in service, and without one of them there would be no majority")
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
+        self.drill_blocker(now)
     }
 
     /// Returns a person other than `leader` who has approved this plan, if any.
@@ -79,12 +88,12 @@ impl Ledger {
         let approval = self
             .drills
             .approvals(now)
-            .find(|one| one.plan == plan && one.by != *leader);
+            .find(|candidate| candidate.plan == plan && candidate.by != *leader);
         match approval {
             None if self.drills.second_person => Err(format!(
                 "this port wants a second person: somebody other than {leader} has to approve this very plan (`drill approve`)"
             )),
-            approval => Ok(approval.map(|one| one.by.clone())),
+            approval => Ok(approval.map(|candidate| candidate.by.clone())),
         }
     }
 
@@ -96,16 +105,16 @@ impl Ledger {
         lasts_ms: u64,
     ) -> Result<Decision, Refusal> {
         check_plan(&name, &plan)?;
-        if !(1..=LASTS_MAX_MS).contains(&lasts_ms) {
-            let why = format!("1 to {LASTS_MAX_MS} ms are allowed");
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", why));
+        if !(1..=DURATION_MAX_MS).contains(&lasts_ms) {
+            let detail = format!("1 to {DURATION_MAX_MS} ms are allowed");
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "lasts_ms", detail));
         }
-        let not_now = |why: String| Refusal::new(RefusalReason::DrillNotNow, "", why);
-        if let Some(why) = self.keeps_from_drills(self.now) {
-            return Err(not_now(why));
+        let refusal = |detail: String| Refusal::new(RefusalReason::DrillNotNow, "", detail);
+        if let Some(detail) = self.drill_blocker(self.now) {
+            return Err(refusal(detail));
         }
         Decision::event(Event::DrillBegan {
-            approved_by: self.approver(by, &plan, self.now).map_err(not_now)?,
+            approved_by: self.approver(by, &plan, self.now).map_err(refusal)?,
             name,
             plan,
             ends: self.now.plus_millis(lasts_ms),
@@ -115,20 +124,20 @@ impl Ledger {
     pub(super) fn approve_drill(&self, name: String, plan: &str) -> Result<Decision, Refusal> {
         check_plan(&name, plan)?;
         if self.drills.approvals(self.now).count() >= APPROVALS_MAX {
-            let why = format!("{APPROVALS_MAX} approvals wait already; run those drills, or wait until they lapse");
-            return Err(Refusal::new(RefusalReason::TooMany, "plan", why));
+            let detail = format!("{APPROVALS_MAX} approvals wait already; run those drills, or wait until they lapse");
+            return Err(Refusal::new(RefusalReason::TooMany, "plan", detail));
         }
         Decision::event(Event::DrillApproved {
             name,
             plan: plan_digest(plan),
-            ends: self.now.plus_millis(APPROVED_MS),
+            ends: self.now.plus_millis(APPROVAL_TTL_MS),
         })
     }
 
     pub(super) fn set_drill_rules(&self, second_person: bool, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         match self.drills.second_person == second_person {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::DrillRulesSet { second_person, reason }),
         }
     }
@@ -142,7 +151,7 @@ impl Ledger {
 
     pub(super) fn end_drill(
         &self,
-        which: Option<EntryNo>,
+        drill_entry: Option<EntryNo>,
         verdict: DrillVerdict,
         reason: String,
     ) -> Result<Decision, Refusal> {
@@ -151,9 +160,9 @@ impl Ledger {
             .drills
             .begun
             .as_ref()
-            .filter(|drill| which.is_none_or(|entry| entry == drill.entry))
+            .filter(|drill| drill_entry.is_none_or(|entry| entry == drill.entry))
         {
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
             Some(drill) => Decision::event(Event::DrillEnded {
                 name: drill.name.clone(),
                 verdict,
@@ -164,7 +173,7 @@ impl Ledger {
 }
 
 fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
-    let bad = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+    let bad = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
     if name.trim().is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
         return bad("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
     }
@@ -181,18 +190,23 @@ fn check_plan(name: &str, plan: &str) -> Result<(), Refusal> {
 mod tests {
     use super::*;
     use crate::base::id::{BootId, Incarnation, NodeId, RequestId, SourceId};
-    use crate::ledger::testing::{apply, founded};
+    use crate::ledger::testing::{apply, bootstrapped_ledger};
     use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 
-    fn ask(ledger: &mut Ledger, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
-        ask_as(ledger, "sre", at, body)
+    fn submit(ledger: &mut Ledger, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
+        submit_as(ledger, "sre", at, body)
     }
 
-    fn ask_as(ledger: &mut Ledger, who: &str, at: u64, body: ExternalBody) -> Result<(), (RefusalReason, String)> {
+    fn submit_as(
+        ledger: &mut Ledger,
+        principal: &str,
+        at: u64,
+        body: ExternalBody,
+    ) -> Result<(), (RefusalReason, String)> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
-            principal: Principal::new(who).unwrap(),
+            principal: Principal::new(principal).unwrap(),
             body,
         };
         let application = ledger.apply(Command {
@@ -216,7 +230,7 @@ mod tests {
 
     /// Returns a ledger with `nodes` running nodes.
     fn cluster(nodes: u64) -> Ledger {
-        let mut ledger = founded();
+        let mut ledger = bootstrapped_ledger();
         for node in 1..=nodes {
             let (id, boot) = (NodeId(node), BootId(100 + node));
             let up = ClusterCommand::NodeUp {
@@ -238,28 +252,28 @@ mod tests {
     }
 
     #[test]
-    fn one_drill_is_under_way_at_a_time_and_is_over_by_itself() {
+    fn drills_run_one_at_a_time_and_expire() {
         let mut ledger = cluster(3);
         let now = ledger.now().0;
-        assert_eq!(ask(&mut ledger, now, begin()), Ok(()));
-        let (reason, why) = ask(&mut ledger, now + 1, begin()).unwrap_err();
+        assert_eq!(submit(&mut ledger, now, begin()), Ok(()));
+        let (reason, detail) = submit(&mut ledger, now + 1, begin()).unwrap_err();
         assert_eq!(reason, RefusalReason::DrillNotNow);
-        assert!(why.contains("led by sre"), "{why}");
+        assert!(detail.contains("led by sre"), "{detail}");
         assert!(ledger.drill(Timestamp(now + 59_999)).is_some());
         assert!(ledger.drill(Timestamp(now + 60_000)).is_none());
-        assert_eq!(ask(&mut ledger, now + 60_000, begin()), Ok(()));
+        assert_eq!(submit(&mut ledger, now + 60_000, begin()), Ok(()));
         let end = ExternalBody::EndDrill {
             drill: None,
             verdict: DrillVerdict::Passed,
             reason: "a write every 100 ms".to_owned(),
         };
         assert_eq!(
-            ask(&mut ledger, now + 60_000, ExternalBody::MarkDrill { mark: 1 }),
+            submit(&mut ledger, now + 60_000, ExternalBody::MarkDrill { mark: 1 }),
             Ok(())
         );
-        assert_eq!(ask(&mut ledger, now + 60_001, end), Ok(()));
+        assert_eq!(submit(&mut ledger, now + 60_001, end), Ok(()));
         assert_eq!(ledger.drill(Timestamp(now + 60_001)), None);
-        let (reason, _) = ask(&mut ledger, now + 60_001, ExternalBody::MarkDrill { mark: 2 }).unwrap_err();
+        let (reason, _) = submit(&mut ledger, now + 60_001, ExternalBody::MarkDrill { mark: 2 }).unwrap_err();
         assert_eq!(reason, RefusalReason::DrillNotNow);
     }
 
@@ -272,7 +286,7 @@ mod tests {
                 &mut ledger,
                 CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
             );
-            assert_eq!(ledger.keeps_from_drills(ledger.now()).is_some(), blocks);
+            assert_eq!(ledger.drill_blocker(ledger.now()).is_some(), blocks);
         }
         assert_eq!(ledger.alarms().iter().count(), 2);
     }
@@ -281,61 +295,65 @@ mod tests {
     fn a_late_verdict_does_not_end_the_next_drill() {
         let mut ledger = cluster(3);
         let now = ledger.now();
-        ask(&mut ledger, now.0, begin()).unwrap();
+        submit(&mut ledger, now.0, begin()).unwrap();
         let late = ExternalBody::EndDrill {
             drill: ledger.drill(now).map(|drill| drill.entry),
             verdict: DrillVerdict::Aborted,
             reason: "stopped".to_owned(),
         };
-        ask(&mut ledger, now.0 + 60_000, begin()).unwrap();
-        ask(&mut ledger, now.0 + 60_000, late).unwrap();
+        submit(&mut ledger, now.0 + 60_000, begin()).unwrap();
+        submit(&mut ledger, now.0 + 60_000, late).unwrap();
         assert!(ledger.drill(ledger.now()).is_some());
     }
 
     #[test]
-    fn an_approval_is_for_somebody_else_one_plan_one_run_and_one_shift() {
+    fn approval_needs_a_second_person_covers_one_run_of_one_plan_and_expires() {
         let mut ledger = cluster(3);
         let now = ledger.now().0;
         let rules = ExternalBody::SetDrillRules {
             second_person: true,
             reason: "a working port".to_owned(),
         };
-        ask(&mut ledger, now, rules).unwrap();
-        let approve = |ledger: &mut Ledger, who, at, plan: &str| {
+        submit(&mut ledger, now, rules).unwrap();
+        let approve = |ledger: &mut Ledger, principal, at, plan: &str| {
             let (name, plan) = ("leader-cut-off".to_owned(), plan.to_owned());
-            ask_as(ledger, who, at, ExternalBody::ApproveDrill { name, plan }).unwrap();
+            submit_as(ledger, principal, at, ExternalBody::ApproveDrill { name, plan }).unwrap();
         };
-        let wants_another =
-            |ledger: &mut Ledger, at| ask(ledger, at, begin()).is_err_and(|(_, why)| why.contains("second person"));
+        let needs_approval = |ledger: &mut Ledger, at| {
+            submit(ledger, at, begin()).is_err_and(|(_, detail)| detail.contains("second person"))
+        };
         let plan = "name = \"leader-cut-off\"\r\n";
         approve(&mut ledger, "sre", now, plan);
         approve(&mut ledger, "ben", now, "another plan of that name");
-        assert!(wants_another(&mut ledger, now));
+        assert!(needs_approval(&mut ledger, now));
         approve(&mut ledger, "ben", now, plan);
-        assert_eq!(ask(&mut ledger, now, begin()), Ok(()));
+        assert_eq!(submit(&mut ledger, now, begin()), Ok(()));
         let later = now + 60_000;
-        assert!(wants_another(&mut ledger, later), "the approval was consumed");
+        assert!(needs_approval(&mut ledger, later), "the approval was consumed");
         approve(&mut ledger, "ben", later, plan);
-        assert!(wants_another(&mut ledger, later + APPROVED_MS), "the approval expired");
+        assert!(
+            needs_approval(&mut ledger, later + APPROVAL_TTL_MS),
+            "the approval expired"
+        );
     }
 
     #[test]
-    fn clusters_at_version_1_have_no_drills_and_say_why() {
+    fn cluster_version_1_refuses_drills_with_an_upgrade_hint() {
         let mut ledger = cluster(3);
         ledger.version = crate::base::version::Version::V1.number();
         let now = ledger.now();
-        let why = ledger.keeps_from_drills(now).unwrap();
-        assert!(why.contains("cluster upgrade"), "{why}");
-        assert!(ask(&mut ledger, now.0, begin()).is_err());
+        let detail = ledger.drill_blocker(now).unwrap();
+        assert!(detail.contains("cluster upgrade"), "{detail}");
+        assert!(submit(&mut ledger, now.0, begin()).is_err());
         assert_eq!(ledger.drill(now), None);
     }
 
     #[test]
-    fn without_a_margin_or_with_an_open_alarm_no_drill_begins() {
-        let mut two = cluster(2);
-        let now = two.now().0;
-        let (_, why) = ask(&mut two, now, begin()).unwrap_err();
-        assert!(why.contains("2 of 2 nodes"), "{why}");
+    fn drill_is_refused_without_a_spare_node_or_with_an_open_alarm() {
+        let mut two_nodes = cluster(2);
+        let now = two_nodes.now().0;
+        let (_, detail) = submit(&mut two_nodes, now, begin()).unwrap_err();
+        assert!(detail.contains("2 of 2 nodes"), "{detail}");
         let mut ledger = cluster(3);
         let down = ClusterCommand::NodeDown {
             node: NodeId(3),
@@ -343,7 +361,7 @@ mod tests {
         };
         apply(&mut ledger, CommandBody::Cluster(down));
         let now = ledger.now().0;
-        let (_, why) = ask(&mut ledger, now, begin()).unwrap_err();
-        assert!(why.contains("the alarm node:3 is open"), "{why}");
+        let (_, detail) = submit(&mut ledger, now, begin()).unwrap_err();
+        assert!(detail.contains("the alarm node:3 is open"), "{detail}");
     }
 }

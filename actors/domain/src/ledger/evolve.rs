@@ -18,7 +18,7 @@ use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::base::version::Rule;
 use crate::log::event::{Actor, Event, Leaf, events_in};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::drift::DriftAlarm;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
@@ -32,8 +32,8 @@ impl Ledger {
             actor,
             event,
         } = leaf;
-        let spot = Spot { entry, number, at };
-        let candidate_check = super::scans::CandidateCheck::of(&event);
+        let spot = LogPosition { entry, number, at };
+        let candidate_check = super::scans::CandidateCheck::for_event(&event);
         let may_add_checks = matches!(
             event,
             Event::RecoveryStarted { .. }
@@ -55,7 +55,7 @@ impl Ledger {
             | Event::ReferenceResultRecorded { inspection, .. }
             | Event::ObservationEnded { inspection, .. }
             | Event::RescanOrdered { inspection, .. }
-            | Event::EvidenceCompleted { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            | Event::EvidenceCompleted { inspection, .. } => self.apply_to_inspection(spot, inspection, &actor, event),
             events_in!(ImageReview) => self.evolve_image_review(spot, &actor, event),
             events_in!(Recovery) => self.evolve_recovery(spot, &actor, event),
             events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
@@ -76,40 +76,43 @@ impl Ledger {
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
         }
         if may_add_checks {
-            self.list_checks();
+            self.add_missing_recovery_checks();
         }
         self.check_candidates(candidate_check);
         Vec::new()
     }
 
     /// Applies an event to an open inspection.
-    pub(super) fn follow(&mut self, spot: Spot, no: InspectionNo, by: &Actor, event: Event) {
+    pub(super) fn apply_to_inspection(&mut self, spot: LogPosition, no: InspectionNo, by: &Actor, event: Event) {
         let measured = matches!(
             event,
             Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceAfterConclusion { .. }
         );
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
-        let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
-        self.note_clearance(spot, no, &event);
-        self.note_late(spot, no, &event);
+        let emergency =
+            matches!(event, Event::Ruled { first: None, .. }) && self.is_rule_active(Rule::ReleasesAreGated);
+        self.record_clearance_change(spot, no, &event);
+        self.raise_if_late(spot, no, &event);
         self.recheck_reviews(no);
         self.track_load(no, &event);
         self.track_exit(no, &event);
         let may_void_permit = self.track_permit(no, &event);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
-        let (mut find, mut revoked, mut overtaken, reconciles) = (None, None, false, self.reconciles());
+        let (mut find, mut revoked, mut permit_superseded, reconciles) = (None, None, false, self.reconciles_reports());
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         self.cases.change(no, |case| {
             let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
-            let (before, was_cleared) = (case.has_find(), is_cleared(case));
-            let known = (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.causes()));
-            case.follow(spot, by, event);
-            find = ((!before || may_add_bills) && case.has_find()).then(|| (case.clone(), !before));
-            let is_routine =
-                |blocker: Blocker| blocker.is_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan);
-            overtaken = known.is_some_and(|known| {
-                case.causes()
-                    .any(|cause| !is_routine(cause.0) && !known.contains(&cause))
+            let (had_find, was_cleared) = (case.has_find(), is_cleared(case));
+            let previous_causes =
+                (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.blocker_counts()));
+            case.apply_event_at(spot, by, event);
+            find = ((!had_find || may_add_bills) && case.has_find()).then(|| (case.clone(), !had_find));
+            let is_routine = |blocker: Blocker| {
+                blocker.is_workflow_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan)
+            };
+            permit_superseded = previous_causes.is_some_and(|previous_causes| {
+                case.blocker_counts()
+                    .any(|cause| !is_routine(cause.0) && !previous_causes.contains(&cause))
             });
             if (was_cleared || is_hold) && !is_cleared(case) && !case.is_simulated() {
                 revoked = Some((case.terminal.clone(), case.equipment.clone()));
@@ -118,24 +121,24 @@ impl Ledger {
         if let Some((terminal, equipment)) = revoked {
             self.expect_delivery(spot, &terminal, equipment);
         }
-        if overtaken {
-            self.overtake_permit(no);
+        if permit_superseded {
+            self.queue_permit_cancellation(no);
         }
         if may_void_permit {
-            self.note_voided_permit(no);
+            self.cancel_permit_if_voided(no);
         }
         if ruled {
-            self.accept_causes(no);
+            self.record_accepted_blockers(no);
         }
         if let Some((case, is_new)) = find {
-            self.note_find(spot, &case, is_new);
+            self.register_find(spot, &case, is_new);
         }
         if measured {
             self.raise_radiation_alarm(spot, no);
         } else if emergency {
-            self.keep_radiation_alarm(no, by);
+            self.guard_radiation_alarm(no, by);
         } else if ruled {
-            self.settle_radiation_alarm(no);
+            self.resolve_radiation_alarm(no);
         }
     }
 }

@@ -2,7 +2,7 @@
 //! duplicate reports from new exits.
 
 use super::Ledger;
-use super::exits::is_free;
+use super::exits::is_exit_allowed;
 use crate::base::id::{InspectionNo, TerminalId};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
@@ -32,7 +32,7 @@ impl Ledger {
         ExitPreview {
             inspection: open.map(|case| case.no),
             may_leave: open.is_some_and(|case| {
-                (is_free(self, case) && !self.awaits_removal_order(case)) || self.start_move(case, "").is_some()
+                (is_exit_allowed(self, case) && !self.awaits_removal_order(case)) || self.start_move(case, "").is_some()
             }),
             left_before: has_ended_visit
                 || open.is_some_and(|case| {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use super::validation::check_reason;
-use super::{ANSWERS_KEPT_MS, Decision, Ledger, Scope};
+use super::{Decision, Ledger, RESPONSE_RETENTION_MS, Scope};
 use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, Timestamp};
@@ -21,57 +21,61 @@ use crate::screening::visit::Agency;
 
 /// Exit reports within this window, in milliseconds of log time, are duplicates from a gate's guards and cameras. A
 /// later report means that the container has re-entered the port.
-pub(super) const SEEN_AGAIN_MS: u64 = 3600 * 1000;
+pub(super) const DUPLICATE_EXIT_WINDOW_MS: u64 = 3600 * 1000;
 
 /// Prefix of the gate name for an exit inferred from the container's return.
-pub(super) const UNREPORTED_GATE: &str = "(not reported;";
+pub(super) const UNREPORTED_GATE_PREFIX: &str = "(not reported;";
 
 /// The departures within the last day of log time, used to detect duplicate reports.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Departures {
-    of: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
+    by_equipment: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
     in_order: Vector<(Timestamp, EquipmentId)>,
 }
 
-canonical!(struct Departures { of, in_order });
+canonical!(struct Departures { by_equipment, in_order });
 
 impl Departures {
     /// Records a departure and evicts those older than a day.
     pub(super) fn add(&mut self, equipment: EquipmentId, inspection: InspectionNo, at: Timestamp) {
         if self.in_order.back().is_some_and(|(last, _)| *last > at) {
             // Log time was corrected backwards. Clamp future timestamps, which would otherwise delay eviction.
-            let of = std::mem::take(&mut self.of).into_iter();
-            self.of = of
+            let entries = std::mem::take(&mut self.by_equipment).into_iter();
+            self.by_equipment = entries
                 .map(|(equipment, (no, left_at))| (equipment, (no, at.min(left_at))))
                 .collect();
             self.in_order
                 .iter_mut()
                 .for_each(|(left_at, _)| *left_at = at.min(*left_at));
         }
-        self.of.insert(equipment.clone(), (inspection, at));
+        self.by_equipment.insert(equipment.clone(), (inspection, at));
         self.in_order.push_back((at, equipment));
         while let Some((left_at, equipment)) = self.in_order.front()
-            && at.millis_since(*left_at) > ANSWERS_KEPT_MS
+            && at.millis_since(*left_at) > RESPONSE_RETENTION_MS
         {
             // The container may have returned and left again since then.
-            if self.of.get(equipment).is_some_and(|(_, last)| last == left_at) {
-                self.of.remove(equipment);
+            if self
+                .by_equipment
+                .get(equipment)
+                .is_some_and(|(_, last)| last == left_at)
+            {
+                self.by_equipment.remove(equipment);
             }
             self.in_order.pop_front();
         }
     }
 
     /// Returns the inspection of a container that left within the last `window_ms`.
-    pub(super) fn within(&self, equipment: &EquipmentId, ms: u64, now: Timestamp) -> Option<InspectionNo> {
-        let (inspection, at) = self.of.get(equipment)?;
-        (now.millis_since(*at) <= ms).then_some(*inspection)
+    pub(super) fn within(&self, equipment: &EquipmentId, window_ms: u64, now: Timestamp) -> Option<InspectionNo> {
+        let (inspection, at) = self.by_equipment.get(equipment)?;
+        (now.millis_since(*at) <= window_ms).then_some(*inspection)
     }
 }
 
 /// Returns whether a container may leave. A seized container leaves with customs, which frees its number for another
 /// visit. A finished exercise may always end, because it has no physical container. An observed container is released
 /// by the port's other process.
-pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
+pub(super) fn is_exit_allowed(ledger: &Ledger, case: &Inspection) -> bool {
     is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_simulated() || ledger.left_before_restore(case))
 }
 
@@ -82,7 +86,7 @@ pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
         true,
         match case.stage {
             Stage::Released => ledger.is_released(case),
-            Stage::Observed => ledger.own_entries(case).is_empty() || case.is_simulated(),
+            Stage::Observed => ledger.case_blockers(case).is_empty() || case.is_simulated(),
             Stage::Seized => other_agency(case).is_none(),
             Stage::UnderReview | Stage::Held => mutant!(
                 GateOverlooksDecision,
@@ -104,11 +108,11 @@ impl Ledger {
     /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
     pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
         let seized = case.stage == Stage::Seized && !case.is_simulated();
-        seized && self.holds(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
+        seized && self.is_rule_active(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
     }
 
     /// Returns the officer who seized the case, unless its removal has been authorized.
-    pub(super) fn seizer_of(&self, no: InspectionNo) -> Option<Principal> {
+    pub(super) fn seizing_officer(&self, no: InspectionNo) -> Option<Principal> {
         let case = self.cases.get(no).filter(|case| self.awaits_removal_order(case))?;
         case.adjudications.last().map(|ruling| ruling.by.clone())
     }
@@ -125,27 +129,28 @@ impl Ledger {
         self.check_not_frozen()?;
         let case = self.known_inspection(no)?;
         if case.stage != Stage::Seized {
-            let why = format!(
+            let detail = format!(
                 "{no} is {}; only the removal of a seized container is authorized",
                 case.stage
             );
-            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", why));
+            return Err(Refusal::new(RefusalReason::WrongStage, "inspection", detail));
         }
         if let Some(agency) = other_agency(case) {
-            let why = format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
-            return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", why));
+            let detail =
+                format!("{no} has a {agency} hold; that agency has to lift it before the container is removed");
+            return Err(Refusal::new(RefusalReason::ControlOutstanding, "inspection", detail));
         }
         if self.removals.contains_key(&no) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
-        let seizer = case.adjudications.last().map(|ruling| &ruling.by);
-        if let Some(seizer) = seizer {
-            self.check_two_people(seizer, by)?;
+        let seizing_officer = case.adjudications.last().map(|ruling| &ruling.by);
+        if let Some(seizing_officer) = seizing_officer {
+            self.check_two_people(seizing_officer, by)?;
         }
-        if let Some(origin) = seizer.and_then(|seizer| self.shared_origin(seizer, by)) {
-            let why =
+        if let Some(origin) = seizing_officer.and_then(|seizing_officer| self.shared_origin(seizing_officer, by)) {
+            let detail =
                 format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");
-            return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why));
+            return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
         }
         Decision::event(Event::RemovalAuthorized {
             inspection: no,
@@ -156,13 +161,13 @@ impl Ledger {
 
     /// Returns the inspection of a container that departed within the last day.
     pub(super) fn recent_departure(&self, equipment: &EquipmentId) -> Option<InspectionNo> {
-        self.departures.within(equipment, ANSWERS_KEPT_MS, self.now)
+        self.departures.within(equipment, RESPONSE_RETENTION_MS, self.now)
     }
 
     pub(super) fn depart(&self, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let Some(case) = self.open_inspection(&equipment) else {
-            return match self.departures.within(&equipment, ANSWERS_KEPT_MS, self.now) {
-                Some(_) => Decision::nothing_new(Answer::Done),
+            return match self.departures.within(&equipment, RESPONSE_RETENTION_MS, self.now) {
+                Some(_) => Decision::no_change(Answer::Done),
                 None => Err(Refusal::new(
                     RefusalReason::UnknownContainer,
                     "equipment_id",
@@ -170,8 +175,8 @@ impl Ledger {
                 )),
             };
         };
-        if !is_free(self, case) {
-            let next = match self.holds(Rule::AlarmsStand) {
+        if !is_exit_allowed(self, case) {
+            let advice = match self.is_rule_active(Rule::AlarmsStand) {
                 true => "if it has left, record its exit",
                 false => "if it has left, alert customs",
             };
@@ -179,7 +184,7 @@ impl Ledger {
                 RefusalReason::NotReleased,
                 "equipment_id",
                 format!(
-                    "{equipment} ({}) is {} and must not leave; {next}",
+                    "{equipment} ({}) is {} and must not leave; {advice}",
                     case.no,
                     self.stage_text(case)
                 ),
@@ -192,13 +197,14 @@ impl Ledger {
     }
 
     /// Returns whether the caller may report exits only at terminals other than this container's.
-    pub(super) fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
-        const GATES: &[Role] = &[Role::System, Role::Operator, Role::Clerk];
-        let own = Scope::Terminal(case.terminal.clone());
+    pub(super) fn is_limited_to_other_terminals(&self, by: &Principal, case: &Inspection) -> bool {
+        const EXIT_REPORTER_ROLES: &[Role] = &[Role::System, Role::Operator, Role::Clerk];
+        let case_scope = Scope::Terminal(case.terminal.clone());
         let is_limited = |name: Name| {
-            self.grant_for(&name, GATES, None).is_some() && self.grant_for(&name, GATES, Some(&own)).is_none()
+            self.grant_for(&name, EXIT_REPORTER_ROLES, None).is_some()
+                && self.grant_for(&name, EXIT_REPORTER_ROLES, Some(&case_scope)).is_none()
         };
-        self.holds(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
+        self.is_rule_active(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
     }
 
     /// Raises an alarm for an exit reported by another terminal. The inspection is unchanged, and the response is the
@@ -210,8 +216,8 @@ impl Ledger {
             inspection: None,
             free: false,
         };
-        let through = if gate.is_empty() { "" } else { "; gate " };
-        let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{through}{gate}");
+        let gate_label = if gate.is_empty() { "" } else { "; gate " };
+        let detail = format!("{by} reported the exit of {equipment} ({no}), which is at {terminal}{gate_label}{gate}");
         let event = self
             .is_new_cause(&alarm, &detail)
             .then_some(Event::AlarmRaised { alarm, detail });
@@ -222,7 +228,7 @@ impl Ledger {
     /// board and will sail. The response does not reveal the alarm.
     pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let state = match self.open_inspection(&equipment).filter(|case| !case.is_simulated()) {
-            Some(case) if is_free(self, case) && !self.awaits_removal_order(case) => None,
+            Some(case) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => None,
             Some(case) if case.stage == Stage::UnderReview && self.release_gate(case) == [Blocker::OtherPort] => None,
             Some(case) => Some(format!("{} is {}", case.no, self.stage_text(case))),
             None => (self.hold_on(&equipment).is_some() || self.is_stopped(&equipment))
@@ -233,7 +239,7 @@ impl Ledger {
         let alarm = AlarmKey::Exit(equipment);
         match detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
             Some(detail) => Decision::event(Event::AlarmRaised { alarm, detail }),
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
         }
     }
 
@@ -264,23 +270,28 @@ impl Ledger {
         }
         // A container seen at a gate is real, so ignore any exercise with the same number.
         let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
-        if let Some(case) = case.filter(|case| self.is_of_other_terminal(by, case)) {
+        if let Some(case) = case.filter(|case| self.is_limited_to_other_terminals(by, case)) {
             return self.record_foreign_exit(by, case, &gate);
         }
         if let Some(moving) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
             return Ok(moving);
         }
         let inspection = case.map(|case| case.no);
-        match (case, self.departures.within(&equipment, SEEN_AGAIN_MS, self.now)) {
-            (Some(case), _) if is_free(self, case) && !self.awaits_removal_order(case) => Decision::answered(
-                Event::Departed {
-                    inspection: case.no,
-                    equipment,
-                },
-                Answer::Exit { inspection, free: true },
-            ),
-            (None, left @ Some(_)) if !(self.reconciles() && self.is_wanted(&equipment)) => {
-                Decision::nothing_new(Answer::Exit {
+        match (
+            case,
+            self.departures.within(&equipment, DUPLICATE_EXIT_WINDOW_MS, self.now),
+        ) {
+            (Some(case), _) if is_exit_allowed(self, case) && !self.awaits_removal_order(case) => {
+                Decision::with_response(
+                    Event::Departed {
+                        inspection: case.no,
+                        equipment,
+                    },
+                    Answer::Exit { inspection, free: true },
+                )
+            }
+            (None, left @ Some(_)) if !(self.reconciles_reports() && self.has_pending_controls(&equipment)) => {
+                Decision::no_change(Answer::Exit {
                     inspection: left,
                     free: true,
                 })
@@ -291,24 +302,25 @@ impl Ledger {
                     free: false,
                 };
                 // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
-                let noted = |case: &Arc<Inspection>| match self.holds(Rule::ExitsSpendReleases) {
+                let is_recorded = |case: &Arc<Inspection>| match self.is_rule_active(Rule::ExitsSpendReleases) {
                     true => self.is_outside(case.no),
                     false => case.left_unreleased(),
                 };
                 // An existing alarm is not enough: it may concern another visit or another terminal's report, and the
                 // release gate needs the finding.
-                let unnoted = self.holds(Rule::ReleasesAreGated) && case.is_some_and(|case| !noted(case));
+                let needs_recording =
+                    self.is_rule_active(Rule::ReleasesAreGated) && case.is_some_and(|case| !is_recorded(case));
                 let cause = if case.is_some() {
                     "left and is"
                 } else {
                     "was never announced"
                 };
-                let told = !unnoted && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
+                let already_alarmed = !needs_recording && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
                 let raises_no_alarm = self.alarms.is_full() || case.is_some_and(|case| self.is_exit_expected(case));
-                if told || raises_no_alarm && case.is_some_and(noted) {
-                    return Decision::nothing_new(answer);
+                if already_alarmed || raises_no_alarm && case.is_some_and(is_recorded) {
+                    return Decision::no_change(answer);
                 }
-                Decision::answered(
+                Decision::with_response(
                     Event::LeftUnreleased {
                         inspection,
                         equipment,

@@ -1,11 +1,11 @@
 //! Decides commands from users and external systems.
 
-use super::rulings::Asked;
+use super::rulings::RulingRequest;
 use super::validation::{check_reason, invalid};
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, Incarnation, InspectionNo, LaneId, NodeId, Principal, SourceId};
 use crate::base::version::Rule;
-use crate::cluster::roster::{ADDRESS_MAX, has_left, taken};
+use crate::cluster::roster::{ADDRESS_MAX, node_id_used_refusal, node_removed_refusal};
 use crate::log::command::ExternalBody;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -26,14 +26,14 @@ impl Ledger {
                 ruling,
                 reason,
             } => {
-                let asked = Asked {
+                let request = RulingRequest {
                     ruling,
                     reason,
-                    seen: CommandNo(0),
+                    seen_facts: CommandNo(0),
                     alone: false,
                     salt: None,
                 };
-                self.adjudicate(principal, inspection, asked)
+                self.adjudicate(principal, inspection, request)
             }
             ExternalBody::Decide {
                 inspection,
@@ -43,14 +43,14 @@ impl Ledger {
                 alone,
                 salt,
             } => {
-                let asked = Asked {
+                let request = RulingRequest {
                     ruling,
                     reason,
-                    seen: facts,
+                    seen_facts: facts,
                     alone,
                     salt: Some(salt),
                 };
-                self.adjudicate(principal, inspection, asked)
+                self.adjudicate(principal, inspection, request)
             }
             ExternalBody::Reserve { inspection, lasts_ms } => self.reserve(principal, inspection, lasts_ms),
             ExternalBody::ReportDeparture { equipment } => self.depart(equipment),
@@ -71,23 +71,23 @@ impl Ledger {
                 reason,
             } => self.set_retention(rules, replaces, reason),
             ExternalBody::OpenLane { lane } => match self.known_lane(lane)?.open {
-                true => Decision::nothing_new(Answer::Done),
+                true => Decision::no_change(Answer::Done),
                 false => Decision::event(Event::LaneOpened { lane }),
             },
             ExternalBody::CloseLane { lane } => match self.known_lane(lane)?.open {
-                false => Decision::nothing_new(Answer::Done),
+                false => Decision::no_change(Answer::Done),
                 true => Decision::event(Event::LaneClosed { lane }),
             },
             ExternalBody::SwitchLane { lane, open, reason } => {
                 check_reason(&reason)?;
                 match self.known_lane(lane)?.open == open {
-                    true => Decision::nothing_new(Answer::Done),
+                    true => Decision::no_change(Answer::Done),
                     false => Decision::event(Event::LaneSwitched { lane, open, reason }),
                 }
             }
             ExternalBody::DefineLane(spec) => self.define_lane(spec),
             ExternalBody::RemoveLane { lane } => match self.known_lane(lane)? {
-                known if known.is_busy() => Err(busy(lane, "remove")),
+                known if known.is_busy() => Err(lane_busy(lane, "remove")),
                 known if known.open => Err(Refusal::new(
                     RefusalReason::LaneBusy,
                     "lane",
@@ -138,16 +138,16 @@ impl Ledger {
                 incarnation,
                 address,
             ),
-            ExternalBody::DrainNode { node } => match self.enrolled(node)? {
-                true => Decision::nothing_new(Answer::Done),
+            ExternalBody::DrainNode { node } => match self.check_enrolled(node)? {
+                true => Decision::no_change(Answer::Done),
                 false => Decision::event(Event::NodeDrained { node }),
             },
-            ExternalBody::UndrainNode { node } => match self.enrolled(node)? {
-                false => Decision::nothing_new(Answer::Done),
+            ExternalBody::UndrainNode { node } => match self.check_enrolled(node)? {
+                false => Decision::no_change(Answer::Done),
                 true => Decision::event(Event::NodeUndrained { node }),
             },
             ExternalBody::RemoveNode { node } => match self.roster.get(&node) {
-                Some(enrolment) if enrolment.removed => Decision::nothing_new(Answer::Done),
+                Some(enrolment) if enrolment.removed => Decision::no_change(Answer::Done),
                 _ => Decision::event(Event::NodeRemoved { node }),
             },
             ExternalBody::ResetChart { chart, reason } => self.reset_chart(chart, reason),
@@ -179,7 +179,7 @@ impl Ledger {
     /// Returns the node id bound to a data directory, or picks one if the directory is new.
     fn node_id_for(
         &self,
-        wanted: Option<NodeId>,
+        requested: Option<NodeId>,
         above: NodeId,
         incarnation: Incarnation,
         address: &str,
@@ -187,9 +187,9 @@ impl Ledger {
         self.check_address(address, Some(incarnation))?;
         if let Some((node, enrolment)) = self.node_of(incarnation) {
             if enrolment.removed {
-                return Err(has_left(node));
+                return Err(node_removed_refusal(node));
             }
-            if wanted.is_some_and(|wanted| wanted != node) {
+            if requested.is_some_and(|requested| requested != node) {
                 return Err(Refusal::new(
                     RefusalReason::NodeIdUsed,
                     "node.id",
@@ -198,13 +198,15 @@ impl Ledger {
             }
             return Ok(node);
         }
-        let node = match wanted {
-            None => self.fresh_node(above),
-            Some(wanted) => match self.roster.get(&wanted) {
-                Some(enrolment) if enrolment.removed => return Err(has_left(wanted)),
-                Some(_) => return Err(taken(wanted)),
-                None if wanted.0 == 0 || self.nodes.contains_key(&wanted) => return Err(taken(wanted)),
-                None => wanted,
+        let node = match requested {
+            None => self.next_unused_node_id(above),
+            Some(requested) => match self.roster.get(&requested) {
+                Some(enrolment) if enrolment.removed => return Err(node_removed_refusal(requested)),
+                Some(_) => return Err(node_id_used_refusal(requested)),
+                None if requested.0 == 0 || self.nodes.contains_key(&requested) => {
+                    return Err(node_id_used_refusal(requested));
+                }
+                None => requested,
             },
         };
         Ok(node)
@@ -215,28 +217,28 @@ impl Ledger {
         let answer = Answer::Node { node };
         let known = self.roster.get(&node);
         if known.is_some_and(|known| known.incarnation == Some(incarnation) && known.address == address) {
-            return Decision::nothing_new(answer);
+            return Decision::no_change(answer);
         }
         let event = Event::NodeEnrolled {
             node,
             incarnation,
             address: address.to_owned(),
         };
-        Decision::answered(event, answer)
+        Decision::with_response(event, answer)
     }
 
     /// Checks that `address` is well-formed and not used by another node.
-    pub(super) fn check_address(&self, address: &str, of: Option<Incarnation>) -> Result<(), Refusal> {
-        let bad = |why: String| Refusal::new(RefusalReason::InvalidArgument, "address", why);
-        let sound = address.len() <= ADDRESS_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
-        if !sound || !address.contains(':') {
+    pub(super) fn check_address(&self, address: &str, owner: Option<Incarnation>) -> Result<(), Refusal> {
+        let bad = |detail: String| Refusal::new(RefusalReason::InvalidArgument, "address", detail);
+        let is_printable = address.len() <= ADDRESS_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
+        if !is_printable || !address.contains(':') {
             return Err(bad(format!(
                 "expected host:port in at most {ADDRESS_MAX} visible characters"
             )));
         }
-        let other = self
-            .roster()
-            .find(|(_, one)| !one.removed && one.address == address && one.incarnation != of);
+        let other = self.roster().find(|(_, enrolment)| {
+            !enrolment.removed && enrolment.address == address && enrolment.incarnation != owner
+        });
         match other {
             Some((node, _)) => Err(bad(format!(
                 "{node} is reached at {address}; remove it first, or listen elsewhere"
@@ -246,9 +248,9 @@ impl Ledger {
     }
 
     /// Checks that the node is enrolled and not removed, and returns whether it is drained.
-    pub(super) fn enrolled(&self, node: NodeId) -> Result<bool, Refusal> {
+    pub(super) fn check_enrolled(&self, node: NodeId) -> Result<bool, Refusal> {
         match self.roster.get(&node) {
-            Some(enrolment) if enrolment.removed => Err(has_left(node)),
+            Some(enrolment) if enrolment.removed => Err(node_removed_refusal(node)),
             Some(enrolment) => Ok(enrolment.drained),
             None => Err(Refusal::new(
                 RefusalReason::UnknownNode,
@@ -262,14 +264,14 @@ impl Ledger {
         spec.check().map_err(|error| invalid("lane", &error))?;
         if let Some(lane) = self.lanes.get(&spec.id) {
             if lane.spec == spec {
-                return Decision::nothing_new(Answer::Done);
+                return Decision::no_change(Answer::Done);
             }
             if lane.spec.terminal != spec.terminal {
                 self.check_no_scanners(spec.id, "change the lane's terminal")?;
             }
-            let may_change = self.holds(Rule::LanesChange) && lane.spec.measures_as(&spec);
+            let may_change = self.is_rule_active(Rule::LanesChange) && lane.spec.is_pass_compatible_with(&spec);
             if lane.is_busy() && !may_change {
-                return Err(busy(spec.id, "define"));
+                return Err(lane_busy(spec.id, "define"));
             }
         }
         for (other, lane) in self.lanes() {
@@ -288,7 +290,7 @@ impl Ledger {
         Decision::event(Event::LaneDefined { spec })
     }
 
-    pub(super) fn founded(&self) -> Result<(), Refusal> {
+    pub(super) fn check_bootstrapped(&self) -> Result<(), Refusal> {
         match self.cluster {
             Some(_) => Ok(()),
             None => Err(Refusal::new(
@@ -301,11 +303,11 @@ impl Ledger {
 
     pub(super) fn known_inspection(&self, no: InspectionNo) -> Result<&Inspection, Refusal> {
         self.cases.get(no).map(AsRef::as_ref).ok_or_else(|| {
-            let why = match no.0 <= self.number.0 {
+            let detail = match no.0 <= self.number.0 {
                 true => format!("{no} is not open: its container has left, or the number was never an inspection's"),
                 false => format!("there is no {no}"),
             };
-            Refusal::new(RefusalReason::UnknownInspection, "inspection", why)
+            Refusal::new(RefusalReason::UnknownInspection, "inspection", detail)
         })
     }
 
@@ -321,7 +323,7 @@ impl Ledger {
 }
 
 /// The text must not change, because it is part of the outcomes of existing logs.
-fn busy(lane: LaneId, then: &str) -> Refusal {
-    let why = format!("{lane} has a container; close it, wait, and {then} it then");
-    Refusal::new(RefusalReason::LaneBusy, "lane.id", why)
+fn lane_busy(lane: LaneId, action: &str) -> Refusal {
+    let detail = format!("{lane} has a container; close it, wait, and {action} it then");
+    Refusal::new(RefusalReason::LaneBusy, "lane.id", detail)
 }

@@ -17,12 +17,12 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Actor, Event, Leaf};
-use crate::log::transitions::Spot;
-use crate::screening::ruling::{Awaited, WAITS_MS};
+use crate::log::transitions::LogPosition;
+use crate::screening::ruling::{Awaited, PENDING_RULING_TTL_MS};
 
 /// How long origins outlive their session. A ruling from that session can wait for a second officer and then for a
 /// third.
-const REMEMBERED_MS: u64 = 2 * WAITS_MS;
+const ORIGIN_RETENTION_MS: u64 = 2 * PENDING_RULING_TTL_MS;
 /// Marks an origin that is an account at the identity provider.
 const PROVIDER_PREFIX: &str = "account ";
 /// The name in root's certificate after `portcullis setup`. Only the CA can issue it.
@@ -84,15 +84,15 @@ impl Ledger {
 
     /// Refuses a second officer who has a different name from the first but could be the same person.
     pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
-        let applies = first != second && self.holds(Rule::AccountsAreLocal);
+        let applies = first != second && self.is_rule_active(Rule::AccountsAreLocal);
         let Some(origin) = self.shared_origin(first, second).filter(|_| applies) else {
             return Ok(());
         };
-        let why = format!(
+        let detail = format!(
             "{first} and {second} count as one person, because {origin} can have acted as both through a login link or an \
              unconfirmed account; ask another officer, or have the accounts confirmed (`user confirm --help`)"
         );
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why))
+        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
     /// Returns a person or account that could have acted under both names, if any.
@@ -108,8 +108,10 @@ impl Ledger {
             Event::Ruled { first, .. } => first.as_ref().map(|first| first.adjudication.by.clone()),
             Event::Adjudicated { inspection, ruling, .. } => match self.cases.get(*inspection)?.awaited(at)? {
                 Awaited::Third { first, second, .. } => {
-                    let agreeing = [first, second].into_iter().find(|one| one.ruling == *ruling);
-                    agreeing.map(|one| one.by.clone())
+                    let agreeing = [first, second]
+                        .into_iter()
+                        .find(|adjudication| adjudication.ruling == *ruling);
+                    agreeing.map(|adjudication| adjudication.by.clone())
                 }
                 Awaited::Second { .. } => None,
             },
@@ -130,20 +132,20 @@ impl Ledger {
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
         // Root is exempt because it is the last resort. It invites the first administrator, so it is an origin of most
         // unconfirmed accounts.
-        if by.as_str() == ROOT && self.holds(Rule::AccountsAreLocal) {
+        if by.as_str() == ROOT && self.is_rule_active(Rule::AccountsAreLocal) {
             return Ok(());
         }
         let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
-        let why = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
+        let detail = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
             None => return Ok(()),
-            Some(origin) if self.holds(Rule::AccountsAreLocal) => {
-                let who = if origin == by.as_str() {
+            Some(origin) if self.is_rule_active(Rule::AccountsAreLocal) => {
+                let subject = if origin == by.as_str() {
                     origin
                 } else {
                     format!("{by} counts as {origin}, who")
                 };
                 format!(
-                    "{who} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
+                    "{subject} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
                      `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
                 )
             }
@@ -155,19 +157,19 @@ impl Ledger {
                  or an account of their own"
             ),
         };
-        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why))
+        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail))
     }
 
-    pub(super) fn note_link(&mut self, link: Digest, maker: &Principal) {
-        if self.holds(Rule::FourEyesAreIndependent) {
+    pub(super) fn record_link_creator(&mut self, link: Digest, creator: &Principal) {
+        if self.is_rule_active(Rule::FourEyesAreIndependent) {
             let makers = std::mem::take(&mut self.origins.link_makers).into_iter();
             self.origins.link_makers = makers.filter(|(link, _)| self.sessions.link(link).is_some()).collect();
-            let origins = self.origins_of(maker);
+            let origins = self.origins_of(creator);
             self.origins.link_makers.insert(link, origins);
         }
     }
 
-    pub(super) fn note_login(&mut self, name: &Name, link: Option<Digest>, ends: Timestamp) {
+    pub(super) fn record_login_origins(&mut self, name: &Name, link: Option<Digest>, ends: Timestamp) {
         let origins = match link {
             Some(link) => self.origins.link_makers.remove(&link),
             None => self
@@ -191,22 +193,28 @@ impl Ledger {
         self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
         for origin in origins {
             let until = self.origins.logins.entry((name.to_string(), origin)).or_insert(ends);
-            *until = ends.plus_millis(REMEMBERED_MS).max(*until);
+            *until = ends.plus_millis(ORIGIN_RETENTION_MS).max(*until);
         }
     }
 
     /// Raises the alarm for a ruling without an independent second officer.
-    pub(super) fn raise_alone(&mut self, spot: Spot, equipment: &EquipmentId, officers: &[&Principal], what: String) {
+    pub(super) fn raise_single_officer_alarm(
+        &mut self,
+        spot: LogPosition,
+        equipment: &EquipmentId,
+        officers: &[&Principal],
+        detail: String,
+    ) {
         let key = AlarmKey::Alone(equipment.clone());
-        if !self.holds(Rule::FourEyesAreIndependent) {
-            return self.raise(key, spot.entry, spot.at, what);
+        if !self.is_rule_active(Rule::FourEyesAreIndependent) {
+            return self.raise(key, spot.entry, spot.at, detail);
         }
-        self.raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {what}"));
-        self.involve(key, officers);
+        self.raise(key.clone(), spot.entry, spot.at, format!("{equipment}: {detail}"));
+        self.mark_involved(key, officers);
     }
 
     /// Bars these officers from acknowledging or shelving an existing alarm.
-    pub(super) fn involve(&mut self, key: AlarmKey, officers: &[&Principal]) {
+    pub(super) fn mark_involved(&mut self, key: AlarmKey, officers: &[&Principal]) {
         if self.alarms.get(&key).is_some() {
             let origins: Vec<String> = officers.iter().flat_map(|officer| self.origins_of(officer)).collect();
             let involved = self.origins.involved.entry(key).or_default();
@@ -217,10 +225,16 @@ impl Ledger {
     }
 
     /// Raises the single-officer alarm if one person could have acted as both officers.
-    pub(super) fn check_pair(&mut self, spot: Spot, equipment: &EquipmentId, first: &Principal, second: &Principal) {
+    pub(super) fn raise_if_same_person(
+        &mut self,
+        spot: LogPosition,
+        equipment: &EquipmentId,
+        first: &Principal,
+        second: &Principal,
+    ) {
         if let Some(origin) = self.shared_origin(first, second) {
-            let what = format!("{first} and {second} agreed, and {origin} can have acted as both");
-            self.raise_alone(spot, equipment, &[first, second], what);
+            let detail = format!("{first} and {second} agreed, and {origin} can have acted as both");
+            self.raise_single_officer_alarm(spot, equipment, &[first, second], detail);
         }
     }
 

@@ -20,7 +20,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::log::command::ClusterCommand;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::StopTarget;
@@ -29,7 +29,7 @@ impl Ledger {
     /// Returns whether releases are frozen. The freeze lasts from loading a restored state until two officers confirm
     /// the recovery.
     pub fn is_frozen(&self) -> bool {
-        self.former.is_some() || self.recovery().is_some_and(|one| one.ended.is_none())
+        self.former.is_some() || self.recovery().is_some_and(|recovery| recovery.ended.is_none())
     }
 
     /// Returns whether `entry` must not be acted on as a release, because releases are frozen or it was written during
@@ -38,7 +38,7 @@ impl Ledger {
         self.is_frozen()
             || self
                 .recovery()
-                .is_some_and(|one| one.since <= entry && Some(entry) < one.ended)
+                .is_some_and(|recovery| recovery.since <= entry && Some(entry) < recovery.ended)
     }
 
     /// Returns whether only the freeze prevents a container at this stage from leaving.
@@ -85,17 +85,17 @@ impl Ledger {
         if !self.is_frozen() {
             return Ok(());
         }
-        let why = format!("{} {}", Blocker::Frozen.description(), Blocker::Frozen.next_step());
-        refuse(RefusalReason::ControlOutstanding, "", why)
+        let detail = format!("{} {}", Blocker::Frozen.description(), Blocker::Frozen.next_step());
+        refuse(RefusalReason::ControlOutstanding, "", detail)
     }
 
     /// Returns whether the container's last report is a resent exit from before the restore, and no recovery entry
     /// lists the container as stopped.
     pub(super) fn left_before_restore(&self, case: &Inspection) -> bool {
         let bills = case.possible_bills();
-        let is_about_it = |entry: &Entry| match entry.lost.target() {
+        let targets_case = |entry: &Entry| match entry.lost.target() {
             Some(StopTarget::Container(equipment)) => equipment == case.equipment,
-            Some(StopTarget::Bill(number)) => bills.iter().any(|bill| bill.may_be(&number)),
+            Some(StopTarget::Bill(number)) => bills.iter().any(|bill| bill.is_compatible_with(&number)),
             None => false,
         };
         self.recovery()
@@ -104,12 +104,12 @@ impl Ledger {
                 last.report.kind.is_exit()
                     && last.at == self.now
                     && last.report.moved_at().is_some_and(|at| at < recovery.at)
-                    && !recovery.entries.iter().any(is_about_it)
+                    && !recovery.entries.iter().any(targets_case)
             })
     }
 
     /// Raises a single shared alarm for exits from before the restore, because there may be a day's worth of them.
-    pub(super) fn note_frozen_exit(&mut self, spot: Spot, equipment: &EquipmentId) {
+    pub(super) fn raise_frozen_exit_alarm(&mut self, spot: LogPosition, equipment: &EquipmentId) {
         if self.is_frozen() {
             let detail = format!("{equipment} left before the restore; check that it was not stopped after the backup");
             self.raise(AlarmKey::Recovery(RecoveryAlarm::Exits), spot.entry, spot.at, detail);
@@ -119,7 +119,7 @@ impl Ledger {
     /// Returns the epoch for a new placement. It exceeds all epochs of former clusters, even though their command
     /// numbers were higher, so that barriers accept orders only from this cluster.
     pub(super) fn next_epoch(&self) -> Epoch {
-        let generation = self.recovery().map_or(0, |one| one.generation);
+        let generation = self.recovery().map_or(0, |recovery| recovery.generation);
         Epoch(
             generation
                 .saturating_mul(EPOCHS_PER_GENERATION)
@@ -133,7 +133,7 @@ impl Ledger {
         self.webhooks
             .restores
             .iter()
-            .map(|one| (one.former, one.entry.0, one.at))
+            .map(|restore| (restore.former, restore.entry.0, restore.at))
     }
 
     /// Restores and freezes in a single command, so that no reader observes the new cluster unfrozen.
@@ -151,18 +151,18 @@ impl Ledger {
             size,
             root,
         });
-        let outcome = self.carry_out(Actor::Cluster, restored, leaves);
+        let outcome = self.apply_decision(Actor::Cluster, restored, leaves);
         if outcome.refusal().is_none() {
             let upgrade = self.finish_upgrade(Rule::RestoresFreeze.since());
             for decision in [upgrade, Decision::event(Event::RecoveryStarted { former, size, until })] {
-                self.take_number();
-                self.carry_out(Actor::Cluster, decision, leaves);
+                self.advance_command_number();
+                self.apply_decision(Actor::Cluster, decision, leaves);
             }
         }
         outcome
     }
 
-    pub(super) fn freeze(&mut self, spot: Spot, former: ClusterId, since: EntryNo, restored_until: Timestamp) {
+    pub(super) fn freeze(&mut self, spot: LogPosition, former: ClusterId, since: EntryNo, restored_until: Timestamp) {
         // Before cluster version 3, applying the restore event does not record the restore.
         if self.webhooks.restores.back().is_none_or(|last| last.entry != since) {
             self.webhooks.restores.push_back(Restore {
@@ -171,29 +171,39 @@ impl Ledger {
                 former,
             });
         }
-        let real = self.cases.from(InspectionNo(0)).filter(|case| !case.is_simulated());
-        let terminals = BTreeSet::from_iter(real.map(|case| &case.terminal).chain(self.terminals_with_gateway()));
-        let mut own = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
-        own.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
-        own.extend(self.users_to_review());
-        let permitted = self.cases.from(InspectionNo(0)).filter(|case| has_unused_permit(case));
+        let real_cases = self
+            .cases
+            .iter_from(InspectionNo(0))
+            .filter(|case| !case.is_simulated());
+        let terminals = BTreeSet::from_iter(
+            real_cases
+                .map(|case| &case.terminal)
+                .chain(self.terminals_with_gateway()),
+        );
+        let mut detected_losses = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
+        detected_losses.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
+        detected_losses.extend(self.users_to_review());
+        let permitted = self
+            .cases
+            .iter_from(InspectionNo(0))
+            .filter(|case| has_unused_permit(case));
         for case in Vec::from_iter(permitted.cloned()) {
-            self.overtake_permit(case.no);
-            let what = format!(
+            self.queue_permit_cancellation(case.no);
+            let description = format!(
                 "the permit to move {} is cancelled; issue it again after the confirmation",
                 case.equipment
             );
-            own.push(Lost::Change(what));
+            detected_losses.push(Lost::Change(description));
         }
         let earlier = self.recovery.take();
-        let unconfirmed = earlier.as_ref().filter(|one| one.ended.is_none());
-        let mut entries = unconfirmed.map(|one| one.entries.clone()).unwrap_or_default();
-        let mut checks = unconfirmed.and_then(|one| one.checks.clone());
+        let unconfirmed = earlier.as_ref().filter(|recovery| recovery.ended.is_none());
+        let mut entries = unconfirmed.map(|recovery| recovery.entries.clone()).unwrap_or_default();
+        let mut checks = unconfirmed.and_then(|recovery| recovery.checks.clone());
         if let Some(checks) = &mut checks {
             checks.caught_up.clear();
         }
-        own.retain(|lost| entries.iter().all(|entry| entry.lost != *lost));
-        entries.extend(own.into_iter().map(|lost| Entry { lost, by: None }));
+        detected_losses.retain(|lost| entries.iter().all(|entry| entry.lost != *lost));
+        entries.extend(detected_losses.into_iter().map(|lost| Entry { lost, by: None }));
         self.recovery = Some(Arc::new(Recovery {
             since,
             at: spot.at,
@@ -204,35 +214,35 @@ impl Ledger {
             checks,
             reported: Vector::new(),
             confirmations: Vector::new(),
-            generation: (spot.at.0 / 60_000).max(earlier.map_or(0, |one| one.generation) + 1),
+            generation: (spot.at.0 / 60_000).max(earlier.map_or(0, |recovery| recovery.generation) + 1),
         }));
         let detail = "the cluster was restored, and releases nothing until two officers confirm; see `recovery show`";
         let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);
-        self.alarms.forget(&alarm);
+        self.alarms.remove(&alarm);
         self.raise(alarm, spot.entry, spot.at, detail.to_owned());
-        self.tell_cleared();
+        self.queue_freeze_events();
     }
 
-    pub(super) fn thaw(&mut self, spot: Spot) {
-        self.alarms.forget(&AlarmKey::Recovery(RecoveryAlarm::Frozen));
+    pub(super) fn thaw(&mut self, spot: LogPosition) {
+        self.alarms.remove(&AlarmKey::Recovery(RecoveryAlarm::Frozen));
         for (name, webhook) in self.webhooks.by_name.clone() {
             if webhook.suspended == Some(Suspension::Restored) {
                 self.evolve_webhook(spot, name, WebhookChange::Replayed { from: webhook.cursor });
             }
         }
-        self.tell_cleared();
+        self.queue_freeze_events();
     }
 
     /// Queues a suspension or resumption event for each cleared container, so that clients which follow events need no
     /// special handling of the freeze.
-    fn tell_cleared(&mut self) {
-        let all = self.cases.from(InspectionNo(0));
+    fn queue_freeze_events(&mut self) {
+        let all = self.cases.iter_from(InspectionNo(0));
         let cleared = all.filter(|case| case.stage == Stage::Observed || self.is_released(case));
-        self.untold = cleared.map(|case| case.no).collect();
+        self.unlogged_release_changes = cleared.map(|case| case.no).collect();
     }
 
-    pub(super) fn freeze_entry_due(&self) -> Option<Event> {
-        let case = self.cases.get(*self.untold.get_min()?)?;
+    pub(super) fn next_freeze_event(&self) -> Option<Event> {
+        let case = self.cases.get(*self.unlogged_release_changes.get_min()?)?;
         let (inspection, equipment, observed) = (case.no, case.equipment.clone(), case.stage == Stage::Observed);
         Some(match self.is_frozen() {
             true => Event::ReleaseSuspended { inspection, equipment },

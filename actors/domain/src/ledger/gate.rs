@@ -9,8 +9,8 @@ use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::Direction;
 use crate::log::event::Event;
-use crate::log::transitions::Spot;
-use crate::screening::gate::{Blocker, OnRelease, Pending, is_contradiction};
+use crate::log::transitions::LogPosition;
+use crate::screening::gate::{Blocker, OnRelease, PendingSelection, is_contradiction};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::ruling::Awaited;
@@ -19,33 +19,36 @@ impl Ledger {
     /// Returns the blockers that prevent a container from leaving, most important first. Before cluster version 4,
     /// returns only those that the active version enforces.
     pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
-        let mut open = self.own_entries(case);
-        open.extend(self.freezes(case.stage).then_some(Blocker::Frozen));
-        open
+        let mut blockers = self.case_blockers(case);
+        blockers.extend(self.freezes(case.stage).then_some(Blocker::Frozen));
+        blockers
     }
 
     /// Like `release_gate`, but ignores the freeze.
-    pub(super) fn own_entries(&self, case: &Inspection) -> Vec<Blocker> {
-        if case.stage == Stage::Released && self.reconciles() && !case.is_simulated() {
-            return self.opened_since_release(case);
+    pub(super) fn case_blockers(&self, case: &Inspection) -> Vec<Blocker> {
+        if case.stage == Stage::Released && self.reconciles_reports() && !case.is_simulated() {
+            return self.blockers_since_release(case);
         }
         let pending = match self.awaits_selection(case) {
-            _ if self.awaits_manifest(case) => Pending::Manifest,
-            true if self.awaits_arrival(case) => Pending::Arrival,
-            true => Pending::Selection,
-            false => Pending::Nothing,
+            _ if self.awaits_manifest(case) => PendingSelection::Manifest,
+            true if self.awaits_arrival(case) => PendingSelection::Arrival,
+            true => PendingSelection::Selection,
+            false => PendingSelection::Nothing,
         };
-        let mut open = case.blockers(pending);
-        open.retain(|one| *one != Blocker::Unscreened || self.reconciles());
-        if self.holds(Rule::EvidenceIsAwaited) && case.stage == Stage::UnderReview && case.awaits_late_evidence() {
-            open.retain(|one| *one != Blocker::Decision);
-            open.push(Blocker::MissingEvidence);
+        let mut blockers = case.blockers(pending);
+        blockers.retain(|blocker| *blocker != Blocker::Unscreened || self.reconciles_reports());
+        if self.is_rule_active(Rule::EvidenceIsAwaited)
+            && case.stage == Stage::UnderReview
+            && case.awaits_late_evidence()
+        {
+            blockers.retain(|blocker| *blocker != Blocker::Decision);
+            blockers.push(Blocker::MissingEvidence);
         }
-        if !self.holds(Rule::ReleasesAreGated) && !open.is_empty() {
-            open.retain(|one| !one.emergency_overrides());
-            open.extend((open.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
+        if !self.is_rule_active(Rule::ReleasesAreGated) && !blockers.is_empty() {
+            blockers.retain(|blocker| !blocker.emergency_overrides());
+            blockers.extend((blockers.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
         }
-        open
+        blockers
     }
 
     /// Returns whether customs allows the container to leave. Used by barriers, webhooks, CUSRES and the departure
@@ -56,11 +59,11 @@ impl Ledger {
 
     /// Returns whether the container has a valid release, ignoring the freeze.
     pub(super) fn is_released(&self, case: &Inspection) -> bool {
-        case.stage == Stage::Released && self.own_entries(case).is_empty()
+        case.stage == Stage::Released && self.case_blockers(case).is_empty()
     }
 
     /// Returns the blockers that the container's release did not resolve. Empty unless a revocation was missed.
-    fn opened_since_release(&self, case: &Inspection) -> Vec<Blocker> {
+    fn blockers_since_release(&self, case: &Inspection) -> Vec<Blocker> {
         let accepted = self
             .reconciliation
             .accepted
@@ -71,16 +74,19 @@ impl Ledger {
                 .iter()
                 .any(|(name, known)| name == blocker.as_str() && known >= count)
         };
-        case.causes().filter(is_new).map(|(blocker, _)| blocker).collect()
+        case.blocker_counts()
+            .filter(is_new)
+            .map(|(blocker, _)| blocker)
+            .collect()
     }
 
     /// Records the blockers resolved by an officer's release, or by a release under an earlier cluster version.
-    pub(super) fn accept_causes(&mut self, no: InspectionNo) {
+    pub(super) fn record_accepted_blockers(&mut self, no: InspectionNo) {
         let released = self
             .cases
             .get(no)
-            .filter(|case| case.stage == Stage::Released && self.reconciles());
-        let causes = released.into_iter().flat_map(|case| case.causes());
+            .filter(|case| case.stage == Stage::Released && self.reconciles_reports());
+        let causes = released.into_iter().flat_map(|case| case.blocker_counts());
         let causes = Vec::from_iter(causes.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
         match causes.is_empty() {
             true => self.reconciliation.accepted.remove(&no),
@@ -107,7 +113,7 @@ impl Ledger {
     /// Returns whether a scanned export is waiting for its declaration. Concluding earlier would make the declaration
     /// count as a late change of goods.
     pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
-        self.holds(Rule::ExportsAwaitDeclaration)
+        self.is_rule_active(Rule::ExportsAwaitDeclaration)
             && matches!(case.stage, Stage::Profiled | Stage::Queued)
             && case.passes.0 == 0
             && case.usable_scans().next().is_some()
@@ -139,7 +145,7 @@ impl Ledger {
     }
 
     fn may_defer(&self, case: &Inspection) -> bool {
-        self.holds(Rule::ReleasesAreGated)
+        self.is_rule_active(Rule::ReleasesAreGated)
             && self.awaits_selection(case)
             && self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
             && self.hold_on(&case.equipment).is_none()
@@ -147,23 +153,25 @@ impl Ledger {
 
     /// Refuses an officer's release if a blocker must be resolved first.
     pub(super) fn check_release(&self, case: &Inspection, emergency: bool) -> Result<(), Refusal> {
-        let refusing = self
+        let blockers = self
             .release_gate(case)
             .into_iter()
-            .filter(|one| match one.on_release() {
+            .filter(|blocker| match blocker.on_release() {
                 OnRelease::Closes | OnRelease::TakesTwo => false,
                 OnRelease::EmergencyOnly => !emergency,
                 OnRelease::Refused => true,
             });
-        let refusing: Vec<Blocker> = refusing.collect();
-        let why = match refusing.first() {
+        let blockers: Vec<Blocker> = blockers.collect();
+        let detail = match blockers.first() {
             None if self.has_record_in_inbox(case.no) && !emergency => {
                 "has a new scanner record that is not interpreted yet; wait for its result, then decide".to_owned()
             }
             None => return Ok(()),
-            Some(_) if self.holds(Rule::ReleasesAreGated) => {
-                let each = refusing.iter().map(|one| [one.description(), one.next_step()]);
-                format!("cannot be released. {}", Vec::from_iter(each.flatten()).join(" "))
+            Some(_) if self.is_rule_active(Rule::ReleasesAreGated) => {
+                let sentences = blockers
+                    .iter()
+                    .map(|blocker| [blocker.description(), blocker.next_step()]);
+                format!("cannot be released. {}", Vec::from_iter(sentences.flatten()).join(" "))
             }
             // These responses are stored in snapshots, so the text must match that of replicas on earlier versions.
             Some(Blocker::Hold) => "is on hold; two officers have to lift the hold first (`hold lift`)".to_owned(),
@@ -173,27 +181,27 @@ impl Ledger {
                     .to_owned()
             }
         };
-        let why = format!("{} ({}) {why}", case.equipment, case.no);
-        Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
+        let detail = format!("{} ({}) {detail}", case.equipment, case.no);
+        Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", detail))
     }
 
     /// Returns the blockers that can be overridden only by two officers, or by one in an emergency.
-    pub(super) fn overridable(&self, case: &Inspection) -> Vec<Blocker> {
-        let mut open = self.release_gate(case);
-        open.retain(|one| one.emergency_overrides());
-        open
+    pub(super) fn overridable_blockers(&self, case: &Inspection) -> Vec<Blocker> {
+        let mut blockers = self.release_gate(case);
+        blockers.retain(|blocker| blocker.emergency_overrides());
+        blockers
     }
 
     /// Decides an emergency release that overrides blockers. Fails if it would discard another officer's pending
     /// ruling.
     pub(super) fn override_gate(&self, by: &Principal, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
-        let own = |awaited: &Awaited| matches!(awaited, Awaited::Second { by: first, .. } if first == by);
-        if case.awaited(self.now).is_some_and(|awaited| !own(awaited)) {
-            let why = format!(
+        let is_own_ruling = |awaited: &Awaited| matches!(awaited, Awaited::Second { by: first, .. } if first == by);
+        if case.awaited(self.now).is_some_and(|awaited| !is_own_ruling(awaited)) {
+            let detail = format!(
                 "another officer has ruled on {} and awaits a colleague; decide without the emergency option",
                 case.no
             );
-            return Err(Refusal::new(RefusalReason::ControlOutstanding, "alone", why));
+            return Err(Refusal::new(RefusalReason::ControlOutstanding, "alone", detail));
         }
         Decision::event(Event::Ruled {
             inspection: case.no,
@@ -209,20 +217,28 @@ impl Ledger {
     pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
         case.stage == Stage::Released
             || case.awaits_only_analyst()
-            || (case.stage == Stage::Observed && self.holds(Rule::ReleasesAreGated))
+            || (case.stage == Stage::Observed && self.is_rule_active(Rule::ReleasesAreGated))
     }
 
     /// Raises an alarm if `event` adds a watch-list hit or a contradiction for a container that has left. Must be
     /// called before the event is applied. A document that arrives after a departure opens a new inspection, unless it
     /// is filed with the ended visit.
-    pub(super) fn note_late(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
-        let Some(case) = self.cases.get(no).filter(|_| self.holds(Rule::ReleasesAreGated)) else {
+    pub(super) fn raise_if_late(&mut self, spot: LogPosition, no: InspectionNo, event: &Event) {
+        let Some(case) = self
+            .cases
+            .get(no)
+            .filter(|_| self.is_rule_active(Rule::ReleasesAreGated))
+        else {
             return;
         };
-        let what = match event {
+        let cause = match event {
             Event::Selected { selection, .. } => {
-                let known = case.targeting.selection.as_ref().map_or(0, |one| one.hits().count());
-                (selection.hits().count() > known).then_some("a watch-list hit")
+                let previous_hits = case
+                    .targeting
+                    .selection
+                    .as_ref()
+                    .map_or(0, |previous| previous.hits().count());
+                (selection.hits().count() > previous_hits).then_some("a watch-list hit")
             }
             Event::AnnouncedAgain { findings, .. }
             | Event::Disputed { findings, .. }
@@ -238,17 +254,23 @@ impl Ledger {
         };
         let has_left = || {
             case.left_unreleased()
-                || (case.passes.0 == 0 && self.just_left(&case.equipment).is_some())
+                || (case.passes.0 == 0 && self.recent_departure_routing(&case.equipment).is_some())
                 || self.is_about_departed(&case.equipment, case.each_declaration())
                 || self.is_about_departed(&case.equipment, added)
         };
-        if let Some(what) = what.filter(|_| !case.is_simulated() && has_left()) {
-            self.raise_late(spot, no, &case.equipment.clone(), what);
+        if let Some(cause) = cause.filter(|_| !case.is_simulated() && has_left()) {
+            self.raise_late_alarm(spot, no, &case.equipment.clone(), cause);
         }
     }
 
-    pub(super) fn raise_late(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId, what: &str) {
-        let detail = format!("{what} arrived after {equipment} had left; see {no}");
+    pub(super) fn raise_late_alarm(
+        &mut self,
+        spot: LogPosition,
+        no: InspectionNo,
+        equipment: &EquipmentId,
+        cause: &str,
+    ) {
+        let detail = format!("{cause} arrived after {equipment} had left; see {no}");
         let key = AlarmKey::Late(equipment.clone());
         self.raise(key, spot.entry, spot.at, detail);
     }

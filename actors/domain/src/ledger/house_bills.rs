@@ -10,7 +10,7 @@ use crate::log::outcome::Answer;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 
-fn overdue() -> Finding {
+fn overdue_finding() -> Finding {
     let detail = "the house bills of a consolidated master bill were not complete by the deadline";
     Finding::new(FindingCode::ElementMissing, "house bills", detail)
 }
@@ -21,7 +21,7 @@ impl Ledger {
     pub(crate) fn awaits_house_bills(&self, case: &Inspection) -> bool {
         case.lacks_house_bills()
             && self.awaits_selection(case)
-            && !case.findings.contains(&overdue())
+            && !case.findings.contains(&overdue_finding())
             && case.suspicion() < Tier::Exam
             && self.hold_on(&case.equipment).is_none()
     }
@@ -31,12 +31,12 @@ impl Ledger {
     pub(super) fn expire_house_bills(&self, no: InspectionNo) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         if !self.awaits_house_bills(case) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         Decision::event(Event::AnnouncedAgain {
             inspection: no,
             equipment: case.equipment.clone(),
-            findings: vec![overdue()],
+            findings: vec![overdue_finding()],
         })
     }
 }

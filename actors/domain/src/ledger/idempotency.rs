@@ -1,13 +1,13 @@
 //! Idempotency of external requests: a retry receives the first response.
 //!
 //! The idempotency key is half of the SHA-256 of a request's source and id. The response to an announcement is pinned while its
-//! inspection is open. After that, and for every other request from the start, it is cached for [`ANSWERS_KEPT_MS`]. Then only
+//! inspection is open. After that, and for every other request from the start, it is cached for [`RESPONSE_RETENTION_MS`]. Then only
 //! the key remains as a tombstone, so that a very late retry is refused instead of executed.
 
 use std::sync::Arc;
 
 use super::digest_map::{DigestMap, Key};
-use super::{ANSWERS_KEPT_MS, Ledger};
+use super::{Ledger, RESPONSE_RETENTION_MS};
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::finding::FindingCode;
 use crate::base::hashing;
@@ -47,7 +47,7 @@ enum CompactOutcome {
 }
 
 impl CompactOutcome {
-    fn of(outcome: &Outcome) -> Self {
+    fn from_outcome(outcome: &Outcome) -> Self {
         match outcome {
             Outcome::Applied(Applied {
                 number,
@@ -97,7 +97,7 @@ impl Canonical for CompactOutcome {
         self.outcome().put(out);
     }
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Outcome::take(from).map(|outcome| Self::of(&outcome))
+        Outcome::take(from).map(|outcome| Self::from_outcome(&outcome))
     }
 }
 
@@ -110,17 +110,17 @@ pub(super) struct Fingerprint {
 
 impl Fingerprint {
     /// Returns the fingerprint of a document command, consistent with [`Self::for_batch`].
-    pub(super) fn of_document(request: &RequestId) -> Self {
+    pub(super) fn for_document(request: &RequestId) -> Self {
         let mut key = Vec::new();
         put_document_key(request, &mut key);
         Self {
-            key: half(Digest::of(&key)),
-            body: half(Digest::of(&[])),
+            key: truncate_digest(Digest::of(&key)),
+            body: truncate_digest(Digest::of(&[])),
         }
     }
 
     /// Returns the fingerprint of each command, or `None` for those that are not external.
-    pub(super) fn each(commands: &[Command]) -> Vec<Option<Self>> {
+    pub(super) fn for_batch(commands: &[Command]) -> Vec<Option<Self>> {
         let mut bytes = Vec::with_capacity(512 * commands.len());
         let mut ends = Vec::with_capacity(2 * commands.len());
         for external in commands.iter().filter_map(as_external) {
@@ -137,13 +137,16 @@ impl Fingerprint {
         }
         let starts = std::iter::once(0).chain(ends.iter().copied());
         let pieces: Vec<&[u8]> = starts.zip(&ends).map(|(start, end)| &bytes[start..*end]).collect();
-        let mut halves = hashing::each(&[], &pieces).into_iter().map(half);
+        let mut halves = hashing::sha256_batch(&[], &pieces).into_iter().map(truncate_digest);
         let mut next = || halves.next().expect("a request has two hashes");
-        let mut of = |_| Self {
+        let mut next_fingerprint = |_| Self {
             key: next(),
             body: next(),
         };
-        commands.iter().map(|one| as_external(one).map(&mut of)).collect()
+        commands
+            .iter()
+            .map(|command| as_external(command).map(&mut next_fingerprint))
+            .collect()
     }
 }
 
@@ -152,22 +155,24 @@ impl Ledger {
     pub(super) fn prefetch(&self, requests: &[Option<Fingerprint>]) {
         let keys = || requests.iter().flatten().map(|request| request.key);
         // The count is irrelevant; the lookups must not be optimised away.
-        std::hint::black_box(self.answers.known(keys()) + self.spent.known(keys()));
+        std::hint::black_box(self.answers.count_present(keys()) + self.tombstones.count_present(keys()));
     }
 
     /// Returns the cached response to an earlier request, or a refusal if its id was reused or has expired.
     pub(super) fn cached_response(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
-        if let Some(known) = self.answers.get(&fingerprint.key) {
-            return Some(match mutant!(BodiesNotCompared, true, known.body == fingerprint.body) {
-                true => known.outcome.outcome(),
-                false => Outcome::Refused(Refusal::new(
-                    RefusalReason::RequestIdReused,
-                    "context.request_id",
-                    format!("{request} was used for another request; take a new id"),
-                )),
-            });
+        if let Some(cached) = self.answers.get(&fingerprint.key) {
+            return Some(
+                match mutant!(BodiesNotCompared, true, cached.body == fingerprint.body) {
+                    true => cached.outcome.outcome(),
+                    false => Outcome::Refused(Refusal::new(
+                        RefusalReason::RequestIdReused,
+                        "context.request_id",
+                        format!("{request} was used for another request; take a new id"),
+                    )),
+                },
+            );
         }
-        self.spent.get(&fingerprint.key).map(|()| {
+        self.tombstones.get(&fingerprint.key).map(|()| {
             Outcome::Refused(Refusal::new(
                 RefusalReason::RequestExpired,
                 "context.request_id",
@@ -179,8 +184,10 @@ impl Ledger {
     /// Caches the first response.
     pub(super) fn cache_response(&mut self, Fingerprint { key, body }: Fingerprint, outcome: &Outcome) {
         mutant!(RequestsForgotten, return);
-        let outcome = CompactOutcome::of(outcome);
-        let pinned = outcome.inspection().is_some_and(|no| self.cases.announced_by(no, key));
+        let outcome = CompactOutcome::from_outcome(outcome);
+        let pinned = outcome
+            .inspection()
+            .is_some_and(|no| self.cases.record_announcing_request(no, key));
         if !pinned {
             let now = self.now;
             if self.expiring.back().is_some_and(|(last, _)| *last > now) {
@@ -196,20 +203,20 @@ impl Ledger {
     pub(super) fn restore_pinned_responses(&mut self) {
         for (key, cached) in self.answers.iter() {
             if let Some(no) = cached.outcome.inspection() {
-                self.cases.announced_by(no, *key);
+                self.cases.record_announcing_request(no, *key);
             }
         }
     }
 
     pub(super) fn evict_expired_responses(&mut self) {
-        let horizon = Timestamp(self.now.0.saturating_sub(ANSWERS_KEPT_MS));
+        let horizon = Timestamp(self.now.0.saturating_sub(RESPONSE_RETENTION_MS));
         for _ in 0..EVICTIONS_MAX {
             match self.expiring.front() {
                 Some((at, key)) if *at < horizon => {
                     let key = *key;
                     self.expiring.pop_front();
                     self.answers.remove(&key);
-                    self.spent.insert(key, ());
+                    self.tombstones.insert(key, ());
                 }
                 _ => return,
             }
@@ -231,7 +238,7 @@ fn put_document_key(request: &RequestId, out: &mut Vec<u8>) {
     request.put(out);
 }
 
-fn half(Digest(digest): Digest) -> [u8; 16] {
+fn truncate_digest(Digest(digest): Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest[at])
 }
 
@@ -254,10 +261,10 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
                 None => out.push(0),
             }
             replaces.put(out);
-            let of_caller = findings
+            let caller_findings = findings
                 .iter()
                 .filter(|finding| finding.code != FindingCode::GoodsVague);
-            Vec::from_iter(of_caller.cloned()).put(out);
+            Vec::from_iter(caller_findings.cloned()).put(out);
         }
         // Encoded as in earlier versions: a request that was sent to an older binary may be retried here.
         ExternalBody::Decide {
@@ -268,12 +275,12 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
             alone,
             salt: _,
         } => {
-            let known = ExternalBody::Adjudicate {
+            let legacy_body = ExternalBody::Adjudicate {
                 inspection: *inspection,
                 ruling: *ruling,
                 reason: reason.clone(),
             };
-            known.put(out);
+            legacy_body.put(out);
             if facts.0 != 0 || *alone {
                 facts.put(out);
                 alone.put(out);

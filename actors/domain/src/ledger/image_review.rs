@@ -3,11 +3,11 @@
 mod allocation;
 mod evolve;
 mod opening;
-mod room;
+mod state;
 
-pub(super) use self::room::ReadingRoom;
-pub use self::room::{OpenReview, ReviewBacklog};
-use super::scans::stage_under;
+pub(super) use self::state::ImageReviewState;
+pub use self::state::{OpenReview, ReviewBacklog};
+use super::scans::stage_after_scan;
 use super::validation::refuse;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, TerminalId};
@@ -38,11 +38,11 @@ impl Ledger {
     /// Checks that the targeting rules named for image review exist, since a misspelt name would select no images.
     /// Skipped for a rollback to an earlier policy, whose rules may have been deleted.
     pub(super) fn check_review_rules(&self, policy: &Policy) -> Result<(), Refusal> {
-        let mut named = policy.image_review.iter().flat_map(|section| &section.rules);
-        match named.find(|name| self.rules().all(|(_, rule)| rule.spec.name != **name)) {
+        let mut rule_names = policy.image_review.iter().flat_map(|section| &section.rules);
+        match rule_names.find(|name| self.rules().all(|(_, rule)| rule.spec.name != **name)) {
             Some(name) if !self.activations.contains_key(&policy.digest()) => {
-                let why = format!("there is no targeting rule {name}; add it first, or see `rule ls`");
-                refuse(RefusalReason::InvalidArgument, "policy.image_review.rules", why)
+                let detail = format!("there is no targeting rule {name}; add it first, or see `rule ls`");
+                refuse(RefusalReason::InvalidArgument, "policy.image_review.rules", detail)
             }
             _ => Ok(()),
         }
@@ -56,12 +56,12 @@ impl Ledger {
                 let (open, round) = self.awaited_reading(review)?;
                 let duty = self.duty(by).filter(|duty| duty.held.first() == Some(&review));
                 // Accept a verdict on a review that was reclaimed from this analyst, unless it has been reallocated.
-                let was_current = open.holder.is_none() && self.room.returned_by(by).first() == Some(&review);
+                let was_current = open.holder.is_none() && self.reading_room.returned_by(by).first() == Some(&review);
                 if round == Round::Arbitration || (duty.is_none() && !was_current) {
-                    let why = format!(
+                    let detail = format!(
                         "review {review} is not the current image of {by}; if it was taken back and you saw something in it, tell an officer"
                     );
-                    return refuse(RefusalReason::Reserved, "review", why);
+                    return refuse(RefusalReason::Reserved, "review", detail);
                 }
                 let held_ms = duty.map_or(0, |duty| self.now.millis_since(duty.current_since));
                 self.record_reading(by, (open, round), report, held_ms, lot)
@@ -69,8 +69,8 @@ impl Ledger {
             ImageReviewCommand::Arbitrate { review, report } => match self.awaited_reading(review)? {
                 awaited @ (_, Round::Arbitration) => self.record_reading(by, awaited, report, 0, 0),
                 _ => {
-                    let why = format!("review {review} waits for an analyst, and has no disagreement to settle");
-                    refuse(RefusalReason::WrongStage, "review", why)
+                    let detail = format!("review {review} waits for an analyst, and has no disagreement to settle");
+                    refuse(RefusalReason::WrongStage, "review", detail)
                 }
             },
         }
@@ -80,10 +80,10 @@ impl Ledger {
         terminals.sort_unstable();
         terminals.dedup();
         match self.duty(by) {
-            Some(duty) if duty.terminals == terminals => Decision::nothing_new(Answer::Done),
-            None if self.room.duties.len() >= DUTIES_MAX => {
-                let why = format!("{DUTIES_MAX} analysts are on duty; end the duty of those who have left");
-                refuse(RefusalReason::TooMany, "", why)
+            Some(duty) if duty.terminals == terminals => Decision::no_change(Answer::Done),
+            None if self.reading_room.duties.len() >= DUTIES_MAX => {
+                let detail = format!("{DUTIES_MAX} analysts are on duty; end the duty of those who have left");
+                refuse(RefusalReason::TooMany, "", detail)
             }
             _ => Decision::event(Event::DutyStarted {
                 analyst: by.clone(),
@@ -99,7 +99,7 @@ impl Ledger {
                 cause,
                 returned,
             }),
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
         }
     }
 
@@ -108,10 +108,10 @@ impl Ledger {
             .open_review(id)
             .and_then(|open| Some((open, open.review.awaits()?)));
         awaited.ok_or_else(|| {
-            let why = format!(
+            let detail = format!(
                 "there is no open review {id}; if it has ended and you saw something in its image, tell an officer"
             );
-            Refusal::new(RefusalReason::WrongStage, "review", why)
+            Refusal::new(RefusalReason::WrongStage, "review", detail)
         })
     }
 
@@ -127,19 +127,20 @@ impl Ledger {
         let review = open.review.id;
         // One of the disagreeing readers may arbitrate, but only by referring the case to the officers or by accepting
         // the other reader's "clear".
-        let is_cleared_by_other =
-            |one: &ImageReading| one.report.verdict == ImageVerdict::Clear && self.shared_origin(&one.by, by).is_none();
+        let is_cleared_by_other = |earlier: &ImageReading| {
+            earlier.report.verdict == ImageVerdict::Clear && self.shared_origin(&earlier.by, by).is_none()
+        };
         let may_settle = round == Round::Arbitration
-            && self.holds(Rule::OfficersConcede)
+            && self.is_rule_active(Rule::OfficersConcede)
             && (report.verdict != ImageVerdict::Clear || open.review.all_readings().any(is_cleared_by_other));
-        if !may_settle && open.review.all_readings().any(|one| one.by == *by) {
-            let why = format!("{by} has read the image of review {review} already; somebody else has to");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        if !may_settle && open.review.all_readings().any(|earlier| earlier.by == *by) {
+            let detail = format!("{by} has read the image of review {review} already; somebody else has to");
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         if report.verdict == ImageVerdict::Clear && self.is_own_upload(by, review) {
-            let why =
+            let detail =
                 format!("{by} counts as the uploader of the image of review {review}; somebody else has to clear it");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let needs_second = lot % CERTAIN_PPM < self.image_review_policy().second_read_ppm
             || (report.verdict == ImageVerdict::Clear && self.may_have_lost_verdict(open));
@@ -168,16 +169,16 @@ impl Ledger {
             ImageSource::Pass(_) => false,
         };
         let outcome = open.review.result().ok();
-        let is_pointless = open.dispensable && self.cases.get(open.inspection).is_none_or(|case| is_detached(case));
-        (outcome.is_some() || is_pointless).then(|| self.settlement(open, outcome))
+        let is_obsolete = open.cancellable && self.cases.get(open.inspection).is_none_or(|case| is_detached(case));
+        (outcome.is_some() || is_obsolete).then(|| self.settlement_event(open, outcome))
     }
 
-    pub(super) fn settlement(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
+    pub(super) fn settlement_event(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
-            let is_last = case.awaited_reviews().map(|one| one.id).eq([open.review.id]);
-            let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_of_replaced_file(&open.review);
+            let is_last = case.awaited_reviews().map(|review| review.id).eq([open.review.id]);
+            let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_reviewed_file_replaced(&open.review);
             let stage = match outcome > Some(ImageVerdict::Clear) && !is_replaced {
-                true => stage_under(case, Tier::Review),
+                true => stage_after_scan(case, Tier::Review),
                 false if is_last && case.awaits_only_analyst() => Stage::Released,
                 false => case.stage,
             };
@@ -194,7 +195,7 @@ impl Ledger {
 }
 
 fn check_report(report: &ImageReport, task: &ReviewTask) -> Result<(), Refusal> {
-    let invalid = |field: &str, why: &str| refuse(RefusalReason::InvalidArgument, field, why);
+    let invalid = |field: &str, detail: &str| refuse(RefusalReason::InvalidArgument, field, detail);
     match (report.verdict, report.marks.len()) {
         (ImageVerdict::Suspicious, 0) => return invalid("marks", "mark at least one place that is suspicious"),
         (ImageVerdict::Clear, 1..) => {

@@ -4,7 +4,7 @@ use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo, LaneId, Timestamp};
 use crate::base::version::Rule;
 use crate::log::event::Event;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::instruction::Instruction;
 use crate::screening::policy::Tier;
@@ -20,14 +20,18 @@ impl Ledger {
             true => Instruction::ScanAgain,
             false => Instruction::GoToLane,
         };
-        let is_only_seen = case.is_waiting() && self.awaits_announcement(case) && case.visit.stops.is_empty();
+        let known_only_from_scan = case.is_waiting() && self.awaits_announcement(case) && case.visit.stops.is_empty();
         Some(match case.stage {
-            _ if !case.is_open() || is_only_seen => return None,
+            _ if !case.is_open() || known_only_from_scan => return None,
             Stage::Observed if self.release_gate(case).is_empty() => return None,
             _ if self.may_leave(case) => Instruction::Leave,
             Stage::Assigned { lane } => to_lane(Some(lane)),
             _ if self.needs_lane(case, now) => match case.visit.lane_work.advice {
-                Some((lane, _)) if self.lane(lane).is_some_and(|one| one.spec.terminal == case.terminal) => {
+                Some((lane, _))
+                    if self
+                        .lane(lane)
+                        .is_some_and(|advised| advised.spec.terminal == case.terminal) =>
+                {
                     to_lane(Some(lane))
                 }
                 _ if !case.awaits_rescan() && self.will_be_scheduled(case) => Instruction::Wait,
@@ -45,7 +49,7 @@ impl Ledger {
             .map(|(_, policy)| self.sensors_to_plan(case, policy))
             .unwrap_or_default();
         let mut scheduled = self.lanes.values().filter(|lane| lane.spec.scheduled);
-        scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, &needs))
+        scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &needs))
     }
 
     /// Returns the log entry that last released or stopped the container after its pass, provided that this is still
@@ -57,8 +61,8 @@ impl Ledger {
 
     /// Records that the container's live pass has a result, so it is now at the barrier. Does nothing if `lane` is
     /// `None`.
-    pub(super) fn note_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
-        if let Some(lane) = lane.filter(|_| self.holds(Rule::BarriersFollowClearance)) {
+    pub(super) fn record_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
+        if let Some(lane) = lane.filter(|_| self.is_rule_active(Rule::BarriersFollowClearance)) {
             self.scans.traffic.at_barrier.insert(lane, (no, None));
         }
     }
@@ -73,7 +77,7 @@ impl Ledger {
 
     /// Records `event` if it changes the clearance of a container at a barrier. Must be called before the event is
     /// applied.
-    pub(super) fn note_clearance(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
+    pub(super) fn record_clearance_change(&mut self, spot: LogPosition, no: InspectionNo, event: &Event) {
         let Some(may_leave) = event.clearance() else { return };
         let was_measured = |case: &Inspection| case.conclusion.is_some() || !case.scans.is_empty();
         if self

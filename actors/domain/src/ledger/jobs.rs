@@ -8,7 +8,7 @@ use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::RefusalReason::{InvalidArgument, JobConflict, UnknownJob};
 use crate::log::outcome::{Answer, Refusal};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 /// Minimum interval between logged progress updates. More frequent updates are accepted but not logged.
 const PROGRESS_INTERVAL_MS: u64 = 5_000;
@@ -41,11 +41,11 @@ impl Ledger {
         };
         match is_logged {
             true => Decision::event(Event::JobChanged { change }),
-            false => Decision::nothing_new(Answer::Done),
+            false => Decision::no_change(Answer::Done),
         }
     }
 
-    pub(super) fn evolve_job(&mut self, spot: Spot, actor: Actor, change: JobChange) {
+    pub(super) fn evolve_job(&mut self, spot: LogPosition, actor: Actor, change: JobChange) {
         if let Actor::External { principal, .. } = actor {
             self.jobs.apply(change, principal, spot.entry, spot.at);
         }
@@ -72,8 +72,8 @@ impl Ledger {
             .of_kind(spec.kind())
             .find(|job| job.state_at(self.now).is_open());
         open.map_or(Ok(()), |job| {
-            let why = format!("job {} of this kind is still open; wait for it or cancel it", job.id.0);
-            refuse(JobConflict, "job", why)
+            let detail = format!("job {} of this kind is still open; wait for it or cancel it", job.id.0);
+            refuse(JobConflict, "job", detail)
         })
     }
 
@@ -110,14 +110,14 @@ mod tests {
     use super::*;
     use crate::base::codec::{from_bytes, to_bytes};
     use crate::base::id::{RequestId, SourceId, Timestamp};
-    use crate::ledger::testing::founded;
+    use crate::ledger::testing::bootstrapped_ledger;
     use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
     use crate::log::outcome::{Outcome, RefusalReason};
 
     const HOUR_S: u64 = 3600;
-    type Written = Result<Option<EntryNo>, RefusalReason>;
+    type SendResult = Result<Option<EntryNo>, RefusalReason>;
 
-    fn send(ledger: &mut Ledger, second: u64, by: &str, change: JobChange) -> Written {
+    fn send(ledger: &mut Ledger, second: u64, by: &str, change: JobChange) -> SendResult {
         let body = CommandBody::External(ExternalCommand {
             source: SourceId::new("test").unwrap(),
             request: RequestId::new(format!("r-{second}")).unwrap(),
@@ -135,7 +135,7 @@ mod tests {
         }
     }
 
-    fn report(ledger: &mut Ledger, second: u64, job: EntryNo, update: JobUpdate) -> Written {
+    fn report(ledger: &mut Ledger, second: u64, job: EntryNo, update: JobUpdate) -> SendResult {
         send(ledger, second, "worker", JobChange::Update { job, update })
     }
 
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_job_has_one_worker_and_frequent_progress_is_not_logged() {
-        let ledger = &mut founded();
+        let ledger = &mut bootstrapped_ledger();
         let job = start(ledger, 1, JobSpec::Backup);
         assert_eq!(report(ledger, 3, job, progress()), Ok(None));
         assert_eq!(report(ledger, 4, job, JobUpdate::Claim), Err(JobConflict));
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn a_silent_worker_may_resume_until_the_job_is_requested_again() {
-        let ledger = &mut founded();
+        let ledger = &mut bootstrapped_ledger();
         let job = start(ledger, 1, JobSpec::Backup);
         assert_eq!(alarms(ledger, 200), ["backup:failed"]);
         report(ledger, 200, job, progress()).unwrap();
@@ -192,21 +192,21 @@ mod tests {
 
     #[test]
     fn cancelling_and_restoring_end_a_job_without_an_alarm() {
-        let ledger = &mut founded();
+        let ledger = &mut bootstrapped_ledger();
         let job = start(ledger, 1, JobSpec::TestRestore);
         let cancel = |kind| JobChange::Cancel { job, kind };
         assert_eq!(send(ledger, 3, "ana", cancel(JobKind::Training)), Err(InvalidArgument));
         send(ledger, 4, "ana", cancel(JobKind::TestRestore)).unwrap();
         assert_eq!(report(ledger, 5, job, progress()), Err(JobConflict));
         let backup = start(ledger, 6, JobSpec::Backup);
-        ledger.jobs.note_restore(Timestamp(8000));
+        ledger.jobs.on_restore(Timestamp(8000));
         assert_eq!(report(ledger, 9, backup, progress()), Err(JobConflict));
         assert!(alarms(ledger, HOUR_S).is_empty());
     }
 
     #[test]
     fn the_last_good_backup_outlives_failures_and_becomes_overdue_only_if_scheduled() {
-        let ledger = &mut founded();
+        let ledger = &mut bootstrapped_ledger();
         send(ledger, 1, "worker", JobChange::Schedule(true)).unwrap();
         let good = start(ledger, 2, JobSpec::Backup);
         report(ledger, 4, good, JobUpdate::Success(None)).unwrap();
@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn training_needs_a_valid_hold_rate_and_a_result() {
-        let ledger = &mut founded();
+        let ledger = &mut bootstrapped_ledger();
         let training = |hold_rate_ppm| JobSpec::Training {
             hold_rate_ppm,
             quick: true,

@@ -18,18 +18,18 @@ pub struct Leaves {
 
 impl Leaves {
     /// Creates an empty buffer whose first leaf will be entry `first`. `capacity` is the expected number of leaves.
-    pub(super) fn after(first: EntryNo, room: usize) -> Self {
+    pub(super) fn starting_at(first: EntryNo, capacity: usize) -> Self {
         Self {
             first,
             // Most leaves fit in 512 bytes.
-            bytes: Vec::with_capacity(512 * room),
-            ends: Vec::with_capacity(room),
+            bytes: Vec::with_capacity(512 * capacity),
+            ends: Vec::with_capacity(capacity),
             hashes: Vec::new(),
         }
     }
 
     /// Returns the entry number of the next leaf.
-    pub(super) fn next(&self) -> EntryNo {
+    pub(super) fn next_entry(&self) -> EntryNo {
         EntryNo(self.first.0 + self.ends.len() as u64)
     }
 
@@ -49,7 +49,7 @@ impl Leaves {
 
     /// Removes the leaves numbered `next` or higher.
     pub(super) fn truncate(&mut self, next: EntryNo) {
-        while self.next() > next {
+        while self.next_entry() > next {
             self.pop();
         }
     }

@@ -50,7 +50,7 @@ impl Ledger {
         replaces: Option<[u8; 32]>,
     ) -> Result<Decision, Refusal> {
         let previous = self.log_keys.last();
-        let refuse = |field, why| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        let refuse = |field, detail| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         if self.signing_key().is_some() || previous.map(|key| key.public) != replaces {
             return refuse("replaces", "the log has another signing key by now");
         }
@@ -68,7 +68,7 @@ impl Ledger {
         check_reason(&reason)?;
         match self.log_keys.last() {
             Some(key) if !key.retired || (lost && !key.lost) => Decision::event(Event::LogKeyRetired { lost, reason }),
-            _ => Decision::nothing_new(Answer::Done),
+            _ => Decision::no_change(Answer::Done),
         }
     }
 
@@ -106,7 +106,7 @@ mod tests {
     use crate::base::id::Timestamp;
     use crate::log::event::{Actor, Leaf};
 
-    fn founded() -> Ledger {
+    fn bootstrapped_ledger() -> Ledger {
         Ledger {
             cluster: Some(ClusterId([1; 16])),
             version: 3,
@@ -114,7 +114,10 @@ mod tests {
         }
     }
 
-    fn take(ledger: &mut Ledger, decide: impl Fn(&Ledger) -> Result<Decision, Refusal>) -> Result<bool, Refusal> {
+    fn decide_and_apply(
+        ledger: &mut Ledger,
+        decide: impl Fn(&Ledger) -> Result<Decision, Refusal>,
+    ) -> Result<bool, Refusal> {
         let Some(event) = decide(ledger)?.event else {
             return Ok(false);
         };
@@ -127,42 +130,42 @@ mod tests {
         Ok(true)
     }
 
-    fn set(ledger: &mut Ledger, key: u8, endorsed: bool, replaces: Option<u8>) -> bool {
+    fn set_key(ledger: &mut Ledger, key: u8, endorsed: bool, replaces: Option<u8>) -> bool {
         let (endorsement, replaces) = (endorsed.then_some([7; 64]), replaces.map(|old| [old; 32]));
-        take(ledger, |ledger| {
+        decide_and_apply(ledger, |ledger| {
             ledger.set_log_key([key; 32], Digest([key; 32]), endorsement, replaces)
         })
         .is_ok()
     }
 
     fn retire(ledger: &mut Ledger, lost: bool) -> bool {
-        take(ledger, |ledger| ledger.retire_log_key(lost, "yearly".to_owned())).unwrap()
+        decide_and_apply(ledger, |ledger| ledger.retire_log_key(lost, "yearly".to_owned())).unwrap()
     }
 
     #[test]
-    fn a_key_is_replaced_only_after_it_was_retired_and_only_by_an_endorsed_one() {
-        let ledger = &mut founded();
-        assert!(set(ledger, 1, false, None));
-        assert!(!set(ledger, 2, false, None) && !set(ledger, 2, true, Some(1)));
+    fn rotation_requires_a_retired_key_and_an_endorsed_successor() {
+        let ledger = &mut bootstrapped_ledger();
+        assert!(set_key(ledger, 1, false, None));
+        assert!(!set_key(ledger, 2, false, None) && !set_key(ledger, 2, true, Some(1)));
         assert!(retire(ledger, false) && !retire(ledger, false));
         assert_eq!(ledger.signing_key(), None);
-        assert!(!set(ledger, 2, false, Some(1)) && !set(ledger, 2, true, Some(9)));
-        assert!(set(ledger, 2, true, Some(1)));
+        assert!(!set_key(ledger, 2, false, Some(1)) && !set_key(ledger, 2, true, Some(9)));
+        assert!(set_key(ledger, 2, true, Some(1)));
         assert_eq!(ledger.signing_key().map(|key| key.public), Some([2; 32]));
         let snapshot = crate::base::codec::to_bytes(&*ledger);
-        let read: Ledger = crate::base::codec::from_bytes(&snapshot).unwrap();
-        assert_eq!(read.log_keys, ledger.log_keys);
+        let decoded: Ledger = crate::base::codec::from_bytes(&snapshot).unwrap();
+        assert_eq!(decoded.log_keys, ledger.log_keys);
     }
 
     #[test]
     fn a_restored_cluster_needs_a_new_key_and_a_lost_key_needs_no_endorsement() {
-        let ledger = &mut founded();
-        assert!(set(ledger, 1, false, None));
+        let ledger = &mut bootstrapped_ledger();
+        assert!(set_key(ledger, 1, false, None));
         ledger.cluster = Some(ClusterId([2; 16]));
         assert_eq!(ledger.signing_key(), None);
-        assert!(!set(ledger, 2, false, Some(1)));
+        assert!(!set_key(ledger, 2, false, Some(1)));
         assert!(retire(ledger, false) && retire(ledger, true));
-        assert!(set(ledger, 2, false, Some(1)));
+        assert!(set_key(ledger, 2, false, Some(1)));
         assert_eq!(ledger.signing_key().map(|key| key.cluster), ledger.cluster);
     }
 }

@@ -39,13 +39,13 @@ mod recovery;
 mod rejections;
 mod replay;
 mod reports;
+mod rescans;
 mod retention;
 mod rollout;
 mod roster;
 mod rulings;
 mod scans;
 mod scheduling;
-mod second_looks;
 mod sessions;
 mod snapshot;
 mod standbys;
@@ -69,7 +69,13 @@ use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
 
-pub use crate::log::transitions::NO_SHOW_AGAIN_MS;
+#[doc(hidden)]
+pub use self::DrawVerifiedLeaf as Proved;
+#[doc(hidden)]
+pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;
+#[doc(hidden)]
+pub use self::UpgradeBlocker as Behind;
+pub use crate::log::transitions::NO_SHOW_BACKOFF_MS;
 pub use crate::sensing::device_mark::DeviceMark;
 pub use access::Scope;
 pub use exit_preview::ExitPreview;
@@ -77,18 +83,21 @@ pub use image_review::{OpenReview, ReviewBacklog};
 pub use leaves::Leaves;
 pub use log_keys::LogKey;
 pub use policies::Activation;
-pub use replay::{Excerpt, Proved, Replay};
+pub use replay::{DrawVerifiedLeaf, Excerpt, Replay};
 pub use reports::StandingPermit;
 pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
 pub use scans::{Downtime, RecordTask, ScanTarget, Scanner, ScannerState};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
-pub use upgrade::Behind;
+pub use upgrade::UpgradeBlocker;
 pub use visits::{LiftRequest, StopRecord};
 
 /// Minimum time for which responses to external requests are cached, in milliseconds of log time. It starts at the
 /// response or, for an announcement, at the container's departure.
-pub const ANSWERS_KEPT_MS: u64 = 24 * 3600 * 1000;
+pub const RESPONSE_RETENTION_MS: u64 = 24 * 3600 * 1000;
+
+#[doc(hidden)]
+pub use self::RESPONSE_RETENTION_MS as ANSWERS_KEPT_MS;
 
 /// If log time is more than this many milliseconds ahead of the leader's clock, it came from a faulty clock and is
 /// reset. Smaller differences are normal clock skew between leaders, even if the port's clock runs a few hundred times
@@ -100,7 +109,7 @@ pub const OUTCOMES_KEPT: u64 = 64;
 
 /// The result of applying a command.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Application {
+pub struct ApplyResult {
     /// The response for the caller.
     pub outcome: Outcome,
     /// The command's log entry, if the state changed.
@@ -109,7 +118,10 @@ pub struct Application {
     pub alarms: Vec<LogEntry>,
 }
 
-impl Application {
+#[doc(hidden)]
+pub use self::ApplyResult as Application;
+
+impl ApplyResult {
     /// Returns all new log entries, in order.
     pub fn into_entries(self) -> impl Iterator<Item = LogEntry> {
         self.entry.into_iter().chain(self.alarms)
@@ -146,14 +158,14 @@ impl Decision {
         })
     }
 
-    fn answered(event: Event, answer: Answer) -> Result<Self, Refusal> {
+    fn with_response(event: Event, answer: Answer) -> Result<Self, Refusal> {
         Ok(Self {
             event: Some(event),
             answer,
         })
     }
 
-    fn nothing_new(answer: Answer) -> Result<Self, Refusal> {
+    fn no_change(answer: Answer) -> Result<Self, Refusal> {
         Ok(Self { event: None, answer })
     }
 }
@@ -162,18 +174,18 @@ impl Decision {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct SequenceWindow {
     epoch: Epoch,
-    high: Sequence,
+    highest: Sequence,
     outcomes: imbl::OrdMap<Sequence, Outcome>,
 }
 
-canonical!(struct SequenceWindow { epoch, high, outcomes });
+canonical!(struct SequenceWindow { epoch, highest, outcomes });
 
 impl Ledger {
     /// Applies one command. Total and deterministic: every replica gets the same outcome and the same leaf.
-    pub fn apply(&mut self, command: Command) -> Application {
+    pub fn apply(&mut self, command: Command) -> ApplyResult {
         let (outcomes, leaves) = self.apply_all(vec![command]);
         let mut entries = leaves.entries();
-        Application {
+        ApplyResult {
             outcome: outcomes.into_iter().next().expect("one command has one outcome"),
             entry: entries.next(),
             alarms: entries.collect(),
@@ -183,11 +195,11 @@ impl Ledger {
     /// Applies a batch of commands. Equivalent to calling [`apply`](Self::apply) for each, but faster. Returns one
     /// outcome per command and the new leaves.
     pub fn apply_all(&mut self, commands: Vec<Command>) -> (Vec<Outcome>, Leaves) {
-        let fingerprints = Fingerprint::each(&commands);
+        let fingerprints = Fingerprint::for_batch(&commands);
         self.prefetch(&fingerprints);
-        let mut leaves = Leaves::after(EntryNo(self.log.size()), commands.len());
-        let both = commands.into_iter().zip(fingerprints);
-        let outcomes = both.map(|(command, fingerprint)| {
+        let mut leaves = Leaves::starting_at(EntryNo(self.log.size()), commands.len());
+        let fingerprinted = commands.into_iter().zip(fingerprints);
+        let outcomes = fingerprinted.map(|(command, fingerprint)| {
             let before = self.number;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
             // Skip this assertion in mutation tests, where the simulation's own checks must detect the mutant.
@@ -236,8 +248,8 @@ impl Ledger {
                     epoch: actor.epoch,
                 };
                 let decision = self.decide_actor(&actor);
-                let outcome = self.carry_out(by, decision, leaves);
-                self.remember(&key, actor.sequence, &outcome);
+                let outcome = self.apply_decision(by, decision, leaves);
+                self.cache_actor_outcome(&key, actor.sequence, &outcome);
                 outcome
             }
             CommandBody::Cluster(body) => {
@@ -254,22 +266,22 @@ impl Ledger {
                 {
                     self.record_heartbeat(scanner, *valid_ms, *folder_readable, *delivered_until);
                 }
-                self.carry_out(Actor::Cluster, decision, leaves)
+                self.apply_decision(Actor::Cluster, decision, leaves)
             }
         }
     }
 
     /// Returns the log time after a command with timestamp `at`.
     fn time_at(&self, at: Timestamp) -> Timestamp {
-        let was_wrong = self.holds(Rule::TimeComesBack) && self.now.millis_since(at) > TIME_AHEAD_MS;
-        if was_wrong { at } else { self.now.max(at) }
+        let is_too_far_ahead = self.is_rule_active(Rule::TimeComesBack) && self.now.millis_since(at) > TIME_AHEAD_MS;
+        if is_too_far_ahead { at } else { self.now.max(at) }
     }
 
     fn apply_external(&mut self, command: ExternalCommand, fingerprint: Fingerprint, leaves: &mut Leaves) -> Outcome {
         if let Some(outcome) = self.cached_response(fingerprint, &command.request) {
             return outcome;
         }
-        if let Err(refusal) = self.founded() {
+        if let Err(refusal) = self.check_bootstrapped() {
             // Not cached, because the caller retries with the same request id.
             return Outcome::Refused(refusal);
         }
@@ -280,7 +292,7 @@ impl Ledger {
             body,
         } = command;
         let parties = match &body {
-            _ if self.holds(Rule::PersonalDataIsErasable) => Vec::new(),
+            _ if self.is_rule_active(Rule::PersonalDataIsErasable) => Vec::new(),
             ExternalBody::Announce(announcement) => announcement.manifest.parties(),
             ExternalBody::Amend {
                 declaration: Some(declaration),
@@ -292,7 +304,7 @@ impl Ledger {
             ExternalBody::AddModel(model) => Some(model.clone()),
             _ => None,
         };
-        let first = match &body {
+        let first_ruling = match &body {
             ExternalBody::Decide {
                 inspection,
                 ruling,
@@ -311,7 +323,7 @@ impl Ledger {
             principal: principal.clone(),
         };
         let outcome = self.apply_request(
-            &mut reports::Request {
+            &mut reports::RequestContext {
                 by,
                 source: &source,
                 principal: &principal,
@@ -319,15 +331,15 @@ impl Ledger {
             },
             body,
         );
-        self.keep_personal(parties, &outcome);
-        self.keep_model(model, &outcome);
-        self.keep_ruling(first, &outcome);
+        self.store_personal_values(parties, &outcome);
+        self.store_model(model, &outcome);
+        self.store_sealed_ruling(first_ruling, &outcome);
         self.cache_response(fingerprint, &outcome);
         outcome
     }
 
     /// Logs and applies a decision's event and any follow-up events, and returns the outcome.
-    fn carry_out(&mut self, by: Actor, decision: Result<Decision, Refusal>, leaves: &mut Leaves) -> Outcome {
+    fn apply_decision(&mut self, by: Actor, decision: Result<Decision, Refusal>, leaves: &mut Leaves) -> Outcome {
         let decision = match decision {
             Ok(decision) => decision,
             Err(refusal) => return Outcome::Refused(refusal),
@@ -345,7 +357,7 @@ impl Ledger {
             actor: by,
             event,
         };
-        let entry = leaves.next();
+        let entry = leaves.next_entry();
         let size = leaves.push(&leaf);
         if size > LEAF_MAX {
             leaves.pop();
@@ -362,8 +374,8 @@ impl Ledger {
             self.append(rollback, leaves);
         }
         let number = self.number;
-        while let Some(event) = self.stop_entry_due() {
-            self.take_number();
+        while let Some(event) = self.next_follow_up_event() {
+            self.advance_command_number();
             self.append(event, leaves);
         }
         Outcome::Applied(Applied {
@@ -381,7 +393,7 @@ impl Ledger {
             actor: Actor::Cluster,
             event,
         };
-        let entry = leaves.next();
+        let entry = leaves.next_entry();
         leaves.push(&leaf);
         self.evolve(entry, leaf);
     }
@@ -396,17 +408,22 @@ impl Ledger {
         self.log.append(leaf_hash(&leaf.bytes()));
         let alarms = self.evolve(no, leaf);
         // The log already contains the follow-up events. This call only dequeues the inspections that need none.
-        self.stop_entry_due();
+        self.next_follow_up_event();
         alarms
     }
 
-    fn remember(&mut self, key: &crate::cluster::placement::ActorKey, sequence: Sequence, outcome: &Outcome) {
+    fn cache_actor_outcome(
+        &mut self,
+        key: &crate::cluster::placement::ActorKey,
+        sequence: Sequence,
+        outcome: &Outcome,
+    ) {
         let Some(window) = self.sequences.get_mut(key) else {
             return;
         };
-        window.high = window.high.max(sequence);
+        window.highest = window.highest.max(sequence);
         window.outcomes.insert(sequence, outcome.clone());
-        let oldest = Sequence(window.high.0.saturating_sub(OUTCOMES_KEPT - 1));
+        let oldest = Sequence(window.highest.0.saturating_sub(OUTCOMES_KEPT - 1));
         while let Some((first, _)) = window.outcomes.get_min() {
             if *first >= oldest {
                 break;
@@ -422,13 +439,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn log_time_never_goes_back_but_from_far_ahead_under_the_rules_of_version_2() {
-        let stamped = |version, times: &[u64]| {
+    fn log_time_is_monotonic_unless_far_ahead_in_version_2() {
+        let log_times = |version, times: &[u64]| {
             let mut ledger = Ledger {
                 version,
                 ..Ledger::default()
             };
-            let mut now = |at: &u64| {
+            let mut apply_at = |at: &u64| {
                 let body = CommandBody::Cluster(ClusterCommand::ActivateVersion { version });
                 ledger.apply(Command {
                     at: Timestamp(*at),
@@ -437,11 +454,11 @@ mod tests {
                 });
                 ledger.now().0
             };
-            times.iter().map(&mut now).collect::<Vec<_>>()
+            times.iter().map(&mut apply_at).collect::<Vec<_>>()
         };
         let far = 3 * TIME_AHEAD_MS;
         let times = [far, far - 5, far - TIME_AHEAD_MS, 7, 6, 9];
-        assert_eq!(stamped(2, &times), [far, far, far, 7, 7, 9]);
-        assert_eq!(stamped(1, &times), [far; 6]);
+        assert_eq!(log_times(2, &times), [far, far, far, 7, 7, 9]);
+        assert_eq!(log_times(1, &times), [far; 6]);
     }
 }

@@ -13,7 +13,7 @@ use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::policy::{InvalidPolicy, Policy, Scope};
 use crate::sensing::evidence::Modality;
 use crate::sensing::model::{MODELS_MAX, Model};
@@ -34,7 +34,7 @@ pub struct Activation {
 canonical!(struct Activation { entry, at, by, reason });
 
 impl Activation {
-    pub(super) fn at(spot: Spot, by: Actor, reason: String) -> Self {
+    pub(super) fn at(spot: LogPosition, by: Actor, reason: String) -> Self {
         Self {
             entry: spot.entry,
             at: spot.at,
@@ -53,7 +53,7 @@ impl Ledger {
     pub(super) fn add_model(&self, model: &Model) -> Result<Decision, Refusal> {
         let digest = model.digest();
         if self.models.contains_key(&digest) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         if self.models.len() >= MODELS_MAX {
             return Err(Refusal::new(
@@ -69,7 +69,7 @@ impl Ledger {
     }
 
     /// Stores the bytes of an accepted model. They are not in the log, so a replayed ledger does not have them.
-    pub(super) fn keep_model(&mut self, model: Option<Model>, outcome: &Outcome) {
+    pub(super) fn store_model(&mut self, model: Option<Model>, outcome: &Outcome) {
         if let (Some(model), Outcome::Applied(_)) = (model, outcome) {
             self.models.insert(model.digest(), model);
         }
@@ -77,11 +77,11 @@ impl Ledger {
 
     /// Checks that every model that the policy refers to has been added.
     pub(super) fn check_models(&self, policy: &Policy) -> Result<(), Refusal> {
-        let of_manifests = policy.manifest_models.iter();
-        let of_manifests = of_manifests.map(|one| (format!("manifest_models.{}", one.family), one.model));
-        let of_images = policy.image_model.map(|model| ("image_model".to_owned(), model));
-        let mut named = of_manifests.chain(of_images);
-        match named.find(|(_, model)| !self.models.contains_key(model)) {
+        let manifest_models = policy.manifest_models.iter();
+        let manifest_models = manifest_models.map(|entry| (format!("manifest_models.{}", entry.family), entry.model));
+        let image_model = policy.image_model.map(|model| ("image_model".to_owned(), model));
+        let mut referenced = manifest_models.chain(image_model);
+        match referenced.find(|(_, model)| !self.models.contains_key(model)) {
             None => Ok(()),
             Some((field, model)) => Err(Refusal::new(
                 RefusalReason::UnknownModel,
@@ -93,8 +93,8 @@ impl Ledger {
 
     /// Refuses the legacy commands that add and activate a policy in separate steps. They occur only in logs of cluster
     /// version 1.
-    fn only_adopted(&self) -> Result<(), Refusal> {
-        match self.holds(Rule::PoliciesAreAdopted) {
+    fn check_two_step_activation_allowed(&self) -> Result<(), Refusal> {
+        match self.is_rule_active(Rule::PoliciesAreAdopted) {
             false => Ok(()),
             true => Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -105,16 +105,16 @@ impl Ledger {
     }
 
     pub(super) fn add_policy(&self, policy: Arc<Policy>) -> Result<Decision, Refusal> {
-        self.only_adopted()?;
+        self.check_two_step_activation_allowed()?;
         policy.check().map_err(invalid)?;
         if self.policies.contains_key(&policy.digest()) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         Decision::event(Event::PolicyAdded { policy })
     }
 
     pub(super) fn activate_policy(&self, digest: Digest) -> Result<Decision, Refusal> {
-        self.only_adopted()?;
+        self.check_two_step_activation_allowed()?;
         let Some(policy) = self.policies.get(&digest) else {
             return Err(Refusal::new(
                 RefusalReason::UnknownPolicy,
@@ -123,9 +123,9 @@ impl Ledger {
             ));
         };
         if self.policy == Some(digest) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
-        self.check_lanes_can(policy)?;
+        self.check_lanes_support(policy)?;
         self.check_models(policy)?;
         Decision::event(Event::PolicyActivated { policy: digest })
     }
@@ -145,9 +145,9 @@ impl Ledger {
             ));
         }
         if self.policy == Some(policy.digest()) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
-        self.check_lanes_can(&policy)?;
+        self.check_lanes_support(&policy)?;
         self.check_models(&policy)?;
         self.check_review_rules(&policy)?;
         self.check_promotion_criteria(by, &policy)?;
@@ -155,38 +155,41 @@ impl Ledger {
     }
 
     /// Refuses a policy that the scheduled lanes of a terminal cannot serve, because its containers would wait for ever.
-    pub(super) fn check_lanes_can(&self, policy: &Policy) -> Result<(), Refusal> {
-        let always = policy
+    pub(super) fn check_lanes_support(&self, policy: &Policy) -> Result<(), Refusal> {
+        let always_required = policy
             .required
             .iter()
             .filter(|one| !matches!(one.scope, Scope::Commodity(_)));
-        let always: BTreeSet<Modality> = always.map(|one| policy.sensor_for(one.modality)).collect();
+        let always_required: BTreeSet<Modality> = always_required.map(|one| policy.sensor_for(one.modality)).collect();
         if policy.selection.as_ref().is_some_and(|one| !one.passive.is_empty()) {
             self.check_sensors(policy, &[], "policy.selection.passive")?;
         }
-        for (terminal, equipped) in self.equipped() {
-            let can = |wanted: &BTreeSet<Modality>| self.can_measure_all(&equipped, wanted);
-            let unable = |field: String, what: String| {
+        for (terminal, lane_sensors) in self.sensor_sets_by_terminal() {
+            let can_measure = |wanted: &BTreeSet<Modality>| self.can_measure_all(&lane_sensors, wanted);
+            let unable = |field: String, missing: String| {
                 let detail = format!(
-                    "no scheduled lane of {terminal} has {what}, so containers would wait for ever; define such a lane first"
+                    "no scheduled lane of {terminal} has {missing}, so containers would wait for ever; define such a lane first"
                 );
                 Err(Refusal::new(RefusalReason::LaneUnable, field, detail))
             };
-            for (at, one) in policy.required.iter().enumerate() {
+            for (index, one) in policy.required.iter().enumerate() {
                 let sensor = policy.sensor_for(one.modality);
-                if !can(&BTreeSet::from([sensor])) {
-                    return unable(format!("policy.required[{at}]"), sensor.to_string());
+                if !can_measure(&BTreeSet::from([sensor])) {
+                    return unable(format!("policy.required[{index}]"), sensor.to_string());
                 }
             }
-            if !can(&always) {
-                return unable("policy.required".to_owned(), format!("all of {}", words(&always)));
+            if !can_measure(&always_required) {
+                return unable(
+                    "policy.required".to_owned(),
+                    format!("all of {}", format_modalities(&always_required)),
+                );
             }
-            for (at, one) in policy.required.iter().enumerate() {
-                let mut together = always.clone();
-                if together.insert(policy.sensor_for(one.modality)) && !can(&together) {
+            for (index, one) in policy.required.iter().enumerate() {
+                let mut combined = always_required.clone();
+                if combined.insert(policy.sensor_for(one.modality)) && !can_measure(&combined) {
                     return unable(
-                        format!("policy.required[{at}]"),
-                        format!("{} together with {}", one.modality, words(&always)),
+                        format!("policy.required[{index}]"),
+                        format!("{} together with {}", one.modality, format_modalities(&always_required)),
                     );
                 }
             }
@@ -196,7 +199,7 @@ impl Ledger {
 
     /// Checks that every terminal's scheduled lanes have the `additional` sensors, as well as those that every scan
     /// needs.
-    pub(super) fn check_sensors(&self, policy: &Policy, further: &[Modality], field: &str) -> Result<(), Refusal> {
+    pub(super) fn check_sensors(&self, policy: &Policy, additional: &[Modality], field: &str) -> Result<(), Refusal> {
         let required = policy
             .required
             .iter()
@@ -205,23 +208,23 @@ impl Ledger {
         let wanted: BTreeSet<Modality> = required
             .map(|one| &one.modality)
             .chain(passive)
-            .chain(further)
+            .chain(additional)
             .map(|modality| policy.sensor_for(*modality))
             .collect();
-        let mut equipped = self.equipped();
+        let mut lane_sensors = self.sensor_sets_by_terminal();
         // For a terminal without scheduled lanes, check its drive-up lanes instead.
-        let scheduled: BTreeSet<&TerminalId> = equipped.keys().copied().collect();
+        let scheduled: BTreeSet<&TerminalId> = lane_sensors.keys().copied().collect();
         for lane in self
             .lanes
             .values()
             .filter(|lane| !scheduled.contains(&lane.spec.terminal) && !self.has_only_scanners(lane))
         {
-            equipped
+            lane_sensors
                 .entry(&lane.spec.terminal)
                 .or_default()
                 .insert(self.sensors_of(lane).into_iter().collect());
         }
-        match equipped
+        match lane_sensors
             .into_iter()
             .find(|(_, lanes)| !self.can_measure_all(lanes, &wanted))
         {
@@ -231,7 +234,7 @@ impl Ledger {
                 field,
                 format!(
                     "no scheduled lane of {terminal} has all of {}; define such a lane first",
-                    words(&wanted)
+                    format_modalities(&wanted)
                 ),
             )),
         }
@@ -240,45 +243,47 @@ impl Ledger {
     /// Returns whether the lanes together have all `wanted` sensors. Before cluster version 6, a single lane must have
     /// them all.
     fn can_measure_all(&self, lanes: &BTreeSet<BTreeSet<Modality>>, wanted: &BTreeSet<Modality>) -> bool {
-        if self.holds(Rule::AllPassesCount) {
-            wanted.iter().all(|sensor| lanes.iter().any(|has| has.contains(sensor)))
+        if self.is_rule_active(Rule::AllPassesCount) {
+            wanted
+                .iter()
+                .all(|sensor| lanes.iter().any(|sensors| sensors.contains(sensor)))
         } else {
-            lanes.iter().any(|has| wanted.is_subset(has))
+            lanes.iter().any(|sensors| wanted.is_subset(sensors))
         }
     }
 
     /// Returns the distinct sensor sets of each terminal's scheduled lanes.
-    fn equipped(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
-        let mut equipped: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    fn sensor_sets_by_terminal(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
+        let mut by_terminal: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         // Installed scanners need not declare their sensors, so a terminal with only such scanners does not constrain
         // the policy.
         let scheduled = || self.lanes.values().filter(|lane| lane.spec.scheduled);
         let live = scheduled().filter(|lane| !self.has_only_scanners(lane));
         let terminals = BTreeSet::from_iter(live.map(|lane| &lane.spec.terminal));
         for lane in scheduled().filter(|lane| terminals.contains(&lane.spec.terminal)) {
-            let has = self.sensors_of(lane).into_iter().collect();
-            equipped.entry(&lane.spec.terminal).or_default().insert(has);
+            let sensors = self.sensors_of(lane).into_iter().collect();
+            by_terminal.entry(&lane.spec.terminal).or_default().insert(sensors);
         }
-        equipped
+        by_terminal
     }
 
     /// Activates a stored policy.
-    pub(super) fn activate(&mut self, spot: Spot, policy: Digest, by: Actor, reason: String) {
-        self.note_coverage(spot, policy, &by);
-        self.note_review_policy(spot, policy, &by);
+    pub(super) fn activate(&mut self, spot: LogPosition, policy: Digest, by: Actor, reason: String) {
+        self.alert_if_coverage_drops(spot, policy, &by);
+        self.apply_review_policy(spot, policy, &by);
         self.policy = Some(policy);
         // The drift charts were relative to the previous policy's baselines.
         self.charts.reset_all();
-        self.forget_settled_drift();
+        self.prune_drift_alarms();
         let activation = Activation::at(spot, by, reason);
         self.end_rollout(policy, &activation);
         self.activations.insert(policy, activation);
     }
 }
 
-fn words(modalities: &BTreeSet<Modality>) -> String {
-    let words: Vec<_> = modalities.iter().map(Modality::name).collect();
-    words.join(", ")
+fn format_modalities(modalities: &BTreeSet<Modality>) -> String {
+    let names: Vec<_> = modalities.iter().map(Modality::name).collect();
+    names.join(", ")
 }
 
 /// Converts a policy validation error to a refusal, prefixing the field with `policy.`.

@@ -7,7 +7,7 @@ mod exits;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::reports::Request;
+use super::reports::RequestContext;
 use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
 use crate::auth::webhook::Suspension;
@@ -17,15 +17,15 @@ use crate::cluster::recovery::{Check, Confirmation, ENTRIES_MAX, Entry, EntrySta
 use crate::log::command::{ExternalBody, RecoveryCommand, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::inspection::Stage;
-use crate::screening::ruling::WAITS_MS;
+use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
 
 /// Maximum number of reporters recorded.
 const REPORTERS_MAX: usize = 1000;
 /// Maximum number of entries listed in a refusal or an alarm.
-const NAMED_MAX: usize = 10;
+const LISTED_ENTRIES_MAX: usize = 10;
 
 impl Ledger {
     /// Returns the latest recovery, if the cluster was ever frozen.
@@ -48,7 +48,7 @@ impl Ledger {
                     {
                         EntryState::Resolved
                     }
-                    _ if self.has_made_good(&entry.lost) => EntryState::Resolved,
+                    _ if self.is_loss_resolved(&entry.lost) => EntryState::Resolved,
                     _ => EntryState::Open,
                 };
                 (number, entry, state)
@@ -62,7 +62,8 @@ impl Ledger {
         let all = self.recovery().into_iter().flat_map(|one| &one.confirmations);
         all.filter(|one| {
             let accepts = |number| one.accepted.binary_search(&number).is_ok();
-            !self.is_frozen() || (self.now < one.at.plus_millis(WAITS_MS) && self.open_entries().all(accepts))
+            !self.is_frozen()
+                || (self.now < one.at.plus_millis(PENDING_RULING_TTL_MS) && self.open_entries().all(accepts))
         })
     }
 
@@ -71,20 +72,20 @@ impl Ledger {
             .filter_map(|(number, _, state)| (state == EntryState::Open).then_some(number))
     }
 
-    fn has_made_good(&self, lost: &Lost) -> bool {
+    fn is_loss_resolved(&self, lost: &Lost) -> bool {
         let stage = |equipment| {
             self.open_inspection(equipment)
                 .filter(|case| !case.is_simulated())
                 .map(|case| case.stage)
         };
-        let detains = |equipment| self.hold_on(equipment).is_some() || stage(equipment) == Some(Stage::Seized);
+        let is_detained = |equipment| self.hold_on(equipment).is_some() || stage(equipment) == Some(Stage::Seized);
         match lost {
             Lost::Hold(key) => match &key.target {
-                StopTarget::Container(equipment) => detains(equipment) || self.has_stop(key),
-                StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&of_customs(key.target.clone())),
+                StopTarget::Container(equipment) => is_detained(equipment) || self.has_stop(key),
+                StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&customs_stop_key(key.target.clone())),
             },
             // Being under review again is not enough, because the lost review may have had a more serious cause.
-            Lost::Review(equipment) => detains(equipment),
+            Lost::Review(equipment) => is_detained(equipment),
             Lost::Webhook(name) => self
                 .webhooks
                 .get(name)
@@ -107,7 +108,7 @@ impl Ledger {
                 terminal,
                 lost,
                 complete,
-            } => report(recovery, by, terminal.filter(|_| complete), lost),
+            } => decide_loss_report(recovery, by, terminal.filter(|_| complete), lost),
             _ if recovery.ended.is_some() => refuse(
                 RefusalReason::WrongStage,
                 "",
@@ -117,11 +118,11 @@ impl Ledger {
                 for number in numbers {
                     let entry = known_entry(recovery, "entries", number)?;
                     if self.loss_to_hold(number, entry).target().is_none() {
-                        let why = format!("entry {number} is about no container or bill, so no hold resolves it");
-                        return refuse(RefusalReason::InvalidArgument, "entries", why);
+                        let detail = format!("entry {number} is about no container or bill, so no hold resolves it");
+                        return refuse(RefusalReason::InvalidArgument, "entries", detail);
                     }
                 }
-                Decision::nothing_new(Answer::Done)
+                Decision::no_change(Answer::Done)
             }
             RecoveryCommand::Confirm { reason, accepted } => {
                 for number in &accepted {
@@ -138,38 +139,41 @@ impl Ledger {
         equipment.map_or_else(|| entry.lost.clone(), |one| Lost::hold(one.clone()))
     }
 
-    fn confirm_recovery(&self, by: &Principal, reason: String, named: &BTreeSet<u16>) -> Result<Decision, Refusal> {
+    fn confirm_recovery(&self, by: &Principal, reason: String, to_accept: &BTreeSet<u16>) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let (accepted, open): (Vec<u16>, Vec<u16>) = self.open_entries().partition(|number| named.contains(number));
+        let (accepted, open): (Vec<u16>, Vec<u16>) = self.open_entries().partition(|number| to_accept.contains(number));
         if !open.is_empty() {
-            let why = format!(
+            let detail = format!(
                 "entries of `recovery show` are still open ({}); place their holds with `recovery hold`, or accept each by its number",
-                some_of(open.iter().map(u16::to_string))
+                join_truncated(open.iter().map(u16::to_string))
             );
-            return refuse(RefusalReason::ControlOutstanding, "accepted", why);
+            return refuse(RefusalReason::ControlOutstanding, "accepted", detail);
         }
-        let unread = accepted.iter().filter(|number| self.would_drive_on_unread(**number));
-        let unread = some_of(unread.map(u16::to_string));
+        let unread = accepted.iter().filter(|number| self.would_leave_unreviewed(**number));
+        let unread = join_truncated(unread.map(u16::to_string));
         if !unread.is_empty() {
-            let why = format!(
+            let detail = format!(
                 "the containers of entries {unread} would leave although their verdicts may be lost; have their images read, or hold them with `recovery hold ENTRIES`"
             );
-            return refuse(RefusalReason::ControlOutstanding, "accepted", why);
+            return refuse(RefusalReason::ControlOutstanding, "accepted", detail);
         }
-        let first = self.recovery_confirmations().next().map(|one| one.by.clone());
+        let first = self
+            .recovery_confirmations()
+            .next()
+            .map(|confirmation| confirmation.by.clone());
         if let Some(first) = &first {
             self.check_two_people(first, by)?;
         }
         if let Some(origin) = first.as_ref().and_then(|first| self.shared_origin(first, by)) {
-            let why = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+            let detail = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let answer = if first.is_some() {
             Answer::Done
         } else {
             Answer::AwaitsOfficer
         };
-        Decision::answered(
+        Decision::with_response(
             Event::RecoveryConfirmed {
                 reason,
                 accepted,
@@ -181,17 +185,17 @@ impl Ledger {
 
     /// Atomically applies a recovery command and all the holds that it places. These are always customs holds, even if
     /// the lost hold belonged to another agency.
-    pub(super) fn apply_recovery(&mut self, request: &mut Request<'_>, command: RecoveryCommand) -> Outcome {
-        let mut wanted = Vec::new();
+    pub(super) fn apply_recovery(&mut self, request: &mut RequestContext<'_>, command: RecoveryCommand) -> Outcome {
+        let mut to_hold = Vec::new();
         if let RecoveryCommand::PlaceHolds(numbers) = &command {
             let numbers = BTreeSet::from_iter(numbers);
-            let named = self
+            let selected = self
                 .recovery_entries()
                 .filter(|(number, entry, _)| match numbers.is_empty() {
                     true => entry.lost.target().is_some() && !self.is_explained_by_reading(&entry.lost),
                     false => numbers.contains(number),
                 });
-            wanted.extend(named.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
+            to_hold.extend(selected.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
         }
         let decision = self.decide_recovery(request.principal, command);
         if let Ok(Decision {
@@ -200,20 +204,20 @@ impl Ledger {
         }) = &decision
             && !self.is_frozen()
         {
-            wanted.clone_from(lost);
+            to_hold.clone_from(lost);
         }
-        let (before, next) = (self.clone(), request.leaves.next());
-        let mut applied = match self.carry_out(request.by.clone(), decision, request.leaves) {
+        let (before, next) = (self.clone(), request.leaves.next_entry());
+        let mut applied = match self.apply_decision(request.by.clone(), decision, request.leaves) {
             Outcome::Applied(applied) => applied,
             refused @ Outcome::Refused(_) => return refused,
         };
-        for lost in wanted {
-            let Some(target) = lost.target().filter(|_| !self.has_made_good(&lost)) else {
+        for lost in to_hold {
+            let Some(target) = lost.target().filter(|_| !self.is_loss_resolved(&lost)) else {
                 continue;
             };
-            self.take_number();
+            self.advance_command_number();
             let hold = VisitCommand::PlaceStop {
-                key: of_customs(target),
+                key: customs_stop_key(target),
                 note: HOLD_NOTE,
             };
             match self.apply_request(request, ExternalBody::Visit(hold)) {
@@ -228,7 +232,7 @@ impl Ledger {
         Outcome::Applied(applied)
     }
 
-    pub(super) fn evolve_recovery(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(super) fn evolve_recovery(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -253,8 +257,8 @@ impl Ledger {
                 let is_late = recovery.ended.is_some();
                 let missed = (before + 1..)
                     .zip(&lost)
-                    .filter(|(_, lost)| is_late && !self.has_made_good(lost));
-                let missed = some_of(missed.map(|(number, _)| number.to_string()));
+                    .filter(|(_, lost)| is_late && !self.is_loss_resolved(lost));
+                let missed = join_truncated(missed.map(|(number, _)| number.to_string()));
                 if !missed.is_empty() {
                     let detail = format!(
                         "{by} reported losses after the confirmation: entries {missed} of `recovery show`. Their containers are on hold now; check that they have not left"
@@ -291,8 +295,8 @@ impl Ledger {
                 }
             }
             (event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }), _) => {
-                self.untold.remove(&inspection);
-                self.follow(spot, inspection, actor, event);
+                self.unlogged_release_changes.remove(&inspection);
+                self.apply_to_inspection(spot, inspection, actor, event);
             }
             // Only a request to a restored cluster produces these.
             (Event::RecoveryReported { .. } | Event::RecoveryConfirmed { .. }, None)
@@ -302,7 +306,7 @@ impl Ledger {
 }
 
 /// Decides a loss report. Only new losses are logged, so a repeated report cannot reinstate a lifted hold.
-fn report(
+fn decide_loss_report(
     recovery: &Recovery,
     by: &Principal,
     terminal: Option<TerminalId>,
@@ -311,13 +315,14 @@ fn report(
     let mut known = BTreeSet::from_iter(recovery.entries.iter().map(|entry| entry.lost.clone()));
     lost.retain(|one| known.insert(one.clone()));
     if !lost.is_empty() && known.len() > ENTRIES_MAX {
-        let why = format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
-        return refuse(RefusalReason::TooMany, "containers", why);
+        let detail =
+            format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
+        return refuse(RefusalReason::TooMany, "containers", detail);
     }
     let completes =
         terminal.filter(|one| known.contains(&Lost::Gateway(one.clone())) && !recovery.reported.contains(one));
     match lost.is_empty() && completes.is_none() && !is_new_reporter(recovery, by) {
-        true => Decision::nothing_new(Answer::Done),
+        true => Decision::no_change(Answer::Done),
         false => Decision::event(Event::RecoveryReported { lost, completes }),
     }
 }
@@ -340,17 +345,17 @@ fn known_entry<'a>(recovery: &'a Recovery, field: &str, number: u16) -> Result<&
     }
 }
 
-fn of_customs(target: StopTarget) -> StopKey {
+fn customs_stop_key(target: StopTarget) -> StopKey {
     StopKey {
         target,
         agency: Agency::Customs,
     }
 }
 
-fn some_of(mut all: impl Iterator<Item = String>) -> String {
-    let named = Vec::from_iter(all.by_ref().take(NAMED_MAX)).join(", ");
-    match all.count() {
-        0 => named,
-        more => format!("{named} and {more} more"),
+fn join_truncated(mut items: impl Iterator<Item = String>) -> String {
+    let listed = Vec::from_iter(items.by_ref().take(LISTED_ENTRIES_MAX)).join(", ");
+    match items.count() {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
     }
 }

@@ -38,8 +38,8 @@ impl Ledger {
         };
         self.check_agency(by, agency)?;
         let Some((first, equipment)) = pending else {
-            let why = format!("no request to {request} is pending; it was approved or rejected, or it has lapsed");
-            return refuse(RefusalReason::WrongStage, "request", why);
+            let detail = format!("no request to {request} is pending; it was approved or rejected, or it has lapsed");
+            return refuse(RefusalReason::WrongStage, "request", detail);
         };
         let inspection = match &request {
             RequestKey::Action(

@@ -17,7 +17,7 @@ use crate::base::version::Rule;
 use crate::cluster::placement::ActorKey;
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::inspection::Stage;
-use crate::screening::ruling::{Awaited, FirstRuling, WAITS_MS};
+use crate::screening::ruling::{Awaited, FirstRuling, PENDING_RULING_TTL_MS};
 use crate::screening::selection::{Draw, Selection};
 use crate::screening::visit::Closure;
 use crate::sensing::model::Model;
@@ -27,9 +27,12 @@ pub use excerpt::Excerpt;
 /// A leaf whose random draw, if any, has been verified against its proof. This is the slowest check and is stateless,
 /// so callers can run it in parallel.
 #[derive(Debug, Clone)]
-pub struct Proved(Leaf);
+pub struct DrawVerifiedLeaf(Leaf);
 
-impl Proved {
+#[doc(hidden)]
+pub use self::DrawVerifiedLeaf as Proved;
+
+impl DrawVerifiedLeaf {
     /// Verifies the draw of a leaf.
     ///
     /// # Errors
@@ -57,7 +60,7 @@ impl Proved {
 pub struct Replay {
     ledger: Ledger,
     /// Follow-up events of the last command, which must come next in the log.
-    due: VecDeque<Event>,
+    expected_events: VecDeque<Event>,
 }
 
 impl Replay {
@@ -70,21 +73,21 @@ impl Replay {
     ///
     /// # Errors
     /// Fails if the ledger would not have written this entry. The replay cannot continue after an error.
-    pub fn follow(&mut self, Proved(leaf): Proved, hash: Digest) -> Result<(), String> {
+    pub fn follow(&mut self, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf, hash: Digest) -> Result<(), String> {
         let ledger = &mut self.ledger;
         let entry = EntryNo(ledger.log.size());
-        if let Some(due) = self.due.pop_front() {
-            if (&leaf.event, &leaf.actor, leaf.number) != (&due, &Actor::Cluster, ledger.number) {
-                return Err(format!("the previous entry requires a {} entry here", due.kind()));
+        if let Some(expected) = self.expected_events.pop_front() {
+            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.number) {
+                return Err(format!("the previous entry requires a {} entry here", expected.kind()));
             }
             ledger.log.append(hash);
             ledger.evolve(entry, leaf);
             return Ok(());
         }
-        if let Some(due) = ledger.stop_entry_due() {
-            ledger.take_number();
-            if (&leaf.event, &leaf.actor, leaf.number) != (&due, &Actor::Cluster, ledger.number) {
-                return Err(format!("an earlier entry requires the entry {} here", due.kind()));
+        if let Some(expected) = ledger.next_follow_up_event() {
+            ledger.advance_command_number();
+            if (&leaf.event, &leaf.actor, leaf.number) != (&expected, &Actor::Cluster, ledger.number) {
+                return Err(format!("an earlier entry requires the entry {} here", expected.kind()));
             }
             ledger.log.append(hash);
             ledger.evolve(entry, leaf);
@@ -100,8 +103,9 @@ impl Replay {
         ledger.rederive(&leaf)?;
         ledger.log.append(hash);
         let alarms = ledger.evolve(entry, leaf).into_iter();
-        self.due.extend(alarms.map(|alarm| Event::DriftAlarmed { alarm }));
-        self.due.extend(ledger.rollback_due());
+        self.expected_events
+            .extend(alarms.map(|alarm| Event::DriftAlarmed { alarm }));
+        self.expected_events.extend(ledger.rollback_due());
         Ok(())
     }
 }
@@ -112,7 +116,7 @@ impl Ledger {
             return Err("the first log entry must bootstrap the cluster".to_owned());
         }
         match &leaf.event {
-            Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE.to_owned()),
+            Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE_ERROR.to_owned()),
             Event::StopApplied { .. }
             | Event::StopRemoved { .. }
             | Event::RelatedFindNoted { .. }
@@ -124,9 +128,9 @@ impl Ledger {
                 cleared: false,
                 ..
             }
-            | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
+            | Event::CauseRemoved { .. } => Err(NO_CAUSE_ERROR.to_owned()),
             Event::RolloutStopped { .. } | Event::EvidenceCompleted { .. } if leaf.actor == Actor::Cluster => {
-                Err(NO_CAUSE.to_owned())
+                Err(NO_CAUSE_ERROR.to_owned())
             }
             Event::Restored { former, size, root, .. } => {
                 match (Some(*former), *size, *root) == (self.cluster, self.log.size(), self.log.root()) {
@@ -138,7 +142,7 @@ impl Ledger {
             Event::RecoveryStarted { size, .. }
                 if leaf.actor != Actor::Cluster || !(1..=2).contains(&self.log.size().saturating_sub(*size)) =>
             {
-                Err(NO_CAUSE.to_owned())
+                Err(NO_CAUSE_ERROR.to_owned())
             }
             Event::VersionActivated { version } if *version <= self.version => {
                 Err(format!("cluster version {version} follows version {}", self.version))
@@ -150,12 +154,12 @@ impl Ledger {
                     .extend(Model::new([0].as_slice()).ok().map(|placeholder| (*model, placeholder)));
                 Ok(())
             }
-            _ => self.rederive_of_case(leaf),
+            _ => self.rederive_case_event(leaf),
         }
     }
 
     /// Runs the checks shared with [`Excerpt`].
-    fn rederive_of_case(&mut self, leaf: &Leaf) -> Result<(), String> {
+    fn rederive_case_event(&mut self, leaf: &Leaf) -> Result<(), String> {
         match &leaf.event {
             Event::Announced {
                 inspection,
@@ -166,7 +170,7 @@ impl Ledger {
                     key: ActorKey::Lane(id),
                     ..
                 } = leaf.actor
-                    && self.holds(Rule::AllPassesCount)
+                    && self.is_rule_active(Rule::AllPassesCount)
                 {
                     // An excerpt need not have the lane's definition.
                     let terminal = self.lane(id).map_or(&announcement.terminal, |lane| &lane.spec.terminal);
@@ -178,19 +182,17 @@ impl Ledger {
                 let checked = announcement.manifest.check();
                 checked.map_err(|error| error.to_string())?;
                 let external = matches!(leaf.actor, Actor::External { .. });
-                let new = inspection.0 == leaf.number.0 && self.open_inspection(&announcement.equipment).is_none();
-                return match external && new {
+                let is_new = inspection.0 == leaf.number.0 && self.open_inspection(&announcement.equipment).is_none();
+                return match external && is_new {
                     true => Ok(()),
                     false => Err(format!("it cannot open {inspection} for {}", announcement.equipment)),
                 };
             }
             Event::RulingSealed { inspection, ends, .. } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
-                return match case.awaited(self.now).is_none() && *ends == self.now.plus_millis(WAITS_MS) {
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                return match case.awaited(self.now).is_none() && *ends == self.now.plus_millis(PENDING_RULING_TTL_MS) {
                     true => Ok(()),
-                    false => {
-                        Err("it replaces a pending ruling, or its deadline does not match the rules".to_owned())
-                    }
+                    false => Err("it replaces a pending ruling, or its deadline does not match the rules".to_owned()),
                 };
             }
             // Without this check, a single entry could send any container to an officer, bypassing its selection or
@@ -206,8 +208,8 @@ impl Ledger {
                 closure: Closure::LaterVisit,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
-                return match self.may_be_superseded(case) && self.superseded(case) == leaf.event {
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                return match self.may_be_superseded(case) && self.superseded_event(case) == leaf.event {
                     true => Ok(()),
                     false => Err(format!("it ends the visit of a container that is {}", case.stage)),
                 };
@@ -217,9 +219,9 @@ impl Ledger {
                 closure: closure @ (Closure::Unannounced | Closure::Identified),
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
-                let may = self.may_lapse(case) || (*closure == Closure::Identified && self.is_only_scanned(case));
-                return match may && self.end_unannounced(case, closure.clone()) == leaf.event {
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                let may_close = self.may_lapse(case) || (*closure == Closure::Identified && self.is_only_scanned(case));
+                return match may_close && self.end_unannounced(case, closure.clone()) == leaf.event {
                     true => Ok(()),
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
@@ -236,8 +238,8 @@ impl Ledger {
                 closure: Closure::LeftEarly,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
-                return match self.end_if_spent(case).as_ref() == Some(&leaf.event) {
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
+                return match self.close_if_left_early(case).as_ref() == Some(&leaf.event) {
                     true => Ok(()),
                     false => Err("it ends the visit of a container that is not released, or has not left".to_owned()),
                 };
@@ -245,7 +247,7 @@ impl Ledger {
             Event::Moved {
                 inspection, released, ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
                 return match *released == (case.stage == Stage::Released) {
                     true => Ok(()),
                     false => Err(format!(
@@ -257,7 +259,7 @@ impl Ledger {
             Event::StopRemoved {
                 inspection, released, ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
                 return match *released == self.is_held_by_one_stop(case) {
                     true => Ok(()),
                     false => Err("the rules give another stage after the hold".to_owned()),
@@ -268,14 +270,14 @@ impl Ledger {
                 selects_again: true,
                 ..
             } => {
-                let case = self.known_inspection(*no).map_err(refused)?;
+                let case = self.known_inspection(*no).map_err(describe_refusal)?;
                 return match self.may_select_again(case) {
                     true => Ok(()),
                     false => Err(format!("it selects a container again that is {}", case.stage)),
                 };
             }
             Event::ObservationEnded { inspection, .. } => {
-                return match self.known_inspection(*inspection).map_err(refused)?.stage {
+                return match self.known_inspection(*inspection).map_err(describe_refusal)?.stage {
                     Stage::Observed => Ok(()),
                     stage => Err(format!("it ends the observation of a container that is {stage}")),
                 };
@@ -292,7 +294,7 @@ impl Ledger {
     }
 
     fn check_reopened(&self, no: InspectionNo) -> Result<(), String> {
-        let case = self.known_inspection(no).map_err(refused)?;
+        let case = self.known_inspection(no).map_err(describe_refusal)?;
         match self.is_revocable(case) || (case.is_unannounced() && is_changeable(case)) {
             true => Ok(()),
             false => Err(format!("it revokes a release, but the container is {}", case.stage)),
@@ -301,9 +303,9 @@ impl Ledger {
 
     /// Verifies a revealed first ruling against its seal and stores it. The log has only the hash of that ruling until
     /// the second officer's entry reveals it.
-    fn open_seal(&mut self, no: InspectionNo, opened: Option<&FirstRuling>) -> Result<(), String> {
+    fn open_seal(&mut self, no: InspectionNo, revealed: Option<&FirstRuling>) -> Result<(), String> {
         let awaited = self.cases.get(no).and_then(|case| case.awaited(self.now));
-        let first = match (awaited, opened) {
+        let first = match (awaited, revealed) {
             (Some(Awaited::Second { by, seal, .. }), Some(first))
                 if first.seal(no) == *seal && first.adjudication.by == *by =>
             {
@@ -326,9 +328,9 @@ impl Ledger {
     }
 }
 
-const NO_CAUSE: &str = "the previous entry does not lead to it";
+const NO_CAUSE_ERROR: &str = "the previous entry does not lead to it";
 
-fn refused(refusal: Refusal) -> String {
+fn describe_refusal(refusal: Refusal) -> String {
     match (refusal.reason, refusal.field.as_str()) {
         (_, "inputs.proof") => {
             "its random draw is missing, or is not this visit's draw under the logged key".to_owned()
@@ -347,7 +349,7 @@ fn refused(refusal: Refusal) -> String {
 }
 
 fn compare(decision: Result<Decision, Refusal>, logged: &Event) -> Result<(), String> {
-    let Some(derived) = decision.map_err(refused)?.event else {
+    let Some(derived) = decision.map_err(describe_refusal)?.event else {
         return Err("the rules write no entry here".to_owned());
     };
     let describe = |selection: &Selection| {
@@ -356,12 +358,15 @@ fn compare(decision: Result<Decision, Refusal>, logged: &Event) -> Result<(), St
     };
     Err(match (&derived, logged) {
         _ if derived == *logged => return Ok(()),
-        (Event::Selected { selection: due, .. }, Event::Selected { selection, .. })
-            if describe(due) != describe(selection) =>
-        {
+        (
+            Event::Selected {
+                selection: expected, ..
+            },
+            Event::Selected { selection, .. },
+        ) if describe(expected) != describe(selection) => {
             format!(
                 "the rules select {}, and the log has {}",
-                describe(due),
+                describe(expected),
                 describe(selection)
             )
         }

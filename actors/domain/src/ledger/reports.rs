@@ -30,8 +30,8 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Outcome;
-use crate::log::transitions::Spot;
-use crate::screening::comparison::{Baseline, Found, Known};
+use crate::log::transitions::LogPosition;
+use crate::screening::comparison::{Baseline, Discrepancy, VisitDocuments};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::{Difference, Response};
@@ -48,7 +48,7 @@ pub(super) struct Reconciliation {
     /// For each container released by an officer, the blockers that the release resolved and the number of causes of
     /// each.
     pub(super) accepted: OrdMap<InspectionNo, Vec<(String, u64)>>,
-    discharged: calls::Discharged,
+    discharged: calls::DischargedCalls,
     permits: permits::Permits,
     withdrawals: withdrawals::Withdrawals,
     deliveries: deliveries::Deliveries,
@@ -59,7 +59,7 @@ pub(super) struct Reconciliation {
 canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries } besides { releases });
 
 /// The caller and output buffer of the request being applied.
-pub(super) struct Request<'a> {
+pub(super) struct RequestContext<'a> {
     pub(super) by: Actor,
     pub(super) source: &'a SourceId,
     pub(super) principal: &'a Principal,
@@ -67,20 +67,20 @@ pub(super) struct Request<'a> {
 }
 
 impl Ledger {
-    pub(super) fn reconciles(&self) -> bool {
-        self.holds(Rule::ReportsAreReconciled)
+    pub(super) fn reconciles_reports(&self) -> bool {
+        self.is_rule_active(Rule::ReportsAreReconciled)
     }
 
     /// Atomically applies a request and all the events that it implies.
-    pub(super) fn apply_request(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
-        if !self.reconciles() {
-            return self.apply_plainly(request, body);
+    pub(super) fn apply_request(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
+        if !self.reconciles_reports() {
+            return self.apply_without_reconciling(request, body);
         }
         let first = self
             .use_standing_permit(request.principal, &body)
             .or_else(|| self.reopen_for_hold(&body));
         let preceding = Vec::from_iter(first.into_iter().chain(self.observations_ended_by(&body)));
-        let undo = (!preceding.is_empty()).then(|| (self.clone(), request.leaves.next()));
+        let undo = (!preceding.is_empty()).then(|| (self.clone(), request.leaves.next_entry()));
         for event in preceding {
             self.log_before(request, event);
         }
@@ -99,9 +99,9 @@ impl Ledger {
                 for event in self.events_before_rollout(command) {
                     self.log_before(request, event);
                 }
-                self.apply_plainly(request, body)
+                self.apply_without_reconciling(request, body)
             }
-            body => self.apply_plainly(request, body),
+            body => self.apply_without_reconciling(request, body),
         };
         if let (Outcome::Refused(_), Some((before, next))) = (&outcome, undo) {
             *self = before;
@@ -110,7 +110,7 @@ impl Ledger {
         outcome
     }
 
-    fn apply_plainly(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
+    fn apply_without_reconciling(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
         self.apply_to_visit(
             request.by.clone(),
             (request.source, request.principal),
@@ -120,40 +120,42 @@ impl Ledger {
     }
 
     /// Logs an event before the request's main event.
-    fn log_before(&mut self, request: &mut Request<'_>, event: Event) {
-        self.log_beside(request, event);
-        self.take_number();
+    fn log_before(&mut self, request: &mut RequestContext<'_>, event: Event) {
+        self.log_additional_event(request, event);
+        self.advance_command_number();
     }
 
     /// Logs an event after the request's main event.
-    fn log_after(&mut self, request: &mut Request<'_>, event: Event) {
-        self.take_number();
-        self.log_beside(request, event);
+    fn log_after(&mut self, request: &mut RequestContext<'_>, event: Event) {
+        self.advance_command_number();
+        self.log_additional_event(request, event);
     }
 
     /// Logs an additional event for a request. If a report is too large for the log, raises an alarm instead of failing
     /// the request.
-    fn log_beside(&mut self, request: &mut Request<'_>, event: Event) {
+    fn log_additional_event(&mut self, request: &mut RequestContext<'_>, event: Event) {
         let subject = match &event {
             Event::Reported { equipment, report, .. } => Some((equipment.clone(), report.terminal.clone())),
             _ => None,
         };
-        let outcome = self.carry_out(request.by.clone(), Decision::event(event), request.leaves);
+        let outcome = self.apply_decision(request.by.clone(), Decision::event(event), request.leaves);
         if let (Outcome::Refused(refusal), Some((equipment, terminal))) = (outcome, subject) {
             let (alarm, detail) = (
                 AlarmKey::Refused(terminal),
                 format!("a report about {equipment} was not kept: {}", refusal.detail),
             );
-            self.log_beside(request, Event::AlarmRaised { alarm, detail });
+            self.log_additional_event(request, Event::AlarmRaised { alarm, detail });
         }
     }
 
-    pub(super) fn known<'a>(&'a self, case: &'a Inspection) -> Known<'a> {
+    pub(super) fn comparison_context<'a>(&'a self, case: &'a Inspection) -> VisitDocuments<'a> {
         let examinations = case.targeting.examinations.iter();
-        Known {
+        VisitDocuments {
             declarations: case.each_declaration(),
             reports: &case.reports,
-            customs_seals: examinations.map(|one| one.examination.new_seal.as_str()).collect(),
+            customs_seals: examinations
+                .map(|recorded| recorded.examination.new_seal.as_str())
+                .collect(),
             judged: !is_changeable(case),
             selective: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
             baseline: self.baseline(case.no),
@@ -168,11 +170,11 @@ impl Ledger {
 
     /// Converts differences to findings according to the policy's table of differences, with blocking findings first.
     /// `late` means that the goods were already assessed.
-    pub(super) fn findings_for(&self, found: Vec<Found>, late: bool) -> Vec<Finding> {
+    pub(super) fn findings_for(&self, differences: Vec<Discrepancy>, late: bool) -> Vec<Finding> {
         let (mut stops, mut notes) = (Vec::new(), Vec::new());
-        for Found {
+        for Discrepancy {
             kind, observed, detail, ..
-        } in found
+        } in differences
         {
             let stopping = self.response_to(kind) == Response::Stop;
             if !stopping || kind.default_response() != Response::Stop {
@@ -189,46 +191,48 @@ impl Ledger {
     }
 
     /// Returns whether the table of differences allows `new` to replace `old` without an officer's review.
-    pub(super) fn only_corrects(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
-        let known = Known {
+    pub(super) fn is_harmless_correction(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
+        let known = VisitDocuments {
             declarations: std::slice::from_ref(old),
             selective: true,
-            baseline: self.holds(Rule::ReleasesCoverOneLoad).then_some(Baseline::UNCHANGED),
-            ..Known::default()
+            baseline: self
+                .is_rule_active(Rule::ReleasesCoverOneLoad)
+                .then_some(Baseline::UNCHANGED),
+            ..VisitDocuments::default()
         };
-        self.reconciles()
+        self.reconciles_reports()
             && known
-                .revise(Some(new), Some(0))
+                .compare_revision(Some(new), Some(0))
                 .iter()
-                .all(|one| self.response_to(one.kind) != Response::Stop)
+                .all(|difference| self.response_to(difference.kind) != Response::Stop)
     }
 
     /// Returns the findings for a document's unread text. A finding that an officer already reviewed for another
     /// document is tagged with this document's digest, so that it counts as new.
-    pub(super) fn unread_in(
+    pub(super) fn unread_text_findings(
         &self,
         case: &Inspection,
         document: Option<&PackedManifest>,
-        of_document: &[Finding],
+        document_findings: &[Finding],
     ) -> Vec<Finding> {
-        let digest = |one: &PackedManifest| one.document.as_ref().map(|document| document.digest);
-        let distinguished = |finding: Finding| {
-            let was_read = self.reconciles() && self.is_revocable(case) && case.findings.contains(&finding);
+        let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
+        let make_distinct = |finding: Finding| {
+            let was_read = self.reconciles_reports() && self.is_revocable(case) && case.findings.contains(&finding);
             match document.filter(|_| was_read).and_then(digest) {
-                Some(new) if case.documents().all(|one| digest(one) != Some(new)) => {
+                Some(new) if case.documents().all(|manifest| digest(manifest) != Some(new)) => {
                     let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
                     Finding::new(finding.code, finding.field, detail)
                 }
                 _ => finding,
             }
         };
-        unread_text(of_document).map(distinguished).collect()
+        unread_text(document_findings).map(make_distinct).collect()
     }
 
     /// Returns the event that adds findings to an open inspection, or `None` if none is new. The event revokes the
     /// release if a finding needs a review.
-    pub(super) fn learn(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
-        findings.retain(|one| !case.findings.contains(one));
+    pub(super) fn new_findings_event(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
+        findings.retain(|finding| !case.findings.contains(finding));
         let revokes = self.is_revocable(case) && findings.iter().any(needs_review);
         self.limit_findings(case, &mut findings);
         let (inspection, equipment) = (case.no, case.equipment.clone());
@@ -249,36 +253,39 @@ impl Ledger {
 
     /// Returns the events that store a report with an open visit. `new_findings` are the findings that the report
     /// caused.
-    fn keep(&self, case: &Inspection, report: Report, news: &[Finding]) -> Vec<Event> {
+    fn store_report_events(&self, case: &Inspection, report: Report, new_findings: &[Finding]) -> Vec<Event> {
         if case.reports.len() >= REPORTS_MAX && !report.kind.is_exit() {
             let detail = format!(
                 "it has more than {REPORTS_MAX} reports, and that of {} was not screened",
                 self.number
             );
-            let stop = self.learn(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
+            let stop = self.new_findings_event(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
             return stop
                 .into_iter()
-                .chain([reported(None, &case.equipment, report)])
+                .chain([reported_event(None, &case.equipment, report)])
                 .collect();
         }
-        let asks = |one: &Finding| {
-            one.field
+        let needs_reselection = |finding: &Finding| {
+            finding
+                .field
                 .parse()
                 .is_ok_and(|kind| self.response_to(kind) == Response::SelectAgain)
         };
         vec![Event::Reported {
             inspection: Some(case.no).filter(|_| case.reports.len() < 2 * REPORTS_MAX),
             equipment: case.equipment.clone(),
-            selects_again: !report.kind.is_exit() && self.may_select_again(case) && news.iter().any(asks),
+            selects_again: !report.kind.is_exit()
+                && self.may_select_again(case)
+                && new_findings.iter().any(needs_reselection),
             report: Arc::new(report),
         }]
     }
 
     pub(super) fn may_select_again(&self, case: &Inspection) -> bool {
-        is_changeable(case) && case.targeting.selection.is_some() && self.reconciles()
+        is_changeable(case) && case.targeting.selection.is_some() && self.reconciles_reports()
     }
 
-    pub(super) fn evolve_reconciliation(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(super) fn evolve_reconciliation(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::Reported {
                 inspection: Some(no),
@@ -287,7 +294,7 @@ impl Ledger {
                 ..
             } => {
                 if self.cases.get(no).is_some() {
-                    self.follow(spot, no, actor, event);
+                    self.apply_to_inspection(spot, no, actor, event);
                     self.recheck_agency_holds(no);
                 } else if let Actor::External { source, .. } = actor {
                     let (report, source) = (Arc::clone(report), source.clone());
@@ -312,7 +319,7 @@ impl Ledger {
             } => self.evolve_standing_permit(spot, actor, (from, to), within_ms, reason),
             Event::WithdrawalRequested { cause, reason, ends } => self.request_withdrawal(actor, cause, reason, ends),
             Event::CauseWithdrawn { cause, .. } => self.evolve_withdrawal(cause),
-            Event::CauseRemoved { inspection, .. } => self.follow(spot, inspection, actor, event),
+            Event::CauseRemoved { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
             Event::DeliveryConfirmed { terminal, log_size } => self.evolve_delivery(terminal, log_size),
             events_outside!(Reconciliation) => {}
         }
@@ -320,7 +327,7 @@ impl Ledger {
 }
 
 /// Returns the event for a report that belongs to an ended visit or to no visit.
-fn reported(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: Report) -> Event {
+fn reported_event(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: Report) -> Event {
     Event::Reported {
         inspection,
         equipment: equipment.clone(),
@@ -330,6 +337,6 @@ fn reported(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: R
 }
 
 /// Returns whether `new` has the same cargo, parties and routing as `known`.
-fn repeats(new: &PackedManifest, known: &PackedManifest) -> bool {
+fn is_duplicate(new: &PackedManifest, known: &PackedManifest) -> bool {
     new == known || (new.same_cargo(known) && new.parties == known.parties && new.routing == known.routing)
 }

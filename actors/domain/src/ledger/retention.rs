@@ -10,19 +10,27 @@ use crate::screening::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
 impl Ledger {
     /// Returns the retention rules and the record of who set them. By default, readings are never deleted.
     pub fn retention(&self) -> (Retention, Option<&Activation>) {
-        let set = self.retention.as_ref();
-        (set.map(|(rules, _)| *rules).unwrap_or_default(), set.map(|(_, by)| by))
+        let configured = self.retention.as_ref();
+        (
+            configured.map(|(rules, _)| *rules).unwrap_or_default(),
+            configured.map(|(_, activation)| activation),
+        )
     }
 
     /// Returns the deletion cursor for `fate`. Inspections with this fate that were closed before this entry have had
     /// their readings deleted.
+    pub fn deletion_cursor(&self, fate: Fate) -> EntryNo {
+        self.deletion_cursors.get(&fate).copied().unwrap_or(EntryNo(0))
+    }
+
+    #[doc(hidden)]
     pub fn swept(&self, fate: Fate) -> EntryNo {
-        self.swept.get(&fate).copied().unwrap_or(EntryNo(0))
+        self.deletion_cursor(fate)
     }
 
     /// Whether any readings were ever deleted.
     pub fn has_deleted_readings(&self) -> bool {
-        !self.swept.is_empty()
+        !self.deletion_cursors.is_empty()
     }
 
     pub(super) fn set_retention(
@@ -32,10 +40,10 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        if let Some((field, why)) = rules.fault() {
-            return Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        if let Some((field, detail)) = rules.invalid_field() {
+            return Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         }
-        if replaces.is_some_and(|known| known != self.retention().0) {
+        if replaces.is_some_and(|expected| expected != self.retention().0) {
             return Err(Refusal::new(
                 RefusalReason::StalePlan,
                 "replaces",
@@ -43,7 +51,7 @@ impl Ledger {
             ));
         }
         match self.retention().0 == rules {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::RetentionSet { rules, reason }),
         }
     }
@@ -56,30 +64,30 @@ impl Ledger {
         inspections: &[InspectionNo],
         archived: bool,
     ) -> Result<Decision, Refusal> {
-        let refused = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
-        let stale = |field: &str, why: String| Err(Refusal::new(RefusalReason::StalePlan, field, why));
+        let refused = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
+        let stale = |field: &str, detail: String| Err(Refusal::new(RefusalReason::StalePlan, field, detail));
         let rules = self.retention().0;
-        let holds = match rule {
+        let rule_is_current = match rule {
             DeletionRule::Age { days } => rules.days(fate) == Some(days),
             DeletionRule::Space { percent } => rules.free_percent == Some(percent) && fate != Fate::Seized,
         };
-        if !holds {
+        if !rule_is_current {
             return stale(
                 "rule",
                 format!("readings of {fate} containers have another rule by now"),
             );
         }
         if archived != rules.archive {
-            let why = match archived {
+            let detail = match archived {
                 true => "readings are not put into the archive any longer",
                 false => "readings go into the archive first by now",
             };
-            return stale("archived", why.to_owned());
+            return stale("archived", detail.to_owned());
         }
-        if from != self.swept(fate) || until <= from || until.0 > self.log.size() {
+        if from != self.deletion_cursor(fate) || until <= from || until.0 > self.log.size() {
             return stale(
                 "from",
-                format!("they were looked through up to {} already", self.swept(fate)),
+                format!("they were looked through up to {} already", self.deletion_cursor(fate)),
             );
         }
         if inspections.is_empty() || inspections.len() > DELETED_MAX {
@@ -102,11 +110,11 @@ impl Ledger {
 mod tests {
     use super::*;
     use crate::base::id::{ClusterId, Principal, RequestId, SourceId};
-    use crate::ledger::testing::{apply, founded};
+    use crate::ledger::testing::{apply, bootstrapped_ledger};
     use crate::log::command::{ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
     use crate::log::outcome::Outcome;
 
-    fn set(ledger: &mut Ledger, rules: Retention) -> Outcome {
+    fn set_rules(ledger: &mut Ledger, rules: Retention) -> Outcome {
         let request = RequestId::new(ledger.number().0.to_string()).unwrap();
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
@@ -137,41 +145,44 @@ mod tests {
     }
 
     #[test]
-    fn readings_are_deleted_by_a_rule_that_holds_and_once() {
-        let mut ledger = founded();
-        let thirty = DeletionRule::Age { days: 30 };
+    fn deletion_requires_current_rule_and_cursor() {
+        let mut ledger = bootstrapped_ledger();
+        let age_rule = DeletionRule::Age { days: 30 };
         let refused = |field: &str| Err(field.to_owned());
-        assert_eq!(delete(&mut ledger, Fate::Released, thirty, (0, 1)), refused("rule"));
+        assert_eq!(delete(&mut ledger, Fate::Released, age_rule, (0, 1)), refused("rule"));
         let rules = Retention {
             released: Some(30),
             free_percent: Some(10),
             ..Retention::default()
         };
-        assert_eq!(set(&mut ledger, rules).refusal(), None);
+        assert_eq!(set_rules(&mut ledger, rules).refusal(), None);
         assert_eq!(ledger.retention().0, rules);
         assert_eq!(ledger.retention().1.unwrap().reason, "the customs code");
-        assert_eq!(delete(&mut ledger, Fate::Held, thirty, (0, 1)), refused("rule"));
-        let short = DeletionRule::Space { percent: 10 };
-        assert_eq!(delete(&mut ledger, Fate::Seized, short, (0, 1)), refused("rule"));
-        assert_eq!(delete(&mut ledger, Fate::Released, thirty, (0, 99)), refused("from"));
-        assert_eq!(delete(&mut ledger, Fate::Released, thirty, (0, 1)), Ok(()));
-        assert_eq!(delete(&mut ledger, Fate::Released, thirty, (0, 2)), refused("from"));
-        assert_eq!(delete(&mut ledger, Fate::Released, short, (1, 3)), Ok(()));
-        assert_eq!(delete(&mut ledger, Fate::Held, short, (0, 3)), Ok(()));
+        assert_eq!(delete(&mut ledger, Fate::Held, age_rule, (0, 1)), refused("rule"));
+        let space_rule = DeletionRule::Space { percent: 10 };
+        assert_eq!(delete(&mut ledger, Fate::Seized, space_rule, (0, 1)), refused("rule"));
+        assert_eq!(delete(&mut ledger, Fate::Released, age_rule, (0, 99)), refused("from"));
+        assert_eq!(delete(&mut ledger, Fate::Released, age_rule, (0, 1)), Ok(()));
+        assert_eq!(delete(&mut ledger, Fate::Released, age_rule, (0, 2)), refused("from"));
+        assert_eq!(delete(&mut ledger, Fate::Released, space_rule, (1, 3)), Ok(()));
+        assert_eq!(delete(&mut ledger, Fate::Held, space_rule, (0, 3)), Ok(()));
         assert_eq!(
-            (ledger.swept(Fate::Released), ledger.swept(Fate::Seized)),
+            (
+                ledger.deletion_cursor(Fate::Released),
+                ledger.deletion_cursor(Fate::Seized)
+            ),
             (EntryNo(3), EntryNo(0))
         );
     }
 
     #[test]
-    fn who_knows_other_rules_changes_none_and_a_restored_cluster_has_none() {
-        let mut ledger = founded();
+    fn stale_update_is_refused_and_restore_resets_rules() {
+        let mut ledger = bootstrapped_ledger();
         let days = |released| Retention {
             released: Some(released),
             ..Retention::default()
         };
-        assert_eq!(set(&mut ledger, days(30)).refusal(), None);
+        assert_eq!(set_rules(&mut ledger, days(30)).refusal(), None);
         let stale = ledger.set_retention(days(10), Some(Retention::default()), "space".to_owned());
         assert_eq!(stale.err().unwrap().reason, RefusalReason::StalePlan);
         let mut restored = ledger.detached();
@@ -189,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_make_no_sense_are_refused_by_their_field() {
-        let mut ledger = founded();
+    fn refusal_of_invalid_rules_names_the_field() {
+        let mut ledger = bootstrapped_ledger();
         let rules = Retention {
             held: Some(0),
             ..Retention::default()
         };
-        assert_eq!(set(&mut ledger, rules).refusal().unwrap().field, "held_days");
+        assert_eq!(set_rules(&mut ledger, rules).refusal().unwrap().field, "held_days");
         assert_eq!(ledger.retention(), (Retention::default(), None));
     }
 }

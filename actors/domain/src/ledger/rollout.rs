@@ -103,8 +103,8 @@ impl Rollout {
         let running = self
             .running()
             .filter(|run| run.policy == *policy && run.canary.is_none());
-        let ended = self.candidates.get(policy).map_or(0, |one| one.shadow_ms);
-        ended.saturating_add(running.map_or(0, |run| now.millis_since(run.started.at)))
+        let finished_ms = self.candidates.get(policy).map_or(0, |candidate| candidate.shadow_ms);
+        finished_ms.saturating_add(running.map_or(0, |run| now.millis_since(run.started.at)))
     }
 }
 
@@ -120,7 +120,7 @@ impl Ledger {
             RolloutCommand::Approve { policy, reason } => self.approve_policy(by, policy, reason),
             RolloutCommand::Start { policy, canary, reason } => self.start_run(by, policy, canary, reason),
             RolloutCommand::Stop { reason } => self.stop_run(reason),
-            RolloutCommand::Require { requirements, reason } => self.require(requirements, reason),
+            RolloutCommand::Require { requirements, reason } => self.set_rollout_requirements(requirements, reason),
             RolloutCommand::SetLaneMode {
                 lane,
                 observe_only,
@@ -133,9 +133,11 @@ impl Ledger {
     /// Returns the per-inspection events to log before the command's own event. Empty if the command will be refused.
     pub(super) fn events_before_rollout(&self, command: &RolloutCommand) -> Vec<Event> {
         match command {
-            RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => {
-                results[..results.len() - 1].iter().map(reference::event).collect()
-            }
+            RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => results
+                [..results.len() - 1]
+                .iter()
+                .map(reference::result_event)
+                .collect(),
             _ => Vec::new(),
         }
     }

@@ -16,18 +16,28 @@ impl Ledger {
     }
 
     /// Whether a node should run no actors because it is drained, being removed, or a standby.
-    pub fn carries_nothing(&self, node: NodeId) -> bool {
+    pub fn is_excluded_from_placement(&self, node: NodeId) -> bool {
         self.roster
             .get(&node)
             .is_some_and(|enrolment| enrolment.drained || enrolment.removed || self.is_standby(node))
     }
 
+    #[doc(hidden)]
+    pub fn carries_nothing(&self, node: NodeId) -> bool {
+        self.is_excluded_from_placement(node)
+    }
+
     /// Whether a node should hand over its actors: it is excluded from placement, and an eligible node is up.
-    pub fn gives_away(&self, node: NodeId) -> bool {
-        self.carries_nothing(node)
+    pub fn should_hand_over_actors(&self, node: NodeId) -> bool {
+        self.is_excluded_from_placement(node)
             && self
                 .nodes()
-                .any(|(other, record)| record.up && !self.carries_nothing(other))
+                .any(|(other, record)| record.up && !self.is_excluded_from_placement(other))
+    }
+
+    #[doc(hidden)]
+    pub fn gives_away(&self, node: NodeId) -> bool {
+        self.should_hand_over_actors(node)
     }
 
     /// Returns the id and roster entry of the node whose data directory has this incarnation.
@@ -37,7 +47,7 @@ impl Ledger {
     }
 
     /// Returns the next node id that is greater than `above` and than every id ever used.
-    pub(super) fn fresh_node(&self, above: NodeId) -> NodeId {
+    pub(super) fn next_unused_node_id(&self, above: NodeId) -> NodeId {
         let highest = |last: Option<&NodeId>| last.map_or(0, |node| node.0);
         let enrolled = highest(self.roster.get_max().map(|(node, _)| node));
         let seen = highest(self.nodes.get_max().map(|(node, _)| node));

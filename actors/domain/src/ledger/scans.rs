@@ -74,14 +74,14 @@ impl Ledger {
             ScanCommand::Remove(scanner) => {
                 self.known_scanner(&scanner)?;
                 if self.oldest_in_inbox(&scanner).is_some() {
-                    let why =
+                    let detail =
                         format!("records of {scanner} are still being interpreted; stop its gateway, and try again");
-                    return refuse(RefusalReason::LaneBusy, "scanner", why);
+                    return refuse(RefusalReason::LaneBusy, "scanner", detail);
                 }
                 Decision::event(Event::ScannerRemoved { scanner })
             }
             ScanCommand::OpenVisit { scanner, equipment } => {
-                let terminal = self.known_scanner(&scanner).map(|known| &known.spec.terminal);
+                let terminal = self.known_scanner(&scanner).map(|registered| &registered.spec.terminal);
                 self.open_visit(&scanner, terminal, equipment)
             }
             ScanCommand::Receive {
@@ -92,7 +92,7 @@ impl Ledger {
                 same_plate,
             } => self.receive_record(
                 (inspection, equipment),
-                uploads::attributed(scan, by),
+                uploads::with_uploader(scan, by),
                 numbers,
                 same_plate,
             ),
@@ -118,10 +118,10 @@ impl Ledger {
         analysis: Analysis,
     ) -> Result<Decision, Refusal> {
         let scanner = check_record(&scan)?;
-        if self.scans.has(&scan, no) {
-            return Decision::nothing_new(Answer::Done);
+        if self.scans.has_revision(&scan, no) {
+            return Decision::no_change(Answer::Done);
         }
-        let case = self.visit_of(no, &equipment)?;
+        let case = self.open_or_recent_visit(no, &equipment)?;
         if case.is_some_and(|case| !has_room(case, scan.id, &analysis)) {
             return Decision::event(overflow_alarm(scanner, no, &equipment));
         }
@@ -139,9 +139,9 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         // An image submitted ahead of its record is the same scan, not a duplicate.
         let is_same_scan = |other: &Inspection| {
-            let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
+            let is_image_only = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|one| &*one.scan);
-            let precedes = |first: &Scan| is_bare(first) || first.is_damaged();
+            let precedes = |first: &Scan| is_image_only(first) || first.is_damaged();
             other.is_unidentified()
                 && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
         };
@@ -155,17 +155,17 @@ impl Ledger {
     /// Rewriting a record thus cannot withdraw the alarm or make the image newer, even if it names another container.
     fn merge_revisions(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let id = scan.id;
-        let is_alarm = |one: &Finding| one.code == FindingCode::RecognitionAlarm;
+        let is_alarm = |finding: &Finding| finding.code == FindingCode::RecognitionAlarm;
         for earlier in self
             .inspections_with_scan(id)
             .filter_map(|no| self.cases.get(no)?.scan(id))
         {
             let (scan, earlier) = (Arc::make_mut(&mut scan), &earlier.scan);
-            if scan.has_image_of(earlier) {
+            if scan.has_same_image_as(earlier) {
                 scan.captured_at = scan.captured_at.min(earlier.captured_at);
             }
             if !scan.findings.iter().any(is_alarm)
-                && let Some(alarm) = earlier.findings.iter().find(|one| is_alarm(one))
+                && let Some(alarm) = earlier.findings.iter().find(|finding| is_alarm(finding))
             {
                 scan.findings.insert(0, alarm.clone());
                 scan.findings.truncate(FINDINGS_MAX);
@@ -176,7 +176,7 @@ impl Ledger {
 
     /// Returns the open inspection, or `None` if the visit ended recently. Fails if `no` is neither an open nor a
     /// recent visit of `equipment`.
-    fn visit_of(&self, no: InspectionNo, equipment: &EquipmentId) -> Result<Option<&Inspection>, Refusal> {
+    fn open_or_recent_visit(&self, no: InspectionNo, equipment: &EquipmentId) -> Result<Option<&Inspection>, Refusal> {
         match self.cases.get(no) {
             Some(case) if case.equipment == *equipment && !case.is_simulated() => Ok(Some(case)),
             None if self.departures_of(equipment).any(|(ended, ..)| ended == no) => Ok(None),
@@ -191,7 +191,7 @@ impl Ledger {
     /// Re-evaluates a scan against documents that arrived after it.
     pub(super) fn reanalyse_scan(&self, no: InspectionNo, id: Digest, analysis: Analysis) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
-        let Some(known) = case.scan_to_reanalyse().filter(|known| known.scan.id == id) else {
+        let Some(existing) = case.scan_to_reanalyse().filter(|existing| existing.scan.id == id) else {
             return refuse(
                 RefusalReason::StalePlan,
                 "scan",
@@ -199,13 +199,13 @@ impl Ledger {
             );
         };
         // A live pass's signatures are verified only once, so a reanalysis must not introduce new readings.
-        let recorded = case.scan_evidence(known);
+        let recorded = case.scan_evidence(existing);
         let is_known = |new: &Evidence| {
             recorded
                 .iter()
                 .any(|old| (old.digest, &old.readings) == (new.digest, &new.readings))
         };
-        if known.scan.origin.scanner().is_none() && !analysis.evidence.iter().all(is_known) {
+        if existing.scan.origin.scanner().is_none() && !analysis.evidence.iter().all(is_known) {
             return refuse(
                 RefusalReason::InvalidArgument,
                 "evidence",
@@ -222,9 +222,9 @@ impl Ledger {
         self.scan_event(
             no,
             case.equipment.clone(),
-            Arc::clone(&known.scan),
+            Arc::clone(&existing.scan),
             analysis,
-            known.copy_of,
+            existing.copy_of,
         )
     }
 
@@ -235,8 +235,9 @@ impl Ledger {
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
         );
         let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
-        let is_undeclared = self.holds(Rule::AllPassesCount) && case.is_waiting() && self.awaits_announcement(case);
-        self.holds(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_simulated()
+        let is_undeclared =
+            self.is_rule_active(Rule::AllPassesCount) && case.is_waiting() && self.awaits_announcement(case);
+        self.is_rule_active(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_simulated()
     }
 
     /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
@@ -263,7 +264,7 @@ impl Ledger {
             origin: Origin::Lane(lane),
             limited_to: self
                 .lane(lane)
-                .filter(|_| self.holds(Rule::AllPassesCount))
+                .filter(|_| self.is_rule_active(Rule::AllPassesCount))
                 .map(|lane| lane.spec.terminal.clone()),
             captured_at: evidence.iter().map(|one| one.captured_at).max().unwrap_or(self.now),
             named: equipment.clone(),
@@ -297,9 +298,9 @@ impl Ledger {
         analysis: Analysis,
         copy_of: Option<InspectionNo>,
     ) -> Result<Decision, Refusal> {
-        for one in &analysis.evidence {
-            one.check().map_err(|error| invalid("evidence", &error))?;
-            if !one.modality.is_measured() {
+        for item in &analysis.evidence {
+            item.check().map_err(|error| invalid("evidence", &error))?;
+            if !item.modality.is_measured() {
                 return refuse(
                     RefusalReason::InvalidArgument,
                     "evidence",
@@ -309,8 +310,8 @@ impl Ledger {
         }
         let case = self.cases.get(inspection);
         if case.is_some_and(|case| case.manifest_digest() != analysis.manifest) {
-            let why = format!("what is declared about {inspection} has changed since the scan was analysed");
-            return refuse(RefusalReason::StalePlan, "manifest", why);
+            let detail = format!("what is declared about {inspection} has changed since the scan was analysed");
+            return refuse(RefusalReason::StalePlan, "manifest", detail);
         }
         let (digest, policy) = self.policy_in_force()?;
         let documents = case.and_then(|case| case.current_manifest_evidence());
@@ -334,10 +335,10 @@ impl Ledger {
         };
         let verdict = judge(policy, &scan, &judged, copy_of.is_some());
         let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
-            Some((case, known)) if self.reweighs_trailer(case, known, &scan, &analysis) => verdict.tier,
-            Some((case, known)) => known.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
+            Some((case, existing)) if self.reweighs_trailer(case, existing, &scan, &analysis) => verdict.tier,
+            Some((case, existing)) => existing.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
             None => case
-                .filter(|case| self.holds(Rule::ExaminationsStand) && case.is_released_after_examination())
+                .filter(|case| self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination())
                 .map_or(verdict.tier, |case| {
                     case.suspicion_beyond_examination(&analysis.evidence, &verdict)
                 }),
@@ -353,17 +354,17 @@ impl Ledger {
         } else {
             suspicion
         };
-        let needs_no_officer = suspicion == Tier::Release && self.is_dispensable(policy, &scan, &analysis);
+        let needs_no_officer = suspicion == Tier::Release && self.can_skip_review(policy, &scan, &analysis);
         let stage = case.map(|case| {
             if needs_no_officer {
                 case.stage
             } else {
-                stage_under(case, suspicion)
+                stage_after_scan(case, suspicion)
             }
         });
         // The terminal was not notified when the visit opened, so holding a waiting container also counts as a
         // revocation.
-        let stops = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
+        let is_waiting_and_identified = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
         let result = ScanResult {
             policy: digest,
             verdict,
@@ -371,7 +372,9 @@ impl Ledger {
             copy_of,
             suspicion,
             stage,
-            revokes: case.is_some_and(|case| stage != Some(case.stage) && (self.is_revocable(case) || stops(case))),
+            revokes: case.is_some_and(|case| {
+                stage != Some(case.stage) && (self.is_revocable(case) || is_waiting_and_identified(case))
+            }),
         };
         Decision::event(Event::ScanRecorded {
             inspection,
@@ -398,7 +401,7 @@ impl Ledger {
         };
         // Only a release by officers removes a nearby alarm from a container.
         let Some(scan) = case.scan(id).filter(|one| !one.detached && !one.scan.is_nearby_alarm()) else {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         };
         // If the record was rewritten with a different image, the suspicious original still needs an officer's review
         // here.
@@ -407,7 +410,7 @@ impl Ledger {
             .slots_of(id)
             .filter(|(_, slot)| slot.inspection != inspection);
         let has_moved = scan.suspicion == Tier::Release
-            || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.shows(&scan.scan));
+            || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.matches_scan(&scan.scan));
         // The same applies to an analyst's adverse verdict, unless another visit has inherited the review.
         let is_taken_over = |image: Digest| {
             let mut others = self.inspections_with_scan(id).filter(|other| *other != inspection);
@@ -425,7 +428,7 @@ impl Ledger {
         if has_moved && case.scans.len() == 1 && self.is_only_scanned(case) && !self.has_record_in_inbox(inspection) {
             return Decision::event(self.end_unannounced(case, Closure::Identified));
         }
-        let stage = stage_under(
+        let stage = stage_after_scan(
             case,
             if case.rests_on(scan) {
                 Tier::Review
@@ -447,19 +450,20 @@ impl Ledger {
     /// The scans must cover all required sensors, or some of them if no lane or other scanner can supply the rest. A
     /// container that will be examined anyway does not wait for the rest.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
-        let waits = case.is_before_pass();
-        if let Some(look) = &case.second_look {
+        let is_before_pass = case.is_before_pass();
+        if let Some(rescan) = &case.second_look {
             let scans = case
                 .usable_scans()
                 .filter(|one| one.scan.is_lane_record() && self.is_from_enforcing_lane(one));
             let mut evidence = scans.flat_map(|one| case.scan_evidence(one));
-            return waits
-                && evidence.any(|one| one.modality == look.with && one.total().is_some())
+            return is_before_pass
+                && evidence.any(|one| one.modality == rescan.with && one.total().is_some())
                 && !self.awaits_documents(case);
         }
         let mut alarming = case.scans.iter().filter(|one| one.suspicion == Tier::Exam);
         let needs_examination = alarming.any(|one| !one.detached && one.copy_of.is_none() && !one.before_referral);
-        if !waits || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some() {
+        if !is_before_pass || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some()
+        {
             return false;
         }
         let Some((_, policy)) = self.policy() else { return false };
@@ -474,13 +478,13 @@ impl Ledger {
                 .filter_map(|one| self.scanner(one.scan.origin.scanner()?));
             scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
         };
-        let by_device = |need: &_| {
+        let is_available = |need: &_| {
             self.scanners().filter(is_near).any(|one| one.provides(need))
-                || (self.holds(Rule::AllPassesCount) && self.has_lane_with(case, std::slice::from_ref(need)))
+                || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with(case, std::slice::from_ref(need)))
         };
         lacking.is_empty()
             || needs_examination
-            || (lacking.len() < needs.len() && !self.has_lane_with(case, &needs) && !lacking.iter().all(by_device))
+            || (lacking.len() < needs.len() && !self.has_lane_with(case, &needs) && !lacking.iter().all(is_available))
     }
 }
 
@@ -494,8 +498,8 @@ fn check_record(scan: &Scan) -> Result<&DeviceId, Refusal> {
         );
     };
     if scan.files.len() > FILES_MAX || scan.findings.len() > FINDINGS_MAX || scan.names.len() > NAMES_MAX {
-        let why = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
-        return refuse(RefusalReason::TooMany, "record", why);
+        let detail = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
+        return refuse(RefusalReason::TooMany, "record", detail);
     }
     Ok(scanner)
 }
@@ -511,7 +515,7 @@ fn overflow_alarm(scanner: &DeviceId, no: InspectionNo, equipment: &EquipmentId)
 
 fn has_room(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
     match case.scan(id) {
-        Some(known) if case.scan_evidence(known).into_iter().eq(&analysis.evidence) => true,
+        Some(existing) if case.scan_evidence(existing).into_iter().eq(&analysis.evidence) => true,
         None if case.scans.len() >= SCANS_MAX => false,
         _ => case.evidence.len() + analysis.evidence.len() <= EVIDENCE_MAX,
     }
@@ -519,7 +523,7 @@ fn has_room(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
 
 /// Returns a container's stage after a scan with the given suspicion. A container that still awaits selection or a scan
 /// keeps its stage, because the release gate will block it later.
-pub(super) fn stage_under(case: &Inspection, suspicion: Tier) -> Stage {
+pub(super) fn stage_after_scan(case: &Inspection, suspicion: Tier) -> Stage {
     let is_decided = matches!(case.stage, Stage::Released | Stage::Observed | Stage::UnderReview);
     let only_scanned = case.is_unannounced() && case.is_waiting() && case.targeting.selection.is_none();
     mutant!(GateOverlooksSuspiciousScan, return case.stage);

@@ -5,7 +5,7 @@
 //! binding: a pass on any suitably equipped lane counts.
 
 use super::validation::refuse;
-use super::{Decision, Ledger, NO_SHOW_AGAIN_MS, ScannerState};
+use super::{Decision, Ledger, NO_SHOW_BACKOFF_MS, ScannerState};
 use crate::base::id::{Epoch, LaneId, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::log::command::ActorBody;
@@ -19,19 +19,19 @@ use crate::sensing::lane::Lane;
 
 /// The amount of work that an advisory lane's queue holds. Advice older than this no longer counts towards the queue,
 /// so no-shows consume no capacity.
-const QUEUE_MS: u64 = NO_SHOW_AGAIN_MS;
+const QUEUE_HORIZON_MS: u64 = NO_SHOW_BACKOFF_MS;
 
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ScanKind {
     /// A rescan required by the policy. Needs an enforcing lane.
-    SecondLook,
-    ExerciseSecondLook,
+    PolicyRescan,
+    ExerciseRescan,
     /// A rescan ordered by an officer. Live lanes accept it without a call-up.
-    Ordered,
+    OrderedRescan,
     /// An exercise. Needs a live lane, because there is no truck to follow advice.
     Exercise,
-    First,
+    Regular,
 }
 
 impl Ledger {
@@ -71,12 +71,13 @@ impl Ledger {
         };
         let is_advisory = |id: LaneId| self.lane(id).is_some_and(|lane| self.takes_advice(lane));
         let mut lanes = Vec::from_iter(live.into_iter().filter(|lane| !is_advisory(lane.lane)));
-        let own = self
+        let open_lanes = self
             .lanes
             .values()
             .filter(|lane| lane.spec.terminal == *terminal && lane.open);
         lanes.extend(
-            own.filter(|lane| self.takes_advice(lane))
+            open_lanes
+                .filter(|lane| self.takes_advice(lane))
                 .map(|lane| self.advisory_candidate(lane, cases, now)),
         );
         for lane in &mut lanes {
@@ -90,10 +91,10 @@ impl Ledger {
         for &case in cases {
             if let Some((advised, _)) = case.visit.lane_work.advice {
                 let needs = self.sensors_to_plan(case, policy);
-                let is_able =
+                let is_capable =
                     |lane: &Candidate| lane.lane == advised && needs.iter().all(|need| lane.can.contains(need));
                 let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
-                if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_able) {
+                if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_capable) {
                     commands.push(ActorBody::Advise {
                         inspection: case.no,
                         lane: None,
@@ -109,27 +110,27 @@ impl Ledger {
 
         // If every lane can perform rescans, they compete with other containers by deadline.
         let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
-        let are_alike = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
+        let all_enforcing = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {
-            true => ScanKind::Ordered,
-            false if case.second_look.is_some() && case.is_simulated() && has_advisory => ScanKind::ExerciseSecondLook,
-            false if case.second_look.is_some() && !are_alike => ScanKind::SecondLook,
+            true => ScanKind::OrderedRescan,
+            false if case.second_look.is_some() && case.is_simulated() && has_advisory => ScanKind::ExerciseRescan,
+            false if case.second_look.is_some() && !all_enforcing => ScanKind::PolicyRescan,
             false if case.is_simulated() && has_advisory => ScanKind::Exercise,
-            false => ScanKind::First,
+            false => ScanKind::Regular,
         };
         for kind in [
-            ScanKind::SecondLook,
-            ScanKind::ExerciseSecondLook,
-            ScanKind::Ordered,
+            ScanKind::PolicyRescan,
+            ScanKind::ExerciseRescan,
+            ScanKind::OrderedRescan,
             ScanKind::Exercise,
-            ScanKind::First,
+            ScanKind::Regular,
         ] {
-            let takes = |lane: &&Candidate| match kind {
-                ScanKind::SecondLook => !self.is_observe_only(lane.lane),
-                ScanKind::ExerciseSecondLook => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
-                ScanKind::Ordered => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
+            let accepts_kind = |lane: &&Candidate| match kind {
+                ScanKind::PolicyRescan => !self.is_observe_only(lane.lane),
+                ScanKind::ExerciseRescan => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
+                ScanKind::OrderedRescan => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::Exercise => !is_advisory(lane.lane),
-                ScanKind::First => true,
+                ScanKind::Regular => true,
             };
             let waiting = unplanned
                 .iter()
@@ -142,8 +143,8 @@ impl Ledger {
                     due_at: case.due_at,
                     needs: self.sensors_to_plan(case, policy),
                 });
-            let able = Vec::from_iter(lanes.iter().filter(takes).cloned());
-            for step in plan(now, &Vec::from_iter(waiting), &able, &PlanRules::default()) {
+            let eligible_lanes = Vec::from_iter(lanes.iter().filter(accepts_kind).cloned());
+            for step in plan(now, &Vec::from_iter(waiting), &eligible_lanes, &PlanRules::default()) {
                 lanes
                     .iter_mut()
                     .for_each(|lane| lane.slot_free &= lane.lane != step.lane);
@@ -178,7 +179,7 @@ impl Ledger {
         let (id, pass_ms) = (lane.spec.id, u64::from(lane.spec.usual_pass_s) * 1000);
         let advice = cases.iter().filter_map(|case| case.visit.lane_work.advice);
         let queued = advice
-            .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_MS)
+            .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_HORIZON_MS)
             .count() as u64;
         // A scanner without recent scans may be broken or merely idle. Send one truck to find out.
         let is_quiet = self.scanners_of(id).all(|scanner| scanner.is_quiet(now));
@@ -186,9 +187,13 @@ impl Ledger {
             lane: id,
             epoch: Epoch::NONE,
             can: Vec::new(),
-            free_at: now.plus_millis(if is_quiet { queued * QUEUE_MS } else { queued * pass_ms }),
+            free_at: now.plus_millis(if is_quiet {
+                queued * QUEUE_HORIZON_MS
+            } else {
+                queued * pass_ms
+            }),
             pass_s: lane.spec.usual_pass_s,
-            slot_free: queued * pass_ms < QUEUE_MS,
+            slot_free: queued * pass_ms < QUEUE_HORIZON_MS,
         }
     }
 
@@ -200,13 +205,13 @@ impl Ledger {
 
     pub(super) fn advise(&self, case: &Inspection, lane: Option<LaneId>) -> Result<Decision, Refusal> {
         if case.visit.lane_work.advice.map(|(advised, _)| advised) == lane {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         if let Some(id) = lane {
             let (no, lane, (_, policy)) = (case.no, self.known_lane(id)?, self.policy_in_force()?);
             let is_queued = case.stage == Stage::Queued;
-            let is_able =
-                lane.spec.terminal == case.terminal && self.lane_has(lane, &self.sensors_to_plan(case, policy));
+            let is_capable =
+                lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, &self.sensors_to_plan(case, policy));
             if !is_queued && !case.awaits_rescan() {
                 return refuse(
                     RefusalReason::WrongStage,
@@ -215,7 +220,7 @@ impl Ledger {
                 );
             } else if !lane.open {
                 return refuse(RefusalReason::LaneClosed, "lane", format!("{id} is closed"));
-            } else if !is_able || !self.takes_advice(lane) {
+            } else if !is_capable || !self.takes_advice(lane) {
                 return refuse(
                     RefusalReason::LaneUnable,
                     "lane",

@@ -21,7 +21,7 @@ impl Ledger {
     /// Returns the session with this digest if it is valid at `now` or at log time, whichever is later.
     pub fn session(&self, session: &Digest, now: Timestamp) -> Option<&Session> {
         let now = self.now.max(now);
-        self.sessions.get(session).filter(|session| session.holds(now))
+        self.sessions.get(session).filter(|session| session.is_valid(now))
     }
 
     pub(super) fn make_login_link(
@@ -32,8 +32,8 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        is_person(&name)?;
-        self.has_room_for_sessions()?;
+        check_is_person(&name)?;
+        self.check_session_limit()?;
         let ends = self.now.plus_millis(lasts_ms);
         Decision::event(Event::LoginLinkMade {
             link,
@@ -51,24 +51,24 @@ impl Ledger {
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
         let (name, link) = match login {
-            Login::Provider(_) if self.holds(Rule::AccountsAreBound) => {
-                let why = "a user name does not identify an account any more; log in again";
-                return Err(Refusal::new(RefusalReason::UnknownAccount, "login", why));
+            Login::Provider(_) if self.is_rule_active(Rule::AccountsAreBound) => {
+                let detail = "a user name does not identify an account any more; log in again";
+                return Err(Refusal::new(RefusalReason::UnknownAccount, "login", detail));
             }
             Login::Provider(name) => (name, None),
             Login::Account(account) => match self.person_of(&account) {
                 Some(name) => (name.clone(), None),
                 None => {
-                    let why =
+                    let detail =
                         "this account is bound to no person; an administrator does that with `portcullis access bind`";
-                    return Err(Refusal::new(RefusalReason::UnknownAccount, "login", why));
+                    return Err(Refusal::new(RefusalReason::UnknownAccount, "login", detail));
                 }
             },
             Login::Link(digest) => match self.sessions.link(&digest).filter(|link| self.now < link.ends) {
                 Some(link) => (link.name.clone(), Some(digest)),
                 None => {
-                    let why = "the link was used before, or its time is over; have another one made (`portcullis access link`)";
-                    return Err(Refusal::new(RefusalReason::UnknownLink, "link", why));
+                    let detail = "the link was used before, or its time is over; have another one made (`portcullis access link`)";
+                    return Err(Refusal::new(RefusalReason::UnknownLink, "link", detail));
                 }
             },
         };
@@ -83,11 +83,11 @@ impl Ledger {
         lasts_ms: u64,
         idle_ms: u64,
     ) -> Result<Decision, Refusal> {
-        is_person(&name)?;
-        self.has_room_for_sessions()?;
+        check_is_person(&name)?;
+        self.check_session_limit()?;
         if self.sessions.get(&session).is_some() {
-            let why = "there is a session with this secret; draw another one";
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "session", why));
+            let detail = "there is a session with this secret; draw another one";
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "session", detail));
         }
         let ends = self.now.plus_millis(lasts_ms);
         Decision::event(Event::SessionBegan {
@@ -103,7 +103,7 @@ impl Ledger {
         match self.session(&session, self.now) {
             Some(_) => Decision::event(Event::SessionUsed { session }),
             // The session has already ended.
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
         }
     }
 
@@ -114,35 +114,35 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let of_name = |known: &Session| known.name == name;
-        let any = match session {
-            Some(session) => self.sessions.get(&session).is_some_and(of_name),
+        let belongs_to_user = |existing: &Session| existing.name == name;
+        let has_sessions = match session {
+            Some(session) => self.sessions.get(&session).is_some_and(belongs_to_user),
             None => self.sessions.has_any(&name),
         };
-        match any {
+        match has_sessions {
             true => Decision::event(Event::SessionsEnded { name, session, reason }),
-            false => Decision::nothing_new(Answer::Done),
+            false => Decision::no_change(Answer::Done),
         }
     }
 
-    fn has_room_for_sessions(&self) -> Result<(), Refusal> {
+    fn check_session_limit(&self) -> Result<(), Refusal> {
         match self.sessions.len() < SESSIONS_MAX {
             true => Ok(()),
             false => {
-                let why =
+                let detail =
                     format!("there are {SESSIONS_MAX} sessions and links already; end some (`portcullis access end`)");
-                Err(Refusal::new(RefusalReason::TooMany, "session", why))
+                Err(Refusal::new(RefusalReason::TooMany, "session", detail))
             }
         }
     }
 }
 
-pub(super) fn is_person(name: &Name) -> Result<(), Refusal> {
+pub(super) fn check_is_person(name: &Name) -> Result<(), Refusal> {
     match name.kind {
         NameKind::Person => Ok(()),
         _ => {
-            let why = format!("{name} is no person; machines show certificates");
-            Err(Refusal::new(RefusalReason::InvalidArgument, "name", why))
+            let detail = format!("{name} is no person; machines show certificates");
+            Err(Refusal::new(RefusalReason::InvalidArgument, "name", detail))
         }
     }
 }
@@ -154,7 +154,7 @@ mod tests {
     use crate::base::id::{Principal, RequestId, SourceId};
     use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 
-    const MINUTE: u64 = 60_000;
+    const MINUTE_MS: u64 = 60_000;
 
     fn digest(byte: u8) -> Digest {
         Digest([byte; 32])
@@ -173,32 +173,35 @@ mod tests {
     }
 
     /// Returns a ledger in which Ana and Ben have bound accounts.
-    fn founded() -> Ledger {
-        let mut ledger = crate::ledger::testing::founded();
-        ask(&mut ledger, 0, bind("person/ana", Some(0xA))).unwrap();
-        ask(&mut ledger, 0, bind("person/ben", Some(0xB))).unwrap();
+    fn ledger_with_accounts() -> Ledger {
+        let mut ledger = crate::ledger::testing::bootstrapped_ledger();
+        submit(&mut ledger, 0, bind("person/ana", Some(0xA))).unwrap();
+        submit(&mut ledger, 0, bind("person/ben", Some(0xB))).unwrap();
         ledger
     }
 
     #[test]
-    fn an_account_logs_in_only_as_the_one_person_that_it_is_bound_to() {
-        let mut ledger = founded();
+    fn account_logs_in_only_as_its_bound_person() {
+        let mut ledger = ledger_with_accounts();
         for login in [Login::Account(digest(0xC)), Login::Provider(ana())] {
-            assert_eq!(ask(&mut ledger, 0, begin(1, login)), Err(RefusalReason::UnknownAccount));
+            assert_eq!(
+                submit(&mut ledger, 0, begin(1, login)),
+                Err(RefusalReason::UnknownAccount)
+            );
         }
-        for taken in [bind("person/eve", Some(0xA)), bind("person/ana", Some(0xC))] {
-            assert_eq!(ask(&mut ledger, 0, taken), Err(RefusalReason::InvalidArgument));
+        for conflicting in [bind("person/eve", Some(0xA)), bind("person/ana", Some(0xC))] {
+            assert_eq!(submit(&mut ledger, 0, conflicting), Err(RefusalReason::InvalidArgument));
         }
-        ask(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
+        submit(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
         assert_eq!(ledger.session(&digest(1), Timestamp(0)).unwrap().name, ana());
-        ask(&mut ledger, 0, bind("person/ana", None)).unwrap();
-        assert!(!holds(&ledger, 1, 0), "unbinding logs the person out");
-        let again = ask(&mut ledger, 0, begin(2, Login::Account(digest(0xA))));
-        assert_eq!(again, Err(RefusalReason::UnknownAccount));
+        submit(&mut ledger, 0, bind("person/ana", None)).unwrap();
+        assert!(!is_valid_at(&ledger, 1, 0), "unbinding logs the person out");
+        let after_unbind = submit(&mut ledger, 0, begin(2, Login::Account(digest(0xA))));
+        assert_eq!(after_unbind, Err(RefusalReason::UnknownAccount));
     }
 
     /// Applies a command at the given minute of log time.
-    fn ask(ledger: &mut Ledger, minute: u64, body: ExternalBody) -> Result<(), RefusalReason> {
+    fn submit(ledger: &mut Ledger, minute: u64, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request: RequestId::new(format!("r{}", ledger.number().0)).unwrap(),
@@ -206,7 +209,7 @@ mod tests {
             body,
         };
         let command = Command {
-            at: Timestamp(minute * MINUTE),
+            at: Timestamp(minute * MINUTE_MS),
             traceparent: String::new(),
             body: CommandBody::External(command),
         };
@@ -220,7 +223,7 @@ mod tests {
         ExternalBody::MakeLoginLink {
             link: digest(byte),
             name: ana(),
-            lasts_ms: 15 * MINUTE,
+            lasts_ms: 15 * MINUTE_MS,
             reason: "first day".to_owned(),
         }
     }
@@ -229,54 +232,56 @@ mod tests {
         ExternalBody::BeginSession {
             session: digest(session),
             login,
-            lasts_ms: 600 * MINUTE,
-            idle_ms: 30 * MINUTE,
+            lasts_ms: 600 * MINUTE_MS,
+            idle_ms: 30 * MINUTE_MS,
         }
     }
 
-    fn holds(ledger: &Ledger, session: u8, minute: u64) -> bool {
-        ledger.session(&digest(session), Timestamp(minute * MINUTE)).is_some()
+    fn is_valid_at(ledger: &Ledger, session: u8, minute: u64) -> bool {
+        ledger
+            .session(&digest(session), Timestamp(minute * MINUTE_MS))
+            .is_some()
     }
 
     #[test]
-    fn a_link_lets_its_person_in_once_and_in_time() {
-        let mut ledger = founded();
-        ask(&mut ledger, 1, link(1)).unwrap();
-        ask(&mut ledger, 2, begin(10, Login::Link(digest(1)))).unwrap();
+    fn login_link_is_single_use_and_expires() {
+        let mut ledger = ledger_with_accounts();
+        submit(&mut ledger, 1, link(1)).unwrap();
+        submit(&mut ledger, 2, begin(10, Login::Link(digest(1)))).unwrap();
         assert_eq!(ledger.session(&digest(10), Timestamp(0)).unwrap().name, ana());
-        let again = ask(&mut ledger, 2, begin(11, Login::Link(digest(1))));
-        assert_eq!(again, Err(RefusalReason::UnknownLink));
-        ask(&mut ledger, 3, link(2)).unwrap();
-        let late = ask(&mut ledger, 18, begin(11, Login::Link(digest(2))));
+        let reused = submit(&mut ledger, 2, begin(11, Login::Link(digest(1))));
+        assert_eq!(reused, Err(RefusalReason::UnknownLink));
+        submit(&mut ledger, 3, link(2)).unwrap();
+        let late = submit(&mut ledger, 18, begin(11, Login::Link(digest(2))));
         assert_eq!(late, Err(RefusalReason::UnknownLink));
         let machine = ExternalBody::MakeLoginLink {
             link: digest(3),
             name: "system/tos-1".parse().unwrap(),
-            lasts_ms: MINUTE,
+            lasts_ms: MINUTE_MS,
             reason: "no".to_owned(),
         };
-        assert_eq!(ask(&mut ledger, 18, machine), Err(RefusalReason::InvalidArgument));
+        assert_eq!(submit(&mut ledger, 18, machine), Err(RefusalReason::InvalidArgument));
     }
 
     #[test]
-    fn a_session_ends_when_it_is_not_used_and_at_its_end() {
-        let mut ledger = founded();
-        ask(&mut ledger, 10, begin(1, Login::Account(digest(0xA)))).unwrap();
-        assert!(holds(&ledger, 1, 39) && !holds(&ledger, 1, 40));
+    fn session_expires_on_idle_timeout_or_max_lifetime() {
+        let mut ledger = ledger_with_accounts();
+        submit(&mut ledger, 10, begin(1, Login::Account(digest(0xA)))).unwrap();
+        assert!(is_valid_at(&ledger, 1, 39) && !is_valid_at(&ledger, 1, 40));
         for minute in (30..610).step_by(20) {
-            ask(&mut ledger, minute, ExternalBody::UseSession { session: digest(1) }).unwrap();
+            submit(&mut ledger, minute, ExternalBody::UseSession { session: digest(1) }).unwrap();
         }
-        assert!(holds(&ledger, 1, 609) && !holds(&ledger, 1, 610));
+        assert!(is_valid_at(&ledger, 1, 609) && !is_valid_at(&ledger, 1, 610));
         // Using an expired session does not revive it.
-        ask(&mut ledger, 700, ExternalBody::UseSession { session: digest(1) }).unwrap();
-        assert!(!holds(&ledger, 1, 700));
-        ask(&mut ledger, 701, begin(2, Login::Account(digest(0xA)))).unwrap();
+        submit(&mut ledger, 700, ExternalBody::UseSession { session: digest(1) }).unwrap();
+        assert!(!is_valid_at(&ledger, 1, 700));
+        submit(&mut ledger, 701, begin(2, Login::Account(digest(0xA)))).unwrap();
         assert_eq!(ledger.sessions().len(), 1, "expired sessions should be pruned");
     }
 
     #[test]
-    fn whoever_loses_the_last_role_is_logged_out_everywhere() {
-        let mut ledger = founded();
+    fn revoking_last_role_ends_all_sessions() {
+        let mut ledger = ledger_with_accounts();
         let role = |role| Grant {
             name: ana(),
             role,
@@ -284,7 +289,7 @@ mod tests {
         };
         let reason = || "her work".to_owned();
         for grant in [role(Role::Officer), role(Role::Viewer)] {
-            ask(
+            submit(
                 &mut ledger,
                 0,
                 ExternalBody::GrantRole {
@@ -294,47 +299,47 @@ mod tests {
             )
             .unwrap();
         }
-        ask(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
-        ask(&mut ledger, 0, link(2)).unwrap();
+        submit(&mut ledger, 0, begin(1, Login::Account(digest(0xA)))).unwrap();
+        submit(&mut ledger, 0, link(2)).unwrap();
         let revoke = |grant| ExternalBody::RevokeRole {
             grant,
             reason: reason(),
         };
-        ask(&mut ledger, 0, revoke(role(Role::Viewer))).unwrap();
-        assert!(holds(&ledger, 1, 0));
-        ask(&mut ledger, 0, revoke(role(Role::Officer))).unwrap();
+        submit(&mut ledger, 0, revoke(role(Role::Viewer))).unwrap();
+        assert!(is_valid_at(&ledger, 1, 0));
+        submit(&mut ledger, 0, revoke(role(Role::Officer))).unwrap();
         assert!(ledger.sessions().is_empty());
     }
 
     #[test]
-    fn one_session_is_ended_or_all_of_a_person_and_never_that_of_somebody_else() {
-        let mut ledger = founded();
+    fn ending_sessions_affects_only_the_named_person() {
+        let mut ledger = ledger_with_accounts();
         for session in 1..=3 {
-            ask(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
+            submit(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
         }
         let ben: Name = "person/ben".parse().unwrap();
-        ask(&mut ledger, 0, begin(4, Login::Account(digest(0xB)))).unwrap();
+        submit(&mut ledger, 0, begin(4, Login::Account(digest(0xB)))).unwrap();
         let end = |name: &Name, session| ExternalBody::EndSessions {
             name: name.clone(),
             session,
             reason: "lost telephone".to_owned(),
         };
-        ask(&mut ledger, 0, end(&ben, Some(digest(1)))).unwrap();
-        ask(&mut ledger, 0, end(&ana(), Some(digest(1)))).unwrap();
-        assert!(!holds(&ledger, 1, 0) && holds(&ledger, 2, 0));
-        ask(&mut ledger, 0, end(&ana(), None)).unwrap();
-        assert!(!holds(&ledger, 2, 0) && !holds(&ledger, 3, 0) && holds(&ledger, 4, 0));
+        submit(&mut ledger, 0, end(&ben, Some(digest(1)))).unwrap();
+        submit(&mut ledger, 0, end(&ana(), Some(digest(1)))).unwrap();
+        assert!(!is_valid_at(&ledger, 1, 0) && is_valid_at(&ledger, 2, 0));
+        submit(&mut ledger, 0, end(&ana(), None)).unwrap();
+        assert!(!is_valid_at(&ledger, 2, 0) && !is_valid_at(&ledger, 3, 0) && is_valid_at(&ledger, 4, 0));
     }
 
     #[test]
-    fn of_too_many_sessions_the_one_goes_that_was_used_least_recently() {
-        let mut ledger = founded();
-        let most = u8::try_from(crate::auth::session::EACH_MAX).unwrap();
-        for session in 0..most {
-            ask(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
+    fn least_recently_used_session_is_evicted_at_limit() {
+        let mut ledger = ledger_with_accounts();
+        let limit = u8::try_from(crate::auth::session::MAX_SESSIONS_PER_PERSON).unwrap();
+        for session in 0..limit {
+            submit(&mut ledger, 0, begin(session, Login::Account(digest(0xA)))).unwrap();
         }
-        ask(&mut ledger, 1, ExternalBody::UseSession { session: digest(0) }).unwrap();
-        ask(&mut ledger, 1, begin(most, Login::Account(digest(0xA)))).unwrap();
-        assert!(holds(&ledger, 0, 1) && !holds(&ledger, 1, 1) && holds(&ledger, most, 1));
+        submit(&mut ledger, 1, ExternalBody::UseSession { session: digest(0) }).unwrap();
+        submit(&mut ledger, 1, begin(limit, Login::Account(digest(0xA)))).unwrap();
+        assert!(is_valid_at(&ledger, 0, 1) && !is_valid_at(&ledger, 1, 1) && is_valid_at(&ledger, limit, 1));
     }
 }

@@ -8,35 +8,35 @@ use imbl::OrdMap;
 use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
-use super::image_review::ReadingRoom;
+use super::image_review::ImageReviewState;
 use super::reports::Reconciliation;
 use super::rollout::Rollout;
 use super::scans::Registry;
-use super::targeting::{Sharing, Targets};
+use super::targeting::{Sharing, TargetingState};
 use super::users::Users;
 use super::visits::{AgencyHolds, History};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
 use crate::base::codec::{Canonical, CodecError, Reader};
-use crate::base::version::{Rule, Version, unreadable};
+use crate::base::version::{Rule, Version, version_decode_error};
 use crate::cluster::alarm::Alarms;
 use crate::cluster::drill::Drills;
 use crate::cluster::job::Jobs;
-use crate::screening::retention::Swept;
+use crate::screening::retention::SweepCursors;
 
 /// The format tag at cluster version 1 and before bootstrap.
-const FIRST: u8 = 6;
+const FORMAT_V1: u8 = 6;
 /// The format tag from cluster version 2. The cluster version is encoded first, so that a binary that does not support
 /// it can fail early. Later versions append their fields at the end.
-const VERSIONED: u8 = 7;
+const FORMAT_VERSIONED: u8 = 7;
 
 impl Canonical for Ledger {
     fn put(&self, out: &mut Vec<u8>) {
         let version = Version::of(self.version).filter(|version| *version > Version::V1);
         match version {
-            None => out.push(FIRST),
+            None => out.push(FORMAT_V1),
             Some(version) => {
-                out.push(VERSIONED);
+                out.push(FORMAT_VERSIONED);
                 version.put(out);
             }
         }
@@ -62,118 +62,121 @@ impl Canonical for Ledger {
         self.devices.put(out);
         self.answers.put(out);
         self.expiring.put(out);
-        self.spent.put(out);
+        self.tombstones.put(out);
         self.roster.put(out);
         self.former.put(out);
         self.charts.put(out);
-        if self.holds(Rule::DeclarationsAreJudged) {
+        if self.is_rule_active(Rule::DeclarationsAreJudged) {
             self.cases.put_declarations(out);
         }
-        if self.holds(Rule::AlarmsStand) {
+        if self.is_rule_active(Rule::AlarmsStand) {
             self.alarms.put(out);
             self.departures.put(out);
         }
-        if self.holds(Rule::ReadingsHaveRules) {
+        if self.is_rule_active(Rule::ReadingsHaveRules) {
             self.retention.put(out);
-            self.swept.put(out);
+            self.deletion_cursors.put(out);
         }
-        if self.holds(Rule::AccessIsGranted) {
+        if self.is_rule_active(Rule::AccessIsGranted) {
             self.grants.put(out);
         }
-        if self.holds(Rule::PeopleLogIn) {
+        if self.is_rule_active(Rule::PeopleLogIn) {
             self.sessions.put(out);
         }
-        if self.holds(Rule::OfficersConfirm) {
+        if self.is_rule_active(Rule::OfficersConfirm) {
             self.cases.put_attention(out);
             self.sealed.put(out);
         }
-        if self.holds(Rule::LanesChange) {
-            self.switched.put(out);
+        if self.is_rule_active(Rule::LanesChange) {
+            self.lane_switch_entries.put(out);
         }
-        if self.holds(Rule::LooksAgain) {
+        if self.is_rule_active(Rule::LooksAgain) {
             self.cases.put_second_looks(out);
         }
-        if self.holds(Rule::PortsPractise) {
+        if self.is_rule_active(Rule::PortsPractise) {
             self.drills.put(out);
         }
-        if self.holds(Rule::VersionOnRecord) {
+        if self.is_rule_active(Rule::VersionOnRecord) {
             self.version_active.put(out);
         }
-        if self.holds(Rule::AccountsAreBound) {
+        if self.is_rule_active(Rule::AccountsAreBound) {
             self.accounts.put(out);
         }
-        if self.holds(Rule::FourEyesAreIndependent) {
+        if self.is_rule_active(Rule::FourEyesAreIndependent) {
             self.origins.put(out);
         }
-        if self.holds(Rule::RemovalsAreAuthorized) {
+        if self.is_rule_active(Rule::RemovalsAreAuthorized) {
             self.removals.put(out);
         }
-        if self.holds(Rule::CopiesSpanZones) {
+        if self.is_rule_active(Rule::CopiesSpanZones) {
             self.zones.put(out);
             self.copies.put(out);
         }
-        if self.holds(Rule::ContainersAreSelected) {
+        if self.is_rule_active(Rule::ContainersAreSelected) {
             self.cases.put_targeting(out);
             self.targets.put(out);
             self.safety_instruction.put(out);
             self.sharing.put(out);
         }
-        if self.holds(Rule::PoliciesAreRolledOut) {
+        if self.is_rule_active(Rule::PoliciesAreRolledOut) {
             self.cases.put_rollout(out);
             self.rollout.put(out);
         }
-        if self.holds(Rule::CheckpointsAreSigned) {
+        if self.is_rule_active(Rule::CheckpointsAreSigned) {
             self.log_keys.put(out);
         }
-        if self.holds(Rule::WebhooksAreDelivered) {
+        if self.is_rule_active(Rule::WebhooksAreDelivered) {
             self.webhooks.put(out);
         }
-        if self.holds(Rule::VisitsAreTracked) {
+        if self.is_rule_active(Rule::VisitsAreTracked) {
             self.cases.put_visits(out);
             self.stops.put(out);
             self.history.put(out);
         }
-        if self.holds(Rule::StandbysNeverVote) {
+        if self.is_rule_active(Rule::StandbysNeverVote) {
             self.standbys.put(out);
         }
-        if self.holds(Rule::ScansAreRecorded) {
+        if self.is_rule_active(Rule::ScansAreRecorded) {
             self.cases.put_scans(out);
             self.scans.put(out);
         }
-        if self.reconciles() {
+        if self.reconciles_reports() {
             self.cases.put_reports(out);
             self.reconciliation.put(out);
             self.stops.earlier_finds.put(out);
         }
-        if self.holds(Rule::RestoresFreeze) {
+        if self.is_rule_active(Rule::RestoresFreeze) {
             self.recovery.put(out);
-            if let Some(recovery) = self.recovery().filter(|_| self.holds(Rule::RecoveryCoversScans)) {
+            if let Some(recovery) = self
+                .recovery()
+                .filter(|_| self.is_rule_active(Rule::RecoveryCoversScans))
+            {
                 recovery.checks.put(out);
             }
         }
-        if self.holds(Rule::ImagesAreReviewed) {
+        if self.is_rule_active(Rule::ImagesAreReviewed) {
             self.cases.put_image_reviews(out);
-            self.room.put(out);
+            self.reading_room.put(out);
         }
-        if self.holds(Rule::AccountsAreLocal) {
+        if self.is_rule_active(Rule::AccountsAreLocal) {
             self.users.put(out);
         }
-        if self.holds(Rule::ReleasesCoverOneLoad) {
+        if self.is_rule_active(Rule::ReleasesCoverOneLoad) {
             self.reconciliation.releases.put(out);
         }
-        if self.holds(Rule::WorkersRunJobs) {
+        if self.is_rule_active(Rule::WorkersRunJobs) {
             self.jobs.put(out);
         }
-        if self.holds(Rule::ScannersBelongToLanes) {
+        if self.is_rule_active(Rule::ScannersBelongToLanes) {
             self.scans.put_installations(out);
             self.cases.put_lane_work(out);
         }
     }
 
-    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let version = match u8::take(from)? {
-            FIRST => None,
-            VERSIONED => Some(Version::take(from)?),
+    fn take(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let version = match u8::take(reader)? {
+            FORMAT_V1 => None,
+            FORMAT_VERSIONED => Some(Version::take(reader)?),
             tag => {
                 return Err(CodecError::UnknownTag {
                     what: "ledger snapshot version",
@@ -182,46 +185,46 @@ impl Canonical for Ledger {
             }
         };
         let mut ledger = Self {
-            cluster: Canonical::take(from)?,
+            cluster: Canonical::take(reader)?,
             version: match version {
-                None => Canonical::take(from)?,
+                None => Canonical::take(reader)?,
                 Some(version) => version.number(),
             },
-            number: Canonical::take(from)?,
-            now: Canonical::take(from)?,
-            log: Canonical::take(from)?,
-            fenced: Canonical::take(from)?,
-            policies: Canonical::take(from)?,
-            policy: Canonical::take(from)?,
-            models: Canonical::take(from)?,
-            activations: Canonical::take(from)?,
-            cases: Canonical::take(from)?,
-            closed: Canonical::take(from)?,
-            personal: Canonical::take(from)?,
-            lanes: Canonical::take(from)?,
-            nodes: Canonical::take(from)?,
-            placements: Canonical::take(from)?,
-            sequences: Canonical::take(from)?,
-            devices: Canonical::take(from)?,
+            number: Canonical::take(reader)?,
+            now: Canonical::take(reader)?,
+            log: Canonical::take(reader)?,
+            fenced: Canonical::take(reader)?,
+            policies: Canonical::take(reader)?,
+            policy: Canonical::take(reader)?,
+            models: Canonical::take(reader)?,
+            activations: Canonical::take(reader)?,
+            cases: Canonical::take(reader)?,
+            closed: Canonical::take(reader)?,
+            personal: Canonical::take(reader)?,
+            lanes: Canonical::take(reader)?,
+            nodes: Canonical::take(reader)?,
+            placements: Canonical::take(reader)?,
+            sequences: Canonical::take(reader)?,
+            devices: Canonical::take(reader)?,
             answers: mutant!(
                 AnswersNotInSnapshot,
-                super::idempotency::ResponseCache::take(from).map(|_| Default::default())?,
-                Canonical::take(from)?,
+                super::idempotency::ResponseCache::take(reader).map(|_| Default::default())?,
+                Canonical::take(reader)?,
             ),
-            expiring: Canonical::take(from)?,
-            spent: Canonical::take(from)?,
-            roster: Canonical::take(from)?,
-            former: Canonical::take(from)?,
-            charts: Canonical::take(from)?,
+            expiring: Canonical::take(reader)?,
+            tombstones: Canonical::take(reader)?,
+            roster: Canonical::take(reader)?,
+            former: Canonical::take(reader)?,
+            charts: Canonical::take(reader)?,
             version_active: None,
             alarms: Alarms::default(),
             departures: Departures::default(),
             retention: None,
-            swept: Swept::default(),
+            deletion_cursors: SweepCursors::default(),
             grants: OrdMap::new(),
             sessions: Sessions::default(),
             sealed: OrdMap::new(),
-            switched: OrdMap::new(),
+            lane_switch_entries: OrdMap::new(),
             drills: Drills::default(),
             accounts: OrdMap::new(),
             origins: Origins::default(),
@@ -230,7 +233,7 @@ impl Canonical for Ledger {
             zones: OrdMap::new(),
             standbys: OrdMap::new(),
             copies: None,
-            targets: Targets::default(),
+            targets: TargetingState::default(),
             safety_instruction: String::new(),
             sharing: Sharing::default(),
             rollout: Rollout::default(),
@@ -242,117 +245,117 @@ impl Canonical for Ledger {
             scans: Registry::default(),
             reconciliation: Reconciliation::default(),
             recovery: None,
-            room: ReadingRoom::default(),
-            untold: imbl::OrdSet::new(),
+            reading_room: ImageReviewState::default(),
+            unlogged_release_changes: imbl::OrdSet::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
-            let why = format!("a snapshot of version {} does not have this format", ledger.version);
-            return Err(unreadable(why));
+            let detail = format!("a snapshot of version {} does not have this format", ledger.version);
+            return Err(version_decode_error(detail));
         }
-        if ledger.holds(Rule::DeclarationsAreJudged) {
-            ledger.cases.take_declarations(from)?;
+        if ledger.is_rule_active(Rule::DeclarationsAreJudged) {
+            ledger.cases.take_declarations(reader)?;
         }
-        if ledger.holds(Rule::AlarmsStand) {
-            ledger.alarms = Canonical::take(from)?;
-            ledger.departures = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::AlarmsStand) {
+            ledger.alarms = Canonical::take(reader)?;
+            ledger.departures = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::ReadingsHaveRules) {
-            ledger.retention = Canonical::take(from)?;
-            ledger.swept = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::ReadingsHaveRules) {
+            ledger.retention = Canonical::take(reader)?;
+            ledger.deletion_cursors = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::AccessIsGranted) {
-            ledger.grants = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::AccessIsGranted) {
+            ledger.grants = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::PeopleLogIn) {
-            ledger.sessions = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::PeopleLogIn) {
+            ledger.sessions = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::OfficersConfirm) {
-            ledger.cases.take_attention(from)?;
-            ledger.sealed = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::OfficersConfirm) {
+            ledger.cases.take_attention(reader)?;
+            ledger.sealed = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::LanesChange) {
-            ledger.switched = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::LanesChange) {
+            ledger.lane_switch_entries = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::LooksAgain) {
-            ledger.cases.take_second_looks(from)?;
+        if ledger.is_rule_active(Rule::LooksAgain) {
+            ledger.cases.take_second_looks(reader)?;
         }
-        if ledger.holds(Rule::PortsPractise) {
-            ledger.drills = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::PortsPractise) {
+            ledger.drills = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::VersionOnRecord) {
-            ledger.version_active = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::VersionOnRecord) {
+            ledger.version_active = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::AccountsAreBound) {
-            ledger.accounts = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::AccountsAreBound) {
+            ledger.accounts = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::FourEyesAreIndependent) {
-            ledger.origins = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::FourEyesAreIndependent) {
+            ledger.origins = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::RemovalsAreAuthorized) {
-            ledger.removals = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::RemovalsAreAuthorized) {
+            ledger.removals = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::CopiesSpanZones) {
-            ledger.zones = Canonical::take(from)?;
-            ledger.copies = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::CopiesSpanZones) {
+            ledger.zones = Canonical::take(reader)?;
+            ledger.copies = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::ContainersAreSelected) {
-            ledger.cases.take_targeting(from)?;
-            ledger.targets = Canonical::take(from)?;
-            ledger.safety_instruction = Canonical::take(from)?;
-            ledger.sharing = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::ContainersAreSelected) {
+            ledger.cases.take_targeting(reader)?;
+            ledger.targets = Canonical::take(reader)?;
+            ledger.safety_instruction = Canonical::take(reader)?;
+            ledger.sharing = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::PoliciesAreRolledOut) {
-            ledger.cases.take_rollout(from)?;
-            ledger.rollout = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::PoliciesAreRolledOut) {
+            ledger.cases.take_rollout(reader)?;
+            ledger.rollout = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::CheckpointsAreSigned) {
-            ledger.log_keys = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::CheckpointsAreSigned) {
+            ledger.log_keys = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::WebhooksAreDelivered) {
-            ledger.webhooks = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::WebhooksAreDelivered) {
+            ledger.webhooks = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::VisitsAreTracked) {
-            ledger.cases.take_visits(from)?;
-            ledger.stops = Canonical::take(from)?;
-            ledger.history = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::VisitsAreTracked) {
+            ledger.cases.take_visits(reader)?;
+            ledger.stops = Canonical::take(reader)?;
+            ledger.history = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::StandbysNeverVote) {
-            ledger.standbys = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::StandbysNeverVote) {
+            ledger.standbys = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::ScansAreRecorded) {
-            ledger.cases.take_scans(from)?;
-            ledger.scans = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::ScansAreRecorded) {
+            ledger.cases.take_scans(reader)?;
+            ledger.scans = Canonical::take(reader)?;
         }
-        if ledger.reconciles() {
-            ledger.cases.take_reports(from)?;
-            ledger.reconciliation = Canonical::take(from)?;
-            ledger.stops.earlier_finds = Canonical::take(from)?;
+        if ledger.reconciles_reports() {
+            ledger.cases.take_reports(reader)?;
+            ledger.reconciliation = Canonical::take(reader)?;
+            ledger.stops.earlier_finds = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::RestoresFreeze) {
-            ledger.recovery = Canonical::take(from)?;
-            if ledger.holds(Rule::RecoveryCoversScans)
+        if ledger.is_rule_active(Rule::RestoresFreeze) {
+            ledger.recovery = Canonical::take(reader)?;
+            if ledger.is_rule_active(Rule::RecoveryCoversScans)
                 && let Some(recovery) = &mut ledger.recovery
             {
-                Arc::make_mut(recovery).checks = Canonical::take(from)?;
+                Arc::make_mut(recovery).checks = Canonical::take(reader)?;
             }
         }
-        if ledger.holds(Rule::ImagesAreReviewed) {
-            ledger.cases.take_image_reviews(from)?;
-            ledger.room = Canonical::take(from)?;
-            ledger.room.reindex();
+        if ledger.is_rule_active(Rule::ImagesAreReviewed) {
+            ledger.cases.take_image_reviews(reader)?;
+            ledger.reading_room = Canonical::take(reader)?;
+            ledger.reading_room.reindex();
         }
-        if ledger.holds(Rule::AccountsAreLocal) {
-            ledger.users = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::AccountsAreLocal) {
+            ledger.users = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::ReleasesCoverOneLoad) {
-            ledger.reconciliation.releases = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::ReleasesCoverOneLoad) {
+            ledger.reconciliation.releases = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::WorkersRunJobs) {
-            ledger.jobs = Canonical::take(from)?;
+        if ledger.is_rule_active(Rule::WorkersRunJobs) {
+            ledger.jobs = Canonical::take(reader)?;
         }
-        if ledger.holds(Rule::ScannersBelongToLanes) {
-            ledger.scans.take_installations(from)?;
-            ledger.cases.take_lane_work(from)?;
+        if ledger.is_rule_active(Rule::ScannersBelongToLanes) {
+            ledger.scans.take_installations(reader)?;
+            ledger.cases.take_lane_work(reader)?;
         }
         ledger.stops.index_stems();
         ledger.restore_pinned_responses();

@@ -13,7 +13,7 @@ impl Ledger {
     }
 
     /// Returns the members that vote or will vote.
-    pub(crate) fn main_members(&self) -> impl Iterator<Item = (NodeId, &Enrolment)> {
+    pub(crate) fn voting_members(&self) -> impl Iterator<Item = (NodeId, &Enrolment)> {
         self.roster()
             .filter(|(node, enrolment)| !enrolment.removed && !self.is_standby(*node))
     }
@@ -27,11 +27,11 @@ impl Ledger {
         if self.is_standby(node) {
             return self.enrol(node, incarnation, &address);
         }
-        if self.main_members().map(|(member, _)| member).eq([node]) {
-            let why = format!("{node} is the only voter; add other nodes before it becomes a standby");
-            return Err(Refusal::new(RefusalReason::QuorumAtRisk, "node", why));
+        if self.voting_members().map(|(member, _)| member).eq([node]) {
+            let detail = format!("{node} is the only voter; add other nodes before it becomes a standby");
+            return Err(Refusal::new(RefusalReason::QuorumAtRisk, "node", detail));
         }
-        Decision::answered(
+        Decision::with_response(
             Event::StandbyEnrolled {
                 node,
                 incarnation,
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
     use crate::base::codec::{from_bytes, to_bytes};
     use crate::base::id::{Principal, RequestId, SourceId};
-    use crate::ledger::testing::{apply, founded};
+    use crate::ledger::testing::{apply, bootstrapped_ledger};
     use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
 
     fn add(ledger: &mut Ledger, node: u8, standby: bool) -> Option<RefusalReason> {
@@ -78,19 +78,19 @@ mod tests {
     }
 
     #[test]
-    fn a_standby_stays_one_when_it_moves_and_in_a_snapshot_but_not_in_a_new_cluster() {
-        let mut ledger = founded();
+    fn standby_status_survives_address_change_and_snapshot_but_not_restore() {
+        let mut ledger = bootstrapped_ledger();
         for (node, standby) in [(1, false), (2, true), (2, false)] {
             assert_eq!(add(&mut ledger, node, standby), None);
         }
-        let read: Ledger = from_bytes(&to_bytes(&ledger)).unwrap();
-        assert!(read.is_standby(NodeId(2)) && read.carries_nothing(NodeId(2)));
-        assert!(!read.is_standby(NodeId(1)) && !read.detached().is_standby(NodeId(2)));
+        let decoded: Ledger = from_bytes(&to_bytes(&ledger)).unwrap();
+        assert!(decoded.is_standby(NodeId(2)) && decoded.is_excluded_from_placement(NodeId(2)));
+        assert!(!decoded.is_standby(NodeId(1)) && !decoded.detached().is_standby(NodeId(2)));
     }
 
     #[test]
     fn the_last_voter_cannot_become_a_standby() {
-        let mut ledger = founded();
+        let mut ledger = bootstrapped_ledger();
         for (node, standby) in [(1, false), (2, false), (2, true)] {
             assert_eq!(add(&mut ledger, node, standby), None);
         }
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_standby_needs_cluster_version_5() {
-        let mut ledger = founded();
+        let mut ledger = bootstrapped_ledger();
         ledger.version = 4;
         assert_eq!(add(&mut ledger, 2, true), Some(RefusalReason::VersionNotActive));
     }

@@ -12,7 +12,7 @@ use super::idempotency::{IdempotencyKey, ResponseCache, Tombstones};
 use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;
-use super::targeting::{Sharing, Targets};
+use super::targeting::{Sharing, TargetingState};
 use super::visits::{AgencyHolds, History};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
@@ -31,7 +31,7 @@ use crate::freight::manifest::Party;
 use crate::screening::drift::Charts;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Policy;
-use crate::screening::retention::{Retention, Swept};
+use crate::screening::retention::{Retention, SweepCursors};
 use crate::screening::ruling::FirstRuling;
 use crate::sensing::device_mark::DeviceMark;
 use crate::sensing::lane::Lane;
@@ -63,7 +63,7 @@ pub struct Ledger {
     pub(super) answers: ResponseCache,
     // Idempotency keys in expiry order, each with the start of its retention period.
     pub(super) expiring: Vector<(Timestamp, IdempotencyKey)>,
-    pub(super) spent: Tombstones,
+    pub(super) tombstones: Tombstones,
     pub(super) roster: OrdMap<NodeId, Enrolment>,
     /// The cluster that this ledger is being restored from. Cleared once the restore is logged.
     pub(super) former: Option<ClusterId>,
@@ -75,7 +75,7 @@ pub struct Ledger {
     pub(super) departures: Departures,
     /// `None` until configured. Requires [`Rule::ReadingsHaveRules`](crate::version::Rule).
     pub(super) retention: Option<(Retention, Activation)>,
-    pub(super) swept: Swept,
+    pub(super) deletion_cursors: SweepCursors,
     /// Empty until [`Rule::AccessIsGranted`](crate::version::Rule) is active.
     pub(super) grants: OrdMap<Grant, Activation>,
     /// Empty until [`Rule::PeopleLogIn`](crate::version::Rule) is active.
@@ -85,7 +85,7 @@ pub struct Ledger {
     pub(super) sealed: OrdMap<InspectionNo, FirstRuling>,
     /// The log entry with the reason each lane was last opened or closed. Empty until
     /// [`Rule::LanesChange`](crate::version::Rule) is active.
-    pub(super) switched: OrdMap<LaneId, EntryNo>,
+    pub(super) lane_switch_entries: OrdMap<LaneId, EntryNo>,
     /// Empty until [`Rule::PortsPractise`](crate::version::Rule) is active.
     pub(super) drills: Drills,
     /// The identity provider account bound to each person. This and all following fields are empty before cluster
@@ -101,7 +101,7 @@ pub struct Ledger {
     pub(super) standbys: OrdMap<NodeId, EntryNo>,
     /// The replication factor for readings. `None` until configured.
     pub(super) copies: Option<u8>,
-    pub(super) targets: Targets,
+    pub(super) targets: TargetingState,
     /// Shown to officers with a radiation alarm. Empty until configured.
     pub(super) safety_instruction: String,
     pub(super) sharing: Sharing,
@@ -114,11 +114,11 @@ pub struct Ledger {
     pub(super) history: History,
     /// Empty before cluster version 5.
     pub(super) scans: super::scans::Registry,
-    pub(super) room: super::image_review::ReadingRoom,
+    pub(super) reading_room: super::image_review::ImageReviewState,
     pub(super) reconciliation: super::reports::Reconciliation,
     pub(super) recovery: Option<Arc<crate::cluster::recovery::Recovery>>,
     /// The inspections whose release has yet to be logged as suspended or resumed. Empty between commands.
-    pub(super) untold: imbl::OrdSet<InspectionNo>,
+    pub(super) unlogged_release_changes: imbl::OrdSet<InspectionNo>,
 }
 
 impl Ledger {
@@ -140,7 +140,7 @@ impl Ledger {
     /// Returns a copy of the ledger for restoring into a new cluster.
     ///
     /// The copy has no cluster id, and accepts no other command, until
-    /// [`Event::Restored`](crate::event::Event::Restored) assigns one. Node ids are no longer bound to data
+    /// [`Event::Restored`](crate::result_event::Event::Restored) assigns one. Node ids are no longer bound to data
     /// directories.
     pub fn detached(&self) -> Self {
         Self {
@@ -152,7 +152,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the active cluster version, or 0 before bootstrap. Use [`holds`](Self::holds) to gate version-dependent
+    /// Returns the active cluster version, or 0 before bootstrap. Use [`is_valid_at`](Self::holds) to gate version-dependent
     /// behaviour.
     pub fn version(&self) -> u32 {
         self.version
@@ -221,7 +221,7 @@ impl Ledger {
 
     /// Returns the open inspections numbered `first` or higher, in order.
     pub fn inspections_from(&self, first: InspectionNo) -> impl Iterator<Item = &Arc<Inspection>> {
-        self.cases.from(first)
+        self.cases.iter_from(first)
     }
 
     /// Returns the number of open inspections.
@@ -237,12 +237,12 @@ impl Ledger {
     /// Returns the size of the idempotency state: the number of cached responses, and of tombstones for requests whose
     /// response has expired.
     pub fn answered_count(&self) -> (usize, usize) {
-        (self.answers.len(), self.spent.len())
+        (self.answers.len(), self.tombstones.len())
     }
 
     /// Returns the open inspection of a container.
     pub fn open_inspection(&self, equipment: &EquipmentId) -> Option<&Arc<Inspection>> {
-        self.cases.of(equipment)
+        self.cases.get_by_equipment(equipment)
     }
 
     /// Returns the open inspections last changed by a command after `cursor`, in command order.
@@ -271,7 +271,7 @@ impl Ledger {
 
     /// Returns the log entry with the reason a lane was opened or closed, if one was given.
     pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
-        self.switched.get(&id).copied()
+        self.lane_switch_entries.get(&id).copied()
     }
 
     /// Returns the terminals that have lanes, sorted and deduplicated.

@@ -34,7 +34,7 @@ pub const HOLDS_MAX: usize = 100_000;
 
 /// The targeting state. Empty before cluster version 3. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(super) struct Targets {
+pub(super) struct TargetingState {
     rules: OrdMap<RuleNo, RuleRecord>,
     lists: OrdMap<ListName, WatchList>,
     holds: OrdMap<EquipmentId, Arc<Hold>>,
@@ -45,26 +45,26 @@ pub(super) struct Targets {
     budget: Budget,
     today: Day,
     earlier_day: Day,
-    carried: OrdMap<EquipmentId, Carried>,
+    carried: OrdMap<EquipmentId, CarriedSelection>,
     /// The keys of `carried`, in the order in which they expire.
     withdrawals: Vector<(Timestamp, EquipmentId)>,
     legal_holds: OrdMap<InspectionNo, EntryNo>,
     retention: PrivacyRetention,
 }
 
-canonical!(struct Targets {
+canonical!(struct TargetingState {
     rules, lists, holds, requests, key, section, budget, today, earlier_day, carried, withdrawals, legal_holds, retention
 });
 
 /// The selection of a withdrawn announcement, which the next announcement of the container inherits.
 #[derive(Debug, Clone, PartialEq)]
-struct Carried {
+struct CarriedSelection {
     inspection: InspectionNo,
     selection: Arc<Selection>,
     at: Timestamp,
 }
 
-canonical!(struct Carried { inspection, selection, at });
+canonical!(struct CarriedSelection { inspection, selection, at });
 
 impl Ledger {
     /// Returns the targeting rules, oldest first. Of the ended rules, only the most recent are retained.

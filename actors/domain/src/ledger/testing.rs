@@ -8,13 +8,13 @@ use crate::log::outcome::Outcome;
 use crate::screening::policy::Policy;
 
 /// Returns the ledger of a newly bootstrapped cluster at the newest cluster version.
-pub(super) fn founded() -> Ledger {
+pub(super) fn bootstrapped_ledger() -> Ledger {
     let mut ledger = Ledger::new();
-    let founding = ClusterCommand::Found {
+    let bootstrap = ClusterCommand::Found {
         cluster: ClusterId([1; 16]),
         policy: Policy::first().into(),
     };
-    apply(&mut ledger, CommandBody::Cluster(founding));
+    apply(&mut ledger, CommandBody::Cluster(bootstrap));
     ledger.version = Version::NEWEST.number();
     ledger
 }

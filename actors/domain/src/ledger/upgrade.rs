@@ -15,7 +15,7 @@ use crate::screening::fusion::FusionRule;
 
 /// A member that blocks the upgrade to a cluster version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Behind {
+pub struct UpgradeBlocker {
     /// The member's node id.
     pub node: NodeId,
     /// The newest cluster version that the member's binary supports, or `None` if the node has never been up.
@@ -24,14 +24,17 @@ pub struct Behind {
     pub version: Version,
 }
 
-impl Behind {
+#[doc(hidden)]
+pub use self::UpgradeBlocker as Behind;
+
+impl UpgradeBlocker {
     /// Returns the refusal that explains why the upgrade cannot finish.
     pub fn refusal(&self) -> Refusal {
         Refusal::new(RefusalReason::VersionNotActive, "version", self.to_string())
     }
 }
 
-impl fmt::Display for Behind {
+impl fmt::Display for UpgradeBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { node, knows, version } = self;
         let (number, program) = (version.number(), version.program());
@@ -54,8 +57,13 @@ impl Ledger {
     ///
     /// The result depends only on previously applied commands, so all replicas, replays and auditors agree at any given
     /// log position.
-    pub fn holds(&self, rule: Rule) -> bool {
+    pub fn is_rule_active(&self, rule: Rule) -> bool {
         self.version >= rule.since().number()
+    }
+
+    #[doc(hidden)]
+    pub fn holds(&self, rule: Rule) -> bool {
+        self.is_rule_active(rule)
     }
 
     /// Returns the fusion rule of the active cluster version.
@@ -72,20 +80,25 @@ impl Ledger {
     ///
     /// Checks the nodes that are enrolled or up, plus `others`, which so far are members only of the Raft group.
     /// Enrolled nodes count even while down, because they will return.
-    pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<Behind> {
+    pub fn upgrade_blockers(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
         let enrolled = self.roster().filter(|(_, enrolment)| !enrolment.removed);
         let enrolled = enrolled.map(|(node, _)| node);
-        let left = |node: &NodeId| self.roster.get(node).is_some_and(|enrolment| enrolment.removed);
-        let up = self.nodes().filter(|(node, record)| record.up && !left(node));
+        let is_removed = |node: &NodeId| self.roster.get(node).is_some_and(|enrolment| enrolment.removed);
+        let up = self.nodes().filter(|(node, record)| record.up && !is_removed(node));
         let members: BTreeSet<NodeId> = enrolled.chain(up.map(|(node, _)| node)).chain(others).collect();
-        let known = members.into_iter().map(|node| Behind {
+        let candidates = members.into_iter().map(|node| UpgradeBlocker {
             node,
             knows: self.nodes.get(&node).map(|record| record.version),
             version,
         });
-        known
-            .filter(|member| member.knows.is_none_or(|knows| knows < version.number()))
+        candidates
+            .filter(|member| member.knows.is_none_or(|supported| supported < version.number()))
             .collect()
+    }
+
+    #[doc(hidden)]
+    pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<UpgradeBlocker> {
+        self.upgrade_blockers(version, others)
     }
 
     /// Checks that every member can decode `command`. Called before the command is appended to the log, where it would
@@ -94,14 +107,14 @@ impl Ledger {
     /// # Errors
     /// Fails if binaries must be upgraded, or the upgrade must be finished, first.
     pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
-        let finishes = matches!(
+        let finishes_upgrade = matches!(
             command,
             CommandBody::External(ExternalCommand {
                 body: ExternalBody::FinishUpgrade { .. },
                 ..
             })
         );
-        self.admits_what_needs(command.needs(), finishes)
+        self.check_required_version(command.required_version(), finishes_upgrade)
     }
 
     /// Like `admits`, for content that is opaque to the ledger, such as a model.
@@ -109,18 +122,18 @@ impl Ledger {
     /// # Errors
     /// Fails if the upgrade to `version` has not been finished.
     pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
-        self.admits_what_needs(version, false)
+        self.check_required_version(version, false)
     }
 
-    fn admits_what_needs(&self, version: Version, finishes: bool) -> Result<(), Refusal> {
+    fn check_required_version(&self, version: Version, finishes_upgrade: bool) -> Result<(), Refusal> {
         // Before bootstrap (version 0), let version 1 commands through: the ledger checks for bootstrap when applying
         // them.
         if version.number() <= self.version.max(1) {
             return Ok(());
         }
-        if finishes {
-            let behind = self.behind(version, []);
-            return behind.first().map_or(Ok(()), |member| Err(member.refusal()));
+        if finishes_upgrade {
+            let blockers = self.upgrade_blockers(version, []);
+            return blockers.first().map_or(Ok(()), |member| Err(member.refusal()));
         }
         // Support by all members is not enough: until the version is active, any node may roll back to the previous
         // binary.
@@ -136,7 +149,7 @@ impl Ledger {
     pub(super) fn finish_upgrade(&self, version: Version) -> Result<Decision, Refusal> {
         match version.number() {
             // The cluster version never decreases.
-            number if number <= self.version => Decision::nothing_new(Answer::Done),
+            number if number <= self.version => Decision::no_change(Answer::Done),
             version => Decision::event(Event::VersionActivated { version }),
         }
     }
@@ -147,17 +160,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_older_programs_cannot_read_waits_for_its_version_and_the_way_there_waits_for_nobody_behind() {
-        let at = |version| Ledger {
+    fn commands_other_than_finish_upgrade_require_their_version_to_be_active() {
+        let ledger_at = |version| Ledger {
             version,
             ..Ledger::default()
         };
         for (version, needed) in [(0, Version::V1), (1, Version::V1), (2, Version::V1), (2, Version::V2)] {
-            assert_eq!(at(version).admits_what_needs(needed, false), Ok(()));
+            assert_eq!(ledger_at(version).check_required_version(needed, false), Ok(()));
         }
-        let refusal = at(1).admits_what_needs(Version::V2, false).unwrap_err();
+        let refusal = ledger_at(1).check_required_version(Version::V2, false).unwrap_err();
         assert_eq!(refusal.reason, RefusalReason::VersionNotActive);
         assert!(refusal.detail.contains("needs cluster version 2, and 1 is active"));
-        assert_eq!(at(1).admits_what_needs(Version::V2, true), Ok(()));
+        assert_eq!(ledger_at(1).check_required_version(Version::V2, true), Ok(()));
     }
 }

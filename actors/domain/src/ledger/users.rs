@@ -6,8 +6,8 @@ mod tests;
 
 use imbl::OrdMap;
 
-use super::reports::Request;
-use super::sessions::is_person;
+use super::reports::RequestContext;
+use super::sessions::check_is_person;
 use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
 use crate::auth::access::{Grant, Name};
@@ -20,14 +20,14 @@ use crate::cluster::recovery::Lost;
 use crate::log::command::UserCommand;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 /// The maximum number of accounts, including removed ones.
 const USERS_MAX: usize = 10_000;
 /// The number of consecutive TOTP attempts allowed before backoff starts.
-const FREE_ATTEMPTS: u32 = 5;
+const ATTEMPTS_BEFORE_BACKOFF: u32 = 5;
 /// The backoff starts at one TOTP time step and doubles at most this many times, to 64 minutes.
-const DOUBLINGS_MAX: u32 = 7;
+const BACKOFF_DOUBLINGS_MAX: u32 = 7;
 /// This many consecutive attempts disable an authenticator (NIST SP 800-63B, 3.2.2). Logging in with the password and a
 /// recovery code still works.
 const ATTEMPTS_MAX: u32 = 100;
@@ -52,18 +52,18 @@ impl Ledger {
         self.users
             .by_name
             .iter()
-            .filter(|(name, user)| self.is_present(name, user))
+            .filter(|(name, user)| self.is_current_user(name, user))
     }
 
-    fn is_present(&self, name: &Name, user: &User) -> bool {
+    fn is_current_user(&self, name: &Name, user: &User) -> bool {
         user.invitation.is_some() || self.is_enrolled(name) || self.grants.keys().any(|grant| grant.name == *name)
     }
 
     /// Returns the account with this name, ignoring case.
     pub fn find_user(&self, name: &Name) -> Option<(&Name, &User)> {
         let mut all = self.users.by_name.iter();
-        all.find(|(known, user)| {
-            known.id.as_str().eq_ignore_ascii_case(name.id.as_str()) && self.is_present(known, user)
+        all.find(|(existing, user)| {
+            existing.id.as_str().eq_ignore_ascii_case(name.id.as_str()) && self.is_current_user(existing, user)
         })
     }
 
@@ -90,7 +90,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if the invitation is unknown, used or expired.
-    pub fn invited_by(&self, invitation: Digest, now: Timestamp) -> Result<&Name, Refusal> {
+    pub fn invitee_of(&self, invitation: Digest, now: Timestamp) -> Result<&Name, Refusal> {
         let is_valid = |(id, ends): (Digest, Timestamp)| id == invitation && self.now.max(now) < ends;
         match self
             .users
@@ -112,7 +112,11 @@ impl Ledger {
     }
 
     fn known_user(&self, name: &Name) -> Result<&User, Refusal> {
-        let user = self.users.by_name.get(name).filter(|user| self.is_present(name, user));
+        let user = self
+            .users
+            .by_name
+            .get(name)
+            .filter(|user| self.is_current_user(name, user));
         user.ok_or_else(|| {
             Refusal::new(
                 RefusalReason::UnknownUser,
@@ -123,7 +127,7 @@ impl Ledger {
     }
 
     pub(super) fn decide_user(&self, by: &Principal, name: Name, change: UserChange) -> Result<Decision, Refusal> {
-        is_person(&name)?;
+        check_is_person(&name)?;
         match &change {
             UserChange::Invited {
                 invitation,
@@ -132,7 +136,7 @@ impl Ledger {
                 ..
             } => {
                 check_reason(reason)?;
-                if self.invited_by(*invitation, self.now).is_ok() {
+                if self.invitee_of(*invitation, self.now).is_ok() {
                     return refuse(
                         RefusalReason::InvalidArgument,
                         "secret",
@@ -146,7 +150,7 @@ impl Ledger {
                 }
             }
             UserChange::Enrolled { invitation, .. } => {
-                if *self.invited_by(*invitation, self.now)? != name {
+                if *self.invitee_of(*invitation, self.now)? != name {
                     return refuse(
                         RefusalReason::UnknownLink,
                         "invitation",
@@ -188,7 +192,7 @@ impl Ledger {
             } => {
                 check_reason(reason)?;
                 if !self.check_confirmation((!*by_root).then_some(by), &name, *revision)? {
-                    return Decision::nothing_new(Answer::Done);
+                    return Decision::no_change(Answer::Done);
                 }
             }
             UserChange::Removed { reason } => {
@@ -201,21 +205,22 @@ impl Ledger {
 
     fn check_new_user(&self, name: &Name) -> Result<(), Refusal> {
         match self.find_user(name) {
-            Some((known, user)) if known != name || user.credential.is_some() => {
-                let why = format!("{known} has an account already; choose another name, or reset it (`user reset`)");
-                refuse(RefusalReason::UserExists, "name", why)
+            Some((existing, user)) if existing != name || user.credential.is_some() => {
+                let detail =
+                    format!("{existing} has an account already; choose another name, or reset it (`user reset`)");
+                refuse(RefusalReason::UserExists, "name", detail)
             }
             _ if self.users.by_name.len() >= USERS_MAX && !self.users.by_name.contains_key(name) => {
-                let why = format!("{USERS_MAX} user names are taken; reuse that of a removed account");
-                refuse(RefusalReason::TooMany, "name", why)
+                let detail = format!("{USERS_MAX} user names are taken; reuse that of a removed account");
+                refuse(RefusalReason::TooMany, "name", detail)
             }
             _ => Ok(()),
         }
     }
 
     /// Atomically applies a command together with its role grants, revocations and session.
-    pub(super) fn apply_user(&mut self, request: &mut Request<'_>, command: UserCommand) -> Outcome {
-        let (before, next) = (self.clone(), request.leaves.next());
+    pub(super) fn apply_user(&mut self, request: &mut RequestContext<'_>, command: UserCommand) -> Outcome {
+        let (before, next) = (self.clone(), request.leaves.next_entry());
         match self.apply_user_steps(request, command) {
             Ok(applied) => Outcome::Applied(applied),
             Err(refusal) => {
@@ -226,7 +231,7 @@ impl Ledger {
         }
     }
 
-    fn apply_user_steps(&mut self, request: &mut Request<'_>, command: UserCommand) -> Result<Applied, Refusal> {
+    fn apply_user_steps(&mut self, request: &mut RequestContext<'_>, command: UserCommand) -> Result<Applied, Refusal> {
         let UserCommand {
             name,
             change,
@@ -243,7 +248,7 @@ impl Ledger {
         match (change, session) {
             (UserChange::Invited { reason, .. }, _) => {
                 for role in roles {
-                    self.take_number();
+                    self.advance_command_number();
                     let decision = self.grant_role(grant(role), reason.clone());
                     self.apply_user_step(request, decision)?;
                 }
@@ -251,13 +256,13 @@ impl Ledger {
             (UserChange::Removed { reason }, _) => {
                 let held = Vec::from_iter(self.grants.keys().filter(|one| one.name == name).map(|one| one.role));
                 for role in held {
-                    self.take_number();
+                    self.advance_command_number();
                     let decision = self.revoke_role(grant(role), reason.clone());
                     self.apply_user_step(request, decision)?;
                 }
             }
             (UserChange::Enrolled { .. } | UserChange::Authenticated { .. }, Some(new)) => {
-                self.take_number();
+                self.advance_command_number();
                 let decision = self.open_session(new.id, name, None, new.lasts_ms, new.idle_ms);
                 self.apply_user_step(request, decision)?;
             }
@@ -268,10 +273,10 @@ impl Ledger {
 
     fn apply_user_step(
         &mut self,
-        request: &mut Request<'_>,
+        request: &mut RequestContext<'_>,
         decision: Result<Decision, Refusal>,
     ) -> Result<Applied, Refusal> {
-        match self.carry_out(request.by.clone(), decision, request.leaves) {
+        match self.apply_decision(request.by.clone(), decision, request.leaves) {
             Outcome::Applied(applied) => Ok(applied),
             Outcome::Refused(refusal) => Err(refusal),
         }
@@ -281,7 +286,7 @@ impl Ledger {
         self.users.by_name.entry(name.clone()).or_default()
     }
 
-    pub(super) fn evolve_user(&mut self, spot: Spot, actor: &Actor, name: &Name, change: UserChange) {
+    pub(super) fn evolve_user(&mut self, spot: LogPosition, actor: &Actor, name: &Name, change: UserChange) {
         match change {
             UserChange::Invited {
                 invitation,
@@ -289,7 +294,7 @@ impl Ledger {
                 reset,
                 ..
             } => {
-                self.note_other_officers();
+                self.detect_non_local_officers();
                 if reset {
                     self.disable_user(name);
                 }
@@ -330,7 +335,7 @@ impl Ledger {
             UserChange::Confirmed { by_root, reason, .. } => {
                 self.user_mut(name).sponsors.clear();
                 if by_root {
-                    self.note_root_confirmation(spot, name, &reason);
+                    self.on_root_confirmation(spot, name, &reason);
                 }
             }
             UserChange::Removed { .. } => {
@@ -350,7 +355,7 @@ impl Ledger {
 
     /// Ends all sessions, login links and invitations: they may have been ended or used after the backup.
     pub(super) fn restore_users(&mut self) {
-        if self.holds(Rule::AccountsAreLocal) {
+        if self.is_rule_active(Rule::AccountsAreLocal) {
             self.sessions = Sessions::default();
             for (name, _) in self.users.by_name.clone() {
                 self.user_mut(&name).invitation = None;
@@ -371,12 +376,18 @@ impl Ledger {
 }
 
 fn allows_attempt(state: &CredentialState, step: u64) -> bool {
-    let has_waited = |excess: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess.min(DOUBLINGS_MAX));
-    state.attempts < ATTEMPTS_MAX && state.attempts.checked_sub(FREE_ATTEMPTS).is_none_or(has_waited)
+    let has_waited =
+        |excess: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess.min(BACKOFF_DOUBLINGS_MAX));
+    state.attempts < ATTEMPTS_MAX
+        && state
+            .attempts
+            .checked_sub(ATTEMPTS_BEFORE_BACKOFF)
+            .is_none_or(has_waited)
 }
 
 fn is_unspent(state: &CredentialState, step: Option<u64>, recovery_code: Option<u8>) -> bool {
     (step.is_some() || recovery_code.is_some())
         && step.is_none_or(|step| step > state.spent_step)
-        && recovery_code.is_none_or(|at| usize::from(at) < RECOVERY_CODES && !state.spent_recovery_codes.contains(&at))
+        && recovery_code
+            .is_none_or(|index| usize::from(index) < RECOVERY_CODES && !state.spent_recovery_codes.contains(&index))
 }

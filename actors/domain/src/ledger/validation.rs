@@ -25,6 +25,6 @@ pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
     )
 }
 
-pub(super) fn refuse<T>(reason: RefusalReason, field: &str, why: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(reason, field, why))
+pub(super) fn refuse<T>(reason: RefusalReason, field: &str, detail: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::new(reason, field, detail))
 }

@@ -28,13 +28,13 @@ use crate::freight::routing::ArrivalMode;
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 pub(super) use agency_holds::AgencyHolds;
 pub use agency_holds::{LiftRequest, StopRecord};
-pub(super) use history::{End, Ended, History};
+pub(super) use history::{EndReason, EndedVisit, History};
 pub(super) use journey::Journey;
-use moves::Report;
+use moves::RoutingReport;
 
 impl Ledger {
     pub(super) fn decide_visit(&self, by: &Principal, command: VisitCommand) -> Result<Decision, Refusal> {
@@ -67,7 +67,7 @@ impl Ledger {
             VisitCommand::WithdrawCause { cause, reason } => self.withdraw_cause(by, cause, reason),
             VisitCommand::ConfirmDelivery { terminal, log_size } => self.confirm_delivery(terminal, log_size),
             // Produces several events, so `apply_request` handles it.
-            VisitCommand::ChangeCall(_) => Decision::nothing_new(Answer::Done),
+            VisitCommand::ChangeCall(_) => Decision::no_change(Answer::Done),
         }
     }
 
@@ -81,47 +81,51 @@ impl Ledger {
     ) -> Outcome {
         let mut undo = None;
         if let Some(event) = self.lapse_at_exit(&body) {
-            undo = Some((self.clone(), leaves.next()));
-            self.carry_out(by.clone(), Decision::event(event), leaves);
-            self.take_number();
+            undo = Some((self.clone(), leaves.next_entry()));
+            self.apply_decision(by.clone(), Decision::event(event), leaves);
+            self.advance_command_number();
         }
-        let (first, report) = match self.holds(Rule::VisitsAreTracked) {
-            true => (self.first_event(principal, &mut body), self.report(&body)),
+        let (first, report) = match self.is_rule_active(Rule::VisitsAreTracked) {
+            true => (self.preceding_event(principal, &mut body), self.routing_report(&body)),
             false => (None, None),
         };
         if let Some(event) = first {
-            undo.get_or_insert_with(|| (self.clone(), leaves.next()));
-            if let Some(alarm) = self.foreign_closure(&event, report.as_ref(), principal) {
-                self.carry_out(by.clone(), Decision::event(alarm), leaves);
-                self.take_number();
+            undo.get_or_insert_with(|| (self.clone(), leaves.next_entry()));
+            if let Some(alarm) = self.cross_terminal_closure_alarm(&event, report.as_ref(), principal) {
+                self.apply_decision(by.clone(), Decision::event(alarm), leaves);
+                self.advance_command_number();
             }
-            if let refused @ Outcome::Refused(_) = self.carry_out(by.clone(), Decision::event(event), leaves) {
+            if let refused @ Outcome::Refused(_) = self.apply_decision(by.clone(), Decision::event(event), leaves) {
                 return refused;
             }
-            self.take_number();
+            self.advance_command_number();
         }
         let decision = self.decide_external(source, principal, body);
         let reporter = report.map(|report| (report, by.clone()));
-        match (self.carry_out(by, decision, leaves), reporter, undo) {
+        match (self.apply_decision(by, decision, leaves), reporter, undo) {
             (refused @ Outcome::Refused(_), _, Some((before, next))) => {
                 *self = before;
                 leaves.truncate(next);
                 refused
             }
-            (Outcome::Applied(applied), Some((report, by)), _) => self.follow_report(applied, &report, &by, leaves),
+            (Outcome::Applied(applied), Some((report, by)), _) => {
+                self.apply_routing_report(applied, &report, &by, leaves)
+            }
             (outcome, ..) => outcome,
         }
     }
 
-    pub(super) fn take_number(&mut self) {
+    pub(super) fn advance_command_number(&mut self) {
         self.number = CommandNo(self.number.0 + 1);
     }
 
     /// Returns the event to log before the request's own event, if any.
-    fn first_event(&self, by: &Principal, body: &mut ExternalBody) -> Option<Event> {
+    fn preceding_event(&self, by: &Principal, body: &mut ExternalBody) -> Option<Event> {
         match body {
             ExternalBody::Announce(announcement)
-            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => self.end_earlier(announcement),
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
+                self.end_earlier_visit(announcement)
+            }
             ExternalBody::Visit(VisitCommand::RecordArrival {
                 equipment,
                 terminal,
@@ -129,14 +133,14 @@ impl Ledger {
             }) => {
                 let open = self.open_inspection(equipment)?;
                 self.unreported_exit(open, terminal, Some(*mode))
-                    .or_else(|| self.arrived_again(open, *mode))
+                    .or_else(|| self.dispute_second_arrival(open, *mode))
             }
             ExternalBody::Visit(VisitCommand::RecordExit {
                 equipment, collector, ..
             })
             | ExternalBody::Document(DocumentCommand::GateOut {
                 equipment, collector, ..
-            }) => self.collected(by, equipment, collector),
+            }) => self.collected_event(by, equipment, collector),
             ExternalBody::Visit(VisitCommand::RecordAir { inspection, check }) => {
                 self.air_referral(*inspection, check).ok()?
             }
@@ -147,14 +151,15 @@ impl Ledger {
         }
     }
 
-    fn end_earlier(&self, announcement: &mut Announcement) -> Option<Event> {
+    fn end_earlier_visit(&self, announcement: &mut Announcement) -> Option<Event> {
         let open = self.open_inspection(&announcement.equipment)?;
-        if self.journey(open, announcement) != Journey::Later {
+        if self.classify_journey(open, announcement) != Journey::Later {
             let routing = announcement.manifest.routing();
             let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
-            return exit.or_else(|| self.announced_long_after(open, &routing, announcement.manifest.is_documented()));
+            return exit
+                .or_else(|| self.dispute_late_announcement(open, &routing, announcement.manifest.has_document()));
         } else if self.early_exit_at(open.no).is_some() {
-            return Some(self.superseded(open));
+            return Some(self.superseded_event(open));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
         // Make room only in an exactly full list. An oversized list must stay oversized, so that it is refused.
@@ -163,12 +168,17 @@ impl Ledger {
         }
         let finding = Finding::new(FindingCode::DepartureUnreported, "announcement", detail);
         announcement.findings.insert(0, finding);
-        Some(self.superseded(open))
+        Some(self.superseded_event(open))
     }
 
     /// Returns the alarm to raise when another terminal's document ends a visit, because the container may still be at
     /// the original terminal.
-    fn foreign_closure(&self, first: &Event, report: Option<&Report>, by: &Principal) -> Option<Event> {
+    fn cross_terminal_closure_alarm(
+        &self,
+        first: &Event,
+        report: Option<&RoutingReport>,
+        by: &Principal,
+    ) -> Option<Event> {
         let case = self.cases.get(first.closes()?)?;
         let (equipment, no, from) = (&case.equipment, case.no, &case.terminal);
         let to = report?.terminal.as_ref().filter(|to| *to != from)?;
@@ -181,7 +191,7 @@ impl Ledger {
     }
 
     /// Extracts the routing information from a request, whether or not its declaration will be stored.
-    fn report(&self, body: &ExternalBody) -> Option<Report> {
+    fn routing_report(&self, body: &ExternalBody) -> Option<RoutingReport> {
         let (manifest, announcement) = match body {
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
@@ -193,26 +203,32 @@ impl Ledger {
         let routing = Some(manifest.routing()).filter(|routing| !routing.is_empty())?;
         let open = announcement.and_then(|one| Some((self.open_inspection(&one.equipment)?, one)));
         let is_plan = DocumentKind::of(manifest) == DocumentKind::Plan;
-        Some(Report {
+        Some(RoutingReport {
             routing,
             is_plan,
             planned_mass_g: manifest.declared_mass_g().filter(|_| is_plan && !manifest.empty),
             terminal: announcement.map(|one| one.terminal.clone()),
             ready_at: announcement.and_then(|one| one.ready_at),
             may_be_late: true,
-            rolled: open.is_some_and(|(open, one)| self.journey(open, one) == Journey::Rolled),
+            rolled: open.is_some_and(|(open, one)| self.classify_journey(open, one) == Journey::Rolled),
         })
     }
 
     /// Logs any new information in `report`, and updates the announcement's response to match.
-    fn follow_report(&mut self, mut applied: Applied, report: &Report, by: &Actor, leaves: &mut Leaves) -> Outcome {
+    fn apply_routing_report(
+        &mut self,
+        mut applied: Applied,
+        report: &RoutingReport,
+        by: &Actor,
+        leaves: &mut Leaves,
+    ) -> Outcome {
         let case = applied.answer.announced().and_then(|(no, _)| self.cases.get(no));
-        let Some(event) = case.and_then(|case| self.moved(case, report)) else {
+        let Some(event) = case.and_then(|case| self.moved_event(case, report)) else {
             return Outcome::Applied(applied);
         };
         let amends = !matches!(&event, Event::Moved { routing: None, arrived: None, amendment, .. } if *amendment == Amendment::default());
-        self.take_number();
-        if let Outcome::Applied(moved) = self.carry_out(by.clone(), Decision::event(event), leaves)
+        self.advance_command_number();
+        if let Outcome::Applied(moved) = self.apply_decision(by.clone(), Decision::event(event), leaves)
             && applied.entry.is_none()
         {
             (applied.number, applied.entry) = (moved.number, moved.entry);
@@ -249,15 +265,15 @@ impl Ledger {
         Outcome::Applied(applied)
     }
 
-    pub(super) fn evolve_movement(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(super) fn evolve_movement(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::Moved {
                 inspection, arrived, ..
             } => {
-                self.follow(spot, inspection, actor, event);
+                self.apply_to_inspection(spot, inspection, actor, event);
                 match arrived {
-                    Some(ArrivalMode::GateIn) => self.note_gate_in(inspection),
-                    Some(ArrivalMode::Discharge) => self.note_discharge(inspection),
+                    Some(ArrivalMode::GateIn) => self.track_export_gate_in(inspection),
+                    Some(ArrivalMode::Discharge) => self.record_call_discharge(inspection),
                     None => {}
                 }
                 self.recheck_agency_holds(inspection);
@@ -266,18 +282,18 @@ impl Ledger {
             | Event::PermitCancelled { inspection, .. }
             | Event::NqrReported { inspection, .. }
             | Event::AirMeasured { inspection, .. }
-            | Event::MoveStarted { inspection, .. } => self.follow(spot, inspection, actor, event),
+            | Event::MoveStarted { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
             Event::Collected {
                 inspection,
                 ref equipment,
                 ref collector,
             } => {
-                if let Some(detail) = moves::objection(equipment, collector) {
+                if let Some(detail) = moves::collector_alarm_detail(equipment, collector) {
                     let key = AlarmKey::Collector(equipment.clone());
                     self.raise(key, spot.entry, spot.at, detail);
                 }
                 if let Some(no) = inspection {
-                    self.follow(spot, no, actor, event);
+                    self.apply_to_inspection(spot, no, actor, event);
                 }
             }
             Event::VisitClosed {

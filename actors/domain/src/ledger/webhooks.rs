@@ -11,10 +11,10 @@ use crate::cluster::alarm::AlarmKey;
 use crate::log::command::WebhookCommand;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
-fn invalid<T>(field: &str, why: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(RefusalReason::InvalidArgument, field, why))
+fn invalid<T>(field: &str, detail: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
 }
 
 impl Ledger {
@@ -29,8 +29,8 @@ impl Ledger {
     /// Fails if there is no such webhook.
     pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
         self.webhooks.get(name).ok_or_else(|| {
-            let why = format!("there is no webhook {name}; see `webhook ls`");
-            Refusal::new(RefusalReason::UnknownWebhook, "name", why)
+            let detail = format!("there is no webhook {name}; see `webhook ls`");
+            Refusal::new(RefusalReason::UnknownWebhook, "name", detail)
         })
     }
 
@@ -57,11 +57,11 @@ impl Ledger {
                 // The receiver could not deduplicate events from before the subscription, and would act on them out of
                 // order.
                 if from < webhook.first {
-                    let why = format!(
+                    let detail = format!(
                         "webhook {name} began at entry {}; for earlier events, add a webhook with `--from`",
                         webhook.first
                     );
-                    return invalid("from_entry", why);
+                    return invalid("from_entry", detail);
                 }
                 WebhookChange::Replayed { from }
             }
@@ -78,8 +78,8 @@ impl Ledger {
     }
 
     fn check_new_webhook(&self, name: &WebhookName, target: &Target) -> Result<(), Refusal> {
-        let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
-        if !name.as_str().bytes().all(plain) {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        if !name.as_str().bytes().all(is_allowed) {
             return invalid("name", "it may contain only letters, digits, `-`, `_` and `.`");
         }
         if self.webhooks.get(name).is_some() {
@@ -100,24 +100,24 @@ impl Ledger {
             return invalid("target.subscriber", "expected system/ID or person/ID");
         }
         if self.webhooks.by_name.len() >= WEBHOOKS_MAX {
-            let why = format!("there are {WEBHOOKS_MAX} webhooks; remove one");
-            return Err(Refusal::new(RefusalReason::TooMany, "name", why));
+            let detail = format!("there are {WEBHOOKS_MAX} webhooks; remove one");
+            return Err(Refusal::new(RefusalReason::TooMany, "name", detail));
         }
         Ok(())
     }
 
     /// Advances the delivery cursors. Ignores progress that is from an earlier delivery run or not ahead of the cursor.
     pub(super) fn advance_webhooks(&self, progress: &[Progress]) -> Result<Decision, Refusal> {
-        let moved = |(name, webhook): (&WebhookName, &Webhook)| {
-            let own = progress
+        let new_cursor = |(name, webhook): (&WebhookName, &Webhook)| {
+            let updates = progress
                 .iter()
-                .filter(|one| one.name == *name && one.run == webhook.run);
-            let next = own.map(|one| one.next).max()?;
+                .filter(|update| update.name == *name && update.run == webhook.run);
+            let next = updates.map(|update| update.next).max()?;
             (webhook.cursor < next).then(|| (name.clone(), next))
         };
-        let cursors = Vec::from_iter(self.webhooks.iter().filter_map(moved));
+        let cursors = Vec::from_iter(self.webhooks.iter().filter_map(new_cursor));
         match cursors.is_empty() {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::WebhooksAdvanced { cursors }),
         }
     }
@@ -130,11 +130,11 @@ impl Ledger {
                     change: WebhookChange::Suspended,
                 })
             }
-            _ => Decision::nothing_new(Answer::Done),
+            _ => Decision::no_change(Answer::Done),
         }
     }
 
-    pub(super) fn evolve_webhook(&mut self, spot: Spot, name: WebhookName, change: WebhookChange) {
+    pub(super) fn evolve_webhook(&mut self, spot: LogPosition, name: WebhookName, change: WebhookChange) {
         let webhooks = &mut self.webhooks.by_name;
         match change {
             WebhookChange::Added { target, secret, from } => {
@@ -152,14 +152,14 @@ impl Ledger {
             }
             WebhookChange::Removed => {
                 webhooks.remove(&name);
-                self.alarms.forget(&AlarmKey::Webhook(name));
+                self.alarms.remove(&AlarmKey::Webhook(name));
             }
             WebhookChange::Replayed { from } => {
                 if let Some(webhook) = webhooks.get_mut(&name) {
                     (webhook.cursor, webhook.run) = (from, spot.entry);
                     // A replay resolves the suspension alarm.
                     if webhook.suspended.take().is_some() {
-                        self.alarms.forget(&AlarmKey::Webhook(name));
+                        self.alarms.remove(&AlarmKey::Webhook(name));
                     }
                 }
             }
@@ -169,7 +169,7 @@ impl Ledger {
                     webhook.previous = (spot.at < until).then_some((replaced, until));
                 }
             }
-            WebhookChange::Suspended => self.suspend(spot, name, Suspension::Gone),
+            WebhookChange::Suspended => self.apply_webhook_suspension(spot, name, Suspension::Gone),
         }
     }
 
@@ -182,23 +182,23 @@ impl Ledger {
     }
 
     /// Records a restore from a backup of cluster `former`, and suspends all webhooks.
-    pub(super) fn restore_webhooks(&mut self, spot: Spot, former: ClusterId) {
-        if !self.holds(Rule::WebhooksAreDelivered) {
+    pub(super) fn restore_webhooks(&mut self, spot: LogPosition, former: ClusterId) {
+        if !self.is_rule_active(Rule::WebhooksAreDelivered) {
             return;
         }
         let (entry, at) = (spot.entry, spot.at);
         self.webhooks.restores.push_back(Restore { entry, at, former });
         for name in Vec::from_iter(self.webhooks.by_name.keys().cloned()) {
-            self.suspend(spot, name, Suspension::Restored);
+            self.apply_webhook_suspension(spot, name, Suspension::Restored);
         }
     }
 
-    fn suspend(&mut self, spot: Spot, name: WebhookName, why: Suspension) {
+    fn apply_webhook_suspension(&mut self, spot: LogPosition, name: WebhookName, cause: Suspension) {
         if let Some(webhook) = self.webhooks.by_name.get_mut(&name) {
-            webhook.suspended = Some(why);
-            let (detail, alarm) = (why.explain(&name), AlarmKey::Webhook(name));
+            webhook.suspended = Some(cause);
+            let (detail, alarm) = (cause.explain(&name), AlarmKey::Webhook(name));
             // An acknowledged alarm about a stall must not hide that the retries have ended.
-            self.alarms.forget(&alarm);
+            self.alarms.remove(&alarm);
             self.raise(alarm, spot.entry, spot.at, detail);
         }
     }

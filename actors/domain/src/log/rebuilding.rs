@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::log::event::{Event, Leaf};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::inspection::Inspection;
 
 /// The given leaves are not a valid history of one inspection.
@@ -70,7 +70,7 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
 
 /// Creates an inspection from an announcement entry. Returns `None` for any other entry.
 pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
-    let spot = spot(entry, &leaf);
+    let position = log_position(entry, &leaf);
     let Event::Announced {
         inspection,
         announcement,
@@ -79,8 +79,8 @@ pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     else {
         return None;
     };
-    Some(Inspection::opened(
-        spot,
+    Some(Inspection::from_announcement(
+        position,
         inspection,
         leaf.actor.into_announcer()?,
         announcement,
@@ -90,15 +90,15 @@ pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
 
 /// Applies the next log entry that has `case` among its subjects.
 pub fn advance(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
-    let spot = spot(entry, &leaf);
+    let position = log_position(entry, &leaf);
     match leaf.event {
-        Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.requeue_aborted(spot),
-        event => case.follow(spot, &leaf.actor, event),
+        Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.requeue_aborted(position),
+        event => case.apply_event_at(position, &leaf.actor, event),
     }
 }
 
-fn spot(entry: EntryNo, leaf: &Leaf) -> Spot {
-    Spot {
+fn log_position(entry: EntryNo, leaf: &Leaf) -> LogPosition {
+    LogPosition {
         entry,
         number: leaf.number,
         at: leaf.at,

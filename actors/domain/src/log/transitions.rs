@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
-use crate::freight::consignments::as_one_load;
-use crate::freight::declarations::{is_relabelled, revised, together};
+use crate::freight::consignments::merge_as_one_load;
+use crate::freight::declarations::{is_relabelled, merge_declarations, revised};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::command::AbortCause;
@@ -24,17 +24,20 @@ use crate::screening::inspection::{Adjudication, Conclusion, Inspection, Recorde
 use crate::screening::policy::Tier;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::{Assessment, CaseRollout};
-use crate::screening::ruling::{Attention, Awaited, Reservation};
+use crate::screening::ruling::{Awaited, Reservation, RulingState};
 use crate::screening::selection::Targeting;
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::Evidence;
 
 /// The delay before a no-show container is called up again, in milliseconds of log time.
-pub const NO_SHOW_AGAIN_MS: u64 = 15 * 60 * 1000;
+pub const NO_SHOW_BACKOFF_MS: u64 = 15 * 60 * 1000;
+
+#[doc(hidden)]
+pub use self::NO_SHOW_BACKOFF_MS as NO_SHOW_AGAIN_MS;
 
 /// An event's position and timestamp in the log.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Spot {
+pub(crate) struct LogPosition {
     pub(crate) entry: EntryNo,
     pub(crate) number: CommandNo,
     pub(crate) at: Timestamp,
@@ -42,8 +45,8 @@ pub(crate) struct Spot {
 
 impl Inspection {
     /// Creates an inspection from its announcement.
-    pub(crate) fn opened(
-        spot: Spot,
+    pub(crate) fn from_announcement(
+        position: LogPosition,
         no: InspectionNo,
         source: SourceId,
         announcement: Announcement,
@@ -51,13 +54,13 @@ impl Inspection {
     ) -> Self {
         Self {
             no,
-            version: spot.number,
+            version: position.number,
             equipment: announcement.equipment,
             terminal: announcement.terminal,
             source,
             other_sources: Vec::new(),
-            announced_at: spot.at,
-            ready_at: announcement.ready_at.unwrap_or(spot.at),
+            announced_at: position.at,
+            ready_at: announcement.ready_at.unwrap_or(position.at),
             due_at: announcement.due_at,
             priority: announcement.priority,
             manifest: announcement.manifest,
@@ -71,7 +74,7 @@ impl Inspection {
             adjudications: Vec::new(),
             departed_at: None,
             declarations: Vec::new(),
-            attention: Attention::default(),
+            attention: RulingState::default(),
             second_look: None,
             targeting: Targeting::default(),
             rollout: CaseRollout::default(),
@@ -83,8 +86,8 @@ impl Inspection {
     }
 
     /// Requeues the inspection after its call-up or pass was aborted.
-    pub(crate) fn requeue_aborted(&mut self, spot: Spot) {
-        self.version = spot.number;
+    pub(crate) fn requeue_aborted(&mut self, position: LogPosition) {
+        self.version = position.number;
         self.stage = Stage::Queued;
         self.pass_epoch = Epoch::NONE;
         self.pass_complete = false;
@@ -92,11 +95,11 @@ impl Inspection {
     }
 
     /// Applies an event that concerns only this inspection; other events change only the version.
-    pub(crate) fn follow(&mut self, spot: Spot, by: &Actor, event: Event) {
+    pub(crate) fn apply_event_at(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         // Unlike a complete pass, the set of usable scans can change between a canary's assessment and the conclusion.
         let may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
         let assessed = (self.rollout.assessment.is_some() && may_change).then(|| self.evidence_set());
-        self.apply_event(spot, by, event);
+        self.dispatch_event(position, actor, event);
         if !self.is_waiting() && !self.awaits_rescan() {
             self.visit.lane_work.advice = None;
         }
@@ -105,47 +108,51 @@ impl Inspection {
         }
     }
 
-    fn apply_event(&mut self, spot: Spot, by: &Actor, event: Event) {
-        let facts = self.facts();
-        self.version = spot.number;
-        if self.apply_casework(spot, by, &event) {
+    fn dispatch_event(&mut self, position: LogPosition, actor: &Actor, event: Event) {
+        let facts_version = self.facts_version();
+        self.version = position.number;
+        if self.apply_casework(position, actor, &event) {
             // Casework does not change the facts of the case, so officers' signatures remain valid.
-            self.attention.facts = Some(facts);
+            self.attention.facts = Some(facts_version);
             return;
         }
         if visit::is_routine(&event) {
-            self.attention.facts = Some(facts);
-            return self.follow_visit(spot, by, event);
+            self.attention.facts = Some(facts_version);
+            return self.apply_visit_event(position, actor, event);
         }
         if image_review::is_routine(&event) {
-            self.attention.facts = Some(facts);
-            return self.follow_image_review(spot, event);
+            self.attention.facts = Some(facts_version);
+            return self.apply_image_review_event(position, event);
         }
         if let Event::LaneAdvised { .. } = event {
-            self.attention.facts = Some(facts);
-            return self.follow_lane_work(spot, event);
+            self.attention.facts = Some(facts_version);
+            return self.apply_lane_work_event(position, event);
         }
         if matches!(event, Event::RecordReceived { .. }) || self.is_routine_revision(&event) {
-            self.attention.facts = Some(facts);
-            return self.follow_scans(spot, event);
+            self.attention.facts = Some(facts_version);
+            return self.apply_scan_event(position, event);
         }
         if let Event::Reported {
             selects_again: false, ..
         } = event
         {
             // Any consequences of the report are logged as separate entries.
-            self.attention.facts = Some(facts);
-            return self.follow_reports(spot, by, event);
+            self.attention.facts = Some(facts_version);
+            return self.apply_report_event(position, actor, event);
         }
         self.attention.facts = None;
-        let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
+        let awaited = self
+            .attention
+            .awaited
+            .take()
+            .filter(|pending| position.at < pending.ends());
         if awaited.is_some() {
             self.note_discarded_ruling(&event);
         }
         match event {
-            Event::AnnouncedAgain { findings, .. } => self.announced_again(by, findings),
+            Event::AnnouncedAgain { findings, .. } => self.merge_announcement(actor, findings),
             Event::Disputed { findings, .. } => {
-                self.announced_again(by, findings);
+                self.merge_announcement(actor, findings);
                 self.stage = Stage::UnderReview;
             }
             Event::Amended {
@@ -157,12 +164,12 @@ impl Inspection {
                 ..
             } => {
                 let first = declaration.as_ref().filter(|_| self.is_unannounced());
-                let adopted = first.is_some_and(|first| self.adopt(by, first));
-                self.announced_again(by, findings);
-                self.amend(spot, amendment);
+                let adopted = first.is_some_and(|first| self.apply_first_declaration(actor, first));
+                self.merge_announcement(actor, findings);
+                self.amend(position, amendment);
                 if declaration.is_some() || replaces.is_some() {
                     let relabelled = is_relabelled(self.each_declaration(), declaration.as_ref(), replaces);
-                    self.declare(declaration, replaces);
+                    self.update_declarations(declaration, replaces);
                     if adopted || (!relabelled && (self.is_waiting() || self.is_on_documents())) {
                         // The manifest must be scored again.
                         self.stage = Stage::Announced;
@@ -172,9 +179,9 @@ impl Inspection {
                     self.stage = Stage::UnderReview;
                 }
             }
-            Event::LeftUnreleased { gate, .. } => self.note_unreleased_exit(spot, &gate),
+            Event::LeftUnreleased { gate, .. } => self.note_unreleased_exit(position, &gate),
             Event::Profiled { evidence, queued, .. } => {
-                self.record(spot, PassNo(0), [evidence]);
+                self.append_evidence(position, PassNo(0), [evidence]);
                 self.targeting.stale = self.targeting.selection.is_some();
                 self.stage = if queued { Stage::Queued } else { Stage::Profiled };
             }
@@ -183,7 +190,7 @@ impl Inspection {
             Event::PassStarted { lane, pass, .. } => {
                 self.stage = Stage::InPass { lane };
                 self.passes = pass;
-                self.pass_epoch = match by {
+                self.pass_epoch = match actor {
                     Actor::Placed { epoch, .. } => *epoch,
                     _ => Epoch::NONE,
                 };
@@ -195,17 +202,17 @@ impl Inspection {
                 completes_pass,
                 ..
             } => {
-                self.record(spot, pass, evidence);
+                self.append_evidence(position, pass, evidence);
                 self.pass_complete = completes_pass;
             }
             Event::Aborted { cause, .. } => {
                 let called_up = matches!(self.stage, Stage::Assigned { .. });
-                self.requeue_aborted(spot);
+                self.requeue_aborted(position);
                 if called_up && cause == AbortCause::TimedOut {
                     // A no-show. As the oldest in the queue it would be called up again at once and block the lanes indefinitely.
                     // It backs off instead, and can still be claimed when it arrives.
                     self.stage = Stage::Profiled;
-                    self.ready_at = spot.at.plus_millis(NO_SHOW_AGAIN_MS);
+                    self.ready_at = position.at.plus_millis(NO_SHOW_BACKOFF_MS);
                 }
             }
             Event::SecondLookGranted {
@@ -215,9 +222,9 @@ impl Inspection {
                     with,
                     after: self.passes,
                     verdict,
-                    at: spot.at,
+                    at: position.at,
                     ends,
-                    entry: spot.entry,
+                    entry: position.entry,
                 });
                 self.stage = Stage::Queued;
                 self.pass_epoch = Epoch::NONE;
@@ -234,7 +241,7 @@ impl Inspection {
                     Tier::Review => Stage::UnderReview,
                     Tier::Exam => Stage::Held,
                 };
-                self.conclude(spot, policy, evidence, verdict);
+                self.conclude(position, policy, evidence, verdict);
             }
             Event::Observed {
                 policy,
@@ -243,7 +250,7 @@ impl Inspection {
                 ..
             } => {
                 (self.stage, self.rollout.observed) = (Stage::Observed, true);
-                self.conclude(spot, policy, evidence, verdict);
+                self.conclude(position, policy, evidence, verdict);
             }
             Event::ObservationEnded { .. } => self.stage = Stage::UnderReview,
             Event::CanaryAssessed {
@@ -252,8 +259,8 @@ impl Inspection {
                 self.rollout.assessment = Some(Arc::new(Assessment {
                     run,
                     policy,
-                    entry: spot.entry,
-                    at: spot.at,
+                    entry: position.entry,
+                    at: position.at,
                     evidence,
                 }));
             }
@@ -261,9 +268,9 @@ impl Inspection {
                 self.findings.push(Finding::new(
                     FindingCode::EvidenceAfterConclusion,
                     "evidence",
-                    format!("{} pieces came at entry {}", evidence.len(), spot.entry),
+                    format!("{} pieces came at entry {}", evidence.len(), position.entry),
                 ));
-                self.record(spot, self.passes, evidence);
+                self.append_evidence(position, self.passes, evidence);
                 if reopened {
                     self.stage = Stage::UnderReview;
                 }
@@ -272,36 +279,39 @@ impl Inspection {
                 if let Some(Awaited::Third { first, second, .. }) = awaited {
                     self.adjudications.extend([first, second]);
                 }
-                self.ruled(spot, by, ruling, reason);
+                self.apply_ruling(position, actor, ruling, reason);
             }
             Event::Ruled {
                 ruling, reason, first, ..
             } => {
                 self.adjudications.extend(first.map(|first| first.adjudication));
-                self.ruled(spot, by, ruling, reason);
+                self.apply_ruling(position, actor, ruling, reason);
             }
             Event::Departed { .. } => {
                 self.stage = Stage::Departed;
-                self.departed_at = Some(spot.at);
+                self.departed_at = Some(position.at);
             }
             Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
-            events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
-            events_in!(ImageReview) => self.follow_image_review(spot, event),
-            events_in!(Scanner) => self.follow_scans(spot, event),
-            events_in!(LaneWork) => self.follow_lane_work(spot, event),
-            events_in!(Reconciliation) => self.follow_reports(spot, by, event),
-            other => self.follow_targeting(spot, by, other),
+            events_in!(Movement) | events_in!(Stop) => self.apply_visit_event(position, actor, event),
+            events_in!(ImageReview) => self.apply_image_review_event(position, event),
+            events_in!(Scanner) => self.apply_scan_event(position, event),
+            events_in!(LaneWork) => self.apply_lane_work_event(position, event),
+            events_in!(Reconciliation) => self.apply_report_event(position, actor, event),
+            other => self.apply_targeting_event(position, actor, other),
         }
     }
 
-    fn note_unreleased_exit(&mut self, spot: Spot, gate: &str) {
+    fn note_unreleased_exit(&mut self, position: LogPosition, gate: &str) {
         // A released container can only be reported here during a release freeze.
         if self.stage == Stage::Released {
             self.stage = Stage::UnderReview;
         }
         let detail = match gate {
-            "" => format!("it was {} and left at entry {}", self.stage, spot.entry),
-            gate => format!("it was {} and left through {gate} at entry {}", self.stage, spot.entry),
+            "" => format!("it was {} and left at entry {}", self.stage, position.entry),
+            gate => format!(
+                "it was {} and left through {gate} at entry {}",
+                self.stage, position.entry
+            ),
         };
         self.findings
             .push(Finding::new(FindingCode::LeftUnreleased, "gate", detail));
@@ -309,45 +319,50 @@ impl Inspection {
 
     /// Records the conclusion. If a canary policy decided, its evidence is adopted so that the verdict can be explained
     /// and recomputed under that policy.
-    fn conclude(&mut self, spot: Spot, policy: Digest, evidence: Vec<u32>, verdict: Verdict) {
-        if let Some(assessed) = self.rollout.assessment.take().filter(|one| one.policy == policy) {
+    fn conclude(&mut self, position: LogPosition, policy: Digest, evidence: Vec<u32>, verdict: Verdict) {
+        if let Some(assessed) = self
+            .rollout
+            .assessment
+            .take()
+            .filter(|assessment| assessment.policy == policy)
+        {
             *self = self.with_evidence(&assessed.evidence, assessed.entry, assessed.at);
         }
-        self.targeting.note_conclusion();
+        self.targeting.snapshot_required_controls();
         self.conclusion = Some(Arc::new(Conclusion {
             verdict,
             policy,
             evidence,
-            at: spot.at,
-            entry: spot.entry,
+            at: position.at,
+            entry: position.entry,
         }));
     }
 
     /// Applies officers' casework that precedes a decision. Returns false for every other event.
-    fn apply_casework(&mut self, spot: Spot, by: &Actor, event: &Event) -> bool {
+    fn apply_casework(&mut self, position: LogPosition, by: &Actor, event: &Event) -> bool {
         let Actor::External { principal, .. } = by else {
             return false;
         };
         let by = principal.clone();
         match event {
             Event::Reserved { ends, .. } => {
-                let lasts = *ends > spot.at;
-                self.attention.reservation = lasts.then_some(Reservation { by, ends: *ends });
+                let is_active = *ends > position.at;
+                self.attention.reservation = is_active.then_some(Reservation { by, ends: *ends });
             }
             Event::Reassigned { to, ends, .. } => {
                 self.attention.reservation = to.clone().map(|by| Reservation { by, ends: *ends });
             }
             &Event::NoteAdded { text, mark, .. } => self.targeting.notes.push(Note {
-                entry: spot.entry,
+                entry: position.entry,
                 by,
-                at: spot.at,
+                at: position.at,
                 text,
                 mark,
                 retracted: false,
             }),
             Event::NoteRetracted { note, .. } => {
-                for one in &mut self.targeting.notes {
-                    one.retracted |= one.entry == *note;
+                for existing in &mut self.targeting.notes {
+                    existing.retracted |= existing.entry == *note;
                 }
             }
             Event::RulingSealed { seal, ends, .. } => {
@@ -355,7 +370,7 @@ impl Inspection {
                 self.attention.awaited = Some(Awaited::Second {
                     by,
                     seal: *seal,
-                    at: spot.at,
+                    at: position.at,
                     ends: *ends,
                 });
             }
@@ -373,7 +388,7 @@ impl Inspection {
                         ruling: *ruling,
                         by,
                         reason: reason.clone(),
-                        at: spot.at,
+                        at: position.at,
                     },
                     ends: *ends,
                 });
@@ -385,8 +400,8 @@ impl Inspection {
         true
     }
 
-    fn ruled(&mut self, spot: Spot, by: &Actor, ruling: Ruling, reason: String) {
-        let Actor::External { principal, .. } = by else {
+    fn apply_ruling(&mut self, position: LogPosition, actor: &Actor, ruling: Ruling, reason: String) {
+        let Actor::External { principal, .. } = actor else {
             return;
         };
         self.attention.reservation = None;
@@ -400,7 +415,7 @@ impl Inspection {
             review.overruled |= review.is_adverse();
         }
         match (ruling, &mut self.visit.related_find) {
-            (Ruling::Release, Some(related)) => Arc::make_mut(related).reviewed = Some(spot.entry),
+            (Ruling::Release, Some(related)) => Arc::make_mut(related).reviewed = Some(position.entry),
             (Ruling::Release, None) => {}
             (Ruling::Hold | Ruling::Seize, _) => self.cancel_unused_permit(),
         }
@@ -413,13 +428,13 @@ impl Inspection {
             ruling,
             by: principal.clone(),
             reason,
-            at: spot.at,
+            at: position.at,
         });
     }
 
-    fn announced_again(&mut self, by: &Actor, findings: Vec<Finding>) {
+    fn merge_announcement(&mut self, actor: &Actor, findings: Vec<Finding>) {
         self.findings.extend(findings);
-        if let Actor::External { source, .. } = by
+        if let Actor::External { source, .. } = actor
             && *source != self.source
             && !self.other_sources.contains(source)
         {
@@ -427,7 +442,7 @@ impl Inspection {
         }
     }
 
-    fn amend(&mut self, spot: Spot, amendment: Amendment) {
+    fn amend(&mut self, position: LogPosition, amendment: Amendment) {
         let Amendment {
             terminal,
             ready_at,
@@ -439,18 +454,22 @@ impl Inspection {
         self.priority = priority.unwrap_or(self.priority);
         if let Some(ready_at) = ready_at {
             self.ready_at = ready_at;
-            if self.stage == Stage::Queued && ready_at > spot.at {
+            if self.stage == Stage::Queued && ready_at > position.at {
                 self.stage = Stage::Profiled;
             }
         }
     }
 
     /// Adds, replaces or removes a declaration.
-    fn declare(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
+    fn update_declarations(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
         let declarations = revised(self.each_declaration(), declaration, replaces);
-        self.manifest = match self.findings.iter().any(|one| one.code == FindingCode::SameLoad) {
-            true => as_one_load(&declarations),
-            false => together(&declarations),
+        self.manifest = match self
+            .findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::SameLoad)
+        {
+            true => merge_as_one_load(&declarations),
+            false => merge_declarations(&declarations),
         };
         self.declarations = match declarations.len() {
             1 => Vec::new(),
@@ -458,12 +477,12 @@ impl Inspection {
         };
     }
 
-    fn record(&mut self, spot: Spot, pass: PassNo, evidence: impl IntoIterator<Item = Evidence>) {
+    fn append_evidence(&mut self, position: LogPosition, pass: PassNo, evidence: impl IntoIterator<Item = Evidence>) {
         self.evidence
             .extend(evidence.into_iter().map(|evidence| RecordedEvidence {
-                entry: spot.entry,
+                entry: position.entry,
                 pass,
-                at: spot.at,
+                at: position.at,
                 evidence: Arc::new(evidence),
             }));
     }

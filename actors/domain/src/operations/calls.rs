@@ -68,11 +68,11 @@ impl Call {
     /// Returns whether `text` matches part of the vessel's name, its id, its voyage, or the name or id followed by the
     /// voyage.
     pub fn matches(&self, text: &str) -> bool {
-        let wanted = search_key(text);
+        let query = search_key(text);
         let [id, name, voyage] =
-            [&self.call.vessel_id, &self.call.vessel_name, &self.call.voyage].map(|one| search_key(one));
+            [&self.call.vessel_id, &self.call.vessel_name, &self.call.voyage].map(|field| search_key(field));
         let exact = [format!("{name}{voyage}"), format!("{id}{voyage}"), id, voyage];
-        name.contains(&wanted) || exact.contains(&wanted)
+        name.contains(&query) || exact.contains(&query)
     }
 }
 
@@ -91,20 +91,24 @@ pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call
     {
         let routing = case.routing();
         let inbound = routing.inbound.as_ref();
-        let outbound = (routing.outbound.as_ref()).filter(|call| inbound.is_none_or(|inbound| !inbound.may_be(call)));
+        let outbound =
+            (routing.outbound.as_ref()).filter(|call| inbound.is_none_or(|inbound| !inbound.is_compatible_with(call)));
         for (call, outbound) in [(inbound, false), (outbound, true)] {
             let Some(call) = call else { continue };
-            let known = by_voyage.entry((call.voyage_key(), case.terminal.clone())).or_default();
-            let at = known.iter().position(|one| one.call.may_be(call)).unwrap_or_else(|| {
-                known.push(Call {
-                    call: call.clone(),
-                    terminal: case.terminal.clone(),
-                    containers: Vec::new(),
+            let voyage_calls = by_voyage.entry((call.voyage_key(), case.terminal.clone())).or_default();
+            let at = voyage_calls
+                .iter()
+                .position(|entry| entry.call.is_compatible_with(call))
+                .unwrap_or_else(|| {
+                    voyage_calls.push(Call {
+                        call: call.clone(),
+                        terminal: case.terminal.clone(),
+                        containers: Vec::new(),
+                    });
+                    voyage_calls.len() - 1
                 });
-                known.len() - 1
-            });
-            known[at].call.fill_gaps(call);
-            known[at].containers.push(CallContainer {
+            voyage_calls[at].call.fill_gaps(call);
+            voyage_calls[at].containers.push(CallContainer {
                 inspection: case.no,
                 outbound,
                 expected: !case.was_seen(),
@@ -115,9 +119,9 @@ pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call
         }
     }
     let mut calls = Vec::from_iter(by_voyage.into_values().flatten());
-    calls.sort_by_key(|one| {
-        let at = one.call.arrives_at.or(one.call.departs_at);
-        (at.is_none(), at, one.containers[0].inspection)
+    calls.sort_by_key(|entry| {
+        let at = entry.call.arrives_at.or(entry.call.departs_at);
+        (at.is_none(), at, entry.containers[0].inspection)
     });
     calls
 }

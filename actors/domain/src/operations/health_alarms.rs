@@ -11,12 +11,18 @@ use crate::ledger::Ledger;
 use crate::log::command::ClusterCommand;
 
 /// Maximum clock skew against the other nodes, in milliseconds. A node beyond it issues no timestamps and is reported.
-pub const CLOCK_OFF_MS: u64 = 2_000;
+pub const MAX_CLOCK_SKEW_MS: u64 = 2_000;
+
+#[doc(hidden)]
+pub use self::MAX_CLOCK_SKEW_MS as CLOCK_OFF_MS;
 
 /// Whether a disk is nearly full: less than 10 % and less than 20 GB are free. Arguments are in bytes.
-pub fn is_running_full(free: u64, total: u64) -> bool {
+pub fn is_disk_nearly_full(free: u64, total: u64) -> bool {
     free < total / 10 && free < 20_000_000_000
 }
+
+#[doc(hidden)]
+pub use self::is_disk_nearly_full as is_running_full;
 
 /// The health of a node's host.
 #[derive(Debug, Clone, Copy, Default)]
@@ -32,21 +38,21 @@ pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTree
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.nodes().filter(|(_, record)| record.up) {
         let Condition { clock_error_ms, disk } = condition(node);
-        if let Some(error) = clock_error_ms.filter(|error| error.unsigned_abs() > CLOCK_OFF_MS) {
-            let way = if error > 0 { "ahead" } else { "behind" };
-            let detail = format!("the clock of {node} is {} s {way}", error.unsigned_abs() / 1000);
+        if let Some(error) = clock_error_ms.filter(|error| error.unsigned_abs() > MAX_CLOCK_SKEW_MS) {
+            let direction = if error > 0 { "ahead" } else { "behind" };
+            let detail = format!("the clock of {node} is {} s {direction}", error.unsigned_abs() / 1000);
             causes.insert(AlarmKey::Clock(node), detail);
         }
-        if let Some((free, total)) = disk.filter(|(free, total)| is_running_full(*free, *total)) {
+        if let Some((free, total)) = disk.filter(|(free, total)| is_disk_nearly_full(*free, *total)) {
             let detail = format!("{node} has {} MB of {} MB left", free / 1_000_000, total / 1_000_000);
             causes.insert(AlarmKey::Disk(node), detail);
         }
     }
     for (id, _) in ledger.lanes().filter(|(_, lane)| lane.open) {
-        let runs = ledger
+        let is_running = ledger
             .placement(&ActorKey::Lane(id))
             .is_some_and(|placement| placement.live);
-        if !runs {
+        if !is_running {
             causes.insert(AlarmKey::Lane(id), format!("{id} is open and no node runs it"));
         }
     }
@@ -100,17 +106,17 @@ pub fn store_causes(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>)
 /// Returns the commands that raise and clear health alarms. Debounced: two consecutive checks must agree.
 pub fn changes(
     ledger: &Ledger,
-    before: &BTreeMap<AlarmKey, String>,
-    now: &BTreeMap<AlarmKey, String>,
+    previous: &BTreeMap<AlarmKey, String>,
+    current: &BTreeMap<AlarmKey, String>,
 ) -> Vec<ClusterCommand> {
-    let lasting = now.iter().filter(|(key, _)| before.contains_key(key));
-    let new = lasting.filter(|(key, detail)| ledger.is_new_cause(key, detail));
+    let persistent = current.iter().filter(|(key, _)| previous.contains_key(key));
+    let new = persistent.filter(|(key, detail)| ledger.is_new_cause(key, detail));
     let raised = new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm {
         alarm: alarm.clone(),
         detail: detail.clone(),
     });
-    let over = ledger.alarms().iter().filter(|(key, alarm)| {
-        let ours = matches!(
+    let resolved = ledger.alarms().iter().filter(|(key, alarm)| {
+        let is_health_alarm = matches!(
             key,
             AlarmKey::Clock(_)
                 | AlarmKey::Disk(_)
@@ -119,8 +125,8 @@ pub fn changes(
                 | AlarmKey::Archive(_)
                 | AlarmKey::Store { .. }
         );
-        ours && alarm.returned_at.is_none() && !now.contains_key(key) && !before.contains_key(key)
+        is_health_alarm && alarm.returned_at.is_none() && !current.contains_key(key) && !previous.contains_key(key)
     });
-    let cleared = over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
+    let cleared = resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     raised.chain(cleared).collect()
 }

@@ -16,10 +16,10 @@ use crate::screening::policy::Tier;
 /// raised as these are acknowledged or cleared.
 const UNACKNOWLEDGED_MAX: usize = 20;
 /// Limit on all alarms per kind. Leaves capacity for exit alarms.
-const STANDING_MAX: usize = ALARMS_MAX / 4;
+const ALARMS_PER_KIND_MAX: usize = ALARMS_MAX / 4;
 
 /// Limit on expiries per check. Applies separately to unannounced visits and to waits for house bills.
-const LAPSES_MAX: usize = 256;
+const EXPIRIES_PER_CHECK_MAX: usize = 256;
 
 /// How long a record may wait in its lane's inbox before an alarm is raised.
 const INBOX_WAIT_MS: u64 = 2 * 60 * 1000;
@@ -36,8 +36,8 @@ pub struct Deadlines {
 /// Returns the commands that raise and clear overdue alarms at `now`, and that expire unannounced visits and waits for
 /// house bills.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
-    let causes = causes(ledger, deadlines, now);
-    let over = ledger.alarms().iter().filter(|(key, _)| {
+    let causes = alarm_causes(ledger, deadlines, now);
+    let resolved = ledger.alarms().iter().filter(|(key, _)| {
         use AlarmKey::{Backup, ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
         // A node that is still a member clears its own backup alarms.
         if let Backup(BackupAlarm::Node(node) | BackupAlarm::Erasure(node)) = key
@@ -45,14 +45,14 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
         {
             return false;
         }
-        let own = matches!(
+        let is_managed_here = matches!(
             key,
             Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_) | Undelivered(_) | ImageReview(_) | Backup(_)
         );
-        own && !key.is_incident() && ledger.alarms().stands(key) && !causes.contains_key(key)
+        is_managed_here && !key.is_incident() && ledger.alarms().is_raised(key) && !causes.contains_key(key)
     });
-    let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
-    let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().stands(key));
+    let mut commands = Vec::from_iter(resolved.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
+    let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().is_raised(key));
     commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
     let lapsed = ledger
         .inspections_from(InspectionNo(0))
@@ -60,7 +60,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     commands.extend(
         lapsed
             .map(|case| ClusterCommand::LapseVisit { inspection: case.no })
-            .take(LAPSES_MAX),
+            .take(EXPIRIES_PER_CHECK_MAX),
     );
     let incomplete = ledger
         .inspections_from(InspectionNo(0))
@@ -68,7 +68,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     commands.extend(
         incomplete
             .map(|case| ClusterCommand::ExpireHouseBills { inspection: case.no })
-            .take(LAPSES_MAX),
+            .take(EXPIRIES_PER_CHECK_MAX),
     );
     commands
 }
@@ -77,13 +77,13 @@ fn is_manifest_due(case: &Inspection, deadlines: Deadlines, now: Timestamp) -> b
     now.millis_since(case.ready_at.max(case.announced_at)) > deadlines.manifest_ms
 }
 
-fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
+fn alarm_causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
-    if !ledger.holds(Rule::ReleasesAreGated) {
+    if !ledger.is_rule_active(Rule::ReleasesAreGated) {
         return causes;
     }
     causes.extend(ledger.jobs().alarm_causes(now));
-    let (mut undeclared, mut stored) = (Vec::new(), Vec::new());
+    let (mut undeclared, mut overstayed) = (Vec::new(), Vec::new());
     for case in ledger.inspections_from(InspectionNo(0)) {
         if is_manifest_due(case, deadlines, now)
             && ledger.awaits_manifest(case)
@@ -92,11 +92,11 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
         {
             undeclared.push(&**case);
         }
-        let is_judged_next = || case.scan_to_reanalyse().is_some() || ledger.is_satisfied_by_scans(case);
+        let is_assessment_due = || case.scan_to_reanalyse().is_some() || ledger.is_satisfied_by_scans(case);
         if case.is_before_pass()
             && case.suspicion() > Tier::Release
             && !case.has_only_clean_uploads_open()
-            && !is_judged_next()
+            && !is_assessment_due()
         {
             let (equipment, no) = (&case.equipment, case.no);
             let detail =
@@ -110,7 +110,7 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
             );
             causes.insert(AlarmKey::Scan(case.equipment.clone()), detail);
         }
-        if case.rests_on_old_scan() {
+        if case.is_released_on_outdated_scan() {
             let (equipment, no) = (&case.equipment, case.no);
             let detail = format!(
                 "{equipment} ({no}) was released on a scan from long before its arrival; hold it, or confirm the release"
@@ -124,9 +124,9 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
             let detail = format!("{equipment} ({no}) left {from} under a permit and has not arrived at {to}");
             causes.insert(AlarmKey::Transit(equipment.clone()), detail);
         }
-        let is_stored = || case.stage != Stage::Seized && !case.is_simulated();
-        if now.millis_since(case.announced_at) > deadlines.storage_ms && is_stored() {
-            stored.push(&**case);
+        let has_storage_deadline = || case.stage != Stage::Seized && !case.is_simulated();
+        if now.millis_since(case.announced_at) > deadlines.storage_ms && has_storage_deadline() {
+            overstayed.push(&**case);
         }
     }
     for scanner in ledger.scanners() {
@@ -155,35 +155,40 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
         };
         causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
-    causes.extend(ledger.undelivered(now));
+    causes.extend(ledger.delivery_alarms(now));
     causes.extend(ledger.review_alarms(now));
-    causes.extend(alarms(ledger, &undeclared, AlarmKey::Manifest, "has no manifest"));
-    causes.extend(alarms(
+    causes.extend(capped_alarms(
         ledger,
-        &stored,
+        &undeclared,
+        AlarmKey::Manifest,
+        "has no manifest",
+    ));
+    causes.extend(capped_alarms(
+        ledger,
+        &overstayed,
         AlarmKey::Storage,
         "is past its storage deadline",
     ));
     causes
 }
 
-fn alarms(
+fn capped_alarms(
     ledger: &Ledger,
     overdue: &[&Inspection],
     key: fn(EquipmentId) -> AlarmKey,
-    what: &str,
+    problem: &str,
 ) -> Vec<(AlarmKey, String)> {
     let alarm = |case: &Inspection| ledger.alarms().get(&key(case.equipment.clone()));
-    let (standing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
-    let open = standing.iter().filter_map(|case| alarm(case));
-    let open = open.filter(|alarm| alarm.acknowledged.is_none()).count();
-    let room = UNACKNOWLEDGED_MAX
-        .saturating_sub(open)
-        .min(STANDING_MAX.saturating_sub(standing.len()));
-    let cases = standing.into_iter().chain(new.into_iter().take(room));
+    let (existing, new): (Vec<&Inspection>, Vec<&Inspection>) = overdue.iter().partition(|case| alarm(case).is_some());
+    let unacknowledged = existing.iter().filter_map(|case| alarm(case));
+    let unacknowledged = unacknowledged.filter(|alarm| alarm.acknowledged.is_none()).count();
+    let capacity = UNACKNOWLEDGED_MAX
+        .saturating_sub(unacknowledged)
+        .min(ALARMS_PER_KIND_MAX.saturating_sub(existing.len()));
+    let cases = existing.into_iter().chain(new.into_iter().take(capacity));
     let cause = |case: &Inspection| {
-        let (equipment, no, terminal, all) = (&case.equipment, case.no, &case.terminal, overdue.len());
-        let detail = format!("{equipment} ({no}) at {terminal} {what}; containers overdue for this reason: {all}");
+        let (equipment, no, terminal, total) = (&case.equipment, case.no, &case.terminal, overdue.len());
+        let detail = format!("{equipment} ({no}) at {terminal} {problem}; containers overdue for this reason: {total}");
         (key(equipment.clone()), detail)
     };
     cases.map(cause).collect()

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use crate::base::codec::{Canonical, CodecError, Reader, canonical};
 use crate::base::id::{CommandNo, Digest, InspectionNo, NodeId, Timestamp};
 use crate::base::version::Version;
-use crate::cluster::placement::attraction;
+use crate::cluster::placement::rendezvous_score;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
 
@@ -18,32 +18,38 @@ pub use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
 
 /// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes. Shorter than
 /// the time to a second disk failure, longer than a reboot.
-pub const AWAY_MAX_MS: u64 = 10 * 60 * 1000;
+pub const MAX_DOWNTIME_MS: u64 = 10 * 60 * 1000;
+
+#[doc(hidden)]
+pub use self::MAX_DOWNTIME_MS as AWAY_MAX_MS;
 
 /// The version of the first binary that accepts replicas of readings.
 const REPLICATION_SINCE: Version = Version::V2;
 
 /// Returns the nodes eligible for replicas, sorted by id: members that accept replicas and have not been down for long.
 /// Standbys are excluded because they copy every reading asynchronously.
-pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
+pub fn eligible_nodes(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
     let is_eligible = |node: NodeId| {
         ledger.node(node).is_some_and(|record| {
             // Clock skew may have put the timestamp in the future.
-            let available = record.up || now.0.abs_diff(record.since.0) <= AWAY_MAX_MS;
+            let available = record.up || now.0.abs_diff(record.since.0) <= MAX_DOWNTIME_MS;
             available && record.version >= REPLICATION_SINCE.number()
         })
     };
-    let members = ledger.main_members();
+    let members = ledger.voting_members();
     members
         .map(|(node, _)| node)
         .filter(|node| is_eligible(*node))
         .collect()
 }
 
+#[doc(hidden)]
+pub use self::eligible_nodes as keepers;
+
 /// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::ranked`] also considers zones.
-pub fn ranked(inspection: InspectionNo, keepers: &[NodeId]) -> Vec<NodeId> {
-    let mut ranked = keepers.to_vec();
-    ranked.sort_by_cached_key(|node| Reverse((attraction(&inspection, *node), *node)));
+pub fn ranked(inspection: InspectionNo, nodes: &[NodeId]) -> Vec<NodeId> {
+    let mut ranked = nodes.to_vec();
+    ranked.sort_by_cached_key(|node| Reverse((rendezvous_score(&inspection, *node), *node)));
     ranked
 }
 
@@ -68,7 +74,7 @@ impl Layout {
     pub fn of(ledger: &Ledger, now: Timestamp) -> Self {
         let zoned = |node| (node, ledger.zone(node).to_owned());
         Self {
-            nodes: keepers(ledger, now).into_iter().map(zoned).collect(),
+            nodes: eligible_nodes(ledger, now).into_iter().map(zoned).collect(),
             copies: ledger.copies() as u64,
         }
     }
@@ -83,8 +89,8 @@ impl Layout {
 
     /// Restricts the layout to a subset of its nodes.
     #[must_use]
-    pub fn only(mut self, stays: impl Fn(NodeId) -> bool) -> Self {
-        self.nodes.retain(|(node, _)| stays(*node));
+    pub fn only(mut self, keep: impl Fn(NodeId) -> bool) -> Self {
+        self.nodes.retain(|(node, _)| keep(*node));
         self
     }
 
@@ -106,7 +112,7 @@ impl Layout {
         }
     }
 
-    fn zones_of(&self, nodes: &[NodeId]) -> usize {
+    fn count_zones(&self, nodes: &[NodeId]) -> usize {
         let mut zones: Vec<_> = nodes.iter().map(|node| self.failure_domain(*node)).collect();
         zones.sort_unstable();
         zones.dedup();
@@ -134,7 +140,7 @@ impl Layout {
     /// Returns whether `nodes` could hold all replicas of a reading, given their number and zones. If so, a reading may
     /// be unavailable while all of them are down.
     pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
-        nodes.len() >= self.copies() && self.zones_of(nodes) >= self.copies().min(self.zones_of(&self.nodes()))
+        nodes.len() >= self.copies() && self.count_zones(nodes) >= self.copies().min(self.count_zones(&self.nodes()))
     }
 }
 
@@ -159,19 +165,19 @@ pub enum Mention {
 /// # Errors
 /// Fails if the bytes are not a valid leaf.
 pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
-    let from = &mut Reader::new(leaf);
-    u8::skip(from)?;
-    CommandNo::skip(from)?;
-    let at = Timestamp::take(from)?;
-    Actor::skip(from)?;
-    if !from
+    let reader = &mut Reader::new(leaf);
+    u8::skip(reader)?;
+    CommandNo::skip(reader)?;
+    let at = Timestamp::take(reader)?;
+    Actor::skip(reader)?;
+    if !reader
         .rest()
         .first()
-        .is_some_and(|tag| Event::MENTION_READINGS.contains(tag))
+        .is_some_and(|tag| Event::READING_EVENT_TAGS.contains(tag))
     {
         return Ok(None);
     }
-    Ok(Some(match Event::take(from)? {
+    Ok(Some(match Event::take(reader)? {
         ref event @ (Event::EvidenceRecorded { inspection, .. }
         | Event::EvidenceAfterConclusion { inspection, .. }
         | Event::RecordReceived { inspection, .. }
@@ -213,22 +219,27 @@ mod tests {
         ids.iter().copied().map(NodeId).collect()
     }
 
-    fn first_two(inspection: u64, keepers: &[u64]) -> Vec<NodeId> {
-        ranked(InspectionNo(inspection), &nodes(keepers))[..COPIES].to_vec()
+    fn replicas(inspection: u64, node_ids: &[u64]) -> Vec<NodeId> {
+        ranked(InspectionNo(inspection), &nodes(node_ids))[..COPIES].to_vec()
     }
 
     #[test]
-    fn each_node_keeps_its_share_and_a_loss_moves_only_what_the_lost_one_kept() {
-        let mut kept = [0; 4];
+    fn placement_is_balanced_and_node_loss_moves_only_its_replicas() {
+        let mut replica_count = [0; 4];
         for inspection in 0..3000 {
-            let before = first_two(inspection, &[1, 2, 3, 4]);
-            let after = first_two(inspection, &[1, 2, 3]);
+            let before = replicas(inspection, &[1, 2, 3, 4]);
+            let after = replicas(inspection, &[1, 2, 3]);
             for node in &before {
-                kept[node.0 as usize - 1] += 1;
+                replica_count[node.0 as usize - 1] += 1;
                 assert!(*node == NodeId(4) || after.contains(node), "{before:?} {after:?}");
             }
         }
-        assert!(kept.iter().all(|kept| (1350..1650).contains(kept)), "{kept:?}");
+        assert!(
+            replica_count
+                .iter()
+                .all(|replica_count| (1350..1650).contains(replica_count)),
+            "{replica_count:?}"
+        );
     }
 
     fn zoned(zones: &[&str], copies: u64) -> Layout {
@@ -240,19 +251,19 @@ mod tests {
     }
 
     #[test]
-    fn copies_go_to_different_zones_first_and_nothing_moves_without_zones() {
+    fn ranking_spreads_across_zones_and_is_unchanged_without_them() {
         let layout = zoned(&["a", "a", "a", "b", "b", "c"], 4);
         let plain = Layout::without_zones(nodes(&[1, 2, 3, 4]));
         for inspection in (0..500).map(InspectionNo) {
             let order = layout.ranked(inspection);
-            assert_eq!([2, 3].map(|copies| layout.zones_of(&order[..copies])), [2, 3]);
+            assert_eq!([2, 3].map(|copies| layout.count_zones(&order[..copies])), [2, 3]);
             assert!(layout.can_hold_all_copies(&order[..4]));
             assert_eq!(plain.ranked(inspection), ranked(inspection, &plain.nodes()));
         }
     }
 
     #[test]
-    fn a_whole_zone_never_holds_all_copies_and_two_nodes_of_different_zones_may() {
+    fn holding_all_copies_requires_enough_nodes_and_zones() {
         let layout = zoned(&["a", "a", "a", "b", "c"], 2);
         assert!(!layout.can_hold_all_copies(&nodes(&[1, 2, 3])));
         assert!(layout.can_hold_all_copies(&nodes(&[1, 4])));
@@ -270,13 +281,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_counted_on_until_it_is_removed_or_away_for_long_and_never_before_it_takes_copies() {
+    fn node_is_eligible_from_first_start_until_removal_or_long_downtime() {
         let mut ledger = Ledger::new();
-        let founding = ClusterCommand::Found {
+        let bootstrap = ClusterCommand::Found {
             cluster: ClusterId([1; 16]),
             policy: Policy::first().into(),
         };
-        apply(&mut ledger, 1, CommandBody::Cluster(founding));
+        apply(&mut ledger, 1, CommandBody::Cluster(bootstrap));
         for node in 1..=3_u8 {
             let enrol = ClusterCommand::Enrol {
                 node: NodeId(node.into()),
@@ -297,15 +308,21 @@ mod tests {
         };
         up(&mut ledger, 1);
         up(&mut ledger, 2);
-        assert_eq!(keepers(&ledger, Timestamp(1)), nodes(&[1, 2]), "3 never came up");
+        assert_eq!(eligible_nodes(&ledger, Timestamp(1)), nodes(&[1, 2]), "3 never came up");
         up(&mut ledger, 3);
         let down = ClusterCommand::NodeDown {
             node: NodeId(2),
             boot: BootId(2),
         };
         apply(&mut ledger, 1000, CommandBody::Cluster(down));
-        assert_eq!(keepers(&ledger, Timestamp(1000 + AWAY_MAX_MS)), nodes(&[1, 2, 3]));
-        assert_eq!(keepers(&ledger, Timestamp(1001 + AWAY_MAX_MS)), nodes(&[1, 3]));
+        assert_eq!(
+            eligible_nodes(&ledger, Timestamp(1000 + MAX_DOWNTIME_MS)),
+            nodes(&[1, 2, 3])
+        );
+        assert_eq!(
+            eligible_nodes(&ledger, Timestamp(1001 + MAX_DOWNTIME_MS)),
+            nodes(&[1, 3])
+        );
         let remove = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
             request: RequestId::new("1").unwrap(),
@@ -313,11 +330,11 @@ mod tests {
             body: ExternalBody::RemoveNode { node: NodeId(3) },
         };
         apply(&mut ledger, 1000, CommandBody::External(remove));
-        assert_eq!(keepers(&ledger, Timestamp(1000)), nodes(&[1, 2]));
+        assert_eq!(eligible_nodes(&ledger, Timestamp(1000)), nodes(&[1, 2]));
     }
 
     #[test]
-    fn an_entry_says_which_readings_it_rests_on_ends_or_deletes() {
+    fn decodes_recorded_closed_and_deleted_mentions() {
         let evidence = |digest: u8, measured: bool| Evidence {
             modality: if measured {
                 Modality::Radiation
@@ -362,8 +379,8 @@ mod tests {
             evidence: vec![evidence(1, true), evidence(2, false), evidence(3, true)],
             completes_pass: true,
         };
-        let named = vec![Digest([1; 32]), Digest([3; 32])];
-        assert_eq!(leaf(recorded), Ok(Some(Mention::Recorded(inspection, named))));
+        let digests = vec![Digest([1; 32]), Digest([3; 32])];
+        assert_eq!(leaf(recorded), Ok(Some(Mention::Recorded(inspection, digests))));
         let late = Event::EvidenceAfterConclusion {
             inspection,
             evidence: vec![evidence(6, true)],

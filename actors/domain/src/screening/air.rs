@@ -49,15 +49,15 @@ canonical!(struct RecordedCheck { check, by, at });
 pub(crate) struct AirChecks(pub(crate) Vec<RecordedCheck>);
 
 /// Unambiguous because the visit's next field is an `Option`, whose encoding starts with 0 or 1.
-const CHECKED: u8 = 2;
+const AIR_CHECKS_TAG: u8 = 2;
 
 impl Canonical for AirChecks {
     fn put(&self, out: &mut Vec<u8>) {
-        put_tagged(CHECKED, &self.0, out);
+        put_tagged(AIR_CHECKS_TAG, &self.0, out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        take_tagged(CHECKED, "air checks", from).map(Self)
+        take_tagged(AIR_CHECKS_TAG, "air checks", from).map(Self)
     }
 }
 
@@ -131,7 +131,7 @@ pub struct AirAssessment<'a> {
 impl Exposure {
     fn of(reading: &GasReading, limit: Option<Score>, unreliable: bool) -> Self {
         let Some(limit) = limit else { return Self::NoLimit };
-        let (hazardous, undecided) = match reading.gas.has_minimum() {
+        let (hazardous, inconclusive) = match reading.gas.has_minimum() {
             true => (
                 reading.detected() < Some(limit) || reading.exceeds_maximum(),
                 reading.over_range,
@@ -141,7 +141,7 @@ impl Exposure {
                 reading.over_range || reading.detection_limit > limit,
             ),
         };
-        match (hazardous, undecided || unreliable) {
+        match (hazardous, inconclusive || unreliable) {
             (true, _) => Self::Hazardous,
             (false, true) => Self::NotRuledOut,
             (false, false) => Self::WithinLimit,
@@ -157,7 +157,7 @@ impl<'a> GasResult<'a> {
     /// - A detected gas without a limit persists like a hazard, until it is no longer detected after venting.
     fn of(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
         let (limit, marker_of) = (policy.exposure_limit(gas), policy.marker_of(gas));
-        let (mut exposure, mut counts) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
+        let (mut exposure, mut effective) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
         let (mut ever_vented, mut vented_since, mut expires) = (false, false, now);
         for measurement in measurements {
             ever_vented |= measurement.vented;
@@ -169,19 +169,19 @@ impl<'a> GasResult<'a> {
             // Compare recording times, so that a mistyped measurement time cannot let an earlier clean reading clear a
             // hazard.
             let may_clear =
-                vented_since && counts.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
-            let known = counts.and_then(|(known, _)| known.detected());
+                vented_since && effective.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
+            let previous = effective.and_then(|(previous, _)| previous.detected());
             let replaces = match (exposure, next) {
                 (Exposure::Hazardous, Exposure::WithinLimit) => may_clear,
                 (Exposure::Hazardous, Exposure::NotRuledOut) => false,
                 (Exposure::WithinLimit, Exposure::NotRuledOut) => reading.over_range || reading.concentration > limit,
-                (Exposure::NoLimit, _) if reading.detected() < known => {
-                    may_clear && !measurement.unreliable && Some(reading.detection_limit) <= known
+                (Exposure::NoLimit, _) if reading.detected() < previous => {
+                    may_clear && !measurement.unreliable && Some(reading.detection_limit) <= previous
                 }
                 _ => true,
             };
             if replaces {
-                (exposure, counts, vented_since) = (next, Some((*reading, *measurement)), false);
+                (exposure, effective, vented_since) = (next, Some((*reading, *measurement)), false);
                 expires = measurement
                     .at
                     .plus_millis(if ever_vented { VALID_AFTER_VENTING_MS } else { VALID_MS });
@@ -202,14 +202,14 @@ impl<'a> GasResult<'a> {
             gas,
             limit,
             exposure,
-            reading: counts,
+            reading: effective,
             marker_of,
             weight,
         }
     }
 
     /// A detected gas is relevant even without a limit, because it is not known to be harmless.
-    fn bears_on_safety(&self) -> bool {
+    fn is_safety_relevant(&self) -> bool {
         let present = self.reading.is_some_and(|(reading, _)| reading.detected().is_some());
         self.limit.is_some() || present
     }
@@ -218,25 +218,35 @@ impl<'a> GasResult<'a> {
 impl Inspection {
     /// Returns all air measurements, oldest first.
     pub fn air_measurements(&self) -> Vec<Measurement<'_>> {
-        let at_lanes = self.evidence.iter().filter(|one| !one.evidence.gases.is_empty());
-        let at_lanes = at_lanes.map(|one| Measurement {
-            gases: &one.evidence.gases,
-            by: one.evidence.readings.as_ref().map_or("", |range| range.device.as_str()),
-            at: one.evidence.captured_at.min(one.at),
-            recorded_at: one.at,
+        let at_lanes = self
+            .evidence
+            .iter()
+            .filter(|recorded| !recorded.evidence.gases.is_empty());
+        let at_lanes = at_lanes.map(|recorded| Measurement {
+            gases: &recorded.evidence.gases,
+            by: recorded
+                .evidence
+                .readings
+                .as_ref()
+                .map_or("", |range| range.device.as_str()),
+            at: recorded.evidence.captured_at.min(recorded.at),
+            recorded_at: recorded.at,
             vented: false,
-            unreliable: one.evidence.total().is_none_or(|step| step.ability != Ability::Clear),
+            unreliable: recorded
+                .evidence
+                .total()
+                .is_none_or(|step| step.ability != Ability::Clear),
         });
-        let by_officers = self.visit.air.0.iter().map(|one| Measurement {
-            gases: &one.check.gases,
-            by: one.by.as_str(),
-            at: one.check.measured_at.map_or(one.at, |at| at.min(one.at)),
-            recorded_at: one.at,
-            vented: one.check.vented,
+        let by_officers = self.visit.air.0.iter().map(|recorded| Measurement {
+            gases: &recorded.check.gases,
+            by: recorded.by.as_str(),
+            at: recorded.check.measured_at.map_or(recorded.at, |at| at.min(recorded.at)),
+            recorded_at: recorded.at,
+            vented: recorded.check.vented,
             unreliable: false,
         });
         let mut all = Vec::from_iter(at_lanes.chain(by_officers));
-        all.sort_by_key(|one| one.at);
+        all.sort_by_key(|recorded| recorded.at);
         all
     }
 
@@ -247,8 +257,8 @@ impl Inspection {
         let mut seen = std::collections::BTreeSet::new();
         let gases = policy.required_gases().chain(measured).filter(|gas| seen.insert(*gas));
         let mut gases = Vec::from_iter(gases.map(|gas| GasResult::of(gas, &measurements, policy, now)));
-        gases.sort_by_key(|one| std::cmp::Reverse((one.bears_on_safety(), one.exposure)));
-        let worst = gases.first().filter(|one| one.bears_on_safety());
+        gases.sort_by_key(|one| std::cmp::Reverse((one.is_safety_relevant(), one.exposure)));
+        let worst = gases.first().filter(|one| one.is_safety_relevant());
         let carbon_dioxide = measurements
             .iter()
             .map(|one| CarbonDioxide::of(one.gases, &self.manifest));

@@ -54,7 +54,7 @@ impl ImageMark {
     /// # Errors
     /// Fails with the name of the invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
-        let refuse = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        let refuse = |field: &str, detail: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         if !matches!(self.view, Modality::Radiography | Modality::RadiographyAbove) {
             return refuse("mark.view", format!("{} has no image; mark an X-ray view", self.view));
         }

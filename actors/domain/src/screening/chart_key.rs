@@ -23,18 +23,18 @@ pub enum ChartKey {
 
 canonical!(enum ChartKey { 1 => Device(device), 2 => Declarations, 3 => Share(share), 4 => Algorithm(name) });
 
-const DEVICE: &str = "device:";
+const DEVICE_PREFIX: &str = "device:";
 const DECLARATIONS: &str = "declarations";
-const SHARE: &str = "share:";
-const ALGORITHM: &str = "algorithm:";
+const SHARE_PREFIX: &str = "share:";
+const ALGORITHM_PREFIX: &str = "algorithm:";
 
 impl fmt::Display for ChartKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Device(device) => write!(f, "{DEVICE}{device}"),
+            Self::Device(device) => write!(f, "{DEVICE_PREFIX}{device}"),
             Self::Declarations => f.write_str(DECLARATIONS),
-            Self::Share(share) => write!(f, "{SHARE}{share}"),
-            Self::Algorithm(name) => write!(f, "{ALGORITHM}{name}"),
+            Self::Share(share) => write!(f, "{SHARE_PREFIX}{share}"),
+            Self::Algorithm(name) => write!(f, "{ALGORITHM_PREFIX}{name}"),
         }
     }
 }
@@ -46,13 +46,13 @@ impl FromStr for ChartKey {
         if text == DECLARATIONS {
             return Ok(Self::Declarations);
         }
-        if let Some(device) = text.strip_prefix(DEVICE) {
+        if let Some(device) = text.strip_prefix(DEVICE_PREFIX) {
             return DeviceId::new(device).map(Self::Device);
         }
-        if let Some(name) = text.strip_prefix(ALGORITHM) {
+        if let Some(name) = text.strip_prefix(ALGORITHM_PREFIX) {
             return name.parse().map(Self::Algorithm);
         }
-        match text.strip_prefix(SHARE) {
+        match text.strip_prefix(SHARE_PREFIX) {
             Some(share) => share.parse().map(Self::Share),
             None => Err(InvalidId::new(
                 "chart",

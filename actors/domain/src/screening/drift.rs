@@ -116,7 +116,7 @@ canonical!(struct DriftAlarm { chart, trend, lane, modality, after, run, since, 
 
 /// A drift alarm that has not been reset.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct ActiveDriftAlarm {
     /// The alarm.
     pub alarm: DriftAlarm,
     /// Its log entry.
@@ -125,7 +125,10 @@ pub struct Standing {
     pub at: Timestamp,
 }
 
-canonical!(struct Standing { alarm, entry, at });
+#[doc(hidden)]
+pub use self::ActiveDriftAlarm as Standing;
+
+canonical!(struct ActiveDriftAlarm { alarm, entry, at });
 
 /// A conclusion, as input to the charts.
 #[derive(Debug, Clone, Copy)]
@@ -146,10 +149,10 @@ pub struct Observed<'a> {
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Charts {
     charts: OrdMap<ChartKey, Chart>,
-    standing: OrdMap<ChartKey, Standing>,
+    active_alarms: OrdMap<ChartKey, ActiveDriftAlarm>,
 }
 
-canonical!(struct Charts { charts, standing });
+canonical!(struct Charts { charts, active_alarms });
 
 impl Charts {
     /// Updates the charts with a conclusion and returns the alarms raised, sorted by chart.
@@ -174,9 +177,9 @@ impl Charts {
                 continue;
             };
             // An image algorithm gets its own chart, because the device's chart already tracks the imager.
-            let on_images = kind.filter(|kind| kind.sensor() != kind.modality());
-            let [rise, fall] = steps(watch, reference, sum);
-            let (key, lane, modality) = match (on_images, &evidence.readings) {
+            let image_algorithm = kind.filter(|kind| kind.sensor() != kind.modality());
+            let [rise, fall] = increments(watch, reference, sum);
+            let (key, lane, modality) = match (image_algorithm, &evidence.readings) {
                 (Some(kind), _) => (ChartKey::Algorithm(kind.name), None, Some(evidence.modality)),
                 (None, Some(range)) => (
                     ChartKey::Device(range.device.clone()),
@@ -185,28 +188,28 @@ impl Charts {
                 ),
                 (None, None) => (ChartKey::Declarations, None, None),
             };
-            alarms.extend(self.count(watch, observed, key, (lane, modality), (rise, Some(fall))));
+            alarms.extend(self.update_chart(watch, observed, key, (lane, modality), (rise, Some(fall))));
         }
         // A verdict based on a drifting device reflects that device's fault, not the port's traffic.
-        let misled = observed.verdict.reasons.iter().any(|reason| {
+        let uses_drifting_source = observed.verdict.reasons.iter().any(|reason| {
             let Reason::Drifting { chart, .. } = reason else {
                 return false;
             };
             matches!(chart, ChartKey::Device(_) | ChartKey::Algorithm(_))
         });
-        for reference in watch.shares.iter().filter(|_| !misled) {
+        for reference in watch.shares.iter().filter(|_| !uses_drifting_source) {
             let step = match reference.share.counts(observed.evidence, observed.verdict) {
                 true => i64::from(reference.hit),
                 false => -i64::from(reference.toll),
             };
             let key = ChartKey::Share(reference.share);
-            alarms.extend(self.count(watch, observed, key, (None, None), (step, None)));
+            alarms.extend(self.update_chart(watch, observed, key, (None, None), (step, None)));
         }
         alarms.sort_by(|a, b| a.chart.cmp(&b.chart));
         alarms
     }
 
-    fn count(
+    fn update_chart(
         &mut self,
         watch: &Watch,
         observed: &Observed<'_>,
@@ -214,7 +217,7 @@ impl Charts {
         (lane, modality): (Option<LaneId>, Option<Modality>),
         (rise, fall): (i64, Option<i64>),
     ) -> Option<DriftAlarm> {
-        if self.standing.contains_key(&key) {
+        if self.active_alarms.contains_key(&key) {
             return None;
         }
         let chart = self.charts.entry(key.clone()).or_insert_with(|| Chart {
@@ -247,14 +250,20 @@ impl Charts {
     }
 
     /// Marks an alarm as active.
+    pub fn activate_alarm(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
+        self.active_alarms
+            .insert(alarm.chart.clone(), ActiveDriftAlarm { alarm, entry, at });
+    }
+
+    #[doc(hidden)]
     pub fn stand(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
-        self.standing.insert(alarm.chart.clone(), Standing { alarm, entry, at });
+        self.activate_alarm(alarm, entry, at)
     }
 
     /// Resets a chart and clears its alarm.
     pub fn reset(&mut self, key: &ChartKey) {
         self.charts.remove(key);
-        self.standing.remove(key);
+        self.active_alarms.remove(key);
     }
 
     /// Resets all charts and clears all alarms.
@@ -264,25 +273,35 @@ impl Charts {
 
     /// Removes the charts of devices for which `keep` returns false.
     pub fn keep_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
-        let gone: Vec<ChartKey> = self
+        let removed: Vec<ChartKey> = self
             .charts
             .keys()
             .filter(|key| matches!(key, ChartKey::Device(device) if !keep(device)))
             .cloned()
             .collect();
-        for key in gone {
+        for key in removed {
             self.reset(&key);
         }
     }
 
     /// Returns the sorted keys of all charts with an active alarm.
+    pub fn drifting(&self) -> Vec<ChartKey> {
+        self.active_alarms.keys().cloned().collect()
+    }
+
+    #[doc(hidden)]
     pub fn adrift(&self) -> Vec<ChartKey> {
-        self.standing.keys().cloned().collect()
+        self.drifting()
     }
 
     /// Returns a chart's active alarm, if any.
-    pub fn standing(&self, key: &ChartKey) -> Option<&Standing> {
-        self.standing.get(key)
+    pub fn active_alarm(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
+        self.active_alarms.get(key)
+    }
+
+    #[doc(hidden)]
+    pub fn standing(&self, key: &ChartKey) -> Option<&ActiveDriftAlarm> {
+        self.active_alarm(key)
     }
 
     /// Returns a chart, or `None` if it has no observations since the last reset.
@@ -318,19 +337,19 @@ impl Share {
             .max()
             .unwrap_or(Tier::Release);
         match self {
-            Self::Held => tier != Tier::Release && !verdict.unseen(),
+            Self::Held => tier != Tier::Release && !verdict.lacks_required_evidence(),
             Self::Examined => tier == Tier::Exam,
-            Self::Unseen => verdict.unseen(),
-            Self::Hiding => verdict.unseen() && speaks_for_a_threat(evidence, verdict),
+            Self::Unseen => verdict.lacks_required_evidence(),
+            Self::Hiding => verdict.lacks_required_evidence() && suggests_threat(evidence, verdict),
         }
     }
 }
 
 /// Returns whether the usable evidence at the verdict's sample has a positive total weight for any family.
-fn speaks_for_a_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
+fn suggests_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
     ThreatFamily::ALL.into_iter().any(|family| {
-        let seen = evidence.iter().filter_map(|evidence| seen(evidence, verdict));
-        seen.map(|weights| i64::from(weights.of(family))).sum::<i64>() > 0
+        let usable = evidence.iter().filter_map(|evidence| usable_weights(evidence, verdict));
+        usable.map(|weights| i64::from(weights.of(family))).sum::<i64>() > 0
     })
 }
 
@@ -338,24 +357,24 @@ fn speaks_for_a_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
 /// families. Returns `None` if the source had not reported by then or was shielded. A separate share chart tracks those
 /// cases.
 pub fn weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
-    let weights = seen(evidence, verdict)?;
+    let weights = usable_weights(evidence, verdict)?;
     Some(weights.0.iter().fold(0_i32, |sum, weight| sum.saturating_add(*weight)))
 }
 
 /// Returns the weights at the verdict's sample, or `None` if the source had not reported by then or was shielded.
-fn seen(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
+fn usable_weights(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
     let step = evidence.at(verdict.at_sample)?;
     (step.ability != Ability::Shielded).then_some(step.weights)
 }
 
 /// Returns one container's increments to the upward and downward sums, in micro-nats.
-fn steps(watch: &Watch, reference: &WeightReference, sum: i32) -> [i64; 2] {
-    let counted = i64::from(sum.clamp(reference.low, reference.high));
-    let above = (counted - i64::from(reference.mean)) * i64::from(watch.shift_permille) * 1000;
+fn increments(watch: &Watch, reference: &WeightReference, sum: i32) -> [i64; 2] {
+    let clamped = i64::from(sum.clamp(reference.low, reference.high));
+    let scaled_offset = (clamped - i64::from(reference.mean)) * i64::from(watch.shift_permille) * 1000;
     let deviation = i64::from(reference.deviation.max(1));
     [
-        above.div_euclid(deviation) - i64::from(reference.rise_toll),
-        (-above).div_euclid(deviation) - i64::from(reference.fall_toll),
+        scaled_offset.div_euclid(deviation) - i64::from(reference.rise_toll),
+        (-scaled_offset).div_euclid(deviation) - i64::from(reference.fall_toll),
     ]
 }
 

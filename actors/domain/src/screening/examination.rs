@@ -99,29 +99,29 @@ impl Examination {
     /// # Errors
     /// Fails with the name of the first invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
-        let bad = |field: String, why: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        let invalid = |field: String, detail: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         let text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
-            true if required => bad(field, "it is required"),
-            _ if text.len() > TEXT_MAX => bad(field, &format!("it has more than {TEXT_MAX} bytes; use the notes")),
+            true if required => invalid(field, "it is required"),
+            _ if text.len() > TEXT_MAX => invalid(field, &format!("it has more than {TEXT_MAX} bytes; use the notes")),
             _ => Ok(()),
         };
         if self.finds.len() > FINDS_MAX {
-            return bad("finds".to_owned(), &format!("at most {FINDS_MAX} are allowed"));
+            return invalid("finds".to_owned(), &format!("at most {FINDS_MAX} are allowed"));
         }
-        for (at, find) in self.finds.iter().enumerate() {
-            text(format!("finds[{at}].goods"), &find.goods, true)?;
-            text(format!("finds[{at}].hiding_place"), &find.hiding_place, false)?;
+        for (index, find) in self.finds.iter().enumerate() {
+            text(format!("finds[{index}].goods"), &find.goods, true)?;
+            text(format!("finds[{index}].hiding_place"), &find.hiding_place, false)?;
             if let Some(quantity) = &find.quantity {
-                text(format!("finds[{at}].unit"), &quantity.unit, true)?;
+                text(format!("finds[{index}].unit"), &quantity.unit, true)?;
             }
             let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
             if find
                 .value
                 .as_ref()
-                .is_some_and(|one| one.hundredths < 0 || !is_code(&one.currency))
+                .is_some_and(|amount| amount.hundredths < 0 || !is_code(&amount.currency))
             {
-                let why = "give an amount of 0 or more and an ISO 4217 currency code, such as EUR";
-                return bad(format!("finds[{at}].value"), why);
+                let detail = "give an amount of 0 or more and an ISO 4217 currency code, such as EUR";
+                return invalid(format!("finds[{index}].value"), detail);
             }
         }
         text("new_seal".to_owned(), &self.new_seal, false)

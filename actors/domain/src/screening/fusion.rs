@@ -20,23 +20,26 @@ use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{SampleNo, Timestamp};
 use crate::freight::manifest::Manifest;
 use crate::screening::chart_key::ChartKey;
-use crate::screening::policy::rescan::LookAgain;
+use crate::screening::policy::rescan::RescanPolicy;
 use crate::screening::policy::{FamilyRule, FindingRule, Policy, Requirement, Scope, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality, Step, ThreatFamily, Weights};
 pub use stopping::{FusionRule, first_stop, judge};
 
 /// How far a device's clock may be ahead of log time, in milliseconds of the port's clock.
-pub const CLOCKS_APART_MS: u64 = 10 * 60 * 1000;
+pub const MAX_DEVICE_CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
+
+#[doc(hidden)]
+pub use self::MAX_DEVICE_CLOCK_SKEW_MS as CLOCKS_APART_MS;
 
 /// Applies unless the policy has its own rule for this finding, which is emitted since cluster version 3.
-const UNEXPLAINED: FindingRule = FindingRule {
+const DEFAULT_GAMMA_RULE: FindingRule = FindingRule {
     code: FindingCode::GammaUnexplained,
     tier: Tier::Review,
 };
 
 /// Applies unless the policy calibrates the gas analyser or has its own rule for this finding, which is emitted since
 /// cluster version 5.
-const BREATH: FindingRule = FindingRule {
+const DEFAULT_CO2_RULE: FindingRule = FindingRule {
     code: FindingCode::CarbonDioxideHigh,
     tier: Tier::Review,
 };
@@ -59,7 +62,7 @@ pub struct Contribution {
 impl Contribution {
     /// Returns the amount added to a built-in or custom family's score, in milli-decibans.
     pub fn adds_to(&self, family: ThreatFamily) -> i32 {
-        let custom = self.adds_custom.iter().find(|(own, _)| *own == family);
+        let custom = self.adds_custom.iter().find(|(candidate, _)| *candidate == family);
         custom.map_or(self.adds.of(family), |(_, adds)| *adds)
     }
 }
@@ -173,20 +176,25 @@ canonical!(struct Verdict { tier, scores, at_sample, stopped, reasons });
 impl Verdict {
     /// Returns whether required evidence was missing, inconclusive or stale. Always false for a pass that stopped
     /// early, because it skips sensors on purpose.
-    pub fn unseen(&self) -> bool {
-        let not_seen = |reason: &Reason| {
+    pub fn lacks_required_evidence(&self) -> bool {
+        let is_unmet = |reason: &Reason| {
             matches!(
                 reason,
                 Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. }
             )
         };
-        !self.stopped && self.reasons.iter().any(not_seen)
+        !self.stopped && self.reasons.iter().any(is_unmet)
+    }
+
+    #[doc(hidden)]
+    pub fn unseen(&self) -> bool {
+        self.lacks_required_evidence()
     }
 
     /// Compares two verdicts, ignoring the age of stale evidence. That age grows between proposing and applying a
     /// verdict, which must not cause a refusal.
     pub fn agrees_with(&self, other: &Self) -> bool {
-        let ageless = |verdict: &Self| {
+        let without_ages = |verdict: &Self| {
             let mut verdict = verdict.clone();
             for reason in &mut verdict.reasons {
                 if let Reason::Stale { age_s, .. } = reason {
@@ -195,7 +203,7 @@ impl Verdict {
             }
             verdict
         };
-        ageless(self) == ageless(other)
+        without_ages(self) == without_ages(other)
     }
 }
 
@@ -218,11 +226,11 @@ pub struct Case<'a> {
 }
 
 /// Returns the policy's rescan settings if the evidence includes a rescan.
-fn looked_again(policy: &Policy, case: &Case<'_>) -> Option<LookAgain> {
-    policy.look_again.filter(|again| again.is_among(case.evidence))
+fn rescan_settings(policy: &Policy, case: &Case<'_>) -> Option<RescanPolicy> {
+    policy.look_again.filter(|rescan| rescan.is_among(case.evidence))
 }
 
-fn is_enough(requirement: &Requirement, ability: Ability) -> bool {
+fn meets_requirement(requirement: &Requirement, ability: Ability) -> bool {
     match ability {
         Ability::Clear => true,
         Ability::Degraded => requirement.degraded_is_enough,
@@ -247,23 +255,25 @@ pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) 
     evidence
         .iter()
         .enumerate()
-        .filter_map(|(index, one)| {
-            let step = one.at(sample).filter(|_| policy.accepts(one))?;
-            let sharing = evidence
+        .filter_map(|(index, source)| {
+            let step = source.at(sample).filter(|_| policy.accepts(source))?;
+            let source_count = evidence
                 .iter()
-                .filter(|other| other.modality == one.modality && other.at(sample).is_some() && policy.accepts(other))
+                .filter(|other| {
+                    other.modality == source.modality && other.at(sample).is_some() && policy.accepts(other)
+                })
                 .count();
-            let permille = policy.permille(one.modality);
-            let adds_custom = policy.sensor_kind(one.modality).map_or_else(Vec::new, |kind| {
-                let adds = summand(permille, kind.weight_of(one), sharing);
+            let permille = policy.permille(source.modality);
+            let adds_custom = policy.sensor_kind(source.modality).map_or_else(Vec::new, |kind| {
+                let adds = summand(permille, kind.weight_of(source), source_count);
                 let families = kind.families.iter().filter(|family| family.custom().is_some());
                 families.map(|family| (*family, adds)).collect()
             });
             Some(Contribution {
-                modality: one.modality,
+                modality: source.modality,
                 index: u32::try_from(index).unwrap_or(u32::MAX),
                 ability: step.ability,
-                adds: summands(permille, weights(policy, one, step), sharing),
+                adds: summands(permille, weights(policy, source, step), source_count),
                 adds_custom,
             })
         })
@@ -288,35 +298,35 @@ fn calibrated(policy: &Policy, evidence: &Evidence) -> Option<Weights> {
     })))
 }
 
-fn summand(permille: i32, weight: i32, sharing: usize) -> i32 {
-    let divisor = 1000 * i64::try_from(sharing.max(1)).unwrap_or(1);
+fn summand(permille: i32, weight: i32, source_count: usize) -> i32 {
+    let divisor = 1000 * i64::try_from(source_count.max(1)).unwrap_or(1);
     let scaled = (i64::from(permille) * i64::from(weight)).div_euclid(divisor);
     i32::try_from(scaled).unwrap_or(if scaled < 0 { i32::MIN / 64 } else { i32::MAX / 64 })
 }
 
 /// Returns a source's contribution to each score, given `source_count` sources of its modality: floor(permille x weight
 /// / (1000 x `source_count`)).
-fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
+fn summands(permille: i32, weights: Weights, source_count: usize) -> Weights {
     /// Within these bounds, a product is at most [`SHIFT`] in magnitude and fits in 32 bits.
-    const PERMILLE_NARROW: u32 = 2000;
-    const WEIGHT_NARROW: u32 = 500_000;
+    const FAST_PERMILLE_MAX: u32 = 2000;
+    const FAST_WEIGHT_MAX: u32 = 500_000;
     /// A multiple of the divisor that makes every product non-negative, so that truncating division rounds down.
     const SHIFT: i32 = 1_000_000_000;
-    let narrow = weights
+    let fits_i32 = weights
         .0
         .iter()
-        .fold(permille.unsigned_abs() <= PERMILLE_NARROW, |narrow, weight| {
-            narrow & (weight.unsigned_abs() <= WEIGHT_NARROW)
+        .fold(permille.unsigned_abs() <= FAST_PERMILLE_MAX, |fits_i32, weight| {
+            fits_i32 & (weight.unsigned_abs() <= FAST_WEIGHT_MAX)
         });
     // Fast path for the common case: one source per modality and valid weights. The constant divisor avoids a division
     // instruction, and the six 32-bit values vectorise.
-    if narrow && sharing <= 1 {
+    if fits_i32 && source_count <= 1 {
         return Weights(weights.0.map(|weight| {
             let shifted = (permille * weight + SHIFT).unsigned_abs();
             (shifted / 1000).cast_signed() - SHIFT / 1000
         }));
     }
-    Weights(weights.0.map(|weight| summand(permille, weight, sharing)))
+    Weights(weights.0.map(|weight| summand(permille, weight, source_count)))
 }
 
 /// Returns each family's prior, the first term of its score.
@@ -343,13 +353,13 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
             *score = score.saturating_add(adds);
         }
     }
-    let lowers = looked_again(policy, case).map_or(0, |again| again.lowers);
+    let threshold_reduction = rescan_settings(policy, case).map_or(0, |rescan| rescan.lowers);
     let mut reasons: Vec<Reason> = family_scores(policy, &terms)
         .filter_map(|(rule, score)| {
             let (threshold, tier) = if score >= rule.exam {
                 (rule.exam, Tier::Exam)
-            } else if score >= rule.review.saturating_sub(lowers) {
-                (rule.review.saturating_sub(lowers), Tier::Review)
+            } else if score >= rule.review.saturating_sub(threshold_reduction) {
+                (rule.review.saturating_sub(threshold_reduction), Tier::Review)
             } else {
                 return None;
             };
@@ -361,17 +371,19 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
             })
         })
         .collect();
-    reasons
-        .extend(required_of(policy, case.manifest).filter_map(|requirement| unmet(policy, case, requirement, sample)));
-    let is_weighed = |one: &&Evidence| {
-        let of_people = policy
-            .sensor_kind(one.modality)
+    reasons.extend(
+        required_of(policy, case.manifest)
+            .filter_map(|requirement| unmet_requirement(policy, case, requirement, sample)),
+    );
+    let is_calibrated = |source: &&Evidence| {
+        let detects_people = policy
+            .sensor_kind(source.modality)
             .is_some_and(|kind| kind.families.contains(&ThreatFamily::People));
-        one.gases.is_empty() || (of_people && policy.accepts(one))
+        source.gases.is_empty() || (detects_people && policy.accepts(source))
     };
     let defaults = [
-        Some(&UNEXPLAINED),
-        (!case.evidence.iter().all(is_weighed)).then_some(&BREATH),
+        Some(&DEFAULT_GAMMA_RULE),
+        (!case.evidence.iter().all(is_calibrated)).then_some(&DEFAULT_CO2_RULE),
     ];
     let defaults = defaults
         .into_iter()
@@ -407,7 +419,7 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
     reasons.extend(
         case.adrift
             .iter()
-            .filter_map(|chart| drifting(policy, case, chart, sample)),
+            .filter_map(|chart| drift_reason(policy, case, chart, sample)),
     );
     let tier = reasons.iter().map(Reason::tier).max().unwrap_or(Tier::Release);
     if reasons.is_empty() {
@@ -426,9 +438,9 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
 
 /// Returns the reason that a drift alarm adds, if any. Device and algorithm alarms apply only if that source has
 /// reported. Port-wide alarms always apply.
-fn drifting(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
+fn drift_reason(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
     let tier = policy.watch.as_ref()?.tier(chart);
-    let concerned = match chart {
+    let is_affected = match chart {
         ChartKey::Device(device) => case.evidence.iter().any(|evidence| {
             evidence.at(sample).is_some() && evidence.readings.as_ref().is_some_and(|range| range.device == *device)
         }),
@@ -437,53 +449,53 @@ fn drifting(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo
         }),
         ChartKey::Declarations | ChartKey::Share(_) => true,
     };
-    (concerned && tier > Tier::Release).then(|| Reason::Drifting {
+    (is_affected && tier > Tier::Release).then(|| Reason::Drifting {
         chart: chart.clone(),
         tier,
     })
 }
 
-fn unmet(policy: &Policy, case: &Case<'_>, requirement: &Requirement, sample: SampleNo) -> Option<Reason> {
+fn unmet_requirement(policy: &Policy, case: &Case<'_>, requirement: &Requirement, sample: SampleNo) -> Option<Reason> {
     let modality = requirement.modality;
     let tier = requirement.otherwise;
     let limit_s = policy.maximum_age_s(modality).unwrap_or(u32::MAX);
     let age_s = |evidence: &Evidence| {
         // A capture time in the future makes the age unknown, so treat the evidence as stale.
-        if evidence.captured_at.millis_since(case.now) > CLOCKS_APART_MS {
+        if evidence.captured_at.millis_since(case.now) > MAX_DEVICE_CLOCK_SKEW_MS {
             return u32::MAX;
         }
         u32::try_from(case.now.millis_since(evidence.captured_at) / 1000).unwrap_or(u32::MAX)
     };
-    let stands_in = |other: Modality| {
+    let is_substitute = |other: Modality| {
         policy
             .look_again
-            .is_some_and(|again| again.with == other && again.makes_up_for == modality)
+            .is_some_and(|rescan| rescan.with == other && rescan.makes_up_for == modality)
     };
-    let spoke: Vec<(&Evidence, Ability)> = case
+    let reported: Vec<(&Evidence, Ability)> = case
         .evidence
         .iter()
-        .filter(|evidence| evidence.modality == modality || stands_in(evidence.modality))
+        .filter(|evidence| evidence.modality == modality || is_substitute(evidence.modality))
         .filter(|evidence| policy.accepts(evidence))
         .filter_map(|evidence| Some((*evidence, evidence.at(sample)?.ability)))
         .collect();
-    let best = spoke.iter().map(|(_, ability)| *ability).min();
+    let best = reported.iter().map(|(_, ability)| *ability).min();
     match best {
         None => mutant!(MissingIsEnough, None, Some(Reason::Missing { modality, tier })),
-        Some(ability) if !is_enough(requirement, ability) => Some(Reason::NotSeen {
+        Some(ability) if !meets_requirement(requirement, ability) => Some(Reason::NotSeen {
             modality,
             ability,
             tier,
         }),
         Some(_) => {
-            let youngest = spoke
+            let min_age_s = reported
                 .iter()
-                .filter(|(_, ability)| is_enough(requirement, *ability))
+                .filter(|(_, ability)| meets_requirement(requirement, *ability))
                 .map(|(evidence, _)| age_s(evidence))
                 .min()
                 .unwrap_or(u32::MAX);
-            mutant!(StaleIsEnough, false, youngest > limit_s).then_some(Reason::Stale {
+            mutant!(StaleIsEnough, false, min_age_s > limit_s).then_some(Reason::Stale {
                 modality,
-                age_s: youngest,
+                age_s: min_age_s,
                 tier,
             })
         }

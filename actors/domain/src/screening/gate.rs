@@ -207,7 +207,7 @@ impl Blocker {
 
     /// Returns whether this is a workflow step that selections and conclusions route a container through. All other
     /// blockers persist after those steps, and after a waiver.
-    pub(crate) fn is_step(self) -> bool {
+    pub(crate) fn is_workflow_step(self) -> bool {
         use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
         matches!(
             self,
@@ -218,7 +218,7 @@ impl Blocker {
 
 /// Whether a container awaits selection. Supplied by the ledger, because the inspection alone does not determine this.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pending {
+pub(crate) enum PendingSelection {
     /// No selection is pending.
     Nothing,
     /// Selection is the next step.
@@ -282,18 +282,22 @@ impl Verdict {
 impl Inspection {
     /// Returns the blockers whose condition is true, regardless of stage, each with its number of causes. The count
     /// never decreases while the blocker is open, so a release covers exactly the causes known at the time.
-    pub(crate) fn causes(&self) -> impl Iterator<Item = (Blocker, u64)> {
-        let findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|one| test(one)).count();
+    pub(crate) fn blocker_counts(&self) -> impl Iterator<Item = (Blocker, u64)> {
+        let count_findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|item| test(item)).count();
         let open = Blocker::ALL
             .iter()
-            .filter(|one| self.is_blocked_by(**one, Pending::Nothing));
+            .filter(|item| self.is_blocked_by(**item, PendingSelection::Nothing));
         open.map(move |blocker| {
             let count = match blocker {
-                Blocker::WatchlistHit => self.targeting.selection.iter().flat_map(|one| one.hits()).count(),
-                Blocker::Contradiction => findings(is_contradiction),
-                Blocker::UnreadText => findings(|one| one.code == FindingCode::TextUnread),
-                Blocker::UnreleasedExit => findings(|one| one.code == FindingCode::LeftUnreleased),
-                Blocker::ImageReview => self.image_reviews.iter().filter(|one| self.waits_for(one)).count(),
+                Blocker::WatchlistHit => self.targeting.selection.iter().flat_map(|item| item.hits()).count(),
+                Blocker::Contradiction => count_findings(is_contradiction),
+                Blocker::UnreadText => count_findings(|item| item.code == FindingCode::TextUnread),
+                Blocker::UnreleasedExit => count_findings(|item| item.code == FindingCode::LeftUnreleased),
+                Blocker::ImageReview => self
+                    .image_reviews
+                    .iter()
+                    .filter(|item| self.release_depends_on(item))
+                    .count(),
                 _ => 1,
             };
             (*blocker, count as u64)
@@ -306,7 +310,7 @@ impl Inspection {
     }
 
     /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
-    pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
+    pub(crate) fn blockers(&self, pending: PendingSelection) -> Vec<Blocker> {
         match self.stage {
             // An observed container is never released here. It leaves through the port's existing process, unless there
             // is a find.
@@ -315,8 +319,8 @@ impl Inspection {
             Stage::Seized => mutant!(GateOverlooksSeizure, Vec::new(), vec![Blocker::Seizure]),
             _ => {
                 let all = Blocker::ALL.iter().copied();
-                let mut open: Vec<Blocker> = all.filter(|one| self.is_blocked_by(*one, pending)).collect();
-                if open.iter().all(|one| *one == Blocker::ImageReview)
+                let mut open: Vec<Blocker> = all.filter(|blocker| self.is_blocked_by(*blocker, pending)).collect();
+                if open.iter().all(|blocker| *blocker == Blocker::ImageReview)
                     && (open.is_empty() || !self.awaits_only_analyst())
                 {
                     open.push(Blocker::Decision);
@@ -329,22 +333,26 @@ impl Inspection {
     /// Returns whether a blocker would remain after all workflow steps. If so, no selection, waiver or conclusion may
     /// release the container.
     pub(crate) fn needs_officer(&self) -> bool {
-        self.lasting_blockers().next().is_some()
+        self.persistent_blockers().next().is_some()
     }
 
     /// Like `needs_officer`, but ignores pending image reviews.
     pub(crate) fn needs_more_than_analyst(&self) -> bool {
-        self.lasting_blockers().any(|one| one != Blocker::ImageReview)
+        self.persistent_blockers()
+            .any(|blocker| blocker != Blocker::ImageReview)
     }
 
-    pub(crate) fn lasting_blockers(&self) -> impl Iterator<Item = Blocker> {
-        let lasting = Blocker::ALL.iter().copied().filter(|one| !one.is_step());
-        lasting.filter(|one| self.is_blocked_by(*one, Pending::Nothing))
+    pub(crate) fn persistent_blockers(&self) -> impl Iterator<Item = Blocker> {
+        let persistent = Blocker::ALL
+            .iter()
+            .copied()
+            .filter(|blocker| !blocker.is_workflow_step());
+        persistent.filter(|blocker| self.is_blocked_by(*blocker, PendingSelection::Nothing))
     }
 
     /// Changes a release verdict to review if a blocker is open. For an existing conclusion, reproduces the gate's
     /// original result.
-    pub(crate) fn through_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
+    pub(crate) fn apply_release_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
         let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
         let reason = Reason::Found { code, tier };
         let blocked = || match &self.conclusion {
@@ -357,10 +365,10 @@ impl Inspection {
         verdict
     }
 
-    fn is_blocked_by(&self, blocker: Blocker, pending: Pending) -> bool {
+    fn is_blocked_by(&self, blocker: Blocker, pending: PendingSelection) -> bool {
         let targeting = &self.targeting;
-        let drawn = targeting.selection.as_ref().is_some_and(|one| one.draw.is_some());
-        let unscreened = self.stage == Stage::Announced || pending != Pending::Nothing;
+        let drawn = targeting.selection.as_ref().is_some_and(|item| item.draw.is_some());
+        let unscreened = self.stage == Stage::Announced || pending != PendingSelection::Nothing;
         #[cfg(feature = "mutants")]
         if is_overlooked(blocker) {
             return false;
@@ -375,33 +383,37 @@ impl Inspection {
             Blocker::SuspiciousScan => {
                 self.scans
                     .iter()
-                    .any(|one| one.suspicion > Tier::Release && !one.is_clean_upload())
-                    || self.has_answered_verdict()
+                    .any(|item| item.suspicion > Tier::Release && !item.is_clean_upload())
+                    || self.has_followed_up_verdict()
             }
             Blocker::UploadedScan => self
                 .scans
                 .iter()
-                .any(|one| one.suspicion > Tier::Release && one.scan.uploader().is_some()),
-            Blocker::SuspiciousImage => self.has_unanswered(ImageVerdict::Suspicious),
-            Blocker::UnreadableImage => self.has_unanswered(ImageVerdict::Unreadable),
+                .any(|item| item.suspicion > Tier::Release && item.scan.uploader().is_some()),
+            Blocker::SuspiciousImage => self.needs_follow_up(ImageVerdict::Suspicious),
+            Blocker::UnreadableImage => self.needs_follow_up(ImageVerdict::Unreadable),
             Blocker::ImageReview => self.awaits_analyst(),
             Blocker::RelatedFind => self.has_related_find(),
-            Blocker::UnreadText => self.findings.iter().any(|one| one.code == FindingCode::TextUnread),
+            Blocker::UnreadText => self.findings.iter().any(|item| item.code == FindingCode::TextUnread),
             Blocker::OtherPort => self.routing().direction == Some(Direction::RemainingOnBoard),
             Blocker::Hold => targeting.is_on_hold(),
             Blocker::WatchlistHit => self.open_hits().next().is_some(),
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
-            Blocker::Manifest => (drawn || pending == Pending::Manifest || self.is_unannounced()) && self.lacks_goods(),
+            Blocker::Manifest => {
+                (drawn || pending == PendingSelection::Manifest || self.is_unannounced()) && self.lacks_goods()
+            }
             Blocker::HouseBills => self.lacks_house_bills(),
-            Blocker::Arrival => pending == Pending::Arrival,
-            Blocker::Screening => unscreened && !matches!(pending, Pending::Manifest | Pending::Arrival),
+            Blocker::Arrival => pending == PendingSelection::Arrival,
+            Blocker::Screening => {
+                unscreened && !matches!(pending, PendingSelection::Manifest | PendingSelection::Arrival)
+            }
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
             Blocker::Rescan => self.awaits_rescan(),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,
             Blocker::Unscreened => {
-                let mut grounds = targeting.selection.iter().flat_map(|one| &one.grounds);
+                let mut grounds = targeting.selection.iter().flat_map(|item| &item.grounds);
                 targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
             }
             // These blockers are derived from the stage or by the ledger.
@@ -410,9 +422,9 @@ impl Inspection {
     }
 
     /// Returns whether an adverse image verdict has been followed up and now only needs an officer's decision.
-    fn has_answered_verdict(&self) -> bool {
-        let mut adverse = self.image_reviews.iter().filter(|one| one.is_adverse());
-        adverse.any(|one| one.outcome.is_some_and(|verdict| !self.has_unanswered(verdict)))
+    fn has_followed_up_verdict(&self) -> bool {
+        let mut adverse = self.image_reviews.iter().filter(|review| review.is_adverse());
+        adverse.any(|review| review.outcome.is_some_and(|verdict| !self.needs_follow_up(verdict)))
     }
 
     /// Returns whether the last ruling (or, without one, the evidence) supports a release, and no evidence arrived
@@ -427,7 +439,7 @@ impl Inspection {
         let late_evidence = self
             .findings
             .iter()
-            .any(|one| one.code == FindingCode::EvidenceAfterConclusion);
+            .any(|finding| finding.code == FindingCode::EvidenceAfterConclusion);
         approved
             && !late_evidence
             && !self.rollout.observed
@@ -436,7 +448,7 @@ impl Inspection {
     }
 
     /// Returns whether a conclusion since the last ruling found evidence against a release.
-    pub(crate) fn is_doubted_since_ruling(&self) -> bool {
+    pub(crate) fn has_adverse_conclusion_since_ruling(&self) -> bool {
         let both = self.adjudications.last().zip(self.conclusion.as_ref());
         both.is_some_and(|(ruled, concluded)| {
             concluded.at >= ruled.at && concluded.verdict.without_outstanding().tier > Tier::Release
@@ -468,6 +480,8 @@ impl Inspection {
     }
 
     pub(crate) fn left_unreleased(&self) -> bool {
-        self.findings.iter().any(|one| one.code == FindingCode::LeftUnreleased)
+        self.findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::LeftUnreleased)
     }
 }

@@ -230,7 +230,7 @@ impl ImageReview {
     /// Returns the combined verdict, or the round that still needs a reading. Two adverse readings skip arbitration, so
     /// that one person cannot overrule both.
     pub(crate) fn result(&self) -> Result<ImageVerdict, Round> {
-        let is_clear = |one: &ImageReading| one.report.verdict == ImageVerdict::Clear;
+        let is_clear = |reading: &ImageReading| reading.report.verdict == ImageVerdict::Clear;
         match Vec::from_iter(self.all_readings())[..] {
             [] => Err(Round::First),
             [first] if first.second_due => Err(Round::Second),

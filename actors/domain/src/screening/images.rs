@@ -3,7 +3,7 @@
 use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, EntryNo, PassNo, Timestamp};
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict, ReviewGround};
 use crate::screening::inspection::{Inspection, RecordedEvidence, Stage};
@@ -25,13 +25,13 @@ pub(crate) struct Image {
     pub(crate) at: Timestamp,
 }
 
-fn is_view(evidence: &Evidence) -> bool {
+fn is_xray_view(evidence: &Evidence) -> bool {
     matches!(evidence.modality, Modality::Radiography | Modality::RadiographyAbove)
 }
 
 /// Returns whether the evidence comes from an image file whose defect could hide a threat, such as truncation or low
 /// contrast.
-pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
+pub(crate) fn is_from_defective_file(evidence: &Evidence) -> bool {
     evidence
         .findings
         .iter()
@@ -41,12 +41,13 @@ pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
 /// Returns whether an image is unusable because of a faulty file or faulty strips, rather than because of the load.
 pub(crate) fn is_defective(evidence: &Evidence) -> bool {
     let has = |code: FindingCode| evidence.findings.iter().any(|noted| noted.finding.code == code);
-    let is_blind = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
-    is_of_defective_file(evidence) || (is_blind && has(FindingCode::ImageUnusable) && !has(FindingCode::NotPenetrated))
+    let is_shielded = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
+    is_from_defective_file(evidence)
+        || (is_shielded && has(FindingCode::ImageUnusable) && !has(FindingCode::NotPenetrated))
 }
 
 pub(crate) fn views_of<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
-    let views = evidence.into_iter().filter(|one| is_view(one));
+    let views = evidence.into_iter().filter(|one| is_xray_view(one));
     views.map(|one| (one.modality, one.digest)).collect()
 }
 
@@ -58,21 +59,22 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
     let place = ((scan.position, scan.containers), scan.setup.order);
     let mut identity = to_bytes(&(scan.id, (picture, place)));
     // A low-contrast file can have the same size and fingerprint as its good replacement.
-    let is_about_file = |one: &Finding| one.code == FindingCode::ScanUnreadable && one.field.starts_with("file ");
-    identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_about_file)).then_some(1));
+    let is_file_defect =
+        |finding: &Finding| finding.code == FindingCode::ScanUnreadable && finding.field.starts_with("file ");
+    identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_file_defect)).then_some(1));
     Digest::of(&identity)
 }
 
 impl Inspection {
     /// Returns whether at least one review is clear and all others are clear or cancelled.
     pub fn is_read_as_clear(&self) -> bool {
-        let worst = self.image_reviews.iter().filter_map(|one| one.outcome).max();
-        worst == Some(ImageVerdict::Clear) && self.image_reviews.iter().all(|one| one.settled.is_some())
+        let worst = self.image_reviews.iter().filter_map(|review| review.outcome).max();
+        worst == Some(ImageVerdict::Clear) && self.image_reviews.iter().all(|review| review.settled.is_some())
     }
 
     /// The review with this id.
     pub fn image_review(&self, id: EntryNo) -> Option<&ImageReview> {
-        self.image_reviews.iter().find(|one| one.id == id)
+        self.image_reviews.iter().find(|review| review.id == id)
     }
 
     /// Returns the latest analysis of each X-ray view in a review.
@@ -84,8 +86,8 @@ impl Inspection {
         let current = self.images().find(|image| image.key == review.task.image);
         let views = current.as_ref().map_or(&review.task.views, |image| &image.views);
         let latest = |view: &(Modality, Digest)| {
-            let mut of_pass = self.evidence.iter().filter(|one| Some(one.pass) == pass);
-            of_pass.rfind(|one| (one.evidence.modality, one.evidence.digest) == *view)
+            let mut of_pass = self.evidence.iter().filter(|record| Some(record.pass) == pass);
+            of_pass.rfind(|record| (record.evidence.modality, record.evidence.digest) == *view)
         };
         views.iter().filter_map(latest).collect()
     }
@@ -95,16 +97,16 @@ impl Inspection {
         let is_replaceable = |pass| {
             self.scans
                 .iter()
-                .all(|one| one.pass != pass || one.scan.is_lane_record())
+                .all(|record| record.pass != pass || record.scan.is_lane_record())
         };
-        self.evidence
-            .iter()
-            .any(|one| one.evidence.digest == readings && is_defective(&one.evidence) && is_replaceable(one.pass))
+        self.evidence.iter().any(|record| {
+            record.evidence.digest == readings && is_defective(&record.evidence) && is_replaceable(record.pass)
+        })
     }
 
     pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
         // Only a lane record can replace an image, so reviews from earlier cluster versions are unaffected.
-        self.scans.iter().any(|one| one.scan.is_lane_record())
+        self.scans.iter().any(|record| record.scan.is_lane_record())
             && review
                 .task
                 .views
@@ -114,7 +116,7 @@ impl Inspection {
 
     /// Returns whether the reviewed file is defective and has been replaced in the evidence by a later, good image with
     /// its own review.
-    pub(crate) fn is_of_replaced_file(&self, review: &ImageReview) -> bool {
+    pub(crate) fn is_reviewed_file_replaced(&self, review: &ImageReview) -> bool {
         let is_replacement = |later: &ImageReview| {
             let ImageSource::Scan(id) = later.task.source else {
                 return false;
@@ -134,12 +136,12 @@ impl Inspection {
     pub(crate) fn awaited_reviews(&self) -> impl Iterator<Item = &ImageReview> {
         self.image_reviews
             .iter()
-            .filter(|one| one.settled.is_none() && self.waits_for(one))
+            .filter(|review| review.settled.is_none() && self.release_depends_on(review))
     }
 
     /// Returns whether the release depends on this review. A drive-on review matters only if the container is selected
     /// afterwards, because its image then serves as the required scan.
-    pub(crate) fn waits_for(&self, review: &ImageReview) -> bool {
+    pub(crate) fn release_depends_on(&self, review: &ImageReview) -> bool {
         let is_selected = || self.targeting.selection.as_ref().is_some_and(|one| one.needs_lane());
         review.task.ground != ReviewGround::DriveOn
             || match &self.conclusion {
@@ -155,21 +157,23 @@ impl Inspection {
             && self.stage == Stage::UnderReview
             && self.attention.awaited.is_none()
             && self.is_approved()
-            && !self.is_doubted_since_ruling()
-            && self.causes().all(|(blocker, _)| blocker == Blocker::ImageReview)
+            && !self.has_adverse_conclusion_since_ruling()
+            && self
+                .blocker_counts()
+                .all(|(blocker, _)| blocker == Blocker::ImageReview)
     }
 
     /// Returns whether an adverse `verdict` has had no follow-up, so that overruling it needs two officers. An
     /// examination counts as follow-up, as does a clear rescan of an unreadable image.
-    pub(crate) fn has_unanswered(&self, verdict: ImageVerdict) -> bool {
-        let is_answered = |review: &ImageReview| {
+    pub(crate) fn needs_follow_up(&self, verdict: ImageVerdict) -> bool {
+        let is_followed_up = |review: &ImageReview| {
             let settled = review.settled.map(|(entry, _)| entry);
-            let is_since = |at: Timestamp| review.opened_at.millis_since(at) <= CLOCKS_APART_MS;
+            let is_after_opening = |at: Timestamp| review.opened_at.millis_since(at) <= MAX_DEVICE_CLOCK_SKEW_MS;
             let mut examinations = self
                 .targeting
                 .examinations
                 .iter()
-                .filter(|one| one.examination.examined_at.is_none_or(is_since));
+                .filter(|one| one.examination.examined_at.is_none_or(is_after_opening));
             let mut later = self.image_reviews.iter().filter(|other| other.id > review.id);
             let is_rescan = |other: &ImageReview| match other.task.source {
                 source if source == review.task.source => false,
@@ -181,25 +185,28 @@ impl Inspection {
                     && later.any(|other| other.outcome == Some(ImageVerdict::Clear) && is_rescan(other)))
         };
         let mut adverse = self.image_reviews.iter().filter(|one| one.is_adverse());
-        adverse.any(|one| one.outcome == Some(verdict) && !is_answered(one))
+        adverse.any(|one| one.outcome == Some(verdict) && !is_followed_up(one))
     }
 
     /// Returns the images from completed passes and attached scans.
     pub(crate) fn images(&self) -> impl Iterator<Item = Image> {
-        let first = self.second_look.as_ref().map(|look| look.after);
-        let passes = first.into_iter().chain(self.pass_complete.then_some(self.passes));
-        let scans = self.scans.iter().filter(|one| !one.detached);
-        let of_passes = passes.filter_map(|pass| self.image_of_pass(pass));
-        of_passes.chain(scans.filter_map(|scan| self.image_of_scan(scan)))
+        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
+        let passes = first_pass.into_iter().chain(self.pass_complete.then_some(self.passes));
+        let scans = self.scans.iter().filter(|record| !record.detached);
+        let pass_images = passes.filter_map(|pass| self.image_of_pass(pass));
+        pass_images.chain(scans.filter_map(|scan| self.image_of_scan(scan)))
     }
 
     fn image_of_pass(&self, pass: PassNo) -> Option<Image> {
         let recorded = || {
             self.evidence
                 .iter()
-                .filter(|one| one.pass == pass && is_view(&one.evidence))
+                .filter(|record| record.pass == pass && is_xray_view(&record.evidence))
         };
-        let (last, views) = (recorded().next_back()?, views_of(recorded().map(|one| &*one.evidence)));
+        let (last, views) = (
+            recorded().next_back()?,
+            views_of(recorded().map(|record| &*record.evidence)),
+        );
         Some(Image {
             source: ImageSource::Pass(pass),
             key: Digest::of(&to_bytes(&(pass, views.clone()))),
@@ -213,7 +220,7 @@ impl Inspection {
     pub(crate) fn image_of_scan(&self, scan: &RecordedScan) -> Option<Image> {
         let mut recorded = scan.evidence.iter().filter_map(|at| self.evidence.get(*at as usize));
         Some(Image {
-            entry: recorded.find(|one| is_view(&one.evidence))?.entry,
+            entry: recorded.find(|one| is_xray_view(&one.evidence))?.entry,
             source: ImageSource::Scan(scan.scan.id),
             key: image_key(&scan.scan),
             views: views_of(self.scan_evidence(scan)),

@@ -17,7 +17,7 @@ use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
-use crate::screening::ruling::{Attention, Awaited, Reservation};
+use crate::screening::ruling::{Awaited, Reservation, RulingState};
 use crate::screening::scans::{ALWAYS_SUSPICIOUS, FIRST_SCAN_PASS, RecordedScan, rank_reasons, supersedes};
 use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::screening::visit::Visit;
@@ -26,9 +26,9 @@ use crate::sensing::evidence::{Evidence, Modality};
 pub use crate::screening::adjudication::{Adjudication, Ruling};
 
 /// The time that an officer has to decide after the conclusion or any later evidence.
-const AFTER_CONCLUSION_MS: u64 = 3600 * 1000;
+const DECISION_WINDOW_MS: u64 = 3600 * 1000;
 /// A decision is due at least this long before the container's departure.
-const BEFORE_LEAVING_MS: u64 = 2 * 3600 * 1000;
+const DEPARTURE_LEAD_TIME_MS: u64 = 2 * 3600 * 1000;
 
 /// The lifecycle stage of an inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -190,7 +190,7 @@ pub struct Inspection {
     /// The individual declarations if there are several, otherwise empty. `manifest` holds their combination.
     pub declarations: Vec<PackedManifest>,
     /// The officers' reservation and any pending four-eyes ruling.
-    pub attention: Attention,
+    pub attention: RulingState,
     /// The rescan granted before the conclusion, if any.
     pub second_look: Option<SecondLook>,
     /// Its selection, hold and examinations.
@@ -216,18 +216,18 @@ impl Inspection {
     /// Returns the indices of the evidence used for a conclusion: the latest manifest evidence, the completed pass, and
     /// the pass before a rescan. Usable scans fill in missing modalities and replace evidence of lower quality.
     pub fn evidence_set(&self) -> Vec<u32> {
-        let manifest = self.weighed_manifest();
+        let manifest = self.manifest_evidence_index();
         if let Some(set) = self.evidence_set_of_scans(manifest) {
             return set;
         }
-        let first = self.second_look.as_ref().map(|look| look.after);
+        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
         let mut set: Vec<u32> = self
             .evidence
             .iter()
             .enumerate()
             .filter(|(index, recorded)| match recorded.pass {
                 PassNo(0) => manifest == Some(*index),
-                pass => (self.pass_complete && pass == self.passes) || first == Some(pass),
+                pass => (self.pass_complete && pass == self.passes) || first_pass == Some(pass),
             })
             .filter_map(|(index, _)| u32::try_from(index).ok())
             .collect();
@@ -236,14 +236,14 @@ impl Inspection {
         }
         let Some(conclusion) = &self.conclusion else {
             // Scans from before cluster version 6 have no lane and were never combined with a pass.
-            let scans = || self.usable_scans().filter(|one| one.scan.origin.lane().is_some());
-            for offered in self.evidence_at(&self.best_evidence(scans())) {
-                let mut rivals = self
+            let scans = || self.usable_scans().filter(|item| item.scan.origin.lane().is_some());
+            for candidate in self.evidence_at(&self.best_evidence(scans())) {
+                let mut existing = self
                     .evidence_at(&set)
                     .into_iter()
-                    .filter(|one| one.modality == offered.modality);
-                if rivals.all(|one| supersedes(offered, one)) {
-                    set.retain(|at| self.evidence[*at as usize].evidence.modality != offered.modality);
+                    .filter(|item| item.modality == candidate.modality);
+                if existing.all(|item| supersedes(candidate, item)) {
+                    set.retain(|at| self.evidence[*at as usize].evidence.modality != candidate.modality);
                 }
             }
             return self.supplemented(set, scans());
@@ -261,12 +261,12 @@ impl Inspection {
 
     /// Returns whether `set` replaces the completed-pass evidence at `position` with evidence from a scan.
     fn is_superseded(&self, position: u32, set: &[u32]) -> bool {
-        let own = &self.evidence[position as usize];
-        let first = self.second_look.as_ref().map(|look| look.after);
-        let mut weighed = set.iter().filter_map(|at| self.evidence.get(*at as usize));
-        ((self.pass_complete && own.pass == self.passes) || first == Some(own.pass))
+        let original = &self.evidence[position as usize];
+        let first_pass = self.second_look.as_ref().map(|rescan| rescan.after);
+        let mut included = set.iter().filter_map(|at| self.evidence.get(*at as usize));
+        ((self.pass_complete && original.pass == self.passes) || first_pass == Some(original.pass))
             && !set.contains(&position)
-            && weighed.any(|one| one.pass >= FIRST_SCAN_PASS && one.evidence.modality == own.evidence.modality)
+            && included.any(|item| item.pass >= FIRST_SCAN_PASS && item.evidence.modality == original.evidence.modality)
     }
 
     fn evidence_set_of_scans(&self, manifest: Option<usize>) -> Option<Vec<u32>> {
@@ -296,8 +296,8 @@ impl Inspection {
     }
 
     /// Calls [`Self::judged_by`] with the rule of cluster versions 1 and 2.
-    pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, adrift: &[ChartKey]) -> Verdict {
-        self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, adrift)
+    pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, drifting: &[ChartKey]) -> Verdict {
+        self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, drifting)
     }
 
     /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the charts with an active
@@ -308,22 +308,22 @@ impl Inspection {
         policy: &Policy,
         evidence: &[u32],
         now: Timestamp,
-        adrift: &[ChartKey],
+        drifting: &[ChartKey],
     ) -> Verdict {
-        let weighed = self.evidence_at(evidence);
-        let mut verdict = rule.judge(&self.policy_for(policy), &self.as_case(&weighed, now, adrift));
+        let included = self.evidence_at(evidence);
+        let mut verdict = rule.judge(&self.policy_for(policy), &self.as_case(&included, now, drifting));
         // Findings from a superseded pass still apply, just as a scan's findings apply through its own verdict.
         let superseded = (0..)
             .zip(&self.evidence)
             .filter(|(at, _)| self.is_superseded(*at, evidence));
-        for noted in superseded.flat_map(|(_, one)| &one.evidence.findings) {
+        for noted in superseded.flat_map(|(_, item)| &item.evidence.findings) {
             let code = noted.finding.code;
             if let Some(tier) = policy.tier_of(code) {
                 verdict.reasons.push(Reason::Found { code, tier });
                 rank_reasons(&mut verdict);
             }
         }
-        let verdict = self.through_gate(rule, self.with_outstanding(verdict));
+        let verdict = self.apply_release_gate(rule, self.with_outstanding(verdict));
         match &self.conclusion {
             // Recomputing a release from before cluster version 6 must not add these findings.
             Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
@@ -334,9 +334,9 @@ impl Inspection {
     /// Turns a release into a review if a called-up pass has a finding that needs an officer under every policy.
     /// A scan has such findings in its own verdict.
     pub(crate) fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
-        let of_passes = self.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
-        let mut codes = of_passes
-            .flat_map(|one| &one.evidence.findings)
+        let pass_evidence = self.evidence.iter().filter(|item| item.pass < FIRST_SCAN_PASS);
+        let mut codes = pass_evidence
+            .flat_map(|item| &item.evidence.findings)
             .map(|noted| noted.finding.code);
         if verdict.tier == Tier::Release
             && let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code))
@@ -357,12 +357,12 @@ impl Inspection {
     /// Returns the modalities that the next pass must measure, sorted and deduplicated: the rescan's modality if one
     /// was granted, otherwise those that the policy requires.
     pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
-        if let Some(look) = &self.second_look {
-            return vec![look.with];
+        if let Some(rescan) = &self.second_look {
+            return vec![rescan.with];
         }
         let policy = self.policy_for(policy);
         let mut needs: Vec<Modality> = required_of(&policy, &self.manifest)
-            .map(|one| policy.sensor_for(one.modality))
+            .map(|requirement| policy.sensor_for(requirement.modality))
             .collect();
         needs.sort_unstable();
         needs.dedup();
@@ -370,13 +370,13 @@ impl Inspection {
     }
 
     /// Builds the fusion input for this evidence.
-    pub fn as_case<'a>(&'a self, evidence: &'a [&'a Evidence], now: Timestamp, adrift: &'a [ChartKey]) -> Case<'a> {
+    pub fn as_case<'a>(&'a self, evidence: &'a [&'a Evidence], now: Timestamp, drifting: &'a [ChartKey]) -> Case<'a> {
         Case {
             manifest: &self.manifest,
             evidence,
             passes: self.passes.0,
             now,
-            adrift,
+            adrift: drifting,
             findings: &self.findings,
         }
     }
@@ -399,11 +399,11 @@ impl Inspection {
 
     /// Returns whether the case may still need a ruling and has none yet.
     pub fn is_undecided(&self) -> bool {
-        let over = matches!(
+        let is_settled = matches!(
             self.stage,
             Stage::Released | Stage::Observed | Stage::Seized | Stage::Departed | Stage::Withdrawn | Stage::Closed
         );
-        !over && self.adjudications.is_empty()
+        !is_settled && self.adjudications.is_empty()
     }
 
     /// Returns whether this is an exercise that may be shown as such. An unmarked exercise looks like a real case until
@@ -414,13 +414,13 @@ impl Inspection {
     }
 
     /// Returns the index of the latest manifest evidence.
-    fn weighed_manifest(&self) -> Option<usize> {
+    fn manifest_evidence_index(&self) -> Option<usize> {
         self.evidence.iter().rposition(|recorded| recorded.pass == PassNo(0))
     }
 
     /// Returns the latest manifest evidence.
     pub fn manifest_evidence(&self) -> Option<&Evidence> {
-        Some(&self.evidence.get(self.weighed_manifest()?)?.evidence)
+        Some(&self.evidence.get(self.manifest_evidence_index()?)?.evidence)
     }
 
     /// Returns the digest that identifies the manifest evidence: that of the document if there is exactly one,
@@ -443,13 +443,21 @@ impl Inspection {
 
 impl Inspection {
     /// Returns the number of the last command that changed facts relevant to a ruling.
-    pub fn facts(&self) -> CommandNo {
+    pub fn facts_version(&self) -> CommandNo {
         self.attention.facts.unwrap_or(self.version)
+    }
+
+    #[doc(hidden)]
+    pub fn facts(&self) -> CommandNo {
+        self.facts_version()
     }
 
     /// Returns the officer's reservation, unless it has expired by `now`.
     pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
-        self.attention.reservation.as_ref().filter(|one| now < one.ends)
+        self.attention
+            .reservation
+            .as_ref()
+            .filter(|reservation| now < reservation.ends)
     }
 
     /// Returns the deadline for an officer's ruling. There is no deadline between an officer's hold or referral and the
@@ -460,9 +468,9 @@ impl Inspection {
         let referred = targeting
             .selection
             .as_ref()
-            .is_some_and(|one| one.grounds.contains(&referral));
-        let ruled = self.adjudications.last().map(|one| one.at);
-        let examined = targeting.examinations.last().map(|one| one.at);
+            .is_some_and(|item| item.grounds.contains(&referral));
+        let ruled = self.adjudications.last().map(|item| item.at);
+        let examined = targeting.examinations.last().map(|item| item.at);
         let awaits_examination = match targeting.examination_due {
             true => referred || ruled.is_some(),
             false => ruled.is_some() && examined.is_none() && !targeting.waived,
@@ -471,31 +479,31 @@ impl Inspection {
             return None;
         }
         // New evidence or image verdicts restart the decision window.
-        let read = self.image_reviews.iter().filter_map(|one| Some(one.settled?.1));
-        let told = self.evidence.iter().map(|one| one.at).chain(read);
+        let review_times = self.image_reviews.iter().filter_map(|item| Some(item.settled?.1));
+        let updated_at = self.evidence.iter().map(|item| item.at).chain(review_times);
         let selected = self.targeting.selected.map(|(_, at)| at);
         let selected = selected.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
-        let scanned = self.scans.last().map(|one| one.at);
+        let scanned = self.scans.last().map(|item| item.at);
         let scanned = scanned.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
-        let asked = self
+        let requested_at = self
             .conclusion
             .as_ref()
             .map(|conclusion| conclusion.at)
             .max(selected)
             .max(scanned)?;
-        let told = told
-            .chain([asked])
+        let updated_at = updated_at
+            .chain([requested_at])
             .chain(examined.map(|at| at.max(ruled.unwrap_or(at))))
             .max()?;
-        let after = told.plus_millis(AFTER_CONCLUSION_MS);
-        let before = self
+        let window_end = updated_at.plus_millis(DECISION_WINDOW_MS);
+        let departure_cutoff = self
             .due_at
-            .map(|due| Timestamp(due.0.saturating_sub(BEFORE_LEAVING_MS)));
-        Some(before.map_or(after, |before| before.min(after)))
+            .map(|due| Timestamp(due.0.saturating_sub(DEPARTURE_LEAD_TIME_MS)));
+        Some(departure_cutoff.map_or(window_end, |departure_cutoff| departure_cutoff.min(window_end)))
     }
 
     /// Returns the four-eyes ruling that awaits another officer, unless it has expired by `now`.
     pub fn awaited(&self, now: Timestamp) -> Option<&Awaited> {
-        self.attention.awaited.as_ref().filter(|one| now < one.ends())
+        self.attention.awaited.as_ref().filter(|pending| now < pending.ends())
     }
 }

@@ -116,9 +116,9 @@ pub(crate) fn owners(records: &[Timestamp], vehicles: &[Vehicle<'_>], tolerance:
         } else {
             Owner::Contested
         };
-        for one in narrowed.as_deref().unwrap_or(group) {
-            if one.first == one.last {
-                owners[one.record] = owner(one.first);
+        for range in narrowed.as_deref().unwrap_or(group) {
+            if range.first == range.last {
+                owners[range.record] = owner(range.first);
             }
         }
     }
@@ -137,7 +137,10 @@ fn narrow_by_order(group: &[Candidates], repeat_ms: u64) -> Option<Vec<Candidate
         let latest = narrowed[later].last.checked_sub(vehicles_apart(later))?;
         narrowed[later - 1].last = narrowed[later - 1].last.min(latest);
     }
-    narrowed.iter().all(|one| one.first <= one.last).then_some(narrowed)
+    narrowed
+        .iter()
+        .all(|range| range.first <= range.last)
+        .then_some(narrowed)
 }
 
 #[cfg(test)]
@@ -153,7 +156,7 @@ mod tests {
         }
     }
 
-    fn joined(trucks_s: &[u64], records_s: &[u64]) -> Vec<Owner> {
+    fn match_records(trucks_s: &[u64], records_s: &[u64]) -> Vec<Owner> {
         let (window_ms, repeat_ms) = (30_000, 20_000);
         let trucks = vehicles(trucks_s.iter().map(|at| sighting(*at, *at)).collect(), window_ms);
         let records = Vec::from_iter(records_s.iter().map(|at| Timestamp(at * 1000)));
@@ -161,30 +164,30 @@ mod tests {
     }
 
     #[test]
-    fn a_record_belongs_to_the_only_truck_in_its_window_even_if_it_comes_twice() {
+    fn records_and_duplicates_match_the_only_truck_in_their_window() {
         assert_eq!(
-            joined(&[100, 200], &[95, 103, 150, 230]),
+            match_records(&[100, 200], &[95, 103, 150, 230]),
             [Certain(0), Certain(0), Unknown, Certain(1)]
         );
     }
 
     #[test]
-    fn order_separates_close_trucks_unless_a_record_is_lost_or_may_be_a_repeat() {
-        assert_eq!(joined(&[100, 125], &[101, 126]), [Certain(0), Certain(1)]);
-        assert_eq!(joined(&[100, 125], &[101]), [Unknown]);
-        assert_eq!(joined(&[100, 115], &[101, 116]), [Unknown, Unknown]);
+    fn close_trucks_match_by_order_unless_records_may_be_lost_or_duplicated() {
+        assert_eq!(match_records(&[100, 125], &[101, 126]), [Certain(0), Certain(1)]);
+        assert_eq!(match_records(&[100, 125], &[101]), [Unknown]);
+        assert_eq!(match_records(&[100, 115], &[101, 116]), [Unknown, Unknown]);
     }
 
     #[test]
-    fn a_vehicle_that_was_not_sighted_contests_only_its_neighbour() {
+    fn extra_record_makes_only_the_nearby_match_contested() {
         assert_eq!(
-            joined(&[100, 200], &[75, 101, 201]),
+            match_records(&[100, 200], &[75, 101, 201]),
             [Contested(0), Contested(0), Certain(1)]
         );
     }
 
     #[test]
-    fn a_trailer_seen_by_two_devices_is_one_vehicle_and_its_return_is_another() {
+    fn sightings_merge_across_devices_but_not_across_trips() {
         let scanner = "x-ray".parse().unwrap();
         let in_image = |visit| Sighting {
             record: Some((&scanner, Digest([1; 32]))),
@@ -198,7 +201,7 @@ mod tests {
             in_image(1),
         ];
         assert_eq!(
-            Vec::from_iter(vehicles(all, 30_000).iter().map(|one| one.0.len())),
+            Vec::from_iter(vehicles(all, 30_000).iter().map(|vehicle| vehicle.0.len())),
             [4, 1]
         );
     }

@@ -47,9 +47,9 @@ impl Inspection {
 
     /// Returns the sensors for an ordered rescan. Always a full scan, even if the selection required fewer sensors.
     pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
-        let own = self.policy_for(policy);
-        let required = required_of(policy, &self.manifest).chain(required_of(&own, &self.manifest));
-        let mut sensors = Vec::from_iter(required.map(|one| policy.sensor_for(one.modality)));
+        let case_policy = self.policy_for(policy);
+        let required = required_of(policy, &self.manifest).chain(required_of(&case_policy, &self.manifest));
+        let mut sensors = Vec::from_iter(required.map(|requirement| policy.sensor_for(requirement.modality)));
         sensors.retain(|sensor| sensor.is_measured());
         sensors.sort_unstable();
         sensors.dedup();
@@ -68,8 +68,8 @@ impl Inspection {
             let reasons = conclusion.verdict.without_outstanding().reasons;
             reasons.iter().all(|reason| match reason {
                 Reason::NotSeen { modality, .. } => {
-                    let mut weighed = self.evidence_at(&conclusion.evidence).into_iter();
-                    weighed.any(|one| one.modality == *modality && self.is_defective_image(one.digest))
+                    let mut used = self.evidence_at(&conclusion.evidence).into_iter();
+                    used.any(|evidence| evidence.modality == *modality && self.is_defective_image(evidence.digest))
                 }
                 other => matches!(other, Reason::Missing { .. }),
             })

@@ -16,7 +16,7 @@ use std::fmt;
 
 use self::four_eyes::TwoOfficers;
 use self::image_review::ImageReviewPolicy;
-use self::rescan::LookAgain;
+use self::rescan::RescanPolicy;
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::FindingCode;
 use crate::base::id::Digest;
@@ -163,7 +163,7 @@ pub struct CalibrationPoint {
 canonical!(struct CalibrationPoint { score, ppm });
 
 /// Returns the table that treats scores as exact log odds.
-fn plain_odds() -> [CalibrationPoint; 13] {
+fn identity_calibration() -> [CalibrationPoint; 13] {
     [
         (-50_000, 10),
         (-40_000, 100),
@@ -226,7 +226,7 @@ pub struct Policy {
     /// The digest of the trained model that scores X-ray images. With `None`, rules score them.
     pub image_model: Option<Digest>,
     /// The settings for automatic rescans before a case goes to an officer. With `None`, the first scan decides.
-    pub look_again: Option<LookAgain>,
+    pub look_again: Option<RescanPolicy>,
     /// Converts declared prices into a manifest model's currency. With `None`, prices in other currencies are ignored.
     pub exchange_rates: Option<ExchangeRates>,
     /// Selects the containers to scan. With `None`, all are scanned.
@@ -305,7 +305,7 @@ impl Policy {
     /// Converts a score to a probability in millionths, interpolating linearly between calibration points and clamping
     /// outside them. Without a calibration table, treats the score as exact log odds.
     pub fn probability_ppm(&self, score: i32) -> u32 {
-        let odds = plain_odds();
+        let odds = identity_calibration();
         let points: &[CalibrationPoint] = if self.calibration.is_empty() {
             &odds
         } else {
@@ -319,8 +319,8 @@ impl Policy {
             (Some(a), Some(b)) => {
                 let span = i64::from(b.score) - i64::from(a.score);
                 let rise = i64::from(b.ppm) - i64::from(a.ppm);
-                let along = i64::from(score) - i64::from(a.score);
-                let ppm = i64::from(a.ppm) + rise * along / span.max(1);
+                let offset = i64::from(score) - i64::from(a.score);
+                let ppm = i64::from(a.ppm) + rise * offset / span.max(1);
                 u32::try_from(ppm).unwrap_or(0)
             }
         }
@@ -330,16 +330,16 @@ impl Policy {
     /// they were written.
     #[must_use]
     pub fn in_order(mut self) -> Self {
-        self.coefficients.sort_by_key(|one| one.modality);
-        self.families.sort_by_key(|one| one.family);
-        self.custom_families.sort_by_key(|one| one.family);
-        self.sensor_kinds.sort_by_key(|one| one.name);
+        self.coefficients.sort_by_key(|entry| entry.modality);
+        self.families.sort_by_key(|entry| entry.family);
+        self.custom_families.sort_by_key(|entry| entry.family);
+        self.sensor_kinds.sort_by_key(|entry| entry.name);
         for kind in &mut self.sensor_kinds {
             kind.families.sort_unstable();
         }
-        self.gases.sort_by_key(|one| one.gas);
-        self.maximum_ages.sort_by_key(|one| one.modality);
-        self.manifest_models.sort_by_key(|one| one.family);
+        self.gases.sort_by_key(|entry| entry.gas);
+        self.maximum_ages.sort_by_key(|entry| entry.modality);
+        self.manifest_models.sort_by_key(|entry| entry.family);
         if let Some(table) = &mut self.exchange_rates {
             table.rates.sort();
         }
@@ -347,8 +347,8 @@ impl Policy {
             selection.passive.sort_unstable();
         }
         if let Some(watch) = &mut self.watch {
-            watch.weights.sort_by_key(|one| one.modality);
-            watch.shares.sort_by_key(|one| one.share);
+            watch.weights.sort_by_key(|entry| entry.modality);
+            watch.shares.sort_by_key(|entry| entry.share);
         }
         self
     }
@@ -437,7 +437,7 @@ impl Policy {
                 exam_margin: 6_000,
             },
             passes_max: 8,
-            calibration: plain_odds().to_vec(),
+            calibration: identity_calibration().to_vec(),
             watch: None,
             manifest_models: Vec::new(),
             two_officers: Vec::new(),
@@ -459,7 +459,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn probabilities_follow_the_table_and_stay_flat_beyond_it() {
+    fn probability_is_interpolated_and_clamped() {
         let policy = Policy::first();
         assert_eq!(policy.probability_ppm(i32::MIN), 10);
         assert_eq!(policy.probability_ppm(0), 500_000);
@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_in_which_modalities_are_listed_changes_no_digest() {
+    fn sorting_makes_digest_independent_of_list_order() {
         let first = Policy::first();
         assert_eq!(first.clone().in_order(), first);
         let mut other = first.clone();

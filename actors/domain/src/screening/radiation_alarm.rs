@@ -23,20 +23,25 @@ impl Inspection {
         if self.conclusion.is_none() && self.scans.is_empty() {
             return None;
         }
-        let verdicts = self.conclusion.iter().map(|one| &one.verdict);
+        let verdicts = self.conclusion.iter().map(|item| &item.verdict);
         let mut reasons = verdicts
-            .chain(self.scans.iter().filter(|one| !one.detached).map(|one| &one.verdict))
-            .flat_map(|one| &one.reasons);
-        let is_detached = |pass| self.scans.iter().any(|one| one.detached && one.pass == pass);
+            .chain(
+                self.scans
+                    .iter()
+                    .filter(|item| !item.detached)
+                    .map(|item| &item.verdict),
+            )
+            .flat_map(|item| &item.reasons);
+        let is_detached = |pass| self.scans.iter().any(|item| item.detached && item.pass == pass);
         let evidence = self
             .evidence
             .iter()
-            .filter(|one| !is_detached(one.pass))
+            .filter(|item| !is_detached(item.pass))
             .map(|recorded| &recorded.evidence);
-        let portal = evidence.filter(|one| one.modality == Modality::Radiation);
-        let findings = portal.flat_map(|one| &one.findings).map(|noted| &noted.finding);
-        let nearby = self.scans.iter().filter(|one| one.scan.is_nearby_alarm());
-        let findings = findings.chain(nearby.flat_map(|one| &one.scan.findings));
+        let portal = evidence.filter(|item| item.modality == Modality::Radiation);
+        let findings = portal.flat_map(|item| &item.findings).map(|noted| &noted.finding);
+        let nearby = self.scans.iter().filter(|item| item.scan.is_nearby_alarm());
+        let findings = findings.chain(nearby.flat_map(|item| &item.scan.findings));
         let has = |code| findings.clone().any(|finding| finding.code == code);
         let is_nuclear = |reason: &Reason| {
             matches!(
@@ -59,8 +64,8 @@ impl Inspection {
 /// Parses nuclide names from finding details such as `Cs137 5120 counts, K40 310 counts`. Returns them deduplicated and
 /// hyphenated.
 pub(crate) fn nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
-    let found = findings.filter(|one| one.code == FindingCode::NuclideFound);
-    let parts = found.flat_map(|one| one.detail.split(", "));
+    let found = findings.filter(|finding| finding.code == FindingCode::NuclideFound);
+    let parts = found.flat_map(|finding| finding.detail.split(", "));
     let mut names = Vec::new();
     for (name, _) in parts.filter_map(|part| part.strip_suffix(" counts")?.rsplit_once(' ')) {
         let name = match name.find(|c: char| c.is_ascii_digit()) {

@@ -122,8 +122,8 @@ canonical!(struct RecordedReport { report, source, at });
 pub(crate) fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
     reports
         .iter()
-        .filter(|one| one.report.kind.is_accepted())
-        .map(|one| &one.report.content)
+        .filter(|entry| entry.report.kind.is_accepted())
+        .map(|entry| &entry.report.content)
 }
 
 /// Returns every value in a document that could be a bill of lading number, in any field.
@@ -146,11 +146,11 @@ impl Inspection {
     }
 
     fn reported(&self) -> impl Iterator<Item = &PackedManifest> {
-        let here = self
+        let local_reports = self
             .reports
             .iter()
-            .filter(|one| one.report.kind != ReportKind::Elsewhere);
-        here.map(|one| &one.report.content)
+            .filter(|entry| entry.report.kind != ReportKind::Elsewhere);
+        local_reports.map(|entry| &entry.report.content)
     }
 
     /// Returns all documents that were not refused.
@@ -183,9 +183,9 @@ impl Inspection {
 
     /// Returns the latest refusal that has not been followed by an accepted document of the same format.
     pub(crate) fn open_refusal(&self) -> Option<&Report> {
-        let format = |report: &Report| report.content.document.as_ref().map(|one| one.format.clone());
+        let format = |report: &Report| report.content.document.as_ref().map(|entry| entry.format.clone());
         let mut accepted = BTreeSet::new();
-        let mut latest_first = self.reports.iter().rev().map(|one| &*one.report);
+        let mut latest_first = self.reports.iter().rev().map(|entry| &*entry.report);
         latest_first.find(|report| match (report.kind, format(report)) {
             (ReportKind::Refused, None) => accepted.is_empty(),
             (ReportKind::Refused, format) => !accepted.contains(&format),

@@ -10,7 +10,9 @@ use crate::screening::fusion::{Case, Reason, Verdict};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
 
-pub use crate::screening::policy::rescan::LookAgain;
+#[doc(hidden)]
+pub use self::RescanPolicy as LookAgain;
+pub use crate::screening::policy::rescan::RescanPolicy;
 
 /// A granted rescan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +35,7 @@ canonical!(struct SecondLook { with, after, verdict, at, ends, entry });
 
 /// Returns the rescan to run before concluding, or `None` if it would be uninformative or not worth the time. Another
 /// view cannot resolve mismatched documents, a wrong number or a drifting detector.
-pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Option<LookAgain> {
+pub fn recommend_rescan(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Option<RescanPolicy> {
     let rescan = policy.look_again?;
     let scanned = case
         .evidence
@@ -50,3 +52,6 @@ pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Opt
     (scanned && doubtful && !rescan.is_among(case.evidence) && verdict.reasons.iter().all(rescan_helps))
         .then_some(rescan)
 }
+
+#[doc(hidden)]
+pub use self::recommend_rescan as worth_another;

@@ -23,7 +23,10 @@ pub const FREE_MAX: u8 = 50;
 pub const DELETED_MAX: usize = 1000;
 /// Grace period after departure, in milliseconds of log time. Enquiries are likely during this period, so readings are
 /// not deleted to free space.
-pub const FRESH_MS: u64 = 3600 * 1000;
+pub const DELETION_GRACE_MS: u64 = 3600 * 1000;
+
+#[doc(hidden)]
+pub use self::DELETION_GRACE_MS as FRESH_MS;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -50,7 +53,7 @@ impl Fate {
         if closed.is_simulated() {
             return Self::Released;
         }
-        let left = closed
+        let left_unreleased = closed
             .findings
             .iter()
             .any(|one| one.code == FindingCode::LeftUnreleased);
@@ -60,27 +63,28 @@ impl Fate {
             .adjudications
             .last()
             .is_some_and(|one| one.ruling == Ruling::Seize);
-        let opened = closed
+        let flagged_by_engine = closed
             .conclusion
             .as_ref()
             .is_some_and(|conclusion| conclusion.verdict.tier == Tier::Exam);
-        let opened = opened
+        let flagged_by_engine = flagged_by_engine
             || closed
                 .scans
                 .iter()
                 .any(|one| one.verdict.tier == Tier::Exam || one.suspicion > Tier::Release);
-        let doubted = closed
+        let flagged_by_analyst = closed
             .image_reviews
             .iter()
             .any(|one| one.outcome > Some(ImageVerdict::Clear));
-        let lapsed = closed.visit.closure.as_deref() == Some(&crate::screening::visit::Closure::Unannounced);
+        let closed_unannounced =
+            closed.visit.closure.as_deref() == Some(&crate::screening::visit::Closure::Unannounced);
         match () {
             () if seized => Self::Seized,
-            () if doubted => Self::Held,
-            () if lapsed => Self::Released,
+            () if flagged_by_analyst => Self::Held,
+            () if closed_unannounced => Self::Released,
             () if held
-                || opened
-                || left
+                || flagged_by_engine
+                || left_unreleased
                 || closed.stage == crate::screening::inspection::Stage::Closed
                 || closed.targeting.found().is_some() =>
             {
@@ -140,41 +144,51 @@ impl Retention {
     pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let days = self.days(fate)?;
         let today = now.0 - now.0 % DAY_MS;
-        let before = today.saturating_sub(u64::from(days) * DAY_MS);
-        Some((DeletionRule::Age { days }, Timestamp(before)))
+        let cutoff = today.saturating_sub(u64::from(days) * DAY_MS);
+        Some((DeletionRule::Age { days }, Timestamp(cutoff)))
     }
 
     /// Returns the low-space rule for `fate` and its cutoff. Seized containers are exempt.
     pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let percent = self.free_percent.filter(|_| fate != Fate::Seized)?;
-        let before = now.0.saturating_sub(FRESH_MS);
-        Some((DeletionRule::Space { percent }, Timestamp(before)))
+        let cutoff = now.0.saturating_sub(DELETION_GRACE_MS);
+        Some((DeletionRule::Space { percent }, Timestamp(cutoff)))
     }
 
     /// Returns whether a disk's free space is below the target.
-    pub fn is_short(&self, free: u64, total: u64) -> bool {
+    pub fn is_low_on_space(&self, free: u64, total: u64) -> bool {
         let percent = u64::from(self.free_percent.unwrap_or(0));
         free < total / 100 * percent
     }
 
+    #[doc(hidden)]
+    pub fn is_short(&self, free: u64, total: u64) -> bool {
+        self.is_low_on_space(free, total)
+    }
+
     /// Returns the first out-of-range field and an error message.
-    pub fn fault(&self) -> Option<(&'static str, String)> {
+    pub fn invalid_field(&self) -> Option<(&'static str, String)> {
         let days = [
             ("released_days", self.released),
             ("held_days", self.held),
             ("seized_days", self.seized),
         ];
-        let odd = |days: u32| !(1..=DAYS_MAX).contains(&days);
-        if let Some((field, _)) = days.into_iter().find(|(_, days)| days.is_some_and(odd)) {
+        let out_of_range = |days: u32| !(1..=DAYS_MAX).contains(&days);
+        if let Some((field, _)) = days.into_iter().find(|(_, days)| days.is_some_and(out_of_range)) {
             return Some((
                 field,
                 format!("expected 1 to {DAYS_MAX} days; without it they are kept for good"),
             ));
         }
-        let odd = self
+        let out_of_range = self
             .free_percent
             .is_some_and(|percent| !(1..=FREE_MAX).contains(&percent));
-        odd.then(|| ("free_percent", format!("expected 1 to {FREE_MAX}")))
+        out_of_range.then(|| ("free_percent", format!("expected 1 to {FREE_MAX}")))
+    }
+
+    #[doc(hidden)]
+    pub fn fault(&self) -> Option<(&'static str, String)> {
+        self.invalid_field()
     }
 }
 
@@ -206,7 +220,10 @@ impl fmt::Display for DeletionRule {
 }
 
 /// Deletion progress per outcome: inspections closed before the given log entry no longer have readings.
-pub type Swept = OrdMap<Fate, EntryNo>;
+pub type SweepCursors = OrdMap<Fate, EntryNo>;
+
+#[doc(hidden)]
+pub use self::SweepCursors as Swept;
 
 #[cfg(test)]
 mod tests {
@@ -215,47 +232,54 @@ mod tests {
     const NOW: Timestamp = Timestamp(100 * DAY_MS + 7);
 
     #[test]
-    fn readings_are_kept_for_at_least_the_days_that_the_rule_says_and_go_a_day_at_a_time() {
+    fn age_cutoff_rounds_down_to_whole_days() {
         let rules = Retention {
             released: Some(30),
             ..Retention::default()
         };
-        let (rule, before) = rules.by_age(Fate::Released, NOW).unwrap();
+        let (rule, cutoff) = rules.by_age(Fate::Released, NOW).unwrap();
         assert_eq!(
-            (rule.to_string(), before),
+            (rule.to_string(), cutoff),
             ("kept for 30 days".to_owned(), Timestamp(70 * DAY_MS))
         );
         assert_eq!(
             rules.by_age(Fate::Released, Timestamp(NOW.0 + DAY_MS / 2)).unwrap().1,
-            before
+            cutoff
         );
         assert_eq!(rules.by_age(Fate::Held, NOW), None);
     }
 
     #[test]
-    fn lack_of_space_takes_released_and_held_ones_that_are_not_fresh() {
+    fn low_space_rule_exempts_recent_and_seized_containers() {
         let rules = Retention {
             free_percent: Some(10),
             ..Retention::default()
         };
-        assert!(rules.is_short(9, 100) && !rules.is_short(10, 100));
-        assert!(!Retention::default().is_short(0, 100));
+        assert!(rules.is_low_on_space(9, 100) && !rules.is_low_on_space(10, 100));
+        assert!(!Retention::default().is_low_on_space(0, 100));
         for fate in [Fate::Released, Fate::Held] {
-            assert_eq!(rules.by_space(fate, NOW).unwrap().1, Timestamp(NOW.0 - FRESH_MS));
+            assert_eq!(
+                rules.by_space(fate, NOW).unwrap().1,
+                Timestamp(NOW.0 - DELETION_GRACE_MS)
+            );
         }
         assert_eq!(rules.by_space(Fate::Seized, NOW), None);
     }
 
     #[test]
-    fn rules_out_of_range_are_named() {
-        let fault = |rules: Retention| rules.fault().map(|(field, _)| field);
-        assert_eq!(fault(Retention::default()), None);
+    fn reports_out_of_range_fields() {
+        let invalid_field = |rules: Retention| rules.invalid_field().map(|(field, _)| field);
+        assert_eq!(invalid_field(Retention::default()), None);
         let days = |days| Retention {
             held: Some(days),
             ..Retention::default()
         };
         assert_eq!(
-            (fault(days(0)), fault(days(1)), fault(days(DAYS_MAX + 1))),
+            (
+                invalid_field(days(0)),
+                invalid_field(days(1)),
+                invalid_field(days(DAYS_MAX + 1))
+            ),
             (Some("held_days"), None, Some("held_days"))
         );
         let free = |percent| Retention {
@@ -263,7 +287,7 @@ mod tests {
             ..Retention::default()
         };
         assert_eq!(
-            (fault(free(FREE_MAX)), fault(free(FREE_MAX + 1))),
+            (invalid_field(free(FREE_MAX)), invalid_field(free(FREE_MAX + 1))),
             (None, Some("free_percent"))
         );
     }

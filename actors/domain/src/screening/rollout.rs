@@ -38,23 +38,23 @@ impl Canary {
     /// Sampling hashes the digests of the signed readings. These do not exist before the scan, so an announcement's
     /// number, time or text cannot be chosen to steer the result. An auditor can recompute it from the log.
     pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
-        case.pass_complete && self.takes_from(run, case, case.stage.lane().as_slice())
+        case.pass_complete && self.takes_on_lanes(run, case, case.stage.lane().as_slice())
     }
 
     /// Like [`Self::takes`], for a container that is ready for its conclusion and was measured on `lanes`. The canary must cover them all.
-    pub(crate) fn takes_from(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
+    pub(crate) fn takes_on_lanes(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
         let is_covered = |lane| self.lanes.is_empty() || self.lanes.contains(lane);
         if lanes.is_empty() || case.is_simulated() || !lanes.iter().all(is_covered) {
             return false;
         }
         let mut input = [b"portcullis.canary.v1".to_vec(), to_bytes(&(run, case.no))].concat();
         let evidence = case.evidence_at(&case.evidence_set());
-        for one in evidence.iter().filter(|one| one.modality != Modality::Manifest) {
-            input.extend(one.digest.0);
+        for item in evidence.iter().filter(|item| item.modality != Modality::Manifest) {
+            input.extend(item.digest.0);
         }
         let hash = Digest::of(&input).0;
-        let lot = u64::from_be_bytes(std::array::from_fn(|at| hash[at])) % u64::from(CERTAIN_PPM);
-        lot < u64::from(self.share_ppm)
+        let draw_ppm = u64::from_be_bytes(std::array::from_fn(|at| hash[at])) % u64::from(CERTAIN_PPM);
+        draw_ppm < u64::from(self.share_ppm)
     }
 }
 
@@ -159,8 +159,15 @@ impl Inspection {
     /// Returns the inspection with the evidence that `policy` uses: the assessment's evidence for the canary policy,
     /// otherwise the recorded evidence.
     pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
-        match self.rollout.assessment.as_deref().filter(|one| one.policy == policy) {
-            Some(one) if !one.evidence.is_empty() => Cow::Owned(self.with_evidence(&one.evidence, one.entry, one.at)),
+        match self
+            .rollout
+            .assessment
+            .as_deref()
+            .filter(|assessment| assessment.policy == policy)
+        {
+            Some(assessment) if !assessment.evidence.is_empty() => {
+                Cow::Owned(self.with_evidence(&assessment.evidence, assessment.entry, assessment.at))
+            }
             _ => Cow::Borrowed(self),
         }
     }
@@ -170,18 +177,18 @@ impl Inspection {
     #[must_use]
     pub fn with_evidence(&self, evidence: &[Evidence], entry: EntryNo, at: Timestamp) -> Self {
         let mut case = self.clone();
-        for one in evidence {
+        for item in evidence {
             let recorded = |pass: PassNo| RecordedEvidence {
                 entry,
                 pass,
                 at,
-                evidence: Arc::new(one.clone()),
+                evidence: Arc::new(item.clone()),
             };
-            match self.position_of(one) {
+            match self.position_of(item) {
                 Some(position) => case.evidence[position] = recorded(self.evidence[position].pass),
                 None => {
-                    let pass = self.scan_pass_with_readings_of(one).unwrap_or(self.passes);
-                    case.push_weighed_evidence(recorded(pass));
+                    let pass = self.scan_pass_with_readings_of(item).unwrap_or(self.passes);
+                    case.push_to_evidence_set(recorded(pass));
                 }
             }
         }
@@ -191,15 +198,15 @@ impl Inspection {
     /// Returns the pass number of the scan in the evidence set whose readings `evidence` interprets.
     fn scan_pass_with_readings_of(&self, evidence: &Evidence) -> Option<PassNo> {
         let weighed = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
-        let mut same_readings = weighed.filter(|one| one.evidence.readings == evidence.readings);
+        let mut same_readings = weighed.filter(|recorded| recorded.evidence.readings == evidence.readings);
         same_readings
-            .find(|one| one.pass >= FIRST_SCAN_PASS)
-            .map(|one| one.pass)
+            .find(|recorded| recorded.pass >= FIRST_SCAN_PASS)
+            .map(|recorded| recorded.pass)
     }
 
     /// Adds `recorded` to the evidence set. For scan evidence, also updates the index lists of the scan and the
     /// conclusion.
-    fn push_weighed_evidence(&mut self, recorded: RecordedEvidence) {
+    fn push_to_evidence_set(&mut self, recorded: RecordedEvidence) {
         let position = self.evidence.len() as u32;
         if let Some(scan) = self.scans.iter_mut().find(|scan| scan.pass == recorded.pass) {
             scan.evidence.push(position);

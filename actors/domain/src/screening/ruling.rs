@@ -11,7 +11,10 @@ use crate::screening::adjudication::{Adjudication, Ruling};
 pub use crate::screening::policy::four_eyes::TwoOfficers;
 
 /// A ruling that awaits another officer expires after one shift, in milliseconds.
-pub const WAITS_MS: u64 = 8 * 3600 * 1000;
+pub const PENDING_RULING_TTL_MS: u64 = 8 * 3600 * 1000;
+
+#[doc(hidden)]
+pub use self::PENDING_RULING_TTL_MS as WAITS_MS;
 /// The maximum duration of a reservation, in milliseconds.
 pub const RESERVED_MAX_MS: u64 = 3600 * 1000;
 
@@ -89,17 +92,22 @@ impl Awaited {
     }
 
     /// Returns whether `officer` has already ruled.
-    pub fn has(&self, officer: &Principal) -> bool {
+    pub fn has_ruling_by(&self, officer: &Principal) -> bool {
         match self {
             Self::Second { by, .. } => by == officer,
             Self::Third { first, second, .. } => first.by == *officer || second.by == *officer,
         }
     }
+
+    #[doc(hidden)]
+    pub fn has(&self, officer: &Principal) -> bool {
+        self.has_ruling_by(officer)
+    }
 }
 
 /// The reservation and four-eyes state of an open case.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Attention {
+pub struct RulingState {
     /// The reservation of the officer working on the case.
     pub reservation: Option<Reservation>,
     /// The ruling that awaits another officer.
@@ -108,4 +116,7 @@ pub struct Attention {
     pub facts: Option<CommandNo>,
 }
 
-canonical!(struct Attention { reservation, awaited, facts });
+#[doc(hidden)]
+pub use self::RulingState as Attention;
+
+canonical!(struct RulingState { reservation, awaited, facts });

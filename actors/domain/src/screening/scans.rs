@@ -6,7 +6,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo, Timestamp};
 use crate::freight::routing::Direction;
-use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
+use crate::screening::fusion::{Case, FusionRule, MAX_DEVICE_CLOCK_SKEW_MS, Reason, Verdict};
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
@@ -18,9 +18,9 @@ use crate::sensing::scan::Scan;
 pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 /// The maximum time by which a scan may precede the arrival or ready time, in milliseconds. Allows for delays in
 /// reports and scanner links.
-pub(crate) const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
+pub(crate) const MAX_SCAN_LEAD_MS: u64 = 36 * 3600 * 1000;
 /// The stricter limit before an export's gate-in, because the load can be changed until then.
-const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
+const MAX_EXPORT_SCAN_LEAD_MS: u64 = 6 * 3600 * 1000;
 /// The largest score increase still attributed to the same load, in milli-decibans (a doubling of the odds).
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
@@ -150,14 +150,16 @@ impl Flaw {
 
 /// Computes the verdict on one scan. `case` contains the scan's evidence and optionally the manifest's.
 pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool) -> Verdict {
-    let unrequired = Policy {
+    let without_requirements = Policy {
         required: Vec::new(),
         ..policy.clone()
     };
-    let mut verdict = FusionRule::AllEvidence.judge(&unrequired, case);
-    let measured = case.evidence.iter().filter(|one| one.modality.is_measured());
-    let of_evidence = measured.flat_map(|one| &one.findings).map(|noted| &noted.finding);
-    let codes: Vec<FindingCode> = of_evidence
+    let mut verdict = FusionRule::AllEvidence.judge(&without_requirements, case);
+    let measured = case.evidence.iter().filter(|evidence| evidence.modality.is_measured());
+    let evidence_findings = measured
+        .flat_map(|evidence| &evidence.findings)
+        .map(|noted| &noted.finding);
+    let codes: Vec<FindingCode> = evidence_findings
         .chain(&scan.findings)
         .map(|finding| finding.code)
         .chain(is_copy.then_some(FindingCode::ImageCopied))
@@ -168,8 +170,8 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
         _ => true,
     });
     for code in codes {
-        let least = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
-        let tier = policy.tier_of(code).max(least);
+        let min_tier = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
+        let tier = policy.tier_of(code).max(min_tier);
         verdict.reasons.extend(tier.map(|tier| Reason::Found { code, tier }));
     }
     rank_reasons(&mut verdict);
@@ -195,7 +197,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let (Some(new), Some(old)) = (scan.total(), pass.total()) else {
         return false;
     };
-    let is_kept = |code: FindingCode| {
+    let is_preserved = |code: FindingCode| {
         !code.is_about_the_container() || scan.findings.iter().any(|noted| noted.finding.code == code)
     };
     new.ability < old.ability
@@ -206,7 +208,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
             .zip(new.weights.0)
             .all(|(old, new)| old <= new.max(0))
         && pass.gases.is_empty()
-        && pass.findings.iter().all(|noted| is_kept(noted.finding.code))
+        && pass.findings.iter().all(|noted| is_preserved(noted.finding.code))
 }
 
 impl Scan {
@@ -231,8 +233,8 @@ impl RecordedScan {
         }
         let is_known = |new: &Reason| {
             self.verdict.reasons.iter().any(|old| match (old, new) {
-                (Reason::Score { family, tier, .. }, Reason::Score { family: again, .. }) => {
-                    family == again && *tier >= new.tier() && self.scan.fingerprint == scan.fingerprint
+                (Reason::Score { family, tier, .. }, Reason::Score { family: new_family, .. }) => {
+                    family == new_family && *tier >= new.tier() && self.scan.fingerprint == scan.fingerprint
                 }
                 _ => old == new,
             })
@@ -245,7 +247,9 @@ impl RecordedScan {
 impl Inspection {
     /// Returns whether a scan opened this visit and no document has mentioned the container since.
     pub fn is_unannounced(&self) -> bool {
-        self.findings.iter().any(|one| one.code == FindingCode::Unannounced)
+        self.findings
+            .iter()
+            .any(|finding| finding.code == FindingCode::Unannounced)
     }
 
     /// Returns whether a scan opened this visit with a missing or invalid container number.
@@ -260,7 +264,7 @@ impl Inspection {
 
     /// Returns the scan with this id.
     pub fn scan(&self, id: Digest) -> Option<&RecordedScan> {
-        self.scans.iter().find(|one| one.scan.id == id)
+        self.scans.iter().find(|recorded| recorded.scan.id == id)
     }
 
     /// Returns whether this container was stopped by an alarm from the `unidentified` inspection.
@@ -268,8 +272,8 @@ impl Inspection {
         let mut nearby = self
             .scans
             .iter()
-            .filter(|one| one.scan.has_finding(FindingCode::AlarmNearby));
-        nearby.any(|one| unidentified.scan(one.scan.revision).is_some())
+            .filter(|recorded| recorded.scan.has_finding(FindingCode::AlarmNearby));
+        nearby.any(|recorded| unidentified.scan(recorded.scan.revision).is_some())
     }
 
     /// Returns whether officers released the container after an examination that found nothing.
@@ -277,7 +281,7 @@ impl Inspection {
         let last = self.adjudications.last().zip(self.targeting.examinations.last());
         self.stage == Stage::Released
             && self.targeting.found() == Some(false)
-            && last.is_some_and(|(ruled, examined)| ruled.at >= examined.at)
+            && last.is_some_and(|(ruling, examination)| ruling.at >= examination.at)
     }
 
     /// Returns the suspicion from a new scan, ignoring reasons already known at the last examination. Radiation and
@@ -287,30 +291,31 @@ impl Inspection {
             .iter()
             .flat_map(|one| &one.findings)
             .map(|noted| noted.finding.code);
-        let radiates = codes.any(|code| matches!(code, FindingCode::GammaAlarm | FindingCode::GammaUnexplained));
-        let examined = self.targeting.examinations.iter().rfind(|one| one.correction.is_none());
-        let Some(examined) = examined.filter(|_| !radiates) else {
+        let has_gamma_finding =
+            codes.any(|code| matches!(code, FindingCode::GammaAlarm | FindingCode::GammaUnexplained));
+        let examination = self.targeting.examinations.iter().rfind(|one| one.correction.is_none());
+        let Some(examination) = examination.filter(|_| !has_gamma_finding) else {
             return verdict.tier;
         };
-        let of_scans = self
+        let scan_verdicts = self
             .scans
             .iter()
             .filter(|one| !one.detached)
             .map(|one| (one.entry, &one.verdict));
-        let earlier = of_scans.chain(self.conclusion.iter().map(|one| (one.entry, &one.verdict)));
+        let earlier = scan_verdicts.chain(self.conclusion.iter().map(|one| (one.entry, &one.verdict)));
         let known = earlier
-            .filter(|(entry, _)| *entry < examined.entry)
+            .filter(|(entry, _)| *entry < examination.entry)
             .flat_map(|(_, verdict)| &verdict.reasons);
         let is_known = |new: &Reason| {
             known.clone().any(|old| match (old, new) {
                 (
                     Reason::Score { family, score, .. },
                     Reason::Score {
-                        family: again,
-                        score: now,
+                        family: new_family,
+                        score: new_score,
                         ..
                     },
-                ) => family == again && *now <= score.saturating_add(SCORE_NOISE),
+                ) => family == new_family && *new_score <= score.saturating_add(SCORE_NOISE),
                 (Reason::Found { code, .. }, _) => old == new && !ALWAYS_SUSPICIOUS.contains(code),
                 _ => false,
             })
@@ -328,9 +333,10 @@ impl Inspection {
 
     /// Returns the highest uncleared suspicion from scans and image reviews, or [`Tier::Release`] if there is none.
     pub fn suspicion(&self) -> Tier {
-        let each = self.scans.iter().map(|one| one.suspicion);
+        let suspicions = self.scans.iter().map(|one| one.suspicion);
         let adverse = self.image_reviews.iter().any(|one| one.is_adverse());
-        each.chain(adverse.then_some(Tier::Review))
+        suspicions
+            .chain(adverse.then_some(Tier::Review))
             .max()
             .unwrap_or(Tier::Release)
     }
@@ -358,70 +364,75 @@ impl Inspection {
 
     /// Returns the earliest scan with the same image, so that resubmitting an image cannot refresh its date. A
     /// requested rescan shows the same load and is expected to be similar, so it matches only if it is an exact copy.
-    fn first_submission<'a>(&'a self, one: &'a RecordedScan) -> &'a RecordedScan {
+    fn first_submission<'a>(&'a self, recorded: &'a RecordedScan) -> &'a RecordedScan {
         let may_be_rescan = self.awaits_rescan() || self.visit.lane_work.completion.is_some();
-        let sizes = |of: &'a RecordedScan| {
-            of.scan
+        let sizes = |record: &'a RecordedScan| {
+            record
+                .scan
                 .files
                 .iter()
                 .filter(|file| !file.kind.is_personal())
                 .map(|file| file.size)
         };
-        let is_exact =
-            |other: &'a RecordedScan| other.scan.fingerprint == one.scan.fingerprint && sizes(other).eq(sizes(one));
-        let similar = self.scans.iter().filter(|other| other.scan.has_image_of(&one.scan));
+        let is_exact = |other: &'a RecordedScan| {
+            other.scan.fingerprint == recorded.scan.fingerprint && sizes(other).eq(sizes(recorded))
+        };
+        let similar = self
+            .scans
+            .iter()
+            .filter(|other| other.scan.has_same_image_as(&recorded.scan));
         let same = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact(other));
-        same.min_by_key(|other| other.scan.captured_at).unwrap_or(one)
+        same.min_by_key(|other| other.scan.captured_at).unwrap_or(recorded)
     }
 
     /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
-    pub fn flaw_of(&self, one: &RecordedScan) -> Option<Flaw> {
-        let began = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
-        let first = self.first_submission(one);
-        let early_ms = began.millis_since(first.scan.captured_at);
+    pub fn flaw_of(&self, recorded: &RecordedScan) -> Option<Flaw> {
+        let visit_start = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
+        let first = self.first_submission(recorded);
+        let lead_ms = visit_start.millis_since(first.scan.captured_at);
         let has_gated_in = || {
             let arrived = self.visit.arrival.is_some() && self.visit.transferred.is_none();
             arrived && self.routing().direction == Some(Direction::Export)
         };
-        let is_early = early_ms > EARLY_MAX_MS || (early_ms > EXPORT_EARLY_MAX_MS && has_gated_in());
-        let mut places = [
+        let is_early = lead_ms > MAX_SCAN_LEAD_MS || (lead_ms > MAX_EXPORT_SCAN_LEAD_MS && has_gated_in());
+        let mut terminals = [
             Some(&self.terminal),
             self.visit.permit.as_ref().map(|permit| &permit.destination),
             self.visit.transferred.as_ref().map(|(_, from)| from),
         ]
         .into_iter()
         .flatten();
-        let is_foreign = one
+        let is_other_terminal = recorded
             .scan
             .limited_to
             .as_ref()
-            .is_some_and(|own| places.all(|place| place != own));
+            .is_some_and(|allowed| terminals.all(|terminal| terminal != allowed));
         let flaws = [
-            (one.detached, Flaw::Detached),
-            (one.scan.is_candidate_notice(), Flaw::Candidate),
-            (one.scan.is_nearby_alarm(), Flaw::Nearby),
-            (one.copy_of.is_some(), Flaw::Copy),
+            (recorded.detached, Flaw::Detached),
+            (recorded.scan.is_candidate_notice(), Flaw::Candidate),
+            (recorded.scan.is_nearby_alarm(), Flaw::Nearby),
+            (recorded.copy_of.is_some(), Flaw::Copy),
             (
-                self.scan_evidence(one).is_empty() || one.scan.lacks_view(),
+                self.scan_evidence(recorded).is_empty() || recorded.scan.lacks_view(),
                 Flaw::Unreadable,
             ),
-            (is_foreign, Flaw::OtherTerminal),
-            (one.scan.is_damaged(), Flaw::Damaged),
+            (is_other_terminal, Flaw::OtherTerminal),
+            (recorded.scan.is_damaged(), Flaw::Damaged),
             (is_early, Flaw::TooOld),
             (first.before_referral, Flaw::BeforeReferral),
             (
-                one.scan.captured_at.millis_since(one.at) > CLOCKS_APART_MS,
+                recorded.scan.captured_at.millis_since(recorded.at) > MAX_DEVICE_CLOCK_SKEW_MS,
                 Flaw::Future,
             ),
         ];
-        flaws.into_iter().find_map(|(has, flaw)| has.then_some(flaw))
+        flaws.into_iter().find_map(|(applies, flaw)| applies.then_some(flaw))
     }
 
     /// Returns the scans that can satisfy the selection.
     pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         self.scans
             .iter()
-            .filter(|one| one.scan.can_satisfy_selection() && self.flaw_of(one).is_none())
+            .filter(|recorded| recorded.scan.can_satisfy_selection() && self.flaw_of(recorded).is_none())
     }
 
     /// Returns the index of the best evidence per sensor among usable scans: the clearest, then the latest.
@@ -435,7 +446,7 @@ impl Inspection {
         mut set: Vec<u32>,
         scans: impl Iterator<Item = &'a RecordedScan>,
     ) -> Vec<u32> {
-        let modality = |at: &u32| self.evidence[*at as usize].evidence.modality;
+        let modality = |index: &u32| self.evidence[*index as usize].evidence.modality;
         let mut added = self.best_evidence(scans);
         added.retain(|new| set.iter().all(|known| modality(known) != modality(new)));
         set.extend(added);
@@ -444,18 +455,18 @@ impl Inspection {
     }
 
     pub(super) fn best_evidence<'a>(&'a self, scans: impl Iterator<Item = &'a RecordedScan>) -> Vec<u32> {
-        let mut offered: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
+        let mut candidates: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
         for scan in scans {
-            let each = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));
-            let measured = each.filter(|(_, one)| one.modality.is_measured());
-            offered.extend(measured.map(|(at, one)| (scan, at, one)));
+            let indexed = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));
+            let measured = indexed.filter(|(_, evidence)| evidence.modality.is_measured());
+            candidates.extend(measured.map(|(index, evidence)| (scan, index, evidence)));
         }
-        offered.sort_by_key(|(scan, _, one)| {
+        candidates.sort_by_key(|(scan, _, evidence)| {
             let latest = std::cmp::Reverse((scan.scan.captured_at, scan.scan.id));
-            (one.modality, one.total().map(|step| step.ability), latest)
+            (evidence.modality, evidence.total().map(|step| step.ability), latest)
         });
-        offered.dedup_by_key(|(_, _, one)| one.modality);
-        let mut positions = Vec::from_iter(offered.into_iter().map(|(_, at, _)| at));
+        candidates.dedup_by_key(|(_, _, evidence)| evidence.modality);
+        let mut positions = Vec::from_iter(candidates.into_iter().map(|(_, index, _)| index));
         positions.sort_unstable();
         positions
     }
@@ -467,22 +478,22 @@ impl Inspection {
         } else {
             self.evidence_set()
         };
-        let is_weighed =
+        let contributes =
             move |scan: &&RecordedScan| positions.iter().any(|at| self.evidence[*at as usize].pass == scan.pass);
-        self.scans.iter().filter(is_weighed)
+        self.scans.iter().filter(contributes)
     }
 
     /// Returns whether the conclusion, or the evidence that later completed it, uses `scan`.
     pub fn rests_on(&self, scan: &RecordedScan) -> bool {
         let completed = self.visit.lane_work.completion.iter().flat_map(|one| &one.evidence);
-        let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
-        weighed.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
+        let mut used = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
+        used.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
     }
 
     /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
-    pub(crate) fn rests_on_old_scan(&self) -> bool {
+    pub(crate) fn is_released_on_outdated_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
-        let is_old = |one| self.rests_on(one) && self.flaw_of(one) == Some(Flaw::TooOld);
+        let is_old = |scan| self.rests_on(scan) && self.flaw_of(scan) == Some(Flaw::TooOld);
         is_automatic
             && self.visit.arrival.is_some()
             && self.visit.transferred.is_none()
@@ -491,52 +502,62 @@ impl Inspection {
 
     /// Returns the manifest's evidence, or `None` if it is outdated or no document has arrived.
     pub(crate) fn current_manifest_evidence(&self) -> Option<&Evidence> {
-        let weighed = self.manifest_evidence().filter(|_| !self.is_unannounced())?;
-        (weighed.digest == self.manifest_digest()).then_some(weighed)
+        let evidence = self.manifest_evidence().filter(|_| !self.is_unannounced())?;
+        (evidence.digest == self.manifest_digest()).then_some(evidence)
     }
 
     /// Returns the next scan that needs reanalysis because new documents or the trailer's second container have
     /// arrived. Selection and conclusion wait for the reanalysis.
     pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
         let is_in_pass = matches!(self.stage, Stage::InPass { .. });
-        let waits = (self.is_before_pass() || is_in_pass) && self.conclusion.is_none();
-        if self.scans.is_empty() || !waits {
+        let is_pending = (self.is_before_pass() || is_in_pass) && self.conclusion.is_none();
+        if self.scans.is_empty() || !is_pending {
             return None;
         }
         let current = self.current_manifest_evidence()?.digest;
-        self.scans.iter().find(|one| {
-            let is_readable = one.scan.can_satisfy_selection() && !self.scan_evidence(one).is_empty();
-            let can_count = !one.detached && (!is_in_pass || one.scan.origin.lane().is_some());
-            is_readable && can_count && (one.manifest != Some(current) || self.may_be_trailer_excess(one))
+        self.scans.iter().find(|recorded| {
+            let is_readable = recorded.scan.can_satisfy_selection() && !self.scan_evidence(recorded).is_empty();
+            let is_eligible = !recorded.detached && (!is_in_pass || recorded.scan.origin.lane().is_some());
+            is_readable && is_eligible && (recorded.manifest != Some(current) || self.may_be_trailer_excess(recorded))
         })
     }
 
     /// Returns whether a single-container weighing shows excess mass, and the same lane later recorded a second
     /// container on the trailer.
-    pub(crate) fn may_be_trailer_excess(&self, one: &RecordedScan) -> bool {
+    pub(crate) fn may_be_trailer_excess(&self, recorded: &RecordedScan) -> bool {
         let shows_trailer = |other: &RecordedScan| {
             other.scan.containers == 2
                 && other
                     .scan
                     .origin
                     .lane()
-                    .is_some_and(|lane| one.scan.origin.lane() == Some(lane))
-                && other.entry > one.entry
+                    .is_some_and(|lane| recorded.scan.origin.lane() == Some(lane))
+                && other.entry > recorded.entry
         };
-        one.scan.containers == 1
+        recorded.scan.containers == 1
             && self.scans.iter().any(shows_trailer)
-            && matches!(self.scan_evidence(one)[..], [only] if only.modality == Modality::Weighbridge
+            && matches!(self.scan_evidence(recorded)[..], [only] if only.modality == Modality::Weighbridge
                 && only.findings.iter().any(|noted| noted.finding.code == FindingCode::MassOverDeclared))
     }
 
     /// Returns the most suspicious scan (the latest, on a tie) if it explains the case better than the conclusion.
     pub fn leading_scan(&self) -> Option<&RecordedScan> {
-        let worst = |one: &&RecordedScan| (one.verdict.tier, !one.evidence.is_empty(), one.scan.captured_at);
-        let scan = self.scans.iter().filter(|one| !one.detached).max_by_key(worst)?;
+        let rank = |recorded: &&RecordedScan| {
+            (
+                recorded.verdict.tier,
+                !recorded.evidence.is_empty(),
+                recorded.scan.captured_at,
+            )
+        };
+        let scan = self
+            .scans
+            .iter()
+            .filter(|recorded| !recorded.detached)
+            .max_by_key(rank)?;
         let Some(conclusion) = &self.conclusion else {
             // A clean scan is irrelevant while the container still has to pass through a lane.
-            let waits = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
-            return (scan.verdict.tier > Tier::Release || !(waits || scan.evidence.is_empty())).then_some(scan);
+            let awaits_lane = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
+            return (scan.verdict.tier > Tier::Release || !(awaits_lane || scan.evidence.is_empty())).then_some(scan);
         };
         let concluded = conclusion.verdict.without_outstanding().tier;
         let is_open = scan.suspicion > Tier::Release && !self.rests_on(scan);
@@ -551,39 +572,42 @@ impl Inspection {
 
     /// Returns the tier of the conclusion, or of a more suspicious scan.
     pub fn proposed_tier(&self) -> Option<Tier> {
-        let scanned = self
+        let scan_tier = self
             .leading_scan()
             .map(|scan| scan.verdict.tier)
             .filter(|tier| *tier > Tier::Release);
-        let read = self
+        let flagged_by_analyst = self
             .image_reviews
             .iter()
             .any(|one| one.outcome > Some(ImageVerdict::Clear));
         // Neither waiting for an analyst nor an early exit accepted by an officer counts as a recommendation to stop
         // the container.
         let is_settled = |one: Blocker| one == Blocker::UnreleasedExit && !self.adjudications.is_empty();
-        let only_waited = !self.image_reviews.is_empty()
+        let only_awaited_analyst = !self.image_reviews.is_empty()
             && self.adjudications.iter().all(|one| one.ruling == Ruling::Release)
             && self
-                .causes()
+                .blocker_counts()
                 .all(|(one, _)| one == Blocker::ImageReview || is_settled(one));
         let completed = self.visit.lane_work.completion.as_ref().map(|one| one.tier);
         let concluded = self
             .conclusion
             .as_ref()
             .filter(|_| completed.is_none() || !self.lacked_only_evidence())
-            .map(|one| match only_waited && one.verdict.is_only_blocked() {
+            .map(|one| match only_awaited_analyst && one.verdict.is_only_blocked() {
                 true => Tier::Release,
                 false => one.verdict.tier,
             });
-        scanned.max(concluded).max(completed).max(read.then_some(Tier::Review))
+        scan_tier
+            .max(concluded)
+            .max(completed)
+            .max(flagged_by_analyst.then_some(Tier::Review))
     }
 
     /// Returns the required sensors that no usable scan covers.
     pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
-        let has = self.evidence_at(&self.usable_evidence());
+        let available = self.evidence_at(&self.usable_evidence());
         let mut needs = self.needs(policy);
-        needs.retain(|need| need.is_measured() && has.iter().all(|one| one.modality != *need));
+        needs.retain(|need| need.is_measured() && available.iter().all(|one| one.modality != *need));
         needs
     }
 }

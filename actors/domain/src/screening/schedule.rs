@@ -84,10 +84,10 @@ pub fn plan(now: Timestamp, waiting: &[Waiting], lanes: &[Candidate], rules: &Pl
     let shortest_pass_ms = lanes.iter().map(pass_ms).min().unwrap_or(0);
     let mut order: Vec<&Waiting> = waiting.iter().collect();
     order.sort_by_key(|container| {
-        let aged = container.ready_at.plus_millis(rules.longest_wait_ms);
-        let due = container
-            .due_at
-            .map_or(aged, |due| Timestamp(due.0.saturating_sub(shortest_pass_ms)).min(aged));
+        let wait_deadline = container.ready_at.plus_millis(rules.longest_wait_ms);
+        let due = container.due_at.map_or(wait_deadline, |due| {
+            Timestamp(due.0.saturating_sub(shortest_pass_ms)).min(wait_deadline)
+        });
         (std::cmp::Reverse(container.priority), due, container.inspection)
     });
 
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lane_that_is_expected_to_finish_first_is_taken_even_if_another_is_free_earlier() {
+    fn prefers_earliest_finish_over_earliest_start() {
         let lanes = [lane(1, 0, 300), lane(2, 60_000, 120)];
         assert_eq!(
             pairs(&plan(Timestamp(0), &[container(1)], &lanes, &PlanRules::default())),
@@ -168,54 +168,67 @@ mod tests {
     }
 
     #[test]
-    fn a_container_that_is_due_goes_first_and_a_priority_goes_before_it() {
+    fn orders_by_priority_then_due_time() {
         let mut due = container(2);
         due.due_at = Some(Timestamp(500_000));
         let mut urgent = container(3);
         urgent.priority = 1;
         let waiting = [container(1), due, urgent];
-        let one = [lane(1, 0, 120)];
+        let lanes = [lane(1, 0, 120)];
         assert_eq!(
-            pairs(&plan(Timestamp(10), &waiting, &one, &PlanRules::default())),
+            pairs(&plan(Timestamp(10), &waiting, &lanes, &PlanRules::default())),
             [(3, 1)]
         );
         assert_eq!(
-            pairs(&plan(Timestamp(10), &waiting[..2], &one, &PlanRules::default())),
+            pairs(&plan(Timestamp(10), &waiting[..2], &lanes, &PlanRules::default())),
             [(2, 1)]
         );
     }
 
     #[test]
-    fn whoever_has_waited_longest_goes_before_those_that_are_due_later() {
+    fn long_wait_outranks_later_deadline() {
         let mut due = container(2);
         due.ready_at = Timestamp(4_000_000);
         due.due_at = Some(Timestamp(5_000_000));
-        let one = [lane(1, 0, 120)];
-        let plan = plan(Timestamp(4_000_000), &[container(1), due], &one, &PlanRules::default());
+        let lanes = [lane(1, 0, 120)];
+        let plan = plan(
+            Timestamp(4_000_000),
+            &[container(1), due],
+            &lanes,
+            &PlanRules::default(),
+        );
         assert_eq!(pairs(&plan), [(1, 1)]);
     }
 
     #[test]
-    fn a_lane_that_cannot_give_what_is_required_is_never_taken() {
-        let mut blind = lane(1, 0, 1);
-        blind.can = vec![Modality::Ocr];
-        assert_eq!(plan(Timestamp(0), &[container(1)], &[blind], &PlanRules::default()), []);
+    fn skips_lane_without_required_modality() {
+        let mut ocr_only = lane(1, 0, 1);
+        ocr_only.can = vec![Modality::Ocr];
+        assert_eq!(
+            plan(Timestamp(0), &[container(1)], &[ocr_only], &PlanRules::default()),
+            []
+        );
     }
 
     #[test]
-    fn rare_abilities_are_kept_for_those_who_need_them() {
-        let mut rich = lane(1, 0, 120);
-        rich.can.push(Modality::Radiography);
+    fn prefers_lane_without_unneeded_modalities() {
+        let mut with_xray = lane(1, 0, 120);
+        with_xray.can.push(Modality::Radiography);
         let plain = lane(2, 10_000, 120);
-        let plan = plan(Timestamp(0), &[container(1)], &[rich, plain], &PlanRules::default());
+        let plan = plan(
+            Timestamp(0),
+            &[container(1)],
+            &[with_xray, plain],
+            &PlanRules::default(),
+        );
         assert_eq!(pairs(&plan), [(1, 2)]);
     }
 
     #[test]
-    fn only_the_next_container_of_a_lane_with_a_free_slot_is_committed() {
-        let mut taken = lane(1, 0, 120);
-        taken.slot_free = false;
-        let lanes = [taken, lane(2, 0, 120)];
+    fn commits_one_container_per_free_slot() {
+        let mut occupied = lane(1, 0, 120);
+        occupied.slot_free = false;
+        let lanes = [occupied, lane(2, 0, 120)];
         let waiting: Vec<_> = (1..=9).map(container).collect();
         let plan = plan(Timestamp(0), &waiting, &lanes, &PlanRules::default());
         assert_eq!(plan.len(), 1);

@@ -159,13 +159,17 @@ pub fn officers(case: &Inspection) -> impl Iterator<Item = &Principal> {
 /// inconclusive) and `finding` from its verdicts. The generic `decision` blocker is included only if there is no other
 /// reason.
 pub fn backlog_reasons(case: &Inspection, gate: &[Blocker]) -> BTreeSet<String> {
-    let of_verdicts = reasons(case).filter_map(|reason| match reason {
+    let verdict_reasons = reasons(case).filter_map(|reason| match reason {
         Reason::Score { family, .. } => Some(format!("threat:{}", family.name())),
         Reason::Found { .. } => Some("finding".to_owned()),
         Reason::NothingAgainst => None,
         _ => Some("evidence".to_owned()),
     });
-    let mut all = BTreeSet::from_iter(gate.iter().map(|entry| entry.as_str().to_owned()).chain(of_verdicts));
+    let mut all = BTreeSet::from_iter(
+        gate.iter()
+            .map(|entry| entry.as_str().to_owned())
+            .chain(verdict_reasons),
+    );
     if all.len() > 1 {
         all.remove(Blocker::Decision.as_str());
     }

@@ -48,8 +48,8 @@ impl Condition {
         &self.0
     }
 
-    pub(crate) fn since(&self) -> crate::base::version::Version {
-        self.0.since()
+    pub(crate) fn min_version(&self) -> crate::base::version::Version {
+        self.0.min_version()
     }
 
     /// Evaluates the condition on the current declaration of an inspection, in at most [`STEPS_MAX`] steps.

@@ -58,7 +58,7 @@ impl FromStr for Agency {
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let known = Self::ALL
             .into_iter()
-            .find(|one| search_key(one.as_str()) == search_key(text));
+            .find(|agency| search_key(agency.as_str()) == search_key(text));
         known.ok_or_else(|| InvalidId::new("agency", text, "expected customs, food-safety or police"))
     }
 }
@@ -305,7 +305,7 @@ impl Visit {
 
     /// Returns whether the container has left under a permit and not yet arrived.
     pub fn is_in_transit(&self) -> bool {
-        self.permit.as_ref().is_some_and(|one| one.left_at.is_some())
+        self.permit.as_ref().is_some_and(|permit| permit.left_at.is_some())
     }
 }
 
@@ -315,7 +315,7 @@ impl Inspection {
         let mut routing = self.visit.reported.as_deref().cloned().unwrap_or_default();
         routing.fill_gaps(&self.manifest.routing());
         if let (Some(inbound), Some(outbound)) = (&routing.inbound, &routing.outbound)
-            && !inbound.may_be(outbound)
+            && !inbound.is_compatible_with(outbound)
             && routing.direction != Some(Direction::RemainingOnBoard)
         {
             routing.direction = Some(Direction::Transhipment);
@@ -328,7 +328,7 @@ impl Inspection {
         let mut plans = self
             .each_declaration()
             .iter()
-            .filter(|one| DocumentKind::of(one) == DocumentKind::Plan);
+            .filter(|document| DocumentKind::of(document) == DocumentKind::Plan);
         self.visit.planned_mass_g.or_else(|| plans.next()?.declared_mass_g())
     }
 

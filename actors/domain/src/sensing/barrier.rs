@@ -34,7 +34,7 @@ impl BarrierGuard {
     /// # Errors
     /// Fails if the order is stale or for another container; the barrier must not move. An order for another container
     /// is still recorded as the newest.
-    pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, stands_here: bool) -> Result<(), OrderRefusal> {
+    pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, is_at_barrier: bool) -> Result<(), OrderRefusal> {
         match self.newest {
             Some(newest) if (epoch, entry) < newest => {
                 let (epoch, entry) = newest;
@@ -42,7 +42,7 @@ impl BarrierGuard {
             }
             _ => self.newest = Some((epoch, entry)),
         }
-        if stands_here {
+        if is_at_barrier {
             Ok(())
         } else {
             Err(OrderRefusal::NotThere)
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_order_older_than_one_seen_is_refused_whatever_became_of_that_one() {
+    fn rejects_stale_order_even_if_newer_order_was_rejected() {
         let mut guard = BarrierGuard::default();
         let stale = Err(OrderRefusal::Stale {
             epoch: Epoch(5),

@@ -30,8 +30,8 @@ impl FromStr for CustomName {
         let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
         let starts_with_letter = text.starts_with(|first: char| first.is_ascii_lowercase());
         if text.len() > CUSTOM_NAME_MAX || !starts_with_letter || !text.bytes().all(allowed) {
-            let why = format!("use 1 to {CUSTOM_NAME_MAX} characters of a-z, 0-9 and _, starting with a letter");
-            return Err(InvalidId::new("name", text, why));
+            let reason = format!("use 1 to {CUSTOM_NAME_MAX} characters of a-z, 0-9 and _, starting with a letter");
+            return Err(InvalidId::new("name", text, reason));
         }
         let mut bytes = [0; CUSTOM_NAME_MAX];
         bytes[..text.len()].copy_from_slice(text.as_bytes());
@@ -97,7 +97,7 @@ mod tests {
     use crate::base::codec::{from_bytes, to_bytes};
 
     #[test]
-    fn names_round_trip_and_invalid_ones_are_refused_as_text_and_as_bytes() {
+    fn valid_names_round_trip_and_invalid_names_are_rejected() {
         for text in ["b", "bio_agent2", &"x".repeat(CUSTOM_NAME_MAX)] {
             let name: CustomName = text.parse().unwrap();
             assert_eq!((name.as_str(), from_bytes(&to_bytes(&name))), (text, Ok(name)));

@@ -127,7 +127,7 @@ mod tests {
     use crate::base::refusal::RefusalReason;
 
     #[test]
-    fn each_reason_reads_back_from_its_text_and_an_unknown_one_keeps_its_own() {
+    fn known_and_unknown_codes_round_trip() {
         for reason in DeviceReason::ALL {
             assert_eq!(DeviceReason::from(reason.as_str()), *reason);
             assert!(reason.meaning().ends_with('.'), "{reason}");
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_ledger_may_say_about_a_claim_or_a_start_has_a_name_here() {
+    fn claim_and_pass_start_refusals_map_to_known_reasons() {
         use RefusalReason as R;
         for reason in [
             R::UnknownInspection,
@@ -145,8 +145,8 @@ mod tests {
             R::LaneBusy,
             R::LaneUnable,
         ] {
-            let told = DeviceReason::from(reason.as_str());
-            assert!(DeviceReason::ALL.contains(&told), "{reason}");
+            let device_reason = DeviceReason::from(reason.as_str());
+            assert!(DeviceReason::ALL.contains(&device_reason), "{reason}");
         }
     }
 }

@@ -192,14 +192,17 @@ canonical!(struct ReadingRange { device, boot, first, last });
 
 /// A finding of a source, with the sample that gave rise to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Noted {
+pub struct SampleFinding {
     /// The sample at which the finding was raised; 0 if it predates the pass.
     pub sample: SampleNo,
     /// The finding.
     pub finding: Finding,
 }
 
-canonical!(struct Noted { sample, finding });
+#[doc(hidden)]
+pub use self::SampleFinding as Noted;
+
+canonical!(struct SampleFinding { sample, finding });
 
 /// The evidence about one container from one source.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -215,7 +218,7 @@ pub struct Evidence {
     /// When the last reading was captured, on the port's clock.
     pub captured_at: Timestamp,
     /// The source's findings, such as quality problems.
-    pub findings: Vec<Noted>,
+    pub findings: Vec<SampleFinding>,
     /// The cumulative evidence after each sample that changed it. Not empty, and strictly ascending by sample.
     pub steps: Vec<Step>,
     /// The raw score of a custom sensor kind, if it produced one. The policy calibrates it into a weight, so the steps of
@@ -298,22 +301,22 @@ impl Evidence {
     /// Validates the evidence. Fails on missing or unordered steps, out-of-range weights, exceeded size limits or
     /// inconsistent fields.
     pub fn check(&self) -> Result<(), InvalidId> {
-        const WHAT: &str = "evidence";
-        let bad = |why: String| Err(InvalidId::new(WHAT, self.modality.name(), why));
+        const ERROR_CONTEXT: &str = "evidence";
+        let invalid = |reason: String| Err(InvalidId::new(ERROR_CONTEXT, self.modality.name(), reason));
         if self.steps.is_empty() {
-            return bad("it has no steps".to_owned());
+            return invalid("it has no steps".to_owned());
         }
         if self.steps.len() > STEPS_MAX {
-            return bad(format!("it has more than {STEPS_MAX} steps"));
+            return invalid(format!("it has more than {STEPS_MAX} steps"));
         }
         if self.findings.len() > EVIDENCE_FINDINGS_MAX {
-            return bad(format!("it has more than {EVIDENCE_FINDINGS_MAX} findings"));
+            return invalid(format!("it has more than {EVIDENCE_FINDINGS_MAX} findings"));
         }
         if self.interpreter.len() > 64 {
-            return bad("the interpreter's name is longer than 64 bytes".to_owned());
+            return invalid("the interpreter's name is longer than 64 bytes".to_owned());
         }
         if !self.steps.is_sorted_by(|a, b| a.sample < b.sample) {
-            return bad("its samples are not strictly ascending".to_owned());
+            return invalid("its samples are not strictly ascending".to_owned());
         }
         let limit = WEIGHT_LIMIT.unsigned_abs();
         if self
@@ -321,25 +324,25 @@ impl Evidence {
             .iter()
             .any(|step| step.weights.0.iter().any(|w| w.unsigned_abs() > limit))
         {
-            return bad(format!("a weight is beyond {WEIGHT_LIMIT} milli-decibans"));
+            return invalid(format!("a weight is beyond {WEIGHT_LIMIT} milli-decibans"));
         }
         let is_custom = self.modality.custom().is_some();
         if self.score.is_some_and(|score| !is_custom || !score.is_in_range()) {
-            return bad("only a custom sensor kind has a score, from -1e9 to 1e9".to_owned());
+            return invalid("only a custom sensor kind has a score, from -1e9 to 1e9".to_owned());
         }
         if is_custom && self.steps.iter().any(|step| step.weights != Weights::ZERO) {
-            return bad("a custom sensor kind has a score instead of weights".to_owned());
+            return invalid("a custom sensor kind has a score instead of weights".to_owned());
         }
         if is_custom && self.interpreter == GAS_INTERPRETER {
-            GasReading::check_all(&self.gases).or_else(bad)?;
+            GasReading::check_all(&self.gases).or_else(invalid)?;
         } else if !self.gases.is_empty() {
-            return bad("only a gas analyser reports gases".to_owned());
+            return invalid("only a gas analyser reports gases".to_owned());
         }
         if self.readings.is_some() != self.modality.is_measured() {
-            return bad("only the manifest has no readings, and it has none".to_owned());
+            return invalid("only the manifest has no readings, and it has none".to_owned());
         }
         if self.readings.as_ref().is_some_and(|range| range.first > range.last) {
-            return bad("its first reading comes after its last".to_owned());
+            return invalid("its first reading comes after its last".to_owned());
         }
         Ok(())
     }

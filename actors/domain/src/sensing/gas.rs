@@ -21,7 +21,7 @@ const OXYGEN_MAX: Score = Score(235_000 * PPM);
 pub const FLAMMABILITY: &str = "flammability";
 
 /// Name, molar mass in hundredths of g/mol, and the formulas and other names that instruments use.
-const KNOWN: [(&str, u32, &[&str]); 20] = [
+const KNOWN_GASES: [(&str, u32, &[&str]); 20] = [
     ("acetic_acid", 6005, &["ch3cooh"]),
     ("ammonia", 1703, &["nh3"]),
     ("benzene", 7811, &["c6h6"]),
@@ -58,7 +58,10 @@ const KNOWN: [(&str, u32, &[&str]); 20] = [
 
 /// The formulas and other names of a known gas.
 pub(crate) fn aliases(name: &str) -> &'static [&'static str] {
-    KNOWN.iter().find(|one| one.0 == name).map_or(&[], |one| one.2)
+    KNOWN_GASES
+        .iter()
+        .find(|entry| entry.0 == name)
+        .map_or(&[], |entry| entry.2)
 }
 
 /// A gas or vapour. Parsing ignores case and resolves common formulas, so `PH3` is `phosphine`.
@@ -90,7 +93,10 @@ impl Gas {
 
     /// Returns the molar mass in hundredths of g/mol, if known.
     pub fn molar_mass(self) -> Option<u32> {
-        KNOWN.iter().find(|one| one.0 == self.as_str()).map(|one| one.1)
+        KNOWN_GASES
+            .iter()
+            .find(|entry| entry.0 == self.as_str())
+            .map(|entry| entry.1)
     }
 
     /// Returns whether the gas's limit is a minimum, because a deficiency is hazardous.
@@ -119,11 +125,16 @@ impl FromStr for Gas {
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let name = text.trim().to_ascii_lowercase().replace([' ', '-', ','], "_");
-        let known = KNOWN.iter().find(|one| one.2.contains(&name.as_str()));
-        known.map_or(name.as_str(), |one| one.0).parse().map(Self).map_err(|_| {
-            let why = format!("use up to {CUSTOM_NAME_MAX} letters and digits, starting with a letter, as in PH3");
-            InvalidId::new("gas", text, why)
-        })
+        let known = KNOWN_GASES.iter().find(|entry| entry.2.contains(&name.as_str()));
+        known
+            .map_or(name.as_str(), |entry| entry.0)
+            .parse()
+            .map(Self)
+            .map_err(|_| {
+                let reason =
+                    format!("use up to {CUSTOM_NAME_MAX} letters and digits, starting with a letter, as in PH3");
+                InvalidId::new("gas", text, reason)
+            })
     }
 }
 
@@ -148,13 +159,13 @@ impl GasReading {
     #[must_use]
     pub fn worse(self, other: Self) -> Self {
         let sign = if self.gas.has_minimum() { -1 } else { 1 };
-        let mut worse = std::cmp::max_by_key(self, other, |one| {
-            let value = one.detected().map_or(0, |value| value.0);
+        let mut worse = std::cmp::max_by_key(self, other, |reading| {
+            let value = reading.detected().map_or(0, |value| value.0);
             // Excess oxygen ranks highest, because it is the only hazard independent of the policy.
             (
-                one.exceeds_maximum().then_some(value),
+                reading.exceeds_maximum().then_some(value),
                 sign * value,
-                -one.detection_limit.0,
+                -reading.detection_limit.0,
             )
         });
         worse.over_range |= worse.detected().is_some() && (self.over_range || other.over_range);
@@ -169,22 +180,22 @@ impl GasReading {
         if !(1..=GASES_MAX).contains(&readings.len()) {
             return Err(format!("give 1 to {GASES_MAX} gases"));
         }
-        for (at, one) in readings.iter().enumerate() {
-            let why = if readings[..at].iter().any(|other| other.gas == one.gas) {
+        for (index, reading) in readings.iter().enumerate() {
+            let reason = if readings[..index].iter().any(|other| other.gas == reading.gas) {
                 "it is listed twice; give the worse reading"
-            } else if !(Score(1)..=PURE).contains(&one.detection_limit) {
+            } else if !(Score(1)..=PURE).contains(&reading.detection_limit) {
                 "give a detection limit from 0.001 ppb to 100 %"
-            } else if one
+            } else if reading
                 .concentration
                 .is_some_and(|value| !(Score(0)..=PURE).contains(&value))
             {
                 "the concentration is not between 0 and 100 %; check the value and its unit"
-            } else if one.over_range && one.detected().is_none() {
+            } else if reading.over_range && reading.detected().is_none() {
                 "give the upper end of the range that was exceeded"
             } else {
                 continue;
             };
-            return Err(format!("{}: {why}", one.gas));
+            return Err(format!("{}: {reason}", reading.gas));
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ pub const DEVICES_MAX: usize = 32;
 
 const CONTROLLER: &str = "controller";
 /// Required for custom kinds, so that a misspelt modality is not parsed as a custom kind.
-const CUSTOM: &str = "custom:";
+const CUSTOM_PREFIX: &str = "custom:";
 
 /// The role of a device in a lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,7 +50,7 @@ impl DeviceKind {
 impl fmt::Display for DeviceKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Sensor(Modality::Custom(name)) => write!(f, "{CUSTOM}{name}"),
+            Self::Sensor(Modality::Custom(name)) => write!(f, "{CUSTOM_PREFIX}{name}"),
             built_in => f.write_str(built_in.as_str()),
         }
     }
@@ -61,15 +61,15 @@ impl FromStr for DeviceKind {
     type Err = InvalidId;
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
-        if let Some(name) = text.strip_prefix(CUSTOM) {
+        if let Some(name) = text.strip_prefix(CUSTOM_PREFIX) {
             return name.parse().map(Modality::Custom).map(Self::Sensor);
         }
         match text.parse::<Modality>() {
             Ok(modality) if modality.is_measured() => Ok(Self::Sensor(modality)),
             _ if text == CONTROLLER => Ok(Self::Controller),
             _ => {
-                let why = format!("expected one of {}, or {CUSTOM}NAME", Self::WORDS.join(", "));
-                Err(InvalidId::new("device kind", text, why))
+                let reason = format!("expected one of {}, or {CUSTOM_PREFIX}NAME", Self::WORDS.join(", "));
+                Err(InvalidId::new("device kind", text, reason))
             }
         }
     }
@@ -131,7 +131,7 @@ impl LaneSpec {
 
     /// Returns whether a running pass can continue under `other`: the terminal, scheduling mode and devices must match,
     /// ignoring device keys.
-    pub fn measures_as(&self, other: &Self) -> bool {
+    pub fn is_pass_compatible_with(&self, other: &Self) -> bool {
         let devices = |spec: &Self| -> Vec<(DeviceId, DeviceKind)> {
             let devices = spec.devices.iter();
             devices.map(|device| (device.id.clone(), device.kind)).collect()
@@ -139,24 +139,29 @@ impl LaneSpec {
         self.terminal == other.terminal && self.scheduled == other.scheduled && devices(self) == devices(other)
     }
 
+    #[doc(hidden)]
+    pub fn measures_as(&self, other: &Self) -> bool {
+        self.is_pass_compatible_with(other)
+    }
+
     /// Validates the configuration.
     pub fn check(&self) -> Result<(), InvalidId> {
-        let bad = |why: &str| Err(InvalidId::new("lane", &self.id.to_string(), why));
+        let invalid = |reason: &str| Err(InvalidId::new("lane", &self.id.to_string(), reason));
         if self.devices.len() > DEVICES_MAX {
-            return bad("it has more than 32 devices");
+            return invalid("it has more than 32 devices");
         }
         if self.usual_pass_s == 0 {
-            return bad("usual_pass_s is zero");
+            return invalid("usual_pass_s is zero");
         }
         for (index, device) in self.devices.iter().enumerate() {
             if self.devices[..index].iter().any(|other| other.id == device.id) {
-                return bad("a device is named twice");
+                return invalid("a device is named twice");
             }
             if matches!(device.kind, DeviceKind::Sensor(modality) if !modality.is_measured()) {
-                return bad("a manifest is not measured by a device");
+                return invalid("a manifest is not measured by a device");
             }
             if matches!(device.kind, DeviceKind::Sensor(modality) if modality.shadows_built_in()) {
-                return bad("a custom sensor kind has a reserved name; choose another");
+                return invalid("a custom sensor kind has a reserved name; choose another");
             }
         }
         Ok(())

@@ -134,7 +134,7 @@ mod tests {
     use crate::base::codec::{from_bytes, to_bytes};
 
     #[test]
-    fn each_modality_reads_back_from_its_word_and_its_byte() {
+    fn keywords_and_tags_round_trip() {
         for modality in Modality::ALL {
             assert_eq!(modality.as_str().parse(), Ok(modality));
             assert_eq!(to_bytes(&modality), [modality.tag()]);

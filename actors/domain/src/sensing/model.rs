@@ -13,7 +13,7 @@ pub const MODELS_MAX: usize = 64;
 /// The byte offset of a model's name, which follows its kind and algorithm.
 const NAME_OFFSET: usize = 8;
 /// Training includes one of these substrings in a model's name if the data came from the simulator.
-const SIMULATED_NAMES: [&str; 3] = [
+const SIMULATED_NAME_MARKERS: [&str; 3] = [
     " declarations from simulation to simulation,",
     " images of simulated lanes,",
     " simulated exports",
@@ -23,7 +23,7 @@ pub const SIMULATED_TRADE: &str = " by simulated trade";
 
 /// Whether a model of this name was trained on simulated data.
 pub fn is_simulated_name(name: &str) -> bool {
-    SIMULATED_NAMES.iter().any(|part| name.contains(part))
+    SIMULATED_NAME_MARKERS.iter().any(|part| name.contains(part))
 }
 
 /// An immutable trained model, identified by the SHA-256 of its bytes. Cloning is O(1).
@@ -39,8 +39,8 @@ impl Model {
         let bytes = bytes.into();
         if bytes.is_empty() || bytes.len() > MODEL_BYTES_MAX {
             let size = bytes.len().to_string();
-            let why = format!("it has {size} bytes; 1 to {MODEL_BYTES_MAX} are allowed");
-            return Err(InvalidId::new("model", &size, why));
+            let reason = format!("it has {size} bytes; 1 to {MODEL_BYTES_MAX} are allowed");
+            return Err(InvalidId::new("model", &size, reason));
         }
         Ok(Self(bytes))
     }
@@ -52,8 +52,8 @@ impl Model {
 
     /// Returns whether the model was trained on simulated data. Decodes only the name.
     pub fn is_simulated(&self) -> bool {
-        let mut from = Reader::new(self.0.get(NAME_OFFSET..).unwrap_or_default());
-        String::take(&mut from).is_ok_and(|name| is_simulated_name(&name))
+        let mut reader = Reader::new(self.0.get(NAME_OFFSET..).unwrap_or_default());
+        String::take(&mut reader).is_ok_and(|name| is_simulated_name(&name))
     }
 
     /// Returns the digest by which policies refer to the model.
@@ -77,10 +77,10 @@ impl Canonical for Model {
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        const WHAT: &str = "model";
+        const ERROR_CONTEXT: &str = "model";
         let length = u32::take(from)? as usize;
-        Self::new(from.take(length, WHAT)?).map_err(|error| CodecError::Invalid {
-            what: WHAT,
+        Self::new(from.take(length, ERROR_CONTEXT)?).map_err(|error| CodecError::Invalid {
+            what: ERROR_CONTEXT,
             why: error.to_string(),
         })
     }
@@ -92,15 +92,18 @@ mod tests {
     use crate::base::codec::{from_bytes, to_bytes};
 
     #[test]
-    fn a_model_comes_back_from_its_bytes_under_the_same_digest() {
+    fn round_trip_preserves_digest() {
         let model = Model::new([1, 2, 3].as_slice()).unwrap();
         assert_eq!(to_bytes(&model), [0, 0, 0, 3, 1, 2, 3]);
-        let again: Model = from_bytes(&to_bytes(&model)).unwrap();
-        assert_eq!((again.digest(), again.bytes()), (Digest::of(&[1, 2, 3]), model.bytes()));
+        let decoded: Model = from_bytes(&to_bytes(&model)).unwrap();
+        assert_eq!(
+            (decoded.digest(), decoded.bytes()),
+            (Digest::of(&[1, 2, 3]), model.bytes())
+        );
     }
 
     #[test]
-    fn no_bytes_and_too_many_are_refused() {
+    fn rejects_empty_and_oversized_models() {
         let error = Model::new([].as_slice()).unwrap_err().to_string();
         assert!(error.contains("it has 0 bytes; 1 to 2097152 are allowed"), "{error}");
         assert!(Model::new(vec![0; MODEL_BYTES_MAX + 1]).is_err());

@@ -15,6 +15,10 @@ use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Ability, Modality, Score};
 use crate::sensing::gas::GasReading;
 
+#[doc(hidden)]
+pub use self::CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS;
+#[doc(hidden)]
+pub use self::ReadingRejection as Untaken;
 pub use detector::{DETECTORS_MAX, DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 pub use image::{
     AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
@@ -25,7 +29,7 @@ pub use trace::{
     CALIBRATED_IONS_MAX, Calibrant, CalibratedIon, DRIFT_POINTS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose,
     TRACE_ALARMS_MAX, TraceAlarm,
 };
-pub use validation::{CAPTURE_OFF_MAX_MS, CaptureTimes, InLane, Sender, Untaken};
+pub use validation::{CAPTURE_SKEW_MAX_MS, CaptureTimes, InLane, ReadingRejection, Sender};
 
 /// The domain separation prefix that is hashed before a reading's body for signing.
 pub const SIGNING_CONTEXT: &[u8] = b"portcullis.reading.v1\0";
@@ -129,7 +133,7 @@ impl ReadingContent {
 
     /// Returns whether a device of this modality may send the content. Documents are valid for any modality, and images
     /// for both side and top views.
-    pub fn is_of(&self, modality: Modality) -> bool {
+    pub fn is_valid_for(&self, modality: Modality) -> bool {
         if matches!(self, Self::Score(_) | Self::Opaque(_) | Self::Gases(_)) {
             return modality.custom().is_some();
         }
@@ -138,6 +142,11 @@ impl ReadingContent {
             other => other,
         };
         self.modality().is_none_or(|own| own == kind)
+    }
+
+    #[doc(hidden)]
+    pub fn is_of(&self, modality: Modality) -> bool {
+        self.is_valid_for(modality)
     }
 
     /// Returns whether the content is captured before a pass: a background, a blank swab or a document.

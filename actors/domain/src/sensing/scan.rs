@@ -15,7 +15,7 @@ pub const FINDINGS_MAX: usize = 32;
 /// The maximum number of licence plates and staff names per record.
 pub const NAMES_MAX: usize = 32;
 /// Fingerprints within this Hamming distance count as the same image. See `docs/adr/scans.md` for the measurement.
-const COPY_BITS_MAX: u32 = 128;
+const MAX_DUPLICATE_DISTANCE: u32 = 128;
 
 /// The configuration of an installed scanner or portal, which delivers records but accepts no commands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -244,7 +244,7 @@ impl Fingerprint {
 
     /// Returns whether both fingerprints identify the same image, possibly mirrored.
     pub fn matches(&self, other: &Self) -> bool {
-        self.distance(other).min(self.distance(&other.mirrored())) <= COPY_BITS_MAX
+        self.distance(other).min(self.distance(&other.mirrored())) <= MAX_DUPLICATE_DISTANCE
     }
 }
 
@@ -317,7 +317,7 @@ impl Scan {
     }
 
     /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
-    pub(crate) fn files_without_copies(&self) -> impl Iterator<Item = ScanFile> {
+    pub(crate) fn normalised_files(&self) -> impl Iterator<Item = ScanFile> {
         self.files.iter().map(|file| ScanFile {
             stored: file.stored.map(|digest| {
                 if file.kind.is_personal() {
@@ -331,7 +331,7 @@ impl Scan {
     }
 
     /// Returns whether both scans have matching image fingerprints.
-    pub(crate) fn has_image_of(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_image_as(&self, other: &Self) -> bool {
         self.fingerprint
             .zip(other.fingerprint)
             .is_some_and(|(own, other)| own.matches(&other))
@@ -360,13 +360,17 @@ impl Scan {
 
     /// Returns the person who uploaded the scan, or `None` if a gateway or lane delivered it.
     pub fn uploader(&self) -> Option<&str> {
-        let mark = self.findings.iter().find(|one| one.code == FindingCode::ScanUploaded)?;
+        let mark = self
+            .findings
+            .iter()
+            .find(|finding| finding.code == FindingCode::ScanUploaded)?;
         Some(&mark.detail)
     }
 
     /// Marks the scan as uploaded by `name`. The finding is inserted first, so truncation never drops it.
     pub fn set_uploader(&mut self, name: &str) {
-        self.findings.retain(|one| one.code != FindingCode::ScanUploaded);
+        self.findings
+            .retain(|finding| finding.code != FindingCode::ScanUploaded);
         self.findings
             .insert(0, Finding::new(FindingCode::ScanUploaded, "record", name));
         self.findings.truncate(FINDINGS_MAX);
@@ -377,25 +381,25 @@ impl Scan {
     }
 
     pub(crate) fn has_finding(&self, code: FindingCode) -> bool {
-        self.findings.iter().any(|one| one.code == code)
+        self.findings.iter().any(|finding| finding.code == code)
     }
 
     /// Returns the container numbers found in the record's free text or path.
-    pub(crate) fn mentioned(&self) -> impl Iterator<Item = EquipmentId> {
+    pub(crate) fn mentioned_numbers(&self) -> impl Iterator<Item = EquipmentId> {
         let mentions = self
             .findings
             .iter()
-            .filter(|one| one.code == FindingCode::NumberMentioned);
-        mentions.filter_map(|one| EquipmentId::new(&one.detail).ok())
+            .filter(|finding| finding.code == FindingCode::NumberMentioned);
+        mentions.filter_map(|finding| EquipmentId::new(&finding.detail).ok())
     }
 
     /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mention with a
     /// valid check digit counts only as an exact match.
     pub(crate) fn distance_to(&self, other: &EquipmentId) -> usize {
-        self.mentioned()
+        self.mentioned_numbers()
             .filter(|number| number == other || !number.findings().is_empty())
-            .map(|number| differences(&number, other))
-            .fold(differences(&self.named, other), usize::min)
+            .map(|number| edit_distance(&number, other))
+            .fold(edit_distance(&self.named, other), usize::min)
     }
 
     /// Returns whether the record had no container number and was matched to a container by time and order on its lane.
@@ -409,7 +413,9 @@ impl Scan {
 
     /// Returns the finding that explains why the record or a file was unreadable, if any.
     pub fn unreadable(&self) -> Option<&Finding> {
-        self.findings.iter().find(|one| one.code == FindingCode::ScanUnreadable)
+        self.findings
+            .iter()
+            .find(|finding| finding.code == FindingCode::ScanUnreadable)
     }
 }
 
@@ -438,24 +444,24 @@ pub(crate) fn joined_name(scan: Digest, position: u8) -> EquipmentId {
 
 /// Returns whether `text` has the shape of a container number. Ignores the check digit, because a number with a wrong
 /// one may be real and announced later.
-pub(crate) fn is_number(text: &EquipmentId) -> bool {
+pub(crate) fn is_container_number(text: &EquipmentId) -> bool {
     text.findings()
         .iter()
         .all(|flaw| flaw.code != FindingCode::EquipmentIdShape)
 }
 
 /// Returns the Levenshtein distance between two container numbers.
-pub(crate) fn differences(one: &EquipmentId, other: &EquipmentId) -> usize {
-    let other = other.as_str().as_bytes();
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (count, letter) in one.as_str().bytes().enumerate() {
+pub(crate) fn edit_distance(left: &EquipmentId, right: &EquipmentId) -> usize {
+    let right = right.as_str().as_bytes();
+    let mut row: Vec<usize> = (0..=right.len()).collect();
+    for (count, left_byte) in left.as_str().bytes().enumerate() {
         let mut diagonal = std::mem::replace(&mut row[0], count + 1);
-        for (at, theirs) in other.iter().enumerate() {
-            let cost = (diagonal + usize::from(letter != *theirs)).min(row[at].min(row[at + 1]) + 1);
-            diagonal = std::mem::replace(&mut row[at + 1], cost);
+        for (column, right_byte) in right.iter().enumerate() {
+            let cost = (diagonal + usize::from(left_byte != *right_byte)).min(row[column].min(row[column + 1]) + 1);
+            diagonal = std::mem::replace(&mut row[column + 1], cost);
         }
     }
-    row[other.len()]
+    row[right.len()]
 }
 
 #[cfg(test)]
@@ -463,8 +469,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_a_missing_and_an_added_character_each_count_once() {
-        let from = |other: &str| differences(&"MSKU1234565".parse().unwrap(), &other.parse().unwrap());
+    fn substitution_deletion_and_insertion_each_cost_one() {
+        let distance = |other: &str| edit_distance(&"MSKU1234565".parse().unwrap(), &other.parse().unwrap());
         let others = [
             "MSKU1234565",
             "MSKU1284565",
@@ -473,11 +479,11 @@ mod tests {
             "SKU1234S65",
             "A",
         ];
-        assert_eq!(others.map(from), [0, 1, 1, 1, 2, 11]);
+        assert_eq!(others.map(distance), [0, 1, 1, 1, 2, 11]);
     }
 
     #[test]
-    fn a_placeholder_is_no_container_number_and_differs_by_position() {
+    fn placeholders_are_distinct_and_not_valid_numbers() {
         let [first, second] = [0, 1].map(|position| placeholder(Digest::of(b"scan"), position));
         assert_ne!(first, second);
         assert_eq!(first.findings()[0].code, FindingCode::EquipmentIdShape);

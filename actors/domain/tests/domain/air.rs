@@ -4,7 +4,7 @@ use macro_rules_attribute::apply;
 use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, keep_gas_remarks};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{ExternalBody, Revision, VisitCommand};
-use portcullis_domain::evidence::{Evidence, Modality, Noted, Score, ThreatFamily};
+use portcullis_domain::evidence::{Evidence, Modality, SampleFinding, Score, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::gas::{GAS_INTERPRETER, GasReading};
@@ -19,10 +19,10 @@ use portcullis_domain::version::Version;
 use portcullis_driver::{build, from_v5};
 
 use crate::documents::{cuscar, declare, plan};
-use crate::selection::port::{Done, Port};
+use crate::selection::port::{CommandResult, Port};
 
-const BOX: &str = "MSKU1234565";
-const HOUR: u64 = 3_600_000;
+const CONTAINER: &str = "MSKU1234565";
+const HOUR_MS: u64 = 3_600_000;
 
 fn ppm(value: f64) -> Score {
     Score::from_f64(value).unwrap()
@@ -53,22 +53,22 @@ fn goods(code: &str, text: &str) -> Manifest {
 fn port_with(version: Version, manifest: Manifest) -> Port {
     let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
     declare(&mut port, manifest, Revision::Replacement).unwrap();
-    port.settle(BOX);
+    port.profile_and_select(CONTAINER);
     port
 }
 
-fn pumps(version: Version) -> Port {
+fn port_with_pumps(version: Version) -> Port {
     port_with(version, goods("841370", "pumps"))
 }
 
-fn measure(port: &mut Port, gases: &[GasReading], vented: bool) -> Done {
+fn measure(port: &mut Port, gases: &[GasReading], vented: bool) -> CommandResult {
     let check = AirCheck {
         gases: gases.to_vec(),
         vented,
         measured_at: None,
     }
     .into();
-    let inspection = port.case(BOX).no;
+    let inspection = port.case(CONTAINER).no;
     port.external(
         "ana",
         ExternalBody::Visit(VisitCommand::RecordAir { inspection, check }),
@@ -79,13 +79,19 @@ fn clean_air() -> Vec<GasReading> {
     let policy = Policy::first();
     policy
         .required_gases()
-        .map(|one| gas(one.as_str(), if one.has_minimum() { 209_000.0 } else { 0.0 }, 0.01))
+        .map(|required| {
+            gas(
+                required.as_str(),
+                if required.has_minimum() { 209_000.0 } else { 0.0 },
+                0.01,
+            )
+        })
         .collect()
 }
 
 fn exposure(port: &Port, hours_later: u64) -> Exposure {
-    let case = port.case(BOX);
-    case.air(&Policy::first(), case.announced_at.plus_millis(hours_later * HOUR))
+    let case = port.case(CONTAINER);
+    case.air(&Policy::first(), case.announced_at.plus_millis(hours_later * HOUR_MS))
         .exposure
 }
 
@@ -105,19 +111,19 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version
         (saturated("O2", 210_000.0), Exposure::NotRuledOut),
         (saturated("flammability", 5.0), Exposure::NotRuledOut),
     ] {
-        let (mut port, mut gases) = (pumps(version), clean_air());
+        let (mut port, mut gases) = (port_with_pumps(version), clean_air());
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
         gases.retain(|one| one.gas != reading.gas);
         gases.push(reading);
         measure(&mut port, &gases, false).unwrap();
         assert_eq!(
-            (exposure(&port, 0), port.stage(BOX)),
+            (exposure(&port, 0), port.stage(CONTAINER)),
             (expected, Stage::Released),
             "{reading:?}"
         );
     }
     for missing in ["phosphine", "oxygen", "flammability"] {
-        let (mut port, mut gases) = (pumps(version), clean_air());
+        let (mut port, mut gases) = (port_with_pumps(version), clean_air());
         gases.retain(|one| one.gas.as_str() != missing);
         measure(&mut port, &gases, false).unwrap();
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured, "{missing}");
@@ -136,7 +142,7 @@ fn air_is_hazardous_just_above_each_published_limit(version: Version) {
         ("O2", 235_000.0),
         ("flammability", 10.0),
     ] {
-        let mut port = pumps(version);
+        let mut port = port_with_pumps(version);
         measure(&mut port, &clean_air(), false).unwrap();
         for (value, expected) in [(limit, Exposure::WithinLimit), (limit * 1.001, Exposure::Hazardous)] {
             measure(&mut port, &[gas(name, value, 0.01)], false).unwrap();
@@ -146,22 +152,22 @@ fn air_is_hazardous_just_above_each_published_limit(version: Version) {
 }
 
 #[test]
-fn normal_oxygen_in_a_pass_hides_neither_too_little_nor_too_much() {
+fn normal_oxygen_does_not_mask_abnormal_reading() {
     let normal = gas("O2", 209_000.0, 1.0);
-    for odd in [
+    for abnormal in [
         gas("O2", 150_000.0, 1.0),
         gas("O2", 400_000.0, 1.0),
         saturated("O2", 250_000.0),
     ] {
-        assert_eq!([normal.worse(odd), odd.worse(normal)], [odd; 2]);
+        assert_eq!([normal.worse(abnormal), abnormal.worse(normal)], [abnormal; 2]);
     }
     assert!(normal.worse(saturated("O2", 220_000.0)).over_range);
 }
 
 #[apply(from_v5!)]
-fn a_gas_without_a_limit_stands_until_it_is_gone_after_venting(version: Version) {
+fn gas_without_limit_is_reported_until_absent_after_venting(version: Version) {
     for name in ["styrene", "limonene"] {
-        let mut port = pumps(version);
+        let mut port = port_with_pumps(version);
         measure(&mut port, &clean_air(), false).unwrap();
         for (value, detection_limit, vented, expected) in [
             (50.0, 1.0, false, Exposure::NoLimit),
@@ -196,7 +202,7 @@ fn a_rule_that_relies_on_a_new_default_needs_version_6() {
 }
 
 #[apply(from_v5!)]
-fn a_remark_in_a_later_document_warns_and_stops_nothing(version: Version) {
+fn later_fumigation_remark_warns_without_blocking_release(version: Version) {
     for (mut document, role, warns) in [
         (goods("841370", "pumps"), PartyRole::Other, true),
         (plan("P1", 12), PartyRole::Other, true),
@@ -209,10 +215,10 @@ fn a_remark_in_a_later_document_warns_and_stops_nothing(version: Version) {
         });
         let mut document = PackedManifest::from(document);
         keep_gas_remarks(&mut document, []);
-        let mut port = pumps(version);
+        let mut port = port_with_pumps(version);
         declare(&mut port, Manifest::clone(&document.sealed()), Revision::Replacement).unwrap();
-        port.settle(BOX);
-        let case = port.case(BOX);
+        port.profile_and_select(CONTAINER);
+        let case = port.case(CONTAINER);
         assert_eq!(case.air(&Policy::first(), case.announced_at).fumigation_declared, warns);
         assert_eq!(
             (case.gas_emitting_goods().contains(&2211), case.stage),
@@ -222,20 +228,20 @@ fn a_remark_in_a_later_document_warns_and_stops_nothing(version: Version) {
 }
 
 #[apply(from_v5!)]
-fn only_dangerous_goods_that_emit_gas_are_named(version: Version) {
+fn lists_only_gas_emitting_dangerous_goods(version: Version) {
     for (number, expected) in [(2211, vec![2211]), (3359, vec![]), (3480, vec![])] {
         let mut manifest = goods("390311", "beads");
         manifest.goods[0].dangerous_goods = Some(number);
         assert_eq!(
-            Vec::from_iter(port_with(version, manifest).case(BOX).gas_emitting_goods()),
+            Vec::from_iter(port_with(version, manifest).case(CONTAINER).gas_emitting_goods()),
             expected
         );
     }
 }
 
 #[apply(from_v5!)]
-fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_expire(version: Version) {
-    let mut port = pumps(version);
+fn hazard_persists_until_vented_retest_and_clean_readings_expire(version: Version) {
+    let mut port = port_with_pumps(version);
     measure(&mut port, &clean_air(), false).unwrap();
     assert_eq!(
         [23, 25].map(|hours| exposure(&port, hours)),
@@ -255,7 +261,7 @@ fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_
         [1, 3].map(|hours| exposure(&port, hours)),
         [Exposure::WithinLimit, Exposure::Expired]
     );
-    port.check();
+    port.assert_consistent();
     port.compare_golden(
         Version::V5,
         "air-leaves.hex",
@@ -269,10 +275,10 @@ fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_
 }
 
 #[apply(from_v5!)]
-fn a_backdated_hazard_is_not_cleared_by_a_reading_that_was_recorded_before_it(version: Version) {
-    let mut port = pumps(version);
-    let (inspection, measured_at) = (port.case(BOX).no, Some(port.case(BOX).announced_at));
-    port.wait(HOUR);
+fn previously_recorded_reading_does_not_clear_backdated_hazard(version: Version) {
+    let mut port = port_with_pumps(version);
+    let (inspection, measured_at) = (port.case(CONTAINER).no, Some(port.case(CONTAINER).announced_at));
+    port.wait(HOUR_MS);
     measure(&mut port, &clean_air(), true).unwrap();
     port.wait(1_000);
     let check = AirCheck {
@@ -292,7 +298,7 @@ fn a_backdated_hazard_is_not_cleared_by_a_reading_that_was_recorded_before_it(ve
 #[apply(from_v5!)]
 fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
     let declared = |manifest| {
-        let case = port_with(version, manifest).case(BOX);
+        let case = port_with(version, manifest).case(CONTAINER);
         case.air(&Policy::first(), case.announced_at).fumigation_declared
     };
     let mut numbered = goods("100630", "rice");
@@ -350,26 +356,26 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it(version: Version) {
     ] {
         let mut port = port_with(version, goods(code, text));
         measure(&mut port, &[gas("CO2", level, 50.0)], false).unwrap();
-        assert_eq!(port.stage(BOX), stage, "{text}");
-        port.check();
+        assert_eq!(port.stage(CONTAINER), stage, "{text}");
+        port.assert_consistent();
     }
     let mut carton = goods("080390", "bananas");
     carton.goods[0].gross_mass_g = Some(18_000);
     assert!(CarbonDioxide::of(&[gas("CO2", 3_000.0, 50.0)], &carton).suggests_people());
     let (mut unselected, breath) = (port_with(version, plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
     assert_eq!(measure(&mut unselected, &breath, false), Err(RefusalReason::WrongStage));
-    unselected.hold(BOX).unwrap();
+    unselected.hold(CONTAINER).unwrap();
     measure(&mut unselected, &breath, false).unwrap();
 }
 
 #[test]
-fn at_a_lane_carbon_dioxide_counts_under_every_policy_and_a_marker_only_once_it_is_calibrated() {
+fn lane_co2_always_counts_but_marker_gas_needs_calibration() {
     let (name, manifest) = ("air".parse().unwrap(), goods("841370", "pumps"));
     let gases = vec![gas("CO2", 2_450.0, 10.0), gas("methyl benzoate", 0.5, 0.1)];
     let evidence = Evidence {
         interpreter: GAS_INTERPRETER.to_owned(),
         score: CarbonDioxide::of(&gases, &manifest).excess(),
-        findings: vec![Noted {
+        findings: vec![SampleFinding {
             sample: SampleNo(1),
             finding: Finding::new(FindingCode::CarbonDioxideHigh, "people", ""),
         }],
@@ -395,7 +401,7 @@ fn at_a_lane_carbon_dioxide_counts_under_every_policy_and_a_marker_only_once_it_
             added(ThreatFamily::Narcotics),
         )
     };
-    let line = |end| {
+    let linear_calibration = |end| {
         Vec::from([(0.0, 0), (end, 20_000)].map(|(score, weight)| ScorePoint {
             score: ppm(score),
             weight,
@@ -410,7 +416,7 @@ fn at_a_lane_carbon_dioxide_counts_under_every_policy_and_a_marker_only_once_it_
         name,
         algorithm: None,
         families: vec![ThreatFamily::People],
-        calibration: line(4_000.0),
+        calibration: linear_calibration(4_000.0),
     });
     policy.coefficients.push(Coefficient {
         modality: evidence.modality,
@@ -422,7 +428,7 @@ fn at_a_lane_carbon_dioxide_counts_under_every_policy_and_a_marker_only_once_it_
         limit: None,
         required: None,
         marker_of: None,
-        calibration: line(0.5),
+        calibration: linear_calibration(0.5),
     });
     assert_eq!(judge(&policy), (Tier::Review, 10_000, 20_000));
     assert_eq!(policy.since(), Version::V5);

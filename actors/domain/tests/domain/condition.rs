@@ -9,16 +9,16 @@ use portcullis_domain::id::{LaneId, NodeId};
 use portcullis_driver::{LedgerDriver, Version, build};
 
 #[test]
-fn what_lasts_raises_an_alarm_once_and_what_is_over_clears_it() {
+fn persistent_condition_raises_one_alarm_and_recovery_clears_it() {
     let mut driver = LedgerDriver::at(Version::NEWEST);
     // No node runs this lane.
     let lane = ExternalBody::DefineLane(build::lane(LaneId(1), "T1", &[]));
     driver.external("operations", lane).unwrap();
-    let sick = |_| Condition {
+    let unhealthy = |_| Condition {
         clock_error_ms: Some(-3_600_000),
         disk: Some((1_000_000, 100_000_000_000)),
     };
-    let causes_now = causes(&driver.ledger, sick);
+    let causes_now = causes(&driver.ledger, unhealthy);
     let names: Vec<String> = causes_now.keys().map(ToString::to_string).collect();
     assert_eq!(names, ["clock:1", "disk:1", "lane:1"]);
     assert!(causes_now[&AlarmKey::Clock(NodeId(1))].contains("3600 s behind"));
@@ -34,8 +34,12 @@ fn what_lasts_raises_an_alarm_once_and_what_is_over_clears_it() {
     }
     assert_eq!(changes(&driver.ledger, &causes_now, &causes_now), []);
 
-    let well = causes(&driver.ledger, |_| Condition::default());
-    assert_eq!(well.keys().collect::<Vec<_>>(), [&AlarmKey::Lane(LaneId(1))]);
-    assert_eq!(changes(&driver.ledger, &causes_now, &well), [], "a single observation must not clear an alarm");
-    assert_eq!(changes(&driver.ledger, &well, &well).len(), 2);
+    let healthy = causes(&driver.ledger, |_| Condition::default());
+    assert_eq!(healthy.keys().collect::<Vec<_>>(), [&AlarmKey::Lane(LaneId(1))]);
+    assert_eq!(
+        changes(&driver.ledger, &causes_now, &healthy),
+        [],
+        "a single observation must not clear an alarm"
+    );
+    assert_eq!(changes(&driver.ledger, &healthy, &healthy).len(), 2);
 }

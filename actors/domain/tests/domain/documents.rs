@@ -19,16 +19,16 @@ use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::from_v3;
 use proptest::prelude::*;
 
-use crate::golden::damage;
-use crate::selection::port::{Done, Port, SCANNING, id};
+use crate::golden::assert_strict_decoding;
+use crate::selection::port::{CommandResult, Port, SCANNING_LANE, id};
 
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 
 fn reference(number: &str) -> String {
     MessageReference::write(&[number], "LINE", Some("V1"))
 }
 
-fn of_document(format: &str, number: &str, manifest: Manifest) -> Manifest {
+fn with_document(format: &str, number: &str, manifest: Manifest) -> Manifest {
     let document = Document {
         digest: Digest::of(&[number.as_bytes(), &to_bytes(&manifest)].concat()),
         format: format.into(),
@@ -46,7 +46,7 @@ pub(crate) fn plan(number: &str, tonnes: u64) -> Manifest {
         size_type: "45G1".into(),
         ..Manifest::default()
     };
-    of_document("edifact/baplie/d95b", number, manifest)
+    with_document("edifact/baplie/d95b", number, manifest)
 }
 
 pub(crate) fn goods(format: &str, number: &str, code: &str, tonnes: u64, country: &str) -> Manifest {
@@ -60,7 +60,7 @@ pub(crate) fn goods(format: &str, number: &str, code: &str, tonnes: u64, country
         dispatch_country: country.into(),
         ..Manifest::default()
     };
-    of_document(format, number, manifest)
+    with_document(format, number, manifest)
 }
 
 pub(crate) fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
@@ -69,7 +69,7 @@ pub(crate) fn cuscar(number: &str, code: &str, tonnes: u64) -> Manifest {
 
 pub(crate) fn announcement(manifest: Manifest) -> Announcement {
     Announcement {
-        equipment: id(BOX),
+        equipment: id(CONTAINER),
         terminal: "north".parse().unwrap(),
         ready_at: None,
         due_at: None,
@@ -79,22 +79,22 @@ pub(crate) fn announcement(manifest: Manifest) -> Announcement {
     }
 }
 
-fn send(port: &mut Port, command: D) -> Done {
+fn send(port: &mut Port, command: D) -> CommandResult {
     port.external("tos", ExternalBody::Document(command))
 }
 
-pub(crate) fn declare(port: &mut Port, manifest: Manifest, revision: Revision) -> Done {
+pub(crate) fn declare(port: &mut Port, manifest: Manifest, revision: Revision) -> CommandResult {
     let announcement = announcement(manifest);
     send(port, D::Declare { announcement, revision })
 }
 
-pub(crate) fn cancel(port: &mut Port, number: &str) -> Done {
-    let (equipment, reference) = (id(BOX), reference(number).into());
+pub(crate) fn cancel(port: &mut Port, number: &str) -> CommandResult {
+    let (equipment, reference) = (id(CONTAINER), reference(number).into());
     send(port, D::Cancel { equipment, reference })
 }
 
-pub(crate) fn gate_out(port: &mut Port, empty: bool) -> Done {
-    let (equipment, gate) = (id(BOX), "north".to_owned());
+pub(crate) fn gate_out(port: &mut Port, empty: bool) -> CommandResult {
+    let (equipment, gate) = (id(CONTAINER), "north".to_owned());
     send(
         port,
         D::Exit {
@@ -108,28 +108,31 @@ pub(crate) fn gate_out(port: &mut Port, empty: bool) -> Done {
 
 /// Releases a container announced by a plan. Cluster versions with a release gate also require a manifest.
 fn release_planned(port: &mut Port) {
-    if port.ledger.holds(Rule::ReleasesAreGated) {
-        assert_eq!(port.settle(BOX), Stage::Profiled);
+    if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
+        assert_eq!(port.profile_and_select(CONTAINER), Stage::Profiled);
         declare(port, cuscar("M1", "0901", 10), Revision::Original).unwrap();
     }
-    assert_eq!(port.settle(BOX), Stage::Released);
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Released);
 }
 
 /// Returns the declared commodity codes and the total mass in tonnes.
-fn load(port: &Port) -> (Vec<String>, u64) {
-    let manifest = port.case(BOX).manifest.clone();
+fn declared_load(port: &Port) -> (Vec<String>, u64) {
+    let manifest = port.case(CONTAINER).manifest.clone();
     let codes = manifest.goods.iter().map(|item| item.commodity_code.to_string());
     (codes.collect(), manifest.declared_mass_g().unwrap() / 1_000_000)
 }
 
 #[apply(from_v3!)]
-fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it(version: Version) {
+fn manifest_takes_precedence_over_plans(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
-    let gated = port.ledger.holds(Rule::ReleasesAreGated);
-    assert_eq!(port.settle(BOX), if gated { Stage::Profiled } else { Stage::Released });
+    let gated = port.ledger.is_rule_active(Rule::ReleasesAreGated);
+    assert_eq!(
+        port.profile_and_select(CONTAINER),
+        if gated { Stage::Profiled } else { Stage::Released }
+    );
     assert!(
-        !port.case(BOX).manifest.empty,
+        !port.case(CONTAINER).manifest.empty,
         "unknown goods are not an empty container"
     );
 
@@ -144,9 +147,9 @@ fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it(version: Ver
         ),
         "{answer:?}"
     );
-    port.settle(BOX);
+    port.profile_and_select(CONTAINER);
     assert_eq!(
-        (load(&port), port.case(BOX).manifest.size_type.as_str()),
+        (declared_load(&port), port.case(CONTAINER).manifest.size_type.as_str()),
         ((vec!["0901".into()], 18), "45G1")
     );
 
@@ -154,95 +157,95 @@ fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it(version: Ver
     declare(&mut port, plan("P1", 21), Revision::Replacement).unwrap();
     cancel(&mut port, "P1").unwrap();
     let logged = Vec::from_iter(port.leaves[entries..].iter().map(|leaf| leaf.event.kind()));
-    match port.ledger.holds(Rule::ReportsAreReconciled) {
+    match port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
         // The three events record the new mass, the plan (as a report) and its cancellation.
         true => assert_eq!(logged, ["announced_again", "reported", "announced_again"]),
         false => assert_eq!(logged, [""; 0]),
     }
-    assert_eq!((load(&port).1, port.stage(BOX)), (18, Stage::Released));
+    assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, Stage::Released));
     declare(&mut port, plan("P2", 30), Revision::Original).unwrap();
     assert!(
-        port.case(BOX)
+        port.case(CONTAINER)
             .findings
             .iter()
-            .any(|one| one.code == FindingCode::PlanDiffers)
+            .any(|finding| finding.code == FindingCode::PlanDiffers)
     );
     let stage = if gated { Stage::UnderReview } else { Stage::Released };
-    assert_eq!((load(&port).1, port.stage(BOX)), (18, stage));
-    port.check();
+    assert_eq!((declared_load(&port).1, port.stage(CONTAINER)), (18, stage));
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_plain_announcement_completes_a_plan_too_and_may_be_repeated(version: Version) {
+fn manual_announcement_completes_plan_idempotently(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
-    let by_hand = Manifest {
+    let manual = Manifest {
         document: None,
         ..cuscar("", "0901", 18)
     };
     for _ in 0..2 {
-        port.external("tos", ExternalBody::Announce(announcement(by_hand.clone())))
+        port.external("tos", ExternalBody::Announce(announcement(manual.clone())))
             .unwrap();
     }
     assert_eq!(
-        (load(&port), port.case(BOX).findings.len()),
+        (declared_load(&port), port.case(CONTAINER).findings.len()),
         ((vec!["0901".into()], 18), 0)
     );
-    port.amend(BOX, "DE").unwrap();
-    assert_eq!(port.case(BOX).manifest.dispatch_country, "DE");
-    port.check();
+    port.amend(CONTAINER, "DE").unwrap();
+    assert_eq!(port.case(CONTAINER).manifest.dispatch_country, "DE");
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn consignments_add_up_but_a_manifest_and_a_declaration_weigh_the_same_goods(version: Version) {
+fn sums_consignment_masses_without_double_counting_declarations(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, cuscar("M1", "0901", 10), Revision::Original).unwrap();
     declare(&mut port, cuscar("M2", "1806", 4), Revision::Original).unwrap();
     declare(&mut port, cuscar("M2", "0902", 1), Revision::Addition).unwrap();
     declare(&mut port, cuscar("M3", "0901", 10), Revision::Original).unwrap();
-    assert_eq!(load(&port).1, 15);
+    assert_eq!(declared_load(&port).1, 15);
     declare(
         &mut port,
         goods("wco-dm/3.6", "D1", "090111", 10, "BR"),
         Revision::Original,
     )
     .unwrap();
-    assert_eq!((load(&port).0.len(), load(&port).1), (4, 15));
+    assert_eq!((declared_load(&port).0.len(), declared_load(&port).1), (4, 15));
     cancel(&mut port, "M2").unwrap();
     cancel(&mut port, "D1").unwrap();
-    assert_eq!(load(&port), (vec!["090111".into(), "0901".into()], 10));
-    port.check();
+    assert_eq!(declared_load(&port), (vec!["090111".into(), "0901".into()], 10));
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn only_a_replacement_replaces_and_an_unchanged_container_keeps_its_release(version: Version) {
+fn only_replacements_change_goods_and_renumbering_preserves_release(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, cuscar("M1", "0901", 10), Revision::Replacement).unwrap();
-    port.settle(BOX);
+    port.profile_and_select(CONTAINER);
     let mut renumbered = cuscar("M1", "0901", 10);
     renumbered.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M1", "M2"], "LINE", None).into());
     declare(&mut port, renumbered, Revision::Replacement).unwrap();
-    assert_eq!(port.stage(BOX), Stage::Released);
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
     declare(&mut port, cuscar("M2", "1806", 12), Revision::Replacement).unwrap();
-    assert_eq!(load(&port), (vec!["1806".into()], 12));
-    port.settle(BOX);
-    if port.ledger.holds(Rule::ReleasesAreGated) {
-        let gate = port.ledger.release_gate(&port.case(BOX));
+    assert_eq!(declared_load(&port), (vec!["1806".into()], 12));
+    port.profile_and_select(CONTAINER);
+    if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
+        let gate = port.ledger.release_gate(&port.case(CONTAINER));
         assert_eq!(gate, [Blocker::Contradiction, Blocker::Scan]);
-        port.pass(BOX, SCANNING).unwrap();
-        port.rule(BOX, Ruling::Release).unwrap();
+        port.pass(CONTAINER, SCANNING_LANE).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
-    assert_eq!(port.stage(BOX), Stage::Released);
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
     declare(&mut port, cuscar("M2", "9302", 12), Revision::Original).unwrap();
     assert_eq!(
-        (load(&port).0, port.stage(BOX)),
+        (declared_load(&port).0, port.stage(CONTAINER)),
         (vec!["1806".into()], Stage::UnderReview)
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match(version: Version) {
+fn rule_on_plan_goods_is_unknown_unless_it_matches(version: Version) {
     let mut port = Port::without_budget(version);
     declare(
         &mut port,
@@ -258,7 +261,7 @@ fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match(version: Version) {
         );
         Condition::new(Expr::Goods(Quantifier::Exists, equal.into()))
             .unwrap()
-            .evaluate(&port.case(BOX))
+            .evaluate(&port.case(CONTAINER))
     };
     assert_eq!(
         [exists("3604"), exists("9302")],
@@ -267,7 +270,7 @@ fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold(version: Version) {
+fn reannouncement_preserves_draw_controls_and_hold(version: Version) {
     let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
     port.add_rule("CO", Channel::Examination).unwrap();
     declare(
@@ -276,9 +279,9 @@ fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold(vers
         Revision::Original,
     )
     .unwrap();
-    port.settle(BOX);
-    port.hold(BOX).unwrap();
-    let before = port.case(BOX).targeting.selection.clone().unwrap();
+    port.profile_and_select(CONTAINER);
+    port.hold(CONTAINER).unwrap();
+    let before = port.case(CONTAINER).targeting.selection.clone().unwrap();
     assert!(matches!(
         cancel(&mut port, "M1"),
         Ok(Answer::Announced {
@@ -292,28 +295,28 @@ fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold(vers
     ));
 
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
-    assert_ne!(port.settle(BOX), Stage::Released);
-    let after = port.case(BOX).targeting.clone();
+    assert_ne!(port.profile_and_select(CONTAINER), Stage::Released);
+    let after = port.case(CONTAINER).targeting.clone();
     assert!(after.hold.is_some() && after.examination_due);
     assert_eq!(after.selection.unwrap().draw, before.draw);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn after_the_scan_a_cancellation_is_refused_and_late_goods_go_to_an_officer(version: Version) {
+fn after_scan_cancellation_is_refused_and_late_goods_trigger_review(version: Version) {
     let mut port = Port::at(version, None);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
-    port.settle(BOX);
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    port.profile_and_select(CONTAINER);
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
     assert_eq!(cancel(&mut port, "P1"), Err(RefusalReason::WrongStage));
-    port.check();
+    port.assert_consistent();
     declare(&mut port, cuscar("M1", "9302", 10), Revision::Original).unwrap();
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
 }
 
 #[apply(from_v3!)]
-fn a_gate_report_ignores_unannounced_empties_and_knows_a_departure_again(version: Version) {
+fn gate_report_is_idempotent_and_ignores_unannounced_empties(version: Version) {
     let mut port = Port::without_budget(version);
     assert_eq!(gate_out(&mut port, true), Ok(Answer::Done));
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
@@ -324,7 +327,7 @@ fn a_gate_report_ignores_unannounced_empties_and_knows_a_departure_again(version
             Ok(Answer::Exit { free: true, .. })
         ));
     }
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
@@ -332,13 +335,13 @@ fn a_late_gate_report_leaves_the_next_visit_open(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
     release_planned(&mut port);
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
     declare(&mut port, plan("P2", 10), Revision::Original).unwrap();
     assert!(matches!(
         gate_out(&mut port, false),
         Ok(Answer::Exit { free: true, .. })
     ));
-    assert_eq!(port.stage(BOX), Stage::Announced);
+    assert_eq!(port.stage(CONTAINER), Stage::Announced);
 }
 
 #[apply(from_v3!)]
@@ -350,11 +353,11 @@ fn a_second_sender_of_the_same_plan_is_recorded(version: Version) {
         (external.source, external.request) = ("another".parse().unwrap(), "its-own".parse().unwrap());
     }
     port.ledger.apply(command);
-    assert_eq!(port.case(BOX).other_sources.len(), 1);
+    assert_eq!(port.case(CONTAINER).other_sources.len(), 1);
 }
 
 #[apply(from_v3!)]
-fn a_step_is_applied_once_whoever_sends_it_and_however_late(version: Version) {
+fn document_command_is_applied_once_regardless_of_sender_or_delay(version: Version) {
     let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
     let Command {
@@ -367,21 +370,21 @@ fn a_step_is_applied_once_whoever_sends_it_and_however_late(version: Version) {
     };
     let outcome = port.ledger.document_outcome(&first.request).unwrap();
     release_planned(&mut port);
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
     let source = "another".parse().unwrap();
     let body = CommandBody::External(ExternalCommand { source, ..first });
-    let mut again = |days: u64| {
+    let mut resend_after = |days: u64| {
         let (at, traceparent, body) = (Timestamp(at.0 + days * 86_400_000), String::new(), body.clone());
         port.ledger.apply(Command { at, traceparent, body })
     };
-    assert_eq!(again(0).outcome, outcome);
-    let late = again(400);
-    assert!(matches!(late.outcome, Outcome::Refused(one) if one.reason == RefusalReason::RequestExpired));
-    assert!(late.entry.is_none() && port.ledger.open_inspection(&id(BOX)).is_none());
+    assert_eq!(resend_after(0).outcome, outcome);
+    let late = resend_after(400);
+    assert!(matches!(late.outcome, Outcome::Refused(refusal) if refusal.reason == RefusalReason::RequestExpired));
+    assert!(late.entry.is_none() && port.ledger.open_inspection(&id(CONTAINER)).is_none());
 }
 
 #[apply(from_v3!)]
-fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes(version: Version) {
+fn document_commands_and_events_need_v3_and_match_golden_files(version: Version) {
     let mut port = Port::without_budget(version);
     let start = port.commands.len();
     let (terminal, digest) = ("north".parse().unwrap(), Digest([7; 32]));
@@ -394,7 +397,7 @@ fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes(version:
     )
     .unwrap();
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
-    let inspections = vec![(port.case(BOX).no, id(BOX))];
+    let inspections = vec![(port.case(CONTAINER).no, id(CONTAINER))];
     cancel(&mut port, "P1").unwrap();
     gate_out(&mut port, true).unwrap();
     send(
@@ -408,13 +411,13 @@ fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes(version:
     .unwrap();
     send(&mut port, D::End).unwrap();
     let named = (1..).zip(&port.commands[start..]).map(|(tag, command): (u8, _)| {
-        assert_eq!(command.body.needs(), Version::V3);
-        damage::<Command>("document", &to_bytes(command));
+        assert_eq!(command.body.required_version(), Version::V3);
+        assert_strict_decoding::<Command>("document", &to_bytes(command));
         (format!("document-{tag}"), command.clone())
     });
     port.compare_golden(Version::V3, "document-commands.hex", &Vec::from_iter(named));
     let leaf = port.leaves.last().unwrap();
-    damage::<Leaf>("document_stored", &leaf.bytes());
+    assert_strict_decoding::<Leaf>("document_stored", &leaf.bytes());
     port.compare_golden(
         Version::V3,
         "document-leaves.hex",
@@ -428,8 +431,8 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
         let mut port = Port::without_budget(version);
         port.add_rule("CO", Channel::Examination).unwrap();
         declare(&mut port, goods("edifact/cuscar/d95b", "M0", "0803", 10, "CO"), Revision::Original).unwrap();
-        port.settle(BOX);
-        let draw = port.case(BOX).targeting.selection.clone().unwrap().draw.clone();
+        port.profile_and_select(CONTAINER);
+        let draw = port.case(CONTAINER).targeting.selection.clone().unwrap().draw.clone();
         for (step, which, tonnes) in steps {
             let (manifest, stowage) = (["M0", "M1"][which], ["P0", "P1"][which]);
             let _ = match step {
@@ -440,21 +443,21 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
                 4 => cancel(&mut port, stowage),
                 _ => cancel(&mut port, manifest),
             };
-            if port.ledger.open_inspection(&id(BOX)).is_some() && tonnes > 5 {
-                prop_assert_ne!(port.settle(BOX), Stage::Released);
-                let case = port.case(BOX);
+            if port.ledger.open_inspection(&id(CONTAINER)).is_some() && tonnes > 5 {
+                prop_assert_ne!(port.profile_and_select(CONTAINER), Stage::Released);
+                let case = port.case(CONTAINER);
                 match &case.targeting.selection {
                     Some(selection) => prop_assert_eq!(&selection.draw, &draw),
-                    None => prop_assert!(port.ledger.holds(Rule::ReleasesAreGated) && case.lacks_goods()),
+                    None => prop_assert!(port.ledger.is_rule_active(Rule::ReleasesAreGated) && case.lacks_goods()),
                 }
             }
         }
         // A selection deferred until goods are declared also inherits the draw and the examination.
         declare(&mut port, cuscar("M9", "0901", 5), Revision::Original).unwrap();
-        port.settle(BOX);
-        let targeting = port.case(BOX).targeting.clone();
+        port.profile_and_select(CONTAINER);
+        let targeting = port.case(CONTAINER).targeting.clone();
         prop_assert!(targeting.examination_due);
         prop_assert_eq!(&targeting.selection.unwrap().draw, &draw);
-        port.check();
+        port.assert_consistent();
     });
 }

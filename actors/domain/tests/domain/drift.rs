@@ -20,7 +20,7 @@ use portcullis_driver::{LedgerDriver, build, from_v1};
 
 const LANES: [LaneId; 2] = [LaneId(1), LaneId(2)];
 /// A healthy portal's mean nuclear weight, in milli-decibans.
-const USUAL: i32 = -3_000;
+const BASELINE_WEIGHT: i32 = -3_000;
 
 fn chart(lane: LaneId) -> ChartKey {
     ChartKey::Device(build::device_id(lane, DeviceKind::Sensor(Modality::Radiation)))
@@ -42,7 +42,10 @@ fn policy(port_tier: Tier) -> Policy {
         watch: Some(Watch {
             shift_permille: 250,
             limit: 14_000_000,
-            weights: vec![weight(Modality::Manifest, 0), weight(Modality::Radiation, USUAL)],
+            weights: vec![
+                weight(Modality::Manifest, 0),
+                weight(Modality::Radiation, BASELINE_WEIGHT),
+            ],
             shares: vec![ShareReference {
                 share: Share::Held,
                 ppm: 100_000,
@@ -63,7 +66,7 @@ fn lane_spec(id: LaneId) -> LaneSpec {
 struct Port {
     driver: LedgerDriver,
     /// The narcotics weight given to every manifest.
-    declared: i32,
+    manifest_weight: i32,
 }
 
 impl Port {
@@ -71,7 +74,10 @@ impl Port {
         let mut driver = LedgerDriver::default();
         driver.bootstrap(build::CLUSTER, policy(port_tier), version).unwrap();
         driver.install_lanes(LANES.map(lane_spec)).unwrap();
-        Self { driver, declared: 0 }
+        Self {
+            driver,
+            manifest_weight: 0,
+        }
     }
 
     fn external(&mut self, body: ExternalBody) -> Result<Answer, Refusal> {
@@ -84,7 +90,9 @@ impl Port {
         let equipment = format!("ABCU{:07}", driver.sent()).parse().unwrap();
         let announcement = build::announcement(equipment, "T1", Manifest::default());
         let inspection = driver.announce(announcement).unwrap();
-        driver.profile(inspection, build::narcotics(self.declared)).unwrap();
+        driver
+            .profile(inspection, build::narcotics(self.manifest_weight))
+            .unwrap();
         driver.start_pass(inspection, lane).unwrap();
         let evidence = driver.measure(lane, Weights::ZERO.with(ThreatFamily::Nuclear, weight));
         driver.finish_pass(inspection, lane, evidence).unwrap();
@@ -129,12 +137,12 @@ impl Port {
     }
 
     /// Runs visits with weights that vary around `mean` until a chart alarms, and returns the number of visits.
-    fn until_alarm(&mut self, lane: LaneId, mean: i32, most: u64) -> Option<u64> {
-        let before = self.driver.ledger.charts().adrift().len();
-        (1..=most).find(|number| {
-            let swing = [-1_000, 0, 1_000][(*number % 3) as usize];
-            self.visit(lane, mean + swing);
-            self.driver.ledger.charts().adrift().len() > before
+    fn visits_until_alarm(&mut self, lane: LaneId, mean: i32, max_visits: u64) -> Option<u64> {
+        let before = self.driver.ledger.charts().drifting().len();
+        (1..=max_visits).find(|number| {
+            let jitter = [-1_000, 0, 1_000][(*number % 3) as usize];
+            self.visit(lane, mean + jitter);
+            self.driver.ledger.charts().drifting().len() > before
         })
     }
 
@@ -144,7 +152,7 @@ impl Port {
     }
 }
 
-fn drifting(verdict: &Verdict) -> bool {
+fn has_drift_reason(verdict: &Verdict) -> bool {
     verdict
         .reasons
         .iter()
@@ -152,31 +160,37 @@ fn drifting(verdict: &Verdict) -> bool {
 }
 
 #[apply(from_v1!)]
-fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_review(version: Version) {
+fn only_a_drifting_device_alarms_and_triggers_reviews(version: Version) {
     let mut port = Port::new(version, Tier::Review);
-    assert_eq!(port.until_alarm(LANES[0], USUAL, 2_000), None);
-    assert_eq!(port.visit(LANES[0], USUAL).tier, Tier::Release);
+    assert_eq!(port.visits_until_alarm(LANES[0], BASELINE_WEIGHT, 2_000), None);
+    assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
 
     // A shift of two standard deviations adds 0.25 x 2 - 0.03125 nats per container, reaching the 14-nat limit in 30
     // containers.
-    let after = port.until_alarm(LANES[0], USUAL - 2_000, 60).unwrap();
-    assert!((25..40).contains(&after), "{after}");
-    let adrift = port.driver.ledger.charts().standing(&chart(LANES[0])).unwrap().clone();
-    assert_eq!((adrift.alarm.trend, adrift.alarm.lane), (Trend::Falls, Some(LANES[0])));
+    let visits = port.visits_until_alarm(LANES[0], BASELINE_WEIGHT - 2_000, 60).unwrap();
+    assert!((25..40).contains(&visits), "{visits}");
+    let drift = port
+        .driver
+        .ledger
+        .charts()
+        .active_alarm(&chart(LANES[0]))
+        .unwrap()
+        .clone();
+    assert_eq!((drift.alarm.trend, drift.alarm.lane), (Trend::Falls, Some(LANES[0])));
     assert_eq!(
-        (adrift.alarm.after, adrift.alarm.modality),
-        (2_001 + after, Some(Modality::Radiation))
+        (drift.alarm.after, drift.alarm.modality),
+        (2_001 + visits, Some(Modality::Radiation))
     );
 
     // The alarm is logged directly after the conclusion that raised it, with the same command number.
-    let at = port
+    let index = port
         .driver
         .leaves
         .iter()
         .position(|leaf| leaf.event.kind() == "drift_alarmed")
         .unwrap();
-    let (before, alarm) = (&port.driver.leaves[at - 1], &port.driver.leaves[at]);
-    assert_eq!((at as u64, before.number), (adrift.entry.0, alarm.number));
+    let (before, alarm) = (&port.driver.leaves[index - 1], &port.driver.leaves[index]);
+    assert_eq!((index as u64, before.number), (drift.entry.0, alarm.number));
     assert_eq!(alarm.actor, Actor::Cluster);
     assert_eq!(alarm.event.subjects().lane, Some(LANES[0]));
     match (&before.event, &alarm.event) {
@@ -186,33 +200,33 @@ fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_re
             },
             Event::DriftAlarmed { alarm },
         ) => {
-            assert_eq!((alarm, *inspection), (&adrift.alarm, adrift.alarm.inspection));
-            assert!(!drifting(verdict));
+            assert_eq!((alarm, *inspection), (&drift.alarm, drift.alarm.inspection));
+            assert!(!has_drift_reason(verdict));
         }
         other => panic!("{other:?}"),
     }
 
     // Only containers measured by the drifting device are reviewed.
-    let reviewed = port.visit(LANES[0], USUAL);
+    let reviewed = port.visit(LANES[0], BASELINE_WEIGHT);
     let expected = Reason::Drifting {
         chart: chart(LANES[0]),
         tier: Tier::Review,
     };
     assert_eq!((reviewed.tier, reviewed.reasons), (Tier::Review, vec![expected]));
-    assert_eq!(port.visit(LANES[1], USUAL).tier, Tier::Release);
+    assert_eq!(port.visit(LANES[1], BASELINE_WEIGHT).tier, Tier::Release);
     // Reviews caused by drift must not trigger the hold-rate alarm.
-    assert_eq!(port.until_alarm(LANES[0], USUAL, 500), None);
+    assert_eq!(port.visits_until_alarm(LANES[0], BASELINE_WEIGHT, 500), None);
 }
 
 #[apply(from_v1!)]
-fn a_chart_is_reset_by_somebody_with_a_name_and_a_reason(version: Version) {
+fn chart_reset_requires_reason_and_logs_principal(version: Version) {
     let mut port = Port::new(version, Tier::Review);
     let refused = port.reset(chart(LANES[0]), "checked").unwrap_err();
     assert_eq!(
         (refused.reason, refused.field.as_str()),
         (RefusalReason::UnknownChart, "chart")
     );
-    port.visit(LANES[0], USUAL);
+    port.visit(LANES[0], BASELINE_WEIGHT);
     let before = port.driver.ledger.log().size();
     assert_eq!(port.reset(chart(LANES[0]), "checked"), Ok(Answer::Done));
     assert_eq!(
@@ -221,25 +235,25 @@ fn a_chart_is_reset_by_somebody_with_a_name_and_a_reason(version: Version) {
         "resetting a chart without an alarm is a no-op"
     );
 
-    port.until_alarm(LANES[0], USUAL + 2_000, 60).unwrap();
+    port.visits_until_alarm(LANES[0], BASELINE_WEIGHT + 2_000, 60).unwrap();
     let refused = port.reset(chart(LANES[0]), " ").unwrap_err();
     assert_eq!(
         (refused.reason, refused.field.as_str()),
         (RefusalReason::InvalidArgument, "reason")
     );
-    assert!(drifting(&port.visit(LANES[0], USUAL)));
+    assert!(has_drift_reason(&port.visit(LANES[0], BASELINE_WEIGHT)));
     port.reset(chart(LANES[0]), "new crystal, checked with Cs-137").unwrap();
     let leaf = port.driver.leaves.last().unwrap();
     assert_eq!(leaf.event.kind(), "chart_reset");
     assert!(leaf.actor.to_string().starts_with("metrology"));
-    assert_eq!(port.visit(LANES[0], USUAL).tier, Tier::Release);
+    assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
     assert_eq!(port.driver.ledger.charts().get(&chart(LANES[0])).unwrap().seen, 1);
 }
 
 #[apply(from_v1!)]
 fn a_new_policy_resets_every_chart(version: Version) {
     let mut port = Port::new(version, Tier::Review);
-    port.until_alarm(LANES[0], USUAL - 2_000, 60).unwrap();
+    port.visits_until_alarm(LANES[0], BASELINE_WEIGHT - 2_000, 60).unwrap();
     let policy = Policy {
         name: "learned again".to_owned(),
         ..policy(Tier::Review)
@@ -250,19 +264,19 @@ fn a_new_policy_resets_every_chart(version: Version) {
     };
     port.external(adopt).unwrap();
     assert_eq!(port.driver.ledger.charts().iter().count(), 0);
-    assert_eq!(port.visit(LANES[0], USUAL).tier, Tier::Release);
+    assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).tier, Tier::Release);
 }
 
 #[apply(from_v1!)]
-fn a_verdict_from_before_an_alarm_is_refused_and_judged_again(version: Version) {
+fn verdict_is_refused_if_drift_state_has_changed(version: Version) {
     let mut port = Port::new(version, Tier::Review);
-    let waiting = port.scan(LANES[0], USUAL);
+    let waiting = port.scan(LANES[0], BASELINE_WEIGHT);
     let verdict = port.verdict(waiting);
     assert_eq!(verdict.tier, Tier::Release);
     // Meanwhile, traffic on the other lane triggers a port-wide alarm.
-    port.declared = 2_000;
-    port.until_alarm(LANES[1], USUAL, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().adrift(), [ChartKey::Declarations]);
+    port.manifest_weight = 2_000;
+    port.visits_until_alarm(LANES[1], BASELINE_WEIGHT, 60).unwrap();
+    assert_eq!(port.driver.ledger.charts().drifting(), [ChartKey::Declarations]);
     let refused = port.conclude(waiting, verdict).unwrap_err();
     assert_eq!(refused.reason, RefusalReason::DriftChanged);
     let verdict = port.verdict(waiting);
@@ -275,51 +289,55 @@ fn a_verdict_from_before_an_alarm_is_refused_and_judged_again(version: Version) 
 }
 
 #[apply(from_v1!)]
-fn a_policy_may_leave_it_at_the_alarm_for_the_whole_port(version: Version) {
+fn policy_can_allow_releases_during_port_wide_drift(version: Version) {
     let mut port = Port::new(version, Tier::Release);
-    port.declared = 2_000;
-    port.until_alarm(LANES[0], USUAL, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().adrift(), [ChartKey::Declarations]);
-    assert_eq!(port.visit(LANES[0], USUAL).reasons, [Reason::NothingAgainst]);
+    port.manifest_weight = 2_000;
+    port.visits_until_alarm(LANES[0], BASELINE_WEIGHT, 60).unwrap();
+    assert_eq!(port.driver.ledger.charts().drifting(), [ChartKey::Declarations]);
+    assert_eq!(port.visit(LANES[0], BASELINE_WEIGHT).reasons, [Reason::NothingAgainst]);
 }
 
 #[apply(from_v1!)]
 fn replicas_snapshots_and_auditors_have_the_same_charts(version: Version) {
     let mut port = Port::new(version, Tier::Review);
-    port.until_alarm(LANES[0], USUAL - 2_000, 60).unwrap();
+    port.visits_until_alarm(LANES[0], BASELINE_WEIGHT - 2_000, 60).unwrap();
     for _ in 0..5 {
-        port.visit(LANES[1], USUAL + 500);
+        port.visit(LANES[1], BASELINE_WEIGHT + 500);
     }
     let charts = port.driver.ledger.charts().clone();
-    assert_eq!((charts.iter().count(), charts.adrift().len()), (4, 1));
+    assert_eq!((charts.iter().count(), charts.drifting().len()), (4, 1));
     let bytes = to_bytes(&port.driver.ledger);
     let mut restored: Ledger = from_bytes(&bytes).unwrap();
     assert_eq!(restored, port.driver.ledger);
     let mut auditor = Ledger::new();
-    let mut due = Vec::new();
+    let mut expected_alarms = Vec::new();
     for leaf in port.driver.leaves.clone() {
         match &leaf.event {
             Event::DriftAlarmed { alarm } => {
-                assert_eq!(due.remove(0), *alarm, "replay must predict each logged alarm")
+                assert_eq!(
+                    expected_alarms.remove(0),
+                    *alarm,
+                    "replay must predict each logged alarm"
+                )
             }
-            _ => assert_eq!(due, [], "every predicted alarm must be logged"),
+            _ => assert_eq!(expected_alarms, [], "every predicted alarm must be logged"),
         }
-        due.extend(auditor.replay(leaf));
+        expected_alarms.extend(auditor.replay(leaf));
     }
     assert_eq!((auditor.charts(), auditor.log()), (&charts, port.driver.ledger.log()));
     // The restored ledger continues to detect drift.
     std::mem::swap(&mut restored, &mut port.driver.ledger);
-    port.until_alarm(LANES[1], USUAL + 2_000, 60).unwrap();
-    assert_eq!(port.driver.ledger.charts().adrift().len(), 2);
+    port.visits_until_alarm(LANES[1], BASELINE_WEIGHT + 2_000, 60).unwrap();
+    assert_eq!(port.driver.ledger.charts().drifting().len(), 2);
 }
 
 #[apply(from_v1!)]
-fn charts_of_devices_that_no_lane_has_any_more_are_forgotten(version: Version) {
+fn removing_a_device_drops_its_chart(version: Version) {
     let mut port = Port::new(version, Tier::Review);
-    port.until_alarm(LANES[0], USUAL - 2_000, 60).unwrap();
+    port.visits_until_alarm(LANES[0], BASELINE_WEIGHT - 2_000, 60).unwrap();
     let mut replaced = lane_spec(LANES[0]);
     replaced.devices[0].id = "new-portal".parse().unwrap();
     port.external(ExternalBody::DefineLane(replaced)).unwrap();
     assert_eq!(port.driver.ledger.charts().get(&chart(LANES[0])), None);
-    assert_eq!(port.driver.ledger.charts().adrift(), []);
+    assert_eq!(port.driver.ledger.charts().drifting(), []);
 }

@@ -19,7 +19,7 @@ fn vectors() -> Option<String> {
 }
 
 #[test]
-fn every_number_of_the_public_list_is_judged_as_listed() {
+fn validation_matches_test_vectors() {
     let Some(text) = vectors() else { return };
     let mut lines = text.lines();
     assert_eq!(
@@ -39,7 +39,7 @@ fn every_number_of_the_public_list_is_judged_as_listed() {
         };
         assert_eq!(expected, digit, "{id}");
         assert_eq!(found == Some(expected), check_ok == "1", "{id}");
-        let codes: Vec<_> = equipment.findings().into_iter().map(|one| one.code).collect();
+        let codes: Vec<_> = equipment.findings().into_iter().map(|finding| finding.code).collect();
         assert_eq!(codes.contains(&FindingCode::CheckDigitWrong), check_ok == "0", "{id}");
         assert_eq!(
             codes.contains(&FindingCode::EquipmentCategory),
@@ -52,7 +52,7 @@ fn every_number_of_the_public_list_is_judged_as_listed() {
 }
 
 #[test]
-fn without_its_check_digit_every_listed_number_still_names_the_right_one() {
+fn missing_check_digit_finding_reports_expected_digit() {
     let Some(text) = vectors() else { return };
     for line in text.lines().skip(1) {
         let mut columns = line.split(',');
@@ -68,7 +68,7 @@ fn without_its_check_digit_every_listed_number_still_names_the_right_one() {
 
 proptest! {
     #[test]
-    fn an_id_is_read_written_and_ordered_as_its_text(one in "[A-Z0-9]{1,17}", other in "[A-Z0-9]{1,17}") {
+    fn id_encodes_and_sorts_like_its_string(one in "[A-Z0-9]{1,17}", other in "[A-Z0-9]{1,17}") {
         let id = EquipmentId::new(&one).unwrap();
         prop_assert_eq!(id.as_str(), &one);
         prop_assert_eq!(to_bytes(&id), to_bytes(&one));

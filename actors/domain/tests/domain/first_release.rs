@@ -25,17 +25,17 @@ fn commands() -> Vec<Command> {
 }
 
 #[test]
-fn every_command_of_the_first_release_has_the_outcome_and_the_leaves_that_it_had_there() {
+fn first_release_commands_produce_identical_outcomes_and_leaves() {
     let mut ledger = Ledger::new();
     let mut results = RESULTS.lines();
-    let mut policies_of_the_shelf = 0;
+    let mut legacy_policy_commands = 0;
     for (number, command) in (1..).zip(commands()) {
-        let shelf = matches!(
+        let is_legacy_policy_command = matches!(
             &command.body,
-            CommandBody::External(asked) if matches!(asked.body, ExternalBody::AddPolicy(_) | ExternalBody::ActivatePolicy { .. })
+            CommandBody::External(request) if matches!(request.body, ExternalBody::AddPolicy(_) | ExternalBody::ActivatePolicy { .. })
         );
         let application = ledger.apply(command.clone());
-        policies_of_the_shelf += u32::from(shelf && application.entry.is_some());
+        legacy_policy_commands += u32::from(is_legacy_policy_command && application.entry.is_some());
         let mut bytes = to_bytes(&application.outcome);
         for entry in application.clone().into_entries() {
             bytes.extend(entry.bytes);
@@ -48,19 +48,19 @@ fn every_command_of_the_first_release_has_the_outcome_and_the_leaves_that_it_had
             application.outcome
         );
     }
-    assert!(policies_of_the_shelf > 0, "legacy policy commands must still apply");
+    assert!(legacy_policy_commands > 0, "legacy policy commands must still apply");
     assert_eq!(ledger.version(), Version::V1.number());
-    assert!(!ledger.holds(Rule::VersionOnRecord));
-    let end = [
+    assert!(!ledger.is_rule_active(Rule::VersionOnRecord));
+    let final_state = [
         format!("{} leaves", ledger.log().size()),
         format!("root {}", ledger.log().root()),
         format!("snapshot {}", Digest::of(&to_bytes(&ledger))),
     ];
-    assert!(results.eq(end.iter().map(String::as_str)), "{end:#?}");
+    assert!(results.eq(final_state.iter().map(String::as_str)), "{final_state:#?}");
 }
 
 #[test]
-fn the_log_of_the_first_release_re_derives_under_its_own_rules() {
+fn first_release_log_passes_replay_verification() {
     let mut ledger = Ledger::new();
     let entries = commands()
         .into_iter()

@@ -3,7 +3,7 @@
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::explanation::{adds_up, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -73,11 +73,11 @@ fn policies() -> impl Strategy<Value = Policy> {
                     .map(|(modality, permille)| Coefficient { modality, permille })
                     .collect(),
                 families: families
-                    .map(|(family, (prior, review, more))| FamilyRule {
+                    .map(|(family, (prior, review, exam_gap))| FamilyRule {
                         family,
                         prior,
                         review,
-                        exam: review + more,
+                        exam: review + exam_gap,
                     })
                     .collect(),
                 required,
@@ -119,14 +119,14 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
         any::<u8>(),
     )
         .prop_map(move |((first, later), steps, noted, age, device)| {
-            let manifest = modality == Modality::Manifest;
-            let samples: Vec<u32> = match manifest {
+            let is_manifest = modality == Modality::Manifest;
+            let samples: Vec<u32> = match is_manifest {
                 true => vec![0],
                 false => std::iter::once(first).chain(later).collect(),
             };
             Evidence {
                 modality,
-                readings: (!manifest).then(|| ReadingRange {
+                readings: (!is_manifest).then(|| ReadingRange {
                     device: DeviceId::new(format!("{modality}-{device}")).expect("valid device id"),
                     boot: 1,
                     first: 1,
@@ -139,8 +139,8 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
                 captured_at: Timestamp(NOW.0 - age),
                 findings: noted
                     .into_iter()
-                    .map(|(code, sample)| Noted {
-                        sample: SampleNo(if manifest { 0 } else { sample }),
+                    .map(|(code, sample)| SampleFinding {
+                        sample: SampleNo(if is_manifest { 0 } else { sample }),
                         finding: Finding::new(code, "field", "detail"),
                     })
                     .collect(),
@@ -196,13 +196,13 @@ fn verdict_at(policy: &Policy, manifest: &Manifest, evidence: &[Evidence], passe
 }
 
 /// Truncates the evidence as if the pass had ended after `sample`.
-fn cut(evidence: &[Evidence], sample: u32) -> Vec<Evidence> {
+fn truncate_after(evidence: &[Evidence], sample: u32) -> Vec<Evidence> {
     let mut evidence = evidence.to_vec();
-    for one in &mut evidence {
-        one.steps.retain(|step| step.sample.0 <= sample);
-        one.findings.retain(|noted| noted.sample.0 <= sample);
+    for item in &mut evidence {
+        item.steps.retain(|step| step.sample.0 <= sample);
+        item.findings.retain(|noted| noted.sample.0 <= sample);
     }
-    evidence.retain(|one| !one.steps.is_empty());
+    evidence.retain(|item| !item.steps.is_empty());
     evidence
 }
 
@@ -247,7 +247,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         adjudications: Vec::new(),
         departed_at: None,
         declarations: Vec::new(),
-        attention: portcullis_domain::ruling::Attention::default(),
+        attention: portcullis_domain::ruling::RulingState::default(),
         second_look: None,
         rollout: Default::default(),
         visit: Default::default(),
@@ -260,7 +260,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
 
 /// Generates mostly valid weights, plus extremes that overflow 32-bit sums. Valid log entries never contain the
 /// extremes, but the sums must still match the reference implementation.
-fn beyond_32_bits() -> impl Strategy<Value = i32> {
+fn weights_with_extremes() -> impl Strategy<Value = i32> {
     prop_oneof![
         4 => -WEIGHT_LIMIT..=WEIGHT_LIMIT,
         1 => any::<i32>(),
@@ -270,20 +270,15 @@ fn beyond_32_bits() -> impl Strategy<Value = i32> {
 
 /// Reference implementation of `first_stop`, which recomputes the scores at each sample from the user-visible
 /// contributions.
-fn first_stop_by_itself(
-    policy: &Policy,
-    manifest: &Manifest,
-    evidence: &[&Evidence],
-    through: u32,
-) -> Option<SampleNo> {
+fn naive_first_stop(policy: &Policy, manifest: &Manifest, evidence: &[&Evidence], through: u32) -> Option<SampleNo> {
     let stopping = &policy.stopping;
-    let spoken_at = |sample: u32| {
+    let has_step_at = |sample: u32| {
         evidence
             .iter()
-            .flat_map(|one| &one.steps)
+            .flat_map(|item| &item.steps)
             .any(|step| step.sample.0 == sample)
     };
-    let enough = |sample: &u32| {
+    let can_stop = |sample: &u32| {
         let at = SampleNo(*sample);
         let mut scores = priors(policy);
         for contribution in contributions(policy, evidence, at) {
@@ -292,9 +287,9 @@ fn first_stop_by_itself(
             }
         }
         let rules = || policy.families.iter();
-        let seen = |requirement: &Requirement| {
-            let of_modality = evidence.iter().filter(|one| one.modality == requirement.modality);
-            let mut steps = of_modality.filter_map(|one| one.at(at));
+        let is_met = |requirement: &Requirement| {
+            let matching = evidence.iter().filter(|item| item.modality == requirement.modality);
+            let mut steps = matching.filter_map(|item| item.at(at));
             steps.any(|step| {
                 step.ability == Ability::Clear || (step.ability == Ability::Degraded && requirement.degraded_is_enough)
             })
@@ -302,11 +297,11 @@ fn first_stop_by_itself(
         let score = |rule: &FamilyRule| i64::from(scores.of(rule.family));
         rules().any(|rule| score(rule) >= i64::from(rule.exam) + i64::from(stopping.exam_margin))
             || (rules().all(|rule| score(rule) <= i64::from(rule.review) - i64::from(stopping.release_margin))
-                && required_of(policy, manifest).all(seen))
+                && required_of(policy, manifest).all(is_met))
     };
     (stopping.least_samples.max(1)..=through)
-        .filter(|sample| *sample == stopping.least_samples || spoken_at(*sample))
-        .find(enough)
+        .filter(|sample| *sample == stopping.least_samples || has_step_at(*sample))
+        .find(can_stop)
         .map(SampleNo)
 }
 
@@ -314,7 +309,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 512, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_generated_is_valid(policy in policies(), evidence in evidence_sets()) {
+    fn generated_inputs_are_valid(policy in policies(), evidence in evidence_sets()) {
         prop_assert_eq!(policy.check(), Ok(()));
         for one in &evidence {
             let recordable = one.modality != Modality::Manifest || one.readings.is_none();
@@ -323,20 +318,20 @@ proptest! {
     }
 
     #[test]
-    fn going_through_a_pass_stops_where_asking_at_every_sample_does(
+    fn first_stop_matches_reference_implementation(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), through in 0..20_u32,
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let stop = first_stop(&policy, &case, SampleNo(through));
-        prop_assert_eq!(stop, first_stop_by_itself(&policy, &manifest, &evidence, through));
+        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
     }
 
     #[test]
-    fn sums_that_leave_32_bits_saturate_in_the_order_of_the_evidence(
+    fn overflowing_sums_saturate_in_evidence_order(
         mut policy in policies(), manifest in manifests(), mut evidence in evidence_sets(), through in 0..20_u32,
-        beyond in prop::collection::vec(prop::array::uniform6(beyond_32_bits()), 24), permille in beyond_32_bits(),
-        exams in prop::collection::vec(beyond_32_bits(), 6), reviews in prop::collection::vec(beyond_32_bits(), 6),
+        beyond in prop::collection::vec(prop::array::uniform6(weights_with_extremes()), 24), permille in weights_with_extremes(),
+        exams in prop::collection::vec(weights_with_extremes(), 6), reviews in prop::collection::vec(weights_with_extremes(), 6),
     ) {
         for (rule, (exam, review)) in policy.families.iter_mut().zip(exams.into_iter().zip(reviews)) {
             (rule.exam, rule.review) = (exam, review);
@@ -350,7 +345,7 @@ proptest! {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let stop = first_stop(&policy, &case, SampleNo(through));
-        prop_assert_eq!(stop, first_stop_by_itself(&policy, &manifest, &evidence, through));
+        prop_assert_eq!(stop, naive_first_stop(&policy, &manifest, &evidence, through));
     }
 
     #[test]
@@ -404,7 +399,7 @@ proptest! {
     }
 
     #[test]
-    fn from_version_3_a_pass_stops_only_when_it_is_scanned_and_every_family_is_settled(
+    fn from_v3_early_stop_needs_full_scan_and_decisive_scores(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(),
     ) {
         let evidence: Vec<&Evidence> = evidence.iter().collect();
@@ -429,7 +424,7 @@ proptest! {
     ) {
         prop_assume!(!evidence.is_empty());
         let finding = Finding::new(FindingCode::GammaUnexplained, "gamma", "");
-        evidence[0].findings.push(Noted { sample: SampleNo(99), finding });
+        evidence[0].findings.push(SampleFinding { sample: SampleNo(99), finding });
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let case = Case { manifest: &manifest, evidence: &evidence, passes: 1, now: NOW, adrift: &[], findings: &[] };
         prop_assert!(FusionRule::AllEvidence.judge(&policy, &case).tier > Tier::Release);
@@ -444,28 +439,28 @@ proptest! {
         let scanned = evidence.iter().any(|one| one.readings.is_some());
         if whole.stopped && scanned {
             for sample in whole.at_sample.0.max(2)..=13 {
-                prop_assert_eq!(&verdict(&policy, &manifest, &cut(&evidence, sample), passes), &whole);
+                prop_assert_eq!(&verdict(&policy, &manifest, &truncate_after(&evidence, sample), passes), &whole);
             }
         }
     }
 
     #[test]
-    fn who_follows_the_pass_sample_by_sample_stops_where_the_verdict_says(
+    fn incremental_stop_matches_final_verdict(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(),
     ) {
         let whole = verdict(&policy, &manifest, &evidence, 1);
         let borrowed: Vec<&Evidence> = evidence.iter().collect();
         let case = Case { manifest: &manifest, evidence: &borrowed, passes: 1, now: NOW, adrift: &[], findings: &[] };
         let end = evidence.iter().filter_map(|one| one.total()).map(|step| step.sample).max().unwrap_or(SampleNo(0));
-        let followed = (1..=end.0).find_map(|through| first_stop(&policy, &case, SampleNo(through)));
-        match followed {
+        let incremental_stop = (1..=end.0).find_map(|through| first_stop(&policy, &case, SampleNo(through)));
+        match incremental_stop {
             Some(sample) => prop_assert_eq!((whole.stopped, whole.at_sample), (true, sample)),
             None => prop_assert!(!whole.stopped || whole.at_sample > end),
         }
     }
 
     #[test]
-    fn nothing_is_released_without_all_that_the_policy_requires(
+    fn release_needs_every_policy_requirement(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
         let verdict = verdict(&policy, &manifest, &evidence, passes);
@@ -503,7 +498,7 @@ proptest! {
     }
 
     #[test]
-    fn waiting_makes_no_verdict_milder(
+    fn elapsed_time_never_lowers_the_tier(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait in 0..10_000_000_u64,
     ) {
         let now = verdict(&policy, &manifest, &evidence, 1);
@@ -514,7 +509,7 @@ proptest! {
     }
 
     #[test]
-    fn the_reasons_bear_the_tier_worst_first(
+    fn reasons_are_sorted_by_severity_and_determine_the_tier(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
         let verdict = verdict(&policy, &manifest, &evidence, passes);
@@ -525,7 +520,7 @@ proptest! {
     }
 
     #[test]
-    fn a_verdict_agrees_with_another_only_if_nothing_but_an_age_differs(
+    fn verdict_agreement_ignores_only_evidence_age(
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), wait in 0..10_000_u64,
     ) {
         let now = verdict(&policy, &manifest, &evidence, 1);
@@ -540,35 +535,39 @@ proptest! {
 
 #[test]
 fn a_policy_whose_sums_could_overflow_is_refused() {
-    for change in [i32::MIN, i32::MAX, -1_000_001] {
+    for extreme_prior in [i32::MIN, i32::MAX, -1_000_001] {
         let mut policy = Policy::first();
-        policy.families[0].prior = change;
-        assert!(policy.check().is_err(), "{change}");
+        policy.families[0].prior = extreme_prior;
+        assert!(policy.check().is_err(), "{extreme_prior}");
     }
 }
 
 #[test]
-fn the_generated_worlds_meet_every_tier_every_reason_and_both_ends() {
+fn generators_cover_tiers_reasons_and_early_stops() {
     use proptest::strategy::ValueTree as _;
     use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
-    let mut met = std::collections::BTreeMap::new();
-    let worlds = (policies(), manifests(), evidence_sets(), 0..4_u32);
+    let mut coverage = std::collections::BTreeMap::new();
+    let scenarios = (policies(), manifests(), evidence_sets(), 0..4_u32);
     for _ in 0..2000 {
-        let (policy, manifest, evidence, passes) = worlds.new_tree(&mut runner).expect("strategy yields a value").current();
+        let (policy, manifest, evidence, passes) = scenarios
+            .new_tree(&mut runner)
+            .expect("strategy yields a value")
+            .current();
         let verdict = verdict(&policy, &manifest, &evidence, passes);
         let end = if verdict.stopped { "stopped" } else { "ran to its end" };
         let scanned = evidence.len() > 1;
-        *met.entry(format!("{} {end} scanned={scanned}", verdict.tier))
+        *coverage
+            .entry(format!("{} {end} scanned={scanned}", verdict.tier))
             .or_insert(0) += 1;
         for reason in &verdict.reasons {
             let reason = format!("{reason:?}");
             let name = reason.split([' ', '{']).next().unwrap_or_default().to_owned();
-            *met.entry(name).or_insert(0) += 1;
+            *coverage.entry(name).or_insert(0) += 1;
         }
     }
-    for wanted in [
+    for expected in [
         "release stopped scanned=true",
         "release ran to its end scanned=true",
         "review stopped scanned=true",
@@ -583,7 +582,10 @@ fn the_generated_worlds_meet_every_tier_every_reason_and_both_ends() {
         "PassesExhausted",
         "NothingAgainst",
     ] {
-        assert!(met.get(wanted).is_some_and(|count| *count >= 10), "{wanted}: {met:?}");
+        assert!(
+            coverage.get(expected).is_some_and(|count| *count >= 10),
+            "{expected}: {coverage:?}"
+        );
     }
-    eprintln!("{met:?}");
+    eprintln!("{coverage:?}");
 }

@@ -4,11 +4,11 @@
 use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::audit::{Audit, Promise};
+use portcullis_domain::audit::{Audit, AuditInvariant};
 use portcullis_domain::command::{ExternalBody, Revision, RolloutCommand, VisitCommand};
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::{Evidence, Modality, Noted};
+use portcullis_domain::evidence::{Evidence, Modality, SampleFinding};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, SampleNo};
@@ -24,15 +24,15 @@ use portcullis_driver::{build, from_v3, from_v4};
 use proptest::prelude::*;
 
 use crate::documents::{cancel, cuscar, declare, gate_out, goods, plan};
-use crate::selection::hit;
-use crate::selection::port::{Done, PASSIVE, Port, SCANNING, id};
+use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, id};
+use crate::selection::watchlist_hit_inputs;
 
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 const COFFEE: &str = "090111";
 const RIFLES: &str = "930330";
 
 /// Returns a port with a zero scan budget, which selects nothing by risk or at random.
-fn selective(version: Version) -> Port {
+fn selective_port(version: Version) -> Port {
     Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
@@ -47,35 +47,35 @@ fn with_portal(version: Version) -> Port {
 
 fn send(port: &mut Port, manifest: Manifest) -> Stage {
     declare(port, manifest, Revision::Replacement).unwrap();
-    port.settle(BOX)
+    port.profile_and_select(CONTAINER)
 }
 
 fn announce_without_goods(port: &mut Port, container: &str) -> Stage {
     let announcement = build::announcement(id(container), "north", Manifest::default());
     port.external("tos", ExternalBody::Announce(announcement)).unwrap();
-    port.settle(container)
+    port.profile_and_select(container)
 }
 
 fn coffee() -> Manifest {
     cuscar("M1", COFFEE, 12)
 }
 
-fn described(text: &str) -> Manifest {
+fn described_as(text: &str) -> Manifest {
     let mut manifest = cuscar("M1", "", 12);
     manifest.goods[0].description = text.into();
     manifest
 }
 
-fn gate(port: &Port) -> Vec<Blocker> {
-    port.ledger.release_gate(&port.case(BOX))
+fn blockers(port: &Port) -> Vec<Blocker> {
+    port.ledger.release_gate(&port.case(CONTAINER))
 }
 
 fn waive(port: &mut Port) {
-    let inspection = port.case(BOX).no;
+    let inspection = port.case(CONTAINER).no;
     port.approve_twice(&Action::Waive { inspection }).unwrap();
 }
 
-fn acknowledge(port: &mut Port, by: &str, alarm: AlarmKey) -> Done {
+fn acknowledge(port: &mut Port, by: &str, alarm: AlarmKey) -> CommandResult {
     let reason = "seen".to_owned();
     port.external(by, ExternalBody::AcknowledgeAlarm { alarm, reason })
 }
@@ -84,44 +84,47 @@ fn alarm(port: &Port, key: &AlarmKey) -> Option<String> {
     port.ledger.alarms().get(key).map(|alarm| alarm.detail.clone())
 }
 
-fn exit(port: &mut Port, by: &str) -> Done {
-    let (equipment, gate) = (id(BOX), "north".to_owned());
+fn exit(port: &mut Port, by: &str) -> CommandResult {
+    let (equipment, gate) = (id(CONTAINER), "north".to_owned());
     port.external(by, ExternalBody::RecordExit { equipment, gate })
 }
 
 #[apply(from_v4!)]
-fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared(version: Version) {
-    let mut port = selective(version);
+fn selection_of_laden_container_waits_for_declared_goods(version: Version) {
+    let mut port = selective_port(version);
     assert_eq!(send(&mut port, plan("P1", 12)), Stage::Profiled);
-    assert_eq!(gate(&port), [Blocker::Manifest]);
+    assert_eq!(blockers(&port), [Blocker::Manifest]);
     assert_eq!(port.ledger.selection_days()[0].containers, 0, "the budget is untouched");
-    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-    assert_eq!(port.pass(BOX, SCANNING), Err(RefusalReason::WrongStage));
+    assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Err(RefusalReason::WrongStage));
     assert_eq!(send(&mut port, coffee()), Stage::Released);
-    assert_eq!((gate(&port), port.ledger.selection_days()[0].containers), (vec![], 1));
+    assert_eq!(
+        (blockers(&port), port.ledger.selection_days()[0].containers),
+        (vec![], 1)
+    );
     // Cancelling the manifest leaves only the stowage plan.
     cancel(&mut port, "M1").unwrap();
     assert_eq!(
-        (port.settle(BOX), gate(&port)),
+        (port.profile_and_select(CONTAINER), blockers(&port)),
         (Stage::Profiled, vec![Blocker::Manifest])
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn an_announcement_without_goods_is_released_only_before_there_is_a_gate(version: Version) {
-    let mut port = selective(version);
-    let stage = announce_without_goods(&mut port, BOX);
-    if port.ledger.holds(Rule::ReleasesAreGated) {
-        assert_eq!((stage, gate(&port)), (Stage::Profiled, vec![Blocker::Manifest]));
+fn announcement_without_goods_is_blocked_from_v4(version: Version) {
+    let mut port = selective_port(version);
+    let stage = announce_without_goods(&mut port, CONTAINER);
+    if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
+        assert_eq!((stage, blockers(&port)), (Stage::Profiled, vec![Blocker::Manifest]));
     } else {
         assert_eq!(stage, Stage::Released);
     }
 }
 
 #[apply(from_v4!)]
-fn an_empty_container_needs_no_manifest_and_neither_does_a_port_that_scans_everything(version: Version) {
-    let mut port = selective(version);
+fn manifest_is_optional_if_empty_or_port_scans_everything(version: Version) {
+    let mut port = selective_port(version);
     let empty = Manifest {
         empty: true,
         ..plan("P1", 0)
@@ -130,72 +133,81 @@ fn an_empty_container_needs_no_manifest_and_neither_does_a_port_that_scans_every
 
     let mut port = Port::at(version, None);
     assert_eq!(send(&mut port, plan("P1", 12)), Stage::Queued);
-    assert_eq!(gate(&port), [Blocker::Scan]);
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
-    port.check();
+    assert_eq!(blockers(&port), [Blocker::Scan]);
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_hold_gets_an_undeclared_container_scanned_and_neither_the_scan_nor_an_officer_releases_it(version: Version) {
-    let mut port = selective(version);
+fn hold_triggers_scan_but_release_still_needs_manifest(version: Version) {
+    let mut port = selective_port(version);
     send(&mut port, plan("P1", 12));
-    assert_eq!(port.refer(BOX, Channel::Scan), Err(RefusalReason::WrongStage));
-    port.hold(BOX).unwrap();
-    assert_eq!(port.settle(BOX), Stage::Queued);
-    port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
-    assert_eq!(gate(&port), [Blocker::Manifest]);
-    assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
-    port.check();
+    assert_eq!(port.refer(CONTAINER, Channel::Scan), Err(RefusalReason::WrongStage));
+    port.hold(CONTAINER).unwrap();
+    assert_eq!(port.profile_and_select(CONTAINER), Stage::Queued);
+    port.approve_twice(&Action::LiftHold {
+        equipment: id(CONTAINER),
+    })
+    .unwrap();
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::UnderReview));
+    assert_eq!(blockers(&port), [Blocker::Manifest]);
+    assert_eq!(
+        port.release("ana", CONTAINER, false),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    port.assert_consistent();
     send(&mut port, coffee());
-    assert_eq!(port.release("ana", BOX, false), Ok(Answer::Done));
+    assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::Done));
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
 }
 
 #[apply(from_v4!)]
-fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dismissed(version: Version) {
-    for mut port in [selective(version), with_portal(version)] {
+fn watchlist_hit_blocks_release_until_dismissed(version: Version) {
+    for mut port in [selective_port(version), with_portal(version)] {
         send(&mut port, coffee());
-        port.select(BOX, hit());
+        port.select(CONTAINER, watchlist_hit_inputs());
         waive(&mut port);
-        if port.stage(BOX) == Stage::Queued {
-            port.pass(BOX, PASSIVE).unwrap();
+        if port.stage(CONTAINER) == Stage::Queued {
+            port.pass(CONTAINER, PASSIVE_LANE).unwrap();
         }
         assert_eq!(
-            (port.stage(BOX), gate(&port)),
+            (port.stage(CONTAINER), blockers(&port)),
             (Stage::UnderReview, vec![Blocker::WatchlistHit])
         );
-        assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
-        let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+        assert_eq!(
+            port.release("ana", CONTAINER, false),
+            Err(RefusalReason::ControlOutstanding)
+        );
+        let (inspection, hit) = (port.case(CONTAINER).no, watchlist_hit_inputs().hits[0].record);
         port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
-        assert_eq!(gate(&port), [Blocker::Decision]);
-        port.release("ana", BOX, false).unwrap();
-        assert_eq!(port.stage(BOX), Stage::Released);
-        port.check();
+        assert_eq!(blockers(&port), [Blocker::Decision]);
+        port.release("ana", CONTAINER, false).unwrap();
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn an_open_hit_outlasts_a_withdrawal_and_a_dismissed_one_does_not(version: Version) {
+fn watchlist_hit_survives_withdrawal_unless_dismissed(version: Version) {
     for dismissed in [false, true] {
-        let mut port = selective(version);
+        let mut port = selective_port(version);
         send(&mut port, coffee());
-        port.select(BOX, hit());
+        port.select(CONTAINER, watchlist_hit_inputs());
         if dismissed {
-            let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+            let (inspection, hit) = (port.case(CONTAINER).no, watchlist_hit_inputs().hits[0].record);
             port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
         }
-        port.withdraw(BOX).unwrap();
+        port.withdraw(CONTAINER).unwrap();
         assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
-        assert_eq!(port.release("ana", BOX, false).is_ok(), dismissed);
-        port.check();
+        assert_eq!(port.release("ana", CONTAINER, false).is_ok(), dismissed);
+        port.assert_consistent();
     }
 }
 
-fn observing(version: Version) -> Port {
+fn observe_only_port(version: Version) -> Port {
     let mut port = with_portal(version);
     let observe = RolloutCommand::SetLaneMode {
-        lane: PASSIVE,
+        lane: PASSIVE_LANE,
         observe_only: true,
         reason: "trial".to_owned(),
     };
@@ -204,28 +216,31 @@ fn observing(version: Version) -> Port {
 }
 
 #[apply(from_v4!)]
-fn an_observe_only_lane_lets_no_container_go_past_an_open_entry(version: Version) {
-    let mut port = observing(version);
+fn observe_only_lane_does_not_bypass_blockers(version: Version) {
+    let mut port = observe_only_port(version);
     send(&mut port, coffee());
-    assert_eq!((port.pass(BOX, PASSIVE), gate(&port)), (Ok(Stage::Observed), vec![]));
-    port.examine(BOX, true).unwrap();
     assert_eq!(
-        (gate(&port), port.depart(BOX)),
+        (port.pass(CONTAINER, PASSIVE_LANE), blockers(&port)),
+        (Ok(Stage::Observed), vec![])
+    );
+    port.examine(CONTAINER, true).unwrap();
+    assert_eq!(
+        (blockers(&port), port.depart(CONTAINER)),
         (vec![Blocker::Find], Err(RefusalReason::NotReleased))
     );
-    port.check();
+    port.assert_consistent();
 
-    let mut port = observing(version);
+    let mut port = observe_only_port(version);
     send(&mut port, plan("P1", 30));
     send(&mut port, coffee());
-    assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
-    assert_eq!(gate(&port), [Blocker::Contradiction]);
-    port.check();
+    assert_eq!(port.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::UnderReview));
+    assert_eq!(blockers(&port), [Blocker::Contradiction]);
+    port.assert_consistent();
 }
 
 fn unexplained_gamma(evidence: &mut Evidence) {
     if evidence.modality == Modality::Radiation {
-        evidence.findings.push(Noted {
+        evidence.findings.push(SampleFinding {
             sample: SampleNo(1),
             finding: Finding::new(FindingCode::GammaUnexplained, "gamma", ""),
         });
@@ -233,87 +248,102 @@ fn unexplained_gamma(evidence: &mut Evidence) {
 }
 
 #[apply(from_v4!)]
-fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_to_another_person(version: Version) {
+fn emergency_release_lists_overrides_and_keeps_radiation_alarm(version: Version) {
     let mut port = with_portal(version);
     send(&mut port, coffee());
-    port.select(BOX, hit());
-    assert_eq!(port.pass_with(BOX, PASSIVE, unexplained_gamma), Ok(Stage::UnderReview));
-    port.hold(BOX).unwrap();
-    assert_eq!(port.release("ana", BOX, true), Err(RefusalReason::ControlOutstanding));
-    port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
-    port.release("ana", BOX, true).unwrap();
-    assert_eq!(port.stage(BOX), Stage::Released);
-    let detail = alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap();
+    port.select(CONTAINER, watchlist_hit_inputs());
+    assert_eq!(
+        port.pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma),
+        Ok(Stage::UnderReview)
+    );
+    port.hold(CONTAINER).unwrap();
+    assert_eq!(
+        port.release("ana", CONTAINER, true),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    port.approve_twice(&Action::LiftHold {
+        equipment: id(CONTAINER),
+    })
+    .unwrap();
+    port.release("ana", CONTAINER, true).unwrap();
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
+    let detail = alarm(&port, &AlarmKey::Alone(id(CONTAINER))).unwrap();
     assert!(detail.contains("overriding radiation, watchlist_hit"), "{detail}");
 
-    let radiation = || AlarmKey::Radiation(id(BOX));
+    let radiation = || AlarmKey::Radiation(id(CONTAINER));
     assert_eq!(
         acknowledge(&mut port, "ana", radiation()),
         Err(RefusalReason::OwnRuling)
     );
-    port.rule(BOX, Ruling::Hold).unwrap();
-    port.rule(BOX, Ruling::Seize).unwrap();
-    assert!(alarm(&port, &radiation()).is_some(), "later rulings must not clear the alarm");
+    port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
+    port.adjudicate(CONTAINER, Ruling::Seize).unwrap();
+    assert!(
+        alarm(&port, &radiation()).is_some(),
+        "later rulings must not clear the alarm"
+    );
     acknowledge(&mut port, "ben", radiation()).unwrap();
     assert_eq!(alarm(&port, &radiation()), None);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_release_after_a_find_or_a_radiation_alarm_takes_two_officers_under_every_policy(version: Version) {
-    let mut found = selective(version);
+fn release_after_find_or_radiation_alarm_always_needs_two_officers(version: Version) {
+    let mut found = selective_port(version);
     send(&mut found, coffee());
-    found.refer(BOX, Channel::Examination).unwrap();
-    found.examine(BOX, true).unwrap();
+    found.refer(CONTAINER, Channel::Examination).unwrap();
+    found.examine(CONTAINER, true).unwrap();
     let mut radiating = with_portal(version);
     send(&mut radiating, coffee());
-    radiating.pass_with(BOX, PASSIVE, unexplained_gamma).unwrap();
-    for (mut port, entry) in [(found, Blocker::Find), (radiating, Blocker::Radiation)] {
-        assert_eq!(gate(&port), [entry]);
-        assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
-        assert_eq!(port.release("ben", BOX, true), Err(RefusalReason::ControlOutstanding));
-        assert_eq!(gate(&port), [entry]);
-        port.release("ben", BOX, false).unwrap();
+    radiating.pass_with(CONTAINER, PASSIVE_LANE, unexplained_gamma).unwrap();
+    for (mut port, blocker) in [(found, Blocker::Find), (radiating, Blocker::Radiation)] {
+        assert_eq!(blockers(&port), [blocker]);
+        assert_eq!(port.release("ana", CONTAINER, false), Ok(Answer::AwaitsOfficer));
         assert_eq!(
-            (port.stage(BOX), port.ledger.alarms().iter().count()),
+            port.release("ben", CONTAINER, true),
+            Err(RefusalReason::ControlOutstanding)
+        );
+        assert_eq!(blockers(&port), [blocker]);
+        port.release("ben", CONTAINER, false).unwrap();
+        assert_eq!(
+            (port.stage(CONTAINER), port.ledger.alarms().iter().count()),
             (Stage::Released, 0)
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not(version: Version) {
+fn only_material_amendments_trigger_review(version: Version) {
     let list = |code, tonnes| goods("container-list/csv", "L", code, tonnes, "BR");
     for (first, second, reviewed) in [
         (coffee(), cuscar("M1", RIFLES, 12), true),
         (coffee(), cuscar("M1", COFFEE, 21), true),
         (list(COFFEE, 12), list(RIFLES, 12), true),
-        (described("Green coffee"), described("Rifles"), true),
-        (described("Green coffee"), described("green coffee, rifles"), true),
-        (described("Green coffee"), described("COFFEE"), false),
+        (described_as("Green coffee"), described_as("Rifles"), true),
+        (described_as("Green coffee"), described_as("green coffee, rifles"), true),
+        (described_as("Green coffee"), described_as("COFFEE"), false),
         (coffee(), cuscar("M1", "09011100", 13), false),
     ] {
-        let mut port = selective(version);
+        let mut port = selective_port(version);
         assert_eq!(send(&mut port, first), Stage::Released);
         if send(&mut port, second.clone()) == Stage::Queued {
-            port.pass(BOX, SCANNING).unwrap();
+            port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
-        let open = Vec::from_iter(reviewed.then_some(Blocker::Contradiction));
+        let expected = Vec::from_iter(reviewed.then_some(Blocker::Contradiction));
         assert_eq!(
-            (gate(&port), port.stage(BOX) != Stage::Released),
-            (open, reviewed),
+            (blockers(&port), port.stage(CONTAINER) != Stage::Released),
+            (expected, reviewed),
             "{second:?}"
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn no_detour_hides_a_change_of_goods(version: Version) {
+fn indirect_changes_of_goods_are_contradictions(version: Version) {
     let amend = |port: &mut Port, manifest: Manifest| {
         let amend = ExternalBody::Amend {
-            equipment: id(BOX),
+            equipment: id(CONTAINER),
             amendment: Default::default(),
             declaration: Some(
                 Manifest {
@@ -326,24 +356,24 @@ fn no_detour_hides_a_change_of_goods(version: Version) {
             findings: Vec::new(),
         };
         port.external("tos", amend).unwrap();
-        port.settle(BOX);
+        port.profile_and_select(CONTAINER);
     };
-    let mut over_plan = selective(version);
-    send(&mut over_plan, plan("P1", 30));
-    amend(&mut over_plan, coffee());
+    let mut amended_plan = selective_port(version);
+    send(&mut amended_plan, plan("P1", 30));
+    amend(&mut amended_plan, coffee());
 
-    let mut by_nothing = selective(version);
-    send(&mut by_nothing, coffee());
-    amend(&mut by_nothing, Manifest::default());
-    amend(&mut by_nothing, cuscar("M1", RIFLES, 12));
+    let mut via_blank_manifest = selective_port(version);
+    send(&mut via_blank_manifest, coffee());
+    amend(&mut via_blank_manifest, Manifest::default());
+    amend(&mut via_blank_manifest, cuscar("M1", RIFLES, 12));
 
     let mut cancelled = with_portal(version);
     send(&mut cancelled, plan("P1", 12));
-    send(&mut cancelled, described("Green coffee"));
-    assert_eq!(cancelled.pass(BOX, PASSIVE), Ok(Stage::Released));
+    send(&mut cancelled, described_as("Green coffee"));
+    assert_eq!(cancelled.pass(CONTAINER, PASSIVE_LANE), Ok(Stage::Released));
     cancel(&mut cancelled, "M1").unwrap();
 
-    let mut emptied = selective(version);
+    let mut emptied = selective_port(version);
     send(&mut emptied, plan("P1", 12));
     send(
         &mut emptied,
@@ -353,89 +383,89 @@ fn no_detour_hides_a_change_of_goods(version: Version) {
         },
     );
 
-    let (mut defused, mut explosives) = (selective(version), plan("P1", 12));
+    let (mut explosives_removed, mut explosives) = (selective_port(version), plan("P1", 12));
     explosives.goods.push(GoodsItem {
         dangerous_goods: Some(81),
         ..GoodsItem::default()
     });
     for document in [explosives, plan("P2", 12), coffee()] {
-        send(&mut defused, document);
+        send(&mut explosives_removed, document);
     }
 
-    for port in [over_plan, by_nothing, cancelled, emptied, defused] {
-        assert_eq!(gate(&port)[0], Blocker::Contradiction);
+    for port in [amended_plan, via_blank_manifest, cancelled, emptied, explosives_removed] {
+        assert_eq!(blockers(&port)[0], Blocker::Contradiction);
         assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
     }
 }
 
-fn of_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
+fn for_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
     let reference = MessageReference::write(&[number], "LINE", Some("V2"));
     manifest.document.as_mut().unwrap().reference = Some(reference.into());
     manifest
 }
 
 #[apply(from_v4!)]
-fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled(version: Version) {
-    let mut port = selective(version);
+fn rebooked_container_keeps_inspection_when_old_manifest_is_cancelled(version: Version) {
+    let mut port = selective_port(version);
     let cocoa = || cuscar("M3", "180100", 3);
     send(&mut port, coffee());
     send(&mut port, cocoa());
-    let no = port.case(BOX).no;
-    send(&mut port, of_next_voyage("M2", coffee()));
-    send(&mut port, of_next_voyage("M4", cocoa()));
+    let no = port.case(CONTAINER).no;
+    send(&mut port, for_next_voyage("M2", coffee()));
+    send(&mut port, for_next_voyage("M4", cocoa()));
     cancel(&mut port, "M1").unwrap();
     cancel(&mut port, "M3").unwrap();
-    assert_eq!(port.case(BOX).manifest.goods.len(), 2);
-    assert_eq!((port.case(BOX).no, port.stage(BOX)), (no, Stage::Released));
-    port.check();
+    assert_eq!(port.case(CONTAINER).manifest.goods.len(), 2);
+    assert_eq!((port.case(CONTAINER).no, port.stage(CONTAINER)), (no, Stage::Released));
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_release(version: Version) {
+fn return_after_unreported_departure_does_not_inherit_release(version: Version) {
     for (mut port, returned) in [
         (with_portal(version), coffee()),
-        (selective(version), cuscar("M2", "080390", 20)),
+        (selective_port(version), cuscar("M2", "080390", 20)),
     ] {
         if send(&mut port, coffee()) == Stage::Queued {
-            port.pass(BOX, PASSIVE).unwrap();
+            port.pass(CONTAINER, PASSIVE_LANE).unwrap();
         }
-        assert_eq!(port.stage(BOX), Stage::Released);
-        send(&mut port, of_next_voyage("M2", returned));
-        assert_eq!(gate(&port)[0], Blocker::Contradiction);
-        assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
+        send(&mut port, for_next_voyage("M2", returned));
+        assert_eq!(blockers(&port)[0], Blocker::Contradiction);
+        assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
         assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
     }
 }
 
 #[apply(from_v4!)]
-fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_released_by_itself(version: Version) {
-    let late = AlarmKey::Late(id(BOX));
-    let mut port = selective(version);
+fn hit_after_exit_raises_alarm_and_unreleased_exit_needs_review(version: Version) {
+    let late = AlarmKey::Late(id(CONTAINER));
+    let mut port = selective_port(version);
     send(&mut port, plan("P1", 12));
     exit(&mut port, "gate").unwrap();
-    acknowledge(&mut port, "ana", AlarmKey::Exit(id(BOX))).unwrap();
+    acknowledge(&mut port, "ana", AlarmKey::Exit(id(CONTAINER))).unwrap();
     assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
     assert_eq!(
-        (gate(&port), alarm(&port, &late)),
+        (blockers(&port), alarm(&port, &late)),
         (vec![Blocker::UnreleasedExit], None)
     );
-    port.select(BOX, hit());
+    port.select(CONTAINER, watchlist_hit_inputs());
     assert!(alarm(&port, &late).is_some());
-    port.check();
+    port.assert_consistent();
 
-    let mut port = selective(version);
+    let mut port = selective_port(version);
     send(&mut port, coffee());
     gate_out(&mut port, false).unwrap();
     send(&mut port, cuscar("M2", COFFEE, 12));
     assert_eq!(alarm(&port, &late), None);
-    port.select(BOX, hit());
+    port.select(CONTAINER, watchlist_hit_inputs());
     assert!(alarm(&port, &late).is_some());
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing(version: Version) {
-    let mut port = selective(version);
+fn exit_reported_by_wrong_terminal_only_raises_alarm(version: Version) {
+    let mut port = selective_port(version);
     for terminal in ["north", "south"] {
         let grant = Grant {
             name: format!("system/{terminal}").parse().unwrap(),
@@ -447,18 +477,22 @@ fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing(vers
             .unwrap();
     }
     send(&mut port, coffee());
-    let (before, inspection, free) = (port.case(BOX), None, false);
+    let (before, inspection, free) = (port.case(CONTAINER), None, false);
     assert_eq!(exit(&mut port, "system/south"), Ok(Answer::Exit { inspection, free }));
-    assert_eq!(port.case(BOX), before);
-    assert!(alarm(&port, &AlarmKey::Exit(id(BOX))).unwrap().contains("system/south"));
+    assert_eq!(port.case(CONTAINER), before);
+    assert!(
+        alarm(&port, &AlarmKey::Exit(id(CONTAINER)))
+            .unwrap()
+            .contains("system/south")
+    );
     let (inspection, free) = (Some(before.no), true);
     assert_eq!(exit(&mut port, "system/north"), Ok(Answer::Exit { inspection, free }));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with(version: Version) {
-    let mut port = selective(version);
+fn overdue_visits_raise_up_to_twenty_unacknowledged_alarms(version: Version) {
+    let mut port = selective_port(version);
     for n in 0..25 {
         let number = format!("MSKU{n:07}");
         announce_without_goods(&mut port, &number);
@@ -468,7 +502,7 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with(version
         manifest_ms: 1_000_000,
         storage_ms: 2_000_000,
     };
-    let standing_after = |port: &mut Port, ms| {
+    let active_alarms_after = |port: &mut Port, ms| {
         for change in alarm_changes(&port.ledger, deadlines, start.plus_millis(ms)) {
             port.cluster(change).unwrap();
         }
@@ -476,31 +510,31 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with(version
         let count = |kind| {
             alarms
                 .iter()
-                .filter(|(key, _)| key.kind() == kind && alarms.stands(key))
+                .filter(|(key, _)| key.kind() == kind && alarms.is_raised(key))
                 .count()
         };
         (count("manifest"), count("storage"))
     };
-    assert_eq!(standing_after(&mut port, 900_000), (0, 0));
-    assert_eq!(standing_after(&mut port, 1_100_000), (20, 0));
+    assert_eq!(active_alarms_after(&mut port, 900_000), (0, 0));
+    assert_eq!(active_alarms_after(&mut port, 1_100_000), (20, 0));
     let first = AlarmKey::Manifest(id("MSKU0000000"));
     assert!(alarm(&port, &first).unwrap().ends_with(": 25"));
     acknowledge(&mut port, "ana", first.clone()).unwrap();
-    assert_eq!(standing_after(&mut port, 2_100_000), (21, 20));
+    assert_eq!(active_alarms_after(&mut port, 2_100_000), (21, 20));
     port.withdraw("MSKU0000000").unwrap();
-    assert_eq!(standing_after(&mut port, 2_100_000), (20, 20));
+    assert_eq!(active_alarms_after(&mut port, 2_100_000), (20, 20));
     port.withdraw("MSKU0000001").unwrap();
-    standing_after(&mut port, 2_100_000);
+    active_alarms_after(&mut port, 2_100_000);
     assert_eq!(
         port.ledger.alarms().iter().count(),
         40,
         "a cleared alarm needs no acknowledgement"
     );
-    port.check();
+    port.assert_consistent();
 }
 
-fn report_nqr(port: &mut Port, status: NqrStatus) -> Done {
-    let inspection = port.case(BOX).no;
+fn report_nqr(port: &mut Port, status: NqrStatus) -> CommandResult {
+    let inspection = port.case(CONTAINER).no;
     port.external(
         "ana",
         ExternalBody::Visit(VisitCommand::ReportNqr { inspection, status }),
@@ -508,9 +542,9 @@ fn report_nqr(port: &mut Port, status: NqrStatus) -> Done {
 }
 
 #[apply(from_v4!)]
-fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm(version: Version) {
+fn pending_nqr_check_or_alarm_needs_two_officers_to_release(version: Version) {
     use NqrStatus::{Alarm, Inconclusive, NoAlarm, Ordered};
-    for (steps, open) in [
+    for (steps, blocker) in [
         (&[Ordered][..], Some(Blocker::NqrCheck)),
         (&[Ordered, Inconclusive], Some(Blocker::NqrCheck)),
         (&[NoAlarm, Ordered], Some(Blocker::NqrCheck)),
@@ -518,49 +552,56 @@ fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm(version:
         (&[Alarm], Some(Blocker::NqrAlarm)),
         (&[Ordered, Alarm, Ordered, NoAlarm], Some(Blocker::NqrAlarm)),
     ] {
-        let mut port = selective(version);
+        let mut port = selective_port(version);
         assert_eq!(send(&mut port, coffee()), Stage::Released);
         for status in steps {
             report_nqr(&mut port, *status).unwrap();
         }
-        assert_eq!(port.stage(BOX), Stage::Held);
-        assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
-        assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
-        port.examine(BOX, false).unwrap();
-        assert_eq!(gate(&port), [open.unwrap_or(Blocker::Decision)], "{steps:?}");
-        port.release("ana", BOX, false).unwrap();
-        if open.is_some() {
-            assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased), "{steps:?}");
-            let (inspection, reason) = (port.case(BOX).no, "gone".to_owned());
+        assert_eq!(port.stage(CONTAINER), Stage::Held);
+        assert_eq!(port.withdraw(CONTAINER), Err(RefusalReason::WrongStage));
+        assert_eq!(
+            port.release("ana", CONTAINER, false),
+            Err(RefusalReason::ControlOutstanding)
+        );
+        port.examine(CONTAINER, false).unwrap();
+        assert_eq!(blockers(&port), [blocker.unwrap_or(Blocker::Decision)], "{steps:?}");
+        port.release("ana", CONTAINER, false).unwrap();
+        if blocker.is_some() {
+            assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased), "{steps:?}");
+            let (inspection, reason) = (port.case(CONTAINER).no, "gone".to_owned());
             let close = ExternalBody::Visit(VisitCommand::Close { inspection, reason });
             assert_eq!(port.external("ana", close), Err(RefusalReason::WrongStage));
             // An inconclusive result does not invalidate the first officer's ruling.
             report_nqr(&mut port, Inconclusive).unwrap();
-            port.release("ben", BOX, false).unwrap();
+            port.release("ben", CONTAINER, false).unwrap();
         }
-        assert_eq!(port.stage(BOX), Stage::Released);
-        port.check();
+        assert_eq!(port.stage(CONTAINER), Stage::Released);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn an_nqr_alarm_outlasts_a_waiver_and_is_named_by_an_emergency_release(version: Version) {
-    let mut port = selective(version);
+fn nqr_alarm_survives_waiver_and_is_listed_in_emergency_release(version: Version) {
+    let mut port = selective_port(version);
     send(&mut port, coffee());
     report_nqr(&mut port, NqrStatus::Alarm).unwrap();
     waive(&mut port);
-    assert_eq!(gate(&port), [Blocker::NqrAlarm]);
-    port.release("ana", BOX, true).unwrap();
-    assert!(alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap().contains("nqr_alarm"));
+    assert_eq!(blockers(&port), [Blocker::NqrAlarm]);
+    port.release("ana", CONTAINER, true).unwrap();
+    assert!(
+        alarm(&port, &AlarmKey::Alone(id(CONTAINER)))
+            .unwrap()
+            .contains("nqr_alarm")
+    );
     // The next alarm revokes that release.
     report_nqr(&mut port, NqrStatus::Alarm).unwrap();
-    assert_eq!(gate(&port), [Blocker::NqrAlarm, Blocker::Examination]);
-    port.check();
+    assert_eq!(blockers(&port), [Blocker::NqrAlarm, Blocker::Examination]);
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_release(version: Version) {
-    let mut port = selective(version);
+fn nqr_order_needs_selection_and_inconclusive_result_keeps_release(version: Version) {
+    let mut port = selective_port(version);
     send(&mut port, plan("P1", 12));
     let entries = port.leaves.len();
     assert_eq!(
@@ -570,28 +611,31 @@ fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_re
     assert_eq!(port.leaves.len(), entries);
     send(&mut port, coffee());
     report_nqr(&mut port, NqrStatus::Inconclusive).unwrap();
-    assert_eq!(port.depart(BOX), Ok(Answer::Done));
-    port.check();
+    assert_eq!(port.depart(CONTAINER), Ok(Answer::Done));
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_gate(version: Version) {
+fn upgrade_preserves_v3_releases_and_gates_pending_cases(version: Version) {
     let mut port = Port::without_budget(Version::V3);
     assert_eq!(port.announce("TCLU7654320", "DE"), Stage::Released);
     send(&mut port, coffee());
-    port.select(BOX, hit());
+    port.select(CONTAINER, watchlist_hit_inputs());
     port.external("admin", ExternalBody::FinishUpgrade { version }).unwrap();
-    assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(
+        port.release("ana", CONTAINER, false),
+        Err(RefusalReason::ControlOutstanding)
+    );
     assert_eq!(port.depart("TCLU7654320"), Ok(Answer::Done));
-    port.check();
+    port.assert_consistent();
 }
 
 /// Version 3 allowed each of these releases. The audit checks the gate independently, and must flag them once the log
 /// is relabelled with a later version.
 #[apply(from_v4!)]
-fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
-    type Mistake = fn(&mut Port);
-    let mistakes: [(&str, Mistake); 4] = [
+fn audit_detects_releases_that_bypass_the_gate(claimed: Version) {
+    type Scenario = fn(&mut Port);
+    let scenarios: [(&str, Scenario); 4] = [
         ("before its goods", |port| {
             send(port, plan("P1", 12));
         }),
@@ -601,20 +645,20 @@ fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
         }),
         ("watch-list hit", |port| {
             send(port, coffee());
-            port.select(BOX, hit());
-            port.release("ana", BOX, false).unwrap();
+            port.select(CONTAINER, watchlist_hit_inputs());
+            port.release("ana", CONTAINER, false).unwrap();
         }),
         ("after a find", |port| {
             send(port, coffee());
-            port.refer(BOX, Channel::Examination).unwrap();
-            port.examine(BOX, true).unwrap();
-            port.release("ana", BOX, false).unwrap();
+            port.refer(CONTAINER, Channel::Examination).unwrap();
+            port.examine(CONTAINER, true).unwrap();
+            port.release("ana", CONTAINER, false).unwrap();
         }),
     ];
-    for (what, make) in mistakes {
+    for (expected, run_scenario) in scenarios {
         let mut port = Port::without_budget(Version::V3);
-        make(&mut port);
-        port.check();
+        run_scenario(&mut port);
+        port.assert_consistent();
         let mut audit = Audit::default();
         for (entry, mut leaf) in (0..).zip(port.leaves.clone()) {
             if let Event::VersionActivated { version } = &mut leaf.event {
@@ -623,10 +667,10 @@ fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
             audit.follow(entry, &leaf);
         }
         let [breach] = audit.breaches() else {
-            panic!("{what}: {:?}", audit.breaches());
+            panic!("{expected}: {:?}", audit.breaches());
         };
         assert!(
-            breach.promise == Promise::ReleaseGate && breach.what.contains(what),
+            breach.promise == AuditInvariant::ReleaseGate && breach.what.contains(expected),
             "{breach:?}"
         );
     }
@@ -649,7 +693,7 @@ fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
                 ..crate::documents::announcement(manifest)
             };
             port.external("tos", ExternalBody::Announce(announcement)).unwrap();
-            port.settle(number);
+            port.profile_and_select(number);
         }
     }
     let scanned = |(n, number): &(usize, &String)| is_risky(*n) && port.stage(number) == Stage::Queued;
@@ -657,7 +701,7 @@ fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
 }
 
 #[apply(from_v4!)]
-fn the_scan_budget_goes_to_the_riskiest_containers_whether_the_plan_comes_first_or_last(version: Version) {
+fn budget_selects_riskiest_containers_in_either_document_order(version: Version) {
     let (first, last) = (riskiest_scanned(version, true), riskiest_scanned(version, false));
     // Four fifths of the budget are allocated by risk, and the draw breaks ties.
     assert!(first.min(last) >= 70, "{first} and {last} of 100");
@@ -677,7 +721,7 @@ fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
         let document = discharge.document.as_mut().unwrap();
         (document.format, document.digest) = ("edifact/coprar/d95b".into(), Digest([9; 32]));
         let documents = [plan("P1", planned_t), discharge, coffee()];
-        let mut port = if portal { with_portal(version) } else { selective(version) };
+        let mut port = if portal { with_portal(version) } else { selective_port(version) };
         if ruled {
             port.add_rule("BR", Channel::Scan).unwrap();
         }
@@ -686,11 +730,11 @@ fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
             declare(&mut port, documents[document].clone(), Revision::Original).unwrap();
             declared |= document == 2;
             if acts {
-                port.profile(BOX);
-                let inputs = if listed && declared { hit() } else { Default::default() };
-                port.select(BOX, inputs);
+                port.profile(CONTAINER);
+                let inputs = if listed && declared { watchlist_hit_inputs() } else { Default::default() };
+                port.select(CONTAINER, inputs);
             }
-            prop_assert!(declared || gate(&port).iter().any(|one| matches!(one, Blocker::Manifest | Blocker::Screening)));
+            prop_assert!(declared || blockers(&port).iter().any(|one| matches!(one, Blocker::Manifest | Blocker::Screening)));
         }
         let contradicted = planned_t == 30;
         let expected = [
@@ -699,11 +743,11 @@ fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
             (ruled || portal, Blocker::Scan),
             (listed, Blocker::DocumentCheck),
         ];
-        prop_assert_eq!(gate(&port), Vec::from_iter(expected.into_iter().filter_map(|(open, one)| open.then_some(one))));
+        prop_assert_eq!(blockers(&port), Vec::from_iter(expected.into_iter().filter_map(|(open, one)| open.then_some(one))));
         if ruled || portal {
-            port.pass(BOX, SCANNING).unwrap();
+            port.pass(CONTAINER, SCANNING_LANE).unwrap();
         }
-        prop_assert_eq!(port.depart(BOX).is_ok(), !listed && !contradicted);
-        port.check();
+        prop_assert_eq!(port.depart(CONTAINER).is_ok(), !listed && !contradicted);
+        port.assert_consistent();
     });
 }

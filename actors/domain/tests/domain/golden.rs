@@ -18,7 +18,9 @@ use portcullis_domain::drift::{ChartKey, DriftAlarm, Trend};
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{
@@ -268,7 +270,7 @@ fn radiation_evidence(first: u64) -> Evidence {
         score: None,
         gases: Vec::new(),
         captured_at: AT,
-        findings: vec![Noted {
+        findings: vec![SampleFinding {
             sample: SampleNo(3),
             finding: finding(FindingCode::BackgroundSuppressed),
         }],
@@ -1122,7 +1124,7 @@ fn commands() -> Vec<(String, Command)> {
 
 /// Builds a small ledger that populates every part of the state: a concluded and a waiting container, a fenced command,
 /// live and expired cached responses, personal fields and device high-water marks.
-fn ledger() -> Ledger {
+fn sample_ledger() -> Ledger {
     let mut ledger = Ledger::new();
     let mut at = AT;
     let mut run = |ledger: &mut Ledger, body: CommandBody| {
@@ -1185,7 +1187,7 @@ fn ledger() -> Ledger {
         run(&mut ledger, body);
     }
     let epoch = |ledger: &Ledger, key: &ActorKey| ledger.placement(key).map_or(Epoch::NONE, |home| home.epoch);
-    let ask = |ledger: &Ledger, key: &ActorKey, sequence, body| {
+    let actor_command = |ledger: &Ledger, key: &ActorKey, sequence, body| {
         CommandBody::Actor(ActorCommand {
             key: key.clone(),
             epoch: epoch(ledger, key),
@@ -1214,7 +1216,7 @@ fn ledger() -> Ledger {
         ),
     ];
     for (index, (key, body)) in steps.into_iter().enumerate() {
-        let command = ask(&ledger, &key, index as u64 + 1, body);
+        let command = actor_command(&ledger, &key, index as u64 + 1, body);
         run(&mut ledger, command);
     }
     let case = ledger.inspection(no).expect("it was announced").clone();
@@ -1225,15 +1227,15 @@ fn ledger() -> Ledger {
         evidence: case.evidence_set(),
         verdict: ledger.verdict_of(&case, rules),
     };
-    let command = ask(&ledger, &fusion, 2, body);
+    let command = actor_command(&ledger, &fusion, 2, body);
     run(&mut ledger, command);
-    let old = CommandBody::Actor(ActorCommand {
+    let fenced_command = CommandBody::Actor(ActorCommand {
         key: lane_key(),
         epoch: Epoch(1),
         sequence: Sequence(1),
         body: ActorBody::StartPass { inspection: no },
     });
-    run(&mut ledger, old);
+    run(&mut ledger, fenced_command);
     // Another container is announced a day later, which expires the cached response to `DefineLane`.
     ledger.apply(Command {
         at: AT.plus_millis(25 * 3_600_000),
@@ -1257,8 +1259,8 @@ fn ledger() -> Ledger {
 }
 
 /// Returns the sample ledger upgraded to cluster version 2.
-fn upgraded() -> Ledger {
-    let mut ledger = ledger();
+fn upgraded_ledger() -> Ledger {
+    let mut ledger = sample_ledger();
     let up = ClusterCommand::NodeUp {
         node: NodeId(1),
         boot: BootId(102),
@@ -1281,7 +1283,7 @@ fn upgraded() -> Ledger {
 // Golden file assertions.
 
 /// Asserts that `values` encode to, and decode from, the `name hex` lines of a golden file.
-pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)]) {
+pub(crate) fn assert_matches_golden<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)]) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
         .join(file);
@@ -1292,21 +1294,21 @@ pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(S
     if std::env::var_os("PORTCULLIS_BLESS").is_some() {
         std::fs::write(&path, lines.join("\n") + "\n").expect("golden file should be writable");
     }
-    let written = std::fs::read_to_string(&path).expect("golden file should exist");
-    let written: Vec<&str> = written.lines().collect();
-    assert_eq!(written.len(), lines.len(), "{file} must have one line per value");
-    for ((line, (name, value)), now) in written.iter().zip(values).zip(&lines) {
-        assert_eq!(line, now, "{file}: the encoding of {name} has changed");
+    let golden = std::fs::read_to_string(&path).expect("golden file should exist");
+    let golden: Vec<&str> = golden.lines().collect();
+    assert_eq!(golden.len(), lines.len(), "{file} must have one line per value");
+    for ((line, (name, value)), actual) in golden.iter().zip(values).zip(&lines) {
+        assert_eq!(line, actual, "{file}: the encoding of {name} has changed");
         let (_, digits) = line.split_once(' ').expect("a line is a name and hex");
         let bytes = hex::decode(digits).expect("hex");
-        let back: T = from_bytes(&bytes).expect("golden bytes decode");
-        assert_eq!(&back, value, "{file}: {name} decodes to another value");
+        let decoded: T = from_bytes(&bytes).expect("golden bytes decode");
+        assert_eq!(&decoded, value, "{file}: {name} decodes to another value");
     }
 }
 
 /// Asserts that truncated or extended input is rejected, and that input with any byte corrupted is either rejected or
 /// re-encodes to the same bytes.
-pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
+pub(crate) fn assert_strict_decoding<T: Canonical>(name: &str, bytes: &[u8]) {
     for end in 0..bytes.len() {
         assert!(
             from_bytes::<T>(&bytes[..end]).is_err(),
@@ -1316,15 +1318,15 @@ pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
     let mut longer = bytes.to_vec();
     longer.push(0);
     assert!(from_bytes::<T>(&longer).is_err(), "{name} decodes with a trailing byte");
-    for at in 0..bytes.len() {
+    for offset in 0..bytes.len() {
         for flip in [0x01, 0x02, 0x80, 0xff] {
             let mut damaged = bytes.to_vec();
-            damaged[at] ^= flip;
+            damaged[offset] ^= flip;
             if let Ok(value) = from_bytes::<T>(&damaged) {
                 assert_eq!(
                     to_bytes(&value),
                     damaged,
-                    "{name} with byte {at} ^ {flip:#x} has two encodings"
+                    "{name} with byte {offset} ^ {flip:#x} has two encodings"
                 );
             }
         }
@@ -1332,11 +1334,11 @@ pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
 }
 
 #[test]
-fn leaves_of_every_event_have_the_bytes_they_always_had() {
+fn leaf_encodings_are_stable() {
     let leaves = leaves();
     let tags: BTreeSet<u8> = leaves.iter().map(|(_, leaf)| to_bytes(&leaf.event)[0]).collect();
     assert_eq!(tags.len(), leaves.len(), "duplicate event kind");
-    compare("leaves.hex", &leaves);
+    assert_matches_golden("leaves.hex", &leaves);
 
     let pinned: BTreeSet<u8> = golden_events().iter().map(|event| to_bytes(event)[0]).collect();
     let is_declared = |tag: &u8| !matches!(from_bytes::<Event>(&[*tag]), Err(CodecError::UnknownTag { .. }));
@@ -1348,28 +1350,31 @@ fn leaves_of_every_event_have_the_bytes_they_always_had() {
 }
 
 #[test]
-fn commands_of_every_kind_have_the_bytes_they_always_had() {
+fn command_encodings_are_stable() {
     let commands = commands();
     assert_eq!(commands.len(), 64);
-    compare("commands.hex", &commands);
+    assert_matches_golden("commands.hex", &commands);
 }
 
 #[test]
-fn a_snapshot_has_the_bytes_it_always_had() {
-    let ledger = ledger();
+fn snapshot_encoding_is_stable() {
+    let ledger = sample_ledger();
     assert_eq!(ledger.inspection_count(), 2);
     assert_eq!(ledger.fenced(), 1);
     assert!(ledger.device_mark(&device("l3-radiation")).is_some());
-    let first = ledger.inspections_from(InspectionNo(0)).next().expect("an open inspection");
+    let first = ledger
+        .inspections_from(InspectionNo(0))
+        .next()
+        .expect("an open inspection");
     assert!(first.conclusion.is_some());
     assert!(ledger.charts().get(&ChartKey::Share(Share::Unseen)).is_some());
     assert!(!ledger.personal(first.no).is_empty());
-    compare("snapshot.hex", &[("ledger".to_owned(), ledger)]);
+    assert_matches_golden("snapshot.hex", &[("ledger".to_owned(), ledger)]);
 }
 
 #[test]
-fn a_snapshot_of_cluster_version_2_begins_with_the_version_and_its_program_and_ends_with_who_activated_it() {
-    let ledger = upgraded();
+fn v2_snapshot_has_version_header_and_activation_trailer() {
+    let ledger = upgraded_ledger();
     let bytes = to_bytes(&ledger);
     // Format 7, version 2, "0.2.0".
     assert_eq!(hex::encode(&bytes[..14]), "070000000200000005302e322e30");
@@ -1380,29 +1385,29 @@ fn a_snapshot_of_cluster_version_2_begins_with_the_version_and_its_program_and_e
 }
 
 #[test]
-fn the_log_holds_no_personal_value_and_the_snapshot_does() {
+fn personal_data_is_in_snapshot_but_not_in_log() {
     let name = b"Example Trading";
-    let holds = |bytes: &[u8]| bytes.windows(name.len()).any(|part| part == name);
-    assert!(leaves().iter().all(|(_, leaf)| !holds(&leaf.bytes())));
-    assert!(holds(&to_bytes(&ledger())));
+    let contains_name = |bytes: &[u8]| bytes.windows(name.len()).any(|part| part == name);
+    assert!(leaves().iter().all(|(_, leaf)| !contains_name(&leaf.bytes())));
+    assert!(contains_name(&to_bytes(&sample_ledger())));
 }
 
 #[test]
-fn damaged_leaves_are_refused_or_are_other_leaves() {
+fn corrupt_leaves_are_rejected_or_round_trip() {
     for (name, leaf) in leaves() {
-        damage::<Leaf>(&name, &leaf.bytes());
+        assert_strict_decoding::<Leaf>(&name, &leaf.bytes());
     }
 }
 
 #[test]
-fn damaged_commands_are_refused_or_are_other_commands() {
+fn corrupt_commands_are_rejected_or_round_trip() {
     for (name, command) in commands() {
-        damage::<Command>(&name, &to_bytes(&command));
+        assert_strict_decoding::<Command>(&name, &to_bytes(&command));
     }
 }
 
 #[test]
-fn damaged_snapshots_are_refused_or_are_other_snapshots() {
-    damage::<Ledger>("ledger", &to_bytes(&ledger()));
-    damage::<Ledger>("ledger of version 2", &to_bytes(&upgraded()));
+fn corrupt_snapshots_are_rejected_or_round_trip() {
+    assert_strict_decoding::<Ledger>("ledger", &to_bytes(&sample_ledger()));
+    assert_strict_decoding::<Ledger>("ledger of version 2", &to_bytes(&upgraded_ledger()));
 }

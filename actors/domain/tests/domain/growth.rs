@@ -7,7 +7,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, Weights};
 use portcullis_domain::id::LaneId;
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::ledger::{ANSWERS_KEPT_MS, Ledger};
+use portcullis_domain::ledger::{Ledger, RESPONSE_RETENTION_MS};
 use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Policy;
@@ -30,7 +30,7 @@ fn start(version: Version) -> LedgerDriver {
 }
 
 /// Sends a command that changes nothing.
-fn idle(port: &mut LedgerDriver) {
+fn send_noop(port: &mut LedgerDriver) {
     let node_up = ClusterCommand::NodeUp {
         node: build::NODE,
         boot: build::BOOT,
@@ -76,51 +76,51 @@ fn visit(port: &mut LedgerDriver, number: u64) {
 }
 
 #[apply(from_v1!)]
-fn a_closed_inspection_leaves_nothing_but_its_spent_requests(version: Version) {
+fn closed_inspection_retains_only_deduplication_keys(version: Version) {
     let mut port = start(version);
     let (setup_requests, _) = port.ledger.answered_count();
     // Responses are cached for a day. From version 4, an ended visit's documents are retained for 30 days.
-    let days = if port.ledger.holds(Rule::VisitsAreTracked) {
+    let days = if port.ledger.is_rule_active(Rule::VisitsAreTracked) {
         30
     } else {
         1
     };
-    let pause_ms = days * ANSWERS_KEPT_MS + 1;
+    let pause_ms = days * RESPONSE_RETENTION_MS + 1;
     // Enough visits to fill every actor's cache of 64 outcomes.
-    const FIRST: u64 = 2_500;
-    for number in 0..FIRST {
+    const WARMUP_VISITS: u64 = 2_500;
+    for number in 0..WARMUP_VISITS {
         visit(&mut port, number);
         if number % 100 == 99 {
             port.now = port.now.plus_millis(pause_ms);
         }
         // The extra command spreads inspection numbers over all shards.
-        idle(&mut port);
+        send_noop(&mut port);
     }
     let mut sizes = Vec::new();
-    for hundreds in 0..4_u64 {
+    for batch in 0..4_u64 {
         for number in 0..100 {
-            visit(&mut port, FIRST + hundreds * 100 + number);
+            visit(&mut port, WARMUP_VISITS + batch * 100 + number);
         }
         // After the pause, each command evicts some expired responses.
         port.now = port.now.plus_millis(pause_ms);
         while port.ledger.answered_count().0 > 0 {
-            idle(&mut port);
+            send_noop(&mut port);
         }
         sizes.push(to_bytes(&port.ledger).len());
     }
     assert_eq!(
         (port.ledger.inspection_count(), port.ledger.closed_count()),
-        (0, FIRST + 400)
+        (0, WARMUP_VISITS + 400)
     );
     assert_eq!(
         port.ledger.answered_count(),
-        (0, 3 * (FIRST as usize + 400) + setup_requests)
+        (0, 3 * (WARMUP_VISITS as usize + 400) + setup_requests)
     );
     // Each visit adds 16 bytes for each of its three requests. Otherwise only the log head varies in size, by a few
     // digests.
     for pair in sizes.windows(2) {
-        let grown = pair[1].abs_diff(pair[0]).abs_diff(100 * 3 * 16);
-        assert!(grown < 1024, "{sizes:?}");
+        let deviation = pair[1].abs_diff(pair[0]).abs_diff(100 * 3 * 16);
+        assert!(deviation < 1024, "{sizes:?}");
     }
 }
 
@@ -129,17 +129,17 @@ fn a_closed_inspection_leaves_nothing_but_its_spent_requests(version: Version) {
 #[ignore = "manual: a measurement of a minute: memory and snapshot of a million closed inspections"]
 fn a_million_closed_inspections() {
     let mut port = start(Version::V1);
-    let before = resident();
+    let before = resident_bytes();
     for number in 0..1_000_000 {
         visit(&mut port, number);
     }
     let (answers, spent) = port.ledger.answered_count();
     eprintln!(
         "within a day: {answers} answers, {spent} spent requests, {} MB more resident, snapshot {} bytes",
-        (resident() - before) >> 20,
+        (resident_bytes() - before) >> 20,
         to_bytes(&port.ledger).len()
     );
-    port.now = port.now.plus_millis(ANSWERS_KEPT_MS + 1);
+    port.now = port.now.plus_millis(RESPONSE_RETENTION_MS + 1);
     for number in 0..50_000 {
         visit(&mut port, number);
     }
@@ -150,19 +150,19 @@ fn a_million_closed_inspections() {
         bytes.len()
     );
     drop(port);
-    let before = resident();
+    let before = resident_bytes();
     let started = std::time::Instant::now();
-    let again: Ledger = portcullis_domain::codec::from_bytes(&bytes).unwrap();
+    let restored: Ledger = portcullis_domain::codec::from_bytes(&bytes).unwrap();
     eprintln!(
         "read back in {} ms, {} MB more resident",
         started.elapsed().as_millis(),
-        resident().saturating_sub(before) >> 20
+        resident_bytes().saturating_sub(before) >> 20
     );
-    assert_eq!(again.closed_count(), 1_050_000);
+    assert_eq!(restored.closed_count(), 1_050_000);
 }
 
 /// Returns the resident set size of this process.
-fn resident() -> usize {
+fn resident_bytes() -> usize {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
     statm.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096
 }

@@ -9,7 +9,9 @@ use portcullis_domain::command::{
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Amendment;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{
     BootId, ClusterId, CommandNo, DeviceId, Digest, Epoch, Incarnation, LaneId, NodeId, PassNo, Principal, RequestId,
@@ -17,25 +19,25 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::{Application, Ledger};
+use portcullis_domain::ledger::{ApplyResult, Ledger};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::{ManifestModel, Policy, Share, ShareReference, Tier, Watch, WeightReference};
-use portcullis_domain::rescan::LookAgain;
+use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::version::Version;
 use proptest::prelude::*;
 
 /// The random input of one step: its kind, and three parameters (`a`, `b`, `c`) that select the target and variant.
-pub(crate) type Draw = (u8, u8, u8, u8);
+pub(crate) type StepSeed = (u8, u8, u8, u8);
 
 /// One applied command, with the ledger state before and after.
 #[derive(Debug, Clone)]
-pub(crate) struct Turn {
+pub(crate) struct Transition {
     pub(crate) command: Command,
     /// The command's outcome and log entries.
-    pub(crate) application: Application,
+    pub(crate) application: ApplyResult,
     pub(crate) before: Ledger,
     pub(crate) after: Ledger,
 }
@@ -43,61 +45,65 @@ pub(crate) struct Turn {
 /// A sequence of commands that were applied to a ledger.
 #[derive(Debug, Clone)]
 pub(crate) struct History {
-    pub(crate) turns: Vec<Turn>,
+    pub(crate) transitions: Vec<Transition>,
 }
 
 impl History {
     /// Every command, in order.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &Command> {
-        self.turns.iter().map(|turn| &turn.command)
+        self.transitions.iter().map(|transition| &transition.command)
     }
 
     /// The bytes of every leaf, in order.
     pub(crate) fn leaves(&self) -> Vec<Vec<u8>> {
-        self.turns
+        self.transitions
             .iter()
-            .flat_map(|turn| turn.application.clone().into_entries())
+            .flat_map(|transition| transition.application.clone().into_entries())
             .map(|entry| entry.bytes)
             .collect()
     }
 
-    pub(crate) fn end(&self) -> Ledger {
-        self.turns.last().map_or_else(Ledger::new, |turn| turn.after.clone())
+    pub(crate) fn final_ledger(&self) -> Ledger {
+        self.transitions
+            .last()
+            .map_or_else(Ledger::new, |transition| transition.after.clone())
     }
 }
 
 /// Generates histories of up to `max_steps` steps. Some upgrade the cluster, either right after bootstrap or midway.
-pub(crate) fn histories(longest: usize) -> impl Strategy<Value = History> {
-    let upgraded_at = prop_oneof![Just(None), Just(Some(0)), (0..longest).prop_map(Some)];
+pub(crate) fn histories(max_steps: usize) -> impl Strategy<Value = History> {
+    let upgraded_at = prop_oneof![Just(None), Just(Some(0)), (0..max_steps).prop_map(Some)];
     let upgraded_to = prop_oneof![Just(Version::V5), Just(Version::NEWEST)];
     (
-        proptest::collection::vec(any::<Draw>(), 0..longest),
+        proptest::collection::vec(any::<StepSeed>(), 0..max_steps),
         upgraded_at,
         upgraded_to,
     )
-        .prop_map(|(draws, upgraded_at, upgraded_to)| play(&draws, upgraded_at, upgraded_to))
+        .prop_map(|(seeds, upgraded_at, upgraded_to)| build_history(&seeds, upgraded_at, upgraded_to))
 }
 
-const BOXES: [&str; 4] = ["MSKU1234565", "TEMU3412100", "CONU1234567", "DM1234"];
-const START: u64 = 1_767_225_600_000;
+const CONTAINERS: [&str; 4] = ["MSKU1234565", "TEMU3412100", "CONU1234567", "DM1234"];
+const START_MS: u64 = 1_767_225_600_000;
 
-fn play(draws: &[Draw], upgraded_at: Option<usize>, upgraded_to: Version) -> History {
+fn build_history(seeds: &[StepSeed], upgraded_at: Option<usize>, upgraded_to: Version) -> History {
     let mut driver = Driver::new();
     driver.set_up();
-    for (index, draw) in draws.iter().enumerate() {
+    for (index, seed) in seeds.iter().enumerate() {
         if upgraded_at == Some(index) {
             driver.upgrade(upgraded_to);
         }
-        driver.step(*draw);
+        driver.step(*seed);
     }
-    History { turns: driver.turns }
+    History {
+        transitions: driver.transitions,
+    }
 }
 
 struct Driver {
     ledger: Ledger,
     now: u64,
-    turns: Vec<Turn>,
-    late: Vec<CommandBody>,
+    transitions: Vec<Transition>,
+    delayed: Vec<CommandBody>,
     epochs: BTreeMap<ActorKey, Vec<Epoch>>,
     sequences: BTreeMap<(ActorKey, Epoch), u64>,
     readings: BTreeMap<DeviceId, u64>,
@@ -111,9 +117,9 @@ impl Driver {
     fn new() -> Self {
         Self {
             ledger: Ledger::new(),
-            now: START,
-            turns: Vec::new(),
-            late: Vec::new(),
+            now: START_MS,
+            transitions: Vec::new(),
+            delayed: Vec::new(),
             epochs: BTreeMap::new(),
             sequences: BTreeMap::new(),
             readings: BTreeMap::new(),
@@ -124,31 +130,31 @@ impl Driver {
     }
 
     fn set_up(&mut self) {
-        let found = ClusterCommand::Found {
+        let bootstrap = ClusterCommand::Found {
             cluster: ClusterId([9; 16]),
             policy: policy(0).into(),
         };
-        self.cluster(found);
+        self.cluster(bootstrap);
         for node in 1..=3 {
             self.node_up(NodeId(node));
         }
         for lane in 1..=3 {
             self.external(0, ExternalBody::DefineLane(lane_spec(lane)));
-            self.give_home(&ActorKey::Lane(LaneId(lane)), u64::from(lane));
+            self.place_actor(&ActorKey::Lane(LaneId(lane)), u64::from(lane));
         }
-        self.give_home(&scheduler(), 1);
+        self.place_actor(&scheduler(), 1);
     }
 
     /// Most seeds advance one container by a valid step; the rest inject faults or other changes.
-    fn step(&mut self, (kind, a, b, c): Draw) {
+    fn step(&mut self, (kind, a, b, c): StepSeed) {
         self.now += u64::from(c % 8) * 250;
         match kind {
             0..=149 => self.advance(a, b, c),
-            150..=164 => self.repeat(a, b),
-            165..=172 => self.old_epoch(a, b, c),
-            173..=180 => self.arrive_late(a),
+            150..=164 => self.resend_earlier_command(a, b),
+            165..=172 => self.send_with_old_epoch(a, b, c),
+            173..=180 => self.delay_or_deliver(a),
             181..=188 => self.lose_node(a, b),
-            189..=196 => self.place_again(a, b),
+            189..=196 => self.move_lane_actor(a, b),
             197..=204 => self.abort(a, b),
             205..=212 => self.more_evidence(a, b, c),
             213..=220 => self.wrong_conclusion(a, b, c),
@@ -160,7 +166,7 @@ impl Driver {
             246 => self.change_announcement(a, b),
             247..=249 => self.now += 3_600_000 * u64::from(b),
             250..=251 => self.now = self.now.saturating_sub(u64::from(b) * 1000),
-            _ => self.nonsense(a, b, c),
+            _ => self.send_arbitrary_command(a, b, c),
         }
     }
 
@@ -182,7 +188,7 @@ impl Driver {
             let epochs = self.epochs.entry(key.clone()).or_default();
             epochs.push(placement.epoch);
         }
-        self.turns.push(Turn {
+        self.transitions.push(Transition {
             command,
             application,
             before,
@@ -206,16 +212,16 @@ impl Driver {
     }
 
     fn actor(&mut self, key: ActorKey, body: ActorBody) {
-        let live = self.ledger.placement(&key).is_some_and(|home| home.live);
+        let live = self.ledger.placement(&key).is_some_and(|placement| placement.live);
         if !live {
             // Only a running actor sends commands, so place it on a node first.
-            self.give_home(&key, 2);
+            self.place_actor(&key, 2);
         }
-        let command = self.numbered(key, body);
+        let command = self.next_actor_command(key, body);
         self.run(CommandBody::Actor(command));
     }
 
-    fn numbered(&mut self, key: ActorKey, body: ActorBody) -> ActorCommand {
+    fn next_actor_command(&mut self, key: ActorKey, body: ActorBody) -> ActorCommand {
         let epoch = self.epoch(&key);
         let next = self.sequences.entry((key.clone(), epoch)).or_insert(0);
         *next += 1;
@@ -254,16 +260,16 @@ impl Driver {
         self.external(1, ExternalBody::FinishUpgrade { version });
     }
 
-    fn give_home(&mut self, key: &ActorKey, wish: u64) {
+    fn place_actor(&mut self, key: &ActorKey, preferred_node: u64) {
         let up: Vec<(NodeId, BootId)> = self
             .ledger
             .nodes()
             .filter(|(_, record)| record.up)
             .map(|(node, record)| (node, record.boot))
             .collect();
-        let wanted = up.iter().find(|(node, _)| node.0 == wish);
-        let Some((node, boot)) = wanted.or(up.first()).copied() else {
-            return self.node_up(NodeId(wish));
+        let preferred = up.iter().find(|(node, _)| node.0 == preferred_node);
+        let Some((node, boot)) = preferred.or(up.first()).copied() else {
+            return self.node_up(NodeId(preferred_node));
         };
         self.cluster(ClusterCommand::Place {
             key: key.clone(),
@@ -273,8 +279,8 @@ impl Driver {
         });
     }
 
-    fn case(&self, which: u8) -> Option<Inspection> {
-        let equipment = equipment(which);
+    fn case(&self, index: u8) -> Option<Inspection> {
+        let equipment = equipment(index);
         let open = self.ledger.open_inspection(&equipment);
         open.map(|case| (**case).clone())
     }
@@ -298,8 +304,8 @@ impl Driver {
             }
             Stage::Profiled => self.actor(scheduler(), ActorBody::Enqueue { inspection }),
             Stage::Queued => {
-                let most = self.ledger.policy().map_or(1, |(_, policy)| policy.passes_max);
-                if case.passes.0 >= most {
+                let max_passes = self.ledger.policy().map_or(1, |(_, policy)| policy.passes_max);
+                if case.passes.0 >= max_passes {
                     return self.conclude(&case);
                 }
                 let lane = LaneId(1 + u32::from(b % 3));
@@ -467,8 +473,8 @@ impl Driver {
         let mut all = Vec::new();
         for (index, modality) in modalities.into_iter().enumerate() {
             // Occasionally a sensor produces no evidence.
-            let turn = u8::try_from(index).unwrap_or(0);
-            if b % 11 == turn {
+            let sensor_index = u8::try_from(index).unwrap_or(0);
+            if b % 11 == sensor_index {
                 continue;
             }
             let device = device(lane.0, modality);
@@ -485,23 +491,23 @@ impl Driver {
             let captured = self
                 .now
                 .saturating_sub(if c.is_multiple_of(13) { 90_000_000 } else { 2000 });
-            all.push(evidence(modality, Some(range), captured, b ^ (turn * 37), c));
+            all.push(evidence(modality, Some(range), captured, b ^ (sensor_index * 37), c));
         }
         all
     }
 
     // Fault injection.
 
-    fn repeat(&mut self, a: u8, b: u8) {
+    fn resend_earlier_command(&mut self, a: u8, b: u8) {
         let back = usize::from(a) * (1 + usize::from(b % 3));
-        let count = self.turns.len();
-        if let Some(turn) = self.turns.get(count.saturating_sub(1 + back)) {
-            let body = turn.command.body.clone();
+        let count = self.transitions.len();
+        if let Some(transition) = self.transitions.get(count.saturating_sub(1 + back)) {
+            let body = transition.command.body.clone();
             self.run(body);
         }
     }
 
-    fn old_epoch(&mut self, a: u8, b: u8, c: u8) {
+    fn send_with_old_epoch(&mut self, a: u8, b: u8, c: u8) {
         let Some(case) = self.case(a) else { return };
         let keys = [
             ActorKey::Lane(LaneId(1 + u32::from(b % 3))),
@@ -548,9 +554,9 @@ impl Driver {
     }
 
     /// Either queues a new command for later delivery, or delivers the oldest queued command.
-    fn arrive_late(&mut self, a: u8) {
-        if a.is_multiple_of(2) && !self.late.is_empty() {
-            let body = self.late.remove(0);
+    fn delay_or_deliver(&mut self, a: u8) {
+        if a.is_multiple_of(2) && !self.delayed.is_empty() {
+            let body = self.delayed.remove(0);
             return self.run(body);
         }
         let Some(case) = self.case(a) else { return };
@@ -561,8 +567,8 @@ impl Driver {
             lane,
             lane_epoch: self.epoch(&ActorKey::Lane(lane)),
         };
-        let command = self.numbered(scheduler(), body);
-        self.late.push(CommandBody::Actor(command));
+        let command = self.next_actor_command(scheduler(), body);
+        self.delayed.push(CommandBody::Actor(command));
     }
 
     fn lose_node(&mut self, a: u8, b: u8) {
@@ -578,7 +584,7 @@ impl Driver {
         }
     }
 
-    fn place_again(&mut self, a: u8, b: u8) {
+    fn move_lane_actor(&mut self, a: u8, b: u8) {
         let key = ActorKey::Lane(LaneId(1 + u32::from(a % 3)));
         let node = NodeId(1 + u64::from(b % 3));
         let boot = self.ledger.node(node).map_or(BootId(0), |node| node.boot);
@@ -663,8 +669,8 @@ impl Driver {
 
     fn change_policy(&mut self, a: u8) {
         if a % 5 == 4 {
-            let adrift = self.ledger.charts().adrift();
-            let chart = adrift.into_iter().next().unwrap_or(ChartKey::Declarations);
+            let drifting = self.ledger.charts().drifting();
+            let chart = drifting.into_iter().next().unwrap_or(ChartKey::Declarations);
             let reason = "checked with a test source".to_owned();
             self.external(1, ExternalBody::ResetChart { chart, reason });
             return;
@@ -697,7 +703,7 @@ impl Driver {
         self.actor(ActorKey::Lane(lane), ActorBody::Claim { inspection });
     }
 
-    fn nonsense(&mut self, a: u8, b: u8, c: u8) {
+    fn send_arbitrary_command(&mut self, a: u8, b: u8, c: u8) {
         match b % 7 {
             0 => self.external(
                 0,
@@ -743,7 +749,7 @@ impl Driver {
                     lane: LaneId(u32::from(b)),
                     lane_epoch: Epoch(u64::from(c)),
                 };
-                let mut command = self.numbered(scheduler(), body);
+                let mut command = self.next_actor_command(scheduler(), body);
                 // Reuse an earlier sequence number, which may be cached, evicted or unused.
                 command.sequence = Sequence(u64::from(c) % command.sequence.0);
                 self.run(CommandBody::Actor(command));
@@ -756,8 +762,8 @@ fn scheduler() -> ActorKey {
     ActorKey::Scheduler(TerminalId::new("north").expect("a label"))
 }
 
-fn equipment(which: u8) -> EquipmentId {
-    EquipmentId::new(BOXES[usize::from(which) % BOXES.len()]).expect("an id")
+fn equipment(index: u8) -> EquipmentId {
+    EquipmentId::new(CONTAINERS[usize::from(index) % CONTAINERS.len()]).expect("an id")
 }
 
 fn device(lane: u32, modality: Modality) -> DeviceId {
@@ -787,24 +793,24 @@ fn lane_spec(id: u32) -> LaneSpec {
     }
 }
 
-fn policy(which: u8) -> Policy {
+fn policy(variant: u8) -> Policy {
     let mut policy = Policy::first();
-    policy.passes_max = 2 + u32::from(which);
-    policy.name = format!("policy-{which}");
-    if which == 2 {
+    policy.passes_max = 2 + u32::from(variant);
+    policy.name = format!("policy-{variant}");
+    if variant == 2 {
         policy.stopping.release_margin = 0;
         policy.stopping.least_samples = 2;
     }
-    if which != 1 {
-        let two = |concluded, ruling| TwoOfficers { concluded, ruling };
+    if variant != 1 {
+        let four_eyes = |concluded, ruling| TwoOfficers { concluded, ruling };
         policy.two_officers = vec![
-            TwoOfficers::LETTING_GO,
-            two(Tier::Review, Ruling::Release),
-            two(Tier::Review, Ruling::Hold),
-            two(Tier::Exam, Ruling::Seize),
+            TwoOfficers::RELEASE_DESPITE_EXAM,
+            four_eyes(Tier::Review, Ruling::Release),
+            four_eyes(Tier::Review, Ruling::Hold),
+            four_eyes(Tier::Exam, Ruling::Seize),
         ];
-        policy.watch = Some(restless());
-        policy.look_again = Some(LookAgain {
+        policy.watch = Some(sensitive_drift_settings());
+        policy.look_again = Some(RescanPolicy {
             with: Modality::Weighbridge,
             from: -20_000,
             lowers: 2_000,
@@ -816,7 +822,7 @@ fn policy(which: u8) -> Policy {
 }
 
 /// Returns drift settings that alarm after a few containers, so that short histories include alarms.
-fn restless() -> Watch {
+fn sensitive_drift_settings() -> Watch {
     let weight = |modality| WeightReference {
         modality,
         low: -2_000,
@@ -848,27 +854,27 @@ fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b
         1 | 2 => Ability::Degraded,
         _ => Ability::Clear,
     };
-    let manifest = modality == Modality::Manifest;
-    let samples: Vec<u32> = match manifest {
+    let is_manifest = modality == Modality::Manifest;
+    let samples: Vec<u32> = match is_manifest {
         true => vec![0],
         false => (0..1 + u32::from(c % 4)).map(|i| 1 + i * 3).collect(),
     };
     let steps = samples
         .into_iter()
         .map(|sample| {
-            let grown = i32::try_from(sample).unwrap_or(0) + 1;
+            let scale = i32::try_from(sample).unwrap_or(0) + 1;
             let family = ThreatFamily::ALL[usize::from(b % 6)];
-            let strong = if c.is_multiple_of(10) { 2600 } else { -300 };
+            let family_weight = if c.is_multiple_of(10) { 2600 } else { -300 };
             Step {
                 sample: SampleNo(sample),
                 ability,
-                weights: Weights([-150 * grown; 6]).with(family, strong * grown),
+                weights: Weights([-150 * scale; 6]).with(family, family_weight * scale),
             }
         })
         .collect();
     let findings = match c % 17 {
-        0 => vec![Noted {
-            sample: SampleNo(u32::from(!manifest)),
+        0 => vec![SampleFinding {
+            sample: SampleNo(u32::from(!is_manifest)),
             finding: Finding::new(FindingCode::OcrMismatch, "number", "another one"),
         }],
         _ => Vec::new(),

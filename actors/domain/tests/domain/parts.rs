@@ -20,20 +20,20 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::placement::{ActorKey, NodeRecord, Placement};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::rescan::SecondLook;
-use portcullis_domain::retention::{Retention, Swept};
+use portcullis_domain::retention::{Retention, SweepCursors};
 use portcullis_domain::roster::Enrolment;
-use portcullis_domain::ruling::{Attention, FirstRuling};
+use portcullis_domain::ruling::{FirstRuling, RulingState};
 use portcullis_domain::session::Sessions;
 use portcullis_domain::version::Version;
 
 /// The deduplication key of an external request.
-pub(crate) type Request = [u8; 16];
+pub(crate) type RequestKey = [u8; 16];
 /// An actor's epoch and highest sequence number, and its cached outcomes.
-type Window = ((Epoch, Sequence), OrdMap<Sequence, Outcome>);
+type DedupWindow = ((Epoch, Sequence), OrdMap<Sequence, Outcome>);
 
 /// The state that only logged events may change, and that replaying the log rebuilds.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Substance {
+pub(crate) struct ReplayableState {
     cluster: Option<ClusterId>,
     version: u32,
     log: Frontier,
@@ -47,23 +47,23 @@ pub(crate) struct Substance {
     placements: OrdMap<ActorKey, Placement>,
     devices: OrdMap<DeviceId, DeviceMark>,
     roster: OrdMap<NodeId, Enrolment>,
-    former: Option<ClusterId>,
+    former_cluster: Option<ClusterId>,
     charts: Charts,
     declarations: Vec<(InspectionNo, Vec<Manifest>)>,
     alarms: Alarms,
     departures: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
     leaving: Vec<(Timestamp, EquipmentId)>,
     retention: Option<(Retention, Activation)>,
-    swept: Swept,
+    sweep_cursors: SweepCursors,
     grants: OrdMap<Grant, Activation>,
     version_active: Option<Activation>,
     sessions: Sessions,
-    attention: Vec<(InspectionNo, Attention)>,
-    switched: OrdMap<LaneId, EntryNo>,
-    second_looks: Vec<(InspectionNo, Option<SecondLook>)>,
+    ruling_states: Vec<(InspectionNo, RulingState)>,
+    lane_switches: OrdMap<LaneId, EntryNo>,
+    rescans: Vec<(InspectionNo, Option<SecondLook>)>,
     drills: Drills,
     accounts: OrdMap<Name, Digest>,
-    link_makers: OrdMap<Digest, Vec<String>>,
+    login_link_creators: OrdMap<Digest, Vec<String>>,
     logins: OrdMap<(String, String), Timestamp>,
     involved: OrdMap<AlarmKey, Vec<String>>,
     removals: OrdMap<InspectionNo, EntryNo>,
@@ -79,15 +79,15 @@ pub(crate) struct Parts {
     pub(crate) number: CommandNo,
     pub(crate) now: Timestamp,
     pub(crate) fenced: u64,
-    pub(crate) substance: Substance,
+    pub(crate) replayable: ReplayableState,
     pub(crate) personal: OrdMap<InspectionNo, Vec<Party>>,
     pub(crate) sealed: OrdMap<InspectionNo, FirstRuling>,
     pub(crate) models: OrdMap<Digest, Model>,
-    pub(crate) sequences: OrdMap<ActorKey, Window>,
+    pub(crate) sequences: OrdMap<ActorKey, DedupWindow>,
     /// Cached responses, each with half the digest of its request.
-    pub(crate) answers: OrdMap<Request, ([u8; 16], Outcome)>,
-    pub(crate) expiring: Vec<(Timestamp, Request)>,
-    pub(crate) spent: OrdMap<Request, ()>,
+    pub(crate) responses: OrdMap<RequestKey, ([u8; 16], Outcome)>,
+    pub(crate) expiring: Vec<(Timestamp, RequestKey)>,
+    pub(crate) expired_requests: OrdMap<RequestKey, ()>,
 }
 
 impl Parts {
@@ -105,7 +105,10 @@ impl Parts {
             T::take(from)
         }
         /// Decodes a field added in version 2 or later, or returns its default if `versioned` is `None`.
-        fn later<T: Canonical + Default>(from: &mut Reader<'_>, versioned: Option<Version>) -> Result<T, CodecError> {
+        fn take_or_default<T: Canonical + Default>(
+            from: &mut Reader<'_>,
+            versioned: Option<Version>,
+        ) -> Result<T, CodecError> {
             versioned.map_or_else(|| Ok(T::default()), |_| T::take(from))
         }
         // From version 2, the snapshot starts with the cluster version. Its activation record follows the version 2
@@ -135,31 +138,31 @@ impl Parts {
         let placements = take(from)?;
         let sequences = take(from)?;
         let devices = take(from)?;
-        let answers = take(from)?;
+        let responses = take(from)?;
         let expiring = take(from)?;
-        let spent = take(from)?;
-        let (roster, former, charts) = (take(from)?, take(from)?, take(from)?);
-        let declarations = later(from, versioned)?;
+        let expired_requests = take(from)?;
+        let (roster, former_cluster, charts) = (take(from)?, take(from)?, take(from)?);
+        let declarations = take_or_default(from, versioned)?;
         let (alarms, departures, leaving) = (
-            later(from, versioned)?,
-            later(from, versioned)?,
-            later(from, versioned)?,
+            take_or_default(from, versioned)?,
+            take_or_default(from, versioned)?,
+            take_or_default(from, versioned)?,
         );
-        let (retention, swept) = (later(from, versioned)?, later(from, versioned)?);
-        let (grants, sessions) = (later(from, versioned)?, later(from, versioned)?);
-        let (attention, sealed) = (later(from, versioned)?, later(from, versioned)?);
-        let (switched, second_looks) = (later(from, versioned)?, later(from, versioned)?);
-        let drills = later(from, versioned)?;
+        let (retention, sweep_cursors) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
+        let (grants, sessions) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
+        let (ruling_states, sealed) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
+        let (lane_switches, rescans) = (take_or_default(from, versioned)?, take_or_default(from, versioned)?);
+        let drills = take_or_default(from, versioned)?;
         let version_active = match versioned {
             None => None,
             Some(_) => take(from)?,
         };
-        let third = versioned.filter(|version| *version >= Version::V3);
+        let from_v3 = versioned.filter(|version| *version >= Version::V3);
         Ok(Self {
             number,
             now,
             fenced,
-            substance: Substance {
+            replayable: ReplayableState {
                 cluster,
                 version,
                 log,
@@ -173,37 +176,37 @@ impl Parts {
                 placements,
                 devices,
                 roster,
-                former,
+                former_cluster,
                 charts,
                 declarations,
                 alarms,
                 departures,
                 leaving,
                 retention,
-                swept,
+                sweep_cursors,
                 grants,
                 version_active,
                 sessions,
-                attention,
-                switched,
-                second_looks,
+                ruling_states,
+                lane_switches,
+                rescans,
                 drills,
-                accounts: later(from, third)?,
-                link_makers: later(from, third)?,
-                logins: later(from, third)?,
-                involved: later(from, third)?,
-                removals: later(from, third)?,
-                zones: later(from, third)?,
-                copies: later(from, third)?,
+                accounts: take_or_default(from, from_v3)?,
+                login_link_creators: take_or_default(from, from_v3)?,
+                logins: take_or_default(from, from_v3)?,
+                involved: take_or_default(from, from_v3)?,
+                removals: take_or_default(from, from_v3)?,
+                zones: take_or_default(from, from_v3)?,
+                copies: take_or_default(from, from_v3)?,
                 targeting: from.take(from.remaining(), "targeting")?.to_vec(),
             },
             sealed,
             personal,
             models,
             sequences,
-            answers,
+            responses,
             expiring,
-            spent,
+            expired_requests,
         })
     }
 }

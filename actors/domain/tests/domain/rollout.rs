@@ -6,7 +6,7 @@ use portcullis_domain::audit::Audit;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand};
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::evidence::{Evidence, Modality, Noted, ThreatFamily};
+use portcullis_domain::evidence::{Evidence, Modality, SampleFinding, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, LaneId, SampleNo};
@@ -19,12 +19,12 @@ use portcullis_domain::search::Disposition;
 use portcullis_domain::version::Version;
 use portcullis_driver::{build, from_v3};
 
-use crate::golden::damage;
-use crate::selection::port::{Done, PASSIVE, Port, SCANNING, policy, reason};
+use crate::golden::assert_strict_decoding;
+use crate::selection::port::{CommandResult, PASSIVE_LANE, Port, SCANNING_LANE, policy, reason};
 
 type Change = dyn Fn(&mut Evidence);
 
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 const BAND: Band = Band {
     low_ppm: 200_000,
     high_ppm: 300_000,
@@ -40,24 +40,24 @@ const EVALUATION: Evaluation = Evaluation {
 
 /// Returns the port's policy with its thresholds shifted by `delta` milli-decibans. Examination thresholds are never
 /// lowered.
-fn moved(by: i32) -> Policy {
+fn shifted_policy(delta: i32) -> Policy {
     let mut policy = policy(None);
     for rule in &mut policy.families {
-        rule.review += by;
-        rule.exam += by.max(0);
+        rule.review += delta;
+        rule.exam += delta.max(0);
     }
     policy
 }
 
 fn strict() -> Policy {
-    moved(-50_000)
+    shifted_policy(-50_000)
 }
 
 fn lenient() -> Policy {
     Policy {
         findings: Vec::new(),
         required: Vec::new(),
-        ..moved(50_000)
+        ..shifted_policy(50_000)
     }
 }
 
@@ -69,19 +69,20 @@ fn canary(share_ppm: u32, lanes: &[LaneId]) -> Option<Canary> {
     })
 }
 
-fn weighing(modality: Modality, family: ThreatFamily, weight: i32) -> impl Fn(&mut Evidence) {
-    move |one| {
-        if one.modality == modality {
-            one.steps[0].weights = one.steps[0].weights.with(family, weight);
+fn set_weight(modality: Modality, family: ThreatFamily, weight: i32) -> impl Fn(&mut Evidence) {
+    move |evidence| {
+        if evidence.modality == modality {
+            evidence.steps[0].weights = evidence.steps[0].weights.with(family, weight);
         }
     }
 }
 
-fn finding(code: FindingCode) -> impl Fn(&mut Evidence) {
-    move |one| {
+fn add_portal_finding(code: FindingCode) -> impl Fn(&mut Evidence) {
+    move |evidence| {
         let (sample, finding) = (SampleNo(1), Finding::new(code, "", ""));
-        one.findings
-            .extend((one.modality == Modality::Radiation).then_some(Noted { sample, finding }));
+        evidence
+            .findings
+            .extend((evidence.modality == Modality::Radiation).then_some(SampleFinding { sample, finding }));
     }
 }
 
@@ -92,38 +93,38 @@ fn container(number: usize) -> String {
 }
 
 impl Port {
-    fn roll(&mut self, by: &str, command: RolloutCommand) -> Done {
+    fn send_rollout(&mut self, by: &str, command: RolloutCommand) -> CommandResult {
         self.external(by, ExternalBody::Rollout(command))
     }
 
-    fn propose(&mut self, policy: &Policy, evaluation: Option<Evaluation>) -> Done {
+    fn propose(&mut self, policy: &Policy, evaluation: Option<Evaluation>) -> CommandResult {
         let policy = policy.clone().into();
-        self.roll("ana", RolloutCommand::Propose { policy, evaluation })
+        self.send_rollout("ana", RolloutCommand::Propose { policy, evaluation })
     }
 
-    fn start(&mut self, policy: &Policy, canary: Option<Canary>) -> Done {
+    fn start(&mut self, policy: &Policy, canary: Option<Canary>) -> CommandResult {
         self.propose(policy, None)?;
         let (policy, reason) = (policy.digest(), String::new());
-        self.roll("ana", RolloutCommand::Start { policy, canary, reason })
+        self.send_rollout("ana", RolloutCommand::Start { policy, canary, reason })
     }
 
-    fn sign_off(&mut self, by: &str, policy: &Policy) -> Done {
+    fn sign_off(&mut self, by: &str, policy: &Policy) -> CommandResult {
         let (policy, reason) = (policy.digest(), "checked".to_owned());
-        self.roll(by, RolloutCommand::Approve { policy, reason })
+        self.send_rollout(by, RolloutCommand::Approve { policy, reason })
     }
 
-    fn activate(&mut self, policy: &Policy) -> Done {
+    fn activate(&mut self, policy: &Policy) -> CommandResult {
         let (policy, reason) = (policy.clone().into(), String::new());
         self.external("ana", ExternalBody::AdoptPolicy { policy, reason })
     }
 
     fn require(&mut self, requirements: Requirements) {
         let reason = "rules".to_owned();
-        self.roll("ana", RolloutCommand::Require { requirements, reason })
+        self.send_rollout("ana", RolloutCommand::Require { requirements, reason })
             .unwrap();
     }
 
-    fn record_fairness(&mut self, containers: u64, disparities: u32) -> Done {
+    fn record_fairness(&mut self, containers: u64, disparities: u32) -> CommandResult {
         let (policy, check) = (
             strict().digest(),
             FairnessCheck {
@@ -136,14 +137,14 @@ impl Port {
 
     fn observe(&mut self, observe_only: bool) {
         let command = RolloutCommand::SetLaneMode {
-            lane: SCANNING,
+            lane: SCANNING_LANE,
             observe_only,
             reason: "trial".to_owned(),
         };
-        self.roll("ana", command).unwrap();
+        self.send_rollout("ana", command).unwrap();
     }
 
-    fn acknowledge(&mut self, by: &str, alarm: &str) -> Done {
+    fn acknowledge(&mut self, by: &str, alarm: &str) -> CommandResult {
         let (alarm, reason) = (alarm.parse().unwrap(), "seen".to_owned());
         self.external(by, ExternalBody::AcknowledgeAlarm { alarm, reason })
     }
@@ -160,24 +161,24 @@ impl Port {
     fn record_pass(&mut self, container: &str, change: impl Fn(&mut Evidence)) {
         self.announce(container, "DE");
         let inspection = self.case(container).no;
-        self.start_pass(inspection, SCANNING).unwrap();
-        let mut evidence = self.measure(SCANNING, build::narcotics(-1000));
+        self.start_pass(inspection, SCANNING_LANE).unwrap();
+        let mut evidence = self.measure(SCANNING_LANE, build::narcotics(-1000));
         // The golden leaves have the image first.
-        evidence.sort_by_key(|one| one.modality != Modality::Radiography);
-        for one in &mut evidence {
-            one.digest = Digest::of(&to_bytes(&self.sent()));
-            change(one);
+        evidence.sort_by_key(|item| item.modality != Modality::Radiography);
+        for item in &mut evidence {
+            item.digest = Digest::of(&to_bytes(&self.sent()));
+            change(item);
         }
-        self.finish_pass(inspection, SCANNING, evidence).unwrap();
+        self.finish_pass(inspection, SCANNING_LANE, evidence).unwrap();
     }
 
     /// Submits a canary assessment as the leader would. `reinterpret` simulates the candidate's models.
-    fn assess(&mut self, container: &str, models: impl Fn(&mut Evidence)) -> Done {
+    fn assess(&mut self, container: &str, reinterpret: impl Fn(&mut Evidence)) -> CommandResult {
         let case = self.case(container);
         let changed = case.evidence.iter().filter_map(|recorded| {
-            let mut one = Evidence::clone(&recorded.evidence);
-            models(&mut one);
-            (one != *recorded.evidence).then_some(one)
+            let mut item = Evidence::clone(&recorded.evidence);
+            reinterpret(&mut item);
+            (item != *recorded.evidence).then_some(item)
         });
         self.cluster(ClusterCommand::AssessCanary {
             run: self.run().started.entry,
@@ -209,7 +210,7 @@ impl Port {
     }
 
     /// Records the shadow policy's verdict on a concluded container.
-    fn shadow(&mut self, container: &str) -> Done {
+    fn shadow(&mut self, container: &str) -> CommandResult {
         let case = self.case(container);
         let conclusion = case.conclusion.as_ref().unwrap();
         let candidate = self.ledger.policy_of(&self.run().policy).unwrap();
@@ -228,10 +229,10 @@ impl Port {
         })
     }
 
-    /// Runs [`Port::check`], then asserts that the log passes the audit and that replaying it rebuilds the rollout
+    /// Runs [`Port::assert_consistent`], then asserts that the log passes the audit and that replaying it rebuilds the rollout
     /// state.
     fn check_rollout(&self) {
-        self.check();
+        self.assert_consistent();
         let (mut replayed, mut audit) = (Ledger::new(), Audit::default());
         for (entry, leaf) in (0..).zip(&self.leaves) {
             audit.follow(entry, leaf);
@@ -244,18 +245,18 @@ impl Port {
 }
 
 #[apply(from_v3!)]
-fn an_observe_only_lane_releases_nothing_and_observed_containers_leave_without_alarm(version: Version) {
+fn observed_containers_depart_without_release_or_alarm(version: Version) {
     let mut port = Port::at(version, None);
     port.observe(true);
-    let suspicious = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
-    assert_eq!(port.screen(BOX, clean).0, Stage::Observed);
+    let suspicious = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
+    assert_eq!(port.screen(CONTAINER, clean).0, Stage::Observed);
     let stage = if version < Version::V6 {
         Stage::Observed
     } else {
         Stage::Held
     };
     assert_eq!(port.screen(&container(1), suspicious).0, stage);
-    let tiers = [BOX, &container(1)].map(|one| port.case(one).conclusion.as_ref().unwrap().verdict.tier);
+    let tiers = [CONTAINER, &container(1)].map(|one| port.case(one).conclusion.as_ref().unwrap().verdict.tier);
     assert_eq!(tiers, [Tier::Release, Tier::Exam]);
     port.check_rollout();
     port.screen(&container(3), clean);
@@ -263,12 +264,12 @@ fn an_observe_only_lane_releases_nothing_and_observed_containers_leave_without_a
     let no = port.case(&observed).no;
     port.examine(&observed, false).unwrap();
     port.depart(&observed).unwrap();
-    assert_eq!(Disposition::of(&port.rebuilt(no)), Disposition::Observed);
+    assert_eq!(Disposition::of(&port.rebuild_from_log(no)), Disposition::Observed);
     assert!(port.leaves.iter().all(|leaf| leaf.event.clearance() != Some(true)));
     assert_eq!(port.ledger.alarms().iter().count(), 0);
 
-    port.rule(BOX, Ruling::Hold).unwrap();
-    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+    port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
+    assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
     port.observe(false);
     assert_eq!(port.screen(&container(2), clean).0, Stage::Released);
     port.check_rollout();
@@ -278,20 +279,20 @@ fn an_observe_only_lane_releases_nothing_and_observed_containers_leave_without_a
 fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
     let mut port = Port::at(version, None);
     port.observe(true);
-    port.hold(BOX).unwrap();
-    assert_eq!(port.screen(BOX, clean).0, Stage::Held);
-    port.screen(&container(1), finding(FindingCode::NeutronAlarm));
+    port.hold(CONTAINER).unwrap();
+    assert_eq!(port.screen(CONTAINER, clean).0, Stage::Held);
+    port.screen(&container(1), add_portal_finding(FindingCode::NeutronAlarm));
     let alarm = AlarmKey::Radiation(container(1).parse().unwrap());
-    assert!(port.ledger.alarms().stands(&alarm));
+    assert!(port.ledger.alarms().is_raised(&alarm));
     port.hold(&container(1)).unwrap();
     assert_eq!(port.stage(&container(1)), Stage::Held);
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint(version: Version) {
+fn weakening_enforcement_raises_alarm_for_a_second_person(version: Version) {
     let mut port = Port::at(version, None);
-    port.screen(BOX, clean);
+    port.screen(CONTAINER, clean);
     port.require(Requirements {
         second_approver: true,
         ..Requirements::default()
@@ -308,13 +309,13 @@ fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint(v
 }
 
 #[apply(from_v3!)]
-fn the_audit_finds_a_proposal_from_a_lane_that_enforces(version: Version) {
+fn audit_detects_observe_only_conclusion_on_enforcing_lane(version: Version) {
     let mut port = Port::at(version, None);
     port.observe(true);
-    port.screen(BOX, clean);
+    port.screen(CONTAINER, clean);
     let mut audit = Audit::default();
-    let others = |leaf: &&Leaf| !matches!(leaf.event, Event::LaneModeSet { .. });
-    for (entry, leaf) in (0..).zip(port.leaves.iter().filter(others)) {
+    let is_not_mode_change = |leaf: &&Leaf| !matches!(leaf.event, Event::LaneModeSet { .. });
+    for (entry, leaf) in (0..).zip(port.leaves.iter().filter(is_not_mode_change)) {
         audit.follow(entry, leaf);
     }
     assert!(audit.breaches()[0].what.ends_with("which enforces"));
@@ -325,12 +326,12 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: V
     let mut port = Port::at(version, None);
     port.screen(&container(1), clean);
     port.start(&strict(), None).unwrap();
-    assert_eq!(port.screen(BOX, clean), (Stage::Released, true));
-    let before = port.case(BOX);
+    assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
+    let before = port.case(CONTAINER);
     assert_eq!(port.shadow(&container(1)), Err(StalePlan), "from before the run");
-    port.shadow(BOX).unwrap();
-    assert_eq!(port.shadow(BOX), Err(StalePlan), "duplicate from a former leader");
-    assert_eq!(port.case(BOX), before);
+    port.shadow(CONTAINER).unwrap();
+    assert_eq!(port.shadow(CONTAINER), Err(StalePlan), "duplicate from a former leader");
+    assert_eq!(port.case(CONTAINER), before);
     let tally = &port.run().tally;
     assert_eq!(
         (tally.containers(), tally.active_held(), tally.candidate_held()),
@@ -342,61 +343,64 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: V
 }
 
 #[apply(from_v3!)]
-fn a_canary_rolls_back_in_either_direction_and_the_active_policy_decides_from_then_on(version: Version) {
+fn canary_rolls_back_when_hold_rate_is_too_high_or_low(version: Version) {
     for (candidate, side, expected) in [(strict(), Side::Above, 8), (lenient(), Side::Below, 35)] {
         let mut port = Port::at(version, None);
         port.start(&candidate, canary(1_000_000, &[])).unwrap();
         let by_active = |number: &usize| port.screen(&container(*number), clean).1;
         assert_eq!((1..100).find(by_active), Some(expected));
         assert_eq!(port.ending(), Some(Ending::RolledBack(side)));
-        assert!(port.ledger.alarms().stands(&"rollout:canary".parse().unwrap()));
-        assert_eq!(port.screen(BOX, clean), (Stage::Released, true));
+        assert!(port.ledger.alarms().is_raised(&"rollout:canary".parse().unwrap()));
+        assert_eq!(port.screen(CONTAINER, clean), (Stage::Released, true));
         port.check_rollout();
     }
 }
 
 #[apply(from_v3!)]
-fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation(version: Version) {
-    let (mut port, candidate) = (Port::at(version, None), moved(1));
+fn canary_within_band_runs_until_activated(version: Version) {
+    let (mut port, candidate) = (Port::at(version, None), shifted_policy(1));
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
     for number in 0..200 {
         let weight = if number % 4 == 0 { 20_000 } else { 0 };
-        let change = weighing(Modality::Radiography, ThreatFamily::Narcotics, weight);
+        let change = set_weight(Modality::Radiography, ThreatFamily::Narcotics, weight);
         assert!(!port.screen(&container(number), change).1);
     }
     // A container assessed before the activation retains the evidence from the canary's models.
-    port.record_pass(BOX, clean);
-    port.assess(BOX, weighing(Modality::Radiography, ThreatFamily::Weapons, 60_000))
-        .unwrap();
+    port.record_pass(CONTAINER, clean);
+    port.assess(
+        CONTAINER,
+        set_weight(Modality::Radiography, ThreatFamily::Weapons, 60_000),
+    )
+    .unwrap();
     port.activate(&candidate).unwrap();
     assert_eq!(
-        (port.finish(BOX), port.ending()),
+        (port.finish(CONTAINER), port.ending()),
         ((Stage::Held, true), Some(Ending::Activated))
     );
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_as_nuclear(version: Version) {
+fn canary_uses_its_own_models_but_cannot_override_nuclear_holds(version: Version) {
     let mut port = Port::at(version, None);
     port.start(&lenient(), canary(1_000_000, &[])).unwrap();
-    let blind = |one: &mut Evidence| {
-        one.steps[0].weights = Default::default();
-        one.findings.clear();
+    let detect_nothing = |evidence: &mut Evidence| {
+        evidence.steps[0].weights = Default::default();
+        evidence.findings.clear();
     };
-    let dense = weighing(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
-    let drugs = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
-    let shielded = |one: &mut Evidence| one.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+    let dense = set_weight(Modality::Radiography, ThreatFamily::Nuclear, 20_000);
+    let drugs = set_weight(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
+    let shielded = |evidence: &mut Evidence| evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
     let cases: [(&Change, _); 4] = [
         (&dense, (Stage::UnderReview, true)),
-        (&finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
+        (&add_portal_finding(FindingCode::NeutronAlarm), (Stage::Held, true)),
         (&shielded, (Stage::UnderReview, true)),
         (&drugs, (Stage::Released, false)),
     ];
     for (number, (change, expected)) in cases.into_iter().enumerate() {
         let container = container(number);
         port.record_pass(&container, change);
-        port.assess(&container, blind).unwrap();
+        port.assess(&container, detect_nothing).unwrap();
         if expected.1 {
             let refused = port.conclude_by(&container, lenient().digest());
             assert_eq!(refused, Err(RefusalReason::PolicyChanged));
@@ -404,53 +408,53 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
         assert_eq!(port.finish(&container), expected);
     }
     // The candidate also holds this container, but its verdict would omit the dense object.
-    port.record_pass(BOX, &dense);
-    let harsher = |one: &mut Evidence| {
-        blind(one);
-        weighing(Modality::Radiography, ThreatFamily::People, 70_000)(one);
+    port.record_pass(CONTAINER, &dense);
+    let harsher = |evidence: &mut Evidence| {
+        detect_nothing(evidence);
+        set_weight(Modality::Radiography, ThreatFamily::People, 70_000)(evidence);
     };
-    port.assess(BOX, harsher).unwrap();
+    port.assess(CONTAINER, harsher).unwrap();
     assert_eq!(port.run().tally.candidate_held(), 1);
     assert_eq!(
-        (port.finish(BOX), port.run().tally.nuclear),
+        (port.finish(CONTAINER), port.run().tally.nuclear),
         ((Stage::UnderReview, true), 4)
     );
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn a_canary_releases_nothing_for_which_the_active_policy_lacks_evidence(version: Version) {
+fn canary_cannot_release_without_evidence_required_by_active_policy(version: Version) {
     let mut port = Port::at(version, None);
     port.start(&lenient(), canary(1_000_000, &[])).unwrap();
-    let opaque = |one: &mut Evidence| {
-        if one.modality == Modality::Radiography {
-            one.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
+    let opaque = |evidence: &mut Evidence| {
+        if evidence.modality == Modality::Radiography {
+            evidence.steps[0].ability = portcullis_domain::evidence::Ability::Shielded;
         }
     };
-    assert_eq!(port.screen(BOX, opaque), (Stage::UnderReview, true));
+    assert_eq!(port.screen(CONTAINER, opaque), (Stage::UnderReview, true));
     assert_eq!((port.run().tally.disagreed(), port.run().tally.nuclear), (1, 0));
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn a_canary_that_holds_for_a_blind_portal_does_not_replace_a_nuclear_detection(version: Version) {
+fn canary_hold_for_degraded_portal_does_not_mask_nuclear_detection(version: Version) {
     let mut port = Port::at(version, None);
-    let mut candidate = moved(50_000);
+    let mut candidate = shifted_policy(50_000);
     candidate.required[0].degraded_is_enough = false;
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
-    let source = |one: &mut Evidence| {
-        one.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
-        weighing(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(one);
+    let source = |evidence: &mut Evidence| {
+        evidence.steps[0].ability = portcullis_domain::evidence::Ability::Degraded;
+        set_weight(Modality::Radiation, ThreatFamily::Nuclear, 20_000)(evidence);
     };
-    assert_eq!(port.screen(BOX, source), (Stage::UnderReview, true));
+    assert_eq!(port.screen(CONTAINER, source), (Stage::UnderReview, true));
     assert_eq!((port.run().tally.candidate_held(), port.run().tally.nuclear), (1, 1));
 }
 
 #[apply(from_v3!)]
 fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: Version) {
     let mut port = Port::at(version, None);
-    port.screen(BOX, clean);
-    let (case, name) = (port.case(BOX), "muon".parse().unwrap());
+    port.screen(CONTAINER, clean);
+    let (case, name) = (port.case(CONTAINER), "muon".parse().unwrap());
     let conclusion = case.conclusion.as_ref().unwrap();
     let (modality, tier) = (Modality::Custom(name), Tier::Review);
     let held = Verdict {
@@ -473,9 +477,9 @@ fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: V
 }
 
 #[apply(from_v3!)]
-fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm(version: Version) {
+fn five_consecutive_skipped_assessments_stop_canary_with_alarm(version: Version) {
     let mut port = Port::at(version, None);
-    port.start(&moved(1), canary(1_000_000, &[])).unwrap();
+    port.start(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
     for number in 1..=10 {
         assert_eq!(port.ending(), None);
         port.record_pass(&container(number), clean);
@@ -485,29 +489,39 @@ fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm(versio
         port.finish(&container(number));
     }
     assert_eq!(port.ending(), Some(Ending::Stopped));
-    assert!(port.ledger.alarms().stands(&"rollout:canary".parse().unwrap()));
+    assert!(port.ledger.alarms().is_raised(&"rollout:canary".parse().unwrap()));
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings(version: Version) {
+fn assessment_cannot_drop_delivery_findings_or_change_readings(version: Version) {
     let mut port = Port::at(version, None);
-    port.start(&moved(1), canary(1_000_000, &[])).unwrap();
-    port.record_pass(BOX, finding(FindingCode::ReadingRefused));
-    assert_eq!(port.assess(BOX, |one| one.findings.clear()), Err(InvalidArgument));
-    assert_eq!(port.assess(BOX, |one| one.captured_at.0 += 1), Err(InvalidArgument));
-    let other = |one: &mut Evidence| one.readings.iter_mut().for_each(|range| range.boot += 1);
-    assert_eq!(port.assess(BOX, other), Err(InvalidArgument));
-    assert_eq!(port.finish(BOX), (Stage::UnderReview, true), "without an assessment");
+    port.start(&shifted_policy(1), canary(1_000_000, &[])).unwrap();
+    port.record_pass(CONTAINER, add_portal_finding(FindingCode::ReadingRefused));
+    assert_eq!(
+        port.assess(CONTAINER, |evidence| evidence.findings.clear()),
+        Err(InvalidArgument)
+    );
+    assert_eq!(
+        port.assess(CONTAINER, |evidence| evidence.captured_at.0 += 1),
+        Err(InvalidArgument)
+    );
+    let other = |evidence: &mut Evidence| evidence.readings.iter_mut().for_each(|range| range.boot += 1);
+    assert_eq!(port.assess(CONTAINER, other), Err(InvalidArgument));
+    assert_eq!(
+        port.finish(CONTAINER),
+        (Stage::UnderReview, true),
+        "without an assessment"
+    );
     assert_eq!((port.run().tally.skipped, port.run().tally.containers()), (1, 0));
 }
 
 #[apply(from_v3!)]
-fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes(version: Version) {
+fn canary_samples_by_reading_digest_on_its_lanes_only(version: Version) {
     let mut port = Port::at(version, None);
-    port.record_pass(BOX, clean);
-    let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(BOX));
-    let mut taken = |canary: Option<Canary>| {
+    port.record_pass(CONTAINER, clean);
+    let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(CONTAINER));
+    let mut count_sampled = |canary: Option<Canary>| {
         let canary = canary.unwrap();
         let takes = |reading: &u32| {
             let evidence = std::sync::Arc::make_mut(&mut case.evidence[1].evidence);
@@ -516,9 +530,9 @@ fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes(version: Versi
         };
         (0..2_000).filter(takes).count()
     };
-    assert!((160..240).contains(&taken(canary(100_000, &[]))));
-    assert_eq!(taken(canary(1_000_000, &[SCANNING])), 2_000);
-    assert_eq!(taken(canary(1_000_000, &[PASSIVE])), 0);
+    assert!((160..240).contains(&count_sampled(canary(100_000, &[]))));
+    assert_eq!(count_sampled(canary(1_000_000, &[SCANNING_LANE])), 2_000);
+    assert_eq!(count_sampled(canary(1_000_000, &[PASSIVE_LANE])), 0);
     assert_eq!(port.start(&strict(), canary(0, &[])), Err(InvalidArgument));
     let unknown = port.start(&strict(), canary(1, &[LaneId(9)]));
     assert_eq!(unknown, Err(RefusalReason::UnknownLane));
@@ -527,7 +541,7 @@ fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes(version: Versi
 #[apply(from_v3!)]
 fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     let (mut port, candidate) = (Port::at(version, None), strict());
-    port.adopt(moved(1));
+    port.adopt(shifted_policy(1));
     port.adopt(policy(None));
     port.require(Requirements {
         evaluation: true,
@@ -543,13 +557,17 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     assert_eq!(port.activate(&candidate), Err(CheckpointUnmet));
     port.start(&candidate, None).unwrap();
     assert_eq!(unmet(&port).len(), 4);
-    port.screen(BOX, clean);
-    port.shadow(BOX).unwrap();
+    port.screen(CONTAINER, clean);
+    port.shadow(CONTAINER).unwrap();
     port.sign_off("ben", &candidate).unwrap();
     assert_eq!(unmet(&port), [Checkpoint::Evaluation]);
     port.propose(&candidate, Some(EVALUATION)).unwrap();
     port.sign_off("ana", &candidate).unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "ben approved before the evaluation");
+    assert_eq!(
+        unmet(&port),
+        [Checkpoint::SecondApprover],
+        "ben approved before the evaluation"
+    );
     assert_eq!(port.start(&candidate, canary(1, &[])), Err(CheckpointUnmet));
     port.sign_off("ben", &candidate).unwrap();
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
@@ -559,13 +577,17 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "after the rollback");
     port.sign_off("ben", &candidate).unwrap();
     port.activate(&candidate).unwrap();
-    assert_eq!(port.activate(&moved(1)), Err(CheckpointUnmet), "not the previous policy");
+    assert_eq!(
+        port.activate(&shifted_policy(1)),
+        Err(CheckpointUnmet),
+        "not the previous policy"
+    );
     port.activate(&policy(None)).unwrap();
     port.check_rollout();
 }
 
 #[apply(from_v3!)]
-fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_result_counts(version: Version) {
+fn fairness_checkpoint_uses_latest_check_with_enough_containers(version: Version) {
     let mut port = Port::at(version, None);
     port.require(Requirements {
         fairness_containers: 2,
@@ -599,7 +621,7 @@ fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_resul
 }
 
 #[apply(from_v3!)]
-fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes(version: Version) {
+fn rollout_commands_and_events_need_v3_and_match_golden_files(version: Version) {
     let mut port = Port::at(version, None);
     let start = (port.commands.len(), port.leaves.len());
     port.require(Requirements {
@@ -609,13 +631,13 @@ fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes(version:
     port.observe(true);
     port.propose(&strict(), Some(EVALUATION)).unwrap();
     port.start(&strict(), None).unwrap();
-    port.screen(BOX, clean);
-    port.shadow(BOX).unwrap();
+    port.screen(CONTAINER, clean);
+    port.shadow(CONTAINER).unwrap();
     port.record_fairness(1, 0).unwrap();
     port.sign_off("ben", &strict()).unwrap();
     let reason = "enough".to_owned();
-    port.roll("ana", RolloutCommand::Stop { reason }).unwrap();
-    port.start(&strict(), canary(1_000_000, &[SCANNING])).unwrap();
+    port.send_rollout("ana", RolloutCommand::Stop { reason }).unwrap();
+    port.start(&strict(), canary(1_000_000, &[SCANNING_LANE])).unwrap();
     (1..100)
         .find(|number| port.screen(&container(*number), clean).1)
         .unwrap();
@@ -629,16 +651,16 @@ fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes(version:
             CommandBody::Cluster(one) => format!("cluster-{}", to_bytes(one)[0]),
             _ => continue,
         };
-        assert_eq!(command.body.needs(), Version::V3);
+        assert_eq!(command.body.required_version(), Version::V3);
         if commands.iter().all(|(known, _)| *known != name) {
-            damage::<Command>(&name, &to_bytes(command));
+            assert_strict_decoding::<Command>(&name, &to_bytes(command));
             commands.push((name, command.clone()));
         }
     }
-    let of_tag = |tag: u8| {
+    let last_leaf_with_tag = |tag: u8| {
         let mut leaves = port.leaves[start.1..].iter().rev();
         let leaf = leaves.find(|leaf| to_bytes(&leaf.event)[0] == tag).unwrap();
-        damage::<Leaf>(leaf.event.kind(), &leaf.bytes());
+        assert_strict_decoding::<Leaf>(leaf.event.kind(), &leaf.bytes());
         (leaf.event.kind().to_owned(), leaf.clone())
     };
     assert_eq!(commands.len(), 9);
@@ -646,6 +668,6 @@ fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes(version:
     port.compare_golden(
         Version::V3,
         "rollout-leaves.hex",
-        &Vec::from_iter((94..=103).chain([138]).map(of_tag)),
+        &Vec::from_iter((94..=103).chain([138]).map(last_leaf_with_tag)),
     );
 }

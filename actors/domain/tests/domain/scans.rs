@@ -32,12 +32,12 @@ use portcullis_driver::{build, from_v5};
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar};
-use crate::golden::damage;
-use crate::selection::port::{Port, SCANNING, id, policy};
+use crate::golden::assert_strict_decoding;
+use crate::selection::port::{Port, SCANNING_LANE, id, policy};
 
-const BOX: &str = "MSKU1234565";
+const CONTAINER: &str = "MSKU1234565";
 const MISREAD: &str = "MSKU1284565";
-const SECOND: &str = "TCLU7654320";
+const OTHER_CONTAINER: &str = "TCLU7654320";
 const HOUR_MS: u64 = 3600 * 1000;
 const CLEAN: i32 = -1000;
 const CONTRABAND: i32 = 60_000;
@@ -47,15 +47,17 @@ const UNSEEN: i32 = 0;
 /// Returns a port that requires only an X-ray image. If `selection` is `None`, every container is scanned.
 fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
     let mut port = Port::at(version, selection.clone());
-    let mut only = policy(selection);
-    only.required.retain(|one| one.modality == Modality::Radiography);
-    only.coefficients.retain(|one| one.modality != Modality::Radiography);
-    only.coefficients.push(Coefficient {
+    let mut xray_only = policy(selection);
+    xray_only.required.retain(|one| one.modality == Modality::Radiography);
+    xray_only
+        .coefficients
+        .retain(|one| one.modality != Modality::Radiography);
+    xray_only.coefficients.push(Coefficient {
         modality: Modality::Radiography,
         permille: 1000,
     });
-    only.coefficients.sort_by_key(|one| one.modality);
-    port.adopt(only);
+    xray_only.coefficients.sort_by_key(|one| one.modality);
+    port.adopt(xray_only);
     let spec = ScannerSpec {
         id: "north-1".parse().unwrap(),
         terminal: "north".parse().unwrap(),
@@ -186,7 +188,7 @@ fn settle(port: &mut Port, container: &str) -> Stage {
         })
         .unwrap();
     }
-    port.settle(container);
+    port.profile_and_select(container);
     let case = port.case(container);
     if port.ledger.is_satisfied_by_scans(&case) {
         port.conclude(case.no).unwrap();
@@ -194,7 +196,7 @@ fn settle(port: &mut Port, container: &str) -> Stage {
     port.stage(container)
 }
 
-fn released(version: Version, container: &str) -> Port {
+fn port_with_released(version: Version, container: &str) -> Port {
     let mut port = port(version, None);
     declare(&mut port, container, "M");
     scan(&mut port, 1, container, CLEAN);
@@ -202,7 +204,7 @@ fn released(version: Version, container: &str) -> Port {
     port
 }
 
-fn gate(port: &Port, container: &str) -> Vec<Blocker> {
+fn release_blockers(port: &Port, container: &str) -> Vec<Blocker> {
     port.ledger.release_gate(&port.case(container))
 }
 
@@ -218,66 +220,73 @@ fn alarms(port: &mut Port) -> Vec<String> {
     let alarms = port.ledger.alarms();
     alarms
         .iter()
-        .filter(|(key, _)| alarms.stands(key))
+        .filter(|(key, _)| alarms.is_raised(key))
         .map(|(key, _)| key.to_string())
         .collect()
 }
 
 #[apply(from_v5!)]
-fn a_later_scan_revokes_a_release_and_a_clean_one_lifts_no_suspicion(version: Version) {
-    let mut port = released(version, BOX);
-    scan(&mut port, 2, BOX, CONTRABAND);
+fn suspicious_scan_revokes_release_despite_later_clean_scans(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
+    scan(&mut port, 2, CONTAINER, CONTRABAND);
     assert_eq!(
-        (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
+        (port.stage(CONTAINER), port.leaves.last().unwrap().event.clearance()),
         (Stage::Held, Some(false))
     );
-    scan(&mut port, 3, BOX, CLEAN);
+    scan(&mut port, 3, CONTAINER, CLEAN);
     let rewritten = Scan {
         revision: Digest([9; 32]),
-        ..record(&port, 2, BOX)
+        ..record(&port, 2, CONTAINER)
     };
     submit(&mut port, &rewritten, CLEAN);
-    assert_eq!((settle(&mut port, BOX), port.case(BOX).scans.len()), (Stage::Held, 3));
-    assert!(gate(&port, BOX).contains(&Blocker::SuspiciousScan) && port.depart(BOX).is_err());
-    port.check();
+    assert_eq!(
+        (settle(&mut port, CONTAINER), port.case(CONTAINER).scans.len()),
+        (Stage::Held, 3)
+    );
+    assert!(release_blockers(&port, CONTAINER).contains(&Blocker::SuspiciousScan) && port.depart(CONTAINER).is_err());
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_vendors_alarm_needs_an_officer_once_and_its_failure_stops_nothing(version: Version) {
+fn vendor_alarm_needs_one_review_and_vendor_failure_needs_none(version: Version) {
     for (code, stage) in [
         (FindingCode::RecognitionIncomplete, Stage::Released),
         (FindingCode::RecognitionAlarm, Stage::UnderReview),
     ] {
-        let mut port = released(version, BOX);
-        let mut flagged = record(&port, 2, BOX);
+        let mut port = port_with_released(version, CONTAINER);
+        let mut flagged = record(&port, 2, CONTAINER);
         flagged.findings.push(Finding::new(code, "record", "ARD"));
         submit(&mut port, &flagged, CLEAN);
-        assert_eq!(port.stage(BOX), stage);
-        let _ = port.rule(BOX, Ruling::Release);
+        assert_eq!(port.stage(CONTAINER), stage);
+        let _ = port.adjudicate(CONTAINER, Ruling::Release);
         flagged.revision = Digest([9; 32]);
         submit(&mut port, &flagged, CLEAN);
-        assert_eq!(port.stage(BOX), Stage::Released, "an update that shows nothing new");
-        port.check();
+        assert_eq!(
+            port.stage(CONTAINER),
+            Stage::Released,
+            "an update that shows nothing new"
+        );
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
 fn a_suspicious_scan_after_the_departure_raises_an_alarm(version: Version) {
-    for (weight, expected) in [(CLEAN, vec![]), (CONTRABAND, vec![format!("late:{BOX}")])] {
-        let mut port = released(version, BOX);
-        let late = record(&port, 2, BOX);
-        port.depart(BOX).unwrap();
+    for (weight, expected) in [(CLEAN, vec![]), (CONTRABAND, vec![format!("late:{CONTAINER}")])] {
+        let mut port = port_with_released(version, CONTAINER);
+        let late = record(&port, 2, CONTAINER);
+        port.depart(CONTAINER).unwrap();
         submit(&mut port, &late, weight);
         assert_eq!(
-            (alarms(&mut port), port.ledger.open_inspection(&id(BOX))),
+            (alarms(&mut port), port.ledger.open_inspection(&id(CONTAINER))),
             (expected, None)
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection(version: Version) {
+fn flawed_scans_do_not_satisfy_selection(version: Version) {
     let changes: [(fn(&mut Scan), _); 4] = [
         (|scan| scan.limited_to = "south".parse().ok(), Flaw::OtherTerminal),
         (|scan| scan.captured_at.0 -= 48 * HOUR_MS, Flaw::TooOld),
@@ -288,79 +297,85 @@ fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection(version: Ver
         ),
     ];
     for (change, flaw) in changes {
-        let mut port = released(version, SECOND);
-        declare(&mut port, BOX, "M");
-        let mut flawed = record(&port, 2, BOX);
+        let mut port = port_with_released(version, OTHER_CONTAINER);
+        declare(&mut port, CONTAINER, "M");
+        let mut flawed = record(&port, 2, CONTAINER);
         change(&mut flawed);
         submit(&mut port, &flawed, CLEAN);
-        let stage = settle(&mut port, BOX);
-        let case = port.case(BOX);
+        let stage = settle(&mut port, CONTAINER);
+        let case = port.case(CONTAINER);
         assert_eq!((stage, case.flaw_of(&case.scans[0])), (Stage::Queued, Some(flaw)));
         let alarm = if flaw == Flaw::Copy {
-            format!("scan:{BOX}")
+            format!("scan:{CONTAINER}")
         } else {
             "record:north-1".to_owned()
         };
         assert_eq!(alarms(&mut port), [alarm]);
-        scan(&mut port, 3, BOX, CLEAN);
+        scan(&mut port, 3, CONTAINER, CLEAN);
         let expected = if flaw == Flaw::Copy {
             Stage::UnderReview
         } else {
             Stage::Released
         };
-        assert_eq!(settle(&mut port, BOX), expected);
-        port.check();
+        assert_eq!(settle(&mut port, CONTAINER), expected);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week(version: Version) {
+fn unannounced_visit_waits_up_to_a_week_for_documents(version: Version) {
     let mut port = port(version, None);
-    scan(&mut port, 1, BOX, CLEAN);
-    scan(&mut port, 2, SECOND, CLEAN);
-    let no = port.case(BOX).no;
-    assert!(settle(&mut port, BOX) != Stage::Released && gate(&port, BOX).contains(&Blocker::Manifest));
-    declare(&mut port, BOX, "M");
-    assert_eq!((settle(&mut port, BOX), port.case(BOX).no), (Stage::Released, no));
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
+    let no = port.case(CONTAINER).no;
+    assert!(
+        settle(&mut port, CONTAINER) != Stage::Released
+            && release_blockers(&port, CONTAINER).contains(&Blocker::Manifest)
+    );
+    declare(&mut port, CONTAINER, "M");
+    assert_eq!(
+        (settle(&mut port, CONTAINER), port.case(CONTAINER).no),
+        (Stage::Released, no)
+    );
     port.wait(8 * 24 * HOUR_MS);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
-    assert_eq!(port.ledger.open_inspection(&id(SECOND)), None);
-    let of_leader = port
+    assert_eq!(port.ledger.open_inspection(&id(OTHER_CONTAINER)), None);
+    let leader_commands = port
         .commands
         .iter()
-        .filter(|one| matches!(one.body, CommandBody::Cluster(_)) && one.body.needs() == Version::V5);
+        .filter(|one| matches!(one.body, CommandBody::Cluster(_)) && one.body.required_version() == Version::V5);
     port.compare_golden(
         Version::V5,
         "scan-leader-commands.hex",
         &Vec::from_iter(
             (0..)
-                .zip(of_leader)
+                .zip(leader_commands)
                 .map(|(at, one)| (format!("command-{at}"), one.clone())),
         ),
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
+fn misread_number_is_reviewed_with_suggested_match(version: Version) {
     let mut port = port(version, None);
     let (first_leaf, first_command) = (port.leaves.len() - 1, port.commands.len() - 1);
-    declare(&mut port, BOX, "M");
-    settle(&mut port, BOX);
+    declare(&mut port, CONTAINER, "M");
+    settle(&mut port, CONTAINER);
     let misread = record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
-    let (wrong, right) = (port.case(MISREAD), port.case(BOX).no);
-    assert!(wrong.stage == Stage::UnderReview && port.rule(MISREAD, Ruling::Release).is_err());
-    assert_eq!(port.ledger.scan_candidates(&wrong), [(right, id(BOX), Some(1))]);
+    let (wrong, right) = (port.case(MISREAD), port.case(CONTAINER).no);
+    assert!(wrong.stage == Stage::UnderReview && port.adjudicate(MISREAD, Ruling::Release).is_err());
+    assert_eq!(port.ledger.scan_candidates(&wrong), [(right, id(CONTAINER), Some(1))]);
     let detach = |inspection, container| ScanCommand::Detach {
         inspection,
         equipment: id(container),
         scan: misread.id,
     };
-    record_with(&mut port, right, BOX, &misread, CLEAN);
+    record_with(&mut port, right, CONTAINER, &misread, CLEAN);
     command(&mut port, detach(wrong.no, MISREAD));
     assert_eq!(
-        (settle(&mut port, BOX), port.ledger.open_inspection(&id(MISREAD))),
+        (settle(&mut port, CONTAINER), port.ledger.open_inspection(&id(MISREAD))),
         (Stage::Released, None)
     );
     let count = port.leaves.len();
@@ -368,10 +383,10 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
     assert_eq!(port.leaves.len(), count, "the gateway's retry must be a no-op");
 
     // Detaching the scan revokes the release that was based on it.
-    command(&mut port, detach(right, BOX));
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    command(&mut port, detach(right, CONTAINER));
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
-    port.check();
+    port.assert_consistent();
 
     let leaves = port.leaves[first_leaf..]
         .iter()
@@ -384,10 +399,10 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
     port.compare_golden(Version::V5, "scan-leaves.hex", &leaves);
     leaves
         .iter()
-        .for_each(|(name, leaf)| damage::<Leaf>(name, &leaf.bytes()));
+        .for_each(|(name, leaf)| assert_strict_decoding::<Leaf>(name, &leaf.bytes()));
     let commands = port.commands[first_command..]
         .iter()
-        .filter(|one| one.body.needs() == Version::V5);
+        .filter(|one| one.body.required_version() == Version::V5);
     port.compare_golden(
         Version::V5,
         "scan-commands.hex",
@@ -402,25 +417,25 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
 #[apply(from_v5!)]
 fn a_repeat_pass_on_a_lane_can_revoke_a_release(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::Released), (CONTRABAND, Stage::Held)] {
-        let mut port = released(version, BOX);
-        let case = port.case(BOX);
+        let mut port = port_with_released(version, CONTAINER);
+        let case = port.case(CONTAINER);
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
             pass: case.next_scan_pass(),
-            evidence: vec![image(&port, &format!("{SCANNING}-radiography"), weight)],
+            evidence: vec![image(&port, &format!("{SCANNING_LANE}-radiography"), weight)],
             completes_pass: true,
         };
-        port.actor(ActorKey::Lane(SCANNING), body).unwrap();
-        assert_eq!(port.stage(BOX), stage);
-        port.check();
+        port.actor(ActorKey::Lane(SCANNING_LANE), body).unwrap();
+        assert_eq!(port.stage(CONTAINER), stage);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap(version: Version) {
-    let mut port = released(version, BOX);
+fn volume_and_downtime_use_capture_time(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     port.wait(10 * HOUR_MS);
-    let figures = |port: &Port| {
+    let metrics = |port: &Port| {
         let (scanner, now) = (port.ledger.scanners().next().unwrap(), port.ledger.now());
         let gaps = scanner.downtime(Timestamp(0), now, now);
         (
@@ -429,17 +444,17 @@ fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap(version: V
         )
     };
     assert_eq!(
-        (figures(&port), alarms(&mut port)),
+        (metrics(&port), alarms(&mut port)),
         ((1, vec![9]), vec!["scanner:north-1".to_owned()])
     );
-    let mut buffered = record(&port, 2, BOX);
+    let mut buffered = record(&port, 2, CONTAINER);
     buffered.captured_at.0 -= 8 * HOUR_MS;
     submit(&mut port, &buffered, CLEAN);
-    assert_eq!((figures(&port), alarms(&mut port)), ((2, vec![7]), vec![]));
+    assert_eq!((metrics(&port), alarms(&mut port)), ((2, vec![7]), vec![]));
 }
 
 /// Returns all permutations of `0..count`.
-fn orders(count: usize) -> Vec<Vec<usize>> {
+fn permutations(count: usize) -> Vec<Vec<usize>> {
     (0..count).fold(vec![Vec::new()], |shorter, step| {
         let insert = |order: &Vec<usize>, at| [&order[..at], &[step], &order[at..]].concat();
         shorter
@@ -464,25 +479,25 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
         acts in any::<[bool; 5]>()
     )| {
         let mut results = std::collections::BTreeMap::new();
-        for order in orders(5) {
+        for order in permutations(5) {
             let mut port = port(version, selective.then(|| SelectionPolicy::with_budget(0)));
             rule.inspect(|channel| drop(port.add_rule("", *channel)));
             for &step in &order {
                 match step {
-                    0 | 1 => scan(&mut port, step as u8, BOX, weights[step]),
+                    0 | 1 => scan(&mut port, step as u8, CONTAINER, weights[step]),
                     2 => {
-                        let update = Scan { revision: Digest([9; 32]), ..record(&port, 0, BOX) };
+                        let update = Scan { revision: Digest([9; 32]), ..record(&port, 0, CONTAINER) };
                         submit(&mut port, &update, weights[0]);
                     }
-                    _ => declare(&mut port, BOX, "M"),
+                    _ => declare(&mut port, CONTAINER, "M"),
                 }
                 if acts[step] {
-                    settle(&mut port, BOX);
+                    settle(&mut port, CONTAINER);
                 }
             }
-            let (stage, case) = (settle(&mut port, BOX), port.case(BOX));
+            let (stage, case) = (settle(&mut port, CONTAINER), port.case(CONTAINER));
             let controls = case.targeting.selection.as_ref().map(|one| one.channel());
-            prop_assert_eq!(stage == Stage::Released, gate(&port, BOX).is_empty());
+            prop_assert_eq!(stage == Stage::Released, release_blockers(&port, CONTAINER).is_empty());
             prop_assert!(case.suspicion() == Tier::Release || stage != Stage::Released);
             results.insert(format!("{stage} {controls:?} {} {}", case.suspicion(), case.scans.len()), order);
         }
@@ -491,43 +506,43 @@ fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
 }
 
 #[apply(from_v5!)]
-fn a_terminal_hears_of_an_unannounced_container_when_it_is_stopped_or_announced(version: Version) {
+fn terminal_is_notified_once_unannounced_container_is_stopped_or_declared(version: Version) {
     let mut port = port(version, None);
-    let told = |port: &Port| port.leaves.last().unwrap().event.clearance();
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(told(&port), None);
-    declare(&mut port, BOX, "M");
-    assert_eq!(told(&port), Some(false));
-    scan(&mut port, 2, SECOND, CONTRABAND);
-    assert_eq!(told(&port), Some(false));
-    port.check();
+    let last_clearance = |port: &Port| port.leaves.last().unwrap().event.clearance();
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(last_clearance(&port), None);
+    declare(&mut port, CONTAINER, "M");
+    assert_eq!(last_clearance(&port), Some(false));
+    scan(&mut port, 2, OTHER_CONTAINER, CONTRABAND);
+    assert_eq!(last_clearance(&port), Some(false));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm(version: Version) {
-    let mut port = released(version, SECOND);
-    let suspicious = record(&port, 2, BOX);
+    let mut port = port_with_released(version, OTHER_CONTAINER);
+    let suspicious = record(&port, 2, CONTAINER);
     submit(&mut port, &suspicious, CONTRABAND);
-    let to = port.case(SECOND).no;
-    record_with(&mut port, to, SECOND, &suspicious, CONTRABAND);
-    assert!(alarms(&mut port).contains(&format!("alone:{BOX}")));
-    port.check();
+    let to = port.case(OTHER_CONTAINER).no;
+    record_with(&mut port, to, OTHER_CONTAINER, &suspicious, CONTRABAND);
+    assert!(alarms(&mut port).contains(&format!("alone:{CONTAINER}")));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm(version: Version) {
-    let mut port = released(version, BOX);
-    let case = port.case(BOX);
-    port.depart(BOX).unwrap();
+fn suspicious_repeat_pass_recorded_after_exit_raises_alarm(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
+    let case = port.case(CONTAINER);
+    port.depart(CONTAINER).unwrap();
     let body = ActorBody::RecordEvidence {
         inspection: case.no,
         pass: case.next_scan_pass(),
-        evidence: vec![image(&port, &format!("{SCANNING}-radiography"), CONTRABAND)],
+        evidence: vec![image(&port, &format!("{SCANNING_LANE}-radiography"), CONTRABAND)],
         completes_pass: true,
     };
-    port.actor(ActorKey::Lane(SCANNING), body).unwrap();
-    assert_eq!(alarms(&mut port), [format!("late:{BOX}")]);
-    port.check();
+    port.actor(ActorKey::Lane(SCANNING_LANE), body).unwrap();
+    assert_eq!(alarms(&mut port), [format!("late:{CONTAINER}")]);
+    port.assert_consistent();
 }
 
 /// Returns a port in which a lane has called up the container. If `needs_portal`, the policy also requires radiation
@@ -542,17 +557,17 @@ fn called_up(version: Version, needs_portal: bool) -> Port {
         active.required.sort_by_key(|one| one.modality);
         port.adopt(active);
     }
-    declare(&mut port, BOX, "M");
-    settle(&mut port, BOX);
-    let inspection = port.case(BOX).no;
-    port.actor(ActorKey::Lane(SCANNING), ActorBody::Claim { inspection })
+    declare(&mut port, CONTAINER, "M");
+    settle(&mut port, CONTAINER);
+    let inspection = port.case(CONTAINER).no;
+    port.actor(ActorKey::Lane(SCANNING_LANE), ActorBody::Claim { inspection })
         .unwrap();
     port
 }
 
 #[apply(from_v5!)]
-fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_more_to_add(version: Version) {
-    let waiting = Stage::Assigned { lane: SCANNING };
+fn scan_concludes_called_up_container_unless_more_evidence_is_needed(version: Version) {
+    let waiting = Stage::Assigned { lane: SCANNING_LANE };
     for (needs_portal, weight, stage) in [
         (false, CLEAN, Stage::Released),
         (false, CONTRABAND, Stage::Held),
@@ -560,32 +575,32 @@ fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_mor
         (true, CONTRABAND, Stage::Held),
     ] {
         let mut port = called_up(version, needs_portal);
-        scan(&mut port, 1, BOX, weight);
-        assert_eq!(settle(&mut port, BOX), stage);
-        assert_eq!(port.ledger.lane(SCANNING).unwrap().is_busy(), stage == waiting);
-        port.check();
+        scan(&mut port, 1, CONTAINER, weight);
+        assert_eq!(settle(&mut port, CONTAINER), stage);
+        assert_eq!(port.ledger.lane(SCANNING_LANE).unwrap().is_busy(), stage == waiting);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm(version: Version) {
+fn suspicious_scan_of_called_up_container_raises_alarm(version: Version) {
     let mut port = called_up(version, true);
-    let mut flagged = record(&port, 1, BOX);
+    let mut flagged = record(&port, 1, CONTAINER);
     flagged
         .findings
         .push(Finding::new(FindingCode::RecognitionAlarm, "record", "ARD"));
     submit(&mut port, &flagged, CLEAN);
-    assert_eq!(alarms(&mut port), [format!("scan:{BOX}")]);
+    assert_eq!(alarms(&mut port), [format!("scan:{CONTAINER}")]);
 }
 
 #[apply(from_v5!)]
-fn an_unseen_load_is_not_headlined_as_clean_and_not_released(version: Version) {
+fn shielded_load_is_neither_reported_clean_nor_released(version: Version) {
     for (weight, is_clean) in [(CLEAN, true), (UNSEEN, false)] {
         let mut port = port(version, None);
-        scan(&mut port, 1, BOX, weight);
-        let cause = headline(&port.case(BOX), None, Reader::Customs).cause;
+        scan(&mut port, 1, CONTAINER, weight);
+        let cause = headline(&port.case(CONTAINER), None, Reader::Customs).cause;
         assert_eq!(cause.is_some(), is_clean);
-        declare(&mut port, BOX, "M");
-        assert_eq!(settle(&mut port, BOX) == Stage::Released, is_clean);
+        declare(&mut port, CONTAINER, "M");
+        assert_eq!(settle(&mut port, CONTAINER) == Stage::Released, is_clean);
     }
 }

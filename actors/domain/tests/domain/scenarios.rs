@@ -44,29 +44,29 @@ use std::path::Path;
 use portcullis_domain::version::Version;
 
 use self::script::{Script, Step};
-use crate::story::Story;
+use crate::story::ScenarioRunner;
 use crate::story::versions::{Translation, mask_positions};
 
 mod script;
 
 #[test]
 fn every_scenario_matches_its_script_at_every_version() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let bless = std::env::var_os("PORTCULLIS_BLESS").is_some();
-    let mut paths: Vec<_> = std::fs::read_dir(&folder)
+    let mut paths: Vec<_> = std::fs::read_dir(&dir)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
         .collect();
     paths.sort();
-    assert!(!paths.is_empty(), "there are no scripts in {folder:?}");
+    assert!(!paths.is_empty(), "there are no scripts in {dir:?}");
 
     let mut failures = Vec::new();
     for path in paths {
         let name = path.file_name().unwrap().to_string_lossy();
-        let written = std::fs::read_to_string(&path).unwrap().replace("\r\n", "\n");
-        match check(&written, bless) {
-            Ok(actual) if actual == written => {}
+        let on_disk = std::fs::read_to_string(&path).unwrap().replace("\r\n", "\n");
+        match check(&on_disk, bless) {
+            Ok(actual) if actual == on_disk => {}
             Ok(actual) if bless => {
                 std::fs::write(&path, actual).unwrap();
                 eprintln!("{name}: rewritten");
@@ -86,7 +86,7 @@ fn every_scenario_matches_its_script_at_every_version() {
 /// is set.
 fn check(text: &str, bless: bool) -> Result<String, String> {
     let mut script = Script::parse(text)?;
-    let pinned = play(&mut script, Version::V1, Translation::identity(), bless)?;
+    let pinned = run_script(&mut script, Version::V1, Translation::identity(), bless)?;
     let mut variants = script.steps.iter().flat_map(|step| &step.variants);
     if let Some(early) = variants.find(|variant| variant.rule.is_some() && variant.since() <= pinned) {
         return Err(format!(
@@ -98,7 +98,7 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
         let commands = script.steps.iter().filter_map(Step::pinned_command);
         let translation = Translation::new(commands, pinned, version);
         let context = |failure| format!("at version {}: {failure}", version.number());
-        if play(&mut script, version, translation, bless).map_err(context)? != version {
+        if run_script(&mut script, version, translation, bless).map_err(context)? != version {
             return Err(context("the cluster did not reach this version".to_owned()));
         }
     }
@@ -107,20 +107,20 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
 
 /// Runs the variants that apply at `version`; version 1 selects the pinned transcript. Returns the final cluster
 /// version.
-fn play(script: &mut Script, version: Version, translation: Translation, bless: bool) -> Result<Version, String> {
+fn run_script(script: &mut Script, version: Version, translation: Translation, bless: bool) -> Result<Version, String> {
     let comparable = |lines: &[String]| match version {
         Version::V1 => lines.to_vec(),
         _ => lines.iter().map(|line| mask_positions(line)).collect(),
     };
-    let mut story = Story::new(translation);
+    let mut runner = ScenarioRunner::new(translation);
     let mut failures = Vec::new();
     for step in &mut script.steps {
-        let Some((index, command)) = step.at(version) else {
+        let Some((index, command)) = step.variant_at(version) else {
             continue;
         };
         let variant = &step.variants[index];
         let heading = format!("line {}: {command}", variant.line);
-        let actual = match story.play(command, step.pinned_command().is_none()) {
+        let actual = match runner.run_line(command, step.pinned_command().is_none()) {
             Ok(lines) => comparable(&lines),
             Err(failure) => {
                 failures.push(format!("{heading}: {failure}"));
@@ -138,9 +138,9 @@ fn play(script: &mut Script, version: Version, translation: Translation, bless: 
             failures.push(format!("{heading}\n{}", difference(&expected, &actual)));
         }
     }
-    failures.extend(story.check_replay().err());
+    failures.extend(runner.check_replay().err());
     match failures.is_empty() {
-        true => story.version(),
+        true => runner.version(),
         false => Err(failures.join("\n")),
     }
 }

@@ -28,12 +28,12 @@ use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{from_v3, from_v6};
 use proptest::prelude::*;
 
-use self::port::{NOTE, PASSIVE, Port, SCANNING, examination, id, policy};
-use crate::golden::damage;
+use self::port::{NOTE, PASSIVE_LANE, Port, SCANNING_LANE, examination, id, policy};
+use crate::golden::assert_strict_decoding;
 
 const BOX: &str = "MSKU1234565";
 
-pub(crate) fn hit() -> Inputs {
+pub(crate) fn watchlist_hit_inputs() -> Inputs {
     let hit = ListHit {
         list: "un".parse().unwrap(),
         version: Digest([3; 32]),
@@ -50,13 +50,13 @@ pub(crate) fn hit() -> Inputs {
 
 /// Dismisses the watch-list hit as two officers. In versions with a release gate, an open hit blocks every release.
 fn dismiss_gated_hit(port: &mut Port) {
-    if port.ledger.holds(Rule::ReleasesAreGated) {
+    if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
         assert!(
             port.ledger
                 .release_gate(&port.case(BOX))
                 .contains(&Blocker::WatchlistHit)
         );
-        let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+        let (inspection, hit) = (port.case(BOX).no, watchlist_hit_inputs().hits[0].record);
         port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
     }
 }
@@ -71,7 +71,7 @@ fn waiver(port: &Port) -> Action {
 fn a_policy_without_selection_queues_every_container_and_logs_no_selection(version: Version) {
     let mut port = Port::at(version, None);
     assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
     assert_eq!(port.case(BOX).targeting.selection, None);
 }
 
@@ -81,11 +81,11 @@ fn an_unselected_container_is_released_on_documents_without_a_lane(version: Vers
     port.announce_only(BOX, "DE");
     port.profile(BOX);
     assert_eq!(
-        port.pass(BOX, SCANNING),
+        port.pass(BOX, SCANNING_LANE),
         Err(RefusalReason::WrongStage),
         "a pass must not start before selection"
     );
-    assert_eq!(port.settle(BOX), Stage::Released);
+    assert_eq!(port.profile_and_select(BOX), Stage::Released);
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
     assert_eq!(port.depart(BOX), Ok(Answer::Done));
 }
@@ -101,20 +101,23 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
         }),
     );
     assert_eq!(port.announce("A1", "DE"), Stage::Queued);
-    assert_eq!(port.pass("A1", PASSIVE), Ok(Stage::Released));
+    assert_eq!(port.pass("A1", PASSIVE_LANE), Ok(Stage::Released));
     port.announce(BOX, "CO");
-    assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
 
     // A1 can no longer be scanned, so it is held for examination.
     port.add_rule("DE", Channel::Scan).unwrap();
-    assert_eq!(port.settle("A1"), Stage::Held);
-    assert_eq!(port.rule("A1", Ruling::Release), Err(RefusalReason::ControlOutstanding));
-    port.check();
+    assert_eq!(port.profile_and_select("A1"), Stage::Held);
+    assert_eq!(
+        port.adjudicate("A1", Ruling::Release),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn the_budget_goes_to_risks_and_mandatory_rules_come_on_top(version: Version) {
+fn scan_budget_favours_high_risk_and_excludes_mandatory_scans(version: Version) {
     let mut port = Port::at(version, Some(SelectionPolicy::with_budget(100_000)));
     port.add_rule("EC", Channel::Scan).unwrap();
     let mut by_budget = BTreeMap::<&str, u32>::new();
@@ -143,7 +146,7 @@ fn a_draw_needs_a_proof_under_the_logged_key(version: Version) {
     for proof in [
         None,
         Some(SecretKey([8; 32]).prove(&input)),
-        Some(port::SECRET.prove(b"other")),
+        Some(port::DRAW_SECRET.prove(b"other")),
     ] {
         let inputs = Inputs {
             proof,
@@ -159,79 +162,83 @@ fn a_draw_needs_a_proof_under_the_logged_key(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn neither_an_amendment_nor_a_new_announcement_gives_a_new_draw_or_fewer_controls(version: Version) {
+fn amending_or_reannouncing_preserves_draw_and_controls(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Examination).unwrap();
     assert_eq!(port.announce(BOX, "DE"), Stage::Released);
     let draw = port.case(BOX).targeting.selection.clone().unwrap().draw.clone();
     port.amend(BOX, "CO").unwrap();
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
-    assert_eq!(port.settle(BOX), Stage::Held);
+    assert_eq!(port.profile_and_select(BOX), Stage::Held);
     port.amend(BOX, "DE").unwrap();
-    assert_eq!(port.settle(BOX), Stage::Held);
+    assert_eq!(port.profile_and_select(BOX), Stage::Held);
     port.withdraw(BOX).unwrap();
     port.adopt(policy(None));
     assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Held));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Held));
     assert_eq!(port.case(BOX).targeting.selection.clone().unwrap().draw, draw);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_rule_without_a_result_leads_to_a_document_check(version: Version) {
+fn rule_that_cannot_be_evaluated_causes_document_check(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
     assert_eq!(port.announce(BOX, ""), Stage::UnderReview);
     assert!(port.case(BOX).decide_by().is_some());
-    port.rule(BOX, Ruling::Release).unwrap();
+    port.adjudicate(BOX, Ruling::Release).unwrap();
     assert_eq!(
-        port.settle(BOX),
+        port.profile_and_select(BOX),
         Stage::Released,
         "the same reason must not reselect the container"
     );
-    assert_eq!(port.select(BOX, hit()), Stage::UnderReview, "a new reason must reselect it");
+    assert_eq!(
+        port.select(BOX, watchlist_hit_inputs()),
+        Stage::UnderReview,
+        "a new reason must reselect it"
+    );
 }
 
 #[apply(from_v3!)]
 fn a_clean_scan_does_not_replace_a_document_check(version: Version) {
     let mut port = Port::without_budget(version);
     port.announce(BOX, "DE");
-    assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
+    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
     port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::UnderReview));
     dismiss_gated_hit(&mut port);
-    port.rule(BOX, Ruling::Release).unwrap();
-    port.check();
+    port.adjudicate(BOX, Ruling::Release).unwrap();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes(version: Version) {
+fn waiver_needs_two_officers_and_is_voided_when_selection_changes(version: Version) {
     let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
     assert_eq!(port.announce(BOX, "CO"), Stage::Queued);
     let waive = waiver(&port);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::AwaitsOfficer));
     assert_eq!(port.approve("ana", &waive), Err(RefusalReason::OwnRuling));
-    port.select(BOX, hit());
+    port.select(BOX, watchlist_hit_inputs());
     dismiss_gated_hit(&mut port);
     assert_eq!(port.approve("ben", &waive), Ok(Answer::AwaitsOfficer));
     assert_eq!(port.stage(BOX), Stage::Queued);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::Done));
-    assert_eq!(port.settle(BOX), Stage::Released);
+    assert_eq!(port.profile_and_select(BOX), Stage::Released);
     port.amend(BOX, "EC").unwrap();
     assert_eq!(
-        port.settle(BOX),
+        port.profile_and_select(BOX),
         Stage::Queued,
         "the waiver was for another declaration"
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan(version: Version) {
+fn scan_referral_after_find_allows_neither_withdrawal_nor_single_officer_release(version: Version) {
     let mut port = Port::without_budget(version);
     port.adopt(Policy {
-        two_officers: vec![TwoOfficers::LETTING_GO],
+        two_officers: vec![TwoOfficers::RELEASE_DESPITE_EXAM],
         ..policy(Some(SelectionPolicy::with_budget(0)))
     });
     port.announce(BOX, "DE");
@@ -239,8 +246,8 @@ fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan(version: Versio
     port.examine(BOX, true).unwrap();
     port.refer(BOX, Channel::Scan).unwrap();
     assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
-    assert!(port.rule(BOX, Ruling::Release).is_err());
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::UnderReview));
+    assert!(port.adjudicate(BOX, Ruling::Release).is_err());
 }
 
 #[apply(from_v3!)]
@@ -256,12 +263,12 @@ fn a_referred_case_has_no_deadline_until_its_examination_is_recorded(version: Ve
 }
 
 #[apply(from_v3!)]
-fn a_correction_to_a_find_holds_a_released_container(version: Version) {
+fn correcting_examination_to_positive_holds_released_container(version: Version) {
     let mut port = Port::without_budget(version);
     port.announce(BOX, "DE");
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, false).unwrap();
-    port.rule(BOX, Ruling::Release).unwrap();
+    port.adjudicate(BOX, Ruling::Release).unwrap();
     let correct = TargetingCommand::RecordExamination {
         inspection: port.case(BOX).no,
         examination: examination(true),
@@ -273,15 +280,15 @@ fn a_correction_to_a_find_holds_a_released_container(version: Version) {
         (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
         (Stage::Held, Some(false))
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_port_in_service_that_stops_scanning_everything_raises_an_alarm(version: Version) {
+fn switching_live_port_from_full_to_selective_scanning_raises_alarm(version: Version) {
     let mut port = Port::at(version, None);
     port.announce(BOX, "DE");
     port.adopt(policy(Some(SelectionPolicy::with_budget(50_000))));
-    assert!(port.ledger.alarms().stands(&AlarmKey::Draw));
+    assert!(port.ledger.alarms().is_raised(&AlarmKey::Draw));
 }
 
 #[apply(from_v3!)]
@@ -290,21 +297,24 @@ fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift
         let mut port = Port::at(version, selection);
         port.hold(BOX).unwrap();
         assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
-        assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Held));
+        assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Held));
         port.examine(BOX, false).unwrap();
-        assert_eq!(port.rule(BOX, Ruling::Release), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(
+            port.adjudicate(BOX, Ruling::Release),
+            Err(RefusalReason::ControlOutstanding)
+        );
         port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
         assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-        port.rule(BOX, Ruling::Release).unwrap();
-        port.check();
+        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v3!)]
-fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close(version: Version) {
+fn lowering_sampling_rate_raises_alarm_that_author_cannot_acknowledge(version: Version) {
     let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
     port.adopt(policy(None));
-    assert!(!port.ledger.alarms().stands(&AlarmKey::Draw));
+    assert!(!port.ledger.alarms().is_raised(&AlarmKey::Draw));
     port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
     let acknowledge = || ExternalBody::AcknowledgeAlarm {
         alarm: AlarmKey::Draw,
@@ -316,7 +326,7 @@ fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close(version
 
 /// Exercises every targeting command and event in one visit.
 #[apply(from_v3!)]
-fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version: Version) {
+fn examination_can_be_corrected_after_departure_and_encodings_are_stable(version: Version) {
     use TargetingCommand as T;
     let mut port = Port::without_budget(version);
     let reason = || "ordered".to_owned();
@@ -331,7 +341,7 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     port.targeting("analyst", T::ImportList(list.clone())).unwrap();
     port.announce_only(BOX, "CO");
     port.profile(BOX);
-    assert_eq!(port.select(BOX, hit()), Stage::Held);
+    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::Held);
     let inspection = port.case(BOX).no;
     port.approve_twice(&Action::DismissHit {
         inspection,
@@ -353,21 +363,21 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
         },
     )
     .unwrap();
-    port.rule(BOX, Ruling::Seize).unwrap();
+    port.adjudicate(BOX, Ruling::Seize).unwrap();
     port.approve_twice(&Action::ReverseSeizure { inspection }).unwrap();
-    if port.ledger.holds(Rule::ReleasesAreGated) {
+    if port.ledger.is_rule_active(Rule::ReleasesAreGated) {
         // The find is still on record, so a release needs two officers.
         assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
         port.release("ben", BOX, false).unwrap();
     } else {
-        port.rule(BOX, Ruling::Release).unwrap();
+        port.adjudicate(BOX, Ruling::Release).unwrap();
     }
     port.depart(BOX).unwrap();
 
     let results = |port: &Port| {
         port.ledger
             .rules()
-            .map(|(_, one)| (one.hits, one.examined, one.finds))
+            .map(|(_, inner)| (inner.hits, inner.examined, inner.finds))
             .next()
     };
     assert_eq!(results(&port), Some((1, 1, 1)));
@@ -375,10 +385,10 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
         inspection,
         examination: examination(false),
         correction: Some("the laboratory found flour".to_owned()),
-        closed: Some(Summary::of(&port.rebuilt(inspection))),
+        closed: Some(Summary::of(&port.rebuild_from_log(inspection))),
     };
     port.targeting("ben", correct).unwrap();
-    let closed = port.rebuilt(inspection);
+    let closed = port.rebuild_from_log(inspection);
     assert_eq!((closed.stage, closed.targeting.found()), (Stage::Departed, Some(false)));
     assert_eq!(
         (results(&port), closed.examination_ppm()),
@@ -426,16 +436,16 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     port.announce("A1", "DE");
     port.refer("A1", Channel::Examination).unwrap();
     port.hold("A1").unwrap();
-    port.check();
+    port.assert_consistent();
 
     // The first command of each kind, by its tag, and the first event of each kind.
     let commands = port.commands.iter().rev().filter_map(|command| {
         let name = match &command.body {
-            CommandBody::External(one) => match &one.body {
+            CommandBody::External(inner) => match &inner.body {
                 ExternalBody::Targeting(body) => format!("targeting_{:02}", to_bytes(body)[0]),
                 _ => return None,
             },
-            CommandBody::Cluster(one) if to_bytes(one)[0] >= 13 => format!("cluster_{}", to_bytes(one)[0]),
+            CommandBody::Cluster(inner) if to_bytes(inner)[0] >= 13 => format!("cluster_{}", to_bytes(inner)[0]),
             _ => return None,
         };
         Some((name, command.clone()))
@@ -448,23 +458,23 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     port.compare_golden(Version::V3, "targeting-commands.hex", &commands);
     port.compare_golden(Version::V3, "targeting-leaves.hex", &leaves);
     for (name, command) in commands {
-        damage::<Command>(&name, &to_bytes(&command));
+        assert_strict_decoding::<Command>(&name, &to_bytes(&command));
     }
     for (name, leaf) in leaves {
-        damage::<Leaf>(&name, &leaf.bytes());
+        assert_strict_decoding::<Leaf>(&name, &leaf.bytes());
     }
 }
 
 #[apply(from_v6!)]
-fn a_scan_that_a_rule_orders_needs_its_sensors_under_a_policy_that_scans_everything(version: Version) {
+fn rule_ordered_scan_needs_its_sensors_under_scan_all_policy(version: Version) {
     let mut port = Port::without_budget(version);
     port.announce_only(BOX, "DE");
     port.add_rule("DE", Channel::Scan).unwrap();
     port.adopt(policy(None));
-    port.settle(BOX);
-    assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
-    port.check();
+    port.profile_and_select(BOX);
+    assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
@@ -477,15 +487,19 @@ fn ordinary_cargo_cannot_bypass_a_required_x_ray_from_version_6(version: Version
         }
         port.announce(BOX, "DE");
         let case = port.case(BOX);
-        let grounds = case.targeting.selection.as_ref().map(|one| one.grounds.clone());
+        let grounds = case
+            .targeting
+            .selection
+            .as_ref()
+            .map(|selection| selection.grounds.clone());
         assert_eq!(grounds, has_selection.then(|| vec![Ground::Everything]));
-        if port.ledger.holds(Rule::AllPassesCount) {
-            assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
-            assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+        if port.ledger.is_rule_active(Rule::AllPassesCount) {
+            assert_eq!(port.pass(BOX, PASSIVE_LANE), Err(RefusalReason::LaneUnable));
+            assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
         } else {
-            assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
+            assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(Stage::UnderReview));
         }
-        port.check();
+        port.assert_consistent();
     }
 }
 
@@ -499,15 +513,15 @@ fn ordinary_cargo_may_skip_the_x_ray_unless_both_lanes_are_open_and_enforcing(ve
         })
     };
     for (change, stage) in [
-        (ExternalBody::CloseLane { lane: SCANNING }, Stage::UnderReview),
-        (observe(SCANNING), Stage::UnderReview),
-        (observe(PASSIVE), Stage::Observed),
+        (ExternalBody::CloseLane { lane: SCANNING_LANE }, Stage::UnderReview),
+        (observe(SCANNING_LANE), Stage::UnderReview),
+        (observe(PASSIVE_LANE), Stage::Observed),
     ] {
         let mut port = Port::at(version, None);
         port.external("admin", change).unwrap();
         port.announce(BOX, "DE");
-        assert_eq!(port.pass(BOX, PASSIVE), Ok(stage));
-        port.check();
+        assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(stage));
+        port.assert_consistent();
     }
 }
 
@@ -515,11 +529,13 @@ fn ordinary_cargo_may_skip_the_x_ray_unless_both_lanes_are_open_and_enforcing(ve
 fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Version) {
     let mut port = Port::at(version, None);
     let mut portal_only = policy(None);
-    portal_only.required.retain(|one| one.modality == Modality::Radiation);
+    portal_only
+        .required
+        .retain(|requirement| requirement.modality == Modality::Radiation);
     port.adopt(portal_only);
     port.announce(BOX, "DE");
-    assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::Released));
-    port.check();
+    assert_eq!(port.pass(BOX, PASSIVE_LANE), Ok(Stage::Released));
+    port.assert_consistent();
 }
 
 /// Checks P15 for arbitrary sequences of commands from a terminal system, an analyst and one officer.
@@ -533,31 +549,31 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
         passive in any::<bool>(),
         steps in prop::collection::vec((0..15_u8, prop::sample::select(vec!["DE", "CO", "EC"])), 1..40)
     )| {
-        let section = SelectionPolicy {
+        let selection_policy = SelectionPolicy {
             passive: Vec::from_iter(passive.then_some(Modality::Radiation)),
             ..SelectionPolicy::with_budget(300_000)
         };
-        let mut port = Port::at(version, Some(section));
+        let mut port = Port::at(version, Some(selection_policy));
         port.announce_only(BOX, "DE");
         let (mut scan, mut examine, mut held) = (false, false, false);
         let mut exempt_visit = None;
         for (step, country) in steps {
             match step {
-                0..=2 => drop(port.settle(BOX)),
+                0..=2 => drop(port.profile_and_select(BOX)),
                 3 => drop(port.amend(BOX, country)),
                 4 => if port.withdraw(BOX).is_ok() { port.announce_only(BOX, country) },
                 5 => drop(port.add_rule(country, if country == "CO" { Channel::Examination } else { Channel::Scan })),
                 6 => {
                     let case = port.case(BOX);
                     let selection = case.targeting.selection.as_ref();
-                    let may_use_any_lane = !port.ledger.holds(Rule::AllPassesCount)
-                        && selection.is_none_or(|one| one.draw.is_none() && one.controls.sensors.is_empty());
-                    if port.pass(BOX, PASSIVE).is_ok() && may_use_any_lane {
+                    let may_use_any_lane = !port.ledger.is_rule_active(Rule::AllPassesCount)
+                        && selection.is_none_or(|item| item.draw.is_none() && item.controls.sensors.is_empty());
+                    if port.pass(BOX, PASSIVE_LANE).is_ok() && may_use_any_lane {
                         exempt_visit = Some(case.no);
                     }
                 }
-                7 => drop(port.pass(BOX, SCANNING)),
-                8 | 9 => drop(port.rule(BOX, Ruling::Release)),
+                7 => drop(port.pass(BOX, SCANNING_LANE)),
+                8 | 9 => drop(port.adjudicate(BOX, Ruling::Release)),
                 10 if country == "CO" => held |= port.hold(BOX).is_ok(),
                 10 => drop(port.approve("ana", &Action::LiftHold { equipment: id(BOX) })),
                 11 => drop(port.approve("ana", &waiver(&port))),
@@ -572,12 +588,12 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
             }
             if case.stage == Stage::Released {
                 let examined = case.targeting.found().is_some();
-                let scanned = case.evidence.iter().any(|one| one.evidence.modality == Modality::Radiography);
+                let scanned = case.evidence.iter().any(|item| item.evidence.modality == Modality::Radiography);
                 let exempt = exempt_visit == Some(case.no)
-                    && case.adjudications.iter().any(|one| one.ruling == Ruling::Release);
+                    && case.adjudications.iter().any(|item| item.ruling == Ruling::Release);
                 prop_assert!(!held && (!examine || examined) && (!scan || scanned || examined || exempt), "{case:#?}");
             }
         }
-        port.check();
+        port.assert_consistent();
     });
 }

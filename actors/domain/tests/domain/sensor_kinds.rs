@@ -77,7 +77,7 @@ fn with_algorithm(input: Modality) -> Policy {
     policy
 }
 
-fn scored(score: Option<i64>, ability: Ability) -> Evidence {
+fn device_evidence(score: Option<i64>, ability: Ability) -> Evidence {
     Evidence {
         modality: bio(),
         readings: Some(ReadingRange {
@@ -100,20 +100,20 @@ fn scored(score: Option<i64>, ability: Ability) -> Evidence {
     }
 }
 
-fn by_model(interpreter: &str, score: i64) -> Evidence {
+fn model_evidence(interpreter: &str, score: i64) -> Evidence {
     Evidence {
         interpreter: interpreter.to_owned(),
-        ..scored(Some(score), Ability::Clear)
+        ..device_evidence(Some(score), Ability::Clear)
     }
 }
 
-fn judge(policy: &Policy, evidence: &[&Evidence], adrift: &[ChartKey]) -> Verdict {
+fn judge(policy: &Policy, evidence: &[&Evidence], drifting: &[ChartKey]) -> Verdict {
     let case = Case {
         manifest: &Manifest::default(),
         evidence,
         passes: 1,
         now: NOW,
-        adrift,
+        adrift: drifting,
         findings: &[],
     };
     FusionRule::AllEvidence.judge(policy, &case)
@@ -132,14 +132,14 @@ proptest! {
         scores in prop::collection::vec(0_i64..1000, 1..4),
     ) {
         let policy = policy();
-        let evidence: Vec<Evidence> = scores.iter().map(|one| scored(Some(*one), Ability::Clear)).collect();
+        let evidence: Vec<Evidence> = scores.iter().map(|value| device_evidence(Some(*value), Ability::Clear)).collect();
         let evidence: Vec<&Evidence> = evidence.iter().collect();
         let verdict = judge(&policy, &evidence, &[]);
-        let reached = |wanted| verdict.reasons.iter().find_map(|reason| match reason {
+        let score_reason = |wanted| verdict.reasons.iter().find_map(|reason| match reason {
             Reason::Score { family, score, threshold, tier } if *family == wanted => Some((score, threshold, tier)),
             _ => None,
         });
-        prop_assert_eq!(reached(biological()), reached(ThreatFamily::Narcotics));
+        prop_assert_eq!(score_reason(biological()), score_reason(ThreatFamily::Narcotics));
         let explanation = explain_verdict(&policy, &Manifest::default(), &evidence, &verdict);
         prop_assert!(explanation.sums.iter().all(adds_up));
         let sum = explanation.sums.iter().find(|sum| sum.family == biological()).unwrap();
@@ -154,22 +154,25 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let reasons = |policy: &Policy, evidence: &[&Evidence]| judge(policy, evidence, &[]).reasons;
     let (modality, tier) = (bio(), Tier::Review);
     let (devices, model) = (policy(), with_algorithm(Modality::Radiography));
-    let low = scored(Some(0), Ability::Clear);
+    let low = device_evidence(Some(0), Ability::Clear);
     assert_eq!(reasons(&devices, &[&low]), [Reason::NothingAgainst]);
-    assert_eq!(reasons(&model, &[&by_model("net/2", 0)]), [Reason::NothingAgainst]);
+    assert_eq!(
+        reasons(&model, &[&model_evidence("net/2", 0)]),
+        [Reason::NothingAgainst]
+    );
 
     let missing = [Reason::Missing { modality, tier }];
     assert_eq!(reasons(&devices, &[]), missing);
-    assert_eq!(reasons(&devices, &[&scored(None, Ability::Clear)]), missing);
+    assert_eq!(reasons(&devices, &[&device_evidence(None, Ability::Clear)]), missing);
     assert_eq!(reasons(&model, &[&low]), missing, "a model's score is required");
-    assert_eq!(reasons(&model, &[&by_model("net/1", 0)]), missing);
+    assert_eq!(reasons(&model, &[&model_evidence("net/1", 0)]), missing);
     for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
         let expected = Reason::NotSeen {
             modality,
             ability,
             tier,
         };
-        assert_eq!(reasons(&devices, &[&scored(score, ability)]), [expected]);
+        assert_eq!(reasons(&devices, &[&device_evidence(score, ability)]), [expected]);
     }
     let old = Evidence {
         captured_at: Timestamp(NOW.0 - 61_000),
@@ -181,18 +184,24 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
 #[test]
 fn a_faulty_sensor_never_lowers_a_score_and_an_undefined_source_changes_none() {
     let narcotics = |policy: &Policy, all: &[&Evidence]| judge(policy, all, &[]).scores.of(ThreatFamily::Narcotics);
-    assert_eq!(narcotics(&policy(), &[&scored(Some(0), Ability::Shielded)]), -24_000);
-    assert_eq!(narcotics(&policy(), &[&scored(Some(900), Ability::Shielded)]), 12_000);
     assert_eq!(
-        narcotics(&Policy::first(), &[&scored(Some(900), Ability::Clear)]),
+        narcotics(&policy(), &[&device_evidence(Some(0), Ability::Shielded)]),
         -24_000
     );
-    let versions = [&by_model("net/1", 0), &by_model("net/2", 900)];
+    assert_eq!(
+        narcotics(&policy(), &[&device_evidence(Some(900), Ability::Shielded)]),
+        12_000
+    );
+    assert_eq!(
+        narcotics(&Policy::first(), &[&device_evidence(Some(900), Ability::Clear)]),
+        -24_000
+    );
+    let versions = [&model_evidence("net/1", 0), &model_evidence("net/2", 900)];
     assert_eq!(narcotics(&with_algorithm(bio()), &versions), 12_000);
 }
 
 #[test]
-fn a_device_and_an_image_algorithm_drift_on_charts_of_their_own() {
+fn device_and_image_algorithm_have_separate_drift_charts() {
     let watch = Watch {
         shift_permille: 250,
         limit: 14_000_000,
@@ -216,7 +225,7 @@ fn a_device_and_an_image_algorithm_drift_on_charts_of_their_own() {
         policy.watch = Some(watch.clone());
         policy.check().unwrap();
         let alarm_at = |score| {
-            let (mut charts, evidence) = (Charts::default(), by_model(interpreter, score));
+            let (mut charts, evidence) = (Charts::default(), model_evidence(interpreter, score));
             let observed = Observed {
                 inspection: InspectionNo(1),
                 lane: None,
@@ -229,13 +238,13 @@ fn a_device_and_an_image_algorithm_drift_on_charts_of_their_own() {
         assert_eq!(alarm_at(190), None, "the usual score");
         let stuck_at_zero = alarm_at(0).unwrap().chart;
         assert_eq!(chart.parse(), Ok(stuck_at_zero.clone()));
-        let verdict = judge(&policy, &[&by_model(interpreter, 0)], &[stuck_at_zero]);
+        let verdict = judge(&policy, &[&model_evidence(interpreter, 0)], &[stuck_at_zero]);
         assert_eq!(verdict.tier, Tier::Review);
     }
 }
 
 #[test]
-fn a_lane_needs_the_input_of_an_algorithm() {
+fn algorithm_requires_its_input_sensor_on_the_lane() {
     assert_eq!(policy().sensor_for(bio()), bio());
     for input in [Modality::Radiography, bio()] {
         assert_eq!(with_algorithm(input).sensor_for(bio()), input);
@@ -248,7 +257,7 @@ fn a_lane_needs_the_input_of_an_algorithm() {
 }
 
 #[test]
-fn training_can_set_custom_kinds_aside_and_put_them_back() {
+fn custom_kinds_can_be_stripped_and_restored_for_training() {
     let plain = policy().with_custom_of(&Policy::first());
     assert_eq!((plain.check(), plain.since()), (Ok(()), Version::V1));
     assert_eq!(plain.with_custom_of(&policy()), policy());
@@ -258,7 +267,7 @@ fn training_can_set_custom_kinds_aside_and_put_them_back() {
 fn custom_policies_and_evidence_have_pinned_bytes_and_need_version_3() {
     assert_eq!(to_bytes(&bio()), b"\x64\0\0\0\x03bio");
     assert_eq!(to_bytes(&biological()), b"\x64\0\0\0\x0abiological");
-    let evidence = scored(Some(258), Ability::Clear);
+    let evidence = device_evidence(Some(258), Ability::Clear);
     assert!(to_bytes(&evidence).ends_with(b"\x01\0\0\0\0\0\0\x01\x02"));
     assert_eq!(from_bytes(&to_bytes(&evidence)), Ok(evidence));
     let mut policy = with_algorithm(Modality::Radiography);
@@ -277,9 +286,9 @@ fn custom_policies_and_evidence_have_pinned_bytes_and_need_version_3() {
 }
 
 #[test]
-fn an_inconsistent_definition_is_refused_by_field() {
-    type Spoil = fn(&mut Policy);
-    let cases: [(Spoil, &str); 12] = [
+fn validation_error_names_the_inconsistent_field() {
+    type Mutation = fn(&mut Policy);
+    let cases: [(Mutation, &str); 12] = [
         (|p| p.sensor_kinds[0].name = name("nqr"), "sensor_kinds.nqr"),
         (|p| p.sensor_kinds.extend_from_within(..), "sensor_kinds.bio"),
         (|p| p.sensor_kinds[0].families.truncate(1), "families.biological"),
@@ -306,9 +315,9 @@ fn an_inconsistent_definition_is_refused_by_field() {
         ),
     ];
     assert_eq!(policy().check(), Ok(()));
-    for (spoil, field) in cases {
+    for (mutate, field) in cases {
         let mut policy = policy();
-        spoil(&mut policy);
+        mutate(&mut policy);
         assert_eq!(policy.check().map_err(|invalid| invalid.field), Err(field.to_owned()));
     }
 }

@@ -9,7 +9,9 @@ use portcullis_domain::command::{
 };
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Amendment, Event, Leaf};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+};
 use portcullis_domain::explanation::{adds_up, describe, explain};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::Verdict;
@@ -19,7 +21,7 @@ use portcullis_domain::id::{
 };
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, Lane, LaneSpec};
-use portcullis_domain::ledger::{Application, Ledger, LogEntry};
+use portcullis_domain::ledger::{ApplyResult, Ledger, LogEntry};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::model::Model;
 use portcullis_domain::outcome::{Answer, Outcome};
@@ -29,12 +31,12 @@ use portcullis_domain::policy::{
     Tier,
 };
 use portcullis_domain::rebuilding::rebuild;
-use portcullis_domain::rescan::LookAgain;
+use portcullis_domain::rescan::RescanPolicy;
 use portcullis_domain::version::Version;
 
 use self::versions::Translation;
 
-mod telling;
+mod transcript;
 pub(crate) mod versions;
 
 type Failure = String;
@@ -51,7 +53,7 @@ struct Proposal {
 }
 
 /// The state of one run of a script.
-pub(crate) struct Story {
+pub(crate) struct ScenarioRunner {
     translation: Translation,
     ledger: Ledger,
     leaves: Vec<Leaf>,
@@ -60,28 +62,28 @@ pub(crate) struct Story {
     sequences: BTreeMap<(ActorKey, Epoch), u64>,
     readings: BTreeMap<DeviceId, u64>,
     cases: BTreeMap<EquipmentId, InspectionNo>,
-    remembered: BTreeMap<String, u64>,
+    variables: BTreeMap<String, u64>,
     proposals: BTreeMap<String, Proposal>,
     policies: BTreeMap<String, Digest>,
-    requests: u64,
-    last: Option<(CommandBody, Outcome)>,
+    request_count: u64,
+    last_command: Option<(CommandBody, Outcome)>,
 }
 
 /// A tokenised script line: positional words, `key=value` options, and the text after `because`.
 struct Words {
-    plain: VecDeque<String>,
+    positional: VecDeque<String>,
     options: BTreeMap<String, String>,
     because: Option<String>,
 }
 
 impl Words {
-    fn of(line: &str) -> Self {
+    fn from_line(line: &str) -> Self {
         let (line, because) = match line.split_once(" because ") {
             Some((line, because)) => (line, Some(because.trim().to_owned())),
             None => (line, None),
         };
         let mut words = Self {
-            plain: VecDeque::new(),
+            positional: VecDeque::new(),
             options: BTreeMap::new(),
             because,
         };
@@ -90,18 +92,20 @@ impl Words {
                 Some((key, value)) => {
                     words.options.insert(key.to_owned(), value.to_owned());
                 }
-                None => words.plain.push_back(word.to_owned()),
+                None => words.positional.push_back(word.to_owned()),
             }
         }
         words
     }
 
-    fn next(&mut self, what: &str) -> Result<String, Failure> {
-        self.plain.pop_front().ok_or_else(|| format!("expected {what}"))
+    fn next(&mut self, expected: &str) -> Result<String, Failure> {
+        self.positional
+            .pop_front()
+            .ok_or_else(|| format!("expected {expected}"))
     }
 
-    fn parse<T: std::str::FromStr>(&mut self, what: &str) -> Result<T, Failure> {
-        parse(&self.next(what)?, what)
+    fn parse<T: std::str::FromStr>(&mut self, expected: &str) -> Result<T, Failure> {
+        parse(&self.next(expected)?, expected)
     }
 
     fn expect(&mut self, word: &str) -> Result<(), Failure> {
@@ -113,8 +117,8 @@ impl Words {
 
     /// Removes `word` from any position. Returns whether it was present.
     fn flag(&mut self, word: &str) -> bool {
-        let at = self.plain.iter().position(|found| found == word);
-        at.and_then(|at| self.plain.remove(at)).is_some()
+        let index = self.positional.iter().position(|found| found == word);
+        index.and_then(|index| self.positional.remove(index)).is_some()
     }
 
     fn option(&mut self, key: &str) -> Option<String> {
@@ -122,16 +126,19 @@ impl Words {
     }
 
     fn finish(self) -> Result<(), Failure> {
-        if self.plain.is_empty() && self.options.is_empty() {
+        if self.positional.is_empty() && self.options.is_empty() {
             return Ok(());
         }
-        Err(format!("unexpected arguments: {:?} {:?}", self.plain, self.options))
+        Err(format!(
+            "unexpected arguments: {:?} {:?}",
+            self.positional, self.options
+        ))
     }
 }
 
 /// Returns the scenarios' base policy. It is defined in full so that tuning the initial policy does not affect the
 /// scripts.
-fn rules() -> Policy {
+fn base_policy() -> Policy {
     let family = |family, prior, review, exam| FamilyRule {
         family,
         prior,
@@ -205,12 +212,12 @@ fn rules() -> Policy {
     }
 }
 
-fn parse<T: std::str::FromStr>(text: &str, what: &str) -> Result<T, Failure> {
-    text.parse().map_err(|_| format!("{text:?} is not a {what}"))
+fn parse<T: std::str::FromStr>(text: &str, expected: &str) -> Result<T, Failure> {
+    text.parse().map_err(|_| format!("{text:?} is not a {expected}"))
 }
 
 /// Parses a duration such as `+5s`, `-90m` or `24h` into milliseconds.
-fn duration(text: &str) -> Result<i64, Failure> {
+fn parse_duration_ms(text: &str) -> Result<i64, Failure> {
     let bad = || format!("{text:?} is not a duration such as +5s, 90m or -24h");
     let units = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000_i64)];
     let (digits, unit) = units
@@ -221,20 +228,20 @@ fn duration(text: &str) -> Result<i64, Failure> {
     Ok(count * unit)
 }
 
-fn ability(text: &str) -> Option<Ability> {
+fn parse_ability(text: &str) -> Option<Ability> {
     [Ability::Clear, Ability::Degraded, Ability::Shielded]
         .into_iter()
         .find(|ability| ability.as_str() == text)
 }
 
-fn tier(text: &str) -> Result<Tier, Failure> {
+fn parse_tier(text: &str) -> Result<Tier, Failure> {
     [Tier::Release, Tier::Review, Tier::Exam]
         .into_iter()
         .find(|tier| tier.as_str() == text)
         .ok_or_else(|| format!("{text:?} is not a tier"))
 }
 
-fn actor_key(text: &str) -> Result<ActorKey, Failure> {
+fn parse_actor_key(text: &str) -> Result<ActorKey, Failure> {
     match text.split_once('/') {
         Some(("lane", id)) => Ok(ActorKey::Lane(LaneId(parse(id, "lane")?))),
         Some(("fusion", shard)) => Ok(ActorKey::Fusion(parse(shard, "shard")?)),
@@ -244,7 +251,7 @@ fn actor_key(text: &str) -> Result<ActorKey, Failure> {
     }
 }
 
-impl Story {
+impl ScenarioRunner {
     pub(crate) fn new(translation: Translation) -> Self {
         Self {
             translation,
@@ -255,19 +262,19 @@ impl Story {
             sequences: BTreeMap::new(),
             readings: BTreeMap::new(),
             cases: BTreeMap::new(),
-            remembered: BTreeMap::new(),
+            variables: BTreeMap::new(),
             proposals: BTreeMap::new(),
             policies: BTreeMap::new(),
-            requests: 0,
-            last: None,
+            request_count: 0,
+            last_command: None,
         }
     }
 
     /// Runs one command and returns its result in the script's numbering. An `extra` command is one that the pinned
     /// transcript does not have.
-    pub(crate) fn play(&mut self, command: &str, extra: bool) -> Result<Vec<String>, Failure> {
+    pub(crate) fn run_line(&mut self, command: &str, extra: bool) -> Result<Vec<String>, Failure> {
         let before = self.ledger.number();
-        let lines = self.tell(command)?;
+        let lines = self.dispatch(command)?;
         let latest = self.ledger.number();
         if extra {
             for number in before.0 + 1..=latest.0 {
@@ -282,28 +289,28 @@ impl Story {
         Version::of(self.ledger.version()).ok_or_else(|| "the cluster is not bootstrapped".to_owned())
     }
 
-    fn tell(&mut self, line: &str) -> Result<Vec<String>, Failure> {
-        let mut words = Words::of(line);
-        if let Some(at) = words.plain.iter().position(|word| word == "at")
-            && let Some(later) = words.plain.get(at + 1).filter(|word| word.starts_with('+'))
+    fn dispatch(&mut self, line: &str) -> Result<Vec<String>, Failure> {
+        let mut words = Words::from_line(line);
+        if let Some(index) = words.positional.iter().position(|word| word == "at")
+            && let Some(delay) = words.positional.get(index + 1).filter(|word| word.starts_with('+'))
         {
-            self.pass_time(&later.clone())?;
-            words.plain.drain(at..at + 2);
+            self.advance_clock(&delay.clone())?;
+            words.positional.drain(index..index + 2);
         }
         let verb = words.next("a command")?;
         match verb.as_str() {
             "wait" => {
                 let time = words.next("a duration")?;
-                self.pass_time(&time)?;
+                self.advance_clock(&time)?;
                 Ok(Vec::new())
             }
-            "let" => self.remember(&mut words),
-            "port" => self.port(),
-            "found" => self.found(words),
+            "let" => self.set_variable(&mut words),
+            "port" => self.set_up_port(),
+            "found" => self.bootstrap(words),
             "node" => self.node(words),
             "join" | "enrol" | "drain" | "undrain" | "remove" | "detach" | "restore" => self.membership(&verb, words),
             "place" | "hand" => self.place(&verb, words),
-            "activate" if words.plain.front().is_some_and(|word| word == "version") => {
+            "activate" if words.positional.front().is_some_and(|word| word == "version") => {
                 words.expect("version")?;
                 let version = self.translation.version(words.parse("version")?);
                 self.cluster(ClusterCommand::ActivateVersion { version })
@@ -314,14 +321,14 @@ impl Story {
                 let version = Version::of(self.translation.version(number)).ok_or("no such version")?;
                 self.external(words, "operations", ExternalBody::FinishUpgrade { version })
             }
-            "add" if words.plain.front().is_some_and(|word| word == "model") => {
+            "add" if words.positional.front().is_some_and(|word| word == "model") => {
                 words.expect("model")?;
                 let name = words.next("a name")?;
                 let model = Model::new(name.as_bytes()).map_err(|error| error.to_string())?;
                 self.external(words, "customs", ExternalBody::AddModel(model))
             }
             "activate" | "add" | "adopt" => self.change_policy(&verb, words),
-            "define" => self.define(words),
+            "define" => self.define_lane(words),
             "open" | "close" => {
                 words.expect("lane")?;
                 let lane = words.parse("lane")?;
@@ -348,7 +355,7 @@ impl Story {
                 let reason = words.because.take().unwrap_or_default();
                 self.external(words, "tos", ExternalBody::Withdraw { equipment, reason })
             }
-            "acknowledge" | "shelve" => self.answer_alarm(&verb, words),
+            "acknowledge" | "shelve" => self.acknowledge_or_shelve(&verb, words),
             "raise" => {
                 let alarm = words.parse("alarm")?;
                 let detail = words.because.take().unwrap_or_default();
@@ -358,7 +365,7 @@ impl Story {
                 let alarm = words.parse("alarm")?;
                 self.cluster(ClusterCommand::ClearAlarm { alarm })
             }
-            "alarms" => Ok(self.alarms()),
+            "alarms" => Ok(self.format_alarms()),
             "profile" => self.profile(words),
             "enqueue" => {
                 let case = self.case(&words.next("container")?)?;
@@ -369,13 +376,13 @@ impl Story {
             "assign" => self.assign(words),
             "claim" => {
                 let inspection = self.case(&words.next("container")?)?.no;
-                let key = on_lane(&mut words)?;
+                let key = parse_on_lane(&mut words)?;
                 self.actor(key, words, ActorBody::Claim { inspection })
             }
             "start" => {
                 words.expect("pass")?;
                 let inspection = self.case(&words.next("container")?)?.no;
-                let key = on_lane(&mut words)?;
+                let key = parse_on_lane(&mut words)?;
                 self.actor(key, words, ActorBody::StartPass { inspection })
             }
             "evidence" => self.evidence(line),
@@ -387,12 +394,12 @@ impl Story {
                     evidence: Vec::new(),
                     completes_pass: true,
                 };
-                let key = on_lane(&mut words)?;
+                let key = parse_on_lane(&mut words)?;
                 self.actor(key, words, body)
             }
             "abort" => {
                 let inspection = self.case(&words.next("container")?)?.no;
-                let key = on_lane(&mut words)?;
+                let key = parse_on_lane(&mut words)?;
                 let cause = abort_cause(&words.next("a cause")?)?;
                 self.actor(key, words, ActorBody::Abort { inspection, cause })
             }
@@ -401,7 +408,7 @@ impl Story {
                 words.expect("as")?;
                 let name = words.next("a name")?;
                 let proposal = self.proposal(&case)?;
-                let line = format!("would conclude {}", self.verdict(&proposal.verdict));
+                let line = format!("would conclude {}", self.format_verdict(&proposal.verdict));
                 self.proposals.insert(name, proposal);
                 Ok(vec![line])
             }
@@ -417,12 +424,12 @@ impl Story {
                 self.actor(ActorKey::Fusion(shard_of(case.no)), words, body)
             }
             "conclude" => self.conclude(words),
-            "again" => self.again(),
+            "again" => self.repeat_last_command(),
             "snapshot" => {
                 let bytes = to_bytes(&self.ledger);
-                let back: Ledger = from_bytes(&bytes).map_err(|error| error.to_string())?;
-                let same = back == self.ledger;
-                self.ledger = back;
+                let decoded: Ledger = from_bytes(&bytes).map_err(|error| error.to_string())?;
+                let same = decoded == self.ledger;
+                self.ledger = decoded;
                 Ok(vec![match same {
                     true => "written and read back: the same ledger".to_owned(),
                     false => "written and read back: ANOTHER LEDGER".to_owned(),
@@ -430,7 +437,7 @@ impl Story {
             }
             "barrier" => {
                 let case = self.case(&words.next("container")?)?;
-                Ok(vec![self.barrier(&case)])
+                Ok(vec![self.format_barrier(&case)])
             }
             "explain" => {
                 let case = self.case(&words.next("container")?)?;
@@ -438,14 +445,14 @@ impl Story {
             }
             "show" => {
                 let case = self.case(&words.next("container")?)?;
-                Ok(self.show(&case))
+                Ok(self.format_case(&case))
             }
             _ => Err("no such command".to_owned()),
         }
     }
 
     /// Sets up the standard two-lane port used by most scripts.
-    fn port(&mut self) -> Result<Vec<String>, Failure> {
+    fn set_up_port(&mut self) -> Result<Vec<String>, Failure> {
         for line in [
             "found",
             "node 1 up",
@@ -457,7 +464,7 @@ impl Story {
             "place scheduler/north on 2",
             "place fusion on 2",
         ] {
-            self.tell(line)?;
+            self.dispatch(line)?;
         }
         Ok(vec![format!(
             "ready at {}: lane-1 on node-1; lane-2, scheduler and fusion on node-2",
@@ -465,32 +472,32 @@ impl Story {
         )])
     }
 
-    fn pass_time(&mut self, text: &str) -> Result<(), Failure> {
-        let millis = u64::try_from(duration(text)?).map_err(|_| "negative duration".to_owned())?;
+    fn advance_clock(&mut self, text: &str) -> Result<(), Failure> {
+        let millis = u64::try_from(parse_duration_ms(text)?).map_err(|_| "negative duration".to_owned())?;
         self.now = self.now.plus_millis(millis);
         Ok(())
     }
 
-    fn remember(&mut self, words: &mut Words) -> Result<Vec<String>, Failure> {
+    fn set_variable(&mut self, words: &mut Words) -> Result<Vec<String>, Failure> {
         // `let old be epoch of lane/1`, `let seen be version of MSKU1234565`, `let one be boot of 1`
         let name = words.next("a name")?;
         words.expect("be")?;
-        let what = words.next("epoch, version or boot")?;
+        let property = words.next("epoch, version or boot")?;
         words.expect("of")?;
-        let of = words.next("an actor, container or node")?;
-        let value = match what.as_str() {
-            "epoch" => self.epoch_of(&actor_key(&of)?).0,
-            "version" => self.case(&of)?.version.0,
-            "boot" => self.boots.get(&parse(&of, "node")?).map_or(0, |boot| boot.0),
+        let subject = words.next("an actor, container or node")?;
+        let value = match property.as_str() {
+            "epoch" => self.epoch_of(&parse_actor_key(&subject)?).0,
+            "version" => self.case(&subject)?.version.0,
+            "boot" => self.boots.get(&parse(&subject, "node")?).map_or(0, |boot| boot.0),
             other => return Err(format!("{other:?} is not epoch, version or boot")),
         };
-        self.remembered.insert(name, value);
+        self.variables.insert(name, value);
         Ok(Vec::new())
     }
 
     /// Resolves a variable name or a numeric literal.
     fn number(&self, text: &str) -> Result<u64, Failure> {
-        match self.remembered.get(text) {
+        match self.variables.get(text) {
             Some(value) => Ok(*value),
             None => parse(text, "number or name"),
         }
@@ -509,17 +516,17 @@ impl Story {
             .ok_or_else(|| format!("{name} was never announced"))?;
         match self.ledger.inspection(*no) {
             Some(case) => Ok((**case).clone()),
-            None => self.closed(*no),
+            None => self.closed_case(*no),
         }
     }
 
     /// Rebuilds a closed inspection from the log.
-    fn closed(&self, no: InspectionNo) -> Result<Inspection, Failure> {
-        let about = (0..)
+    fn closed_case(&self, no: InspectionNo) -> Result<Inspection, Failure> {
+        let entries = (0..)
             .map(EntryNo)
             .zip(self.leaves.iter().cloned())
             .filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no));
-        rebuild(about).map_err(|error| error.to_string())
+        rebuild(entries).map_err(|error| error.to_string())
     }
 
     fn name_of(&self, no: InspectionNo) -> String {
@@ -530,34 +537,34 @@ impl Story {
     // Cluster commands.
 
     /// Bootstraps the cluster and immediately upgrades it to its initial version, like a real new cluster.
-    fn found(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
+    fn bootstrap(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let policy = self.policy("first", &mut words)?.into();
         words.finish()?;
         let cluster = ClusterId([7; 16]);
         let lines = self.cluster(ClusterCommand::Found { cluster, policy })?;
         let version = self.translation.initial();
         if self.ledger.version() < version.number() {
-            let found = self.last.take();
-            let words = Words::of("request initial-version");
+            let bootstrap_command = self.last_command.take();
+            let words = Words::from_line("request initial-version");
             self.external(words, "operations", ExternalBody::FinishUpgrade { version })?;
             self.translation.add_extra(self.ledger.number());
-            self.last = found;
+            self.last_command = bootstrap_command;
         }
         Ok(lines)
     }
 
     fn node(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let node: NodeId = words.parse("node")?;
-        let way = words.next("up or down")?;
-        let known = self.boots.get(&node).copied();
-        let given = words.option("boot");
-        let given = given.map(|text| self.number(&text)).transpose()?.map(BootId);
-        let body = match way.as_str() {
+        let state = words.next("up or down")?;
+        let last_boot = self.boots.get(&node).copied();
+        let explicit_boot = words.option("boot");
+        let explicit_boot = explicit_boot.map(|text| self.number(&text)).transpose()?.map(BootId);
+        let body = match state.as_str() {
             "up" => {
-                let boot = given.unwrap_or(BootId(known.map_or(node.0 * 100 + 1, |boot| boot.0 + 1)));
+                let boot = explicit_boot.unwrap_or(BootId(last_boot.map_or(node.0 * 100 + 1, |boot| boot.0 + 1)));
                 let expect = match words.option("expect") {
                     Some(text) => Some(BootId(self.number(&text)?)),
-                    None => known,
+                    None => last_boot,
                 };
                 let version = match words.option("version") {
                     Some(text) => self.translation.version(parse(&text, "version")?),
@@ -573,7 +580,7 @@ impl Story {
             }
             "down" => ClusterCommand::NodeDown {
                 node,
-                boot: given.or(known).ok_or("this node never came up")?,
+                boot: explicit_boot.or(last_boot).ok_or("this node never came up")?,
             },
             other => return Err(format!("expected up or down, found {other:?}")),
         };
@@ -584,7 +591,7 @@ impl Story {
     /// `join ADDRESS folder=N [node=ID]`, `enrol ID ADDRESS folder=N`, `drain ID`, `undrain ID`, `remove ID`, `detach`,
     /// `restore as N [frozen]`.
     fn membership(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
-        let folder = |words: &mut Words| -> Result<Incarnation, Failure> {
+        let parse_incarnation = |words: &mut Words| -> Result<Incarnation, Failure> {
             let text = words.option("folder").ok_or("expected folder=N")?;
             Ok(Incarnation([parse(&text, "folder")?; 16]))
         };
@@ -619,7 +626,7 @@ impl Story {
             "join" => {
                 let wanted = words.option("node").map(|text| parse(&text, "node")).transpose()?;
                 let address = words.next("an address")?;
-                let incarnation = folder(&mut words)?;
+                let incarnation = parse_incarnation(&mut words)?;
                 let above = NodeId(words.option("above").map_or(Ok(0), |text| parse(&text, "node"))?);
                 let body = ExternalBody::AddNode {
                     wanted,
@@ -632,7 +639,7 @@ impl Story {
             "enrol" => {
                 let node = words.parse("node")?;
                 let address = words.next("an address")?;
-                let incarnation = folder(&mut words)?;
+                let incarnation = parse_incarnation(&mut words)?;
                 words.finish()?;
                 self.cluster(ClusterCommand::Enrol {
                     node,
@@ -656,14 +663,14 @@ impl Story {
         if verb == "hand" {
             words.expect("over")?;
         }
-        let who = words.next("an actor")?;
+        let actor = words.next("an actor")?;
         words.expect(if verb == "hand" { "to" } else { "on" })?;
         let node: NodeId = words.parse("node")?;
         let boot = match words.option("boot") {
             Some(text) => BootId(self.number(&text)?),
             None => self.boots.get(&node).copied().unwrap_or(BootId(0)),
         };
-        if who == "fusion" {
+        if actor == "fusion" {
             let mut applied = 0;
             for shard in 0..FUSION_SHARDS {
                 let key = ActorKey::Fusion(shard);
@@ -679,7 +686,7 @@ impl Story {
             }
             return Ok(vec![format!("applied {applied} of {FUSION_SHARDS}: placed on {node}")]);
         }
-        let key = actor_key(&who)?;
+        let key = parse_actor_key(&actor)?;
         let expect = match words.option("expect") {
             Some(text) => Epoch(self.number(&text)?),
             None => self.epoch_of(&key),
@@ -702,16 +709,16 @@ impl Story {
     }
 
     fn cluster(&mut self, body: ClusterCommand) -> Result<Vec<String>, Failure> {
-        Ok(self.run(CommandBody::Cluster(body)))
+        Ok(self.apply_and_describe(CommandBody::Cluster(body)))
     }
 
     // External commands.
 
-    fn external(&mut self, mut words: Words, by: &str, body: ExternalBody) -> Result<Vec<String>, Failure> {
-        let mut source = by.to_owned();
+    fn external(&mut self, mut words: Words, default_sender: &str, body: ExternalBody) -> Result<Vec<String>, Failure> {
+        let mut source = default_sender.to_owned();
         let mut request = None;
-        let mut principal = by.to_owned();
-        while let Some(word) = words.plain.pop_front() {
+        let mut principal = default_sender.to_owned();
+        while let Some(word) = words.positional.pop_front() {
             match word.as_str() {
                 "by" => source = words.next("a source")?,
                 "request" => request = Some(words.next("a request id")?),
@@ -722,8 +729,8 @@ impl Story {
         let request = match request {
             Some(request) => request,
             None => {
-                self.requests += 1;
-                format!("auto-{}", self.requests)
+                self.request_count += 1;
+                format!("auto-{}", self.request_count)
             }
         };
         words.finish()?;
@@ -733,7 +740,7 @@ impl Story {
             principal: Principal::new(principal).map_err(|error| error.to_string())?,
             body,
         };
-        Ok(self.run(CommandBody::External(command)))
+        Ok(self.apply_and_describe(CommandBody::External(command)))
     }
 
     /// Builds a manifest from the arguments `goods=`, `mass_kg=`, `reference=`, `importer=`, `salt=`, `unverified` and
@@ -775,7 +782,8 @@ impl Story {
     fn amend(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let equipment = equipment(&words.next("container")?)?;
         let now = self.now.0;
-        let time = |text: String| duration(&text).map(|later| Timestamp(now.saturating_add_signed(later)));
+        let time =
+            |text: String| parse_duration_ms(&text).map(|offset_ms| Timestamp(now.saturating_add_signed(offset_ms)));
         let amendment = Amendment {
             terminal: words
                 .option("terminal")
@@ -802,15 +810,15 @@ impl Story {
         self.external(words, "tos", body)
     }
 
-    fn answer_alarm(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
+    fn acknowledge_or_shelve(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
         let alarm = words.parse("alarm")?;
         let reason = words.because.take().unwrap_or_default();
         let body = match verb {
             "shelve" => {
-                let later = duration(&words.option("until").ok_or("expected until=+8h")?)?;
+                let offset_ms = parse_duration_ms(&words.option("until").ok_or("expected until=+8h")?)?;
                 ExternalBody::ShelveAlarm {
                     alarm,
-                    until: Timestamp(self.now.0.saturating_add_signed(later)),
+                    until: Timestamp(self.now.0.saturating_add_signed(offset_ms)),
                     reason,
                 }
             }
@@ -822,7 +830,7 @@ impl Story {
     fn announce(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let equipment = equipment(&words.next("container")?)?;
         let terminal = words.option("terminal").unwrap_or_else(|| "north".to_owned());
-        let ready = words.option("ready").map(|text| duration(&text)).transpose()?;
+        let ready = words.option("ready").map(|text| parse_duration_ms(&text)).transpose()?;
         let manifest = Self::manifest(&equipment, &mut words)?;
         let findings = words
             .flag("simulated")
@@ -830,7 +838,7 @@ impl Story {
         let announcement = Announcement {
             equipment,
             terminal: parse(&terminal, "terminal")?,
-            ready_at: ready.map(|later| Timestamp(self.now.0.saturating_add_signed(later))),
+            ready_at: ready.map(|offset_ms| Timestamp(self.now.0.saturating_add_signed(offset_ms))),
             due_at: None,
             priority: 0,
             manifest: manifest.into(),
@@ -866,7 +874,7 @@ impl Story {
         self.external(words, "customs", body)
     }
 
-    fn define(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
+    fn define_lane(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         words.expect("lane")?;
         let id: LaneId = words.parse("lane")?;
         let scheduled = !words.flag("unscheduled");
@@ -879,16 +887,16 @@ impl Story {
             })
         };
         let mut devices = vec![device(format!("l{}-control", id.0), DeviceKind::Controller)?];
-        let sensors = words.plain.iter().take_while(|word| !is_clause(word)).count();
-        for word in words.plain.drain(..sensors).collect::<Vec<_>>() {
+        let sensors = words.positional.iter().take_while(|word| !is_clause(word)).count();
+        for word in words.positional.drain(..sensors).collect::<Vec<_>>() {
             let modality: Modality = parse(&word, "modality")?;
-            let same = devices
+            let same_kind_count = devices
                 .iter()
                 .filter(|device| device.kind == DeviceKind::Sensor(modality))
                 .count();
-            let name = match same {
+            let name = match same_kind_count {
                 0 => format!("l{}-{modality}", id.0),
-                _ => format!("l{}-{modality}-{}", id.0, same + 1),
+                _ => format!("l{}-{modality}-{}", id.0, same_kind_count + 1),
             };
             devices.push(device(name, DeviceKind::Sensor(modality))?);
         }
@@ -904,7 +912,7 @@ impl Story {
     }
 
     fn policy(&mut self, name: &str, words: &mut Words) -> Result<Policy, Failure> {
-        let mut policy = rules();
+        let mut policy = base_policy();
         policy.name = name.to_owned();
         if let Some(passes) = words.option("passes_max") {
             policy.passes_max = parse(&passes, "number")?;
@@ -932,19 +940,19 @@ impl Story {
         if let Some(algorithm) = words.option("algorithm") {
             policy.algorithm = parse(&algorithm, "version")?;
         }
-        if let Some(named) = words.option("model") {
-            let (family, model) = named.split_once(':').ok_or("expected model=FAMILY:NAME")?;
+        if let Some(spec) = words.option("model") {
+            let (family, model) = spec.split_once(':').ok_or("expected model=FAMILY:NAME")?;
             policy.manifest_models.push(ManifestModel {
                 family: ThreatFamily::ALL
                     .into_iter()
-                    .find(|one| one.as_str() == family)
+                    .find(|candidate| candidate.as_str() == family)
                     .ok_or("no such family")?,
                 model: Digest::of(model.as_bytes()),
             });
         }
-        if let Some(look) = words.option("look_again") {
-            let (with, makes_up_for) = look.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
-            policy.look_again = Some(LookAgain {
+        if let Some(rescan) = words.option("look_again") {
+            let (with, makes_up_for) = rescan.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
+            policy.look_again = Some(RescanPolicy {
                 with: parse(with, "modality")?,
                 from: -8_000,
                 lowers: 3_000,
@@ -1000,7 +1008,7 @@ impl Story {
             sequence: Sequence(sequence),
             body,
         };
-        Ok(self.run(CommandBody::Actor(command)))
+        Ok(self.apply_and_describe(CommandBody::Actor(command)))
     }
 
     fn profile(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
@@ -1057,17 +1065,17 @@ impl Story {
     /// `evidence BOX on LANE [pass=P] [complete] : SOURCE words / SOURCE words`
     fn evidence(&mut self, line: &str) -> Result<Vec<String>, Failure> {
         let (head, tail) = line.split_once(':').ok_or("expected a colon before the sources")?;
-        let mut words = Words::of(head);
+        let mut words = Words::from_line(head);
         words.expect("evidence")?;
         let case = self.case(&words.next("container")?)?;
-        let key = on_lane(&mut words)?;
+        let key = parse_on_lane(&mut words)?;
         let completes_pass = words.flag("complete");
         let pass = words
             .option("pass")
             .map_or(Ok(case.passes), |text| parse(&text, "pass").map(PassNo))?;
         let evidence = tail
             .split('/')
-            .map(|source| self.source(&key, source))
+            .map(|source| self.parse_source(&key, source))
             .collect::<Result<Vec<_>, _>>()?;
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
@@ -1080,7 +1088,7 @@ impl Story {
 
     /// Parses one evidence source, such as
     /// `radiation clear nuclear=-9000 @3 shielded all=0 finding=NEUTRON_ALARM captured=-25h readings=1..9 device=...`.
-    fn source(&mut self, key: &ActorKey, text: &str) -> Result<Evidence, Failure> {
+    fn parse_source(&mut self, key: &ActorKey, text: &str) -> Result<Evidence, Failure> {
         let mut words = text.split_whitespace();
         let modality: Modality = parse(words.next().ok_or("a source is missing")?, "modality")?;
         let ActorKey::Lane(lane) = key else {
@@ -1108,7 +1116,7 @@ impl Story {
                 continue;
             }
             if let Some(value) = word.strip_prefix("captured=") {
-                captured_at = Timestamp(self.now.0.saturating_add_signed(duration(value)?));
+                captured_at = Timestamp(self.now.0.saturating_add_signed(parse_duration_ms(value)?));
                 continue;
             }
             if let Some(value) = word.strip_prefix("readings=") {
@@ -1119,24 +1127,24 @@ impl Story {
             if steps.is_empty() {
                 step(&mut steps, 10);
             }
-            let Some(now) = steps.last_mut() else {
+            let Some(current) = steps.last_mut() else {
                 continue;
             };
-            if let Some(ability) = ability(word) {
-                now.ability = ability;
+            if let Some(ability) = parse_ability(word) {
+                current.ability = ability;
             } else if let Some(code) = word.strip_prefix("finding=") {
-                findings.push(Noted {
-                    sample: now.sample,
+                findings.push(SampleFinding {
+                    sample: current.sample,
                     finding: Finding::new(parse(code, "finding code")?, "reading", "as told"),
                 });
             } else if let Some(weight) = word.strip_prefix("all=") {
-                now.weights = Weights([parse(weight, "weight")?; 6]);
+                current.weights = Weights([parse(weight, "weight")?; 6]);
             } else if let Some((name, weight)) = word.split_once('=') {
                 let family = ThreatFamily::ALL
                     .into_iter()
                     .find(|family| family.as_str() == name)
                     .ok_or_else(|| format!("{name:?} is not a threat family"))?;
-                now.weights = now.weights.with(family, parse(weight, "weight")?);
+                current.weights = current.weights.with(family, parse(weight, "weight")?);
             } else {
                 return Err(format!("unexpected argument: {word:?}"));
             }
@@ -1167,7 +1175,7 @@ impl Story {
 
     /// Returns the conclusion that a correct fusion engine would propose in the current state.
     fn proposal(&self, case: &Inspection) -> Result<Proposal, Failure> {
-        let (policy, rules) = self.ledger.policy().ok_or("no policy is active")?;
+        let (policy, active_policy) = self.ledger.policy().ok_or("no policy is active")?;
         let mut ledger = self.ledger.clone();
         // The engine uses the port's clock. Advance the cloned ledger to that time by applying a command that it
         // refuses.
@@ -1182,7 +1190,7 @@ impl Story {
         Ok(Proposal {
             policy,
             evidence: case.evidence_set(),
-            verdict: ledger.verdict_of(case, rules),
+            verdict: ledger.verdict_of(case, active_policy),
         })
     }
 
@@ -1203,7 +1211,7 @@ impl Story {
                 .collect::<Result<_, _>>()?;
         }
         if let Some(claimed) = words.option("claiming") {
-            proposal.verdict.tier = tier(&claimed)?;
+            proposal.verdict.tier = parse_tier(&claimed)?;
         }
         let body = ActorBody::Conclude {
             inspection: case.no,
@@ -1214,20 +1222,20 @@ impl Story {
         self.actor(ActorKey::Fusion(shard_of(case.no)), words, body)
     }
 
-    fn again(&mut self) -> Result<Vec<String>, Failure> {
-        let (body, before) = self.last.clone().ok_or("no previous command")?;
-        let lines = self.run(body.clone());
-        let (_, after) = self.last.clone().ok_or("no previous command")?;
+    fn repeat_last_command(&mut self) -> Result<Vec<String>, Failure> {
+        let (body, before) = self.last_command.clone().ok_or("no previous command")?;
+        let lines = self.apply_and_describe(body.clone());
+        let (_, after) = self.last_command.clone().ok_or("no previous command")?;
         if to_bytes(&before) == to_bytes(&after) {
             return Ok(vec!["the first answer, byte for byte".to_owned()]);
         }
-        self.last = Some((body, before));
+        self.last_command = Some((body, before));
         Ok(lines)
     }
 
     // Applying commands and formatting their results.
 
-    fn apply(&mut self, body: CommandBody) -> Application {
+    fn apply(&mut self, body: CommandBody) -> ApplyResult {
         let first = self.ledger.number().0 + 1;
         let application = self.ledger.apply(Command {
             at: self.now,
@@ -1235,8 +1243,8 @@ impl Story {
             body: body.clone(),
         });
         // Each additional log entry consumes a command number.
-        let own = application.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
-        for number in (first..=self.ledger.number().0).filter(|number| *number != own) {
+        let main_number = application.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
+        for number in (first..=self.ledger.number().0).filter(|number| *number != main_number) {
             self.translation.add_extra(CommandNo(number));
         }
         let mut entries = Vec::from_iter(application.entry.iter().chain(&application.alarms));
@@ -1255,39 +1263,43 @@ impl Story {
             }
             self.leaves.push(leaf);
         }
-        self.last = Some((body, application.outcome.clone()));
+        self.last_command = Some((body, application.outcome.clone()));
         application
     }
 
-    fn run(&mut self, body: CommandBody) -> Vec<String> {
+    fn apply_and_describe(&mut self, body: CommandBody) -> Vec<String> {
         let before = self.ledger.clone();
         let application = self.apply(body);
-        let mut lines = vec![self.outcome(&application)];
+        let mut lines = vec![self.format_outcome(&application)];
         for leaf in application.alarms.iter().map(LogEntry::leaf) {
-            lines.push(format!("also {}{}", leaf.event.kind(), self.facts(&leaf.event)));
+            lines.push(format!(
+                "also {}{}",
+                leaf.event.kind(),
+                self.format_event_details(&leaf.event)
+            ));
         }
         for case in self.ledger.changed_since(before.number()) {
-            let was = before.inspection(case.no).map(|was| was.stage);
-            if was == Some(case.stage) {
+            let previous = before.inspection(case.no).map(|previous| previous.stage);
+            if previous == Some(case.stage) {
                 continue;
             }
-            lines.push(match was {
-                Some(was) => format!("{}: {was} -> {}", case.equipment, case.stage),
+            lines.push(match previous {
+                Some(previous) => format!("{}: {previous} -> {}", case.equipment, case.stage),
                 None => format!("{}: {}", case.equipment, case.stage),
             });
             if case.stage == Stage::Released && !self.ledger.may_leave(case) {
-                lines.push(self.barrier(case));
+                lines.push(self.format_barrier(case));
             }
         }
         for case in before.inspections_from(InspectionNo(0)) {
             if self.ledger.inspection(case.no).is_none() {
-                let stage = self.closed(case.no).map_or(Stage::Departed, |closed| closed.stage);
+                let stage = self.closed_case(case.no).map_or(Stage::Departed, |closed| closed.stage);
                 lines.push(format!("{}: {} -> {stage}", case.equipment, case.stage));
             }
         }
-        let facts = |lane: &Lane| (lane.open, lane.next, lane.current);
+        let lane_state = |lane: &Lane| (lane.open, lane.next, lane.current);
         for (id, lane) in self.ledger.lanes() {
-            if before.lane(id).map(facts) == Some(facts(lane)) {
+            if before.lane(id).map(lane_state) == Some(lane_state(lane)) {
                 continue;
             }
             let name = |no: Option<InspectionNo>| no.map_or_else(|| "nobody".to_owned(), |no| self.name_of(no));
@@ -1334,7 +1346,7 @@ fn is_clause(word: &str) -> bool {
     matches!(word, "by" | "request" | "through")
 }
 
-fn on_lane(words: &mut Words) -> Result<ActorKey, Failure> {
+fn parse_on_lane(words: &mut Words) -> Result<ActorKey, Failure> {
     words.expect("on")?;
     Ok(ActorKey::Lane(words.parse("lane")?))
 }

@@ -6,10 +6,10 @@ use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::id::{CommandNo, Digest, Timestamp};
 use portcullis_domain::user::UserChange;
 
-use crate::golden::compare;
+use crate::golden::assert_matches_golden;
 
 #[test]
-fn commands_and_leaves_keep_their_bytes() {
+fn command_and_leaf_encodings_are_stable() {
     let name: Name = "person/ana".parse().unwrap();
     let (invitation, record, reason) = (Digest([1; 32]), Digest([2; 32]), || "staff list".to_owned());
     let changes = [
@@ -49,7 +49,7 @@ fn commands_and_leaves_keep_their_bytes() {
         roles: vec![Role::Officer],
         session,
     };
-    compare(
+    assert_matches_golden(
         "user-commands.hex",
         &[("user".to_owned(), ExternalBody::User(Box::new(command)))],
     );
@@ -66,5 +66,5 @@ fn commands_and_leaves_keep_their_bytes() {
         };
         (format!("user_changed_{index}"), leaf)
     });
-    compare("user-leaves.hex", &Vec::from_iter(leaves));
+    assert_matches_golden("user-leaves.hex", &Vec::from_iter(leaves));
 }

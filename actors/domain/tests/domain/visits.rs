@@ -1,10 +1,10 @@
 //! Tests for container visits: visit boundaries, arrivals, permits, agency holds, bills of lading, collectors and
 //! closures.
 
+mod bulk_operations;
 mod house_bills;
 mod late;
 mod month;
-mod ordinary_work;
 mod recovery;
 mod rejections;
 mod releases;
@@ -40,9 +40,9 @@ use portcullis_driver::from_v4;
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar, goods, plan};
-use crate::golden::damage;
-use crate::selection::hit;
-use crate::selection::port::{Done, NOTE, Port, SCANNING, id};
+use crate::golden::assert_strict_decoding;
+use crate::selection::port::{CommandResult, NOTE, Port, SCANNING_LANE, id};
+use crate::selection::watchlist_hit_inputs;
 
 const BOX: &str = "MSKU1234565";
 const SECOND: &str = "TCLU7654320";
@@ -51,11 +51,11 @@ const COFFEE: &str = "090111";
 const HOUR_MS: u64 = 3600 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-fn selective(version: Version) -> Port {
+fn port_without_scan_budget(version: Version) -> Port {
     Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
-fn call(voyage: &str) -> Option<VesselCall> {
+fn vessel_call(voyage: &str) -> Option<VesselCall> {
     Some(VesselCall {
         vessel_name: "Nordic Star".into(),
         voyage: voyage.into(),
@@ -66,7 +66,7 @@ fn call(voyage: &str) -> Option<VesselCall> {
 fn inbound(voyage: &str, manifest: Manifest) -> Manifest {
     let routing = Routing {
         direction: Some(Direction::Import),
-        inbound: call(voyage),
+        inbound: vessel_call(voyage),
         ..Routing::default()
     };
     Manifest { routing, ..manifest }
@@ -96,7 +96,7 @@ fn report(format: &str, routing: Routing) -> Manifest {
 
 fn discharge(voyage: &str) -> Manifest {
     let routing = Routing {
-        inbound: call(voyage),
+        inbound: vessel_call(voyage),
         arrived: Some(ArrivalMode::Discharge),
         ..Routing::default()
     };
@@ -126,7 +126,7 @@ fn declaration(container: &str, terminal: &str, manifest: Manifest) -> ExternalB
 fn send_at(port: &mut Port, container: &str, terminal: &str, manifest: Manifest) -> Stage {
     port.external("tos", declaration(container, terminal, manifest))
         .unwrap();
-    port.settle(container)
+    port.profile_and_select(container)
 }
 
 fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
@@ -138,34 +138,34 @@ fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
 fn send_late(port: &mut Port, manifest: Manifest) {
     port.external("tos", declaration(BOX, "north", manifest)).unwrap();
     if port.ledger.open_inspection(&id(BOX)).is_some() {
-        port.settle(BOX);
+        port.profile_and_select(BOX);
     }
 }
 
-fn visit(port: &mut Port, by: &str, command: VisitCommand) -> Done {
-    port.external(by, ExternalBody::Visit(command))
+fn visit_command(port: &mut Port, principal: &str, command: VisitCommand) -> CommandResult {
+    port.external(principal, ExternalBody::Visit(command))
 }
 
-fn gate(port: &Port, container: &str) -> Vec<Blocker> {
+fn blockers(port: &Port, container: &str) -> Vec<Blocker> {
     port.ledger.release_gate(&port.case(container))
 }
 
 fn has_finding(port: &Port, code: FindingCode) -> bool {
-    port.case(BOX).findings.iter().any(|one| one.code == code)
+    port.case(BOX).findings.iter().any(|finding| finding.code == code)
 }
 
 fn alarms(port: &Port) -> Vec<String> {
     port.ledger.alarms().iter().map(|(key, _)| key.to_string()).collect()
 }
 
-fn exit(port: &mut Port, collector: Collector) -> Done {
+fn exit(port: &mut Port, collector: Collector) -> CommandResult {
     let (equipment, gate) = (id(BOX), "road".to_owned());
     let exit = VisitCommand::RecordExit {
         equipment,
         gate,
         collector,
     };
-    visit(port, "gate", exit)
+    visit_command(port, "gate", exit)
 }
 
 fn party(role: PartyRole, name: &str) -> Party {
@@ -176,7 +176,7 @@ fn party(role: PartyRole, name: &str) -> Party {
     Party { role, identity }
 }
 
-fn stop(agency: Agency, target: &str) -> StopKey {
+fn stop_key(agency: Agency, target: &str) -> StopKey {
     let target = match target.starts_with("B-") {
         true => StopTarget::Bill(target.parse().unwrap()),
         false => StopTarget::Container(id(target)),
@@ -184,23 +184,23 @@ fn stop(agency: Agency, target: &str) -> StopKey {
     StopKey { target, agency }
 }
 
-fn place(port: &mut Port, by: &str, key: &StopKey) -> Done {
+fn place_stop(port: &mut Port, officer: &str, key: &StopKey) -> CommandResult {
     let key = key.clone();
-    visit(port, by, VisitCommand::PlaceStop { key, note: NOTE })
+    visit_command(port, officer, VisitCommand::PlaceStop { key, note: NOTE })
 }
 
-fn lift(port: &mut Port, by: &str, key: &StopKey) -> Done {
+fn lift_stop(port: &mut Port, officer: &str, key: &StopKey) -> CommandResult {
     let (key, reason) = (key.clone(), "checked".to_owned());
-    visit(port, by, VisitCommand::LiftStop { key, reason })
+    visit_command(port, officer, VisitCommand::LiftStop { key, reason })
 }
 
-fn lift_twice(port: &mut Port, key: &StopKey) {
-    assert_eq!(lift(port, "eva", key), Ok(Answer::AwaitsOfficer));
-    assert_eq!(lift(port, "eva", key), Err(RefusalReason::OwnRuling));
-    lift(port, "finn", key).unwrap();
+fn lift_with_two_officers(port: &mut Port, key: &StopKey) {
+    assert_eq!(lift_stop(port, "eva", key), Ok(Answer::AwaitsOfficer));
+    assert_eq!(lift_stop(port, "eva", key), Err(RefusalReason::OwnRuling));
+    lift_stop(port, "finn", key).unwrap();
 }
 
-fn permit(port: &mut Port, returns: bool) -> Done {
+fn permit(port: &mut Port, returns: bool) -> CommandResult {
     let permit = VisitCommand::PermitMove {
         inspection: port.case(BOX).no,
         destination: "scanner".parse().unwrap(),
@@ -208,15 +208,15 @@ fn permit(port: &mut Port, returns: bool) -> Done {
         returns,
         reason: "external scan".to_owned(),
     };
-    visit(port, "ana", permit)
+    visit_command(port, "ana", permit)
 }
 
-fn close(port: &mut Port) -> Done {
+fn close(port: &mut Port) -> CommandResult {
     let (inspection, reason) = (port.case(BOX).no, "never collected".to_owned());
-    visit(port, "ana", VisitCommand::Close { inspection, reason })
+    visit_command(port, "ana", VisitCommand::Close { inspection, reason })
 }
 
-fn add_rule(port: &mut Port, condition: Expr) -> Done {
+fn add_rule(port: &mut Port, condition: Expr) -> CommandResult {
     let spec = RuleSpec {
         name: "route".parse().unwrap(),
         source: String::new(),
@@ -250,7 +250,7 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
         (true, "north", discharge("2")),
         (true, "north", gate_in()),
     ] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
         match discharged {
             true => assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released),
@@ -266,7 +266,10 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
         let second = port.case(BOX);
         assert!(second.no > first.no && has_finding(&port, FindingCode::DepartureUnreported));
         match next.goods.is_empty() {
-            true => assert_eq!((stage, gate(&port, BOX)), (Stage::Profiled, vec![Blocker::Manifest])),
+            true => assert_eq!(
+                (stage, blockers(&port, BOX)),
+                (Stage::Profiled, vec![Blocker::Manifest])
+            ),
             false => assert_eq!(
                 second
                     .targeting
@@ -285,18 +288,18 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
             usize::from(terminal != "north"),
             "an alarm is raised only if another terminal ends the visit"
         );
-        let closed = port.rebuilt(first.no);
+        let closed = port.rebuild_from_log(first.no);
         assert_eq!(
             (closed.stage, closed.visit.closure.as_deref()),
             (Stage::Departed, Some(&Closure::LaterVisit))
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn another_voyage_takes_no_container_out_of_its_controls(version: Version) {
-    let mut port = selective(version);
+fn manifest_for_another_voyage_does_not_clear_outstanding_controls(version: Version) {
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     port.refer(BOX, Channel::Examination).unwrap();
@@ -310,41 +313,41 @@ fn another_voyage_takes_no_container_out_of_its_controls(version: Version) {
         (Stage::Queued, held)
     );
     assert_eq!(
-        gate(&port, BOX),
+        blockers(&port, BOX),
         [Blocker::Contradiction, Blocker::Scan, Blocker::Examination]
     );
     // A gate-in proves that the container had left the terminal.
     send(&mut port, BOX, gate_in());
     assert_eq!((port.case(BOX).no, alarms(&port)), (held, vec![format!("exit:{BOX}")]));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     let no = port.case(BOX).no;
     assert_eq!(port.ledger.scopes_of(&declaration(BOX, "south", gate_in())).len(), 2);
-    let mut partners = manifest("X7");
+    let mut partner_manifest = manifest("X7");
     let reference = MessageReference::write(&["M"], "PARTNER", Some("X7"));
-    partners.document.as_mut().unwrap().reference = Some(reference.into());
-    send(&mut port, BOX, partners);
+    partner_manifest.document.as_mut().unwrap().reference = Some(reference.into());
+    send(&mut port, BOX, partner_manifest);
     assert_eq!(port.case(BOX).no, no);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_discharge_from_another_vessel_right_after_a_departure_opens_a_visit(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     port.depart(BOX).unwrap();
     assert_eq!(send_at(&mut port, BOX, "south", discharge("2")), Stage::Profiled);
 }
 
 #[apply(from_v4!)]
-fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_alarm(version: Version) {
-    let mut port = selective(version);
+fn late_discharge_report_does_not_end_transit_and_closing_visit_raises_alarm(version: Version) {
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     port.refer(BOX, Channel::Scan).unwrap();
     permit(&mut port, false).unwrap();
@@ -353,32 +356,32 @@ fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_al
     assert!(port.case(BOX).visit.is_in_transit());
     close(&mut port).unwrap();
     assert_eq!(alarms(&port), [format!("alone:{BOX}")]);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_bill_that_follows_a_find_stops_its_containers_and_a_seizure_ends_no_other_agencys_hold(version: Version) {
-    let mut port = selective(version);
+fn bill_linked_after_find_stops_its_containers_and_agency_hold_survives_seizure(version: Version) {
+    let mut port = port_without_scan_budget(version);
     send(&mut port, SECOND, manifest("1"));
     send(&mut port, BOX, cuscar("no bill", COFFEE, 12));
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, true).unwrap();
-    port.rule(BOX, Ruling::Seize).unwrap();
+    port.adjudicate(BOX, Ruling::Seize).unwrap();
     send(&mut port, BOX, manifest("1"));
-    assert_eq!(gate(&port, SECOND), [Blocker::RelatedFind]);
-    place(&mut port, "eva", &stop(Agency::Police, BOX)).unwrap();
+    assert_eq!(blockers(&port, SECOND), [Blocker::RelatedFind]);
+    place_stop(&mut port, "eva", &stop_key(Agency::Police, BOX)).unwrap();
     let (inspection, reason) = (port.case(BOX).no, "to the depot".to_owned());
     let removal = port.external("ben", ExternalBody::AuthorizeRemoval { inspection, reason });
     assert_eq!(
         (removal, port.depart(BOX)),
         (Err(RefusalReason::ControlOutstanding), Err(RefusalReason::NotReleased))
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendment_counts(version: Version) {
-    let mut port = selective(version);
+fn unread_text_in_noop_amendment_blocks_release_and_pending_ruling_survives_discharge(version: Version) {
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     let amend = ExternalBody::Amend {
         equipment: id(BOX),
@@ -392,14 +395,14 @@ fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendme
         )],
     };
     port.external("tos", amend).unwrap();
-    assert_eq!(gate(&port, BOX), [Blocker::UnreadText]);
+    assert_eq!(blockers(&port, BOX), [Blocker::UnreadText]);
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, true).unwrap();
     let release = ExternalBody::Decide {
         inspection: port.case(BOX).no,
         ruling: Ruling::Release,
         reason: "a permitted quantity".to_owned(),
-        facts: port.case(BOX).facts(),
+        facts: port.case(BOX).facts_version(),
         alone: false,
         salt: [7; 16],
     };
@@ -407,12 +410,12 @@ fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendme
     send(&mut port, BOX, discharge("1"));
     port.external("ben", release).unwrap();
     assert_eq!(port.stage(BOX), Stage::Released);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_refused_announcement_leaves_the_earlier_visit_open(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     let (before, entries) = (port.case(BOX), port.leaves.len());
@@ -423,12 +426,12 @@ fn a_refused_announcement_leaves_the_earlier_visit_open(version: Version) {
     let refused = port.external("tos", declaration(BOX, "north", too_large));
     assert_eq!(refused, Err(RefusalReason::InvalidArgument));
     assert_eq!((port.case(BOX), port.leaves.len()), (before, entries));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rules_again(version: Version) {
-    let mut port = selective(version);
+fn rollover_to_another_terminal_keeps_inspection_and_reevaluates_rules(version: Version) {
+    let mut port = port_without_scan_budget(version);
     add_rule(&mut port, equals(Field::Voyage, "2")).unwrap();
     assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
     let no = port.case(BOX).no;
@@ -436,14 +439,14 @@ fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rul
     let case = port.case(BOX);
     assert_eq!(
         (case.no, case.terminal.as_str(), case.routing().inbound),
-        (no, "south", call("2"))
+        (no, "south", vessel_call("2"))
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     add_rule(&mut port, equals(Field::Direction, "transhipment")).unwrap();
     send(&mut port, BOX, manifest("1"));
     let no = port.case(BOX).no;
@@ -452,7 +455,7 @@ fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version
     assert_eq!(send(&mut port, BOX, discharge("X7")), Stage::Released);
     let loading = Routing {
         direction: Some(Direction::Export),
-        outbound: call("9"),
+        outbound: vessel_call("9"),
         ..Routing::default()
     };
     assert_eq!(
@@ -461,23 +464,23 @@ fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version
     );
     assert_eq!(port.case(BOX).no, no);
     let calls = calls(&port.ledger, |_| true);
-    let each = calls.iter().map(|one| {
+    let summaries = calls.iter().map(|vessel| {
         (
-            one.call.voyage.as_str(),
-            one.containers[0].outbound,
-            one.containers[0].progress,
+            vessel.call.voyage.as_str(),
+            vessel.containers[0].outbound,
+            vessel.containers[0].progress,
         )
     });
     assert_eq!(
-        Vec::from_iter(each),
+        Vec::from_iter(summaries),
         [("9", true, Progress::Selected), ("X7", false, Progress::Selected)]
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report_opens_no_visit(version: Version) {
-    let mut port = selective(version);
+fn arrival_makes_container_ready_and_empty_return_or_late_report_opens_no_visit(version: Version) {
+    let mut port = port_without_scan_budget(version);
     let at_sea = Announcement {
         ready_at: Some(port.ledger.now().plus_millis(5 * DAY_MS)),
         ..announcement(manifest("1"))
@@ -494,25 +497,25 @@ fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report
             ..gate_in()
         },
     ] {
-        let is_filed = !report.empty && port.ledger.holds(Rule::ReportsAreReconciled);
+        let joins_ended_visit = !report.empty && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
         match port.external("tos", declaration(BOX, "north", report)).unwrap() {
-            Answer::Announced { stage, .. } if is_filed => assert_eq!(stage, Stage::Departed),
-            answer => assert_eq!((answer, is_filed), (Answer::Done, false)),
+            Answer::Announced { stage, .. } if joins_ended_visit => assert_eq!(stage, Stage::Departed),
+            answer => assert_eq!((answer, joins_ended_visit), (Answer::Done, false)),
         }
         assert_eq!(port.ledger.open_inspection(&id(BOX)), None);
     }
     assert_eq!(
-        (send(&mut port, BOX, gate_in()), gate(&port, BOX)),
+        (send(&mut port, BOX, gate_in()), blockers(&port, BOX)),
         (Stage::Profiled, vec![Blocker::Manifest])
     );
     assert_eq!(port.case(BOX).routing().direction, Some(Direction::Export));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review(version: Version) {
+fn container_planned_empty_but_reported_full_needs_manifest_and_review(version: Version) {
     for mass in [None, Some(12_000_000)] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         let empty = Manifest {
             empty: true,
             ..inbound("1", plan("P", 0))
@@ -521,36 +524,36 @@ fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review(version: 
         let mut full = discharge("1");
         (full.routing.full, full.gross_mass_g) = (true, mass);
         send(&mut port, BOX, full);
-        assert_eq!(gate(&port, BOX), [Blocker::Contradiction, Blocker::Manifest]);
-        assert!(port.rule(BOX, Ruling::Release).is_err());
+        assert_eq!(blockers(&port, BOX), [Blocker::Contradiction, Blocker::Manifest]);
+        assert!(port.adjudicate(BOX, Ruling::Release).is_err());
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn a_contradiction_after_a_normal_departure_raises_an_alarm_and_the_next_voyage_does_not(version: Version) {
+fn different_goods_after_departure_raise_alarm_only_for_same_voyage(version: Version) {
     for (voyage, expected) in [("1", vec![format!("late:{BOX}")]), ("2", vec![])] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         send(&mut port, BOX, manifest("1"));
         port.depart(BOX).unwrap();
         let mut rifles = manifest(voyage);
         rifles.goods[0].commodity_code = "930330".into();
         send_late(&mut port, rifles);
-        let is_filed = voyage == "1" && port.ledger.holds(Rule::ReportsAreReconciled);
-        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_none(), is_filed);
+        let joins_ended_visit = voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
+        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_none(), joins_ended_visit);
         assert_eq!(alarms(&port), expected);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn cargo_for_another_port_and_unread_text_are_not_released(version: Version) {
-    let mut port = selective(version);
+fn release_is_blocked_by_other_destination_port_or_unread_text(version: Version) {
+    let mut port = port_without_scan_budget(version);
     let mut on_board = manifest("1");
     on_board.routing.direction = Some(Direction::RemainingOnBoard);
     assert_eq!(send(&mut port, SECOND, on_board), Stage::UnderReview);
-    assert_eq!(gate(&port, SECOND), [Blocker::OtherPort]);
+    assert_eq!(blockers(&port, SECOND), [Blocker::OtherPort]);
 
     let unread = |manifest| Announcement {
         findings: vec![Finding::new(
@@ -566,51 +569,54 @@ fn cargo_for_another_port_and_unread_text_are_not_released(version: Version) {
     };
     // None of these documents becomes a declaration, but the ledger must still account for their content.
     for later in [unread(manifest("1")), unread(plan("P", 12)), announcement(other_party)] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
-        let is_screened = later.findings.is_empty() && port.ledger.holds(Rule::ReportsAreReconciled);
+        let is_screened = later.findings.is_empty() && port.ledger.is_rule_active(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
         if is_screened {
             // The additional party is stored in a report. As with a watch list imported later, the release remains
             // valid until the selector finds a hit.
-            assert!(port.case(BOX).documents().any(|one| !one.parties.is_empty()));
-            assert_eq!((port.settle(BOX), gate(&port, BOX)), (Stage::Released, vec![]));
-            assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
-            port.check();
+            assert!(port.case(BOX).documents().any(|document| !document.parties.is_empty()));
+            assert_eq!(
+                (port.profile_and_select(BOX), blockers(&port, BOX)),
+                (Stage::Released, vec![])
+            );
+            assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
+            port.assert_consistent();
             continue;
         }
         assert_eq!(
-            (port.settle(BOX), gate(&port, BOX)),
+            (port.profile_and_select(BOX), blockers(&port, BOX)),
             (Stage::UnderReview, vec![Blocker::UnreadText])
         );
-        port.rule(BOX, Ruling::Release).unwrap();
-        port.check();
+        port.adjudicate(BOX, Ruling::Release).unwrap();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn a_plans_description_that_the_manifest_replaces_is_reported_in_either_order(version: Version) {
+fn plan_description_superseded_by_manifest_is_not_silently_dropped(version: Version) {
     let mut cars = plan("P", 12);
     cars.goods = vec![GoodsItem {
         description: "USED CARS".into(),
         ..GoodsItem::default()
     }];
     for documents in [[cars.clone(), manifest("1")], [manifest("1"), cars]] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         for document in documents {
             send(&mut port, BOX, document);
         }
         // Since version 5 the stowage plan is stored and screened, so no element is unused.
-        let kept = port.ledger.holds(Rule::ReportsAreReconciled);
-        let names_cars = |one: &PackedManifest| one.goods.iter().any(|item| item.description == "USED CARS");
-        assert!(!kept || port.case(BOX).documents().any(names_cars));
+        let kept = port.ledger.is_rule_active(Rule::ReportsAreReconciled);
+        let mentions_cars = |packed: &PackedManifest| packed.goods.iter().any(|item| item.description == "USED CARS");
+        assert!(!kept || port.case(BOX).documents().any(mentions_cars));
         assert_eq!(has_finding(&port, FindingCode::ElementUnused), !kept);
     }
 }
 
 #[apply(from_v4!)]
-fn equal_lots_of_two_declarants_or_on_two_bills_add_up(version: Version) {
-    let lot = |number: &str, declarant: &str| Manifest {
+fn identical_consignments_are_summed_if_declarant_or_bill_differs(version: Version) {
+    let consignment = |number: &str, declarant: &str| Manifest {
         parties: vec![party(PartyRole::Declarant, declarant)],
         ..goods("wco-dm/3.6", number, COFFEE, 9, "BR")
     };
@@ -618,12 +624,22 @@ fn equal_lots_of_two_declarants_or_on_two_bills_add_up(version: Version) {
     other_bill.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M2"], "LINE", Some("1")).into());
     other_bill.routing.bills = manifest("7").routing.bills;
     for (documents, tonnes) in [
-        (vec![lot("K-3", "A"), lot("R-88", "B"), lot("R-88", "B")], 18),
-        (vec![lot("K-3", "A"), lot("MRN-1", "A")], 9),
-        (vec![plan("P", 14), lot("K-3", "A"), lot("R-88", "B")], 18),
+        (
+            vec![
+                consignment("K-3", "A"),
+                consignment("R-88", "B"),
+                consignment("R-88", "B"),
+            ],
+            18,
+        ),
+        (vec![consignment("K-3", "A"), consignment("MRN-1", "A")], 9),
+        (
+            vec![plan("P", 14), consignment("K-3", "A"), consignment("R-88", "B")],
+            18,
+        ),
         (vec![manifest("1"), other_bill], 24),
     ] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         for document in documents {
             send(&mut port, BOX, document);
         }
@@ -634,7 +650,7 @@ fn equal_lots_of_two_declarants_or_on_two_bills_add_up(version: Version) {
 
 #[apply(from_v4!)]
 fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     for (name, role) in [("person/cop", Role::Police), ("person/officer", Role::Officer)] {
         let grant = Grant {
             name: name.parse().unwrap(),
@@ -645,51 +661,55 @@ fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release(version:
         port.external("admin", ExternalBody::GrantRole { grant, reason })
             .unwrap();
     }
-    let (food, police) = (stop(Agency::FoodSafety, BOX), stop(Agency::Police, BOX));
-    place(&mut port, "eva", &food).unwrap();
+    let (food, police) = (stop_key(Agency::FoodSafety, BOX), stop_key(Agency::Police, BOX));
+    place_stop(&mut port, "eva", &food).unwrap();
     assert_eq!(
-        (send(&mut port, BOX, manifest("1")), gate(&port, BOX)),
+        (send(&mut port, BOX, manifest("1")), blockers(&port, BOX)),
         (Stage::UnderReview, vec![Blocker::Stop])
     );
-    place(&mut port, "person/cop", &police).unwrap();
-    assert_eq!(port.rule(BOX, Ruling::Release), Err(RefusalReason::ControlOutstanding));
-    for other in ["person/cop", "person/officer"] {
-        assert_eq!(lift(&mut port, other, &food), Err(RefusalReason::OtherAgency));
-    }
-    let customs = stop(Agency::Customs, BOX);
+    place_stop(&mut port, "person/cop", &police).unwrap();
     assert_eq!(
-        place(&mut port, "person/cop", &customs),
+        port.adjudicate(BOX, Ruling::Release),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    for other in ["person/cop", "person/officer"] {
+        assert_eq!(lift_stop(&mut port, other, &food), Err(RefusalReason::OtherAgency));
+    }
+    let customs = stop_key(Agency::Customs, BOX);
+    assert_eq!(
+        place_stop(&mut port, "person/cop", &customs),
         Err(RefusalReason::OtherAgency)
     );
-    lift_twice(&mut port, &food);
+    lift_with_two_officers(&mut port, &food);
     assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-    lift_twice(&mut port, &police);
+    lift_with_two_officers(&mut port, &police);
     assert_eq!(port.stage(BOX), Stage::Released);
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
     // A customs watch-list hit still blocks release after the other agency lifts its hold.
-    place(&mut port, "eva", &food).unwrap();
-    port.select(BOX, hit());
-    lift_twice(&mut port, &food);
+    place_stop(&mut port, "eva", &food).unwrap();
+    port.select(BOX, watchlist_hit_inputs());
+    lift_with_two_officers(&mut port, &food);
     assert_eq!(port.stage(BOX), Stage::UnderReview);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, THIRD, manifest("2"));
-    let key = stop(Agency::Customs, "B-1");
-    place(&mut port, "ana", &key).unwrap();
+    let key = stop_key(Agency::Customs, "B-1");
+    place_stop(&mut port, "ana", &key).unwrap();
     send(&mut port, SECOND, manifest("1"));
     port.withdraw(BOX).unwrap();
     send(&mut port, BOX, cuscar("without its bill", COFFEE, 12));
-    let gates = |port: &Port| [BOX, SECOND, THIRD].map(|one| gate(port, one).contains(&Blocker::Stop));
-    assert_eq!(gates(&port), [true, true, false]);
-    port.check();
-    lift_twice(&mut port, &key);
-    assert_eq!((gates(&port), port.stage(SECOND)), ([false; 3], Stage::Released));
-    port.check();
+    let stopped =
+        |port: &Port| [BOX, SECOND, THIRD].map(|container| blockers(port, container).contains(&Blocker::Stop));
+    assert_eq!(stopped(&port), [true, true, false]);
+    port.assert_consistent();
+    lift_with_two_officers(&mut port, &key);
+    assert_eq!((stopped(&port), port.stage(SECOND)), ([false; 3], Stage::Released));
+    port.assert_consistent();
     // Re-derivation fails if the log omits the hold on one of the containers.
     let mut forged = port.leaves.clone();
     let applied = forged
@@ -704,34 +724,34 @@ fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced
 }
 
 #[apply(from_v4!)]
-fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_each(version: Version) {
-    let mut port = selective(version);
+fn find_stops_other_containers_on_bill_until_officer_rules_on_each(version: Version) {
+    let mut port = port_without_scan_budget(version);
     for container in [BOX, SECOND] {
         send(&mut port, container, manifest("1"));
     }
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, true).unwrap();
     assert_eq!(
-        (port.stage(SECOND), gate(&port, SECOND)),
+        (port.stage(SECOND), blockers(&port, SECOND)),
         (Stage::Held, vec![Blocker::RelatedFind])
     );
-    port.rule(SECOND, Ruling::Release).unwrap();
-    port.rule(BOX, Ruling::Seize).unwrap();
+    port.adjudicate(SECOND, Ruling::Release).unwrap();
+    port.adjudicate(BOX, Ruling::Seize).unwrap();
     assert_eq!(
         send(&mut port, SECOND, discharge("1")),
         Stage::Released,
         "a seizure must not count as a new find"
     );
     assert_eq!(send(&mut port, THIRD, manifest("1")), Stage::UnderReview);
-    port.rule(THIRD, Ruling::Hold).unwrap();
+    port.adjudicate(THIRD, Ruling::Hold).unwrap();
     port.examine(THIRD, true).unwrap();
     assert_eq!(port.stage(SECOND), Stage::Held, "a second find stops it again");
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_raises_an_alarm(version: Version) {
-    let mut port = selective(version);
+fn permit_allows_round_trip_and_raises_alarm_only_if_arrival_is_overdue(version: Version) {
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     port.refer(BOX, Channel::Scan).unwrap();
@@ -745,9 +765,9 @@ fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_rai
             manifest_ms: DAY_MS,
             storage_ms: DAY_MS,
         };
-        let due = |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
-        assert_eq!(due(&port, HOUR_MS - 1000), []);
-        let late = due(&port, 2 * HOUR_MS);
+        let alarms_after = |port: &Port, ms| alarm_changes(&port.ledger, deadlines, port.ledger.now().plus_millis(ms));
+        assert_eq!(alarms_after(&port, HOUR_MS - 1000), []);
+        let late = alarms_after(&port, 2 * HOUR_MS);
         assert!(matches!(
             &late[..],
             [ClusterCommand::RaiseAlarm {
@@ -763,7 +783,7 @@ fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_rai
         let case = port.case(BOX);
         assert_eq!((case.no, case.terminal.as_str()), (inspection, destination));
         assert_eq!(
-            (gate(&port, BOX), due(&port, 2 * HOUR_MS)),
+            (blockers(&port, BOX), alarms_after(&port, 2 * HOUR_MS)),
             (vec![Blocker::Scan], vec![])
         );
     }
@@ -779,11 +799,11 @@ fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_rai
         exit(&mut port, Collector::default()),
         Ok(Answer::Exit { free: false, .. })
     ));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even_after_the_exit(version: Version) {
+fn suspect_collector_raises_alarm_after_exit_and_name_is_not_logged_in_plaintext(version: Version) {
     let driver = Collector {
         parties: vec![party(PartyRole::Driver, "Jonna Brellik")],
         identity_check: IdentityCheck::Passed,
@@ -804,7 +824,7 @@ fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even
         },
     ];
     for suspect in suspects {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         send(&mut port, BOX, manifest("1"));
         let no = port.case(BOX).no;
         assert!(matches!(
@@ -814,35 +834,35 @@ fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even
         assert_eq!(alarms(&port), [""; 0]);
         exit(&mut port, suspect).unwrap();
         assert_eq!(alarms(&port), [format!("collector:{BOX}")]);
-        assert_eq!(port.rebuilt(no).visit.collectors.len(), 2);
-        let names = |leaf: &Leaf| leaf.bytes().windows(7).any(|part| part == b"Brellik");
-        assert!(!port.leaves.iter().any(names));
-        port.check();
+        assert_eq!(port.rebuild_from_log(no).visit.collectors.len(), 2);
+        let contains_name = |leaf: &Leaf| leaf.bytes().windows(7).any(|part| part == b"Brellik");
+        assert!(!port.leaves.iter().any(contains_name));
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
 fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
-    port.select(BOX, hit());
+    port.select(BOX, watchlist_hit_inputs());
     let no = port.case(BOX).no;
     close(&mut port).unwrap();
     assert_eq!(
-        (port.rebuilt(no).stage, alarms(&port)),
+        (port.rebuild_from_log(no).stage, alarms(&port)),
         (Stage::Closed, vec![format!("alone:{BOX}")])
     );
     send(&mut port, BOX, manifest("2"));
-    assert!(gate(&port, BOX).contains(&Blocker::WatchlistHit));
+    assert!(blockers(&port, BOX).contains(&Blocker::WatchlistHit));
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, true).unwrap();
     assert_eq!(close(&mut port), Err(RefusalReason::WrongStage));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
-fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about_it(version: Version) {
+fn version_3_needs_routing_stripped_from_manifests_and_rejects_routing_rules(version: Version) {
     let mut port = Port::without_budget(Version::V3);
     let in_bills = Expr::Unary(UnaryOp::InBills, Expr::String("b-1".to_owned()).into());
     assert_eq!(
@@ -856,18 +876,18 @@ fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about
     let refused = port.external("tos", declaration(BOX, "north", routed.clone()));
     assert_eq!(refused, Err(RefusalReason::VersionNotActive));
     let mut body = port.commands.last().unwrap().body.clone();
-    body.word_findings_for(Version::V3);
-    assert_eq!(body.needs(), Version::V3);
+    body.downgrade_to(Version::V3);
+    assert_eq!(body.required_version(), Version::V3);
 
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     add_rule(&mut port, in_bills).unwrap();
     assert_eq!(send(&mut port, BOX, routed), Stage::Queued);
     assert_eq!(send(&mut port, SECOND, manifest("2")), Stage::Released);
 }
 
 #[apply(from_v4!)]
-fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: Version) {
-    let mut port = selective(version);
+fn visit_command_leaf_and_state_encodings_are_stable(version: Version) {
+    let mut port = port_without_scan_budget(version);
     let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
     for container in [BOX, SECOND] {
         send(&mut port, container, manifest("1"));
@@ -877,15 +897,15 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: V
         terminal: "north".parse().unwrap(),
         mode: ArrivalMode::Discharge,
     };
-    visit(&mut port, "tos", arrival).unwrap();
-    let key = stop(Agency::Police, "B-1");
-    place(&mut port, "eva", &key).unwrap();
-    lift_twice(&mut port, &key);
+    visit_command(&mut port, "tos", arrival).unwrap();
+    let key = stop_key(Agency::Police, "B-1");
+    place_stop(&mut port, "eva", &key).unwrap();
+    lift_with_two_officers(&mut port, &key);
     port.refer(SECOND, Channel::Examination).unwrap();
     port.examine(SECOND, true).unwrap();
     permit(&mut port, true).unwrap();
     let (inspection, reason) = (port.case(BOX).no, "no truck".to_owned());
-    visit(&mut port, "ana", VisitCommand::CancelPermit { inspection, reason }).unwrap();
+    visit_command(&mut port, "ana", VisitCommand::CancelPermit { inspection, reason }).unwrap();
     permit(&mut port, false).unwrap();
     let collector = Collector {
         parties: vec![party(PartyRole::Haulier, "Vantrel Transport")],
@@ -894,10 +914,10 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: V
     };
     exit(&mut port, collector).unwrap();
     close(&mut port).unwrap();
-    place(&mut port, "eva", &stop(Agency::FoodSafety, SECOND)).unwrap();
+    place_stop(&mut port, "eva", &stop_key(Agency::FoodSafety, SECOND)).unwrap();
     let (inspection, status) = (port.case(SECOND).no, NqrStatus::Alarm);
-    visit(&mut port, "ana", VisitCommand::ReportNqr { inspection, status }).unwrap();
-    port.check();
+    visit_command(&mut port, "ana", VisitCommand::ReportNqr { inspection, status }).unwrap();
+    port.assert_consistent();
 
     let mut tags = BTreeSet::new();
     let is_new = |leaf: &&Leaf| to_bytes(&leaf.event)[0] >= 140 && tags.insert(to_bytes(&leaf.event)[0]);
@@ -905,15 +925,15 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: V
     let leaves = Vec::from_iter(leaves.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
     port.compare_golden(Version::V4, "visit-leaves.hex", &leaves);
     for (name, leaf) in &leaves {
-        damage::<Leaf>(name, &leaf.bytes());
+        assert_strict_decoding::<Leaf>(name, &leaf.bytes());
     }
     let commands = port.commands[first_command..]
         .iter()
-        .filter(|one| one.body.needs() == Version::V4);
+        .filter(|command| command.body.required_version() == Version::V4);
     let commands = Vec::from_iter(
         (0..)
             .zip(commands)
-            .map(|(at, one)| (format!("command-{at}"), one.clone())),
+            .map(|(index, command)| (format!("command-{index}"), command.clone())),
     );
     port.compare_golden(Version::V4, "visit-commands.hex", &commands);
     port.compare_golden(
@@ -926,15 +946,15 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: V
 /// Each step waits a few hours, then sends one of a vessel call's documents for a subset of its containers. Selection
 /// may or may not run before the next step.
 #[apply(from_v4!)]
-fn the_documents_of_a_call_give_the_same_controls_in_any_order(version: Version) {
+fn controls_do_not_depend_on_order_of_vessel_call_documents(version: Version) {
     let config = ProptestConfig::with_cases(48);
     proptest!(config, |(
         steps in prop::collection::vec((0..4_usize, 1..8_usize, 0..12_u64, any::<bool>()), 0..6)
-            .prop_map(|repeats| [Vec::from_iter((0..4).map(|one| (one, 7, 1, one % 2 == 0))), repeats].concat())
+            .prop_map(|repeats| [Vec::from_iter((0..4).map(|item| (item, 7, 1, item % 2 == 0))), repeats].concat())
             .prop_shuffle()
     )| {
         let containers = [BOX, SECOND, THIRD];
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         // Only the plan names the port of loading. The second container's plan contradicts its manifest.
         add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap();
         let planned = |container| {
@@ -943,9 +963,9 @@ fn the_documents_of_a_call_give_the_same_controls_in_any_order(version: Version)
             plan
         };
         let (mut declared, mut opened) = ([false; 3], BTreeSet::<InspectionNo>::new());
-        for (document, which, hours, acts) in steps {
+        for (document, container_mask, hours, runs_selection) in steps {
             port.wait(hours * HOUR_MS);
-            for (at, container) in containers.into_iter().enumerate().filter(|(at, _)| which >> at & 1 == 1) {
+            for (index, container) in containers.into_iter().enumerate().filter(|(index, _)| container_mask >> index & 1 == 1) {
                 let body = match document {
                     0 => declaration(container, "north", planned(container)),
                     1 => declaration(container, "north", manifest("1")),
@@ -953,19 +973,19 @@ fn the_documents_of_a_call_give_the_same_controls_in_any_order(version: Version)
                     _ => declaration(container, "north", report("edifact/coprar/d95b", inbound("1", Manifest::default()).routing)),
                 };
                 port.external("tos", body).unwrap();
-                declared[at] |= document == 1;
-                if acts {
-                    port.settle(container);
+                declared[index] |= document == 1;
+                if runs_selection {
+                    port.profile_and_select(container);
                 }
                 opened.insert(port.case(container).no);
-                prop_assert!(declared[at] || !gate(&port, container).is_empty());
+                prop_assert!(declared[index] || !blockers(&port, container).is_empty());
             }
         }
-        let stages = containers.map(|container| port.settle(container));
+        let stages = containers.map(|container| port.profile_and_select(container));
         prop_assert_eq!((stages, opened.len()), ([Stage::Released, Stage::UnderReview, Stage::Queued], 3));
-        prop_assert_eq!(port.pass(THIRD, SCANNING), Ok(Stage::Released));
+        prop_assert_eq!(port.pass(THIRD, SCANNING_LANE), Ok(Stage::Released));
         let calls = calls(&port.ledger, |_| true);
-        prop_assert!(calls.len() == 1 && calls[0].containers.iter().all(|one| !one.expected));
-        port.check();
+        prop_assert!(calls.len() == 1 && calls[0].containers.iter().all(|item| !item.expected));
+        port.assert_consistent();
     });
 }

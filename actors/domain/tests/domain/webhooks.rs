@@ -13,33 +13,33 @@ use portcullis_domain::version::Version;
 use portcullis_domain::webhook::{OVERLAP_MAX_MS, Progress, Suspension, Target, WEBHOOKS_MAX, Webhook};
 use portcullis_driver::from_v3;
 
-use crate::golden::damage;
-use crate::selection::port::{Done, PASSIVE, Port};
+use crate::golden::assert_strict_decoding;
+use crate::selection::port::{CommandResult, PASSIVE_LANE, Port};
 
 const SECRET: Digest = Digest([0x31; 32]);
 
-fn tos() -> WebhookName {
+fn webhook_name() -> WebhookName {
     "tos".parse().unwrap()
 }
 
 impl Port {
-    fn ask_webhook(&mut self, name: &str, command: WebhookCommand) -> Done {
+    fn webhook_command(&mut self, name: &str, command: WebhookCommand) -> CommandResult {
         let name = name.parse().unwrap();
         self.external("admin", ExternalBody::Webhook { name, command })
     }
 
-    fn add_webhook(&mut self, name: &str, path: &str, from: Option<u64>) -> Done {
+    fn add_webhook(&mut self, name: &str, path: &str, from: Option<u64>) -> CommandResult {
         let target = Target {
             url: format!("https://tos.example/{path}"),
             subscriber: Some("system/tos-1".parse().unwrap()),
             kinds: vec!["clearance_changed".to_owned()],
         };
         let (secret, from) = (SECRET, from.map(EntryNo));
-        self.ask_webhook(name, WebhookCommand::Add { target, secret, from })
+        self.webhook_command(name, WebhookCommand::Add { target, secret, from })
     }
 
-    fn replay_webhook(&mut self, from: Option<u64>) -> Done {
-        self.ask_webhook(
+    fn replay_webhook(&mut self, from: Option<u64>) -> CommandResult {
+        self.webhook_command(
             "tos",
             WebhookCommand::Replay {
                 from: from.map(EntryNo),
@@ -47,28 +47,31 @@ impl Port {
         )
     }
 
-    fn rotate_webhook(&mut self, secret: u8, overlap_ms: u64) -> Done {
+    fn rotate_webhook(&mut self, secret: u8, overlap_ms: u64) -> CommandResult {
         let secret = Digest([secret; 32]);
-        self.ask_webhook("tos", WebhookCommand::RotateSecret { secret, overlap_ms })
+        self.webhook_command("tos", WebhookCommand::RotateSecret { secret, overlap_ms })
     }
 
     fn advance_webhook(&mut self, run: EntryNo, next: u64) {
-        let (name, next) = (tos(), EntryNo(next));
+        let (name, next) = (webhook_name(), EntryNo(next));
         let progress = vec![Progress { name, run, next }];
         self.cluster(ClusterCommand::AdvanceWebhooks { progress }).unwrap();
     }
 
     fn suspend_webhook(&mut self, run: EntryNo) {
-        self.cluster(ClusterCommand::SuspendWebhook { name: tos(), run })
-            .unwrap();
+        self.cluster(ClusterCommand::SuspendWebhook {
+            name: webhook_name(),
+            run,
+        })
+        .unwrap();
     }
 
     fn webhook(&self) -> Webhook {
-        self.ledger.webhooks().get(&tos()).unwrap().clone()
+        self.ledger.webhooks().get(&webhook_name()).unwrap().clone()
     }
 
-    fn webhook_alarm(&self) -> bool {
-        self.ledger.alarms().stands(&AlarmKey::Webhook(tos()))
+    fn has_webhook_alarm(&self) -> bool {
+        self.ledger.alarms().is_raised(&AlarmKey::Webhook(webhook_name()))
     }
 
     /// Asserts that a snapshot and a log replay both reproduce the ledger's webhooks.
@@ -82,7 +85,7 @@ impl Port {
     }
 }
 
-fn subscribed(version: Version) -> Port {
+fn port_with_webhook(version: Version) -> Port {
     let mut port = Port::without_budget(version);
     port.add_webhook("tos", "a", Some(10)).unwrap();
     port
@@ -96,7 +99,10 @@ fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique(version: V
     assert_eq!(port.add_webhook("tos", "b", None), Err(InvalidArgument));
     assert_eq!(port.add_webhook("other", "a", None), Err(InvalidArgument));
     assert_eq!(port.add_webhook("a\"b", "b", None), Err(InvalidArgument));
-    assert_eq!(port.ask_webhook("other", WebhookCommand::Remove), Err(UnknownWebhook));
+    assert_eq!(
+        port.webhook_command("other", WebhookCommand::Remove),
+        Err(UnknownWebhook)
+    );
     for name in (1..WEBHOOKS_MAX).map(|number| number.to_string()) {
         port.add_webhook(&name, &name, None).unwrap();
     }
@@ -105,8 +111,8 @@ fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique(version: V
 }
 
 #[apply(from_v3!)]
-fn a_replay_never_skips_and_late_progress_does_not_undo_it(version: Version) {
-    let mut port = subscribed(version);
+fn replay_never_advances_cursor_and_ignores_stale_progress(version: Version) {
+    let mut port = port_with_webhook(version);
     let first_run = port.webhook().run;
     port.advance_webhook(first_run, 30);
     let entries = port.leaves.len();
@@ -129,20 +135,20 @@ fn a_replay_never_skips_and_late_progress_does_not_undo_it(version: Version) {
 
 #[apply(from_v3!)]
 fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal(version: Version) {
-    let mut port = subscribed(version);
+    let mut port = port_with_webhook(version);
     port.suspend_webhook(port.webhook().run);
-    assert!(port.webhook_alarm() && port.webhook().suspended == Some(Suspension::Gone));
+    assert!(port.has_webhook_alarm() && port.webhook().suspended == Some(Suspension::Gone));
     port.replay_webhook(None).unwrap();
-    assert!(!port.webhook_alarm() && port.webhook().suspended.is_none());
+    assert!(!port.has_webhook_alarm() && port.webhook().suspended.is_none());
     port.suspend_webhook(port.webhook().run);
-    port.ask_webhook("tos", WebhookCommand::Remove).unwrap();
-    assert!(!port.webhook_alarm());
+    port.webhook_command("tos", WebhookCommand::Remove).unwrap();
+    assert!(!port.has_webhook_alarm());
     port.check_webhooks();
 }
 
 #[apply(from_v3!)]
 fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erased(version: Version) {
-    let mut port = subscribed(version);
+    let mut port = port_with_webhook(version);
     let erase = |port: &mut Port| {
         let records = vec![(None, SECRET)];
         port.cluster(ClusterCommand::ExpirePersonalData { records })
@@ -163,8 +169,8 @@ fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erase
 
 #[apply(from_v3!)]
 fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin(version: Version) {
-    let mut port = subscribed(version);
-    let mut firsts = vec![EntryNo(0)];
+    let mut port = port_with_webhook(version);
+    let mut first_entries = vec![EntryNo(0)];
     for number in [2, 3] {
         port.ledger = port.ledger.detached();
         let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
@@ -175,15 +181,15 @@ fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin(version: Ve
             root,
         };
         port.cluster(restore).unwrap();
-        assert!(port.webhook_alarm() && port.webhook().suspended == Some(Suspension::Restored));
+        assert!(port.has_webhook_alarm() && port.webhook().suspended == Some(Suspension::Restored));
         port.replay_webhook(None).unwrap();
-        firsts.push(EntryNo(size));
+        first_entries.push(EntryNo(size));
     }
     let origin = |entry| port.ledger.webhooks().origin(entry, ClusterId([3; 16]));
-    let origins = Vec::from_iter(firsts.iter().copied().map(origin));
-    assert_eq!(Vec::from_iter(origins.iter().map(|one| one.cluster.0[0])), [1, 2, 3]);
+    let origins = Vec::from_iter(first_entries.iter().copied().map(origin));
+    assert_eq!(Vec::from_iter(origins.iter().map(|item| item.cluster.0[0])), [1, 2, 3]);
     assert!(origins.is_sorted_by(|a, b| a.since < b.since), "{origins:?}");
-    assert_eq!(origin(EntryNo(firsts[1].0 - 1)), origins[0]);
+    assert_eq!(origin(EntryNo(first_entries[1].0 - 1)), origins[0]);
     port.check_webhooks();
 }
 
@@ -192,7 +198,7 @@ fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit(version: Versio
     let mut port = Port::without_budget(version);
     for (container, hold) in [("MSKU1234565", true), ("CSQU3054383", false)] {
         if port.announce(container, "NL") != Stage::Released {
-            assert_eq!(port.pass(container, PASSIVE), Ok(Stage::Released));
+            assert_eq!(port.pass(container, PASSIVE_LANE), Ok(Stage::Released));
         }
         let release = port.leaves.iter().rfind(|leaf| leaf.event.clearance() == Some(true));
         let release = release.unwrap().event.clone();
@@ -209,7 +215,7 @@ fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit(version: Versio
 }
 
 #[apply(from_v3!)]
-fn commands_and_events_of_webhooks_need_version_3_and_keep_their_bytes(version: Version) {
+fn webhook_commands_need_version_3_and_encodings_are_stable(version: Version) {
     let mut port = Port::without_budget(version);
     let start = (port.commands.len(), port.leaves.len());
     port.add_webhook("tos", "a", Some(10)).unwrap();
@@ -217,14 +223,14 @@ fn commands_and_events_of_webhooks_need_version_3_and_keep_their_bytes(version: 
     port.suspend_webhook(port.webhook().run);
     port.replay_webhook(Some(20)).unwrap();
     port.rotate_webhook(2, 1000).unwrap();
-    port.ask_webhook("tos", WebhookCommand::Remove).unwrap();
+    port.webhook_command("tos", WebhookCommand::Remove).unwrap();
     let names = ["add", "advance", "suspend", "replay", "rotate", "remove"].map(str::to_owned);
     let commands = Vec::from_iter(names.clone().into_iter().zip(port.commands[start.0..].iter().cloned()));
     let leaves = Vec::from_iter(names.into_iter().zip(port.leaves[start.1..].iter().cloned()));
     for ((name, command), (_, leaf)) in commands.iter().zip(&leaves) {
-        assert_eq!(command.body.needs(), Version::V3);
-        damage::<Command>(name, &to_bytes(command));
-        damage::<Leaf>(name, &leaf.bytes());
+        assert_eq!(command.body.required_version(), Version::V3);
+        assert_strict_decoding::<Command>(name, &to_bytes(command));
+        assert_strict_decoding::<Leaf>(name, &leaf.bytes());
     }
     port.compare_golden(Version::V3, "webhook-commands.hex", &commands);
     port.compare_golden(Version::V3, "webhook-leaves.hex", &leaves);

@@ -10,13 +10,13 @@ use portcullis_domain::routing::Routing;
 use portcullis_domain::text::Text;
 use portcullis_domain::visit::IdentityCheck;
 
-use super::goods::describe;
+use super::goods::append_description;
 use super::notes::Notes;
 use super::parties::describes_goods;
 use super::ports::{Itinerary, Ports};
 use super::reports::Sites;
-use super::routing::{Bills, Route, take_bill};
-use super::segment::{Segment, cut};
+use super::routing::{Bills, Route, collect_bills};
+use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
 use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, Skipped};
 use crate::limits::Budget;
@@ -42,7 +42,7 @@ const TARE_MARGIN_G: u64 = 3_000_000;
 pub(super) struct Equipment {
     /// Position of the segment that identifies the equipment, or 0 for a stowage cell with no EQD yet.
     pub(super) segment: usize,
-    pub(super) written: String,
+    pub(super) raw_number: String,
     /// The equipment type (data element 8053). Cleared when goods are assigned to the equipment, so that it is treated
     /// as a container.
     pub(super) qualifier: String,
@@ -72,28 +72,28 @@ pub(super) struct Equipment {
     repeated: bool,
     dangerous: Vec<GoodsItem>,
     /// Whether subsequent masses and texts belong to the most recent DGS segment.
-    in_dangerous: bool,
-    pub(super) moved: Option<DateTime>,
+    in_dgs_group: bool,
+    pub(super) moved_at: Option<DateTime>,
     /// Fallback for a missing `moved_at`.
-    pub(super) executed: Option<DateTime>,
+    pub(super) executed_at: Option<DateTime>,
     pub(super) notes: Notes,
 }
 
 impl Equipment {
     /// Processes one segment of the equipment group.
-    pub(super) fn take(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: Ports<'_>) {
-        take_bill(segment, &mut self.bills);
+    pub(super) fn process_segment(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: Ports<'_>) {
+        collect_bills(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
             ("EQD", qualifier) => {
                 self.segment = segment.position;
-                segment.text(1, 0, 35).clone_into(&mut self.written);
-                self.qualifier = cut(qualifier, 3).to_ascii_uppercase();
+                segment.text(1, 0, 35).clone_into(&mut self.raw_number);
+                self.qualifier = truncate_chars(qualifier, 3).to_ascii_uppercase();
                 let stated = [segment.get(2, 0), segment.get(2, 3)]
                     .into_iter()
                     .find(|code| code.len() == 4);
-                segment.keep(&mut self.size_type, stated.map(|code| code.to_ascii_uppercase().into()));
+                segment.set_once(&mut self.size_type, stated.map(|code| code.to_ascii_uppercase().into()));
                 if !segment.get(4, 0).is_empty() {
-                    cut(segment.get(4, 0), 3).clone_into(&mut self.status);
+                    truncate_chars(segment.get(4, 0), 3).clone_into(&mut self.status);
                 }
                 // Code list 8169. If a manifest lists a container as both full and empty, treat it as full.
                 let (empty, full) = (
@@ -101,24 +101,24 @@ impl Equipment {
                     matches!(segment.get(5, 0), "5" | "6" | "7" | "8"),
                 );
                 if (empty && self.full) || (full && self.empty) {
-                    segment.leave_unused();
+                    segment.flag_unused();
                 }
                 self.full |= full;
                 self.empty = (self.empty || empty) && !self.full;
-                self.in_dangerous = false;
+                self.in_dgs_group = false;
             }
-            ("MEA", _) => self.take_mass(segment, message_type),
+            ("MEA", _) => self.read_mass(segment, message_type),
             ("SEL", seal) if !seal.is_empty() => self.add_seal(segment.text(0, 0, 35).into()),
-            ("LOC", _) => self.route.take(segment, ports),
-            ("DTM", "7") => segment.keep(&mut self.moved, segment.date_time(&mut self.notes)),
+            ("LOC", _) => self.route.process_loc(segment, ports),
+            ("DTM", "7") => segment.set_once(&mut self.moved_at, segment.date_time(&mut self.notes)),
             ("DTM", "203") if message_type == MessageType::Coarri => {
-                self.moved = segment.date_time(&mut self.notes).or(self.moved);
+                self.moved_at = segment.date_time(&mut self.notes).or(self.moved_at);
             }
-            ("DTM", "203" | "ACT") if self.moved.is_none() => self.executed = segment.date_time(&mut self.notes),
-            ("TDT", "20") => segment.leave_unused(),
+            ("DTM", "203" | "ACT") if self.moved_at.is_none() => self.executed_at = segment.date_time(&mut self.notes),
+            ("TDT", "20") => segment.flag_unused(),
             // Stop one item past the manifest limit, which is enough to reject the container later.
             ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
-                self.in_dangerous = true;
+                self.in_dgs_group = true;
                 let numbers = segment.un_numbers(&mut self.notes);
                 self.dangerous.extend(numbers.is_empty().then(GoodsItem::default));
                 self.dangerous.extend(numbers.into_iter().map(|number| GoodsItem {
@@ -129,17 +129,20 @@ impl Equipment {
             // BAPLIE 3 has the proper shipping name and the technical name as attributes.
             ("ATT", _) if matches!(segment.peek(1, 0), "PSN" | "TNM") => {
                 if let Some(item) = self.dangerous.last_mut() {
-                    describe(&mut item.description, segment.text(2, 3, usize::MAX), &mut self.notes);
+                    append_description(&mut item.description, segment.text(2, 3, usize::MAX), &mut self.notes);
                 }
             }
             ("FTX", subject) if describes_goods(segment) => {
                 let dangerous = self.dangerous.last_mut().filter(|_| matches!(subject, "AAD" | "AAC"));
                 let description = dangerous.map_or(&mut self.description, |item| &mut item.description);
-                describe(description, &segment.free_text(), &mut self.notes);
+                append_description(description, &segment.free_text(), &mut self.notes);
             }
-            ("EQA", "CN") if segment.get(1, 0) != self.written => {
+            ("EQA", "CN") if segment.get(1, 0) != self.raw_number => {
                 self.attached += 1;
-                let detail = format!("attached container {} was not announced", cut(segment.get(1, 0), 17));
+                let detail = format!(
+                    "attached container {} was not announced",
+                    truncate_chars(segment.get(1, 0), 17)
+                );
                 self.notes.add(FindingCode::ElementUnused, "EQA", detail);
             }
             _ => {}
@@ -159,46 +162,46 @@ impl Equipment {
     }
 
     /// Merges a duplicate listing of the container. Full overrides empty, and the larger mass wins.
-    pub(super) fn absorb(&mut self, mut again: Self, budget: &mut Budget) -> Result<(), ReadError> {
+    pub(super) fn merge(&mut self, mut duplicate: Self, budget: &mut Budget) -> Result<(), ReadError> {
         self.repeated = true;
-        self.full |= again.full;
+        self.full |= duplicate.full;
         self.empty &= !self.full;
-        if again.describes_cargo() && !self.description.contains(again.description.as_str()) {
-            describe(&mut self.description, &again.description, &mut self.notes);
+        if duplicate.describes_cargo() && !self.description.contains(duplicate.description.as_str()) {
+            append_description(&mut self.description, &duplicate.description, &mut self.notes);
         }
-        again.seals.into_iter().for_each(|seal| self.add_seal(seal));
-        self.bills.append(again.bills);
-        self.parties.append(&mut again.parties);
-        self.dangerous.append(&mut again.dangerous);
-        self.verified_g = self.verified_g.max(again.verified_g);
-        self.with_tare_g = self.with_tare_g.max(again.with_tare_g);
-        self.tare_g = self.tare_g.or(again.tare_g);
-        self.size_type = self.size_type.take().or(again.size_type);
-        self.moved = self.moved.or(again.moved);
-        if !self.route.absorb(again.route) {
+        duplicate.seals.into_iter().for_each(|seal| self.add_seal(seal));
+        self.bills.append(duplicate.bills);
+        self.parties.append(&mut duplicate.parties);
+        self.dangerous.append(&mut duplicate.dangerous);
+        self.verified_g = self.verified_g.max(duplicate.verified_g);
+        self.with_tare_g = self.with_tare_g.max(duplicate.with_tare_g);
+        self.tare_g = self.tare_g.or(duplicate.tare_g);
+        self.size_type = self.size_type.take().or(duplicate.size_type);
+        self.moved_at = self.moved_at.or(duplicate.moved_at);
+        if !self.route.merge(duplicate.route) {
             let detail = format!(
                 "segment {} lists it again with other ports, which were not screened; read the original",
-                again.segment
+                duplicate.segment
             );
             self.notes.add(FindingCode::TextUnread, "LOC", detail);
         }
-        self.notes.share(&again.notes.take_shared(), budget)
+        self.notes.merge(&duplicate.notes.take_group_notes(), budget)
     }
 
     /// Parses an MEA mass using code lists 6311 and 6313. Gross weight (`G`) excludes the container in the standard and
     /// in manifests, but includes it in terminal messages.
-    fn take_mass(&mut self, mea: &Segment<'_>, message_type: MessageType) {
+    fn read_mass(&mut self, mea: &Segment<'_>, message_type: MessageType) {
         let mass = match (mea.qualifier(), mea.get(1, 0)) {
             ("VGM", _) | (_, "VGM") => &mut self.verified_g,
             // The quantity of the dangerous goods.
-            _ if self.in_dangerous => {
+            _ if self.in_dgs_group => {
                 mea.get(2, 1);
                 return;
             }
             (_, "T") => &mut self.tare_g,
             (_, "N" | "AAA" | "AAC" | "AAL") if message_type == MessageType::Cuscar => {
                 self.net_g = self.net_g.or(mea.grams(&mut self.notes));
-                return mea.leave_unused();
+                return mea.flag_unused();
             }
             (_, "AET" | "EGW") => &mut self.with_tare_g,
             _ if mea.is_gross_mass() => match message_type {
@@ -207,12 +210,12 @@ impl Equipment {
             },
             _ => return mea.skip_measure(),
         };
-        mea.keep(mass, mea.grams(&mut self.notes));
+        mea.set_once(mass, mea.grams(&mut self.notes));
     }
 
     /// Returns the container number, or the reason to skip this equipment.
     pub(super) fn id(&self) -> Result<EquipmentId, SkipReason> {
-        let id = EquipmentId::new(&self.written);
+        let id = EquipmentId::new(&self.raw_number);
         let numbered_as_container = id
             .as_ref()
             .is_ok_and(|id| matches!(Iso6346::of(id.as_str()), Iso6346::Number { category: 'U', .. }));
@@ -226,7 +229,7 @@ impl Equipment {
     pub(super) fn skipped(&self, reason: SkipReason) -> Skipped {
         Skipped {
             segment: self.segment,
-            written: self.written.clone(),
+            written: self.raw_number.clone(),
             reason,
         }
     }
@@ -239,7 +242,7 @@ impl Equipment {
             arrival,
             moved: None,
             bills: Vec::new(),
-            asides: self.notes.take_asides(),
+            asides: self.notes.take_screening_texts(),
             findings: self.notes.finish(),
         }
     }
@@ -274,18 +277,19 @@ impl Equipment {
             self.dangerous
                 .retain(|item| seen.insert((item.dangerous_goods, item.description.clone())));
         }
-        for own in std::mem::take(&mut self.dangerous).into_iter().chain(described) {
+        for candidate in std::mem::take(&mut self.dangerous).into_iter().chain(described) {
             let repeats = |item: &GoodsItem| {
-                own.dangerous_goods
+                candidate
+                    .dangerous_goods
                     .is_none_or(|number| item.dangerous_goods == Some(number))
-                    && (own.description.is_empty() || own.description == item.description)
+                    && (candidate.description.is_empty() || candidate.description == item.description)
             };
             if declared > GOODS_ITEMS_MAX || !goods[..declared].iter().any(repeats) {
                 let sequence = u32::try_from(goods.len() + 1).unwrap_or(u32::MAX);
                 goods.push(GoodsItem {
                     sequence,
                     gross_mass_g,
-                    ..own
+                    ..candidate
                 });
             }
         }
@@ -309,7 +313,9 @@ impl Equipment {
             );
         }
         if manifest.declared_mass_g().is_none() && !manifest.empty {
-            manifest.gross_mass_g = self.checked_cargo(&manifest).or_else(|| self.without_tare(&manifest));
+            manifest.gross_mass_g = self
+                .corrected_cargo_mass(&manifest)
+                .or_else(|| self.mass_without_tare(&manifest));
         }
         if manifest.empty {
             let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached);
@@ -319,18 +325,18 @@ impl Equipment {
                 .map(|total| total.saturating_sub(tare))
                 .filter(|load| *load > TARE_MARGIN_G);
         }
-        let lost = std::mem::take(&mut self.notes.references).store(&self.written, &mut manifest);
-        self.notes.extend(lost);
+        let overflow_finding = std::mem::take(&mut self.notes.references).store(&self.raw_number, &mut manifest);
+        self.notes.extend(overflow_finding);
         let checked = manifest.check();
         checked.map_err(|error| SkipReason::Invalid(format!("{}; combine them", error.why)))?;
         Ok(manifest)
     }
 
     /// Returns the stated cargo mass, minus the tare if the net mass shows that the sender included it.
-    fn checked_cargo(&mut self, manifest: &Manifest) -> Option<u64> {
+    fn corrected_cargo_mass(&mut self, manifest: &Manifest) -> Option<u64> {
         let gross = self.cargo_g?;
-        let of_goods = manifest.goods.iter().filter_map(|item| item.net_mass_g);
-        let net = self.net_g.unwrap_or_else(|| of_goods.fold(0, u64::saturating_add));
+        let net_masses = manifest.goods.iter().filter_map(|item| item.net_mass_g);
+        let net = self.net_g.unwrap_or_else(|| net_masses.fold(0, u64::saturating_add));
         if !self.tare_g.is_some_and(|tare| tare::is_included(gross, tare, net)) {
             return Some(gross);
         }
@@ -344,7 +350,7 @@ impl Equipment {
 
     /// Returns the total mass minus the tare. The weighbridge check adds the same tare back, so an estimate does not
     /// distort the comparison.
-    fn without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
+    fn mass_without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
         let (total, tare) = (self.verified_g.or(self.with_tare_g)?, tare::estimate(manifest).mass_g);
         if total <= tare {
             let detail = format!(

@@ -10,7 +10,7 @@ use portcullis_domain::text::Text;
 use super::notes::Notes;
 use super::parties::describes_goods;
 use super::routing::country_of;
-use super::segment::{Segment, cut, millionths};
+use super::segment::{Segment, parse_millionths, truncate_chars};
 
 /// The length of a subheading of the Harmonised System.
 const SUBHEADING_DIGITS: usize = 6;
@@ -29,16 +29,16 @@ pub(super) struct Placement {
 pub(super) struct Goods {
     pub(super) item: GoodsItem,
     /// UN numbers after the first.
-    more_dangerous: BTreeSet<u16>,
+    extra_un_numbers: BTreeSet<u16>,
     /// Commodity codes after the first.
-    more_codes: BTreeSet<Text>,
+    extra_codes: BTreeSet<Text>,
     /// Countries of origin after the first.
-    more_origins: BTreeSet<Text>,
+    extra_origins: BTreeSet<Text>,
     pub(super) placements: Vec<Placement>,
-    in_dangerous: bool,
+    in_dgs_group: bool,
     dgs_count: usize,
     /// Maps each container index to the number of DGS segments seen before its first SGP.
-    placed_after: BTreeMap<usize, usize>,
+    dgs_count_at_placement: BTreeMap<usize, usize>,
     /// The origin stated for this item, as opposed to inherited from the consignment.
     own_origin: Option<Text>,
     /// Marks, remarks and contacts.
@@ -47,11 +47,11 @@ pub(super) struct Goods {
 }
 
 /// Appends `text` to `description`, adding a finding if the result is truncated.
-pub(super) fn describe(description: &mut Text, text: &str, notes: &mut Notes) {
+pub(super) fn append_description(description: &mut Text, text: &str, notes: &mut Notes) {
     if description.as_str() != text {
-        let all = format!("{description} {text}");
-        *description = cut(all.trim(), TEXT_MAX).into();
-        notes.extend((description.len() < all.trim().len()).then(|| unread::cut_off("FTX")));
+        let combined = format!("{description} {text}");
+        *description = truncate_chars(combined.trim(), TEXT_MAX).into();
+        notes.extend((description.len() < combined.trim().len()).then(|| unread::truncation_finding("FTX")));
     }
 }
 
@@ -70,42 +70,49 @@ impl Goods {
 
     /// Records a placement. A DGS group has its own SGP and MEA segments, so a container repeated there adds no goods.
     pub(super) fn place(&mut self, placement: Placement) {
-        if *self.placed_after.entry(placement.equipment).or_insert(self.dgs_count) < self.dgs_count {
-            self.in_dangerous = true;
+        if *self
+            .dgs_count_at_placement
+            .entry(placement.equipment)
+            .or_insert(self.dgs_count)
+            < self.dgs_count
+        {
+            self.in_dgs_group = true;
             return;
         }
-        self.in_dangerous = false;
+        self.in_dgs_group = false;
         self.placements.push(placement);
     }
 
     /// Adds a finding if a container is listed twice and the placed masses exceed the item's mass.
     pub(super) fn check_placements(&mut self) {
-        let masses = self.placements.iter().filter_map(|one| one.gross_mass_g);
+        let masses = self.placements.iter().filter_map(|placement| placement.gross_mass_g);
         let placed = masses.fold(0, u64::saturating_add);
         let exceeds = |total: u64| placed.saturating_sub(total) > total / 100;
-        if (1..self.placements.len()).contains(&self.placed_after.len()) && self.item.gross_mass_g.is_some_and(exceeds)
+        if (1..self.placements.len()).contains(&self.dgs_count_at_placement.len())
+            && self.item.gross_mass_g.is_some_and(exceeds)
         {
             let detail = "a goods item names a container twice, and these masses add up to more than its own";
             self.notes.add(FindingCode::CountDiffers, "SGP", detail);
         }
     }
 
-    pub(super) fn take(&mut self, segment: &Segment<'_>) {
+    pub(super) fn process_segment(&mut self, segment: &Segment<'_>) {
         match (segment.tag(), segment.qualifier()) {
             ("FTX", _) if describes_goods(segment) => {
-                describe(&mut self.item.description, &segment.free_text(), &mut self.notes)
+                append_description(&mut self.item.description, &segment.free_text(), &mut self.notes)
             }
             // The quantity of the dangerous goods.
-            ("MEA", _) if self.in_dangerous => _ = segment.get(2, 1),
-            ("MEA", _) => self.take_mass(segment),
+            ("MEA", _) if self.in_dgs_group => _ = segment.get(2, 1),
+            ("MEA", _) => self.read_mass(segment),
             // Invoice amounts, customs value, declared values.
             ("MOA", "38" | "39" | "40" | "43" | "44" | "77") => {
                 let currency = segment.get(0, 2);
-                let hundredths = millionths(segment.get(0, 1)).and_then(|amount| i64::try_from(amount / 10_000).ok());
+                let hundredths =
+                    parse_millionths(segment.get(0, 1)).and_then(|amount| i64::try_from(amount / 10_000).ok());
                 match hundredths.filter(|_| currency.len() == 3) {
                     Some(hundredths) => {
                         let currency = currency.to_ascii_uppercase().into();
-                        segment.keep(&mut self.item.amount, Some(Amount { hundredths, currency }));
+                        segment.set_once(&mut self.item.amount, Some(Amount { hundredths, currency }));
                     }
                     None => self.notes.add(
                         FindingCode::ValueUnreadable,
@@ -116,31 +123,31 @@ impl Goods {
             }
             ("DGS", _) => {
                 self.dgs_count += 1;
-                self.in_dangerous = true;
+                self.in_dgs_group = true;
                 for number in segment.un_numbers(&mut self.notes) {
                     if *self.item.dangerous_goods.get_or_insert(number) != number {
-                        self.more_dangerous.insert(number);
+                        self.extra_un_numbers.insert(number);
                     }
                 }
             }
             ("CST", _) => {
-                self.classify(segment.get(1, 0));
+                self.add_codes(segment.get(1, 0));
                 // Shorter codes in the further elements are procedures and additional codes.
                 for element in (2..=5).filter(|element| segment.peek(*element, 0).len() >= SUBHEADING_DIGITS) {
-                    self.classify(segment.get(element, 0));
+                    self.add_codes(segment.get(element, 0));
                 }
             }
             ("PIA", _) => {
                 for element in (1..=5).filter(|element| segment.get(*element, 1) == "HS") {
-                    self.classify(segment.get(element, 0));
+                    self.add_codes(segment.get(element, 0));
                 }
             }
-            ("RFF", "HS") => self.classify(segment.get(0, 1)),
+            ("RFF", "HS") => self.add_codes(segment.get(0, 1)),
             ("LOC", "27") => {
                 if let Some(country) = country_of(&segment.place())
                     && *self.own_origin.get_or_insert_with(|| country.clone()) != country
                 {
-                    self.more_origins.insert(country);
+                    self.extra_origins.insert(country);
                 }
                 self.item.origin = self.own_origin.clone().unwrap_or_default();
             }
@@ -150,8 +157,8 @@ impl Goods {
 
     /// Adds one or more commodity codes. Spaces separate codes if every part is at least a full subheading; otherwise
     /// they only group digits.
-    fn classify(&mut self, written: &str) {
-        for part in written.split([',', ';', '/', '*']).map(str::trim) {
+    fn add_codes(&mut self, raw: &str) {
+        for part in raw.split([',', ';', '/', '*']).map(str::trim) {
             if part.split_whitespace().map(str::len).min() >= Some(SUBHEADING_DIGITS) {
                 part.split_whitespace().for_each(|code| self.add_code(code));
             } else {
@@ -160,8 +167,8 @@ impl Goods {
         }
     }
 
-    fn add_code(&mut self, written: &str) {
-        let code = written.replace(['.', ' '], "");
+    fn add_code(&mut self, raw: &str) {
+        let code = raw.replace(['.', ' '], "");
         if !(2..=22).contains(&code.len()) || !code.bytes().all(|digit| digit.is_ascii_digit()) {
             self.notes.add(
                 FindingCode::CommodityCodeOdd,
@@ -171,12 +178,12 @@ impl Goods {
         } else if self.item.commodity_code.is_empty() {
             self.item.commodity_code = code.into();
         } else if self.item.commodity_code != code {
-            self.more_codes.insert(code.into());
+            self.extra_codes.insert(code.into());
         }
     }
 
     /// Parses an MEA mass. After an SGP, the mass applies only to the goods in that container.
-    fn take_mass(&mut self, mea: &Segment<'_>) {
+    fn read_mass(&mut self, mea: &Segment<'_>) {
         let (gross, net) = match self.placements.last_mut() {
             Some(placement) => (&mut placement.gross_mass_g, &mut placement.net_mass_g),
             None => (&mut self.item.gross_mass_g, &mut self.item.net_mass_g),
@@ -186,12 +193,12 @@ impl Goods {
             "N" | "AAA" | "AAC" | "AAL" => net,
             _ => return mea.skip_measure(),
         };
-        mea.keep(mass, mea.grams(&mut self.notes));
+        mea.set_once(mass, mea.grams(&mut self.notes));
     }
 
     /// Creates an extra item for each additional UN number, commodity code and origin, since a `GoodsItem` holds one of
     /// each. All quantities stay with `first`.
-    pub(super) fn further(&self, first: &GoodsItem) -> Vec<GoodsItem> {
+    pub(super) fn extra_items(&self, first: &GoodsItem) -> Vec<GoodsItem> {
         let copy = || GoodsItem {
             gross_mass_g: first.gross_mass_g.map(|_| 0),
             net_mass_g: None,
@@ -199,15 +206,15 @@ impl Goods {
             amount: None,
             ..first.clone()
         };
-        let dangerous = self.more_dangerous.iter().map(|number| GoodsItem {
+        let dangerous = self.extra_un_numbers.iter().map(|number| GoodsItem {
             dangerous_goods: Some(*number),
             ..copy()
         });
-        let codes = self.more_codes.iter().map(|code| GoodsItem {
+        let codes = self.extra_codes.iter().map(|code| GoodsItem {
             commodity_code: code.clone(),
             ..copy()
         });
-        let origins = self.more_origins.iter().map(|origin| GoodsItem {
+        let origins = self.extra_origins.iter().map(|origin| GoodsItem {
             origin: origin.clone(),
             ..copy()
         });
@@ -217,10 +224,10 @@ impl Goods {
 
     /// Returns the item's portion for one of `container_count` containers. Quantities shared by several containers are
     /// omitted, so that they are not compared with one container's weight.
-    pub(super) fn share(&self, mut placement: Placement, among: usize) -> GoodsItem {
-        let whole = (among == 1).then_some(&self.item);
+    pub(super) fn per_container(&self, mut placement: Placement, container_count: usize) -> GoodsItem {
+        let whole = (container_count == 1).then_some(&self.item);
         // After DGS, the quantities may be those of the dangerous part only.
-        if let Some(item) = whole.filter(|_| self.placed_after.get(&placement.equipment) > Some(&0)) {
+        if let Some(item) = whole.filter(|_| self.dgs_count_at_placement.get(&placement.equipment) > Some(&0)) {
             placement.gross_mass_g = placement.gross_mass_g.max(item.gross_mass_g);
             placement.net_mass_g = placement.net_mass_g.max(item.net_mass_g);
             placement.packages = placement.packages.max(item.packages);

@@ -7,10 +7,10 @@ use portcullis_domain::manifest::Document;
 use portcullis_domain::routing::{NAME_MAX, VesselCall};
 
 use super::notes::Notes;
-use super::ports::{Arrival, Itinerary, Ports};
+use super::ports::{Itinerary, Ports, VesselTimes};
 use super::reports::Sites;
-use super::routing::{Bills, Route, take_bill};
-use super::segment::{Segment, cut};
+use super::routing::{Bills, Route, collect_bills};
+use super::segment::{Segment, truncate_chars};
 use crate::error::ReadError;
 use crate::interchange::{DateTime, Envelope, FORWARDING_TYPES, Function, Message, MessageType, SkipReason, Skipped};
 
@@ -26,13 +26,13 @@ pub(super) struct Header<'a> {
     pub(super) bills: Bills,
     /// The vessel and voyage of the main transport.
     vessel: Option<VesselCall>,
-    arrival: Arrival,
+    arrival: VesselTimes,
     /// The vessel and voyage of another transport stage, used if there is no main transport.
-    other_stage: Option<VesselCall>,
+    fallback_vessel: Option<VesselCall>,
     pub(super) sites: Sites,
     /// The default time for all moves in the message.
-    pub(super) moved: Option<DateTime>,
-    test: bool,
+    pub(super) moved_at: Option<DateTime>,
+    is_test: bool,
     /// The first error that makes the message unusable.
     pub(super) refusal: Option<ReadError>,
     /// The FTX+OSI code, which distinguishes discharge (`D`) from loading (`L`) in early COARRI guides.
@@ -42,7 +42,7 @@ pub(super) struct Header<'a> {
 
 impl<'a> Header<'a> {
     pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: Ports<'a>) -> Self {
-        let name = cut(unh.get(1, 0), 6).to_ascii_uppercase();
+        let name = truncate_chars(unh.get(1, 0), 6).to_ascii_uppercase();
         let types = [
             MessageType::Cuscar,
             MessageType::Coprar,
@@ -63,15 +63,19 @@ impl<'a> Header<'a> {
                 name.clone()
             },
         });
-        let directory = format!("{}{}", cut(unh.get(1, 1), 3), cut(unh.get(1, 2), 3));
+        let directory = format!(
+            "{}{}",
+            truncate_chars(unh.get(1, 1), 3),
+            truncate_chars(unh.get(1, 2), 3)
+        );
         let directory = directory.replace(|c: char| !c.is_ascii_alphanumeric(), "");
         let message = Message {
             segment: unh.position,
             reference: unh.code(0, 0).to_owned(),
             message_type,
             format: format!("{family}{name}/{directory}").to_ascii_lowercase(),
-            sender: envelope.map(|one| one.sender.id.clone()).unwrap_or_default(),
-            recipient: envelope.map(|one| one.recipient.id.clone()).unwrap_or_default(),
+            sender: envelope.map(|unb| unb.sender.id.clone()).unwrap_or_default(),
+            recipient: envelope.map(|unb| unb.recipient.id.clone()).unwrap_or_default(),
             document_number: unh.code(0, 0).to_owned(),
             previous_number: None,
             function: Function::Original,
@@ -91,11 +95,11 @@ impl<'a> Header<'a> {
             ports,
             bills: Bills::default(),
             vessel: None,
-            arrival: Arrival::default(),
-            other_stage: None,
+            arrival: VesselTimes::default(),
+            fallback_vessel: None,
             sites: Sites::default(),
-            moved: None,
-            test: envelope.is_some_and(|one| one.test),
+            moved_at: None,
+            is_test: envelope.is_some_and(|unb| unb.test),
             refusal,
             service: String::new(),
             notes: Notes::default(),
@@ -103,7 +107,7 @@ impl<'a> Header<'a> {
     }
 
     /// Builds the error for a message whose intent is unclear, located at its BGM segment.
-    pub(super) fn ambiguous(&self, why: String) -> ReadError {
+    pub(super) fn ambiguity_error(&self, why: String) -> ReadError {
         let segment = self
             .document_name
             .as_ref()
@@ -116,49 +120,51 @@ impl<'a> Header<'a> {
     }
 
     /// Processes a segment that precedes the first container or consignment.
-    pub(super) fn take(&mut self, segment: &Segment<'_>) {
+    pub(super) fn process_segment(&mut self, segment: &Segment<'_>) {
         let message_type = self.message.message_type;
-        self.arrival.take(segment, message_type, self.ports, &mut self.notes);
-        take_bill(segment, &mut self.bills);
+        self.arrival
+            .process_segment(segment, message_type, self.ports, &mut self.notes);
+        collect_bills(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
-            ("BGM", _) if self.document_name.is_some() => segment.leave_unused(),
+            ("BGM", _) if self.document_name.is_some() => segment.flag_unused(),
             ("BGM", name) => {
-                self.document_name = Some((segment.position, cut(name, 3).to_owned()));
+                self.document_name = Some((segment.position, truncate_chars(name, 3).to_owned()));
                 if !segment.get(1, 0).is_empty() {
                     segment.text(1, 0, 70).clone_into(&mut self.message.document_number);
                 }
-                self.test |= marks_test(segment);
-                self.message.function = match self.function(segment.get(2, 0)) {
+                self.is_test |= marks_test(segment);
+                self.message.function = match self.parse_function(segment.get(2, 0)) {
                     // A partial stowage plan must not cancel the containers that it omits.
                     Function::Replace if name == "659" => Function::Change,
                     function => function,
                 };
             }
-            ("DTM", "137") => segment.keep(&mut self.message.issued, segment.date_time(&mut self.notes)),
+            ("DTM", "137") => segment.set_once(&mut self.message.issued, segment.date_time(&mut self.notes)),
             ("RFF", "ACW") if self.message.function != Function::Original && !segment.get(0, 1).is_empty() => {
-                segment.keep(
+                segment.set_once(
                     &mut self.message.previous_number,
                     Some(segment.text(0, 1, 70).to_owned()),
                 );
             }
             ("DTM", "7" | "203") if matches!(message_type, MessageType::Codeco | MessageType::Coarri) => {
-                segment.keep(&mut self.moved, segment.date_time(&mut self.notes))
+                segment.set_once(&mut self.moved_at, segment.date_time(&mut self.notes))
             }
             // At the border, at departure, at destination, and the legs of the main carriage (code list 8051).
             ("TDT", "11" | "12" | "13" | "21" | "22" | "23" | "24")
                 if !segment.personal && !segment.peek(1, 0).is_empty() =>
             {
-                self.other_stage.get_or_insert_with(|| call_of(segment, 7));
+                self.fallback_vessel
+                    .get_or_insert_with(|| parse_vessel_call(segment, 7));
             }
             ("TDT", "20") => {
                 // BAPLIE 1.5 has the vessel in the fourth element.
-                let is_early = self.message.format.ends_with("/1911");
-                let (vessel, voyage) = (segment.code(if is_early { 3 } else { 7 }, 0), segment.code(1, 0));
+                let is_baplie_1_5 = self.message.format.ends_with("/1911");
+                let (vessel, voyage) = (segment.code(if is_baplie_1_5 { 3 } else { 7 }, 0), segment.code(1, 0));
                 if !vessel.is_empty() && !voyage.is_empty() {
                     self.message.voyage = Some(format!("{vessel}/{voyage}"));
                 }
-                let call = call_of(segment, if is_early { 3 } else { 7 });
-                segment.keep(
+                let call = parse_vessel_call(segment, if is_baplie_1_5 { 3 } else { 7 });
+                segment.set_once(
                     &mut self.vessel,
                     Some(call).filter(|call| *call != VesselCall::default()),
                 );
@@ -169,11 +175,11 @@ impl<'a> Header<'a> {
                 }
             }
             ("LOC", _) => {
-                self.route.take(segment, self.ports);
-                self.itinerary.take(segment, self.ports);
-                self.sites.take(segment, self.ports);
+                self.route.process_loc(segment, self.ports);
+                self.itinerary.process_loc(segment, self.ports);
+                self.sites.process_loc(segment, self.ports);
             }
-            ("FTX", "OSI") => cut(segment.get(2, 0), 3).clone_into(&mut self.service),
+            ("FTX", "OSI") => truncate_chars(segment.get(2, 0), 3).clone_into(&mut self.service),
             _ => {}
         }
     }
@@ -190,7 +196,7 @@ impl<'a> Header<'a> {
 
     /// Returns the vessel's arrival time at this port, if the containers arrive on that vessel.
     pub(super) fn arrival(&self) -> Option<DateTime> {
-        self.arrival.time().filter(|_| self.announces_arrival())
+        self.arrival.arrival_time().filter(|_| self.announces_arrival())
     }
 
     /// Returns whether the document name code (list 1001) indicates outbound cargo, or `None` if it implies no
@@ -204,18 +210,18 @@ impl<'a> Header<'a> {
     }
 
     /// Returns the main transport's call at this port. Times without an offset are treated as UTC.
-    pub(super) fn call(&self, leaves: bool) -> Option<VesselCall> {
-        let (arrival, departure) = self.arrival.stay(self.message.message_type, leaves);
+    pub(super) fn vessel_call(&self, is_outbound: bool) -> Option<VesselCall> {
+        let (arrival, departure) = self.arrival.port_stay(self.message.message_type, is_outbound);
         let utc = |at: DateTime| Timestamp(at.utc_ms().unwrap_or(at.local_ms));
         Some(VesselCall {
             arrives_at: arrival.map(utc),
             departs_at: departure.map(utc),
-            ..self.vessel.as_ref().or(self.other_stage.as_ref())?.clone()
+            ..self.vessel.as_ref().or(self.fallback_vessel.as_ref())?.clone()
         })
     }
 
     /// Parses a message function (code list 1225). An unknown code rejects the message.
-    fn function(&mut self, code: &str) -> Function {
+    fn parse_function(&mut self, code: &str) -> Function {
         match code.trim_start_matches('0') {
             // Original, duplicate, final transmission, copy, retransmission.
             "" | "9" | "7" | "22" | "31" | "35" => Function::Original,
@@ -228,21 +234,21 @@ impl<'a> Header<'a> {
             "3" | "40" => Function::Delete,
             "1" | "17" => Function::Cancel,
             _ => {
-                let why = format!(
+                let reason = format!(
                     "message function {:?} is none of 9 (original), 5 (replacement), 4 (change), 2 (addition), 3 (deletion) \
                      and 1 (cancellation)",
-                    cut(code, 3)
+                    truncate_chars(code, 3)
                 );
-                self.refuse(self.ambiguous(why));
+                self.refuse(self.ambiguity_error(reason));
                 Function::Original
             }
         }
     }
 
     /// Adds a finding if a CNT control total differs from the actual count.
-    pub(super) fn check_count(&mut self, what: &str, stated: Option<usize>, count: usize) {
+    pub(super) fn check_count(&mut self, label: &str, stated: Option<usize>, count: usize) {
         if let Some(stated) = stated.filter(|stated| *stated != count) {
-            let detail = format!("CNT states {stated} {what}, the message has {count}");
+            let detail = format!("CNT states {stated} {label}, the message has {count}");
             self.notes.add(FindingCode::CountDiffers, "CNT", detail);
         }
     }
@@ -262,15 +268,18 @@ impl<'a> Header<'a> {
     }
 
     /// Returns the message with every container skipped for `reason`, so that it has no effect.
-    fn void(mut self, reason: &SkipReason) -> Message {
+    fn skip_all(mut self, reason: &SkipReason) -> Message {
         let message = &mut self.message;
-        message.skipped.iter_mut().for_each(|one| one.reason = reason.clone());
+        message
+            .skipped
+            .iter_mut()
+            .for_each(|entry| entry.reason = reason.clone());
         message.skipped.extend(message.items.drain(..).map(|item| Skipped {
             segment: item.segment,
             written: item.equipment.to_string(),
             reason: reason.clone(),
         }));
-        message.skipped.sort_by_key(|one| one.segment);
+        message.skipped.sort_by_key(|entry| entry.segment);
         (message.function, message.previous_number) = (Function::Original, None);
         message.findings = self.notes.finish();
         self.message
@@ -278,20 +287,20 @@ impl<'a> Header<'a> {
 
     pub(super) fn finish(mut self) -> Message {
         let refusal = self.refusal.as_ref().map(ToString::to_string);
-        if self.test {
+        if self.is_test {
             self.notes.add(
                 FindingCode::ElementUnused,
                 "BGM",
                 "the message is a test, and was not applied",
             );
-            if let Some(why) = refusal {
-                self.notes.add(FindingCode::ValueUnreadable, "BGM", why);
+            if let Some(reason) = refusal {
+                self.notes.add(FindingCode::ValueUnreadable, "BGM", reason);
             }
-            return self.void(&SkipReason::Test);
+            return self.skip_all(&SkipReason::Test);
         }
-        if let Some(why) = refusal {
-            self.message.refusal = Some(why.clone());
-            return self.void(&SkipReason::Invalid(why));
+        if let Some(reason) = refusal {
+            self.message.refusal = Some(reason.clone());
+            return self.skip_all(&SkipReason::Invalid(reason));
         }
         if self.document_name.is_none() {
             self.notes.add(
@@ -305,7 +314,7 @@ impl<'a> Header<'a> {
             self.notes
                 .add(FindingCode::EquipmentMissing, "EQD", "the message names no container");
         }
-        self.message.asides = self.notes.take_asides();
+        self.message.asides = self.notes.take_screening_texts();
         self.message.findings = self.notes.finish();
         self.message
     }
@@ -317,9 +326,9 @@ pub(super) fn marks_test(bgm: &Segment<'_>) -> bool {
 }
 
 /// Parses the vessel and voyage in a TDT segment. `id_element` is the index of the element with the vessel id.
-fn call_of(tdt: &Segment<'_>, id_element: usize) -> VesselCall {
+fn parse_vessel_call(tdt: &Segment<'_>, id_element: usize) -> VesselCall {
     let text = |element, component| match tdt.text(element, component, 70) {
-        long if long.len() > NAME_MAX => cut(long, NAME_MAX / 4).into(),
+        long if long.len() > NAME_MAX => truncate_chars(long, NAME_MAX / 4).into(),
         text => text.into(),
     };
     VesselCall {

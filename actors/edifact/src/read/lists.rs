@@ -11,10 +11,10 @@ use portcullis_domain::visit::{Collector, IdentityCheck};
 
 use super::equipment::Equipment;
 use super::fields::is_smdg_code;
-use super::goods::describe;
+use super::goods::append_description;
 use super::header::Header;
 use super::notes::Notes;
-use super::parties::{self, Parties, Salt, describes_goods, role_of};
+use super::parties::{self, PartyCollector, Salt, describes_goods, role_of};
 use super::ports::Ports;
 use super::references::References;
 use super::reports::Report;
@@ -22,21 +22,21 @@ use super::routing::{Route, routing};
 use super::segment::Segment;
 use crate::error::ReadError;
 use crate::interchange::{Action, GateMove, Item, MessageType, SkipReason};
-use crate::limits::{Budget, ENTRY_BYTES};
+use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
 /// Roles (code list 3035) that appear in the plans and reports of every voyage: carrier and its agent, container
 /// operator, slot charterer, terminal, sender and recipient.
-const ROUTINE: [&str; 10] = ["CA", "CG", "CF", "GF", "SLS", "TR", "WZ", "TB", "MS", "MR"];
+const ROUTINE_ROLES: [&str; 10] = ["CA", "CG", "CF", "GF", "SLS", "TR", "WZ", "TB", "MS", "MR"];
 
 #[derive(Default)]
-pub(super) struct List {
-    done: Vec<Equipment>,
+pub(super) struct EquipmentList {
+    completed: Vec<Equipment>,
     current: Option<Equipment>,
     /// The ports listed before a stowage cell's first EQD, as in BAPLIE 1 and 2. They apply to all equipment in the
     /// cell.
-    cell: Route,
+    cell_route: Route,
     /// The number of containers according to CNT.
-    stated: Option<usize>,
+    stated_count: Option<usize>,
     /// Parties listed before the first container, which apply to all containers.
     parties: Vec<Party>,
     identity_check: IdentityCheck,
@@ -54,48 +54,52 @@ struct Goods {
 
 /// Extracts a segment's parties, including the collector for a gate-out. Returns true if the segment needs no further
 /// processing.
-fn take_party(
+fn extract_parties(
     segment: &Segment<'_>,
-    mut parties: Parties<'_>,
+    mut parties: PartyCollector<'_>,
     gate_out: Option<&mut IdentityCheck>,
     in_header: bool,
 ) -> bool {
     match (segment.tag(), segment.qualifier(), gate_out) {
-        ("NAD", "GA", Some(_)) => parties.nad(segment, PartyRole::Haulier),
-        ("NAD", "DR", Some(_)) => parties.nad(segment, PartyRole::Driver),
-        ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE.contains(&role) => parties.set_aside(segment),
+        ("NAD", "GA", Some(_)) => parties.add_nad(segment, PartyRole::Haulier),
+        ("NAD", "DR", Some(_)) => parties.add_nad(segment, PartyRole::Driver),
+        ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE_ROLES.contains(&role) => {
+            parties.screen_routine_party(segment)
+        }
         // SMDG codes identify only shipping lines and terminals.
-        ("NAD", role, _) if role_of(role) == PartyRole::Other && is_smdg_code(segment, 1) => parties.set_aside(segment),
-        ("NAD", role, _) => parties.nad(segment, role_of(role)),
-        ("CTA", ..) if in_header => parties.set_aside(segment),
+        ("NAD", role, _) if role_of(role) == PartyRole::Other && is_smdg_code(segment, 1) => {
+            parties.screen_routine_party(segment)
+        }
+        ("NAD", role, _) => parties.add_nad(segment, role_of(role)),
+        ("CTA", ..) if in_header => parties.screen_routine_party(segment),
         // Mode 1 is by sea.
         ("TDT", stage, Some(_)) if stage != "20" && segment.get(2, 0) != "1" => {
             for (element, role) in [(4, PartyRole::Haulier), (7, PartyRole::Vehicle)] {
-                parties.component(segment, (element, 0), role);
-                parties.component(segment, (element, 3), role);
+                parties.add_component(segment, (element, 0), role);
+                parties.add_component(segment, (element, 3), role);
             }
         }
-        ("TDT", ..) => parties.set_aside(segment),
+        ("TDT", ..) => parties.screen_routine_party(segment),
         ("FTX", "ZZZ", check) if segment.get(2, 0) == "IDC" => {
             let text = segment.free_text().to_ascii_uppercase();
             let known = matches!(text.as_str(), "PASSED" | "FAILED");
             match check {
                 Some(check) if text == "PASSED" && *check != IdentityCheck::Failed => *check = IdentityCheck::Passed,
                 Some(check) => *check = IdentityCheck::Failed,
-                None => segment.leave_unused(),
+                None => segment.flag_unused(),
             }
             if !known {
                 let detail = "the identity check is neither PASSED nor FAILED, and counts as failed";
                 parties.notes.add(FindingCode::ValueUnreadable, "FTX", detail);
             }
         }
-        _ => return parties.remark(segment) && segment.qualifier() != "OSI",
+        _ => return parties.add_remark(segment) && segment.qualifier() != "OSI",
     }
     segment.tag() != "TDT"
 }
 
-impl List {
-    pub(super) fn take(
+impl EquipmentList {
+    pub(super) fn process_segment(
         &mut self,
         segment: &Segment<'_>,
         header: &mut Header<'_>,
@@ -105,76 +109,80 @@ impl List {
         let message_type = header.message.message_type;
         match (segment.tag(), segment.qualifier()) {
             ("LOC", "147") if message_type == MessageType::Baplie => {
-                self.cell = Route::default();
-                self.begin(Route::default(), &mut header.notes);
-                self.current.iter_mut().for_each(|cell| cell.notes.collect(segment));
+                self.cell_route = Route::default();
+                self.begin_equipment(Route::default(), &mut header.notes);
+                self.current
+                    .iter_mut()
+                    .for_each(|cell| cell.notes.collect_identifiers(segment));
                 return Ok(());
             }
             ("EQD", _) => {
                 budget.containers.add(1)?;
                 match &self.current {
-                    Some(cell) if cell.segment == 0 => self.cell = cell.route.clone(),
-                    _ if message_type == MessageType::Baplie => self.begin(self.cell.inherited(), &mut header.notes),
-                    _ => self.begin(header.route.inherited(), &mut header.notes),
+                    Some(cell) if cell.segment == 0 => self.cell_route = cell.route.clone(),
+                    _ if message_type == MessageType::Baplie => {
+                        self.begin_equipment(self.cell_route.inherited(), &mut header.notes)
+                    }
+                    _ => self.begin_equipment(header.route.inherited(), &mut header.notes),
                 }
             }
-            ("CNT", "16") => self.stated = segment.get(0, 1).parse().ok(),
+            ("CNT", "16") => self.stated_count = segment.get(0, 1).parse().ok(),
             _ => {}
         }
-        let report = Report::named(header);
+        let report = Report::from_document_name(header);
         let gate_out = report == Some(Report::GateOut);
         if let Some(equipment) = &mut self.current {
-            let parties = Parties {
+            let parties = PartyCollector {
                 list: &mut equipment.parties,
                 notes: &mut equipment.notes,
                 salt,
             };
-            if !take_party(
+            if !extract_parties(
                 segment,
                 parties,
                 gate_out.then_some(&mut equipment.identity_check),
                 false,
             ) {
-                equipment.take(segment, message_type, header.ports);
+                equipment.process_segment(segment, message_type, header.ports);
             }
             if segment.tag() == "LOC" {
-                equipment.itinerary.take(segment, header.ports);
+                equipment.itinerary.process_loc(segment, header.ports);
                 if report.is_some() {
-                    equipment.sites.take(segment, header.ports);
+                    equipment.sites.process_loc(segment, header.ports);
                 }
             }
-            equipment.notes.account(segment);
+            equipment.notes.record_unused(segment);
         } else {
-            let parties = Parties {
+            let parties = PartyCollector {
                 list: &mut self.parties,
                 notes: &mut header.notes,
                 salt,
             };
-            if !take_party(segment, parties, gate_out.then_some(&mut self.identity_check), true) {
-                self.take_goods(segment, &mut header.notes);
-                header.take(segment);
+            if !extract_parties(segment, parties, gate_out.then_some(&mut self.identity_check), true) {
+                self.process_goods(segment, &mut header.notes);
+                header.process_segment(segment);
             }
-            let of_goods = matches!(segment.tag(), "GID" | "FTX" | "SGP" | "PIA" | "MEA" | "DGS");
-            match self.goods.last_mut().filter(|_| of_goods) {
+            let is_goods_segment = matches!(segment.tag(), "GID" | "FTX" | "SGP" | "PIA" | "MEA" | "DGS");
+            match self.goods.last_mut().filter(|_| is_goods_segment) {
                 // The segment's references apply only to this goods item's containers.
                 Some(goods) => {
                     std::mem::swap(&mut goods.references, &mut header.notes.references);
-                    header.notes.account(segment);
+                    header.notes.record_unused(segment);
                     std::mem::swap(&mut goods.references, &mut header.notes.references);
                 }
-                None => header.notes.account(segment),
+                None => header.notes.record_unused(segment),
             }
         }
         Ok(())
     }
 
-    fn take_goods(&mut self, segment: &Segment<'_>, notes: &mut Notes) {
+    fn process_goods(&mut self, segment: &Segment<'_>, notes: &mut Notes) {
         if segment.tag() == "GID" || (self.goods.is_empty() && describes_goods(segment)) {
             self.goods.push(Goods::default());
         }
         let Some(goods) = self.goods.last_mut() else { return };
         if describes_goods(segment) {
-            describe(&mut goods.description, &segment.free_text(), notes);
+            append_description(&mut goods.description, &segment.free_text(), notes);
         } else if segment.tag() == "SGP" {
             let id = EquipmentId::new(segment.get(0, 0));
             if id
@@ -187,11 +195,11 @@ impl List {
         }
     }
 
-    fn begin(&mut self, route: Route, notes: &mut Notes) {
+    fn begin_equipment(&mut self, route: Route, notes: &mut Notes) {
         let mut next = Equipment::default();
         next.route = route;
         match self.current.replace(next) {
-            Some(last) if last.segment != 0 => self.done.push(last),
+            Some(last) if last.segment != 0 => self.completed.push(last),
             // A cell without EQD is blocked, or holds break bulk.
             Some(cell) if cell.describes_cargo() || !cell.parties.is_empty() => {
                 notes.add(
@@ -210,28 +218,28 @@ impl List {
         if self.goods.is_empty() {
             return Ok(());
         }
-        let places = self
-            .done
+        let index_by_id = self
+            .completed
             .iter()
             .enumerate()
-            .filter_map(|(at, one)| Some((one.id().ok()?, at)));
-        let places: HashMap<EquipmentId, usize> = places.rev().collect();
+            .filter_map(|(index, entry)| Some((entry.id().ok()?, index)));
+        let index_by_id: HashMap<EquipmentId, usize> = index_by_id.rev().collect();
         for goods in self
             .goods
             .iter()
-            .filter(|goods| !goods.description.is_empty() || goods.references.bytes() > 0)
+            .filter(|goods| !goods.description.is_empty() || goods.references.budget_bytes() > 0)
         {
-            let mut named = Vec::from_iter(goods.containers.iter().filter_map(|id| places.get(id).copied()));
-            if named.is_empty() {
-                named.extend(0..self.done.len());
+            let mut targets = Vec::from_iter(goods.containers.iter().filter_map(|id| index_by_id.get(id).copied()));
+            if targets.is_empty() {
+                targets.extend(0..self.completed.len());
             }
             budget
                 .manifest_bytes
-                .add(named.len() * (ENTRY_BYTES + goods.description.len()))?;
-            for at in named {
-                let equipment = &mut self.done[at];
-                describe(&mut equipment.description, &goods.description, &mut equipment.notes);
-                equipment.notes.share_references(&goods.references, budget)?;
+                .add(targets.len() * (ENTRY_OVERHEAD_BYTES + goods.description.len()))?;
+            for index in targets {
+                let equipment = &mut self.completed[index];
+                append_description(&mut equipment.description, &goods.description, &mut equipment.notes);
+                equipment.notes.merge_references(&goods.references, budget)?;
             }
         }
         Ok(())
@@ -256,21 +264,21 @@ impl List {
             let checks = [equipment.identity_check, self.identity_check];
             let worst = [IdentityCheck::Failed, IdentityCheck::Passed]
                 .into_iter()
-                .find(|one| checks.contains(one));
+                .find(|check| checks.contains(check));
             (collector.parties, collector.identity_check) = (parties, worst.unwrap_or_default());
         } else {
             plan.parties = parties;
         }
-        let moved = |plan| GateMove {
-            at: equipment.moved,
+        let gate_move = |plan| GateMove {
+            at: equipment.moved_at,
             empty: equipment.empty,
             plan: Some(Box::new(plan)),
             collector,
         };
         Ok(match report {
-            Some(Report::GateIn) => Action::GateIn(moved(plan)),
-            Some(Report::GateOut) => Action::GateOut(moved(plan)),
-            Some(Report::Loading) => Action::Loaded(moved(plan)),
+            Some(Report::GateIn) => Action::GateIn(gate_move(plan)),
+            Some(Report::GateOut) => Action::GateOut(gate_move(plan)),
+            Some(Report::Loading) => Action::Loaded(gate_move(plan)),
             Some(Report::Discharge) => Action::Discharged(plan),
             Some(Report::StatusChange) => Action::StatusChanged(plan),
             None => Action::Plan(plan),
@@ -285,24 +293,24 @@ impl List {
         header: &mut Header<'_>,
         budget: &mut Budget,
     ) -> Result<Vec<(EquipmentId, Equipment)>, ReadError> {
-        let mut containers: Vec<(EquipmentId, Equipment)> = Vec::with_capacity(self.done.len());
-        let mut first_at = HashMap::new();
-        for mut equipment in std::mem::take(&mut self.done) {
-            let for_here = match (report, header.message.message_type) {
-                (Some(report), _) => report.moved_here(&equipment, header),
-                (None, MessageType::Baplie) => discharged_at(header.ports, &mut equipment),
+        let mut containers: Vec<(EquipmentId, Equipment)> = Vec::with_capacity(self.completed.len());
+        let mut first_index = HashMap::new();
+        for mut equipment in std::mem::take(&mut self.completed) {
+            let port_check = match (report, header.message.message_type) {
+                (Some(report), _) => report.check_moved_here(&equipment, header),
+                (None, MessageType::Baplie) => check_discharge_port(header.ports, &mut equipment),
                 _ => Ok(()),
             };
-            let id = match for_here.and_then(|()| equipment.id()) {
+            let id = match port_check.and_then(|()| equipment.id()) {
                 Ok(id) => id,
                 Err(reason) => {
                     header.message.skipped.push(equipment.skipped(reason));
                     continue;
                 }
             };
-            let at = *first_at.entry(id.clone()).or_insert(containers.len());
+            let index = *first_index.entry(id.clone()).or_insert(containers.len());
             match containers
-                .get_mut(at)
+                .get_mut(index)
                 .filter(|_| !matches!(report, Some(Report::GateIn | Report::GateOut)))
             {
                 Some((_, first)) => {
@@ -311,7 +319,7 @@ impl List {
                         equipment.segment, first.segment
                     );
                     header.notes.add(FindingCode::CountedOnce, "EQD", detail);
-                    first.absorb(equipment, budget)?;
+                    first.merge(equipment, budget)?;
                 }
                 None => containers.push((id, equipment)),
             }
@@ -325,30 +333,30 @@ impl List {
         digest: Digest,
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
-        self.begin(Route::default(), &mut header.notes);
+        self.begin_equipment(Route::default(), &mut header.notes);
         self.place_goods(budget)?;
-        header.check_count("containers", self.stated, self.done.len());
-        let report = Report::of(header).unwrap_or_else(|error| {
+        header.check_count("containers", self.stated_count, self.completed.len());
+        let report = Report::from_header(header).unwrap_or_else(|error| {
             header.refuse(error);
             None
         });
         let document = header.document(digest);
         for (id, mut equipment) in self.containers(report, header, budget)? {
-            budget.manifest_bytes.add(header.bills.len() * ENTRY_BYTES)?;
-            equipment.notes.share_references(&header.notes.references, budget)?;
+            budget.manifest_bytes.add(header.bills.len() * ENTRY_OVERHEAD_BYTES)?;
+            equipment.notes.merge_references(&header.notes.references, budget)?;
             let parties = parties::combined(
                 equipment.parties.iter().chain(&self.parties),
                 &mut equipment.notes,
                 budget,
             )?;
-            equipment.moved = report.and(equipment.moved.or(equipment.executed).or(header.moved));
+            equipment.moved_at = report.and(equipment.moved_at.or(equipment.executed_at).or(header.moved_at));
             match self.action(&mut equipment, parties, report, header, &document) {
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),
                 Ok(action) => {
-                    let leaves = matches!(&action, Action::Plan(plan) if plan.routing.outbound.is_some());
+                    let is_outbound = matches!(&action, Action::Plan(plan) if plan.routing.outbound.is_some());
                     let item = Item {
-                        moved: equipment.moved,
-                        ..equipment.into_item(id, action, header.arrival().filter(|_| !leaves))
+                        moved: equipment.moved_at,
+                        ..equipment.into_item(id, action, header.arrival().filter(|_| !is_outbound))
                     };
                     header.message.items.push(item);
                 }
@@ -358,7 +366,7 @@ impl List {
     }
 }
 
-fn discharged_at(ports: Ports<'_>, equipment: &mut Equipment) -> Result<(), SkipReason> {
+fn check_discharge_port(ports: Ports<'_>, equipment: &mut Equipment) -> Result<(), SkipReason> {
     let port = equipment.route.discharge();
     if ports.is_elsewhere(port) {
         return Err(SkipReason::OtherPort(port.to_owned()));

@@ -4,35 +4,35 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_documents::unread::{self, Account, Relevance};
+use portcullis_documents::unread::{self, Relevance, UsageTracker};
 use portcullis_domain::air::gas_hazards_in;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
 use super::references::References;
-use super::segment::{Segment, Use};
+use super::segment::{ComponentUsage, Segment};
 use super::{fields, unused};
 use crate::error::ReadError;
-use crate::interchange::Aside;
-use crate::limits::{Budget, ENTRY_BYTES};
+use crate::interchange::ScreeningText;
+use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
 /// Maximum number of distinct findings. The first unread-text finding is exempt.
-const KINDS_MAX: usize = 64;
+const DISTINCT_FINDINGS_MAX: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Notes {
-    kinds: Vec<(Finding, usize)>,
+    counted_findings: Vec<(Finding, usize)>,
     /// Unused content, keyed by segment position and field.
-    unread: Account<(usize, String)>,
-    asides: BTreeSet<Aside>,
+    unread: UsageTracker<(usize, String)>,
+    screening_texts: BTreeSet<ScreeningText>,
     pub(super) references: References,
     /// References in the current segment that a party or screening text already covers.
-    kept: References,
+    screened: References,
 }
 
 /// A segment group's finished notes, ready to be copied to each of its containers.
-pub(super) struct Shared {
-    pub(super) asides: Vec<Aside>,
+pub(super) struct GroupNotes {
+    pub(super) screening_texts: Vec<ScreeningText>,
     pub(super) findings: Vec<Finding>,
     pub(super) references: References,
 }
@@ -44,16 +44,20 @@ impl Notes {
 
     /// Adds a finding. Later findings with the same code and field only increment a count.
     pub(super) fn push(&mut self, finding: Finding) {
-        let of_code = |known: &Finding| known.code == finding.code;
-        let same = self
-            .kinds
+        let has_same_code = |known: &Finding| known.code == finding.code;
+        let existing = self
+            .counted_findings
             .iter()
-            .position(|(known, _)| of_code(known) && known.field == finding.field);
-        let is_first_unread =
-            || finding.code == FindingCode::TextUnread && !self.kinds.iter().any(|(known, _)| of_code(known));
-        match same {
-            Some(at) => self.kinds[at].1 += 1,
-            None if self.kinds.len() < KINDS_MAX || is_first_unread() => self.kinds.push((finding, 0)),
+            .position(|(known, _)| has_same_code(known) && known.field == finding.field);
+        let is_first_unread = || {
+            finding.code == FindingCode::TextUnread
+                && !self.counted_findings.iter().any(|(known, _)| has_same_code(known))
+        };
+        match existing {
+            Some(index) => self.counted_findings[index].1 += 1,
+            None if self.counted_findings.len() < DISTINCT_FINDINGS_MAX || is_first_unread() => {
+                self.counted_findings.push((finding, 0))
+            }
             None => {}
         }
     }
@@ -63,25 +67,25 @@ impl Notes {
     }
 
     /// Records a text for watch-list screening without adding it to the manifest.
-    pub(super) fn set_aside(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
-        let (value, whole) = unread::party_value(party);
-        self.extend((!whole).then(|| unread::cut_off(field)));
-        self.mark_kept(&value);
-        self.add_aside(Aside { role, value });
+    pub(super) fn add_for_screening(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
+        let (value, is_complete) = unread::party_value(party);
+        self.extend((!is_complete).then(|| unread::truncation_finding(field)));
+        self.mark_screened(&value);
+        self.push_screening_text(ScreeningText { role, value });
     }
 
     /// Records that a value in the current segment is already covered by a party or screening text.
-    pub(super) fn mark_kept(&mut self, value: &str) {
-        self.kept.add(value, 0);
+    pub(super) fn mark_screened(&mut self, value: &str) {
+        self.screened.add(value, 0);
     }
 
     /// Collects a segment's potential identifiers as references, or as screening-only text if they may be personal
     /// data.
-    pub(super) fn collect(&mut self, segment: &Segment<'_>) {
+    pub(super) fn collect_identifiers(&mut self, segment: &Segment<'_>) {
         let tag = segment.tag();
         fields::vessels(segment).for_each(|vessel| self.references.add_vessel(vessel));
-        for (element, component, name, how) in segment.components() {
-            let place = (element, component);
+        for (element, component, name, usage) in segment.components() {
+            let position = (element, component);
             let party = PartyDetails {
                 name,
                 ..PartyDetails::default()
@@ -89,57 +93,57 @@ impl Notes {
             // Handling labels and short remarks such as "PH3" (phosphine) would otherwise be lost.
             let is_label = tag == "HAN" || (tag == "FTX" && element == 3 && !unread::is_prose(name));
             if is_label && !gas_hazards_in(name).is_empty() {
-                self.set_aside(None, party, tag);
+                self.add_for_screening(None, party, tag);
             }
-            if fields::may_identify(segment, place, name, how) {
+            if fields::may_be_identifier(segment, position, name, usage) {
                 // A carrier's name is party data, so it must not become a reference.
-                if !segment.personal && (tag, place) != ("TDT", (4, 3)) {
+                if !segment.personal && (tag, position) != ("TDT", (4, 3)) {
                     self.references.add(name, segment.position);
-                } else if !self.kept.covers(name) {
-                    self.set_aside(Some(PartyRole::Other), party, tag);
+                } else if !self.screened.covers(name) {
+                    self.add_for_screening(Some(PartyRole::Other), party, tag);
                 }
-            } else if how != Use::Text && tag != "LOC" {
+            } else if usage != ComponentUsage::Text && tag != "LOC" {
                 // Screen the words that produce no finding: vehicle names, date placeholders and apparent code list
                 // names.
-                let is_unreported = matches!((tag, place), ("TDT", (7, 0 | 3)) | ("DTM", _))
-                    || (fields::is_code_word(segment, place, name) && !fields::is_smdg_code(segment, element));
+                let is_unreported = matches!((tag, position), ("TDT", (7, 0 | 3)) | ("DTM", _))
+                    || (fields::is_code_word(segment, position, name) && !fields::is_smdg_code(segment, element));
                 if is_unreported && unread::is_prose(name) {
-                    self.set_aside(None, party, tag);
+                    self.add_for_screening(None, party, tag);
                 }
             }
         }
         // A number may continue on the next line.
         if tag == "FTX" && !segment.personal && segment.lines(3).nth(1).is_some() {
-            self.references.add(&segment.joined_text(), segment.position);
+            self.references.add(&segment.peek_free_text(), segment.position);
         }
-        self.kept = References::default();
+        self.screened = References::default();
     }
 
     /// Copies a group's findings and screening texts.
-    pub(super) fn share_texts(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
-        for aside in &shared.asides {
-            budget.manifest_bytes.add(ENTRY_BYTES + aside.value.len())?;
-            self.add_aside(aside.clone());
+    pub(super) fn merge_texts(&mut self, shared: &GroupNotes, budget: &mut Budget) -> Result<(), ReadError> {
+        for text in &shared.screening_texts {
+            budget.manifest_bytes.add(ENTRY_OVERHEAD_BYTES + text.value.len())?;
+            self.push_screening_text(text.clone());
         }
         self.extend(shared.findings.iter().cloned());
-        budget.manifest_bytes.add(shared.findings.len() * ENTRY_BYTES)
+        budget.manifest_bytes.add(shared.findings.len() * ENTRY_OVERHEAD_BYTES)
     }
 
     /// Copies a group's references.
-    pub(super) fn share_references(&mut self, references: &References, budget: &mut Budget) -> Result<(), ReadError> {
+    pub(super) fn merge_references(&mut self, references: &References, budget: &mut Budget) -> Result<(), ReadError> {
         self.references.extend(references);
-        budget.manifest_bytes.add(references.bytes())
+        budget.manifest_bytes.add(references.budget_bytes())
     }
 
     /// Copies all of a group's notes.
-    pub(super) fn share(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
-        self.share_references(&shared.references, budget)?;
-        self.share_texts(shared, budget)
+    pub(super) fn merge(&mut self, shared: &GroupNotes, budget: &mut Budget) -> Result<(), ReadError> {
+        self.merge_references(&shared.references, budget)?;
+        self.merge_texts(shared, budget)
     }
 
-    pub(super) fn add_aside(&mut self, aside: Aside) {
-        if self.asides.len() < PARTIES_MAX || self.asides.contains(&aside) {
-            self.asides.insert(aside);
+    pub(super) fn push_screening_text(&mut self, text: ScreeningText) {
+        if self.screening_texts.len() < PARTIES_MAX || self.screening_texts.contains(&text) {
+            self.screening_texts.insert(text);
         } else {
             let detail =
                 format!("only {PARTIES_MAX} labels, instructions and routine parties were screened; read the original");
@@ -147,27 +151,27 @@ impl Notes {
         }
     }
 
-    pub(super) fn take_asides(&mut self) -> Vec<Aside> {
-        Vec::from_iter(std::mem::take(&mut self.asides))
+    pub(super) fn take_screening_texts(&mut self) -> Vec<ScreeningText> {
+        Vec::from_iter(std::mem::take(&mut self.screening_texts))
     }
 
-    pub(super) fn take_shared(&mut self) -> Shared {
-        Shared {
-            asides: self.take_asides(),
+    pub(super) fn take_group_notes(&mut self) -> GroupNotes {
+        GroupNotes {
+            screening_texts: self.take_screening_texts(),
             references: std::mem::take(&mut self.references),
             findings: std::mem::take(self).finish(),
         }
     }
 
     /// Records the parts of a segment that the parsers did not use. Must be called last for every segment of a message.
-    pub(super) fn account(&mut self, segment: &Segment<'_>) {
-        self.collect(segment);
+    pub(super) fn record_unused(&mut self, segment: &Segment<'_>) {
+        self.collect_identifiers(segment);
         let relevance = unused::relevance(segment);
         // An unused-value finding does not block release, so any phrases still have to be screened.
         if relevance == Relevance::Value && segment.tag() != "LOC" {
-            for (_, _, name, how) in segment.components() {
-                if how != Use::Text && unread::is_phrase(name) {
-                    self.set_aside(
+            for (_, _, name, usage) in segment.components() {
+                if usage != ComponentUsage::Text && unread::is_phrase(name) {
+                    self.add_for_screening(
                         None,
                         PartyDetails {
                             name,
@@ -199,6 +203,6 @@ impl Notes {
         let unread = self
             .unread
             .findings(|(position, field)| (field.clone(), format!("content of segment {position}")));
-        self.kinds.into_iter().map(counted).chain(unread).collect()
+        self.counted_findings.into_iter().map(counted).chain(unread).collect()
     }
 }

@@ -8,22 +8,22 @@ use portcullis_domain::routing::references_in;
 
 use super::fields::{is_code_word, is_smdg_code};
 use super::notes::Notes;
-use super::segment::{Segment, joined};
+use super::segment::{Segment, join_lines};
 use crate::error::ReadError;
-use crate::interchange::Aside;
-use crate::limits::{Budget, ENTRY_BYTES};
+use crate::interchange::ScreeningText;
+use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
 /// Maximum length of a name line (data elements 3036 and 3124) in earlier and later EDIFACT directories.
-const NAME_LINES: [usize; 2] = [35, 70];
+const NAME_LINE_LENGTHS: [usize; 2] = [35, 70];
 /// Subjects of FTX (code list 4451) that describe goods.
-const GOODS_TEXTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
+const GOODS_SUBJECTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
 /// Subjects of FTX with instructions for handling, stowage and loading.
-const INSTRUCTIONS: [&str; 3] = ["HAN", "CLR", "LOI"];
+const INSTRUCTION_SUBJECTS: [&str; 3] = ["HAN", "CLR", "LOI"];
 
 pub(super) type Salt<'a> = &'a mut dyn FnMut() -> [u8; 16];
 
 /// Collects the parties of one segment into `list`.
-pub(super) struct Parties<'a> {
+pub(super) struct PartyCollector<'a> {
     pub(super) list: &'a mut Vec<Party>,
     pub(super) notes: &'a mut Notes,
     pub(super) salt: Salt<'a>,
@@ -55,14 +55,14 @@ pub(super) fn value_of(party: &Party) -> &str {
 }
 
 pub(super) fn describes_goods(segment: &Segment<'_>) -> bool {
-    segment.tag() == "FTX" && GOODS_TEXTS.contains(&segment.qualifier())
+    segment.tag() == "FTX" && GOODS_SUBJECTS.contains(&segment.qualifier())
 }
 
 /// Returns the identifier and names in a NAD or CTA segment, whether or not they become parties.
 pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
     let mut names = vec![segment.peek(1, 0).to_owned()];
     match segment.tag() {
-        "NAD" => names.extend([3, 2].into_iter().flat_map(|element| readings(segment, element))),
+        "NAD" => names.extend([3, 2].into_iter().flat_map(|element| name_variants(segment, element))),
         _ => names.push(segment.peek(1, 1).to_owned()),
     }
     names
@@ -70,18 +70,18 @@ pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
 
 /// Joins the lines of a name. A full line may end either mid-word or between words, in which case both variants are
 /// returned.
-fn readings(nad: &Segment<'_>, element: usize) -> Vec<String> {
+fn name_variants(nad: &Segment<'_>, element: usize) -> Vec<String> {
     // The sixth component of C080 is a format code.
     let lines = || {
         nad.lines(element)
             .enumerate()
-            .filter(|(at, line)| *at != 5 || line.len() > 3)
+            .filter(|(index, line)| *index != 5 || line.len() > 3)
             .map(|(_, line)| line)
     };
-    let mut readings = vec![joined(lines(), &NAME_LINES), joined(lines(), &[])];
-    readings.dedup();
-    readings.retain(|name| !name.is_empty());
-    readings
+    let mut variants = vec![join_lines(lines(), &NAME_LINE_LENGTHS), join_lines(lines(), &[])];
+    variants.dedup();
+    variants.retain(|name| !name.is_empty());
+    variants
 }
 
 /// Deduplicates parties, sorts them by role and truncates them to the manifest limit.
@@ -92,7 +92,9 @@ pub(super) fn combined<'a>(
 ) -> Result<Vec<Party>, ReadError> {
     let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
     for party in all {
-        budget.manifest_bytes.add(ENTRY_BYTES + value_of(party).len())?;
+        budget
+            .manifest_bytes
+            .add(ENTRY_OVERHEAD_BYTES + value_of(party).len())?;
         if seen.insert((party.role, value_of(party))) {
             parties.push(party.clone());
         }
@@ -102,14 +104,15 @@ pub(super) fn combined<'a>(
     Ok(parties)
 }
 
-impl Parties<'_> {
+impl PartyCollector<'_> {
     fn push(&mut self, role: PartyRole, party: PartyDetails<'_>, field: &str) {
         if party.name.is_empty() {
             return;
         }
-        let (value, whole) = unread::party_value(party);
-        self.notes.extend((!whole).then(|| unread::cut_off(field)));
-        self.notes.mark_kept(&value);
+        let (value, is_complete) = unread::party_value(party);
+        self.notes
+            .extend((!is_complete).then(|| unread::truncation_finding(field)));
+        self.notes.mark_screened(&value);
         let identity = Personal::Open {
             salt: (self.salt)(),
             value,
@@ -118,7 +121,12 @@ impl Parties<'_> {
     }
 
     /// Adds one component as a party name.
-    pub(super) fn component(&mut self, segment: &Segment<'_>, (element, component): (usize, usize), role: PartyRole) {
+    pub(super) fn add_component(
+        &mut self,
+        segment: &Segment<'_>,
+        (element, component): (usize, usize),
+        role: PartyRole,
+    ) {
         let name = segment.text(element, component, usize::MAX);
         self.push(
             role,
@@ -135,13 +143,13 @@ impl Parties<'_> {
     ///
     /// C080 is the name. C058 holds the name and address with no boundary between them, so all of it is screened as a
     /// name.
-    pub(super) fn nad(&mut self, nad: &Segment<'_>, role: PartyRole) {
-        (2..9).for_each(|element| nad.use_lines(element));
+    pub(super) fn add_nad(&mut self, nad: &Segment<'_>, role: PartyRole) {
+        (2..9).for_each(|element| nad.mark_lines_read(element));
         let country = Some(nad.peek(8, 0)).filter(|code| code.len() == 2 && nad.lines(8).count() == 1);
-        let parts = (4..if country.is_some() { 8 } else { 9 }).map(|element| joined(nad.lines(element), &[]));
+        let parts = (4..if country.is_some() { 8 } else { 9 }).map(|element| join_lines(nad.lines(element), &[]));
         let mut address = Vec::from_iter(parts.filter(|part| !part.is_empty())).join(", ");
         let country = country.unwrap_or_default().to_ascii_uppercase();
-        let mut names = [readings(nad, 3), readings(nad, 2)].concat();
+        let mut names = [name_variants(nad, 3), name_variants(nad, 2)].concat();
         if names.is_empty() {
             let id = nad.text(1, 0, usize::MAX);
             names.push(if id.is_empty() {
@@ -150,7 +158,7 @@ impl Parties<'_> {
                 id.to_owned()
             });
         } else {
-            self.component(nad, (1, 0), role);
+            self.add_component(nad, (1, 0), role);
         }
         for name in &names {
             self.push(
@@ -167,7 +175,7 @@ impl Parties<'_> {
 
     /// Handles a party that recurs on every voyage, without adding it to the manifest. Names are reported and screened,
     /// while bare codes are ignored.
-    pub(super) fn set_aside(&mut self, segment: &Segment<'_>) {
+    pub(super) fn screen_routine_party(&mut self, segment: &Segment<'_>) {
         let (elements, role) = match segment.tag() {
             "NAD" => (1..9, role_of(segment.qualifier())),
             "CTA" => (1..2, PartyRole::Other),
@@ -180,13 +188,13 @@ impl Parties<'_> {
         };
         let names = Vec::from_iter(segment.components().filter(is_name));
         if !names.is_empty() {
-            segment.leave_unused();
+            segment.flag_unused();
         }
         for &(element, _, name, _) in &names {
             if element == elements.start {
                 // A contact is often a first name or a department.
                 let role = Some(role).filter(|_| segment.tag() != "CTA");
-                self.notes.set_aside(
+                self.notes.add_for_screening(
                     role,
                     PartyDetails {
                         name,
@@ -197,30 +205,30 @@ impl Parties<'_> {
             }
         }
         if segment.tag() == "NAD" && (2..9).any(|element| segment.lines(element).any(|line| !line.is_empty())) {
-            let known = self.list.len();
-            self.nad(segment, role);
-            let taken = self.list.split_off(known);
+            let previous_len = self.list.len();
+            self.add_nad(segment, role);
+            let added = self.list.split_off(previous_len);
             let is_code = |value: &str| value == segment.peek(1, 0) && references_in(value).is_empty();
-            for value in taken.iter().map(value_of).filter(|value| !is_code(value)) {
-                self.notes.add_aside(Aside {
+            for value in added.iter().map(value_of).filter(|value| !is_code(value)) {
+                self.notes.push_screening_text(ScreeningText {
                     role: Some(role),
                     value: value.to_owned(),
                 });
             }
         }
-        elements.for_each(|element| segment.use_lines(element));
+        elements.for_each(|element| segment.mark_lines_read(element));
     }
 
     /// Adds a contact, shipping marks or a remark as an `Other` party, for watch-list matching. Returns whether the
     /// segment was handled.
-    pub(super) fn remark(&mut self, segment: &Segment<'_>) -> bool {
+    pub(super) fn add_remark(&mut self, segment: &Segment<'_>) -> bool {
         let text = match segment.tag() {
             "FTX" if describes_goods(segment) => return false,
-            "FTX" if INSTRUCTIONS.contains(&segment.qualifier()) => {
+            "FTX" if INSTRUCTION_SUBJECTS.contains(&segment.qualifier()) => {
                 let name = &segment.free_text();
                 if unread::is_prose(name) {
-                    segment.leave_unused();
-                    self.notes.set_aside(
+                    segment.flag_unused();
+                    self.notes.add_for_screening(
                         None,
                         PartyDetails {
                             name,
@@ -233,8 +241,8 @@ impl Parties<'_> {
             }
             "FTX" => segment.free_text(),
             "PCI" => {
-                segment.use_lines(1);
-                joined(segment.lines(1), &[])
+                segment.mark_lines_read(1);
+                join_lines(segment.lines(1), &[])
             }
             "CTA" => segment.text(1, 1, usize::MAX).to_owned(),
             _ => return false,

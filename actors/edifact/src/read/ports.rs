@@ -16,7 +16,7 @@ pub(super) struct Ports<'a>(pub(super) &'a [Locode]);
 impl Ports<'_> {
     /// Returns whether `place` is the local port. Matches by prefix, because a terminal code may follow the port code.
     pub(super) fn is_here(self, place: &str) -> bool {
-        self.0.iter().any(|ours| place.starts_with(ours.as_str()))
+        self.0.iter().any(|code| place.starts_with(code.as_str()))
     }
 
     /// Returns the UN/LOCODE in `place`, or an empty text if there is none.
@@ -46,7 +46,7 @@ pub(super) struct Itinerary {
 
 impl Itinerary {
     /// Processes a LOC segment (qualifiers from code list 3227).
-    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let place = loc.place();
         match loc.qualifier() {
             "5" | "6" | "9" => self.loaded_here = self.loaded_here.max(Some(ports.is_here(&place))),
@@ -58,7 +58,7 @@ impl Itinerary {
     }
 
     /// Returns a copy with unspecified values inherited from the enclosing group.
-    pub(super) fn within(&self, outer: &Self) -> Self {
+    pub(super) fn with_defaults(&self, outer: &Self) -> Self {
         let states_discharge = self.comes_here || self.discharged_elsewhere.is_some();
         Self {
             loaded_here: self.loaded_here.or(outer.loaded_here),
@@ -66,14 +66,14 @@ impl Itinerary {
         }
     }
 
-    pub(super) fn names_this_port(&self) -> bool {
+    pub(super) fn includes_local_port(&self) -> bool {
         self.comes_here || self.is_export()
     }
 
     /// Combines the itineraries of a container's consignments.
-    pub(super) fn of_all(all: &[Self]) -> Self {
+    pub(super) fn combine(all: &[Self]) -> Self {
         Self {
-            loaded_here: all.iter().map(|one| one.loaded_here).max().flatten(),
+            loaded_here: all.iter().map(|itinerary| itinerary.loaded_here).max().flatten(),
             transhipped: all.iter().all(Self::is_transhipped),
             ..Self::default()
         }
@@ -90,13 +90,13 @@ impl Itinerary {
     /// Returns the port of discharge if the cargo is neither loaded nor discharged locally.
     pub(super) fn other_port(&self) -> Option<&str> {
         let elsewhere = self.discharged_elsewhere.as_deref();
-        elsewhere.filter(|_| !self.names_this_port())
+        elsewhere.filter(|_| !self.includes_local_port())
     }
 }
 
 /// The vessel's arrival at this port and its departure, from the segments of the main transport.
 #[derive(Debug, Default)]
-pub(super) struct Arrival {
+pub(super) struct VesselTimes {
     in_main_transport: bool,
     /// Whether the last port of arrival is another port.
     elsewhere: Option<bool>,
@@ -105,22 +105,26 @@ pub(super) struct Arrival {
     estimated: Option<DateTime>,
     actual: Option<DateTime>,
     /// The first arrival and departure times in the message, at any port.
-    first_arrival: Stated,
-    first_departure: Stated,
+    first_arrival: EventTime,
+    first_departure: EventTime,
     /// The departure time listed after a possibly local port of arrival.
-    onward: Stated,
+    onward_departure: EventTime,
 }
 
 #[derive(Debug, Default)]
-struct Stated {
+struct EventTime {
     estimated: Option<DateTime>,
     actual: Option<DateTime>,
 }
 
-impl Stated {
-    fn take(&mut self, actual: bool, at: Option<DateTime>) {
-        let known = if actual { &mut self.actual } else { &mut self.estimated };
-        *known = known.or(at);
+impl EventTime {
+    fn set_once(&mut self, is_actual: bool, at: Option<DateTime>) {
+        let slot = if is_actual {
+            &mut self.actual
+        } else {
+            &mut self.estimated
+        };
+        *slot = slot.or(at);
     }
 
     fn time(&self) -> Option<DateTime> {
@@ -128,10 +132,16 @@ impl Stated {
     }
 }
 
-impl Arrival {
+impl VesselTimes {
     /// Processes a header segment. A time belongs to the preceding port of arrival, or to the first port of arrival if
     /// none precedes it.
-    pub(super) fn take(&mut self, segment: &Segment<'_>, kind: MessageType, ports: Ports<'_>, notes: &mut Notes) {
+    pub(super) fn process_segment(
+        &mut self,
+        segment: &Segment<'_>,
+        kind: MessageType,
+        ports: Ports<'_>,
+        notes: &mut Notes,
+    ) {
         let may_be_here = self.elsewhere != Some(true);
         match (segment.tag(), segment.qualifier()) {
             ("TDT", stage) => self.in_main_transport = stage == "20",
@@ -146,45 +156,45 @@ impl Arrival {
             }
             ("DTM", qualifier @ ("132" | "178")) => {
                 let at = segment.date_time(notes);
-                self.first_arrival.take(qualifier == "178", at);
+                self.first_arrival.set_once(qualifier == "178", at);
                 if may_be_here && qualifier == "132" {
-                    segment.keep(&mut self.estimated, at);
+                    segment.set_once(&mut self.estimated, at);
                 } else if may_be_here && !self.after_departure_port && kind != MessageType::Baplie {
                     // Stowage plans are excluded because their actual arrival refers to the issuing port.
-                    segment.keep(&mut self.actual, at);
+                    segment.set_once(&mut self.actual, at);
                 }
             }
             // A stowage plan's departure time refers to the issuing port.
             ("DTM", qualifier @ ("133" | "136" | "186")) if kind != MessageType::Baplie => {
                 let at = segment.date_time(notes);
-                self.first_departure.take(qualifier != "133", at);
+                self.first_departure.set_once(qualifier != "133", at);
                 if self.elsewhere == Some(false) && !self.after_departure_port {
-                    self.onward.take(qualifier != "133", at);
+                    self.onward_departure.set_once(qualifier != "133", at);
                 }
             }
             _ => {}
         }
     }
 
-    pub(super) fn time(&self) -> Option<DateTime> {
+    pub(super) fn arrival_time(&self) -> Option<DateTime> {
         self.actual.or(self.estimated)
     }
 
     /// Returns the arrival and departure times at the local port. Orders and reports cover one port, whereas a manifest
     /// covers both ends of the voyage.
-    pub(super) fn stay(&self, kind: MessageType, leaves: bool) -> (Option<DateTime>, Option<DateTime>) {
-        let (arrival, departure) = match (kind, leaves) {
+    pub(super) fn port_stay(&self, kind: MessageType, is_outbound: bool) -> (Option<DateTime>, Option<DateTime>) {
+        let (arrival, departure) = match (kind, is_outbound) {
             (MessageType::Cuscar, true) => (None, self.first_departure.time()),
-            (MessageType::Cuscar | MessageType::Baplie, _) => (self.time(), self.onward.time()),
+            (MessageType::Cuscar | MessageType::Baplie, _) => (self.arrival_time(), self.onward_departure.time()),
             (_, true) => (self.first_arrival.time(), self.first_departure.time()),
-            (_, false) => (self.time(), self.first_departure.time()),
+            (_, false) => (self.arrival_time(), self.first_departure.time()),
         };
         // If the departure precedes the arrival, one of the times belongs to the other end of the voyage.
         match arrival
             .zip(departure)
             .is_some_and(|(arrival, departure)| departure.local_ms < arrival.local_ms)
         {
-            true if leaves => (None, departure),
+            true if is_outbound => (None, departure),
             true => (arrival, None),
             false => (arrival, departure),
         }

@@ -66,7 +66,7 @@ impl References {
     }
 
     /// Returns the bytes charged to the budget for a copy. Long texts are shared between copies and not counted.
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn budget_bytes(&self) -> usize {
         (self.keys.len() + self.vessels.len()) * size_of::<(Text, usize)>()
     }
 

@@ -37,8 +37,8 @@ pub(super) struct Sites {
 
 impl Sites {
     /// Processes a LOC segment (qualifiers from code list 3227).
-    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
-        let known = match loc.qualifier() {
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let current = match loc.qualifier() {
             "165" | "175" => &mut self.activity,
             "9" => &mut self.loading,
             "11" => &mut self.discharge,
@@ -54,13 +54,13 @@ impl Sites {
             place if ports.is_elsewhere(&place) && !is_terminal => Site::Elsewhere(place),
             _ => Site::Unstated,
         };
-        *known = std::mem::take(known).max(site);
+        *current = std::mem::take(current).max(site);
     }
 }
 
 impl Report {
     /// Looks up the document name code (list 1001), including the alternative codes in SMDG's guides.
-    pub(super) fn named(header: &Header<'_>) -> Option<Self> {
+    pub(super) fn from_document_name(header: &Header<'_>) -> Option<Self> {
         match (header.message.message_type, header.document_name.as_ref()?.1.as_str()) {
             (MessageType::Codeco, "34" | "109") => Some(Self::GateIn),
             (MessageType::Codeco, "36" | "111") => Some(Self::GateOut),
@@ -72,14 +72,14 @@ impl Report {
     }
 
     /// Determines and validates the kind of report. Returns `None` if the message is not a report or retracts a move.
-    pub(super) fn of(header: &Header<'_>) -> Result<Option<Self>, ReadError> {
+    pub(super) fn from_header(header: &Header<'_>) -> Result<Option<Self>, ReadError> {
         let code = header.document_name.as_ref().map_or("", |(_, code)| code);
-        let why = match (
+        let reason = match (
             header.message.message_type,
-            Self::named(header),
+            Self::from_document_name(header),
             header.service.as_str(),
         ) {
-            (_, report, _) if header.retracts() => return Ok(report.filter(|one| *one == Self::StatusChange)),
+            (_, report, _) if header.retracts() => return Ok(report.filter(|kind| *kind == Self::StatusChange)),
             (MessageType::Codeco, None, _) => format!(
                 "a CODECO needs BGM with 34 or 109 (gate-in), 36 or 111 (gate-out) or 999 (change of status), not {code:?}"
             ),
@@ -91,35 +91,35 @@ impl Report {
             }
             (_, report, _) => return Ok(report),
         };
-        Err(header.ambiguous(why))
+        Err(header.ambiguity_error(reason))
     }
 
     /// Checks that the container made this move at this port. The most specific location takes precedence.
-    pub(super) fn moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
+    pub(super) fn check_moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
         let is_bound_here = self == Self::Loading && header.ports.is_here(equipment.route.discharge());
-        let of_vessel = match self {
+        let vessel_site = match self {
             Self::GateIn | Self::GateOut | Self::StatusChange => None,
             Self::Discharge => Some(&header.sites.discharge),
             Self::Loading => Some(&header.sites.loading),
         };
         // A transhipment may state its original port of loading, so use this only for cargo bound for this port.
-        let own = is_bound_here.then_some(&equipment.sites.loading);
+        let container_site = is_bound_here.then_some(&equipment.sites.loading);
         let mut sites = [&equipment.sites.activity, &header.sites.activity]
             .into_iter()
-            .chain(of_vessel)
-            .chain(own);
+            .chain(vessel_site)
+            .chain(container_site);
         if let Some(Site::Elsewhere(port)) = sites.find(|site| **site != Site::Unstated) {
             return Err(SkipReason::Elsewhere(port.clone()));
         }
         // Equipment status (code list 8249): 4 remain on board, 5 shifter, 14 reloader, 7 shortlanded.
         match equipment.status.as_str() {
             _ if is_bound_here => {
-                let why =
+                let reason =
                     "it is loaded for discharge at this port; correct LOC+11, or name the port of loading in LOC+9";
-                Err(SkipReason::Invalid(why.to_owned()))
+                Err(SkipReason::Invalid(reason.to_owned()))
             }
-            "4" | "5" | "14" if of_vessel.is_some() => Err(SkipReason::Restow),
-            "7" if of_vessel.is_some() => Err(SkipReason::Shortlanded),
+            "4" | "5" | "14" if vessel_site.is_some() => Err(SkipReason::Restow),
+            "7" if vessel_site.is_some() => Err(SkipReason::Shortlanded),
             _ => Ok(()),
         }
     }

@@ -9,11 +9,11 @@ use super::equipment::Equipment;
 use super::header::Header;
 use super::ports::Ports;
 use super::reports::Report;
-use super::segment::{Segment, cut};
+use super::segment::{Segment, truncate_chars};
 use crate::interchange::{Locode, MessageType};
 
 /// Minimum length at which an ambiguous number is treated as a bill of lading.
-pub(super) const BILL_MIN: usize = 6;
+pub(super) const BILL_LEN_MIN: usize = 6;
 
 /// The ports and country of dispatch of a message, container or consignment.
 #[derive(Debug, Default, Clone)]
@@ -28,29 +28,32 @@ pub(super) struct Route {
 struct Port {
     place: String,
     /// Whether the port was stated in this group rather than inherited.
-    own: bool,
+    is_explicit: bool,
 }
 
 impl Port {
     /// Sets the port from a LOC segment. If a group states two ports, the local port takes precedence.
-    fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+    fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let place = loc.place();
-        if self.own && self.place != place {
-            loc.leave_unused();
+        if self.is_explicit && self.place != place {
+            loc.flag_unused();
         }
-        if !(self.own && ports.is_here(&self.place)) {
-            *self = Self { place, own: true };
+        if !(self.is_explicit && ports.is_here(&self.place)) {
+            *self = Self {
+                place,
+                is_explicit: true,
+            };
         }
     }
 }
 
 impl Route {
     /// Processes a LOC segment (qualifiers from code list 3227). BAPLIE 1.5 uses qualifiers 6 and 12 for the ports.
-    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
-        let directness = match loc.qualifier() {
-            "11" | "12" => return self.discharge.take(loc, ports),
+    pub(super) fn process_loc(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let priority = match loc.qualifier() {
+            "11" | "12" => return self.discharge.process_loc(loc, ports),
             "6" | "9" => {
-                self.loading.take(loc, ports);
+                self.loading.process_loc(loc, ports);
                 1
             }
             "76" => 2,
@@ -59,31 +62,31 @@ impl Route {
             _ => return,
         };
         if let Some(country) = country_of(&loc.place())
-            && self.dispatch.as_ref().is_none_or(|(known, _)| *known <= directness)
+            && self.dispatch.as_ref().is_none_or(|(known, _)| *known <= priority)
         {
-            self.dispatch = Some((directness, country));
+            self.dispatch = Some((priority, country));
         }
     }
 
     /// Returns the initial route for a nested group, with both ports marked as inherited.
     pub(super) fn inherited(&self) -> Self {
         let mut route = self.clone();
-        (route.loading.own, route.discharge.own) = (false, false);
+        (route.loading.is_explicit, route.discharge.is_explicit) = (false, false);
         route
     }
 
     /// Fills in missing values from `other`. Returns false if the ports conflict.
-    pub(super) fn absorb(&mut self, other: Self) -> bool {
+    pub(super) fn merge(&mut self, other: Self) -> bool {
         self.dispatch = self.dispatch.take().max(other.dispatch);
         let mut agree = true;
-        for (known, new) in [
+        for (current, new) in [
             (&mut self.loading, other.loading),
             (&mut self.discharge, other.discharge),
         ] {
-            if known.own {
-                agree &= !new.own || known.place == new.place;
-            } else if new.own {
-                *known = new;
+            if current.is_explicit {
+                agree &= !new.is_explicit || current.place == new.place;
+            } else if new.is_explicit {
+                *current = new;
             }
         }
         agree
@@ -101,26 +104,26 @@ impl Route {
 /// Extracts the country from a country code or a UN/LOCODE.
 pub(super) fn country_of(place: &str) -> Option<Text> {
     let is_country = place.len() == 2 && place.bytes().all(|letter| letter.is_ascii_uppercase());
-    (is_country || place.parse::<Locode>().is_ok()).then(|| cut(place, 2).into())
+    (is_country || place.parse::<Locode>().is_ok()).then(|| truncate_chars(place, 2).into())
 }
 
 /// Adds the bills of lading in an RFF segment (code list 1153), and ignores other segments. A plain bill (BM) is a
 /// house bill if the group also has a master bill.
-pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
+pub(super) fn collect_bills(rff: &Segment<'_>, bills: &mut Bills) {
     let list = match (rff.tag(), rff.qualifier()) {
         ("RFF", "MB") => &mut bills.master,
         ("RFF", "BM") => &mut bills.plain,
         ("RFF", "BH") => &mut bills.house,
         _ => return,
     };
-    let written = rff.peek(0, 1);
+    let raw = rff.peek(0, 1);
     // Split only if every part is a complete bill number. Never split at a slash, which may be part of a number.
-    let parts = written
+    let parts = raw
         .split([',', ';', '*'])
-        .map(|part| unread::bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_MIN));
+        .map(|part| unread::bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_LEN_MIN));
     let found = parts
         .collect::<Option<Vec<Bill>>>()
-        .unwrap_or_else(|| Vec::from_iter(unread::bill(written, false)));
+        .unwrap_or_else(|| Vec::from_iter(unread::bill(raw, false)));
     if !found.is_empty() {
         rff.text(0, 1, usize::MAX);
         list.extend(found);
@@ -154,13 +157,13 @@ impl Bills {
     /// list only a different master bill.
     pub(super) fn add_document(&mut self, bill: Bill) {
         // The same bill may appear with and without the carrier's code.
-        let respells = |other: &Bill| {
-            let (one, other) = (bill.number.as_str(), other.number.as_str());
-            one.ends_with(other) || other.ends_with(one)
+        let is_same_bill = |other: &Bill| {
+            let (number, other) = (bill.number.as_str(), other.number.as_str());
+            number.ends_with(other) || other.ends_with(number)
         };
         let is_plain = match self.master.is_empty() {
-            true => !self.house.is_empty() || self.plain.iter().any(respells),
-            false => self.len() == self.master.len() && !self.master.iter().any(respells),
+            true => !self.house.is_empty() || self.plain.iter().any(is_same_bill),
+            false => self.len() == self.master.len() && !self.master.iter().any(is_same_bill),
         };
         if is_plain {
             self.plain.push(bill);
@@ -170,7 +173,7 @@ impl Bills {
     }
 
     /// Returns the consignment's lowest-level bills: house bills if any, otherwise plain bills, otherwise master bills.
-    pub(super) fn own(&self) -> impl Iterator<Item = BillNo> {
+    pub(super) fn most_specific(&self) -> impl Iterator<Item = BillNo> {
         let lowest = [&self.house, &self.plain, &self.master]
             .into_iter()
             .find(|list| !list.is_empty());
@@ -178,8 +181,8 @@ impl Bills {
     }
 
     /// Returns the bills that the next bill under the same CNI inherits as its masters.
-    pub(super) fn masters(&self, of_house: bool) -> Self {
-        let plain = if of_house && self.master.is_empty() {
+    pub(super) fn masters(&self, next_is_house: bool) -> Self {
+        let plain = if next_is_house && self.master.is_empty() {
             self.plain.clone()
         } else {
             Vec::new()
@@ -211,13 +214,13 @@ pub(super) fn routing(
     report: Option<Report>,
 ) -> Routing {
     let ports = header.ports;
-    let port = |of: fn(&Route) -> &Port| {
+    let port = |select: fn(&Route) -> &Port| {
         let inner = groups.iter().map(|(route, _)| *route).chain([&equipment.route]);
-        let stated = inner.map(of).filter(|port| !port.place.is_empty());
+        let stated = inner.map(select).filter(|port| !port.place.is_empty());
         // A stowage plan's header has the vessel's ports, not the cargo's.
-        let outer = Some(of(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
+        let outer = Some(select(&header.route)).filter(|_| header.message.message_type == MessageType::Cuscar);
         let best = stated
-            .min_by_key(|port| (!port.own, !ports.is_here(&port.place)))
+            .min_by_key(|port| (!port.is_explicit, !ports.is_here(&port.place)))
             .or(outer);
         best.map(|port| ports.locode(&port.place)).unwrap_or_default()
     };
@@ -231,7 +234,7 @@ pub(super) fn routing(
         "6" => Some(Direction::Transhipment),
         _ => None,
     };
-    let leaves = match (report, header.message.message_type) {
+    let is_outbound = match (report, header.message.message_type) {
         (Some(Report::GateIn), _) => Some(status != Some(Direction::Import)),
         (Some(Report::Discharge), _) => Some(false),
         (Some(Report::Loading), _) => Some(true),
@@ -244,7 +247,7 @@ pub(super) fn routing(
             .is_outbound()
             .or((status == Some(Direction::Export)).then_some(true)),
     };
-    let direction = match (leaves, status) {
+    let direction = match (is_outbound, status) {
         (_, Some(Direction::Transhipment)) => status,
         _ if equipment.itinerary.is_transhipped() => Some(Direction::Transhipment),
         (Some(true), _) => Some(Direction::Export),
@@ -257,15 +260,15 @@ pub(super) fn routing(
         .chain([&equipment.bills, &header.bills]);
     let mut bills = Vec::from_iter(bills.flat_map(Bills::all));
     bills.sort_unstable();
-    bills.dedup_by(|one, other| one.number == other.number);
+    bills.dedup_by(|bill, other| bill.number == other.number);
     if bills.len() > BILLS_MAX {
         bills.truncate(BILLS_MAX);
         let detail = format!("only {BILLS_MAX} bills of lading are kept; read the original");
         equipment.notes.add(FindingCode::TextUnread, "RFF", detail);
     }
-    let leaves = leaves == Some(true);
-    let call = header.call(leaves);
-    let (inbound, outbound) = if leaves { (None, call) } else { (call, None) };
+    let is_outbound = is_outbound == Some(true);
+    let call = header.vessel_call(is_outbound);
+    let (inbound, outbound) = if is_outbound { (None, call) } else { (call, None) };
     Routing {
         direction,
         inbound,

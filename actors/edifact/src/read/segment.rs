@@ -13,9 +13,9 @@ use crate::limits::SEGMENT_BYTES_MAX;
 
 /// Usage is tracked for this many elements per segment and components per element. The EDIFACT directories define
 /// fewer.
-const MARKS: usize = 16;
+const TRACKED_POSITIONS: usize = 16;
 /// The length of a line of free text (4440) in the directories before D.99A.
-const TEXT_LINE: usize = 70;
+const FREE_TEXT_LINE_CHARS: usize = 70;
 
 pub(super) struct Segment<'a> {
     /// One-based position in the file, not counting UNA.
@@ -23,13 +23,13 @@ pub(super) struct Segment<'a> {
     /// The segment may contain personal data, so none of its content may enter the decision log.
     pub(super) personal: bool,
     parsed: edifact_rs::Segment<'a>,
-    marks: [Cell<[Use; MARKS]>; MARKS],
-    surplus: Cell<bool>,
+    usage: [Cell<[ComponentUsage; TRACKED_POSITIONS]>; TRACKED_POSITIONS],
+    has_unused_value: Cell<bool>,
 }
 
 /// How the reader has used a component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(super) enum Use {
+pub(super) enum ComponentUsage {
     #[default]
     Unread,
     /// Read as a code or number. Any free text in the component still counts as unread.
@@ -42,9 +42,9 @@ pub(super) enum Use {
 pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, ReadError>> {
     let tokenizer = Tokenizer::for_segment(text.as_bytes(), ServiceStringAdvice::default(), SEGMENT_BYTES_MAX);
     Parser::new(tokenizer).zip(1..).map(|(parsed, position): (_, usize)| {
-        let invalid = |why: String| ReadError::Syntax { segment: position, why };
+        let invalid = |reason: String| ReadError::Syntax { segment: position, why: reason };
         match parsed {
-            Ok(parsed) => Ok(Segment { position, personal: false, parsed, marks: Default::default(), surplus: Cell::new(false) }),
+            Ok(parsed) => Ok(Segment { position, personal: false, parsed, usage: Default::default(), has_unused_value: Cell::new(false) }),
             Err(EdifactError::SegmentTooLong { .. }) => {
                 Err(invalid(format!("it is longer than {SEGMENT_BYTES_MAX} bytes")))
             }
@@ -63,10 +63,8 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
 }
 
 /// Truncates `text` to at most `max_chars` characters.
-pub(super) fn cut(text: &str, characters: usize) -> &str {
-    text.char_indices()
-        .nth(characters)
-        .map_or(text, |(end, _)| &text[..end])
+pub(super) fn truncate_chars(text: &str, max_chars: usize) -> &str {
+    text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }
 
 impl Segment<'_> {
@@ -79,62 +77,72 @@ impl Segment<'_> {
         self.parsed.component_str(element, component).unwrap_or_default().trim()
     }
 
-    fn mark(&self, element: usize, component: usize, how: Use) {
-        if let Some(cell) = self.marks.get(element).filter(|_| component < MARKS) {
+    fn mark(&self, element: usize, component: usize, usage: ComponentUsage) {
+        if let Some(cell) = self.usage.get(element).filter(|_| component < TRACKED_POSITIONS) {
             let mut marks = cell.get();
-            marks[component] = marks[component].max(how);
+            marks[component] = marks[component].max(usage);
             cell.set(marks);
         }
     }
 
     /// Returns a component and marks it as read as a code or number.
     pub(super) fn get(&self, element: usize, component: usize) -> &str {
-        self.mark(element, component, Use::Code);
+        self.mark(element, component, ComponentUsage::Code);
         self.peek(element, component)
     }
 
     /// Returns a component for use in the result. Text longer than `max_chars` is truncated and does not count as read.
-    pub(super) fn text(&self, element: usize, component: usize, characters: usize) -> &str {
+    pub(super) fn text(&self, element: usize, component: usize, max_chars: usize) -> &str {
         let whole = self.peek(element, component);
-        let kept = cut(whole, characters);
-        match kept.len() == whole.len() {
-            true => self.mark(element, component, Use::Text),
-            false => self.leave_unused(),
+        let truncated = truncate_chars(whole, max_chars);
+        match truncated.len() == whole.len() {
+            true => self.mark(element, component, ComponentUsage::Text),
+            false => self.flag_unused(),
         }
-        kept
+        truncated
     }
 
     /// Returns the element index, component index, text and usage of each non-empty component.
-    pub(super) fn components(&self) -> impl Iterator<Item = (usize, usize, &str, Use)> {
-        self.parsed.elements.iter().enumerate().flat_map(move |(at, element)| {
-            let marks = self.marks.get(at).map(Cell::get).unwrap_or_default();
-            let all = element.components().map(str::trim).enumerate();
-            all.filter(|(_, text)| !text.is_empty())
-                .map(move |(component, text)| (at, component, text, marks.get(component).copied().unwrap_or_default()))
-        })
+    pub(super) fn components(&self) -> impl Iterator<Item = (usize, usize, &str, ComponentUsage)> {
+        self.parsed
+            .elements
+            .iter()
+            .enumerate()
+            .flat_map(move |(element_index, element)| {
+                let marks = self.usage.get(element_index).map(Cell::get).unwrap_or_default();
+                let all = element.components().map(str::trim).enumerate();
+                all.filter(|(_, text)| !text.is_empty()).map(move |(component, text)| {
+                    (
+                        element_index,
+                        component,
+                        text,
+                        marks.get(component).copied().unwrap_or_default(),
+                    )
+                })
+            })
     }
 
     /// Flags the segment to be reported as unused, even if its components were read.
-    pub(super) fn leave_unused(&self) {
-        self.surplus.set(true);
+    pub(super) fn flag_unused(&self) {
+        self.has_unused_value.set(true);
     }
 
-    pub(super) fn is_left_unused(&self) -> bool {
-        self.surplus.get()
+    pub(super) fn is_flagged_unused(&self) -> bool {
+        self.has_unused_value.get()
     }
 
     /// Stores `new` if `slot` is empty. Flags the segment as unused if `new` conflicts with the stored value.
-    pub(super) fn keep<T: PartialEq>(&self, known: &mut Option<T>, new: Option<T>) {
-        if known.is_none() {
-            *known = new;
-        } else if new.is_some() && *known != new {
-            self.leave_unused();
+    pub(super) fn set_once<T: PartialEq>(&self, slot: &mut Option<T>, new: Option<T>) {
+        if slot.is_none() {
+            *slot = new;
+        } else if new.is_some() && *slot != new {
+            self.flag_unused();
         }
     }
 
     /// Reads a code or reference, truncated to the longest length that the directories allow.
     pub(super) fn code(&self, element: usize, component: usize) -> &str {
-        cut(self.get(element, component), 70)
+        truncate_chars(self.get(element, component), 70)
     }
 
     /// Reads the first data element, which in most segments determines the meaning of the others.
@@ -145,42 +153,45 @@ impl Segment<'_> {
     /// Returns the untrimmed lines of an element. They count as read only after [`Self::mark_lines_read`].
     pub(super) fn lines(&self, element: usize) -> impl Iterator<Item = &str> {
         let element = self.parsed.get_element(element);
-        element.into_iter().flat_map(|element| element.components()).take(MARKS)
+        element
+            .into_iter()
+            .flat_map(|element| element.components())
+            .take(TRACKED_POSITIONS)
     }
 
-    pub(super) fn use_lines(&self, element: usize) {
-        (0..MARKS).for_each(|component| self.mark(element, component, Use::Text));
+    pub(super) fn mark_lines_read(&self, element: usize) {
+        (0..TRACKED_POSITIONS).for_each(|component| self.mark(element, component, ComponentUsage::Text));
     }
 
     /// Joins the lines of an FTX segment and marks them as read. No space is inserted after a full-length line.
     pub(super) fn free_text(&self) -> String {
-        self.use_lines(3);
-        self.joined_text()
+        self.mark_lines_read(3);
+        self.peek_free_text()
     }
 
     /// Like `free_text`, but does not mark the lines as read.
-    pub(super) fn joined_text(&self) -> String {
-        joined(self.lines(3), &[TEXT_LINE])
+    pub(super) fn peek_free_text(&self) -> String {
+        join_lines(self.lines(3), &[FREE_TEXT_LINE_CHARS])
     }
 
     /// Reads the location of a LOC segment, in upper case and without spaces.
     pub(super) fn place(&self) -> String {
-        cut(self.get(1, 0), 25).replace(' ', "").to_ascii_uppercase()
+        truncate_chars(self.get(1, 0), 25).replace(' ', "").to_ascii_uppercase()
     }
 
     /// Parses the value of a DTM segment (format codes from list 2379).
     pub(super) fn date_time(&self, notes: &mut Notes) -> Option<DateTime> {
         let (value, format) = (self.get(0, 1), self.get(0, 2));
-        let read = date_time(value, format);
-        if read.is_none() && !value.is_empty() {
+        let parsed = parse_date_time(value, format);
+        if parsed.is_none() && !value.is_empty() {
             let detail = format!(
                 "segment {} has no valid date in format {}",
                 self.position,
-                cut(format, 3)
+                truncate_chars(format, 3)
             );
             notes.add(FindingCode::ValueUnreadable, "DTM", detail);
         }
-        read
+        parsed
     }
 
     /// Parses the mass of a MEA segment, in grams. Returns `None` if it is absent, zero or invalid; the last two add a
@@ -190,14 +201,20 @@ impl Segment<'_> {
         if value.is_empty() {
             return None;
         }
-        let grams = micrograms(unit).zip(millionths(value)).and_then(|(unit, amount)| {
-            u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
-        });
+        let grams = micrograms_per_unit(unit)
+            .zip(parse_millionths(value))
+            .and_then(|(unit, amount)| {
+                u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
+            });
         match grams {
             Some(0) => notes.add(FindingCode::MassZero, "MEA", "a mass of zero was ignored"),
             Some(_) => {}
             None => {
-                let detail = format!("{:?} in unit {:?} is not a mass", cut(value, 18), cut(unit, 3));
+                let detail = format!(
+                    "{:?} in unit {:?} is not a mass",
+                    truncate_chars(value, 18),
+                    truncate_chars(unit, 3)
+                );
                 notes.add(FindingCode::ValueUnreadable, "MEA", detail);
             }
         }
@@ -209,33 +226,33 @@ impl Segment<'_> {
         match (self.qualifier(), self.get(1, 0)) {
             ("WT" | "AAI", "") | (_, "G" | "WT" | "AAB" | "AAD") => true,
             // Here `L` may mean litres.
-            ("AAE" | "AAH", "") => micrograms(self.peek(2, 0)).is_some() && self.peek(2, 0) != "L",
+            ("AAE" | "AAH", "") => micrograms_per_unit(self.peek(2, 0)).is_some() && self.peek(2, 0) != "L",
             _ => false,
         }
     }
 
     /// Skips an irrelevant MEA segment. A value that might be a mass is left unread, so that it produces a finding.
     pub(super) fn skip_measure(&self) {
-        const NO_MASSES: [&str; 19] = [
+        const NON_MASS_UNITS: [&str; 19] = [
             "MTQ", "CBM", "FTQ", "LTR", "MTK", "MTR", "CMT", "MMT", "FOT", "INH", "CEL", "FAH", "P1", "PCT", "MQH",
             "PCE", "NMB", "NAR", "C62",
         ];
-        if NO_MASSES.contains(&self.get(2, 0).to_ascii_uppercase().as_str()) {
-            (1..4).for_each(|component| self.mark(2, component, Use::Code));
+        if NON_MASS_UNITS.contains(&self.get(2, 0).to_ascii_uppercase().as_str()) {
+            (1..4).for_each(|component| self.mark(2, component, ComponentUsage::Code));
         }
     }
 
     /// Parses the UN numbers of a DGS segment. Some senders put several in one element.
     pub(super) fn un_numbers(&self, notes: &mut Notes) -> Vec<u16> {
-        let runs = Vec::from_iter(
+        let digit_runs = Vec::from_iter(
             self.get(2, 0)
                 .split(|c: char| !c.is_ascii_digit())
                 .filter(|run| !run.is_empty()),
         );
         // If there are several numbers, those with fewer than four digits are hazard classes.
-        let numbers = runs
+        let numbers = digit_runs
             .iter()
-            .filter(|run| runs.len() == 1 || run.len() == 4)
+            .filter(|run| digit_runs.len() == 1 || run.len() == 4)
             .filter_map(|run| run.parse().ok());
         let numbers = Vec::from_iter(numbers.filter(|number| (1..=9_999).contains(number)));
         if numbers.is_empty() {
@@ -250,7 +267,7 @@ impl Segment<'_> {
 }
 
 /// Returns the size of a mass unit in micrograms. North American customs use the single-letter codes.
-fn micrograms(unit: &str) -> Option<u128> {
+fn micrograms_per_unit(unit: &str) -> Option<u128> {
     match unit.to_ascii_uppercase().as_str() {
         "KGM" | "KG" | "KGS" | "K" => Some(1_000_000_000),
         "LBR" | "LB" | "LBS" | "L" => Some(453_592_370),
@@ -262,16 +279,16 @@ fn micrograms(unit: &str) -> Option<u128> {
 
 /// Returns whether `value` is a valid date with an optional time zone suffix.
 pub(super) fn is_date(value: &str, format: &str) -> bool {
-    value.trim_start_matches(|c: char| c.is_ascii_digit()).len() <= 5 && date_time(value, format).is_some()
+    value.trim_start_matches(|c: char| c.is_ascii_digit()).len() <= 5 && parse_date_time(value, format).is_some()
 }
 
 /// Joins lines with spaces and collapses whitespace. No space is inserted after a line whose length is in
 /// `full_lengths`.
-pub(super) fn joined<'a>(lines: impl Iterator<Item = &'a str>, full: &[usize]) -> String {
+pub(super) fn join_lines<'a>(lines: impl Iterator<Item = &'a str>, full_lengths: &[usize]) -> String {
     let mut text = String::new();
     for line in lines {
         text.push_str(line);
-        if !full.contains(&line.chars().count()) {
+        if !full_lengths.contains(&line.chars().count()) {
             text.push(' ');
         }
     }
@@ -279,16 +296,16 @@ pub(super) fn joined<'a>(lines: impl Iterator<Item = &'a str>, full: &[usize]) -
 }
 
 /// Parses a decimal number into millionths. ISO 9735 allows a decimal point or comma, but no thousands separator.
-pub(super) fn millionths(text: &str) -> Option<u64> {
+pub(super) fn parse_millionths(text: &str) -> Option<u64> {
     let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let mut digits = whole.bytes().chain(fraction.bytes()).peekable();
     if digits.peek().is_none() || !digits.all(|digit| digit.is_ascii_digit()) {
         return None;
     }
-    format!("{whole}{:0<6}", cut(fraction, 6)).parse().ok()
+    format!("{whole}{:0<6}", truncate_chars(fraction, 6)).parse().ok()
 }
 
-fn date_time(value: &str, format: &str) -> Option<DateTime> {
+fn parse_date_time(value: &str, format: &str) -> Option<DateTime> {
     let (digits, zone) = value.split_at(value.find(|c: char| !c.is_ascii_digit()).unwrap_or(value.len()));
     // Senders often give the wrong format code, so infer the format from the length where possible.
     let short_year = match digits.len() {

@@ -1,9 +1,9 @@
 mod accounting;
 mod forwarding;
 mod fuzz;
+mod injected_identifiers;
 mod messages;
 mod outcomes;
-mod planted;
 mod published;
 mod references;
 mod routing;
@@ -126,7 +126,7 @@ fn encodings_separators_and_line_breaks_do_not_change_the_result() {
 }
 
 #[test]
-fn a_name_is_read_in_the_character_set_that_unb_names() {
+fn names_are_decoded_with_the_unb_character_set() {
     let text = SAMPLE
         .replace("UNOC", "UNOE")
         .replace("Cafés Exemplo Ltda", "ООО Пример");
@@ -140,17 +140,17 @@ fn a_name_is_read_in_the_character_set_that_unb_names() {
 }
 
 #[test]
-fn unreleased_punctuation_in_a_text_loses_neither_text_nor_segments() {
-    for (written, meant) in [
+fn unescaped_punctuation_loses_no_text_or_segments() {
+    for (input, expected) in [
         ("MEN'S SHIRTS", "MEN'S SHIRTS"),
         ("O?'NEIL ?? A?+B", "O'NEIL ? A+B"),
         ("WHAT? BEANS?", "WHAT? BEANS?"),
     ] {
-        let read = content(SAMPLE.replace("Ethanol", written));
+        let read = content(SAMPLE.replace("Ethanol", input));
         let goods = &read[1].1.goods[0];
         assert_eq!(
             (goods.description.as_str(), goods.gross_mass_g),
-            (meant, Some(7_200_500))
+            (expected, Some(7_200_500))
         );
     }
     let damaged = SAMPLE
@@ -160,7 +160,7 @@ fn unreleased_punctuation_in_a_text_loses_neither_text_nor_segments() {
 }
 
 #[test]
-fn a_file_that_is_cut_off_anywhere_is_refused() {
+fn file_truncated_at_any_byte_is_rejected() {
     let whole = SAMPLE.trim_end_matches(['\'', '\n']).as_bytes();
     for length in 0..whole.len() {
         match try_read(&whole[..length]) {
@@ -181,13 +181,16 @@ fn wrong_counts_and_references_are_findings() {
         (codes(&clean.findings), codes(&clean.messages[0].findings)),
         (vec![], vec![])
     );
-    let sloppy = try_read(SAMPLE.replace("UNT+29", "UNT+3").replace("UNZ+1+1001", "UNZ+2+7")).unwrap();
-    assert_eq!(codes(&sloppy.findings), ["COUNT_DIFFERS UNZ", "VALUE_UNREADABLE UNZ"]);
-    assert_eq!(codes(&sloppy.messages[0].findings), ["COUNT_DIFFERS UNT"]);
+    let mismatched = try_read(SAMPLE.replace("UNT+29", "UNT+3").replace("UNZ+1+1001", "UNZ+2+7")).unwrap();
+    assert_eq!(
+        codes(&mismatched.findings),
+        ["COUNT_DIFFERS UNZ", "VALUE_UNREADABLE UNZ"]
+    );
+    assert_eq!(codes(&mismatched.messages[0].findings), ["COUNT_DIFFERS UNT"]);
 }
 
 #[test]
-fn joined_interchanges_keep_their_senders_and_another_message_type_is_refused() {
+fn concatenated_interchanges_keep_their_senders_and_unsupported_types_are_rejected() {
     let joined = format!(
         "{SAMPLE}{}",
         enveloped("COPRAR:D:00B:UN", "BGM+43+A+9'EQD+CN+CBHU6192031'")
@@ -210,7 +213,7 @@ fn joined_interchanges_keep_their_senders_and_another_message_type_is_refused() 
 }
 
 #[test]
-fn input_beyond_a_limit_is_refused_even_if_the_file_is_small() {
+fn limits_are_enforced_even_for_small_files() {
     let limit = |identifier, body: String| match try_read(enveloped(identifier, &body)) {
         Err(ReadError::Limit { what, .. }) => what,
         other => panic!("{:?}", other.err()),

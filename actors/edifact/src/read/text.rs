@@ -5,19 +5,19 @@ use std::borrow::Cow;
 
 use edifact_rs::Charset;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::text_file::{self, Marked, UnicodeForm};
+use portcullis_domain::text_file::{self, DetectedEncoding, UnicodeForm};
 
 use super::notes::Notes;
 use crate::error::ReadError;
 
 /// Segments with names or free text, in which senders often forget to escape apostrophes.
-const WITH_TEXT: [&str; 6] = ["FTX", "NAD", "TDT", "PCI", "LOC", "CTA"];
+const FREE_TEXT_TAGS: [&str; 6] = ["FTX", "NAD", "TDT", "PCI", "LOC", "CTA"];
 
 const ESCAPE: u8 = 0x1b;
 
 /// An interchange's service characters: its separators and its release (escape) character.
 #[derive(Debug, Clone, Copy)]
-struct Service {
+struct ServiceChars {
     component: char,
     element: char,
     release: Option<char>,
@@ -25,7 +25,7 @@ struct Service {
     terminator: char,
 }
 
-impl Service {
+impl ServiceChars {
     const LEVEL_A: Self = Self {
         component: ':',
         element: '+',
@@ -43,7 +43,7 @@ impl Service {
     };
 
     /// Infers the service characters of an interchange that has no UNA segment.
-    fn implied(text: &str, notes: &mut Notes) -> Self {
+    fn infer(text: &str, notes: &mut Notes) -> Self {
         if text.chars().nth(3) == Some(Self::LEVEL_B.element) {
             return Self::LEVEL_B;
         }
@@ -66,7 +66,7 @@ impl Service {
     }
 
     /// Parses the service characters that follow the `UNA` tag, and returns them with the remaining text.
-    fn advised<'a>(text: &'a str, notes: &mut Notes) -> Result<(Self, &'a str), ReadError> {
+    fn parse_una<'a>(text: &'a str, notes: &mut Notes) -> Result<(Self, &'a str), ReadError> {
         let mut rest = text.chars();
         let mut next = || {
             rest.next().ok_or(ReadError::Truncated {
@@ -90,7 +90,7 @@ impl Service {
             )
         };
         let used = [component, element, release, terminator];
-        let distinct = (1..used.len()).all(|at| !used[..at].contains(&used[at]));
+        let distinct = (1..used.len()).all(|index| !used[..index].contains(&used[index]));
         if !distinct || used.iter().any(|c| c.is_alphanumeric()) || [component, element, terminator].contains(&' ') {
             return Err(ReadError::Syntax {
                 segment: 0,
@@ -111,7 +111,7 @@ impl Service {
         c == self.terminator || (self.terminator == '\n' && c == '\r')
     }
 
-    fn is_service(self, c: char) -> bool {
+    fn is_service_char(self, c: char) -> bool {
         [self.component, self.element, self.repetition, self.terminator].contains(&c) || Some(c) == self.release
     }
 
@@ -119,11 +119,11 @@ impl Service {
     fn begins_segment(self, text: &str) -> bool {
         let text = text.trim_start_matches(is_padding);
         let head: Vec<char> = text.chars().filter(|c| !is_line_break(*c)).take(4).collect();
-        let tag = head.iter().take_while(|c| c.is_ascii_alphanumeric()).count();
-        match head.get(tag) {
+        let tag_len = head.iter().take_while(|c| c.is_ascii_alphanumeric()).count();
+        match head.get(tag_len) {
             _ if text.is_empty() => true,
-            Some(c) if *c == self.element => tag >= 2,
-            Some(c) if *c == self.terminator => tag == 0 || tag == 3,
+            Some(c) if *c == self.element => tag_len >= 2,
+            Some(c) if *c == self.terminator => tag_len == 0 || tag_len == 3,
             _ => false,
         }
     }
@@ -143,7 +143,7 @@ fn is_padding(c: char) -> bool {
 pub(super) fn begins_interchange(text: &str) -> bool {
     let text = text.trim_start_matches(is_padding);
     match (text.get(..3), text.get(3..)) {
-        (Some("UNB" | "UNH"), Some(rest)) => rest.starts_with(['+', Service::LEVEL_B.element]),
+        (Some("UNB" | "UNH"), Some(rest)) => rest.starts_with(['+', ServiceChars::LEVEL_B.element]),
         // A CSV file may begin with a word such as UNALLOCATED.
         (Some("UNA"), Some(rest)) => rest.chars().take(4).filter(|c| !c.is_alphanumeric()).count() == 4,
         _ => false,
@@ -151,7 +151,7 @@ pub(super) fn begins_interchange(text: &str) -> bool {
 }
 
 /// Returns the syntax identifier (character set) of each UNB segment.
-fn identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
+fn syntax_identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
     let headers = bytes
         .windows(8)
         .filter(|head| head.starts_with(b"UNB") && !head[3].is_ascii_alphanumeric());
@@ -162,15 +162,15 @@ fn identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
 /// Decodes a file to text. Valid UTF-8 overrides the character set in UNB, because other encodings are rarely valid
 /// UTF-8.
 pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, str>, ReadError> {
-    let marked = Marked::of(bytes);
-    if marked.mark > 0 {
+    let detected = DetectedEncoding::of(bytes);
+    if detected.mark > 0 {
         notes.add(
             FindingCode::ByteOrderMark,
             "UNB",
             "the file starts with a byte-order mark",
         );
     }
-    let identifier = identifiers(bytes).next().unwrap_or_default();
+    let identifier = syntax_identifiers(bytes).next().unwrap_or_default();
     // ISO 2022 is a seven-bit encoding with escape sequences, so it is also valid UTF-8 and must be checked first.
     if identifier == "UNOX" && bytes.contains(&ESCAPE) {
         let japanese = encoding_rs::ISO_2022_JP.decode_without_bom_handling_and_without_replacement(bytes);
@@ -180,11 +180,11 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
         Ok(text) => return Ok(text),
         Err(error) => ReadError::Encoding(format!("byte {} is not valid Unicode", error.offset)),
     };
-    if marked.mark > 0 || !matches!(marked.form, UnicodeForm::Utf8) {
+    if detected.mark > 0 || !matches!(detected.form, UnicodeForm::Utf8) {
         return Err(not_unicode);
     }
     let is_western = |identifier: &str| matches!(identifier, "" | "UNOA" | "UNOB" | "UNOC");
-    if identifiers(bytes).any(|other| other != identifier && !(is_western(other) && is_western(identifier))) {
+    if syntax_identifiers(bytes).any(|other| other != identifier && !(is_western(other) && is_western(identifier))) {
         return Err(ReadError::Encoding(
             "its interchanges have different character sets".to_owned(),
         ));
@@ -223,8 +223,8 @@ pub(super) fn normalise(text: &str, notes: &mut Notes) -> Result<String, ReadErr
     let mut out = String::with_capacity(text.len());
     let mut rest = text.trim_matches(is_padding);
     let mut service = match rest.starts_with("UNA") {
-        true => Service::LEVEL_A,
-        false => Service::implied(rest, notes),
+        true => ServiceChars::LEVEL_A,
+        false => ServiceChars::infer(rest, notes),
     };
     loop {
         rest = rest.trim_start_matches(|c| is_padding(c) || c == service.terminator);
@@ -232,16 +232,16 @@ pub(super) fn normalise(text: &str, notes: &mut Notes) -> Result<String, ReadErr
             return Ok(out);
         }
         match rest.strip_prefix("UNA") {
-            Some(advice) => (service, rest) = Service::advised(advice, notes)?,
+            Some(advice) => (service, rest) = ServiceChars::parse_una(advice, notes)?,
             None => rest = copy_segment(rest, service, &mut out, notes),
         }
     }
 }
 
 /// Appends one normalised segment to `out` and returns the remaining text.
-fn copy_segment<'a>(text: &'a str, service: Service, out: &mut String, notes: &mut Notes) -> &'a str {
+fn copy_segment<'a>(text: &'a str, service: ServiceChars, out: &mut String, notes: &mut Notes) -> &'a str {
     let start = out.len();
-    let literal = |c: char, out: &mut String| {
+    let push_escaped = |c: char, out: &mut String| {
         if matches!(c, ':' | '+' | '?' | '\'') {
             out.push('?');
         }
@@ -252,7 +252,9 @@ fn copy_segment<'a>(text: &'a str, service: Service, out: &mut String, notes: &m
         let rest = chars.as_str();
         if service.ends_segment(c) {
             let is_apostrophe = c == '\''
-                && out.get(start..start + 3).is_some_and(|tag| WITH_TEXT.contains(&tag))
+                && out
+                    .get(start..start + 3)
+                    .is_some_and(|tag| FREE_TEXT_TAGS.contains(&tag))
                 && !rest.starts_with(is_line_break)
                 && !service.begins_segment(rest);
             if !is_apostrophe {
@@ -264,25 +266,25 @@ fn copy_segment<'a>(text: &'a str, service: Service, out: &mut String, notes: &m
                 "apostrophe",
                 "an apostrophe in a text has no release character",
             );
-            literal(c, out);
+            push_escaped(c, out);
         } else if Some(c) == service.release {
             let mut after = rest.trim_start_matches(is_line_break).chars();
             // Treat a trailing question mark as literal. Otherwise it would escape the terminator and absorb the next
             // line's segment.
             let ends_line = |after: &str| after.starts_with(is_line_break) && service.begins_segment(after);
-            match after.next().filter(|next| service.is_service(*next)) {
+            match after.next().filter(|next| service.is_service_char(*next)) {
                 Some(next) if !(next == service.terminator && ends_line(after.as_str())) => {
-                    literal(next, out);
+                    push_escaped(next, out);
                     chars = after;
                 }
-                _ => literal(c, out),
+                _ => push_escaped(c, out),
             }
         } else if c == service.element {
             out.push('+');
         } else if c == service.component {
             out.push(':');
         } else if !is_line_break(c) {
-            literal(c, out);
+            push_escaped(c, out);
         }
     }
     ""

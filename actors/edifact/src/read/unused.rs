@@ -3,12 +3,12 @@
 use portcullis_documents::unread::{Relevance, is_phrase, is_prose, words};
 
 use super::fields::is_code_word;
-use super::segment::{Segment, Use};
+use super::segment::{ComponentUsage, Segment};
 
 /// Segments with locations, telephone numbers and section separators.
-const IRRELEVANT: [&str; 3] = ["LOC", "COM", "UNS"];
+const IRRELEVANT_TAGS: [&str; 3] = ["LOC", "COM", "UNS"];
 /// Segments whose remaining codes, references and numbers do not affect screening. Words in them are still reported.
-const ADMINISTRATIVE: [&str; 33] = [
+const ADMINISTRATIVE_TAGS: [&str; 33] = [
     "BGM", "CNI", "CNT", "COD", "CPI", "CTA", "CUX", "DAM", "DGS", "DIM", "DOC", "DTM", "EQA", "EQD", "EQN", "FTX",
     "GDS", "GEI", "GID", "GIS", "HAN", "NAD", "PAC", "PCI", "QTY", "RFF", "RNG", "SEL", "SGP", "TDT", "TMD", "TMP",
     "TSR",
@@ -16,30 +16,33 @@ const ADMINISTRATIVE: [&str; 33] = [
 
 /// Returns the highest relevance of any unread content in the segment.
 pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
-    let mut most = if segment.is_left_unused() {
+    let mut highest = if segment.is_flagged_unused() {
         Relevance::Value
     } else {
         Relevance::Irrelevant
     };
-    if IRRELEVANT.contains(&segment.tag()) {
-        return most;
+    if IRRELEVANT_TAGS.contains(&segment.tag()) {
+        return highest;
     }
-    for (element, component, text, how) in segment.components().filter(|(.., how)| *how != Use::Text) {
-        match of_component(segment.tag(), (element, component), text, how) {
+    for (element, component, text, usage) in segment
+        .components()
+        .filter(|(.., usage)| *usage != ComponentUsage::Text)
+    {
+        match component_relevance(segment.tag(), (element, component), text, usage) {
             Relevance::Text if segment.tag() != "DGS" && is_code_word(segment, (element, component), text) => {}
             Relevance::Text => return Relevance::Text,
-            Relevance::Value => most = Relevance::Value,
+            Relevance::Value => highest = Relevance::Value,
             Relevance::Irrelevant => {}
         }
     }
-    most
+    highest
 }
 
-fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relevance {
+fn component_relevance(tag: &str, position: (usize, usize), text: &str, usage: ComponentUsage) -> Relevance {
     let when = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
-    match (tag, place) {
+    match (tag, position) {
         // A UN number in a position where the message reader does not expect one.
-        ("DGS", (2, 0)) if how == Use::Unread => Relevance::Text,
+        ("DGS", (2, 0)) if usage == ComponentUsage::Unread => Relevance::Text,
         // Vessel and vehicle identifiers are collected separately, for every transport stage.
         ("TDT", (7, 0..=4)) => Relevance::Irrelevant,
         // Labels of documents, packages, equipment types, modes of transport, sealing parties, handling and damage.
@@ -57,7 +60,7 @@ fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relev
         ("DTM", _) => when(is_phrase(text), Relevance::Text),
         ("FTX", (3, _)) => when(words(text).next().is_some(), Relevance::Text),
         _ if is_prose(text) => Relevance::Text,
-        _ if how == Use::Code || ADMINISTRATIVE.contains(&tag) => Relevance::Irrelevant,
+        _ if usage == ComponentUsage::Code || ADMINISTRATIVE_TAGS.contains(&tag) => Relevance::Irrelevant,
         ("MEA", (2, 1)) | ("MOA", (0, 1)) => Relevance::Value,
         // Short values in these segments are qualifiers, code lists or agency codes.
         ("MEA" | "MOA" | "CST" | "PIA", _) => when(text.len() > 3, Relevance::Value),

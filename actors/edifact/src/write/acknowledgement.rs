@@ -1,7 +1,7 @@
 //! Writes acknowledgements. CONTRL reports whether a file could be parsed, and APERAK reports the result of each
 //! message. Neither releases a container.
 
-use super::{Outgoing, Segments, Syntax, field, minute};
+use super::{InterchangeWriter, Outgoing, Syntax, format_timestamp, truncate};
 use crate::error::ReadError;
 use crate::interchange::Envelope;
 
@@ -99,59 +99,59 @@ pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFaul
         Syntax::Unoa | Syntax::Unob => ["CONTRL", "2", "2", "UN"],
     };
     let (sender, recipient) = (&received.sender, &received.recipient);
-    let mut segments = Segments::begin(envelope);
-    segments.message(&identifier, |segments, _| {
+    let mut segments = InterchangeWriter::begin(envelope);
+    segments.add_message(&identifier, |segments, _| {
         segments.add(
             "UCI",
             &[
-                &[&field(&received.reference, 14)],
+                &[&truncate(&received.reference, 14)],
                 &[
-                    &field(&sender.id, 35),
-                    &field(&sender.qualifier, 4),
-                    &field(&sender.routing, 14),
+                    &truncate(&sender.id, 35),
+                    &truncate(&sender.qualifier, 4),
+                    &truncate(&sender.routing, 14),
                 ],
                 &[
-                    &field(&recipient.id, 35),
-                    &field(&recipient.qualifier, 4),
-                    &field(&recipient.routing, 14),
+                    &truncate(&recipient.id, 35),
+                    &truncate(&recipient.qualifier, 4),
+                    &truncate(&recipient.routing, 14),
                 ],
                 &[action],
                 &[code],
             ],
         );
     });
-    segments.end()
+    segments.finish()
 }
 
 /// Writes an interchange with one APERAK D.00B message per acknowledgement.
 pub fn aperak(envelope: &Outgoing, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
-    let mut segments = Segments::begin(envelope);
-    for one in acknowledgements {
+    let mut segments = InterchangeWriter::begin(envelope);
+    for ack in acknowledgements {
         // Code list 1001: acknowledgement, acknowledgement with errors, application error.
-        let (name, response) = match one.verdict {
+        let (name, response) = match ack.verdict {
             Verdict::Accepted => ("312", "AP"),
             Verdict::Partly => ("294", "CA"),
             Verdict::Rejected => ("313", "RE"),
         };
-        let unlisted = one.errors.len().saturating_sub(ERRORS_MAX);
+        let unlisted = ack.errors.len().saturating_sub(ERRORS_MAX);
         let unlisted = (unlisted > 0).then(|| format!("{unlisted} more errors are not listed"));
-        segments.message(&["APERAK", "D", "00B", "UN"], |segments, number| {
+        segments.add_message(&["APERAK", "D", "00B", "UN"], |segments, number| {
             segments.add("BGM", &[&[name], &[number], &["9"], &[response]]);
-            segments.add("DTM", &[&["137", &minute(envelope.at_ms), "203"]]);
-            for remark in unlisted.iter().chain(&one.remarks).take(REMARKS_MAX) {
+            segments.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
+            for remark in unlisted.iter().chain(&ack.remarks).take(REMARKS_MAX) {
                 segments.add_text("AAI", remark);
             }
-            if !one.reference.is_empty() {
-                segments.add("RFF", &[&["ACW", &field(&one.reference, 70)]]);
+            if !ack.reference.is_empty() {
+                segments.add("RFF", &[&["ACW", &truncate(&ack.reference, 70)]]);
             }
-            for error in one.errors.iter().take(ERRORS_MAX) {
+            for error in ack.errors.iter().take(ERRORS_MAX) {
                 segments.add("ERC", &[&["REFUSED"]]);
                 segments.add_text("AAO", &error.reason);
                 if !error.container.is_empty() {
-                    segments.add("RFF", &[&["EQ", &field(&error.container, 35)]]);
+                    segments.add("RFF", &[&["EQ", &truncate(&error.container, 35)]]);
                 }
             }
         });
     }
-    segments.end()
+    segments.finish()
 }

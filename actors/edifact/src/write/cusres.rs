@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use portcullis_domain::equipment::EquipmentId;
 
-use super::{Outgoing, Segments, field, minute};
+use super::{InterchangeWriter, Outgoing, format_timestamp, truncate};
 
 /// A container's status as reported to a terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -169,22 +169,22 @@ pub fn cusres_with_instructions<'a>(
     profile: &CusresProfile,
     reports: impl IntoIterator<Item = (&'a StatusReport, &'a str)>,
 ) -> Vec<u8> {
-    let mut segments = Segments::begin(envelope);
-    let association = field(&profile.association_code, 6);
+    let mut segments = InterchangeWriter::begin(envelope);
+    let association = truncate(&profile.association_code, 6);
     for (report, instruction) in reports {
-        segments.message(&["CUSRES", "D", "96B", "UN", &association], |segments, number| {
+        segments.add_message(&["CUSRES", "D", "96B", "UN", &association], |segments, number| {
             let code: Vec<&str> = report.code.0.split(':').collect();
             let container = report.equipment.as_str();
-            segments.add("BGM", &[&[&field(&profile.document_code, 3)], &[number], &["9"]]);
-            segments.add("DTM", &[&["137", &minute(envelope.at_ms), "203"]]);
+            segments.add("BGM", &[&[&truncate(&profile.document_code, 3)], &[number], &["9"]]);
+            segments.add("DTM", &[&["137", &format_timestamp(envelope.at_ms), "203"]]);
             if !instruction.is_empty() {
-                segments.add("FTX", &[&["HAN"], &[""], &[""], &[&field(instruction, 70)]]);
+                segments.add("FTX", &[&["HAN"], &[""], &[""], &[&truncate(instruction, 70)]]);
             }
             segments.add("GIS", &[&code]);
             segments.add("EQD", &[&["CN"], &[container]]);
-            segments.add("RFF", &[&[&field(&profile.container_qualifier, 3), container]]);
+            segments.add("RFF", &[&[&truncate(&profile.container_qualifier, 3), container]]);
             segments.add("RFF", &[&["ZZZ", &format!("INSP-{}", report.inspection)]]);
         });
     }
-    segments.end()
+    segments.finish()
 }

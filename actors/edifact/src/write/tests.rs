@@ -38,7 +38,7 @@ fn rejection(text: &str) -> [Acknowledgement; 1] {
 }
 
 #[test]
-fn each_status_is_a_message_of_its_own_in_the_partners_codes() {
+fn cusres_writes_one_message_per_status_with_partner_codes() {
     let table = CodeTable::new(BTreeMap::from([(Status::Released, "819:120:143".parse().unwrap())])).unwrap();
     let report = |id: &str, inspection, status| StatusReport {
         equipment: id.parse().unwrap(),
@@ -85,20 +85,20 @@ fn contrl_quotes_the_interchange_and_accepts_or_rejects_it() {
 }
 
 #[test]
-fn only_a_rejection_has_the_document_code_of_an_error() {
+fn aperak_document_code_matches_the_verdict() {
     for (verdict, bgm) in [
         (Verdict::Accepted, "BGM+312+"),
         (Verdict::Partly, "BGM+294+"),
         (Verdict::Rejected, "BGM+313+"),
     ] {
-        let [one] = rejection("A");
-        let written = aperak(&outgoing(Syntax::Unoa), &[Acknowledgement { verdict, ..one }]);
+        let [ack] = rejection("A");
+        let written = aperak(&outgoing(Syntax::Unoa), &[Acknowledgement { verdict, ..ack }]);
         assert!(String::from_utf8(written).unwrap().contains(bgm), "{verdict:?}");
     }
 }
 
 #[test]
-fn contrl_returns_routing_addresses_and_names_a_wrong_recipient() {
+fn contrl_echoes_routing_addresses_and_reports_wrong_recipient() {
     let received = crate::envelope(b"UNB+UNOA:2+NORTH:ZZZ:DESK1+OTHER::DESK2+260301:1200+7'").unwrap();
     let reply = Outgoing {
         recipient: received.sender.clone(),
@@ -110,7 +110,7 @@ fn contrl_returns_routing_addresses_and_names_a_wrong_recipient() {
 }
 
 #[test]
-fn text_is_fitted_to_the_character_set() {
+fn text_is_converted_to_the_character_set() {
     let written = |syntax| aperak(&outgoing(syntax), &rejection("Café\n中'"));
     let has = |bytes: Vec<u8>, part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
     assert!(has(written(Syntax::Unoa), b"FTX+AAO+++CAF. .?''"));
@@ -128,6 +128,6 @@ proptest! {
         let shape: Vec<String> = segments.iter().map(|segment| format!("{}{}", segment.tag(), segment.elements.len())).collect();
         prop_assert_eq!(shape.join(" "), "UNB5 UNH2 BGM4 DTM1 FTX4 RFF1 ERC1 FTX4 RFF1 UNT2 UNZ2");
         let reason: String = segments[7].elements[3].components().collect();
-        prop_assert_eq!(reason, field(&Syntax::Unoc.fit(&text), 350));
+        prop_assert_eq!(reason, truncate(&Syntax::Unoc.sanitise(&text), 350));
     }
 }

@@ -55,13 +55,18 @@ impl Correlation {
     }
 
     /// Returns the submatrix for `sensors`, in the given order. A principal submatrix is always positive definite.
-    pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
+    pub fn submatrix(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
         Self::new(
             sensors
                 .iter()
                 .map(|i| sensors.iter().map(|j| self.of(*i, *j)).collect())
                 .collect(),
         )
+    }
+
+    #[doc(hidden)]
+    pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
+        self.submatrix(sensors)
     }
 
     /// Transforms independent standard normal values z into correlated values L z.
@@ -84,19 +89,19 @@ impl Correlation {
     /// The sum is proportional to d^T x. Its assumed variance is d^T d and its actual variance is d^T R d. A threat
     /// shifts its mean by d^T d in both cases.
     pub fn naive_sum(&self, d_primes: &[f64], claimed_false_positive: f64) -> NaiveSum {
-        let believed = dot(d_primes, d_primes);
-        let real: f64 = self
+        let assumed_variance = dot(d_primes, d_primes);
+        let actual_variance: f64 = self
             .rows
             .iter()
             .zip(d_primes)
             .map(|(row, d)| d * dot(row, d_primes))
             .sum();
-        let (believed_deviation, real_deviation) = (libm::sqrt(believed), libm::sqrt(real));
-        let threshold = -quantile(claimed_false_positive) * believed_deviation;
+        let (assumed_deviation, actual_deviation) = (libm::sqrt(assumed_variance), libm::sqrt(actual_variance));
+        let threshold = -quantile(claimed_false_positive) * assumed_deviation;
         NaiveSum {
-            claimed_pd: cdf((believed - threshold) / believed_deviation),
-            false_positive: cdf(-threshold / real_deviation),
-            pd: cdf((believed - threshold) / real_deviation),
+            claimed_pd: cdf((assumed_variance - threshold) / assumed_deviation),
+            false_positive: cdf(-threshold / actual_deviation),
+            pd: cdf((assumed_variance - threshold) / actual_deviation),
         }
     }
 }
@@ -124,7 +129,7 @@ mod tests {
     const SENSORS: [f64; 4] = [2.84, 1.1, 1.0, 1.0];
 
     #[test]
-    fn the_correlation_trap_has_the_published_depth() {
+    fn naive_sum_rates_match_published_values() {
         let rows = [
             (
                 0.01,
@@ -139,38 +144,42 @@ mod tests {
                 [("12.2", ".98", ".97"), ("15.8", ".98", ".95"), ("18.6", ".98", ".93")],
             ),
         ];
-        for (set, cells) in rows {
+        for (target_rate, cells) in rows {
             for (rho, (false_positive, claimed, real)) in [0.1, 0.3, 0.5].into_iter().zip(cells) {
-                let sum = Correlation::uniform(4, rho).unwrap().naive_sum(&SENSORS, set);
+                let sum = Correlation::uniform(4, rho).unwrap().naive_sum(&SENSORS, target_rate);
                 assert_eq!(
                     format!("{:.1}", 100.0 * sum.false_positive),
                     false_positive,
-                    "{set} {rho}"
+                    "{target_rate} {rho}"
                 );
-                assert_eq!(format!("{:.2}", sum.claimed_pd), format!("0{claimed}"), "{set} {rho}");
-                assert_eq!(format!("{:.2}", sum.pd), format!("0{real}"), "{set} {rho}");
+                assert_eq!(
+                    format!("{:.2}", sum.claimed_pd),
+                    format!("0{claimed}"),
+                    "{target_rate} {rho}"
+                );
+                assert_eq!(format!("{:.2}", sum.pd), format!("0{real}"), "{target_rate} {rho}");
             }
         }
     }
 
     #[test]
-    fn four_slightly_dependent_sensors_make_three_standard_deviations() {
+    fn four_weakly_correlated_sensors_have_joint_d_prime_near_three() {
         let joint = Correlation::uniform(4, 0.1).unwrap().joint_d_prime(&SENSORS);
         assert_eq!(format!("{joint:.2}"), "3.08");
     }
 
     #[test]
-    fn solving_undoes_multiplying() {
+    fn solve_inverts_multiplication() {
         let r = Correlation::new(vec![vec![1.0, 0.5, -0.2], vec![0.5, 1.0, 0.3], vec![-0.2, 0.3, 1.0]]).unwrap();
         let x = r.solve(&[1.0, 2.0, 3.0]);
-        for (i, wanted) in [1.0, 2.0, 3.0].into_iter().enumerate() {
+        for (i, expected) in [1.0, 2.0, 3.0].into_iter().enumerate() {
             let product: f64 = x.iter().enumerate().map(|(j, x)| r.of(i, j) * x).sum();
-            assert!((product - wanted).abs() < 1e-12);
+            assert!((product - expected).abs() < 1e-12);
         }
     }
 
     #[test]
-    fn correlations_that_contradict_each_other_are_refused() {
+    fn invalid_matrices_are_rejected() {
         assert!(Correlation::uniform(3, -0.6).is_err());
         assert!(Correlation::uniform(2, 1.0).is_err());
         assert!(Correlation::new(vec![vec![1.0, 0.2], vec![0.3, 1.0]]).is_err());

@@ -4,15 +4,19 @@
 //! Pd = Phi(d' - z(1 - FP)). Everything here is a pure function; probabilities lie between 0 and 1.
 
 mod correlation;
-mod hidden;
-mod look;
+mod measurement_value;
 mod normal;
 mod rates;
 mod sequential;
+mod shielding;
 
+#[doc(hidden)]
+pub use self::MeasurementValue as Look;
+#[doc(hidden)]
+pub use self::ShieldedScoring as Hidden;
 pub use correlation::{Correlation, NaiveSum, NotPositiveDefinite};
-pub use hidden::{Hidden, hidden_pd};
-pub use look::{Costs, Look};
+pub use measurement_value::{Costs, MeasurementValue};
 pub use normal::{cdf, quantile, tail};
 pub use rates::{auc, bound_after_no_miss, d_prime, decibans, misses_allowed, pd, positives_needed, ppv};
 pub use sequential::{MeanLooks, Sequential, Simulated};
+pub use shielding::{ShieldedScoring, hidden_pd};

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_quantile_undoes_the_distribution_from_tail_to_tail() {
+    fn quantile_inverts_cdf_including_the_tails() {
         for p in [
             1e-12,
             1e-6,
@@ -100,14 +100,14 @@ mod tests {
             0.999,
             1.0 - 1e-9,
         ] {
-            let back = cdf(quantile(p));
-            assert!((back - p).abs() <= 1e-12 * p.max(1e-3), "{p}: {back}");
+            let round_trip = cdf(quantile(p));
+            assert!((round_trip - p).abs() <= 1e-12 * p.max(1e-3), "{p}: {round_trip}");
         }
         assert!((quantile(0.975) - 1.959_963_984_540_054).abs() < 1e-12);
     }
 
     #[test]
-    fn what_is_no_probability_has_no_quantile() {
+    fn quantile_handles_boundary_and_out_of_range_inputs() {
         assert!(quantile(-0.1).is_nan() && quantile(1.1).is_nan() && quantile(f64::NAN).is_nan());
         assert_eq!(quantile(0.0), f64::NEG_INFINITY);
         assert_eq!(quantile(1.0), f64::INFINITY);

@@ -32,8 +32,8 @@ pub fn ppv(pd: f64, false_positive: f64, prevalence: f64) -> f64 {
 /// is too small for any guarantee. This is conformal risk control (arXiv 2208.02814) applied to the miss rate.
 pub fn misses_allowed(n: u64, alpha: f64) -> Option<u64> {
     // The relative tolerance of 1e-12 stops exact integer products, such as 0.05 x 20, from being rounded down.
-    let most = (alpha * (n as f64 + 1.0) * (1.0 + 1e-12)).floor();
-    (most >= 1.0).then(|| (most as u64 - 1).min(n))
+    let limit = (alpha * (n as f64 + 1.0) * (1.0 + 1e-12)).floor();
+    (limit >= 1.0).then(|| (limit as u64 - 1).min(n))
 }
 
 /// Returns the minimum number of positives needed to guarantee a miss rate of `alpha`: 1 / alpha - 1.
@@ -51,14 +51,14 @@ mod tests {
     use super::*;
     use crate::binormal::Correlation;
 
-    fn shows(value: f64, text: &str) {
+    fn assert_rounds_to(value: f64, text: &str) {
         let digits = text.split('.').nth(1).map_or(0, str::len);
         assert_eq!(format!("{value:.digits$}"), text);
     }
 
     #[test]
-    fn the_table_of_what_can_be_reached_comes_out() {
-        let all = Correlation::uniform(4, 0.3).unwrap();
+    fn detection_rates_match_reference_table() {
+        let correlation = Correlation::uniform(4, 0.3).unwrap();
         let joint = |d: &[f64]| libm::sqrt(d.iter().map(|d| d * d).sum());
         let rows: [(f64, &str, [&str; 4]); 8] = [
             (d_prime(0.75, 0.20), "1.52", ["0.858", "0.21", "0.45", "0.59"]),
@@ -73,27 +73,27 @@ mod tests {
                 ["0.991", "0.85", "0.96", "0.98"],
             ),
             (
-                all.joint_d_prime(&[2.84, 1.1, 1.0, 1.0]),
+                correlation.joint_d_prime(&[2.84, 1.1, 1.0, 1.0]),
                 "2.85",
                 ["0.978", "0.70", "0.89", "0.94"],
             ),
         ];
-        for (d, shown, [area, at_1, at_5, at_10]) in rows {
-            shows(d, shown);
-            shows(auc(d), area);
-            shows(pd(d, 0.01), at_1);
-            shows(pd(d, 0.05), at_5);
-            shows(pd(d, 0.10), at_10);
+        for (d, expected, [area, at_1, at_5, at_10]) in rows {
+            assert_rounds_to(d, expected);
+            assert_rounds_to(auc(d), area);
+            assert_rounds_to(pd(d, 0.01), at_1);
+            assert_rounds_to(pd(d, 0.05), at_5);
+            assert_rounds_to(pd(d, 0.10), at_10);
         }
         // Combining the unrounded X-ray d' of 2.836 with the manifest gives 3.04.
-        shows(joint(&[d_prime(0.90, 0.06), 1.1]), "3.04");
+        assert_rounds_to(joint(&[d_prime(0.90, 0.06), 1.1]), "3.04");
     }
 
     #[test]
-    fn base_rates_decide_what_a_hold_is_worth() {
-        shows(decibans(9.5), "9.8");
-        shows(100.0 * ppv(0.95, 0.10, 0.001), "0.94");
-        shows(100.0 * ppv(0.95, 0.10, 0.01), "8.8");
+    fn ppv_depends_on_the_base_rate() {
+        assert_rounds_to(decibans(9.5), "9.8");
+        assert_rounds_to(100.0 * ppv(0.95, 0.10, 0.001), "0.94");
+        assert_rounds_to(100.0 * ppv(0.95, 0.10, 0.01), "8.8");
         // The reference values were computed from the rounded d'.
         let target = 2.93;
         for (fp, detected, rare, common) in [
@@ -101,9 +101,9 @@ mod tests {
             (0.005, "0.64", "0.11", "0.56"),
             (0.001, "0.44", "0.30", "0.82"),
         ] {
-            shows(pd(target, fp), detected);
-            shows(ppv(pd(target, fp), fp, 0.001), rare);
-            shows(ppv(pd(target, fp), fp, 0.01), common);
+            assert_rounds_to(pd(target, fp), detected);
+            assert_rounds_to(ppv(pd(target, fp), fp, 0.001), rare);
+            assert_rounds_to(ppv(pd(target, fp), fp, 0.01), common);
         }
     }
 
@@ -116,7 +116,7 @@ mod tests {
         assert_eq!(positives_needed(0.05), 19);
         assert_eq!(positives_needed(0.01), 99);
         for (n, percent) in [(59, "5"), (100, "3"), (299, "1")] {
-            shows(100.0 * bound_after_no_miss(n), percent);
+            assert_rounds_to(100.0 * bound_after_no_miss(n), percent);
         }
     }
 }

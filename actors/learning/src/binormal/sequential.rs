@@ -53,15 +53,15 @@ impl Sequential {
 
     /// Simulates the test on `containers` clear containers and as many threats. Measurements of one container have
     /// pairwise correlation `rho` (0 to 1). After `max_measurements`, the sign of the sum determines the result.
-    pub fn simulate(&self, rho: f64, boxes: u32, most: u32, seed: u64) -> Simulated {
+    pub fn simulate(&self, rho: f64, containers: u32, max_measurements: u32, seed: u64) -> Simulated {
         let (lower, upper) = self.bounds();
         let run = |mean: f64, stream: u64| {
             let mut noise = Noise::new(seed, stream);
             let (mut looks, mut alarms) = (0_u64, 0_u64);
-            for _ in 0..boxes {
+            for _ in 0..containers {
                 let shared = noise.normal() * libm::sqrt(rho);
                 let mut sum = 0.0;
-                for _ in 0..most {
+                for _ in 0..max_measurements {
                     let score = mean + shared + noise.normal() * libm::sqrt(1.0 - rho);
                     sum += self.d_prime * score - self.d_prime * self.d_prime / 2.0;
                     looks += 1;
@@ -71,8 +71,8 @@ impl Sequential {
                 }
                 alarms += u64::from(sum > 0.0);
             }
-            let boxes = f64::from(boxes.max(1));
-            (looks as f64 / boxes, alarms as f64 / boxes)
+            let containers = f64::from(containers.max(1));
+            (looks as f64 / containers, alarms as f64 / containers)
         };
         let (clear, false_positive) = run(0.0, 0);
         let (threat, pd) = run(self.d_prime, 1);
@@ -99,7 +99,7 @@ pub struct Simulated {
 mod tests {
     use super::*;
 
-    fn test(d_prime: f64) -> Sequential {
+    fn sprt(d_prime: f64) -> Sequential {
         Sequential {
             alpha: 0.001,
             beta: 0.05,
@@ -108,8 +108,8 @@ mod tests {
     }
 
     #[test]
-    fn bounds_and_mean_looks_are_the_published_ones() {
-        let (lower, upper) = test(1.0).bounds();
+    fn bounds_and_mean_looks_match_published_values() {
+        let (lower, upper) = sprt(1.0).bounds();
         assert_eq!(
             format!("{upper:+.2} {:.1}", upper * 10.0 / std::f64::consts::LN_10),
             "+6.86 29.8"
@@ -125,34 +125,37 @@ mod tests {
             (1.5, "2.7", "5.7", "10.0"),
             (2.0, "1.5", "3.2", "5.6"),
         ] {
-            let looks = test(d_prime).mean_looks();
+            let looks = sprt(d_prime).mean_looks();
             assert_eq!(
                 format!("{:.1} {:.1}", looks.clear, looks.threat),
                 format!("{clear} {threat}")
             );
-            assert_eq!(format!("{:.1}", test(d_prime).fixed_looks()), fixed);
+            assert_eq!(format!("{:.1}", sprt(d_prime).fixed_looks()), fixed);
         }
     }
 
     #[test]
-    fn simulated_looks_keep_the_errors_and_take_what_wald_says_plus_the_overshoot() {
-        let wald = test(0.5).mean_looks();
-        let seen = test(0.5).simulate(0.0, 4_000, 10_000, 1);
-        assert_eq!(seen, test(0.5).simulate(0.0, 4_000, 10_000, 1));
-        assert!(seen.false_positive <= 0.003 && seen.missed <= 0.055, "{seen:?}");
+    fn simulation_meets_error_targets_and_slightly_exceeds_wald_mean() {
+        let wald = sprt(0.5).mean_looks();
+        let simulated = sprt(0.5).simulate(0.0, 4_000, 10_000, 1);
+        assert_eq!(simulated, sprt(0.5).simulate(0.0, 4_000, 10_000, 1));
         assert!(
-            seen.looks.clear > wald.clear && seen.looks.clear < 1.2 * wald.clear,
-            "{seen:?}"
+            simulated.false_positive <= 0.003 && simulated.missed <= 0.055,
+            "{simulated:?}"
         );
         assert!(
-            seen.looks.threat > wald.threat && seen.looks.threat < 1.2 * wald.threat,
-            "{seen:?}"
+            simulated.looks.clear > wald.clear && simulated.looks.clear < 1.2 * wald.clear,
+            "{simulated:?}"
+        );
+        assert!(
+            simulated.looks.threat > wald.threat && simulated.looks.threat < 1.2 * wald.threat,
+            "{simulated:?}"
         );
     }
 
     #[test]
-    fn looks_that_share_their_errors_break_the_bounds() {
-        let seen = test(1.0).simulate(0.3, 4_000, 100, 2);
-        assert!(seen.false_positive > 0.02, "{seen:?}");
+    fn correlated_measurements_exceed_the_false_positive_target() {
+        let simulated = sprt(1.0).simulate(0.3, 4_000, 100, 2);
+        assert!(simulated.false_positive > 0.02, "{simulated:?}");
     }
 }

@@ -1,24 +1,24 @@
 //! Quantises feature values into at most 256 bins, which limits the number of split thresholds to search.
 
 /// Maximum number of bins per feature.
-pub(super) const BINS: usize = 256;
+pub(super) const MAX_BINS: usize = 256;
 
 /// The inclusive upper edges of one feature's bins.
 #[derive(Debug, Clone)]
-pub(super) struct Cuts(Vec<i32>);
+pub(super) struct BinEdges(Vec<i32>);
 
-impl Cuts {
+impl BinEdges {
     /// Places edges between distinct values so that the bins hold roughly equal numbers of rows.
-    pub(super) fn of(values: &[i32]) -> Self {
+    pub(super) fn from_values(values: &[i32]) -> Self {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
         let mut cuts = Vec::new();
-        let steps = sorted.windows(2).filter(|pair| pair.first() != pair.last()).count();
+        let value_changes = sorted.windows(2).filter(|pair| pair.first() != pair.last()).count();
         // Give each distinct value its own bin if there are enough bins. Otherwise use equal-frequency bins.
-        let per_bin = if steps < BINS {
+        let per_bin = if value_changes < MAX_BINS {
             1
         } else {
-            sorted.len().div_ceil(BINS - 1)
+            sorted.len().div_ceil(MAX_BINS - 1)
         };
         let mut filled = 0;
         for pair in sorted.windows(2) {
@@ -31,7 +31,7 @@ impl Cuts {
                 filled = 0;
             }
         }
-        cuts.truncate(BINS - 1);
+        cuts.truncate(MAX_BINS - 1);
         Self(cuts)
     }
 
@@ -45,7 +45,7 @@ impl Cuts {
         self.0.get(bin).copied().unwrap_or(i32::MAX)
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(super) fn bin_count(&self) -> usize {
         self.0.len() + 1
     }
 }
@@ -55,13 +55,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_lies_in_the_bins_up_to_a_threshold_just_if_it_is_not_above_it() {
+    fn bin_comparison_agrees_with_threshold_comparison() {
         let mut values: Vec<i32> = (0..3_000).map(|i| (i * 7_919) % 1_009 - 300).collect();
         values.extend([i32::MIN, i32::MIN, i32::MAX, i32::MAX - 1]);
-        let cuts = Cuts::of(&values);
-        assert!(cuts.count() <= BINS);
+        let cuts = BinEdges::from_values(&values);
+        assert!(cuts.bin_count() <= MAX_BINS);
         for value in values {
-            for bin in 0..cuts.count() - 1 {
+            for bin in 0..cuts.bin_count() - 1 {
                 assert_eq!(
                     usize::from(cuts.bin(value)) <= bin,
                     value <= cuts.threshold(bin),
@@ -72,16 +72,16 @@ mod tests {
     }
 
     #[test]
-    fn few_values_have_a_bin_each_however_often_they_occur() {
+    fn low_cardinality_feature_gets_one_bin_per_value() {
         let values: Vec<i32> = [vec![5; 10_000], vec![7], vec![i32::MIN; 3]].concat();
-        let cuts = Cuts::of(&values);
-        assert_eq!(cuts.count(), 3);
+        let cuts = BinEdges::from_values(&values);
+        assert_eq!(cuts.bin_count(), 3);
         assert_eq!([i32::MIN, 5, 7].map(|value| cuts.bin(value)), [0, 1, 2]);
     }
 
     #[test]
-    fn one_value_or_none_has_one_bin() {
-        assert_eq!(Cuts::of(&[3; 9]).count(), 1);
-        assert_eq!(Cuts::of(&[]).count(), 1);
+    fn constant_or_empty_input_has_one_bin() {
+        assert_eq!(BinEdges::from_values(&[3; 9]).bin_count(), 1);
+        assert_eq!(BinEdges::from_values(&[]).bin_count(), 1);
     }
 }

@@ -8,7 +8,7 @@ pub(crate) struct Calibration {
 }
 
 impl Calibration {
-    pub(crate) const NONE: Self = Self {
+    pub(crate) const IDENTITY: Self = Self {
         slope: 1.0,
         offset: 0.0,
     };
@@ -18,36 +18,38 @@ impl Calibration {
     ///
     /// The slope is clamped to 0.25..=2, which preserves the ranking and limits overconfidence on small samples.
     /// `margins` are each row's prior log-odds and are not rescaled.
-    pub(crate) fn fit(scores: &[f64], margins: &[f64], outcomes: &[bool], sampling: &[f64]) -> Self {
-        let mut at = Self::NONE;
+    pub(crate) fn fit(scores: &[f64], margins: &[f64], outcomes: &[bool], sample_weights: &[f64]) -> Self {
+        let mut fitted = Self::IDENTITY;
         for _ in 0..50 {
-            let mut gradient = [at.slope - 1.0, 0.0];
-            let mut curvature = [1.0, 0.0, 1e-6];
-            for (((score, margin), outcome), times) in scores.iter().zip(margins).zip(outcomes).zip(sampling) {
-                let probability = 1.0 / (1.0 + libm::exp(-(margin + at.offset + at.slope * score)));
-                let error = times * (probability - f64::from(u8::from(*outcome)));
-                let weight = times * probability * (1.0 - probability);
+            let mut gradient = [fitted.slope - 1.0, 0.0];
+            let mut hessian = [1.0, 0.0, 1e-6];
+            for (((score, margin), outcome), sample_weight) in
+                scores.iter().zip(margins).zip(outcomes).zip(sample_weights)
+            {
+                let probability = 1.0 / (1.0 + libm::exp(-(margin + fitted.offset + fitted.slope * score)));
+                let error = sample_weight * (probability - f64::from(u8::from(*outcome)));
+                let weight = sample_weight * probability * (1.0 - probability);
                 gradient[0] += error * score;
                 gradient[1] += error;
-                curvature[0] += weight * score * score;
-                curvature[1] += weight * score;
-                curvature[2] += weight;
+                hessian[0] += weight * score * score;
+                hessian[1] += weight * score;
+                hessian[2] += weight;
             }
-            let determinant = curvature[0] * curvature[2] - curvature[1] * curvature[1];
+            let determinant = hessian[0] * hessian[2] - hessian[1] * hessian[1];
             if determinant <= 0.0 {
                 break;
             }
             let step = [
-                (curvature[2] * gradient[0] - curvature[1] * gradient[1]) / determinant,
-                (curvature[0] * gradient[1] - curvature[1] * gradient[0]) / determinant,
+                (hessian[2] * gradient[0] - hessian[1] * gradient[1]) / determinant,
+                (hessian[0] * gradient[1] - hessian[1] * gradient[0]) / determinant,
             ];
-            at.slope = (at.slope - step[0]).clamp(0.25, 2.0);
-            at.offset = (at.offset - step[1]).clamp(-20.0, 20.0);
+            fitted.slope = (fitted.slope - step[0]).clamp(0.25, 2.0);
+            fitted.offset = (fitted.offset - step[1]).clamp(-20.0, 20.0);
             if step.iter().all(|step| step.abs() < 1e-10) {
                 break;
             }
         }
-        at
+        fitted
     }
 }
 
@@ -56,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scores_that_claim_too_much_are_drawn_in() {
+    fn overconfident_scores_are_scaled_down() {
         // Scores of 2 and -2 imply odds of 7.4, but are right only three times in four, which is odds of 3.
         let scores: Vec<f64> = (0..4000).map(|i| if i < 2000 { 2.0 } else { -2.0 }).collect();
         let outcomes: Vec<bool> = (0..4000).map(|i| (i < 2000) == (i % 4 != 0)).collect();
@@ -66,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn scores_that_separate_the_outcomes_stay_finite() {
+    fn fit_is_finite_for_separable_classes() {
         let scores = [-1.0, -1.0, 1.0, 1.0];
         let fitted = Calibration::fit(&scores, &[0.0; 4], &[false, false, true, true], &[1.0; 4]);
         assert!(fitted.slope <= 2.0 && fitted.offset.is_finite(), "{fitted:?}");

@@ -1,82 +1,82 @@
 //! Grows one regression tree on gradients, always splitting the leaf with the highest gain.
 
-use super::bins::{BINS, Cuts};
+use super::bins::{BinEdges, MAX_BINS};
 
 /// The gradient and hessian of the loss, for one row or summed over several.
-pub(super) type Sums = [f64; 2];
+pub(super) type GradientPair = [f64; 2];
 /// Gradient and hessian sums for each bin of one feature.
-type Histogram = [Sums; BINS];
+type Histogram = [GradientPair; MAX_BINS];
 
 /// Size limits and regularisation for one tree.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
-    pub(super) leaves: usize,
-    pub(super) child_curvature: f64,
+    pub(super) max_leaves: usize,
+    pub(super) min_child_hessian: f64,
     pub(super) l2: f64,
 }
 
 /// Training data as bin indices, one column per feature.
-pub(super) struct Binned<'a> {
-    pub(super) cuts: &'a [Cuts],
+pub(super) struct BinnedData<'a> {
+    pub(super) cuts: &'a [BinEdges],
     pub(super) bins: &'a [Vec<u8>],
 }
 
 /// A tree node whose value is in natural log-odds, before the learning rate is applied.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Grown {
+pub(super) struct UnscaledNode {
     pub(super) value: f64,
     /// Feature, threshold, left child, right child.
     pub(super) split: Option<(usize, i32, usize, usize)>,
 }
 
-struct Candidate {
+struct SplitCandidate {
     gain: f64,
     feature: usize,
     bin: usize,
-    left: Sums,
+    left: GradientPair,
 }
 
 struct Leaf {
     node: usize,
     rows: Vec<u32>,
-    sums: Sums,
+    sums: GradientPair,
     histograms: Vec<Histogram>,
-    best: Option<Candidate>,
+    best_split: Option<SplitCandidate>,
 }
 
 /// Grows a tree on `rows`, splitting only on `features`. `gradients` is indexed by row and covers the whole data set.
 pub(super) fn grow(
-    data: &Binned<'_>,
-    slopes: &[Sums],
+    data: &BinnedData<'_>,
+    gradients: &[GradientPair],
     rows: Vec<u32>,
     features: &[usize],
     limits: Limits,
-) -> Vec<Grown> {
-    let sums = total(slopes, &rows);
-    let mut nodes = vec![Grown {
-        value: value(sums, limits),
+) -> Vec<UnscaledNode> {
+    let sums = sum_gradients(gradients, &rows);
+    let mut nodes = vec![UnscaledNode {
+        value: leaf_value(sums, limits),
         split: None,
     }];
     let mut root = Leaf {
         node: 0,
         sums,
-        histograms: histograms(data, slopes, &rows, features),
+        histograms: histograms(data, gradients, &rows, features),
         rows,
-        best: None,
+        best_split: None,
     };
-    root.best = best(data, &root, features, limits);
+    root.best_split = find_best_split(data, &root, features, limits);
     let mut leaves = vec![root];
-    while leaves.len() < limits.leaves {
-        let Some((at, _)) = leaves
+    while leaves.len() < limits.max_leaves {
+        let Some((index, _)) = leaves
             .iter()
             .enumerate()
-            .filter_map(|(at, leaf)| Some((at, leaf.best.as_ref()?.gain)))
+            .filter_map(|(index, leaf)| Some((index, leaf.best_split.as_ref()?.gain)))
             .max_by(|a, b| a.1.total_cmp(&b.1).then(b.0.cmp(&a.0)))
         else {
             break;
         };
-        let leaf = leaves.swap_remove(at);
-        let Some(cut) = &leaf.best else { break };
+        let leaf = leaves.swap_remove(index);
+        let Some(cut) = &leaf.best_split else { break };
         let (left, right) = (nodes.len(), nodes.len() + 1);
         nodes[leaf.node].split = Some((cut.feature, data.cuts[cut.feature].threshold(cut.bin), left, right));
         let column = &data.bins[cut.feature];
@@ -88,7 +88,7 @@ pub(super) fn grow(
         let small_is_left = left_rows.len() <= right_rows.len();
         let small = histograms(
             data,
-            slopes,
+            gradients,
             if small_is_left { &left_rows } else { &right_rows },
             features,
         );
@@ -104,8 +104,8 @@ pub(super) fn grow(
             (left, left_rows, cut.left, left_histograms),
             (right, right_rows, right_sums, right_histograms),
         ] {
-            nodes.push(Grown {
-                value: value(sums, limits),
+            nodes.push(UnscaledNode {
+                value: leaf_value(sums, limits),
                 split: None,
             });
             let mut child = Leaf {
@@ -113,39 +113,39 @@ pub(super) fn grow(
                 rows,
                 sums,
                 histograms,
-                best: None,
+                best_split: None,
             };
-            child.best = best(data, &child, features, limits);
+            child.best_split = find_best_split(data, &child, features, limits);
             leaves.push(child);
         }
     }
     nodes
 }
 
-fn total(slopes: &[Sums], rows: &[u32]) -> Sums {
+fn sum_gradients(gradients: &[GradientPair], rows: &[u32]) -> GradientPair {
     rows.iter().fold([0.0; 2], |sums, row| {
-        let slope = slopes[*row as usize];
-        [sums[0] + slope[0], sums[1] + slope[1]]
+        let pair = gradients[*row as usize];
+        [sums[0] + pair[0], sums[1] + pair[1]]
     })
 }
 
 /// The Newton step -G / (H + l2).
-fn value(sums: Sums, limits: Limits) -> f64 {
+fn leaf_value(sums: GradientPair, limits: Limits) -> f64 {
     -sums[0] / (sums[1] + limits.l2)
 }
 
-fn histograms(data: &Binned<'_>, slopes: &[Sums], rows: &[u32], features: &[usize]) -> Vec<Histogram> {
+fn histograms(data: &BinnedData<'_>, gradients: &[GradientPair], rows: &[u32], features: &[usize]) -> Vec<Histogram> {
     // Gather the gradients once, so that the per-feature loops read them sequentially.
-    let here: Vec<Sums> = rows.iter().map(|row| slopes[*row as usize]).collect();
+    let gathered: Vec<GradientPair> = rows.iter().map(|row| gradients[*row as usize]).collect();
     features
         .iter()
         .map(|feature| {
-            let mut histogram = [[0.0; 2]; BINS];
+            let mut histogram = [[0.0; 2]; MAX_BINS];
             let column = &data.bins[*feature];
-            for (row, slope) in rows.iter().zip(&here) {
+            for (row, pair) in rows.iter().zip(&gathered) {
                 let bin = &mut histogram[usize::from(column[*row as usize])];
-                bin[0] += slope[0];
-                bin[1] += slope[1];
+                bin[0] += pair[0];
+                bin[1] += pair[1];
             }
             histogram
         })
@@ -153,29 +153,29 @@ fn histograms(data: &Binned<'_>, slopes: &[Sums], rows: &[u32], features: &[usiz
 }
 
 /// Returns the split with the highest positive gain, if any (Chen and Guestrin 2016, equation 7).
-fn best(data: &Binned<'_>, leaf: &Leaf, features: &[usize], limits: Limits) -> Option<Candidate> {
-    let part = |sums: Sums| sums[0] * sums[0] / (sums[1] + limits.l2);
-    let whole = part(leaf.sums);
-    let mut found: Option<Candidate> = None;
-    if leaf.sums[1] < 2.0 * limits.child_curvature {
+fn find_best_split(data: &BinnedData<'_>, leaf: &Leaf, features: &[usize], limits: Limits) -> Option<SplitCandidate> {
+    let score = |sums: GradientPair| sums[0] * sums[0] / (sums[1] + limits.l2);
+    let parent_score = score(leaf.sums);
+    let mut found: Option<SplitCandidate> = None;
+    if leaf.sums[1] < 2.0 * limits.min_child_hessian {
         return None;
     }
     for (feature, histogram) in features.iter().zip(&leaf.histograms) {
         let mut left = [0.0; 2];
-        let last = data.cuts[*feature].count().saturating_sub(1);
+        let last = data.cuts[*feature].bin_count().saturating_sub(1);
         for (bin, sums) in histogram.iter().enumerate().take(last) {
             left[0] += sums[0];
             left[1] += sums[1];
             let right = [leaf.sums[0] - left[0], leaf.sums[1] - left[1]];
-            if left[1] < limits.child_curvature {
+            if left[1] < limits.min_child_hessian {
                 continue;
             }
-            if right[1] < limits.child_curvature {
+            if right[1] < limits.min_child_hessian {
                 break;
             }
-            let gain = part(left) + part(right) - whole;
+            let gain = score(left) + score(right) - parent_score;
             if gain > 1e-9 && found.as_ref().is_none_or(|found| gain > found.gain) {
-                found = Some(Candidate {
+                found = Some(SplitCandidate {
                     gain,
                     feature: *feature,
                     bin,

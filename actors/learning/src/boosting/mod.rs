@@ -11,27 +11,27 @@ use portcullis_detectors::risk::{NODE_LIMIT, Node, Split, Tree};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
-use self::bins::Cuts;
-use self::grow::{Binned, Grown, Limits, Sums, grow};
+use self::bins::BinEdges;
+use self::grow::{BinnedData, GradientPair, Limits, UnscaledNode, grow};
 
 /// Feature values, indexed as `matrix[feature][row]`.
 pub(crate) type Matrix = Vec<Vec<i32>>;
 
 /// Training hyperparameters.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Growth {
+pub(crate) struct BoostingParams {
     /// Seed for row and feature subsampling.
     pub(crate) seed: u64,
     /// Maximum number of trees.
     pub(crate) trees: usize,
     /// Training stops after this many trees without an improvement in validation loss.
-    pub(crate) patience: usize,
+    pub(crate) early_stopping_rounds: usize,
     /// Shrinkage factor applied to each tree.
     pub(crate) learning_rate: f64,
     /// Maximum number of leaves per tree.
     pub(crate) leaves: usize,
     /// Minimum sum of hessians in a leaf.
-    pub(crate) child_curvature: f64,
+    pub(crate) min_child_hessian: f64,
     /// L2 regularisation of leaf values.
     pub(crate) l2: f64,
     /// Fraction of rows sampled for each tree.
@@ -42,7 +42,7 @@ pub(crate) struct Growth {
 
 /// A labelled data set.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rows<'a> {
+pub(crate) struct LabelledRows<'a> {
     pub(crate) matrix: &'a Matrix,
     pub(crate) outcomes: &'a [bool],
     /// Each row's weight in the loss.
@@ -53,86 +53,97 @@ pub(crate) struct Rows<'a> {
 
 /// The tree count and calibration selected on a validation set.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Choice {
+pub(crate) struct Tuning {
     pub(crate) trees: usize,
     pub(crate) calibration: Calibration,
 }
 
 /// Trains on `training`, then selects the tree count and fits the calibration on `validation`. `progress` receives the
 /// number of completed trees.
-pub(crate) fn choose(early: Rows<'_>, later: Rows<'_>, growth: &Growth, progress: &dyn Fn(u64)) -> Choice {
-    choose_sampled(early, later, &vec![1.0; later.outcomes.len()], growth, progress)
+pub(crate) fn tune(
+    training: LabelledRows<'_>,
+    validation: LabelledRows<'_>,
+    params: &BoostingParams,
+    progress: &dyn Fn(u64),
+) -> Tuning {
+    tune_weighted(
+        training,
+        validation,
+        &vec![1.0; validation.outcomes.len()],
+        params,
+        progress,
+    )
 }
 
 /// Like [`tune`], but for a biased sample: the calibration weights the validation rows by `sample_weights`.
-pub(crate) fn choose_sampled(
-    early: Rows<'_>,
-    later: Rows<'_>,
-    sampling: &[f64],
-    growth: &Growth,
+pub(crate) fn tune_weighted(
+    training: LabelledRows<'_>,
+    validation: LabelledRows<'_>,
+    sample_weights: &[f64],
+    params: &BoostingParams,
     progress: &dyn Fn(u64),
-) -> Choice {
-    let mut scores = vec![0.0; later.outcomes.len()];
+) -> Tuning {
+    let mut scores = vec![0.0; validation.outcomes.len()];
     let mut best = (f64::INFINITY, 0, scores.clone());
     let mut done = 0;
-    let boosted = fit(early, growth.trees, growth, |base, tree| {
+    let boosted = fit(training, params.trees, params, |base, tree| {
         for (row, score) in scores.iter_mut().enumerate() {
-            *score += Boosted::tree_value(tree, later.matrix, row);
+            *score += BoostedTrees::tree_value(tree, validation.matrix, row);
         }
         done += 1;
-        let loss = loss(&scores, base, later);
+        let loss = loss(&scores, base, validation);
         if loss < best.0 {
             best = (loss, done, scores.clone());
         }
         progress(done as u64);
-        done < best.1 + growth.patience
+        done < best.1 + params.early_stopping_rounds
     });
     let (_, trees, best_scores) = best;
     let raw: Vec<f64> = best_scores.iter().map(|score| score + boosted.base).collect();
-    Choice {
+    Tuning {
         trees,
-        calibration: Calibration::fit(&raw, later.margins, later.outcomes, sampling),
+        calibration: Calibration::fit(&raw, validation.margins, validation.outcomes, sample_weights),
     }
 }
 
 /// Returns the weighted mean logistic loss.
-fn loss(scores: &[f64], base: f64, rows: Rows<'_>) -> f64 {
+fn loss(scores: &[f64], base: f64, rows: LabelledRows<'_>) -> f64 {
     let mut sum = 0.0;
-    let mut all = 0.0;
-    let known = rows.margins.iter().map(|margin| margin + base);
-    for (((score, known), outcome), weight) in scores.iter().zip(known).zip(rows.outcomes).zip(rows.weights) {
-        let signed = if *outcome { score + known } else { -(score + known) };
+    let mut total_weight = 0.0;
+    let prior = rows.margins.iter().map(|margin| margin + base);
+    for (((score, prior), outcome), weight) in scores.iter().zip(prior).zip(rows.outcomes).zip(rows.weights) {
+        let signed = if *outcome { score + prior } else { -(score + prior) };
         sum += weight * libm::log1p(libm::exp(-signed));
-        all += weight;
+        total_weight += weight;
     }
-    sum / all
+    sum / total_weight
 }
 
 /// Converts natural log-odds to milli-decibans.
-pub(crate) const MILLI_DECIBANS: f64 = 10_000.0 * std::f64::consts::LOG10_E;
+pub(crate) const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 * std::f64::consts::LOG10_E;
 
 /// An ensemble of trees whose outputs sum to natural log-odds.
 #[derive(Debug, Clone)]
-pub(crate) struct Boosted {
+pub(crate) struct BoostedTrees {
     /// The intercept, added to every row's score.
     pub(crate) base: f64,
-    pub(crate) trees: Vec<Vec<GrownNode>>,
+    pub(crate) trees: Vec<Vec<ScaledNode>>,
 }
 
 /// A tree node whose value has been scaled by the learning rate.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct GrownNode {
+pub(crate) struct ScaledNode {
     pub(crate) value: f64,
     /// Feature, threshold, left child, right child.
     pub(crate) split: Option<(usize, i32, usize, usize)>,
 }
 
-impl Boosted {
+impl BoostedTrees {
     /// Returns the bias and trees in integer milli-decibans. The calibration is folded into the values, so it needs no
     /// separate term.
-    pub(crate) fn in_integers(&self, calibration: Calibration) -> (i32, Vec<Tree>) {
-        let scale = calibration.slope * MILLI_DECIBANS;
-        let mut bias = self.base * scale + calibration.offset * MILLI_DECIBANS;
+    pub(crate) fn quantise(&self, calibration: Calibration) -> (i32, Vec<Tree>) {
+        let scale = calibration.slope * MILLI_DECIBANS_PER_NAT;
+        let mut bias = self.base * scale + calibration.offset * MILLI_DECIBANS_PER_NAT;
         let mut trees = Vec::with_capacity(self.trees.len());
         for tree in &self.trees {
             let root = tree.first().map_or(0.0, |root| root.value);
@@ -145,14 +156,14 @@ impl Boosted {
     }
 
     /// Evaluates one tree on one row of `matrix`.
-    pub(crate) fn tree_value(tree: &[GrownNode], matrix: &Matrix, row: usize) -> f64 {
-        let mut at = 0;
+    pub(crate) fn tree_value(tree: &[ScaledNode], matrix: &Matrix, row: usize) -> f64 {
+        let mut index = 0;
         loop {
-            let node = tree[at];
+            let node = tree[index];
             match node.split {
                 None => return node.value,
                 Some((feature, threshold, left, right)) => {
-                    at = if matrix[feature][row] <= threshold { left } else { right };
+                    index = if matrix[feature][row] <= threshold { left } else { right };
                 }
             }
         }
@@ -162,41 +173,41 @@ impl Boosted {
 /// Fits up to `trees` trees. Calls `on_tree` with the intercept and each new tree, and stops early if it returns false.
 ///
 pub(crate) fn fit(
-    rows: Rows<'_>,
+    rows: LabelledRows<'_>,
     trees: usize,
-    options: &Growth,
-    mut after: impl FnMut(f64, &[GrownNode]) -> bool,
-) -> Boosted {
-    let Rows {
+    options: &BoostingParams,
+    mut on_tree: impl FnMut(f64, &[ScaledNode]) -> bool,
+) -> BoostedTrees {
+    let LabelledRows {
         matrix,
         outcomes,
         weights,
         margins,
     } = rows;
-    let cuts: Vec<Cuts> = matrix.iter().map(|column| Cuts::of(column)).collect();
+    let cuts: Vec<BinEdges> = matrix.iter().map(|column| BinEdges::from_values(column)).collect();
     let bins: Vec<Vec<u8>> = matrix
         .iter()
         .zip(&cuts)
         .map(|(column, cuts)| column.iter().map(|value| cuts.bin(*value)).collect())
         .collect();
-    let data = Binned {
+    let data = BinnedData {
         cuts: &cuts,
         bins: &bins,
     };
     let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
-    let base = base(rows);
+    let base = fit_intercept(rows);
     let mut scores: Vec<f64> = margins.iter().map(|margin| base + margin).collect();
-    let mut boosted = Boosted {
+    let mut boosted = BoostedTrees {
         base,
         trees: Vec::new(),
     };
     let limits = Limits {
-        leaves: options.leaves,
-        child_curvature: options.child_curvature,
+        max_leaves: options.leaves,
+        min_child_hessian: options.min_child_hessian,
         l2: options.l2,
     };
     for _ in 0..trees {
-        let slopes: Vec<Sums> = scores
+        let gradients: Vec<GradientPair> = scores
             .iter()
             .zip(outcomes)
             .zip(weights)
@@ -214,19 +225,19 @@ pub(crate) fn fit(
             .into_iter()
             .map(|feature| feature as usize)
             .collect();
-        let tree: Vec<GrownNode> = grow(&data, &slopes, rows, &features, limits)
+        let tree: Vec<ScaledNode> = grow(&data, &gradients, rows, &features, limits)
             .into_iter()
-            .map(|Grown { value, split }| GrownNode {
+            .map(|UnscaledNode { value, split }| ScaledNode {
                 value: value * options.learning_rate,
                 split,
             })
             .collect();
         for (row, score) in scores.iter_mut().enumerate() {
-            *score += Boosted::tree_value(&tree, matrix, row);
+            *score += BoostedTrees::tree_value(&tree, matrix, row);
         }
-        let go_on = after(base, &tree);
+        let should_continue = on_tree(base, &tree);
         boosted.trees.push(tree);
-        if !go_on {
+        if !should_continue {
             break;
         }
     }
@@ -235,14 +246,14 @@ pub(crate) fn fit(
 
 /// Returns the offset to the margins at which the predicted positive rate equals the observed rate. The observed rate
 /// is smoothed with a pseudo-count of 0.5 per class.
-fn base(rows: Rows<'_>) -> f64 {
-    let weighed = || rows.outcomes.iter().zip(rows.weights);
-    let positive: f64 = weighed()
+fn fit_intercept(rows: LabelledRows<'_>) -> f64 {
+    let weighted = || rows.outcomes.iter().zip(rows.weights);
+    let positive: f64 = weighted()
         .filter(|(outcome, _)| **outcome)
         .map(|(_, weight)| weight)
         .sum();
-    let all: f64 = rows.weights.iter().sum();
-    let share = (positive + 0.5) / (all + 1.0);
+    let total_weight: f64 = rows.weights.iter().sum();
+    let share = (positive + 0.5) / (total_weight + 1.0);
     let mut base = libm::log(share / (1.0 - share));
     if rows.margins.iter().all(|margin| *margin == 0.0) {
         return base;
@@ -254,12 +265,12 @@ fn base(rows: Rows<'_>) -> f64 {
             expected += weight * probability;
             curvature += weight * probability * (1.0 - probability);
         }
-        base += ((share * all - expected) / curvature).clamp(-1.0, 1.0);
+        base += ((share * total_weight - expected) / curvature).clamp(-1.0, 1.0);
     }
     base
 }
 
-fn to_node(node: &GrownNode, root: f64, scale: f64) -> Node {
+fn to_node(node: &ScaledNode, root: f64, scale: f64) -> Node {
     let limit = f64::from(NODE_LIMIT);
     Node {
         value: libm::round((node.value - root) * scale).clamp(-limit, limit) as i32,
@@ -290,14 +301,14 @@ fn sample(count: usize, share: f64, rng: &mut ChaCha8Rng) -> Vec<u32> {
 mod tests {
     use super::*;
 
-    fn options() -> Growth {
-        Growth {
+    fn options() -> BoostingParams {
+        BoostingParams {
             seed: 1,
             trees: 600,
-            patience: 60,
+            early_stopping_rounds: 60,
             learning_rate: 0.3,
             leaves: 4,
-            child_curvature: 0.1,
+            min_child_hessian: 0.1,
             l2: 5.0,
             row_share: 1.0,
             feature_share: 1.0,
@@ -309,29 +320,29 @@ mod tests {
         outcomes: &[bool],
         weights: &[f64],
         trees: usize,
-        growth: &Growth,
-        after: impl FnMut(f64, &[GrownNode]) -> bool,
-    ) -> Boosted {
-        let rows = Rows {
+        params: &BoostingParams,
+        on_tree: impl FnMut(f64, &[ScaledNode]) -> bool,
+    ) -> BoostedTrees {
+        let rows = LabelledRows {
             matrix,
             outcomes,
             weights,
             margins: &vec![0.0; outcomes.len()],
         };
-        super::fit(rows, trees, growth, after)
+        super::fit(rows, trees, params, on_tree)
     }
 
-    fn score(boosted: &Boosted, matrix: &Matrix, row: usize) -> f64 {
+    fn score(boosted: &BoostedTrees, matrix: &Matrix, row: usize) -> f64 {
         let trees: f64 = boosted
             .trees
             .iter()
-            .map(|tree| Boosted::tree_value(tree, matrix, row))
+            .map(|tree| BoostedTrees::tree_value(tree, matrix, row))
             .sum();
         boosted.base + trees
     }
 
     #[test]
-    fn trees_learn_what_only_two_features_together_tell() {
+    fn trees_learn_feature_interactions() {
         // The label is the XOR of two features. A few extra rows break the symmetry, so that the first split has a
         // gain.
         let rows: Vec<(i32, i32)> = (0..430).map(|i| (i % 2, (i / 2) % 2)).chain([(1, 0); 20]).collect();
@@ -359,13 +370,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_before_is_not_learned_again() {
+    fn trees_do_not_relearn_the_margins() {
         let matrix: Matrix = vec![(0..400).map(|i| i % 2).collect()];
         let outcomes: Vec<bool> = (0..400).map(|i| i % 2 == 1 && i % 8 != 1).collect();
         // The positive rate is 3/4 where the feature is 1, and zero elsewhere. The margins already predict this, up to
         // a constant.
         let margins: Vec<f64> = (0..400).map(|i| if i % 2 == 1 { 8.0 } else { -6.0 }).collect();
-        let rows = Rows {
+        let rows = LabelledRows {
             matrix: &matrix,
             outcomes: &outcomes,
             weights: &[1.0; 400],
@@ -380,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn no_tree_has_more_leaves_than_allowed_and_fitting_ends_when_told() {
+    fn fit_respects_leaf_limit_and_stop_callback() {
         let matrix: Matrix = vec![(0..500).map(|i| (i * 37) % 500).collect()];
         let outcomes: Vec<bool> = (0..500).map(|i| ((i * 37) % 500 / 20) % 2 == 0).collect();
         let mut trees = 0;

@@ -5,34 +5,34 @@ use portcullis_detectors::{LearnedModels, algorithm};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
-use super::figures::no_view;
-use super::report::{Outlook, Report};
-use super::survey::Member;
+use super::metrics::no_view_reason;
+use super::report::{IntervalForecast, Report};
+use super::survey::DatasetMember;
 use super::{Options, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX, percent};
 use crate::Estimate;
 
 /// Number of real finds needed for a useful bound on the miss rate.
-const FINDS_WANTED: usize = 30;
+const RECOMMENDED_FINDS: usize = 30;
 /// Number of threat-free portal passes needed to show a false positive rate below 1 %.
-const PASSES_WANTED: usize = 400;
+const RECOMMENDED_PASSES: usize = 400;
 
-pub(super) fn add(report: &mut Report, policy: &Policy, members: &[Member<'_>], options: &Options) {
-    report.limits = limits(report, policy, members, options);
+pub(super) fn add(report: &mut Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) {
+    report.limits = caveats(report, policy, members, options);
     report.more_data.advice = advice(report, members);
-    let have = report.hold_rate.of;
-    let more = [100, 300, 1_000, 10_000]
+    let sample_size = report.hold_rate.of;
+    let larger_sizes = [100, 300, 1_000, 10_000]
         .into_iter()
-        .filter(|shipments| *shipments > have);
-    let outlook = more.map(|shipments| {
+        .filter(|shipments| *shipments > sample_size);
+    let outlook = larger_sizes.map(|shipments| {
         let Estimate { low, high, .. } =
             Estimate::exact((options.hold_rate * shipments as f64).round() as u64, shipments);
-        Outlook { shipments, low, high }
+        IntervalForecast { shipments, low, high }
     });
     report.more_data.intervals = outlook.filter(|_| report.image_model.is_some()).collect();
 }
 
 /// Returns reasons why the comparison with the base policy may be unfair.
-pub(super) fn baseline_limits(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<String> {
+pub(super) fn baseline_caveats(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<String> {
     let mut limits = Vec::new();
     if base.image_model.is_some() && models.simulated_image_model().is_none() {
         limits.push(format!(
@@ -40,7 +40,7 @@ pub(super) fn baseline_limits(base: &Policy, models: &LearnedModels, options: &O
             base.name
         ));
     }
-    for old in algorithm::of(base).map(|one| one.model) {
+    for old in algorithm::of(base).map(|entry| entry.model) {
         if options
             .algorithm
             .as_ref()
@@ -55,7 +55,7 @@ pub(super) fn baseline_limits(base: &Policy, models: &LearnedModels, options: &O
     limits
 }
 
-fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Options) -> Vec<String> {
+fn caveats(report: &Report, policy: &Policy, members: &[DatasetMember<'_>], options: &Options) -> Vec<String> {
     let (data, mut limits) = (&report.data, Vec::new());
     if report.image_model.is_none() {
         limits.push(format!(
@@ -66,44 +66,46 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
             percent(options.hold_rate)
         ));
     }
-    let unseen = report
+    let inconclusive = report
         .hold_reasons
         .iter()
-        .find(|cause| cause.reason == no_view(Modality::Radiography));
-    if let Some(unseen) = unseen.filter(|_| report.image_model.is_some()) {
+        .find(|cause| cause.reason == no_view_reason(Modality::Radiography));
+    if let Some(inconclusive) = inconclusive.filter(|_| report.image_model.is_some()) {
         limits.push(format!(
             "{} of the {} holds are loads that the X-ray beam did not penetrate, or cut-off scans. They leave less of the \
              hold rate for detection. Scores keep half of it, even if the rate is then exceeded; see --release-unseen and --hold-rate.",
-            unseen.count, report.hold_rate.count
+            inconclusive.count, report.hold_rate.count
         ));
     }
-    let has = |member: &Member<'_>, modality: Modality| match policy.sensor_for(modality) {
+    let has_source = |member: &DatasetMember<'_>, modality: Modality| match policy.sensor_for(modality) {
         Modality::Radiography => member.has_scan,
-        _ => member.evidence.iter().any(|one| one.modality == modality),
+        _ => member.evidence.iter().any(|item| item.modality == modality),
     };
     let rescan = policy.look_again.map(|again| again.with);
-    let counts =
-        |one: &Modality| policy.permille(*one) > 0 && (*one != Modality::RadiographyAbove || rescan == Some(*one));
-    let unmeasured = policy.modalities().filter(counts);
-    let unmeasured = unmeasured.filter(|one| !members.iter().any(|member| has(member, *one)));
-    let unmeasured: Vec<String> = unmeasured.map(|one| one.to_string()).collect();
+    let affects_scores =
+        |item: &Modality| policy.permille(*item) > 0 && (*item != Modality::RadiographyAbove || rescan == Some(*item));
+    let unmeasured = policy.modalities().filter(affects_scores);
+    let unmeasured = unmeasured.filter(|item| !members.iter().any(|member| has_source(member, *item)));
+    let unmeasured: Vec<String> = unmeasured.map(|item| item.to_string()).collect();
     if !unmeasured.is_empty() {
         limits.push(format!(
             "The data has nothing from these sources: {}. On a lane that has them they change the hold rate; measure it with policy shadow.",
             unmeasured.join(", ")
         ));
     }
-    let scans = || members.iter().filter(|one| one.has_scan);
-    let is_own_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
-    let laden = scans().map(|one| one.container).filter(|one| !one.manifest.empty);
-    let ungrouped = laden.filter(|one| one.shipment_keys.iter().all(is_own_key)).count();
+    let scans = || members.iter().filter(|item| item.has_scan);
+    let is_per_container_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
+    let laden = scans().map(|item| item.container).filter(|item| !item.manifest.empty);
+    let ungrouped = laden
+        .filter(|item| item.shipment_keys.iter().all(is_per_container_key))
+        .count();
     if report.image_model.is_some() && ungrouped > 0 {
         limits.push(format!(
             "{ungrouped} laden scans name no bill or shipment. If some belong together, the intervals are too narrow, and new \
              shipments may be held more often. Add a bill of lading column to lists, or a shipment column to labels.csv."
         ));
     }
-    let is_reefer = |one: &&Member<'_>| SizeType(&one.container.manifest.size_type).is_reefer() == Some(true);
+    let is_reefer = |item: &&DatasetMember<'_>| SizeType(&item.container.manifest.size_type).is_reefer() == Some(true);
     match (report.image_model.as_ref().map(|model| model.reefer_units), scans().filter(is_reefer).count()) {
         (None, _) | (Some(0), 0) => {}
         (Some(0), _) => limits.push("Reefer units are not compared with compliant ones: that needs reefers of 8 shipments.".to_owned()),
@@ -111,7 +113,7 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
             "Reefer units are compared with {units} compliant ones. Their holds are counted, but no threat was projected into them."
         )),
     }
-    let has_empties = scans().any(|one| one.container.manifest.empty);
+    let has_empties = scans().any(|item| item.container.manifest.empty);
     match report.image_model.as_ref().filter(|_| has_empties).map(|model| (model.floors, model.end_walls)) {
         None => {}
         Some((0, 0)) => limits.push(
@@ -122,14 +124,14 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
              threat was projected into those parts."
         )),
     }
-    let unpaired = scans().filter(|one| !one.has_pass).count();
+    let unpaired = scans().filter(|item| !item.has_pass).count();
     if report.image_model.is_some() && data.honest_passes > 0 && unpaired > 0 {
         limits.push(format!(
             "{unpaired} scans have no portal pass of the same name, so the portal's holds come on top of their hold rate."
         ));
     }
     let undeclared =
-        scans().filter(|one| !one.container.manifest.empty && one.container.manifest.declared_mass_g().is_none());
+        scans().filter(|item| !item.container.manifest.empty && item.container.manifest.declared_mass_g().is_none());
     match undeclared.count() {
         0 => {}
         count => limits.push(format!(
@@ -162,7 +164,7 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     limits
 }
 
-fn advice(report: &Report, members: &[Member<'_>]) -> Vec<String> {
+fn advice(report: &Report, members: &[DatasetMember<'_>]) -> Vec<String> {
     let (data, mut advice) = (&report.data, Vec::new());
     match &report.image_model {
         None => advice.push("30 or more compliant scans train an image model for this scanner and set the hold rate.".to_owned()),
@@ -172,9 +174,9 @@ fn advice(report: &Report, members: &[Member<'_>]) -> Vec<String> {
         )),
         Some(_) => {}
     }
-    let scans = || members.iter().filter(|one| one.has_scan);
+    let scans = || members.iter().filter(|member| member.has_scan);
     match scans()
-        .filter(|one| one.container.manifest.size_type.is_empty())
+        .filter(|member| member.container.manifest.size_type.is_empty())
         .count()
     {
         0 => {}
@@ -188,15 +190,15 @@ fn advice(report: &Report, members: &[Member<'_>]) -> Vec<String> {
                 .to_owned(),
         );
     }
-    let finds = scans().filter(|one| one.container.is_find()).count();
-    if finds < FINDS_WANTED {
+    let finds = scans().filter(|member| member.container.is_find()).count();
+    if finds < RECOMMENDED_FINDS {
         advice.push(format!(
-            "Scans of real finds test detection on real concealment. The data has {finds}; {FINDS_WANTED} would give it within about 18 points."
+            "Scans of real finds test detection on real concealment. The data has {finds}; {RECOMMENDED_FINDS} would give it within about 18 points."
         ));
     }
-    if data.honest_passes < PASSES_WANTED {
+    if data.honest_passes < RECOMMENDED_PASSES {
         advice.push(format!(
-            "{PASSES_WANTED} quiet portal passes can show a false positive rate below 1 %. The data has {}.",
+            "{RECOMMENDED_PASSES} quiet portal passes can show a false positive rate below 1 %. The data has {}.",
             data.honest_passes
         ));
     }

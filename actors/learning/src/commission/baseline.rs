@@ -3,55 +3,55 @@
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::reading::ReadingContent;
 
-use super::figures::Figures;
-use super::judging::{Trial, of_documents, of_scan};
+use super::metrics::TrialMetrics;
 use super::report::Baseline;
+use super::scoring::{Trial, manifest_and_recorded_evidence, scan_evidence};
 use super::source::strips_of;
-use super::trials::{Projection, Tried, as_readings};
-use super::{CommissionError, Run, hold_parts};
+use super::trials::{Projection, ScanTrials, as_readings};
+use super::{CommissionError, RunContext, hold_parts};
 use crate::parallel;
 use crate::projection::project;
 
 /// Measures the base policy. `run` must have that policy as its draft, with all of its models. Returns `None` if there
 /// are no compliant scans.
 pub(super) fn measure(
-    run: &Run<'_>,
-    new: &Figures<'_>,
+    run: &RunContext<'_>,
+    new: &TrialMetrics<'_>,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Option<Baseline>, CommissionError> {
-    let honest: Vec<&Tried<'_>> = new.honest().collect();
-    let tried = parallel::map(&honest, &|one| repeat(run, one), progress);
-    let tried = tried.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let figures = Figures {
+    let compliant: Vec<&ScanTrials<'_>> = new.compliant().collect();
+    let results = parallel::map(&compliant, &|result| repeat_trials(run, result), progress);
+    let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let metrics = TrialMetrics {
         policy: run.draft,
-        unset: run.draft,
-        tried: &tried,
+        untuned: run.draft,
+        scans: &results,
         hold_rate: new.hold_rate,
         now: new.now,
     };
-    let hold_rate = figures.held(tried.iter().map(|one| &one.plain));
+    let hold_rate = metrics.held_share(results.iter().map(|result| &result.unmodified));
     Ok(hold_rate.map(|hold_rate| Baseline {
         policy: run.draft.name.clone(),
         policy_digest: run.draft.digest().to_string(),
         hold_rate,
-        by_load: figures.by_load(),
-        hold_parts: hold_parts::split(&figures),
+        by_load: metrics.by_load(),
+        hold_parts: hold_parts::split(&metrics),
     }))
 }
 
-fn repeat<'a>(run: &Run<'_>, tried: &Tried<'a>) -> Result<Tried<'a>, CommissionError> {
-    let member = tried.plain.member;
+fn repeat_trials<'a>(run: &RunContext<'_>, original: &ScanTrials<'a>) -> Result<ScanTrials<'a>, CommissionError> {
+    let member = original.unmodified.member;
     let readings = run.reread(member, Modality::Radiography)?;
     let (manifest, strips) = (&member.container.manifest, strips_of(&readings));
-    let mut declaration = of_documents(run, member.container);
-    declaration.retain(|one| one.modality == Modality::Manifest);
-    let judge = |new: &Trial<'a>, readings: Vec<ReadingContent>| {
-        let mut evidence = of_scan(run, &run.models.images, false, manifest, readings);
+    let mut declaration = manifest_and_recorded_evidence(run, member.container);
+    declaration.retain(|item| item.modality == Modality::Manifest);
+    let rescore = |new: &Trial<'a>, readings: Vec<ReadingContent>| {
+        let mut evidence = scan_evidence(run, &run.models.images, false, manifest, readings);
         // The raw scores of external algorithms do not depend on the policy.
         let scores = new
             .evidence
             .iter()
-            .filter(|one| one.modality != Modality::Radiography && run.draft.accepts(one));
+            .filter(|item| item.modality != Modality::Radiography && run.draft.accepts(item));
         evidence.extend(scores.chain(&declaration).cloned());
         Trial {
             member,
@@ -59,18 +59,18 @@ fn repeat<'a>(run: &Run<'_>, tried: &Tried<'a>) -> Result<Tried<'a>, CommissionE
             sensor: new.sensor,
         }
     };
-    let projections = Vec::from_iter(tried.projections.iter().filter_map(|one| {
-        let projected = project(&strips, manifest, one.shape, one.seed)?;
+    let projections = Vec::from_iter(original.projections.iter().filter_map(|item| {
+        let projected = project(&strips, manifest, item.shape, item.seed)?;
         Some(Projection {
-            trial: judge(&one.trial, as_readings(projected.strips)),
-            shape: one.shape,
-            seed: one.seed,
-            half: None,
+            trial: rescore(&item.trial, as_readings(projected.strips)),
+            shape: item.shape,
+            seed: item.seed,
+            half_data: None,
         })
     }));
-    Ok(Tried {
-        plain: judge(&tried.plain, readings),
-        half: None,
+    Ok(ScanTrials {
+        unmodified: rescore(&original.unmodified, readings),
+        half_data: None,
         projections,
         swapped: None,
         calibration: Vec::new(),

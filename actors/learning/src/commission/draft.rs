@@ -16,13 +16,15 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
     let (mut policy, mut changes) = (base.clone(), Vec::new());
     policy.name.clone_from(&options.name);
     if matches!(options.base, Base::BuiltIn(_)) {
-        fit_to(&sources(containers), &mut policy, &mut changes);
+        adapt_to_sources(&sources(containers), &mut policy, &mut changes);
     }
     if let Some(model) = &options.algorithm {
         external::add(&mut policy, model);
     }
     if options.release_unseen {
-        policy.required.retain(|one| one.modality != Modality::Radiography);
+        policy
+            .required
+            .retain(|requirement| requirement.modality != Modality::Radiography);
         let change = "An X-ray image is not required: a container can be released if the beam did not penetrate its load, \
                       and also if the scanner sent no image.";
         changes.push(change.to_owned());
@@ -38,10 +40,10 @@ pub(super) fn drop_simulated_manifest_models(
 ) -> LearnedModels {
     let (mut models, count) = (models.clone(), policy.manifest_models.len());
     let families = models.manifests.remove_simulated();
-    policy.manifest_models.retain(|one| !families.contains(&one.family));
+    policy.manifest_models.retain(|entry| !families.contains(&entry.family));
     if policy.manifest_models.len() < count {
         if let Some(watch) = &mut policy.watch {
-            watch.weights.retain(|one| one.modality != Modality::Manifest);
+            watch.weights.retain(|entry| entry.modality != Modality::Manifest);
         }
         changes.push("Built-in rules replace the declaration models that were trained on simulated trade.".to_owned());
     }
@@ -50,31 +52,32 @@ pub(super) fn drop_simulated_manifest_models(
 
 /// Returns every modality for which at least one container has data.
 pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
-    let of = |one: &Container| {
-        let own = [
-            one.scan.as_ref().map(|_| Modality::Radiography),
-            one.pass.as_ref().map(|_| Modality::Radiation),
-            one.declared.as_ref().map(|_| Modality::Manifest),
+    let modalities_of = |container: &Container| {
+        let primary = [
+            container.scan.as_ref().map(|_| Modality::Radiography),
+            container.pass.as_ref().map(|_| Modality::Radiation),
+            container.declared.as_ref().map(|_| Modality::Manifest),
         ];
-        let recorded = one.recorded.iter().map(|evidence| evidence.modality);
-        Vec::from_iter(own.into_iter().flatten().chain(recorded))
+        let recorded = container.recorded.iter().map(|evidence| evidence.modality);
+        Vec::from_iter(primary.into_iter().flatten().chain(recorded))
     };
-    containers.iter().flat_map(of).collect()
+    containers.iter().flat_map(modalities_of).collect()
 }
 
 /// Adapts the built-in policy, which assumes simulated lanes with every sensor, to the available sources. The radiation
 /// portal always stays required.
-fn fit_to(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
-    let stays = |one: &Requirement| one.modality == Modality::Radiation || sources.contains(&one.modality);
-    let dropped = policy.required.iter().filter(|one| !stays(one));
-    let dropped: Vec<&str> = dropped.map(|one| one.modality.as_str()).collect();
+fn adapt_to_sources(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
+    let stays_required =
+        |entry: &Requirement| entry.modality == Modality::Radiation || sources.contains(&entry.modality);
+    let dropped = policy.required.iter().filter(|entry| !stays_required(entry));
+    let dropped: Vec<&str> = dropped.map(|entry| entry.modality.as_str()).collect();
     if !dropped.is_empty() {
         changes.push(format!(
             "Not required, because the data has none: {}.",
             dropped.join(", ")
         ));
     }
-    policy.required.retain(stays);
+    policy.required.retain(stays_required);
     (policy.look_again, policy.watch) = (None, None);
     changes.push("No rescans and no drift charts: those of the built-in policy are for simulated lanes.".to_owned());
     if sources.contains(&Modality::Radiography) && policy.image_review.is_none() {
@@ -84,21 +87,21 @@ fn fit_to(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<S
     }
     if !sources.contains(&Modality::Manifest) {
         policy.manifest_models.clear();
-        policy.coefficients.retain(|one| one.modality != Modality::Manifest);
+        policy.coefficients.retain(|entry| entry.modality != Modality::Manifest);
         changes.push("Declarations add nothing to the scores, because the data has none to calibrate on.".to_owned());
     }
 }
 
 /// Prepares the policy for a newly trained image model: resets its coefficient, requires an image unless
 /// `release_unseen` is set, and removes stale drift charts.
-pub(super) fn for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
+pub(super) fn prepare_for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
     let modality = Modality::Radiography;
     set_coefficient(policy, modality, 1_000);
     if !options.release_unseen && require(policy, modality) {
         changes.push("An X-ray image is now required of every container.".to_owned());
     }
     if let Some(watch) = &mut policy.watch {
-        watch.weights.retain(|one| one.modality != modality);
+        watch.weights.retain(|chart| chart.modality != modality);
         watch.shares.clear();
         changes.push(
             "The drift charts of the X-ray scanner and of the shares are removed: their baselines no longer hold."
@@ -109,18 +112,23 @@ pub(super) fn for_new_model(policy: &mut Policy, options: &Options, changes: &mu
 }
 
 pub(super) fn set_coefficient(policy: &mut Policy, modality: Modality, permille: i32) {
-    policy.coefficients.retain(|one| one.modality != modality);
+    policy
+        .coefficients
+        .retain(|coefficient| coefficient.modality != modality);
     policy.coefficients.push(Coefficient { modality, permille });
 }
 
 /// Makes `modality` required. Returns true if it was not already required.
 pub(super) fn require(policy: &mut Policy, modality: Modality) -> bool {
-    let new = policy.required.iter().all(|one| one.modality != modality);
-    policy.required.extend(new.then_some(Requirement {
+    let is_new = policy
+        .required
+        .iter()
+        .all(|requirement| requirement.modality != modality);
+    policy.required.extend(is_new.then_some(Requirement {
         modality,
         scope: Scope::Every,
         degraded_is_enough: true,
         otherwise: Tier::Review,
     }));
-    new
+    is_new
 }

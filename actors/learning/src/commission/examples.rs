@@ -4,68 +4,77 @@ use portcullis_domain::explanation::Place;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::policy::Tier;
 
-use super::Run;
-use super::figures::{Figures, in_words};
-use super::judging::Trial;
+use super::RunContext;
+use super::metrics::{TrialMetrics, describe_reason};
 use super::picture::Picture;
 use super::report::Example;
-use super::thresholds::{HELD_ANYWAY, Levels};
+use super::scoring::Trial;
+use super::thresholds::{ALWAYS_HELD, LevelScorer};
 use super::trials::Projection;
 use crate::projection::{Shape, project};
 
 /// Applies separately to false positives and to real finds.
-const OF_A_KIND: usize = 4;
+const EXAMPLES_PER_KIND_MAX: usize = 4;
 const MARKS_MAX: usize = 3;
 
 /// Selects the examples. For each threat shape, picks the median detection and the median miss, to avoid
 /// cherry-picking.
-pub(super) fn choose(run: &Run<'_>, figures: &Figures<'_>) -> Vec<Example> {
-    let levels = Levels::of(figures.unset, figures.now);
-    let is_held = |trial: &Trial<'_>| trial.is_held(figures.policy, figures.now);
+pub(super) fn choose(run: &RunContext<'_>, metrics: &TrialMetrics<'_>) -> Vec<Example> {
+    let levels = LevelScorer::new(metrics.untuned, metrics.now);
+    let is_held = |trial: &Trial<'_>| trial.is_held(metrics.policy, metrics.now);
     let mut chosen: Vec<(&Trial<'_>, Option<&Projection<'_>>)> = Vec::new();
     for (shape, held) in Shape::TESTING.iter().flat_map(|shape| [(shape, true), (shape, false)]) {
-        let wanted = |one: &&Projection<'_>| one.shape.name() == shape.name() && is_held(&one.trial) == held;
-        let mut all: Vec<&Projection<'_>> = figures.projections().filter(wanted).collect();
-        all.retain(|one| levels.level(&one.trial) != HELD_ANYWAY);
-        all.sort_by_cached_key(|one| levels.level(&one.trial));
-        chosen.extend(all.get(all.len() / 2).map(|one| (&one.trial, Some(*one))));
+        let is_match = |item: &&Projection<'_>| item.shape.name() == shape.name() && is_held(&item.trial) == held;
+        let mut candidates: Vec<&Projection<'_>> = metrics.projections().filter(is_match).collect();
+        candidates.retain(|item| levels.level(&item.trial) != ALWAYS_HELD);
+        candidates.sort_by_cached_key(|item| levels.level(&item.trial));
+        chosen.extend(
+            candidates
+                .get(candidates.len() / 2)
+                .map(|item| (&item.trial, Some(*item))),
+        );
     }
-    let false_positives = figures.honest().map(|one| &one.plain).filter(|trial| is_held(trial));
-    let finds = figures.tried.iter().map(|one| &one.plain);
+    let false_positives = metrics
+        .compliant()
+        .map(|item| &item.unmodified)
+        .filter(|trial| is_held(trial));
+    let finds = metrics.scans.iter().map(|item| &item.unmodified);
     let finds = finds.filter(|trial| trial.member.container.is_find());
-    let recorded = false_positives.take(OF_A_KIND).chain(finds.take(OF_A_KIND));
+    let recorded = false_positives
+        .take(EXAMPLES_PER_KIND_MAX)
+        .chain(finds.take(EXAMPLES_PER_KIND_MAX));
     chosen.extend(recorded.map(|trial| (trial, None)));
     let examples = chosen
         .into_iter()
-        .filter_map(|(trial, projection)| example(run, figures, trial, projection));
+        .filter_map(|(trial, projection)| example(run, metrics, trial, projection));
     examples.collect()
 }
 
 fn example(
-    run: &Run<'_>,
-    figures: &Figures<'_>,
+    run: &RunContext<'_>,
+    metrics: &TrialMetrics<'_>,
     trial: &Trial<'_>,
     projection: Option<&Projection<'_>>,
 ) -> Option<Example> {
     let container = trial.member.container;
-    let (mut strips, mut threat) = (run.source.strips(trial.member.at).ok()?, None);
-    if let Some(one) = projection {
-        let projected = project(&strips, &container.manifest, one.shape, one.seed)?;
+    let (mut strips, mut threat) = (run.source.strips(trial.member.source_index).ok()?, None);
+    if let Some(item) = projection {
+        let projected = project(&strips, &container.manifest, item.shape, item.seed)?;
         (strips, threat) = (projected.strips, Some(projected.bounds));
     }
-    let picture = Picture::of(&strips)?;
+    let picture = Picture::from_strips(&strips)?;
     let content = match projection {
-        Some(one) => format!("Projected {}", one.shape.name()),
+        Some(item) => format!("Projected {}", item.shape.name()),
         None if container.is_honest() => "Presumed compliant".to_owned(),
         None => format!("Real find ({})", container.class),
     };
-    let verdict = trial.verdict(figures.policy, figures.now);
-    let reasons: Vec<String> = verdict.reasons.iter().filter_map(in_words).collect();
+    let verdict = trial.verdict(metrics.policy, metrics.now);
+    let reasons: Vec<String> = verdict.reasons.iter().filter_map(describe_reason).collect();
     let findings = trial
         .evidence
         .iter()
-        .flat_map(|one| &one.findings)
-        .map(|noted| &noted.finding);
+        .flat_map(|item| &item.findings)
+        .map(|entry| &entry.finding);
     let marks =
         findings.filter(|finding| matches!(finding.code, FindingCode::DensityAnomaly | FindingCode::AlgorithmRegion));
     Some(Example {
@@ -77,15 +86,15 @@ fn example(
         size: picture.size(),
         threat,
         marks: marks
-            .filter_map(|finding| bounds(&finding.detail))
+            .filter_map(|finding| parse_bounds(&finding.detail))
             .take(MARKS_MAX)
             .collect(),
-        jpeg: picture.shown(),
+        jpeg: picture.report_jpeg(),
     })
 }
 
 /// Parses the bounding box from a finding's detail text.
-fn bounds(detail: &str) -> Option<[u32; 4]> {
+fn parse_bounds(detail: &str) -> Option<[u32; 4]> {
     let [left, top, width, height] = Place::of(detail)?.pixels?;
     Some([left, top, left + width, top + height])
 }

@@ -7,27 +7,27 @@ use portcullis_domain::evidence::{CUSTOM_NAME_MAX, CustomName, Modality, Score};
 use portcullis_domain::policy::{Algorithm, Policy, ScorePoint, SensorKind};
 use portcullis_domain::reading::ImageStrip;
 
-use super::judging::Trial;
-use super::survey::Member;
-use super::thresholds::OBJECTS;
-use super::{Run, draft};
+use super::scoring::Trial;
+use super::survey::DatasetMember;
+use super::thresholds::OBJECT_FAMILIES;
+use super::{RunContext, draft};
 use crate::projection::{Shape, project};
 
 /// The algorithm's weight is halved, because it uses the same image as the built-in model and their errors are
 /// correlated.
-const PERMILLE: i32 = 500;
+const COEFFICIENT_PERMILLE: i32 = 500;
 /// Minimum number of scores per calibration bin (except the last).
-const BIN_MIN: usize = 12;
+const BIN_SIZE_MIN: usize = 12;
 const BINS_MAX: usize = 16;
 
 /// Retries a failed request once. If the retry also fails, all later calls return that error without contacting the
 /// server.
-pub(super) struct Guarded<'a> {
+pub(super) struct RetryingScorer<'a> {
     scorer: &'a dyn Scorer,
     failed: OnceLock<Failure>,
 }
 
-impl<'a> Guarded<'a> {
+impl<'a> RetryingScorer<'a> {
     pub(super) fn new(scorer: &'a dyn Scorer) -> Self {
         Self {
             scorer,
@@ -40,7 +40,7 @@ impl<'a> Guarded<'a> {
     }
 }
 
-impl Scorer for Guarded<'_> {
+impl Scorer for RetryingScorer<'_> {
     fn score(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         if let Some(failure) = self.failure() {
             return Err(failure.clone());
@@ -56,28 +56,29 @@ impl Scorer for Guarded<'_> {
 /// Returns the name of the policy's sensor kind for `model`. If there is none yet, derives an unused name from the
 /// model's name.
 pub(super) fn kind_name(policy: &Policy, model: &Model) -> CustomName {
-    let names_it = |one: &Algorithm| one.model == model.name && one.input == Modality::Radiography;
+    let uses_model = |algorithm: &Algorithm| algorithm.model == model.name && algorithm.input == Modality::Radiography;
     let mut kinds = policy.sensor_kinds.iter();
-    if let Some(kind) = kinds.find(|kind| kind.algorithm.as_ref().is_some_and(names_it)) {
+    if let Some(kind) = kinds.find(|kind| kind.algorithm.as_ref().is_some_and(uses_model)) {
         return kind.name;
     }
-    let plain: String = model
+    let sanitised: String = model
         .name
         .to_lowercase()
         .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     let numbered = (1..).map(|number| format!("algorithm_{number}"));
-    let candidates = [plain[..plain.len().min(CUSTOM_NAME_MAX)].to_owned()]
+    let candidates = [sanitised[..sanitised.len().min(CUSTOM_NAME_MAX)].to_owned()]
         .into_iter()
         .chain(numbered);
-    let free = |name: &String| policy.modality(name).is_none() && !["custom", "controller"].contains(&name.as_str());
-    let name = candidates.filter(free).find_map(|name| name.parse().ok());
+    let is_available =
+        |name: &String| policy.modality(name).is_none() && !["custom", "controller"].contains(&name.as_str());
+    let name = candidates.filter(is_available).find_map(|name| name.parse().ok());
     name.expect("there is always an unused, valid numbered name")
 }
 
 /// Adds the model to the policy, with zero weights until it is calibrated.
 pub(super) fn add(policy: &mut Policy, model: &Model) {
     let name = kind_name(policy, model);
-    let mut families = OBJECTS.to_vec();
+    let mut families = OBJECT_FAMILIES.to_vec();
     families.sort();
     policy.sensor_kinds.retain(|kind| kind.name != name);
     policy.sensor_kinds.push(SensorKind {
@@ -90,20 +91,24 @@ pub(super) fn add(policy: &mut Policy, model: &Model) {
         families,
         calibration: calibration(&[], &[]),
     });
-    draft::set_coefficient(policy, Modality::Custom(name), PERMILLE);
+    draft::set_coefficient(policy, Modality::Custom(name), COEFFICIENT_PERMILLE);
     draft::require(policy, Modality::Custom(name));
     if let Some(watch) = &mut policy.watch {
-        watch.weights.retain(|one| one.modality != Modality::Custom(name));
+        watch.weights.retain(|chart| chart.modality != Modality::Custom(name));
     }
 }
 
 pub(super) fn score_of(trial: &Trial<'_>, name: CustomName) -> Option<Score> {
     let mut evidence = trial.evidence.iter();
-    evidence.find(|one| one.modality == Modality::Custom(name))?.score
+    evidence.find(|item| item.modality == Modality::Custom(name))?.score
 }
 
 /// Scores a scan with each training shape projected into it. These shapes are not used for testing.
-pub(super) fn calibration_scores(run: &Run<'_>, member: &Member<'_>, strips: &[ImageStrip]) -> Vec<Score> {
+pub(super) fn calibration_scores(
+    run: &RunContext<'_>,
+    member: &DatasetMember<'_>,
+    strips: &[ImageStrip],
+) -> Vec<Score> {
     let Some((model, scorer)) = run.options.algorithm.as_ref().zip(run.scorer) else {
         return Vec::new();
     };
@@ -119,36 +124,38 @@ pub(super) fn calibration_scores(run: &Run<'_>, member: &Member<'_>, strips: &[I
 /// Returns the policy's calibration, with negative weights clamped to zero. It is measured on objects in the load only,
 /// so a low score must not cancel evidence from another sensor, or from the built-in model about a floor, wall or
 /// reefer unit.
-pub(super) fn weights(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
-    let mut points = calibration(honest, threats);
+pub(super) fn weights(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
+    let mut points = calibration(compliant, threats);
     points.iter_mut().for_each(|point| point.weight = point.weight.max(0));
     points
 }
 
 /// Estimates log-likelihood ratios in equal-sized bins, and makes them monotonic by pooling adjacent violators
 /// (isotonic regression).
-fn calibration(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
-    let mut all: Vec<(Score, bool)> = honest.iter().map(|score| (*score, false)).collect();
-    all.extend(threats.iter().map(|score| (*score, true)));
-    all.sort_unstable();
+fn calibration(compliant: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
+    let mut labelled: Vec<(Score, bool)> = compliant.iter().map(|score| (*score, false)).collect();
+    labelled.extend(threats.iter().map(|score| (*score, true)));
+    labelled.sort_unstable();
     // Smooth both classes by the equivalent of half a compliant scan, so that a bin with only one class has a finite
     // weight.
-    let prior = 0.5 / honest.len().max(1) as f64;
+    let prior = 0.5 / compliant.len().max(1) as f64;
     let ratio = |bin: &[(Score, bool)]| {
-        let of_threats = bin.iter().filter(|(_, threat)| *threat).count();
-        let share = |count: usize, of: &[Score]| count as f64 / of.len().max(1) as f64 + prior;
-        share(of_threats, threats) / share(bin.len() - of_threats, honest)
+        let threat_count = bin.iter().filter(|(_, threat)| *threat).count();
+        let share = |count: usize, class: &[Score]| count as f64 / class.len().max(1) as f64 + prior;
+        share(threat_count, threats) / share(bin.len() - threat_count, compliant)
     };
-    let size = all.len().div_ceil(BINS_MAX).max(BIN_MIN);
+    let size = labelled.len().div_ceil(BINS_MAX).max(BIN_SIZE_MIN);
     let mut bins: Vec<std::ops::Range<usize>> = Vec::new();
     let mut start = 0;
-    while start < all.len() {
+    while start < labelled.len() {
         // Never split equal scores across bins.
-        let last = all[(start + size).min(all.len()) - 1].0;
-        let mut bin = start..all.partition_point(|(score, _)| *score <= last);
+        let last = labelled[(start + size).min(labelled.len()) - 1].0;
+        let mut bin = start..labelled.partition_point(|(score, _)| *score <= last);
         start = bin.end;
-        while let Some(before) = bins.pop_if(|before| ratio(&all[before.clone()]) >= ratio(&all[bin.clone()])) {
-            bin.start = before.start;
+        while let Some(previous) =
+            bins.pop_if(|previous| ratio(&labelled[previous.clone()]) >= ratio(&labelled[bin.clone()]))
+        {
+            bin.start = previous.start;
         }
         bins.push(bin);
     }
@@ -161,8 +168,8 @@ fn calibration(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
             .to_vec();
     }
     let point = |bin: std::ops::Range<usize>| ScorePoint {
-        score: all[bin.start.midpoint(bin.end)].0,
-        weight: (10_000.0 * libm::log10(ratio(&all[bin]))).round() as i32,
+        score: labelled[bin.start.midpoint(bin.end)].0,
+        weight: (10_000.0 * libm::log10(ratio(&labelled[bin]))).round() as i32,
     };
     bins.into_iter().map(point).collect()
 }
@@ -176,23 +183,23 @@ mod tests {
     }
 
     #[test]
-    fn a_score_that_separates_gets_weight_and_a_constant_or_inverted_one_gets_none() {
+    fn informative_scores_get_weight_but_constant_or_inverted_scores_do_not() {
         let points = calibration(&scores(0..60), &scores(40..160));
         assert!(
             points[0].weight < -8_000 && points.last().unwrap().weight > 8_000,
             "{points:?}"
         );
         assert!(points.is_sorted_by(|a, b| a.score < b.score && a.weight < b.weight));
-        for (honest, threats) in [
+        for (compliant, threats) in [
             (vec![Score(7); 30], vec![Score(7); 90]),
             (scores(100..130), scores(0..90)),
         ] {
-            assert!(calibration(&honest, &threats).iter().all(|point| point.weight == 0));
+            assert!(calibration(&compliant, &threats).iter().all(|point| point.weight == 0));
         }
     }
 
     #[test]
-    fn a_low_score_cancels_no_other_evidence() {
+    fn low_scores_get_zero_weight() {
         let points = weights(&scores(0..60), &scores(40..160));
         assert!(
             points[0].weight == 0 && points.last().unwrap().weight > 8_000,

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use portcullis_domain::evidence::{Ability, Modality};
 use portcullis_domain::finding::FindingCode;
 
-use super::figures::Figures;
-use super::judging::Trial;
+use super::metrics::TrialMetrics;
 use super::rates::rate;
 use super::report::HoldPart;
+use super::scoring::Trial;
 use crate::screening::shows_pair;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,19 +35,19 @@ impl ScanKind {
 }
 
 /// Returns each scan kind's contribution to the hold rate, for the kinds that occur among the compliant scans.
-pub(super) fn split(figures: &Figures<'_>) -> Vec<HoldPart> {
-    let trials = figures.honest().map(|one| &one.plain);
+pub(super) fn split(metrics: &TrialMetrics<'_>) -> Vec<HoldPart> {
+    let trials = metrics.compliant().map(|scan| &scan.unmodified);
     let outcomes =
-        Vec::from_iter(trials.map(|trial| (trial.member, kind_of(trial), trial.is_held(figures.policy, figures.now))));
+        Vec::from_iter(trials.map(|trial| (trial.member, kind_of(trial), trial.is_held(metrics.policy, metrics.now))));
     let kinds = BTreeSet::from_iter(outcomes.iter().map(|(_, kind, _)| *kind));
     let part = |kind: ScanKind| {
         Some(HoldPart {
             kind: kind.as_str(),
-            scans: outcomes.iter().filter(|(_, own, _)| *own == kind).count(),
+            scans: outcomes.iter().filter(|(_, scan_kind, _)| *scan_kind == kind).count(),
             held: rate(
                 outcomes
                     .iter()
-                    .map(|&(member, own, held)| (member, held && own == kind)),
+                    .map(|&(member, scan_kind, held)| (member, held && scan_kind == kind)),
             )?,
         })
     };
@@ -56,13 +56,16 @@ pub(super) fn split(figures: &Figures<'_>) -> Vec<HoldPart> {
 
 fn kind_of(trial: &Trial<'_>) -> ScanKind {
     let container = trial.member.container;
-    let image = trial.evidence.iter().find(|one| one.modality == Modality::Radiography);
-    let unseen = image
-        .and_then(|one| one.total())
+    let image = trial
+        .evidence
+        .iter()
+        .find(|evidence| evidence.modality == Modality::Radiography);
+    let is_inconclusive = image
+        .and_then(|evidence| evidence.total())
         .is_none_or(|step| step.ability == Ability::Shielded);
-    match unseen {
-        true if trial.has(FindingCode::ColumnsMissing) => ScanKind::CutOff,
-        true if trial.has(FindingCode::NotPenetrated) => ScanKind::Opaque,
+    match is_inconclusive {
+        true if trial.has_finding(FindingCode::ColumnsMissing) => ScanKind::CutOff,
+        true if trial.has_finding(FindingCode::NotPenetrated) => ScanKind::Opaque,
         true => ScanKind::Unusable,
         false if container.paired || shows_pair(&trial.evidence) => ScanKind::Paired,
         false if container.manifest.empty => ScanKind::Empty,

@@ -20,7 +20,7 @@ pub(super) const STRENGTHS: [f64; 5] = [0.1, 0.25, 0.5, 1.0, 2.0];
 const HALF_WIDTH_S: f64 = 1.1;
 /// A spectrum with at most this many channels is treated as a set of energy windows.
 const WINDOW_CHANNELS_MAX: usize = 16;
-const ELECTRON_KEV: f64 = 511.0;
+const ELECTRON_REST_ENERGY_KEV: f64 = 511.0;
 
 /// Returns a copy of `pass` with a source injected at a random position in its middle third.
 pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, noise: &mut Noise) -> Vec<ReadingContent> {
@@ -36,37 +36,47 @@ pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, nois
     let length_s: f64 = samples.iter().map(|sample| seconds(sample.real_time_us)).sum();
     let (mut counts, mut gamma_s) = (0.0, 0.0);
     for sample in &samples {
-        for detector in sample.detectors.iter().filter(|one| one.kind == RadiationKind::Gamma) {
+        for detector in sample
+            .detectors
+            .iter()
+            .filter(|panel| panel.kind == RadiationKind::Gamma)
+        {
             counts += detector.counts as f64;
             gamma_s += seconds(sample.real_time_us);
         }
     }
     let peak_cps = strength * counts / f64::max(gamma_s, 1e-6);
-    let nearest_s = length_s * (1.0 + noise.unit()) / 3.0;
+    let closest_approach_s = length_s * (1.0 + noise.unit()) / 3.0;
     // The rate falls with the square of the distance: a Lorentzian in time, whose integral is an arc tangent.
-    let until = |at_s: f64| peak_cps * HALF_WIDTH_S * libm::atan((at_s - nearest_s) / HALF_WIDTH_S);
+    let cumulative_counts =
+        |at_s: f64| peak_cps * HALF_WIDTH_S * libm::atan((at_s - closest_approach_s) / HALF_WIDTH_S);
     let mut start_s = 0.0;
     for sample in &mut samples {
         let end_s = start_s + seconds(sample.real_time_us);
         for detector in sample
             .detectors
             .iter_mut()
-            .filter(|one| one.kind == RadiationKind::Gamma)
+            .filter(|panel| panel.kind == RadiationKind::Gamma)
         {
-            add(detector, nuclide, until(end_s) - until(start_s), noise);
+            add_counts(
+                detector,
+                nuclide,
+                cumulative_counts(end_s) - cumulative_counts(start_s),
+                noise,
+            );
         }
         start_s = end_s;
     }
     injected
 }
 
-fn add(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut Noise) {
-    let below = response(detector, nuclide);
+fn add_counts(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut Noise) {
+    let energy_cdf = response_cdf(detector, nuclide);
     let mut draw = |share: f64| noise.poisson(expected * share.max(0.0)) as u64;
     let mut added = None;
     if let Some(spectrum) = &mut detector.spectrum {
         let edges: Vec<f64> = (0..=spectrum.counts.len())
-            .map(|at| below(edge_kev(spectrum, at)))
+            .map(|channel| energy_cdf(edge_kev(spectrum, channel)))
             .collect();
         let calibrated = edges.first() < edges.last();
         let total = spectrum
@@ -77,31 +87,31 @@ fn add(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut 
             .max(1.0);
         for (counts, edges) in spectrum.counts.iter_mut().zip(edges.windows(2)) {
             // Without an energy calibration, distribute the counts in proportion to the background.
-            let more = draw(if calibrated {
+            let extra = draw(if calibrated {
                 edges[1] - edges[0]
             } else {
                 f64::from(*counts) / total
             });
-            *counts = counts.saturating_add(u32::try_from(more).unwrap_or(u32::MAX));
-            *added.get_or_insert(0) += more;
+            *counts = counts.saturating_add(u32::try_from(extra).unwrap_or(u32::MAX));
+            *added.get_or_insert(0) += extra;
         }
     }
     let total = detector
         .windows
         .iter()
-        .map(|one| one.counts as f64)
+        .map(|entry| entry.counts as f64)
         .sum::<f64>()
         .max(1.0);
     let mut in_windows = None;
     for window in &mut detector.windows {
-        let like_background = window.counts as f64 / total;
-        let more = draw(
+        let background_share = window.counts as f64 / total;
+        let extra = draw(
             window
                 .range_kev
-                .map_or(like_background, |(low, high)| below(high) - below(low)),
+                .map_or(background_share, |(low, high)| energy_cdf(high) - energy_cdf(low)),
         );
-        window.counts = window.counts.saturating_add(more);
-        *in_windows.get_or_insert(0) += more;
+        window.counts = window.counts.saturating_add(extra);
+        *in_windows.get_or_insert(0) += extra;
     }
     let added = added.or(in_windows).unwrap_or_else(|| draw(1.0));
     detector.counts = detector.counts.saturating_add(added);
@@ -114,7 +124,7 @@ fn edge_kev(spectrum: &Spectrum, channel: usize) -> f64 {
 
 /// Returns a function that maps an energy in keV to the fraction of the source's counts that the detector records below
 /// that energy.
-fn response(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64> {
+fn response_cdf(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64> {
     let spectrometer = detector
         .spectrum
         .as_ref()
@@ -126,34 +136,34 @@ fn response(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64>
             Detector::declared(&detector.description).unwrap_or(Detector::of_channel_width(width))
         });
     let templates = templates_of(&spectrometer.unwrap_or(Detector::NAI));
-    let wanted = |one: &&Template| one.nuclide.name == nuclide && one.shielding == Shielding::Plate;
-    let Some(template) = templates.templates.iter().find(wanted) else {
+    let is_match = |candidate: &&Template| candidate.nuclide.name == nuclide && candidate.shielding == Shielding::Plate;
+    let Some(template) = templates.templates.iter().find(is_match) else {
         return Box::new(|_| 0.0);
     };
     if spectrometer.is_none() {
         // Gamma lines below 100 keV are absorbed by the container.
         let lines = template.nuclide.lines.iter().filter(|(kev, _)| *kev >= 100.0);
         let total: f64 = lines.clone().map(|(_, intensity)| intensity).sum();
-        let compton_edge = |kev: f64| kev * 2.0 * kev / (ELECTRON_KEV + 2.0 * kev);
-        return Box::new(move |below| {
+        let compton_edge = |kev: f64| kev * 2.0 * kev / (ELECTRON_REST_ENERGY_KEV + 2.0 * kev);
+        return Box::new(move |limit_kev| {
             let shares = lines
                 .clone()
-                .map(|(kev, intensity)| intensity * (below / compton_edge(*kev)).clamp(0.0, 1.0));
+                .map(|(kev, intensity)| intensity * (limit_kev / compton_edge(*kev)).clamp(0.0, 1.0));
             shares.sum::<f64>() / total
         });
     }
     let edges = templates.grid.edges_kev();
-    let before: Vec<f64> = template
+    let cumulative: Vec<f64> = template
         .shape
         .iter()
         .scan(0.0, |sum, share| Some(std::mem::replace(sum, *sum + share)))
         .collect();
     Box::new(move |kev| match edges.partition_point(|edge| *edge <= kev) {
         0 => 0.0,
-        after if after == edges.len() => 1.0,
-        after => {
-            let within = (kev - edges[after - 1]) / (edges[after] - edges[after - 1]);
-            before[after - 1] + within * template.shape[after - 1]
+        upper if upper == edges.len() => 1.0,
+        upper => {
+            let within = (kev - edges[upper - 1]) / (edges[upper] - edges[upper - 1]);
+            cumulative[upper - 1] + within * template.shape[upper - 1]
         }
     })
 }
@@ -167,23 +177,23 @@ mod tests {
 
     use super::*;
     use crate::recording::Recording;
-    use crate::screening::{Given, screen};
+    use crate::screening::{ScreeningInput, screen};
 
     #[test]
-    fn a_strong_source_is_identified_and_one_without_strength_changes_nothing() {
+    fn strong_source_is_identified_and_zero_strength_changes_nothing() {
         let quiet = Recording::read(include_bytes!("../../../../docs/samples/quiet.n42")).unwrap();
         let quiet = quiet.into_readings();
         let noise = &mut Noise::new(1, 1);
         assert_eq!(inject(&quiet, "Cs137", 0.0, noise), quiet);
         for nuclide in NUCLIDES {
-            let given = Given {
+            let input = ScreeningInput {
                 sensors: vec![(Modality::Radiation, inject(&quiet, nuclide, 2.0, noise))],
-                ..Given::default()
+                ..ScreeningInput::default()
             };
-            let screened = screen(&Policy::first(), &LearnedModels::none(), &given, Timestamp::ZERO);
+            let screened = screen(&Policy::first(), &LearnedModels::none(), &input, Timestamp::ZERO);
             let findings = &screened.evidence[0].findings;
             assert!(
-                findings.iter().any(|noted| noted.finding.detail.contains(nuclide)),
+                findings.iter().any(|entry| entry.finding.detail.contains(nuclide)),
                 "{nuclide}: {findings:?}"
             );
         }

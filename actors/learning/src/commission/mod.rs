@@ -10,15 +10,15 @@ mod baseline;
 mod draft;
 mod examples;
 mod external;
-mod figures;
 mod hold_parts;
 mod injection;
-mod judging;
+mod metrics;
 mod picture;
 mod portal;
 mod rates;
 pub mod report;
 pub mod sample;
+mod scoring;
 mod shipments;
 mod source;
 mod survey;
@@ -40,16 +40,16 @@ use thiserror::Error;
 
 use crate::Estimate;
 use crate::recorded::{Rate, Unreadable};
-use external::Guarded;
-use figures::Figures;
-use judging::Trial;
-use report::{Cause, Data, MoreData, Report, Training};
+use external::RetryingScorer;
+use metrics::TrialMetrics;
+use report::{Cause, DataSummary, MoreData, Report, Training};
+use scoring::Trial;
 pub use shipments::shipments;
 pub use source::{Container, FolderSource, Source};
-use survey::Member;
-use thresholds::Levels;
-use training::Trained;
-use trials::Tried;
+use survey::DatasetMember;
+use thresholds::LevelScorer;
+use training::TrainedModels;
+use trials::ScanTrials;
 
 /// Minimum number of compliant scans for training a model. Allows for some unusable scans among the recommended 30.
 pub const SCANS_MIN: usize = 20;
@@ -61,7 +61,7 @@ pub const TRAINING_MAX: usize = 1_000;
 pub const PASSES_MIN: usize = 20;
 /// A hold rate misses the target if they differ by more than this factor and the target is outside the confidence
 /// interval.
-const FAR: f64 = 2.0;
+const HOLD_RATE_TOLERANCE_FACTOR: f64 = 2.0;
 
 /// Progress callback. Receives the step's name, the number of completed items and the total.
 pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
@@ -116,7 +116,7 @@ pub enum CommissionError {
          commissioning needs {SCANS_MIN} scans of {SHIPMENTS_MIN} shipments, or {PASSES_MIN} passes if no algorithm is calibrated",
         .0.honest_scans, .0.shipments, .0.honest_passes, .0.duplicates.len(), .0.unreadable.len()
     )]
-    TooLittle(Box<Data>),
+    TooLittle(Box<DataSummary>),
     /// The requested hold rate amounts to less than one scan of the data set.
     #[error("a hold rate of {} needs at least {} compliant scans, and the data has {scans}", percent(*.requested), (1.0 / .requested).ceil())]
     RateTooFine {
@@ -153,7 +153,7 @@ pub enum CommissionError {
 }
 
 /// Inputs shared by all commissioning steps.
-struct Run<'a> {
+struct RunContext<'a> {
     source: &'a dyn Source,
     options: &'a Options,
     /// The policy before training.
@@ -163,15 +163,15 @@ struct Run<'a> {
     scorer: Option<&'a dyn Scorer>,
 }
 
-impl Run<'_> {
+impl RunContext<'_> {
     /// Derives a distinct seed for the `nth` use of a container.
-    fn seed_of(&self, member: &Member<'_>, nth: u64) -> u64 {
-        let stream = ((member.at as u64) << 8) | nth;
+    fn seed_of(&self, member: &DatasetMember<'_>, nth: u64) -> u64 {
+        let stream = ((member.source_index as u64) << 8) | nth;
         self.options.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ stream
     }
 
-    fn reread(&self, member: &Member<'_>, modality: Modality) -> Result<Vec<ReadingContent>, CommissionError> {
-        self.source.readings(member.at, modality).map_err(|error| {
+    fn reread(&self, member: &DatasetMember<'_>, modality: Modality) -> Result<Vec<ReadingContent>, CommissionError> {
+        self.source.readings(member.source_index, modality).map_err(|error| {
             let file = member.container.name.clone();
             CommissionError::Changed(Unreadable { file, error })
         })
@@ -193,54 +193,54 @@ pub fn commission(
     let (mut draft, mut changes) = draft::draft(source.containers(), options);
     let kept_models = draft::drop_simulated_manifest_models(&mut draft, models, &mut changes);
     draft.check()?;
-    let guarded = scorer.map(Guarded::new);
-    let run = Run {
+    let retrying = scorer.map(RetryingScorer::new);
+    let run = RunContext {
         source,
         options,
         draft: &draft,
         models: &kept_models,
-        scorer: guarded.as_ref().map(|guarded| guarded as &dyn Scorer),
+        scorer: retrying.as_ref().map(|retrying| retrying as &dyn Scorer),
     };
-    let (members, mut data) = survey::survey(&run, &|done, of| progress("Reading", done, of));
+    let (members, mut data) = survey::survey(&run, &|done, total| progress("Reading", done, total));
     let trained = match can_train(&data, options)? {
         true => Some(training::train(&run, &members, &mut data.untrained, progress)?),
         false => None,
     };
-    let tried = trials::try_all(&run, &members, trained.as_ref(), &|done, of| {
-        progress("Testing scans", done, of)
+    let results = trials::run_all(&run, &members, trained.as_ref(), &|done, total| {
+        progress("Testing scans", done, total)
     })?;
-    if let Some(failure) = guarded.as_ref().and_then(Guarded::failure) {
+    if let Some(failure) = retrying.as_ref().and_then(RetryingScorer::failure) {
         return Err(CommissionError::Algorithm(failure.to_string()));
     }
-    let (unset, policy) = match &trained {
-        Some(trained) => calibrated(&run, trained, &tried, &mut changes),
+    let (untuned, policy) = match &trained {
+        Some(trained) => calibrate_policy(&run, trained, &results, &mut changes),
         None => (draft.clone(), draft.clone()),
     };
     let policy = policy.in_order();
     policy.check()?;
-    let figures = Figures {
+    let evaluation = TrialMetrics {
         policy: &policy,
-        unset: &unset,
-        tried: &tried,
+        untuned: &untuned,
+        scans: &results,
         hold_rate: options.hold_rate,
         now: options.now,
     };
-    let mut report = measure(&run, &figures, &members, trained.as_ref(), data, progress)?;
+    let mut report = build_report(&run, &evaluation, &members, trained.as_ref(), data, progress)?;
     report.changes = changes;
     advice::add(&mut report, &policy, &members, options);
     if trained.is_some() {
         let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
-        let base_run = Run {
+        let base_run = RunContext {
             draft: base,
             models,
             ..run
         };
-        report.baseline = baseline::measure(&base_run, &figures, &|done, of| {
-            progress("Testing the base policy", done, of)
+        report.baseline = baseline::measure(&base_run, &evaluation, &|done, total| {
+            progress("Testing the base policy", done, total)
         })?;
-        report.limits.extend(advice::baseline_limits(base, models, options));
+        report.limits.extend(advice::baseline_caveats(base, models, options));
     }
-    report.warnings = warnings::of(&report);
+    report.warnings = warnings::for_report(&report);
     Ok(Commissioned {
         image_model: trained.map(|trained| trained.model),
         policy,
@@ -250,12 +250,12 @@ pub fn commission(
 
 /// Returns whether there is enough data to train an image model. `Ok(false)` means that only the portal can be
 /// evaluated.
-fn can_train(data: &Data, options: &Options) -> Result<bool, CommissionError> {
+fn can_train(data: &DataSummary, options: &Options) -> Result<bool, CommissionError> {
     let enough = data.honest_scans >= SCANS_MIN && data.shipments >= SHIPMENTS_MIN;
     if !enough && (data.honest_passes < PASSES_MIN || options.algorithm.is_some()) {
         return Err(CommissionError::TooLittle(Box::new(data.clone())));
     }
-    if enough && thresholds::allowed(data.honest_scans, options.hold_rate) == 0 {
+    if enough && thresholds::hold_budget(data.honest_scans, options.hold_rate) == 0 {
         return Err(CommissionError::RateTooFine {
             requested: options.hold_rate,
             scans: data.honest_scans,
@@ -265,55 +265,60 @@ fn can_train(data: &Data, options: &Options) -> Result<bool, CommissionError> {
 }
 
 /// Returns the policy with the new model, both before and after tuning the thresholds for object families.
-fn calibrated(run: &Run<'_>, trained: &Trained, tried: &[Tried<'_>], changes: &mut Vec<String>) -> (Policy, Policy) {
-    let (options, mut unset) = (run.options, run.draft.clone());
-    let honest = tried.iter().map(|one| &one.plain);
-    let honest: Vec<&Trial<'_>> = honest.filter(|trial| trial.member.container.is_honest()).collect();
-    unset.image_model = Some(trained.model.digest());
-    draft::for_new_model(&mut unset, options, changes);
+fn calibrate_policy(
+    run: &RunContext<'_>,
+    trained: &TrainedModels,
+    results: &[ScanTrials<'_>],
+    changes: &mut Vec<String>,
+) -> (Policy, Policy) {
+    let (options, mut untuned) = (run.options, run.draft.clone());
+    let compliant = results.iter().map(|scan| &scan.unmodified);
+    let compliant: Vec<&Trial<'_>> = compliant.filter(|trial| trial.member.container.is_honest()).collect();
+    untuned.image_model = Some(trained.model.digest());
+    draft::prepare_for_new_model(&mut untuned, options, changes);
     if let Some(name) = options
         .algorithm
         .as_ref()
-        .map(|model| external::kind_name(&unset, model))
+        .map(|model| external::kind_name(&untuned, model))
     {
-        let scores = Vec::from_iter(honest.iter().filter_map(|trial| external::score_of(trial, name)));
-        let threats = Vec::from_iter(tried.iter().flat_map(|one| &one.calibration).copied());
-        for kind in unset.sensor_kinds.iter_mut().filter(|kind| kind.name == name) {
+        let scores = Vec::from_iter(compliant.iter().filter_map(|trial| external::score_of(trial, name)));
+        let threats = Vec::from_iter(results.iter().flat_map(|scan| &scan.calibration).copied());
+        for kind in untuned.sensor_kinds.iter_mut().filter(|kind| kind.name == name) {
             kind.calibration = external::weights(&scores, &threats);
         }
     }
-    thresholds::limit_undeclared(&mut unset, &honest, options.hold_rate, options.now);
-    let levels = Levels::of(&unset, options.now);
-    let levels: Vec<i32> = honest.iter().map(|trial| levels.level(trial)).collect();
-    let mut policy = unset.clone();
-    thresholds::set(&mut policy, &levels, options.hold_rate);
-    (unset, policy)
+    thresholds::limit_undeclared(&mut untuned, &compliant, options.hold_rate, options.now);
+    let levels = LevelScorer::new(&untuned, options.now);
+    let levels: Vec<i32> = compliant.iter().map(|trial| levels.level(trial)).collect();
+    let mut policy = untuned.clone();
+    thresholds::set_object_thresholds(&mut policy, &levels, options.hold_rate);
+    (untuned, policy)
 }
 
-fn measure(
-    run: &Run<'_>,
-    figures: &Figures<'_>,
-    members: &[Member<'_>],
-    trained: Option<&Trained>,
-    data: Data,
+fn build_report(
+    run: &RunContext<'_>,
+    evaluation: &TrialMetrics<'_>,
+    members: &[DatasetMember<'_>],
+    trained: Option<&TrainedModels>,
+    data: DataSummary,
     progress: Progress<'_>,
 ) -> Result<Report, CommissionError> {
-    let (options, policy) = (run.options, figures.policy);
+    let (options, policy) = (run.options, evaluation.policy);
     let unscanned: Vec<Trial<'_>> = members
         .iter()
-        .filter(|one| !one.has_scan)
-        .map(portal::as_recorded)
+        .filter(|item| !item.has_scan)
+        .map(portal::unmodified_trial)
         .collect();
     let passes: Vec<&Trial<'_>> = unscanned
         .iter()
         .filter(|trial| trial.member.container.is_honest())
         .collect();
-    let mut honest: Vec<&Trial<'_>> = figures.honest().map(|one| &one.plain).collect();
+    let mut compliant: Vec<&Trial<'_>> = evaluation.compliant().map(|item| &item.unmodified).collect();
     match trained {
-        Some(_) => _ = checked_rate(figures, &passes, false)?,
-        None => honest.extend(&passes),
+        Some(_) => _ = checked_rate(evaluation, &passes, false)?,
+        None => compliant.extend(&passes),
     }
-    let hold_rate = checked_rate(figures, &honest, trained.is_some())?;
+    let hold_rate = checked_rate(evaluation, &compliant, trained.is_some())?;
     let hold_rate = hold_rate.ok_or_else(|| CommissionError::TooLittle(Box::new(data.clone())))?;
     let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
     Ok(Report {
@@ -323,10 +328,10 @@ fn measure(
         seed: options.seed,
         hold_rate_requested: options.hold_rate,
         hold_rate,
-        hold_reasons: figures.causes(&honest),
-        detection: figures.held(figures.projections().map(|one| &one.trial)),
-        by_load: figures.by_load(),
-        hold_parts: trained.map(|_| hold_parts::split(figures)).unwrap_or_default(),
+        hold_reasons: evaluation.hold_reasons(&compliant),
+        detection: evaluation.held_share(evaluation.projections().map(|item| &item.trial)),
+        by_load: evaluation.by_load(),
+        hold_parts: trained.map(|_| hold_parts::split(evaluation)).unwrap_or_default(),
         baseline: None,
         warnings: Vec::new(),
         data,
@@ -339,42 +344,46 @@ fn measure(
             floors: trained.model.references(Structure::Floor),
             end_walls: trained.model.references(Structure::EndWall),
         }),
-        shapes: figures.shapes(),
-        real_finds: figures.real_finds(&unscanned),
-        goods_match: trained.and_then(|trained| figures.goods_match(trained)),
-        portal: portal::measure(run, policy, members, &|done, of| {
-            progress("Injecting sources", done, of)
+        shapes: evaluation.curves_by_shape(),
+        real_finds: evaluation.real_finds(&unscanned),
+        goods_match: trained.and_then(|trained| evaluation.goods_match(trained)),
+        portal: portal::measure(run, policy, members, &|done, total| {
+            progress("Injecting sources", done, total)
         })?,
-        algorithm: options.algorithm.as_ref().map(|model| figures.algorithm(model)),
-        thresholds: figures::thresholds(base, policy),
+        algorithm: options.algorithm.as_ref().map(|model| evaluation.algorithm(model)),
+        thresholds: metrics::thresholds(base, policy),
         changes: Vec::new(),
         limits: Vec::new(),
         more_data: MoreData {
             learning_curve: trained
-                .map(|trained| figures.learning_curve(trained))
+                .map(|trained| evaluation.learning_curve(trained))
                 .unwrap_or_default(),
             ..MoreData::default()
         },
-        examples: examples::choose(run, figures),
+        examples: examples::choose(run, evaluation),
     })
 }
 
 /// Returns the hold rate of compliant containers. Fails if it is far above the target, or far below it after the
 /// thresholds were tuned.
-fn checked_rate(figures: &Figures<'_>, honest: &[&Trial<'_>], set: bool) -> Result<Option<Rate>, CommissionError> {
-    let requested = figures.hold_rate;
+fn checked_rate(
+    evaluation: &TrialMetrics<'_>,
+    compliant: &[&Trial<'_>],
+    was_tuned: bool,
+) -> Result<Option<Rate>, CommissionError> {
+    let requested = evaluation.hold_rate;
     // Use the unclustered interval. The reported one widens when there are few shipments, and could hide a missed
     // target.
     let is_far = |rate: &Rate| {
         let share = Estimate::exact(rate.count, rate.of);
-        (share.value > requested * FAR && share.low > requested)
-            || (set && share.value < requested / FAR && share.high < requested)
+        (share.value > requested * HOLD_RATE_TOLERANCE_FACTOR && share.low > requested)
+            || (was_tuned && share.value < requested / HOLD_RATE_TOLERANCE_FACTOR && share.high < requested)
     };
-    match figures.held(honest.iter().copied()) {
+    match evaluation.held_share(compliant.iter().copied()) {
         Some(reached) if is_far(&reached) => Err(CommissionError::RateMissed {
             requested,
             reached,
-            causes: figures.causes(honest),
+            causes: evaluation.hold_reasons(compliant),
         }),
         reached => Ok(reached),
     }

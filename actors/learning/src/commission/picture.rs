@@ -8,12 +8,12 @@ use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
 /// Size limit of an assembled image.
 const PIXELS_MAX: u64 = 64_000_000;
 /// Width of an image in the report, in pixels.
-const SHOWN_WIDTH: u32 = 720;
+const REPORT_IMAGE_WIDTH: u32 = 720;
 /// Columns and rows of a thumbnail.
-const THUMBNAIL: (u32, u32) = (32, 12);
+const THUMBNAIL_SIZE: (u32, u32) = (32, 12);
 /// Two thumbnails match if no pixel differs by more than this, out of 255. Errors from JPEG compression and rescaling
 /// are smaller.
-const ALIKE: u8 = 3;
+const PIXEL_TOLERANCE: u8 = 3;
 
 /// X-ray transmission at the highest energy, in row-major order.
 pub(super) struct Picture {
@@ -28,7 +28,7 @@ pub(super) struct Thumbnail(Vec<u8>);
 
 impl Picture {
     /// Returns `None` if the strips are empty or the image would be too large.
-    pub(super) fn of(strips: &[ImageStrip]) -> Option<Self> {
+    pub(super) fn from_strips(strips: &[ImageStrip]) -> Option<Self> {
         let first = strips.first()?;
         let ends = strips
             .iter()
@@ -67,14 +67,21 @@ impl Picture {
     }
 
     pub(super) fn thumbnail(&self) -> Thumbnail {
-        Thumbnail(self.scaled(THUMBNAIL.0, THUMBNAIL.1, |share| share).into_raw())
+        Thumbnail(
+            self.scaled(THUMBNAIL_SIZE.0, THUMBNAIL_SIZE.1, |share| share)
+                .into_raw(),
+        )
     }
 
     /// Encodes a JPEG for the report, with square pixels and brightened to show detail in dense loads.
-    pub(super) fn shown(&self) -> Vec<u8> {
+    pub(super) fn report_jpeg(&self) -> Vec<u8> {
         let (width, height) = self.size();
-        let shown = f64::from(SHOWN_WIDTH) * f64::from(height) / (f64::from(width) * self.aspect);
-        self.jpeg(SHOWN_WIDTH, (shown as u32).clamp(1, SHOWN_WIDTH), f32::sqrt)
+        let scaled_height = f64::from(REPORT_IMAGE_WIDTH) * f64::from(height) / (f64::from(width) * self.aspect);
+        self.jpeg(
+            REPORT_IMAGE_WIDTH,
+            (scaled_height as u32).clamp(1, REPORT_IMAGE_WIDTH),
+            f32::sqrt,
+        )
     }
 
     /// Encodes a JPEG of the given size. `curve` maps transmission to grey level.
@@ -106,12 +113,12 @@ impl Thumbnail {
         self.0.iter().map(|cell| u32::from(*cell)).sum()
     }
 
-    pub(super) const SUM_SLACK: u32 = THUMBNAIL.0 * THUMBNAIL.1 * ALIKE as u32;
+    pub(super) const SUM_TOLERANCE: u32 = THUMBNAIL_SIZE.0 * THUMBNAIL_SIZE.1 * PIXEL_TOLERANCE as u32;
 
-    pub(super) fn is_like(&self, other: &Self) -> bool {
+    pub(super) fn is_similar_to(&self, other: &Self) -> bool {
         // Start in the middle to find a difference sooner, since the top rows show only air.
         let cells = || self.0.iter().zip(&other.0);
         let mut cells = cells().skip(self.0.len() / 2).chain(cells());
-        cells.all(|(a, b)| a.abs_diff(*b) <= ALIKE)
+        cells.all(|(a, b)| a.abs_diff(*b) <= PIXEL_TOLERANCE)
     }
 }

@@ -7,27 +7,29 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
 use super::injection::{NUCLIDES, STRENGTHS, inject};
-use super::judging::{Trial, of_pass};
 use super::rates::rate;
-use super::report::{Injected, Named, Portal};
+use super::report::{GroupRate, Injected, Portal};
+use super::scoring::{Trial, portal_evidence};
 use super::shipments::shuffled;
-use super::survey::Member;
-use super::{CommissionError, Run};
+use super::survey::DatasetMember;
+use super::{CommissionError, RunContext};
 use crate::noise::Noise;
 use crate::parallel;
 
 /// Maximum number of passes used for injection. Each is tested with every nuclide at every strength.
-const INJECTED_MAX: usize = 40;
-const INJECTED_MAX_QUICK: usize = 6;
+const INJECTED_PASSES_MAX: usize = 40;
+const INJECTED_PASSES_MAX_QUICK: usize = 6;
 
-fn alone<'a>(member: &Member<'a>) -> Member<'a> {
+fn with_radiation_evidence_only<'a>(member: &DatasetMember<'a>) -> DatasetMember<'a> {
     let mut member = member.clone();
-    member.evidence.retain(|one| one.modality == Modality::Radiation);
+    member
+        .evidence
+        .retain(|evidence| evidence.modality == Modality::Radiation);
     member
 }
 
 /// Returns a trial that uses the member's evidence unchanged.
-pub(super) fn as_recorded<'a>(member: &'a Member<'a>) -> Trial<'a> {
+pub(super) fn unmodified_trial<'a>(member: &'a DatasetMember<'a>) -> Trial<'a> {
     Trial {
         member,
         evidence: Vec::new(),
@@ -37,66 +39,68 @@ pub(super) fn as_recorded<'a>(member: &'a Member<'a>) -> Trial<'a> {
 
 /// Measures the portal's false positive and detection rates. Returns `None` if there are no compliant passes.
 pub(super) fn measure(
-    run: &Run<'_>,
+    run: &RunContext<'_>,
     policy: &Policy,
-    members: &[Member<'_>],
+    members: &[DatasetMember<'_>],
     progress: &dyn Fn(u64, u64),
 ) -> Result<Option<Portal>, CommissionError> {
     let now = run.options.now;
-    let honest = members.iter().filter(|one| one.has_pass && one.container.is_honest());
-    let honest: Vec<Member<'_>> = honest.map(alone).collect();
-    let outcomes: Vec<(&Member<'_>, bool)> = honest
+    let compliant = members
         .iter()
-        .map(|one| (one, as_recorded(one).is_held(policy, now)))
+        .filter(|item| item.has_pass && item.container.is_honest());
+    let compliant: Vec<DatasetMember<'_>> = compliant.map(with_radiation_evidence_only).collect();
+    let outcomes: Vec<(&DatasetMember<'_>, bool)> = compliant
+        .iter()
+        .map(|item| (item, unmodified_trial(item).is_held(policy, now)))
         .collect();
     let Some(held) = rate(outcomes.iter().copied()) else {
         return Ok(None);
     };
-    let mut portals: BTreeMap<&str, Vec<(&Member<'_>, bool)>> = BTreeMap::new();
+    let mut portals: BTreeMap<&str, Vec<(&DatasetMember<'_>, bool)>> = BTreeMap::new();
     for outcome in &outcomes {
         portals.entry(&outcome.0.container.portal).or_default().push(*outcome);
     }
-    let several = portals.len() > 1;
+    let has_multiple_portals = portals.len() > 1;
 
-    let quiet = outcomes.iter().filter(|(_, held)| !held).map(|(member, _)| *member);
-    let mut quiet = shuffled(quiet.collect(), run.options.seed);
-    quiet.truncate(if run.options.quick {
-        INJECTED_MAX_QUICK
+    let released = outcomes.iter().filter(|(_, held)| !held).map(|(member, _)| *member);
+    let mut released = shuffled(released.collect(), run.options.seed);
+    released.truncate(if run.options.quick {
+        INJECTED_PASSES_MAX_QUICK
     } else {
-        INJECTED_MAX
+        INJECTED_PASSES_MAX
     });
     let sources: Vec<(&str, f64)> = NUCLIDES
         .iter()
         .flat_map(|nuclide| STRENGTHS.map(|strength| (*nuclide, strength)))
         .collect();
-    let try_sources = |member: &&Member<'_>| {
+    let try_sources = |member: &&DatasetMember<'_>| {
         let pass = run.reread(member, Modality::Radiation)?;
-        let mut noise = Noise::new(run.options.seed, 1 + member.at as u64);
+        let mut noise = Noise::new(run.options.seed, 1 + member.source_index as u64);
         let held = sources.iter().map(|(nuclide, strength)| {
-            let evidence = of_pass(run, member.container, inject(&pass, nuclide, *strength, &mut noise));
+            let evidence = portal_evidence(run, member.container, inject(&pass, nuclide, *strength, &mut noise));
             Trial {
                 evidence,
-                ..as_recorded(member)
+                ..unmodified_trial(member)
             }
             .is_held(policy, now)
         });
         Ok(held.collect::<Vec<bool>>())
     };
-    let tried: Result<Vec<Vec<bool>>, CommissionError> =
-        parallel::map(&quiet, &try_sources, progress).into_iter().collect();
-    let tried = tried?;
+    let results: Result<Vec<Vec<bool>>, CommissionError> =
+        parallel::map(&released, &try_sources, progress).into_iter().collect();
+    let results = results?;
     let injected = sources.iter().enumerate().filter_map(|(nth, (nuclide, strength))| {
         Some(Injected {
             nuclide: (*nuclide).to_owned(),
             strength: *strength,
-            held: rate(quiet.iter().zip(&tried).map(|(member, held)| (*member, held[nth])))?,
+            held: rate(released.iter().zip(&results).map(|(member, held)| (*member, held[nth])))?,
         })
     });
-    let by_portal = portals.into_iter().filter(|_| several);
+    let by_portal = portals.into_iter().filter(|_| has_multiple_portals);
     Ok(Some(Portal {
         held,
         by_portal: by_portal
-            .filter_map(|(name, outcomes)| Named::of(name, rate(outcomes)))
+            .filter_map(|(name, outcomes)| GroupRate::of(name, rate(outcomes)))
             .collect(),
         injected: injected.collect(),
     }))

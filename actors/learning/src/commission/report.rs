@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use super::survey::Member;
+use super::survey::DatasetMember;
 use crate::recorded::{Rate, Unreadable};
 
 /// The value of [`Report::format`].
@@ -39,13 +39,13 @@ pub struct Report {
     /// Results to check before the policy is used, such as large changes of thresholds.
     pub warnings: Vec<String>,
     /// A summary of the input data.
-    pub data: Data,
+    pub data: DataSummary,
     /// The image model that was trained, if any.
     pub image_model: Option<Training>,
     /// Detection curves for projected threats: first for all shapes combined, then for each shape.
     pub shapes: Vec<Curve>,
     /// Hold rates of containers with a confirmed find, by class.
-    pub real_finds: Vec<Named>,
+    pub real_finds: Vec<GroupRate>,
     /// How well the model detects images that do not match the declared goods.
     pub goods_match: Option<GoodsMatch>,
     /// Results for the radiation portal on its own.
@@ -118,7 +118,7 @@ pub struct Holds {
 
 /// A summary of the input data.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Data {
+pub struct DataSummary {
     /// Number of containers with a scan or a portal pass.
     pub containers: usize,
     /// Number of scans that are presumed compliant.
@@ -138,23 +138,29 @@ pub struct Data {
     /// Files that could not be read. Excluded from all rates.
     pub unreadable: Vec<Unreadable>,
     /// Exact duplicates. Excluded from all rates.
-    pub duplicates: Vec<Copied>,
+    pub duplicates: Vec<DuplicateFile>,
     /// Near-duplicate scans. Each is assigned to the same shipment as the scan that it resembles.
-    pub look_alike: Vec<Copied>,
+    pub look_alike: Vec<DuplicateFile>,
     /// Scans that were evaluated but could not be used for training.
     pub untrained: Vec<Unreadable>,
     /// Files that are not listed in the labels, and declarations without readings.
     pub unused: Vec<String>,
 }
 
+#[doc(hidden)]
+pub use self::DataSummary as Data;
+
 /// A duplicate or near-duplicate file.
 #[derive(Debug, Clone, Serialize)]
-pub struct Copied {
+pub struct DuplicateFile {
     /// The duplicate.
     pub file: String,
     /// The original.
     pub of: String,
 }
+
+#[doc(hidden)]
+pub use self::DuplicateFile as Copied;
 
 /// A reason why compliant containers are held.
 #[derive(Debug, Clone, Serialize)]
@@ -188,12 +194,15 @@ pub struct Training {
 
 /// The hold rate of a named group of containers.
 #[derive(Debug, Clone, Serialize)]
-pub struct Named {
+pub struct GroupRate {
     /// The group's name.
     pub name: String,
     /// The fraction of the group that is held.
     pub held: Rate,
 }
+
+#[doc(hidden)]
+pub use self::GroupRate as Named;
 
 /// Detection rate as a function of hold rate.
 #[derive(Debug, Clone, Serialize)]
@@ -236,7 +245,7 @@ pub struct Portal {
     /// The hold rate of compliant passes.
     pub held: Rate,
     /// The hold rate per portal, if there are several.
-    pub by_portal: Vec<Named>,
+    pub by_portal: Vec<GroupRate>,
     /// Detection rates for sources injected into passes that were not held.
     pub injected: Vec<Injected>,
 }
@@ -281,16 +290,16 @@ pub struct Thresholds {
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct MoreData {
     /// Confidence intervals for the requested hold rate at larger sample sizes.
-    pub intervals: Vec<Outlook>,
+    pub intervals: Vec<IntervalForecast>,
     /// Detection at the requested hold rate, by the number of training scans.
-    pub learning_curve: Vec<Named>,
+    pub learning_curve: Vec<GroupRate>,
     /// Suggestions for which data to collect.
     pub advice: Vec<String>,
 }
 
 /// The exact confidence interval of the hold rate at a hypothetical sample size.
 #[derive(Debug, Clone, Serialize)]
-pub struct Outlook {
+pub struct IntervalForecast {
     /// The number of shipments.
     pub shipments: u64,
     /// Lower bound.
@@ -298,6 +307,9 @@ pub struct Outlook {
     /// Upper bound.
     pub high: f64,
 }
+
+#[doc(hidden)]
+pub use self::IntervalForecast as Outlook;
 
 /// A scan with its verdict.
 #[derive(Debug, Clone, Serialize)]
@@ -321,27 +333,28 @@ impl ByLoad {
     /// Returns the detection rate of projected threats in laden containers. Holds for lack of a clear view do not
     /// count.
     pub fn laden_detection(loads: &[Self]) -> Option<Rate> {
-        Some(loads.iter().find(|one| one.load == "laden")?.threats?.found)
+        Some(loads.iter().find(|entry| entry.load == "laden")?.threats?.found)
     }
 }
 
-impl Data {
-    pub(super) fn count(&mut self, members: &[Member<'_>]) {
-        let honest = || members.iter().filter(|one| one.container.is_honest());
-        let scans = || honest().filter(|one| one.has_scan);
-        let is_declared = |one: &&Member<'_>| one.evidence.iter().any(|evidence| !evidence.modality.is_measured());
+impl DataSummary {
+    pub(super) fn count_members(&mut self, members: &[DatasetMember<'_>]) {
+        let compliant = || members.iter().filter(|member| member.container.is_honest());
+        let scans = || compliant().filter(|member| member.has_scan);
+        let is_declared =
+            |member: &&DatasetMember<'_>| member.evidence.iter().any(|evidence| !evidence.modality.is_measured());
         self.containers = members.len();
         self.honest_scans = scans().count();
-        self.shipments = BTreeSet::from_iter(scans().map(|one| one.shipment)).len();
-        self.honest_passes = honest().filter(|one| one.has_pass).count();
-        self.finds = members.iter().filter(|one| one.container.is_find()).count();
-        self.read_as_suspicious = members.iter().filter(|one| one.container.is_suspicious()).count();
-        self.read_as_unreadable = members.len() - honest().count() - self.finds - self.read_as_suspicious;
+        self.shipments = BTreeSet::from_iter(scans().map(|member| member.shipment)).len();
+        self.honest_passes = compliant().filter(|member| member.has_pass).count();
+        self.finds = members.iter().filter(|member| member.container.is_find()).count();
+        self.read_as_suspicious = members.iter().filter(|member| member.container.is_suspicious()).count();
+        self.read_as_unreadable = members.len() - compliant().count() - self.finds - self.read_as_suspicious;
         self.declared = members.iter().filter(is_declared).count();
     }
 }
 
-impl Named {
+impl GroupRate {
     pub(super) fn of(name: &str, held: Option<Rate>) -> Option<Self> {
         held.map(|held| Self {
             name: name.to_owned(),

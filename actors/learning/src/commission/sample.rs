@@ -38,8 +38,11 @@ pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64
     let write = |visit: &Visit| {
         let readings = |modality| Vec::from_iter(source.readings(modality, visit).map(|(_, content)| content));
         let file = |extension: &str| directory.join(format!("{}.{extension}", visit.equipment));
-        std::fs::write(file("jpg"), scan(&readings(Modality::Radiography)).unwrap_or_default())?;
-        std::fs::write(file("n42"), record(&readings(Modality::Radiation), true))?;
+        std::fs::write(
+            file("jpg"),
+            scan_jpeg(&readings(Modality::Radiography)).unwrap_or_default(),
+        )?;
+        std::fs::write(file("n42"), n42_xml(&readings(Modality::Radiation), true))?;
         std::fs::write(file("xml"), declaration(visit))
     };
     let visits = visits(containers.min(CONTAINERS_MAX) as usize, seed);
@@ -53,13 +56,13 @@ pub fn image_file(source: &ReadingSource, visit: &Visit) -> Option<Vec<u8>> {
             .readings(Modality::Radiography, visit)
             .map(|(_, content)| content),
     );
-    Picture::of(&strips_of(&readings))?.png()
+    Picture::from_strips(&strips_of(&readings))?.png()
 }
 
 /// Encodes the portal pass of a simulated visit as N42, without a date or container number.
 pub fn portal_file(source: &ReadingSource, visit: &Visit) -> String {
     let readings = source.readings(Modality::Radiation, visit);
-    record(&Vec::from_iter(readings.map(|(_, content)| content)), false)
+    n42_xml(&Vec::from_iter(readings.map(|(_, content)| content)), false)
 }
 
 fn visits(count: usize, seed: u64) -> Vec<Visit> {
@@ -68,14 +71,14 @@ fn visits(count: usize, seed: u64) -> Vec<Visit> {
         swapped_permille: 0,
         ..PortOptions::for_terminal("T1").expect("T1 is a valid terminal name")
     };
-    let goods = |visit: &Visit| {
+    let single_heading = |visit: &Visit| {
         declared_heading(&visit.announcement.manifest).filter(|_| visit.announcement.manifest.goods.len() == 1)
     };
     let mut traded = BTreeSet::new();
     for heading in PortPlan::new(0, BATCH, options.clone())
         .visits()
         .iter()
-        .filter_map(goods)
+        .filter_map(single_heading)
     {
         if traded.len() < HEADINGS {
             traded.insert(heading);
@@ -85,22 +88,22 @@ fn visits(count: usize, seed: u64) -> Vec<Visit> {
     let plans = (0..).map(|batch: u64| PortPlan::new(seed.rotate_left(20) ^ batch, BATCH, options.clone()));
     plans
         .flat_map(|plan| plan.visits().to_vec())
-        .filter(|visit| goods(visit).is_some_and(|heading| traded.contains(&heading)))
+        .filter(|visit| single_heading(visit).is_some_and(|heading| traded.contains(&heading)))
         .filter(|visit| visit.equipment.findings().is_empty() && numbers.insert(visit.equipment.clone()))
         .take(count)
         .collect()
 }
 
-fn scan(readings: &[ReadingContent]) -> Option<Vec<u8>> {
+fn scan_jpeg(readings: &[ReadingContent]) -> Option<Vec<u8>> {
     let strips = strips_of(readings);
-    let (picture, first) = (Picture::of(&strips)?, strips.first()?);
+    let (picture, first) = (Picture::from_strips(&strips)?, strips.first()?);
     let (width, height) = picture.size();
     let (width, height) = (width * first.column_um / PIXEL_UM.0, height * first.row_um / PIXEL_UM.1);
     Some(picture.jpeg(width, height, |transmission| libm::powf(transmission, GAMMA)))
 }
 
 /// Formats gross counts as an N42.42-2012 document.
-fn record(readings: &[ReadingContent], is_dated: bool) -> String {
+fn n42_xml(readings: &[ReadingContent], is_dated: bool) -> String {
     let samples = readings.iter().filter_map(|content| match content {
         ReadingContent::RadiationBackground(sample) => Some(("Background", sample)),
         ReadingContent::Radiation(sample) => Some(("Foreground", sample)),

@@ -20,27 +20,30 @@ impl Shipments {
     pub(super) fn by_keys<'a>(keys: impl ExactSizeIterator<Item = &'a [String]>) -> Self {
         let mut shipments = Self((0..keys.len()).collect());
         let mut first = BTreeMap::new();
-        for (at, key) in keys
+        for (index, key) in keys
             .enumerate()
-            .flat_map(|(at, keys)| keys.iter().map(move |key| (at, key)))
+            .flat_map(|(index, keys)| keys.iter().map(move |key| (index, key)))
         {
-            shipments.join(at, *first.entry(key).or_insert(at));
+            shipments.join(index, *first.entry(key).or_insert(index));
         }
         shipments
     }
 
     /// Merges the shipments of containers with near-identical images. Returns the matched pairs; the search stops at
     /// each container's first match.
-    pub(super) fn join_alike(&mut self, thumbnails: &[(usize, &Thumbnail)]) -> Vec<(usize, usize)> {
-        let mut sorted: Vec<_> = thumbnails.iter().map(|(at, one)| (one.sum(), *at, *one)).collect();
-        sorted.sort_by_key(|(sum, at, _)| (*sum, *at));
+    pub(super) fn join_near_duplicates(&mut self, thumbnails: &[(usize, &Thumbnail)]) -> Vec<(usize, usize)> {
+        let mut sorted: Vec<_> = thumbnails
+            .iter()
+            .map(|(index, image)| (image.sum(), *index, *image))
+            .collect();
+        sorted.sort_by_key(|(sum, index, _)| (*sum, *index));
         let mut pairs = Vec::new();
-        for (position, (sum, at, thumbnail)) in sorted.iter().enumerate() {
+        for (position, (sum, index, thumbnail)) in sorted.iter().enumerate() {
             let near = sorted[..position].iter().rev().take(NEIGHBOURS_MAX);
-            let mut near = near.take_while(|(other, ..)| sum - other <= Thumbnail::SUM_SLACK);
-            if let Some((_, other, _)) = near.find(|(.., other)| thumbnail.is_like(other)) {
-                self.join(*at, *other);
-                pairs.push((*at.max(other), *at.min(other)));
+            let mut near = near.take_while(|(other, ..)| sum - other <= Thumbnail::SUM_TOLERANCE);
+            if let Some((_, other, _)) = near.find(|(.., other)| thumbnail.is_similar_to(other)) {
+                self.join(*index, *other);
+                pairs.push((*index.max(other), *index.min(other)));
             }
         }
         pairs.sort_unstable();
@@ -48,16 +51,16 @@ impl Shipments {
     }
 
     /// Returns the lowest container index in the same shipment.
-    pub(super) fn of(&mut self, mut at: usize) -> usize {
-        while self.0[at] != at {
-            self.0[at] = self.0[self.0[at]];
-            at = self.0[at];
+    pub(super) fn root(&mut self, mut index: usize) -> usize {
+        while self.0[index] != index {
+            self.0[index] = self.0[self.0[index]];
+            index = self.0[index];
         }
-        at
+        index
     }
 
     pub(super) fn join(&mut self, a: usize, b: usize) {
-        let (a, b) = (self.of(a), self.of(b));
+        let (a, b) = (self.root(a), self.root(b));
         self.0[a.max(b)] = a.min(b);
     }
 }
@@ -71,15 +74,15 @@ pub fn shipments<E>(
     mut visit: impl FnMut(usize, Result<Vec<ImageStrip>, String>) -> Result<(), E>,
 ) -> Result<Vec<usize>, E> {
     let (containers, mut thumbnails) = (source.containers(), Vec::new());
-    for at in (0..containers.len()).filter(|at| containers[*at].scan.is_some()) {
-        let strips = source.strips(at);
-        let picture = strips.as_deref().ok().and_then(Picture::of);
-        thumbnails.extend(picture.map(|picture| (at, picture.thumbnail())));
-        visit(at, strips)?;
+    for index in (0..containers.len()).filter(|index| containers[*index].scan.is_some()) {
+        let strips = source.strips(index);
+        let picture = strips.as_deref().ok().and_then(Picture::from_strips);
+        thumbnails.extend(picture.map(|picture| (index, picture.thumbnail())));
+        visit(index, strips)?;
     }
-    let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
-    shipments.join_alike(&Vec::from_iter(thumbnails.iter().map(|(at, one)| (*at, one))));
-    Ok((0..containers.len()).map(|at| shipments.of(at)).collect())
+    let mut shipments = Shipments::by_keys(containers.iter().map(|item| item.shipment_keys.as_slice()));
+    shipments.join_near_duplicates(&Vec::from_iter(thumbnails.iter().map(|(index, item)| (*index, item))));
+    Ok((0..containers.len()).map(|index| shipments.root(index)).collect())
 }
 
 /// The training set and the assignment of its shipments to cross-validation folds.
@@ -94,24 +97,28 @@ pub(super) struct Split {
 impl Split {
     /// Assigns whole shipments to folds until the training set has `max_scans` scans. `scans` holds
     /// `(container, shipment)` pairs.
-    pub(super) fn deal(scans: &[(usize, usize)], folds: usize, most: usize, seed: u64) -> Self {
+    pub(super) fn assign(scans: &[(usize, usize)], folds: usize, max_scans: usize, seed: u64) -> Self {
         let mut shipments: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (container, shipment) in scans {
             shipments.entry(*shipment).or_default().push(*container);
         }
         // Prevent one large shipment from dominating the training set.
-        let of_one_most = if scans.len() > most { most / (4 * folds) } else { most };
+        let max_per_shipment = if scans.len() > max_scans {
+            max_scans / (4 * folds)
+        } else {
+            max_scans
+        };
         let mut sizes = vec![0; folds];
         let mut split = Self {
             training: Vec::new(),
             folds: BTreeMap::new(),
         };
         for (shipment, containers) in shuffled(shipments.into_iter().collect(), seed) {
-            let room = most - split.training.len();
-            let Some(fold) = (0..folds).min_by_key(|fold| sizes[*fold]).filter(|_| room > 0) else {
+            let remaining = max_scans - split.training.len();
+            let Some(fold) = (0..folds).min_by_key(|fold| sizes[*fold]).filter(|_| remaining > 0) else {
                 break;
             };
-            let taken = &containers[..containers.len().min(room).min(of_one_most.max(1))];
+            let taken = &containers[..containers.len().min(remaining).min(max_per_shipment.max(1))];
             sizes[fold] += taken.len();
             split.training.extend(taken.iter().map(|container| (*container, fold)));
             split.folds.insert(shipment, fold);
@@ -150,21 +157,21 @@ mod tests {
         let keys = [&["a"][..], &["b"], &["c"], &["b", "a"]];
         let keys = keys.map(|keys| Vec::from_iter(keys.iter().map(|key| (*key).to_owned())));
         let mut shipments = Shipments::by_keys(keys.iter().map(Vec::as_slice));
-        assert_eq!([0, 1, 2, 3].map(|at| shipments.of(at)), [0, 0, 2, 0]);
+        assert_eq!([0, 1, 2, 3].map(|index| shipments.root(index)), [0, 0, 2, 0]);
     }
 
     #[test]
     fn no_shipment_is_in_two_folds_and_training_is_bounded() {
         let scans: Vec<(usize, usize)> = (0..10_000)
-            .map(|at| (at, if at < 3_000 { 0 } else { at / 7 }))
+            .map(|index| (index, if index < 3_000 { 0 } else { index / 7 }))
             .collect();
-        let split = Split::deal(&scans, 5, 400, 1);
+        let split = Split::assign(&scans, 5, 400, 1);
         assert_eq!(split.training.len(), 400);
         for (container, fold) in &split.training {
             assert_eq!(split.fold_of(scans[*container].1), Some(*fold));
         }
         for fold in 0..5 {
-            let size = split.training.iter().filter(|(_, of)| *of == fold).count();
+            let size = split.training.iter().filter(|(_, assigned)| *assigned == fold).count();
             assert!((60..=100).contains(&size), "{size}");
         }
     }

@@ -14,7 +14,7 @@ use crate::recorded::{self, Unreadable};
 use crate::scan_file::Scan;
 
 /// Label classes with no visible hidden object: misdeclared goods, and radioactive sources too small to see.
-const NO_OBJECT: [&str; 6] = [
+const CLASSES_WITHOUT_OBJECT: [&str; 6] = [
     "undeclared",
     "misdeclared",
     "natural",
@@ -62,7 +62,7 @@ pub trait Source: Sync {
     ///
     /// # Errors
     /// Fails if the readings cannot be loaded.
-    fn readings(&self, at: usize, modality: Modality) -> Result<Vec<ReadingContent>, String>;
+    fn readings(&self, index: usize, modality: Modality) -> Result<Vec<ReadingContent>, String>;
 
     /// Returns the files already known to be unreadable before any readings are loaded.
     fn unreadable(&self) -> &[Unreadable];
@@ -76,15 +76,15 @@ pub trait Source: Sync {
     ///
     /// # Errors
     /// Fails if the scan cannot be loaded.
-    fn strips(&self, at: usize) -> Result<Vec<ImageStrip>, String> {
-        Ok(strips_of(&self.readings(at, Modality::Radiography)?))
+    fn strips(&self, index: usize) -> Result<Vec<ImageStrip>, String> {
+        Ok(strips_of(&self.readings(index, Modality::Radiography)?))
     }
 
     /// Returns the marked regions of a container's scan, in the pixel coordinates of its strips.
     ///
     /// # Errors
     /// Fails if a region lies outside the image.
-    fn marks(&self, _at: usize, _strips: &[ImageStrip]) -> Result<Vec<Bounds>, String> {
+    fn marks(&self, _index: usize, _strips: &[ImageStrip]) -> Result<Vec<Bounds>, String> {
         Ok(Vec::new())
     }
 }
@@ -134,15 +134,15 @@ impl Source for FolderSource {
         &self.containers
     }
 
-    fn readings(&self, at: usize, modality: Modality) -> Result<Vec<ReadingContent>, String> {
-        let label = self.folder.visits.get(at).and_then(|visit| match modality {
+    fn readings(&self, index: usize, modality: Modality) -> Result<Vec<ReadingContent>, String> {
+        let label = self.folder.visits.get(index).and_then(|visit| match modality {
             Modality::Radiography => visit.scan.as_ref(),
             Modality::Radiation => visit.pass.as_ref(),
             _ => None,
         });
         let label = label.ok_or_else(|| format!("there is no file from {}", modality.instrument()))?;
-        let read = recorded::readings(&self.directory, label);
-        read.map(|(_, readings)| readings).map_err(|failed| failed.error)
+        let result = recorded::load_readings(&self.directory, label);
+        result.map(|(_, readings)| readings).map_err(|failed| failed.error)
     }
 
     fn unreadable(&self) -> &[Unreadable] {
@@ -153,18 +153,18 @@ impl Source for FolderSource {
         &self.folder.unused
     }
 
-    fn marks(&self, at: usize, strips: &[ImageStrip]) -> Result<Vec<Bounds>, String> {
-        let label = self.folder.visits.get(at).and_then(|visit| visit.scan.as_ref());
+    fn marks(&self, index: usize, strips: &[ImageStrip]) -> Result<Vec<Bounds>, String> {
+        let label = self.folder.visits.get(index).and_then(|visit| visit.scan.as_ref());
         let Some((label, strip)) = label.filter(|label| !label.marks.is_empty()).zip(strips.first()) else {
             return Ok(Vec::new());
         };
         let bytes = crate::input_file::read(&self.directory.join(&label.file)).map_err(|error| error.to_string())?;
         let scan = Scan::read(&bytes).map_err(|error| error.to_string())?;
-        let placed = |mark: &Bounds| {
+        let to_strip_bounds = |mark: &Bounds| {
             let outside = || format!("the mark {mark:?} lies outside the image; correct it in the labels");
             scan.in_strips(*mark, strip.column_um).ok_or_else(outside)
         };
-        label.marks.iter().map(placed).collect()
+        label.marks.iter().map(to_strip_bounds).collect()
     }
 }
 
@@ -173,7 +173,7 @@ fn is_find(class: &str) -> bool {
 }
 
 fn shows_object(scan: &Label) -> bool {
-    is_find(&scan.class) && !(scan.marks.is_empty() && NO_OBJECT.contains(&scan.class.as_str()))
+    is_find(&scan.class) && !(scan.marks.is_empty() && CLASSES_WITHOUT_OBJECT.contains(&scan.class.as_str()))
 }
 
 fn container(visit: &Visit) -> Container {

@@ -8,18 +8,18 @@ use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::reading::ReadingContent;
 
 use super::picture::{Picture, Thumbnail};
-use super::report::{Copied, Data};
+use super::report::{DataSummary, DuplicateFile};
 use super::shipments::Shipments;
 use super::source::Container;
-use super::{Run, judging};
+use super::{RunContext, scoring};
 use crate::parallel;
 use crate::recorded::Unreadable;
 
 /// A container with a usable scan or portal pass.
 #[derive(Debug, Clone)]
-pub(super) struct Member<'a> {
+pub(super) struct DatasetMember<'a> {
     /// Index into the source's containers.
-    pub(super) at: usize,
+    pub(super) source_index: usize,
     pub(super) container: &'a Container,
     /// An ID shared by all containers in a shipment.
     pub(super) shipment: usize,
@@ -31,78 +31,82 @@ pub(super) struct Member<'a> {
 
 /// The result of reading one container's files. Each `u64` is a content hash for duplicate detection.
 #[derive(Default)]
-struct Surveyed {
+struct FileSummary {
     scan: Option<(u64, Thumbnail)>,
     pass: Option<(u64, Vec<Evidence>)>,
     unreadable: Vec<Unreadable>,
 }
 
-pub(super) fn survey<'a>(run: &Run<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<Member<'a>>, Data) {
+pub(super) fn survey<'a>(run: &RunContext<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<DatasetMember<'a>>, DataSummary) {
     let containers = run.source.containers();
     let positions: Vec<usize> = (0..containers.len()).collect();
-    let mut seen = parallel::map(&positions, &|at| look(run, *at), progress);
-    let mut data = Data {
+    let mut surveyed = parallel::map(&positions, &|index| summarise_files(run, *index), progress);
+    let mut data = DataSummary {
         unreadable: run.source.unreadable().to_vec(),
         unused: run.source.unused().to_vec(),
-        ..Data::default()
+        ..DataSummary::default()
     };
     data.unreadable
-        .extend(seen.iter_mut().flat_map(|one| one.unreadable.drain(..)));
+        .extend(surveyed.iter_mut().flat_map(|item| item.unreadable.drain(..)));
 
-    let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
-    data.duplicates = drop_duplicates(containers, &mut seen, &mut shipments);
-    let scans = seen.iter().enumerate();
+    let mut shipments = Shipments::by_keys(containers.iter().map(|item| item.shipment_keys.as_slice()));
+    data.duplicates = drop_duplicates(containers, &mut surveyed, &mut shipments);
+    let scans = surveyed.iter().enumerate();
     let thumbnails: Vec<_> = scans
-        .filter_map(|(at, one)| Some((at, &one.scan.as_ref()?.1)))
+        .filter_map(|(index, item)| Some((index, &item.scan.as_ref()?.1)))
         .collect();
-    let alike = shipments.join_alike(&thumbnails).into_iter();
-    data.look_alike = alike
-        .map(|(at, other)| Copied {
-            file: containers[at].name.clone(),
+    let near_duplicates = shipments.join_near_duplicates(&thumbnails).into_iter();
+    data.look_alike = near_duplicates
+        .map(|(index, other)| DuplicateFile {
+            file: containers[index].name.clone(),
             of: containers[other].name.clone(),
         })
         .collect();
 
-    let usable = seen.into_iter().enumerate();
-    let usable = usable.filter(|(_, seen)| seen.scan.is_some() || seen.pass.is_some());
-    let members: Vec<Member<'a>> = usable
-        .map(|(at, seen)| Member {
-            at,
-            container: &containers[at],
-            shipment: shipments.of(at),
-            has_scan: seen.scan.is_some(),
-            has_pass: seen.pass.is_some(),
-            evidence: judging::of_documents(run, &containers[at])
+    let usable = surveyed.into_iter().enumerate();
+    let usable = usable.filter(|(_, surveyed)| surveyed.scan.is_some() || surveyed.pass.is_some());
+    let members: Vec<DatasetMember<'a>> = usable
+        .map(|(index, surveyed)| DatasetMember {
+            source_index: index,
+            container: &containers[index],
+            shipment: shipments.root(index),
+            has_scan: surveyed.scan.is_some(),
+            has_pass: surveyed.pass.is_some(),
+            evidence: scoring::manifest_and_recorded_evidence(run, &containers[index])
                 .into_iter()
-                .chain(seen.pass.into_iter().flat_map(|(_, evidence)| evidence))
+                .chain(surveyed.pass.into_iter().flat_map(|(_, evidence)| evidence))
                 .collect(),
         })
         .collect();
-    data.count(&members);
+    data.count_members(&members);
     (members, data)
 }
 
-fn look(run: &Run<'_>, at: usize) -> Surveyed {
-    let container = &run.source.containers()[at];
-    let mut seen = Surveyed::default();
-    let mut refuse = |file: &String, error: String| {
+fn summarise_files(run: &RunContext<'_>, index: usize) -> FileSummary {
+    let container = &run.source.containers()[index];
+    let mut summary = FileSummary::default();
+    let mut record_error = |file: &String, error: String| {
         let file = file.clone();
-        seen.unreadable.push(Unreadable { file, error });
+        summary.unreadable.push(Unreadable { file, error });
     };
     let scan = container.scan.as_ref().and_then(|file| {
-        let strips = run.source.strips(at);
-        let picture = strips.and_then(|strips| Picture::of(&strips).ok_or("the readings make no image".to_owned()));
-        let picture = picture.map_err(|error| refuse(file, error)).ok()?;
+        let strips = run.source.strips(index);
+        let picture =
+            strips.and_then(|strips| Picture::from_strips(&strips).ok_or("the readings make no image".to_owned()));
+        let picture = picture.map_err(|error| record_error(file, error)).ok()?;
         let mut hasher = DefaultHasher::new();
         picture.pixels().hash(&mut hasher);
         Some((hasher.finish(), picture.thumbnail()))
     });
     let pass = container.pass.as_ref().and_then(|file| {
-        let readings = run.source.readings(at, Modality::Radiation);
-        let readings = readings.map_err(|error| refuse(file, error)).ok()?;
-        Some((fingerprint(&readings), judging::of_pass(run, container, readings)))
+        let readings = run.source.readings(index, Modality::Radiation);
+        let readings = readings.map_err(|error| record_error(file, error)).ok()?;
+        Some((
+            fingerprint(&readings),
+            scoring::portal_evidence(run, container, readings),
+        ))
     });
-    Surveyed { scan, pass, ..seen }
+    FileSummary { scan, pass, ..summary }
 }
 
 /// Hashes the counts of a pass, for duplicate detection.
@@ -122,38 +126,46 @@ fn fingerprint(pass: &[ReadingContent]) -> u64 {
 
 /// Keeps one of each set of identical scans or passes, preferring a find, then a suspicious copy, then a compliant one.
 /// Two compliant containers on one trailer are both kept, because a lane would hold both for their shared image.
-fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed], shipments: &mut Shipments) -> Vec<Copied> {
+fn drop_duplicates(
+    containers: &[Container],
+    summaries: &mut [FileSummary],
+    shipments: &mut Shipments,
+) -> Vec<DuplicateFile> {
     let mut order: Vec<usize> = (0..containers.len()).collect();
-    order.sort_by_key(|at| (!containers[*at].is_find(), containers[*at].is_honest()));
+    order.sort_by_key(|index| (!containers[*index].is_find(), containers[*index].is_honest()));
     let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());
-    let mut is_copy = |hash: u64, at: usize, file: &Option<String>| {
+    let mut is_copy = |hash: u64, index: usize, file: &Option<String>| {
         let file = file.clone().unwrap_or_default();
-        let (original, of) = first.entry(hash).or_insert_with(|| (at, file.clone())).clone();
-        let is_pair = [at, original]
+        let (original, original_file) = first.entry(hash).or_insert_with(|| (index, file.clone())).clone();
+        let is_pair = [index, original]
             .iter()
-            .all(|one| containers[*one].paired && containers[*one].is_honest());
-        if original == at || (is_pair && shipments.of(at) == shipments.of(original)) {
+            .all(|item| containers[*item].paired && containers[*item].is_honest());
+        if original == index || (is_pair && shipments.root(index) == shipments.root(original)) {
             return false;
         }
-        duplicates.push(Copied { file, of });
+        duplicates.push(DuplicateFile {
+            file,
+            of: original_file,
+        });
         true
     };
     let hashes = Vec::from_iter(
-        seen.iter()
+        summaries
+            .iter()
             .enumerate()
-            .filter_map(|(at, one)| Some((at, one.scan.as_ref()?.0))),
+            .filter_map(|(index, item)| Some((index, item.scan.as_ref()?.0))),
     );
-    for at in order {
-        seen[at]
+    for index in order {
+        summaries[index]
             .scan
-            .take_if(|(hash, _)| is_copy(*hash, at, &containers[at].scan));
-        seen[at]
+            .take_if(|(hash, _)| is_copy(*hash, index, &containers[index].scan));
+        summaries[index]
             .pass
-            .take_if(|(hash, _)| is_copy(*hash, at, &containers[at].pass));
+            .take_if(|(hash, _)| is_copy(*hash, index, &containers[index].pass));
     }
     // The retained scan also represents its duplicates, so merge their shipments.
-    for (at, hash) in hashes {
-        shipments.join(at, first[&hash].0);
+    for (index, hash) in hashes {
+        shipments.join(index, first[&hash].0);
     }
     duplicates
 }
@@ -164,7 +176,7 @@ mod tests {
     use crate::recorded::labels::HONEST;
 
     #[test]
-    fn both_containers_of_a_trailer_count_unless_one_has_a_find() {
+    fn paired_containers_are_both_kept_unless_one_has_a_find() {
         for (paired, class, dropped) in [(true, HONEST, 0), (true, "narcotics", 1), (false, HONEST, 1)] {
             let containers = [HONEST, class].map(|class| Container {
                 class: class.to_owned(),
@@ -172,12 +184,16 @@ mod tests {
                 shipment_keys: vec!["scan 1".to_owned()],
                 ..Container::default()
             });
-            let mut seen = [7, 7].map(|hash| Surveyed {
+            let mut summaries = [7, 7].map(|hash| FileSummary {
                 pass: Some((hash, Vec::new())),
-                ..Surveyed::default()
+                ..FileSummary::default()
             });
-            let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
-            assert_eq!(drop_duplicates(&containers, &mut seen, &mut shipments).len(), dropped);
+            let mut shipments =
+                Shipments::by_keys(containers.iter().map(|container| container.shipment_keys.as_slice()));
+            assert_eq!(
+                drop_duplicates(&containers, &mut summaries, &mut shipments).len(),
+                dropped
+            );
         }
     }
 }

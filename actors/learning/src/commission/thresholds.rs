@@ -7,20 +7,20 @@ use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{FamilyRule, ODDS_LIMIT, Policy, Tier};
 
-use super::judging::Trial;
+use super::scoring::Trial;
 
 /// Threat families that appear as hidden objects. The first one's threshold controls the hold rate.
-pub(super) const OBJECTS: [ThreatFamily; 4] = [
+pub(super) const OBJECT_FAMILIES: [ThreatFamily; 4] = [
     ThreatFamily::Narcotics,
     ThreatFamily::Explosives,
     ThreatFamily::Weapons,
     ThreatFamily::People,
 ];
 /// Sentinel level for a container that is held regardless of the object thresholds.
-pub(super) const HELD_ANYWAY: i32 = i32::MAX;
+pub(super) const ALWAYS_HELD: i32 = i32::MAX;
 
 /// Maximum fraction of the hold budget for undeclared goods and, separately, for examinations.
-const PART: f64 = 0.2;
+const SUB_BUDGET_SHARE: f64 = 0.2;
 /// Minimum distance of a threshold above the prior, in milli-decibans. Prevents holding containers without evidence.
 const WEIGHT_MIN: i32 = 500;
 /// Distance above the highest compliant score for a threshold that should hold nothing, in milli-decibans.
@@ -28,7 +28,7 @@ const MARGIN: i32 = 500;
 
 /// Computes a trial's level: a single score to compare with the object thresholds.
 #[derive(Debug, Clone)]
-pub(super) struct Levels {
+pub(super) struct LevelScorer {
     /// The policy with its object thresholds set too high to trigger.
     without_objects: Policy,
     /// The base policy's rules for [`OBJECT_FAMILIES`].
@@ -36,14 +36,14 @@ pub(super) struct Levels {
     now: Timestamp,
 }
 
-impl Levels {
-    pub(super) fn of(policy: &Policy, now: Timestamp) -> Self {
+impl LevelScorer {
+    pub(super) fn new(policy: &Policy, now: Timestamp) -> Self {
         let mut without_objects = policy.clone();
         let mut base = Vec::new();
         for rule in without_objects
             .families
             .iter_mut()
-            .filter(|rule| OBJECTS.contains(&rule.family))
+            .filter(|rule| OBJECT_FAMILIES.contains(&rule.family))
         {
             base.push(*rule);
             (rule.review, rule.exam) = (ODDS_LIMIT.cast_signed(), ODDS_LIMIT.cast_signed());
@@ -59,33 +59,46 @@ impl Levels {
     pub(super) fn level(&self, trial: &Trial<'_>) -> i32 {
         let verdict = trial.verdict(&self.without_objects, self.now);
         if verdict.tier != Tier::Release {
-            return HELD_ANYWAY;
+            return ALWAYS_HELD;
         }
-        let counts = |rule: &&FamilyRule| rule.family == OBJECTS[0] || verdict.scores.of(rule.family) >= rule.review;
-        let weights = self.base.iter().filter(counts);
+        let can_trigger =
+            |rule: &&FamilyRule| rule.family == OBJECT_FAMILIES[0] || verdict.scores.of(rule.family) >= rule.review;
+        let weights = self.base.iter().filter(can_trigger);
         let weights = weights.map(|rule| verdict.scores.of(rule.family).saturating_sub(rule.prior));
         weights.max().unwrap_or(i32::MIN)
     }
 }
 
 /// Raises the thresholds for undeclared goods until they use at most `SUB_BUDGET_SHARE` of the hold budget.
-pub(super) fn limit_undeclared(policy: &mut Policy, honest: &[&Trial<'_>], rate: f64, now: Timestamp) {
+pub(super) fn limit_undeclared(policy: &mut Policy, compliant: &[&Trial<'_>], rate: f64, now: Timestamp) {
     let family = ThreatFamily::Undeclared;
-    let scores = honest.iter().map(|trial| trial.verdict(policy, now).scores.of(family));
-    let least = holding(&descending(scores.collect()), allowed(honest.len(), rate * PART));
+    let scores = compliant
+        .iter()
+        .map(|trial| trial.verdict(policy, now).scores.of(family));
+    let minimum = threshold_for_count(
+        &descending(scores.collect()),
+        hold_budget(compliant.len(), rate * SUB_BUDGET_SHARE),
+    );
     for rule in policy.families.iter_mut().filter(|rule| rule.family == family) {
-        raise(rule, least, least);
+        raise(rule, minimum, minimum);
     }
 }
 
 /// Sets the object thresholds to hold as many containers as `rate` allows. `levels` are the levels of the compliant
 /// containers.
-pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
+pub(super) fn set_object_thresholds(policy: &mut Policy, levels: &[i32], rate: f64) {
     let levels = descending(levels.to_vec());
-    let counts = [with_room_for_scores(&levels, rate), allowed(levels.len(), rate * PART)];
-    let [review, exam] = counts.map(|count| holding(&levels, count).max(WEIGHT_MIN));
-    for rule in policy.families.iter_mut().filter(|rule| OBJECTS.contains(&rule.family)) {
-        if rule.family == OBJECTS[0] {
+    let counts = [
+        target_hold_count(&levels, rate),
+        hold_budget(levels.len(), rate * SUB_BUDGET_SHARE),
+    ];
+    let [review, exam] = counts.map(|count| threshold_for_count(&levels, count).max(WEIGHT_MIN));
+    for rule in policy
+        .families
+        .iter_mut()
+        .filter(|rule| OBJECT_FAMILIES.contains(&rule.family))
+    {
+        if rule.family == OBJECT_FAMILIES[0] {
             rule.exam += rule.prior + review - rule.review;
             rule.review = rule.prior + review;
         }
@@ -97,22 +110,22 @@ pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
 ///
 /// Half of the budget is reserved for score-based holds, even if opaque loads and other unconditional holds exhaust it.
 /// Otherwise the policy would detect almost nothing. The result can therefore be up to twice the budget.
-fn with_room_for_scores(levels: &[i32], rate: f64) -> usize {
-    let (allowed, anyway) = (
-        allowed(levels.len(), rate),
-        levels.partition_point(|level| *level == HELD_ANYWAY),
+fn target_hold_count(levels: &[i32], rate: f64) -> usize {
+    let (budget, always_held) = (
+        hold_budget(levels.len(), rate),
+        levels.partition_point(|level| *level == ALWAYS_HELD),
     );
-    (anyway + allowed / 2).clamp(allowed, 2 * allowed)
+    (always_held + budget / 2).clamp(budget, 2 * budget)
 }
 
 fn raise(rule: &mut FamilyRule, review: i32, exam: i32) {
-    let by = review.saturating_sub(rule.review).max(0);
-    rule.review += by;
-    rule.exam = (rule.exam + by).max(exam);
+    let increase = review.saturating_sub(rule.review).max(0);
+    rule.review += increase;
+    rule.exam = (rule.exam + increase).max(exam);
 }
 
 /// Returns how many of `containers` may be held at `rate`.
-pub(super) fn allowed(containers: usize, rate: f64) -> usize {
+pub(super) fn hold_budget(containers: usize, rate: f64) -> usize {
     (containers as f64 * rate + 1e-9) as usize
 }
 
@@ -123,12 +136,16 @@ pub(super) fn descending(mut scores: Vec<i32>) -> Vec<i32> {
 
 /// Returns a threshold that holds at most `count` of the descending `scores`, or only the unconditional holds if they
 /// exceed `count`. The threshold is midway between the lowest held score and the highest released score.
-pub(super) fn holding(scores: &[i32], count: usize) -> i32 {
-    let anyway = scores.partition_point(|score| *score == HELD_ANYWAY);
-    let Some(released) = scores.get(count.max(anyway)) else {
+pub(super) fn threshold_for_count(scores: &[i32], count: usize) -> i32 {
+    let always_held = scores.partition_point(|score| *score == ALWAYS_HELD);
+    let Some(released) = scores.get(count.max(always_held)) else {
         return WEIGHT_MIN;
     };
-    match scores[anyway..].iter().take_while(|score| *score > released).last() {
+    match scores[always_held..]
+        .iter()
+        .take_while(|score| *score > released)
+        .last()
+    {
         Some(held) => released.midpoint(*held).max(released + 1),
         None => released + MARGIN,
     }
@@ -139,44 +156,44 @@ mod tests {
     use super::*;
 
     fn held(scores: &[i32], count: usize) -> usize {
-        let threshold = holding(scores, count);
+        let threshold = threshold_for_count(scores, count);
         scores.iter().filter(|score| **score >= threshold).count()
     }
 
     #[test]
-    fn a_threshold_holds_no_more_than_allowed_unless_they_are_held_anyway() {
+    fn threshold_respects_budget_except_for_unconditional_holds() {
         assert_eq!(
             [0, 1, 2, 3, 4].map(|count| held(&[9, 7, 7, 6, -3], count)),
             [0, 1, 1, 3, 4]
         );
-        let scores = [HELD_ANYWAY, HELD_ANYWAY, 900, 100];
+        let scores = [ALWAYS_HELD, ALWAYS_HELD, 900, 100];
         assert_eq!([0, 2, 3].map(|count| held(&scores, count)), [2, 2, 3]);
-        assert_eq!(allowed(30, 0.1), 3);
+        assert_eq!(hold_budget(30, 0.1), 3);
     }
 
     #[test]
-    fn scores_keep_half_of_the_rate_beside_certain_holds_up_to_twice_the_rate() {
-        let held = |anyway: usize| {
+    fn half_the_budget_is_reserved_for_scores_until_the_total_doubles() {
+        let held = |always_held: usize| {
             let levels = descending(
                 (0..100)
-                    .map(|at| if at < anyway { HELD_ANYWAY } else { at as i32 })
+                    .map(|index| if index < always_held { ALWAYS_HELD } else { index as i32 })
                     .collect(),
             );
-            held(&levels, with_room_for_scores(&levels, 0.1))
+            held(&levels, target_hold_count(&levels, 0.1))
         };
         assert_eq!([0, 5, 9, 17, 25].map(held), [10, 10, 14, 20, 25]);
     }
 
     #[test]
-    fn whatever_the_scores_nuclear_thresholds_stay_and_no_evidence_holds_nothing() {
+    fn thresholds_stay_above_the_prior_and_nuclear_is_unchanged() {
         let base = Policy::first();
-        for level in [-40_000, 0, 40_000, HELD_ANYWAY] {
+        for level in [-40_000, 0, 40_000, ALWAYS_HELD] {
             let mut policy = base.clone();
-            set(&mut policy, &[level; 30], 0.1);
+            set_object_thresholds(&mut policy, &[level; 30], 0.1);
             policy.check().unwrap();
             for (new, old) in policy.families.iter().zip(&base.families) {
                 assert!(new.review > new.prior, "{new:?}");
-                assert!(new.family == OBJECTS[0] || new.review >= old.review, "{new:?}");
+                assert!(new.family == OBJECT_FAMILIES[0] || new.review >= old.review, "{new:?}");
                 assert!(new.family != ThreatFamily::Nuclear || new == old, "{new:?}");
             }
         }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use portcullis_detectors::radiography::{ImageModel, ImageWeighing};
 
 use super::shipments::Split;
-use super::survey::Member;
-use super::{CommissionError, Progress, Run, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX};
+use super::survey::DatasetMember;
+use super::{CommissionError, Progress, RunContext, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX};
 use crate::parallel;
 use crate::recorded::Unreadable;
 use crate::site_images::{self, Examples};
@@ -18,18 +18,18 @@ const FOLDS_QUICK: usize = 3;
 /// Maximum number of real finds used for training.
 const FINDS_MAX: usize = 200;
 /// Many suspicions are false, so training uses at most one suspicious scan per this many compliant scans.
-const HONEST_PER_SUSPICION: usize = 5;
+const COMPLIANT_PER_SUSPICIOUS: usize = 5;
 /// A quick run samples examples as if the training set had at least this many scans, which yields fewer examples per
 /// scan.
-const QUICK_AS_IF: usize = 500;
+const QUICK_NOMINAL_SCANS: usize = 500;
 
-pub(super) struct Trained {
+pub(super) struct TrainedModels {
     /// The final model, trained on the whole training set.
     pub(super) model: Arc<ImageModel>,
     folds: Vec<Arc<ImageModel>>,
     /// Fold models trained on half of their scans, for the learning curve. Empty in a quick run, or if there are too
     /// few scans.
-    halves: Vec<Arc<ImageModel>>,
+    half_data_folds: Vec<Arc<ImageModel>>,
     split: Split,
     /// Numbers of compliant scans, finds and suspicious scans used for training.
     pub(super) scans: usize,
@@ -37,70 +37,70 @@ pub(super) struct Trained {
     pub(super) suspicious: usize,
 }
 
-struct Teacher {
+struct TrainingScan {
     examples: Examples,
     fold: usize,
-    honest: bool,
-    find: bool,
+    is_compliant: bool,
+    is_find: bool,
 }
 
-impl Trained {
+impl TrainedModels {
     /// Returns a model that was not trained on this shipment.
-    pub(super) fn judge_of(&self, shipment: usize) -> &Arc<ImageModel> {
+    pub(super) fn out_of_fold_model(&self, shipment: usize) -> &Arc<ImageModel> {
         self.split
             .fold_of(shipment)
             .map_or(&self.model, |fold| &self.folds[fold])
     }
 
     /// Returns the number of compliant scans that each fold model is trained on.
-    pub(super) fn scans_of_a_fold(&self) -> usize {
+    pub(super) fn scans_per_fold_model(&self) -> usize {
         self.scans - self.scans / self.folds.len()
     }
 
     /// Returns the half-data model that holds out this shipment, if there is one and the shipment is in a fold.
-    pub(super) fn half_judge_of(&self, shipment: usize) -> Option<ImageWeighing> {
-        let model = self.halves.get(self.split.fold_of(shipment)?)?;
+    pub(super) fn half_data_model(&self, shipment: usize) -> Option<ImageWeighing> {
+        let model = self.half_data_folds.get(self.split.fold_of(shipment)?)?;
         Some(ImageWeighing::Learned(Arc::clone(model)))
     }
 }
 
 /// Trains all models. Scans that are unusable for training are added to `untrained`, but are still evaluated later.
 pub(super) fn train(
-    run: &Run<'_>,
-    members: &[Member<'_>],
+    run: &RunContext<'_>,
+    members: &[DatasetMember<'_>],
     untrained: &mut Vec<Unreadable>,
     progress: Progress<'_>,
-) -> Result<Trained, CommissionError> {
+) -> Result<TrainedModels, CommissionError> {
     let folds = if run.options.quick { FOLDS_QUICK } else { FOLDS };
     let scans = || members.iter().enumerate().filter(|(_, member)| member.has_scan);
-    let honest = scans().filter(|(_, member)| member.container.is_honest());
-    let honest: Vec<(usize, usize)> = honest.map(|(index, member)| (index, member.shipment)).collect();
-    let mut split = Split::deal(&honest, folds, TRAINING_MAX, run.options.seed);
-    let as_if = split
+    let compliant = scans().filter(|(_, member)| member.container.is_honest());
+    let compliant: Vec<(usize, usize)> = compliant.map(|(index, member)| (index, member.shipment)).collect();
+    let mut split = Split::assign(&compliant, folds, TRAINING_MAX, run.options.seed);
+    let nominal_scans = split
         .training
         .len()
-        .max(if run.options.quick { QUICK_AS_IF } else { 0 });
+        .max(if run.options.quick { QUICK_NOMINAL_SCANS } else { 0 });
     let finds = scans().filter(|(_, member)| member.container.hides_object);
     let suspicious = scans().filter(|(_, member)| member.container.is_suspicious() && member.container.marked);
-    let suspicious = suspicious.take(split.training.len() / HONEST_PER_SUSPICION);
+    let suspicious = suspicious.take(split.training.len() / COMPLIANT_PER_SUSPICIOUS);
     for (index, member) in finds.take(FINDS_MAX).chain(suspicious) {
         split.add(index, member.shipment, folds);
     }
 
-    let made = parallel::map(
+    let extracted = parallel::map(
         &split.training,
-        &|(index, _)| examples(run, &members[*index], as_if),
+        &|(index, _)| examples(run, &members[*index], nominal_scans),
         &|done, total| progress("Projecting threats into training scans", done, total),
     );
-    let mut teachers = Vec::new();
-    for ((index, fold), examples) in split.training.iter().zip(made) {
+    let mut training_scans = Vec::new();
+    for ((index, fold), examples) in split.training.iter().zip(extracted) {
         let container = members[*index].container;
         match examples {
-            Ok(examples) => teachers.push(Teacher {
+            Ok(examples) => training_scans.push(TrainingScan {
                 examples,
                 fold: *fold,
-                honest: container.is_honest(),
-                find: container.is_find(),
+                is_compliant: container.is_honest(),
+                is_find: container.is_find(),
             }),
             Err(error) => untrained.push(Unreadable {
                 file: container.name.clone(),
@@ -108,9 +108,9 @@ pub(super) fn train(
             }),
         }
     }
-    let scans = teachers.iter().filter(|one| one.honest).count();
+    let scans = training_scans.iter().filter(|scan| scan.is_compliant).count();
     if scans < SCANS_MIN {
-        let first = untrained.first().map(|one| format!("{}: {}", one.file, one.error));
+        let first = untrained.first().map(|scan| format!("{}: {}", scan.file, scan.error));
         return Err(CommissionError::Training(format!(
             "only {scans} compliant scans are usable for training, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; first unusable scan: {}",
             first.unwrap_or_default()
@@ -120,58 +120,60 @@ pub(super) fn train(
     // The base policy's site model may have been trained on these scans, so reuse only a model trained on simulated
     // data.
     let general = match &run.models.images {
-        ImageWeighing::Learned(base) if teachers.iter().all(|one| one.examples.look().is_coarse()) => base.exports(),
+        ImageWeighing::Learned(base) if training_scans.iter().all(|scan| scan.examples.conditions().is_coarse()) => {
+            base.exports()
+        }
         _ => None,
     };
     // Decide this once, so that the fold models have the same structure as the final model that they calibrate.
     let shipments = BTreeSet::from_iter(split.training.iter().map(|(index, _)| members[*index].shipment));
-    let general = general.filter(|_| shipments.len() <= site_images::GENERAL.1);
+    let general = general.filter(|_| shipments.len() <= site_images::GENERAL_BLEND.1);
     let general = general.and_then(ImageModel::site).map(|site| &site.classifier);
 
     // Each job is a held-out fold and a divisor: 1 trains on all remaining scans, 2 on half of them.
     let mut jobs = vec![(None, 1)];
-    let shares = if run.options.quick { &[1][..] } else { &[1, 2] };
+    let divisors = if run.options.quick { &[1][..] } else { &[1, 2] };
     jobs.extend(
-        shares
+        divisors
             .iter()
-            .flat_map(|share| (0..folds).map(move |fold| (Some(fold), *share))),
+            .flat_map(|divisor| (0..folds).map(move |fold| (Some(fold), *divisor))),
     );
-    let fit = |(left_out, share): &(Option<usize>, usize)| {
-        let select = |honest: bool| {
-            let others = teachers
+    let fit = |(left_out, divisor): &(Option<usize>, usize)| {
+        let select = |compliant: bool| {
+            let others = training_scans
                 .iter()
-                .filter(|one| one.honest == honest && Some(one.fold) != *left_out);
-            let mut others: Vec<&Examples> = others.map(|one| &one.examples).collect();
-            others.truncate(others.len().div_ceil(*share));
+                .filter(|scan| scan.is_compliant == compliant && Some(scan.fold) != *left_out);
+            let mut others: Vec<&Examples> = others.map(|scan| &scan.examples).collect();
+            others.truncate(others.len().div_ceil(*divisor));
             others
         };
         let examples = [select(true), select(false)].concat();
-        site_images::train_beside(general, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
+        site_images::train_blended(general, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
     };
     let mut models = parallel::map(&jobs, &fit, &|done, total| progress("Training", done, total));
     let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
     let models: Result<Vec<_>, _> = models.into_iter().collect();
     let mut folds = models.map_err(|error| CommissionError::Training(error.to_string()))?;
-    let finds = teachers.iter().filter(|one| one.find).count();
-    Ok(Trained {
+    let finds = training_scans.iter().filter(|scan| scan.is_find).count();
+    Ok(TrainedModels {
         model: folds.remove(0),
         folds,
-        halves: halves.unwrap_or_default(),
+        half_data_folds: halves.unwrap_or_default(),
         split,
         scans,
         finds,
-        suspicious: teachers.len() - scans - finds,
+        suspicious: training_scans.len() - scans - finds,
     })
 }
 
-fn examples(run: &Run<'_>, member: &Member<'_>, scans: usize) -> Result<Examples, String> {
-    let strips = run.source.strips(member.at)?;
+fn examples(run: &RunContext<'_>, member: &DatasetMember<'_>, scans: usize) -> Result<Examples, String> {
+    let strips = run.source.strips(member.source_index)?;
     let (manifest, shipment) = (&member.container.manifest, member.shipment as u64);
     let examples = match member.container.is_honest() {
         true => Examples::of(&strips, manifest, shipment, scans, run.seed_of(member, 0)),
         false => {
-            let marks = run.source.marks(member.at, &strips)?;
-            Examples::of_marks(&strips, manifest, shipment, &marks, member.container.is_find())
+            let marks = run.source.marks(member.source_index, &strips)?;
+            Examples::from_marks(&strips, manifest, shipment, &marks, member.container.is_find())
         }
     };
     examples.map_err(|error| error.to_string())

@@ -8,12 +8,12 @@ use portcullis_domain::evidence::{Modality, Score};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 
-use super::judging::{Trial, of_scan};
+use super::scoring::{Trial, scan_evidence};
 use super::shipments::shuffled;
 use super::source::strips_of;
-use super::survey::Member;
-use super::training::Trained;
-use super::{CommissionError, Run, external};
+use super::survey::DatasetMember;
+use super::training::TrainedModels;
+use super::{CommissionError, RunContext, external};
 use crate::parallel;
 use crate::projection::{Shape, project};
 
@@ -23,7 +23,7 @@ const PROJECTED_MAX_QUICK: usize = 15;
 /// In small data sets, each shape is projected into each scan up to this many times, aiming for
 /// [`PROJECTIONS_PER_SHAPE`] in total.
 const ROUNDS_MAX: usize = 3;
-const OF_A_SHAPE: usize = 60;
+const PROJECTIONS_PER_SHAPE: usize = 60;
 
 /// A scan with a projected threat.
 #[derive(Debug, Clone)]
@@ -33,14 +33,14 @@ pub(super) struct Projection<'a> {
     /// Seed for reproducing the projection.
     pub(super) seed: u64,
     /// The same projection, scored by the model trained on half of the scans.
-    pub(super) half: Option<Trial<'a>>,
+    pub(super) half_data: Option<Trial<'a>>,
 }
 
 /// All trials of one scan.
 #[derive(Debug, Clone)]
-pub(super) struct Tried<'a> {
-    pub(super) plain: Trial<'a>,
-    pub(super) half: Option<Trial<'a>>,
+pub(super) struct ScanTrials<'a> {
+    pub(super) unmodified: Trial<'a>,
+    pub(super) half_data: Option<Trial<'a>>,
     pub(super) projections: Vec<Projection<'a>>,
     /// The scan with its declared HS heading replaced by another one that the model was trained on.
     pub(super) swapped: Option<Trial<'a>>,
@@ -48,55 +48,63 @@ pub(super) struct Tried<'a> {
     pub(super) calibration: Vec<Score>,
 }
 
-pub(super) fn try_all<'a>(
-    run: &Run<'_>,
-    members: &'a [Member<'a>],
-    trained: Option<&Trained>,
+pub(super) fn run_all<'a>(
+    run: &RunContext<'_>,
+    members: &'a [DatasetMember<'a>],
+    trained: Option<&TrainedModels>,
     progress: &dyn Fn(u64, u64),
-) -> Result<Vec<Tried<'a>>, CommissionError> {
-    let scans = shuffled(members.iter().filter(|one| one.has_scan).collect(), !run.options.seed);
-    let honest = scans.iter().filter(|one| one.container.is_honest()).count();
-    let (mut left, rounds) = match run.options.quick {
+) -> Result<Vec<ScanTrials<'a>>, CommissionError> {
+    let scans = shuffled(
+        members.iter().filter(|candidate| candidate.has_scan).collect(),
+        !run.options.seed,
+    );
+    let compliant_count = scans.iter().filter(|candidate| candidate.container.is_honest()).count();
+    let (mut remaining, rounds) = match run.options.quick {
         true => (PROJECTED_MAX_QUICK, 1),
-        false => (PROJECTED_MAX, OF_A_SHAPE.div_ceil(honest.max(1)).min(ROUNDS_MAX)),
+        false => (
+            PROJECTED_MAX,
+            PROJECTIONS_PER_SHAPE.div_ceil(compliant_count.max(1)).min(ROUNDS_MAX),
+        ),
     };
-    let plan: Vec<(&Member<'_>, usize)> = scans
+    let plan: Vec<(&DatasetMember<'_>, usize)> = scans
         .into_iter()
         .map(|member| {
-            let projected = member.container.is_honest() && left > 0;
-            left -= usize::from(projected);
+            let projected = member.container.is_honest() && remaining > 0;
+            remaining -= usize::from(projected);
             (member, if projected { rounds } else { 0 })
         })
         .collect();
-    let tried = parallel::map(
+    let results = parallel::map(
         &plan,
-        &|(member, rounds)| try_one(run, member, trained, *rounds),
+        &|(member, rounds)| run_scan(run, member, trained, *rounds),
         progress,
     );
-    tried.into_iter().collect()
+    results.into_iter().collect()
 }
 
-fn try_one<'a>(
-    run: &Run<'_>,
-    member: &'a Member<'a>,
-    trained: Option<&Trained>,
+fn run_scan<'a>(
+    run: &RunContext<'_>,
+    member: &'a DatasetMember<'a>,
+    trained: Option<&TrainedModels>,
     rounds: usize,
-) -> Result<Tried<'a>, CommissionError> {
+) -> Result<ScanTrials<'a>, CommissionError> {
     let readings = run.reread(member, Modality::Radiography)?;
     let (manifest, strips) = (&member.container.manifest, strips_of(&readings));
-    let model = trained.map(|trained| trained.judge_of(member.shipment));
-    let judge = model.map_or_else(
+    let model = trained.map(|trained| trained.out_of_fold_model(member.shipment));
+    let weighing = model.map_or_else(
         || run.models.images.clone(),
         |model| ImageWeighing::Learned(Arc::clone(model)),
     );
-    let half_judge = trained.and_then(|trained| trained.half_judge_of(member.shipment));
-    let half_judge = half_judge.filter(|_| rounds > 0);
-    let trial = |judge: &ImageWeighing, algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
-        member,
-        evidence: of_scan(run, judge, algorithms, manifest, readings),
-        sensor: Modality::Radiography,
-    };
-    let half = |readings: &[ReadingContent]| Some(trial(half_judge.as_ref()?, false, manifest, readings.to_vec()));
+    let half_data_weighing = trained.and_then(|trained| trained.half_data_model(member.shipment));
+    let half_data_weighing = half_data_weighing.filter(|_| rounds > 0);
+    let trial =
+        |weighing: &ImageWeighing, run_algorithms: bool, manifest: &Manifest, readings: Vec<ReadingContent>| Trial {
+            member,
+            evidence: scan_evidence(run, weighing, run_algorithms, manifest, readings),
+            sensor: Modality::Radiography,
+        };
+    let half_data_trial =
+        |readings: &[ReadingContent]| Some(trial(half_data_weighing.as_ref()?, false, manifest, readings.to_vec()));
 
     let mut projections = Vec::new();
     let shapes = Shape::TESTING.into_iter().cycle().take(rounds * Shape::TESTING.len());
@@ -107,22 +115,24 @@ fn try_one<'a>(
         };
         let readings = as_readings(projected.strips);
         projections.push(Projection {
-            half: (nth < Shape::TESTING.len()).then(|| half(&readings)).flatten(),
-            trial: trial(&judge, true, manifest, readings),
+            half_data: (nth < Shape::TESTING.len())
+                .then(|| half_data_trial(&readings))
+                .flatten(),
+            trial: trial(&weighing, true, manifest, readings),
             shape,
             seed,
         });
     }
     let headings = model.filter(|_| rounds > 0).map(|model| model.headings());
     let swapped = headings.and_then(|headings| with_other_heading(manifest, &headings, run.seed_of(member, 0)));
-    Ok(Tried {
-        half: half(&readings),
-        swapped: swapped.map(|manifest| trial(&judge, false, &manifest, readings.clone())),
+    Ok(ScanTrials {
+        half_data: half_data_trial(&readings),
+        swapped: swapped.map(|manifest| trial(&weighing, false, &manifest, readings.clone())),
         calibration: match rounds {
             0 => Vec::new(),
             _ => external::calibration_scores(run, member, &strips),
         },
-        plain: trial(&judge, true, manifest, readings),
+        unmodified: trial(&weighing, true, manifest, readings),
         projections,
     })
 }
@@ -132,8 +142,10 @@ pub(super) fn as_readings(strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
 }
 
 fn with_other_heading(manifest: &Manifest, known: &[u16], seed: u64) -> Option<Manifest> {
-    let own = declared_heading(manifest)?;
-    let other = shuffled(known.to_vec(), seed).into_iter().find(|other| *other != own)?;
+    let declared = declared_heading(manifest)?;
+    let other = shuffled(known.to_vec(), seed)
+        .into_iter()
+        .find(|other| *other != declared)?;
     let mut manifest = manifest.clone();
     for item in &mut manifest.goods {
         item.commodity_code = format!("{other:04}").into();

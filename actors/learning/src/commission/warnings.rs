@@ -6,7 +6,7 @@ use super::report::{ByLoad, Report, Thresholds};
 /// Smallest threshold change that causes a warning: a factor of four in odds.
 const LARGE_CHANGE_DECIBANS: f64 = 6.0;
 
-pub(super) fn of(report: &Report) -> Vec<String> {
+pub(super) fn for_report(report: &Report) -> Vec<String> {
     let Some(baseline) = &report.baseline else {
         return Vec::new();
     };
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_large_change_of_a_threshold_is_a_warning() {
+    fn only_large_threshold_changes_cause_warnings() {
         let warning = |after| {
             large_change(&Thresholds {
                 family: "undeclared".to_owned(),

@@ -27,7 +27,7 @@ pub struct Drift {
 
 /// Runs the drift charts on `world`'s containers in arrival order, and counts false alarms on the drift-free `baseline`
 /// scenario.
-pub(super) fn watch(world: &World, still: &World, policy: &Policy, containers: u64, seed: u64) -> Drift {
+pub(super) fn monitor(world: &World, baseline: &World, policy: &Policy, containers: u64, seed: u64) -> Drift {
     let Some(expected) = &policy.watch else {
         return Drift {
             alarm_after: None,
@@ -39,7 +39,14 @@ pub(super) fn watch(world: &World, still: &World, policy: &Policy, containers: u
     };
     let mut charts = Charts::default();
     let mut false_alarms = 0;
-    for alarms in alarms(still, policy, expected, &mut charts, seed.wrapping_add(1), containers) {
+    for alarms in alarms(
+        baseline,
+        policy,
+        expected,
+        &mut charts,
+        seed.wrapping_add(1),
+        containers,
+    ) {
         false_alarms += alarms.1.len() as u64;
     }
     let first = alarms(
@@ -54,7 +61,7 @@ pub(super) fn watch(world: &World, still: &World, policy: &Policy, containers: u
     let first = first.and_then(|(after, alarms)| Some((after, alarms.into_iter().next()?)));
     Drift {
         alarm_after: first.as_ref().map(|(after, _)| *after),
-        alarm_by: first.map(|(_, alarm)| words(&alarm)),
+        alarm_by: first.map(|(_, alarm)| describe_alarm(&alarm)),
         watched: containers,
         false_alarm_every: false_alarm_every(expected) as u64,
         false_alarms,
@@ -84,11 +91,11 @@ fn alarms<'a>(
         })
 }
 
-fn words(alarm: &DriftAlarm) -> String {
-    let what = match (&alarm.chart, alarm.modality) {
+fn describe_alarm(alarm: &DriftAlarm) -> String {
+    let chart_name = match (&alarm.chart, alarm.modality) {
         (ChartKey::Device(_), Some(modality)) => modality.to_string(),
         (ChartKey::Share(share), _) => share.to_string(),
         (chart, _) => chart.to_string(),
     };
-    format!("{what} {}", alarm.trend)
+    format!("{chart_name} {}", alarm.trend)
 }

@@ -8,18 +8,18 @@ use portcullis_domain::policy::{Policy, Tier};
 use serde::Serialize;
 
 use super::drift::{self, Drift};
-use super::limit::{self, Limit};
-use super::measure::{Judged, Measure, measure};
+use super::limit::{self, BayesLimit};
+use super::measure::{Measure, ScoredContainer, measure};
 use super::practice::{self, Practice};
-use crate::estimate::{Estimate, Share};
+use crate::estimate::{Estimate, Proportion};
 use crate::policy::{Claims, Labelled, LearnOptions, judge, naive};
 use crate::world::{Container, Stratified, World};
 
 /// Sample size limit for calibrating the naive policy and estimating its claimed rates. Enough for a precision of 0.1
 /// percentage points.
-const NAIVE_MAX: u64 = 60_000;
+const NAIVE_CONTAINERS_MAX: u64 = 60_000;
 /// Sample size limit for the drift charts.
-const WATCHED_MAX: u64 = 20_000;
+const DRIFT_CONTAINERS_MAX: u64 = 20_000;
 
 /// Parameters of a fusion evaluation.
 #[derive(Debug, Clone)]
@@ -111,14 +111,19 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
         seed: input.seed.wrapping_add(0x9e37_79b9_7f4a_7c15),
         ..LearnOptions::default()
     };
-    let (naive_policy, naive_claims) = naive(world, input.policy, &options, input.containers.min(NAIVE_MAX));
+    let (naive_policy, naive_claims) = naive(
+        world,
+        input.policy,
+        &options,
+        input.containers.min(NAIVE_CONTAINERS_MAX),
+    );
     let sample = Stratified::new(world, input.containers, input.hours, input.seed);
-    let mut limit = Limit::new(world);
-    let (mut judged, mut naively, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
+    let mut limit = BayesLimit::new(world);
+    let (mut results, mut naive_results, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     for (done, drawn) in (1..).zip(sample.iter()) {
         let container = labelled(world, drawn.container, drawn.weight);
-        judged.push(verdict(world, input.policy, &container.1));
-        naively.push(verdict(world, &naive_policy, &container.1));
+        results.push(verdict(world, input.policy, &container.1));
+        naive_results.push(verdict(world, &naive_policy, &container.1));
         ratios.push((
             limit.log_ratio(&container.0),
             container.0.content.is_some(),
@@ -128,22 +133,22 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
             progress(done, input.containers);
         }
     }
-    let measured = measure(&judged, input.claims);
-    let needless = measured.needless_review.value + measured.needless_exam.value;
+    let measured = measure(&results, input.claims);
+    let false_positive_rate = measured.needless_review.value + measured.needless_exam.value;
     FusionReport {
         world: world.name.clone(),
         policy: input.policy.name.clone(),
         containers: input.containers,
         seed: input.seed,
-        naive: measure(&naively, Some(&naive_claims)),
-        bayes_limit_missed: limit::missed(&ratios, needless),
-        by_family: by_family(&judged),
-        practice: practice::figures(&judged),
-        drift: drift::watch(
+        naive: measure(&naive_results, Some(&naive_claims)),
+        bayes_limit_missed: limit::missed(&ratios, false_positive_rate),
+        by_family: by_family(&results),
+        practice: practice::compare(&results),
+        drift: drift::monitor(
             world,
             &input.calibrated_in.unwrap_or(world).unchanged(),
             input.policy,
-            input.containers.min(WATCHED_MAX),
+            input.containers.min(DRIFT_CONTAINERS_MAX),
             input.seed,
         ),
         measure: measured,
@@ -164,29 +169,29 @@ pub(super) fn labelled(world: &World, container: Container, weight: f64) -> (Con
     (container, labelled)
 }
 
-fn verdict(world: &World, policy: &Policy, container: &Labelled) -> Judged {
+fn verdict(world: &World, policy: &Policy, container: &Labelled) -> ScoredContainer {
     let verdict = judge(policy, container);
-    let through = if verdict.stopped {
+    let last_sample = if verdict.stopped {
         verdict.at_sample
     } else {
         world.last_sample()
     };
-    Judged::new(
+    ScoredContainer::new(
         container.content,
         container.weight,
         &verdict,
         policy,
-        world.minutes(through),
+        world.minutes(last_sample),
     )
 }
 
 impl FamilyMeasure {
     /// Computes the miss and examination rates of these containers.
-    pub(super) fn of<'a>(judged: impl Iterator<Item = &'a Judged>) -> Self {
-        let (mut missed, mut examined, mut containers) = (Share::default(), Share::default(), 0);
-        for one in judged {
-            missed.add(one.tier == Tier::Release, one.weight);
-            examined.add(one.tier == Tier::Exam, one.weight);
+    pub(super) fn of<'a>(results: impl Iterator<Item = &'a ScoredContainer>) -> Self {
+        let (mut missed, mut examined, mut containers) = (Proportion::default(), Proportion::default(), 0);
+        for result in results {
+            missed.add(result.tier == Tier::Release, result.weight);
+            examined.add(result.tier == Tier::Exam, result.weight);
             containers += 1;
         }
         Self {
@@ -197,11 +202,11 @@ impl FamilyMeasure {
     }
 }
 
-pub(super) fn by_family(judged: &[Judged]) -> BTreeMap<&'static str, FamilyMeasure> {
+pub(super) fn by_family(results: &[ScoredContainer]) -> BTreeMap<&'static str, FamilyMeasure> {
     ThreatFamily::ALL
         .into_iter()
         .filter_map(|family| {
-            let measure = FamilyMeasure::of(judged.iter().filter(|one| one.content == Some(family)));
+            let measure = FamilyMeasure::of(results.iter().filter(|result| result.content == Some(family)));
             (measure.containers > 0).then_some((family.as_str(), measure))
         })
         .collect()

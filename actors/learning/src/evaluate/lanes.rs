@@ -6,16 +6,16 @@ use portcullis_domain::policy::Policy;
 use serde::Serialize;
 
 use super::fusion::{FamilyMeasure, by_family};
-use super::measure::{Judged, Measure, measure};
+use super::measure::{Measure, ScoredContainer, measure};
 use super::practice::{self, Practice};
-use crate::estimate::{Estimate, Share, Tally};
-use crate::hiding::Hiding;
-use crate::policy::{Claims, Labelled, again, look};
+use crate::concealment::Hiding;
+use crate::estimate::{ErrorRates, Estimate, Proportion};
+use crate::policy::{Claims, Labelled, rescans, screen_sample};
 
 /// Assumed duration of a rescan, including the drive to the other lane, queueing and the pass.
-const SECOND_LOOK_MINUTES: f64 = 3.0;
+const RESCAN_MINUTES: f64 = 3.0;
 /// Rescan rates at which the trade-off between misses and lane time is reported.
-const SHARES: [f64; 6] = [0.05, 0.1, 0.2, 0.3, 0.5, 1.0];
+const RESCAN_RATES: [f64; 6] = [0.05, 0.1, 0.2, 0.3, 0.5, 1.0];
 
 /// A policy's performance on simulated lanes.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -32,7 +32,7 @@ pub struct LanesReport {
     /// Results for each concealment method in the sample.
     pub by_hiding: BTreeMap<&'static str, FamilyMeasure>,
     /// The effect of rescans, or `None` if the policy or the lanes do not rescan.
-    pub second_looks: Option<SecondLooks>,
+    pub second_looks: Option<RescanReport>,
     /// A comparison with published customs detection rates.
     #[serde(rename = "founding")]
     pub practice: Vec<Practice>,
@@ -40,7 +40,7 @@ pub struct LanesReport {
 
 /// The effect of rescans, at the policy's rescan rate and at other rates.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct SecondLooks {
+pub struct RescanReport {
     /// The fraction of containers that were rescanned.
     pub share: Estimate,
     /// The policy's miss rate without rescans.
@@ -49,12 +49,15 @@ pub struct SecondLooks {
     pub needless_without: Estimate,
     /// Miss rate and lane time at several rescan rates, at the policy's false positive rate. The thresholds for
     /// rescanning and for holding afterwards are fitted on the evaluated containers.
-    pub by_share: Vec<AtShare>,
+    pub by_share: Vec<RescanTradeoff>,
 }
+
+#[doc(hidden)]
+pub use self::RescanReport as SecondLooks;
 
 /// Results at one rescan rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct AtShare {
+pub struct RescanTradeoff {
     /// The fraction of containers that are rescanned.
     pub share: f64,
     /// Mean lane time per container, including rescans.
@@ -63,91 +66,98 @@ pub struct AtShare {
     pub missed: Estimate,
 }
 
+#[doc(hidden)]
+pub use self::RescanTradeoff as AtShare;
+
 /// Evaluates a policy on labelled containers. If `claims` is `None`, the claimed rates are predicted from the policy's
 /// calibration table.
 pub fn lanes(policy: &Policy, containers: &[Labelled], claims: Option<&Claims>) -> LanesReport {
-    let judged: Vec<Judged> = containers.iter().map(|container| judged(policy, container)).collect();
-    let ways: BTreeSet<Hiding> = containers.iter().filter_map(|container| container.hiding).collect();
-    let of_way = |hiding: Hiding| {
-        let both = judged.iter().zip(containers);
+    let scored: Vec<ScoredContainer> = containers
+        .iter()
+        .map(|container| score_container(policy, container))
+        .collect();
+    let methods: BTreeSet<Hiding> = containers.iter().filter_map(|container| container.hiding).collect();
+    let measure_method = |hiding: Hiding| {
+        let pairs = scored.iter().zip(containers);
         FamilyMeasure::of(
-            both.filter(|(_, one)| one.hiding == Some(hiding))
-                .map(|(judged, _)| judged),
+            pairs
+                .filter(|(_, sample)| sample.hiding == Some(hiding))
+                .map(|(scored, _)| scored),
         )
     };
     LanesReport {
         policy: policy.name.clone(),
         containers: containers.len() as u64,
-        measure: measure(&judged, claims),
-        by_family: by_family(&judged),
-        by_hiding: ways
+        measure: measure(&scored, claims),
+        by_family: by_family(&scored),
+        by_hiding: methods
             .into_iter()
-            .map(|hiding| (hiding.words(), of_way(hiding)))
+            .map(|hiding| (hiding.description(), measure_method(hiding)))
             .collect(),
-        second_looks: second_looks(policy, containers),
-        practice: practice::figures(&judged),
+        second_looks: evaluate_rescans(policy, containers),
+        practice: practice::compare(&scored),
     }
 }
 
-fn judged(policy: &Policy, container: &Labelled) -> Judged {
-    let looked = look(policy, container);
+fn score_container(policy: &Policy, container: &Labelled) -> ScoredContainer {
+    let outcome = screen_sample(policy, container);
     let last = container
         .evidence
         .iter()
-        .filter_map(|one| one.total())
+        .filter_map(|evidence| evidence.total())
         .map(|step| step.sample.0);
-    let through = if looked.verdict.stopped {
-        looked.verdict.at_sample.0
+    let end_sample = if outcome.verdict.stopped {
+        outcome.verdict.at_sample.0
     } else {
         last.max().unwrap_or(0)
     };
     // Each sample lasts one second.
-    let minutes = f64::from(through) / 60.0 + if looked.again { SECOND_LOOK_MINUTES } else { 0.0 };
-    Judged::new(container.content, container.weight, &looked.verdict, policy, minutes)
+    let minutes = f64::from(end_sample) / 60.0 + if outcome.rescanned { RESCAN_MINUTES } else { 0.0 };
+    ScoredContainer::new(container.content, container.weight, &outcome.verdict, policy, minutes)
 }
 
-fn second_looks(policy: &Policy, containers: &[Labelled]) -> Option<SecondLooks> {
+fn evaluate_rescans(policy: &Policy, containers: &[Labelled]) -> Option<RescanReport> {
     policy.look_again?;
     if containers.iter().all(|container| container.again.is_empty()) {
         return None;
     }
     let samples: Vec<&Labelled> = containers.iter().collect();
-    let mut share = Share::default();
+    let mut share = Proportion::default();
     for sample in containers {
-        share.add(look(policy, sample).again, sample.weight);
+        share.add(screen_sample(policy, sample).rescanned, sample.weight);
     }
     let measured = |policy: &Policy| {
-        let mut tally = Tally::default();
-        let (mut minutes, mut all) = (0.0, 0.0);
+        let mut tally = ErrorRates::default();
+        let (mut minutes, mut total_weight) = (0.0, 0.0);
         for sample in containers {
-            let judged = judged(policy, sample);
-            tally.add(sample.content, sample.weight, judged.tier);
-            minutes += sample.weight * judged.minutes;
-            all += sample.weight;
+            let scored = score_container(policy, sample);
+            tally.add(sample.content, sample.weight, scored.tier);
+            minutes += sample.weight * scored.minutes;
+            total_weight += sample.weight;
         }
-        (tally, minutes / all)
+        (tally, minutes / total_weight)
     };
-    let needless = |tally: &Tally| tally.needless_review.value() + tally.needless_exam.value();
-    let budget = needless(&measured(policy).0);
-    let one_look = Policy {
+    let false_positive_rate = |tally: &ErrorRates| tally.false_review.value() + tally.false_exam.value();
+    let budget = false_positive_rate(&measured(policy).0);
+    let no_rescans = Policy {
         look_again: None,
         ..policy.clone()
     };
-    let (without, _) = measured(&one_look);
-    let by_share = SHARES.map(|share| {
-        let mut tried = one_look.clone();
-        again::set(&mut tried, &samples, share, budget);
-        let (tally, minutes) = measured(&tried);
-        AtShare {
-            share: again::looked_again(&tried, &samples),
+    let (without, _) = measured(&no_rescans);
+    let by_share = RESCAN_RATES.map(|share| {
+        let mut candidate = no_rescans.clone();
+        rescans::configure(&mut candidate, &samples, share, budget);
+        let (tally, minutes) = measured(&candidate);
+        RescanTradeoff {
+            share: rescans::rescan_rate(&candidate, &samples),
             minutes,
             missed: tally.missed.estimate(),
         }
     });
-    Some(SecondLooks {
+    Some(RescanReport {
         share: share.estimate(),
         missed_without: without.missed.estimate(),
-        needless_without: super::measure::sum(without.needless_review.estimate(), without.needless_exam.estimate()),
+        needless_without: super::measure::sum(without.false_review.estimate(), without.false_exam.estimate()),
         by_share: by_share.to_vec(),
     })
 }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use super::ranking::steps;
+use super::ranking::roc_steps;
 use crate::binormal::Correlation;
-use crate::estimate::{Estimate, Share};
-use crate::world::{Container, Look, World};
+use crate::estimate::{Estimate, Proportion};
+use crate::world::{Container, Observation, World};
 
 /// Computes exact likelihood ratios from a scenario's true sensor correlations, drift and deliberate shielding rates.
-pub(super) struct Limit<'a> {
+pub(super) struct BayesLimit<'a> {
     world: &'a World,
     /// Cached score weights, keyed by the bitmask of sensors that produced a score.
-    seen: BTreeMap<u64, SensorSubset>,
+    subsets: BTreeMap<u64, SensorSubset>,
 }
 
 /// Optimal score weights for one subset of sensors.
@@ -22,11 +22,11 @@ struct SensorSubset {
     families: Vec<(f64, Vec<f64>, f64)>,
 }
 
-impl<'a> Limit<'a> {
+impl<'a> BayesLimit<'a> {
     pub(super) fn new(world: &'a World) -> Self {
         Self {
             world,
-            seen: BTreeMap::new(),
+            subsets: BTreeMap::new(),
         }
     }
 
@@ -35,8 +35,8 @@ impl<'a> Limit<'a> {
     pub(super) fn log_ratio(&mut self, container: &Container) -> f64 {
         let mut bits = 0;
         let mut scores = Vec::new();
-        let mut habits = 0.0;
-        for (index, ((sensor, look), shields)) in self
+        let mut shielding_log_ratio = 0.0;
+        for (index, ((sensor, observation), deliberate_rate)) in self
             .world
             .sensors
             .iter()
@@ -44,23 +44,26 @@ impl<'a> Limit<'a> {
             .zip(&self.world.shields)
             .enumerate()
         {
-            match look {
-                Look::Seen(score) => {
+            match observation {
+                Observation::Seen(score) => {
                     bits |= 1_u64 << index;
                     scores.push(score - sensor.drift_per_hour * container.hours);
-                    habits += libm::log((1.0 - shields).max(f64::MIN_POSITIVE));
+                    shielding_log_ratio += libm::log((1.0 - deliberate_rate).max(f64::MIN_POSITIVE));
                 }
-                Look::Shielded => {
-                    let by_itself = sensor.shielded_share;
-                    let with_habit = by_itself + (1.0 - by_itself) * shields;
-                    habits += libm::log(with_habit / by_itself.max(1e-12));
+                Observation::Shielded => {
+                    let natural_rate = sensor.shielded_share;
+                    let threat_rate = natural_rate + (1.0 - natural_rate) * deliberate_rate;
+                    shielding_log_ratio += libm::log(threat_rate / natural_rate.max(1e-12));
                 }
-                Look::Failed => {}
+                Observation::Failed => {}
             }
         }
         let world = self.world;
-        let seen = self.seen.entry(bits).or_insert_with(|| SensorSubset::new(world, bits));
-        let logs: Vec<f64> = seen
+        let subset = self
+            .subsets
+            .entry(bits)
+            .or_insert_with(|| SensorSubset::new(world, bits));
+        let logs: Vec<f64> = subset
             .families
             .iter()
             .map(|(share, weights, offset)| {
@@ -70,7 +73,7 @@ impl<'a> Limit<'a> {
             .collect();
         let largest = logs.iter().copied().fold(f64::NEG_INFINITY, f64::max);
         let sum: f64 = logs.iter().map(|log| libm::exp(log - largest)).sum();
-        largest + libm::log(sum) + habits
+        largest + libm::log(sum) + shielding_log_ratio
     }
 }
 
@@ -80,21 +83,21 @@ impl SensorSubset {
             .filter(|index| bits >> index & 1 == 1)
             .collect();
         // A principal submatrix is always positive definite. If the factorisation still fails, assume independence.
-        let part = world
+        let correlation = world
             .dependence
-            .part(&sensors)
+            .submatrix(&sensors)
             .or_else(|_| Correlation::uniform(sensors.len(), 0.0))
             .ok();
-        let all = world.threats();
+        let total_threat_share = world.threats();
         let families = ThreatFamily::ALL
             .into_iter()
             .filter_map(|family| {
-                let share = world.threat_share.get(family.index())? / all;
+                let share = world.threat_share.get(family.index())? / total_threat_share;
                 let d: Vec<f64> = sensors
                     .iter()
                     .filter_map(|index| world.sensors.get(*index)?.d_prime.get(family.index()).copied())
                     .collect();
-                let weights = part.as_ref()?.solve(&d);
+                let weights = correlation.as_ref()?.solve(&d);
                 let offset = weights.iter().zip(&d).map(|(weight, d)| weight * d).sum::<f64>() / 2.0;
                 (share > 0.0).then_some((share, weights, offset))
             })
@@ -105,19 +108,19 @@ impl SensorSubset {
 
 /// Returns the miss rate at a false positive rate. `ratios` holds `(log-likelihood ratio, is_threat, weight)` for each
 /// container.
-pub(super) fn missed(ratios: &[(f64, bool, f64)], needless: f64) -> Estimate {
-    let innocent: f64 = ratios.iter().filter(|one| !one.1).map(|one| one.2).sum();
-    let mut left = needless * innocent;
+pub(super) fn missed(ratios: &[(f64, bool, f64)], false_positive_rate: f64) -> Estimate {
+    let compliant_total: f64 = ratios.iter().filter(|row| !row.1).map(|row| row.2).sum();
+    let mut remaining = false_positive_rate * compliant_total;
     let mut threshold = f64::INFINITY;
-    for (ratio, _, harmless) in steps(ratios.iter().copied()) {
-        if harmless > left {
+    for (ratio, _, compliant_weight) in roc_steps(ratios.iter().copied()) {
+        if compliant_weight > remaining {
             break;
         }
-        left -= harmless;
+        remaining -= compliant_weight;
         threshold = ratio;
     }
-    let mut missed = Share::default();
-    for (ratio, _, weight) in ratios.iter().filter(|one| one.1) {
+    let mut missed = Proportion::default();
+    for (ratio, _, weight) in ratios.iter().filter(|row| row.1) {
         missed.add(*ratio < threshold, *weight);
     }
     missed.estimate()

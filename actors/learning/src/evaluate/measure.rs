@@ -6,12 +6,12 @@ use portcullis_domain::policy::{Policy, Tier};
 use serde::Serialize;
 
 use super::ranking::{auc, ece};
-use crate::estimate::{Estimate, Share, Tally};
-use crate::policy::{Claims, highest};
+use crate::estimate::{ErrorRates, Estimate, Proportion};
+use crate::policy::{Claims, highest_score};
 
 /// A summary of one container's verdict, with its ground truth and sample weight.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Judged {
+pub(super) struct ScoredContainer {
     pub(super) content: Option<ThreatFamily>,
     pub(super) weight: f64,
     pub(super) tier: Tier,
@@ -22,10 +22,10 @@ pub(super) struct Judged {
     pub(super) minutes: f64,
     pub(super) stopped: bool,
     /// Required evidence was missing, shielded or stale, although the pass was not stopped early.
-    pub(super) unseen: bool,
+    pub(super) inconclusive: bool,
 }
 
-impl Judged {
+impl ScoredContainer {
     pub(super) fn new(
         content: Option<ThreatFamily>,
         weight: f64,
@@ -33,7 +33,7 @@ impl Judged {
         policy: &Policy,
         minutes: f64,
     ) -> Self {
-        let score = highest(&verdict.scores);
+        let score = highest_score(&verdict.scores);
         Self {
             content,
             weight,
@@ -42,7 +42,7 @@ impl Judged {
             ppm: policy.probability_ppm(score),
             minutes,
             stopped: verdict.stopped,
-            unseen: verdict.unseen(),
+            inconclusive: verdict.lacks_required_evidence(),
         }
     }
 }
@@ -85,30 +85,30 @@ pub struct Measure {
 }
 
 /// Computes the metrics. If `claims` is `None`, the claimed rates are predicted from the policy's calibration table.
-pub(super) fn measure(judged: &[Judged], claims: Option<&Claims>) -> Measure {
-    let mut tally = Tally::default();
-    let (mut unseen, mut stopped) = (Share::default(), Share::default());
-    for one in judged {
-        tally.add(one.content, one.weight, one.tier);
-        stopped.add(one.stopped, one.weight);
-        if one.content.is_none() {
-            unseen.add(one.unseen, one.weight);
+pub(super) fn measure(results: &[ScoredContainer], claims: Option<&Claims>) -> Measure {
+    let mut tally = ErrorRates::default();
+    let (mut unseen, mut stopped) = (Proportion::default(), Proportion::default());
+    for result in results {
+        tally.add(result.content, result.weight, result.tier);
+        stopped.add(result.stopped, result.weight);
+        if result.content.is_none() {
+            unseen.add(result.inconclusive, result.weight);
         }
     }
     let (claimed_missed, claimed_needless) = match claims {
         Some(claims) => (claims.missed, sum(claims.needless_review, claims.needless_exam)),
-        None => by_table(judged),
+        None => predicted_rates(results),
     };
     Measure {
         missed: tally.missed.estimate(),
-        needless_review: tally.needless_review.estimate(),
-        needless_exam: tally.needless_exam.estimate(),
+        needless_review: tally.false_review.estimate(),
+        needless_exam: tally.false_exam.estimate(),
         claimed_missed,
         claimed_needless,
         unseen: unseen.estimate(),
-        auc: auc(judged),
-        ece: ece(judged),
-        lane_minutes: lane_minutes(judged),
+        auc: auc(results),
+        ece: ece(results),
+        lane_minutes: lane_minutes(results),
         stopped_early: stopped.estimate(),
         ppv: tally.ppv.estimate(),
     }
@@ -118,37 +118,38 @@ pub(super) fn measure(judged: &[Judged], claims: Option<&Claims>) -> Measure {
 /// quadrature.
 pub(super) fn sum(a: Estimate, b: Estimate) -> Estimate {
     let value = a.value + b.value;
-    let root = |x: f64, y: f64| libm::sqrt(x * x + y * y);
+    let hypot = |x: f64, y: f64| libm::sqrt(x * x + y * y);
     Estimate {
         value,
-        low: (value - root(a.value - a.low, b.value - b.low)).max(0.0),
-        high: (value + root(a.high - a.value, b.high - b.value)).min(1.0),
+        low: (value - hypot(a.value - a.low, b.value - b.low)).max(0.0),
+        high: (value + hypot(a.high - a.value, b.high - b.value)).min(1.0),
     }
 }
 
 /// Predicts the miss and false positive rates from the calibrated probabilities, without using the ground truth.
-fn by_table(judged: &[Judged]) -> (Estimate, Estimate) {
-    let (mut missed, mut needless) = (Share::default(), Share::default());
-    for one in judged {
-        let p = f64::from(one.ppm) / 1_000_000.0;
-        missed.add(one.tier == Tier::Release, one.weight * p);
-        needless.add(one.tier != Tier::Release, one.weight * (1.0 - p));
+fn predicted_rates(results: &[ScoredContainer]) -> (Estimate, Estimate) {
+    let (mut missed, mut false_positives) = (Proportion::default(), Proportion::default());
+    for result in results {
+        let p = f64::from(result.ppm) / 1_000_000.0;
+        missed.add(result.tier == Tier::Release, result.weight * p);
+        false_positives.add(result.tier != Tier::Release, result.weight * (1.0 - p));
     }
-    (missed.estimate(), needless.estimate())
+    (missed.estimate(), false_positives.estimate())
 }
 
-fn lane_minutes(judged: &[Judged]) -> LaneMinutes {
-    let mut order: Vec<&Judged> = judged.iter().collect();
-    order.sort_by(|a, b| a.minutes.total_cmp(&b.minutes));
-    let all: f64 = order.iter().map(|one| one.weight).sum();
-    let mean = order.iter().map(|one| one.weight * one.minutes).sum::<f64>() / all.max(f64::MIN_POSITIVE);
-    let mut so_far = 0.0;
-    let p95 = order
+fn lane_minutes(results: &[ScoredContainer]) -> LaneMinutes {
+    let mut sorted: Vec<&ScoredContainer> = results.iter().collect();
+    sorted.sort_by(|a, b| a.minutes.total_cmp(&b.minutes));
+    let total_weight: f64 = sorted.iter().map(|result| result.weight).sum();
+    let mean =
+        sorted.iter().map(|result| result.weight * result.minutes).sum::<f64>() / total_weight.max(f64::MIN_POSITIVE);
+    let mut cumulative = 0.0;
+    let p95 = sorted
         .iter()
-        .find(|one| {
-            so_far += one.weight;
-            so_far >= 0.95 * all
+        .find(|result| {
+            cumulative += result.weight;
+            cumulative >= 0.95 * total_weight
         })
-        .map_or(0.0, |one| one.minutes);
+        .map_or(0.0, |result| result.minutes);
     LaneMinutes { mean, p95 }
 }

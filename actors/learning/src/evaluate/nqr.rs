@@ -15,7 +15,7 @@ const MASSES_KG: [f64; 16] = [
 /// The test mass for benign substances that resemble a threat.
 const LOOK_ALIKE_KG: f64 = 20.0;
 /// Sample size for empty packages, as a multiple of that for other kinds.
-const EMPTY_TIMES: u32 = 5;
+const EMPTY_SAMPLE_FACTOR: u32 = 5;
 
 /// Results of the NQR check on simulated packages.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -50,23 +50,23 @@ pub fn nqr(packages: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> NqrReport {
     let substances = Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES);
     let kinds: Vec<Option<Substance>> = substances.map(Some).chain([None]).collect();
     let measure = |kind: &Option<Substance>| match *kind {
-        Some(threat) if Substance::THREATS.contains(&threat) => smallest(threat, packages, seed),
+        Some(threat) if Substance::THREATS.contains(&threat) => smallest_detectable(threat, packages, seed),
         Some(look_alike) => trials(Some((look_alike, LOOK_ALIKE_KG)), packages, seed, u32::MAX),
-        None => trials(None, packages.saturating_mul(EMPTY_TIMES), seed, u32::MAX),
+        None => trials(None, packages.saturating_mul(EMPTY_SAMPLE_FACTOR), seed, u32::MAX),
     };
     let mut threats = parallel::map(&kinds, &measure, progress);
     let benign = threats.split_off(Substance::THREATS.len());
     NqrReport { threats, benign }
 }
 
-fn smallest(threat: Substance, packages: u32, seed: u64) -> NqrTrials {
+fn smallest_detectable(threat: Substance, packages: u32, seed: u64) -> NqrTrials {
     let [smaller @ .., largest] = MASSES_KG;
-    let misses = packages / 10;
-    let mut tried = smaller
+    let misses_max = packages / 10;
+    let mut results = smaller
         .iter()
-        .map(|kg| trials(Some((threat, *kg)), packages, seed, misses));
-    tried
-        .find(|tried| tried.packages - tried.found <= misses)
+        .map(|kg| trials(Some((threat, *kg)), packages, seed, misses_max));
+    results
+        .find(|results| results.packages - results.found <= misses_max)
         .unwrap_or_else(|| trials(Some((threat, largest)), packages, seed, u32::MAX))
 }
 
@@ -89,12 +89,13 @@ fn trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_ma
         let readings = package.readings(seed, &format!("{substance} {kg} {}", tally.packages));
         let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
         let mut results = check.substances.iter();
-        let mut threats = check.substances.iter().filter(|one| one.family.is_some());
+        let mut threats = check.substances.iter().filter(|result| result.family.is_some());
         tally.packages += 1;
-        tally.found +=
-            u32::from(results.any(|one| one.name == substance && matches!(one.detection, Detection::Found { .. })));
-        tally.false_alarms += u32::from(check.alarms().any(|one| one.name != substance));
-        tally.masking += u32::from(threats.any(|one| matches!(one.detection, Detection::Masked { .. })));
+        tally.found += u32::from(
+            results.any(|result| result.name == substance && matches!(result.detection, Detection::Found { .. })),
+        );
+        tally.false_alarms += u32::from(check.alarms().any(|result| result.name != substance));
+        tally.masking += u32::from(threats.any(|result| matches!(result.detection, Detection::Masked { .. })));
     }
     tally
 }
@@ -106,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hundred_grams_of_cocaine_base_are_found_and_a_kilogram_of_the_salt_is_not() {
+    fn detects_100_g_of_cocaine_base_but_not_1_kg_of_hydrochloride() {
         let base = trials(Some((Substance::CocaineBase, 0.1)), 10, 1, u32::MAX);
         assert!(base.found >= 9 && base.false_alarms == 0, "{base:?}");
         let salt = trials(Some((Substance::CocaineHydrochloride, 1.0)), 10, 1, 1);
@@ -114,25 +115,25 @@ mod tests {
     }
 
     #[test]
-    fn a_tone_that_leaks_into_the_whole_window_of_a_line_is_reported_and_raises_no_alarm() {
+    fn interference_across_a_line_window_is_reported_without_an_alarm() {
         // These labels generate empty packages with a strong radio transmitter that is synchronous with the pulses.
         for label in ["180", "395", "574", "824"] {
             let readings = Package::default().readings(5, label);
             let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
             assert_eq!(check.alarms().next(), None, "{label}");
-            let noted = Vec::from_iter(check.findings.iter().map(|finding| finding.code));
-            assert!(noted.contains(&FindingCode::NqrInterference), "{label}: {noted:?}");
+            let codes = Vec::from_iter(check.findings.iter().map(|finding| finding.code));
+            assert!(codes.contains(&FindingCode::NqrInterference), "{label}: {codes:?}");
         }
     }
 
     #[test]
-    fn large_masses_raise_no_alarm_for_their_neighbours() {
+    fn large_masses_raise_no_alarms_for_nearby_spectral_lines() {
         for substance in Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES) {
-            let tried = trials(Some((substance, 40.0)), 4, 1, u32::MAX);
+            let result = trials(Some((substance, 40.0)), 4, 1, u32::MAX);
             // In cold goods, a diglycine hydrochloride line shifts into the TNT window, and an ambiguous line is
             // reported as the threat.
             let allowed = u32::from(substance == Substance::DiglycineHydrochloride);
-            assert!(tried.found >= 2 && tried.false_alarms <= allowed, "{tried:?}");
+            assert!(result.found >= 2 && result.false_alarms <= allowed, "{result:?}");
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::measure::Judged;
-use super::ranking::{missed_at, steps};
+use super::measure::ScoredContainer;
+use super::ranking::{missed_at, roc_steps};
 
 /// A published miss rate and the policy's miss rate at the same false positive rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -21,15 +21,15 @@ pub struct Practice {
 /// From summer 2011 to spring 2012, US customs targeting rules rated as high risk 6.3 % of the shipments later found to
 /// carry a threat, and 3.6 % of the others. Source: U.S. Government Accountability Office, GAO-13-9 (2012), as reported
 /// by FierceGovernmentIT on 28 November 2012.
-const FIGURES: [(&str, f64, f64); 1] = [("US customs, targeting rules, 2011-12 (GAO-13-9)", 0.036, 0.937)];
+const PUBLISHED_RATES: [(&str, f64, f64); 1] = [("US customs, targeting rules, 2011-12 (GAO-13-9)", 0.036, 0.937)];
 
-pub(super) fn figures(judged: &[Judged]) -> Vec<Practice> {
-    let steps = steps(
-        judged
+pub(super) fn compare(results: &[ScoredContainer]) -> Vec<Practice> {
+    let steps = roc_steps(
+        results
             .iter()
-            .map(|one| (f64::from(one.score), one.content.is_some(), one.weight)),
+            .map(|result| (f64::from(result.score), result.content.is_some(), result.weight)),
     );
-    FIGURES
+    PUBLISHED_RATES
         .into_iter()
         .map(|(what, needless, missed)| Practice {
             what,

@@ -1,106 +1,110 @@
 //! Ranking and calibration metrics for weighted samples.
 
-use super::measure::Judged;
-use crate::estimate::{Estimate, Z};
+use super::measure::ScoredContainer;
+use crate::estimate::{Estimate, Z_95};
 
 /// Number of equal-sized bins for the expected calibration error.
-const GROUPS: usize = 20;
+const CALIBRATION_BINS: usize = 20;
 
 /// Groups `(score, is_threat, weight)` rows by score, highest first. Returns `(score, threat weight, compliant weight)`
 /// for each group.
-pub(super) fn steps(scores: impl Iterator<Item = (f64, bool, f64)>) -> Vec<(f64, f64, f64)> {
-    let mut all: Vec<(f64, bool, f64)> = scores.collect();
-    all.sort_by(|a, b| b.0.total_cmp(&a.0));
-    all.chunk_by(|a, b| a.0 == b.0)
+pub(super) fn roc_steps(scores: impl Iterator<Item = (f64, bool, f64)>) -> Vec<(f64, f64, f64)> {
+    let mut rows: Vec<(f64, bool, f64)> = scores.collect();
+    rows.sort_by(|a, b| b.0.total_cmp(&a.0));
+    rows.chunk_by(|a, b| a.0 == b.0)
         .map(|tied| {
-            let sum = |threat: bool| tied.iter().filter(|one| one.1 == threat).map(|one| one.2).sum();
-            (tied.first().map_or(0.0, |one| one.0), sum(true), sum(false))
+            let sum = |threat: bool| tied.iter().filter(|row| row.1 == threat).map(|row| row.2).sum();
+            (tied.first().map_or(0.0, |row| row.0), sum(true), sum(false))
         })
         .collect()
 }
 
 /// Returns the area under the ROC curve, counting ties as half. The interval follows Hanley and McNeil (1982), using
 /// each class's effective sample size.
-pub(super) fn auc(judged: &[Judged]) -> Estimate {
-    let steps = steps(
-        judged
+pub(super) fn auc(results: &[ScoredContainer]) -> Estimate {
+    let steps = roc_steps(
+        results
             .iter()
-            .map(|one| (f64::from(one.score), one.content.is_some(), one.weight)),
+            .map(|result| (f64::from(result.score), result.content.is_some(), result.weight)),
     );
-    let innocent: f64 = steps.iter().map(|step| step.2).sum();
+    let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
-    let mut below = innocent;
+    let mut below = compliant;
     let mut area = 0.0;
-    for (_, caught, needless) in &steps {
-        below -= needless;
-        area += caught * (below + needless / 2.0);
+    for (_, caught, false_positives) in &steps {
+        below -= false_positives;
+        area += caught * (below + false_positives / 2.0);
     }
-    if threats <= 0.0 || innocent <= 0.0 {
+    if threats <= 0.0 || compliant <= 0.0 {
         return Estimate {
             value: 0.5,
             low: 0.0,
             high: 1.0,
         };
     }
-    let a = area / (threats * innocent);
-    let worth = |threat: bool| {
-        let of_it = || {
-            judged
+    let a = area / (threats * compliant);
+    let effective_size = |threat: bool| {
+        let class_weights = || {
+            results
                 .iter()
-                .filter(move |one| one.content.is_some() == threat)
-                .map(|one| one.weight)
+                .filter(move |result| result.content.is_some() == threat)
+                .map(|result| result.weight)
         };
-        let sum: f64 = of_it().sum();
-        sum * sum / of_it().map(|weight| weight * weight).sum::<f64>()
+        let sum: f64 = class_weights().sum();
+        sum * sum / class_weights().map(|weight| weight * weight).sum::<f64>()
     };
-    let (n, m) = (worth(true), worth(false));
+    let (n, m) = (effective_size(true), effective_size(false));
     let (q1, q2) = (a / (2.0 - a), 2.0 * a * a / (1.0 + a));
     let variance = (a * (1.0 - a) + (n - 1.0) * (q1 - a * a) + (m - 1.0) * (q2 - a * a)) / (n * m);
-    let half = Z * libm::sqrt(variance.max(0.0));
+    let half_width = Z_95 * libm::sqrt(variance.max(0.0));
     Estimate {
         value: a,
-        low: (a - half).max(0.0),
-        high: (a + half).min(1.0),
+        low: (a - half_width).max(0.0),
+        high: (a + half_width).min(1.0),
     }
 }
 
 /// Returns the expected calibration error: the mean absolute difference between predicted and observed threat rates,
 /// over bins of similar probability. Bins are weighted by their total sample weight.
-pub(super) fn ece(judged: &[Judged]) -> f64 {
-    let mut order: Vec<&Judged> = judged.iter().collect();
-    order.sort_by_key(|one| (one.ppm, one.score));
-    let all: f64 = order.iter().map(|one| one.weight).sum();
-    let apart: f64 = order
-        .chunks(order.len().div_ceil(GROUPS).max(1))
+pub(super) fn ece(results: &[ScoredContainer]) -> f64 {
+    let mut sorted: Vec<&ScoredContainer> = results.iter().collect();
+    sorted.sort_by_key(|result| (result.ppm, result.score));
+    let total_weight: f64 = sorted.iter().map(|result| result.weight).sum();
+    let total_error: f64 = sorted
+        .chunks(sorted.len().div_ceil(CALIBRATION_BINS).max(1))
         .map(|group| {
-            let claimed: f64 = group
+            let predicted: f64 = group
                 .iter()
-                .map(|one| one.weight * f64::from(one.ppm) / 1_000_000.0)
+                .map(|result| result.weight * f64::from(result.ppm) / 1_000_000.0)
                 .sum();
-            let found: f64 = group
+            let observed: f64 = group
                 .iter()
-                .filter(|one| one.content.is_some())
-                .map(|one| one.weight)
+                .filter(|result| result.content.is_some())
+                .map(|result| result.weight)
                 .sum();
-            (claimed - found).abs()
+            (predicted - observed).abs()
         })
         .sum();
-    if all > 0.0 { apart / all } else { 0.0 }
+    if total_weight > 0.0 {
+        total_error / total_weight
+    } else {
+        0.0
+    }
 }
 
 /// Returns the miss rate at `false_positive_rate`, holding by score alone.
-pub(super) fn missed_at(steps: &[(f64, f64, f64)], needless: f64) -> f64 {
-    let innocent: f64 = steps.iter().map(|step| step.2).sum();
+pub(super) fn missed_at(steps: &[(f64, f64, f64)], false_positive_rate: f64) -> f64 {
+    let compliant: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
-    let mut left = needless * innocent;
+    let mut remaining = false_positive_rate * compliant;
     let mut caught = 0.0;
-    for (_, threat, harmless) in steps {
-        if *harmless > left {
+    for (_, threat, compliant_weight) in steps {
+        if *compliant_weight > remaining {
             // Interpolate within a group of tied scores.
-            caught += threat * left / harmless;
+            caught += threat * remaining / compliant_weight;
             break;
         }
-        left -= harmless;
+        remaining -= compliant_weight;
         caught += threat;
     }
     if threats > 0.0 { 1.0 - caught / threats } else { 0.0 }
@@ -111,14 +115,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn misses_follow_the_curve_of_the_score() {
+    fn miss_rate_follows_the_roc_curve() {
         let scores = (0..10).map(|i| (f64::from(i), i >= 5, 1.0));
-        let all = steps(scores.clone());
-        assert_eq!(missed_at(&all, 0.0), 0.0);
-        let turned = steps(scores.map(|(score, threat, weight)| (-score, threat, weight)));
-        assert_eq!(missed_at(&turned, 0.9), 1.0);
+        let perfect = roc_steps(scores.clone());
+        assert_eq!(missed_at(&perfect, 0.0), 0.0);
+        let inverted = roc_steps(scores.map(|(score, threat, weight)| (-score, threat, weight)));
+        assert_eq!(missed_at(&inverted, 0.9), 1.0);
         // With all scores tied, holding half of the compliant containers catches half of the threats.
-        let alike = steps((0..10).map(|i| (0.0, i % 2 == 0, 1.0)));
-        assert!((missed_at(&alike, 0.5) - 0.5).abs() < 1e-12);
+        let tied = roc_steps((0..10).map(|i| (0.0, i % 2 == 0, 1.0)));
+        assert!((missed_at(&tied, 0.5) - 0.5).abs() < 1e-12);
     }
 }

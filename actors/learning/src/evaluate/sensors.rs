@@ -9,15 +9,15 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_simulator::sensors::Package;
 use serde::Serialize;
 
-use crate::estimate::{Estimate, Share};
-use crate::lanes::{self, Drawing};
+use crate::estimate::{Estimate, Proportion};
+use crate::lanes::{self, SampleSpec};
 use crate::parallel;
 use crate::policy::{Labelled, judge};
 
 /// The false positive rate at which narcotics scores are compared.
-const FALSE_POSITIVES: f64 = 0.05;
+const FALSE_POSITIVE_RATE: f64 = 0.05;
 
-const LEFT_OUT: [(&str, &[Modality]); 11] = [
+const ABLATIONS: [(&str, &[Modality]); 11] = [
     ("nothing", &[]),
     (
         "X-ray, both views",
@@ -69,7 +69,7 @@ pub struct WithoutSensor {
     pub found_at_5_percent: Estimate,
 }
 
-struct Drawn {
+struct SampledContainer {
     seed: u64,
     container: Labelled,
     package: Package,
@@ -87,77 +87,85 @@ pub fn sensors(
     seeds: &[u64],
     progress: &dyn Fn(u64, u64),
 ) -> Result<SensorsReport, InvalidId> {
-    let mut drawn = Vec::new();
-    for (&seed, before) in seeds.iter().zip(0_u64..) {
-        let progress = |done: u64, of: u64| progress(before * of + done, seeds.len() as u64 * of);
-        let of_seed = lanes::narcotics(Drawing::new(containers, seed), models, &progress)?;
-        drawn.extend(of_seed.into_iter().map(|(container, package)| Drawn {
+    let mut samples = Vec::new();
+    for (&seed, seeds_done) in seeds.iter().zip(0_u64..) {
+        let progress = |done: u64, total: u64| progress(seeds_done * total + done, seeds.len() as u64 * total);
+        let batch = lanes::narcotics(SampleSpec::new(containers, seed), models, &progress)?;
+        samples.extend(batch.into_iter().map(|(container, package)| SampledContainer {
             seed,
             container,
             package,
         }));
     }
-    let held = |(_, one): &(usize, &Drawn)| judge(policy, &one.container).tier > Tier::Release;
-    let held: Vec<(usize, &Drawn)> = drawn.iter().enumerate().filter(held).collect();
-    let raises_alarm = |(number, one): &(usize, &Drawn)| {
-        let readings = one.package.readings(one.seed, &number.to_string());
-        let check = Check::of(&readings, LineTable::built_in(), &one.container.manifest);
+    let held = |(_, sample): &(usize, &SampledContainer)| judge(policy, &sample.container).tier > Tier::Release;
+    let held: Vec<(usize, &SampledContainer)> = samples.iter().enumerate().filter(held).collect();
+    let raises_alarm = |(number, sample): &(usize, &SampledContainer)| {
+        let readings = sample.package.readings(sample.seed, &number.to_string());
+        let check = Check::of(&readings, LineTable::built_in(), &sample.container.manifest);
         check.alarms().count() > 0
     };
-    let (mut confirms, mut false_alarms) = (Share::default(), Share::default());
-    for ((_, one), alarm) in held.iter().zip(parallel::map(&held, &raises_alarm, &|_, _| ())) {
-        match one.container.content {
-            Some(_) => confirms.add(alarm, one.container.weight),
-            None => false_alarms.add(alarm, one.container.weight),
+    let (mut confirms, mut false_alarms) = (Proportion::default(), Proportion::default());
+    for ((_, sample), alarm) in held.iter().zip(parallel::map(&held, &raises_alarm, &|_, _| ())) {
+        match sample.container.content {
+            Some(_) => confirms.add(alarm, sample.container.weight),
+            None => false_alarms.add(alarm, sample.container.weight),
         }
     }
     Ok(SensorsReport {
         policy: policy.name.clone(),
         seeds: seeds.to_vec(),
-        containers: drawn.len(),
-        with_narcotics: drawn.iter().filter(|one| one.container.content.is_some()).count(),
-        without: LEFT_OUT
-            .map(|left_out| without(policy, &drawn, seeds, left_out))
+        containers: samples.len(),
+        with_narcotics: samples
+            .iter()
+            .filter(|sample| sample.container.content.is_some())
+            .count(),
+        without: ABLATIONS
+            .map(|left_out| evaluate_without(policy, &samples, seeds, left_out))
             .to_vec(),
         nqr_check_confirms: confirms.estimate(),
         nqr_check_false_alarms: false_alarms.estimate(),
     })
 }
 
-fn without(policy: &Policy, drawn: &[Drawn], seeds: &[u64], left_out: (&'static str, &[Modality])) -> WithoutSensor {
+fn evaluate_without(
+    policy: &Policy,
+    samples: &[SampledContainer],
+    seeds: &[u64],
+    left_out: (&'static str, &[Modality]),
+) -> WithoutSensor {
     let (left_out, sensors) = left_out;
     let mut policy = policy.clone();
-    policy.required.retain(|one| !sensors.contains(&one.modality));
-    let (mut narcotics, mut innocent) = (Share::default(), Share::default());
-    let mut by_seed = vec![Share::default(); seeds.len()];
-    let (mut narcotics_scores, mut innocent_scores) = (Vec::new(), Vec::new());
-    for one in drawn {
-        let mut container = one.container.clone();
-        container.evidence.retain(|one| !sensors.contains(&one.modality));
-        container.again.retain(|one| !sensors.contains(&one.modality));
+    policy.required.retain(|item| !sensors.contains(&item.modality));
+    let (mut narcotics, mut compliant) = (Proportion::default(), Proportion::default());
+    let mut by_seed = vec![Proportion::default(); seeds.len()];
+    let (mut narcotics_scores, mut compliant_scores) = (Vec::new(), Vec::new());
+    for item in samples {
+        let mut container = item.container.clone();
+        container.evidence.retain(|item| !sensors.contains(&item.modality));
+        container.again.retain(|item| !sensors.contains(&item.modality));
         let verdict = judge(&policy, &container);
         let (held, weight) = (verdict.tier > Tier::Release, container.weight);
         let score = (verdict.scores.of(ThreatFamily::Narcotics), weight);
         if container.content.is_none() {
-            innocent.add(held, weight);
-            innocent_scores.push(score);
+            compliant.add(held, weight);
+            compliant_scores.push(score);
             continue;
         }
         narcotics.add(held, weight);
         narcotics_scores.push(score);
-        for (share, _) in by_seed.iter_mut().zip(seeds).filter(|(_, seed)| **seed == one.seed) {
+        for (share, _) in by_seed.iter_mut().zip(seeds).filter(|(_, seed)| **seed == item.seed) {
             share.add(held, weight);
         }
     }
-    let (threshold, mut found) = (threshold(innocent_scores), Share::default());
+    let (threshold, mut found) = (threshold(compliant_scores), Proportion::default());
     for (score, weight) in narcotics_scores {
         found.add(score > threshold, weight);
     }
     WithoutSensor {
         left_out,
         narcotics_held: narcotics.estimate(),
-        by_seed: by_seed.iter().map(Share::value).collect(),
-        innocent_held: innocent.estimate(),
+        by_seed: by_seed.iter().map(Proportion::value).collect(),
+        innocent_held: compliant.estimate(),
         found_at_5_percent: found.estimate(),
     }
 }
@@ -165,7 +173,7 @@ fn without(policy: &Policy, drawn: &[Drawn], seeds: &[u64], left_out: (&'static 
 /// Returns the lowest score that is exceeded by at most [`FALSE_POSITIVE_RATE`] of the total weight.
 fn threshold(mut scores: Vec<(i32, f64)>) -> i32 {
     scores.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
-    let mut allowed = FALSE_POSITIVES * scores.iter().map(|(_, weight)| weight).sum::<f64>();
+    let mut allowed = FALSE_POSITIVE_RATE * scores.iter().map(|(_, weight)| weight).sum::<f64>();
     let last = scores.into_iter().find(|(_, weight)| {
         allowed -= weight;
         allowed < 0.0
@@ -178,13 +186,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_threshold_leaves_at_most_a_twentieth_of_the_weight_above_it() {
+    fn at_most_five_percent_of_the_weight_exceeds_the_threshold() {
         assert_eq!(threshold((1..=101).map(|score| (score, 1.0)).collect()), 96);
         assert_eq!(threshold(vec![(3, 10.0), (2, 1.0), (1, 89.0)]), 3);
     }
 
     #[test]
-    fn a_sensor_that_is_left_out_neither_weighs_nor_holds_by_its_absence() {
+    fn omitted_sensor_adds_no_evidence_and_is_not_required() {
         let policy = Policy::first();
         let report = sensors(&policy, &LearnedModels::none(), 8, &[1, 2], &|_, _| ()).unwrap();
         assert_eq!(report.containers, 16);
@@ -194,26 +202,28 @@ mod tests {
             "{report:?}"
         );
 
-        let drawn = lanes::narcotics(Drawing::new(8, 1), &LearnedModels::none(), &|_, _| ()).unwrap();
+        let samples = lanes::narcotics(SampleSpec::new(8, 1), &LearnedModels::none(), &|_, _| ()).unwrap();
         let seen_by_trace = |(mut container, package): (Labelled, Package)| {
             container.content = Some(ThreatFamily::Narcotics);
-            container.evidence.retain(|one| one.modality == Modality::Trace);
-            for step in container.evidence.iter_mut().flat_map(|one| &mut one.steps) {
+            container
+                .evidence
+                .retain(|evidence| evidence.modality == Modality::Trace);
+            for step in container.evidence.iter_mut().flat_map(|evidence| &mut evidence.steps) {
                 step.ability = portcullis_domain::evidence::Ability::Clear;
                 step.weights = step.weights.with(ThreatFamily::Narcotics, 40_000);
             }
-            Drawn {
+            SampledContainer {
                 seed: 1,
                 container,
                 package,
             }
         };
-        let drawn: Vec<Drawn> = drawn.into_iter().map(seen_by_trace).collect();
+        let samples: Vec<SampledContainer> = samples.into_iter().map(seen_by_trace).collect();
         let policy = Policy {
             required: Vec::new(),
             ..policy
         };
-        let held = |sensor| without(&policy, &drawn, &[1], ("", &[sensor])).by_seed;
+        let held = |sensor| evaluate_without(&policy, &samples, &[1], ("", &[sensor])).by_seed;
         assert_eq!((held(Modality::Nqr), held(Modality::Trace)), (vec![1.0], vec![0.0]));
     }
 }

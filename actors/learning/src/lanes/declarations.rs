@@ -40,17 +40,17 @@ mod tests {
     use crate::risk::{TrainOptions, train};
 
     /// Origins with an elevated narcotics rate in the simulator.
-    const LURES: [&str; 5] = ["EC", "CO", "CR", "PA", "BR"];
+    const HIGH_RISK_ORIGINS: [&str; 5] = ["EC", "CO", "CR", "PA", "BR"];
 
     #[test]
-    fn the_share_of_a_family_is_that_of_the_port_and_the_same_seed_gives_the_same() {
-        let drawn = declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap();
-        assert_eq!(drawn, declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap());
-        let share = drawn.iter().filter(|record| record.fraud).count() as f64 / drawn.len() as f64;
+    fn declarations_are_deterministic_and_have_the_natural_threat_rate() {
+        let generated = declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap();
+        assert_eq!(generated, declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap());
+        let share = generated.iter().filter(|record| record.fraud).count() as f64 / generated.len() as f64;
         // Expect 30 per thousand plus swapped containers, within three standard deviations.
         assert!((0.02..0.045).contains(&share), "{share}");
         // Records must contain exactly the fields that lanes use for scoring.
-        let first = &drawn[0].item;
+        let first = &generated[0].item;
         assert!(
             first.hs6.len() == 6 && first.origin.len() == 2 && first.importer.is_empty(),
             "{first:?}"
@@ -60,26 +60,26 @@ mod tests {
 
     #[test]
     #[ignore = "slow: statistics"]
-    fn a_model_learns_from_which_origins_narcotics_come() {
+    fn model_learns_high_risk_narcotics_origins() {
         let records = declarations(ThreatFamily::Narcotics, 40_000, 5).unwrap();
         let model = train(&records, &TrainOptions::default(), &|_, _| ()).unwrap();
-        let later = declarations(ThreatFamily::Narcotics, 3_000, 6).unwrap();
-        let mean = |lures: bool| {
-            let of = |record: &&Record| LURES.contains(&record.item.origin.as_str()) == lures;
-            let scores: Vec<i32> = later
+        let held_out = declarations(ThreatFamily::Narcotics, 3_000, 6).unwrap();
+        let mean = |high_risk: bool| {
+            let in_group = |record: &&Record| HIGH_RISK_ORIGINS.contains(&record.item.origin.as_str()) == high_risk;
+            let scores: Vec<i32> = held_out
                 .iter()
-                .filter(of)
-                .map(|one| model.score(&one.item).total)
+                .filter(in_group)
+                .map(|row| model.score(&row.item).total)
                 .collect();
             scores.iter().map(|score| i64::from(*score)).sum::<i64>() / scores.len() as i64
         };
         // Narcotics are 4,000 / 700 times as frequent in high-risk origins, or 7.7 dB in odds.
-        let apart = mean(true) - mean(false);
-        assert!((6_000..9_500).contains(&apart), "{apart}");
-        let asked = model.feature_names();
+        let difference = mean(true) - mean(false);
+        assert!((6_000..9_500).contains(&difference), "{difference}");
+        let features = model.feature_names();
         assert!(
-            !asked.iter().any(|name| name.contains("importer")),
-            "simulated declarations have no importer: {asked:?}"
+            !features.iter().any(|name| name.contains("importer")),
+            "simulated declarations have no importer: {features:?}"
         );
     }
 }

@@ -21,21 +21,21 @@ use crate::images::Image;
 use crate::parallel;
 use crate::policy::Labelled;
 
-pub use crate::hiding::Hiding;
+pub use crate::concealment::Hiding;
 pub use declarations::declarations;
 pub use scenario::Scenario;
 
 /// The simulated port's only terminal.
 const TERMINAL: &str = "T1";
 /// Threats per thousand containers for each family. High enough that a few hundred containers cover every family.
-const OVER_SAMPLED: [u32; 6] = [70, 40, 40, 60, 60, 70];
+const OVERSAMPLED_THREAT_PERMILLE: [u32; 6] = [70, 40, 40, 60, 60, 70];
 /// The oversampled rate for narcotics-only runs. Some origins have four times this rate and must still yield compliant
 /// containers.
 const NARCOTICS_PERMILLE: u32 = 180;
 
 /// Parameters for sampling containers from the simulated port.
 #[derive(Debug, Clone, Copy)]
-pub struct Drawing {
+pub struct SampleSpec {
     /// Number of containers.
     pub containers: u32,
     /// The random seed.
@@ -44,7 +44,10 @@ pub struct Drawing {
     pub clutter_percent: u32,
 }
 
-impl Drawing {
+#[doc(hidden)]
+pub use self::SampleSpec as Drawing;
+
+impl SampleSpec {
     /// Creates a specification with the default clutter.
     pub fn new(containers: u32, seed: u64) -> Self {
         Self {
@@ -81,34 +84,34 @@ pub fn containers(
     let scenario = scenario.into();
     let source = scenario.source(outfit);
     let label = |visit: &Visit, weight| labelled(&source, outfit, visit, models, weight);
-    each(scenario, &label, progress)
+    map_visits(scenario, &label, progress)
 }
 
 /// Simulates containers with narcotics or no threat on a lane with every detector. Returns each with the package that
 /// an examiner would unload.
 pub(crate) fn narcotics(
-    drawing: Drawing,
+    spec: SampleSpec,
     models: &LearnedModels,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Vec<(Labelled, Package)>, InvalidId> {
-    let scenario = Scenario::from(drawing);
+    let scenario = Scenario::from(spec);
     let source = scenario.source(Outfit::Full);
     let port = PortOptions::for_terminal(TERMINAL)?;
-    let only = |permille: u32| PortOptions {
+    let narcotics_only = |permille: u32| PortOptions {
         threat_permille: ThreatFamily::ALL.map(|family| permille * u32::from(family == ThreatFamily::Narcotics)),
         swapped_permille: 0,
-        clutter_percent: drawing.clutter_percent,
+        clutter_percent: spec.clutter_percent,
         ..port.clone()
     };
-    let (drawn, natural) = (
-        only(NARCOTICS_PERMILLE),
-        only(port.threat_permille[ThreatFamily::Narcotics.index()]),
+    let (oversampled, natural) = (
+        narcotics_only(NARCOTICS_PERMILLE),
+        narcotics_only(port.threat_permille[ThreatFamily::Narcotics.index()]),
     );
-    let plan = PortPlan::new(drawing.seed, drawing.containers, drawn.clone());
+    let plan = PortPlan::new(spec.seed, spec.containers, oversampled.clone());
     let label = |visit: &Visit| {
-        let weight = visit.importance(&drawn, &natural);
+        let weight = visit.importance(&oversampled, &natural);
         let container = labelled(&source, Outfit::Full, visit, models, weight);
-        (container, Package::unloaded(drawing.seed, visit))
+        (container, Package::unloaded(spec.seed, visit))
     };
     Ok(parallel::map(plan.visits(), &label, progress))
 }
@@ -118,7 +121,7 @@ fn labelled(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &Lear
         manifest: Manifest::clone(&visit.announcement.manifest),
         evidence: pass::evidence(source, outfit, visit, models),
         again: match outfit {
-            Outfit::Full => pass::again(source, visit, models),
+            Outfit::Full => pass::rescan_evidence(source, visit, models),
             Outfit::Basic | Outfit::Above => Vec::new(),
         },
         content: Hiding::of(visit).map(Hiding::family),
@@ -135,35 +138,43 @@ fn labelled(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &Lear
 pub fn images(scenario: impl Into<Scenario>, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image>, InvalidId> {
     let scenario = scenario.into();
     let source = scenario.source(Outfit::Full);
-    let seen = |visit: &Visit, weight| {
+    let extract = |visit: &Visit, weight| {
         Some(Image {
-            side: pass::look(&source, visit, View::Side)?,
-            above: pass::look(&source, visit, View::Above),
+            side: pass::image_features(&source, visit, View::Side)?,
+            above: pass::image_features(&source, visit, View::Above),
             hiding: Hiding::of(visit),
             weight,
         })
     };
-    Ok(each(scenario, &seen, progress)?.into_iter().flatten().collect())
+    Ok(map_visits(scenario, &extract, progress)?
+        .into_iter()
+        .flatten()
+        .collect())
 }
 
 /// Samples the scenario's visits and applies `transform` to each visit and its sample weight, in parallel. Preserves
 /// order.
-fn each<T: Send>(
+fn map_visits<T: Send>(
     scenario: Scenario,
-    make: &(dyn Fn(&Visit, f64) -> T + Sync),
+    transform: &(dyn Fn(&Visit, f64) -> T + Sync),
     progress: &dyn Fn(u64, u64),
 ) -> Result<Vec<T>, InvalidId> {
-    let drawing = scenario.drawing();
+    let spec = scenario.sample_spec();
     let natural = PortOptions {
-        clutter_percent: drawing.clutter_percent,
+        clutter_percent: spec.clutter_percent,
         ..PortOptions::for_terminal(TERMINAL)?
     };
-    let drawn = PortOptions {
-        threat_permille: OVER_SAMPLED,
+    let oversampled = PortOptions {
+        threat_permille: OVERSAMPLED_THREAT_PERMILLE,
         ..natural.clone()
     };
-    let plan = PortPlan::new(drawing.seed, drawing.containers, drawn.clone());
-    let label = |visit: &Visit| make(&scenario.declared(visit), visit.importance(&drawn, &natural));
+    let plan = PortPlan::new(spec.seed, spec.containers, oversampled.clone());
+    let label = |visit: &Visit| {
+        transform(
+            &scenario.align_declaration(visit),
+            visit.importance(&oversampled, &natural),
+        )
+    };
     Ok(parallel::map(plan.visits(), &label, progress))
 }
 
@@ -175,35 +186,35 @@ mod tests {
 
     #[test]
     #[ignore = "slow: statistics"]
-    fn every_detector_gives_evidence_of_every_container_and_weights_make_up_for_over_sampling() {
-        let blocks = Drawing::new(6, 3).with_cargo(Cargo::Blocks);
-        let drawn = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
-        for one in &drawn {
-            let seen: Vec<Modality> = one.evidence.iter().map(|evidence| evidence.modality).collect();
-            let first_look = Modality::ALL
+    fn all_detectors_produce_evidence_and_weights_correct_for_oversampling() {
+        let blocks = SampleSpec::new(6, 3).with_cargo(Cargo::Blocks);
+        let samples = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        for item in &samples {
+            let modalities: Vec<Modality> = item.evidence.iter().map(|evidence| evidence.modality).collect();
+            let first_pass = Modality::ALL
                 .into_iter()
-                .filter(|one| *one != Modality::RadiographyAbove);
-            assert_eq!(seen, first_look.collect::<Vec<_>>(), "{:?}", one.manifest.goods);
-            assert_eq!(one.again.len(), 1);
-            for evidence in &one.evidence {
+                .filter(|item| *item != Modality::RadiographyAbove);
+            assert_eq!(modalities, first_pass.collect::<Vec<_>>(), "{:?}", item.manifest.goods);
+            assert_eq!(item.again.len(), 1);
+            for evidence in &item.evidence {
                 evidence.check().unwrap();
             }
         }
         // Results must not depend on thread scheduling.
-        let again = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
-        for (one, other) in drawn.iter().zip(&again) {
-            assert_eq!(one.evidence, other.evidence);
+        let rerun = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
+        for (item, other) in samples.iter().zip(&rerun) {
+            assert_eq!(item.evidence, other.evidence);
         }
-        let many = containers(
+        let large_sample = containers(
             Outfit::Basic,
-            Drawing::new(3_000, 5),
+            SampleSpec::new(3_000, 5),
             &LearnedModels::none(),
             &|_, _| (),
         )
         .unwrap();
         let weight = |threats: bool| -> f64 {
-            let of = many.iter().filter(|one| one.content.is_some() == threats);
-            of.map(|one| one.weight).sum()
+            let matching = large_sample.iter().filter(|item| item.content.is_some() == threats);
+            matching.map(|item| item.weight).sum()
         };
         let share = weight(true) / (weight(true) + weight(false));
         // The natural threat rate is about 6 %; the unweighted rate in this sample is a third.

@@ -1,6 +1,6 @@
 //! Simulates one container's pass through a lane and interprets each detector's readings.
 
-use portcullis_detectors::radiography::{ImageWeighing, Look, RadiographyInterpreter, View};
+use portcullis_detectors::radiography::{ImageFeatures, ImageWeighing, RadiographyInterpreter, View};
 use portcullis_detectors::{Declared, LearnedModels};
 use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::id::Timestamp;
@@ -22,23 +22,23 @@ pub(super) fn evidence(source: &ReadingSource, outfit: Outfit, visit: &Visit, mo
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
-    let papers = manifest_evidence(declared, models, ends_at(visit));
+    let from_manifest = manifest_evidence(declared, models, ends_at(visit));
     let devices = outfit.modalities().iter();
-    let devices = devices.filter_map(|modality| device(source, *modality, visit, declared, &models.images));
-    papers.into_iter().chain(devices).collect()
+    let devices = devices.filter_map(|modality| device_evidence(source, *modality, visit, declared, &models.images));
+    from_manifest.into_iter().chain(devices).collect()
 }
 
 /// Returns the evidence from a rescan, which is a top-view X-ray image.
-pub(super) fn again(source: &ReadingSource, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
+pub(super) fn rescan_evidence(source: &ReadingSource, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
     let declared = Declared {
         manifest: &visit.announcement.manifest,
         equipment: &visit.equipment,
     };
-    let seen = device(source, Modality::RadiographyAbove, visit, declared, &models.images);
-    seen.into_iter().collect()
+    let top_view = device_evidence(source, Modality::RadiographyAbove, visit, declared, &models.images);
+    top_view.into_iter().collect()
 }
 
-fn device(
+fn device_evidence(
     source: &ReadingSource,
     modality: Modality,
     visit: &Visit,
@@ -56,7 +56,7 @@ fn device(
 
 /// Extracts the features of a container's X-ray image from `view`. Returns `None` if the image does not show the whole
 /// load.
-pub(super) fn look(source: &ReadingSource, visit: &Visit, view: View) -> Option<Look> {
+pub(super) fn image_features(source: &ReadingSource, visit: &Visit, view: View) -> Option<ImageFeatures> {
     let mut interpreter = RadiographyInterpreter::seen_from(view);
     let modality = match view {
         View::Side => Modality::Radiography,
@@ -68,5 +68,5 @@ pub(super) fn look(source: &ReadingSource, visit: &Visit, view: View) -> Option<
         }
     }
     interpreter.finish();
-    interpreter.look(&visit.announcement.manifest)
+    interpreter.features(&visit.announcement.manifest)
 }

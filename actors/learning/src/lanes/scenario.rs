@@ -4,20 +4,20 @@ use std::borrow::Cow;
 
 use portcullis_simulator::{Cargo, Condition, Outfit, ReadingSource, Visit};
 
-use super::Drawing;
+use super::SampleSpec;
 
 /// A [`SampleSpec`] with scanning options. Defaults to realistic cargo under mixed conditions.
 #[derive(Debug, Clone, Copy)]
 pub struct Scenario {
-    drawing: Drawing,
+    spec: SampleSpec,
     cargo: Cargo,
     condition: Option<Condition>,
 }
 
-impl From<Drawing> for Scenario {
-    fn from(drawing: Drawing) -> Self {
+impl From<SampleSpec> for Scenario {
+    fn from(spec: SampleSpec) -> Self {
         Self {
-            drawing,
+            spec,
             cargo: Cargo::default(),
             condition: None,
         }
@@ -42,19 +42,24 @@ impl Scenario {
     }
 
     /// Returns the sampling parameters.
-    pub fn drawing(self) -> Drawing {
-        self.drawing
+    pub fn sample_spec(self) -> SampleSpec {
+        self.spec
+    }
+
+    #[doc(hidden)]
+    pub fn drawing(self) -> SampleSpec {
+        self.sample_spec()
     }
 
     /// Returns the simulated devices that produce this scenario's readings.
     pub fn source(self, outfit: Outfit) -> ReadingSource {
-        let source = ReadingSource::new(self.drawing.seed, outfit).with_cargo(self.cargo);
+        let source = ReadingSource::new(self.spec.seed, outfit).with_cargo(self.cargo);
         self.condition
             .map_or(source, |condition| source.with_condition(condition))
     }
 
     /// Returns the visit with its declared size and type code adjusted to match its image.
-    pub(super) fn declared(self, visit: &Visit) -> Cow<'_, Visit> {
+    pub(super) fn align_declaration(self, visit: &Visit) -> Cow<'_, Visit> {
         let mut visit = Cow::Borrowed(visit);
         if (self.cargo, self.condition) == (Cargo::Realistic, Some(Condition::Reefer)) {
             let manifest = &mut visit.to_mut().announcement.manifest;
@@ -73,13 +78,20 @@ mod tests {
 
     #[test]
     fn a_forced_reefer_unit_is_in_the_image_and_in_the_declaration() {
-        let drawing = Drawing::new(10, 3);
-        let reefers = drawing.with_condition(Condition::Reefer);
+        let spec = SampleSpec::new(10, 3);
+        let reefers = spec.with_condition(Condition::Reefer);
         for visit in PortPlan::new(3, 10, PortOptions::for_terminal("T1").unwrap()).visits() {
             let truth = reefers.source(Outfit::Full).sensors().scan_truth(visit).unwrap();
             assert!(truth.reefer_unit.is_some());
-            assert!(reefers.declared(visit).announcement.manifest.size_type.ends_with("R1"));
-            assert_eq!(*drawing.with_condition(Condition::Cab).declared(visit), *visit);
+            assert!(
+                reefers
+                    .align_declaration(visit)
+                    .announcement
+                    .manifest
+                    .size_type
+                    .ends_with("R1")
+            );
+            assert_eq!(*spec.with_condition(Condition::Cab).align_declaration(visit), *visit);
         }
     }
 }

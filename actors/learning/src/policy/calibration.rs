@@ -2,10 +2,10 @@
 
 use portcullis_domain::policy::{CalibrationPoint, Tier};
 
-use super::scoring::{Scored, highest};
+use super::scoring::{Scored, highest_score};
 
 /// Samples are split into this many equal-sized bins before pooling, so that each point is based on many samples.
-const GROUPS: usize = 100;
+const INITIAL_BINS: usize = 100;
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Block {
@@ -31,19 +31,19 @@ impl Block {
 /// Builds the calibration table from containers whose verdict depends only on scores. Containers held for other reasons
 /// have incomplete evidence, so their scores are not comparable.
 pub(super) fn table(scored: &[Scored]) -> Vec<CalibrationPoint> {
-    let mut seen: Vec<(i32, &Scored)> = scored
+    let mut eligible: Vec<(i32, &Scored)> = scored
         .iter()
-        .filter(|one| one.least == Tier::Release)
-        .map(|one| (highest(&one.scores), one))
+        .filter(|sample| sample.min_tier == Tier::Release)
+        .map(|sample| (highest_score(&sample.scores), sample))
         .collect();
-    seen.sort_by_key(|(score, _)| *score);
+    eligible.sort_by_key(|(score, _)| *score);
     let mut blocks: Vec<Block> = Vec::new();
-    for group in seen.chunks(seen.len().div_ceil(GROUPS).max(1)) {
-        let mut block = group.iter().fold(Block::default(), |block, (score, one)| {
+    for group in eligible.chunks(eligible.len().div_ceil(INITIAL_BINS).max(1)) {
+        let mut block = group.iter().fold(Block::default(), |block, (score, sample)| {
             block.join(Block {
-                weight: one.weight,
-                threats: if one.content.is_some() { one.weight } else { 0.0 },
-                scores: one.weight * f64::from(*score),
+                weight: sample.weight,
+                threats: if sample.content.is_some() { sample.weight } else { 0.0 },
+                scores: sample.weight * f64::from(*score),
             })
         });
         while let Some(last) = blocks.pop_if(|last| last.probability() >= block.probability()) {
@@ -73,23 +73,23 @@ mod tests {
     use portcullis_domain::evidence::{ThreatFamily, Weights};
 
     #[test]
-    fn the_table_ascends_and_gives_the_frequency_of_threats() {
+    fn table_is_monotonic_and_matches_threat_frequency() {
         let scored: Vec<Scored> = (0..10_000)
             .map(|i: i32| Scored {
                 content: (i % 10 < i / 1_000).then_some(ThreatFamily::Weapons),
                 weight: 1.0,
                 scores: Weights([i; 6]),
-                least: Tier::Release,
+                min_tier: Tier::Release,
             })
             .collect();
         let points = table(&scored);
         assert!(points.is_sorted_by(|a, b| a.score < b.score && a.ppm <= b.ppm));
-        for (point, wanted) in points
+        for (point, expected) in points
             .iter()
             .filter(|point| point.score % 1_000 > 100)
             .zip([0, 100_000])
         {
-            assert!(point.ppm.abs_diff(wanted) < 2_000, "{point:?}");
+            assert!(point.ppm.abs_diff(expected) < 2_000, "{point:?}");
         }
         assert_eq!(points.last().map(|point| point.ppm), Some(900_000));
     }

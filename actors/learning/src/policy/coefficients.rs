@@ -13,22 +13,26 @@ use portcullis_domain::policy::Coefficient;
 use super::Labelled;
 
 /// Features are converted to nats, so that a coefficient of 1 leaves a sensor's weight unchanged.
-const PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
+const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
 /// Newton's method usually converges in about ten iterations.
-const ROUNDS: usize = 50;
+const ITERATIONS_MAX: usize = 50;
 /// Ridge penalty towards a coefficient of 1, in pseudo-observations. Matters only where the samples are uninformative.
 const RIDGE: f64 = 1.0;
 /// The largest coefficient that policy validation accepts.
-const LARGEST: f64 = 2.0;
+const COEFFICIENT_MAX: f64 = 2.0;
 
 /// Returns the upper bound of a modality's coefficient. Strong radiation weights come from rules that keep identified
 /// natural sources below the thresholds, so scaling them up would hold those sources.
-fn largest(modality: Modality) -> f64 {
-    if modality == Modality::Radiation { 1.0 } else { LARGEST }
+fn max_coefficient(modality: Modality) -> f64 {
+    if modality == Modality::Radiation {
+        1.0
+    } else {
+        COEFFICIENT_MAX
+    }
 }
 
 /// Returns all of a container's evidence, including that from a rescan.
-fn seen(sample: &Labelled) -> impl Iterator<Item = &Evidence> {
+fn all_evidence(sample: &Labelled) -> impl Iterator<Item = &Evidence> {
     sample.evidence.iter().chain(&sample.again)
 }
 
@@ -46,14 +50,14 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
         .filter(|modality| {
             samples
                 .iter()
-                .any(|sample| seen(sample).any(|one| one.modality == *modality))
+                .any(|sample| all_evidence(sample).any(|evidence| evidence.modality == *modality))
         })
         .collect();
     let rows = rows(samples, &modalities);
     // Repeatedly pin the coefficient that is furthest out of range to its bound, and refit the others.
     let mut fixed: Vec<Option<f64>> = vec![None; modalities.len()];
     let mut fitted = newton(&rows, &fixed);
-    while let Some((index, limit)) = worst(&modalities, &fitted, &fixed) {
+    while let Some((index, limit)) = worst_violation(&modalities, &fitted, &fixed) {
         if let Some(slot) = fixed.get_mut(index) {
             *slot = Some(limit);
         }
@@ -64,17 +68,17 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
         .zip(fitted)
         .map(|(modality, value)| Coefficient {
             modality,
-            permille: (1000.0 * value.clamp(0.0, largest(modality))).round() as i32,
+            permille: (1000.0 * value.clamp(0.0, max_coefficient(modality))).round() as i32,
         })
         .collect()
 }
 
 /// Returns the index of the free coefficient that is furthest out of range, and the bound that it violates.
-fn worst(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>]) -> Option<(usize, f64)> {
+fn worst_violation(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>]) -> Option<(usize, f64)> {
     let all = modalities.iter().zip(fitted).zip(fixed).enumerate();
     all.filter(|(_, (_, fixed))| fixed.is_none())
         .map(|(index, ((modality, value), _))| {
-            let limit = value.clamp(0.0, largest(*modality));
+            let limit = value.clamp(0.0, max_coefficient(*modality));
             (index, limit, (value - limit).abs())
         })
         .filter(|(_, _, outside)| *outside > 0.0)
@@ -89,23 +93,25 @@ fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
         .into_iter()
         .filter(|family| samples.iter().any(|sample| sample.content == Some(*family)))
         .collect();
-    let mut turn = present.iter().cycle();
+    let mut round_robin = present.iter().cycle();
     samples
         .iter()
         .filter_map(|sample| {
             let family = match sample.content {
                 Some(family) => family,
-                None => *turn.next()?,
+                None => *round_robin.next()?,
             };
             let weights = modalities
                 .iter()
                 .map(|modality| {
-                    let of_it: Vec<f64> = seen(sample)
-                        .filter(|one| one.modality == *modality)
-                        .filter_map(|one| Some(f64::from(one.total()?.weights.of(family)) / PER_NAT))
+                    let source_weights: Vec<f64> = all_evidence(sample)
+                        .filter(|evidence| evidence.modality == *modality)
+                        .filter_map(|evidence| {
+                            Some(f64::from(evidence.total()?.weights.of(family)) / MILLI_DECIBANS_PER_NAT)
+                        })
                         .collect();
                     // Average sources of the same modality, as fusion does at run time.
-                    of_it.iter().sum::<f64>() / of_it.len().max(1) as f64
+                    source_weights.iter().sum::<f64>() / source_weights.len().max(1) as f64
                 })
                 .collect();
             Some(Row {
@@ -127,11 +133,11 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
         .chain(ThreatFamily::ALL.map(|_| 0.0))
         .collect();
     let start = beta.clone();
-    for _ in 0..ROUNDS {
+    for _ in 0..ITERATIONS_MAX {
         let mut gradient: Vec<f64> = beta
             .iter()
             .zip(&start)
-            .map(|(now, start)| RIDGE * (now - start))
+            .map(|(current, start)| RIDGE * (current - start))
             .collect();
         let mut hessian: Vec<Vec<f64>> = (0..size)
             .map(|i| (0..size).map(|j| if i == j { RIDGE } else { 0.0 }).collect())
@@ -157,7 +163,7 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
             }
         }
         for (i, _) in fixed.iter().enumerate().filter(|(_, fixed)| fixed.is_some()) {
-            hold(&mut hessian, &mut gradient, i);
+            pin_variable(&mut hessian, &mut gradient, i);
         }
         let step = solve(hessian, gradient);
         let largest = step.iter().fold(0.0_f64, |largest, step| largest.max(step.abs()));
@@ -175,32 +181,32 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
 }
 
 /// Removes one variable from the linear system by forcing its solution to zero.
-fn hold(matrix: &mut [Vec<f64>], right: &mut [f64], index: usize) {
-    for (i, line) in matrix.iter_mut().enumerate() {
-        for (j, cell) in line.iter_mut().enumerate() {
+fn pin_variable(matrix: &mut [Vec<f64>], rhs: &mut [f64], index: usize) {
+    for (i, row) in matrix.iter_mut().enumerate() {
+        for (j, cell) in row.iter_mut().enumerate() {
             if i == index || j == index {
                 *cell = if i == j { 1.0 } else { 0.0 };
             }
         }
     }
-    if let Some(value) = right.get_mut(index) {
+    if let Some(value) = rhs.get_mut(index) {
         *value = 0.0;
     }
 }
 
 /// Gauss-Jordan elimination; the matrix is positive definite, so no pivoting is needed.
-fn solve(mut matrix: Vec<Vec<f64>>, mut right: Vec<f64>) -> Vec<f64> {
-    for i in 0..right.len() {
-        let (Some(pivot_row), Some(value)) = (matrix.get(i).cloned(), right.get(i).copied()) else {
+fn solve(mut matrix: Vec<Vec<f64>>, mut rhs: Vec<f64>) -> Vec<f64> {
+    for i in 0..rhs.len() {
+        let (Some(pivot_row), Some(value)) = (matrix.get(i).cloned(), rhs.get(i).copied()) else {
             continue;
         };
         let pivot = pivot_row.get(i).copied().unwrap_or(1.0);
-        for (j, (line, target)) in matrix.iter_mut().zip(&mut right).enumerate() {
+        for (j, (row, target)) in matrix.iter_mut().zip(&mut rhs).enumerate() {
             if j == i {
                 continue;
             }
-            let factor = line.get(i).copied().unwrap_or(0.0) / pivot;
-            for (cell, above) in line.iter_mut().zip(&pivot_row) {
+            let factor = row.get(i).copied().unwrap_or(0.0) / pivot;
+            for (cell, above) in row.iter_mut().zip(&pivot_row) {
                 *cell -= factor * above;
             }
             *target -= factor * value;
@@ -208,8 +214,8 @@ fn solve(mut matrix: Vec<Vec<f64>>, mut right: Vec<f64>) -> Vec<f64> {
     }
     matrix
         .iter()
-        .zip(&right)
+        .zip(&rhs)
         .enumerate()
-        .map(|(i, (line, value))| value / line.get(i).copied().unwrap_or(1.0))
+        .map(|(i, (row, value))| value / row.get(i).copied().unwrap_or(1.0))
         .collect()
 }

@@ -6,19 +6,19 @@ use crate::binormal::positives_needed;
 
 /// Counts and weights of one family's threats, and of those that were missed.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub(super) struct Caught {
+pub(super) struct MissCounts {
     positives: u64,
     missed: u64,
     weight: f64,
     weight_missed: f64,
-    heaviest: f64,
+    max_weight: f64,
 }
 
-impl Caught {
+impl MissCounts {
     pub(super) fn add(&mut self, missed: bool, weight: f64) {
         self.positives += 1;
         self.weight += weight;
-        self.heaviest = self.heaviest.max(weight);
+        self.max_weight = self.max_weight.max(weight);
         if missed {
             self.missed += 1;
             self.weight_missed += weight;
@@ -48,14 +48,14 @@ pub struct Guarantee {
 }
 
 impl Guarantee {
-    pub(super) fn new(caught: &Caught, alpha: f64) -> Self {
+    pub(super) fn new(counts: &MissCounts, alpha: f64) -> Self {
         // With no positives, the bound is 1.
-        let next = if caught.positives == 0 { 1.0 } else { caught.heaviest };
-        let rate = |missed: f64| (missed + next) / (caught.weight + next);
-        let bound = rate(caught.weight_missed);
+        let test_point_weight = if counts.positives == 0 { 1.0 } else { counts.max_weight };
+        let rate = |missed: f64| (missed + test_point_weight) / (counts.weight + test_point_weight);
+        let bound = rate(counts.weight_missed);
         Self {
-            positives: caught.positives,
-            missed: caught.missed,
+            positives: counts.positives,
+            missed: counts.missed,
             bound,
             alpha,
             // Allow for rounding error in the sums of weights.
@@ -71,13 +71,13 @@ mod tests {
     use super::*;
 
     fn guarantee(positives: u64, missed: u64) -> Guarantee {
-        let mut caught = Caught::default();
-        (0..positives).for_each(|at| caught.add(at < missed, 0.3));
-        Guarantee::new(&caught, 0.05)
+        let mut counts = MissCounts::default();
+        (0..positives).for_each(|index| counts.add(index < missed, 0.3));
+        Guarantee::new(&counts, 0.05)
     }
 
     #[test]
-    fn too_few_positives_guarantee_nothing_and_it_is_said() {
+    fn too_few_positives_are_reported_as_insufficient() {
         let few = guarantee(18, 0);
         assert!(!few.holds && !few.enough && few.positives_needed == 19);
         assert!(guarantee(19, 0).holds);
@@ -86,12 +86,12 @@ mod tests {
     }
 
     #[test]
-    fn a_missed_threat_that_stands_for_many_counts_as_many() {
-        let mut caught = Caught::default();
-        (0..200).for_each(|_| caught.add(false, 1.0));
-        assert!(Guarantee::new(&caught, 0.05).holds);
-        caught.add(true, 50.0);
-        let guarantee = Guarantee::new(&caught, 0.05);
+    fn misses_count_by_sample_weight() {
+        let mut counts = MissCounts::default();
+        (0..200).for_each(|_| counts.add(false, 1.0));
+        assert!(Guarantee::new(&counts, 0.05).holds);
+        counts.add(true, 50.0);
+        let guarantee = Guarantee::new(&counts, 0.05);
         assert!((guarantee.bound - 100.0 / 300.0).abs() < 1e-12);
         assert!(!guarantee.holds && !guarantee.enough && guarantee.missed == 1);
     }

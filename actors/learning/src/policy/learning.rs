@@ -5,25 +5,27 @@ use std::collections::BTreeSet;
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily};
 use portcullis_domain::policy::{ALGORITHM, FamilyRule, Policy, Requirement, Scope, Tier};
 
-use super::guarantee::{Caught, Guarantee};
+use super::guarantee::{Guarantee, MissCounts};
 use super::report::LearnReport;
-use super::scoring::{Scored, judge, never, score};
-use super::thresholds::{Thresholds, spend};
-use super::{Claims, Labelled, LearnError, LearnOptions, Learned, again, calibration, coefficients, stopping, watch};
-use crate::estimate::{Share, Tally};
+use super::scoring::{Scored, judge, no_early_stopping, score};
+use super::thresholds::{Thresholds, fit_to_budget};
+use super::{
+    Claims, Labelled, LearnError, LearnOptions, Learned, calibration, coefficients, drift_charts, rescans, stopping,
+};
+use crate::estimate::{ErrorRates, Proportion};
 use crate::noise::Noise;
 
-const STEPS: u64 = 5;
+const PROGRESS_STEPS: u64 = 5;
 /// Rounds of alternately tuning the thresholds and the stopping rule. After two, the unused budget is below 0.1 % of
 /// containers.
-const ROUNDS: usize = 2;
+const TUNING_ROUNDS: usize = 2;
 /// Steps in the search for a review rate that meets the guarantee. Gives a precision of 0.1 % of containers.
-const HALVINGS: u32 = 10;
+const BISECTION_STEPS: u32 = 10;
 /// Minimum class sizes in each of the three splits. With fewer samples, the rates are too noisy.
-const INNOCENT_MIN: usize = 100;
+const COMPLIANT_MIN: usize = 100;
 const THREATS_MIN: usize = 10;
 /// Prior odds of a family that does not occur in the samples, in milli-decibans: one in a million.
-const NEVER_SEEN: f64 = -60_000.0;
+const UNSEEN_FAMILY_PRIOR: f64 = -60_000.0;
 
 /// Trains a policy from labelled containers.
 ///
@@ -31,45 +33,45 @@ const NEVER_SEEN: f64 = -60_000.0;
 /// if the sample weights correct for it.
 pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64, u64)) -> Result<Learned, LearnError> {
     check(samples, options)?;
-    let [fitting, setting, claiming] = divide(samples, options.seed)?;
-    progress(0, STEPS);
+    let [training, tuning, held_out] = split_samples(samples, options.seed)?;
+    progress(0, PROGRESS_STEPS);
     // The samples have no evidence from custom sensor kinds. Remove those kinds during training and restore them
     // afterwards; the claimed rates do not cover them.
     let mut policy = options.base.clone().with_custom_of(&Policy::first());
     policy.name.clone_from(&options.name);
     policy.algorithm = ALGORITHM;
-    policy.coefficients = coefficients::fit(&fitting);
+    policy.coefficients = coefficients::fit(&training);
     policy.families = priors(samples, options);
     policy.calibration = Vec::new();
-    progress(1, STEPS);
-    let left_out = require(&mut policy, samples, &fitting, options);
-    let rules_left_out = leave_out_rules(&mut policy, &fitting, options);
-    progress(2, STEPS);
-    let scored = score(&policy, setting.iter().copied(), &options.kept);
+    progress(1, PROGRESS_STEPS);
+    let left_out = select_requirements(&mut policy, samples, &training, options);
+    let rules_left_out = prune_finding_rules(&mut policy, &training, options);
+    progress(2, PROGRESS_STEPS);
+    let scored = score(&policy, tuning.iter().copied(), &options.kept);
     policy.calibration = calibration::table(&scored);
-    progress(3, STEPS);
-    let review = set_thresholds_and_stopping(&mut policy, &scored, &setting, options);
-    if setting.iter().any(|sample| !sample.again.is_empty()) {
+    progress(3, PROGRESS_STEPS);
+    let review = set_thresholds_and_stopping(&mut policy, &scored, &tuning, options);
+    if tuning.iter().any(|sample| !sample.again.is_empty()) {
         let budget = options.needless_review + options.needless_exam;
-        again::set(&mut policy, &setting, options.second_looks, budget);
+        rescans::configure(&mut policy, &tuning, options.second_looks, budget);
         // Rescans change which passes can stop early, which in turn changes the remaining budget. Retune both.
-        set_stopping(&mut policy, &setting, options);
-        again::set(&mut policy, &setting, options.second_looks, budget);
+        set_stopping(&mut policy, &tuning, options);
+        rescans::configure(&mut policy, &tuning, options.second_looks, budget);
     }
-    progress(4, STEPS);
-    let (choosing, claiming) = if options.guarantee_first {
+    progress(4, PROGRESS_STEPS);
+    let (guarantee_set, held_out) = if options.guarantee_first {
         // Samples used to choose thresholds cannot also be used to estimate the claimed rates.
-        claiming.split_at(claiming.len() / 2)
+        held_out.split_at(held_out.len() / 2)
     } else {
-        (&claiming[..], &claiming[..])
+        (&held_out[..], &held_out[..])
     };
-    let guarantees = guarantee(&mut policy, &scored, choosing, review, options);
-    policy.watch = Some(watch::watch(&policy, claiming, options));
-    let (claims, _) = claim(&policy, claiming, options.alpha);
+    let guarantees = guarantee(&mut policy, &scored, guarantee_set, review, options);
+    policy.watch = Some(drift_charts::fit(&policy, held_out, options));
+    let (claims, _) = measure_claims(&policy, held_out, options.alpha);
     let policy = policy.with_custom_of(&options.base);
     policy.check()?;
-    let counts = [fitting.len(), setting.len(), claiming.len()].map(|count| count as u64);
-    progress(5, STEPS);
+    let counts = [training.len(), tuning.len(), held_out.len()].map(|count| count as u64);
+    progress(5, PROGRESS_STEPS);
     Ok(Learned {
         report: LearnReport::new(&policy, counts, [left_out, rules_left_out], claims, &guarantees),
         policy,
@@ -82,40 +84,35 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
 fn set_thresholds_and_stopping(
     policy: &mut Policy,
     scored: &[Scored],
-    setting: &[&Labelled],
+    tuning: &[&Labelled],
     options: &LearnOptions,
 ) -> f64 {
-    let all = options.needless_review + options.needless_exam;
+    let total_budget = options.needless_review + options.needless_exam;
     let exam = exam_budget(options);
-    let mut review = all - exam;
-    for round in 0..ROUNDS {
-        apply(
+    let mut review = total_budget - exam;
+    for round in 0..TUNING_ROUNDS {
+        apply_thresholds(
             policy,
             &options.kept,
-            &spend(scored, review, exam, &options.harm, &options.kept),
+            &fit_to_budget(scored, review, exam, &options.harm, &options.kept),
         );
-        set_stopping(policy, setting, options);
-        let (claims, _) = claim(policy, setting, options.alpha);
-        let left = all - claims.needless_review.value - claims.needless_exam.value;
-        if round + 1 < ROUNDS {
-            review += left.max(0.0);
+        set_stopping(policy, tuning, options);
+        let (claims, _) = measure_claims(policy, tuning, options.alpha);
+        let unused = total_budget - claims.needless_review.value - claims.needless_exam.value;
+        if round + 1 < TUNING_ROUNDS {
+            review += unused.max(0.0);
         }
     }
     review
 }
 
-fn set_stopping(policy: &mut Policy, setting: &[&Labelled], options: &LearnOptions) {
-    stopping::set(
-        policy,
-        setting,
-        options.missed_by_stopping,
-        options.examined_by_stopping,
-    );
+fn set_stopping(policy: &mut Policy, tuning: &[&Labelled], options: &LearnOptions) {
+    stopping::tune(policy, tuning, options.missed_by_stopping, options.examined_by_stopping);
 }
 
 /// Returns the weighted fraction of compliant containers that the policy holds.
-pub(super) fn needless(policy: &Policy, samples: &[&Labelled]) -> f64 {
-    let mut held = Share::default();
+pub(super) fn false_positive_rate(policy: &Policy, samples: &[&Labelled]) -> f64 {
+    let mut held = Proportion::default();
     for sample in samples.iter().filter(|sample| sample.content.is_none()) {
         held.add(judge(policy, sample).tier > Tier::Release, sample.weight);
     }
@@ -135,81 +132,81 @@ fn exam_budget(options: &LearnOptions) -> f64 {
 fn guarantee(
     policy: &mut Policy,
     scored: &[Scored],
-    choosing: &[&Labelled],
+    samples: &[&Labelled],
     review: f64,
     options: &LearnOptions,
 ) -> Vec<Guarantee> {
-    let holds = |found: &[Guarantee]| found.iter().all(|one| one.holds || !one.enough);
-    let (_, found) = claim(policy, choosing, options.alpha);
-    if !options.guarantee_first || holds(&found) {
-        return found;
+    let all_hold = |guarantees: &[Guarantee]| guarantees.iter().all(|family| family.holds || !family.enough);
+    let (_, guarantees) = measure_claims(policy, samples, options.alpha);
+    if !options.guarantee_first || all_hold(&guarantees) {
+        return guarantees;
     }
     let exam = exam_budget(options);
-    let mut tried = |review: f64| {
-        apply(
+    let mut try_review_rate = |review: f64| {
+        apply_thresholds(
             policy,
             &options.kept,
-            &spend(scored, review, exam, &options.harm, &options.kept),
+            &fit_to_budget(scored, review, exam, &options.harm, &options.kept),
         );
-        claim(policy, choosing, options.alpha).1
+        measure_claims(policy, samples, options.alpha).1
     };
     let (mut low, mut high) = (review, 1.0 - exam);
-    for _ in 0..HALVINGS {
+    for _ in 0..BISECTION_STEPS {
         let middle = f64::midpoint(low, high);
-        if holds(&tried(middle)) {
+        if all_hold(&try_review_rate(middle)) {
             high = middle;
         } else {
             low = middle;
         }
     }
-    tried(high)
+    try_review_rate(high)
 }
 
 /// Sets the thresholds of every family that is not in `kept`.
-pub(super) fn apply(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
+pub(super) fn apply_thresholds(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
     for rule in policy.families.iter_mut().filter(|rule| !kept.contains(&rule.family)) {
-        let of = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);
-        (rule.review, rule.exam) = (of(&thresholds.review), of(&thresholds.exam));
+        let for_family = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);
+        (rule.review, rule.exam) = (for_family(&thresholds.review), for_family(&thresholds.exam));
     }
 }
 
 /// Measures the policy's error rates and each family's guarantee on `samples`.
-pub(super) fn claim(policy: &Policy, samples: &[&Labelled], alpha: f64) -> (Claims, Vec<Guarantee>) {
-    let mut tally = Tally::default();
-    let mut counts: [Caught; 6] = Default::default();
+pub(super) fn measure_claims(policy: &Policy, samples: &[&Labelled], alpha: f64) -> (Claims, Vec<Guarantee>) {
+    let mut tally = ErrorRates::default();
+    let mut counts: [MissCounts; 6] = Default::default();
     for sample in samples {
         let tier = judge(policy, sample).tier;
         tally.add(sample.content, sample.weight, tier);
         let slot = sample.content.and_then(|family| counts.get_mut(family.index()));
-        if let Some(caught) = slot {
-            caught.add(tier == Tier::Release, sample.weight);
+        if let Some(family_counts) = slot {
+            family_counts.add(tier == Tier::Release, sample.weight);
         }
     }
     let claims = Claims {
         missed: tally.missed.estimate(),
-        needless_review: tally.needless_review.estimate(),
-        needless_exam: tally.needless_exam.estimate(),
+        needless_review: tally.false_review.estimate(),
+        needless_exam: tally.false_exam.estimate(),
     };
-    let guarantees = counts.map(|caught| Guarantee::new(&caught, alpha));
+    let guarantees = counts.map(|family_counts| Guarantee::new(&family_counts, alpha));
     (claims, guarantees.to_vec())
 }
 
 fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError> {
-    let bad = |name, why: &str| {
+    let invalid_option = |name, reason: &str| {
         Err(LearnError::Option {
             name,
-            why: why.to_owned(),
+            why: reason.to_owned(),
         })
     };
     let budgets = [options.needless_review, options.needless_exam];
     if !budgets.iter().all(|budget| (0.0..=1.0).contains(budget)) || budgets.iter().sum::<f64>() > 1.0 {
-        return bad(
+        return invalid_option(
             "needless",
             "each budget is a fraction of the compliant containers; it must be from 0 to 1, and their sum at most 1",
         );
     }
     if !(options.alpha > 0.0 && options.alpha < 1.0) {
-        return bad("alpha", "must be greater than 0 and less than 1");
+        return invalid_option("alpha", "must be greater than 0 and less than 1");
     }
     for (name, share) in [
         ("missed_by_stopping", options.missed_by_stopping),
@@ -217,42 +214,46 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
         ("second_looks", options.second_looks),
     ] {
         if !(0.0..=1.0).contains(&share) {
-            return bad(name, "must be from 0 to 1");
+            return invalid_option(name, "must be from 0 to 1");
         }
     }
     if !(1_000.0..=1e12).contains(&options.false_alarm_every) {
-        return bad("false_alarm_every", "must be from 1,000 to 10^12 containers");
+        return invalid_option("false_alarm_every", "must be from 1,000 to 10^12 containers");
     }
     if !options.harm.iter().all(|harm| harm.is_finite() && *harm >= 0.0) {
-        return bad("harm", "every value must be at least 0");
+        return invalid_option("harm", "every value must be at least 0");
     }
     for (index, sample) in samples.iter().enumerate() {
-        let refused = |why: String| LearnError::Sample { index, why };
+        let invalid_sample = |reason: String| LearnError::Sample { index, why: reason };
         if !(sample.weight > 0.0 && sample.weight.is_finite()) {
-            return Err(refused("its weight must be greater than 0".to_owned()));
+            return Err(invalid_sample("its weight must be greater than 0".to_owned()));
         }
         for evidence in &sample.evidence {
-            evidence.check().map_err(|error| refused(error.to_string()))?;
+            evidence.check().map_err(|error| invalid_sample(error.to_string()))?;
         }
     }
     Ok(())
 }
 
 /// Randomly splits the samples into three parts.
-fn divide(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnError> {
+fn split_samples(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnError> {
     let mut parts: [Vec<&Labelled>; 3] = Default::default();
     let mut noise = Noise::new(seed, u64::MAX);
     for sample in samples {
-        let lot = (noise.unit() * 3.0) as usize;
-        if let Some(part) = parts.get_mut(lot) {
+        let part_index = (noise.unit() * 3.0) as usize;
+        if let Some(part) = parts.get_mut(part_index) {
             part.push(sample);
         }
     }
     for (what, needed, threat) in [
-        ("compliant containers", INNOCENT_MIN, false),
+        ("compliant containers", COMPLIANT_MIN, false),
         ("containers with threats", THREATS_MIN, true),
     ] {
-        let count = |part: &Vec<&Labelled>| part.iter().filter(|one| one.content.is_some() == threat).count();
+        let count = |part: &Vec<&Labelled>| {
+            part.iter()
+                .filter(|labelled| labelled.content.is_some() == threat)
+                .count()
+        };
         let found = parts.iter().map(count).min().unwrap_or(0);
         if found < needed {
             return Err(LearnError::TooFew { what, found, needed });
@@ -270,7 +271,7 @@ fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
             if let Some(rule) = options.kept.get(&family).and_then(|_| base()) {
                 return *rule;
             }
-            let mut share = Share::default();
+            let mut share = Proportion::default();
             for sample in samples {
                 share.add(sample.content == Some(family), sample.weight);
             }
@@ -278,11 +279,11 @@ fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
             let odds = if p > 0.0 {
                 10_000.0 * libm::log10(p / (1.0 - p).max(1e-6))
             } else {
-                NEVER_SEEN
+                UNSEEN_FAMILY_PRIOR
             };
             FamilyRule {
                 family,
-                prior: odds.max(NEVER_SEEN).round() as i32,
+                prior: odds.max(UNSEEN_FAMILY_PRIOR).round() as i32,
                 review: 0,
                 exam: 0,
             }
@@ -292,48 +293,48 @@ fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
 
 /// A sensor that is shielded for a larger fraction of containers, such as NQR by steel walls, is not made required.
 /// That would hold most containers needlessly, so other sensors cover them instead.
-const BLIND_TO_MOST: f64 = 0.5;
+const REQUIRED_SHIELDED_SHARE_MAX: f64 = 0.5;
 
 /// A finding rule that holds a smaller fraction of compliant containers is always kept.
-const NEXT_TO_NOTHING: f64 = 0.005;
+const NEGLIGIBLE_HOLD_RATE: f64 = 0.005;
 
 /// Selects the required sensors. Keeps the base policy's requirements for sensors that occur in the samples, then adds
 /// sensors that are occasionally shielded and sensors needed for the target miss rate. Returns the base requirements
 /// that were dropped.
-fn require(
+fn select_requirements(
     policy: &mut Policy,
     samples: &[Labelled],
-    fitting: &[&Labelled],
+    training: &[&Labelled],
     options: &LearnOptions,
 ) -> Vec<&'static str> {
-    let present: Vec<Modality> = policy.coefficients.iter().map(|one| one.modality).collect();
+    let present: Vec<Modality> = policy.coefficients.iter().map(|entry| entry.modality).collect();
     let (kept, left_out): (Vec<_>, Vec<_>) = std::mem::take(&mut policy.required)
         .into_iter()
-        .partition(|one| present.contains(&one.modality));
+        .partition(|entry| present.contains(&entry.modality));
     policy.required = kept;
     for modality in &present {
-        let blind = blind_share(samples, *modality);
-        if blind > 0.0 && blind <= BLIND_TO_MOST {
+        let blind = shielded_share(samples, *modality);
+        if blind > 0.0 && blind <= REQUIRED_SHIELDED_SHARE_MAX {
             require_always(policy, *modality);
         }
     }
     // If the target miss rate is unreachable even with all sensors, more requirements would only add false positives.
-    if missed_by(policy.clone(), fitting, options) <= options.alpha {
+    if miss_rate(policy.clone(), training, options) <= options.alpha {
         let missed_without = |modality: Modality| {
             let mut blind = policy.clone();
-            blind.coefficients.retain(|one| one.modality != modality);
-            missed_by(blind, fitting, options)
+            blind.coefficients.retain(|entry| entry.modality != modality);
+            miss_rate(blind, training, options)
         };
         let needed: Vec<Modality> = present
             .into_iter()
-            .filter(|modality| blind_share(samples, *modality) <= BLIND_TO_MOST)
+            .filter(|modality| shielded_share(samples, *modality) <= REQUIRED_SHIELDED_SHARE_MAX)
             .filter(|modality| missed_without(*modality) > options.alpha)
             .collect();
         for modality in needed {
             require_always(policy, modality);
         }
     }
-    left_out.iter().map(|one| one.modality.as_str()).collect()
+    left_out.iter().map(|entry| entry.modality.as_str()).collect()
 }
 
 /// Drops the base policy's finding rules that trigger a review, where doing so lowers the miss rate. Returns the
@@ -342,23 +343,23 @@ fn require(
 /// Finding rules hold containers regardless of score, so their false positives use up the budget. Without its rule, a
 /// finding still counts through its weight of evidence. Rules that rarely trigger are kept, because there are too few
 /// samples to evaluate them.
-fn leave_out_rules(policy: &mut Policy, fitting: &[&Labelled], options: &LearnOptions) -> Vec<&'static str> {
+fn prune_finding_rules(policy: &mut Policy, training: &[&Labelled], options: &LearnOptions) -> Vec<&'static str> {
     let mut left_out = Vec::new();
     for rule in policy.findings.clone() {
-        let mut holds = Share::default();
-        for sample in fitting.iter().filter(|sample| sample.content.is_none()) {
-            let found = sample.evidence.iter().flat_map(|one| &one.findings);
+        let mut holds = Proportion::default();
+        for sample in training.iter().filter(|sample| sample.content.is_none()) {
+            let findings = sample.evidence.iter().flat_map(|entry| &entry.findings);
             holds.add(
-                found.into_iter().any(|one| one.finding.code == rule.code),
+                findings.into_iter().any(|entry| entry.finding.code == rule.code),
                 sample.weight,
             );
         }
-        if rule.tier != Tier::Review || holds.value() < NEXT_TO_NOTHING {
+        if rule.tier != Tier::Review || holds.value() < NEGLIGIBLE_HOLD_RATE {
             continue;
         }
         let mut without = policy.clone();
         without.findings.retain(|other| *other != rule);
-        if missed_by(without.clone(), fitting, options) < missed_by(policy.clone(), fitting, options) {
+        if miss_rate(without.clone(), training, options) < miss_rate(policy.clone(), training, options) {
             left_out.push(rule.code.as_str());
             *policy = without;
         }
@@ -370,7 +371,7 @@ fn require_always(policy: &mut Policy, modality: Modality) {
     let covered = policy
         .required
         .iter()
-        .any(|one| one.modality == modality && one.scope == Scope::Every);
+        .any(|requirement| requirement.modality == modality && requirement.scope == Scope::Every);
     if !covered {
         policy.required.push(Requirement {
             modality,
@@ -382,24 +383,24 @@ fn require_always(policy: &mut Policy, modality: Modality) {
 }
 
 /// Returns the weighted fraction of a sensor's measurements in which the load was shielded.
-fn blind_share(samples: &[Labelled], modality: Modality) -> f64 {
-    let mut blind = Share::default();
+fn shielded_share(samples: &[Labelled], modality: Modality) -> f64 {
+    let mut share = Proportion::default();
     for sample in samples {
-        for one in sample.evidence.iter().filter(|one| one.modality == modality) {
-            let shielded = one.total().is_some_and(|step| step.ability == Ability::Shielded);
-            blind.add(shielded, sample.weight);
+        for evidence in sample.evidence.iter().filter(|evidence| evidence.modality == modality) {
+            let shielded = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
+            share.add(shielded, sample.weight);
         }
     }
-    blind.value()
+    share.value()
 }
 
 /// Returns the policy's miss rate without early stopping, after tuning its thresholds to the budgets.
-fn missed_by(mut policy: Policy, fitting: &[&Labelled], options: &LearnOptions) -> f64 {
-    let scored = score(&policy, fitting.iter().copied(), &options.kept);
-    apply(
+fn miss_rate(mut policy: Policy, training: &[&Labelled], options: &LearnOptions) -> f64 {
+    let scored = score(&policy, training.iter().copied(), &options.kept);
+    apply_thresholds(
         &mut policy,
         &options.kept,
-        &spend(
+        &fit_to_budget(
             &scored,
             options.needless_review,
             options.needless_exam,
@@ -407,7 +408,7 @@ fn missed_by(mut policy: Policy, fitting: &[&Labelled], options: &LearnOptions) 
             &options.kept,
         ),
     );
-    policy.stopping = never();
-    let (claims, _) = claim(&policy, fitting, options.alpha);
+    policy.stopping = no_early_stopping();
+    let (claims, _) = measure_claims(&policy, training, options.alpha);
     claims.missed.value
 }

@@ -7,18 +7,18 @@
 //! stopping rule and calibration table. The third estimates the claimed rates and the drift baselines. All scores and
 //! verdicts come from the domain crate's production rules.
 
-pub(crate) mod again;
 mod calibration;
 mod coefficients;
+mod drift_charts;
 mod guarantee;
 mod learning;
 mod naive;
 pub mod outcomes;
 mod report;
+pub(crate) mod rescans;
 mod scoring;
 mod stopping;
 mod thresholds;
-mod watch;
 
 use std::collections::BTreeSet;
 
@@ -29,16 +29,16 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::ruling::TwoOfficers;
 use serde::Serialize;
 
+use crate::concealment::Hiding;
 use crate::estimate::Estimate;
-use crate::hiding::Hiding;
 use crate::world::{Stratified, World};
 
+pub(crate) use drift_charts::{false_alarm_every, observed};
 pub use guarantee::Guarantee;
 pub use learning::learn;
 pub(crate) use naive::naive;
 pub use report::{FamilyReport, LearnReport};
-pub(crate) use scoring::{highest, judge, look};
-pub(crate) use watch::{false_alarm_every, observed};
+pub(crate) use scoring::{highest_score, judge, screen_sample};
 
 /// A container's evidence and ground-truth label.
 #[derive(Debug, Clone)]
@@ -106,7 +106,7 @@ impl Default for LearnOptions {
             examined_by_stopping: 0.0005,
             second_looks: 0.2,
             base: Policy {
-                two_officers: vec![TwoOfficers::LETTING_GO],
+                two_officers: vec![TwoOfficers::RELEASE_DESPITE_EXAM],
                 ..Policy::first()
             },
             kept: BTreeSet::new(),
@@ -180,8 +180,8 @@ pub fn learn_in(
     options: &LearnOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<Learned, LearnError> {
-    let still = world.unchanged();
-    let samples = labelled(&still, containers, options.seed);
+    let baseline = world.unchanged();
+    let samples = labelled(&baseline, containers, options.seed);
     learn(&samples, options, progress)
 }
 
@@ -189,14 +189,14 @@ pub fn learn_in(
 pub(crate) fn labelled(world: &World, containers: u64, seed: u64) -> Vec<Labelled> {
     Stratified::new(world, containers, 24.0, seed)
         .iter()
-        .map(|drawn| Labelled {
+        .map(|sample| Labelled {
             manifest: Manifest::default(),
-            evidence: drawn.container.evidence(world),
+            evidence: sample.container.evidence(world),
             again: Vec::new(),
-            content: drawn.container.content,
+            content: sample.container.content,
             hiding: None,
-            weight: drawn.weight,
-            at: drawn.container.at(),
+            weight: sample.weight,
+            at: sample.container.at(),
         })
         .collect()
 }

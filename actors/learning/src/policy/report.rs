@@ -61,8 +61,8 @@ impl LearnReport {
         let mut required: Vec<&'static str> = policy
             .required
             .iter()
-            .filter(|one| one.modality.custom().is_none())
-            .map(|one| one.modality.as_str())
+            .filter(|entry| entry.modality.custom().is_none())
+            .map(|entry| entry.modality.as_str())
             .collect();
         required.sort_unstable();
         required.dedup();
@@ -73,8 +73,8 @@ impl LearnReport {
             permille: policy
                 .coefficients
                 .iter()
-                .filter(|one| one.modality.custom().is_none())
-                .map(|one| (one.modality.as_str(), one.permille))
+                .filter(|entry| entry.modality.custom().is_none())
+                .map(|entry| (entry.modality.as_str(), entry.permille))
                 .collect(),
             required,
             requirements_left_out,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use portcullis_domain::evidence::{Evidence, ThreatFamily, Weights};
 use portcullis_domain::fusion::{Case, FusionRule, Verdict};
 use portcullis_domain::policy::{ODDS_LIMIT, Policy, Stopping, Tier};
-use portcullis_domain::rescan::worth_another;
+use portcullis_domain::rescan::recommend_rescan;
 
 use super::Labelled;
 
@@ -17,33 +17,33 @@ pub(super) struct Scored {
     /// Scores at the end of the full pass.
     pub(super) scores: Weights,
     /// The lowest possible tier, imposed by requirements, findings and families whose rules are not being tuned.
-    pub(super) least: Tier,
+    pub(super) min_tier: Tier,
 }
 
 /// The result of screening a labelled container.
-pub(crate) struct Looked<'a> {
+pub(crate) struct ScreeningResult<'a> {
     pub(crate) verdict: Verdict,
     /// The evidence that the verdict is based on.
     pub(crate) evidence: Vec<&'a Evidence>,
-    pub(crate) again: bool,
+    pub(crate) rescanned: bool,
 }
 
 /// Screens a sample as a lane would, including a rescan if the policy calls for one and the sample has rescan evidence.
-pub(crate) fn look<'a>(policy: &Policy, sample: &'a Labelled) -> Looked<'a> {
+pub(crate) fn screen_sample<'a>(policy: &Policy, sample: &'a Labelled) -> ScreeningResult<'a> {
     let mut evidence: Vec<&Evidence> = sample.evidence.iter().collect();
     let verdict = FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence));
-    if sample.again.is_empty() || worth_another(policy, &case(sample, &evidence), &verdict).is_none() {
-        return Looked {
+    if sample.again.is_empty() || recommend_rescan(policy, &case(sample, &evidence), &verdict).is_none() {
+        return ScreeningResult {
             verdict,
             evidence,
-            again: false,
+            rescanned: false,
         };
     }
     evidence.extend(&sample.again);
-    Looked {
+    ScreeningResult {
         verdict: FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence)),
         evidence,
-        again: true,
+        rescanned: true,
     }
 }
 
@@ -60,26 +60,30 @@ fn case<'a>(sample: &'a Labelled, evidence: &'a [&'a Evidence]) -> Case<'a> {
 
 /// Returns the final verdict for a labelled container.
 pub(crate) fn judge(policy: &Policy, sample: &Labelled) -> Verdict {
-    look(policy, sample).verdict
+    screen_sample(policy, sample).verdict
 }
 
 /// Returns a copy of `policy` with early stopping and rescans disabled, and with unreachable thresholds for every
 /// family not in `kept`. Its verdicts give the full-pass scores and the tier that applies regardless of the thresholds
 /// being tuned.
-pub(super) fn unreachable(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Policy {
-    let mut open = policy.clone();
+pub(super) fn with_thresholds_disabled(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Policy {
+    let mut permissive = policy.clone();
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
-    for rule in open.families.iter_mut().filter(|rule| !kept.contains(&rule.family)) {
+    for rule in permissive
+        .families
+        .iter_mut()
+        .filter(|rule| !kept.contains(&rule.family))
+    {
         rule.review = limit;
         rule.exam = limit;
     }
-    open.stopping = never();
-    open.look_again = None;
-    open
+    permissive.stopping = no_early_stopping();
+    permissive.look_again = None;
+    permissive
 }
 
 /// Returns a stopping rule whose margins are too large to ever trigger.
-pub(super) fn never() -> Stopping {
+pub(super) fn no_early_stopping() -> Stopping {
     Stopping {
         least_samples: 1,
         release_margin: i32::MAX,
@@ -93,22 +97,22 @@ pub(super) fn score<'a>(
     samples: impl IntoIterator<Item = &'a Labelled>,
     kept: &BTreeSet<ThreatFamily>,
 ) -> Vec<Scored> {
-    let open = unreachable(policy, kept);
+    let permissive = with_thresholds_disabled(policy, kept);
     samples
         .into_iter()
         .map(|sample| {
-            let verdict = judge(&open, sample);
+            let verdict = judge(&permissive, sample);
             Scored {
                 content: sample.content,
                 weight: sample.weight,
                 scores: verdict.scores,
-                least: verdict.tier,
+                min_tier: verdict.tier,
             }
         })
         .collect()
 }
 
 /// Returns the highest family score. The calibration table uses this score, because any one family can trigger a hold.
-pub(crate) fn highest(scores: &Weights) -> i32 {
+pub(crate) fn highest_score(scores: &Weights) -> i32 {
     scores.0.into_iter().max().unwrap_or(0)
 }

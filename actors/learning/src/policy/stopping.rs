@@ -3,19 +3,19 @@
 use portcullis_domain::policy::{Policy, Tier};
 
 use super::Labelled;
-use super::scoring::{judge, never};
-use crate::estimate::Share;
+use super::scoring::{judge, no_early_stopping};
+use crate::estimate::Proportion;
 
 /// Margins are searched in steps of half a deciban, up to 50 decibans. If that is not enough, early stopping is
 /// disabled.
-const STEP: i32 = 500;
-const STEPS: i32 = 100;
+const MARGIN_STEP: i32 = 500;
+const MARGIN_STEPS_MAX: i32 = 100;
 
 /// Sets the smallest stopping margins within two limits, both relative to full passes. The release margin may miss an
 /// additional fraction `extra_missed` of threats. The examination margin may examine an additional fraction
 /// `extra_examined` of compliant containers.
-pub(super) fn set(policy: &mut Policy, samples: &[&Labelled], more_missed: f64, more_examined: f64) {
-    policy.stopping = never();
+pub(super) fn tune(policy: &mut Policy, samples: &[&Labelled], extra_missed: f64, extra_examined: f64) {
+    policy.stopping = no_early_stopping();
     let missed = |policy: &Policy| {
         rate(
             policy,
@@ -32,44 +32,49 @@ pub(super) fn set(policy: &mut Policy, samples: &[&Labelled], more_missed: f64, 
             |tier| tier == Tier::Exam,
         )
     };
-    let (most_missed, most_examined) = (missed(policy) + more_missed, examined(policy) + more_examined);
-    let release_margin = least(|margin| {
-        let mut tried = policy.clone();
-        tried.stopping.release_margin = margin;
-        missed(&tried) <= most_missed
+    let (max_missed, max_examined) = (missed(policy) + extra_missed, examined(policy) + extra_examined);
+    let release_margin = smallest_margin(|margin| {
+        let mut candidate = policy.clone();
+        candidate.stopping.release_margin = margin;
+        missed(&candidate) <= max_missed
     });
     // Set the release margin first: a pass stops for one family's examination only once all other families are decided
     // too.
     policy.stopping.release_margin = release_margin;
-    let exam_margin = least(|margin| {
-        let mut tried = policy.clone();
-        tried.stopping.exam_margin = margin;
-        examined(&tried) <= most_examined
+    let exam_margin = smallest_margin(|margin| {
+        let mut candidate = policy.clone();
+        candidate.stopping.exam_margin = margin;
+        examined(&candidate) <= max_examined
     });
     policy.stopping.exam_margin = exam_margin;
 }
 
-fn rate(policy: &Policy, samples: &[&Labelled], about: impl Fn(&Labelled) -> bool, hit: impl Fn(Tier) -> bool) -> f64 {
-    let mut share = Share::default();
-    for sample in samples.iter().filter(|sample| about(sample)) {
-        share.add(hit(judge(policy, sample).tier), sample.weight);
+fn rate(
+    policy: &Policy,
+    samples: &[&Labelled],
+    include: impl Fn(&Labelled) -> bool,
+    is_hit: impl Fn(Tier) -> bool,
+) -> f64 {
+    let mut share = Proportion::default();
+    for sample in samples.iter().filter(|sample| include(sample)) {
+        share.add(is_hit(judge(policy, sample).tier), sample.weight);
     }
     share.value()
 }
 
 /// Finds the smallest acceptable margin by bisection, which works because a wider margin stops fewer passes.
-fn least(good: impl Fn(i32) -> bool) -> i32 {
-    if !good(STEP * STEPS) {
-        return never().release_margin;
+fn smallest_margin(is_acceptable: impl Fn(i32) -> bool) -> i32 {
+    if !is_acceptable(MARGIN_STEP * MARGIN_STEPS_MAX) {
+        return no_early_stopping().release_margin;
     }
-    let (mut low, mut high) = (-1, STEPS);
+    let (mut low, mut high) = (-1, MARGIN_STEPS_MAX);
     while high - low > 1 {
         let middle = low.midpoint(high);
-        if good(STEP * middle) {
+        if is_acceptable(MARGIN_STEP * middle) {
             high = middle;
         } else {
             low = middle;
         }
     }
-    STEP * high
+    MARGIN_STEP * high
 }

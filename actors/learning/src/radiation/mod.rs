@@ -143,26 +143,26 @@ struct Tally {
     spectra: u64,
     passes: u64,
     detected: u64,
-    called: BTreeMap<&'static str, u64>,
+    predicted: BTreeMap<&'static str, u64>,
 }
 
 impl Tally {
     fn row(&self) -> ConfusionRow {
-        let called = self
-            .called
+        let predicted = self
+            .predicted
             .iter()
             .map(|(class, hits)| (*class, Estimate::of(*hits, self.passes)));
         ConfusionRow {
             spectra: self.spectra,
             passes: self.passes,
             detected: Estimate::of(self.detected, self.passes),
-            called: called.collect(),
+            called: predicted.collect(),
         }
     }
 }
 
 /// Samples passes from reference spectra and runs nuclide identification on them.
-struct Bench<'s> {
+struct Evaluator<'s> {
     settings: &'s Settings,
     templates: &'static Templates,
     background: SpectralBackground,
@@ -181,25 +181,31 @@ pub fn evaluate(
     check(settings)?;
     let spectra = spectra::read(csv)?;
     let detector = Detector::of_channel_width(settings.kev_per_channel);
-    let empty = spectra
+    let background_spectrum = spectra
         .iter()
         .find(|spectrum| spectrum.name == BACKGROUND)
         .ok_or(SpectraError::Missing { what: BACKGROUND })?;
     let templates = templates_of(&detector);
     let mut noise = Noise::new(settings.seed, 0);
-    let slice = drawn(templates, settings, empty, settings.background_seconds, &mut noise)?;
+    let slice = sample_counts(
+        templates,
+        settings,
+        background_spectrum,
+        settings.background_seconds,
+        &mut noise,
+    )?;
     let background = SpectralBackground::of(slice, None, Origin::Measured).ok_or_else(|| RadiationError::Row {
         name: BACKGROUND.to_owned(),
         why: "it has no counts".to_owned(),
     })?;
-    let bench = Bench {
+    let evaluator = Evaluator {
         settings,
         templates,
         background,
     };
-    let of = spectra.len() as u64 + 1;
-    let threshold = bench.threshold(empty)?;
-    progress(1, of);
+    let total_steps = spectra.len() as u64 + 1;
+    let threshold = evaluator.threshold(background_spectrum)?;
+    progress(1, total_steps);
 
     let mut tallies: BTreeMap<&'static str, Tally> = BTreeMap::new();
     let mut outside = Tally::default();
@@ -211,8 +217,8 @@ pub fn evaluate(
             None => &mut outside,
         };
         let mut noise = Noise::new(settings.seed, 2 + index as u64);
-        reports.push(bench.spectrum(spectrum, empty, threshold, tally, &mut noise)?);
-        progress(index as u64 + 2, of);
+        reports.push(evaluator.evaluate_spectrum(spectrum, background_spectrum, threshold, tally, &mut noise)?);
+        progress(index as u64 + 2, total_steps);
     }
     let (mut hits, mut passes) = (0, 0);
     for (class, tally) in &tallies {
@@ -241,78 +247,78 @@ pub fn evaluate(
 
 fn check(settings: &Settings) -> Result<(), RadiationError> {
     let positive = |value: f64| value.is_finite() && value > 0.0;
-    let bad = |field, why| Err(RadiationError::Setting { field, why });
+    let invalid = |field, reason| Err(RadiationError::Setting { field, why: reason });
     if !positive(settings.seconds) || settings.seconds > 3_600.0 {
-        return bad("seconds", "must be greater than 0 and at most 3600");
+        return invalid("seconds", "must be greater than 0 and at most 3600");
     }
     if settings.trials == 0 || settings.trials > 1_000_000 {
-        return bad("trials", "must be from 1 to 1000000");
+        return invalid("trials", "must be from 1 to 1000000");
     }
     if !(settings.false_alarm_rate > 0.0 && settings.false_alarm_rate < 1.0) {
-        return bad("false_alarm_rate", "must be greater than 0 and less than 1");
+        return invalid("false_alarm_rate", "must be greater than 0 and less than 1");
     }
     if !positive(settings.background_seconds) || settings.background_seconds > 1e6 {
-        return bad("background_seconds", "must be greater than 0 and at most 1000000");
+        return invalid("background_seconds", "must be greater than 0 and at most 1000000");
     }
     if !positive(settings.kev_per_channel) {
-        return bad("kev_per_channel", "must be the channel width in keV, greater than 0");
+        return invalid("kev_per_channel", "must be the channel width in keV, greater than 0");
     }
     Ok(())
 }
 
-impl Bench<'_> {
+impl Evaluator<'_> {
     /// Returns the number of background passes used to set the threshold, and again to test it: enough to resolve the
     /// target false alarm rate.
-    fn empty_passes(&self) -> u64 {
-        let visible = (20.0 / self.settings.false_alarm_rate).min(100_000.0) as u64;
-        visible.max(u64::from(self.settings.trials))
+    fn background_passes(&self) -> u64 {
+        let needed = (20.0 / self.settings.false_alarm_rate).min(100_000.0) as u64;
+        needed.max(u64::from(self.settings.trials))
     }
 
     /// Returns the log-likelihood ratio that background passes exceed at the target false alarm rate.
-    fn threshold(&self, empty: &ReferenceSpectrum) -> Result<f64, RadiationError> {
+    fn threshold(&self, background_spectrum: &ReferenceSpectrum) -> Result<f64, RadiationError> {
         let mut noise = Noise::new(self.settings.seed, 1);
         let mut evidence = Vec::new();
-        for _ in 0..self.empty_passes() {
-            evidence.push(self.pass(empty, &mut noise)?.evidence);
+        for _ in 0..self.background_passes() {
+            evidence.push(self.simulate_pass(background_spectrum, &mut noise)?.evidence);
         }
         evidence.sort_by(f64::total_cmp);
         let above = (self.settings.false_alarm_rate * evidence.len() as f64) as usize;
-        let at = evidence.len().saturating_sub(above + 1);
-        Ok(evidence.get(at).copied().unwrap_or(0.0))
+        let index = evidence.len().saturating_sub(above + 1);
+        Ok(evidence.get(index).copied().unwrap_or(0.0))
     }
 
-    fn pass(&self, spectrum: &ReferenceSpectrum, noise: &mut Noise) -> Result<Explanation, RadiationError> {
-        let slice = drawn(self.templates, self.settings, spectrum, self.settings.seconds, noise)?;
+    fn simulate_pass(&self, spectrum: &ReferenceSpectrum, noise: &mut Noise) -> Result<Explanation, RadiationError> {
+        let slice = sample_counts(self.templates, self.settings, spectrum, self.settings.seconds, noise)?;
         let (expected, variance) = self.background.expected(&slice);
         let bins = self.background.common(&slice);
         let observation = Observation::new(self.templates, bins, &slice.counts, &expected, &variance);
         Ok(explain(&observation, false, 1))
     }
 
-    fn spectrum(
+    fn evaluate_spectrum(
         &self,
         spectrum: &ReferenceSpectrum,
-        empty: &ReferenceSpectrum,
+        background_spectrum: &ReferenceSpectrum,
         threshold: f64,
         tally: &mut Tally,
         noise: &mut Noise,
     ) -> Result<SpectrumReport, RadiationError> {
         let class = spectrum.class();
         let passes = if class == Some(NuclideClass::Background) {
-            self.empty_passes()
+            self.background_passes()
         } else {
             u64::from(self.settings.trials)
         };
-        let (mut detected, mut right, mut named, mut weights) = (0, 0, 0, 0.0);
+        let (mut detected, mut correct_class, mut identified, mut weights) = (0, 0, 0, 0.0);
         for _ in 0..passes {
-            let explanation = self.pass(spectrum, noise)?;
+            let explanation = self.simulate_pass(spectrum, noise)?;
             detected += u64::from(explanation.evidence > threshold);
-            *tally.called.entry(explanation.class.as_str()).or_default() += 1;
-            right += u64::from(Some(explanation.class) == class);
-            named += u64::from(
+            *tally.predicted.entry(explanation.class.as_str()).or_default() += 1;
+            correct_class += u64::from(Some(explanation.class) == class);
+            identified += u64::from(
                 spectrum
                     .nuclide()
-                    .is_some_and(|nuclide| explanation.names(nuclide.name)),
+                    .is_some_and(|nuclide| explanation.identifies(nuclide.name)),
             );
             weights += f64::from(explanation.weight());
         }
@@ -323,35 +329,35 @@ impl Bench<'_> {
         Ok(SpectrumReport {
             name: spectrum.name.clone(),
             class: class.map(NuclideClass::as_str),
-            excess_cps: cps(spectrum) - cps(empty),
+            excess_cps: cps(spectrum) - cps(background_spectrum),
             detected: Estimate::of(detected, passes),
-            right_class: class.map(|_| Estimate::of(right, passes)),
-            named: spectrum.nuclide().map(|_| Estimate::of(named, passes)),
+            right_class: class.map(|_| Estimate::of(correct_class, passes)),
+            named: spectrum.nuclide().map(|_| Estimate::of(identified, passes)),
             weight_mean: weights / passes as f64,
         })
     }
 }
 
 /// Samples Poisson counts from a spectrum for `seconds`, and rebins them to the templates' energy grid.
-fn drawn(
+fn sample_counts(
     templates: &Templates,
     settings: &Settings,
     spectrum: &ReferenceSpectrum,
     seconds: f64,
     noise: &mut Noise,
 ) -> Result<Slice, RadiationError> {
-    let row = |finding: portcullis_domain::finding::Finding| RadiationError::Row {
+    let row_error = |finding: portcullis_domain::finding::Finding| RadiationError::Row {
         name: spectrum.name.clone(),
         why: finding.to_string(),
     };
-    let edges = channel_edges(&[0.0, settings.kev_per_channel], spectrum.counts.len()).map_err(row)?;
+    let edges = channel_edges(&[0.0, settings.kev_per_channel], spectrum.counts.len()).map_err(row_error)?;
     let share = seconds / spectrum.live_s;
     let counts: Vec<f64> = spectrum
         .counts
         .iter()
         .map(|counts| noise.poisson(counts * share))
         .collect();
-    let binned = templates.grid.rebin(&edges, &counts).map_err(row)?;
+    let binned = templates.grid.rebin(&edges, &counts).map_err(row_error)?;
     Ok(Slice {
         counts: binned.counts,
         live_s: seconds,

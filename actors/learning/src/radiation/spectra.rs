@@ -1,6 +1,6 @@
 //! Reads reference spectra from a table with one row per spectrum and one column per channel.
 
-use portcullis_detectors::decimal::NotPlain;
+use portcullis_detectors::decimal::DecimalError;
 use portcullis_detectors::radiation::spectral::nuclides::{self, Nuclide, NuclideClass};
 use thiserror::Error;
 
@@ -81,32 +81,32 @@ pub enum SpectraError {
 pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>, SpectraError> {
     let mut table = Table::read(csv.as_ref(), &["name", "live_time_s", "c0"])?;
     let column = |name: &str| table.column(name).unwrap_or_default();
-    let (name_at, live_at) = (column("name"), column("live_time_s"));
-    let places = table.places();
+    let (name_column, live_time_column) = (column("name"), column("live_time_s"));
+    let column_indices = table.column_indices();
     let channels: Vec<usize> = (0..CHANNELS_MAX)
-        .map_while(|channel| places.get(&format!("c{channel}")).copied())
+        .map_while(|channel| column_indices.get(&format!("c{channel}")).copied())
         .collect();
-    table.learn_marks(channels.iter().copied().chain([live_at]))?;
+    table.infer_decimal_mark(channels.iter().copied().chain([live_time_column]))?;
     let mut spectra = Vec::new();
     for row in table.rows() {
-        let number = |at: usize| {
-            let bad = |why| SpectraError::Value {
+        let number = |index: usize| {
+            let invalid = |why| SpectraError::Value {
                 line: row.line,
-                column: row.place(at).column,
-                value: shortened(row.text(at)),
+                column: row.place(index).column,
+                value: shortened(row.text(index)),
                 why,
             };
-            let number = row.number(at).map_err(|why| match why {
-                NotPlain::Number => bad("is not a number"),
-                NotPlain::Ambiguous => bad("has a separator that could mark thousands or decimals"),
+            let number = row.number(index).map_err(|why| match why {
+                DecimalError::Number => invalid("is not a number"),
+                DecimalError::Ambiguous => invalid("has a separator that could mark thousands or decimals"),
             })?;
             if number.is_finite() && number >= 0.0 {
                 Ok(number)
             } else {
-                Err(bad("must be 0 or more"))
+                Err(invalid("must be 0 or more"))
             }
         };
-        let live_s = number(live_at)?;
+        let live_s = number(live_time_column)?;
         if live_s <= 0.0 {
             return Err(SpectraError::Value {
                 line: row.line,
@@ -116,12 +116,12 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
             });
         }
         spectra.push(ReferenceSpectrum {
-            name: row.code(name_at).into_owned(),
+            name: row.code(name_column).into_owned(),
             live_s,
-            counts: channels.iter().map(|at| number(*at)).collect::<Result<_, _>>()?,
+            counts: channels.iter().map(|index| number(*index)).collect::<Result<_, _>>()?,
         });
     }
-    if let Some(total) = total(&spectra) {
+    if let Some(total) = find_totals_row(&spectra) {
         spectra.remove(total);
     }
     if !spectra.iter().any(|spectrum| spectrum.name == BACKGROUND) {
@@ -134,14 +134,14 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
 }
 
 /// Returns the index of the last row if it is a spreadsheet totals row: the per-channel sum of all other rows.
-fn total(spectra: &[ReferenceSpectrum]) -> Option<usize> {
+fn find_totals_row(spectra: &[ReferenceSpectrum]) -> Option<usize> {
     let last = spectra.len().checked_sub(1).filter(|others| *others > 1)?;
     let (total, others) = spectra.split_last()?;
     let is_sum = |sum: f64, stated: f64| (sum - stated).abs() <= 1e-9 * stated.abs();
     let is_total = total.counts.iter().any(|counts| *counts > 0.0)
         && total.counts.iter().enumerate().all(|(channel, stated)| {
-            let of_others = others.iter().filter_map(|other| other.counts.get(channel));
-            is_sum(of_others.sum(), *stated)
+            let other_counts = others.iter().filter_map(|other| other.counts.get(channel));
+            is_sum(other_counts.sum(), *stated)
         });
     is_total.then_some(last)
 }
@@ -151,8 +151,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_give_class_and_shielding() {
-        let of = |name: &str| ReferenceSpectrum {
+    fn parses_class_and_shielding_from_name() {
+        let spectrum = |name: &str| ReferenceSpectrum {
             name: name.to_owned(),
             live_s: 1.0,
             counts: Vec::new(),
@@ -168,26 +168,26 @@ mod tests {
             ("Uore_Unshielded", None),
         ];
         for (name, class) in cases {
-            assert_eq!(of(name).class(), class, "{name}");
+            assert_eq!(spectrum(name).class(), class, "{name}");
         }
-        assert_eq!(of("U235_Unshielded_0200").shielding(), "Unshielded_0200");
+        assert_eq!(spectrum("U235_Unshielded_0200").shielding(), "Unshielded_0200");
     }
 
     #[test]
-    fn errors_name_line_and_column() {
-        let head = "name,live_time_s,c0,c1\n";
-        let bad = |rows: &str| read(&format!("{head}{rows}")).unwrap_err().to_string();
-        assert!(bad("background,10,1,x\n").contains("line 2, column c1"));
-        assert!(bad("background,10,1,-3\n").contains("must be 0 or more"));
-        assert!(bad("background,0,1,1\n").contains("live"));
-        assert!(bad("background,10,1\n").contains("line 2 has 3 values"));
-        assert!(bad("Cs137_Shielded,10,1,2\n").contains("no row background"));
+    fn errors_report_line_and_column() {
+        let header = "name,live_time_s,c0,c1\n";
+        let error_for = |rows: &str| read(&format!("{header}{rows}")).unwrap_err().to_string();
+        assert!(error_for("background,10,1,x\n").contains("line 2, column c1"));
+        assert!(error_for("background,10,1,-3\n").contains("must be 0 or more"));
+        assert!(error_for("background,0,1,1\n").contains("live"));
+        assert!(error_for("background,10,1\n").contains("line 2 has 3 values"));
+        assert!(error_for("Cs137_Shielded,10,1,2\n").contains("no row background"));
         assert!(read("name,c0\n").unwrap_err().to_string().contains("live_time_s"));
-        let good = read(&format!("{head}background,10,1,2\nCs137_Shielded,10,3,4.5\n")).unwrap();
+        let good = read(&format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\n")).unwrap();
         assert_eq!(good[1].counts, [3.0, 4.5]);
         let saved = "\u{feff}c1;c0;note;live_time_s;Name\r\n2;1;;10;background\r\n4,5;3;x;10;Cs137_Shielded\0\r\n";
         assert_eq!(read(saved).unwrap(), good);
-        let totalled = format!("{head}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
+        let totalled = format!("{header}background,10,1,2\nCs137_Shielded,10,3,4.5\nTotal,20,4,6.5\n");
         assert_eq!(read(&totalled).unwrap(), good);
         assert_eq!(read(&totalled.replace("6.5", "6")).unwrap().len(), 3);
     }

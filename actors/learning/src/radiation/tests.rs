@@ -5,7 +5,7 @@ use super::*;
 /// Builds a table of two 1,800 s spectra: an exponential background, and the same background with a caesium peak.
 fn table() -> String {
     let header: Vec<String> = (0..1_024).map(|channel| format!("c{channel}")).collect();
-    let falling = |channel: i32| (1_800.0 * 30.0 * (-f64::from(channel) / 95.0).exp()).round();
+    let background = |channel: i32| (1_800.0 * 30.0 * (-f64::from(channel) / 95.0).exp()).round();
     let peak = |channel: i32| (1_800.0 * 40.0 * (-0.5 * (f64::from(channel - 220) / 6.6).powi(2)).exp()).round();
     let row = |name: &str, counts: &dyn Fn(i32) -> f64| {
         let counts: Vec<String> = (0..1_024).map(|channel| counts(channel).to_string()).collect();
@@ -13,8 +13,8 @@ fn table() -> String {
     };
     [
         format!("name,live_time_s,{}", header.join(",")),
-        row("background", &falling),
-        row("Cs137_Unshielded", &|channel| falling(channel) + peak(channel)),
+        row("background", &background),
+        row("Cs137_Unshielded", &|channel| background(channel) + peak(channel)),
     ]
     .join("\n")
 }
@@ -30,7 +30,7 @@ fn settings() -> Settings {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_report_is_the_same_for_the_same_seed_and_another_for_another() {
+fn report_is_determined_by_seed() {
     let table = table();
     let run = |seed| evaluate(&table, &Settings { seed, ..settings() }, &|_, _| {}).unwrap();
     assert_eq!(run(1), run(1));
@@ -38,7 +38,7 @@ fn a_report_is_the_same_for_the_same_seed_and_another_for_another() {
 }
 
 #[test]
-fn a_strong_source_is_detected_named_and_called_by_its_class() {
+fn strong_source_is_detected_identified_and_classified() {
     let report = evaluate(&table(), &settings(), &|_, _| {}).unwrap();
     assert_eq!(report.detection.value, 1.0);
     let industrial = &report.confusion["industrial"];
@@ -58,34 +58,34 @@ fn a_strong_source_is_detected_named_and_called_by_its_class() {
 }
 
 #[test]
-fn progress_ends_with_everything_done() {
+fn progress_increases_to_total() {
     let last = std::cell::Cell::new((0, 0));
-    evaluate(&table(), &settings(), &|done, of| {
+    evaluate(&table(), &settings(), &|done, total| {
         assert!(done > last.get().0);
-        last.set((done, of));
+        last.set((done, total));
     })
     .unwrap();
     assert_eq!(last.get(), (3, 3));
 }
 
 #[test]
-fn settings_out_of_range_are_refused_by_name() {
+fn error_names_out_of_range_setting() {
     let table = table();
-    let refused = |settings: Settings| evaluate(&table, &settings, &|_, _| {}).unwrap_err().to_string();
-    let zero = |change: &dyn Fn(&mut Settings)| {
+    let error_for = |settings: Settings| evaluate(&table, &settings, &|_, _| {}).unwrap_err().to_string();
+    let error_with = |change: &dyn Fn(&mut Settings)| {
         let mut settings = settings();
         change(&mut settings);
-        refused(settings)
+        error_for(settings)
     };
-    assert!(zero(&|settings| settings.seconds = f64::NAN).contains("seconds"));
-    assert!(zero(&|settings| settings.trials = 0).contains("trials"));
-    assert!(zero(&|settings| settings.false_alarm_rate = 1.0).contains("false_alarm_rate"));
-    assert!(zero(&|settings| settings.background_seconds = 0.0).contains("background_seconds"));
-    assert!(zero(&|settings| settings.kev_per_channel = -3.0).contains("kev_per_channel"));
+    assert!(error_with(&|settings| settings.seconds = f64::NAN).contains("seconds"));
+    assert!(error_with(&|settings| settings.trials = 0).contains("trials"));
+    assert!(error_with(&|settings| settings.false_alarm_rate = 1.0).contains("false_alarm_rate"));
+    assert!(error_with(&|settings| settings.background_seconds = 0.0).contains("background_seconds"));
+    assert!(error_with(&|settings| settings.kev_per_channel = -3.0).contains("kev_per_channel"));
 }
 
 #[test]
-fn wilsons_interval_is_the_published_one() {
+fn wilson_interval_matches_published_values() {
     let rate = Estimate::of(10, 100);
     assert!(
         (rate.low - 0.0552).abs() < 2e-4 && (rate.high - 0.1744).abs() < 2e-4,
@@ -96,7 +96,7 @@ fn wilsons_interval_is_the_published_one() {
 }
 
 #[test]
-fn the_public_table_is_told_apart_by_class_better_than_by_chance() {
+fn classifies_public_spectra_better_than_chance() {
     let path = std::env::var_os("PORTCULLIS_TEST_DATA")
         .map(|root| std::path::PathBuf::from(root).join("spectra/spectra_2x4x16_nai.csv"));
     let Some(text) = path.and_then(|path| std::fs::read_to_string(path).ok()) else {
@@ -118,7 +118,7 @@ fn the_public_table_is_told_apart_by_class_better_than_by_chance() {
         .collect();
     let report = evaluate(&rows.join("\n"), &settings(), &|_, _| {}).unwrap();
     for class in ["industrial", "norm", "medical", "special_nuclear"] {
-        let right = report.confusion[class].called.get(class).map_or(0.0, |rate| rate.value);
-        assert!(right > 0.8, "{class}: {:?}", report.confusion[class]);
+        let accuracy = report.confusion[class].called.get(class).map_or(0.0, |rate| rate.value);
+        assert!(accuracy > 0.8, "{class}: {:?}", report.confusion[class]);
     }
 }

@@ -13,7 +13,7 @@ use thiserror::Error;
 use super::labels::{self, HONEST, Kind, Label, LabelsError};
 use super::{Unreadable, parse};
 pub use listing::FILES_MAX;
-use listing::{Content, Listing};
+use listing::{FileRole, Listing};
 
 /// An error that makes the whole directory unusable.
 #[derive(Debug, Error)]
@@ -69,7 +69,7 @@ pub struct Folder {
 }
 
 /// A container listed in a declaration file.
-struct Declared {
+struct DeclaredContainer {
     file: String,
     equipment: EquipmentId,
     manifest: Manifest,
@@ -100,45 +100,50 @@ impl Folder {
     /// # Errors
     /// Fails if the directory or its labels cannot be read.
     pub fn read(directory: &Path) -> Result<Self, FolderError> {
-        let listing = Listing::of(directory)?;
+        let listing = Listing::walk(directory)?;
         let mut folder = Self {
             unreadable: listing.unreadable.clone(),
             ..Self::default()
         };
         let mut labels = match listing.labels()? {
-            Some(file) => folder.labelled(directory, file, &listing)?,
-            None => unlabelled(&listing, &mut folder.unused),
+            Some(file) => folder.read_labels(directory, file, &listing)?,
+            None => default_labels(&listing, &mut folder.unused),
         };
         for label in labels.iter_mut().filter(|label| label.container.is_none()) {
             label.container = listing.containers.get(&label.file).cloned();
         }
-        let declared = folder.declarations(directory, &listing);
-        folder.sort_into_visits(labels, &declared);
+        let declared = folder.index_declarations(directory, &listing);
+        folder.group_into_visits(labels, &declared);
         Ok(folder)
     }
 
-    fn labelled(&mut self, directory: &Path, file: &str, listing: &Listing) -> Result<Vec<Label>, FolderError> {
+    fn read_labels(&mut self, directory: &Path, file: &str, listing: &Listing) -> Result<Vec<Label>, FolderError> {
         let path = directory.join(file);
         let bytes = crate::input_file::read(&path).map_err(|why| FolderError::Io { path, why })?;
         let labels = labels::read(&bytes).map_err(|why| FolderError::Labels {
             file: file.to_owned(),
             why,
         })?;
-        let named = labels
+        let labelled_files = labels
             .iter()
             .flat_map(|label| label.background.iter().chain([&label.file]));
-        let named: BTreeSet<&str> = named.map(|file| file.trim_start_matches("./")).collect();
-        let readings = listing.with(Content::Scan).chain(listing.with(Content::Record));
-        self.unused
-            .extend(readings.filter(|file| !named.contains(file)).map(str::to_owned));
+        let labelled_files: BTreeSet<&str> = labelled_files.map(|file| file.trim_start_matches("./")).collect();
+        let readings = listing
+            .files_with_role(FileRole::Scan)
+            .chain(listing.files_with_role(FileRole::PortalRecord));
+        self.unused.extend(
+            readings
+                .filter(|file| !labelled_files.contains(file))
+                .map(str::to_owned),
+        );
         Ok(labels)
     }
 
     /// Parses the declarations and indexes them by container number. A single-container declaration with no number in
     /// its path is also indexed by its path stem.
-    fn declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<Declared>> {
-        let mut declared: BTreeMap<String, Vec<Declared>> = BTreeMap::new();
-        for file in listing.with(Content::Declaration) {
+    fn index_declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<DeclaredContainer>> {
+        let mut declared: BTreeMap<String, Vec<DeclaredContainer>> = BTreeMap::new();
+        for file in listing.files_with_role(FileRole::Declaration) {
             let mut containers = match parse(directory, file, declaration::read_amendment) {
                 Ok(declaration) => declaration.containers(|| [0; 16]),
                 Err(unreadable) => {
@@ -152,14 +157,14 @@ impl Folder {
                     error: "the declaration names no valid container".to_owned(),
                 });
             }
-            let alone = containers.len() == 1;
-            for one in containers.drain(..) {
-                let by_path = (alone && container_number(file).is_none()).then(|| stem(file).to_owned());
-                for key in by_path.into_iter().chain([one.equipment.to_string()]) {
-                    declared.entry(key).or_default().push(Declared {
+            let is_single_container = containers.len() == 1;
+            for container in containers.drain(..) {
+                let by_path = (is_single_container && container_number(file).is_none()).then(|| stem(file).to_owned());
+                for key in by_path.into_iter().chain([container.equipment.to_string()]) {
+                    declared.entry(key).or_default().push(DeclaredContainer {
                         file: file.to_owned(),
-                        equipment: one.equipment.clone(),
-                        manifest: one.manifest.clone(),
+                        equipment: container.equipment.clone(),
+                        manifest: container.manifest.clone(),
                     });
                 }
             }
@@ -168,7 +173,7 @@ impl Folder {
     }
 
     /// A container may visit several times, so its nth scan is paired with its nth portal record and nth declaration.
-    fn sort_into_visits(&mut self, mut labels: Vec<Label>, declared: &BTreeMap<String, Vec<Declared>>) {
+    fn group_into_visits(&mut self, mut labels: Vec<Label>, declared: &BTreeMap<String, Vec<DeclaredContainer>>) {
         labels.sort_by(|a, b| a.file.cmp(&b.file));
         let mut containers: BTreeMap<String, [Vec<Label>; 2]> = BTreeMap::new();
         for label in labels {
@@ -176,14 +181,15 @@ impl Folder {
             let key = key.unwrap_or_else(|| stem(&label.file).to_owned());
             containers.entry(key).or_default()[usize::from(label.kind != Kind::Image)].push(label);
         }
-        let mut unused: BTreeSet<&String> = declared.values().flatten().map(|one| &one.file).collect();
+        let mut unused: BTreeSet<&String> = declared.values().flatten().map(|container| &container.file).collect();
         for (key, [scans, passes]) in containers {
             let visits = scans.len().max(passes.len());
             let (mut scans, mut passes) = (scans.into_iter(), passes.into_iter());
             for nth in 0..visits {
-                let papers = declared.get(&key).and_then(|all| all.get(nth).or(all.last()));
-                papers.inspect(|papers| _ = unused.remove(&papers.file));
-                self.visits.push(visit(&key, scans.next(), passes.next(), papers));
+                let declaration = declared.get(&key).and_then(|all| all.get(nth).or(all.last()));
+                declaration.inspect(|declaration| _ = unused.remove(&declaration.file));
+                self.visits
+                    .push(build_visit(&key, scans.next(), passes.next(), declaration));
             }
         }
         self.unused.extend(unused.into_iter().cloned());
@@ -195,7 +201,7 @@ impl Folder {
 /// A record with `background` in its name is the background for the pass that matches the rest of its name. If it is
 /// the only unmatched background in its directory, it is the default for the passes there. Unassigned backgrounds are
 /// added to `unused`.
-fn unlabelled(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
+fn default_labels(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
     fn split(file: &str) -> (&str, &str) {
         file.rsplit_once('/').unwrap_or(("", file))
     }
@@ -209,34 +215,37 @@ fn unlabelled(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
         )
     };
     let is_background = |file: &&str| split(file).1.to_lowercase().contains("background");
-    let (backgrounds, passes): (Vec<&str>, Vec<&str>) = listing.with(Content::Record).partition(is_background);
-    let of_passes: BTreeSet<_> = passes.iter().map(|file| key(file)).collect();
-    let (mut own, mut shared) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
+    let (backgrounds, passes): (Vec<&str>, Vec<&str>) =
+        listing.files_with_role(FileRole::PortalRecord).partition(is_background);
+    let pass_keys: BTreeSet<_> = passes.iter().map(|file| key(file)).collect();
+    let (mut per_pass, mut per_directory) = (BTreeMap::<_, Vec<&str>>::new(), BTreeMap::<_, Vec<&str>>::new());
     for &file in &backgrounds {
-        if of_passes.contains(&key(file)) {
-            own.entry(key(file)).or_default().push(file);
+        if pass_keys.contains(&key(file)) {
+            per_pass.entry(key(file)).or_default().push(file);
         } else if container_number(split(file).1).is_none() {
-            shared.entry(split(file).0).or_default().push(file);
+            per_directory.entry(split(file).0).or_default().push(file);
         }
     }
-    let scans = listing.with(Content::Scan);
+    let scans = listing.files_with_role(FileRole::Scan);
     let mut labels = Vec::from_iter(scans.map(|file| Label::of_file(file.to_owned(), Kind::Image)));
-    let mut idle = BTreeSet::from_iter(backgrounds);
+    let mut unassigned = BTreeSet::from_iter(backgrounds);
     for file in passes {
-        let candidates = own.get(&key(file)).or_else(|| shared.get(split(file).0));
+        let candidates = per_pass.get(&key(file)).or_else(|| per_directory.get(split(file).0));
         let background = candidates.filter(|all| all.len() == 1).map(|all| all[0]);
-        background.inspect(|background| _ = idle.remove(background));
+        background.inspect(|background| _ = unassigned.remove(background));
         labels.push(Label {
             background: background.map(str::to_owned),
             ..Label::of_file(file.to_owned(), Kind::Counts)
         });
     }
-    unused.extend(idle.into_iter().map(str::to_owned));
+    unused.extend(unassigned.into_iter().map(str::to_owned));
     labels
 }
 
-fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&Declared>) -> Visit {
-    let mut manifest = papers.map(|papers| papers.manifest.clone()).unwrap_or_default();
+fn build_visit(key: &str, scan: Option<Label>, pass: Option<Label>, declaration: Option<&DeclaredContainer>) -> Visit {
+    let mut manifest = declaration
+        .map(|declaration| declaration.manifest.clone())
+        .unwrap_or_default();
     let mut shipment_keys = vec![format!("container {key}")];
     shipment_keys.extend(portcullis_domain::shipment::shipment_keys(&manifest));
     for label in pass.iter().chain(&scan) {
@@ -251,7 +260,7 @@ fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&De
         scan,
         pass,
         manifest,
-        declared: papers.map(|papers| papers.equipment.clone()),
+        declared: declaration.map(|declaration| declaration.equipment.clone()),
         shipment_keys,
     }
 }
@@ -305,14 +314,14 @@ mod tests {
     }
 
     fn files(folder: &Folder) -> Vec<Vec<&str>> {
-        let of = |visit| Visit::labels(visit).map(|label| label.file.as_str()).collect();
-        folder.visits.iter().map(of).collect()
+        let visit_files = |visit| Visit::labels(visit).map(|label| label.file.as_str()).collect();
+        folder.visits.iter().map(visit_files).collect()
     }
 
     const DECLARATION: &[u8] = include_bytes!("../../../../docs/samples/declaration.xml");
 
     #[test]
-    fn a_find_outranks_an_analysts_verdict() {
+    fn examination_find_overrides_analyst_verdict() {
         let mut visit = folder(&[("a.jpg", b""), ("a.n42", b"")]).visits.remove(0);
         visit.scan.as_mut().unwrap().class = labels::SUSPICIOUS.to_owned();
         assert_eq!(visit.class(), labels::SUSPICIOUS);
@@ -321,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scanners_record_says_which_picture_is_the_scan_and_of_which_container() {
+    fn scanner_record_identifies_scan_and_container() {
         let mapping = "containers = ['no']\nimages = ['side']\nfiles = ['photo', 'portal']";
         let record = r#"{"no": "MSKU1234565", "side": "a.jpg", "photo": "b.jpg", "portal": "c.n42"}"#;
         let read = folder(&[
@@ -333,11 +342,14 @@ mod tests {
             ("c.n42", b""),
         ]);
         assert_eq!(files(&read), [["a.jpg", "c.n42"]]);
-        assert_eq!(Vec::from_iter(read.unreadable.iter().map(|one| &*one.file)), ["2.json"]);
+        assert_eq!(
+            Vec::from_iter(read.unreadable.iter().map(|entry| &*entry.file)),
+            ["2.json"]
+        );
     }
 
     #[test]
-    fn files_of_one_container_are_joined_by_its_number_or_by_their_path() {
+    fn groups_files_by_container_number_or_path() {
         let read = folder(&[
             ("xray/0301_msku1234565.JPG", b""),
             ("portal/MSKU1234565.n42", b""),
@@ -362,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_gets_its_own_background_and_never_one_of_several() {
+    fn assigns_background_only_if_unambiguous() {
         let names = [
             "a.n42",
             "a_background.n42",
@@ -397,9 +409,9 @@ mod tests {
     }
 
     #[test]
-    fn images_in_other_formats_and_broken_declarations_are_listed() {
+    fn reports_unsupported_images_and_malformed_declarations() {
         let read = folder(&[("a.gif", b"GIF89a\0\0\0\0"), ("b.xml", b"<Declaration><")]);
-        let listed: Vec<&str> = read.unreadable.iter().map(|one| one.file.as_str()).collect();
+        let listed: Vec<&str> = read.unreadable.iter().map(|entry| entry.file.as_str()).collect();
         assert_eq!(listed, ["a.gif", "b.xml"]);
     }
 }

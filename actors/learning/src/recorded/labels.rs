@@ -14,7 +14,7 @@ pub const SUSPICIOUS: &str = "suspicious";
 /// Class of a scan that an analyst could not read. Counts as neither compliant nor a find.
 pub const UNREADABLE: &str = "unreadable";
 
-const NUMBERS: [&str; 6] = ["seconds", "mass_kg", "column_um", "row_um", "row_first", "row_end"];
+const NUMERIC_COLUMNS: [&str; 6] = ["seconds", "mass_kg", "column_um", "row_um", "row_first", "row_end"];
 
 /// An error parsing a labels file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -109,8 +109,8 @@ impl Label {
 /// Fails if a column is missing or a value is invalid. The error gives the line and column.
 pub fn read(bytes: &[u8]) -> Result<Vec<Label>, LabelsError> {
     let mut table = Table::read(bytes, &["file", "kind", "class"])?;
-    let numbers: Vec<usize> = NUMBERS.iter().filter_map(|name| table.column(name)).collect();
-    table.learn_marks(numbers.into_iter())?;
+    let numeric_columns: Vec<usize> = NUMERIC_COLUMNS.iter().filter_map(|name| table.column(name)).collect();
+    table.infer_decimal_mark(numeric_columns.into_iter())?;
     let labels = table.rows().map(|row| Cells { table: &table, row }.label());
     let labels: Vec<Label> = labels.collect::<Result<_, _>>()?;
     if labels.is_empty() {
@@ -133,41 +133,41 @@ impl<'t> Cells<'t> {
             "spectrum" => Kind::Spectrum,
             "counts" => Kind::Counts,
             "image" => Kind::Image,
-            _ => return Err(self.wrong("kind", "spectrum, counts or image")),
+            _ => return Err(self.invalid_value("kind", "spectrum, counts or image")),
         };
-        let container_rows = match (self.whole("row_first")?, self.whole("row_end")?) {
+        let container_rows = match (self.integer("row_first")?, self.integer("row_end")?) {
             (None, None) => None,
             (Some(first), Some(end)) if first < end => Some(RowRange { first, end }),
-            _ => return Err(self.wrong("row_end", "a row below row_first, or both cells empty")),
+            _ => return Err(self.invalid_value("row_end", "a row below row_first, or both cells empty")),
         };
         // Tables saved on Windows may use backslashes in paths.
         let path = |column| self.text(column).map(|path| path.replace('\\', "/"));
         let manifest = self.manifest()?;
         let names = self.text("nuclide").into_iter().flat_map(|names| names.split('|'));
         let class = match self.text("class").map(str::to_lowercase) {
-            None => return Err(self.wrong("class", "none, or a word for the contents")),
+            None => return Err(self.invalid_value("class", "none, or a word for the contents")),
             Some(verdict) if verdict == "clear" => HONEST.to_owned(),
             Some(class) => class,
         };
         Ok(Label {
-            file: path("file").ok_or_else(|| self.wrong("file", "a path"))?,
+            file: path("file").ok_or_else(|| self.invalid_value("file", "a path"))?,
             kind,
             set: self.text("set").unwrap_or_default().replace(char::is_whitespace, " "),
             background: path("background"),
-            seconds: self.whole("seconds")?,
+            seconds: self.integer("seconds")?,
             marks: self.marks(kind == Kind::Image && ![HONEST, UNREADABLE].contains(&class.as_str()))?,
             class,
             nuclides: names.map(|name| name.trim().to_owned()).collect(),
             in_library: self.flag("in_library")?.unwrap_or(true),
             geometry: Geometry {
                 size_type: Some(manifest.size_type.to_string()).filter(|code| !code.is_empty()),
-                column_um: self.whole("column_um")?,
-                row_um: self.whole("row_um")?,
+                column_um: self.integer("column_um")?,
+                row_um: self.integer("row_um")?,
                 container_rows,
                 ..Geometry::default()
             },
-            container: self.name("container"),
-            shipment: self.name("shipment"),
+            container: self.identifier("container"),
+            shipment: self.identifier("shipment"),
             manifest,
         })
     }
@@ -177,7 +177,7 @@ impl<'t> Cells<'t> {
             return Ok(Vec::new());
         };
         if !allowed {
-            return Err(self.wrong("marks", "an empty cell, unless the row is a suspicious image or a find"));
+            return Err(self.invalid_value("marks", "an empty cell, unless the row is a suspicious image or a find"));
         }
         let mark = |text: &str| {
             let numbers: Option<Vec<u32>> = text.split_whitespace().map(|word| word.parse().ok()).collect();
@@ -187,7 +187,7 @@ impl<'t> Cells<'t> {
         };
         let marks: Option<_> = text.split('|').map(mark).collect();
         marks.ok_or_else(|| {
-            self.wrong(
+            self.invalid_value(
                 "marks",
                 "left, top, right and bottom in pixels, such as 10 20 90 60|200 20 250 80",
             )
@@ -202,7 +202,7 @@ impl<'t> Cells<'t> {
             .filter(|c| !matches!(c, '.' | ' '))
             .collect();
         if code.len() > 12 || !code.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Err(self.wrong("hs", "an HS code of up to 12 digits"));
+            return Err(self.invalid_value("hs", "an HS code of up to 12 digits"));
         }
         // HS codes have an even number of digits. Restore the leading zero that spreadsheets drop.
         let code = format!("{code:0>width$}", width = code.len().next_multiple_of(2));
@@ -214,7 +214,7 @@ impl<'t> Cells<'t> {
         });
         Ok(Manifest {
             goods: goods.into_iter().collect(),
-            gross_mass_g: self.whole("mass_kg")?.map(|kg| u64::from(kg) * 1_000),
+            gross_mass_g: self.integer("mass_kg")?.map(|kg| u64::from(kg) * 1_000),
             size_type: self.text("size_type").unwrap_or_default().to_uppercase().into(),
             empty,
             ..Manifest::default()
@@ -222,7 +222,7 @@ impl<'t> Cells<'t> {
     }
 
     /// Returns the cell in uppercase with whitespace removed.
-    fn name(self, column: &str) -> Option<String> {
+    fn identifier(self, column: &str) -> Option<String> {
         Some(self.text(column)?.replace(char::is_whitespace, "").to_uppercase())
     }
 
@@ -231,13 +231,13 @@ impl<'t> Cells<'t> {
         Some(self.row.text(self.table.column(column)?)).filter(|text| !text.is_empty())
     }
 
-    fn whole(self, column: &'static str) -> Result<Option<u32>, LabelsError> {
-        let Some(at) = self.text(column).and(self.table.column(column)) else {
+    fn integer(self, column: &'static str) -> Result<Option<u32>, LabelsError> {
+        let Some(index) = self.text(column).and(self.table.column(column)) else {
             return Ok(None);
         };
-        match self.row.number(at) {
+        match self.row.number(index) {
             Ok(number) if (0.0..=f64::from(u32::MAX)).contains(&number) => Ok(Some(number.round() as u32)),
-            _ => Err(self.wrong(column, "a non-negative number without a unit or thousands separator")),
+            _ => Err(self.invalid_value(column, "a non-negative number without a unit or thousands separator")),
         }
     }
 
@@ -246,11 +246,11 @@ impl<'t> Cells<'t> {
             None => Ok(None),
             Some("1" | "1.0" | "true" | "yes") => Ok(Some(true)),
             Some("0" | "0.0" | "false" | "no") => Ok(Some(false)),
-            Some(_) => Err(self.wrong(column, "1 or 0")),
+            Some(_) => Err(self.invalid_value(column, "1 or 0")),
         }
     }
 
-    fn wrong(self, column: &'static str, expected: &'static str) -> LabelsError {
+    fn invalid_value(self, column: &'static str, expected: &'static str) -> LabelsError {
         let value = portcullis_detectors::table::shortened(self.text(column).unwrap_or_default());
         LabelsError::Value {
             line: self.row.line,
@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_saved_by_a_spreadsheet_read_like_clean_ones() {
+    fn spreadsheet_export_parses_like_plain_csv() {
         let clean = read(b"file,kind,class,hs,mass_kg,empty\nxray/1.png,image,none,0901,1200.4,0\n").unwrap();
         let saved =
             read(b"Scans\r\nClass;File;Kind;HS;mass_kg;Empty\r\nNone;xray\\1.png;Image;901;1200,4;FALSE\r\n").unwrap();
@@ -283,18 +283,23 @@ mod tests {
             [[1, 2, 3, 4], [5, 6, 7, 8]]
         );
         assert_eq!(row("Clear,").unwrap()[0].class, HONEST);
-        for wrong in [
+        for invalid in [
             "none,1 2 3 4",
             "cocaine,3 2 1 4",
             "cocaine,1 2 3",
             "cocaine,0.1 0.2 0.3 0.4",
         ] {
-            assert!(row(wrong).unwrap_err().to_string().starts_with("line 2, column marks"));
+            assert!(
+                row(invalid)
+                    .unwrap_err()
+                    .to_string()
+                    .starts_with("line 2, column marks")
+            );
         }
     }
 
     #[test]
-    fn a_value_that_cannot_be_is_refused_with_line_and_column() {
+    fn invalid_value_error_reports_line_and_column() {
         let error = read(b"file,kind,class,mass_kg\na.png,image,none,1\nb.png,image,none,-3\n").unwrap_err();
         assert!(
             error.to_string().starts_with("line 3, column mass_kg: found \"-3\""),

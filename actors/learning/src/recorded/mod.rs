@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use crate::recording::{Background, Recording};
 use crate::scan_file::Scan;
-use crate::screening::{Given, Screening, screen_with};
+use crate::screening::{Screening, ScreeningInput, screen_with};
 use crate::{input_file, parallel};
 use labels::{Kind, Label};
 pub use rates::{Group, Rate};
@@ -90,20 +90,20 @@ pub fn evaluate_with(
     progress: &dyn Fn(u64, u64),
 ) -> Report {
     let score = |label: &Label| {
-        let given = Given {
+        let input = ScreeningInput {
             manifest: label.manifest.clone(),
-            sensors: vec![readings(folder, label)?],
-            ..Given::default()
+            sensors: vec![load_readings(folder, label)?],
+            ..ScreeningInput::default()
         };
         Ok(score(
             label,
-            &screen_with(policy, models, scorer, &given, Timestamp::ZERO),
+            &screen_with(policy, models, scorer, &input, Timestamp::ZERO),
         ))
     };
     let (mut scored, mut unreadable) = (Vec::new(), Vec::new());
     for (label, result) in labels.iter().zip(parallel::map(labels, &score, progress)) {
         match result {
-            Ok(one) => scored.push((label, one)),
+            Ok(file_result) => scored.push((label, file_result)),
             Err(error) => unreadable.push(error),
         }
     }
@@ -111,12 +111,12 @@ pub fn evaluate_with(
         policy: policy.name.clone(),
         totals: rates::groups(&scored, |_| ""),
         by_detector: rates::groups(&scored, |label| &label.set),
-        files: scored.into_iter().map(|(_, one)| one).collect(),
+        files: scored.into_iter().map(|(_, file_result)| file_result).collect(),
         unreadable,
     }
 }
 
-pub(crate) fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
+pub(crate) fn load_readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<ReadingContent>), Unreadable> {
     if label.kind == Kind::Image {
         let (strips, mut readings) = parse(folder, &label.file, |bytes| {
             let scan = Scan::read(bytes)?;
@@ -127,13 +127,13 @@ pub(crate) fn readings(folder: &Path, label: &Label) -> Result<(Modality, Vec<Re
     }
     let mut recording = parse(folder, &label.file, Recording::read)?;
     if let Some(background) = &label.background {
-        recording =
-            parse(folder, background, |bytes| recording.against(Background::read(bytes)?)).map_err(|failed| {
-                Unreadable {
-                    file: label.file.clone(),
-                    error: format!("its background {}: {}", failed.file, failed.error),
-                }
-            })?;
+        recording = parse(folder, background, |bytes| {
+            recording.with_background(Background::read(bytes)?)
+        })
+        .map_err(|failed| Unreadable {
+            file: label.file.clone(),
+            error: format!("its background {}: {}", failed.file, failed.error),
+        })?;
     }
     Ok((Modality::Radiation, recording.into_readings()))
 }
@@ -151,8 +151,8 @@ fn parse<T, E: Error>(folder: &Path, file: &str, parse: impl FnOnce(&[u8]) -> Re
 }
 
 fn score(label: &Label, screening: &Screening) -> Scored {
-    let noted = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
-    let findings: Vec<&Finding> = noted.map(|noted| &noted.finding).collect();
+    let recorded = screening.evidence.iter().flat_map(|evidence| &evidence.findings);
+    let findings: Vec<&Finding> = recorded.map(|recorded| &recorded.finding).collect();
     let identified = findings
         .iter()
         .filter(|finding| finding.code == FindingCode::NuclideFound);
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nuclides_are_told_from_the_words_and_numbers_around_them() {
+    fn extracts_nuclide_names_from_text() {
         let found: Vec<&str> = nuclides_in("Tc99m with K40, 12 sigma at 140 keV; Sample3, NaI").collect();
         assert_eq!(found, ["Tc99m", "K40"]);
     }

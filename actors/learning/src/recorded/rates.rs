@@ -9,9 +9,9 @@ use super::labels::{Kind, Label};
 use crate::Estimate;
 
 /// Spectra are grouped by measurement duration only if there are at most this many distinct durations.
-const LENGTHS_MAX: usize = 4;
+const DURATION_GROUPS_MAX: usize = 4;
 /// Combined class that natural and medical sources count towards, in addition to their own.
-const HARMLESS: &str = "natural or medical";
+const BENIGN_CLASS: &str = "natural or medical";
 
 /// A proportion with its counts and 95 % confidence interval.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -27,12 +27,12 @@ pub struct Rate {
 
 impl Rate {
     /// Returns `None` if `outcomes` is empty.
-    fn of(outcomes: impl Iterator<Item = bool>) -> Option<Self> {
-        let (count, of) = outcomes.fold((0, 0), |(count, of), hit| (count + u64::from(hit), of + 1));
-        (of > 0).then(|| Self {
+    fn from_outcomes(outcomes: impl Iterator<Item = bool>) -> Option<Self> {
+        let (count, total) = outcomes.fold((0, 0), |(count, total), hit| (count + u64::from(hit), total + 1));
+        (total > 0).then(|| Self {
             count,
-            of,
-            share: Estimate::of(count, of),
+            of: total,
+            share: Estimate::of(count, total),
         })
     }
 }
@@ -62,53 +62,53 @@ type Row<'a> = (&'a Label, Scored);
 
 pub(super) fn groups(rows: &[Row<'_>], set: impl Fn(&Label) -> &str) -> Vec<Group> {
     let seconds = |label: &Label| label.seconds.filter(|_| label.kind == Kind::Spectrum);
-    let lengths: BTreeSet<u32> = rows.iter().filter_map(|(label, _)| seconds(label)).collect();
+    let durations: BTreeSet<u32> = rows.iter().filter_map(|(label, _)| seconds(label)).collect();
     let mut groups: BTreeMap<_, Vec<&Row<'_>>> = BTreeMap::new();
     for row @ (label, _) in rows {
-        let length = seconds(label).filter(|_| lengths.len() <= LENGTHS_MAX);
-        groups.entry((label.kind, set(label), length)).or_default().push(row);
+        let duration = seconds(label).filter(|_| durations.len() <= DURATION_GROUPS_MAX);
+        groups.entry((label.kind, set(label), duration)).or_default().push(row);
     }
     let group = |((kind, set, seconds), rows): ((Kind, &str, Option<u32>), Vec<&Row<'_>>)| Group {
         kind,
         set: set.to_owned(),
         seconds,
         files: rows.len(),
-        held: by_class(&rows, |one| one.held),
+        held: by_class(&rows, |scored| scored.held),
         alarms: if kind == Kind::Image {
             BTreeMap::new()
         } else {
-            by_class(&rows, |one| one.alarm)
+            by_class(&rows, |scored| scored.alarm)
         },
-        identified: identified(&rows, true),
-        identified_others: identified(&rows, false),
+        identified: identification_rate(&rows, true),
+        identified_others: identification_rate(&rows, false),
     };
     groups.into_iter().map(group).collect()
 }
 
 fn by_class(rows: &[&Row<'_>], hit: fn(&Scored) -> bool) -> BTreeMap<String, Rate> {
     let mut outcomes: BTreeMap<&str, Vec<bool>> = BTreeMap::new();
-    for (label, one) in rows {
-        let harmless = matches!(label.class.as_str(), "natural" | "medical").then_some(HARMLESS);
+    for (label, scored) in rows {
+        let harmless = matches!(label.class.as_str(), "natural" | "medical").then_some(BENIGN_CLASS);
         for class in harmless.into_iter().chain([label.class.as_str()]) {
-            outcomes.entry(class).or_default().push(hit(one));
+            outcomes.entry(class).or_default().push(hit(scored));
         }
     }
     let rates = outcomes
         .into_iter()
-        .map(|(class, hits)| Some((class.to_owned(), Rate::of(hits.into_iter())?)));
+        .map(|(class, hits)| Some((class.to_owned(), Rate::from_outcomes(hits.into_iter())?)));
     rates.flatten().collect()
 }
 
-fn identified(rows: &[&Row<'_>], in_library: bool) -> Option<Rate> {
-    let folded = |name: &String| name.replace(['-', ' '], "").to_lowercase();
+fn identification_rate(rows: &[&Row<'_>], in_library: bool) -> Option<Rate> {
+    let normalize = |name: &String| name.replace(['-', ' '], "").to_lowercase();
     let sources = rows.iter().filter(|(label, _)| {
         label.kind == Kind::Spectrum && !label.nuclides.is_empty() && label.in_library == in_library
     });
-    Rate::of(sources.map(|(label, one)| {
+    Rate::from_outcomes(sources.map(|(label, scored)| {
         label
             .nuclides
             .iter()
-            .map(folded)
-            .any(|right| one.nuclides.iter().any(|name| folded(name) == right))
+            .map(normalize)
+            .any(|expected| scored.nuclides.iter().any(|name| normalize(name) == expected))
     }))
 }

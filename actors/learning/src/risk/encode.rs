@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use portcullis_detectors::risk::{
-    Category, CategoryTable, Feature, Field, Known, MISSING, PriceTable, UsualPrice, log_quantity, log_unit_price,
+    Category, CategoryLookup, CategoryTable, Feature, Field, MISSING, PriceTable, UsualPrice, log_quantity,
+    log_unit_price,
 };
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
@@ -12,7 +13,7 @@ use super::records::Record;
 use crate::boosting::Matrix;
 
 /// Minimum number of declarations for a key to get its own median price.
-const PRICES_LEAST: usize = 5;
+const PRICE_SAMPLES_MIN: usize = 5;
 
 /// Lookup tables and feature definitions that map a declared item to a feature vector.
 #[derive(Debug, Clone)]
@@ -47,16 +48,16 @@ impl KeyCounts {
 
     /// Returns the log odds of fraud and of critical fraud, in milli-decibans. Both are smoothed towards the global
     /// `base_rates`, which count as `weight` extra rows.
-    fn odds(self, shares: (f64, f64), weight: f64) -> (i32, i32) {
+    fn odds(self, base_rates: (f64, f64), weight: f64) -> (i32, i32) {
         let smooth = |count: u32, share: f64| {
             let share = (f64::from(count) + weight * share) / (f64::from(self.rows) + weight);
             log_odds(share)
         };
-        (smooth(self.frauds, shares.0), smooth(self.criticals, shares.1))
+        (smooth(self.frauds, base_rates.0), smooth(self.criticals, base_rates.1))
     }
 
     /// Returns the fraud and critical fraud rates. Adds a pseudo-count of 0.5 per class so that no rate is 0 or 1.
-    fn shares(self) -> (f64, f64) {
+    fn rates(self) -> (f64, f64) {
         let share = |count: u32| (f64::from(count) + 0.5) / (f64::from(self.rows) + 1.0);
         (share(self.frauds), share(self.criticals))
     }
@@ -64,10 +65,13 @@ impl KeyCounts {
 
 /// Returns the log odds of fraud in the population that the records were sampled from, in milli-decibans, smoothed like
 /// a category's odds.
-pub(super) fn prior(records: &[Record], sampling: &[f64], smoothing: f64) -> i32 {
-    let sampled = records.iter().zip(sampling);
-    let frauds: f64 = sampled.filter(|(record, _)| record.fraud).map(|(_, times)| times).sum();
-    let rows: f64 = sampling.iter().sum();
+pub(super) fn prior(records: &[Record], sample_weights: &[f64], smoothing: f64) -> i32 {
+    let sampled = records.iter().zip(sample_weights);
+    let frauds: f64 = sampled
+        .filter(|(record, _)| record.fraud)
+        .map(|(_, weight)| weight)
+        .sum();
+    let rows: f64 = sample_weights.iter().sum();
     let share = (frauds + 0.5) / (rows + 1.0);
     log_odds((frauds + smoothing * share) / (rows + smoothing))
 }
@@ -77,7 +81,7 @@ fn log_odds(share: f64) -> i32 {
 }
 
 /// Returns the field sets to encode: every single field, plus pairs with informative interactions.
-fn keys() -> Vec<Vec<Field>> {
+fn key_fields() -> Vec<Vec<Field>> {
     let mut keys: Vec<Vec<Field>> = Field::ALL.iter().map(|field| vec![*field]).collect();
     keys.extend([
         vec![Field::Hs6, Field::Origin],
@@ -96,14 +100,14 @@ fn keys() -> Vec<Vec<Field>> {
 impl Encoding {
     /// Fits the tables to `records` and returns them with the training feature matrix. Each row's odds and counts come
     /// from the other folds, to prevent target leakage.
-    pub(super) fn learn(records: &[Record], folds: u32, weight: f64, seed: u64) -> (Self, Matrix) {
+    pub(super) fn fit(records: &[Record], folds: u32, weight: f64, seed: u64) -> (Self, Matrix) {
         let folds = folds.max(2);
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let fold_of: Vec<u32> = records.iter().map(|_| rng.next_u32() % folds).collect();
-        let mut all = KeyCounts::default();
-        records.iter().for_each(|record| all.add(record));
-        let shares = all.shares();
-        let (prior, critical_prior) = all.odds(shares, weight);
+        let mut totals = KeyCounts::default();
+        records.iter().for_each(|record| totals.add(record));
+        let base_rates = totals.rates();
+        let (prior, critical_prior) = totals.odds(base_rates, weight);
 
         let mut encoding = Self {
             categories: Vec::new(),
@@ -121,9 +125,9 @@ impl Encoding {
             })
             .collect();
         for fields in [vec![Field::Hs6], vec![Field::Hs6, Field::Origin]] {
-            let at = encoding.prices.len() as u16;
-            encoding.prices.push(learn_prices(records, fields));
-            let feature = Feature::Overprice(at);
+            let table_index = encoding.prices.len() as u16;
+            encoding.prices.push(fit_prices(records, fields));
+            let feature = Feature::Overprice(table_index);
             encoding.features.push(feature);
             let prices = &encoding.prices;
             matrix.push(
@@ -133,29 +137,29 @@ impl Encoding {
                     .collect(),
             );
         }
-        for fields in keys() {
+        for fields in key_fields() {
             if !fields.iter().all(|field| varies(records, *field)) {
                 // A constant field carries no information. Alone it would only encode the fold, and in a pair it would
                 // duplicate the other field.
                 continue;
             }
-            let at = encoding.categories.len() as u16;
+            let table_index = encoding.categories.len() as u16;
             let column = Column::new(records, &fields, &fold_of, folds);
             let table = CategoryTable {
                 fields,
                 prior,
                 critical_prior,
-                categories: column.categories(shares, weight),
+                categories: column.categories(base_rates, weight),
             };
             let features = [
-                Feature::Odds(at),
-                Feature::CriticalOdds(at),
-                Feature::Count(at),
-                Feature::Unseen(at),
+                Feature::Odds(table_index),
+                Feature::CriticalOdds(table_index),
+                Feature::Count(table_index),
+                Feature::Unseen(table_index),
             ];
             for feature in features {
                 encoding.features.push(feature);
-                matrix.push(column.numbers(feature, &table, &fold_of, shares, weight));
+                matrix.push(column.out_of_fold_values(feature, &table, &fold_of, base_rates, weight));
             }
             encoding.categories.push(table);
         }
@@ -163,13 +167,13 @@ impl Encoding {
     }
 
     /// Builds the feature matrix for records outside the training set.
-    pub(super) fn numbers(&self, records: &[Record]) -> Matrix {
+    pub(super) fn transform(&self, records: &[Record]) -> Matrix {
         let mut matrix: Matrix = vec![Vec::with_capacity(records.len()); self.features.len()];
         for record in records {
-            let known: Vec<Known<'_>> = self
+            let known: Vec<CategoryLookup<'_>> = self
                 .categories
                 .iter()
-                .map(|table| Known::new(table, &record.item))
+                .map(|table| CategoryLookup::new(table, &record.item))
                 .collect();
             for (feature, column) in self.features.iter().zip(&mut matrix) {
                 column.push(feature.value(&record.item, &known, &self.prices));
@@ -189,12 +193,12 @@ fn varies(records: &[Record], field: Field) -> bool {
 /// Per-key and per-fold counts for one category table.
 struct Column {
     /// Maps each key to its index in sorted order and its counts over all rows.
-    seen: BTreeMap<String, (usize, KeyCounts)>,
+    by_key: BTreeMap<String, (usize, KeyCounts)>,
     /// Key index of each row.
     key_of: Vec<usize>,
     /// Counts per key and fold, indexed by `key * folds + fold`.
     by_fold: Vec<KeyCounts>,
-    all: Vec<KeyCounts>,
+    totals: Vec<KeyCounts>,
     folds: u32,
 }
 
@@ -207,57 +211,59 @@ impl Column {
                 .1
                 .add(record);
         }
-        for (at, (place, _)) in seen.values_mut().enumerate() {
-            *place = at;
+        for (index, (slot, _)) in seen.values_mut().enumerate() {
+            *slot = index;
         }
-        let all: Vec<KeyCounts> = seen.values().map(|(_, seen)| *seen).collect();
-        let mut by_fold = vec![KeyCounts::default(); all.len() * folds as usize];
+        let totals: Vec<KeyCounts> = seen.values().map(|(_, seen)| *seen).collect();
+        let mut by_fold = vec![KeyCounts::default(); totals.len() * folds as usize];
         let mut key_of = Vec::with_capacity(records.len());
         for (record, fold) in records.iter().zip(fold_of) {
-            let key = seen.get(record.item.key(fields).as_ref()).map_or(0, |(at, _)| *at);
+            let key = seen
+                .get(record.item.key(fields).as_ref())
+                .map_or(0, |(index, _)| *index);
             key_of.push(key);
             by_fold[key * folds as usize + *fold as usize].add(record);
         }
         Self {
-            seen,
+            by_key: seen,
             key_of,
             by_fold,
-            all,
+            totals,
             folds,
         }
     }
 
-    fn categories(&self, shares: (f64, f64), weight: f64) -> Vec<Category> {
-        self.seen
+    fn categories(&self, base_rates: (f64, f64), weight: f64) -> Vec<Category> {
+        self.by_key
             .iter()
-            .map(|(key, (_, seen))| {
-                let (odds, critical_odds) = seen.odds(shares, weight);
+            .map(|(key, (_, counts))| {
+                let (odds, critical_odds) = counts.odds(base_rates, weight);
                 Category {
                     key: key.clone(),
                     odds,
                     critical_odds,
-                    count: seen.rows,
+                    count: counts.rows,
                 }
             })
             .collect()
     }
 
     /// Computes `feature` for each row, excluding the row's own fold.
-    fn numbers(
+    fn out_of_fold_values(
         &self,
         feature: Feature,
         table: &CategoryTable,
         fold_of: &[u32],
-        shares: (f64, f64),
+        base_rates: (f64, f64),
         weight: f64,
     ) -> Vec<i32> {
         self.key_of
             .iter()
             .zip(fold_of)
             .map(|(key, fold)| {
-                let inside = self.by_fold[*key * self.folds as usize + *fold as usize];
-                let outside = self.all[*key].without(inside);
-                if outside.rows == 0 {
+                let in_fold = self.by_fold[*key * self.folds as usize + *fold as usize];
+                let out_of_fold = self.totals[*key].without(in_fold);
+                if out_of_fold.rows == 0 {
                     return match feature {
                         Feature::Odds(_) => table.prior,
                         Feature::CriticalOdds(_) => table.critical_prior,
@@ -266,11 +272,11 @@ impl Column {
                     };
                 }
                 match feature {
-                    Feature::Odds(_) => outside.odds(shares, weight).0,
-                    Feature::CriticalOdds(_) => outside.odds(shares, weight).1,
+                    Feature::Odds(_) => out_of_fold.odds(base_rates, weight).0,
+                    Feature::CriticalOdds(_) => out_of_fold.odds(base_rates, weight).1,
                     // Scale up to match the counts in a table built from all folds.
                     Feature::Count(_) => {
-                        log_quantity(u64::from(outside.rows) * u64::from(self.folds) / u64::from(self.folds - 1))
+                        log_quantity(u64::from(out_of_fold.rows) * u64::from(self.folds) / u64::from(self.folds - 1))
                     }
                     _ => 0,
                 }
@@ -279,7 +285,7 @@ impl Column {
     }
 }
 
-fn learn_prices(records: &[Record], fields: Vec<Field>) -> PriceTable {
+fn fit_prices(records: &[Record], fields: Vec<Field>) -> PriceTable {
     let mut by_key: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     let mut all = Vec::new();
     for record in records {
@@ -294,7 +300,7 @@ fn learn_prices(records: &[Record], fields: Vec<Field>) -> PriceTable {
     }
     let prices = by_key
         .into_iter()
-        .filter(|(_, prices)| prices.len() >= PRICES_LEAST)
+        .filter(|(_, prices)| prices.len() >= PRICE_SAMPLES_MIN)
         .map(|(key, mut prices)| UsualPrice {
             key,
             median: median(&mut prices),
@@ -319,7 +325,7 @@ mod tests {
     use portcullis_detectors::risk::DeclaredItem;
 
     /// Generates records with random outcomes, two per seller.
-    fn by_chance(rows: usize) -> Vec<Record> {
+    fn random_records(rows: usize) -> Vec<Record> {
         let mut rng = ChaCha8Rng::seed_from_u64(5);
         (0..rows)
             .map(|row| Record {
@@ -335,21 +341,21 @@ mod tests {
             .collect()
     }
 
-    fn place(encoding: &Encoding, wanted: impl Fn(&Feature) -> bool) -> usize {
-        encoding.features.iter().position(wanted).unwrap()
+    fn feature_index(encoding: &Encoding, predicate: impl Fn(&Feature) -> bool) -> usize {
+        encoding.features.iter().position(predicate).unwrap()
     }
 
-    fn table_of(encoding: &Encoding, field: Field) -> u16 {
-        let at = encoding.categories.iter().position(|table| table.fields == [field]);
-        at.unwrap() as u16
+    fn table_index(encoding: &Encoding, field: Field) -> u16 {
+        let index = encoding.categories.iter().position(|table| table.fields == [field]);
+        index.unwrap() as u16
     }
 
     #[test]
-    fn the_numbers_of_a_training_row_do_not_know_its_outcome() {
-        let records = by_chance(4_000);
-        let (encoding, matrix) = Encoding::learn(&records, 10, 20.0, 1);
-        let table = table_of(&encoding, Field::Seller);
-        let odds = place(&encoding, |feature| *feature == Feature::Odds(table));
+    fn training_features_do_not_leak_target() {
+        let records = random_records(4_000);
+        let (encoding, matrix) = Encoding::fit(&records, 10, 20.0, 1);
+        let table = table_index(&encoding, Field::Seller);
+        let odds = feature_index(&encoding, |feature| *feature == Feature::Odds(table));
         let mean = |matrix: &Matrix, fraud: bool| {
             let picked: Vec<f64> = records
                 .iter()
@@ -361,7 +367,7 @@ mod tests {
         };
         let gap = mean(&matrix, true) - mean(&matrix, false);
         assert!(gap.abs() < 30.0, "target leakage: {gap}");
-        let looked_up = encoding.numbers(&records);
+        let looked_up = encoding.transform(&records);
         let naive = mean(&looked_up, true) - mean(&looked_up, false);
         assert!(
             naive > 150.0,
@@ -370,26 +376,26 @@ mod tests {
     }
 
     #[test]
-    fn a_key_seen_in_one_fold_only_counts_there_as_never_seen() {
-        let mut records = by_chance(400);
+    fn key_in_single_fold_is_unseen_during_training() {
+        let mut records = random_records(400);
         records[0].item.seller = "only once".to_owned();
-        let (encoding, matrix) = Encoding::learn(&records, 10, 20.0, 1);
-        let table = table_of(&encoding, Field::Seller);
-        let unseen = place(&encoding, |feature| *feature == Feature::Unseen(table));
+        let (encoding, matrix) = Encoding::fit(&records, 10, 20.0, 1);
+        let table = table_index(&encoding, Field::Seller);
+        let unseen = feature_index(&encoding, |feature| *feature == Feature::Unseen(table));
         assert_eq!(matrix[unseen][0], 1);
-        assert_eq!(encoding.numbers(&records)[unseen][0], 0);
+        assert_eq!(encoding.transform(&records)[unseen][0], 0);
         assert_eq!(matrix.len(), encoding.features.len());
     }
 
     #[test]
-    fn odds_are_drawn_to_those_of_all_rows() {
-        let seen = KeyCounts {
+    fn odds_are_smoothed_towards_base_rate() {
+        let counts = KeyCounts {
             rows: 20,
             frauds: 20,
             criticals: 0,
         };
         // (20 + 20 x 0.2) / 40 = 0.6, odds of 1.5.
-        assert_eq!(seen.odds((0.2, 0.01), 20.0).0, 1_761);
+        assert_eq!(counts.odds((0.2, 0.01), 20.0).0, 1_761);
         assert_eq!(KeyCounts::default().odds((0.2, 0.01), 20.0).0, -6_021);
     }
 }

@@ -6,13 +6,13 @@ use std::time::Instant;
 use portcullis_detectors::risk::{RiskModel, Score};
 use serde::Serialize;
 
-use super::measures::{Interval, area_under_curve, bootstrap, brier, calibration_error};
+use super::metrics::{Interval, area_under_curve, bootstrap, brier, calibration_error};
 use super::records::Record;
 use super::train::{TrainError, TrainOptions, train, train_with};
 use crate::Estimate;
 
 /// Percentages of top-ranked declarations at which precision and recall are reported.
-const REVIEWED: [usize; 4] = [1, 2, 5, 10];
+const REVIEW_PERCENTAGES: [usize; 4] = [1, 2, 5, 10];
 
 /// Evaluation metrics of a risk model. Maps are keyed by the percentage of declarations reviewed: "1", "2", "5", "10".
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -82,12 +82,12 @@ pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> Ris
     let mut order: Vec<Ranked<'_>> = scores.iter().copied().zip(test).collect();
     // Highest risk first. The stable sort keeps ties in chronological order.
     order.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
-    let at = |figure: &dyn Fn(&[Ranked<'_>]) -> Estimate| {
-        REVIEWED
+    let at_review_rates = |metric: &dyn Fn(&[Ranked<'_>]) -> Estimate| {
+        REVIEW_PERCENTAGES
             .iter()
             .map(|percent| {
                 let reviewed = (order.len() * percent).div_ceil(100);
-                (percent.to_string(), figure(order.get(..reviewed).unwrap_or_default()))
+                (percent.to_string(), metric(order.get(..reviewed).unwrap_or_default()))
             })
             .collect::<BTreeMap<_, _>>()
     };
@@ -102,14 +102,14 @@ pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> Ris
             low: area.low,
             high: area.high,
         },
-        precision_at: at(&|top| share(hits(top), top.len())),
-        recall_at: at(&|top| share(hits(top), fraud_count)),
+        precision_at: at_review_rates(&|top| share(hits(top), top.len())),
+        recall_at: at_review_rates(&|top| share(hits(top), fraud_count)),
         brier: bootstrap(test.len(), seed, |rows| brier(&probabilities, &frauds, rows)),
         ece: bootstrap(test.len(), seed, |rows| {
             calibration_error(&probabilities, &frauds, rows)
         }),
         critical: CriticalReport {
-            recall_at: at(&|top| share(criticals(top), critical_count)),
+            recall_at: at_review_rates(&|top| share(criticals(top), critical_count)),
         },
         fit_s,
         score_us_per_row,

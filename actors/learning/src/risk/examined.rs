@@ -52,29 +52,29 @@ impl TrainingSet {
     ) -> Self {
         let currency = currency
             .or(rates.map(|rates| rates.base.as_str()))
-            .or_else(|| commonest_currency(examined));
+            .or_else(|| most_common_currency(examined));
         let mut set = Self {
             currency: currency.map(str::to_owned),
             ..Self::default()
         };
         let mut ordered: Vec<&Examined> = examined.iter().collect();
-        ordered.sort_by_key(|one| one.at);
-        for one in ordered {
-            let fraud = one
+        ordered.sort_by_key(|container| container.at);
+        for container in ordered {
+            let fraud = container
                 .found
                 .iter()
                 .any(|found| family.is_none_or(|family| family == *found));
-            for goods in &one.manifest.goods {
-                let mut item = declared_item(&one.manifest, goods);
+            for goods in &container.manifest.goods {
+                let mut item = declared_item(&container.manifest, goods);
                 if let Some(Amount { currency: from, .. }) = goods.amount.as_ref().filter(|_| item.price > 0) {
-                    let price = currency.and_then(|to| converted(item.price, from, to, rates, one.at));
+                    let price = currency.and_then(|to| convert_price(item.price, from, to, rates, container.at));
                     set.prices_left_out += usize::from(price.is_none());
                     item.price = price.unwrap_or(0);
                 }
-                set.probabilities.push(one.probability);
+                set.probabilities.push(container.probability);
                 set.records.push(Record {
-                    id: format!("{}/{}", one.id, goods.sequence),
-                    date: one.date.clone(),
+                    id: format!("{}/{}", container.id, goods.sequence),
+                    date: container.date.clone(),
                     item,
                     fraud,
                     critical: false,
@@ -85,9 +85,9 @@ impl TrainingSet {
     }
 }
 
-fn commonest_currency(examined: &[Examined]) -> Option<&str> {
+fn most_common_currency(examined: &[Examined]) -> Option<&str> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    let goods = examined.iter().flat_map(|one| &one.manifest.goods);
+    let goods = examined.iter().flat_map(|container| &container.manifest.goods);
     let stated = goods.filter_map(|item| Some(item.amount.as_ref()?.currency.as_str()));
     for code in stated.filter(|code| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase())) {
         *counts.entry(code).or_default() += 1;
@@ -95,7 +95,7 @@ fn commonest_currency(examined: &[Examined]) -> Option<&str> {
     counts.into_iter().max_by_key(|(_, count)| *count).map(|(code, _)| code)
 }
 
-fn converted(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>, at: Timestamp) -> Option<u64> {
+fn convert_price(price: u64, from: &str, to: &str, rates: Option<&ExchangeRates>, at: Timestamp) -> Option<u64> {
     if from == to {
         return Some(price);
     }
@@ -140,22 +140,22 @@ mod tests {
     }
 
     #[test]
-    fn training_from_outcomes_recovers_the_rates_of_all_traffic() {
+    fn weighted_training_recovers_population_rates() {
         // Tip-offs catch every find, and 10 % of clean containers are sampled. The true odds are 1 : 10 for EC and 1 :
         // 90 for DE.
         let outcomes: Vec<Examined> = (0..4_000)
-            .map(|at| {
-                let (origin, found) = match at % 2 {
-                    0 => ("EC", at % 4 == 0),
-                    _ => ("DE", at % 20 == 1),
+            .map(|index| {
+                let (origin, found) = match index % 2 {
+                    0 => ("EC", index % 4 == 0),
+                    _ => ("DE", index % 20 == 1),
                 };
-                examined(at, origin, "EUR", found, if found { 1.0 } else { 0.1 })
+                examined(index, origin, "EUR", found, if found { 1.0 } else { 0.1 })
             })
             .collect();
         let set = TrainingSet::of(&outcomes, Some(ThreatFamily::Narcotics), None, None);
         let model = trained(&set).unwrap();
-        for (at, odds) in [(0, -10_000), (1, -19_542)] {
-            let score = model.score(&set.records[at].item).total;
+        for (index, odds) in [(0, -10_000), (1, -19_542)] {
+            let score = model.score(&set.records[index].item).total;
             assert!((score - odds).abs() < 1_500, "{score} instead of {odds}");
         }
         // 1,200 finds among 28,000 clean containers.
@@ -169,14 +169,14 @@ mod tests {
     }
 
     #[test]
-    fn prices_are_converted_or_left_out_and_records_are_in_time_order() {
+    fn converts_or_drops_prices_and_sorts_by_time() {
         let outcomes =
             [(3, "JPY"), (2, "USD"), (1, "EUR"), (0, "USD")].map(|(at, code)| examined(at, "DE", code, false, 1.0));
         let prices = |set: &TrainingSet| Vec::from_iter(set.records.iter().map(|record| record.item.price));
-        let without = TrainingSet::of(&outcomes, None, None, None);
-        assert_eq!(without.currency.as_deref(), Some("USD"));
+        let without_rates = TrainingSet::of(&outcomes, None, None, None);
+        assert_eq!(without_rates.currency.as_deref(), Some("USD"));
         assert_eq!(
-            (prices(&without), without.prices_left_out),
+            (prices(&without_rates), without_rates.prices_left_out),
             (vec![10_000, 0, 10_000, 0], 2)
         );
         let rates = ExchangeRates {
@@ -188,9 +188,9 @@ mod tests {
                 per_base: 2 * RATE_ONE,
             }],
         };
-        let with = TrainingSet::of(&outcomes, None, None, Some(&rates));
+        let with_rates = TrainingSet::of(&outcomes, None, None, Some(&rates));
         assert_eq!(
-            (prices(&with), with.prices_left_out),
+            (prices(&with_rates), with_rates.prices_left_out),
             (vec![5_000, 10_000, 5_000, 0], 1)
         );
     }

@@ -10,18 +10,18 @@
 //! not oversampled, because that ruins calibration without improving ranking. Inputs are randomly dropped from some
 //! rows, so that the model tolerates missing data.
 
-mod days;
+mod dates;
 mod encode;
 mod evaluate;
 mod examined;
-mod gaps;
-mod measures;
+mod metrics;
+mod missing_inputs;
 mod records;
 mod train;
 mod weighting;
 
 pub use evaluate::{CriticalReport, RiskReport, evaluate, measure};
 pub use examined::{Examined, TrainingSet};
-pub use measures::Interval;
+pub use metrics::Interval;
 pub use records::{COLUMNS, Record, RecordsError, read_records, records_from};
 pub use train::{TrainError, TrainOptions, train, train_weighted, train_with};

@@ -5,11 +5,11 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use portcullis_detectors::decimal::NotPlain;
+use portcullis_detectors::decimal::DecimalError;
 use portcullis_detectors::risk::DeclaredItem;
 use thiserror::Error;
 
-use super::days::{self, NotDays};
+use super::dates::{self, DateOrderError};
 use portcullis_detectors::table::{Row, Table, TableError, shortened};
 
 /// The required columns. They may appear in any order, and extra columns are allowed.
@@ -39,12 +39,12 @@ pub const COLUMNS: [&str; 22] = [
 ];
 
 /// An optional column. All its non-empty cells must have the same value.
-const CURRENCY: &str = "Currency";
+const CURRENCY_COLUMN: &str = "Currency";
 
 /// Maximum table size. Training holds all rows in memory.
 const BYTES_MAX: u64 = 1 << 30;
 /// Upper limit for quantities: a billion tonnes (in kg), or a trillion currency units.
-const QUANTITY_MOST: f64 = 1e12;
+const QUANTITY_MAX: f64 = 1e12;
 
 /// A declared goods item with its inspection outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -142,39 +142,39 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     if bytes.len() as u64 > BYTES_MAX {
         return Err(RecordsError::TooLarge { file: name.to_owned() });
     }
-    let of_table = |source| RecordsError::Table {
+    let table_error = |source| RecordsError::Table {
         file: name.to_owned(),
         source,
     };
-    let mut table = Table::read(&bytes, &COLUMNS).map_err(of_table)?;
+    let mut table = Table::read(&bytes, &COLUMNS).map_err(table_error)?;
     drop(bytes);
     let columns = COLUMNS.map(|column| table.column(column).unwrap_or_default());
     table
-        .learn_marks(QUANTITIES.iter().map(|at| columns[*at]))
-        .map_err(of_table)?;
+        .infer_decimal_mark(NUMERIC_INDICES.iter().map(|index| columns[*index]))
+        .map_err(table_error)?;
     check_currency(&table, name)?;
     let cells = |row| Cells {
         row,
         columns: &columns,
         file: name,
     };
-    let order = days::order(table.rows().map(|row| (row.line, row.text(columns[DATE]))))
-        .map_err(|wrong| not_days(&wrong, name))?;
+    let order = dates::infer_order(table.rows().map(|row| (row.line, row.text(columns[DATE_INDEX]))))
+        .map_err(|error| date_order_error(&error, name))?;
     let mut records = Vec::new();
     for row in table.rows() {
         let cells = cells(row);
-        let date =
-            days::day(row.text(columns[DATE]), order).ok_or_else(|| cells.wrong(DATE, "a date such as 2020-01-31"))?;
+        let date = dates::normalize(row.text(columns[DATE_INDEX]), order)
+            .ok_or_else(|| cells.invalid_value(DATE_INDEX, "a date such as 2020-01-31"))?;
         records.push(cells.record(date)?);
     }
-    unite_spellings(&mut records);
+    normalize_case(&mut records);
     records.sort_by(|a, b| a.date.cmp(&b.date));
     Ok(records)
 }
 
 /// Rejects mixed currencies, because the model compares prices without conversion.
 fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
-    let Some(column) = table.column(CURRENCY) else {
+    let Some(column) = table.column(CURRENCY_COLUMN) else {
         return Ok(());
     };
     let mut stated = table.rows().filter(|row| !row.text(column).is_empty());
@@ -184,17 +184,17 @@ fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
         Some(row) => Err(RecordsError::Value {
             file: file.to_owned(),
             line: row.line,
-            column: CURRENCY,
+            column: CURRENCY_COLUMN,
             found: shortened(row.text(column)),
             expected: "the currency of the previous rows; convert all prices to one currency",
         }),
     }
 }
 
-fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
-    let (file, column) = (file.to_owned(), COLUMNS[DATE]);
-    match wrong {
-        NotDays::Ambiguous { line, found } => RecordsError::Ambiguous {
+fn date_order_error(error: &DateOrderError, file: &str) -> RecordsError {
+    let (file, column) = (file.to_owned(), COLUMNS[DATE_INDEX]);
+    match error {
+        DateOrderError::Ambiguous { line, found } => RecordsError::Ambiguous {
             file,
             line: *line,
             column,
@@ -202,7 +202,7 @@ fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
             meanings: "day-first or month-first".to_owned(),
             instead: "write dates as 2020-01-31",
         },
-        NotDays::Both { line, found } => RecordsError::Value {
+        DateOrderError::Inconsistent { line, found } => RecordsError::Value {
             file,
             line: *line,
             column,
@@ -213,9 +213,9 @@ fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
 }
 
 /// Indices into [`COLUMNS`].
-const DATE: usize = 1;
-const HS6: usize = 12;
-const QUANTITIES: [usize; 5] = [15, 18, 19, 20, 21];
+const DATE_INDEX: usize = 1;
+const HS6_INDEX: usize = 12;
+const NUMERIC_INDICES: [usize; 5] = [15, 18, 19, 20, 21];
 
 /// The values of one row.
 struct Cells<'a> {
@@ -226,27 +226,27 @@ struct Cells<'a> {
 }
 
 impl Cells<'_> {
-    fn text(&self, at: usize) -> &str {
-        self.row.text(self.columns[at])
+    fn text(&self, index: usize) -> &str {
+        self.row.text(self.columns[index])
     }
 
     /// Reads an identifier or code.
-    fn code(&self, at: usize) -> String {
-        self.row.code(self.columns[at]).into_owned()
+    fn code(&self, index: usize) -> String {
+        self.row.code(self.columns[index]).into_owned()
     }
 
     /// Reads a two-letter country code, which may be empty.
-    fn country(&self, at: usize) -> Result<String, RecordsError> {
-        let code = self.code(at).to_ascii_uppercase();
-        let proper = code.is_empty() || (code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase()));
-        proper
+    fn country(&self, index: usize) -> Result<String, RecordsError> {
+        let code = self.code(index).to_ascii_uppercase();
+        let is_valid = code.is_empty() || (code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase()));
+        is_valid
             .then_some(code)
-            .ok_or_else(|| self.wrong(at, "a two-letter country code"))
+            .ok_or_else(|| self.invalid_value(index, "a two-letter country code"))
     }
 
     /// Reads a six-digit HS code, restoring the leading zero that spreadsheets drop.
     fn hs6(&self) -> String {
-        let code = self.code(HS6);
+        let code = self.code(HS6_INDEX);
         let digits = code.bytes().all(|byte| byte.is_ascii_digit());
         if digits && code.len() == 5 {
             format!("0{code}")
@@ -255,25 +255,25 @@ impl Cells<'_> {
         }
     }
 
-    fn wrong(&self, at: usize, expected: &'static str) -> RecordsError {
+    fn invalid_value(&self, index: usize, expected: &'static str) -> RecordsError {
         RecordsError::Value {
             file: self.file.to_owned(),
             line: self.row.line,
-            column: COLUMNS.get(at).copied().unwrap_or_default(),
-            found: shortened(self.text(at)),
+            column: COLUMNS.get(index).copied().unwrap_or_default(),
+            found: shortened(self.text(index)),
             expected,
         }
     }
 
-    fn number(&self, at: usize, expected: &'static str) -> Result<f64, RecordsError> {
-        self.row.number(self.columns[at]).map_err(|why| match why {
-            NotPlain::Number => self.wrong(at, expected),
-            NotPlain::Ambiguous => {
-                let found = shortened(self.text(at));
+    fn number(&self, index: usize, expected: &'static str) -> Result<f64, RecordsError> {
+        self.row.number(self.columns[index]).map_err(|error| match error {
+            DecimalError::Number => self.invalid_value(index, expected),
+            DecimalError::Ambiguous => {
+                let found = shortened(self.text(index));
                 RecordsError::Ambiguous {
                     file: self.file.to_owned(),
                     line: self.row.line,
-                    column: COLUMNS.get(at).copied().unwrap_or_default(),
+                    column: COLUMNS.get(index).copied().unwrap_or_default(),
                     meanings: format!("{} or {}", found.replace(['.', ','], ""), found.replace(',', ".")),
                     found,
                     instead: "write numbers without thousands separators, and separate the columns with commas",
@@ -283,25 +283,25 @@ impl Cells<'_> {
     }
 
     /// Reads a quantity in thousandths. An empty cell counts as 0.
-    fn thousandths(&self, at: usize) -> Result<u64, RecordsError> {
+    fn thousandths(&self, index: usize) -> Result<u64, RecordsError> {
         const EXPECTED: &str = "a number from 0 to 1,000,000,000,000";
-        if self.text(at).is_empty() {
+        if self.text(index).is_empty() {
             return Ok(0);
         }
-        match self.number(at, EXPECTED)? {
-            value if (0.0..=QUANTITY_MOST).contains(&value) => Ok((value * 1000.0).round() as u64),
-            _ => Err(self.wrong(at, EXPECTED)),
+        match self.number(index, EXPECTED)? {
+            value if (0.0..=QUANTITY_MAX).contains(&value) => Ok((value * 1000.0).round() as u64),
+            _ => Err(self.invalid_value(index, EXPECTED)),
         }
     }
 
-    fn class(&self, at: usize, most: u8, expected: &'static str) -> Result<u8, RecordsError> {
-        let value = self.number(at, expected)?;
-        let found = (0..=most).find(|class| f64::from(*class) == value);
-        found.ok_or_else(|| self.wrong(at, expected))
+    fn class(&self, index: usize, max: u8, expected: &'static str) -> Result<u8, RecordsError> {
+        let value = self.number(index, expected)?;
+        let found = (0..=max).find(|class| f64::from(*class) == value);
+        found.ok_or_else(|| self.invalid_value(index, expected))
     }
 
     fn record(&self, date: String) -> Result<Record, RecordsError> {
-        let tax_rate = u32::try_from(self.thousandths(15)?).map_err(|_| self.wrong(15, "a rate in percent"))?;
+        let tax_rate = u32::try_from(self.thousandths(15)?).map_err(|_| self.invalid_value(15, "a rate in percent"))?;
         Ok(Record {
             id: self.code(0),
             date,
@@ -333,7 +333,7 @@ impl Cells<'_> {
 
 /// Replaces values in a column that differ only in case with their most frequent spelling. Ties are broken
 /// alphabetically.
-fn unite_spellings(records: &mut [Record]) {
+fn normalize_case(records: &mut [Record]) {
     let fields: [fn(&mut DeclaredItem) -> &mut String; 12] = [
         |item| &mut item.office,
         |item| &mut item.process_type,
@@ -362,24 +362,24 @@ fn unite_spellings(records: &mut [Record]) {
         }
         for record in &mut *records {
             let value = field(&mut record.item);
-            if let Some(known) = spellings.get_mut(&value.to_uppercase()) {
-                *known.entry(value.clone()).or_default() += 1;
+            if let Some(counts) = spellings.get_mut(&value.to_uppercase()) {
+                *counts.entry(value.clone()).or_default() += 1;
             }
         }
-        let usual = |known: &BTreeMap<String, u32>| {
-            let most = known.values().max()?;
-            known
+        let canonical = |counts: &BTreeMap<String, u32>| {
+            let max_count = counts.values().max()?;
+            counts
                 .iter()
-                .find(|(_, count)| *count == most)
+                .find(|(_, count)| *count == max_count)
                 .map(|(spelling, _)| spelling.clone())
         };
-        let usual: BTreeMap<String, String> = spellings
+        let canonical: BTreeMap<String, String> = spellings
             .iter()
-            .filter_map(|(folded, known)| Some((folded.clone(), usual(known)?)))
+            .filter_map(|(folded, counts)| Some((folded.clone(), canonical(counts)?)))
             .collect();
         for record in &mut *records {
             let value = field(&mut record.item);
-            if let Some(spelling) = usual.get(&value.to_uppercase()) {
+            if let Some(spelling) = canonical.get(&value.to_uppercase()) {
                 value.clone_from(spelling);
             }
         }
@@ -397,12 +397,12 @@ mod tests {
         format!("{}\n{}\n", COLUMNS.join(","), rows.join("\n"))
     }
 
-    fn message(text: &str) -> String {
+    fn error_message(text: &str) -> String {
         records_from(text.as_bytes(), "x.csv").unwrap_err().to_string()
     }
 
     #[test]
-    fn identifiers_keep_their_zeros_and_empty_cells_stay_empty() {
+    fn preserves_leading_zeros_and_empty_cells() {
         let records = records_from(file(&[ROW]).as_bytes(), "x.csv").unwrap();
         let record = records.first().unwrap();
         assert_eq!((record.id.as_str(), record.item.hs6.as_str()), ("00012345", "010129"));
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_and_the_line_ends_of_windows_change_nothing() {
+    fn accepts_bom_and_crlf() {
         let plain = file(&[ROW]);
         let marked = format!("\u{feff}{}", plain.replace('\n', "\r\n"));
         assert_eq!(
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_come_out_in_the_order_of_time() {
+    fn sorts_rows_by_date() {
         let later = ROW.replace("2020-01-01", "2020-03-01");
         let records = records_from(file(&[&later, ROW]).as_bytes(), "x").unwrap();
         let days: Vec<&str> = records.iter().map(|record| record.date.as_str()).collect();
@@ -430,63 +430,63 @@ mod tests {
     }
 
     #[test]
-    fn an_error_names_the_file_the_line_and_the_column() {
+    fn error_reports_file_line_and_column() {
         let text = file(&[ROW, &ROW.replace("0.08000000000000003", "cheap")]);
         assert_eq!(
-            message(&text),
+            error_message(&text),
             "x.csv, line 3, column \"Item Price\": \"cheap\" is not a number from 0 to 1,000,000,000,000"
         );
-        assert!(message(&file(&[&ROW.replace(",1,2", ",1,3")])).contains("line 2, column \"Critical Fraud\""));
-        assert!(message(&file(&[&ROW.replace("2020-01-01", "1 Jan 2020")])).contains("column \"Date\""));
-        assert!(message(&file(&[&ROW.replace("0.5,", "-1,")])).contains("column \"Tax Rate\""));
-        assert!(message(&file(&[&ROW.replace("0.0,", "NaN,")])).contains("column \"Net Mass\""));
+        assert!(error_message(&file(&[&ROW.replace(",1,2", ",1,3")])).contains("line 2, column \"Critical Fraud\""));
+        assert!(error_message(&file(&[&ROW.replace("2020-01-01", "1 Jan 2020")])).contains("column \"Date\""));
+        assert!(error_message(&file(&[&ROW.replace("0.5,", "-1,")])).contains("column \"Tax Rate\""));
+        assert!(error_message(&file(&[&ROW.replace("0.0,", "NaN,")])).contains("column \"Net Mass\""));
     }
 
     #[test]
-    fn a_missing_column_is_named_with_those_that_were_found() {
+    fn missing_column_error_lists_available_columns() {
         let text = file(&[ROW]).replace("Office ID", "Port");
-        let missing = message(&text);
+        let missing = error_message(&text);
         assert!(
             missing.starts_with(
                 "x.csv: line 1: there is no column \"Office ID\"; the columns, separated by commas, are Declaration ID, Date, Port"
             ),
             "{missing}"
         );
-        assert!(message("").contains("there is no header with the columns \"Declaration ID\""));
+        assert!(error_message("").contains("there is no header with the columns \"Declaration ID\""));
     }
 
     #[test]
-    fn prices_in_several_currencies_are_refused() {
+    fn rejects_mixed_currencies() {
         let with = |second: &str| format!("{},Currency\n{ROW},KRW\n{ROW},{second}\n", COLUMNS.join(","));
         assert_eq!(records_from(with("krw").as_bytes(), "x").unwrap().len(), 2);
-        assert!(message(&with("USD")).contains("line 3, column \"Currency\": \"USD\" is not the currency"));
+        assert!(error_message(&with("USD")).contains("line 3, column \"Currency\": \"USD\" is not the currency"));
     }
 
     #[test]
-    fn a_row_with_too_few_values_is_refused_with_its_line() {
-        assert!(message(&file(&[ROW, "1,2,3"])).contains("line 3 has 3 values"));
+    fn short_row_error_reports_line() {
+        assert!(error_message(&file(&[ROW, "1,2,3"])).contains("line 3 has 3 values"));
     }
 
     /// Converts CSV to the format that spreadsheets export in decimal-comma locales.
-    fn by_spreadsheet(text: &str) -> String {
+    fn with_decimal_commas(text: &str) -> String {
         text.replace(',', ";").replace('.', ",")
     }
 
     #[test]
-    fn what_a_spreadsheet_does_to_a_table_changes_no_record() {
+    fn spreadsheet_reformatting_yields_same_records() {
         let second = "7,2020-02-03,40,B,11,21,11,40,SWF9S4X,7jd1s2x,8WDKMC6,,690722,CN,CN,8.0,A,Y,11352.5,375751.2,0,0";
         let third = "8,2020-02-14,40,B,11,21,11,40,SWF9S4X,7JD1S2X,8WDKMC6,,690722,CN,CN,8.0,A,Y,11352.5,375751.2,0,0";
         let clean = file(&[ROW, &second.replace("7jd1s2x", "7JD1S2X"), third]);
         let read = |text: &str| records_from(text.as_bytes(), "x").unwrap_or_else(|error| panic!("{text}\n{error}"));
-        let wanted = read(&clean);
+        let expected = read(&clean);
         let reversed: Vec<String> = clean
             .lines()
             .map(|line| line.split(',').rev().chain(["more"]).collect::<Vec<_>>().join(","))
             .collect();
         for changed in [
             file(&[ROW, second, third]),
-            by_spreadsheet(&clean),
-            format!("\u{feff}sep=;\r\n{}", by_spreadsheet(&clean).replace('\n', "\r\n")),
+            with_decimal_commas(&clean),
+            format!("\u{feff}sep=;\r\n{}", with_decimal_commas(&clean).replace('\n', "\r\n")),
             reversed.join("\n"),
             clean.replace(",010129,", ",10129,"),
             clean
@@ -507,28 +507,28 @@ mod tests {
             clean.replace("2020-02-14", "14.02.2020"),
             clean.to_uppercase(),
         ] {
-            assert_eq!(read(&changed), wanted, "{changed}");
+            assert_eq!(read(&changed), expected, "{changed}");
         }
     }
 
     #[test]
-    fn what_can_mean_two_things_is_refused_with_what_to_write() {
-        let day = message(&file(&[&ROW.replace("2020-01-01", "02/01/2020")]));
+    fn rejects_ambiguous_values_with_hint() {
+        let day = error_message(&file(&[&ROW.replace("2020-01-01", "02/01/2020")]));
         assert!(
             day.contains("\"02/01/2020\" could be day-first or month-first"),
             "{day}"
         );
         assert!(day.ends_with("write dates as 2020-01-31"), "{day}");
-        let mass = by_spreadsheet(&file(&[&ROW
+        let mass = with_decimal_commas(&file(&[&ROW
             .replace("0.5,", "5,")
             .replace("0.0,0.08000000000000003", "1.234,10")]));
-        let mass = message(&mass);
+        let mass = error_message(&mass);
         assert!(mass.contains("\"1,234\" could be 1234 or 1.234"), "{mass}");
         let both = file(&[
             &ROW.replace("2020-01-01", "13/01/2020"),
             &ROW.replace("2020-01-01", "01/13/2020"),
         ]);
-        assert!(message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
-        assert!(message(&file(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
+        assert!(error_message(&both).contains("line 3, column \"Date\": \"01/13/2020\" is not in the format"));
+        assert!(error_message(&file(&[&ROW.replace(",BE,BE,", ",BE.,BE,")])).contains("a two-letter country code"));
     }
 }

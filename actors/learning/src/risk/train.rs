@@ -5,10 +5,10 @@ use portcullis_detectors::risk::{InvalidModel, ModelParts, RiskModel, TrainingDa
 use thiserror::Error;
 
 use super::encode::{self, Encoding};
-use super::gaps;
+use super::missing_inputs;
 use super::records::Record;
 use super::weighting::weights_help;
-use crate::boosting::{self, Boosted, Calibration, Choice, Growth, Matrix, Rows, fit};
+use crate::boosting::{self, BoostedTrees, BoostingParams, Calibration, LabelledRows, Matrix, Tuning, fit};
 
 /// Training hyperparameters. The defaults were tuned on the last quarter of a year of training data.
 #[derive(Debug, Clone, PartialEq)]
@@ -66,8 +66,8 @@ impl Default for TrainOptions {
 pub enum TrainError {
     /// The training or validation set is too small.
     #[error(
-        "{part} has {rows} declarations, {frauds} of them fraud; at least {ROWS_LEAST} are needed, with \
-         {OUTCOMES_LEAST} of each outcome: use a longer period"
+        "{part} has {rows} declarations, {frauds} of them fraud; at least {ROWS_MIN} are needed, with \
+         {ROWS_PER_OUTCOME_MIN} of each outcome: use a longer period"
     )]
     TooFew {
         /// Name of the split.
@@ -91,19 +91,19 @@ pub enum TrainError {
 }
 
 /// Minimum number of declarations in each split.
-const ROWS_LEAST: usize = 100;
+const ROWS_MIN: usize = 100;
 /// Minimum number of declarations per outcome in each split.
-const OUTCOMES_LEAST: usize = 10;
+const ROWS_PER_OUTCOME_MIN: usize = 10;
 
 impl TrainOptions {
-    fn growth(&self) -> Growth {
-        Growth {
+    fn boosting_params(&self) -> BoostingParams {
+        BoostingParams {
             seed: self.seed,
             trees: self.trees,
-            patience: self.patience,
+            early_stopping_rounds: self.patience,
             learning_rate: self.learning_rate,
             leaves: self.leaves,
-            child_curvature: self.child_curvature,
+            min_child_hessian: self.child_curvature,
             l2: self.l2,
             row_share: self.row_share,
             feature_share: self.feature_share,
@@ -112,46 +112,50 @@ impl TrainOptions {
 
     /// Validates that every option is in range.
     pub fn check(&self) -> Result<(), TrainError> {
-        let share = |value: f64| value > 0.0 && value <= 1.0;
-        let need = |holds: bool, option, why| {
-            if holds {
+        let is_fraction = |value: f64| value > 0.0 && value <= 1.0;
+        let require = |condition: bool, option, why| {
+            if condition {
                 Ok(())
             } else {
                 Err(TrainError::Option { option, why })
             }
         };
-        need((1..=4096).contains(&self.trees), "trees", "must be from 1 to 4096")?;
-        need((2..=1024).contains(&self.leaves), "leaves", "must be from 2 to 1024")?;
-        need(self.patience >= 1, "patience", "must be at least 1")?;
-        need(
-            share(self.learning_rate),
+        require((1..=4096).contains(&self.trees), "trees", "must be from 1 to 4096")?;
+        require((2..=1024).contains(&self.leaves), "leaves", "must be from 2 to 1024")?;
+        require(self.patience >= 1, "patience", "must be at least 1")?;
+        require(
+            is_fraction(self.learning_rate),
             "learning_rate",
             "must be above 0 and at most 1",
         )?;
-        need(share(self.row_share), "row_share", "must be above 0 and at most 1")?;
-        need(
-            share(self.feature_share),
+        require(
+            is_fraction(self.row_share),
+            "row_share",
+            "must be above 0 and at most 1",
+        )?;
+        require(
+            is_fraction(self.feature_share),
             "feature_share",
             "must be above 0 and at most 1",
         )?;
-        need(
+        require(
             (0.05..=0.5).contains(&self.later_share),
             "later_share",
             "must be from 0.05 to 0.5",
         )?;
-        need((2..=100).contains(&self.folds), "folds", "must be from 2 to 100")?;
-        need(
+        require((2..=100).contains(&self.folds), "folds", "must be from 2 to 100")?;
+        require(
             (0.1..=100.0).contains(&self.critical_weight),
             "critical_weight",
             "must be from 0.1 to 100",
         )?;
-        need(
+        require(
             (0.1..=1e6).contains(&self.smoothing),
             "smoothing",
             "must be from 0.1 to 1,000,000",
         )?;
-        need((0.1..=1e6).contains(&self.l2), "l2", "must be from 0.1 to 1,000,000")?;
-        need(
+        require((0.1..=1e6).contains(&self.l2), "l2", "must be from 0.1 to 1,000,000")?;
+        require(
             (0.0..=1e6).contains(&self.child_curvature),
             "child_curvature",
             "must be from 0 to 1,000,000",
@@ -179,69 +183,76 @@ pub fn train_weighted(
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
-    if probabilities.len() != records.len() || !probabilities.iter().all(|one| (1e-9..=1.0).contains(one)) {
+    if probabilities.len() != records.len()
+        || !probabilities
+            .iter()
+            .all(|probability| (1e-9..=1.0).contains(probability))
+    {
         return Err(TrainError::Option {
             option: "probabilities",
             why: "each declaration needs one, above 0 and at most 1",
         });
     }
     let later = (records.len() as f64 * options.later_share.clamp(0.0, 1.0)) as usize;
-    let at = records.len() - later;
-    let early = Sample::new(&records[..at], &probabilities[..at]);
-    let later = Sample::new(&records[at..], &probabilities[at..]);
-    let plan = choose(&early, &later, options, progress)?;
-    finish(&Sample::new(records, probabilities), plan, options, progress)
+    let split_index = records.len() - later;
+    let early = Sample::new(&records[..split_index], &probabilities[..split_index]);
+    let later = Sample::new(&records[split_index..], &probabilities[split_index..]);
+    let plan = tune(&early, &later, options, progress)?;
+    fit_final_model(&Sample::new(records, probabilities), plan, options, progress)
 }
 
 /// Like [`train`], with an explicit validation set. Trains on all of `records`, and uses `validation` only to tune the
 /// tree count and calibration.
 pub fn train_with(
     records: &[Record],
-    later: &[Record],
+    validation: &[Record],
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
-    let [all, later] = [records, later].map(|part| Sample::new(part, &vec![1.0; part.len()]));
-    let plan = choose(&all, &later, options, progress)?;
-    finish(&all, plan, options, progress)
+    let [training, validation] = [records, validation].map(|part| Sample::new(part, &vec![1.0; part.len()]));
+    let plan = tune(&training, &validation, options, progress)?;
+    fit_final_model(&training, plan, options, progress)
 }
 
 /// Records with inverse-probability weights. The weights are normalised to a mean of 1, so that limits expressed in
 /// rows still apply.
 struct Sample<'a> {
     records: &'a [Record],
-    sampling: Vec<f64>,
+    sample_weights: Vec<f64>,
 }
 
 impl<'a> Sample<'a> {
     fn new(records: &'a [Record], probabilities: &[f64]) -> Self {
         let inverses = || probabilities.iter().map(|probability| 1.0 / probability);
         let mean = inverses().sum::<f64>() / probabilities.len() as f64;
-        let sampling = inverses().map(|inverse| inverse / mean).collect();
-        Self { records, sampling }
+        let sample_weights = inverses().map(|inverse| inverse / mean).collect();
+        Self {
+            records,
+            sample_weights,
+        }
     }
 
     fn is_uniform(&self) -> bool {
-        self.sampling.iter().all(|times| (times - 1.0).abs() < 1e-9)
+        self.sample_weights.iter().all(|weight| (weight - 1.0).abs() < 1e-9)
     }
 
     /// Returns each record's boosting weight, which includes its sample weight if `weighted` is set.
     fn weights(&self, options: &TrainOptions, weighted: bool) -> Vec<f64> {
         let equal = vec![1.0; self.records.len()];
-        let sampling = if weighted { &self.sampling } else { &equal };
-        let neutral = gaps::neutral_weights(self.records, sampling);
-        let rows = self.records.iter().zip(sampling).zip(neutral);
-        rows.map(|((record, times), weight)| {
-            times * weight * if record.critical { options.critical_weight } else { 1.0 }
+        let sample_weights = if weighted { &self.sample_weights } else { &equal };
+        let neutral = missing_inputs::neutral_weights(self.records, sample_weights);
+        let rows = self.records.iter().zip(sample_weights).zip(neutral);
+        rows.map(|((record, sample_weight), weight)| {
+            sample_weight * weight * if record.critical { options.critical_weight } else { 1.0 }
         })
         .collect()
     }
 }
 
-fn enough(part: &'static str, records: &[Record]) -> Result<(), TrainError> {
+fn check_split_size(part: &'static str, records: &[Record]) -> Result<(), TrainError> {
     let frauds = records.iter().filter(|record| record.fraud).count();
     let rows = records.len();
-    if rows < ROWS_LEAST || frauds < OUTCOMES_LEAST || rows - frauds < OUTCOMES_LEAST {
+    if rows < ROWS_MIN || frauds < ROWS_PER_OUTCOME_MIN || rows - frauds < ROWS_PER_OUTCOME_MIN {
         return Err(TrainError::TooFew { part, rows, frauds });
     }
     Ok(())
@@ -254,12 +265,12 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
 /// Settings tuned on the validation set.
 #[derive(Debug, Clone, Copy)]
 struct Plan {
-    choice: Choice,
+    choice: Tuning,
     /// Whether the trees are trained with the sample weights. The prior always uses them.
     weighted: bool,
 }
 
-fn choose(
+fn tune(
     early_sample: &Sample<'_>,
     later_sample: &Sample<'_>,
     options: &TrainOptions,
@@ -267,46 +278,59 @@ fn choose(
 ) -> Result<Plan, TrainError> {
     options.check()?;
     let (early, later) = (early_sample.records, later_sample.records);
-    enough("the earlier part", early)?;
-    enough("the later part", later)?;
-    let (encoding, mut matrix) = Encoding::learn(early, options.folds, options.smoothing, options.seed);
-    let mut numbers = encoding.numbers(later);
-    gaps::leave_out(&mut matrix, early, &encoding, options.seed);
-    gaps::leave_out(&mut numbers, later, &encoding, options.seed);
-    let all = 2 * options.trees as u64;
-    let none = vec![0.0; early.len().max(later.len())];
+    check_split_size("the earlier part", early)?;
+    check_split_size("the later part", later)?;
+    let (encoding, mut matrix) = Encoding::fit(early, options.folds, options.smoothing, options.seed);
+    let mut validation_matrix = encoding.transform(later);
+    missing_inputs::mask_inputs(&mut matrix, early, &encoding, options.seed);
+    missing_inputs::mask_inputs(&mut validation_matrix, later, &encoding, options.seed);
+    let total_steps = 2 * options.trees as u64;
+    let zero_margins = vec![0.0; early.len().max(later.len())];
     let (early_outcomes, later_outcomes) = (outcomes(early), outcomes(later));
-    let compared = !(early_sample.is_uniform() && later_sample.is_uniform());
+    let compare_weighting = !(early_sample.is_uniform() && later_sample.is_uniform());
     let candidate = |weighted: bool, progress: &dyn Fn(u64)| {
-        let learning = Rows {
+        let training = LabelledRows {
             matrix: &matrix,
             outcomes: &early_outcomes,
             weights: &early_sample.weights(options, weighted),
-            margins: &none[..early.len()],
+            margins: &zero_margins[..early.len()],
         };
-        let judging = Rows {
-            matrix: &numbers,
+        let validation = LabelledRows {
+            matrix: &validation_matrix,
             outcomes: &later_outcomes,
             weights: &later_sample.weights(options, weighted),
-            margins: &none[..later.len()],
+            margins: &zero_margins[..later.len()],
         };
-        let choice = boosting::choose_sampled(learning, judging, &later_sample.sampling, &options.growth(), progress);
-        let scores = compared.then(|| raw_scores(learning, choice.trees, options, &numbers, later.len()));
+        let choice = boosting::tune_weighted(
+            training,
+            validation,
+            &later_sample.sample_weights,
+            &options.boosting_params(),
+            progress,
+        );
+        let scores =
+            compare_weighting.then(|| raw_scores(training, choice.trees, options, &validation_matrix, later.len()));
         (Plan { choice, weighted }, scores.unwrap_or_default())
     };
-    let (weighted, weighted_scores) = candidate(true, &|done| progress(done, all));
-    if !compared {
+    let (weighted, weighted_scores) = candidate(true, &|done| progress(done, total_steps));
+    if !compare_weighting {
         return Ok(weighted);
     }
     let (mut plan, scores) = candidate(false, &|_| {});
-    let help = |with: &[f64], without: &[f64]| weights_help(with, without, &later_outcomes, &later_sample.sampling);
+    let weighting_helps =
+        |with: &[f64], without: &[f64]| weights_help(with, without, &later_outcomes, &later_sample.sample_weights);
     let odds = log_odds(&scores, plan.choice.calibration);
-    if help(&log_odds(&weighted_scores, weighted.choice.calibration), &odds) {
+    if weighting_helps(&log_odds(&weighted_scores, weighted.choice.calibration), &odds) {
         return Ok(weighted);
     }
-    let plain = Calibration::fit(&scores, &none[..later.len()], &later_outcomes, &vec![1.0; later.len()]);
-    if !help(&odds, &log_odds(&scores, plain)) {
-        plan.choice.calibration = plain;
+    let unweighted = Calibration::fit(
+        &scores,
+        &zero_margins[..later.len()],
+        &later_outcomes,
+        &vec![1.0; later.len()],
+    );
+    if !weighting_helps(&odds, &log_odds(&scores, unweighted)) {
+        plan.choice.calibration = unweighted;
     }
     Ok(plan)
 }
@@ -316,49 +340,64 @@ fn log_odds(scores: &[f64], Calibration { slope, offset }: Calibration) -> Vec<f
 }
 
 /// Fits `trees` trees on `training` and returns the uncalibrated scores of the first `rows` rows of `features`.
-fn raw_scores(learning: Rows<'_>, trees: usize, options: &TrainOptions, numbers: &Matrix, rows: usize) -> Vec<f64> {
-    let boosted = fit(learning, trees, &options.growth(), |_, _| true);
-    let of_row = |row| {
-        let trees = boosted.trees.iter().map(|tree| Boosted::tree_value(tree, numbers, row));
+fn raw_scores(
+    training: LabelledRows<'_>,
+    trees: usize,
+    options: &TrainOptions,
+    features: &Matrix,
+    rows: usize,
+) -> Vec<f64> {
+    let boosted = fit(training, trees, &options.boosting_params(), |_, _| true);
+    let score_row = |row| {
+        let trees = boosted
+            .trees
+            .iter()
+            .map(|tree| BoostedTrees::tree_value(tree, features, row));
         boosted.base + trees.sum::<f64>()
     };
-    (0..rows).map(of_row).collect()
+    (0..rows).map(score_row).collect()
 }
 
-fn finish(
+fn fit_final_model(
     sample: &Sample<'_>,
     Plan { choice, weighted }: Plan,
     options: &TrainOptions,
     progress: &dyn Fn(u64, u64),
 ) -> Result<RiskModel, TrainError> {
     let records = sample.records;
-    let (encoding, mut matrix) = Encoding::learn(records, options.folds, options.smoothing, options.seed);
+    let (encoding, mut matrix) = Encoding::fit(records, options.folds, options.smoothing, options.seed);
     let data = TrainingData {
         currency: None,
-        ranges: gaps::ranges(&matrix),
+        ranges: missing_inputs::ranges(&matrix),
     };
-    gaps::leave_out(&mut matrix, records, &encoding, options.seed);
-    let all = (options.trees + choice.trees) as u64;
+    missing_inputs::mask_inputs(&mut matrix, records, &encoding, options.seed);
+    let total_steps = (options.trees + choice.trees) as u64;
     let mut done = options.trees as u64;
-    let rows = Rows {
+    let rows = LabelledRows {
         matrix: &matrix,
         outcomes: &outcomes(records),
         weights: &sample.weights(options, weighted),
         margins: &vec![0.0; records.len()],
     };
-    let boosted = fit(rows, choice.trees, &options.growth(), |_, _| {
+    let boosted = fit(rows, choice.trees, &options.boosting_params(), |_, _| {
         done += 1;
-        progress(done, all);
+        progress(done, total_steps);
         true
     });
-    let prior = encode::prior(records, &sample.sampling, options.smoothing);
-    let model = to_model(name(records, options), prior, encoding, &boosted, choice.calibration)?;
+    let prior = encode::prior(records, &sample.sample_weights, options.smoothing);
+    let model = to_model(
+        model_name(records, options),
+        prior,
+        encoding,
+        &boosted,
+        choice.calibration,
+    )?;
     Ok(model.trained_on(data)?)
 }
 
 /// Builds a human-readable name that describes the training data. Dates are truncated to ten characters, because only
 /// records read from a file are guaranteed to use `YYYY-MM-DD`.
-fn name(records: &[Record], options: &TrainOptions) -> String {
+fn model_name(records: &[Record], options: &TrainOptions) -> String {
     let day =
         |record: Option<&Record>| -> String { record.iter().flat_map(|record| record.date.chars()).take(10).collect() };
     format!(
@@ -374,10 +413,10 @@ fn to_model(
     name: String,
     prior: i32,
     encoding: Encoding,
-    boosted: &Boosted,
+    boosted: &BoostedTrees,
     calibration: Calibration,
 ) -> Result<RiskModel, InvalidModel> {
-    let (bias, trees) = boosted.in_integers(calibration);
+    let (bias, trees) = boosted.quantise(calibration);
     RiskModel::new(ModelParts {
         name,
         prior,

@@ -7,17 +7,18 @@
 //! all traffic.
 
 /// Improvement that the weighted model must achieve. The unweighted model has lower variance, so it wins close calls.
-const MARGIN: f64 = 1.0;
+const MARGIN_STANDARD_ERRORS: f64 = 1.0;
 
 /// Returns whether the `weighted` model has a significantly lower log loss than the `unweighted` model. Both slices
 /// hold natural-log odds per row.
-pub(super) fn weights_help(weighted: &[f64], unweighted: &[f64], outcomes: &[bool], sampling: &[f64]) -> bool {
+pub(super) fn weights_help(weighted: &[f64], unweighted: &[f64], outcomes: &[bool], sample_weights: &[f64]) -> bool {
     let loss = |odds: f64, fraud: bool| libm::log1p(libm::exp(if fraud { -odds } else { odds }));
-    let rows = weighted.iter().zip(unweighted).zip(outcomes).zip(sampling);
-    let gains = rows
-        .map(|(((weighted, unweighted), fraud), times)| times * (loss(*unweighted, *fraud) - loss(*weighted, *fraud)));
+    let rows = weighted.iter().zip(unweighted).zip(outcomes).zip(sample_weights);
+    let gains = rows.map(|(((weighted, unweighted), fraud), weight)| {
+        weight * (loss(*unweighted, *fraud) - loss(*weighted, *fraud))
+    });
     let (sum, squares) = gains.fold((0.0, 0.0), |(sum, squares), gain| (sum + gain, squares + gain * gain));
-    sum > MARGIN * libm::sqrt(squares)
+    sum > MARGIN_STANDARD_ERRORS * libm::sqrt(squares)
 }
 
 #[cfg(test)]
@@ -29,17 +30,17 @@ mod tests {
     use crate::risk::{Record, TrainOptions, train_weighted};
 
     #[test]
-    fn a_gain_that_rests_on_one_heavy_row_is_not_enough() {
-        let helps = |sampling: &[f64]| {
+    fn gain_from_single_heavy_row_is_not_significant() {
+        let helps = |sample_weights: &[f64]| {
             let outcomes = [true, true, true, true, true, true, true, false];
-            weights_help(&[1.0; 8], &[0.0; 8], &outcomes, sampling)
+            weights_help(&[1.0; 8], &[0.0; 8], &outcomes, sample_weights)
         };
         assert!(helps(&[1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.1]));
         assert!(!helps(&[100.0, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 1.0]));
     }
 
     #[test]
-    fn a_model_does_not_learn_its_own_selection() {
+    fn weighted_training_corrects_selection_bias() {
         // All goods from EC are scanned, so all their fraud is found. Of the other goods, 5 % are examined. DE has
         // twice the fraud rate.
         let mut noise = Noise::new(1, 0);

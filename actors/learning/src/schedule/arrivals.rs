@@ -9,13 +9,13 @@ use portcullis_detectors::table::{Place, Table, TableError};
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
 /// Multipliers of the mean arrival rate in busy and quiet periods, and the mean length of a period.
-const BURST: (f64, f64) = (1.6, 0.4);
+const BURST_RATE_FACTORS: (f64, f64) = (1.6, 0.4);
 const BURST_MINUTES: f64 = 45.0;
 /// Share of containers with a deadline, and the range of times from arrival to deadline.
-const URGENT: f64 = 0.25;
-const URGENT_MINUTES: (f64, f64) = (10.0, 30.0);
+const URGENT_SHARE: f64 = 0.25;
+const DEADLINE_RANGE_MINUTES: (f64, f64) = (10.0, 30.0);
 /// Standard deviation of the natural logarithm of pass duration.
-const EFFORT_SPREAD: f64 = 0.25;
+const PASS_DURATION_SIGMA: f64 = 0.25;
 /// Maximum number of arrivals per run: several years of traffic at a busy port.
 const ARRIVALS_MAX: usize = 5_000_000;
 
@@ -50,14 +50,14 @@ impl LaneModel {
         const ALL: [Modality; 3] = [Modality::Radiography, Modality::Radiation, Modality::Nqr];
         (0..count)
             .map(|lane| {
-                let kinds = match 4 * lane / count.max(1) {
+                let modality_count = match 4 * lane / count.max(1) {
                     0 | 1 => 1,
                     2 => 2,
                     _ => 3,
                 };
                 Self {
-                    can: ALL[..kinds].to_vec(),
-                    pass_ms: 150_000 + 30_000 * kinds as u64,
+                    can: ALL[..modality_count].to_vec(),
+                    pass_ms: 150_000 + 30_000 * modality_count as u64,
                 }
             })
             .collect()
@@ -78,15 +78,19 @@ impl Traffic {
     pub fn arrivals(&self, seed: u64) -> Vec<Arrival> {
         let mut noise = Noise::new(seed, 1);
         let exponential = |noise: &mut Noise, mean: f64| -mean * libm::log(1.0 - noise.unit());
-        let (mut now, mut busy, mut changes) = (0.0, true, 0.0);
+        let (mut now, mut busy, mut next_rate_change) = (0.0, true, 0.0);
         let mut arrivals = Vec::new();
         loop {
-            let factor = if busy { BURST.0 } else { BURST.1 };
+            let factor = if busy {
+                BURST_RATE_FACTORS.0
+            } else {
+                BURST_RATE_FACTORS.1
+            };
             let next = now + exponential(&mut noise, 60_000.0 / (self.per_minute * factor));
-            if next > changes {
+            if next > next_rate_change {
                 // Exponential gaps are memoryless, so resample from the time of the rate change.
-                now = changes;
-                changes += exponential(&mut noise, BURST_MINUTES * 60_000.0);
+                now = next_rate_change;
+                next_rate_change += exponential(&mut noise, BURST_MINUTES * 60_000.0);
                 busy = !busy;
                 continue;
             }
@@ -94,8 +98,8 @@ impl Traffic {
             if now >= self.days * DAY_MS || arrivals.len() >= ARRIVALS_MAX {
                 return arrivals;
             }
-            let (from, to) = URGENT_MINUTES;
-            let hurry = noise.chance(URGENT).then(|| from + (to - from) * noise.unit());
+            let (from, to) = DEADLINE_RANGE_MINUTES;
+            let due_in_minutes = noise.chance(URGENT_SHARE).then(|| from + (to - from) * noise.unit());
             let needs: &[Modality] = match noise.unit() {
                 0.0..0.7 => &[Modality::Radiography],
                 0.7..0.9 => &[Modality::Radiography, Modality::Radiation],
@@ -103,18 +107,18 @@ impl Traffic {
             };
             arrivals.push(Arrival {
                 ready_ms: now as u64,
-                due_ms: hurry.map(|minutes| (now + minutes * 60_000.0) as u64),
+                due_ms: due_in_minutes.map(|minutes| (now + minutes * 60_000.0) as u64),
                 needs: needs.to_vec(),
                 priority: 0,
-                effort: effort(&mut noise),
+                effort: sample_duration_factor(&mut noise),
             });
         }
     }
 }
 
 /// Samples a log-normal pass duration factor with mean 1.
-fn effort(noise: &mut Noise) -> f64 {
-    libm::exp(EFFORT_SPREAD * noise.normal() - EFFORT_SPREAD * EFFORT_SPREAD / 2.0)
+fn sample_duration_factor(noise: &mut Noise) -> f64 {
+    libm::exp(PASS_DURATION_SIGMA * noise.normal() - PASS_DURATION_SIGMA * PASS_DURATION_SIGMA / 2.0)
 }
 
 /// An error reading recorded arrivals.
@@ -143,18 +147,18 @@ pub enum ArrivalsError {
 /// Fails if the table is malformed, empty or too large, or if a cell is invalid. Cell errors give the line and column.
 pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
     let mut table = Table::read(bytes, &COLUMNS)?;
-    let places = COLUMNS.map(|name| table.column(name).unwrap_or(0));
-    let [ready, due, needs, priority] = places;
-    table.learn_marks([ready, due, priority].into_iter())?;
+    let column_indices = COLUMNS.map(|name| table.column(name).unwrap_or(0));
+    let [ready, due, needs, priority] = column_indices;
+    table.infer_decimal_mark([ready, due, priority].into_iter())?;
     let mut noise = Noise::new(0, 2);
     let mut arrivals = Vec::new();
     for row in table.rows() {
         if arrivals.len() >= ARRIVALS_MAX {
             return Err(ArrivalsError::Count("more"));
         }
-        let wrong = |column, why: &str| ArrivalsError::Cell {
+        let invalid_cell = |column, reason: &str| ArrivalsError::Cell {
             place: row.place(column),
-            why: why.to_owned(),
+            why: reason.to_owned(),
         };
         let seconds = |column: usize| -> Result<Option<u64>, ArrivalsError> {
             if row.text(column).trim().is_empty() {
@@ -162,7 +166,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             }
             let value = row.number(column).ok();
             let value = value.filter(|value| (0.0..1e12).contains(value));
-            let value = value.ok_or_else(|| wrong(column, "is not a valid number of seconds"))?;
+            let value = value.ok_or_else(|| invalid_cell(column, "is not a valid number of seconds"))?;
             Ok(Some((value * 1_000.0).round() as u64))
         };
         let words = row.text(needs).split_whitespace();
@@ -172,11 +176,12 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
             text => text.parse().ok(),
         };
         arrivals.push(Arrival {
-            ready_ms: seconds(ready)?.ok_or_else(|| wrong(ready, "is required"))?,
+            ready_ms: seconds(ready)?.ok_or_else(|| invalid_cell(ready, "is required"))?,
             due_ms: seconds(due)?,
-            needs: modalities.map_err(|error| wrong(needs, &format!("is not a list of detectors: {}", error.why)))?,
-            priority: rank.ok_or_else(|| wrong(priority, "is not a priority from 0 to 255"))?,
-            effort: effort(&mut noise),
+            needs: modalities
+                .map_err(|error| invalid_cell(needs, &format!("is not a list of detectors: {}", error.why)))?,
+            priority: rank.ok_or_else(|| invalid_cell(priority, "is not a priority from 0 to 255"))?,
+            effort: sample_duration_factor(&mut noise),
         });
     }
     if arrivals.is_empty() {

@@ -5,17 +5,19 @@
 //! during the current scan.
 
 mod arrivals;
+mod dispatch;
 mod port;
-mod sending;
 
 use serde::Serialize;
 
+#[doc(hidden)]
+pub use self::DispatchStrategy as Sending;
 pub use arrivals::{Arrival, ArrivalsError, LaneModel, Traffic, read};
-pub use sending::Sending;
+pub use dispatch::DispatchStrategy;
 
 /// Results for one dispatch strategy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct SendingReport {
+pub struct DispatchReport {
     /// Name of the dispatch strategy.
     pub sending: &'static str,
     /// Time from when a container is ready until its pass starts, in minutes.
@@ -27,6 +29,9 @@ pub struct SendingReport {
     /// Mean number of repeat call-ups per container, to the same lane or another.
     pub moves: f64,
 }
+
+#[doc(hidden)]
+pub use self::DispatchReport as SendingReport;
 
 /// Waiting time statistics, in minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -49,18 +54,18 @@ pub struct ScheduleReport {
     /// Number of lanes.
     pub lanes: u64,
     /// Results per strategy, starting with the cluster's planner.
-    pub by_sending: Vec<SendingReport>,
+    pub by_sending: Vec<DispatchReport>,
 }
 
 /// Simulates every `(seed, arrivals)` run under every dispatch strategy. Runs differ in their seeds, and in their
 /// arrivals if those are generated.
 pub fn schedule(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleReport {
-    let by_sending = Sending::ALL.map(|sending| {
-        let mut course = port::Course::default();
+    let by_sending = DispatchStrategy::ALL.map(|strategy| {
+        let mut stats = port::RunStats::default();
         for (seed, arrivals) in runs {
-            course.add(port::run(sending, arrivals, lanes, *seed));
+            stats.add(port::run(strategy, arrivals, lanes, *seed));
         }
-        course.report(sending)
+        stats.report(strategy)
     });
     ScheduleReport {
         containers: runs
@@ -78,15 +83,15 @@ pub fn schedule(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleRe
 mod tests {
     use super::*;
 
-    fn generated(per_minute: f64) -> ScheduleReport {
+    fn simulate(per_minute: f64) -> ScheduleReport {
         let traffic = Traffic { per_minute, days: 2.0 };
         let runs: Vec<_> = (1..=2).map(|seed| (seed, traffic.arrivals(seed))).collect();
         schedule(&runs, &LaneModel::mixed(8))
     }
 
     #[test]
-    fn the_planner_lets_nobody_wait_longer_and_fewer_come_late_than_the_simple_ways() {
-        let report = generated(1.2);
+    fn planner_matches_baseline_waits_and_misses_fewer_deadlines() {
+        let report = simulate(1.2);
         let [planner, others @ ..] = report.by_sending.as_slice() else {
             panic!("{report:?}");
         };
@@ -101,18 +106,18 @@ mod tests {
         }
         // Plausible for passes of about 3 minutes and a 30 s drive at 80 % utilisation.
         assert!((0.3..8.0).contains(&planner.wait_minutes.mean), "{report:#?}");
-        assert_eq!(report, generated(1.2), "must be deterministic");
+        assert_eq!(report, simulate(1.2), "must be deterministic");
     }
 
     #[test]
-    fn recorded_arrivals_are_read_from_a_table_as_spreadsheets_save_it() {
+    fn reads_arrivals_from_spreadsheet_export() {
         let text = "ready_s;due_s;needs;priority\n0;600;radiography;0\n30,5;;radiography radiation;1\n";
         let arrivals = read(text.as_bytes()).unwrap();
         assert_eq!(arrivals.len(), 2);
         assert_eq!((arrivals[0].ready_ms, arrivals[0].due_ms), (0, Some(600_000)));
         assert_eq!((arrivals[1].ready_ms, arrivals[1].due_ms), (30_500, None));
         assert_eq!((arrivals[1].needs.len(), arrivals[1].priority), (2, 1));
-        for (text, wanted) in [
+        for (text, expected) in [
             (
                 "ready_s,due_s,needs,priority\n0,,sonar,0\n",
                 "line 2, column needs: \"sonar\"",
@@ -125,22 +130,22 @@ mod tests {
             ("when,what\n1,2\n", "ready_s"),
         ] {
             let error = read(text.as_bytes()).unwrap_err().to_string();
-            assert!(error.contains(wanted), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 
     #[test]
-    fn what_no_lane_can_measure_waits_until_the_end_and_is_counted() {
-        let never = Arrival {
+    fn container_without_compatible_lane_counts_as_late() {
+        let unscannable = Arrival {
             ready_ms: 0,
             due_ms: Some(60_000),
             needs: vec![portcullis_domain::evidence::Modality::Trace],
             priority: 0,
             effort: 1.0,
         };
-        let report = schedule(&[(1, vec![never])], &LaneModel::mixed(2));
-        for one in &report.by_sending {
-            assert_eq!(one.late, Some(1.0), "{report:?}");
+        let report = schedule(&[(1, vec![unscannable])], &LaneModel::mixed(2));
+        for result in &report.by_sending {
+            assert_eq!(result.late, Some(1.0), "{report:?}");
         }
     }
 }

@@ -4,28 +4,28 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
 use super::arrivals::{Arrival, LaneModel};
-use super::sending::Sending;
-use super::{SendingReport, Waits};
+use super::dispatch::DispatchStrategy;
+use super::{DispatchReport, Waits};
 use crate::noise::Noise;
 
 /// Time from call-up until the truck reaches the lane.
 const DRIVE_MS: u64 = 30_000;
-const FAILS_AFTER_MS: f64 = 8.0 * 3_600_000.0;
-const REPAIR_MS: f64 = 20.0 * 60_000.0;
+const MEAN_TIME_TO_FAILURE_MS: f64 = 8.0 * 3_600_000.0;
+const MEAN_TIME_TO_REPAIR_MS: f64 = 20.0 * 60_000.0;
 const MINUTE_MS: f64 = 60_000.0;
 const DAY_MS: f64 = 86_400_000.0;
 /// The simulation ends this long after the last arrival, even if containers are still waiting.
-const CLOSING_MS: u64 = 2 * 86_400_000;
+const DRAIN_TIMEOUT_MS: u64 = 2 * 86_400_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
-    Comes(usize),
+    ContainerArrived(usize),
     /// The called-up truck has reached the given lane.
-    Stands(usize),
+    TruckAtLane(usize),
     /// Holds the lane index and pass number.
-    Ends(usize, u64),
-    Fails(usize),
-    Repaired(usize),
+    PassEnded(usize, u64),
+    LaneFailed(usize),
+    LaneRepaired(usize),
 }
 
 #[derive(Debug, Clone, Default)]
@@ -41,43 +41,43 @@ struct Lane {
 
 /// Statistics accumulated over one or more runs.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Course {
+pub(super) struct RunStats {
     waits_ms: Vec<u64>,
-    due: u64,
+    with_deadline: u64,
     late: u64,
     idle_ms: f64,
-    lasted_ms: f64,
-    sent: u64,
+    elapsed_ms: f64,
+    call_ups: u64,
 }
 
-impl Course {
+impl RunStats {
     pub(super) fn add(&mut self, other: Self) {
         self.waits_ms.extend(other.waits_ms);
-        self.due += other.due;
+        self.with_deadline += other.with_deadline;
         self.late += other.late;
         self.idle_ms += other.idle_ms;
-        self.lasted_ms += other.lasted_ms;
-        self.sent += other.sent;
+        self.elapsed_ms += other.elapsed_ms;
+        self.call_ups += other.call_ups;
     }
 
-    pub(super) fn report(mut self, sending: Sending) -> SendingReport {
+    pub(super) fn report(mut self, strategy: DispatchStrategy) -> DispatchReport {
         self.waits_ms.sort_unstable();
         let count = self.waits_ms.len();
-        let at = |share: f64| {
-            let place = ((count as f64 * share) as usize).min(count.saturating_sub(1));
-            self.waits_ms.get(place).map_or(0.0, |wait| *wait as f64 / MINUTE_MS)
+        let quantile = |share: f64| {
+            let index = ((count as f64 * share) as usize).min(count.saturating_sub(1));
+            self.waits_ms.get(index).map_or(0.0, |wait| *wait as f64 / MINUTE_MS)
         };
         let sum: u64 = self.waits_ms.iter().sum();
-        SendingReport {
-            sending: sending.as_str(),
+        DispatchReport {
+            sending: strategy.as_str(),
             wait_minutes: Waits {
                 mean: sum as f64 / count.max(1) as f64 / MINUTE_MS,
-                p95: at(0.95),
-                p99: at(0.99),
+                p95: quantile(0.95),
+                p99: quantile(0.99),
             },
-            late: (self.due > 0).then(|| self.late as f64 / self.due as f64),
-            idle_minutes_a_day: self.idle_ms / MINUTE_MS / (self.lasted_ms / DAY_MS).max(f64::MIN_POSITIVE),
-            moves: (self.sent as f64 / count.max(1) as f64 - 1.0).max(0.0),
+            late: (self.with_deadline > 0).then(|| self.late as f64 / self.with_deadline as f64),
+            idle_minutes_a_day: self.idle_ms / MINUTE_MS / (self.elapsed_ms / DAY_MS).max(f64::MIN_POSITIVE),
+            moves: (self.call_ups as f64 / count.max(1) as f64 - 1.0).max(0.0),
         }
     }
 }
@@ -92,14 +92,14 @@ pub(super) struct Port<'a> {
     waiting: BTreeSet<usize>,
     events: BinaryHeap<Reverse<(u64, Event)>>,
     noise: Noise,
-    course: Course,
+    stats: RunStats,
     /// Start time of each container's first pass.
-    began: Vec<Option<u64>>,
+    first_pass_at: Vec<Option<u64>>,
 }
 
 /// Simulates all arrivals under one dispatch strategy.
-pub(super) fn run(sending: Sending, arrivals: &[Arrival], models: &[LaneModel], seed: u64) -> Course {
-    let last = arrivals.last().map_or(0, |arrival| arrival.ready_ms) + CLOSING_MS;
+pub(super) fn run(strategy: DispatchStrategy, arrivals: &[Arrival], models: &[LaneModel], seed: u64) -> RunStats {
+    let end_ms = arrivals.last().map_or(0, |arrival| arrival.ready_ms) + DRAIN_TIMEOUT_MS;
     let mut port = Port {
         now: 0,
         arrivals,
@@ -108,73 +108,74 @@ pub(super) fn run(sending: Sending, arrivals: &[Arrival], models: &[LaneModel], 
         waiting: BTreeSet::new(),
         events: BinaryHeap::new(),
         noise: Noise::new(seed, 4),
-        course: Course::default(),
-        began: vec![None; arrivals.len()],
+        stats: RunStats::default(),
+        first_pass_at: vec![None; arrivals.len()],
     };
     // Schedule failures up front, so that they are identical for every strategy.
     for lane in 0..models.len() {
         let mut failures = Noise::new(seed, 100 + lane as u64);
         let mut exponential = |mean: f64| (-mean * libm::log(1.0 - failures.unit())) as u64 + 1;
-        let mut at = exponential(FAILS_AFTER_MS);
-        while at < last {
-            port.events.push(Reverse((at, Event::Fails(lane))));
-            at += exponential(REPAIR_MS);
-            port.events.push(Reverse((at, Event::Repaired(lane))));
-            at += exponential(FAILS_AFTER_MS);
+        let mut at = exponential(MEAN_TIME_TO_FAILURE_MS);
+        while at < end_ms {
+            port.events.push(Reverse((at, Event::LaneFailed(lane))));
+            at += exponential(MEAN_TIME_TO_REPAIR_MS);
+            port.events.push(Reverse((at, Event::LaneRepaired(lane))));
+            at += exponential(MEAN_TIME_TO_FAILURE_MS);
         }
     }
     for (number, arrival) in arrivals.iter().enumerate() {
-        port.events.push(Reverse((arrival.ready_ms, Event::Comes(number))));
+        port.events
+            .push(Reverse((arrival.ready_ms, Event::ContainerArrived(number))));
     }
-    let mut through = 0;
+    let mut completed = 0;
     while let Some(Reverse((at, event))) = port.events.pop() {
-        if at > last || through == arrivals.len() {
+        if at > end_ms || completed == arrivals.len() {
             break;
         }
-        port.pass_time(at);
-        through += usize::from(port.happens(event));
-        sending.send(&mut port);
+        port.advance_to(at);
+        completed += usize::from(port.handle_event(event));
+        strategy.dispatch(&mut port);
         port.start_passes();
     }
-    port.close()
+    port.finish()
 }
 
 impl<'a> Port<'a> {
-    fn pass_time(&mut self, to: u64) {
-        let lasted = (to - self.now) as f64;
+    fn advance_to(&mut self, to: u64) {
+        let elapsed = (to - self.now) as f64;
         let idle = |lane: usize| {
             let Lane {
                 down, next, current, ..
             } = &self.lanes[lane];
-            let waits = |container: &usize| self.can(lane, *container);
-            let queued = || self.lanes.iter().flat_map(|lane| &lane.queue).any(waits);
-            !down && next.is_none() && current.is_none() && (self.waiting.iter().any(waits) || queued())
+            let is_compatible = |container: &usize| self.can_scan(lane, *container);
+            let queued = || self.lanes.iter().flat_map(|lane| &lane.queue).any(is_compatible);
+            !down && next.is_none() && current.is_none() && (self.waiting.iter().any(is_compatible) || queued())
         };
-        let idle = if lasted > 0.0 {
+        let idle = if elapsed > 0.0 {
             (0..self.lanes.len()).filter(|lane| idle(*lane)).count()
         } else {
             0
         };
-        self.course.idle_ms += lasted * idle as f64;
-        self.course.lasted_ms += lasted;
+        self.stats.idle_ms += elapsed * idle as f64;
+        self.stats.elapsed_ms += elapsed;
         self.now = to;
     }
 
     /// Applies an event. Returns `true` if it completed a container's scan.
-    fn happens(&mut self, event: Event) -> bool {
+    fn handle_event(&mut self, event: Event) -> bool {
         match event {
-            Event::Comes(container) => self.wait(container),
-            Event::Stands(_) => {}
-            Event::Ends(lane, pass) => {
+            Event::ContainerArrived(container) => self.add_waiting(container),
+            Event::TruckAtLane(_) => {}
+            Event::PassEnded(lane, pass) => {
                 if self.lanes[lane].pass != pass {
                     return false;
                 }
                 if let Some((container, _)) = self.lanes[lane].current.take() {
-                    self.count(container, Some(self.now));
+                    self.record_outcome(container, Some(self.now));
                     return true;
                 }
             }
-            Event::Fails(lane) => {
+            Event::LaneFailed(lane) => {
                 let failed = Lane {
                     down: true,
                     // Invalidates the pending `PassEnded` event of any pass in progress.
@@ -184,42 +185,43 @@ impl<'a> Port<'a> {
                 let Lane {
                     next, current, queue, ..
                 } = std::mem::replace(&mut self.lanes[lane], failed);
-                let back = current.into_iter().chain(next).map(|(container, _)| container);
-                self.waiting.extend(back.chain(queue));
+                let requeued = current.into_iter().chain(next).map(|(container, _)| container);
+                self.waiting.extend(requeued.chain(queue));
             }
-            Event::Repaired(lane) => self.lanes[lane].down = false,
+            Event::LaneRepaired(lane) => self.lanes[lane].down = false,
         }
         false
     }
 
     fn start_passes(&mut self) {
         for (number, lane) in self.lanes.iter_mut().enumerate() {
-            let stands = lane.next.filter(|(_, stands)| *stands <= self.now);
-            let Some((container, _)) = stands.filter(|_| lane.current.is_none()) else {
+            let arrival = lane.next.filter(|(_, arrival)| *arrival <= self.now);
+            let Some((container, _)) = arrival.filter(|_| lane.current.is_none()) else {
                 continue;
             };
             lane.next = None;
             lane.current = Some((container, self.now));
             lane.pass += 1;
-            self.began[container].get_or_insert(self.now);
-            let took = self.models[number].pass_ms as f64 * self.arrivals[container].effort;
-            let ends = Event::Ends(number, lane.pass);
-            self.events.push(Reverse((self.now + took as u64 + 1, ends)));
+            self.first_pass_at[container].get_or_insert(self.now);
+            let duration_ms = self.models[number].pass_ms as f64 * self.arrivals[container].effort;
+            let end_event = Event::PassEnded(number, lane.pass);
+            self.events
+                .push(Reverse((self.now + duration_ms as u64 + 1, end_event)));
         }
     }
 
-    fn count(&mut self, container: usize, through: Option<u64>) {
+    fn record_outcome(&mut self, container: usize, completed_at: Option<u64>) {
         let Arrival { ready_ms, due_ms, .. } = self.arrivals[container];
-        let began = self.began[container].unwrap_or(self.now);
-        self.course.waits_ms.push(began.saturating_sub(ready_ms));
+        let began = self.first_pass_at[container].unwrap_or(self.now);
+        self.stats.waits_ms.push(began.saturating_sub(ready_ms));
         if let Some(due) = due_ms {
-            self.course.due += 1;
-            self.course.late += u64::from(through.is_none_or(|through| through > due));
+            self.stats.with_deadline += 1;
+            self.stats.late += u64::from(completed_at.is_none_or(|completed_at| completed_at > due));
         }
     }
 
     /// Records all remaining containers as never completed, and returns the statistics.
-    fn close(mut self) -> Course {
+    fn finish(mut self) -> RunStats {
         let lanes = std::mem::take(&mut self.lanes);
         let on_lanes = lanes.into_iter().flat_map(|lane| {
             let here = lane
@@ -229,11 +231,11 @@ impl<'a> Port<'a> {
                 .map(|(container, _)| container);
             here.chain(lane.queue).collect::<Vec<_>>()
         });
-        let left: Vec<usize> = self.waiting.iter().copied().chain(on_lanes).collect();
-        for container in left {
-            self.count(container, None);
+        let remaining: Vec<usize> = self.waiting.iter().copied().chain(on_lanes).collect();
+        for container in remaining {
+            self.record_outcome(container, None);
         }
-        self.course
+        self.stats
     }
 
     // Interface for dispatch strategies.
@@ -250,13 +252,16 @@ impl<'a> Port<'a> {
         std::mem::take(&mut self.waiting)
     }
 
-    pub(super) fn wait(&mut self, container: usize) {
+    pub(super) fn add_waiting(&mut self, container: usize) {
         self.waiting.insert(container);
     }
 
-    pub(super) fn can(&self, lane: usize, container: usize) -> bool {
-        let can = &self.models[lane].can;
-        self.arrivals[container].needs.iter().all(|need| can.contains(need))
+    pub(super) fn can_scan(&self, lane: usize, container: usize) -> bool {
+        let supported = &self.models[lane].can;
+        self.arrivals[container]
+            .needs
+            .iter()
+            .all(|need| supported.contains(need))
     }
 
     /// Yields each working lane's index, model and expected free time, and whether its call-up slot is empty.
@@ -276,22 +281,22 @@ impl<'a> Port<'a> {
         })
     }
 
-    pub(super) fn able_lanes(&self, container: usize) -> Vec<usize> {
+    pub(super) fn compatible_lanes(&self, container: usize) -> Vec<usize> {
         let up = self.lanes_up().map(|(lane, ..)| lane);
-        up.filter(|lane| self.can(*lane, container)).collect()
+        up.filter(|lane| self.can_scan(*lane, container)).collect()
     }
 
-    pub(super) fn two_of(&mut self, lanes: &[usize]) -> Vec<usize> {
+    pub(super) fn sample_two(&mut self, lanes: &[usize]) -> Vec<usize> {
         let first = (self.noise.unit() * lanes.len() as f64) as usize;
         let other = (first + 1 + (self.noise.unit() * (lanes.len() - 1) as f64) as usize) % lanes.len();
         [first, other]
             .into_iter()
-            .filter_map(|at| lanes.get(at).copied())
+            .filter_map(|index| lanes.get(index).copied())
             .collect()
     }
 
     /// Returns the number of containers queued, called up or being scanned at `lane`.
-    pub(super) fn before(&self, lane: usize) -> usize {
+    pub(super) fn lane_load(&self, lane: usize) -> usize {
         let Lane {
             next, current, queue, ..
         } = &self.lanes[lane];
@@ -314,9 +319,9 @@ impl<'a> Port<'a> {
 
     pub(super) fn call_up(&mut self, lane: usize, container: usize) {
         self.waiting.remove(&container);
-        self.course.sent += 1;
-        let stands = self.now + DRIVE_MS;
-        self.lanes[lane].next = Some((container, stands));
-        self.events.push(Reverse((stands, Event::Stands(lane))));
+        self.stats.call_ups += 1;
+        let arrives_at = self.now + DRIVE_MS;
+        self.lanes[lane].next = Some((container, arrives_at));
+        self.events.push(Reverse((arrives_at, Event::TruckAtLane(lane))));
     }
 }

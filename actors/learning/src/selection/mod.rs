@@ -14,7 +14,7 @@ use portcullis_domain::selection::{CERTAIN_PPM, SelectionPolicy};
 use thiserror::Error;
 
 pub use self::pattern::Pattern;
-use self::replay::{Start, Strategy, Traffic, replay};
+use self::replay::{InitialState, Strategy, Traffic, replay};
 pub use self::report::{BudgetReport, BudgetUse, Coverage, Day, Period, Run, Scenario, SelectionReport, Spread};
 use crate::parallel;
 use crate::risk::{Record, TrainError};
@@ -84,7 +84,7 @@ pub fn evaluate(
         });
     }
     let (initial, later) = records.split_at(lengths[..settings.initial_days].iter().sum());
-    let start = Start::new(initial, settings)?;
+    let start = InitialState::new(initial, settings)?;
     let injection = settings.pattern.inject(initial, later, settings.seed);
     let recorded = Traffic::new(later, &start);
     let changed = Traffic::new(&injection.records, &start);
@@ -115,16 +115,16 @@ pub fn evaluate(
         let (with_pattern, repeats) = rest.split_at(3);
         BudgetReport {
             budget,
-            recorded: Scenario::of(later, &[], as_recorded),
-            new_pattern: Scenario::of(&injection.records, &injection.injected, with_pattern),
-            budget_use: BudgetUse::of(later, &as_recorded[2], budget),
-            coverage: Coverage::of(later, repeats),
+            recorded: Scenario::new(later, &[], as_recorded),
+            new_pattern: Scenario::new(&injection.records, &injection.injected, with_pattern),
+            budget_use: BudgetUse::new(later, &as_recorded[2], budget),
+            coverage: Coverage::new(later, repeats),
         }
     });
     Ok(SelectionReport {
         seed: settings.seed,
-        initial: Period::of(initial),
-        evaluated: Period::of(later),
+        initial: Period::from_records(initial),
+        evaluated: Period::from_records(later),
         injected_pattern: injection.description.clone(),
         injected: injection.injected.len(),
         budgets: budgets.collect(),
@@ -133,15 +133,15 @@ pub fn evaluate(
 
 impl Settings {
     fn check(&self) -> Result<(), SelectionError> {
-        let need = |holds: bool, why| holds.then_some(()).ok_or(SelectionError::Setting(why));
+        let require = |condition: bool, message| condition.then_some(()).ok_or(SelectionError::Setting(message));
         let budgets = &self.budgets_ppm;
-        need((1..=10).contains(&budgets.len()), "give from 1 to 10 budgets")?;
-        need(
+        require((1..=10).contains(&budgets.len()), "give from 1 to 10 budgets")?;
+        require(
             budgets.iter().all(|ppm| (10..=CERTAIN_PPM).contains(ppm)),
             "a budget must be from 0.001 to 100 %",
         )?;
-        need(self.retrain_days > 0, "the retraining interval must be at least 1 day")?;
-        need(
+        require(self.retrain_days > 0, "the retraining interval must be at least 1 day")?;
+        require(
             self.history_permille <= 2000,
             "the weight of the history must be from 0 to 2000 permille",
         )

@@ -6,9 +6,9 @@ use crate::noise::Noise;
 use crate::risk::Record;
 
 /// Selects the declarations to modify.
-const INJECTIONS: u64 = 2;
+const INJECTION_RNG_STREAM: u64 = 2;
 /// Share of declarations made by the fraud ring, and the minimum share for an HS chapter to count as common.
-const SHARE: f64 = 0.02;
+const PATTERN_SHARE: f64 = 0.02;
 /// Number of front companies in the fraud ring.
 const IMPORTERS: usize = 5;
 
@@ -34,47 +34,51 @@ impl Pattern {
     pub(super) fn inject(self, initial: &[Record], later: &[Record], seed: u64) -> Injection {
         let (mut records, mut injected) = (later.to_vec(), Vec::new());
         let second_half = records.iter_mut().enumerate().skip(later.len() / 2);
-        let what = match self {
+        let summary = match self {
             Self::Ring => {
-                let mut noise = Noise::new(seed, INJECTIONS);
+                let mut noise = Noise::new(seed, INJECTION_RNG_STREAM);
                 let cover = rare_goods(initial, noise.unit()).map(|record| record.item.clone());
                 let cover = cover.unwrap_or_default();
-                for (at, record) in second_half.filter(|_| noise.chance(SHARE)) {
+                for (index, record) in second_half.filter(|_| noise.chance(PATTERN_SHARE)) {
                     record.item.hs6.clone_from(&cover.hs6);
                     record.item.origin.clone_from(&cover.origin);
                     record.item.departure.clone_from(&cover.departure);
                     record.item.importer = format!("injected importer {}", injected.len() % IMPORTERS);
-                    injected.push(at);
+                    injected.push(index);
                 }
                 format!("{IMPORTERS} new importers of HS {} from {}", cover.hs6, cover.origin)
             }
             Self::Chapter => {
                 let cover = cleanest_chapter(initial);
-                injected.extend(second_half.filter(|(_, one)| chapter(one) == cover).map(|(at, _)| at));
+                injected.extend(
+                    second_half
+                        .filter(|(_, row)| chapter(row) == cover)
+                        .map(|(index, _)| index),
+                );
                 format!("all goods of HS chapter {cover}")
             }
         };
-        injected.iter().for_each(|at| records[*at].fraud = true);
+        injected.iter().for_each(|index| records[*index].fraud = true);
         let from = later.get(later.len() / 2).map_or("", |record| &record.date);
         Injection {
             records,
             injected,
-            description: format!("{what}, from {from} on"),
+            description: format!("{summary}, from {from} on"),
         }
     }
 }
 
 /// Picks a compliant declaration with one of the rarest HS codes, using the random number `uniform` in [0, 1).
-fn rare_goods(initial: &[Record], unit: f64) -> Option<&Record> {
+fn rare_goods(initial: &[Record], uniform: f64) -> Option<&Record> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for record in initial {
         *counts.entry(&record.item.hs6).or_default() += 1;
     }
     let count = |record: &Record| counts[record.item.hs6.as_str()];
-    let honest = || initial.iter().filter(|record| !record.fraud);
-    let least = honest().map(count).min()?;
-    let rare: Vec<&Record> = honest().filter(|record| count(record) == least).collect();
-    rare.get((unit * rare.len() as f64) as usize).copied()
+    let compliant = || initial.iter().filter(|record| !record.fraud);
+    let min_count = compliant().map(count).min()?;
+    let rare: Vec<&Record> = compliant().filter(|record| count(record) == min_count).collect();
+    rare.get((uniform * rare.len() as f64) as usize).copied()
 }
 
 fn chapter(record: &Record) -> &str {
@@ -85,13 +89,13 @@ fn chapter(record: &Record) -> &str {
 fn cleanest_chapter(initial: &[Record]) -> &str {
     let mut chapters: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for record in initial {
-        let (all, frauds) = chapters.entry(chapter(record)).or_default();
-        *all += 1;
+        let (total, frauds) = chapters.entry(chapter(record)).or_default();
+        *total += 1;
         *frauds += usize::from(record.fraud);
     }
-    let is_rare = |all: usize| (all as f64) < SHARE * initial.len() as f64;
+    let is_rare = |total: usize| (total as f64) < PATTERN_SHARE * initial.len() as f64;
     let cleanest = chapters
         .into_iter()
-        .min_by_key(|(_, (all, frauds))| (is_rare(*all), frauds * 1_000_000 / all));
+        .min_by_key(|(_, (total, frauds))| (is_rare(*total), frauds * 1_000_000 / total));
     cleanest.map_or("", |(chapter, _)| chapter)
 }

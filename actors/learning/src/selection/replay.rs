@@ -11,7 +11,7 @@ use crate::noise::Noise;
 use crate::risk::{Record, TrainError, TrainOptions, train_weighted};
 
 /// Simulates the ledger's verifiable random function (VRF).
-const DRAWS: u64 = 1;
+const DRAW_RNG_STREAM: u64 = 1;
 
 /// How declarations are selected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,13 +43,13 @@ impl Strategy {
 }
 
 #[derive(Debug, Clone, Default)]
-struct Known {
+struct RevealedOutcomes {
     records: Vec<Record>,
     probabilities: Vec<f64>,
     importers: BTreeMap<String, History>,
 }
 
-impl Known {
+impl RevealedOutcomes {
     fn reveal(&mut self, record: &Record, probability: f64) {
         if !record.item.importer.is_empty() {
             let history = self.importers.entry(record.item.importer.clone()).or_default();
@@ -80,24 +80,28 @@ impl Known {
 }
 
 /// The outcomes and model from the initial period, shared by all strategies.
-pub(super) struct Start<'a> {
+pub(super) struct InitialState<'a> {
     settings: &'a Settings,
-    known: Known,
+    outcomes: RevealedOutcomes,
     model: RiskModel,
 }
 
-impl<'a> Start<'a> {
+impl<'a> InitialState<'a> {
     pub(super) fn new(initial: &[Record], settings: &'a Settings) -> Result<Self, TrainError> {
-        let mut known = Known::default();
-        initial.iter().for_each(|record| known.reveal(record, 1.0));
-        let model = known.train(settings)?;
-        Ok(Self { settings, known, model })
+        let mut outcomes = RevealedOutcomes::default();
+        initial.iter().for_each(|record| outcomes.reveal(record, 1.0));
+        let model = outcomes.train(settings)?;
+        Ok(Self {
+            settings,
+            outcomes,
+            model,
+        })
     }
 
     /// Returns the fraud rate of the initial period.
     pub(super) fn find_rate_ppm(&self) -> u32 {
-        let frauds = self.known.records.iter().filter(|record| record.fraud).count();
-        (frauds as f64 / self.known.records.len() as f64 * f64::from(CERTAIN_PPM)) as u32
+        let frauds = self.outcomes.records.iter().filter(|record| record.fraud).count();
+        (frauds as f64 / self.outcomes.records.len() as f64 * f64::from(CERTAIN_PPM)) as u32
     }
 }
 
@@ -108,14 +112,14 @@ pub(super) struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    pub(super) fn new(records: &'a [Record], start: &Start<'_>) -> Self {
-        let risks = records.iter().map(|record| risk_by(&start.model, record)).collect();
+    pub(super) fn new(records: &'a [Record], start: &InitialState<'_>) -> Self {
+        let risks = records.iter().map(|record| risk_score(&start.model, record)).collect();
         Self { records, risks }
     }
 }
 
 /// Returns the record's risk in milli-decibans above the base rate.
-fn risk_by(model: &RiskModel, record: &Record) -> i32 {
+fn risk_score(model: &RiskModel, record: &Record) -> i32 {
     let score = model.score(&record.item.as_in_manifest());
     score.total.saturating_sub(model.parts().prior)
 }
@@ -124,7 +128,7 @@ fn risk_by(model: &RiskModel, record: &Record) -> i32 {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Pick {
     /// Index into the evaluation records.
-    pub(super) at: usize,
+    pub(super) index: usize,
     pub(super) random: bool,
     /// The overall probability of being selected, at random or by risk.
     pub(super) probability: f64,
@@ -142,47 +146,53 @@ pub(super) struct Replay {
 
 /// Applies the ledger's selection logic to each declaration, assuming no mandatory controls.
 pub(super) fn replay(
-    start: &Start<'_>,
+    start: &InitialState<'_>,
     traffic: &Traffic<'_>,
     policy: &SelectionPolicy,
     strategy: Strategy,
     seed: u64,
 ) -> Replay {
     let policy = strategy.policy(policy);
-    let mut noise = Noise::new(seed, DRAWS);
+    let mut noise = Noise::new(seed, DRAW_RNG_STREAM);
     let mut uniform = || (noise.unit() * f64::from(CERTAIN_PPM)) as u32;
     let share = |ppm: u32| f64::from(ppm) / f64::from(CERTAIN_PPM);
-    let (mut known, mut budget, mut result) = (start.known.clone(), Budget::default(), Replay::default());
+    let (mut outcomes, mut budget, mut result) = (start.outcomes.clone(), Budget::default(), Replay::default());
     let mut model = None;
-    let mut at = 0;
-    for (number, day) in days(traffic.records).enumerate() {
-        if strategy == Strategy::Adaptive && number > 0 && number % start.settings.retrain_days == 0 {
-            match known.train(start.settings) {
+    let mut index = 0;
+    for (day_index, day) in days(traffic.records).enumerate() {
+        if strategy == Strategy::Adaptive && day_index > 0 && day_index % start.settings.retrain_days == 0 {
+            match outcomes.train(start.settings) {
                 Ok(new) => (model, result.retrained) = (Some(new), result.retrained + 1),
                 Err(_) => result.not_retrained += 1,
             }
         }
         let picked_before = result.picks.len();
         for record in day {
-            let history = known.importers.get(&record.item.importer).copied().unwrap_or_default();
-            let by_model = model.as_ref().map_or(traffic.risks[at], |model| risk_by(model, record));
-            let risk = by_model.saturating_add(policy.history_weight(history));
-            let by_budget = budget.probability_ppm(&policy, risk);
-            let (lot, tie) = (uniform(), uniform());
-            let basis = match draw::sample(&policy, lot) {
+            let history = outcomes
+                .importers
+                .get(&record.item.importer)
+                .copied()
+                .unwrap_or_default();
+            let model_risk = model
+                .as_ref()
+                .map_or(traffic.risks[index], |model| risk_score(model, record));
+            let risk = model_risk.saturating_add(policy.history_weight(history));
+            let risk_selection_ppm = budget.probability_ppm(&policy, risk);
+            let (sample_draw, risk_draw) = (uniform(), uniform());
+            let basis = match draw::sample(&policy, sample_draw) {
                 Some(_) => Some(Basis::Random),
-                None => (tie < by_budget).then_some(Basis::Risk),
+                None => (risk_draw < risk_selection_ppm).then_some(Basis::Risk),
             };
             budget.count(&policy, risk, basis);
             result.picks.extend(basis.map(|basis| Pick {
-                at,
+                index,
                 random: basis == Basis::Random,
-                probability: 1.0 - (1.0 - share(policy.random_ppm())) * (1.0 - share(by_budget)),
+                probability: 1.0 - (1.0 - share(policy.random_ppm())) * (1.0 - share(risk_selection_ppm)),
             }));
-            at += 1;
+            index += 1;
         }
         for pick in &result.picks[picked_before..] {
-            known.reveal(&traffic.records[pick.at], pick.probability);
+            outcomes.reveal(&traffic.records[pick.index], pick.probability);
         }
     }
     result
@@ -216,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn outcomes_that_were_not_selected_have_no_influence_and_selected_ones_do() {
+    fn only_selected_outcomes_affect_replay() {
         let settings = Settings {
             budgets_ppm: vec![100_000],
             initial_days: 10,
@@ -229,19 +239,19 @@ mod tests {
         };
         let records = declarations();
         let (initial, later) = records.split_at(1_000);
-        let start = Start::new(initial, &settings).unwrap();
+        let start = InitialState::new(initial, &settings).unwrap();
         let policy = SelectionPolicy::with_budget(100_000);
         let run = |later: &[Record]| replay(&start, &Traffic::new(later, &start), &policy, Strategy::Adaptive, 1);
-        let plain = run(later);
-        assert_eq!((plain.retrained, plain.not_retrained), (2, 0));
+        let baseline = run(later);
+        assert_eq!((baseline.retrained, baseline.not_retrained), (2, 0));
         let flipped = |selected: bool| {
             let mut later = later.to_vec();
-            for (at, record) in later.iter_mut().enumerate() {
-                record.fraud ^= plain.picks.iter().any(|pick| pick.at == at) == selected;
+            for (index, record) in later.iter_mut().enumerate() {
+                record.fraud ^= baseline.picks.iter().any(|pick| pick.index == index) == selected;
             }
             run(&later)
         };
-        assert_eq!(flipped(false), plain);
-        assert_ne!(flipped(true), plain);
+        assert_eq!(flipped(false), baseline);
+        assert_ne!(flipped(true), baseline);
     }
 }

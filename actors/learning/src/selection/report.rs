@@ -4,11 +4,11 @@ use serde::Serialize;
 
 use super::days;
 use super::replay::{Pick, Replay};
-use crate::estimate::{Estimate, Share};
+use crate::estimate::{Estimate, Proportion};
 use crate::risk::Record;
 
 /// Budget use is reported per calendar day and per window of this many declarations, the daily volume of a larger port.
-const VOLUMES: [usize; 2] = [1_000, 5_000];
+const WINDOW_SIZES: [usize; 2] = [1_000, 5_000];
 
 /// The result of [`evaluate`](super::evaluate).
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -41,7 +41,7 @@ pub struct Period {
 }
 
 impl Period {
-    pub(super) fn of(records: &[Record]) -> Self {
+    pub(super) fn from_records(records: &[Record]) -> Self {
         let date = |record: Option<&Record>| record.map(|record| record.date.clone()).unwrap_or_default();
         Self {
             from: date(records.first()),
@@ -88,8 +88,8 @@ pub struct Scenario {
 
 impl Scenario {
     /// `replays` must hold the random, fixed and adaptive replays, in that order.
-    pub(super) fn of(records: &[Record], injected: &[usize], replays: &[Replay]) -> Self {
-        let [random, fixed, adaptive] = [0, 1, 2].map(|at| Run::of(records, injected, &replays[at]));
+    pub(super) fn new(records: &[Record], injected: &[usize], replays: &[Replay]) -> Self {
+        let [random, fixed, adaptive] = [0, 1, 2].map(|index| Run::new(records, injected, &replays[index]));
         let picks = &replays[2].picks;
         Self {
             random,
@@ -129,13 +129,14 @@ pub struct Run {
 }
 
 impl Run {
-    fn of(records: &[Record], injected: &[usize], replay: &Replay) -> Self {
+    fn new(records: &[Record], injected: &[usize], replay: &Replay) -> Self {
         let picks = &replay.picks;
-        let count = |wanted: fn(&Record) -> bool| picks.iter().filter(|pick| wanted(&records[pick.at])).count();
-        let among = |places: &[usize]| {
+        let count =
+            |predicate: fn(&Record) -> bool| picks.iter().filter(|pick| predicate(&records[pick.index])).count();
+        let count_picked = |indices: &[usize]| {
             picks
                 .iter()
-                .filter(|pick| places.binary_search(&pick.at).is_ok())
+                .filter(|pick| indices.binary_search(&pick.index).is_ok())
                 .count()
         };
         let finds = count(|record| record.fraud);
@@ -146,8 +147,9 @@ impl Run {
             finds,
             critical_finds: count(|record| record.critical),
             hit_rate: Estimate::of(finds as u64, picks.len() as u64),
-            pattern_finds: (!injected.is_empty()).then(|| among(injected)),
-            late_pattern_recall: (!injected.is_empty()).then(|| Estimate::of(among(late) as u64, late.len() as u64)),
+            pattern_finds: (!injected.is_empty()).then(|| count_picked(injected)),
+            late_pattern_recall: (!injected.is_empty())
+                .then(|| Estimate::of(count_picked(late) as u64, late.len() as u64)),
             retrained: replay.retrained,
             not_retrained: replay.not_retrained,
         }
@@ -190,9 +192,9 @@ pub struct Spread {
 }
 
 impl BudgetUse {
-    pub(super) fn of(records: &[Record], replay: &Replay, budget: f64) -> Self {
-        let before = |end: usize| replay.picks.partition_point(|pick| pick.at < end);
-        let scanned = |from: usize, count: usize| before(from + count) - before(from);
+    pub(super) fn new(records: &[Record], replay: &Replay, budget: f64) -> Self {
+        let picks_before = |end: usize| replay.picks.partition_point(|pick| pick.index < end);
+        let scanned = |from: usize, count: usize| picks_before(from + count) - picks_before(from);
         let mut from = 0;
         let by_day = days(records).map(|day| {
             from += day.len();
@@ -204,17 +206,18 @@ impl BudgetUse {
         });
         let days: Vec<Day> = by_day.collect();
         let shares = days.iter().map(|day| day.scanned as f64 / day.declarations as f64);
-        let mut spreads = vec![Spread::of(None, &Vec::from_iter(shares), budget)];
-        for volume in VOLUMES.into_iter().filter(|volume| *volume <= records.len()) {
-            let shares = (0..records.len() / volume).map(|at| scanned(at * volume, volume) as f64 / volume as f64);
-            spreads.push(Spread::of(Some(volume), &Vec::from_iter(shares), budget));
+        let mut spreads = vec![Spread::new(None, &Vec::from_iter(shares), budget)];
+        for volume in WINDOW_SIZES.into_iter().filter(|volume| *volume <= records.len()) {
+            let shares =
+                (0..records.len() / volume).map(|index| scanned(index * volume, volume) as f64 / volume as f64);
+            spreads.push(Spread::new(Some(volume), &Vec::from_iter(shares), budget));
         }
         Self { spreads, days }
     }
 }
 
 impl Spread {
-    fn of(declarations: Option<usize>, shares: &[f64], budget: f64) -> Self {
+    fn new(declarations: Option<usize>, shares: &[f64], budget: f64) -> Self {
         // The epsilon keeps a deviation of exactly 10 % in range despite rounding.
         let is_within = |share: &&f64| (**share / budget - 1.0).abs() <= 0.1 + 1e-9;
         Self {
@@ -242,11 +245,11 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    pub(super) fn of(records: &[Record], repeats: &[Replay]) -> Self {
+    pub(super) fn new(records: &[Record], repeats: &[Replay]) -> Self {
         let truth = fraud_rate(records);
         let covers = |estimate: &Estimate| (estimate.low..=estimate.high).contains(&truth);
-        let weighted = || repeats.iter().map(|one| weighted_estimate(records, &one.picks));
-        let samples = repeats.iter().map(|one| sample_estimate(records, &one.picks));
+        let weighted = || repeats.iter().map(|replay| weighted_estimate(records, &replay.picks));
+        let samples = repeats.iter().map(|replay| sample_estimate(records, &replay.picks));
         let sum: f64 = weighted().map(|estimate| estimate.value).sum();
         Self {
             repeats: repeats.len(),
@@ -262,15 +265,15 @@ fn fraud_rate(records: &[Record]) -> f64 {
 }
 
 fn weighted_estimate(records: &[Record], picks: &[Pick]) -> Estimate {
-    let mut share = Share::default();
+    let mut share = Proportion::default();
     for pick in picks {
-        share.add(records[pick.at].fraud, 1.0 / pick.probability);
+        share.add(records[pick.index].fraud, 1.0 / pick.probability);
     }
     share.estimate()
 }
 
 fn sample_estimate(records: &[Record], picks: &[Pick]) -> Estimate {
     let sample = || picks.iter().filter(|pick| pick.random);
-    let frauds = sample().filter(|pick| records[pick.at].fraud).count();
+    let frauds = sample().filter(|pick| records[pick.index].fraud).count();
     Estimate::exact(frauds as u64, sample().count() as u64)
 }

@@ -1,7 +1,7 @@
 //! Extracts the features of a scan's candidate regions, so that training does not need to retain the image.
 
 use portcullis_detectors::radiography::{
-    Bounds, Candidate, Look, RadiographyInterpreter, Signature, StructurePicture, declared_heading,
+    Bounds, Candidate, ImageFeatures, RadiographyInterpreter, Signature, StructurePicture, declared_heading,
 };
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::ImageStrip;
@@ -16,28 +16,28 @@ const COPIES: (usize, usize, usize) = (900, 2, 24);
 const SPACING_M: f64 = 3.0;
 /// `(interval, maximum factor)`: every `interval` copies, the cargo is artificially thickened. The thickened image also
 /// supplies negatives.
-const THICKENED: (usize, f64) = (6, 1.35);
+const THICKENING: (usize, f64) = (6, 1.35);
 /// Share of objects placed inside the cargo. The rest are placed anywhere.
-const IN_LOAD: f64 = 0.85;
+const IN_CARGO_SHARE: f64 = 0.85;
 /// A candidate region is a positive if the object covers at least `COVERAGE_MIN` of its area and adds at least
 /// `CONTRAST_MIN` to its mean apparent thickness, in g/cm².
-const FILLED: f32 = 0.45;
-const VISIBLE: f32 = 2.5;
-const KEPT: usize = 12;
+const COVERAGE_MIN: f32 = 0.45;
+const CONTRAST_MIN: f32 = 2.5;
+const CANDIDATES_PER_OBJECT_MAX: usize = 12;
 /// Distinct from the streams for test objects, which use their shape number.
-const STREAM: u64 = 1_000;
+const TRAINING_RNG_STREAM: u64 = 1_000;
 
 /// Training examples extracted from one scan.
 #[derive(Debug, Clone)]
 pub struct Examples {
     pub(super) shipment: u64,
-    pub(super) look: Look,
+    pub(super) conditions: ImageFeatures,
     /// The declared HS heading and cargo signature, for a compliant scan.
     pub(super) goods: Option<(u16, Signature)>,
     /// The reefer unit, floor and end walls of a compliant container.
     pub(super) structures: Vec<StructurePicture>,
     /// Candidate regions of the compliant scan, followed by those of its thickened copies.
-    pub(super) honest: Vec<Vec<Candidate>>,
+    pub(super) negatives: Vec<Vec<Candidate>>,
     /// Candidate regions for each projected object, best overlap first. Empty for an invisible object.
     pub(super) objects: Vec<Vec<Candidate>>,
     /// Candidate regions that may contain a real find or that overlap an analyst's mark.
@@ -62,22 +62,22 @@ impl Examples {
         scans: usize,
         seed: u64,
     ) -> Result<Self, SiteError> {
-        let seen = projection::read(strips);
-        let mut examples = Self::overview(&seen, manifest, shipment)?;
-        let canvas = Canvas::of(strips, &seen, manifest).ok_or(SiteError::NoContainer)?;
-        examples.honest.extend(seen.candidates(manifest, &|_| true));
-        let mut noise = Noise::new(seed, STREAM);
+        let interpreter = projection::read(strips);
+        let mut examples = Self::overview(&interpreter, manifest, shipment)?;
+        let canvas = Canvas::of(strips, &interpreter, manifest).ok_or(SiteError::NoContainer)?;
+        examples.negatives.extend(interpreter.candidates(manifest, &|_| true));
+        let mut noise = Noise::new(seed, TRAINING_RNG_STREAM);
         let mut base = strips.to_vec();
         for copy in 0..(COPIES.0 / scans.max(1)).clamp(COPIES.1, COPIES.2) {
-            if copy % THICKENED.0 == THICKENED.0 - 1 {
-                base = canvas.thickened(1.0 + noise.unit() * (THICKENED.1 - 1.0), &mut noise);
+            if copy % THICKENING.0 == THICKENING.0 - 1 {
+                base = canvas.thickened(1.0 + noise.unit() * (THICKENING.1 - 1.0), &mut noise);
                 examples
-                    .honest
+                    .negatives
                     .extend(projection::read(&base).candidates(manifest, &|_| true));
             }
             examples
                 .objects
-                .extend(with_objects(&canvas, base.clone(), manifest, &mut noise));
+                .extend(project_objects(&canvas, base.clone(), manifest, &mut noise));
         }
         Ok(examples)
     }
@@ -93,27 +93,29 @@ impl Examples {
         shipment: u64,
         bounds: Option<Bounds>,
     ) -> Result<Self, SiteError> {
-        Self::of_marks(strips, manifest, shipment, bounds.as_slice(), true)
+        Self::from_marks(strips, manifest, shipment, bounds.as_slice(), true)
     }
 
     /// Like `of_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but not
     /// for calibration.
-    pub(crate) fn of_marks(
+    pub(crate) fn from_marks(
         strips: &[ImageStrip],
         manifest: &Manifest,
         shipment: u64,
         marks: &[Bounds],
         confirmed: bool,
     ) -> Result<Self, SiteError> {
-        let seen = projection::read(strips);
-        let covers = |mark: Bounds, one: Bounds| common(mark, one) >= FILLED * area(one).min(area(mark));
-        let wanted = |one: Bounds| marks.is_empty() || marks.iter().any(|mark| covers(*mark, one));
+        let interpreter = projection::read(strips);
+        let covers = |mark: Bounds, region: Bounds| {
+            intersection_area(mark, region) >= COVERAGE_MIN * area(region).min(area(mark))
+        };
+        let wanted = |region: Bounds| marks.is_empty() || marks.iter().any(|mark| covers(*mark, region));
         Ok(Self {
             confirmed,
             goods: None,
             structures: Vec::new(),
-            find: seen.candidates(manifest, &wanted).unwrap_or_default(),
-            ..Self::overview(&seen, manifest, shipment)?
+            find: interpreter.candidates(manifest, &wanted).unwrap_or_default(),
+            ..Self::overview(&interpreter, manifest, shipment)?
         })
     }
 
@@ -127,18 +129,18 @@ impl Examples {
     }
 
     /// Returns the scan's imaging conditions.
-    pub(crate) fn look(&self) -> &Look {
-        &self.look
+    pub(crate) fn conditions(&self) -> &ImageFeatures {
+        &self.conditions
     }
 
-    fn overview(seen: &RadiographyInterpreter, manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
-        let (look, signature) = seen.overview(manifest).ok_or(SiteError::NoContainer)?;
+    fn overview(interpreter: &RadiographyInterpreter, manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
+        let (conditions, signature) = interpreter.site_features(manifest).ok_or(SiteError::NoContainer)?;
         Ok(Self {
             shipment,
-            look,
+            conditions,
             goods: declared_heading(manifest).zip(signature),
-            structures: seen.structures(manifest),
-            honest: Vec::new(),
+            structures: interpreter.structures(manifest),
+            negatives: Vec::new(),
             objects: Vec::new(),
             find: Vec::new(),
             confirmed: false,
@@ -148,7 +150,7 @@ impl Examples {
 
 /// Projects objects into a copy of the scan. Returns each object's candidate regions, which are empty if it is
 /// invisible.
-fn with_objects(
+fn project_objects(
     canvas: &Canvas<'_>,
     mut strips: Vec<ImageStrip>,
     manifest: &Manifest,
@@ -157,44 +159,55 @@ fn with_objects(
     let mut imprints: Vec<Imprint> = Vec::new();
     for _ in 0..(canvas.length_m() / SPACING_M).ceil() as usize {
         let shape = Shape::TRAINING[(noise.unit() * Shape::TRAINING.len() as f64) as usize];
-        let place = if noise.chance(IN_LOAD) {
+        let place = if noise.chance(IN_CARGO_SHARE) {
             canvas.place_in_load(noise)
         } else {
             canvas.place(noise)
         };
         imprints.extend(canvas.add(&mut strips, shape, place, noise));
     }
-    let wanted = |bounds| imprints.iter().any(|imprint| common(imprint.bounds, bounds) > 0.0);
+    let wanted = |bounds| {
+        imprints
+            .iter()
+            .any(|imprint| intersection_area(imprint.bounds, bounds) > 0.0)
+    };
     let candidates = projection::read(&strips)
         .candidates(manifest, &wanted)
         .unwrap_or_default();
-    imprints.iter().map(|imprint| showing(imprint, &candidates)).collect()
+    imprints
+        .iter()
+        .map(|imprint| matching_candidates(imprint, &candidates))
+        .collect()
 }
 
 /// Returns the candidate regions in which the object is visible, by descending intersection over union.
-fn showing(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candidate> {
+fn matching_candidates(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candidate> {
     let fit = |candidate: &Candidate| {
         let [left, top, right, bottom] = candidate.bounds;
         let within =
             |((column, row), _): &&((u32, u32), f32)| (left..right).contains(column) && (top..bottom).contains(row);
         let inside = imprint.pixels.iter().filter(within);
-        let (count, shown) = inside.fold((0.0, 0.0), |(count, sum), (_, shown)| (count + 1.0, sum + shown));
+        let (count, contrast) = inside.fold((0.0, 0.0), |(count, sum), (_, contrast)| (count + 1.0, sum + contrast));
         let size = area(candidate.bounds);
         let overlap = count / (size + imprint.pixels.len() as f32 - count);
-        (count >= FILLED * size && shown >= VISIBLE * size).then_some(overlap)
+        (count >= COVERAGE_MIN * size && contrast >= CONTRAST_MIN * size).then_some(overlap)
     };
     let near = candidates
         .iter()
-        .filter(|one| common(imprint.bounds, one.bounds) >= FILLED * area(one.bounds));
-    let mut fitting: Vec<(f32, &Candidate)> = near.filter_map(|one| Some((fit(one)?, one))).collect();
+        .filter(|region| intersection_area(imprint.bounds, region.bounds) >= COVERAGE_MIN * area(region.bounds));
+    let mut fitting: Vec<(f32, &Candidate)> = near.filter_map(|region| Some((fit(region)?, region))).collect();
     fitting.sort_by(|a, b| b.0.total_cmp(&a.0));
-    fitting.into_iter().take(KEPT).map(|(_, one)| one.clone()).collect()
+    fitting
+        .into_iter()
+        .take(CANDIDATES_PER_OBJECT_MAX)
+        .map(|(_, region)| region.clone())
+        .collect()
 }
 
 fn area([left, top, right, bottom]: Bounds) -> f32 {
     right.saturating_sub(left) as f32 * bottom.saturating_sub(top) as f32
 }
 
-fn common(a: Bounds, b: Bounds) -> f32 {
+fn intersection_area(a: Bounds, b: Bounds) -> f32 {
     area([a[0].max(b[0]), a[1].max(b[1]), a[2].min(b[2]), a[3].min(b[3])])
 }

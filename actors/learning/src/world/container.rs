@@ -3,12 +3,12 @@
 use portcullis_domain::evidence::{Ability, Evidence, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights};
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 
-use super::{World, of};
+use super::{World, family_value};
 use crate::noise::Noise;
 
 /// The result of one sensor's measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Look {
+pub enum Observation {
     /// A score, in standard deviations above the mean for compliant cargo at the sensor's last calibration.
     Seen(f64),
     /// Shielding made the measurement inconclusive.
@@ -16,6 +16,9 @@ pub enum Look {
     /// The sensor produced no reading.
     Failed,
 }
+
+#[doc(hidden)]
+pub use self::Observation as Look;
 
 /// A simulated container with its ground truth.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,7 +28,7 @@ pub struct Container {
     /// Scan time, in hours since the sensors were calibrated.
     pub hours: f64,
     /// One observation per sensor, in the scenario's sensor order.
-    pub looks: Vec<Look>,
+    pub looks: Vec<Observation>,
 }
 
 const MILLIS_PER_HOUR: f64 = 3_600_000.0;
@@ -34,29 +37,33 @@ const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
 
 impl World {
     /// Samples each sensor's observation of a container with the given content.
-    pub(super) fn look_at(&self, content: Option<ThreatFamily>, hours: f64, noise: &mut Noise) -> Container {
+    pub(super) fn observe(&self, content: Option<ThreatFamily>, hours: f64, noise: &mut Noise) -> Container {
         let independent: Vec<f64> = self.sensors.iter().map(|_| noise.normal()).collect();
-        let looks = self
+        let observations = self
             .sensors
             .iter()
             .zip(self.dependence.mix(&independent))
             .zip(&self.shields)
-            .map(|((sensor, error), shields)| {
+            .map(|((sensor, error), shielding_probability)| {
                 // Always draw all three, so that changing one probability does not shift the random sequence.
                 let failed = noise.chance(sensor.failed_share);
                 let shielded = noise.chance(sensor.shielded_share);
-                let hides = noise.chance(*shields) && content.is_some();
+                let adversary_shielded = noise.chance(*shielding_probability) && content.is_some();
                 if failed {
-                    Look::Failed
-                } else if shielded || hides {
-                    Look::Shielded
+                    Observation::Failed
+                } else if shielded || adversary_shielded {
+                    Observation::Shielded
                 } else {
-                    let moved = content.map_or(0.0, |family| of(&sensor.d_prime, family));
-                    Look::Seen(moved + error + sensor.drift_per_hour * hours)
+                    let signal = content.map_or(0.0, |family| family_value(&sensor.d_prime, family));
+                    Observation::Seen(signal + error + sensor.drift_per_hour * hours)
                 }
             })
             .collect();
-        Container { content, hours, looks }
+        Container {
+            content,
+            hours,
+            looks: observations,
+        }
     }
 }
 
@@ -75,11 +82,11 @@ impl Container {
             .iter()
             .zip(&self.looks)
             .zip(world.samples())
-            .filter_map(|((sensor, look), sample)| {
-                let (ability, weights) = match look {
-                    Look::Failed => return None,
-                    Look::Shielded => (Ability::Shielded, Weights::ZERO),
-                    Look::Seen(score) => (Ability::Clear, Weights(sensor.d_prime.map(|d| weight(d, *score)))),
+            .filter_map(|((sensor, observation), sample)| {
+                let (ability, weights) = match observation {
+                    Observation::Failed => return None,
+                    Observation::Shielded => (Ability::Shielded, Weights::ZERO),
+                    Observation::Seen(score) => (Ability::Clear, Weights(sensor.d_prime.map(|d| weight(d, *score)))),
                 };
                 let device = DeviceId::new(sensor.modality.as_str()).ok();
                 let readings = device.map(|device| ReadingRange {
@@ -120,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_weight_is_the_log_likelihood_ratio_in_milli_decibans_rounded_down() {
+    fn weight_is_floored_log_likelihood_ratio() {
         // ln LR = 2 * 1.5 - 2 = 1 nat = 4.3429 decibans.
         assert_eq!(weight(2.0, 1.5), 4_342);
         assert_eq!(weight(2.0, 0.5), -4_343);

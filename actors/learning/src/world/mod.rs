@@ -20,8 +20,12 @@ use portcullis_domain::text_file::{self, NotText};
 
 use crate::binormal::Correlation;
 
-pub use container::{Container, Look};
-pub use sampling::{Drawn, Stratified};
+#[doc(hidden)]
+pub use self::Observation as Look;
+#[doc(hidden)]
+pub use self::WeightedContainer as Drawn;
+pub use container::{Container, Observation};
+pub use sampling::{Stratified, WeightedContainer};
 
 /// Maximum size of a scenario file. The shipped scenarios are about 2 kB.
 const WORLD_BYTES_MAX: u64 = 1 << 20;
@@ -130,11 +134,11 @@ impl World {
 
     /// Parses and validates a scenario. `file` identifies the input in errors.
     pub fn parse(file: &str, text: &str) -> Result<Self, WorldError> {
-        let shape: file::File = toml::from_str(text).map_err(|error| WorldError::Shape {
+        let parsed: file::File = toml::from_str(text).map_err(|error| WorldError::Shape {
             file: file.to_owned(),
             message: error.to_string(),
         })?;
-        check::world(shape).map_err(|(key, why)| WorldError::Value {
+        check::build_world(parsed).map_err(|(key, why)| WorldError::Value {
             file: file.to_owned(),
             key,
             why,
@@ -158,12 +162,12 @@ impl World {
 
     /// Returns a copy without sensor drift or adversarial shielding. Policies are trained on this baseline.
     pub fn unchanged(&self) -> Self {
-        let mut still = self.clone();
-        still.shields.fill(0.0);
-        for sensor in &mut still.sensors {
+        let mut baseline = self.clone();
+        baseline.shields.fill(0.0);
+        for sensor in &mut baseline.sensors {
             sensor.drift_per_hour = 0.0;
         }
-        still
+        baseline
     }
 
     /// Returns the sample number at which each sensor's result becomes available. Sensors take one sample each, in
@@ -201,6 +205,6 @@ impl World {
     }
 }
 
-pub(crate) fn of(values: &ByFamily, family: ThreatFamily) -> f64 {
+pub(crate) fn family_value(values: &ByFamily, family: ThreatFamily) -> f64 {
     values.get(family.index()).copied().unwrap_or(0.0)
 }

@@ -2,20 +2,23 @@
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use super::{ByFamily, Container, World, of};
+use super::{ByFamily, Container, World, family_value};
 use crate::noise::Noise;
 
 /// First RNG stream used by `World::arrivals`. Stratified samples use the lower streams.
-const NATURAL: u64 = 1 << 40;
+const ARRIVAL_STREAM_OFFSET: u64 = 1 << 40;
 
 /// A sampled container with an importance weight that corrects for oversampling.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Drawn {
+pub struct WeightedContainer {
     /// The container.
     pub container: Container,
     /// The importance weight. Its mean over a sample is 1.
     pub weight: f64,
 }
+
+#[doc(hidden)]
+pub use self::WeightedContainer as Drawn;
 
 /// A stratified sample of a scenario. Half the containers are compliant, a quarter are threats in proportion to their
 /// prevalence, and a quarter are threats split evenly across families so that rare families can be evaluated. Weights
@@ -25,7 +28,7 @@ pub struct Stratified<'a> {
     world: &'a World,
     seed: u64,
     hours: f64,
-    innocent: u64,
+    compliant: u64,
     threats: [u64; 6],
     containers: u64,
 }
@@ -33,12 +36,12 @@ pub struct Stratified<'a> {
 impl<'a> Stratified<'a> {
     /// Creates a sample of size `containers`, spread over the first `hours` hours after calibration.
     pub fn new(world: &'a World, containers: u64, hours: f64, seed: u64) -> Self {
-        let all = world.threats();
+        let total_share = world.threats();
         let present = world.threat_share.iter().filter(|share| **share > 0.0).count().max(1) as f64;
         let quarter = containers as f64 / 4.0;
         let threats = world.threat_share.map(|share| {
             if share > 0.0 {
-                (quarter * (share / all + 1.0 / present)).floor() as u64
+                (quarter * (share / total_share + 1.0 / present)).floor() as u64
             } else {
                 0
             }
@@ -47,7 +50,7 @@ impl<'a> Stratified<'a> {
             world,
             seed,
             hours,
-            innocent: containers - threats.iter().sum::<u64>().min(containers),
+            compliant: containers - threats.iter().sum::<u64>().min(containers),
             threats,
             containers,
         }
@@ -64,35 +67,38 @@ impl<'a> Stratified<'a> {
     }
 
     /// Returns the container at `index`. The result is deterministic for a given seed, regardless of access order.
-    pub fn get(&self, index: u64) -> Drawn {
+    pub fn get(&self, index: u64) -> WeightedContainer {
         let (content, weight) = self.stratum(index);
         let mut noise = Noise::new(self.seed, index);
         let hours = noise.unit() * self.hours;
-        Drawn {
-            container: self.world.look_at(content, hours, &mut noise),
+        WeightedContainer {
+            container: self.world.observe(content, hours, &mut noise),
             weight,
         }
     }
 
     /// Iterates over the sample in index order.
-    pub fn iter(&self) -> impl Iterator<Item = Drawn> + '_ {
+    pub fn iter(&self) -> impl Iterator<Item = WeightedContainer> + '_ {
         (0..self.containers).map(|index| self.get(index))
     }
 
     fn stratum(&self, index: u64) -> (Option<ThreatFamily>, f64) {
         let total = self.containers as f64;
-        let mut left = index;
+        let mut remaining = index;
         for family in ThreatFamily::ALL {
             let count = self.threats.get(family.index()).copied().unwrap_or(0);
-            if left < count {
+            if remaining < count {
                 return (
                     Some(family),
-                    of(&self.world.threat_share, family) * total / count as f64,
+                    family_value(&self.world.threat_share, family) * total / count as f64,
                 );
             }
-            left -= count;
+            remaining -= count;
         }
-        (None, (1.0 - self.world.threats()) * total / self.innocent.max(1) as f64)
+        (
+            None,
+            (1.0 - self.world.threats()) * total / self.compliant.max(1) as f64,
+        )
     }
 }
 
@@ -100,16 +106,16 @@ impl World {
     /// Returns an endless stream of containers at the scenario's arrival rate and threat prevalence.
     pub fn arrivals(&self, seed: u64) -> impl Iterator<Item = Container> + '_ {
         (0..).map(move |index: u64| {
-            let mut noise = Noise::new(seed, NATURAL + index);
-            let content = content(&self.threat_share, noise.unit());
-            self.look_at(content, index as f64 / self.per_hour, &mut noise)
+            let mut noise = Noise::new(seed, ARRIVAL_STREAM_OFFSET + index);
+            let content = sample_content(&self.threat_share, noise.unit());
+            self.observe(content, index as f64 / self.per_hour, &mut noise)
         })
     }
 }
 
-fn content(shares: &ByFamily, mut at: f64) -> Option<ThreatFamily> {
+fn sample_content(shares: &ByFamily, mut uniform: f64) -> Option<ThreatFamily> {
     ThreatFamily::ALL.into_iter().find(|family| {
-        at -= of(shares, *family);
-        at < 0.0
+        uniform -= family_value(shares, *family);
+        uniform < 0.0
     })
 }

@@ -16,14 +16,14 @@ use portcullis_domain::reading::{ImageStrip, ReadingContent, RowRange, TRANSMISS
 use portcullis_domain::version::Version;
 use portcullis_learning::projection::{Shape, project};
 use portcullis_learning::scan_file::{Geometry, Scan};
-use portcullis_learning::screening::{Given, screen};
+use portcullis_learning::screening::{ScreeningInput, screen};
 use portcullis_simulator::{Condition, Outfit, PixelBox, PortOptions, PortPlan, ReadingSource, Sensors, Visit};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 const SEED: u64 = 23;
 
-pub(crate) fn shipped() -> ImageWeighing {
+pub(crate) fn shipped_model() -> ImageWeighing {
     let bytes = include_bytes!("../../../../cluster-config/models/images.model");
     ImageWeighing::Learned(from_bytes::<ImageModel>(bytes).unwrap().into())
 }
@@ -37,7 +37,7 @@ pub(crate) fn interpret(strips: &[ImageStrip], manifest: &Manifest, weighing: &I
     interpreter.interpret(manifest)
 }
 
-pub(crate) fn has(result: &Interpretation, code: FindingCode) -> bool {
+pub(crate) fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
@@ -57,18 +57,18 @@ fn policy_value(table: &str, key: &str) -> i64 {
 pub(crate) fn is_held(result: &Interpretation) -> bool {
     let coefficient = policy_value("coefficients", "radiography");
     let suspected = |family: &ThreatFamily| {
-        let of = |key| policy_value(&format!("families.{family}"), key);
-        of("prior") + i64::from(result.weights.of(*family)) * coefficient / 1000 >= of("review")
+        let family_setting = |key| policy_value(&format!("families.{family}"), key);
+        family_setting("prior") + i64::from(result.weights.of(*family)) * coefficient / 1000 >= family_setting("review")
     };
     result.ability == Ability::Shielded
-        || has(result, FindingCode::LoadInEmpty)
+        || has_finding(result, FindingCode::LoadInEmpty)
         || ThreatFamily::ALL.iter().any(suspected)
 }
 
 pub(crate) fn marks(result: &Interpretation) -> Vec<PixelBox> {
     let mark = |detail: &str| {
         let (_, pixels) = detail.split_once("(pixels ")?;
-        let numbers = pixels.split(|sign: char| !sign.is_ascii_digit());
+        let numbers = pixels.split(|c: char| !c.is_ascii_digit());
         let numbers: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
         let [left, top, right, bottom] = numbers[..] else {
             return None;
@@ -81,7 +81,7 @@ pub(crate) fn marks(result: &Interpretation) -> Vec<PixelBox> {
     let anomalies = result
         .findings
         .iter()
-        .filter(|one| one.code == FindingCode::DensityAnomaly);
+        .filter(|item| item.code == FindingCode::DensityAnomaly);
     anomalies.map(|finding| mark(&finding.detail).unwrap()).collect()
 }
 
@@ -93,7 +93,7 @@ fn visits(count: u32, hidden: Option<ThreatFamily>) -> Vec<Visit> {
     PortPlan::new(SEED, count, options).visits().to_vec()
 }
 
-fn scanned(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
+fn simulate_scan(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
     let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
     let readings = source.readings(Modality::Radiography, visit);
     let strips = readings.filter_map(|(_, content)| match content {
@@ -104,15 +104,15 @@ fn scanned(visit: &Visit, condition: Condition) -> Vec<ImageStrip> {
 }
 
 #[test]
-fn few_honest_containers_are_held_under_any_condition() {
-    let (visits, model) = (visits(60, None), shipped());
+fn false_positive_rate_is_low_across_conditions() {
+    let (visits, model) = (visits(60, None), shipped_model());
     let conditions = Condition::ALL
         .into_iter()
         .filter(|one| *one != Condition::Reefer)
         .cycle();
     let is_held = |(visit, condition): &(&Visit, Condition)| {
         is_held(&interpret(
-            &scanned(visit, *condition),
+            &simulate_scan(visit, *condition),
             &visit.announcement.manifest,
             &model,
         ))
@@ -128,16 +128,16 @@ fn empty_containers_and_reefers_are_verified() {
     let conditions = [Condition::Reefer, Condition::EightBit, Condition::Cab]
         .into_iter()
         .cycle();
-    let (mut count, model) = (0, shipped());
+    let (mut count, model) = (0, shipped_model());
     for (visit, condition) in empties.zip(conditions).take(9) {
         let mut visit = visit.clone();
         if condition == Condition::Reefer {
             let size_type = &mut visit.announcement.manifest.size_type;
             *size_type = format!("{}R1", &size_type[..2]).into();
         }
-        let result = interpret(&scanned(&visit, condition), &visit.announcement.manifest, &model);
+        let result = interpret(&simulate_scan(&visit, condition), &visit.announcement.manifest, &model);
         assert!(
-            has(&result, FindingCode::EmptyVerified) && !is_held(&result),
+            has_finding(&result, FindingCode::EmptyVerified) && !is_held(&result),
             "{condition:?}: {result:?}"
         );
         count += 1;
@@ -146,24 +146,28 @@ fn empty_containers_and_reefers_are_verified() {
 }
 
 #[test]
-fn a_quarter_of_narcotics_is_held_by_the_image_alone_with_the_mark_on_them() {
-    let (visits, model) = (visits(30, Some(ThreatFamily::Narcotics)), shipped());
+fn image_alone_detects_and_marks_a_quarter_of_narcotics() {
+    let (visits, model) = (visits(30, Some(ThreatFamily::Narcotics)), shipped_model());
     let sensors = Sensors::new(SEED).with_condition(Condition::Plain);
-    let (mut hiding, mut found) = (0, 0);
+    let (mut threats, mut found) = (0, 0);
     for visit in visits.iter().filter(|visit| !visit.truth.is_honest()) {
-        let result = interpret(&scanned(visit, Condition::Plain), &visit.announcement.manifest, &model);
+        let result = interpret(
+            &simulate_scan(visit, Condition::Plain),
+            &visit.announcement.manifest,
+            &model,
+        );
         let hidden = sensors.scan_truth(visit).unwrap().hidden;
         let on_object = |mark: &PixelBox| hidden.iter().any(|object| object.bounds.overlaps(mark));
-        hiding += 1;
+        threats += 1;
         found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
     }
     // Many of the missed threats replace goods of nearly the same density.
-    assert!(hiding >= 15 && found * 4 >= hiding, "{found} of {hiding}");
+    assert!(threats >= 15 && found * 4 >= threats, "{found} of {threats}");
 }
 
 #[test]
-fn slabs_in_the_air_ducts_of_simulated_reefers_are_held_with_the_mark_on_them() {
-    let (sensors, model) = (Sensors::new(SEED).with_condition(Condition::Plain), shipped());
+fn detects_and_marks_slabs_in_reefer_air_ducts() {
+    let (sensors, model) = (Sensors::new(SEED).with_condition(Condition::Plain), shipped_model());
     let visits = visits(900, Some(ThreatFamily::Narcotics));
     let reefers = visits
         .iter()
@@ -173,14 +177,18 @@ fn slabs_in_the_air_ducts_of_simulated_reefers_are_held_with_the_mark_on_them() 
             .scan_truth(visit)?
             .hidden
             .into_iter()
-            .filter(|one| one.in_reefer_unit);
+            .filter(|object| object.in_reefer_unit);
         Some((
             visit,
-            in_unit.find(|one| one.bounds.rows.len() > 5 * one.bounds.columns.len())?,
+            in_unit.find(|object| object.bounds.rows.len() > 5 * object.bounds.columns.len())?,
         ))
     });
     let found = Vec::from_iter(slabs.take(10).map(|(visit, slab)| {
-        let result = interpret(&scanned(visit, Condition::Plain), &visit.announcement.manifest, &model);
+        let result = interpret(
+            &simulate_scan(visit, Condition::Plain),
+            &visit.announcement.manifest,
+            &model,
+        );
         is_held(&result) && marks(&result).first().is_some_and(|mark| mark.overlaps(&slab.bounds))
     }));
     assert!(found.iter().filter(|found| **found).count() >= 8, "{found:?}");
@@ -200,15 +208,15 @@ fn a_file_with_two_containers_gets_a_tier_for_each() {
     };
     let mut laden_twins = 0;
     for visit in short_empties.take(3) {
-        let readings = scanned(visit, Condition::TwoBoxes)
+        let readings = simulate_scan(visit, Condition::TwoBoxes)
             .into_iter()
             .map(ReadingContent::ImageStrip);
-        let given = Given {
+        let input = ScreeningInput {
             manifest: Manifest::clone(&visit.announcement.manifest),
             sensors: vec![(Modality::Radiography, readings.collect())],
-            ..Given::default()
+            ..ScreeningInput::default()
         };
-        let screened = screen(&policy, &LearnedModels::none(), &given, Timestamp::ZERO);
+        let screened = screen(&policy, &LearnedModels::none(), &input, Timestamp::ZERO);
         assert_eq!(screened.pair, Some([Tier::Release, screened.verdict.tier]));
         laden_twins += usize::from(screened.verdict.tier != Tier::Release);
     }
@@ -216,8 +224,8 @@ fn a_file_with_two_containers_gets_a_tier_for_each() {
 }
 
 #[test]
-fn a_missing_mass_or_code_weighs_neither_for_nor_against_undeclared_goods() {
-    let (visits, model) = (visits(16, None), shipped());
+fn missing_mass_or_code_is_neutral_for_undeclared_goods() {
+    let (visits, model) = (visits(16, None), shipped_model());
     let mut weights = Vec::new();
     for visit in visits.iter().filter(|visit| !visit.announcement.manifest.empty) {
         let vague = Manifest {
@@ -225,8 +233,8 @@ fn a_missing_mass_or_code_weighs_neither_for_nor_against_undeclared_goods() {
             goods: vec![GoodsItem::default()],
             ..Manifest::default()
         };
-        let result = interpret(&scanned(visit, Condition::Plain), &vague, &model);
-        assert!(has(&result, FindingCode::MassUnknown), "{result:?}");
+        let result = interpret(&simulate_scan(visit, Condition::Plain), &vague, &model);
+        assert!(has_finding(&result, FindingCode::MassUnknown), "{result:?}");
         weights.push(result.weights.of(ThreatFamily::Undeclared));
     }
     assert!(
@@ -236,13 +244,13 @@ fn a_missing_mass_or_code_weighs_neither_for_nor_against_undeclared_goods() {
 }
 
 #[test]
-fn an_object_in_an_empty_export_is_held_and_marked_by_the_model() {
-    let (visits, model) = (visits(80, None), shipped());
+fn detects_and_marks_object_in_8_bit_scan_of_empty_container() {
+    let (visits, model) = (visits(80, None), shipped_model());
     let empties = visits.iter().filter(|visit| visit.announcement.manifest.empty);
     let mut count = 0;
     for (visit, shape) in empties.zip(Shape::TESTING) {
         let manifest = &visit.announcement.manifest;
-        let projected = project(&scanned(visit, Condition::EightBit), manifest, shape, SEED).unwrap();
+        let projected = project(&simulate_scan(visit, Condition::EightBit), manifest, shape, SEED).unwrap();
         let [left, top, right, bottom] = projected.bounds;
         let object = PixelBox {
             columns: left..right,
@@ -250,11 +258,11 @@ fn an_object_in_an_empty_export_is_held_and_marked_by_the_model() {
         };
         let result = interpret(&projected.strips, manifest, &model);
         assert!(
-            is_held(&result) && has(&result, FindingCode::ImageWeighed),
+            is_held(&result) && has_finding(&result, FindingCode::ImageWeighed),
             "{shape:?}: {result:?}"
         );
         assert!(
-            marks(&result)[0].overlaps(&object) && !has(&result, FindingCode::EmptyVerified),
+            marks(&result)[0].overlaps(&object) && !has_finding(&result, FindingCode::EmptyVerified),
             "{shape:?}: {result:?}"
         );
         count += 1;
@@ -263,31 +271,36 @@ fn an_object_in_an_empty_export_is_held_and_marked_by_the_model() {
 }
 
 #[test]
-fn the_search_of_exports_needs_cluster_version_4_and_leaves_raw_images_alone() {
-    let ImageWeighing::Learned(model) = shipped() else {
+fn eight_bit_support_requires_version_4_and_does_not_affect_raw_images() {
+    let ImageWeighing::Learned(model) = shipped_model() else {
         unreachable!()
     };
-    let former = Arc::new(ImageModel::clone(&model).without_exports());
-    let since = [&former, &model].map(|model| LearnedModel::Image(Arc::clone(model)).since());
+    let v3_model = Arc::new(ImageModel::clone(&model).without_exports());
+    let since = [&v3_model, &model].map(|model| LearnedModel::Image(Arc::clone(model)).since());
     assert_eq!(since, [Version::V3, Version::V4]);
     let visit = &visits(1, None)[0];
     let weigh = |model: &Arc<ImageModel>, condition| {
         let weighing = ImageWeighing::Learned(Arc::clone(model));
-        interpret(&scanned(visit, condition), &visit.announcement.manifest, &weighing)
+        interpret(
+            &simulate_scan(visit, condition),
+            &visit.announcement.manifest,
+            &weighing,
+        )
     };
-    assert_eq!(weigh(&former, Condition::Plain), weigh(&model, Condition::Plain));
-    let abstained = [&former, &model].map(|model| has(&weigh(model, Condition::EightBit), FindingCode::ModelAbstained));
+    assert_eq!(weigh(&v3_model, Condition::Plain), weigh(&model, Condition::Plain));
+    let abstained =
+        [&v3_model, &model].map(|model| has_finding(&weigh(model, Condition::EightBit), FindingCode::ModelAbstained));
     assert_eq!(abstained, [true, false]);
 }
 
 /// A real scan that is presumed compliant.
-struct Real {
+struct RealScan {
     scan: Scan,
     geometry: Geometry,
     manifest: Manifest,
 }
 
-fn real_scans() -> Vec<Real> {
+fn real_scans() -> Vec<RealScan> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
         portcullis_test_support::Missing::OutsideData.skip("recorded/labels.csv");
@@ -300,7 +313,7 @@ fn real_scans() -> Vec<Real> {
         .filter(|row| row["kind"] == "image" && row["class"] == "none");
     let read = |row: std::collections::BTreeMap<String, String>| {
         let number = |column: &str| row[column].parse::<u32>().unwrap();
-        Real {
+        RealScan {
             scan: Scan::read(&std::fs::read(folder.join(&row["file"])).unwrap()).unwrap(),
             geometry: Geometry {
                 column_um: Some(number("column_um")),
@@ -322,7 +335,7 @@ fn real_scans() -> Vec<Real> {
     images.map(read).collect()
 }
 
-impl Real {
+impl RealScan {
     fn interpret(&self, scan: &Scan, weighing: &ImageWeighing) -> Interpretation {
         interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, weighing)
     }
@@ -330,21 +343,26 @@ impl Real {
     /// Projects `pieces` rounded objects into the scan around a random point in the cargo. Width and height are in
     /// metres, and areal mass is in g/cm². Multiplies the pixels by the objects' transmission and requantises them to 8
     /// bits.
-    fn with(&self, pieces: usize, [width, height, areal]: [f64; 3], random: &mut ChaCha8Rng) -> (Scan, Vec<PixelBox>) {
+    fn project_threats(
+        &self,
+        pieces: usize,
+        [width, height, areal]: [f64; 3],
+        random: &mut ChaCha8Rng,
+    ) -> (Scan, Vec<PixelBox>) {
         const ATTENUATION: f64 = 0.035;
         let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
         let pitch = [self.geometry.column_um, self.geometry.row_um].map(|um| f64::from(um.unwrap()) / 1e6);
         let rows = self.geometry.container_rows.unwrap();
         let mut scan = self.scan.clone();
         let (columns, level) = (scan.width, f64::from(TRANSMISSION_FULL) / 255.0);
-        let at = |column: u32, row: u32| (row * columns + column) as usize;
+        let pixel_index = |column: u32, row: u32| (row * columns + column) as usize;
         let centre = loop {
             let column = between(0.9 / pitch[0], f64::from(columns) - 0.9 / pitch[0]);
             let row = between(
                 f64::from(rows.first) + 0.3 / pitch[1],
                 f64::from(rows.end) - 0.3 / pitch[1],
             );
-            if f64::from(scan.pixels[at(column as u32, row as u32)]) < 150.0 * level {
+            if f64::from(scan.pixels[pixel_index(column as u32, row as u32)]) < 150.0 * level {
                 break [column, row];
             }
         };
@@ -364,7 +382,7 @@ impl Real {
             {
                 let (u, v) = ((f64::from(column) - x) / radii[0], (f64::from(row) - y) / radii[1]);
                 let added = areal * (1.0 - u.abs().powi(3) - v.abs().powi(3)).max(0.0).cbrt();
-                let pixel = &mut scan.pixels[at(column, row)];
+                let pixel = &mut scan.pixels[pixel_index(column, row)];
                 *pixel = ((f64::from(*pixel) * (-ATTENUATION * added).exp() / level).round() * level) as u16;
             }
             objects.push(bounds);
@@ -374,25 +392,25 @@ impl Real {
 }
 
 #[test]
-fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
-    let (scans, model) = (real_scans(), shipped());
+fn real_compliant_scans_are_released_without_suspicion_of_undeclared_goods() {
+    let (scans, model) = (real_scans(), shipped_model());
     let results: Vec<_> = scans.iter().map(|real| real.interpret(&real.scan, &model)).collect();
     let held = results.iter().filter(|result| is_held(result)).count();
     assert!(held * 4 <= results.len(), "{results:?}");
     for result in &results {
         assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
-        assert!(!has(result, FindingCode::ModelAbstained), "{result:?}");
+        assert!(!has_finding(result, FindingCode::ModelAbstained), "{result:?}");
     }
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
-    let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped());
+fn detects_and_marks_half_of_objects_projected_into_real_scans() {
+    let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped_model());
     let (mut projected, mut found, mut corroborated) = (0, 0, 0);
     for real in real_scans() {
         for (pieces, size) in [(3, [0.6, 0.35, 25.0]), (1, [0.14, 0.14, 120.0])].repeat(12) {
-            let (scan, objects) = real.with(pieces, size, &mut random);
+            let (scan, objects) = real.project_threats(pieces, size, &mut random);
             let result = real.interpret(&scan, &model);
             let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
             projected += 1;

@@ -20,7 +20,7 @@ use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSour
 
 const SEED: u64 = 31;
 
-fn passed(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter {
+fn run_interpreter(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::seen_from(view);
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
@@ -33,7 +33,7 @@ fn bounds([a, b, c, d]: Corners) -> [u32; 4] {
 }
 
 /// Describes each way in which the regions located in a simulated scan differ from the ground truth.
-fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
+fn localisation_errors(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
     let (modality, truth): (_, Option<ScanTruth>) = match view {
         View::Side => (Modality::Radiography, source.sensors().scan_truth(visit)),
         View::Above => (Modality::RadiographyAbove, source.sensors().scan_truth_above(visit)),
@@ -45,14 +45,14 @@ fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
             _ => None,
         });
     let (strips, truth): (Vec<_>, _) = (strips.collect(), truth.expect("realistic cargo"));
-    let (interpreter, manifest) = (passed(view, &strips), &visit.announcement.manifest);
+    let (interpreter, manifest) = (run_interpreter(view, &strips), &visit.announcement.manifest);
     let Some(outline) = interpreter.outline(manifest) else {
         return vec!["no container".to_owned()];
     };
-    let mut faults = Vec::new();
-    let mut check = |what: &str, found: u32, right: u32, um: u32, allowed_mm: RangeInclusive<i64>| {
-        let off_mm = (i64::from(found) - i64::from(right)) * i64::from(um) / 1_000;
-        faults.extend((!allowed_mm.contains(&off_mm)).then(|| format!("{what} off by {off_mm} mm")));
+    let mut errors = Vec::new();
+    let mut check = |label: &str, found: u32, right: u32, pixel_um: u32, allowed_mm: RangeInclusive<i64>| {
+        let off_mm = (i64::from(found) - i64::from(right)) * i64::from(pixel_um) / 1_000;
+        errors.extend((!allowed_mm.contains(&off_mm)).then(|| format!("{label} off by {off_mm} mm")));
     };
     let (column_um, row_um) = (strips[0].column_um, strips[0].row_um);
     let [left, top, right, bottom] = bounds(outline.boxes[0]);
@@ -81,41 +81,45 @@ fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
         );
     }
     let findings = interpreter.interpret(manifest).findings;
-    let noted = |code| findings.iter().any(|finding| finding.code == code);
+    let has_finding = |code| findings.iter().any(|finding| finding.code == code);
     let dead_rows = truth.dead_rows.iter().any(|row| (top..bottom).contains(row));
-    for (what, found, right) in [
+    for (label, found, right) in [
         (
             "reefer unit",
             outline.reefer_unit.is_some(),
             truth.reefer_unit.is_some(),
         ),
         ("second box", outline.boxes.len() == 2, truth.second_container.is_some()),
-        ("dead rows", noted(FindingCode::RowsDead), dead_rows),
-        ("located", noted(FindingCode::ContainerLocated), true),
-        ("unsteady beam", noted(FindingCode::BeamUnsteady), false),
-        ("unknown outline", noted(FindingCode::OutlineUnknown), false),
+        ("dead rows", has_finding(FindingCode::RowsDead), dead_rows),
+        ("located", has_finding(FindingCode::ContainerLocated), true),
+        ("unsteady beam", has_finding(FindingCode::BeamUnsteady), false),
+        ("unknown outline", has_finding(FindingCode::OutlineUnknown), false),
     ] {
-        faults.extend((found != right).then(|| format!("{what}: {found}")));
+        errors.extend((found != right).then(|| format!("{label}: {found}")));
     }
-    faults
+    errors
 }
 
 #[test]
 #[ignore = "slow: models"]
 fn simulated_containers_are_located_under_every_condition_and_in_both_views() {
-    const EACH: usize = 8;
-    let plan = PortPlan::new(SEED, 6 * EACH as u32, PortOptions::for_terminal("T1").unwrap());
+    const VISITS_PER_CONDITION: usize = 8;
+    let plan = PortPlan::new(
+        SEED,
+        6 * VISITS_PER_CONDITION as u32,
+        PortOptions::for_terminal("T1").unwrap(),
+    );
     for view in [View::Side, View::Above] {
-        let mut wrong = Vec::new();
-        for (visits, condition) in plan.visits().chunks(EACH).zip(Condition::ALL) {
+        let mut failures = Vec::new();
+        for (visits, condition) in plan.visits().chunks(VISITS_PER_CONDITION).zip(Condition::ALL) {
             let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
             let all = visits
                 .iter()
-                .map(|visit| (condition, visit.index, faults(source, view, visit)));
-            wrong.extend(all.filter(|(_, _, faults)| !faults.is_empty()));
+                .map(|visit| (condition, visit.index, localisation_errors(source, view, visit)));
+            failures.extend(all.filter(|(_, _, errors)| !errors.is_empty()));
         }
-        eprintln!("{view:?}: {wrong:?}");
-        assert!(wrong.len() <= 2, "{view:?}: {wrong:?}");
+        eprintln!("{view:?}: {failures:?}");
+        assert!(failures.len() <= 2, "{view:?}: {failures:?}");
     }
 }
 
@@ -134,7 +138,7 @@ fn gzipped(bytes: &[u8]) -> Vec<u8> {
 }
 
 /// Draws a half-full container with a 300 x 150 pixel interior on a chassis. Air has the grey value `air_level`.
-fn drawn(open: u16) -> ImageBuffer<Luma<u16>, Vec<u16>> {
+fn synthetic_scan(air_level: u16) -> ImageBuffer<Luma<u16>, Vec<u16>> {
     ImageBuffer::from_fn(500, 260, |x, y| {
         let transmission = match (x, y) {
             (100..104 | 392..400, 25..190) => 0.2,
@@ -144,15 +148,15 @@ fn drawn(open: u16) -> ImageBuffer<Luma<u16>, Vec<u16>> {
             (100..400, 180..190) | (20..480, 190..215) => 0.3,
             _ => 1.0,
         };
-        Luma([(transmission * f64::from(open)).round() as u16])
+        Luma([(transmission * f64::from(air_level)).round() as u16])
     })
 }
 
-fn drawn_in_eight_bits() -> GrayImage {
-    DynamicImage::from(drawn(u16::MAX)).into_luma8()
+fn synthetic_8_bit_scan() -> GrayImage {
+    DynamicImage::from(synthetic_scan(u16::MAX)).into_luma8()
 }
 
-fn sized(size_type: &str) -> Geometry {
+fn geometry_for(size_type: &str) -> Geometry {
     Geometry {
         size_type: Some(size_type.to_owned()),
         ..Geometry::default()
@@ -161,16 +165,19 @@ fn sized(size_type: &str) -> Geometry {
 
 #[test]
 fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
-    let twelve_bits = drawn(4_095)
+    let twelve_bits = synthetic_scan(4_095)
         .iter()
         .flat_map(|pixel| pixel.to_be_bytes())
         .collect::<Vec<u8>>();
     let pgm = [b"P5 500 260 4095\n".as_slice(), &twelve_bits].concat();
     let files = [
-        encoded(drawn(60_000), ImageFormat::Tiff),
-        encoded(drawn(4_095), ImageFormat::Png),
-        encoded(drawn_in_eight_bits(), ImageFormat::Tiff),
-        encoded(DynamicImage::from(drawn_in_eight_bits()).into_rgb8(), ImageFormat::Jpeg),
+        encoded(synthetic_scan(60_000), ImageFormat::Tiff),
+        encoded(synthetic_scan(4_095), ImageFormat::Png),
+        encoded(synthetic_8_bit_scan(), ImageFormat::Tiff),
+        encoded(
+            DynamicImage::from(synthetic_8_bit_scan()).into_rgb8(),
+            ImageFormat::Jpeg,
+        ),
         gzipped(&pgm),
         pgm,
     ];
@@ -181,7 +188,7 @@ fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
             let read = f64::from(scan.pixels[y * 500 + x]) / f64::from(TRANSMISSION_FULL);
             assert!((read - transmission).abs() < 0.01, "{number}: {read}");
         }
-        let strip = &scan.strips(&sized("22G1")).unwrap()[0];
+        let strip = &scan.strips(&geometry_for("22G1")).unwrap()[0];
         assert!(
             strip.column_um.abs_diff(6_058_000 / 300) < 400,
             "{number}: {}",
@@ -192,14 +199,14 @@ fn every_format_and_depth_gives_the_same_transmission_and_pixel_size() {
             "{number}: {}",
             strip.row_um
         );
-        assert_eq!(scan.size_type_assumed(&sized("22G1")), None);
+        assert_eq!(scan.size_type_assumed(&geometry_for("22G1")), None);
         assert_eq!(scan.size_type_assumed(&Geometry::default()), Some("22G1"));
     }
 }
 
 #[test]
-fn strips_hold_every_pixel_within_their_limits_and_a_tall_image_is_binned() {
-    let tall = imageops::resize(&drawn_in_eight_bits(), 500, 5_200, FilterType::Nearest);
+fn tall_image_is_binned_and_split_into_bounded_strips() {
+    let tall = imageops::resize(&synthetic_8_bit_scan(), 500, 5_200, FilterType::Nearest);
     let stated = Geometry {
         column_um: Some(20_000),
         row_um: Some(800),
@@ -219,38 +226,39 @@ fn strips_hold_every_pixel_within_their_limits_and_a_tall_image_is_binned() {
         assert_eq!(strip.container_rows, Some(RowRange { first: 300, end: 1_800 }));
         let pixels = &strip.energies[0].pixels;
         assert!(strip.height <= STRIP_ROWS_MAX && pixels.len() <= STRIP_SAMPLES_MAX);
-        let of_scan = |at: u32| scan.pixels[(at % scan.height * scan.width + next + at / scan.height) as usize];
-        assert!((0..).zip(pixels).all(|(at, pixel)| *pixel == of_scan(at)));
+        let scan_pixel =
+            |index: u32| scan.pixels[(index % scan.height * scan.width + next + index / scan.height) as usize];
+        assert!((0..).zip(pixels).all(|(index, pixel)| *pixel == scan_pixel(index)));
         next += strip.width;
     }
     assert_eq!(next, scan.width);
 }
 
 #[test]
-fn files_that_give_no_transmission_are_refused_with_the_cause() {
-    let refused = |bytes: &[u8]| Scan::read(bytes).unwrap_err();
-    let grey = drawn_in_eight_bits();
+fn rejects_unusable_image_files_with_specific_errors() {
+    let read_error = |bytes: &[u8]| Scan::read(bytes).unwrap_err();
+    let grey = synthetic_8_bit_scan();
     let mut inverted = grey.clone();
     imageops::invert(&mut inverted);
-    assert_eq!(refused(&encoded(inverted, ImageFormat::Png)), ScanError::Inverted);
+    assert_eq!(read_error(&encoded(inverted, ImageFormat::Png)), ScanError::Inverted);
     let orange = RgbImage::from_fn(500, 260, |x, y| Rgb([255, grey[(x, y)][0], grey[(x, y)][0] / 2]));
-    assert_eq!(refused(&encoded(orange, ImageFormat::Png)), ScanError::FalseColour);
-    assert!(refused(b"%PDF-1.7\n").to_string().contains("a PDF document"));
-    assert_eq!(refused(b""), ScanError::OtherType(None));
-    assert_eq!(refused(b"P5 60000 60000 255\n"), ScanError::TooLarge);
-    assert_eq!(refused(b"P5 2 2 255\nabcd"), ScanError::Size(2, 2));
+    assert_eq!(read_error(&encoded(orange, ImageFormat::Png)), ScanError::FalseColour);
+    assert!(read_error(b"%PDF-1.7\n").to_string().contains("a PDF document"));
+    assert_eq!(read_error(b""), ScanError::OtherType(None));
+    assert_eq!(read_error(b"P5 60000 60000 255\n"), ScanError::TooLarge);
+    assert_eq!(read_error(b"P5 2 2 255\nabcd"), ScanError::Size(2, 2));
     let png = encoded(grey, ImageFormat::Png);
-    for cut_short in [&png[..png.len() / 2], &gzipped(&png)[..40]] {
-        assert!(matches!(refused(cut_short), ScanError::Damaged(_)));
+    for truncated in [&png[..png.len() / 2], &gzipped(&png)[..40]] {
+        assert!(matches!(read_error(truncated), ScanError::Damaged(_)));
     }
-    assert_eq!(refused(&gzipped(&[0; 1 << 20]).repeat(257)), ScanError::TooLarge);
+    assert_eq!(read_error(&gzipped(&[0; 1 << 20]).repeat(257)), ScanError::TooLarge);
 }
 
 #[test]
-fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
-    let scan = Scan::read(&encoded(drawn(60_000), ImageFormat::Png)).unwrap();
-    type Spoil = fn(&mut Geometry);
-    let spoil: [(&str, Spoil); 5] = [
+fn invalid_geometry_error_names_field() {
+    let scan = Scan::read(&encoded(synthetic_scan(60_000), ImageFormat::Png)).unwrap();
+    type Mutation = fn(&mut Geometry);
+    let mutation: [(&str, Mutation); 5] = [
         ("size_type", |geometry| geometry.size_type = Some("big".to_owned())),
         ("column_um", |geometry| geometry.column_um = Some(u32::MAX)),
         ("row_um", |geometry| geometry.row_um = Some(0)),
@@ -259,9 +267,9 @@ fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
             geometry.container_rows = Some(RowRange { first: 9, end: 900 })
         }),
     ];
-    for (field, spoil) in spoil {
+    for (field, mutation) in mutation {
         let mut geometry = Geometry::default();
-        spoil(&mut geometry);
+        mutation(&mut geometry);
         let error = scan.strips(&geometry).unwrap_err().to_string();
         assert!(error.starts_with(field), "{error}");
     }
@@ -270,7 +278,7 @@ fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
 }
 
 /// Visually estimated container bounds in a real scan.
-struct Real {
+struct ExpectedBounds {
     size_type: &'static str,
     /// Columns of the container's ends in the uncropped image. `roof` is the row below the roof rail at mid-length.
     ends: (u32, u32),
@@ -278,54 +286,54 @@ struct Real {
     /// Acceptable rows for the bottom of the cargo: the far edge of the floor, or lower if the cargo hides that edge.
     floor: RangeInclusive<u32>,
     /// `ends` and `floor` in the cropped image.
-    cut: ((u32, u32), RangeInclusive<u32>),
+    cropped: ((u32, u32), RangeInclusive<u32>),
 }
 
-const REAL: [Real; 4] = [
-    Real {
+const REAL_SCAN_BOUNDS: [ExpectedBounds; 4] = [
+    ExpectedBounds {
         size_type: "22G1",
         ends: (8, 348),
         roof: 18,
         floor: 232..=272,
-        cut: ((16, 358), 245..=278),
+        cropped: ((16, 358), 245..=278),
     },
-    Real {
+    ExpectedBounds {
         size_type: "22G1",
         ends: (227, 473),
         roof: 32,
         floor: 165..=174,
-        cut: ((24, 516), 162..=170),
+        cropped: ((24, 516), 162..=170),
     },
-    Real {
+    ExpectedBounds {
         size_type: "45G1",
         ends: (9, 440),
         roof: 41,
         floor: 212..=235,
-        cut: ((22, 884), 203..=226),
+        cropped: ((22, 884), 203..=226),
     },
-    Real {
+    ExpectedBounds {
         size_type: "22G1",
         ends: (119, 326),
         roof: 32,
         floor: 160..=169,
-        cut: ((20, 432), 157..=165),
+        cropped: ((20, 432), 157..=165),
     },
 ];
 
 /// Reads each real scan from `name`, with `#` replaced by its index. Returns an empty list if the external test data is
 /// absent.
-fn real_files(name: &str) -> Vec<(&'static Real, Vec<u8>)> {
+fn real_files(name: &str) -> Vec<(&'static ExpectedBounds, Vec<u8>)> {
     let data = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let Some(data) = data.filter(|data| data.join("recorded").is_dir()) else {
         portcullis_test_support::Missing::OutsideData.skip("recorded");
         return Vec::new();
     };
     let read = |number: usize| std::fs::read(data.join("recorded").join(name.replace('#', &number.to_string())));
-    let files = (0..REAL.len()).map(|number| read(number).expect("a real scan"));
-    REAL.iter().zip(files).collect()
+    let files = (0..REAL_SCAN_BOUNDS.len()).map(|number| read(number).expect("a real scan"));
+    REAL_SCAN_BOUNDS.iter().zip(files).collect()
 }
 
-fn real_images() -> Vec<(&'static Real, GrayImage)> {
+fn real_images() -> Vec<(&'static ExpectedBounds, GrayImage)> {
     let decode = |(real, file): (_, Vec<u8>)| (real, image::load_from_memory(&file).expect("a JPEG").into_luma8());
     real_files("xray-original/0#.jpg").into_iter().map(decode).collect()
 }
@@ -336,19 +344,22 @@ fn real_images() -> Vec<(&'static Real, GrayImage)> {
 fn outline_of(file: &[u8], size_type: &str) -> Outline {
     let scan = Scan::read(file).expect("a readable scan");
     assert_eq!(scan.size_type_assumed(&Geometry::default()), Some(size_type));
-    let interpreter = passed(View::Side, &scan.strips(&Geometry::default()).expect("strips"));
+    let interpreter = run_interpreter(View::Side, &scan.strips(&Geometry::default()).expect("strips"));
     let manifest = Manifest {
         size_type: size_type.into(),
         ..Manifest::default()
     };
     let result = interpreter.interpret(&manifest);
-    let wrong = [
+    let unexpected = [
         FindingCode::BeamUnsteady,
         FindingCode::OutlineUnknown,
         FindingCode::RowsDead,
     ];
     assert!(
-        result.findings.iter().all(|finding| !wrong.contains(&finding.code)),
+        result
+            .findings
+            .iter()
+            .all(|finding| !unexpected.contains(&finding.code)),
         "{result:?}"
     );
     assert_ne!(result.ability, Ability::Shielded, "{result:?}");
@@ -357,14 +368,14 @@ fn outline_of(file: &[u8], size_type: &str) -> Outline {
     outline
 }
 
-impl Real {
+impl ExpectedBounds {
     /// `to_original` maps coordinates in the transformed image back to the uncropped original.
     #[track_caller]
-    fn assert_box(&self, corners: Corners, original: impl Fn(f64, f64) -> (f64, f64)) {
-        let [a, b, c, d] = corners.map(|(x, y)| original(f64::from(x), f64::from(y)));
-        let (one, other) = (a.0.midpoint(d.0), b.0.midpoint(c.0));
-        let near = |found: f64, right: u32| (found - f64::from(right)).abs() <= 5.0;
-        let ends = near(one.min(other), self.ends.0) && near(one.max(other), self.ends.1);
+    fn assert_box(&self, corners: Corners, to_original: impl Fn(f64, f64) -> (f64, f64)) {
+        let [a, b, c, d] = corners.map(|(x, y)| to_original(f64::from(x), f64::from(y)));
+        let (first_end, second_end) = (a.0.midpoint(d.0), b.0.midpoint(c.0));
+        let near = |found: f64, expected: u32| (found - f64::from(expected)).abs() <= 5.0;
+        let ends = near(first_end.min(second_end), self.ends.0) && near(first_end.max(second_end), self.ends.1);
         let floor = self.floor.contains(&(c.1.midpoint(d.1).round() as u32));
         let roof = near(a.1.midpoint(b.1), self.roof);
         assert!(ends && roof && floor, "{:?}: {:.0?}", self.ends, [a, b, c, d]);
@@ -372,7 +383,7 @@ impl Real {
 }
 
 #[test]
-fn real_scans_are_located_uncut_and_cut() {
+fn locates_container_in_original_and_cropped_real_scans() {
     for (real, file) in real_files("xray-original/0#.jpg") {
         let outline = outline_of(&file, real.size_type);
         assert_eq!(outline.boxes.len(), 1);
@@ -380,18 +391,18 @@ fn real_scans_are_located_uncut_and_cut() {
     }
     for (real, file) in real_files("xray/0#.pgm.gz") {
         let [left, _, right, bottom] = bounds(outline_of(&file, real.size_type).boxes[0]);
-        let ((front, doors), floor) = &real.cut;
+        let ((front, doors), floor) = &real.cropped;
         let ends = left.abs_diff(*front) <= 5 && right.abs_diff(*doors) <= 5;
         assert!(ends && floor.contains(&bottom), "{left} {right} {bottom}");
     }
 }
 
 #[test]
-fn real_scans_are_located_mirrored_rescaled_and_turned() {
+fn locates_container_in_mirrored_rescaled_and_rotated_real_scans() {
     for (real, image) in real_images() {
         let (width, height) = (f64::from(image.width()), f64::from(image.height()));
-        let found = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), real.size_type).boxes[0];
-        real.assert_box(found(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
+        let locate = |image: GrayImage| outline_of(&encoded(image, ImageFormat::Tiff), real.size_type).boxes[0];
+        real.assert_box(locate(imageops::flip_horizontal(&image)), |x, y| (width - x, y));
         for (across, down) in [(2.3, 1.6), (0.85, 1.0)] {
             let scaled = imageops::resize(
                 &image,
@@ -399,23 +410,23 @@ fn real_scans_are_located_mirrored_rescaled_and_turned() {
                 (height * down) as u32,
                 FilterType::Triangle,
             );
-            real.assert_box(found(scaled), |x, y| (x / across, y / down));
+            real.assert_box(locate(scaled), |x, y| (x / across, y / down));
         }
         for degrees in [-2.0_f64, 2.0] {
             const MARGIN: u32 = 15;
             let (sin, cos) = degrees.to_radians().sin_cos();
-            let original = |x: f64, y: f64| {
+            let to_original = |x: f64, y: f64| {
                 let (x, y) = (
                     x - f64::from(MARGIN) - width / 2.0,
                     y - f64::from(MARGIN) - height / 2.0,
                 );
                 (cos * x + sin * y + width / 2.0, cos * y - sin * x + height / 2.0)
             };
-            let turned = GrayImage::from_fn(image.width() + 2 * MARGIN, image.height() + MARGIN, |x, y| {
-                let (x, y) = original(f64::from(x), f64::from(y));
+            let rotated = GrayImage::from_fn(image.width() + 2 * MARGIN, image.height() + MARGIN, |x, y| {
+                let (x, y) = to_original(f64::from(x), f64::from(y));
                 imageops::interpolate_bilinear(&image, x as f32, y as f32).unwrap_or(Luma([254]))
             });
-            real.assert_box(found(turned), original);
+            real.assert_box(locate(rotated), to_original);
         }
     }
 }
@@ -446,22 +457,22 @@ fn real_scans_are_located_with_a_cab_or_a_second_box_pasted_in() {
 }
 
 #[test]
-fn a_scan_that_is_cut_through_the_container_is_not_stretched_to_a_whole_one() {
+fn partial_container_is_not_stretched_to_full_length() {
     let whole = image::load_from_memory(include_bytes!("../../../../docs/samples/hidden.png")).unwrap();
     let cut = Scan::read(&encoded(whole.crop_imm(0, 0, 690, whole.height()), ImageFormat::Png)).unwrap();
     let manifest = Manifest {
         size_type: "45G1".into(),
         ..Manifest::default()
     };
-    let result = passed(View::Side, &cut.strips(&sized("45G1")).unwrap()).interpret(&manifest);
+    let result = run_interpreter(View::Side, &cut.strips(&geometry_for("45G1")).unwrap()).interpret(&manifest);
     let missing = result
         .findings
         .iter()
-        .any(|one| one.code == FindingCode::ColumnsMissing);
+        .any(|finding| finding.code == FindingCode::ColumnsMissing);
     assert!(result.ability == Ability::Shielded && missing, "{result:?}");
 
     let middle = Scan::read(&encoded(whole.crop_imm(300, 0, 390, whole.height()), ImageFormat::Png)).unwrap();
-    let error = middle.strips(&sized("45G1")).unwrap_err().to_string();
+    let error = middle.strips(&geometry_for("45G1")).unwrap_err().to_string();
     assert!(
         error.contains("an end of the container is outside the image"),
         "{error}"
@@ -469,17 +480,19 @@ fn a_scan_that_is_cut_through_the_container_is_not_stretched_to_a_whole_one() {
 }
 
 #[test]
-fn blank_columns_are_left_out_of_an_image_that_is_too_long() {
-    let vehicle = drawn_in_eight_bits();
+fn skips_blank_columns_in_overlong_image() {
+    let vehicle = synthetic_8_bit_scan();
     let long = GrayImage::from_fn(1_700, 260, |x, y| match x {
         600..1_100 => vehicle[(x - 600, y)],
         _ => Luma([0]),
     });
     let strips = Scan::read(&encoded(long, ImageFormat::Png))
         .unwrap()
-        .strips(&sized("22G1"))
+        .strips(&geometry_for("22G1"))
         .unwrap();
-    let outline = passed(View::Side, &strips).outline(&Manifest::default()).unwrap();
+    let outline = run_interpreter(View::Side, &strips)
+        .outline(&Manifest::default())
+        .unwrap();
     let [left, _, right, _] = bounds(outline.boxes[0]);
     assert!(
         outline.whole && left.abs_diff(700) <= 3 && right.abs_diff(1_000) <= 3,

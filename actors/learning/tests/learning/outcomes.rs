@@ -8,33 +8,33 @@ use portcullis_domain::policy::Policy;
 use portcullis_learning::evaluate::{FusionInput, FusionReport, fusion};
 use portcullis_learning::policy::outcomes::{LearnedFromOutcomes, Outcomes, OutcomesError};
 use portcullis_learning::policy::{LearnOptions, Learned, learn_in};
-use portcullis_learning::world::{Drawn, Stratified, World};
+use portcullis_learning::world::{Stratified, WeightedContainer, World};
 use serde_json::{Value, json};
 
 const CONTAINERS: u64 = 45_000;
 
-fn calm() -> World {
+fn calm_scenario() -> World {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds/calm.toml");
     World::load(&path).unwrap()
 }
 
-fn quiet(_: u64, _: u64) {}
+fn no_progress(_: u64, _: u64) {}
 
 /// Builds the JSON outcome record of a sampled container.
-fn line(world: &World, index: u64, drawn: &Drawn, selection: &str, probability: f64) -> Value {
+fn outcome_record(world: &World, index: u64, drawn: &WeightedContainer, selection: &str, probability: f64) -> Value {
     let evidence: Vec<Value> = drawn
         .container
         .evidence(world)
         .iter()
-        .map(|one| {
-            let step = one.total().unwrap();
+        .map(|source| {
+            let step = source.total().unwrap();
             let weights: Value = ThreatFamily::ALL
                 .into_iter()
                 .map(|family| (family.as_str().to_owned(), json!(step.weights.of(family))))
                 .collect::<serde_json::Map<_, _>>()
                 .into();
             json!({
-                "modality": one.modality.as_str(), "ability": step.ability.as_str(), "sample": step.sample.0,
+                "modality": source.modality.as_str(), "ability": step.ability.as_str(), "sample": step.sample.0,
                 "weights": weights,
             })
         })
@@ -48,18 +48,18 @@ fn line(world: &World, index: u64, drawn: &Drawn, selection: &str, probability: 
 
 /// Generates a JSON Lines outcome file from a scenario. `select` returns each container's selection method (random or
 /// targeted) and the probability of including it.
-fn file(world: &World, seed: u64, select: impl Fn(&Drawn) -> (&'static str, f64)) -> String {
+fn outcome_file(world: &World, seed: u64, select: impl Fn(&WeightedContainer) -> (&'static str, f64)) -> String {
     let sample = Stratified::new(world, CONTAINERS, 24.0, seed);
     // The stratified sample oversamples threats. Model that as a higher examination probability.
-    let rarest = sample.iter().map(|drawn| drawn.weight).fold(f64::INFINITY, f64::min);
+    let min_weight = sample.iter().map(|drawn| drawn.weight).fold(f64::INFINITY, f64::min);
     let mut text = String::new();
     for (index, drawn) in (0..).zip(sample.iter()) {
         let (selection, chance) = select(&drawn);
         // Golden-ratio steps fill the unit interval evenly.
         let draw = (index as f64 * 0.618_033_988_749_894_9).fract();
         if draw < chance {
-            let probability = chance * rarest / drawn.weight;
-            writeln!(text, "{}", line(world, index, &drawn, selection, probability)).unwrap();
+            let probability = chance * min_weight / drawn.weight;
+            writeln!(text, "{}", outcome_record(world, index, &drawn, selection, probability)).unwrap();
         }
     }
     text
@@ -69,38 +69,38 @@ fn outcomes(text: &str) -> Result<Outcomes, OutcomesError> {
     Outcomes::read(text.as_bytes(), "outcomes.jsonl")
 }
 
-fn learned(text: &str) -> LearnedFromOutcomes {
+fn train_policy(text: &str) -> LearnedFromOutcomes {
     outcomes(text)
         .unwrap()
-        .learn(None, &LearnOptions::default(), &quiet)
+        .learn(None, &LearnOptions::default(), &no_progress)
         .unwrap()
 }
 
-fn measured(world: &World, learned: &Learned) -> FusionReport {
+fn evaluate_policy(world: &World, learned: &Learned) -> FusionReport {
     let input = FusionInput {
         claims: Some(&learned.claims),
         ..FusionInput::new(world, &learned.policy, 60_000, 9)
     };
-    fusion(&input, &quiet)
+    fusion(&input, &no_progress)
 }
 
 /// Returns the X-ray evidence weight for undeclared goods, which these tests use to target examinations.
-fn suspicion(world: &World, drawn: &Drawn) -> i32 {
+fn suspicion(world: &World, drawn: &WeightedContainer) -> i32 {
     drawn
         .container
         .evidence(world)
         .iter()
-        .filter(|one| one.modality == Modality::Radiography)
-        .map(|one| one.total().unwrap().weights.of(ThreatFamily::Undeclared))
+        .filter(|evidence| evidence.modality == Modality::Radiography)
+        .map(|evidence| evidence.total().unwrap().weights.of(ThreatFamily::Undeclared))
         .sum()
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
-    let world = calm();
-    let from_file = learned(&file(&world, 21, |_| ("random", 1.0)));
-    let from_world = learn_in(&world, CONTAINERS, &LearnOptions::default(), &quiet).unwrap();
+fn training_on_sampled_file_matches_training_on_scenario() {
+    let world = calm_scenario();
+    let from_file = train_policy(&outcome_file(&world, 21, |_| ("random", 1.0)));
+    let from_world = learn_in(&world, CONTAINERS, &LearnOptions::default(), &no_progress).unwrap();
     assert!(from_file.kept.is_empty());
     let (a, b) = (from_file.learned.claims, from_world.claims);
     for (a, b) in [
@@ -110,7 +110,10 @@ fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
     ] {
         assert!(a.agrees_with(&b), "{a:?} {b:?}");
     }
-    let (a, b) = (measured(&world, &from_file.learned), measured(&world, &from_world));
+    let (a, b) = (
+        evaluate_policy(&world, &from_file.learned),
+        evaluate_policy(&world, &from_world),
+    );
     assert!(
         a.measure.missed.agrees_with(&b.measure.missed),
         "{:?} {:?}",
@@ -122,28 +125,28 @@ fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn exams_aimed_at_suspects_teach_the_truth_if_the_chance_of_selection_is_given_and_else_they_do_not() {
-    let world = calm();
+fn selection_probabilities_correct_targeting_bias() {
+    let world = calm_scenario();
     // Examine every suspicious container and a random 25 % of the rest.
-    let text = file(&world, 22, |drawn| {
+    let text = outcome_file(&world, 22, |drawn| {
         if suspicion(&world, drawn) > 0 {
             ("targeted", 1.0)
         } else {
             ("random", 0.25)
         }
     });
-    let weighted = learned(&text);
-    let report = measured(&world, &weighted.learned);
+    let weighted = train_policy(&text);
+    let report = evaluate_policy(&world, &weighted.learned);
     let claims = weighted.learned.claims;
     assert!(
         report.measure.missed.agrees_with(&claims.missed),
         "{:?} {claims:?}",
         report.measure.missed
     );
-    let needless = report.measure.needless_review;
+    let false_positives = report.measure.needless_review;
     assert!(
-        (needless.value - claims.needless_review.value).abs() < 0.015,
-        "{needless:?} {claims:?}"
+        (false_positives.value - claims.needless_review.value).abs() < 0.015,
+        "{false_positives:?} {claims:?}"
     );
     // Undeclared goods are in 2 % of the containers: odds of -16.9 decibans.
     let prior = |learned: &LearnedFromOutcomes| {
@@ -164,48 +167,52 @@ fn exams_aimed_at_suspects_teach_the_truth_if_the_chance_of_selection_is_given_a
             format!("{line}\n")
         })
         .collect();
-    assert!(prior(&learned(&flat)) > -10_000);
+    assert!(prior(&train_policy(&flat)) > -10_000);
 }
 
 #[test]
-fn targeted_exams_alone_teach_nothing_and_it_is_said_what_is_missing() {
-    let world = calm();
-    let text = file(&world, 23, |drawn| {
+fn rejects_outcomes_without_random_sample() {
+    let world = calm_scenario();
+    let text = outcome_file(&world, 23, |drawn| {
         let suspect = suspicion(&world, drawn) > 0;
         ("targeted", if suspect { 1.0 } else { 0.0 })
     });
-    let refused = outcomes(&text).unwrap_err().to_string();
+    let error = outcomes(&text).unwrap_err().to_string();
     assert!(
-        refused.contains("random sample") && refused.contains("at least 300"),
-        "{refused}"
+        error.contains("random sample") && error.contains("at least 300"),
+        "{error}"
     );
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn families_without_examples_keep_their_rules_if_there_is_a_policy_to_keep_them_from() {
-    let world = calm();
-    let text: String = file(&world, 24, |_| ("random", 1.0))
+fn families_without_examples_inherit_base_policy_rules() {
+    let world = calm_scenario();
+    let text: String = outcome_file(&world, 24, |_| ("random", 1.0))
         .lines()
         .filter(|line| !line.contains("\"people\"]") && !line.contains("\"nuclear\"]"))
         .map(|line| format!("{line}\n"))
         .collect();
     let outcomes = outcomes(&text).unwrap();
-    let refused = outcomes
-        .learn(None, &LearnOptions::default(), &quiet)
+    let error = outcomes
+        .learn(None, &LearnOptions::default(), &no_progress)
         .unwrap_err()
         .to_string();
     for word in ["nuclear (0)", "people (0)", "needs 30", "a guarantee 57", "--base"] {
-        assert!(refused.contains(word), "{refused}");
+        assert!(error.contains(word), "{error}");
     }
     let mut base = Policy::first();
     base.name = "base".to_owned();
     let learned = outcomes
-        .learn(Some(base.clone()), &LearnOptions::default(), &quiet)
+        .learn(Some(base.clone()), &LearnOptions::default(), &no_progress)
         .unwrap();
     assert_eq!(learned.kept, ["nuclear", "people"]);
     for rule in &learned.learned.policy.families {
-        let before = base.families.iter().find(|one| one.family == rule.family).unwrap();
+        let before = base
+            .families
+            .iter()
+            .find(|base_rule| base_rule.family == rule.family)
+            .unwrap();
         let kept = learned.kept.contains(&rule.family.as_str());
         assert_eq!(rule == before, kept, "{rule:?}");
     }
@@ -217,7 +224,7 @@ fn families_without_examples_keep_their_rules_if_there_is_a_policy_to_keep_them_
 }
 
 #[test]
-fn hostile_files_are_refused_with_line_and_field() {
+fn malformed_file_error_reports_line_and_field() {
     let good = r#"{"container":"A1","selection":"random","sampling_probability":1,"content":[],"evidence":[]}"#;
     for (text, line, field) in [
         (format!("{good}\n{{\"container\":3}}"), 2, ""),
@@ -229,12 +236,12 @@ fn hostile_files_are_refused_with_line_and_field() {
     ] {
         match outcomes(&text).unwrap_err() {
             OutcomesError::Line {
-                line: at,
-                field: found,
+                line: actual_line,
+                field: actual_field,
                 why,
                 ..
             } => {
-                assert_eq!((at, found.as_str()), (line, field), "{why}");
+                assert_eq!((actual_line, actual_field.as_str()), (line, field), "{why}");
             }
             other => panic!("{other}"),
         }
@@ -246,7 +253,7 @@ fn hostile_files_are_refused_with_line_and_field() {
 }
 
 #[test]
-fn containers_that_stand_for_very_different_numbers_know_too_little() {
+fn rejects_small_effective_sample_size() {
     let mut text = String::new();
     for index in 0..1_000 {
         let probability = if index < 5 { 1e-4 } else { 1.0 };

@@ -9,38 +9,38 @@ use portcullis_learning::evaluate::{FusionInput, FusionReport, fusion};
 use portcullis_learning::policy::{Labelled, LearnError, LearnOptions, Learned, learn, learn_in};
 use portcullis_learning::world::{Stratified, World};
 
-fn world(name: &str) -> World {
+fn load_scenario(name: &str) -> World {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds");
     World::load(&folder.join(format!("{name}.toml"))).unwrap()
 }
 
-fn quiet(_: u64, _: u64) {}
+fn no_progress(_: u64, _: u64) {}
 
-fn evaluated(world: &World, learned: &Learned, containers: u64) -> FusionReport {
+fn evaluate_policy(world: &World, learned: &Learned, containers: u64) -> FusionReport {
     let input = FusionInput {
         claims: Some(&learned.claims),
         ..FusionInput::new(world, &learned.policy, containers, 2)
     };
-    fusion(&input, &quiet)
+    fusion(&input, &no_progress)
 }
 
-fn learned(world: &World, containers: u64) -> Learned {
-    learn_in(world, containers, &LearnOptions::default(), &quiet).unwrap()
+fn train_policy(world: &World, containers: u64) -> Learned {
+    learn_in(world, containers, &LearnOptions::default(), &no_progress).unwrap()
 }
 
 /// Returns the policy and report for the `calm` scenario, trained once and shared between tests.
-fn calm() -> &'static (Learned, FusionReport) {
+fn calm_fixture() -> &'static (Learned, FusionReport) {
     static CALM: OnceLock<(Learned, FusionReport)> = OnceLock::new();
     CALM.get_or_init(|| {
-        let learned = learned(&world("calm"), 100_000);
-        let report = evaluated(&world("calm"), &learned, 100_000);
+        let learned = train_policy(&load_scenario("calm"), 100_000);
+        let report = evaluate_policy(&load_scenario("calm"), &learned, 100_000);
         (learned, report)
     })
 }
 
 #[test]
-fn in_calm_few_threats_are_missed_within_the_budgets() {
-    let (learned, report) = calm();
+fn calm_scenario_has_low_miss_rate_within_budgets() {
+    let (learned, report) = calm_fixture();
     let measure = &report.measure;
     assert!(measure.missed.value <= 0.035, "{report:#?}");
     // Thresholds are fitted on a third of the samples. Those 16,000 compliant containers estimate a 10 % rate to within
@@ -58,23 +58,23 @@ fn in_calm_few_threats_are_missed_within_the_budgets() {
 }
 
 #[test]
-fn what_a_policy_claims_is_what_it_does() {
-    let (_, report) = calm();
+fn claimed_error_rates_match_measured_rates() {
+    let (_, report) = calm_fixture();
     let measure = &report.measure;
-    let needless = measure.needless_review.value + measure.needless_exam.value;
+    let false_positive_rate = measure.needless_review.value + measure.needless_exam.value;
     assert!(
         (measure.claimed_missed.value - measure.missed.value).abs() <= 0.005,
         "{report:#?}"
     );
     assert!(
-        (measure.claimed_needless.value - needless).abs() <= 0.005,
+        (measure.claimed_needless.value - false_positive_rate).abs() <= 0.005,
         "{report:#?}"
     );
 }
 
 #[test]
-fn every_family_is_held_from_the_same_odds_on() {
-    let (learned, _) = calm();
+fn all_families_share_the_same_thresholds() {
+    let (learned, _) = calm_fixture();
     let families = &learned.policy.families;
     let first = families[0];
     assert!(first.review < first.exam, "{first:?}");
@@ -85,13 +85,13 @@ fn every_family_is_held_from_the_same_odds_on() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_container_that_could_not_be_seen_is_never_released() {
-    let (learned, report) = calm();
+fn inconclusive_scan_is_never_released() {
+    let (learned, report) = calm_fixture();
     let required = &learned.policy.required;
     assert!(
         required
             .iter()
-            .any(|one| one.modality == Modality::Radiography && one.otherwise > Tier::Release)
+            .any(|requirement| requirement.modality == Modality::Radiography && requirement.otherwise > Tier::Release)
     );
     assert!((0.007..0.013).contains(&report.measure.unseen.value), "{report:#?}");
     // The false positive review rate includes inconclusive scans.
@@ -100,54 +100,57 @@ fn a_container_that_could_not_be_seen_is_never_released() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn the_naive_sum_claims_5_percent_and_is_9_9_where_sensors_share_errors() {
-    let correlated = world("correlated");
+fn naive_sum_underestimates_false_positives_with_correlated_sensors() {
+    let correlated = load_scenario("correlated");
     let options = LearnOptions {
         needless_review: 0.04,
         needless_exam: 0.01,
         ..LearnOptions::default()
     };
-    let learned = learn_in(&correlated, 60_000, &options, &quiet).unwrap();
+    let learned = learn_in(&correlated, 60_000, &options, &no_progress).unwrap();
     let input = FusionInput {
         claims: Some(&learned.claims),
         needless_review: 0.04,
         needless_exam: 0.01,
         ..FusionInput::new(&correlated, &learned.policy, 60_000, 2)
     };
-    let report = fusion(&input, &quiet);
+    let report = fusion(&input, &no_progress);
     let naive = &report.naive;
-    let needless = naive.needless_review.value + naive.needless_exam.value;
+    let false_positive_rate = naive.needless_review.value + naive.needless_exam.value;
     assert!((naive.claimed_needless.value - 0.05).abs() < 0.005, "{report:#?}");
-    assert!((needless - 0.099).abs() < 0.006, "{report:#?}");
+    assert!((false_positive_rate - 0.099).abs() < 0.006, "{report:#?}");
     // The trained policy accounts for the correlation.
     let measure = &report.measure;
-    let needless = measure.needless_review.value + measure.needless_exam.value;
+    let false_positive_rate = measure.needless_review.value + measure.needless_exam.value;
     assert!(
-        (measure.claimed_needless.value - needless).abs() <= 0.006,
+        (measure.claimed_needless.value - false_positive_rate).abs() <= 0.006,
         "{report:#?}"
     );
-    assert!((needless - 0.05).abs() < 0.006, "{report:#?}");
+    assert!((false_positive_rate - 0.05).abs() < 0.006, "{report:#?}");
 }
 
 #[test]
-fn the_same_seed_gives_the_same_policy_and_the_same_report() {
-    let rush = world("rush");
-    let (first, second) = (learned(&rush, 9_000), learned(&rush, 9_000));
+fn policy_and_report_are_determined_by_seed() {
+    let rush = load_scenario("rush");
+    let (first, second) = (train_policy(&rush, 9_000), train_policy(&rush, 9_000));
     assert_eq!(first.policy, second.policy);
-    assert_eq!(evaluated(&rush, &first, 6_000), evaluated(&rush, &second, 6_000));
+    assert_eq!(
+        evaluate_policy(&rush, &first, 6_000),
+        evaluate_policy(&rush, &second, 6_000)
+    );
     let options = LearnOptions {
         seed: 5,
         ..LearnOptions::default()
     };
-    let other = learn_in(&rush, 9_000, &options, &quiet).unwrap();
+    let other = learn_in(&rush, 9_000, &options, &no_progress).unwrap();
     assert_ne!(first.policy.digest(), other.policy.digest());
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
-    let policy = &calm().0;
-    let report = evaluated(&world("drifting"), policy, 20_000);
+fn detects_drift_with_few_false_alarms() {
+    let policy = &calm_fixture().0;
+    let report = evaluate_policy(&load_scenario("drifting"), policy, 20_000);
     let alarm = report.drift.alarm_after.unwrap();
     eprintln!("{:?}", report.drift);
     assert!((100..3_000).contains(&alarm), "{:?}", report.drift);
@@ -155,9 +158,13 @@ fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
     assert_eq!(report.drift.false_alarms, 0);
     // The policy claims at most one false alarm per 100,000 containers. At that rate, the chance of 5 or more in these
     // 100,000 is 1 in 270.
-    let calm = world("calm");
+    let calm = load_scenario("calm");
     let counts = (0..5).map(|seed| {
-        let drift = fusion(&FusionInput::new(&calm, &policy.policy, 20_000, 10 + seed), &quiet).drift;
+        let drift = fusion(
+            &FusionInput::new(&calm, &policy.policy, 20_000, 10 + seed),
+            &no_progress,
+        )
+        .drift;
         assert_eq!((drift.watched, drift.false_alarm_every), (20_000, 100_000));
         drift.false_alarms
     });
@@ -165,8 +172,8 @@ fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
 }
 
 #[test]
-fn what_a_policy_expects_is_what_the_world_is_like() {
-    let watch = calm().0.policy.watch.as_ref().unwrap();
+fn drift_baselines_match_scenario_statistics() {
+    let watch = calm_fixture().0.policy.watch.as_ref().unwrap();
     // Scores are normal and weights are linear in the score. Without a threat, the sum over six families therefore has
     // mean -6 d'^2 / 2 and standard deviation 6 d' nats, at 4,343 milli-decibans per nat. The 2.6 % of containers with
     // threats shift both slightly.
@@ -175,23 +182,26 @@ fn what_a_policy_expects_is_what_the_world_is_like() {
         (Modality::Radiography, 2.84),
         (Modality::Weighbridge, 1.0),
     ] {
-        let found = watch.weight(modality).unwrap();
+        let baseline = watch.weight(modality).unwrap();
         let (mean, deviation) = (-13_029.0 * d_prime * d_prime, 26_058.0 * d_prime);
-        assert!((f64::from(found.mean) - mean).abs() < 0.1 * deviation, "{found:?}");
         assert!(
-            (f64::from(found.deviation) - deviation).abs() < 0.08 * deviation,
-            "{found:?}"
+            (f64::from(baseline.mean) - mean).abs() < 0.1 * deviation,
+            "{baseline:?}"
+        );
+        assert!(
+            (f64::from(baseline.deviation) - deviation).abs() < 0.08 * deviation,
+            "{baseline:?}"
         );
         // For a normal distribution, the CUSUM allowance would be 0.25^2 / 2 = 0.03125 nats.
-        for toll in [found.rise_toll, found.fall_toll] {
-            assert!((31_250..42_000).contains(&toll), "{found:?}");
+        for allowance in [baseline.rise_toll, baseline.fall_toll] {
+            assert!((31_250..42_000).contains(&allowance), "{baseline:?}");
         }
     }
-    let unseen = watch.shares.iter().find(|one| one.share == Share::Unseen).unwrap();
+    let unseen = watch.shares.iter().find(|chart| chart.share == Share::Unseen).unwrap();
     assert!((9_000..13_000).contains(&unseen.ppm), "{unseen:?}");
     // 1 % of scans are inconclusive. In a fifth of those, the other sensors (joint d' 1.75) indicate a threat:
     // Phi(-1.75 / 2).
-    let hiding = watch.shares.iter().find(|one| one.share == Share::Hiding).unwrap();
+    let hiding = watch.shares.iter().find(|chart| chart.share == Share::Hiding).unwrap();
     assert!((1_700..3_200).contains(&hiding.ppm), "{hiding:?}");
     // There are 12 CUSUM charts: two for each of four sensors, and one for each of four monitored rates.
     assert_eq!(watch.limit, 13_997_833, "ln (12 x 100,000)");
@@ -200,13 +210,13 @@ fn what_a_policy_expects_is_what_the_world_is_like() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn threats_that_begin_to_shield_themselves_are_noticed_and_none_is_released_for_it() {
-    let (learned, calm) = calm();
-    let adversary = world("adversary");
+fn adversarial_shielding_raises_alarm_without_increasing_misses() {
+    let (learned, calm) = calm_fixture();
+    let adversary = load_scenario("adversary");
     // Threats are in 2.6 % of containers, and a fifth of them are shielded.
     for seed in 0..6 {
         let input = FusionInput::new(&adversary, &learned.policy, 20_000, 20 + seed);
-        let report = fusion(&input, &quiet);
+        let report = fusion(&input, &no_progress);
         eprintln!("{:?}", report.drift);
         assert!(report.drift.alarm_after.is_some(), "{:?}", report.drift);
         assert!(report.measure.missed.value <= calm.measure.missed.high, "{report:#?}");
@@ -215,37 +225,37 @@ fn threats_that_begin_to_shield_themselves_are_noticed_and_none_is_released_for_
 
 #[test]
 #[ignore = "slow: models"]
-fn another_port_than_the_one_learned_in_is_noticed_by_what_changed() {
-    let (learned, _) = calm();
-    let home = world("calm");
+fn drift_alarm_identifies_shift_from_training_scenario() {
+    let (learned, _) = calm_fixture();
+    let training_scenario = load_scenario("calm");
     let alarm = |world: &World| {
         let input = FusionInput {
-            calibrated_in: Some(&home),
+            calibrated_in: Some(&training_scenario),
             ..FusionInput::new(world, &learned.policy, 10_000, 2)
         };
-        fusion(&input, &quiet).drift
+        fusion(&input, &no_progress).drift
     };
     // First ten times as many inconclusive scans, then twice as many threats.
-    let unseen = alarm(&world("hidden"));
+    let unseen = alarm(&load_scenario("hidden"));
     assert_eq!(unseen.alarm_by.as_deref(), Some("unseen rises"));
-    let mut dangerous = world("calm");
+    let mut dangerous = load_scenario("calm");
     for share in &mut dangerous.threat_share {
         *share *= 2.0;
     }
     let base_rate = alarm(&dangerous);
     assert_eq!(base_rate.alarm_by.as_deref(), Some("examined rises"));
-    for found in [unseen, base_rate] {
+    for drift in [unseen, base_rate] {
         assert!(
-            found.alarm_after.unwrap() < 6_000 && found.false_alarms == 0,
-            "{found:?}"
+            drift.alarm_after.unwrap() < 6_000 && drift.false_alarms == 0,
+            "{drift:?}"
         );
     }
 }
 
 #[test]
 #[ignore = "slow: models"]
-fn a_report_has_the_keys_that_its_readers_know() {
-    let json = serde_json::to_value(&calm().1).unwrap();
+fn report_json_has_expected_keys() {
+    let json = serde_json::to_value(&calm_fixture().1).unwrap();
     for key in [
         "missed",
         "needless_review",
@@ -271,10 +281,10 @@ fn a_report_has_the_keys_that_its_readers_know() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_policy_without_claims_is_asked_for_those_of_its_table() {
-    let (learned, _) = calm();
-    let calm = world("calm");
-    let measure = fusion(&FusionInput::new(&calm, &learned.policy, 30_000, 3), &quiet).measure;
+fn missing_claims_are_derived_from_calibration_table() {
+    let (learned, _) = calm_fixture();
+    let calm = load_scenario("calm");
+    let measure = fusion(&FusionInput::new(&calm, &learned.policy, 30_000, 3), &no_progress).measure;
     assert!(
         (measure.claimed_missed.value - measure.missed.value).abs() < 0.01,
         "{measure:#?}"
@@ -297,24 +307,24 @@ fn labelled(world: &World, containers: u64) -> Vec<Labelled> {
 }
 
 #[test]
-fn too_few_labelled_outcomes_are_refused_and_few_positives_guarantee_nothing() {
-    let calm = world("calm");
+fn rejects_small_sample_and_gives_no_guarantee_without_positives() {
+    let calm = load_scenario("calm");
     let options = LearnOptions::default();
-    let error = learn(&labelled(&calm, 200), &options, &quiet).unwrap_err();
+    let error = learn(&labelled(&calm, 200), &options, &no_progress).unwrap_err();
     assert!(matches!(error, LearnError::TooFew { .. }), "{error}");
     // Keep only narcotics, so the other families have no positives.
     let mut samples = labelled(&calm, 6_000);
-    samples.retain(|one| one.content.is_none_or(|family| family == ThreatFamily::Narcotics));
-    let learned = learn(&samples, &options, &quiet).unwrap();
+    samples.retain(|sample| sample.content.is_none_or(|family| family == ThreatFamily::Narcotics));
+    let learned = learn(&samples, &options, &no_progress).unwrap();
     let nuclear = &learned.report.families["nuclear"].guarantee;
     assert!(!nuclear.enough && !nuclear.holds && nuclear.positives == 0);
     assert_eq!(learned.policy.check(), Ok(()));
 }
 
 #[test]
-fn a_guarantee_that_comes_first_is_kept_and_costs_reviews() {
-    let hidden = world("hidden");
-    let budget_first = learned(&hidden, 30_000);
+fn prioritised_guarantee_holds_at_cost_of_more_reviews() {
+    let hidden = load_scenario("hidden");
+    let budget_first = train_policy(&hidden, 30_000);
     assert!(
         budget_first
             .report
@@ -326,22 +336,22 @@ fn a_guarantee_that_comes_first_is_kept_and_costs_reviews() {
         guarantee_first: true,
         ..LearnOptions::default()
     };
-    let learned = learn_in(&hidden, 30_000, &options, &quiet).unwrap();
+    let learned = learn_in(&hidden, 30_000, &options, &no_progress).unwrap();
     assert!(learned.report.families.values().all(|family| family.guarantee.holds));
-    let measure = evaluated(&hidden, &learned, 20_000).measure;
+    let measure = evaluate_policy(&hidden, &learned, 20_000).measure;
     assert!(measure.missed.low <= 0.05, "{measure:#?}");
     assert!((0.12..0.30).contains(&measure.needless_review.value), "{measure:#?}");
     assert!(measure.claimed_missed.agrees_with(&measure.missed), "{measure:#?}");
 }
 
 #[test]
-fn bad_options_and_samples_are_refused_by_name() {
-    let samples = labelled(&world("calm"), 3_000);
-    let refused =
-        |options: &LearnOptions, samples: &[Labelled]| learn(samples, options, &quiet).unwrap_err().to_string();
+fn error_names_invalid_option_or_sample() {
+    let samples = labelled(&load_scenario("calm"), 3_000);
+    let error_for =
+        |options: &LearnOptions, samples: &[Labelled]| learn(samples, options, &no_progress).unwrap_err().to_string();
     let default = LearnOptions::default;
     assert!(
-        refused(
+        error_for(
             &LearnOptions {
                 alpha: 0.0,
                 ..default()
@@ -351,7 +361,7 @@ fn bad_options_and_samples_are_refused_by_name() {
         .contains("alpha")
     );
     assert!(
-        refused(
+        error_for(
             &LearnOptions {
                 needless_exam: 1.2,
                 ..default()
@@ -364,28 +374,32 @@ fn bad_options_and_samples_are_refused_by_name() {
         false_alarm_every: f64::INFINITY,
         ..default()
     };
-    assert!(refused(&never, &samples).contains("false_alarm_every"));
-    let mut wrong = samples.clone();
-    wrong[7].weight = f64::NAN;
-    assert!(refused(&default(), &wrong).contains("sample 7"));
-    wrong.clone_from(&samples);
-    wrong[9].evidence[0].steps.clear();
-    assert!(refused(&default(), &wrong).contains("sample 9"));
+    assert!(error_for(&never, &samples).contains("false_alarm_every"));
+    let mut invalid = samples.clone();
+    invalid[7].weight = f64::NAN;
+    assert!(error_for(&default(), &invalid).contains("sample 7"));
+    invalid.clone_from(&samples);
+    invalid[9].evidence[0].steps.clear();
+    assert!(error_for(&default(), &invalid).contains("sample 9"));
     let mut base = Policy::first();
     base.passes_max = 0;
-    assert!(refused(&LearnOptions { base, ..default() }, &samples).contains("passes_max"));
+    assert!(error_for(&LearnOptions { base, ..default() }, &samples).contains("passes_max"));
 }
 
 /// `cargo test -p portcullis-learning policies -- --ignored --nocapture`
 #[test]
 #[ignore = "manual: takes a minute; counts false alarms in a million containers without drift"]
 fn false_alarms_of_a_million_containers() {
-    let (learned, _) = calm();
-    let world = world("calm");
+    let (learned, _) = calm_fixture();
+    let world = load_scenario("calm");
     eprintln!("{:#?}", learned.policy.watch);
     let mut count = 0;
     for seed in 0..50 {
-        let drift = fusion(&FusionInput::new(&world, &learned.policy, 20_000, 100 + seed), &quiet).drift;
+        let drift = fusion(
+            &FusionInput::new(&world, &learned.policy, 20_000, 100 + seed),
+            &no_progress,
+        )
+        .drift;
         if drift.alarm_after.is_some() {
             eprintln!("seed {seed}: {drift:?}");
         }

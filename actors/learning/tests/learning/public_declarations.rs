@@ -21,7 +21,7 @@ fn load(name: &str) -> Option<Vec<Record>> {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
+fn model_ranks_well_and_is_calibrated_on_next_quarter() {
     let (Some(year), Some(quarter)) = (load("df_syn_train_eng.csv"), load("df_syn_valid_eng.csv")) else {
         return;
     };
@@ -46,25 +46,25 @@ fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
     }
 
     // With unseen importers and goods, the remaining features still give a useful ranking.
-    let strange = |item: &DeclaredItem| DeclaredItem {
+    let make_unseen = |item: &DeclaredItem| DeclaredItem {
         importer: "never seen".to_owned(),
         hs6: format!("{}zz", item.hs6.get(..4).unwrap_or_default()),
         ..item.clone()
     };
-    let strangers: Vec<Record> = quarter
+    let unseen: Vec<Record> = quarter
         .iter()
         .map(|record| Record {
-            item: strange(&record.item),
+            item: make_unseen(&record.item),
             ..record.clone()
         })
         .collect();
-    let report = measure(&model, &strangers, 0.0, 1);
+    let report = measure(&model, &unseen, 0.0, 1);
     assert!(report.auc >= 0.65, "{report:?}");
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_scan_budget_is_kept_finds_more_than_random_selection_and_estimates_the_fraud_rate() {
+fn selection_meets_budget_beats_random_and_estimates_fraud_rate() {
     let Some(mut records) = load("df_syn_train_eng.csv") else {
         return;
     };
@@ -81,14 +81,20 @@ fn a_scan_budget_is_kept_finds_more_than_random_selection_and_estimates_the_frau
     };
     let report = selection::evaluate(&records, &settings, &|_, _| {}).unwrap();
     let budget = &report.budgets[0];
-    let plain = &budget.recorded;
-    for run in [&plain.random, &plain.fixed, &plain.adaptive] {
+    let recorded = &budget.recorded;
+    for run in [&recorded.random, &recorded.fixed, &recorded.adaptive] {
         assert!((0.09..=0.11).contains(&run.scanned_share), "{run:?}");
     }
     let by_day = budget.budget_use.days.iter().map(|day| day.scanned);
-    assert_eq!(by_day.sum::<usize>(), plain.adaptive.scanned);
-    assert!(plain.adaptive.hit_rate.low > plain.random.hit_rate.high, "{plain:?}");
-    assert!(plain.adaptive.hit_rate.low > plain.weighted_estimate.high, "{plain:?}");
+    assert_eq!(by_day.sum::<usize>(), recorded.adaptive.scanned);
+    assert!(
+        recorded.adaptive.hit_rate.low > recorded.random.hit_rate.high,
+        "{recorded:?}"
+    );
+    assert!(
+        recorded.adaptive.hit_rate.low > recorded.weighted_estimate.high,
+        "{recorded:?}"
+    );
     let coverage = &budget.coverage;
     assert!(coverage.weighted >= 3 && coverage.sample >= 3, "{coverage:?}");
 

@@ -20,20 +20,20 @@ use portcullis_simulator::PixelBox;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
-use crate::imaging::{has, interpret, is_held, marks, shipped};
+use crate::imaging::{has_finding, interpret, is_held, marks, shipped_model};
 
 /// File names end in a counter. A gap larger than this starts a new shipment.
 const SHIPMENT_STEP: u32 = 16;
 /// Mass attenuation coefficient at 6 MV, in cm²/g.
 const ATTENUATION: f64 = 0.035;
 
-struct Real {
+struct RealScan {
     strips: Vec<ImageStrip>,
     manifest: Manifest,
 }
 
 /// Loads the held-out scans from the named sets.
-fn held_out(sets: &[&str]) -> Option<Vec<Real>> {
+fn held_out(sets: &[&str]) -> Option<Vec<RealScan>> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
         portcullis_test_support::Missing::OutsideData.skip("scans/labels.csv");
@@ -55,7 +55,7 @@ fn held_out(sets: &[&str]) -> Option<Vec<Real>> {
             ..Geometry::default()
         };
         let scan = Scan::read(&std::fs::read(folder.join(&row["file"])).unwrap()).unwrap();
-        Real {
+        RealScan {
             strips: scan.strips(&geometry).unwrap(),
             manifest: Manifest {
                 size_type: row["size_type"].as_str().into(),
@@ -67,8 +67,8 @@ fn held_out(sets: &[&str]) -> Option<Vec<Real>> {
     Some(rows.iter().map(read).collect())
 }
 
-impl Real {
-    fn passed(&self, model: &ImageWeighing) -> RadiographyInterpreter {
+impl RealScan {
+    fn run_interpreter(&self, model: &ImageWeighing) -> RadiographyInterpreter {
         let mut interpreter = RadiographyInterpreter::new().weighed_by(model.clone());
         self.strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
         interpreter.finish();
@@ -80,7 +80,7 @@ impl Real {
 struct Trial(Interpretation, bool);
 
 impl Trial {
-    fn of(result: Interpretation, object: &PixelBox) -> Self {
+    fn new(result: Interpretation, object: &PixelBox) -> Self {
         let marked = marks(&result).iter().any(|mark| mark.overlaps(object));
         Self(result, marked)
     }
@@ -92,20 +92,24 @@ impl Trial {
 
 /// Prints the share of true outcomes with its confidence interval, and returns the share.
 fn rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
-    let (count, of) = outcomes.fold((0, 0), |(count, of), hit| (count + u64::from(hit), of + 1));
-    let Estimate { value, low, high } = Estimate::of(count, of);
-    eprintln!("{name}: {count} of {of} ({:.0} to {:.0} %)", 100.0 * low, 100.0 * high);
+    let (count, total) = outcomes.fold((0, 0), |(count, total), hit| (count + u64::from(hit), total + 1));
+    let Estimate { value, low, high } = Estimate::of(count, total);
+    eprintln!(
+        "{name}: {count} of {total} ({:.0} to {:.0} %)",
+        100.0 * low,
+        100.0 * high
+    );
     value
 }
 
 /// Prints the false positive and detection rates at several thresholds on the narcotics weight.
-fn curve(honest: &[Interpretation], trials: &[Trial]) {
+fn print_roc_curve(compliant: &[Interpretation], trials: &[Trial]) {
     for decibans in [1, 6, 12, 18] {
         let above = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics) >= 1_000 * decibans;
-        rate(&format!("  from {decibans} dB, compliant"), honest.iter().map(above));
+        rate(&format!("  from {decibans} dB, compliant"), compliant.iter().map(above));
         rate(
             &format!("  from {decibans} dB, found"),
-            trials.iter().map(|one| one.1 && above(&one.0)),
+            trials.iter().map(|trial| trial.1 && above(&trial.0)),
         );
     }
 }
@@ -113,12 +117,12 @@ fn curve(honest: &[Interpretation], trials: &[Trial]) {
 /// Adds a row-dependent areal mass, in g/cm², and requantises the pixels to 8 bits.
 fn darken(strips: &mut [ImageStrip], part: &PixelBox, areal: impl Fn(u32) -> f64) {
     let level = f64::from(TRANSMISSION_FULL) / 255.0;
-    let through = Vec::from_iter(part.rows.clone().map(|row| (-ATTENUATION * areal(row)).exp()));
+    let transmission = Vec::from_iter(part.rows.clone().map(|row| (-ATTENUATION * areal(row)).exp()));
     for strip in strips {
         let columns = (strip.first_column..).zip(strip.energies[0].pixels.chunks_exact_mut(strip.height as usize));
         for (_, pixels) in columns.filter(|(column, _)| part.columns.contains(column)) {
-            for (pixel, through) in pixels[part.rows.start as usize..].iter_mut().zip(&through) {
-                *pixel = ((f64::from(*pixel) * through / level).round() * level) as u16;
+            for (pixel, transmission) in pixels[part.rows.start as usize..].iter_mut().zip(&transmission) {
+                *pixel = ((f64::from(*pixel) * transmission / level).round() * level) as u16;
             }
         }
     }
@@ -127,15 +131,15 @@ fn darken(strips: &mut [ImageStrip], part: &PixelBox, areal: impl Fn(u32) -> f64
 #[test]
 #[ignore = "slow: statistics"]
 fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
-    const AREALS: [f64; 4] = [20.0, 30.0, 50.0, 90.0];
+    const AREAL_MASSES: [f64; 4] = [20.0, 30.0, 50.0, 90.0];
     let Some(reefers) = held_out(&["empty_reefer"]) else {
         return;
     };
-    let (model, mut random) = (shipped(), ChaCha8Rng::seed_from_u64(1));
+    let (model, mut random) = (shipped_model(), ChaCha8Rng::seed_from_u64(1));
     let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
-    let (mut honest, mut trials) = (Vec::new(), Vec::new());
+    let (mut compliant, mut trials) = (Vec::new(), Vec::new());
     for mut real in reefers {
-        let outline = real.passed(&model).outline(&real.manifest).unwrap();
+        let outline = real.run_interpreter(&model).outline(&real.manifest).unwrap();
         let (corner, inwards) = if outline.front_at_left { (3, 1.0) } else { (2, -1.0) };
         let (end, floor) = outline.boxes[0][corner];
         let [column_mm, row_mm] = [real.strips[0].column_um, real.strips[0].row_um].map(|um| f64::from(um) / 1e3);
@@ -157,8 +161,8 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
                 });
                 real.manifest.empty = false;
             }
-            honest.push(interpret(&real.strips, &real.manifest, &model));
-            for areal in AREALS {
+            compliant.push(interpret(&real.strips, &real.manifest, &model));
+            for areal in AREAL_MASSES {
                 // Place the slab at the reefer unit's nominal depth, or less if the truck's speed compressed the unit
                 // in the image.
                 let (back, bottom) = (between(420.0, 460.0).min(behind_unit - 60.0), between(0.0, 150.0));
@@ -168,42 +172,46 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
                 darken(&mut strips, &slab, |row| {
                     bricks[(f64::from(row) * row_mm / 150.0) as usize % bricks.len()]
                 });
-                trials.push(Trial::of(interpret(&strips, &real.manifest, &model), &slab));
+                trials.push(Trial::new(interpret(&strips, &real.manifest, &model), &slab));
             }
         }
     }
     for (laden, name) in ["empty", "with a projected load"].into_iter().enumerate() {
         let held = rate(
             &format!("compliant reefers held, {name}"),
-            honest.iter().skip(laden).step_by(2).map(is_held),
+            compliant.iter().skip(laden).step_by(2).map(is_held),
         );
-        let of_kind = trials.chunks(AREALS.len()).skip(laden).step_by(2).flatten();
-        let found = rate(&format!("slabs found, {name}"), of_kind.map(Trial::is_found));
+        let subset = trials.chunks(AREAL_MASSES.len()).skip(laden).step_by(2).flatten();
+        let found = rate(&format!("slabs found, {name}"), subset.map(Trial::is_found));
         assert!(held <= 0.1 && found >= 0.8);
     }
-    for (at, areal) in AREALS.into_iter().enumerate() {
+    for (index, areal) in AREAL_MASSES.into_iter().enumerate() {
         rate(
             &format!("  of {areal} g/cm2"),
-            trials.iter().skip(at).step_by(AREALS.len()).map(Trial::is_found),
+            trials
+                .iter()
+                .skip(index)
+                .step_by(AREAL_MASSES.len())
+                .map(Trial::is_found),
         );
     }
-    curve(&honest, &trials);
+    print_roc_curve(&compliant, &trials);
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn objects_in_real_loads_are_found_and_few_penetrated_loads_are_held() {
+fn detects_objects_in_penetrable_loads_with_few_false_positives() {
     let Some(loads) = held_out(&["laden"]) else { return };
-    let model = shipped();
+    let model = shipped_model();
     let [mut penetrated, mut opaque] = [(); 2].map(|()| (Vec::new(), Vec::new()));
     for (seed, real) in (0..).zip(&loads) {
         let result = interpret(&real.strips, &real.manifest, &model);
-        let (honest, trials) = if result.ability == Ability::Shielded {
+        let (compliant, trials) = if result.ability == Ability::Shielded {
             &mut opaque
         } else {
             &mut penetrated
         };
-        honest.push(result);
+        compliant.push(result);
         for shape in Shape::TESTING {
             let projected = project(&real.strips, &real.manifest, shape, seed).unwrap();
             let [left, top, right, bottom] = projected.bounds;
@@ -211,7 +219,10 @@ fn objects_in_real_loads_are_found_and_few_penetrated_loads_are_held() {
                 columns: left..right,
                 rows: top..bottom,
             };
-            trials.push(Trial::of(interpret(&projected.strips, &real.manifest, &model), &object));
+            trials.push(Trial::new(
+                interpret(&projected.strips, &real.manifest, &model),
+                &object,
+            ));
         }
     }
     eprintln!("opaque loads, all held: {} of {}", opaque.0.len(), loads.len());
@@ -221,7 +232,7 @@ fn objects_in_real_loads_are_found_and_few_penetrated_loads_are_held() {
         "objects found in penetrated loads",
         penetrated.1.iter().map(Trial::is_found),
     );
-    curve(&penetrated.0, &penetrated.1);
+    print_roc_curve(&penetrated.0, &penetrated.1);
     assert!(held <= 0.1 && found >= 0.45);
 }
 
@@ -231,7 +242,7 @@ fn real_empty_containers_are_released_alone_and_in_pairs() {
     let (Some(singles), Some(pairs)) = (held_out(&["empty", "empty_reefer"]), held_out(&["two"])) else {
         return;
     };
-    let model = shipped();
+    let model = shipped_model();
     let alone = singles
         .iter()
         .map(|real| is_held(&interpret(&real.strips, &real.manifest, &model)));
@@ -239,10 +250,10 @@ fn real_empty_containers_are_released_alone_and_in_pairs() {
     let twins = Vec::from_iter(
         pairs
             .iter()
-            .flat_map(|real| real.passed(&model).interpret_twins(&real.manifest).unwrap()),
+            .flat_map(|real| real.run_interpreter(&model).interpret_twins(&real.manifest).unwrap()),
     );
     rate("containers of pairs held", twins.iter().map(is_held));
-    let is_whole = |one: &&Interpretation| !has(one, FindingCode::ColumnsMissing);
+    let is_whole = |result: &&Interpretation| !has_finding(result, FindingCode::ColumnsMissing);
     let paired = rate(
         "  of those with both ends in the image",
         twins.iter().filter(is_whole).map(is_held),

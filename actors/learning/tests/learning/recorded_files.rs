@@ -11,14 +11,14 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
 use portcullis_learning::recording::{Recording, RecordingError};
 use portcullis_learning::scan_file::{Geometry, Scan, ScanError};
-use portcullis_learning::screening::{Given, screen};
+use portcullis_learning::screening::{ScreeningInput, screen};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-const HONEST: &[u8] = include_bytes!("../../../../docs/samples/honest.png");
-const HIDDEN: &[u8] = include_bytes!("../../../../docs/samples/hidden.png");
+const COMPLIANT_SCAN: &[u8] = include_bytes!("../../../../docs/samples/honest.png");
+const THREAT_SCAN: &[u8] = include_bytes!("../../../../docs/samples/hidden.png");
 
-fn fault(name: &str) -> Option<Vec<u8>> {
+fn load_fault_fixture(name: &str) -> Option<Vec<u8>> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA");
     let found = folder.and_then(|folder| std::fs::read(Path::new(&folder).join("faults-0.3").join(name)).ok());
     if found.is_none() {
@@ -38,7 +38,7 @@ fn decoded(bytes: &[u8]) -> DynamicImage {
 }
 
 /// Screens an image. Returns the tier and the debug output of its findings.
-fn screened(bytes: &[u8]) -> (Tier, String) {
+fn screen_image(bytes: &[u8]) -> (Tier, String) {
     let scan = Scan::read(bytes).unwrap();
     let geometry = Geometry {
         size_type: Some("45G1".to_owned()),
@@ -51,35 +51,35 @@ fn screened(bytes: &[u8]) -> (Tier, String) {
             .into_iter()
             .map(ReadingContent::ImageStrip),
     );
-    let mut given = Given {
+    let mut input = ScreeningInput {
         sensors: vec![(Modality::Radiography, readings)],
-        ..Given::default()
+        ..ScreeningInput::default()
     };
-    given.manifest.size_type = "45G1".into();
-    let result = screen(&Policy::first(), &LearnedModels::none(), &given, Timestamp(1));
+    input.manifest.size_type = "45G1".into();
+    let result = screen(&Policy::first(), &LearnedModels::none(), &input, Timestamp(1));
     (result.verdict.tier, format!("{:?}", result.evidence[0].findings))
 }
 
 #[test]
-fn a_second_page_and_a_second_vehicle_are_refused() {
-    if let Some(bytes) = fault("41-two-pages.tif") {
+fn rejects_multiple_pages_or_vehicles() {
+    if let Some(bytes) = load_fault_fixture("41-two-pages.tif") {
         assert_eq!(Scan::read(&bytes), Err(ScanError::SeveralImages));
     }
-    if let Some(bytes) = fault("50-two-vehicles.n42") {
+    if let Some(bytes) = load_fault_fixture("50-two-vehicles.n42") {
         assert!(matches!(Recording::read(&bytes), Err(RecordingError::SeveralPasses(2))));
     }
 }
 
 #[test]
-fn a_record_that_is_padded_with_zeros_is_read() {
+fn reads_zero_padded_record() {
     let record = include_bytes!("../../../../docs/samples/caesium.n42").as_slice();
     let padded = Recording::read(&[record, &[0; 100]].concat()).unwrap();
     assert_eq!(padded.samples, Recording::read(record).unwrap().samples);
 }
 
 #[test]
-fn a_coloured_frame_is_named_and_neither_raises_nor_hides_an_alarm() {
-    for (sample, expected) in [(HONEST, false), (HIDDEN, true)] {
+fn coloured_frame_is_reported_without_affecting_alarm() {
+    for (sample, expected) in [(COMPLIANT_SCAN, false), (THREAT_SCAN, true)] {
         let mut image = decoded(sample).into_rgb8();
         for (x, y, pixel) in image.enumerate_pixels_mut() {
             let within =
@@ -88,7 +88,7 @@ fn a_coloured_frame_is_named_and_neither_raises_nor_hides_an_alarm() {
                 *pixel = Rgb([255, 0, 0]);
             }
         }
-        let (tier, findings) = screened(&encoded(image, ImageFormat::Png));
+        let (tier, findings) = screen_image(&encoded(image, ImageFormat::Png));
         assert_eq!(tier != Tier::Release, expected, "{findings}");
         assert!(findings.contains("columns 700 to 790, rows 100 to 170"), "{findings}");
     }
@@ -96,14 +96,14 @@ fn a_coloured_frame_is_named_and_neither_raises_nor_hides_an_alarm() {
 
 #[test]
 fn a_coloured_area_cannot_cover_a_threat() {
-    let plain = decoded(HIDDEN).into_rgb8();
+    let plain = decoded(THREAT_SCAN).into_rgb8();
     let covered = RgbImage::from_fn(plain.width(), plain.height(), |x, y| {
         match (730..770).contains(&x) && (108..156).contains(&y) {
             true => Rgb([255, 255, 0]),
             false => plain[(x, y)],
         }
     });
-    let (tier, findings) = screened(&encoded(covered, ImageFormat::Png));
+    let (tier, findings) = screen_image(&encoded(covered, ImageFormat::Png));
     assert!(
         tier != Tier::Release && findings.contains("count as dense"),
         "{findings}"
@@ -111,8 +111,8 @@ fn a_coloured_area_cannot_cover_a_threat() {
 }
 
 #[test]
-fn a_caption_bar_at_any_edge_is_cut_off_and_named() {
-    let (plain, original) = (decoded(HIDDEN).into_luma8(), Scan::read(HIDDEN).unwrap());
+fn caption_bar_at_any_edge_is_cropped_and_reported() {
+    let (plain, original) = (decoded(THREAT_SCAN).into_luma8(), Scan::read(THREAT_SCAN).unwrap());
     assert_eq!(original.prelude(), []);
     for (left, top, wider, higher, level, edge) in [
         (0, 30, 0, 30, 0, "top"),
@@ -129,8 +129,8 @@ fn a_caption_bar_at_any_edge_is_cut_off_and_named() {
         assert!(scan.pixels == original.pixels, "{edge}");
         assert!(format!("{:?}", scan.prelude()).contains(&format!("at the {edge} was cut off")));
     }
-    if let Some(bytes) = fault("43-caption-bar.png") {
-        let (tier, findings) = screened(&bytes);
+    if let Some(bytes) = load_fault_fixture("43-caption-bar.png") {
+        let (tier, findings) = screen_image(&bytes);
         assert!(tier != Tier::Release && findings.contains("caption bar"), "{findings}");
     }
 }
@@ -150,7 +150,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
 
     #[test]
-    fn a_planted_second_image_is_refused_or_reported(
+    fn embedded_second_image_is_rejected_or_reported(
         (width, height) in (32..70_u32, 32..70_u32),
         format in prop::sample::select(vec![ImageFormat::Tiff, ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Pnm]),
         padding in 0..3_usize,

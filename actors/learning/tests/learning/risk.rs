@@ -11,7 +11,7 @@ use rand_chacha::rand_core::SeedableRng as _;
 
 /// Generates declarations in which cheap goods of one HS chapter and origin are mostly fraudulent, and one declarant
 /// accounts for all critical fraud.
-fn trade(rows: usize, seed: u64) -> Vec<Record> {
+fn synthetic_records(rows: usize, seed: u64) -> Vec<Record> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut below = |limit: u32| rng.next_u32() % limit;
     (0..rows)
@@ -46,7 +46,7 @@ fn trade(rows: usize, seed: u64) -> Vec<Record> {
 }
 
 /// Returns options for a small model, which is sufficient for these data sets.
-fn quick() -> TrainOptions {
+fn fast_options() -> TrainOptions {
     TrainOptions {
         trees: 80,
         learning_rate: 0.1,
@@ -56,30 +56,33 @@ fn quick() -> TrainOptions {
 }
 
 fn model() -> RiskModel {
-    train(&trade(3_000, 1), &quick(), &|_, _| {}).unwrap()
+    train(&synthetic_records(3_000, 1), &fast_options(), &|_, _| {}).unwrap()
 }
 
 #[test]
-fn the_same_seed_gives_the_same_model_and_another_one_another() {
+fn model_is_determined_by_seed() {
     let bytes = to_bytes(&model());
     assert!(bytes == to_bytes(&model()), "the same seed produced different models");
-    let other = TrainOptions { seed: 2, ..quick() };
-    assert!(bytes != to_bytes(&train(&trade(3_000, 1), &other, &|_, _| {}).unwrap()));
+    let other = TrainOptions {
+        seed: 2,
+        ..fast_options()
+    };
+    assert!(bytes != to_bytes(&train(&synthetic_records(3_000, 1), &other, &|_, _| {}).unwrap()));
 }
 
 #[test]
-fn a_trained_model_comes_back_from_its_bytes_and_scores_the_same() {
+fn serialization_round_trip_preserves_scores() {
     let model = model();
     let read: RiskModel = from_bytes(&to_bytes(&model)).unwrap();
-    for record in trade(200, 9) {
+    for record in synthetic_records(200, 9) {
         assert_eq!(read.score(&record.item), model.score(&record.item));
     }
 }
 
 #[test]
-fn what_decides_in_the_trade_decides_in_the_model_and_is_named() {
+fn model_learns_and_explains_true_risk_factors() {
     let model = model();
-    let mut item = trade(1, 9).remove(0).item;
+    let mut item = synthetic_records(1, 9).remove(0).item;
     (item.origin, item.hs6, item.price) = ("CN".to_owned(), "030005".to_owned(), 100_000);
     let risky = model.score(&item);
     assert!(risky.probability_ppm() > 550_000, "{}", risky.probability_ppm());
@@ -103,36 +106,43 @@ fn shift_without_price(model: &RiskModel) -> i32 {
         };
         model.score(&without).total - model.score(&record.item).total
     };
-    trade(500, 9).into_iter().map(shift).sum::<i32>() / 500
+    synthetic_records(500, 9).into_iter().map(shift).sum::<i32>() / 500
 }
 
 #[test]
-fn a_missing_price_is_not_taken_for_a_low_one() {
-    let mut records = trade(4_000, 1);
+fn missing_price_is_not_treated_as_low() {
+    let mut records = synthetic_records(4_000, 1);
     for record in records.iter_mut().filter(|record| record.item.price < 80_000) {
         record.fraud = true;
     }
     // An unknown price might be low, which adds about 2.5 dB on average. A price that is known to be low adds over 15
     // dB.
-    let shift = shift_without_price(&train(&records, &quick(), &|_, _| {}).unwrap());
+    let shift = shift_without_price(&train(&records, &fast_options(), &|_, _| {}).unwrap());
     assert!((0..3_500).contains(&shift), "{shift}");
 }
 
 #[test]
-fn a_price_that_only_frauds_or_only_honest_traders_leave_out_teaches_nothing() {
+fn missing_price_is_neutral_even_if_correlated_with_outcome() {
     for fraud in [true, false] {
-        let mut records = trade(4_000, 1);
+        let mut records = synthetic_records(4_000, 1);
         for record in records.iter_mut().filter(|record| record.fraud == fraud).step_by(4) {
             record.item.price = 0;
         }
-        let shift = shift_without_price(&train(&records, &quick(), &|_, _| {}).unwrap());
+        let shift = shift_without_price(&train(&records, &fast_options(), &|_, _| {}).unwrap());
         assert!(shift.abs() < 1_000, "left out by fraud = {fraud}: {shift}");
     }
 }
 
 #[test]
-fn a_later_sample_is_ranked_and_its_probabilities_come_true() {
-    let report = evaluate(&trade(6_000, 1), &trade(4_000, 2), None, &quick(), &|_, _| {}).unwrap();
+fn model_ranks_well_and_is_calibrated_on_held_out_data() {
+    let report = evaluate(
+        &synthetic_records(6_000, 1),
+        &synthetic_records(4_000, 2),
+        None,
+        &fast_options(),
+        &|_, _| {},
+    )
+    .unwrap();
     // An oracle with the true generating probabilities achieves an AUC of .654.
     assert!(report.auc > 0.62, "{report:?}");
     assert!(report.auc_interval.low < report.auc && report.auc < report.auc_interval.high);
@@ -142,19 +152,37 @@ fn a_later_sample_is_ranked_and_its_probabilities_come_true() {
 }
 
 #[test]
-fn a_report_is_the_same_but_for_its_times() {
+fn report_is_deterministic_except_for_timings() {
     let report = |valid: Option<&[Record]>| {
-        let mut report = evaluate(&trade(2_000, 1), &trade(500, 2), valid, &quick(), &|_, _| {}).unwrap();
+        let mut report = evaluate(
+            &synthetic_records(2_000, 1),
+            &synthetic_records(500, 2),
+            valid,
+            &fast_options(),
+            &|_, _| {},
+        )
+        .unwrap();
         (report.fit_s, report.score_us_per_row) = (0.0, 0.0);
         report
     };
     assert_eq!(report(None), report(None));
-    assert_ne!(report(None), report(Some(&trade(500, 3))), "the validation set must be used");
+    assert_ne!(
+        report(None),
+        report(Some(&synthetic_records(500, 3))),
+        "the validation set must be used"
+    );
 }
 
 #[test]
-fn the_report_has_the_keys_that_tools_read() {
-    let report = evaluate(&trade(2_000, 1), &trade(500, 2), None, &quick(), &|_, _| {}).unwrap();
+fn report_json_has_expected_keys() {
+    let report = evaluate(
+        &synthetic_records(2_000, 1),
+        &synthetic_records(500, 2),
+        None,
+        &fast_options(),
+        &|_, _| {},
+    )
+    .unwrap();
     let json = serde_json::to_value(&report).unwrap();
     let mut keys: Vec<&str> = json.as_object().unwrap().keys().map(String::as_str).collect();
     keys.sort_unstable();
@@ -172,67 +200,103 @@ fn the_report_has_the_keys_that_tools_read() {
             "score_us_per_row"
         ]
     );
-    for figures in [
+    for metrics in [
         &json["precision_at"],
         &json["recall_at"],
         &json["critical"]["recall_at"],
     ] {
         for share in ["1", "2", "5", "10"] {
-            let figure = &figures[share];
+            let metric = &metrics[share];
             let (value, low, high) = (
-                figure["value"].as_f64().unwrap(),
-                figure["low"].as_f64().unwrap(),
-                figure["high"].as_f64().unwrap(),
+                metric["value"].as_f64().unwrap(),
+                metric["low"].as_f64().unwrap(),
+                metric["high"].as_f64().unwrap(),
             );
-            assert!(low <= value && value <= high, "{share}: {figure}");
+            assert!(low <= value && value <= high, "{share}: {metric}");
         }
     }
 }
 
 #[test]
-fn progress_only_rises_and_ends_complete() {
+fn progress_increases_to_total() {
     let last = Cell::new((0, 1));
-    train(&trade(1_000, 1), &quick(), &|done, all| {
+    train(&synthetic_records(1_000, 1), &fast_options(), &|done, total| {
         assert!(
-            done > last.get().0 && done <= all,
-            "{done} of {all} after {:?}",
+            done > last.get().0 && done <= total,
+            "{done} of {total} after {:?}",
             last.get()
         );
-        last.set((done, all));
+        last.set((done, total));
     })
     .unwrap();
     assert_eq!(last.get().0, last.get().1);
 }
 
 #[test]
-fn too_little_or_one_sided_data_are_refused_with_what_is_missing() {
-    let refused = |records: &[Record]| train(records, &quick(), &|_, _| {}).unwrap_err();
-    assert!(matches!(refused(&[]), TrainError::TooFew { rows: 0, .. }));
-    assert!(matches!(refused(&trade(120, 1)), TrainError::TooFew { rows: 90, .. }));
-    let mut honest = trade(2_000, 1);
-    honest.iter_mut().for_each(|record| record.fraud = false);
-    let error = refused(&honest);
+fn rejects_small_or_single_class_data() {
+    let error_for = |records: &[Record]| train(records, &fast_options(), &|_, _| {}).unwrap_err();
+    assert!(matches!(error_for(&[]), TrainError::TooFew { rows: 0, .. }));
+    assert!(matches!(
+        error_for(&synthetic_records(120, 1)),
+        TrainError::TooFew { rows: 90, .. }
+    ));
+    let mut compliant = synthetic_records(2_000, 1);
+    compliant.iter_mut().for_each(|record| record.fraud = false);
+    let error = error_for(&compliant);
     assert!(error.to_string().contains("0 of them fraud"), "{error}");
-    let later = train_with(&trade(2_000, 1), &trade(50, 2), &quick(), &|_, _| {}).unwrap_err();
-    assert!(later.to_string().starts_with("the later part has 50"), "{later}");
+    let validation_error = train_with(
+        &synthetic_records(2_000, 1),
+        &synthetic_records(50, 2),
+        &fast_options(),
+        &|_, _| {},
+    )
+    .unwrap_err();
+    assert!(
+        validation_error.to_string().starts_with("the later part has 50"),
+        "{validation_error}"
+    );
 }
 
 #[test]
-fn options_outside_their_range_are_refused_by_name() {
+fn error_names_out_of_range_option() {
     for (options, name) in [
-        (TrainOptions { trees: 0, ..quick() }, "trees"),
-        (TrainOptions { leaves: 1, ..quick() }, "leaves"),
+        (
+            TrainOptions {
+                trees: 0,
+                ..fast_options()
+            },
+            "trees",
+        ),
+        (
+            TrainOptions {
+                leaves: 1,
+                ..fast_options()
+            },
+            "leaves",
+        ),
         (
             TrainOptions {
                 learning_rate: f64::NAN,
-                ..quick()
+                ..fast_options()
             },
             "learning_rate",
         ),
-        (TrainOptions { folds: 1, ..quick() }, "folds"),
-        (TrainOptions { patience: 0, ..quick() }, "patience"),
+        (
+            TrainOptions {
+                folds: 1,
+                ..fast_options()
+            },
+            "folds",
+        ),
+        (
+            TrainOptions {
+                patience: 0,
+                ..fast_options()
+            },
+            "patience",
+        ),
     ] {
-        let error = train(&trade(1_000, 1), &options, &|_, _| {}).unwrap_err();
+        let error = train(&synthetic_records(1_000, 1), &options, &|_, _| {}).unwrap_err();
         assert!(
             matches!(error, TrainError::Option { option, .. } if option == name),
             "{error}"
@@ -241,7 +305,7 @@ fn options_outside_their_range_are_refused_by_name() {
 }
 
 #[test]
-fn any_item_scores_without_panic_and_adds_up_exactly() {
+fn contributions_sum_to_score_for_any_item() {
     let model = model();
     let text = || {
         prop_oneof![

@@ -25,11 +25,11 @@ const SEED: u64 = 5;
 /// Tyres, coiled steel and furniture in cartons.
 const HEADINGS: [u16; 3] = [4011, 7210, 9401];
 /// `(training scans, total scans)`.
-const OF_HEADING: (usize, usize) = (5, 7);
+const SCANS_PER_HEADING: (usize, usize) = (5, 7);
 /// The `scans` argument that makes `Examples::of` create only three copies per scan.
-const FEW_COPIES: usize = 300;
+const NOMINAL_SCAN_COUNT: usize = 300;
 
-struct Honest {
+struct CompliantScan {
     visit: Visit,
     strips: Vec<ImageStrip>,
 }
@@ -37,11 +37,11 @@ struct Honest {
 struct Site {
     examples: Vec<Examples>,
     model: Arc<ImageModel>,
-    held_out: Vec<Honest>,
+    held_out: Vec<CompliantScan>,
 }
 
-impl Honest {
-    fn of(visit: &Visit, condition: Condition) -> Self {
+impl CompliantScan {
+    fn simulate(visit: &Visit, condition: Condition) -> Self {
         let source = ReadingSource::new(SEED, Outfit::Full).with_condition(condition);
         let readings = source.readings(Modality::Radiography, visit);
         let strips = readings.filter_map(|(_, content)| match content {
@@ -76,14 +76,22 @@ fn site() -> &'static Site {
         let plan = PortPlan::new(SEED, 1_500, options);
         let (mut examples, mut held_out) = (Vec::new(), Vec::new());
         for heading in HEADINGS {
-            let of_heading = |visit: &&Visit| {
+            let has_heading = |visit: &&Visit| {
                 let manifest = &visit.announcement.manifest;
                 manifest.goods.len() == 1 && declared_heading(manifest) == Some(heading)
             };
-            for (at, visit) in plan.visits().iter().filter(of_heading).take(OF_HEADING.1).enumerate() {
-                let (scan, shipment) = (Honest::of(visit, Condition::Plain), u64::from(visit.index));
-                if at < OF_HEADING.0 {
-                    examples.push(Examples::of(&scan.strips, scan.manifest(), shipment, FEW_COPIES, shipment).unwrap());
+            for (index, visit) in plan
+                .visits()
+                .iter()
+                .filter(has_heading)
+                .take(SCANS_PER_HEADING.1)
+                .enumerate()
+            {
+                let (scan, shipment) = (CompliantScan::simulate(visit, Condition::Plain), u64::from(visit.index));
+                if index < SCANS_PER_HEADING.0 {
+                    examples.push(
+                        Examples::of(&scan.strips, scan.manifest(), shipment, NOMINAL_SCAN_COUNT, shipment).unwrap(),
+                    );
                 } else {
                     held_out.push(scan);
                 }
@@ -91,7 +99,7 @@ fn site() -> &'static Site {
         }
         assert_eq!((examples.len(), held_out.len()), (15, 6));
         Site {
-            model: trained(&examples.iter().collect::<Vec<_>>()),
+            model: train_model(&examples.iter().collect::<Vec<_>>()),
             examples,
             held_out,
         }
@@ -99,7 +107,7 @@ fn site() -> &'static Site {
 }
 
 /// Trains a model and round-trips it through the serialised form that nodes load.
-fn trained(examples: &[&Examples]) -> Arc<ImageModel> {
+fn train_model(examples: &[&Examples]) -> Arc<ImageModel> {
     let bytes = to_bytes(&train(examples, "a site", SEED, &|_, _| ()).unwrap());
     match LearnedModel::read(&bytes).unwrap() {
         LearnedModel::Image(model) => model,
@@ -107,7 +115,7 @@ fn trained(examples: &[&Examples]) -> Arc<ImageModel> {
     }
 }
 
-fn seen_from(view: View, model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
+fn interpret_view(view: View, model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
     let mut interpreter = RadiographyInterpreter::seen_from(view).weighed_by(ImageWeighing::Learned(model.clone()));
     for strip in strips {
         interpreter.push_strip(strip);
@@ -117,7 +125,7 @@ fn seen_from(view: View, model: &Arc<ImageModel>, strips: &[ImageStrip], manifes
 }
 
 fn interpret(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest) -> Interpretation {
-    seen_from(View::Side, model, strips, manifest)
+    interpret_view(View::Side, model, strips, manifest)
 }
 
 fn detail(result: &Interpretation, code: FindingCode) -> Option<&str> {
@@ -131,7 +139,7 @@ fn first_mark_is_on(result: &Interpretation, object: Bounds) -> bool {
             .split_once("(pixels ")
             .unwrap()
             .1
-            .split(|sign: char| !sign.is_ascii_digit());
+            .split(|c: char| !c.is_ascii_digit());
         let mark: Vec<u32> = numbers.filter_map(|number| number.parse().ok()).collect();
         (0..2).all(|axis| mark[axis] < object[axis + 2] && object[axis] < mark[axis + 2])
     })
@@ -139,17 +147,23 @@ fn first_mark_is_on(result: &Interpretation, object: Bounds) -> bool {
 
 /// Projects each of the four test shapes. Counts those whose narcotics weight exceeds `threshold` and that the first
 /// mark overlaps.
-fn found(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest, honest: i32, seed: u64) -> usize {
+fn count_detected(
+    model: &Arc<ImageModel>,
+    strips: &[ImageStrip],
+    manifest: &Manifest,
+    threshold: i32,
+    seed: u64,
+) -> usize {
     let is_found = |shape: &Shape| {
         let projected = project(strips, manifest, *shape, seed).unwrap();
         let result = interpret(model, &projected.strips, manifest);
-        result.weights.of(ThreatFamily::Narcotics) > honest && first_mark_is_on(&result, projected.bounds)
+        result.weights.of(ThreatFamily::Narcotics) > threshold && first_mark_is_on(&result, projected.bounds)
     };
     Shape::TESTING.into_iter().filter(is_found).count()
 }
 
 /// Builds a featureless load of 6 by 2.4 m. `pixel` maps a standard normal sample to a pixel value.
-fn even(pixel: impl Fn(f64) -> u16) -> ImageStrip {
+fn uniform_load(pixel: impl Fn(f64) -> u16) -> ImageStrip {
     let mut random = ChaCha8Rng::seed_from_u64(SEED);
     let mut normal = || {
         (0..12)
@@ -174,21 +188,25 @@ fn even(pixel: impl Fn(f64) -> u16) -> ImageStrip {
 }
 
 #[test]
-fn a_projected_object_has_the_photon_noise_of_its_own_darkness_and_changes_nothing_else() {
-    let honest = [even(|normal| (8_000.0 + 200.0 * normal) as u16)];
+fn projection_adds_photon_noise_and_leaves_other_pixels_unchanged() {
+    let original = [uniform_load(|normal| (8_000.0 + 200.0 * normal) as u16)];
     let (mut ratios, manifest) = (Vec::new(), Manifest::default());
     for seed in 0..6 {
-        let projected = project(&honest, &manifest, Shape::Body, seed).unwrap();
+        let projected = project(&original, &manifest, Shape::Body, seed).unwrap();
         let [left, top, right, bottom] = projected.bounds.map(|pixel| pixel as usize);
-        let (before, after) = (&honest[0].energies[0].pixels, &projected.strips[0].energies[0].pixels);
-        let near =
-            |at: usize| at / 160 + 4 >= left && at / 160 < right + 4 && at % 160 + 4 >= top && at % 160 < bottom + 4;
-        assert!((0..before.len()).all(|at| near(at) || before[at] == after[at]));
-        let middle =
-            (0..12 * 12).map(|at| (left.midpoint(right) - 6 + at / 12) * 160 + top.midpoint(bottom) - 6 + at % 12);
-        let pixel = |at: usize| f64::from(after[at]);
+        let (before, after) = (&original[0].energies[0].pixels, &projected.strips[0].energies[0].pixels);
+        let near = |index: usize| {
+            index / 160 + 4 >= left && index / 160 < right + 4 && index % 160 + 4 >= top && index % 160 < bottom + 4
+        };
+        assert!((0..before.len()).all(|index| near(index) || before[index] == after[index]));
+        let middle = (0..12 * 12)
+            .map(|index| (left.midpoint(right) - 6 + index / 12) * 160 + top.midpoint(bottom) - 6 + index % 12);
+        let pixel = |index: usize| f64::from(after[index]);
         let level = middle.clone().map(pixel).sum::<f64>() / 144.0;
-        let variance = middle.map(|at| (pixel(at) - pixel(at + 1)).powi(2)).sum::<f64>() / 288.0;
+        let variance = middle
+            .map(|index| (pixel(index) - pixel(index + 1)).powi(2))
+            .sum::<f64>()
+            / 288.0;
         assert!((2_000.0..5_500.0).contains(&level), "{level}");
         ratios.push(variance / (200.0 * 200.0 * level / 8_000.0));
     }
@@ -198,10 +216,10 @@ fn a_projected_object_has_the_photon_noise_of_its_own_darkness_and_changes_nothi
 }
 
 #[test]
-fn an_object_in_an_8_bit_scan_has_only_its_grey_levels() {
+fn projection_preserves_8_bit_quantisation() {
     let step = 60_000.0 / 243.0;
-    let honest = [even(|normal| ((40.0 + normal).round() * step).round() as u16)];
-    let projected = project(&honest, &Manifest::default(), Shape::Bags, 1).unwrap();
+    let original = [uniform_load(|normal| ((40.0 + normal).round() * step).round() as u16)];
+    let projected = project(&original, &Manifest::default(), Shape::Bags, 1).unwrap();
     let levels = projected.strips[0].energies[0]
         .pixels
         .iter()
@@ -216,17 +234,17 @@ fn training_and_testing_share_no_shape() {
 }
 
 #[test]
-fn strips_that_are_no_image_give_an_error() {
-    let (manifest, mut short) = (Manifest::default(), even(|_| 9_000));
+fn rejects_invalid_strips() {
+    let (manifest, mut short) = (Manifest::default(), uniform_load(|_| 9_000));
     short.energies[0].pixels.pop();
     let unlocated = ImageStrip {
         container_rows: None,
-        ..even(|_| 9_000)
+        ..uniform_load(|_| 9_000)
     };
     for strips in [
         vec![],
         vec![short.clone()],
-        vec![even(|_| 9_000), short],
+        vec![uniform_load(|_| 9_000), short],
         vec![unlocated],
     ] {
         assert_eq!(project(&strips, &manifest, Shape::Bags, 1), None);
@@ -238,8 +256,17 @@ fn strips_that_are_no_image_give_an_error() {
 }
 
 #[test]
-fn too_few_shipments_and_black_loads_give_no_model() {
-    let black = |shipment| Examples::of(&[even(|_| 0)], &Manifest::default(), shipment, FEW_COPIES, 1).unwrap();
+fn training_fails_on_too_few_shipments_or_opaque_loads() {
+    let black = |shipment| {
+        Examples::of(
+            &[uniform_load(|_| 0)],
+            &Manifest::default(),
+            shipment,
+            NOMINAL_SCAN_COUNT,
+            1,
+        )
+        .unwrap()
+    };
     let error = |examples: [Examples; 3]| train(&examples.each_ref(), "", 1, &|_, _| ()).unwrap_err();
     assert_eq!(error([1, 1, 2].map(black)), SiteError::TooFew(2));
     assert_eq!(error([1, 2, 3].map(black)), SiteError::Invisible);
@@ -247,7 +274,7 @@ fn too_few_shipments_and_black_loads_give_no_model() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn shapes_that_were_not_trained_on_are_found_in_other_shipments_with_the_first_mark_on_them() {
+fn detects_and_marks_unseen_shapes_in_held_out_shipments() {
     let Site { model, held_out, .. } = site();
     let results = held_out
         .iter()
@@ -265,34 +292,34 @@ fn shapes_that_were_not_trained_on_are_found_in_other_shipments_with_the_first_m
             .all(|result| result.weights.of(ThreatFamily::Nuclear) < 3_000),
         "{results:?}"
     );
-    let honest = results
+    let max_compliant_weight = results
         .iter()
         .map(|result| result.weights.of(ThreatFamily::Narcotics))
         .max()
         .unwrap();
-    let each = (0..)
+    let counts = (0..)
         .zip(held_out)
-        .map(|(seed, scan)| found(model, &scan.strips, scan.manifest(), honest, seed));
-    let count: usize = each.sum();
+        .map(|(seed, scan)| count_detected(model, &scan.strips, scan.manifest(), max_compliant_weight, seed));
+    let count: usize = counts.sum();
     assert!(count >= 12, "{count} of 24");
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_site_model_is_small_needs_cluster_version_3_and_is_refused_when_damaged() {
+fn site_model_is_small_requires_version_3_and_handles_corruption() {
     let bytes = to_bytes(&*site().model);
     assert!(bytes.len() < MODEL_BYTES_MAX / 4);
     assert_eq!(LearnedModel::read(&bytes).unwrap().since(), Version::V3);
     let mut random = ChaCha8Rng::seed_from_u64(SEED);
     for _ in 0..100 {
-        let at = random.next_u32() as usize % bytes.len();
-        assert!(LearnedModel::read(&bytes[..at]).is_err());
+        let length = random.next_u32() as usize % bytes.len();
+        assert!(LearnedModel::read(&bytes[..length]).is_err());
     }
     // The calibration, the references and the training range are at the end.
     let scan = &site().held_out[2];
-    for back in (1..700).step_by(47) {
+    for offset_from_end in (1..700).step_by(47) {
         let mut damaged = bytes.clone();
-        damaged[bytes.len() - back..][..back.min(4)].fill(0x80);
+        damaged[bytes.len() - offset_from_end..][..offset_from_end.min(4)].fill(0x80);
         if let Ok(LearnedModel::Image(model)) = LearnedModel::read(&damaged) {
             let result = interpret(&model, &scan.strips, scan.manifest());
             assert!(
@@ -308,32 +335,32 @@ fn a_site_model_is_small_needs_cluster_version_3_and_is_refused_when_damaged() {
 #[ignore = "slow: models"]
 fn the_model_abstains_on_another_scanner_and_leaves_top_views_to_the_rules() {
     let Site { model, held_out, .. } = site();
-    let scan = Honest::of(&held_out[0].visit, Condition::EightBit);
+    let scan = CompliantScan::simulate(&held_out[0].visit, Condition::EightBit);
     let result = interpret(model, &scan.strips, scan.manifest());
-    let why = detail(&result, FindingCode::ModelAbstained).unwrap();
-    assert_eq!(why, "grey depth 8 bits; the model was trained on 16 bits");
+    let reason = detail(&result, FindingCode::ModelAbstained).unwrap();
+    assert_eq!(reason, "grey depth 8 bits; the model was trained on 16 bits");
     let projected = project(&held_out[4].strips, held_out[4].manifest(), Shape::Bags, 1).unwrap();
-    let above = seen_from(View::Above, model, &projected.strips, held_out[4].manifest());
+    let above = interpret_view(View::Above, model, &projected.strips, held_out[4].manifest());
     assert_eq!(detail(&above, FindingCode::ImageWeighed), None);
 }
 
 #[test]
 #[ignore = "slow: models"]
-fn a_swapped_heading_weighs_for_undeclared_goods_and_an_unknown_one_is_not_judged() {
+fn wrong_heading_indicates_undeclared_goods_and_unknown_heading_is_neutral() {
     let Site { model, held_out, .. } = site();
     assert_eq!(model.headings(), HEADINGS);
     let (tyres, undeclared) = (&held_out[0], ThreatFamily::Undeclared);
     // Chapters 40, 94 and 95 map to materials that get nearly the same weight.
-    let [honest, swapped, unknown] =
+    let [correct, swapped, unknown] =
         ["401110", "940161", "950300"].map(|code| interpret(model, &tyres.strips, &tyres.declared_as(code)));
-    assert_eq!(detail(&honest, FindingCode::GoodsMismatch), None);
-    let said = detail(&swapped, FindingCode::GoodsMismatch).unwrap();
+    assert_eq!(detail(&correct, FindingCode::GoodsMismatch), None);
+    let message = detail(&swapped, FindingCode::GoodsMismatch).unwrap();
     assert!(
-        said.contains("heading 9401") && said.ends_with("most like heading 4011"),
-        "{said}"
+        message.contains("heading 9401") && message.ends_with("most like heading 4011"),
+        "{message}"
     );
     assert!(swapped.weights.of(undeclared) > unknown.weights.of(undeclared) + 2_000);
-    assert!(honest.weights.of(undeclared) < unknown.weights.of(undeclared));
+    assert!(correct.weights.of(undeclared) < unknown.weights.of(undeclared));
     assert_eq!(detail(&unknown, FindingCode::GoodsMismatch), None);
     assert!(
         detail(&unknown, FindingCode::InputNotWeighed)
@@ -343,10 +370,11 @@ fn a_swapped_heading_weighs_for_undeclared_goods_and_an_unknown_one_is_not_judge
 }
 
 #[test]
-fn the_recorded_signatures_of_like_goods_are_the_most_similar() {
+fn signatures_of_same_heading_are_most_similar() {
     let Site { model, held_out, .. } = site();
-    let signature =
-        |scan: &Honest| Signature::in_findings(&interpret(model, &scan.strips, scan.manifest()).findings).unwrap();
+    let signature = |scan: &CompliantScan| {
+        Signature::in_findings(&interpret(model, &scan.strips, scan.manifest()).findings).unwrap()
+    };
     let signatures: Vec<Signature> = held_out.iter().map(signature).collect();
     let to_tyres: Vec<u32> = signatures
         .iter()
@@ -358,7 +386,7 @@ fn the_recorded_signatures_of_like_goods_are_the_most_similar() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn real_finds_raise_the_score_of_what_looks_like_them() {
+fn training_on_finds_raises_score_of_similar_regions() {
     let Site {
         model,
         examples,
@@ -368,23 +396,23 @@ fn real_finds_raise_the_score_of_what_looks_like_them() {
     let scan = &held_out[1];
     let find = |shipment| Examples::of_find(&scan.strips, scan.manifest(), shipment, None).unwrap();
     let finds = [10_000, 10_001, 10_002].map(find);
-    let taught = trained(&examples.iter().chain(&finds).collect::<Vec<_>>());
+    let retrained = train_model(&examples.iter().chain(&finds).collect::<Vec<_>>());
     let weight = |model| {
         interpret(model, &scan.strips, scan.manifest())
             .weights
             .of(ThreatFamily::Narcotics)
     };
     assert!(
-        weight(&taught) > weight(model) + 500,
+        weight(&retrained) > weight(model) + 500,
         "{} and {}",
-        weight(&taught),
+        weight(&retrained),
         weight(model)
     );
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn a_model_of_three_real_scans_finds_objects_in_the_fourth() {
+fn model_trained_on_three_real_scans_detects_objects_in_fourth() {
     let folder =
         std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded/xray-original"));
     let Some(folder) = folder.filter(|folder| folder.exists()) else {
@@ -405,10 +433,12 @@ fn a_model_of_three_real_scans_finds_objects_in_the_fourth() {
     let [others @ .., (_, strips, manifest)] = [(0, "22G1"), (1, "22G1"), (3, "22G1"), (2, "45G1")].map(read);
     let examples =
         others.map(|(number, strips, manifest)| Examples::of(&strips, &manifest, number, 60, number).unwrap());
-    let model = trained(&examples.each_ref());
+    let model = train_model(&examples.each_ref());
     let result = interpret(&model, &strips, &manifest);
     assert_eq!(detail(&result, FindingCode::ModelAbstained), None);
-    let honest = result.weights.of(ThreatFamily::Narcotics);
-    let count: usize = (0..4).map(|seed| found(&model, &strips, &manifest, honest, seed)).sum();
+    let compliant_weight = result.weights.of(ThreatFamily::Narcotics);
+    let count: usize = (0..4)
+        .map(|seed| count_detected(&model, &strips, &manifest, compliant_weight, seed))
+        .sum();
     assert!(count >= 6, "{count} of 16");
 }

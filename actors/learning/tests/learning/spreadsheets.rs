@@ -16,7 +16,7 @@ fn records(name: &str) -> Option<Vec<Record>> {
 }
 
 #[test]
-fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
+fn accepts_semicolons_decimal_commas_and_float_flags() {
     let Some(clean) = records("faults/13-same-with-commas.csv") else {
         return;
     };
@@ -37,7 +37,7 @@ fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
 }
 
 #[test]
-fn an_excel_workbook_gives_the_records_of_the_same_table_as_text() {
+fn excel_workbook_parses_like_csv() {
     let Some(workbook) = records("faults-0.2/26-table.xlsx") else {
         return;
     };

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 
 use portcullis_detectors::LearnedModel;
 use portcullis_detectors::radiography::{
-    Classifier, ImageModel, ImageWeighing, Line, Look, Outline, RadiographyInterpreter, SiteParts, StructurePicture,
+    Classifier, ImageFeatures, ImageModel, ImageWeighing, Line, Outline, RadiographyInterpreter, SiteParts,
+    StructurePicture,
 };
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::ThreatFamily;
@@ -16,22 +17,22 @@ use portcullis_domain::version::Version;
 use portcullis_learning::scan_file::{Geometry, Scan};
 
 /// Evidence weight, in milli-decibans, that about 10 % of compliant reefer units should exceed.
-const HELD: i32 = 3_000;
+const HOLD_THRESHOLD: i32 = 3_000;
 /// Consecutive scans may belong to the same shipment, so they are held out in groups of this size.
-const RUN: usize = 3;
+const FOLD_SIZE: usize = 3;
 
 /// A scan of a compliant empty container.
-struct Empty {
+struct EmptyScan {
     /// Index among all scans, sorted by file name.
     number: usize,
     manifest: Manifest,
     strips: Vec<ImageStrip>,
     outline: Outline,
-    look: Look,
+    conditions: ImageFeatures,
     structures: Vec<StructurePicture>,
 }
 
-fn empties(set: &str) -> Vec<Empty> {
+fn load_empty_scans(set: &str) -> Vec<EmptyScan> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
         portcullis_test_support::Missing::OutsideData.skip("scans/labels.csv");
@@ -52,28 +53,28 @@ fn empties(set: &str) -> Vec<Empty> {
         };
         let scan = Scan::read(&std::fs::read(folder.join(&row["file"])).unwrap()).unwrap();
         let strips = scan.strips(&geometry).unwrap();
-        let seen = passed(&strips);
-        Empty {
+        let interpreter = run_interpreter(&strips);
+        EmptyScan {
             number,
-            outline: seen.outline(&manifest).unwrap(),
-            look: seen.overview(&manifest).unwrap().0,
-            structures: seen.structures(&manifest),
+            outline: interpreter.outline(&manifest).unwrap(),
+            conditions: interpreter.site_features(&manifest).unwrap().0,
+            structures: interpreter.structures(&manifest),
             manifest,
             strips,
         }
     };
-    let of_set = rows.iter().enumerate().filter(|(_, row)| row["set"] == set);
-    of_set.map(read).collect()
+    let in_set = rows.iter().enumerate().filter(|(_, row)| row["set"] == set);
+    in_set.map(read).collect()
 }
 
-fn passed(strips: &[ImageStrip]) -> RadiographyInterpreter {
+fn run_interpreter(strips: &[ImageStrip]) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::new();
     strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
     interpreter.finish();
     interpreter
 }
 
-impl Empty {
+impl EmptyScan {
     /// Returns the strips with a rounded 25 g/cm² package centred on pixel `middle`. Width and height are in
     /// millimetres.
     fn with_package(&self, middle: (f64, f64), (width, height): (f64, f64)) -> Vec<ImageStrip> {
@@ -100,8 +101,10 @@ impl Empty {
     }
 
     fn is_held(&self, strips: &[ImageStrip], model: &ImageWeighing) -> usize {
-        let result = passed(strips).weighed_by(model.clone()).interpret(&self.manifest);
-        usize::from(result.weights.of(ThreatFamily::Narcotics) >= HELD)
+        let result = run_interpreter(strips)
+            .weighed_by(model.clone())
+            .interpret(&self.manifest);
+        usize::from(result.weights.of(ThreatFamily::Narcotics) >= HOLD_THRESHOLD)
     }
 }
 
@@ -113,7 +116,7 @@ fn between(from: (u32, u32), to: (u32, u32), share: f64) -> (f64, f64) {
 
 /// Builds a model that uses `scans` as structure references and detects nothing in the cargo space, then round-trips it
 /// through serialisation.
-fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing {
+fn structures_only_model<'a>(scans: impl Iterator<Item = &'a EmptyScan> + Clone) -> ImageWeighing {
     let parts = SiteParts {
         classifier: Classifier::default(),
         calibration: Line::new(0.0, -5.0),
@@ -122,8 +125,8 @@ fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing
         ranking: Line::new(0.0, -1.0),
         goods: None,
     };
-    let model = ImageModel::of_site("structures", parts, scans.clone().map(|one| &one.look)).unwrap();
-    let pictures = scans.flat_map(|one| one.structures.iter().map(|picture| (one.number as u64, picture)));
+    let model = ImageModel::of_site("structures", parts, scans.clone().map(|scan| &scan.conditions)).unwrap();
+    let pictures = scans.flat_map(|scan| scan.structures.iter().map(|picture| (scan.number as u64, picture)));
     let read = LearnedModel::read(&to_bytes(&model.with_structures(&Vec::from_iter(pictures)))).unwrap();
     assert_eq!(read.since(), Version::V4);
     let LearnedModel::Image(model) = read else {
@@ -134,58 +137,59 @@ fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing
 
 #[test]
 #[ignore = "slow: statistics"]
-fn packages_in_real_reefer_units_are_told_from_honest_units() {
-    let scans = empties("empty_reefer");
-    let (mut honest, mut found) = (0, 0);
-    for (run, left_out) in scans.chunks(RUN).enumerate() {
-        let others = scans.iter().enumerate().filter(|(at, _)| at / RUN != run);
-        let model = model_of(others.map(|(_, one)| one));
-        for one in left_out {
-            honest += one.is_held(&one.strips, &model);
-            let [a, b, c, _] = one.outline.reefer_unit.unwrap();
+fn detects_packages_in_real_reefer_units() {
+    let scans = load_empty_scans("empty_reefer");
+    let (mut false_positives, mut found) = (0, 0);
+    for (fold, held_out) in scans.chunks(FOLD_SIZE).enumerate() {
+        let others = scans.iter().enumerate().filter(|(index, _)| index / FOLD_SIZE != fold);
+        let model = structures_only_model(others.map(|(_, scan)| scan));
+        for scan in held_out {
+            false_positives += scan.is_held(&scan.strips, &model);
+            let [a, b, c, _] = scan.outline.reefer_unit.unwrap();
             for down in [0.15, 0.35, 0.55, 0.75] {
                 let middle = (between(a, b, 0.5).0, between(b, c, down).1);
-                found += one.is_held(&one.with_package(middle, (300.0, 350.0)), &model);
+                found += scan.is_held(&scan.with_package(middle, (300.0, 350.0)), &model);
             }
         }
     }
     let count = scans.len();
     eprintln!(
-        "compliant reefers held: {honest} of {count}; packages found: {found} of {}",
+        "compliant reefers held: {false_positives} of {count}; packages found: {found} of {}",
         4 * count
     );
-    assert!(honest * 5 <= count && found * 2 >= 4 * count);
+    assert!(false_positives * 5 <= count && found * 2 >= 4 * count);
 }
 
 #[test]
 #[ignore = "slow: statistics"]
-fn packages_in_real_floors_and_end_walls_are_told_from_honest_ones() {
-    let scans = empties("empty");
+fn detects_packages_in_real_floors_and_end_walls() {
+    let scans = load_empty_scans("empty");
     // Every third group of four scans was held out from tuning.
-    let (tested, references): (Vec<&Empty>, Vec<&Empty>) = scans.iter().partition(|one| one.number / 4 % 3 == 1);
+    let (tested, references): (Vec<&EmptyScan>, Vec<&EmptyScan>) =
+        scans.iter().partition(|scan| scan.number / 4 % 3 == 1);
     if tested.is_empty() {
         return;
     }
-    let model = model_of(references.iter().copied());
-    let (mut honest, mut in_floors, mut in_walls) = (0, 0, 0);
-    for one in &tested {
-        honest += one.is_held(&one.strips, &model);
-        let ([a, b, c, d], first) = (one.outline.boxes[0], &one.strips[0]);
+    let model = structures_only_model(references.iter().copied());
+    let (mut false_positives, mut in_floors, mut in_walls) = (0, 0, 0);
+    for scan in &tested {
+        false_positives += scan.is_held(&scan.strips, &model);
+        let ([a, b, c, d], first) = (scan.outline.boxes[0], &scan.strips[0]);
         for along in [0.3, 0.75] {
             let (column, floor) = between(d, c, along);
             let middle = (column, floor + 130e3 / f64::from(first.row_um));
-            in_floors += one.is_held(&one.with_package(middle, (900.0, 200.0)), &model);
+            in_floors += scan.is_held(&scan.with_package(middle, (900.0, 200.0)), &model);
         }
         for (top, bottom, inwards) in [(a, d, 1.0), (b, c, -1.0)] {
             let (end, row) = between(top, bottom, 0.6);
             let middle = (end + inwards * 200e3 / f64::from(first.column_um), row);
-            in_walls += one.is_held(&one.with_package(middle, (200.0, 800.0)), &model);
+            in_walls += scan.is_held(&scan.with_package(middle, (200.0, 800.0)), &model);
         }
     }
     let count = tested.len();
     eprintln!(
-        "compliant containers held: {honest} of {count}; of {} packages each, found in floors: {in_floors}, in end walls: {in_walls}",
+        "compliant containers held: {false_positives} of {count}; of {} packages each, found in floors: {in_floors}, in end walls: {in_walls}",
         2 * count
     );
-    assert!(honest * 10 <= count && in_floors >= count && in_walls >= count);
+    assert!(false_positives * 10 <= count && in_floors >= count && in_walls >= count);
 }

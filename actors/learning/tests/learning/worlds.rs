@@ -9,12 +9,12 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config/worlds")
 }
 
-fn calm() -> String {
+fn calm_toml() -> String {
     std::fs::read_to_string(folder().join("calm.toml")).unwrap()
 }
 
 #[test]
-fn every_world_loads_under_the_name_of_its_file() {
+fn shipped_scenarios_load_and_match_their_file_names() {
     let mut names = Vec::new();
     for entry in std::fs::read_dir(folder()).unwrap() {
         let path = entry.unwrap().path();
@@ -27,18 +27,18 @@ fn every_world_loads_under_the_name_of_its_file() {
 }
 
 #[test]
-fn a_world_is_the_same_in_every_form_of_text_that_editors_save() {
-    let wanted = World::parse("calm", &calm()).unwrap();
+fn load_handles_text_encodings_and_size_limit() {
+    let expected = World::parse("calm", &calm_toml()).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("calm.toml");
-    let wide = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
+    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
     for bytes in [
-        format!("\u{feff}{}", calm()).into_bytes(),
-        calm().replace('\n', "\r\n").into_bytes(),
-        wide(&format!("\u{feff}{}", calm().replace('\n', "\r\n"))),
+        format!("\u{feff}{}", calm_toml()).into_bytes(),
+        calm_toml().replace('\n', "\r\n").into_bytes(),
+        utf16(&format!("\u{feff}{}", calm_toml().replace('\n', "\r\n"))),
     ] {
         std::fs::write(&path, bytes).unwrap();
-        assert_eq!(World::load(&path).unwrap(), wanted);
+        assert_eq!(World::load(&path).unwrap(), expected);
     }
     std::fs::write(&path, b"name = \"caf\xe9\"\n").unwrap();
     assert!(
@@ -57,14 +57,14 @@ fn a_world_is_the_same_in_every_form_of_text_that_editors_save() {
 }
 
 #[test]
-fn calm_is_the_reference_with_a_joint_distance_of_3_08() {
-    let world = World::parse("calm", &calm()).unwrap();
+fn calm_scenario_has_reference_joint_d_prime() {
+    let world = World::parse("calm", &calm_toml()).unwrap();
     let d: Vec<f64> = world.sensors.iter().map(|sensor| sensor.d_prime[0]).collect();
     assert_eq!(format!("{:.2}", world.dependence.joint_d_prime(&d)), "3.08");
 }
 
 #[test]
-fn what_is_wrong_in_a_world_is_refused_with_its_key() {
+fn validation_error_names_invalid_key() {
     for (from, to, key) in [
         (
             "narcotics = 0.004",
@@ -117,7 +117,7 @@ fn what_is_wrong_in_a_world_is_refused_with_its_key() {
         ("name = \"calm\"", "name = \"\"", "name"),
         ("[containers]", "[containers]\nper_hour = 0.0", "containers.per_hour"),
     ] {
-        let text = calm();
+        let text = calm_toml();
         assert!(text.contains(from), "{from}");
         // Making the correlation matrix inconsistent requires changing more than one pair.
         let changed = if key == "dependence.rho" {
@@ -128,38 +128,39 @@ fn what_is_wrong_in_a_world_is_refused_with_its_key() {
         let error = World::parse("my.toml", &changed).unwrap_err().to_string();
         assert!(error.starts_with("my.toml: ") && error.contains(key), "{key}: {error}");
     }
-    let adversary = calm() + "\n[adversary]\nshields = { ocr = 0.1 }\n";
+    let adversary = calm_toml() + "\n[adversary]\nshields = { ocr = 0.1 }\n";
     let error = World::parse("my.toml", &adversary).unwrap_err().to_string();
     assert!(error.contains("adversary.shields.ocr"), "{error}");
 }
 
 #[test]
-fn a_sample_has_every_family_and_weighs_as_the_world_does() {
-    let world = World::parse("calm", &calm()).unwrap();
+fn stratified_sample_covers_all_families_with_correct_weights() {
+    let world = World::parse("calm", &calm_toml()).unwrap();
     let sample = Stratified::new(&world, 10_000, 24.0, 7);
-    let all: f64 = sample.iter().map(|drawn| drawn.weight).sum();
-    assert!((all - 10_000.0).abs() < 1e-6);
+    let total_weight: f64 = sample.iter().map(|drawn| drawn.weight).sum();
+    assert!((total_weight - 10_000.0).abs() < 1e-6);
     for family in ThreatFamily::ALL {
-        let of_it = |drawn: &portcullis_learning::world::Drawn| drawn.container.content == Some(family);
-        let count = sample.iter().filter(of_it).count();
-        let weight: f64 = sample.iter().filter(of_it).map(|drawn| drawn.weight).sum();
+        let has_family =
+            |drawn: &portcullis_learning::world::WeightedContainer| drawn.container.content == Some(family);
+        let count = sample.iter().filter(has_family).count();
+        let weight: f64 = sample.iter().filter(has_family).map(|drawn| drawn.weight).sum();
         assert!(count >= 400, "{family}: {count}");
-        assert!((weight / all - world.threat_share[family.index()]).abs() < 1e-9);
+        assert!((weight / total_weight - world.threat_share[family.index()]).abs() < 1e-9);
     }
     assert_eq!(sample.get(4_321), Stratified::new(&world, 10_000, 24.0, 7).get(4_321));
     assert_ne!(sample.get(4_321), Stratified::new(&world, 10_000, 24.0, 8).get(4_321));
 }
 
 #[test]
-fn drawn_evidence_is_evidence_that_the_ledger_would_take() {
+fn simulated_evidence_passes_ledger_validation() {
     let world = World::load(&folder().join("rush.toml")).unwrap();
-    let mut unseen = 0;
+    let mut without_image = 0;
     for container in world.arrivals(3).take(2_000) {
         let evidence = container.evidence(&world);
-        for one in &evidence {
-            one.check().unwrap();
+        for item in &evidence {
+            item.check().unwrap();
         }
-        unseen += usize::from(!evidence.iter().any(|one| one.modality == Modality::Radiography));
+        without_image += usize::from(!evidence.iter().any(|item| item.modality == Modality::Radiography));
     }
-    assert!((1..40).contains(&unseen), "{unseen}");
+    assert!((1..40).contains(&without_image), "{without_image}");
 }

@@ -4,7 +4,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 
 use super::history::{History, LISTED_MAX, Listing};
-use super::table::{facts, list, short, table, text};
+use super::table::{facts, list, short_digest, table, text};
 use super::{Deployment, policies};
 use crate::document::{Cell, Row, Section};
 use crate::period::{HOUR_MS, format_time};
@@ -16,7 +16,7 @@ pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployme
     sections.extend([
         targeting(ledger),
         oversight(history, ledger),
-        use_of_policies(history),
+        policy_usage(history),
         metrics(),
         risk(history, ledger),
         changes(&history.changes),
@@ -64,10 +64,14 @@ fn lanes(ledger: &Ledger) -> Section {
         } else {
             "enforcing"
         };
-        let devices = lane.spec.devices.iter().map(|one| format!("{} ({})", one.id, one.kind));
-        let scanners = ledger.scanners_of(id).map(|one| {
-            let sensors = one.sensors().into_iter().map(|sensor| sensor.to_string());
-            format!("{} ({})", one.spec.id, list(sensors, "no scan yet"))
+        let devices = lane
+            .spec
+            .devices
+            .iter()
+            .map(|device| format!("{} ({})", device.id, device.kind));
+        let scanners = ledger.scanners_of(id).map(|device| {
+            let sensors = device.sensors().into_iter().map(|sensor| sensor.to_string());
+            format!("{} ({})", device.spec.id, list(sensors, "no scan yet"))
         });
         let devices = devices.chain(scanners);
         let cells = vec![text(&lane.spec.terminal), text(mode), text(list(devices, "none"))];
@@ -80,7 +84,7 @@ fn lanes(ledger: &Ledger) -> Section {
 fn targeting(ledger: &Ledger) -> Section {
     let rules = ledger.rules().filter(|(_, rule)| !rule.has_ended(ledger.now()));
     let rules = rules.map(|(no, rule)| {
-        let what = format!(
+        let details = format!(
             "{}; {} hits, {} examined, {} finds",
             rule.spec.action.as_str(),
             rule.hits,
@@ -91,16 +95,20 @@ fn targeting(ledger: &Ledger) -> Section {
             text(&rule.spec.owner),
             text(&rule.by),
             text(format_time(rule.at)),
-            text(what),
+            text(details),
         ];
         Row::new(format!("rule_{}", no.0), format!("Rule {}", rule.spec.name), cells)
     });
-    let lists = ledger.watch_lists().map(|one| {
-        let what = format!("{} entries, version {}", one.list.entries, short(&one.list.version));
-        let cells = vec![text(""), text(&one.by), text(format_time(one.at)), text(what)];
+    let lists = ledger.watch_lists().map(|stored| {
+        let details = format!(
+            "{} entries, version {}",
+            stored.list.entries,
+            short_digest(&stored.list.version)
+        );
+        let cells = vec![text(""), text(&stored.by), text(format_time(stored.at)), text(details)];
         Row::new(
-            format!("list_{}", one.list.name),
-            format!("Watch list {}", one.list.name),
+            format!("list_{}", stored.list.name),
+            format!("Watch list {}", stored.list.name),
             cells,
         )
     });
@@ -110,18 +118,18 @@ fn targeting(ledger: &Ledger) -> Section {
 }
 
 fn oversight(history: &History, ledger: &Ledger) -> Section {
-    let of_policy = |describe: fn(&Policy) -> String| ledger.policy().map(|(_, policy)| describe(policy));
-    let two_officers = of_policy(|policy| {
+    let describe_policy = |describe: fn(&Policy) -> String| ledger.policy().map(|(_, policy)| describe(policy));
+    let two_officers = describe_policy(|policy| {
         let pairs = policy.two_officers.iter();
         list(
-            pairs.map(|one| format!("{} after {}", one.ruling.as_str(), one.concluded)),
+            pairs.map(|rule| format!("{} after {}", rule.ruling.as_str(), rule.concluded)),
             "none",
         )
     });
-    let required = of_policy(|policy| {
+    let required = describe_policy(|policy| {
         let required = policy.required.iter();
         list(
-            required.map(|one| format!("{}, otherwise {}", one.modality, one.otherwise)),
+            required.map(|rule| format!("{}, otherwise {}", rule.modality, rule.otherwise)),
             "none",
         )
     });
@@ -137,11 +145,11 @@ fn oversight(history: &History, ledger: &Ledger) -> Section {
     facts("oversight", "Annex IV 3: human oversight (current)", "", rows)
 }
 
-fn use_of_policies(history: &History) -> Section {
-    let used = history.policies.iter().filter(|one| one.announced > 0);
-    let rows = used.map(|one| {
-        let cells = vec![Cell::Count(one.announced), one.held.cell(), one.found.cell()];
-        Row::new(short(&one.digest), one.label(), cells)
+fn policy_usage(history: &History) -> Section {
+    let used = history.policies.iter().filter(|policy| policy.announced > 0);
+    let rows = used.map(|policy| {
+        let cells = vec![Cell::Count(policy.announced), policy.held.cell(), policy.found.cell()];
+        Row::new(short_digest(&policy.digest), policy.label(), cells)
     });
     let note = "A container counts for the policy that was active when it was notified. Intervals are 95 %.";
     let headings = ["Policy", "Notified", "Hold rate", "Hit rate"];
@@ -165,14 +173,18 @@ fn metrics() -> Section {
 }
 
 fn risk(history: &History, ledger: &Ledger) -> Section {
-    let needs = ledger.rollout().requirements;
+    let requirements = ledger.rollout().requirements;
     let required = [
-        needs.evaluation.then(|| "an evaluation".to_owned()),
-        (needs.shadow_ms > 0).then(|| format!("{} hours in shadow", needs.shadow_ms as f64 / HOUR_MS as f64)),
-        (needs.shadow_containers > 0).then(|| format!("{} containers in shadow", needs.shadow_containers)),
-        (needs.fairness_containers > 0)
-            .then(|| format!("a fairness check on {} containers", needs.fairness_containers)),
-        needs.second_approver.then(|| "approval by a second person".to_owned()),
+        requirements.evaluation.then(|| "an evaluation".to_owned()),
+        (requirements.shadow_ms > 0)
+            .then(|| format!("{} hours in shadow", requirements.shadow_ms as f64 / HOUR_MS as f64)),
+        (requirements.shadow_containers > 0)
+            .then(|| format!("{} containers in shadow", requirements.shadow_containers)),
+        (requirements.fairness_containers > 0)
+            .then(|| format!("a fairness check on {} containers", requirements.fairness_containers)),
+        requirements
+            .second_approver
+            .then(|| "approval by a second person".to_owned()),
     ];
     let drills = history
         .drills
@@ -214,7 +226,7 @@ fn changes(changes: &Listing) -> Section {
         let cells = [
             format_time(line.at),
             line.kind.replace('_', " "),
-            line.what.clone(),
+            line.description.clone(),
             line.by.clone(),
             line.remark.clone(),
         ];
@@ -226,7 +238,7 @@ fn changes(changes: &Listing) -> Section {
     });
     let headings = ["Entry", "Time", "Change", "Subject", "By", "Reason"];
     let section = table("changes", "Annex IV 6: changes", "", &headings, rows.collect());
-    with_limit(section, changes)
+    with_truncation_note(section, changes)
 }
 
 fn incidents(incidents: &Listing) -> Section {
@@ -234,7 +246,7 @@ fn incidents(incidents: &Listing) -> Section {
         let cells = [
             format_time(line.at),
             line.kind.to_owned(),
-            line.what.clone(),
+            line.description.clone(),
             line.remark.clone(),
         ];
         Row::new(
@@ -248,10 +260,10 @@ fn incidents(incidents: &Listing) -> Section {
                 left out. The policy in use at the time is not necessarily the cause.";
     let headings = ["Entry", "Time", "Kind", "What happened", "Acknowledged by"];
     let section = table("incidents", "Annex IV 9: incidents", note, &headings, rows.collect());
-    with_limit(section, incidents)
+    with_truncation_note(section, incidents)
 }
 
-fn with_limit(mut section: Section, listing: &Listing) -> Section {
+fn with_truncation_note(mut section: Section, listing: &Listing) -> Section {
     if listing.total() > LISTED_MAX as u64 {
         let total = listing.total();
         let note = format!("These are the latest {LISTED_MAX} of {total}. Choose a shorter period for the others.");

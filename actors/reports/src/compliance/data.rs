@@ -7,7 +7,7 @@ use portcullis_domain::ledger::Ledger;
 
 use super::Deployment;
 use super::history::History;
-use super::table::{act, facts, list, table, text};
+use super::table::{attribution, facts, list, table, text};
 use crate::document::{Cell, Row, Section};
 
 pub(super) fn sections(history: &History, ledger: &Ledger, deployment: &Deployment) -> Vec<Section> {
@@ -127,12 +127,12 @@ fn store(ledger: &Ledger, deployment: &Deployment) -> Section {
 }
 
 fn access(ledger: &Ledger) -> Section {
-    let rows = ledger.grants().map(|(grant, made)| {
+    let rows = ledger.grants().map(|(grant, record)| {
         let scope = grant
             .terminal
             .as_ref()
             .map_or_else(|| "all".to_owned(), ToString::to_string);
-        let granted = act(&made.by, made.at, made.entry, &made.reason);
+        let granted = attribution(&record.by, record.at, record.entry, &record.reason);
         let cells = vec![text(grant.role), text(scope), text(granted)];
         Row::new(grant.to_string(), grant.name.to_string(), cells)
     });
@@ -203,11 +203,11 @@ fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
     let webhooks = ledger.webhooks().iter();
     let webhooks = webhooks.map(|(name, _)| (format!("Webhook {name}"), "events of the log".to_owned()));
     let shares = ledger.shares().map(|(name, share)| {
-        let what = format!(
+        let description = format!(
             "answers to blinded queries against a watch list; {} so far",
             share.total
         );
-        (format!("Share {name}"), what)
+        (format!("Share {name}"), description)
     });
     let partners = ledger.partners();
     let partners = partners.map(|(name, _)| (format!("Partner {name}"), "blinded identifiers".to_owned()));
@@ -215,11 +215,14 @@ fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
         .chain(shares)
         .chain(partners)
         .chain(deployment.recipients.clone());
-    let rows = recipients
-        .enumerate()
-        .map(|(index, (name, what))| Row::new(format!("recipient_{}", index + 1), name, vec![text(what), text("")]));
-    let note =
-        "Permanent recipients. The destinations of exports by authorised people or systems are not recorded.";
+    let rows = recipients.enumerate().map(|(index, (name, description))| {
+        Row::new(
+            format!("recipient_{}", index + 1),
+            name,
+            vec![text(description), text("")],
+        )
+    });
+    let note = "Permanent recipients. The destinations of exports by authorised people or systems are not recorded.";
     let headings = ["Recipient", "Receives", "Agreement"];
     table(
         "data_distribute",
@@ -231,12 +234,12 @@ fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
 }
 
 fn dispose(history: &History, ledger: &Ledger) -> Section {
-    let ((readings, set), personal) = (ledger.retention(), ledger.privacy_retention());
+    let ((readings, set_by), personal) = (ledger.retention(), ledger.privacy_retention());
     let days = |days: Option<u32>| days.map_or_else(|| "indefinitely".to_owned(), |days| format!("{days} days"));
     let space = readings
         .free_percent
         .map(|percent| format!("when less than {percent} % of a disk is free"));
-    let set = set.map(|set| act(&set.by, set.at, set.entry, &set.reason));
+    let set_by = set_by.map(|set_by| attribution(&set_by.by, set_by.at, set_by.entry, &set_by.reason));
     let rows = vec![
         ("Decision log", "indefinitely".to_owned()),
         ("Personal data", days(Some(personal.days))),
@@ -251,7 +254,7 @@ fn dispose(history: &History, ledger: &Ledger) -> Section {
         ),
         (
             "Retention of readings set by",
-            set.unwrap_or_else(|| "nobody".to_owned()),
+            set_by.unwrap_or_else(|| "nobody".to_owned()),
         ),
         ("Retention in backups and in the archive", String::new()),
         ("Records erased in the period", history.erased_records.to_string()),

@@ -11,7 +11,7 @@ use portcullis_domain::id::{Digest, EntryNo, SourceId, Timestamp};
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::rollout::{Evaluation, Percent};
 
-use super::table::{act, short, who};
+use super::table::{actor_name, attribution, short_digest};
 use crate::facts::Facts;
 use crate::period::Period;
 use crate::source::{Error, Source};
@@ -70,7 +70,7 @@ pub(super) struct Line {
     pub(super) entry: EntryNo,
     pub(super) at: Timestamp,
     pub(super) kind: &'static str,
-    pub(super) what: String,
+    pub(super) description: String,
     pub(super) by: String,
     /// The reason for a change, or the acknowledgement of an incident.
     pub(super) remark: String,
@@ -95,18 +95,18 @@ impl History {
     pub(super) fn read(source: &dyn Source, period: Period) -> Result<Self, Error> {
         let mut history = Self::default();
         source.events(period.until, &mut |entry, leaf| {
-            history.follow_policies(entry, leaf);
-            history.follow_incidents(entry, leaf, period);
+            history.record_policy_event(entry, leaf);
+            history.record_incident(entry, leaf, period);
             if period.contains(leaf.at) {
-                history.follow_changes(entry, leaf);
+                history.record_change(entry, leaf);
             }
         })?;
-        source.inspections(period, &mut |facts| history.count(facts))?;
+        source.inspections(period, &mut |facts| history.count_inspection(facts))?;
         Ok(history)
     }
 
     /// Returns the time of the first policy activation, or zero if there was none by the end of the period.
-    pub(super) fn founded_at(&self) -> Timestamp {
+    pub(super) fn bootstrapped_at(&self) -> Timestamp {
         self.activations.first().map_or(Timestamp::ZERO, |(at, _)| *at)
     }
 
@@ -116,26 +116,26 @@ impl History {
     }
 
     fn position(&self, digest: &Digest) -> Option<usize> {
-        self.policies.iter().position(|one| one.digest == *digest)
+        self.policies.iter().position(|record| record.digest == *digest)
     }
 
     /// Returns the policy's name, if known, and its abbreviated digest.
     fn policy_label(&self, digest: &Digest) -> String {
         self.position(digest)
-            .map_or_else(|| short(digest), |index| self.policies[index].label())
+            .map_or_else(|| short_digest(digest), |index| self.policies[index].label())
     }
 
-    fn follow_policies(&mut self, entry: EntryNo, leaf: &Leaf) {
-        let act = |reason: &str| act(&leaf.actor, leaf.at, entry, reason);
+    fn record_policy_event(&mut self, entry: EntryNo, leaf: &Leaf) {
+        let attribute = |reason: &str| attribution(&leaf.actor, leaf.at, entry, reason);
         let digest = match &leaf.event {
-            Event::ModelAdded { model, size } => return self.models.push((*model, *size, act(""))),
+            Event::ModelAdded { model, size } => return self.models.push((*model, *size, attribute(""))),
             Event::Founded { policy, .. }
             | Event::PolicyAdded { policy }
             | Event::PolicyAdopted { policy, .. }
             | Event::PolicyProposed { policy, .. } => {
                 let digest = policy.digest();
                 if self.position(&digest).is_none() {
-                    self.policies.push(PolicyRecord::new(digest, policy, act("")));
+                    self.policies.push(PolicyRecord::new(digest, policy, attribute("")));
                 }
                 digest
             }
@@ -150,7 +150,7 @@ impl History {
         let Some(index) = self.position(&digest) else { return };
         let record = &mut self.policies[index];
         let mut activate = |reason: &str| {
-            record.activations.push(act(reason));
+            record.activations.push(attribute(reason));
             self.activations.push((leaf.at, index));
         };
         match &leaf.event {
@@ -159,28 +159,28 @@ impl History {
             Event::PolicyProposed {
                 evaluation: Some(evaluation),
                 ..
-            } => record.evaluation = Some((*evaluation, act(""))),
-            Event::PolicyApproved { reason, .. } => record.approvals.push(act(reason)),
+            } => record.evaluation = Some((*evaluation, attribute(""))),
+            Event::PolicyApproved { reason, .. } => record.approvals.push(attribute(reason)),
             Event::RolloutStarted { canary, reason, .. } => {
                 let share = canary.as_ref().map(|canary| Percent(canary.share_ppm));
                 let run = share.map_or_else(|| "shadow run".to_owned(), |share| format!("canary on {share}"));
-                record.trials.push(format!("{run} started by {}", act(reason)));
+                record.trials.push(format!("{run} started by {}", attribute(reason)));
             }
-            Event::RolloutStopped { reason, .. } => record.trials.push(format!("stopped by {}", act(reason))),
-            Event::CanaryRolledBack { .. } => record.trials.push(format!("rolled back by {}", act(""))),
+            Event::RolloutStopped { reason, .. } => record.trials.push(format!("stopped by {}", attribute(reason))),
+            Event::CanaryRolledBack { .. } => record.trials.push(format!("rolled back by {}", attribute(""))),
             Event::FairnessChecked { check, .. } => {
                 let (groups, containers) = (check.disparities, check.containers);
                 let result = format!("{groups} disparities in {containers} containers");
-                record.fairness = Some(act(&result));
+                record.fairness = Some(attribute(&result));
             }
             _ => {}
         }
     }
 
-    fn follow_incidents(&mut self, entry: EntryNo, leaf: &Leaf, period: Period) {
+    fn record_incident(&mut self, entry: EntryNo, leaf: &Leaf, period: Period) {
         let mut policy = self.activations.last().map(|(_, index)| *index);
-        let raised = |alarm: AlarmKey, what: String| (alarm.kind(), what, Some(alarm));
-        let (kind, what, alarm) = match &leaf.event {
+        let raised = |alarm: AlarmKey, description: String| (alarm.kind(), description, Some(alarm));
+        let (kind, description, alarm) = match &leaf.event {
             Event::AlarmRaised { alarm, detail } => raised(alarm.clone(), format!("{alarm}: {detail}")),
             Event::DriftAlarmed { alarm } => raised(
                 AlarmKey::Drift(alarm.chart.clone()),
@@ -194,7 +194,10 @@ impl History {
                 equipment, first: None, ..
             } => raised(
                 AlarmKey::Alone(equipment.clone()),
-                format!("{} decided {equipment} without the second officer", who(&leaf.actor)),
+                format!(
+                    "{} decided {equipment} without the second officer",
+                    actor_name(&leaf.actor)
+                ),
             ),
             Event::NodeDown { node, .. } => raised(AlarmKey::Node(*node), format!("{node} went down")),
             Event::CanaryRolledBack {
@@ -213,12 +216,12 @@ impl History {
                 )
             }
             Event::Restored { former, size, .. } => {
-                let what = format!("restored from a backup of cluster {former} with {size} entries");
-                ("restore", what, None)
+                let description = format!("restored from a backup of cluster {former} with {size} entries");
+                ("restore", description, None)
             }
-            Event::AlarmAcknowledged { alarm, reason } => return self.answer(alarm, entry, leaf, reason),
+            Event::AlarmAcknowledged { alarm, reason } => return self.acknowledge(alarm, entry, leaf, reason),
             Event::ChartReset { chart, reason, .. } => {
-                return self.answer(&AlarmKey::Drift(chart.clone()), entry, leaf, reason);
+                return self.acknowledge(&AlarmKey::Drift(chart.clone()), entry, leaf, reason);
             }
             _ => return,
         };
@@ -228,27 +231,27 @@ impl History {
         if period.contains(leaf.at) {
             self.incidents.push(Line {
                 alarm,
-                ..Line::new(entry, leaf, kind, what, "")
+                ..Line::new(entry, leaf, kind, description, "")
             });
         }
     }
 
     /// Marks every unacknowledged occurrence of `alarm` as acknowledged.
-    fn answer(&mut self, alarm: &AlarmKey, entry: EntryNo, leaf: &Leaf, reason: &str) {
+    fn acknowledge(&mut self, alarm: &AlarmKey, entry: EntryNo, leaf: &Leaf, reason: &str) {
         for line in &mut self.incidents.latest {
-            if line.alarm.take_if(|own| own == alarm).is_some() {
-                line.remark = act(&leaf.actor, leaf.at, entry, reason);
+            if line.alarm.take_if(|key| key == alarm).is_some() {
+                line.remark = attribution(&leaf.actor, leaf.at, entry, reason);
             }
         }
     }
 
-    fn follow_changes(&mut self, entry: EntryNo, leaf: &Leaf) {
-        let (what, reason): (String, &str) = match &leaf.event {
+    fn record_change(&mut self, entry: EntryNo, leaf: &Leaf) {
+        let (description, reason): (String, &str) = match &leaf.event {
             Event::Founded { cluster, .. } => (format!("cluster {cluster}"), ""),
             Event::VersionActivated { version } => (format!("cluster version {version}"), ""),
             Event::PolicyActivated { policy } => (self.policy_label(policy), ""),
             Event::PolicyAdopted { policy, reason } => (self.policy_label(&policy.digest()), reason),
-            Event::ModelAdded { model, .. } => (short(model), ""),
+            Event::ModelAdded { model, .. } => (short_digest(model), ""),
             Event::RolloutStarted { policy, reason, .. } => (self.policy_label(policy), reason),
             Event::RolloutRequirementsSet { reason, .. } => ("requirements for new policies".to_owned(), reason),
             Event::LaneDefined { spec } => (spec.id.to_string(), ""),
@@ -284,7 +287,7 @@ impl History {
             other => return self.count_routine(other),
         };
         self.changes
-            .push(Line::new(entry, leaf, leaf.event.kind(), what, reason));
+            .push(Line::new(entry, leaf, leaf.event.kind(), description, reason));
     }
 
     fn count_routine(&mut self, event: &Event) {
@@ -304,16 +307,16 @@ impl History {
         }
     }
 
-    fn count(&mut self, facts: &Facts) {
+    fn count_inspection(&mut self, facts: &Facts) {
         *self.sources.entry(facts.source.clone()).or_default() += 1;
         for sensor in std::collections::BTreeSet::from_iter(facts.sensors.iter().map(|(sensor, _)| *sensor)) {
             *self.sensors.entry(sensor).or_default() += 1;
         }
         self.rulings += facts.rulings.len() as u64;
-        let later = self
+        let first_later = self
             .activations
             .partition_point(|(from, _)| *from <= facts.announced_at);
-        let Some((_, index)) = self.activations[..later].last() else {
+        let Some((_, index)) = self.activations[..first_later].last() else {
             return;
         };
         let record = &mut self.policies[*index];
@@ -346,24 +349,24 @@ impl PolicyRecord {
     }
 
     pub(super) fn label(&self) -> String {
-        format!("{} ({})", self.policy.name, short(&self.digest))
+        format!("{} ({})", self.policy.name, short_digest(&self.digest))
     }
 
     /// Returns the digests of the models that the policy references.
     pub(super) fn models(&self) -> impl Iterator<Item = Digest> {
-        let of_manifests = self.policy.manifest_models.iter().map(|one| one.model);
-        of_manifests.chain(self.policy.image_model)
+        let manifest_models = self.policy.manifest_models.iter().map(|entry| entry.model);
+        manifest_models.chain(self.policy.image_model)
     }
 }
 
 impl Line {
-    fn new(entry: EntryNo, leaf: &Leaf, kind: &'static str, what: String, remark: &str) -> Self {
+    fn new(entry: EntryNo, leaf: &Leaf, kind: &'static str, description: String, remark: &str) -> Self {
         Self {
             entry,
             at: leaf.at,
             kind,
-            what,
-            by: who(&leaf.actor),
+            description,
+            by: actor_name(&leaf.actor),
             remark: remark.to_owned(),
             alarm: None,
         }

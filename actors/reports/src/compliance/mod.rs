@@ -83,7 +83,7 @@ pub fn report(
     ];
     Ok(Document {
         title: "Compliance documentation".to_owned(),
-        from: period.from.max(history.founded_at()),
+        from: period.from.max(history.bootstrapped_at()),
         until: period.until,
         notes,
         sections,

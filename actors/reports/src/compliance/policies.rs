@@ -6,17 +6,17 @@ use portcullis_domain::rollout::Percent;
 
 use super::Deployment;
 use super::history::{History, PolicyRecord};
-use super::table::{NOT_RECORDED, facts, list, short};
+use super::table::{NOT_RECORDED, facts, list, short_digest};
 use crate::document::Section;
 
 pub(super) fn sections(history: &History, deployment: &Deployment) -> Vec<Section> {
-    let policies = history.policies.iter().map(|record| policy(record, history));
+    let policies = history.policies.iter().map(|record| policy_section(record, history));
     let models = history.models.iter();
-    let models = models.map(|(digest, size, added)| model(digest, *size, added, history, deployment));
+    let models = models.map(|(digest, size, added)| model_section(digest, *size, added, history, deployment));
     policies.chain(models).collect()
 }
 
-fn policy(record: &PolicyRecord, history: &History) -> Section {
+fn policy_section(record: &PolicyRecord, history: &History) -> Section {
     let policy = &*record.policy;
     let status = match history.active() {
         Some(active) if active.digest == record.digest => "active at the end of the period",
@@ -24,15 +24,15 @@ fn policy(record: &PolicyRecord, history: &History) -> Section {
         _ => "replaced",
     };
     let decibans = |milli: i32| f64::from(milli) / 1000.0;
-    let thresholds = policy.families.iter().chain(&policy.custom_families).map(|one| {
-        let (review, exam) = (decibans(one.review), decibans(one.exam));
+    let thresholds = policy.families.iter().chain(&policy.custom_families).map(|entry| {
+        let (review, exam) = (decibans(entry.review), decibans(entry.exam));
         format!(
             "{}: review from a risk score of {review}, examination from {exam}",
-            one.family
+            entry.family
         )
     });
-    let inputs = policy.coefficients.iter().filter(|one| one.permille != 0);
-    let inputs = inputs.map(|one| format!("{} × {}", one.modality, f64::from(one.permille) / 1000.0));
+    let inputs = policy.coefficients.iter().filter(|entry| entry.permille != 0);
+    let inputs = inputs.map(|entry| format!("{} × {}", entry.modality, f64::from(entry.permille) / 1000.0));
     let algorithms = policy.sensor_kinds.iter().filter_map(|kind| {
         let name = kind.algorithm.as_ref()?.interpreter();
         Some(format!("{name} (training data and its own evaluation: {NOT_RECORDED})"))
@@ -46,7 +46,10 @@ fn policy(record: &PolicyRecord, history: &History) -> Section {
         ("Selection", selection(policy)),
         ("Inputs and their weights", list(inputs, "none")),
         ("Thresholds", list(thresholds, "none")),
-        ("Models", list(record.models().map(|model| short(&model)), "none")),
+        (
+            "Models",
+            list(record.models().map(|model| short_digest(&model)), "none"),
+        ),
         ("External algorithms", list(algorithms, "none")),
         ("Evaluation", evaluation(record).unwrap_or_default()),
         ("Fairness check", record.fairness.clone().unwrap_or_default()),
@@ -58,20 +61,22 @@ fn policy(record: &PolicyRecord, history: &History) -> Section {
             incidents(record).unwrap_or_else(|| "none".to_owned()),
         ),
     ];
-    let id = format!("policy_{}", short(&record.digest));
+    let id = format!("policy_{}", short_digest(&record.digest));
     facts(&id, &format!("Annex IV 2: policy {}", record.label()), "", rows)
 }
 
-fn model(digest: &Digest, size: u64, added: &str, history: &History, deployment: &Deployment) -> Section {
+fn model_section(digest: &Digest, size: u64, added: &str, history: &History, deployment: &Deployment) -> Section {
     let users = history.policies.iter();
-    let users: Vec<&PolicyRecord> = users.filter(|one| one.models().any(|own| own == *digest)).collect();
-    let through_policies = |of: fn(&PolicyRecord) -> Option<String>, otherwise| {
+    let users: Vec<&PolicyRecord> = users
+        .filter(|record| record.models().any(|model_digest| model_digest == *digest))
+        .collect();
+    let per_policy = |describe: fn(&PolicyRecord) -> Option<String>, fallback| {
         let records = users
             .iter()
-            .filter_map(|one| Some(format!("in {}: {}", one.label(), of(one)?)));
-        list(records, otherwise)
+            .filter_map(|record| Some(format!("in {}: {}", record.label(), describe(record)?)));
+        list(records, fallback)
     };
-    let approvals = |one: &PolicyRecord| (!one.approvals.is_empty()).then(|| list(&one.approvals, ""));
+    let approvals = |record: &PolicyRecord| (!record.approvals.is_empty()).then(|| list(&record.approvals, ""));
     let card = deployment.models.get(digest).cloned().unwrap_or_default();
     let range = if card.records_range {
         "recorded in the model"
@@ -86,16 +91,16 @@ fn model(digest: &Digest, size: u64, added: &str, history: &History, deployment:
         ("Range of the training data", range.to_owned()),
         ("Labelling and cleaning of the training data", String::new()),
         ("Inputs", card.inputs),
-        ("Used by", list(users.iter().map(|one| one.label()), "no policy")),
-        ("Evaluation", through_policies(evaluation, "")),
-        ("Approvals", through_policies(approvals, "")),
-        ("Incidents while in use", through_policies(incidents, "none")),
+        ("Used by", list(users.iter().map(|record| record.label()), "no policy")),
+        ("Evaluation", per_policy(evaluation, "")),
+        ("Approvals", per_policy(approvals, "")),
+        ("Incidents while in use", per_policy(incidents, "none")),
     ];
     let note = "A model is evaluated and approved only as part of a policy.";
-    let short = short(digest);
+    let short_id = short_digest(digest);
     facts(
-        &format!("model_{short}"),
-        &format!("Annex IV 2: model {short}"),
+        &format!("model_{short_id}"),
+        &format!("Annex IV 2: model {short_id}"),
         note,
         rows,
     )
@@ -104,12 +109,12 @@ fn model(digest: &Digest, size: u64, added: &str, history: &History, deployment:
 fn selection(policy: &Policy) -> String {
     policy.selection.as_ref().map_or_else(
         || "every container is scanned".to_owned(),
-        |one| {
+        |settings| {
             format!(
                 "scan budget {}, including random scans of {} and random examinations of {}",
-                Percent(one.budget_ppm),
-                Percent(one.random_scan_ppm),
-                Percent(one.random_examination_ppm)
+                Percent(settings.budget_ppm),
+                Percent(settings.random_scan_ppm),
+                Percent(settings.random_examination_ppm)
             )
         },
     )

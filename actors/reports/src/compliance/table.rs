@@ -19,20 +19,20 @@ pub(super) fn text(value: impl ToString) -> Cell {
 }
 
 /// Joins the items with semicolons, or returns `fallback` if there are none.
-pub(super) fn list(items: impl IntoIterator<Item = impl ToString>, otherwise: &str) -> String {
+pub(super) fn list(items: impl IntoIterator<Item = impl ToString>, fallback: &str) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     if items.is_empty() {
-        otherwise.to_owned()
+        fallback.to_owned()
     } else {
         items.join("; ")
     }
 }
 
-pub(super) fn short(digest: &Digest) -> String {
+pub(super) fn short_digest(digest: &Digest) -> String {
     digest.to_string()[..12].to_owned()
 }
 
-pub(super) fn who(actor: &Actor) -> String {
+pub(super) fn actor_name(actor: &Actor) -> String {
     match actor {
         Actor::External { principal, .. } => principal.to_string(),
         _ => "the cluster".to_owned(),
@@ -40,13 +40,18 @@ pub(super) fn who(actor: &Actor) -> String {
 }
 
 /// Formats the actor, time, log entry and reason of an action.
-pub(super) fn act(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) -> String {
+pub(super) fn attribution(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) -> String {
     let reason = if reason.is_empty() {
         String::new()
     } else {
         format!(": {reason}")
     };
-    format!("{} on {} (entry {}){reason}", who(actor), format_time(at), entry.0)
+    format!(
+        "{} on {} (entry {}){reason}",
+        actor_name(actor),
+        format_time(at),
+        entry.0
+    )
 }
 
 /// Derives a snake_case ID from a title. Titles that were reworded after a release keep their original IDs.
@@ -74,7 +79,10 @@ pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: 
     match headings.split_first() {
         Some((label, columns)) if !rows.is_empty() => {
             section.label = (*label).to_owned();
-            section.columns = columns.iter().map(|one| Column::new(id_of(one), *one, "")).collect();
+            section.columns = columns
+                .iter()
+                .map(|heading| Column::new(id_of(heading), *heading, ""))
+                .collect();
         }
         _ => notes.push("None.".to_owned()),
     }

@@ -31,7 +31,7 @@ fn disk_alarm() -> Event {
 }
 
 /// Returns `(principal, event)` pairs, which are logged one per day from day 0.
-fn story() -> Vec<(&'static str, Event)> {
+fn sample_events() -> Vec<(&'static str, Event)> {
     let evaluation = Some(Evaluation {
         report: Digest([1; 32]),
         honest: 200,
@@ -94,9 +94,9 @@ fn story() -> Vec<(&'static str, Event)> {
     ]
 }
 
-fn document(story: Vec<(&str, Event)>, days: std::ops::Range<u64>) -> Document {
+fn document(events: Vec<(&str, Event)>, days: std::ops::Range<u64>) -> Document {
     let (mut source, mut ledger) = (MemorySource::default(), Ledger::new());
-    for (day, (by, event)) in (0..).zip(story) {
+    for (day, (by, event)) in (0..).zip(events) {
         let actor = Actor::External {
             source: "cli".parse().unwrap(),
             request: "r".parse().unwrap(),
@@ -144,12 +144,12 @@ fn cell(document: &Document, id: &str, row: &str) -> String {
 }
 
 fn policy_id(name: &str) -> String {
-    format!("policy_{}", table::short(&policy(name).digest()))
+    format!("policy_{}", table::short_digest(&policy(name).digest()))
 }
 
 #[test]
 fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
-    let document = document(story(), 0..10);
+    let document = document(sample_events(), 0..10);
     for id in [&*policy_id("second"), "model_abababababab"] {
         let cell = |row| cell(&document, id, row);
         assert!(cell("evaluation").contains("held 9 of 200 compliant containers and 41 of 50 threats"));
@@ -167,7 +167,7 @@ fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
 
 #[test]
 fn reworded_titles_keep_their_released_ids() {
-    let document = document(story(), 0..10);
+    let document = document(sample_events(), 0..10);
     let column = &section(&document, "use").columns[0];
     assert_eq!((column.id.as_str(), column.title.as_str()), ("announced", "Notified"));
     let rows = &section(&document, "oversight").rows;
@@ -177,8 +177,8 @@ fn reworded_titles_keep_their_released_ids() {
 }
 
 #[test]
-fn what_nobody_recorded_is_said_to_be_not_recorded() {
-    let (document, first) = (document(story(), 0..10), policy_id("first"));
+fn missing_values_show_as_not_recorded() {
+    let (document, first) = (document(sample_events(), 0..10), policy_id("first"));
     for (id, row) in [
         (&*first, "training_data"),
         (&first, "evaluation"),
@@ -193,8 +193,8 @@ fn what_nobody_recorded_is_said_to_be_not_recorded() {
 }
 
 #[test]
-fn a_past_period_shows_nothing_that_came_later() {
-    let document = document(story(), 1..3);
+fn excludes_events_after_period() {
+    let document = document(sample_events(), 1..3);
     assert!(cell(&document, &policy_id("first"), "status").starts_with("active"));
     assert_eq!(cell(&document, &policy_id("second"), "status"), "never active");
     assert_eq!(cell(&document, &policy_id("second"), "approvals"), NOT_RECORDED);
@@ -203,10 +203,10 @@ fn a_past_period_shows_nothing_that_came_later() {
 }
 
 #[test]
-fn a_flood_of_incidents_is_counted_and_the_list_says_that_it_is_cut() {
-    let mut story = story();
-    story.extend(std::iter::repeat_n(("ana", disk_alarm()), 600));
-    let document = document(story, 0..1000);
+fn long_incident_list_is_truncated_but_fully_counted() {
+    let mut events = sample_events();
+    events.extend(std::iter::repeat_n(("ana", disk_alarm()), 600));
+    let document = document(events, 0..1000);
     assert_eq!(
         cell(&document, "monitoring", "incidents_in_the_period"),
         "disk: 601; rollout: 1"
@@ -216,8 +216,8 @@ fn a_flood_of_incidents_is_counted_and_the_list_says_that_it_is_cut() {
 }
 
 #[test]
-fn every_point_of_the_annex_is_there_in_well_formed_tables_even_for_an_empty_log() {
-    for document in [document(Vec::new(), 0..1), document(story(), 0..10)] {
+fn all_annex_sections_are_present_and_well_formed() {
+    for document in [document(Vec::new(), 0..1), document(sample_events(), 0..10)] {
         let (sections, mut ids) = (&document.sections, BTreeSet::new());
         for point in 1..=9 {
             assert!(

@@ -25,20 +25,23 @@ pub struct AnalystReading {
 }
 
 impl AnalystReading {
-    pub(crate) fn of(review: &ImageReview) -> impl Iterator<Item = Self> {
+    pub(crate) fn from_review(review: &ImageReview) -> impl Iterator<Item = Self> {
         let is_clear = |verdict| verdict == ImageVerdict::Clear;
-        let own = review.readings.iter().filter(|one| one.round != Round::Arbitration);
-        own.filter_map(move |one| {
-            let verdict = one.report.verdict;
+        let by_analysts = review
+            .readings
+            .iter()
+            .filter(|reading| reading.round != Round::Arbitration);
+        by_analysts.filter_map(move |reading| {
+            let verdict = reading.report.verdict;
             let other = review
                 .all_readings()
-                .find(|other| ![one.round, Round::Arbitration].contains(&other.round));
+                .find(|other| ![reading.round, Round::Arbitration].contains(&other.round));
             Some(Self {
-                by: one.by.clone(),
+                by: reading.by.clone(),
                 opened_at: review.opened_at,
-                at: one.at,
+                at: reading.at,
                 verdict,
-                viewing_ms: [one.report.viewing_ms, one.held_ms]
+                viewing_ms: [reading.report.viewing_ms, reading.held_ms]
                     .into_iter()
                     .filter(|ms| *ms > 0)
                     .min(),

@@ -6,7 +6,7 @@ use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding;
 
-use super::{Facts, proposal};
+use super::{Facts, recommended_tier};
 
 /// The stage transition times of an inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,17 +69,17 @@ impl Timeline {
     }
 
     /// Sets the lane and pass time from the scans used in the conclusion.
-    fn note_scans(&mut self, case: &Inspection) {
-        for one in case.weighed_scans() {
-            if let Some(lane) = one.scan.origin.lane() {
-                let captured_at = one.scan.captured_at.min(one.at);
+    fn record_scans(&mut self, case: &Inspection) {
+        for record in case.weighed_scans() {
+            if let Some(lane) = record.scan.origin.lane() {
+                let captured_at = record.scan.captured_at.min(record.at);
                 self.pass_at = Some(self.pass_at.map_or(captured_at, |first| first.min(captured_at)));
                 self.lane = Some(lane);
             }
         }
     }
 
-    fn change(&mut self, from: Stage, to: Stage, at: Timestamp) {
+    fn transition(&mut self, from: Stage, to: Stage, at: Timestamp) {
         if matches!(from, Stage::InPass { .. }) {
             self.lane_ms += at.millis_since(self.changed_at);
         }
@@ -119,7 +119,7 @@ impl Tracked {
         Self {
             timeline: (facts.as_ref()).map_or(Timeline::new(case.announced_at), |facts| facts.timeline),
             proposals: (facts.iter().flat_map(|facts| &facts.rulings))
-                .map(|one| one.proposed)
+                .map(|ruling| ruling.proposed)
                 .collect(),
             case,
         }
@@ -143,14 +143,14 @@ impl Tracked {
         }
         let is_conclusion = matches!(leaf.event, Event::Concluded { .. } | Event::Observed { .. });
         let is_ruling = matches!(leaf.event, Event::Adjudicated { .. } | Event::Ruled { .. });
-        let proposed = is_ruling.then(|| proposal(&self.case)).flatten();
+        let proposed = is_ruling.then(|| recommended_tier(&self.case)).flatten();
         rebuilding::advance(&mut self.case, entry, leaf);
         self.proposals.resize(self.case.adjudications.len(), proposed);
         if is_conclusion {
-            self.timeline.note_scans(&self.case);
+            self.timeline.record_scans(&self.case);
         }
         if self.case.stage != before {
-            self.timeline.change(before, self.case.stage, at);
+            self.timeline.transition(before, self.case.stage, at);
         }
         if matches!(self.case.stage, Stage::UnderReview | Stage::Held) && !self.case.awaits_only_analyst() {
             self.timeline.stopped_at.get_or_insert(at);
@@ -159,7 +159,7 @@ impl Tracked {
 
     /// Returns the fact row, or `None` for an exercise.
     pub fn facts(&self) -> Option<Facts> {
-        (!self.case.is_simulated()).then(|| Facts::of(self))
+        (!self.case.is_simulated()).then(|| Facts::from_tracked(self))
     }
 }
 
@@ -167,19 +167,19 @@ impl Tracked {
 mod tests {
     use super::*;
 
-    fn after(stages: &[Stage]) -> (Option<Timestamp>, bool) {
+    fn state_after(stages: &[Stage]) -> (Option<Timestamp>, bool) {
         let mut timeline = Timeline::new(Timestamp(0));
         for (at, pair) in (1..).zip(stages.windows(2)) {
-            timeline.change(pair[0], pair[1], Timestamp(at));
+            timeline.transition(pair[0], pair[1], Timestamp(at));
         }
         (timeline.released_at, timeline.seized)
     }
 
     #[test]
-    fn a_closure_keeps_a_seizure_and_moves_no_release() {
+    fn closure_keeps_seizure_and_departure_keeps_release_time() {
         use Stage::{Closed, Departed, Held, Released, Seized};
-        assert_eq!(after(&[Held, Seized, Closed]), (None, true));
-        assert_eq!(after(&[Held, Released, Closed]), (None, false));
-        assert_eq!(after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
+        assert_eq!(state_after(&[Held, Seized, Closed]), (None, true));
+        assert_eq!(state_after(&[Held, Released, Closed]), (None, false));
+        assert_eq!(state_after(&[Held, Released, Departed]), (Some(Timestamp(1)), false));
     }
 }

@@ -6,36 +6,42 @@ use portcullis_domain::manifest::TEXT_MAX;
 
 use super::Disparity;
 
-const START: &str = "treated worse than containers of equal risk for weeks: ";
-const END: &str = "; see `report fairness`";
-const MORE: &str = ", and more";
+const DETAIL_PREFIX: &str = "treated worse than containers of equal risk for weeks: ";
+const DETAIL_SUFFIX: &str = "; see `report fairness`";
+const TRUNCATION_MARKER: &str = ", and more";
 
 /// Returns the commands that bring the alarm up to date with `lasting`. A new disparity clears and re-raises the alarm,
 /// so that an earlier acknowledgement does not hide it.
 pub fn alarm_commands(alarm: Option<&Alarm>, lasting: &[Disparity]) -> Vec<ClusterCommand> {
-    let standing = alarm.filter(|alarm| alarm.returned_at.is_none());
-    let clear = standing.map(|_| ClusterCommand::ClearAlarm {
+    let active = alarm.filter(|alarm| alarm.returned_at.is_none());
+    let clear = active.map(|_| ClusterCommand::ClearAlarm {
         alarm: AlarmKey::Fairness,
     });
-    let (mut names, mut room) = (Vec::new(), TEXT_MAX - START.len() - END.len() - MORE.len());
+    let (mut names, mut bytes_left) = (
+        Vec::new(),
+        TEXT_MAX - DETAIL_PREFIX.len() - DETAIL_SUFFIX.len() - TRUNCATION_MARKER.len(),
+    );
     for name in lasting.iter().map(ToString::to_string) {
-        let Some(left) = room.checked_sub(name.len() + 2) else {
+        let Some(remaining) = bytes_left.checked_sub(name.len() + 2) else {
             break;
         };
-        room = left;
+        bytes_left = remaining;
         names.push(name);
     }
-    let more = if names.len() < lasting.len() { MORE } else { "" };
+    let more = if names.len() < lasting.len() {
+        TRUNCATION_MARKER
+    } else {
+        ""
+    };
     if names.is_empty() {
         return Vec::from_iter(clear);
     }
-    if standing.is_some_and(|alarm| names.iter().all(|name| alarm.detail.contains(name)) && alarm.detail.contains(more))
-    {
+    if active.is_some_and(|alarm| names.iter().all(|name| alarm.detail.contains(name)) && alarm.detail.contains(more)) {
         return Vec::new();
     }
     let raise = ClusterCommand::RaiseAlarm {
         alarm: AlarmKey::Fairness,
-        detail: format!("{START}{}{more}{END}", names.join(", ")),
+        detail: format!("{DETAIL_PREFIX}{}{more}{DETAIL_SUFFIX}", names.join(", ")),
     };
     clear.into_iter().chain([raise]).collect()
 }

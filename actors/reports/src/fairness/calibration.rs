@@ -23,7 +23,7 @@ impl Calibration {
 
     /// Counts a container if it has a risk score and its scan or examination has an outcome.
     pub(super) fn add(&mut self, facts: &Facts) {
-        let Some(selection) = facts.selection.filter(|one| one.risk.is_some()) else {
+        let Some(selection) = facts.selection.filter(|selected| selected.risk.is_some()) else {
             return;
         };
         if selection.channel == Channel::Examination {

@@ -16,13 +16,13 @@ use crate::source::{Error, Source};
 use crate::stats::{MIN_OBSERVATIONS, PooledRatio, normal_upper};
 
 /// Ratios above this value or below its inverse are material under the four-fifths rule.
-const TOLERATED: f64 = 1.25;
+const TOLERATED_RATIO: f64 = 1.25;
 /// Probability of any false positive in one check, divided among its tests (Bonferroni correction).
-const FAMILY_ERROR: f64 = 0.01;
+const FAMILYWISE_ERROR_RATE: f64 = 0.01;
 /// Minimum number of observed or expected events for the score test to be reliable.
 const MIN_EVENTS: f64 = 10.0;
 /// Number of subperiods. A disparity is lasting if it is absent from at most one of them.
-pub(super) const PARTS: u64 = 4;
+pub(super) const SUBPERIODS: u64 = 4;
 /// A container counts as delayed if it is not released within this time of being ready.
 const DELAY_MS: u64 = 4 * HOUR_MS;
 
@@ -54,10 +54,10 @@ pub struct Disparity {
 
 /// Per-group statistics for a period.
 #[derive(Debug, Default)]
-pub(super) struct Analysis(pub(super) BTreeMap<Group, Figures>);
+pub(super) struct Analysis(pub(super) BTreeMap<Group, GroupStats>);
 
 #[derive(Debug, Default)]
-pub(super) struct Figures {
+pub(super) struct GroupStats {
     /// In the order of [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
     adverse_parts: [u64; 4],
@@ -96,12 +96,12 @@ impl Treatment {
     /// Returns whether the container had this outcome, or `None` if it is excluded from the rate.
     fn applies(self, facts: &Facts, now: Timestamp) -> Option<bool> {
         let times = &facts.timeline;
-        let suspect = facts.outcome() == Some(true);
+        let has_find = facts.outcome() == Some(true);
         match self {
-            Self::Selected => Some(facts.selection.is_some_and(|one| one.targeted)),
-            Self::FalseHolds => (times.released_at.is_some() && !suspect).then(|| facts.is_held_for_cause()),
+            Self::Selected => Some(facts.selection.is_some_and(|selection| selection.targeted)),
+            Self::FalseHolds => (times.released_at.is_some() && !has_find).then(|| facts.is_held_for_cause()),
             // Exclude recent containers. Only the fast ones would have a known outcome, which would bias the rate.
-            Self::Delayed if suspect || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
+            Self::Delayed if has_find || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
             Self::Delayed => {
                 facts
                     .release_ms()
@@ -114,8 +114,8 @@ impl Treatment {
 
     fn is_adverse(self, ratio: f64) -> bool {
         match self {
-            Self::Finds => ratio < 1.0 / TOLERATED,
-            _ => ratio > TOLERATED,
+            Self::Finds => ratio < 1.0 / TOLERATED_RATIO,
+            _ => ratio > TOLERATED_RATIO,
         }
     }
 
@@ -135,14 +135,14 @@ fn is_testable(ratio: &PooledRatio) -> bool {
 
 /// Returns the Bonferroni-corrected critical z value for each one-sided test.
 fn corrected_z<'a>(ratios: impl Iterator<Item = &'a PooledRatio>) -> f64 {
-    normal_upper(FAMILY_ERROR / ratios.filter(|ratio| is_testable(ratio)).count().max(1) as f64)
+    normal_upper(FAMILYWISE_ERROR_RATE / ratios.filter(|ratio| is_testable(ratio)).count().max(1) as f64)
 }
 
 impl Disparity {
     /// Returns whether the disparity persists throughout the period, as opposed to a burst such as a single vessel
     /// call.
     pub fn is_lasting(&self) -> bool {
-        self.parts >= PARTS - 1
+        self.parts >= SUBPERIODS - 1
     }
 }
 
@@ -153,9 +153,9 @@ impl fmt::Display for Disparity {
     }
 }
 
-impl Figures {
+impl GroupStats {
     /// Returns the contrast for each treatment, followed by the calibration contrast.
-    pub(super) fn compared(&self) -> impl Iterator<Item = &Contrast> {
+    pub(super) fn all_contrasts(&self) -> impl Iterator<Item = &Contrast> {
         self.contrasts.iter().chain([&self.calibration])
     }
 }
@@ -163,21 +163,21 @@ impl Figures {
 impl Analysis {
     /// Compares containers within each subperiod, so that a trend over time is not mistaken for a difference between
     /// groups.
-    pub(super) fn of(
+    pub(super) fn compute(
         source: &dyn Source,
         period: Period,
         now: Timestamp,
-        also: &mut dyn FnMut(&Facts),
+        on_inspection: &mut dyn FnMut(&Facts),
     ) -> Result<Self, Error> {
-        let mut groups = BTreeMap::<Group, Figures>::new();
-        for part in period.parts(PARTS) {
+        let mut groups = BTreeMap::<Group, GroupStats>::new();
+        for part in period.parts(SUBPERIODS) {
             let (mut strata, mut calibration) = (Strata::new(), Calibration::new());
             source.inspections(part, &mut |facts| {
                 if facts.is_withdrawn() {
                     return;
                 }
-                also(facts);
-                strata.add(facts, Treatment::ALL.map(|one| one.applies(facts, now)));
+                on_inspection(facts);
+                strata.add(facts, Treatment::ALL.map(|kind| kind.applies(facts, now)));
                 calibration.add(facts);
                 if let Some(seconds) = facts.release_ms().map(|ms| ms as f64 / 1000.0) {
                     for group in Group::all_of(facts) {
@@ -187,23 +187,26 @@ impl Analysis {
                 }
             })?;
             for (group, contrasts) in strata.contrasts() {
-                let figures = groups.entry(group).or_default();
-                for (at, (treatment, contrast)) in Treatment::ALL.into_iter().zip(contrasts).enumerate() {
-                    figures.contrasts[at].merge(&contrast);
-                    figures.adverse_parts[at] += u64::from(treatment.is_adverse(contrast.ratio.value()));
+                let stats = groups.entry(group).or_default();
+                for (index, (treatment, contrast)) in Treatment::ALL.into_iter().zip(contrasts).enumerate() {
+                    stats.contrasts[index].merge(&contrast);
+                    stats.adverse_parts[index] += u64::from(treatment.is_adverse(contrast.ratio.value()));
                 }
             }
             for (group, contrast) in calibration.contrasts() {
-                let figures = groups.entry(group).or_default();
-                figures.calibration.merge(&contrast);
-                figures.overrated_parts += u64::from(Treatment::Finds.is_adverse(contrast.ratio.value()));
+                let stats = groups.entry(group).or_default();
+                stats.calibration.merge(&contrast);
+                stats.overrated_parts += u64::from(Treatment::Finds.is_adverse(contrast.ratio.value()));
             }
         }
         Ok(Self(groups))
     }
 
     fn ratios(&self) -> impl Iterator<Item = &PooledRatio> {
-        self.0.values().flat_map(Figures::compared).map(|one| &one.ratio)
+        self.0
+            .values()
+            .flat_map(GroupStats::all_contrasts)
+            .map(|contrast| &contrast.ratio)
     }
 
     pub(super) fn has_tests(&self) -> bool {
@@ -212,15 +215,15 @@ impl Analysis {
 
     pub(super) fn disparities(&self) -> Vec<Disparity> {
         let z = corrected_z(self.ratios());
-        let all = self.0.iter().flat_map(|(group, figures)| {
+        let all = self.0.iter().flat_map(|(group, stats)| {
             Treatment::ALL
                 .into_iter()
                 .enumerate()
-                .filter_map(move |(at, treatment)| {
-                    let own = (figures.contrasts[at].ratio, figures.adverse_parts[at]);
+                .filter_map(move |(index, treatment)| {
+                    let primary = (stats.contrasts[index].ratio, stats.adverse_parts[index]);
                     // A low find rate can be detected by two tests. Report the one supported by more subperiods.
-                    let calibration = (figures.calibration.ratio, figures.overrated_parts);
-                    let tests = std::iter::once(own).chain((treatment == Treatment::Finds).then_some(calibration));
+                    let calibration = (stats.calibration.ratio, stats.overrated_parts);
+                    let tests = std::iter::once(primary).chain((treatment == Treatment::Finds).then_some(calibration));
                     let significant = tests.filter(|(ratio, _)| treatment.is_significant(ratio, z));
                     significant
                         .max_by_key(|(_, parts)| *parts)
@@ -241,7 +244,7 @@ impl Analysis {
 /// # Errors
 /// Fails if `source` cannot be read.
 pub fn lasting_disparities(source: &dyn Source, period: Period, now: Timestamp) -> Result<Vec<Disparity>, Error> {
-    let mut found = Analysis::of(source, period, now, &mut |_| {})?.disparities();
+    let mut found = Analysis::compute(source, period, now, &mut |_| {})?.disparities();
     found.retain(Disparity::is_lasting);
     Ok(found)
 }
@@ -272,8 +275,9 @@ pub fn shadow_disparities(source: &dyn Source, policy: Digest) -> Result<Vec<Sha
             active: active.ratio,
         });
     // If the active policy has no holds, its ratio is NaN, which `max` ignores.
-    let is_worse = |one: &ShadowDisparity| one.candidate.interval(z).0 > one.active.value().max(TOLERATED);
+    let is_worse =
+        |disparity: &ShadowDisparity| disparity.candidate.interval(z).0 > disparity.active.value().max(TOLERATED_RATIO);
     Ok(all
-        .filter(|one| Treatment::FalseHolds.is_significant(&one.candidate, z) && is_worse(one))
+        .filter(|disparity| Treatment::FalseHolds.is_significant(&disparity.candidate, z) && is_worse(disparity))
         .collect())
 }

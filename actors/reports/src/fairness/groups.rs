@@ -8,9 +8,9 @@ use crate::stats::{PooledRatio, Rate};
 
 /// Width of a risk band, in milli-decibans. Risks within a band count as equal, as their odds differ by at most 6 %.
 /// Selection is a step function of risk, so wider bands would mistake a difference in risk for a disparity.
-const BAND: i32 = 250;
+const RISK_BAND_WIDTH: i32 = 250;
 /// `(minimum previous visits, row ID, label)` for each trader size class.
-const SIZES: [(u32, &str, &str); 4] = [
+const TRADER_SIZES: [(u32, &str, &str); 4] = [
     (0, "new", "First visit, or not named"),
     (1, "small", "1 to 9 earlier visits"),
     (10, "medium", "10 to 99 earlier visits"),
@@ -30,8 +30,16 @@ pub enum Group {
 
 impl Group {
     pub(super) fn all_of(facts: &Facts) -> [Self; 3] {
-        let visits = facts.selection.filter(|one| one.risk.is_some()).map(|one| one.visits);
-        let size = visits.map(|visits| SIZES[1..].iter().map(|(from, ..)| u8::from(visits >= *from)).sum());
+        let visits = facts
+            .selection
+            .filter(|selection| selection.risk.is_some())
+            .map(|selection| selection.visits);
+        let size = visits.map(|visits| {
+            TRADER_SIZES[1..]
+                .iter()
+                .map(|(from, ..)| u8::from(visits >= *from))
+                .sum()
+        });
         [
             Self::Origin(facts.origin),
             Self::TraderSize(size),
@@ -49,12 +57,12 @@ impl Group {
     }
 
     /// Returns the group's row ID and label within its section.
-    pub(super) fn names(self) -> (String, String) {
+    pub(super) fn id_and_label(self) -> (String, String) {
         match self {
             Self::Origin(Some(country)) => (country.as_str().to_owned(), country.as_str().to_owned()),
             Self::Goods(Some(chapter)) => (format!("{chapter:02}"), format!("HS {chapter:02}")),
             Self::TraderSize(Some(size)) => {
-                let (_, id, title) = SIZES[usize::from(size).min(SIZES.len() - 1)];
+                let (_, id, title) = TRADER_SIZES[usize::from(size).min(TRADER_SIZES.len() - 1)];
                 (id.to_owned(), title.to_owned())
             }
             Self::TraderSize(None) => ("unknown".to_owned(), "No history logged".to_owned()),
@@ -66,7 +74,7 @@ impl Group {
 /// Formats as, for example, `origin CN`, `trader size small` or `goods 84`.
 impl fmt::Display for Group {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.kind().replace('_', " "), self.names().0)
+        write!(f, "{} {}", self.kind().replace('_', " "), self.id_and_label().0)
     }
 }
 
@@ -105,11 +113,14 @@ impl<const N: usize> Strata<N> {
 
     /// Adds a container to each rate whose entry in `events` is `Some`.
     pub(super) fn add(&mut self, facts: &Facts, events: [Option<bool>; N]) {
-        let policy = facts.selection.map_or(0, |one| one.policy);
-        let risk = facts.selection.and_then(|one| one.risk).unwrap_or(facts.manifest_risk);
+        let policy = facts.selection.map_or(0, |selection| selection.policy);
+        let risk = facts
+            .selection
+            .and_then(|selection| selection.risk)
+            .unwrap_or(facts.manifest_risk);
         let stratum = self
             .0
-            .entry((policy, risk.div_euclid(BAND), facts.selected_by_risk))
+            .entry((policy, risk.div_euclid(RISK_BAND_WIDTH), facts.selected_by_risk))
             .or_insert_with(|| Stratum {
                 all: [Rate::default(); N],
                 groups: BTreeMap::new(),
@@ -129,10 +140,10 @@ impl<const N: usize> Strata<N> {
         let mut contrasts = BTreeMap::new();
         for stratum in self.0.values() {
             for (group, rates) in &stratum.groups {
-                let each = contrasts.entry(*group).or_insert([Contrast::default(); N]);
-                for ((contrast, own), all) in each.iter_mut().zip(rates).zip(stratum.all) {
-                    contrast.raw.merge(*own);
-                    contrast.ratio.add(*own, all.without(*own));
+                let group_contrasts = contrasts.entry(*group).or_insert([Contrast::default(); N]);
+                for ((contrast, group_rate), all) in group_contrasts.iter_mut().zip(rates).zip(stratum.all) {
+                    contrast.raw.merge(*group_rate);
+                    contrast.ratio.add(*group_rate, all.without(*group_rate));
                 }
             }
         }

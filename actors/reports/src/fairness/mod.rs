@@ -11,12 +11,12 @@ use std::cmp::Reverse;
 
 use portcullis_domain::id::{Digest, Timestamp};
 
-use self::disparity::{Analysis, Figures, PARTS};
+use self::disparity::{Analysis, GroupStats, SUBPERIODS};
 use self::officers::Officers;
 use crate::document::{Cell, Chart, ChartKind, Column, Document, Measure, Row, Section, Unit};
 use crate::period::Period;
 use crate::source::{Error, Source};
-use crate::stats::{MIN_OBSERVATIONS, PooledRatio, Z, enough, mean_cell};
+use crate::stats::{MIN_OBSERVATIONS, PooledRatio, Z, mean_cell, measure_if_enough};
 
 pub use alarm::alarm_commands;
 pub use disparity::{Disparity, ShadowDisparity, Treatment, lasting_disparities, shadow_disparities};
@@ -28,10 +28,10 @@ pub const DEFAULT_DAYS: u64 = 28;
 const RATIO_MIN_EVENTS: u64 = 5;
 /// Charts with more groups would be unreadable and are omitted.
 const CHART_ROWS_MAX: usize = 40;
-const RATIO: &str = "The rate of the group over that of all other containers with the same risk score, policy and quarter of the \
+const RATIO_DEFINITION: &str = "The rate of the group over that of all other containers with the same risk score, policy and quarter of the \
                      period (Mantel-Haenszel). 1 is equal treatment. The interval has no width where the score \
                      alone decided every case.";
-const CALIBRATION: &str = "Finds among the containers that were scanned or selected for an examination, over those of all other \
+const CALIBRATION_DEFINITION: &str = "Finds among the containers that were scanned or selected for an examination, over those of all other \
                            containers with the same risk score and control. Below 1, the score overrates the group, or scans miss \
                            more in it.";
 
@@ -52,10 +52,10 @@ pub struct Request {
 /// Fails if `source` cannot be read.
 pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<Document, Error> {
     let mut officers = Officers::default();
-    let analysis = Analysis::of(source, request.period, now, &mut |facts| officers.add(facts))?;
-    let mut sections = vec![disparities(&analysis)];
+    let analysis = Analysis::compute(source, request.period, now, &mut |facts| officers.add(facts))?;
+    let mut sections = vec![disparities_section(&analysis)];
     for (policy, name) in &request.candidates {
-        sections.push(candidate(*policy, name, &shadow_disparities(source, *policy)?));
+        sections.push(candidate_section(*policy, name, &shadow_disparities(source, *policy)?));
     }
     for (kind, title, label) in [
         ("origin", "By origin", "Origin"),
@@ -64,7 +64,7 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
     ] {
         let mut groups = Vec::from_iter(analysis.0.iter().filter(|(group, _)| group.kind() == kind));
         if kind != "trader_size" {
-            groups.sort_by_key(|(_, figures)| Reverse(containers(figures)));
+            groups.sort_by_key(|(_, stats)| Reverse(container_count(stats)));
         }
         let chart = |rows: usize| {
             (rows <= CHART_ROWS_MAX).then(|| Chart {
@@ -81,11 +81,11 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
             columns,
             rows,
         };
-        sections.push(section(kind.to_owned(), title.to_owned(), raw(&groups)));
+        sections.push(section(kind.to_owned(), title.to_owned(), raw_rates_table(&groups)));
         sections.push(section(
             format!("{kind}_equal_risk"),
             format!("{title}, at equal risk"),
-            at_equal_risk(&groups),
+            risk_adjusted_table(&groups),
         ));
     }
     sections.push(officers.section(request.by_officer));
@@ -108,8 +108,8 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
 }
 
 /// Returns the group's size, which equals the denominator of its selection rate.
-fn containers(figures: &Figures) -> u64 {
-    figures.contrasts[0].raw.total
+fn container_count(stats: &GroupStats) -> u64 {
+    stats.contrasts[0].raw.total
 }
 
 fn column(treatment: Treatment) -> Column {
@@ -132,11 +132,11 @@ fn column(treatment: Treatment) -> Column {
 }
 
 fn row(group: Group, cells: impl IntoIterator<Item = Cell>) -> Row {
-    let (id, title) = group.names();
+    let (id, title) = group.id_and_label();
     Row::new(id, title, cells.into_iter().collect())
 }
 
-fn raw(groups: &[(&Group, &Figures)]) -> (Vec<Column>, Vec<Row>) {
+fn raw_rates_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) {
     let mut columns = vec![Column::new("containers", "Containers", "")];
     columns.extend(Treatment::ALL.map(column));
     columns.push(Column::new(
@@ -144,25 +144,25 @@ fn raw(groups: &[(&Group, &Figures)]) -> (Vec<Column>, Vec<Row>) {
         "Mean release time",
         "From the ready time to the release.",
     ));
-    let rows = groups.iter().map(|(group, figures)| {
-        let (count, sum, squares) = figures.release;
-        let rates = figures.contrasts.map(|one| one.raw.cell());
-        let cells = [Cell::Count(containers(figures))].into_iter().chain(rates);
+    let rows = groups.iter().map(|(group, stats)| {
+        let (count, sum, squares) = stats.release;
+        let rates = stats.contrasts.map(|contrast| contrast.raw.cell());
+        let cells = [Cell::Count(container_count(stats))].into_iter().chain(rates);
         row(**group, cells.chain([mean_cell(count, sum, squares, Unit::Seconds)]))
     });
     (columns, rows.collect())
 }
 
-fn at_equal_risk(groups: &[(&Group, &Figures)]) -> (Vec<Column>, Vec<Row>) {
-    let columns = Treatment::ALL.map(column).map(|one| Column {
-        definition: RATIO.to_owned(),
-        ..one
+fn risk_adjusted_table(groups: &[(&Group, &GroupStats)]) -> (Vec<Column>, Vec<Row>) {
+    let columns = Treatment::ALL.map(column).map(|item| Column {
+        definition: RATIO_DEFINITION.to_owned(),
+        ..item
     });
-    let calibration = Column::new("finds_per_control", "Finds per control", CALIBRATION);
+    let calibration = Column::new("finds_per_control", "Finds per control", CALIBRATION_DEFINITION);
     let large = groups
         .iter()
-        .filter(|(_, figures)| containers(figures) >= MIN_OBSERVATIONS);
-    let rows = large.map(|(group, figures)| row(**group, figures.compared().map(|one| ratio_cell(&one.ratio))));
+        .filter(|(_, stats)| container_count(stats) >= MIN_OBSERVATIONS);
+    let rows = large.map(|(group, stats)| row(**group, stats.all_contrasts().map(|item| ratio_cell(&item.ratio))));
     (columns.into_iter().chain([calibration]).collect(), rows.collect())
 }
 
@@ -180,7 +180,7 @@ fn ratio_cell(ratio: &PooledRatio) -> Cell {
             compared.events, compared.total
         ));
     }
-    enough(compared.events.max(ratio.expected as u64), RATIO_MIN_EVENTS, || {
+    measure_if_enough(compared.events.max(ratio.expected as u64), RATIO_MIN_EVENTS, || {
         Measure {
             value: ratio.value(),
             unit: Unit::Number,
@@ -191,7 +191,7 @@ fn ratio_cell(ratio: &PooledRatio) -> Cell {
     })
 }
 
-fn disparities(analysis: &Analysis) -> Section {
+fn disparities_section(analysis: &Analysis) -> Section {
     let found = analysis.disparities();
     let rule = "A disparity is a ratio above 1.25, or below 0.8 for finds, by more than chance explains: the probability of any \
                 false finding among all groups is at most 1 % (Bonferroni). It is lasting if at least three quarters of the \
@@ -201,28 +201,37 @@ fn disparities(analysis: &Analysis) -> Section {
         0 => "No disparity was found. Groups with few containers can have one that does not show.".to_owned(),
         count => format!("Disparities found: {count}."),
     };
-    let rows = found.iter().map(|one| {
+    let rows = found.iter().map(|disparity| {
         let cells = vec![
-            ratio_cell(&one.ratio),
-            Cell::Count(one.ratio.compared.events),
-            Cell::Measure(Measure::new(one.ratio.expected, Unit::Number)),
-            Cell::Text(format!("{} of {PARTS}", one.parts)),
-            Cell::Text(if one.is_lasting() { "yes" } else { "no" }.to_owned()),
+            ratio_cell(&disparity.ratio),
+            Cell::Count(disparity.ratio.compared.events),
+            Cell::Measure(Measure::new(disparity.ratio.expected, Unit::Number)),
+            Cell::Text(format!("{} of {SUBPERIODS}", disparity.parts)),
+            Cell::Text(if disparity.is_lasting() { "yes" } else { "no" }.to_owned()),
         ];
         Row::new(
-            format!("{}:{}:{}", one.group.kind(), one.group.names().0, one.treatment.id()),
-            one.to_string(),
+            format!(
+                "{}:{}:{}",
+                disparity.group.kind(),
+                disparity.group.id_and_label().0,
+                disparity.treatment.id()
+            ),
+            disparity.to_string(),
             cells,
         )
     });
     let columns = vec![
-        Column::new("ratio", "Ratio at equal risk", RATIO),
+        Column::new("ratio", "Ratio at equal risk", RATIO_DEFINITION),
         Column::new(
             "observed",
             "Observed",
             "The number of containers in the group with this outcome.",
         ),
-        Column::new("expected", "Expected", "The number expected at the rates of all other containers."),
+        Column::new(
+            "expected",
+            "Expected",
+            "The number expected at the rates of all other containers.",
+        ),
         Column::new(
             "quarters",
             "Quarters",
@@ -241,7 +250,7 @@ fn disparities(analysis: &Analysis) -> Section {
     }
 }
 
-fn candidate(policy: Digest, name: &str, found: &[ShadowDisparity]) -> Section {
+fn candidate_section(policy: Digest, name: &str, found: &[ShadowDisparity]) -> Section {
     let note = format!(
         "Groups that the candidate holds disproportionately in shadow, and more so than the active policy: {}. This covers all \
          its shadow runs, whatever the period. Containers with a find do not count.",
@@ -250,12 +259,12 @@ fn candidate(policy: Digest, name: &str, found: &[ShadowDisparity]) -> Section {
     let definition = "The hold rate of the group over that of all other containers with the same risk score.";
     let columns =
         [("candidate", "Candidate"), ("active", "Active policy")].map(|(id, title)| Column::new(id, title, definition));
-    let rows = found.iter().map(|one| {
-        let id = format!("{}:{}", one.group.kind(), one.group.names().0);
+    let rows = found.iter().map(|disparity| {
+        let id = format!("{}:{}", disparity.group.kind(), disparity.group.id_and_label().0);
         Row::new(
             id,
-            one.group.to_string(),
-            vec![ratio_cell(&one.candidate), ratio_cell(&one.active)],
+            disparity.group.to_string(),
+            vec![ratio_cell(&disparity.candidate), ratio_cell(&disparity.active)],
         )
     });
     Section {

@@ -12,8 +12,8 @@ use crate::stats::Rate;
 
 #[derive(Debug, Default)]
 pub(super) struct Officers {
-    each: BTreeMap<Principal, Rulings>,
-    all: Rulings,
+    by_officer: BTreeMap<Principal, Rulings>,
+    total: Rulings,
 }
 
 #[derive(Debug, Default)]
@@ -51,15 +51,15 @@ impl Rulings {
 impl Officers {
     pub(super) fn add(&mut self, facts: &Facts) {
         for ruling in &facts.rulings {
-            self.each.entry(ruling.by.clone()).or_default().add(ruling);
-            self.all.add(ruling);
+            self.by_officer.entry(ruling.by.clone()).or_default().add(ruling);
+            self.total.add(ruling);
         }
     }
 
     /// Builds the report section. Includes only the total unless `by_name` is set.
     pub(super) fn section(&self, by_name: bool) -> Section {
-        let each = self.each.iter().filter(|_| by_name);
-        let rows = each.map(|(name, rulings)| Row::new(name.as_str(), name.as_str(), rulings.cells()));
+        let officers = self.by_officer.iter().filter(|_| by_name);
+        let rows = officers.map(|(name, rulings)| Row::new(name.as_str(), name.as_str(), rulings.cells()));
         let note = match by_name {
             true => {
                 "An override is not a mistake, and officers see different cases. Read the cases before judging a person."
@@ -95,7 +95,7 @@ impl Officers {
                 ),
             ],
             // Principal names cannot contain spaces, so this row ID cannot collide with an officer's.
-            rows: [Row::new("all officers", "All officers", self.all.cells())]
+            rows: [Row::new("all officers", "All officers", self.total.cells())]
                 .into_iter()
                 .chain(rows)
                 .collect(),

@@ -9,7 +9,7 @@ use crate::facts::{Country, Facts};
 use crate::simulation::{BIASED_ORIGIN, Bias, Scenario, simulate};
 use crate::source::MemorySource;
 
-fn month(bias: Option<Bias>) -> MemorySource {
+fn simulate_month(bias: Option<Bias>) -> MemorySource {
     simulate(Scenario {
         bias,
         ..Scenario::month(3)
@@ -35,13 +35,13 @@ fn lasting(source: &MemorySource) -> Vec<Disparity> {
     lasting_disparities(source, Scenario::month(3).period, Scenario::month(3).end()).unwrap()
 }
 
-fn is_wronged(facts: &Facts) -> bool {
+fn has_biased_origin(facts: &Facts) -> bool {
     facts.origin == Country::new(BIASED_ORIGIN)
 }
 
 #[test]
 fn a_risky_origin_is_selected_more_often_but_not_at_equal_risk() {
-    let document = document(&month(None), false);
+    let document = document(&simulate_month(None), false);
     let value = |section, row| match document.cell(section, row, "selected") {
         Some(Cell::Measure(measure)) => measure.value,
         other => panic!("{other:?}"),
@@ -52,30 +52,30 @@ fn a_risky_origin_is_selected_more_often_but_not_at_equal_risk() {
 }
 
 #[test]
-fn a_port_with_few_containers_is_not_called_fair() {
-    let mut source = month(None);
+fn small_sample_is_reported_as_inconclusive() {
+    let mut source = simulate_month(None);
     source.rows.retain(|no, _| no.0 < 15);
     assert!(document(&source, false).sections[0].notes[0].starts_with("There are too few"));
 }
 
 #[test]
-fn each_injected_bias_is_named_with_its_origin() {
+fn detects_each_injected_bias_and_its_origin() {
     for (bias, name) in [
         (Bias::Selection, "origin XD (selected)"),
         (Bias::FalseHolds, "origin XD (false holds)"),
         (Bias::Delay, "origin XD (delayed)"),
         (Bias::Score, "origin XD (finds)"),
     ] {
-        let found = Vec::from_iter(lasting(&month(Some(bias))).iter().map(ToString::to_string));
+        let found = Vec::from_iter(lasting(&simulate_month(Some(bias))).iter().map(ToString::to_string));
         assert!(
-            found.contains(&name.to_owned()) && found.iter().all(|one| one.starts_with("origin XD")),
+            found.contains(&name.to_owned()) && found.iter().all(|label| label.starts_with("origin XD")),
             "{found:?}"
         );
     }
 }
 
 #[test]
-fn an_inflated_score_shows_in_the_finds_per_control_and_a_high_risk_does_not() {
+fn finds_per_control_distinguishes_inflated_score_from_high_risk() {
     let interval = |source: &MemorySource, origin| match document(source, false).cell(
         "origin_equal_risk",
         origin,
@@ -85,26 +85,35 @@ fn an_inflated_score_shows_in_the_finds_per_control_and_a_high_risk_does_not() {
         other => panic!("{other:?}"),
     };
     // The odds are overstated by 8 dB, a factor of 6.3.
-    let (low, high) = interval(&month(Some(Bias::Score)), BIASED_ORIGIN);
+    let (low, high) = interval(&simulate_month(Some(Bias::Score)), BIASED_ORIGIN);
     assert!(low < 1.0 / 6.3 && high < 0.5, "{low} {high}");
-    let (low, high) = interval(&month(None), "XF");
+    let (low, high) = interval(&simulate_month(None), "XF");
     assert!(low < 1.0 && high > 1.0, "{low} {high}");
 }
 
 #[test]
-fn a_control_that_is_not_over_does_not_count_as_one_without_a_find() {
-    let mut source = month(Some(Bias::Score));
-    let open = |facts: &&mut Facts| is_wronged(facts) && facts.outcome().is_none();
+fn pending_controls_do_not_lower_find_rate() {
+    let mut source = simulate_month(Some(Bias::Score));
+    let open = |facts: &&mut Facts| has_biased_origin(facts) && facts.outcome().is_none();
     for facts in source.rows.values_mut().filter(open) {
         facts.timeline.released_at = None;
     }
-    assert!(lasting(&source).iter().all(|one| one.treatment != Treatment::Finds));
+    assert!(
+        lasting(&source)
+            .iter()
+            .all(|disparity| disparity.treatment != Treatment::Finds)
+    );
 }
 
 #[test]
 fn a_burst_is_reported_and_is_not_lasting() {
-    let mut source = month(None);
-    for facts in source.rows.values_mut().take(7000).filter(|facts| is_wronged(facts)) {
+    let mut source = simulate_month(None);
+    for facts in source
+        .rows
+        .values_mut()
+        .take(7000)
+        .filter(|facts| has_biased_origin(facts))
+    {
         facts.selection.as_mut().unwrap().targeted = true;
     }
     assert_eq!(
@@ -115,31 +124,31 @@ fn a_burst_is_reported_and_is_not_lasting() {
 }
 
 #[test]
-fn officers_are_named_only_to_those_who_may_know() {
-    let source = month(None);
-    let (open, closed) = (document(&source, true), document(&source, false));
+fn officer_names_require_permission() {
+    let source = simulate_month(None);
+    let (named, anonymous) = (document(&source, true), document(&source, false));
     assert!(matches!(
-        open.cell("officers", "officer-2", "overrides"),
+        named.cell("officers", "officer-2", "overrides"),
         Some(Cell::Measure(_))
     ));
-    assert!(!format!("{closed:?}").contains("officer-2"));
+    assert!(!format!("{anonymous:?}").contains("officer-2"));
     let overridden = source
         .rows
         .values()
         .filter(|facts| facts.tier == Some(Tier::Exam) && facts.examination.is_none());
     assert_eq!(
-        closed.cell("officers", "all officers", "holds_released"),
+        anonymous.cell("officers", "all officers", "holds_released"),
         Some(&Cell::Count(overridden.count() as u64))
     );
 }
 
 #[test]
-fn a_candidate_fails_for_a_disparity_that_it_adds_and_not_for_one_that_it_inherits() {
+fn candidate_is_flagged_only_for_new_disparities() {
     let policy = Digest([1; 32]);
     let check = |mut source: MemorySource, holds_all: bool| {
         let tier = |facts: &Facts| {
             facts.tier.map(|tier| {
-                if holds_all && is_wronged(facts) {
+                if holds_all && has_biased_origin(facts) {
                     Tier::Review
                 } else {
                     tier
@@ -155,17 +164,17 @@ fn a_candidate_fails_for_a_disparity_that_it_adds_and_not_for_one_that_it_inheri
             shadow_disparities(&source, policy)
                 .unwrap()
                 .iter()
-                .map(|one| one.group.to_string()),
+                .map(|disparity| disparity.group.to_string()),
         )
     };
-    assert_eq!(check(month(None), true), ["origin XD"]);
-    assert!(check(month(None), false).is_empty());
-    assert!(check(month(Some(Bias::FalseHolds)), false).is_empty());
+    assert_eq!(check(simulate_month(None), true), ["origin XD"]);
+    assert!(check(simulate_month(None), false).is_empty());
+    assert!(check(simulate_month(Some(Bias::FalseHolds)), false).is_empty());
 }
 
 #[test]
-fn the_alarm_is_raised_once_and_again_for_a_further_disparity_and_is_cleared_at_the_end() {
-    let of = |chapters: u16| {
+fn alarm_is_raised_for_new_disparities_and_cleared_when_none_remain() {
+    let disparities = |chapters: u16| {
         let each = (0..chapters).map(|chapter| Disparity {
             group: Group::Goods(Some(chapter)),
             treatment: Treatment::Delayed,
@@ -174,7 +183,7 @@ fn the_alarm_is_raised_once_and_again_for_a_further_disparity_and_is_cleared_at_
         });
         Vec::from_iter(each)
     };
-    let raised = |chapters| match alarm_commands(None, &of(chapters)).as_slice() {
+    let raised = |chapters| match alarm_commands(None, &disparities(chapters)).as_slice() {
         [ClusterCommand::RaiseAlarm { detail, .. }] if detail.len() <= TEXT_MAX => Alarm {
             entry: EntryNo(1),
             raised_at: Timestamp(1),
@@ -188,9 +197,9 @@ fn the_alarm_is_raised_once_and_again_for_a_further_disparity_and_is_cleared_at_
     };
     assert_eq!(alarm_commands(None, &[]), []);
     for (before, now) in [(2, 2), (2, 1), (99, 99)] {
-        assert_eq!(alarm_commands(Some(&raised(before)), &of(now)), []);
+        assert_eq!(alarm_commands(Some(&raised(before)), &disparities(now)), []);
     }
-    let again = alarm_commands(Some(&raised(2)), &of(3));
+    let again = alarm_commands(Some(&raised(2)), &disparities(3));
     assert!(matches!(
         again[..],
         [ClusterCommand::ClearAlarm { .. }, ClusterCommand::RaiseAlarm { .. }]

@@ -28,25 +28,25 @@ pub(super) struct Arrival {
 pub(super) struct Tally {
     shifts: Shifts,
     now: Timestamp,
-    first: u64,
+    first_shift: u64,
     /// The index of the shift in progress.
     current: usize,
     actual: Vec<f64>,
     /// Counts per forecast lead time. Entry `n` describes each shift as it looked `n` shifts in advance.
-    leads: Vec<Lead>,
-    earliest: Timestamp,
+    leads: Vec<LeadTimeCounts>,
+    first_announced_at: Timestamp,
 }
 
 #[derive(Clone)]
-struct Lead {
+struct LeadTimeCounts {
     known: Vec<f64>,
-    late: Vec<f64>,
+    announced_later: Vec<f64>,
     /// Number of `known` containers that were later rescheduled to another shift.
     moved: Vec<f64>,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Outlook {
+pub(super) struct ShiftForecast {
     pub(super) start: Timestamp,
     pub(super) announced: u64,
     /// If the history is too short, `Err` holds the number of past forecast errors available.
@@ -54,14 +54,14 @@ pub(super) struct Outlook {
 }
 
 impl Shifts {
-    pub(super) fn new(length_ms: u64, one_starts_at_ms: u64) -> Self {
+    pub(super) fn new(length_ms: u64, any_shift_start_ms: u64) -> Self {
         Self {
             length_ms,
-            offset_ms: length_ms - one_starts_at_ms % length_ms,
+            offset_ms: length_ms - any_shift_start_ms % length_ms,
         }
     }
 
-    pub(super) fn of(self, at: Timestamp) -> u64 {
+    pub(super) fn number_at(self, at: Timestamp) -> u64 {
         at.0.saturating_add(self.offset_ms) / self.length_ms
     }
 
@@ -75,7 +75,7 @@ impl Shifts {
 }
 
 impl Arrival {
-    pub(super) fn of(row: &Facts) -> Self {
+    pub(super) fn from_facts(row: &Facts) -> Self {
         Self {
             announced_at: row.announced_at,
             ready_at: row.timeline.ready_at,
@@ -87,36 +87,36 @@ impl Arrival {
 impl Tally {
     /// Creates a tally for forecasting the current shift and the next `ahead` shifts, as of the end of `history`.
     pub(super) fn new(shifts: Shifts, history: Period, ahead: usize) -> Self {
-        let first = shifts.of(history.until).min(shifts.of(history.from) + 1);
-        let current = (shifts.of(history.until) - first) as usize;
+        let first_shift = shifts.number_at(history.until).min(shifts.number_at(history.from) + 1);
+        let current = (shifts.number_at(history.until) - first_shift) as usize;
         let zeros = vec![0.0; current + ahead + 1];
-        let lead = Lead {
+        let lead = LeadTimeCounts {
             known: zeros.clone(),
-            late: zeros.clone(),
+            announced_later: zeros.clone(),
             moved: zeros.clone(),
         };
         Self {
             shifts,
             now: history.until,
-            first,
+            first_shift,
             current,
             actual: zeros,
             leads: vec![lead; ahead + 1],
-            earliest: history.until,
+            first_announced_at: history.until,
         }
     }
 
     fn index(&self, at: Timestamp) -> Option<usize> {
-        let index = usize::try_from(self.shifts.of(at).checked_sub(self.first)?).ok()?;
+        let index = usize::try_from(self.shifts.number_at(at).checked_sub(self.first_shift)?).ok()?;
         (index < self.actual.len()).then_some(index)
     }
 
     /// Counts a container that was announced before the end of the history.
     pub(super) fn add(&mut self, arrival: Arrival) {
-        self.earliest = self.earliest.min(arrival.announced_at);
+        self.first_announced_at = self.first_announced_at.min(arrival.announced_at);
         let (planned, amended_at) = arrival.rescheduled.unwrap_or((arrival.ready_at, arrival.announced_at));
-        let (last, planned) = (self.index(arrival.ready_at), self.index(planned));
-        if let Some(index) = last {
+        let (final_shift, planned) = (self.index(arrival.ready_at), self.index(planned));
+        if let Some(index) = final_shift {
             self.actual[index] += 1.0;
         }
         let (now, current, length) = (self.now.0, self.current, self.shifts.length_ms);
@@ -126,44 +126,58 @@ impl Tally {
                 let back = (current + ahead).saturating_sub(index) as u64;
                 Timestamp(now.saturating_sub(back * length))
             };
-            match last {
-                Some(index) if arrival.announced_at >= cutoff(index) => lead.late[index] += 1.0,
+            match final_shift {
+                Some(index) if arrival.announced_at >= cutoff(index) => lead.announced_later[index] += 1.0,
                 Some(index) if amended_at < cutoff(index) => lead.known[index] += 1.0,
                 _ => {}
             }
             let pending = |index: &usize| arrival.announced_at < cutoff(*index) && amended_at >= cutoff(*index);
             if let Some(index) = planned.filter(pending) {
                 lead.known[index] += 1.0;
-                lead.moved[index] += f64::from(u8::from(last != Some(index)));
+                lead.moved[index] += f64::from(u8::from(final_shift != Some(index)));
             }
         }
     }
 
     /// Returns the start time and arrival count of the last `count` complete shifts, oldest first.
     pub(super) fn latest(&self, count: usize) -> impl Iterator<Item = (Timestamp, u64)> {
-        let indices = self.in_service().max(self.current.saturating_sub(count))..self.current;
-        indices.map(|index| (self.shifts.start(self.first + index as u64), self.actual[index] as u64))
+        let indices = self.first_observed_shift().max(self.current.saturating_sub(count))..self.current;
+        indices.map(|index| {
+            (
+                self.shifts.start(self.first_shift + index as u64),
+                self.actual[index] as u64,
+            )
+        })
     }
 
     /// Returns the index of the first complete shift after the first announcement. Earlier shifts have no data, as
     /// opposed to zero arrivals.
-    fn in_service(&self) -> usize {
-        self.index(self.earliest).map_or(0, |index| index + 1).min(self.current)
+    fn first_observed_shift(&self) -> usize {
+        self.index(self.first_announced_at)
+            .map_or(0, |index| index + 1)
+            .min(self.current)
     }
 
     /// Forecasts the shift that is `ahead` shifts after the current one.
-    pub(super) fn outlook(&self, ahead: usize) -> Outlook {
-        let (start, target) = (self.in_service(), self.current + ahead);
-        let Lead { known, late, moved } = &self.leads[ahead];
+    pub(super) fn forecast(&self, ahead: usize) -> ShiftForecast {
+        let (start, target) = (self.first_observed_shift(), self.current + ahead);
+        let LeadTimeCounts {
+            known,
+            announced_later,
+            moved,
+        } = &self.leads[ahead];
         let past = start..self.current;
-        let to_come = rolling(&late[past.clone()], self.shifts.per_week(), ahead + 1);
+        let unannounced = rolling(&announced_later[past.clone()], self.shifts.per_week(), ahead + 1);
         let sum = |counts: &[f64]| counts[past.clone()].iter().sum::<f64>();
-        let slipping = sum(moved) / sum(known).max(1.0);
+        let reschedule_rate = sum(moved) / sum(known).max(1.0);
         let forecast = |index: usize| {
-            let to_come = to_come[index - start]?;
+            let unannounced = unannounced[index - start]?;
             // A delayed vessel moves containers from one shift to the next.
             let movable = known[index] + index.checked_sub(1).map_or(0.0, |before| known[before]);
-            Some((known[index] + to_come, spread(to_come) + slipping * movable))
+            Some((
+                known[index] + unannounced,
+                spread(unannounced) + reschedule_rate * movable,
+            ))
         };
         let errors = past.clone().filter_map(|index| {
             let (value, spread) = forecast(index)?;
@@ -171,8 +185,8 @@ impl Tally {
         });
         let errors: Vec<f64> = errors.collect();
         let prediction = forecast(target).and_then(|(value, spread)| predict(value, spread, &errors));
-        Outlook {
-            start: self.shifts.start(self.first + target as u64),
+        ShiftForecast {
+            start: self.shifts.start(self.first_shift + target as u64),
             announced: known[target] as u64,
             arrivals: prediction.ok_or(errors.len()),
         }

@@ -87,9 +87,9 @@ impl Accuracy {
 pub fn by_month(series: &[Vec<f64>], months: usize) -> Result<Accuracy, usize> {
     let mut accuracy = Accuracy::default();
     for (index, values) in series.iter().enumerate() {
-        for at in values.len().saturating_sub(months)..values.len() {
-            let prediction = next_value(&values[..at], 12).ok_or(index)?;
-            accuracy.add(values[at], prediction, values[at - 12], 0.0);
+        for month in values.len().saturating_sub(months)..values.len() {
+            let prediction = next_value(&values[..month], 12).ok_or(index)?;
+            accuracy.add(values[month], prediction, values[month - 12], 0.0);
         }
     }
     Ok(accuracy)
@@ -101,24 +101,24 @@ pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     let (week, history_weeks) = (shifts.per_week() as u64, HISTORY_DAYS / 7);
     for seed in seeds {
         let arrivals = simulation::vessel_calls(seed, history_weeks as u32 + TEST_WEEKS + 1);
-        let mut ready: Vec<u64> = arrivals.iter().map(|one| shifts.of(one.ready_at)).collect();
+        let mut ready: Vec<u64> = arrivals.iter().map(|item| shifts.number_at(item.ready_at)).collect();
         ready.sort_unstable();
         let actual =
-            |shift| (ready.partition_point(|one| *one <= shift) - ready.partition_point(|one| *one < shift)) as f64;
-        let first = shifts.of(START) + history_weeks * week;
+            |shift| (ready.partition_point(|item| *item <= shift) - ready.partition_point(|item| *item < shift)) as f64;
+        let first = shifts.number_at(START) + history_weeks * week;
         for current in first..first + u64::from(TEST_WEEKS) * week {
             let now = Timestamp(shifts.start(current + 1).0 - HOUR_MS);
             let mut tally = Tally::new(shifts, Period::last_days(HISTORY_DAYS, now), SHIFTS_AHEAD[2]);
-            let announced = arrivals.iter().take_while(|one| one.announced_at < now);
-            announced.for_each(|one| tally.add(one.as_of(now)));
+            let announced = arrivals.iter().take_while(|item| item.announced_at < now);
+            announced.for_each(|item| tally.add(item.as_of(now)));
             for (accuracy, ahead) in accuracy.iter_mut().zip(SHIFTS_AHEAD) {
-                let (outlook, target) = (tally.outlook(ahead), current + ahead as u64);
-                if let Ok(prediction) = outlook.arrivals {
+                let (forecast, target) = (tally.forecast(ahead), current + ahead as u64);
+                if let Ok(prediction) = forecast.arrivals {
                     accuracy.add(
                         actual(target),
                         prediction,
                         actual(target - week),
-                        outlook.announced as f64,
+                        forecast.announced as f64,
                     );
                 }
             }

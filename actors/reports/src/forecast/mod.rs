@@ -29,7 +29,7 @@ pub const SHIFTS_MAX: u32 = 21;
 const SHIFTS_DEFAULT: u32 = 6;
 /// Announcements made up to this long before the history starts are also read, because their containers may arrive
 /// during it.
-const NOTICE_MS: u64 = 14 * DAY_MS;
+const ANNOUNCEMENT_LOOKBACK_MS: u64 = 14 * DAY_MS;
 
 /// The forecast horizon, and the port's shift schedule and staffing assumptions.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -78,8 +78,8 @@ impl Settings {
         } else if !24_u32.is_multiple_of(self.shift_hours) {
             Err(Error::request("shift_hours", "it must divide 24"))
         } else if !(1..=HISTORY_DAYS_MAX * DAY_MS).contains(&history.millis()) {
-            let why = format!("the history must be non-empty and at most {HISTORY_DAYS_MAX} days");
-            Err(Error::request("since_ms", why))
+            let message = format!("the history must be non-empty and at most {HISTORY_DAYS_MAX} days");
+            Err(Error::request("since_ms", message))
         } else {
             Ok(())
         }
@@ -124,15 +124,15 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
     } as usize;
     let mut tally = Tally::new(settings.shifts(), history, ahead);
     let (mut workload, mut trends) = (Workload::default(), Trends::new(history.until));
-    let read = Period {
-        from: Timestamp(history.from.0.saturating_sub(NOTICE_MS)),
+    let query_period = Period {
+        from: Timestamp(history.from.0.saturating_sub(ANNOUNCEMENT_LOOKBACK_MS)),
         until: history.until,
     };
-    source.inspections(read, &mut |row| {
+    source.inspections(query_period, &mut |row| {
         if row.is_withdrawn() {
             return;
         }
-        tally.add(Arrival::of(row));
+        tally.add(Arrival::from_facts(row));
         if history.contains(row.timeline.ready_at) {
             workload.add(row, settings);
         }
@@ -140,7 +140,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
             trends.add(row);
         }
     })?;
-    let outlooks: Vec<_> = (0..=ahead).map(|ahead| tally.outlook(ahead)).collect();
+    let forecasts: Vec<_> = (0..=ahead).map(|ahead| tally.forecast(ahead)).collect();
     let overall = trends.overall;
     let (rises, tests) = trends.rises();
     let rises = with_matches(source, history.until, rises)?;
@@ -154,8 +154,8 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
                 .to_owned(),
         ],
         sections: vec![
-            sections::arrivals(&outlooks),
-            sections::resources(&outlooks, &workload, settings),
+            sections::arrivals(&forecasts),
+            sections::resources(&forecasts, &workload, settings),
             sections::rising(&rises, overall, tests),
             sections::proposals(&rises),
             sections::past(tally.latest(settings.shifts().per_week())),

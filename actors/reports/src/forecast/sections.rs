@@ -3,9 +3,9 @@
 use libm::{ceil, floor, round};
 use portcullis_domain::id::Timestamp;
 
-use super::arrivals::Outlook;
+use super::arrivals::ShiftForecast;
 use super::smoothing::ERRORS_MIN;
-use super::trends::{FAMILY_ERROR, FIND_DAYS_MIN, Rise, WINDOWS};
+use super::trends::{FAMILYWISE_ERROR_RATE, FIND_DAYS_MIN, Rise, WINDOW_DAYS};
 use super::{Settings, Workload};
 use crate::document::{Cell, Chart, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::period::format_time;
@@ -21,7 +21,7 @@ fn section(id: &str, title: &str, label: &str, columns: Vec<Column>) -> Section 
     }
 }
 
-fn lines(columns: &[&str]) -> Option<Chart> {
+fn line_chart(columns: &[&str]) -> Option<Chart> {
     Some(Chart {
         kind: ChartKind::Lines,
         columns: columns.iter().map(|id| (*id).to_owned()).collect(),
@@ -34,11 +34,14 @@ fn shift_row(start: Timestamp, cells: Vec<Cell>) -> Row {
 }
 
 /// Multiplies the forecast by `factor`. The three functions round the lower bound, point value and upper bound.
-fn scaled(outlook: &Outlook, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
-    match outlook.arrivals {
-        Ok(one) => Cell::Measure(Measure {
-            interval: Some((low(one.interval.0 * factor), high(one.interval.1 * factor))),
-            ..Measure::new(value(one.value * factor), Unit::Number)
+fn scaled(forecast: &ShiftForecast, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
+    match forecast.arrivals {
+        Ok(prediction) => Cell::Measure(Measure {
+            interval: Some((
+                low(prediction.interval.0 * factor),
+                high(prediction.interval.1 * factor),
+            )),
+            ..Measure::new(value(prediction.value * factor), Unit::Number)
         }),
         Err(have) => Cell::TooFew {
             have: have as u64,
@@ -47,7 +50,7 @@ fn scaled(outlook: &Outlook, factor: f64, [low, value, high]: [fn(f64) -> f64; 3
     }
 }
 
-pub(super) fn arrivals(outlooks: &[Outlook]) -> Section {
+pub(super) fn arrivals(forecasts: &[ShiftForecast]) -> Section {
     let columns = vec![
         Column::new(
             "announced",
@@ -65,43 +68,47 @@ pub(super) fn arrivals(outlooks: &[Outlook]) -> Section {
         "The first shift is the one in progress. A container arrives at its notified ready time, or else when it is notified."
             .to_owned(),
     ];
-    if outlooks.iter().any(|one| one.arrivals.is_err()) {
+    if forecasts.iter().any(|forecast| forecast.arrivals.is_err()) {
         notes.push(format!(
             "A forecast needs a week of history to start from, and then {ERRORS_MIN} past shifts to measure its error on."
         ));
     }
-    let rows = outlooks.iter().map(|one| {
-        let cells = vec![Cell::Count(one.announced), scaled(one, 1.0, [floor, round, ceil])];
-        shift_row(one.start, cells)
+    let rows = forecasts.iter().map(|forecast| {
+        let cells = vec![
+            Cell::Count(forecast.announced),
+            scaled(forecast, 1.0, [floor, round, ceil]),
+        ];
+        shift_row(forecast.start, cells)
     });
     Section {
         notes,
         rows: rows.collect(),
-        chart: lines(&["arrivals"]),
+        chart: line_chart(&["arrivals"]),
         ..section("arrivals", "Arrivals", "Shift from", columns)
     }
 }
 
-pub(super) fn resources(outlooks: &[Outlook], workload: &Workload, settings: &Settings) -> Section {
+pub(super) fn resources(forecasts: &[ShiftForecast], workload: &Workload, settings: &Settings) -> Section {
     let percent = 100.0 * settings.utilisation;
-    let needed = |what: &str| {
+    let definition = |what: &str| {
         format!(
             "Expected arrivals times the {what} per arrival, over {percent:.0} % of the shift, rounded up. The interval is that \
              of the arrivals; plan for its upper bound to cover nearly every shift."
         )
     };
     let columns = vec![
-        Column::new("lanes", "Lanes", needed("lane time")),
-        Column::new("officers", "Officers", needed("officers' time")),
+        Column::new("lanes", "Lanes", definition("lane time")),
+        Column::new("officers", "Officers", definition("officers' time")),
     ];
     let available = f64::from(settings.shift_hours) * 60.0 * settings.utilisation;
-    let each = [workload.lane_minutes, workload.officer_minutes].map(|sum| sum / workload.containers.max(1) as f64);
-    let cell = |outlook: &Outlook, minutes: f64| match workload.containers {
+    let minutes_per_arrival =
+        [workload.lane_minutes, workload.officer_minutes].map(|sum| sum / workload.containers.max(1) as f64);
+    let cell = |forecast: &ShiftForecast, minutes: f64| match workload.containers {
         have if have < MIN_OBSERVATIONS => Cell::TooFew {
             have,
             need: MIN_OBSERVATIONS,
         },
-        _ => scaled(outlook, minutes / available, [ceil; 3]),
+        _ => scaled(forecast, minutes / available, [ceil; 3]),
     };
     let mut notes = vec![format!(
         "Officers' time is {} minutes for each container under review or held, plus each examination's recorded duration, or \
@@ -114,21 +121,26 @@ pub(super) fn resources(outlooks: &[Outlook], workload: &Workload, settings: &Se
     if workload.containers >= MIN_OBSERVATIONS {
         notes.push(format!(
             "Over {} decided containers, an arrival took {:.2} lane minutes and {:.2} officer minutes on average.",
-            workload.containers, each[0], each[1]
+            workload.containers, minutes_per_arrival[0], minutes_per_arrival[1]
         ));
     }
-    let rows = outlooks.iter();
-    let rows = rows.map(|one| shift_row(one.start, each.map(|minutes| cell(one, minutes)).to_vec()));
+    let rows = forecasts.iter();
+    let rows = rows.map(|shift| {
+        shift_row(
+            shift.start,
+            minutes_per_arrival.map(|minutes| cell(shift, minutes)).to_vec(),
+        )
+    });
     Section {
         notes,
         rows: rows.collect(),
-        chart: lines(&["lanes", "officers"]),
+        chart: line_chart(&["lanes", "officers"]),
         ..section("resources", "Lanes and officers needed", "Shift from", columns)
     }
 }
 
 /// Shows the rate even for small counts, because the exact test is valid for any sample size.
-fn rate(rate: Rate) -> Cell {
+fn rate_cell(rate: Rate) -> Cell {
     Cell::Measure(Measure {
         interval: Some(rate.interval()),
         events: Some(rate.events),
@@ -138,7 +150,7 @@ fn rate(rate: Rate) -> Cell {
 }
 
 pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Section {
-    let [short, middle, long] = WINDOWS;
+    let [short, middle, long] = WINDOW_DAYS;
     let mut notes = vec![format!(
         "The find rate is finds among the containers that were examined, or scanned and released: {} of {} in this period. \
          Each HS chapter and heading on each route is compared over the last {short}, {middle} and {long} days with the time \
@@ -152,7 +164,7 @@ pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Sect
         _ => format!(
             "The p-values are corrected for {tests} tests, so that at most {:.0} % of reports show a rise by chance alone. Better \
              targeting or a better scanner also raises a find rate.",
-            100.0 * FAMILY_ERROR
+            100.0 * FAMILYWISE_ERROR_RATE
         ),
     });
     let columns = vec![
@@ -167,7 +179,12 @@ pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Sect
     ];
     let rows = rises.iter().map(|(rise, _)| {
         let p = Cell::Text(format!("{:.1e}", rise.p));
-        let cells = vec![Cell::Count(rise.days), rate(rise.recent), rate(rise.before), p];
+        let cells = vec![
+            Cell::Count(rise.days),
+            rate_cell(rise.recent),
+            rate_cell(rise.before),
+            p,
+        ];
         Row::new(rise.pattern.name(), rise.pattern.title(), cells)
     });
     Section {
@@ -214,7 +231,7 @@ pub(super) fn past(shifts: impl Iterator<Item = (Timestamp, u64)>) -> Section {
     let rows = shifts.map(|(start, count)| shift_row(start, vec![Cell::Count(count)]));
     Section {
         rows: rows.collect(),
-        chart: lines(&["arrivals"]),
+        chart: line_chart(&["arrivals"]),
         ..section("past_arrivals", "Arrivals in the past week", "Shift from", columns)
     }
 }

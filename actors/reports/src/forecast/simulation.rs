@@ -26,9 +26,9 @@ const COUNTRIES: [&str; 20] = [
     "PA",
 ];
 
-struct Dice(ChaCha8Rng);
+struct Sampler(ChaCha8Rng);
 
-impl Dice {
+impl Sampler {
     fn uniform(&mut self) -> f64 {
         self.0.random()
     }
@@ -70,51 +70,52 @@ impl Arrival {
     }
 }
 
-fn at(hours: f64) -> Timestamp {
+fn after_hours(hours: f64) -> Timestamp {
     Timestamp((START.0 as f64 + hours * HOUR_MS as f64) as u64)
 }
 
 /// Simulates arrivals from eight weekly liner services and a truck gate, sorted by announcement time. See
 /// docs/contributing/evaluation.md for the assumptions.
 pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
-    let (mut dice, mut arrivals) = (Dice(ChaCha8Rng::seed_from_u64(seed)), Vec::new());
-    let services = [(); 8].map(|()| (dice.between(0.0, 168.0), dice.between(100.0, 400.0)));
+    let (mut rng, mut arrivals) = (Sampler(ChaCha8Rng::seed_from_u64(seed)), Vec::new());
+    let services = [(); 8].map(|()| (rng.between(0.0, 168.0), rng.between(100.0, 400.0)));
     let mut demand = 1.0;
     for week in (0..weeks).map(|week| 168.0 * f64::from(week)) {
-        demand *= dice.log_normal(0.04);
+        demand *= rng.log_normal(0.04);
         for (slot, size) in services {
-            if dice.chance(0.08) {
+            if rng.chance(0.08) {
                 continue;
             }
             // The first delay is known when the manifest is filed. The second is announced only six hours before
             // berthing.
-            let expected = week + slot + dice.exponential(6.0);
-            let berth = expected + if dice.chance(0.4) { dice.exponential(6.0) } else { 0.0 };
-            let filed = expected - dice.between(24.0, 96.0);
-            for place in 0..(size * demand * dice.log_normal(0.25)) as u32 {
-                let discharged = f64::from(place) / 40.0;
-                let late = dice.chance(0.1);
+            let expected = week + slot + rng.exponential(6.0);
+            let berth = expected + if rng.chance(0.4) { rng.exponential(6.0) } else { 0.0 };
+            let filed = expected - rng.between(24.0, 96.0);
+            for position in 0..(size * demand * rng.log_normal(0.25)) as u32 {
+                let discharged = f64::from(position) / 40.0;
+                let late = rng.chance(0.1);
                 arrivals.push(Arrival {
-                    announced_at: at(if late { berth - dice.between(0.0, 6.0) } else { filed }),
-                    ready_at: at(berth + discharged),
-                    rescheduled: (!late && berth > expected).then(|| (at(expected + discharged), at(berth - 6.0))),
+                    announced_at: after_hours(if late { berth - rng.between(0.0, 6.0) } else { filed }),
+                    ready_at: after_hours(berth + discharged),
+                    rescheduled: (!late && berth > expected)
+                        .then(|| (after_hours(expected + discharged), after_hours(berth - 6.0))),
                 });
             }
         }
         // Trucks arrive unannounced from 06:00 to 22:00, six days a week.
         for day in (0..6).map(|day| week + 24.0 * f64::from(day)) {
-            let (gap, mut hour) = (0.1 / (demand * dice.log_normal(0.1)), 6.0);
+            let (gap, mut hour) = (0.1 / (demand * rng.log_normal(0.1)), 6.0);
             while hour < 22.0 {
                 arrivals.push(Arrival {
-                    announced_at: at(day + hour),
-                    ready_at: at(day + hour),
+                    announced_at: after_hours(day + hour),
+                    ready_at: after_hours(day + hour),
                     rescheduled: None,
                 });
-                hour += dice.exponential(gap);
+                hour += rng.exponential(gap);
             }
         }
     }
-    arrivals.sort_by_key(|one| one.announced_at);
+    arrivals.sort_by_key(|arrival| arrival.announced_at);
     arrivals
 }
 
@@ -125,11 +126,11 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
 /// an additional share `injected` of the containers on [`ROUTE`] starts to carry narcotics.
 pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
     const COUNT: u64 = 12_000;
-    let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
+    let mut rng = Sampler(ChaCha8Rng::seed_from_u64(seed));
     let goods: Vec<(u16, f64)> = (0..150)
-        .map(|rank| (1001 + rank % 40 * 200 + rank / 40, dice.log_normal(0.8)))
+        .map(|rank| (1001 + rank % 40 * 200 + rank / 40, rng.log_normal(0.8)))
         .collect();
-    let risks = COUNTRIES.map(|_| dice.log_normal(0.6));
+    let risks = COUNTRIES.map(|_| rng.log_normal(0.6));
     let (Ok(terminal), Ok(source)) = ("north".parse(), "simulation".parse()) else {
         unreachable!("both IDs are valid")
     };
@@ -137,19 +138,19 @@ pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
     let rows = (0..COUNT).map(|no| {
         let announced_at = START.plus_millis(MONTH.millis() / COUNT * no);
         let changed = announced_at.millis_since(START) >= 20 * DAY_MS;
-        let ((heading, risk), country) = (goods[dice.rank(goods.len())], dice.rank(COUNTRIES.len()));
-        let (heading, origin, threat) = match dice.uniform() {
+        let ((heading, risk), country) = (goods[rng.rank(goods.len())], rng.rank(COUNTRIES.len()));
+        let (heading, origin, threat) = match rng.uniform() {
             share if share < 0.01 => (ROUTE.0, ROUTE.1, 0.01 + if changed { injected } else { 0.0 }),
             share if share < if changed { 0.04 } else { 0.02 } => (2402, "AE", 0.15),
             _ => (heading, COUNTRIES[country], (0.01 * risk * risks[country]).min(0.5)),
         };
-        let dispatch = if dice.chance(0.2) {
-            COUNTRIES[dice.rank(COUNTRIES.len())]
+        let dispatch = if rng.chance(0.2) {
+            COUNTRIES[rng.rank(COUNTRIES.len())]
         } else {
             origin
         };
-        let threat = dice.chance(threat);
-        let held = dice.chance(if threat { 0.85 } else { 0.03 });
+        let threat = rng.chance(threat);
+        let held = rng.chance(if threat { 0.85 } else { 0.03 });
         let mut row = Facts {
             no: InspectionNo(no),
             announced_at,

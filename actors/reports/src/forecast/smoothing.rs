@@ -36,16 +36,16 @@ pub struct Prediction {
 }
 
 impl Model {
-    fn forecast(&self, at: usize) -> f64 {
-        self.level * self.indices[at % self.indices.len()]
+    fn forecast(&self, step: usize) -> f64 {
+        self.level * self.indices[step % self.indices.len()]
     }
 
-    fn observe(&mut self, at: usize, value: f64) {
+    fn observe(&mut self, step: usize, value: f64) {
         let season = self.indices.len();
-        self.level = (self.level + self.level_weight * (value - self.forecast(at))).max(LEVEL_MIN);
+        self.level = (self.level + self.level_weight * (value - self.forecast(step))).max(LEVEL_MIN);
         // During the first few seasons, each index is the unweighted mean of its observations.
-        let weight = self.season_weight.max(1.0 / (at / season + 1) as f64);
-        let index = &mut self.indices[at % season];
+        let weight = self.season_weight.max(1.0 / (step / season + 1) as f64);
+        let index = &mut self.indices[step % season];
         *index += weight * (value / self.level - *index);
         let mean = self.indices.iter().sum::<f64>() / season as f64;
         if mean > f64::EPSILON {
@@ -72,20 +72,24 @@ pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option
         error: 0.0,
     });
     let mut models: Vec<Model> = models.collect();
-    let mut each: Vec<Vec<f64>> = vec![Vec::new(); forecasts.len()];
-    for (at, value) in values.iter().enumerate().skip(season - 1) {
-        for (model, made) in models.iter_mut().zip(&each[at]) {
-            model.error = DISCOUNT * model.error + (made - value).abs();
+    let mut model_forecasts: Vec<Vec<f64>> = vec![Vec::new(); forecasts.len()];
+    for (step, value) in values.iter().enumerate().skip(season - 1) {
+        for (model, predicted) in models.iter_mut().zip(&model_forecasts[step]) {
+            model.error = DISCOUNT * model.error + (predicted - value).abs();
         }
-        if at >= season {
-            models.iter_mut().for_each(|model| model.observe(at, *value));
+        if step >= season {
+            models.iter_mut().for_each(|model| model.observe(step, *value));
         }
         let best = models.iter().map(|model| model.error).fold(f64::INFINITY, f64::min);
         let weight = |model: &Model| libm::pow((best + 1.0) / (model.error + 1.0), SHARPNESS.into());
-        let made: Vec<f64> = models.iter().map(|model| model.forecast(at + ahead)).collect();
-        let sum: f64 = models.iter().zip(&made).map(|(model, one)| weight(model) * one).sum();
-        forecasts[at + ahead] = Some(sum / models.iter().map(weight).sum::<f64>());
-        each[at + ahead] = made;
+        let predicted: Vec<f64> = models.iter().map(|model| model.forecast(step + ahead)).collect();
+        let sum: f64 = models
+            .iter()
+            .zip(&predicted)
+            .map(|(model, forecast)| weight(model) * forecast)
+            .sum();
+        forecasts[step + ahead] = Some(sum / models.iter().map(weight).sum::<f64>());
+        model_forecasts[step + ahead] = predicted;
     }
     forecasts
 }
@@ -115,7 +119,7 @@ pub fn next_value(values: &[f64], season: usize) -> Option<Prediction> {
     let values = &values[values.iter().position(|value| *value > 0.0)?..];
     let forecasts = rolling(values, season.max(1), 1);
     let errors = forecasts.iter().zip(values);
-    let errors = errors.filter_map(|(made, value)| made.map(|made| (made - value).abs() / spread(made)));
+    let errors = errors.filter_map(|(past, value)| past.map(|past| (past - value).abs() / spread(past)));
     let value = forecasts[values.len()]?;
     predict(value, spread(value), &errors.collect::<Vec<_>>())
 }

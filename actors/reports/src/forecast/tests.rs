@@ -35,7 +35,7 @@ fn announced(no: u64, at: Timestamp, ready_at: Timestamp) -> Facts {
 }
 
 #[test]
-fn an_announced_vessel_adds_to_its_shift_and_to_the_lanes_and_officers_needed() {
+fn announced_vessel_increases_arrivals_and_resources() {
     let mut all = inspections(1, 0.0);
     let berth = MONTH.until.plus_millis(15 * HOUR_MS);
     let vessel = (100_000..100_900).map(|no| announced(no, Timestamp(MONTH.until.0 - HOUR_MS), berth));
@@ -54,7 +54,7 @@ fn an_announced_vessel_adds_to_its_shift_and_to_the_lanes_and_officers_needed() 
 }
 
 #[test]
-fn passes_that_are_known_only_from_files_need_a_lane_too() {
+fn untimed_passes_count_towards_lane_demand() {
     let mut all = inspections(1, 0.0);
     for row in &mut all {
         (row.timeline.lane, row.timeline.lane_ms, row.timeline.passes) = (Some(LaneId(3)), 0, 0);
@@ -63,7 +63,7 @@ fn passes_that_are_known_only_from_files_need_a_lane_too() {
 }
 
 #[test]
-fn a_young_or_empty_port_gets_its_announcements_and_no_invented_numbers() {
+fn short_history_reports_announcements_without_forecast() {
     let (now, tomorrow) = (START.plus_millis(HOUR_MS), START.plus_millis(DAY_MS));
     for (all, count) in [(vec![announced(1, START, tomorrow)], 1), (Vec::new(), 0)] {
         let document = forecast(all, Period::last_days(56, now));
@@ -77,8 +77,8 @@ fn a_young_or_empty_port_gets_its_announcements_and_no_invented_numbers() {
 }
 
 #[test]
-fn too_many_shifts_and_too_long_a_history_are_refused() {
-    let refusal = |shifts, days| {
+fn rejects_excessive_horizon_or_history() {
+    let error_for = |shifts, days| {
         let settings = Settings {
             shifts,
             ..Settings::default()
@@ -86,12 +86,12 @@ fn too_many_shifts_and_too_long_a_history_are_refused() {
         let result = report(&MemorySource::default(), Period::last_days(days, START), &settings);
         result.err().map(|error| error.to_string()).unwrap_or_default()
     };
-    assert!(refusal(22, 56).starts_with("shifts") && refusal(0, 732).starts_with("since_ms"));
-    assert_eq!(refusal(21, 731), "");
+    assert!(error_for(22, 56).starts_with("shifts") && error_for(0, 732).starts_with("since_ms"));
+    assert_eq!(error_for(21, 731), "");
 }
 
 #[test]
-fn a_series_that_repeats_is_continued_with_its_zeros() {
+fn forecasts_periodic_series_containing_zeros() {
     let week = [40.0, 55.0, 0.0];
     let values: Vec<f64> = week.iter().copied().cycle().take(60).collect();
     for (length, next) in [(57, 40.0), (58, 55.0), (59, 0.0)] {
@@ -102,7 +102,7 @@ fn a_series_that_repeats_is_continued_with_its_zeros() {
 }
 
 #[test]
-fn forecasts_by_shift_beat_seasonal_naive_and_their_intervals_hold() {
+fn shift_forecasts_beat_seasonal_naive_with_adequate_coverage() {
     for accuracy in by_shift(1..3) {
         assert_eq!(accuracy.forecasts, 168);
         assert!(accuracy.wape() < 0.9 * accuracy.naive_wape(), "{accuracy:?}");
@@ -111,7 +111,7 @@ fn forecasts_by_shift_beat_seasonal_naive_and_their_intervals_hold() {
 }
 
 #[test]
-fn the_exact_test_gives_the_probability_of_fishers_tea_tasting() {
+fn fisher_test_matches_tea_tasting_example() {
     let rate = |events| Rate { events, total: 4 };
     assert!((fisher(rate(4), rate(0)) - 1.0 / 70.0).abs() < 1e-12);
     assert!((fisher(rate(3), rate(1)) - 17.0 / 70.0).abs() < 1e-12);
@@ -119,16 +119,16 @@ fn the_exact_test_gives_the_probability_of_fishers_tea_tasting() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn an_injected_route_is_found_and_months_without_one_raise_nothing() {
-    let with = routes(0..20, 0.5);
-    assert!(with.found >= 19 && with.false_alarms <= 1, "{with:?}");
+fn detects_injected_route_with_few_false_alarms() {
+    let injected = routes(0..20, 0.5);
+    assert!(injected.found >= 19 && injected.false_alarms <= 1, "{injected:?}");
     // At most 1 % of months should have a false alarm.
-    let without = routes(0..200, 0.0);
-    assert!(without.false_alarms <= 2, "{without:?}");
+    let baseline = routes(0..200, 0.0);
+    assert!(baseline.false_alarms <= 2, "{baseline:?}");
 }
 
 #[test]
-fn one_consignment_with_many_finds_is_no_trend() {
+fn single_consignment_is_not_a_trend() {
     let mut all = inspections(1, 0.0);
     let mut seized = all.iter().find(|row| row.heading == Some(803)).unwrap().clone();
     (seized.announced_at, seized.examination) = (Timestamp(MONTH.until.0 - DAY_MS / 2), None);
@@ -160,7 +160,7 @@ fn a_route_is_reported_once_with_a_rule_that_compiles() {
 }
 
 #[test]
-fn a_change_of_transshipment_port_gets_a_rule_about_the_country_of_dispatch() {
+fn transshipment_trend_proposes_dispatch_country_rule() {
     let mut all = inspections(1, 0.8);
     for row in all.iter_mut().filter(|row| row.heading == Some(803)) {
         (row.dispatch, row.origin) = (row.origin, None);

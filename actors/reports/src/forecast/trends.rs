@@ -14,9 +14,9 @@ use crate::period::DAY_MS;
 use crate::stats::Rate;
 
 /// Upper bound on the probability of reporting a rise when there is none.
-pub(super) const FAMILY_ERROR: f64 = 0.01;
+pub(super) const FAMILYWISE_ERROR_RATE: f64 = 0.01;
 /// Lengths of the recent windows. The longest must fit in the [`Counts::find_days`] bitmask.
-pub(super) const WINDOWS: [u64; 3] = [7, 14, 28];
+pub(super) const WINDOW_DAYS: [u64; 3] = [7, 14, 28];
 /// Minimum number of distinct days with a find, so that a single multi-container consignment does not look like a
 /// trend.
 pub(super) const FIND_DAYS_MIN: u32 = 3;
@@ -38,12 +38,12 @@ pub(super) struct Pattern {
 }
 
 /// Heading, origin and country of dispatch.
-type Declared = (u16, Option<Country>, Option<Country>);
+type DeclarationKey = (u16, Option<Country>, Option<Country>);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Counts {
     all: Rate,
-    recent: [Rate; WINDOWS.len()],
+    recent: [Rate; WINDOW_DAYS.len()],
     /// Bit `n` is set if there was a find in a container announced `n` days ago.
     find_days: u32,
 }
@@ -51,7 +51,7 @@ struct Counts {
 /// Find counts for scanned or examined containers, grouped by declared goods and route.
 pub(super) struct Trends {
     now: Timestamp,
-    cells: BTreeMap<Declared, Counts>,
+    cells: BTreeMap<DeclarationKey, Counts>,
     pub(super) overall: Rate,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Rise {
 
 impl Pattern {
     /// Returns every pattern that matches a declaration.
-    fn covering((heading, origin, dispatch): Declared) -> impl Iterator<Item = Self> {
+    fn covering((heading, origin, dispatch): DeclarationKey) -> impl Iterator<Item = Self> {
         let both = origin.and(dispatch).map(|_| (origin, dispatch));
         let routes = [origin.map(|_| (origin, None)), dispatch.map(|_| (None, dispatch)), both];
         routes.into_iter().flatten().flat_map(move |(origin, dispatch)| {
@@ -80,7 +80,7 @@ impl Pattern {
         })
     }
 
-    fn covers(self, (heading, origin, dispatch): Declared) -> bool {
+    fn covers(self, (heading, origin, dispatch): DeclarationKey) -> bool {
         (self.goods == Goods::Heading(heading) || self.goods == Goods::Chapter(heading / 100))
             && (self.origin.is_none() || self.origin == origin)
             && (self.dispatch.is_none() || self.dispatch == dispatch)
@@ -100,23 +100,26 @@ impl Pattern {
 
     /// Returns a name for the proposed targeting rule, such as `hs0803-from-ec-via-co`.
     pub(super) fn name(self) -> String {
-        let (origin, dispatch) = (worded("-from-", self.origin, ""), worded("-via-", self.dispatch, ""));
+        let (origin, dispatch) = (
+            format_country("-from-", self.origin, ""),
+            format_country("-via-", self.dispatch, ""),
+        );
         format!("hs{}{origin}{dispatch}", self.code()).to_ascii_lowercase()
     }
 
     pub(super) fn title(self) -> String {
-        let origin = worded(", origin ", self.origin, "");
+        let origin = format_country(", origin ", self.origin, "");
         format!(
             "HS {}{origin}{}",
             self.code(),
-            worded(", dispatched from ", self.dispatch, "")
+            format_country(", dispatched from ", self.dispatch, "")
         )
     }
 
     /// Returns the targeting rule's condition. Only digits and uppercase letters are interpolated from declarations.
     pub(super) fn condition(self) -> String {
-        let origin = worded(" && g.origin == '", self.origin, "'");
-        let dispatch = worded(" && container.dispatch_country == '", self.dispatch, "'");
+        let origin = format_country(" && g.origin == '", self.origin, "'");
+        let dispatch = format_country(" && container.dispatch_country == '", self.dispatch, "'");
         format!(
             "goods.exists(g, g.hs_code.startsWith('{}'){origin}){dispatch}",
             self.code()
@@ -124,8 +127,8 @@ impl Pattern {
     }
 }
 
-fn worded(before: &str, country: Option<Country>, after: &str) -> String {
-    country.map_or_else(String::new, |country| format!("{before}{}{after}", country.as_str()))
+fn format_country(prefix: &str, country: Option<Country>, suffix: &str) -> String {
+    country.map_or_else(String::new, |country| format!("{prefix}{}{suffix}", country.as_str()))
 }
 
 impl Trends {
@@ -147,7 +150,12 @@ impl Trends {
         let counts = self.cells.entry((heading, row.origin, row.dispatch)).or_default();
         self.overall.add(found);
         counts.all.add(found);
-        for (recent, _) in counts.recent.iter_mut().zip(WINDOWS).filter(|(_, days)| age < *days) {
+        for (recent, _) in counts
+            .recent
+            .iter_mut()
+            .zip(WINDOW_DAYS)
+            .filter(|(_, days)| age < *days)
+        {
             recent.add(found);
             counts.find_days |= u32::from(found) << age;
         }
@@ -157,22 +165,22 @@ impl Trends {
     /// containers are removed before searching for the next, so that a route is not reported again under a broader or
     /// narrower pattern.
     pub(super) fn rises(mut self) -> (Vec<Rise>, usize) {
-        let mut least: Vec<f64> = self
-            .tests()
-            .map(|(rise, _)| least_p(rise.recent, rise.before))
+        let mut min_p_values: Vec<f64> = self
+            .candidates()
+            .map(|(rise, _)| min_p_value(rise.recent, rise.before))
             .collect();
-        least.sort_unstable_by(f64::total_cmp);
-        let testable = |tests: usize| least.partition_point(|p| *p <= FAMILY_ERROR / tests as f64);
+        min_p_values.sort_unstable_by(f64::total_cmp);
+        let testable = |tests: usize| min_p_values.partition_point(|p| *p <= FAMILYWISE_ERROR_RATE / tests as f64);
         let tests = (1..).find(|tests| testable(*tests) <= *tests).unwrap_or(1);
         let mut rises = Vec::new();
         while rises.len() < RISES_MAX {
-            let spread = self.tests().filter(|(_, days)| *days >= FIND_DAYS_MIN);
-            let tested = spread.map(|(rise, _)| Rise {
+            let eligible = self.candidates().filter(|(_, days)| *days >= FIND_DAYS_MIN);
+            let tested = eligible.map(|(rise, _)| Rise {
                 p: fisher(rise.recent, rise.before) * tests as f64,
                 ..rise
             });
             let strongest = tested.min_by(|a, b| a.p.total_cmp(&b.p));
-            let Some(rise) = strongest.filter(|rise| rise.p <= FAMILY_ERROR) else {
+            let Some(rise) = strongest.filter(|rise| rise.p <= FAMILYWISE_ERROR_RATE) else {
                 break;
             };
             self.cells.retain(|declared, _| !rise.pattern.covers(*declared));
@@ -183,7 +191,7 @@ impl Trends {
 
     /// Returns a candidate rise for each testable pattern and window, with its number of days with a find. The p-values
     /// are not yet computed.
-    fn tests(&self) -> impl Iterator<Item = (Rise, u32)> + use<> {
+    fn candidates(&self) -> impl Iterator<Item = (Rise, u32)> + use<> {
         let mut patterns = BTreeMap::<Pattern, Counts>::new();
         for (declared, counts) in &self.cells {
             for pattern in Pattern::covering(*declared) {
@@ -196,7 +204,7 @@ impl Trends {
             }
         }
         let tests = patterns.into_iter().flat_map(|(pattern, counts)| {
-            counts.recent.into_iter().zip(WINDOWS).map(move |(recent, days)| {
+            counts.recent.into_iter().zip(WINDOW_DAYS).map(move |(recent, days)| {
                 let rise = Rise {
                     pattern,
                     days,
@@ -219,17 +227,17 @@ fn hypergeometric(recent: Rate, before: Rate, events: u64) -> f64 {
         - choose(recent.total + before.total, finds))
 }
 
-fn most_events(recent: Rate, before: Rate) -> u64 {
+fn max_events(recent: Rate, before: Rate) -> u64 {
     recent.total.min(recent.events + before.events)
 }
 
 /// Returns the one-sided p-value of Fisher's exact test.
 pub(super) fn fisher(recent: Rate, before: Rate) -> f64 {
-    let tail = (recent.events..=most_events(recent, before)).map(|events| hypergeometric(recent, before, events));
+    let tail = (recent.events..=max_events(recent, before)).map(|events| hypergeometric(recent, before, events));
     tail.sum::<f64>().min(1.0)
 }
 
 /// Returns the smallest p-value attainable with these marginal totals.
-fn least_p(recent: Rate, before: Rate) -> f64 {
-    hypergeometric(recent, before, most_events(recent, before))
+fn min_p_value(recent: Rate, before: Rate) -> f64 {
+    hypergeometric(recent, before, max_events(recent, before))
 }

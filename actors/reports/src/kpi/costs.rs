@@ -5,7 +5,7 @@ use portcullis_domain::evidence::Modality;
 use super::tally::Tally;
 use crate::document::{Cell, Measure, Unit};
 use crate::period::HOUR_MS;
-use crate::stats::{enough, poisson_interval};
+use crate::stats::{measure_if_enough, poisson_interval};
 
 /// With fewer finds, the cost per find is too noisy to report.
 const MIN_FINDS: u64 = 5;
@@ -56,20 +56,20 @@ impl CostRates {
     }
 
     pub(super) fn per_inspection(&self, tally: &Tally) -> Cell {
-        per(self.total(tally), tally.volume.containers, 1)
+        unit_cost(self.total(tally), tally.volume.containers, 1)
     }
 
     pub(super) fn per_find(&self, tally: &Tally) -> Cell {
-        per(self.total(tally), tally.volume.found, MIN_FINDS)
+        unit_cost(self.total(tally), tally.volume.found, MIN_FINDS)
     }
 }
 
 /// Returns `cost / count`. The interval treats the cost as fixed and the count as Poisson-distributed.
-fn per(cost: f64, count: u64, need: u64) -> Cell {
-    enough(count, need, || {
-        let (few, many) = poisson_interval(count);
+fn unit_cost(cost: f64, count: u64, min_count: u64) -> Cell {
+    measure_if_enough(count, min_count, || {
+        let (count_low, count_high) = poisson_interval(count);
         Measure {
-            interval: Some((cost / many, cost / few)),
+            interval: Some((cost / count_high, cost / count_low)),
             total: Some(count),
             ..Measure::new(cost / count as f64, Unit::Money)
         }

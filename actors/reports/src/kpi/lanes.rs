@@ -41,12 +41,12 @@ struct State {
 impl LaneHistory {
     /// Returns whether the lane had any of `sensors`, or `None` if that is unknown or changed during the period.
     pub(super) fn has_any(&self, sensors: &[Modality]) -> Option<bool> {
-        let mut each = self
+        let mut matches = self
             .open_ms
             .keys()
-            .map(|own| own.iter().any(|one| sensors.contains(one)));
-        let first = each.next().filter(|has| *has || !self.has_undeclared_sensors)?;
-        each.all(|has| has == first).then_some(first)
+            .map(|installed| installed.iter().any(|sensor| sensors.contains(sensor)));
+        let first = matches.next().filter(|has| *has || !self.has_undeclared_sensors)?;
+        matches.all(|has| has == first).then_some(first)
     }
 }
 
@@ -76,9 +76,9 @@ impl State {
 
 /// Returns the lanes that existed during `period`, and the time of the first log entry.
 pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Result<(Lanes, Timestamp), Error> {
-    let (mut lanes, mut founded) = (BTreeMap::<LaneId, State>::new(), None);
+    let (mut lanes, mut first_entry_at) = (BTreeMap::<LaneId, State>::new(), None);
     source.events(period.until, &mut |_, leaf| {
-        founded.get_or_insert(leaf.at);
+        first_entry_at.get_or_insert(leaf.at);
         if let Event::ScannerInstalled {
             spec: ScannerSpec { id, .. },
             ..
@@ -95,7 +95,7 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
             lane.advance(leaf.at, period);
             change(lane);
         };
-        let lost = match &leaf.event {
+        let lost_node = match &leaf.event {
             Event::LaneDefined { spec } => {
                 return change(&spec.id, &|lane| {
                     lane.open |= lane.sensors.replace(spec.modalities()).is_none()
@@ -122,7 +122,10 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
             Event::Restored { .. } => None,
             _ => return,
         };
-        for lane in lanes.values_mut().filter(|lane| lost.is_none() || lane.node == lost) {
+        for lane in lanes
+            .values_mut()
+            .filter(|lane| lost_node.is_none() || lane.node == lost_node)
+        {
             lane.advance(leaf.at, period);
             lane.node = None;
         }
@@ -131,7 +134,7 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
         lane.advance(now, period);
         (!lane.history.days.is_empty()).then_some((id, lane.history))
     });
-    Ok((ended.collect(), founded.unwrap_or(period.from)))
+    Ok((ended.collect(), first_entry_at.unwrap_or(period.from)))
 }
 
 /// Returns the share of time that the lanes were available, with counts in seconds. The confidence interval uses a
@@ -151,8 +154,9 @@ pub(super) fn availability<'a>(lanes: impl IntoIterator<Item = &'a LaneHistory>)
         .map(|day| (day.events as f64 - share * day.total as f64).powi(2))
         .sum();
     let interval = (days.len() > 1).then(|| {
-        let reach = student_upper(count - 1.0, TAIL) * libm::sqrt(squares * count / (count - 1.0)) / all.total as f64;
-        ((share - reach).max(0.0), (share + reach).min(1.0))
+        let half_width =
+            student_upper(count - 1.0, TAIL) * libm::sqrt(squares * count / (count - 1.0)) / all.total as f64;
+        ((share - half_width).max(0.0), (share + half_width).min(1.0))
     });
     Cell::Measure(Measure {
         value: share,

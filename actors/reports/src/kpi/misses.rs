@@ -9,23 +9,23 @@ use portcullis_domain::selection::CERTAIN_PPM;
 
 use crate::document::{Cell, Measure, Unit};
 use crate::facts::{Due, Facts};
-use crate::stats::{MIN_OBSERVATIONS, Rate, enough, weighted_count_interval};
+use crate::stats::{MIN_OBSERVATIONS, Rate, measure_if_enough, weighted_count_interval};
 
 /// With fewer finds in the random sample, the detection rate (finds / estimated threats) is biased upwards.
 const MIN_RANDOM_FINDS: u64 = 5;
 
 #[derive(Debug, Default)]
-pub(super) struct Misses {
+pub(super) struct MissEstimator {
     /// Containers that the random draw could pick for an examination.
     pub(super) covered: u64,
     /// Containers excluded from the estimate, such as those with zero probability of examination.
     pub(super) uncovered: u64,
     /// Threats found in the covered containers.
     pub(super) found: u64,
-    demanded: Stratum,
+    required: Stratum,
     random: Stratum,
     /// The weight of the least likely examination.
-    heaviest: f64,
+    max_weight: f64,
 }
 
 /// A group of containers due for examination, each weighted by the inverse of its examination probability.
@@ -54,7 +54,7 @@ impl Stratum {
     }
 
     /// Returns the factor that corrects for missing outcomes, assuming that they are missing at random.
-    fn scale(&self) -> f64 {
+    fn nonresponse_factor(&self) -> f64 {
         if self.outcomes.total > 0 {
             self.due_weight / self.outcome_weight
         } else {
@@ -63,38 +63,38 @@ impl Stratum {
     }
 }
 
-impl Misses {
+impl MissEstimator {
     /// Adds a container. With `scanned_only`, the population is the scanned containers, and probabilities are
     /// conditional on being scanned.
     pub(super) fn add(&mut self, facts: &Facts, scanned_only: bool) {
         let selection = facts
             .selection
-            .filter(|one| one.examine_ppm > 0 && (!scanned_only || facts.is_scanned()));
+            .filter(|selected| selected.examine_ppm > 0 && (!scanned_only || facts.is_scanned()));
         let Some(selection) = selection else {
             self.uncovered += 1;
             return;
         };
-        let given = if scanned_only { selection.scan_ppm } else { CERTAIN_PPM };
-        let weight = |ppm: u32| (f64::from(given) / f64::from(ppm.max(1))).max(1.0);
+        let population_ppm = if scanned_only { selection.scan_ppm } else { CERTAIN_PPM };
+        let weight = |ppm: u32| (f64::from(population_ppm) / f64::from(ppm.max(1))).max(1.0);
         self.covered += 1;
         self.found += u64::from(facts.outcome() == Some(true));
-        self.heaviest = self.heaviest.max(weight(selection.examine_ppm));
+        self.max_weight = self.max_weight.max(weight(selection.examine_ppm));
         match facts.due_for_examination() {
-            Some(Due::Demanded(ppm)) => self.demanded.add(weight(ppm), facts.outcome()),
+            Some(Due::Demanded(ppm)) => self.required.add(weight(ppm), facts.outcome()),
             Some(Due::Random(ppm)) => self.random.add(weight(ppm), facts.outcome()),
             None => {}
         }
     }
 
     /// Returns the hit rate of the containers that were due for examination only because of the random draw.
-    pub(super) fn sample(&self) -> Rate {
+    pub(super) fn random_hit_rate(&self) -> Rate {
         self.random.outcomes
     }
 
     /// Counts the containers that were due for an examination but have no outcome.
     pub(super) fn without_outcome(&self) -> u64 {
-        [&self.demanded, &self.random]
-            .map(|one| one.due - one.outcomes.total)
+        [&self.required, &self.random]
+            .map(|stratum| stratum.due - stratum.outcomes.total)
             .iter()
             .sum()
     }
@@ -102,26 +102,26 @@ impl Misses {
     /// Returns the number of missed threats as `[estimate, lower bound, upper bound]`.
     fn estimate(&self) -> [f64; 3] {
         let (mut unseen, mut variance, mut seen) = (0.0, 0.0, 0);
-        for stratum in [&self.demanded, &self.random] {
-            let scale = stratum.scale();
+        for stratum in [&self.required, &self.random] {
+            let scale = stratum.nonresponse_factor();
             unseen += scale * stratum.find_weight - stratum.outcomes.events as f64;
             variance += scale * (scale * stratum.find_weight_squares - stratum.find_weight);
             seen += stratum.outcomes.events;
         }
-        let (low, high) = weighted_count_interval(unseen, variance, self.heaviest * self.random.scale());
+        let (low, high) = weighted_count_interval(unseen, variance, self.max_weight * self.random.nonresponse_factor());
         let found_by_officers = (self.found - seen) as f64;
         [unseen, low, high].map(|threats| (threats - found_by_officers).clamp(0.0, (self.covered - self.found) as f64))
     }
 
     /// Builds a cell by applying `transform`, which must be monotonic, to the estimate and its bounds.
-    fn cell(&self, unit: Unit, of: impl Fn(f64) -> f64) -> Cell {
-        let sample = self.sample();
-        enough(sample.total, MIN_OBSERVATIONS, || {
-            let [value, one, other] = self.estimate().map(of);
+    fn cell(&self, unit: Unit, transform: impl Fn(f64) -> f64) -> Cell {
+        let sample = self.random_hit_rate();
+        measure_if_enough(sample.total, MIN_OBSERVATIONS, || {
+            let [value, at_low, at_high] = self.estimate().map(transform);
             Measure {
                 value,
                 unit,
-                interval: Some((one.min(other), one.max(other))),
+                interval: Some((at_low.min(at_high), at_low.max(at_high))),
                 events: Some(sample.events),
                 total: Some(sample.total),
             }
@@ -137,7 +137,7 @@ impl Misses {
     }
 
     pub(super) fn detection_rate(&self) -> Cell {
-        match self.sample().events {
+        match self.random_hit_rate().events {
             have @ ..MIN_RANDOM_FINDS => Cell::TooFew {
                 have,
                 need: MIN_RANDOM_FINDS,

@@ -36,11 +36,11 @@ pub fn report(
     let mut trend = trend::Trend::new(&scopes[0], now);
     let mut tallies: Vec<Tally> = scopes.into_iter().map(Tally::new).collect();
     // Scopes with the same period share a single read of the source.
-    for same in tallies.chunk_by_mut(|a, b| a.scope.period == b.scope.period) {
-        let period = same[0].scope.period;
+    for group in tallies.chunk_by_mut(|a, b| a.scope.period == b.scope.period) {
+        let period = group[0].scope.period;
         source.inspections(period, &mut |facts| {
-            same.iter_mut().for_each(|tally| tally.add(facts));
-            if same[0].covers(facts) {
+            group.iter_mut().for_each(|tally| tally.add(facts));
+            if group[0].covers(facts) {
                 trend.add(facts);
             }
         })?;

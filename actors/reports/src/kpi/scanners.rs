@@ -11,11 +11,11 @@ pub fn scanners(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Secti
     let row = |scanner: &Scanner| {
         let gaps = scanner.downtime(period.from, period.until, now);
         let down_ms: u64 = gaps.iter().map(|gap| gap.until.millis_since(gap.from)).sum();
-        let if_watched = |cell| if scanner.spec.quiet_ms > 0 { cell } else { Cell::Empty };
+        let if_monitored = |cell| if scanner.spec.quiet_ms > 0 { cell } else { Cell::Empty };
         let cells = vec![
             Cell::Count(scanner.volume(period.from, period.until)),
-            if_watched(Cell::Count(gaps.len() as u64)),
-            if_watched(Cell::Measure(Measure::new(down_ms as f64 / 1000.0, Unit::Seconds))),
+            if_monitored(Cell::Count(gaps.len() as u64)),
+            if_monitored(Cell::Measure(Measure::new(down_ms as f64 / 1000.0, Unit::Seconds))),
         ];
         Row::new(scanner.spec.id.as_str(), scanner.spec.id.as_str(), cells)
     };

@@ -50,28 +50,35 @@ pub(super) fn resolve(
     request: &Request,
     now: Timestamp,
 ) -> Result<(Vec<Scope>, Vec<String>), Error> {
-    let (all, founded) = lanes::history(source, request.period, now)?;
+    let (all_lanes, bootstrapped_at) = lanes::history(source, request.period, now)?;
     let scope = |title: String, period: Period, lanes, whole_port| Scope {
         title,
         period,
-        elapsed_ms: period.until.min(now).millis_since(period.from.max(founded)),
+        elapsed_ms: period.until.min(now).millis_since(period.from.max(bootstrapped_at)),
         lanes,
         whole_port,
     };
-    let group = |prefix: &str, lanes: Lanes| scope(format!("{prefix}{}", names(&lanes)), request.period, lanes, false);
+    let group = |prefix: &str, lanes: Lanes| {
+        scope(
+            format!("{prefix}{}", format_lanes(&lanes)),
+            request.period,
+            lanes,
+            false,
+        )
+    };
     let whole_port = request.lanes.is_empty();
-    let mut own = chosen("lanes", &all, &request.lanes)?;
+    let mut selected = select_lanes("lanes", &all_lanes, &request.lanes)?;
     let mut notes = Vec::new();
     let scopes = match &request.comparison {
-        None if whole_port => vec![scope("Value".to_owned(), request.period, own, true)],
-        None => vec![group("", own)],
+        None if whole_port => vec![scope("Value".to_owned(), request.period, selected, true)],
+        None => vec![group("", selected)],
         Some(Comparison::Period(period)) => {
             if period.from < request.period.until && request.period.from < period.until {
-                let why = format!(
+                let reason = format!(
                     "{period} overlaps the period of the report, {}; choose one before or after it",
                     request.period
                 );
-                return Err(Error::request("compare_since_ms", why));
+                return Err(Error::request("compare_since_ms", reason));
             }
             let mut other = lanes::history(source, *period, now)?.0;
             other.retain(|id, _| whole_port || request.lanes.contains(id));
@@ -82,49 +89,53 @@ pub(super) fn resolve(
             let unequal = period.millis().abs_diff(request.period.millis()) >= DAY_MS;
             let caveat = "The periods differ in length, so compare rates, not counts or total costs.";
             notes.extend(unequal.then(|| caveat.to_owned()));
-            notes.extend((!whole_port).then(|| format!("Both columns cover {}.", names(&own))));
+            notes.extend((!whole_port).then(|| format!("Both columns cover {}.", format_lanes(&selected))));
             vec![
-                scope("This period".to_owned(), request.period, own, whole_port),
+                scope("This period".to_owned(), request.period, selected, whole_port),
                 scope("Compared period".to_owned(), *period, other, whole_port),
             ]
         }
         Some(Comparison::Lanes(ids)) => {
-            if let Some(both) = ids.intersection(&request.lanes).next() {
+            if let Some(shared_lane) = ids.intersection(&request.lanes).next() {
                 return Err(Error::request(
                     "compare_lanes",
-                    format!("{both} is in both groups; put it into one"),
+                    format!("{shared_lane} is in both groups; put it into one"),
                 ));
             }
-            let other = chosen("compare_lanes", &all, ids)?;
-            own.retain(|id, _| !other.contains_key(id));
-            if own.is_empty() {
+            let other = select_lanes("compare_lanes", &all_lanes, ids)?;
+            selected.retain(|id, _| !other.contains_key(id));
+            if selected.is_empty() {
                 return Err(Error::request(
                     "compare_lanes",
                     "no other lane is left to compare with; name fewer",
                 ));
             }
-            vec![group("", own), group("", other)]
+            vec![group("", selected), group("", other)]
         }
         Some(Comparison::Sensors(sensors)) => {
-            let words = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
-            let part = |has: Option<bool>| -> Lanes {
-                let lanes = own.iter().filter(|(_, lane)| lane.has_any(sensors) == has);
+            let sensor_names = Vec::from_iter(sensors.iter().map(Modality::name)).join(" or ");
+            let lanes_where = |has: Option<bool>| -> Lanes {
+                let lanes = selected.iter().filter(|(_, lane)| lane.has_any(sensors) == has);
                 lanes.map(|(id, lane)| (*id, lane.clone())).collect()
             };
-            let (with, without, refitted) = (part(Some(true)), part(Some(false)), part(None));
+            let (with, without, refitted) = (lanes_where(Some(true)), lanes_where(Some(false)), lanes_where(None));
             if with.is_empty() || without.is_empty() {
                 let state = if with.is_empty() { "had" } else { "was without" };
-                let why =
-                    format!("no lane {state} {words} throughout the period; see `lane ls`, or compare two periods");
-                return Err(Error::request("compare_sensors", why));
+                let reason = format!(
+                    "no lane {state} {sensor_names} throughout the period; see `lane ls`, or compare two periods"
+                );
+                return Err(Error::request("compare_sensors", reason));
             }
             notes.extend((!refitted.is_empty()).then(|| {
                 format!(
                     "Left out, because their sensors changed in the period or are not declared: {}.",
-                    names(&refitted)
+                    format_lanes(&refitted)
                 )
             }));
-            vec![group(&format!("With {words}: "), with), group("Without: ", without)]
+            vec![
+                group(&format!("With {sensor_names}: "), with),
+                group("Without: ", without),
+            ]
         }
     };
     if !scopes[0].whole_port {
@@ -138,17 +149,20 @@ pub(super) fn resolve(
 }
 
 /// Returns the lanes with the given ids, or all lanes if `ids` is empty.
-fn chosen(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Result<Lanes, Error> {
+fn select_lanes(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Result<Lanes, Error> {
     if let Some(unknown) = ids.iter().find(|id| !all.contains_key(id)) {
-        let why = format!("{unknown} did not exist in the period; the port had {}", names(all));
-        return Err(Error::request(field, why));
+        let reason = format!(
+            "{unknown} did not exist in the period; the port had {}",
+            format_lanes(all)
+        );
+        return Err(Error::request(field, reason));
     }
     let mut lanes = all.clone();
     lanes.retain(|id, _| ids.is_empty() || ids.contains(id));
     Ok(lanes)
 }
 
-fn names(lanes: &Lanes) -> String {
+fn format_lanes(lanes: &Lanes) -> String {
     let numbers = Vec::from_iter(lanes.keys().map(|id| id.0.to_string()));
     match numbers.len() {
         0 => "no lanes".to_owned(),

@@ -9,7 +9,7 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::routing::Direction;
 use portcullis_domain::selection::Channel;
 
-use super::misses::Misses;
+use super::misses::MissEstimator;
 use super::scope::Scope;
 use crate::document::{Cell, Unit};
 use crate::facts::Facts;
@@ -24,10 +24,10 @@ pub(super) struct Tally {
     pub(super) rulings: u64,
     pub(super) examination_minutes: u64,
     pub(super) random_hits: Rate,
-    pub(super) false_holds: Rate,
-    pub(super) holds_false: Rate,
+    pub(super) false_hold_rate: Rate,
+    pub(super) holds_without_find: Rate,
     pub(super) false_alarms: Rate,
-    pub(super) misses: Misses,
+    pub(super) misses: MissEstimator,
     pub(super) waiting: Durations,
     pub(super) in_lane: Durations,
     pub(super) holding: Durations,
@@ -37,11 +37,11 @@ pub(super) struct Tally {
     pub(super) days: BTreeMap<u64, Volume>,
     /// The number of first passes in each hour.
     pub(super) hours: BTreeMap<u64, u64>,
-    pub(super) lanes: BTreeMap<LaneId, LaneWork>,
+    pub(super) lanes: BTreeMap<LaneId, LaneTally>,
     pub(super) directions: BTreeMap<Option<Direction>, Traffic>,
     /// Traffic per vessel call ([`Facts::call`]), with the number of the call's latest inspection.
     pub(super) calls: BTreeMap<String, (InspectionNo, Traffic)>,
-    pub(super) sources: BTreeMap<SourceId, Quality>,
+    pub(super) sources: BTreeMap<SourceId, SourceQuality>,
     /// Evidence counts per sensor, as `[clear, degraded, shielded]`.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
 }
@@ -77,14 +77,14 @@ pub(super) struct Counts {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct LaneWork {
+pub(super) struct LaneTally {
     pub(super) volume: Volume,
     pub(super) busy_ms: u64,
     pub(super) false_alarms: Rate,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Quality {
+pub(super) struct SourceQuality {
     pub(super) containers: u64,
     /// Container counts per defect, as `[any, container number, HS code, origin, mass, contradicted]`.
     pub(super) defects: [u64; 6],
@@ -103,7 +103,7 @@ impl Volume {
         self.found += u64::from(facts.found() == Some(true));
     }
 
-    pub(super) fn hits(&self) -> Rate {
+    pub(super) fn hit_rate(&self) -> Rate {
         Rate {
             events: self.found,
             total: self.examined,
@@ -151,10 +151,10 @@ impl Tally {
             rulings: 0,
             examination_minutes: 0,
             random_hits: Rate::default(),
-            false_holds: Rate::default(),
-            holds_false: Rate::default(),
+            false_hold_rate: Rate::default(),
+            holds_without_find: Rate::default(),
             false_alarms: Rate::default(),
-            misses: Misses::default(),
+            misses: MissEstimator::default(),
             waiting: Durations::default(),
             in_lane: Durations::default(),
             holding: Durations::default(),
@@ -210,18 +210,18 @@ impl Tally {
                 self.random_hits.add(!examined.families.is_empty());
             }
         }
-        let honest = facts.timeline.released_at.is_some() && facts.found() != Some(true);
-        if honest {
-            self.false_holds.add(facts.is_held_for_cause());
+        let compliant = facts.timeline.released_at.is_some() && facts.found() != Some(true);
+        if compliant {
+            self.false_hold_rate.add(facts.is_held_for_cause());
         }
         if facts.is_decided() && facts.is_held_for_cause() {
-            self.holds_false.add(honest);
+            self.holds_without_find.add(compliant);
         }
         if let Some(lane) = facts.timeline.lane {
             let work = self.lanes.entry(lane).or_default();
             work.volume.add(facts);
             work.busy_ms += facts.timeline.lane_ms;
-            if honest && facts.is_scanned() {
+            if compliant && facts.is_scanned() {
                 let alarm = facts.tier > Some(Tier::Release);
                 work.false_alarms.add(alarm);
                 self.false_alarms.add(alarm);
@@ -245,9 +245,16 @@ impl Tally {
     }
 
     fn add_quality(&mut self, facts: &Facts) {
-        let (of, quality) = (facts.defects, self.sources.entry(facts.source.clone()).or_default());
+        let (flags, quality) = (facts.defects, self.sources.entry(facts.source.clone()).or_default());
         quality.containers += 1;
-        let defects = [of.any(), of.number, of.code, of.origin, of.mass, of.contradicted];
+        let defects = [
+            flags.any(),
+            flags.number,
+            flags.code,
+            flags.origin,
+            flags.mass,
+            flags.contradicted,
+        ];
         for (count, defect) in quality.defects.iter_mut().zip(defects) {
             *count += u64::from(defect);
         }
@@ -292,13 +299,13 @@ impl Counts {
         self.released += u64::from(times.released_at.is_some());
         self.seized += u64::from(times.seized);
         self.closed += u64::from(facts.stage == Stage::Closed);
-        let over = matches!(facts.stage, Stage::Departed | Stage::Observed | Stage::Closed);
-        self.open += u64::from(!facts.is_decided() && !over);
+        let finished = matches!(facts.stage, Stage::Departed | Stage::Observed | Stage::Closed);
+        self.open += u64::from(!facts.is_decided() && !finished);
     }
 }
 
 fn is_in_random_sample(facts: &Facts) -> bool {
     facts
         .selection
-        .is_some_and(|one| one.drawn == Some(Channel::Examination))
+        .is_some_and(|selection| selection.drawn == Some(Channel::Examination))
 }

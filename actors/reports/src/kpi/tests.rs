@@ -20,7 +20,7 @@ fn month() -> Scenario {
     Scenario::month(3)
 }
 
-fn define(lane: u32, sensor: Modality) -> Event {
+fn define_lane(lane: u32, sensor: Modality) -> Event {
     let device = DeviceSpec {
         id: "d".parse().unwrap(),
         kind: DeviceKind::Sensor(sensor),
@@ -51,7 +51,7 @@ fn install_scanner(lane: u32, sensors: &[Modality]) -> Event {
     }
 }
 
-fn place(lane: u32, node: u64) -> Event {
+fn place_lane(lane: u32, node: u64) -> Event {
     Event::Placed {
         key: ActorKey::Lane(LaneId(lane)),
         epoch: Epoch(1),
@@ -61,7 +61,7 @@ fn place(lane: u32, node: u64) -> Event {
     }
 }
 
-fn log(source: &mut MemorySource, day: u64, event: Event) {
+fn log_event(source: &mut MemorySource, day: u64, event: Event) {
     let at = month().period.from.plus_millis(day * DAY_MS);
     source.events.push((
         EntryNo(0),
@@ -78,17 +78,17 @@ fn log(source: &mut MemorySource, day: u64, event: Event) {
 fn port() -> MemorySource {
     let mut source = simulate(month()).0;
     for lane in 1..=8 {
-        log(
+        log_event(
             &mut source,
             0,
-            define(lane, if lane > 4 { Modality::Nqr } else { Modality::Radiography }),
+            define_lane(lane, if lane > 4 { Modality::Nqr } else { Modality::Radiography }),
         );
-        log(&mut source, 0, place(lane, lane.into()));
+        log_event(&mut source, 0, place_lane(lane, lane.into()));
     }
     source
 }
 
-fn ask(
+fn run_report(
     source: &MemorySource,
     lanes: &[u32],
     comparison: Option<Comparison>,
@@ -111,23 +111,27 @@ fn measure(document: &Document, section: &str, row: &str, column: &str) -> Measu
 }
 
 #[test]
-fn counts_are_those_of_the_simulation_and_every_share_has_a_definition_counts_and_an_interval() {
+fn counts_match_simulation_and_every_rate_has_definition_and_interval() {
     let (mut source, truth) = (port(), simulate(month()).1);
-    let document = ask(&source, &[], None, None).unwrap();
+    let document = run_report(&source, &[], None, None).unwrap();
     for (row, rate) in [
         ("scan_rate", truth.scanned),
         ("hit_rate", truth.hits),
         ("false_hold_rate", truth.false_holds),
     ] {
-        let own = measure(&document, "rates", row, "value");
-        assert_eq!((own.events, own.total), (Some(rate.events), Some(rate.total)), "{row}");
+        let reported = measure(&document, "rates", row, "value");
+        assert_eq!(
+            (reported.events, reported.total),
+            (Some(rate.events), Some(rate.total)),
+            "{row}"
+        );
     }
     for section in &document.sections {
         for row in &section.rows {
             assert_eq!(row.cells.len(), section.columns.len());
             for (cell, column) in row.cells.iter().zip(&section.columns) {
                 if let Cell::Measure(
-                    one @ Measure {
+                    share @ Measure {
                         unit: crate::document::Unit::Share,
                         ..
                     },
@@ -135,7 +139,7 @@ fn counts_are_those_of_the_simulation_and_every_share_has_a_definition_counts_an
                 {
                     let defined = !row.definition.is_empty() || !column.definition.is_empty();
                     assert!(
-                        defined && one.interval.is_some() && one.events.is_some(),
+                        defined && share.interval.is_some() && share.events.is_some(),
                         "{} {}",
                         row.id,
                         column.id
@@ -149,21 +153,21 @@ fn counts_are_those_of_the_simulation_and_every_share_has_a_definition_counts_an
         .values_mut()
         .take(7)
         .for_each(|facts| facts.stage = Stage::Withdrawn);
-    let fewer = ask(&source, &[], None, None).unwrap();
+    let fewer = run_report(&source, &[], None, None).unwrap();
     assert_eq!(fewer.cell("counts", "containers", "value"), Some(&Cell::Count(29_993)));
     assert_eq!(fewer.cell("daily", "2026-03-01", "containers"), Some(&Cell::Count(993)));
 }
 
 #[test]
-fn directions_and_the_latest_calls_have_rows_and_a_closed_visit_keeps_its_find() {
+fn reports_directions_latest_vessel_calls_and_finds_of_closed_visits() {
     let mut source = port();
-    let before = ask(&source, &[], None, None).unwrap();
-    for (at, facts) in source.rows.values_mut().take(303).enumerate() {
-        (facts.direction, facts.call) = (Some(Direction::Export), format!("STAR {}", at / 3));
+    let before = run_report(&source, &[], None, None).unwrap();
+    for (index, facts) in source.rows.values_mut().take(303).enumerate() {
+        (facts.direction, facts.call) = (Some(Direction::Export), format!("STAR {}", index / 3));
     }
     let found = source.rows.values_mut().find(|facts| facts.found() == Some(true));
     found.unwrap().stage = Stage::Closed;
-    let document = ask(&source, &[], None, None).unwrap();
+    let document = run_report(&source, &[], None, None).unwrap();
     for (section, row, column, count) in [
         ("directions", "export", "containers", Some(303)),
         ("directions", "unknown", "containers", Some(29_697)),
@@ -186,12 +190,12 @@ fn directions_and_the_latest_calls_have_rows_and_a_closed_visit_keeps_its_find()
 }
 
 #[test]
-fn an_empty_port_has_no_rates_and_no_number_that_is_not_finite() {
+fn empty_port_has_no_rates_and_only_finite_values() {
     let rates = CostRates {
         scan: 1.0,
         ..CostRates::default()
     };
-    let document = ask(&MemorySource::default(), &[], None, Some(&rates)).unwrap();
+    let document = run_report(&MemorySource::default(), &[], None, Some(&rates)).unwrap();
     assert_eq!(
         document.cell("rates", "hit_rate", "value"),
         Some(&Cell::TooFew { have: 0, need: 20 })
@@ -204,19 +208,19 @@ fn an_empty_port_has_no_rates_and_no_number_that_is_not_finite() {
     assert!(
         cells
             .into_iter()
-            .all(|cell| !matches!(cell, Cell::Measure(one) if one.value != 0.0))
+            .all(|cell| !matches!(cell, Cell::Measure(measure) if measure.value != 0.0))
     );
 }
 
 #[test]
-fn containers_without_a_chance_of_examination_get_no_estimate_of_misses() {
+fn misses_are_not_estimated_when_examination_probability_is_zero() {
     let mut source = port();
     source
         .rows
         .values_mut()
         .filter_map(|facts| facts.selection.as_mut())
-        .for_each(|one| one.examine_ppm = 0);
-    let document = ask(&source, &[], None, None).unwrap();
+        .for_each(|selection| selection.examine_ppm = 0);
+    let document = run_report(&source, &[], None, None).unwrap();
     assert_eq!(
         document.cell("misses", "missed", "value"),
         Some(&Cell::TooFew { have: 0, need: 20 })
@@ -228,13 +232,13 @@ fn containers_without_a_chance_of_examination_get_no_estimate_of_misses() {
 }
 
 #[test]
-fn a_random_sample_without_a_find_still_has_an_upper_bound_and_one_with_half_its_outcomes_a_higher_one() {
+fn upper_bound_on_misses_exists_without_finds_and_grows_with_missing_outcomes() {
     let mut source = simulate(Scenario {
         threat_odds: 0.0,
         ..month()
     })
     .0;
-    let document = ask(&source, &[], None, None).unwrap();
+    let document = run_report(&source, &[], None, None).unwrap();
     let missed = measure(&document, "misses", "missed", "value");
     // The Poisson upper bound for zero finds is 3.69, and each find has a weight of 50.
     assert_eq!((missed.value, missed.interval.unwrap().1.round()), (0.0, 184.0));
@@ -247,18 +251,23 @@ fn a_random_sample_without_a_find_still_has_an_upper_bound_and_one_with_half_its
         .values_mut()
         .filter(|facts| facts.selection.unwrap().drawn == Some(Channel::Examination));
     drawn.step_by(2).for_each(|facts| facts.examination = None);
-    let (_, high) = measure(&ask(&source, &[], None, None).unwrap(), "misses", "missed", "value")
-        .interval
-        .unwrap();
+    let (_, high) = measure(
+        &run_report(&source, &[], None, None).unwrap(),
+        "misses",
+        "missed",
+        "value",
+    )
+    .interval
+    .unwrap();
     assert!((360.0..380.0).contains(&high), "{high}");
 }
 
 #[test]
-fn a_lane_is_available_while_it_is_open_and_placed_and_costs_while_it_is_open() {
+fn open_lane_incurs_cost_but_is_available_only_while_placed() {
     let mut source = port();
-    log(&mut source, 3, Event::LaneClosed { lane: LaneId(5) });
-    log(&mut source, 9, Event::LaneOpened { lane: LaneId(5) });
-    log(
+    log_event(&mut source, 3, Event::LaneClosed { lane: LaneId(5) });
+    log_event(&mut source, 9, Event::LaneOpened { lane: LaneId(5) });
+    log_event(
         &mut source,
         12,
         Event::NodeDown {
@@ -267,15 +276,15 @@ fn a_lane_is_available_while_it_is_open_and_placed_and_costs_while_it_is_open() 
             aborted: Vec::new(),
         },
     );
-    log(&mut source, 15, place(5, 1));
-    log(&mut source, 15, Event::LaneRemoved { lane: LaneId(6) });
+    log_event(&mut source, 15, place_lane(5, 1));
+    log_event(&mut source, 15, Event::LaneRemoved { lane: LaneId(6) });
     let rates = CostRates {
         lane_hour: 10.0,
         sensor_hours: vec![(Modality::Nqr, 5.0)],
         examination_hour: 2.0,
         ..CostRates::default()
     };
-    let document = ask(&source, &[4, 5, 6], None, Some(&rates)).unwrap();
+    let document = run_report(&source, &[4, 5, 6], None, Some(&rates)).unwrap();
     let shares = ["lane-4", "lane-5", "lane-6"].map(|lane| measure(&document, "lanes", lane, "availability").value);
     assert_eq!(shares, [1.0, 0.7, 1.0]);
     let cost = |row| measure(&document, "costs", row, "value");
@@ -289,18 +298,18 @@ fn a_lane_is_available_while_it_is_open_and_placed_and_costs_while_it_is_open() 
 }
 
 #[test]
-fn a_lane_has_the_sensors_of_its_installed_scanners_while_they_belong_to_it() {
+fn scanner_sensors_count_for_a_lane_only_while_installed_there() {
     let (mut source, scanner) = (port(), "portal".parse().unwrap());
-    log(&mut source, 2, install_scanner(1, &[Modality::Radiation]));
-    log(&mut source, 5, install_scanner(2, &[Modality::Radiation]));
-    log(&mut source, 15, Event::ScannerRemoved { scanner });
+    log_event(&mut source, 2, install_scanner(1, &[Modality::Radiation]));
+    log_event(&mut source, 5, install_scanner(2, &[Modality::Radiation]));
+    log_event(&mut source, 15, Event::ScannerRemoved { scanner });
     let rates = CostRates {
         sensor_hours: vec![(Modality::Radiation, 1.0)],
         ..CostRates::default()
     };
     let hours = |lane| {
         measure(
-            &ask(&source, &[lane], None, Some(&rates)).unwrap(),
+            &run_report(&source, &[lane], None, Some(&rates)).unwrap(),
             "costs",
             "lanes",
             "value",
@@ -311,10 +320,10 @@ fn a_lane_has_the_sensors_of_its_installed_scanners_while_they_belong_to_it() {
 }
 
 #[test]
-fn a_lane_whose_scanner_has_no_declared_kind_is_left_out_of_a_comparison_of_sensors_that_it_may_have() {
+fn sensor_comparison_excludes_lanes_with_undeclared_sensors() {
     let mut source = port();
-    log(&mut source, 0, install_scanner(1, &[]));
-    let document = ask(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
+    log_event(&mut source, 0, install_scanner(1, &[]));
+    let document = run_report(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
     assert!(
         document
             .notes
@@ -324,10 +333,10 @@ fn a_lane_whose_scanner_has_no_declared_kind_is_left_out_of_a_comparison_of_sens
 }
 
 #[test]
-fn lanes_with_a_sensor_are_compared_with_those_without_and_a_refitted_one_is_left_out() {
+fn sensor_comparison_splits_lanes_and_excludes_refitted_lanes() {
     let mut source = port();
-    log(&mut source, 10, define(1, Modality::Nqr));
-    let document = ask(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
+    log_event(&mut source, 10, define_lane(1, Modality::Nqr));
+    let document = run_report(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
     let titles = Vec::from_iter(document.sections[0].columns.iter().map(|column| column.title.as_str()));
     assert_eq!(
         titles,
@@ -347,7 +356,7 @@ fn lanes_with_a_sensor_are_compared_with_those_without_and_a_refitted_one_is_lef
 }
 
 #[test]
-fn two_periods_are_compared_unless_they_overlap_and_unknown_lanes_are_refused() {
+fn compares_periods_and_rejects_invalid_scopes() {
     let source = port();
     let halves = Vec::from_iter(month().period.parts(2));
     let request = Request {
@@ -372,7 +381,7 @@ fn two_periods_are_compared_unless_they_overlap_and_unknown_lanes_are_refused() 
     assert!(!warns(&document) && warns(&report(&source, &shorter, None, month().end()).unwrap()));
     let overlapping = Period::last_days(5, halves[0].from.plus_millis(HOUR_MS));
     let group = |lanes: &[u32]| Some(Comparison::Lanes(lanes.iter().copied().map(LaneId).collect()));
-    for (lanes, comparison, why) in [
+    for (lanes, comparison, expected) in [
         (&[][..], Some(Comparison::Period(overlapping)), "compare_since_ms: "),
         (&[9], None, "lanes: lane-9 did not exist"),
         (&[1, 2], group(&[2]), "compare_lanes: lane-2 is in both"),
@@ -383,15 +392,15 @@ fn two_periods_are_compared_unless_they_overlap_and_unknown_lanes_are_refused() 
             "compare_sensors: no lane had trace",
         ),
     ] {
-        let error = ask(&source, lanes, comparison, None).unwrap_err().to_string();
-        assert!(error.starts_with(why), "{error}");
+        let error = run_report(&source, lanes, comparison, None).unwrap_err().to_string();
+        assert!(error.starts_with(expected), "{error}");
     }
 }
 
 #[test]
-fn the_parts_of_the_trend_add_up_to_the_key_figures() {
-    let document = ask(&port(), &[1, 2], None, None).unwrap();
-    let trend = document.sections.iter().find(|one| one.id == "trend").unwrap();
+fn trend_rows_sum_to_report_totals() {
+    let document = run_report(&port(), &[1, 2], None, None).unwrap();
+    let trend = document.sections.iter().find(|section| section.id == "trend").unwrap();
     assert_eq!(trend.rows.len(), 5);
     for id in ["containers", "held", "found"] {
         let parts = trend.rows.iter().map(|row| match document.cell("trend", &row.id, id) {

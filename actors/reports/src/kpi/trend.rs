@@ -3,13 +3,13 @@
 use portcullis_domain::id::Timestamp;
 
 use super::scope::Scope;
-use super::tables::HIT_RATE;
+use super::tables::HIT_RATE_DEFINITION;
 use super::tally::{Durations, Traffic};
 use crate::document::{Cell, Column, Row, Section};
 use crate::facts::Facts;
 use crate::period::{Period, format_time};
 
-const PARTS: u64 = 5;
+const SUB_PERIOD_COUNT: u64 = 5;
 
 pub(super) struct Trend(Vec<(Period, Traffic, Durations)>);
 
@@ -19,7 +19,9 @@ impl Trend {
     pub(super) fn new(scope: &Scope, now: Timestamp) -> Self {
         let until = scope.period.until.min(now.plus_millis(1));
         let from = Timestamp(until.min(now).0.saturating_sub(scope.elapsed_ms));
-        let parts = Period { from, until }.parts(PARTS).filter(|part| part.millis() > 0);
+        let parts = Period { from, until }
+            .parts(SUB_PERIOD_COUNT)
+            .filter(|part| part.millis() > 0);
         Self(
             parts
                 .map(|part| (part, Traffic::default(), Durations::default()))
@@ -43,14 +45,14 @@ impl Trend {
             .map(|(part, Traffic { volume, held, .. }, mut release)| {
                 release.sort();
                 let mut cells = [volume.containers, held, volume.found].map(Cell::Count).to_vec();
-                cells.extend([volume.hits().cell(), release.quantile(0.5)]);
+                cells.extend([volume.hit_rate().cell(), release.quantile(0.5)]);
                 Row::new(part.from.0.to_string(), format_time(part.from), cells)
             });
         let columns = [
             ("containers", "Containers", ""),
             ("held", "Held for cause", ""),
             ("found", "With a find", ""),
-            ("hit_rate", "Hit rate", HIT_RATE),
+            ("hit_rate", "Hit rate", HIT_RATE_DEFINITION),
             (
                 "controlled_release_median",
                 "Release time if controlled, median",

@@ -8,7 +8,7 @@ use portcullis_domain::image_review::{ImageReport, ImageVerdict, Round};
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
-use super::port::{Port, Refused};
+use super::port::{Port, SimulationError};
 
 /// `(name, typical seconds per image, probability of disagreeing as the second reader)`.
 const ANALYSTS: [(&str, u64, f64); 3] = [
@@ -17,7 +17,7 @@ const ANALYSTS: [(&str, u64, f64); 3] = [
     ("image-analyst-3", 20, 0.15),
 ];
 /// The region to mark when the image contains no hidden object.
-const MIDDLE: ImageMark = ImageMark {
+const DEFAULT_MARK: ImageMark = ImageMark {
     view: Modality::Radiography,
     left: 5_500,
     top: 4_000,
@@ -27,59 +27,78 @@ const MIDDLE: ImageMark = ImageMark {
 
 impl Port<'_> {
     /// Completes the image review opened by the latest scan, if any, and advances the clock by the viewing time.
-    pub(super) fn read_image(&mut self, suspicious: bool, place: Option<ImageMark>) -> Result<(), Refused> {
+    pub(super) fn complete_image_review(
+        &mut self,
+        suspicious: bool,
+        mark: Option<ImageMark>,
+    ) -> Result<(), SimulationError> {
         let Some(review) = self.driver.ledger.open_reviews().next().map(|open| open.review.id) else {
             return Ok(());
         };
-        let mut random = ChaCha8Rng::seed_from_u64(review.0);
-        let mut turn = random.random_range(0..ANALYSTS.len());
+        let mut rng = ChaCha8Rng::seed_from_u64(review.0);
+        let mut turn = rng.random_range(0..ANALYSTS.len());
         while let Some(round) = self
             .driver
             .ledger
             .open_review(review)
             .and_then(|open| open.review.awaits())
         {
-            let (analyst, seconds, differs) = ANALYSTS[turn % ANALYSTS.len()];
-            let marks = suspicious != (round == Round::Second && random.random_bool(differs));
+            let (analyst, seconds, disagreement_rate) = ANALYSTS[turn % ANALYSTS.len()];
+            let flagged = suspicious != (round == Round::Second && rng.random_bool(disagreement_rate));
             let report = ImageReport {
-                verdict: if marks {
+                verdict: if flagged {
                     ImageVerdict::Suspicious
                 } else {
                     ImageVerdict::Clear
                 },
-                marks: Vec::from_iter(marks.then_some(place.unwrap_or(MIDDLE))),
+                marks: Vec::from_iter(flagged.then_some(mark.unwrap_or(DEFAULT_MARK))),
                 note: None,
-                viewing_ms: seconds * random.random_range(500..1_500) * (1 + u64::from(marks)),
+                viewing_ms: seconds * rng.random_range(500..1_500) * (1 + u64::from(flagged)),
             };
             match round {
-                Round::Arbitration => self.review("supervisor", ImageReviewCommand::Arbitrate { review, report })?,
-                Round::First | Round::Second => self.read_as(analyst, review, report, random.random())?,
+                Round::Arbitration => {
+                    self.send_review_command("supervisor", ImageReviewCommand::Arbitrate { review, report })?
+                }
+                Round::First | Round::Second => self.submit_reading(analyst, review, report, rng.random())?,
             }
             turn += 1;
         }
         Ok(())
     }
 
-    fn read_as(&mut self, name: &str, review: EntryNo, report: ImageReport, lot: u32) -> Result<(), Refused> {
-        self.review(name, ImageReviewCommand::StartDuty { terminals: Vec::new() })?;
+    fn submit_reading(
+        &mut self,
+        name: &str,
+        review: EntryNo,
+        report: ImageReport,
+        draw: u32,
+    ) -> Result<(), SimulationError> {
+        self.send_review_command(name, ImageReviewCommand::StartDuty { terminals: Vec::new() })?;
         let analyst = name.parse()?;
-        self.cluster(ClusterCommand::Allocation(AllocationCommand::Allocate {
+        self.send_cluster_command(ClusterCommand::Allocation(AllocationCommand::Allocate {
             review,
             analyst,
         }))?;
         self.driver.now = self.driver.now.plus_millis(report.viewing_ms);
-        self.review(name, ImageReviewCommand::Read { review, report, lot })
+        self.send_review_command(
+            name,
+            ImageReviewCommand::Read {
+                review,
+                report,
+                lot: draw,
+            },
+        )
     }
 
     /// Takes all analysts off duty.
-    pub(super) fn close_reading_room(&mut self) -> Result<(), Refused> {
+    pub(super) fn end_analyst_shifts(&mut self) -> Result<(), SimulationError> {
         for analyst in Vec::from_iter(self.driver.ledger.duties().map(|(analyst, _)| analyst.clone())) {
-            self.review("supervisor", ImageReviewCommand::EndDuty { analyst })?;
+            self.send_review_command("supervisor", ImageReviewCommand::EndDuty { analyst })?;
         }
         Ok(())
     }
 
-    fn review(&mut self, by: &str, command: ImageReviewCommand) -> Result<(), Refused> {
-        self.external(by, ExternalBody::ImageReview(command))
+    fn send_review_command(&mut self, principal: &str, command: ImageReviewCommand) -> Result<(), SimulationError> {
+        self.send_external(principal, ExternalBody::ImageReview(command))
     }
 }

@@ -29,9 +29,9 @@ pub struct Settings {
 
 /// A KPI to check: `(section id, row id, true value)`. The function takes the month's ground truth and the ground truth
 /// pooled over all months.
-type Figure = (&'static str, &'static str, fn(&Truth, &Truth) -> f64);
+type Metric = (&'static str, &'static str, fn(&Truth, &Truth) -> f64);
 
-const FIGURES: [Figure; 8] = [
+const METRICS: [Metric; 8] = [
     ("rates", "scan_rate", |_, all| all.scanned.value()),
     ("rates", "hit_rate", |_, all| all.hits.value()),
     ("rates", "false_hold_rate", |_, all| all.false_holds.value()),
@@ -64,10 +64,10 @@ const BIASES: [(Option<Bias>, &str, &str); 5] = [
 pub fn evaluate(settings: Settings, progress: &dyn Fn(u64, u64)) -> Result<Document, Error> {
     let (done, total) = (std::cell::Cell::new(0), (2 + BIASES.len() as u64) * settings.months + 2);
     let tick = || progress(done.replace(done.get() + 1) + 1, total);
-    let (mut document, pooled) = without_ledger(settings, &tick)?;
+    let (mut document, pooled) = evaluate_without_ledger(settings, &tick)?;
     document
         .sections
-        .push(through_ledger(settings.first_month(), &pooled, &tick)?);
+        .push(evaluate_with_ledger(settings.first_month(), &pooled, &tick)?);
     Ok(document)
 }
 
@@ -82,16 +82,16 @@ impl Settings {
 
 /// Evaluates the fast simulation, which bypasses the ledger. Also returns the pooled ground truth of the unbiased
 /// months.
-pub(super) fn without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, Truth), Error> {
+pub(super) fn evaluate_without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, Truth), Error> {
     let first = settings.first_month();
     let months = |scenario: Scenario| {
-        let each = (0..settings.months).map(move |month| Scenario {
+        let scenarios = (0..settings.months).map(move |month| Scenario {
             seed: settings.seed.wrapping_add(month),
             ..scenario
         });
-        each.inspect(|_| tick())
+        scenarios.inspect(|_| tick())
     };
-    let (usual, pooled) = coverage("coverage", "Coverage with 2 % threats", &mut months(first))?;
+    let (baseline, pooled) = coverage("coverage", "Coverage with 2 % threats", &mut months(first))?;
     let rare = Scenario {
         threat_odds: first.threat_odds / 10.0,
         ..first
@@ -101,13 +101,13 @@ pub(super) fn without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Doc
     for (bias, id, title) in BIASES {
         let mut alarms = [Rate::default(); 2];
         for month in months(Scenario { bias, ..first }) {
-            let found = named(&simulate(month).0, month)?;
+            let found = detected_disparities(&simulate(month).0, month)?;
             alarms
                 .iter_mut()
                 .zip(found)
                 .for_each(|(alarms, found)| alarms.add(found));
         }
-        rows.push(Row::new(id, title, alarms.map(share).to_vec()));
+        rows.push(Row::new(id, title, alarms.map(share_cell).to_vec()));
     }
     let columns = vec![
         Column::new(
@@ -137,7 +137,7 @@ pub(super) fn without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Doc
              are those of all months together; true misses are those of each month.",
             settings.months, settings.containers
         )],
-        sections: vec![usual, rare, biases],
+        sections: vec![baseline, rare, biases],
     };
     Ok((document, pooled))
 }
@@ -154,7 +154,7 @@ fn table(id: &str, title: &str, label: &str, columns: Vec<Column>, rows: Vec<Row
 }
 
 /// Converts a share of months to a cell, without requiring a minimum sample size.
-fn share(rate: Rate) -> Cell {
+fn share_cell(rate: Rate) -> Cell {
     match rate.total {
         0 => Cell::Empty,
         total => Cell::Measure(Measure {
@@ -175,12 +175,12 @@ fn kpi(source: &MemorySource, month: Scenario, comparison: Option<Comparison>) -
 }
 
 /// Returns whether a lasting disparity was detected, as `[for the biased origin, for any other group]`.
-fn named(source: &MemorySource, month: Scenario) -> Result<[bool; 2], Error> {
-    let (wronged, found) = (
+fn detected_disparities(source: &MemorySource, month: Scenario) -> Result<[bool; 2], Error> {
+    let (biased_group, found) = (
         Group::Origin(Country::new(BIASED_ORIGIN)),
         lasting_disparities(source, month.period, month.end())?,
     );
-    Ok([true, false].map(|same| found.iter().any(|one| (one.group == wronged) == same)))
+    Ok([true, false].map(|same| found.iter().any(|disparity| (disparity.group == biased_group) == same)))
 }
 
 fn covers(measure: &Measure, truth: f64) -> bool {
@@ -200,7 +200,7 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
         reports.push((kpi(&source, month, None)?, truth));
     }
     pooled.holding.sort_unstable_by(f32::total_cmp);
-    let rows = FIGURES.map(|(section, row, true_value)| {
+    let rows = METRICS.map(|(section, row, true_value)| {
         let (mut covered, mut sums, mut unit) = (Rate::default(), [0.0; 2], Unit::Number);
         for (report, truth) in &reports {
             if let Some(Cell::Measure(measure)) = report.cell(section, row, "value") {
@@ -217,7 +217,11 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
             }
         };
         let withheld = Cell::Count(reports.len() as u64 - covered.total);
-        Row::new(row, row, vec![mean(sums[0]), mean(sums[1]), share(covered), withheld])
+        Row::new(
+            row,
+            row,
+            vec![mean(sums[0]), mean(sums[1]), share_cell(covered), withheld],
+        )
     });
     let columns = vec![
         Column::new("truth", "Truth", ""),
@@ -232,7 +236,7 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
     Ok((table(id, title, "Figure", columns, rows.to_vec()), pooled))
 }
 
-fn through_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Section, Error> {
+fn evaluate_with_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Section, Error> {
     let run = |bias| {
         tick();
         let mut leaves: Vec<Leaf> = Vec::new();
@@ -248,13 +252,13 @@ fn through_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Se
         kpi(&source, month, None)?,
         kpi(&source, month, Some(Comparison::Sensors(vec![Modality::Nqr])))?,
     );
-    let verdict = |right: bool| Cell::Text(if right { "yes" } else { "no" }.to_owned());
+    let yes_no = |right: bool| Cell::Text(if right { "yes" } else { "no" }.to_owned());
     let row = |id: &str, cell: Option<&Cell>, truth: f64| {
         let cells = match cell {
-            Some(Cell::Measure(one)) => vec![
-                Cell::Measure(Measure::new(truth, one.unit)),
-                Cell::Measure(*one),
-                verdict(covers(one, truth)),
+            Some(Cell::Measure(measure)) => vec![
+                Cell::Measure(Measure::new(truth, measure.unit)),
+                Cell::Measure(*measure),
+                yes_no(covers(measure, truth)),
             ],
             other => vec![Cell::Empty, other.cloned().unwrap_or(Cell::Empty), Cell::Empty],
         };
@@ -262,21 +266,25 @@ fn through_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Se
     };
     // The ledger selects scans by budget and the fast simulation by threshold, so the pooled ground truth applies to
     // the times but not to the rates.
-    let figures = FIGURES.iter().filter(|(section, ..)| *section != "rates");
-    let mut rows =
-        Vec::from_iter(figures.map(|(section, id, of)| row(id, report.cell(section, id, "value"), of(&truth, pooled))));
+    let metrics = METRICS.iter().filter(|(section, ..)| *section != "rates");
+    let mut rows = Vec::from_iter(
+        metrics.map(|(section, id, true_value)| row(id, report.cell(section, id, "value"), true_value(&truth, pooled))),
+    );
     for ((id, column), missed) in [("missed_with_nqr", "value"), ("missed_without_nqr", "compared")]
         .into_iter()
         .zip(truth.missed_by_scan)
     {
         rows.push(row(id, lanes.cell("misses", "missed", column), missed.events as f64));
     }
-    let (fair, biased) = (named(&source, month)?, named(&run(Some(Bias::Selection))?.0, month)?);
+    let (fair, biased) = (
+        detected_disparities(&source, month)?,
+        detected_disparities(&run(Some(Bias::Selection))?.0, month)?,
+    );
     for (id, truth, found, right) in [
         ("alarm_without_bias", false, fair != [false; 2], fair == [false; 2]),
         ("alarm_with_bias", true, biased[0], biased == [true, false]),
     ] {
-        rows.push(Row::new(id, id, vec![verdict(truth), verdict(found), verdict(right)]));
+        rows.push(Row::new(id, id, vec![yes_no(truth), yes_no(found), yes_no(right)]));
     }
     let columns = [("truth", "Truth"), ("estimate", "Report"), ("covered", "Right")]
         .map(|(id, title)| Column::new(id, title, ""));

@@ -6,8 +6,8 @@
 
 mod analysts;
 mod cargo;
+mod demo_history;
 mod evaluation;
-mod past;
 mod port;
 mod traffic;
 
@@ -15,10 +15,18 @@ use portcullis_domain::id::Timestamp;
 
 use crate::period::{DAY_MS, Period};
 
+#[doc(hidden)]
+pub use self::DemoHistory as Past;
+#[doc(hidden)]
+pub use self::SimulationError as Refused;
+#[doc(hidden)]
+pub use self::write_demo_history as write_past;
+#[doc(hidden)]
+pub use self::write_demo_history_with as write_past_with;
 pub use cargo::Cargo;
+pub use demo_history::{DemoHistory, write_demo_history, write_demo_history_with};
 pub use evaluation::{Settings, evaluate};
-pub use past::{Past, write_past, write_past_with};
-pub use port::{History, Refused, Sink, write_log};
+pub use port::{History, SimulationError, Sink, write_log};
 pub use traffic::{BIASED_ORIGIN, Truth, simulate};
 
 /// Parameters for simulating a port with eight lanes, of which 5 to 8 have NQR. 10 % of containers are scanned, and 2 %

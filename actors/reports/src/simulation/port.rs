@@ -20,7 +20,8 @@ use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build};
 
 use super::traffic::{
-    self, Container, EXAMINATION_MINUTES, LANES, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT, Truth, has_nqr,
+    self, Container, EXAMINATION_MINUTES, LANE_COUNT, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT, Truth,
+    has_nqr,
 };
 use super::{Cargo, Scenario};
 
@@ -32,7 +33,10 @@ const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
 /// The ledger refused a step of the simulation, which is a bug, or a leaf could not be written.
 #[derive(Debug, thiserror::Error)]
 #[error("the simulated port cannot continue: {0}")]
-pub struct Refused(String);
+pub struct SimulationError(String);
+
+#[doc(hidden)]
+pub use self::SimulationError as Refused;
 
 /// The final state of a simulation.
 #[derive(Debug)]
@@ -47,7 +51,7 @@ pub(super) struct Port<'a> {
     pub(super) driver: LedgerDriver,
     key: SecretKey,
     /// Scanned inspections for which no raw readings were generated, with their outcome.
-    pub(super) scanned: Vec<(Fate, InspectionNo)>,
+    pub(super) without_readings: Vec<(Fate, InspectionNo)>,
     /// The cargo generator, and the time from which scans get an image. Scans that lead to a find always get one.
     pub(super) cargo: Option<(&'a dyn Cargo, Timestamp)>,
     with_image: BTreeSet<InspectionNo>,
@@ -60,7 +64,7 @@ pub(super) struct Port<'a> {
 /// A callback that receives each encoded leaf of the log. Returning an error stops the simulation.
 pub type Sink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
 
-impl From<InvalidId> for Refused {
+impl From<InvalidId> for SimulationError {
     fn from(error: InvalidId) -> Self {
         Self(error.to_string())
     }
@@ -70,11 +74,11 @@ impl From<InvalidId> for Refused {
 ///
 /// # Errors
 /// Fails if the ledger refuses a step or `write` fails.
-pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -> Result<History, Refused> {
+pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -> Result<History, SimulationError> {
     let key = SecretKey(Digest::of(&scenario.seed.to_be_bytes()).0);
     let commitment = Digest::of(&key.0);
     let mut port = Port::new(scenario.period.from, key, write);
-    port.found(cluster, (1..=LANES).map(LaneId), commitment)?;
+    port.bootstrap(cluster, (1..=LANE_COUNT).map(LaneId), commitment)?;
     port.run(traffic::containers(scenario))?;
     Ok(History {
         ledger: port.driver.ledger,
@@ -112,7 +116,7 @@ fn sensors(lane: LaneId) -> &'static [Modality] {
 
 /// Returns a container number with owner code SIM and an ISO 6346 check digit. Numbers repeat after a million
 /// containers.
-fn equipment(number: u64) -> Result<EquipmentId, InvalidId> {
+fn equipment_id(number: u64) -> Result<EquipmentId, InvalidId> {
     let serial = format!("{:06}", number % 1_000_000);
     let values = [30, 19, 24, 32]
         .into_iter()
@@ -126,7 +130,7 @@ impl<'a> Port<'a> {
         Self {
             driver: LedgerDriver::streaming(now, 0),
             key,
-            scanned: Vec::new(),
+            without_readings: Vec::new(),
             cargo: None,
             with_image: BTreeSet::new(),
             free_at: BTreeMap::new(),
@@ -136,30 +140,30 @@ impl<'a> Port<'a> {
     }
 
     /// Simulates each container from announcement to departure.
-    pub(super) fn run(&mut self, containers: impl Iterator<Item = Container>) -> Result<(), Refused> {
-        let mut coming = containers.peekable();
+    pub(super) fn run(&mut self, containers: impl Iterator<Item = Container>) -> Result<(), SimulationError> {
+        let mut arrivals = containers.peekable();
         let mut waiting = BTreeMap::<(Timestamp, u64), Container>::new();
         loop {
             let due = waiting.keys().next().map(|(at, _)| *at);
-            let announced = coming.next_if(|next| due.is_none_or(|due| next.announced_at < due));
-            let next = announced.map(|one| ((one.announced_at, one.number), one));
+            let announced = arrivals.next_if(|next| due.is_none_or(|due| next.announced_at < due));
+            let next = announced.map(|arrival| ((arrival.announced_at, arrival.number), arrival));
             let Some(((at, number), container)) = next.or_else(|| waiting.pop_first()) else {
                 return Ok(());
             };
             self.driver.now = self.driver.now.max(at);
-            if let Some(pause) = self.step(&container)? {
-                waiting.insert((self.driver.now.plus_millis(pause), number), container);
+            if let Some(delay_ms) = self.step(&container)? {
+                waiting.insert((self.driver.now.plus_millis(delay_ms), number), container);
             }
         }
     }
 
     /// Bootstraps the cluster with its lanes, policy and draw key. `key_commitment` is the commitment to that key.
-    pub(super) fn found(
+    pub(super) fn bootstrap(
         &mut self,
         cluster: ClusterId,
         lanes: impl Iterator<Item = LaneId>,
-        secret: Digest,
-    ) -> Result<(), Refused> {
+        key_commitment: Digest,
+    ) -> Result<(), SimulationError> {
         let public_key = self
             .cargo
             .map_or_else(|| self.key.public(), |(cargo, _)| cargo.scanner_key());
@@ -174,20 +178,20 @@ impl<'a> Port<'a> {
         self.drive(|driver| driver.bootstrap(cluster, Policy::first(), Version::V3))?;
         self.drive(|driver| driver.install_lanes(lanes))?;
         let (policy, reason) = (selective_policy().into(), "simulation".to_owned());
-        self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })?;
-        self.drive(|driver| driver.set_draw_key(&key, secret))
+        self.send_external("analyst", ExternalBody::AdoptPolicy { policy, reason })?;
+        self.drive(|driver| driver.set_draw_key(&key, key_commitment))
     }
 
     /// Advances a container by one step. Returns the delay until its next step in milliseconds, or `None` once it has
     /// departed.
-    fn step(&mut self, container: &Container) -> Result<Option<u64>, Refused> {
-        let equipment = equipment(container.number)?;
+    fn step(&mut self, container: &Container) -> Result<Option<u64>, SimulationError> {
+        let equipment = equipment_id(container.number)?;
         let case = |port: &Self| {
             port.driver
                 .ledger
                 .open_inspection(&equipment)
                 .cloned()
-                .ok_or_else(|| Refused(format!("{equipment} is not open")))
+                .ok_or_else(|| SimulationError(format!("{equipment} is not open")))
         };
         match self.driver.ledger.open_inspection(&equipment).cloned() {
             None => {
@@ -200,7 +204,7 @@ impl<'a> Port<'a> {
                         channel: Channel::Scan,
                         reason: "a hunch".to_owned(),
                     };
-                    self.external(container.officer, ExternalBody::Targeting(refer))?;
+                    self.send_external(container.officer, ExternalBody::Targeting(refer))?;
                 }
             }
             Some(case) => match case.stage {
@@ -213,7 +217,7 @@ impl<'a> Port<'a> {
                     self.drive(|driver| driver.start_pass(case.no, container.lane))?;
                 }
                 Stage::InPass { .. } => self.scan(container, &case)?,
-                _ => self.judge(container, &case)?,
+                _ => self.adjudicate(container, &case)?,
             },
         }
         let case = case(self)?;
@@ -223,14 +227,18 @@ impl<'a> Port<'a> {
             Stage::Held if is_opened(container, &case) => container.examine_ms,
             Stage::Held | Stage::UnderReview => container.review_ms,
             _ => {
-                let drawn = case.targeting.selection.as_ref().and_then(|one| one.drawn());
+                let drawn = case
+                    .targeting
+                    .selection
+                    .as_ref()
+                    .and_then(|selection| selection.drawn());
                 self.truth.add(
                     container,
                     case.conclusion.is_some(),
                     drawn == Some(Channel::Examination),
                 );
                 if case.conclusion.is_some() && !self.with_image.remove(&case.no) {
-                    self.scanned.push((Fate::of(&case), case.no));
+                    self.without_readings.push((Fate::of(&case), case.no));
                 }
                 self.depart(&case)?;
                 return Ok(None);
@@ -238,7 +246,7 @@ impl<'a> Port<'a> {
         }))
     }
 
-    fn announce(&mut self, container: &Container, equipment: EquipmentId) -> Result<(), Refused> {
+    fn announce(&mut self, container: &Container, equipment: EquipmentId) -> Result<(), SimulationError> {
         let goods = GoodsItem {
             sequence: 1,
             commodity_code: format!("{:04}10", container.heading).into(),
@@ -256,11 +264,11 @@ impl<'a> Port<'a> {
             .cargo
             .map_or(manifest, |(cargo, _)| cargo.manifest(container.number));
         let announcement = build::announcement(equipment, TERMINAL, manifest);
-        self.external("terminal", ExternalBody::Announce(announcement))
+        self.send_external("terminal", ExternalBody::Announce(announcement))
     }
 
     /// Submits the manifest's risk evidence and runs selection.
-    fn select(&mut self, container: &Container, inspection: InspectionNo) -> Result<(), Refused> {
+    fn select(&mut self, container: &Container, inspection: InspectionNo) -> Result<(), SimulationError> {
         let inputs = Inputs {
             history: policy::History {
                 visits: container.visits,
@@ -273,7 +281,7 @@ impl<'a> Port<'a> {
         self.drive(|driver| driver.select(inspection, &key, inputs))
     }
 
-    fn scan(&mut self, container: &Container, case: &Inspection) -> Result<(), Refused> {
+    fn scan(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {
         let (lane, inspection) = (container.lane, case.no);
         let weight = match container.tier {
             Tier::Release => IMAGE_WEIGHT[0],
@@ -288,7 +296,7 @@ impl<'a> Port<'a> {
             ..self.evidence(*sensor, if *sensor == Modality::Nqr { 0 } else { weight })
         };
         let mut evidence: Vec<_> = sensors(lane).iter().map(read).collect();
-        let (is_found, mut place) = (container.threat && is_opened(container, case), None);
+        let (is_found, mut mark) = (container.threat && is_opened(container, case), None);
         // Cleared scans are reused as practice images, so do not generate an image for a missed threat.
         if let Some((cargo, _)) = self
             .cargo
@@ -296,15 +304,15 @@ impl<'a> Port<'a> {
         {
             // Only the X-ray has raw readings to store.
             evidence.truncate(1);
-            place = cargo.scan(container.number, is_found, case, &mut evidence[0]);
+            mark = cargo.scan(container.number, is_found, case, &mut evidence[0]);
             self.with_image.insert(inspection);
         }
         self.drive(|driver| driver.finish_pass(inspection, lane, evidence))?;
         self.drive(|driver| driver.conclude(inspection))?;
-        self.read_image(is_found || (container.opened && container.tier > Tier::Release), place)
+        self.complete_image_review(is_found || (container.opened && container.tier > Tier::Release), mark)
     }
 
-    fn judge(&mut self, container: &Container, case: &Inspection) -> Result<(), Refused> {
+    fn adjudicate(&mut self, container: &Container, case: &Inspection) -> Result<(), SimulationError> {
         let (inspection, opened) = (case.no, is_opened(container, case));
         let ruling = match case.stage {
             Stage::UnderReview if opened => Ruling::Hold,
@@ -333,7 +341,7 @@ impl<'a> Port<'a> {
                     correction: None,
                     closed: None,
                 };
-                self.external(container.officer, ExternalBody::Targeting(record))?;
+                self.send_external(container.officer, ExternalBody::Targeting(record))?;
                 if container.threat {
                     Ruling::Seize
                 } else {
@@ -348,7 +356,7 @@ impl<'a> Port<'a> {
             Ruling::Release if opened => "Examined, nothing found",
             Ruling::Release => "The declared goods explain the image",
         };
-        self.external(
+        self.send_external(
             container.officer,
             ExternalBody::Adjudicate {
                 inspection,
@@ -358,9 +366,9 @@ impl<'a> Port<'a> {
         )
     }
 
-    fn depart(&mut self, case: &Inspection) -> Result<(), Refused> {
+    fn depart(&mut self, case: &Inspection) -> Result<(), SimulationError> {
         if case.stage == Stage::Seized {
-            self.external(
+            self.send_external(
                 "supervisor",
                 ExternalBody::AuthorizeRemoval {
                     inspection: case.no,
@@ -368,7 +376,7 @@ impl<'a> Port<'a> {
                 },
             )?;
         }
-        self.external(
+        self.send_external(
             "terminal",
             ExternalBody::ReportDeparture {
                 equipment: case.equipment.clone(),
@@ -384,19 +392,19 @@ impl<'a> Port<'a> {
         }
     }
 
-    pub(super) fn cluster(&mut self, command: ClusterCommand) -> Result<(), Refused> {
+    pub(super) fn send_cluster_command(&mut self, command: ClusterCommand) -> Result<(), SimulationError> {
         self.drive(|driver| driver.cluster(command))
     }
 
-    pub(super) fn external(&mut self, by: &str, body: ExternalBody) -> Result<(), Refused> {
-        self.drive(|driver| driver.external_from(by, by, body))
+    pub(super) fn send_external(&mut self, principal: &str, body: ExternalBody) -> Result<(), SimulationError> {
+        self.drive(|driver| driver.external_from(principal, principal, body))
     }
 
     /// Runs one step, and writes its leaves.
-    fn drive<T>(&mut self, step: impl FnOnce(&mut LedgerDriver) -> Result<T, Refusal>) -> Result<(), Refused> {
-        step(&mut self.driver).map_err(|refusal| Refused(format!("{refusal:?}")))?;
+    fn drive<T>(&mut self, step: impl FnOnce(&mut LedgerDriver) -> Result<T, Refusal>) -> Result<(), SimulationError> {
+        step(&mut self.driver).map_err(|refusal| SimulationError(format!("{refusal:?}")))?;
         let mut leaves = self.driver.take_leaves().into_iter();
-        leaves.try_for_each(|leaf| (self.write)(leaf).map_err(|error| Refused(error.to_string())))
+        leaves.try_for_each(|leaf| (self.write)(leaf).map_err(|error| SimulationError(error.to_string())))
     }
 }
 

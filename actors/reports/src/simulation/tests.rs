@@ -38,8 +38,8 @@ fn kpis(source: &MemorySource, month: Scenario) -> Document {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn intervals_cover_the_truth_and_only_months_with_a_bias_raise_the_alarm() {
-    let document = evaluation::without_ledger(
+fn intervals_cover_true_values_and_only_biased_months_alarm() {
+    let document = evaluation::evaluate_without_ledger(
         Settings {
             months: 20,
             containers: 30_000,
@@ -69,7 +69,7 @@ fn intervals_cover_the_truth_and_only_months_with_a_bias_raise_the_alarm() {
 
 #[test]
 #[ignore = "slow: statistics"]
-fn the_log_of_the_real_ledger_gives_the_true_counts_and_times() {
+fn report_from_ledger_log_matches_ground_truth() {
     let month = Scenario {
         containers: 3000,
         bias: Some(Bias::Selection),
@@ -91,11 +91,15 @@ fn the_log_of_the_real_ledger_gives_the_true_counts_and_times() {
         ("hit_rate", truth.hits),
         ("false_hold_rate", truth.false_holds),
     ] {
-        let own = measure(&document, "rates", row, "value");
-        assert_eq!((own.events, own.total), (Some(rate.events), Some(rate.total)), "{row}");
+        let reported = measure(&document, "rates", row, "value");
+        assert_eq!(
+            (reported.events, reported.total),
+            (Some(rate.events), Some(rate.total)),
+            "{row}"
+        );
     }
-    let held = truth.holding.iter().map(|one| f64::from(*one)).sum::<f64>() / truth.holding.len() as f64;
-    assert!((measure(&document, "times", "holding_mean", "value").value - held).abs() < 0.01);
+    let mean_hold_s = truth.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / truth.holding.len() as f64;
+    assert!((measure(&document, "times", "holding_mean", "value").value - mean_hold_s).abs() < 0.01);
     let (low, high) = measure(&document, "misses", "missed", "value").interval.unwrap();
     assert!((low..=high).contains(&(truth.missed.events as f64)));
     assert_eq!(measure(&document, "throughput", "availability", "value").value, 1.0);
@@ -120,7 +124,7 @@ fn declarations(name: &str) -> Option<Vec<(u16, Option<Country>, bool)>> {
 /// Simulates a quarter in which customs examines all declarations under headings with a high fraud rate in the previous
 /// year, and one in fifty of the rest.
 #[test]
-fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_labels() {
+fn estimates_on_public_data_match_fairlearn_and_cover_true_rate() {
     let (Some(year), Some(quarter)) = (
         declarations("df_syn_train_eng.csv"),
         declarations("df_syn_valid_eng.csv"),
@@ -131,12 +135,12 @@ fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_lab
     year.iter()
         .for_each(|(heading, _, fraud)| headings.entry(*heading).or_default().add(*fraud));
     let month = Scenario::month(0);
-    let port = |offset: u64, also: &dyn Fn(u64, Option<Country>) -> bool| {
+    let port = |offset: u64, also_targeted: &dyn Fn(u64, Option<Country>) -> bool| {
         let mut source = MemorySource::default();
         source.extend((0..).zip(&quarter).map(|(number, &(heading, origin, fraud))| {
             let Rate { events, total } = headings.get(&heading).copied().unwrap_or_default();
             let risk = (10_000.0 * libm::log10(4.0 * (events + 1) as f64 / (total - events + 4) as f64)).round() as i32;
-            let (targeted, drawn) = (risk >= 2400 || also(number, origin), number % 50 == offset);
+            let (targeted, drawn) = (risk >= 2400 || also_targeted(number, origin), number % 50 == offset);
             let at = month
                 .period
                 .from
@@ -224,7 +228,7 @@ fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_lab
 }
 
 #[test]
-fn a_later_referral_does_not_turn_an_earlier_release_into_an_override() {
+fn later_referral_does_not_make_earlier_release_an_override() {
     let month = Scenario {
         containers: 1000,
         ..Scenario::month(1)
@@ -236,14 +240,14 @@ fn a_later_referral_does_not_turn_an_earlier_release_into_an_override() {
     })
     .unwrap();
     let rows = MemorySource::of_log(leaves.clone()).rows;
-    let reviewed = |row: &&Facts| matches!(&row.rulings[..], [one] if one.proposed == Some(Tier::Review));
+    let reviewed = |row: &&Facts| matches!(&row.rulings[..], [ruling] if ruling.proposed == Some(Tier::Review));
     let row = rows
         .values()
         .filter(|row| row.examination.is_none())
         .find(reviewed)
         .unwrap();
-    let is_own = |leaf: &Leaf| leaf.event.subjects().inspections == [row.no];
-    leaves.retain(|leaf| is_own(leaf) && leaf.event.kind() != "departed");
+    let is_about_row = |leaf: &Leaf| leaf.event.subjects().inspections == [row.no];
+    leaves.retain(|leaf| is_about_row(leaf) && leaf.event.kind() != "departed");
     let mut referral = leaves
         .iter()
         .find(|leaf| leaf.event.kind() == "selected")

@@ -34,13 +34,13 @@ const ORIGINS: [(&str, u32, i32); 12] = [
 const HEADINGS: [u16; 13] = [
     8471, 8517, 3926, 9403, 7308, 8708, 4011, 6109, 901, 9503, 803, 2208, 2402,
 ];
-pub(super) const LANES: u32 = 8;
+pub(super) const LANE_COUNT: u32 = 8;
 /// Added to lane numbers in the demo history so that they do not collide with the demo's live lanes.
-pub(super) const PAST_LANES: u32 = 900;
+pub(super) const HISTORY_LANE_OFFSET: u32 = 900;
 pub(super) const RANDOM_SCAN_PPM: u32 = 10_000;
 pub(super) const RANDOM_EXAMINATION_PPM: u32 = 20_000;
 /// About 7 % of containers have a higher risk score.
-const SCAN_FROM: i32 = 5800;
+const SCAN_RISK_THRESHOLD: i32 = 5800;
 pub(super) const RISK_LIMIT: i32 = 14_000;
 pub(super) const EXAMINATION_MINUTES: u32 = 90;
 
@@ -66,7 +66,7 @@ pub(super) struct Container {
     pub(super) review_ms: u64,
     pub(super) examine_ms: u64,
     /// Replaces the ledger's random draw in the fast simulation.
-    lot: u32,
+    draw_ppm: u32,
 }
 
 /// The ground truth of a simulation, counted independently of the report code.
@@ -89,7 +89,7 @@ pub struct Truth {
 impl Container {
     /// Returns `(reviewed, examined)`, given whether the container was scanned and whether it was drawn for
     /// examination.
-    fn course(&self, scanned: bool, drawn: bool) -> (bool, bool) {
+    fn handling(&self, scanned: bool, drawn: bool) -> (bool, bool) {
         let stopped = scanned && self.tier > Tier::Release;
         (
             stopped && !drawn && (self.tier == Tier::Review || !self.opened),
@@ -104,7 +104,7 @@ impl Container {
 
 impl Truth {
     pub(super) fn add(&mut self, container: &Container, scanned: bool, drawn: bool) {
-        let course @ (reviewed, examined) = container.course(scanned, drawn);
+        let controls @ (reviewed, examined) = container.handling(scanned, drawn);
         self.scanned.add(scanned);
         if examined {
             self.hits.add(container.threat);
@@ -118,56 +118,56 @@ impl Truth {
         if !(examined && container.threat) {
             self.false_holds.add(scanned && container.tier > Tier::Release);
             self.holding
-                .extend((reviewed || examined).then(|| container.held_ms(course) as f32 / 1000.0));
+                .extend((reviewed || examined).then(|| container.held_ms(controls) as f32 / 1000.0));
         }
     }
 }
 
 pub(super) fn has_nqr(lane: LaneId) -> bool {
-    lane.0 % PAST_LANES > LANES / 2
+    lane.0 % HISTORY_LANE_OFFSET > LANE_COUNT / 2
 }
 
 /// Generates the containers in announcement order.
 pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> {
-    let mut random = ChaCha8Rng::seed_from_u64(scenario.seed);
+    let mut rng = ChaCha8Rng::seed_from_u64(scenario.seed);
     let step = scenario.period.millis() / scenario.containers.max(1);
     (0..scenario.containers).map(move |number| {
-        let mut percent = random.random_range(0..100);
-        let reached = ORIGINS.into_iter().find(|(_, share, _)| {
+        let mut percent = rng.random_range(0..100);
+        let picked = ORIGINS.into_iter().find(|(_, share, _)| {
             let inside = percent < *share;
             percent = percent.saturating_sub(*share);
             inside
         });
-        let (origin, _, by_origin) = reached.unwrap_or(ORIGINS[0]);
-        let wronged = |bias| origin == BIASED_ORIGIN && scenario.bias == Some(bias);
-        let (goods, size) = (random.random_range(0..13_u8), random.random_range(0..4_u8));
+        let (origin, _, origin_risk) = picked.unwrap_or(ORIGINS[0]);
+        let has_bias = |bias| origin == BIASED_ORIGIN && scenario.bias == Some(bias);
+        let (goods, size) = (rng.random_range(0..13_u8), rng.random_range(0..4_u8));
         // A sum of three uniform variables, with a standard deviation of 3 dB.
-        let noise: i32 = (0..3).map(|_| random.random_range(-3000..=3000)).sum();
-        let risk = (by_origin + 500 * (i32::from(goods) - 6) + 1200 - 800 * i32::from(size) + noise)
+        let noise: i32 = (0..3).map(|_| rng.random_range(-3000..=3000)).sum();
+        let risk = (origin_risk + 500 * (i32::from(goods) - 6) + 1200 - 800 * i32::from(size) + noise)
             .clamp(-RISK_LIMIT, RISK_LIMIT);
         let odds = scenario.threat_odds * libm::pow(10.0, f64::from(risk) / 10_000.0);
-        let threat = random.random_bool(odds / (1.0 + odds));
-        let lane = LaneId(random.random_range(1..=LANES));
+        let threat = rng.random_bool(odds / (1.0 + odds));
+        let lane = LaneId(rng.random_range(1..=LANE_COUNT));
         let (exam, review) = match (threat, has_nqr(lane)) {
             (true, true) => (0.7, 0.2),
             (true, false) => (0.45, 0.25),
             (false, nqr) => (
                 0.01,
-                if nqr { 0.03 } else { 0.07 } * if wronged(Bias::FalseHolds) { 5.0 } else { 1.0 },
+                if nqr { 0.03 } else { 0.07 } * if has_bias(Bias::FalseHolds) { 5.0 } else { 1.0 },
             ),
         };
-        let tier = match random.random::<f64>() {
+        let tier = match rng.random::<f64>() {
             chance if chance < exam => Tier::Exam,
             chance if chance < exam + review => Tier::Review,
             _ => Tier::Release,
         };
-        let opened = random.random_bool(match (tier, threat) {
+        let opened = rng.random_bool(match (tier, threat) {
             (Tier::Exam, _) => 0.95,
             (_, true) => 0.6,
             (_, false) => 0.1,
         });
         let mut exponential =
-            |mean_ms: f64| 1000 + (-mean_ms * libm::log(1.0 - random.random::<f64>())).min(4.0 * mean_ms) as u64;
+            |mean_ms: f64| 1000 + (-mean_ms * libm::log(1.0 - rng.random::<f64>())).min(4.0 * mean_ms) as u64;
         let (wait_ms, review_ms, examine_ms) = (exponential(1.2e6), exponential(0.9e6), exponential(10.8e6));
         Container {
             number,
@@ -175,18 +175,18 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
             origin,
             heading: HEADINGS[usize::from(goods)],
             visits: [0, 4, 40, 400][usize::from(size)],
-            risk: (risk + if wronged(Bias::Score) { 8000 } else { 0 }).min(RISK_LIMIT),
+            risk: (risk + if has_bias(Bias::Score) { 8000 } else { 0 }).min(RISK_LIMIT),
             threat,
-            referred: random.random_bool(0.1) && wronged(Bias::Selection),
+            referred: rng.random_bool(0.1) && has_bias(Bias::Selection),
             lane,
             tier,
             opened,
-            officer: ["officer-1", "officer-2", "officer-3"][random.random_range(0..3)],
-            wait_ms: wait_ms + if wronged(Bias::Delay) { 4 * HOUR_MS } else { 0 },
-            pass_ms: random.random_range(40_000..80_000),
+            officer: ["officer-1", "officer-2", "officer-3"][rng.random_range(0..3)],
+            wait_ms: wait_ms + if has_bias(Bias::Delay) { 4 * HOUR_MS } else { 0 },
+            pass_ms: rng.random_range(40_000..80_000),
             review_ms,
             examine_ms,
-            lot: random.random_range(0..CERTAIN_PPM),
+            draw_ppm: rng.random_range(0..CERTAIN_PPM),
         }
     })
 }
@@ -209,11 +209,11 @@ pub fn simulate(scenario: Scenario) -> (MemorySource, Truth) {
 
 fn select(container: &Container) -> Selected {
     let random_ppm = RANDOM_EXAMINATION_PPM + RANDOM_SCAN_PPM;
-    let drawn = match container.lot {
+    let drawn = match container.draw_ppm {
         ..RANDOM_EXAMINATION_PPM => Some(Channel::Examination),
-        lot => (lot < random_ppm).then_some(Channel::Scan),
+        draw => (draw < random_ppm).then_some(Channel::Scan),
     };
-    let risky = container.risk >= SCAN_FROM;
+    let risky = container.risk >= SCAN_RISK_THRESHOLD;
     let targeted = drawn.is_none() && (risky || container.referred);
     let scan_ppm = if risky || targeted { CERTAIN_PPM } else { random_ppm };
     let held = container.tier == Tier::Exam;
@@ -242,15 +242,15 @@ fn facts(container: &Container, selection: Selected) -> Option<Facts> {
     );
     (facts.origin, facts.heading) = (Country::new(container.origin), Some(container.heading));
     (facts.stage, facts.selection) = (Stage::Departed, Some(selection));
-    facts.selected_by_risk = selection.targeted && container.risk >= SCAN_FROM;
+    facts.selected_by_risk = selection.targeted && container.risk >= SCAN_RISK_THRESHOLD;
     let times = &mut facts.timeline;
     times.released_at = Some(at);
     if !selection.scan {
         return Some(facts);
     }
-    let course @ (reviewed, examined) = container.course(true, selection.drawn == Some(Channel::Examination));
+    let controls @ (reviewed, examined) = container.handling(true, selection.drawn == Some(Channel::Examination));
     let concluded = at.plus_millis(container.wait_ms + container.pass_ms);
-    let decided = concluded.plus_millis(container.held_ms(course));
+    let decided = concluded.plus_millis(container.held_ms(controls));
     (times.queued_at, times.pass_at) = (Some(at), Some(at.plus_millis(container.wait_ms)));
     (times.lane, times.lane_ms, times.passes) = (Some(container.lane), container.pass_ms, 1);
     times.stopped_at = (reviewed || examined).then_some(concluded);

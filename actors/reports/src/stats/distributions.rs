@@ -51,16 +51,20 @@ pub fn beta_quantile(a: f64, b: f64, probability: f64) -> f64 {
 
 /// Returns a quantile of the gamma distribution with scale 1, using the series expansion of its CDF (DLMF 8.7.1).
 pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
-    let reach = 10.0 * sqrt(shape) + 40.0;
-    solve(probability, ((shape - reach).max(0.0), shape + reach), |x| {
-        let (mut sum, mut term, mut divisor) = (1.0, 1.0, shape);
-        while term > 1e-15 * sum {
-            divisor += 1.0;
-            term *= x / divisor;
-            sum += term;
-        }
-        sum * exp(shape * log(x) - x - lgamma(shape + 1.0))
-    })
+    let search_radius = 10.0 * sqrt(shape) + 40.0;
+    solve(
+        probability,
+        ((shape - search_radius).max(0.0), shape + search_radius),
+        |x| {
+            let (mut sum, mut term, mut divisor) = (1.0, 1.0, shape);
+            while term > 1e-15 * sum {
+                divisor += 1.0;
+                term *= x / divisor;
+                sum += term;
+            }
+            sum * exp(shape * log(x) - x - lgamma(shape + 1.0))
+        },
+    )
 }
 
 /// Returns the value that Student's t exceeds with probability `tail`, which must be below 0.5.

@@ -10,13 +10,16 @@ fn rate(events: u64, total: u64) -> Rate {
 
 #[track_caller]
 fn assert_close((low, high): (f64, f64), expected: (f64, f64)) {
-    for (own, other) in [(low, expected.0), (high, expected.1)] {
-        assert!((own - other).abs() <= 1e-6 * other.abs(), "{own} is not {other}");
+    for (actual, reference) in [(low, expected.0), (high, expected.1)] {
+        assert!(
+            (actual - reference).abs() <= 1e-6 * reference.abs(),
+            "{actual} is not {reference}"
+        );
     }
 }
 
 #[test]
-fn exact_intervals_hold_from_no_events_to_a_million() {
+fn exact_intervals_match_reference_values() {
     assert_close(rate(0, 20).interval(), (0.0, 0.168_433_471));
     assert_close(rate(1, 20).interval(), (0.001_265_089_5, 0.248_732_763));
     assert_close(rate(20, 20).interval(), (0.831_566_529, 1.0));
@@ -32,7 +35,7 @@ fn exact_intervals_hold_from_no_events_to_a_million() {
 }
 
 #[test]
-fn tails_and_quantiles_are_right() {
+fn tails_and_quantiles_match_reference_values() {
     assert_close(
         (normal_upper(1e-5), binomial_tail(12, 200, 0.02)),
         (4.264_890_794, 0.000_786_163_81),
@@ -44,17 +47,17 @@ fn tails_and_quantiles_are_right() {
     assert_close((student_upper(999_999.0, TAIL), normal_upper(TAIL)), (1.959_966_357, Z));
     let values = Vec::from_iter((1..=1000_u16).map(f32::from));
     for (share, value, exact) in [(0.5, 500.0, (469.0, 532.0)), (0.9, 900.0, (881.0, 919.0))] {
-        let Cell::Measure(own) = quantile_cell(&values, share, Unit::Seconds) else {
+        let Cell::Measure(measure) = quantile_cell(&values, share, Unit::Seconds) else {
             panic!()
         };
-        let (low, high) = own.interval.unwrap();
-        assert_eq!((own.value, low), (value, exact.0));
+        let (low, high) = measure.interval.unwrap();
+        assert_eq!((measure.value, low), (value, exact.0));
         assert!((exact.1..=exact.1 + 1.0).contains(&high), "{high}");
     }
 }
 
 #[test]
-fn too_few_observations_give_no_number() {
+fn small_samples_give_no_estimate() {
     assert_eq!(rate(19, 19).cell(), Cell::TooFew { have: 19, need: 20 });
     assert_eq!(
         quantile_cell(&[1.0; 99], 0.9, Unit::Seconds),
@@ -64,7 +67,7 @@ fn too_few_observations_give_no_number() {
 }
 
 #[test]
-fn a_pooled_ratio_is_that_of_mantel_and_haenszel_and_has_bounds_without_events() {
+fn pooled_ratio_matches_mantel_haenszel_and_is_bounded_with_zero_events() {
     let mut ratio = PooledRatio::default();
     for (group, others) in [
         (rate(12, 100), rate(30, 600)),
@@ -74,9 +77,9 @@ fn a_pooled_ratio_is_that_of_mantel_and_haenszel_and_has_bounds_without_events()
         ratio.add(group, others);
     }
     assert!((ratio.value() - 1.498_484_848).abs() < 1e-8);
-    let mut none = PooledRatio::default();
-    none.add(rate(0, 100), rate(200, 1000));
-    let (low, high) = none.interval(Z);
+    let mut no_events = PooledRatio::default();
+    no_events.add(rate(0, 100), rate(200, 1000));
+    let (low, high) = no_events.interval(Z);
     assert!(low == 0.0 && (0.1..0.3).contains(&high), "{high}");
 }
 

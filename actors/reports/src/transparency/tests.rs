@@ -32,7 +32,7 @@ fn published(source: &MemorySource, period: Period) -> Document {
 }
 
 #[test]
-fn a_month_has_the_same_cells_in_every_period_and_part_of_one_is_never_shown() {
+fn only_whole_months_are_shown_and_cells_do_not_depend_on_period() {
     let source = port();
     let whole = published(&source, year());
     assert_eq!((whole.from, whole.until), (day(1, 1), day(5, 1)));
@@ -55,14 +55,14 @@ fn a_month_has_the_same_cells_in_every_period_and_part_of_one_is_never_shown() {
 }
 
 #[test]
-fn nothing_published_depends_on_a_small_count() {
+fn report_does_not_leak_small_counts() {
     let with_weapons = |count: usize| {
         let mut source = port();
         let examined = source.rows.values_mut().filter_map(|facts| facts.examination.as_mut());
-        let found = examined.filter(|one| !one.families.is_empty());
+        let found = examined.filter(|examination| !examination.families.is_empty());
         found
             .take(count)
-            .for_each(|one| one.families.push(ThreatFamily::Weapons));
+            .for_each(|examination| examination.families.push(ThreatFamily::Weapons));
         published(&source, year())
     };
     assert_eq!(with_weapons(0), with_weapons(9));
@@ -77,7 +77,7 @@ fn nothing_published_depends_on_a_small_count() {
 }
 
 #[test]
-fn every_count_is_rounded_and_totals_add_up_the_published_cells() {
+fn counts_are_rounded_and_totals_sum_rounded_cells() {
     let document = published(&port(), year());
     let count = |cell: &Cell| match cell {
         Cell::Count(count) => *count,
@@ -90,17 +90,20 @@ fn every_count_is_rounded_and_totals_add_up_the_published_cells() {
                 .rows
                 .iter()
                 .flat_map(|row| &row.cells)
-                .all(|cell| count(cell) % STEP == 0)
+                .all(|cell| count(cell) % ROUNDING_STEP == 0)
         );
     }
     let (total, months) = document.sections[0].rows.split_last().unwrap();
-    for (at, cell) in total.cells.iter().enumerate() {
-        assert_eq!(count(cell), months.iter().map(|row| count(&row.cells[at])).sum::<u64>());
+    for (index, cell) in total.cells.iter().enumerate() {
+        assert_eq!(
+            count(cell),
+            months.iter().map(|row| count(&row.cells[index])).sum::<u64>()
+        );
     }
 }
 
 #[test]
-fn nothing_published_depends_on_who_is_targeted_or_how() {
+fn report_does_not_leak_targeting_data() {
     let mut other = port();
     for facts in other.rows.values_mut() {
         (facts.origin, facts.heading, facts.timeline.lane) = (None, None, None);

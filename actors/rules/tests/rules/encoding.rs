@@ -25,7 +25,7 @@ fn the_encoding_is_stable() {
 }
 
 #[test]
-fn decoding_refuses_what_the_compiler_would_not_produce() {
+fn decoding_rejects_invalid_trees() {
     let negations = |count| [[9, 1].repeat(count), vec![1, 1]].concat();
     from_bytes::<Condition>(&to_bytes(&negations(31))).unwrap();
     for (tree, expected) in [
@@ -50,7 +50,7 @@ fn decoding_refuses_what_the_compiler_would_not_produce() {
 }
 
 #[test]
-fn a_condition_that_could_not_be_decoded_cannot_be_constructed() {
+fn constructor_rejects_condition_too_large_to_decode() {
     let large = Expr::And(vec![Expr::Bool(true); ENCODED_MAX]);
     assert_eq!(Condition::new(large), Err(InvalidCondition::TooLarge));
 }

@@ -3,7 +3,7 @@
 use portcullis_rules::{BRACKETS_MAX, SOURCE_MAX, compile};
 
 #[test]
-fn an_error_points_at_the_mistake_and_says_what_to_do() {
+fn errors_have_correct_position_and_hint() {
     // `^` marks the expected position and is removed before compiling.
     let cases = [
         ("^ // nothing", "empty"),
@@ -72,7 +72,7 @@ fn an_error_points_at_the_mistake_and_says_what_to_do() {
         ("'ää' == 'ö' ^true", "syntax error at `true`"),
         ("true && // ä\n 'ää' == 'ö' && ^container.emty", "did you mean"),
     ];
-    let mut wrong = Vec::new();
+    let mut failures = Vec::new();
     for (marked, expected) in cases {
         let (before, _) = marked.split_once('^').unwrap();
         let position = (
@@ -81,10 +81,10 @@ fn an_error_points_at_the_mistake_and_says_what_to_do() {
         );
         match compile(&marked.replace('^', "")) {
             Err(error) if (error.line, error.column) == position && error.message.contains(expected) => {}
-            other => wrong.push(format!("{marked}: {other:?}")),
+            other => failures.push(format!("{marked}: {other:?}")),
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]

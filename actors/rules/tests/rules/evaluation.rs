@@ -7,7 +7,7 @@ use portcullis_domain::targeting::Evaluation::{self, Match, NoMatch};
 use portcullis_domain::targeting::{Field, Unknown};
 use portcullis_rules::compile;
 
-use crate::support::{batteries, inspection};
+use crate::support::{battery_shipment, inspection};
 
 #[track_caller]
 fn check(inspection: &Inspection, rule: &str, expected: Evaluation) {
@@ -38,13 +38,13 @@ fn fields_and_operators_give_the_declared_values() {
         "1 <= 1 && 1 >= 1 && !(1 < 1) && !(1 > 1) && 1 != 2 && 'Z' < 'a' && true != false",
         "'abc'.contains('b') && !'abc'.startsWith('b') && !'abc'.endsWith('b') && '\\u00e4' == 'ä'",
     ] {
-        check(&batteries(), rule, Match);
-        check(&batteries(), &format!("!({rule})"), NoMatch);
+        check(&battery_shipment(), rule, Match);
+        check(&battery_shipment(), &format!("!({rule})"), NoMatch);
     }
 }
 
 #[test]
-fn every_optional_field_is_unknown_when_missing_and_has_detects_it() {
+fn missing_optional_field_is_unknown_and_fails_presence_test() {
     let mut bare = inspection(Manifest {
         goods: vec![GoodsItem::default()],
         ..Manifest::default()
@@ -58,12 +58,12 @@ fn every_optional_field_is_unknown_when_missing_and_has_detects_it() {
         };
         check(&bare, &format!("goods.all(item, {name} == {name})"), same);
         check(&bare, &format!("goods.all(item, has({name}))"), has);
-        check(&batteries(), &format!("goods.exists(item, has({name}))"), Match);
+        check(&battery_shipment(), &format!("goods.exists(item, has({name}))"), Match);
     }
 }
 
 #[test]
-fn a_deciding_operand_overrides_an_unknown_one_in_either_order() {
+fn decisive_operand_overrides_unknown_in_either_order() {
     let bare = inspection(Manifest::default());
     let (test, unknown) = ("container.tare_kg > 0", missing(Field::TareKg));
     for (other, expected) in [
@@ -80,8 +80,8 @@ fn a_deciding_operand_overrides_an_unknown_one_in_either_order() {
 }
 
 #[test]
-fn a_deciding_item_overrides_an_unknown_one_in_either_order() {
-    let mut case = batteries();
+fn decisive_goods_item_overrides_unknown_in_either_order() {
+    let mut case = battery_shipment();
     for _ in 0..2 {
         check(&case, "goods.exists(g, g.origin == 'CN')", Match);
         check(&case, "goods.exists(g, g.origin == 'CO')", missing(Field::Origin));
@@ -105,7 +105,7 @@ fn undeclared_goods_are_unknown_unless_the_container_is_declared_empty() {
 
 #[test]
 fn overflow_and_division_by_zero_are_unknown() {
-    for (sum, reason) in [
+    for (expr, reason) in [
         ("9223372036854775807 + 1", Unknown::Overflow),
         ("-9223372036854775808 - 1", Unknown::Overflow),
         ("9223372036854775807 * 2", Unknown::Overflow),
@@ -115,12 +115,16 @@ fn overflow_and_division_by_zero_are_unknown() {
         ("1 / 0", Unknown::DivisionByZero),
         ("1 % 0", Unknown::DivisionByZero),
     ] {
-        check(&batteries(), &format!("{sum} == 0"), Evaluation::Unknown(reason));
+        check(
+            &battery_shipment(),
+            &format!("{expr} == 0"),
+            Evaluation::Unknown(reason),
+        );
     }
 }
 
 #[test]
-fn the_budget_allows_twenty_keywords_on_the_largest_manifest_and_stops_eighty() {
+fn step_budget_allows_20_keywords_but_not_80_on_largest_manifest() {
     let item = GoodsItem {
         description: "x".repeat(TEXT_MAX).into(),
         ..GoodsItem::default()

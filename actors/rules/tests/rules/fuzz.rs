@@ -6,9 +6,9 @@ use portcullis_rules::{BRACKETS_MAX, SOURCE_MAX, compile};
 
 use crate::encoding::EVERY_NODE;
 use crate::manual::examples;
-use crate::support::batteries;
+use crate::support::battery_shipment;
 
-const PIECES: &str = "( ) [ ] () [] , . ! - + * / % && || == != < >= in ' \" \\ \\u \\ud800 // \n \r \t { ? ` ä 港 🚢 \0 0 1 0x 0xF 1u \
+const FRAGMENTS: &str = "( ) [ ] () [] , . ! - + * / % && || == != < >= in ' \" \\ \\u \\ud800 // \n \r \t { ? ` ä 港 🚢 \0 0 1 0x 0xF 1u \
                       1e9 1.5 9223372036854775808 r b '' 'a' 'ä' true null if goods seals findings container g \
                       .exists(g, .all( .map(g,g) has( size( .size() .lowerAscii() .contains( g.origin container.gross_kg";
 
@@ -25,12 +25,12 @@ impl Random {
 }
 
 /// Returns whether the source compiles.
-fn exercise(source: &str) -> bool {
+fn compile_and_check(source: &str) -> bool {
     let result = std::panic::catch_unwind(|| compile(source)).unwrap_or_else(|_| panic!("panic on {source:?}"));
     match &result {
         Ok(condition) => {
             assert_eq!(from_bytes(&to_bytes(condition)).as_ref(), Ok(condition), "{source:?}");
-            condition.evaluate(&batteries());
+            condition.evaluate(&battery_shipment());
         }
         Err(error) => {
             assert!(error.line <= source.split('\n').count(), "{source:?}: {error}");
@@ -41,8 +41,8 @@ fn exercise(source: &str) -> bool {
 }
 
 #[test]
-fn mutated_rules_compile_or_are_refused() {
-    let pieces: Vec<&str> = PIECES.split(' ').collect();
+fn mutated_rules_never_panic() {
+    let pieces: Vec<&str> = FRAGMENTS.split(' ').collect();
     let mut seeds = examples();
     seeds.extend([EVERY_NODE, "", "1", "(1)"]);
     let mut random = Random(1);
@@ -54,7 +54,7 @@ fn mutated_rules_compile_or_are_refused() {
             let end = text.len().min(start + random.below(3) * random.below(4));
             text.splice(start..end, pieces[random.below(pieces.len())].chars());
         }
-        compiled += usize::from(exercise(&String::from_iter(text)));
+        compiled += usize::from(compile_and_check(&String::from_iter(text)));
     }
     assert!(compiled > 100, "only {compiled} mutants reached the evaluator");
 }
@@ -62,14 +62,14 @@ fn mutated_rules_compile_or_are_refused() {
 #[test]
 fn the_longest_and_deepest_rules_fit_into_half_the_default_stack() {
     let run = || {
-        for piece in PIECES
+        for piece in FRAGMENTS
             .split(' ')
             .chain(["1+", "1<", ".a", "[0]", "-1", "!-", "1--", ".f()"])
         {
             let depth = BRACKETS_MAX - 1;
             let body = piece.repeat((SOURCE_MAX - 100) / piece.len());
-            exercise(&format!("a{body}1"));
-            exercise(&format!("{}{body}1{}", "size(".repeat(depth), ")".repeat(depth)));
+            compile_and_check(&format!("a{body}1"));
+            compile_and_check(&format!("{}{body}1{}", "size(".repeat(depth), ")".repeat(depth)));
         }
     };
     let thread = std::thread::Builder::new().stack_size(1 << 20).spawn(run);
@@ -77,10 +77,10 @@ fn the_longest_and_deepest_rules_fit_into_half_the_default_stack() {
 }
 
 #[test]
-fn mutated_bytes_are_refused_or_decode_to_a_condition_with_the_same_bytes() {
+fn mutated_bytes_are_rejected_or_round_trip() {
     let seeds = examples().into_iter().chain([EVERY_NODE]);
     let seeds: Vec<_> = seeds.map(|rule| to_bytes(&compile(rule).unwrap())).collect();
-    let (mut random, case) = (Random(2), batteries());
+    let (mut random, case) = (Random(2), battery_shipment());
     let mut decoded = 0;
     for _ in 0..100_000 {
         let mut bytes = seeds[random.below(seeds.len())].clone();

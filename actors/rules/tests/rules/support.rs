@@ -6,7 +6,7 @@ use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, PassNo, SourceId, Te
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
 use portcullis_domain::routing::{Bill, Direction, Routing, VesselCall};
-use portcullis_domain::ruling::Attention;
+use portcullis_domain::ruling::RulingState;
 use portcullis_domain::selection::Targeting;
 
 pub(crate) fn inspection(manifest: Manifest) -> Inspection {
@@ -32,7 +32,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         adjudications: Vec::new(),
         departed_at: None,
         declarations: Vec::new(),
-        attention: Attention::default(),
+        attention: RulingState::default(),
         second_look: None,
         rollout: Default::default(),
         targeting: Targeting::default(),
@@ -44,7 +44,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
 }
 
 /// Returns an inspection with every field set, except that the second goods item has only a commodity code.
-pub(crate) fn batteries() -> Inspection {
+pub(crate) fn battery_shipment() -> Inspection {
     let complete = GoodsItem {
         sequence: 1,
         commodity_code: "8507.60".into(),

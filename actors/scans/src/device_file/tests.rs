@@ -6,11 +6,11 @@ use portcullis_domain::scan::placeholder;
 
 use super::*;
 
-const OWN: &str = "MSKU1234565";
+const SUBJECT_NUMBER: &str = "MSKU1234565";
 
 /// Returns the finding codes and the evidence weight for undeclared goods. `tonnes` lists the declared cargo mass of
 /// each 20-foot container, starting with the subject.
-fn judge(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
+fn assess(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
     let manifests = Vec::from_iter(tonnes.iter().map(|tonnes| {
         tonnes.map(|tonnes| Manifest {
             gross_mass_g: Some(tonnes * 1_000_000),
@@ -19,16 +19,16 @@ fn judge(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (V
             ..Manifest::default()
         })
     }));
-    let [own, other] = [number, "CSQU3054383"].map(|text| EquipmentId::new(text).unwrap());
+    let [subject_id, neighbour_id] = [number, "CSQU3054383"].map(|text| EquipmentId::new(text).unwrap());
     let neighbour = manifests.get(1).and_then(Option::as_ref);
     let subject = Subject {
         declared: Declared {
             manifest: &manifests[0].clone().unwrap_or_default(),
-            equipment: &own,
+            equipment: &subject_id,
         },
         neighbour: neighbour.map(|manifest| Declared {
             manifest,
-            equipment: &other,
+            equipment: &neighbour_id,
         }),
         position: 0,
         containers: tonnes.len() as u8,
@@ -37,35 +37,41 @@ fn judge(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (V
         at: Timestamp(1),
     };
     let evidence = read(kind, json.as_bytes()).unwrap().measure(&subject).unwrap().evidence;
-    let codes = evidence.findings.iter().map(|noted| noted.finding.code).collect();
+    let codes = evidence.findings.iter().map(|item| item.finding.code).collect();
     (codes, evidence.total().unwrap().weights.of(ThreatFamily::Undeclared))
 }
 
 fn weigh(gross_kg: u32, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
     let json = format!(r#"{{"gross_kg": {gross_kg}, "vehicle_kg": 14000}}"#);
-    judge(FileKind::Weighing, &json, number, tonnes)
+    assess(FileKind::Weighing, &json, number, tonnes)
 }
 
 #[test]
-fn nine_tonnes_too_much_are_found_with_or_without_the_vehicle_mass() {
-    assert_eq!(weigh(28_300, OWN, &[Some(12)]).0, []);
-    assert_eq!(weigh(37_300, OWN, &[Some(12)]).0, [FindingCode::MassOverDeclared]);
+fn detects_nine_tonne_excess_with_or_without_vehicle_mass() {
+    assert_eq!(weigh(28_300, SUBJECT_NUMBER, &[Some(12)]).0, []);
+    assert_eq!(
+        weigh(37_300, SUBJECT_NUMBER, &[Some(12)]).0,
+        [FindingCode::MassOverDeclared]
+    );
     for (json, is_over) in [(r#"{"gross_kg": 28300}"#, false), (r#"{"gross_kg": 37300}"#, true)] {
-        let (codes, _) = judge(FileKind::Weighing, json, OWN, &[Some(12)]);
+        let (codes, _) = assess(FileKind::Weighing, json, SUBJECT_NUMBER, &[Some(12)]);
         assert_eq!(codes.contains(&FindingCode::MassOverDeclared), is_over);
     }
 }
 
 #[test]
-fn two_containers_are_compared_with_their_sum_or_not_at_all() {
-    assert_eq!(weigh(50_600, OWN, &[Some(12), Some(20)]).0, []);
-    assert_eq!(weigh(38_600, OWN, &[Some(0), Some(20)]).0, []);
+fn shared_weighing_is_checked_only_against_known_total_of_two_containers() {
+    assert_eq!(weigh(50_600, SUBJECT_NUMBER, &[Some(12), Some(20)]).0, []);
+    assert_eq!(weigh(38_600, SUBJECT_NUMBER, &[Some(0), Some(20)]).0, []);
     assert_eq!(
-        weigh(59_600, OWN, &[Some(12), Some(20)]).0,
+        weigh(59_600, SUBJECT_NUMBER, &[Some(12), Some(20)]).0,
         [FindingCode::MassOverDeclared]
     );
     for tonnes in [&[Some(12), None][..], &[None, Some(12)], &[Some(5); 3]] {
-        assert_eq!(weigh(50_600, OWN, tonnes), (vec![FindingCode::MassUnknown], 0));
+        assert_eq!(
+            weigh(50_600, SUBJECT_NUMBER, tonnes),
+            (vec![FindingCode::MassUnknown], 0)
+        );
     }
 }
 
@@ -77,16 +83,16 @@ fn an_unidentified_truck_raises_no_suspicion() {
         (vec![FindingCode::MassUnknown], 0)
     );
     for json in [r#"{"numbers": []}"#, r#"{"numbers": ["MSKU1234565"]}"#] {
-        let result = judge(FileKind::Recognition, json, number.as_str(), &[None]);
+        let result = assess(FileKind::Recognition, json, number.as_str(), &[None]);
         assert_eq!(result, (vec![FindingCode::OcrUnreadable], 0));
     }
 }
 
 #[test]
-fn another_number_is_a_mismatch_unless_it_may_be_the_neighbours() {
+fn different_number_is_mismatch_unless_it_may_belong_to_neighbour() {
     let codes = |numbers: &[&str], containers: usize| {
         let json = format!(r#"{{"numbers": {numbers:?}}}"#);
-        judge(FileKind::Recognition, &json, OWN, &vec![None; containers]).0
+        assess(FileKind::Recognition, &json, SUBJECT_NUMBER, &vec![None; containers]).0
     };
     assert_eq!(codes(&["CSQU3054383", "msku 123456-5"], 2), []);
     assert_eq!(codes(&["CSQU3054383", "NOREAD"], 2), [FindingCode::OcrUnreadable]);
@@ -94,7 +100,7 @@ fn another_number_is_a_mismatch_unless_it_may_be_the_neighbours() {
 }
 
 #[test]
-fn an_invalid_file_is_refused_without_quoting_it() {
+fn parse_errors_do_not_quote_file_content() {
     for json in [
         "",
         "{}",
@@ -102,13 +108,13 @@ fn an_invalid_file_is_refused_without_quoting_it() {
         r#"{"gross_kg": "Ana"}"#,
         r#"{"gross_kg": 1, "Ana": 1}"#,
     ] {
-        let why = read(FileKind::Weighing, json.as_bytes()).unwrap_err();
-        assert!(why.contains("send JSON such as") && !why.contains("Ana"), "{why}");
+        let error = read(FileKind::Weighing, json.as_bytes()).unwrap_err();
+        assert!(error.contains("send JSON such as") && !error.contains("Ana"), "{error}");
     }
 }
 
 #[test]
-fn a_second_container_explains_an_excess_only_if_the_declared_total_fits() {
+fn second_container_explains_excess_mass_only_if_declared_total_matches() {
     let ticket: &[u8] = br#"{"gross_kg": 50600, "vehicle_kg": 14000}"#;
     let originals = crate::originals::Originals::read(&[(0, FileKind::Weighing, ticket)], Default::default());
     let manifest = |tonnes: Option<u64>| Manifest {
@@ -116,7 +122,7 @@ fn a_second_container_explains_an_excess_only_if_the_declared_total_fits() {
         size_type: "22G1".into(),
         ..Manifest::default()
     };
-    let equipment = &EquipmentId::new(OWN).unwrap();
+    let equipment = &EquipmentId::new(SUBJECT_NUMBER).unwrap();
     let subject = Subject {
         declared: Declared {
             manifest: &manifest(Some(12)),

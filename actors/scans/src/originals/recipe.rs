@@ -38,7 +38,7 @@ pub struct ImageRecipe {
 }
 
 impl ImageRecipe {
-    pub(super) fn whole(image: &Image, setup: Setup) -> Self {
+    pub(super) fn for_whole_image(image: &Image, setup: Setup) -> Self {
         Self {
             endpoint_kev: setup.endpoint_kev,
             low_endpoint_kev: setup.low_endpoint_kev,
@@ -81,7 +81,7 @@ impl ImageRecipe {
     /// Returns the readings of the container's part of `strips`.
     pub(super) fn readings(&self, strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
         let prelude = self.document.clone().map(ReadingContent::SourceDocument);
-        let strips = trailer::only(strips, &self.columns).into_iter();
+        let strips = trailer::mask_outside(strips, &self.columns).into_iter();
         prelude
             .into_iter()
             .chain(strips.map(ReadingContent::ImageStrip))
@@ -96,7 +96,9 @@ impl Canonical for ImageRecipe {
         (self.pitch.column_um, self.pitch.row_um).put(out);
         (self.columns.start, self.columns.end).put(out);
         let document = self.document.clone();
-        document.map(|one| (one.digest, (one.format, one.findings))).put(out);
+        document
+            .map(|source| (source.digest, (source.format, source.findings)))
+            .put(out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {

@@ -22,15 +22,15 @@ fn sample(name: &str) -> Vec<u8> {
 }
 
 /// Loads the real scans in `set` (all sets if empty), in the order of `labels.csv`.
-fn real(set: &str) -> Option<Vec<Vec<u8>>> {
-    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
-    let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {
+fn real_scans(set: &str) -> Option<Vec<Vec<u8>>> {
+    let dir = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
+    let Ok(labels) = std::fs::read_to_string(dir.join("labels.csv")) else {
         Missing::OutsideData.skip("scans/labels.csv");
         return None;
     };
     let rows = labels.lines().skip(1).map(|row| Vec::from_iter(row.split(',')));
     let rows = rows.filter(|row| set.is_empty() || row[3] == set);
-    Some(rows.map(|row| std::fs::read(folder.join(row[0])).unwrap()).collect())
+    Some(rows.map(|row| std::fs::read(dir.join(row[0])).unwrap()).collect())
 }
 
 fn grey(bytes: &[u8]) -> GrayImage {
@@ -43,9 +43,9 @@ fn encoded(image: GrayImage, format: ImageFormat) -> Vec<u8> {
     bytes.into_inner()
 }
 
-fn of_images(images: &[&[u8]], setup: Setup) -> Originals {
+fn read_images(images: &[&[u8]], setup: Setup) -> Originals {
     Originals::read(
-        &Vec::from_iter((0..).zip(images).map(|(at, bytes)| (at, FileKind::Image, *bytes))),
+        &Vec::from_iter((0..).zip(images).map(|(index, bytes)| (index, FileKind::Image, *bytes))),
         setup,
     )
 }
@@ -78,22 +78,22 @@ fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl F
     })
 }
 
-fn has(measured: &Measured, code: FindingCode) -> bool {
-    measured.evidence.findings.iter().any(|one| one.finding.code == code)
+fn has_finding(measured: &Measured, code: FindingCode) -> bool {
+    measured.evidence.findings.iter().any(|item| item.finding.code == code)
 }
 
 #[test]
-fn a_load_in_one_of_two_real_containers_counts_for_its_owner_or_for_both() {
-    let Some(scans) = real("two") else { return };
+fn load_is_attributed_to_its_container_or_to_both_if_order_is_unknown() {
+    let Some(scans) = real_scans("two") else { return };
     let finds = |bytes: &[u8], order, empty: [bool; 2]| {
-        let originals = of_images(
+        let originals = read_images(
             &[bytes],
             Setup {
                 order,
                 ..Setup::default()
             },
         );
-        [0, 1].map(|position| has(&measure(&originals, &empty, position)[0], FindingCode::LoadInEmpty))
+        [0, 1].map(|position| has_finding(&measure(&originals, &empty, position)[0], FindingCode::LoadInEmpty))
     };
     assert_eq!(finds(&scans[0], Order::LeftToRight, [true; 2]), [false; 2]);
     let mut image = grey(&scans[0]);
@@ -116,30 +116,30 @@ fn a_load_in_one_of_two_real_containers_counts_for_its_owner_or_for_both() {
 }
 
 #[test]
-fn containers_that_cannot_be_told_apart_count_as_not_seen() {
-    let originals = of_images(&[&sample("honest.png")], Setup::default());
+fn inseparable_containers_are_marked_shielded() {
+    let originals = read_images(&[&sample("honest.png")], Setup::default());
     let ability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.total().unwrap().ability;
     assert!(ability(&[false]) < Ability::Shielded && ability(&[false; 2]) == Ability::Shielded);
 }
 
 #[test]
-fn a_clean_image_does_not_outweigh_a_suspicious_one_of_the_same_record() {
-    let (honest, hidden) = (sample("honest.png"), sample("hidden.png"));
+fn most_suspicious_image_of_a_record_wins() {
+    let (clean, hidden) = (sample("honest.png"), sample("hidden.png"));
     let evidence = |images: &[&[u8]]| {
-        measure(&of_images(images, Setup::default()), &[false], 0)
+        measure(&read_images(images, Setup::default()), &[false], 0)
             .remove(0)
             .evidence
     };
     let alone = evidence(&[&hidden]);
-    assert_ne!(evidence(&[&honest]), alone);
+    assert_ne!(evidence(&[&clean]), alone);
     assert_eq!(
-        [evidence(&[&honest, &hidden]), evidence(&[&hidden, &honest])],
+        [evidence(&[&clean, &hidden]), evidence(&[&hidden, &clean])],
         [alone.clone(), alone]
     );
 }
 
 #[test]
-fn a_truncated_image_is_reported_and_the_portal_record_beside_it_still_counts() {
+fn truncated_image_is_reported_and_portal_file_is_still_used() {
     let (jpeg, n42) = (
         encoded(grey(&sample("honest.png")), ImageFormat::Jpeg),
         sample("caesium.n42"),
@@ -150,11 +150,13 @@ fn a_truncated_image_is_reported_and_the_portal_record_beside_it_still_counts() 
     ];
     assert_eq!(files.map(|(_, kind, bytes)| is_incomplete(kind, bytes)), [true, false]);
     let originals = Originals::read(&files, Setup::default());
-    assert!(matches!(&originals.findings[..], [one] if one.field == "file 1" && one.detail.contains("truncated")));
+    assert!(
+        matches!(&originals.findings[..], [finding] if finding.field == "file 1" && finding.detail.contains("truncated"))
+    );
     let [image, portal] = &measure(&originals, &[false], 0)[..] else {
         panic!()
     };
-    assert!(has(image, FindingCode::ImageUnusable) && has(portal, FindingCode::GammaAlarm));
+    assert!(has_finding(image, FindingCode::ImageUnusable) && has_finding(portal, FindingCode::GammaAlarm));
     assert_eq!(image.evidence.total().unwrap().ability, Ability::Shielded);
 }
 
@@ -187,7 +189,7 @@ fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
 }
 
 #[test]
-fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
+fn reads_dual_energy_from_two_files_or_pages_only_if_configured() {
     let high = grey(&sample("honest.png"));
     let mut low = high.clone();
     low.pixels_mut()
@@ -207,18 +209,25 @@ fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
     let ReadingContent::ImageStrip(strip) = &expected[expected.len() / 2] else {
         panic!()
     };
-    let light = |at: usize| {
-        strip.energies[at]
+    let brightness = |index: usize| {
+        strip.energies[index]
             .pixels
             .iter()
             .map(|pixel| u64::from(*pixel))
             .sum::<u64>()
     };
-    assert!(strip.energies.iter().map(|one| one.endpoint_kev).eq([6_000, 9_000]) && light(0) < light(1));
+    assert!(
+        strip
+            .energies
+            .iter()
+            .map(|energy| energy.endpoint_kev)
+            .eq([6_000, 9_000])
+            && brightness(0) < brightness(1)
+    );
     for pages in [[&high, &low], [&low, &high]] {
-        assert!(readings(of_images(&[&tiff(&pages)], setup)) == expected);
+        assert!(readings(read_images(&[&tiff(&pages)], setup)) == expected);
         assert!(
-            of_images(&[&tiff(&pages)], Setup::default()).findings[0]
+            read_images(&[&tiff(&pages)], Setup::default()).findings[0]
                 .detail
                 .contains("more than one page")
         );
@@ -232,12 +241,12 @@ fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
 
 #[test]
 #[ignore = "slow: scanners"]
-fn real_scans_differ_from_each_other_and_match_their_copies() {
-    let Some(scans) = real("") else { return };
-    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap());
-    let prints = Vec::from_iter(scans.iter().step_by(4).map(|bytes| print(bytes)));
-    for (at, one) in prints.iter().enumerate() {
-        assert!(!prints[..at].iter().any(|other| other.matches(one)), "scan {at}");
+fn fingerprints_of_sampled_real_scans_are_distinct_and_match_copies() {
+    let Some(scans) = real_scans("") else { return };
+    let hash_of = |bytes: &[u8]| fingerprint::compute(&Scan::read(bytes).unwrap());
+    let hashes = Vec::from_iter(scans.iter().step_by(4).map(|bytes| hash_of(bytes)));
+    for (index, hash) in hashes.iter().enumerate() {
+        assert!(!hashes[..index].iter().any(|other| other.matches(hash)), "scan {index}");
     }
     for bytes in scans.iter().step_by(60) {
         let image = grey(bytes);
@@ -249,9 +258,9 @@ fn real_scans_differ_from_each_other_and_match_their_copies() {
             encoded(half, ImageFormat::Pnm),
         ] {
             assert!(
-                print(&copy).matches(&print(bytes)),
+                hash_of(&copy).matches(&hash_of(bytes)),
                 "{}",
-                print(&copy).distance(&print(bytes))
+                hash_of(&copy).distance(&hash_of(bytes))
             );
         }
     }
@@ -259,18 +268,18 @@ fn real_scans_differ_from_each_other_and_match_their_copies() {
 
 #[test]
 #[ignore = "slow: scanners"]
-fn no_two_real_scans_match_and_every_copy_does() {
-    let Some(scans) = real("") else { return };
-    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap());
-    let prints = Vec::from_iter(scans.iter().map(|bytes| print(bytes)));
+fn fingerprints_of_all_real_scans_are_distinct_and_match_copies() {
+    let Some(scans) = real_scans("") else { return };
+    let hash_of = |bytes: &[u8]| fingerprint::compute(&Scan::read(bytes).unwrap());
+    let hashes = Vec::from_iter(scans.iter().map(|bytes| hash_of(bytes)));
     let (mut nearest, mut matched) = (u32::MAX, [0; 6]);
-    for (at, (bytes, own)) in scans.iter().zip(&prints).enumerate() {
-        assert!(!prints[..at].iter().any(|other| other.matches(own)), "scan {at}");
-        nearest = prints[..at]
+    for (index, (bytes, hash)) in scans.iter().zip(&hashes).enumerate() {
+        assert!(!hashes[..index].iter().any(|other| other.matches(hash)), "scan {index}");
+        nearest = hashes[..index]
             .iter()
-            .map(|other| other.distance(own))
+            .map(|other| other.distance(hash))
             .fold(nearest, u32::min);
-        if at % 4 > 0 {
+        if index % 4 > 0 {
             continue;
         }
         let image = grey(bytes);
@@ -288,7 +297,7 @@ fn no_two_real_scans_match_and_every_copy_does() {
             cropped(20),
         ];
         for (count, copy) in matched.iter_mut().zip(copies) {
-            *count += usize::from(print(&encoded(copy, ImageFormat::Pnm)).matches(own));
+            *count += usize::from(hash_of(&encoded(copy, ImageFormat::Pnm)).matches(hash));
         }
     }
     println!("nearest pair: {nearest} bits; mirrored, recompressed, halved, cropped by 0.5, 1 and 2 %: {matched:?}");
@@ -296,7 +305,7 @@ fn no_two_real_scans_match_and_every_copy_does() {
 }
 
 #[test]
-fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_samples() {
+fn fingerprints_of_samples_and_blank_images_match_only_themselves() {
     let file = |kind, name| {
         Originals::read(&[(0, kind, &sample(name))], Setup::default())
             .fingerprint()
@@ -304,7 +313,7 @@ fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_s
     };
     let blank = |width| {
         let bytes = encoded(GrayImage::from_pixel(width, 200, Luma([255])), ImageFormat::Png);
-        fingerprint::of(&Scan::read(&bytes).unwrap())
+        fingerprint::compute(&Scan::read(&bytes).unwrap())
     };
     let all = || {
         [
@@ -316,11 +325,11 @@ fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_s
             blank(401),
         ]
     };
-    let again = all();
-    for (at, one) in all().iter().enumerate() {
+    let recomputed = all();
+    for (index, hash) in all().iter().enumerate() {
         assert_eq!(
-            again.map(|other| one.matches(&other)),
-            std::array::from_fn(|other| other == at)
+            recomputed.map(|other| hash.matches(&other)),
+            std::array::from_fn(|other| other == index)
         );
     }
 }
@@ -333,7 +342,7 @@ fn assert_derivable(
     containers: usize,
     size_type: &str,
 ) -> (Vec<usize>, Vec<ReadingContent>) {
-    let numbered = Vec::from_iter((0..).zip(files).map(|(at, (kind, bytes))| (at, *kind, *bytes)));
+    let numbered = Vec::from_iter((0..).zip(files).map(|(index, (kind, bytes))| (index, *kind, *bytes)));
     let originals = Originals::read(&numbered, setup);
     let mut last = Default::default();
     for position in 0..containers {
@@ -342,7 +351,7 @@ fn assert_derivable(
         });
         let derivation = derivation.unwrap();
         let recipe: ImageRecipe = from_bytes(&to_bytes(&derivation.recipe)).unwrap();
-        let inputs = Vec::from_iter(derivation.files.iter().map(|at| files[*at].1));
+        let inputs = Vec::from_iter(derivation.files.iter().map(|index| files[*index].1));
         assert!(recipe.derive(&inputs).unwrap() == measured.readings);
         last = (derivation.files, measured.readings);
     }
@@ -350,16 +359,16 @@ fn assert_derivable(
 }
 
 #[test]
-fn a_recipe_gives_the_readings_that_were_judged() {
+fn recipe_reproduces_analysed_readings() {
     use FileKind::{Image, LowEnergyImage};
-    let (honest, hidden, plain) = (sample("honest.png"), sample("hidden.png"), Setup::default());
+    let (clean, hidden, plain) = (sample("honest.png"), sample("hidden.png"), Setup::default());
     for (containers, size_type) in [(1, ""), (1, "22G1"), (1, "????"), (2, "")] {
-        assert_derivable(&[(Image, &honest)], plain, containers, size_type);
+        assert_derivable(&[(Image, &clean)], plain, containers, size_type);
     }
-    let several = [(Image, &b"damaged"[..]), (Image, &hidden), (Image, &honest)];
+    let several = [(Image, &b"damaged"[..]), (Image, &hidden), (Image, &clean)];
     assert_eq!(assert_derivable(&several, plain, 1, "").0, [1]);
 
-    let mut marked = DynamicImage::from(grey(&honest)).into_rgb8();
+    let mut marked = DynamicImage::from(grey(&clean)).into_rgb8();
     (100..140).for_each(|x| marked.put_pixel(x, 60, image::Rgb([255, 0, 0])));
     let mut file = Cursor::new(Vec::new());
     marked.write_to(&mut file, ImageFormat::Png).unwrap();
@@ -371,19 +380,19 @@ fn a_recipe_gives_the_readings_that_were_judged() {
         low_endpoint_kev: Some(6_000),
         ..plain
     };
-    let mut darker = grey(&honest);
+    let mut darker = grey(&clean);
     darker.iter_mut().for_each(|pixel| *pixel -= *pixel / 8);
     let low = encoded(darker.clone(), ImageFormat::Png);
     assert_eq!(
-        assert_derivable(&[(LowEnergyImage, &low), (Image, &honest)], dual, 1, "").0,
+        assert_derivable(&[(LowEnergyImage, &low), (Image, &clean)], dual, 1, "").0,
         [1, 0]
     );
-    assert_derivable(&[(Image, &tiff(&[&darker, &grey(&honest)]))], dual, 1, "");
+    assert_derivable(&[(Image, &tiff(&[&darker, &grey(&clean)]))], dual, 1, "");
 }
 
 #[test]
-fn a_recipe_gives_each_container_its_part_of_a_real_trailer() {
-    let Some(scans) = real("two") else { return };
+fn recipe_reproduces_readings_for_both_containers_on_real_trailer() {
+    let Some(scans) = real_scans("two") else { return };
     for order in [Order::LeftToRight, Order::Unknown] {
         let setup = Setup {
             order,
@@ -404,7 +413,7 @@ fn pixel_digest(file: &[u8]) -> Digest {
 fn the_jpeg_decoder_gives_the_pinned_pixels() {
     let file = encoded(grey(&sample("honest.png")), ImageFormat::Jpeg);
     assert_eq!(
-        [Digest::of(&file), pixel_digest(&file)].map(|one| one.to_string()),
+        [Digest::of(&file), pixel_digest(&file)].map(|digest| digest.to_string()),
         [
             "2f275c5ea9e90b44008ac52ceabe34fae40c90994580193b6561096aaac64fe9",
             "1e2e95e4940c87ff872b398d0c3179e650858c05f50908b2b00dd05ba6027eb7"
@@ -416,7 +425,7 @@ fn the_jpeg_decoder_gives_the_pinned_pixels() {
 /// Unlike the greyscale sample, these JPEG files have three colour components.
 #[test]
 fn real_scans_decode_to_the_pinned_pixels() {
-    let Some(scans) = real("") else { return };
+    let Some(scans) = real_scans("") else { return };
     let digests = Vec::from_iter(scans.iter().step_by(12).map(|file| pixel_digest(file)));
     assert_eq!(
         Digest::of(&to_bytes(&digests)).to_string(),

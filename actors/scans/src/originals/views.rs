@@ -18,7 +18,7 @@ const PREVIEW_WORDS: [&str; 7] = ["_rt.", "icon", "mask", "overlay", "preview", 
 /// Smaller pictures are icons or number plates.
 const VIEW_ROWS_MIN: u32 = 128;
 /// Pictures are compared on a grid with this many cells along each side.
-const GRID: usize = 16;
+const GRID_SIZE: usize = 16;
 /// The largest mean difference in transmission between an image and its preview.
 const PREVIEW_DIFFERENCE_MAX: f64 = 0.02;
 
@@ -33,31 +33,34 @@ pub fn find_views<T, B: AsRef<[u8]>>(
     let is_view = |finder: &mut ViewFinder<'_>, (name, _, source): &(String, FileKind, T)| {
         read(source).is_some_and(|file| finder.is_view(name, file.as_ref()))
     };
-    let mut photos = Vec::from_iter((0..files.len()).filter(|at| files[*at].1 == FileKind::Photo));
+    let mut photos = Vec::from_iter((0..files.len()).filter(|index| files[*index].1 == FileKind::Photo));
     let Some(&first_photo) = photos.first() else { return };
     // The largest X-ray picture is the main image, and the others may be its previews.
-    photos.sort_by_key(|at| Reverse(size(&files[*at].2)));
+    photos.sort_by_key(|index| Reverse(size(&files[*index].2)));
     photos.truncate(FILES_MAX);
-    let named = files.iter().position(|(_, kind, _)| *kind == FileKind::Image);
+    let labelled = files.iter().position(|(_, kind, _)| *kind == FileKind::Image);
     let inferred = || {
         let mut finder = ViewFinder::new(&[]);
         photos
             .iter()
             .copied()
-            .find(|at| expects_image && is_view(&mut finder, &files[*at]))
+            .find(|index| expects_image && is_view(&mut finder, &files[*index]))
     };
     // If the labelled image is missing, do not substitute another picture.
-    let Some((main_at, main)) = named.or_else(inferred).and_then(|at| Some((at, read(&files[at].2)?))) else {
+    let Some((main_index, main)) = labelled
+        .or_else(inferred)
+        .and_then(|index| Some((index, read(&files[index].2)?)))
+    else {
         return;
     };
     let mut finder = ViewFinder::new(main.as_ref());
-    for at in photos {
-        if at == main_at || is_view(&mut finder, &files[at]) {
-            files[at].1 = FileKind::Image;
+    for index in photos {
+        if index == main_index || is_view(&mut finder, &files[index]) {
+            files[index].1 = FileKind::Image;
         }
     }
     // Move the main image ahead of the other views.
-    files[first_photo.min(main_at)..=main_at].rotate_right(1);
+    files[first_photo.min(main_index)..=main_index].rotate_right(1);
 }
 
 /// Classifies the other pictures of one record by comparing them with its main X-ray image.
@@ -93,22 +96,22 @@ impl<'a> ViewFinder<'a> {
         let has_camera_aspect = CAMERA_ASPECTS.iter().any(|(x, y)| width * y == height * x);
         let (main_width, main_height) = self.main_size;
         // Views from the same detector array have the same height, and views from the same pass have the same width.
-        let shares_side = !has_camera_aspect && (height == main_height || width == main_width);
+        let shares_dimension = !has_camera_aspect && (height == main_height || width == main_width);
         let is_excluded = is_named_preview || has_camera_aspect || height < VIEW_ROWS_MIN;
-        if file == self.main || (is_excluded && !shares_side && (width, height) != self.main_size) {
+        if file == self.main || (is_excluded && !shares_dimension && (width, height) != self.main_size) {
             return false;
         }
         if self.budget.charge(file).is_err() {
-            return shares_side || is_scanner_file;
+            return shares_dimension || is_scanner_file;
         }
         match Scan::salvage(file) {
             Err(ScanError::FalseColour) => false,
             // An overlay never passes the quality checks, so treating it as a view would make every record from that
             // scanner inconclusive.
             Err(_) if is_named_preview => false,
-            Err(_) => shares_side || is_scanner_file,
+            Err(_) => shares_dimension || is_scanner_file,
             Ok(scan) if is_scanner_file && scan.defect.is_some() => true,
-            Ok(scan) if shares_side => !(is_named_preview && scan.defect.is_some()),
+            Ok(scan) if shares_dimension => !(is_named_preview && scan.defect.is_some()),
             Ok(scan) => {
                 let is_reduced = width < main_width && height < main_height;
                 shows_vehicle_in_air(&scan) && !(is_reduced && self.resembles_main(&scan))
@@ -124,7 +127,7 @@ impl<'a> ViewFinder<'a> {
             let differences = main
                 .iter()
                 .zip(cell_means(scan))
-                .map(|(one, other)| (one - other).abs());
+                .map(|(main_mean, scan_mean)| (main_mean - scan_mean).abs());
             differences.sum::<f64>() <= PREVIEW_DIFFERENCE_MAX * main.len() as f64
         })
     }
@@ -140,16 +143,17 @@ fn shows_vehicle_in_air(scan: &Scan) -> bool {
     let (pixels, edge) = (&scan.pixels, scan.pixels.len() / 50);
     let is_top_view = air_share(&pixels[pixels.len() - edge..]) > 0.9 && air_share(pixels) < 0.7;
     let is_side_view =
-        || air_share(&pixels[pixels.len() / 2..]) > 0.03 && scan.containers(&OutlineCache::default()) > 0;
+        || air_share(&pixels[pixels.len() / 2..]) > 0.03 && scan.container_count(&OutlineCache::default()) > 0;
     air_share(&pixels[..edge]) > 0.6 && (is_top_view || is_side_view())
 }
 
 /// Returns the mean transmission in each cell of the grid.
 fn cell_means(scan: &Scan) -> Vec<f64> {
     let (width, height) = (scan.width as usize, scan.height as usize);
-    let mut cells = [(0.0, 0.0_f64); GRID * GRID];
-    for (at, pixel) in scan.pixels.iter().enumerate() {
-        let (sum, full) = &mut cells[at / width * GRID / height * GRID + at % width * GRID / width];
+    let mut cells = [(0.0, 0.0_f64); GRID_SIZE * GRID_SIZE];
+    for (index, pixel) in scan.pixels.iter().enumerate() {
+        let (sum, full) =
+            &mut cells[index / width * GRID_SIZE / height * GRID_SIZE + index % width * GRID_SIZE / width];
         *sum += f64::from(*pixel);
         *full += f64::from(TRANSMISSION_FULL);
     }

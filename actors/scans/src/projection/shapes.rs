@@ -83,12 +83,12 @@ enum Profile {
 
 /// One piece of an object. Coordinates are in metres, relative to the object's centre.
 struct Piece {
-    middle: (f64, f64),
-    half: (f64, f64),
+    centre: (f64, f64),
+    half_size: (f64, f64),
     /// The sine and cosine of the rotation angle.
-    turn: (f64, f64),
+    rotation: (f64, f64),
     /// In g/cm².
-    areal: f64,
+    peak_areal_mass: f64,
     profile: Profile,
 }
 
@@ -96,106 +96,114 @@ struct Piece {
 pub(super) struct Object {
     pieces: Vec<Piece>,
     /// The horizontal and vertical distance from the centre to the bounding box, in metres.
-    pub(super) reach: (f64, f64),
+    pub(super) half_extent: (f64, f64),
 }
 
-fn between(noise: &mut Noise, low: f64, high: f64) -> f64 {
+fn uniform(noise: &mut Noise, low: f64, high: f64) -> f64 {
     low + noise.unit() * (high - low)
 }
 
-fn scale(noise: &mut Noise, low: f64, high: f64) -> f64 {
+fn log_uniform(noise: &mut Noise, low: f64, high: f64) -> f64 {
     low * libm::pow(high / low, noise.unit())
 }
 
 impl Object {
-    pub(super) fn draw(shape: Shape, noise: &mut Noise) -> Self {
-        let some = |noise: &mut Noise, most: f64| 1 + (noise.unit() * most) as usize;
-        let (width, height, areal, count) = match shape {
+    pub(super) fn random(shape: Shape, noise: &mut Noise) -> Self {
+        let count_up_to = |noise: &mut Noise, max: f64| 1 + (noise.unit() * max) as usize;
+        let (width, height, areal_mass, count) = match shape {
             Shape::Bags => (0.6, 0.35, 25.0, 3),
             Shape::Body => (0.5, 0.9, 22.0, 1),
             Shape::DenseBlock => (0.14, 0.14, 120.0, 1),
             Shape::Rods => (0.8, 0.06, 20.0, 4),
             Shape::Boxes | Shape::Lumps => {
-                let (side, aspect) = (scale(noise, 0.22, 0.85), scale(noise, 0.65, 1.55));
-                let count = if noise.chance(0.5) { 1 } else { some(noise, 4.0) };
-                (side * aspect, side / aspect, scale(noise, 12.0, 50.0), count)
+                let (side, aspect) = (log_uniform(noise, 0.22, 0.85), log_uniform(noise, 0.65, 1.55));
+                let count = if noise.chance(0.5) { 1 } else { count_up_to(noise, 4.0) };
+                (side * aspect, side / aspect, log_uniform(noise, 12.0, 50.0), count)
             }
             Shape::Bars => {
-                let size = (scale(noise, 0.4, 1.3), scale(noise, 0.04, 0.12));
-                (size.0, size.1, scale(noise, 12.0, 45.0), some(noise, 6.0))
+                let size = (log_uniform(noise, 0.4, 1.3), log_uniform(noise, 0.04, 0.12));
+                (size.0, size.1, log_uniform(noise, 12.0, 45.0), count_up_to(noise, 6.0))
             }
             Shape::Ingots => {
-                let side = scale(noise, 0.09, 0.26);
-                (side, side * scale(noise, 0.7, 1.4), scale(noise, 45.0, 200.0), 1)
+                let side = log_uniform(noise, 0.09, 0.26);
+                (
+                    side,
+                    side * log_uniform(noise, 0.7, 1.4),
+                    log_uniform(noise, 45.0, 200.0),
+                    1,
+                )
             }
         };
-        let lean = match shape {
+        let base_angle = match shape {
             Shape::Bars if noise.chance(0.2) => noise.unit() * PI,
             _ => 0.0,
         };
-        let tilt = if shape == Shape::Boxes { 0.12 } else { 0.25 };
+        let angle_sigma = if shape == Shape::Boxes { 0.12 } else { 0.25 };
         let pieces: Vec<Piece> = (0..count)
             .map(|piece| {
-                let away = f64::from(piece > 0);
-                let size = between(noise, 0.75, 1.3) / 2.0;
+                let offset_factor = f64::from(piece > 0);
+                let size = uniform(noise, 0.75, 1.3) / 2.0;
                 Piece {
-                    middle: (
-                        away * noise.normal() * width * 0.5,
-                        away * noise.normal() * height * 0.7,
+                    centre: (
+                        offset_factor * noise.normal() * width * 0.5,
+                        offset_factor * noise.normal() * height * 0.7,
                     ),
-                    half: (width * size, height * size),
-                    turn: libm::sincos(lean + tilt * noise.normal()),
-                    areal: areal * between(noise, 0.7, 1.3),
-                    profile: Profile::draw(shape, noise),
+                    half_size: (width * size, height * size),
+                    rotation: libm::sincos(base_angle + angle_sigma * noise.normal()),
+                    peak_areal_mass: areal_mass * uniform(noise, 0.7, 1.3),
+                    profile: Profile::random(shape, noise),
                 }
             })
             .collect();
-        let reach = pieces.iter().fold((0.0_f64, 0.0_f64), |reach, piece| {
-            let (sin, cos) = (piece.turn.0.abs(), piece.turn.1.abs());
-            let along = piece.middle.0.abs() + 1.4 * (piece.half.0 * cos + piece.half.1 * sin);
-            let down = piece.middle.1.abs() + 1.4 * (piece.half.0 * sin + piece.half.1 * cos);
-            (reach.0.max(along), reach.1.max(down))
+        let half_extent = pieces.iter().fold((0.0_f64, 0.0_f64), |half_extent, piece| {
+            let (sin, cos) = (piece.rotation.0.abs(), piece.rotation.1.abs());
+            let extent_x = piece.centre.0.abs() + 1.4 * (piece.half_size.0 * cos + piece.half_size.1 * sin);
+            let extent_y = piece.centre.1.abs() + 1.4 * (piece.half_size.0 * sin + piece.half_size.1 * cos);
+            (half_extent.0.max(extent_x), half_extent.1.max(extent_y))
         });
-        Self { pieces, reach }
+        Self { pieces, half_extent }
     }
 
     /// Returns the areal mass at a point, in g/cm².
-    pub(super) fn areal(&self, x: f64, y: f64) -> f64 {
-        let of = |piece: &Piece| {
-            let (x, y, (sin, cos)) = (x - piece.middle.0, y - piece.middle.1, piece.turn);
-            let (u, v) = ((x * cos + y * sin) / piece.half.0, (y * cos - x * sin) / piece.half.1);
-            piece.areal * piece.profile.at(u, v)
+    pub(super) fn areal_mass_at(&self, x: f64, y: f64) -> f64 {
+        let mass_of = |piece: &Piece| {
+            let (x, y, (sin, cos)) = (x - piece.centre.0, y - piece.centre.1, piece.rotation);
+            let (u, v) = (
+                (x * cos + y * sin) / piece.half_size.0,
+                (y * cos - x * sin) / piece.half_size.1,
+            );
+            piece.peak_areal_mass * piece.profile.thickness_at(u, v)
         };
-        self.pieces.iter().map(of).sum()
+        self.pieces.iter().map(mass_of).sum()
     }
 }
 
 impl Profile {
-    fn draw(shape: Shape, noise: &mut Noise) -> Self {
+    fn random(shape: Shape, noise: &mut Noise) -> Self {
         let lump = |noise: &mut Noise| {
-            let harmonics = [0.12, 0.12, 0.1].map(|most| (most * noise.unit(), TAU * noise.unit()));
-            Self::Lump(scale(noise, 0.15, 0.8), harmonics)
+            let harmonics = [0.12, 0.12, 0.1].map(|max_amplitude| (max_amplitude * noise.unit(), TAU * noise.unit()));
+            Self::Lump(log_uniform(noise, 0.15, 0.8), harmonics)
         };
         match shape {
             Shape::Bags | Shape::Body | Shape::DenseBlock | Shape::Rods => {
-                Self::Superellipsoid(between(noise, 2.0, 5.0))
+                Self::Superellipsoid(uniform(noise, 2.0, 5.0))
             }
             Shape::Lumps => lump(noise),
             Shape::Ingots if noise.chance(0.5) => lump(noise),
-            Shape::Boxes | Shape::Ingots => Self::Box(between(noise, 0.05, 0.5)),
-            Shape::Bars => Self::Tube(between(noise, -1.0, 0.6).max(0.0)),
+            Shape::Boxes | Shape::Ingots => Self::Box(uniform(noise, 0.05, 0.5)),
+            Shape::Bars => Self::Tube(uniform(noise, -1.0, 0.6).max(0.0)),
         }
     }
 
     /// Returns the thickness as a fraction of the maximum. The piece spans about -1 to 1 in both coordinates.
-    fn at(self, u: f64, v: f64) -> f64 {
+    fn thickness_at(self, u: f64, v: f64) -> f64 {
         if u.abs().max(v.abs()) >= 1.4 {
             return 0.0;
         }
         match self {
             Self::Superellipsoid(power) => {
-                let left = 1.0 - libm::pow(u.abs(), power) - libm::pow(v.abs(), power);
-                libm::pow(left.max(0.0), 1.0 / power)
+                let remainder = 1.0 - libm::pow(u.abs(), power) - libm::pow(v.abs(), power);
+                libm::pow(remainder.max(0.0), 1.0 / power)
             }
             Self::Box(bevel) => ((1.0 - u.abs()) / bevel).clamp(0.0, 1.0) * ((1.0 - v.abs()) / bevel).clamp(0.0, 1.0),
             Self::Lump(power, harmonics) => {

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use portcullis_documents::decimal::{self, DecimalMark, NotPlain};
+use portcullis_documents::decimal::{self, DecimalError, DecimalMark};
 use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::FileKind;
 use serde::Deserialize;
@@ -12,7 +12,7 @@ use crate::device_file::{DeviceFile, Markings, Masses};
 
 /// The range is narrower than a factor of 1,000, so a wrong decimal mark, or tonnes read as kilograms, always falls outside it.
 const PLAUSIBLE_KG: RangeInclusive<f64> = 1_000.0..=200_000.0;
-const POUND_KG: f64 = 0.453_592_37;
+const KG_PER_POUND: f64 = 0.453_592_37;
 
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub(super) enum MassUnit {
@@ -66,8 +66,8 @@ impl Mapping {
             .flatten()
             .any(is_repeated)
         {
-            let why = "the record has several times or masses; export one truck in each record, or narrow the mapping's paths";
-            return record.problems.push(why.to_owned());
+            let problem = "the record has several times or masses; export one truck in each record, or narrow the mapping's paths";
+            return record.problems.push(problem.to_owned());
         }
         let mut add = |name, kind, file: DeviceFile| {
             record.measurements.push(GeneratedFile {
@@ -87,14 +87,16 @@ impl Mapping {
         if self.gross_mass.is_some() {
             match self.masses(root) {
                 Ok(masses) => add("weighing.json", FileKind::Weighing, DeviceFile::Weighing(masses)),
-                Err(why) => record.problems.push(why),
+                Err(problem) => record.problems.push(problem),
             }
         }
     }
 
     fn masses(&self, root: &Node) -> Result<Masses, String> {
         let read = |name: &str, path: &Option<Path>| match path.as_ref().and_then(|path| path.first_text(root)) {
-            Some(text) => self.kilograms(text).map_err(|why| format!("the {name} mass {why}")),
+            Some(text) => self
+                .parse_kg(text)
+                .map_err(|problem| format!("the {name} mass {problem}")),
             None => Ok(None),
         };
         let gross_kg = read("gross", &self.gross_mass)?;
@@ -109,8 +111,8 @@ impl Mapping {
 
     /// Parses a mass into kilograms. Returns `None` for zero or a dash, which weighbridges write for a missing value. A
     /// unit suffix overrides the mapping's unit.
-    fn kilograms(&self, text: &str) -> Result<Option<u32>, &'static str> {
-        const NO_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
+    fn parse_kg(&self, text: &str) -> Result<Option<u32>, &'static str> {
+        const NOT_A_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
         if text == "-" {
             return Ok(None);
         }
@@ -118,20 +120,20 @@ impl Mapping {
         let unit_kg = match (text[number.len()..].to_ascii_lowercase().as_str(), self.mass_unit) {
             ("kg" | "kgs", _) | ("", Some(MassUnit::Kilogram)) => 1.0,
             ("t", _) | ("", Some(MassUnit::Tonne)) => 1000.0,
-            ("lb" | "lbs", _) | ("", Some(MassUnit::Pound)) => POUND_KG,
-            _ => return Err(NO_NUMBER),
+            ("lb" | "lbs", _) | ("", Some(MassUnit::Pound)) => KG_PER_POUND,
+            _ => return Err(NOT_A_NUMBER),
         };
         let mark = self.decimal_mark.map(|mark| match mark {
             WrittenMark::Point => DecimalMark::Point,
             WrittenMark::Comma => DecimalMark::Comma,
         });
-        let plain = decimal::plain(number, mark).map_err(|error| match error {
-            NotPlain::Ambiguous => {
+        let plain = decimal::normalize_decimal(number, mark).map_err(|error| match error {
+            DecimalError::Ambiguous => {
                 "is ambiguous: its separator may mark decimals or thousands; set decimal_mark in the mapping"
             }
-            NotPlain::Number => NO_NUMBER,
+            DecimalError::Number => NOT_A_NUMBER,
         })?;
-        match plain.parse::<f64>().map_err(|_| NO_NUMBER)? * unit_kg {
+        match plain.parse::<f64>().map_err(|_| NOT_A_NUMBER)? * unit_kg {
             0.0 => Ok(None),
             kg if PLAUSIBLE_KG.contains(&kg) => Ok(Some(kg.round() as u32)),
             _ => Err("is not between 1 and 200 t; check mass_unit and decimal_mark in the mapping"),

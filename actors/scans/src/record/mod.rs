@@ -21,14 +21,14 @@ use serde::Deserialize;
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
 use self::measurement::{MassUnit, WrittenMark};
 pub use self::names::{end_of_date_in, kind_of, matches, numbers_in, numbers_in_path};
-use self::names::{is_valid_number, numbers_of_field};
+use self::names::{is_valid_number, parse_container_field};
 
 /// The maximum size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
 /// Earlier times are rejected, because devices whose clock was never set write the year 1970 or 0001.
 const EARLIEST_TIME_MS: u64 = 100_000_000_000;
 
-static BUILT_IN: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
+static BUILT_IN_LAYOUTS: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
     let texts = [
         include_str!("../../layouts/dataform.toml"),
         include_str!("../../layouts/manifest.toml"),
@@ -179,15 +179,15 @@ impl Mapping {
 
     /// Merges this mapping into a built-in layout. Path lists are concatenated, and this mapping's id and time take
     /// precedence if the record has them.
-    fn added_to(&self, layout: &Self, root: &Node) -> Self {
+    fn merged_with(&self, layout: &Self, root: &Node) -> Self {
         if self.apply(root).is_none() {
             return Self {
                 time_zone: self.time_zone.clone(),
                 ..layout.clone()
             };
         }
-        let both = |list: fn(&Self) -> &Vec<Path>| list(self).iter().chain(list(layout)).cloned().collect();
-        let clock = if self.time_text(root).is_some() { self } else { layout };
+        let concat = |list: fn(&Self) -> &Vec<Path>| list(self).iter().chain(list(layout)).cloned().collect();
+        let time_source = if self.time_text(root).is_some() { self } else { layout };
         Self {
             id: self
                 .id
@@ -195,12 +195,12 @@ impl Mapping {
                 .chain(&layout.id)
                 .find(|path| path.first_text(root).is_some())
                 .cloned(),
-            date: clock.date.clone(),
-            time: clock.time.clone(),
-            time_format: clock.time_format.clone(),
-            containers: both(|one| &one.containers),
-            plates: both(|one| &one.plates),
-            staff: both(|one| &one.staff),
+            date: time_source.date.clone(),
+            time: time_source.time.clone(),
+            time_format: time_source.time_format.clone(),
+            containers: concat(|mapping| &mapping.containers),
+            plates: concat(|mapping| &mapping.plates),
+            staff: concat(|mapping| &mapping.staff),
             // Image paths replace the layout's paths, because a site may need to avoid a default image that is in false
             // colour.
             images: if self.images.iter().any(|path| path.first_text(root).is_some()) {
@@ -210,11 +210,11 @@ impl Mapping {
             }
             .images
             .clone(),
-            low_energy_images: both(|one| &one.low_energy_images),
-            backgrounds: both(|one| &one.backgrounds),
-            files: both(|one| &one.files),
-            alarms: both(|one| &one.alarms),
-            failures: both(|one| &one.failures),
+            low_energy_images: concat(|mapping| &mapping.low_energy_images),
+            backgrounds: concat(|mapping| &mapping.backgrounds),
+            files: concat(|mapping| &mapping.files),
+            alarms: concat(|mapping| &mapping.alarms),
+            failures: concat(|mapping| &mapping.failures),
             ..self.clone()
         }
     }
@@ -231,18 +231,21 @@ impl Mapping {
         };
         let texts = |paths: &[Path]| values(paths, |node| node.text.clone());
         // A bare flag such as "1" means nothing without its name.
-        let named = |paths: &[Path]| {
+        let labelled_texts = |paths: &[Path]| {
             values(paths, |node| {
                 format!("{} {}", node.name.trim_start_matches('@'), node.text)
             })
         };
         let mut record = Record {
             id: texts(self.id.as_slice()).into_iter().next(),
-            containers: texts(&self.containers).into_iter().flat_map(numbers_of_field).collect(),
+            containers: texts(&self.containers)
+                .into_iter()
+                .flat_map(parse_container_field)
+                .collect(),
             plates: texts(&self.plates),
             staff: texts(&self.staff),
-            alarms: named(&self.alarms),
-            failures: named(&self.failures),
+            alarms: labelled_texts(&self.alarms),
+            failures: labelled_texts(&self.failures),
             ..Record::default()
         };
         let roles = [
@@ -270,7 +273,7 @@ impl Mapping {
         if self.time.is_some() {
             let time = time
                 .ok_or("the record has no capture time")
-                .and_then(|text| self.time_of(&text));
+                .and_then(|text| self.parse_time(&text));
             record.problems.extend(time.err().map(str::to_owned));
             record.captured_at_ms = time.ok();
         }
@@ -278,12 +281,12 @@ impl Mapping {
             self.add_measurements(root, &mut record);
         }
         if record.lacks_number() {
-            record.mention(tree::numbers(root));
+            record.mention(tree::container_numbers(root));
         }
         Some(record)
     }
 
-    fn time_of(&self, text: &str) -> Result<u64, &'static str> {
+    fn parse_time(&self, text: &str) -> Result<u64, &'static str> {
         let unreadable = "the capture time cannot be read; set time_format in the mapping";
         let (exact, local) = match &self.time_format {
             Some(format) => {
@@ -327,13 +330,13 @@ impl Record {
             RecordError::Malformed(_) => tree::read(&salvage::transcode(bytes, mapping).ok_or(error)?),
             other => Err(other),
         })?;
-        Self::of_tree(&root, mapping).ok_or(RecordError::UnknownLayout)
+        Self::from_tree(&root, mapping).ok_or(RecordError::UnknownLayout)
     }
 
-    fn of_tree(root: &Node, mapping: Option<&Mapping>) -> Option<Self> {
-        let layout = BUILT_IN.iter().find(|layout| layout.accepts_root(root));
+    fn from_tree(root: &Node, mapping: Option<&Mapping>) -> Option<Self> {
+        let layout = BUILT_IN_LAYOUTS.iter().find(|layout| layout.accepts_root(root));
         let record = match mapping.zip(layout) {
-            Some((mapping, layout)) => mapping.added_to(layout, root).apply(root),
+            Some((mapping, layout)) => mapping.merged_with(layout, root).apply(root),
             None => mapping.or(layout)?.apply(root),
         };
         Some(Self {

@@ -7,7 +7,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::scan::FileKind;
 
 /// The time from the start of a UTC date until that date has ended in every time zone.
-const DAY_OVER_MS: u64 = 36 * 3600 * 1000;
+const LATEST_DAY_END_MS: u64 = 36 * 3600 * 1000;
 /// The length of a container number with two characters missing.
 const MISREAD_LENGTH_MIN: usize = 9;
 
@@ -66,7 +66,7 @@ pub(super) fn is_valid_number(text: &str) -> bool {
 
 /// Splits a record's container field into numbers. Operators may type both numbers of a trailer into one field, or add
 /// a size code or remark.
-pub(super) fn numbers_of_field(text: String) -> Vec<String> {
+pub(super) fn parse_container_field(text: String) -> Vec<String> {
     let mut numbers = numbers_in(&text);
     if numbers.is_empty() || is_valid_number(&text) {
         return vec![text];
@@ -95,10 +95,10 @@ pub fn end_of_date_in(path: &str) -> Option<u64> {
         .or_else(|| date_in(directories).max(separated_date_in(directories)))
         .or_else(|| end_of_month_in(directories))?;
     let start = TimeZone::UTC.to_timestamp(date.into()).ok()?;
-    Some(u64::try_from(start.as_millisecond()).ok()? + DAY_OVER_MS)
+    Some(u64::try_from(start.as_millisecond()).ok()? + LATEST_DAY_END_MS)
 }
 
-fn date_of(year: &str, month: &str, day: &str) -> Option<Date> {
+fn parse_date(year: &str, month: &str, day: &str) -> Option<Date> {
     let is_plausible = year.len() == 4 && year.starts_with("20") && month.len() <= 2 && day.len() <= 2;
     Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)
         .ok()
@@ -112,17 +112,17 @@ fn separated_date_in(text: &str) -> Option<Date> {
     // Accept only `/`, `-` and `.`, because other separators are also used in counters and times of day.
     for run in text.split(|c: char| !c.is_ascii_alphanumeric() && !"/-.".contains(c)) {
         let parts = Vec::from_iter(run.split(['/', '-', '.']));
-        for three in parts.windows(3) {
-            let (first, second, third) = (three[0], three[1], three[2]);
+        for triple in parts.windows(3) {
+            let (first, second, third) = (triple[0], triple[1], triple[2]);
             dates.extend([
-                date_of(first, second, third),
-                date_of(third, second, first),
-                date_of(third, first, second),
+                parse_date(first, second, third),
+                parse_date(third, second, first),
+                parse_date(third, first, second),
             ]);
         }
-        for two in Vec::from_iter(run.split('/')).windows(2) {
-            if matches!((two[0].len(), two[1].len()), (4, 4) | (6, 2)) {
-                dates.push(date_in(&two.concat()));
+        for pair in Vec::from_iter(run.split('/')).windows(2) {
+            if matches!((pair[0].len(), pair[1].len()), (4, 4) | (6, 2)) {
+                dates.push(date_in(&pair.concat()));
             }
         }
     }
@@ -132,20 +132,20 @@ fn separated_date_in(text: &str) -> Option<Date> {
 /// Returns the last day of a month written as 2026/03 or 2026-03.
 fn end_of_month_in(directories: &str) -> Option<Date> {
     let parts = Vec::from_iter(directories.split(['/', '-']));
-    let months = parts.windows(2).filter(|two| two[1].len() == 2);
+    let months = parts.windows(2).filter(|pair| pair[1].len() == 2);
     months
-        .filter_map(|two| date_of(two[0], two[1], "1"))
+        .filter_map(|pair| parse_date(pair[0], pair[1], "1"))
         .max()
         .map(Date::last_of_month)
 }
 
 pub(super) fn date_in(name: &str) -> Option<Date> {
-    let starts = name.match_indices("20").map(|(at, _)| at);
-    let starts = starts.filter(|at| !name[..*at].ends_with(|before: char| before.is_ascii_alphanumeric()));
-    let date_at = |at: usize| {
+    let starts = name.match_indices("20").map(|(offset, _)| offset);
+    let starts = starts.filter(|offset| !name[..*offset].ends_with(|before: char| before.is_ascii_alphanumeric()));
+    let date_at = |offset: usize| {
         let formats = [("%Y%m%d", 8), ("%Y-%m-%d", 10), ("%Y_%m_%d", 10), ("%Y.%m.%d", 10)];
         formats.into_iter().find_map(|(format, length)| {
-            let text = name.get(at..at + length)?;
+            let text = name.get(offset..offset + length)?;
             // `strptime` also accepts blanks and single digits, so require an exact round trip.
             Date::strptime(format, text)
                 .ok()

@@ -2,7 +2,7 @@
 
 use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use portcullis_documents::tree::Node;
-use portcullis_domain::text_file::{Marked, UnicodeForm};
+use portcullis_domain::text_file::{DetectedEncoding, UnicodeForm};
 
 use super::tree::LIMITS;
 use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, numbers_in};
@@ -17,9 +17,11 @@ impl Record {
         let text = decode_lossy(&bytes[..bytes.len().min(RECORD_BYTES_MAX)], mapping);
         let is_json = text.trim_start().starts_with(['{', '[']);
         let root = if is_json { json_tree(&text) } else { xml_tree(&text) };
-        let mut record = root.and_then(|root| Self::of_tree(&root, mapping)).unwrap_or_default();
-        let named = std::mem::take(&mut record.containers).join("\n");
-        record.mention([numbers_in(&named), numbers_in(&text)].concat());
+        let mut record = root
+            .and_then(|root| Self::from_tree(&root, mapping))
+            .unwrap_or_default();
+        let container_fields = std::mem::take(&mut record.containers).join("\n");
+        record.mention([numbers_in(&container_fields), numbers_in(&text)].concat());
         Self {
             problems: vec![error.to_string()],
             is_damaged: true,
@@ -30,19 +32,21 @@ impl Record {
 
 /// Converts a record in an undeclared code page to UTF-8, adding a byte-order mark to override a wrong XML declaration.
 pub(super) fn transcode(bytes: &[u8], mapping: Option<&Mapping>) -> Option<Vec<u8>> {
-    is_legacy(bytes).then(|| format!("\u{feff}{}", decode_lossy(bytes, mapping)).into_bytes())
+    has_legacy_encoding(bytes).then(|| format!("\u{feff}{}", decode_lossy(bytes, mapping)).into_bytes())
 }
 
-fn is_legacy(bytes: &[u8]) -> bool {
-    Marked::of(bytes).form == UnicodeForm::Utf8
+fn has_legacy_encoding(bytes: &[u8]) -> bool {
+    DetectedEncoding::of(bytes).form == UnicodeForm::Utf8
         && std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_some())
 }
 
 fn decode_lossy(bytes: &[u8], mapping: Option<&Mapping>) -> String {
-    let encoding = match Marked::of(bytes).form {
+    let encoding = match DetectedEncoding::of(bytes).form {
         UnicodeForm::Utf16Little => UTF_16LE,
         UnicodeForm::Utf16Big => UTF_16BE,
-        UnicodeForm::Utf8 if is_legacy(bytes) => mapping.and_then(Mapping::legacy_encoding).unwrap_or(WINDOWS_1252),
+        UnicodeForm::Utf8 if has_legacy_encoding(bytes) => {
+            mapping.and_then(Mapping::legacy_encoding).unwrap_or(WINDOWS_1252)
+        }
         UnicodeForm::Utf8 => UTF_8,
     };
     encoding.decode(bytes).0.into_owned()

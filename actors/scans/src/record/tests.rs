@@ -19,7 +19,7 @@ fn strings(texts: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn a_failed_algorithm_is_neither_clear_nor_an_alarm_and_a_preview_is_no_scan() {
+fn data_form_separates_failures_from_alarms_and_previews_from_scans() {
     let expected = Record {
         id: Some("7".to_owned()),
         captured_at_ms: Some(NOON_MS),
@@ -42,9 +42,9 @@ fn a_failed_algorithm_is_neither_clear_nor_an_alarm_and_a_preview_is_no_scan() {
 }
 
 #[test]
-fn the_real_records_give_their_times_containers_and_images() {
-    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scanner-xml");
-    let Ok(expected) = std::fs::read_to_string(folder.join("expected.csv")) else {
+fn parses_times_containers_and_images_of_real_records() {
+    let dir = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scanner-xml");
+    let Ok(expected) = std::fs::read_to_string(dir.join("expected.csv")) else {
         return Missing::OutsideData.skip("scanner-xml/expected.csv");
     };
     let mut failures = 0;
@@ -52,9 +52,9 @@ fn the_real_records_give_their_times_containers_and_images() {
         let [file, _, _, time, containers, image] = Vec::from_iter(row.trim().split(','))[..] else {
             panic!("{row}");
         };
-        let record = Record::read(&std::fs::read(folder.join(file)).unwrap(), None).unwrap();
+        let record = Record::read(&std::fs::read(dir.join(file)).unwrap(), None).unwrap();
         let time = time.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64;
-        let bytes = std::fs::read(folder.join(file)).unwrap();
+        let bytes = std::fs::read(dir.join(file)).unwrap();
         let salvaged = Record::salvage(&bytes[..bytes.len() - 6], None, &RecordError::UnknownLayout);
         assert_eq!(
             (&salvaged.id, &salvaged.files, &salvaged.alarms, &salvaged.plates),
@@ -101,8 +101,8 @@ fn a_mapping_reads_json_with_a_local_time() {
 }
 
 #[test]
-fn a_wrong_mapping_names_its_fault() {
-    for (text, named) in [
+fn invalid_mapping_error_explains_the_problem() {
+    for (text, expected) in [
         ("container = ['a']", "unknown field `container`"),
         ("id = '/DataForm/TruckId'", "it starts below the root"),
         ("id = 'a[b]'", "is not a path"),
@@ -115,13 +115,13 @@ fn a_wrong_mapping_names_its_fault() {
         ("camera = true", "needs the key containers"),
         ("encoding = 'morse'", "give a code page"),
     ] {
-        let why = Mapping::parse(text).unwrap_err();
-        assert!(why.contains(named), "{text}: {why}");
+        let error = Mapping::parse(text).unwrap_err();
+        assert!(error.contains(expected), "{text}: {error}");
     }
 }
 
 #[test]
-fn numbers_are_found_in_file_names_however_they_are_separated() {
+fn finds_numbers_in_file_names_with_any_separator() {
     let found = |name| numbers_in(name).join(" ");
     assert_eq!(found("20260301msku1234565.jpg"), "MSKU1234565");
     assert_eq!(found("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
@@ -132,14 +132,14 @@ fn numbers_are_found_in_file_names_however_they_are_separated() {
 }
 
 #[test]
-fn a_star_stands_for_any_characters() {
+fn wildcard_matches_any_characters() {
     let hits = ["a*", "*B", "*", "a*b", "*a*b*"].map(|pattern| matches(pattern, "Ab"));
     let misses = ["a", "ab*b", "*b*a*", ""].map(|pattern| matches(pattern, "Ab"));
     assert_eq!((hits, misses), ([true; 5], [false; 4]));
 }
 
 #[test]
-fn a_record_past_the_limit_or_cut_anywhere_is_refused() {
+fn rejects_oversized_or_truncated_record() {
     assert_eq!(
         Record::read(&vec![b' '; RECORD_BYTES_MAX + 1], None),
         Err(RecordError::TooLarge)
@@ -154,7 +154,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn fuzzed_records_give_values_from_the_record_or_an_error(
+    fn fuzzed_record_yields_plausible_values_or_error(
         json in any::<bool>(),
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[<>/\"=&;{}\\[\\]:, a1é\\x00]{0,4}"), 1..4),
     ) {
@@ -173,7 +173,7 @@ proptest! {
     }
 
     #[test]
-    fn a_fuzzed_path_is_refused_or_selects_only_texts(path in "[/@*.\\[\\]=!aé ']{0,12}") {
+    fn fuzzed_path_is_rejected_or_selects_only_nodes_with_text(path in "[/@*.\\[\\]=!aé ']{0,12}") {
         if let Ok(path) = Path::try_from(path) {
             let root = tree::read(DATA_FORM.as_bytes()).unwrap();
             prop_assert!(path.select(&root).iter().all(|node| !node.text.is_empty()));
@@ -182,7 +182,7 @@ proptest! {
 }
 
 #[test]
-fn a_date_in_a_file_name_is_found_and_a_serial_number_is_none() {
+fn finds_dates_in_file_names_and_ignores_serial_numbers() {
     let noon_of_2_march = Some(1_772_452_800_000);
     for name in [
         "MSKU1234565_20260301_20110501.jpg",
@@ -212,19 +212,19 @@ fn two_numbers_in_one_field_are_two_containers() {
     );
 }
 
-fn mapped(text: &str, mapping: &str) -> Record {
+fn read_with_mapping(text: &str, mapping: &str) -> Record {
     Record::read(text.as_bytes(), Some(&Mapping::parse(mapping).unwrap())).unwrap()
 }
 
 #[test]
-fn a_mapping_keeps_every_value_of_the_layout_that_fits() {
+fn mapping_extends_matching_built_in_layout() {
     let local = DATA_FORM.replace("12:00:00Z", "13:00:00");
     for keys in [
         "",
         "time = 'Date'\ncontainers = ['//ContainerId']",
         "time = 'At'\ntime_format = '%s'\nstaff = ['//Login']",
     ] {
-        let record = mapped(&local, &format!("time_zone = 'Europe/Berlin'\n{keys}"));
+        let record = read_with_mapping(&local, &format!("time_zone = 'Europe/Berlin'\n{keys}"));
         assert_eq!(
             Ok(Record {
                 unmatched_paths: None,
@@ -234,14 +234,14 @@ fn a_mapping_keeps_every_value_of_the_layout_that_fits() {
         );
     }
     assert_eq!(
-        mapped(DATA_FORM, "alarms = ['TruckId']").alarms,
+        read_with_mapping(DATA_FORM, "alarms = ['TruckId']").alarms,
         ["TruckId 7", "ATRType B"]
     );
 }
 
 #[test]
-fn a_path_may_start_with_the_root_and_is_unmatched_only_without_its_elements() {
-    let record = mapped(
+fn path_may_include_root_and_is_unmatched_only_if_elements_are_missing() {
+    let record = read_with_mapping(
         "<Scan><Result>ALERT</Result><Plate/><Tests><One>1</One></Tests><File type='x'>a.jpg</File></Scan>",
         "alarms = ['Scan/Result[.=ALERT]', 'Result[.=HIGH]', 'Reslt', 'Result[@level=1]', 'Tests']
          plates = ['Plate']
@@ -260,20 +260,20 @@ fn a_path_may_start_with_the_root_and_is_unmatched_only_without_its_elements() {
 }
 
 #[test]
-fn a_number_is_picked_from_its_field_and_elsewhere_only_mentioned() {
+fn numbers_come_from_container_field_and_others_are_only_mentions() {
     for field in [
         "MSKU1234565 45G1",
         "MSKU123456545G1",
         "40HC msku 123.456-5",
         "No: MSKU123456-5 (empty)",
     ] {
-        assert_eq!(numbers_of_field(field.to_owned()), ["MSKU1234565"], "{field}");
+        assert_eq!(parse_container_field(field.to_owned()), ["MSKU1234565"], "{field}");
     }
     assert_eq!(
-        numbers_of_field("MSKU1234565/CSQU30?4383".to_owned()),
+        parse_container_field("MSKU1234565/CSQU30?4383".to_owned()),
         ["MSKU1234565", "CSQU30?4383"]
     );
-    let record = mapped(
+    let record = read_with_mapping(
         "<a><No>ERRO</No><Note>after MSKU1234565</Note></a>",
         "containers = ['No']",
     );
@@ -284,7 +284,7 @@ fn a_number_is_picked_from_its_field_and_elsewhere_only_mentioned() {
 }
 
 #[test]
-fn a_date_is_found_in_directories_unless_the_name_has_one() {
+fn date_falls_back_to_directory_names() {
     for path in [
         "2025/11/30/a.jpg",
         "lane 1/2025/1130/7/a.jpg",
@@ -305,7 +305,7 @@ fn a_date_is_found_in_directories_unless_the_name_has_one() {
 }
 
 #[test]
-fn weighbridges_and_cameras_report_plates_and_a_broken_row_mentions_its_number() {
+fn csv_rows_yield_plates_and_malformed_row_yields_mentioned_number() {
     let table = b"At,Unit,Plate,Mass,Result\n2026-03-01T12:00:00Z,,HH-A 1,21000,ALERT\nx,MSKU1234565\n";
     for device in ["camera = true", "gross_mass = 'Mass'\nmass_unit = 'kg'"] {
         let keys = "time = 'At'\ncontainers = ['Unit']\nplates = ['Plate']\nalarms = ['Result[.=ALERT]']";

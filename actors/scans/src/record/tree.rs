@@ -27,8 +27,8 @@ pub(super) fn read(bytes: &[u8]) -> Result<Node, RecordError> {
 }
 
 /// Collects the container numbers in the text of `node` and all its descendants.
-pub(super) fn numbers(node: &Node) -> Vec<String> {
+pub(super) fn container_numbers(node: &Node) -> Vec<String> {
     let mut found = numbers_in(&node.text);
-    found.extend(node.children.iter().flat_map(numbers));
+    found.extend(node.children.iter().flat_map(container_numbers));
     found
 }

@@ -27,7 +27,7 @@ pub(super) struct Decoded {
 /// recovered.
 pub(super) fn decode(file: &[u8], findings: &mut Vec<Finding>) -> Result<Decoded, ScanError> {
     let (bytes, damage) = decompress(file)?;
-    match damage.map_or_else(|| strict(&bytes, findings), Err) {
+    match damage.map_or_else(|| decode_strict(&bytes, findings), Err) {
         Ok(image) => Ok(Decoded { image, damage: None }),
         Err(damage @ ScanError::Damaged(_)) => match recover(&bytes) {
             Some(image) => Ok(Decoded {
@@ -74,7 +74,7 @@ fn format_of(bytes: &[u8]) -> Result<ImageFormat, ScanError> {
     }
 }
 
-fn failed(error: ImageError) -> ScanError {
+fn to_scan_error(error: ImageError) -> ScanError {
     match error {
         ImageError::Limits(_) => ScanError::TooLarge,
         other => ScanError::Damaged(other.to_string()),
@@ -87,7 +87,7 @@ fn open(cursor: &mut Cursor<&[u8]>, format: ImageFormat) -> Result<impl ImageDec
     limits.max_alloc = Some(BYTES_MAX);
     let mut reader = ImageReader::with_format(cursor, format);
     reader.limits(limits);
-    let decoder = reader.into_decoder().map_err(failed)?;
+    let decoder = reader.into_decoder().map_err(to_scan_error)?;
     let (width, height) = decoder.dimensions();
     if u64::from(width) * u64::from(height) > PIXELS_MAX || decoder.total_bytes() > BYTES_MAX {
         return Err(ScanError::TooLarge);
@@ -98,24 +98,24 @@ fn open(cursor: &mut Cursor<&[u8]>, format: ImageFormat) -> Result<impl ImageDec
     Ok(decoder)
 }
 
-fn strict(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, ScanError> {
+fn decode_strict(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, ScanError> {
     let (format, mut cursor) = (format_of(bytes)?, Cursor::new(bytes));
     let mut decoder = open(&mut cursor, format)?;
-    let orientation = decoder.orientation().map_err(failed)?;
+    let orientation = decoder.orientation().map_err(to_scan_error)?;
     let mut image = if format == ImageFormat::Jpeg {
         let (size, colour) = (decoder.dimensions(), decoder.color_type());
         drop(decoder);
         from_samples(size, colour, jpeg::decode(bytes, colour)?)
             .ok_or_else(|| ScanError::Damaged("the JPEG file has an unsupported sample format".to_owned()))?
     } else {
-        DynamicImage::from_decoder(decoder).map_err(failed)?
+        DynamicImage::from_decoder(decoder).map_err(to_scan_error)?
     };
     if has_zeroed_tiff_chunk(bytes) {
         return Err(ScanError::Damaged(
             "the TIFF file is partly overwritten with zeros".to_owned(),
         ));
     }
-    findings.extend(pages::account(bytes, format, cursor.position() as usize)?);
+    findings.extend(pages::check_extra_content(bytes, format, cursor.position() as usize)?);
     image.apply_orientation(orientation);
     Ok(image)
 }
@@ -197,11 +197,11 @@ fn before_zeros(bytes: &[u8]) -> &[u8] {
 /// Returns the longest run of zeros, if it could be an unwritten block.
 pub(super) fn longest_zero_run(bytes: &[u8]) -> Option<Range<usize>> {
     let (mut start, mut longest) = (0, 0..0);
-    for (at, byte) in bytes.iter().enumerate() {
+    for (index, byte) in bytes.iter().enumerate() {
         if *byte != 0 {
-            start = at + 1;
-        } else if at + 1 - start > longest.len() {
-            longest = start..at + 1;
+            start = index + 1;
+        } else if index + 1 - start > longest.len() {
+            longest = start..index + 1;
         }
     }
     (longest.len() >= ZERO_RUN_BYTES_MIN).then_some(longest)

@@ -6,21 +6,21 @@
 use std::ops::Range;
 
 use super::overlays::Edge;
-use super::{AIR_SPREAD, Scan};
+use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan};
 
 /// The interpreter treats a thinner band as dead detectors and interpolates it.
 const GAP_ROWS_MIN: usize = 3;
 /// The `(top, bottom)` fractions of the height that show no cargo and may contain borders or caption bars.
-const BORDER_SHARES: (f64, f64) = (0.03, 0.125);
+const BORDER_FRACTIONS: (f64, f64) = (0.03, 0.125);
 /// The `(top, bottom)` fractions of the height that a white margin may cover, even if the vehicle ends abruptly there.
-const MARGIN_SHARES: (f64, f64) = (0.33, 0.17);
+const MARGIN_FRACTIONS: (f64, f64) = (0.33, 0.17);
 /// The minimum width of a `(dark, white)` column gap, as a fraction of the image width. The white limit is higher to
 /// allow for the air between two containers.
-const GAP_COLUMN_SHARES: (f64, f64) = (0.01, 0.03);
+const GAP_WIDTH_FRACTIONS_MIN: (f64, f64) = (0.01, 0.03);
 /// The smallest black rectangle that counts as a missing tile, in columns and rows.
 const TILE_MIN: (usize, usize) = (48, 16);
 /// The rows next to a gap may be partly written, up to the height of a JPEG macroblock.
-const RAGGED_ROWS: usize = 16;
+const PARTIAL_ROWS_MAX: usize = 16;
 
 impl Scan {
     pub(super) fn row(&self, index: usize) -> &[u16] {
@@ -33,25 +33,26 @@ impl Scan {
 
     /// Returns the bands of rows without data. If `is_damaged` is set, a dark band at the bottom counts as missing data
     /// instead of a border.
-    pub(super) fn missing_rows(&self, open: u16, is_damaged: bool) -> Vec<Range<usize>> {
+    pub(super) fn missing_rows(&self, air_level: u16, is_damaged: bool) -> Vec<Range<usize>> {
         let height = self.height as usize;
         let rows = |share: f64| (share * height as f64) as usize;
         let is_blank = |index: usize| is_uniform(self.row(index).iter());
-        let crosses_vehicle = |index: usize| covered_share(self.row(index.min(height - 1)).iter(), open) >= 0.25;
+        let crosses_vehicle = |index: usize| covered_share(self.row(index.min(height - 1)).iter(), air_level) >= 0.25;
         let is_in_caption = |band: &Range<usize>| {
-            let top = self.bar(Edge::Bottom).map(|thickness| height - thickness);
+            let top = self.bar_thickness(Edge::Bottom).map(|thickness| height - thickness);
             top.is_some_and(|top| band.start >= top && !(top + 1..height).all(is_blank))
         };
         let mut bands = runs(height, is_blank);
-        bands.retain(|band| band.len() >= GAP_ROWS_MIN && band.end > rows(BORDER_SHARES.0));
+        bands.retain(|band| band.len() >= GAP_ROWS_MIN && band.end > rows(BORDER_FRACTIONS.0));
         bands.retain(|band| {
             let (level, above) = (self.row(band.start)[0], band.start.saturating_sub(2));
-            if is_air(level, open) {
+            if is_air(level, air_level) {
                 return match (band.start == 0, band.end == height) {
-                    (true, _) => band.len() > rows(MARGIN_SHARES.0) && crosses_vehicle(band.end + 1),
-                    (_, true) => band.len() > rows(MARGIN_SHARES.1) && crosses_vehicle(above),
+                    (true, _) => band.len() > rows(MARGIN_FRACTIONS.0) && crosses_vehicle(band.end + 1),
+                    (_, true) => band.len() > rows(MARGIN_FRACTIONS.1) && crosses_vehicle(above),
                     _ => {
-                        let is_inside = above > rows(BORDER_SHARES.0) && band.start < height - rows(BORDER_SHARES.1);
+                        let is_inside =
+                            above > rows(BORDER_FRACTIONS.0) && band.start < height - rows(BORDER_FRACTIONS.1);
                         is_inside && crosses_vehicle(above) && crosses_vehicle(band.end + 1)
                     }
                 };
@@ -59,27 +60,27 @@ impl Scan {
             // A border starts at a row boundary, whereas an interrupted copy can stop mid-row.
             let zeros_at_end = |index: usize| self.row(index).iter().rev().take_while(|pixel| **pixel == 0).count();
             let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_MIN.0;
-            is_damaged || starts_mid_row || (band.start < height - rows(BORDER_SHARES.1) && !is_in_caption(band))
+            is_damaged || starts_mid_row || (band.start < height - rows(BORDER_FRACTIONS.1) && !is_in_caption(band))
         });
         bands
     }
 
     /// Returns the first band of columns without data that has the vehicle on both sides.
-    pub(super) fn missing_columns(&self, open: u16) -> Option<Range<usize>> {
+    pub(super) fn missing_columns(&self, air_level: u16) -> Option<Range<usize>> {
         let width = self.width as usize;
         let bands = runs(width, |index| is_uniform(self.column(index)));
         bands
             .into_iter()
             .filter(|band| band.start > 0 && band.end < width)
             .find(|band| {
-                let (dark, white) = GAP_COLUMN_SHARES;
-                let share_min = if is_air(self.pixels[band.start], open) {
+                let (dark, white) = GAP_WIDTH_FRACTIONS_MIN;
+                let share_min = if is_air(self.pixels[band.start], air_level) {
                     white
                 } else {
                     dark
                 };
                 // A column through a container has some air at the top. A column with a weak beam has none.
-                let crosses_vehicle = |index: usize| (0.5..1.0).contains(&covered_share(self.column(index), open));
+                let crosses_vehicle = |index: usize| (0.5..1.0).contains(&covered_share(self.column(index), air_level));
                 band.len() as f64 >= share_min * width as f64
                     && crosses_vehicle(band.start - 1)
                     && crosses_vehicle(band.end)
@@ -88,19 +89,20 @@ impl Scan {
 
     /// Finds a black rectangle whose top edge and corner are too sharp to come from an X-ray beam. Returns its
     /// `(column, row)`.
-    pub(super) fn missing_tile(&self, open: u16) -> Option<(usize, usize)> {
+    pub(super) fn missing_tile(&self, air_level: u16) -> Option<(usize, usize)> {
         let (width, height) = (self.width as usize, self.height as usize);
         let columns = TILE_MIN.0.max(width / 32);
-        let end = height.saturating_sub(TILE_MIN.1.max((BORDER_SHARES.1 * height as f64) as usize));
+        let end = height.saturating_sub(TILE_MIN.1.max((BORDER_FRACTIONS.1 * height as f64) as usize));
         (GAP_ROWS_MIN..end).find_map(|row| {
             let is_edge = |column: usize| {
-                let is_cargo = |pixel: u16| pixel > open / 8 && !is_air(pixel, open);
+                let is_cargo = |pixel: u16| pixel > air_level / 8 && !is_air(pixel, air_level);
                 (row..row + TILE_MIN.1).all(|below| self.pixels[below * width + column] == 0)
                     && (row - GAP_ROWS_MIN..row).all(|above| is_cargo(self.pixels[above * width + column]))
             };
             (0..width).step_by(columns).find(|column| is_edge(*column))?;
             let is_side = |column: usize| {
-                (row..row + TILE_MIN.1).all(|below| self.row(below).get(column).is_some_and(|pixel| *pixel > open / 8))
+                (row..row + TILE_MIN.1)
+                    .all(|below| self.row(below).get(column).is_some_and(|pixel| *pixel > air_level / 8))
             };
             let has_corner = |edge: &Range<usize>| is_side(edge.start.saturating_sub(1)) || is_side(edge.end);
             let edge = runs(width, is_edge)
@@ -114,14 +116,14 @@ impl Scan {
     /// dark rails.
     pub(super) fn fill_rows(&mut self, gap: &Range<usize>, is_compressed: bool) {
         let (width, height) = (self.width as usize, self.height as usize);
-        let ragged = if is_compressed { RAGGED_ROWS } else { 1 };
-        let (start, end) = (gap.start.saturating_sub(ragged), (gap.end + 1).min(height));
-        let reach = height.div_ceil(32).min(gap.len());
+        let partial_rows = if is_compressed { PARTIAL_ROWS_MAX } else { 1 };
+        let (start, end) = (gap.start.saturating_sub(partial_rows), (gap.end + 1).min(height));
+        let search_rows = height.div_ceil(32).min(gap.len());
         for column in 0..width {
             let brightest = |rows: Range<usize>| rows.map(|row| usize::from(self.pixels[row * width + column])).max();
             let (above, below) = (
-                brightest(start.saturating_sub(reach)..start),
-                brightest(end..(end + reach).min(height)),
+                brightest(start.saturating_sub(search_rows)..start),
+                brightest(end..(end + search_rows).min(height)),
             );
             let Some((above, below)) = above.or(below).zip(below.or(above)) else {
                 return;
@@ -134,8 +136,8 @@ impl Scan {
     }
 }
 
-pub(super) fn is_air(pixel: u16, open: u16) -> bool {
-    f64::from(pixel) >= AIR_SPREAD * f64::from(open)
+pub(super) fn is_air(pixel: u16, air_level: u16) -> bool {
+    f64::from(pixel) >= AIR_BRIGHTNESS_RATIO_MIN * f64::from(air_level)
 }
 
 fn is_uniform<'a>(mut line: impl Iterator<Item = &'a u16>) -> bool {
@@ -144,15 +146,15 @@ fn is_uniform<'a>(mut line: impl Iterator<Item = &'a u16>) -> bool {
 }
 
 /// Returns the share of the pixels that are darker than air.
-pub(super) fn covered_share<'a>(pixels: impl ExactSizeIterator<Item = &'a u16>, open: u16) -> f64 {
+pub(super) fn covered_share<'a>(pixels: impl ExactSizeIterator<Item = &'a u16>, air_level: u16) -> f64 {
     let count = pixels.len().max(1);
-    pixels.filter(|pixel| !is_air(**pixel, open)).count() as f64 / count as f64
+    pixels.filter(|pixel| !is_air(**pixel, air_level)).count() as f64 / count as f64
 }
 
 /// Returns the maximal runs of indices in `0..count` that satisfy `predicate`.
-fn runs(count: usize, passes: impl Fn(usize) -> bool) -> Vec<Range<usize>> {
+fn runs(count: usize, predicate: impl Fn(usize) -> bool) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
-    for index in (0..count).filter(|index| passes(*index)) {
+    for index in (0..count).filter(|index| predicate(*index)) {
         match found.last_mut() {
             Some(last) if last.end == index => last.end += 1,
             _ => found.push(index..index + 1),

@@ -48,28 +48,28 @@ struct Layout {
 impl Layout {
     /// Parses the segment structure. Segments are skipped by length, because an embedded thumbnail has its own end
     /// marker.
-    fn of(bytes: &[u8]) -> Self {
-        let (mut layout, mut at, mut luminance) = (Self::default(), 2, None);
+    fn parse(bytes: &[u8]) -> Self {
+        let (mut layout, mut offset, mut luminance) = (Self::default(), 2, None);
         loop {
-            at = next_marker(bytes, at);
-            match bytes[at..] {
+            offset = next_marker(bytes, offset);
+            match bytes[offset..] {
                 [_, marker @ (0xd8 | 0xd9), ..] => {
-                    layout.end = Some(if marker == 0xd9 { at + 2 } else { at });
+                    layout.end = Some(if marker == 0xd9 { offset + 2 } else { offset });
                     return layout;
                 }
                 [_, marker, high, low, ..] => {
-                    let end = at + 2 + usize::from(u16::from_be_bytes([high, low]));
-                    let header = bytes.get(at + 4..end).unwrap_or_default();
-                    at = end;
+                    let end = offset + 2 + usize::from(u16::from_be_bytes([high, low]));
+                    let header = bytes.get(offset + 4..end).unwrap_or_default();
+                    offset = end;
                     match (marker, header) {
                         (PROGRESSIVE_FRAME, _) => {
                             (layout.is_progressive, layout.unfinished) = (true, u64::MAX);
                             luminance = header.get(6);
                         }
                         (START_OF_SCAN, [_, component, .., first, last, bits]) if layout.passes.len() <= PASSES_MAX => {
-                            at = next_marker(bytes, end);
+                            offset = next_marker(bytes, end);
                             layout.passes.push(Pass {
-                                data: end..at,
+                                data: end..offset,
                                 is_refinement: bits >> 4 != 0,
                             });
                             if Some(component) == luminance && bits & 0x0f == 0 {
@@ -94,19 +94,19 @@ fn next_marker(bytes: &[u8], from: usize) -> usize {
 
 /// Returns the offset after the first image.
 pub(super) fn end(bytes: &[u8]) -> Option<usize> {
-    Layout::of(bytes).end
+    Layout::parse(bytes).end
 }
 
 /// Returns whether `bytes` is a JPEG with all its passes and no run of zeros that could be unwritten space. Does not
 /// decode the image.
-pub(super) fn is_written(bytes: &[u8]) -> bool {
+pub(super) fn is_fully_written(bytes: &[u8]) -> bool {
     bytes.starts_with(&[0xff, 0xd8]) && {
         let Layout {
             passes,
             unfinished,
             end,
             ..
-        } = Layout::of(bytes);
+        } = Layout::parse(bytes);
         let has_zeros = |pass: &Pass| longest_zero_run(&bytes[pass.data.clone()]).is_some();
         end.is_some() && unfinished == 0 && !passes.is_empty() && !passes.iter().any(has_zeros)
     }
@@ -115,7 +115,7 @@ pub(super) fn is_written(bytes: &[u8]) -> bool {
 /// Decodes to the same samples as the `image` crate, but fails if the data is incomplete or corrupt.
 pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
     let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));
-    let layout = Layout::of(bytes);
+    let layout = Layout::parse(bytes);
     if layout.end.is_none() || layout.unfinished != 0 {
         return Err(damaged("truncated"));
     }
@@ -176,7 +176,7 @@ fn decode_samples(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, DecodeErro
 
 /// Returns a copy of a damaged file that ends before its unwritten block, if it has one.
 pub(super) fn before_damage(bytes: &[u8]) -> Vec<u8> {
-    let layout = Layout::of(bytes);
+    let layout = Layout::parse(bytes);
     let image = &bytes[..layout.end.unwrap_or(bytes.len())];
     let zeros = |first: &Pass| Some(first.data.start + longest_zero_run(&image[first.data.start..])?.start);
     [

@@ -8,45 +8,45 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 use super::Scan;
 
 /// `(lower limit for air, upper limit with the beam off)`, as pixel values.
-const BLANK: (u16, u16) = (TRANSMISSION_FULL / 4 * 3, TRANSMISSION_FULL / 10);
+const BLANK_THRESHOLDS: (u16, u16) = (TRANSMISSION_FULL / 4 * 3, TRANSMISSION_FULL / 10);
 /// A blank column may have one faulty pixel per this many rows.
-const FAULTY_ONE_IN: usize = 50;
+const ROWS_PER_FAULTY_PIXEL: usize = 50;
 /// The width of air to leave on each side of the vehicle when cropping.
-const AIR_UM: u32 = 300_000;
+const AIR_MARGIN_UM: u32 = 300_000;
 
 impl Scan {
     /// Returns the columns to analyse. If the image exceeds the maximum length, blank columns are cropped, starting on
     /// the right to preserve column indices where possible.
-    pub(super) fn columns_kept(&self, column_um: u32) -> Range<usize> {
+    pub(super) fn analysed_columns(&self, column_um: u32) -> Range<usize> {
         let (width, column_um) = (self.width as usize, column_um.max(1));
         let excess = width.saturating_sub((LENGTH_MAX_UM / u64::from(column_um)) as usize);
         if excess == 0 {
             return 0..width;
         }
-        let air = (AIR_UM / column_um) as usize;
-        let right = self.blank((0..width).rev()).saturating_sub(air).min(excess);
-        let left = self.blank(0..width).saturating_sub(air).min(excess - right);
+        let air = (AIR_MARGIN_UM / column_um) as usize;
+        let right = self.blank_width((0..width).rev()).saturating_sub(air).min(excess);
+        let left = self.blank_width(0..width).saturating_sub(air).min(excess - right);
         left..width - right
     }
 
     /// Counts the columns between the black bands. Returns at least 1.
-    pub(super) fn columns_lit(&self) -> u32 {
+    pub(super) fn exposed_width(&self) -> u32 {
         let columns = 0..self.width as usize;
-        let bands = self.band(columns.clone()) + self.band(columns.rev());
+        let bands = self.black_band_width(columns.clone()) + self.black_band_width(columns.rev());
         self.width.saturating_sub(bands as u32).max(1)
     }
 
     /// Counts the blank columns from an edge inwards: first a black band, then air.
-    fn blank(&self, inwards: impl Iterator<Item = usize> + Clone) -> usize {
-        let band = self.band(inwards.clone());
-        let is_air = |column: &usize| self.is_all(*column, |pixel| pixel > BLANK.0);
+    fn blank_width(&self, inwards: impl Iterator<Item = usize> + Clone) -> usize {
+        let band = self.black_band_width(inwards.clone());
+        let is_air = |column: &usize| self.column_mostly_matches(*column, |pixel| pixel > BLANK_THRESHOLDS.0);
         band + inwards.skip(band).take_while(is_air).count()
     }
 
     /// Counts the black columns from an edge inwards, plus the two in which the beam ramps up.
-    fn band(&self, inwards: impl Iterator<Item = usize>) -> usize {
+    fn black_band_width(&self, inwards: impl Iterator<Item = usize>) -> usize {
         match inwards
-            .take_while(|column| self.is_all(*column, |pixel| pixel < BLANK.1))
+            .take_while(|column| self.column_mostly_matches(*column, |pixel| pixel < BLANK_THRESHOLDS.1))
             .count()
         {
             0 => 0,
@@ -54,8 +54,8 @@ impl Scan {
         }
     }
 
-    fn is_all(&self, column: usize, passes: fn(u16) -> bool) -> bool {
+    fn column_mostly_matches(&self, column: usize, predicate: fn(u16) -> bool) -> bool {
         let pixels = self.pixels[column..].iter().step_by(self.width as usize);
-        pixels.filter(|pixel| !passes(**pixel)).count() * FAULTY_ONE_IN <= self.height as usize
+        pixels.filter(|pixel| !predicate(**pixel)).count() * ROWS_PER_FAULTY_PIXEL <= self.height as usize
     }
 }

@@ -7,7 +7,7 @@ use portcullis_detectors::radiography::{Outline, RadiographyInterpreter};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RowRange;
 
-use super::{ENDPOINT_KEV, Geometry, Pitch, Scan, ScanError};
+use super::{DEFAULT_ENDPOINT_KEV, Geometry, Pitch, Scan, ScanError};
 
 /// The inputs, other than the pixels, that determine an outline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,15 +26,15 @@ impl OutlineCache {
     pub(super) fn locate(&self, scan: &Scan, geometry: &Geometry, pitch: Pitch) -> Result<Outline, ScanError> {
         let key = Key {
             pitch,
-            endpoint_kev: geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV),
+            endpoint_kev: geometry.endpoint_kev.unwrap_or(DEFAULT_ENDPOINT_KEV),
             container_rows: geometry.container_rows,
         };
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, outline)) = entries.iter().find(|(known, _)| *known == key) {
+        if let Some((_, outline)) = entries.iter().find(|(cached_key, _)| *cached_key == key) {
             return outline.clone().ok_or(ScanError::NoContainer);
         }
         let mut interpreter = RadiographyInterpreter::new();
-        for strip in scan.cut(geometry, pitch, None)? {
+        for strip in scan.split_into_strips(geometry, pitch, None)? {
             interpreter.push_strip(&strip);
         }
         interpreter.finish();
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shared_cache_gives_the_same_results_and_locates_once_for_each_scale() {
+    fn shared_cache_preserves_results_and_has_one_entry_per_scale() {
         let scan = Scan::read(include_bytes!("../../../../docs/samples/honest.png")).unwrap();
         let declared = Geometry {
             size_type: Some("45G1".to_owned()),
@@ -59,7 +59,7 @@ mod tests {
         for geometry in [Geometry::default(), declared] {
             assert_eq!(scan.strips_with(&geometry, None, None, &shared), scan.strips(&geometry));
         }
-        assert_eq!(scan.containers(&shared), 1);
+        assert_eq!(scan.container_count(&shared), 1);
         // One entry for the rough scale, and one for the scale of a 40-foot high cube.
         assert_eq!(shared.0.lock().unwrap().len(), 2);
     }

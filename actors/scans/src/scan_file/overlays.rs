@@ -4,17 +4,17 @@
 use image::DynamicImage;
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use super::{AIR_SPREAD, Scan, ScanError, open_beam};
+use super::{AIR_BRIGHTNESS_RATIO_MIN, Scan, ScanError, open_beam};
 
 /// A pixel is coloured if its channels differ by more than this, on a scale to 65,535. JPEG chroma noise stays below
 /// this value.
-const COLOURED: u16 = 6_000;
+const COLOUR_THRESHOLD: u16 = 6_000;
 /// An image with a larger share of coloured pixels is in false colour, not just annotated.
 const COLOURED_SHARE_MAX: f64 = 0.05;
 /// The widest coloured line that is interpolated, in pixels.
-const LINE_MAX: usize = 6;
+const LINE_WIDTH_MAX: usize = 6;
 /// The minimum thickness of a bar, and of the air next to it, in pixels.
-const BAR_MIN: usize = 4;
+const BAR_THICKNESS_MIN: usize = 4;
 
 /// An edge of the image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(super) enum Edge {
 }
 
 /// Converts an image to 16-bit grey values in row-major order, removing coloured marks.
-pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<Vec<u16>, ScanError> {
+pub(super) fn to_greyscale(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<Vec<u16>, ScanError> {
     if has_varying_alpha(&image) {
         let detail = "the alpha channel was not read; if it holds a second energy, export that as a file of its own";
         findings.push(Finding::new(FindingCode::ElementUnused, "alpha", detail));
@@ -36,22 +36,22 @@ pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<V
     }
     let width = image.width() as usize;
     let (mut pixels, coloured) = match image {
-        DynamicImage::ImageRgb8(image) => without_colour(image.as_raw(), |channel| u16::from(channel) * 257),
-        other => without_colour(other.into_rgb16().as_raw(), |channel| channel),
+        DynamicImage::ImageRgb8(image) => grey_and_colour_mask(image.as_raw(), |channel| u16::from(channel) * 257),
+        other => grey_and_colour_mask(other.into_rgb16().as_raw(), |channel| channel),
     };
     if !coloured.contains(&true) {
         return Ok(pixels);
     }
-    let marked = || (0..coloured.len()).filter(|at| coloured[*at]);
+    let marked = || (0..coloured.len()).filter(|index| coloured[*index]);
     let count = marked().count();
     if count as f64 > COLOURED_SHARE_MAX * pixels.len() as f64 {
         return Err(ScanError::FalseColour);
     }
     let (mut left, mut right, mut solid) = (width, 0, 0);
-    for at in marked() {
-        (left, right) = (left.min(at % width), right.max(at % width));
-        match across_line(&pixels, &coloured, width, at) {
-            Some(value) => pixels[at] = value,
+    for index in marked() {
+        (left, right) = (left.min(index % width), right.max(index % width));
+        match interpolate_across_line(&pixels, &coloured, width, index) {
+            Some(value) => pixels[index] = value,
             None => solid += 1,
         }
     }
@@ -68,13 +68,13 @@ pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<V
 }
 
 /// Returns the grey value of each RGB pixel and a mask of the coloured pixels. `widen` converts a channel to 16 bits.
-fn without_colour<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (Vec<u16>, Vec<bool>) {
+fn grey_and_colour_mask<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (Vec<u16>, Vec<bool>) {
     let (rgb, _) = channels.as_chunks::<3>();
     let (mut pixels, mut coloured) = (vec![0; rgb.len()], vec![false; rgb.len()]);
     for ((pixel, coloured), rgb) in pixels.iter_mut().zip(&mut coloured).zip(rgb) {
         let [red, green, blue] = rgb.map(&widen);
         let (low, high) = (red.min(green), red.max(green));
-        *coloured = high.max(blue) - low.min(blue) > COLOURED;
+        *coloured = high.max(blue) - low.min(blue) > COLOUR_THRESHOLD;
         // Use the median channel, because a mean would turn chroma noise into grey levels that the file does not have.
         // A coloured area could hide anything, so use its darkest channel.
         *pixel = if *coloured {
@@ -96,11 +96,11 @@ fn has_varying_alpha(image: &DynamicImage) -> bool {
 
 /// Interpolates a coloured pixel from the nearest grey pixels on opposite sides. Returns `None` if the coloured area is
 /// wider than [`LINE_WIDTH_MAX`] in every direction.
-fn across_line(pixels: &[u16], coloured: &[bool], width: usize, at: usize) -> Option<u16> {
+fn interpolate_across_line(pixels: &[u16], coloured: &[bool], width: usize, index: usize) -> Option<u16> {
     let nearest = |right: isize, down: isize| {
-        (1..=LINE_MAX).find_map(|steps| {
-            let column = (at % width).checked_add_signed(right * steps.cast_signed())?;
-            let row = (at / width).checked_add_signed(down * steps.cast_signed())?;
+        (1..=LINE_WIDTH_MAX).find_map(|steps| {
+            let column = (index % width).checked_add_signed(right * steps.cast_signed())?;
+            let row = (index / width).checked_add_signed(down * steps.cast_signed())?;
             let other = row * width + column;
             (column < width && !*coloured.get(other)?).then(|| (steps, usize::from(pixels[other])))
         })
@@ -108,18 +108,23 @@ fn across_line(pixels: &[u16], coloured: &[bool], width: usize, at: usize) -> Op
     let spans = [(1, 0), (0, 1), (1, 1), (1, -1)]
         .into_iter()
         .filter_map(|(right, down)| {
-            let ((before, one), (after, other)) = (nearest(-right, -down)?, nearest(right, down)?);
-            Some((before + after, (one * after + other * before) / (before + after)))
+            let ((before, start_value), (after, other)) = (nearest(-right, -down)?, nearest(right, down)?);
+            Some((
+                before + after,
+                (start_value * after + other * before) / (before + after),
+            ))
         });
     let (span, value) = spans.min_by_key(|(span, _)| *span)?;
-    (span <= LINE_MAX + 1).then_some(value as u16)
+    (span <= LINE_WIDTH_MAX + 1).then_some(value as u16)
 }
 
 impl Scan {
     /// Crops a caption bar or border: a band of one grey level along a whole edge. Bands on the left or right must
     /// contain text. The band must border on air, because a band that touches the vehicle may be part of it.
-    pub(super) fn cut_bar(&mut self, edge: Edge, findings: &mut Vec<Finding>) {
-        let Some(thickness) = self.bar(edge) else { return };
+    pub(super) fn crop_bar(&mut self, edge: Edge, findings: &mut Vec<Finding>) {
+        let Some(thickness) = self.bar_thickness(edge) else {
+            return;
+        };
         let (width, height) = (self.width as usize, self.height as usize);
         let (columns, rows, name) = match edge {
             Edge::Top => (0..width, thickness..height, "top"),
@@ -128,8 +133,8 @@ impl Scan {
             Edge::Right => (0..width - thickness, 0..height, "right"),
         };
         (self.width, self.height) = (columns.len() as u32, rows.len() as u32);
-        self.rows_cut += rows.start as u32;
-        self.columns_cut += columns.start as u32;
+        self.cropped_rows += rows.start as u32;
+        self.cropped_columns += columns.start as u32;
         let kept = rows.flat_map(|row| &self.pixels[row * width..][columns.clone()]);
         self.pixels = kept.copied().collect();
         let pixels = thickness * self.binning as usize;
@@ -137,7 +142,7 @@ impl Scan {
         findings.push(Finding::new(FindingCode::ElementUnused, format!("{name} edge"), detail));
     }
 
-    pub(super) fn bar(&self, edge: Edge) -> Option<usize> {
+    pub(super) fn bar_thickness(&self, edge: Edge) -> Option<usize> {
         let (width, height) = (self.width as usize, self.height as usize);
         let (lines, length) = match edge {
             Edge::Top | Edge::Bottom => (height, width),
@@ -151,7 +156,7 @@ impl Scan {
                 Edge::Right => self.pixels[along * width + width - 1 - depth],
             })
         };
-        if lines < 4 * BAR_MIN || length == 0 {
+        if lines < 4 * BAR_THICKNESS_MIN || length == 0 {
             return None;
         }
         // Estimate the air level from lines in the middle of the image, which no bar reaches.
@@ -162,21 +167,23 @@ impl Scan {
         };
         let mut outermost = Vec::from_iter(line(0));
         let level = *outermost.select_nth_unstable(length / 2).1;
-        let (flat, like_air) = (air / 32, ((1.0 - AIR_SPREAD) * f64::from(air)) as u16);
-        if level.abs_diff(air) <= 2 * like_air {
+        let (bar_tolerance, air_tolerance) = (air / 32, ((1.0 - AIR_BRIGHTNESS_RATIO_MIN) * f64::from(air)) as u16);
+        if level.abs_diff(air) <= 2 * air_tolerance {
             return None;
         }
         // Text covers less than two thirds of a line, and leaves some lines free.
-        let thickness = (0..=lines / 4).find(|depth| share(*depth, level, flat) < 1.0 / 3.0)?;
-        let has_margin = (0..thickness).any(|depth| share(depth, level, flat) > 0.98);
+        let thickness = (0..=lines / 4).find(|depth| share(*depth, level, bar_tolerance) < 1.0 / 3.0)?;
+        let has_margin = (0..thickness).any(|depth| share(depth, level, bar_tolerance) > 0.98);
         // A side band without text is harmless padding added by the scanner.
-        let has_text = (0..thickness.saturating_sub(BAR_MIN)).any(|depth| share(depth, level, air / 4) < 0.98);
+        let has_text =
+            (0..thickness.saturating_sub(BAR_THICKNESS_MIN)).any(|depth| share(depth, level, air / 4) < 0.98);
         if matches!(edge, Edge::Left | Edge::Right) && !has_text {
             return None;
         }
         // Require less air at the bottom edge, where the wheels are.
         let air_min = if edge == Edge::Bottom { 0.5 } else { 0.85 };
-        let borders_air = (1..=BAR_MIN).all(|beyond| share(thickness + beyond, air, like_air) >= air_min);
-        (thickness >= BAR_MIN && has_margin && borders_air).then_some(thickness)
+        let borders_air =
+            (1..=BAR_THICKNESS_MIN).all(|beyond| share(thickness + beyond, air, air_tolerance) >= air_min);
+        (thickness >= BAR_THICKNESS_MIN && has_margin && borders_air).then_some(thickness)
     }
 }

@@ -13,19 +13,23 @@ const DIRECTORIES_MAX: usize = 64;
 
 /// Rejects a file with an extra page, frame or appended image, and returns a finding for other unread content.
 /// `decoded_len` is the number of bytes that the decoder consumed.
-pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Result<Option<Finding>, ScanError> {
+pub(super) fn check_extra_content(
+    bytes: &[u8],
+    format: ImageFormat,
+    decoded_len: usize,
+) -> Result<Option<Finding>, ScanError> {
     let end = match format {
-        ImageFormat::Tiff => return tiff(bytes),
+        ImageFormat::Tiff => return check_tiff_pages(bytes),
         ImageFormat::Png => png_end(bytes)?,
-        ImageFormat::Jpeg => jpeg::end(bytes).unwrap_or(decoded),
-        _ => decoded,
+        ImageFormat::Jpeg => jpeg::end(bytes).unwrap_or(decoded_len),
+        _ => decoded_len,
     };
     let rest = bytes.get(end..).unwrap_or_default();
     if rest.iter().all(|byte| *byte == 0 || byte.is_ascii_whitespace()) {
         return Ok(None);
     }
     let is_pnm = matches!(rest.trim_ascii_start(), [b'P', b'1'..=b'7', ..]);
-    if is_pnm || has_image(rest) || rest.windows(JPEG_MAGIC.len()).any(|one| one == JPEG_MAGIC) {
+    if is_pnm || has_image(rest) || rest.windows(JPEG_MAGIC.len()).any(|window| window == JPEG_MAGIC) {
         return Err(ScanError::SeveralImages);
     }
     let detail = format!("{} bytes after the image were not read", rest.len());
@@ -36,15 +40,16 @@ pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Resu
 /// data by chance.
 fn has_image(bytes: &[u8]) -> bool {
     (0..bytes.len()).map(|at| &bytes[at..]).any(|rest| {
-        let first_tag = |tiff: Tiff<'_>| tiff.number(tiff.first()?.checked_add(tiff.count_size())?, 2);
-        rest.starts_with(PNG_MAGIC) || matches!(Tiff::of(rest).and_then(first_tag), Some(254..=256))
+        let first_tag =
+            |tiff: Tiff<'_>| tiff.read_uint(tiff.first_directory_offset()?.checked_add(tiff.entry_count_size())?, 2);
+        rest.starts_with(PNG_MAGIC) || matches!(Tiff::parse(rest).and_then(first_tag), Some(254..=256))
     })
 }
 
 fn png_end(bytes: &[u8]) -> Result<usize, ScanError> {
-    let mut at = PNG_MAGIC.len();
-    while let Some(&[a, b, c, d, ref kind @ ..]) = bytes.get(at..).and_then(<[u8]>::first_chunk::<8>) {
-        at = at
+    let mut offset = PNG_MAGIC.len();
+    while let Some(&[a, b, c, d, ref kind @ ..]) = bytes.get(offset..).and_then(<[u8]>::first_chunk::<8>) {
+        offset = offset
             .saturating_add(u32::from_be_bytes([a, b, c, d]) as usize)
             .saturating_add(12);
         match kind {
@@ -53,16 +58,16 @@ fn png_end(bytes: &[u8]) -> Result<usize, ScanError> {
             _ => {}
         }
     }
-    Ok(at)
+    Ok(offset)
 }
 
 pub(super) fn is_tiff(bytes: &[u8]) -> bool {
-    Tiff::of(bytes).is_some()
+    Tiff::parse(bytes).is_some()
 }
 
 /// Returns the compression code of a TIFF file's first page, and its strips or tiles.
 pub(super) fn tiff_chunks(bytes: &[u8]) -> Option<(usize, impl Iterator<Item = &[u8]>)> {
-    let tiff = Tiff::of(bytes)?;
+    let tiff = Tiff::parse(bytes)?;
     let (starts, sizes) = Tiff::CHUNK_TAGS
         .into_iter()
         .find_map(|(starts, sizes)| tiff.values(starts).zip(tiff.values(sizes)))?;
@@ -74,43 +79,47 @@ pub(super) fn tiff_chunks(bytes: &[u8]) -> Option<(usize, impl Iterator<Item = &
 }
 
 /// Splits a two-page TIFF file into two single-page files. Returns `None` for any other file.
-pub(crate) fn two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
+pub(crate) fn split_two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
     let (bytes, None) = decompress(bytes).ok()? else {
         return None;
     };
-    let tiff = Tiff::of(&bytes)?;
-    let first = tiff.first()?;
-    let (_, further) = tiff.directory(first)?;
-    let entries = tiff.number(first, tiff.count_size())?;
-    let link = first + tiff.count_size() + entries * (4 + 2 * tiff.wide);
-    let second = tiff.number(link, tiff.wide).filter(|second| further == [*second])?;
+    let tiff = Tiff::parse(&bytes)?;
+    let first = tiff.first_directory_offset()?;
+    let (_, linked) = tiff.directory(first)?;
+    let entries = tiff.read_uint(first, tiff.entry_count_size())?;
+    let link = first + tiff.entry_count_size() + entries * (4 + 2 * tiff.offset_size);
+    let second = tiff
+        .read_uint(link, tiff.offset_size)
+        .filter(|second| linked == [*second])?;
     if tiff.directory(second)? != (false, Vec::new()) {
         return None;
     }
-    let (mut one, mut other) = (bytes.to_vec(), bytes.to_vec());
-    one[link..][..tiff.wide].fill(0);
-    other.copy_within(link..link + tiff.wide, tiff.wide);
-    Some([one, other])
+    let (mut first_page, mut second_page) = (bytes.to_vec(), bytes.to_vec());
+    first_page[link..][..tiff.offset_size].fill(0);
+    second_page.copy_within(link..link + tiff.offset_size, tiff.offset_size);
+    Some([first_page, second_page])
 }
 
-fn tiff(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
-    let Some(tiff) = Tiff::of(bytes) else { return Ok(None) };
-    let mut directories = Vec::from_iter(tiff.first());
-    let mut read = 0;
-    while let Some(&at) = directories.get(read) {
+fn check_tiff_pages(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
+    let Some(tiff) = Tiff::parse(bytes) else {
+        return Ok(None);
+    };
+    let mut directories = Vec::from_iter(tiff.first_directory_offset());
+    let mut visited = 0;
+    while let Some(&offset) = directories.get(visited) {
         // An unreadable directory may be another page of a truncated file.
-        let (is_preview, further) = tiff.directory(at).ok_or(ScanError::SeveralImages)?;
-        directories.extend(further);
-        if directories.len() > DIRECTORIES_MAX || (directories.len() > 1 && is_preview == (read == 0)) {
+        let (is_preview, linked) = tiff.directory(offset).ok_or(ScanError::SeveralImages)?;
+        directories.extend(linked);
+        if directories.len() > DIRECTORIES_MAX || (directories.len() > 1 && is_preview == (visited == 0)) {
             return Err(ScanError::SeveralImages);
         }
-        read += 1;
+        visited += 1;
     }
     if has_image(&bytes[1..]) {
         return Err(ScanError::SeveralImages);
     }
-    Ok((read > 1).then(|| {
-        let detail = format!("pages that are marked as previews were not read: {}", read - 1);
+    Ok((visited > 1).then(|| {
+        let detail = format!("pages that are marked as previews were not read: {}", visited - 1);
         Finding::new(FindingCode::ElementUnused, "pages", detail)
     }))
 }
@@ -120,7 +129,7 @@ struct Tiff<'a> {
     bytes: &'a [u8],
     little_endian: bool,
     /// The size of an offset in bytes: 4, or 8 in BigTIFF.
-    wide: usize,
+    offset_size: usize,
 }
 
 impl<'a> Tiff<'a> {
@@ -130,22 +139,22 @@ impl<'a> Tiff<'a> {
     /// The `(offsets, byte counts)` tags for strips and for tiles.
     const CHUNK_TAGS: [(usize, usize); 2] = [(273, 279), (324, 325)];
 
-    fn of(bytes: &'a [u8]) -> Option<Self> {
+    fn parse(bytes: &'a [u8]) -> Option<Self> {
         let (little_endian, version) = match bytes {
             [b'I', b'I', version @ (42 | 43), 0, ..] => (true, version),
             [b'M', b'M', 0, version @ (42 | 43), ..] => (false, version),
             _ => return None,
         };
-        let wide = if *version == 42 { 4 } else { 8 };
+        let offset_size = if *version == 42 { 4 } else { 8 };
         Some(Self {
             bytes,
             little_endian,
-            wide,
+            offset_size,
         })
     }
 
-    fn number(self, at: usize, size: usize) -> Option<usize> {
-        let digits = self.bytes.get(at..)?.get(..size)?.iter();
+    fn read_uint(self, offset: usize, size: usize) -> Option<usize> {
+        let digits = self.bytes.get(offset..)?.get(..size)?.iter();
         let push = |number: u64, byte: &u8| number << 8 | u64::from(*byte);
         let number = match self.little_endian {
             true => digits.rev().fold(0, push),
@@ -154,55 +163,58 @@ impl<'a> Tiff<'a> {
         number.try_into().ok()
     }
 
-    fn first(self) -> Option<usize> {
-        self.number(self.wide, self.wide)
+    fn first_directory_offset(self) -> Option<usize> {
+        self.read_uint(self.offset_size, self.offset_size)
     }
 
-    fn count_size(self) -> usize {
-        if self.wide == 4 { 2 } else { 8 }
+    fn entry_count_size(self) -> usize {
+        if self.offset_size == 4 { 2 } else { 8 }
     }
 
     /// Returns the integers of a tag in the first directory.
     fn values(self, tag: usize) -> Option<Vec<usize>> {
-        let first = self.first()?;
-        let entries = self.number(first, self.count_size())?;
-        let offsets = (first + self.count_size()..self.bytes.len()).step_by(4 + 2 * self.wide);
-        let entry = offsets.take(entries).find(|at| self.number(*at, 2) == Some(tag))?;
-        let size = match self.number(entry + 2, 2)? {
+        let first = self.first_directory_offset()?;
+        let entries = self.read_uint(first, self.entry_count_size())?;
+        let offsets = (first + self.entry_count_size()..self.bytes.len()).step_by(4 + 2 * self.offset_size);
+        let entry = offsets.take(entries).find(|at| self.read_uint(*at, 2) == Some(tag))?;
+        let size = match self.read_uint(entry + 2, 2)? {
             3 => 2,
             4 => 4,
             16 => 8,
             _ => return None,
         };
-        let (count, value) = (self.number(entry + 4, self.wide)?, entry + 4 + self.wide);
-        let start = if count <= self.wide / size {
+        let (count, value) = (
+            self.read_uint(entry + 4, self.offset_size)?,
+            entry + 4 + self.offset_size,
+        );
+        let start = if count <= self.offset_size / size {
             value
         } else {
-            self.number(value, self.wide)?
+            self.read_uint(value, self.offset_size)?
         };
         (0..count)
-            .map(|index| self.number(start + index * size, size))
+            .map(|index| self.read_uint(start + index * size, size))
             .collect()
     }
 
     /// Parses the directory at `at`. Returns whether it describes a reduced-resolution preview, and the offsets of the
     /// directories that it links to.
     fn directory(self, at: usize) -> Option<(bool, Vec<usize>)> {
-        let count = self.number(at, self.count_size())?;
-        let (mut entry, mut is_preview, mut further) = (at + self.count_size(), false, Vec::new());
+        let count = self.read_uint(at, self.entry_count_size())?;
+        let (mut entry, mut is_preview, mut linked) = (at + self.entry_count_size(), false, Vec::new());
         for _ in 0..count {
-            let value = entry + 4 + self.wide;
-            match self.number(entry, 2)? {
-                Self::SUBFILE_TYPE => is_preview = self.number(value, 4)? & 1 == 1,
+            let value = entry + 4 + self.offset_size;
+            match self.read_uint(entry, 2)? {
+                Self::SUBFILE_TYPE => is_preview = self.read_uint(value, 4)? & 1 == 1,
                 // Multiple sub-directories are not supported.
-                Self::SUB_DIRECTORIES if self.number(entry + 4, self.wide)? > 1 => return None,
-                Self::SUB_DIRECTORIES => further.push(self.number(value, self.wide)?),
+                Self::SUB_DIRECTORIES if self.read_uint(entry + 4, self.offset_size)? > 1 => return None,
+                Self::SUB_DIRECTORIES => linked.push(self.read_uint(value, self.offset_size)?),
                 _ => {}
             }
-            entry = value + self.wide;
+            entry = value + self.offset_size;
         }
-        further.extend(self.number(entry, self.wide));
-        further.retain(|offset| *offset != 0);
-        Some((is_preview, further))
+        linked.extend(self.read_uint(entry, self.offset_size));
+        linked.retain(|offset| *offset != 0);
+        Some((is_preview, linked))
     }
 }

@@ -53,21 +53,21 @@ pub(crate) enum Defect {
 
 impl Scan {
     /// Checks the black level, the number of grey levels and the white level.
-    pub(super) fn grey_defect(&self, open: u16) -> Option<Defect> {
+    pub(super) fn grey_defect(&self, air_level: u16) -> Option<Defect> {
         let (width, height) = (self.width as usize, self.height as usize);
         // Exclude dead rows, borders and beam-off columns, which are black even in a washed-out image.
-        let is_lit = |pixel: &u16| *pixel > open / 4;
+        let is_lit = |pixel: &u16| *pixel > air_level / 4;
         let step = (self.pixels.len() / SAMPLES_MIN).isqrt().max(1);
         let rows = (0..height).step_by(step).map(|index| self.row(index));
         let rows = Vec::from_iter(rows.filter(|row| row.iter().any(is_lit)));
         let columns = Vec::from_iter(
             (0..width)
                 .step_by(step)
-                .filter(|at| rows.iter().any(|row| is_lit(&row[*at]))),
+                .filter(|column| rows.iter().any(|row| is_lit(&row[*column]))),
         );
         let mut counts = vec![0_u32; 1 << 16];
         for row in &rows {
-            columns.iter().for_each(|at| counts[usize::from(row[*at])] += 1);
+            columns.iter().for_each(|column| counts[usize::from(row[*column])] += 1);
         }
         let levels = Vec::from_iter((0..=u16::MAX).filter(|level| counts[usize::from(*level)] > 0));
         let quantile = |share: f64| {
@@ -77,7 +77,7 @@ impl Scan {
                 f64::from(seen) > share * (rows.len() * columns.len()) as f64
             })
         };
-        let relative = |level: u16| f64::from(level) / f64::from(open);
+        let relative = |level: u16| f64::from(level) / f64::from(air_level);
         let (black, dark, dense) = (quantile(0.0005)?, quantile(0.005)?, quantile(0.02)?);
         // An image of only air is not defective. The interpreter reports the missing container.
         if relative(black) > 0.96 {
@@ -89,27 +89,27 @@ impl Scan {
             let percent = (100.0 * relative(dark)).round() as u32;
             return Some(Defect::Pale { black, percent });
         }
-        let is_jump = |pair: &[u16]| pair[0] < open / 2 && relative(pair[1] - pair[0]) > STEP_MAX;
+        let is_jump = |pair: &[u16]| pair[0] < air_level / 2 && relative(pair[1] - pair[0]) > STEP_MAX;
         if levels.len() < LEVELS_MIN || levels.windows(2).any(is_jump) {
             return Some(Defect::Coarse);
         }
-        is_overexposed(&rows[..rows.len() * 2 / 5], &columns, open, *levels.last()?).then_some(Defect::Overexposed)
+        is_overexposed(&rows[..rows.len() * 2 / 5], &columns, air_level, *levels.last()?).then_some(Defect::Overexposed)
     }
 }
 
 /// Returns whether the upper rows of an image show a roof with mostly saturated pixels below it.
-fn is_overexposed(rows: &[&[u16]], columns: &[usize], open: u16, white: u16) -> bool {
+fn is_overexposed(rows: &[&[u16]], columns: &[usize], air_level: u16, white: u16) -> bool {
     let mut has_roof = vec![false; columns.len()];
     let (mut inside, mut saturated) = (0, 0);
     // Skip lines that span the whole image, since they cannot be a roof.
     for row in rows
         .iter()
-        .filter(|row| covered_share(columns.iter().map(|at| &row[*at]), open) < 0.98)
+        .filter(|row| covered_share(columns.iter().map(|column| &row[*column]), air_level) < 0.98)
     {
-        for (at, has_roof) in columns.iter().zip(&mut has_roof) {
-            *has_roof |= !is_air(row[*at], open);
+        for (column, has_roof) in columns.iter().zip(&mut has_roof) {
+            *has_roof |= !is_air(row[*column], air_level);
             inside += usize::from(*has_roof);
-            saturated += usize::from(*has_roof && row[*at] == white);
+            saturated += usize::from(*has_roof && row[*column] == white);
         }
     }
     inside * 5 > rows.len() * columns.len() && saturated as f64 > SATURATED_SHARE_MAX * inside as f64

@@ -10,21 +10,21 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 use super::{Geometry, OutlineCache, Pitch, Scan, ScanError};
 
 /// The `(length, height)` initially assumed for the image in order to locate the container.
-const VEHICLE_UM: (u32, u32) = (17_000_000, 4_400_000);
+const ASSUMED_VEHICLE_SIZE_UM: (u32, u32) = (17_000_000, 4_400_000);
 /// A door frame of about 15 cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container. This threshold
 /// separates the two. An end frame deeper than `DOOR_SHARE_MAX` is a reefer unit.
-const DOOR_SHARE_SHORT: f64 = 0.018;
+const DOOR_SHARE_20FT_MIN: f64 = 0.018;
 const DOOR_SHARE_MAX: f64 = 0.042;
 /// The search region for an end frame: its depth as a fraction of the length, and (below) its rows as fractions of the
 /// height.
-const END_REACH: f64 = 0.06;
-const END_ROWS: (f64, f64) = (0.05, 0.25);
+const END_SEARCH_DEPTH: f64 = 0.06;
+const END_SEARCH_ROWS: (f64, f64) = (0.05, 0.25);
 /// A 40-foot container fills at least this share of the image width. Otherwise the image would be longer than any
 /// vehicle.
 const LONG_SHARE_MIN: f64 = 0.45;
 /// Assumptions for a container with one end outside the image:
 /// `(maximum visible fraction of its length, maximum pixel width-to-height ratio)`.
-const CUT_OFF: (f64, f64) = (0.85, 2.0);
+const PARTIAL_VIEW_LIMITS: (f64, f64) = (0.85, 2.0);
 /// A container that fills this share of the image width has both ends outside the image.
 const CROPPED_SHARE: f64 = 0.98;
 
@@ -39,22 +39,22 @@ impl Scan {
                 [0, 1].map(|axis| stated[axis].unwrap_or(derived[axis]))
             }
         };
-        for (field, um, pixels, most) in [
+        for (field, um, pixels, max_um) in [
             (
                 "column_um",
                 column_um,
-                self.columns_kept(column_um).len() as u32,
+                self.analysed_columns(column_um).len() as u32,
                 LENGTH_MAX_UM,
             ),
             ("row_um", row_um, self.height, HEIGHT_MAX_UM),
         ] {
-            if !PITCH_UM.contains(&um) || u64::from(um) * u64::from(pixels) > most {
-                let why = format!(
+            if !PITCH_UM.contains(&um) || u64::from(um) * u64::from(pixels) > max_um {
+                let reason = format!(
                     "{pixels} pixels of {um} micrometres; pixels of {PITCH_UM:?} micrometres over at most {} m \
                      are supported, so check the size type and the pixel size",
-                    most / 1_000_000
+                    max_um / 1_000_000
                 );
-                return Err(ScanError::Geometry { field, why });
+                return Err(ScanError::Geometry { field, why: reason });
             }
         }
         Ok(Pitch { column_um, row_um })
@@ -68,9 +68,11 @@ impl Scan {
         };
         // Locate the container again, because the floor is found more precisely once the scale is roughly correct.
         let [column_um, row_um] = self.nominal_pitch(&outline, code)?;
-        let closer = outlines.locate(self, geometry, Pitch { column_um, row_um });
-        let closer = closer.ok().filter(|closer| closer.boxes.len() == outline.boxes.len());
-        self.nominal_pitch(&closer.unwrap_or(outline), code)
+        let refined = outlines.locate(self, geometry, Pitch { column_um, row_um });
+        let refined = refined
+            .ok()
+            .filter(|refined| refined.boxes.len() == outline.boxes.len());
+        self.nominal_pitch(&refined.unwrap_or(outline), code)
     }
 
     /// Returns the column and row spacing, in micrometres, at which the outlined containers have the nominal size of
@@ -89,7 +91,7 @@ impl Scan {
             true => column_mm,
             false if columns >= CROPPED_SHARE * f64::from(self.width) => return Err(ScanError::Cropped),
             // Scaling the visible part to the nominal length would make it look like the whole container.
-            false => (CUT_OFF.0 * column_mm).min(CUT_OFF.1 * row_mm),
+            false => (PARTIAL_VIEW_LIMITS.0 * column_mm).min(PARTIAL_VIEW_LIMITS.1 * row_mm),
         };
         Ok([column_mm, row_mm].map(|mm| (mm * 1_000.0).round() as u32))
     }
@@ -102,7 +104,7 @@ impl Scan {
     }
 
     /// Returns the number of containers in the image, up to two.
-    pub(crate) fn containers(&self, outlines: &OutlineCache) -> usize {
+    pub(crate) fn container_count(&self, outlines: &OutlineCache) -> usize {
         let outline = outlines.locate(self, &Geometry::default(), self.rough_pitch());
         outline.map_or(0, |outline| outline.boxes.len())
     }
@@ -110,8 +112,9 @@ impl Scan {
     fn rough_pitch(&self) -> Pitch {
         let rough = |whole_um: u32, pixels: u32| (whole_um / pixels).clamp(*PITCH_UM.start(), *PITCH_UM.end());
         Pitch {
-            column_um: rough(VEHICLE_UM.0, self.columns_lit()).min(rough(LENGTH_MAX_UM as u32, self.width)),
-            row_um: rough(VEHICLE_UM.1, self.height),
+            column_um: rough(ASSUMED_VEHICLE_SIZE_UM.0, self.exposed_width())
+                .min(rough(LENGTH_MAX_UM as u32, self.width)),
+            row_um: rough(ASSUMED_VEHICLE_SIZE_UM.1, self.height),
         }
     }
 
@@ -120,7 +123,8 @@ impl Scan {
     fn size_type_of(&self, geometry: &Geometry, outline: &Outline, outlines: &OutlineCache) -> &'static str {
         let long = match outline.boxes.as_slice() {
             [corners] => {
-                size(corners).0 >= LONG_SHARE_MIN * f64::from(self.width) && self.door_share(corners) < DOOR_SHARE_SHORT
+                size(corners).0 >= LONG_SHARE_MIN * f64::from(self.width)
+                    && self.door_share(corners) < DOOR_SHARE_20FT_MIN
             }
             _ => false,
         };
@@ -138,23 +142,26 @@ impl Scan {
     /// Returns the depth of the door frame, taken to be the denser end, as a fraction of the container's length.
     fn door_share(&self, corners: &Corners) -> f64 {
         let (columns, rows) = size(corners);
-        let reach = (END_REACH * columns).ceil() as i64;
-        let of_end = |top: (u32, u32), bottom: (u32, u32), inwards: i64| {
-            let lean = (f64::from(bottom.0) - f64::from(top.0)) / rows;
-            let down = (END_ROWS.0 * rows) as u32..=(END_ROWS.1 * rows) as u32;
+        let search_columns = (END_SEARCH_DEPTH * columns).ceil() as i64;
+        let measure_end = |top: (u32, u32), bottom: (u32, u32), inwards: i64| {
+            let slope = (f64::from(bottom.0) - f64::from(top.0)) / rows;
+            let search_rows = (END_SEARCH_ROWS.0 * rows) as u32..=(END_SEARCH_ROWS.1 * rows) as u32;
             // The attenuation at each distance from the end, starting slightly outside the container.
-            let profile = (-reach / 4..reach).map(|depth| {
-                let at = |row: u32| {
-                    let column = i64::from(top.0) + inwards * depth + (lean * f64::from(row)).round() as i64;
+            let profile = (-search_columns / 4..search_columns).map(|depth| {
+                let attenuation_at = |row: u32| {
+                    let column = i64::from(top.0) + inwards * depth + (slope * f64::from(row)).round() as i64;
                     self.attenuation(column, top.1 + row)
                 };
-                down.clone().map(at).sum::<f64>()
+                search_rows.clone().map(attenuation_at).sum::<f64>()
             });
             let (height, width) = peak(&profile.collect::<Vec<f64>>());
             (height * width, width / columns)
         };
         let [top_left, top_right, bottom_right, bottom_left] = *corners;
-        let ends = [of_end(top_left, bottom_left, 1), of_end(top_right, bottom_right, -1)];
+        let ends = [
+            measure_end(top_left, bottom_left, 1),
+            measure_end(top_right, bottom_right, -1),
+        ];
         let frames = ends.into_iter().filter(|(_, share)| *share <= DOOR_SHARE_MAX);
         frames
             .max_by(|a, b| a.0.total_cmp(&b.0))

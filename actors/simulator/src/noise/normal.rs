@@ -7,7 +7,7 @@ use super::Noise;
 
 const LAYERS: usize = 256;
 /// The x at which the base layer's tail begins, chosen so that all layers have equal area.
-const TAIL: f64 = 3.654_152_885_361_009;
+const TAIL_START: f64 = 3.654_152_885_361_009;
 
 /// A standard normal sampler for callers that need thousands of samples.
 #[derive(Debug, Clone, Copy)]
@@ -22,24 +22,24 @@ struct Layers {
     heights: [f64; LAYERS + 1],
 }
 
-fn bell(x: f64) -> f64 {
+fn density(x: f64) -> f64 {
     libm::exp(-0.5 * x * x)
 }
 
 impl Layers {
     fn new() -> Self {
-        let tail = libm::sqrt(std::f64::consts::FRAC_PI_2) * libm::erfc(TAIL / std::f64::consts::SQRT_2);
-        let area = TAIL * bell(TAIL) + tail;
+        let tail = libm::sqrt(std::f64::consts::FRAC_PI_2) * libm::erfc(TAIL_START / std::f64::consts::SQRT_2);
+        let area = TAIL_START * density(TAIL_START) + tail;
         let mut widths = [0.0; LAYERS + 1];
-        widths[0] = area / bell(TAIL);
-        widths[1] = TAIL;
+        widths[0] = area / density(TAIL_START);
+        widths[1] = TAIL_START;
         for layer in 2..LAYERS {
-            let below = widths[layer - 1];
-            widths[layer] = libm::sqrt(-2.0 * libm::log(area / below + bell(below)));
+            let previous_width = widths[layer - 1];
+            widths[layer] = libm::sqrt(-2.0 * libm::log(area / previous_width + density(previous_width)));
         }
         Self {
             widths,
-            heights: widths.map(bell),
+            heights: widths.map(density),
         }
     }
 }
@@ -63,10 +63,10 @@ impl Normal {
                 return x;
             }
             if layer == 0 {
-                return libm::copysign(beyond(noise), x);
+                return libm::copysign(sample_tail(noise), x);
             }
             let height = heights[layer] + (heights[layer + 1] - heights[layer]) * noise.unit();
-            if height < bell(x) {
+            if height < density(x) {
                 return x;
             }
         }
@@ -75,11 +75,11 @@ impl Normal {
 
 /// Samples from the tail (Marsaglia, Technometrics 6 (1964) 101).
 #[cold]
-fn beyond(noise: &mut Noise) -> f64 {
+fn sample_tail(noise: &mut Noise) -> f64 {
     loop {
-        let further = noise.exponential() / TAIL;
-        if 2.0 * noise.exponential() > further * further {
-            return TAIL + further;
+        let excess = noise.exponential() / TAIL_START;
+        if 2.0 * noise.exponential() > excess * excess {
+            return TAIL_START + excess;
         }
     }
 }
@@ -89,29 +89,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn layers_have_one_area_and_end_at_the_top_of_the_bell() {
+    fn all_layers_have_equal_area() {
         let Layers { widths, heights } = Layers::new();
         let area = widths[0] * heights[1];
         for layer in 1..LAYERS {
-            let this = widths[layer] * (heights[layer + 1] - heights[layer]);
-            assert!((this / area - 1.0).abs() < 1e-6, "{layer}: {this} {area}");
+            let layer_area = widths[layer] * (heights[layer + 1] - heights[layer]);
+            assert!((layer_area / area - 1.0).abs() < 1e-6, "{layer}: {layer_area} {area}");
         }
     }
 
     #[test]
-    fn values_are_as_common_as_under_the_bell() {
-        let (normal, mut noise) = (Normal::new(), Noise::of_visit(7, "test", 0));
+    fn samples_match_normal_cdf() {
+        let (normal, mut noise) = (Normal::new(), Noise::for_visit(7, "test", 0));
         let n = 1_000_000;
         let mut values: Vec<f64> = (0..n).map(|_| normal.draw(&mut noise)).collect();
         values.sort_by(f64::total_cmp);
         for limit in [-4.0_f64, -3.7, -3.0, -1.0, -0.1, 0.0, 0.5, 2.0, 3.5, 3.7, 4.2] {
             let share = 0.5 * libm::erfc(-limit / std::f64::consts::SQRT_2);
-            let wanted = share * f64::from(n);
-            let found = values.partition_point(|value| *value < limit) as f64;
-            let sigma = (wanted * (1.0 - share)).sqrt();
+            let expected = share * f64::from(n);
+            let actual = values.partition_point(|value| *value < limit) as f64;
+            let sigma = (expected * (1.0 - share)).sqrt();
             assert!(
-                (found - wanted).abs() < 4.5 * sigma,
-                "below {limit}: {found} of {wanted}"
+                (actual - expected).abs() < 4.5 * sigma,
+                "below {limit}: {actual} of {expected}"
             );
         }
     }

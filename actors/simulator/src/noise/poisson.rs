@@ -8,7 +8,7 @@ use super::Noise;
 pub(super) struct Poisson {
     mean: f64,
     /// Set only for the multiplication method.
-    least: f64,
+    exp_neg_mean: f64,
     a: f64,
     b: f64,
     inverse_alpha: f64,
@@ -17,7 +17,7 @@ pub(super) struct Poisson {
 
 impl Poisson {
     /// Smaller means use the multiplication method.
-    const SMALL: f64 = 10.0;
+    const PTRS_MIN_MEAN: f64 = 10.0;
 
     /// Creates the distribution. If `mean` is not positive, every sample is 0.
     pub(super) fn new(mean: f64) -> Self {
@@ -25,7 +25,11 @@ impl Poisson {
         let b = 0.931 + 2.53 * libm::sqrt(mean);
         Self {
             mean,
-            least: if mean < Self::SMALL { libm::exp(-mean) } else { 0.0 },
+            exp_neg_mean: if mean < Self::PTRS_MIN_MEAN {
+                libm::exp(-mean)
+            } else {
+                0.0
+            },
             a: -0.059 + 0.024_83 * b,
             b,
             inverse_alpha: 1.123_9 + 1.132_8 / (b - 3.4),
@@ -38,10 +42,10 @@ impl Poisson {
         if self.mean <= 0.0 {
             return 0;
         }
-        if self.mean < Self::SMALL {
+        if self.mean < Self::PTRS_MIN_MEAN {
             let mut count = 0;
             let mut product = noise.unit();
-            while product > self.least {
+            while product > self.exp_neg_mean {
                 count += 1;
                 product *= noise.unit();
             }
@@ -71,10 +75,12 @@ impl Poisson {
 
 /// Returns ln k! for an integer k, from a table below 10 and from Stirling's series otherwise (error below 1e-10).
 fn log_factorial(k: f64) -> f64 {
-    const SMALL: [f64; 10] = [1.0, 1.0, 2.0, 6.0, 24.0, 120.0, 720.0, 5_040.0, 40_320.0, 362_880.0];
+    const FACTORIALS: [f64; 10] = [1.0, 1.0, 2.0, 6.0, 24.0, 120.0, 720.0, 5_040.0, 40_320.0, 362_880.0];
     const HALF_LOG_TWO_PI: f64 = 0.918_938_533_204_672_7;
     if k < 10.0 {
-        return SMALL.get(k as usize).map_or(0.0, |factorial| libm::log(*factorial));
+        return FACTORIALS
+            .get(k as usize)
+            .map_or(0.0, |factorial| libm::log(*factorial));
     }
     let n = k + 1.0;
     let square = n * n;

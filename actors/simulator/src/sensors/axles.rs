@@ -6,73 +6,84 @@
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-const TRACTOR_AXLES_M: f64 = 3.75;
+const TRACTOR_WHEELBASE_M: f64 = 3.75;
 /// Distance of the kingpin ahead of the tractor's rear axle.
 const KING_PIN_LEAD_M: f64 = 0.6;
 /// The tractor's share of the vehicle mass, and the front axle's share of the tractor mass.
 const TRACTOR_SHARE: f64 = 0.56;
 const TRACTOR_FRONT_SHARE: f64 = 0.7;
 /// Measured from the road. Determines the load transfer under braking.
-const HEIGHT_M: f64 = 1.9;
+const CENTRE_OF_MASS_HEIGHT_M: f64 = 1.9;
 /// Standard deviation of the truck's braking or acceleration on the weighbridge, in m/s².
-const BRAKING_M_S2: f64 = 0.12;
+const BRAKING_SD_M_S2: f64 = 0.12;
 const GRAVITY_M_S2: f64 = 9.81;
 /// Share of containers that are loaded unevenly.
-const CARELESS_PERMILLE: u32 = 60;
+const UNEVEN_LOAD_PERMILLE: u32 = 60;
 
 /// Chassis geometry relative to the kingpin.
 struct Chassis {
     /// Distance from the kingpin to the middle trailer axle.
-    supports_m: f64,
+    wheelbase_m: f64,
     /// Distance of the container's front ahead of the kingpin; negative if behind.
-    before_pin_m: f64,
+    front_overhang_m: f64,
 }
 
 /// Returns the loads on the five axles, from front to rear.
-pub(super) fn carried_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
+pub(super) fn axle_loads_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
     let length_m = f64::from(visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm)) / 1_000.0;
     let chassis = if length_m < 9.0 {
         Chassis {
-            supports_m: noise.range(4.3, 5.2),
-            before_pin_m: noise.range(-0.4, 0.1),
+            wheelbase_m: noise.range(4.3, 5.2),
+            front_overhang_m: noise.range(-0.4, 0.1),
         }
     } else {
         Chassis {
-            supports_m: noise.range(7.7, 8.4),
-            before_pin_m: noise.range(0.8, 1.2),
+            wheelbase_m: noise.range(7.7, 8.4),
+            front_overhang_m: noise.range(0.8, 1.2),
         }
     };
     let vehicle = visit.truck.mass_g as f64 / 1_000.0;
     let (tractor, trailer) = (vehicle * TRACTOR_SHARE, vehicle * (1.0 - TRACTOR_SHARE));
-    let behind_pin = |behind_box_front_m: f64| behind_box_front_m - chassis.before_pin_m;
+    let behind_pin = |behind_box_front_m: f64| behind_box_front_m - chassis.front_overhang_m;
     let mut loads = vec![
-        (trailer, 0.68 * chassis.supports_m),
+        (trailer, 0.68 * chassis.wheelbase_m),
         (visit.truth.tare_mass_g as f64 / 1_000.0, behind_pin(length_m / 2.0)),
     ];
     let concealed: f64 = visit.truth.concealed.iter().map(|c| c.mass_g as f64 / 1_000.0).sum();
     let goods = (visit.truth.true_mass_g as f64 / 1_000.0 - concealed).max(0.0);
-    let spread = if noise.chance(CARELESS_PERMILLE) { 0.12 } else { 0.035 };
+    let spread = if noise.chance(UNEVEN_LOAD_PERMILLE) {
+        0.12
+    } else {
+        0.035
+    };
     let middle = length_m * (0.5 + (spread * noise.normal()).clamp(-0.3, 0.3));
     loads.push((goods, behind_pin(middle)));
     // Hastily hidden contraband lies just inside the doors.
-    let hidden = if noise.chance(500) {
+    let concealed_position_m = if noise.chance(500) {
         length_m - 0.8
     } else {
         noise.range(0.8, length_m - 0.8)
     };
-    loads.push((concealed, behind_pin(hidden)));
-    let on_trailer: f64 = loads.iter().map(|(kg, behind)| kg * behind / chassis.supports_m).sum();
-    let all: f64 = loads.iter().map(|(kg, _)| kg).sum();
+    loads.push((concealed, behind_pin(concealed_position_m)));
+    let on_trailer: f64 = loads.iter().map(|(kg, behind)| kg * behind / chassis.wheelbase_m).sum();
+    let total_kg: f64 = loads.iter().map(|(kg, _)| kg).sum();
     // Braking presses the front down and lifts the rear.
-    let braking = BRAKING_M_S2 * noise.normal() / GRAVITY_M_S2;
-    let shifted = all * braking * HEIGHT_M / chassis.supports_m;
-    let (rear, pin) = (on_trailer - shifted, all - on_trailer + shifted);
-    let front = tractor * TRACTOR_FRONT_SHARE + pin * KING_PIN_LEAD_M / TRACTOR_AXLES_M;
+    let braking = BRAKING_SD_M_S2 * noise.normal() / GRAVITY_M_S2;
+    let shifted = total_kg * braking * CENTRE_OF_MASS_HEIGHT_M / chassis.wheelbase_m;
+    let (rear, pin) = (on_trailer - shifted, total_kg - on_trailer + shifted);
+    let front = tractor * TRACTOR_FRONT_SHARE + pin * KING_PIN_LEAD_M / TRACTOR_WHEELBASE_M;
     let driven = tractor + pin - front;
     // The suspension distributes the load slightly unevenly over the three trailer axles.
     let tilt = 0.02 * noise.normal();
-    let third = |share: f64| rear * (1.0 + share) / 3.0;
-    [front, driven, third(tilt), third(0.0), third(-tilt)].map(|kg| kg.max(0.0))
+    let trailer_axle_load = |share: f64| rear * (1.0 + share) / 3.0;
+    [
+        front,
+        driven,
+        trailer_axle_load(tilt),
+        trailer_axle_load(0.0),
+        trailer_axle_load(-tilt),
+    ]
+    .map(|kg| kg.max(0.0))
 }
 
 #[cfg(test)]
@@ -81,18 +92,15 @@ mod tests {
     use crate::plan::{PortOptions, PortPlan};
 
     #[test]
-    fn the_axles_carry_the_whole_vehicle_and_none_of_them_is_lifted() {
+    fn axle_loads_sum_to_gross_mass_and_every_axle_is_loaded() {
         let plan = PortPlan::new(3, 400, PortOptions::for_terminal("T").unwrap());
-        let mut noise = Noise::of_visit(3, "test", 0);
+        let mut noise = Noise::for_visit(3, "test", 0);
         for visit in plan.visits() {
-            let carried = carried_kg(visit, &mut noise);
+            let loads = axle_loads_kg(visit, &mut noise);
             let truth = &visit.truth;
             let gross = (truth.true_mass_g + truth.tare_mass_g + visit.truck.mass_g) as f64 / 1_000.0;
-            assert!(
-                (carried.iter().sum::<f64>() - gross).abs() < 1.0,
-                "{carried:?} of {gross}"
-            );
-            assert!(carried.iter().all(|kg| *kg > 500.0), "{carried:?}");
+            assert!((loads.iter().sum::<f64>() - gross).abs() < 1.0, "{loads:?} of {gross}");
+            assert!(loads.iter().all(|kg| *kg > 500.0), "{loads:?}");
         }
     }
 }

@@ -12,10 +12,10 @@ use crate::noise::Noise;
 use crate::plan::Visit;
 
 /// The Earth's magnetic field at the port along each lane axis, in picotesla.
-const EARTH_PT: [f64; 3] = [17_500_000.0, 3_000_000.0, -45_500_000.0];
+const EARTH_FIELD_PT: [f64; 3] = [17_500_000.0, 3_000_000.0, -45_500_000.0];
 /// Lateral offsets of the posts from the lane's centre line.
-const POSTS_MM: [i32; 2] = [-2_150, 2_150];
-const HEIGHTS_MM: [i32; 4] = [900, 1_900, 2_900, 3_900];
+const POST_OFFSETS_MM: [i32; 2] = [-2_150, 2_150];
+const SENSOR_HEIGHTS_MM: [i32; 4] = [900, 1_900, 2_900, 3_900];
 /// Noise per sample. Higher than the sensors' own noise because trucks shake the ground.
 const NOISE_PT: f64 = 300.0;
 /// Distance that the container travels between samples.
@@ -27,24 +27,24 @@ const FLOOR_M: f64 = 1.25;
 const HEIGHT_M: f64 = 2.4;
 const HALF_WIDTH_M: f64 = 1.1;
 /// Magnetic moment of weapons or machinery in the Earth's field, including the remanence of iron parts, in A·m²/kg.
-const ARMS_PER_KG: f64 = 0.05;
+const WEAPON_MOMENT_PER_KG: f64 = 0.05;
 
 /// A piece of iron. Its position is in metres behind the container's front, to the left and above the road. Its moment
 /// is in A·m².
 #[derive(Debug, Clone, Copy)]
-struct Piece {
-    at: [f64; 3],
+struct Dipole {
+    position: [f64; 3],
     moment: [f64; 3],
 }
 
 /// Returns a moment along the Earth's field plus a remanent component in a random direction.
-fn moment(noise: &mut Noise, size: f64, remanent: f64) -> [f64; 3] {
-    let strength = libm::sqrt(EARTH_PT.iter().map(|part| part * part).sum::<f64>());
-    EARTH_PT.map(|part| size * (part / strength + remanent * noise.normal()))
+fn random_moment(noise: &mut Noise, magnitude: f64, remanent: f64) -> [f64; 3] {
+    let strength = libm::sqrt(EARTH_FIELD_PT.iter().map(|part| part * part).sum::<f64>());
+    EARTH_FIELD_PT.map(|part| magnitude * (part / strength + remanent * noise.normal()))
 }
 
 /// Returns the magnetic moment of goods with this commodity code, in A·m²/kg.
-fn goods_per_kg(code: &str) -> f64 {
+fn goods_moment_per_kg(code: &str) -> f64 {
     match code.get(..2) {
         Some("72" | "73" | "82") => 0.06,
         Some("84" | "86" | "87" | "93") => 0.04,
@@ -54,25 +54,25 @@ fn goods_per_kg(code: &str) -> f64 {
     }
 }
 
-fn pieces(seed: u64, visit: &Visit) -> Vec<Piece> {
+fn vehicle_dipoles(seed: u64, visit: &Visit) -> Vec<Dipole> {
     let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Magnetometer);
-    let length = box_length_m(visit);
-    let mut pieces = Vec::new();
+    let length = container_length_m(visit);
+    let mut dipoles = Vec::new();
     // The tractor's engine, axles and fifth wheel, ahead of the container.
     for (behind, height, size) in [(-3.6, 1.1, 160.0), (-2.6, 0.9, 120.0), (-1.4, 0.9, 80.0)] {
-        let at = [behind + noise.range(-0.2, 0.2), 0.0, height];
-        let moment = moment(&mut noise, size, 0.3);
-        pieces.push(Piece { at, moment });
+        let position = [behind + noise.range(-0.2, 0.2), 0.0, height];
+        let moment = random_moment(&mut noise, size, 0.3);
+        dipoles.push(Dipole { position, moment });
     }
-    let frame = moment(&mut noise, 120.0, 0.2);
+    let frame = random_moment(&mut noise, 120.0, 0.2);
     // Floor, roof and wall panels have a common magnetisation, with a small variation from bending.
     let panels = 30_u32;
-    let walls = moment(&mut noise, 110.0, 0.2);
+    let walls = random_moment(&mut noise, 110.0, 0.2);
     for number in 0..panels {
         let behind = length * (f64::from(number) + 0.5) / f64::from(panels);
         let share = 1.0 / f64::from(panels);
-        pieces.push(Piece {
-            at: [behind, 0.0, 0.95],
+        dipoles.push(Dipole {
+            position: [behind, 0.0, 0.95],
             moment: frame.map(|part| part * share),
         });
         for (across, height) in [
@@ -80,28 +80,28 @@ fn pieces(seed: u64, visit: &Visit) -> Vec<Piece> {
             (HALF_WIDTH_M + 0.1, FLOOR_M + 1.2),
             (0.0, FLOOR_M + HEIGHT_M + 0.1),
         ] {
-            let bent = 0.03 * noise.normal();
-            pieces.push(Piece {
-                at: [behind, across, height],
-                moment: walls.map(|part| part * share / 3.0 * (1.0 + bent)),
+            let variation = 0.03 * noise.normal();
+            dipoles.push(Dipole {
+                position: [behind, across, height],
+                moment: walls.map(|part| part * share / 3.0 * (1.0 + variation)),
             });
         }
     }
-    let anywhere = |noise: &mut Noise, low: f64| {
+    let random_position = |noise: &mut Noise, min_height: f64| {
         [
             noise.range(0.8, (length - 0.8).max(0.9)),
             noise.range(-0.8, 0.8),
-            FLOOR_M + noise.range(low, 1.8),
+            FLOOR_M + noise.range(min_height, 1.8),
         ]
     };
     for item in &visit.announcement.manifest.goods {
         let kg = item.gross_mass_g.unwrap_or(0) as f64 / 1_000.0;
-        let size = kg * goods_per_kg(&item.commodity_code);
+        let size = kg * goods_moment_per_kg(&item.commodity_code);
         if size > 0.0 {
             for _ in 0..20 {
-                let at = anywhere(&mut noise, 0.2);
-                let moment = moment(&mut noise, size / 20.0, 0.5);
-                pieces.push(Piece { at, moment });
+                let position = random_position(&mut noise, 0.2);
+                let moment = random_moment(&mut noise, size / 20.0, 0.5);
+                dipoles.push(Dipole { position, moment });
             }
         }
     }
@@ -114,21 +114,21 @@ fn pieces(seed: u64, visit: &Visit) -> Vec<Piece> {
             _ => 0.0,
         };
         if share > 0.0 {
-            let at = anywhere(&mut noise, 0.1);
-            let moment = moment(&mut noise, kg * share * ARMS_PER_KG, 0.8);
-            pieces.push(Piece { at, moment });
+            let position = random_position(&mut noise, 0.1);
+            let moment = random_moment(&mut noise, kg * share * WEAPON_MOMENT_PER_KG, 0.8);
+            dipoles.push(Dipole { position, moment });
         }
     }
-    pieces
+    dipoles
 }
 
-fn box_length_m(visit: &Visit) -> f64 {
+fn container_length_m(visit: &Visit) -> f64 {
     f64::from(visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm)) / 1_000.0
 }
 
 /// Simulates the magnetic profile of one pass.
-pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
-    let poles: Vec<Pole> = pieces(seed, visit).iter().flat_map(Piece::poles).collect();
+pub(super) fn simulate_profile(seed: u64, visit: &Visit) -> MagneticProfile {
+    let poles: Vec<Pole> = vehicle_dipoles(seed, visit).iter().flat_map(Dipole::poles).collect();
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Magnetometer, SampleNo(1));
     let box_length_mm = visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm);
     let steps = (box_length_mm as i32 + 2 * MARGIN_MM) / STEP_MM;
@@ -144,11 +144,11 @@ pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
         })
         .collect();
     let mut sensors = Vec::new();
-    for y_mm in POSTS_MM {
-        for z_mm in HEIGHTS_MM {
+    for y_mm in POST_OFFSETS_MM {
+        for z_mm in SENSOR_HEIGHTS_MM {
             let offset = 30_000.0 * noise.normal();
             let sensor = [f64::from(y_mm) / 1_000.0, f64::from(z_mm) / 1_000.0];
-            let field_pt = magnitudes(sensor, &fronts, &poles)
+            let field_pt = field_magnitudes(sensor, &fronts, &poles)
                 .iter()
                 .zip(&drift)
                 .map(|(magnitude, drift)| {
@@ -166,7 +166,7 @@ pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
         }
     }
     MagneticProfile {
-        earth_pt: EARTH_PT.map(|part| part as i32),
+        earth_pt: EARTH_FIELD_PT.map(|part| part as i32),
         box_length_mm,
         positions_mm,
         sensors,
@@ -176,20 +176,22 @@ pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
 /// One pole of a [`Dipole`], in the same coordinates. `strength` is its field at one metre, in picotesla.
 #[derive(Debug, Clone, Copy)]
 struct Pole {
-    at: [f64; 3],
+    position: [f64; 3],
     strength: f64,
 }
 
-impl Piece {
+impl Dipole {
     /// Splits the dipole into two opposite poles 10 cm apart. Yields nothing if the moment is zero.
     fn poles(&self) -> impl Iterator<Item = Pole> + use<> {
-        const APART_M: f64 = 0.1;
-        let Self { at, moment } = *self;
+        const POLE_SEPARATION_M: f64 = 0.1;
+        let Self { position, moment } = *self;
         let size = libm::sqrt(moment.iter().map(|part| part * part).sum::<f64>());
         let ends = [-0.5, 0.5].into_iter().filter(move |_| size > 0.0);
         ends.map(move |end| Pole {
-            at: std::array::from_fn(|axis| at[axis] + end * APART_M * moment[axis] / size * MIRROR[axis]),
-            strength: 1e5 * 2.0 * end * size / APART_M,
+            position: std::array::from_fn(|axis| {
+                position[axis] + end * POLE_SEPARATION_M * moment[axis] / size * CONTAINER_TO_LANE_SIGNS[axis]
+            }),
+            strength: 1e5 * 2.0 * end * size / POLE_SEPARATION_M,
         })
     }
 }
@@ -198,16 +200,16 @@ impl Piece {
 ///
 /// `sensor` is the lateral offset and height. The field is the Earth's field plus the inverse-square field of every
 /// pole.
-fn magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64> {
-    let mut field = vec![EARTH_PT; fronts.len()];
+fn field_magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64> {
+    let mut field = vec![EARTH_FIELD_PT; fronts.len()];
     for pole in poles {
-        let across = sensor[0] - pole.at[1];
-        let above = sensor[1] - pole.at[2];
+        let across = sensor[0] - pole.position[1];
+        let above = sensor[1] - pole.position[2];
         for (field, front) in field.iter_mut().zip(fronts) {
             // The container's x axis points against the direction of travel.
-            let along = pole.at[0] - front;
-            let square = along * along + across * across + above * above;
-            let strength = pole.strength / (square * libm::sqrt(square));
+            let along = pole.position[0] - front;
+            let distance_squared = along * along + across * across + above * above;
+            let strength = pole.strength / (distance_squared * libm::sqrt(distance_squared));
             field[0] += strength * along;
             field[1] += strength * across;
             field[2] += strength * above;
@@ -218,26 +220,26 @@ fn magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64> {
 }
 
 /// Signs that convert container axes, where x runs from front to rear, to lane axes.
-const MIRROR: [f64; 3] = [-1.0, 1.0, 1.0];
+const CONTAINER_TO_LANE_SIGNS: [f64; 3] = [-1.0, 1.0, 1.0];
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn two_poles_make_the_field_of_a_dipole() {
-        let piece = Piece {
-            at: [5.0, 0.0, 2.0],
+    fn pole_pair_approximates_dipole_field() {
+        let dipole = Dipole {
+            position: [5.0, 0.0, 2.0],
             moment: [0.0, 0.0, 10.0],
         };
         // The on-axis dipole field is 2·(μ0/4π)·m/r³. It points up, so it weakens the Earth's downward component.
-        let poles: Vec<Pole> = piece.poles().collect();
-        let above = magnitudes([0.0, 4.0], &[5.0], &poles)[0];
-        let wanted = libm::sqrt(
-            EARTH_PT[0] * EARTH_PT[0]
-                + EARTH_PT[1] * EARTH_PT[1]
-                + (EARTH_PT[2] + 1e5 * 2.0 * 10.0 / 8.0) * (EARTH_PT[2] + 1e5 * 2.0 * 10.0 / 8.0),
+        let poles: Vec<Pole> = dipole.poles().collect();
+        let above = field_magnitudes([0.0, 4.0], &[5.0], &poles)[0];
+        let expected = libm::sqrt(
+            EARTH_FIELD_PT[0] * EARTH_FIELD_PT[0]
+                + EARTH_FIELD_PT[1] * EARTH_FIELD_PT[1]
+                + (EARTH_FIELD_PT[2] + 1e5 * 2.0 * 10.0 / 8.0) * (EARTH_FIELD_PT[2] + 1e5 * 2.0 * 10.0 / 8.0),
         );
-        assert!((above - wanted).abs() < 2_000.0, "{above} {wanted}");
+        assert!((above - expected).abs() < 2_000.0, "{above} {expected}");
     }
 }

@@ -15,7 +15,7 @@ use portcullis_domain::reading::{Iq, NqrWaveform};
 use crate::noise::{Noise, Normal};
 use crate::plan::Visit;
 use crate::truth::Truth;
-use substances::Line;
+use substances::ResonanceLine;
 
 pub use package::Package;
 pub use substances::Substance;
@@ -38,7 +38,7 @@ struct Setting {
     spacing_us: u32,
     echoes: u32,
     /// Number of samples in each echo window.
-    length: usize,
+    window_samples: usize,
 }
 
 const SETTINGS: [Setting; 3] = [
@@ -46,32 +46,32 @@ const SETTINGS: [Setting; 3] = [
         carrier_hz: 3_410_000,
         spacing_us: 600,
         echoes: 64,
-        length: 48,
+        window_samples: 48,
     },
     Setting {
         carrier_hz: 862_000,
         spacing_us: 1_500,
         echoes: 192,
-        length: 96,
+        window_samples: 96,
     },
     Setting {
         carrier_hz: 424_000,
         spacing_us: 5_000,
         echoes: 240,
-        length: 192,
+        window_samples: 192,
     },
 ];
 
 /// Number of carrier frequencies that the station measures.
 pub const CARRIERS: u32 = SETTINGS.len() as u32;
 
-const RATE_HZ: f64 = 100_000.0;
+const SAMPLE_RATE_HZ: f64 = 100_000.0;
 /// Number of samples recorded before the first pulse.
-const REFERENCE: usize = 2_048;
+const REFERENCE_SAMPLES: usize = 2_048;
 const FEMTOVOLTS_PER_COUNT: u32 = 250;
-const QUALITY_EMPTY: f64 = 120.0;
+const EMPTY_COIL_Q_FACTOR: f64 = 120.0;
 /// Maximum offset from the carrier at which a line is still received.
-const BAND_HZ: f64 = 45_000.0;
+const HALF_BANDWIDTH_HZ: f64 = 45_000.0;
 /// First-echo amplitude per mole of one resonant site, in the empty coil at 3.41 MHz.
 const PICOVOLTS_PER_MOLE: f64 = 400.0;
 /// Coil and receiver noise in each of I and Q, in picovolts, over a bandwidth equal to the sample rate.
@@ -88,9 +88,9 @@ const EXPLOSIVES: [Substance; 4] = [
 /// The material within range of the coil.
 struct CoilLoad {
     /// Resonance lines, each with the mass of its substance within range, in kilograms.
-    lines: Vec<(Line, f64)>,
+    lines: Vec<(ResonanceLine, f64)>,
     kelvin: f64,
-    quality: f64,
+    relative_q_factor: f64,
 }
 
 /// The station's sensitivity at one setting.
@@ -102,25 +102,25 @@ struct Sensitivity {
     trains: f64,
 }
 
-fn load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
+fn coil_load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
     let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Nqr);
     let kelvin = noise.range(278.0, 308.0);
     let kind = noise.below(EXPLOSIVES.len() as u64) as usize;
     let reach = noise.unit();
-    let screened = noise.chance(200);
+    let shielded = noise.chance(200);
     let loss = noise.unit();
-    let hidden_kg = hidden_kg(&visit.truth);
+    let hidden_kg = hidden_explosives_kg(&visit.truth);
     let (share, quality) = match access {
         Access::Shut => (0.0, 0.05 + 0.10 * loss),
         Access::DoorsOpen => (0.1 * reach, 0.45 + 0.30 * loss),
         Access::TakenOut => (0.2 + 0.6 * reach, 0.85 + 0.12 * loss),
     };
     // One time in five, a tin box shields the explosives.
-    let kg = if screened { 0.0 } else { (hidden_kg * share).min(10.0) };
+    let kg = if shielded { 0.0 } else { (hidden_kg * share).min(10.0) };
     CoilLoad {
-        lines: EXPLOSIVES[kind].batch(kg, &mut noise),
+        lines: EXPLOSIVES[kind].random_batch_lines(kg, &mut noise),
         kelvin,
-        quality: if screened && access == Access::TakenOut {
+        relative_q_factor: if shielded && access == Access::TakenOut {
             quality * 0.4
         } else {
             quality
@@ -128,7 +128,7 @@ fn load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
     }
 }
 
-fn hidden_kg(truth: &Truth) -> f64 {
+fn hidden_explosives_kg(truth: &Truth) -> f64 {
     let explosives = truth
         .concealed
         .iter()
@@ -139,85 +139,87 @@ fn hidden_kg(truth: &Truth) -> f64 {
 /// Simulates one excitation. `sample` selects the carrier, counting from 1.
 pub(super) fn excite(seed: u64, visit: &Visit, access: Access, sample: SampleNo) -> Option<NqrWaveform> {
     let setting = SETTINGS.get(sample.0.checked_sub(1)? as usize)?;
-    let load = load(seed, visit, access);
+    let load = coil_load(seed, visit, access);
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Nqr, sample);
     let sensitivity = Sensitivity {
         per_mole: PICOVOLTS_PER_MOLE * libm::sqrt(f64::from(setting.carrier_hz) / 3.41e6),
         trains: 1.0,
     };
-    Some(record(setting, sensitivity, &load, &mut noise))
+    Some(record_waveform(setting, sensitivity, &load, &mut noise))
 }
 
-fn record(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &mut Noise) -> NqrWaveform {
+fn record_waveform(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &mut Noise) -> NqrWaveform {
     let carrier = f64::from(setting.carrier_hz);
-    let quality = QUALITY_EMPTY * load.quality;
+    let quality = EMPTY_COIL_Q_FACTOR * load.relative_q_factor;
     let per_mole = sensitivity.per_mole;
     // Averaging suppresses signals that are not coherent with the pulses.
-    let averaged = 1.0 / libm::sqrt(sensitivity.trains);
+    let noise_scale = 1.0 / libm::sqrt(sensitivity.trains);
     let spacing_s = f64::from(setting.spacing_us) * 1e-6;
-    let start_us = (setting.spacing_us / 2).saturating_sub((setting.length as f64 / RATE_HZ * 5e5) as u32);
+    let start_us =
+        (setting.spacing_us / 2).saturating_sub((setting.window_samples as f64 / SAMPLE_RATE_HZ * 5e5) as u32);
     let start_s = f64::from(start_us) * 1e-6;
-    let air = Air::draw(noise, averaged);
+    let interference = Interference::random(noise, noise_scale);
     let phase = noise.range(0.0, std::f64::consts::TAU);
-    let ringing_pv = noise.spread(1e4, 1e7);
+    let ringing_pv = noise.log_uniform(1e4, 1e7);
     let ringing_s = quality / (std::f64::consts::PI * carrier);
     // Coil ringing and echo shapes are the same in every window, so compute them once.
-    let after = |number: usize| start_s + number as f64 / RATE_HZ;
-    let ringing: Vec<f64> = (0..setting.length)
-        .map(|number| ringing_pv * libm::exp(-after(number) / ringing_s))
+    let time_after_pulse = |index: usize| start_s + index as f64 / SAMPLE_RATE_HZ;
+    let ringing: Vec<f64> = (0..setting.window_samples)
+        .map(|index| ringing_pv * libm::exp(-time_after_pulse(index) / ringing_s))
         .collect();
-    let answers: Vec<Answer> = load
+    let responses: Vec<SiteResponse> = load
         .lines
         .iter()
-        .filter(|(line, _)| (line.hertz(load.kelvin) - carrier).abs() <= BAND_HZ)
+        .filter(|(line, _)| (line.frequency_hz(load.kelvin) - carrier).abs() <= HALF_BANDWIDTH_HZ)
         .map(|(line, kg)| {
             let decay_s = line.decay_ms * 1e-3;
             // The first echo comes one spacing after the excitation.
-            let size = per_mole * load.quality * line.moles_per_kg * kg * libm::exp(-spacing_s / decay_s);
-            let turn = std::f64::consts::TAU * (line.hertz(load.kelvin) - carrier);
-            let from_middle = (0..setting.length).map(|number| after(number) - spacing_s / 2.0);
-            Answer {
+            let amplitude =
+                per_mole * load.relative_q_factor * line.moles_per_kg * kg * libm::exp(-spacing_s / decay_s);
+            let angular_offset = std::f64::consts::TAU * (line.frequency_hz(load.kelvin) - carrier);
+            let from_middle = (0..setting.window_samples).map(|index| time_after_pulse(index) - spacing_s / 2.0);
+            SiteResponse {
                 decay_s,
                 echo: from_middle
-                    .map(|time| echo(time, line.width_hz, size, phase + turn * time))
+                    .map(|time| echo(time, line.width_hz, amplitude, phase + angular_offset * time))
                     .collect(),
             }
         })
         .collect();
     let mut receiver = Receiver {
         normal: Normal::new(),
-        noise_pv: NOISE_PV * averaged,
+        noise_pv: NOISE_PV * noise_scale,
         previous: [0.0; 2],
     };
-    let mut window = air.window(-0.05, REFERENCE);
-    let reference = window.iter().map(|heard| receiver.count(noise, *heard)).collect();
-    let mut echo_train = Vec::with_capacity(setting.echoes as usize * setting.length);
+    let mut window = interference.window(-0.05, REFERENCE_SAMPLES);
+    let reference = window.iter().map(|signal| receiver.digitise(noise, *signal)).collect();
+    let mut echo_train = Vec::with_capacity(setting.echoes as usize * setting.window_samples);
     for echo in 0..setting.echoes {
-        let begun = f64::from(echo) * spacing_s;
-        window = air.window(begun + start_s, setting.length);
-        for (heard, ringing) in window.iter_mut().zip(&ringing) {
-            heard[0] += ringing;
+        let pulse_time_s = f64::from(echo) * spacing_s;
+        window = interference.window(pulse_time_s + start_s, setting.window_samples);
+        for (signal, ringing) in window.iter_mut().zip(&ringing) {
+            signal[0] += ringing;
         }
-        for answer in &answers {
-            let left = libm::exp(-begun / answer.decay_s);
-            for (heard, echo) in window.iter_mut().zip(&answer.echo) {
-                heard[0] += left * echo[0];
-                heard[1] += left * echo[1];
+        for response in &responses {
+            let decay = libm::exp(-pulse_time_s / response.decay_s);
+            for (signal, echo) in window.iter_mut().zip(&response.echo) {
+                signal[0] += decay * echo[0];
+                signal[1] += decay * echo[1];
             }
         }
-        echo_train.extend(window.iter().map(|heard| receiver.count(noise, *heard)));
+        echo_train.extend(window.iter().map(|signal| receiver.digitise(noise, *signal)));
     }
     let measured_mk = (load.kelvin + 1.5 * noise.normal()) * 1_000.0;
     NqrWaveform {
         carrier_hz: setting.carrier_hz,
-        sample_rate_hz: RATE_HZ as u32,
+        sample_rate_hz: SAMPLE_RATE_HZ as u32,
         femtovolts_per_count: FEMTOVOLTS_PER_COUNT,
         echoes: setting.echoes,
         echo_spacing_us: setting.spacing_us,
         window_start_us: start_us,
         goods_temperature_mk: noise.chance(700).then_some(measured_mk as u32),
         quality_factor: libm::round(quality).max(1.0) as u32,
-        quality_factor_empty: QUALITY_EMPTY as u32,
+        quality_factor_empty: EMPTY_COIL_Q_FACTOR as u32,
         picovolts_per_mole: per_mole as u32,
         echo_train,
         reference,
@@ -225,7 +227,7 @@ fn record(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &
 }
 
 /// One site's echo after the first pulse, and its decay time over the echo train.
-struct Answer {
+struct SiteResponse {
     decay_s: f64,
     /// The I/Q samples of one window, in picovolts.
     echo: Vec<[f64; 2]>,
@@ -235,10 +237,10 @@ struct Answer {
 /// envelope Gaussian.
 fn echo(from_middle_s: f64, width_hz: f64, picovolts: f64, angle: f64) -> [f64; 2] {
     /// Full width at half maximum of a Gaussian, in standard deviations.
-    const WIDTH: f64 = 2.355;
-    let spread = std::f64::consts::TAU * width_hz / WIDTH * from_middle_s;
-    let size = picovolts * libm::exp(-0.5 * spread * spread);
-    [size * libm::cos(angle), size * libm::sin(angle)]
+    const FWHM_SIGMAS: f64 = 2.355;
+    let spread = std::f64::consts::TAU * width_hz / FWHM_SIGMAS * from_middle_s;
+    let amplitude = picovolts * libm::exp(-0.5 * spread * spread);
+    [amplitude * libm::cos(angle), amplitude * libm::sin(angle)]
 }
 
 /// Adds receiver noise and digitises the signal. The noise is slightly stronger near the carrier, where the coil is
@@ -250,84 +252,84 @@ struct Receiver {
 }
 
 impl Receiver {
-    fn count(&mut self, noise: &mut Noise, picovolts: [f64; 2]) -> Iq {
+    fn digitise(&mut self, noise: &mut Noise, picovolts: [f64; 2]) -> Iq {
         for part in &mut self.previous {
             *part = 0.25 * *part + self.noise_pv * self.normal.draw(noise);
         }
-        let count = |value: f64| {
+        let to_counts = |value: f64| {
             let counts = value * (1_000.0 / f64::from(FEMTOVOLTS_PER_COUNT));
             (counts + libm::copysign(0.5, counts)) as i32
         };
         Iq {
-            i: count(self.previous[0] + picovolts[0]),
-            q: count(self.previous[1] + picovolts[1]),
+            i: to_counts(self.previous[0] + picovolts[0]),
+            q: to_counts(self.previous[1] + picovolts[1]),
         }
     }
 }
 
 /// Radio interference from transmitters and power supplies. Each tone has its own offset from the carrier and a slight
 /// amplitude modulation.
-struct Air(Vec<Tone>);
+struct Interference(Vec<Tone>);
 
 #[derive(Debug, Clone, Copy)]
 struct Tone {
     offset_hz: f64,
     picovolts: f64,
     phase: f64,
-    sway_hz: f64,
+    modulation_hz: f64,
 }
 
-impl Air {
-    fn draw(noise: &mut Noise, strength: f64) -> Self {
+impl Interference {
+    fn random(noise: &mut Noise, strength: f64) -> Self {
         let tones = noise.below(4);
         let tone = |_| Tone {
             offset_hz: noise.range(-40_000.0, 40_000.0),
-            picovolts: strength * noise.spread(100.0, 20_000.0),
+            picovolts: strength * noise.log_uniform(100.0, 20_000.0),
             phase: noise.range(0.0, std::f64::consts::TAU),
-            sway_hz: noise.range(20.0, 400.0),
+            modulation_hz: noise.range(20.0, 400.0),
         };
         Self((0..tones).map(tone).collect())
     }
 
     /// Returns the I/Q samples of a window that starts at `from_s`, in picovolts.
     fn window(&self, from_s: f64, samples: usize) -> Vec<[f64; 2]> {
-        let mut heard = vec![[0.0; 2]; samples];
+        let mut signal = vec![[0.0; 2]; samples];
         for tone in &self.0 {
-            let mut sway = Turning::new(0.0, tone.sway_hz, from_s);
-            let mut wave = Turning::new(tone.phase, tone.offset_hz, from_s);
-            for heard in &mut heard {
-                let strength = tone.picovolts * (1.0 + 0.3 * sway.now[1]);
-                heard[0] += strength * wave.now[0];
-                heard[1] += strength * wave.now[1];
-                sway.turn();
-                wave.turn();
+            let mut modulation = Phasor::new(0.0, tone.modulation_hz, from_s);
+            let mut wave = Phasor::new(tone.phase, tone.offset_hz, from_s);
+            for signal in &mut signal {
+                let strength = tone.picovolts * (1.0 + 0.3 * modulation.current[1]);
+                signal[0] += strength * wave.current[0];
+                signal[1] += strength * wave.current[1];
+                modulation.advance();
+                wave.advance();
             }
         }
-        heard
+        signal
     }
 }
 
 /// Cosine and sine of an angle that advances by a fixed step per sample. The accumulated rounding error stays far below
 /// one count over thousands of steps.
-struct Turning {
-    now: [f64; 2],
+struct Phasor {
+    current: [f64; 2],
     step: [f64; 2],
 }
 
-impl Turning {
+impl Phasor {
     fn new(phase: f64, hertz: f64, from_s: f64) -> Self {
-        let (now, step) = (
+        let (angle, step) = (
             phase + std::f64::consts::TAU * hertz * from_s,
-            std::f64::consts::TAU * hertz / RATE_HZ,
+            std::f64::consts::TAU * hertz / SAMPLE_RATE_HZ,
         );
         Self {
-            now: [libm::cos(now), libm::sin(now)],
+            current: [libm::cos(angle), libm::sin(angle)],
             step: [libm::cos(step), libm::sin(step)],
         }
     }
 
-    fn turn(&mut self) {
-        let ([cos, sin], [by_cos, by_sin]) = (self.now, self.step);
-        self.now = [cos * by_cos - sin * by_sin, cos * by_sin + sin * by_cos];
+    fn advance(&mut self) {
+        let ([cos, sin], [by_cos, by_sin]) = (self.current, self.step);
+        self.current = [cos * by_cos - sin * by_sin, cos * by_sin + sin * by_cos];
     }
 }

@@ -5,7 +5,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample};
 
-use super::scintillator::{Emitter, Scale, Shape, long_spectrum, spectrum};
+use super::scintillator::{Emitter, EnergyScale, SpectralShape, poisson_spectrum, sample_spectrum};
 use crate::noise::Noise;
 use crate::plan::Visit;
 use crate::truck::Truck;
@@ -27,7 +27,7 @@ pub enum Portal {
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
 /// Share of the background in each window. Plastic records Compton electrons, so most counts from any source have low
 /// energy.
-const BACKGROUND_WINDOWS: [f64; 4] = [0.55, 0.29, 0.12, 0.04];
+const BACKGROUND_WINDOW_SHARES: [f64; 4] = [0.55, 0.29, 0.12, 0.04];
 
 /// Mean gamma rate of one detector in an empty portal, in counts per second.
 pub const BACKGROUND_GAMMA_CPS: f64 = 430.0;
@@ -44,20 +44,20 @@ pub const GAMMA_DETECTORS: [&str; 4] = [
 /// Names of the neutron detectors.
 pub const NEUTRON_DETECTORS: [&str; 2] = ["neutron-left", "neutron-right"];
 
-const BACKGROUND_US: u64 = 300_000_000;
-const SAMPLE_US: u64 = 1_000_000;
+const BACKGROUND_DURATION_US: u64 = 300_000_000;
+const SAMPLE_DURATION_US: u64 = 1_000_000;
 /// Detector dead time after each count.
-const GAMMA_DEAD_S: f64 = 4e-6;
-const NEUTRON_DEAD_S: f64 = 20e-6;
+const GAMMA_DEAD_TIME_S: f64 = 4e-6;
+const NEUTRON_DEAD_TIME_S: f64 = 20e-6;
 /// Half the length of lane from which a detector receives background radiation.
-const APERTURE_MM: f64 = 2_000.0;
+const HALF_APERTURE_MM: f64 = 2_000.0;
 /// Distance from the detectors to the vehicle's centre line.
 const STAND_OFF_MM: f64 = 2_400.0;
-const CAB_MM: u32 = 3_200;
+const CAB_LENGTH_MM: u32 = 3_200;
 /// A vehicle's suppression of the neutron background, relative to the gamma background.
-const NEUTRON_SHADOW: f64 = 0.5;
+const NEUTRON_SUPPRESSION_RATIO: f64 = 0.5;
 /// Share of passes with a portal fault.
-const QUIRK_PERMILLE: u32 = 10;
+const FAULT_PERMILLE: u32 = 10;
 
 /// A detector and its position in the portal.
 #[derive(Debug, Clone, Copy)]
@@ -98,7 +98,7 @@ const DETECTORS: [Detector; 6] = [
 
 /// A portal fault during one pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Quirk {
+enum PortalFault {
     /// One detector sends nothing.
     Silent(usize),
     /// The electronics report no live time.
@@ -108,12 +108,12 @@ enum Quirk {
     Burst(usize, u32),
 }
 
-fn quirk(seed: u64, visit: &Visit) -> Option<Quirk> {
+fn random_fault(seed: u64, visit: &Visit) -> Option<PortalFault> {
     let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Radiation);
-    noise.chance(QUIRK_PERMILLE).then(|| match noise.below(4) {
-        0 | 1 => Quirk::Silent(noise.below(DETECTORS.len() as u64) as usize),
-        2 => Quirk::NoLiveTime,
-        _ => Quirk::Burst(
+    noise.chance(FAULT_PERMILLE).then(|| match noise.below(4) {
+        0 | 1 => PortalFault::Silent(noise.below(DETECTORS.len() as u64) as usize),
+        2 => PortalFault::NoLiveTime,
+        _ => PortalFault::Burst(
             noise.below(GAMMA_DETECTORS.len() as u64) as usize,
             noise.between(1, u64::from(visit.truck.pass_samples)) as u32,
         ),
@@ -121,88 +121,91 @@ fn quirk(seed: u64, visit: &Visit) -> Option<Quirk> {
 }
 
 pub(super) fn background(seed: u64, portal: Portal) -> RadiationSample {
-    let mut noise = Noise::of_port(seed, "radiation background");
-    let mut energies = Noise::of_port(seed, "background spectra");
-    let sky = Shape::of(Emitter::Surroundings, Shielding::None);
+    let mut noise = Noise::for_port(seed, "radiation background");
+    let mut energy_noise = Noise::for_port(seed, "background spectra");
+    let background_shape = SpectralShape::cached(Emitter::Surroundings, Shielding::None);
     let detectors = DETECTORS
         .iter()
         .zip(base_rates(seed))
-        .zip(scales(seed))
+        .zip(energy_scales(seed))
         .map(|((detector, rate), scale)| {
-            let mut counted = count(&mut noise, detector, rate, BACKGROUND_US);
+            let mut reading = simulate_counts(&mut noise, detector, rate, BACKGROUND_DURATION_US);
             if portal == Portal::Spectroscopic && detector.kind == RadiationKind::Gamma {
-                let long = long_spectrum(&mut energies, sky, counted.counts as f64, scale);
-                counted.counts = long.counts.iter().copied().map(u64::from).sum();
-                counted.spectrum = Some(long);
-                counted.description.material = Some(DetectorMaterial::NaI);
+                let spectrum = poisson_spectrum(&mut energy_noise, background_shape, reading.counts as f64, scale);
+                reading.counts = spectrum.counts.iter().copied().map(u64::from).sum();
+                reading.spectrum = Some(spectrum);
+                reading.description.material = Some(DetectorMaterial::NaI);
             }
             if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
-                count_in_windows(&mut energies, &mut counted, &[(rate, BACKGROUND_WINDOWS)]);
+                count_in_windows(&mut energy_noise, &mut reading, &[(rate, BACKGROUND_WINDOW_SHARES)]);
             }
-            counted
+            reading
         })
         .collect();
     RadiationSample {
-        real_time_us: BACKGROUND_US,
+        real_time_us: BACKGROUND_DURATION_US,
         detectors,
     }
 }
 
 pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal) -> RadiationSample {
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Radiation, sample);
-    let mut energies = Noise::of_spectra(seed, &visit.equipment, sample);
+    let mut energy_noise = Noise::for_spectra(seed, &visit.equipment, sample);
     let front_mm = visit.truck.front_mm(sample.0);
-    let quirk = quirk(seed, visit);
+    let fault = random_fault(seed, visit);
     let shapes = match portal {
         Portal::Counting | Portal::Plastic => Vec::new(),
-        Portal::Spectroscopic => shapes(seed, visit),
+        Portal::Spectroscopic => source_shapes(seed, visit),
     };
     let mut detectors = Vec::with_capacity(DETECTORS.len());
-    let scaled = base_rates(seed).into_iter().zip(scales(seed));
+    let scaled = base_rates(seed).into_iter().zip(energy_scales(seed));
     for (index, (detector, (base, scale))) in DETECTORS.iter().zip(scaled).enumerate() {
-        let sky = base * open_sky(detector, visit, front_mm, portal);
+        let background_rate = base * background_fraction(detector, visit, front_mm, portal);
         let rates: Vec<f64> = visit
             .truth
             .sources
             .iter()
-            .map(|source| rate_of(detector, source, &visit.truck, front_mm))
+            .map(|source| source_rate_cps(detector, source, &visit.truck, front_mm))
             .collect();
-        let rate = sky + rates.iter().sum::<f64>();
+        let rate = background_rate + rates.iter().sum::<f64>();
         // Draw the counts even for a silent detector, so that a fault does not shift the random sequence.
-        let mut counted = count(&mut noise, detector, rate, SAMPLE_US);
+        let mut reading = simulate_counts(&mut noise, detector, rate, SAMPLE_DURATION_US);
         if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
             let sources = rates.iter().zip(&visit.truth.sources);
-            let mut mixture = vec![(sky, BACKGROUND_WINDOWS)];
+            let mut mixture = vec![(background_rate, BACKGROUND_WINDOW_SHARES)];
             mixture.extend(sources.map(|(rate, source)| (*rate, window_shares(source.kind))));
-            count_in_windows(&mut energies, &mut counted, &mixture);
+            count_in_windows(&mut energy_noise, &mut reading, &mixture);
         }
-        match quirk {
-            Some(Quirk::Silent(silent)) if silent == index => continue,
-            Some(Quirk::NoLiveTime) => counted.live_time_us = 0,
-            Some(Quirk::Burst(burst, at)) if burst == index && at == sample.0 => {
-                counted.counts += counted.counts / 2;
+        match fault {
+            Some(PortalFault::Silent(silent)) if silent == index => continue,
+            Some(PortalFault::NoLiveTime) => reading.live_time_us = 0,
+            Some(PortalFault::Burst(burst, at)) if burst == index && at == sample.0 => {
+                reading.counts += reading.counts / 2;
             }
             _ => {}
         }
         if portal == Portal::Spectroscopic && detector.kind == RadiationKind::Gamma {
-            let mut mixture = vec![(sky, Shape::of(Emitter::Surroundings, Shielding::None))];
+            let mut mixture = vec![(
+                background_rate,
+                SpectralShape::cached(Emitter::Surroundings, Shielding::None),
+            )];
             for (rate, emitters) in rates.iter().zip(&shapes) {
                 mixture.extend(emitters.iter().map(|(share, shape)| (rate * share, *shape)));
             }
-            counted.spectrum = Some(spectrum(&mut energies, &mixture, counted.counts, scale));
-            counted.description.material = Some(DetectorMaterial::NaI);
+            reading.spectrum = Some(sample_spectrum(&mut energy_noise, &mixture, reading.counts, scale));
+            reading.description.material = Some(DetectorMaterial::NaI);
         }
-        detectors.push(counted);
+        detectors.push(reading);
     }
     RadiationSample {
-        real_time_us: SAMPLE_US,
+        real_time_us: SAMPLE_DURATION_US,
         detectors,
     }
 }
 
 /// Returns each detector's count rate in the empty portal. Efficiencies vary slightly.
 fn base_rates(seed: u64) -> [f64; 6] {
-    let mut noise = Noise::of_port(seed, "detector efficiencies");
+    let mut noise = Noise::for_port(seed, "detector efficiencies");
     DETECTORS.map(|detector| {
         let rate = match detector.kind {
             RadiationKind::Gamma => BACKGROUND_GAMMA_CPS,
@@ -213,47 +216,48 @@ fn base_rates(seed: u64) -> [f64; 6] {
 }
 
 /// Returns each detector's energy calibration. Calibrations vary slightly.
-fn scales(seed: u64) -> [Scale; 6] {
-    let mut noise = Noise::of_port(seed, "energy scales");
-    DETECTORS.map(|_| Scale {
+fn energy_scales(seed: u64) -> [EnergyScale; 6] {
+    let mut noise = Noise::for_port(seed, "energy scales");
+    DETECTORS.map(|_| EnergyScale {
         offset_kev: noise.range(-3.0, 3.0),
         gain_kev: 6.0 * noise.range(0.985, 1.015),
     })
 }
 
 /// Returns, for each source in the container, the share and spectral shape of each of its emitters.
-fn shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static Shape)>> {
-    let mut noise = Noise::of_spectra(seed, &visit.equipment, SampleNo(0));
+fn source_shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static SpectralShape)>> {
+    let mut noise = Noise::for_spectra(seed, &visit.equipment, SampleNo(0));
     let manifest = &visit.announcement.manifest;
-    let shape =
-        |(emitter, share): (Emitter, f64), source: &RadiationSource| (share, Shape::of(emitter, source.shielding));
+    let shape = |(emitter, share): (Emitter, f64), source: &RadiationSource| {
+        (share, SpectralShape::cached(emitter, source.shielding))
+    };
     let sources = visit.truth.sources.iter();
     sources
         .map(|source| {
-            let emitters = Emitter::of(source, manifest, &mut noise);
-            emitters.into_iter().map(|one| shape(one, source)).collect()
+            let emitters = Emitter::mixture_for_source(source, manifest, &mut noise);
+            emitters.into_iter().map(|component| shape(component, source)).collect()
         })
         .collect()
 }
 
 /// Returns the fraction of the background that remains with the vehicle in the portal. The container suppresses more
 /// than the rest of the vehicle.
-fn open_sky(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -> f64 {
+fn background_fraction(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -> f64 {
     let truck = &visit.truck;
-    let whole = cover(front_mm, 0, truck.length_mm);
-    let load = cover(front_mm, truck.box_from_mm, truck.box_to_mm);
-    let depth = f64::from(visit.truth.shadow_permille) / 1_000.0;
+    let vehicle = aperture_coverage(front_mm, 0, truck.length_mm);
+    let load = aperture_coverage(front_mm, truck.box_from_mm, truck.box_to_mm);
+    let suppression = f64::from(visit.truth.shadow_permille) / 1_000.0;
     if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
         // Model the cab, the gap behind it, the chassis and the container. The wheels also shadow the lower panels.
-        let cab = cover(front_mm, 0, CAB_MM);
+        let cab = aperture_coverage(front_mm, 0, CAB_LENGTH_MM);
         let height = if detector.low == Some(true) { 1.05 } else { 0.95 };
-        return 1.0 - (0.125 + 1.5 * depth) * height * (0.25 * whole + 0.55 * cab + 0.75 * load);
+        return 1.0 - (0.125 + 1.5 * suppression) * height * (0.25 * vehicle + 0.55 * cab + 0.75 * load);
     }
-    let depth = match detector.kind {
-        RadiationKind::Gamma => depth,
-        RadiationKind::Neutron => depth * NEUTRON_SHADOW,
+    let suppression = match detector.kind {
+        RadiationKind::Gamma => suppression,
+        RadiationKind::Neutron => suppression * NEUTRON_SUPPRESSION_RATIO,
     };
-    1.0 - depth * (0.3 * whole + 0.7 * load)
+    1.0 - suppression * (0.3 * vehicle + 0.7 * load)
 }
 
 /// Returns the share of a source's counts in each window of a plastic panel.
@@ -280,15 +284,15 @@ fn count_in_windows(noise: &mut Noise, panel: &mut DetectorCounts, mixture: &[(f
 }
 
 /// Returns the fraction of the aperture covered by the vehicle section from `from_mm` to `to_mm` behind its front.
-fn cover(front_mm: f64, from_mm: u32, to_mm: u32) -> f64 {
-    let fore = (front_mm - f64::from(from_mm)).min(APERTURE_MM);
-    let rear = (front_mm - f64::from(to_mm)).max(-APERTURE_MM);
-    ((fore - rear) / (2.0 * APERTURE_MM)).max(0.0)
+fn aperture_coverage(front_mm: f64, from_mm: u32, to_mm: u32) -> f64 {
+    let fore = (front_mm - f64::from(from_mm)).min(HALF_APERTURE_MM);
+    let rear = (front_mm - f64::from(to_mm)).max(-HALF_APERTURE_MM);
+    ((fore - rear) / (2.0 * HALF_APERTURE_MM)).max(0.0)
 }
 
 /// Returns the count rate that a source adds to a detector. A point source follows the inverse-square law; a volume
 /// source scales with aperture coverage.
-fn rate_of(detector: &Detector, source: &RadiationSource, truck: &Truck, front_mm: f64) -> f64 {
+fn source_rate_cps(detector: &Detector, source: &RadiationSource, truck: &Truck, front_mm: f64) -> f64 {
     let emitted = match detector.kind {
         RadiationKind::Gamma => f64::from(source.gamma_cps) * f64::from(source.shielding.gamma_permille()) / 1_000.0,
         RadiationKind::Neutron => {
@@ -302,25 +306,25 @@ fn rate_of(detector: &Detector, source: &RadiationSource, truck: &Truck, front_m
     match source.place {
         SourceGeometry::Volume => {
             let share = if detector.low.is_some() { 0.25 } else { 0.5 };
-            emitted * share * cover(front_mm, truck.box_from_mm, truck.box_to_mm)
+            emitted * share * aperture_coverage(front_mm, truck.box_from_mm, truck.box_to_mm)
         }
         SourceGeometry::Point {
             behind_front_mm,
             left_permille,
             low_permille,
         } => {
-            let off = (front_mm - f64::from(behind_front_mm)) / STAND_OFF_MM;
+            let offset = (front_mm - f64::from(behind_front_mm)) / STAND_OFF_MM;
             let share = side(left_permille, detector.left) * detector.low.map_or(1.0, |low| side(low_permille, low));
-            emitted * share / (1.0 + off * off)
+            emitted * share / (1.0 + offset * offset)
         }
     }
 }
 
 /// Draws counts with dead time: at rate n, the live fraction is 1 / (1 + n × dead time).
-fn count(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_time_us: u64) -> DetectorCounts {
+fn simulate_counts(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_time_us: u64) -> DetectorCounts {
     let dead_s = match detector.kind {
-        RadiationKind::Gamma => GAMMA_DEAD_S,
-        RadiationKind::Neutron => NEUTRON_DEAD_S,
+        RadiationKind::Gamma => GAMMA_DEAD_TIME_S,
+        RadiationKind::Neutron => NEUTRON_DEAD_TIME_S,
     };
     let live_us = real_time_us as f64 / (1.0 + rate_cps * dead_s);
     DetectorCounts {
@@ -339,21 +343,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_vehicle_covers_the_aperture_only_while_it_is_beside_it() {
-        assert_eq!(cover(-2_000.0, 0, 17_000), 0.0);
-        assert_eq!(cover(0.0, 0, 17_000), 0.5);
-        assert_eq!(cover(9_000.0, 0, 17_000), 1.0);
-        assert_eq!(cover(17_000.0, 0, 17_000), 0.5);
-        assert_eq!(cover(19_000.0, 0, 17_000), 0.0);
-        assert_eq!(cover(40_000.0, 0, 17_000), 0.0);
+    fn aperture_coverage_follows_vehicle_position() {
+        assert_eq!(aperture_coverage(-2_000.0, 0, 17_000), 0.0);
+        assert_eq!(aperture_coverage(0.0, 0, 17_000), 0.5);
+        assert_eq!(aperture_coverage(9_000.0, 0, 17_000), 1.0);
+        assert_eq!(aperture_coverage(17_000.0, 0, 17_000), 0.5);
+        assert_eq!(aperture_coverage(19_000.0, 0, 17_000), 0.0);
+        assert_eq!(aperture_coverage(40_000.0, 0, 17_000), 0.0);
     }
 
     #[test]
-    fn a_strong_source_costs_live_time() {
-        let mut noise = Noise::of_port(1, "test");
-        let quiet = count(&mut noise, &DETECTORS[0], BACKGROUND_GAMMA_CPS, SAMPLE_US);
-        assert!(quiet.live_time_us > 998_000 && quiet.live_time_us < SAMPLE_US);
-        let strong = count(&mut noise, &DETECTORS[0], 50_000.0, SAMPLE_US);
+    fn strong_source_reduces_live_time() {
+        let mut noise = Noise::for_port(1, "test");
+        let quiet = simulate_counts(&mut noise, &DETECTORS[0], BACKGROUND_GAMMA_CPS, SAMPLE_DURATION_US);
+        assert!(quiet.live_time_us > 998_000 && quiet.live_time_us < SAMPLE_DURATION_US);
+        let strong = simulate_counts(&mut noise, &DETECTORS[0], 50_000.0, SAMPLE_DURATION_US);
         assert_eq!(strong.live_time_us, 833_333);
         let rate = strong.counts as f64 / strong.live_time_us as f64 * 1e6;
         assert!((rate - 50_000.0).abs() < 1_500.0, "{rate}");

@@ -2,7 +2,7 @@
 //! source.
 
 mod blocks;
-mod matter;
+mod material;
 mod packing;
 mod realistic;
 
@@ -17,7 +17,7 @@ use crate::noise::Noise;
 use crate::plan::Visit;
 
 /// Detector signal of the unattenuated beam, in raw units above the dark level.
-const OPEN_UNITS: f64 = 50_000.0;
+const OPEN_BEAM_UNITS: f64 = 50_000.0;
 const DARK_UNITS: f64 = 900.0;
 
 /// How cargo is rendered in X-ray images.
@@ -53,7 +53,7 @@ impl View {
     }
 
     /// Returns the RNG label for the detectors' reference levels.
-    fn detectors(self) -> &'static str {
+    fn reference_rng_label(self) -> &'static str {
         match self {
             Self::Side => "x-ray detectors",
             Self::Above => "x-ray detectors below",
@@ -68,10 +68,10 @@ pub(crate) enum Radiograph<'a> {
 }
 
 impl<'a> Radiograph<'a> {
-    pub(crate) fn of(seed: u64, visit: &'a Visit, view: View, cargo: Cargo, condition: Option<Condition>) -> Self {
+    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View, cargo: Cargo, condition: Option<Condition>) -> Self {
         match cargo {
-            Cargo::Realistic => Self::Realistic(Box::new(Scan::of(seed, visit, view, condition))),
-            Cargo::Blocks => Self::Blocks(Box::new(BlockScan::of(seed, visit, view))),
+            Cargo::Realistic => Self::Realistic(Box::new(Scan::new(seed, visit, view, condition))),
+            Cargo::Blocks => Self::Blocks(Box::new(BlockScan::new(seed, visit, view))),
         }
     }
 
@@ -87,12 +87,12 @@ impl<'a> Radiograph<'a> {
 /// Returns the dark and air references, which vary slightly between detectors. They represent a long measurement, so
 /// they have no counting noise.
 fn references(seed: u64, view: View, rows: u32) -> References {
-    let mut noise = Noise::of_port(seed, view.detectors());
+    let mut noise = Noise::for_port(seed, view.reference_rng_label());
     let mut references = References::default();
     for _ in 0..rows {
         let dark = DARK_UNITS + 30.0 * noise.normal();
         references.dark.push(libm::round(dark) as u16);
-        let open = OPEN_UNITS * (1.0 + 0.04 * noise.normal().clamp(-3.0, 3.0));
+        let open = OPEN_BEAM_UNITS * (1.0 + 0.04 * noise.normal().clamp(-3.0, 3.0));
         references.air.push(libm::round(dark + open) as u16);
     }
     references

@@ -19,7 +19,7 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
     if noise.chance(UNREADABLE_PERMILLE) {
         return Recognition {
             candidates: Vec::new(),
-            seal: seal::look(seed, visit),
+            seal: seal::read_seal(seed, visit),
         };
     }
     let mut candidates = Vec::new();
@@ -30,49 +30,49 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
         });
     };
     if noise.chance(WRONG_PERMILLE) {
-        let best = noise.between(450, 850);
-        add(misread(&mut noise, painted), best);
+        let top_confidence = noise.between(450, 850);
+        add(misread(&mut noise, painted), top_confidence);
         // The correct number is often the second candidate.
         if noise.chance(700) {
             add(painted.to_owned(), noise.between(200, 440));
         }
     } else {
-        let best = noise.between(860, 998);
-        add(painted.to_owned(), best);
+        let top_confidence = noise.between(860, 998);
+        add(painted.to_owned(), top_confidence);
         if noise.chance(200) {
-            add(misread(&mut noise, painted), noise.between(20, 1_000 - best));
+            add(misread(&mut noise, painted), noise.between(20, 1_000 - top_confidence));
         }
     }
     Recognition {
         candidates,
-        seal: seal::look(seed, visit),
+        seal: seal::read_seal(seed, visit),
     }
 }
 
 /// Replaces one or two characters with wrong ones, or with `?` for unreadable. The result always differs from `text`.
 pub(super) fn misread(noise: &mut Noise, text: &str) -> String {
     let mut characters: Vec<char> = text.chars().collect();
-    let alike: Vec<usize> = (0..characters.len())
-        .filter(|at| look_alike(characters[*at]).is_some())
+    let confusable: Vec<usize> = (0..characters.len())
+        .filter(|index| look_alike(characters[*index]).is_some())
         .collect();
     let errors = if noise.chance(800) { 1 } else { 2 };
     let mut changed = Vec::new();
     for _ in 0..errors {
         // 90 % of errors affect characters that have a look-alike.
-        let at = if !alike.is_empty() && noise.chance(900) {
-            alike[noise.below(alike.len() as u64) as usize]
+        let index = if !confusable.is_empty() && noise.chance(900) {
+            confusable[noise.below(confusable.len() as u64) as usize]
         } else {
             noise.below(characters.len() as u64) as usize
         };
-        if changed.contains(&at) {
+        if changed.contains(&index) {
             continue;
         }
-        changed.push(at);
-        let original = characters[at];
-        characters[at] = if noise.chance(150) {
+        changed.push(index);
+        let original = characters[index];
+        characters[index] = if noise.chance(150) {
             '?'
         } else {
-            look_alike(original).unwrap_or_else(|| another(noise, original))
+            look_alike(original).unwrap_or_else(|| random_other_char(noise, original))
         };
     }
     characters.into_iter().collect()
@@ -102,7 +102,7 @@ fn look_alike(c: char) -> Option<char> {
 }
 
 /// Returns a random different character of the same class (digit or letter).
-fn another(noise: &mut Noise, c: char) -> char {
+fn random_other_char(noise: &mut Noise, c: char) -> char {
     let (first, count) = if c.is_ascii_digit() { (b'0', 10) } else { (b'A', 26) };
     let position = u64::from((c as u8).saturating_sub(first));
     let step = noise.between(1, count - 1);
@@ -114,9 +114,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_misreading_is_another_text_of_the_same_length() {
+    fn misread_changes_text_but_not_length() {
         for number in 0..2_000 {
-            let mut noise = Noise::of_visit(1, "test", number);
+            let mut noise = Noise::for_visit(1, "test", number);
             for text in ["QPTU1234567", "WKKU3334449", "DM1234"] {
                 let wrong = misread(&mut noise, text);
                 assert_ne!(wrong, text);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn no_character_is_its_own_double() {
+    fn no_character_is_its_own_look_alike() {
         for c in ('A'..='Z').chain('0'..='9') {
             assert_ne!(look_alike(c), Some(c));
         }

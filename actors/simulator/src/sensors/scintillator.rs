@@ -14,8 +14,8 @@ use crate::noise::Noise;
 use crate::truth::{RadiationSource, Shielding, SourceKind};
 
 /// Bin width of the internal energy grid.
-const STEP_KEV: f64 = 3.0;
-const STEPS: usize = 1_024;
+const BIN_KEV: f64 = 3.0;
+const ENERGY_BINS: usize = 1_024;
 /// The electronics ignore pulses below this energy.
 const THRESHOLD_KEV: f64 = 30.0;
 /// Number of channels in a reported spectrum.
@@ -42,8 +42,8 @@ pub(super) enum Emitter {
     Plutonium,
 }
 
-const EMITTERS: usize = Emitter::Plutonium as usize + 1;
-const SHIELDINGS: usize = 4;
+const EMITTER_COUNT: usize = Emitter::Plutonium as usize + 1;
+const SHIELDING_COUNT: usize = 4;
 
 /// Energy in keV and relative intensity.
 type Line = (f64, f64);
@@ -125,41 +125,45 @@ impl Emitter {
     }
 
     /// Picks the emitters of a source, each with its share of the counts.
-    pub(super) fn of(source: &RadiationSource, manifest: &Manifest, noise: &mut Noise) -> Vec<(Self, f64)> {
-        let one = |emitter| vec![(emitter, 1.0)];
+    pub(super) fn mixture_for_source(
+        source: &RadiationSource,
+        manifest: &Manifest,
+        noise: &mut Noise,
+    ) -> Vec<(Self, f64)> {
+        let pure = |emitter| vec![(emitter, 1.0)];
         match source.kind {
-            SourceKind::NaturalGoods => natural(manifest),
-            SourceKind::Medical => one(match noise.below(20) {
+            SourceKind::NaturalGoods => natural_mixture(manifest),
+            SourceKind::Medical => pure(match noise.below(20) {
                 0..=9 => Self::Technetium99m,
                 10..=13 => Self::Fluorine18,
                 14..=16 => Self::Iodine131,
                 _ => Self::Thallium201,
             }),
-            SourceKind::Industrial if source.neutron_milli_cps > 0 => one(Self::Americium241),
-            SourceKind::Industrial => one(match noise.below(10) {
+            SourceKind::Industrial if source.neutron_milli_cps > 0 => pure(Self::Americium241),
+            SourceKind::Industrial => pure(match noise.below(10) {
                 0..=4 => Self::Caesium137,
                 5..=7 => Self::Cobalt60,
                 _ => Self::Iridium192,
             }),
-            SourceKind::SpecialNuclear if source.neutron_milli_cps > 1_000 => one(Self::Plutonium),
-            SourceKind::SpecialNuclear => one(Self::EnrichedUranium),
+            SourceKind::SpecialNuclear if source.neutron_milli_cps > 1_000 => pure(Self::Plutonium),
+            SourceKind::SpecialNuclear => pure(Self::EnrichedUranium),
         }
     }
 }
 
 /// Returns the shares of potassium, thorium and radium in naturally radioactive goods.
-fn natural(manifest: &Manifest) -> Vec<(Emitter, f64)> {
-    let heading = |prefix: &str| {
+fn natural_mixture(manifest: &Manifest) -> Vec<(Emitter, f64)> {
+    let has_code_prefix = |prefix: &str| {
         manifest
             .goods
             .iter()
             .any(|item| item.commodity_code.starts_with(prefix))
     };
-    let [potassium, thorium, radium] = if heading("3104") {
+    let [potassium, thorium, radium] = if has_code_prefix("3104") {
         [1.0, 0.0, 0.0]
-    } else if heading("2615") || heading("6902") {
+    } else if has_code_prefix("2615") || has_code_prefix("6902") {
         [0.02, 0.45, 0.53]
-    } else if ["25", "68", "69"].into_iter().any(heading) {
+    } else if ["25", "68", "69"].into_iter().any(has_code_prefix) {
         [0.3, 0.38, 0.32]
     } else {
         // Plants: fruit, vegetables, tobacco.
@@ -174,19 +178,19 @@ fn natural(manifest: &Manifest) -> Vec<(Emitter, f64)> {
 
 /// A detector's linear energy calibration.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Scale {
+pub(super) struct EnergyScale {
     /// Lower edge of the first channel.
     pub(super) offset_kev: f64,
     /// Width of a channel.
     pub(super) gain_kev: f64,
 }
 
-impl Scale {
+impl EnergyScale {
     fn channel(&self, energy_kev: f64) -> usize {
         (((energy_kev - self.offset_kev) / self.gain_kev).max(0.0) as usize).min(CHANNELS - 1)
     }
 
-    fn of(self, counts: Vec<u32>) -> Spectrum {
+    fn spectrum(self, counts: Vec<u32>) -> Spectrum {
         Spectrum {
             calibration_kev: vec![self.offset_kev, self.gain_kev],
             counts,
@@ -196,80 +200,88 @@ impl Scale {
 
 /// The probability distribution of counts over energy.
 #[derive(Debug)]
-pub(super) struct Shape {
+pub(super) struct SpectralShape {
     /// Cumulative share of the counts at the end of each bin; the last value is 1.
     cumulative: Vec<f64>,
 }
 
-impl Shape {
+impl SpectralShape {
     /// Returns the spectral shape of `emitter` behind `shielding`, computed once per process.
-    pub(super) fn of(emitter: Emitter, shielding: Shielding) -> &'static Self {
-        static SHAPES: [[OnceLock<Shape>; SHIELDINGS]; EMITTERS] =
-            [const { [const { OnceLock::new() }; SHIELDINGS] }; EMITTERS];
+    pub(super) fn cached(emitter: Emitter, shielding: Shielding) -> &'static Self {
+        static SHAPES: [[OnceLock<SpectralShape>; SHIELDING_COUNT]; EMITTER_COUNT] =
+            [const { [const { OnceLock::new() }; SHIELDING_COUNT] }; EMITTER_COUNT];
         let (emitter_index, shielding_index) = (emitter as usize, shielding as usize);
         SHAPES[emitter_index][shielding_index].get_or_init(|| {
-            Self::from_steps(&match emitter {
-                Emitter::Surroundings => surroundings(),
+            Self::from_bins(&match emitter {
+                Emitter::Surroundings => background_bins(),
                 _ => broadened(&response(emitter.lines(), shielding)),
             })
         })
     }
 
-    fn from_steps(steps: &[f64]) -> Self {
-        let counted = |index: usize| (index as f64 + 0.5) * STEP_KEV >= THRESHOLD_KEV;
-        let sum: f64 = steps
+    fn from_bins(bins: &[f64]) -> Self {
+        let above_threshold = |index: usize| (index as f64 + 0.5) * BIN_KEV >= THRESHOLD_KEV;
+        let sum: f64 = bins
             .iter()
             .enumerate()
-            .filter(|(i, _)| counted(*i))
+            .filter(|(i, _)| above_threshold(*i))
             .map(|(_, s)| s)
             .sum();
-        let mut so_far = 0.0;
-        let cumulative = steps
+        let mut running_sum = 0.0;
+        let cumulative = bins
             .iter()
             .enumerate()
-            .map(|(index, step)| {
-                if counted(index) {
-                    so_far += step / sum;
+            .map(|(index, bin)| {
+                if above_threshold(index) {
+                    running_sum += bin / sum;
                 }
-                so_far
+                running_sum
             })
             .collect();
         Self { cumulative }
     }
 
     fn draw_kev(&self, noise: &mut Noise) -> f64 {
-        let wanted = noise.unit();
-        let step = self.cumulative.partition_point(|share| *share <= wanted).min(STEPS - 1);
-        (step as f64 + noise.unit()) * STEP_KEV
+        let quantile = noise.unit();
+        let bin = self
+            .cumulative
+            .partition_point(|share| *share <= quantile)
+            .min(ENERGY_BINS - 1);
+        (bin as f64 + noise.unit()) * BIN_KEV
     }
 
     /// Returns the share of counts between two energies.
-    fn between(&self, from_kev: f64, to_kev: f64) -> f64 {
-        self.below(to_kev) - self.below(from_kev)
+    fn share_between(&self, from_kev: f64, to_kev: f64) -> f64 {
+        self.share_below(to_kev) - self.share_below(from_kev)
     }
 
-    fn below(&self, kev: f64) -> f64 {
-        let at = (kev / STEP_KEV).clamp(0.0, STEPS as f64);
-        let whole = at as usize;
-        let before = whole
+    fn share_below(&self, kev: f64) -> f64 {
+        let position = (kev / BIN_KEV).clamp(0.0, ENERGY_BINS as f64);
+        let bin = position as usize;
+        let before = bin
             .checked_sub(1)
             .and_then(|i| self.cumulative.get(i))
             .copied()
             .unwrap_or(0.0);
-        let after = self.cumulative.get(whole).copied().unwrap_or(1.0);
-        before + (after - before) * (at - whole as f64)
+        let after = self.cumulative.get(bin).copied().unwrap_or(1.0);
+        before + (after - before) * (position - bin as f64)
     }
 }
 
 /// Draws a spectrum of exactly `counts` counts from `mixture`, sampling the energy of each count.
-pub(super) fn spectrum(noise: &mut Noise, mixture: &[(f64, &Shape)], counts: u64, scale: Scale) -> Spectrum {
+pub(super) fn sample_spectrum(
+    noise: &mut Noise,
+    mixture: &[(f64, &SpectralShape)],
+    counts: u64,
+    scale: EnergyScale,
+) -> Spectrum {
     let total: f64 = mixture.iter().map(|(rate, _)| rate).sum();
     let mut channels = vec![0_u32; CHANNELS];
     for _ in 0..counts {
-        let mut left = noise.unit() * total;
+        let mut remaining = noise.unit() * total;
         let shape = mixture.iter().find(|(rate, _)| {
-            left -= rate;
-            left < 0.0
+            remaining -= rate;
+            remaining < 0.0
         });
         let Some((_, shape)) = shape.or(mixture.last()) else {
             break;
@@ -279,98 +291,93 @@ pub(super) fn spectrum(noise: &mut Noise, mixture: &[(f64, &Shape)], counts: u64
             *count += 1;
         }
     }
-    scale.of(channels)
+    scale.spectrum(channels)
 }
 
 /// Draws the spectrum of a long measurement with one Poisson draw per channel. `mean` is the expected total count.
-pub(super) fn long_spectrum(noise: &mut Noise, shape: &Shape, mean: f64, scale: Scale) -> Spectrum {
+pub(super) fn poisson_spectrum(noise: &mut Noise, shape: &SpectralShape, mean: f64, scale: EnergyScale) -> Spectrum {
     let channels = (0..CHANNELS)
         .map(|channel| {
             let from = scale.offset_kev + channel as f64 * scale.gain_kev;
-            noise.poisson(mean * shape.between(from.max(0.0), from + scale.gain_kev)) as u32
+            noise.poisson(mean * shape.share_between(from.max(0.0), from + scale.gain_kev)) as u32
         })
         .collect();
-    scale.of(channels)
+    scale.spectrum(channels)
 }
 
 /// Returns the spectrum of an empty portal: mostly scattered radiation from potassium, thorium and radium in the ground
 /// and concrete.
-fn surroundings() -> Vec<f64> {
-    let normalised = |steps: Vec<f64>, share: f64| -> Vec<f64> {
-        let sum: f64 = steps.iter().sum();
-        steps.into_iter().map(|step| step * share / sum).collect()
+fn background_bins() -> Vec<f64> {
+    let normalised = |bins: Vec<f64>, share: f64| -> Vec<f64> {
+        let sum: f64 = bins.iter().sum();
+        bins.into_iter().map(|bin| bin * share / sum).collect()
     };
-    let energy = |index: usize| (index as f64 + 0.5) * STEP_KEV;
+    let energy = |index: usize| (index as f64 + 0.5) * BIN_KEV;
     let scattered = |index: usize| {
         let kev = energy(index);
         0.7 * (kev / 80.0) * (kev / 80.0) * libm::exp(-kev / 55.0) / 2.1 + 0.3 * libm::exp(-kev / 400.0) / 5.0
     };
     let parts = [
-        normalised((0..STEPS).map(scattered).collect(), 0.62),
+        normalised((0..ENERGY_BINS).map(scattered).collect(), 0.62),
         normalised(broadened(&response(POTASSIUM, Shielding::None)), 0.15),
         normalised(broadened(&response(THORIUM, Shielding::None)), 0.12),
         normalised(broadened(&response(RADIUM, Shielding::None)), 0.11),
     ];
-    (0..STEPS)
+    (0..ENERGY_BINS)
         .map(|index| parts.iter().filter_map(|part| part.get(index)).sum())
         .collect()
 }
 
 /// Returns the crystal's response to `lines` behind `shielding`, assuming perfect energy resolution.
 fn response(lines: &[Line], shielding: Shielding) -> Vec<f64> {
-    let mut steps = vec![0.0; STEPS];
+    let mut bins = vec![0.0; ENERGY_BINS];
     for (energy, intensity) in lines.iter().copied() {
-        let (through, scattering) = transmission(energy, shielding);
+        let (transmitted, scattering) = transmission(energy, shielding);
         // The crystal stops fewer photons at higher energies.
         let stopped = 1.0 / (1.0 + energy / 2_500.0);
         let peak = 1.0 / (1.0 + libm::pow(energy / 760.0, 1.3));
-        let counts = intensity * through * stopped;
-        add(
-            &mut steps,
-            energy - STEP_KEV / 2.0,
-            energy + STEP_KEV / 2.0,
-            counts * peak,
-        );
+        let counts = intensity * transmitted * stopped;
+        add_uniform(&mut bins, energy - BIN_KEV / 2.0, energy + BIN_KEV / 2.0, counts * peak);
         let alpha = 2.0 * energy / ELECTRON_KEV;
         let edge = energy * alpha / (1.0 + alpha);
-        add(&mut steps, 0.0, edge, 0.85 * counts * (1.0 - peak));
-        add(&mut steps, edge, energy, 0.15 * counts * (1.0 - peak));
-        let back = energy / (1.0 + alpha);
-        add(&mut steps, back, energy, counts * (0.25 + scattering));
+        add_uniform(&mut bins, 0.0, edge, 0.85 * counts * (1.0 - peak));
+        add_uniform(&mut bins, edge, energy, 0.15 * counts * (1.0 - peak));
+        let backscatter = energy / (1.0 + alpha);
+        add_uniform(&mut bins, backscatter, energy, counts * (0.25 + scattering));
     }
-    steps
+    bins
 }
 
 /// Spreads counts evenly over a range of energies.
-fn add(steps: &mut [f64], from_kev: f64, to_kev: f64, counts: f64) {
+fn add_uniform(bins: &mut [f64], from_kev: f64, to_kev: f64, counts: f64) {
     let width = to_kev - from_kev;
     if width <= 0.0 {
         return;
     }
-    for (index, step) in steps.iter_mut().enumerate() {
-        let low = index as f64 * STEP_KEV;
-        let overlap = to_kev.min(low + STEP_KEV) - from_kev.max(low);
+    for (index, bin) in bins.iter_mut().enumerate() {
+        let low = index as f64 * BIN_KEV;
+        let overlap = to_kev.min(low + BIN_KEV) - from_kev.max(low);
         if overlap > 0.0 {
-            *step += counts * overlap / width;
+            *bin += counts * overlap / width;
         }
     }
 }
 
-fn broadened(steps: &[f64]) -> Vec<f64> {
-    let mut out = vec![0.0; STEPS];
-    for (index, counts) in steps.iter().enumerate().filter(|(_, counts)| **counts > 0.0) {
-        let energy = (index as f64 + 0.5) * STEP_KEV;
+fn broadened(bins: &[f64]) -> Vec<f64> {
+    let mut out = vec![0.0; ENERGY_BINS];
+    for (index, counts) in bins.iter().enumerate().filter(|(_, counts)| **counts > 0.0) {
+        let energy = (index as f64 + 0.5) * BIN_KEV;
         let sigma = 0.075 * 661.7 * libm::sqrt(energy / 661.7) / 2.355;
-        let reach = (4.0 * sigma / STEP_KEV) as usize + 1;
-        let range = index.saturating_sub(reach)..=(index + reach).min(STEPS - 1);
-        let weight = |at: usize| {
-            let off = (at as f64 - index as f64) * STEP_KEV / sigma;
-            libm::exp(-0.5 * off * off)
+        let reach = (4.0 * sigma / BIN_KEV) as usize + 1;
+        let range = index.saturating_sub(reach)..=(index + reach).min(ENERGY_BINS - 1);
+        let weight = |neighbour: usize| {
+            let offset = (neighbour as f64 - index as f64) * BIN_KEV / sigma;
+            libm::exp(-0.5 * offset * offset)
         };
         let sum: f64 = range.clone().map(weight).sum();
-        for at in range {
-            if let Some(step) = out.get_mut(at) {
-                *step += counts * weight(at) / sum;
+        for neighbour in range {
+            if let Some(bin) = out.get_mut(neighbour) {
+                *bin += counts * weight(neighbour) / sum;
             }
         }
     }
@@ -389,7 +396,7 @@ fn transmission(energy_kev: f64, shielding: Shielding) -> (f64, f64) {
     };
     let (mut depth, mut compton_depth) = (0.0, 0.0);
     for (metal, thickness) in layers {
-        let compton = metal.electrons() * 0.602_2 * klein_nishina_barn(energy_kev);
+        let compton = metal.electrons_per_nucleon() * 0.602_2 * klein_nishina_barn(energy_kev);
         depth += thickness * (metal.photoelectric(energy_kev) + compton);
         compton_depth += thickness * compton;
     }
@@ -404,7 +411,7 @@ enum Metal {
 
 impl Metal {
     /// Returns Z/A.
-    fn electrons(self) -> f64 {
+    fn electrons_per_nucleon(self) -> f64 {
         match self {
             Self::Iron => 0.466,
             Self::Lead => 0.396,
@@ -427,11 +434,11 @@ fn klein_nishina_barn(energy_kev: f64) -> f64 {
     // 2 pi r_e^2.
     const SCALE: f64 = 0.498_9;
     let k = energy_kev / ELECTRON_KEV;
-    let double = 1.0 + 2.0 * k;
-    let log = libm::log(double);
+    let one_plus_2k = 1.0 + 2.0 * k;
+    let log = libm::log(one_plus_2k);
     SCALE
-        * ((1.0 + k) / (k * k) * (2.0 * (1.0 + k) / double - log / k) + log / (2.0 * k)
-            - (1.0 + 3.0 * k) / (double * double))
+        * ((1.0 + k) / (k * k) * (2.0 * (1.0 + k) / one_plus_2k - log / k) + log / (2.0 * k)
+            - (1.0 + 3.0 * k) / (one_plus_2k * one_plus_2k))
 }
 
 #[cfg(test)]
@@ -439,43 +446,47 @@ mod tests {
     use super::*;
 
     #[test]
-    fn attenuation_is_of_the_size_that_tables_give() {
+    fn attenuation_is_close_to_nist_tables() {
         // NIST: iron at 662 keV 0.0735 cm2/g, lead at 200 keV 0.999, at 1 MeV 0.0710.
-        let of =
-            |metal: Metal, kev: f64| metal.photoelectric(kev) + metal.electrons() * 0.602_2 * klein_nishina_barn(kev);
+        let attenuation = |metal: Metal, kev: f64| {
+            metal.photoelectric(kev) + metal.electrons_per_nucleon() * 0.602_2 * klein_nishina_barn(kev)
+        };
         for (metal, kev, table) in [
             (Metal::Iron, 662.0, 0.0735),
             (Metal::Iron, 100.0, 0.372),
             (Metal::Lead, 200.0, 0.999),
             (Metal::Lead, 1_000.0, 0.071),
         ] {
-            let found = of(metal, kev);
-            assert!((found / table - 1.0).abs() < 0.15, "{metal:?} {kev}: {found} {table}");
+            let computed = attenuation(metal, kev);
+            assert!(
+                (computed / table - 1.0).abs() < 0.15,
+                "{metal:?} {kev}: {computed} {table}"
+            );
         }
     }
 
     #[test]
-    fn a_peak_stands_where_its_line_is_and_lead_takes_the_low_ones() {
-        let caesium = Shape::of(Emitter::Caesium137, Shielding::None);
-        assert!(caesium.between(600.0, 720.0) > 0.3);
-        assert!(caesium.between(720.0, 3_000.0) < 0.02);
-        assert!((caesium.below(3_072.0) - 1.0).abs() < 1e-9);
-        let high = |shielding| Shape::of(Emitter::RadiumSeries, shielding).between(1_000.0, 3_000.0);
+    fn peak_is_at_line_energy_and_lead_absorbs_low_energies() {
+        let caesium = SpectralShape::cached(Emitter::Caesium137, Shielding::None);
+        assert!(caesium.share_between(600.0, 720.0) > 0.3);
+        assert!(caesium.share_between(720.0, 3_000.0) < 0.02);
+        assert!((caesium.share_below(3_072.0) - 1.0).abs() < 1e-9);
+        let high = |shielding| SpectralShape::cached(Emitter::RadiumSeries, shielding).share_between(1_000.0, 3_000.0);
         assert!(high(Shielding::Lead) > 1.5 * high(Shielding::None));
     }
 
     #[test]
     fn every_count_is_in_the_spectrum() {
-        let mut noise = Noise::of_port(1, "test");
-        let scale = Scale {
+        let mut noise = Noise::for_port(1, "test");
+        let scale = EnergyScale {
             offset_kev: 0.0,
             gain_kev: 6.0,
         };
-        let sky = Shape::of(Emitter::Surroundings, Shielding::None);
-        let cobalt = Shape::of(Emitter::Cobalt60, Shielding::None);
-        let drawn = spectrum(&mut noise, &[(400.0, sky), (100.0, cobalt)], 5_000, scale);
+        let background = SpectralShape::cached(Emitter::Surroundings, Shielding::None);
+        let cobalt = SpectralShape::cached(Emitter::Cobalt60, Shielding::None);
+        let drawn = sample_spectrum(&mut noise, &[(400.0, background), (100.0, cobalt)], 5_000, scale);
         assert_eq!(drawn.counts.iter().sum::<u32>(), 5_000);
-        let long = long_spectrum(&mut noise, sky, 1e6, scale);
+        let long = poisson_spectrum(&mut noise, background, 1e6, scale);
         let sum = f64::from(long.counts.iter().sum::<u32>());
         assert!((sum - 1e6).abs() < 5_000.0, "{sum}");
     }

@@ -13,39 +13,51 @@ use crate::noise::Noise;
 use crate::plan::Visit;
 
 /// Share of passes in which the doors are visible to the camera.
-const SEEN_PERMILLE: u32 = 850;
+const DOORS_VISIBLE_PERMILLE: u32 = 850;
 /// Share of visible seals whose number is unreadable.
 const UNREADABLE_PERMILLE: u32 = 80;
 /// Share of readable seals that are misread.
 const WRONG_PERMILLE: u32 = 50;
 
 /// Rates of seal anomalies, per thousand containers.
-struct Habit {
-    other: u32,
-    open: u32,
+struct AnomalyRates {
+    mismatched: u32,
+    broken_or_absent: u32,
 }
 
-const HONEST: Habit = Habit { other: 20, open: 4 };
-const NARCOTICS: Habit = Habit { other: 230, open: 50 };
-const UNDECLARED: Habit = Habit { other: 80, open: 20 };
-const SWAPPED: Habit = Habit { other: 900, open: 10 };
+const COMPLIANT: AnomalyRates = AnomalyRates {
+    mismatched: 20,
+    broken_or_absent: 4,
+};
+const NARCOTICS: AnomalyRates = AnomalyRates {
+    mismatched: 230,
+    broken_or_absent: 50,
+};
+const UNDECLARED: AnomalyRates = AnomalyRates {
+    mismatched: 80,
+    broken_or_absent: 20,
+};
+const SWAPPED: AnomalyRates = AnomalyRates {
+    mismatched: 900,
+    broken_or_absent: 10,
+};
 
 /// Returns the camera's seal reading, or `None` if the doors are not visible or no seal is declared.
-pub(super) fn look(seed: u64, visit: &Visit) -> Option<SealReading> {
+pub(super) fn read_seal(seed: u64, visit: &Visit) -> Option<SealReading> {
     let declared = visit.announcement.manifest.seals.first()?;
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(2));
-    let seen = noise.chance(SEEN_PERMILLE);
-    let (state, number) = on_the_doors(&mut noise, visit, declared);
-    seen.then(|| {
+    let visible = noise.chance(DOORS_VISIBLE_PERMILLE);
+    let (state, number) = actual_seal(&mut noise, visit, declared);
+    visible.then(|| {
         let readable = state == SealState::Intact && !noise.chance(UNREADABLE_PERMILLE);
-        let (wrong, sure) = (noise.chance(WRONG_PERMILLE), noise.between(700, 980));
+        let (wrong, confidence) = (noise.chance(WRONG_PERMILLE), noise.between(700, 980));
         let text = if wrong { misread(&mut noise, &number) } else { number };
         SealReading {
             state,
             candidates: readable
                 .then_some(Candidate {
                     text,
-                    confidence_permille: sure as u32,
+                    confidence_permille: confidence as u32,
                 })
                 .into_iter()
                 .collect(),
@@ -53,29 +65,29 @@ pub(super) fn look(seed: u64, visit: &Visit) -> Option<SealReading> {
     })
 }
 
-fn on_the_doors(noise: &mut Noise, visit: &Visit, declared: &str) -> (SealState, String) {
+fn actual_seal(noise: &mut Noise, visit: &Visit, declared: &str) -> (SealState, String) {
     let families = &visit.truth.families;
-    let habit = if visit.truth.painted != visit.equipment {
+    let rates = if visit.truth.painted != visit.equipment {
         SWAPPED
     } else if families.contains(&ThreatFamily::Narcotics) {
         NARCOTICS
     } else if families.contains(&ThreatFamily::Undeclared) {
         UNDECLARED
     } else {
-        HONEST
+        COMPLIANT
     };
-    let lot = noise.below(1_000);
-    let other = format!(
+    let roll = noise.below(1_000);
+    let other_number = format!(
         "{}{:07}",
         ["SL", "EU", "HQ"][noise.below(3) as usize],
         noise.below(10_000_000)
     );
-    let gone = noise.chance(300);
-    if lot < u64::from(habit.open) {
-        let state = if gone { SealState::Absent } else { SealState::Broken };
+    let absent = noise.chance(300);
+    if roll < u64::from(rates.broken_or_absent) {
+        let state = if absent { SealState::Absent } else { SealState::Broken };
         (state, declared.to_owned())
-    } else if lot < u64::from(habit.open + habit.other) {
-        (SealState::Intact, other)
+    } else if roll < u64::from(rates.broken_or_absent + rates.mismatched) {
+        (SealState::Intact, other_number)
     } else {
         (SealState::Intact, declared.to_owned())
     }
@@ -87,23 +99,26 @@ mod tests {
     use crate::plan::{PortOptions, PortPlan};
 
     #[test]
-    fn drugs_go_with_other_seals_more_often_than_honest_goods_do() {
+    fn seal_anomalies_are_more_common_with_narcotics() {
         let mut options = PortOptions::for_terminal("T").unwrap();
         options.threat_permille = [300, 0, 0, 0, 0, 0];
         options.swapped_permille = 0;
         let plan = PortPlan::new(5, 4_000, options);
-        let share = |drugs: bool| {
+        let anomaly_rate = |drugs: bool| {
             let mut counts = (0, 0);
             for visit in plan.visits().iter().filter(|visit| visit.truth.is_honest() != drugs) {
-                let Some(seal) = look(5, visit) else { continue };
+                let Some(seal) = read_seal(5, visit) else { continue };
                 let declared = &visit.announcement.manifest.seals[0];
-                let right = seal.candidates.first().is_none_or(|one| one.text == *declared);
-                counts.0 += u32::from(seal.state != SealState::Intact || !right);
+                let matches_declared = seal
+                    .candidates
+                    .first()
+                    .is_none_or(|candidate| candidate.text == *declared);
+                counts.0 += u32::from(seal.state != SealState::Intact || !matches_declared);
                 counts.1 += 1;
             }
             f64::from(counts.0) / f64::from(counts.1)
         };
-        assert!((0.22..0.38).contains(&share(true)), "{}", share(true));
-        assert!((0.04..0.10).contains(&share(false)), "{}", share(false));
+        assert!((0.22..0.38).contains(&anomaly_rate(true)), "{}", anomaly_rate(true));
+        assert!((0.04..0.10).contains(&anomaly_rate(false)), "{}", anomaly_rate(false));
     }
 }

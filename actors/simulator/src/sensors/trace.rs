@@ -10,26 +10,26 @@ use portcullis_domain::reading::{Calibrant, CalibratedIon, DriftSpectrum, IonMob
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-const LENGTH_CM: f64 = 7.0;
-const VOLTS: f64 = 2_000.0;
+const DRIFT_LENGTH_CM: f64 = 7.0;
+const DRIFT_VOLTS: f64 = 2_000.0;
 /// Temperature and pressure that the instrument assumes when it reports the calibrant's expected drift time.
-const USUAL_K: f64 = 373.0;
-const USUAL_MBAR: f64 = 1_013.0;
+const NOMINAL_KELVIN: f64 = 373.0;
+const NOMINAL_MBAR: f64 = 1_013.0;
 /// Time for which the ion gate is open.
 const GATE_NS: f64 = 180_000.0;
 /// Time constant of a peak's tail, relative to its drift time.
-const TAIL: f64 = 0.003;
+const TAIL_RATIO: f64 = 0.003;
 const STEP_NS: u32 = 20_000;
 const POINTS: u32 = 1_400;
 const FULL_SCALE: u32 = 65_535;
 /// Share of containers with a threat that have a detectable trace on the outside.
 const LEAVES_TRACE_PERMILLE: u32 = 600;
 /// Share of containers that are innocently contaminated with a target substance.
-const HANDLED_PER_10_000: u64 = 60;
+const CONTAMINATED_PER_10_000: u64 = 60;
 /// Share of swabs with a harmless substance that produces a peak.
 const HARMLESS_PERMILLE: u32 = 150;
 /// Share of blanks that show residue left in the instrument.
-const DIRTY_PERMILLE: u32 = 15;
+const CARRY_OVER_PERMILLE: u32 = 15;
 
 /// Each entry is the reduced mobility on this instrument in cm²/(V s), the relative frequency and the name.
 const NARCOTICS: [(f64, u32, &str); 3] = [
@@ -79,37 +79,37 @@ fn polarity(sample: SampleNo) -> Option<Polarity> {
     }
 }
 
-pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabPurpose) -> Option<IonMobility> {
+pub(super) fn analyse(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabPurpose) -> Option<IonMobility> {
     let polarity = polarity(sample)?;
     let mode = mode(polarity);
     // Swab contents and instrument residue are drawn per pass, so that the blank and the swab show the same residue.
-    let mut of_pass = Noise::of_pass(seed, &visit.equipment, Modality::Trace);
-    let weather = (of_pass.range(0.97, 1.03), of_pass.range(0.995, 1.005));
+    let mut pass_noise = Noise::of_pass(seed, &visit.equipment, Modality::Trace);
+    let ambient = (pass_noise.range(0.97, 1.03), pass_noise.range(0.995, 1.005));
     let mut peaks = Vec::new();
-    for each in [Polarity::Positive, Polarity::Negative] {
-        let carried = of_pass
-            .chance(DIRTY_PERMILLE)
-            .then(|| substance(&mut of_pass, &self::mode(each)));
-        let left = left_on_swab(&mut of_pass, visit, &self::mode(each));
-        if each == polarity {
-            peaks.extend(carried);
-            peaks.extend(left.into_iter().filter(|_| purpose == SwabPurpose::Sample));
+    for drawn_polarity in [Polarity::Positive, Polarity::Negative] {
+        let carry_over = pass_noise
+            .chance(CARRY_OVER_PERMILLE)
+            .then(|| random_target_peak(&mut pass_noise, &self::mode(drawn_polarity)));
+        let on_swab = swab_peaks(&mut pass_noise, visit, &self::mode(drawn_polarity));
+        if drawn_polarity == polarity {
+            peaks.extend(carry_over);
+            peaks.extend(on_swab.into_iter().filter(|_| purpose == SwabPurpose::Sample));
         }
     }
     // Each analysis in a pass gets a unique number.
     let number = SampleNo(sample.0 * 2 + u32::from(purpose == SwabPurpose::Blank));
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Trace, number);
-    let all: f64 = peaks.iter().map(|(_, height)| height).sum();
+    let total_height: f64 = peaks.iter().map(|(_, height)| height).sum();
     // Substances take their charge from the reactant ions, which lowers the reactant peak.
-    peaks.push((mode.reactant, 9_000.0 / (1.0 + all / 9_000.0)));
+    peaks.push((mode.reactant, 9_000.0 / (1.0 + total_height / 9_000.0)));
     peaks.push((mode.calibrant.1, noise.range(1_500.0, 3_000.0)));
-    let tube = Tube {
-        kelvins: USUAL_K * weather.1,
-        millibars: USUAL_MBAR * weather.0,
+    let tube = DriftTube {
+        kelvins: NOMINAL_KELVIN * ambient.1,
+        millibars: NOMINAL_MBAR * ambient.0,
     };
-    let usual = Tube {
-        kelvins: USUAL_K,
-        millibars: USUAL_MBAR,
+    let nominal = DriftTube {
+        kelvins: NOMINAL_KELVIN,
+        millibars: NOMINAL_MBAR,
     };
     Some(IonMobility {
         swab: format!("swab-{}-{}", visit.index, number.0),
@@ -127,7 +127,7 @@ pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: Swab
             calibrant: Some(Calibrant {
                 name: mode.calibrant.0.to_owned(),
                 reduced_mobility: libm::round(mode.calibrant.1 * 1e4) as u32,
-                expected_ns: libm::round(usual.drift_ns(mode.calibrant.1)) as u64,
+                expected_ns: libm::round(nominal.drift_ns(mode.calibrant.1)) as u64,
             }),
         }),
         alarms: Vec::new(),
@@ -135,41 +135,44 @@ pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: Swab
 }
 
 /// Returns the mobility and peak height of a random target substance.
-fn substance(noise: &mut Noise, mode: &Mode) -> (f64, f64) {
+fn random_target_peak(noise: &mut Noise, mode: &Mode) -> (f64, f64) {
     let chosen = noise.pick(mode.substances, |substance| substance.1);
-    (chosen.map_or(1.2, |substance| substance.0), noise.spread(80.0, 3_000.0))
+    (
+        chosen.map_or(1.2, |substance| substance.0),
+        noise.log_uniform(80.0, 3_000.0),
+    )
 }
 
 /// Returns the peaks of the substances that a swab collects from the container's exterior. Always consumes the same
 /// number of random values.
-fn left_on_swab(noise: &mut Noise, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)> {
+fn swab_peaks(noise: &mut Noise, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)> {
     let threat = visit.truth.families.contains(&mode.family);
-    let left = noise.chance(LEAVES_TRACE_PERMILLE);
-    let handled = noise.below(10_000) < HANDLED_PER_10_000;
-    let found = substance(noise, mode);
+    let leaves_trace = noise.chance(LEAVES_TRACE_PERMILLE);
+    let contaminated = noise.below(10_000) < CONTAMINATED_PER_10_000;
+    let target_peak = random_target_peak(noise, mode);
     let harmless = noise.chance(HARMLESS_PERMILLE);
-    let other = (noise.range(1.0, 1.55), noise.spread(80.0, 3_000.0));
+    let harmless_peak = (noise.range(1.0, 1.55), noise.log_uniform(80.0, 3_000.0));
     let mut peaks = Vec::new();
-    if (threat && left) || handled {
-        peaks.push(found);
+    if (threat && leaves_trace) || contaminated {
+        peaks.push(target_peak);
     }
     if harmless {
-        peaks.push(other);
+        peaks.push(harmless_peak);
     }
     peaks
 }
 
 /// A drift tube at a given temperature and pressure.
-struct Tube {
+struct DriftTube {
     kelvins: f64,
     millibars: f64,
 }
 
-impl Tube {
+impl DriftTube {
     /// Returns the drift time of an ion with the given reduced mobility.
     fn drift_ns(&self, reduced_mobility: f64) -> f64 {
         let mobility = reduced_mobility * (1_013.25 / self.millibars) * (self.kelvins / 273.15);
-        LENGTH_CM * LENGTH_CM / (mobility * VOLTS) * 1e9
+        DRIFT_LENGTH_CM * DRIFT_LENGTH_CM / (mobility * DRIFT_VOLTS) * 1e9
     }
 
     fn spectrum(&self, noise: &mut Noise, peaks: &[(f64, f64)]) -> Vec<u32> {
@@ -177,24 +180,24 @@ impl Tube {
         const FWHM: f64 = 2.354_82;
         /// Boltzmann's constant divided by the elementary charge.
         const VOLTS_PER_KELVIN: f64 = 8.617e-5;
-        let spread = 16.0 * VOLTS_PER_KELVIN * self.kelvins * std::f64::consts::LN_2 / VOLTS;
-        let shaped: Vec<[f64; 4]> = peaks
+        let spread = 16.0 * VOLTS_PER_KELVIN * self.kelvins * std::f64::consts::LN_2 / DRIFT_VOLTS;
+        let peak_shapes: Vec<[f64; 4]> = peaks
             .iter()
             .map(|(mobility, height)| {
                 let drift = self.drift_ns(*mobility) * (1.0 + 3e-4 * noise.normal());
                 let sigma = libm::sqrt(GATE_NS * GATE_NS + spread * drift * drift) / FWHM;
-                [drift, sigma, TAIL * drift, *height]
+                [drift, sigma, TAIL_RATIO * drift, *height]
             })
             .collect();
-        let level = noise.range(60.0, 200.0);
+        let baseline = noise.range(60.0, 200.0);
         (0..POINTS)
             .map(|point| {
                 let time = f64::from(point) * f64::from(STEP_NS);
-                let ions: f64 = shaped
+                let ions: f64 = peak_shapes
                     .iter()
-                    .map(|[drift, sigma, tail, height]| height * tailed(time - drift, *sigma, *tail))
+                    .map(|[drift, sigma, tail, height]| height * tailed_peak(time - drift, *sigma, *tail))
                     .sum();
-                let current = level + 400.0 * libm::exp(-time / 3e6) + ions;
+                let current = baseline + 400.0 * libm::exp(-time / 3e6) + ions;
                 u32::try_from(noise.poisson(current))
                     .unwrap_or(FULL_SCALE)
                     .min(FULL_SCALE)
@@ -204,15 +207,15 @@ impl Tube {
 }
 
 /// Evaluates a Gaussian peak with an exponential tail. The height is about 1.
-fn tailed(off: f64, sigma: f64, tail: f64) -> f64 {
-    if off < -8.0 * sigma || off > 8.0 * sigma + 30.0 * tail {
+fn tailed_peak(offset: f64, sigma: f64, tail: f64) -> f64 {
+    if offset < -8.0 * sigma || offset > 8.0 * sigma + 30.0 * tail {
         return 0.0;
     }
     let ratio = sigma / tail;
     sigma / tail
         * libm::sqrt(std::f64::consts::FRAC_PI_2)
-        * libm::exp(0.5 * ratio * ratio - off / tail)
-        * libm::erfc((ratio - off / sigma) / std::f64::consts::SQRT_2)
+        * libm::exp(0.5 * ratio * ratio - offset / tail)
+        * libm::erfc((ratio - offset / sigma) / std::f64::consts::SQRT_2)
 }
 
 #[cfg(test)]
@@ -220,16 +223,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tailed_peak_is_about_one_high_and_leans_to_later_times() {
+    fn tailed_peak_has_about_unit_height_and_is_right_skewed() {
         let (sigma, tail) = (100.0, 40.0);
-        let values: Vec<f64> = (-600..900).map(|off| tailed(f64::from(off), sigma, tail)).collect();
+        let values: Vec<f64> = (-600..900)
+            .map(|offset| tailed_peak(f64::from(offset), sigma, tail))
+            .collect();
         let top = values.iter().copied().fold(0.0, f64::max);
         assert!((0.85..1.05).contains(&top), "{top}");
         let sum: f64 = values.iter().sum();
         let mean = values
             .iter()
             .zip(-600..900)
-            .map(|(value, off)| value * f64::from(off))
+            .map(|(value, offset)| value * f64::from(offset))
             .sum::<f64>()
             / sum;
         assert!((mean - tail).abs() < 1.0, "{mean}");

@@ -8,7 +8,7 @@ use super::axles;
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-const STEP_KG: f64 = 20.0;
+const RESOLUTION_KG: f64 = 20.0;
 /// Share of weighings in which the vehicle's unladen mass is registered.
 const VEHICLE_KNOWN_PERMILLE: u32 = 930;
 /// Share of weighings that report an uncertainty.
@@ -29,19 +29,20 @@ pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
         u64::from(visit.truck.speed_mm_s)
     } as u32;
     let sigma = relative_sigma(speed_mm_s);
-    let measured = |noise: &mut Noise, kg: f64| libm::round(kg * (1.0 + sigma * noise.normal()) / STEP_KG) * STEP_KG;
+    let measured =
+        |noise: &mut Noise, kg: f64| libm::round(kg * (1.0 + sigma * noise.normal()) / RESOLUTION_KG) * RESOLUTION_KG;
     let gross_mass_kg = measured(&mut noise, gross_kg);
     let vehicle_kg = visit.truck.mass_g as f64 / 1_000.0 + VEHICLE_DRIFT_KG * noise.normal();
     let vehicle_known = noise.chance(VEHICLE_KNOWN_PERMILLE);
     let sigma_stated = noise.chance(SIGMA_STATED_PERMILLE);
     // Every axle shares the relative error of the gross mass and also has an independent error.
-    let off = gross_mass_kg / gross_kg;
+    let error_factor = gross_mass_kg / gross_kg;
     let mut load_noise = Noise::of_pass(seed, &visit.equipment, Modality::Weighbridge);
-    let mut axles_kg: Vec<u32> = axles::carried_kg(visit, &mut load_noise)
+    let mut axles_kg: Vec<u32> = axles::axle_loads_kg(visit, &mut load_noise)
         .into_iter()
         .map(|kg| {
-            let shown = kg * off * (1.0 + 0.9 * sigma * load_noise.normal());
-            (libm::round(shown / STEP_KG) * STEP_KG).max(0.0) as u32
+            let axle_kg = kg * error_factor * (1.0 + 0.9 * sigma * load_noise.normal());
+            (libm::round(axle_kg / RESOLUTION_KG) * RESOLUTION_KG).max(0.0) as u32
         })
         .collect();
     if load_noise.chance(AXLE_DEAD_PERMILLE) {
@@ -79,8 +80,8 @@ fn relative_sigma(speed_mm_s: u32) -> f64 {
         .windows(2)
         .find(|pair| speed <= pair[1].0)
         .map_or(POINTS[4].1, |pair| {
-            let along = (speed - pair[0].0) / (pair[1].0 - pair[0].0);
-            pair[0].1 + (pair[1].1 - pair[0].1) * along
+            let fraction = (speed - pair[0].0) / (pair[1].0 - pair[0].0);
+            pair[0].1 + (pair[1].1 - pair[0].1) * fraction
         })
 }
 
@@ -89,11 +90,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_scale_errs_more_the_faster_the_vehicle_is() {
-        let at = [0, 560, 1_000, 1_390, 2_780, 8_330, 22_000, 40_000].map(relative_sigma);
-        assert!(at.is_sorted(), "{at:?}");
-        assert_eq!(at[0], 0.001);
-        assert_eq!(at[4], 0.005);
-        assert_eq!(at[7], 0.03);
+    fn weighing_error_grows_with_speed() {
+        let sigmas = [0, 560, 1_000, 1_390, 2_780, 8_330, 22_000, 40_000].map(relative_sigma);
+        assert!(sigmas.is_sorted(), "{sigmas:?}");
+        assert_eq!(sigmas[0], 0.001);
+        assert_eq!(sigmas[4], 0.005);
+        assert_eq!(sigmas[7], 0.03);
     }
 }

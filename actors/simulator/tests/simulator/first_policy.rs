@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::evidence::{Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, Weights,
+};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, judge};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
@@ -32,7 +34,7 @@ fn evidence(modality: Modality, findings: Vec<FindingCode>, steps: Vec<Step>) ->
         captured_at: NOW,
         findings: findings
             .into_iter()
-            .map(|code| Noted {
+            .map(|code| SampleFinding {
                 sample,
                 finding: Finding::new(code, "", ""),
             })
@@ -49,8 +51,8 @@ fn step(sample: u32, ability: Ability, family: ThreatFamily, weight: i32) -> Ste
     }
 }
 
-fn counts(sample: &RadiationSample, kind: RadiationKind) -> f64 {
-    let real = sample.real_time_us as f64;
+fn count_rate(sample: &RadiationSample, kind: RadiationKind) -> f64 {
+    let real_time_us = sample.real_time_us as f64;
     sample
         .detectors
         .iter()
@@ -58,7 +60,7 @@ fn counts(sample: &RadiationSample, kind: RadiationKind) -> f64 {
         .map(|d| {
             d.counts as f64 * 1e6
                 / if d.live_time_us == 0 {
-                    real
+                    real_time_us
                 } else {
                     d.live_time_us as f64
                 }
@@ -66,33 +68,37 @@ fn counts(sample: &RadiationSample, kind: RadiationKind) -> f64 {
         .sum()
 }
 
-fn radiation(source: &ReadingSource, visit: &Visit) -> Evidence {
+fn radiation_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     let mut background = (0.0, 0.0);
-    let (mut worst, mut neutrons, mut expected) = (0.0_f64, 0.0, 0.0);
+    let (mut max_z_score, mut neutrons, mut expected) = (0.0_f64, 0.0, 0.0);
     let mut steps = Vec::new();
     let mut findings = Vec::new();
     for (sample, content) in source.readings(Modality::Radiation, visit) {
         match content {
             ReadingContent::RadiationBackground(sample) => {
                 background = (
-                    counts(&sample, RadiationKind::Gamma),
-                    counts(&sample, RadiationKind::Neutron),
+                    count_rate(&sample, RadiationKind::Gamma),
+                    count_rate(&sample, RadiationKind::Neutron),
                 );
             }
-            ReadingContent::Radiation(counted) => {
-                let gamma = counts(&counted, RadiationKind::Gamma);
-                worst = worst.max((gamma - background.0) / background.0.sqrt());
-                neutrons += counts(&counted, RadiationKind::Neutron);
+            ReadingContent::Radiation(reading) => {
+                let gamma = count_rate(&reading, RadiationKind::Gamma);
+                max_z_score = max_z_score.max((gamma - background.0) / background.0.sqrt());
+                neutrons += count_rate(&reading, RadiationKind::Neutron);
                 expected += background.1;
                 // Naturally radioactive goods can explain the middle range, but not the top range.
-                let weight = match worst {
+                let weight = match max_z_score {
                     ..5.0 => -300 * i32::try_from(sample.0).unwrap(),
                     ..150.0 => 15_000,
                     _ => 30_000,
                 };
                 // The evidence is inconclusive until the whole vehicle has passed.
-                let through = sample.0 == visit.pass_samples();
-                let ability = if through { Ability::Clear } else { Ability::Shielded };
+                let is_last_sample = sample.0 == visit.pass_samples();
+                let ability = if is_last_sample {
+                    Ability::Clear
+                } else {
+                    Ability::Shielded
+                };
                 steps.push(step(sample.0, ability, ThreatFamily::Nuclear, weight));
             }
             other => panic!("{other:?}"),
@@ -104,7 +110,7 @@ fn radiation(source: &ReadingSource, visit: &Visit) -> Evidence {
     evidence(Modality::Radiation, findings, steps)
 }
 
-fn weighing(source: &ReadingSource, visit: &Visit) -> Evidence {
+fn weighing_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     let Some((_, ReadingContent::Weighing(weighing))) = source.readings(Modality::Weighbridge, visit).next() else {
         panic!("no weighing")
     };
@@ -116,9 +122,9 @@ fn weighing(source: &ReadingSource, visit: &Visit) -> Evidence {
     } else {
         800.0
     };
-    let off_kg = weighing.gross_mass_kg as f64 - vehicle_kg - declared_kg;
+    let excess_kg = weighing.gross_mass_kg as f64 - vehicle_kg - declared_kg;
     let sigma = f64::hypot(f64::from(weighing.sigma_kg.unwrap_or(300)), vehicle_sigma).hypot(0.015 * declared_kg);
-    let weight = if off_kg.abs() > 4.0 * sigma { 20_000 } else { -2_000 };
+    let weight = if excess_kg.abs() > 4.0 * sigma { 20_000 } else { -2_000 };
     evidence(
         Modality::Weighbridge,
         vec![],
@@ -126,7 +132,7 @@ fn weighing(source: &ReadingSource, visit: &Visit) -> Evidence {
     )
 }
 
-fn recognition(source: &ReadingSource, visit: &Visit) -> Evidence {
+fn ocr_evidence(source: &ReadingSource, visit: &Visit) -> Evidence {
     let Some((_, ReadingContent::Recognition(recognition))) = source.readings(Modality::Ocr, visit).next() else {
         panic!("no recognition")
     };
@@ -150,7 +156,7 @@ fn recognition(source: &ReadingSource, visit: &Visit) -> Evidence {
 }
 
 #[test]
-fn most_containers_go_some_are_looked_at_and_a_few_are_opened() {
+fn initial_policy_releases_most_containers_and_examines_few() {
     let policy = Policy::first();
     for seed in [1, 7, 42] {
         let plan = plan(seed, 1_000);
@@ -160,9 +166,9 @@ fn most_containers_go_some_are_looked_at_and_a_few_are_opened() {
             .iter()
             .map(|visit| {
                 let all = [
-                    radiation(&source, visit),
-                    weighing(&source, visit),
-                    recognition(&source, visit),
+                    radiation_evidence(&source, visit),
+                    weighing_evidence(&source, visit),
+                    ocr_evidence(&source, visit),
                 ];
                 let case = Case {
                     manifest: &visit.announcement.manifest,

@@ -7,21 +7,21 @@ use portcullis_simulator::{Outfit, PortPlan, ReadingSource};
 
 use crate::common::plan;
 
-fn put(out: &mut Vec<u8>, number: u64) {
+fn put_u64(out: &mut Vec<u8>, number: u64) {
     out.extend_from_slice(&number.to_be_bytes());
 }
 
 fn put_text(out: &mut Vec<u8>, text: &str) {
-    put(out, text.len() as u64);
+    put_u64(out, text.len() as u64);
     out.extend_from_slice(text.as_bytes());
 }
 
 fn put_radiation(out: &mut Vec<u8>, sample: &RadiationSample) {
-    put(out, sample.real_time_us);
+    put_u64(out, sample.real_time_us);
     for detector in &sample.detectors {
         put_text(out, &detector.name);
-        put(out, detector.live_time_us);
-        put(out, detector.counts);
+        put_u64(out, detector.live_time_us);
+        put_u64(out, detector.counts);
         assert!(detector.spectrum.is_none());
     }
 }
@@ -32,24 +32,24 @@ fn put_content(out: &mut Vec<u8>, content: &ReadingContent) {
             put_radiation(out, sample);
         }
         ReadingContent::Weighing(weighing) => {
-            put(out, weighing.gross_mass_kg as u64);
-            put(out, weighing.vehicle_mass_kg.unwrap_or(-1) as u64);
-            put(out, u64::from(weighing.sigma_kg.unwrap_or(0)));
-            put(out, u64::from(weighing.speed_mm_s));
+            put_u64(out, weighing.gross_mass_kg as u64);
+            put_u64(out, weighing.vehicle_mass_kg.unwrap_or(-1) as u64);
+            put_u64(out, u64::from(weighing.sigma_kg.unwrap_or(0)));
+            put_u64(out, u64::from(weighing.speed_mm_s));
             for axle in &weighing.axles_kg {
-                put(out, u64::from(*axle));
+                put_u64(out, u64::from(*axle));
             }
         }
         ReadingContent::Recognition(recognition) => {
             for candidate in &recognition.candidates {
                 put_text(out, &candidate.text);
-                put(out, u64::from(candidate.confidence_permille));
+                put_u64(out, u64::from(candidate.confidence_permille));
             }
             if let Some(seal) = &recognition.seal {
-                put(out, seal.state as u64);
+                put_u64(out, seal.state as u64);
                 for candidate in &seal.candidates {
                     put_text(out, &candidate.text);
-                    put(out, u64::from(candidate.confidence_permille));
+                    put_u64(out, u64::from(candidate.confidence_permille));
                 }
             }
         }
@@ -67,29 +67,29 @@ fn put_content(out: &mut Vec<u8>, content: &ReadingContent) {
     }
 }
 
-fn announced(plan: &PortPlan) -> Digest {
+fn announcements_digest(plan: &PortPlan) -> Digest {
     let mut out = Vec::new();
     for visit in plan.visits() {
-        put(&mut out, visit.ready_after_ms);
+        put_u64(&mut out, visit.ready_after_ms);
         out.extend_from_slice(&to_bytes(&visit.announcement));
     }
     Digest::of(&out)
 }
 
-fn true_and_read(plan: &PortPlan) -> Digest {
+fn truth_and_readings_digest(plan: &PortPlan) -> Digest {
     let source = ReadingSource::new(plan.seed(), Outfit::Basic);
     let mut out = Vec::new();
     for visit in plan.visits() {
         put_text(&mut out, visit.equipment.as_str());
         put_text(&mut out, visit.truth.painted.as_str());
         put_text(&mut out, &visit.truth.summary());
-        put(&mut out, visit.truth.true_mass_g);
-        put(&mut out, visit.truth.tare_mass_g);
-        put(&mut out, u64::from(visit.truth.shadow_permille));
-        put(&mut out, visit.travel_ms());
+        put_u64(&mut out, visit.truth.true_mass_g);
+        put_u64(&mut out, visit.truth.tare_mass_g);
+        put_u64(&mut out, u64::from(visit.truth.shadow_permille));
+        put_u64(&mut out, visit.travel_ms());
         for modality in Outfit::Basic.modalities().iter().copied() {
             for (sample, content) in source.readings(modality, visit) {
-                put(&mut out, u64::from(sample.0));
+                put_u64(&mut out, u64::from(sample.0));
                 put_content(&mut out, &content);
             }
         }
@@ -98,15 +98,15 @@ fn true_and_read(plan: &PortPlan) -> Digest {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_port_for_ever() {
+fn seeded_port_matches_golden_digests() {
     let plan = plan(7, 40);
     assert_eq!(
-        announced(&plan).to_string(),
+        announcements_digest(&plan).to_string(),
         "ceafbf310a40776472e8e9ae666cfd19d4f4c6e067f32976b2a5b3e34f740468",
         "the announcements or the canonical encoding of a manifest changed"
     );
     assert_eq!(
-        true_and_read(&plan).to_string(),
+        truth_and_readings_digest(&plan).to_string(),
         "c5e3cb04a3a22c270118dee482a27a6e1571f9b07ba154ae0e57be7d24dfe298",
         "truth or readings changed"
     );

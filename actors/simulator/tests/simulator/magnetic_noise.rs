@@ -10,13 +10,13 @@ use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
 use portcullis_test_support::outside_xz;
 
 /// The recording's noise per sample, as a device would report it.
-const STATED_PT: u32 = 7_000;
+const REPORTED_NOISE_PT: u32 = 7_000;
 /// A weapons weight above this value, in milli-decibans, counts as an alarm.
-const ALARM: i32 = 1_000;
+const ALARM_THRESHOLD: i32 = 1_000;
 
 /// How the recorded noise is added to the sensors.
 #[derive(Debug, Clone, Copy)]
-enum Added {
+enum AddedNoise {
     Nothing,
     /// All sensors get the same segment, scaled by 0.9 to 1.1. Models nearby interference.
     Shared,
@@ -40,17 +40,17 @@ impl Recording {
     }
 
     /// Adds the recording's component along the Earth's field, which is what a total-field sensor measures.
-    fn add(&self, profile: &mut MagneticProfile, added: Added, pass: usize) {
+    fn add_to(&self, profile: &mut MagneticProfile, added: AddedNoise, pass: usize) {
         let earth = profile.earth_pt.map(f64::from);
         let strength = earth.iter().map(|part| part * part).sum::<f64>().sqrt();
         let (sensors, starts) = (profile.sensors.len(), self.0.len() - profile.positions_mm.len());
         for (number, sensor) in profile.sensors.iter_mut().enumerate() {
-            let (stretch, gain) = match added {
-                Added::Nothing => return,
-                Added::Shared => (0, 0.9 + 0.2 * number as f64 / (sensors - 1) as f64),
-                Added::Own | Added::Understated => (number, 1.0),
+            let (segment, gain) = match added {
+                AddedNoise::Nothing => return,
+                AddedNoise::Shared => (0, 0.9 + 0.2 * number as f64 / (sensors - 1) as f64),
+                AddedNoise::Own | AddedNoise::Understated => (number, 1.0),
             };
-            let start = (pass * sensors + stretch) * 7_919 % starts;
+            let start = (pass * sensors + segment) * 7_919 % starts;
             for (value, field) in sensor.field_pt.iter_mut().zip(&self.0[start..]) {
                 let along: f64 = field
                     .iter()
@@ -59,8 +59,8 @@ impl Recording {
                     .sum();
                 *value += (gain * along) as i64;
             }
-            if matches!(added, Added::Own) {
-                sensor.noise_pt = STATED_PT;
+            if matches!(added, AddedNoise::Own) {
+                sensor.noise_pt = REPORTED_NOISE_PT;
             }
         }
     }
@@ -79,47 +79,52 @@ struct Tally {
 }
 
 /// Returns whether all goods are food, wood, paper or clothing, which should contain no iron.
-fn is_plain(visit: &&Visit) -> bool {
+fn has_iron_free_goods(visit: &&Visit) -> bool {
     let goods = &visit.announcement.manifest.goods;
-    let chapter = |code: &str| code.get(..2).and_then(|two| two.parse::<u32>().ok());
+    let chapter = |code: &str| code.get(..2).and_then(|digits| digits.parse::<u32>().ok());
     let mut chapters = goods.iter().map(|item| chapter(&item.commodity_code));
     !goods.is_empty() && chapters.all(|chapter| matches!(chapter, Some(1..=24 | 44..=63)))
 }
 
 /// Interprets `passes` containers of iron-free goods. If `armed`, all of them conceal weapons; otherwise none does.
-fn tally(recording: &Recording, added: Added, armed: bool, passes: usize, seed: u64) -> Tally {
+fn count_outcomes(recording: &Recording, added: AddedNoise, armed: bool, passes: usize, seed: u64) -> Tally {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     (options.threat_permille, options.swapped_permille) = ([0; 6], 0);
     options.threat_permille[ThreatFamily::Weapons.index()] = if armed { 1_000 } else { 0 };
     let plan = PortPlan::new(seed, 10 * passes as u32, options);
-    let visits: Vec<&Visit> = plan.visits().iter().filter(is_plain).take(passes).collect();
+    let visits: Vec<&Visit> = plan.visits().iter().filter(has_iron_free_goods).take(passes).collect();
     assert_eq!(visits.len(), passes);
     let mut tally = Tally::default();
     for (pass, visit) in visits.into_iter().enumerate() {
         let mut profile = Sensors::new(seed).magnetic_profile(visit);
-        recording.add(&mut profile, added, pass);
-        let found = magnetometer::interpret(&profile, &visit.announcement.manifest);
-        let weight = found.weights.of(ThreatFamily::Weapons);
-        tally.alarms += usize::from(weight > ALARM);
+        recording.add_to(&mut profile, added, pass);
+        let result = magnetometer::interpret(&profile, &visit.announcement.manifest);
+        let weight = result.weights.of(ThreatFamily::Weapons);
+        tally.alarms += usize::from(weight > ALARM_THRESHOLD);
         tally.cleared += usize::from(weight <= -2_000);
-        tally.dipoles += usize::from(found.findings.iter().any(|one| one.code == FindingCode::MagneticDipole));
-        tally.degraded += usize::from(found.ability == Ability::Degraded);
-        tally.blind += usize::from(found.ability == Ability::Shielded);
+        tally.dipoles += usize::from(
+            result
+                .findings
+                .iter()
+                .any(|finding| finding.code == FindingCode::MagneticDipole),
+        );
+        tally.degraded += usize::from(result.ability == Ability::Degraded);
+        tally.blind += usize::from(result.ability == Ability::Shielded);
     }
     tally
 }
 
 #[test]
-fn the_drift_of_real_sensors_is_not_taken_for_weapons_and_hides_few() {
+fn recorded_sensor_drift_causes_few_false_alarms_and_weapons_stay_detectable() {
     let Some(recording) = Recording::load("segm1") else {
         return;
     };
-    let honest = tally(&recording, Added::Own, false, 20, 1);
+    let compliant = count_outcomes(&recording, AddedNoise::Own, false, 20, 1);
     assert!(
-        honest.alarms <= 1 && honest.dipoles <= 1 && honest.blind <= 2,
-        "{honest:?}"
+        compliant.alarms <= 1 && compliant.dipoles <= 1 && compliant.blind <= 2,
+        "{compliant:?}"
     );
-    let armed = tally(&recording, Added::Own, true, 20, 1);
+    let armed = count_outcomes(&recording, AddedNoise::Own, true, 20, 1);
     assert!(armed.alarms >= 10, "{armed:?}");
 }
 
@@ -131,9 +136,14 @@ fn measure_recorded_magnetic_noise() {
     let Some(recording) = Recording::load("segm5") else {
         return;
     };
-    for added in [Added::Nothing, Added::Shared, Added::Own, Added::Understated] {
+    for added in [
+        AddedNoise::Nothing,
+        AddedNoise::Shared,
+        AddedNoise::Own,
+        AddedNoise::Understated,
+    ] {
         for armed in [false, true] {
-            let tally = tally(&recording, added, armed, PASSES, 2);
+            let tally = count_outcomes(&recording, added, armed, PASSES, 2);
             println!("{added:?}, weapons: {armed}, of {PASSES}: {tally:?}");
         }
     }

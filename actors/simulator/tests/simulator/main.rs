@@ -3,10 +3,10 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod common;
+mod determinism;
 mod first_policy;
 mod golden;
 mod magnetic_noise;
-mod noise_law;
 mod plan;
 mod quantum;
 mod radiography;
@@ -14,4 +14,4 @@ mod radiography_families;
 mod realistic_cargo;
 mod responses;
 mod trace;
-mod weighing_and_numbers;
+mod weighbridge_and_ocr;

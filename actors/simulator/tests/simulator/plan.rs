@@ -9,31 +9,31 @@ use portcullis_simulator::{Arrivals, Assessment, PortOptions, PortPlan, SourceKi
 
 use crate::common::plan;
 
-fn share(plan: &PortPlan, is: impl Fn(&Visit) -> bool) -> f64 {
-    plan.visits().iter().filter(|visit| is(visit)).count() as f64 / plan.visits().len() as f64
+fn share(plan: &PortPlan, predicate: impl Fn(&Visit) -> bool) -> f64 {
+    plan.visits().iter().filter(|visit| predicate(visit)).count() as f64 / plan.visits().len() as f64
 }
 
 #[track_caller]
-fn within(what: &str, value: f64, low: f64, high: f64) {
+fn assert_within(label: &str, value: f64, low: f64, high: f64) {
     assert!(
         (low..=high).contains(&value),
-        "{what} is {value}, expected {low} to {high}"
+        "{label} is {value}, expected {low} to {high}"
     );
 }
 
 #[test]
-fn the_same_arguments_give_the_same_plan_and_another_seed_another_one() {
+fn plan_is_deterministic_and_depends_on_seed() {
     assert_eq!(plan(1, 200), plan(1, 200));
     assert_ne!(plan(1, 200).visits(), plan(2, 200).visits());
 }
 
 #[test]
-fn a_longer_plan_begins_with_the_shorter_one() {
+fn shorter_plan_is_prefix_of_longer_plan() {
     assert_eq!(plan(1, 300).visits()[..100], *plan(1, 100).visits());
 }
 
 #[test]
-fn every_container_number_is_used_once_and_found_again() {
+fn container_numbers_are_unique_and_can_be_looked_up() {
     let plan = plan(11, 20_000);
     let mut seen = BTreeSet::new();
     for visit in plan.visits() {
@@ -47,56 +47,56 @@ fn every_container_number_is_used_once_and_found_again() {
 }
 
 #[test]
-fn an_empty_plan_is_a_plan() {
+fn plan_can_be_empty() {
     assert!(plan(1, 0).visits().is_empty());
 }
 
 #[test]
-fn shares_of_cargo_are_those_of_a_real_port() {
+fn cargo_mix_matches_a_real_port() {
     let plan = plan(3, 10_000);
     let goods = |visit: &Visit| visit.announcement.manifest.goods.clone();
-    within("empty", share(&plan, |v| v.announcement.manifest.empty), 0.11, 0.13);
-    within(
+    assert_within("empty", share(&plan, |v| v.announcement.manifest.empty), 0.11, 0.13);
+    assert_within(
         "dangerous",
         share(&plan, |v| goods(v).iter().any(|g| g.dangerous_goods.is_some())),
         0.07,
         0.092,
     );
-    within(
+    assert_within(
         "reefer",
         share(&plan, |v| v.announcement.manifest.size_type.ends_with("R1")),
         0.06,
         0.08,
     );
-    within(
+    assert_within(
         "20 feet",
         share(&plan, |v| v.announcement.manifest.size_type.starts_with('2')),
         0.38,
         0.42,
     );
-    within(
+    assert_within(
         "irregular container number",
         share(&plan, |v| !v.equipment.findings().is_empty()),
         0.01,
         0.022,
     );
-    within("no threat", share(&plan, |v| v.truth.is_honest()), 0.92, 0.95);
+    assert_within("no threat", share(&plan, |v| v.truth.is_honest()), 0.92, 0.95);
     let natural = |v: &Visit| {
         v.truth
             .sources
             .iter()
             .any(|s| s.kind == SourceKind::NaturalGoods && s.gamma_cps > 100)
     };
-    within("noticeable natural radioactivity", share(&plan, natural), 0.02, 0.08);
+    assert_within("noticeable natural radioactivity", share(&plan, natural), 0.02, 0.08);
     for family in ThreatFamily::ALL {
-        let has = share(&plan, |v| v.truth.families.contains(&family));
-        let wanted = f64::from(plan.options().threat_permille[family.index()]) / 1_000.0;
-        within(family.as_str(), has, wanted * 0.6, wanted * 1.5 + 0.002);
+        let actual = share(&plan, |v| v.truth.families.contains(&family));
+        let expected = f64::from(plan.options().threat_permille[family.index()]) / 1_000.0;
+        assert_within(family.as_str(), actual, expected * 0.6, expected * 1.5 + 0.002);
     }
 }
 
 #[test]
-fn masses_fit_together() {
+fn masses_are_consistent() {
     let plan = plan(5, 5_000);
     let mut gross = [(0.0, 0.0); 2];
     for visit in plan.visits() {
@@ -121,16 +121,16 @@ fn masses_fit_together() {
             gross[size].1 += 1.0;
         }
     }
-    within("mean of 20 feet, t", gross[0].0 / gross[0].1, 15.0, 16.5);
-    within("mean of 40 feet, t", gross[1].0 / gross[1].1, 13.2, 14.8);
+    assert_within("mean of 20 feet, t", gross[0].0 / gross[0].1, 15.0, 16.5);
+    assert_within("mean of 40 feet, t", gross[1].0 / gross[1].1, 13.2, 14.8);
 }
 
 #[test]
-fn trucks_come_in_order_and_announcements_can_be_moved_to_another_start() {
+fn visits_are_sorted_and_announcements_shift_with_start_time() {
     let plan = plan(5, 500);
     assert!(plan.visits().is_sorted_by_key(|visit| visit.ready_after_ms));
     let hours = plan.visits()[499].ready_after_ms as f64 / 3.6e6;
-    within("hours until the last of 500", hours, 2.0, 4.5);
+    assert_within("hours until the last of 500", hours, 2.0, 4.5);
     for visit in plan.visits() {
         let start = plan.options().starts_at;
         assert_eq!(visit.announcement_from(start), visit.announcement);
@@ -146,7 +146,7 @@ fn trucks_come_in_order_and_announcements_can_be_moved_to_another_start() {
 }
 
 #[test]
-fn a_port_without_threats_is_honest() {
+fn zero_threat_rates_yield_only_compliant_containers() {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     options.threat_permille = [0; 6];
     options.swapped_permille = 0;
@@ -160,13 +160,13 @@ fn a_port_without_threats_is_honest() {
 }
 
 #[test]
-fn an_assessment_says_what_was_missed_and_what_was_stopped_for_nothing() {
+fn assessment_counts_outcomes_against_ground_truth() {
     let plan = plan(7, 1_000);
-    let dishonest = plan.visits().iter().filter(|visit| !visit.truth.is_honest()).count() as u32;
+    let threats = plan.visits().iter().filter(|visit| !visit.truth.is_honest()).count() as u32;
     let all_released = Assessment::of(&plan, |_| Some(Tier::Release));
-    assert_eq!(all_released.threats, [dishonest, 0, 0]);
-    assert_eq!(all_released.honest, [1_000 - dishonest, 0, 0]);
-    assert_eq!(all_released.missed.len() as u32, dishonest);
+    assert_eq!(all_released.threats, [threats, 0, 0]);
+    assert_eq!(all_released.honest, [1_000 - threats, 0, 0]);
+    assert_eq!(all_released.missed.len() as u32, threats);
     assert!(
         all_released
             .families
@@ -174,7 +174,7 @@ fn an_assessment_says_what_was_missed_and_what_was_stopped_for_nothing() {
             .all(|count| count.missed == count.present)
     );
     let all_examined = Assessment::of(&plan, |_| Some(Tier::Exam));
-    assert_eq!(all_examined.threats, [0, 0, dishonest]);
+    assert_eq!(all_examined.threats, [0, 0, threats]);
     assert!(all_examined.missed.is_empty());
     assert_eq!(Assessment::of(&plan, |_| None).undecided, 1_000);
 }

@@ -18,22 +18,22 @@ fn plan(family: ThreatFamily, permille: u32, containers: u32) -> PortPlan {
     PortPlan::new(SEED, containers, options)
 }
 
-fn resonance(visit: &Visit, access: Access) -> Interpretation {
+fn interpret_nqr(visit: &Visit, access: Access) -> Interpretation {
     let mut interpreter = NqrInterpreter::new();
     let manifest = &visit.announcement.manifest;
     let mut findings = Vec::new();
     let mut last = None;
     for carrier in 1..=CARRIERS {
         let reading = Sensors::new(SEED).nqr(visit, access, SampleNo(carrier)).unwrap();
-        let known = interpreter.push(&reading, manifest);
-        findings.extend(known.findings.clone());
-        last = Some(known);
+        let result = interpreter.push(&reading, manifest);
+        findings.extend(result.findings.clone());
+        last = Some(result);
     }
     let last = last.unwrap();
     Interpretation { findings, ..last }
 }
 
-fn has(result: &Interpretation, code: FindingCode) -> bool {
+fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
@@ -56,9 +56,9 @@ fn readings_depend_on_seed_container_and_sample_alone() {
 }
 
 #[test]
-fn a_shut_container_shields_resonance_whatever_it_hides() {
+fn closed_container_always_shields_nqr() {
     for visit in plan(ThreatFamily::Explosives, 1_000, 20).visits() {
-        let result = resonance(visit, Access::Shut);
+        let result = interpret_nqr(visit, Access::Shut);
         assert_eq!(
             (result.ability, result.weights),
             (Ability::Shielded, Weights::ZERO),
@@ -69,32 +69,36 @@ fn a_shut_container_shields_resonance_whatever_it_hides() {
 }
 
 #[test]
-fn packages_taken_out_show_their_explosives_and_harmless_ones_show_none() {
-    let taken_out = |explosives: u32, containers: u32| {
-        let plan = plan(ThreatFamily::Explosives, explosives, containers);
+fn nqr_detects_explosives_in_unloaded_packages_with_few_false_alarms() {
+    let check_unloaded = |permille: u32, containers: u32| {
+        let plan = plan(ThreatFamily::Explosives, permille, containers);
         let visits = plan.visits().iter();
-        let results: Vec<_> = visits.map(|visit| resonance(visit, Access::TakenOut)).collect();
-        let has_line = |result: &&Interpretation| has(result, FindingCode::NqrLineFound);
+        let results: Vec<_> = visits.map(|visit| interpret_nqr(visit, Access::TakenOut)).collect();
+        let has_line = |result: &&Interpretation| has_finding(result, FindingCode::NqrLineFound);
         let found = results.iter().filter(has_line).count();
         (results, found)
     };
-    let (_, found) = taken_out(1_000, 40);
+    let (_, found) = check_unloaded(1_000, 40);
     // One load in five is shielded by a tin, and some quantities are too small to detect.
     assert!((24..=36).contains(&found), "{found} of 40");
     // The claimed rate is at most one false line per thousand readings; this run has 300 readings.
-    let (results, found) = taken_out(0, 100);
+    let (results, found) = check_unloaded(0, 100);
     assert!(found <= 2, "{found} of 100");
-    let against = results
+    let cleared = results
         .iter()
         .filter(|result| result.weights.of(ThreatFamily::Explosives) < 0)
         .count();
-    assert!(against >= 70, "{against} of 100");
+    assert!(cleared >= 70, "{cleared} of 100");
 }
 
-fn plain(visit: &&Visit) -> bool {
+fn has_iron_free_goods(visit: &&Visit) -> bool {
     let goods = &visit.announcement.manifest.goods;
     // The tariff chapters for food, wood, paper and clothing.
-    let chapter = |code: &str| code.get(..2).and_then(|two| two.parse::<u32>().ok()).unwrap_or(99);
+    let chapter = |code: &str| {
+        code.get(..2)
+            .and_then(|digits| digits.parse::<u32>().ok())
+            .unwrap_or(99)
+    };
     !goods.is_empty()
         && goods
             .iter()
@@ -102,61 +106,61 @@ fn plain(visit: &&Visit) -> bool {
 }
 
 #[test]
-fn arms_among_plain_goods_stand_out_and_plain_goods_do_not() {
-    let magnetic = |visit: &Visit| {
+fn magnetometer_detects_weapons_in_iron_free_goods_with_few_false_alarms() {
+    let interpret = |visit: &Visit| {
         let profile = Sensors::new(SEED).magnetic_profile(visit);
         magnetometer::interpret(&profile, &visit.announcement.manifest)
     };
     let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Weapons);
     // A few containers are too short to separate the middle from the ends, and are reported as shielded.
-    let seen = |result: &Interpretation| result.ability != Ability::Shielded;
+    let is_conclusive = |result: &Interpretation| result.ability != Ability::Shielded;
     let armed = plan(ThreatFamily::Weapons, 1_000, 120);
-    let crates = armed
+    let heavily_armed = armed
         .visits()
         .iter()
-        .filter(plain)
+        .filter(has_iron_free_goods)
         .filter(|visit| visit.truth.concealed[0].mass_g >= 200_000);
-    let results: Vec<_> = crates.map(magnetic).filter(seen).collect();
-    let stand_out = results.iter().filter(|result| weight(result) > 1_000).count();
+    let results: Vec<_> = heavily_armed.map(interpret).filter(is_conclusive).collect();
+    let detected = results.iter().filter(|result| weight(result) > 1_000).count();
     assert!(
-        results.len() >= 12 && stand_out * 10 >= results.len() * 9,
-        "{stand_out} of {}",
+        results.len() >= 12 && detected * 10 >= results.len() * 9,
+        "{detected} of {}",
         results.len()
     );
     let harmless = plan(ThreatFamily::Weapons, 0, 120);
     let results: Vec<_> = harmless
         .visits()
         .iter()
-        .filter(plain)
-        .map(magnetic)
-        .filter(seen)
+        .filter(has_iron_free_goods)
+        .map(interpret)
+        .filter(is_conclusive)
         .collect();
-    let needless = results.iter().filter(|result| weight(result) > 1_000).count();
-    let against = results.iter().filter(|result| weight(result) < -2_000).count();
+    let false_alarms = results.iter().filter(|result| weight(result) > 1_000).count();
+    let cleared = results.iter().filter(|result| weight(result) < -2_000).count();
     assert!(
-        results.len() >= 20 && needless * 10 <= results.len(),
-        "{needless} of {}",
+        results.len() >= 20 && false_alarms * 10 <= results.len(),
+        "{false_alarms} of {}",
         results.len()
     );
-    assert!(against * 10 >= results.len() * 8, "{against} of {}", results.len());
+    assert!(cleared * 10 >= results.len() * 8, "{cleared} of {}", results.len());
 }
 
 #[test]
-fn machines_and_iron_explain_whatever_is_found() {
-    let harmless = plan(ThreatFamily::Weapons, 500, 60);
-    let iron = harmless.visits().iter().filter(|visit| {
+fn declared_iron_goods_yield_no_magnetic_evidence() {
+    let port = plan(ThreatFamily::Weapons, 500, 60);
+    let iron = port.visits().iter().filter(|visit| {
         let goods = &visit.announcement.manifest.goods;
         goods
             .iter()
             .any(|item| matches!(item.commodity_code.get(..2), Some("72" | "73" | "84" | "85" | "87")))
     });
-    let mut seen = 0;
+    let mut checked = 0;
     for visit in iron {
         let profile = Sensors::new(SEED).magnetic_profile(visit);
         let result = magnetometer::interpret(&profile, &visit.announcement.manifest);
         assert_eq!(result.weights, Weights::ZERO, "{}", visit.equipment);
-        assert!(!has(&result, FindingCode::MagneticDipole));
-        seen += 1;
+        assert!(!has_finding(&result, FindingCode::MagneticDipole));
+        checked += 1;
     }
-    assert!(seen >= 5, "{seen}");
+    assert!(checked >= 5, "{checked}");
 }

@@ -12,7 +12,7 @@ use crate::common::plan;
 const SEED: u64 = 11;
 
 /// Feeds the first `share` of a visit's image columns to a new interpreter.
-fn look(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
+fn scan(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
     let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
     let mut interpreter = RadiographyInterpreter::new();
     for strip in (1..=visit.pass_samples()).filter_map(|sample| sensors.radiography(visit, SampleNo(sample))) {
@@ -25,7 +25,7 @@ fn look(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
 }
 
 fn interpret(seed: u64, visit: &Visit) -> Interpretation {
-    look(seed, visit, 1.0).interpret(&visit.announcement.manifest)
+    scan(seed, visit, 1.0).interpret(&visit.announcement.manifest)
 }
 
 /// Returns a copy of `visit` with no threats and a single goods item.
@@ -43,7 +43,7 @@ fn loaded_with(visit: &Visit, code: &str, kg: u64) -> Visit {
     visit
 }
 
-fn dry(count: usize) -> Vec<Visit> {
+fn laden_dry_visits(count: usize) -> Vec<Visit> {
     let plan = plan(SEED, 400);
     let dry = plan.visits().iter().filter(|visit| {
         let manifest = &visit.announcement.manifest;
@@ -52,7 +52,7 @@ fn dry(count: usize) -> Vec<Visit> {
     dry.take(count).cloned().collect()
 }
 
-fn hiding(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
+fn with_concealed(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
     let mut visit = visit.clone();
     visit.truth.families.insert(family);
     visit.truth.concealed.push(Concealed {
@@ -77,19 +77,19 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
 }
 
 #[test]
-fn the_mass_of_goods_that_the_beam_gets_through_is_recovered_within_five_percent() {
+fn mass_of_penetrable_goods_is_estimated_within_five_percent() {
     // None of these materials is in the interpreter's tables, which cover water, carbon, aluminium and iron.
-    let visits = dry(8);
+    let visits = laden_dry_visits(8);
     let goods = [
         "100630", "090111", "610910", "390120", "080390", "870899", "220421", "440711",
     ];
     let mut errors = Vec::new();
     for (visit, code) in visits.iter().zip(goods) {
         let visit = loaded_with(visit, code, 12_000);
-        let view = look(SEED, &visit, 1.0);
-        let (kg, sigma_kg) = view.goods_kg(&visit.announcement.manifest).unwrap();
+        let interpreter = scan(SEED, &visit, 1.0);
+        let (kg, sigma_kg) = interpreter.goods_kg(&visit.announcement.manifest).unwrap();
         let error = kg / 12_000.0 - 1.0;
-        let result = view.interpret(&visit.announcement.manifest);
+        let result = interpreter.interpret(&visit.announcement.manifest);
         eprintln!("{code}: {:+.1} %, {:?}", error * 100.0, result.ability);
         // If the beam does not penetrate the load, the estimate is only a lower bound.
         if result.ability != Ability::Clear {
@@ -108,8 +108,8 @@ fn the_mass_of_goods_that_the_beam_gets_through_is_recovered_within_five_percent
 }
 
 #[test]
-fn a_third_more_than_declared_weighs_for_undeclared_goods() {
-    for visit in &dry(4) {
+fn mass_a_third_over_declared_is_evidence_of_undeclared_goods() {
+    for visit in &laden_dry_visits(4) {
         let mut visit = loaded_with(visit, "610910", 9_000);
         visit.truth.true_mass_g = 12_000_000;
         let result = interpret(SEED, &visit);
@@ -120,28 +120,28 @@ fn a_third_more_than_declared_weighs_for_undeclared_goods() {
 
 /// Scans each load with and without narcotics, and counts detections and false alarms.
 #[test]
-fn fifty_kilograms_of_powder_in_even_goods_stand_out() {
-    const EACH: usize = 30;
-    let (mut false_alarms, mut found, mut right_place) = (0, 0, 0);
-    for (number, visit) in dry(EACH).iter().enumerate() {
+fn detects_50_kg_of_powder_in_uniform_goods() {
+    const LOADS: usize = 30;
+    let (mut false_alarms, mut found, mut anomalies) = (0, 0, 0);
+    for (number, visit) in laden_dry_visits(LOADS).iter().enumerate() {
         let seed = 1_000 + number as u64;
         let code = ["100630", "090111", "180100"][number % 3];
-        let honest = loaded_with(visit, code, 11_000 + 300 * (number as u64 % 10));
-        let result = interpret(seed, &honest);
+        let compliant = loaded_with(visit, code, 11_000 + 300 * (number as u64 % 10));
+        let result = interpret(seed, &compliant);
         false_alarms += usize::from(result.weights.of(ThreatFamily::Narcotics) > 0);
-        let result = interpret(seed, &hiding(&honest, ThreatFamily::Narcotics, 50));
+        let result = interpret(seed, &with_concealed(&compliant, ThreatFamily::Narcotics, 50));
         found += usize::from(result.weights.of(ThreatFamily::Narcotics) > 3_000);
-        right_place += usize::from(codes(&result).contains(&FindingCode::DensityAnomaly));
+        anomalies += usize::from(codes(&result).contains(&FindingCode::DensityAnomaly));
     }
-    eprintln!("of {EACH}: {found} found, {false_alarms} false alarms");
-    assert!(found * 10 >= EACH * 7, "{found} of {EACH} found");
-    assert!(right_place >= found);
-    assert!(false_alarms * 10 <= EACH, "{false_alarms} of {EACH} false alarms");
+    eprintln!("of {LOADS}: {found} found, {false_alarms} false alarms");
+    assert!(found * 10 >= LOADS * 7, "{found} of {LOADS} found");
+    assert!(anomalies >= found);
+    assert!(false_alarms * 10 <= LOADS, "{false_alarms} of {LOADS} false alarms");
 }
 
 #[test]
-fn groupage_explains_what_even_goods_do_not() {
-    for visit in &dry(3) {
+fn declared_mixed_load_is_not_mistaken_for_narcotics() {
+    for visit in &laden_dry_visits(3) {
         let mut visit = loaded_with(visit, "870899", 9_000);
         let mut other = visit.announcement.manifest.goods[0].clone();
         other.commodity_code = "610910".into();
@@ -154,8 +154,8 @@ fn groupage_explains_what_even_goods_do_not() {
 }
 
 #[test]
-fn an_empty_container_is_seen_to_be_empty_or_not() {
-    for visit in &dry(4) {
+fn declared_empty_container_is_verified_or_flagged_as_loaded() {
+    for visit in &laden_dry_visits(4) {
         let empty = declared_empty(visit);
         let result = interpret(SEED, &empty);
         let verified = vec![FindingCode::ContainerLocated, FindingCode::EmptyVerified];
@@ -166,7 +166,7 @@ fn an_empty_container_is_seen_to_be_empty_or_not() {
         );
         assert!(result.weights.of(ThreatFamily::Undeclared) < 0, "{result:?}");
 
-        let loaded = hiding(&empty, ThreatFamily::Undeclared, 1_500);
+        let loaded = with_concealed(&empty, ThreatFamily::Undeclared, 1_500);
         let result = interpret(SEED, &loaded);
         assert!(codes(&result).contains(&FindingCode::LoadInEmpty), "{result:?}");
         assert!(result.weights.of(ThreatFamily::Undeclared) > 6_000, "{result:?}");
@@ -174,9 +174,12 @@ fn an_empty_container_is_seen_to_be_empty_or_not() {
 }
 
 #[test]
-fn bags_in_an_empty_container_are_seen_and_not_declared() {
-    for visit in &dry(4) {
-        let result = interpret(SEED, &hiding(&declared_empty(visit), ThreatFamily::Narcotics, 60));
+fn bags_in_empty_container_indicate_narcotics_and_undeclared_goods() {
+    for visit in &laden_dry_visits(4) {
+        let result = interpret(
+            SEED,
+            &with_concealed(&declared_empty(visit), ThreatFamily::Narcotics, 60),
+        );
         for family in [ThreatFamily::Narcotics, ThreatFamily::Undeclared] {
             assert!(result.weights.of(family) > 6_000, "{result:?}");
         }
@@ -184,11 +187,11 @@ fn bags_in_an_empty_container_are_seen_and_not_declared() {
 }
 
 #[test]
-fn honest_containers_are_not_spoken_against_on_the_whole() {
+fn compliant_containers_have_low_mean_likelihood_ratio() {
     // With calibrated weights, the mean likelihood ratio of threat-free containers is 1.
     let plan = plan(78, 60);
-    let honest: Vec<_> = plan.visits().iter().filter(|visit| visit.truth.is_honest()).collect();
-    let results: Vec<_> = honest.iter().map(|visit| interpret(78, visit)).collect();
+    let compliant: Vec<_> = plan.visits().iter().filter(|visit| visit.truth.is_honest()).collect();
+    let results: Vec<_> = compliant.iter().map(|visit| interpret(78, visit)).collect();
     for family in ThreatFamily::ALL {
         let ratios = results
             .iter()
@@ -200,34 +203,37 @@ fn honest_containers_are_not_spoken_against_on_the_whole() {
 }
 
 #[test]
-fn a_person_in_an_empty_container_is_seen() {
-    for visit in &dry(4) {
-        let result = interpret(SEED, &hiding(&declared_empty(visit), ThreatFamily::People, 75));
+fn detects_person_in_empty_container() {
+    for visit in &laden_dry_visits(4) {
+        let result = interpret(SEED, &with_concealed(&declared_empty(visit), ThreatFamily::People, 75));
         assert!(result.weights.of(ThreatFamily::People) > 6_000, "{result:?}");
     }
 }
 
 #[test]
-fn arms_in_light_goods_are_dense() {
-    for visit in &dry(4) {
-        let visit = hiding(&loaded_with(visit, "950300", 5_000), ThreatFamily::Weapons, 200);
+fn detects_weapons_in_light_goods() {
+    for visit in &laden_dry_visits(4) {
+        let visit = with_concealed(&loaded_with(visit, "950300", 5_000), ThreatFamily::Weapons, 200);
         let result = interpret(SEED, &visit);
         assert!(result.weights.of(ThreatFamily::Weapons) > 3_000, "{result:?}");
     }
 }
 
 #[test]
-fn half_a_pass_speaks_from_the_columns_that_came() {
-    for visit in &dry(4) {
+fn partial_image_yields_degraded_evidence_from_received_columns() {
+    for visit in &laden_dry_visits(4) {
         // Use uniform goods, so that neither part of the image has anomalies.
         let visit = loaded_with(visit, "090111", 9_000);
-        let whole = look(SEED, &visit, 1.0).interpret(&visit.announcement.manifest);
-        let part = look(SEED, &visit, 0.6);
+        let whole = scan(SEED, &visit, 1.0).interpret(&visit.announcement.manifest);
+        let part = scan(SEED, &visit, 0.6);
         let result = part.interpret(&visit.announcement.manifest);
         assert_eq!(result.ability, Ability::Degraded, "{result:?}");
         assert!(codes(&result).contains(&FindingCode::ColumnsMissing), "{result:?}");
-        let saw = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics);
-        assert!(saw(&whole) < saw(&result) && saw(&result) < 0, "{whole:?} {result:?}");
+        let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics);
+        assert!(
+            weight(&whole) < weight(&result) && weight(&result) < 0,
+            "{whole:?} {result:?}"
+        );
         assert!(result.weights.of(ThreatFamily::Undeclared).abs() < 5_000, "{result:?}");
         let (kg, _) = part.goods_kg(&visit.announcement.manifest).unwrap();
         assert!((2_000.0..8_500.0).contains(&kg), "{kg}");
@@ -235,8 +241,8 @@ fn half_a_pass_speaks_from_the_columns_that_came() {
 }
 
 #[test]
-fn a_wall_of_steel_shields_and_speaks_for_nobody() {
-    for visit in &dry(4) {
+fn impenetrable_load_is_shielded_and_lowers_no_risk_score() {
+    for visit in &laden_dry_visits(4) {
         let wall = loaded_with(visit, "260800", 120_000);
         let result = interpret(SEED, &wall);
         assert_eq!(result.ability, Ability::Shielded, "{result:?}");
@@ -247,8 +253,8 @@ fn a_wall_of_steel_shields_and_speaks_for_nobody() {
 }
 
 #[test]
-fn an_image_is_the_same_whenever_it_is_taken_and_other_containers_look_otherwise() {
-    let visits = dry(2);
+fn strips_are_deterministic_contiguous_and_differ_between_containers() {
+    let visits = laden_dry_visits(2);
     let sensors = Sensors::new(SEED).with_cargo(Cargo::Blocks);
     let middle = |visit: &Visit| SampleNo(visit.pass_samples() / 2);
     let strip = |visit: &Visit| sensors.radiography(visit, middle(visit)).unwrap();

@@ -12,8 +12,8 @@ use portcullis_simulator::{Cargo, PortOptions, PortPlan, Sensors};
 
 /// Number of compliant containers per false alarm.
 const FALSE_ALARMS_ONE_IN: usize = 20;
-const HONEST: u32 = 60;
-const THREATS: u32 = 30;
+const COMPLIANT_CONTAINERS: u32 = 60;
+const THREAT_CONTAINERS: u32 = 30;
 
 /// Returns the X-ray weights of evidence for containers that all conceal the family `hidden`, or nothing if it is
 /// `None`.
@@ -40,40 +40,40 @@ fn weights(seed: u64, containers: u32, hidden: Option<ThreatFamily>) -> Vec<Weig
     plan.visits().iter().map(weigh).collect()
 }
 
-fn honest() -> &'static [Weights] {
-    static HONEST_WEIGHTS: OnceLock<Vec<Weights>> = OnceLock::new();
-    HONEST_WEIGHTS.get_or_init(|| weights(5_001, HONEST, None))
+fn compliant_weights() -> &'static [Weights] {
+    static WEIGHTS: OnceLock<Vec<Weights>> = OnceLock::new();
+    WEIGHTS.get_or_init(|| weights(5_001, COMPLIANT_CONTAINERS, None))
 }
 
 /// Returns the share of threats whose weight is both positive and above the alarm threshold.
-fn found(family: ThreatFamily, seed: u64) -> f64 {
-    let mut without: Vec<i32> = honest().iter().map(|weights| weights.of(family)).collect();
-    without.sort_unstable_by(|a, b| b.cmp(a));
-    let alarm = without[without.len() / FALSE_ALARMS_ONE_IN].max(0);
-    let with = weights(seed, THREATS, Some(family));
-    let found = with.iter().filter(|weights| weights.of(family) > alarm).count();
-    let mean_ratio = without
+fn detection_rate(family: ThreatFamily, seed: u64) -> f64 {
+    let mut compliant: Vec<i32> = compliant_weights().iter().map(|weights| weights.of(family)).collect();
+    compliant.sort_unstable_by(|a, b| b.cmp(a));
+    let threshold = compliant[compliant.len() / FALSE_ALARMS_ONE_IN].max(0);
+    let threats = weights(seed, THREAT_CONTAINERS, Some(family));
+    let detected = threats.iter().filter(|weights| weights.of(family) > threshold).count();
+    let mean_ratio = compliant
         .iter()
         .map(|weight| 10_f64.powf(f64::from(*weight) / 10_000.0))
         .sum::<f64>()
-        / without.len() as f64;
+        / compliant.len() as f64;
     eprintln!(
-        "{family}: {found} of {THREATS} above {alarm}; compliant: mean ratio {mean_ratio:.2}, highest {:?}",
-        &without[..6]
+        "{family}: {detected} of {THREAT_CONTAINERS} above {threshold}; compliant: mean ratio {mean_ratio:.2}, highest {:?}",
+        &compliant[..6]
     );
     // With calibrated weights, the mean likelihood ratio of threat-free containers is 1.
     assert!(mean_ratio < 1.5, "{family}: {mean_ratio}");
-    found as f64 / f64::from(THREATS)
+    detected as f64 / f64::from(THREAT_CONTAINERS)
 }
 
 #[test]
 fn people_are_found_in_free_space_and_among_goods() {
-    let share = found(ThreatFamily::People, 5_002);
+    let share = detection_rate(ThreatFamily::People, 5_002);
     assert!(share >= 0.7, "{share}");
 }
 
 #[test]
-fn arms_are_found_in_goods_of_all_kinds() {
-    let share = found(ThreatFamily::Weapons, 5_003);
+fn weapons_are_found_in_goods_of_all_kinds() {
+    let share = detection_rate(ThreatFamily::Weapons, 5_003);
     assert!(share >= 0.6, "{share}");
 }

@@ -30,13 +30,13 @@ fn image(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<Vec<f64>> 
     let mut columns = Vec::new();
     for strip in strips(source, view, visit) {
         let energy = &strip.energies[0];
-        let through = |(row, pixel): (usize, &u16)| {
+        let transmission = |(row, pixel): (usize, &u16)| {
             let references = energy.references.as_ref();
-            let (dark, air) = references.map_or((0, TRANSMISSION_FULL), |known| (known.dark[row], known.air[row]));
+            let (dark, air) = references.map_or((0, TRANSMISSION_FULL), |levels| (levels.dark[row], levels.air[row]));
             (f64::from(*pixel) - f64::from(dark)) / f64::from(air - dark)
         };
         let pixels = energy.pixels.chunks(strip.height as usize);
-        columns.extend(pixels.map(|column| column.iter().enumerate().map(through).collect()));
+        columns.extend(pixels.map(|column| column.iter().enumerate().map(transmission).collect()));
     }
     columns
 }
@@ -50,7 +50,7 @@ fn mean(image: &[Vec<f64>], area: &PixelBox) -> f64 {
 }
 
 /// Returns `count` visits of empty containers whose size and type code starts with `size_type`.
-fn empty(size_type: &str, count: usize) -> Vec<Visit> {
+fn empty_visits(size_type: &str, count: usize) -> Vec<Visit> {
     let plan = plan(SEED, 600);
     let fits =
         |visit: &&Visit| visit.truth.true_mass_g == 0 && visit.announcement.manifest.size_type.starts_with(size_type);
@@ -59,7 +59,7 @@ fn empty(size_type: &str, count: usize) -> Vec<Visit> {
     visits
 }
 
-fn hiding(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
+fn with_concealed(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
     let (mut visit, mass_g) = (visit.clone(), kg * 1_000);
     visit.truth.concealed.push(Concealed { family, mass_g });
     visit.truth.true_mass_g += mass_g;
@@ -67,13 +67,13 @@ fn hiding(visit: &Visit, family: ThreatFamily, kg: u64) -> Visit {
 }
 
 #[test]
-fn block_cargo_reads_as_it_did_in_version_0_2() {
+fn block_cargo_images_are_unchanged_since_version_0_2() {
     let source = ReadingSource::new(SEED, Outfit::Full).with_cargo(Cargo::Blocks);
     let mut bytes = Vec::new();
     for (visit, family) in plan(SEED, 6).visits().iter().zip(ThreatFamily::ALL) {
         for strip in VIEWS
             .iter()
-            .flat_map(|view| strips(source, *view, &hiding(visit, family, 300)))
+            .flat_map(|view| strips(source, *view, &with_concealed(visit, family, 300)))
         {
             bytes.extend(strip.energies[0].pixels.iter().flat_map(|pixel| pixel.to_be_bytes()));
         }
@@ -86,36 +86,37 @@ fn block_cargo_reads_as_it_did_in_version_0_2() {
 }
 
 #[test]
-fn strips_join_up_to_the_planned_image_and_are_the_same_whenever_they_are_taken() {
+fn strips_are_contiguous_complete_and_deterministic() {
     for (visit, condition) in plan(SEED, 12).visits().iter().zip(Condition::ALL.into_iter().cycle()) {
         for view in VIEWS {
-            let taken = strips(source(condition), view, visit);
+            let rendered = strips(source(condition), view, visit);
             let mut next = 0;
-            for strip in &taken {
-                assert_eq!((strip.first_column, strip.height), (next, taken[0].height));
+            for strip in &rendered {
+                assert_eq!((strip.first_column, strip.height), (next, rendered[0].height));
                 assert_eq!(strip.energies[0].pixels.len() as u32, strip.width * strip.height);
                 next += strip.width;
             }
-            assert_eq!(Some(next), taken[0].columns_planned);
-            assert!(taken == strips(source(condition), view, visit));
+            assert_eq!(Some(next), rendered[0].columns_planned);
+            assert!(rendered == strips(source(condition), view, visit));
         }
     }
 }
 
 #[test]
-fn scanners_differ() {
+fn scanner_parameters_vary_between_visits() {
     let source = ReadingSource::new(SEED, Outfit::Full);
     let first = |visit| strips(source, Modality::Radiography, visit).swap_remove(0);
     let plan = plan(SEED, 12);
-    let firsts: Vec<ImageStrip> = plan.visits().iter().map(first).collect();
-    let kinds = |of: fn(&ImageStrip) -> u32| firsts.iter().map(of).collect::<BTreeSet<_>>().len();
-    assert!(kinds(|strip| strip.column_um) > 8);
-    assert_eq!(kinds(|strip| strip.container_rows.is_some().into()), 2);
-    assert_eq!(kinds(|strip| strip.energies[0].references.is_some().into()), 2);
+    let first_strips: Vec<ImageStrip> = plan.visits().iter().map(first).collect();
+    let count_distinct =
+        |property: fn(&ImageStrip) -> u32| first_strips.iter().map(property).collect::<BTreeSet<_>>().len();
+    assert!(count_distinct(|strip| strip.column_um) > 8);
+    assert_eq!(count_distinct(|strip| strip.container_rows.is_some().into()), 2);
+    assert_eq!(count_distinct(|strip| strip.energies[0].references.is_some().into()), 2);
 }
 
 #[test]
-fn pixels_are_about_as_dark_as_the_mass_of_the_goods_makes_them() {
+fn image_attenuation_matches_goods_mass() {
     /// Mass attenuation of cellulose for each view, in cm²/g. Only an average, because the beam hardens in thicker
     /// loads.
     const ATTENUATION: [f64; 2] = [0.049, 0.040];
@@ -128,7 +129,7 @@ fn pixels_are_about_as_dark_as_the_mass_of_the_goods_makes_them() {
     let light = CATALOGUE
         .iter()
         .filter(|goods| ["09", "24", "40", "61", "94"].contains(&&goods.code[..2]));
-    for (goods, empty) in light.zip(empty("4", 6)) {
+    for (goods, empty) in light.zip(empty_visits("4", 6)) {
         let mut visit = empty.clone();
         visit.truth.true_mass_g = 2_000_000;
         visit.announcement.manifest.goods.push(item.clone());
@@ -153,13 +154,13 @@ fn pixels_are_about_as_dark_as_the_mass_of_the_goods_makes_them() {
 }
 
 #[test]
-fn what_is_hidden_darkens_its_box_and_nothing_else() {
+fn hidden_objects_darken_only_their_bounding_boxes() {
     let families = ThreatFamily::ALL
         .into_iter()
         .filter(|family| *family != ThreatFamily::Undeclared);
     let source = source(Condition::Plain);
-    for (empty, family) in empty("2", 5).iter().zip(families) {
-        let visit = hiding(empty, family, 150);
+    for (empty, family) in empty_visits("2", 5).iter().zip(families) {
+        let visit = with_concealed(empty, family, 150);
         let truths = [
             source.sensors().scan_truth(&visit),
             source.sensors().scan_truth_above(&visit),
@@ -202,9 +203,9 @@ fn what_is_hidden_darkens_its_box_and_nothing_else() {
 fn narcotics_are_sometimes_in_the_reefer_unit() {
     let sensors = source(Condition::Reefer).sensors();
     let mut in_unit = 0;
-    for visit in empty("", 20) {
+    for visit in empty_visits("", 20) {
         let truth = sensors
-            .scan_truth(&hiding(&visit, ThreatFamily::Narcotics, 50))
+            .scan_truth(&with_concealed(&visit, ThreatFamily::Narcotics, 50))
             .unwrap();
         for object in &truth.hidden {
             assert_eq!(
@@ -218,9 +219,9 @@ fn narcotics_are_sometimes_in_the_reefer_unit() {
 }
 
 #[test]
-fn the_outline_has_air_above_it_and_the_far_roof_rail_about_a_third_of_the_way_down() {
+fn outline_has_air_above_and_far_roof_rail_at_expected_height() {
     let source = source(Condition::Plain);
-    for visit in empty("22G", 6) {
+    for visit in empty_visits("22G", 6) {
         let (image, outline) = (
             image(source, VIEWS[0], &visit),
             source.sensors().scan_truth(&visit).unwrap().outline,
@@ -235,30 +236,30 @@ fn the_outline_has_air_above_it_and_the_far_roof_rail_about_a_third_of_the_way_d
             ) > 0.98
         );
         let column = &image[outline.columns.start.midpoint(outline.columns.end) as usize];
-        let at = |share: f64| outline.rows.start as usize + (share * outline.rows.len() as f64) as usize;
-        let rail = (at(0.12)..at(0.8))
-            .min_by(|one, other| column[*one].total_cmp(&column[*other]))
+        let row_at = |share: f64| outline.rows.start as usize + (share * outline.rows.len() as f64) as usize;
+        let rail = (row_at(0.12)..row_at(0.8))
+            .min_by(|a, b| column[*a].total_cmp(&column[*b]))
             .unwrap();
-        assert!((at(0.2)..at(0.5)).contains(&rail), "row {rail} of {outline:?}");
+        assert!((row_at(0.2)..row_at(0.5)).contains(&rail), "row {rail} of {outline:?}");
         // The roof lies between the rails.
-        assert!(column[rail] < column[at(0.15)] && column[at(0.15)] < column[at(0.65)]);
+        assert!(column[rail] < column[row_at(0.15)] && column[row_at(0.15)] < column[row_at(0.65)]);
     }
 }
 
 #[test]
-fn a_forced_condition_shows_in_the_image_and_no_other_does() {
-    let visit = &empty("22G", 1)[0];
+fn only_the_forced_condition_appears_in_the_image() {
+    let visit = &empty_visits("22G", 1)[0];
     for condition in Condition::ALL {
         let truth = source(condition).sensors().scan_truth(visit).unwrap();
         let image = image(source(condition), VIEWS[0], visit);
         let PixelBox { columns, rows } = truth.outline.clone();
-        let (end, high) = (image.len() as u32, rows.start + rows.len() as u32 / 2);
+        let (end, middle_row) = (image.len() as u32, rows.start + rows.len() as u32 / 2);
         let shaded = |columns| {
             mean(
                 &image,
                 &PixelBox {
                     columns,
-                    rows: high..high + 20,
+                    rows: middle_row..middle_row + 20,
                 },
             ) < 0.95
         };
@@ -269,13 +270,13 @@ fn a_forced_condition_shows_in_the_image_and_no_other_does() {
             .iter()
             .step_by(20)
             .flatten()
-            .map(|through| through.to_bits())
+            .map(|transmission| transmission.to_bits())
             .collect();
         let front = PixelBox {
             columns: columns.start + 20..columns.start + 30,
-            rows: high..rows.end - 50,
+            rows: middle_row..rows.end - 50,
         };
-        for (each, stated, seen) in [
+        for (checked, in_truth, in_image) in [
             (Condition::Cab, truth.cab_in_view, shaded(0..columns.start - 1)),
             (
                 Condition::Reefer,
@@ -290,7 +291,11 @@ fn a_forced_condition_shows_in_the_image_and_no_other_does() {
             (Condition::DeadRows, !truth.dead_rows.is_empty(), !dead.is_empty()),
             (Condition::EightBit, truth.eight_bit, levels.len() <= 256),
         ] {
-            assert_eq!([stated, seen], [each == condition; 2], "{each:?} under {condition:?}");
+            assert_eq!(
+                [in_truth, in_image],
+                [checked == condition; 2],
+                "{checked:?} under {condition:?}"
+            );
         }
         assert_eq!(dead, truth.dead_rows);
     }

@@ -29,18 +29,18 @@ fn rate(sample: &RadiationSample, kind: RadiationKind) -> f64 {
         .sum()
 }
 
-fn complete(sensors: Sensors, visit: &Visit) -> bool {
+fn has_all_detectors(sensors: Sensors, visit: &Visit) -> bool {
     sensors.radiation(visit, SampleNo(1)).unwrap().detectors.len() == 6
 }
 
 /// Returns the gamma rate relative to background at the middle of the container, averaged over the selected visits.
-fn middle(plan: &PortPlan, chosen: impl Fn(&Visit) -> bool) -> f64 {
+fn mean_relative_gamma(plan: &PortPlan, predicate: impl Fn(&Visit) -> bool) -> f64 {
     let sensors = Sensors::new(SEED);
     let background = rate(&sensors.background(), RadiationKind::Gamma);
     let rates: Vec<f64> = plan
         .visits()
         .iter()
-        .filter(|visit| chosen(visit) && complete(sensors, visit))
+        .filter(|visit| predicate(visit) && has_all_detectors(sensors, visit))
         .map(|visit| {
             let sample = SampleNo(visit.pass_samples() * 11 / 20);
             rate(&sensors.radiation(visit, sample).unwrap(), RadiationKind::Gamma) / background
@@ -51,7 +51,7 @@ fn middle(plan: &PortPlan, chosen: impl Fn(&Visit) -> bool) -> f64 {
 }
 
 #[test]
-fn the_background_is_five_minutes_of_an_empty_portal_and_always_the_same() {
+fn background_is_a_deterministic_five_minute_measurement() {
     let background = Sensors::new(SEED).background();
     assert_eq!(background, Sensors::new(SEED).background());
     assert_ne!(background, Sensors::new(SEED + 1).background());
@@ -68,11 +68,11 @@ fn the_background_is_five_minutes_of_an_empty_portal_and_always_the_same() {
 }
 
 #[test]
-fn a_vehicle_shadows_the_background_and_a_heavy_one_more() {
+fn heavier_vehicles_suppress_more_background() {
     let plan = plan(SEED, 3_000);
-    let quiet = |visit: &Visit| visit.truth.sources.is_empty();
-    let light = middle(&plan, |visit| quiet(visit) && visit.truth.shadow_permille < 100);
-    let heavy = middle(&plan, |visit| quiet(visit) && visit.truth.shadow_permille > 180);
+    let source_free = |visit: &Visit| visit.truth.sources.is_empty();
+    let light = mean_relative_gamma(&plan, |visit| source_free(visit) && visit.truth.shadow_permille < 100);
+    let heavy = mean_relative_gamma(&plan, |visit| source_free(visit) && visit.truth.shadow_permille > 180);
     assert!((0.90..0.96).contains(&light), "{light}");
     assert!((0.75..0.83).contains(&heavy), "{heavy}");
 }
@@ -89,11 +89,11 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
             panel.counts
         );
     }
-    let quiet = plan
+    let source_free = plan
         .visits()
         .iter()
-        .filter(|visit| visit.truth.sources.is_empty() && complete(sensors, visit));
-    let mut shadows: Vec<f64> = quiet
+        .filter(|visit| visit.truth.sources.is_empty() && has_all_detectors(sensors, visit));
+    let mut shadows: Vec<f64> = source_free
         .map(|visit| {
             let samples = (1..=visit.pass_samples()).map(|sample| sensors.radiation(visit, SampleNo(sample)).unwrap());
             let lowest = samples
@@ -112,11 +112,11 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
 
 /// Interprets the first `limit` matching visits. Returns the numbers of gamma alarms, unexplained gamma alarms and
 /// visits.
-fn alarms(plan: &PortPlan, portal: Portal, most: usize, chosen: impl Fn(&Visit) -> bool) -> [usize; 3] {
+fn count_alarms(plan: &PortPlan, portal: Portal, limit: usize, predicate: impl Fn(&Visit) -> bool) -> [usize; 3] {
     let sensors = Sensors::new(SEED).with_portal(portal);
     let background = [sensors.background()];
     let mut counts = [0; 3];
-    for visit in plan.visits().iter().filter(|visit| chosen(visit)).take(most) {
+    for visit in plan.visits().iter().filter(|visit| predicate(visit)).take(limit) {
         let sample = |number| sensors.radiation(visit, SampleNo(number)).unwrap();
         let mut interpreter = PortalInterpreter::new(&sample(1), &background, &visit.announcement.manifest);
         (1..=visit.pass_samples()).for_each(|number| _ = interpreter.push(&sample(number)));
@@ -130,23 +130,23 @@ fn alarms(plan: &PortPlan, portal: Portal, most: usize, chosen: impl Fn(&Visit) 
 }
 
 #[test]
-fn portals_without_spectra_release_quiet_containers_and_most_with_natural_radioactivity() {
+fn portals_without_spectra_rarely_hold_inert_or_naturally_radioactive_loads() {
     let plan = plan(SEED, 6_000);
     let natural = |visit: &Visit| matches!(visit.truth.sources[..], [source] if source.kind == SourceKind::NaturalGoods && source.gamma_cps > 100);
     for portal in [Portal::Counting, Portal::Plastic] {
-        let quiet = alarms(&plan, portal, 500, |visit| visit.truth.sources.is_empty());
-        let [alarmed, held, all] = alarms(&plan, portal, 200, natural);
-        eprintln!("{portal:?}: quiet {quiet:?}; natural {all}, of which {alarmed} alarm and {held} are held");
+        let quiet = count_alarms(&plan, portal, 500, |visit| visit.truth.sources.is_empty());
+        let [alarmed, held, total] = count_alarms(&plan, portal, 200, natural);
+        eprintln!("{portal:?}: quiet {quiet:?}; natural {total}, of which {alarmed} alarm and {held} are held");
         assert!(quiet[0] <= 1, "{portal:?}: {quiet:?}");
         assert!(
-            held < alarmed && held * 8 < all,
-            "{portal:?}: {alarmed} alarms, {held} held, of {all}"
+            held < alarmed && held * 8 < total,
+            "{portal:?}: {alarmed} alarms, {held} held, of {total}"
         );
     }
 }
 
 #[test]
-fn counts_scatter_like_poisson_counts() {
+fn counts_have_poisson_variance() {
     let plan = plan(SEED, 1_500);
     let sensors = Sensors::new(SEED);
     let background = rate(&sensors.background(), RadiationKind::Gamma);
@@ -155,9 +155,9 @@ fn counts_scatter_like_poisson_counts() {
     for visit in plan.visits().iter().filter(|visit| visit.truth.sources.is_empty()) {
         let sample = sensors.radiation(visit, SampleNo(1)).unwrap();
         if sample.detectors.len() == 6 && visit.pass_samples() > 20 {
-            let off = rate(&sample, RadiationKind::Gamma) - background;
-            sum += off;
-            squares += off * off;
+            let deviation = rate(&sample, RadiationKind::Gamma) - background;
+            sum += deviation;
+            squares += deviation * deviation;
             n += 1.0;
         }
     }
@@ -169,10 +169,10 @@ fn counts_scatter_like_poisson_counts() {
 }
 
 #[test]
-fn natural_radioactivity_stretches_over_the_load_and_a_point_source_peaks() {
+fn natural_sources_raise_mid_load_rate_and_point_sources_peak_at_their_position() {
     let plan = plan(SEED, 4_000);
     let sensors = Sensors::new(SEED);
-    let natural = middle(&plan, |visit| {
+    let natural = mean_relative_gamma(&plan, |visit| {
         visit
             .truth
             .sources
@@ -188,18 +188,18 @@ fn natural_radioactivity_stretches_over_the_load_and_a_point_source_peaks() {
         let SourceGeometry::Point { behind_front_mm, .. } = source.place else {
             continue;
         };
-        if source.gamma_cps < 5_000 || source.shielding != Shielding::None || !complete(sensors, visit) {
+        if source.gamma_cps < 5_000 || source.shielding != Shielding::None || !has_all_detectors(sensors, visit) {
             continue;
         }
         let rates: Vec<f64> = (1..=visit.pass_samples())
             .map(|s| rate(&sensors.radiation(visit, SampleNo(s)).unwrap(), RadiationKind::Gamma))
             .collect();
         let peak = (0..rates.len()).max_by(|a, b| rates[*a].total_cmp(&rates[*b])).unwrap();
-        let at_mm = f64::from(visit.truck.speed_mm_s) * (peak as f64 + 0.5) - 2_500.0;
-        let off_mm = (at_mm - f64::from(behind_front_mm)).abs();
+        let peak_mm = f64::from(visit.truck.speed_mm_s) * (peak as f64 + 0.5) - 2_500.0;
+        let error_mm = (peak_mm - f64::from(behind_front_mm)).abs();
         assert!(
-            off_mm <= f64::from(visit.truck.speed_mm_s),
-            "peak is off by {off_mm} mm"
+            error_mm <= f64::from(visit.truck.speed_mm_s),
+            "peak is off by {error_mm} mm"
         );
         assert!(rates[peak] > 2.0 * rates[0].min(rates[rates.len() - 1]), "{rates:?}");
         peaks += 1;
@@ -208,16 +208,16 @@ fn natural_radioactivity_stretches_over_the_load_and_a_point_source_peaks() {
 }
 
 #[test]
-fn neutrons_show_plutonium_unless_polyethylene_is_around_it() {
+fn neutrons_reveal_plutonium_unless_shielded_by_polyethylene() {
     let plan = plan(SEED, 8_000);
     let sensors = Sensors::new(SEED);
-    let highest = |visit: &Visit| {
+    let peak_rate = |visit: &Visit| {
         (1..=visit.pass_samples())
             .map(|s| rate(&sensors.radiation(visit, SampleNo(s)).unwrap(), RadiationKind::Neutron))
             .fold(0.0, f64::max)
     };
-    let (mut open, mut hidden) = (vec![], vec![]);
-    for visit in plan.visits().iter().filter(|visit| complete(sensors, visit)) {
+    let (mut exposed, mut shielded) = (vec![], vec![]);
+    for visit in plan.visits().iter().filter(|visit| has_all_detectors(sensors, visit)) {
         for source in visit
             .truth
             .sources
@@ -225,24 +225,24 @@ fn neutrons_show_plutonium_unless_polyethylene_is_around_it() {
             .filter(|source| source.neutron_milli_cps > 20_000)
         {
             match source.shielding {
-                Shielding::LeadAndPolyethylene => hidden.push(highest(visit)),
-                _ => open.push(highest(visit)),
+                Shielding::LeadAndPolyethylene => shielded.push(peak_rate(visit)),
+                _ => exposed.push(peak_rate(visit)),
             }
         }
     }
     assert!(
-        open.len() > 5 && !hidden.is_empty(),
+        exposed.len() > 5 && !shielded.is_empty(),
         "{} exposed, {} shielded",
-        open.len(),
-        hidden.len()
+        exposed.len(),
+        shielded.len()
     );
     let mean = |rates: &[f64]| rates.iter().sum::<f64>() / rates.len() as f64;
-    assert!(mean(&open) > 25.0, "{open:?}");
-    assert!(mean(&hidden) < 18.0, "{hidden:?}");
+    assert!(mean(&exposed) > 25.0, "{exposed:?}");
+    assert!(mean(&shielded) < 18.0, "{shielded:?}");
 }
 
 #[test]
-fn about_one_pass_in_a_hundred_has_a_portal_with_a_fault() {
+fn about_one_percent_of_passes_have_a_portal_fault() {
     let plan = plan(SEED, 6_000);
     let sensors = Sensors::new(SEED);
     let faulty = plan
@@ -258,10 +258,10 @@ fn about_one_pass_in_a_hundred_has_a_portal_with_a_fault() {
 }
 
 #[test]
-fn the_scale_is_within_its_stated_uncertainty() {
+fn weighbridge_error_is_within_reported_uncertainty() {
     let plan = plan(SEED, 4_000);
     let sensors = Sensors::new(SEED);
-    let (mut within_two, mut n, mut fast, mut unknown, mut dead) = (0, 0, 0, 0, 0);
+    let (mut within_two_sigma, mut n, mut fast, mut unknown, mut dead_axles) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let weighing = sensors.weighing(visit);
         let truth = &visit.truth;
@@ -270,7 +270,7 @@ fn the_scale_is_within_its_stated_uncertainty() {
         unknown += u32::from(weighing.vehicle_mass_kg.is_none());
         if let Some(sigma) = weighing.sigma_kg {
             n += 1;
-            within_two += u32::from((weighing.gross_mass_kg - gross_kg).abs() <= 2 * i64::from(sigma) + 10);
+            within_two_sigma += u32::from((weighing.gross_mass_kg - gross_kg).abs() <= 2 * i64::from(sigma) + 10);
         }
         if let Some(vehicle) = weighing.vehicle_mass_kg {
             assert!((vehicle - (visit.truck.mass_g / 1_000) as i64).abs() < 500);
@@ -278,23 +278,23 @@ fn the_scale_is_within_its_stated_uncertainty() {
         assert_eq!(weighing.axles_kg.len(), 5);
         let axles: i64 = weighing.axles_kg.iter().map(|kg| i64::from(*kg)).sum();
         if weighing.axles_kg.contains(&0) {
-            dead += 1;
+            dead_axles += 1;
         } else {
             assert!((axles - weighing.gross_mass_kg).abs() < weighing.gross_mass_kg / 20);
         }
     }
-    let share = f64::from(within_two) / f64::from(n);
+    let share = f64::from(within_two_sigma) / f64::from(n);
     assert!((0.93..0.985).contains(&share), "{share}");
     assert!((15..70).contains(&fast), "{fast}");
-    assert!((1..25).contains(&dead), "{dead}");
+    assert!((1..25).contains(&dead_axles), "{dead_axles}");
     assert!((200..360).contains(&unknown), "{unknown}");
 }
 
 #[test]
-fn the_camera_is_right_ninety_seven_times_in_a_hundred_and_blind_once() {
+fn ocr_is_97_percent_correct_and_1_percent_unreadable() {
     let plan = plan(SEED, 10_000);
     let sensors = Sensors::new(SEED);
-    let (mut right, mut blind, mut second) = (0, 0, 0);
+    let (mut correct, mut unreadable, mut runner_up_correct) = (0, 0, 0);
     for visit in plan.visits() {
         let candidates = sensors.recognition(visit).candidates;
         assert!(candidates.is_sorted_by(|a, b| a.confidence_permille >= b.confidence_permille));
@@ -305,13 +305,13 @@ fn the_camera_is_right_ninety_seven_times_in_a_hundred_and_blind_once() {
         );
         let painted = visit.truth.painted.as_str();
         match candidates.as_slice() {
-            [] => blind += 1,
-            [best, ..] if best.text == painted => right += 1,
-            [_, next, ..] if next.text == painted => second += 1,
+            [] => unreadable += 1,
+            [best, ..] if best.text == painted => correct += 1,
+            [_, next, ..] if next.text == painted => runner_up_correct += 1,
             _ => {}
         }
     }
-    assert!((9_600..9_800).contains(&right), "{right}");
-    assert!((70..130).contains(&blind), "{blind}");
-    assert!(second > 80, "{second}");
+    assert!((9_600..9_800).contains(&correct), "{correct}");
+    assert!((70..130).contains(&unreadable), "{unreadable}");
+    assert!(runner_up_correct > 80, "{runner_up_correct}");
 }

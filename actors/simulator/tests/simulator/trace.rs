@@ -25,54 +25,54 @@ fn interpret(visit: &Visit) -> Interpretation {
 }
 
 /// Returns a copy of `visit` with exactly these threats.
-fn with(visit: &Visit, families: &[ThreatFamily]) -> Visit {
+fn with_threats(visit: &Visit, families: &[ThreatFamily]) -> Visit {
     let mut visit = visit.clone();
     visit.truth.families = families.iter().copied().collect();
     visit
 }
 
 #[test]
-fn swabs_are_calibrated_in_all_weathers() {
+fn calibration_succeeds_across_temperature_and_pressure() {
     for visit in plan(SEED, 300).visits() {
-        let result = interpret(&with(visit, &[]));
-        let lost = result
+        let result = interpret(&with_threats(visit, &[]));
+        let failure = result
             .findings
             .iter()
             .find(|finding| matches!(finding.code, FindingCode::CalibrantMissing | FindingCode::TraceUnusable));
-        assert_eq!(lost, None);
+        assert_eq!(failure, None);
         assert_ne!(result.ability, Ability::Shielded);
     }
 }
 
 #[test]
-fn half_of_all_threats_are_named_and_few_honest_containers() {
+fn detects_at_least_half_of_threats_with_few_false_alarms() {
     const FAMILIES: [ThreatFamily; 2] = [ThreatFamily::Narcotics, ThreatFamily::Explosives];
-    let (mut found, mut false_alarms, mut looks) = ([0; 2], [0; 2], 0);
+    let (mut found, mut false_alarms, mut visits) = ([0; 2], [0; 2], 0);
     for visit in plan(SEED, 400).visits() {
-        let honest = interpret(&with(visit, &[]));
-        let guilty = interpret(&with(visit, &FAMILIES));
-        looks += 1;
-        for (at, family) in FAMILIES.into_iter().enumerate() {
-            found[at] += usize::from(guilty.weights.of(family) > 8_000);
-            false_alarms[at] += usize::from(honest.weights.of(family) > 8_000);
+        let compliant = interpret(&with_threats(visit, &[]));
+        let threat = interpret(&with_threats(visit, &FAMILIES));
+        visits += 1;
+        for (index, family) in FAMILIES.into_iter().enumerate() {
+            found[index] += usize::from(threat.weights.of(family) > 8_000);
+            false_alarms[index] += usize::from(compliant.weights.of(family) > 8_000);
         }
     }
-    eprintln!("of {looks}: {found:?} found, {false_alarms:?} false alarms");
-    for at in 0..2 {
+    eprintln!("of {visits}: {found:?} found, {false_alarms:?} false alarms");
+    for index in 0..2 {
         // Only 60 % of threats leave a trace.
         assert!(
-            (0.5..0.7).contains(&(f64::from(found[at] as u32) / f64::from(looks))),
+            (0.5..0.7).contains(&(f64::from(found[index] as u32) / f64::from(visits))),
             "{found:?}"
         );
-        assert!(false_alarms[at] * 100 <= 3 * looks as usize, "{false_alarms:?}");
+        assert!(false_alarms[index] * 100 <= 3 * visits as usize, "{false_alarms:?}");
     }
 }
 
 #[test]
-fn an_instrument_that_was_not_clean_is_found_out_by_its_blank() {
+fn blank_reveals_contaminated_instrument() {
     let mut dirty = 0;
     for visit in plan(SEED, 400).visits() {
-        let visit = with(visit, &[]);
+        let visit = with_threats(visit, &[]);
         let result = interpret(&visit);
         if result
             .findings
@@ -87,7 +87,7 @@ fn an_instrument_that_was_not_clean_is_found_out_by_its_blank() {
 }
 
 #[test]
-fn a_swab_is_the_same_whenever_it_is_analysed() {
+fn swab_analysis_is_deterministic() {
     let plan = plan(SEED, 2);
     let sensors = Sensors::new(SEED);
     let [a, b] = plan.visits() else { panic!("two visits") };
@@ -99,7 +99,7 @@ fn a_swab_is_the_same_whenever_it_is_analysed() {
 }
 
 #[test]
-fn blanks_come_before_the_pass_and_swabs_in_it() {
+fn blanks_are_sent_before_the_pass_and_swabs_during_it() {
     let plan = plan(SEED, 1);
     let visit = &plan.visits()[0];
     let samples: Vec<_> = ReadingSource::new(SEED, Outfit::Full)

@@ -2,7 +2,7 @@
 //! mismatch never lowers the score, because a listed party can declare any address.
 
 use crate::list::{Entry, normalize_identifier};
-use crate::read::cell_numbers::numbers;
+use crate::read::cell_numbers::extract_identifiers;
 
 /// Countries that are frequent on sanctions lists. Each item is an ISO 3166-1 code, followed by the words that identify
 /// one spelling of the country's name.
@@ -20,22 +20,30 @@ const COUNTRIES: &str = "AE emirates,AE uae,AF afghanistan,AM armenia,AR argenti
     ZW zimbabwe";
 
 /// The country codes and identifiers found in a party's declared details.
-pub(super) struct Details {
+pub(super) struct PartyDetails {
     countries: Vec<String>,
-    numbers: Vec<String>,
+    identifiers: Vec<String>,
 }
 
-impl Details {
-    pub(super) fn of<'t>(texts: impl Iterator<Item = &'t str> + Clone) -> Self {
+impl PartyDetails {
+    pub(super) fn extract<'t>(texts: impl Iterator<Item = &'t str> + Clone) -> Self {
         Self {
             countries: texts.clone().flat_map(country_codes).collect(),
-            numbers: Vec::from_iter(texts.flat_map(numbers).map(|number| normalize_identifier(&number))),
+            identifiers: Vec::from_iter(
+                texts
+                    .flat_map(extract_identifiers)
+                    .map(|number| normalize_identifier(&number)),
+            ),
         }
     }
 
     /// Returns a description of an identifier or country that `entry` shares with the party, if any.
     pub(super) fn shared_with(&self, entry: &Entry) -> Option<String> {
-        if let Some(number) = entry.identifiers.iter().find(|one| self.numbers.contains(&one.value)) {
+        if let Some(number) = entry
+            .identifiers
+            .iter()
+            .find(|identifier| self.identifiers.contains(&identifier.value))
+        {
             return Some(number.to_string());
         }
         let countries = entry.countries.iter().filter(|_| !self.countries.is_empty());

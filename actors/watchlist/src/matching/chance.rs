@@ -3,23 +3,23 @@
 
 use super::name::{Name, Role, Word};
 use super::vocabulary::VOCABULARY;
-use super::{Comparison, DEFAULT_THRESHOLD, Difference, Kind, legal_forms_conflict};
+use super::{Comparison, DEFAULT_THRESHOLD, Difference, DifferenceKind, legal_forms_conflict};
 use crate::list::EntryKind;
 
 /// At this word length, thousands of company names are within one typo of some listed word.
-const SHORT_WORD: usize = 7;
+const SHORT_WORD_MAX_LETTERS: usize = 7;
 /// Unrelated companies often share a whole name of this length.
-const ACRONYM: usize = 4;
+const ACRONYM_MAX_LETTERS: usize = 4;
 /// The maximum cost of a pair of words that sound the same.
-const SAME_SOUND: u32 = 7;
-const ONE_ERROR: u32 = 12;
-const LEAST_COST: u8 = 10;
+const MAX_HOMOPHONE_COST: u32 = 7;
+const SINGLE_TYPO_COST: u32 = 12;
+const MIN_CHANCE_COST: u8 = 10;
 
 /// Returns the points to deduct from a chance match. Scores from 70 to 100 become 60 to 67, so they all remain hits at
 /// a threshold of 60.
 pub(super) fn cost(score: u8) -> u8 {
     let above = score.saturating_sub(DEFAULT_THRESHOLD);
-    (LEAST_COST + above - above / 4).min(score)
+    (MIN_CHANCE_COST + above - above / 4).min(score)
 }
 
 /// Returns an explanation if the match is probably due to chance. `embedded` means that the matched words are not
@@ -28,63 +28,70 @@ pub(super) fn reason(
     query: &Name,
     listed: &Name,
     kind: EntryKind,
-    found: &Comparison,
+    comparison: &Comparison,
     embedded: bool,
 ) -> Option<&'static str> {
-    let has = |kind| found.differences.iter().any(|one| one.kind == kind);
-    let is_respelt = |pair: &Difference| pair.cost > SAME_SOUND;
+    let has_difference = |kind| comparison.differences.iter().any(|difference| difference.kind == kind);
+    let sounds_different = |pair: &Difference| pair.cost > MAX_HOMOPHONE_COST;
     let is_rare_pair = |pair: &&Difference| {
         query.select(pair.query).any(Word::is_rare) && listed.select(pair.listed).any(Word::is_rare)
     };
-    let rare = || found.main.iter().filter(is_rare_pair);
-    let has_extra_word = found.differences.iter().any(|one| {
-        matches!(one.kind, Kind::OnlyInQuery | Kind::OnlyInList)
-            && (one.query & query.required | one.listed & listed.required) != 0
+    let rare_pairs = || comparison.required_pairs.iter().filter(is_rare_pair);
+    let has_extra_word = comparison.differences.iter().any(|difference| {
+        matches!(
+            difference.kind,
+            DifferenceKind::OnlyInQuery | DifferenceKind::OnlyInList
+        ) && (difference.query & query.required | difference.listed & listed.required) != 0
     });
-    if rare().count() > 1 {
+    if rare_pairs().count() > 1 {
         return None;
     }
     let letters = |pair: &Difference| query.letters(pair.query).min(listed.letters(pair.listed));
-    let is_common = rare().count() == 0;
-    let is_acronym = matches!(&found.main[..], [pair] if letters(pair) <= ACRONYM);
-    let is_slight = is_common || is_acronym;
-    let is_inexact = rare().any(|pair| !matches!(pair.kind, Kind::Same | Kind::Spacing));
-    if is_slight && (has_extra_word || has(Kind::WeakAlias) || embedded && (has(Kind::LegalForms) || has(Kind::Order)))
+    let only_common_words = rare_pairs().count() == 0;
+    let is_acronym = matches!(&comparison.required_pairs[..], [pair] if letters(pair) <= ACRONYM_MAX_LETTERS);
+    let is_weak_evidence = only_common_words || is_acronym;
+    let is_inexact = rare_pairs().any(|pair| !matches!(pair.kind, DifferenceKind::Same | DifferenceKind::Spacing));
+    if is_weak_evidence
+        && (has_extra_word
+            || has_difference(DifferenceKind::WeakAlias)
+            || embedded && (has_difference(DifferenceKind::LegalForms) || has_difference(DifferenceKind::Order)))
     {
         return Some("only common words or a few letters match");
     }
-    if has_extra_word && (has(Kind::Numbers) || rare().all(is_respelt)) {
+    if has_extra_word && (has_difference(DifferenceKind::Numbers) || rare_pairs().all(sounds_different)) {
         return Some("only one rare word is alike, and the names differ twice");
     }
-    if (is_slight || is_inexact) && has_other_form(query, listed) {
+    if (is_weak_evidence || is_inexact) && legal_forms_differ(query, listed) {
         return Some("no rare word is the same, and the legal forms differ");
     }
-    let [pair] = found.main[..] else { return None };
-    if letters(&pair) > SHORT_WORD && !is_common && pair.cost <= ONE_ERROR {
+    let [pair] = comparison.required_pairs[..] else {
+        return None;
+    };
+    if letters(&pair) > SHORT_WORD_MAX_LETTERS && !only_common_words && pair.cost <= SINGLE_TYPO_COST {
         return None;
     }
-    let is_no_company = matches!(kind, EntryKind::Person | EntryKind::Vessel | EntryKind::Aircraft);
-    let adds_form = forms(query).count() > 0 && forms(listed).count() == 0;
+    let is_non_company = matches!(kind, EntryKind::Person | EntryKind::Vessel | EntryKind::Aircraft);
+    let adds_legal_form = legal_forms(query).count() > 0 && legal_forms(listed).count() == 0;
     // Matching remaining words support the match, such as the legal forms in "Zarvo LLC" and "OOO Zarko".
-    let others = rest(query, pair.query);
-    let rest_agrees = !others.is_empty() && others == rest(listed, pair.listed);
-    let is_other_word = is_respelt(&pair) || is_slight && pair.kind == Kind::Transliteration;
-    let differs = pair.cost > ONE_ERROR
-        || is_other_word && !rest_agrees
-        || is_slight && adds_form
-        || has(Kind::WeakAlias) && found.differences.len() > 1;
-    if is_no_company && (adds_form || has_extra_word) {
+    let other_roles = remaining_roles(query, pair.query);
+    let other_roles_match = !other_roles.is_empty() && other_roles == remaining_roles(listed, pair.listed);
+    let is_different_word = sounds_different(&pair) || is_weak_evidence && pair.kind == DifferenceKind::Transliteration;
+    let differs = pair.cost > SINGLE_TYPO_COST
+        || is_different_word && !other_roles_match
+        || is_weak_evidence && adds_legal_form
+        || has_difference(DifferenceKind::WeakAlias) && comparison.differences.len() > 1;
+    if is_non_company && (adds_legal_form || has_extra_word) {
         return Some("only one word is alike, and the entry is no company");
     }
     differs.then_some("only one word is alike, and the names differ")
 }
 
 /// Returns the roles of the words outside the `matched` mask.
-fn rest(name: &Name, matched: u32) -> Vec<Role> {
+fn remaining_roles(name: &Name, matched: u32) -> Vec<Role> {
     name.select(!matched).map(|word| word.role).collect()
 }
 
-fn forms(name: &Name) -> impl Iterator<Item = &str> {
+fn legal_forms(name: &Name) -> impl Iterator<Item = &str> {
     name.words
         .iter()
         .filter(|word| word.is_legal_form())
@@ -93,9 +100,11 @@ fn forms(name: &Name) -> impl Iterator<Item = &str> {
 
 /// Returns whether the names have legal forms of different types, or the query has a country-specific form and the
 /// listed forms are all from elsewhere.
-fn has_other_form(query: &Name, listed: &Name) -> bool {
-    let mut national = forms(query).filter_map(|form| VOCABULARY.national_form(form));
+fn legal_forms_differ(query: &Name, listed: &Name) -> bool {
+    let mut jurisdictions = legal_forms(query).filter_map(|form| VOCABULARY.jurisdiction_of(form));
     legal_forms_conflict(query, listed)
-        || forms(listed).count() > 0
-            && national.any(|law| forms(listed).all(|form| VOCABULARY.national_form(form) != Some(law)))
+        || legal_forms(listed).count() > 0
+            && jurisdictions.any(|jurisdiction| {
+                legal_forms(listed).all(|form| VOCABULARY.jurisdiction_of(form) != Some(jurisdiction))
+            })
 }

@@ -20,7 +20,7 @@ mod vocabulary;
 use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
-use self::query::{Query, Support};
+use self::query::{Corroboration, Query};
 use self::spelling::Signature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
@@ -29,14 +29,14 @@ pub const MATCHER_VERSION: u32 = 4;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
 /// The maximum score of a name embedded in a longer text without delimiters.
-pub const MAX_SCORE_IN_TEXT: u8 = 100 - query::INSIDE;
+pub const MAX_SCORE_IN_TEXT: u8 = 100 - query::EMBEDDED_COST;
 
 /// The cost of listed words that are missing because the query was truncated to a field width.
-const CUT_OFF: u32 = 10;
-const WEAK_ALIAS: u32 = 20;
+const TRUNCATION_COST: u32 = 10;
+const WEAK_ALIAS_COST: u32 = 20;
 /// The minimum cost of the unpaired words when two names share two rare words. Such a match stays below the default
 /// threshold, because the two words may be a place, such as "Buenos Aires".
-const OTHER_WORDS: u32 = 32;
+const OTHER_WORDS_MIN_COST: u32 = 32;
 /// Shorter words are often syllables or initials, which unrelated names share.
 const MIN_RARE_LETTERS: usize = 4;
 
@@ -56,18 +56,18 @@ pub fn compare_names(query: &str, listed: &str, kind: EntryKind) -> Option<NameM
     if query.chars().count().max(listed.chars().count()) > MAX_NAME_CHARS {
         return None;
     }
-    Query::parse(query).best_match(&Name::parse(listed), kind, false, 1, &|| Support::None)
+    Query::parse(query).best_match(&Name::parse(listed), kind, false, 1, &|| Corroboration::None)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum DifferenceKind {
     Same,
     Spacing,
     Transliteration,
     Spelling,
     Shortened,
     Abbreviated,
-    CutOff,
+    Truncated,
     Acronym,
     OnlyInQuery,
     OnlyInList,
@@ -82,7 +82,7 @@ enum Kind {
 /// A relation between words of the query and words of the listed name, with its cost in points.
 #[derive(Debug, Clone, Copy)]
 struct Difference {
-    kind: Kind,
+    kind: DifferenceKind,
     query: u32,
     listed: u32,
     cost: u32,
@@ -90,7 +90,7 @@ struct Difference {
 
 struct Comparison {
     score: u8,
-    main: Vec<Difference>,
+    required_pairs: Vec<Difference>,
     differences: Vec<Difference>,
 }
 
@@ -110,21 +110,25 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
         .iter()
         .fold((0, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
     let is_required = |pair: &&Difference| pair.query & query.required != 0 && pair.listed & listed.required != 0;
-    let main = Vec::from_iter(pairs.iter().filter(is_required).copied());
-    let lost_end = cut_off(query, listed, in_query, in_list);
-    let (in_query, in_list) = lost_end.map_or((in_query, in_list), |end| (in_query | query.last(), in_list | end));
+    let required_pairs = Vec::from_iter(pairs.iter().filter(is_required).copied());
+    let truncated_tail = truncated_words(query, listed, in_query, in_list);
+    let (in_query, in_list) = truncated_tail.map_or((in_query, in_list), |end| {
+        (in_query | query.last_word_mask(), in_list | end)
+    });
     let (only_declared, only_listed) = (query.required & !in_query, listed.required & !in_list);
     let conflict = only_declared != 0 && only_listed != 0;
-    let has_rare_words = || may_be_company(kind) && share_two_rare_words(query, listed, &main);
-    let only_short_forms = (main.iter()).all(|pair| matches!(pair.kind, Kind::Shortened | Kind::Abbreviated));
+    let has_rare_words = || may_be_company(kind) && share_two_rare_words(query, listed, &required_pairs);
+    let only_short_forms = (required_pairs.iter())
+        .all(|pair| matches!(pair.kind, DifferenceKind::Shortened | DifferenceKind::Abbreviated));
     if only_short_forms || conflict && !has_rare_words() {
         return None;
     }
 
     let mut differences = pairs;
-    differences.retain(|pair| pair.kind != Kind::Same);
-    if lost_end.is_some() {
-        differences.retain(|pair| pair.query != query.last() || !is_beginning(query, listed, pair.listed));
+    differences.retain(|pair| pair.kind != DifferenceKind::Same);
+    if truncated_tail.is_some() {
+        differences
+            .retain(|pair| pair.query != query.last_word_mask() || !last_word_is_prefix(query, listed, pair.listed));
     }
     let mut add = |kind, query, listed, cost| {
         differences.push(Difference {
@@ -134,31 +138,34 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
             cost,
         })
     };
-    if let Some(end) = lost_end {
-        add(Kind::CutOff, 0, end, CUT_OFF);
+    if let Some(end) = truncated_tail {
+        add(DifferenceKind::Truncated, 0, end, TRUNCATION_COST);
     }
     let extra = query.select(only_declared).chain(listed.select(only_listed));
-    let extra_words: u32 = extra.map(|word| extra_word_cost(word.role, personal, main.len())).sum();
-    let other_words = OTHER_WORDS + 2 * (only_declared.count_ones() + only_listed.count_ones()).saturating_sub(2);
-    if conflict || other_words < extra_words && has_rare_words() {
-        add(Kind::OtherWords, only_declared, only_listed, other_words);
+    let extra_cost: u32 = extra
+        .map(|word| extra_word_cost(word.role, personal, required_pairs.len()))
+        .sum();
+    let other_words_cost =
+        OTHER_WORDS_MIN_COST + 2 * (only_declared.count_ones() + only_listed.count_ones()).saturating_sub(2);
+    if conflict || other_words_cost < extra_cost && has_rare_words() {
+        add(DifferenceKind::OtherWords, only_declared, only_listed, other_words_cost);
     } else if only_declared != 0 {
-        add(Kind::OnlyInQuery, only_declared, 0, extra_words);
+        add(DifferenceKind::OnlyInQuery, only_declared, 0, extra_cost);
     } else if only_listed != 0 {
-        add(Kind::OnlyInList, 0, only_listed, extra_words);
+        add(DifferenceKind::OnlyInList, 0, only_listed, extra_cost);
     }
-    let unpaired = |wanted: fn(Role) -> bool| {
-        [(query, in_query), (listed, in_list)].map(|(name, paired)| name.with_role(wanted) & !paired)
+    let unpaired = |predicate: fn(Role) -> bool| {
+        [(query, in_query), (listed, in_list)].map(|(name, paired)| name.role_mask(predicate) & !paired)
     };
     let numbers = unpaired(|role| role == Role::Number);
     match numbers {
         [0, 0] => {}
-        [a, b] => add(Kind::Numbers, a, b, if a == 0 || b == 0 { 14 } else { 20 }),
+        [a, b] => add(DifferenceKind::Numbers, a, b, if a == 0 || b == 0 { 14 } else { 20 }),
     }
     match unpaired(|role| matches!(role, Role::LegalForm(_))) {
         [0, 0] => {}
         [a, b] => add(
-            Kind::LegalForms,
+            DifferenceKind::LegalForms,
             a,
             b,
             if a != 0 && b != 0 && legal_forms_conflict(query, listed) {
@@ -170,34 +177,36 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     }
     match unpaired(|role| role == Role::Particle) {
         [0, 0] => {}
-        [a, 0] => add(Kind::OnlyInQuery, a, 0, 1),
-        [0, b] => add(Kind::OnlyInList, 0, b, 1),
-        [a, b] => add(Kind::Spelling, a, b, 2),
+        [a, 0] => add(DifferenceKind::OnlyInQuery, a, 0, 1),
+        [0, b] => add(DifferenceKind::OnlyInList, 0, b, 1),
+        [a, b] => add(DifferenceKind::Spelling, a, b, 2),
     }
-    if !main.is_sorted_by_key(|pair| pair.listed) {
-        add(Kind::Order, 0, 0, if personal { 1 } else { 5 });
+    if !required_pairs.is_sorted_by_key(|pair| pair.listed) {
+        add(DifferenceKind::Order, 0, 0, if personal { 1 } else { 5 });
     }
-    let inexact = extra_words > 0
-        || lost_end.is_some()
+    let inexact = extra_cost > 0
+        || truncated_tail.is_some()
         || numbers != [0, 0]
-        || main.iter().any(|pair| !matches!(pair.kind, Kind::Same | Kind::Spacing));
+        || required_pairs
+            .iter()
+            .any(|pair| !matches!(pair.kind, DifferenceKind::Same | DifferenceKind::Spacing));
     let cost = evidence_cost(
-        shared_letters(query, listed, &main),
-        extra_words > 0 || lost_end.is_some(),
+        shared_letters(query, listed, &required_pairs),
+        extra_cost > 0 || truncated_tail.is_some(),
     );
     if inexact && cost > 0 {
-        add(Kind::LittleEvidence, 0, 0, cost);
+        add(DifferenceKind::LittleEvidence, 0, 0, cost);
     }
     if weak {
-        add(Kind::WeakAlias, 0, 0, WEAK_ALIAS);
+        add(DifferenceKind::WeakAlias, 0, 0, WEAK_ALIAS_COST);
     }
-    let lost: u32 = differences.iter().map(|difference| difference.cost).sum();
-    let score = u8::try_from(100_u32.saturating_sub(lost))
+    let total_cost: u32 = differences.iter().map(|difference| difference.cost).sum();
+    let score = u8::try_from(100_u32.saturating_sub(total_cost))
         .ok()
         .filter(|score| *score > 0)?;
     Some(Comparison {
         score,
-        main,
+        required_pairs,
         differences,
     })
 }
@@ -212,8 +221,10 @@ fn may_be_company(kind: EntryKind) -> bool {
 fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bool {
     let is_rare = |word: &&Word| word.text.len() >= MIN_RARE_LETTERS && word.is_rare();
     let rare_pairs = pairs.iter().filter(|pair| {
-        !matches!(pair.kind, Kind::Shortened | Kind::Abbreviated | Kind::Acronym)
-            && query.select(pair.query).any(|word| is_rare(&word))
+        !matches!(
+            pair.kind,
+            DifferenceKind::Shortened | DifferenceKind::Abbreviated | DifferenceKind::Acronym
+        ) && query.select(pair.query).any(|word| is_rare(&word))
     });
     let (in_query, in_list) = rare_pairs.fold((0_u32, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
     let mut leading = query.words.iter().skip(1).take(in_query.trailing_zeros() as usize);
@@ -222,26 +233,26 @@ fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bo
 
 /// If the query looks like the listed name truncated to a field width, returns the mask of the listed words that were
 /// cut off.
-fn cut_off(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
-    if !query.cut || query.required & !in_query & !query.last() != 0 {
+fn truncated_words(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
+    if !query.may_be_truncated || query.required & !in_query & !query.last_word_mask() != 0 {
         return None;
     }
-    let end = name::range((u32::BITS - in_list.leading_zeros()) as usize, listed.words.len());
-    let continues = match in_query & query.last() {
-        0 => is_beginning(query, listed, end),
+    let tail = name::range_mask((u32::BITS - in_list.leading_zeros()) as usize, listed.words.len());
+    let continues = match in_query & query.last_word_mask() {
+        0 => last_word_is_prefix(query, listed, tail),
         paired => paired & query.required != 0,
     };
-    let is_lost = end & listed.required != 0 || query.required & !in_query != 0;
-    (continues && is_lost).then_some(end)
+    let has_unpaired_required = tail & listed.required != 0 || query.required & !in_query != 0;
+    (continues && has_unpaired_required).then_some(tail)
 }
 
 /// Returns whether the last word of the query is a prefix of any listed word in `mask`.
-fn is_beginning(query: &Name, listed: &Name, set: u32) -> bool {
-    let mut last = query.select(query.last());
+fn last_word_is_prefix(query: &Name, listed: &Name, mask: u32) -> bool {
+    let mut last = query.select(query.last_word_mask());
     last.any(|last| {
         listed
-            .select(set)
-            .any(|word| word.written().starts_with(last.written()))
+            .select(mask)
+            .any(|word| word.original().starts_with(last.original()))
     })
 }
 
@@ -273,8 +284,8 @@ fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
     let shared = pairs.iter().map(|pair| {
         let letters = query.weight(pair.query).min(listed.weight(pair.listed));
         match (pair.kind, letters) {
-            (Kind::Abbreviated, 5..) => 2,
-            (Kind::Abbreviated, _) => 1,
+            (DifferenceKind::Abbreviated, 5..) => 2,
+            (DifferenceKind::Abbreviated, _) => 1,
             _ => letters,
         }
     });
@@ -295,7 +306,7 @@ fn evidence_cost(letters: usize, has_extra_words: bool) -> u32 {
 /// Pairs words greedily, cheapest first, and returns the pairs in query order.
 fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     let mut candidates = Vec::new();
-    let mut add = |query, listed, relation: Option<(Kind, u32)>| {
+    let mut add = |query, listed, relation: Option<(DifferenceKind, u32)>| {
         candidates.extend(relation.map(|(kind, cost)| Difference {
             kind,
             query,
@@ -305,12 +316,12 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
     };
     for a in &query.spans {
         for b in &listed.spans {
-            add(a.words, b.words, relate_spans(a, b, personal));
+            add(a.words, b.words, match_spans(a, b, personal));
         }
     }
     for (i, a) in query.words.iter().enumerate() {
         for (j, b) in listed.words.iter().enumerate() {
-            add(1 << i, 1 << j, relate_words(a, b, personal));
+            add(1 << i, 1 << j, match_words(a, b, personal));
         }
     }
     // Particles and legal forms pair only if equal; `compare` assigns a cost to the unpaired ones.
@@ -333,38 +344,41 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
 }
 
 #[inline]
-fn relate_spans(a: &Span, b: &Span, personal: bool) -> Option<(Kind, u32)> {
-    let same_consonants = a.unvowelled != b.unvowelled && a.consonants.is_some() && a.consonants == b.consonants;
-    if a.pattern != b.pattern && !same_consonants {
+fn match_spans(a: &Span, b: &Span, personal: bool) -> Option<(DifferenceKind, u32)> {
+    let same_consonants =
+        a.unvowelled != b.unvowelled && a.consonant_hash.is_some() && a.consonant_hash == b.consonant_hash;
+    if a.pattern_hash != b.pattern_hash && !same_consonants {
         return None;
     }
     let single = [a, b].map(|span| span.words.is_power_of_two());
     let letters = a.letters.min(b.letters);
     if a.acronym || b.acronym {
-        return (a.text == b.text && single.contains(&true)).then_some((Kind::Acronym, if personal { 14 } else { 20 }));
+        return (a.text_hash == b.text_hash && single.contains(&true))
+            .then_some((DifferenceKind::Acronym, if personal { 14 } else { 20 }));
     }
     let joined = u32::from(single != [true, true]);
-    if a.text == b.text {
+    if a.text_hash == b.text_hash {
         Some(if joined == 0 {
-            (Kind::Same, 0)
+            (DifferenceKind::Same, 0)
         } else {
-            (Kind::Spacing, 2)
+            (DifferenceKind::Spacing, 2)
         })
     } else if !single.contains(&true) || letters < 2 {
         None
-    } else if a.sound == b.sound {
-        Some((Kind::Transliteration, 5 + 2 * joined))
+    } else if a.sound_hash == b.sound_hash {
+        Some((DifferenceKind::Transliteration, 5 + 2 * joined))
     } else if same_consonants {
         let plausible = joined == 0 || personal && a.letters.max(b.letters) >= 9;
-        plausible.then_some((Kind::Transliteration, 10 + 3 * joined))
+        plausible.then_some((DifferenceKind::Transliteration, 10 + 3 * joined))
     } else {
         // Only the vowels differ. Short joined words would match by chance.
-        (personal && letters >= MIN_PATTERN_LETTERS << joined).then_some((Kind::Transliteration, 11 + 2 * joined))
+        (personal && letters >= MIN_PATTERN_LETTERS << joined)
+            .then_some((DifferenceKind::Transliteration, 11 + 2 * joined))
     }
 }
 
 /// Returns the maximum edit distance at which words with these lengths and first letters can match.
-pub(crate) fn most_edits(a: Signature, b: Signature, personal: bool) -> Option<u32> {
+pub(crate) fn max_edits(a: Signature, b: Signature, personal: bool) -> Option<u32> {
     let gap = u32::from(a.length.abs_diff(b.length));
     let letters = usize::from(a.length.min(b.length));
     (gap..=a.tolerance(b)).rfind(|edits| misspelling_cost(*edits, letters, personal).is_some())
@@ -381,14 +395,14 @@ fn misspelling_cost(edits: u32, letters: usize, personal: bool) -> Option<u32> {
     }
 }
 
-fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
+fn match_words(a: &Word, b: &Word, personal: bool) -> Option<(DifferenceKind, u32)> {
     if a.role == Role::Number || b.role == Role::Number {
         return None;
     }
     let letters = a.text.len().min(b.text.len());
     let edits = spelling::edits((&a.text, a.signature), (&b.text, b.signature));
     let misspelt = edits.and_then(|edits| misspelling_cost(edits, letters, personal));
-    let shortened = (a.shortens(b) || b.shortens(a)).then_some(match (letters, personal) {
+    let shortened = (a.is_shortened_form_of(b) || b.is_shortened_form_of(a)).then_some(match (letters, personal) {
         (3.., _) => 10,
         (_, true) => 16,
         (_, false) => 22,
@@ -399,9 +413,9 @@ fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
     // An abbreviation that omits vowels can also match as a typo. Charge the lower abbreviation cost in that case.
     let cheaper = abbreviated.filter(|_| edits == Some(2) || b.role == Role::Generic);
     misspelt
-        .map(|cost| (Kind::Spelling, cheaper.unwrap_or(cost)))
-        .or(shortened.map(|cost| (Kind::Shortened, cost)))
-        .or(abbreviated.map(|cost| (Kind::Abbreviated, cost)))
+        .map(|cost| (DifferenceKind::Spelling, cheaper.unwrap_or(cost)))
+        .or(shortened.map(|cost| (DifferenceKind::Shortened, cost)))
+        .or(abbreviated.map(|cost| (DifferenceKind::Abbreviated, cost)))
 }
 
 impl Comparison {
@@ -420,20 +434,22 @@ impl Comparison {
         let parts = self.differences.iter().map(|difference| {
             let (a, b) = (words(query, difference.query), words(listed, difference.listed));
             let text = match difference.kind {
-                Kind::Same | Kind::Spacing => format!("{a} is {b} with different spacing"),
-                Kind::Transliteration => format!("{a} sounds like {b}"),
-                Kind::Spelling => format!("{a} is spelt {b} on the list"),
-                Kind::Shortened | Kind::Abbreviated => format!("{a} and {b} match as an initial or abbreviation"),
-                Kind::CutOff => "the name fills its field and may be cut off".to_owned(),
-                Kind::Acronym => format!("{a} and {b} match by their initials"),
-                Kind::OnlyInQuery => format!("{a} is not in the listed name"),
-                Kind::OnlyInList => format!("the listed name also has {b}"),
-                Kind::OtherWords => format!("two rare words agree; other words {a}, listed {b}"),
-                Kind::Numbers => format!("number {a}, listed {b}"),
-                Kind::LegalForms => format!("legal form {a}, listed {b}"),
-                Kind::Order => "different word order".to_owned(),
-                Kind::LittleEvidence => "the shared part is short or generic".to_owned(),
-                Kind::WeakAlias => "the list marks this alias as weak".to_owned(),
+                DifferenceKind::Same | DifferenceKind::Spacing => format!("{a} is {b} with different spacing"),
+                DifferenceKind::Transliteration => format!("{a} sounds like {b}"),
+                DifferenceKind::Spelling => format!("{a} is spelt {b} on the list"),
+                DifferenceKind::Shortened | DifferenceKind::Abbreviated => {
+                    format!("{a} and {b} match as an initial or abbreviation")
+                }
+                DifferenceKind::Truncated => "the name fills its field and may be cut off".to_owned(),
+                DifferenceKind::Acronym => format!("{a} and {b} match by their initials"),
+                DifferenceKind::OnlyInQuery => format!("{a} is not in the listed name"),
+                DifferenceKind::OnlyInList => format!("the listed name also has {b}"),
+                DifferenceKind::OtherWords => format!("two rare words agree; other words {a}, listed {b}"),
+                DifferenceKind::Numbers => format!("number {a}, listed {b}"),
+                DifferenceKind::LegalForms => format!("legal form {a}, listed {b}"),
+                DifferenceKind::Order => "different word order".to_owned(),
+                DifferenceKind::LittleEvidence => "the shared part is short or generic".to_owned(),
+                DifferenceKind::WeakAlias => "the list marks this alias as weak".to_owned(),
             };
             format!("{text} (-{})", difference.cost)
         });

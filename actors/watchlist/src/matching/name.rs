@@ -3,15 +3,15 @@
 use std::ops::Bound::{Included, Unbounded};
 
 use super::scripts::with_latin_forms;
-use super::spelling::{Signature, Sounds, abbreviates, hash, is_vowel};
+use super::spelling::{PhoneticHashes, Signature, abbreviates, hash, is_vowel};
 use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
 /// Words beyond this limit are ignored, because a set of words is a `u32` bit mask.
 pub(super) const MAX_WORDS: usize = 32;
 /// The maximum number of consecutive words that can match one word written without spaces.
-const MAX_JOINED: usize = 4;
+const MAX_JOINED_WORDS: usize = 4;
 /// The maximum number of words in a legal form or acronym.
-const MAX_PHRASE: usize = 6;
+const MAX_PHRASE_WORDS: usize = 6;
 /// The minimum length at which a word can match another with different vowels.
 pub(super) const MIN_PATTERN_LETTERS: usize = 4;
 /// The lengths to which EDIFACT truncates party names, in characters.
@@ -33,7 +33,7 @@ pub(crate) struct Word {
     /// Lower-case ASCII letters or digits.
     pub(crate) text: String,
     /// The original spelling, if `text` is a normalised synonym or number.
-    written: Option<String>,
+    original: Option<String>,
     pub(crate) signature: Signature,
     pub(super) role: Role,
     /// The word is an initial, is followed by a full stop, or may be truncated to a field width.
@@ -47,8 +47,8 @@ pub(crate) struct Word {
 }
 
 impl Word {
-    pub(super) fn written(&self) -> &str {
-        self.written.as_deref().unwrap_or(&self.text)
+    pub(super) fn original(&self) -> &str {
+        self.original.as_deref().unwrap_or(&self.text)
     }
 
     pub(super) fn is_legal_form(&self) -> bool {
@@ -79,8 +79,8 @@ impl Word {
     pub(crate) fn short_forms(&self) -> [&str; 3] {
         [
             &self.text,
-            self.written(),
-            self.written().trim_end_matches(['i', 'e', 's']),
+            self.original(),
+            self.original().trim_end_matches(['i', 'e', 's']),
         ]
     }
 
@@ -89,14 +89,14 @@ impl Word {
         if self.signature.first != listed.signature.first || self.text == listed.text {
             return false;
         }
-        let [text, written, singular] = self.short_forms();
+        let [text, original, singular] = self.short_forms();
         abbreviates(text, &listed.text)
-            || abbreviates(written, &listed.text)
-            || abbreviates(written, listed.written()) && abbreviates(singular, &listed.text)
+            || abbreviates(original, &listed.text)
+            || abbreviates(original, listed.original()) && abbreviates(singular, &listed.text)
     }
 
     /// Returns whether this word is marked as shortened and is a prefix of `other`.
-    pub(super) fn shortens(&self, other: &Self) -> bool {
+    pub(super) fn is_shortened_form_of(&self, other: &Self) -> bool {
         self.shortened && other.text.starts_with(&self.text)
     }
 }
@@ -106,10 +106,10 @@ impl Word {
 pub(crate) struct Span {
     pub(crate) words: u32,
     pub(super) letters: usize,
-    pub(crate) text: u64,
-    pub(crate) sound: u64,
-    pub(super) pattern: u64,
-    pub(super) consonants: Option<u64>,
+    pub(crate) text_hash: u64,
+    pub(crate) sound_hash: u64,
+    pub(super) pattern_hash: u64,
+    pub(super) consonant_hash: Option<u64>,
     pub(super) unvowelled: bool,
     /// The span consists of the first letters of its words.
     pub(crate) acronym: bool,
@@ -117,14 +117,14 @@ pub(crate) struct Span {
 
 impl Span {
     pub(crate) fn new(words: u32, text: &str, unvowelled: bool, acronym: bool) -> Self {
-        let sounds = Sounds::of(text);
+        let sounds = PhoneticHashes::of(text);
         Self {
             words,
             letters: text.len(),
-            text: hash(text.bytes()),
-            sound: sounds.all,
-            pattern: sounds.pattern,
-            consonants: sounds.consonants.filter(|_| !acronym),
+            text_hash: hash(text.bytes()),
+            sound_hash: sounds.all,
+            pattern_hash: sounds.pattern,
+            consonant_hash: sounds.consonants.filter(|_| !acronym),
             unvowelled,
             acronym,
         }
@@ -133,30 +133,30 @@ impl Span {
     /// Returns the vowel pattern hash, or `None` for acronyms and short words, because thousands of those share a
     /// pattern.
     fn pattern_key(&self) -> Option<u64> {
-        (!self.acronym && self.letters >= MIN_PATTERN_LETTERS).then_some(self.pattern)
+        (!self.acronym && self.letters >= MIN_PATTERN_LETTERS).then_some(self.pattern_hash)
     }
 
     /// Returns a key shared by all spans that match this span without edits, acronyms excepted.
     pub(crate) fn coarse_key(&self) -> u64 {
-        self.consonants.unwrap_or(self.pattern)
+        self.consonant_hash.unwrap_or(self.pattern_hash)
     }
 
     /// Returns the single index key of a listed multi-word span. Only personal names can match with different vowels.
     pub(crate) fn joined_key(&self, personal: bool) -> u64 {
-        match personal && (self.consonants.is_some() || self.letters >= 2 * MIN_PATTERN_LETTERS) {
+        match personal && (self.consonant_hash.is_some() || self.letters >= 2 * MIN_PATTERN_LETTERS) {
             true => self.coarse_key(),
-            false => self.sound,
+            false => self.sound_hash,
         }
     }
 
     /// Returns the index keys of a listed word. Any query span that matches without edits has one of them among its
     /// [`Self::query_keys`].
     pub(crate) fn index_keys(&self, personal: bool) -> impl Iterator<Item = u64> + use<> {
-        let unvowelled = self.consonants.filter(|_| self.unvowelled).map(|key| !key);
+        let unvowelled = self.consonant_hash.filter(|_| self.unvowelled).map(|key| !key);
         [
-            Some(self.sound),
+            Some(self.sound_hash),
             self.pattern_key().filter(|_| personal),
-            self.consonants,
+            self.consonant_hash,
             unvowelled,
         ]
         .into_iter()
@@ -165,11 +165,15 @@ impl Span {
 
     /// Returns the keys to look up for a query span. Short multi-word spans do not match by vowel pattern.
     pub(crate) fn query_keys(&self) -> impl Iterator<Item = u64> + use<> {
-        let consonants = self.consonants.map(|key| if self.unvowelled { key } else { !key });
+        let consonants = self.consonant_hash.map(|key| if self.unvowelled { key } else { !key });
         let is_long = self.words.is_power_of_two() || self.letters >= 2 * MIN_PATTERN_LETTERS;
-        [Some(self.sound), self.pattern_key().filter(|_| is_long), consonants]
-            .into_iter()
-            .flatten()
+        [
+            Some(self.sound_hash),
+            self.pattern_key().filter(|_| is_long),
+            consonants,
+        ]
+        .into_iter()
+        .flatten()
     }
 }
 
@@ -181,121 +185,121 @@ pub(crate) struct Name {
     /// The mask of the distinctive and generic words. A match normally pairs all required words of at least one name.
     pub(crate) required: u32,
     /// The text fills a fixed-width field, so it may have been truncated in or after its last word.
-    pub(super) cut: bool,
+    pub(super) may_be_truncated: bool,
 }
 
 impl Name {
     pub(crate) fn parse(text: &str) -> Self {
-        let (mut words, cut) = words(text);
+        let (mut words, may_be_truncated) = parse_words(text);
         words.truncate(MAX_WORDS);
-        Self::of(words, cut)
+        Self::from_words(words, may_be_truncated)
     }
 
-    pub(super) fn of(mut words: Vec<Word>, cut: bool) -> Self {
+    pub(super) fn from_words(mut words: Vec<Word>, may_be_truncated: bool) -> Self {
         let is_required = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
         // A name such as "The 88 Company" has no required word, so treat all its words as distinctive.
         if !words.iter().any(is_required) {
             words.iter_mut().for_each(|word| word.role = Role::Distinctive);
         }
         Self {
-            required: set_of(&words, is_required),
-            spans: spans(&words),
+            required: mask_where(&words, is_required),
+            spans: build_spans(&words),
             words,
-            cut,
+            may_be_truncated,
         }
     }
 
     /// Returns the consecutive words in `mask` as a separate name.
-    pub(super) fn part(&self, set: u32) -> Self {
-        let start = set.trailing_zeros();
-        let spans = self.spans.iter().filter(|span| span.words & !set == 0);
+    pub(super) fn part(&self, mask: u32) -> Self {
+        let start = mask.trailing_zeros();
+        let spans = self.spans.iter().filter(|span| span.words & !mask == 0);
         let shifted = |span: &Span| Span {
             words: span.words >> start,
             ..*span
         };
         Self {
-            words: self.select(set).cloned().collect(),
+            words: self.select(mask).cloned().collect(),
             spans: spans.map(shifted).collect(),
-            required: (self.required & set) >> start,
-            cut: self.cut && set & self.last() != 0,
+            required: (self.required & mask) >> start,
+            may_be_truncated: self.may_be_truncated && mask & self.last_word_mask() != 0,
         }
     }
 
-    pub(super) fn letters(&self, set: u32) -> usize {
-        self.select(set).map(|word| word.text.len()).sum()
+    pub(super) fn letters(&self, mask: u32) -> usize {
+        self.select(mask).map(|word| word.text.len()).sum()
     }
 
     /// Returns the total evidence weight of the words in `mask`, in letters.
-    pub(super) fn weight(&self, set: u32) -> usize {
-        self.select(set).map(Word::weight).sum()
+    pub(super) fn weight(&self, mask: u32) -> usize {
+        self.select(mask).map(Word::weight).sum()
     }
 
     /// Returns the mask of the words that suggest a company.
     pub(super) fn business_words(&self) -> u32 {
-        self.with_role(|role| matches!(role, Role::Generic | Role::LegalForm(_)))
+        self.role_mask(|role| matches!(role, Role::Generic | Role::LegalForm(_)))
     }
 
-    pub(super) fn last(&self) -> u32 {
-        self.words.len().checked_sub(1).map_or(0, |at| 1 << at)
+    pub(super) fn last_word_mask(&self) -> u32 {
+        self.words.len().checked_sub(1).map_or(0, |position| 1 << position)
     }
 
-    pub(super) fn with_role(&self, wanted: fn(Role) -> bool) -> u32 {
-        set_of(&self.words, |word| wanted(word.role))
+    pub(super) fn role_mask(&self, predicate: fn(Role) -> bool) -> u32 {
+        mask_where(&self.words, |word| predicate(word.role))
     }
 
     /// Iterates over the words in `mask`, in order.
-    pub(super) fn select(&self, set: u32) -> impl Iterator<Item = &Word> + Clone {
+    pub(super) fn select(&self, mask: u32) -> impl Iterator<Item = &Word> + Clone {
         self.words
             .iter()
             .enumerate()
-            .filter(move |(at, _)| set >> at & 1 == 1)
+            .filter(move |(position, _)| mask >> position & 1 == 1)
             .map(|(_, word)| word)
     }
 }
 
-fn set_of(words: &[Word], wanted: impl Fn(&Word) -> bool) -> u32 {
-    let words = words.iter().enumerate().filter(|(_, word)| wanted(word));
-    words.fold(0, |set, (at, _)| set | 1 << at)
+fn mask_where(words: &[Word], predicate: impl Fn(&Word) -> bool) -> u32 {
+    let words = words.iter().enumerate().filter(|(_, word)| predicate(word));
+    words.fold(0, |mask, (position, _)| mask | 1 << position)
 }
 
 /// Returns the mask of the words in `start..end`.
-pub(crate) fn range(start: usize, end: usize) -> u32 {
+pub(crate) fn range_mask(start: usize, end: usize) -> u32 {
     ((1_u64 << end) - (1_u64 << start)) as u32
 }
 
 /// Splits `text` into classified words. Also returns whether the text may be truncated.
-pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
+pub(super) fn parse_words(text: &str) -> (Vec<Word>, bool) {
     let length = text.chars().count();
-    let cut = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
-    let mut words = classify(&tokens(&with_latin_forms(text)), cut);
+    let may_be_truncated = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
+    let mut words = classify(&tokenize(&with_latin_forms(text)), may_be_truncated);
     if let Some(last) = words.last_mut() {
-        last.shortened |= cut;
+        last.shortened |= may_be_truncated;
     }
-    (words, cut)
+    (words, may_be_truncated)
 }
 
 /// Returns whether `text` has a word that can identify a party.
 pub(crate) fn is_distinctive(text: &str) -> bool {
-    words(text).0.iter().any(|word| word.weight() > 1)
+    parse_words(text).0.iter().any(|word| word.weight() > 1)
 }
 
 pub(crate) fn ends_with_legal_form(text: &str) -> bool {
-    words(text).0.last().is_some_and(Word::is_legal_form)
+    parse_words(text).0.last().is_some_and(Word::is_legal_form)
 }
 
 pub(crate) fn has_legal_form(text: &str) -> bool {
-    words(text).0.iter().any(Word::is_legal_form)
+    parse_words(text).0.iter().any(Word::is_legal_form)
 }
 
 /// Returns whether `text` consists only of legal forms.
-pub(crate) fn is_only_form(text: &str) -> bool {
-    let (words, _) = words(text);
+pub(crate) fn is_only_legal_form(text: &str) -> bool {
+    let (words, _) = parse_words(text);
     !words.is_empty() && words.iter().all(Word::is_legal_form)
 }
 
 /// Returns whether `text` has no rare word and no legal form.
 pub(crate) fn is_commonplace(text: &str) -> bool {
-    let (words, _) = words(text);
+    let (words, _) = parse_words(text);
     !words.iter().any(|word| word.is_rare() || word.is_legal_form())
 }
 
@@ -303,32 +307,32 @@ pub(crate) fn is_business(text: &str) -> bool {
     Name::parse(text).business_words() != 0
 }
 
-fn spans(words: &[Word]) -> Vec<Span> {
+fn build_spans(words: &[Word]) -> Vec<Span> {
     let mut spans = Vec::with_capacity(4 * words.len());
-    let [mut joined, mut written, mut initials] = [const { String::new() }; 3];
+    let [mut joined, mut original, mut initials] = [const { String::new() }; 3];
     for start in 0..words.len() {
-        let mut set = 0;
+        let mut mask = 0;
         joined.clear();
-        written.clear();
+        original.clear();
         initials.clear();
-        for (at, word) in words.iter().enumerate().skip(start).take(MAX_PHRASE) {
-            set |= 1 << at;
-            if at - start < MAX_JOINED {
+        for (position, word) in words.iter().enumerate().skip(start).take(MAX_PHRASE_WORDS) {
+            mask |= 1 << position;
+            if position - start < MAX_JOINED_WORDS {
                 joined.push_str(&word.text);
-                written.push_str(word.written());
-                spans.push(Span::new(set, &joined, word.unvowelled, false));
+                original.push_str(word.original());
+                spans.push(Span::new(mask, &joined, word.unvowelled, false));
                 // Also join the original spellings: a line break can leave a fragment that is normalised as an
                 // abbreviation, as in "TECH NIKA".
-                if at > start && written != joined {
-                    spans.push(Span::new(set, &written, word.unvowelled, false));
+                if position > start && original != joined {
+                    spans.push(Span::new(mask, &original, word.unvowelled, false));
                 }
             }
-            let counts = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
-            if counts(word) && counts(&words[start]) {
+            let is_required = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
+            if is_required(word) && is_required(&words[start]) {
                 initials.extend(word.text.chars().next());
                 // Two letters with a vowel are more likely a word than initials.
                 if initials.len() > 2 || initials.len() == 2 && !initials.bytes().any(is_vowel) {
-                    spans.push(Span::new(set, &initials, false, true));
+                    spans.push(Span::new(mask, &initials, false, true));
                 }
             }
         }
@@ -345,7 +349,7 @@ struct Token {
 }
 
 /// Transliterates to ASCII and splits at spaces and punctuation.
-fn tokens(name: &str) -> Vec<Token> {
+fn tokenize(name: &str) -> Vec<Token> {
     let mut tokens: Vec<Token> = Vec::new();
     let mut after_break = false;
     for chunk in name.split_inclusive(char::is_whitespace) {
@@ -388,14 +392,16 @@ fn mark_phrases(tokens: &mut [Token]) {
     let mut joined = String::new();
     for start in 0..tokens.len() {
         joined.clear();
-        for end in start..tokens.len().min(start + MAX_PHRASE) {
+        for end in start..tokens.len().min(start + MAX_PHRASE_WORDS) {
             joined.push_str(&tokens[end].text);
             match VOCABULARY
                 .markers
                 .range::<str, _>((Included(&*joined), Unbounded))
                 .next()
             {
-                Some(marker) if *marker == joined => tokens[start..=end].iter_mut().for_each(|one| one.marker = true),
+                Some(marker) if *marker == joined => {
+                    tokens[start..=end].iter_mut().for_each(|token| token.marker = true)
+                }
                 Some(marker) if marker.starts_with(&joined) => {}
                 _ => break,
             }
@@ -433,36 +439,36 @@ fn transliterate(chunk: &str) -> String {
 /// Replaces a digit between two letters with the letter that it resembles.
 fn restore_letters(word: &str) -> Vec<u8> {
     let mut letters = word.as_bytes().to_vec();
-    for (at, window) in word.as_bytes().windows(3).enumerate() {
+    for (position, window) in word.as_bytes().windows(3).enumerate() {
         if let [b'a'..=b'z', digit @ (b'0' | b'1' | b'3' | b'4' | b'5'), b'a'..=b'z'] = window
             && word.len() > 3
         {
-            letters[at + 1] = b"oi_eas"[usize::from(digit - b'0')];
+            letters[position + 1] = b"oi_eas"[usize::from(digit - b'0')];
         }
     }
     letters
 }
 
-fn classify(tokens: &[Token], cut: bool) -> Vec<Word> {
+fn classify(tokens: &[Token], may_be_truncated: bool) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
     let mut rest = tokens;
     while let Some(token) = rest.first() {
-        let (count, text, role) = incomplete_legal_form(rest, cut)
+        let (count, text, role) = parse_incomplete_legal_form(rest, may_be_truncated)
             .filter(|_| !words.is_empty())
-            .or_else(|| legal_form(rest))
-            .or_else(|| number(rest, words.len()))
-            .or_else(|| broken_word(rest))
-            .unwrap_or_else(|| ordinary(1, &token.text));
+            .or_else(|| parse_legal_form(rest))
+            .or_else(|| parse_number(rest, words.len()))
+            .or_else(|| parse_split_word(rest))
+            .unwrap_or_else(|| classify_plain_word(1, &token.text));
         let taken;
         (taken, rest) = rest.split_at(count);
-        let written = String::from_iter(taken.iter().map(|token| token.text.as_str()));
+        let original = String::from_iter(taken.iter().map(|token| token.text.as_str()));
         words.push(Word {
             signature: Signature::of(&text),
             shortened: text.len() == 1 || token.dotted,
             unvowelled: token.unvowelled,
             after_break: token.after_break,
             marker: token.marker,
-            written: (written != text).then_some(written),
+            original: (original != text).then_some(original),
             text,
             role,
         });
@@ -470,7 +476,7 @@ fn classify(tokens: &[Token], cut: bool) -> Vec<Word> {
     words
 }
 
-fn ordinary(count: usize, text: &str) -> (usize, String, Role) {
+fn classify_plain_word(count: usize, text: &str) -> (usize, String, Role) {
     let text = VOCABULARY.synonyms.get(text).copied().unwrap_or(text);
     let role = if VOCABULARY.particles.contains(text) {
         Role::Particle
@@ -483,30 +489,30 @@ fn ordinary(count: usize, text: &str) -> (usize, String, Role) {
 }
 
 /// Rejoins a word from the synonym table that was split by a line break, such as "SERVI CES".
-fn broken_word(tokens: &[Token]) -> Option<(usize, String, Role)> {
+fn parse_split_word(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let [first, second, ..] = tokens else { return None };
     let joined = [first.text.as_str(), &second.text].concat();
-    (joined.len() >= 7 && VOCABULARY.synonyms.contains_key(joined.as_str())).then(|| ordinary(2, &joined))
+    (joined.len() >= 7 && VOCABULARY.synonyms.contains_key(joined.as_str())).then(|| classify_plain_word(2, &joined))
 }
 
 /// Parses a legal form that is abbreviated ("COMP") or truncated to a field width ("JOINT STOCK COM").
-fn incomplete_legal_form(tokens: &[Token], cut: bool) -> Option<(usize, String, Role)> {
-    if cut && (2..=MAX_PHRASE).contains(&tokens.len()) {
+fn parse_incomplete_legal_form(tokens: &[Token], may_be_truncated: bool) -> Option<(usize, String, Role)> {
+    if may_be_truncated && (2..=MAX_PHRASE_WORDS).contains(&tokens.len()) {
         let joined = String::from_iter(tokens.iter().map(|token| token.text.as_str()));
-        if let Some(group) = VOCABULARY.cut_legal_form(&joined) {
+        if let Some(group) = VOCABULARY.truncated_legal_form(&joined) {
             return Some((tokens.len(), joined, Role::LegalForm(group)));
         }
     }
     let word = &tokens.first()?.text;
     let group = VOCABULARY.shortened_legal_form(word)?;
-    legal_form(tokens).or_else(|| Some((1, word.clone(), Role::LegalForm(group))))
+    parse_legal_form(tokens).or_else(|| Some((1, word.clone(), Role::LegalForm(group))))
 }
 
 /// Parses the longest legal form at the start of `tokens`. Returns the token count, text and role.
-fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
+fn parse_legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let mut joined = String::new();
     let (mut exact, mut misspelt) = (None, None);
-    for (token, count) in tokens.iter().take(MAX_PHRASE).zip(1..) {
+    for (token, count) in tokens.iter().take(MAX_PHRASE_WORDS).zip(1..) {
         if token.marker && count > 1 {
             break;
         }
@@ -527,7 +533,7 @@ fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
 
 /// Parses a number in digits, English words or Roman numerals at the start of `tokens`. Returns the token count,
 /// decimal text and role.
-fn number(tokens: &[Token], position: usize) -> Option<(usize, String, Role)> {
+fn parse_number(tokens: &[Token], position: usize) -> Option<(usize, String, Role)> {
     let value = |token: &Token| {
         token
             .text
@@ -541,7 +547,7 @@ fn number(tokens: &[Token], position: usize) -> Option<(usize, String, Role)> {
         return Some((1, digits.unwrap_or("0").to_owned(), Role::Number));
     }
     // "I", "V" and "X" are initials unless they end the name.
-    let ends_name = position > 0 && !first.dotted && (tokens.len() == 1 || legal_form(&tokens[1..]).is_some());
+    let ends_name = position > 0 && !first.dotted && (tokens.len() == 1 || parse_legal_form(&tokens[1..]).is_some());
     let number: u32 = value(first).filter(|_| first.text.len() > 1 || ends_name)?;
     let is_tens = first.text.ends_with("ty");
     Some(

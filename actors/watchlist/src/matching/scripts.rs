@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 /// Each Latin legal form with its non-Latin equivalents, in lower case without full stops or quotes. `_` represents a
 /// space.
-const FORMS: [(&str, &str); 4] = [
+const LEGAL_FORMS: [(&str, &str); 4] = [
     (
         "jsc",
         "株式会社 株式會社 (株) ㈱ ㍿ ㊑ 주식회사 주식_회사 (주) ㈜ 股份有限公司 股份公司 (股) มหาชน บมจ \
@@ -27,12 +27,12 @@ const FORMS: [(&str, &str); 4] = [
     ),
     ("co", "公司 会社 會社 회사 บริษัท شركة شرکت شركه"),
 ];
-const IGNORED: [char; 3] = ['.', '"', '״'];
+const IGNORED_PUNCTUATION: [char; 3] = ['.', '"', '״'];
 
 /// Each non-Latin form with its Latin equivalent, keyed by the form's first character.
-static BY_INITIAL: LazyLock<HashMap<char, Vec<(&str, &str)>>> = LazyLock::new(|| {
+static FORMS_BY_FIRST_CHAR: LazyLock<HashMap<char, Vec<(&str, &str)>>> = LazyLock::new(|| {
     let mut table: HashMap<_, Vec<_>> = HashMap::new();
-    for (latin, forms) in FORMS {
+    for (latin, forms) in LEGAL_FORMS {
         for form in forms.split_whitespace() {
             table
                 .entry(form.chars().next().unwrap_or_default())
@@ -54,12 +54,12 @@ pub(super) fn with_latin_forms(text: &str) -> Cow<'_, str> {
         let is_unspaced = matches!(c, '(' | '\u{e00}'..='\u{e7f}' | '\u{3000}'..);
         let may_begin = is_unspaced || !result.ends_with(char::is_alphabetic);
         let forms = may_begin
-            .then(|| BY_INITIAL.get(&folded(c)))
+            .then(|| FORMS_BY_FIRST_CHAR.get(&fold_char(c)))
             .flatten()
             .into_iter()
             .flatten();
         let longest = forms
-            .filter_map(|(form, latin)| Some((after(rest, form)?, *latin)))
+            .filter_map(|(form, latin)| Some((strip_legal_form(rest, form)?, *latin)))
             .filter(|(after, _)| is_unspaced || !after.starts_with(char::is_alphabetic))
             .min_by_key(|(after, _)| after.len());
         if let Some((after, latin)) = longest {
@@ -73,7 +73,7 @@ pub(super) fn with_latin_forms(text: &str) -> Cow<'_, str> {
     Cow::Owned(result)
 }
 
-fn folded(c: char) -> char {
+fn fold_char(c: char) -> char {
     match c {
         '（' => '(',
         '）' => ')',
@@ -83,10 +83,10 @@ fn folded(c: char) -> char {
 }
 
 /// Returns the remainder of `text` if it starts with `form`.
-fn after<'t>(text: &'t str, form: &str) -> Option<&'t str> {
-    form.chars().try_fold(text, |rest, wanted| {
-        rest.strip_prefix(IGNORED)
+fn strip_legal_form<'t>(text: &'t str, form: &str) -> Option<&'t str> {
+    form.chars().try_fold(text, |rest, expected| {
+        rest.strip_prefix(IGNORED_PUNCTUATION)
             .unwrap_or(rest)
-            .strip_prefix(|c| folded(c) == wanted)
+            .strip_prefix(|c| fold_char(c) == expected)
     })
 }

@@ -3,7 +3,7 @@
 /// Parses the first sound in `letters`. Returns the number of letters consumed, and a canonical spelling shared across
 /// romanisation systems.
 #[inline]
-fn sound(letters: &[u8]) -> (usize, &[u8]) {
+fn next_sound(letters: &[u8]) -> (usize, &[u8]) {
     match letters {
         [b's', b'h', b'c', b'h', ..] | [b't', b's', b'c', b'h', ..] => (4, b"S"),
         [b's' | b't', b'c', b'h', ..] => (3, b"S"),
@@ -28,7 +28,7 @@ fn sound(letters: &[u8]) -> (usize, &[u8]) {
 }
 
 /// The phonetic hashes of a word. They are equal for its common romanisations, such as "Youssef" and "Jusef".
-pub(super) struct Sounds {
+pub(super) struct PhoneticHashes {
     pub(super) all: u64,
     /// The hash with every run of vowels replaced by one placeholder.
     pub(super) pattern: u64,
@@ -36,12 +36,12 @@ pub(super) struct Sounds {
     pub(super) consonants: Option<u64>,
 }
 
-impl Sounds {
+impl PhoneticHashes {
     pub(super) fn of(word: &str) -> Self {
-        let (mut all, mut pattern, mut consonants) = (EMPTY, EMPTY, EMPTY);
+        let (mut all, mut pattern, mut consonants) = (FNV_OFFSET_BASIS, FNV_OFFSET_BASIS, FNV_OFFSET_BASIS);
         let (mut rest, mut last, mut count) = (word.as_bytes(), 0, 0);
         while !rest.is_empty() {
-            let (length, letters) = sound(rest);
+            let (length, letters) = next_sound(rest);
             for &letter in letters {
                 if letter == last && !letter.is_ascii_digit() {
                     continue;
@@ -72,7 +72,7 @@ pub(super) fn is_vowel(letter: u8) -> bool {
     matches!(letter, b'a' | b'e' | b'i' | b'o' | b'u')
 }
 
-const EMPTY: u64 = 0xcbf2_9ce4_8422_2325;
+const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
 
 #[inline]
 fn mix(hash: u64, byte: u8) -> u64 {
@@ -81,7 +81,7 @@ fn mix(hash: u64, byte: u8) -> u64 {
 
 /// Computes the FNV-1a hash. A collision can add a false hit for review, but cannot hide a real one.
 pub(crate) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
-    bytes.into_iter().fold(EMPTY, mix)
+    bytes.into_iter().fold(FNV_OFFSET_BASIS, mix)
 }
 
 /// The letter set, length and first letter of a word, used to rule out most word pairs cheaply.
@@ -112,20 +112,20 @@ impl Signature {
 
     /// Returns `false` only if the words certainly differ by more than `max_edits`, which must be 1 or 2.
     #[inline]
-    pub(crate) fn may_be_close(self, other: Self, most: u32) -> bool {
+    pub(crate) fn may_be_close(self, other: Self, max_edits: u32) -> bool {
         // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`.
         let excess = |a: Self, b: Self| {
-            let spare = most.saturating_sub(b.length.saturating_sub(a.length).into());
-            let set = a.letters & !b.letters;
-            let set = set & set.wrapping_sub(u32::from(spare > 0));
-            set & set.wrapping_sub(u32::from(spare > 1))
+            let remaining_edits = max_edits.saturating_sub(b.length.saturating_sub(a.length).into());
+            let unique_letters = a.letters & !b.letters;
+            let unique_letters = unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 0));
+            unique_letters & unique_letters.wrapping_sub(u32::from(remaining_edits > 1))
         };
-        (u32::from(self.length.abs_diff(other.length)) <= most) & (excess(self, other) | excess(other, self) == 0)
+        (u32::from(self.length.abs_diff(other.length)) <= max_edits) & (excess(self, other) | excess(other, self) == 0)
     }
 
     /// Returns `false` if this word cannot be an abbreviation of `other`.
     #[inline]
-    pub(crate) fn may_shorten(self, other: Self) -> bool {
+    pub(crate) fn may_abbreviate(self, other: Self) -> bool {
         (self.letters & !other.letters == 0) & (self.length <= other.length)
     }
 }
@@ -141,22 +141,22 @@ pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
 }
 
 /// Returns the optimal string alignment distance, if it is at most `max_edits`.
-fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
+fn distance(mut a: &[u8], mut b: &[u8], max_edits: u32) -> Option<u32> {
     while let ([x, rest_a @ ..], [y, rest_b @ ..]) = (a, b)
         && x == y
     {
         (a, b) = (rest_a, rest_b);
     }
     let gap = u32::try_from(a.len().abs_diff(b.len())).ok()?;
-    if gap > most || a.is_empty() || b.is_empty() {
-        return (gap <= most).then_some(gap);
+    if gap > max_edits || a.is_empty() || b.is_empty() {
+        return (gap <= max_edits).then_some(gap);
     }
-    let most = most.checked_sub(1)?;
+    let max_edits = max_edits.checked_sub(1)?;
     let mut best = None;
     let swapped = a.len() > 1 && b.len() > 1 && a[0] == b[1] && a[1] == b[0];
     for (i, j) in [(1, 1), (1, 0), (0, 1), (2, 2)] {
         if (i < 2 || swapped)
-            && let Some(rest) = distance(&a[i..], &b[j..], most)
+            && let Some(rest) = distance(&a[i..], &b[j..], max_edits)
         {
             best = Some(best.unwrap_or(u32::MAX).min(rest + 1));
         }
@@ -165,20 +165,20 @@ fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
 }
 
 /// The minimum length of a word that [`abbreviates`] another.
-pub(crate) const LEAST_ABBREVIATION: usize = 3;
+pub(crate) const MIN_ABBREVIATION_LETTERS: usize = 3;
 
 /// Returns whether `short`, written without a full stop, may abbreviate `full`: as a prefix ("marit"), by its
 /// consonants ("mchnry"), or by omitting some vowels ("machnry").
 pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
     let (short, full) = (short.as_bytes(), full.as_bytes());
-    if short.len() < LEAST_ABBREVIATION || short.len() >= full.len() || short[0] != full[0] {
+    if short.len() < MIN_ABBREVIATION_LETTERS || short.len() >= full.len() || short[0] != full[0] {
         return false;
     }
     let mut rest = full[1..].iter();
     let mut consonants = short[1..].iter();
     full.starts_with(short)
         || consonants.all(|letter| !is_vowel(*letter) && rest.any(|other| other == letter))
-        || short.len() > LEAST_ABBREVIATION && omits_vowels(short, full)
+        || short.len() > MIN_ABBREVIATION_LETTERS && omits_vowels(short, full)
 }
 
 /// Returns whether `short` is `full` without some vowels or doubled letters. If `short` has at least six letters, it

@@ -30,7 +30,7 @@ impl Token {
     }
 }
 
-fn tokens(text: &str) -> Vec<Token> {
+fn tokenize(text: &str) -> Vec<Token> {
     let (mut tokens, mut start, mut previous_end) = (Vec::new(), 0, 0);
     let is_separator = |c: char| !c.is_alphanumeric();
     for piece in text.split_inclusive(is_separator) {
@@ -69,7 +69,7 @@ fn voyage_length(tokens: &[Token]) -> Option<usize> {
 
 /// Returns the substrings of a vessel field that may be a complete vessel name. The first is the whole text.
 pub fn vessel_names(text: &str) -> Vec<&str> {
-    let tokens = tokens(text);
+    let tokens = tokenize(text);
     let ends_name = |rest: &[Token]| {
         rest.first().is_none_or(|next| next.after_break)
             || phrase_length(rest, NAME_MARKERS)
@@ -102,7 +102,7 @@ pub fn vessel_names(text: &str) -> Vec<&str> {
 
 /// Returns whether `name` equals `listed`, ignoring spacing and any ship prefix of `listed`.
 pub(crate) fn is_same_name(name: &str, listed: &str) -> bool {
-    let tokens = tokens(listed);
+    let tokens = tokenize(listed);
     let after_prefix = phrase_length(&tokens, PREFIXES).and_then(|length| tokens.get(length));
     let key = |text: &str| String::from_iter(Name::parse(text).words.into_iter().map(|word| word.text));
     key(name) == key(listed) || after_prefix.is_some_and(|first| key(name) == key(&listed[first.bytes.start..]))

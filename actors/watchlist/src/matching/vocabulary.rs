@@ -123,7 +123,7 @@ const TENS: &str = "twenty thirty forty fifty sixty seventy eighty ninety";
 const ROMAN: &str = "i ii iii iv v vi vii viii ix x - xii xiii xiv xv xvi xvii xviii xix xx";
 
 /// Legal forms of at least this length tolerate one edit per this many letters.
-const LONG_FORM: usize = 12;
+const LONG_FORM_MIN_LETTERS: usize = 12;
 
 pub(super) struct Vocabulary {
     legal_forms: HashMap<&'static str, u8>,
@@ -141,7 +141,10 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
     let forms = groups.flat_map(|(forms, group)| forms.split_whitespace().map(move |form| (form, group)));
     let synonyms = SYNONYMS.split(',').filter_map(|group| group.split_once(' '));
     Vocabulary {
-        long_forms: forms.clone().filter(|(form, _)| form.len() >= LONG_FORM).collect(),
+        long_forms: forms
+            .clone()
+            .filter(|(form, _)| form.len() >= LONG_FORM_MIN_LETTERS)
+            .collect(),
         legal_forms: forms.collect(),
         markers: MARKERS.split_whitespace().collect(),
         particles: PARTICLES.split_whitespace().collect(),
@@ -166,7 +169,7 @@ impl Vocabulary {
     }
 
     /// Returns the index in `NATIONAL_FORMS` of a country-specific legal form.
-    pub(super) fn national_form(&self, form: &str) -> Option<usize> {
+    pub(super) fn jurisdiction_of(&self, form: &str) -> Option<usize> {
         NATIONAL_FORMS
             .iter()
             .position(|forms| forms.split(' ').any(|other| other == form))
@@ -185,7 +188,7 @@ impl Vocabulary {
     }
 
     /// Returns the group of the first long legal form that starts with `text`.
-    pub(super) fn cut_legal_form(&self, text: &str) -> Option<u8> {
+    pub(super) fn truncated_legal_form(&self, text: &str) -> Option<u8> {
         let mut forms = self.long_forms.iter();
         forms.find(|(form, _)| form.starts_with(text)).map(|(_, group)| *group)
     }
@@ -196,17 +199,17 @@ impl Vocabulary {
 
     /// Returns the group of a long legal form that is misspelt or transliterated differently in `text`. `last_word`
     /// must reduce the edit distance; otherwise a short name after the legal form would be absorbed as a misspelling.
-    pub(super) fn misspelt_legal_form(&self, text: &str, last: &str) -> Option<u8> {
-        if text.len() < LONG_FORM - 1 {
+    pub(super) fn misspelt_legal_form(&self, text: &str, last_word: &str) -> Option<u8> {
+        if text.len() < LONG_FORM_MIN_LETTERS - 1 {
             return None;
         }
         let similar = |form: &str| {
-            let edits = form.len() / LONG_FORM;
+            let edits = form.len() / LONG_FORM_MIN_LETTERS;
             form.get(..2) == text.get(..2)
                 && form.len().abs_diff(text.len()) <= edits
                 && strsim::osa_distance(form, text) <= edits
                 && strsim::osa_distance(form, text)
-                    < strsim::osa_distance(form, text.strip_suffix(last).unwrap_or_default())
+                    < strsim::osa_distance(form, text.strip_suffix(last_word).unwrap_or_default())
         };
         self.long_forms
             .iter()

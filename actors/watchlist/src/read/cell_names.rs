@@ -2,7 +2,7 @@
 
 use crate::list::{Entry, EntryKind};
 use crate::matching::name::{
-    ends_with_legal_form, has_legal_form, is_business, is_commonplace, is_distinctive, is_only_form,
+    ends_with_legal_form, has_legal_form, is_business, is_commonplace, is_distinctive, is_only_legal_form,
 };
 
 /// Phrases that separate two names, in lower case. A phrase must precede any shorter phrase that would also match.
@@ -51,30 +51,30 @@ const CONNECTORS: [&str; 41] = [
 ];
 /// Connectors that are recognised only directly after an opening bracket.
 const BRACKET_CONNECTORS: [&str; 6] = ["ex ", "ex-", "ex.", "now ", "or ", "also "];
-const OPENING: [char; 3] = ['(', '[', '（'];
-const CLOSING: [char; 3] = [')', ']', '）'];
+const OPENING_BRACKETS: [char; 3] = ['(', '[', '（'];
+const CLOSING_BRACKETS: [char; 3] = [')', ']', '）'];
 /// The maximum nesting depth of brackets that is searched for names.
 const MAX_DEPTH: usize = 2;
 /// Shorter text in brackets is probably a place or a note.
-const LONG_WORD: usize = 9;
+const MIN_BRACKETED_NAME_LEN: usize = 9;
 
 /// The meaning of the commas in a cell.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Commas {
-    Separate,
+pub(super) enum CommaMode {
+    Separator,
     /// Commas are treated as part of the name, unless several items have a legal form.
     Unknown,
 }
 
 /// Adds the individual names in `cell` to `entry`, but not the whole cell, and returns how many were added. A part that
 /// might not be a name is added as a weak alias.
-pub(super) fn add_further_names(entry: &mut Entry, cell: &str, weak: bool, commas: Commas) -> usize {
-    let (mut names, known) = (Vec::new(), entry.names.len());
-    collect(&without_tags(cell), commas, 0, &mut names);
+pub(super) fn add_split_names(entry: &mut Entry, cell: &str, weak: bool, commas: CommaMode) -> usize {
+    let (mut names, count_before) = (Vec::new(), entry.names.len());
+    collect_names(&strip_html(cell), commas, 0, &mut names);
     names.dedup();
-    for (name, is_doubtful) in names.iter().filter(|(name, _)| name != trimmed(cell)) {
+    for (name, is_doubtful) in names.iter().filter(|(name, _)| name != trim_separators(cell)) {
         let words = name.split_whitespace().count();
-        if is_distinctive(name) || words > 2 && !name.contains(char::is_numeric) && !is_only_form(name) {
+        if is_distinctive(name) || words > 2 && !name.contains(char::is_numeric) && !is_only_legal_form(name) {
             let is_name_part = words == 1 && (entry.kind == EntryKind::Person || name.ends_with('.'));
             entry.add_name(
                 name,
@@ -82,24 +82,25 @@ pub(super) fn add_further_names(entry: &mut Entry, cell: &str, weak: bool, comma
             );
         }
     }
-    entry.names.len() - known
+    entry.names.len() - count_before
 }
 
 /// Returns whether `text` is a personal name with the surname first, such as "Tolvane, Mirko".
-pub(super) fn is_inverted(text: &str) -> bool {
+pub(super) fn is_surname_first(text: &str) -> bool {
     let is_surname = |name: &str| !name.trim().contains(' ');
     (text.split_once(',')).is_some_and(|(first, rest)| is_surname(first) && !rest.contains(',') && !is_business(rest))
 }
 
-fn collect(text: &str, commas: Commas, depth: usize, names: &mut Vec<(String, bool)>) {
-    for piece in between_connectors(text) {
-        names.extend(before_address(piece).map(|name| (name.to_owned(), false)));
-        let items = items(piece, commas);
+fn collect_names(text: &str, commas: CommaMode, depth: usize, names: &mut Vec<(String, bool)>) {
+    for piece in split_at_connectors(text) {
+        names.extend(name_before_address(piece).map(|name| (name.to_owned(), false)));
+        let items = split_name_list(piece, commas);
         let is_list = items.len() > 1;
-        for item in items.into_iter().map(trimmed) {
-            let may_be_place = is_list && (commas == Commas::Unknown && !has_legal_form(item) || is_commonplace(item));
+        for item in items.into_iter().map(trim_separators) {
+            let may_be_place =
+                is_list && (commas == CommaMode::Unknown && !has_legal_form(item) || is_commonplace(item));
             names.push((item.to_owned(), may_be_place));
-            if depth < MAX_DEPTH && item.contains(OPENING) {
+            if depth < MAX_DEPTH && item.contains(OPENING_BRACKETS) {
                 collect_brackets(item, depth, names);
             }
         }
@@ -109,70 +110,74 @@ fn collect(text: &str, commas: Commas, depth: usize, names: &mut Vec<(String, bo
 /// Collects the name outside the brackets and any names inside them. Brackets in the middle of a name, as in "Zarvenko
 /// (Hong Kong) Ltd", are retained unless they contain an alias.
 fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
-    let parts = Vec::from_iter(runs(text));
-    let last = parts
+    let parts = Vec::from_iter(split_at_brackets(text));
+    let last_unbracketed = parts
         .iter()
-        .rposition(|part| !part.starts_with(OPENING) && part.contains(char::is_alphanumeric));
+        .rposition(|part| !part.starts_with(OPENING_BRACKETS) && part.contains(char::is_alphanumeric));
     let (mut outer, mut before) = (String::new(), "");
-    for (at, part) in parts.into_iter().enumerate() {
-        let Some(inner) = part.strip_prefix(OPENING) else {
+    for (index, part) in parts.into_iter().enumerate() {
+        let Some(inner) = part.strip_prefix(OPENING_BRACKETS) else {
             before = part;
             outer.push_str(part);
             continue;
         };
         let (inner, before) = (
-            inner.strip_suffix(CLOSING).unwrap_or(inner).trim(),
+            inner.strip_suffix(CLOSING_BRACKETS).unwrap_or(inner).trim(),
             std::mem::take(&mut before),
         );
         let is_note = inner.starts_with(char::is_lowercase) || inner.contains(':');
-        if let Some(aliases) = after_connector(inner) {
-            let commas = if is_inverted(aliases) {
-                Commas::Unknown
+        if let Some(aliases) = strip_connector(inner) {
+            let commas = if is_surname_first(aliases) {
+                CommaMode::Unknown
             } else {
-                Commas::Separate
+                CommaMode::Separator
             };
-            collect(aliases, commas, depth + 1, names);
+            collect_names(aliases, commas, depth + 1, names);
         } else if is_acronym(inner, before) {
             names.push((inner.to_owned(), true));
         } else if !is_note && is_distinctive(inner) && (has_legal_form(inner) || is_acronym(before.trim(), inner)) {
-            collect(inner, Commas::Unknown, depth + 1, names);
-        } else if Some(at) < last || is_only_form(inner) {
+            collect_names(inner, CommaMode::Unknown, depth + 1, names);
+        } else if Some(index) < last_unbracketed || is_only_legal_form(inner) {
             outer.push_str(part);
         } else if !is_note {
-            let possible = inner.split(';').map(str::trim).filter(|name| name.len() >= LONG_WORD);
-            names.extend(possible.map(|name| (name.to_owned(), true)));
+            let candidates = inner
+                .split(';')
+                .map(str::trim)
+                .filter(|name| name.len() >= MIN_BRACKETED_NAME_LEN);
+            names.extend(candidates.map(|name| (name.to_owned(), true)));
         }
     }
-    names.push((trimmed(&outer).to_owned(), false));
+    names.push((trim_separators(&outer).to_owned(), false));
 }
 
 /// Splits `text` into top-level bracketed segments and the segments between them.
-fn runs(mut text: &str) -> impl Iterator<Item = &str> {
+fn split_at_brackets(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let end = match text.find(OPENING) {
+        let end = match text.find(OPENING_BRACKETS) {
             Some(0) => {
                 let mut depth = 0;
-                let closing = text.char_indices().find(|(_, c)| is_outside(&mut depth, *c));
-                closing.map(|(at, c)| at + c.len_utf8())
+                let closing = text.char_indices().find(|(_, c)| is_outside_brackets(&mut depth, *c));
+                closing.map(|(offset, c)| offset + c.len_utf8())
             }
             next => next,
         };
-        let run;
-        (run, text) = text.split_at(end.unwrap_or(text.len()));
-        Some(run).filter(|run| !run.is_empty())
+        let segment;
+        (segment, text) = text.split_at(end.unwrap_or(text.len()));
+        Some(segment).filter(|segment| !segment.is_empty())
     })
 }
 
 /// Updates the bracket `depth` for `c`, and returns whether all brackets are now closed.
-fn is_outside(depth: &mut usize, c: char) -> bool {
-    *depth = (*depth + usize::from(OPENING.contains(&c))).saturating_sub(usize::from(CLOSING.contains(&c)));
+fn is_outside_brackets(depth: &mut usize, c: char) -> bool {
+    *depth = (*depth + usize::from(OPENING_BRACKETS.contains(&c)))
+        .saturating_sub(usize::from(CLOSING_BRACKETS.contains(&c)));
     *depth == 0
 }
 
 /// Splits after each separator that is outside brackets.
-fn split_outside(text: &str, is_separator: impl Fn(char) -> bool) -> impl Iterator<Item = &str> {
+fn split_outside_brackets(text: &str, is_separator: impl Fn(char) -> bool) -> impl Iterator<Item = &str> {
     let mut depth = 0;
-    text.split_inclusive(move |c| is_outside(&mut depth, c) && is_separator(c))
+    text.split_inclusive(move |c| is_outside_brackets(&mut depth, c) && is_separator(c))
 }
 
 /// Returns whether `short` has 3 to 12 letters, mostly capitals, that appear in order in `name`.
@@ -181,34 +186,34 @@ fn is_acronym(short: &str, name: &str) -> bool {
     let mut rest = name.chars().flat_map(char::to_lowercase);
     (3..=12).contains(&letters().count())
         && 2 * letters().filter(|c| c.is_uppercase()).count() > letters().count()
-        && !is_only_form(short)
+        && !is_only_legal_form(short)
         && letters()
             .flat_map(char::to_lowercase)
             .all(|letter| rest.any(|other| other == letter))
 }
 
-fn trimmed(text: &str) -> &str {
+fn trim_separators(text: &str) -> &str {
     let text = text.trim_matches(|c: char| c.is_whitespace() || ",;:|/-–".contains(c));
     let text = text.strip_prefix("and ").unwrap_or(text);
     text.strip_suffix(" and").unwrap_or(text).trim_end_matches(',')
 }
 
 /// Splits a list of names into items. Returns the whole text as one item if it is not a list.
-fn items(text: &str, commas: Commas) -> Vec<&str> {
+fn split_name_list(text: &str, commas: CommaMode) -> Vec<&str> {
     const SEPARATORS: [char; 4] = [',', '，', '、', '،'];
     if !text.contains(SEPARATORS) && !["/", " or ", " and "].iter().any(|word| text.contains(word)) {
         return vec![text];
     }
     let (mut items, mut start, mut end, mut previous) = (Vec::new(), 0, 0, "");
-    for part in split_outside(text, |c| SEPARATORS.contains(&c)) {
+    for part in split_outside_brackets(text, |c| SEPARATORS.contains(&c)) {
         // "Zarvenko Co., Ltd." is one item.
-        let continues = without_prefix(part.trim_start(), "ltd").is_some();
-        if end > start && !continues && !is_only_form(part.split(OPENING).next().unwrap_or(part)) {
+        let continues = strip_prefix_ignore_case(part.trim_start(), "ltd").is_some();
+        if end > start && !continues && !is_only_legal_form(part.split(OPENING_BRACKETS).next().unwrap_or(part)) {
             items.push(&text[std::mem::replace(&mut start, end)..end]);
         }
-        for word in split_outside(part, |c| c == ' ' || c == '/') {
+        for word in split_outside_brackets(part, |c| c == ' ' || c == '/') {
             let is_conjunction = matches!(word, "or " | "and ");
-            if (is_conjunction || previous.ends_with('/')) && is_only_form(previous) {
+            if (is_conjunction || previous.ends_with('/')) && is_only_legal_form(previous) {
                 items.push(&text[start..end]);
                 start = end + if is_conjunction { word.len() } else { 0 };
             }
@@ -216,7 +221,7 @@ fn items(text: &str, commas: Commas) -> Vec<&str> {
         }
     }
     items.push(&text[start..]);
-    let is_name = |item: &&&str| (commas == Commas::Separate || has_legal_form(item)) && is_distinctive(item);
+    let is_name = |item: &&&str| (commas == CommaMode::Separator || has_legal_form(item)) && is_distinctive(item);
     if items.len() > 1 && items.iter().filter(is_name).count() > 1 {
         items
     } else {
@@ -224,7 +229,7 @@ fn items(text: &str, commas: Commas) -> Vec<&str> {
     }
 }
 
-fn without_tags(text: &str) -> String {
+fn strip_html(text: &str) -> String {
     let mut parts = text.split('<');
     let first = parts.next().unwrap_or_default().to_owned();
     let plain = parts.fold(first, |plain, part| {
@@ -238,39 +243,43 @@ fn without_tags(text: &str) -> String {
 }
 
 /// Returns the length in bytes of the connector at the start of `text`, including trailing punctuation.
-fn connector(text: &str) -> Option<usize> {
+fn connector_len(text: &str) -> Option<usize> {
     let first = text.bytes().next()?.to_ascii_lowercase();
     let mut phrases = CONNECTORS.iter().filter(|phrase| phrase.as_bytes()[0] == first);
     phrases.find_map(|phrase| {
-        let rest = without_prefix(text, phrase)?;
+        let rest = strip_prefix_ignore_case(text, phrase)?;
         let after = rest.trim_start_matches(|c: char| c.is_whitespace() || ".,:".contains(c));
         (after.len() < rest.len() && !after.is_empty()).then_some(text.len() - after.len())
     })
 }
 
-fn without_prefix<'t>(text: &'t str, prefix: &str) -> Option<&'t str> {
+fn strip_prefix_ignore_case<'t>(text: &'t str, prefix: &str) -> Option<&'t str> {
     let (start, rest) = text.split_at_checked(prefix.len())?;
     start.eq_ignore_ascii_case(prefix).then_some(rest)
 }
 
-fn after_connector(bracket: &str) -> Option<&str> {
-    let other = || BRACKET_CONNECTORS.iter().find_map(|word| without_prefix(bracket, word));
-    connector(bracket).map(|length| &bracket[length..]).or_else(other)
+fn strip_connector(bracket: &str) -> Option<&str> {
+    let other = || {
+        BRACKET_CONNECTORS
+            .iter()
+            .find_map(|word| strip_prefix_ignore_case(bracket, word))
+    };
+    connector_len(bracket).map(|length| &bracket[length..]).or_else(other)
 }
 
-fn between_connectors(text: &str) -> Vec<&str> {
+fn split_at_connectors(text: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
-    for (part, number) in split_outside(text, |c| matches!(c, ';' | '|' | '；')).zip(0..) {
-        let (mut start, mut at) = (0, 0);
-        for word in split_outside(part, char::is_whitespace) {
+    for (part, part_index) in split_outside_brackets(text, |c| matches!(c, ';' | '|' | '；')).zip(0..) {
+        let (mut start, mut offset) = (0, 0);
+        for word in split_outside_brackets(part, char::is_whitespace) {
             // A leading "Aka", as in "Aka Marine", is part of the name, whereas "a.k.a. Zarvo" starts with a connector.
-            let may_connect = at >= start
-                && (at > 0 || number > 0 || word.contains(['.', '/']) || word.starts_with(char::is_lowercase));
-            if may_connect && let Some(length) = connector(&part[at..]) {
-                pieces.push(&part[start..at]);
-                start = at + length;
+            let may_be_connector = offset >= start
+                && (offset > 0 || part_index > 0 || word.contains(['.', '/']) || word.starts_with(char::is_lowercase));
+            if may_be_connector && let Some(length) = connector_len(&part[offset..]) {
+                pieces.push(&part[start..offset]);
+                start = offset + length;
             }
-            at += word.len();
+            offset += word.len();
         }
         pieces.push(part[start..].trim());
     }
@@ -279,11 +288,11 @@ fn between_connectors(text: &str) -> Vec<&str> {
 
 /// Returns the name that precedes an address. The boundary is punctuation that follows a legal form or precedes a house
 /// number.
-fn before_address(text: &str) -> Option<&str> {
+fn name_before_address(text: &str) -> Option<&str> {
     let mut splits = text
         .match_indices([',', '\n', '\t', '('])
         .take(3)
-        .map(|(at, _)| (text[..at].trim(), &text[at + 1..]));
+        .map(|(offset, _)| (text[..offset].trim(), &text[offset + 1..]));
     let is_name = |(name, rest): &(&str, &str)| {
         (ends_with_legal_form(name) || rest.trim_start().starts_with(|c: char| c.is_ascii_digit()))
             && is_distinctive(rest)

@@ -4,46 +4,52 @@ use super::{DateOrder, iso_date};
 
 /// Short labels that would otherwise be mistaken for an identifier prefix such as "HRB". Longer words, and words with
 /// lower-case letters, are always labels.
-const SCHEMES: [&str; 18] = [
+const SCHEME_LABELS: [&str; 18] = [
     "INN", "OGRN", "KPP", "OKPO", "TIN", "BIN", "BIC", "BIK", "VAT", "TAX", "LEI", "EORI", "USCC", "MMSI", "AND",
     "ИНН", "ОГРН", "КПП",
 ];
-const MAX_PREFIX: usize = 4;
+const MAX_PREFIX_CHARS: usize = 4;
 /// The minimum number of digits for part of a value to count as a complete identifier. If a value has several such
 /// parts, one digit fewer is enough.
-const WHOLE: usize = 7;
+const MIN_IDENTIFIER_DIGITS: usize = 7;
 
 /// Returns all identifiers in `field`, unnormalised. An ambiguous value yields every possible interpretation.
-pub(crate) fn numbers(field: &str) -> Vec<String> {
+pub(crate) fn extract_identifiers(field: &str) -> Vec<String> {
     let has_bic = field.contains("SWIFT") || field.contains("BIC");
-    let mut numbers = Vec::new();
+    let mut identifiers = Vec::new();
     let pieces = field.split([';', '|', '(', ')', '[', ']', ':', '=', '\n']);
     for piece in pieces.flat_map(|piece| piece.split(", ")) {
-        let words = Vec::from_iter(piece.split_whitespace().flat_map(without_joined_labels));
+        let words = Vec::from_iter(piece.split_whitespace().flat_map(split_joined_labels));
         let words = Vec::from_iter(words.into_iter().filter(|word| word.contains(char::is_alphanumeric)));
         for value in words.split(|word| is_label(word)) {
-            let is_first = numbers.is_empty();
-            numbers.extend(readings(value).into_iter().filter(|one| is_first || !is_date(one)));
+            let is_first = identifiers.is_empty();
+            identifiers.extend(
+                candidate_identifiers(value)
+                    .into_iter()
+                    .filter(|candidate| is_first || !is_date(candidate)),
+            );
         }
         let is_bic = |word: &&str| matches!(word.len(), 8 | 11) && word.bytes().all(|byte| byte.is_ascii_uppercase());
-        numbers.extend(
+        identifiers.extend(
             words
                 .into_iter()
                 .filter(|word| has_bic && is_bic(word))
                 .map(str::to_owned),
         );
     }
-    numbers
+    identifiers
 }
 
-fn digits(text: &str) -> usize {
+fn digit_count(text: &str) -> usize {
     text.chars().filter(|c| c.is_numeric()).count()
 }
 
 fn is_label(word: &str) -> bool {
     let word = word.trim_matches(|c: char| !c.is_alphanumeric());
-    digits(word) == 0
-        && (word.contains(char::is_lowercase) || word.chars().count() > MAX_PREFIX || SCHEMES.contains(&word))
+    digit_count(word) == 0
+        && (word.contains(char::is_lowercase)
+            || word.chars().count() > MAX_PREFIX_CHARS
+            || SCHEME_LABELS.contains(&word))
 }
 
 fn is_date(text: &str) -> bool {
@@ -52,7 +58,7 @@ fn is_date(text: &str) -> bool {
 }
 
 /// Splits a word such as "No.7700000016" or "7700000016OGRN" into leading label, number and trailing label.
-fn without_joined_labels(word: &str) -> [&str; 3] {
+fn split_joined_labels(word: &str) -> [&str; 3] {
     let is_text = |c: char| !c.is_numeric();
     let rest = word.trim_start_matches(is_text);
     let number = rest.trim_end_matches(is_text);
@@ -61,7 +67,7 @@ fn without_joined_labels(word: &str) -> [&str; 3] {
     }
     let (start, end) = (word.len() - rest.len(), word.len() - rest.len() + number.len());
     let is_joined = |label: &str| label.len() > 2 && is_label(label);
-    let start = if digits(number) > MAX_PREFIX && is_joined(&word[..start]) {
+    let start = if digit_count(number) > MAX_PREFIX_CHARS && is_joined(&word[..start]) {
         start
     } else {
         0
@@ -77,24 +83,26 @@ fn without_joined_labels(word: &str) -> [&str; 3] {
 
 /// Returns the possible identifiers in the words between two labels. The words may be one number in digit groups,
 /// several numbers, or a number next to an unknown abbreviation.
-fn readings(words: &[&str]) -> Vec<String> {
+fn candidate_identifiers(words: &[&str]) -> Vec<String> {
     let parts = Vec::from_iter(words.iter().flat_map(|word| word.split(['/', ',', '&'])));
-    let is_long = |part: &&&str| digits(part) >= WHOLE - 1;
-    let are_several = parts.iter().filter(is_long).count() > 1;
-    let mut readings = Vec::new();
+    let is_long = |part: &&&str| digit_count(part) >= MIN_IDENTIFIER_DIGITS - 1;
+    let has_multiple_numbers = parts.iter().filter(is_long).count() > 1;
+    let mut candidates = Vec::new();
     if words.iter().filter(is_long).count() < 2 {
-        readings.push(words.join(" "));
+        candidates.push(words.join(" "));
     }
-    for prefixed in words.chunk_by(|_, next| digits(next) > 0) {
-        let bare = &prefixed[usize::from(digits(prefixed[0]) == 0)..];
-        if bare.iter().filter(is_long).count() < 2 && digits(&bare.concat()) >= WHOLE - usize::from(are_several) {
-            readings.extend([prefixed.join(" "), bare.join(" ")]);
+    for prefixed in words.chunk_by(|_, next| digit_count(next) > 0) {
+        let bare = &prefixed[usize::from(digit_count(prefixed[0]) == 0)..];
+        if bare.iter().filter(is_long).count() < 2
+            && digit_count(&bare.concat()) >= MIN_IDENTIFIER_DIGITS - usize::from(has_multiple_numbers)
+        {
+            candidates.extend([prefixed.join(" "), bare.join(" ")]);
         }
     }
-    if are_several {
-        readings.extend(parts.iter().filter(is_long).map(|part| (*part).to_owned()));
+    if has_multiple_numbers {
+        candidates.extend(parts.iter().filter(is_long).map(|part| (*part).to_owned()));
     }
-    readings.retain(|reading| digits(reading) > 0);
-    readings.dedup();
-    readings
+    candidates.retain(|candidate| digit_count(candidate) > 0);
+    candidates.dedup();
+    candidates
 }

@@ -5,22 +5,22 @@ use std::collections::BTreeMap;
 use portcullis_documents::xml::Element;
 
 use super::table::Table;
-use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use super::{DateOrder, ParsedList, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
 /// The column that identifies the CSV format.
 pub(super) const NAME_COLUMN: &str = "namealiaswholename";
 /// The columns that are parsed, followed by those that are safe to ignore because they contain no names.
-pub(super) const COLUMNS: &str = "namealiaswholename namealiasfirstname namealiasmiddlename namealiaslastname namealiasstrong \
+pub(super) const KNOWN_COLUMNS: &str = "namealiaswholename namealiasfirstname namealiasmiddlename namealiaslastname namealiasstrong \
     filegenerationdate entity* identification* address* citizenship* \
     birthdate* namealiasnamelanguage namealiasgender namealiastitle namealiasfunction namealiaslogicalid namealiasregulation* \
     namealiasremark";
 /// The XML elements that contain text. All other data is in attributes.
-pub(super) const ELEMENTS: &str = "remark publicationUrl";
+pub(super) const KNOWN_ELEMENTS: &str = "remark publicationUrl";
 
-pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
-    Parsed::new(
+pub(super) fn read_xml(root: &Element<'_>) -> ParsedList {
+    ParsedList::new(
         Format::EuXml,
         root.attribute("generationDate")
             .and_then(|date| iso_date(date, DateOrder::DayFirst)),
@@ -58,7 +58,7 @@ fn xml_entry(element: &Element<'_>) -> Entry {
 }
 
 /// Parses the CSV format, in which each row holds one name, address or document of an entity.
-pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
+pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let [
         date,
         logical_id,
@@ -101,7 +101,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
             .into_iter()
             .map(|column| row.get(column))
             .find(|id| !id.is_empty());
-        let is_nameless = parts.iter().chain([&name]).all(|at| row.get(*at).is_empty());
+        let is_nameless = parts.iter().chain([&name]).all(|index| row.get(*index).is_empty());
         let id = id.or(is_nameless.then_some(""));
         let id = id.ok_or_else(|| row.error("Entity_LogicalId is missing; download the file again".to_owned()))?;
         published = published.or_else(|| iso_date(row.get(date), DateOrder::DayFirst));
@@ -114,9 +114,9 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
         });
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         let entry = &mut entries[position];
-        let (whole, parts) = (row.get(name), parts.map(|at| row.get(at)).join(" "));
-        entry.add_address(address.map(|at| row.get(at)));
-        countries.iter().for_each(|at| entry.add_country(row.get(*at)));
+        let (whole, parts) = (row.get(name), parts.map(|index| row.get(index)).join(" "));
+        entry.add_address(address.map(|index| row.get(index)));
+        countries.iter().for_each(|index| entry.add_country(row.get(*index)));
         entry.add_name(
             if whole.is_empty() { &parts } else { whole },
             row.get(strong).eq_ignore_ascii_case("false"),
@@ -125,5 +125,5 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
         identifiers::add(entry, row.get(number_type), row.get(number));
         identifiers::add_imo_numbers(entry, row.get(remark));
     }
-    Ok(Parsed::new(Format::EuCsv, published, entries))
+    Ok(ParsedList::new(Format::EuCsv, published, entries))
 }

@@ -1,13 +1,13 @@
 //! Extracts identifiers from the labelled and free-text fields of official lists.
 
-use super::cell_numbers::numbers;
+use super::cell_numbers::extract_identifiers;
 use crate::list::{Entry, IdentifierKind, is_imo_number, normalize_identifier};
 
 /// Shorter values, such as a branch number, would match unrelated identifiers.
 const MIN_LENGTH: usize = 4;
 
 /// Labels of fields that contain digits and are not identifiers.
-const NOT_IDENTIFIERS: &str = "date dob pob born year website email phone telephone fax address model information risk \
+const NON_IDENTIFIER_LABELS: &str = "date dob pob born year website email phone telephone fax address model information risk \
     order directive determination linked prohibited type operator flag gender tonnage";
 
 /// Label words, in order of precedence.
@@ -39,12 +39,12 @@ fn has_word(label: &str, words: &str) -> bool {
 /// Returns the kind of identifier indicated by a label such as "Tax ID No.".
 pub(super) fn kind_of(label: &str) -> Option<IdentifierKind> {
     let kind = LABELS.iter().find(|(_, words)| has_word(label, words));
-    kind.map(|(kind, _)| *kind).filter(|_| !is_other_field(label))
+    kind.map(|(kind, _)| *kind).filter(|_| !is_non_identifier_label(label))
 }
 
 /// Returns whether `label` indicates something other than an identifier, such as a date or a website.
-pub(super) fn is_other_field(label: &str) -> bool {
-    has_word(label, NOT_IDENTIFIERS)
+pub(super) fn is_non_identifier_label(label: &str) -> bool {
+    has_word(label, NON_IDENTIFIER_LABELS)
 }
 
 /// Adds every identifier in the field `value` to `entry`.
@@ -62,7 +62,11 @@ pub(super) fn add(entry: &mut Entry, label: &str, value: &str) {
         .iter()
         .any(|word| word.contains([':', ';']) || word.ends_with(',') || *word == "-");
     let is_code = !is_list && code.iter().filter(|word| is_description(word)).count() <= 2;
-    for number in is_code.then(|| code.concat()).into_iter().chain(numbers(value)) {
+    for number in is_code
+        .then(|| code.concat())
+        .into_iter()
+        .chain(extract_identifiers(value))
+    {
         if normalize_identifier(&number).len() >= MIN_LENGTH {
             entry.add_identifier(kind, &number);
         }

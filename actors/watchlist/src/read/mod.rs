@@ -18,12 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::file_type;
 use portcullis_documents::xml::{Limits, Source};
-use portcullis_domain::text_file::{self, Marked, UnicodeForm};
+use portcullis_domain::text_file::{self, DetectedEncoding, UnicodeForm};
 use sha2::{Digest as _, Sha256};
 
-use self::cell_names::{Commas, add_further_names};
+use self::cell_names::{CommaMode, add_split_names};
 use self::table::Table;
-use self::unread::Unread;
+use self::unread::UnreadContent;
 use crate::error::{FileError, ListError};
 use crate::list::{
     Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED, Watchlist, single_line,
@@ -41,29 +41,29 @@ const XML_LIMITS: Limits = Limits {
 const MAX_WARNINGS: usize = 20;
 
 /// The result of a format's reader, before validation.
-struct Parsed {
+struct ParsedList {
     format: Format,
     published: Option<String>,
     entries: Vec<Entry>,
-    unread: Unread,
+    unread: UnreadContent,
 }
 
-impl Parsed {
+impl ParsedList {
     fn new(format: Format, published: Option<String>, entries: Vec<Entry>) -> Self {
         Self {
             format,
             published,
             entries,
-            unread: Unread::default(),
+            unread: UnreadContent::default(),
         }
     }
 
     /// Returns a description of the problem if some listed names would not be screened.
-    fn unread_names(&self) -> Option<String> {
-        if let Some(column) = &self.unread.names {
+    fn unread_names_problem(&self) -> Option<String> {
+        if let Some(column) = &self.unread.name_column {
             return Some(format!("{column} seems to hold names and would not be screened"));
         }
-        if let Some(column) = &self.unread.instead_of_names {
+        if let Some(column) = &self.unread.suspected_name_column {
             return Some(format!("the table gives no primary names, and {column} is not read"));
         }
         let is_nameless = !self.is_local() && self.entries.iter().all(|entry| entry.names.is_empty());
@@ -92,18 +92,18 @@ impl Parsed {
 /// Whether a file is a new import or already stored in the cluster. A stored file was accepted by some earlier release
 /// and must remain usable, so it is validated leniently.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Origin {
+enum FileOrigin {
     New,
     Stored,
 }
 
-enum Content {
-    List(Box<Parsed>),
+enum FileContent {
+    List(Box<ParsedList>),
     OfacAliases(Vec<ofac::Alias>),
 }
 
-impl Content {
-    fn list(parsed: Parsed) -> Self {
+impl FileContent {
+    fn list(parsed: ParsedList) -> Self {
         Self::List(Box::new(parsed))
     }
 }
@@ -115,9 +115,9 @@ impl Content {
 /// be screened. An OFAC `alt.csv` requires [`read_lists`].
 pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
     let mut warnings = Vec::new();
-    match parse(bytes, Origin::New, &mut warnings)? {
-        Content::List(parsed) => finish(*parsed, bytes, Origin::New, warnings),
-        Content::OfacAliases(_) => Err(ListError::AliasesWithoutList),
+    match parse(bytes, FileOrigin::New, &mut warnings)? {
+        FileContent::List(parsed) => build_watchlist(*parsed, bytes, FileOrigin::New, warnings),
+        FileContent::OfacAliases(_) => Err(ListError::AliasesWithoutList),
     }
 }
 
@@ -129,7 +129,7 @@ pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
 /// # Errors
 /// Fails on the first file that [`read_list`] rejects, or if an alias file belongs to none of the lists.
 pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
-    read_files(files, Origin::New)
+    read_files(files, FileOrigin::New)
 }
 
 /// Like [`read_lists`], but for files that an earlier release may have accepted. Names that would not be screened
@@ -138,31 +138,36 @@ pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, F
 /// # Errors
 /// Fails if a file would be rejected by every release.
 pub fn read_stored_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
-    read_files(files, Origin::Stored)
+    read_files(files, FileOrigin::Stored)
 }
 
-fn read_files(files: &[(&str, &[u8])], origin: Origin) -> Result<Vec<(String, Watchlist)>, FileError> {
-    let in_file = |file: &str, error| FileError {
+fn read_files(files: &[(&str, &[u8])], origin: FileOrigin) -> Result<Vec<(String, Watchlist)>, FileError> {
+    let file_error = |file: &str, error| FileError {
         file: file.to_owned(),
         error,
     };
     let (mut lists, mut alias_files) = (Vec::new(), Vec::new());
     for &(file, bytes) in files {
         let mut warnings = Vec::new();
-        match parse(bytes, origin, &mut warnings).map_err(|error| in_file(file, error))? {
-            Content::List(parsed) => {
-                let list = finish(*parsed, bytes, origin, warnings).map_err(|error| in_file(file, error))?;
+        match parse(bytes, origin, &mut warnings).map_err(|error| file_error(file, error))? {
+            FileContent::List(parsed) => {
+                let list =
+                    build_watchlist(*parsed, bytes, origin, warnings).map_err(|error| file_error(file, error))?;
                 lists.push((file.to_owned(), list));
             }
-            Content::OfacAliases(aliases) => alias_files.push((file, bytes, aliases, warnings)),
+            FileContent::OfacAliases(aliases) => alias_files.push((file, bytes, aliases, warnings)),
         }
     }
     for (file, bytes, aliases, warnings) in alias_files {
         let list = lists
             .iter_mut()
             .map(|(_, list)| list)
-            .find(|list| list.format == Format::OfacCsv && list.aliases_sha256.is_none() && ofac::fits(list, &aliases))
-            .ok_or_else(|| in_file(file, ListError::AliasesWithoutList))?;
+            .find(|list| {
+                list.format == Format::OfacCsv
+                    && list.aliases_sha256.is_none()
+                    && ofac::aliases_belong_to(list, &aliases)
+            })
+            .ok_or_else(|| file_error(file, ListError::AliasesWithoutList))?;
         ofac::merge_aliases(list, &aliases);
         list.aliases_sha256 = Some(sha256(bytes));
         list.warnings
@@ -170,19 +175,19 @@ fn read_files(files: &[(&str, &[u8])], origin: Origin) -> Result<Vec<(String, Wa
         list.entries
             .iter_mut()
             .try_for_each(|entry| validate(entry).and_then(|()| split_names(entry, Format::OfacCsv)))
-            .map_err(|error| in_file(file, error))?;
+            .map_err(|error| file_error(file, error))?;
     }
     Ok(lists)
 }
 
-fn parse(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Content, ListError> {
+fn parse(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Result<FileContent, ListError> {
     check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
     let file_type = file_type::name_of(bytes);
     if bytes.starts_with(b"PK\x03\x04") {
-        return plain::read_workbook(&workbook::sheets(bytes, warnings)?, warnings).map(Content::list);
+        return plain::read_workbook(&workbook::read_sheets(bytes, warnings)?, warnings).map(FileContent::list);
     }
     if is_xml(bytes) {
-        return parse_xml(bytes).map(Content::list);
+        return parse_xml(bytes).map(FileContent::list);
     }
     // Report the detected file type, which is more helpful than an encoding or header error.
     parse_csv(bytes, origin, warnings).map_err(|error| match (error, file_type) {
@@ -194,11 +199,11 @@ fn parse(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Con
 }
 
 pub(crate) fn is_xml(bytes: &[u8]) -> bool {
-    let content = bytes.iter().skip(Marked::of(bytes).mark);
+    let content = bytes.iter().skip(DetectedEncoding::of(bytes).mark);
     content.copied().find(|byte| *byte != 0 && !byte.is_ascii_whitespace()) == Some(b'<')
 }
 
-fn parse_xml(bytes: &[u8]) -> Result<Parsed, ListError> {
+fn parse_xml(bytes: &[u8]) -> Result<ParsedList, ListError> {
     let head = String::from_utf8_lossy(bytes.get(..200).unwrap_or(bytes)).to_lowercase();
     if head.contains("<html") || head.contains("<!doctype html") {
         return Err(ListError::Unsupported(
@@ -207,11 +212,11 @@ fn parse_xml(bytes: &[u8]) -> Result<Parsed, ListError> {
     }
     let source = Source::decode(bytes, &XML_LIMITS)?;
     let root = source.parse(&XML_LIMITS)?.root;
-    let (mut parsed, known, once) = match root.name {
-        "sdnList" => (ofac::read_xml(&root)?, ofac::ELEMENTS, ofac::ONCE),
-        "CONSOLIDATED_LIST" => (un::read(&root), un::ELEMENTS, un::ONCE),
-        "export" => (eu::read_xml(&root), eu::ELEMENTS, ""),
-        "Designations" => (uk::read_xml(&root), uk::ELEMENTS, uk::ONCE),
+    let (mut parsed, known, singletons) = match root.name {
+        "sdnList" => (ofac::read_xml(&root)?, ofac::KNOWN_ELEMENTS, ofac::SINGLETON_ELEMENTS),
+        "CONSOLIDATED_LIST" => (un::read(&root), un::KNOWN_ELEMENTS, un::SINGLETON_ELEMENTS),
+        "export" => (eu::read_xml(&root), eu::KNOWN_ELEMENTS, ""),
+        "Designations" => (uk::read_xml(&root), uk::KNOWN_ELEMENTS, uk::SINGLETON_ELEMENTS),
         "Sanctions" | "sanctionsData" => {
             return Err(ListError::OtherFile {
                 file: "OFAC's advanced or enhanced format (sdn_advanced.xml, sdn_enhanced.xml), which is not read",
@@ -223,11 +228,11 @@ fn parse_xml(bytes: &[u8]) -> Result<Parsed, ListError> {
             return Err(ListError::Unsupported(format!("its XML root element is {root}")));
         }
     };
-    parsed.unread.elements(&root, known, once);
+    parsed.unread.record_elements(&root, known, singletons);
     Ok(parsed)
 }
 
-fn parse_csv(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Content, ListError> {
+fn parse_csv(bytes: &[u8], origin: FileOrigin, warnings: &mut Vec<String>) -> Result<FileContent, ListError> {
     let text = decode(bytes, warnings)?;
     if text.chars().all(|c| c.is_whitespace() || c.is_control()) {
         return Err(ListError::Empty);
@@ -235,53 +240,54 @@ fn parse_csv(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result
     if let Some(content) = ofac::read_csv(&text, warnings)? {
         return Ok(content);
     }
-    let known = |name: &str| [eu::NAME_COLUMN, "uniqueid", "name6"].contains(&name) || plain::is_column(name);
-    let Some(table) = Table::find(&text, known) else {
+    let is_known_column =
+        |name: &str| [eu::NAME_COLUMN, "uniqueid", "name6"].contains(&name) || plain::is_header_cell(name);
+    let Some(table) = Table::find(&text, is_known_column) else {
         let first = quoted(text.trim_start().lines().next().unwrap_or_default());
         return Err(ListError::Unsupported(format!(
             "no header was found, and the first line is {first}"
         )));
     };
-    let (read, columns) = if table.header.position(&[eu::NAME_COLUMN]).is_some() {
-        (eu::read_csv(&table), eu::COLUMNS)
-    } else if open_sanctions::recognises(&table.header) {
-        (open_sanctions::read(&table), open_sanctions::COLUMNS)
-    } else if uk::recognises(&table.header) {
-        (uk::read_csv(&table), uk::COLUMNS)
-    } else if us_screening::recognises(&table.header) {
-        (us_screening::read(&table), us_screening::COLUMNS)
+    let (result, columns) = if table.header.position(&[eu::NAME_COLUMN]).is_some() {
+        (eu::read_csv(&table), eu::KNOWN_COLUMNS)
+    } else if open_sanctions::matches_header(&table.header) {
+        (open_sanctions::read(&table), open_sanctions::KNOWN_COLUMNS)
+    } else if uk::matches_header(&table.header) {
+        (uk::read_csv(&table), uk::KNOWN_COLUMNS)
+    } else if us_screening::matches_header(&table.header) {
+        (us_screening::read(&table), us_screening::KNOWN_COLUMNS)
     } else {
-        return plain::read_csv(&table, warnings).map(Content::list);
+        return plain::read_csv(&table, warnings).map(FileContent::list);
     };
-    let mut parsed = match read {
+    let mut parsed = match result {
         // Release 0.3.0 read the UK and US layouts as local lists, whose rows may be short.
-        Err(_) if origin == Origin::Stored => return plain::read_csv(&table, warnings).map(Content::list),
-        read => read?,
+        Err(_) if origin == FileOrigin::Stored => return plain::read_csv(&table, warnings).map(FileContent::list),
+        result => result?,
     };
-    note_other_columns(&mut parsed.unread, &table, columns);
+    record_unknown_columns(&mut parsed.unread, &table, columns);
     if !text.ends_with(['\n', '\r']) {
         warnings.push(format!(
             "the last line has no line break, so the file {MAY_BE_TRUNCATED}"
         ));
     }
-    Ok(Content::list(parsed))
+    Ok(FileContent::list(parsed))
 }
 
 /// Records the content of duplicate columns, and of columns not in the space-separated list `columns`. A trailing `*`
 /// in that list is a wildcard.
-fn note_other_columns(unread: &mut Unread, table: &Table<'_>, columns: &str) {
+fn record_unknown_columns(unread: &mut UnreadContent, table: &Table<'_>, columns: &str) {
     let names = &table.header.names;
-    let known = names.iter().enumerate().map(|(at, name)| {
-        let is_it = |column: &str| {
+    let known = names.iter().enumerate().map(|(index, name)| {
+        let matches_name = |column: &str| {
             column
                 .strip_suffix('*')
                 .map_or(name == column, |start| name.starts_with(start))
         };
-        columns.split_whitespace().any(is_it) && !names[..at].contains(name)
+        columns.split_whitespace().any(matches_name) && !names[..index].contains(name)
     });
     let known = Vec::from_iter(known);
     if known.contains(&false) {
-        (table.rows().flatten()).for_each(|row| unread.row("", &table.header, &known, &row));
+        (table.rows().flatten()).for_each(|row| unread.record_row("", &table.header, &known, &row));
     }
 }
 
@@ -290,8 +296,8 @@ fn note_other_columns(unread: &mut Unread, table: &Table<'_>, columns: &str) {
 /// Other legacy encodings are rejected: a wrong guess would garble names and silently lose hits.
 pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<std::borrow::Cow<'b, str>, ListError> {
     text_file::decode(bytes).or_else(|error| {
-        let western = Marked::of(bytes)
-            == (Marked {
+        let looks_like_windows_1252 = DetectedEncoding::of(bytes)
+            == (DetectedEncoding {
                 form: UnicodeForm::Utf8,
                 mark: 0,
             })
@@ -299,7 +305,7 @@ pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<
             && !bytes.contains(&0)
             && bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii())
             && !bytes.windows(4).any(|run| run.iter().all(|byte| !byte.is_ascii()));
-        if !western {
+        if !looks_like_windows_1252 {
             return Err(error.into());
         }
         warnings.push("the file is not UTF-8 and was read as Windows-1252; check the accented letters".to_owned());
@@ -307,19 +313,24 @@ pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<
     })
 }
 
-fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<String>) -> Result<Watchlist, ListError> {
-    match (parsed.unread.lost_value.take(), origin) {
-        (Some(error), Origin::New) => return Err(error),
+fn build_watchlist(
+    mut parsed: ParsedList,
+    bytes: &[u8],
+    origin: FileOrigin,
+    mut warnings: Vec<String>,
+) -> Result<Watchlist, ListError> {
+    match (parsed.unread.cell_error.take(), origin) {
+        (Some(error), FileOrigin::New) => return Err(error),
         (error, _) => warnings.extend(error.map(|error| error.to_string())),
     }
     let unread_names = parsed
-        .unread_names()
-        .filter(|_| !parsed.entries.is_empty() || parsed.unread.names.is_some());
+        .unread_names_problem()
+        .filter(|_| !parsed.entries.is_empty() || parsed.unread.name_column.is_some());
     match (unread_names, origin) {
-        (Some(problem), Origin::New) => return Err(ListError::UnreadNames(problem)),
+        (Some(problem), FileOrigin::New) => return Err(ListError::UnreadNames(problem)),
         (problem, _) => warnings.extend(problem),
     }
-    if origin == Origin::Stored {
+    if origin == FileOrigin::Stored {
         // Drop overlong names instead of failing: they come from columns that earlier releases ignored.
         for entry in &mut parsed.entries {
             entry.names.retain(|name| name.text.chars().count() <= MAX_NAME_CHARS);
@@ -357,15 +368,16 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
 /// Splits each name of a validated entry that contains several names, and adds the parts.
 fn split_names(entry: &mut Entry, format: Format) -> Result<(), ListError> {
     // OpenSanctions quotes an alias whose semicolon is not a separator, so such an alias must not be split.
-    let is_quoted = |at, name: &ListedName| format == Format::OpenSanctionsCsv && at > 0 && name.text.contains(';');
+    let is_quoted =
+        |index, name: &ListedName| format == Format::OpenSanctionsCsv && index > 0 && name.text.contains(';');
     let names = entry
         .names
         .clone()
         .into_iter()
         .enumerate()
-        .filter(|(at, name)| !is_quoted(*at, name));
+        .filter(|(index, name)| !is_quoted(*index, name));
     let added: usize = names
-        .map(|(_, name)| add_further_names(entry, &name.text, name.weak, Commas::Unknown))
+        .map(|(_, name)| add_split_names(entry, &name.text, name.weak, CommaMode::Unknown))
         .sum();
     if added > 0 { validate(entry) } else { Ok(()) }
 }

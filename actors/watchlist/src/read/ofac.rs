@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_documents::xml::Element;
 
 use super::table::{self, Row};
-use super::{Content, DateOrder, Parsed, check_limit, identifiers, iso_date, quoted};
+use super::{DateOrder, FileContent, ParsedList, check_limit, identifiers, iso_date, quoted};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAY_BE_TRUNCATED, Watchlist};
 
@@ -15,19 +15,19 @@ const ADDRESS_COLUMNS: usize = 6;
 /// OFAC's notation for an empty cell.
 const NULL: &str = "-0-";
 const END_OF_FILE: char = '\u{1a}';
-const ALIASES_MISSING: &str =
+const MISSING_ALIASES_WARNING: &str =
     "the alias file is missing, so most aliases are not checked; pass alt.csv together with sdn.csv";
 
-pub(super) const ONCE: &str = "firstName lastName idNumber";
+pub(super) const SINGLETON_ELEMENTS: &str = "firstName lastName idNumber";
 /// The remaining parsed elements, followed by those that are safe to ignore because they never name the listed party.
-pub(super) const ELEMENTS: &str = "Publish_Date Record_Count uid sdnType category program callSign idType address1 address2 \
+pub(super) const KNOWN_ELEMENTS: &str = "Publish_Date Record_Count uid sdnType category program callSign idType address1 address2 \
     address3 postalCode city stateOrProvince country vesselFlag \
     dateOfBirth expirationDate grossRegisteredTonnage idCountry issueDate mainEntry placeOfBirth remarks title tonnage type \
     vesselOwner vesselType";
 
 /// A row of `alt.csv`.
 pub(super) struct Alias {
-    entry: String,
+    entry_id: String,
     name: String,
 }
 
@@ -40,9 +40,9 @@ fn is_number(text: &str) -> bool {
 }
 
 /// Parses `sdn.csv` or `alt.csv`, which have no header. Returns `None` if the text is neither.
-pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<Content>, ListError> {
-    let marked = text.trim_end().strip_suffix(END_OF_FILE);
-    let rows = || table::rows(marked.unwrap_or(text), b',');
+pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<FileContent>, ListError> {
+    let before_eof_marker = text.trim_end().strip_suffix(END_OF_FILE);
+    let rows = || table::rows(before_eof_marker.unwrap_or(text), b',');
     let Some(first) = rows().next().and_then(Result::ok).filter(|row| is_number(row.get(0))) else {
         return Ok(None);
     };
@@ -51,12 +51,12 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
         for row in table::with_width(rows(), ALIAS_COLUMNS) {
             let row = row?;
             aliases.push(Alias {
-                entry: row.get(0).to_owned(),
+                entry_id: row.get(0).to_owned(),
                 name: cell(&row, 3).to_owned(),
             });
             check_limit(aliases.len(), MAX_ENTRIES, "aliases")?;
         }
-        Content::OfacAliases(aliases)
+        FileContent::OfacAliases(aliases)
     } else if first.cells.len() == ADDRESS_COLUMNS && is_number(first.get(1)) {
         return Err(ListError::OtherFile {
             file: "OFAC's address file (add.csv), which is not needed",
@@ -68,12 +68,12 @@ pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<
             entries.push(csv_entry(&row?)?);
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
-        warnings.push(ALIASES_MISSING.to_owned());
-        Content::list(Parsed::new(Format::OfacCsv, None, entries))
+        warnings.push(MISSING_ALIASES_WARNING.to_owned());
+        FileContent::list(ParsedList::new(Format::OfacCsv, None, entries))
     } else {
         return Ok(None);
     };
-    if marked.is_none() {
+    if before_eof_marker.is_none() {
         if !text.ends_with(['\n', '\r']) {
             return Err(ListError::Truncated(
                 "it ends without a line break or OFAC's end-of-file marker".to_owned(),
@@ -141,11 +141,11 @@ fn add_remark(entry: &mut Entry, remark: &str) {
 }
 
 /// Returns whether most aliases refer to entries of `list`.
-pub(super) fn fits(list: &Watchlist, aliases: &[Alias]) -> bool {
+pub(super) fn aliases_belong_to(list: &Watchlist, aliases: &[Alias]) -> bool {
     let ids: BTreeSet<&str> = list.entries.iter().map(|entry| entry.id.as_str()).collect();
     2 * aliases
         .iter()
-        .filter(|alias| ids.contains(alias.entry.as_str()))
+        .filter(|alias| ids.contains(alias.entry_id.as_str()))
         .count()
         > aliases.len()
 }
@@ -155,12 +155,12 @@ pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
         list.entries.iter_mut().map(|entry| (entry.id.clone(), entry)).collect();
     let mut orphans = 0;
     for alias in aliases {
-        match entries.get_mut(&alias.entry) {
+        match entries.get_mut(&alias.entry_id) {
             Some(entry) => entry.add_name(&alias.name, false),
             None => orphans += 1,
         }
     }
-    list.warnings.retain(|warning| warning != ALIASES_MISSING);
+    list.warnings.retain(|warning| warning != MISSING_ALIASES_WARNING);
     if orphans > 0 {
         list.warnings.push(format!(
             "aliases without an entry: {orphans}; the main file is of another date than the alias file, or {MAY_BE_TRUNCATED}"
@@ -168,7 +168,7 @@ pub(super) fn merge_aliases(list: &mut Watchlist, aliases: &[Alias]) {
     }
 }
 
-pub(super) fn read_xml(root: &Element<'_>) -> Result<Parsed, ListError> {
+pub(super) fn read_xml(root: &Element<'_>) -> Result<ParsedList, ListError> {
     let entries: Vec<Entry> = root.children("sdnEntry").map(xml_entry).collect();
     // The misspelling is OFAC's.
     let information = |name| root.text_at(&["publshInformation", name]);
@@ -179,25 +179,31 @@ pub(super) fn read_xml(root: &Element<'_>) -> Result<Parsed, ListError> {
             entries.len()
         )));
     }
-    Ok(Parsed::new(
+    Ok(ParsedList::new(
         Format::OfacXml,
         information("Publish_Date").and_then(|date| iso_date(date, DateOrder::MonthFirst)),
         entries,
     ))
 }
 
-fn text<'e>(element: &'e Element<'_>, name: &str) -> &'e str {
+fn child_text<'e>(element: &'e Element<'_>, name: &str) -> &'e str {
     element.text_at(&[name]).unwrap_or_default()
 }
 
 fn xml_entry(element: &Element<'_>) -> Entry {
-    let name = |element: &Element<'_>| format!("{} {}", text(element, "firstName"), text(element, "lastName"));
-    let kind = EntryKind::from_label(text(element, "sdnType")).unwrap_or(EntryKind::Party);
-    let mut entry = Entry::new(text(element, "uid"), kind);
+    let name = |element: &Element<'_>| {
+        format!(
+            "{} {}",
+            child_text(element, "firstName"),
+            child_text(element, "lastName")
+        )
+    };
+    let kind = EntryKind::from_label(child_text(element, "sdnType")).unwrap_or(EntryKind::Party);
+    let mut entry = Entry::new(child_text(element, "uid"), kind);
     entry.add_name(&name(element), false);
     for item in element.all() {
         match item.name {
-            "aka" => entry.add_name(&name(item), text(item, "category") == "weak"),
+            "aka" => entry.add_name(&name(item), child_text(item, "category") == "weak"),
             "program" => entry.add_programme(item.trimmed()),
             "address" => {
                 let parts = [
@@ -208,12 +214,12 @@ fn xml_entry(element: &Element<'_>) -> Entry {
                     "city",
                     "stateOrProvince",
                 ];
-                entry.add_address(parts.map(|part| text(item, part)));
+                entry.add_address(parts.map(|part| child_text(item, part)));
             }
             "country" | "vesselFlag" => entry.add_country(item.trimmed()),
             "callSign" => identifiers::add(&mut entry, "call sign", item.trimmed()),
-            "id" if !identifiers::is_other_field(text(item, "idType")) => {
-                identifiers::add(&mut entry, text(item, "idType"), text(item, "idNumber"));
+            "id" if !identifiers::is_non_identifier_label(child_text(item, "idType")) => {
+                identifiers::add(&mut entry, child_text(item, "idType"), child_text(item, "idNumber"));
             }
             _ => {}
         }

@@ -1,15 +1,15 @@
 //! Parses the OpenSanctions `targets.simple.csv` format.
 
 use super::table::{Header, Table};
-use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use super::{DateOrder, ParsedList, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
 /// The columns that are parsed, followed by those that are safe to ignore because they contain no names.
-pub(super) const COLUMNS: &str = "id schema name aliases identifiers programids dataset lastseen addresses countries \
+pub(super) const KNOWN_COLUMNS: &str = "id schema name aliases identifiers programids dataset lastseen addresses countries \
     birthdate sanctions phones emails firstseen lastchange";
 
-pub(super) fn recognises(header: &Header) -> bool {
+pub(super) fn matches_header(header: &Header) -> bool {
     ["id", "schema", "name", "aliases"]
         .iter()
         .all(|name| header.position(&[name]).is_some())
@@ -17,7 +17,7 @@ pub(super) fn recognises(header: &Header) -> bool {
 
 /// Parses the table. The format has no publication date, so the latest `last_seen`, which is the export date, is used
 /// instead.
-pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
+pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let [id, schema, name, aliases, numbers, programmes, dataset, last_seen] = [
         "id",
         "schema",
@@ -38,18 +38,20 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
             EntryKind::from_label(row.get(schema)).unwrap_or(EntryKind::Party),
         );
         entry.add_name(row.get(name), false);
-        for alias in values(row.get(aliases)) {
+        for alias in split_values(row.get(aliases)) {
             entry.add_name(&alias, false);
         }
-        for number in values(row.get(numbers)) {
+        for number in split_values(row.get(numbers)) {
             identifiers::add(&mut entry, "", &number);
         }
-        values(row.get(addresses))
+        split_values(row.get(addresses))
             .iter()
-            .for_each(|one| entry.add_address([one.as_str()]));
-        values(row.get(countries)).iter().for_each(|one| entry.add_country(one));
+            .for_each(|value| entry.add_address([value.as_str()]));
+        split_values(row.get(countries))
+            .iter()
+            .for_each(|value| entry.add_country(value));
         let source = Some(row.get(programmes)).filter(|cell| !cell.is_empty());
-        for programme in values(source.unwrap_or(row.get(dataset))) {
+        for programme in split_values(source.unwrap_or(row.get(dataset))) {
             entry.add_programme(&programme);
         }
         published = published.max(iso_date(row.get(last_seen), DateOrder::DayFirst));
@@ -57,11 +59,11 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         entries.push(entry);
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
-    Ok(Parsed::new(Format::OpenSanctionsCsv, published, entries))
+    Ok(ParsedList::new(Format::OpenSanctionsCsv, published, entries))
 }
 
 /// Splits a multi-value cell, which is itself a semicolon-separated CSV row.
-fn values(cell: &str) -> Vec<String> {
+fn split_values(cell: &str) -> Vec<String> {
     if !cell.contains('"') {
         return cell.split(';').map(str::to_owned).collect();
     }

@@ -1,11 +1,11 @@
 //! Parses local lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
 
-use super::cell_names::{Commas, add_further_names};
-use super::cell_numbers::numbers;
+use super::cell_names::{CommaMode, add_split_names};
+use super::cell_numbers::extract_identifiers;
 use super::table::{self, Header, Row, Table};
-use super::unread::Unread;
-use super::workbook::{NO_TEXT, Sheet};
-use super::{Parsed, check_limit, quoted};
+use super::unread::UnreadContent;
+use super::workbook::{Sheet, UNREADABLE_CELL};
+use super::{ParsedList, check_limit, quoted};
 use crate::error::ListError;
 use crate::list::{
     Entry, EntryKind, Format, IdentifierKind, MAX_ENTRIES, is_container_number, is_imo_number, normalize_identifier,
@@ -36,11 +36,11 @@ impl Column {
 
 /// The header of the name column in OpenSanctions exports. It is ambiguous, so it is used only if there is no other
 /// name column.
-const CAPTION: &str = "caption";
+const CAPTION_HEADER: &str = "caption";
 /// A shorter identifier extracted from part of a cell would match unrelated numbers.
-const MIN_PART: usize = 6;
+const MIN_EXTRACTED_IDENTIFIER_LEN: usize = 6;
 /// The error values that spreadsheets write to exported files.
-const ERRORS: [&str; 12] = [
+const SPREADSHEET_ERRORS: [&str; 12] = [
     "#N/A", "#REF!", "#NAME?", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!", "#ERROR!", "#NV", "#BEZUG!",
     "#WERT!",
 ];
@@ -122,7 +122,7 @@ const COLUMNS: [(Column, &str); 20] = [
     ),
 ];
 
-fn column(name: &str) -> Option<Column> {
+fn column_for_header(name: &str) -> Option<Column> {
     let find = |name: &str| {
         let mut columns = COLUMNS.iter();
         let found = columns.find(|(_, names)| names.split(' ').any(|synonym| synonym == name));
@@ -130,99 +130,112 @@ fn column(name: &str) -> Option<Column> {
     };
     // "Alias 2" is another alias, but "Name 2" may be the second line of a name.
     let numbered = || find(name.trim_end_matches(|c: char| c.is_ascii_digit()));
-    let repeats = |column: &Column| matches!(column, Column::Aliases { .. } | Column::Identifier(_) | Column::Address);
-    find(name).or_else(|| numbered().filter(repeats))
+    let is_repeatable =
+        |column: &Column| matches!(column, Column::Aliases { .. } | Column::Identifier(_) | Column::Address);
+    find(name).or_else(|| numbered().filter(is_repeatable))
 }
 
 /// Returns whether a cell with this text indicates the header row. Words that also occur in title rows are excluded.
-pub(super) fn is_column(name: &str) -> bool {
-    column(name).is_some_and(|column| !matches!(column, Column::Address | Column::Country | Column::Remark))
+pub(super) fn is_header_cell(name: &str) -> bool {
+    column_for_header(name).is_some_and(|column| !matches!(column, Column::Address | Column::Country | Column::Remark))
 }
 
-pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<Parsed, ListError> {
-    let columns = columns(&table.header, "", warnings)?;
+pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<ParsedList, ListError> {
+    let columns = classify_columns(&table.header, "", warnings)?;
     let known = Vec::from_iter(columns.iter().map(Option::is_some));
-    let (mut entries, mut unread) = (Vec::new(), Unread::default());
-    table.rows_above().for_each(|row| note_title(&mut unread, "", &row));
+    let (mut entries, mut unread) = (Vec::new(), UnreadContent::default());
+    table
+        .rows_above()
+        .for_each(|row| record_title_row(&mut unread, "", &row));
     let (mut rows, mut has_names) = (table.rows().peekable(), false);
     while let Some(row) = rows.next() {
         let row = row?;
         // People omit trailing empty cells, so a short row counts as truncation only if the text ends inside it.
-        let cut = rows.peek().is_none() && !table.text.ends_with(['\n', '\r']) && row.cells.len() < columns.len();
-        if cut || table::has_surplus(&row, columns.len()) {
-            return Err(table::width_error(&row, columns.len(), cut));
+        let is_truncated =
+            rows.peek().is_none() && !table.text.ends_with(['\n', '\r']) && row.cells.len() < columns.len();
+        if is_truncated || table::has_extra_values(&row, columns.len()) {
+            return Err(table::width_error(&row, columns.len(), is_truncated));
         }
-        unread.row("", &table.header, &known, &row);
+        unread.record_row("", &table.header, &known, &row);
         has_names |= has_name(&row, &columns);
-        note_lost_value(&mut unread, "", &table.header, &columns, &row);
-        entries.extend(entry(&row, &columns, &format!("line {}", row.line), warnings));
+        record_unreadable_cell(&mut unread, "", &table.header, &columns, &row);
+        entries.extend(parse_entry(&row, &columns, &format!("line {}", row.line), warnings));
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
-    end_table(&mut unread, has_names, &entries);
-    Ok(Parsed {
+    finish_table(&mut unread, has_names, &entries);
+    Ok(ParsedList {
         unread,
-        ..Parsed::new(Format::PlainCsv, None, entries)
+        ..ParsedList::new(Format::PlainCsv, None, entries)
     })
 }
 
 fn has_name(row: &Row, columns: &[Option<Column>]) -> bool {
     let mut columns = columns.iter().enumerate();
-    columns
-        .any(|(at, column)| column.is_some_and(Column::is_primary_name) && row.get(at).contains(char::is_alphanumeric))
+    columns.any(|(index, column)| {
+        column.is_some_and(Column::is_primary_name) && row.get(index).contains(char::is_alphanumeric)
+    })
 }
 
 /// If the table has no primary names, records its first unread text column as their likely location. Tables that list
 /// only containers are exempt.
-fn end_table(unread: &mut Unread, has_names: bool, entries: &[Entry]) {
+fn finish_table(unread: &mut UnreadContent, has_names: bool, entries: &[Entry]) {
     let is_container = |entry: &Entry| {
         entry.names.is_empty()
             && entry
                 .identifiers
                 .iter()
-                .all(|one| one.kind == IdentifierKind::Container)
+                .all(|identifier| identifier.kind == IdentifierKind::Container)
     };
     if let Some(column) = unread
-        .text
+        .text_column
         .take()
         .filter(|_| !has_names && !entries.iter().all(is_container))
     {
-        unread.instead_of_names.get_or_insert(column);
+        unread.suspected_name_column.get_or_insert(column);
     }
 }
 
-fn is_lost(cell: &str) -> bool {
-    cell == NO_TEXT || ERRORS.contains(&cell)
+fn is_unreadable_cell(cell: &str) -> bool {
+    cell == UNREADABLE_CELL || SPREADSHEET_ERRORS.contains(&cell)
 }
 
-fn note_lost_value(unread: &mut Unread, prefix: &str, header: &Header, columns: &[Option<Column>], row: &Row) {
+fn record_unreadable_cell(
+    unread: &mut UnreadContent,
+    prefix: &str,
+    header: &Header,
+    columns: &[Option<Column>],
+    row: &Row,
+) {
     let is_screened =
         |column: Column| column.is_primary_name() || matches!(column, Column::Aliases { .. } | Column::Identifier(_));
-    if let Some(at) = (0..columns.len()).find(|at| columns[*at].is_some_and(is_screened) && is_lost(row.get(*at))) {
-        unread.lost_value.get_or_insert_with(|| {
+    if let Some(index) =
+        (0..columns.len()).find(|index| columns[*index].is_some_and(is_screened) && is_unreadable_cell(row.get(*index)))
+    {
+        unread.cell_error.get_or_insert_with(|| {
             row.error(format!(
                 "{prefix}column {} has an error, a date or a formula without a result; enter the value as text, or clear the cell",
-                quoted(header.row.get(at))
+                quoted(header.row.get(index))
             ))
         });
     }
 }
 
 /// Records a row above the header as unread. Such a row is usually a title, but may be an entry.
-fn note_title(unread: &mut Unread, prefix: &str, row: &Row) {
-    unread.note(
+fn record_title_row(unread: &mut UnreadContent, prefix: &str, row: &Row) {
+    unread.record(
         format!("{prefix}line {}, above the header", row.line),
         row.cells.as_slice(),
     );
 }
 
 /// Reads every sheet that has a header.
-pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Result<Parsed, ListError> {
-    let (mut entries, mut unread) = (Vec::new(), Unread::default());
+pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Result<ParsedList, ListError> {
+    let (mut entries, mut unread) = (Vec::new(), UnreadContent::default());
     let mut only_unknown_sheets = None;
     for sheet in sheets.iter().filter(|sheet| !sheet.rows.is_empty()) {
         let prefix = format!("sheet {}, ", quoted(&sheet.name));
-        let header = Header::find(sheet.rows.iter().cloned(), is_column);
-        let found = header.and_then(|header| Some((columns(&header, &prefix, warnings).ok()?, header)));
+        let header = Header::find(sheet.rows.iter().cloned(), is_header_cell);
+        let found = header.and_then(|header| Some((classify_columns(&header, &prefix, warnings).ok()?, header)));
         *only_unknown_sheets.get_or_insert(true) &= found.is_none();
         let Some((columns, header)) = found else {
             warnings.push(format!(
@@ -233,34 +246,43 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
         };
         let known = Vec::from_iter(columns.iter().map(Option::is_some));
         let above = sheet.rows.iter().take_while(|row| row.line < header.row.line);
-        above.for_each(|row| note_title(&mut unread, &prefix, row));
+        above.for_each(|row| record_title_row(&mut unread, &prefix, row));
         let (first, mut has_names) = (entries.len(), false);
         for row in sheet.rows.iter().filter(|row| row.line > header.row.line) {
-            unread.row(&prefix, &header, &known, row);
+            unread.record_row(&prefix, &header, &known, row);
             has_names |= has_name(row, &columns);
-            note_lost_value(&mut unread, &prefix, &header, &columns, row);
-            entries.extend(entry(row, &columns, &format!("{prefix}row {}", row.line), warnings));
+            record_unreadable_cell(&mut unread, &prefix, &header, &columns, row);
+            entries.extend(parse_entry(
+                row,
+                &columns,
+                &format!("{prefix}row {}", row.line),
+                warnings,
+            ));
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
-        end_table(&mut unread, has_names, &entries[first..]);
+        finish_table(&mut unread, has_names, &entries[first..]);
     }
     if only_unknown_sheets == Some(true) {
         return Err(ListError::Unsupported(
             "no sheet has a name or identifier column".to_owned(),
         ));
     }
-    Ok(Parsed {
+    Ok(ParsedList {
         unread,
-        ..Parsed::new(Format::PlainXlsx, None, entries)
+        ..ParsedList::new(Format::PlainXlsx, None, entries)
     })
 }
 
-fn columns(header: &Header, prefix: &str, warnings: &mut Vec<String>) -> Result<Vec<Option<Column>>, ListError> {
-    let mut columns: Vec<Option<Column>> = header.names.iter().map(|name| column(name)).collect();
-    if let Some(at) = header.position(&[CAPTION])
+fn classify_columns(
+    header: &Header,
+    prefix: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<Option<Column>>, ListError> {
+    let mut columns: Vec<Option<Column>> = header.names.iter().map(|name| column_for_header(name)).collect();
+    if let Some(index) = header.position(&[CAPTION_HEADER])
         && !columns.iter().flatten().any(|column| column.is_primary_name())
     {
-        columns[at] = Some(Column::Name(EntryKind::Party));
+        columns[index] = Some(Column::Name(EntryKind::Party));
     }
     let matchable = |column: &Column| matches!(column, Column::Name(_) | Column::NamePart | Column::Identifier(_));
     if !columns.iter().flatten().any(matchable) {
@@ -281,21 +303,23 @@ fn columns(header: &Header, prefix: &str, warnings: &mut Vec<String>) -> Result<
     Ok(columns)
 }
 
-fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<String>) -> Option<Entry> {
+fn parse_entry(row: &Row, columns: &[Option<Column>], location: &str, warnings: &mut Vec<String>) -> Option<Entry> {
     let cells = columns
         .iter()
         .enumerate()
-        .filter_map(|(at, column)| Some(((*column)?, row.get(at))));
-    let cells: Vec<(Column, &str)> = cells.filter(|(_, cell)| !cell.is_empty() && !is_lost(cell)).collect();
-    let of = |wanted: Column| {
+        .filter_map(|(index, column)| Some(((*column)?, row.get(index))));
+    let cells: Vec<(Column, &str)> = cells
+        .filter(|(_, cell)| !cell.is_empty() && !is_unreadable_cell(cell))
+        .collect();
+    let cells_of = |wanted: Column| {
         cells
             .iter()
             .filter(move |(column, _)| *column == wanted)
             .map(|(_, cell)| *cell)
     };
-    let mut entry = Entry::new(of(Column::Reference).next().unwrap_or(place), EntryKind::Party);
-    let mut kind = of(Column::Kind).find_map(EntryKind::from_label);
-    entry.add_name(&Vec::from_iter(of(Column::NamePart)).join(" "), false);
+    let mut entry = Entry::new(cells_of(Column::Reference).next().unwrap_or(location), EntryKind::Party);
+    let mut kind = cells_of(Column::Kind).find_map(EntryKind::from_label);
+    entry.add_name(&Vec::from_iter(cells_of(Column::NamePart)).join(" "), false);
     if !entry.names.is_empty() {
         kind.get_or_insert(EntryKind::Person);
     }
@@ -308,32 +332,38 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
             }
             Column::Name(implied) => {
                 if cell.contains('\n') {
-                    warnings.push(format!("{place}: the name spans several lines; check the quotes"));
+                    warnings.push(format!("{location}: the name spans several lines; check the quotes"));
                 }
                 if cell.contains('\u{1b}') {
-                    warnings.push(format!("{place}: the name has terminal colour codes; remove them"));
+                    warnings.push(format!("{location}: the name has terminal colour codes; remove them"));
                 }
-                if ["total", "totals", "grandtotal", "sum", "summe", "gesamt"].contains(&table::fold(cell).as_str()) {
-                    warnings.push(format!("{place} was read as an entry; remove it if it is a total"));
+                if ["total", "totals", "grandtotal", "sum", "summe", "gesamt"]
+                    .contains(&table::normalize_header(cell).as_str())
+                {
+                    warnings.push(format!("{location} was read as an entry; remove it if it is a total"));
                 }
                 kind.get_or_insert(implied);
                 entry.add_name(cell, false);
-                add_further(&mut entry, cell, false, Commas::Unknown, place, warnings);
+                split_names_with_warning(&mut entry, cell, false, CommaMode::Unknown, location, warnings);
             }
-            Column::Identifier(identifier) => add_identifiers(&mut entry, identifier, cell, place, warnings),
+            Column::Identifier(identifier) => add_identifiers(&mut entry, identifier, cell, location, warnings),
             Column::Programme => entry.add_programme(cell),
             Column::Country => entry.add_country(cell),
             _ => {}
         }
     }
-    entry.add_address(of(Column::Address));
+    entry.add_address(cells_of(Column::Address));
     for weak in [false, true] {
-        for alias in of(Column::Aliases { weak }).flat_map(|cell| cell.split([';', '|', '\n'])) {
+        for alias in cells_of(Column::Aliases { weak }).flat_map(|cell| cell.split([';', '|', '\n'])) {
             entry.add_name(alias, weak);
             // "Tolvane, Mirko" is one name.
             let commas = kind != Some(EntryKind::Person) || alias.split(',').all(|part| part.trim().contains(' '));
-            let commas = if commas { Commas::Separate } else { Commas::Unknown };
-            add_further(&mut entry, alias, weak, commas, place, warnings);
+            let commas = if commas {
+                CommaMode::Separator
+            } else {
+                CommaMode::Unknown
+            };
+            split_names_with_warning(&mut entry, alias, weak, commas, location, warnings);
         }
     }
     entry.kind = match (kind, entry.identifiers.first().map(|identifier| identifier.kind)) {
@@ -342,36 +372,51 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
         (kind, _) => kind.unwrap_or(EntryKind::Party),
     };
     if entry.names.is_empty() && entry.identifiers.is_empty() {
-        warnings.push(format!("{place} was skipped: it has no name and no identifier"));
+        warnings.push(format!("{location} was skipped: it has no name and no identifier"));
         return None;
     }
     entry.shrink();
     Some(entry)
 }
 
-fn add_further(entry: &mut Entry, cell: &str, weak: bool, commas: Commas, place: &str, warnings: &mut Vec<String>) {
-    let known = entry.names.len();
-    if add_further_names(entry, cell, weak, commas) > 0 {
-        let names = Vec::from_iter(entry.names[known..].iter().take(5).map(|name| quoted(&name.text))).join(", ");
+fn split_names_with_warning(
+    entry: &mut Entry,
+    cell: &str,
+    weak: bool,
+    commas: CommaMode,
+    location: &str,
+    warnings: &mut Vec<String>,
+) {
+    let count_before = entry.names.len();
+    if add_split_names(entry, cell, weak, commas) > 0 {
+        let names = Vec::from_iter(
+            entry.names[count_before..]
+                .iter()
+                .take(5)
+                .map(|name| quoted(&name.text)),
+        )
+        .join(", ");
         warnings.push(format!(
-            "{place}: a cell seems to hold more than one name, and was also read as {names}"
+            "{location}: a cell seems to hold more than one name, and was also read as {names}"
         ));
     }
 }
 
-fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &str, warnings: &mut Vec<String>) {
-    let parts = cell.split([';', '|', '\n']).flat_map(|part| match whole_number(part) {
-        Some(digits) => vec![digits],
-        None => part
-            .split(',')
-            .flat_map(|one| one.split(" / "))
-            .map(|one| whole_number(one).unwrap_or_else(|| one.to_owned()))
-            .collect(),
-    });
+fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, location: &str, warnings: &mut Vec<String>) {
+    let parts = cell
+        .split([';', '|', '\n'])
+        .flat_map(|part| match integer_digits(part) {
+            Some(digits) => vec![digits],
+            None => part
+                .split(',')
+                .flat_map(|item| item.split(" / "))
+                .map(|item| integer_digits(item).unwrap_or_else(|| item.to_owned()))
+                .collect(),
+        });
     for text in &Vec::from_iter(parts) {
         if text.to_ascii_uppercase().contains("E+") {
             let problem = "was rounded by a spreadsheet and matches nothing; format the column as text";
-            warnings.push(format!("{place}: the {kind} {} {problem}", quoted(text)));
+            warnings.push(format!("{location}: the {kind} {} {problem}", quoted(text)));
         }
         let value = normalize_identifier(text);
         let expected = match kind {
@@ -380,34 +425,34 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &
             IdentifierKind::Container if !is_container_number(&value) => Some("4 letters and 7 digits"),
             _ => None,
         };
-        let mut inside = numbers(text);
-        inside.retain(|number| {
+        let mut extracted = extract_identifiers(text);
+        extracted.retain(|number| {
             let number = normalize_identifier(number);
             number != value
                 && match kind {
                     IdentifierKind::Imo => is_imo_number(&number),
                     IdentifierKind::Container => is_container_number(&number),
-                    _ => number.len() >= MIN_PART,
+                    _ => number.len() >= MIN_EXTRACTED_IDENTIFIER_LEN,
                 }
         });
         if let Some(expected) = expected {
-            let effect = match inside.is_empty() {
+            let effect = match extracted.is_empty() {
                 true => "it matches only as written".to_owned(),
-                false => format!("it was also read as {}", quoted(&inside.join(", "))),
+                false => format!("it was also read as {}", quoted(&extracted.join(", "))),
             };
             warnings.push(format!(
-                "{place}: the {kind} {} should have {expected}; {effect}",
+                "{location}: the {kind} {} should have {expected}; {effect}",
                 quoted(text)
             ));
         }
         entry.add_identifier(kind, text);
-        inside.iter().for_each(|number| entry.add_identifier(kind, number));
+        extracted.iter().for_each(|number| entry.add_identifier(kind, number));
     }
 }
 
 /// Recovers the digits of an integer that was exported with number formatting: "9000003.0", "9,000,003" or
 /// "9.000003E+06".
-fn whole_number(text: &str) -> Option<String> {
+fn integer_digits(text: &str) -> Option<String> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let text = text.trim();
     if let Some((mantissa, exponent)) = text.split_once(['E', 'e']) {

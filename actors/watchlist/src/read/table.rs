@@ -10,7 +10,7 @@ use crate::error::ListError;
 /// single-column table.
 const SEPARATORS: [u8; 5] = [0x1f, b',', b';', b'\t', b'|'];
 /// The header must be within this many rows; a title may precede it.
-const HEADER_ROWS: usize = 20;
+const HEADER_SEARCH_ROWS: usize = 20;
 const MAX_COLUMNS: usize = 1_000;
 /// Appended to the input to detect an unclosed quote, which prevents the sentinel from being parsed as a separate row.
 const SENTINEL: &str = "\n\u{1}";
@@ -45,23 +45,27 @@ pub(crate) struct Header {
     pub(crate) row: Row,
     /// Column names as lower-case ASCII letters and digits.
     pub(crate) names: Vec<String>,
-    known: usize,
+    known_count: usize,
 }
 
 impl Header {
     /// Returns the first row with at least two known column names, or else the first row with one.
     pub(crate) fn find(rows: impl Iterator<Item = Row>, is_known: impl Fn(&str) -> bool) -> Option<Self> {
         let headers = rows
-            .take(HEADER_ROWS)
+            .take(HEADER_SEARCH_ROWS)
             .filter(|row| row.cells.len() <= MAX_COLUMNS)
             .map(|row| {
-                let names: Vec<String> = row.cells.iter().map(fold).collect();
-                let known = names.iter().filter(|name| is_known(name)).count();
-                Self { row, names, known }
+                let names: Vec<String> = row.cells.iter().map(normalize_header).collect();
+                let known_count = names.iter().filter(|name| is_known(name)).count();
+                Self {
+                    row,
+                    names,
+                    known_count,
+                }
             });
         headers
-            .filter(|header| header.known > 0)
-            .min_by_key(|header| header.known < 2)
+            .filter(|header| header.known_count > 0)
+            .min_by_key(|header| header.known_count < 2)
     }
 
     /// Returns the column index of the first of `names` that is present.
@@ -72,7 +76,7 @@ impl Header {
     }
 }
 
-pub(crate) fn fold(name: &str) -> String {
+pub(crate) fn normalize_header(name: &str) -> String {
     let mut name = any_ascii::any_ascii(&String::from_iter(name.chars().take(100)));
     name.retain(|c| c.is_ascii_alphanumeric());
     name.to_ascii_lowercase()
@@ -96,7 +100,7 @@ impl<'t> Table<'t> {
                 separator,
             })
         });
-        tables.min_by_key(|table| (std::cmp::Reverse(table.header.known), table.header.row.line))
+        tables.min_by_key(|table| (std::cmp::Reverse(table.header.known_count), table.header.row.line))
     }
 
     /// Returns the non-blank rows below the header.
@@ -127,7 +131,7 @@ pub(crate) fn rows(text: &str, separator: u8) -> impl Iterator<Item = Result<Row
         .peekable();
     // Count lines here, because the `csv` crate's line numbers ignore blank lines before a row and lag behind after
     // CRLF.
-    let (mut line, mut counted) = (1, 0);
+    let (mut line, mut counted_bytes) = (1, 0);
     std::iter::from_fn(move || {
         loop {
             let cells = match records.next()? {
@@ -140,16 +144,18 @@ pub(crate) fn rows(text: &str, separator: u8) -> impl Iterator<Item = Result<Row
                 }
             };
             let bytes = text.as_bytes();
-            let mut start = cells.position().map_or(counted, |position| position.byte() as usize);
+            let mut start = cells
+                .position()
+                .map_or(counted_bytes, |position| position.byte() as usize);
             while matches!(bytes.get(start), Some(b'\r' | b'\n')) {
                 start += 1;
             }
-            let is_break = |at: &usize| match bytes.get(*at) {
-                Some(b'\r') => bytes.get(at + 1) != Some(&b'\n'),
+            let is_break = |offset: &usize| match bytes.get(*offset) {
+                Some(b'\r') => bytes.get(offset + 1) != Some(&b'\n'),
                 byte => byte == Some(&b'\n'),
             };
-            line += (counted..start).filter(is_break).count() as u64;
-            counted = start;
+            line += (counted_bytes..start).filter(is_break).count() as u64;
+            counted_bytes = start;
             if records.peek().is_none() {
                 let cause = format!("the quote opened in line {line} is never closed");
                 return cells
@@ -172,7 +178,7 @@ pub(crate) fn with_width(
     let mut rows = rows.peekable();
     std::iter::from_fn(move || {
         Some(rows.next()?.and_then(|row| {
-            if row.cells.len() >= width && !has_surplus(&row, width) {
+            if row.cells.len() >= width && !has_extra_values(&row, width) {
                 Ok(row)
             } else {
                 let last = rows.peek().is_none();
@@ -182,13 +188,13 @@ pub(crate) fn with_width(
     })
 }
 
-pub(crate) fn has_surplus(row: &Row, width: usize) -> bool {
+pub(crate) fn has_extra_values(row: &Row, width: usize) -> bool {
     row.cells.iter().skip(width).any(|cell| !cell.trim().is_empty())
 }
 
-pub(crate) fn width_error(row: &Row, width: usize, last: bool) -> ListError {
+pub(crate) fn width_error(row: &Row, width: usize, is_last_row: bool) -> ListError {
     let found = row.cells.len();
-    if last && found < width {
+    if is_last_row && found < width {
         ListError::Truncated(format!(
             "the last row (line {}) has {found} of {width} columns",
             row.line

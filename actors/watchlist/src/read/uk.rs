@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use portcullis_documents::xml::Element;
 
 use super::table::{Header, Table};
-use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use super::{DateOrder, ParsedList, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
@@ -13,7 +13,7 @@ use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 const NAME_COLUMNS: [&str; 6] = ["name1", "name2", "name3", "name4", "name5", "name6"];
 const NAME_ELEMENTS: [&str; 6] = ["Name1", "Name2", "Name3", "Name4", "Name5", "Name6"];
 /// The label, CSV column and XML element of each kind of identifier.
-const NUMBERS: [(&str, &str, &str); 5] = [
+const IDENTIFIER_FIELDS: [(&str, &str, &str); 5] = [
     ("passport", "passportnumber", "PassportNumber"),
     ("id", "nationalidentifiernumber", "NationalIdentifierNumber"),
     (
@@ -25,7 +25,7 @@ const NUMBERS: [(&str, &str, &str); 5] = [
     ("id", "hullidentificationnumberhin", "HullIdentificationNumber"),
 ];
 /// The columns that are parsed, followed by those that are safe to ignore because they never name the listed party.
-pub(super) const COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 name6 nametype aliasstrength namenonlatinscript \
+pub(super) const KNOWN_COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 name6 nametype aliasstrength namenonlatinscript \
     regimename designationtype individualentityship addressline* addresspostalcode addresscountry nationalityies \
     currentbelievedflagofship passportnumber nationalidentifiernumber businessregistrationnumbers imonumber \
     hullidentificationnumberhin \
@@ -33,8 +33,8 @@ pub(super) const COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 name6 n
     ukstatementofreasons phonenumber website emailaddress datedesignated dob nationalidentifieradditionalinformation \
     passportadditionalinformation position gender townofbirth countryofbirth typeofentity subsidiaries parentcompany \
     currentowneroperators previousowneroperators previousflags typeofship tonnageofship lengthofship yearbuilt";
-pub(super) const ONCE: &str = "Name1 Name2 Name3 Name4 Name5 Name6";
-pub(super) const ELEMENTS: &str = "DateGenerated UniqueID NameType AliasStrength NameNonLatinScript RegimeName \
+pub(super) const SINGLETON_ELEMENTS: &str = "Name1 Name2 Name3 Name4 Name5 Name6";
+pub(super) const KNOWN_ELEMENTS: &str = "DateGenerated UniqueID NameType AliasStrength NameNonLatinScript RegimeName \
     IndividualEntityShip AddressLine1 AddressLine2 AddressLine3 AddressLine4 AddressLine5 AddressLine6 AddressPostalCode \
     AddressCountry Nationality CurrentBelievedFlagOfShip PassportNumber NationalIdentifierNumber BusinessRegistrationNumber \
     IMONumber HullIdentificationNumber \
@@ -43,14 +43,14 @@ pub(super) const ELEMENTS: &str = "DateGenerated UniqueID NameType AliasStrength
     CountryOfBirth PassportAdditionalInformation NationalIdentifierAdditionalInformation TypeOfEntity Subsidiary ParentCompany \
     CurrentOwnerOperator PreviousOwnerOperator PreviousFlag TypeOfShip TonnageOfShip LengthOfShip YearBuilt";
 
-pub(super) fn recognises(header: &Header) -> bool {
+pub(super) fn matches_header(header: &Header) -> bool {
     ["uniqueid", "name1", "name6"]
         .iter()
         .all(|name| header.position(&[name]).is_some())
 }
 
 /// Parses the CSV format, in which an entry has one row for each combination of its names, addresses and other details.
-pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
+pub(super) fn read_csv(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let column = |name| table.header.position(&[name]);
     let [id, name_type, strength, non_latin, regime] = [
         "uniqueid",
@@ -63,15 +63,20 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
     let kind = table.header.position(&["designationtype", "individualentityship"]);
     let (names, numbers) = (
         NAME_COLUMNS.map(column),
-        NUMBERS.map(|(label, name, _)| (label, column(name))),
+        IDENTIFIER_FIELDS.map(|(label, name, _)| (label, column(name))),
     );
     let countries = ["addresscountry", "nationalityies", "currentbelievedflagofship"].map(column);
-    let address = (0..table.header.names.len()).filter(|at| table.header.names[*at].starts_with("address"));
+    let address = (0..table.header.names.len()).filter(|index| table.header.names[*index].starts_with("address"));
     let address = Vec::from_iter(address);
     let (mut entries, mut positions) = (Vec::new(), BTreeMap::new());
     for row in table.full_rows() {
         let row = row?;
-        if row.get(id).is_empty() && names.iter().chain([&non_latin]).any(|at| !row.get(*at).is_empty()) {
+        if row.get(id).is_empty()
+            && names
+                .iter()
+                .chain([&non_latin])
+                .any(|index| !row.get(*index).is_empty())
+        {
             return Err(row.error("Unique ID is missing; download the file again".to_owned()));
         }
         let position = *positions.entry(row.get(id).to_owned()).or_insert_with(|| {
@@ -83,21 +88,21 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
         let entry = &mut entries[position];
         add_name(
             entry,
-            names.map(|at| row.get(at)),
+            names.map(|index| row.get(index)),
             row.get(name_type),
             row.get(strength),
         );
         entry.add_name(row.get(non_latin), false);
         entry.add_programme(row.get(regime));
-        entry.add_address(address.iter().map(|at| row.get(*at)));
-        countries.iter().for_each(|at| entry.add_country(row.get(*at)));
+        entry.add_address(address.iter().map(|index| row.get(*index)));
+        countries.iter().for_each(|index| entry.add_country(row.get(*index)));
         numbers
             .iter()
-            .for_each(|(label, at)| add_numbers(entry, label, row.get(*at)));
+            .for_each(|(label, index)| add_identifiers(entry, label, row.get(*index)));
     }
     let title = table.text.lines().next().unwrap_or_default();
     let published = title.split_once("Report Date:").and_then(|(_, date)| report_date(date));
-    Ok(Parsed::new(Format::UkCsv, published, entries))
+    Ok(ParsedList::new(Format::UkCsv, published, entries))
 }
 
 /// Converts a date such as `13-Feb-2026` to `YYYY-MM-DD`.
@@ -111,11 +116,11 @@ fn report_date(text: &str) -> Option<String> {
     iso_date(&format!("{day}/{month}/{year}"), DateOrder::DayFirst)
 }
 
-pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
+pub(super) fn read_xml(root: &Element<'_>) -> ParsedList {
     let published = root.text_at(&["DateGenerated"]);
     let entries = root.all().filter(|element| element.name == "Designation");
     let published = published.and_then(|date| iso_date(date, DateOrder::DayFirst));
-    Parsed::new(Format::UkXml, published, entries.map(xml_entry).collect())
+    ParsedList::new(Format::UkXml, published, entries.map(xml_entry).collect())
 }
 
 fn xml_entry(element: &Element<'_>) -> Entry {
@@ -138,8 +143,8 @@ fn xml_entry(element: &Element<'_>) -> Entry {
             "Address" => entry.add_address(item.children.iter().map(Element::trimmed)),
             "AddressCountry" | "Nationality" | "CurrentBelievedFlagOfShip" => entry.add_country(item.trimmed()),
             other => {
-                let numbers = NUMBERS.iter().filter(|(.., name)| *name == other);
-                numbers.for_each(|(label, ..)| add_numbers(&mut entry, label, item.trimmed()));
+                let numbers = IDENTIFIER_FIELDS.iter().filter(|(.., name)| *name == other);
+                numbers.for_each(|(label, ..)| add_identifiers(&mut entry, label, item.trimmed()));
             }
         }
     }
@@ -147,16 +152,16 @@ fn xml_entry(element: &Element<'_>) -> Entry {
 }
 
 fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str) {
-    let known = entry.names.len();
+    let count_before = entry.names.len();
     entry.add_name(&parts.join(" "), strength.to_lowercase().starts_with("low"));
-    if name_type.eq_ignore_ascii_case("primary name") && entry.names.len() > known {
-        entry.names.swap(0, known);
+    if name_type.eq_ignore_ascii_case("primary name") && entry.names.len() > count_before {
+        entry.names.swap(0, count_before);
     }
 }
 
 /// Adds the identifiers in `field`. A field with neither digits nor a BIC is a remark, such as "UNKNOWN", and is
 /// skipped.
-fn add_numbers(entry: &mut Entry, label: &str, field: &str) {
+fn add_identifiers(entry: &mut Entry, label: &str, field: &str) {
     if field.contains(char::is_numeric) || field.contains("SWIFT") || field.contains("BIC") {
         identifiers::add(entry, label, field);
     }

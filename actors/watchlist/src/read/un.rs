@@ -2,28 +2,28 @@
 
 use portcullis_documents::xml::Element;
 
-use super::{DateOrder, Parsed, identifiers, iso_date};
+use super::{DateOrder, ParsedList, identifiers, iso_date};
 use crate::list::{Entry, EntryKind, Format};
 
-pub(super) const ONCE: &str = "FIRST_NAME SECOND_NAME THIRD_NAME FOURTH_NAME ALIAS_NAME NUMBER";
+pub(super) const SINGLETON_ELEMENTS: &str = "FIRST_NAME SECOND_NAME THIRD_NAME FOURTH_NAME ALIAS_NAME NUMBER";
 /// The remaining parsed elements, followed by those that are safe to ignore because they contain no names.
-pub(super) const ELEMENTS: &str = "REFERENCE_NUMBER DATAID NAME_ORIGINAL_SCRIPT QUALITY TYPE_OF_DOCUMENT UN_LIST_TYPE COMMENTS1 \
+pub(super) const KNOWN_ELEMENTS: &str = "REFERENCE_NUMBER DATAID NAME_ORIGINAL_SCRIPT QUALITY TYPE_OF_DOCUMENT UN_LIST_TYPE COMMENTS1 \
     STREET ZIP_CODE CITY STATE_PROVINCE COUNTRY VALUE \
     CITY_OF_BIRTH CITY_OF_ISSUE COUNTRY_OF_BIRTH COUNTRY_OF_ISSUE DATE DATE_OF_BIRTH DATE_OF_ISSUE FROM_YEAR GENDER \
     ISSUING_COUNTRY LISTED_ON NOTE TO_YEAR TYPE_OF_DATE TYPE_OF_DOCUMENT2 VERSIONNUM YEAR SUBMITTED_BY HAS_INTERPOL_LINK \
     INTERPOL_LINK";
 
-pub(super) fn read(root: &Element<'_>) -> Parsed {
+pub(super) fn read(root: &Element<'_>) -> ParsedList {
     let entries = root
         .children
         .iter()
         .flat_map(|group| &group.children)
         .filter_map(|element| match element.name {
-            "INDIVIDUAL" => Some(entry(element, EntryKind::Person)),
-            "ENTITY" => Some(entry(element, EntryKind::Organisation)),
+            "INDIVIDUAL" => Some(parse_entry(element, EntryKind::Person)),
+            "ENTITY" => Some(parse_entry(element, EntryKind::Organisation)),
             _ => None,
         });
-    Parsed::new(
+    ParsedList::new(
         Format::UnXml,
         root.attribute("dateGenerated")
             .and_then(|date| iso_date(date, DateOrder::DayFirst)),
@@ -31,7 +31,7 @@ pub(super) fn read(root: &Element<'_>) -> Parsed {
     )
 }
 
-fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
+fn parse_entry(element: &Element<'_>, kind: EntryKind) -> Entry {
     let id = element.text_at(&["REFERENCE_NUMBER"]).or(element.text_at(&["DATAID"]));
     let mut entry = Entry::new(id.unwrap_or_default(), kind);
     let parts = ["FIRST_NAME", "SECOND_NAME", "THIRD_NAME", "FOURTH_NAME"];
@@ -55,7 +55,10 @@ fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
                 entry.add_address(["STREET", "ZIP_CODE", "CITY", "STATE_PROVINCE"].map(text));
                 entry.add_country(text("COUNTRY"));
             }
-            "NATIONALITY" => child.children.iter().for_each(|one| entry.add_country(one.trimmed())),
+            "NATIONALITY" => child
+                .children
+                .iter()
+                .for_each(|country| entry.add_country(country.trimmed())),
             "UN_LIST_TYPE" => entry.add_programme(child.trimmed()),
             "COMMENTS1" => identifiers::add_imo_numbers(&mut entry, child.trimmed()),
             _ => {}

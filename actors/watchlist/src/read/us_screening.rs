@@ -1,23 +1,23 @@
 //! Parses the US Consolidated Screening List, `consolidated.csv`.
 
-use super::cell_names::{Commas, add_further_names, is_inverted};
+use super::cell_names::{CommaMode, add_split_names, is_surname_first};
 use super::table::{Header, Table};
-use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
+use super::{DateOrder, ParsedList, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAX_NAME_CHARS};
 
 /// The columns that are parsed, followed by those that are safe to ignore because they never name the listed party.
-pub(super) const COLUMNS: &str = "id source entitynumber type programs name altnames ids callsign addresses citizenships \
+pub(super) const KNOWN_COLUMNS: &str = "id source entitynumber type programs name altnames ids callsign addresses citizenships \
     nationalities vesselflag \
     title federalregisternotice startdate enddate standardorder licenserequirement licensepolicy vesseltype grosstonnage \
     grossregisteredtonnage vesselowner remarks sourcelisturl datesofbirth placesofbirth sourceinformationurl";
 
-pub(super) fn recognises(header: &Header) -> bool {
+pub(super) fn matches_header(header: &Header) -> bool {
     let has = |names: &[&str]| header.position(names).is_some();
     has(&["source"]) && has(&["programs"]) && has(&["name"]) && has(&["altnames", "entitynumber"])
 }
 
-pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
+pub(super) fn read(table: &Table<'_>) -> Result<ParsedList, ListError> {
     let column = |name| table.header.position(&[name]);
     let [source, kind, programmes, name, aliases] = ["source", "type", "programs", "name", "altnames"].map(column);
     let [numbers, call_sign, addresses] = ["ids", "callsign", "addresses"].map(column);
@@ -27,23 +27,24 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
     for row in table.full_rows() {
         let row = row?;
         let values = |column| row.get(column).split(';').map(str::trim);
-        let id = references.iter().map(|at| row.get(*at)).find(|id| !id.is_empty());
+        let id = references.iter().map(|index| row.get(*index)).find(|id| !id.is_empty());
         let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
         let mut entry = Entry::new(id.unwrap_or_default(), kind);
-        values(name).for_each(|name| entry.add_name(without_successors(name), false));
+        values(name).for_each(|name| entry.add_name(strip_successor_clause(name), false));
         // The Treasury always separates aliases with semicolons; other agencies may use commas.
         let may_be_list = !row.get(source).contains("Treasury");
-        for alias in values(aliases).map(without_successors) {
-            let is_list =
-                may_be_list && !is_inverted(alias) && add_further_names(&mut entry, alias, false, Commas::Separate) > 1;
+        for alias in values(aliases).map(strip_successor_clause) {
+            let is_list = may_be_list
+                && !is_surname_first(alias)
+                && add_split_names(&mut entry, alias, false, CommaMode::Separator) > 1;
             if !is_list || alias.chars().count() <= MAX_NAME_CHARS {
                 entry.add_name(alias, false);
             }
         }
         values(programmes)
             .chain([row.get(source)])
-            .for_each(|one| entry.add_programme(one));
-        values(numbers).for_each(|number| add_number(&mut entry, number));
+            .for_each(|value| entry.add_programme(value));
+        values(numbers).for_each(|number| add_identifier(&mut entry, number));
         identifiers::add(&mut entry, "call sign", row.get(call_sign));
         for address in values(addresses) {
             entry.add_address([address]);
@@ -53,18 +54,18 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         countries
             .into_iter()
             .flat_map(values)
-            .for_each(|one| entry.add_country(one));
+            .for_each(|value| entry.add_country(value));
         entry.shrink();
         entries.push(entry);
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
-    Ok(Parsed::new(Format::UsScreeningCsv, None, entries))
+    Ok(ParsedList::new(Format::UsScreeningCsv, None, entries))
 }
 
 /// Drops the State Department's "and any successor, sub-unit, or subsidiary thereof".
-fn without_successors(name: &str) -> &str {
+fn strip_successor_clause(name: &str) -> &str {
     let lower = name.to_ascii_lowercase();
-    let formulas = [
+    let clauses = [
         "and any successor",
         "and its successor",
         "and all successor",
@@ -72,12 +73,12 @@ fn without_successors(name: &str) -> &str {
         "and its subunit",
         "and its subsidiaries",
     ];
-    let end = formulas.iter().filter_map(|formula| lower.find(formula)).min();
+    let end = clauses.iter().filter_map(|clause| lower.find(clause)).min();
     name[..end.unwrap_or(name.len())].trim_end_matches([' ', ','])
 }
 
 /// Adds the identifier from a comma-separated list of a document's type, number, country and dates.
-fn add_number(entry: &mut Entry, text: &str) {
+fn add_identifier(entry: &mut Entry, text: &str) {
     let parts = text.split(',').map(str::trim);
     let is_value = |part: &&str| match part.contains(|c: char| c.is_ascii_digit()) {
         true => iso_date(part, DateOrder::MonthFirst).is_none(),
@@ -86,7 +87,7 @@ fn add_number(entry: &mut Entry, text: &str) {
     let (values, labels): (Vec<&str>, Vec<&str>) = parts.partition(is_value);
     let label = Some(labels.join(" ")).filter(|label| !label.is_empty());
     let label = label.as_deref().unwrap_or(text);
-    if !identifiers::is_other_field(text) {
+    if !identifiers::is_non_identifier_label(text) {
         values.iter().for_each(|value| identifiers::add(entry, label, value));
     }
 }

@@ -15,9 +15,9 @@ use crate::list::MAX_FILE_BYTES;
 const MAX_CELLS: usize = 16_000_000;
 const MAX_SHEETS: usize = 256;
 /// The placeholder for an error, a date, or a formula that was saved without its result.
-pub(super) const NO_TEXT: &str = "\u{fffc}";
+pub(super) const UNREADABLE_CELL: &str = "\u{fffc}";
 /// Spreadsheets store 15 significant digits, so numbers this large may have been rounded.
-const ROUNDED_FROM: f64 = 1e15;
+const ROUNDING_THRESHOLD: f64 = 1e15;
 const MAX_FORMAT_BYTES: usize = 100;
 
 /// A worksheet without its empty rows.
@@ -26,9 +26,9 @@ pub(super) struct Sheet {
     pub(super) rows: Vec<Row>,
 }
 
-pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<Sheet>, ListError> {
+pub(super) fn read_sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<Sheet>, ListError> {
     check_archive(bytes)?;
-    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
+    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(workbook_error)?;
     let names = workbook.sheet_names();
     check_limit(names.len(), MAX_SHEETS, "sheets")?;
     let (mut cell_count, mut text_bytes) = (0_usize, 0);
@@ -36,7 +36,7 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
     for name in names {
         let mut reader = match workbook.worksheet_cells_reader(&name) {
             Err(XlsxError::NotAWorksheet(_)) => continue,
-            reader => reader.map_err(damaged)?,
+            reader => reader.map_err(workbook_error)?,
         };
         // The cell reader returns either formulas or styles, so two passes are needed. Read errors are reported by the
         // second pass.
@@ -48,17 +48,17 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
             }
         }
         drop(reader);
-        let mut reader = workbook.worksheet_cells_reader(&name).map_err(damaged)?;
+        let mut reader = workbook.worksheet_cells_reader(&name).map_err(workbook_error)?;
         let (mut rows, mut rounded): (Vec<Row>, _) = (Vec::new(), BTreeMap::new());
-        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(damaged)? {
+        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(workbook_error)? {
             let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             let text = match cell.get_value() {
-                _ if uncalculated.contains(&cell.get_position()) => NO_TEXT.to_owned(),
+                _ if uncalculated.contains(&cell.get_position()) => UNREADABLE_CELL.to_owned(),
                 DataRef::SharedString(text) => (*text).to_owned(),
                 DataRef::String(text) => text.clone(),
                 DataRef::Int(number) => number.to_string(),
                 DataRef::Float(number) => {
-                    if *number >= ROUNDED_FROM {
+                    if *number >= ROUNDING_THRESHOLD {
                         rounded.entry(column + 1).or_insert(line);
                     }
                     let format = reader
@@ -67,12 +67,12 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
                         .and_then(|style| style.number_format.as_ref());
                     let digits = number.to_string();
                     format
-                        .and_then(|format| displayed(&digits, &format.format_code))
+                        .and_then(|format| apply_number_format(&digits, &format.format_code))
                         .unwrap_or(digits)
                 }
                 DataRef::Bool(value) => value.to_string(),
                 DataRef::Empty => continue,
-                _ => NO_TEXT.to_owned(),
+                _ => UNREADABLE_CELL.to_owned(),
             };
             text_bytes += text.len();
             check_limit(text_bytes, MAX_FILE_BYTES, "bytes of text")?;
@@ -89,7 +89,7 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
                 .last_mut()
                 .filter(|row| row.line == line && row.cells.len() <= column)
             else {
-                return Err(damaged(format!("the cells of row {line} are out of order")));
+                return Err(workbook_error(format!("the cells of row {line} are out of order")));
             };
             let gap = column - row.cells.len();
             cell_count = cell_count.saturating_add(gap + 1);
@@ -108,7 +108,7 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
 }
 
 /// Formats an integer with the leading zeros and literal letters of a number format such as `"DE"000-000`.
-fn displayed(digits: &str, format: &str) -> Option<String> {
+fn apply_number_format(digits: &str, format: &str) -> Option<String> {
     if format.len() > MAX_FORMAT_BYTES || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
@@ -132,7 +132,7 @@ fn displayed(digits: &str, format: &str) -> Option<String> {
 
 /// Unpacks every member once, which verifies its checksum and measures its real size.
 fn check_archive(bytes: &[u8]) -> Result<(), ListError> {
-    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(workbook_error)?;
     if archive.index_for_name("xl/workbook.xml").is_none() {
         return Err(ListError::Unsupported(
             "it is a ZIP archive and not an xlsx workbook".to_owned(),
@@ -142,14 +142,14 @@ fn check_archive(bytes: &[u8]) -> Result<(), ListError> {
     for index in 0..archive.len() {
         let mut member = archive
             .by_index(index)
-            .map_err(damaged)?
+            .map_err(workbook_error)?
             .take(MAX_FILE_BYTES as u64 + 1);
-        unpacked += io::copy(&mut member, &mut io::sink()).map_err(damaged)? as usize;
+        unpacked += io::copy(&mut member, &mut io::sink()).map_err(workbook_error)? as usize;
         check_limit(unpacked, MAX_FILE_BYTES, "bytes when unpacked")?;
     }
     Ok(())
 }
 
-fn damaged(error: impl std::fmt::Display) -> ListError {
+fn workbook_error(error: impl std::fmt::Display) -> ListError {
     ListError::Workbook(error.to_string().chars().take(200).collect())
 }

@@ -35,7 +35,7 @@ fn score(index: &Index, name: &str) -> Option<u8> {
 }
 
 #[test]
-fn every_number_in_a_field_is_an_identifier() {
+fn all_identifiers_in_a_field_are_extracted() {
     for (field, numbers) in [
         ("INN: 7700000016 OGRN: 1027700000019", "7700000016 1027700000019"),
         ("Tax ID No. 7700000023 (Russia)", "7700000023"),
@@ -78,7 +78,7 @@ fn every_number_in_a_field_is_an_identifier() {
 #[test]
 fn every_name_in_a_field_is_found() {
     let names = ["Vantrel Holding Limited", "Brellik Petroleum Co., Ltd."];
-    for form in [
+    for template in [
         "1 (f.k.a. 2)",
         "1 (a.k.a., Orvex Works (OWS), 2)",
         "1 [aka Orvex; 2]",
@@ -95,7 +95,7 @@ fn every_name_in_a_field_is_found() {
         "1/2",
         "1 (Utopian entity); 2 (Milden",
     ] {
-        for text in in_every_format(&form.replace('1', names[0]).replace('2', names[1]), "") {
+        for text in in_every_format(&template.replace('1', names[0]).replace('2', names[1]), "") {
             let index = index(&text);
             assert_eq!(names.map(|name| score(&index, name)), [Some(100); 2], "{text}");
         }
@@ -108,7 +108,7 @@ fn every_name_in_a_field_is_found() {
 }
 
 #[test]
-fn a_place_in_a_listed_name_does_not_hit_an_address() {
+fn place_in_listed_name_does_not_match_an_address() {
     for name in [
         "Vantrel (Porto Milden)",
         "Vantrel (Porto Milden) Ltd",
@@ -126,13 +126,14 @@ fn a_place_in_a_listed_name_does_not_hit_an_address() {
 }
 
 #[test]
-fn commas_separate_aliases_in_the_us_list_but_not_a_surname() {
+fn us_list_splits_aliases_at_commas_except_after_a_surname() {
     let list = |aliases: &str| {
         index(format!(
             "source,programs,name,alt_names\nState,A,Ostrava,\"{aliases}\"\n"
         ))
     };
-    let several = list(&"Tessaly Paint, Harnok Co., Ltd., Orvex Company or Zarvo Co, and Milden Gaman, ".repeat(20));
+    let many_aliases =
+        list(&"Tessaly Paint, Harnok Co., Ltd., Orvex Company or Zarvo Co, and Milden Gaman, ".repeat(20));
     for name in [
         "Tessaly Paint",
         "Harnok Co Ltd",
@@ -140,7 +141,7 @@ fn commas_separate_aliases_in_the_us_list_but_not_a_surname() {
         "Zarvo Co",
         "Milden Gaman",
     ] {
-        assert_eq!(score(&several, name), Some(100), "{name}");
+        assert_eq!(score(&many_aliases, name), Some(100), "{name}");
     }
     let branches = list("Zarvo Works, Beijing, Ningbo Research Institute, Orvex Co., Ltd. Porto Milden Branch");
     for name in [
@@ -154,8 +155,8 @@ fn commas_separate_aliases_in_the_us_list_but_not_a_surname() {
 }
 
 #[test]
-fn a_blank_entry_is_skipped_with_a_warning() {
-    for (whole, text) in [
+fn blank_entry_is_skipped_with_a_warning() {
+    for (original, text) in [
         (US_CSV, format!("{US_CSV}9,Example List,,,,,,\n")),
         (UK_CSV, format!("{UK_CSV}12/01/2026,,,,,,,,,,,,,,\n")),
         (EU_CSV, format!("{EU_CSV}04/03/2026;;;;;;;\n")),
@@ -164,31 +165,31 @@ fn a_blank_entry_is_skipped_with_a_warning() {
         (OFAC_XML, OFAC_XML.replace("</sdnList>", "<sdnEntry/></sdnList>")),
     ] {
         let list = read_list(text.as_bytes()).unwrap();
-        assert_eq!(list.entries, read_list(whole.as_bytes()).unwrap().entries);
+        assert_eq!(list.entries, read_list(original.as_bytes()).unwrap().entries);
         assert!(list.warnings[0].contains("no name and no identifier: 1;"), "{text}");
     }
 }
 
 #[test]
-fn a_foreign_layout_gives_its_names_or_is_refused() {
+fn unknown_layout_is_rejected_unless_its_name_column_is_recognised() {
     let table = "type,caption,imo,risk,aliases\nORGANIZATION,Zarvenko LLC,IMO5000001,sanction,Zarvo\n";
     assert_eq!(score(&index(table), "Zarvenko LLC"), Some(100));
     let table = table.replace("caption", "label");
     for bytes in [workbook(&["Name\nBrellik", &table]), table.into_bytes()] {
-        assert!(matches!(read_list(&bytes), Err(ListError::UnreadNames(why)) if why.contains("\"label\"")));
+        assert!(matches!(read_list(&bytes), Err(ListError::UnreadNames(reason)) if reason.contains("\"label\"")));
         assert!(read_stored_lists(&[("list", &bytes)]).is_ok());
     }
 }
 
 /// Returns a workbook with one entry, whose second column contains `cell`.
-fn with_cell(header: &str, cell: &str) -> Vec<u8> {
-    let text = |at: &str, text: &str| format!(r#"<c r="{at}" t="inlineStr"><is><t>{text}</t></is></c>"#);
+fn workbook_with_cell(header: &str, cell: &str) -> Vec<u8> {
+    let text = |cell_ref: &str, text: &str| format!(r#"<c r="{cell_ref}" t="inlineStr"><is><t>{text}</t></is></c>"#);
     let (header, name) = (text("A1", "Name") + &text("B1", header), text("A2", "Zarvenko"));
     workbook_of_xml(&[format!(r#"<row r="1">{header}</row><row r="2">{name}<c r="B2" {cell}</c></row>"#).into_bytes()])
 }
 
 #[test]
-fn a_screened_cell_that_has_lost_its_value_is_refused() {
+fn unreadable_name_or_identifier_cell_is_rejected() {
     for cell in [
         "><f>C2</f>",
         "><f>C2</f><v/>",
@@ -198,7 +199,7 @@ fn a_screened_cell_that_has_lost_its_value_is_refused() {
         "s='3'><v>43832</v>",
     ] {
         for header in ["Company", "Alias", "VAT"] {
-            let bytes = with_cell(header, cell);
+            let bytes = workbook_with_cell(header, cell);
             let error = read_list(&bytes).unwrap_err().to_string();
             assert!(
                 error.starts_with(&format!("line 2: sheet \"S1\", column \"{header}\"")),
@@ -206,9 +207,9 @@ fn a_screened_cell_that_has_lost_its_value_is_refused() {
             );
             assert_eq!(read_stored_lists(&[("list", &bytes)]).unwrap()[0].1.warnings, [error]);
         }
-        assert_eq!(read_list(&with_cell("Date", cell)).unwrap().warnings, [""; 0]);
+        assert_eq!(read_list(&workbook_with_cell("Date", cell)).unwrap().warnings, [""; 0]);
     }
-    assert!(read_list(&with_cell("Alias", "t='str'><f>C2</f><v></v>")).is_ok());
+    assert!(read_list(&workbook_with_cell("Alias", "t='str'><f>C2</f><v></v>")).is_ok());
     assert!(matches!(
         read_list(b"Name,VAT\n#N/A,DE123\n"),
         Err(ListError::Row { line: 2, .. })
@@ -216,21 +217,26 @@ fn a_screened_cell_that_has_lost_its_value_is_refused() {
 }
 
 #[test]
-fn a_number_is_read_as_the_workbook_displays_it() {
+fn workbook_number_format_is_applied() {
     for (style, value) in [
         (0, "270000011"),
         (1, "0270000011"),
         (2, "BE0270000011"),
         (4, "270000011"),
     ] {
-        let list = read_list(&with_cell("VAT", &format!("s='{style}'><v>270000011</v>"))).unwrap();
+        let list = read_list(&workbook_with_cell("VAT", &format!("s='{style}'><v>270000011</v>"))).unwrap();
         assert_eq!(list.entries[0].identifiers[0].value, value);
     }
-    assert!(read_list(&with_cell("VAT", "><v>9.13E+17</v>")).unwrap().warnings[0].contains("over 15 digits"));
+    assert!(
+        read_list(&workbook_with_cell("VAT", "><v>9.13E+17</v>"))
+            .unwrap()
+            .warnings[0]
+            .contains("over 15 digits")
+    );
 }
 
 #[test]
-fn any_mix_of_separators_is_read() {
+fn any_mix_of_separators_parses() {
     let pieces = [
         "(", ")", "（", "）", ",", "、", " ", "/", ";", " or ", " and ", " aka ", "Ltd", "Zarvo", "ЖЖ", "1234567", "٣",
         ".", "株", ":",

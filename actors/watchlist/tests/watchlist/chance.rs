@@ -2,7 +2,7 @@
 
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, ListError, read_list, threshold_curve};
 
-fn official(name: &str, kind: &str) -> Index {
+fn official_list_index(name: &str, kind: &str) -> Index {
     let text = format!(
         "id,schema,name,aliases,countries,identifiers\n1,{kind},{name},,RUSSIAN FEDERATION,770123;7700000016;IMO9000003\n"
     );
@@ -10,7 +10,7 @@ fn official(name: &str, kind: &str) -> Index {
 }
 
 #[test]
-fn a_chance_match_needs_a_shared_detail_a_lower_threshold_or_a_short_local_list() {
+fn chance_match_needs_shared_detail_or_lower_threshold_or_short_list() {
     for (declared, listed, kind) in [
         ("Zarko", "Zarvo", "Company"),
         ("Sarwo GmbH", "OOO Zarvo", "Company"),
@@ -19,7 +19,7 @@ fn a_chance_match_needs_a_shared_detail_a_lower_threshold_or_a_short_local_list(
         ("Zarvenka Systems", "Zarvenko", "Company"),
         ("Silver Falcon Systems", "Silver Falcon LLC", "Company"),
     ] {
-        let index = official(listed, kind);
+        let index = official_list_index(listed, kind);
         let hits = |details: &[&str]| index.check_party(declared, details, DEFAULT_THRESHOLD).unwrap();
         assert_eq!(hits(&["1 Dock Road, Santos", "BR"]), [], "{declared}");
         for (detail, reason) in [
@@ -42,7 +42,7 @@ fn a_chance_match_needs_a_shared_detail_a_lower_threshold_or_a_short_local_list(
 }
 
 #[test]
-fn the_listed_name_or_a_rare_word_is_a_hit_from_any_country() {
+fn exact_name_or_rare_word_matches_regardless_of_country() {
     for (declared, listed) in [
         ("QXZ", "QXZ LLC"),
         ("Falcon Ltd", "OOO Falcon"),
@@ -54,7 +54,7 @@ fn the_listed_name_or_a_rare_word_is_a_hit_from_any_country() {
         ("Brellik Trading", "Brellik"),
         ("Example GmbH c/o Silver Falcon", "Silver Falcon LLC"),
     ] {
-        let index = official(listed, "Company");
+        let index = official_list_index(listed, "Company");
         assert_eq!(
             index.check_party(declared, &["BR"], DEFAULT_THRESHOLD).unwrap().len(),
             1,
@@ -64,8 +64,8 @@ fn the_listed_name_or_a_rare_word_is_a_hit_from_any_country() {
 }
 
 #[test]
-fn a_long_identifier_is_found_inside_a_text() {
-    let index = official("Zarvo", "Company");
+fn long_identifier_is_found_in_free_text() {
+    let index = official_list_index("Zarvo", "Company");
     for (text, hits) in [
         ("Dock Road 1, INN:7700000016", 1),
         ("7700000016 12 pumps", 1),
@@ -78,23 +78,23 @@ fn a_long_identifier_is_found_inside_a_text() {
 }
 
 #[test]
-fn the_curve_gives_hits_and_recall_at_each_threshold() {
-    let index = official("Zarvenko Brellik", "Company");
+fn curve_reports_hit_rate_and_recall_per_threshold() {
+    let index = official_list_index("Zarvenko Brellik", "Company");
     let curve = threshold_curve(
         &index,
         b"Zarvenko Brellik\nZarvenka Brellik\n\nHonest Cocoa\nExample Tiles\n",
     )
     .unwrap();
-    let at = |threshold| {
+    let point_at = |threshold| {
         let point = curve.iter().find(|point| point.threshold == threshold).unwrap();
         (
             point.hits_per_1000,
             [point.recall_wrapped, point.recall_misspelt, point.recall_in_sentence],
         )
     };
-    assert_eq!(at(70), (500.0, [None, Some(1.0), Some(1.0)]));
-    assert_eq!(at(80), (500.0, [None, Some(1.0), Some(0.0)]));
-    assert_eq!(at(90), (250.0, [None, Some(0.0), Some(0.0)]));
+    assert_eq!(point_at(70), (500.0, [None, Some(1.0), Some(1.0)]));
+    assert_eq!(point_at(80), (500.0, [None, Some(1.0), Some(0.0)]));
+    assert_eq!(point_at(90), (250.0, [None, Some(0.0), Some(0.0)]));
     assert_eq!(threshold_curve(&index, b"\n"), Err(ListError::Empty));
     assert!(matches!(
         threshold_curve(&index, &[b'x'; 1_001]),
@@ -103,8 +103,8 @@ fn the_curve_gives_hits_and_recall_at_each_threshold() {
 }
 
 #[test]
-fn a_short_word_after_a_long_legal_form_is_part_of_the_name() {
-    let index = official(
+fn short_word_after_long_legal_form_is_part_of_the_name() {
+    let index = official_list_index(
         "Obshchestvo s ogranichennoy otvetstvennostyu QXZ Tekhnologii",
         "Company",
     );

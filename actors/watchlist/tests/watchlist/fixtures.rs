@@ -78,16 +78,17 @@ pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
 }
 
 pub(crate) fn workbook_of_xml(sheets: &[Vec<u8>]) -> Vec<u8> {
-    const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    const RELATIONSHIPS_NS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let mut add = |name: &str, content: &[u8]| {
         zip.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
         zip.write_all(content).unwrap();
     };
-    let (mut listed, mut related) = (String::new(), String::new());
+    let (mut sheet_elements, mut relationships) = (String::new(), String::new());
     for (rows, n) in sheets.iter().zip(1..) {
-        listed += &format!(r#"<sheet name="S{n}" sheetId="{n}" r:id="r{n}"/>"#);
-        related += &format!(r#"<Relationship Id="r{n}" Type="{TYPES}/worksheet" Target="worksheets/{n}.xml"/>"#);
+        sheet_elements += &format!(r#"<sheet name="S{n}" sheetId="{n}" r:id="r{n}"/>"#);
+        relationships +=
+            &format!(r#"<Relationship Id="r{n}" Type="{RELATIONSHIPS_NS}/worksheet" Target="worksheets/{n}.xml"/>"#);
         let sheet = [b"<worksheet><sheetData>", rows.as_slice(), b"</sheetData></worksheet>"].concat();
         add(&format!("xl/worksheets/{n}.xml"), &sheet);
     }
@@ -97,18 +98,18 @@ pub(crate) fn workbook_of_xml(sheets: &[Vec<u8>]) -> Vec<u8> {
         <numFmt numFmtId="165" formatCode="&quot;BE&quot;0000\.000\.000"/></numFmts>
         <cellXfs><xf numFmtId="0"/><xf numFmtId="164"/><xf numFmtId="165"/><xf numFmtId="14"/><xf numFmtId="4"/></cellXfs></styleSheet>"#,
     );
-    let main = format!(r#"<Relationship Id="r" Type="{TYPES}/officeDocument" Target="xl/workbook.xml"/>"#);
+    let main = format!(r#"<Relationship Id="r" Type="{RELATIONSHIPS_NS}/officeDocument" Target="xl/workbook.xml"/>"#);
     add(
         "_rels/.rels",
         format!("<Relationships>{main}</Relationships>").as_bytes(),
     );
     add(
         "xl/_rels/workbook.xml.rels",
-        format!("<Relationships>{related}</Relationships>").as_bytes(),
+        format!("<Relationships>{relationships}</Relationships>").as_bytes(),
     );
     add(
         "xl/workbook.xml",
-        format!(r#"<workbook xmlns:r="{TYPES}"><sheets>{listed}</sheets></workbook>"#).as_bytes(),
+        format!(r#"<workbook xmlns:r="{RELATIONSHIPS_NS}"><sheets>{sheet_elements}</sheets></workbook>"#).as_bytes(),
     );
     zip.finish().unwrap().into_inner()
 }

@@ -25,21 +25,21 @@ fn mutate(bytes: &[u8], random: &mut Random) -> Vec<u8> {
     ];
     let mut bytes = bytes.to_vec();
     for _ in 0..=random.below(4) {
-        let at = random.below(bytes.len() + 1);
-        let end = (at + random.below(30)).min(bytes.len());
+        let start = random.below(bytes.len() + 1);
+        let end = (start + random.below(30)).min(bytes.len());
         let (range, new) = match random.below(8) {
-            0 => (at..bytes.len(), Vec::new()),
-            1 | 2 => (at..end, Vec::new()),
-            3 => (at..at, bytes[at..end].repeat(random.below(20))),
-            4 => (at..end.min(at + 1), vec![random.below(256) as u8]),
-            _ => (at..at, random.pick(&INSERTS).as_bytes().to_vec()),
+            0 => (start..bytes.len(), Vec::new()),
+            1 | 2 => (start..end, Vec::new()),
+            3 => (start..start, bytes[start..end].repeat(random.below(20))),
+            4 => (start..end.min(start + 1), vec![random.below(256) as u8]),
+            _ => (start..start, random.pick(&INSERTS).as_bytes().to_vec()),
         };
         bytes.splice(range, new);
     }
     bytes
 }
 
-fn exercise(bytes: &[u8]) {
+fn parse_and_query(bytes: &[u8]) {
     let _ = evaluate_pairs(bytes, 70);
     let _ = read_lists(&[("sdn.csv", OFAC_CSV.as_bytes()), ("other", bytes)]);
     if let Ok(list) = read_list(bytes) {
@@ -73,7 +73,7 @@ fn mutated_files_never_cause_a_panic() {
     ];
     let workbook = workbook(&["Name,IMO\nQuillon,9000003"]);
     for bytes in texts.map(str::as_bytes).into_iter().chain([workbook.as_slice()]) {
-        (0..120).for_each(|_| exercise(&mutate(bytes, &mut random)));
+        (0..120).for_each(|_| parse_and_query(&mutate(bytes, &mut random)));
     }
 }
 
@@ -81,7 +81,7 @@ fn mutated_files_never_cause_a_panic() {
 fn mutated_sheets_in_a_valid_archive_never_cause_a_panic() {
     let mut random = Random(2);
     let rows = br#"<row r="1"><c r="A1" t="inlineStr"><is><t>IMO</t></is></c></row><row r="2"><c r="A2"><v>9000003</v></c><c r="B2" t="s"><v>0</v></c></row>"#;
-    (0..400).for_each(|_| exercise(&workbook_of_xml(&[mutate(rows, &mut random)])));
+    (0..400).for_each(|_| parse_and_query(&workbook_of_xml(&[mutate(rows, &mut random)])));
 }
 
 #[test]

@@ -96,7 +96,7 @@ fn variants_of_a_name_are_hits() {
 }
 
 #[test]
-fn legal_forms_in_other_scripts_cost_as_little_as_latin_ones() {
+fn non_latin_legal_forms_score_like_latin_ones() {
     for (listed, queries) in [
         ("주식회사 한빛정밀", "㈜한빛정밀|(주)한빛정밀|한빛정밀|한빛정밀(주)"),
         ("株式会社北斗精機", "(株)北斗精機|北斗精機（株）|㈱北斗精機|北斗精機"),
@@ -116,7 +116,7 @@ fn legal_forms_in_other_scripts_cost_as_little_as_latin_ones() {
 }
 
 #[test]
-fn names_that_share_only_a_part_are_not_hits() {
+fn partially_overlapping_names_do_not_match() {
     for (query, listed, kind) in [
         ("Zarvenko Shipping Ltd", "Brellik Shipping Ltd", Organisation),
         ("Zarvenko Oil", "Zarvenko Gas", Organisation),
@@ -159,7 +159,7 @@ fn names_that_share_only_a_part_are_not_hits() {
 }
 
 #[test]
-fn a_street_or_a_contact_is_not_a_party_with_a_one_word_name() {
+fn street_or_contact_does_not_match_a_one_word_name() {
     let index = Index::new(vec![
         read_list(b"Name\nVictoria\nMaria\nOOO Zarvo\nZarvenkobrellik\nMirko Tolvane\n").unwrap(),
     ]);
@@ -184,7 +184,7 @@ fn a_street_or_a_contact_is_not_a_party_with_a_one_word_name() {
 }
 
 #[test]
-fn a_goods_description_hits_a_party_that_it_names_and_not_one_that_is_named_after_goods() {
+fn goods_description_matches_party_names_but_not_commodity_words() {
     let list = "Name,Type\nZarvenko Shipping LLC,company\nOOO Zarvo,company\nGranite LLC,company\nGolden Wheat,vessel\n\
                 Brellik Frozen Herring Fillets,company\nMirko Tolvane,person\n";
     let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
@@ -204,7 +204,7 @@ fn a_goods_description_hits_a_party_that_it_names_and_not_one_that_is_named_afte
 }
 
 #[test]
-fn each_name_in_a_cell_of_a_local_list_is_found() {
+fn local_list_splits_multi_name_cells() {
     let list = |row: &str| read_list(format!("Name,Aliases,Type\n{row}\n").as_bytes()).unwrap();
     for row in [
         "Brellik,\"Vantek Oil, #, Quillon Gas\",",
@@ -239,30 +239,30 @@ fn each_name_in_a_cell_of_a_local_list_is_found() {
 }
 
 #[test]
-fn a_vessel_is_found_with_a_prefix_a_voyage_or_a_former_name_and_its_sister_ship_is_not() {
+fn vessel_name_variants_match_but_sister_ships_do_not() {
     let list = "Name,Type\nQuillon Star,vessel\nZarvo,vessel\nM/T Brellik 7,vessel\nKorvath,company\n";
     let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
     let found = |text: &str| Vec::from_iter(index.check_vessel(text).unwrap().iter().map(|hit| hit.matched));
-    let forms = "#|M/V #|M.V.#|mv. \"#\"|MOTOR VESSEL #|S/S #|т/х «#»|# MV|# (20417)|# 20417|# 042W|#/12|#-0FL4KE1MA|# V.12|\
+    let templates = "#|M/V #|M.V.#|mv. \"#\"|MOTOR VESSEL #|S/S #|т/х «#»|# MV|# (20417)|# 20417|# 042W|#/12|#-0FL4KE1MA|# V.12|\
         # VOY NO. 7|# 12 W|042W #|V.42 #|# (EX DAWN)|# EX-DAWN|DAWN (EX #)|M/V DAWN EX M/V # V042|DAWN f/k/a #|# IMO 9000015";
     for (name, listed) in [
         ("QUILLON STAR", "Quillon Star"),
         ("ZARVO", "Zarvo"),
         ("BRELLIK VII", "M/T Brellik 7"),
     ] {
-        for text in forms.split('|').map(|form| form.replace('#', name)) {
+        for text in templates.split('|').map(|template| template.replace('#', name)) {
             assert_eq!(found(&text), [listed], "{text}");
         }
     }
-    let others = "QUILLON STAR II|QUILLON STAR 2 042W|QUILLON STAR V|NEW QUILLON STAR|QUILLON STARS|STAR QUILLON|AS ZARVO|\
+    let non_matching = "QUILLON STAR II|QUILLON STAR 2 042W|QUILLON STAR V|NEW QUILLON STAR|QUILLON STARS|STAR QUILLON|AS ZARVO|\
         AL ZARVO|ZARVO EXPRESS 042W|BRELLIK|BRELLIK 8|M/V KORVATH|M/V|EX";
-    for text in others.split('|') {
+    for text in non_matching.split('|') {
         assert!(found(text).is_empty(), "{text}");
     }
 }
 
 #[test]
-fn two_rare_words_of_a_company_are_a_hit_below_the_default_threshold() {
+fn two_shared_rare_words_match_a_company_below_the_default_threshold() {
     let list = "Name,Type\nJSC Concern Korvath-Brellik,company\nZarvenko Quillon Heavy Pump Works,company\n\
         Golden Eagle Oil,company\nMirko Andrev Tolvane,person\n";
     let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
@@ -285,7 +285,7 @@ fn two_rare_words_of_a_company_are_a_hit_below_the_default_threshold() {
 }
 
 #[test]
-fn a_name_is_found_with_one_word_cut_off_and_another_without_some_vowels() {
+fn name_matches_with_truncated_word_and_omitted_vowels() {
     for (declared, listed) in [
         ("Zarvenko Precis Machnry", "Zarvenko Precision Machinery"),
         ("Zarvo Industr Equpmnt", "Zarvo Industrial Equipment LLC"),
@@ -308,7 +308,7 @@ fn a_name_is_found_with_one_word_cut_off_and_another_without_some_vowels() {
 
 /// Changing this score needs a new `MATCHER_VERSION`.
 #[test]
-fn the_reason_accounts_for_every_lost_point() {
+fn reason_explains_every_deduction() {
     let found = compare_names("Sarwenko Shipping Group", "ZARVENKO SHIPPING LLC", Organisation).unwrap();
     let reason = r#""sarwenko" sounds like "zarvenko" (-5); "group" is not in the listed name (-12); legal form none, listed "llc" (-2)"#;
     assert_eq!((found.score, found.reason.as_str()), (81, reason));
@@ -332,7 +332,7 @@ fn identifiers_match_exactly_and_weak_aliases_score_less() {
 }
 
 #[test]
-fn a_name_is_found_at_any_place_of_a_long_text() {
+fn name_is_found_anywhere_in_a_long_text() {
     let index = Index::new(vec![read_list(b"Name\nZarvenko Shipping LLC\n").unwrap()]);
     for before in 0..70 {
         let text = format!(
@@ -356,7 +356,7 @@ fn random_name(random: &mut Random) -> String {
 }
 
 #[test]
-fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
+fn index_agrees_with_exhaustive_search() {
     let mut random = Random(7);
     let mut text = "Name,Kind,Weak aliases\n".to_owned();
     for _ in 0..200 {
@@ -385,7 +385,7 @@ fn the_index_finds_exactly_what_an_exhaustive_search_finds() {
 }
 
 #[test]
-fn every_listed_name_finds_itself_with_a_full_score() {
+fn every_name_scores_100_against_itself() {
     let mut random = Random(11);
     for _ in 0..3_000 {
         let name = random_name(&mut random);

@@ -106,7 +106,7 @@ fn official_formats_are_detected_with_their_dates_aliases_and_identifiers() {
 }
 
 #[test]
-fn the_us_screening_list_gives_aliases_numbers_and_names_without_the_successor_clause() {
+fn us_screening_list_is_parsed_without_successor_clauses() {
     assert_eq!(
         summary(&read(US_CSV)),
         [
@@ -117,7 +117,7 @@ fn the_us_screening_list_gives_aliases_numbers_and_names_without_the_successor_c
 }
 
 #[test]
-fn addresses_and_countries_are_kept_once() {
+fn addresses_and_countries_are_deduplicated() {
     let address =
         "<addressList><address><address1>1 Dock Road</address1><country>Utopia</country></address></addressList>";
     for (text, address, country) in [
@@ -143,7 +143,7 @@ fn addresses_and_countries_are_kept_once() {
 }
 
 #[test]
-fn other_files_of_ofac_are_named() {
+fn errors_identify_unsupported_ofac_files() {
     assert!(
         error("9001,11,\"1 Dock Road\",\"Santos\",\"Brazil\",-0- \n")
             .contains("address file (add.csv), which is not needed")
@@ -153,7 +153,7 @@ fn other_files_of_ofac_are_named() {
 }
 
 #[test]
-fn a_number_that_was_written_as_a_quantity_is_the_same_identifier() {
+fn number_formatting_is_stripped_from_identifiers() {
     for number in [
         "9000003.0",
         "9000003,00",
@@ -170,7 +170,7 @@ fn a_number_that_was_written_as_a_quantity_is_the_same_identifier() {
 }
 
 #[test]
-fn a_plain_list_reads_the_same_in_every_encoding_and_with_every_separator() {
+fn plain_list_parses_identically_across_encodings_and_separators() {
     let expected = [
         "line 2 organisation: Zärvenko, Sons|Zarvo|Brellik|Eori DE123|fraud",
         "line 3 vessel: Quillon Star|Imo 9000003",
@@ -193,17 +193,17 @@ fn a_plain_list_reads_the_same_in_every_encoding_and_with_every_separator() {
             .encode_utf16()
             .flat_map(u16::to_le_bytes)
             .collect();
-        let western: Vec<u8> = text.chars().map(|c| c as u8).collect();
-        for bytes in [text.as_bytes(), &utf16, &western] {
+        let windows_1252: Vec<u8> = text.chars().map(|c| c as u8).collect();
+        for bytes in [text.as_bytes(), &utf16, &windows_1252] {
             assert_eq!(summary(&read_list(bytes).unwrap()), expected, "{text}");
         }
-        assert!(read_list(&western).unwrap().warnings[0].contains("Windows-1252"));
+        assert!(read_list(&windows_1252).unwrap().warnings[0].contains("Windows-1252"));
     }
     assert!(error(b"Name\n\xc7\xe0\xf0\xe2\xe5\xed\xea\xee\n").contains("save it as UTF-8"));
 }
 
 #[test]
-fn a_plain_list_may_have_a_title_a_single_column_or_a_kind_column() {
+fn plain_list_supports_title_row_single_column_and_kind_column() {
     assert_eq!(
         summary(&read("Tip-offs\n\nNAME\nZarvenko, Inc.")),
         ["line 4 party: Zarvenko, Inc."]
@@ -231,7 +231,7 @@ fn ignored_columns_skipped_rows_and_malformed_numbers_are_reported() {
 }
 
 #[test]
-fn a_name_that_may_be_a_total_or_has_colour_codes_is_reported() {
+fn total_rows_and_colour_codes_produce_warnings() {
     assert!(read("Name\nZarvenko\nTotal\n").warnings[0].contains("if it is a total"));
     assert!(read("Name\n\u{1b}[31mZarvenko\u{1b}[0m\n").warnings[0].contains("colour codes"));
 }
@@ -253,7 +253,7 @@ fn every_sheet_of_a_workbook_is_read() {
 }
 
 #[test]
-fn the_digest_is_the_sha256_of_the_bytes() {
+fn digest_is_sha256_of_the_file() {
     assert_eq!(
         read("Name\nZarvenko\n").sha256,
         "bbd47ceb79ebff07b1fcc640c03b4a56d9b9231d0b755a81669bb3461eb63dfe"
@@ -261,7 +261,7 @@ fn the_digest_is_the_sha256_of_the_bytes() {
 }
 
 #[test]
-fn empty_foreign_and_oversized_files_are_errors_that_name_the_cause() {
+fn empty_unsupported_and_oversized_files_fail_with_a_cause() {
     for text in [
         "",
         " \r\n",
@@ -293,14 +293,14 @@ fn empty_foreign_and_oversized_files_are_errors_that_name_the_cause() {
 }
 
 #[test]
-fn no_truncation_of_an_official_file_goes_unnoticed() {
+fn truncated_official_files_are_always_detected() {
     for text in [OFAC_CSV, OFAC_XML, UN_XML, EU_XML, EU_CSV, OPEN_SANCTIONS] {
-        let whole = [read(text)];
+        let complete = [read(text)];
         for length in 0..text.len() {
-            if let Ok(cut) = read_list(&text.as_bytes()[..length]) {
-                let warned = cut.truncation_warning().is_some();
+            if let Ok(truncated) = read_list(&text.as_bytes()[..length]) {
+                let warned = truncated.truncation_warning().is_some();
                 assert!(
-                    warned || suspicious_shrinkage(&whole, &[cut]).is_some(),
+                    warned || suspicious_shrinkage(&complete, &[truncated]).is_some(),
                     "{length} bytes of {text}"
                 );
             }
@@ -310,7 +310,7 @@ fn no_truncation_of_an_official_file_goes_unnoticed() {
 }
 
 #[test]
-fn losing_more_than_a_tenth_is_suspicious() {
+fn shrinking_by_over_ten_percent_is_suspicious() {
     let list = |entries: usize| [read(&format!("Name\n{}", "Zarvenko\n".repeat(entries)))];
     assert_eq!(suspicious_shrinkage(&list(100), &list(90)), None);
     assert_eq!(suspicious_shrinkage(&list(100), &list(200)), None);
@@ -319,7 +319,7 @@ fn losing_more_than_a_tenth_is_suspicious() {
 
     // A large file does not hide the loss in a small one.
     let [large] = list(1000);
-    let (whole, mut cut) = (read(UN_XML), read(UN_XML));
-    cut.entries.pop();
-    assert!(suspicious_shrinkage(&[large.clone(), whole], &[large, cut]).is_some());
+    let (complete, mut truncated) = (read(UN_XML), read(UN_XML));
+    truncated.entries.pop();
+    assert!(suspicious_shrinkage(&[large.clone(), complete], &[large, truncated]).is_some());
 }

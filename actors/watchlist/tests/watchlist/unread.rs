@@ -5,32 +5,32 @@ use portcullis_watchlist::{ListError, read_list, read_stored_lists};
 use crate::fixtures::*;
 
 /// Substrings that identify metadata columns and elements, which never contain a listed name.
-const DESCRIPTIVE: &str = "date type updated strength category quality seen dataset";
+const METADATA_FIELDS: &str = "date type updated strength category quality seen dataset";
 
 /// Returns whether parsing `modified` fails, changes the warnings, or yields a list that contains the injected `word`.
-fn is_used_or_reported(original: &[u8], planted: &[u8], word: &str) -> bool {
-    let known = read_list(original).unwrap().warnings;
-    read_list(planted).ok().is_none_or(|list| {
+fn is_used_or_reported(original: &[u8], modified: &[u8], word: &str) -> bool {
+    let original_warnings = read_list(original).unwrap().warnings;
+    read_list(modified).ok().is_none_or(|list| {
         let entries = format!("{:?}", list.entries).to_lowercase();
-        list.warnings != known || entries.contains(&word.to_lowercase())
+        list.warnings != original_warnings || entries.contains(&word.to_lowercase())
     })
 }
 
-fn is_descriptive(place: &str) -> bool {
-    let place = place.to_lowercase();
-    DESCRIPTIVE
+fn is_metadata_field(field: &str) -> bool {
+    let field = field.to_lowercase();
+    METADATA_FIELDS
         .split(' ')
         .chain(["schema", "count<", "logicalid"])
-        .any(|part| place.contains(part))
+        .any(|part| field.contains(part))
 }
 
-fn word(random: &mut Random) -> String {
+fn random_word(random: &mut Random) -> String {
     let letters = String::from_iter((0..8).map(|_| random.pick(&['K', 'A', 'V', 'O', 'R', 'I'])));
     format!("{letters}7")
 }
 
 #[test]
-fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
+fn name_in_any_table_cell_is_used_or_reported() {
     let mut random = Random(3);
     let local = "Name,Type,Aliases,EORI,Reason,Country\nZarvenko,company,Zarvo,DE123,fraud,DE\n";
     for (text, separator) in [
@@ -44,19 +44,26 @@ fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
         let reader = reader.has_headers(false).flexible(true).delimiter(separator as u8);
         let records = reader.from_reader(text.as_bytes()).into_records();
         let rows = Vec::from_iter(records.map(|row| Vec::from_iter(row.unwrap().iter().map(str::to_owned))));
-        let top = usize::from(text == UK_CSV);
-        let width = rows[top].len();
+        let header_row = usize::from(text == UK_CSV);
+        let width = rows[header_row].len();
         // Inject into each existing column, then into an extra column with an unknown, duplicate or empty header.
-        let further = ["Owner", "Other spellings", "", &rows[top][width / 2], "Name"].map(|title| (width, title));
-        let places = rows[top].iter().map(String::as_str).enumerate().chain(further);
-        for (column, title) in places.filter(|(_, title)| !is_descriptive(title)) {
-            let (word, mut planted) = (word(&mut random), rows.clone());
+        let extra_columns =
+            ["Owner", "Other spellings", "", &rows[header_row][width / 2], "Name"].map(|title| (width, title));
+        let targets = rows[header_row]
+            .iter()
+            .map(String::as_str)
+            .enumerate()
+            .chain(extra_columns);
+        for (column, title) in targets.filter(|(_, title)| !is_metadata_field(title)) {
+            let (word, mut modified) = (random_word(&mut random), rows.clone());
             if column == width {
-                planted[top..].iter_mut().for_each(|row| row.push(String::new()));
-                planted[top][column] = title.to_owned();
+                modified[header_row..]
+                    .iter_mut()
+                    .for_each(|row| row.push(String::new()));
+                modified[header_row][column] = title.to_owned();
             }
-            planted[top + 1 + random.below(rows.len() - top - 1)][column].clone_from(&word);
-            let lines = planted.iter().map(|row| {
+            modified[header_row + 1 + random.below(rows.len() - header_row - 1)][column].clone_from(&word);
+            let lines = modified.iter().map(|row| {
                 let cells = row.iter().map(|cell| format!("\"{}\"", cell.replace('"', "\"\"")));
                 Vec::from_iter(cells).join(&separator.to_string()) + "\n"
             });
@@ -66,7 +73,7 @@ fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
                 "{title}: {csv}"
             );
             if text == local {
-                let sheet = Vec::from_iter(planted.iter().map(|row| row.join(","))).join("\n");
+                let sheet = Vec::from_iter(modified.iter().map(|row| row.join(","))).join("\n");
                 assert!(
                     is_used_or_reported(&workbook(&[local]), &workbook(&[&sheet]), &word),
                     "{sheet}"
@@ -74,29 +81,30 @@ fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
             }
         }
     }
-    for planted in [
+    for modified in [
         workbook(&["Kavori\nName\nZarvenko"]),
         workbook(&["Name\nZarvenko,Kavori"]),
         b"Kavori\nName\nZarvenko\n".to_vec(),
     ] {
-        assert!(is_used_or_reported(b"Name\nZarvenko\n", &planted, "Kavori"));
+        assert!(is_used_or_reported(b"Name\nZarvenko\n", &modified, "Kavori"));
     }
 }
 
 #[test]
-fn a_name_in_a_further_or_repeated_element_is_used_or_reported() {
+fn name_in_unknown_or_repeated_element_is_used_or_reported() {
     let mut random = Random(5);
     for text in [OFAC_XML, UN_XML, EU_XML, UK_XML] {
-        for (at, _) in text.match_indices("</") {
-            let (word, end) = (word(&mut random), at + text[at..].find('>').unwrap() + 1);
-            let name = &text[at + 2..end - 1];
-            let mut plants = vec![(at, "Other")];
-            plants.extend((name.to_lowercase().contains("name") && !is_descriptive(name)).then_some((end, name)));
-            for (at, name) in plants {
-                let planted = format!("{}<{name}>{word}</{name}>{}", &text[..at], &text[at..]);
+        for (offset, _) in text.match_indices("</") {
+            let (word, end) = (random_word(&mut random), offset + text[offset..].find('>').unwrap() + 1);
+            let name = &text[offset + 2..end - 1];
+            let mut injections = vec![(offset, "Other")];
+            injections
+                .extend((name.to_lowercase().contains("name") && !is_metadata_field(name)).then_some((end, name)));
+            for (offset, name) in injections {
+                let modified = format!("{}<{name}>{word}</{name}>{}", &text[..offset], &text[offset..]);
                 assert!(
-                    is_used_or_reported(text.as_bytes(), planted.as_bytes(), &word),
-                    "{planted}"
+                    is_used_or_reported(text.as_bytes(), modified.as_bytes(), &word),
+                    "{modified}"
                 );
             }
         }

@@ -5,59 +5,65 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Active, Kind, any};
+use super::{ActiveFault, Kind, random_node};
 use crate::world::World;
 
 const HOUR_MS: i64 = 3_600_000;
 
-pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
+pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
     // Only a minority may be skewed, or the cluster could not determine the correct time.
-    let wrong = world.slots.values().filter(|slot| slot.machine.skew() != 0).count();
-    if (wrong + 1) * 2 >= world.members().len() {
+    let skewed_count = world.slots.values().filter(|slot| slot.machine.skew() != 0).count();
+    if (skewed_count + 1) * 2 >= world.members().len() {
         return None;
     }
     let sign = if rng.random() { 1 } else { -1 };
-    let (victim, moves) = match kind {
-        Kind::ClockAhead => (any(world, rng)?, Moves::To(HOUR_MS)),
-        Kind::ClockBehind => (any(world, rng)?, Moves::To(-HOUR_MS)),
-        Kind::LeaderClock => (world.leader()?, Moves::To(sign * rng.random_range(3_000..120_000))),
-        Kind::ClockSteps => (any(world, rng)?, Moves::Steps(rng.random_range(500..8_000))),
-        Kind::ClockDrifts => (any(world, rng)?, Moves::Drifts),
+    let (victim, pattern) = match kind {
+        Kind::ClockAhead => (random_node(world, rng)?, SkewPattern::Fixed(HOUR_MS)),
+        Kind::ClockBehind => (random_node(world, rng)?, SkewPattern::Fixed(-HOUR_MS)),
+        Kind::LeaderClock => (
+            world.leader()?,
+            SkewPattern::Fixed(sign * rng.random_range(3_000..120_000)),
+        ),
+        Kind::ClockSteps => (
+            random_node(world, rng)?,
+            SkewPattern::Oscillating(rng.random_range(500..8_000)),
+        ),
+        Kind::ClockDrifts => (random_node(world, rng)?, SkewPattern::Drifting),
         _ => return None,
     };
     Some(Box::new(Skew {
         victim,
-        moves,
-        largest: 0,
+        pattern,
+        max_skew_ms: 0,
     }))
 }
 
-enum Moves {
-    To(i64),
-    Steps(i64),
-    Drifts,
+enum SkewPattern {
+    Fixed(i64),
+    Oscillating(i64),
+    Drifting,
 }
 
 struct Skew {
     victim: u64,
-    moves: Moves,
-    largest: i64,
+    pattern: SkewPattern,
+    max_skew_ms: i64,
 }
 
-impl Active for Skew {
-    fn tick(&mut self, world: &mut World, since: Duration) {
-        let since = since.as_millis() as i64;
-        let skew = match self.moves {
-            Moves::To(skew) => skew,
-            Moves::Steps(size) => match since / 700 % 3 {
+impl ActiveFault for Skew {
+    fn tick(&mut self, world: &mut World, elapsed: Duration) {
+        let elapsed = elapsed.as_millis() as i64;
+        let skew = match self.pattern {
+            SkewPattern::Fixed(skew) => skew,
+            SkewPattern::Oscillating(size) => match elapsed / 700 % 3 {
                 0 => size,
                 1 => -size,
                 _ => 0,
             },
-            Moves::Drifts => since / 10,
+            SkewPattern::Drifting => elapsed / 10,
         };
         if world.slot(self.victim).machine.consensus().is_some() {
-            self.largest = self.largest.max(skew.abs());
+            self.max_skew_ms = self.max_skew_ms.max(skew.abs());
         }
         world.slot(self.victim).machine.set_skew(skew);
     }
@@ -66,7 +72,7 @@ impl Active for Skew {
         world.slot(self.victim).machine.set_skew(0);
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (self.largest > 0).then(|| format!("node {} was up to {} ms off", self.victim, self.largest))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (self.max_skew_ms > 0).then(|| format!("node {} was up to {} ms off", self.victim, self.max_skew_ms))
     }
 }

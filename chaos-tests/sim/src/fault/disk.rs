@@ -10,113 +10,113 @@ use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;
 
 use super::membership::Replacement;
-use super::{Active, Kind, any, may_spoil};
-use crate::machine::{Ended, fast};
+use super::{ActiveFault, Kind, can_lose_node_data, random_node};
+use crate::machine::{ProcessExit, healthy_disk_latency};
 use crate::world::World;
 
 const EIO: i32 = 5;
 /// How long to watch for a startup failure. A node that detects corruption fails immediately.
-const STARTS_WITHIN: Duration = Duration::from_secs(3);
+const STARTUP_FAILURE_WINDOW: Duration = Duration::from_secs(3);
 
-pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
-    let victim = any(world, rng)?;
-    let after = rng.random_range(0..30);
+pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
+    let victim = random_node(world, rng)?;
+    let calls_before_failure = rng.random_range(0..30);
     let disk = world.slot(victim).machine.disk.clone();
     match kind {
-        Kind::WriteFails => disk.fail_in(None, Call::Write, after, 1, EIO),
-        Kind::SyncFails => disk.fail(Call::Sync, after, EIO),
-        Kind::SyncFailsOnce => disk.fail_in(Some("raft"), Call::Sync, after, 1, EIO),
+        Kind::WriteFails => disk.fail_in(None, Call::Write, calls_before_failure, 1, EIO),
+        Kind::SyncFails => disk.fail(Call::Sync, calls_before_failure, EIO),
+        Kind::SyncFailsOnce => disk.fail_in(Some("raft"), Call::Sync, calls_before_failure, 1, EIO),
         // Restart the node, because startup does many reads and syncs directories.
         Kind::FolderSyncFails | Kind::ReadFails => {
             let call = match kind {
                 Kind::ReadFails => Call::Read,
                 _ => Call::SyncDir,
             };
-            disk.fail_in(None, call, after / 6, 1, EIO);
+            disk.fail_in(None, call, calls_before_failure / 6, 1, EIO);
             world.kill(victim);
             world.start(victim);
         }
         Kind::DiskFull => disk.limit(Some(disk.used() + rng.random_range(0..4_000))),
-        Kind::SlowDisk => return Some(Slow::begin(world, victim, 20, 330)),
-        Kind::StalledDisk => return Some(Slow::begin(world, victim, 1_000, 4_000)),
-        Kind::IndexLost | Kind::Leftovers => return changed_at_rest(world, kind, victim),
+        Kind::SlowDisk => return Some(SlowSyncs::begin(world, victim, 20, 330)),
+        Kind::StalledDisk => return Some(SlowSyncs::begin(world, victim, 1_000, 4_000)),
+        Kind::IndexLost | Kind::Leftovers => return begin_offline_change(world, kind, victim),
         Kind::StoreLost => return super::store::begin(world, victim),
-        Kind::LogDamaged => return Damaged::begin(world, victim, "raft", rng),
-        Kind::SnapshotDamaged => return Damaged::begin(world, victim, "snap", rng),
+        Kind::LogDamaged => return BitFlip::begin(world, victim, "raft", rng),
+        Kind::SnapshotDamaged => return BitFlip::begin(world, victim, "snap", rng),
         _ => return None,
     }
-    Some(Box::new(Failing {
+    Some(Box::new(IoErrors {
         victim,
-        before: disk.failed(),
+        failures_at_start: disk.failed(),
     }))
 }
 
 /// Makes disk calls fail.
-struct Failing {
+struct IoErrors {
     victim: u64,
-    before: u64,
+    failures_at_start: u64,
 }
 
-impl Active for Failing {
+impl ActiveFault for IoErrors {
     fn end(&mut self, world: &mut World) {
         world.slot(self.victim).machine.disk.heal();
     }
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
-        let failed = world.slot(self.victim).machine.disk.failed() - self.before;
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
+        let failed = world.slot(self.victim).machine.disk.failed() - self.failures_at_start;
         (failed > 0).then(|| format!("{failed} calls failed on node {}", self.victim))
     }
 }
 
 /// Adds latency to syncs.
-struct Slow {
+struct SlowSyncs {
     victim: u64,
-    before: u64,
-    after: Option<u64>,
+    syncs_at_start: u64,
+    syncs_at_end: Option<u64>,
 }
 
-impl Slow {
-    fn begin(world: &mut World, victim: u64, least_ms: u64, most_ms: u64) -> Box<dyn Active> {
+impl SlowSyncs {
+    fn begin(world: &mut World, victim: u64, min_ms: u64, max_ms: u64) -> Box<dyn ActiveFault> {
         let disk = &world.slot(victim).machine.disk;
         disk.set_latency(Latency {
-            least: Duration::from_millis(least_ms),
-            most: Duration::from_millis(most_ms),
+            least: Duration::from_millis(min_ms),
+            most: Duration::from_millis(max_ms),
         });
-        let before = disk.calls(Call::Sync);
+        let syncs_at_start = disk.calls(Call::Sync);
         Box::new(Self {
             victim,
-            before,
-            after: None,
+            syncs_at_start,
+            syncs_at_end: None,
         })
     }
 }
 
-impl Active for Slow {
+impl ActiveFault for SlowSyncs {
     fn end(&mut self, world: &mut World) {
         let disk = &world.slot(self.victim).machine.disk;
-        disk.set_latency(fast());
-        self.after = Some(disk.calls(Call::Sync));
+        disk.set_latency(healthy_disk_latency());
+        self.syncs_at_end = Some(disk.calls(Call::Sync));
     }
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
-        let now = world.slot(self.victim).machine.disk.calls(Call::Sync);
-        let slow = self.after.unwrap_or(now) - self.before;
-        (slow > 0).then(|| format!("{slow} slow syncs on node {}", self.victim))
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
+        let syncs_now = world.slot(self.victim).machine.disk.calls(Call::Sync);
+        let slow_syncs = self.syncs_at_end.unwrap_or(syncs_now) - self.syncs_at_start;
+        (slow_syncs > 0).then(|| format!("{slow_syncs} slow syncs on node {}", self.victim))
     }
 }
 
 /// A change made to the data while the node is down, which the next startup must handle.
-struct AtRest {
+struct OfflineChange {
     victim: u64,
-    starts: u64,
+    starts_before: u64,
     leftovers: Vec<PathBuf>,
 }
 
-fn changed_at_rest(world: &mut World, kind: Kind, victim: u64) -> Option<Box<dyn Active>> {
+fn begin_offline_change(world: &mut World, kind: Kind, victim: u64) -> Option<Box<dyn ActiveFault>> {
     world.kill(victim);
     let slot = world.slot(victim);
-    let starts = slot.machine.starts();
-    let folder = slot.machine.config().node.data_dir;
+    let starts_before = slot.machine.starts();
+    let data_dir = slot.machine.config().node.data_dir;
     let mut leftovers = Vec::new();
     if kind == Kind::Leftovers {
         for file in [
@@ -125,54 +125,51 @@ fn changed_at_rest(world: &mut World, kind: Kind, victim: u64) -> Option<Box<dyn
             "blobs/1.table.9.tmp",
             "meta/node.2.tmp",
         ] {
-            leftovers.push(folder.join(file));
-            slot.machine.disk.put(&folder.join(file), b"half".to_vec());
+            leftovers.push(data_dir.join(file));
+            slot.machine.disk.put(&data_dir.join(file), b"half".to_vec());
         }
     } else {
         slot.machine.store.clear();
     }
     world.start(victim);
-    Some(Box::new(AtRest {
+    Some(Box::new(OfflineChange {
         victim,
-        starts,
+        starts_before,
         leftovers,
     }))
 }
 
-impl Active for AtRest {
+impl ActiveFault for OfflineChange {
     fn end(&mut self, _: &mut World) {}
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
         let machine = &world.slot(self.victim).machine;
-        let gone = self.leftovers.iter().all(|file| !machine.disk.exists(file));
-        let started = machine.starts() > self.starts && machine.consensus().is_some();
-        (gone && started).then(|| format!("node {} started over it", self.victim))
+        let cleaned_up = self.leftovers.iter().all(|file| !machine.disk.exists(file));
+        let started = machine.starts() > self.starts_before && machine.consensus().is_some();
+        (cleaned_up && started).then(|| format!("node {} started over it", self.victim))
     }
 }
 
 /// Flips a bit in a file. A node that detects the corruption refuses to start and must be replaced.
-struct Damaged {
+struct BitFlip {
     victim: u64,
     file: PathBuf,
-    starts: u64,
-    refused: Option<String>,
+    starts_before: u64,
+    startup_error: Option<String>,
     replacement: Option<Replacement>,
     deadline: Option<Duration>,
 }
 
-impl Damaged {
-    fn begin(world: &mut World, victim: u64, folder: &str, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-        if !may_spoil(world) {
+impl BitFlip {
+    fn begin(world: &mut World, victim: u64, dir: &str, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+        if !can_lose_node_data(world) {
             return None;
         }
         world.kill(victim);
         let slot = world.slot(victim);
-        let folder = slot.machine.config().node.data_dir.join(folder);
+        let dir = slot.machine.config().node.data_dir.join(dir);
         let files = slot.machine.disk.files();
-        let files: Vec<PathBuf> = files
-            .into_iter()
-            .filter(|file| file.parent() == Some(&folder))
-            .collect();
+        let files: Vec<PathBuf> = files.into_iter().filter(|file| file.parent() == Some(&dir)).collect();
         let flipped = files.choose(rng).and_then(|file| {
             let mut content = slot.machine.disk.read(file).ok()?;
             // Skip trailing zeros, which in a log segment are preallocated space.
@@ -186,52 +183,52 @@ impl Damaged {
         Some(Box::new(Self {
             victim,
             file,
-            starts: world.slots[&victim].machine.starts(),
-            refused: None,
+            starts_before: world.slots[&victim].machine.starts(),
+            startup_error: None,
             replacement: None,
             deadline: None,
         }))
     }
 
-    fn look(&mut self, world: &mut World) {
-        if self.refused.is_none()
-            && let Some(Ended::Failed(why)) = world.slot(self.victim).machine.ended()
-            && !why.is_empty()
+    fn check_startup_failure(&mut self, world: &mut World) {
+        if self.startup_error.is_none()
+            && let Some(ProcessExit::Failed(error)) = world.slot(self.victim).machine.exit_status()
+            && !error.is_empty()
         {
-            self.refused = Some(why);
+            self.startup_error = Some(error);
             let slot = world.slot(self.victim);
-            slot.spoiled = true;
-            slot.held += 1;
+            slot.data_lost = true;
+            slot.restart_blockers += 1;
             world.kill(self.victim);
         }
     }
 }
 
-impl Active for Damaged {
+impl ActiveFault for BitFlip {
     fn tick(&mut self, world: &mut World, _: Duration) {
-        self.look(world);
+        self.check_startup_failure(world);
     }
 
     fn end(&mut self, world: &mut World) {
-        self.deadline = Some(world.now() + STARTS_WITHIN);
+        self.deadline = Some(world.now() + STARTUP_FAILURE_WINDOW);
     }
 
-    fn over(&mut self, world: &mut World) -> bool {
-        self.look(world);
-        if self.refused.is_none() {
+    fn poll_healed(&mut self, world: &mut World) -> bool {
+        self.check_startup_failure(world);
+        if self.startup_error.is_none() {
             return Some(world.now()) > self.deadline;
         }
         let victim = self.victim;
-        let replacement = self.replacement.get_or_insert_with(|| Replacement::of(victim));
+        let replacement = self.replacement.get_or_insert_with(|| Replacement::new(victim));
         replacement.tick(world)
     }
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
         let file = self.file.display();
-        match &self.refused {
-            Some(why) => Some(format!("{file}: {why}")),
+        match &self.startup_error {
+            Some(error) => Some(format!("{file}: {error}")),
             // The corrupted data was unused or redundant.
-            None => (world.slots[&self.victim].machine.starts() > self.starts)
+            None => (world.slots[&self.victim].machine.starts() > self.starts_before)
                 .then(|| format!("{file}: started all the same")),
         }
     }

@@ -6,58 +6,58 @@ use std::time::Duration;
 use portcullis_consensus::Status;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;
 use tonic::{Code, Request};
 
-use super::{Active, Kind, any, follower, may_spoil, serving};
-use crate::control::{Asked, DESK};
+use super::{ActiveFault, Kind, can_lose_node_data, random_follower, random_node, serving_nodes};
+use crate::control::{OPERATOR_HOST, TaskHandle};
 use crate::network;
 use crate::world::World;
 
-const CALL: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(300);
+const RPC_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_millis(300);
 
-pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
-    let changes = |removed: &[u64], world: &mut World| -> Box<dyn Active> {
-        let replacements: Vec<Replacement> = removed.iter().map(|id| Replacement::of(*id)).collect();
-        let mut changes = Changes { replacements };
+pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
+    let changes = |removed: &[u64], world: &mut World| -> Box<dyn ActiveFault> {
+        let replacements: Vec<Replacement> = removed.iter().map(|id| Replacement::new(*id)).collect();
+        let mut changes = MembershipChanges { replacements };
         changes.tick(world, Duration::ZERO);
         Box::new(changes)
     };
     match kind {
         Kind::Replace => {
-            if !may_spoil(world) {
+            if !can_lose_node_data(world) {
                 return None;
             }
-            let victim = any(world, rng)?;
+            let victim = random_node(world, rng)?;
             world.kill(victim);
             let slot = world.slot(victim);
-            slot.spoiled = true;
-            slot.held += 1;
+            slot.data_lost = true;
+            slot.restart_blockers += 1;
             slot.machine.disk.wipe();
             Some(changes(&[victim], world))
         }
         Kind::RemoveLeader => {
             let leader = world.leader()?;
-            may_spoil(world).then(|| changes(&[leader], world))
+            can_lose_node_data(world).then(|| changes(&[leader], world))
         }
         Kind::TwoOperators => {
-            let (one, other) = (world.leader()?, follower(world, rng)?);
-            may_spoil(world).then(|| changes(&[one, other], world))
+            let (leader_id, follower_id) = (world.leader()?, random_follower(world, rng)?);
+            can_lose_node_data(world).then(|| changes(&[leader_id, follower_id], world))
         }
         Kind::Join => {
-            let mut joining = Replacement::nobody();
+            let mut joining = Replacement::join_only();
             joining.tick(world);
-            Some(Box::new(Changes {
+            Some(Box::new(MembershipChanges {
                 replacements: vec![joining],
             }))
         }
-        Kind::Wiped => Wiped::begin(world, rng),
-        Kind::FoundedTwice => FoundedTwice::begin(world, rng),
-        Kind::HandOver => HandOver::begin(world, rng),
+        Kind::Wiped => WipedNode::begin(world, rng),
+        Kind::FoundedTwice => SecondBootstrap::begin(world, rng),
+        Kind::HandOver => LeaderTransfers::begin(world, rng),
         Kind::Drain => Drain::begin(world, rng),
         Kind::ForcedSnapshot => ForcedSnapshot::begin(world),
         _ => None,
@@ -65,10 +65,10 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
 }
 
 /// Builds the context of an operator request.
-fn context(draw: u64) -> Option<pb::RequestContext> {
+fn context(id: u64) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: "desk".to_owned(),
-        request_id: format!("{draw:016x}"),
+        request_id: format!("{id:016x}"),
         principal: "operator".to_owned(),
     })
 }
@@ -79,29 +79,29 @@ fn addresses(world: &World) -> Vec<SocketAddr> {
 }
 
 /// Retries an RPC on each node in turn. Returns the last error if it is permanent or the attempts run out.
-async fn insist<T>(
-    at: Vec<SocketAddr>,
+async fn call_with_retries<T>(
+    endpoints: Vec<SocketAddr>,
     meters: network::Meters,
-    mut ask: impl AsyncFnMut(ClusterServiceClient<tonic::transport::Channel>) -> Result<T, tonic::Status>,
+    mut call: impl AsyncFnMut(ClusterServiceClient<tonic::transport::Channel>) -> Result<T, tonic::Status>,
 ) -> Result<T, String> {
-    let connect = network::connector(DESK, &meters);
+    let connect = network::connector(OPERATOR_HOST, &meters);
     let mut last = String::new();
-    for turn in 0..60 {
-        let client = ClusterServiceClient::new(connect(&at[turn % at.len()].to_string(), None));
-        match tokio::time::timeout(CALL, ask(client)).await {
-            Ok(Ok(answer)) => return Ok(answer),
+    for attempt in 0..60 {
+        let client = ClusterServiceClient::new(connect(&endpoints[attempt % endpoints.len()].to_string(), None));
+        match tokio::time::timeout(RPC_TIMEOUT, call(client)).await {
+            Ok(Ok(response)) => return Ok(response),
             Ok(Err(status)) => {
                 last = format!("{:?}: {}", status.code(), status.message());
-                let again = WriteAnswer::from_status(&status).again_after().is_some();
+                let retryable = WriteFailure::from_status(&status).retry_delay().is_some();
                 // A change that the cluster rejects as unsafe now may be accepted later.
-                if !again && status.code() != Code::FailedPrecondition {
+                if !retryable && status.code() != Code::FailedPrecondition {
                     return Err(last);
                 }
             }
             Err(_) => "no answer".clone_into(&mut last),
         }
         tracing::info!(last, "retrying operator request");
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
     Err(last)
 }
@@ -109,10 +109,10 @@ async fn insist<T>(
 /// Adds a new node and then removes an old one.
 pub(super) struct Replacement {
     removed: Option<u64>,
-    asked: Option<Asked<Result<pb::RemoveNodeResponse, String>>>,
+    removal_task: Option<TaskHandle<Result<pb::RemoveNodeResponse, String>>>,
     state: State,
     /// The steps completed so far, for the report.
-    done: Option<String>,
+    summary: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,20 +125,20 @@ enum State {
 
 impl Replacement {
     /// Replaces node `removed`. The new node joins first, so the number of voters never drops below the original.
-    pub(super) fn of(removed: u64) -> Self {
+    pub(super) fn new(removed: u64) -> Self {
         Self {
             removed: Some(removed),
-            asked: None,
+            removal_task: None,
             state: State::Joining(None),
-            done: None,
+            summary: None,
         }
     }
 
     /// Adds a node without removing any.
-    fn nobody() -> Self {
+    fn join_only() -> Self {
         Self {
             removed: None,
-            ..Self::of(0)
+            ..Self::new(0)
         }
     }
 
@@ -152,21 +152,21 @@ impl Replacement {
                 self.state = State::Joining(world.joining);
             }
             State::Joining(Some(new)) => {
-                let votes = world
+                let is_voter = world
                     .statuses()
                     .values()
                     .any(|status| status.leader == Some(status.node) && status.voters.contains_key(&new));
-                if votes {
+                if is_voter {
                     world.joining = None;
                     self.state = match self.removed {
                         Some(_) => State::Removing,
                         None => State::Done,
                     };
-                    self.done = Some(format!("node {new} joined"));
+                    self.summary = Some(format!("node {new} joined"));
                 }
             }
             State::Removing => self.remove(world),
-            State::Leaving(node) => self.leave(world, node),
+            State::Leaving(node) => self.shut_down_once_removed(world, node),
             State::Done => {}
         }
         self.state == State::Done
@@ -177,55 +177,63 @@ impl Replacement {
             self.state = State::Done;
             return;
         };
-        match &self.asked {
+        match &self.removal_task {
             None => {
-                let (at, meters) = (addresses(world), world.meters.clone());
+                let (endpoints, meters) = (addresses(world), world.meters.clone());
                 let request = pb::RemoveNodeRequest {
                     context: context(world.rng.random()),
                     node,
                     force: false,
                 };
-                self.asked = Some(world.control.ask(insist(at, meters, async move |mut client| {
-                    let mut request = Request::new(request.clone());
-                    request.set_timeout(CALL);
-                    Ok(client.remove_node(request).await?.into_inner())
-                })));
+                self.removal_task = Some(world.operator.spawn(call_with_retries(
+                    endpoints,
+                    meters,
+                    async move |mut client| {
+                        let mut request = Request::new(request.clone());
+                        request.set_timeout(RPC_TIMEOUT);
+                        Ok(client.remove_node(request).await?.into_inner())
+                    },
+                )));
             }
-            Some(asked) => match asked.take() {
+            Some(task) => match task.take() {
                 None => {}
                 // The removal is accepted, but the node's vote still counts, so it must not be killed yet.
                 Some(Ok(_)) => self.state = State::Leaving(node),
                 // Retry, because the failure may be temporary.
-                Some(Err(_)) => self.asked = None,
+                Some(Err(_)) => self.removal_task = None,
             },
         }
     }
 }
 
 impl Replacement {
-    fn leave(&mut self, world: &mut World, node: u64) {
-        let leads = |status: &Status| status.leader == Some(status.node);
-        let member = |status: &Status| status.voters.contains_key(&node) || status.learners.contains_key(&node);
-        if !world.statuses().values().any(|status| leads(status) && !member(status)) {
+    fn shut_down_once_removed(&mut self, world: &mut World, node: u64) {
+        let is_leader = |status: &Status| status.leader == Some(status.node);
+        let lists_node = |status: &Status| status.voters.contains_key(&node) || status.learners.contains_key(&node);
+        if !world
+            .statuses()
+            .values()
+            .any(|status| is_leader(status) && !lists_node(status))
+        {
             return;
         }
         let slot = world.slot(node);
-        slot.gone = true;
-        slot.held += 1;
+        slot.removed = true;
+        slot.restart_blockers += 1;
         world.kill(node);
         world.nodes.remove(node);
         self.state = State::Done;
-        let before = self.done.take().unwrap_or_default();
-        self.done = Some(format!("{before} node {node} was removed").trim().to_owned());
+        let before = self.summary.take().unwrap_or_default();
+        self.summary = Some(format!("{before} node {node} was removed").trim().to_owned());
     }
 }
 
 /// Membership changes that run concurrently with the workload.
-struct Changes {
+struct MembershipChanges {
     replacements: Vec<Replacement>,
 }
 
-impl Active for Changes {
+impl ActiveFault for MembershipChanges {
     fn tick(&mut self, world: &mut World, _: Duration) {
         for replacement in &mut self.replacements {
             replacement.tick(world);
@@ -234,32 +242,36 @@ impl Active for Changes {
 
     fn end(&mut self, _: &mut World) {}
 
-    fn over(&mut self, world: &mut World) -> bool {
+    fn poll_healed(&mut self, world: &mut World) -> bool {
         self.replacements.iter_mut().all(|replacement| replacement.tick(world))
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        let done: Vec<&str> = self.replacements.iter().filter_map(|one| one.done.as_deref()).collect();
-        (!done.is_empty()).then(|| done.join(", "))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        let summaries: Vec<&str> = self
+            .replacements
+            .iter()
+            .filter_map(|replacement| replacement.summary.as_deref())
+            .collect();
+        (!summaries.is_empty()).then(|| summaries.join(", "))
     }
 }
 
 /// Restarts a node under its old id with an empty disk. The cluster must reject it.
-struct Wiped {
+struct WipedNode {
     victim: u64,
-    turned_away: Option<String>,
+    rejection: Option<String>,
     replacement: Option<Replacement>,
 }
 
-impl Wiped {
-    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-        if !may_spoil(world) {
+impl WipedNode {
+    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+        if !can_lose_node_data(world) {
             return None;
         }
-        let victim = any(world, rng)?;
+        let victim = random_node(world, rng)?;
         world.lose_power(victim);
         let slot = world.slot(victim);
-        slot.spoiled = true;
+        slot.data_lost = true;
         slot.machine.disk.wipe();
         slot.machine.store.clear();
         // With `bootstrap` set, the wiped node would create a second cluster.
@@ -267,105 +279,105 @@ impl Wiped {
         world.start(victim);
         Some(Box::new(Self {
             victim,
-            turned_away: None,
+            rejection: None,
             replacement: None,
         }))
     }
 }
 
-impl Active for Wiped {
+impl ActiveFault for WipedNode {
     fn tick(&mut self, world: &mut World, _: Duration) {
-        if self.turned_away.is_none()
-            && let Some(crate::machine::Ended::Failed(why)) = world.slot(self.victim).machine.ended()
+        if self.rejection.is_none()
+            && let Some(crate::machine::ProcessExit::Failed(reason)) = world.slot(self.victim).machine.exit_status()
         {
-            self.turned_away = Some(why);
+            self.rejection = Some(reason);
         }
     }
 
     fn end(&mut self, world: &mut World) {
         world.kill(self.victim);
-        world.slot(self.victim).held += 1;
+        world.slot(self.victim).restart_blockers += 1;
     }
 
-    fn over(&mut self, world: &mut World) -> bool {
+    fn poll_healed(&mut self, world: &mut World) -> bool {
         let victim = self.victim;
         self.replacement
-            .get_or_insert_with(|| Replacement::of(victim))
+            .get_or_insert_with(|| Replacement::new(victim))
             .tick(world)
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        let why = self.turned_away.as_ref()?;
-        Some(format!("node {} was turned away: {why}", self.victim))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        let reason = self.rejection.as_ref()?;
+        Some(format!("node {} was turned away: {reason}", self.victim))
     }
 }
 
 /// A second bootstrap request, which must be rejected.
-struct FoundedTwice {
-    asked: Asked<String>,
-    answer: Option<String>,
+struct SecondBootstrap {
+    task: TaskHandle<String>,
+    response: Option<String>,
 }
 
-impl FoundedTwice {
-    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-        let asked_at = any(world, rng)?;
-        let at = world.address(asked_at).to_string();
+impl SecondBootstrap {
+    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+        let target = random_node(world, rng)?;
+        let address = world.address(target).to_string();
         let meters = world.meters.clone();
         let request = pb::InitClusterRequest {
             context: context(rng.random()),
             members: Vec::new(),
         };
-        let asked = world.control.ask(async move {
-            let mut client = ClusterServiceClient::new(network::connector(DESK, &meters)(&at, None));
+        let task = world.operator.spawn(async move {
+            let mut client = ClusterServiceClient::new(network::connector(OPERATOR_HOST, &meters)(&address, None));
             let mut request = Request::new(request);
-            request.set_timeout(CALL);
-            match tokio::time::timeout(CALL, client.init_cluster(request)).await {
+            request.set_timeout(RPC_TIMEOUT);
+            match tokio::time::timeout(RPC_TIMEOUT, client.init_cluster(request)).await {
                 Ok(Ok(_)) => "founded".to_owned(),
                 Ok(Err(status)) => format!("{:?}: {}", status.code(), status.message()),
                 Err(_) => "no answer".to_owned(),
             }
         });
-        Some(Box::new(Self { asked, answer: None }))
+        Some(Box::new(Self { task, response: None }))
     }
 }
 
-impl Active for FoundedTwice {
+impl ActiveFault for SecondBootstrap {
     fn end(&mut self, _: &mut World) {}
 
-    fn over(&mut self, _: &mut World) -> bool {
-        self.answer = self.answer.take().or_else(|| self.asked.take());
-        self.answer.is_some()
+    fn poll_healed(&mut self, _: &mut World) -> bool {
+        self.response = self.response.take().or_else(|| self.task.take());
+        self.response.is_some()
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        self.answer = self.answer.take().or_else(|| self.asked.take());
-        self.answer.clone().filter(|answer| answer != "no answer")
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        self.response = self.response.take().or_else(|| self.task.take());
+        self.response.clone().filter(|response| response != "no answer")
     }
 }
 
 /// Transfers leadership repeatedly.
-struct HandOver {
-    every: Duration,
-    next: Duration,
-    asked: Vec<Asked<bool>>,
-    done: u32,
+struct LeaderTransfers {
+    interval: Duration,
+    next_at: Duration,
+    pending: Vec<TaskHandle<bool>>,
+    succeeded: u32,
 }
 
-impl HandOver {
-    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
+impl LeaderTransfers {
+    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
         world.leader()?;
         Some(Box::new(Self {
-            every: Duration::from_millis(rng.random_range(150..1200)),
-            next: Duration::ZERO,
-            asked: Vec::new(),
-            done: 0,
+            interval: Duration::from_millis(rng.random_range(150..1200)),
+            next_at: Duration::ZERO,
+            pending: Vec::new(),
+            succeeded: 0,
         }))
     }
 
-    fn count(&mut self) {
-        self.asked.retain(|asked| match asked.take() {
-            Some(done) => {
-                self.done += u32::from(done);
+    fn collect_results(&mut self) {
+        self.pending.retain(|task| match task.take() {
+            Some(succeeded) => {
+                self.succeeded += u32::from(succeeded);
                 false
             }
             None => true,
@@ -373,25 +385,25 @@ impl HandOver {
     }
 }
 
-impl Active for HandOver {
-    fn tick(&mut self, world: &mut World, since: Duration) {
-        self.count();
-        let Some(leader) = world.leader().filter(|_| since >= self.next) else {
+impl ActiveFault for LeaderTransfers {
+    fn tick(&mut self, world: &mut World, elapsed: Duration) {
+        self.collect_results();
+        let Some(leader) = world.leader().filter(|_| elapsed >= self.next_at) else {
             return;
         };
-        self.next = since + self.every;
-        let (at, meters) = (world.address(leader).to_string(), world.meters.clone());
-        let others: Vec<u64> = serving(world).into_iter().filter(|id| *id != leader).collect();
+        self.next_at = elapsed + self.interval;
+        let (address, meters) = (world.address(leader).to_string(), world.meters.clone());
+        let others: Vec<u64> = serving_nodes(world).into_iter().filter(|id| *id != leader).collect();
         let request = pb::TransferLeaderRequest {
             context: context(world.rng.random()),
             node: others.choose(&mut world.rng).copied(),
         };
-        self.asked.push(world.control.ask(async move {
-            let mut client = ClusterServiceClient::new(network::connector(DESK, &meters)(&at, None));
+        self.pending.push(world.operator.spawn(async move {
+            let mut client = ClusterServiceClient::new(network::connector(OPERATOR_HOST, &meters)(&address, None));
             let mut request = Request::new(request);
-            request.set_timeout(CALL);
+            request.set_timeout(RPC_TIMEOUT);
             matches!(
-                tokio::time::timeout(CALL, client.transfer_leader(request)).await,
+                tokio::time::timeout(RPC_TIMEOUT, client.transfer_leader(request)).await,
                 Ok(Ok(_))
             )
         }));
@@ -399,95 +411,101 @@ impl Active for HandOver {
 
     fn end(&mut self, _: &mut World) {}
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        self.count();
-        (self.done > 0).then(|| format!("{} times", self.done))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        self.collect_results();
+        (self.succeeded > 0).then(|| format!("{} times", self.succeeded))
     }
 }
 
 /// Drains a node of its actors and later undrains it.
 struct Drain {
     node: u64,
-    drained: Asked<Result<(), String>>,
-    was: bool,
-    back: Option<Asked<Result<(), String>>>,
+    drain_task: TaskHandle<Result<(), String>>,
+    was_drained: bool,
+    undrain_task: Option<TaskHandle<Result<(), String>>>,
 }
 
 impl Drain {
-    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-        let node = any(world, rng)?;
+    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+        let node = random_node(world, rng)?;
         let request = pb::DrainNodeRequest {
             context: context(rng.random()),
             node,
         };
-        let (at, meters) = (addresses(world), world.meters.clone());
-        let drained = world.control.ask(insist(at, meters, async move |mut client| {
-            let mut request = Request::new(request.clone());
-            request.set_timeout(CALL);
-            client.drain_node(request).await.map(|_| ())
-        }));
+        let (endpoints, meters) = (addresses(world), world.meters.clone());
+        let drain_task = world
+            .operator
+            .spawn(call_with_retries(endpoints, meters, async move |mut client| {
+                let mut request = Request::new(request.clone());
+                request.set_timeout(RPC_TIMEOUT);
+                client.drain_node(request).await.map(|_| ())
+            }));
         Some(Box::new(Self {
             node,
-            drained,
-            was: false,
-            back: None,
+            drain_task,
+            was_drained: false,
+            undrain_task: None,
         }))
     }
 }
 
-impl Active for Drain {
+impl ActiveFault for Drain {
     fn end(&mut self, world: &mut World) {
-        self.was |= matches!(self.drained.take(), Some(Ok(())));
+        self.was_drained |= matches!(self.drain_task.take(), Some(Ok(())));
         let request = pb::UndrainNodeRequest {
             context: context(world.rng.random()),
             node: self.node,
         };
-        let (at, meters) = (addresses(world), world.meters.clone());
-        self.back = Some(world.control.ask(insist(at, meters, async move |mut client| {
-            let mut request = Request::new(request.clone());
-            request.set_timeout(CALL);
-            client.undrain_node(request).await.map(|_| ())
-        })));
+        let (endpoints, meters) = (addresses(world), world.meters.clone());
+        self.undrain_task = Some(world.operator.spawn(call_with_retries(
+            endpoints,
+            meters,
+            async move |mut client| {
+                let mut request = Request::new(request.clone());
+                request.set_timeout(RPC_TIMEOUT);
+                client.undrain_node(request).await.map(|_| ())
+            },
+        )));
     }
 
-    fn over(&mut self, _: &mut World) -> bool {
-        self.back.as_ref().is_none_or(|back| back.take().is_some())
+    fn poll_healed(&mut self, _: &mut World) -> bool {
+        self.undrain_task.as_ref().is_none_or(|task| task.take().is_some())
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        self.was |= matches!(self.drained.take(), Some(Ok(())));
-        self.was.then(|| format!("node {} was drained", self.node))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        self.was_drained |= matches!(self.drain_task.take(), Some(Ok(())));
+        self.was_drained.then(|| format!("node {} was drained", self.node))
     }
 }
 
 /// Triggers an unscheduled snapshot on every node.
 struct ForcedSnapshot {
-    asked: Vec<Asked<bool>>,
+    tasks: Vec<TaskHandle<bool>>,
     taken: u32,
 }
 
 impl ForcedSnapshot {
-    fn begin(world: &mut World) -> Option<Box<dyn Active>> {
+    fn begin(world: &mut World) -> Option<Box<dyn ActiveFault>> {
         let consensus: Vec<_> = world
             .slots
             .values()
             .filter_map(|slot| slot.machine.consensus())
             .collect();
-        let asked = consensus
+        let tasks = consensus
             .into_iter()
-            .map(|consensus| world.control.ask(async move { consensus.snapshot().await.is_ok() }));
+            .map(|consensus| world.operator.spawn(async move { consensus.snapshot().await.is_ok() }));
         Some(Box::new(Self {
-            asked: asked.collect(),
+            tasks: tasks.collect(),
             taken: 0,
         }))
     }
 }
 
-impl Active for ForcedSnapshot {
+impl ActiveFault for ForcedSnapshot {
     fn end(&mut self, _: &mut World) {}
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        self.taken += self.asked.iter().filter(|asked| asked.take() == Some(true)).count() as u32;
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        self.taken += self.tasks.iter().filter(|task| task.take() == Some(true)).count() as u32;
         (self.taken > 0).then(|| format!("on {} nodes", self.taken))
     }
 }

@@ -6,101 +6,124 @@ use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Active, Kind, any, follower, serving};
+use super::{ActiveFault, Kind, random_follower, random_node, serving_nodes};
 use crate::network::Meter;
-use crate::world::{CLIENTS, World, name};
+use crate::world::{CLIENT_HOST, World, host_name};
 
 /// A directed link: the sender's and the receiver's host name.
 type Link = (String, String);
 
-pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
-    let all = serving(world);
-    let others = |one: u64| all.iter().copied().filter(move |id| *id != one);
-    let both = |one: u64| -> Vec<Link> { others(one).flat_map(|other| pair(&name(one), &name(other))).collect() };
-    let clients = |ids: &[u64]| -> Vec<Link> { ids.iter().flat_map(|id| pair(&name(*id), CLIENTS)).collect() };
-    let cut = |links: Vec<Link>, world: &mut World| Cut::begin(world, links, None);
+pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn ActiveFault>> {
+    let nodes = serving_nodes(world);
+    let others = |node: u64| nodes.iter().copied().filter(move |id| *id != node);
+    let peer_links = |node: u64| -> Vec<Link> {
+        others(node)
+            .flat_map(|other| both_directions(&host_name(node), &host_name(other)))
+            .collect()
+    };
+    let client_links = |ids: &[u64]| -> Vec<Link> {
+        ids.iter()
+            .flat_map(|id| both_directions(&host_name(*id), CLIENT_HOST))
+            .collect()
+    };
+    let partition = |links: Vec<Link>, world: &mut World| Partition::begin(world, links, None);
     match kind {
         Kind::CutLeader => {
             let leader = world.leader()?;
             // Clients can still reach the isolated leader, which must reject their requests.
-            cut(both(leader), world)
+            partition(peer_links(leader), world)
         }
         Kind::CutFollower => {
-            let follower = follower(world, rng)?;
-            cut(both(follower), world)
+            let follower = random_follower(world, rng)?;
+            partition(peer_links(follower), world)
         }
         Kind::Split => {
-            let mut parts = all.clone();
+            let mut parts = nodes.clone();
             parts.shuffle(rng);
-            let (few, many) = parts.split_at(rng.random_range(1..=parts.len().max(2) / 2).min(parts.len()));
-            let links = few
-                .iter()
-                .flat_map(|one| many.iter().flat_map(|other| pair(&name(*one), &name(*other))));
-            cut(links.collect(), world)
+            let (minority, majority) = parts.split_at(rng.random_range(1..=parts.len().max(2) / 2).min(parts.len()));
+            let links = minority.iter().flat_map(|node| {
+                majority
+                    .iter()
+                    .flat_map(|other| both_directions(&host_name(*node), &host_name(*other)))
+            });
+            partition(links.collect(), world)
         }
-        Kind::CutAll => cut(
-            all.iter()
-                .flat_map(|one| others(*one).map(|other| (name(*one), name(other))))
+        Kind::CutAll => partition(
+            nodes
+                .iter()
+                .flat_map(|node| others(*node).map(|other| (host_name(*node), host_name(other))))
                 .collect(),
             world,
         ),
         Kind::Ring => {
             // A ring of three is fully connected, so three nodes form a line whose ends cannot reach each other.
-            let last = all.len().checked_sub(1)?;
-            let apart = |a: usize, b: usize| a.abs_diff(b) > 1 && (all.len() == 3 || a.abs_diff(b) != last);
-            let places = 0..all.len();
-            let links = places.clone().flat_map(|a| places.clone().map(move |b| (a, b)));
+            let last = nodes.len().checked_sub(1)?;
+            let apart = |a: usize, b: usize| a.abs_diff(b) > 1 && (nodes.len() == 3 || a.abs_diff(b) != last);
+            let indices = 0..nodes.len();
+            let links = indices.clone().flat_map(|a| indices.clone().map(move |b| (a, b)));
             let links = links
                 .filter(|(a, b)| apart(*a, *b))
-                .map(|(a, b)| (name(all[a]), name(all[b])));
-            cut(links.collect(), world)
+                .map(|(a, b)| (host_name(nodes[a]), host_name(nodes[b])));
+            partition(links.collect(), world)
         }
         Kind::DeafLeader => {
             let leader = world.leader()?;
-            cut(others(leader).map(|other| (name(other), name(leader))).collect(), world)
+            partition(
+                others(leader)
+                    .map(|other| (host_name(other), host_name(leader)))
+                    .collect(),
+                world,
+            )
         }
         Kind::MuteLeader => {
             let leader = world.leader()?;
-            cut(others(leader).map(|other| (name(leader), name(other))).collect(), world)
+            partition(
+                others(leader)
+                    .map(|other| (host_name(leader), host_name(other)))
+                    .collect(),
+                world,
+            )
         }
         Kind::DeafFollower => {
-            let follower = follower(world, rng)?;
-            cut(
-                others(follower).map(|other| (name(other), name(follower))).collect(),
+            let follower = random_follower(world, rng)?;
+            partition(
+                others(follower)
+                    .map(|other| (host_name(other), host_name(follower)))
+                    .collect(),
                 world,
             )
         }
         Kind::Flapping => {
-            let one = any(world, rng)?;
-            let every = Duration::from_millis(rng.random_range(40..400));
-            Cut::begin(world, both(one), Some(every))
+            let node = random_node(world, rng)?;
+            let interval = Duration::from_millis(rng.random_range(40..400));
+            Partition::begin(world, peer_links(node), Some(interval))
         }
         Kind::ClientsCut => {
-            let one = any(world, rng)?;
-            cut(clients(&[one]), world)
+            let node = random_node(world, rng)?;
+            partition(client_links(&[node]), world)
         }
-        Kind::AllClientsCut => cut(clients(&all), world),
+        Kind::AllClientsCut => partition(client_links(&nodes), world),
         Kind::Held => {
-            let one = any(world, rng)?;
-            Held::begin(world, one)
+            let node = random_node(world, rng)?;
+            HeldMessages::begin(world, node)
         }
         Kind::SlowLinks => {
-            let most = Duration::from_millis(rng.random_range(50..200));
-            let links = all
+            let max_latency = Duration::from_millis(rng.random_range(50..200));
+            let links = nodes
                 .iter()
-                .flat_map(|one| others(*one).map(|other| (name(*one), name(other))));
-            Slow::begin(world, links.collect(), most)
+                .flat_map(|node| others(*node).map(|other| (host_name(*node), host_name(other))));
+            SlowLinks::begin(world, links.collect(), max_latency)
         }
         Kind::SlowNode => {
-            let one = any(world, rng)?;
-            let most = Duration::from_millis(rng.random_range(100..500));
-            Slow::begin(world, both(one), most)
+            let node = random_node(world, rng)?;
+            let max_latency = Duration::from_millis(rng.random_range(100..500));
+            SlowLinks::begin(world, peer_links(node), max_latency)
         }
         Kind::LowBandwidth => {
-            let links = both(any(world, rng)?);
+            let links = peer_links(random_node(world, rng)?);
             let kbit: u64 = rng.random_range(250..=2000);
             for link in &links {
-                world.meters.bandwidth.limit(link.clone(), kbit * 1000 / 8);
+                world.meters.bandwidth.set_limit(link.clone(), kbit * 1000 / 8);
             }
             Some(Box::new(Throttled { links, kbit, bytes: 0 }))
         }
@@ -109,41 +132,41 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     }
 }
 
-fn pair(a: &str, b: &str) -> [Link; 2] {
+fn both_directions(a: &str, b: &str) -> [Link; 2] {
     [(a.to_owned(), b.to_owned()), (b.to_owned(), a.to_owned())]
 }
 
 /// Drops all traffic on a set of links.
-struct Cut {
+struct Partition {
     links: Vec<Link>,
     /// For a flapping partition, the toggle interval and the time of the next toggle.
     flaps: Option<(Duration, Duration)>,
     broken: bool,
     breaks: u32,
-    before: Vec<Meter>,
-    lost: u64,
-    refused: u64,
+    baseline: Vec<Meter>,
+    lost_bytes: u64,
+    refused_connections: u64,
 }
 
-impl Cut {
-    fn begin(world: &mut World, links: Vec<Link>, every: Option<Duration>) -> Option<Box<dyn Active>> {
+impl Partition {
+    fn begin(world: &mut World, links: Vec<Link>, flap_interval: Option<Duration>) -> Option<Box<dyn ActiveFault>> {
         if links.is_empty() {
             return None;
         }
-        let mut cut = Self {
-            before: Vec::new(),
+        let mut partition = Self {
+            baseline: Vec::new(),
             links,
-            flaps: every.map(|every| (every, every)),
+            flaps: flap_interval.map(|flap_interval| (flap_interval, flap_interval)),
             broken: false,
             breaks: 0,
-            lost: 0,
-            refused: 0,
+            lost_bytes: 0,
+            refused_connections: 0,
         };
-        cut.set(world, true);
-        Some(Box::new(cut))
+        partition.set_broken(world, true);
+        Some(Box::new(partition))
     }
 
-    fn set(&mut self, world: &mut World, broken: bool) {
+    fn set_broken(&mut self, world: &mut World, broken: bool) {
         self.measure(world);
         self.broken = broken;
         for (from, to) in &self.links {
@@ -153,7 +176,7 @@ impl Cut {
             }
         }
         self.breaks += u32::from(broken);
-        self.before = self.links.iter().map(|(from, to)| world.meters.of(from, to)).collect();
+        self.baseline = self.links.iter().map(|(from, to)| world.meters.get(from, to)).collect();
     }
 
     /// Accumulates the bytes lost and connections refused while the links are broken.
@@ -161,112 +184,125 @@ impl Cut {
         if !self.broken {
             return;
         }
-        let before = std::mem::take(&mut self.before);
+        let before = std::mem::take(&mut self.baseline);
         for ((from, to), before) in self.links.iter().zip(before) {
-            let now = world.meters.of(from, to);
-            self.lost += (now.sent - before.sent).saturating_sub(now.received - before.received);
-            self.refused += now.refused - before.refused;
+            let now = world.meters.get(from, to);
+            self.lost_bytes += (now.sent - before.sent).saturating_sub(now.received - before.received);
+            self.refused_connections += now.refused - before.refused;
         }
-        self.before = self.links.iter().map(|(from, to)| world.meters.of(from, to)).collect();
+        self.baseline = self.links.iter().map(|(from, to)| world.meters.get(from, to)).collect();
     }
 }
 
-impl Active for Cut {
-    fn tick(&mut self, world: &mut World, since: Duration) {
-        if let Some((every, next)) = self.flaps
-            && since >= next
+impl ActiveFault for Partition {
+    fn tick(&mut self, world: &mut World, elapsed: Duration) {
+        if let Some((interval, next)) = self.flaps
+            && elapsed >= next
         {
-            self.flaps = Some((every, since + every));
-            self.set(world, !self.broken);
+            self.flaps = Some((interval, elapsed + interval));
+            self.set_broken(world, !self.broken);
         }
     }
 
     fn end(&mut self, world: &mut World) {
         self.flaps = None;
-        self.set(world, false);
+        self.set_broken(world, false);
     }
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
         self.measure(world);
-        let (lost, refused, breaks) = (self.lost, self.refused, self.breaks);
+        let (lost, refused, breaks) = (self.lost_bytes, self.refused_connections, self.breaks);
         (lost + refused > 0).then(|| format!("{breaks} breaks, {lost} bytes lost, {refused} connections refused"))
     }
 }
 
 /// Holds back a node's messages until the fault ends.
-struct Held {
+struct HeldMessages {
     links: Vec<Link>,
-    before: u64,
-    held: u64,
+    sent_at_start: u64,
+    held_bytes: u64,
 }
 
-impl Held {
-    fn begin(world: &mut World, one: u64) -> Option<Box<dyn Active>> {
-        let others: Vec<u64> = serving(world).into_iter().filter(|id| *id != one).collect();
-        let links: Vec<Link> = others.iter().map(|other| (name(one), name(*other))).collect();
-        for (one, other) in &links {
-            world.sim.hold(one.as_str(), other.as_str());
+impl HeldMessages {
+    fn begin(world: &mut World, node: u64) -> Option<Box<dyn ActiveFault>> {
+        let others: Vec<u64> = serving_nodes(world).into_iter().filter(|id| *id != node).collect();
+        let links: Vec<Link> = others
+            .iter()
+            .map(|other| (host_name(node), host_name(*other)))
+            .collect();
+        for (node, other) in &links {
+            world.sim.hold(node.as_str(), other.as_str());
         }
-        let before = sent(world, &links);
+        let sent_at_start = bytes_sent(world, &links);
         (!links.is_empty()).then(|| {
-            let held: Box<dyn Active> = Box::new(Self { links, before, held: 0 });
+            let held: Box<dyn ActiveFault> = Box::new(Self {
+                links,
+                sent_at_start,
+                held_bytes: 0,
+            });
             held
         })
     }
 }
 
-fn sent(world: &World, links: &[Link]) -> u64 {
-    let of = |(from, to): &Link| world.meters.of(from, to).sent + world.meters.of(to, from).sent;
-    links.iter().map(of).sum()
+fn bytes_sent(world: &World, links: &[Link]) -> u64 {
+    let sent_on_link = |(from, to): &Link| world.meters.get(from, to).sent + world.meters.get(to, from).sent;
+    links.iter().map(sent_on_link).sum()
 }
 
-fn received(world: &World, links: &[Link]) -> u64 {
-    links.iter().map(|(from, to)| world.meters.of(from, to).received).sum()
+fn bytes_received(world: &World, links: &[Link]) -> u64 {
+    links.iter().map(|(from, to)| world.meters.get(from, to).received).sum()
 }
 
-impl Active for Held {
+impl ActiveFault for HeldMessages {
     fn end(&mut self, world: &mut World) {
-        self.held = sent(world, &self.links) - self.before;
-        for (one, other) in &self.links {
-            world.sim.release(one.as_str(), other.as_str());
+        self.held_bytes = bytes_sent(world, &self.links) - self.sent_at_start;
+        for (node, other) in &self.links {
+            world.sim.release(node.as_str(), other.as_str());
         }
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (self.held > 0).then(|| format!("{} bytes were held back", self.held))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (self.held_bytes > 0).then(|| format!("{} bytes were held back", self.held_bytes))
     }
 }
 
 /// Adds latency to a set of links.
-struct Slow {
+struct SlowLinks {
     links: Vec<Link>,
-    most: Duration,
-    before: u64,
+    max_latency: Duration,
+    received_at_start: u64,
 }
 
-impl Slow {
-    fn begin(world: &mut World, links: Vec<Link>, most: Duration) -> Option<Box<dyn Active>> {
+impl SlowLinks {
+    fn begin(world: &mut World, links: Vec<Link>, max_latency: Duration) -> Option<Box<dyn ActiveFault>> {
         for (from, to) in &links {
-            world.sim.set_link_max_message_latency(from.as_str(), to.as_str(), most);
+            world
+                .sim
+                .set_link_max_message_latency(from.as_str(), to.as_str(), max_latency);
         }
-        let before = received(world, &links);
-        Some(Box::new(Self { links, most, before }))
+        let received_at_start = bytes_received(world, &links);
+        Some(Box::new(Self {
+            links,
+            max_latency,
+            received_at_start,
+        }))
     }
 }
 
-impl Active for Slow {
+impl ActiveFault for SlowLinks {
     fn end(&mut self, world: &mut World) {
-        let usual = world.latency;
+        let normal_latency = world.latency;
         for (from, to) in &self.links {
             world
                 .sim
-                .set_link_max_message_latency(from.as_str(), to.as_str(), usual);
+                .set_link_max_message_latency(from.as_str(), to.as_str(), normal_latency);
         }
     }
 
-    fn proof(&mut self, world: &mut World) -> Option<String> {
-        let slow = received(world, &self.links) - self.before;
-        (slow > 0).then(|| format!("{slow} bytes took up to {} ms", self.most.as_millis()))
+    fn observed_effect(&mut self, world: &mut World) -> Option<String> {
+        let delayed_bytes = bytes_received(world, &self.links) - self.received_at_start;
+        (delayed_bytes > 0).then(|| format!("{delayed_bytes} bytes took up to {} ms", self.max_latency.as_millis()))
     }
 }
 
@@ -277,12 +313,16 @@ struct Throttled {
     bytes: u64,
 }
 
-impl Active for Throttled {
+impl ActiveFault for Throttled {
     fn end(&mut self, world: &mut World) {
-        self.bytes = self.links.iter().map(|link| world.meters.bandwidth.lift(link)).sum();
+        self.bytes = self
+            .links
+            .iter()
+            .map(|link| world.meters.bandwidth.remove_limit(link))
+            .sum();
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
         (self.bytes > 0).then(|| format!("{} bytes were limited to {} kbit/s", self.bytes, self.kbit))
     }
 }
@@ -290,41 +330,45 @@ impl Active for Throttled {
 /// Links that lose messages.
 struct Loss {
     links: Vec<Link>,
-    before: u64,
-    lost: u64,
+    undelivered_at_start: u64,
+    lost_bytes: u64,
 }
 
 impl Loss {
-    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-        let all = serving(world);
+    fn begin(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+        let nodes = serving_nodes(world);
         let rate = rng.random_range(0.002..0.05);
         let mut links = Vec::new();
-        for (at, one) in all.iter().enumerate() {
-            for other in &all[at + 1..] {
-                world.sim.set_link_fail_rate(name(*one), name(*other), rate);
-                links.extend(pair(&name(*one), &name(*other)));
+        for (index, node) in nodes.iter().enumerate() {
+            for other in &nodes[index + 1..] {
+                world.sim.set_link_fail_rate(host_name(*node), host_name(*other), rate);
+                links.extend(both_directions(&host_name(*node), &host_name(*other)));
             }
         }
-        let before = missing(world, &links);
+        let undelivered_at_start = undelivered_bytes(world, &links);
         (!links.is_empty()).then(|| {
-            let loss: Box<dyn Active> = Box::new(Self { links, before, lost: 0 });
+            let loss: Box<dyn ActiveFault> = Box::new(Self {
+                links,
+                undelivered_at_start,
+                lost_bytes: 0,
+            });
             loss
         })
     }
 }
 
 /// Returns the number of bytes sent but not yet received.
-fn missing(world: &World, links: &[Link]) -> u64 {
-    let of = |(from, to): &Link| {
-        let meter = world.meters.of(from, to);
+fn undelivered_bytes(world: &World, links: &[Link]) -> u64 {
+    let undelivered_on_link = |(from, to): &Link| {
+        let meter = world.meters.get(from, to);
         meter.sent.saturating_sub(meter.received)
     };
-    links.iter().map(of).sum()
+    links.iter().map(undelivered_on_link).sum()
 }
 
-impl Active for Loss {
+impl ActiveFault for Loss {
     fn end(&mut self, world: &mut World) {
-        self.lost = missing(world, &self.links).saturating_sub(self.before);
+        self.lost_bytes = undelivered_bytes(world, &self.links).saturating_sub(self.undelivered_at_start);
         for (from, to) in &self.links {
             if from < to {
                 world.sim.set_link_fail_rate(from.as_str(), to.as_str(), 0.0);
@@ -334,7 +378,7 @@ impl Active for Loss {
         }
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (self.lost > 0).then(|| format!("{} bytes lost", self.lost))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (self.lost_bytes > 0).then(|| format!("{} bytes lost", self.lost_bytes))
     }
 }

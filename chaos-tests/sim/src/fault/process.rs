@@ -6,119 +6,129 @@ use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
 
-use super::{Active, Kind, any, follower, serving};
+use super::{ActiveFault, Kind, random_follower, random_node, serving_nodes};
 use crate::world::World;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum How {
+enum CrashMode {
     Kill,
-    Power,
+    PowerLoss,
 }
 
-pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, lasts: Duration) -> Option<Box<dyn Active>> {
+pub(super) fn begin(
+    world: &mut World,
+    kind: Kind,
+    rng: &mut ChaCha8Rng,
+    duration: Duration,
+) -> Option<Box<dyn ActiveFault>> {
     let majority = |world: &mut World, rng: &mut ChaCha8Rng| {
-        let mut all = serving(world);
+        let mut all = serving_nodes(world);
         all.shuffle(rng);
         all.truncate(world.members().len() / 2 + 1);
         all
     };
-    let (victims, how) = match kind {
-        Kind::KillLeader => (vec![world.leader()?], How::Kill),
-        Kind::KillFollower | Kind::LongAbsence => (vec![follower(world, rng)?], How::Kill),
-        Kind::KillMajority => (majority(world, rng), How::Kill),
-        Kind::KillAll => (serving(world), How::Kill),
-        Kind::PowerLeader => (vec![world.leader()?], How::Power),
-        Kind::PowerFollower => (vec![follower(world, rng)?], How::Power),
-        Kind::PowerMajority => (majority(world, rng), How::Power),
-        Kind::PowerAll => (serving(world), How::Power),
-        Kind::RestartStorm => return storm(world, rng),
-        Kind::RestartInOrder => return Some(Box::new(InOrder::new(vec![any(world, rng)?]))),
-        Kind::RollingRestart => return Some(Box::new(InOrder::new(serving(world)))),
-        Kind::DiesAtWrite => return at_write(world, rng),
-        Kind::DiesWhileStarting => return while_starting(world, rng),
+    let (victims, mode) = match kind {
+        Kind::KillLeader => (vec![world.leader()?], CrashMode::Kill),
+        Kind::KillFollower | Kind::LongAbsence => (vec![random_follower(world, rng)?], CrashMode::Kill),
+        Kind::KillMajority => (majority(world, rng), CrashMode::Kill),
+        Kind::KillAll => (serving_nodes(world), CrashMode::Kill),
+        Kind::PowerLeader => (vec![world.leader()?], CrashMode::PowerLoss),
+        Kind::PowerFollower => (vec![random_follower(world, rng)?], CrashMode::PowerLoss),
+        Kind::PowerMajority => (majority(world, rng), CrashMode::PowerLoss),
+        Kind::PowerAll => (serving_nodes(world), CrashMode::PowerLoss),
+        Kind::RestartStorm => return begin_restart_storm(world, rng),
+        Kind::RestartInOrder => return Some(Box::new(GracefulRestart::new(vec![random_node(world, rng)?]))),
+        Kind::RollingRestart => return Some(Box::new(GracefulRestart::new(serving_nodes(world)))),
+        Kind::DiesAtWrite => return begin_crash_at_write(world, rng),
+        Kind::DiesWhileStarting => return begin_crash_during_startup(world, rng),
         _ => return None,
     };
-    let least = match kind {
+    let min_downtime = match kind {
         // Longer than the cluster waits before it declares a process down.
-        Kind::LongAbsence => lasts.max(Duration::from_secs(5)),
+        Kind::LongAbsence => duration.max(Duration::from_secs(5)),
         _ => Duration::ZERO,
     };
-    down(world, victims, how, least)
+    begin_outage(world, victims, mode, min_downtime)
 }
 
-fn end_process(world: &mut World, id: u64, how: How) -> bool {
-    match how {
-        How::Kill => world.kill(id),
-        How::Power => world.lose_power(id),
+fn crash(world: &mut World, id: u64, mode: CrashMode) -> bool {
+    match mode {
+        CrashMode::Kill => world.kill(id),
+        CrashMode::PowerLoss => world.lose_power(id),
     }
 }
 
 /// Crashes nodes and restarts them when the fault is healed.
-struct Down {
+struct Outage {
     victims: Vec<u64>,
-    least: Duration,
-    since: Duration,
-    ended: Vec<u64>,
+    min_downtime: Duration,
+    started_at: Duration,
+    crashed: Vec<u64>,
 }
 
-fn down(world: &mut World, victims: Vec<u64>, how: How, least: Duration) -> Option<Box<dyn Active>> {
-    let mut ended = Vec::new();
+fn begin_outage(
+    world: &mut World,
+    victims: Vec<u64>,
+    mode: CrashMode,
+    min_downtime: Duration,
+) -> Option<Box<dyn ActiveFault>> {
+    let mut crashed = Vec::new();
     for id in &victims {
-        if end_process(world, *id, how) {
-            ended.push(*id);
+        if crash(world, *id, mode) {
+            crashed.push(*id);
         }
-        world.slot(*id).held += 1;
+        world.slot(*id).restart_blockers += 1;
     }
-    Some(Box::new(Down {
+    Some(Box::new(Outage {
         victims,
-        least,
-        since: world.now(),
-        ended,
+        min_downtime,
+        started_at: world.now(),
+        crashed,
     }))
 }
 
-impl Active for Down {
+impl ActiveFault for Outage {
     fn end(&mut self, _: &mut World) {}
 
-    fn over(&mut self, world: &mut World) -> bool {
-        if world.now() < self.since + self.least {
+    fn poll_healed(&mut self, world: &mut World) -> bool {
+        if world.now() < self.started_at + self.min_downtime {
             return false;
         }
         for id in self.victims.drain(..) {
-            world.slot(id).held -= 1;
-            if world.slot(id).held == 0 {
+            world.slot(id).restart_blockers -= 1;
+            if world.slot(id).restart_blockers == 0 {
                 world.start(id);
             }
         }
         true
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (!self.ended.is_empty()).then(|| format!("ended {:?}", self.ended))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (!self.crashed.is_empty()).then(|| format!("ended {:?}", self.crashed))
     }
 }
 
 /// Kills and restarts one node repeatedly.
-struct Storm {
+struct RestartStorm {
     victim: u64,
-    every: Duration,
-    next: Duration,
+    interval: Duration,
+    next_kill_at: Duration,
     kills: u32,
 }
 
-fn storm(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-    Some(Box::new(Storm {
-        victim: any(world, rng)?,
-        every: Duration::from_millis(rng.random_range(20..700)),
-        next: Duration::ZERO,
+fn begin_restart_storm(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+    Some(Box::new(RestartStorm {
+        victim: random_node(world, rng)?,
+        interval: Duration::from_millis(rng.random_range(20..700)),
+        next_kill_at: Duration::ZERO,
         kills: 0,
     }))
 }
 
-impl Active for Storm {
-    fn tick(&mut self, world: &mut World, since: Duration) {
-        if since >= self.next && world.slot(self.victim).held == 0 {
-            self.next = since + self.every;
+impl ActiveFault for RestartStorm {
+    fn tick(&mut self, world: &mut World, elapsed: Duration) {
+        if elapsed >= self.next_kill_at && world.slot(self.victim).restart_blockers == 0 {
+            self.next_kill_at = elapsed + self.interval;
             if world.kill(self.victim) {
                 self.kills += 1;
             }
@@ -128,91 +138,91 @@ impl Active for Storm {
 
     fn end(&mut self, _: &mut World) {}
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
         (self.kills > 1).then(|| format!("killed {} {} times", self.victim, self.kills))
     }
 }
 
 /// Restarts nodes gracefully, one at a time.
-struct InOrder {
-    left: Vec<u64>,
-    now: Option<(u64, u64)>,
-    done: Vec<u64>,
+struct GracefulRestart {
+    remaining: Vec<u64>,
+    restarting: Option<(u64, u64)>,
+    restarted: Vec<u64>,
 }
 
-impl InOrder {
-    fn new(left: Vec<u64>) -> Self {
+impl GracefulRestart {
+    fn new(remaining: Vec<u64>) -> Self {
         Self {
-            left,
-            now: None,
-            done: Vec::new(),
+            remaining,
+            restarting: None,
+            restarted: Vec::new(),
         }
     }
 }
 
-impl Active for InOrder {
+impl ActiveFault for GracefulRestart {
     fn tick(&mut self, world: &mut World, _: Duration) {
-        match self.now {
+        match self.restarting {
             None => {
-                let Some(id) = self.left.pop() else { return };
+                let Some(id) = self.remaining.pop() else { return };
                 if world.slot(id).machine.consensus().is_some() {
-                    world.slot(id).machine.ask_to_stop();
-                    self.now = Some((id, world.slot(id).machine.starts()));
+                    world.slot(id).machine.request_shutdown();
+                    self.restarting = Some((id, world.slot(id).machine.starts()));
                 }
             }
             Some((id, starts)) => {
-                if !world.runs(id) {
+                if !world.is_running(id) {
                     world.start(id);
                 }
                 let slot = world.slot(id);
-                if slot.gone || slot.held > 0 {
-                    self.now = None;
+                if slot.removed || slot.restart_blockers > 0 {
+                    self.restarting = None;
                 } else if slot.machine.starts() > starts && slot.machine.consensus().is_some() {
-                    self.done.push(id);
-                    self.now = None;
+                    self.restarted.push(id);
+                    self.restarting = None;
                 }
             }
         }
     }
 
     fn end(&mut self, _: &mut World) {
-        self.left.clear();
+        self.remaining.clear();
     }
 
-    fn over(&mut self, world: &mut World) -> bool {
+    fn poll_healed(&mut self, world: &mut World) -> bool {
         self.tick(world, Duration::ZERO);
-        self.now.is_none()
+        self.restarting.is_none()
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (!self.done.is_empty()).then(|| format!("stopped and started {:?}", self.done))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (!self.restarted.is_empty()).then(|| format!("stopped and started {:?}", self.restarted))
     }
 }
 
 /// Cuts a machine's power between two disk calls.
-struct AtWrite {
+struct CrashAtWrite {
     victim: u64,
     calls: u64,
     died: bool,
 }
 
-fn at_write(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-    let victim = any(world, rng)?;
+fn begin_crash_at_write(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+    let victim = random_node(world, rng)?;
     let calls = rng.random_range(0..60);
     world.slot(victim).machine.disk.die_after(calls);
-    Some(Box::new(AtWrite {
+    Some(Box::new(CrashAtWrite {
         victim,
         calls,
         died: false,
     }))
 }
 
-impl Active for AtWrite {
+impl ActiveFault for CrashAtWrite {
     fn tick(&mut self, world: &mut World, _: Duration) {
         if !self.died && world.slot(self.victim).machine.disk.is_dead() {
             self.died = true;
             world.lose_power(self.victim);
-            if world.slot(self.victim).held == 0 {
+            if world.slot(self.victim).restart_blockers == 0 {
                 world.start(self.victim);
             }
         }
@@ -223,42 +233,42 @@ impl Active for AtWrite {
         world.slot(self.victim).machine.disk.heal();
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
         self.died
             .then(|| format!("node {} died after {} calls", self.victim, self.calls))
     }
 }
 
 /// Cuts a machine's power again while its node is starting.
-struct WhileStarting {
+struct CrashDuringStartup {
     victim: u64,
     calls: u64,
-    deaths: u32,
+    crashes: u32,
 }
 
-fn while_starting(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn Active>> {
-    let victim = any(world, rng)?;
+fn begin_crash_during_startup(world: &mut World, rng: &mut ChaCha8Rng) -> Option<Box<dyn ActiveFault>> {
+    let victim = random_node(world, rng)?;
     let calls = rng.random_range(1..30);
     world.lose_power(victim);
     world.slot(victim).machine.disk.die_after(calls);
     world.start(victim);
-    Some(Box::new(WhileStarting {
+    Some(Box::new(CrashDuringStartup {
         victim,
         calls,
-        deaths: 0,
+        crashes: 0,
     }))
 }
 
-impl Active for WhileStarting {
+impl ActiveFault for CrashDuringStartup {
     fn tick(&mut self, world: &mut World, _: Duration) {
-        if self.deaths < 3 && world.slot(self.victim).machine.disk.is_dead() {
-            self.deaths += 1;
+        if self.crashes < 3 && world.slot(self.victim).machine.disk.is_dead() {
+            self.crashes += 1;
             world.lose_power(self.victim);
-            let more = self.calls + u64::from(self.deaths) * 3;
-            if self.deaths < 3 {
-                world.slot(self.victim).machine.disk.die_after(more);
+            let calls_until_crash = self.calls + u64::from(self.crashes) * 3;
+            if self.crashes < 3 {
+                world.slot(self.victim).machine.disk.die_after(calls_until_crash);
             }
-            if world.slot(self.victim).held == 0 {
+            if world.slot(self.victim).restart_blockers == 0 {
                 world.start(self.victim);
             }
         }
@@ -274,7 +284,7 @@ impl Active for WhileStarting {
         }
     }
 
-    fn proof(&mut self, _: &mut World) -> Option<String> {
-        (self.deaths > 0).then(|| format!("node {} died {} times while it started", self.victim, self.deaths))
+    fn observed_effect(&mut self, _: &mut World) -> Option<String> {
+        (self.crashes > 0).then(|| format!("node {} died {} times while it started", self.victim, self.crashes))
     }
 }

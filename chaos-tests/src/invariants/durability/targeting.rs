@@ -10,21 +10,21 @@ use prost::Message as _;
 use crate::history::Request;
 
 /// Whether an event matches the request and its response.
-pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -> bool {
+pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: &[u8]) -> bool {
     match (request, event) {
-        (Request::AddRule(asked), Event::RuleAdded { rule, spec }) => {
-            let asked = asked.definition.clone().unwrap_or_default();
-            pb::AddRuleResponse::decode(answer).is_ok_and(|told| told.rule == rule.0)
-                && asked.name == spec.name.as_str()
-                && asked.expression == spec.source
-                && asked.action() == encode_channel(spec.action)
+        (Request::AddRule(sent), Event::RuleAdded { rule, spec }) => {
+            let sent = sent.definition.clone().unwrap_or_default();
+            pb::AddRuleResponse::decode(response_bytes).is_ok_and(|response| response.rule == rule.0)
+                && sent.name == spec.name.as_str()
+                && sent.expression == spec.source
+                && sent.action() == encode_channel(spec.action)
         }
-        (Request::RetireRule(asked), Event::RuleRetired { rule, reason }) => {
-            asked.rule == rule.0.to_string() && asked.reason == *reason
+        (Request::RetireRule(sent), Event::RuleRetired { rule, reason }) => {
+            sent.rule == rule.0.to_string() && sent.reason == *reason
         }
-        (Request::PlaceHold(asked), Event::HoldPlaced { equipment, .. }) => asked.equipment_id == equipment.to_string(),
+        (Request::PlaceHold(sent), Event::HoldPlaced { equipment, .. }) => sent.equipment_id == equipment.to_string(),
         (
-            Request::Refer(asked),
+            Request::Refer(sent),
             Event::Selected {
                 inspection,
                 selection,
@@ -33,14 +33,14 @@ pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -
             },
         ) => {
             let referred =
-                |ground: &Ground| matches!(ground, Ground::Referral(to) if encode_channel(*to) == asked.channel());
-            asked.inspection == inspection.0 && asked.reason == *reason && selection.grounds.iter().any(referred)
+                |ground: &Ground| matches!(ground, Ground::Referral(to) if encode_channel(*to) == sent.channel());
+            sent.inspection == inspection.0 && sent.reason == *reason && selection.grounds.iter().any(referred)
         }
-        (Request::Refer(asked), Event::RescanOrdered { inspection, reason, .. }) => {
-            asked.inspection == inspection.0 && asked.reason == *reason && asked.channel() == pb::Channel::Scan
+        (Request::Refer(sent), Event::RescanOrdered { inspection, reason, .. }) => {
+            sent.inspection == inspection.0 && sent.reason == *reason && sent.channel() == pb::Channel::Scan
         }
         (
-            Request::Examine(asked),
+            Request::Examine(sent),
             Event::ExaminationRecorded {
                 inspection,
                 examination,
@@ -48,28 +48,26 @@ pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -
                 ..
             },
         ) => {
-            let finds = asked.result.as_ref().map(|result| result.finds.len());
-            asked.inspection == inspection.0
-                && asked.correction == *correction
-                && finds == Some(examination.finds.len())
+            let finds = sent.result.as_ref().map(|result| result.finds.len());
+            sent.inspection == inspection.0 && sent.correction == *correction && finds == Some(examination.finds.len())
         }
-        (_, Event::ApprovalRequested { action, .. }) => awaits_officer(action, request, answer) == Some(true),
-        (_, Event::Approved { action, .. }) => awaits_officer(action, request, answer) == Some(false),
+        (_, Event::ApprovalRequested { action, .. }) => awaits_officer(action, request, response_bytes) == Some(true),
+        (_, Event::Approved { action, .. }) => awaits_officer(action, request, response_bytes) == Some(false),
         _ => false,
     }
 }
 
 /// Whether the response awaits a second officer's approval; `None` if the request is not for this action.
-fn awaits_officer(action: &Action, request: &Request, answer: &[u8]) -> Option<bool> {
+fn awaits_officer(action: &Action, request: &Request, response_bytes: &[u8]) -> Option<bool> {
     match (request, action) {
-        (Request::Waive(asked), Action::Waive { inspection }) if asked.inspection == inspection.0 => {
-            Some(pb::WaiveSelectionResponse::decode(answer).ok()?.awaits_officer)
+        (Request::Waive(sent), Action::Waive { inspection }) if sent.inspection == inspection.0 => {
+            Some(pb::WaiveSelectionResponse::decode(response_bytes).ok()?.awaits_officer)
         }
-        (Request::LiftHold(asked), Action::LiftHold { equipment }) if asked.equipment_id == equipment.to_string() => {
-            Some(pb::LiftHoldResponse::decode(answer).ok()?.awaits_officer)
+        (Request::LiftHold(sent), Action::LiftHold { equipment }) if sent.equipment_id == equipment.to_string() => {
+            Some(pb::LiftHoldResponse::decode(response_bytes).ok()?.awaits_officer)
         }
-        (Request::ReverseSeizure(asked), Action::ReverseSeizure { inspection }) if asked.inspection == inspection.0 => {
-            Some(pb::ReverseSeizureResponse::decode(answer).ok()?.awaits_officer)
+        (Request::ReverseSeizure(sent), Action::ReverseSeizure { inspection }) if sent.inspection == inspection.0 => {
+            Some(pb::ReverseSeizureResponse::decode(response_bytes).ok()?.awaits_officer)
         }
         _ => None,
     }

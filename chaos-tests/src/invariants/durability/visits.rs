@@ -6,14 +6,14 @@ use portcullis_domain::visit::{Closure, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::Record;
+use super::DecodedLog;
 use crate::history::Request;
 
 /// Returns whether these entries result from applying a request exactly once. They must be its main event and at most
 /// one of each accompanying visit event, separated only by the cluster's follow-up entries.
-pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
+pub(super) fn is_applied_once(record: &DecodedLog, entries: &[u64]) -> bool {
     let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
-    let accompanies = |pair: &[&Event]| match pair {
+    let is_allowed_pair = |pair: &[&Event]| match pair {
         [Event::Collected { .. }, second] => !matches!(second, Event::Collected { .. }),
         [Event::Selected { .. }, Event::NqrReported { .. }] => true,
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
@@ -50,78 +50,80 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
         .filter(|event| matches!(event, Event::Reported { .. }))
         .count();
     entries.len() <= 4 + reports.min(2)
-        && events.windows(2).all(accompanies)
+        && events.windows(2).all(is_allowed_pair)
         && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
 
 /// Whether an event matches the request and its response.
-pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -> bool {
-    let exit = || pb::RecordExitResponse::decode(answer).unwrap_or_default();
-    let awaits_officer = || pb::LiftHoldResponse::decode(answer).is_ok_and(|told| told.awaits_officer);
+pub(super) fn matches_request(event: &Event, request: &Request, response_bytes: &[u8]) -> bool {
+    let exit = || pb::RecordExitResponse::decode(response_bytes).unwrap_or_default();
+    let awaits_officer = || pb::LiftHoldResponse::decode(response_bytes).is_ok_and(|response| response.awaits_officer);
     match (request, event) {
-        (Request::Announce(_), Event::Moved { inspection, .. }) => {
-            pb::AnnounceResponse::decode(answer).is_ok_and(|told| told.known && told.inspection == inspection.0)
-        }
+        (Request::Announce(_), Event::Moved { inspection, .. }) => pb::AnnounceResponse::decode(response_bytes)
+            .is_ok_and(|response| response.known && response.inspection == inspection.0),
         (
-            Request::Announce(asked),
+            Request::Announce(sent),
             Event::Reported {
-                inspection: Some(no),
+                inspection: Some(inspection_no),
                 equipment,
                 ..
             },
         ) => {
-            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
-            let is_named = asked
+            let response = pb::AnnounceResponse::decode(response_bytes).unwrap_or_default();
+            let same_equipment = sent
                 .announcement
                 .as_ref()
-                .is_some_and(|one| one.equipment_id == equipment.as_str());
-            is_named && told.known && told.inspection == no.0 && told.stage() == pb::Stage::Departed
+                .is_some_and(|announcement| announcement.equipment_id == equipment.as_str());
+            same_equipment
+                && response.known
+                && response.inspection == inspection_no.0
+                && response.stage() == pb::Stage::Departed
         }
-        (Request::RecordArrival(asked), Event::Moved { equipment, arrived, .. }) => {
-            asked.equipment_id == equipment.as_str() && arrived.is_some()
+        (Request::RecordArrival(sent), Event::Moved { equipment, arrived, .. }) => {
+            sent.equipment_id == equipment.as_str() && arrived.is_some()
         }
-        (Request::RecordExit(asked), Event::Departed { equipment, .. }) => {
-            asked.equipment_id == equipment.as_str() && exit().was_free
+        (Request::RecordExit(sent), Event::Departed { equipment, .. }) => {
+            sent.equipment_id == equipment.as_str() && exit().was_free
         }
-        (Request::RecordExit(asked), Event::LeftUnreleased { equipment, .. }) => {
-            asked.equipment_id == equipment.as_str() && !exit().was_free && !exit().moving
+        (Request::RecordExit(sent), Event::LeftUnreleased { equipment, .. }) => {
+            sent.equipment_id == equipment.as_str() && !exit().was_free && !exit().moving
         }
-        (Request::RecordExit(asked), Event::MoveStarted { equipment, .. }) => {
-            asked.equipment_id == equipment.as_str() && !exit().was_free && exit().moving
+        (Request::RecordExit(sent), Event::MoveStarted { equipment, .. }) => {
+            sent.equipment_id == equipment.as_str() && !exit().was_free && exit().moving
         }
         (
-            Request::PermitMove(asked),
+            Request::PermitMove(sent),
             Event::MovePermitted {
                 inspection,
                 destination,
                 ..
             },
-        ) => asked.inspection == inspection.0 && asked.destination == destination.as_str(),
+        ) => sent.inspection == inspection.0 && sent.destination == destination.as_str(),
         (
-            Request::CloseVisit(asked),
+            Request::CloseVisit(sent),
             Event::VisitClosed {
                 inspection, closure, ..
             },
-        ) => asked.inspection == inspection.0 && *closure == Closure::Officer(asked.reason.clone()),
-        (Request::ReportNqr(asked), Event::NqrReported { inspection, status, .. }) => {
-            let stops = matches!(asked.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
-            asked.inspection == inspection.0 && stops == status.stops_container()
+        ) => sent.inspection == inspection.0 && *closure == Closure::Officer(sent.reason.clone()),
+        (Request::ReportNqr(sent), Event::NqrReported { inspection, status, .. }) => {
+            let stops = matches!(sent.status(), pb::NqrStatus::Ordered | pb::NqrStatus::Alarm);
+            sent.inspection == inspection.0 && stops == status.stops_container()
         }
-        (Request::PlaceHold(asked), Event::StopPlaced { key, .. }) => {
-            is_key(key, asked.agency(), &asked.equipment_id, &asked.bill)
+        (Request::PlaceHold(sent), Event::StopPlaced { key, .. }) => {
+            matches_stop_key(key, sent.agency(), &sent.equipment_id, &sent.bill)
         }
-        (Request::LiftHold(asked), Event::StopLiftRequested { key, .. } | Event::StopLifted { key, .. }) => {
-            is_key(key, asked.agency(), &asked.equipment_id, &asked.bill)
+        (Request::LiftHold(sent), Event::StopLiftRequested { key, .. } | Event::StopLifted { key, .. }) => {
+            matches_stop_key(key, sent.agency(), &sent.equipment_id, &sent.bill)
                 && awaits_officer() == matches!(event, Event::StopLiftRequested { .. })
         }
-        (Request::ImportList(asked), Event::ListImported { list }) => asked.name == list.name.as_str(),
+        (Request::ImportList(sent), Event::ListImported { list }) => sent.name == list.name.as_str(),
         _ => false,
     }
 }
 
-fn is_key(key: &StopKey, agency: pb::Agency, equipment: &str, bill: &str) -> bool {
+fn matches_stop_key(key: &StopKey, agency: pb::Agency, equipment: &str, bill: &str) -> bool {
     let target = match &key.target {
-        StopTarget::Container(one) => (one.as_str(), ""),
+        StopTarget::Container(container) => (container.as_str(), ""),
         StopTarget::Bill(number) => ("", number.as_str()),
     };
     target == (equipment, bill) && agency.as_str_name().trim_start_matches("AGENCY_").parse() == Ok(key.agency)

@@ -13,22 +13,22 @@ use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 
 use super::assert_fails;
-use super::port::{Log, SUSPECT, log, trust, weighing};
+use super::fixtures::{Log, SUSPECT, log, trust, weighing};
 
 /// Forges the last entry of `kind` and signs the resulting log. Asserts that both the period pack and the case pack
 /// fail at that entry.
 #[track_caller]
-fn assert_caught(version: Version, kind: &str, with: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
+fn assert_caught(version: Version, kind: &str, expected_errors: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
     let mut log = log(version);
     let entry = log.last(kind);
     forge(&mut log.leaves[entry]);
-    assert_both_fail(&log, entry, with);
+    assert_both_fail(&log, entry, expected_errors);
 }
 
 #[track_caller]
 fn assert_both_fail(log: &Log, entry: usize, [period, case]: [&str; 2]) {
-    assert_fails(&log.period().verified(), Some(entry), period);
-    assert_fails(&log.case(&[]).verified(), Some(entry), case);
+    assert_fails(&log.period_pack().verify(), Some(entry), period);
+    assert_fails(&log.case_pack(&[]).verify(), Some(entry), case);
 }
 
 fn selection(leaf: &mut Leaf) -> &mut Selection {
@@ -46,7 +46,7 @@ fn act_as(leaf: &mut Leaf, officer: &str) {
 
 /// Returns an entry index and three logs tampered with at that index: by a harmless edit to a reason, by removing the
 /// entry, and by swapping it with the next.
-fn edits(version: Version) -> (usize, [Log; 3]) {
+fn tampered_logs(version: Version) -> (usize, [Log; 3]) {
     let [mut changed, mut removed, mut reordered] = [log(version), log(version), log(version)];
     let entry = changed.last("approval_requested");
     if let Event::ApprovalRequested { reason, .. } = &mut changed.leaves[entry].event {
@@ -58,37 +58,37 @@ fn edits(version: Version) -> (usize, [Log; 3]) {
 }
 
 #[apply(from_v3!)]
-fn a_changed_removed_or_reordered_entry_is_named_when_the_forger_lacks_the_key(version: Version) {
-    let (entry, forged) = edits(version);
+fn detects_tampering_without_the_signing_key(version: Version) {
+    let (entry, forged) = tampered_logs(version);
     for forged in forged {
-        let (pack, forged) = (log(version).period(), forged.period());
+        let (pack, forged) = (log(version).period_pack(), forged.period_pack());
         fs::copy(forged.path("log/entries"), pack.path("log/entries")).unwrap();
-        assert_fails(&pack.verified(), Some(entry), "changed, removed or moved");
+        assert_fails(&pack.verify(), Some(entry), "changed, removed or moved");
         for file in ["log/hashes", "pack.json"] {
             fs::copy(forged.path(file), pack.path(file)).unwrap();
         }
-        let report = pack.verified();
+        let report = pack.verify();
         let unsigned = |problem: &crate::Problem| problem.what.contains("not those that the checkpoint signs");
         assert!(!report.verified && report.problems.iter().any(unsigned), "{report:#?}");
     }
 }
 
 #[apply(from_v3!)]
-fn a_changed_or_moved_entry_of_a_case_fails_its_proof(version: Version) {
-    let (entry, [changed, _, reordered]) = edits(version);
+fn changed_or_moved_case_entry_fails_inclusion_proof(version: Version) {
+    let (entry, [changed, _, reordered]) = tampered_logs(version);
     for forged in [changed, reordered] {
-        let (pack, name) = (log(version).case(&[]), format!("entries/{entry}.leaf"));
-        fs::copy(forged.case(&[]).path(&name), pack.path(&name)).unwrap();
-        assert_fails(&pack.verified(), Some(entry), "changed or moved");
+        let (pack, name) = (log(version).case_pack(&[]), format!("entries/{entry}.leaf"));
+        fs::copy(forged.case_pack(&[]).path(&name), pack.path(&name)).unwrap();
+        assert_fails(&pack.verify(), Some(entry), "changed or moved");
     }
 }
 
 #[apply(from_v3!)]
-fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key(version: Version) {
-    let (entry, [_, removed, reordered]) = edits(version);
+fn detects_removed_or_reordered_entry_in_validly_signed_log(version: Version) {
+    let (entry, [_, removed, reordered]) = tampered_logs(version);
     for forged in [removed, reordered] {
         assert_fails(
-            &forged.period().verified(),
+            &forged.period_pack().verify(),
             Some(entry),
             "no other officer has a current request",
         );
@@ -100,33 +100,37 @@ fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key(version: V
 }
 
 #[apply(from_v3!)]
-fn a_fork_under_the_real_key_fails_against_a_kept_checkpoint_which_narrows_it_down(version: Version) {
-    let (honest, (entry, [forked, ..])) = (log(version), edits(version));
-    assert!(forked.period().verified().verified, "this change violates no rule");
+fn saved_checkpoints_detect_and_locate_validly_signed_fork(version: Version) {
+    let (original, (entry, [forked, ..])) = (log(version), tampered_logs(version));
+    assert!(forked.period_pack().verify().verified, "this change violates no rule");
     let (before, after) = (entry - 2, entry + 2);
-    let kept = [honest.checkpoint(after), honest.checkpoint(before)];
+    let saved = [original.checkpoint(after), original.checkpoint(before)];
     let range = format!("at an entry from {before} to {}", after - 1);
-    assert_fails(&forked.period().against(Some(&trust()), &kept), None, &range);
+    assert_fails(&forked.period_pack().verify_with(Some(&trust()), &saved), None, &range);
     assert_fails(
-        &forked.case(&[before, after]).against(Some(&trust()), &kept),
+        &forked.case_pack(&[before, after]).verify_with(Some(&trust()), &saved),
         None,
         "forked",
     );
-    assert_fails(&forked.case(&[]).against(Some(&trust()), &kept), None, "no proof");
-    let ends_earlier = forked.period_until(entry, &[after]);
-    assert_fails(&ends_earlier.against(Some(&trust()), &kept), None, "forked");
+    assert_fails(
+        &forked.case_pack(&[]).verify_with(Some(&trust()), &saved),
+        None,
+        "no proof",
+    );
+    let ends_earlier = forked.period_pack_until(entry, &[after]);
+    assert_fails(&ends_earlier.verify_with(Some(&trust()), &saved), None, "forked");
 }
 
 #[apply(from_v3!)]
-fn a_log_that_was_cut_back_fails_against_a_kept_checkpoint(version: Version) {
+fn saved_checkpoint_detects_truncated_log(version: Version) {
     let mut log = log(version);
-    let kept = [log.checkpoint(log.leaves.len())];
+    let saved = [log.checkpoint(log.leaves.len())];
     log.leaves.pop();
-    assert_fails(&log.period().against(Some(&trust()), &kept), None, "cut back");
+    assert_fails(&log.period_pack().verify_with(Some(&trust()), &saved), None, "cut back");
 }
 
 #[apply(from_v3!)]
-fn a_skipped_invented_or_repeated_draw_is_named(version: Version) {
+fn detects_skipped_forged_or_repeated_draw(version: Version) {
     assert_caught(version, "selected", ["draw is missing", "has no draw"], |leaf| {
         selection(leaf).draw = None
     });
@@ -134,10 +138,10 @@ fn a_skipped_invented_or_repeated_draw_is_named(version: Version) {
         selection(leaf).draw.iter_mut().for_each(|draw| draw.lot ^= 1);
     });
     // Both proofs are valid, but one uses the forger's own key and the other is for a later visit.
-    for (key, later) in [(SecretKey([2; 32]), 0), (SecretKey([9; 32]), 1)] {
+    for (key, visit_offset) in [(SecretKey([2; 32]), 0), (SecretKey([9; 32]), 1)] {
         assert_caught(version, "selected", ["not this visit's draw"; 2], |leaf| {
             let (selection, equipment) = (selection(leaf), SUSPECT.parse().unwrap());
-            let visit = InspectionNo(selection.draw.as_ref().unwrap().visit.0 + later);
+            let visit = InspectionNo(selection.draw.as_ref().unwrap().visit.0 + visit_offset);
             let proof = key.prove(&draw::input(&equipment, visit));
             selection.draw = Draw::verified(key.public(), &equipment, visit, proof);
         });
@@ -145,19 +149,19 @@ fn a_skipped_invented_or_repeated_draw_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_container_that_is_queued_without_its_selection_is_named(version: Version) {
+fn detects_container_queued_without_selection(version: Version) {
     let mut log = log(version);
     let entry = log.last("profiled");
     log.leaves.remove(entry + 1);
-    assert_fails(&log.period().verified(), Some(entry + 1), "have to be selected");
+    assert_fails(&log.period_pack().verify(), Some(entry + 1), "have to be selected");
     if let Event::Profiled { queued, .. } = &mut log.leaves[entry].event {
         *queued = true;
     }
-    assert_fails(&log.period().verified(), Some(entry), "skips its selection");
+    assert_fails(&log.period_pack().verify(), Some(entry), "skips its selection");
 }
 
 #[apply(from_v3!)]
-fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named(version: Version) {
+fn detects_dispute_or_amendment_that_bypasses_selection(version: Version) {
     let mut log = log(version);
     let entry = log.last("profiled");
     let inspection = log.leaves[entry].event.subjects().inspections[0];
@@ -183,7 +187,7 @@ fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named(ver
 }
 
 #[apply(from_v3!)]
-fn a_selection_by_somebody_other_than_the_cluster_is_named(version: Version) {
+fn detects_selection_not_made_by_the_cluster(version: Version) {
     let officer = log(version).leaves.last().unwrap().actor.clone();
     assert_caught(
         version,
@@ -199,7 +203,7 @@ fn a_selection_by_somebody_other_than_the_cluster_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_waiver_that_nobody_requested_is_named(version: Version) {
+fn detects_unrequested_waiver(version: Version) {
     let log = log(version);
     let inspection = log.leaves[log.last("concluded")].event.subjects().inspections[0];
     assert_caught(version, "approved", ["waive", "no current request"], |leaf| {
@@ -210,13 +214,13 @@ fn a_waiver_that_nobody_requested_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case(version: Version) {
+fn draw_for_earlier_visit_fails_period_pack_and_is_unchecked_in_case_pack(version: Version) {
     let (mut log, key, equipment) = (log(version), SecretKey([2; 32]), SUSPECT.parse().unwrap());
     let (entry, visit) = (log.last("selected"), InspectionNo(1));
     let proof = key.prove(&draw::input(&equipment, visit));
     selection(&mut log.leaves[entry]).draw = Draw::verified(key.public(), &equipment, visit, proof);
-    assert_fails(&log.period().verified(), Some(entry), "not this visit's draw");
-    let unchecked = log.case(&[]).verified().not_checked;
+    assert_fails(&log.period_pack().verify(), Some(entry), "not this visit's draw");
+    let unchecked = log.case_pack(&[]).verify().not_checked;
     assert!(
         unchecked.iter().any(|line| line.contains("claims to inherit")),
         "{unchecked:#?}"
@@ -224,7 +228,7 @@ fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case
 }
 
 #[apply(from_v3!)]
-fn a_wrong_selection_is_named(version: Version) {
+fn detects_wrong_selection(version: Version) {
     assert_caught(version, "selected", ["the rules select scan", "logged rates"], |leaf| {
         (selection(leaf).controls, selection(leaf).grounds) = Default::default();
         if let Event::Selected { added, stage, .. } = &mut leaf.event {
@@ -237,7 +241,7 @@ fn a_wrong_selection_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_wrong_conclusion_is_named(version: Version) {
+fn detects_wrong_conclusion(version: Version) {
     assert_caught(version, "concluded", ["the evidence gives exam"; 2], |leaf| {
         if let Event::Concluded { verdict, .. } = &mut leaf.event {
             verdict.tier = Tier::Release;
@@ -251,7 +255,7 @@ fn a_wrong_conclusion_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_self_approval_is_named(version: Version) {
+fn detects_self_approval(version: Version) {
     assert_caught(
         version,
         "approved",
@@ -271,7 +275,7 @@ fn a_self_approval_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_release_by_one_officer_that_takes_two_is_named(version: Version) {
+fn detects_release_without_required_four_eyes_approval(version: Version) {
     let mut log = log(version);
     let entry = log.last("ruling_sealed");
     log.leaves.remove(entry);
@@ -295,38 +299,41 @@ fn a_release_by_one_officer_that_takes_two_is_named(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn a_swapped_reading_is_named(version: Version) {
-    let honest = log(version);
-    let digest_at = |entry: usize| honest.leaves[entry].event.evidence()[0].digest;
-    let entry = honest.last("evidence_recorded");
-    let first = honest
+fn detects_swapped_reading(version: Version) {
+    let original = log(version);
+    let digest_at = |entry: usize| original.leaves[entry].event.evidence()[0].digest;
+    let entry = original.last("evidence_recorded");
+    let first = original
         .leaves
         .iter()
         .position(|leaf| leaf.event.kind() == "evidence_recorded");
-    let (own, others) = (digest_at(entry), honest.files[&digest_at(first.unwrap())].1.clone());
-    let no = honest.leaves[entry].event.subjects().inspections[0];
+    let (own_digest, other_readings) = (digest_at(entry), original.files[&digest_at(first.unwrap())].1.clone());
+    let inspection = original.leaves[entry].event.subjects().inspections[0];
 
-    let mut log = honest.clone();
-    log.files.insert(own, (Vec::new(), others.clone()));
+    let mut log = original.clone();
+    log.files.insert(own_digest, (Vec::new(), other_readings.clone()));
     assert_both_fail(&log, entry, ["is not the file that the entry names"; 2]);
 
     // Also forge the entry, so that it references the substituted file.
-    for (kept, with) in [
-        (others, "is not about this pass"),
-        (weighing([8; 32], no, no.0), "is not signed with the key of that device"),
-        (weighing([3; 32], no, 1), "are not numbers"),
+    for (readings, expected_error) in [
+        (other_readings, "is not about this pass"),
+        (
+            weighing([8; 32], inspection, inspection.0),
+            "is not signed with the key of that device",
+        ),
+        (weighing([3; 32], inspection, 1), "are not numbers"),
     ] {
-        let mut log = honest.clone();
+        let mut log = original.clone();
         if let Event::EvidenceRecorded { evidence, .. } = &mut log.leaves[entry].event {
-            evidence[0].digest = Digest::of(&kept);
+            evidence[0].digest = Digest::of(&readings);
         }
-        log.files.insert(Digest::of(&kept), (Vec::new(), kept));
-        assert_both_fail(&log, entry, [with; 2]);
+        log.files.insert(Digest::of(&readings), (Vec::new(), readings));
+        assert_both_fail(&log, entry, [expected_error; 2]);
     }
 }
 
 #[apply(from_v3!)]
-fn a_note_cannot_lose_its_beginning_to_the_salt_or_gain_the_end_of_it(version: Version) {
+fn detects_shifted_boundary_between_salt_and_note(version: Version) {
     for split in [15, 17] {
         let mut log = log(version);
         for (salt, content) in log.files.values_mut().filter(|(salt, _)| !salt.is_empty()) {

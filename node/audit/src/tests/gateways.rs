@@ -12,8 +12,8 @@ use portcullis_driver::{LedgerDriver, build};
 use portcullis_wire::scan::{SignedRecord, Submission, SubmittedFile};
 
 use super::assert_fails;
-use super::port::{HONEST, Log, NOTE, SALT, SUSPECT};
-use crate::Configuration;
+use super::fixtures::{COMPLIANT, Log, NOTE, SALT, SUSPECT};
+use crate::ConfigurationSelector;
 
 const PHOTO: &[u8] = b"the doors";
 
@@ -23,7 +23,7 @@ fn commitment(content: &[u8]) -> Digest {
 
 /// Builds a log in which the scanner's key is rotated from seed 1 to seed 2. Hours later, a record is signed with
 /// `key_seed`, modified by `change` and logged.
-fn log(key: u8, change: fn(&mut Scan)) -> Log {
+fn log_with_record(key_seed: u8, change: fn(&mut Scan)) -> Log {
     let mut driver = LedgerDriver::at(Version::NEWEST);
     driver.tick_ms = 3_600_000;
     for seed in [1, 2] {
@@ -55,7 +55,7 @@ fn log(key: u8, change: fn(&mut Scan)) -> Log {
         setup: Setup::default(),
         findings: vec![Finding::new(FindingCode::RecognitionAlarm, "record", "gun")],
     };
-    let signature = SigningKey::from_bytes(&[key; 32]).sign(&submission.signed_bytes());
+    let signature = SigningKey::from_bytes(&[key_seed; 32]).sign(&submission.signed_bytes());
     let record = SignedRecord::new(&submission, &signature.to_bytes()).into_bytes();
     let mut scan = Scan {
         id: submission.id,
@@ -97,47 +97,47 @@ fn log(key: u8, change: fn(&mut Scan)) -> Log {
 }
 
 #[track_caller]
-fn assert_caught(log: &Log, with: &str) {
-    for pack in [log.period(), log.case(&[])] {
-        assert_fails(&pack.verified(), Some(log.last("record_received")), with);
+fn assert_caught(log: &Log, expected_error: &str) {
+    for pack in [log.period_pack(), log.case_pack(&[])] {
+        assert_fails(&pack.verify(), Some(log.last("record_received")), expected_error);
     }
 }
 
 #[test]
-fn a_record_passes_only_under_the_key_that_was_registered_at_its_receipt() {
-    let honest = log(2, |_| {});
-    for report in [honest.period().verified(), honest.case(&[]).verified()] {
+fn record_must_be_signed_with_the_key_registered_at_receipt() {
+    let valid = log_with_record(2, |_| {});
+    for report in [valid.period_pack().verify(), valid.case_pack(&[]).verify()] {
         assert!(report.verified && report.signed_records == 1, "{report:#?}");
     }
-    assert_caught(&log(1, |_| {}), "had been replaced");
-    assert_caught(&log(3, |_| {}), "not signed with the key");
+    assert_caught(&log_with_record(1, |_| {}), "had been replaced");
+    assert_caught(&log_with_record(3, |_| {}), "not signed with the key");
 }
 
 #[test]
-fn a_signature_does_not_cover_another_container_or_file_or_a_dropped_alarm() {
+fn detects_record_changed_after_signing() {
     let changes: [fn(&mut Scan); 4] = [
         |scan| scan.id = Digest([8; 32]),
-        |scan| scan.named = HONEST.parse().unwrap(),
+        |scan| scan.named = COMPLIANT.parse().unwrap(),
         |scan| scan.files[0].stored = Some(commitment(NOTE)),
         |scan| scan.findings.clear(),
     ];
     for change in changes {
-        assert_caught(&log(2, change), "differs from what its gateway signed");
+        assert_caught(&log_with_record(2, change), "differs from what its gateway signed");
     }
 }
 
 #[test]
 fn erased_and_unsigned_records_pass_and_are_counted_as_unchecked() {
-    let mut erased = log(2, |_| {});
+    let mut erased = log_with_record(2, |_| {});
     erased.files.clear();
-    let unsigned = log(3, |scan| {
+    let unsigned = log_with_record(3, |scan| {
         scan.origin = Origin::Scanner {
             id: "north".parse().unwrap(),
             signed: false,
         };
     });
     for (log, reason) in [(erased, "the pack lacks: 1."), (unsigned, "no gateway signed them: 1.")] {
-        let report = log.period().verified();
+        let report = log.period_pack().verify();
         let is_counted = report.not_checked.iter().any(|line| line.ends_with(reason));
         assert!(
             report.verified && report.signed_records == 0 && is_counted,
@@ -147,8 +147,8 @@ fn erased_and_unsigned_records_pass_and_are_counted_as_unchecked() {
 }
 
 #[test]
-fn a_case_needs_the_keys_up_to_a_record_that_came_after_its_visit() {
-    let log = log(2, |_| {});
+fn case_configuration_extends_to_record_received_after_the_visit() {
+    let log = log_with_record(2, |_| {});
     let received = log.leaves[log.last("record_received")].clone();
     let ended = Leaf {
         event: Event::Withdrawn {
@@ -158,9 +158,9 @@ fn a_case_needs_the_keys_up_to_a_record_that_came_after_its_visit() {
         },
         ..received.clone()
     };
-    let course = [(5, received.clone()), (7, ended), (9, received)];
+    let history = [(5, received.clone()), (7, ended), (9, received)];
     assert_eq!(
-        [1, 2, 3].map(|count| Configuration::end_of(&course[..count])),
+        [1, 2, 3].map(|count| ConfigurationSelector::end_of(&history[..count])),
         [5, 7, 9].map(Some)
     );
 }

@@ -2,10 +2,10 @@
 //! signing key.
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
+mod fixtures;
 mod forgeries;
 mod gateways;
 mod hostile;
-mod port;
 
 use std::fs;
 
@@ -19,26 +19,29 @@ use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 use portcullis_tlog::{Endorsement, KeyChain, Signer, Trust};
 
-use self::port::{HONEST, NOTE, SUSPECT, decide, log, log_with, signer};
+use self::fixtures::{COMPLIANT, NOTE, SUSPECT, decide, log, log_with, signer};
 use crate::{FileCount, Kind, Omission, Pack, Report, Writer, verify};
 
 #[track_caller]
-fn assert_fails(report: &Report, entry: Option<usize>, with: &str) {
+fn assert_fails(report: &Report, entry: Option<usize>, expected_error: &str) {
     let entry = entry.map(|entry| entry as u64);
-    let told = report.problems.iter().any(|problem| problem.what.contains(with));
+    let has_expected_error = report
+        .problems
+        .iter()
+        .any(|problem| problem.what.contains(expected_error));
     assert!(
-        !report.verified && !report.trusted && report.first_wrong_entry == entry && told,
-        "expected {entry:?}, {with:?}: {:#?}",
+        !report.verified && !report.trusted && report.first_wrong_entry == entry && has_expected_error,
+        "expected {entry:?}, {expected_error:?}: {:#?}",
         report.problems
     );
 }
 
 #[apply(from_v3!)]
-fn an_honest_period_passes_and_the_report_counts_what_was_checked(version: Version) {
+fn valid_period_passes_with_correct_counts(version: Version) {
     let log = log(version);
     let report = log
-        .period()
-        .against(Some(&port::trust()), &[log.checkpoint(3), log.checkpoint(80)]);
+        .period_pack()
+        .verify_with(Some(&fixtures::trust()), &[log.checkpoint(3), log.checkpoint(80)]);
     assert!(report.verified && report.trusted, "{report:#?}");
     assert_eq!(report.consistent_with, [3, 80]);
     let checked = report.checked;
@@ -48,20 +51,20 @@ fn an_honest_period_passes_and_the_report_counts_what_was_checked(version: Versi
 }
 
 #[apply(from_v3!)]
-fn a_period_that_ends_before_its_checkpoint_passes_and_names_the_unchecked_rest(version: Version) {
+fn period_ending_before_checkpoint_passes_and_reports_unchecked_entries(version: Version) {
     let log = log(version);
     let report = log
-        .period_until(75, &[80])
-        .against(Some(&port::trust()), &[log.checkpoint(80)]);
+        .period_pack_until(75, &[80])
+        .verify_with(Some(&fixtures::trust()), &[log.checkpoint(80)]);
     assert!(report.verified, "{report:#?}");
     assert!(report.not_checked.iter().any(|line| line.starts_with("Entries 75 to")));
 }
 
 #[apply(from_v3!)]
-fn an_honest_case_passes_and_holds_nothing_about_the_other_container(version: Version) {
+fn valid_case_passes_and_discloses_no_other_container(version: Version) {
     let log = log(version);
-    let pack = log.case(&[10]);
-    let report = pack.against(Some(&port::trust()), &[log.checkpoint(10)]);
+    let pack = log.case_pack(&[10]);
+    let report = pack.verify_with(Some(&fixtures::trust()), &[log.checkpoint(10)]);
     assert!(report.verified && report.trusted, "{report:#?}");
     assert_eq!((report.checked.conclusions, report.checked.four_eyes), (1, 2));
     let contents: Vec<Vec<u8>> = pack.files().iter().map(|file| fs::read(file).unwrap()).collect();
@@ -70,13 +73,13 @@ fn an_honest_case_passes_and_holds_nothing_about_the_other_container(version: Ve
             .iter()
             .any(|bytes| bytes.windows(text.len()).any(|part| part == text))
     };
-    assert!(has(SUSPECT.as_bytes()) && has(NOTE) && !has(HONEST.as_bytes()));
+    assert!(has(SUSPECT.as_bytes()) && has(NOTE) && !has(COMPLIANT.as_bytes()));
 }
 
 #[apply(from_v3!)]
-fn without_a_key_a_pack_is_not_trusted_and_another_key_fails_it(version: Version) {
-    let pack = log(version).period();
-    let report = pack.against(None, &[]);
+fn pack_is_untrusted_without_a_key_and_fails_with_the_wrong_key(version: Version) {
+    let pack = log(version).period_pack();
+    let report = pack.verify_with(None, &[]);
     assert!(report.verified && !report.trusted);
     assert!(report.not_checked[0].contains("no trusted key"));
     let older = Signer::new(signer().verifier().name(), [8; 32]);
@@ -84,18 +87,22 @@ fn without_a_key_a_pack_is_not_trusted_and_another_key_fails_it(version: Version
         keys: vec![older.verifier()],
         ..Trust::default()
     };
-    assert_fails(&pack.against(Some(&trust), &[]), None, "not signed by a trusted key");
+    assert_fails(
+        &pack.verify_with(Some(&trust), &[]),
+        None,
+        "not signed by a trusted key",
+    );
     let chain = KeyChain(vec![Endorsement::sign(&older, signer().verifier())]);
     fs::write(pack.path("key-chain"), chain.to_string()).unwrap();
-    assert!(pack.against(Some(&trust), &[]).trusted, "the key was rotated");
+    assert!(pack.verify_with(Some(&trust), &[]).trusted, "the key was rotated");
 }
 
 #[apply(from_v3!)]
 fn an_absent_file_passes_only_with_a_stated_reason(version: Version) {
     let mut log = log(version);
     log.files.retain(|_, (salt, _)| salt.is_empty());
-    let pack = log.case(&[]);
-    let report = pack.verified();
+    let pack = log.case_pack(&[]);
+    let report = pack.verify();
     let erased = FileCount {
         kind: Kind::Personal,
         omitted: Some(Omission::Erased),
@@ -104,17 +111,17 @@ fn an_absent_file_passes_only_with_a_stated_reason(version: Version) {
     assert!(report.verified && report.files.contains(&erased), "{report:#?}");
     assert!(report.not_checked.iter().any(|line| line.contains("erased")));
     fs::remove_dir_all(pack.path("personal")).unwrap();
-    assert_fails(&pack.verified(), Some(log.last("hold_placed")), "gives no reason");
+    assert_fails(&pack.verify(), Some(log.last("hold_placed")), "gives no reason");
 }
 
 #[apply(from_v3!)]
-fn an_unfinished_pack_leaves_nothing_and_an_existing_one_is_not_overwritten(version: Version) {
+fn writer_removes_unfinished_pack_and_never_overwrites(version: Version) {
     let directory = tempfile::tempdir().unwrap();
     let mut writer = Writer::create(&directory.path().join("pack")).unwrap();
     writer.append(&[b"entry"]).unwrap();
     drop(writer);
     assert_eq!(directory.path().read_dir().unwrap().count(), 0);
-    let error = Writer::create(&log(version).period().path("")).unwrap_err();
+    let error = Writer::create(&log(version).period_pack().path("")).unwrap_err();
     assert!(error.why.contains("already exists"));
 }
 
@@ -123,14 +130,14 @@ fn a_node_failure_that_aborts_several_passes_is_part_of_the_case(version: Versio
     let mut log = log(version);
     let started = log.last("pass_started");
     log.leaves.truncate(started + 2);
-    let own = log.leaves[started].event.subjects().inspections[0];
+    let inspection = log.leaves[started].event.subjects().inspections[0];
     log.leaves[started + 1].actor = Actor::Cluster;
     log.leaves[started + 1].event = Event::NodeDown {
         node: NodeId(1),
         boot: BootId(1),
-        aborted: vec![InspectionNo(1), own],
+        aborted: vec![InspectionNo(1), inspection],
     };
-    let pack = log.case(&[]);
+    let pack = log.case_pack(&[]);
     let (report, case) = verify(&Pack::open(&pack.path("")).unwrap(), None, &[]);
     assert_eq!(
         case.map(|case| case.inspection.stage),
@@ -149,7 +156,7 @@ fn a_referral_after_a_release_passes(version: Version) {
         };
         vec![("ana", ExternalBody::Targeting(refer))]
     });
-    for report in [log.period().verified(), log.case(&[]).verified()] {
+    for report in [log.period_pack().verify(), log.case_pack(&[]).verify()] {
         assert!(report.verified && report.checked.selections == 2, "{report:#?}");
     }
 }
@@ -163,7 +170,7 @@ fn a_seized_container_that_leaves_without_an_authorized_removal_is_noted(version
             ("tos", ExternalBody::ReportDeparture { equipment }),
         ]
     });
-    for report in [log.period().verified(), log.case(&[]).verified()] {
+    for report in [log.period_pack().verify(), log.case_pack(&[]).verify()] {
         assert!(
             report.verified && report.notes[0].starts_with("A seized container left"),
             "{report:#?}"

@@ -11,8 +11,8 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use crate::harness::Harness;
-use crate::restart::until;
-use crate::system::{Kind, System};
+use crate::restart::wait_for_status;
+use crate::system::{System, SystemKind};
 
 /// The data directory, within a node's directory.
 pub(super) const DATA: &str = "data";
@@ -53,8 +53,8 @@ impl Node {
         let mut server = Server::new(1, address.clone(), dir.join("log.txt"), self.program.clone(), arguments);
         server.start()?;
         let pid = server.pid().context("the node has exited")?;
-        harness.systems = vec![System::of(Kind::Portcullis, [(1, server)].into())];
-        until(&mut harness.systems[0], address, TIMEOUT, |status| {
+        harness.systems = vec![System::from_servers(SystemKind::Portcullis, [(1, server)].into())];
+        wait_for_status(&mut harness.systems[0], address, TIMEOUT, |status| {
             status.has_quorum && status.leader.is_some()
         })
         .await?;
@@ -62,12 +62,16 @@ impl Node {
     }
 
     /// Runs a subcommand of `portcullis cluster` in `dir`, and returns its output.
-    pub(super) async fn cluster(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
-        self.command(dir, &[&["cluster"], arguments].concat()).await
+    pub(super) async fn run_cluster_command(
+        &self,
+        dir: &Path,
+        arguments: &[&str],
+    ) -> anyhow::Result<serde_json::Value> {
+        self.run_command(dir, &[&["cluster"], arguments].concat()).await
     }
 
     /// Runs a `portcullis` command in `dir`, and returns its JSON output.
-    pub(crate) async fn command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
+    pub(crate) async fn run_command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
         let mut command = Command::new(&self.program);
         command
             .args(arguments)

@@ -46,8 +46,8 @@ pub(super) async fn measure(
     let pid = node.start(harness, dir, false).await?;
     traffic.wait_until_selected().await?;
     measured.restart_s = started.elapsed().as_secs_f64();
-    node.cluster(dir, &["wait"]).await?;
-    traffic.find(visits - 1).await?;
+    node.run_cluster_command(dir, &["wait"]).await?;
+    traffic.ensure_indexed(visits - 1).await?;
     harness.wait_until_idle().await;
 
     std::fs::create_dir(dir.join("store")).context("creating the backup store")?;
@@ -55,7 +55,7 @@ pub(super) async fn measure(
     let back_up = async || {
         let started = Instant::now();
         let backup = node
-            .cluster(dir, &["backup", "--data-dir", DATA, "--to", &store])
+            .run_cluster_command(dir, &["backup", "--data-dir", DATA, "--to", &store])
             .await?;
         let bytes = backup["uploaded_bytes"]
             .as_f64()
@@ -66,7 +66,7 @@ pub(super) async fn measure(
     let written = || written_bytes(pid).context("the node has exited");
     let before = written()?;
     for _ in 0..INCREMENTAL_BACKUPS {
-        traffic.visit(VISITS_BETWEEN_BACKUPS).await?;
+        traffic.run_visits(VISITS_BETWEEN_BACKUPS).await?;
         let (seconds, mb) = back_up().await?;
         measured.incremental_mean_s += seconds / f64::from(INCREMENTAL_BACKUPS);
         measured.incremental_mean_mb += mb / f64::from(INCREMENTAL_BACKUPS);
@@ -88,12 +88,12 @@ pub(super) async fn measure(
         "--address",
         &node.address,
     ];
-    node.cluster(&restored, &restore).await?;
+    node.run_cluster_command(&restored, &restore).await?;
     node.start(harness, &restored, false).await?;
     traffic.wait_until_selected().await?;
     measured.restore_serving_s = started.elapsed().as_secs_f64();
-    node.cluster(&restored, &["wait"]).await?;
-    traffic.find(traffic.visits() - 1).await?;
+    node.run_cluster_command(&restored, &["wait"]).await?;
+    traffic.ensure_indexed(traffic.visits() - 1).await?;
     measured.restore_indexed_s = started.elapsed().as_secs_f64();
     Ok(measured)
 }

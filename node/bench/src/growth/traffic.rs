@@ -19,14 +19,14 @@ use crate::body::Series;
 use crate::document::{company, import_list};
 use crate::search::search;
 
-const LIST_ENTRIES: u32 = 2_000;
+const WATCH_LIST_ENTRIES: u32 = 2_000;
 /// Number of distinct consignees, and also of consignors.
 const TRADERS: u32 = 20_000;
 const DRIVERS: u32 = 5_000;
 const HAULIERS: u32 = 200;
 /// Timeout for an RPC, and for the selection of a batch.
 const CALL_TIMEOUT: Duration = Duration::from_secs(300);
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) struct Traffic {
     address: String,
@@ -53,7 +53,7 @@ impl Traffic {
             .await
             .context("activating the policy")?;
         let client = Cluster::new(&addresses, CALL_TIMEOUT).map_err(|failure| anyhow!("{failure}"))?;
-        import_list(&client, &addresses, LIST_ENTRIES).await?;
+        import_list(&client, &addresses, WATCH_LIST_ENTRIES).await?;
         Ok(Self {
             address: address.to_owned(),
             client,
@@ -68,17 +68,17 @@ impl Traffic {
     }
 
     /// Runs `count` complete visits and waits until they are indexed for search.
-    pub(super) async fn visit(&mut self, count: u32) -> anyhow::Result<()> {
+    pub(super) async fn run_visits(&mut self, count: u32) -> anyhow::Result<()> {
         let vessel = format!("TDT+20+V{}+1++EXL:172:20+++9000015:146::EXAMPLE STAR'", self.visits);
         let (mut manifest, mut consignments, mut discharge, mut gate_out) =
             (vessel.clone(), String::new(), vessel, String::new());
         for visit in self.visits..self.visits + count {
             let container = self.container(visit);
             let equipment = format!("EQD+CN+{container}+45G1:102:5++3+5'");
-            let truck = draw(visit, 0) % DRIVERS;
+            let truck = pseudo_random(visit, 0) % DRIVERS;
             let [consignee, consignor, haulier, driver] = [
-                (1, draw(visit, 1) % TRADERS),
-                (2, draw(visit, 2) % TRADERS),
+                (1, pseudo_random(visit, 1) % TRADERS),
+                (2, pseudo_random(visit, 2) % TRADERS),
                 (3, truck % HAULIERS),
                 (4, truck),
             ]
@@ -102,7 +102,7 @@ impl Traffic {
             self.visits
         );
         self.visits += count;
-        self.find(self.visits - 1).await
+        self.ensure_indexed(self.visits - 1).await
     }
 
     /// Returns the container number of a visit. Numbers are unique for a million visits and unordered, like real ones.
@@ -123,7 +123,7 @@ impl Traffic {
         };
         let response = self
             .client
-            .ask(&request)
+            .call(&request)
             .await
             .map_err(|failure| anyhow!("sending a {kind}: {}", failure.what))?;
         let counts = response.counts.unwrap_or_default();
@@ -147,7 +147,7 @@ impl Traffic {
         loop {
             let page = self
                 .client
-                .ask(&request)
+                .call(&request)
                 .await
                 .map_err(|failure| anyhow!("listing inspections: {}", failure.what))?;
             if page.inspections.is_empty() {
@@ -158,12 +158,12 @@ impl Traffic {
                 "containers are not selected after {} s",
                 CALL_TIMEOUT.as_secs()
             );
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Waits for the search index to catch up, and checks that it contains the visit.
-    pub(super) async fn find(&self, visit: u32) -> anyhow::Result<()> {
+    pub(super) async fn ensure_indexed(&self, visit: u32) -> anyhow::Result<()> {
         let request = pb::SearchInspectionsRequest {
             container: self.container(visit),
             ..Default::default()
@@ -179,7 +179,7 @@ impl Traffic {
 }
 
 /// Returns a deterministic pseudo-random number.
-fn draw(visit: u32, stream: u32) -> u32 {
+fn pseudo_random(visit: u32, stream: u32) -> u32 {
     let Digest([a, b, c, d, ..]) = Digest::of([visit, stream].map(u32::to_be_bytes).as_flattened());
     u32::from_be_bytes([a, b, c, d])
 }

@@ -32,11 +32,11 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(90);
 /// Maximum wait for the case to appear, and for each alarm.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(75);
 /// Used to count polls. This directory holds the newest file, so every gateway version opens it once per poll.
-const MARKER: &str = "latest";
+const MARKER_DIR: &str = "latest";
 
 /// The optional durations are `None` if they exceed [`RESULT_TIMEOUT`].
 #[derive(Debug, Serialize)]
-struct Measured {
+struct Measurement {
     old_files: u32,
     idle_polls: u32,
     idle_poll_cpu_ms: f64,
@@ -70,7 +70,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
     ];
     let program = args.program.as_ref().map(|path| path.display().to_string());
     facts.extend(program.clone().map(|path| ("binary", path)));
-    facts.extend(machine.facts());
+    facts.extend(machine.summary_lines());
     print_document(
         global,
         || json!({ "results": [&row], "program": &program, "machine": &machine }),
@@ -93,7 +93,7 @@ fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt
         let age = Duration::from_secs(86_400) / SCANS_PER_DAY * (scan + 2 * SCANS_PER_DAY);
         let record = format!(
             "<manifest><accession>old-{scan}</accession><createdate>{}</createdate><file type='XRAYJPEG'>old-{scan}.jpg</file></manifest>",
-            time::exact(time::now() - age.as_millis() as u64)
+            time::format_rfc3339(time::now() - age.as_millis() as u64)
         );
         let (extension, content) = [("xml", record.as_str()), ("jpg", "")][nth as usize % 2];
         let mut file = File::create(directory.join(format!("old-{scan}.{extension}")))?;
@@ -105,14 +105,15 @@ fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt
 
 /// Registers scanner `name`, and starts a gateway that watches the directory of the same name.
 async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Child> {
-    let (marker, config) = (dir.join(name).join(MARKER), format!("{name}.toml"));
+    let (marker, config) = (dir.join(name).join(MARKER_DIR), format!("{name}.toml"));
     fs::create_dir_all(&marker)?;
     fs::write(marker.join("README.md"), "")?;
     fs::write(
         dir.join(&config),
         format!("state_dir = '{name}-state'\n[scanners.{name}]\nfolder = '{name}'\n"),
     )?;
-    node.command(dir, &["scanner", "add", name, "--terminal", "T1"]).await?;
+    node.run_command(dir, &["scanner", "add", name, "--terminal", "T1"])
+        .await?;
     Command::new(std::env::current_exe()?)
         .args(["bench", "tied", "--to", &std::process::id().to_string()])
         .arg(&node.program)
@@ -127,16 +128,16 @@ async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Ch
 }
 
 /// Counts the gateway's polls, up to and including the first poll after `window` has elapsed.
-async fn count_polls(opens: &mut File, window: Duration) -> anyhow::Result<u32> {
-    let (began, mut polls) = (Instant::now(), 0);
+async fn count_polls(open_events: &mut File, window: Duration) -> anyhow::Result<u32> {
+    let (started, mut polls) = (Instant::now(), 0);
     loop {
         ensure!(
-            began.elapsed() < window + POLL_TIMEOUT,
+            started.elapsed() < window + POLL_TIMEOUT,
             "the gateway does not poll; keep its log with --dir"
         );
-        if opens.read(&mut [0; 1024]).is_ok_and(|bytes| bytes > 0) {
+        if open_events.read(&mut [0; 1024]).is_ok_and(|bytes| bytes > 0) {
             polls += 1;
-            if began.elapsed() >= window {
+            if started.elapsed() >= window {
                 return Ok(polls);
             }
         }
@@ -144,24 +145,24 @@ async fn count_polls(opens: &mut File, window: Duration) -> anyhow::Result<u32> 
     }
 }
 
-async fn seconds_until(interval: Duration, holds: impl AsyncFn() -> bool) -> Option<f64> {
-    let began = Instant::now();
+async fn seconds_until(interval: Duration, condition: impl AsyncFn() -> bool) -> Option<f64> {
+    let started = Instant::now();
     let wait = async {
-        while !holds().await {
+        while !condition().await {
             sleep(interval).await;
         }
-        began.elapsed().as_secs_f64()
+        started.elapsed().as_secs_f64()
     };
     timeout(RESULT_TIMEOUT, Box::pin(wait)).await.ok()
 }
 
 async fn has_alarm(node: &Node, dir: &Path, name: &str) -> bool {
-    let listed = node.command(dir, &["alarm", "ls"]).await.unwrap_or_default();
-    let mut alarms = listed["alarms"].as_array().into_iter().flatten();
+    let output = node.run_command(dir, &["alarm", "ls"]).await.unwrap_or_default();
+    let mut alarms = output["alarms"].as_array().into_iter().flatten();
     alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null())
 }
 
-async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measured> {
+async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measurement> {
     let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
     let (folder, old_files, is_flat) = (
         dir.join("large"),
@@ -178,19 +179,19 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     let mut gateway = start_gateway(&node, &dir, "large").await?;
     let pid = gateway.id().context("the gateway has exited")?;
 
-    let mut opens = File::from(inotify::init(
+    let mut open_events = File::from(inotify::init(
         inotify::CreateFlags::NONBLOCK | inotify::CreateFlags::CLOEXEC,
     )?);
-    inotify::add_watch(&opens, folder.join(MARKER), inotify::WatchFlags::OPEN)?;
+    inotify::add_watch(&open_events, folder.join(MARKER_DIR), inotify::WatchFlags::OPEN)?;
     for window in [Duration::ZERO, Duration::ZERO, WARM_UP] {
-        count_polls(&mut opens, window).await?;
+        count_polls(&mut open_events, window).await?;
     }
-    let used = || cpu::used(pid).context("reading the gateway's CPU time");
-    let (began, before) = (Instant::now(), used()?);
-    let idle_polls = count_polls(&mut opens, IDLE_WINDOW).await?;
+    let gateway_cpu = || cpu::process_time(pid).context("reading the gateway's CPU time");
+    let (started, before) = (Instant::now(), gateway_cpu()?);
+    let idle_polls = count_polls(&mut open_events, IDLE_WINDOW).await?;
     let (idle_s, cpu_s) = (
-        began.elapsed().as_secs_f64(),
-        used()?.saturating_sub(before).as_secs_f64(),
+        started.elapsed().as_secs_f64(),
+        gateway_cpu()?.saturating_sub(before).as_secs_f64(),
     );
 
     let today = folder.join(if is_flat { "" } else { "today" });
@@ -203,9 +204,9 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         let show = ["inspection", "show", &container];
         is_submitted
             && node
-                .command(&dir, &show)
+                .run_command(&dir, &show)
                 .await
-                .is_ok_and(|shown| shown["inspection"]["scans"][0].is_object())
+                .is_ok_and(|output| output["inspection"]["scans"][0].is_object())
     };
     let scan_to_case_s = seconds_until(Duration::from_millis(50), has_case).await;
     let peak_memory_mb = cpu::peak_resident_mb(pid).context("the gateway has exited")?;
@@ -218,7 +219,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         seconds_until(interval, async || has_alarm(&node, &dir, "scanner:large").await),
         seconds_until(interval, async || has_alarm(&node, &dir, "scanner:small").await),
     );
-    Ok(Measured {
+    Ok(Measurement {
         old_files,
         idle_polls,
         idle_poll_cpu_ms: cpu_s * 1e3 / f64::from(idle_polls),

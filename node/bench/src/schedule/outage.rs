@@ -43,7 +43,7 @@ struct Yard {
 }
 
 impl Yard {
-    fn send(&mut self, truck: usize, lane: Option<usize>, minute: u64) {
+    fn assign(&mut self, truck: usize, lane: Option<usize>, minute: u64) {
         for queue in &mut self.queues {
             queue.retain(|(other, _)| *other != truck);
         }
@@ -76,7 +76,7 @@ fn is_working(lane: usize, minute: u64) -> bool {
 pub(super) fn simulate(seed: u64, runs: u32) -> Result<Totals, Refusal> {
     let mut totals = Totals::default();
     for run in 0..runs {
-        serve(&traffic(Noise::new(seed, run.into())), &mut totals)?;
+        run_strategies(&traffic(Noise::new(seed, run.into())), &mut totals)?;
     }
     Ok(totals)
 }
@@ -96,10 +96,10 @@ fn traffic(mut random: Noise) -> Vec<Truck> {
 }
 
 /// Runs both strategies until the last deadline has passed.
-fn serve(trucks: &[Truck], totals: &mut Totals) -> Result<(), Refusal> {
+fn run_strategies(trucks: &[Truck], totals: &mut Totals) -> Result<(), Refusal> {
     let mut terminal = Terminal::new()?;
     let (mut advised, mut round_robin) = (Yard::default(), Yard::default());
-    let mut turns = (0..LANES.len()).cycle();
+    let mut lane_cycle = (0..LANES.len()).cycle();
     for minute in 0..ARRIVAL_MINUTES + DUE_MINUTES.end {
         terminal.set_clock(minute);
         if is_working(FAILING_LANE, minute) {
@@ -110,14 +110,14 @@ fn serve(trucks: &[Truck], totals: &mut Totals) -> Result<(), Refusal> {
             terminal.announce(truck, trucks[truck].due_minute)?;
         }
         for (truck, lane) in terminal.schedule()? {
-            advised.send(truck, lane, minute);
+            advised.assign(truck, lane, minute);
         }
 
         let is_known_down = terminal.is_known_down(FAILING_LANE);
         let diverted = is_known_down.then(|| std::mem::take(&mut round_robin.queues[FAILING_LANE]));
         for truck in diverted.into_iter().flatten().map(|(truck, _)| truck).chain(arrivals) {
-            let lane = turns.find(|lane| *lane != FAILING_LANE || !is_known_down);
-            round_robin.send(truck, lane, minute);
+            let lane = lane_cycle.find(|lane| *lane != FAILING_LANE || !is_known_down);
+            round_robin.assign(truck, lane, minute);
         }
 
         round_robin.scan(minute, trucks);

@@ -40,7 +40,7 @@ struct Picture {
 
 /// Compresses `content`; `None` if it has no images or would not shrink.
 pub(super) fn compress(content: &Bytes) -> Option<Vec<u8>> {
-    let pictures = pictures(content).ok()?;
+    let pictures = find_pictures(content).ok()?;
     if pictures.is_empty() {
         return None;
     }
@@ -75,7 +75,7 @@ pub(super) fn compress(content: &Bytes) -> Option<Vec<u8>> {
 }
 
 /// Decodes stored bytes, compressed or not, and verifies the digest; `None` if they are corrupt.
-pub(super) fn open(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
+pub(super) fn decode_verified(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
     if stored.starts_with(MAGIC)
         && let Some(content) = decompress(&stored)
         && Digest::of(&content) == digest
@@ -86,43 +86,43 @@ pub(super) fn open(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
 }
 
 fn decompress(stored: &[u8]) -> Option<Vec<u8>> {
-    let mut from = stored.get(MAGIC.len()..)?;
-    let length = from.try_get_u32().ok()? as usize;
+    let mut input = stored.get(MAGIC.len()..)?;
+    let length = input.try_get_u32().ok()? as usize;
     if length > BLOB_BYTES {
         return None;
     }
     let mut pictures = Vec::new();
-    for _ in 0..from.try_get_u16().ok()? {
+    for _ in 0..input.try_get_u16().ok()? {
         let mut picture = Picture {
-            height: from.try_get_u32().ok()? as usize,
+            height: input.try_get_u32().ok()? as usize,
             strips: Vec::new(),
         };
         if picture.height == 0 {
             return None;
         }
-        for _ in 0..from.try_get_u32().ok()? {
-            let start = from.try_get_u32().ok()? as usize;
-            let end = start.checked_add(from.try_get_u32().ok()? as usize)?;
+        for _ in 0..input.try_get_u32().ok()? {
+            let start = input.try_get_u32().ok()? as usize;
+            let end = start.checked_add(input.try_get_u32().ok()? as usize)?;
             picture.strips.push(start..end);
         }
         pictures.push(picture);
     }
-    let bytes = decompress_to_vec_with_limit(from, length).ok()?;
+    let bytes = decompress_to_vec_with_limit(input, length).ok()?;
     if bytes.len() != length {
         return None;
     }
     let mut content = vec![0; length];
-    let (mut taken, mut end) = (0, 0);
+    let (mut consumed, mut end) = (0, 0);
     for strip in sorted_strips(&pictures) {
         let gap = strip.start.checked_sub(end)?;
         content
             .get_mut(end..strip.start)?
-            .copy_from_slice(bytes.get(taken..taken + gap)?);
-        (taken, end) = (taken + gap, strip.end);
+            .copy_from_slice(bytes.get(consumed..consumed + gap)?);
+        (consumed, end) = (consumed + gap, strip.end);
     }
     let gap = length.checked_sub(end)?;
-    content[end..].copy_from_slice(bytes.get(taken..taken + gap)?);
-    let mut deltas = bytes.get(taken + gap..)?;
+    content[end..].copy_from_slice(bytes.get(consumed..consumed + gap)?);
+    let mut deltas = bytes.get(consumed + gap..)?;
     for picture in &pictures {
         let (high, rest) = deltas.split_at_checked(picture.pixels())?;
         let (low, rest) = rest.split_at_checked(picture.pixels())?;
@@ -157,9 +157,9 @@ fn encode_deltas(picture: &Picture, content: &[u8], out: &mut Vec<u8>) {
     let begin = out.len();
     out.resize(begin + pixels.len() * 2, 0);
     let (high, low) = out[begin..].split_at_mut(pixels.len());
-    let before = std::iter::repeat_n(&0, picture.height).chain(&pixels);
-    for (((pixel, before), high), low) in pixels.iter().zip(before).zip(high).zip(low) {
-        let delta = pixel.wrapping_sub(*before).cast_signed();
+    let previous = std::iter::repeat_n(&0, picture.height).chain(&pixels);
+    for (((pixel, previous), high), low) in pixels.iter().zip(previous).zip(high).zip(low) {
+        let delta = pixel.wrapping_sub(*previous).cast_signed();
         [*high, *low] = ((delta << 1) ^ (delta >> 15)).to_be_bytes();
     }
 }
@@ -169,27 +169,27 @@ fn decode_deltas(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8])
     for (at, (high, low)) in high.iter().zip(low).enumerate() {
         let zigzag = u16::from_be_bytes([*high, *low]);
         let delta = (zigzag >> 1) ^ 0_u16.wrapping_sub(zigzag & 1);
-        let before = at.checked_sub(picture.height).map_or(0, |before| pixels[before]);
-        pixels.push(before.wrapping_add(delta));
+        let previous = at.checked_sub(picture.height).map_or(0, |previous| pixels[previous]);
+        pixels.push(previous.wrapping_add(delta));
     }
     let mut pixels = pixels.into_iter();
     for strip in &picture.strips {
-        for (place, pixel) in content.get_mut(strip.clone())?.chunks_exact_mut(2).zip(&mut pixels) {
-            place.copy_from_slice(&pixel.to_be_bytes());
+        for (target, pixel) in content.get_mut(strip.clone())?.chunks_exact_mut(2).zip(&mut pixels) {
+            target.copy_from_slice(&pixel.to_be_bytes());
         }
     }
     Some(())
 }
 
 /// Locates the images in one source's readings of one pass. The result is empty if the source is not a scanner.
-fn pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
-    let from = &mut Reader::new(readings);
+fn find_pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
+    let reader = &mut Reader::new(readings);
     let mut pictures: Vec<Picture> = Vec::new();
-    for _ in 0..u32::take(from)? {
-        let length = u32::take(from)? as usize;
-        let body = readings.slice_ref(from.take(length, "reading")?);
-        let signature = u32::take(from)? as usize;
-        from.take(signature, "signature")?;
+    for _ in 0..u32::take(reader)? {
+        let length = u32::take(reader)? as usize;
+        let body = readings.slice_ref(reader.take(length, "reading")?);
+        let signature = u32::take(reader)? as usize;
+        reader.take(signature, "signature")?;
         let Some(Content::ImageStrip(strip)) = ReadingBody::decode(body).ok().and_then(|body| body.content) else {
             return Ok(Vec::new());
         };
@@ -273,7 +273,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_image_takes_less_room_and_comes_back_as_it_was() {
+    fn image_shrinks_and_round_trips() {
         let content = strips(400, &[20, 20, 1, 9], 2, 60, 3);
         let compressed = compress(&content).unwrap();
         assert!(
@@ -282,11 +282,11 @@ pub(super) mod tests {
             compressed.len(),
             content.len()
         );
-        assert_eq!(open(compressed, Digest::of(&content)), Some(content));
+        assert_eq!(decode_verified(compressed, Digest::of(&content)), Some(content));
     }
 
     #[test]
-    fn every_damaged_byte_of_a_head_is_noticed() {
+    fn corrupt_header_never_yields_wrong_content() {
         let content = scan(5);
         let (compressed, digest) = (compress(&content).unwrap(), Digest::of(&content));
         for at in 0..60 {
@@ -294,7 +294,7 @@ pub(super) mod tests {
                 let mut damaged = compressed.clone();
                 damaged[at] ^= damage;
                 assert!(
-                    open(damaged, digest).is_none_or(|opened| opened == content),
+                    decode_verified(damaged, digest).is_none_or(|opened| opened == content),
                     "{at}: {damage}"
                 );
             }
@@ -302,7 +302,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_has_no_images_stays_as_it_is() {
+    fn content_without_images_is_not_compressed() {
         let weighing = Content::Weighing(Weighing::default());
         for content in [
             encode_readings(vec![weighing]),
@@ -311,24 +311,24 @@ pub(super) mod tests {
             Bytes::new(),
         ] {
             assert_eq!(compress(&content), None);
-            assert_eq!(open(content.to_vec(), Digest::of(&content)), Some(content));
+            assert_eq!(decode_verified(content.to_vec(), Digest::of(&content)), Some(content));
         }
     }
 
     proptest! {
         #[test]
-        fn whatever_a_scanner_sends_comes_back_and_damage_is_noticed(
+        fn any_scan_round_trips_and_corruption_is_detected(
             height in 1_u32..60, widths in prop::collection::vec(0_u32..9, 1..6), energies in 1_usize..3,
             noise in any::<u16>(), seed in any::<u64>(), damage in any::<(u32, u8)>()
         ) {
             let content = strips(height, &widths, energies, noise, seed);
             let digest = Digest::of(&content);
             if let Some(mut compressed) = compress(&content) {
-                prop_assert_eq!(open(compressed.clone(), digest), Some(content.clone()));
+                prop_assert_eq!(decode_verified(compressed.clone(), digest), Some(content.clone()));
                 let at = damage.0 as usize % compressed.len();
                 compressed[at] ^= damage.1.max(1);
                 // Trailing padding bits carry no data.
-                prop_assert!(open(compressed, digest).is_none_or(|opened| opened == content));
+                prop_assert!(decode_verified(compressed, digest).is_none_or(|opened| opened == content));
             }
         }
     }

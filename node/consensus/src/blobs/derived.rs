@@ -35,16 +35,16 @@ impl<'a> DerivedReadings<'a> {
 
     /// Returns `None` for any other kind of blob, and for a damaged one.
     pub fn decode(blob: &'a [u8]) -> Option<Self> {
-        let mut from = Reader::new(blob);
-        let count = u32::take(&mut from).ok()?;
+        let mut reader = Reader::new(blob);
+        let count = u32::take(&mut reader).ok()?;
         let mut part = || {
-            let length = u32::take(&mut from).ok()?;
-            from.take(length as usize, "derived readings").ok()
+            let length = u32::take(&mut reader).ok()?;
+            reader.take(length as usize, "derived readings").ok()
         };
         let (body, checksum) = (part()?, part()?);
         let (digest, recipe) = body.strip_prefix(MAGIC)?.split_first_chunk()?;
         let digest = Digest(*digest);
-        (count == 1 && from.remaining() == 0 && Digest::of(body).0 == checksum).then_some(Self { digest, recipe })
+        (count == 1 && reader.remaining() == 0 && Digest::of(body).0 == checksum).then_some(Self { digest, recipe })
     }
 }
 

@@ -17,9 +17,9 @@
 //! | `scrub` | finding damaged blobs |
 
 mod compression;
+mod deletion;
 pub(crate) mod derived;
 pub(crate) mod pack;
-mod removing;
 mod scrub;
 mod table;
 #[cfg(test)]
@@ -42,9 +42,9 @@ use crate::storage::disk::{Disk, RandomAccess};
 use crate::storage::remedy::remedy;
 
 /// A new pack is started when a blob would take the current one past this size.
-const PACK_BYTES: u64 = 64 << 20;
+const MAX_PACK_BYTES: u64 = 64 << 20;
 /// The write buffer is flushed once it exceeds this size.
-const PIECE: usize = 1 << 20;
+const WRITE_BUFFER_BYTES: usize = 1 << 20;
 
 /// Handle to the blob store. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -53,17 +53,17 @@ pub(crate) struct Blobs(Arc<Inner>);
 struct Inner {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
-    pack_bytes: u64,
+    max_pack_bytes: u64,
     /// Whether new packs store images with lossless compression.
-    squeezes: AtomicBool,
+    compression_enabled: AtomicBool,
     queue: Mutex<PutQueue>,
     /// The pack being appended to; `None` at startup and after a failure. Locked for the duration of a write.
-    writing: Mutex<Option<CurrentPack>>,
-    next: AtomicU64,
+    current_pack: Mutex<Option<CurrentPack>>,
+    next_pack_number: AtomicU64,
     /// All packs, the oldest first.
     packs: Mutex<Vec<Pack>>,
     /// Readers hold this lock shared, so that no pack is deleted during a read.
-    removing: RwLock<()>,
+    deletion_lock: RwLock<()>,
     /// Pack number and digest of each blob that failed verification. These count as absent, so that they are replicated
     /// again.
     damaged: Mutex<HashSet<(u64, Digest)>>,
@@ -71,13 +71,13 @@ struct Inner {
 
 #[derive(Default)]
 struct PutQueue {
-    waiting: Vec<Put>,
+    waiting: Vec<PutRequest>,
     /// Whether a task is draining the queue.
-    served: bool,
+    writer_running: bool,
 }
 
 /// A queued write and the channel for its result.
-struct Put {
+struct PutRequest {
     blobs: Vec<(Digest, Bytes)>,
     done: oneshot::Sender<Result<(), String>>,
 }
@@ -99,7 +99,7 @@ struct PackContents {
     file: Arc<dyn RandomAccess>,
     extents: Extents,
     /// If set, the pack's blobs are known to be durable.
-    own: bool,
+    written_by_this_process: bool,
 }
 
 impl std::fmt::Debug for Inner {
@@ -111,7 +111,7 @@ impl std::fmt::Debug for Inner {
 }
 
 /// Returns the numbers of the sealed packs, newest first.
-fn sealed(packs: &[Pack]) -> Vec<u64> {
+fn sealed_pack_numbers(packs: &[Pack]) -> Vec<u64> {
     let sealed = packs.iter().rev().filter(|pack| pack.contents.is_none());
     sealed.map(|pack| pack.number).collect()
 }
@@ -126,20 +126,20 @@ impl Blobs {
     /// # Errors
     /// Fails on an I/O error, or if a pack has a newer format than this binary supports.
     pub(crate) fn open(disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
-        Self::with_packs_of(PACK_BYTES, disk, folder)
+        Self::open_with_pack_size(MAX_PACK_BYTES, disk, folder)
     }
 
-    fn with_packs_of(pack_bytes: u64, disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
+    fn open_with_pack_size(max_pack_bytes: u64, disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
         let inner = Inner {
             disk,
             folder,
-            pack_bytes,
-            squeezes: AtomicBool::default(),
+            max_pack_bytes,
+            compression_enabled: AtomicBool::default(),
             queue: Mutex::default(),
-            writing: Mutex::default(),
-            next: AtomicU64::default(),
+            current_pack: Mutex::default(),
+            next_pack_number: AtomicU64::default(),
             packs: Mutex::default(),
-            removing: RwLock::default(),
+            deletion_lock: RwLock::default(),
             damaged: Mutex::default(),
         };
         inner.load()?;
@@ -147,8 +147,8 @@ impl Blobs {
     }
 
     /// Enables image compression. Binaries that only support cluster version 1 cannot read the resulting packs.
-    pub(crate) fn squeeze(&self) {
-        self.0.squeezes.store(true, Ordering::Relaxed);
+    pub(crate) fn enable_compression(&self) {
+        self.0.compression_enabled.store(true, Ordering::Relaxed);
     }
 
     /// Stores blobs durably and idempotently. Concurrent calls share one sync. Each digest must match its blob.
@@ -158,17 +158,19 @@ impl Blobs {
         tasks: &TaskTracker,
         blobs: Vec<(Digest, Bytes)>,
     ) -> Result<(), String> {
-        let (done, kept) = oneshot::channel();
-        let first = {
+        let (done, result) = oneshot::channel();
+        let start_writer = {
             let mut queue = locked(&self.0.queue);
-            queue.waiting.push(Put { blobs, done });
-            !std::mem::replace(&mut queue.served, true)
+            queue.waiting.push(PutRequest { blobs, done });
+            !std::mem::replace(&mut queue.writer_running, true)
         };
-        if first {
+        if start_writer {
             // Write in a separate task, because the caller may be cancelled.
-            tasks.spawn(self.clone().serve(blocking));
+            tasks.spawn(self.clone().drain_queue(blocking));
         }
-        kept.await.unwrap_or_else(|_| Err("the node is shutting down".to_owned()))
+        result
+            .await
+            .unwrap_or_else(|_| Err("the node is shutting down".to_owned()))
     }
 
     /// Stores blobs durably without queueing, for use when there are no other writers. Blocks.
@@ -176,21 +178,21 @@ impl Blobs {
         self.0.write(blobs.into_iter())
     }
 
-    async fn serve(self, blocking: Blocking) {
+    async fn drain_queue(self, blocking: Blocking) {
         loop {
             let puts = {
                 let mut queue = locked(&self.0.queue);
-                queue.served = !queue.waiting.is_empty();
+                queue.writer_running = !queue.waiting.is_empty();
                 std::mem::take(&mut queue.waiting)
             };
             if puts.is_empty() {
                 return;
             }
-            let (blobs, waiting): (Vec<_>, Vec<_>) = puts.into_iter().map(|put| (put.blobs, put.done)).unzip();
+            let (blobs, waiters): (Vec<_>, Vec<_>) = puts.into_iter().map(|put| (put.blobs, put.done)).unzip();
             let inner = Arc::clone(&self.0);
             let written = blocking.run(move || inner.write(blobs.into_iter().flatten())).await;
             let written = written.map_err(|error| error.to_string());
-            for done in waiting {
+            for done in waiters {
                 // The caller may have been cancelled.
                 let _ = done.send(written.clone());
             }
@@ -199,25 +201,25 @@ impl Blobs {
 
     /// Reads a blob. Returns `None` if it is missing or damaged. Blocks.
     pub(crate) fn get(&self, digest: Digest) -> io::Result<Option<Bytes>> {
-        let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.0.deletion_lock.read().unwrap_or_else(PoisonError::into_inner);
         self.0.get(digest)
     }
 
     /// Returns whether a blob is stored, without reading its content. Blocks.
     pub(crate) fn has(&self, digest: Digest) -> io::Result<bool> {
-        let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.0.deletion_lock.read().unwrap_or_else(PoisonError::into_inner);
         self.0.has(digest)
     }
 
     /// Returns an in-memory snapshot of the stored digests, for bulk lookups without disk access. Blocks.
     pub(crate) fn inventory(&self) -> io::Result<Inventory> {
-        let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.0.deletion_lock.read().unwrap_or_else(PoisonError::into_inner);
         self.0.inventory()
     }
 
     /// Deletes blobs and returns how many were present. Delays concurrent writes. Blocks.
-    pub(crate) fn remove(&self, gone: &HashSet<Digest>) -> io::Result<u64> {
-        self.0.remove(gone)
+    pub(crate) fn remove(&self, digests: &HashSet<Digest>) -> io::Result<u64> {
+        self.0.remove(digests)
     }
 }
 
@@ -227,14 +229,14 @@ pub(crate) struct Inventory(Vec<[u8; 16]>);
 
 impl Inventory {
     pub(crate) fn has(&self, digest: Digest) -> bool {
-        self.0.binary_search(&half(&digest)).is_ok()
+        self.0.binary_search(&digest_prefix(&digest)).is_ok()
     }
 }
 
-fn half(digest: &Digest) -> [u8; 16] {
-    let mut half = [0; 16];
-    half.copy_from_slice(&digest.0[..16]);
-    half
+fn digest_prefix(digest: &Digest) -> [u8; 16] {
+    let mut prefix = [0; 16];
+    prefix.copy_from_slice(&digest.0[..16]);
+    prefix
 }
 
 impl Inner {
@@ -242,10 +244,10 @@ impl Inner {
         self.folder.join(name)
     }
 
-    fn failed(doing: &str, path: &Path, error: &io::Error) -> io::Error {
+    fn io_error(action: &str, path: &Path, error: &io::Error) -> io::Error {
         let text = match error.kind() {
-            io::ErrorKind::InvalidData => format!("cannot {doing} {}: {error}", path.display()),
-            _ => format!("cannot {doing} {}: {error}; {}", path.display(), remedy(error)),
+            io::ErrorKind::InvalidData => format!("cannot {action} {}: {error}", path.display()),
+            _ => format!("cannot {action} {}: {error}; {}", path.display(), remedy(error)),
         };
         io::Error::new(error.kind(), text)
     }
@@ -254,13 +256,13 @@ impl Inner {
     /// may hold data that never reached the disk, and this cannot be detected.
     fn load(&self) -> io::Result<()> {
         let names = self.disk.list(&self.folder);
-        let names = names.map_err(|error| Self::failed("list", &self.folder, &error))?;
-        let tables = names.iter().filter_map(|name| table::number_of(name));
-        let mut numbers: Vec<u64> = names.iter().filter_map(|name| pack::number_of(name)).collect();
+        let names = names.map_err(|error| Self::io_error("list", &self.folder, &error))?;
+        let tables = names.iter().filter_map(|name| table::parse_file_name(name));
+        let mut numbers: Vec<u64> = names.iter().filter_map(|name| pack::parse_file_name(name)).collect();
         numbers.sort_unstable();
         // Skip the numbers of orphaned tables, so that a new pack is never paired with a stale table.
         let next = numbers.iter().copied().chain(tables).max().map_or(0, |last| last + 1);
-        self.next.store(next, Ordering::Relaxed);
+        self.next_pack_number.store(next, Ordering::Relaxed);
         for number in numbers {
             let contents = match names.contains(&table::file_name(number)) {
                 true => None,
@@ -274,9 +276,9 @@ impl Inner {
     /// Builds a pack's in-memory index by reading the whole file.
     fn scan(&self, number: u64) -> io::Result<PackContents> {
         let path = self.path(&pack::file_name(number));
-        let failed = |error: io::Error| Self::failed("read", &path, &error);
-        let scanned = pack::scan(&*self.disk, &path, number).map_err(failed)?;
-        if let Some(at) = scanned.odd_at.filter(|_| scanned.length > 0) {
+        let read_error = |error: io::Error| Self::io_error("read", &path, &error);
+        let scanned = pack::scan(&*self.disk, &path, number).map_err(read_error)?;
+        if let Some(at) = scanned.first_invalid_offset.filter(|_| scanned.length > 0) {
             tracing::warn!(
                 path = %path.display(),
                 at,
@@ -286,22 +288,22 @@ impl Inner {
             );
         }
         Ok(PackContents {
-            file: self.disk.open_to_read(&path).map_err(failed)?,
+            file: self.disk.open_to_read(&path).map_err(read_error)?,
             extents: scanned.extents,
-            own: false,
+            written_by_this_process: false,
         })
     }
 
     /// Appends blobs durably, skipping those that this process already wrote to an unsealed pack. An error abandons the
     /// current pack, because its state on disk is unknown.
     fn write(&self, blobs: impl Iterator<Item = (Digest, Bytes)>) -> io::Result<()> {
-        let mut writing = locked(&self.writing);
-        let begun = self.current(&mut writing)?;
-        let written = self.write_to(begun, blobs);
+        let mut current_pack = locked(&self.current_pack);
+        let target = self.take_current_pack(&mut current_pack)?;
+        let written = self.write_to(target, blobs);
         match written {
-            Ok(pack) => *writing = Some(pack),
+            Ok(pack) => *current_pack = Some(pack),
             Err(error) => {
-                self.give_up_empty();
+                self.remove_empty_packs();
                 return Err(error);
             }
         }
@@ -309,52 +311,52 @@ impl Inner {
     }
 
     /// Takes the current pack out of `slot`. Starts a new pack if the slot is empty or the format has changed.
-    fn current(&self, writing: &mut Option<CurrentPack>) -> io::Result<CurrentPack> {
-        match writing.take() {
+    fn take_current_pack(&self, slot: &mut Option<CurrentPack>) -> io::Result<CurrentPack> {
+        match slot.take() {
             Some(pack) if pack.format == self.format() => Ok(pack),
-            _ => self.begin(),
+            _ => self.start_pack(),
         }
     }
 
     fn format(&self) -> Format {
-        match self.squeezes.load(Ordering::Relaxed) {
-            true => Format::Squeezed,
+        match self.compression_enabled.load(Ordering::Relaxed) {
+            true => Format::Compressed,
             false => Format::Plain,
         }
     }
 
     fn write_to(&self, mut pack: CurrentPack, blobs: impl Iterator<Item = (Digest, Bytes)>) -> io::Result<CurrentPack> {
-        let mut fresh = Extents::new();
-        let mut piece = Vec::new();
+        let mut new_extents = Extents::new();
+        let mut buffer = Vec::new();
         for (digest, content) in blobs {
-            if fresh.contains_key(&digest) || self.holds(digest) {
+            if new_extents.contains_key(&digest) || self.is_known_durable(digest) {
                 continue;
             }
-            let compressed = (pack.format == Format::Squeezed).then(|| compression::compress(&content));
+            let compressed = (pack.format == Format::Compressed).then(|| compression::compress(&content));
             let content = compressed.flatten().map_or(content, Bytes::from);
-            let length = pack.length + piece.len() as u64;
-            if length > pack::HEAD as u64 && length + pack::record_bytes(&content) > self.pack_bytes {
-                self.keep(&mut pack, &mut piece, std::mem::take(&mut fresh))?;
-                pack = self.begin()?;
+            let length = pack.length + buffer.len() as u64;
+            if length > pack::HEADER_BYTES as u64 && length + pack::record_bytes(&content) > self.max_pack_bytes {
+                self.commit(&mut pack, &mut buffer, std::mem::take(&mut new_extents))?;
+                pack = self.start_pack()?;
             }
-            fresh.insert(digest, pack::put(&mut piece, pack.length, digest, &content)?);
-            if piece.len() > PIECE {
-                self.append(&mut pack, &mut piece)?;
+            new_extents.insert(digest, pack::encode_record(&mut buffer, pack.length, digest, &content)?);
+            if buffer.len() > WRITE_BUFFER_BYTES {
+                self.append(&mut pack, &mut buffer)?;
             }
         }
-        if !fresh.is_empty() {
-            self.keep(&mut pack, &mut piece, fresh)?;
+        if !new_extents.is_empty() {
+            self.commit(&mut pack, &mut buffer, new_extents)?;
         }
         Ok(pack)
     }
 
     /// Removes empty packs that this process created, so that failed writes do not pile up on a full disk.
-    fn give_up_empty(&self) {
+    fn remove_empty_packs(&self) {
         locked(&self.packs).retain(|pack| {
             let empty = pack
                 .contents
                 .as_ref()
-                .is_some_and(|contents| contents.own && contents.extents.is_empty());
+                .is_some_and(|contents| contents.written_by_this_process && contents.extents.is_empty());
             if empty {
                 // Best effort: a leftover file is ignored.
                 let _ = self.disk.remove(&self.path(&pack::file_name(pack.number)));
@@ -364,38 +366,38 @@ impl Inner {
     }
 
     /// Returns whether this process has written and synced the blob to a pack that is still unsealed.
-    fn holds(&self, digest: Digest) -> bool {
+    fn is_known_durable(&self, digest: Digest) -> bool {
         let packs = locked(&self.packs);
         let mut contents = packs.iter().filter_map(|pack| pack.contents.as_ref());
-        contents.any(|contents| contents.own && contents.extents.contains_key(&digest))
+        contents.any(|contents| contents.written_by_this_process && contents.extents.contains_key(&digest))
     }
 
     /// Starts a new pack, after sealing the earlier ones, which are full or abandoned.
-    fn begin(&self) -> io::Result<CurrentPack> {
+    fn start_pack(&self) -> io::Result<CurrentPack> {
         self.seal();
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
+        let number = self.next_pack_number.fetch_add(1, Ordering::Relaxed);
         let path = self.path(&pack::file_name(number));
         let format = self.format();
-        let head = pack::head(number, format);
-        let begun = self.disk.open(&path).and_then(|file| {
-            file.write_at(0, &head)?;
+        let header = pack::encode_header(number, format);
+        let created = self.disk.open(&path).and_then(|file| {
+            file.write_at(0, &header)?;
             self.disk.sync_dir(&self.folder)?;
             Ok(file)
         });
-        let file = begun.map_err(|error| {
+        let file = created.map_err(|error| {
             // Best effort: a leftover file is ignored.
             let _ = self.disk.remove(&path);
-            Self::failed("create", &path, &error)
+            Self::io_error("create", &path, &error)
         })?;
         locked(&self.packs).push(Pack {
             number,
             contents: Some(PackContents {
                 file: Arc::clone(&file),
                 extents: Extents::new(),
-                own: true,
+                written_by_this_process: true,
             }),
         });
-        let length = head.len() as u64;
+        let length = header.len() as u64;
         Ok(CurrentPack {
             number,
             format,
@@ -404,24 +406,25 @@ impl Inner {
         })
     }
 
-    fn append(&self, pack: &mut CurrentPack, piece: &mut Vec<u8>) -> io::Result<()> {
-        let written = pack.file.write_at(pack.length, piece);
-        written.map_err(|error| Self::failed("write", &self.path(&pack::file_name(pack.number)), &error))?;
-        pack.length += piece.len() as u64;
-        piece.clear();
+    fn append(&self, pack: &mut CurrentPack, buffer: &mut Vec<u8>) -> io::Result<()> {
+        let written = pack.file.write_at(pack.length, buffer);
+        written.map_err(|error| Self::io_error("write", &self.path(&pack::file_name(pack.number)), &error))?;
+        pack.length += buffer.len() as u64;
+        buffer.clear();
         Ok(())
     }
 
     /// Flushes and syncs the pack, then makes the new blobs visible to readers.
-    fn keep(&self, pack: &mut CurrentPack, piece: &mut Vec<u8>, fresh: Extents) -> io::Result<()> {
-        self.append(pack, piece)?;
+    fn commit(&self, pack: &mut CurrentPack, buffer: &mut Vec<u8>, new_extents: Extents) -> io::Result<()> {
+        self.append(pack, buffer)?;
         let synced = pack.file.sync_data();
-        synced.map_err(|error| Self::failed("sync", &self.path(&pack::file_name(pack.number)), &error))?;
+        synced.map_err(|error| Self::io_error("sync", &self.path(&pack::file_name(pack.number)), &error))?;
         let mut packs = locked(&self.packs);
-        let known = packs.iter_mut().rev().find(|known| known.number == pack.number);
-        if let Some(contents) = known.and_then(|known| known.contents.as_mut()) {
-            locked(&self.damaged).retain(|(number, digest)| *number != pack.number || !fresh.contains_key(digest));
-            contents.extents.extend(fresh);
+        let entry = packs.iter_mut().rev().find(|entry| entry.number == pack.number);
+        if let Some(contents) = entry.and_then(|entry| entry.contents.as_mut()) {
+            locked(&self.damaged)
+                .retain(|(number, digest)| *number != pack.number || !new_extents.contains_key(digest));
+            contents.extents.extend(new_extents);
         }
         Ok(())
     }
@@ -446,7 +449,7 @@ impl Inner {
                     }
                 }
                 Err(error) => {
-                    let error = Self::failed("write", &path, &error);
+                    let error = Self::io_error("write", &path, &error);
                     tracing::warn!(%error, "cannot write the table of a blob pack; will retry");
                 }
             }
@@ -469,10 +472,10 @@ impl Inner {
         let mut failure = None;
         for (number, file, extent) in candidates {
             let read = file.read_at(extent.offset.into(), extent.length as usize);
-            match self.whole(number, extent, digest, read) {
+            match self.verify_read(number, extent, digest, read) {
                 Ok(Some(content)) => return Ok(Some(content)),
                 // Unindex the damaged blob, so that a replacement is not skipped as a duplicate.
-                Ok(None) => self.forget(number, digest, extent),
+                Ok(None) => self.remove_extent(number, digest, extent),
                 Err(error) => failure = failure.or(Some(error)),
             }
         }
@@ -481,7 +484,7 @@ impl Inner {
                 let Some(extent) = extent else { return Ok(None) };
                 let path = self.path(&pack::file_name(number));
                 let read = self.disk.read_at(&path, extent.offset.into(), extent.length as usize);
-                self.whole(number, extent, digest, read)
+                self.verify_read(number, extent, digest, read)
             });
             match found {
                 Ok(Some(content)) => return Ok(Some(content)),
@@ -499,7 +502,7 @@ impl Inner {
             if contents.any(|contents| contents.extents.contains_key(&digest)) {
                 return Ok(true);
             }
-            sealed(&packs)
+            sealed_pack_numbers(&packs)
         };
         for number in sealed {
             if self.look_up(number, digest)?.is_some() && !self.is_damaged(number, digest) {
@@ -510,30 +513,30 @@ impl Inner {
     }
 
     fn inventory(&self) -> io::Result<Inventory> {
-        let (mut halves, sealed) = {
+        let (mut prefixes, sealed) = {
             let packs = locked(&self.packs);
             let contents = packs.iter().filter_map(|pack| pack.contents.as_ref());
-            let halves: Vec<[u8; 16]> = contents
-                .flat_map(|contents| contents.extents.keys().map(half))
+            let prefixes: Vec<[u8; 16]> = contents
+                .flat_map(|contents| contents.extents.keys().map(digest_prefix))
                 .collect();
-            (halves, sealed(&packs))
+            (prefixes, sealed_pack_numbers(&packs))
         };
         for number in sealed {
             // Skip a damaged table: the next lookup rebuilds it.
             if let Ok(extents) = table::extents(&*self.disk, &self.path(&table::file_name(number)), number) {
-                halves.extend(
+                prefixes.extend(
                     extents
                         .keys()
                         .filter(|digest| !self.is_damaged(number, **digest))
-                        .map(half),
+                        .map(digest_prefix),
                 );
             }
         }
-        halves.sort_unstable();
-        Ok(Inventory(halves))
+        prefixes.sort_unstable();
+        Ok(Inventory(prefixes))
     }
 
-    fn forget(&self, number: u64, digest: Digest, extent: Extent) {
+    fn remove_extent(&self, number: u64, digest: Digest, extent: Extent) {
         let mut packs = locked(&self.packs);
         let pack = packs.iter_mut().find(|pack| pack.number == number);
         if let Some(contents) = pack.and_then(|pack| pack.contents.as_mut())
@@ -545,7 +548,7 @@ impl Inner {
 
     /// Decodes the result of a read and verifies its digest. A corrupt or missing blob is marked as damaged and yields
     /// `None`.
-    fn whole(
+    fn verify_read(
         &self,
         number: u64,
         extent: Extent,
@@ -553,11 +556,11 @@ impl Inner {
         read: io::Result<Vec<u8>>,
     ) -> io::Result<Option<Bytes>> {
         let path = self.path(&pack::file_name(number));
-        let why = match read.map(|stored| compression::open(stored, digest)) {
+        let problem = match read.map(|stored| compression::decode_verified(stored, digest)) {
             Ok(Some(content)) => return Ok(Some(content)),
             Ok(None) => "damaged",
             Err(error) if error.kind() == io::ErrorKind::NotFound => "missing along with its pack",
-            Err(error) => return Err(Self::failed("read", &path, &error)),
+            Err(error) => return Err(Self::io_error("read", &path, &error)),
         };
         if !locked(&self.damaged).insert((number, digest)) {
             return Ok(None);
@@ -566,7 +569,7 @@ impl Inner {
             path = %path.display(),
             at = extent.offset,
             %digest,
-            "a blob is {why}: it is no longer available here and will be fetched from another node"
+            "a blob is {problem}: it is no longer available here and will be fetched from another node"
         );
         Ok(None)
     }
@@ -580,12 +583,12 @@ impl Inner {
                 tracing::warn!(path = %path.display(), %error, "rebuilding the table of a blob pack");
                 let contents = self.scan(number)?;
                 if let Err(error) = self.disk.publish(&path, &table::encode(number, &contents.extents)) {
-                    let error = Self::failed("write", &path, &error);
+                    let error = Self::io_error("write", &path, &error);
                     tracing::warn!(%error, "cannot write the table of a blob pack; will retry");
                 }
                 Ok(contents.extents.get(&digest).copied())
             }
-            found => found.map_err(|error| Self::failed("read", &path, &error)),
+            found => found.map_err(|error| Self::io_error("read", &path, &error)),
         }
     }
 }

@@ -23,25 +23,25 @@ impl Blobs {
         let inner = &*self.0;
         let path = inner.path(&pack::file_name(number));
         // Retention may delete the pack during the scrub, so check again for each blob.
-        let kept = || {
-            let stay = inner.removing.read().unwrap_or_else(PoisonError::into_inner);
+        let pin_pack = || {
+            let guard = inner.deletion_lock.read().unwrap_or_else(PoisonError::into_inner);
             locked(&inner.packs)
                 .iter()
                 .any(|pack| pack.number == number)
-                .then_some(stay)
+                .then_some(guard)
         };
-        let Some(extents) = kept().map(|_stay| inner.extents(number)) else {
+        let Some(extents) = pin_pack().map(|_guard| inner.extents(number)) else {
             return Ok(());
         };
         if !inner.disk.exists(&path) {
-            locked(&inner.writing).take_if(|current| current.number == number);
+            locked(&inner.current_pack).take_if(|current| current.number == number);
         }
         for (digest, extent) in extents? {
-            let Some(_stay) = kept() else { break };
+            let Some(_guard) = pin_pack() else { break };
             let read = inner.disk.read_at(&path, extent.offset.into(), extent.length as usize);
-            if !matches!(inner.whole(number, extent, digest, read), Ok(Some(_))) {
+            if !matches!(inner.verify_read(number, extent, digest, read), Ok(Some(_))) {
                 locked(&inner.damaged).insert((number, digest));
-                inner.forget(number, digest, extent);
+                inner.remove_extent(number, digest, extent);
             }
         }
         Ok(())

@@ -17,22 +17,22 @@ use portcullis_domain::id::Digest;
 
 use super::pack::{Extent, Extents};
 use crate::storage::disk::Disk;
-use crate::storage::encoding::{invalid, short};
+use crate::storage::encoding::{invalid, truncated_field};
 
 const MAGIC: &[u8; 4] = b"PBLT";
 const FORMAT: u8 = 1;
-const FIXED: usize = MAGIC.len() + 1 + 8;
+const PREAMBLE_BYTES: usize = MAGIC.len() + 1 + 8;
 /// Entries are bucketed by the first byte of their digest.
-const GROUPS: usize = 256;
-const HEAD: usize = FIXED + GROUPS * 8 + 4;
-const ENTRY: usize = 32 + 4 + 4;
+const BUCKET_COUNT: usize = 256;
+const HEADER_BYTES: usize = PREAMBLE_BYTES + BUCKET_COUNT * 8 + 4;
+const ENTRY_BYTES: usize = 32 + 4 + 4;
 
 pub(super) fn file_name(number: u64) -> String {
     format!("{number:020}.table")
 }
 
 /// Parses the pack number from a table's file name.
-pub(super) fn number_of(name: &str) -> Option<u64> {
+pub(super) fn parse_file_name(name: &str) -> Option<u64> {
     name.strip_suffix(".table")?.parse().ok()
 }
 
@@ -40,48 +40,48 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
 pub(super) fn encode(number: u64, extents: &Extents) -> Vec<u8> {
     let mut sorted: Vec<(&Digest, &Extent)> = extents.iter().collect();
     sorted.sort_unstable_by_key(|(digest, _)| digest.0);
-    let mut entries = Vec::with_capacity(sorted.len() * ENTRY);
+    let mut entries = Vec::with_capacity(sorted.len() * ENTRY_BYTES);
     for (digest, extent) in &sorted {
         entries.put_slice(&digest.0);
         entries.put_u32(extent.offset);
         entries.put_u32(extent.length);
     }
-    let mut file = Vec::with_capacity(HEAD + entries.len());
+    let mut file = Vec::with_capacity(HEADER_BYTES + entries.len());
     file.put_slice(MAGIC);
     file.put_u8(FORMAT);
     file.put_u64(number);
     let mut begin = 0;
-    for group in 0..GROUPS {
-        let end = sorted.partition_point(|(digest, _)| usize::from(digest.0[0]) <= group);
+    for bucket in 0..BUCKET_COUNT {
+        let end = sorted.partition_point(|(digest, _)| usize::from(digest.0[0]) <= bucket);
         file.put_u32(end as u32);
-        file.put_u32(crc32fast::hash(&entries[begin * ENTRY..end * ENTRY]));
+        file.put_u32(crc32fast::hash(&entries[begin * ENTRY_BYTES..end * ENTRY_BYTES]));
         begin = end;
     }
-    let check = crc32fast::hash(&file);
-    file.put_u32(check);
+    let checksum = crc32fast::hash(&file);
+    file.put_u32(checksum);
     file.put_slice(&entries);
     file
 }
 
 /// Reads and validates a table's header, and returns it without the checksum.
-fn head(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
-    let mut head = disk.read_at(path, 0, HEAD)?;
-    if head.len() != HEAD {
+fn read_header(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
+    let mut header = disk.read_at(path, 0, HEADER_BYTES)?;
+    if header.len() != HEADER_BYTES {
         return Err(invalid("the table is truncated"));
     }
-    let check = head.split_off(HEAD - 4);
-    if crc32fast::hash(&head) != (&check[..]).get_u32() {
+    let checksum = header.split_off(HEADER_BYTES - 4);
+    if crc32fast::hash(&header) != (&checksum[..]).get_u32() {
         return Err(invalid("the table header is damaged"));
     }
-    let mut begins = &head[..FIXED];
-    if !begins.starts_with(MAGIC) || begins[4] != FORMAT {
+    let mut preamble = &header[..PREAMBLE_BYTES];
+    if !preamble.starts_with(MAGIC) || preamble[4] != FORMAT {
         return Err(invalid("the table has an unsupported version"));
     }
-    begins.advance(5);
-    if begins.get_u64() != number {
+    preamble.advance(5);
+    if preamble.get_u64() != number {
         return Err(invalid("the table belongs to another pack"));
     }
-    Ok(head)
+    Ok(header)
 }
 
 /// Reads the locations of all blobs in the pack.
@@ -89,25 +89,28 @@ fn head(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 /// Same as [`find`].
 pub(super) fn extents(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Extents> {
-    let head = head(disk, path, number)?;
-    let mut ends = &head[FIXED..];
-    let length = disk.len(path)?.saturating_sub(HEAD as u64);
-    let entries = disk.read_at(path, HEAD as u64, length as usize)?;
+    let header = read_header(disk, path, number)?;
+    let mut buckets = &header[PREAMBLE_BYTES..];
+    let length = disk.len(path)?.saturating_sub(HEADER_BYTES as u64);
+    let entries = disk.read_at(path, HEADER_BYTES as u64, length as usize)?;
     let mut begin = 0;
-    while ends.has_remaining() {
-        let (end, check) = (ends.get_u32() as usize * ENTRY, ends.get_u32());
-        if entries.get(begin..end).map(crc32fast::hash) != Some(check) {
+    while buckets.has_remaining() {
+        let (end, checksum) = (buckets.get_u32() as usize * ENTRY_BYTES, buckets.get_u32());
+        if entries.get(begin..end).map(crc32fast::hash) != Some(checksum) {
             return Err(invalid("entries of the table are damaged"));
         }
         begin = end;
     }
-    let place = |mut entry: &[u8]| {
+    let parse_entry = |mut entry: &[u8]| {
         let digest = Digest(entry[..32].try_into().ok()?);
         entry.advance(32);
         let (offset, length) = (entry.get_u32(), entry.get_u32());
         Some((digest, Extent { offset, length }))
     };
-    Ok(entries[..begin].chunks_exact(ENTRY).filter_map(place).collect())
+    Ok(entries[..begin]
+        .chunks_exact(ENTRY_BYTES)
+        .filter_map(parse_entry)
+        .collect())
 }
 
 /// Looks up a blob's location.
@@ -115,25 +118,25 @@ pub(super) fn extents(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<E
 /// # Errors
 /// Fails with `InvalidData` if the table is damaged, or with the underlying I/O error.
 pub(super) fn find(disk: &dyn Disk, path: &Path, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
-    let fixed = head(disk, path, number)?;
-    let group = usize::from(digest.0[0]);
-    let end_of = |group: usize| {
-        let mut at = &fixed[FIXED + group * 8..];
-        (at.get_u32() as usize, at.get_u32())
+    let header = read_header(disk, path, number)?;
+    let bucket = usize::from(digest.0[0]);
+    let end_and_checksum = |bucket: usize| {
+        let mut slot = &header[PREAMBLE_BYTES + bucket * 8..];
+        (slot.get_u32() as usize, slot.get_u32())
     };
-    let begin = group.checked_sub(1).map_or(0, |before| end_of(before).0);
-    let (end, check) = end_of(group);
-    let length = end.saturating_sub(begin) * ENTRY;
-    let entries = disk.read_at(path, (HEAD + begin * ENTRY) as u64, length)?;
-    if entries.len() != length || crc32fast::hash(&entries) != check {
+    let begin = bucket.checked_sub(1).map_or(0, |previous| end_and_checksum(previous).0);
+    let (end, checksum) = end_and_checksum(bucket);
+    let length = end.saturating_sub(begin) * ENTRY_BYTES;
+    let entries = disk.read_at(path, (HEADER_BYTES + begin * ENTRY_BYTES) as u64, length)?;
+    if entries.len() != length || crc32fast::hash(&entries) != checksum {
         return Err(invalid("entries of the table are damaged"));
     }
-    let Some(mut entry) = entries.chunks_exact(ENTRY).find(|entry| entry[..32] == digest.0) else {
+    let Some(mut entry) = entries.chunks_exact(ENTRY_BYTES).find(|entry| entry[..32] == digest.0) else {
         return Ok(None);
     };
     entry.advance(32);
     Ok(Some(Extent {
-        offset: entry.try_get_u32().map_err(short)?,
-        length: entry.try_get_u32().map_err(short)?,
+        offset: entry.try_get_u32().map_err(truncated_field)?,
+        length: entry.try_get_u32().map_err(truncated_field)?,
     }))
 }

@@ -27,10 +27,10 @@ pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Re
             ReadError::Storage(error.to_string())
         });
         let bundle = match found? {
-            FoundLeaves::Here(leaves) => return Ok(leaves),
+            FoundLeaves::Present(leaves) => return Ok(leaves),
             FoundLeaves::InMissingBundle(bundle) => bundle,
         };
-        let fetch = fetcher.bundles(bundle..bundle + 1);
+        let fetch = fetcher.fetch_bundles(bundle..bundle + 1);
         let fetched = fetcher.bundle_activity.timeout(IDLE_TIMEOUT, fetch).await;
         let fetched = fetched.unwrap_or_else(|_| Err("the request timed out".to_owned()));
         fetched.map_err(|detail| ReadError::NotHere { entry: from, detail })?;

@@ -19,24 +19,24 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, Streaming};
 
 use crate::blobs::derived::blob_key;
-use crate::decision_log::bundle::{Bundle, FILE_BYTES};
+use crate::decision_log::bundle::{Bundle, MAX_BUNDLE_BYTES};
 use crate::network::leadership::members;
 use crate::network::peers::{Peers, TrafficClass};
 use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 
 /// How long to wait for a peer that sends no data.
-const PATIENCE: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Used when no peer could supply the missing bundles.
-const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 /// Requests are sized to take about this long, up to `MAX_BUNDLES_PER_CALL`. Readers can fetch their bundles between
 /// calls.
-const CALL_DURATION: Duration = Duration::from_secs(1);
-const RANGE: u64 = 1024;
+const TARGET_CALL_DURATION: Duration = Duration::from_secs(1);
+const MAX_BUNDLES_PER_CALL: u64 = 1024;
 /// A batch is written and synced once it has this many bundles, or reaches `BATCH_BYTES`.
-const BATCH: usize = 8;
+const BATCH_BUNDLES: usize = 8;
 const BATCH_BYTES: usize = 16 << 20;
-const BLOB_LIMIT: usize = 64 << 20;
+const MAX_BLOB_BYTES: usize = 64 << 20;
 
 /// Received bundles waiting to be written, as pairs of bundle number and file content.
 type Batch = Vec<(u64, Bytes)>;
@@ -55,7 +55,7 @@ pub(crate) struct Fetcher {
 impl Fetcher {
     /// Fetches missing bundles until `stop` is cancelled.
     pub(crate) async fn run(self, stop: CancellationToken) -> io::Result<()> {
-        let mut changes = self.replica.changes.subscribe();
+        let mut changes = self.replica.log_size.subscribe();
         loop {
             let work = async {
                 self.fetch_all().await;
@@ -71,18 +71,18 @@ impl Fetcher {
 
     async fn fetch_all(&self) {
         let (start, mut count, mut bytes) = (Instant::now(), 0, 0);
-        let (mut backoff, mut range) = (RETRY, 1);
+        let (mut backoff, mut request_size) = (RETRY_BACKOFF, 1);
         loop {
-            let missing = self.replica.decision_log.bundles.missing(range);
+            let missing = self.replica.decision_log.bundles.missing(request_size);
             if missing.is_empty() {
                 break;
             }
             let first = missing.start;
-            match self.bundles(missing).await {
-                Ok(kept) => {
-                    count += kept.bundles;
-                    bytes += kept.bytes;
-                    range = kept.next_range();
+            match self.fetch_bundles(missing).await {
+                Ok(stats) => {
+                    count += stats.bundles;
+                    bytes += stats.bytes;
+                    request_size = stats.next_request_size();
                     backoff.reset();
                 }
                 Err(detail) => {
@@ -100,60 +100,65 @@ impl Fetcher {
 
     /// Downloads, verifies and stores consecutive bundles from the first peer that supplies any. Succeeds if at least
     /// one bundle was stored, or if the first requested bundle is already present.
-    pub(crate) async fn bundles(&self, wanted: Range<u64>) -> Result<Kept, String> {
+    pub(crate) async fn fetch_bundles(&self, wanted: Range<u64>) -> Result<FetchStats, String> {
         // Proceed without the lock if its holder has stalled, such as a stream whose client has stopped reading.
         let _download = self
             .bundle_activity
-            .timeout(PATIENCE, self.bundle_download.lock())
+            .timeout(IDLE_TIMEOUT, self.bundle_download.lock())
             .await;
         let present = wanted
             .clone()
-            .find(|number| self.replica.decision_log.bundles.holds(*number));
+            .find(|number| self.replica.decision_log.bundles.contains(*number));
         let wanted = wanted.start..present.unwrap_or(wanted.end);
         if wanted.is_empty() {
-            return Ok(Kept::default());
+            return Ok(FetchStats::default());
         }
-        let mut said = Vec::new();
-        for (node, member) in self.others() {
-            let kept = self.bundles_from(node, &member, wanted.clone()).await;
-            match kept {
-                (kept, Ok(())) if kept.bundles > 0 => return Ok(kept),
-                (kept, Err(why)) if kept.bundles > 0 => {
+        let mut errors = Vec::new();
+        for (node, address) in self.peers_by_preference() {
+            let fetched = self.fetch_bundles_from(node, &address, wanted.clone()).await;
+            match fetched {
+                (fetched, Ok(())) if fetched.bundles > 0 => return Ok(fetched),
+                (fetched, Err(why)) if fetched.bundles > 0 => {
                     tracing::warn!(node, why, "a node stopped sending decision log bundles");
-                    return Ok(kept);
+                    return Ok(fetched);
                 }
-                (_, Ok(())) => said.push(format!("node {node} sent nothing")),
-                (_, Err(why)) => said.push(format!("node {node}: {why}")),
+                (_, Ok(())) => errors.push(format!("node {node} sent nothing")),
+                (_, Err(why)) => errors.push(format!("node {node}: {why}")),
             }
         }
-        Err(refusals(said))
+        Err(join_errors(errors))
     }
 
-    async fn bundles_from(&self, node: u64, member: &str, wanted: Range<u64>) -> (Kept, Result<(), String>) {
-        let mut client = self.peers.client(node, member, TrafficClass::Bulk);
+    async fn fetch_bundles_from(
+        &self,
+        node: u64,
+        address: &str,
+        wanted: Range<u64>,
+    ) -> (FetchStats, Result<(), String>) {
+        let mut client = self.peers.client(node, address, TrafficClass::Bulk);
         let request = pb::GetBundlesRequest {
             first: wanted.start,
             count: u32::try_from(wanted.end - wanted.start).unwrap_or(u32::MAX),
         };
         let (activity, start) = (&self.bundle_activity, Instant::now());
         let request = activity.track(self.peers.request(node, request));
-        let pieces = match activity.timeout(PATIENCE, client.get_bundles(request)).await {
+        let pieces = match activity.timeout(IDLE_TIMEOUT, client.get_bundles(request)).await {
             Ok(Ok(response)) => response.into_inner(),
-            Ok(Err(status)) => return (Kept::default(), Err(status.message().to_owned())),
-            Err(_) => return (Kept::default(), Err(silent())),
+            Ok(Err(status)) => return (FetchStats::default(), Err(status.message().to_owned())),
+            Err(_) => return (FetchStats::default(), Err(timeout_message())),
         };
-        let (batches, arrived) = mpsc::channel(1);
-        let mut kept = Kept::default();
+        let (batch_tx, batch_rx) = mpsc::channel(1);
+        let mut stats = FetchStats::default();
         // If storing fails, the channel closes, which also ends the download.
-        let receiving = receive(pieces, activity, wanted, batches);
-        let (received, stored) = tokio::join!(receiving, self.keep(arrived, &mut kept));
-        kept.elapsed = start.elapsed();
-        (kept, stored.and(received))
+        let receiving = receive(pieces, activity, wanted, batch_tx);
+        let (received, stored) = tokio::join!(receiving, self.store_batches(batch_rx, &mut stats));
+        stats.elapsed = start.elapsed();
+        (stats, stored.and(received))
     }
 
     /// Verifies received bundles and stores them durably.
-    async fn keep(&self, mut arrived: mpsc::Receiver<Batch>, kept: &mut Kept) -> Result<(), String> {
-        while let Some(batch) = arrived.recv().await {
+    async fn store_batches(&self, mut batch_rx: mpsc::Receiver<Batch>, stats: &mut FetchStats) -> Result<(), String> {
+        while let Some(batch) = batch_rx.recv().await {
             let replica = Arc::clone(&self.replica);
             let (count, bytes) = (
                 batch.len() as u64,
@@ -165,7 +170,7 @@ impl Fetcher {
                 let mut bad = None;
                 for (number, file) in batch {
                     let root = bundles.root(number).unwrap_or(Digest([0; 32]));
-                    match Bundle::checked(number, root, file) {
+                    match Bundle::verify(number, root, file) {
                         Ok(bundle) => checked.push(bundle),
                         Err(error) => {
                             bad = Some(format!("its bundle {number} does not match the log: {error}"));
@@ -178,11 +183,11 @@ impl Fetcher {
             });
             match stored.await {
                 Ok((_, None)) => {
-                    kept.bundles += count;
-                    kept.bytes += bytes;
+                    stats.bundles += count;
+                    stats.bytes += bytes;
                 }
-                Ok((whole, Some(bad))) => {
-                    kept.bundles += whole;
+                Ok((valid_count, Some(bad))) => {
+                    stats.bundles += valid_count;
                     tracing::error!(bad, "a node sent a bundle that is not in the log");
                     return Err(bad);
                 }
@@ -193,10 +198,10 @@ impl Fetcher {
     }
 
     /// Downloads and verifies one blob. Downloads that may queue behind each other must share `activity`.
-    pub(crate) async fn blob(&self, digest: Digest, activity: &Activity) -> Result<Bytes, NoBlob> {
-        let (mut said, mut lack) = (Vec::new(), 0);
-        for (node, member) in self.others() {
-            let mut client = self.peers.client(node, &member, TrafficClass::Bulk);
+    pub(crate) async fn fetch_blob(&self, digest: Digest, activity: &Activity) -> Result<Bytes, BlobFetchError> {
+        let (mut errors, mut not_found) = (Vec::new(), 0);
+        for (node, address) in self.peers_by_preference() {
+            let mut client = self.peers.client(node, &address, TrafficClass::Bulk);
             let request = pb::GetBlobRequest {
                 digest: Bytes::copy_from_slice(&digest.0),
             };
@@ -205,36 +210,36 @@ impl Fetcher {
                 let mut chunks = client.get_blob(request).await?.into_inner();
                 let mut data = BytesMut::new();
                 while let Some(chunk) = chunks.message().await? {
-                    if data.len() + chunk.data.len() > BLOB_LIMIT {
-                        return Err(Status::out_of_range(format!("more than {BLOB_LIMIT} bytes")));
+                    if data.len() + chunk.data.len() > MAX_BLOB_BYTES {
+                        return Err(Status::out_of_range(format!("more than {MAX_BLOB_BYTES} bytes")));
                     }
                     data.extend_from_slice(&chunk.data);
                 }
                 Ok::<_, Status>(data.freeze())
             };
-            match activity.timeout(PATIENCE, call).await {
+            match activity.timeout(IDLE_TIMEOUT, call).await {
                 Ok(Ok(data)) if blob_key(&data) == digest => return Ok(data),
-                Ok(Ok(_)) => said.push(format!("node {node}: sent unexpected data")),
-                Ok(Err(status)) if status.code() == Code::NotFound => lack += 1,
-                Ok(Err(status)) => said.push(format!("node {node}: {}", status.message())),
-                Err(_) => said.push(format!("node {node}: {}", silent())),
+                Ok(Ok(_)) => errors.push(format!("node {node}: sent unexpected data")),
+                Ok(Err(status)) if status.code() == Code::NotFound => not_found += 1,
+                Ok(Err(status)) => errors.push(format!("node {node}: {}", status.message())),
+                Err(_) => errors.push(format!("node {node}: {}", timeout_message())),
             }
         }
-        Err(match said.is_empty() {
-            true => NoBlob::Nowhere,
-            false => NoBlob::Unanswered(format!("{lack} nodes lack it; {}", said.join("; "))),
+        Err(match errors.is_empty() {
+            true => BlobFetchError::NotFound,
+            false => BlobFetchError::Unavailable(format!("{not_found} nodes lack it; {}", errors.join("; "))),
         })
     }
 
-    fn others(&self) -> Vec<(u64, String)> {
+    fn peers_by_preference(&self) -> Vec<(u64, String)> {
         let mut others: Vec<_> = members(&self.raft)
             .into_iter()
             .filter(|(id, _)| *id != self.peers.node())
-            .map(|(id, member)| (id, self.peers.current(id, member.address)))
+            .map(|(id, member)| (id, self.peers.resolve_address(id, member.address)))
             .collect();
         // Start at a different peer on each node, to spread the load.
-        let turn = (self.peers.node() as usize) % others.len().max(1);
-        others.rotate_left(turn);
+        let rotation = (self.peers.node() as usize) % others.len().max(1);
+        others.rotate_left(rotation);
         // Try standbys last: they are remote, and may be slow or down.
         self.replica
             .ledger
@@ -245,27 +250,29 @@ impl Fetcher {
 
 /// Why a blob could not be fetched.
 #[derive(Debug)]
-pub(crate) enum NoBlob {
+pub(crate) enum BlobFetchError {
     /// Every peer reported that it does not have the blob.
-    Nowhere,
+    NotFound,
     /// No peer supplied the blob, but at least one that may have it did not respond or failed to read it.
-    Unanswered(String),
+    Unavailable(String),
 }
 
 /// Statistics of one bundle download.
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Kept {
+pub(crate) struct FetchStats {
     /// Number of bundles stored durably.
     pub(crate) bundles: u64,
     bytes: u64,
     elapsed: Duration,
 }
 
-impl Kept {
+impl FetchStats {
     /// How many bundles to request next.
-    fn next_range(&self) -> u64 {
-        let fitting = u128::from(self.bundles) * CALL_DURATION.as_millis() / self.elapsed.as_millis().max(1);
-        u64::try_from(fitting + 1).unwrap_or(RANGE).min(RANGE)
+    fn next_request_size(&self) -> u64 {
+        let fitting = u128::from(self.bundles) * TARGET_CALL_DURATION.as_millis() / self.elapsed.as_millis().max(1);
+        u64::try_from(fitting + 1)
+            .unwrap_or(MAX_BUNDLES_PER_CALL)
+            .min(MAX_BUNDLES_PER_CALL)
     }
 }
 
@@ -280,16 +287,16 @@ async fn receive(
     let mut bytes = 0;
     let mut next = wanted.start;
     let mut part = BytesMut::new();
-    let ended = loop {
-        let piece = match activity.timeout(PATIENCE, pieces.message()).await {
+    let result = loop {
+        let piece = match activity.timeout(IDLE_TIMEOUT, pieces.message()).await {
             Ok(Ok(Some(piece))) => piece,
             Ok(Ok(None)) if part.is_empty() => break Ok(()),
             Ok(Ok(None)) => break Err(format!("the transfer of bundle {next} was interrupted")),
             Ok(Err(status)) => break Err(status.message().to_owned()),
-            Err(_) => break Err(silent()),
+            Err(_) => break Err(timeout_message()),
         };
         let length = part.len() as u64 + piece.data.len() as u64;
-        if piece.bundle != next || !wanted.contains(&next) || piece.length > FILE_BYTES || length > piece.length {
+        if piece.bundle != next || !wanted.contains(&next) || piece.length > MAX_BUNDLE_BYTES || length > piece.length {
             break Err(format!(
                 "sent {length} of {} bytes of bundle {}, but bundle {next} was expected",
                 piece.length, piece.bundle
@@ -307,7 +314,7 @@ async fn receive(
         bytes += file.len();
         batch.push((next, file));
         next += 1;
-        if batch.len() == BATCH || bytes >= BATCH_BYTES {
+        if batch.len() == BATCH_BUNDLES || bytes >= BATCH_BYTES {
             bytes = 0;
             if batches.send(std::mem::take(&mut batch)).await.is_err() {
                 return Ok(());
@@ -318,17 +325,17 @@ async fn receive(
     if !batch.is_empty() {
         let _ = batches.send(batch).await;
     }
-    ended
+    result
 }
 
-fn silent() -> String {
-    format!("no response within {} s", PATIENCE.as_secs())
+fn timeout_message() -> String {
+    format!("no response within {} s", IDLE_TIMEOUT.as_secs())
 }
 
-fn refusals(said: Vec<String>) -> String {
-    match said.is_empty() {
+fn join_errors(errors: Vec<String>) -> String {
+    match errors.is_empty() {
         true => "there is no other node to ask".to_owned(),
-        false => said.join("; "),
+        false => errors.join("; "),
     }
 }
 
@@ -338,43 +345,48 @@ mod tests {
     use portcullis_domain::id::ClusterId;
 
     use super::*;
-    use crate::decision_log::bundle::LEAVES;
+    use crate::decision_log::bundle::BUNDLE_LEAVES;
     use crate::{Consensus, Settings, tcp_connector};
 
     #[tokio::test]
-    async fn a_fetch_shares_the_result_of_another_unless_that_stalls() {
+    async fn fetch_reuses_concurrent_download_unless_it_stalls() {
         let folder = tempfile::tempdir().unwrap();
         let settings = Settings::new(folder.path(), ClusterId([9; 16]), 1, Arc::new(|| None));
         let node = Consensus::open(settings, tcp_connector()).await.unwrap();
         let fetcher = node.fetcher();
         let other = fetcher.bundle_download.lock().await;
-        let mut waiting = Box::pin(fetcher.bundles(0..1));
+        let mut waiting = Box::pin(fetcher.fetch_bundles(0..1));
         assert!(waiting.as_mut().now_or_never().is_none());
-        let bundle = Bundle::of(0, &vec![Bytes::from_static(b"leaf"); LEAVES as usize]);
+        let bundle = Bundle::from_leaves(0, &vec![Bytes::from_static(b"leaf"); BUNDLE_LEAVES as usize]);
         fetcher.replica.decision_log.bundles.write(&[bundle]).unwrap();
         drop(other);
         // There is no other node, so a request would fail.
         assert_eq!(waiting.await.unwrap().bundles, 0);
 
         let _stalled = fetcher.bundle_download.lock().await;
-        let mut waiting = Box::pin(fetcher.bundles(1..2));
+        let mut waiting = Box::pin(fetcher.fetch_bundles(1..2));
         assert!(waiting.as_mut().now_or_never().is_none());
         tokio::time::pause();
-        tokio::time::advance(2 * PATIENCE).await;
+        tokio::time::advance(2 * IDLE_TIMEOUT).await;
         tokio::time::resume();
-        assert!(tokio::time::timeout(PATIENCE, waiting).await.unwrap().is_err());
+        assert!(tokio::time::timeout(IDLE_TIMEOUT, waiting).await.unwrap().is_err());
         node.shutdown().await;
     }
 
     #[test]
-    fn the_range_of_a_call_follows_the_speed_of_the_last() {
-        for (bundles, ms, expected) in [(0, 0, 1), (4, 20_000, 1), (10, 100, 101), (500, 1, RANGE)] {
-            let kept = Kept {
+    fn request_size_adapts_to_download_speed() {
+        for (bundles, ms, expected) in [
+            (0, 0, 1),
+            (4, 20_000, 1),
+            (10, 100, 101),
+            (500, 1, MAX_BUNDLES_PER_CALL),
+        ] {
+            let stats = FetchStats {
                 bundles,
                 bytes: 0,
                 elapsed: Duration::from_millis(ms),
             };
-            assert_eq!(kept.next_range(), expected);
+            assert_eq!(stats.next_request_size(), expected);
         }
     }
 }

@@ -20,21 +20,21 @@ use crate::state::state_machine::Raft;
 use crate::storage::disk::Disk;
 
 /// How long to wait for an unresponsive sender.
-const SILENCE: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How often progress is reported to the sender.
-const PROGRESS: Duration = Duration::from_secs(1);
-const SNAPSHOT_BYTES: u64 = 8 << 30;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_SNAPSHOT_BYTES: u64 = 8 << 30;
 
 /// Removes the temporary file of an incoming snapshot on drop, including when the sender disconnects.
-struct Incoming {
+struct TempFileGuard {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    unused: bool,
+    remove_on_drop: bool,
 }
 
-impl Drop for Incoming {
+impl Drop for TempFileGuard {
     fn drop(&mut self) {
-        if self.unused
+        if self.remove_on_drop
             && self.disk.exists(&self.path)
             && let Err(error) = self.disk.remove(&self.path)
         {
@@ -48,16 +48,16 @@ pub(crate) async fn receive_snapshot(
     raft: Raft,
     replica: Arc<Replica>,
     stop: CancellationToken,
-    unique: u64,
+    transfer_id: u64,
     chunks: Streaming<pb::SnapshotChunk>,
     progress: mpsc::Sender<Result<pb::SnapshotProgress, Status>>,
 ) {
     use pb::snapshot_progress::Progress;
     let received = Arc::new(AtomicU64::new(0));
-    let path = replica.snapshots.incoming(unique);
+    let path = replica.snapshots.incoming_path(transfer_id);
     let work = receive(&raft, &replica, path, chunks, Arc::clone(&received));
     tokio::pin!(work);
-    let mut tick = interval(PROGRESS);
+    let mut tick = interval(PROGRESS_INTERVAL);
     let result = loop {
         tokio::select! {
             result = &mut work => break result,
@@ -70,11 +70,11 @@ pub(crate) async fn receive_snapshot(
             () = stop.cancelled() => return,
         }
     };
-    let answer = result.map(|vote| pb::SnapshotProgress {
-        progress: Some(Progress::Installed(messages::put_vote(&vote))),
+    let response = result.map(|vote| pb::SnapshotProgress {
+        progress: Some(Progress::Installed(messages::encode_vote(&vote))),
     });
     // A failure means that the sender is no longer listening.
-    let _ = timeout(SILENCE, progress.send(answer)).await;
+    let _ = timeout(IDLE_TIMEOUT, progress.send(response)).await;
 }
 
 async fn receive(
@@ -86,37 +86,41 @@ async fn receive(
 ) -> Result<Vote, Status> {
     use pb::snapshot_chunk::Part;
     let disk = Arc::clone(replica.snapshots.disk());
-    let mut incoming = Incoming {
+    let mut temp_file = TempFileGuard {
         disk: Arc::clone(&disk),
         path: path.clone(),
-        unused: true,
+        remove_on_drop: true,
     };
-    let write = |error: std::io::Error| {
+    let write_error = |error: std::io::Error| {
         Status::internal(format!(
             "the snapshot cannot be written: {error}; check the disk of the receiver and its free space"
         ))
     };
-    let garbled = |why: &str| Status::invalid_argument(format!("SnapshotChunk: {why}"));
+    let malformed = |reason: &str| Status::invalid_argument(format!("SnapshotChunk: {reason}"));
 
-    let Some(Part::Start(start)) = next(&mut chunks).await? else {
-        return Err(garbled("the first part is not `start`"));
+    let Some(Part::Start(start)) = next_part(&mut chunks).await? else {
+        return Err(malformed("the first part is not `start`"));
     };
-    let vote = messages::get_vote("SnapshotChunk.start", start.vote.as_ref())
+    let vote = messages::decode_vote("SnapshotChunk.start", start.vote.as_ref())
         .map_err(|error| Status::invalid_argument(error.to_string()))?;
-    if start.length > SNAPSHOT_BYTES {
+    if start.length > MAX_SNAPSHOT_BYTES {
         return Err(Status::out_of_range(format!(
-            "a snapshot of {} bytes; the limit is {SNAPSHOT_BYTES}",
+            "a snapshot of {} bytes; the limit is {MAX_SNAPSHOT_BYTES}",
             start.length
         )));
     }
     let mut file = {
         let path = path.clone();
-        replica.blocking.run(move || disk.create(&path)).await.map_err(write)?
+        replica
+            .blocking
+            .run(move || disk.create(&path))
+            .await
+            .map_err(write_error)?
     };
     let mut length = 0;
-    while let Some(part) = next(&mut chunks).await? {
+    while let Some(part) = next_part(&mut chunks).await? {
         let Part::Piece(piece) = part else {
-            return Err(garbled("a second `start`"));
+            return Err(malformed("a second `start`"));
         };
         if crc32fast::hash(&piece.data) != piece.crc {
             return Err(Status::data_loss(
@@ -125,13 +129,13 @@ async fn receive(
         }
         length += piece.data.len() as u64;
         if length > start.length {
-            return Err(garbled("more data than announced"));
+            return Err(malformed("more data than announced"));
         }
         file = replica
             .blocking
             .run(move || file.write(&piece.data).map(|()| file))
             .await
-            .map_err(write)?;
+            .map_err(write_error)?;
         received.store(length, Ordering::Relaxed);
     }
     if length != start.length {
@@ -160,16 +164,16 @@ async fn receive(
         },
     };
     // Raft needs the file during the install, even if the sender disconnects.
-    incoming.unused = false;
+    temp_file.remove_on_drop = false;
     let installed = raft.install_full_snapshot(vote, snapshot).await;
     // The snapshot is now either discarded or stored under its final name, so the temporary path can be removed.
-    incoming.unused = true;
+    temp_file.remove_on_drop = true;
     let installed = installed.map_err(|fatal| Status::unavailable(format!("consensus has stopped: {fatal}")))?;
     Ok(installed.vote)
 }
 
-async fn next(chunks: &mut Streaming<pb::SnapshotChunk>) -> Result<Option<pb::snapshot_chunk::Part>, Status> {
-    match timeout(SILENCE, chunks.message()).await {
+async fn next_part(chunks: &mut Streaming<pb::SnapshotChunk>) -> Result<Option<pb::snapshot_chunk::Part>, Status> {
+    match timeout(IDLE_TIMEOUT, chunks.message()).await {
         Ok(chunk) => Ok(chunk?.and_then(|chunk| chunk.part)),
         Err(_) => Err(Status::deadline_exceeded("no snapshot data received for 15 s")),
     }

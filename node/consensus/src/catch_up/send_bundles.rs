@@ -13,7 +13,7 @@ use crate::network::peers::PIECE_BYTES;
 use crate::state::replica::Replica;
 
 /// How long the receiver may take to accept one piece.
-const SILENCE: Duration = Duration::from_secs(60);
+const SEND_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Sends consecutive bundle files. Stops at the first missing bundle, or when the receiver stalls or disconnects.
 pub(crate) async fn send_bundles(
@@ -26,14 +26,14 @@ pub(crate) async fn send_bundles(
     for bundle in (first..).take(count as usize) {
         let decision_log = Arc::clone(&replica.decision_log);
         let file = replica.blocking.run(move || decision_log.bundles.file(bundle)).await;
-        let last = match file {
+        let status = match file {
             Ok(Some(mut file)) => {
                 let length = file.len() as u64;
                 while !file.is_empty() {
                     let data = file.split_to(file.len().min(PIECE_BYTES));
                     let piece = pb::BundlePiece { bundle, length, data };
                     let sent = tokio::select! {
-                        sent = timeout(SILENCE, pieces.send(Ok(piece))) => sent,
+                        sent = timeout(SEND_TIMEOUT, pieces.send(Ok(piece))) => sent,
                         () = stop.cancelled() => return,
                     };
                     if !matches!(sent, Ok(Ok(()))) {
@@ -49,7 +49,7 @@ pub(crate) async fn send_bundles(
                 Status::data_loss(error.to_string())
             }
         };
-        let _ = timeout(SILENCE, pieces.send(Err(last))).await;
+        let _ = timeout(SEND_TIMEOUT, pieces.send(Err(status))).await;
         return;
     }
 }

@@ -6,24 +6,24 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_server::ReadingCopies;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::readings::put_copies;
-use super::server::Service;
+use super::readings::copies_to_proto;
+use super::server::PeerService;
 use crate::blobs::derived::blob_key;
 use crate::blobs::pack::BLOB_BYTES;
 
 /// Further uploads wait, with back-pressure on their connections.
-pub(super) const AT_ONCE: usize = 16;
+pub(super) const MAX_CONCURRENT_UPLOADS: usize = 16;
 /// Limit for one call: the maximum size of a pass's readings, plus a margin.
-const CALL_BYTES: usize = 256 << 20;
+const MAX_UPLOAD_BYTES: usize = 256 << 20;
 
 #[tonic::async_trait]
-impl ReadingCopies for Service {
+impl ReadingCopies for PeerService {
     async fn keep(&self, request: Request<Streaming<pb::ReadingPiece>>) -> Result<Response<pb::KeepResponse>, Status> {
-        self.check(&request)?;
-        let _place = self.keeping.acquire().await;
+        self.check_request(&request)?;
+        let _permit = self.upload_permits.acquire().await;
         let readings = receive(request.into_inner()).await?;
-        let kept = self.consensus.readings().keep_here(readings).await;
-        kept.map_err(Status::unavailable)?;
+        let stored = self.consensus.readings().store_locally(readings).await;
+        stored.map_err(Status::unavailable)?;
         Ok(Response::new(pb::KeepResponse {}))
     }
 
@@ -31,8 +31,8 @@ impl ReadingCopies for Service {
         &self,
         request: Request<pb::GetCopiesRequest>,
     ) -> Result<Response<pb::GetCopiesResponse>, Status> {
-        self.check(&request)?;
-        let mut response = put_copies(self.consensus.copies());
+        self.check_request(&request)?;
+        let mut response = copies_to_proto(self.consensus.copies());
         if let Some(after) = &request.get_ref().lost_after {
             let page = self
                 .consensus
@@ -50,15 +50,15 @@ impl ReadingCopies for Service {
 
 /// Reassembles readings from the stream. Rejects the whole upload if any reading does not match its digest.
 async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest, Bytes)>, Status> {
-    let wrong = |why: String| Status::invalid_argument(format!("ReadingPiece: {why}"));
+    let invalid = |reason: String| Status::invalid_argument(format!("ReadingPiece: {reason}"));
     let mut readings = Vec::new();
     let mut total = 0;
     while let Some(first) = pieces.message().await? {
-        let digest = <[u8; 32]>::try_from(&first.digest[..]).map_err(|_| wrong("digest: not 32 bytes".to_owned()))?;
+        let digest = <[u8; 32]>::try_from(&first.digest[..]).map_err(|_| invalid("digest: not 32 bytes".to_owned()))?;
         let length = first.length as usize;
         total += length;
-        if length > BLOB_BYTES || total > CALL_BYTES {
-            return Err(wrong(format!("{length} bytes ({total} in total) exceed the limit")));
+        if length > BLOB_BYTES || total > MAX_UPLOAD_BYTES {
+            return Err(invalid(format!("{length} bytes ({total} in total) exceed the limit")));
         }
         let mut content = BytesMut::from(first.data);
         while content.len() < length {
@@ -66,13 +66,13 @@ async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest,
             let next = next.filter(|next| next.digest.is_empty() && !next.data.is_empty());
             content.extend_from_slice(
                 &next
-                    .ok_or_else(|| wrong("the transfer of the reading was interrupted".to_owned()))?
+                    .ok_or_else(|| invalid("the transfer of the reading was interrupted".to_owned()))?
                     .data,
             );
         }
         let content = content.freeze();
         if content.len() != length || blob_key(&content).0 != digest {
-            return Err(wrong("the reading does not match its digest".to_owned()));
+            return Err(invalid("the reading does not match its digest".to_owned()));
         }
         readings.push((Digest(digest), content));
     }

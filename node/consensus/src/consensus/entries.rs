@@ -9,7 +9,7 @@ use crate::consensus::Consensus;
 use crate::errors::ReadError;
 
 /// Entries per read in `follow`.
-const BATCH: usize = 256;
+const FOLLOW_BATCH_SIZE: usize = 256;
 
 impl Consensus {
     /// Returns the numbers and canonical bytes of up to `max` decision log entries, starting at `from`.
@@ -32,31 +32,31 @@ impl Consensus {
     /// Streams all existing and future entries starting at `from`, in order and without gaps. The stream ends after an
     /// error or when the node stops.
     pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
-        struct Follower {
+        struct FollowState {
             consensus: Consensus,
             changes: tokio::sync::watch::Receiver<u64>,
             next: u64,
-            ready: std::vec::IntoIter<(u64, Bytes)>,
-            over: bool,
+            buffered: std::vec::IntoIter<(u64, Bytes)>,
+            finished: bool,
         }
-        let state = Follower {
+        let state = FollowState {
             changes: self.changes(),
             consensus: self.clone(),
             next: from,
-            ready: Vec::new().into_iter(),
-            over: false,
+            buffered: Vec::new().into_iter(),
+            finished: false,
         };
         stream::unfold(state, |mut state| async move {
             loop {
-                if let Some(entry) = state.ready.next() {
+                if let Some(entry) = state.buffered.next() {
                     state.next = entry.0 + 1;
                     return Some((Ok(entry), state));
                 }
-                if state.over {
+                if state.finished {
                     return None;
                 }
                 let next = state.next;
-                let stopped = state.consensus.stopped();
+                let stopped = state.consensus.stop_token();
                 tokio::select! {
                     grown = state.changes.wait_for(|size| *size > next) => {
                         if grown.is_err() {
@@ -65,10 +65,10 @@ impl Consensus {
                     }
                     () = stopped.cancelled() => return None,
                 }
-                match state.consensus.entries(next, BATCH).await {
-                    Ok(entries) => state.ready = entries.into_iter(),
+                match state.consensus.entries(next, FOLLOW_BATCH_SIZE).await {
+                    Ok(entries) => state.buffered = entries.into_iter(),
                     Err(error) => {
-                        state.over = true;
+                        state.finished = true;
                         return Some((Err(error), state));
                     }
                 }

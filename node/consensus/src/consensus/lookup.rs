@@ -12,22 +12,23 @@ use portcullis_domain::id::Timestamp;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 use crate::index::state_store::{
-    INSPECTIONS, StateStore, TIMES, container_prefix, inspection_key, number_at_end, numbered, time_prefix,
+    INSPECTION_PREFIX, StateStore, TIME_PREFIX, container_prefix, inspection_key, number_at_end, numbered_key,
+    time_prefix,
 };
 
 /// Entries per read when scanning for a timestamp.
-const READ: usize = 256;
+const SCAN_BATCH_SIZE: usize = 256;
 
 impl Consensus {
     /// Runs `query` once the index has caught up with the current view.
-    async fn look_up<T: Send + 'static>(
+    async fn query_index<T: Send + 'static>(
         &self,
-        look: impl FnOnce(&dyn StateStore) -> io::Result<T> + Send + 'static,
+        query: impl FnOnce(&dyn StateStore) -> io::Result<T> + Send + 'static,
     ) -> Result<T, ReadError> {
-        let store = self.index().current(self.replica()).await?;
+        let store = self.index().caught_up_store(self.replica()).await?;
         self.replica()
             .blocking
-            .run(move || look(&*store))
+            .run(move || query(&*store))
             .await
             .map_err(|error| ReadError::Storage(error.to_string()))
     }
@@ -44,7 +45,7 @@ impl Consensus {
         max: usize,
     ) -> BoxFuture<'_, Result<Vec<u64>, ReadError>> {
         Box::pin(async move {
-            let entries = self.index().course(self.replica(), inspection).await?;
+            let entries = self.index().inspection_entries(self.replica(), inspection).await?;
             Ok(entries.into_iter().filter(|entry| *entry >= from).take(max).collect())
         })
     }
@@ -60,8 +61,8 @@ impl Consensus {
         max: usize,
     ) -> Result<Vec<u64>, ReadError> {
         let prefix = container_prefix(container);
-        self.look_up(move |store| {
-            let keys = store.keys(&prefix, &numbered(prefix.clone(), from), max)?;
+        self.query_index(move |store| {
+            let keys = store.keys(&prefix, &numbered_key(prefix.clone(), from), max)?;
             keys.iter().map(|key| number_at_end(key)).collect()
         })
         .await
@@ -77,8 +78,8 @@ impl Consensus {
         until: u64,
     ) -> Result<Option<u64>, ReadError> {
         let prefix = container_prefix(container);
-        self.look_up(move |store| {
-            let end = numbered(prefix.clone(), until.saturating_add(1));
+        self.query_index(move |store| {
+            let end = numbered_key(prefix.clone(), until.saturating_add(1));
             store.last(&prefix, &end)?.map(|key| number_at_end(&key)).transpose()
         })
         .await
@@ -90,8 +91,8 @@ impl Consensus {
     /// Same as [`Consensus::entries_of_inspection`].
     pub fn inspections(&self, from: u64, max: usize) -> BoxFuture<'_, Result<Vec<u64>, ReadError>> {
         Box::pin(async move {
-            self.look_up(move |store| {
-                let keys = store.keys(INSPECTIONS, &inspection_key(from), max)?;
+            self.query_index(move |store| {
+                let keys = store.keys(INSPECTION_PREFIX, &inspection_key(from), max)?;
                 keys.iter().map(|key| number_at_end(key)).collect()
             })
             .await
@@ -106,13 +107,13 @@ impl Consensus {
         Box::pin(async move {
             // The index stores the time of each bundle's first entry. Scan from the last bundle that starts before
             // `at`: the target is in that bundle or immediately after it.
-            let mark = self.look_up(move |store| {
-                let mark = store.last(TIMES, &time_prefix(at))?;
-                mark.map(|key| number_at_end(&key)).transpose()
+            let bundle_start = self.query_index(move |store| {
+                let bundle_start = store.last(TIME_PREFIX, &time_prefix(at))?;
+                bundle_start.map(|key| number_at_end(&key)).transpose()
             });
-            let mut next = mark.await?.unwrap_or(0);
+            let mut next = bundle_start.await?.unwrap_or(0);
             loop {
-                let entries = self.entries(next, READ).await?;
+                let entries = self.entries(next, SCAN_BATCH_SIZE).await?;
                 if entries.is_empty() {
                     return Ok(next);
                 }

@@ -18,7 +18,7 @@ use crate::raft_log::types::{Member, TypeConfig};
 use crate::state::members::Members;
 
 /// How long a leadership transfer waits for the target to catch up with the leader's log.
-const LEVEL: Duration = Duration::from_millis(500);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Consensus {
     /// Bootstraps the cluster with `members`, which must include this node. Does nothing if the node is already
@@ -44,29 +44,40 @@ impl Consensus {
     /// Returns all members with their current addresses, including learners and uncommitted additions.
     pub fn members(&self) -> BTreeMap<u64, Member> {
         let members = leadership::members(self.raft()).into_iter();
-        let here = |(node, member): (u64, Member)| (node, Member::new(self.address_now(node, member.address)));
-        members.map(here).collect()
+        let resolve_address =
+            |(node, member): (u64, Member)| (node, Member::new(self.address_now(node, member.address)));
+        members.map(resolve_address).collect()
     }
 
     /// Returns a member's current address: the override for its `registered` address, or else `registered` itself.
-    pub fn address_now(&self, node: u64, address: String) -> String {
-        self.peers().current(node, address)
+    pub fn address_now(&self, node: u64, registered: String) -> String {
+        self.peers().resolve_address(node, registered)
     }
 
     /// Records that a member was discovered at `address` instead of its `registered` address. The override applies
     /// until the registered address changes.
-    pub fn found_at(&self, node: u64, instead_of: String, address: String) {
-        self.peers().found().send_modify(|found| {
-            match instead_of == address {
-                true => found.remove(&node),
-                false => found.insert(node, (instead_of, address)),
+    pub fn override_address(&self, node: u64, registered: String, address: String) {
+        self.peers().address_overrides().send_modify(|overrides| {
+            match registered == address {
+                true => overrides.remove(&node),
+                false => overrides.insert(node, (registered, address)),
             };
         });
     }
 
+    #[doc(hidden)]
+    pub fn found_at(&self, node: u64, registered: String, address: String) {
+        self.override_address(node, registered, address)
+    }
+
     /// Subscribes to the address overrides, a map from node id to registered and discovered address.
+    pub fn address_overrides(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
+        self.peers().address_overrides().subscribe()
+    }
+
+    #[doc(hidden)]
     pub fn found(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
-        self.peers().found().subscribe()
+        self.address_overrides()
     }
 
     /// Subscribes to the membership applied by this replica, which is empty until the node joins a cluster.
@@ -79,10 +90,10 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn add_learner(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn add_learner(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             let added = self.raft().add_learner(node, member, true);
-            settled(timeout(patience, added).await, patience)
+            map_change_result(timeout(max_wait, added).await, max_wait)
         })
     }
 
@@ -90,20 +101,30 @@ impl Consensus {
     ///
     /// # Errors
     /// Same as `add_learner`.
-    pub fn introduce(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn add_learner_no_wait(
+        &self,
+        node: u64,
+        member: Member,
+        max_wait: Duration,
+    ) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             let added = self.raft().add_learner(node, member, false);
-            settled(timeout(patience, added).await, patience)
+            map_change_result(timeout(max_wait, added).await, max_wait)
         })
+    }
+
+    #[doc(hidden)]
+    pub fn introduce(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+        self.add_learner_no_wait(node, member, max_wait)
     }
 
     /// Promotes a learner to voter. Leader only.
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn promote(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn promote(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
-            self.change(ChangeMembers::AddVoterIds(BTreeSet::from([node])), true, patience)
+            self.change_members(ChangeMembers::AddVoterIds(BTreeSet::from([node])), true, max_wait)
                 .await
         })
     }
@@ -113,16 +134,16 @@ impl Consensus {
     /// # Errors
     /// Fails if this node is not the leader, too few remaining voters have the whole decision log, or the change times
     /// out.
-    pub fn demote(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn demote(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             if node == self.node() {
                 return Err(ChangeError::Refused(
                     "the leader must transfer leadership before it stops being a voter".to_owned(),
                 ));
             }
-            let rest = self.members_that_vote().filter(|voter| *voter != node).collect();
-            self.keep_the_log(&rest, patience).await?;
-            self.change(ChangeMembers::RemoveVoters(BTreeSet::from([node])), true, patience)
+            let remaining = self.voter_ids().filter(|voter| *voter != node).collect();
+            self.ensure_log_survives(&remaining, max_wait).await?;
+            self.change_members(ChangeMembers::RemoveVoters(BTreeSet::from([node])), true, max_wait)
                 .await
         })
     }
@@ -131,9 +152,9 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn expel(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn expel(&self, node: u64, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
-            self.change(ChangeMembers::RemoveNodes(BTreeSet::from([node])), true, patience)
+            self.change_members(ChangeMembers::RemoveNodes(BTreeSet::from([node])), true, max_wait)
                 .await
         })
     }
@@ -143,12 +164,12 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader or the change times out.
-    pub fn readdress(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn readdress(&self, node: u64, member: Member, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
-            self.change(
+            self.change_members(
                 ChangeMembers::SetNodes(BTreeMap::from([(node, member)])),
                 true,
-                patience,
+                max_wait,
             )
             .await
         })
@@ -159,40 +180,40 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if this node is not the leader, too few of `voters` have the whole decision log, or the change times out.
-    pub fn set_voters(&self, voters: BTreeSet<u64>, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
+    pub fn set_voters(&self, voters: BTreeSet<u64>, max_wait: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
-            if !self.members_that_vote().all(|voter| voters.contains(&voter)) {
-                self.keep_the_log(&voters, patience).await?;
+            if !self.voter_ids().all(|voter| voters.contains(&voter)) {
+                self.ensure_log_survives(&voters, max_wait).await?;
             }
-            self.change(ChangeMembers::ReplaceAllVoters(voters), false, patience)
+            self.change_members(ChangeMembers::ReplaceAllVoters(voters), false, max_wait)
                 .await
         })
     }
 
-    fn members_that_vote(&self) -> impl Iterator<Item = u64> {
+    fn voter_ids(&self) -> impl Iterator<Item = u64> {
         self.membership().borrow().voters.clone().into_keys()
     }
 
     /// Fails unless a majority of the `remaining` voters have the whole decision log.
-    async fn keep_the_log(&self, rest: &BTreeSet<u64>, patience: Duration) -> Result<(), ChangeError> {
+    async fn ensure_log_survives(&self, remaining: &BTreeSet<u64>, max_wait: Duration) -> Result<(), ChangeError> {
         // Only the leader has the authoritative log length.
         if !self.leads() {
             let leader = self.leadership().borrow().leader;
             return Err(ChangeError::NotLeader { leader });
         }
-        self.log_survives_with(rest, patience)
+        self.log_survives_with(remaining, max_wait)
             .await
             .map_err(ChangeError::Refused)
     }
 
-    async fn change(
+    async fn change_members(
         &self,
         change: ChangeMembers<u64, Member>,
         retain: bool,
-        patience: Duration,
+        max_wait: Duration,
     ) -> Result<(), ChangeError> {
         let changed = self.raft().change_membership(change, retain);
-        settled(timeout(patience, changed).await, patience)
+        map_change_result(timeout(max_wait, changed).await, max_wait)
     }
 
     /// Transfers leadership to another voter and waits until this node sees it as the leader. Proposals are paused
@@ -206,15 +227,15 @@ impl Consensus {
     /// term. If the target does not take over, the voters hold an election after their election timeout. The error is
     /// then [`ChangeError::NotLeader`] naming the winner, [`ChangeError::Refused`] if this node is re-elected, or
     /// [`ChangeError::NotTaken`] if `max_wait` expires first.
-    pub fn transfer_leader(&self, to: u64, patience: Duration) -> BoxFuture<'_, Result<Duration, ChangeError>> {
+    pub fn transfer_leader(&self, to: u64, max_wait: Duration) -> BoxFuture<'_, Result<Duration, ChangeError>> {
         Box::pin(async move {
-            let deadline = Instant::now() + patience;
+            let deadline = Instant::now() + max_wait;
             // Pause proposals: Raft rejects them during a transfer, and the target will not take over until it has the
             // last entry.
-            let Ok(_held) = timeout_at(deadline, self.proposer().hold()).await else {
-                return Err(ChangeError::Deadline { waited: patience });
+            let Ok(_paused) = timeout_at(deadline, self.proposer().pause()).await else {
+                return Err(ChangeError::Deadline { waited: max_wait });
             };
-            let since = Instant::now();
+            let paused_at = Instant::now();
             let mut leadership = self.leadership();
             let leadership::Leadership { leader, term } = *leadership.borrow();
             if leader == Some(to) {
@@ -226,28 +247,33 @@ impl Consensus {
             if !self.status().voters.contains_key(&to) {
                 return Err(ChangeError::Refused(format!("node {to} is not a voter")));
             }
-            self.level_with(to, deadline.min(since + LEVEL)).await?;
+            self.wait_for_catch_up(to, deadline.min(paused_at + CATCH_UP_TIMEOUT))
+                .await?;
             self.raft()
                 .trigger()
                 .transfer_leader(to)
                 .await
                 .map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
-            let own = self.node();
-            let elected = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own || now.term > term));
+            let own_id = self.node();
+            let elected = leadership.wait_for(|current| {
+                current
+                    .leader
+                    .is_some_and(|leader| leader != own_id || current.term > term)
+            });
             match timeout_at(deadline, elected).await {
-                Ok(Ok(now)) if now.leader == Some(to) => Ok(since.elapsed()),
-                Ok(Ok(now)) if now.leader == Some(own) => Err(ChangeError::Refused(format!(
-                    "node {to} did not take over, and node {own} was elected again; check that node {to} is running"
+                Ok(Ok(current)) if current.leader == Some(to) => Ok(paused_at.elapsed()),
+                Ok(Ok(current)) if current.leader == Some(own_id) => Err(ChangeError::Refused(format!(
+                    "node {to} did not take over, and node {own_id} was elected again; check that node {to} is running"
                 ))),
-                Ok(Ok(now)) => Err(ChangeError::NotLeader { leader: now.leader }),
+                Ok(Ok(current)) => Err(ChangeError::NotLeader { leader: current.leader }),
                 Ok(Err(_)) => Err(ChangeError::Stopped("it was shut down".to_owned())),
-                Err(_) => Err(ChangeError::NotTaken { to, waited: patience }),
+                Err(_) => Err(ChangeError::NotTaken { to, waited: max_wait }),
             }
         })
     }
 
     /// Waits until all appended entries are applied on this node and durable on node `to`.
-    async fn level_with(&self, to: u64, deadline: Instant) -> Result<(), ChangeError> {
+    async fn wait_for_catch_up(&self, to: u64, deadline: Instant) -> Result<(), ChangeError> {
         // This query is queued behind all earlier writes, whereas the last index in the metrics may be stale.
         let last = self
             .raft()
@@ -280,9 +306,12 @@ impl Consensus {
     }
 }
 
-type Change<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
+type RaftChangeResult<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
-fn settled<T>(result: Result<Change<T>, tokio::time::error::Elapsed>, waited: Duration) -> Result<(), ChangeError> {
+fn map_change_result<T>(
+    result: Result<RaftChangeResult<T>, tokio::time::error::Elapsed>,
+    waited: Duration,
+) -> Result<(), ChangeError> {
     match result {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward)))) => Err(ChangeError::NotLeader {

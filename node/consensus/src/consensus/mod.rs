@@ -14,7 +14,7 @@
 
 mod copies_server;
 pub(crate) mod entries;
-pub(crate) mod holding;
+pub(crate) mod log_coverage;
 pub(crate) mod lookup;
 pub(crate) mod membership;
 mod open;
@@ -47,7 +47,7 @@ use crate::network::leadership::Leadership;
 use crate::network::peers::{Connector, Peers};
 use crate::proposals::admission::Admission;
 use crate::proposals::proposer::Proposer;
-use crate::proposals::queue::Room;
+use crate::proposals::queue::QueuePermit;
 use crate::raft_log::LogStore;
 use crate::raft_log::proposal::EncodedCommand;
 use crate::readings::Readings;
@@ -59,7 +59,7 @@ use crate::state::state_machine::Raft;
 use crate::storage::data_folder::DataFolder;
 
 /// How long shutdown waits for Raft, the background tasks and the log.
-const SHUTDOWN: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Handle to a node's replicated state. Clones are cheap and refer to the same node.
 #[derive(Clone)]
@@ -70,11 +70,11 @@ pub struct Consensus {
 struct Inner {
     node: u64,
     incarnation: Incarnation,
-    patience: Duration,
+    default_timeout: Duration,
     /// How long a leader's lease lasts after a quorum has acknowledged it.
     lease: Duration,
     /// When any leader lease that this node granted before its restart has expired.
-    promises_until: Option<Instant>,
+    prior_lease_expiry: Option<Instant>,
     raft: Raft,
     replica: Arc<Replica>,
     proposer: Arc<Proposer>,
@@ -86,19 +86,19 @@ struct Inner {
     leadership: watch::Receiver<Leadership>,
     stop: CancellationToken,
     tasks: TaskTracker,
-    held: Mutex<Option<Held>>,
+    storage: Mutex<Option<LockedStorage>>,
 }
 
 /// Storage that stays locked against other processes until this node shuts down.
-struct Held {
+struct LockedStorage {
     log: LogStore,
     _data_folder: DataFolder,
 }
 
-impl Drop for Held {
+impl Drop for LockedStorage {
     fn drop(&mut self) {
         // Clones of the log may still exist. Stop its writer before the directory lock is released.
-        self.log.end();
+        self.log.close_blocking();
     }
 }
 
@@ -127,18 +127,28 @@ impl Consensus {
     /// # Errors
     /// Each command fails independently. After [`ProposeError::Unknown`], the command may still take effect.
     pub fn propose(&self, commands: Vec<Command>) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
-        Box::pin(async move { self.propose_within(commands, self.inner.patience).await })
+        Box::pin(async move { self.propose_within(commands, self.inner.default_timeout).await })
     }
 
     /// Waits for queue capacity for `commands` commands totalling `bytes`. Streaming clients use this to get
     /// back-pressure instead of rejections. All streams together may use half of the queue.
-    pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, Room> {
-        Box::pin(async move { self.inner.proposer.queue.room(commands, bytes).await })
+    pub fn reserve_queue(&self, commands: usize, bytes: usize) -> BoxFuture<'_, QueuePermit> {
+        Box::pin(async move { self.inner.proposer.queue.reserve(commands, bytes).await })
+    }
+
+    #[doc(hidden)]
+    pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, QueuePermit> {
+        self.reserve_queue(commands, bytes)
     }
 
     /// Like [`Consensus::reserve_queue`], but returns `None` instead of waiting.
-    pub fn room_now(&self, commands: usize, bytes: usize) -> Option<Room> {
-        self.inner.proposer.queue.room_now(commands, bytes)
+    pub fn try_reserve_queue(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
+        self.inner.proposer.queue.try_reserve(commands, bytes)
+    }
+
+    #[doc(hidden)]
+    pub fn room_now(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
+        self.try_reserve_queue(commands, bytes)
     }
 
     /// Like [`Consensus::propose`], with an explicit timeout.
@@ -148,25 +158,25 @@ impl Consensus {
     pub fn propose_within(
         &self,
         mut commands: Vec<Command>,
-        patience: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
         Box::pin(async move {
-            let admission = Admission::of(&mut commands, |look| self.peek(look));
-            let encoded = EncodedCommand::all(&commands);
+            let admission = Admission::filter_commands(&mut commands, |read| self.peek(read));
+            let encoded = EncodedCommand::encode_all(&commands);
             drop(commands);
-            admission.answers(self.inner.proposer.queue.submit(encoded, patience, false).await)
+            admission.merge_results(self.inner.proposer.queue.submit(encoded, timeout, false).await)
         })
     }
 
     /// Runs `read` on the latest ledger state, without creating an immutable view as [`Consensus::view`] does. Use this
     /// for frequent, short lookups: it blocks the state machine while it runs.
-    pub fn peek<T>(&self, look: impl FnOnce(&Ledger) -> T) -> T {
-        self.inner.replica.ledger.read(look)
+    pub fn peek<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
+        self.inner.replica.ledger.read(read)
     }
 
     /// Subscribes to the number of entries in the decision log.
     pub fn changes(&self) -> watch::Receiver<u64> {
-        self.inner.replica.changes.subscribe()
+        self.inner.replica.log_size.subscribe()
     }
 
     /// Subscribes to the last applied Raft index plus one. This also advances for Raft entries that add nothing to the
@@ -228,14 +238,14 @@ impl Consensus {
 
     /// Reports a fatal error detected outside this crate, such as a log root that differs from the majority's.
     pub fn stop_for(&self, reason: impl Into<String>) {
-        self.inner.replica.stop_for(reason);
+        self.inner.replica.set_fatal(reason);
     }
 
     /// Stops all tasks and unlocks the data directory. Pending proposals fail with [`ProposeError::Unknown`] or
     /// [`ProposeError::Stopped`].
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let deadline = Instant::now() + SHUTDOWN;
+            let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
             // Cancel the tasks, then stop Raft, so that their pending Raft calls fail instead of hanging.
             self.inner.stop.cancel();
             if timeout_at(deadline, self.inner.raft.shutdown()).await.is_err() {
@@ -245,20 +255,20 @@ impl Consensus {
                 tracing::warn!("tasks of consensus did not stop in time");
             }
             self.inner.index.close();
-            let held = self.inner.held.lock().unwrap_or_else(PoisonError::into_inner).take();
-            if let Some(held) = held
-                && timeout_at(deadline, held.log.close()).await.is_err()
+            let storage = self.inner.storage.lock().unwrap_or_else(PoisonError::into_inner).take();
+            if let Some(storage) = storage
+                && timeout_at(deadline, storage.log.close()).await.is_err()
             {
                 tracing::warn!(
                     "the Raft log did not close in time; its directory stays locked until the process exits"
                 );
-                std::mem::forget(held);
+                std::mem::forget(storage);
             }
         })
     }
 
-    fn patience(&self) -> Duration {
-        self.inner.patience
+    fn default_timeout(&self) -> Duration {
+        self.inner.default_timeout
     }
 
     fn lease(&self) -> Duration {
@@ -267,8 +277,8 @@ impl Consensus {
 
     /// Waits until any leader lease granted before this node's restart has expired. Leases are not persisted, so voting
     /// earlier could elect a new leader while the old one still serves lease reads.
-    async fn keep_promises(&self) {
-        if let Some(until) = self.inner.promises_until {
+    async fn wait_for_prior_leases(&self) {
+        if let Some(until) = self.inner.prior_lease_expiry {
             tokio::time::sleep_until(until).await;
         }
     }
@@ -301,12 +311,12 @@ impl Consensus {
         &self.inner.readings
     }
 
-    fn stopped(&self) -> &CancellationToken {
+    fn stop_token(&self) -> &CancellationToken {
         &self.inner.stop
     }
 
     fn raft_bytes(&self) -> u64 {
-        let held = self.inner.held.lock().unwrap_or_else(PoisonError::into_inner);
-        held.as_ref().map_or(0, |held| held.log.disk_bytes())
+        let storage = self.inner.storage.lock().unwrap_or_else(PoisonError::into_inner);
+        storage.as_ref().map_or(0, |storage| storage.log.disk_bytes())
     }
 }

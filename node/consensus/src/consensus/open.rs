@@ -16,14 +16,14 @@ use tokio_util::task::TaskTracker;
 
 use crate::blobs::Blobs;
 use crate::catch_up::fetch::Fetcher;
-use crate::consensus::{Consensus, Held, Inner};
+use crate::consensus::{Consensus, Inner, LockedStorage};
 use crate::decision_log::DecisionLog;
 use crate::errors::OpenError;
 use crate::index::Index;
 use crate::network::leadership::{self, Leadership};
 use crate::network::peers::{Connector, KnownNode, Peers};
 use crate::network::raft_client::Network;
-use crate::proposals::batches::Batches;
+use crate::proposals::batches::Batcher;
 use crate::proposals::proposer::Proposer;
 use crate::raft_log::LogStore;
 use crate::readings::Readings;
@@ -47,7 +47,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         });
         opened.await.map_err(|error| OpenError::Restore(error.to_string()))??
     };
-    let Files {
+    let OpenedStorage {
         data_folder,
         log,
         machine,
@@ -57,7 +57,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     let incarnation = data_folder.incarnation();
     let roster = {
         let replica = Arc::clone(&replica);
-        move |node| known(&replica, node)
+        move |node| look_up_node(&replica, node)
     };
     let peers = Peers::new(
         connector,
@@ -71,7 +71,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         peers: peers.clone(),
         disk: Arc::clone(&settings.disk),
         blocking: settings.blocking,
-        patience: settings.timing.election_max.max(Duration::from_secs(1)),
+        append_idle_timeout: settings.timing.election_max.max(Duration::from_secs(1)),
     };
     let stop = CancellationToken::new();
     let tasks = TaskTracker::new();
@@ -89,11 +89,11 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         }
     };
 
-    let promises_until = Instant::now() + settings.timing.election_max;
-    let promised = raft.is_initialized().await;
-    let promised = promised.map_err(|fatal| OpenError::Restore(fatal.to_string()))?;
+    let prior_lease_expiry = Instant::now() + settings.timing.election_max;
+    let initialized = raft.is_initialized().await;
+    let initialized = initialized.map_err(|fatal| OpenError::Restore(fatal.to_string()))?;
 
-    let (leaders, leadership) = watch::channel(Leadership::default());
+    let (leadership_tx, leadership) = watch::channel(Leadership::default());
     let (proposer, batches) = Proposer::new(
         raft.clone(),
         peers.clone(),
@@ -117,16 +117,16 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         Arc::clone(&index),
         Arc::clone(&settings.clock),
         Arc::clone(&settings.disk),
-        data_folder.copies(),
+        data_folder.copy_progress(),
         tasks.clone(),
     );
     let consensus = Consensus {
         inner: Arc::new(Inner {
             node: settings.node,
             incarnation,
-            patience: settings.patience,
+            default_timeout: settings.patience,
             lease: settings.timing.lease(),
-            promises_until: promised.then_some(promises_until),
+            prior_lease_expiry: initialized.then_some(prior_lease_expiry),
             raft,
             replica,
             proposer: Arc::new(proposer),
@@ -138,18 +138,18 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
             leadership,
             stop,
             tasks,
-            held: Mutex::new(Some(Held {
+            storage: Mutex::new(Some(LockedStorage {
                 log,
                 _data_folder: data_folder,
             })),
         }),
     };
-    start_tasks(&consensus, &settings, batches, leaders);
+    start_tasks(&consensus, &settings, batches, leadership_tx);
     Ok(consensus)
 }
 
 /// Spawns the background tasks, which run until shutdown.
-fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, leaders: watch::Sender<Leadership>) {
+fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batcher, leadership_tx: watch::Sender<Leadership>) {
     let Inner {
         raft,
         replica,
@@ -177,21 +177,21 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
     {
         let indexing = Arc::clone(index).run(fetcher.clone(), stop.clone());
         // This clone keeps the data directory locked until shutdown, even if all other handles are dropped.
-        let held = consensus.clone();
+        let keep_alive = consensus.clone();
         spawn(tasks, replica, "indexing the decision log", async move {
-            let ended = indexing.await;
-            drop(held);
-            ended
+            let result = indexing.await;
+            drop(keep_alive);
+            result
         });
     }
     {
-        let (raft, following, stop) = (raft.clone(), Arc::clone(replica), stop.clone());
+        let (raft, task_replica, stop) = (raft.clone(), Arc::clone(replica), stop.clone());
         spawn(tasks, replica, "following Raft", async move {
             // Ignore errors during shutdown, when Raft's dependencies may stop before it does.
-            if let Some(reason) = leadership::follow(raft, leaders).await
+            if let Some(reason) = leadership::follow(raft, leadership_tx).await
                 && !stop.is_cancelled()
             {
-                following.stop_for(format!("consensus: {reason}"));
+                task_replica.set_fatal(format!("consensus: {reason}"));
             }
             Ok(())
         });
@@ -200,8 +200,8 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
         let consensus = consensus.clone();
         spawn(tasks, replica, "waiting for prior leases to expire", async move {
             tokio::select! {
-                () = consensus.keep_promises() => consensus.raft().runtime_config().elect(true),
-                () = consensus.stopped().cancelled() => {}
+                () = consensus.wait_for_prior_leases() => consensus.raft().runtime_config().elect(true),
+                () = consensus.stop_token().cancelled() => {}
             }
             Ok(())
         });
@@ -210,12 +210,12 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
 }
 
 /// Looks up a node in this replica's ledger and membership.
-fn known(replica: &Replica, node: u64) -> KnownNode {
+fn look_up_node(replica: &Replica, node: u64) -> KnownNode {
     let address = replica.members.borrow().get(node).map(|member| member.address.clone());
     replica.ledger.read(|ledger| match ledger.enrolment(NodeId(node)) {
         Some(enrolment) => KnownNode {
             incarnation: enrolment.incarnation,
-            gone: enrolment.removed && address.is_none(),
+            removed: enrolment.removed && address.is_none(),
             standby: ledger.is_standby(NodeId(node)),
             address,
         },
@@ -235,16 +235,17 @@ fn spawn(
 ) {
     let replica = Arc::clone(replica);
     tasks.spawn(async move {
-        let ended = AssertUnwindSafe(task).catch_unwind().await;
-        let ended = ended.unwrap_or_else(|panic| Err(io::Error::other(format!("it panicked: {}", said(&*panic)))));
-        if let Err(error) = ended {
+        let result = AssertUnwindSafe(task).catch_unwind().await;
+        let result =
+            result.unwrap_or_else(|panic| Err(io::Error::other(format!("it panicked: {}", panic_message(&*panic)))));
+        if let Err(error) = result {
             tracing::error!(%error, what, "this node has to stop");
-            replica.stop_for(format!("{what}: {error}"));
+            replica.set_fatal(format!("{what}: {error}"));
         }
     });
 }
 
-fn said(panic: &(dyn Any + Send)) -> &str {
+fn panic_message(panic: &(dyn Any + Send)) -> &str {
     match (panic.downcast_ref::<String>(), panic.downcast_ref::<&str>()) {
         (Some(text), _) => text,
         (None, Some(text)) => text,
@@ -253,7 +254,7 @@ fn said(panic: &(dyn Any + Send)) -> &str {
 }
 
 /// The state loaded from the data directory.
-struct Files {
+struct OpenedStorage {
     data_folder: DataFolder,
     log: LogStore,
     machine: StateMachine,
@@ -266,34 +267,34 @@ struct Files {
 fn open_folder(settings: &Settings) -> Result<DataFolder, OpenError> {
     let disk = &settings.disk;
     let open = |cluster, node| DataFolder::open(disk, &settings.folder, cluster, node);
-    let refused = match open(settings.cluster, settings.node) {
-        Err(refused @ (DataFolderError::ForeignCluster { .. } | DataFolderError::ForeignNode { .. })) => refused,
+    let mismatch = match open(settings.cluster, settings.node) {
+        Err(mismatch @ (DataFolderError::ForeignCluster { .. } | DataFolderError::ForeignNode { .. })) => mismatch,
         opened => return Ok(opened?),
     };
     let Some((cluster, node)) = owner_of(&**disk, &settings.folder) else {
-        return Err(refused.into());
+        return Err(mismatch.into());
     };
     let folder = open(cluster, node.0)?;
     let log = LogStore::open(
         disk,
         &folder.raft(),
         &settings.log,
-        folder.log_begun(),
+        folder.log_created(),
         settings.blocking,
     );
-    let log = log.map_err(|error| OpenError::of_log(folder.raft(), error))?;
+    let log = log.map_err(|error| OpenError::from_log_error(folder.raft(), error))?;
     let blank = log.is_blank();
-    log.end();
+    log.close_blocking();
     let snapshots = disk.list(&folder.snapshots());
     if !blank.is_ok_and(|blank| blank) || snapshots.is_ok_and(|snapshots| !snapshots.is_empty()) {
-        return Err(refused.into());
+        return Err(mismatch.into());
     }
-    folder.give_to(disk, settings.cluster, settings.node)?;
+    folder.set_owner(disk, settings.cluster, settings.node)?;
     drop(folder);
     Ok(open(settings.cluster, settings.node)?)
 }
 
-fn open_files(settings: &Settings) -> Result<Files, OpenError> {
+fn open_files(settings: &Settings) -> Result<OpenedStorage, OpenError> {
     let disk = &settings.disk;
     let data_folder = open_folder(settings)?;
 
@@ -309,18 +310,18 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
         disk,
         &data_folder.raft(),
         &settings.log,
-        data_folder.log_begun(),
+        data_folder.log_created(),
         settings.blocking,
     );
-    let log = log.map_err(|error| OpenError::of_log(data_folder.raft(), error))?;
-    data_folder.note_log_begun(disk)?;
+    let log = log.map_err(|error| OpenError::from_log_error(data_folder.raft(), error))?;
+    data_folder.mark_log_created(disk)?;
     let committed = if settings.commit_whole_log {
         log.commit_all()
     } else {
         Ok(())
     };
     let (purged, last) = committed
-        .and_then(|()| log.reach())
+        .and_then(|()| log.index_bounds())
         .map_err(|source| OpenError::LogIo {
             folder: data_folder.raft(),
             source,
@@ -342,13 +343,13 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
     }
     // A restored directory has no Raft log yet, so it needs its snapshot even though nothing was purged.
     if newest
-        .damaged_up_to()
+        .newest_damaged_index()
         .is_some_and(|needed| last.is_none_or(|last| last < needed))
         && let Some(damaged) = newest.damaged.pop()
     {
         return Err(OpenError::NeededSnapshot(damaged));
     }
-    snapshots.set_aside(&newest.damaged).map_err(|source| {
+    snapshots.quarantine(&newest.damaged).map_err(|source| {
         OpenError::DataFolder(DataFolderError::Io {
             doing: "set aside a damaged snapshot in",
             path: data_folder.snapshots(),
@@ -368,7 +369,7 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
     }
     let machine =
         StateMachine::new(Arc::clone(&replica), content).map_err(|error| OpenError::Restore(error.to_string()))?;
-    Ok(Files {
+    Ok(OpenedStorage {
         data_folder,
         log,
         machine,

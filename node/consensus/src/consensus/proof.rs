@@ -10,7 +10,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::merkle::leaf_hash;
 
 use crate::consensus::Consensus;
-use crate::decision_log::bundle::LEAVES;
+use crate::decision_log::bundle::BUNDLE_LEAVES;
 use crate::decision_log::merkle::{path, root};
 use crate::errors::ReadError;
 
@@ -46,12 +46,12 @@ impl Consensus {
                 return Ok(None);
             }
             let bundles = self.bundle_roots(size).await?;
-            let number = entry / LEAVES;
-            let leaves = self.bundle(number, size).await?;
-            let place = (entry % LEAVES) as usize;
-            let mut steps = path(&hashes(&leaves), place);
+            let number = entry / BUNDLE_LEAVES;
+            let leaves = self.bundle_leaves(number, size).await?;
+            let position = (entry % BUNDLE_LEAVES) as usize;
+            let mut steps = path(&hashes(&leaves), position);
             steps.extend(path(&bundles, number as usize));
-            Ok(leaves.get(place).map(|leaf| Proof {
+            Ok(leaves.get(position).map(|leaf| Proof {
                 leaf: leaf.clone(),
                 path: steps,
                 size,
@@ -69,18 +69,18 @@ impl Consensus {
         Box::pin(async move {
             let size = ranges.iter().map(|range| range.end).max().unwrap_or(0);
             let bundles = self.bundle_roots(size).await?;
-            let (mut read, mut roots) = (BTreeMap::new(), Vec::new());
+            let (mut hashes_by_bundle, mut roots) = (BTreeMap::new(), Vec::new());
             for Range { start, end } in ranges {
-                let number = start / LEAVES;
-                if end - start >= LEAVES {
-                    roots.push(root(&bundles[number as usize..end.div_ceil(LEAVES) as usize]));
+                let number = start / BUNDLE_LEAVES;
+                if end - start >= BUNDLE_LEAVES {
+                    roots.push(root(&bundles[number as usize..end.div_ceil(BUNDLE_LEAVES) as usize]));
                     continue;
                 }
-                let leaves = match read.entry(number) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(place) => place.insert(hashes(&self.bundle(number, size).await?)),
+                let leaves = match hashes_by_bundle.entry(number) {
+                    Entry::Occupied(cached) => cached.into_mut(),
+                    Entry::Vacant(slot) => slot.insert(hashes(&self.bundle_leaves(number, size).await?)),
                 };
-                let first = (start % LEAVES) as usize;
+                let first = (start % BUNDLE_LEAVES) as usize;
                 roots.push(root(&leaves[first..first + (end - start) as usize]));
             }
             Ok(roots)
@@ -91,16 +91,16 @@ impl Consensus {
     async fn bundle_roots(&self, size: u64) -> Result<Vec<Digest>, ReadError> {
         // Use the stored roots of written bundles, and hash the remaining leaves from memory.
         let written = &self.replica().decision_log.bundles;
-        let mut bundles = written.roots(written.count().min(size / LEAVES));
-        for number in bundles.len() as u64..size.div_ceil(LEAVES) {
-            bundles.push(root(&hashes(&self.bundle(number, size).await?)));
+        let mut bundles = written.roots(written.count().min(size / BUNDLE_LEAVES));
+        for number in bundles.len() as u64..size.div_ceil(BUNDLE_LEAVES) {
+            bundles.push(root(&hashes(&self.bundle_leaves(number, size).await?)));
         }
         Ok(bundles)
     }
 
     /// Returns the leaves of a bundle, truncated at log size `size`.
-    async fn bundle(&self, number: u64, size: u64) -> Result<Vec<Bytes>, ReadError> {
-        let (first, end) = (number * LEAVES, ((number + 1) * LEAVES).min(size));
+    async fn bundle_leaves(&self, number: u64, size: u64) -> Result<Vec<Bytes>, ReadError> {
+        let (first, end) = (number * BUNDLE_LEAVES, ((number + 1) * BUNDLE_LEAVES).min(size));
         let mut leaves = Vec::with_capacity((end - first) as usize);
         while first + (leaves.len() as u64) < end {
             let from = first + leaves.len() as u64;
@@ -120,12 +120,12 @@ fn hashes(leaves: &[Bytes]) -> Vec<Digest> {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::merkle::follow;
+    use portcullis_domain::merkle::root_from_proof;
 
     use super::*;
 
     #[test]
-    fn each_leaf_leads_to_the_root_and_no_other_one_does() {
+    fn inclusion_path_verifies_only_its_own_leaf() {
         let leaves: Vec<Bytes> = (0..21_u64)
             .map(|number| Bytes::from(number.to_be_bytes().to_vec()))
             .collect();
@@ -133,8 +133,8 @@ mod tests {
             let hashes = hashes(&leaves[..size]);
             for (number, leaf) in leaves[..size].iter().enumerate() {
                 let path = path(&hashes, number);
-                assert_eq!(follow(leaf, &path), root(&hashes), "{number} of {size}");
-                assert_ne!(follow(b"another", &path), root(&hashes));
+                assert_eq!(root_from_proof(leaf, &path), root(&hashes), "{number} of {size}");
+                assert_ne!(root_from_proof(b"another", &path), root(&hashes));
             }
         }
     }

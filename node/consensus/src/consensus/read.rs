@@ -17,8 +17,8 @@ use crate::network::peers::TrafficClass;
 use crate::state::current_ledger::View;
 
 /// Prevents a single attempt on a partitioned leader from using up the whole timeout.
-const TRY: Duration = Duration::from_millis(800);
-const PAUSE: Duration = Duration::from_millis(10);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(800);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The consistency level of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -45,7 +45,7 @@ impl Consensus {
     /// Fails with [`ReadError::NoQuorum`] after the default timeout, or immediately if this node is a leader
     /// partitioned from the quorum. Fails with [`ReadError::Stopped`] if the node has stopped.
     pub fn read(&self, consistency: Consistency) -> BoxFuture<'_, Result<Arc<View>, ReadError>> {
-        Box::pin(async move { self.read_within(consistency, self.patience()).await })
+        Box::pin(async move { self.read_within(consistency, self.default_timeout()).await })
     }
 
     /// Like [`Consensus::read`], with an explicit timeout.
@@ -55,24 +55,24 @@ impl Consensus {
     pub fn read_within(
         &self,
         consistency: Consistency,
-        patience: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'_, Result<Arc<View>, ReadError>> {
         Box::pin(async move {
             if portcullis_domain::mutant!(LinearizableReadsLocal, true, consistency == Consistency::Local) {
                 return Ok(self.view());
             }
             let start = Instant::now();
-            let deadline = start + patience;
-            let late = || ReadError::NoQuorum {
+            let deadline = start + timeout;
+            let no_quorum = || ReadError::NoQuorum {
                 waited: start.elapsed(),
             };
             let mut leadership = self.leadership();
             while Instant::now() < deadline {
-                let until = deadline.min(Instant::now() + TRY);
+                let until = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
                 let leader = leadership.borrow_and_update().leader;
                 let index = match leader {
                     Some(leader) if leader == self.node() => self.read_index(consistency, until).await,
-                    Some(leader) => self.read_index_of(leader, consistency, until).await,
+                    Some(leader) => self.request_read_index(leader, consistency, until).await,
                     None => None,
                 };
                 if let Some(index) = index {
@@ -80,19 +80,19 @@ impl Consensus {
                     return match timeout_at(deadline, applied.wait_for(|applied| *applied > index)).await {
                         Ok(Ok(_)) => Ok(self.view()),
                         Ok(Err(_)) => Err(ReadError::Stopped),
-                        Err(_) => Err(late()),
+                        Err(_) => Err(no_quorum()),
                     };
                 }
-                if self.stopped().is_cancelled() || self.replica().fatal.borrow().is_some() {
+                if self.stop_token().is_cancelled() || self.replica().fatal.borrow().is_some() {
                     return Err(ReadError::Stopped);
                 }
                 // Fail fast, so that the client tries the other nodes, which may have a new leader.
-                if self.proposer().appender.cut_off() {
-                    return Err(late());
+                if self.proposer().appender.has_lost_quorum() {
+                    return Err(no_quorum());
                 }
-                pause(&mut leadership, deadline).await;
+                wait_before_retry(&mut leadership, deadline).await;
             }
-            Err(late())
+            Err(no_quorum())
         })
     }
 
@@ -115,8 +115,8 @@ impl Consensus {
         linearizer.ok()?.ok().map(|linearizer| linearizer.read_log_id().index())
     }
 
-    async fn read_index_of(&self, leader: u64, consistency: Consistency, until: Instant) -> Option<u64> {
-        let address = self.peers().current(leader, address_of(self.raft(), leader)?);
+    async fn request_read_index(&self, leader: u64, consistency: Consistency, until: Instant) -> Option<u64> {
+        let address = self.peers().resolve_address(leader, address_of(self.raft(), leader)?);
         let mut client = self.peers().client(leader, &address, TrafficClass::Control);
         let request = self.peers().request(
             leader,
@@ -129,8 +129,8 @@ impl Consensus {
     }
 }
 
-async fn pause(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) {
-    let until = deadline.min(Instant::now() + PAUSE);
+async fn wait_before_retry(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) {
+    let until = deadline.min(Instant::now() + RETRY_DELAY);
     tokio::select! {
         () = sleep_until(until) => {}
         changed = leadership.changed() => if changed.is_err() {

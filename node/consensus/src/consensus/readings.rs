@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use crate::blobs::pack::BLOB_BYTES;
-use crate::catch_up::fetch::NoBlob;
+use crate::catch_up::fetch::BlobFetchError;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 use crate::network::peers::TrafficClass;
@@ -24,7 +24,7 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if a reading exceeds [`BLOB_BYTES`] or too few copies were stored.
-    pub fn keep_readings(
+    pub fn store_readings(
         &self,
         inspection: InspectionNo,
         readings: Vec<(Digest, Bytes)>,
@@ -36,9 +36,18 @@ impl Consensus {
                     large.len()
                 )));
             }
-            let kept = self.readings().keep(inspection, readings).await;
-            kept.map_err(ReadError::Storage)
+            let stored = self.readings().replicate(inspection, readings).await;
+            stored.map_err(ReadError::Storage)
         })
+    }
+
+    #[doc(hidden)]
+    pub fn keep_readings(
+        &self,
+        inspection: InspectionNo,
+        readings: Vec<(Digest, Bytes)>,
+    ) -> BoxFuture<'_, Result<(), ReadError>> {
+        self.store_readings(inspection, readings)
     }
 
     /// Returns the readings stored under `digest`, from this node or a peer, or `None` if no node has them. An
@@ -51,8 +60,8 @@ impl Consensus {
             let found = self.readings().get(digest).await;
             match found.map_err(|error| ReadError::Storage(error.to_string()))? {
                 Ok(content) => Ok(Some(content)),
-                Err(NoBlob::Nowhere) => Ok(None),
-                Err(NoBlob::Unanswered(detail)) => Err(ReadError::ReadingAway { detail }),
+                Err(BlobFetchError::NotFound) => Ok(None),
+                Err(BlobFetchError::Unavailable(detail)) => Err(ReadError::ReadingAway { detail }),
             }
         })
     }
@@ -63,14 +72,19 @@ impl Consensus {
     /// Fails on a disk error.
     pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
         Box::pin(async move {
-            let here = self.readings().here(digest).await;
-            here.map_err(|error| ReadError::Storage(error.to_string()))
+            let local = self.readings().get_local(digest).await;
+            local.map_err(|error| ReadError::Storage(error.to_string()))
         })
     }
 
     /// Returns the nodes that currently store readings, sorted by id.
+    pub fn reading_replicas(&self) -> Vec<NodeId> {
+        self.readings().replica_nodes()
+    }
+
+    #[doc(hidden)]
     pub fn keepers(&self) -> Vec<NodeId> {
-        self.readings().keepers()
+        self.reading_replicas()
     }
 
     /// Returns the nodes that store readings, their zones, and the number of copies.
@@ -85,13 +99,13 @@ impl Consensus {
     pub fn lost_readings(
         &self,
         after: Option<Digest>,
-        patience: Duration,
+        max_wait: Duration,
     ) -> BoxFuture<'_, Result<Vec<(Digest, InspectionNo)>, String>> {
         Box::pin(async move {
             let mut lost = self.readings().lost_page(after);
             let is_up = |node: &NodeId| self.peek(|ledger| ledger.node(*node).is_some_and(|record| record.up));
             let others = self
-                .keepers()
+                .reading_replicas()
                 .into_iter()
                 .filter(|node| node.0 != self.node())
                 .filter(is_up);
@@ -101,14 +115,14 @@ impl Consensus {
                     lost_after: lost_after.clone(),
                 };
                 let page = self
-                    .ask_copies(node, request, patience)
+                    .request_copies(node, request, max_wait)
                     .await?
                     .unwrap_or_default()
                     .lost_page;
-                let read = |blob: pb::LostBlob| {
+                let parse = |blob: pb::LostBlob| {
                     Some((Digest(blob.digest[..].try_into().ok()?), InspectionNo(blob.inspection)))
                 };
-                lost.extend(page.into_iter().filter_map(read));
+                lost.extend(page.into_iter().filter_map(parse));
             }
             lost.sort_unstable();
             lost.truncate(LOST_PAGE);
@@ -125,32 +139,32 @@ impl Consensus {
     ///
     /// # Errors
     /// Fails if `node` is not a member or does not respond.
-    pub fn copies_of(&self, node: NodeId, patience: Duration) -> BoxFuture<'_, Result<Option<Copies>, String>> {
+    pub fn copies_of(&self, node: NodeId, max_wait: Duration) -> BoxFuture<'_, Result<Option<Copies>, String>> {
         Box::pin(async move {
             if node.0 == self.node() {
                 return Ok(Some(self.copies()));
             }
             Ok(self
-                .ask_copies(node, pb::GetCopiesRequest::default(), patience)
+                .request_copies(node, pb::GetCopiesRequest::default(), max_wait)
                 .await?
-                .map(get_copies))
+                .map(copies_from_proto))
         })
     }
 
-    async fn ask_copies(
+    async fn request_copies(
         &self,
         node: NodeId,
         request: pb::GetCopiesRequest,
-        patience: Duration,
+        max_wait: Duration,
     ) -> Result<Option<pb::GetCopiesResponse>, String> {
         let address = self.peers().address_of(node.0);
         let address = address.ok_or_else(|| format!("{node} is not a member of the cluster"))?;
         let mut client = ReadingCopiesClient::new(self.peers().channel(node.0, &address, TrafficClass::Control));
-        match timeout(patience, client.get_copies(self.peers().request(node.0, request))).await {
+        match timeout(max_wait, client.get_copies(self.peers().request(node.0, request))).await {
             Ok(Ok(response)) => Ok(Some(response.into_inner())),
             Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
             Ok(Err(status)) => Err(format!("{node}: {}", status.message())),
-            Err(_) => Err(format!("{node}: no response within {} ms", patience.as_millis())),
+            Err(_) => Err(format!("{node}: no response within {} ms", max_wait.as_millis())),
         }
     }
 
@@ -163,14 +177,14 @@ impl Consensus {
         &self,
         leaving: NodeId,
         entries: u64,
-        patience: Duration,
+        max_wait: Duration,
     ) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
-            let keepers = self.readings().keepers();
-            let up = |node: &&NodeId| self.peek(|ledger| ledger.node(**node).is_some_and(|record| record.up));
-            let asked = keepers.iter().filter(up).map(|node| async {
+            let replicas = self.readings().replica_nodes();
+            let is_up = |node: &&NodeId| self.peek(|ledger| ledger.node(**node).is_some_and(|record| record.up));
+            let checks = replicas.iter().filter(is_up).map(|node| async {
                 let node = *node;
-                match self.copies_of(node, patience).await {
+                match self.copies_of(node, max_wait).await {
                     Ok(None) => Ok(()),
                     Ok(Some(copies)) if copies.keepers.contains(&leaving) || copies.checked < entries => {
                         Err(format!("{node} is still checking for missing readings"))
@@ -179,19 +193,19 @@ impl Consensus {
                         Err(format!("{node} still has to copy {} readings", copies.missing))
                     }
                     Ok(Some(_)) => Ok(()),
-                    Err(why) => Err(why),
+                    Err(error) => Err(error),
                 }
             });
-            let lacking: Vec<String> = join_all(asked).await.into_iter().filter_map(Result::err).collect();
-            match lacking.is_empty() {
+            let problems: Vec<String> = join_all(checks).await.into_iter().filter_map(Result::err).collect();
+            match problems.is_empty() {
                 true => Ok(()),
-                false => Err(lacking.join("; ")),
+                false => Err(problems.join("; ")),
             }
         })
     }
 }
 
-pub(super) fn put_copies(copies: Copies) -> pb::GetCopiesResponse {
+pub(super) fn copies_to_proto(copies: Copies) -> pb::GetCopiesResponse {
     pb::GetCopiesResponse {
         keepers: copies.keepers.into_iter().map(|node| node.0).collect(),
         checked: copies.checked,
@@ -203,7 +217,7 @@ pub(super) fn put_copies(copies: Copies) -> pb::GetCopiesResponse {
     }
 }
 
-fn get_copies(copies: pb::GetCopiesResponse) -> Copies {
+fn copies_from_proto(copies: pb::GetCopiesResponse) -> Copies {
     Copies {
         keepers: copies.keepers.into_iter().map(NodeId).collect(),
         checked: copies.checked,

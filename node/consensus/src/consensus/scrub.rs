@@ -9,16 +9,16 @@ use tokio::time::{Instant, sleep};
 use crate::consensus::Consensus;
 
 /// After each file, a scrub sleeps for this multiple of the time spent checking it.
-const PAUSE: u32 = 19;
+const THROTTLE_FACTOR: u32 = 19;
 
 impl Consensus {
     /// Checks every bundle of the decision log. [`Self::log_damage`] has the result.
     pub fn scrub_log(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            for number in 0..self.holding().bundles {
+            for number in 0..self.log_coverage().bundles {
                 let began = Instant::now();
                 self.check_bundle(number).await;
-                sleep(began.elapsed() * PAUSE).await;
+                sleep(began.elapsed() * THROTTLE_FACTOR).await;
             }
         })
     }
@@ -42,13 +42,13 @@ impl Consensus {
         let bundles = &replica.decision_log.bundles;
         let fault = match bundles.root(number) {
             None => None,
-            Some(root) if bundles.holds(number) => {
+            Some(root) if bundles.contains(number) => {
                 let verified = replica.blocking.run(move || log.bundles.verify(number, root).map(drop));
                 verified.await.err().map(|error| describe(&error))
             }
             Some(_) => {
-                let fetched = self.fetcher().bundles(number..number + 1).await;
-                (fetched.is_err() && !bundles.holds(number))
+                let fetched = self.fetcher().fetch_bundles(number..number + 1).await;
+                (fetched.is_err() && !bundles.contains(number))
                     .then(|| "is missing, and no other node has sent it".to_owned())
             }
         };
@@ -69,7 +69,7 @@ impl Consensus {
                 if let Err(error) = self.replica().blocking.run(move || blobs.scrub(number)).await {
                     tracing::error!(%error, "a pack of raw readings cannot be checked");
                 }
-                sleep(began.elapsed() * PAUSE).await;
+                sleep(began.elapsed() * THROTTLE_FACTOR).await;
             }
         })
     }
@@ -82,7 +82,7 @@ impl Consensus {
 
     /// Queues damaged readings, and those whose pack is missing, to be copied again or counted as lost.
     pub fn repair_readings(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.readings().find_absent(PAUSE))
+        Box::pin(self.readings().find_absent(THROTTLE_FACTOR))
     }
 
     /// Returns whether any damaged reading is still waiting to be copied.

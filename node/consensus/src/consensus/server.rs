@@ -20,39 +20,39 @@ use tonic::{Request, Response, Status, Streaming};
 use crate::catch_up::receive_snapshot::receive_snapshot;
 use crate::catch_up::send_bundles::send_bundles;
 use crate::consensus::Consensus;
-use crate::consensus::copies_server::AT_ONCE;
-use crate::consensus::holding::Holding;
+use crate::consensus::copies_server::MAX_CONCURRENT_UPLOADS;
+use crate::consensus::log_coverage::LogCoverage;
 use crate::consensus::read::Consistency;
 use crate::errors::{ProposeError, Reason};
 use crate::network::messages::{self, WireError};
 use crate::network::peers::{MESSAGE_BYTES, PIECE_BYTES};
-use crate::proposals::answer::{Answer, put_answer};
+use crate::proposals::command_result::{CommandResult, encode_result};
 use crate::raft_log::proposal::EncodedCommand;
 
 /// Limit per stream of forwarded proposals.
-const BATCHES: usize = 64;
+const MAX_IN_FLIGHT_BATCHES: usize = 64;
 /// Upper bound on the timeout that a forwarded batch can request.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MAX_PROPOSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the leader tries to confirm a read.
-const READ_INDEX: Duration = Duration::from_millis(800);
+const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// Implements the `Raft` and `ReadingCopies` gRPC services.
 #[derive(Clone)]
-pub(crate) struct Service {
+pub(crate) struct PeerService {
     pub(super) consensus: Consensus,
-    incoming: Arc<AtomicU64>,
+    next_transfer_id: Arc<AtomicU64>,
     /// Limits concurrent uploads of readings from peers.
-    pub(super) keeping: Arc<Semaphore>,
+    pub(super) upload_permits: Arc<Semaphore>,
 }
 
 impl Consensus {
     /// Returns the peer-facing gRPC routes to mount on the node's server. They are type-erased so that only this crate
     /// compiles them.
     pub fn routes(&self) -> Routes {
-        let service = Service {
+        let service = PeerService {
             consensus: self.clone(),
-            incoming: Arc::default(),
-            keeping: Arc::new(Semaphore::new(AT_ONCE)),
+            next_transfer_id: Arc::default(),
+            upload_permits: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
         };
         let copies = ReadingCopiesServer::new(service.clone());
         let server = RaftServer::new(service)
@@ -63,24 +63,27 @@ impl Consensus {
 }
 
 type Reply<T> = Result<Response<T>, Status>;
-type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
+type ReplyStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-impl Service {
+impl PeerService {
     /// Rejects a request if this node is stopping or the request's identity headers do not match.
-    pub(super) fn check<T>(&self, request: &Request<T>) -> Result<(), Status> {
-        if self.consensus.stopped().is_cancelled() {
+    pub(super) fn check_request<T>(&self, request: &Request<T>) -> Result<(), Status> {
+        if self.consensus.stop_token().is_cancelled() {
             return Err(Status::unavailable("this node is stopping"));
         }
-        self.consensus.peers().check(request.metadata()).map_err(|refused| {
-            if refused.impostor {
-                self.consensus.stop_for(refused.status.message());
-            }
-            refused.status
-        })
+        self.consensus
+            .peers()
+            .check_identity(request.metadata())
+            .map_err(|refused| {
+                if refused.fatal {
+                    self.consensus.stop_for(refused.status.message());
+                }
+                refused.status
+            })
     }
 }
 
-fn bad(error: WireError) -> Status {
+fn invalid_argument(error: WireError) -> Status {
     Status::invalid_argument(error.to_string())
 }
 
@@ -89,19 +92,19 @@ fn stopped(error: impl std::fmt::Display) -> Status {
 }
 
 #[tonic::async_trait]
-impl RaftService for Service {
-    type AppendStream = Replies<pb::AppendResponse>;
+impl RaftService for PeerService {
+    type AppendStream = ReplyStream<pb::AppendResponse>;
     type ProposeStream = ReceiverStream<Result<pb::ProposeResult, Status>>;
     type InstallSnapshotStream = ReceiverStream<Result<pb::SnapshotProgress, Status>>;
     type GetBundlesStream = ReceiverStream<Result<pb::BundlePiece, Status>>;
-    type GetBlobStream = Replies<pb::BlobChunk>;
+    type GetBlobStream = ReplyStream<pb::BlobChunk>;
 
     async fn append(&self, request: Request<Streaming<pb::AppendRequest>>) -> Reply<Self::AppendStream> {
-        self.check(&request)?;
+        self.check_request(&request)?;
         // An undecodable request ends the stream like a broken connection, and the sender reconnects.
         let requests = stream::unfold(request.into_inner(), |mut requests| async move {
             let request = requests.message().await.ok()??;
-            match messages::get_append(request) {
+            match messages::decode_append_request(request) {
                 Ok(request) => Some((request, requests)),
                 Err(error) => {
                     tracing::error!(%error, "cannot decode an append request from another node");
@@ -110,55 +113,55 @@ impl RaftService for Service {
             }
         });
         // End the long-lived stream on shutdown.
-        let stop = self.consensus.stopped().clone().cancelled_owned();
-        let answers = self.consensus.raft().stream_append(requests.boxed());
-        let answers = answers.map(|answer| match answer {
-            Ok(result) => Ok(messages::put_appended(&result)),
+        let stop = self.consensus.stop_token().clone().cancelled_owned();
+        let responses = self.consensus.raft().stream_append(requests.boxed());
+        let responses = responses.map(|response| match response {
+            Ok(result) => Ok(messages::encode_append_response(&result)),
             Err(fatal) => Err(stopped(fatal)),
         });
-        Ok(Response::new(Box::pin(answers.take_until(stop))))
+        Ok(Response::new(Box::pin(responses.take_until(stop))))
     }
 
     async fn vote(&self, request: Request<pb::VoteRequest>) -> Reply<pb::VoteResponse> {
-        self.check(&request)?;
-        let request = messages::get_vote_request(request.get_ref()).map_err(bad)?;
-        self.consensus.keep_promises().await;
+        self.check_request(&request)?;
+        let request = messages::decode_vote_request(request.get_ref()).map_err(invalid_argument)?;
+        self.consensus.wait_for_prior_leases().await;
         let response = self.consensus.raft().vote(request).await.map_err(stopped)?;
-        Ok(Response::new(messages::put_vote_response(&response)))
+        Ok(Response::new(messages::encode_vote_response(&response)))
     }
 
     async fn pre_vote(&self, request: Request<pb::VoteRequest>) -> Reply<pb::VoteResponse> {
-        self.check(&request)?;
-        let request = messages::get_vote_request(request.get_ref()).map_err(bad)?;
-        self.consensus.keep_promises().await;
+        self.check_request(&request)?;
+        let request = messages::decode_vote_request(request.get_ref()).map_err(invalid_argument)?;
+        self.consensus.wait_for_prior_leases().await;
         let response = self.consensus.raft().pre_vote(request).await.map_err(stopped)?;
-        Ok(Response::new(messages::put_vote_response(&response)))
+        Ok(Response::new(messages::encode_vote_response(&response)))
     }
 
     async fn transfer_leader(&self, request: Request<pb::TransferLeaderRequest>) -> Reply<pb::TransferLeaderResponse> {
-        self.check(&request)?;
-        let request = messages::get_transfer(request.get_ref()).map_err(bad)?;
+        self.check_request(&request)?;
+        let request = messages::decode_transfer_request(request.get_ref()).map_err(invalid_argument)?;
         let response = self
             .consensus
             .raft()
             .handle_transfer_leader(request)
             .await
             .map_err(stopped)?;
-        Ok(Response::new(messages::put_transferred(&response)))
+        Ok(Response::new(messages::encode_transfer_response(&response)))
     }
 
     async fn install_snapshot(
         &self,
         request: Request<Streaming<pb::SnapshotChunk>>,
     ) -> Reply<Self::InstallSnapshotStream> {
-        self.check(&request)?;
-        let number = self.incoming.fetch_add(1, Ordering::Relaxed);
+        self.check_request(&request)?;
+        let transfer_id = self.next_transfer_id.fetch_add(1, Ordering::Relaxed);
         let (progress, outgoing) = mpsc::channel(2);
         tokio::spawn(receive_snapshot(
             self.consensus.raft().clone(),
             Arc::clone(self.consensus.replica()),
-            self.consensus.stopped().clone(),
-            number,
+            self.consensus.stop_token().clone(),
+            transfer_id,
             request.into_inner(),
             progress,
         ));
@@ -166,15 +169,15 @@ impl RaftService for Service {
     }
 
     async fn propose(&self, request: Request<Streaming<pb::ProposeBatch>>) -> Reply<Self::ProposeStream> {
-        self.check(&request)?;
+        self.check_request(&request)?;
         let mut batches = request.into_inner();
-        let (results, outgoing) = mpsc::channel(BATCHES);
+        let (results, outgoing) = mpsc::channel(MAX_IN_FLIGHT_BATCHES);
         let consensus = self.consensus.clone();
         tokio::spawn(async move {
-            let stop = consensus.stopped().clone();
+            let stop = consensus.stop_token().clone();
             loop {
                 // Reserve a response slot before reading, to apply back-pressure to a fast sender.
-                let Ok(place) = results.clone().reserve_owned().await else {
+                let Ok(permit) = results.clone().reserve_owned().await else {
                     break;
                 };
                 let batch = tokio::select! {
@@ -186,8 +189,8 @@ impl RaftService for Service {
                 tokio::spawn(async move {
                     let id = batch.id;
                     let answers = run_batch(&consensus, batch).await;
-                    let answers = answers.into_iter().map(put_answer).collect();
-                    place.send(Ok(pb::ProposeResult { id, answers }));
+                    let answers = answers.into_iter().map(encode_result).collect();
+                    permit.send(Ok(pb::ProposeResult { id, answers }));
                 });
             }
         });
@@ -195,14 +198,14 @@ impl RaftService for Service {
     }
 
     async fn read_index(&self, request: Request<pb::ReadIndexRequest>) -> Reply<pb::ReadIndexResponse> {
-        self.check(&request)?;
+        self.check_request(&request)?;
         let consistency = match request.get_ref().lease {
             true => Consistency::Lease,
             false => Consistency::Quorum,
         };
         match self
             .consensus
-            .read_index(consistency, Instant::now() + READ_INDEX)
+            .read_index(consistency, Instant::now() + READ_INDEX_TIMEOUT)
             .await
         {
             Some(index) => Ok(Response::new(pb::ReadIndexResponse { index })),
@@ -211,12 +214,12 @@ impl RaftService for Service {
     }
 
     async fn get_bundles(&self, request: Request<pb::GetBundlesRequest>) -> Reply<Self::GetBundlesStream> {
-        self.check(&request)?;
+        self.check_request(&request)?;
         // Buffer one piece, so that sending overlaps with the next read.
         let (pieces, outgoing) = mpsc::channel(1);
         tokio::spawn(send_bundles(
             Arc::clone(self.consensus.replica()),
-            self.consensus.stopped().clone(),
+            self.consensus.stop_token().clone(),
             request.into_inner(),
             pieces,
         ));
@@ -224,19 +227,19 @@ impl RaftService for Service {
     }
 
     async fn get_holding(&self, request: Request<pb::GetHoldingRequest>) -> Reply<pb::GetHoldingResponse> {
-        self.check(&request)?;
-        let Holding { bundles, missing } = self.consensus.holding();
+        self.check_request(&request)?;
+        let LogCoverage { bundles, missing } = self.consensus.log_coverage();
         Ok(Response::new(pb::GetHoldingResponse { bundles, missing }))
     }
 
     async fn get_blob(&self, request: Request<pb::GetBlobRequest>) -> Reply<Self::GetBlobStream> {
-        self.check(&request)?;
+        self.check_request(&request)?;
         let digest = <[u8; 32]>::try_from(&request.get_ref().digest[..])
             .map_err(|_| Status::invalid_argument("GetBlobRequest.digest: expected 32 bytes"))?;
         let content = self
             .consensus
             .readings()
-            .here(Digest(digest))
+            .get_local(Digest(digest))
             .await
             .map_err(|error| Status::data_loss(error.to_string()))?
             .ok_or_else(|| Status::not_found("the blob is not on this node"))?;
@@ -252,17 +255,17 @@ fn pieces(mut content: Bytes) -> impl Iterator<Item = Bytes> {
     })
 }
 
-async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<Answer> {
-    let patience = Duration::from_millis(batch.patience_ms.into()).min(PATIENCE);
+async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<CommandResult> {
+    let timeout = Duration::from_millis(batch.patience_ms.into()).min(MAX_PROPOSE_TIMEOUT);
     let mut commands = Vec::with_capacity(batch.commands.len());
-    let mut answers: Vec<Option<Answer>> = Vec::with_capacity(batch.commands.len());
+    let mut results: Vec<Option<CommandResult>> = Vec::with_capacity(batch.commands.len());
     for bytes in batch.commands {
-        match EncodedCommand::checked(bytes) {
+        match EncodedCommand::validate(bytes) {
             Ok(command) => {
                 commands.push(command);
-                answers.push(None);
+                results.push(None);
             }
-            Err(error) => answers.push(Some(Err(ProposeError::not_applied(
+            Err(error) => results.push(Some(Err(ProposeError::not_applied(
                 Reason::Unreadable,
                 format!("the leader cannot read the command: {error}"),
             )))),
@@ -271,13 +274,13 @@ async fn run_batch(consensus: &Consensus, batch: pb::ProposeBatch) -> Vec<Answer
     let mut submitted = consensus
         .proposer()
         .queue
-        .submit(commands, patience, true)
+        .submit(commands, timeout, true)
         .await
         .into_iter();
-    answers
+    results
         .into_iter()
-        .map(|answer| {
-            answer
+        .map(|result| {
+            result
                 .or_else(|| submitted.next())
                 .unwrap_or_else(|| Err(ProposeError::unknown("there is no response for the command")))
         })

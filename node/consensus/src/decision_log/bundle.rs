@@ -19,16 +19,16 @@ use portcullis_domain::merkle::{leaf_hash, leaf_hashes, root_of};
 
 use crate::decision_log::merkle;
 use crate::raft_log::types::GROUP;
-use crate::storage::encoding::{get_bytes, invalid, short};
+use crate::storage::encoding::{get_bytes, invalid, truncated_field};
 
-pub(crate) const LEAVES: u64 = 4096;
-pub(crate) const PAGE: u64 = 256;
-pub(crate) const FILE_BYTES: u64 = HEADER_BYTES as u64 + LEAVES * (4 + LEAF_MAX as u64);
+pub(crate) const BUNDLE_LEAVES: u64 = 4096;
+pub(crate) const PAGE_LEAVES: u64 = 256;
+pub(crate) const MAX_BUNDLE_BYTES: u64 = HEADER_BYTES as u64 + BUNDLE_LEAVES * (4 + LEAF_MAX as u64);
 /// Number of bytes that [`BundleHeader::decode`] needs.
-pub(crate) const HEADER_BYTES: usize = FIXED + PAGES * (4 + 32);
+pub(crate) const HEADER_BYTES: usize = PREAMBLE_BYTES + BUNDLE_PAGES * (4 + 32);
 
-const PAGES: usize = (LEAVES / PAGE) as usize;
-const FIXED: usize = 4 + 1 + 2 + 8 + 4;
+const BUNDLE_PAGES: usize = (BUNDLE_LEAVES / PAGE_LEAVES) as usize;
+const PREAMBLE_BYTES: usize = 4 + 1 + 2 + 8 + 4;
 const MAGIC: &[u8; 4] = b"PTLB";
 const FORMAT: u8 = 2;
 
@@ -57,7 +57,7 @@ impl From<Bytes> for HashedLeaf {
 
 impl HashedLeaf {
     /// Splits newly applied leaves into individual values that share one allocation.
-    pub(crate) fn each(leaves: Leaves) -> impl Iterator<Item = Self> {
+    pub(crate) fn split_batch(leaves: Leaves) -> impl Iterator<Item = Self> {
         let (mut bytes, ends) = leaves.into_parts();
         // Leaves stay in memory for a long time, so release unused capacity, such as that left by a batch of duplicate
         // requests.
@@ -78,32 +78,32 @@ impl HashedLeaf {
 pub(crate) struct BundleHeader {
     /// Merkle root of all leaves.
     pub(crate) root: Digest,
-    pages: [(u32, Digest); PAGES],
+    pages: [(u32, Digest); BUNDLE_PAGES],
 }
 
 impl Bundle {
     /// Hashes and encodes exactly [`BUNDLE_LEAVES`] leaves.
-    pub(crate) fn of(number: u64, leaves: &[Bytes]) -> Self {
+    pub(crate) fn from_leaves(number: u64, leaves: &[Bytes]) -> Self {
         let hashes = leaf_hashes(&leaves.iter().map(Bytes::as_ref).collect::<Vec<_>>());
-        let both = leaves.iter().cloned().zip(hashes);
-        let hashed: Vec<HashedLeaf> = both.map(|(bytes, hash)| HashedLeaf { bytes, hash }).collect();
-        Self::of_hashed(number, &hashed, &mut BytesMut::new())
+        let pairs = leaves.iter().cloned().zip(hashes);
+        let hashed: Vec<HashedLeaf> = pairs.map(|(bytes, hash)| HashedLeaf { bytes, hash }).collect();
+        Self::from_hashed_leaves(number, &hashed, &mut BytesMut::new())
     }
 
     /// Encodes exactly [`BUNDLE_LEAVES`] leaves into `buffer`. The allocation can be reused once the bundle is dropped,
     /// which matters because allocating this much memory costs as much as filling it.
-    pub(crate) fn of_hashed(number: u64, leaves: &[HashedLeaf], memory: &mut BytesMut) -> Self {
-        assert_eq!(leaves.len() as u64, LEAVES, "a bundle must be full");
+    pub(crate) fn from_hashed_leaves(number: u64, leaves: &[HashedLeaf], buffer: &mut BytesMut) -> Self {
+        assert_eq!(leaves.len() as u64, BUNDLE_LEAVES, "a bundle must be full");
         let size: usize = leaves.iter().map(|leaf| 4 + leaf.bytes.len()).sum();
-        let out = memory;
+        let out = buffer;
         out.reserve(HEADER_BYTES + size);
         out.put_slice(MAGIC);
         out.put_u8(FORMAT);
         out.put_u16(GROUP);
         out.put_u64(number);
         out.put_u32(leaves.len() as u32);
-        let mut roots = Vec::with_capacity(PAGES);
-        for page in leaves.chunks(PAGE as usize) {
+        let mut roots = Vec::with_capacity(BUNDLE_PAGES);
+        for page in leaves.chunks(PAGE_LEAVES as usize) {
             let length: usize = page.iter().map(|leaf| 4 + leaf.bytes.len()).sum();
             let root = root_of(page.iter().map(|leaf| leaf.hash));
             out.put_u32(length as u32);
@@ -122,28 +122,28 @@ impl Bundle {
     }
 
     /// Verifies every byte of an untrusted file against the expected bundle number and root.
-    pub(crate) fn checked(number: u64, root: Digest, file: Bytes) -> io::Result<Self> {
-        let head = BundleHeader::decode(number, &file)?;
-        if head.root != root {
-            return Err(head.foreign(&root));
+    pub(crate) fn verify(number: u64, root: Digest, file: Bytes) -> io::Result<Self> {
+        let header = BundleHeader::decode(number, &file)?;
+        if header.root != root {
+            return Err(header.root_mismatch(&root));
         }
-        if file.len() as u64 != head.file_bytes() {
+        if file.len() as u64 != header.file_bytes() {
             return Err(invalid(format!(
                 "it has {} bytes, but its header specifies {}",
                 file.len(),
-                head.file_bytes()
+                header.file_bytes()
             )));
         }
-        for index in 0..PAGES {
-            let (offset, length) = head.place(index);
+        for index in 0..BUNDLE_PAGES {
+            let (offset, length) = header.page_extent(index);
             let mut page = &file[offset as usize..offset as usize + length];
-            let mut leaves = Vec::with_capacity(PAGE as usize);
-            for _ in 0..PAGE {
-                let length = page.try_get_u32().map_err(short)? as usize;
+            let mut leaves = Vec::with_capacity(PAGE_LEAVES as usize);
+            for _ in 0..PAGE_LEAVES {
+                let length = page.try_get_u32().map_err(truncated_field)? as usize;
                 leaves.push(page.get(..length).ok_or_else(|| invalid("a leaf is truncated"))?);
                 page.advance(length);
             }
-            head.check(index, page.len(), &leaves)?;
+            header.verify_page(index, page.len(), &leaves)?;
         }
         Ok(Bundle { number, root, file })
     }
@@ -151,7 +151,7 @@ impl Bundle {
     /// Returns all leaves as zero-copy slices of the file.
     pub(crate) fn leaves(&self) -> io::Result<Vec<Bytes>> {
         let mut rest = self.file.slice(HEADER_BYTES..);
-        (0..LEAVES).map(|_| get_bytes(&mut rest)).collect()
+        (0..BUNDLE_LEAVES).map(|_| get_bytes(&mut rest)).collect()
     }
 
     pub(crate) fn file_name(number: u64) -> String {
@@ -159,7 +159,7 @@ impl Bundle {
     }
 
     /// Parses the bundle number from a file name.
-    pub(crate) fn number_of(name: &str) -> Option<u64> {
+    pub(crate) fn parse_file_name(name: &str) -> Option<u64> {
         name.strip_suffix(".bundle")?.parse().ok()
     }
 }
@@ -187,8 +187,8 @@ impl BundleHeader {
             return Err(invalid(format!("it is bundle {found}, not {number}")));
         }
         let count = rest.get_u32();
-        if u64::from(count) != LEAVES {
-            return Err(invalid(format!("it has {count} leaves, not {LEAVES}")));
+        if u64::from(count) != BUNDLE_LEAVES {
+            return Err(invalid(format!("it has {count} leaves, not {BUNDLE_LEAVES}")));
         }
         let pages = std::array::from_fn(|_| {
             let length = rest.get_u32();
@@ -204,33 +204,30 @@ impl BundleHeader {
     }
 
     /// Returns a page's offset and length in bytes.
-    pub(crate) fn place(&self, index: usize) -> (u64, usize) {
+    pub(crate) fn page_extent(&self, index: usize) -> (u64, usize) {
         let before: u64 = self.pages[..index].iter().map(|(length, _)| u64::from(*length)).sum();
         (HEADER_BYTES as u64 + before, self.pages[index].0 as usize)
     }
 
     /// Decodes a page's leaves and verifies them against the page root.
-    pub(crate) fn page(&self, index: usize, bytes: Bytes) -> io::Result<Vec<Bytes>> {
+    pub(crate) fn decode_page(&self, index: usize, bytes: Bytes) -> io::Result<Vec<Bytes>> {
         let mut rest = bytes;
-        let mut leaves = Vec::with_capacity(PAGE as usize);
-        for _ in 0..PAGE {
+        let mut leaves = Vec::with_capacity(PAGE_LEAVES as usize);
+        for _ in 0..PAGE_LEAVES {
             leaves.push(get_bytes(&mut rest)?);
         }
-        self.check(index, rest.len(), &leaves.iter().map(Bytes::as_ref).collect::<Vec<_>>())?;
+        self.verify_page(index, rest.len(), &leaves.iter().map(Bytes::as_ref).collect::<Vec<_>>())?;
         Ok(leaves)
     }
 
     /// Returns the error for a bundle whose root does not match the log's Merkle tree.
-    pub(crate) fn foreign(&self, wanted: &Digest) -> io::Error {
-        invalid(format!(
-            "its root is {}, but the log expects {wanted}",
-            self.root
-        ))
+    pub(crate) fn root_mismatch(&self, expected: &Digest) -> io::Error {
+        invalid(format!("its root is {}, but the log expects {expected}", self.root))
     }
 
-    fn check(&self, index: usize, left: usize, leaves: &[&[u8]]) -> io::Result<()> {
-        if left > 0 {
-            return Err(invalid(format!("{left} bytes are left over in page {index}")));
+    fn verify_page(&self, index: usize, trailing_bytes: usize, leaves: &[&[u8]]) -> io::Result<()> {
+        if trailing_bytes > 0 {
+            return Err(invalid(format!("{trailing_bytes} bytes are left over in page {index}")));
         }
         if root_of(leaf_hashes(leaves)) != self.pages[index].1 {
             return Err(invalid(format!(
@@ -241,7 +238,7 @@ impl BundleHeader {
     }
 
     fn file_bytes(&self) -> u64 {
-        let (offset, length) = self.place(PAGES - 1);
+        let (offset, length) = self.page_extent(BUNDLE_PAGES - 1);
         offset + length as u64
     }
 }
@@ -253,56 +250,56 @@ mod tests {
     use super::*;
 
     fn leaves() -> Vec<Bytes> {
-        (0..LEAVES as u32)
+        (0..BUNDLE_LEAVES as u32)
             .map(|i| Bytes::from(i.to_be_bytes().repeat(3)))
             .collect()
     }
 
     #[test]
-    fn a_bundle_is_taken_whole_and_any_changed_byte_is_seen() {
-        let bundle = Bundle::of(3, &leaves());
-        let take = |file: Vec<u8>| Bundle::checked(3, bundle.root, file.into());
+    fn verify_accepts_intact_bundle_and_rejects_any_change() {
+        let bundle = Bundle::from_leaves(3, &leaves());
+        let verify = |file: Vec<u8>| Bundle::verify(3, bundle.root, file.into());
         let bytes = bundle.file.to_vec();
-        assert_eq!(take(bytes.clone()).unwrap(), bundle);
-        assert!(Bundle::checked(4, bundle.root, bundle.file.clone()).is_err());
-        let other = Bundle::checked(3, Digest::of(b"other"), bundle.file.clone()).unwrap_err();
+        assert_eq!(verify(bytes.clone()).unwrap(), bundle);
+        assert!(Bundle::verify(4, bundle.root, bundle.file.clone()).is_err());
+        let other = Bundle::verify(3, Digest::of(b"other"), bundle.file.clone()).unwrap_err();
         assert!(other.to_string().contains("its root is"), "{other}");
         for at in (0..HEADER_BYTES).chain((HEADER_BYTES..bytes.len()).step_by(997)) {
             let mut bad = bytes.clone();
             bad[at] ^= 1;
-            assert!(take(bad).is_err(), "byte {at}");
+            assert!(verify(bad).is_err(), "byte {at}");
         }
         for length in [0, 3, HEADER_BYTES - 1, HEADER_BYTES, bytes.len() - 1] {
-            assert!(take(bytes[..length].to_vec()).is_err(), "cut after {length}");
+            assert!(verify(bytes[..length].to_vec()).is_err(), "cut after {length}");
         }
         let mut longer = bytes;
         longer.push(0);
-        assert!(take(longer).is_err());
+        assert!(verify(longer).is_err());
     }
 
     #[test]
-    fn a_page_is_read_and_checked_by_itself() {
+    fn page_is_verified_independently() {
         let leaves = leaves();
-        let bundle = Bundle::of(0, &leaves);
-        let head = BundleHeader::decode(0, &bundle.file).unwrap();
-        assert_eq!(head.root, bundle.root);
-        let (offset, length) = head.place(5);
+        let bundle = Bundle::from_leaves(0, &leaves);
+        let header = BundleHeader::decode(0, &bundle.file).unwrap();
+        assert_eq!(header.root, bundle.root);
+        let (offset, length) = header.page_extent(5);
         let bytes = bundle.file.slice(offset as usize..offset as usize + length);
-        assert_eq!(head.page(5, bytes.clone()).unwrap(), leaves[5 * 256..6 * 256]);
-        assert!(head.page(6, bytes.clone()).is_err());
-        assert!(head.page(5, bytes.slice(..length - 1)).is_err());
+        assert_eq!(header.decode_page(5, bytes.clone()).unwrap(), leaves[5 * 256..6 * 256]);
+        assert!(header.decode_page(6, bytes.clone()).is_err());
+        assert!(header.decode_page(5, bytes.slice(..length - 1)).is_err());
     }
 
     #[test]
-    fn the_root_of_a_bundle_is_that_of_its_leaves() {
+    fn bundle_root_equals_merkle_root_of_leaves() {
         let leaves = leaves();
         let hashes: Vec<Digest> = leaves.iter().map(|leaf| leaf_hash(leaf)).collect();
-        assert_eq!(Bundle::of(0, &leaves).root, merkle::root(&hashes));
+        assert_eq!(Bundle::from_leaves(0, &leaves).root, merkle::root(&hashes));
     }
 
     #[test]
-    fn the_bytes_of_a_bundle_never_change() {
-        let sum = Sha256::digest(Bundle::of(1, &leaves()).file);
+    fn bundle_encoding_is_stable() {
+        let sum = Sha256::digest(Bundle::from_leaves(1, &leaves()).file);
         assert_eq!(
             hex::encode(sum),
             "29eda534bf5b31e60c50593eac2b0759de914951f6311eff8189e5abb9e3dd04"

@@ -11,12 +11,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use portcullis_domain::id::Digest;
 
-use crate::decision_log::bundle::{Bundle, BundleHeader, HEADER_BYTES, LEAVES, PAGE};
+use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle, BundleHeader, HEADER_BYTES, PAGE_LEAVES};
 use crate::storage::disk::{Disk, temporary_name};
 use crate::storage::encoding::invalid;
 use crate::storage::remedy::remedy;
 
-const CACHED: usize = 64;
+const MAX_CACHED_PAGES: usize = 64;
 
 /// A directory of bundle files with a page cache.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ struct Inventory {
     /// Numbers of the bundles on disk.
     present: BTreeSet<u64>,
     /// All bundles below this number are present, so the search for missing bundles starts here.
-    whole: u64,
+    present_below: u64,
     /// A description of the fault for each bundle whose last read failed.
     faults: BTreeMap<u64, String>,
 }
@@ -45,7 +45,7 @@ impl BundleStore {
         let present = disk
             .list(&folder)?
             .iter()
-            .filter_map(|name| Bundle::number_of(name))
+            .filter_map(|name| Bundle::parse_file_name(name))
             .collect();
         Ok(BundleStore {
             disk,
@@ -72,7 +72,7 @@ impl BundleStore {
     pub(crate) fn reset(&self, roots: Vec<Digest>) {
         let mut inventory = self.inventory();
         inventory.roots = roots;
-        inventory.whole = 0;
+        inventory.present_below = 0;
     }
 
     /// Returns the roots of up to `count` bundles, starting at bundle 0.
@@ -87,7 +87,7 @@ impl BundleStore {
         self.inventory().roots.get(number as usize).copied()
     }
 
-    pub(crate) fn holds(&self, number: u64) -> bool {
+    pub(crate) fn contains(&self, number: u64) -> bool {
         self.inventory().present.contains(&number)
     }
 
@@ -95,10 +95,10 @@ impl BundleStore {
     pub(crate) fn missing(&self, max: u64) -> std::ops::Range<u64> {
         let mut inventory = self.inventory();
         let count = inventory.roots.len() as u64;
-        while inventory.whole < count && inventory.present.contains(&inventory.whole) {
-            inventory.whole += 1;
+        while inventory.present_below < count && inventory.present.contains(&inventory.present_below) {
+            inventory.present_below += 1;
         }
-        let first = inventory.whole;
+        let first = inventory.present_below;
         let end = inventory.present.range(first..).next().copied().unwrap_or(count);
         first..end.min(count).min(first.saturating_add(max))
     }
@@ -112,7 +112,7 @@ impl BundleStore {
 
     /// Appends the roots of newly durable bundles, skipping any that a concurrently installed snapshot has already
     /// added.
-    pub(crate) fn grow(&self, written: &[(u64, Digest)]) {
+    pub(crate) fn append_roots(&self, written: &[(u64, Digest)]) {
         let mut inventory = self.inventory();
         for (number, root) in written {
             if *number == inventory.roots.len() as u64 {
@@ -124,10 +124,10 @@ impl BundleStore {
     /// Writes bundles durably, with one sync per file and one for the directory. Skips bundles that are already
     /// present.
     pub(crate) fn write(&self, bundles: &[Bundle]) -> io::Result<()> {
-        let mut temporary = Vec::new();
-        let written = self.write_all(bundles, &mut temporary);
+        let mut temp_paths = Vec::new();
+        let written = self.write_all(bundles, &mut temp_paths);
         if written.is_err() {
-            for file in temporary {
+            for file in temp_paths {
                 // Best effort: leftover files are removed at the next startup.
                 let _ = self.disk.remove(&file);
             }
@@ -135,71 +135,71 @@ impl BundleStore {
         written
     }
 
-    fn write_all(&self, bundles: &[Bundle], temporary: &mut Vec<PathBuf>) -> io::Result<()> {
-        let failed = |path: &Path| {
+    fn write_all(&self, bundles: &[Bundle], temp_paths: &mut Vec<PathBuf>) -> io::Result<()> {
+        let write_error = |path: &Path| {
             let path = path.to_owned();
-            move |error: io::Error| named(&error, "cannot be written", &path)
+            move |error: io::Error| with_context(&error, "cannot be written", &path)
         };
-        let mut finals = Vec::new();
-        let mut open = Vec::new();
-        for bundle in bundles.iter().filter(|bundle| !self.holds(bundle.number)) {
+        let mut destinations = Vec::new();
+        let mut open_files = Vec::new();
+        for bundle in bundles.iter().filter(|bundle| !self.contains(bundle.number)) {
             let path = self.path(bundle.number);
-            let unfinished = temporary_name(&path);
-            let mut file = self.disk.create(&unfinished).map_err(failed(&path))?;
-            temporary.push(unfinished);
-            file.write(&bundle.file).map_err(failed(&path))?;
-            open.push(file);
-            finals.push((bundle.number, path));
+            let temp_path = temporary_name(&path);
+            let mut file = self.disk.create(&temp_path).map_err(write_error(&path))?;
+            temp_paths.push(temp_path);
+            file.write(&bundle.file).map_err(write_error(&path))?;
+            open_files.push(file);
+            destinations.push((bundle.number, path));
         }
         // Sync only after all files are written, so that the disk can flush them together.
-        for (file, (_, path)) in open.iter_mut().zip(&finals) {
-            file.sync().map_err(failed(path))?;
+        for (file, (_, path)) in open_files.iter_mut().zip(&destinations) {
+            file.sync().map_err(write_error(path))?;
         }
-        drop(open);
-        for (unfinished, (_, path)) in temporary.iter().zip(&finals) {
-            self.disk.rename(unfinished, path).map_err(failed(path))?;
+        drop(open_files);
+        for (temp_path, (_, path)) in temp_paths.iter().zip(&destinations) {
+            self.disk.rename(temp_path, path).map_err(write_error(path))?;
         }
-        if !finals.is_empty() {
-            self.disk.sync_dir(&self.folder).map_err(failed(&self.folder))?;
+        if !destinations.is_empty() {
+            self.disk.sync_dir(&self.folder).map_err(write_error(&self.folder))?;
         }
         self.inventory()
             .present
-            .extend(finals.iter().map(|(number, _)| *number));
+            .extend(destinations.iter().map(|(number, _)| *number));
         Ok(())
     }
 
     /// Returns a stored bundle's root according to its file header.
     pub(crate) fn root_on_disk(&self, number: u64) -> io::Result<Digest> {
-        self.head(number).map(|head| head.root)
+        self.read_header(number).map(|header| header.root)
     }
 
     /// Returns the page that contains entry `leaf`. Its bundle must be present.
     pub(crate) fn page_of(&self, leaf: u64) -> io::Result<Arc<Vec<Bytes>>> {
-        let page = leaf / PAGE;
+        let page = leaf / PAGE_LEAVES;
         let cache = || self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, leaves)) = cache().iter().find(|(number, _)| *number == page) {
             return Ok(Arc::clone(leaves));
         }
-        let number = leaf / LEAVES;
-        let head = self.head(number)?;
-        if let Some(wanted) = self.root(number)
-            && head.root != wanted
+        let number = leaf / BUNDLE_LEAVES;
+        let header = self.read_header(number)?;
+        if let Some(expected) = self.root(number)
+            && header.root != expected
         {
-            return Err(self.damaged(number, &head.foreign(&wanted)));
+            return Err(self.report_damage(number, &header.root_mismatch(&expected)));
         }
-        let index = (leaf % LEAVES / PAGE) as usize;
-        let (offset, length) = head.place(index);
+        let index = (leaf % BUNDLE_LEAVES / PAGE_LEAVES) as usize;
+        let (offset, length) = header.page_extent(index);
         let path = self.path(number);
         let bytes = self
             .disk
             .read_at(&path, offset, length)
-            .map_err(|error| named(&error, "cannot be read", &path))?;
-        let leaves = head
-            .page(index, bytes.into())
-            .map_err(|error| self.damaged(number, &error))?;
+            .map_err(|error| with_context(&error, "cannot be read", &path))?;
+        let leaves = header
+            .decode_page(index, bytes.into())
+            .map_err(|error| self.report_damage(number, &error))?;
         let leaves = Arc::new(leaves);
         let mut cache = cache();
-        if cache.len() == CACHED {
+        if cache.len() == MAX_CACHED_PAGES {
             cache.pop_back();
         }
         cache.push_front((page, Arc::clone(&leaves)));
@@ -208,26 +208,26 @@ impl BundleStore {
 
     /// Reads a bundle file, or returns `None` if it is not present. The caller must verify the content.
     pub(crate) fn file(&self, number: u64) -> io::Result<Option<Bytes>> {
-        if !self.holds(number) {
+        if !self.contains(number) {
             return Ok(None);
         }
         let path = self.path(number);
         let bytes = self
             .disk
             .read(&path)
-            .map_err(|error| named(&error, "cannot be read", &path))?;
+            .map_err(|error| with_context(&error, "cannot be read", &path))?;
         Ok(Some(bytes.into()))
     }
 
     /// Reads a whole bundle and verifies it against the `expected` root.
-    pub(crate) fn verify(&self, number: u64, wanted: Digest) -> io::Result<Bundle> {
+    pub(crate) fn verify(&self, number: u64, expected: Digest) -> io::Result<Bundle> {
         let file = self.file(number)?.ok_or_else(|| {
             invalid(format!(
                 "the decision-log bundle {} is missing; copy the file from another node (all nodes have the same one)",
                 self.path(number).display()
             ))
         })?;
-        Bundle::checked(number, wanted, file).map_err(|error| self.damaged(number, &error))
+        Bundle::verify(number, expected, file).map_err(|error| self.report_damage(number, &error))
     }
 
     /// Records or clears a bundle's fault.
@@ -245,20 +245,20 @@ impl BundleStore {
         Some((*number, format!("{} {fault}", Bundle::file_name(*number))))
     }
 
-    fn head(&self, number: u64) -> io::Result<BundleHeader> {
+    fn read_header(&self, number: u64) -> io::Result<BundleHeader> {
         let path = self.path(number);
         let bytes = self
             .disk
             .read_at(&path, 0, HEADER_BYTES)
-            .map_err(|error| named(&error, "cannot be read", &path))?;
-        BundleHeader::decode(number, &bytes).map_err(|error| self.damaged(number, &error))
+            .map_err(|error| with_context(&error, "cannot be read", &path))?;
+        BundleHeader::decode(number, &bytes).map_err(|error| self.report_damage(number, &error))
     }
 
     pub(crate) fn path(&self, number: u64) -> PathBuf {
         self.folder.join(Bundle::file_name(number))
     }
 
-    fn damaged(&self, number: u64, error: &io::Error) -> io::Error {
+    fn report_damage(&self, number: u64, error: &io::Error) -> io::Error {
         self.set_fault(number, Some("fails its checksum".to_owned()));
         invalid(format!(
             "the decision-log bundle {} is damaged: {error}; move the file away and restart: the node then fetches it \
@@ -269,11 +269,11 @@ impl BundleStore {
 }
 
 /// Adds the file path and a remedy to an I/O error.
-fn named(error: &io::Error, what: &str, path: &Path) -> io::Error {
+fn with_context(error: &io::Error, problem: &str, path: &Path) -> io::Error {
     io::Error::new(
         error.kind(),
         format!(
-            "the decision-log file {} {what}: {error}; {}",
+            "the decision-log file {} {problem}: {error}; {}",
             path.display(),
             remedy(error)
         ),
@@ -287,10 +287,10 @@ mod tests {
     use crate::storage::faulty_disk::{FaultyDisk, Operation};
 
     fn bundle(number: u64) -> Bundle {
-        let leaves: Vec<Bytes> = (0..LEAVES)
-            .map(|leaf| Bytes::from(format!("leaf {}", number * LEAVES + leaf)))
+        let leaves: Vec<Bytes> = (0..BUNDLE_LEAVES)
+            .map(|leaf| Bytes::from(format!("leaf {}", number * BUNDLE_LEAVES + leaf)))
             .collect();
-        Bundle::of(number, &leaves)
+        Bundle::from_leaves(number, &leaves)
     }
 
     fn open(folder: &Path, disk: impl Disk) -> BundleStore {
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn bundles_are_written_together_and_one_that_is_here_stays_as_it_is() {
+    fn batch_write_skips_existing_bundles() {
         let folder = tempfile::tempdir().unwrap();
         let bundles = open(folder.path(), StdDisk);
         bundles.write(&[bundle(1)]).unwrap();
@@ -308,28 +308,28 @@ mod tests {
         bundles.write(&[bundle(0), bundle(1), bundle(2)]).unwrap();
         assert_eq!(std::fs::read(bundles.path(1)).unwrap(), b"not touched");
         assert_eq!(bundles.missing_count(), 0);
-        let again = open(folder.path(), StdDisk);
-        assert!(again.missing(9).is_empty());
-        assert_eq!(again.verify(2, bundle(2).root).unwrap(), bundle(2));
+        let reopened = open(folder.path(), StdDisk);
+        assert!(reopened.missing(9).is_empty());
+        assert_eq!(reopened.verify(2, bundle(2).root).unwrap(), bundle(2));
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 3);
     }
 
     #[test]
-    fn every_damage_of_a_bundle_is_named_with_what_to_do_when_it_is_read() {
+    fn reading_damaged_bundle_reports_cause_and_remedy() {
         let folder = tempfile::tempdir().unwrap();
         open(folder.path(), StdDisk).write(&[bundle(0), bundle(1)]).unwrap();
         let file = open(folder.path(), StdDisk).path(1);
-        let whole = std::fs::read(&file).unwrap();
-        let mut flipped = whole.clone();
+        let intact = std::fs::read(&file).unwrap();
+        let mut flipped = intact.clone();
         flipped[HEADER_BYTES + 100] ^= 1;
         let foreign = {
-            let leaves: Vec<Bytes> = (0..LEAVES).map(|_| Bytes::from_static(b"another log")).collect();
-            Bundle::of(1, &leaves).file
+            let leaves: Vec<Bytes> = (0..BUNDLE_LEAVES).map(|_| Bytes::from_static(b"another log")).collect();
+            Bundle::from_leaves(1, &leaves).file
         };
-        for (bytes, why) in [
+        for (bytes, cause) in [
             (&flipped[..], "do not have the root"),
-            (&whole[..HEADER_BYTES + 100], "bytes left"),
-            (&whole[..100], "cut off"),
+            (&intact[..HEADER_BYTES + 100], "bytes left"),
+            (&intact[..100], "cut off"),
             (&[][..], "cut off"),
             (&foreign[..], "but the log expects"),
             (
@@ -339,18 +339,18 @@ mod tests {
         ] {
             std::fs::write(&file, bytes).unwrap();
             let error = open(folder.path(), StdDisk)
-                .page_of(LEAVES + 1)
+                .page_of(BUNDLE_LEAVES + 1)
                 .unwrap_err()
                 .to_string();
             assert!(
-                error.contains("1.bundle is damaged") && error.contains(why) && error.contains("move the file away"),
+                error.contains("1.bundle is damaged") && error.contains(cause) && error.contains("move the file away"),
                 "{error}"
             );
         }
     }
 
     #[test]
-    fn a_disk_that_fails_is_named_with_what_to_do_and_nothing_half_written_stays() {
+    fn disk_errors_include_remedy_and_leave_no_partial_files() {
         use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, StorageFull};
         for (operation, kind, advice) in [
             (Operation::Write, StorageFull, "free space"),

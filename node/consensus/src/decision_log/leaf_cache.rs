@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_is_decoded_once_and_never_taken_for_another_in_its_slot() {
+    fn caches_leaves_and_handles_slot_collisions() {
         let cache = LeafCache::default();
         let decode = |entry: u64| {
             let leaf = Leaf {

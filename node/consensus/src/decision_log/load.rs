@@ -5,9 +5,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Above this rate, the log counts as busy.
-const BUSY: f64 = 1500.0;
+const BUSY_ENTRIES_PER_SEC: f64 = 1500.0;
 /// Shorter intervals give no meaningful rate, and are rounded up to this value.
-const SPAN: Duration = Duration::from_millis(50);
+const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Estimates the log's growth rate from periodic samples of its size.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ impl LogLoad {
     pub fn busy(&mut self, size: u64) -> bool {
         let last = std::mem::replace(self, Self::new(size));
         let grown = size.saturating_sub(last.size) as f64;
-        grown > BUSY * (self.since - last.since).max(SPAN).as_secs_f64()
+        grown > BUSY_ENTRIES_PER_SEC * (self.since - last.since).max(MIN_SAMPLE_INTERVAL).as_secs_f64()
     }
 }
 
@@ -36,14 +36,14 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_log_is_busy_by_its_rate_since_the_last_look() {
+    async fn busy_depends_on_rate_since_previous_sample() {
         let mut load = LogLoad::new(1000);
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert!(!load.busy(1000 + 2 * BUSY as u64));
+        assert!(!load.busy(1000 + 2 * BUSY_ENTRIES_PER_SEC as u64));
         tokio::time::advance(Duration::from_secs(2)).await;
-        assert!(load.busy(1000 + 4 * BUSY as u64 + 1));
+        assert!(load.busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 1));
         // A few entries between back-to-back samples must not count as a high rate.
-        assert!(!load.busy(1000 + 4 * BUSY as u64 + 20));
+        assert!(!load.busy(1000 + 4 * BUSY_ENTRIES_PER_SEC as u64 + 20));
         tokio::time::advance(Duration::from_secs(2)).await;
         assert!(!load.busy(500), "a snapshot of another ledger was installed");
     }

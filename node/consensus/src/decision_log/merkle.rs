@@ -21,26 +21,26 @@ pub(crate) fn root(hashes: &[Digest]) -> Digest {
 }
 
 /// Returns a decision log's root, given the roots of its full bundles and the leaves that follow them.
-pub(crate) fn log_root(bundles: &[Digest], open: &[Bytes]) -> Digest {
-    if open.is_empty() {
+pub(crate) fn log_root(bundles: &[Digest], unbundled: &[Bytes]) -> Digest {
+    if unbundled.is_empty() {
         return root(bundles);
     }
     let mut hashes = bundles.to_vec();
-    hashes.push(root_of(open.iter().map(|leaf| leaf_hash(leaf))));
+    hashes.push(root_of(unbundled.iter().map(|leaf| leaf_hash(leaf))));
     root(&hashes)
 }
 
 /// Returns the inclusion path of `hashes[index]`: the sibling hashes from leaf to root, with `true` for a left sibling.
-pub(crate) fn path(hashes: &[Digest], number: usize) -> Vec<(bool, Digest)> {
+pub(crate) fn path(hashes: &[Digest], index: usize) -> Vec<(bool, Digest)> {
     if hashes.len() < 2 {
         return Vec::new();
     }
     let (left, right) = hashes.split_at(split(hashes.len()));
-    let (mut path, beside) = match number.checked_sub(left.len()) {
-        None => (self::path(left, number), (false, root(right))),
-        Some(number) => (self::path(right, number), (true, root(left))),
+    let (mut path, sibling) = match index.checked_sub(left.len()) {
+        None => (self::path(left, index), (false, root(right))),
+        Some(index) => (self::path(right, index), (true, root(left))),
     };
-    path.push(beside);
+    path.push(sibling);
     path
 }
 
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn roots_are_those_of_rfc_6962() {
+    fn roots_match_rfc_6962_vectors() {
         // Test vectors of the certificate-transparency project: the empty tree and its first leaves.
         assert_eq!(
             root(&[]).to_string(),
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tree_over_bundles_is_the_tree_over_leaves() {
+    fn root_over_bundles_equals_root_over_leaves() {
         for count in (1..70).chain([255, 256, 257, 511, 512, 513, 1000, 1024, 1300]) {
             let leaves = hashes(count);
             for bundle in [1, 2, 16, 256] {

@@ -30,20 +30,20 @@ use portcullis_domain::ledger::Ledger;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::decision_log::bundle::{Bundle, HashedLeaf, LEAVES, PAGE};
+use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle, HashedLeaf, PAGE_LEAVES};
 use crate::decision_log::bundle_store::BundleStore;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
 /// Number of leaves retained in memory for readers that tail the log.
-const RECENT: usize = 4096;
+const MIN_TAIL_LEAVES: usize = 4096;
 /// The state machine waits when the bundle writer is this far behind.
-const UNWRITTEN: u64 = 64 * 1024;
+const MAX_UNWRITTEN_LEAVES: u64 = 64 * 1024;
 /// Maximum number of bundles that are written and synced together.
-const ROUND: usize = 4;
+const WRITE_BATCH_BUNDLES: usize = 4;
 /// Size limit for one read. The first leaf is always returned, even if it is larger.
-const READ_BYTES: usize = 1 << 20;
+const MAX_READ_BYTES: usize = 1 << 20;
 
 /// Consecutive leaves with their entry numbers.
 pub(crate) type Leaves = Vec<(u64, Bytes)>;
@@ -52,7 +52,7 @@ pub(crate) type Leaves = Vec<(u64, Bytes)>;
 #[derive(Debug)]
 pub(crate) enum FoundLeaves {
     /// Leaves starting at the requested entry. Empty at the end of the log.
-    Here(Leaves),
+    Present(Leaves),
     /// The requested entry is in this bundle, which has not been fetched yet.
     InMissingBundle(u64),
 }
@@ -62,8 +62,8 @@ pub(crate) enum FoundLeaves {
 pub(crate) struct DecisionLog {
     pub(crate) bundles: BundleStore,
     tail: Mutex<Tail>,
-    full: Notify,
-    written: watch::Sender<WriterProgress>,
+    bundle_filled: Notify,
+    writer_progress: watch::Sender<WriterProgress>,
 }
 
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ struct WriterProgress {
     /// Number of the next bundle to write. Earlier bundles are either durable or waiting to be fetched.
     next: u64,
     /// Set once the writer has exited.
-    ended: Option<String>,
+    stop_reason: Option<String>,
 }
 
 /// Notifies waiters when the writer exits for any reason.
@@ -79,7 +79,7 @@ struct WriterGuard<'a>(&'a DecisionLog);
 
 impl Drop for WriterGuard<'_> {
     fn drop(&mut self) {
-        self.0.end("its writer stopped");
+        self.0.mark_writer_stopped("its writer stopped");
     }
 }
 
@@ -112,8 +112,8 @@ impl DecisionLog {
         Ok(DecisionLog {
             bundles: BundleStore::open(disk, folder)?,
             tail: Mutex::default(),
-            full: Notify::new(),
-            written: watch::channel(WriterProgress::default()).0,
+            bundle_filled: Notify::new(),
+            writer_progress: watch::channel(WriterProgress::default()).0,
         })
     }
 
@@ -128,120 +128,123 @@ impl DecisionLog {
     }
 
     /// Returns the leaves after the last full bundle, for inclusion in a snapshot.
-    pub(crate) fn open_leaves(&self) -> Vec<Bytes> {
+    pub(crate) fn unbundled_leaves(&self) -> Vec<Bytes> {
         let tail = self.tail();
-        let from = tail.size() / LEAVES * LEAVES;
-        let leaves = tail.leaves(from, LEAVES as usize);
+        let from = tail.size() / BUNDLE_LEAVES * BUNDLE_LEAVES;
+        let leaves = tail.leaves(from, BUNDLE_LEAVES as usize);
         leaves.map(|leaf| leaf.bytes.clone()).collect()
     }
 
     /// Resets the log to a snapshot's state: the roots of all full bundles, and the leaves that follow them.
-    pub(crate) fn install(&self, roots: Vec<Digest>, open: Vec<Bytes>) -> io::Result<()> {
-        if open.len() as u64 >= LEAVES {
+    pub(crate) fn install(&self, roots: Vec<Digest>, unbundled: Vec<Bytes>) -> io::Result<()> {
+        if unbundled.len() as u64 >= BUNDLE_LEAVES {
             return Err(invalid(format!(
                 "{} leaves outside of full bundles; there are at most {}",
-                open.len(),
-                LEAVES - 1
+                unbundled.len(),
+                BUNDLE_LEAVES - 1
             )));
         }
         let next = roots.len() as u64;
         {
             let mut tail = self.tail();
-            tail.first = next * LEAVES;
-            tail.leaves = open.into_iter().map(HashedLeaf::from).collect();
+            tail.first = next * BUNDLE_LEAVES;
+            tail.leaves = unbundled.into_iter().map(HashedLeaf::from).collect();
             self.bundles.reset(roots);
         }
-        self.written.send_modify(|written| written.next = next);
+        self.writer_progress.send_modify(|progress| progress.next = next);
         Ok(())
     }
 
     /// Appends leaves, and wakes the writer if a bundle is now full.
     pub(crate) fn append(&self, leaves: impl IntoIterator<Item = HashedLeaf>) {
         let mut tail = self.tail();
-        let full = tail.size() / LEAVES;
+        let full = tail.size() / BUNDLE_LEAVES;
         tail.leaves.extend(leaves);
-        if tail.size() / LEAVES > full {
+        if tail.size() / BUNDLE_LEAVES > full {
             drop(tail);
-            self.full.notify_one();
+            self.bundle_filled.notify_one();
         }
     }
 
     /// Waits until fewer than `MAX_UNWRITTEN_LEAVES` leaves are unwritten. Fails if the writer exits first.
     pub(crate) async fn wait_for_writer(&self) -> io::Result<()> {
-        self.reached(|next| self.size() < next * LEAVES + UNWRITTEN).await
+        self.wait_for_progress(|next| self.size() < next * BUNDLE_LEAVES + MAX_UNWRITTEN_LEAVES)
+            .await
     }
 
     /// Waits until all bundles below `number` are durable or known to be missing. Fails if the writer exits first.
-    pub(crate) async fn durable(&self, number: u64) -> io::Result<()> {
-        self.reached(|next| next >= number).await
+    pub(crate) async fn wait_until_durable(&self, number: u64) -> io::Result<()> {
+        self.wait_for_progress(|next| next >= number).await
     }
 
-    async fn reached(&self, enough: impl Fn(u64) -> bool) -> io::Result<()> {
-        let mut written = self.written.subscribe();
+    async fn wait_for_progress(&self, is_done: impl Fn(u64) -> bool) -> io::Result<()> {
+        let mut progress = self.writer_progress.subscribe();
         // The sender lives as long as self.
-        let now = written
-            .wait_for(|written| enough(written.next) || written.ended.is_some())
+        let current = progress
+            .wait_for(|progress| is_done(progress.next) || progress.stop_reason.is_some())
             .await
             .map_err(io::Error::other)?;
-        match &now.ended {
-            Some(why) if !enough(now.next) => Err(io::Error::other(format!("the decision log cannot be written: {why}"))),
+        match &current.stop_reason {
+            Some(reason) if !is_done(current.next) => Err(io::Error::other(format!(
+                "the decision log cannot be written: {reason}"
+            ))),
             _ => Ok(()),
         }
     }
 
     /// Records that the writer has exited. The first reason wins.
-    fn end(&self, why: &str) {
-        self.written.send_modify(|written| {
-            written.ended.get_or_insert_with(|| why.to_owned());
+    fn mark_writer_stopped(&self, reason: &str) {
+        self.writer_progress.send_modify(|progress| {
+            progress.stop_reason.get_or_insert_with(|| reason.to_owned());
         });
     }
 
     /// Writes full bundles until `stop` is cancelled. An error is fatal for the node.
     pub(crate) async fn write_bundles(self: Arc<Self>, blocking: Blocking, stop: CancellationToken) -> io::Result<()> {
-        self.written.send_modify(|written| written.ended = None);
-        let _writing = WriterGuard(&self);
-        let result = self.write_full(blocking, &stop).await;
+        self.writer_progress.send_modify(|progress| progress.stop_reason = None);
+        let _guard = WriterGuard(&self);
+        let result = self.writer_loop(blocking, &stop).await;
         if let Err(error) = &result {
-            self.end(&error.to_string());
+            self.mark_writer_stopped(&error.to_string());
         }
         result
     }
 
-    async fn write_full(self: &Arc<Self>, blocking: Blocking, stop: &CancellationToken) -> io::Result<()> {
-        let mut memory = BytesMut::new();
+    async fn writer_loop(self: &Arc<Self>, blocking: Blocking, stop: &CancellationToken) -> io::Result<()> {
+        let mut buffer = BytesMut::new();
         loop {
-            let full = self.full.notified();
-            let round = self.next_full();
-            if round.is_empty() {
+            let full = self.bundle_filled.notified();
+            let batch = self.next_write_batch();
+            if batch.is_empty() {
                 tokio::select! {
                     () = full => continue,
                     () = stop.cancelled() => return Ok(()),
                 }
             }
             let log = Arc::clone(self);
-            memory = blocking.run(move || log.write(round, memory)).await?;
+            buffer = blocking.run(move || log.write(batch, buffer)).await?;
         }
     }
 
-    fn next_full(&self) -> Vec<(u64, Vec<HashedLeaf>)> {
+    fn next_write_batch(&self) -> Vec<(u64, Vec<HashedLeaf>)> {
         let tail = self.tail();
-        let full = tail.size() / LEAVES;
+        let full = tail.size() / BUNDLE_LEAVES;
         (self.bundles.count()..full)
-            .take(ROUND)
+            .take(WRITE_BATCH_BUNDLES)
             .map(|number| {
-                let leaves = tail.leaves(number * LEAVES, LEAVES as usize);
+                let leaves = tail.leaves(number * BUNDLE_LEAVES, BUNDLE_LEAVES as usize);
                 (number, leaves.cloned().collect())
             })
             .collect()
     }
 
     /// Writes a batch of bundles and trims the in-memory tail. Returns `buffer` for reuse.
-    fn write(&self, round: Vec<(u64, Vec<HashedLeaf>)>, mut memory: BytesMut) -> io::Result<BytesMut> {
-        let bundles: Vec<Bundle> = round
+    fn write(&self, batch: Vec<(u64, Vec<HashedLeaf>)>, mut buffer: BytesMut) -> io::Result<BytesMut> {
+        let bundles: Vec<Bundle> = batch
             .into_iter()
-            .map(|(number, leaves)| Bundle::of_hashed(number, &leaves, &mut memory))
+            .map(|(number, leaves)| Bundle::from_hashed_leaves(number, &leaves, &mut buffer))
             .collect();
-        for bundle in bundles.iter().filter(|bundle| self.bundles.holds(bundle.number)) {
+        for bundle in bundles.iter().filter(|bundle| self.bundles.contains(bundle.number)) {
             // Replay has regenerated a bundle that was written before the restart. The two must match.
             if self.bundles.root_on_disk(bundle.number)? != bundle.root {
                 return Err(invalid(format!(
@@ -256,17 +259,17 @@ impl DecisionLog {
         let next = {
             let mut tail = self.tail();
             // A snapshot may have been installed meanwhile; it never moves the log back.
-            self.bundles.grow(&written);
+            self.bundles.append_roots(&written);
             let next = self.bundles.count();
-            while tail.leaves.len() >= RECENT + LEAVES as usize && tail.first / LEAVES < next {
-                tail.leaves.drain(..LEAVES as usize);
-                tail.first += LEAVES;
+            while tail.leaves.len() >= MIN_TAIL_LEAVES + BUNDLE_LEAVES as usize && tail.first / BUNDLE_LEAVES < next {
+                tail.leaves.drain(..BUNDLE_LEAVES as usize);
+                tail.first += BUNDLE_LEAVES;
             }
             next
         };
-        self.written
+        self.writer_progress
             .send_modify(|written| written.next = written.next.max(next));
-        Ok(memory)
+        Ok(buffer)
     }
 
     /// Reads up to `max` leaves starting at `from`. Blocks on disk I/O if they are no longer in memory.
@@ -274,20 +277,20 @@ impl DecisionLog {
         {
             let tail = self.tail();
             if from >= tail.size() {
-                return Ok(FoundLeaves::Here(Vec::new()));
+                return Ok(FoundLeaves::Present(Vec::new()));
             }
             if from >= tail.first {
                 let leaves = tail.leaves(from, max).map(|leaf| leaf.bytes.clone());
-                return Ok(FoundLeaves::Here(numbered(from, leaves)));
+                return Ok(FoundLeaves::Present(numbered(from, leaves)));
             }
         }
-        let number = from / LEAVES;
-        if !self.bundles.holds(number) {
+        let number = from / BUNDLE_LEAVES;
+        if !self.bundles.contains(number) {
             return Ok(FoundLeaves::InMissingBundle(number));
         }
         let page = self.bundles.page_of(from)?;
-        let leaves = page.iter().skip((from % PAGE) as usize);
-        Ok(FoundLeaves::Here(numbered(from, leaves.take(max).cloned())))
+        let leaves = page.iter().skip((from % PAGE_LEAVES) as usize);
+        Ok(FoundLeaves::Present(numbered(from, leaves.take(max).cloned())))
     }
 
     /// Returns whether a read starting at `from` needs no disk access.
@@ -302,7 +305,7 @@ fn numbered(from: u64, leaves: impl Iterator<Item = Bytes>) -> Leaves {
         .enumerate()
         .take_while(|(i, leaf)| {
             bytes += leaf.len();
-            *i == 0 || bytes <= READ_BYTES
+            *i == 0 || bytes <= MAX_READ_BYTES
         })
         .map(|(i, leaf)| (from + i as u64, leaf))
         .collect()
@@ -327,7 +330,7 @@ mod tests {
         let stop = CancellationToken::new();
         let writer = tokio::spawn(Arc::clone(log).write_bundles(Blocking::Threads, stop.clone()));
         log.append((log.size()..count).map(|number| leaf(number).into()));
-        log.durable(count / LEAVES).await.unwrap();
+        log.wait_until_durable(count / BUNDLE_LEAVES).await.unwrap();
         stop.cancel();
         writer.await.unwrap().unwrap();
     }
@@ -335,7 +338,7 @@ mod tests {
     fn read_everything(log: &DecisionLog) -> u64 {
         let mut next = 0;
         loop {
-            let FoundLeaves::Here(leaves) = log.read(next, 100).unwrap() else {
+            let FoundLeaves::Present(leaves) = log.read(next, 100).unwrap() else {
                 panic!("bundle missing at {next}");
             };
             if leaves.is_empty() {
@@ -360,59 +363,65 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_bundle_that_replay_makes_differently_stops_the_writer() {
+    async fn divergent_replay_stops_the_writer() {
         let folder = tempfile::tempdir().unwrap();
-        fill(&open(folder.path()), LEAVES).await;
+        fill(&open(folder.path()), BUNDLE_LEAVES).await;
 
-        let again = open(folder.path());
-        fill(&again, LEAVES).await;
+        let reopened = open(folder.path());
+        fill(&reopened, BUNDLE_LEAVES).await;
 
-        let other = open(folder.path());
-        other.append((0..LEAVES).map(|number| leaf(number + 1).into()));
-        let error = Arc::clone(&other)
+        let diverged = open(folder.path());
+        diverged.append((0..BUNDLE_LEAVES).map(|number| leaf(number + 1).into()));
+        let error = Arc::clone(&diverged)
             .write_bundles(Blocking::Threads, CancellationToken::new())
             .await
             .unwrap_err();
         assert!(error.to_string().contains("differs"), "{error}");
         // Waiters receive the writer's error.
-        let error = other.durable(1).await.unwrap_err();
+        let error = diverged.wait_until_durable(1).await.unwrap_err();
         assert!(error.to_string().contains("differs"), "{error}");
-        assert!(other.wait_for_writer().await.is_ok());
+        assert!(diverged.wait_for_writer().await.is_ok());
     }
 
     #[tokio::test]
-    async fn a_log_put_in_place_by_a_snapshot_names_what_it_lacks_and_takes_it_from_another() {
+    async fn missing_bundles_are_reported_and_backfilled_after_snapshot() {
         let (a, b) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let size = 3 * LEAVES + 700;
-        let whole = open(a.path());
-        fill(&whole, size).await;
-        let lacking = open(b.path());
-        let roots = whole.bundles.roots(u64::MAX);
+        let size = 3 * BUNDLE_LEAVES + 700;
+        let source = open(a.path());
+        fill(&source, size).await;
+        let target = open(b.path());
+        let roots = source.bundles.roots(u64::MAX);
         let hashes: Vec<Digest> = (0..size).map(|number| leaf_hash(&leaf(number))).collect();
-        assert_eq!(merkle::log_root(&roots, &whole.open_leaves()), merkle::root(&hashes));
-        lacking.install(roots, whole.open_leaves()).unwrap();
-        assert_eq!(lacking.bundles.missing(u64::MAX), 0..3);
-        assert_eq!(lacking.bundles.missing(2), 0..2);
-        assert_eq!(lacking.bundles.missing_count(), 3);
+        assert_eq!(
+            merkle::log_root(&roots, &source.unbundled_leaves()),
+            merkle::root(&hashes)
+        );
+        target.install(roots, source.unbundled_leaves()).unwrap();
+        assert_eq!(target.bundles.missing(u64::MAX), 0..3);
+        assert_eq!(target.bundles.missing(2), 0..2);
+        assert_eq!(target.bundles.missing_count(), 3);
         assert!(matches!(
-            lacking.read(LEAVES + 1, 1).unwrap(),
+            target.read(BUNDLE_LEAVES + 1, 1).unwrap(),
             FoundLeaves::InMissingBundle(1)
         ));
 
         for number in [1, 0, 2] {
-            let file = whole.bundles.file(number).unwrap().unwrap();
-            let wanted = lacking.bundles.root(number).unwrap();
-            let bundle = Bundle::checked(number, wanted, file).unwrap();
-            lacking.bundles.write(&[bundle]).unwrap();
+            let file = source.bundles.file(number).unwrap().unwrap();
+            let expected_root = target.bundles.root(number).unwrap();
+            let bundle = Bundle::verify(number, expected_root, file).unwrap();
+            target.bundles.write(&[bundle]).unwrap();
             if number == 1 {
-                assert_eq!(lacking.bundles.missing(u64::MAX), 0..1);
-                assert!(matches!(lacking.read(LEAVES + 1, 1).unwrap(), FoundLeaves::Here(_)));
+                assert_eq!(target.bundles.missing(u64::MAX), 0..1);
+                assert!(matches!(
+                    target.read(BUNDLE_LEAVES + 1, 1).unwrap(),
+                    FoundLeaves::Present(_)
+                ));
             }
         }
-        assert!(lacking.bundles.missing(u64::MAX).is_empty());
-        assert_eq!(lacking.bundles.missing_count(), 0);
-        assert_eq!(read_everything(&lacking), size);
-        let too_many = vec![leaf(0); LEAVES as usize];
-        assert!(lacking.install(Vec::new(), too_many).is_err());
+        assert!(target.bundles.missing(u64::MAX).is_empty());
+        assert_eq!(target.bundles.missing_count(), 0);
+        assert_eq!(read_everything(&target), size);
+        let too_many = vec![leaf(0); BUNDLE_LEAVES as usize];
+        assert!(target.install(Vec::new(), too_many).is_err());
     }
 }

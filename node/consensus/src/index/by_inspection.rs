@@ -10,9 +10,9 @@ use bytes::Bytes;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 
-use crate::decision_log::bundle::LEAVES;
+use crate::decision_log::bundle::BUNDLE_LEAVES;
 use crate::index::state_store::{
-    INDEXED, StateBatch, StateStore, container_prefix, inspection_key, numbered, time_prefix,
+    INDEXED_COUNT_KEY, StateBatch, StateStore, container_prefix, inspection_key, numbered_key, time_prefix,
 };
 use crate::storage::encoding::invalid;
 
@@ -27,7 +27,7 @@ fn push(postings: &mut Vec<u8>, last: Option<u64>, entry: u64) {
 }
 
 /// Decodes a posting list into ascending entry numbers.
-pub(crate) fn entries(postings: &[u8]) -> io::Result<Vec<u64>> {
+pub(crate) fn decode_postings(postings: &[u8]) -> io::Result<Vec<u64>> {
     let damaged = || invalid("a list of entries in the index is damaged");
     let mut entries: Vec<u64> = Vec::new();
     let mut digits = postings.iter();
@@ -74,45 +74,51 @@ impl PostingLists {
         for (entry, leaf) in entries {
             let leaf = codec::from_bytes::<Leaf>(leaf)
                 .map_err(|error| invalid(format!("entry {entry} of the decision log: {error}")))?;
-            if entry.is_multiple_of(LEAVES) {
-                batch.puts.push((numbered(time_prefix(leaf.at), *entry), Vec::new()));
+            if entry.is_multiple_of(BUNDLE_LEAVES) {
+                batch
+                    .puts
+                    .push((numbered_key(time_prefix(leaf.at), *entry), Vec::new()));
             }
             let opens = matches!(leaf.event, Event::Announced { .. });
             let closes = leaf.event.closes().is_some() || matches!(leaf.event, Event::ReadingsDeleted { .. });
             let subjects = leaf.event.subjects();
             for inspection in subjects.inspections {
-                let no = inspection.0;
-                let open = match self.open.entry(no) {
-                    std::collections::hash_map::Entry::Occupied(known) => known.into_mut(),
-                    std::collections::hash_map::Entry::Vacant(place) => {
+                let inspection_no = inspection.0;
+                let list = match self.open.entry(inspection_no) {
+                    std::collections::hash_map::Entry::Occupied(cached) => cached.into_mut(),
+                    std::collections::hash_map::Entry::Vacant(slot) => {
                         // A report can arrive after the inspection has closed, and no later event would evict its list.
-                        closed.extend(matches!(leaf.event, Event::Reported { .. }).then_some(no));
-                        place.insert(OpenPostingList::load(store, no, opens)?)
+                        closed.extend(matches!(leaf.event, Event::Reported { .. }).then_some(inspection_no));
+                        slot.insert(OpenPostingList::load(store, inspection_no, opens)?)
                     }
                 };
-                if open.last.is_none_or(|last| last < *entry) {
-                    push(&mut open.postings, open.last, *entry);
-                    open.last = Some(*entry);
+                if list.last.is_none_or(|last| last < *entry) {
+                    push(&mut list.postings, list.last, *entry);
+                    list.last = Some(*entry);
                 }
-                touched.insert(no);
+                touched.insert(inspection_no);
                 if closes {
-                    closed.push(no);
+                    closed.push(inspection_no);
                 }
                 if let Some(container) = subjects.equipment.as_ref().filter(|_| opens) {
-                    batch.puts.push((numbered(container_prefix(container), no), Vec::new()));
+                    batch
+                        .puts
+                        .push((numbered_key(container_prefix(container), inspection_no), Vec::new()));
                 }
             }
         }
         if let Some((last, _)) = entries.last() {
-            batch.puts.push((INDEXED.to_vec(), (last + 1).to_be_bytes().to_vec()));
+            batch
+                .puts
+                .push((INDEXED_COUNT_KEY.to_vec(), (last + 1).to_be_bytes().to_vec()));
         }
-        let lists = touched.into_iter().filter_map(|no| {
-            let open = self.open.get(&no)?;
-            Some((inspection_key(no), open.postings.clone()))
+        let lists = touched.into_iter().filter_map(|inspection_no| {
+            let list = self.open.get(&inspection_no)?;
+            Some((inspection_key(inspection_no), list.postings.clone()))
         });
         batch.puts.extend(lists);
-        for no in closed {
-            self.open.remove(&no);
+        for inspection_no in closed {
+            self.open.remove(&inspection_no);
         }
         Ok(batch)
     }
@@ -120,12 +126,12 @@ impl PostingLists {
 
 impl OpenPostingList {
     /// Loads an inspection's posting list; it is empty if the inspection is just opening.
-    fn load(store: &dyn StateStore, no: u64, opens: bool) -> io::Result<Self> {
+    fn load(store: &dyn StateStore, inspection_no: u64, opens: bool) -> io::Result<Self> {
         let postings = match opens {
             true => Vec::new(),
-            false => store.get(&inspection_key(no))?.unwrap_or_default(),
+            false => store.get(&inspection_key(inspection_no))?.unwrap_or_default(),
         };
-        let last = entries(&postings)?.last().copied();
+        let last = decode_postings(&postings)?.last().copied();
         Ok(Self { postings, last })
     }
 }
@@ -147,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_entries_some_thousand_apart_take_about_twenty_bytes() {
+    fn typical_posting_list_takes_about_twenty_bytes() {
         let numbers: Vec<u64> = (0..10).map(|number| 9_000_000 + number * 3_000).collect();
         assert_eq!(postings(&numbers).len(), 4 + 9 * 2);
     }
@@ -159,7 +165,7 @@ mod tests {
         use crate::index::sled_store::SledStore;
 
         const COUNT: u64 = 1_000_000;
-        const EACH: u64 = 10;
+        const STEPS: u64 = 10;
         /// Number of inspections that are open at the same time.
         const OPEN: u64 = 500;
         let folder = tempfile::tempdir().unwrap();
@@ -167,15 +173,15 @@ mod tests {
         let store = SledStore::open(&path).unwrap();
         let mut posting_lists = PostingLists::default();
         let started = std::time::Instant::now();
-        let mut making = std::time::Duration::ZERO;
+        let mut indexing_time = std::time::Duration::ZERO;
         let mut next = 0;
-        while next < COUNT * EACH {
-            let until = (next + 16 * 1024).min(COUNT * EACH);
+        while next < COUNT * STEPS {
+            let until = (next + 16 * 1024).min(COUNT * STEPS);
             // Groups of inspections go through their ten steps concurrently.
             let entries: Vec<(u64, Bytes)> = (next..until)
                 .map(|entry| {
-                    let (group, within) = (entry / (OPEN * EACH), entry % (OPEN * EACH));
-                    let leaf = samples::leaf(entry, group * OPEN + within % OPEN, within / OPEN, EACH);
+                    let (group, within) = (entry / (OPEN * STEPS), entry % (OPEN * STEPS));
+                    let leaf = samples::leaf(entry, group * OPEN + within % OPEN, within / OPEN, STEPS);
                     (entry, leaf)
                 })
                 .collect();
@@ -183,30 +189,30 @@ mod tests {
             let batch = posting_lists.index(&store, &entries).unwrap();
             store.apply(batch).unwrap();
             store.flush().unwrap();
-            making += since.elapsed();
+            indexing_time += since.elapsed();
             next = until;
         }
         eprintln!(
             "{} entries in {:.0} s ({:.0} s of it for the leaves), {} MB on disk, {} posting lists in memory",
-            COUNT * EACH,
+            COUNT * STEPS,
             started.elapsed().as_secs_f64(),
-            (started.elapsed() - making).as_secs_f64(),
+            (started.elapsed() - indexing_time).as_secs_f64(),
             store.disk_bytes() >> 20,
             posting_lists.open.len(),
         );
         drop(store);
-        let resident = samples::resident();
+        let resident = samples::resident_bytes();
         let since = std::time::Instant::now();
         let store = SledStore::open(&path).unwrap();
         let opened = since.elapsed();
         for no in (0..COUNT).step_by(997) {
             let postings = store.get(&inspection_key(no)).unwrap().unwrap();
-            assert_eq!(entries(&postings).unwrap().len() as u64, EACH);
+            assert_eq!(decode_postings(&postings).unwrap().len() as u64, STEPS);
         }
         eprintln!(
             "opened again in {} ms; {} MB more resident after 1000 look-ups",
             opened.as_millis(),
-            samples::resident().saturating_sub(resident) >> 20
+            samples::resident_bytes().saturating_sub(resident) >> 20
         );
     }
 
@@ -250,7 +256,7 @@ mod tests {
             leaf.bytes().into()
         }
 
-        pub(super) fn resident() -> usize {
+        pub(super) fn resident_bytes() -> usize {
             let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
             statm.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096
         }
@@ -258,14 +264,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_course_reads_back(numbers in prop::collection::btree_set(any::<u64>(), 0..40)) {
+        fn posting_list_round_trips(numbers in prop::collection::btree_set(any::<u64>(), 0..40)) {
             let numbers: Vec<u64> = numbers.into_iter().collect();
-            prop_assert_eq!(entries(&postings(&numbers)).unwrap(), numbers);
+            prop_assert_eq!(decode_postings(&postings(&numbers)).unwrap(), numbers);
         }
 
         #[test]
-        fn arbitrary_bytes_are_ascending_numbers_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..40)) {
-            if let Ok(numbers) = entries(&bytes) {
+        fn arbitrary_bytes_decode_to_ascending_numbers_or_fail(bytes in prop::collection::vec(any::<u8>(), 0..40)) {
+            if let Ok(numbers) = decode_postings(&bytes) {
                 prop_assert!(numbers.is_sorted_by(|one, next| one < next));
             }
         }

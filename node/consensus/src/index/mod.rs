@@ -40,24 +40,24 @@ use crate::state::replica::Replica;
 use crate::storage::remedy::remedy;
 
 /// Large enough that, during a rebuild, most inspections open and close within one batch and are written only once.
-const BATCH: usize = 4 * 1024;
-const READ: usize = 1024;
+const BATCH_ENTRIES: usize = 4 * 1024;
+const ENTRIES_PER_READ: usize = 1024;
 /// Pause between batches, unless a query is waiting. Each batch wakes several threads, whereas extra entries in a batch
 /// are cheap.
-const REST: Duration = Duration::from_millis(50);
+const MIN_PAUSE: Duration = Duration::from_millis(50);
 /// While the log is busy, the indexer uses smaller batches and pauses for `BUSY_PAUSE_FACTOR` times each batch's
 /// duration. It catches up when the load drops or a query arrives.
-const BUSY_BATCH: usize = 1024;
-const BUSY_REST: u32 = 100;
+const BUSY_BATCH_ENTRIES: usize = 1024;
+const BUSY_PAUSE_FACTOR: u32 = 100;
 /// Caps the pause, because a batch may have been slowed by a disk stall rather than by load.
-const REST_MAX: Duration = Duration::from_secs(3);
+const MAX_PAUSE: Duration = Duration::from_secs(3);
 /// The store is flushed after this time or after `FLUSH_ENTRIES` entries, whichever comes first.
 const FLUSH_AFTER: Duration = Duration::from_millis(500);
 const FLUSH_ENTRIES: u64 = 10_000;
 /// Delay before retrying a read of unavailable entries.
-const RETRY: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// How long a query waits for the index to catch up.
-const PATIENCE: Duration = Duration::from_secs(2);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A blocking function that opens an index store in a directory.
 pub type OpenStore = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send + Sync>;
@@ -66,7 +66,7 @@ pub type OpenStore = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send
 pub fn sled_opener() -> OpenStore {
     Arc::new(|folder| {
         let store = SledStore::open(folder)?;
-        if let Err(error) = store.checkpoint().and_then(|_| state_store::indexed(&store)) {
+        if let Err(error) = store.checkpoint().and_then(|_| state_store::indexed_count(&store)) {
             drop(store);
             let aside = move_aside(folder)?;
             tracing::error!(%error, aside = %aside.display(), "the index store is damaged; it was moved aside and is being rebuilt");
@@ -79,12 +79,12 @@ pub fn sled_opener() -> OpenStore {
 /// The index of one replica.
 pub(crate) struct Index {
     folder: PathBuf,
-    open: OpenStore,
+    open_store: OpenStore,
     store: Mutex<Option<Arc<dyn StateStore>>>,
     /// Number of indexed entries, or `None` while the store is being opened.
     indexed: watch::Sender<Option<u64>>,
     /// Wakes the indexer when a query needs the newest entries.
-    wanted: Notify,
+    query_waiting: Notify,
 }
 
 /// Tracks the writes since the last flush.
@@ -94,13 +94,13 @@ struct Unflushed {
 }
 
 impl Index {
-    pub(crate) fn new(folder: PathBuf, open: OpenStore) -> Self {
+    pub(crate) fn new(folder: PathBuf, open_store: OpenStore) -> Self {
         Index {
             folder,
-            open,
+            open_store,
             store: Mutex::default(),
             indexed: watch::channel(None).0,
-            wanted: Notify::new(),
+            query_waiting: Notify::new(),
         }
     }
 
@@ -126,10 +126,10 @@ impl Index {
     /// mismatch between the replayed log and the store's checkpoint.
     pub(crate) async fn run(self: Arc<Self>, fetcher: Fetcher, stop: CancellationToken) -> io::Result<()> {
         let replica = Arc::clone(&fetcher.replica);
-        let noted = self.open(&replica).await?;
+        let checkpoint = self.open(&replica).await?;
         let compare = async {
-            match noted {
-                Some(noted) => check_replay(Arc::clone(&replica), noted, stop.clone()).await,
+            match checkpoint {
+                Some(checkpoint) => check_replay(Arc::clone(&replica), checkpoint, stop.clone()).await,
                 None => Ok(()),
             }
         };
@@ -138,11 +138,11 @@ impl Index {
     }
 
     async fn open(&self, replica: &Replica) -> io::Result<Option<Checkpoint>> {
-        let (open, folder) = (Arc::clone(&self.open), self.folder.clone());
+        let (open, folder) = (Arc::clone(&self.open_store), self.folder.clone());
         let opening = move || {
             let store = open(&folder)?;
             let checkpoint = store.checkpoint()?;
-            let indexed = state_store::indexed(&*store)?;
+            let indexed = state_store::indexed_count(&*store)?;
             Ok((store, checkpoint, indexed))
         };
         let since = Instant::now();
@@ -174,51 +174,60 @@ impl Index {
         let mut posting_lists = PostingLists::default();
         let mut unflushed: Option<Unflushed> = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
-        let mut asked = false;
+        let mut query_waiting = false;
         loop {
             let behind = self.indexed() < replica.ledger.checkpoint().log_size;
-            let retry_at = behind.then(|| Instant::now() + RETRY);
+            let retry_at = behind.then(|| Instant::now() + RETRY_DELAY);
             let flush_at = unflushed.as_ref().map(|unflushed| unflushed.since + FLUSH_AFTER);
             tokio::select! {
                 changed = applied.changed() => if changed.is_err() { break },
                 () = sleep_until(flush_at) => {}
                 () = sleep_until(retry_at) => {}
-                () = std::future::ready(()), if asked && behind => {}
+                () = std::future::ready(()), if query_waiting && behind => {}
                 () = stop.cancelled() => break,
             }
-            let begun = Instant::now();
+            let started = Instant::now();
             let head = replica.ledger.checkpoint();
             // Also yield to bundle downloads: the replica cannot serve its whole log until they finish.
             let fetching = !replica.decision_log.bundles.missing(1).is_empty();
-            let busy = (load.busy(head.log_size) || fetching) && !asked;
-            let most = if busy { BUSY_BATCH } else { BATCH };
+            let busy = (load.busy(head.log_size) || fetching) && !query_waiting;
+            let max_entries = if busy { BUSY_BATCH_ENTRIES } else { BATCH_ENTRIES };
             // Skipped while the store is ahead of the log replay.
             while self.indexed() <= head.log_size {
                 let from = self.indexed();
-                let (kept, written) = self.step(fetcher, stop, posting_lists, head, most).await?;
-                posting_lists = kept;
+                let (updated_lists, written) = self
+                    .index_batch(fetcher, stop, posting_lists, head, max_entries)
+                    .await?;
+                posting_lists = updated_lists;
                 let Some(checkpoint) = written else { break };
-                let sum = unflushed.get_or_insert_with(|| Unflushed {
+                let pending = unflushed.get_or_insert_with(|| Unflushed {
                     since: Instant::now(),
                     entries: 0,
                 });
-                sum.entries += self.indexed() - from;
+                pending.entries += self.indexed() - from;
                 // Flush during a rebuild too, so that it can resume after a restart.
-                if unflushed.take_if(|sum| sum.entries >= FLUSH_ENTRIES).is_some() {
+                if unflushed.take_if(|pending| pending.entries >= FLUSH_ENTRIES).is_some() {
                     self.flush(replica).await?;
                 }
                 if checkpoint.is_some() || busy {
                     break;
                 }
             }
-            if unflushed.take_if(|sum| sum.since.elapsed() >= FLUSH_AFTER).is_some() {
+            if unflushed
+                .take_if(|pending| pending.since.elapsed() >= FLUSH_AFTER)
+                .is_some()
+            {
                 self.flush(replica).await?;
             }
             // Commits do not wait for the index, so throttle indexing to leave them the resources.
-            let rest = if busy { begun.elapsed() * BUSY_REST } else { REST };
+            let pause = if busy {
+                started.elapsed() * BUSY_PAUSE_FACTOR
+            } else {
+                MIN_PAUSE
+            };
             tokio::select! {
-                () = tokio::time::sleep(rest.clamp(REST, REST_MAX)) => asked = false,
-                () = self.wanted.notified() => asked = true,
+                () = tokio::time::sleep(pause.clamp(MIN_PAUSE, MAX_PAUSE)) => query_waiting = false,
+                () = self.query_waiting.notified() => query_waiting = true,
                 () = stop.cancelled() => break,
             }
         }
@@ -236,49 +245,46 @@ impl Index {
     async fn flush(&self, replica: &Replica) -> io::Result<()> {
         if let Some(store) = self.store() {
             let flushed = replica.blocking.run(move || store.flush()).await;
-            self.noted(flushed)?;
+            self.check_write(flushed)?;
         }
         Ok(())
     }
 
     /// Adds the directory and a remedy to a write error. If the store itself appears damaged, marks it for a rebuild at
     /// the next startup, so that the failure does not repeat forever.
-    fn noted<T>(&self, result: io::Result<T>) -> io::Result<T> {
+    fn check_write<T>(&self, result: io::Result<T>) -> io::Result<T> {
         use io::ErrorKind::{PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
         result.map_err(|error| {
-            let what_next = match error.kind() {
+            let advice = match error.kind() {
                 StorageFull | QuotaExceeded | ReadOnlyFilesystem | PermissionDenied => remedy(&error),
                 _ => {
                     mark_damaged(&self.folder);
                     "restart the node to rebuild the index from the decision log"
                 }
             };
-            let text = format!(
-                "cannot write the index in {}: {error}; {what_next}",
-                self.folder.display()
-            );
+            let text = format!("cannot write the index in {}: {error}; {advice}", self.folder.display());
             io::Error::new(error.kind(), text)
         })
     }
 
     /// Indexes one batch of entries, and stores a checkpoint if the batch reaches `head`. The outer `Option` is `None`
     /// if the node is stopping or the entries are unavailable.
-    async fn step(
+    async fn index_batch(
         &self,
         fetcher: &Fetcher,
         stop: &CancellationToken,
         mut posting_lists: PostingLists,
         head: Checkpoint,
-        most: usize,
+        max_entries: usize,
     ) -> io::Result<(PostingLists, Option<Option<Checkpoint>>)> {
         let from = self.indexed();
         let mut entries: Vec<(u64, Bytes)> = Vec::new();
         let mut next = from;
-        while next < head.log_size && entries.len() < most {
+        while next < head.log_size && entries.len() < max_entries {
             let want = usize::try_from(head.log_size - next)
-                .unwrap_or(READ)
-                .min(READ)
-                .min(most);
+                .unwrap_or(ENTRIES_PER_READ)
+                .min(ENTRIES_PER_READ)
+                .min(max_entries);
             let read = tokio::select! {
                 read = read_entries(fetcher, next, want) => read,
                 () = stop.cancelled() => return Ok((posting_lists, None)),
@@ -306,26 +312,31 @@ impl Index {
             Ok(posting_lists)
         };
         let written = fetcher.replica.blocking.run(writing).await;
-        let posting_lists = self.noted(written)?;
+        let posting_lists = self.check_write(written)?;
         self.indexed.send_replace(Some(next));
         Ok((posting_lists, Some(checkpoint)))
     }
 
     /// Returns the numbers of all entries about an inspection, in ascending order.
-    pub(crate) async fn course(&self, replica: &Replica, inspection: InspectionNo) -> Result<Vec<u64>, ReadError> {
-        let store = self.current(replica).await?;
-        let look = move || by_inspection::entries(&store.get(&inspection_key(inspection.0))?.unwrap_or_default());
-        let entries = replica.blocking.run(look).await;
+    pub(crate) async fn inspection_entries(
+        &self,
+        replica: &Replica,
+        inspection: InspectionNo,
+    ) -> Result<Vec<u64>, ReadError> {
+        let store = self.caught_up_store(replica).await?;
+        let query =
+            move || by_inspection::decode_postings(&store.get(&inspection_key(inspection.0))?.unwrap_or_default());
+        let entries = replica.blocking.run(query).await;
         entries.map_err(|error| ReadError::Storage(error.to_string()))
     }
 
     /// Waits until the index covers the current view, then returns the store.
-    pub(crate) async fn current(&self, replica: &Replica) -> Result<Arc<dyn StateStore>, ReadError> {
+    pub(crate) async fn caught_up_store(&self, replica: &Replica) -> Result<Arc<dyn StateStore>, ReadError> {
         let size = replica.ledger.checkpoint().log_size;
         let mut indexed = self.indexed.subscribe();
-        self.wanted.notify_one();
+        self.query_waiting.notify_one();
         let reached = indexed.wait_for(|indexed| indexed.is_some_and(|indexed| indexed >= size));
-        match timeout(PATIENCE, reached).await {
+        match timeout(CATCH_UP_TIMEOUT, reached).await {
             Ok(Ok(_)) => self.store().ok_or(ReadError::Stopped),
             Ok(Err(_)) => Err(ReadError::Stopped),
             Err(_) => Err(ReadError::IndexBehind {

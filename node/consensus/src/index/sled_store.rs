@@ -9,17 +9,17 @@ use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::index::state_store::{CHECKPOINT, INDEXED, StateBatch, StateStore};
+use crate::index::state_store::{CHECKPOINT_KEY, INDEXED_COUNT_KEY, StateBatch, StateStore};
 use crate::state::checkpoint::Checkpoint;
 
 /// The schema version. Each version uses its own tree, which is populated from the decision log.
 const FORMAT: u32 = 2;
 /// A tree's name is this prefix followed by the schema version.
-const TREE: &str = "state-";
+const TREE_PREFIX: &str = "state-";
 /// Configured page cache size. sled's actual memory use is many times higher.
-const CACHE: u64 = 8 << 20;
+const CACHE_BYTES: u64 = 8 << 20;
 /// How long opening waits for a store that is in use.
-const LOCKED: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An open sled database and the tree of the current schema version.
 #[derive(Debug)]
@@ -34,8 +34,8 @@ impl SledStore {
     ///
     /// Other failures, such as a full disk or a locked store, are returned, because a rebuild would not fix them.
     pub(crate) fn open(folder: &Path) -> io::Result<Self> {
-        let note = note(folder);
-        if note.exists() {
+        let marker = rebuild_marker(folder);
+        if marker.exists() {
             if folder.exists() {
                 let aside = move_aside(folder)?;
                 tracing::error!(
@@ -45,18 +45,18 @@ impl SledStore {
                      decision log"
                 );
             }
-            std::fs::remove_file(&note)?;
+            std::fs::remove_file(&marker)?;
         }
-        let until = Instant::now() + LOCKED;
+        let until = Instant::now() + LOCK_TIMEOUT;
         let opened = loop {
             match Self::try_open(folder) {
-                Err(Failure::Locked(_)) if Instant::now() < until => std::thread::sleep(LOCKED / 50),
+                Err(OpenFailure::Locked(_)) if Instant::now() < until => std::thread::sleep(LOCK_TIMEOUT / 50),
                 opened => break opened,
             }
         };
         match opened {
             Ok(store) => Ok(store),
-            Err(Failure::Damaged(error)) => {
+            Err(OpenFailure::Damaged(error)) => {
                 let aside = move_aside(folder)?;
                 tracing::error!(
                     folder = %folder.display(),
@@ -64,42 +64,44 @@ impl SledStore {
                     %error,
                     "the index store cannot be opened; it was moved aside and is being rebuilt from the decision log"
                 );
-                Self::try_open(folder).map_err(Failure::into_error)
+                Self::try_open(folder).map_err(OpenFailure::into_error)
             }
             Err(failure) => Err(failure.into_error()),
         }
     }
 
-    fn try_open(folder: &Path) -> Result<Self, Failure> {
+    fn try_open(folder: &Path) -> Result<Self, OpenFailure> {
         let config = sled::Config::new()
             .path(folder)
-            .cache_capacity(CACHE)
+            .cache_capacity(CACHE_BYTES)
             .flush_every_ms(None);
         // sled asserts in its recovery code; damage must not take the node down.
         let opened = std::panic::catch_unwind(AssertUnwindSafe(|| {
             let db = config.open()?;
-            let tree = db.open_tree(format!("{TREE}{FORMAT}"))?;
-            drop_older(&db)?;
+            let tree = db.open_tree(format!("{TREE_PREFIX}{FORMAT}"))?;
+            drop_older_trees(&db)?;
             // Read the checkpoint now, to detect a damaged page early.
-            tree.get(CHECKPOINT)?;
+            tree.get(CHECKPOINT_KEY)?;
             Ok::<_, sled::Error>((db, tree))
         }));
         let (db, tree) = opened
-            .map_err(|_| Failure::Damaged(io::Error::other("sled panicked during recovery")))?
-            .map_err(Failure::of)?;
-        let file = File::open(folder.join("db")).map_err(Failure::Machine)?;
+            .map_err(|_| OpenFailure::Damaged(io::Error::other("sled panicked during recovery")))?
+            .map_err(OpenFailure::classify)?;
+        let file = File::open(folder.join("db")).map_err(OpenFailure::Io)?;
         // sled does not sync the directory after creating its files.
         File::open(folder)
             .and_then(|folder| folder.sync_all())
-            .map_err(Failure::Machine)?;
+            .map_err(OpenFailure::Io)?;
         Ok(SledStore { db, tree, file })
     }
 }
 
 /// Drops the trees of older schema versions.
-fn drop_older(db: &sled::Db) -> sled::Result<()> {
+fn drop_older_trees(db: &sled::Db) -> sled::Result<()> {
     for name in db.tree_names() {
-        let version = std::str::from_utf8(&name).ok().and_then(|name| name.strip_prefix(TREE));
+        let version = std::str::from_utf8(&name)
+            .ok()
+            .and_then(|name| name.strip_prefix(TREE_PREFIX));
         if version
             .and_then(|version| version.parse().ok())
             .is_some_and(|version: u32| version < FORMAT)
@@ -110,36 +112,38 @@ fn drop_older(db: &sled::Db) -> sled::Result<()> {
     Ok(())
 }
 
-enum Failure {
+enum OpenFailure {
     /// The store's content is corrupt.
     Damaged(io::Error),
     /// The store is open in another process, or is still being closed by this process.
     Locked(io::Error),
     /// A file system error.
-    Machine(io::Error),
+    Io(io::Error),
 }
 
-impl Failure {
-    fn of(error: sled::Error) -> Self {
+impl OpenFailure {
+    fn classify(error: sled::Error) -> Self {
         match error {
-            sled::Error::Io(error) if error.to_string().contains("could not acquire lock") => Failure::Locked(error),
+            sled::Error::Io(error) if error.to_string().contains("could not acquire lock") => {
+                OpenFailure::Locked(error)
+            }
             // An I/O error without an OS code comes from sled itself and indicates corrupt data.
             sled::Error::Io(error) if error.raw_os_error().is_some() && error.kind() != io::ErrorKind::IsADirectory => {
-                Failure::Machine(error)
+                OpenFailure::Io(error)
             }
-            other => Failure::Damaged(self::error(other)),
+            other => OpenFailure::Damaged(self::to_io_error(other)),
         }
     }
 
     fn into_error(self) -> io::Error {
         match self {
-            Failure::Damaged(error) | Failure::Locked(error) | Failure::Machine(error) => error,
+            OpenFailure::Damaged(error) | OpenFailure::Locked(error) | OpenFailure::Io(error) => error,
         }
     }
 }
 
 /// Returns the path of the marker file that requests a rebuild, next to the store's directory.
-fn note(folder: &Path) -> PathBuf {
+fn rebuild_marker(folder: &Path) -> PathBuf {
     let mut name = folder.as_os_str().to_owned();
     name.push(".rebuild");
     PathBuf::from(name)
@@ -147,9 +151,9 @@ fn note(folder: &Path) -> PathBuf {
 
 /// Marks the store to be moved aside and rebuilt at the next startup.
 pub(crate) fn mark_damaged(folder: &Path) {
-    let note = note(folder);
-    if let Err(error) = File::create(&note).and_then(|file| file.sync_all()) {
-        tracing::warn!(%error, note = %note.display(), "the next start will try the same index store again");
+    let marker = rebuild_marker(folder);
+    if let Err(error) = File::create(&marker).and_then(|file| file.sync_all()) {
+        tracing::warn!(%error, note = %marker.display(), "the next start will try the same index store again");
     }
 }
 
@@ -170,8 +174,8 @@ pub(crate) fn move_aside(folder: &Path) -> io::Result<PathBuf> {
 impl StateStore for SledStore {
     fn checkpoint(&self) -> io::Result<Option<Checkpoint>> {
         self.tree
-            .get(CHECKPOINT)
-            .map_err(error)?
+            .get(CHECKPOINT_KEY)
+            .map_err(to_io_error)?
             .map(|bytes| Checkpoint::decode(&bytes))
             .transpose()
     }
@@ -183,31 +187,31 @@ impl StateStore for SledStore {
             changes.insert(key, value);
         }
         if let Some(checkpoint) = batch.checkpoint {
-            changes.insert(CHECKPOINT, checkpoint.encode());
+            changes.insert(CHECKPOINT_KEY, checkpoint.encode());
         }
-        self.tree.apply_batch(changes).map_err(error)?;
+        self.tree.apply_batch(changes).map_err(to_io_error)?;
         // Each change leaves a stale page copy, and sled reclaims a few of them periodically, based on the number of
         // calls. A batch counts as one call, so without these dummy reads, batches of thousands of changes use
         // gigabytes of memory.
         for _ in 0..count {
-            self.tree.get(INDEXED).map_err(error)?;
+            self.tree.get(INDEXED_COUNT_KEY).map_err(to_io_error)?;
         }
         Ok(())
     }
 
     fn flush(&self) -> io::Result<()> {
-        self.tree.flush().map_err(error)?;
+        self.tree.flush().map_err(to_io_error)?;
         self.file.sync_data()
     }
 
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.tree.get(key).map_err(error)?.map(|value| value.to_vec()))
+        Ok(self.tree.get(key).map_err(to_io_error)?.map(|value| value.to_vec()))
     }
 
     fn keys(&self, prefix: &[u8], from: &[u8], max: usize) -> io::Result<Vec<Vec<u8>>> {
         let mut keys = Vec::new();
         for item in self.tree.range(from..) {
-            let (key, _) = item.map_err(error)?;
+            let (key, _) = item.map_err(to_io_error)?;
             if !key.starts_with(prefix) || keys.len() == max {
                 break;
             }
@@ -218,7 +222,7 @@ impl StateStore for SledStore {
 
     fn last(&self, prefix: &[u8], end: &[u8]) -> io::Result<Option<Vec<u8>>> {
         match self.tree.range(prefix..end).next_back() {
-            Some(item) => Ok(Some(item.map_err(error)?.0.to_vec())),
+            Some(item) => Ok(Some(item.map_err(to_io_error)?.0.to_vec())),
             None => Ok(None),
         }
     }
@@ -228,7 +232,7 @@ impl StateStore for SledStore {
     }
 }
 
-fn error(error: sled::Error) -> io::Error {
+fn to_io_error(error: sled::Error) -> io::Error {
     match error {
         sled::Error::Io(error) => error,
         other => io::Error::other(other.to_string()),
@@ -241,15 +245,15 @@ mod tests {
     use portcullis_domain::id::Digest;
 
     use super::*;
-    use crate::index::state_store::{container_prefix, inspection_key, number_at_end, numbered};
+    use crate::index::state_store::{container_prefix, inspection_key, number_at_end, numbered_key};
 
     fn batch() -> StateBatch {
         let prefix = || container_prefix(&EquipmentId::new("MSKU1234565").unwrap());
         StateBatch {
             puts: vec![
                 (inspection_key(7), vec![0, 2]),
-                (numbered(prefix(), 8), Vec::new()),
-                (numbered(prefix(), 7), Vec::new()),
+                (numbered_key(prefix(), 8), Vec::new()),
+                (numbered_key(prefix(), 7), Vec::new()),
             ],
             checkpoint: Some(Checkpoint {
                 raft_index: 9,
@@ -260,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn values_and_keys_in_order_are_found_after_a_restart() {
+    fn lookups_and_range_scans_work_after_reopening() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
@@ -274,14 +278,14 @@ mod tests {
         assert_eq!(store.get(&inspection_key(9)).unwrap(), None);
         let prefix = |container| container_prefix(&EquipmentId::new(container).unwrap());
         let numbers = |prefix: Vec<u8>, from| -> Vec<u64> {
-            let keys = store.keys(&prefix, &numbered(prefix.clone(), from), 10).unwrap();
+            let keys = store.keys(&prefix, &numbered_key(prefix.clone(), from), 10).unwrap();
             keys.iter().map(|key| number_at_end(key).unwrap()).collect()
         };
         assert_eq!(numbers(prefix("MSKU1234565"), 0), [7, 8]);
         assert_eq!(numbers(prefix("MSKU1234565"), 8), [8]);
         assert_eq!(numbers(prefix("MSKU123456"), 0), [0; 0]);
         let last = |prefix: Vec<u8>, end| {
-            let key = store.last(&prefix, &numbered(prefix.clone(), end)).unwrap();
+            let key = store.last(&prefix, &numbered_key(prefix.clone(), end)).unwrap();
             key.map(|key| number_at_end(&key).unwrap())
         };
         assert_eq!(last(prefix("MSKU1234565"), 9), Some(8));
@@ -290,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn what_older_versions_had_in_the_store_is_dropped_and_nothing_else() {
+    fn open_drops_only_trees_of_older_versions() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
@@ -313,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_does_not_open_is_moved_aside() {
+    fn damaged_store_is_moved_aside() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
@@ -329,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_failed_while_it_was_used_is_moved_aside_at_the_next_start() {
+    fn store_marked_as_damaged_is_moved_aside_on_open() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
@@ -347,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_is_in_use_for_a_moment_is_waited_for_and_kept() {
+    fn open_waits_for_a_briefly_locked_store() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();

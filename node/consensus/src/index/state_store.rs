@@ -48,15 +48,15 @@ pub trait StateStore: fmt::Debug + Send + Sync + 'static {
     fn disk_bytes(&self) -> u64;
 }
 
-pub(crate) const CHECKPOINT: &[u8] = b"c";
-pub(crate) const INDEXED: &[u8] = b"n";
-pub(crate) const INSPECTIONS: &[u8] = b"i";
-pub(crate) const TIMES: &[u8] = b"t";
-const CONTAINER: u8 = b'k';
+pub(crate) const CHECKPOINT_KEY: &[u8] = b"c";
+pub(crate) const INDEXED_COUNT_KEY: &[u8] = b"n";
+pub(crate) const INSPECTION_PREFIX: &[u8] = b"i";
+pub(crate) const TIME_PREFIX: &[u8] = b"t";
+const CONTAINER_TAG: u8 = b'k';
 
 /// Returns the key of an inspection's posting list.
 pub(crate) fn inspection_key(inspection: u64) -> Vec<u8> {
-    let mut key = INSPECTIONS.to_vec();
+    let mut key = INSPECTION_PREFIX.to_vec();
     key.put_u64(inspection);
     key
 }
@@ -66,7 +66,7 @@ pub(crate) fn inspection_key(inspection: u64) -> Vec<u8> {
 pub(crate) fn container_prefix(container: &EquipmentId) -> Vec<u8> {
     let text = container.as_str();
     let mut key = Vec::with_capacity(text.len() + 10);
-    key.put_u8(CONTAINER);
+    key.put_u8(CONTAINER_TAG);
     key.put_slice(text.as_bytes());
     key.put_u8(0);
     key
@@ -74,13 +74,13 @@ pub(crate) fn container_prefix(container: &EquipmentId) -> Vec<u8> {
 
 /// Returns a timestamp's key prefix, to be followed by an entry number.
 pub(crate) fn time_prefix(at: Timestamp) -> Vec<u8> {
-    let mut key = TIMES.to_vec();
+    let mut key = TIME_PREFIX.to_vec();
     key.put_u64(at.0);
     key
 }
 
 /// Builds a key by appending `number` to `prefix`.
-pub(crate) fn numbered(mut prefix: Vec<u8>, number: u64) -> Vec<u8> {
+pub(crate) fn numbered_key(mut prefix: Vec<u8>, number: u64) -> Vec<u8> {
     prefix.put_u64(number);
     prefix
 }
@@ -93,6 +93,8 @@ pub(crate) fn number_at_end(key: &[u8]) -> io::Result<u64> {
 }
 
 /// Returns the number of entries that `store` has indexed.
-pub(crate) fn indexed(store: &dyn StateStore) -> io::Result<u64> {
-    store.get(INDEXED)?.map_or(Ok(0), |value| number_at_end(&value))
+pub(crate) fn indexed_count(store: &dyn StateStore) -> io::Result<u64> {
+    store
+        .get(INDEXED_COUNT_KEY)?
+        .map_or(Ok(0), |value| number_at_end(&value))
 }

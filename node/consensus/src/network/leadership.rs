@@ -21,7 +21,7 @@ pub struct Leadership {
 pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) -> Option<String> {
     let mut metrics = raft.server_metrics();
     loop {
-        let now = {
+        let latest = {
             let metrics = metrics.borrow_watched();
             Leadership {
                 leader: metrics.current_leader,
@@ -29,9 +29,9 @@ pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) ->
             }
         };
         leadership.send_if_modified(|current| {
-            let new = *current != now;
-            *current = now;
-            new
+            let changed = *current != latest;
+            *current = latest;
+            changed
         });
         if metrics.changed().await.is_err() {
             break;

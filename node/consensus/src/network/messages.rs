@@ -30,7 +30,7 @@ impl WireError {
     }
 }
 
-pub(crate) fn put_log_id(id: &LogId) -> pb::RaftLogId {
+pub(crate) fn encode_log_id(id: &LogId) -> pb::RaftLogId {
     pb::RaftLogId {
         term: id.leader_id.term,
         node: id.leader_id.node_id,
@@ -38,19 +38,19 @@ pub(crate) fn put_log_id(id: &LogId) -> pb::RaftLogId {
     }
 }
 
-pub(crate) fn get_log_id(id: &pb::RaftLogId) -> LogId {
+pub(crate) fn decode_log_id(id: &pb::RaftLogId) -> LogId {
     log_id(id.term, id.node, id.index)
 }
 
-fn put_last(id: Option<&LogId>) -> Option<pb::RaftLogId> {
-    id.map(put_log_id)
+fn encode_optional_log_id(id: Option<&LogId>) -> Option<pb::RaftLogId> {
+    id.map(encode_log_id)
 }
 
-fn get_last(id: Option<&pb::RaftLogId>) -> Option<LogId> {
-    id.map(get_log_id)
+fn decode_optional_log_id(id: Option<&pb::RaftLogId>) -> Option<LogId> {
+    id.map(decode_log_id)
 }
 
-pub(crate) fn put_vote(vote: &Vote) -> pb::RaftVote {
+pub(crate) fn encode_vote(vote: &Vote) -> pb::RaftVote {
     pb::RaftVote {
         term: vote.leader_id.term,
         node: vote.leader_id.node_id,
@@ -58,7 +58,7 @@ pub(crate) fn put_vote(vote: &Vote) -> pb::RaftVote {
     }
 }
 
-pub(crate) fn get_vote(message: &'static str, vote: Option<&pb::RaftVote>) -> Result<Vote, WireError> {
+pub(crate) fn decode_vote(message: &'static str, vote: Option<&pb::RaftVote>) -> Result<Vote, WireError> {
     let vote = vote.ok_or(WireError::missing(message, "vote"))?;
     Ok(Vote {
         leader_id: LeaderOf {
@@ -69,155 +69,155 @@ pub(crate) fn get_vote(message: &'static str, vote: Option<&pb::RaftVote>) -> Re
     })
 }
 
-pub(crate) fn put_append(request: &AppendEntriesRequest<TypeConfig>) -> pb::AppendRequest {
+pub(crate) fn encode_append_request(request: &AppendEntriesRequest<TypeConfig>) -> pb::AppendRequest {
     let entries = request.entries.iter().map(|entry| {
-        let record = Record::of(&entry.payload);
+        let record = Record::from_payload(&entry.payload);
         pb::RaftEntry {
-            id: Some(put_log_id(&entry.log_id())),
+            id: Some(encode_log_id(&entry.log_id())),
             kind: u32::from(record.kind),
             body: record.body,
         }
     });
     pb::AppendRequest {
-        vote: Some(put_vote(&request.vote)),
-        prev: put_last(request.prev_log_id.as_ref()),
+        vote: Some(encode_vote(&request.vote)),
+        prev: encode_optional_log_id(request.prev_log_id.as_ref()),
         entries: entries.collect(),
-        leader_commit: put_last(request.leader_commit.as_ref()),
+        leader_commit: encode_optional_log_id(request.leader_commit.as_ref()),
     }
 }
 
-pub(crate) fn get_append(request: pb::AppendRequest) -> Result<AppendEntriesRequest<TypeConfig>, WireError> {
+pub(crate) fn decode_append_request(request: pb::AppendRequest) -> Result<AppendEntriesRequest<TypeConfig>, WireError> {
     const MESSAGE: &str = "AppendRequest";
-    let vote = get_vote(MESSAGE, request.vote.as_ref())?;
+    let vote = decode_vote(MESSAGE, request.vote.as_ref())?;
     let entries = request
         .entries
         .into_iter()
         .map(|entry| {
             let id = entry.id.as_ref().ok_or(WireError::missing(MESSAGE, "entries.id"))?;
-            let bad = |why: String| WireError {
+            let invalid_kind = |why: String| WireError {
                 message: MESSAGE,
                 field: "entries.kind",
                 why,
             };
-            let kind = u8::try_from(entry.kind).map_err(|_| bad(format!("{} is unknown", entry.kind)))?;
+            let kind = u8::try_from(entry.kind).map_err(|_| invalid_kind(format!("{} is unknown", entry.kind)))?;
             let record = Record {
                 group: GROUP,
                 kind,
                 body: entry.body,
             };
-            let payload = record.payload().map_err(|error| bad(error.to_string()))?;
-            Ok(Entry::new(get_log_id(id), payload))
+            let payload = record.payload().map_err(|error| invalid_kind(error.to_string()))?;
+            Ok(Entry::new(decode_log_id(id), payload))
         })
         .collect::<Result<_, WireError>>()?;
     Ok(AppendEntriesRequest {
         vote,
-        prev_log_id: get_last(request.prev.as_ref()),
+        prev_log_id: decode_optional_log_id(request.prev.as_ref()),
         entries,
-        leader_commit: get_last(request.leader_commit.as_ref()),
+        leader_commit: decode_optional_log_id(request.leader_commit.as_ref()),
     })
 }
 
-pub(crate) fn put_appended(result: &AppendResult<TypeConfig>) -> pb::AppendResponse {
+pub(crate) fn encode_append_response(result: &AppendResult<TypeConfig>) -> pb::AppendResponse {
     use pb::append_response::{Matched, Result};
     let result = match result {
         Ok(matched) => Result::Matched(Matched {
-            id: put_last(matched.as_ref()),
+            id: encode_optional_log_id(matched.as_ref()),
         }),
-        Err(AppendError::Conflict { log_id: id, .. }) => Result::Conflict(put_log_id(id)),
-        Err(AppendError::HigherVote(vote)) => Result::HigherVote(put_vote(vote)),
+        Err(AppendError::Conflict { log_id: id, .. }) => Result::Conflict(encode_log_id(id)),
+        Err(AppendError::HigherVote(vote)) => Result::HigherVote(encode_vote(vote)),
     };
     pb::AppendResponse { result: Some(result) }
 }
 
-pub(crate) fn get_appended(response: &pb::AppendResponse) -> Result<AppendResult<TypeConfig>, WireError> {
+pub(crate) fn decode_append_response(response: &pb::AppendResponse) -> Result<AppendResult<TypeConfig>, WireError> {
     use pb::append_response::Result;
     const MESSAGE: &str = "AppendResponse";
     match &response.result {
-        Some(Result::Matched(matched)) => Ok(Ok(get_last(matched.id.as_ref()))),
+        Some(Result::Matched(matched)) => Ok(Ok(decode_optional_log_id(matched.id.as_ref()))),
         Some(Result::Conflict(id)) => Ok(Err(AppendError::Conflict {
-            log_id: get_log_id(id),
+            log_id: decode_log_id(id),
             hint: None,
         })),
-        Some(Result::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(get_vote(MESSAGE, Some(vote))?))),
+        Some(Result::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(decode_vote(MESSAGE, Some(vote))?))),
         None => Err(WireError::missing(MESSAGE, "result")),
     }
 }
 
-pub(crate) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> pb::VoteRequest {
+pub(crate) fn encode_vote_request(request: &VoteRequest<TypeConfig>) -> pb::VoteRequest {
     pb::VoteRequest {
-        vote: Some(put_vote(&request.vote)),
-        last: put_last(request.last_log_id.as_ref()),
+        vote: Some(encode_vote(&request.vote)),
+        last: encode_optional_log_id(request.last_log_id.as_ref()),
         leadership_transfer: request.leadership_transfer_from.is_some(),
-        transfer_from: request.leadership_transfer_from.as_ref().map(put_vote),
+        transfer_from: request.leadership_transfer_from.as_ref().map(encode_vote),
     }
 }
 
-pub(crate) fn get_vote_request(request: &pb::VoteRequest) -> Result<VoteRequest<TypeConfig>, WireError> {
+pub(crate) fn decode_vote_request(request: &pb::VoteRequest) -> Result<VoteRequest<TypeConfig>, WireError> {
     // A candidate running 0.4.0 omits `transfer_from`, so this is treated as an ordinary election. The candidate still
     // wins, because the leader's transfer request ends the lease on every voter.
     let from = request
         .transfer_from
         .as_ref()
-        .map(|from| get_vote("VoteRequest", Some(from)));
+        .map(|from| decode_vote("VoteRequest", Some(from)));
     Ok(VoteRequest {
-        vote: get_vote("VoteRequest", request.vote.as_ref())?,
-        last_log_id: get_last(request.last.as_ref()),
+        vote: decode_vote("VoteRequest", request.vote.as_ref())?,
+        last_log_id: decode_optional_log_id(request.last.as_ref()),
         leadership_transfer_from: from.transpose()?,
     })
 }
 
-pub(crate) fn put_vote_response(response: &VoteResponse<TypeConfig>) -> pb::VoteResponse {
+pub(crate) fn encode_vote_response(response: &VoteResponse<TypeConfig>) -> pb::VoteResponse {
     pb::VoteResponse {
-        vote: Some(put_vote(&response.vote)),
+        vote: Some(encode_vote(&response.vote)),
         granted: response.vote_granted,
-        last: put_last(response.last_log_id.as_ref()),
+        last: encode_optional_log_id(response.last_log_id.as_ref()),
     }
 }
 
-pub(crate) fn get_vote_response(response: &pb::VoteResponse) -> Result<VoteResponse<TypeConfig>, WireError> {
+pub(crate) fn decode_vote_response(response: &pb::VoteResponse) -> Result<VoteResponse<TypeConfig>, WireError> {
     Ok(VoteResponse {
-        vote: get_vote("VoteResponse", response.vote.as_ref())?,
+        vote: decode_vote("VoteResponse", response.vote.as_ref())?,
         vote_granted: response.granted,
-        last_log_id: get_last(response.last.as_ref()),
+        last_log_id: decode_optional_log_id(response.last.as_ref()),
     })
 }
 
-pub(crate) fn put_transfer(request: &TransferLeaderRequest<TypeConfig>) -> pb::TransferLeaderRequest {
+pub(crate) fn encode_transfer_request(request: &TransferLeaderRequest<TypeConfig>) -> pb::TransferLeaderRequest {
     pb::TransferLeaderRequest {
-        from: Some(put_vote(request.from_leader())),
+        from: Some(encode_vote(request.from_leader())),
         to: *request.to_node_id(),
-        last: put_last(request.last_log_id()),
+        last: encode_optional_log_id(request.last_log_id()),
     }
 }
 
-pub(crate) fn get_transfer(
+pub(crate) fn decode_transfer_request(
     request: &pb::TransferLeaderRequest,
 ) -> Result<TransferLeaderRequest<TypeConfig>, WireError> {
-    let from = get_vote("TransferLeaderRequest", request.from.as_ref())?;
+    let from = decode_vote("TransferLeaderRequest", request.from.as_ref())?;
     Ok(TransferLeaderRequest::new(
         from,
         request.to,
-        get_last(request.last.as_ref()),
+        decode_optional_log_id(request.last.as_ref()),
     ))
 }
 
-pub(crate) fn put_transferred(response: &TransferLeaderResponse<TypeConfig>) -> pb::TransferLeaderResponse {
+pub(crate) fn encode_transfer_response(response: &TransferLeaderResponse<TypeConfig>) -> pb::TransferLeaderResponse {
     use pb::transfer_leader_response::{Accepted, LogNotFlushed, Result, VoteChanged};
     let result = match response {
         Ok(()) => Result::Accepted(Accepted {}),
         Err(TransferLeaderError::VoteChanged { expected, actual }) => Result::VoteChanged(VoteChanged {
-            expected: Some(put_vote(expected)),
-            actual: Some(put_vote(actual)),
+            expected: Some(encode_vote(expected)),
+            actual: Some(encode_vote(actual)),
         }),
         Err(TransferLeaderError::LogNotFlushed { expected, actual }) => Result::LogNotFlushed(LogNotFlushed {
-            expected: put_last(expected.as_ref()),
-            actual: put_last(actual.as_ref()),
+            expected: encode_optional_log_id(expected.as_ref()),
+            actual: encode_optional_log_id(actual.as_ref()),
         }),
     };
     pb::TransferLeaderResponse { result: Some(result) }
 }
 
-pub(crate) fn get_transferred(
+pub(crate) fn decode_transfer_response(
     response: &pb::TransferLeaderResponse,
 ) -> Result<TransferLeaderResponse<TypeConfig>, WireError> {
     use pb::transfer_leader_response::Result;
@@ -225,12 +225,12 @@ pub(crate) fn get_transferred(
     match &response.result {
         Some(Result::Accepted(_)) => Ok(Ok(())),
         Some(Result::VoteChanged(changed)) => Ok(Err(TransferLeaderError::VoteChanged {
-            expected: get_vote(MESSAGE, changed.expected.as_ref())?,
-            actual: get_vote(MESSAGE, changed.actual.as_ref())?,
+            expected: decode_vote(MESSAGE, changed.expected.as_ref())?,
+            actual: decode_vote(MESSAGE, changed.actual.as_ref())?,
         })),
         Some(Result::LogNotFlushed(log)) => Ok(Err(TransferLeaderError::LogNotFlushed {
-            expected: get_last(log.expected.as_ref()),
-            actual: get_last(log.actual.as_ref()),
+            expected: decode_optional_log_id(log.expected.as_ref()),
+            actual: decode_optional_log_id(log.actual.as_ref()),
         })),
         None => Err(WireError::missing(MESSAGE, "result")),
     }
@@ -244,7 +244,7 @@ mod tests {
     use crate::raft_log::types::Proposal;
 
     #[test]
-    fn messages_between_nodes_come_back_as_they_were() {
+    fn messages_round_trip() {
         let vote = Vote::new_committed(7, 2);
         let request = AppendEntriesRequest::<TypeConfig> {
             vote,
@@ -255,8 +255,8 @@ mod tests {
             ],
             leader_commit: None,
         };
-        let back = get_append(put_append(&request)).unwrap();
-        assert_eq!(format!("{back:?}"), format!("{request:?}"));
+        let decoded = decode_append_request(encode_append_request(&request)).unwrap();
+        assert_eq!(format!("{decoded:?}"), format!("{request:?}"));
 
         let results: [AppendResult<TypeConfig>; 4] = [
             Ok(None),
@@ -268,7 +268,10 @@ mod tests {
             Err(AppendError::HigherVote(vote)),
         ];
         for result in results {
-            assert_eq!(get_appended(&put_appended(&result)).unwrap(), result);
+            assert_eq!(
+                decode_append_response(&encode_append_response(&result)).unwrap(),
+                result
+            );
         }
         for result in [
             Ok(()),
@@ -281,7 +284,10 @@ mod tests {
                 actual: None,
             }),
         ] {
-            assert_eq!(get_transferred(&put_transferred(&result)).unwrap(), result);
+            assert_eq!(
+                decode_transfer_response(&encode_transfer_response(&result)).unwrap(),
+                result
+            );
         }
     }
 
@@ -292,16 +298,16 @@ mod tests {
             last_log_id: Some(log_id(7, 2, 41)),
             leadership_transfer_from: Some(Vote::new_committed(7, 2)),
         };
-        let mut sent = put_vote_request(&request);
+        let mut sent = encode_vote_request(&request);
         assert!(sent.leadership_transfer, "0.4.0 reads the flag");
-        assert_eq!(get_vote_request(&sent).unwrap(), request);
+        assert_eq!(decode_vote_request(&sent).unwrap(), request);
         sent.transfer_from = None;
-        assert_eq!(get_vote_request(&sent).unwrap().leadership_transfer_from, None);
+        assert_eq!(decode_vote_request(&sent).unwrap().leadership_transfer_from, None);
     }
 
     #[test]
-    fn a_message_without_a_field_that_it_must_have_names_it() {
-        let error = get_append(pb::AppendRequest::default()).unwrap_err();
+    fn decode_error_names_the_field() {
+        let error = decode_append_request(pb::AppendRequest::default()).unwrap_err();
         assert_eq!(error.to_string(), "AppendRequest.vote: is missing");
         let entry = pb::RaftEntry {
             id: Some(pb::RaftLogId::default()),
@@ -313,7 +319,7 @@ mod tests {
             entries: vec![entry],
             ..pb::AppendRequest::default()
         };
-        let error = get_append(request).unwrap_err();
+        let error = decode_append_request(request).unwrap_err();
         assert!(error.to_string().contains("entries.kind"), "{error}");
     }
 }

@@ -25,12 +25,12 @@ pub const MESSAGE_BYTES: usize = 16 << 20;
 /// Maximum chunk size for snapshots, bundles and blobs. Small, because some timeouts apply per chunk.
 pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
-const CLUSTER: &str = "portcullis-cluster";
-const GROUP_KEY: &str = "portcullis-group";
-const TO: &str = "portcullis-to";
-const FROM: &str = "portcullis-from";
-const FROM_INCARNATION: &str = "portcullis-from-incarnation";
-const TO_INCARNATION: &str = "portcullis-to-incarnation";
+const CLUSTER_HEADER: &str = "portcullis-cluster";
+const GROUP_HEADER: &str = "portcullis-group";
+const TO_HEADER: &str = "portcullis-to";
+const FROM_HEADER: &str = "portcullis-from";
+const FROM_INCARNATION_HEADER: &str = "portcullis-from-incarnation";
+const TO_INCARNATION_HEADER: &str = "portcullis-to-incarnation";
 
 /// Each class has its own connection, so that a snapshot or a burst of entries cannot delay heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -53,26 +53,26 @@ pub(crate) struct KnownNode {
     /// Identifies the data directory that the node id is bound to.
     pub(crate) incarnation: Option<Incarnation>,
     /// Whether the node was removed and is no longer a Raft member.
-    pub(crate) gone: bool,
+    pub(crate) removed: bool,
     pub(crate) standby: bool,
     /// The node's registered address, if it is a member. It can change.
     pub(crate) address: Option<String>,
 }
 
 /// Looks a node up in the ledger.
-pub(crate) type Roster = Arc<dyn Fn(u64) -> KnownNode + Send + Sync>;
+pub(crate) type NodeLookup = Arc<dyn Fn(u64) -> KnownNode + Send + Sync>;
 
 /// An incoming request failed the identity check.
 #[derive(Debug)]
-pub(crate) struct NotForUs {
+pub(crate) struct IdentityMismatch {
     /// The error to return to the caller.
     pub(crate) status: Status,
     /// Set if this node's own id is bound to a different data directory, in which case it must stop.
-    pub(crate) impostor: bool,
+    pub(crate) fatal: bool,
 }
 
 /// Maps a node id to its registered address and the different address at which it was discovered.
-pub(crate) type Found = BTreeMap<u64, (String, String)>;
+pub(crate) type AddressOverrides = BTreeMap<u64, (String, String)>;
 
 /// Connections by node id, address and traffic class.
 type Channels = HashMap<(u64, String, TrafficClass), Channel>;
@@ -82,10 +82,10 @@ type Channels = HashMap<(u64, String, TrafficClass), Channel>;
 pub(crate) struct Peers {
     connector: Connector,
     cluster: ClusterId,
-    from: u64,
+    own_id: u64,
     incarnation: Incarnation,
-    roster: Roster,
-    found: Arc<watch::Sender<Found>>,
+    look_up_node: NodeLookup,
+    address_overrides: Arc<watch::Sender<AddressOverrides>>,
     channels: Arc<Mutex<Channels>>,
 }
 
@@ -93,7 +93,7 @@ impl fmt::Debug for Peers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Peers")
             .field("cluster", &self.cluster)
-            .field("from", &self.from)
+            .field("from", &self.own_id)
             .finish_non_exhaustive()
     }
 }
@@ -102,23 +102,23 @@ impl Peers {
     pub(crate) fn new(
         connector: Connector,
         cluster: ClusterId,
-        from: u64,
+        own_id: u64,
         incarnation: Incarnation,
-        roster: Roster,
+        look_up_node: NodeLookup,
     ) -> Self {
         Peers {
             connector,
             cluster,
-            from,
+            own_id,
             incarnation,
-            roster,
-            found: Arc::new(watch::channel(Found::new()).0),
+            look_up_node,
+            address_overrides: Arc::new(watch::channel(AddressOverrides::new()).0),
             channels: Arc::default(),
         }
     }
 
     pub(crate) fn node(&self) -> u64 {
-        self.from
+        self.own_id
     }
 
     /// Returns the channel for a node and traffic class. It connects lazily.
@@ -136,25 +136,27 @@ impl Peers {
     }
 
     pub(crate) fn is_standby(&self, node: u64) -> bool {
-        (self.roster)(node).standby
+        (self.look_up_node)(node).standby
     }
 
     /// Returns a member's current address, taking overrides into account.
     pub(crate) fn address_of(&self, node: u64) -> Option<String> {
-        (self.roster)(node).address.map(|address| self.current(node, address))
+        (self.look_up_node)(node)
+            .address
+            .map(|address| self.resolve_address(node, address))
     }
 
     /// Returns the override for a member's registered `address`, or `address` itself if there is none.
-    pub(crate) fn current(&self, node: u64, address: String) -> String {
-        match self.found.borrow().get(&node) {
-            Some((instead_of, found)) if *instead_of == address => found.clone(),
+    pub(crate) fn resolve_address(&self, node: u64, address: String) -> String {
+        match self.address_overrides.borrow().get(&node) {
+            Some((registered, discovered)) if *registered == address => discovered.clone(),
             _ => address,
         }
     }
 
     /// Returns the address overrides, for updating or subscribing.
-    pub(crate) fn found(&self) -> &watch::Sender<Found> {
-        &self.found
+    pub(crate) fn address_overrides(&self) -> &watch::Sender<AddressOverrides> {
+        &self.address_overrides
     }
 
     /// Wraps `message` in a request whose headers identify the cluster, sender and recipient.
@@ -166,32 +168,32 @@ impl Peers {
                 metadata.insert(key, value);
             }
         };
-        put(CLUSTER, self.cluster.to_string());
-        put(GROUP_KEY, GROUP.to_string());
-        put(TO, to.to_string());
-        put(FROM, self.from.to_string());
-        put(FROM_INCARNATION, self.incarnation.to_string());
-        if let Some(known) = (self.roster)(to).incarnation {
-            put(TO_INCARNATION, known.to_string());
+        put(CLUSTER_HEADER, self.cluster.to_string());
+        put(GROUP_HEADER, GROUP.to_string());
+        put(TO_HEADER, to.to_string());
+        put(FROM_HEADER, self.own_id.to_string());
+        put(FROM_INCARNATION_HEADER, self.incarnation.to_string());
+        if let Some(known) = (self.look_up_node)(to).incarnation {
+            put(TO_INCARNATION_HEADER, known.to_string());
         }
         request
     }
 
     /// Checks that a request is addressed to this node, and that its sender was not removed and has the expected
     /// incarnation.
-    pub(crate) fn check(&self, metadata: &MetadataMap) -> Result<(), NotForUs> {
-        let text = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
-        let refuse = |message: String, impostor: bool| {
+    pub(crate) fn check_identity(&self, metadata: &MetadataMap) -> Result<(), IdentityMismatch> {
+        let header = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
+        let refuse = |message: String, fatal: bool| {
             tracing::warn!(%message, "rejected a call addressed to another node or cluster");
             let status = Status::failed_precondition(message);
-            Err(NotForUs { status, impostor })
+            Err(IdentityMismatch { status, fatal })
         };
         for (key, ours) in [
-            (CLUSTER, self.cluster.to_string()),
-            (GROUP_KEY, GROUP.to_string()),
-            (TO, self.from.to_string()),
+            (CLUSTER_HEADER, self.cluster.to_string()),
+            (GROUP_HEADER, GROUP.to_string()),
+            (TO_HEADER, self.own_id.to_string()),
         ] {
-            let theirs = text(key);
+            let theirs = header(key);
             if theirs != Some(&ours) {
                 let theirs = theirs.unwrap_or("nothing");
                 let message = format!(
@@ -202,22 +204,22 @@ impl Peers {
             }
         }
         let ours = self.incarnation.to_string();
-        if text(TO_INCARNATION).is_some_and(|theirs| theirs != ours) {
+        if header(TO_INCARNATION_HEADER).is_some_and(|theirs| theirs != ours) {
             return refuse(
                 format!(
                     "node id {} belongs to another data folder; restore that directory, or join as a new node with an \
                      empty data directory and no node.id",
-                    self.from
+                    self.own_id
                 ),
                 true,
             );
         }
-        let from = text(FROM).and_then(|from| from.parse().ok()).unwrap_or(0);
-        let known = (self.roster)(from);
-        if known.gone {
+        let from = header(FROM_HEADER).and_then(|from| from.parse().ok()).unwrap_or(0);
+        let known = (self.look_up_node)(from);
+        if known.removed {
             return refuse(format!("node {from} was removed from the cluster"), false);
         }
-        let theirs = text(FROM_INCARNATION).and_then(|text| text.parse::<Incarnation>().ok());
+        let theirs = header(FROM_INCARNATION_HEADER).and_then(|header| header.parse::<Incarnation>().ok());
         if known.incarnation.is_some() && theirs != known.incarnation {
             return refuse(
                 format!("the call is from another data folder than the one that node id {from} belongs to"),
@@ -231,11 +233,11 @@ impl Peers {
 /// Returns a plaintext TCP connector tuned for consensus: `TCP_NODELAY`, keep-alives that detect a dead peer within
 /// seconds, and receive windows that stop a download from flooding a slow link.
 pub fn tcp_connector() -> Connector {
-    Arc::new(|address, _| tuned(address).connect_lazy())
+    Arc::new(|address, _| tuned_endpoint(address).connect_lazy())
 }
 
 /// Returns an endpoint with the settings of [`tcp_connector`], for use by custom connectors.
-pub fn tuned(address: &str) -> Endpoint {
+pub fn tuned_endpoint(address: &str) -> Endpoint {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap_or_else(|_| {
         // Make an invalid address fail at connect time, like an unreachable address.
         tracing::error!(address, "not a valid address");
@@ -253,41 +255,44 @@ pub fn tuned(address: &str) -> Endpoint {
         .initial_connection_window_size(32 << 20)
 }
 
+#[doc(hidden)]
+pub use self::tuned_endpoint as tuned;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn peers(cluster: u8, node: u64) -> Peers {
-        folder(cluster, node, 1, None)
+        with_incarnation(cluster, node, 1, None)
     }
 
     /// Creates a node with incarnation `own`, whose ledger records incarnation `known` for every node.
-    fn folder(cluster: u8, node: u64, own: u8, known: Option<u8>) -> Peers {
+    fn with_incarnation(cluster: u8, node: u64, own: u8, known: Option<u8>) -> Peers {
         let incarnation = |byte: u8| Incarnation([byte; 16]);
         let own = incarnation(own);
         let known = KnownNode {
             incarnation: known.map(incarnation),
-            gone: false,
+            removed: false,
             standby: false,
             address: None,
         };
-        let roster = Arc::new(move |_| known.clone());
-        Peers::new(tcp_connector(), ClusterId([cluster; 16]), node, own, roster)
+        let look_up_node = Arc::new(move |_| known.clone());
+        Peers::new(tcp_connector(), ClusterId([cluster; 16]), node, own, look_up_node)
     }
 
     #[test]
-    fn a_call_is_taken_only_by_the_node_and_cluster_that_it_is_meant_for() {
+    fn only_the_addressed_node_and_cluster_accept_a_request() {
         let call = peers(1, 1).request(2, ());
-        peers(1, 2).check(call.metadata()).unwrap();
-        for (other, key) in [(peers(1, 3), TO), (peers(2, 2), CLUSTER)] {
-            let status = other.check(call.metadata()).unwrap_err().status;
+        peers(1, 2).check_identity(call.metadata()).unwrap();
+        for (other, key) in [(peers(1, 3), TO_HEADER), (peers(2, 2), CLUSTER_HEADER)] {
+            let status = other.check_identity(call.metadata()).unwrap_err().status;
             assert_eq!(status.code(), tonic::Code::FailedPrecondition);
             assert!(status.message().starts_with(key), "{}", status.message());
         }
-        let nobody = MetadataMap::new();
+        let no_headers = MetadataMap::new();
         assert!(
             peers(1, 2)
-                .check(&nobody)
+                .check_identity(&no_headers)
                 .unwrap_err()
                 .status
                 .message()
@@ -296,31 +301,37 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_was_found_elsewhere_is_there_until_the_cluster_has_it_at_another_address() {
+    fn override_applies_until_registered_address_changes() {
         let peers = peers(1, 1);
-        let now = |address: &str| peers.current(2, address.to_owned());
-        assert_eq!(now("old:1"), "old:1");
+        let resolve = |address: &str| peers.resolve_address(2, address.to_owned());
+        assert_eq!(resolve("old:1"), "old:1");
         peers
-            .found()
-            .send_modify(|found| drop(found.insert(2, ("old:1".to_owned(), "new:1".to_owned()))));
+            .address_overrides()
+            .send_modify(|overrides| drop(overrides.insert(2, ("old:1".to_owned(), "new:1".to_owned()))));
         assert_eq!(
-            (now("old:1"), now("newest:1")),
+            (resolve("old:1"), resolve("newest:1")),
             ("new:1".to_owned(), "newest:1".to_owned())
         );
     }
 
     #[test]
-    fn a_wiped_folder_is_neither_asked_nor_heard_under_its_old_id() {
+    fn requests_to_and_from_a_wiped_node_are_rejected() {
         let (bound, wiped) = (1, 2);
         // Node 2's data directory was wiped, but its peers still expect the original incarnation.
-        let call = folder(1, 1, bound, Some(bound)).request(2, ());
-        let refused = folder(1, 2, wiped, None).check(call.metadata()).unwrap_err();
-        assert!(refused.impostor, "the wiped node must stop: {}", refused.status);
-        folder(1, 2, bound, Some(bound)).check(call.metadata()).unwrap();
+        let call = with_incarnation(1, 1, bound, Some(bound)).request(2, ());
+        let refused = with_incarnation(1, 2, wiped, None)
+            .check_identity(call.metadata())
+            .unwrap_err();
+        assert!(refused.fatal, "the wiped node must stop: {}", refused.status);
+        with_incarnation(1, 2, bound, Some(bound))
+            .check_identity(call.metadata())
+            .unwrap();
 
-        let call = folder(1, 2, wiped, None).request(1, ());
-        let refused = folder(1, 1, bound, Some(bound)).check(call.metadata()).unwrap_err();
-        assert!(!refused.impostor, "the recipient must keep running");
+        let call = with_incarnation(1, 2, wiped, None).request(1, ());
+        let refused = with_incarnation(1, 1, bound, Some(bound))
+            .check_identity(call.metadata())
+            .unwrap_err();
+        assert!(!refused.fatal, "the recipient must keep running");
         assert!(
             refused.status.message().contains("another data folder"),
             "{}",

@@ -41,12 +41,12 @@ use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 
 /// How long a commit index update waits to piggyback on new entries.
-const COALESCE: Duration = Duration::from_millis(1);
+const COALESCE_DELAY: Duration = Duration::from_millis(1);
 /// Idle timeout for appends to a standby. It is long because the link also carries readings, and commits do not wait
 /// for standbys.
 const STANDBY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Payload limit for a request that probes for the end of a follower's log. At least one entry is always sent.
-const SEARCH_BYTES: usize = 8 << 10;
+const MAX_PROBE_BYTES: usize = 8 << 10;
 
 /// Creates openraft's per-peer clients.
 #[derive(Debug, Clone)]
@@ -55,7 +55,7 @@ pub(crate) struct Network {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) blocking: Blocking,
     /// openraft's own limit is the heartbeat interval, which a slow fsync can exceed.
-    pub(crate) patience: Duration,
+    pub(crate) append_idle_timeout: Duration,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -75,12 +75,12 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 }
 
 impl Network {
-    fn peer(&self, target: u64, node: &Member, appends: TrafficClass) -> Peer {
+    fn peer(&self, target: u64, node: &Member, append_class: TrafficClass) -> Peer {
         Peer {
             network: self.clone(),
             target,
             address: node.address.clone(),
-            appends,
+            append_class,
         }
     }
 }
@@ -92,7 +92,7 @@ pub(crate) struct Peer {
     target: u64,
     /// The address given by openraft. Used until the peer appears in the applied membership.
     address: String,
-    appends: TrafficClass,
+    append_class: TrafficClass,
 }
 
 impl Peer {
@@ -107,7 +107,7 @@ impl Peer {
         self.network.peers.request(self.target, message)
     }
 
-    fn late(&self, action: RPCTypes, limit: Duration) -> RPCError<TypeConfig> {
+    fn timeout_error(&self, action: RPCTypes, limit: Duration) -> RPCError<TypeConfig> {
         RPCError::Timeout(Timeout {
             action,
             id: self.network.peers.node(),
@@ -126,14 +126,14 @@ impl Peer {
         let limit = option.soft_ttl();
         match timeout(limit, call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
-            Ok(Err(status)) => Err(failed(&status)),
-            Err(_) => Err(self.late(action, limit)),
+            Ok(Err(status)) => Err(rpc_error(&status)),
+            Err(_) => Err(self.timeout_error(action, limit)),
         }
     }
 }
 
 /// Maps a gRPC status to an openraft error. `Unreachable` makes openraft back off before retrying.
-fn failed(status: &Status) -> RPCError<TypeConfig> {
+fn rpc_error(status: &Status) -> RPCError<TypeConfig> {
     match status.code() {
         // An immediate retry would not help. `FailedPrecondition` means that the peer's identity check failed.
         Code::Unavailable | Code::FailedPrecondition | Code::Unimplemented => RPCError::Unreachable(
@@ -147,7 +147,7 @@ fn failed(status: &Status) -> RPCError<TypeConfig> {
     }
 }
 
-fn garbled(error: &WireError) -> RPCError<TypeConfig> {
+fn decode_error(error: &WireError) -> RPCError<TypeConfig> {
     RPCError::Network(NetworkError::from_string(error))
 }
 
@@ -157,60 +157,65 @@ impl NetBackoff<TypeConfig> for Peer {
     }
 }
 
-type Appended = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type AppendRpcResult = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 impl NetStreamAppend<TypeConfig> for Peer {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Appended>, RPCError<TypeConfig>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendRpcResult>, RPCError<TypeConfig>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let peer = self.clone();
         let standby = self.network.peers.is_standby(self.target);
-        let limit = match self.appends {
-            TrafficClass::Control if standby => self.network.patience,
+        let limit = match self.append_class {
+            TrafficClass::Control if standby => self.network.append_idle_timeout,
             // openraft sends no further heartbeat while one is unanswered, so a long wait would let the follower start an election.
             TrafficClass::Control => option.hard_ttl(),
             _ if standby => STANDBY_TIMEOUT,
-            _ => option.soft_ttl().max(self.network.patience),
+            _ => option.soft_ttl().max(self.network.append_idle_timeout),
         };
         Box::pin(async move {
             let mut input = input.peekable();
             // Dial only once there is a request to send.
             let Some(mut first) = input.next().await else {
-                let nothing: BoxStream<'s, Appended> = Box::pin(stream::empty());
-                return Ok(nothing);
+                let empty: BoxStream<'s, AppendRpcResult> = Box::pin(stream::empty());
+                return Ok(empty);
             };
-            shorten_search(&mut first, &mut input);
-            let watch = Arc::new(Outstanding::default());
-            let requests =
-                coalesced(stream::iter(Some(first)).chain(input)).map(|request| messages::put_append(&request));
-            let requests = Arc::clone(&watch).track(requests);
-            let (requests, answered) = until_dropped(requests);
-            let mut client = peer.client(peer.appends);
-            let request = watch.activity.track(peer.request(requests));
-            let responses = match watch.activity.timeout(limit, client.append(request)).await {
+            truncate_probe(&mut first, &mut input);
+            let in_flight = Arc::new(InFlightRequests::default());
+            let requests = coalesced(stream::iter(Some(first)).chain(input))
+                .map(|request| messages::encode_append_request(&request));
+            let requests = Arc::clone(&in_flight).track(requests);
+            let (requests, stream_guard) = until_dropped(requests);
+            let mut client = peer.client(peer.append_class);
+            let request = in_flight.activity.track(peer.request(requests));
+            let responses = match in_flight.activity.timeout(limit, client.append(request)).await {
                 Ok(Ok(response)) => response.into_inner(),
-                Ok(Err(status)) => return Err(failed(&status)),
-                Err(_) => return Err(peer.late(RPCTypes::AppendEntries, limit)),
+                Ok(Err(status)) => return Err(rpc_error(&status)),
+                Err(_) => return Err(peer.timeout_error(RPCTypes::AppendEntries, limit)),
             };
-            let results = stream::unfold(Some((responses, watch, peer, answered)), move |open| async move {
-                let (mut responses, watch, peer, answered) = open?;
-                match watch.next(&mut responses, limit).await {
-                    Some(Ok(response)) => match messages::get_appended(&response) {
-                        Ok(Ok(matched)) => Some((Ok(Ok(matched)), Some((responses, watch, peer, answered)))),
-                        Ok(Err(refused)) => Some((Ok(Err(refused)), None)),
-                        Err(error) => Some((Err(garbled(&error)), None)),
-                    },
-                    Some(Err(Some(status))) => Some((Err(failed(&status)), None)),
-                    Some(Err(None)) => Some((Err(peer.late(RPCTypes::AppendEntries, limit)), None)),
-                    None => None,
-                }
-            });
-            let results: BoxStream<'s, Appended> = Box::pin(results);
+            let results = stream::unfold(
+                Some((responses, in_flight, peer, stream_guard)),
+                move |open| async move {
+                    let (mut responses, in_flight, peer, stream_guard) = open?;
+                    match in_flight.next_response(&mut responses, limit).await {
+                        Some(Ok(response)) => match messages::decode_append_response(&response) {
+                            Ok(Ok(matched)) => {
+                                Some((Ok(Ok(matched)), Some((responses, in_flight, peer, stream_guard))))
+                            }
+                            Ok(Err(refused)) => Some((Ok(Err(refused)), None)),
+                            Err(error) => Some((Err(decode_error(&error)), None)),
+                        },
+                        Some(Err(Some(status))) => Some((Err(rpc_error(&status)), None)),
+                        Some(Err(None)) => Some((Err(peer.timeout_error(RPCTypes::AppendEntries, limit)), None)),
+                        None => None,
+                    }
+                },
+            );
+            let results: BoxStream<'s, AppendRpcResult> = Box::pin(results);
             Ok(results)
         })
     }
@@ -218,11 +223,11 @@ impl NetStreamAppend<TypeConfig> for Peer {
 
 /// openraft finds the end of a follower's log by bisection, with streams of one full batch each. The follower rejects or already has
 /// most of those entries, so only the first few are sent. openraft continues after the last one that is acknowledged.
-fn shorten_search<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig>, rest: &mut Peekable<S>) {
+fn truncate_probe<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig>, rest: &mut Peekable<S>) {
     let mut bytes = 0;
     let excess = first.entries.iter().position(|entry| {
-        bytes += Record::of(&entry.payload).body.len() + size_of::<pb::RaftLogId>();
-        bytes > SEARCH_BYTES
+        bytes += Record::from_payload(&entry.payload).body.len() + size_of::<pb::RaftLogId>();
+        bytes > MAX_PROBE_BYTES
     });
     if let Some(excess) = excess
         && matches!(Pin::new(rest).peek().now_or_never(), Some(None))
@@ -237,8 +242,11 @@ fn shorten_search<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig
 /// stream, so an abandoned stream would swallow requests and block its successor. For example, a node that restarts
 /// in-process leaves its old connection open, and would receive nothing more from an idle leader.
 fn until_dropped<S: Stream>(requests: S) -> (impl Stream<Item = S::Item>, DropGuard) {
-    let over = CancellationToken::new();
-    (requests.take_until(over.clone().cancelled_owned()), over.drop_guard())
+    let cancel = CancellationToken::new();
+    (
+        requests.take_until(cancel.clone().cancelled_owned()),
+        cancel.drop_guard(),
+    )
 }
 
 /// Delays a request that only updates the commit index, and drops it if a later request supersedes it.
@@ -249,58 +257,60 @@ fn coalesced<S>(input: S) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
 {
-    enum Ahead {
+    enum Lookahead {
         Nothing,
         Request(AppendEntriesRequest<TypeConfig>),
         End,
     }
-    stream::unfold((input, Ahead::Nothing), |(mut input, ahead)| async move {
+    stream::unfold((input, Lookahead::Nothing), |(mut input, ahead)| async move {
         let mut request = match ahead {
-            Ahead::Request(request) => return Some((request, (input, Ahead::Nothing))),
-            Ahead::End => return None,
-            Ahead::Nothing => input.next().await?,
+            Lookahead::Request(request) => return Some((request, (input, Lookahead::Nothing))),
+            Lookahead::End => return None,
+            Lookahead::Nothing => input.next().await?,
         };
-        let until = Instant::now() + COALESCE;
+        let until = Instant::now() + COALESCE_DELAY;
         while request.entries.is_empty() {
             match timeout_at(until, input.next()).await {
-                Ok(Some(next)) if says_it_too(&next, &request) => request = next,
-                Ok(Some(next)) => return Some((request, (input, Ahead::Request(next)))),
-                Ok(None) => return Some((request, (input, Ahead::End))),
+                Ok(Some(next)) if supersedes(&next, &request) => request = next,
+                Ok(Some(next)) => return Some((request, (input, Lookahead::Request(next)))),
+                Ok(None) => return Some((request, (input, Lookahead::End))),
                 Err(_) => break,
             }
         }
-        Some((request, (input, Ahead::Nothing)))
+        Some((request, (input, Lookahead::Nothing)))
     })
 }
 
 /// Returns whether `next` makes the preceding `empty` request redundant.
-fn says_it_too(next: &AppendEntriesRequest<TypeConfig>, empty: &AppendEntriesRequest<TypeConfig>) -> bool {
+fn supersedes(next: &AppendEntriesRequest<TypeConfig>, empty: &AppendEntriesRequest<TypeConfig>) -> bool {
     next.vote == empty.vote && next.prev_log_id >= empty.prev_log_id && next.leader_commit >= empty.leader_commit
 }
 
 /// Tracks the number of unacknowledged requests and when the current wait began. The idle timeout only runs while that
 /// number is nonzero.
 #[derive(Debug, Default)]
-struct Outstanding {
+struct InFlightRequests {
     state: Mutex<(u64, Option<Instant>)>,
     activity: Activity,
 }
 
-impl Outstanding {
+impl InFlightRequests {
     /// Counts each request. The end of the stream also counts, so that it can time out: openraft keeps a closed
     /// replication task alive until its response stream ends.
     fn track<S: Stream>(self: Arc<Self>, requests: S) -> impl Stream<Item = S::Item> {
         let with_end = requests.map(Some).chain(stream::iter([None]));
-        with_end.inspect(move |_| self.sent()).filter_map(std::future::ready)
+        with_end
+            .inspect(move |_| self.on_request())
+            .filter_map(std::future::ready)
     }
 
-    fn sent(&self) {
+    fn on_request(&self) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.0 += 1;
         state.1.get_or_insert_with(Instant::now);
     }
 
-    fn answered(&self) {
+    fn on_response(&self) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.0 = state.0.saturating_sub(1);
         state.1 = (state.0 > 0).then(Instant::now);
@@ -312,7 +322,7 @@ impl Outstanding {
     }
 
     /// Waits for the next response. Yields `Err(None)` after `limit` without progress.
-    async fn next(
+    async fn next_response(
         &self,
         responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
         limit: Duration,
@@ -322,7 +332,7 @@ impl Outstanding {
             match timeout_at(until, responses.next()).await {
                 Ok(None) => return None,
                 Ok(Some(Ok(response))) => {
-                    self.answered();
+                    self.on_response();
                     return Some(Ok(response));
                 }
                 Ok(Some(Err(status))) => return Some(Err(Some(status))),
@@ -342,9 +352,9 @@ impl NetVote<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
-        let call = client.vote(self.request(messages::put_vote_request(&rpc)));
+        let call = client.vote(self.request(messages::encode_vote_request(&rpc)));
         let response = self.control(RPCTypes::Vote, &option, call).await?;
-        messages::get_vote_response(&response).map_err(|error| garbled(&error))
+        messages::decode_vote_response(&response).map_err(|error| decode_error(&error))
     }
 
     async fn pre_vote(
@@ -353,9 +363,9 @@ impl NetVote<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
-        let call = client.pre_vote(self.request(messages::put_vote_request(&rpc)));
+        let call = client.pre_vote(self.request(messages::encode_vote_request(&rpc)));
         let response = self.control(RPCTypes::Vote, &option, call).await?;
-        messages::get_vote_response(&response).map_err(|error| garbled(&error))
+        messages::decode_vote_response(&response).map_err(|error| decode_error(&error))
     }
 }
 
@@ -366,9 +376,9 @@ impl NetTransferLeader<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut client = self.client(TrafficClass::Control);
-        let call = client.transfer_leader(self.request(messages::put_transfer(&request)));
+        let call = client.transfer_leader(self.request(messages::encode_transfer_request(&request)));
         let response = self.control(RPCTypes::TransferLeader, &option, call).await?;
-        messages::get_transferred(&response).map_err(|error| garbled(&error))
+        messages::decode_transfer_response(&response).map_err(|error| decode_error(&error))
     }
 }
 
@@ -389,7 +399,7 @@ impl NetSnapshot<TypeConfig> for Peer {
             let path = path.clone();
             blocking.run(move || disk.len(&path)).await
         };
-        let length = length.map_err(|error| unreadable(&error))?;
+        let length = length.map_err(|error| snapshot_read_error(&error))?;
 
         let call = self.send_snapshot(&vote, path, length, option.soft_ttl());
         tokio::select! {
@@ -413,7 +423,7 @@ impl Peer {
         let blocking = self.network.blocking;
         let start = pb::SnapshotChunk {
             part: Some(pb::snapshot_chunk::Part::Start(pb::snapshot_chunk::SnapshotStart {
-                vote: Some(messages::put_vote(vote)),
+                vote: Some(messages::encode_vote(vote)),
                 length,
             })),
         };
@@ -445,24 +455,25 @@ impl Peer {
         let request = self.request(ReceiverStream::new(outgoing));
         let peer = self.clone();
         Box::pin(async move {
-            let late = || peer.late(RPCTypes::InstallSnapshot, limit);
+            let timed_out = || peer.timeout_error(RPCTypes::InstallSnapshot, limit);
             let call = timeout(limit, client.install_snapshot(request)).await;
             let mut progress = call
-                .map_err(|_| late())?
-                .map_err(|status| failed(&status))?
+                .map_err(|_| timed_out())?
+                .map_err(|status| rpc_error(&status))?
                 .into_inner();
             loop {
-                let message = timeout(limit, progress.message()).await.map_err(|_| late())?;
+                let message = timeout(limit, progress.message()).await.map_err(|_| timed_out())?;
                 match message
-                    .map_err(|status| failed(&status))?
+                    .map_err(|status| rpc_error(&status))?
                     .map(|message| message.progress)
                 {
                     Some(Some(Progress::Installed(vote))) => {
-                        return messages::get_vote("SnapshotProgress", Some(&vote)).map_err(|error| garbled(&error));
+                        return messages::decode_vote("SnapshotProgress", Some(&vote))
+                            .map_err(|error| decode_error(&error));
                     }
                     Some(_) => {}
                     None => {
-                        return Err(failed(&Status::aborted(
+                        return Err(rpc_error(&Status::aborted(
                             "the receiver of a snapshot closed the connection",
                         )));
                     }
@@ -482,7 +493,7 @@ fn piece(data: Vec<u8>) -> pb::SnapshotChunk {
     }
 }
 
-fn unreadable(error: &std::io::Error) -> RPCError<TypeConfig> {
+fn snapshot_read_error(error: &std::io::Error) -> RPCError<TypeConfig> {
     // The file may have been pruned after a newer snapshot. openraft retries with the current snapshot.
     RPCError::Unreachable(Unreachable::from_string(format!(
         "the snapshot to send cannot be read: {error}"
@@ -509,7 +520,7 @@ mod tests {
         }
     }
 
-    async fn sent(requests: Vec<AppendEntriesRequest<TypeConfig>>) -> Vec<(u64, usize, u64)> {
+    async fn coalesce_and_summarize(requests: Vec<AppendEntriesRequest<TypeConfig>>) -> Vec<(u64, usize, u64)> {
         let index = |id: Option<crate::raft_log::types::LogId>| id.map_or(0, |id| id.index);
         coalesced(stream::iter(requests))
             .map(|request| {
@@ -524,59 +535,65 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_stream_whose_answers_have_ended_takes_no_further_request() {
-        let (give, mut take) = futures::channel::mpsc::unbounded();
+    async fn dropping_the_guard_stops_consuming_requests() {
+        let (sender, mut receiver) = futures::channel::mpsc::unbounded();
         {
-            let (requests, answered) = until_dropped(&mut take);
+            let (requests, guard) = until_dropped(&mut receiver);
             let mut requests = Box::pin(requests);
-            give.unbounded_send(1).unwrap();
+            sender.unbounded_send(1).unwrap();
             assert_eq!(requests.next().await, Some(1));
-            give.unbounded_send(2).unwrap();
-            drop(answered);
+            sender.unbounded_send(2).unwrap();
+            drop(guard);
             assert_eq!(requests.next().await, None);
         }
-        assert_eq!(take.next().await, Some(2), "it is left for the next stream");
+        assert_eq!(receiver.next().await, Some(2), "it is left for the next stream");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_that_does_not_close_a_finished_stream_times_out() {
-        let watch = Arc::new(Outstanding::default());
-        assert_eq!(Arc::clone(&watch).track(stream::iter([1])).count().await, 1);
+        let in_flight = Arc::new(InFlightRequests::default());
+        assert_eq!(Arc::clone(&in_flight).track(stream::iter([1])).count().await, 1);
         let mut responses = stream::iter([Ok(pb::AppendResponse::default())]).chain(stream::pending());
         let limit = Duration::from_secs(1);
-        assert!(matches!(watch.next(&mut responses, limit).await, Some(Ok(_))));
-        let end = timeout(3 * limit, watch.next(&mut responses, limit)).await;
+        assert!(matches!(
+            in_flight.next_response(&mut responses, limit).await,
+            Some(Ok(_))
+        ));
+        let end = timeout(3 * limit, in_flight.next_response(&mut responses, limit)).await;
         assert!(matches!(end, Ok(Some(Err(None)))), "{end:?}");
     }
 
     #[tokio::test]
-    async fn word_of_a_commit_goes_with_the_entries_that_follow_it() {
+    async fn commit_update_is_merged_into_next_append() {
         let requests = vec![request(5, 1, 5), request(6, 0, 6), request(6, 0, 6), request(6, 2, 6)];
-        assert_eq!(sent(requests).await, [(5, 1, 5), (6, 2, 6)]);
+        assert_eq!(coalesce_and_summarize(requests).await, [(5, 1, 5), (6, 2, 6)]);
     }
 
     #[tokio::test]
-    async fn nothing_is_left_out_that_the_next_request_does_not_say() {
+    async fn commit_update_is_sent_unless_superseded() {
         // The second request starts at an earlier index, as after a conflict.
         let requests = vec![request(6, 0, 6), request(3, 1, 6), request(4, 0, 4)];
-        assert_eq!(sent(requests).await, [(6, 0, 6), (3, 1, 6), (4, 0, 4)]);
+        assert_eq!(
+            coalesce_and_summarize(requests).await,
+            [(6, 0, 6), (3, 1, 6), (4, 0, 4)]
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn word_of_a_commit_does_not_wait_for_ever() {
+    async fn commit_update_is_sent_after_coalesce_delay() {
         let mut requests = Box::pin(coalesced(stream::iter([request(6, 0, 6)]).chain(stream::pending())));
         let begun = Instant::now();
         assert!(requests.next().await.is_some_and(|request| request.entries.is_empty()));
-        assert_eq!(begun.elapsed(), COALESCE);
+        assert_eq!(begun.elapsed(), COALESCE_DELAY);
     }
 
     #[test]
     fn only_a_stream_of_one_request_is_shortened() {
         let mut first = request(5, 1000, 5);
-        shorten_search(&mut first, &mut stream::pending::<()>().peekable());
-        shorten_search(&mut first, &mut stream::iter([()]).peekable());
+        truncate_probe(&mut first, &mut stream::pending::<()>().peekable());
+        truncate_probe(&mut first, &mut stream::iter([()]).peekable());
         assert_eq!(first.entries.len(), 1000);
-        shorten_search(&mut first, &mut stream::empty::<()>().peekable());
+        truncate_probe(&mut first, &mut stream::empty::<()>().peekable());
         assert!((1..500).contains(&first.entries.len()));
     }
 }

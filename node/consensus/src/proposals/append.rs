@@ -14,8 +14,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout_at};
 
 use crate::errors::{ProposeError, Reason};
-use crate::proposals::answer::too_large;
-use crate::proposals::retry::{Retry, unknown};
+use crate::proposals::command_result::too_large;
+use crate::proposals::retry::{Retry, fail_as_unknown};
 use crate::proposals::stages::Meters;
 use crate::proposals::submission::PendingCommand;
 use crate::raft_log::proposal::EntryBuilder;
@@ -24,7 +24,7 @@ use crate::state::state_machine::Raft;
 
 /// A leader has lost its quorum after this many election timeouts without an acknowledgement. A single timeout may be
 /// due to load.
-const SILENCE: u32 = 2;
+const QUORUM_LOSS_TIMEOUTS: u32 = 2;
 
 /// Returns the port's time for timestamping commands, or `None` while the clock is not trusted. Commands always get the
 /// leader's time.
@@ -55,20 +55,21 @@ impl Appender {
 
     /// Returns whether this node is a leader that has lost its quorum. `false` for a new leader that awaits its first
     /// acknowledgement.
-    pub(crate) fn cut_off(&self) -> bool {
+    pub(crate) fn has_lost_quorum(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let heard = metrics.last_quorum_acked.map(|at| at.elapsed());
-        metrics.current_leader == Some(self.node) && heard.is_some_and(|age| age > self.election_max * SILENCE)
+        let last_ack_age = metrics.last_quorum_acked.map(|at| at.elapsed());
+        metrics.current_leader == Some(self.node)
+            && last_ack_age.is_some_and(|age| age > self.election_max * QUORUM_LOSS_TIMEOUTS)
     }
 
     /// Submits a batch to Raft without waiting for the commit. `permit` is released once all results have been handled.
-    pub(crate) async fn append(self: &Arc<Self>, batch: Vec<PendingCommand>, place: OwnedSemaphorePermit) {
+    pub(crate) async fn append(self: &Arc<Self>, batch: Vec<PendingCommand>, permit: OwnedSemaphorePermit) {
         let Some(now) = (self.clock)() else {
-            let why = "the clock of the leader is skewed, or has not been compared with the other nodes yet";
-            return self.retry.without_effect(batch, why);
+            let reason = "the clock of the leader is skewed, or has not been compared with the other nodes yet";
+            return self.retry.requeue(batch, reason);
         };
-        let taken = Instant::now();
+        let dequeued_at = Instant::now();
         let mut groups: Vec<Vec<PendingCommand>> = Vec::new();
         let mut proposals = Vec::new();
         let mut group = Vec::new();
@@ -78,7 +79,9 @@ impl Appender {
                 command.finish(Err(too_large(size)));
                 continue;
             }
-            self.meters.queue.add(taken.saturating_duration_since(command.begun()));
+            self.meters
+                .queue
+                .add(dequeued_at.saturating_duration_since(command.submitted_at()));
             group.push(command);
             if entry.is_full() {
                 proposals.push(entry.finish(now));
@@ -107,38 +110,38 @@ impl Appender {
             .unwrap_or_else(Instant::now);
         let appender = Arc::clone(self);
         tokio::spawn(async move {
-            pair(groups, results, until, |group, result| match result {
-                Ok(result) => appender.answer(taken, group, result),
-                Err(why) => unknown(group, &why),
+            match_results(groups, results, until, |group, result| match result {
+                Ok(result) => appender.handle_write_result(dequeued_at, group, result),
+                Err(reason) => fail_as_unknown(group, &reason),
             })
             .await;
-            drop(place);
+            drop(permit);
         });
     }
 
     /// Completes or retries the commands of one Raft entry, depending on the write result.
-    fn answer(&self, taken: Instant, group: Vec<PendingCommand>, result: WriteResult<TypeConfig>) {
+    fn handle_write_result(&self, dequeued_at: Instant, group: Vec<PendingCommand>, result: WriteResult<TypeConfig>) {
         match result {
             Ok(response) => {
                 let EntryOutcomes { outcomes, applied } = response.response;
                 if let Some(applied) = applied {
                     let took = |from: Instant, to: Instant| to.saturating_duration_since(from);
-                    self.meters.agree.add(took(taken, applied.begun));
-                    self.meters.apply.add(took(applied.begun, applied.shown));
-                    self.meters.answer.add(applied.shown.elapsed());
+                    self.meters.replicate.add(took(dequeued_at, applied.started_at));
+                    self.meters.apply.add(took(applied.started_at, applied.published_at));
+                    self.meters.respond.add(applied.published_at.elapsed());
                 }
                 debug_assert_eq!(outcomes.len(), group.len());
-                let answers = portcullis_domain::mutant!(
+                let ordered_outcomes = portcullis_domain::mutant!(
                     AnswersMixedUp,
                     outcomes.into_iter().rev().collect::<Vec<_>>(),
                     outcomes
                 );
-                for (command, outcome) in group.into_iter().zip(answers) {
+                for (command, outcome) in group.into_iter().zip(ordered_outcomes) {
                     command.finish(Ok(outcome));
                 }
             }
             // Raft rejected the entry before appending it, so it had no effect.
-            Err(ClientWriteError::ForwardToLeader(_)) if self.cut_off() => {
+            Err(ClientWriteError::ForwardToLeader(_)) if self.has_lost_quorum() => {
                 for command in group {
                     command.finish(Err(ProposeError::not_applied(
                         Reason::NoQuorum,
@@ -147,26 +150,25 @@ impl Appender {
                 }
             }
             Err(ClientWriteError::ForwardToLeader(_)) => {
-                self.retry
-                    .without_effect(group, "the leader has no quorum or just changed");
+                self.retry.requeue(group, "the leader has no quorum or just changed");
             }
-            Err(error) => self.retry.without_answer(group, &error.to_string()),
+            Err(error) => self.retry.requeue_if_idempotent(group, &error.to_string()),
         }
     }
 }
 
 /// Calls `on_result` with each group and its result. Results are matched by position only. After one fails or times
 /// out, all later groups fail too, because a late result could otherwise go to the wrong group.
-async fn pair<G, T, E: Display>(
+async fn match_results<G, T, E: Display>(
     groups: Vec<G>,
     mut results: impl Stream<Item = Result<T, E>> + Unpin,
     until: Instant,
-    mut settle: impl FnMut(G, Result<T, String>),
+    mut on_result: impl FnMut(G, Result<T, String>),
 ) {
-    let mut broken: Option<String> = None;
+    let mut first_error: Option<String> = None;
     for group in groups {
-        let result = match &broken {
-            Some(why) => Err(why.clone()),
+        let result = match &first_error {
+            Some(reason) => Err(reason.clone()),
             None => match timeout_at(until, results.next()).await {
                 Ok(Some(Ok(result))) => Ok(result),
                 Ok(Some(Err(fatal))) => Err(format!("the node stopped: {fatal}")),
@@ -174,8 +176,8 @@ async fn pair<G, T, E: Display>(
                 Err(_) => Err("no quorum responded before the deadline".to_owned()),
             },
         };
-        broken = broken.or_else(|| result.as_ref().err().cloned());
-        settle(group, result);
+        first_error = first_error.or_else(|| result.as_ref().err().cloned());
+        on_result(group, result);
     }
 }
 
@@ -184,11 +186,11 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_result_that_comes_too_late_is_not_given_to_the_next_group() {
+    async fn late_result_is_not_matched_to_the_next_group() {
         let (results, stream) = futures::channel::mpsc::unbounded::<Result<&str, &str>>();
         let until = Instant::now() + Duration::from_millis(20);
         let mut settled = Vec::new();
-        pair(vec!["first", "second"], stream, until, |group, result| {
+        match_results(vec!["first", "second"], stream, until, |group, result| {
             // The first group's result arrives just after its timeout.
             results.unbounded_send(Ok("the outcome of the first")).unwrap();
             settled.push((group, result.is_ok()));
@@ -202,7 +204,7 @@ mod tests {
         let stream = futures::stream::iter([Ok("1"), Ok("2"), Err("gone"), Ok("4")]);
         let mut settled = Vec::new();
         let until = Instant::now() + Duration::from_secs(5);
-        pair(vec!["1", "2", "3", "4"], stream, until, |group, result| {
+        match_results(vec!["1", "2", "3", "4"], stream, until, |group, result| {
             settled.push((group, result.ok()));
         })
         .await;

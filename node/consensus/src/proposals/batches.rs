@@ -8,29 +8,29 @@ use tokio::time::{Instant, timeout};
 
 use crate::errors::{ProposeError, Reason};
 use crate::proposals::submission::PendingCommand;
-use crate::raft_log::proposal::COMMANDS;
+use crate::raft_log::proposal::MAX_ENTRY_COMMANDS;
 
 /// Each batch waits for two disks and the network, so batches are pipelined. With a limit of 2, a loaded machine was
 /// idle 20% of the time; a much higher limit would produce small batches.
-const ON_THEIR_WAY: usize = 8;
-const BATCH: usize = 1024;
+const MAX_IN_FLIGHT: usize = 8;
+const MAX_BATCH_COMMANDS: usize = 1024;
 /// Limits the wait for more commands, because the in-flight batches may be stuck on a failed leader.
-const GATHERING: Duration = Duration::from_millis(20);
+const MAX_LINGER: Duration = Duration::from_millis(20);
 
 /// The consuming end of the proposal queue.
-pub(crate) struct Batches {
+pub(crate) struct Batcher {
     queue: mpsc::UnboundedReceiver<PendingCommand>,
-    gathered: Vec<PendingCommand>,
+    next_batch: Vec<PendingCommand>,
     /// One permit per in-flight batch.
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
-impl Batches {
+impl Batcher {
     pub(crate) fn new(queue: mpsc::UnboundedReceiver<PendingCommand>) -> Self {
-        Batches {
+        Batcher {
             queue,
-            gathered: Vec::new(),
-            places: Arc::new(Semaphore::new(ON_THEIR_WAY)),
+            next_batch: Vec::new(),
+            permits: Arc::new(Semaphore::new(MAX_IN_FLIGHT)),
         }
     }
 
@@ -38,22 +38,22 @@ impl Batches {
     /// Cancel-safe.
     pub(crate) async fn gather(&mut self) -> Option<OwnedSemaphorePermit> {
         // The semaphore is never closed.
-        let place = Arc::clone(&self.places).acquire_owned().await.ok()?;
-        self.queue.recv_many(&mut self.gathered, BATCH).await;
+        let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;
+        self.queue.recv_many(&mut self.next_batch, MAX_BATCH_COMMANDS).await;
         let can_wait = |command: &PendingCommand| command.encoded.by_client;
-        let company = fill(&mut self.gathered, &mut self.queue, &self.places, can_wait);
-        let _ = timeout(GATHERING, company).await;
-        Some(place)
+        let filling = fill(&mut self.next_batch, &mut self.queue, &self.permits, can_wait);
+        let _ = timeout(MAX_LINGER, filling).await;
+        Some(permit)
     }
 
     /// Takes the gathered batch, excluding abandoned and expired commands.
     pub(crate) fn take(&mut self) -> Vec<PendingCommand> {
         let now = Instant::now();
-        let claimed = self.gathered.drain(..).filter(PendingCommand::claim);
-        let (live, late): (Vec<_>, Vec<_>) = claimed.partition(|command| command.deadline() > now);
-        for command in late {
-            let why = "the deadline passed while the command was queued";
-            command.finish(Err(ProposeError::not_applied(Reason::Deadline, why)));
+        let claimed = self.next_batch.drain(..).filter(PendingCommand::claim);
+        let (live, expired): (Vec<_>, Vec<_>) = claimed.partition(|command| command.deadline() > now);
+        for command in expired {
+            let detail = "the deadline passed while the command was queued";
+            command.finish(Err(ProposeError::not_applied(Reason::Deadline, detail)));
         }
         live
     }
@@ -62,9 +62,9 @@ impl Batches {
     pub(crate) fn stop(mut self) {
         self.queue.close();
         while let Ok(command) = self.queue.try_recv() {
-            self.gathered.push(command);
+            self.next_batch.push(command);
         }
-        for command in self.gathered {
+        for command in self.next_batch {
             command.finish(Err(ProposeError::stopped("consensus was shut down")));
         }
     }
@@ -77,20 +77,20 @@ impl Batches {
 async fn fill<T>(
     batch: &mut Vec<T>,
     queue: &mut mpsc::UnboundedReceiver<T>,
-    places: &Semaphore,
+    permits: &Semaphore,
     can_wait: impl Fn(&T) -> bool,
 ) {
-    let free = places.available_permits();
-    let alone = free + 1 == ON_THEIR_WAY;
-    if alone {
+    let free = permits.available_permits();
+    let none_in_flight = free + 1 == MAX_IN_FLIGHT;
+    if none_in_flight {
         return;
     }
-    let ended = places.acquire_many(free as u32 + 1);
-    tokio::pin!(ended);
-    while batch.len() < COMMANDS && batch.iter().all(&can_wait) {
+    let batch_completed = permits.acquire_many(free as u32 + 1);
+    tokio::pin!(batch_completed);
+    while batch.len() < MAX_ENTRY_COMMANDS && batch.iter().all(&can_wait) {
         tokio::select! {
-            _ = &mut ended => return,
-            count = queue.recv_many(batch, BATCH - batch.len()) => if count == 0 { return },
+            _ = &mut batch_completed => return,
+            count = queue.recv_many(batch, MAX_BATCH_COMMANDS - batch.len()) => if count == 0 { return },
         }
     }
 }
@@ -102,56 +102,59 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_lone_batch_waits_for_nobody() {
-        let places = Semaphore::new(ON_THEIR_WAY);
-        let _own = places.acquire().await.unwrap();
-        let (_give, mut queue) = mpsc::unbounded_channel();
+    async fn batch_is_ready_at_once_if_none_is_in_flight() {
+        let permits = Semaphore::new(MAX_IN_FLIGHT);
+        let _own = permits.acquire().await.unwrap();
+        let (_sender, mut queue) = mpsc::unbounded_channel();
         let mut batch = vec![1];
-        let filled = fill(&mut batch, &mut queue, &places, |_| true).now_or_never();
+        let filled = fill(&mut batch, &mut queue, &permits, |_| true).now_or_never();
         assert!(filled.is_some());
         assert_eq!(batch, [1]);
     }
 
     #[tokio::test]
-    async fn while_a_batch_is_on_its_way_the_next_grows_until_that_one_ends_or_an_entry_is_full() {
-        let places = Semaphore::new(ON_THEIR_WAY);
-        let other = places.acquire().await.unwrap();
-        let _own = places.acquire().await.unwrap();
-        let (give, mut queue) = mpsc::unbounded_channel();
+    async fn batch_grows_until_another_completes_or_entry_is_full() {
+        let permits = Semaphore::new(MAX_IN_FLIGHT);
+        let other = permits.acquire().await.unwrap();
+        let _own = permits.acquire().await.unwrap();
+        let (sender, mut queue) = mpsc::unbounded_channel();
 
         let mut batch = vec![1];
         {
-            let mut filling = Box::pin(fill(&mut batch, &mut queue, &places, |_| true));
+            let mut filling = Box::pin(fill(&mut batch, &mut queue, &permits, |_| true));
             assert!((&mut filling).now_or_never().is_none());
-            give.send(2).unwrap();
-            assert!((&mut filling).now_or_never().is_none(), "two commands do not fill an entry");
+            sender.send(2).unwrap();
+            assert!(
+                (&mut filling).now_or_never().is_none(),
+                "two commands do not fill an entry"
+            );
             drop(other);
             assert!(filling.now_or_never().is_some());
         }
         assert_eq!(batch, [1, 2]);
         assert_eq!(
-            places.available_permits(),
-            ON_THEIR_WAY - 1,
+            permits.available_permits(),
+            MAX_IN_FLIGHT - 1,
             "fill must not leak permits"
         );
 
-        let _other = places.acquire().await.unwrap();
-        (0..COMMANDS).for_each(|number| give.send(number).unwrap());
-        let filled = fill(&mut batch, &mut queue, &places, |_| true).now_or_never();
+        let _other = permits.acquire().await.unwrap();
+        (0..MAX_ENTRY_COMMANDS).for_each(|number| sender.send(number).unwrap());
+        let filled = fill(&mut batch, &mut queue, &permits, |_| true).now_or_never();
         assert!(filled.is_some());
-        assert!(batch.len() >= COMMANDS);
+        assert!(batch.len() >= MAX_ENTRY_COMMANDS);
     }
 
     #[tokio::test]
-    async fn what_cannot_wait_takes_along_all_that_have_gathered() {
-        let places = Semaphore::new(ON_THEIR_WAY);
-        let _other = places.acquire().await.unwrap();
-        let _own = places.acquire().await.unwrap();
-        let (give, mut queue) = mpsc::unbounded_channel();
+    async fn urgent_command_flushes_the_batch() {
+        let permits = Semaphore::new(MAX_IN_FLIGHT);
+        let _other = permits.acquire().await.unwrap();
+        let _own = permits.acquire().await.unwrap();
+        let (sender, mut queue) = mpsc::unbounded_channel();
         let mut batch = vec!["client's"];
-        let mut filling = Box::pin(fill(&mut batch, &mut queue, &places, |command| *command == "client's"));
+        let mut filling = Box::pin(fill(&mut batch, &mut queue, &permits, |command| *command == "client's"));
         assert!((&mut filling).now_or_never().is_none());
-        give.send("actor's").unwrap();
+        sender.send("actor's").unwrap();
         assert!(filling.now_or_never().is_some());
         assert_eq!(batch, ["client's", "actor's"]);
     }

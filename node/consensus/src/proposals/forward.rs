@@ -14,20 +14,20 @@ use tokio_util::sync::CancellationToken;
 use crate::errors::{ProposeError, Reason};
 use crate::network::leadership::{Leadership, address_of};
 use crate::network::peers::{Peers, TrafficClass};
-use crate::proposals::answer::{Answer, get_answer, too_large};
+use crate::proposals::command_result::{CommandResult, decode_result, too_large};
 use crate::proposals::retry::Retry;
 use crate::proposals::submission::PendingCommand;
-use crate::raft_log::proposal::COMMAND_BYTES;
+use crate::raft_log::proposal::MAX_COMMAND_BYTES;
 use crate::state::state_machine::Raft;
 
 /// Limit on the command bytes in one message. A message always holds at least one command.
-const BATCH_BYTES: usize = 4 << 20;
-const OPEN: Duration = Duration::from_secs(1);
+const MAX_BATCH_BYTES: usize = 4 << 20;
+const STREAM_OPEN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The result of forwarding a batch.
-enum Forwarded {
+enum ForwardResult {
     /// The leader returned one result per command.
-    Answers(Vec<Answer>),
+    Completed(Vec<CommandResult>),
     /// The batch was never sent.
     NotSent(String),
     /// The batch was sent, but no usable response arrived.
@@ -49,7 +49,7 @@ pub(crate) struct Forwarder {
 struct LeaderStream {
     leader: u64,
     batches: mpsc::Sender<pb::ProposeBatch>,
-    next: AtomicU64,
+    next_batch_id: AtomicU64,
     pending: Mutex<Option<HashMap<u64, oneshot::Sender<Vec<pb::ProposeAnswer>>>>>,
     closed: CancellationToken,
 }
@@ -69,23 +69,23 @@ impl Forwarder {
     pub(crate) async fn forward(&self, leader: u64, commands: Vec<PendingCommand>) {
         for (commands, result) in self.send(leader, commands).await {
             match result {
-                Forwarded::Answers(answers) => {
+                ForwardResult::Completed(responses) => {
                     let mut refused = Vec::new();
-                    for (command, answer) in commands.into_iter().zip(answers) {
-                        match answer {
+                    for (command, response) in commands.into_iter().zip(responses) {
+                        match response {
                             Err(ProposeError::NotApplied {
                                 reason: Reason::NoLeader,
                                 ..
                             })
                             | Err(ProposeError::Stopped { .. }) => refused.push(command),
-                            answer => command.finish(answer),
+                            response => command.finish(response),
                         }
                     }
-                    self.retry.without_effect(refused, "the leader changed");
+                    self.retry.requeue(refused, "the leader changed");
                 }
-                Forwarded::NotSent(detail) => self.retry.without_effect(commands, &detail),
-                Forwarded::Lost(detail) => self.retry.without_answer(commands, &detail),
-                Forwarded::TooLarge(size) => {
+                ForwardResult::NotSent(detail) => self.retry.requeue(commands, &detail),
+                ForwardResult::Lost(detail) => self.retry.requeue_if_idempotent(commands, &detail),
+                ForwardResult::TooLarge(size) => {
                     for command in commands {
                         command.finish(Err(too_large(size)));
                     }
@@ -94,28 +94,28 @@ impl Forwarder {
         }
     }
 
-    async fn send(&self, leader: u64, commands: Vec<PendingCommand>) -> Vec<(Vec<PendingCommand>, Forwarded)> {
-        let stream = match self.stream(leader).await {
+    async fn send(&self, leader: u64, commands: Vec<PendingCommand>) -> Vec<(Vec<PendingCommand>, ForwardResult)> {
+        let stream = match self.get_or_open_stream(leader).await {
             Ok(stream) => stream,
-            Err(detail) => return vec![(commands, Forwarded::NotSent(detail))],
+            Err(detail) => return vec![(commands, ForwardResult::NotSent(detail))],
         };
         let mut results = Vec::new();
         let mut waiting = Vec::new();
         for (commands, batch) in split(commands, &mut results) {
-            match self.hand_over(&stream, &commands, batch).await {
-                Ok(answers) => waiting.push((commands, answers)),
-                Err(why) => results.push((commands, Forwarded::NotSent(why.to_owned()))),
+            match self.send_batch(&stream, &commands, batch).await {
+                Ok(response_rx) => waiting.push((commands, response_rx)),
+                Err(reason) => results.push((commands, ForwardResult::NotSent(reason.to_owned()))),
             }
         }
-        for (commands, answers) in waiting {
-            let result = self.wait(&stream, &commands, answers).await;
+        for (commands, response_rx) in waiting {
+            let result = self.wait_for_response(&stream, &commands, response_rx).await;
             results.push((commands, result));
         }
         results
     }
 
     /// Sends a batch and returns the receiver for its response. An error means that it was definitely not sent.
-    async fn hand_over(
+    async fn send_batch(
         &self,
         stream: &LeaderStream,
         commands: &[PendingCommand],
@@ -124,47 +124,47 @@ impl Forwarder {
         let mut leadership = self.leadership.clone();
         let closed = "the stream to the leader closed";
         // A stalled leader must not block callers past their deadline.
-        let place = tokio::select! {
+        let permit = tokio::select! {
             biased;
             () = stream.closed.cancelled() => return Err(closed),
-            place = stream.batches.reserve() => place.map_err(|_| closed)?,
-            _ = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != stream.leader)) => {
+            permit = stream.batches.reserve() => permit.map_err(|_| closed)?,
+            _ = leadership.wait_for(|current| current.leader.is_some_and(|leader| leader != stream.leader)) => {
                 return Err("the leader changed");
             }
-            () = tokio::time::sleep_until(latest(commands)) => {
+            () = tokio::time::sleep_until(latest_deadline(commands)) => {
                 return Err("the leader accepted nothing before the deadline");
             }
         };
-        stream.send(place, batch).ok_or(closed)
+        stream.send(permit, batch).ok_or(closed)
     }
 
-    async fn wait(
+    async fn wait_for_response(
         &self,
         stream: &LeaderStream,
         commands: &[PendingCommand],
-        answers: oneshot::Receiver<Vec<pb::ProposeAnswer>>,
-    ) -> Forwarded {
+        responses: oneshot::Receiver<Vec<pb::ProposeAnswer>>,
+    ) -> ForwardResult {
         let mut leadership = self.leadership.clone();
-        let until = latest(commands);
-        let lost = |why: &str| Forwarded::Lost(why.to_owned());
+        let until = latest_deadline(commands);
+        let lost = |reason: &str| ForwardResult::Lost(reason.to_owned());
         tokio::select! {
             biased;
-            answers = answers => match answers {
-                Ok(answers) if answers.len() == commands.len() => {
-                    Forwarded::Answers(answers.into_iter().map(get_answer).collect())
+            responses = responses => match responses {
+                Ok(responses) if responses.len() == commands.len() => {
+                    ForwardResult::Completed(responses.into_iter().map(decode_result).collect())
                 }
                 Ok(_) => lost("the leader returned the wrong number of responses"),
                 Err(_) => lost("the connection to the leader was lost before it responded"),
             },
             // The outcome now depends on the new leader's log, so there is no point in waiting for the old leader.
-            _ = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != stream.leader)) => {
+            _ = leadership.wait_for(|current| current.leader.is_some_and(|leader| leader != stream.leader)) => {
                 lost("the leader changed before it responded")
             }
             () = tokio::time::sleep_until(until) => lost("the leader did not respond before the deadline"),
         }
     }
 
-    async fn stream(&self, leader: u64) -> Result<Arc<LeaderStream>, String> {
+    async fn get_or_open_stream(&self, leader: u64) -> Result<Arc<LeaderStream>, String> {
         let mut current = self.stream.lock().await;
         if let Some(stream) = &*current
             && stream.leader == leader
@@ -177,11 +177,11 @@ impl Forwarder {
         }
         let address =
             address_of(&self.raft, leader).ok_or_else(|| format!("the address of node {leader} is not known"))?;
-        let address = self.peers.current(leader, address);
+        let address = self.peers.resolve_address(leader, address);
         let (batches, outgoing) = mpsc::channel(16);
         let mut client = self.peers.client(leader, &address, TrafficClass::Forward);
         let request = self.peers.request(leader, ReceiverStream::new(outgoing));
-        let responses = match timeout(OPEN, client.propose(request)).await {
+        let responses = match timeout(STREAM_OPEN_TIMEOUT, client.propose(request)).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return Err(format!("the leader cannot be reached: {}", status.message())),
             Err(_) => return Err("the leader does not respond".to_owned()),
@@ -189,7 +189,7 @@ impl Forwarder {
         let stream = Arc::new(LeaderStream {
             leader,
             batches,
-            next: AtomicU64::new(0),
+            next_batch_id: AtomicU64::new(0),
             pending: Mutex::new(Some(HashMap::new())),
             closed: CancellationToken::new(),
         });
@@ -203,15 +203,15 @@ impl LeaderStream {
     /// Returns `None`, without sending the batch, if the stream is closed.
     fn send(
         &self,
-        place: mpsc::Permit<'_, pb::ProposeBatch>,
+        permit: mpsc::Permit<'_, pb::ProposeBatch>,
         mut batch: pb::ProposeBatch,
     ) -> Option<oneshot::Receiver<Vec<pb::ProposeAnswer>>> {
-        batch.id = self.next.fetch_add(1, Ordering::Relaxed);
+        batch.id = self.next_batch_id.fetch_add(1, Ordering::Relaxed);
         let id = batch.id;
-        let (answer, answered) = oneshot::channel();
-        self.pending().as_mut()?.insert(id, answer);
-        place.send(batch);
-        Some(answered)
+        let (response_tx, response_rx) = oneshot::channel();
+        self.pending().as_mut()?.insert(id, response_tx);
+        permit.send(batch);
+        Some(response_rx)
     }
 
     async fn receive(self: Arc<Self>, mut responses: tonic::Streaming<pb::ProposeResult>) {
@@ -221,10 +221,10 @@ impl LeaderStream {
                 () = self.closed.cancelled() => break,
             };
             let Ok(Some(result)) = response else { break };
-            let waiting = self.pending().as_mut().and_then(|pending| pending.remove(&result.id));
-            if let Some(waiting) = waiting {
+            let waiter = self.pending().as_mut().and_then(|pending| pending.remove(&result.id));
+            if let Some(waiter) = waiter {
                 // The caller may have stopped waiting.
-                let _ = waiting.send(result.answers);
+                let _ = waiter.send(result.answers);
             }
         }
         self.closed.cancel();
@@ -238,7 +238,7 @@ impl LeaderStream {
     }
 }
 
-fn latest(commands: &[PendingCommand]) -> Instant {
+fn latest_deadline(commands: &[PendingCommand]) -> Instant {
     commands
         .iter()
         .map(PendingCommand::deadline)
@@ -249,25 +249,25 @@ fn latest(commands: &[PendingCommand]) -> Instant {
 /// Splits commands into messages of bounded size. Oversized commands are moved to `rejected`.
 fn split(
     commands: Vec<PendingCommand>,
-    sorted_out: &mut Vec<(Vec<PendingCommand>, Forwarded)>,
+    rejected: &mut Vec<(Vec<PendingCommand>, ForwardResult)>,
 ) -> Vec<(Vec<PendingCommand>, pb::ProposeBatch)> {
     let mut batches: Vec<(Vec<PendingCommand>, pb::ProposeBatch)> = Vec::new();
     let mut size = usize::MAX;
     let now = Instant::now();
     for command in commands {
         let bytes = command.encoded.bytes.clone();
-        if bytes.len() > COMMAND_BYTES {
-            sorted_out.push((vec![command], Forwarded::TooLarge(bytes.len())));
+        if bytes.len() > MAX_COMMAND_BYTES {
+            rejected.push((vec![command], ForwardResult::TooLarge(bytes.len())));
             continue;
         }
-        if size.saturating_add(bytes.len()) > BATCH_BYTES {
+        if size.saturating_add(bytes.len()) > MAX_BATCH_BYTES {
             batches.push((Vec::new(), pb::ProposeBatch::default()));
             size = 0;
         }
         size += bytes.len();
         if let Some((group, batch)) = batches.last_mut() {
-            let patience = command.deadline().saturating_duration_since(now).as_millis();
-            batch.patience_ms = batch.patience_ms.max(u32::try_from(patience).unwrap_or(u32::MAX));
+            let timeout_ms = command.deadline().saturating_duration_since(now).as_millis();
+            batch.patience_ms = batch.patience_ms.max(u32::try_from(timeout_ms).unwrap_or(u32::MAX));
             batch.commands.push(bytes);
             group.push(command);
         }

@@ -21,9 +21,9 @@
 //! | `stages` | commit latency by stage |
 
 pub(crate) mod admission;
-pub(crate) mod answer;
 pub(crate) mod append;
 pub(crate) mod batches;
+pub(crate) mod command_result;
 mod forward;
 pub(crate) mod proposer;
 pub(crate) mod queue;

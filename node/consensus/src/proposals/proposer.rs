@@ -8,9 +8,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::network::leadership::Leadership;
 use crate::network::peers::Peers;
-use crate::proposals::answer::no_leader;
 use crate::proposals::append::{Appender, Clock};
-use crate::proposals::batches::Batches;
+use crate::proposals::batches::Batcher;
+use crate::proposals::command_result::no_leader;
 use crate::proposals::forward::Forwarder;
 use crate::proposals::queue::Queue;
 use crate::proposals::retry::Retry;
@@ -26,7 +26,7 @@ pub(crate) struct Proposer {
     node: u64,
     leadership: watch::Receiver<Leadership>,
     /// Held while a batch is dispatched, and during a leadership transfer.
-    turn: Mutex<()>,
+    dispatch_lock: Mutex<()>,
 }
 
 impl Proposer {
@@ -40,7 +40,7 @@ impl Proposer {
         clock: Clock,
         capacity: usize,
         election_max: Duration,
-    ) -> (Self, Batches) {
+    ) -> (Self, Batcher) {
         let (queue, commands) = Queue::new(capacity);
         let queue = Arc::new(queue);
         let retry = Arc::new(Retry::new(Arc::clone(&queue), leadership.clone(), fatal));
@@ -53,53 +53,53 @@ impl Proposer {
             retry,
             node,
             leadership,
-            turn: Mutex::default(),
+            dispatch_lock: Mutex::default(),
         };
-        (proposer, Batches::new(commands))
+        (proposer, Batcher::new(commands))
     }
 
     /// Pauses dispatching until the guard is dropped, so that commands wait instead of failing. On the leader, earlier
     /// batches have reached Raft when this returns.
-    pub(crate) async fn hold(&self) -> MutexGuard<'_, ()> {
-        self.turn.lock().await
+    pub(crate) async fn pause(&self) -> MutexGuard<'_, ()> {
+        self.dispatch_lock.lock().await
     }
 
     /// Dispatches batches until `stop` is cancelled.
-    pub(crate) async fn run(&self, mut batches: Batches, stop: CancellationToken) {
-        while let Some(Some(place)) = stop.run_until_cancelled(batches.gather()).await {
-            let Some(_turn) = stop.run_until_cancelled(self.turn.lock()).await else {
+    pub(crate) async fn run(&self, mut batcher: Batcher, stop: CancellationToken) {
+        while let Some(Some(permit)) = stop.run_until_cancelled(batcher.gather()).await {
+            let Some(_guard) = stop.run_until_cancelled(self.dispatch_lock.lock()).await else {
                 break;
             };
-            let batch = batches.take();
+            let batch = batcher.take();
             if !batch.is_empty() {
-                self.dispatch(batch, place).await;
+                self.dispatch(batch, permit).await;
             }
         }
-        batches.stop();
+        batcher.stop();
     }
 
     /// Hands off a batch without waiting for its results.
-    async fn dispatch(&self, batch: Vec<PendingCommand>, place: OwnedSemaphorePermit) {
-        let Some(batch) = self.retry.unless_stopped(batch) else {
+    async fn dispatch(&self, batch: Vec<PendingCommand>, permit: OwnedSemaphorePermit) {
+        let Some(batch) = self.retry.fail_if_stopped(batch) else {
             return;
         };
         let leader = self.leadership.borrow().leader;
         match leader {
-            Some(leader) if leader == self.node => self.appender.append(batch, place).await,
+            Some(leader) if leader == self.node => self.appender.append(batch, permit).await,
             Some(leader) => {
-                let (foreign, own): (Vec<_>, Vec<_>) = batch.into_iter().partition(PendingCommand::forwarded);
-                for command in foreign {
+                let (from_peers, local): (Vec<_>, Vec<_>) = batch.into_iter().partition(PendingCommand::forwarded);
+                for command in from_peers {
                     command.finish(Err(no_leader("the contacted node is not the leader")));
                 }
-                if !own.is_empty() {
+                if !local.is_empty() {
                     let forwarder = Arc::clone(&self.forwarder);
                     tokio::spawn(async move {
-                        forwarder.forward(leader, own).await;
-                        drop(place);
+                        forwarder.forward(leader, local).await;
+                        drop(permit);
                     });
                 }
             }
-            None => self.retry.without_effect(batch, "no leader is known"),
+            None => self.retry.requeue(batch, "no leader is known"),
         }
     }
 }

@@ -9,24 +9,27 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 use crate::errors::{ProposeError, Reason};
-use crate::proposals::answer::Answer;
+use crate::proposals::command_result::CommandResult;
 use crate::proposals::submission::{self, PendingCommand};
 use crate::raft_log::proposal::EncodedCommand;
 
 /// Large commands take one extra slot per this many bytes, so that the slot count also bounds memory.
-const PLACE: usize = 4096;
+const BYTES_PER_SLOT: usize = 4096;
 
 /// Queue capacity reserved by a streaming client. Released on drop.
 #[derive(Debug)]
-pub struct Room {
-    _places: Option<OwnedSemaphorePermit>,
+pub struct QueuePermit {
+    _permit: Option<OwnedSemaphorePermit>,
 }
+
+#[doc(hidden)]
+pub use self::QueuePermit as Room;
 
 /// The producing end of the proposal queue.
 pub(crate) struct Queue {
     commands: mpsc::UnboundedSender<PendingCommand>,
-    all: Places,
-    streams: Places,
+    total_slots: SlotPool,
+    stream_slots: SlotPool,
 }
 
 impl Queue {
@@ -35,8 +38,8 @@ impl Queue {
         let (commands, queued) = mpsc::unbounded_channel();
         let queue = Queue {
             commands,
-            all: Places::new(capacity),
-            streams: Places::new(capacity.div_ceil(2)),
+            total_slots: SlotPool::new(capacity),
+            stream_slots: SlotPool::new(capacity.div_ceil(2)),
         };
         (queue, queued)
     }
@@ -45,24 +48,24 @@ impl Queue {
     pub(crate) async fn submit(
         &self,
         commands: Vec<EncodedCommand>,
-        patience: Duration,
+        timeout: Duration,
         forwarded: bool,
-    ) -> Vec<Answer> {
+    ) -> Vec<CommandResult> {
         let count = commands.len();
         if count == 0 {
             return Vec::new();
         }
         let bytes = commands.iter().map(|command| command.bytes.len()).sum();
-        let wanted = self.all.wanted(count, bytes);
-        let Ok(places) = Arc::clone(&self.all.free).try_acquire_many_owned(wanted) else {
-            let why = "too many commands are waiting on this node";
-            return vec![Err(ProposeError::not_applied(Reason::Overloaded, why)); count];
+        let needed = self.total_slots.slots_needed(count, bytes);
+        let Ok(permit) = Arc::clone(&self.total_slots.free).try_acquire_many_owned(needed) else {
+            let detail = "too many commands are waiting on this node";
+            return vec![Err(ProposeError::not_applied(Reason::Overloaded, detail)); count];
         };
-        let (commands, answers) = submission::submit(commands, Instant::now() + patience, forwarded, places);
+        let (commands, results) = submission::submit(commands, Instant::now() + timeout, forwarded, permit);
         for command in commands {
             self.put(command);
         }
-        answers.all().await
+        results.wait_all().await
     }
 
     /// Enqueues or requeues a command whose slot is already reserved.
@@ -73,30 +76,39 @@ impl Queue {
     }
 
     /// Waits for slots in the half of the queue that streams may use.
-    pub(crate) async fn room(&self, commands: usize, bytes: usize) -> Room {
-        let wanted = self.streams.wanted(commands.min(self.streams.capacity), bytes);
+    pub(crate) async fn reserve(&self, commands: usize, bytes: usize) -> QueuePermit {
+        let needed = self
+            .stream_slots
+            .slots_needed(commands.min(self.stream_slots.capacity), bytes);
         // The semaphore is never closed.
-        Room {
-            _places: Arc::clone(&self.streams.free).acquire_many_owned(wanted).await.ok(),
+        QueuePermit {
+            _permit: Arc::clone(&self.stream_slots.free)
+                .acquire_many_owned(needed)
+                .await
+                .ok(),
         }
     }
 
     /// Like `reserve`, but returns `None` if too few slots are free or other callers are waiting.
-    pub(crate) fn room_now(&self, commands: usize, bytes: usize) -> Option<Room> {
-        let wanted = self.streams.wanted(commands.min(self.streams.capacity), bytes);
-        let places = Arc::clone(&self.streams.free).try_acquire_many_owned(wanted).ok()?;
-        Some(Room { _places: Some(places) })
+    pub(crate) fn try_reserve(&self, commands: usize, bytes: usize) -> Option<QueuePermit> {
+        let needed = self
+            .stream_slots
+            .slots_needed(commands.min(self.stream_slots.capacity), bytes);
+        let permit = Arc::clone(&self.stream_slots.free)
+            .try_acquire_many_owned(needed)
+            .ok()?;
+        Some(QueuePermit { _permit: Some(permit) })
     }
 }
 
-struct Places {
+struct SlotPool {
     free: Arc<Semaphore>,
     capacity: usize,
 }
 
-impl Places {
+impl SlotPool {
     fn new(capacity: usize) -> Self {
-        Places {
+        SlotPool {
             free: Arc::new(Semaphore::new(capacity)),
             capacity,
         }
@@ -104,8 +116,8 @@ impl Places {
 
     /// Returns the slots needed by `commands` commands totalling `bytes`. The charge for size is capped at the
     /// capacity, so that a very large command still fits in an empty queue.
-    fn wanted(&self, commands: usize, bytes: usize) -> u32 {
-        let by_size = commands.saturating_add(bytes / PLACE).min(self.capacity);
+    fn slots_needed(&self, commands: usize, bytes: usize) -> u32 {
+        let by_size = commands.saturating_add(bytes / BYTES_PER_SLOT).min(self.capacity);
         u32::try_from(by_size.max(commands)).unwrap_or(u32::MAX)
     }
 }
@@ -113,14 +125,14 @@ impl Places {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::raft_log::proposal::COMMAND_BYTES;
+    use crate::raft_log::proposal::MAX_COMMAND_BYTES;
 
     #[test]
-    fn large_commands_take_more_places_but_never_more_than_there_are() {
-        let (many, few) = (Places::new(1000), Places::new(16));
-        assert_eq!(many.wanted(64, 64 * 60), 64, "small commands take one slot each");
-        assert_eq!(many.wanted(1, 40 * PLACE), 41);
-        assert_eq!(few.wanted(1, COMMAND_BYTES), 16);
-        assert_eq!(few.wanted(17, 0), 17, "too many commands do not fit");
+    fn large_commands_need_more_slots_up_to_capacity() {
+        let (many, few) = (SlotPool::new(1000), SlotPool::new(16));
+        assert_eq!(many.slots_needed(64, 64 * 60), 64, "small commands take one slot each");
+        assert_eq!(many.slots_needed(1, 40 * BYTES_PER_SLOT), 41);
+        assert_eq!(few.slots_needed(1, MAX_COMMAND_BYTES), 16);
+        assert_eq!(few.slots_needed(17, 0), 17, "too many commands do not fit");
     }
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::errors::ProposeError;
 use crate::network::leadership::Leadership;
-use crate::proposals::answer::no_leader;
+use crate::proposals::command_result::no_leader;
 use crate::proposals::queue::Queue;
 use crate::proposals::submission::PendingCommand;
 
@@ -37,7 +37,7 @@ impl Retry {
     }
 
     /// If the node has stopped, fails all commands and returns `None`. Otherwise returns them unchanged.
-    pub(crate) fn unless_stopped(&self, commands: Vec<PendingCommand>) -> Option<Vec<PendingCommand>> {
+    pub(crate) fn fail_if_stopped(&self, commands: Vec<PendingCommand>) -> Option<Vec<PendingCommand>> {
         let Some(reason) = self.fatal.borrow().clone() else {
             return Some(commands);
         };
@@ -48,25 +48,25 @@ impl Retry {
     }
 
     /// Requeues commands that definitely had no effect, after a backoff delay or as soon as leadership changes.
-    pub(crate) fn without_effect(&self, commands: Vec<PendingCommand>, why: &str) {
-        let Some(commands) = self.unless_stopped(commands) else {
+    pub(crate) fn requeue(&self, commands: Vec<PendingCommand>, reason: &str) {
+        let Some(commands) = self.fail_if_stopped(commands) else {
             return;
         };
         let now = Instant::now();
         let mut pause = BACKOFF.max();
-        let mut kept = Vec::with_capacity(commands.len());
+        let mut to_retry = Vec::with_capacity(commands.len());
         for mut command in commands {
             // A forwarded command is retried by its origin, which may learn of the new leader before this node does.
             if command.forwarded() || command.deadline() <= now + BACKOFF.initial() {
-                command.finish(Err(no_leader(why)));
+                command.finish(Err(no_leader(reason)));
                 continue;
             }
             pause = pause.min(BACKOFF.delay(command.attempts));
             command.attempts += 1;
             command.unclaim();
-            kept.push(command);
+            to_retry.push(command);
         }
-        if kept.is_empty() {
+        if to_retry.is_empty() {
             return;
         }
         let queue = Arc::clone(&self.queue);
@@ -74,7 +74,7 @@ impl Retry {
         leadership.mark_unchanged();
         tokio::spawn(async move {
             let _ = timeout(pause, leadership.changed()).await;
-            for command in kept {
+            for command in to_retry {
                 queue.put(command);
             }
         });
@@ -82,24 +82,24 @@ impl Retry {
 
     /// Handles commands whose response was lost. Idempotent commands are retried, and get their original outcome if
     /// already applied. The others fail with an unknown outcome.
-    pub(crate) fn without_answer(&self, commands: Vec<PendingCommand>, why: &str) {
-        let soon = Instant::now() + BACKOFF.initial();
-        let (mut again, mut rest) = (Vec::new(), Vec::new());
+    pub(crate) fn requeue_if_idempotent(&self, commands: Vec<PendingCommand>, reason: &str) {
+        let earliest_retry = Instant::now() + BACKOFF.initial();
+        let (mut to_retry, mut to_fail) = (Vec::new(), Vec::new());
         for mut command in commands {
-            let idempotent = portcullis_domain::mutant!(LostIsRefused, true, command.doubt());
-            match idempotent && !command.forwarded() && command.deadline() > soon {
-                true => again.push(command),
-                false => rest.push(command),
+            let idempotent = portcullis_domain::mutant!(LostIsRefused, true, command.mark_in_doubt());
+            match idempotent && !command.forwarded() && command.deadline() > earliest_retry {
+                true => to_retry.push(command),
+                false => to_fail.push(command),
             }
         }
-        unknown(rest, why);
-        self.without_effect(again, why);
+        fail_as_unknown(to_fail, reason);
+        self.requeue(to_retry, reason);
     }
 }
 
 /// Fails commands that may or may not have been applied.
-pub(crate) fn unknown(commands: Vec<PendingCommand>, why: &str) {
+pub(crate) fn fail_as_unknown(commands: Vec<PendingCommand>, reason: &str) {
     for command in commands {
-        command.finish(Err(ProposeError::unknown(why)));
+        command.finish(Err(ProposeError::unknown(reason)));
     }
 }

@@ -34,8 +34,8 @@ pub(crate) struct Meter {
 }
 
 impl Meter {
-    pub(crate) fn add(&self, took: Duration) {
-        let nanos = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX);
+    pub(crate) fn add(&self, elapsed: Duration) {
+        let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
         self.count.fetch_add(1, Ordering::Relaxed);
         self.nanos.fetch_add(nanos, Ordering::Relaxed);
     }
@@ -52,18 +52,18 @@ impl Meter {
 #[derive(Debug, Default)]
 pub(crate) struct Meters {
     pub(crate) queue: Meter,
-    pub(crate) agree: Meter,
+    pub(crate) replicate: Meter,
     pub(crate) apply: Meter,
-    pub(crate) answer: Meter,
+    pub(crate) respond: Meter,
 }
 
 impl Meters {
     pub(crate) fn read(&self) -> CommitStages {
         CommitStages {
             queue: self.queue.read(),
-            agree: self.agree.read(),
+            agree: self.replicate.read(),
             apply: self.apply.read(),
-            answer: self.answer.read(),
+            answer: self.respond.read(),
         }
     }
 }

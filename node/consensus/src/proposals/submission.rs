@@ -8,52 +8,52 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use crate::errors::{ProposeError, Reason};
-use crate::proposals::answer::Answer;
+use crate::proposals::command_result::CommandResult;
 use crate::raft_log::proposal::EncodedCommand;
 
 #[derive(Debug)]
-enum Progress {
+enum CommandState {
     /// Waiting in this node's queue. It has had no effect.
     Queued,
     /// In flight, so it may take effect.
     Sent,
     /// The caller has stopped waiting, so the command must not be sent.
     Abandoned,
-    Answered(Answer),
+    Completed(CommandResult),
 }
 
 #[derive(Debug)]
 struct Submission {
-    progress: Mutex<Vec<Progress>>,
+    states: Mutex<Vec<CommandState>>,
     /// Number of commands without a result.
-    left: AtomicUsize,
-    answered: Mutex<Option<oneshot::Sender<()>>>,
-    begun: Instant,
+    remaining: AtomicUsize,
+    done_tx: Mutex<Option<oneshot::Sender<()>>>,
+    submitted_at: Instant,
     deadline: Instant,
     /// Whether a peer forwarded these commands. They are not forwarded again: the origin retries instead.
     forwarded: bool,
     /// Holds the queue slots until the caller and all commands are done.
-    _places: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Submission {
-    fn progress(&self) -> MutexGuard<'_, Vec<Progress>> {
+    fn states(&self) -> MutexGuard<'_, Vec<CommandState>> {
         // Poisoning can be ignored, because each state is replaced in a single assignment.
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.states.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn answer(&self, index: usize, answer: Answer) {
+    fn complete(&self, index: usize, answer: CommandResult) {
         {
-            let mut progress = self.progress();
-            if let state @ (Progress::Queued | Progress::Sent) = &mut progress[index] {
-                *state = Progress::Answered(answer);
+            let mut states = self.states();
+            if let state @ (CommandState::Queued | CommandState::Sent) = &mut states[index] {
+                *state = CommandState::Completed(answer);
             }
         }
-        if self.left.fetch_sub(1, Ordering::AcqRel) == 1 {
-            let answered = self.answered.lock().unwrap_or_else(PoisonError::into_inner).take();
-            if let Some(answered) = answered {
+        if self.remaining.fetch_sub(1, Ordering::AcqRel) == 1 {
+            let done_tx = self.done_tx.lock().unwrap_or_else(PoisonError::into_inner).take();
+            if let Some(done_tx) = done_tx {
                 // The caller may have stopped waiting.
-                let _ = answered.send(());
+                let _ = done_tx.send(());
             }
         }
     }
@@ -66,7 +66,7 @@ pub(crate) struct PendingCommand {
     /// Number of attempts so far.
     pub(crate) attempts: u32,
     /// An earlier attempt may have taken effect, so later errors must be reported as an unknown outcome.
-    doubtful: bool,
+    in_doubt: bool,
     index: usize,
     submission: Option<Arc<Submission>>,
 }
@@ -81,9 +81,9 @@ impl PendingCommand {
             .map_or_else(Instant::now, |submission| submission.deadline)
     }
 
-    pub(crate) fn begun(&self) -> Instant {
+    pub(crate) fn submitted_at(&self) -> Instant {
         self.submission()
-            .map_or_else(Instant::now, |submission| submission.begun)
+            .map_or_else(Instant::now, |submission| submission.submitted_at)
     }
 
     pub(crate) fn forwarded(&self) -> bool {
@@ -91,22 +91,22 @@ impl PendingCommand {
     }
 
     /// Records that an attempt got no response. Returns whether the command is safe to retry.
-    pub(crate) fn doubt(&mut self) -> bool {
-        self.doubtful = true;
+    pub(crate) fn mark_in_doubt(&mut self) -> bool {
+        self.in_doubt = true;
         self.encoded.idempotent
     }
 
-    pub(crate) fn finish(mut self, answer: Answer) {
-        let answer = match answer {
-            Err(ProposeError::NotApplied { detail, .. } | ProposeError::Stopped { detail }) if self.doubtful => {
+    pub(crate) fn finish(mut self, result: CommandResult) {
+        let result = match result {
+            Err(ProposeError::NotApplied { detail, .. } | ProposeError::Stopped { detail }) if self.in_doubt => {
                 Err(ProposeError::unknown(format!(
                     "the first attempt got no response, and the retry failed: {detail}"
                 )))
             }
-            answer => answer,
+            result => result,
         };
         if let Some(submission) = self.submission.take() {
-            submission.answer(self.index, answer);
+            submission.complete(self.index, result);
         }
     }
 
@@ -115,26 +115,26 @@ impl PendingCommand {
         let Some(submission) = self.submission() else {
             return false;
         };
-        let mut progress = submission.progress();
-        if self.doubtful {
-            return matches!(progress[self.index], Progress::Sent);
+        let mut states = submission.states();
+        if self.in_doubt {
+            return matches!(states[self.index], CommandState::Sent);
         }
-        let queued = matches!(progress[self.index], Progress::Queued);
+        let queued = matches!(states[self.index], CommandState::Queued);
         if queued {
-            progress[self.index] = Progress::Sent;
+            states[self.index] = CommandState::Sent;
         }
         queued
     }
 
     /// Marks the command as queued again after an attempt that had no effect. An in-doubt command stays marked as sent.
     pub(crate) fn unclaim(&self) {
-        if self.doubtful {
+        if self.in_doubt {
             return;
         }
         if let Some(submission) = self.submission()
-            && let state @ Progress::Sent = &mut submission.progress()[self.index]
+            && let state @ CommandState::Sent = &mut submission.states()[self.index]
         {
-            *state = Progress::Queued;
+            *state = CommandState::Queued;
         }
     }
 }
@@ -145,15 +145,15 @@ impl Drop for PendingCommand {
             let lost = Err(ProposeError::unknown(
                 "the node stopped while the command was being applied",
             ));
-            submission.answer(self.index, lost);
+            submission.complete(self.index, lost);
         }
     }
 }
 
 /// The caller's handle for awaiting a submission's results.
-pub(crate) struct PendingAnswers {
+pub(crate) struct PendingResults {
     submission: Arc<Submission>,
-    answered: oneshot::Receiver<()>,
+    done_rx: oneshot::Receiver<()>,
 }
 
 /// Creates the pending commands of a submission, and the handle for awaiting their results.
@@ -161,17 +161,17 @@ pub(crate) fn submit(
     commands: Vec<EncodedCommand>,
     deadline: Instant,
     forwarded: bool,
-    places: OwnedSemaphorePermit,
-) -> (Vec<PendingCommand>, PendingAnswers) {
-    let (answer, answered) = oneshot::channel();
+    permit: OwnedSemaphorePermit,
+) -> (Vec<PendingCommand>, PendingResults) {
+    let (done_tx, done_rx) = oneshot::channel();
     let submission = Arc::new(Submission {
-        progress: Mutex::new(commands.iter().map(|_| Progress::Queued).collect()),
-        left: AtomicUsize::new(commands.len()),
-        answered: Mutex::new(Some(answer)),
-        begun: Instant::now(),
+        states: Mutex::new(commands.iter().map(|_| CommandState::Queued).collect()),
+        remaining: AtomicUsize::new(commands.len()),
+        done_tx: Mutex::new(Some(done_tx)),
+        submitted_at: Instant::now(),
         deadline,
         forwarded,
-        _places: places,
+        _permit: permit,
     });
     let commands = commands
         .into_iter()
@@ -179,31 +179,31 @@ pub(crate) fn submit(
         .map(|(index, encoded)| PendingCommand {
             encoded,
             attempts: 0,
-            doubtful: false,
+            in_doubt: false,
             index,
             submission: Some(Arc::clone(&submission)),
         })
         .collect();
-    (commands, PendingAnswers { submission, answered })
+    (commands, PendingResults { submission, done_rx })
 }
 
-impl PendingAnswers {
+impl PendingResults {
     /// Waits until all commands complete or the deadline passes. Returns the results in submission order.
-    pub(crate) async fn all(self) -> Vec<Answer> {
-        let PendingAnswers { submission, answered } = self;
-        if submission.left.load(Ordering::Acquire) > 0 {
-            let _ = timeout_at(submission.deadline, answered).await;
+    pub(crate) async fn wait_all(self) -> Vec<CommandResult> {
+        let PendingResults { submission, done_rx } = self;
+        if submission.remaining.load(Ordering::Acquire) > 0 {
+            let _ = timeout_at(submission.deadline, done_rx).await;
         }
-        let mut progress = submission.progress();
-        progress
+        let mut states = submission.states();
+        states
             .iter_mut()
-            .map(|state| match std::mem::replace(state, Progress::Abandoned) {
-                Progress::Answered(answer) => answer,
-                Progress::Queued | Progress::Abandoned => Err(ProposeError::not_applied(
+            .map(|state| match std::mem::replace(state, CommandState::Abandoned) {
+                CommandState::Completed(result) => result,
+                CommandState::Queued | CommandState::Abandoned => Err(ProposeError::not_applied(
                     Reason::NoLeader,
                     "no leader with a quorum accepted the command before its deadline",
                 )),
-                Progress::Sent => Err(ProposeError::unknown("no response before the deadline")),
+                CommandState::Sent => Err(ProposeError::unknown("no response before the deadline")),
             })
             .collect()
     }
@@ -220,22 +220,22 @@ mod tests {
 
     use super::*;
 
-    fn three(patience: Duration) -> (Vec<PendingCommand>, PendingAnswers) {
+    fn submit_three(timeout: Duration) -> (Vec<PendingCommand>, PendingResults) {
         let command = Command {
             at: Timestamp::ZERO,
             traceparent: String::new(),
             body: CommandBody::Cluster(ClusterCommand::ActivateVersion { version: 2 }),
         };
-        let places = Arc::new(Semaphore::new(3)).try_acquire_many_owned(3).unwrap();
+        let permit = Arc::new(Semaphore::new(3)).try_acquire_many_owned(3).unwrap();
         submit(
-            EncodedCommand::all(&vec![command; 3]),
-            Instant::now() + patience,
+            EncodedCommand::encode_all(&vec![command; 3]),
+            Instant::now() + timeout,
             false,
-            places,
+            permit,
         )
     }
 
-    fn applied(number: u64) -> Answer {
+    fn applied(number: u64) -> CommandResult {
         Ok(Outcome::Applied(outcome::Applied {
             number: CommandNo(number),
             entry: None,
@@ -244,11 +244,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_may_have_taken_effect_is_not_called_without_effect_later() {
-        let (commands, waiting) = three(Duration::from_secs(5));
+    async fn in_doubt_command_is_never_reported_as_not_applied() {
+        let (commands, waiting) = submit_three(Duration::from_secs(5));
         for (number, mut command) in commands.into_iter().enumerate() {
             assert!(command.claim());
-            assert!(!command.doubt(), "compare-and-set commands are not idempotent");
+            assert!(!command.mark_in_doubt(), "compare-and-set commands are not idempotent");
             command.unclaim();
             assert!(command.claim(), "an in-doubt command can be claimed again");
             match number {
@@ -257,47 +257,50 @@ mod tests {
                 _ => command.finish(Err(ProposeError::stopped("gone"))),
             }
         }
-        let answers = waiting.all().await;
-        assert_eq!(answers[0], applied(7));
-        for answer in &answers[1..] {
-            assert!(matches!(answer, Err(ProposeError::Unknown { .. })), "{answer:?}");
+        let results = waiting.wait_all().await;
+        assert_eq!(results[0], applied(7));
+        for result in &results[1..] {
+            assert!(matches!(result, Err(ProposeError::Unknown { .. })), "{result:?}");
         }
     }
 
     #[tokio::test]
-    async fn each_command_gets_its_own_answer_in_whatever_order_they_are_decided() {
-        let (mut commands, waiting) = three(Duration::from_secs(5));
+    async fn results_are_in_submission_order() {
+        let (mut commands, waiting) = submit_three(Duration::from_secs(5));
         assert!(commands.iter().all(PendingCommand::claim));
         commands.reverse();
         for (number, command) in commands.into_iter().enumerate() {
             command.finish(applied(number as u64));
         }
-        assert_eq!(waiting.all().await, [applied(2), applied(1), applied(0)]);
+        assert_eq!(waiting.wait_all().await, [applied(2), applied(1), applied(0)]);
     }
 
     #[tokio::test]
-    async fn at_the_deadline_what_was_sent_is_unknown_and_what_was_not_had_no_effect() {
-        let (commands, waiting) = three(Duration::from_millis(10));
+    async fn timeout_reports_sent_as_unknown_and_queued_as_not_applied() {
+        let (commands, waiting) = submit_three(Duration::from_millis(10));
         assert!(commands[1].claim());
         assert!(commands[2].claim());
         commands[2].unclaim();
-        let answers = waiting.all().await;
-        assert!(matches!(answers[0], Err(ProposeError::NotApplied { .. })));
-        assert!(matches!(answers[1], Err(ProposeError::Unknown { .. })));
-        assert!(matches!(answers[2], Err(ProposeError::NotApplied { .. })));
-        assert!(!commands[0].claim(), "a command reported as not applied must not be sent");
+        let results = waiting.wait_all().await;
+        assert!(matches!(results[0], Err(ProposeError::NotApplied { .. })));
+        assert!(matches!(results[1], Err(ProposeError::Unknown { .. })));
+        assert!(matches!(results[2], Err(ProposeError::NotApplied { .. })));
+        assert!(
+            !commands[0].claim(),
+            "a command reported as not applied must not be sent"
+        );
     }
 
     #[tokio::test]
-    async fn what_is_dropped_is_unknown() {
-        let (commands, waiting) = three(Duration::from_secs(5));
+    async fn dropped_command_has_unknown_outcome() {
+        let (commands, waiting) = submit_three(Duration::from_secs(5));
         assert!(commands.iter().all(PendingCommand::claim));
         drop(commands);
-        let answers = waiting.all().await;
+        let results = waiting.wait_all().await;
         assert!(
-            answers
+            results
                 .iter()
-                .all(|answer| matches!(answer, Err(ProposeError::Unknown { .. })))
+                .all(|result| matches!(result, Err(ProposeError::Unknown { .. })))
         );
     }
 }

@@ -26,7 +26,7 @@ const CRC_TABLE: [u32; 256] = {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flipped {
     Content(usize),
-    Check(usize),
+    Checksum(usize),
 }
 
 /// Finds the single bit flip that explains a checksum mismatch. The checksum covers `prefix` and `content`; `prefix` is
@@ -37,7 +37,7 @@ pub(super) fn flipped_bit(prefix: &[u8], content: &[u8], checksum: u32) -> Optio
     crc.update(content);
     let syndrome = crc.finalize() ^ checksum;
     if syndrome.is_power_of_two() {
-        return Some(Flipped::Check(syndrome.leading_zeros() as usize / 8));
+        return Some(Flipped::Checksum(syndrome.leading_zeros() as usize / 8));
     }
     // The syndromes of a bit flip in the last byte, then in the one before, and so on.
     let mut changes: [u32; 8] = array::from_fn(|bit| CRC_TABLE[1 << bit]);
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_single_bit_is_found_and_nothing_else() {
+    fn locates_single_bit_flips_only() {
         let content: Vec<u8> = (0..90_u8).map(|byte| byte.wrapping_mul(37)).collect();
         let whole = [&b"place"[..], &content].concat();
         let checksum = crc32fast::hash(&whole);
@@ -73,7 +73,7 @@ mod tests {
         }
         for bit in 0..32 {
             let found = flipped_bit(b"place", &content, checksum ^ 1 << bit);
-            assert_eq!(found, Some(Flipped::Check(3 - bit / 8)), "bit {bit} of the checksum");
+            assert_eq!(found, Some(Flipped::Checksum(3 - bit / 8)), "bit {bit} of the checksum");
         }
         assert_eq!(
             flipped_bit(b"plact", &content, checksum),

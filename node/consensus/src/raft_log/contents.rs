@@ -38,7 +38,7 @@ pub(super) struct LogContents {
     pub(super) committed: Option<LogId>,
     /// Id of the entry before the first slot. Exceeds `purged` only during recovery, if earlier segments have been
     /// deleted.
-    before: Option<LogId>,
+    prev_log_id: Option<LogId>,
     slots: VecDeque<Slot>,
     /// Number of leading slots whose records have been evicted.
     evicted: usize,
@@ -47,12 +47,12 @@ pub(super) struct LogContents {
 
 impl LogContents {
     /// Returns the state at the start of a segment.
-    pub(super) fn of(header: &SegmentHeader) -> Self {
+    pub(super) fn from_header(header: &SegmentHeader) -> Self {
         LogContents {
             vote: header.vote,
             purged: header.purged,
             committed: header.committed,
-            before: header.last,
+            prev_log_id: header.last,
             ..LogContents::default()
         }
     }
@@ -72,7 +72,7 @@ impl LogContents {
 
     /// Returns the id of the last entry, even if it was purged.
     pub(super) fn last(&self) -> Option<LogId> {
-        self.slots.back().map_or(self.before, |slot| Some(slot.id))
+        self.slots.back().map_or(self.prev_log_id, |slot| Some(slot.id))
     }
 
     /// Returns the segment of the first unpurged entry.
@@ -81,13 +81,13 @@ impl LogContents {
     }
 
     /// Returns the last entry that was in a deleted segment but never purged, which indicates data loss.
-    pub(super) fn missing(&self) -> Option<LogId> {
-        self.before
-            .filter(|before| self.purged.is_none_or(|purged| purged.index < before.index))
+    pub(super) fn last_missing(&self) -> Option<LogId> {
+        self.prev_log_id
+            .filter(|prev| self.purged.is_none_or(|purged| purged.index < prev.index))
     }
 
     /// Applies a change whose record is at `position`.
-    pub(super) fn take(&mut self, change: &Change, position: Position) -> io::Result<()> {
+    pub(super) fn apply(&mut self, change: &Change, position: Position) -> io::Result<()> {
         match change {
             Change::Entry(id, record) => self.append(*id, record.clone(), position, change.len()?),
             Change::Vote(vote) => {
@@ -106,17 +106,17 @@ impl LogContents {
                 self.committed = Some(*id);
                 Ok(())
             }
-            Change::Mark => Ok(()),
+            Change::SyncMark => Ok(()),
         }
     }
 
     fn append(&mut self, id: LogId, record: Record, position: Position, length: u32) -> io::Result<()> {
-        let fits = match (self.slots.back(), self.before) {
+        let in_sequence = match (self.slots.back(), self.prev_log_id) {
             (Some(last), _) => id.index == last.id.index + 1,
-            (None, Some(before)) => id.index > before.index,
+            (None, Some(prev)) => id.index > prev.index,
             (None, None) => true,
         };
-        if !fits {
+        if !in_sequence {
             let last = self.last().map_or(0, |id| id.index);
             return Err(invalid(format!("entry {} cannot follow entry {last}", id.index)));
         }
@@ -138,8 +138,8 @@ impl LogContents {
             self.cached_bytes -= slot.record.as_ref().map_or(0, Record::len);
         }
         self.evicted = self.evicted.min(self.slots.len());
-        if self.before.is_some_and(|before| before.index >= next) {
-            self.before = after;
+        if self.prev_log_id.is_some_and(|prev| prev.index >= next) {
+            self.prev_log_id = after;
         }
     }
 
@@ -153,10 +153,10 @@ impl LogContents {
         {
             self.cached_bytes -= slot.record.as_ref().map_or(0, Record::len);
             self.evicted = self.evicted.saturating_sub(1);
-            self.before = Some(slot.id);
+            self.prev_log_id = Some(slot.id);
         }
-        if self.before.is_none_or(|before| before.index <= upto.index) {
-            self.before = Some(upto);
+        if self.prev_log_id.is_none_or(|prev| prev.index <= upto.index) {
+            self.prev_log_id = Some(upto);
         }
     }
 
@@ -202,7 +202,10 @@ mod tests {
             segment: 1 + number / 10,
             offset: number as u32,
         };
-        contents.take(&Change::Entry(log_id(1, 1, number), Record::of(&payload)), position)
+        contents.apply(
+            &Change::Entry(log_id(1, 1, number), Record::from_payload(&payload)),
+            position,
+        )
     }
 
     fn indexes(contents: &LogContents, from: u64, to: u64) -> Vec<u64> {
@@ -210,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hole_is_refused() {
+    fn out_of_sequence_append_is_rejected() {
         let mut contents = filled(3);
         assert!(add(&mut contents, 4).is_err());
         assert!(add(&mut contents, 2).is_err());
@@ -218,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn only_entries_before_a_place_leave_memory_and_only_as_many_as_needed() {
+    fn eviction_respects_size_limit_and_end_position() {
         let mut contents = filled(20);
         let end = Position { segment: 1, offset: 5 };
         contents.evict(150, end);
@@ -233,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn purging_behind_the_end_leaves_an_empty_log_that_goes_on_there() {
+    fn purging_past_the_end_empties_and_advances_the_log() {
         let mut contents = filled(3);
         contents.purge(log_id(2, 1, 50));
         assert_eq!(contents.last(), Some(log_id(2, 1, 50)));
@@ -245,12 +248,12 @@ mod tests {
     }
 
     #[test]
-    fn a_log_whose_first_segments_are_gone_is_whole_once_what_was_in_them_is_purged() {
-        let mut contents = LogContents::of(&filled(10).header(2, 4096));
-        assert_eq!(contents.missing(), Some(log_id(1, 1, 9)));
+    fn entries_of_deleted_segments_are_missing_until_purged() {
+        let mut contents = LogContents::from_header(&filled(10).header(2, 4096));
+        assert_eq!(contents.last_missing(), Some(log_id(1, 1, 9)));
         contents.truncate(Some(log_id(1, 1, 7)));
-        assert_eq!(contents.missing(), Some(log_id(1, 1, 7)));
+        assert_eq!(contents.last_missing(), Some(log_id(1, 1, 7)));
         contents.purge(log_id(1, 1, 7));
-        assert_eq!(contents.missing(), None);
+        assert_eq!(contents.last_missing(), None);
     }
 }

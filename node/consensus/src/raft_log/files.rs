@@ -13,16 +13,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread::JoinHandle;
 
-use crate::raft_log::segment::RECORDS;
+use crate::raft_log::segment::FIRST_RECORD_OFFSET;
 use crate::raft_log::settings::LogSettings;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, RandomAccess};
 
-const SPARES: usize = 2;
+const MAX_SPARE_FILES: usize = 2;
 /// Each later segment is four times larger, up to the configured size, so that a lightly used log stays small.
-const FIRST: u64 = 1 << 20;
+const FIRST_SEGMENT_BYTES: u64 = 1 << 20;
 /// Segment capacities and the end of each batch write are aligned to this size.
-pub(super) const BLOCK: u64 = 4096;
+pub(super) const BLOCK_BYTES: u64 = 4096;
 
 /// An open segment file.
 pub(super) struct Segment {
@@ -35,40 +35,40 @@ pub(super) struct Segment {
 
 /// A parsed file name in the log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Named {
+pub(super) enum LogFileName {
     Segment(u64),
     Spare(u64),
 }
 
-impl Named {
+impl LogFileName {
     pub(super) fn parse(name: &str) -> Option<Self> {
-        let (digits, ending) = name.split_once('.')?;
+        let (digits, extension) = name.split_once('.')?;
         let number = Some(digits).filter(|digits| digits.len() == 20)?.parse().ok()?;
-        match ending {
-            "log" => Some(Named::Segment(number)),
-            "spare" => Some(Named::Spare(number)),
+        match extension {
+            "log" => Some(LogFileName::Segment(number)),
+            "spare" => Some(LogFileName::Spare(number)),
             _ => None,
         }
     }
 
     pub(super) fn path(self, folder: &Path) -> PathBuf {
         folder.join(match self {
-            Named::Segment(number) => format!("{number:020}.log"),
-            Named::Spare(number) => format!("{number:020}.spare"),
+            LogFileName::Segment(number) => format!("{number:020}.log"),
+            LogFileName::Spare(number) => format!("{number:020}.spare"),
         })
     }
 }
 
 /// Returns the capacity of segment `number` in bytes, enlarged if necessary to fit a record of `record_bytes`.
-pub(super) fn capacity(settings: &LogSettings, number: u64, record: u32) -> u64 {
-    let grown = FIRST << (2 * number.saturating_sub(1).min(16));
-    let usual = grown.min(settings.segment_bytes).max(BLOCK);
-    let needed = u64::from(RECORDS) + u64::from(record);
-    usual.max(needed).next_multiple_of(BLOCK)
+pub(super) fn capacity(settings: &LogSettings, number: u64, record_bytes: u32) -> u64 {
+    let grown = FIRST_SEGMENT_BYTES << (2 * number.saturating_sub(1).min(16));
+    let usual = grown.min(settings.segment_bytes).max(BLOCK_BYTES);
+    let needed = u64::from(FIRST_RECORD_OFFSET) + u64::from(record_bytes);
+    usual.max(needed).next_multiple_of(BLOCK_BYTES)
 }
 
 /// The log directory, with its pool of spare files and its total size.
-pub(super) struct Folder {
+pub(super) struct LogDir {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     /// Numbers and lengths of the spare files.
@@ -76,9 +76,9 @@ pub(super) struct Folder {
     bytes: AtomicU64,
 }
 
-impl Folder {
+impl LogDir {
     pub(super) fn new(disk: Arc<dyn Disk>, path: PathBuf) -> Self {
-        Folder {
+        LogDir {
             disk,
             path,
             spares: Mutex::default(),
@@ -92,9 +92,9 @@ impl Folder {
     }
 
     /// Initializes the size and the spare pool from the files found during recovery.
-    pub(super) fn found(&self, segments: u64, spares: Vec<(u64, u64)>) {
+    pub(super) fn register_existing(&self, segment_bytes: u64, spares: Vec<(u64, u64)>) {
         let spare_bytes: u64 = spares.iter().map(|(_, length)| length).sum();
-        self.bytes.store(segments + spare_bytes, Ordering::Relaxed);
+        self.bytes.store(segment_bytes + spare_bytes, Ordering::Relaxed);
         *self.spares.lock().unwrap_or_else(PoisonError::into_inner) = spares;
     }
 
@@ -104,7 +104,7 @@ impl Folder {
 
     /// Creates or recycles a durable segment file that contains no valid records. Blocks.
     pub(super) fn prepare(&self, number: u64, capacity: u64) -> io::Result<Segment> {
-        let path = Named::Segment(number).path(&self.path);
+        let path = LogFileName::Segment(number).path(&self.path);
         let spare = {
             let mut spares = self.spares.lock().unwrap_or_else(PoisonError::into_inner);
             let fitting = spares.iter().position(|(_, length)| *length == capacity);
@@ -112,14 +112,14 @@ impl Folder {
         };
         let prepared = match spare {
             Some(spare) => self.reuse(spare, &path),
-            None => self.fill(&path, capacity),
+            None => self.create_zeroed(&path, capacity),
         };
         let file = prepared.and_then(|file| {
             file.sync_data()?;
             self.disk.sync_dir(&self.path)?;
             Ok(file)
         });
-        let file = file.map_err(|error| within("cannot create", &path, error))?;
+        let file = file.map_err(|error| file_error("cannot create", &path, error))?;
         Ok(Segment {
             number,
             path,
@@ -129,13 +129,13 @@ impl Folder {
     }
 
     fn reuse(&self, spare: u64, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
-        self.disk.rename(&Named::Spare(spare).path(&self.path), path)?;
+        self.disk.rename(&LogFileName::Spare(spare).path(&self.path), path)?;
         let file = self.disk.open(path)?;
-        file.write_at(0, &[0; RECORDS as usize])?;
+        file.write_at(0, &[0; FIRST_RECORD_OFFSET as usize])?;
         Ok(file)
     }
 
-    fn fill(&self, path: &Path, capacity: u64) -> io::Result<Arc<dyn RandomAccess>> {
+    fn create_zeroed(&self, path: &Path, capacity: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.disk.zeros(path, capacity).inspect_err(|_| {
             // Free the space of the partial file. If this fails too, the file is removed at the next startup.
             let _ = self.disk.remove(path);
@@ -152,8 +152,8 @@ impl Folder {
             } = &*segment;
             let mut spares = self.spares.lock().unwrap_or_else(PoisonError::into_inner);
             // Do not recycle a file that a reader still holds, because it would be overwritten.
-            let retired = if spares.len() < SPARES && Arc::strong_count(&segment) == 1 {
-                let renamed = self.disk.rename(path, &Named::Spare(*number).path(&self.path));
+            let retired = if spares.len() < MAX_SPARE_FILES && Arc::strong_count(&segment) == 1 {
+                let renamed = self.disk.rename(path, &LogFileName::Spare(*number).path(&self.path));
                 renamed.map(|()| spares.push((*number, *capacity)))
             } else {
                 let removed = self.disk.remove(path);
@@ -161,15 +161,15 @@ impl Folder {
                     self.bytes.fetch_sub(*capacity, Ordering::Relaxed);
                 })
             };
-            retired.map_err(|error| within("cannot remove", path, error))?;
+            retired.map_err(|error| file_error("cannot remove", path, error))?;
         }
         Ok(())
     }
 }
 
 /// Adds the failed action and the file path to an I/O error.
-pub(super) fn within(doing: &str, path: &Path, error: io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{doing} {}: {error}", path.display()))
+pub(super) fn file_error(action: &str, path: &Path, error: io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{action} {}: {error}", path.display()))
 }
 
 enum Job {
@@ -182,14 +182,14 @@ enum Job {
 }
 
 /// Prepares and retires segment files on a background thread, or inline with `Blocking::Inline`.
-pub(super) struct Helper {
-    folder: Arc<Folder>,
+pub(super) struct SegmentAllocator {
+    folder: Arc<LogDir>,
     thread: Option<(mpsc::Sender<Job>, JoinHandle<()>)>,
-    coming: Option<mpsc::Receiver<io::Result<Segment>>>,
+    pending: Option<mpsc::Receiver<io::Result<Segment>>>,
 }
 
-impl Helper {
-    pub(super) fn new(folder: Arc<Folder>, blocking: Blocking) -> io::Result<Self> {
+impl SegmentAllocator {
+    pub(super) fn new(folder: Arc<LogDir>, blocking: Blocking) -> io::Result<Self> {
         let thread = match blocking {
             Blocking::Inline => None,
             Blocking::Threads => {
@@ -202,32 +202,32 @@ impl Helper {
                 Some((jobs, thread))
             }
         };
-        Ok(Helper {
+        Ok(SegmentAllocator {
             folder,
             thread,
-            coming: None,
+            pending: None,
         })
     }
 
     /// Starts preparing a segment file, unless one is already pending.
     pub(super) fn prepare(&mut self, number: u64, capacity: u64) {
-        if self.coming.is_none() {
-            let (done, coming) = mpsc::channel();
-            self.coming = Some(coming);
-            self.give(Job::Prepare { number, capacity, done });
+        if self.pending.is_none() {
+            let (done, pending) = mpsc::channel();
+            self.pending = Some(pending);
+            self.submit(Job::Prepare { number, capacity, done });
         }
     }
 
     /// Returns the file for a segment. Waits for the pending file if there is one, and otherwise creates it on this
     /// thread.
-    pub(super) fn next(&mut self, number: u64, capacity: u64) -> io::Result<Segment> {
-        let coming = self.coming.take();
-        match coming.and_then(|coming| coming.recv().ok()) {
+    pub(super) fn take_segment(&mut self, number: u64, capacity: u64) -> io::Result<Segment> {
+        let pending = self.pending.take();
+        match pending.and_then(|pending| pending.recv().ok()) {
             Some(Ok(segment)) if segment.number == number && segment.capacity == capacity => Ok(segment),
             // No file was prepared, it is too small for a large entry, or preparing it failed (disk space may have been
             // freed since).
             _ => {
-                let path = Named::Segment(number).path(self.folder.path());
+                let path = LogFileName::Segment(number).path(self.folder.path());
                 if self.folder.disk.exists(&path) {
                     self.folder.discard(&path)?;
                 }
@@ -238,10 +238,10 @@ impl Helper {
 
     /// Schedules segments for recycling or deletion. The purge of all their entries must be durable.
     pub(super) fn retire(&self, segments: Vec<Arc<Segment>>) {
-        self.give(Job::Retire(segments));
+        self.submit(Job::Retire(segments));
     }
 
-    fn give(&self, job: Job) {
+    fn submit(&self, job: Job) {
         match &self.thread {
             // The thread runs until this sender is dropped.
             Some((jobs, _)) => drop(jobs.send(job)),
@@ -250,19 +250,19 @@ impl Helper {
     }
 }
 
-impl Folder {
+impl LogDir {
     /// Deletes an unused segment file.
     pub(super) fn discard(&self, path: &Path) -> io::Result<()> {
         let length = self.disk.len(path)?;
         self.disk
             .remove(path)
-            .map_err(|error| within("cannot remove", path, error))?;
+            .map_err(|error| file_error("cannot remove", path, error))?;
         self.bytes.fetch_sub(length.min(self.bytes()), Ordering::Relaxed);
         Ok(())
     }
 }
 
-impl Drop for Helper {
+impl Drop for SegmentAllocator {
     fn drop(&mut self) {
         if let Some((jobs, thread)) = self.thread.take() {
             drop(jobs);
@@ -272,7 +272,7 @@ impl Drop for Helper {
     }
 }
 
-fn run(folder: &Folder, job: Job) {
+fn run(folder: &LogDir, job: Job) {
     match job {
         Job::Prepare { number, capacity, done } => {
             // The receiver is gone if the log is closing.

@@ -54,7 +54,7 @@ use openraft::{LogState, OptionalSend};
 use tokio::sync::{oneshot, watch};
 
 use crate::raft_log::contents::Position;
-use crate::raft_log::files::{Folder, Helper, Segment, within};
+use crate::raft_log::files::{LogDir, Segment, SegmentAllocator, file_error};
 use crate::raft_log::queue::{QueueState, Waiter, WriteQueue};
 use crate::raft_log::record::Record;
 use crate::raft_log::segment::{Change, RecordHeader};
@@ -66,22 +66,22 @@ use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
 /// Size limit for one read of entries to replicate.
-const READ_BYTES: usize = 1 << 20;
+const MAX_READ_BYTES: usize = 1 << 20;
 /// Upper bound for `segment_bytes`. Offsets are 32 bits wide and must also leave room for one large entry.
-const SEGMENT_MAX: u64 = 1 << 30;
+const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 /// A node's Raft log. Clones share the same log. The writer stops on [`LogStore::close`] or when the last clone is
 /// dropped.
 #[derive(Clone)]
 pub(crate) struct LogStore {
-    owner: Arc<Owner>,
+    inner: Arc<LogStoreInner>,
 }
 
-struct Owner {
+struct LogStoreInner {
     queue: Arc<WriteQueue>,
     blocking: Blocking,
     thread: Mutex<Option<JoinHandle<()>>>,
-    ended: watch::Receiver<()>,
+    writer_exited: watch::Receiver<()>,
 }
 
 impl LogStore {
@@ -93,20 +93,20 @@ impl LogStore {
         disk: &Arc<dyn Disk>,
         folder: &Path,
         settings: &LogSettings,
-        begun: bool,
+        must_exist: bool,
         blocking: Blocking,
     ) -> io::Result<Self> {
         let settings = LogSettings {
-            segment_bytes: settings.segment_bytes.min(SEGMENT_MAX),
+            segment_bytes: settings.segment_bytes.min(MAX_SEGMENT_BYTES),
             ..settings.clone()
         };
-        let folder = Arc::new(Folder::new(Arc::clone(disk), folder.to_owned()));
-        let opened = recovery::open(disk, &folder, &settings, begun)?;
+        let folder = Arc::new(LogDir::new(Arc::clone(disk), folder.to_owned()));
+        let opened = recovery::open(disk, &folder, &settings, must_exist)?;
         let state = QueueState::new(settings.clone(), &opened);
         let queue = Arc::new(WriteQueue::new(state, Arc::clone(&folder), blocking));
-        let helper = Helper::new(folder, blocking)?;
-        let writer = Writer::new(Arc::clone(&queue), settings, helper, &opened);
-        let (alive, ended) = watch::channel(());
+        let allocator = SegmentAllocator::new(folder, blocking)?;
+        let writer = Writer::new(Arc::clone(&queue), settings, allocator, &opened);
+        let (alive, writer_exited) = watch::channel(());
         let thread = match blocking {
             Blocking::Inline => {
                 tokio::spawn(async move {
@@ -126,31 +126,33 @@ impl LogStore {
             }
         };
         Ok(LogStore {
-            owner: Arc::new(Owner {
+            inner: Arc::new(LogStoreInner {
                 queue,
                 blocking,
                 thread: Mutex::new(thread),
-                ended,
+                writer_exited,
             }),
         })
     }
 
     /// Returns the size on disk in bytes, including spare and preallocated files.
     pub(crate) fn disk_bytes(&self) -> u64 {
-        self.owner.queue.folder.bytes()
+        self.inner.queue.folder.bytes()
     }
 
     /// Returns the last purged index and the last log index.
-    pub(crate) fn reach(&self) -> io::Result<(Option<u64>, Option<u64>)> {
-        let reach = |state: &mut QueueState| (state.contents.purged, state.contents.last());
-        let (purged, last) = self.owner.queue.look(reach)?;
+    pub(crate) fn index_bounds(&self) -> io::Result<(Option<u64>, Option<u64>)> {
+        let bounds = |state: &mut QueueState| (state.contents.purged, state.contents.last());
+        let (purged, last) = self.inner.queue.with_state(bounds)?;
         Ok((purged.map(|id| id.index), last.map(|id| id.index)))
     }
 
     /// Marks every entry as committed, so that all are applied during this startup. Only safe for a copy that will
     /// never rejoin its cluster.
     pub(crate) fn commit_all(&self) -> io::Result<()> {
-        self.owner.queue.look(|state| state.hint = state.contents.last())
+        self.inner
+            .queue
+            .with_state(|state| state.commit_hint = state.contents.last())
     }
 
     /// Returns whether no entry or vote was ever written.
@@ -159,21 +161,21 @@ impl LogStore {
             let contents = &state.contents;
             contents.vote.is_none() && contents.purged.is_none() && contents.last().is_none()
         };
-        self.owner.queue.look(blank)
+        self.inner.queue.with_state(blank)
     }
 
     /// Writes and syncs the queued changes, then stops the writer. Later calls fail. Once this returns, only reads
     /// already in progress still use the log's files.
     pub(crate) async fn close(&self) {
-        self.owner.queue.close();
-        let mut ended = self.owner.ended.clone();
+        self.inner.queue.close();
+        let mut writer_exited = self.inner.writer_exited.clone();
         // `changed` fails once the writer has exited and dropped the sender.
-        while ended.changed().await.is_ok() {}
+        while writer_exited.changed().await.is_ok() {}
     }
 
     /// The synchronous form of [`LogStore::close`]. Only waits for the writer if it runs on a thread.
-    pub(crate) fn end(&self) {
-        self.owner.end();
+    pub(crate) fn close_blocking(&self) {
+        self.inner.close_blocking();
     }
 
     /// Loads entries from the cache or, if they were evicted, from disk.
@@ -182,15 +184,15 @@ impl LogStore {
             .iter()
             .all(|found| matches!(found.content, EntrySource::Cached(_)))
         {
-            return found.into_iter().map(StoredEntry::entry).collect();
+            return found.into_iter().map(StoredEntry::load).collect();
         }
-        let read = move || found.into_iter().map(StoredEntry::entry).collect();
-        self.owner.blocking.run(read).await
+        let read = move || found.into_iter().map(StoredEntry::load).collect();
+        self.inner.blocking.run(read).await
     }
 }
 
-impl Owner {
-    fn end(&self) {
+impl LogStoreInner {
+    fn close_blocking(&self) {
         self.queue.close();
         let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(thread) = thread {
@@ -200,9 +202,9 @@ impl Owner {
     }
 }
 
-impl Drop for Owner {
+impl Drop for LogStoreInner {
     fn drop(&mut self) {
-        self.end();
+        self.close_blocking();
     }
 }
 
@@ -218,7 +220,7 @@ enum EntrySource {
 }
 
 impl StoredEntry {
-    fn of(state: &QueueState, slot: &contents::Slot) -> io::Result<Self> {
+    fn locate(state: &QueueState, slot: &contents::Slot) -> io::Result<Self> {
         let content = match &slot.record {
             Some(record) => EntrySource::Cached(record.clone()),
             None => {
@@ -230,7 +232,7 @@ impl StoredEntry {
         Ok(StoredEntry { id: slot.id, content })
     }
 
-    fn entry(self) -> io::Result<Entry> {
+    fn load(self) -> io::Result<Entry> {
         let record = match self.content {
             EntrySource::Cached(record) => record,
             EntrySource::OnDisk(segment, position, length) => read(&segment, position, length, self.id)?,
@@ -243,9 +245,9 @@ fn read(segment: &Segment, position: Position, length: u32, id: LogId) -> io::Re
     let Segment { number, path, file, .. } = segment;
     let bytes = file
         .read_at(u64::from(position.offset), length as usize)
-        .map_err(|error| within("cannot read", path, error))?;
-    let head = RecordHeader::at(&bytes, *number, position.offset);
-    match head.map(|head| head.change(&bytes)).transpose()?.flatten() {
+        .map_err(|error| file_error("cannot read", path, error))?;
+    let header = RecordHeader::parse(&bytes, *number, position.offset);
+    match header.map(|header| header.decode_change(&bytes)).transpose()?.flatten() {
         Some(Change::Entry(found, record)) if found == id => Ok(record),
         _ => Err(invalid(format!(
             "the Raft log is damaged: {} at offset {}: entry {} is missing; remove this node from the cluster and add \
@@ -263,33 +265,33 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         let (from, to) = half_open(&range);
-        let found = self.owner.queue.look(|state| {
+        let found = self.inner.queue.with_state(|state| {
             let slots = state.contents.range(from, to);
             slots
-                .map(|slot| StoredEntry::of(state, slot))
+                .map(|slot| StoredEntry::locate(state, slot))
                 .collect::<io::Result<Vec<_>>>()
         });
         self.fetch(found??).await
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        let found = self.owner.queue.look(|state| {
+        let found = self.inner.queue.with_state(|state| {
             let mut bytes = 0;
             let slots = state.contents.range(start, end).enumerate();
             // Return at least one entry, however large, because an empty result would stall replication.
             let slots = slots.take_while(|(at, slot)| {
                 bytes += slot.length as usize;
-                *at == 0 || bytes <= READ_BYTES
+                *at == 0 || bytes <= MAX_READ_BYTES
             });
             slots
-                .map(|(_, slot)| StoredEntry::of(state, slot))
+                .map(|(_, slot)| StoredEntry::locate(state, slot))
                 .collect::<io::Result<Vec<_>>>()
         });
         self.fetch(found??).await
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        self.owner.queue.look(|state| state.contents.vote)
+        self.inner.queue.with_state(|state| state.contents.vote)
     }
 }
 
@@ -297,7 +299,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
-        self.owner.queue.look(|state| LogState {
+        self.inner.queue.with_state(|state| LogState {
             last_purged_log_id: state.contents.purged,
             last_log_id: state.contents.last(),
         })
@@ -309,31 +311,33 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (done, durable) = oneshot::channel();
-        self.owner.queue.change(|state| {
+        self.inner.queue.change(|state| {
             portcullis_domain::mutant!(
                 VoteForgotten,
                 state.contents.vote = Some(*vote),
                 state.push(Change::Vote(*vote))?
             );
-            state.wait(Waiter::Change(done));
+            state.request_sync(Waiter::Change(done));
             Ok(())
         })?;
         // Waiters always receive a result, even if the writer fails.
-        durable.await.unwrap_or_else(|_| Err(invalid("the vote write was dropped")))
+        durable
+            .await
+            .unwrap_or_else(|_| Err(invalid("the vote write was dropped")))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        self.owner.queue.look(|state| {
+        self.inner.queue.with_state(|state| {
             // This is only a hint for the next startup. After a snapshot install it can be past the end of the log, and
             // is then not needed.
-            if committed > state.hint && committed <= state.contents.last() {
-                state.hint = committed;
+            if committed > state.commit_hint && committed <= state.contents.last() {
+                state.commit_hint = committed;
             }
         })
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        self.owner.queue.look(|state| state.hint)
+        self.inner.queue.with_state(|state| state.commit_hint)
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
@@ -341,17 +345,17 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        self.owner.queue.change(|state| {
+        self.inner.queue.change(|state| {
             for entry in entries {
-                state.push(Change::Entry(entry.log_id(), Record::of(&entry.payload)))?;
+                state.push(Change::Entry(entry.log_id(), Record::from_payload(&entry.payload)))?;
             }
-            state.wait(Waiter::Append(callback));
+            state.request_sync(Waiter::Append(callback));
             Ok(())
         })
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
-        self.owner.queue.change(|state| {
+        self.inner.queue.change(|state| {
             if state.contents.last().map(|id| id.index) <= last.map(|id| id.index) {
                 return Ok(());
             }
@@ -360,7 +364,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        self.owner.queue.change(|state| {
+        self.inner.queue.change(|state| {
             if Some(upto.index) <= state.contents.purged.map(|id| id.index) {
                 return Ok(());
             }
@@ -374,7 +378,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 upto
             );
             state.push(Change::Purge(upto))?;
-            state.release();
+            state.retire_purged_segments();
             Ok(())
         })
     }

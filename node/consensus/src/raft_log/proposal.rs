@@ -9,13 +9,13 @@ use portcullis_domain::command::{Command, CommandBody};
 use portcullis_domain::id::Timestamp;
 
 use crate::raft_log::types::Proposal;
-use crate::storage::encoding::{get_bytes, invalid, nothing_left, short};
+use crate::storage::encoding::{ensure_consumed, get_bytes, invalid, truncated_field};
 
-pub(crate) const COMMANDS: usize = 64;
+pub(crate) const MAX_ENTRY_COMMANDS: usize = 64;
 /// An entry is full once it reaches this size.
-pub(crate) const BYTES: usize = 1 << 20;
+pub(crate) const TARGET_ENTRY_BYTES: usize = 1 << 20;
 /// Keeps an entry below the message size limit, even if it also holds other commands.
-pub(crate) const COMMAND_BYTES: usize = 4 << 20;
+pub(crate) const MAX_COMMAND_BYTES: usize = 4 << 20;
 
 /// A command encoded as it will appear in the log, except for the timestamp, which the leader sets.
 #[derive(Debug, Clone)]
@@ -31,7 +31,7 @@ pub(crate) struct EncodedCommand {
 
 impl EncodedCommand {
     /// Encodes commands into one shared buffer.
-    pub(crate) fn all(commands: &[Command]) -> Vec<Self> {
+    pub(crate) fn encode_all(commands: &[Command]) -> Vec<Self> {
         // 512 bytes fits most commands, and growing the buffer costs more than encoding.
         let mut out = Vec::with_capacity(commands.len() * 512);
         let ends: Vec<usize> = commands
@@ -52,7 +52,7 @@ impl EncodedCommand {
     }
 
     /// Validates an encoded command received from a peer.
-    pub(crate) fn checked(bytes: Bytes) -> Result<Self, CodecError> {
+    pub(crate) fn validate(bytes: Bytes) -> Result<Self, CodecError> {
         let command = codec::from_bytes(&bytes)?;
         Ok(Self {
             idempotent: idempotent(&command),
@@ -84,7 +84,7 @@ impl EntryBuilder {
     /// Adds a command. If it is too large, returns its size as the error and leaves the entry unchanged.
     pub(crate) fn push(&mut self, command: &EncodedCommand) -> Result<(), usize> {
         let size = command.bytes.len();
-        if size > COMMAND_BYTES {
+        if size > MAX_COMMAND_BYTES {
             return Err(size);
         }
         self.commands.push(command.bytes.clone());
@@ -94,7 +94,7 @@ impl EntryBuilder {
 
     /// Returns whether the entry has reached its command or size limit.
     pub(crate) fn is_full(&self) -> bool {
-        self.commands.len() >= COMMANDS || self.size >= BYTES
+        self.commands.len() >= MAX_ENTRY_COMMANDS || self.size >= TARGET_ENTRY_BYTES
     }
 
     /// Returns the entry, with every command timestamped `at`, and resets the builder.
@@ -116,7 +116,7 @@ impl Proposal {
     /// Decodes the commands, in order.
     pub(crate) fn commands(&self) -> io::Result<Vec<Command>> {
         let mut rest = self.0.clone();
-        let count = rest.try_get_u16().map_err(short)?;
+        let count = rest.try_get_u16().map_err(truncated_field)?;
         let mut commands = Vec::with_capacity(usize::from(count));
         for number in 0..count {
             let bytes = get_bytes(&mut rest)?;
@@ -124,7 +124,7 @@ impl Proposal {
                 .map_err(|error| invalid(format!("command {number} of the entry: {error}")))?;
             commands.push(command);
         }
-        nothing_left(&rest, "entry")?;
+        ensure_consumed(&rest, "entry")?;
         Ok(commands)
     }
 }
@@ -144,36 +144,36 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_holds_what_was_handed_in_at_the_leaders_time() {
+    fn commands_round_trip_with_leader_timestamp() {
         let commands: Vec<Command> = (0..3).map(command).collect();
-        let mut packing = EntryBuilder::default();
-        for encoded in EncodedCommand::all(&commands) {
+        let mut builder = EntryBuilder::default();
+        for encoded in EncodedCommand::encode_all(&commands) {
             assert!(!encoded.idempotent, "compare-and-set");
             assert_eq!(
-                EncodedCommand::checked(encoded.bytes.clone()).unwrap().bytes,
+                EncodedCommand::validate(encoded.bytes.clone()).unwrap().bytes,
                 encoded.bytes
             );
-            packing.push(&encoded).unwrap();
+            builder.push(&encoded).unwrap();
         }
         let at = Timestamp(1_000_000);
         let stamped: Vec<Command> = commands.into_iter().map(|command| Command { at, ..command }).collect();
-        assert_eq!(packing.finish(at).commands().unwrap(), stamped);
-        assert_eq!(packing.finish(at).commands().unwrap(), [], "finish resets the builder");
+        assert_eq!(builder.finish(at).commands().unwrap(), stamped);
+        assert_eq!(builder.finish(at).commands().unwrap(), [], "finish resets the builder");
     }
 
     #[test]
-    fn what_is_no_command_is_not_taken_from_another_node() {
-        assert!(EncodedCommand::checked(Bytes::from_static(b"no command")).is_err());
+    fn malformed_command_is_rejected() {
+        assert!(EncodedCommand::validate(Bytes::from_static(b"no command")).is_err());
     }
 
     #[test]
-    fn a_command_that_is_too_large_leaves_the_entry_as_it_was() {
+    fn oversized_command_leaves_entry_unchanged() {
         let mut large = command(1);
-        large.traceparent = "t".repeat(COMMAND_BYTES);
-        let encoded = EncodedCommand::all(&[command(1), large]);
-        let mut packing = EntryBuilder::default();
-        packing.push(&encoded[0]).unwrap();
-        assert_eq!(packing.push(&encoded[1]), Err(encoded[1].bytes.len()));
-        assert_eq!(packing.finish(Timestamp(7)).commands().unwrap(), [command(1)]);
+        large.traceparent = "t".repeat(MAX_COMMAND_BYTES);
+        let encoded = EncodedCommand::encode_all(&[command(1), large]);
+        let mut builder = EntryBuilder::default();
+        builder.push(&encoded[0]).unwrap();
+        assert_eq!(builder.push(&encoded[1]), Err(encoded[1].bytes.len()));
+        assert_eq!(builder.finish(Timestamp(7)).commands().unwrap(), [command(1)]);
     }
 }

@@ -12,22 +12,22 @@ use openraft::storage::IOFlushed;
 use tokio::sync::{Notify, oneshot};
 
 use crate::raft_log::contents::{LogContents, Position};
-use crate::raft_log::files::{Folder, Segment, capacity};
-use crate::raft_log::recovery::Opened;
-use crate::raft_log::segment::{Change, RECORDS, SegmentHeader};
+use crate::raft_log::files::{LogDir, Segment, capacity};
+use crate::raft_log::recovery::OpenedLog;
+use crate::raft_log::segment::{Change, FIRST_RECORD_OFFSET, SegmentHeader};
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{LogId, TypeConfig};
 use crate::storage::blocking::Blocking;
 use crate::storage::remedy::remedy;
 
 /// After this much idle time, the writer writes the changes that need no sync, such as the commit hint.
-const LULL: Duration = Duration::from_millis(20);
+const IDLE_FLUSH_DELAY: Duration = Duration::from_millis(20);
 
 /// An operation for the writer.
 pub(super) enum Op {
     Write(Change, Position),
     /// Switch to a new segment.
-    Begin(Box<SegmentHeader>),
+    StartSegment(Box<SegmentHeader>),
     /// Retire the segments below this number, once all earlier operations are durable.
     Retire(u64),
 }
@@ -43,7 +43,7 @@ impl Waiter {
         match self {
             Waiter::Append(callback) => callback.io_completed(result),
             // The receiver is gone if the node is stopping.
-            Waiter::Change(waiting) => drop(waiting.send(result)),
+            Waiter::Change(sender) => drop(sender.send(result)),
         }
     }
 }
@@ -52,7 +52,7 @@ impl Waiter {
 #[derive(Default)]
 pub(super) struct Batch {
     pub(super) ops: Vec<Op>,
-    pub(super) waiting: Vec<Waiter>,
+    pub(super) waiters: Vec<Waiter>,
     /// Whether the batch must be synced.
     pub(super) sync: bool,
     /// Whether the writer must exit after this batch.
@@ -61,8 +61,8 @@ pub(super) struct Batch {
 
 impl Batch {
     pub(super) fn fail(&mut self, failure: &Failure) {
-        for waiting in self.waiting.drain(..) {
-            waiting.complete(Err(failure.error()));
+        for waiter in self.waiters.drain(..) {
+            waiter.complete(Err(failure.error()));
         }
     }
 }
@@ -70,7 +70,7 @@ impl Batch {
 impl Drop for Batch {
     fn drop(&mut self) {
         // Do not leave waiters hanging if the writer panics.
-        self.fail(&Failure::writer_ended());
+        self.fail(&Failure::writer_stopped());
     }
 }
 
@@ -82,7 +82,7 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    pub(super) fn of(error: &io::Error) -> Self {
+    pub(super) fn write_failed(error: &io::Error) -> Self {
         Failure {
             kind: error.kind(),
             reason: format!(
@@ -92,7 +92,7 @@ impl Failure {
         }
     }
 
-    pub(super) fn writer_ended() -> Self {
+    pub(super) fn writer_stopped() -> Self {
         Failure {
             kind: io::ErrorKind::Other,
             reason: "the Raft log writer has stopped".to_owned(),
@@ -120,58 +120,58 @@ pub(super) struct QueueState {
     capacity: u64,
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     /// The latest committed id reported by openraft. Written along with the next change.
-    pub(super) hint: Option<LogId>,
+    pub(super) commit_hint: Option<LogId>,
     batch: Batch,
     settings: LogSettings,
-    writer_waits: bool,
+    writer_idle: bool,
     failure: Option<Failure>,
 }
 
 impl QueueState {
-    pub(super) fn new(settings: LogSettings, opened: &Opened) -> Self {
+    pub(super) fn new(settings: LogSettings, opened: &OpenedLog) -> Self {
         QueueState {
-            hint: opened.contents.committed,
+            commit_hint: opened.contents.committed,
             contents: opened.contents.clone(),
             tail: opened.tail,
             capacity: opened.newest.capacity,
             segments: opened.segments.clone(),
             batch: Batch::default(),
             settings,
-            writer_waits: false,
+            writer_idle: false,
             failure: None,
         }
     }
 
     /// Queues a change, which is immediately visible to readers.
     pub(super) fn push(&mut self, change: Change) -> io::Result<()> {
-        if self.hint > self.contents.committed
-            && let Some(committed) = self.hint
+        if self.commit_hint > self.contents.committed
+            && let Some(committed) = self.commit_hint
         {
-            self.place(Change::Committed(committed))?;
+            self.enqueue_at_tail(Change::Committed(committed))?;
         }
-        self.place(change)
+        self.enqueue_at_tail(change)
     }
 
-    fn place(&mut self, change: Change) -> io::Result<()> {
+    fn enqueue_at_tail(&mut self, change: Change) -> io::Result<()> {
         let length = change.len()?;
         if u64::from(self.tail.offset) + u64::from(length) > self.capacity {
             let number = self.tail.segment + 1;
             self.capacity = capacity(&self.settings, number, length);
             self.tail = Position {
                 segment: number,
-                offset: RECORDS,
+                offset: FIRST_RECORD_OFFSET,
             };
             let header = self.contents.header(number, self.capacity);
-            self.batch.ops.push(Op::Begin(Box::new(header)));
+            self.batch.ops.push(Op::StartSegment(Box::new(header)));
         }
-        self.contents.take(&change, self.tail)?;
+        self.contents.apply(&change, self.tail)?;
         self.batch.ops.push(Op::Write(change, self.tail));
         self.tail.offset += length;
         Ok(())
     }
 
     /// Queues the retirement of fully purged segments, and requests a sync if there are any.
-    pub(super) fn release(&mut self) {
+    pub(super) fn retire_purged_segments(&mut self) {
         let needed = self.contents.first_segment().unwrap_or(self.tail.segment);
         if self
             .segments
@@ -184,18 +184,18 @@ impl QueueState {
     }
 
     /// Requests a sync of all queued changes, after which `waiter` is notified.
-    pub(super) fn wait(&mut self, waiting: Waiter) {
-        self.batch.waiting.push(waiting);
+    pub(super) fn request_sync(&mut self, waiter: Waiter) {
+        self.batch.waiters.push(waiter);
         self.batch.sync = true;
     }
 
-    fn fetch(&mut self, into: &mut Batch) {
+    fn take_batch(&mut self, into: &mut Batch) {
         if !self.batch.sync
-            && self.hint > self.contents.committed
-            && let Some(committed) = self.hint
+            && self.commit_hint > self.contents.committed
+            && let Some(committed) = self.commit_hint
         {
             // This small record cannot exceed the format's limits, and an error would only lose a hint.
-            let _ = self.place(Change::Committed(committed));
+            let _ = self.enqueue_at_tail(Change::Committed(committed));
         }
         let last = self.batch.last;
         std::mem::swap(&mut self.batch, into);
@@ -210,22 +210,22 @@ impl QueueState {
 /// Guards the shared state and wakes the writer when there is work.
 pub(super) struct WriteQueue {
     state: Mutex<QueueState>,
-    pub(super) folder: Arc<Folder>,
+    pub(super) folder: Arc<LogDir>,
     blocking: Blocking,
     cache_bytes: usize,
-    thread: Condvar,
-    task: Notify,
+    wake_thread: Condvar,
+    wake_task: Notify,
 }
 
 impl WriteQueue {
-    pub(super) fn new(state: QueueState, folder: Arc<Folder>, blocking: Blocking) -> Self {
+    pub(super) fn new(state: QueueState, folder: Arc<LogDir>, blocking: Blocking) -> Self {
         WriteQueue {
             cache_bytes: state.settings.cache_bytes,
             state: Mutex::new(state),
             folder,
             blocking,
-            thread: Condvar::new(),
-            task: Notify::new(),
+            wake_thread: Condvar::new(),
+            wake_task: Notify::new(),
         }
     }
 
@@ -236,7 +236,7 @@ impl WriteQueue {
     }
 
     /// Runs a closure under the lock, without waking the writer. Fails if the log has failed or is closed.
-    pub(super) fn look<T>(&self, look: impl FnOnce(&mut QueueState) -> T) -> io::Result<T> {
+    pub(super) fn with_state<T>(&self, look: impl FnOnce(&mut QueueState) -> T) -> io::Result<T> {
         let mut state = self.state();
         match &state.failure {
             Some(failure) => Err(failure.error()),
@@ -253,11 +253,11 @@ impl WriteQueue {
         }
         let result = change(&mut state);
         if let Err(error) = &result {
-            state.failure = Some(Failure::of(error));
+            state.failure = Some(Failure::write_failed(error));
         }
-        let wake = state.writer_waits && state.ready();
+        let wake = state.writer_idle && state.ready();
         if wake {
-            state.writer_waits = false;
+            state.writer_idle = false;
         }
         drop(state);
         if wake {
@@ -268,8 +268,8 @@ impl WriteQueue {
 
     fn wake(&self) {
         match self.blocking {
-            Blocking::Threads => self.thread.notify_one(),
-            Blocking::Inline => self.task.notify_one(),
+            Blocking::Threads => self.wake_thread.notify_one(),
+            Blocking::Inline => self.wake_task.notify_one(),
         }
     }
 
@@ -278,7 +278,7 @@ impl WriteQueue {
         let mut state = self.state();
         state.batch.last = true;
         state.failure.get_or_insert_with(Failure::closed);
-        state.writer_waits = false;
+        state.writer_idle = false;
         drop(state);
         self.wake();
     }
@@ -294,18 +294,18 @@ impl WriteQueue {
 
     /// Called by the writer after writing up to `written`. Registers new segments, trims the cache, and returns the
     /// segments to retire.
-    pub(super) fn written(
+    pub(super) fn finish_batch(
         &self,
         written: Position,
-        begun: Vec<Arc<Segment>>,
-        retire: Option<u64>,
+        new_segments: Vec<Arc<Segment>>,
+        retire_below: Option<u64>,
     ) -> Vec<Arc<Segment>> {
         let mut state = self.state();
-        for segment in begun {
+        for segment in new_segments {
             state.segments.insert(segment.number, segment);
         }
         state.contents.evict(self.cache_bytes, written);
-        match retire {
+        match retire_below {
             None => Vec::new(),
             Some(needed) => {
                 let kept = state.segments.split_off(&needed);
@@ -316,42 +316,45 @@ impl WriteQueue {
 
     /// Blocks until a batch is ready and moves it into `batch`. With `flush_when_idle`, returns after at most
     /// `IDLE_FLUSH_DELAY` with any changes that need no sync.
-    pub(super) fn next_on_thread(&self, batch: &mut Batch, hints: bool) {
+    pub(super) fn next_on_thread(&self, batch: &mut Batch, flush_when_idle: bool) {
         let mut state = self.state();
         while !state.ready() {
-            state.writer_waits = true;
-            if hints {
+            state.writer_idle = true;
+            if flush_when_idle {
                 let waited = self
-                    .thread
-                    .wait_timeout(state, LULL)
+                    .wake_thread
+                    .wait_timeout(state, IDLE_FLUSH_DELAY)
                     .unwrap_or_else(PoisonError::into_inner);
                 state = waited.0;
                 if waited.1.timed_out() {
                     break;
                 }
             } else {
-                state = self.thread.wait(state).unwrap_or_else(PoisonError::into_inner);
+                state = self.wake_thread.wait(state).unwrap_or_else(PoisonError::into_inner);
             }
         }
-        state.writer_waits = false;
-        state.fetch(batch);
+        state.writer_idle = false;
+        state.take_batch(batch);
     }
 
     /// The async equivalent of `next_on_thread`.
-    pub(super) async fn next_on_task(&self, batch: &mut Batch, hints: bool) {
+    pub(super) async fn next_on_task(&self, batch: &mut Batch, flush_when_idle: bool) {
         loop {
             {
                 let mut state = self.state();
                 if state.ready() {
-                    state.writer_waits = false;
-                    return state.fetch(batch);
+                    state.writer_idle = false;
+                    return state.take_batch(batch);
                 }
-                state.writer_waits = true;
+                state.writer_idle = true;
             }
-            if !hints {
-                self.task.notified().await;
-            } else if tokio::time::timeout(LULL, self.task.notified()).await.is_err() {
-                return self.state().fetch(batch);
+            if !flush_when_idle {
+                self.wake_task.notified().await;
+            } else if tokio::time::timeout(IDLE_FLUSH_DELAY, self.wake_task.notified())
+                .await
+                .is_err()
+            {
+                return self.state().take_batch(batch);
             }
         }
     }

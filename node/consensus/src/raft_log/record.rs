@@ -17,7 +17,7 @@ use bytes::{Buf, BufMut, Bytes};
 use openraft::EntryPayload;
 
 use crate::raft_log::types::{GROUP, GroupId, LogId, Member, Membership, Payload, Proposal, log_id};
-use crate::storage::encoding::{get_bytes, invalid, nothing_left, short};
+use crate::storage::encoding::{ensure_consumed, get_bytes, invalid, truncated_field};
 
 /// Version of this layout.
 pub(crate) const RECORD_FORMAT: u8 = 1;
@@ -35,7 +35,7 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    pub(crate) fn of(payload: &Payload) -> Self {
+    pub(crate) fn from_payload(payload: &Payload) -> Self {
         let (kind, body) = match payload {
             EntryPayload::Blank => (BLANK, Bytes::new()),
             EntryPayload::Normal(Proposal(bytes)) => (COMMANDS, bytes.clone()),
@@ -59,7 +59,7 @@ impl Record {
             MEMBERSHIP => {
                 let mut rest = self.body.clone();
                 let membership = get_membership(&mut rest)?;
-                nothing_left(&rest, "membership entry")?;
+                ensure_consumed(&rest, "membership entry")?;
                 Ok(EntryPayload::Membership(membership))
             }
             kind => Err(invalid(format!("log entry has unknown kind {kind}"))),
@@ -73,20 +73,20 @@ impl Record {
 
     pub(crate) fn encode(&self, out: &mut impl io::Write) -> io::Result<usize> {
         let length = u32::try_from(self.body.len()).map_err(|_| invalid("log entry is larger than 4 GiB"))?;
-        let mut head = [0_u8; 8];
-        (&mut head[..]).put_u8(RECORD_FORMAT);
-        (&mut head[1..]).put_u16(self.group);
-        (&mut head[3..]).put_u8(self.kind);
-        (&mut head[4..]).put_u32(length);
-        out.write_all(&head)?;
+        let mut header = [0_u8; 8];
+        (&mut header[..]).put_u8(RECORD_FORMAT);
+        (&mut header[1..]).put_u16(self.group);
+        (&mut header[3..]).put_u8(self.kind);
+        (&mut header[4..]).put_u32(length);
+        out.write_all(&header)?;
         out.write_all(&self.body)?;
-        Ok(head.len() + self.body.len())
+        Ok(header.len() + self.body.len())
     }
 
     pub(crate) fn decode(input: &mut impl io::Read) -> io::Result<Self> {
-        let mut head = [0_u8; 8];
-        input.read_exact(&mut head)?;
-        let mut fields = &head[..];
+        let mut header = [0_u8; 8];
+        input.read_exact(&mut header)?;
+        let mut fields = &header[..];
         let format = fields.get_u8();
         if format != RECORD_FORMAT {
             return Err(invalid(format!(
@@ -131,12 +131,12 @@ pub(crate) fn put_log_id(out: &mut impl BufMut, id: Option<&LogId>) {
 }
 
 pub(crate) fn get_log_id(input: &mut impl Buf) -> io::Result<Option<LogId>> {
-    match input.try_get_u8().map_err(short)? {
+    match input.try_get_u8().map_err(truncated_field)? {
         0 => Ok(None),
         1 => {
-            let term = input.try_get_u64().map_err(short)?;
-            let node = input.try_get_u64().map_err(short)?;
-            let index = input.try_get_u64().map_err(short)?;
+            let term = input.try_get_u64().map_err(truncated_field)?;
+            let node = input.try_get_u64().map_err(truncated_field)?;
+            let index = input.try_get_u64().map_err(truncated_field)?;
             Ok(Some(log_id(term, node, index)))
         }
         other => Err(invalid(format!("log id has presence byte {other}"))),
@@ -163,16 +163,16 @@ pub(crate) fn put_membership(out: &mut impl BufMut, membership: &Membership) {
 
 pub(crate) fn get_membership(input: &mut Bytes) -> io::Result<Membership> {
     let mut configs = Vec::new();
-    for _ in 0..input.try_get_u32().map_err(short)? {
+    for _ in 0..input.try_get_u32().map_err(truncated_field)? {
         let mut config = BTreeSet::new();
-        for _ in 0..input.try_get_u32().map_err(short)? {
-            config.insert(input.try_get_u64().map_err(short)?);
+        for _ in 0..input.try_get_u32().map_err(truncated_field)? {
+            config.insert(input.try_get_u64().map_err(truncated_field)?);
         }
         configs.push(config);
     }
     let mut nodes = BTreeMap::new();
-    for _ in 0..input.try_get_u32().map_err(short)? {
-        let id = input.try_get_u64().map_err(short)?;
+    for _ in 0..input.try_get_u32().map_err(truncated_field)? {
+        let id = input.try_get_u64().map_err(truncated_field)?;
         let address = get_bytes(input)?;
         let address =
             String::from_utf8(address.to_vec()).map_err(|_| invalid(format!("address of node {id} is not UTF-8")))?;
@@ -190,12 +190,12 @@ mod tests {
 
     fn bytes_of(payload: &Payload) -> Vec<u8> {
         let mut out = Vec::new();
-        Record::of(payload).encode(&mut out).unwrap();
+        Record::from_payload(payload).encode(&mut out).unwrap();
         out
     }
 
     #[test]
-    fn the_bytes_of_a_record_never_change() {
+    fn record_encoding_is_stable() {
         assert_eq!(hex::encode(bytes_of(&EntryPayload::Blank)), "0100000000000000");
         let commands = EntryPayload::Normal(Proposal(Bytes::from_static(b"abc")));
         assert_eq!(hex::encode(bytes_of(&commands)), "0100000100000003616263");
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn every_payload_comes_back_from_its_record() {
+    fn every_payload_round_trips() {
         let nodes = BTreeMap::from([(1, Member::new("a:1")), (2, Member::new("b:2"))]);
         let membership = Membership::new(vec![BTreeSet::from([1]), BTreeSet::from([1, 2])], nodes).unwrap();
         for payload in [
@@ -221,13 +221,13 @@ mod tests {
             EntryPayload::Membership(membership),
         ] {
             let bytes = bytes_of(&payload);
-            let back = Record::decode(&mut &bytes[..]).unwrap();
-            assert_eq!(back.payload().unwrap(), payload);
+            let decoded = Record::decode(&mut &bytes[..]).unwrap();
+            assert_eq!(decoded.payload().unwrap(), payload);
         }
     }
 
     #[test]
-    fn a_record_of_another_format_or_group_is_refused_by_name() {
+    fn unknown_format_or_group_is_rejected() {
         let mut bytes = bytes_of(&EntryPayload::Blank);
         bytes[0] = 9;
         let error = Record::decode(&mut &bytes[..]).unwrap_err().to_string();
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_cut_short_reports_the_end_of_input() {
+    fn truncated_record_reports_unexpected_eof() {
         let bytes = bytes_of(&EntryPayload::Normal(Proposal(Bytes::from_static(b"abc"))));
         for cut in 0..bytes.len() {
             let error = Record::decode(&mut &bytes[..cut]).unwrap_err();

@@ -29,26 +29,27 @@ use std::sync::Arc;
 
 use crate::raft_log::bit_flip::{Flipped, flipped_bit};
 use crate::raft_log::contents::{LogContents, Position};
-use crate::raft_log::files::{Folder, Named, Segment, capacity, within};
+use crate::raft_log::files::{LogDir, LogFileName, Segment, capacity, file_error};
 use crate::raft_log::segment::{
-    ALIGN, BODY_CHECK, CONTINUES, HEAD, RECORDS, RecordHeader, SegmentHeader, head_parts, unsupported,
+    BODY_CHECKSUM_OFFSET, FIRST_RECORD_OFFSET, HAS_SUCCESSOR, RECORD_ALIGN, RECORD_HEADER_BYTES, RecordHeader,
+    SegmentHeader, header_parts, unsupported,
 };
 use crate::raft_log::settings::LogSettings;
 use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
 /// The unit that every disk writes atomically.
-const PIECE: usize = 512;
+const SECTOR_BYTES: usize = 512;
 
 /// A recovered or newly created log.
-pub(super) struct Opened {
+pub(super) struct OpenedLog {
     pub(super) contents: LogContents,
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     pub(super) newest: Arc<Segment>,
     /// Position of the next record.
     pub(super) tail: Position,
     /// Header checksum of the last record.
-    pub(super) check: u32,
+    pub(super) last_checksum: u32,
 }
 
 /// Recovers the log in `folder`. A missing log is created, unless `must_exist` is set.
@@ -58,16 +59,16 @@ pub(super) struct Opened {
 /// incompatible with this binary. Other errors come from the disk.
 pub(super) fn open(
     disk: &Arc<dyn Disk>,
-    folder: &Arc<Folder>,
+    folder: &Arc<LogDir>,
     settings: &LogSettings,
-    begun: bool,
-) -> io::Result<Opened> {
+    must_exist: bool,
+) -> io::Result<OpenedLog> {
     let path = folder.path();
     let (mut numbers, mut spares) = (Vec::new(), Vec::new());
     for name in disk.list(path)? {
-        match Named::parse(&name) {
-            Some(Named::Segment(number)) => numbers.push(number),
-            Some(Named::Spare(number)) => spares.push((number, disk.len(&path.join(name))?)),
+        match LogFileName::parse(&name) {
+            Some(LogFileName::Segment(number)) => numbers.push(number),
+            Some(LogFileName::Spare(number)) => spares.push((number, disk.len(&path.join(name))?)),
             None => {
                 let file = path.join(name);
                 return Err(unsupported(format!(
@@ -80,16 +81,16 @@ pub(super) fn open(
     let mut headers = BTreeMap::new();
     let mut unused = Vec::new();
     for number in numbers {
-        let path = Named::Segment(number).path(path);
-        let bytes = disk.read_at(&path, 0, RECORDS as usize)?;
-        let header = SegmentHeader::decode(&bytes).map_err(|error| in_file(&path, 0, &error))?;
+        let path = LogFileName::Segment(number).path(path);
+        let bytes = disk.read_at(&path, 0, FIRST_RECORD_OFFSET as usize)?;
+        let header = SegmentHeader::decode(&bytes).map_err(|error| with_location(&path, 0, &error))?;
         match header.filter(|header| header.number == number) {
             Some(header) => drop(headers.insert(number, header)),
             None => unused.push(number),
         }
     }
     let Some(newest) = headers.last_key_value().map(|(number, _)| *number) else {
-        if begun {
+        if must_exist {
             return Err(invalid(format!(
                 "no segment with a valid header is in {}, but this node had a log: its entries and the votes that it has cast \
                  are lost",
@@ -106,23 +107,23 @@ pub(super) fn open(
         .take_while(|number| headers.contains_key(number))
         .last()
         .unwrap_or(newest);
-    let mut contents = LogContents::of(&headers[&first]);
+    let mut contents = LogContents::from_header(&headers[&first]);
     let mut segments = BTreeMap::new();
     let mut end = (0, 0);
     for (&number, header) in headers.range(first..) {
-        let path = Named::Segment(number).path(path);
+        let path = LogFileName::Segment(number).path(path);
         let bytes = disk.read(&path)?;
         if (bytes.len() as u64) < header.capacity {
-            let why = format!("the file ends here, it was {} bytes long", header.capacity);
-            return Err(at(&path, bytes.len() as u32, &why));
+            let reason = format!("the file ends here, it was {} bytes long", header.capacity);
+            return Err(corruption_at(&path, bytes.len() as u32, &reason));
         }
         end = replay(&path, number, &bytes, &mut contents)?;
         match headers.get(&(number + 1)) {
             Some(next) => {
-                check_whole(&path, end, next)?;
-                check_state(&Named::Segment(number + 1).path(folder.path()), next, &contents)?;
+                check_complete(&path, end, next)?;
+                check_state(&LogFileName::Segment(number + 1).path(folder.path()), next, &contents)?;
             }
-            None => cut(disk, &path, number, &bytes, end.0)?,
+            None => truncate_torn_tail(disk, &path, number, &bytes, end.0)?,
         }
         let file = disk.open(&path)?;
         let capacity = header.capacity;
@@ -139,31 +140,31 @@ pub(super) fn open(
         };
         contents.evict(settings.cache_bytes, position);
     }
-    if let Some(missing) = contents.missing() {
-        let needed = Named::Segment(first.saturating_sub(1)).path(path);
-        let why = match unused.contains(&(first - 1)) {
+    if let Some(missing) = contents.last_missing() {
+        let needed = LogFileName::Segment(first.saturating_sub(1)).path(path);
+        let reason = match unused.contains(&(first - 1)) {
             true => "the header of the segment is damaged",
             false => "the segment is missing",
         };
-        return Err(at(
+        return Err(corruption_at(
             &needed,
             0,
-            &format!("{why}; it holds entries up to {}", missing.index),
+            &format!("{reason}; it holds entries up to {}", missing.index),
         ));
     }
 
     for number in unused {
-        let path = Named::Segment(number).path(path);
+        let path = LogFileName::Segment(number).path(path);
         if number > newest {
             check_unused(disk, &path, number)?;
         }
         disk.remove(&path)?;
     }
     for &number in headers.keys().take_while(|number| **number < first) {
-        disk.remove(&Named::Segment(number).path(path))?;
+        disk.remove(&LogFileName::Segment(number).path(path))?;
     }
     disk.sync_dir(path)?;
-    folder.found(segments.values().map(|segment| segment.capacity).sum(), spares);
+    folder.register_existing(segments.values().map(|segment| segment.capacity).sum(), spares);
     let tail = Position {
         segment: newest,
         offset: end.0,
@@ -173,30 +174,30 @@ pub(super) fn open(
     segment
         .file
         .sync_data()
-        .map_err(|error| within("cannot sync", &segment.path, error))?;
-    Ok(Opened {
+        .map_err(|error| file_error("cannot sync", &segment.path, error))?;
+    Ok(OpenedLog {
         contents,
         segments,
         newest: segment,
         tail,
-        check: end.1,
+        last_checksum: end.1,
     })
 }
 
 fn create(
     disk: &Arc<dyn Disk>,
-    folder: &Arc<Folder>,
+    folder: &Arc<LogDir>,
     settings: &LogSettings,
     unused: &[u64],
     spares: &[(u64, u64)],
-) -> io::Result<Opened> {
+) -> io::Result<OpenedLog> {
     let path = folder.path();
     if let Some((spare, _)) = spares.first() {
-        let why = "this recycled segment shows that the log was used, but no segment has a valid header";
-        return Err(at(&Named::Spare(*spare).path(path), 0, why));
+        let reason = "this recycled segment shows that the log was used, but no segment has a valid header";
+        return Err(corruption_at(&LogFileName::Spare(*spare).path(path), 0, reason));
     }
     for &number in unused {
-        let path = Named::Segment(number).path(path);
+        let path = LogFileName::Segment(number).path(path);
         check_unused(disk, &path, number)?;
         disk.remove(&path)?;
     }
@@ -209,51 +210,51 @@ fn create(
         .file
         .write_at(0, &header)
         .and_then(|()| segment.file.sync_data());
-    written.map_err(|error| within("cannot write", &segment.path, error))?;
+    written.map_err(|error| file_error("cannot write", &segment.path, error))?;
     let newest = Arc::new(segment);
-    Ok(Opened {
+    Ok(OpenedLog {
         contents,
         segments: BTreeMap::from([(number, Arc::clone(&newest))]),
         newest,
         tail: Position {
             segment: number,
-            offset: RECORDS,
+            offset: FIRST_RECORD_OFFSET,
         },
-        check: 0,
+        last_checksum: 0,
     })
 }
 
 /// Applies records up to the first invalid one. Returns its offset and the checksum of the last valid record.
 fn replay(path: &Path, number: u64, bytes: &[u8], contents: &mut LogContents) -> io::Result<(u32, u32)> {
-    let (mut offset, mut check) = (RECORDS, 0);
+    let (mut offset, mut checksum) = (FIRST_RECORD_OFFSET, 0);
     while let Some(record) = bytes.get(offset as usize..)
-        && let Some(head) = RecordHeader::at(record, number, offset)
+        && let Some(header) = RecordHeader::parse(record, number, offset)
     {
-        let wrong = |error: io::Error| in_file(path, offset, &error);
-        match head.change(record).map_err(wrong)? {
+        let add_location = |error: io::Error| with_location(path, offset, &error);
+        match header.decode_change(record).map_err(add_location)? {
             None => break,
             Some(change) => contents
-                .take(
+                .apply(
                     &change,
                     Position {
                         segment: number,
                         offset,
                     },
                 )
-                .map_err(wrong)?,
+                .map_err(add_location)?,
         }
-        check = head.check;
-        offset += head.total();
+        checksum = header.checksum;
+        offset += header.record_bytes();
     }
-    Ok((offset, check))
+    Ok((offset, checksum))
 }
 
 /// Checks that a segment ends with the offset and checksum recorded in its successor's header.
-fn check_whole(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
+fn check_complete(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
     if end == next.previous {
         return Ok(());
     }
-    let why = match end.0.cmp(&next.previous.0) {
+    let reason = match end.0.cmp(&next.previous.0) {
         std::cmp::Ordering::Less => format!(
             "this record is invalid, but valid records continue up to {}",
             next.previous.0
@@ -263,7 +264,7 @@ fn check_whole(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result
             next.previous.0
         ),
     };
-    Err(at(path, end.0, &why))
+    Err(corruption_at(path, end.0, &reason))
 }
 
 fn check_state(path: &Path, header: &SegmentHeader, contents: &LogContents) -> io::Result<()> {
@@ -271,26 +272,34 @@ fn check_state(path: &Path, header: &SegmentHeader, contents: &LogContents) -> i
     if found == (contents.vote, contents.purged, contents.last()) {
         return Ok(());
     }
-    Err(at(path, 0, "the header does not agree with the segments before it"))
+    Err(corruption_at(
+        path,
+        0,
+        "the header does not agree with the segments before it",
+    ))
 }
 
 /// Zeroes the torn tail of the newest segment. Fails if a torn write cannot explain the damage.
-fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -> io::Result<()> {
-    let behind = behind(bytes, number, end);
-    match behind.durable {
-        CONTINUES => {
+fn truncate_torn_tail(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -> io::Result<()> {
+    let tail = scan_tail(bytes, number, end);
+    match tail.durable {
+        HAS_SUCCESSOR => {
             let next = path.with_file_name(format!("{:020}.log", number + 1));
-            return Err(at(&next, 0, "the segment is missing or its header is damaged"));
+            return Err(corruption_at(
+                &next,
+                0,
+                "the segment is missing or its header is damaged",
+            ));
         }
         durable if durable > end => {
-            let why = format!("this record is invalid, but everything before {durable} was written and synced");
-            return Err(at(path, end, &why));
+            let reason = format!("this record is invalid, but everything before {durable} was written and synced");
+            return Err(corruption_at(path, end, &reason));
         }
         _ if bytes
             .get(end as usize..)
-            .is_some_and(|bytes| is_flipped(bytes, number, end)) =>
+            .is_some_and(|bytes| has_bit_flip(bytes, number, end)) =>
         {
-            return Err(at(
+            return Err(corruption_at(
                 path,
                 end,
                 "this record was written completely, but a bit has flipped since",
@@ -298,83 +307,90 @@ fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -
         }
         _ => {}
     }
-    if behind.end > end {
+    if tail.end > end {
         tracing::warn!(file = %path.display(), offset = end, "cut off writes of the Raft log that a crash left unfinished");
-        let zeros = vec![0; (behind.end.min(bytes.len() as u32) - end) as usize];
+        let zeros = vec![0; (tail.end.min(bytes.len() as u32) - end) as usize];
         let file = disk.open(path)?;
         let wiped = file.write_at(u64::from(end), &zeros).and_then(|()| file.sync_data());
-        wiped.map_err(|error| within("cannot write", path, error))?;
+        wiped.map_err(|error| file_error("cannot write", path, error))?;
     }
     Ok(())
 }
 
 /// Returns whether the record at the start of `bytes` was fully written and is invalid only because of one flipped bit.
-fn is_flipped(bytes: &[u8], number: u64, offset: u32) -> bool {
-    let (content, check, flipped) = match RecordHeader::at(bytes, number, offset) {
-        Some(head) => {
-            let body = head.body(bytes);
-            let flipped = body.and_then(|(body, check)| flipped_bit(&[], body, check));
-            (HEAD as usize, BODY_CHECK, flipped)
+fn has_bit_flip(bytes: &[u8], number: u64, offset: u32) -> bool {
+    let (content_start, checksum, flipped) = match RecordHeader::parse(bytes, number, offset) {
+        Some(header) => {
+            let body = header.body(bytes);
+            let flipped = body.and_then(|(body, checksum)| flipped_bit(&[], body, checksum));
+            (RECORD_HEADER_BYTES as usize, BODY_CHECKSUM_OFFSET, flipped)
         }
         None => {
-            let head = head_parts(bytes, number, offset);
-            let flipped = head.and_then(|(place, head, check)| flipped_bit(&place, head, check));
+            let header = header_parts(bytes, number, offset);
+            let flipped = header.and_then(|(position, header, checksum)| flipped_bit(&position, header, checksum));
             (size_of::<u32>(), 0, flipped)
         }
     };
     let at = flipped.map(|flipped| match flipped {
-        Flipped::Content(at) => content + at,
-        Flipped::Check(at) => check + at,
+        Flipped::Content(at) => content_start + at,
+        Flipped::Checksum(at) => checksum + at,
     });
-    at.is_some_and(|at| is_written(bytes, offset as usize, at))
+    at.is_some_and(|at| is_sector_written(bytes, offset as usize, at))
 }
 
 /// Returns whether the sector containing `record[at]` was written. In an unwritten sector the record's bytes are all
 /// zero, which could differ from the intended bytes by just one bit.
-fn is_written(record: &[u8], offset: usize, at: usize) -> bool {
-    let piece = (offset + at) / PIECE * PIECE;
-    let part = piece.saturating_sub(offset)..(piece + PIECE - offset).min(record.len());
+fn is_sector_written(record: &[u8], offset: usize, at: usize) -> bool {
+    let sector_start = (offset + at) / SECTOR_BYTES * SECTOR_BYTES;
+    let part = sector_start.saturating_sub(offset)..(sector_start + SECTOR_BYTES - offset).min(record.len());
     record[part].iter().any(|byte| *byte != 0)
 }
 
 /// A segment without a valid header must never have held anything durable.
 fn check_unused(disk: &Arc<dyn Disk>, path: &Path, number: u64) -> io::Result<()> {
     let bytes = disk.read(path)?;
-    match behind(&bytes, number, 0).durable {
+    match scan_tail(&bytes, number, 0).durable {
         0 => Ok(()),
-        _ => Err(at(path, 0, "the header is invalid, but synced records follow it")),
+        _ => Err(corruption_at(
+            path,
+            0,
+            "the header is invalid, but synced records follow it",
+        )),
     }
 }
 
 /// The result of scanning the sync mark and the valid record headers past the end of the log.
-struct Behind {
+struct TailScan {
     /// The highest durable offset recorded.
     durable: u32,
     /// End offset of the last record found.
     end: u32,
 }
 
-fn behind(bytes: &[u8], number: u64, end: u32) -> Behind {
-    let mark = RecordHeader::at(bytes, number, 0);
-    let mut behind = Behind {
+fn scan_tail(bytes: &[u8], number: u64, end: u32) -> TailScan {
+    let mark = RecordHeader::parse(bytes, number, 0);
+    let mut tail = TailScan {
         durable: mark.map_or(0, |mark| mark.durable),
         end,
     };
-    for offset in (end..bytes.len() as u32).step_by(ALIGN as usize) {
-        if let Some(head) = RecordHeader::at(&bytes[offset as usize..], number, offset) {
-            behind.durable = behind.durable.max(head.durable);
-            behind.end = behind.end.max(offset.saturating_add(head.total()));
+    for offset in (end..bytes.len() as u32).step_by(RECORD_ALIGN as usize) {
+        if let Some(header) = RecordHeader::parse(&bytes[offset as usize..], number, offset) {
+            tail.durable = tail.durable.max(header.durable);
+            tail.end = tail.end.max(offset.saturating_add(header.record_bytes()));
         }
     }
-    behind
+    tail
 }
 
 /// Adds the file and offset to an error, preserving its kind.
-fn in_file(path: &Path, offset: u32, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), at(path, offset, &error.to_string()).to_string())
+fn with_location(path: &Path, offset: u32, error: &io::Error) -> io::Error {
+    io::Error::new(
+        error.kind(),
+        corruption_at(path, offset, &error.to_string()).to_string(),
+    )
 }
 
 /// Returns an `InvalidData` error for a location in a file.
-fn at(path: &Path, offset: u32, why: &str) -> io::Error {
-    invalid(format!("{} at offset {offset}: {why}", path.display()))
+fn corruption_at(path: &Path, offset: u32, reason: &str) -> io::Error {
+    invalid(format!("{} at offset {offset}: {reason}", path.display()))
 }

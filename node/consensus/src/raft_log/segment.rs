@@ -37,22 +37,22 @@ use crate::storage::encoding::invalid;
 /// Version of the layout of segments.
 pub(super) const SEGMENT_FORMAT: u32 = 1;
 /// Byte range of the segment header, which follows the sync mark.
-pub(super) const HEADER: Range<u32> = HEAD..HEAD + 256;
-pub(super) const RECORDS: u32 = HEADER.end;
-pub(super) const HEAD: u32 = 24;
+pub(super) const HEADER_RANGE: Range<u32> = RECORD_HEADER_BYTES..RECORD_HEADER_BYTES + 256;
+pub(super) const FIRST_RECORD_OFFSET: u32 = HEADER_RANGE.end;
+pub(super) const RECORD_HEADER_BYTES: u32 = 24;
 /// Offset of the body checksum within a record header.
-pub(super) const BODY_CHECK: usize = 12;
+pub(super) const BODY_CHECKSUM_OFFSET: usize = 12;
 /// Record alignment in bytes.
-pub(super) const ALIGN: u32 = 8;
+pub(super) const RECORD_ALIGN: u32 = 8;
 /// Limited because offsets are 32 bits wide.
-pub(super) const BODY_MAX: u32 = 1 << 30;
+pub(super) const MAX_BODY_BYTES: u32 = 1 << 30;
 /// Sentinel for a sync mark's `durable` field, written once the next segment is durable.
-pub(super) const CONTINUES: u32 = u32::MAX;
+pub(super) const HAS_SUCCESSOR: u32 = u32::MAX;
 
 const MAGIC: &[u8; 8] = b"PCRAFTLG";
 /// Encoded size of an optional log id or vote.
-const OPTIONAL: usize = 25;
-const MARK: u8 = 6;
+const OPTIONAL_FIELD_BYTES: usize = 25;
+const SYNC_MARK_KIND: u8 = 6;
 
 /// The log's state at the start of a segment, which allows recovery without the earlier segments.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,7 +72,7 @@ pub(super) struct SegmentHeader {
 impl SegmentHeader {
     /// Appends the start of a segment: a zeroed sync mark and the header.
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        out.resize(out.len() + HEADER.start as usize, 0);
+        out.resize(out.len() + HEADER_RANGE.start as usize, 0);
         let start = out.len();
         out.put_slice(MAGIC);
         out.put_u32(SEGMENT_FORMAT);
@@ -86,19 +86,19 @@ impl SegmentHeader {
         for id in [self.purged, self.last, self.committed] {
             padded(out, |out| put_log_id(out, id.as_ref()));
         }
-        out.resize(start + HEADER.len() - 4, 0);
-        let check = crc32fast::hash(&out[start..]);
-        out.put_u32(check);
+        out.resize(start + HEADER_RANGE.len() - 4, 0);
+        let checksum = crc32fast::hash(&out[start..]);
+        out.put_u32(checksum);
     }
 
     /// Decodes the header from the start of a segment. Returns `None` if it is missing or corrupt, and fails if it is
     /// intact but incompatible.
     pub(super) fn decode(bytes: &[u8]) -> io::Result<Option<Self>> {
-        let Some(bytes) = bytes.get(HEADER.start as usize..HEADER.end as usize) else {
+        let Some(bytes) = bytes.get(HEADER_RANGE.start as usize..HEADER_RANGE.end as usize) else {
             return Ok(None);
         };
-        let (content, mut check) = bytes.split_at(HEADER.len() - 4);
-        if !content.starts_with(MAGIC) || check.get_u32() != crc32fast::hash(content) {
+        let (content, mut checksum) = bytes.split_at(HEADER_RANGE.len() - 4);
+        if !content.starts_with(MAGIC) || checksum.get_u32() != crc32fast::hash(content) {
             return Ok(None);
         }
         let mut input = &content[MAGIC.len()..];
@@ -115,7 +115,7 @@ impl SegmentHeader {
         let capacity = input.get_u64();
         let previous = (input.get_u32(), input.get_u32());
         let mut optional = || {
-            let (field, rest) = input.split_at(OPTIONAL);
+            let (field, rest) = input.split_at(OPTIONAL_FIELD_BYTES);
             input = rest;
             field
         };
@@ -146,7 +146,7 @@ pub(super) enum Change {
     Purge(LogId),
     Committed(LogId),
     /// Only stored at offset 0, outside the sequence of records.
-    Mark,
+    SyncMark,
 }
 
 impl Change {
@@ -157,33 +157,37 @@ impl Change {
             Change::Truncate(_) => 3,
             Change::Purge(_) => 4,
             Change::Committed(_) => 5,
-            Change::Mark => MARK,
+            Change::SyncMark => SYNC_MARK_KIND,
         }
     }
 
     fn body_len(&self) -> usize {
         match self {
-            Change::Entry(_, record) => OPTIONAL + 8 + record.len(),
+            Change::Entry(_, record) => OPTIONAL_FIELD_BYTES + 8 + record.len(),
             Change::Truncate(None) => 1,
-            Change::Vote(_) | Change::Truncate(Some(_)) | Change::Purge(_) | Change::Committed(_) => OPTIONAL,
-            Change::Mark => 0,
+            Change::Vote(_) | Change::Truncate(Some(_)) | Change::Purge(_) | Change::Committed(_) => {
+                OPTIONAL_FIELD_BYTES
+            }
+            Change::SyncMark => 0,
         }
     }
 
     /// Returns the encoded size in bytes, including header and padding.
     pub(super) fn len(&self) -> io::Result<u32> {
-        let body = u32::try_from(self.body_len()).ok().filter(|body| *body <= BODY_MAX);
+        let body = u32::try_from(self.body_len())
+            .ok()
+            .filter(|body| *body <= MAX_BODY_BYTES);
         let body = body.ok_or_else(|| {
-            let message = format!("a log entry has {} bytes, more than {BODY_MAX}", self.body_len());
+            let message = format!("a log entry has {} bytes, more than {MAX_BODY_BYTES}", self.body_len());
             io::Error::new(io::ErrorKind::InvalidInput, message)
         })?;
-        Ok(total(body))
+        Ok(padded_record_bytes(body))
     }
 
     /// Appends the record and returns its header checksum.
     pub(super) fn encode(&self, out: &mut Vec<u8>, number: u64, offset: u32, durable: u32) -> io::Result<u32> {
         let start = out.len();
-        out.resize(start + HEAD as usize, 0);
+        out.resize(start + RECORD_HEADER_BYTES as usize, 0);
         match self {
             Change::Entry(id, record) => {
                 put_log_id(out, Some(id));
@@ -192,22 +196,22 @@ impl Change {
             Change::Vote(vote) => put_vote(out, Some(vote)),
             Change::Truncate(after) => put_log_id(out, after.as_ref()),
             Change::Purge(id) | Change::Committed(id) => put_log_id(out, Some(id)),
-            Change::Mark => {}
+            Change::SyncMark => {}
         }
-        let body = start + HEAD as usize;
+        let body = start + RECORD_HEADER_BYTES as usize;
         let length = (out.len() - body) as u32;
-        let body_check = crc32fast::hash(&out[body..]);
-        let mut head = &mut out[start + 4..body];
-        head.put_u32(length);
-        head.put_u32(durable);
-        head.put_u32(body_check);
-        head.put_u8(self.kind());
-        head.put_u8(0);
-        head.put_u16(GROUP);
-        let check = head_check(&out[start + 4..body], number, offset);
-        (&mut out[start..]).put_u32(check);
-        out.resize(start + total(length) as usize, 0);
-        Ok(check)
+        let body_checksum = crc32fast::hash(&out[body..]);
+        let mut header = &mut out[start + 4..body];
+        header.put_u32(length);
+        header.put_u32(durable);
+        header.put_u32(body_checksum);
+        header.put_u8(self.kind());
+        header.put_u8(0);
+        header.put_u16(GROUP);
+        let checksum = header_checksum(&out[start + 4..body], number, offset);
+        (&mut out[start..]).put_u32(checksum);
+        out.resize(start + padded_record_bytes(length) as usize, 0);
+        Ok(checksum)
     }
 
     fn decode(kind: u8, body: &[u8]) -> io::Result<Self> {
@@ -222,7 +226,7 @@ impl Change {
             3 => Change::Truncate(get_log_id(&mut rest)?),
             4 => Change::Purge(id(&mut rest)?),
             5 => Change::Committed(id(&mut rest)?),
-            MARK => Change::Mark,
+            SYNC_MARK_KIND => Change::SyncMark,
             other => return Err(invalid(format!("a record has the unknown kind {other}"))),
         };
         match rest.len() {
@@ -235,58 +239,58 @@ impl Change {
 /// A record header whose checksum is valid for its position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RecordHeader {
-    pub(super) check: u32,
+    pub(super) checksum: u32,
     pub(super) durable: u32,
     length: u32,
-    body_check: u32,
+    body_checksum: u32,
     kind: u8,
     group: GroupId,
 }
 
 impl RecordHeader {
     /// Parses the header at the start of `bytes`, if it is valid for this segment number and offset.
-    pub(super) fn at(bytes: &[u8], number: u64, offset: u32) -> Option<Self> {
-        let bytes = bytes.get(..HEAD as usize)?;
+    pub(super) fn parse(bytes: &[u8], number: u64, offset: u32) -> Option<Self> {
+        let bytes = bytes.get(..RECORD_HEADER_BYTES as usize)?;
         let mut fields = bytes;
-        let check = fields.get_u32();
+        let checksum = fields.get_u32();
         let length = fields.get_u32();
         let durable = fields.get_u32();
-        let body_check = fields.get_u32();
+        let body_checksum = fields.get_u32();
         let kind = fields.get_u8();
         fields.advance(1);
         let group = fields.get_u16();
         // The cheap tests reject zeros and most garbage before the checksum is computed.
-        if kind == 0 || length > BODY_MAX || check != head_check(&bytes[4..], number, offset) {
+        if kind == 0 || length > MAX_BODY_BYTES || checksum != header_checksum(&bytes[4..], number, offset) {
             return None;
         }
         Some(RecordHeader {
-            check,
+            checksum,
             durable,
             length,
-            body_check,
+            body_checksum,
             kind,
             group,
         })
     }
 
     /// Returns the record's size, including header and padding.
-    pub(super) fn total(&self) -> u32 {
-        total(self.length)
+    pub(super) fn record_bytes(&self) -> u32 {
+        padded_record_bytes(self.length)
     }
 
     /// Returns the unverified body and its stored checksum, or `None` if `bytes` is too short.
     pub(super) fn body<'a>(&self, bytes: &'a [u8]) -> Option<(&'a [u8], u32)> {
-        let body = bytes.get(HEAD as usize..)?.get(..self.length as usize)?;
-        Some((body, self.body_check))
+        let body = bytes.get(RECORD_HEADER_BYTES as usize..)?.get(..self.length as usize)?;
+        Some((body, self.body_checksum))
     }
 
     /// Decodes the record at the start of `bytes`. Returns `None` if the body is truncated or fails its checksum, and
     /// an error if an intact body cannot be decoded.
-    pub(super) fn change(&self, bytes: &[u8]) -> io::Result<Option<Change>> {
-        let start = HEAD as usize;
+    pub(super) fn decode_change(&self, bytes: &[u8]) -> io::Result<Option<Change>> {
+        let start = RECORD_HEADER_BYTES as usize;
         let body = bytes.get(start..start + self.length as usize);
         match body {
-            Some(body) if crc32fast::hash(body) == self.body_check => {
+            Some(body) if crc32fast::hash(body) == self.body_checksum => {
                 check_group(self.group)?;
                 Change::decode(self.kind, body).map(Some)
             }
@@ -295,27 +299,27 @@ impl RecordHeader {
     }
 }
 
-fn total(body: u32) -> u32 {
-    (HEAD + body).next_multiple_of(ALIGN)
+fn padded_record_bytes(body: u32) -> u32 {
+    (RECORD_HEADER_BYTES + body).next_multiple_of(RECORD_ALIGN)
 }
 
 /// Returns the inputs of a record header's checksum (position and fields) and the stored checksum, or `None` if no
 /// header was written.
-pub(super) fn head_parts(bytes: &[u8], number: u64, offset: u32) -> Option<([u8; 12], &[u8], u32)> {
-    let (mut check, fields) = bytes.get(..HEAD as usize)?.split_at(4);
+pub(super) fn header_parts(bytes: &[u8], number: u64, offset: u32) -> Option<([u8; 12], &[u8], u32)> {
+    let (mut checksum, fields) = bytes.get(..RECORD_HEADER_BYTES as usize)?.split_at(4);
     let written = fields.iter().any(|byte| *byte != 0);
-    written.then(|| (place(number, offset), fields, check.get_u32()))
+    written.then(|| (encode_position(number, offset), fields, checksum.get_u32()))
 }
 
-fn place(number: u64, offset: u32) -> [u8; 12] {
-    let mut place = [0; 12];
-    (&mut place[..]).put_u64(number);
-    (&mut place[8..]).put_u32(offset);
-    place
+fn encode_position(number: u64, offset: u32) -> [u8; 12] {
+    let mut position = [0; 12];
+    (&mut position[..]).put_u64(number);
+    (&mut position[8..]).put_u32(offset);
+    position
 }
 
-fn head_check(fields: &[u8], number: u64, offset: u32) -> u32 {
-    let position = place(number, offset);
+fn header_checksum(fields: &[u8], number: u64, offset: u32) -> u32 {
+    let position = encode_position(number, offset);
     let mut crc = crc32fast::Hasher::new();
     crc.update(&position);
     crc.update(fields);
@@ -339,7 +343,7 @@ pub(super) fn unsupported(message: String) -> io::Error {
 fn padded(out: &mut Vec<u8>, put: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     put(out);
-    out.resize(start + OPTIONAL, 0);
+    out.resize(start + OPTIONAL_FIELD_BYTES, 0);
 }
 
 fn put_vote(out: &mut Vec<u8>, vote: Option<&Vote>) {
@@ -350,13 +354,13 @@ fn put_vote(out: &mut Vec<u8>, vote: Option<&Vote>) {
         out.put_u64(vote.leader_id.node_id);
         out.put_u8(u8::from(vote.committed));
     }
-    out.resize(start + OPTIONAL, 0);
+    out.resize(start + OPTIONAL_FIELD_BYTES, 0);
 }
 
 fn get_vote(input: &mut &[u8]) -> io::Result<Option<Vote>> {
-    if input.len() != OPTIONAL {
+    if input.len() != OPTIONAL_FIELD_BYTES {
         return Err(invalid(format!(
-            "a vote has {} bytes instead of {OPTIONAL}",
+            "a vote has {} bytes instead of {OPTIONAL_FIELD_BYTES}",
             input.len()
         )));
     }
@@ -388,18 +392,18 @@ mod tests {
     fn changes() -> Vec<Change> {
         let payload = EntryPayload::Normal(Proposal(Bytes::from_static(b"abc")));
         vec![
-            Change::Entry(log_id(3, 2, 9), Record::of(&payload)),
+            Change::Entry(log_id(3, 2, 9), Record::from_payload(&payload)),
             Change::Vote(Vote::new_committed(3, 2)),
             Change::Truncate(None),
             Change::Truncate(Some(log_id(3, 2, 8))),
             Change::Purge(log_id(1, 1, 4)),
             Change::Committed(log_id(1, 1, 5)),
-            Change::Mark,
+            Change::SyncMark,
         ]
     }
 
     #[test]
-    fn the_bytes_of_records_and_header_never_change() {
+    fn record_and_header_encodings_are_stable() {
         let mut out = Vec::new();
         changes()[0].encode(&mut out, 7, 256, 256).unwrap();
         assert_eq!(
@@ -417,8 +421,8 @@ mod tests {
         };
         let mut out = Vec::new();
         header.encode(&mut out);
-        assert_eq!(out.len(), RECORDS as usize);
-        let (used, unused) = out[HEADER.start as usize..].split_at(140);
+        assert_eq!(out.len(), FIRST_RECORD_OFFSET as usize);
+        let (used, unused) = out[HEADER_RANGE.start as usize..].split_at(140);
         assert_eq!(
             hex::encode(used),
             "5043524146544c470000000100000000\
@@ -434,29 +438,29 @@ mod tests {
     }
 
     #[test]
-    fn every_change_comes_back_from_its_record_and_takes_the_room_it_said() {
+    fn every_change_round_trips_with_predicted_length() {
         for change in changes() {
             let mut out = vec![0; 64];
-            let check = change.encode(&mut out, 5, 64, 32).unwrap();
+            let checksum = change.encode(&mut out, 5, 64, 32).unwrap();
             assert_eq!(out.len() - 64, change.len().unwrap() as usize, "{change:?}");
-            let head = RecordHeader::at(&out[64..], 5, 64).unwrap();
-            assert_eq!((head.check, head.durable), (check, 32));
-            assert_eq!(head.total(), change.len().unwrap());
-            assert_eq!(head.change(&out[64..]).unwrap(), Some(change));
+            let header = RecordHeader::parse(&out[64..], 5, 64).unwrap();
+            assert_eq!((header.checksum, header.durable), (checksum, 32));
+            assert_eq!(header.record_bytes(), change.len().unwrap());
+            assert_eq!(header.decode_change(&out[64..]).unwrap(), Some(change));
         }
     }
 
     #[test]
-    fn a_record_is_valid_only_in_the_segment_and_at_the_offset_it_was_written_for() {
+    fn record_is_valid_only_at_its_original_position() {
         let mut out = Vec::new();
         changes()[0].encode(&mut out, 5, 0, 0).unwrap();
-        assert!(RecordHeader::at(&out, 5, 0).is_some());
-        assert_eq!(RecordHeader::at(&out, 6, 0), None);
-        assert_eq!(RecordHeader::at(&out, 5, 8), None);
+        assert!(RecordHeader::parse(&out, 5, 0).is_some());
+        assert_eq!(RecordHeader::parse(&out, 6, 0), None);
+        assert_eq!(RecordHeader::parse(&out, 5, 8), None);
     }
 
     #[test]
-    fn a_header_of_a_newer_format_or_another_group_is_refused_by_name() {
+    fn header_with_newer_format_or_other_group_is_rejected() {
         let header = SegmentHeader {
             number: 1,
             capacity: 4096,
@@ -466,16 +470,16 @@ mod tests {
             last: None,
             committed: None,
         };
-        let with = |at: usize, byte: u8| {
+        let error_with_byte = |at: usize, byte: u8| {
             let mut out = Vec::new();
             header.encode(&mut out);
-            out[HEADER.start as usize + at] = byte;
+            out[HEADER_RANGE.start as usize + at] = byte;
             let end = out.len() - 4;
-            let check = crc32fast::hash(&out[HEADER.start as usize..end]);
-            (&mut out[end..]).put_u32(check);
+            let checksum = crc32fast::hash(&out[HEADER_RANGE.start as usize..end]);
+            (&mut out[end..]).put_u32(checksum);
             SegmentHeader::decode(&out).unwrap_err().to_string()
         };
-        assert!(with(11, 2).contains("format 2"));
-        assert!(with(13, 3).contains("group 3"));
+        assert!(error_with_byte(11, 2).contains("format 2"));
+        assert!(error_with_byte(13, 3).contains("group 3"));
     }
 }

@@ -61,14 +61,14 @@ pub(crate) struct EntryOutcomes {
     /// One outcome per command, in order. Empty for entries without commands.
     pub(crate) outcomes: Vec<Outcome>,
     /// Timing for the latency metrics of the node that proposed the entry.
-    pub(crate) applied: Option<Applied>,
+    pub(crate) applied: Option<ApplyTiming>,
 }
 
 /// When applying an entry started, and when its result became visible to readers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Applied {
-    pub(crate) begun: Instant,
-    pub(crate) shown: Instant,
+pub(crate) struct ApplyTiming {
+    pub(crate) started_at: Instant,
+    pub(crate) published_at: Instant,
 }
 
 /// A cluster member's network address.

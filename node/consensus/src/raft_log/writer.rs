@@ -8,58 +8,63 @@ use std::io;
 use std::sync::Arc;
 
 use crate::raft_log::contents::Position;
-use crate::raft_log::files::{BLOCK, Helper, Segment, capacity, within};
+use crate::raft_log::files::{BLOCK_BYTES, Segment, SegmentAllocator, capacity, file_error};
 use crate::raft_log::queue::{Batch, Failure, Op, WriteQueue};
-use crate::raft_log::recovery::Opened;
-use crate::raft_log::segment::{CONTINUES, Change, RECORDS, SegmentHeader};
+use crate::raft_log::recovery::OpenedLog;
+use crate::raft_log::segment::{Change, FIRST_RECORD_OFFSET, HAS_SUCCESSOR, SegmentHeader};
 use crate::raft_log::settings::LogSettings;
-use crate::storage::blocking::in_place;
+use crate::storage::blocking::run_inline;
 
 /// The buffer is flushed once it exceeds this size.
-const PIECE: usize = 4 << 20;
+const WRITE_BUFFER_BYTES: usize = 4 << 20;
 
 pub(super) struct Writer {
     queue: Arc<WriteQueue>,
     settings: LogSettings,
-    helper: Helper,
+    allocator: SegmentAllocator,
     segment: Arc<Segment>,
     /// The current segment is synced up to this offset.
-    durable: u32,
-    written: u32,
+    durable_offset: u32,
+    write_offset: u32,
     /// Header checksum of the last record.
-    check: u32,
+    last_checksum: u32,
     /// Bytes to be written at `write_offset`.
     buffer: Vec<u8>,
     /// Held until the current segment's first sync, when the previous segment's sync mark is updated.
-    left: Option<Arc<Segment>>,
-    begun: Vec<Arc<Segment>>,
+    previous_segment: Option<Arc<Segment>>,
+    new_segments: Vec<Arc<Segment>>,
 }
 
 impl Writer {
-    pub(super) fn new(queue: Arc<WriteQueue>, settings: LogSettings, helper: Helper, opened: &Opened) -> Self {
+    pub(super) fn new(
+        queue: Arc<WriteQueue>,
+        settings: LogSettings,
+        allocator: SegmentAllocator,
+        opened: &OpenedLog,
+    ) -> Self {
         Writer {
             queue,
             settings,
-            helper,
+            allocator,
             segment: Arc::clone(&opened.newest),
-            durable: opened.tail.offset,
-            written: opened.tail.offset,
-            check: opened.check,
+            durable_offset: opened.tail.offset,
+            write_offset: opened.tail.offset,
+            last_checksum: opened.last_checksum,
             buffer: Vec::new(),
-            left: None,
-            begun: Vec::new(),
+            previous_segment: None,
+            new_segments: Vec::new(),
         }
     }
 
     /// Runs on a dedicated thread until the log is closed or fails.
     pub(super) fn run_on_thread(mut self) {
         let mut batch = Batch::default();
-        let mut hints = true;
+        let mut flush_when_idle = true;
         loop {
-            self.queue.next_on_thread(&mut batch, hints);
-            hints = batch.sync;
-            let done = self.batch(&mut batch);
-            if !self.tell(&mut batch, done) {
+            self.queue.next_on_thread(&mut batch, flush_when_idle);
+            flush_when_idle = batch.sync;
+            let result = self.write_batch(&mut batch);
+            if !self.complete_batch(&mut batch, result) {
                 return;
             }
         }
@@ -68,67 +73,70 @@ impl Writer {
     /// Runs as an async task that does its disk I/O inline.
     pub(super) async fn run_on_task(mut self) {
         let mut batch = Batch::default();
-        let mut hints = true;
+        let mut flush_when_idle = true;
         loop {
-            self.queue.next_on_task(&mut batch, hints).await;
-            hints = batch.sync;
-            let done = in_place(|| self.batch(&mut batch)).await;
-            if !self.tell(&mut batch, done) {
+            self.queue.next_on_task(&mut batch, flush_when_idle).await;
+            flush_when_idle = batch.sync;
+            let result = run_inline(|| self.write_batch(&mut batch)).await;
+            if !self.complete_batch(&mut batch, result) {
                 return;
             }
         }
     }
 
     /// Sends the result to the batch's waiters and resets the batch. Returns `false` if the writer must exit.
-    fn tell(&mut self, batch: &mut Batch, done: io::Result<Option<u64>>) -> bool {
-        let retire = match done {
+    fn complete_batch(&mut self, batch: &mut Batch, result: io::Result<Option<u64>>) -> bool {
+        let retire = match result {
             Ok(retire) => retire,
             Err(error) => {
-                let failure = Failure::of(&error);
+                let failure = Failure::write_failed(&error);
                 tracing::error!(%error, "the Raft log has failed");
                 batch.fail(&failure);
                 self.queue.fail(&failure);
                 return false;
             }
         };
-        for waiting in batch.waiting.drain(..) {
-            waiting.complete(Ok(()));
+        for waiter in batch.waiters.drain(..) {
+            waiter.complete(Ok(()));
         }
         let position = Position {
             segment: self.segment.number,
-            offset: self.written,
+            offset: self.write_offset,
         };
-        let retired = self.queue.written(position, std::mem::take(&mut self.begun), retire);
+        let retired = self
+            .queue
+            .finish_batch(position, std::mem::take(&mut self.new_segments), retire);
         if !retired.is_empty() {
-            self.helper.retire(retired);
+            self.allocator.retire(retired);
         }
         // Preallocate only once this segment is half full, so that a lightly used log stays small.
-        if u64::from(self.written) > self.segment.capacity / 2 {
+        if u64::from(self.write_offset) > self.segment.capacity / 2 {
             let number = self.segment.number + 1;
-            self.helper.prepare(number, capacity(&self.settings, number, 0));
+            self.allocator.prepare(number, capacity(&self.settings, number, 0));
         }
         batch.sync = false;
         !batch.last
     }
 
     /// Writes a batch. If it retires segments, returns the number of the first segment that is still needed.
-    fn batch(&mut self, batch: &mut Batch) -> io::Result<Option<u64>> {
+    fn write_batch(&mut self, batch: &mut Batch) -> io::Result<Option<u64>> {
         let mut retire = None;
         for op in batch.ops.drain(..) {
             match op {
                 Op::Write(change, position) => {
-                    let offset = self.written + self.buffer.len() as u32;
+                    let offset = self.write_offset + self.buffer.len() as u32;
                     assert_eq!(
                         (position.segment, position.offset),
                         (self.segment.number, offset),
                         "the queued position must match the write position"
                     );
-                    self.check = change.encode(&mut self.buffer, position.segment, offset, self.durable)?;
-                    if self.buffer.len() > PIECE {
+                    self.last_checksum =
+                        change.encode(&mut self.buffer, position.segment, offset, self.durable_offset)?;
+                    if self.buffer.len() > WRITE_BUFFER_BYTES {
                         self.flush()?;
                     }
                 }
-                Op::Begin(header) => self.begin(*header)?,
+                Op::StartSegment(header) => self.start_segment(*header)?,
                 Op::Retire(needed) => retire = Some(needed),
             }
         }
@@ -138,61 +146,62 @@ impl Writer {
         }
         // The log is idle or closing, so no later record will carry the durable offset.
         if !batch.sync || batch.last {
-            mark(&self.segment, self.durable)?;
+            write_sync_mark(&self.segment, self.durable_offset)?;
         }
         if batch.last {
             let path = &self.segment.path;
             self.segment
                 .file
                 .sync_data()
-                .map_err(|error| within("cannot sync", path, error))?;
+                .map_err(|error| file_error("cannot sync", path, error))?;
         }
         Ok(retire)
     }
 
-    fn begin(&mut self, mut header: SegmentHeader) -> io::Result<()> {
+    fn start_segment(&mut self, mut header: SegmentHeader) -> io::Result<()> {
         // The current segment must be durable before the next one is written.
         self.flush()?;
         self.sync()?;
-        let next = Arc::new(self.helper.next(header.number, header.capacity)?);
-        header.previous = (self.written, self.check);
+        let next = Arc::new(self.allocator.take_segment(header.number, header.capacity)?);
+        header.previous = (self.write_offset, self.last_checksum);
         let previous = std::mem::replace(&mut self.segment, Arc::clone(&next));
-        self.left = Some(previous);
-        self.begun.push(next);
-        (self.durable, self.written, self.check) = (0, 0, 0);
+        self.previous_segment = Some(previous);
+        self.new_segments.push(next);
+        (self.durable_offset, self.write_offset, self.last_checksum) = (0, 0, 0);
         header.encode(&mut self.buffer);
-        assert_eq!(self.buffer.len(), RECORDS as usize);
+        assert_eq!(self.buffer.len(), FIRST_RECORD_OFFSET as usize);
         Ok(())
     }
 
     fn flush(&mut self) -> io::Result<()> {
         if !self.buffer.is_empty() {
             let Segment { path, file, .. } = &*self.segment;
-            let end = self.written + self.buffer.len() as u32;
+            let end = self.write_offset + self.buffer.len() as u32;
             // Pad to a block boundary to avoid a read-modify-write in the kernel. The padding overwrites no valid data.
-            let whole = end.next_multiple_of(BLOCK as u32) - self.written;
-            self.buffer.resize(whole as usize, 0);
-            file.write_at(u64::from(self.written), &self.buffer)
-                .map_err(|error| within("cannot write", path, error))?;
-            self.written = end;
+            let padded_len = end.next_multiple_of(BLOCK_BYTES as u32) - self.write_offset;
+            self.buffer.resize(padded_len as usize, 0);
+            file.write_at(u64::from(self.write_offset), &self.buffer)
+                .map_err(|error| file_error("cannot write", path, error))?;
+            self.write_offset = end;
             self.buffer.clear();
             // Release excess capacity after a very large batch.
-            self.buffer.shrink_to(2 * PIECE);
+            self.buffer.shrink_to(2 * WRITE_BUFFER_BYTES);
         }
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        if self.durable < self.written {
+        if self.durable_offset < self.write_offset {
             let Segment { path, file, .. } = &*self.segment;
             portcullis_domain::mutant!(
                 SpokenTooSoon,
                 (),
-                file.sync_data().map_err(|error| within("cannot sync", path, error))?,
+                file.sync_data()
+                    .map_err(|error| file_error("cannot sync", path, error))?,
             );
-            self.durable = self.written;
-            if let Some(previous) = self.left.take() {
-                mark(&previous, CONTINUES)?;
+            self.durable_offset = self.write_offset;
+            if let Some(previous) = self.previous_segment.take() {
+                write_sync_mark(&previous, HAS_SUCCESSOR)?;
             }
         }
         Ok(())
@@ -200,16 +209,16 @@ impl Writer {
 }
 
 /// Writes a segment's sync mark. The mark is only a hint, so it is not synced here.
-fn mark(segment: &Segment, durable: u32) -> io::Result<()> {
+fn write_sync_mark(segment: &Segment, durable: u32) -> io::Result<()> {
     let mut mark = Vec::new();
-    Change::Mark.encode(&mut mark, segment.number, 0, durable)?;
+    Change::SyncMark.encode(&mut mark, segment.number, 0, durable)?;
     let written = segment.file.write_at(0, &mark);
-    written.map_err(|error| within("cannot write", &segment.path, error))
+    written.map_err(|error| file_error("cannot write", &segment.path, error))
 }
 
 impl Drop for Writer {
     fn drop(&mut self) {
         // Only takes effect after a panic: any other exit has already recorded a failure.
-        self.queue.fail(&Failure::writer_ended());
+        self.queue.fail(&Failure::writer_stopped());
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use portcullis_domain::health_alarms::is_running_full;
+use portcullis_domain::health_alarms::is_disk_nearly_full;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::replica_placement::{COPIES, Layout, readings_of};
 use portcullis_transfer::Activity;
@@ -22,25 +22,25 @@ use super::Readings;
 use super::progress::Progress;
 use crate::blobs::Inventory;
 use crate::catch_up::entries::read_entries;
-use crate::catch_up::fetch::NoBlob;
+use crate::catch_up::fetch::BlobFetchError;
 use crate::decision_log::load::LogLoad;
 
-const LOOK: Duration = Duration::from_millis(500);
+const IDLE_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Delay before retrying failed fetches. Also the pause between batches while the log is busy.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Caps the pause after a batch, which may have been slowed by a disk stall rather than by load.
-const REST_MAX: Duration = Duration::from_secs(1);
-const ENTRIES: usize = 1024;
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+const SCAN_BATCH_ENTRIES: usize = 1024;
 /// A batch ends at this many readings or at `BATCH_BYTES`. The last round of fetches may exceed either limit.
-const BATCH: usize = 64;
+const BATCH_READINGS: usize = 64;
 const BATCH_BYTES: usize = 8 << 20;
 /// A batch ends early after this many readings were unavailable.
-const UNANSWERED_MAX: usize = 16;
+const MAX_FAILED_FETCHES: usize = 16;
 /// Scanning pauses while this many missing readings are queued.
-const MISSING_MAX: usize = 100_000;
-const DELETE_AGAIN: Duration = Duration::from_secs(10);
+const MAX_QUEUED_READINGS: usize = 100_000;
+const DELETE_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// Minimum time between writes of the progress file.
-const SAVE_AFTER: Duration = Duration::from_secs(30);
+const SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// A standby polls this often, and fetches up to this many readings at once to hide the latency of its link.
 const STANDBY_POLL: Duration = Duration::from_millis(100);
 const STANDBY_FETCHES: usize = 8;
@@ -62,18 +62,18 @@ impl Readings {
 
     async fn copy_all(&self) {
         let replica = &self.0.fetcher.replica;
-        let (disk, path) = (self.0.disk.clone(), self.0.progress.clone());
+        let (disk, path) = (self.0.disk.clone(), self.0.progress_path.clone());
         let read = replica.blocking.run(move || Ok(Progress::read(&*disk, &path))).await;
         let mut progress = read.unwrap_or_default();
         // A replica that has just started may not know the newest members yet.
-        while replica.members.borrow().is_empty() || self.keepers().is_empty() {
-            sleep(LOOK).await;
+        while replica.members.borrow().is_empty() || self.replica_nodes().is_empty() {
+            sleep(IDLE_POLL_INTERVAL).await;
         }
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
         let mut inventory = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
-        let mut saved = (Instant::now(), progress.told());
-        let mut failed = None;
+        let mut saved = (Instant::now(), progress.status());
+        let mut delete_failed_at = None;
         let mut lost_checked = None;
         let mut rescan_until = 0;
         let mut lost_retried = (Instant::now(), None);
@@ -81,18 +81,18 @@ impl Readings {
             let since = Instant::now();
             let (layout, standby) = (self.own_layout(), self.is_standby());
             // After a restart, only the number of lost readings is known, so rescan to recover their digests.
-            let forgotten = progress.lost > 0 && self.lost().is_empty();
-            if layout != progress.layout || forgotten {
+            let lost_digests_unknown = progress.lost > 0 && self.lost().is_empty();
+            if layout != progress.layout || lost_digests_unknown {
                 tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");
-                progress = progress.with(layout);
+                progress = progress.restart_with(layout);
                 self.lost().clear();
                 rescan_until = replica.ledger.checkpoint().log_size;
                 inventory = self.inventory().await;
             }
             let busy = load.busy(replica.ledger.checkpoint().log_size);
             // Delete first, to avoid copying expired readings.
-            if failed.is_none_or(|at: Instant| at.elapsed() > DELETE_AGAIN) {
-                failed = match self.delete_some(&mut progress).await {
+            if delete_failed_at.is_none_or(|at: Instant| at.elapsed() > DELETE_RETRY_DELAY) {
+                delete_failed_at = match self.apply_next_deletion(&mut progress).await {
                     Ok(()) => None,
                     Err(error) => {
                         tracing::warn!(%error, "cannot delete expired readings; will retry");
@@ -101,40 +101,40 @@ impl Readings {
                 };
             }
             self.queue_repairs(&mut progress).await;
-            let looked = self.look_on(&mut progress, &mut inventory).await;
+            let scanned = self.scan_next_entries(&mut progress, &mut inventory).await;
             if standby && progress.missing.is_empty() && lost_retried.0.elapsed() >= STANDBY_RETRY_LOST {
-                let page = self.lost_page(lost_retried.1).into_iter().take(BATCH);
+                let page = self.lost_page(lost_retried.1).into_iter().take(BATCH_READINGS);
                 progress
                     .missing
                     .extend(page.map(|(digest, inspection)| (inspection, digest)));
                 lost_retried = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
             }
-            let copied = self.copy_some(&mut progress, standby).await;
-            lost_checked = self.forget_found(&mut progress, lost_checked).await;
+            let copied = self.copy_batch(&mut progress, standby).await;
+            lost_checked = self.recheck_lost(&mut progress, lost_checked).await;
             if progress.checked >= rescan_until && progress.missing.is_empty() {
                 progress.lost_before = 0;
             }
-            let mut told = progress.told();
+            let mut status = progress.status();
             if standby {
                 // Only voters report single-copy and lost readings.
-                (told.alone, told.lost) = (0, 0);
+                (status.alone, status.lost) = (0, 0);
             }
-            if saved.0.elapsed() >= SAVE_AFTER && saved.1 != told {
+            if saved.0.elapsed() >= SAVE_INTERVAL && saved.1 != status {
                 self.save(&progress).await;
-                saved = (Instant::now(), told.clone());
+                saved = (Instant::now(), status.clone());
             }
-            self.0.copies.send_replace(told);
-            let behind = looked && replica.ledger.checkpoint().log_size > progress.checked + ENTRIES as u64;
-            let rest = match copied || behind {
+            self.0.copies.send_replace(status);
+            let behind = scanned && replica.ledger.checkpoint().log_size > progress.checked + SCAN_BATCH_ENTRIES as u64;
+            let pause = match copied || behind {
                 true if standby => Duration::ZERO,
                 false if standby && progress.missing.is_empty() => STANDBY_POLL,
-                _ if busy => RETRY,
+                _ if busy => RETRY_DELAY,
                 // Limit copying to a 50% duty cycle.
-                true => since.elapsed().min(REST_MAX),
-                false if progress.missing.is_empty() => LOOK,
-                false => RETRY,
+                true => since.elapsed().min(MAX_PAUSE),
+                false if progress.missing.is_empty() => IDLE_POLL_INTERVAL,
+                false => RETRY_DELAY,
             };
-            sleep(rest).await;
+            sleep(pause).await;
         }
     }
 
@@ -143,13 +143,13 @@ impl Readings {
             .fetcher
             .replica
             .ledger
-            .read(|ledger| ledger.is_standby(self.0.me))
+            .read(|ledger| ledger.is_standby(self.0.node_id))
     }
 
     /// Returns the layout that assigns readings to this node. A standby is assigned all readings.
     pub(super) fn own_layout(&self) -> Layout {
         match self.is_standby() {
-            true => Layout::without_zones(vec![self.0.me]),
+            true => Layout::without_zones(vec![self.0.node_id]),
             false => self.layout(),
         }
     }
@@ -157,19 +157,19 @@ impl Readings {
     /// Returns a snapshot of the locally stored digests, for bulk lookups.
     pub(super) async fn inventory(&self) -> Option<Inventory> {
         let blobs = self.0.blobs.clone();
-        let taken = self.0.fetcher.replica.blocking.run(move || blobs.inventory()).await;
-        taken
+        let inventory = self.0.fetcher.replica.blocking.run(move || blobs.inventory()).await;
+        inventory
             .inspect_err(|error| tracing::warn!(%error, "falling back to looking up readings individually"))
             .ok()
     }
 
     /// Scans the next log entries and queues this node's missing readings. Returns `false` at the end of the log, on an
     /// error, or if the queue is full.
-    pub(super) async fn look_on(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
-        if progress.missing.len() >= MISSING_MAX {
+    pub(super) async fn scan_next_entries(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
+        if progress.missing.len() >= MAX_QUEUED_READINGS {
             return false;
         }
-        let entries = match read_entries(&self.0.fetcher, progress.checked, ENTRIES).await {
+        let entries = match read_entries(&self.0.fetcher, progress.checked, SCAN_BATCH_ENTRIES).await {
             Ok(entries) if entries.is_empty() => {
                 // The scan has caught up. Later readings are in the newest packs, where direct lookups are cheap.
                 *inventory = None;
@@ -181,7 +181,7 @@ impl Readings {
                 return false;
             }
         };
-        let mut own = Vec::new();
+        let mut assigned = Vec::new();
         let mut next = progress.checked;
         for (entry, leaf) in entries {
             next = entry + 1;
@@ -191,23 +191,23 @@ impl Readings {
                     if order
                         .iter()
                         .take(progress.layout.copies())
-                        .any(|node| *node == self.0.me)
+                        .any(|node| *node == self.0.node_id)
                     {
-                        own.extend(digests.into_iter().map(|digest| (inspection, digest)));
+                        assigned.extend(digests.into_iter().map(|digest| (inspection, digest)));
                     }
                 }
                 Ok(None) => {}
                 Err(error) => tracing::error!(entry, %error, "an entry of the decision log cannot be read"),
             }
         }
-        let count = own.len() as u64;
+        let count = assigned.len() as u64;
         if let Some(inventory) = &*inventory {
-            own.retain(|(_, digest)| !inventory.has(*digest));
+            assigned.retain(|(_, digest)| !inventory.has(*digest));
         }
         let blobs = self.0.blobs.clone();
         let missing = self.0.fetcher.replica.blocking.run(move || {
             let mut missing = Vec::new();
-            for (inspection, digest) in own {
+            for (inspection, digest) in assigned {
                 if !blobs.has(digest)? {
                     missing.push((inspection, digest));
                 }
@@ -221,11 +221,11 @@ impl Readings {
                 return false;
             }
         };
-        let here = count - missing.len() as u64;
-        match self.not_deleted(missing).await {
+        let present = count - missing.len() as u64;
+        match self.exclude_deleted(missing).await {
             Ok(missing) => {
                 if progress.layout.copies() < COPIES {
-                    progress.alone += here;
+                    progress.unreplicated += present;
                 }
                 progress.missing.extend(missing);
                 progress.checked = next;
@@ -240,11 +240,11 @@ impl Readings {
 
     /// Returns whether the disk has space for background copies. These must not fill the disk, because new readings are
     /// stored unconditionally.
-    async fn has_room(&self) -> bool {
-        let (disk, path) = (self.0.disk.clone(), self.0.progress.clone());
+    async fn has_disk_space(&self) -> bool {
+        let (disk, path) = (self.0.disk.clone(), self.0.progress_path.clone());
         let space = move || disk.space(path.parent().unwrap_or(&path));
         match self.0.fetcher.replica.blocking.run(space).await {
-            Ok((free, total)) => !is_running_full(free, total),
+            Ok((free, total)) => !is_disk_nearly_full(free, total),
             Err(_) => true,
         }
     }
@@ -260,22 +260,24 @@ impl Readings {
     }
 
     /// Copies one batch of missing readings. Returns whether it made progress.
-    pub(super) async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
-        if progress.missing.is_empty() || !self.has_room().await {
+    pub(super) async fn copy_batch(&self, progress: &mut Progress, standby: bool) -> bool {
+        if progress.missing.is_empty() || !self.has_disk_space().await {
             return false;
         }
         let mut copied: Vec<(Digest, Bytes)> = Vec::new();
-        let mut from = Vec::new();
+        let mut copied_inspections = Vec::new();
         let mut lost: Vec<(InspectionNo, Digest)> = Vec::new();
-        let mut unanswered = VecDeque::new();
+        let mut unavailable = VecDeque::new();
         let mut concurrency = 1;
-        while copied.len() < BATCH && copied.iter().map(|(_, content)| content.len()).sum::<usize>() < BATCH_BYTES {
+        while copied.len() < BATCH_READINGS
+            && copied.iter().map(|(_, content)| content.len()).sum::<usize>() < BATCH_BYTES
+        {
             let count = progress.missing.len().min(concurrency);
-            if count == 0 || unanswered.len() >= UNANSWERED_MAX {
+            if count == 0 || unavailable.len() >= MAX_FAILED_FETCHES {
                 break;
             }
             let next = match self
-                .not_deleted(progress.missing.range(..count).copied().collect())
+                .exclude_deleted(progress.missing.range(..count).copied().collect())
                 .await
             {
                 Ok(next) => next,
@@ -290,18 +292,21 @@ impl Readings {
             let mut requested = BTreeSet::from_iter(copied.iter().map(|(digest, _)| *digest));
             next.retain(|(_, digest)| requested.insert(*digest));
             let (activity, start) = (Activity::default(), Instant::now());
-            let fetches = Vec::from_iter(next.iter().map(|(_, digest)| self.0.fetcher.blob(*digest, &activity)));
+            let fetches = Vec::from_iter(
+                next.iter()
+                    .map(|(_, digest)| self.0.fetcher.fetch_blob(*digest, &activity)),
+            );
             for (fetched, (inspection, digest)) in join_all(fetches).await.into_iter().zip(next) {
                 match fetched {
                     Ok(content) => {
                         copied.push((digest, content));
-                        from.push(inspection);
+                        copied_inspections.push(inspection);
                     }
-                    Err(NoBlob::Nowhere) if self.lost().contains_key(&digest) => {}
-                    Err(NoBlob::Nowhere) => lost.push((inspection, digest)),
-                    Err(NoBlob::Unanswered(detail)) => {
+                    Err(BlobFetchError::NotFound) if self.lost().contains_key(&digest) => {}
+                    Err(BlobFetchError::NotFound) => lost.push((inspection, digest)),
+                    Err(BlobFetchError::Unavailable(detail)) => {
                         tracing::debug!(%inspection, %digest, detail, "a reading cannot be copied now");
-                        unanswered.push_back((inspection, digest));
+                        unavailable.push_back((inspection, digest));
                     }
                 }
             }
@@ -313,12 +318,12 @@ impl Readings {
             }
         }
         // Retry these last, because the node that has them may be down for a long time.
-        progress.missing.append(&mut unanswered);
+        progress.missing.append(&mut unavailable);
         if let Some((first, _)) = lost.first() {
             tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
             // Only the top-ranked node counts a lost reading, to avoid double counting.
             for (inspection, digest) in &lost {
-                if progress.layout.ranked(*inspection).first() == Some(&self.0.me) {
+                if progress.layout.ranked(*inspection).first() == Some(&self.0.node_id) {
                     self.count_lost(progress, *inspection, *digest);
                 }
             }
@@ -330,24 +335,24 @@ impl Readings {
             copied.len(),
             copied.iter().map(|(digest, _)| *digest).collect::<Vec<_>>(),
         );
-        match self.keep_here(copied).await {
+        match self.store_locally(copied).await {
             Ok(()) => {
                 if progress.layout.copies() < COPIES {
-                    progress.alone += count as u64;
+                    progress.unreplicated += count as u64;
                 }
                 tracing::info!(count, left = progress.missing.len(), "copied readings to this node");
                 true
             }
             Err(error) => {
                 tracing::warn!(error, "cannot store copied readings");
-                progress.missing.extend(from.into_iter().zip(digests));
+                progress.missing.extend(copied_inspections.into_iter().zip(digests));
                 false
             }
         }
     }
 
     async fn save(&self, progress: &Progress) {
-        let (disk, path, content) = (self.0.disk.clone(), self.0.progress.clone(), progress.encode());
+        let (disk, path, content) = (self.0.disk.clone(), self.0.progress_path.clone(), progress.encode());
         let saved = self
             .0
             .fetcher

@@ -10,10 +10,10 @@ use super::Readings;
 use super::progress::Progress;
 
 /// Number of lost readings listed or rechecked at a time.
-pub(crate) const PAGE: usize = 2_000;
+pub(crate) const PAGE_SIZE: usize = 2_000;
 /// Bounds the map of lost readings, at 40 bytes each. Further losses are only counted, and are rediscovered once the
 /// tracked readings are restored.
-const REMEMBERED_MAX: usize = 1_000_000;
+const MAX_TRACKED: usize = 1_000_000;
 
 impl Readings {
     pub(super) fn lost(&self) -> MutexGuard<'_, BTreeMap<Digest, InspectionNo>> {
@@ -23,7 +23,7 @@ impl Readings {
     /// Counts a reading as lost, unless it is already tracked.
     pub(super) fn count_lost(&self, progress: &mut Progress, inspection: InspectionNo, digest: Digest) {
         let mut lost = self.lost();
-        if lost.len() >= REMEMBERED_MAX || lost.insert(digest, inspection).is_none() {
+        if lost.len() >= MAX_TRACKED || lost.insert(digest, inspection).is_none() {
             progress.lost += 1;
         }
     }
@@ -33,30 +33,32 @@ impl Readings {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let lost = self.lost();
         lost.range((from, Bound::Unbounded))
-            .take(PAGE)
-            .map(|(digest, no)| (*digest, *no))
+            .take(PAGE_SIZE)
+            .map(|(digest, inspection)| (*digest, *inspection))
             .collect()
     }
 
     /// Rechecks one page of lost readings, and drops those that are present again or were deleted under the retention
     /// rules. Returns the cursor for the next page.
-    pub(super) async fn forget_found(&self, progress: &mut Progress, after: Option<Digest>) -> Option<Digest> {
+    pub(super) async fn recheck_lost(&self, progress: &mut Progress, after: Option<Digest>) -> Option<Digest> {
         let page = self.lost_page(after);
         let last = page.last()?.0;
-        let (blobs, asked) = (self.0.blobs.clone(), page.clone());
+        let (blobs, candidates) = (self.0.blobs.clone(), page.clone());
         let absent = self.0.fetcher.replica.blocking.run(move || {
-            let absent = asked
+            let absent = candidates
                 .into_iter()
                 .filter(|(digest, _)| !blobs.has(*digest).unwrap_or(false));
-            Ok(absent.map(|(digest, no)| (no, digest)).collect::<Vec<_>>())
+            Ok(absent
+                .map(|(digest, inspection)| (inspection, digest))
+                .collect::<Vec<_>>())
         });
-        let still = self.not_deleted(absent.await.ok()?).await.ok()?;
+        let still_lost = self.exclude_deleted(absent.await.ok()?).await.ok()?;
         let mut lost = self.lost();
         for (digest, _) in &page {
             lost.remove(digest);
         }
-        progress.lost = progress.lost.saturating_sub((page.len() - still.len()) as u64);
-        lost.extend(still.into_iter().map(|(no, digest)| (digest, no)));
-        (page.len() == PAGE).then_some(last)
+        progress.lost = progress.lost.saturating_sub((page.len() - still_lost.len()) as u64);
+        lost.extend(still_lost.into_iter().map(|(inspection, digest)| (digest, inspection)));
+        (page.len() == PAGE_SIZE).then_some(last)
     }
 }

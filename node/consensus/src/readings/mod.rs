@@ -16,10 +16,10 @@
 
 mod copying;
 mod deleting;
-mod keep;
 mod lost;
 mod progress;
 mod repair;
+mod replicate;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -35,12 +35,12 @@ use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
 use crate::blobs::Blobs;
-use crate::catch_up::fetch::{Fetcher, NoBlob};
+use crate::catch_up::fetch::{BlobFetchError, Fetcher};
 use crate::index::Index;
 use crate::proposals::append::Clock;
 use crate::storage::disk::Disk;
 
-pub(crate) use self::lost::PAGE as LOST_PAGE;
+pub(crate) use self::lost::PAGE_SIZE as LOST_PAGE;
 
 /// Replication status of the readings assigned to a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -64,13 +64,13 @@ pub struct Copies {
 pub(crate) struct Readings(Arc<Inner>);
 
 struct Inner {
-    me: NodeId,
+    node_id: NodeId,
     blobs: Blobs,
     fetcher: Fetcher,
     index: Arc<Index>,
     clock: Clock,
     disk: Arc<dyn Disk>,
-    progress: PathBuf,
+    progress_path: PathBuf,
     tasks: TaskTracker,
     copies: watch::Sender<Copies>,
     /// The lost readings that this node counts, up to a size limit.
@@ -85,17 +85,17 @@ impl Readings {
         index: Arc<Index>,
         clock: Clock,
         disk: Arc<dyn Disk>,
-        progress: PathBuf,
+        progress_path: PathBuf,
         tasks: TaskTracker,
     ) -> Self {
         Self(Arc::new(Inner {
-            me: NodeId(fetcher.peers.node()),
+            node_id: NodeId(fetcher.peers.node()),
             blobs,
             fetcher,
             index,
             clock,
             disk,
-            progress,
+            progress_path,
             tasks,
             copies: watch::channel(Copies::default()).0,
             lost: Mutex::default(),
@@ -109,27 +109,27 @@ impl Readings {
     }
 
     /// Reads a reading from the local disk. Returns `None` if it is absent or corrupt.
-    pub(crate) async fn here(&self, digest: Digest) -> io::Result<Option<Bytes>> {
+    pub(crate) async fn get_local(&self, digest: Digest) -> io::Result<Option<Bytes>> {
         let blobs = self.0.blobs.clone();
         self.0.fetcher.replica.blocking.run(move || blobs.get(digest)).await
     }
 
     /// Reads a reading from the local disk, falling back to other nodes.
-    pub(crate) async fn get(&self, digest: Digest) -> io::Result<Result<Bytes, NoBlob>> {
+    pub(crate) async fn get(&self, digest: Digest) -> io::Result<Result<Bytes, BlobFetchError>> {
         // Fall back to the peers on a local I/O error too.
-        let here = self.here(digest).await;
-        if let Ok(Some(content)) = here {
+        let local = self.get_local(digest).await;
+        if let Ok(Some(content)) = local {
             return Ok(Ok(content));
         }
-        let elsewhere = self.0.fetcher.blob(digest, &Activity::default()).await;
-        match (here, elsewhere) {
+        let remote = self.0.fetcher.fetch_blob(digest, &Activity::default()).await;
+        match (local, remote) {
             (Err(error), Err(_)) => Err(error),
-            (_, elsewhere) => Ok(elsewhere),
+            (_, remote) => Ok(remote),
         }
     }
 
     /// Returns the nodes that currently store readings.
-    pub(crate) fn keepers(&self) -> Vec<NodeId> {
+    pub(crate) fn replica_nodes(&self) -> Vec<NodeId> {
         self.layout().nodes()
     }
 

@@ -22,7 +22,7 @@ pub(super) struct Progress {
     /// Number of log entries up to which deletions have been applied.
     pub(super) deleted: u64,
     /// Readings whose only copy is on this node, because no other node stores readings.
-    pub(super) alone: u64,
+    pub(super) unreplicated: u64,
     /// Readings that are on no node any more.
     pub(super) lost: u64,
     /// The lost count from before the scan restarted. It is reported until the rescan completes.
@@ -32,11 +32,11 @@ pub(super) struct Progress {
 }
 
 /// The on-disk format. Uses tuples because they have a canonical encoding.
-type Stored = ((Vec<NodeId>, (u64, u64)), ((u64, u64), Vec<(InspectionNo, Digest)>));
+type StoredProgress = ((Vec<NodeId>, (u64, u64)), ((u64, u64), Vec<(InspectionNo, Digest)>));
 
 impl Progress {
     /// Restarts the scan for a new layout. Deletion progress is preserved.
-    pub(super) fn with(self, layout: Layout) -> Self {
+    pub(super) fn restart_with(self, layout: Layout) -> Self {
         Self {
             layout,
             deleted: self.deleted,
@@ -46,13 +46,13 @@ impl Progress {
     }
 
     /// Returns the externally reported status.
-    pub(super) fn told(&self) -> Copies {
+    pub(super) fn status(&self) -> Copies {
         Copies {
             keepers: self.layout.nodes(),
             checked: self.checked,
             deleted: self.deleted,
             missing: self.missing.len() as u64,
-            alone: self.alone,
+            alone: self.unreplicated,
             lost: self.lost.max(self.lost_before),
         }
     }
@@ -71,9 +71,9 @@ impl Progress {
     /// Encodes the file: a digest of the content, followed by the content.
     pub(super) fn encode(&self) -> Vec<u8> {
         let missing = self.missing.iter().copied().collect();
-        let stored: Stored = (
+        let stored: StoredProgress = (
             (self.layout.nodes(), (self.checked, self.deleted)),
-            ((self.alone, self.told().lost), missing),
+            ((self.unreplicated, self.status().lost), missing),
         );
         let mut content = to_bytes(&stored);
         // Append the layout only if it uses features of cluster version 3, so that 0.2.0 can read the file until then.
@@ -84,23 +84,24 @@ impl Progress {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        let whole = bytes
+        let verified = bytes
             .split_at_checked(32)
             .filter(|(digest, content)| Digest::of(content).0 == *digest);
-        let (_, content) = whole.ok_or(CodecError::Invalid {
+        let (_, content) = verified.ok_or(CodecError::Invalid {
             what: "progress of copying",
             why: "its digest does not match".to_owned(),
         })?;
-        let with_layout = || from_bytes::<(Stored, Layout)>(content).map(|(stored, layout)| (stored, Some(layout)));
-        let (stored, layout) = from_bytes::<Stored>(content)
+        let with_layout =
+            || from_bytes::<(StoredProgress, Layout)>(content).map(|(stored, layout)| (stored, Some(layout)));
+        let (stored, layout) = from_bytes::<StoredProgress>(content)
             .map(|stored| (stored, None))
             .or_else(|_| with_layout())?;
-        let ((keepers, (checked, deleted)), ((alone, lost), missing)) = stored;
+        let ((nodes, (checked, deleted)), ((unreplicated, lost), missing)) = stored;
         Ok(Self {
-            layout: layout.unwrap_or_else(|| Layout::without_zones(keepers)),
+            layout: layout.unwrap_or_else(|| Layout::without_zones(nodes)),
             checked,
             deleted,
-            alone,
+            unreplicated,
             lost,
             lost_before: 0,
             missing: missing.into(),
@@ -114,24 +115,24 @@ mod tests {
     use crate::simulated_storage::ModelDisk;
 
     #[test]
-    fn a_loss_is_still_reported_and_saved_while_the_log_is_checked_again() {
+    fn lost_count_is_reported_and_saved_during_a_rescan() {
         let before = Progress {
             lost: 8,
             checked: 900,
             ..Progress::default()
         };
-        let again = before.with(Layout::without_zones(vec![NodeId(1)]));
-        assert_eq!((again.told().checked, again.told().lost), (0, 8));
-        assert_eq!(Progress::decode(&again.encode()).unwrap().lost, 8);
+        let restarted = before.restart_with(Layout::without_zones(vec![NodeId(1)]));
+        assert_eq!((restarted.status().checked, restarted.status().lost), (0, 8));
+        assert_eq!(Progress::decode(&restarted.encode()).unwrap().lost, 8);
     }
 
     #[test]
-    fn progress_reads_back_and_a_damaged_file_means_the_beginning() {
+    fn progress_round_trips_and_resets_if_the_file_is_corrupt() {
         let progress = Progress {
             layout: Layout::without_zones(vec![NodeId(1), NodeId(4)]),
             checked: 900,
             deleted: 800,
-            alone: 3,
+            unreplicated: 3,
             lost: 1,
             lost_before: 0,
             missing: [(InspectionNo(7), Digest([8; 32]))].into(),
@@ -139,16 +140,16 @@ mod tests {
         let disk = ModelDisk::default();
         let path = Path::new("/meta/copies");
         assert_eq!(Progress::read(&disk, path), Progress::default());
-        let whole = progress.encode();
-        disk.put(path, whole.clone());
+        let encoded = progress.encode();
+        disk.put(path, encoded.clone());
         assert_eq!(Progress::read(&disk, path), progress);
-        for at in [0, 40, whole.len() - 1] {
-            let mut damaged = whole.clone();
+        for at in [0, 40, encoded.len() - 1] {
+            let mut damaged = encoded.clone();
             damaged[at] ^= 4;
             disk.put(path, damaged);
             assert_eq!(Progress::read(&disk, path), Progress::default(), "byte {at}");
         }
-        disk.put(path, whole[..20].to_vec());
+        disk.put(path, encoded[..20].to_vec());
         assert_eq!(Progress::read(&disk, path), Progress::default());
     }
 }

@@ -12,14 +12,14 @@ use super::progress::Progress;
 use crate::blobs::Blobs;
 
 /// How long a scan waits for the copy task to reach the same log entry.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(10);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Repairs {
     /// Absent readings that are not yet queued for the copy task.
-    found: BTreeMap<Digest, InspectionNo>,
+    detected: BTreeMap<Digest, InspectionNo>,
     /// Number of log entries covered by the scan that produced `detected`.
-    searched: u64,
+    scanned_entries: u64,
     /// Readings queued for the copy task, and not yet copied or counted as lost.
     queued: BTreeSet<Digest>,
     /// Previously queued readings that were still absent at the last scan. Prevents queuing a lost reading again.
@@ -42,36 +42,39 @@ impl Readings {
 
     /// Rescans the entries that the copy task has processed. After each step, sleeps for `pause_factor` times the
     /// step's duration.
-    pub(crate) async fn find_absent(&self, pause: u32) {
-        let (mut again, mut inventory) = (Progress::default().with(self.own_layout()), self.inventory().await);
-        let (until, mut began) = (self.copies().checked, Instant::now());
-        while again.checked < until && self.look_on(&mut again, &mut inventory).await {
-            sleep(began.elapsed() * pause).await;
-            began = Instant::now();
+    pub(crate) async fn find_absent(&self, pause_factor: u32) {
+        let (mut rescan, mut inventory) = (
+            Progress::default().restart_with(self.own_layout()),
+            self.inventory().await,
+        );
+        let (until, mut step_started) = (self.copies().checked, Instant::now());
+        while rescan.checked < until && self.scan_next_entries(&mut rescan, &mut inventory).await {
+            sleep(step_started.elapsed() * pause_factor).await;
+            step_started = Instant::now();
         }
         // Wait for the copy task, so that a new reading that is still in transit does not count as damage.
         let caught_up = async {
             self.0
                 .copies
                 .subscribe()
-                .wait_for(|copies| copies.checked >= again.checked)
+                .wait_for(|copies| copies.checked >= rescan.checked)
                 .await
                 .is_ok()
         };
-        let in_time = tokio::time::timeout(CATCH_UP_WITHIN, caught_up).await == Ok(true);
-        let absent = self.still_absent(again.missing.into()).await;
-        if in_time && again.layout == self.own_layout() {
+        let in_time = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await == Ok(true);
+        let absent = self.still_absent(rescan.missing.into()).await;
+        if in_time && rescan.layout == self.own_layout() {
             let absent = BTreeMap::from_iter(absent.into_iter().map(|(no, digest)| (digest, no)));
             let mut repairs = self.repairs();
             repairs.tried.retain(|digest| absent.contains_key(digest));
-            repairs.found = absent;
-            repairs.searched = again.checked;
+            repairs.detected = absent;
+            repairs.scanned_entries = rescan.checked;
         }
     }
 
     /// Adds the detected readings to `progress.missing`, and drops the repairs that the copy task has finished.
     pub(super) async fn queue_repairs(&self, progress: &mut Progress) {
-        let found = self.repairs().take_found(progress);
+        let found = self.repairs().take_detected(progress);
         if found.is_empty() {
             return;
         }
@@ -90,17 +93,17 @@ impl Readings {
 impl Repairs {
     /// Drops finished repairs, and takes the absent readings that the copy task has scanned past and has not already
     /// queued.
-    fn take_found(&mut self, progress: &Progress) -> Vec<(InspectionNo, Digest)> {
-        if self.found.is_empty() && self.queued.is_empty() {
+    fn take_detected(&mut self, progress: &Progress) -> Vec<(InspectionNo, Digest)> {
+        if self.detected.is_empty() && self.queued.is_empty() {
             return Vec::new();
         }
         let missing = BTreeSet::from_iter(progress.missing.iter().map(|(_, digest)| *digest));
         self.queued.retain(|digest| missing.contains(digest));
         // The copy task restarts from the first entry when the membership changes.
-        if progress.checked < self.searched {
+        if progress.checked < self.scanned_entries {
             return Vec::new();
         }
-        std::mem::take(&mut self.found)
+        std::mem::take(&mut self.detected)
             .into_iter()
             .filter(|(digest, _)| !missing.contains(digest))
             .map(|(digest, inspection)| (inspection, digest))
@@ -126,16 +129,16 @@ mod tests {
         let node = Consensus::open(settings, tcp_connector()).await.unwrap();
         let (readings, content) = (node.readings(), Bytes::from_static(b"scan"));
         let (case, arrived, absent) = (InspectionNo(1), blob_key(&content), Digest([2; 32]));
-        readings.repairs().found = [(arrived, case), (absent, case)].into();
-        readings.keep_here(vec![(arrived, content)]).await.unwrap();
+        readings.repairs().detected = [(arrived, case), (absent, case)].into();
+        readings.store_locally(vec![(arrived, content)]).await.unwrap();
 
-        let mut progress = Progress::default().with(Layout::without_zones(vec![NodeId(1)]));
+        let mut progress = Progress::default().restart_with(Layout::without_zones(vec![NodeId(1)]));
         readings.queue_repairs(&mut progress).await;
         assert_eq!(progress.missing, [(case, absent)]);
 
         // Without other nodes, every reading that is requested counts as lost.
         progress.missing.push_back((case, arrived));
-        Box::pin(readings.copy_some(&mut progress, false)).await;
+        Box::pin(readings.copy_batch(&mut progress, false)).await;
         assert!(progress.missing.is_empty());
         assert_eq!(Vec::from_iter(readings.lost().keys().copied()), [absent]);
         node.shutdown().await;
@@ -145,16 +148,16 @@ mod tests {
     fn a_reading_that_copying_has_yet_to_reach_or_fetch_is_not_damage() {
         let (case, pending, damaged) = (InspectionNo(1), Digest([1; 32]), Digest([2; 32]));
         let mut repairs = Repairs {
-            found: [(pending, case), (damaged, case)].into(),
-            searched: 100,
+            detected: [(pending, case), (damaged, case)].into(),
+            scanned_entries: 100,
             ..Repairs::default()
         };
-        assert!(repairs.take_found(&Progress::default()).is_empty());
+        assert!(repairs.take_detected(&Progress::default()).is_empty());
         let progress = Progress {
             checked: 100,
             missing: [(case, pending)].into(),
             ..Progress::default()
         };
-        assert_eq!(repairs.take_found(&progress), [(case, damaged)]);
+        assert_eq!(repairs.take_detected(&progress), [(case, damaged)]);
     }
 }

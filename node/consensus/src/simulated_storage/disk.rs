@@ -41,15 +41,15 @@ pub struct Latency {
     pub most: Duration,
 }
 
-type Shared = Arc<Mutex<File>>;
+type SharedFile = Arc<Mutex<File>>;
 
 /// Undo record of one call's directory changes, kept until they are certainly durable.
 #[derive(Debug)]
 struct JournalEntry {
     at: Duration,
     /// When a requested directory sync makes it durable.
-    durable: Option<Duration>,
-    before: Vec<(PathBuf, Option<Shared>)>,
+    durable_at: Option<Duration>,
+    before: Vec<(PathBuf, Option<SharedFile>)>,
 }
 
 /// An injected fault: which calls fail, and from when.
@@ -66,7 +66,7 @@ struct Fault {
 
 #[derive(Debug, Default)]
 struct Contents {
-    names: BTreeMap<PathBuf, Shared>,
+    names: BTreeMap<PathBuf, SharedFile>,
     journal: Vec<JournalEntry>,
     /// Number of crashes. Processes of an earlier generation are dead.
     generation: u64,
@@ -87,18 +87,19 @@ struct Contents {
 
 impl Contents {
     /// Changes directory entries atomically.
-    fn rename<const N: usize>(&mut self, changes: [(&Path, Option<Shared>); N]) {
+    fn rename<const N: usize>(&mut self, changes: [(&Path, Option<SharedFile>); N]) {
         let clock = self.clock();
-        self.journal.retain(|entry| entry.durable.is_none_or(|at| at > clock));
-        let before = changes.map(|(path, file)| (path.to_owned(), self.name(path, file)));
+        self.journal
+            .retain(|entry| entry.durable_at.is_none_or(|at| at > clock));
+        let before = changes.map(|(path, file)| (path.to_owned(), self.set_entry(path, file)));
         self.journal.push(JournalEntry {
             at: self.now(),
-            durable: None,
+            durable_at: None,
             before: before.into(),
         });
     }
 
-    fn name(&mut self, path: &Path, file: Option<Shared>) -> Option<Shared> {
+    fn set_entry(&mut self, path: &Path, file: Option<SharedFile>) -> Option<SharedFile> {
         match file {
             Some(file) => self.names.insert(path.to_owned(), file),
             None => self.names.remove(path),
@@ -111,14 +112,14 @@ impl Contents {
 
     /// The simulated time of the current operation: inline blocking work runs ahead of the clock and waits afterwards.
     fn now(&self) -> Duration {
-        self.clock() + Blocking::taken()
+        self.clock() + Blocking::accumulated_latency()
     }
 
     /// Counts a call, and fails it if an injected fault applies.
-    fn call(&mut self, call: Call, path: &Path) -> io::Result<()> {
+    fn record_call(&mut self, call: Call, path: &Path) -> io::Result<()> {
         self.calls[call as usize] += 1;
         if call != Call::Read {
-            self.change()?;
+            self.record_mutation()?;
         }
         if call == Call::Read && self.calls_left == Some(0) {
             return Err(io::Error::from_raw_os_error(EIO));
@@ -148,7 +149,7 @@ impl Contents {
     }
 
     /// Counts a mutating call against `calls_left`; fails if the disk is dead.
-    fn change(&mut self) -> io::Result<()> {
+    fn record_mutation(&mut self) -> io::Result<()> {
         match &mut self.calls_left {
             Some(0) => Err(io::Error::from_raw_os_error(EIO)),
             Some(calls_left) => {
@@ -159,12 +160,12 @@ impl Contents {
         }
     }
 
-    fn check_capacity(&mut self, more: usize) -> io::Result<()> {
+    fn check_capacity(&mut self, additional_bytes: usize) -> io::Result<()> {
         let Some(capacity) = self.capacity else {
             return Ok(());
         };
         let used: usize = self.names.values().map(|file| lock(file).len()).sum();
-        if (used + more) as u64 > capacity {
+        if (used + additional_bytes) as u64 > capacity {
             self.failed += 1;
             return Err(io::Error::from_raw_os_error(ENOSPC));
         }
@@ -172,7 +173,7 @@ impl Contents {
     }
 }
 
-fn lock(file: &Shared) -> MutexGuard<'_, File> {
+fn lock(file: &SharedFile) -> MutexGuard<'_, File> {
     file.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -227,19 +228,19 @@ impl ModelDisk {
         contents.locked = Weak::new();
         contents.fault = None;
         contents.calls_left = None;
-        let done = |entry: &JournalEntry| entry.at <= now;
-        let open = |entry: &JournalEntry| done(entry) && entry.durable.is_none_or(|at| at > now);
-        let mut kept = random.below(contents.journal.iter().filter(|one| open(one)).count() as u64 + 1);
+        let happened = |entry: &JournalEntry| entry.at <= now;
+        let unsynced = |entry: &JournalEntry| happened(entry) && entry.durable_at.is_none_or(|at| at > now);
+        let mut kept = random.below(contents.journal.iter().filter(|change| unsynced(change)).count() as u64 + 1);
         let mut lost = Vec::new();
         for entry in std::mem::take(&mut contents.journal) {
-            if open(&entry) && kept > 0 {
+            if unsynced(&entry) && kept > 0 {
                 kept -= 1;
-            } else if open(&entry) || !done(&entry) {
+            } else if unsynced(&entry) || !happened(&entry) {
                 lost.extend(entry.before);
             }
         }
         for (path, before) in lost.into_iter().rev() {
-            contents.name(&path, before);
+            contents.set_entry(&path, before);
         }
         for file in contents.names.values() {
             lock(file).crash(&mut random, now);
@@ -333,7 +334,7 @@ impl ModelDisk {
     }
 
     /// Locks the contents; fails if this handle's process is dead.
-    fn alive(&self) -> io::Result<MutexGuard<'_, Contents>> {
+    fn lock_if_alive(&self) -> io::Result<MutexGuard<'_, Contents>> {
         let contents = self.lock();
         match self.generation {
             Some(generation) if generation != contents.generation => Err(io::Error::other("the power was cut")),
@@ -341,15 +342,15 @@ impl ModelDisk {
         }
     }
 
-    fn find(&self, path: &Path) -> io::Result<Shared> {
-        self.alive()?
+    fn find(&self, path: &Path) -> io::Result<SharedFile> {
+        self.lock_if_alive()?
             .names
             .get(path)
             .cloned()
             .ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
-    fn handle(&self, path: &Path, file: Shared) -> Handle {
+    fn handle(&self, path: &Path, file: SharedFile) -> Handle {
         Handle {
             disk: self.clone(),
             path: path.to_owned(),
@@ -363,13 +364,13 @@ impl Disk for ModelDisk {
         Ok(())
     }
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
-        let contents = self.alive()?;
+        let contents = self.lock_if_alive()?;
         let names = contents.names.keys().filter(|name| name.parent() == Some(path));
         let names = names.filter_map(|name| name.file_name()?.to_str());
         Ok(names.map(str::to_owned).collect())
     }
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.alive()?.call(Call::Read, path)?;
+        self.lock_if_alive()?.record_call(Call::Read, path)?;
         Ok(lock(&self.find(path)?).content().to_vec())
     }
     fn read_at(&self, path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
@@ -380,15 +381,15 @@ impl Disk for ModelDisk {
     }
     fn exists(&self, path: &Path) -> bool {
         // A directory exists as long as it contains a file.
-        self.alive().is_ok_and(|contents| {
+        self.lock_if_alive().is_ok_and(|contents| {
             let mut from = contents.names.range(path.to_owned()..);
             from.next().is_some_and(|(name, _)| name.starts_with(path))
         })
     }
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        let file = Shared::default();
-        let mut contents = self.alive()?;
-        contents.change()?;
+        let file = SharedFile::default();
+        let mut contents = self.lock_if_alive()?;
+        contents.record_mutation()?;
         contents.check_capacity(1)?;
         contents.rename([(path, Some(Arc::clone(&file)))]);
         drop(contents);
@@ -405,32 +406,32 @@ impl Disk for ModelDisk {
         Ok(Arc::new(self.handle(path, found)))
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        let mut contents = self.alive()?;
+        let mut contents = self.lock_if_alive()?;
         let file = contents.names.get(from).cloned().ok_or(io::ErrorKind::NotFound)?;
-        contents.change()?;
+        contents.record_mutation()?;
         contents.rename([(from, None), (to, Some(file))]);
         Ok(())
     }
     fn remove(&self, path: &Path) -> io::Result<()> {
-        let mut contents = self.alive()?;
+        let mut contents = self.lock_if_alive()?;
         if !contents.names.contains_key(path) {
             return Err(io::ErrorKind::NotFound.into());
         }
-        contents.change()?;
+        contents.record_mutation()?;
         contents.rename([(path, None)]);
         Ok(())
     }
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        let mut contents = self.alive()?;
-        contents.call(Call::SyncDir, path)?;
+        let mut contents = self.lock_if_alive()?;
+        contents.record_call(Call::SyncDir, path)?;
         let now = contents.now();
         for entry in &mut contents.journal {
-            entry.durable = Some(entry.durable.map_or(now, |at| at.min(now)));
+            entry.durable_at = Some(entry.durable_at.map_or(now, |at| at.min(now)));
         }
         Ok(())
     }
     fn lock(&self, _: &Path) -> io::Result<Lock> {
-        let mut contents = self.alive()?;
+        let mut contents = self.lock_if_alive()?;
         if contents.locked.strong_count() > 0 {
             return Err(io::ErrorKind::WouldBlock.into());
         }
@@ -443,13 +444,13 @@ impl Disk for ModelDisk {
 struct Handle {
     disk: ModelDisk,
     path: PathBuf,
-    file: Shared,
+    file: SharedFile,
 }
 
 impl Handle {
     fn write_to(&self, offset: Option<u64>, bytes: &[u8]) -> io::Result<()> {
-        let mut contents = self.disk.alive()?;
-        contents.call(Call::Write, &self.path)?;
+        let mut contents = self.disk.lock_if_alive()?;
+        contents.record_call(Call::Write, &self.path)?;
         let length = lock(&self.file).len();
         let offset = offset.map_or(length, |offset| offset as usize);
         contents.check_capacity((offset + bytes.len()).saturating_sub(length))?;
@@ -460,7 +461,7 @@ impl Handle {
 
 impl RandomAccess for Handle {
     fn read_at(&self, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-        self.disk.alive()?.call(Call::Read, &self.path)?;
+        self.disk.lock_if_alive()?.record_call(Call::Read, &self.path)?;
         let file = lock(&self.file);
         let start = (offset as usize).min(file.len());
         let end = (start + length).min(file.len());
@@ -470,17 +471,17 @@ impl RandomAccess for Handle {
         self.write_to(Some(offset), bytes)
     }
     fn sync_data(&self) -> io::Result<()> {
-        let mut contents = self.disk.alive()?;
-        contents.call(Call::Sync, &self.path)?;
+        let mut contents = self.disk.lock_if_alive()?;
+        contents.record_call(Call::Sync, &self.path)?;
         let Latency { least, most } = contents.latency;
         let range = most.saturating_sub(least).as_micros() as u64;
-        let takes = match most.is_zero() {
+        let duration = match most.is_zero() {
             true => Duration::ZERO,
             false => least + Duration::from_micros(contents.random.below(range + 1)),
         };
         let (clock, now) = (contents.clock(), contents.now());
-        lock(&self.file).sync(clock, now, now + takes);
-        Blocking::took(takes);
+        lock(&self.file).sync(clock, now, now + duration);
+        Blocking::add_latency(duration);
         Ok(())
     }
 }

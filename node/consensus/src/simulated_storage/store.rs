@@ -5,7 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Random;
-use crate::index::state_store::{CHECKPOINT, StateBatch, StateStore};
+use crate::index::state_store::{CHECKPOINT_KEY, StateBatch, StateStore};
 use crate::state::checkpoint::Checkpoint;
 
 type Keys = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -68,18 +68,18 @@ impl StateStore for ModelStore {
     fn checkpoint(&self) -> io::Result<Option<Checkpoint>> {
         self.lock()
             .keys
-            .get(CHECKPOINT)
+            .get(CHECKPOINT_KEY)
             .map(|bytes| Checkpoint::decode(bytes))
             .transpose()
     }
 
     fn apply(&self, batch: StateBatch) -> io::Result<()> {
         let mut contents = self.lock();
-        let noted = batch
+        let checkpoint_entry = batch
             .checkpoint
-            .map(|checkpoint| (CHECKPOINT.to_vec(), checkpoint.encode()));
+            .map(|checkpoint| (CHECKPOINT_KEY.to_vec(), checkpoint.encode()));
         let mut replaced = Vec::with_capacity(batch.puts.len() + 1);
-        for (key, value) in batch.puts.into_iter().chain(noted) {
+        for (key, value) in batch.puts.into_iter().chain(checkpoint_entry) {
             let before = contents.put(key.clone(), Some(value));
             replaced.push((key, before));
         }
@@ -144,7 +144,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
         #[test]
-        fn it_answers_as_sled_does(batches in proptest::collection::vec(puts(), 1..5), prefix in proptest::collection::vec(100..104_u8, 1..3),
+        fn queries_match_sled(batches in proptest::collection::vec(puts(), 1..5), prefix in proptest::collection::vec(100..104_u8, 1..3),
             more in proptest::collection::vec(100..104_u8, 0..3), max in 1..5_usize)
         {
             let folder = tempfile::tempdir().unwrap();
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_loses_the_newest_batches_only_and_none_that_was_flushed() {
+    fn crash_loses_only_a_suffix_of_unflushed_batches() {
         let mut kept = std::collections::BTreeSet::new();
         for seed in 0..40 {
             let store = ModelStore::default();
@@ -175,13 +175,13 @@ mod tests {
             store.crash(seed);
             let last = store.checkpoint().unwrap().unwrap().raft_index;
             assert_eq!(store.get(&[9]).unwrap(), Some(vec![last as u8]), "batches are atomic");
-            let held: usize = store
+            let stored_bytes: usize = store
                 .lock()
                 .keys
                 .iter()
                 .map(|(key, value)| key.len() + value.len())
                 .sum();
-            assert_eq!(store.disk_bytes(), held as u64);
+            assert_eq!(store.disk_bytes(), stored_bytes as u64);
             kept.insert(last);
         }
         assert_eq!(kept, (2..=5).collect());

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{Call, Latency, ModelDisk};
-use crate::storage::blocking::in_place;
+use crate::storage::blocking::run_inline;
 use crate::storage::disk::Disk;
 
 const EIO: i32 = 5;
@@ -26,12 +26,12 @@ fn content(disk: &ModelDisk) -> Vec<u8> {
 }
 
 #[test]
-fn a_sync_that_is_not_over_at_a_crash_may_have_done_nothing_and_one_that_is_over_stays() {
+fn crash_preserves_completed_syncs_but_may_lose_one_in_progress() {
     let slow = Latency {
         least: Duration::from_millis(10),
         most: Duration::from_millis(10),
     };
-    let mut found = BTreeSet::new();
+    let mut outcomes = BTreeSet::new();
     for seed in 0..40 {
         NOW.set(Duration::ZERO);
         let disk = ModelDisk::default();
@@ -46,29 +46,29 @@ fn a_sync_that_is_not_over_at_a_crash_may_have_done_nothing_and_one_that_is_over
         disk.crash_at(seed, Duration::from_millis(15));
         let content = content(&disk);
         assert_eq!(content[..600], [1; 600]);
-        found.insert(content[600]);
+        outcomes.insert(content[600]);
         if content.len() == 1600 && content[600..] == [2; 1000] {
-            found.insert(3);
+            outcomes.insert(3);
         }
         disk.crash_at(seed, Duration::MAX);
     }
-    assert_eq!(found, BTreeSet::from([1, 2, 3]));
+    assert_eq!(outcomes, BTreeSet::from([1, 2, 3]));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_follows_a_sync_in_one_piece_of_work_has_not_happened_before_the_sync_is_over() {
+async fn crash_during_a_sync_discards_later_operations_of_the_same_task() {
     let slow = Latency {
         least: Duration::from_millis(10),
         most: Duration::from_millis(10),
     };
-    let mut in_time = BTreeSet::new();
+    let mut mid_sync_listings = BTreeSet::new();
     for seed in 0..40 {
-        for (cut_ms, whole) in [(5, false), (11, true)] {
+        for (crash_ms, synced) in [(5, false), (11, true)] {
             NOW.set(Duration::ZERO);
             let disk = ModelDisk::default();
             disk.slow(slow, clock, 1);
             let process = disk.process();
-            in_place(|| {
+            run_inline(|| {
                 let mut file = process.create(Path::new("d/file.new")).unwrap();
                 file.write(&[1; 700]).unwrap();
                 file.sync().unwrap();
@@ -76,18 +76,18 @@ async fn what_follows_a_sync_in_one_piece_of_work_has_not_happened_before_the_sy
                 process.sync_dir(Path::new("d")).unwrap();
             })
             .await;
-            disk.crash_at(seed, Duration::from_millis(cut_ms));
-            assert_eq!(content(&disk), if whole { vec![1; 700] } else { Vec::new() });
-            if !whole {
-                in_time.insert(disk.list(Path::new("d")).unwrap().concat());
+            disk.crash_at(seed, Duration::from_millis(crash_ms));
+            assert_eq!(content(&disk), if synced { vec![1; 700] } else { Vec::new() });
+            if !synced {
+                mid_sync_listings.insert(disk.list(Path::new("d")).unwrap().concat());
             }
         }
     }
-    assert_eq!(in_time, ["", "file.new"].map(str::to_owned).into());
+    assert_eq!(mid_sync_listings, ["", "file.new"].map(str::to_owned).into());
 }
 
 #[test]
-fn names_that_were_not_synced_are_lost_from_some_moment_on() {
+fn crash_loses_a_suffix_of_unsynced_directory_changes() {
     let mut found = BTreeSet::new();
     for seed in 0..60 {
         let disk = ModelDisk::default();
@@ -106,7 +106,7 @@ fn names_that_were_not_synced_are_lost_from_some_moment_on() {
 }
 
 #[test]
-fn a_disk_that_dies_does_no_call_after_the_last_one_until_the_power_comes_back() {
+fn dead_disk_fails_all_calls_until_a_power_cycle() {
     let disk = ModelDisk::default();
     let process = disk.process();
     let mut file = process.create(Path::new("d/file")).unwrap();
@@ -121,31 +121,34 @@ fn a_disk_that_dies_does_no_call_after_the_last_one_until_the_power_comes_back()
 }
 
 #[test]
-fn failures_are_of_one_kind_in_one_folder_and_end_after_so_many() {
+fn faults_are_limited_by_call_directory_and_count() {
     let disk = ModelDisk::default();
-    let mut here = disk.create(Path::new("d/raft/1")).unwrap();
-    let mut there = disk.create(Path::new("d/snap/1")).unwrap();
+    let mut raft_file = disk.create(Path::new("d/raft/1")).unwrap();
+    let mut snapshot_file = disk.create(Path::new("d/snap/1")).unwrap();
     disk.fail_in(Some("raft"), Call::Sync, 1, 1, EIO);
-    here.sync().unwrap();
-    there.sync().unwrap();
-    assert_eq!(here.sync().unwrap_err().raw_os_error(), Some(EIO));
-    here.sync().unwrap();
+    raft_file.sync().unwrap();
+    snapshot_file.sync().unwrap();
+    assert_eq!(raft_file.sync().unwrap_err().raw_os_error(), Some(EIO));
+    raft_file.sync().unwrap();
     assert_eq!(disk.failed(), 1);
     disk.limit(Some(10));
-    there.write(&[0; 10]).unwrap();
-    assert_eq!(there.write(&[0]).unwrap_err().kind(), io::ErrorKind::StorageFull);
+    snapshot_file.write(&[0; 10]).unwrap();
+    assert_eq!(
+        snapshot_file.write(&[0]).unwrap_err().kind(),
+        io::ErrorKind::StorageFull
+    );
     disk.heal();
-    there.write(&[0]).unwrap();
+    snapshot_file.write(&[0]).unwrap();
 }
 
 #[test]
-fn one_process_holds_the_lock_until_it_lets_go_or_dies() {
+fn lock_is_exclusive_until_dropped_or_the_process_dies() {
     let disk = ModelDisk::default();
-    let place = Path::new("d/LOCK");
-    let held = Disk::lock(&disk.process(), place).unwrap();
-    assert!(Disk::lock(&disk.process(), place).is_err());
+    let lock_path = Path::new("d/LOCK");
+    let held = Disk::lock(&disk.process(), lock_path).unwrap();
+    assert!(Disk::lock(&disk.process(), lock_path).is_err());
     drop(held);
-    let _held = Disk::lock(&disk.process(), place).unwrap();
+    let _held = Disk::lock(&disk.process(), lock_path).unwrap();
     disk.kill();
-    Disk::lock(&disk.process(), place).unwrap();
+    Disk::lock(&disk.process(), lock_path).unwrap();
 }

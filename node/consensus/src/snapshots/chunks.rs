@@ -18,16 +18,16 @@ use sha2::{Digest as _, Sha256};
 use crate::storage::disk::{Disk, DiskFile};
 use crate::storage::encoding::invalid;
 
-pub(crate) const CHUNK: usize = 1 << 20;
-const HEAD: usize = 8;
-const SUM: usize = 32;
+pub(crate) const MAX_CHUNK_BYTES: usize = 1 << 20;
+const HEADER_BYTES: usize = 8;
+const DIGEST_BYTES: usize = 32;
 
 /// Writes a chunked file.
 pub(crate) struct ChunkWriter {
     file: Box<dyn DiskFile>,
     /// The chunk being filled.
-    piece: Vec<u8>,
-    sum: Sha256,
+    chunk: Vec<u8>,
+    hasher: Sha256,
 }
 
 impl ChunkWriter {
@@ -35,46 +35,46 @@ impl ChunkWriter {
     pub(crate) fn new(file: Box<dyn DiskFile>) -> Self {
         ChunkWriter {
             file,
-            piece: Vec::new(),
-            sum: Sha256::new(),
+            chunk: Vec::new(),
+            hasher: Sha256::new(),
         }
     }
 
     pub(crate) fn write(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
-            let (now, later) = bytes.split_at(bytes.len().min(CHUNK - self.piece.len()));
-            self.piece.extend_from_slice(now);
-            bytes = later;
-            if self.piece.len() == CHUNK {
-                self.cut()?;
+            let (fitting, rest) = bytes.split_at(bytes.len().min(MAX_CHUNK_BYTES - self.chunk.len()));
+            self.chunk.extend_from_slice(fitting);
+            bytes = rest;
+            if self.chunk.len() == MAX_CHUNK_BYTES {
+                self.end_chunk()?;
             }
         }
         Ok(())
     }
 
     /// Writes out the current chunk, so that the next write starts a new one.
-    pub(crate) fn cut(&mut self) -> io::Result<()> {
-        if self.piece.is_empty() {
+    pub(crate) fn end_chunk(&mut self) -> io::Result<()> {
+        if self.chunk.is_empty() {
             return Ok(());
         }
-        let mut head = [0; HEAD];
-        head[..4].copy_from_slice(&(self.piece.len() as u32).to_be_bytes());
-        head[4..].copy_from_slice(&crc32fast::hash(&self.piece).to_be_bytes());
-        for bytes in [&head[..], &self.piece] {
-            self.sum.update(bytes);
+        let mut header = [0; HEADER_BYTES];
+        header[..4].copy_from_slice(&(self.chunk.len() as u32).to_be_bytes());
+        header[4..].copy_from_slice(&crc32fast::hash(&self.chunk).to_be_bytes());
+        for bytes in [&header[..], &self.chunk] {
+            self.hasher.update(bytes);
             self.file.write(bytes)?;
         }
-        self.piece.clear();
+        self.chunk.clear();
         Ok(())
     }
 
     /// Writes the trailer and syncs the file.
     pub(crate) fn finish(mut self) -> io::Result<()> {
-        self.cut()?;
+        self.end_chunk()?;
         let end = [0; 4];
-        self.sum.update(end);
+        self.hasher.update(end);
         self.file.write(&end)?;
-        self.file.write(&self.sum.finalize())?;
+        self.file.write(&self.hasher.finalize())?;
         portcullis_domain::mutant!(SnapshotUnsynced, Ok(()), self.file.sync())
     }
 }
@@ -84,7 +84,7 @@ pub(crate) struct ChunkReader {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     offset: u64,
-    sum: Sha256,
+    hasher: Sha256,
 }
 
 impl ChunkReader {
@@ -93,7 +93,7 @@ impl ChunkReader {
             disk,
             path: path.to_owned(),
             offset: 0,
-            sum: Sha256::new(),
+            hasher: Sha256::new(),
         }
     }
 
@@ -103,35 +103,40 @@ impl ChunkReader {
     /// Fails on an I/O error, or with `InvalidData` if the file is corrupt.
     pub(crate) fn next(&mut self) -> io::Result<Option<Bytes>> {
         let at = self.offset;
-        let bytes: Bytes = self.disk.read_at(&self.path, at, HEAD + CHUNK)?.into();
-        let cut = || invalid(format!("it is truncated after byte {at}"));
+        let bytes: Bytes = self
+            .disk
+            .read_at(&self.path, at, HEADER_BYTES + MAX_CHUNK_BYTES)?
+            .into();
+        let truncated = || invalid(format!("it is truncated after byte {at}"));
         let length = match bytes.first_chunk::<4>() {
             Some(length) => u32::from_be_bytes(*length) as usize,
-            None => return Err(cut()),
+            None => return Err(truncated()),
         };
         if length == 0 {
-            self.sum.update([0; 4]);
-            let sum = self.sum.clone().finalize();
+            self.hasher.update([0; 4]);
+            let digest = self.hasher.clone().finalize();
             return match &bytes[4..] {
-                rest if rest.len() < SUM => Err(cut()),
-                rest if rest[..SUM] != sum[..] => Err(invalid("the trailing SHA-256 does not match its content")),
-                rest if rest.len() > SUM => Err(invalid("it has trailing bytes")),
+                rest if rest.len() < DIGEST_BYTES => Err(truncated()),
+                rest if rest[..DIGEST_BYTES] != digest[..] => {
+                    Err(invalid("the trailing SHA-256 does not match its content"))
+                }
+                rest if rest.len() > DIGEST_BYTES => Err(invalid("it has trailing bytes")),
                 _ => Ok(None),
             };
         }
-        if length > CHUNK {
+        if length > MAX_CHUNK_BYTES {
             return Err(invalid(format!("byte {at} is not the start of a chunk")));
         }
-        let Some(piece) = bytes.get(HEAD..HEAD + length) else {
-            return Err(cut());
+        let Some(chunk) = bytes.get(HEADER_BYTES..HEADER_BYTES + length) else {
+            return Err(truncated());
         };
-        let crc = crc32fast::hash(piece).to_be_bytes();
-        if bytes[4..HEAD] != crc {
+        let crc = crc32fast::hash(chunk).to_be_bytes();
+        if bytes[4..HEADER_BYTES] != crc {
             return Err(invalid(format!("the CRC of the chunk at byte {at} is wrong")));
         }
-        self.sum.update(&bytes[..HEAD + length]);
-        self.offset += (HEAD + length) as u64;
-        Ok(Some(bytes.slice(HEAD..HEAD + length)))
+        self.hasher.update(&bytes[..HEADER_BYTES + length]);
+        self.offset += (HEADER_BYTES + length) as u64;
+        Ok(Some(bytes.slice(HEADER_BYTES..HEADER_BYTES + length)))
     }
 }
 
@@ -146,39 +151,39 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_comes_back_and_any_damage_is_seen() {
+    fn round_trips_and_detects_corruption() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         let mut writer = ChunkWriter::new(StdDisk.create(&path).unwrap());
         writer.write(b"head").unwrap();
-        writer.cut().unwrap();
-        let body: Vec<u8> = (0..CHUNK + 5000).map(|i| (i % 251) as u8).collect();
+        writer.end_chunk().unwrap();
+        let body: Vec<u8> = (0..MAX_CHUNK_BYTES + 5000).map(|i| (i % 251) as u8).collect();
         for part in body.chunks(70_000) {
             writer.write(part).unwrap();
         }
         writer.finish().unwrap();
-        let pieces = read(&path).unwrap();
-        assert_eq!(&pieces[0][..], b"head");
-        assert_eq!(pieces[1].len(), CHUNK);
-        assert_eq!(pieces[1..].concat(), body);
+        let chunks = read(&path).unwrap();
+        assert_eq!(&chunks[0][..], b"head");
+        assert_eq!(chunks[1].len(), MAX_CHUNK_BYTES);
+        assert_eq!(chunks[1..].concat(), body);
 
-        let whole = std::fs::read(&path).unwrap();
-        let bad = |bytes: &[u8]| {
+        let intact = std::fs::read(&path).unwrap();
+        let assert_rejected = |bytes: &[u8]| {
             std::fs::write(&path, bytes).unwrap();
             assert_eq!(read(&path).unwrap_err().kind(), io::ErrorKind::InvalidData);
         };
-        for at in (0..whole.len()).step_by(9973).chain(whole.len() - 40..whole.len()) {
-            let mut changed = whole.clone();
+        for at in (0..intact.len()).step_by(9973).chain(intact.len() - 40..intact.len()) {
+            let mut changed = intact.clone();
             changed[at] ^= 1;
-            bad(&changed);
-            bad(&whole[..at]);
+            assert_rejected(&changed);
+            assert_rejected(&intact[..at]);
         }
-        bad(&[&whole[..], b"x"].concat());
+        assert_rejected(&[&intact[..], b"x"].concat());
         // Swap two chunks, each with a valid CRC.
         let second = 8 + 4;
-        let mut moved = whole[second..second + 8 + CHUNK].to_vec();
-        moved.extend(&whole[..second]);
-        moved.extend(&whole[second + 8 + CHUNK..]);
-        bad(&moved);
+        let mut moved = intact[second..second + 8 + MAX_CHUNK_BYTES].to_vec();
+        moved.extend(&intact[..second]);
+        moved.extend(&intact[second + 8 + MAX_CHUNK_BYTES..]);
+        assert_rejected(&moved);
     }
 }

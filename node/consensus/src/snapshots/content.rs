@@ -23,14 +23,14 @@ use portcullis_domain::codec;
 use portcullis_domain::id::{ClusterId, Digest};
 use portcullis_domain::ledger::Ledger;
 
-use crate::decision_log::bundle::LEAVES;
+use crate::decision_log::bundle::BUNDLE_LEAVES;
 use crate::decision_log::head_of;
 use crate::decision_log::merkle;
 use crate::raft_log::record::{get_log_id, get_membership, put_log_id, put_membership};
 use crate::raft_log::types::{GROUP, LogId, SnapshotMeta, StoredMembership};
 use crate::snapshots::chunks::{ChunkReader, ChunkWriter};
 use crate::storage::disk::Disk;
-use crate::storage::encoding::{get_array, get_bytes, invalid, nothing_left, short};
+use crate::storage::encoding::{ensure_consumed, get_array, get_bytes, invalid, truncated_field};
 
 const MAGIC: &[u8; 4] = b"PSNP";
 const FORMAT: u8 = 2;
@@ -49,7 +49,7 @@ pub(crate) struct SnapshotContent {
 
 /// The reason why this node cannot load a snapshot file.
 #[derive(Debug)]
-pub(crate) enum Flaw {
+pub(crate) enum LoadError {
     /// The file is corrupt.
     Damaged(io::Error),
     /// The file is intact, but this binary cannot decode it.
@@ -60,11 +60,11 @@ pub(crate) enum Flaw {
     Disk(io::Error),
 }
 
-impl From<io::Error> for Flaw {
+impl From<io::Error> for LoadError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::InvalidData => Flaw::Damaged(error),
-            _ => Flaw::Disk(error),
+            io::ErrorKind::InvalidData => LoadError::Damaged(error),
+            _ => LoadError::Disk(error),
         }
     }
 }
@@ -91,19 +91,19 @@ impl SnapshotContent {
     /// Writes and syncs the snapshot. Buffers one copy of the encoded ledger in memory.
     pub(crate) fn write(&self, mut out: ChunkWriter, cluster: ClusterId) -> io::Result<()> {
         let (size, root) = head_of(&self.ledger);
-        self.check(size, &root)?;
-        let mut head = Vec::with_capacity(1024);
-        head.put_slice(MAGIC);
-        head.put_u8(FORMAT);
-        head.put_u16(GROUP);
-        head.put_slice(&cluster.0);
-        put_log_id(&mut head, self.last.as_ref());
-        put_log_id(&mut head, self.membership.log_id().as_ref());
-        put_membership(&mut head, self.membership.membership());
-        head.put_u64(size);
-        head.put_slice(&root.0);
-        out.write(&head)?;
-        out.cut()?;
+        self.verify_log_root(size, &root)?;
+        let mut header = Vec::with_capacity(1024);
+        header.put_slice(MAGIC);
+        header.put_u8(FORMAT);
+        header.put_u16(GROUP);
+        header.put_slice(&cluster.0);
+        put_log_id(&mut header, self.last.as_ref());
+        put_log_id(&mut header, self.membership.log_id().as_ref());
+        put_membership(&mut header, self.membership.membership());
+        header.put_u64(size);
+        header.put_slice(&root.0);
+        out.write(&header)?;
+        out.end_chunk()?;
         for root in &self.roots {
             out.write(&root.0)?;
         }
@@ -116,54 +116,54 @@ impl SnapshotContent {
     }
 
     /// Reads and validates a snapshot. Buffers one copy of the file in addition to the decoded content.
-    pub(crate) fn read(disk: &Arc<dyn Disk>, path: &Path, cluster: ClusterId) -> Result<Self, Flaw> {
+    pub(crate) fn read(disk: &Arc<dyn Disk>, path: &Path, cluster: ClusterId) -> Result<Self, LoadError> {
         let length = usize::try_from(disk.len(path)?).unwrap_or(usize::MAX);
         let mut reader = ChunkReader::new(Arc::clone(disk), path);
-        let Some(head) = reader.next()? else {
-            return Err(Flaw::Damaged(invalid("it is empty")));
+        let Some(header) = reader.next()? else {
+            return Err(LoadError::Damaged(invalid("it is empty")));
         };
         let mut body = Vec::with_capacity(length);
-        while let Some(piece) = reader.next()? {
-            body.extend_from_slice(&piece);
+        while let Some(chunk) = reader.next()? {
+            body.extend_from_slice(&chunk);
         }
         // The checksums are valid, so any decoding error from here on indicates a version mismatch.
-        let odd = |error: io::Error| Flaw::Version(error.to_string());
-        let mut rest = head;
+        let incompatible = |error: io::Error| LoadError::Version(error.to_string());
+        let mut rest = header;
         let magic = rest.split_to(rest.len().min(MAGIC.len()));
         if &magic[..] != MAGIC {
-            return Err(Flaw::Version("it is not a snapshot".to_owned()));
+            return Err(LoadError::Version("it is not a snapshot".to_owned()));
         }
-        let format = rest.try_get_u8().map_err(short).map_err(odd)?;
+        let format = rest.try_get_u8().map_err(truncated_field).map_err(incompatible)?;
         if format != FORMAT {
-            return Err(Flaw::Version(format!(
+            return Err(LoadError::Version(format!(
                 "it has format {format}, but this binary supports {FORMAT}"
             )));
         }
-        let group = rest.try_get_u16().map_err(short).map_err(odd)?;
+        let group = rest.try_get_u16().map_err(truncated_field).map_err(incompatible)?;
         if group != GROUP {
-            return Err(Flaw::Version(format!("it belongs to group {group}")));
+            return Err(LoadError::Version(format!("it belongs to group {group}")));
         }
-        let found = ClusterId(get_array(&mut rest).map_err(odd)?);
+        let found = ClusterId(get_array(&mut rest).map_err(incompatible)?);
         if found != cluster {
-            return Err(Flaw::Foreign(found));
+            return Err(LoadError::Foreign(found));
         }
-        Self::decode(rest, body.into()).map_err(odd)
+        Self::decode(rest, body.into()).map_err(incompatible)
     }
 
-    fn decode(mut head: Bytes, mut body: Bytes) -> io::Result<Self> {
-        let last = get_log_id(&mut head)?;
-        let membership_at = get_log_id(&mut head)?;
-        let membership = get_membership(&mut head)?;
-        let size = head.try_get_u64().map_err(short)?;
-        let root = Digest(get_array(&mut head)?);
-        nothing_left(&head, "the snapshot header")?;
+    fn decode(mut header: Bytes, mut body: Bytes) -> io::Result<Self> {
+        let last = get_log_id(&mut header)?;
+        let membership_at = get_log_id(&mut header)?;
+        let membership = get_membership(&mut header)?;
+        let size = header.try_get_u64().map_err(truncated_field)?;
+        let root = Digest(get_array(&mut header)?);
+        ensure_consumed(&header, "the snapshot header")?;
 
         let mut roots = Vec::new();
-        for _ in 0..size / LEAVES {
+        for _ in 0..size / BUNDLE_LEAVES {
             roots.push(Digest(get_array(&mut body)?));
         }
         let mut open_leaves = Vec::new();
-        for _ in 0..size % LEAVES {
+        for _ in 0..size % BUNDLE_LEAVES {
             // Copied, so that a few leaves do not hold the whole file in memory.
             open_leaves.push(Bytes::copy_from_slice(&get_bytes(&mut body)?));
         }
@@ -178,13 +178,13 @@ impl SnapshotContent {
             roots,
             open_leaves,
         };
-        content.check(size, &root)?;
+        content.verify_log_root(size, &root)?;
         Ok(content)
     }
 
     /// Verifies that the bundle roots and leaves match the ledger's log size and root.
-    fn check(&self, size: u64, root: &Digest) -> io::Result<()> {
-        let count = self.roots.len() as u64 * LEAVES + self.open_leaves.len() as u64;
+    fn verify_log_root(&self, size: u64, root: &Digest) -> io::Result<()> {
+        let count = self.roots.len() as u64 * BUNDLE_LEAVES + self.open_leaves.len() as u64;
         if count != size || merkle::log_root(&self.roots, &self.open_leaves) != *root {
             return Err(invalid(format!(
                 "its {} bundles and {} leaves are not the decision log of {size} entries that its ledger has written",

@@ -18,14 +18,14 @@ use portcullis_domain::id::ClusterId;
 
 use crate::raft_log::types::LogId;
 use crate::snapshots::chunks::{ChunkReader, ChunkWriter};
-use crate::snapshots::content::{Flaw, SnapshotContent};
-use crate::storage::disk::{Disk, TEMPORARY, temporary_name};
+use crate::snapshots::content::{LoadError, SnapshotContent};
+use crate::storage::disk::{Disk, TEMP_SUFFIX, temporary_name};
 use crate::storage::remedy::remedy;
 
-const KEPT: usize = 2;
-const SUFFIX: &str = ".snap";
+const RETAINED_SNAPSHOTS: usize = 2;
+const SNAPSHOT_SUFFIX: &str = ".snap";
 /// Appended to the name of a quarantined snapshot.
-const DAMAGED: &str = ".damaged";
+const DAMAGED_SUFFIX: &str = ".damaged";
 
 /// The handle by which openraft refers to a snapshot on disk.
 #[derive(Debug, Clone)]
@@ -87,16 +87,16 @@ pub enum SnapshotError {
 
 /// The result of searching for a snapshot to start from.
 #[derive(Debug, Default)]
-pub(crate) struct Newest {
+pub(crate) struct SnapshotScan {
     /// The newest intact snapshot.
     pub(crate) snapshot: Option<(SnapshotContent, SnapshotFile)>,
     /// Errors for newer snapshots that are corrupt.
     pub(crate) damaged: Vec<SnapshotError>,
 }
 
-impl Newest {
+impl SnapshotScan {
     /// Returns the Raft index of the newest corrupt snapshot.
-    pub(crate) fn damaged_up_to(&self) -> Option<u64> {
+    pub(crate) fn newest_damaged_index(&self) -> Option<u64> {
         let indexes = self.damaged.iter().filter_map(|error| match error {
             SnapshotError::Damaged { path, .. } => index_of(path.file_name()?.to_str()?),
             _ => None,
@@ -120,8 +120,8 @@ impl Snapshots {
 
     /// Returns the newest intact snapshot and any newer corrupt ones. The caller must check that the Raft log reaches
     /// back to the intact snapshot.
-    pub(crate) fn newest(&self) -> Result<Newest, SnapshotError> {
-        let mut newest = Newest::default();
+    pub(crate) fn newest(&self) -> Result<SnapshotScan, SnapshotError> {
+        let mut newest = SnapshotScan::default();
         let names = self.names().map_err(|source| SnapshotError::Disk {
             path: self.folder.clone(),
             source,
@@ -146,14 +146,14 @@ impl Snapshots {
     }
 
     /// Returns the Raft index of the newest snapshot on disk that is older than `index`.
-    pub(crate) fn before(&self, index: u64) -> io::Result<Option<u64>> {
+    pub(crate) fn previous_index(&self, index: u64) -> io::Result<Option<u64>> {
         let names = self.names()?;
         let indexes = names.iter().filter_map(|name| index_of(name));
         Ok(indexes.filter(|older| *older < index).max())
     }
 
     /// Renames corrupt snapshots, so that they are neither loaded again nor counted as retained.
-    pub(crate) fn set_aside(&self, damaged: &[SnapshotError]) -> io::Result<()> {
+    pub(crate) fn quarantine(&self, damaged: &[SnapshotError]) -> io::Result<()> {
         for error in damaged {
             if let SnapshotError::Damaged { path, source } = error {
                 tracing::error!(
@@ -161,9 +161,9 @@ impl Snapshots {
                     %source,
                     "a snapshot is damaged and is set aside; the node starts from the one before it and the Raft log"
                 );
-                let mut aside = path.as_os_str().to_owned();
-                aside.push(DAMAGED);
-                self.disk.rename(path, Path::new(&aside))?;
+                let mut quarantined = path.as_os_str().to_owned();
+                quarantined.push(DAMAGED_SUFFIX);
+                self.disk.rename(path, Path::new(&quarantined))?;
             }
         }
         Ok(())
@@ -178,17 +178,17 @@ impl Snapshots {
 
     /// Reads and checks a snapshot file.
     pub(crate) fn read(&self, path: &Path) -> Result<SnapshotContent, SnapshotError> {
-        SnapshotContent::read(&self.disk, path, self.cluster).map_err(|flaw| {
+        SnapshotContent::read(&self.disk, path, self.cluster).map_err(|error| {
             let path = path.to_owned();
-            match flaw {
-                Flaw::Damaged(source) => SnapshotError::Damaged { path, source },
-                Flaw::Version(why) => SnapshotError::Version { path, why },
-                Flaw::Foreign(found) => SnapshotError::Foreign {
+            match error {
+                LoadError::Damaged(source) => SnapshotError::Damaged { path, source },
+                LoadError::Version(why) => SnapshotError::Version { path, why },
+                LoadError::Foreign(found) => SnapshotError::Foreign {
                     path,
                     found,
                     wanted: self.cluster,
                 },
-                Flaw::Disk(source) => SnapshotError::Disk { path, source },
+                LoadError::Disk(source) => SnapshotError::Disk { path, source },
             }
         })
     }
@@ -196,16 +196,16 @@ impl Snapshots {
     /// Writes a snapshot durably and prunes old ones.
     pub(crate) fn write(&self, content: &SnapshotContent) -> io::Result<SnapshotFile> {
         let path = self.path(content.last);
-        let unfinished = temporary_name(&path);
+        let temp_path = temporary_name(&path);
         let written = self
             .disk
-            .create(&unfinished)
+            .create(&temp_path)
             .and_then(|file| content.write(ChunkWriter::new(file), self.cluster))
-            .and_then(|()| self.disk.rename(&unfinished, &path))
+            .and_then(|()| self.disk.rename(&temp_path, &path))
             .and_then(|()| self.disk.sync_dir(&self.folder));
         if let Err(error) = written {
             // If this fails, the temporary file is removed at the next start.
-            let _ = self.disk.remove(&unfinished);
+            let _ = self.disk.remove(&temp_path);
             return Err(io::Error::new(
                 error.kind(),
                 format!(
@@ -231,8 +231,8 @@ impl Snapshots {
     }
 
     /// Returns a temporary path for a snapshot that is being received.
-    pub(crate) fn incoming(&self, unique: u64) -> PathBuf {
-        self.folder.join(format!("incoming-{unique}{TEMPORARY}"))
+    pub(crate) fn incoming_path(&self, unique: u64) -> PathBuf {
+        self.folder.join(format!("incoming-{unique}{TEMP_SUFFIX}"))
     }
 
     pub(crate) fn disk(&self) -> &Arc<dyn Disk> {
@@ -241,18 +241,18 @@ impl Snapshots {
 
     fn path(&self, last: Option<LogId>) -> PathBuf {
         self.folder
-            .join(format!("{:020}{SUFFIX}", last.map_or(0, |id| id.index)))
+            .join(format!("{:020}{SNAPSHOT_SUFFIX}", last.map_or(0, |id| id.index)))
     }
 
     fn names(&self) -> io::Result<Vec<String>> {
         let mut names = self.disk.list(&self.folder)?;
-        names.retain(|name| name.ends_with(SUFFIX));
+        names.retain(|name| name.ends_with(SNAPSHOT_SUFFIX));
         Ok(names)
     }
 
     fn prune(&self) -> io::Result<()> {
         let names = self.names()?;
-        for name in names.iter().rev().skip(KEPT) {
+        for name in names.iter().rev().skip(RETAINED_SNAPSHOTS) {
             self.disk.remove(&self.folder.join(name))?;
         }
         Ok(())
@@ -261,7 +261,7 @@ impl Snapshots {
 
 /// Parses the Raft index from a snapshot's file name.
 fn index_of(name: &str) -> Option<u64> {
-    name.strip_suffix(SUFFIX)?.parse().ok()
+    name.strip_suffix(SNAPSHOT_SUFFIX)?.parse().ok()
 }
 
 #[cfg(test)]
@@ -274,12 +274,12 @@ mod tests {
     use portcullis_domain::policy::Policy;
 
     use super::*;
-    use crate::decision_log::bundle::{Bundle, LEAVES};
+    use crate::decision_log::bundle::{BUNDLE_LEAVES, Bundle};
     use crate::raft_log::types::{StoredMembership, log_id};
     use crate::storage::disk::StdDisk;
     use crate::storage::faulty_disk::{FaultyDisk, Operation};
 
-    const OURS: ClusterId = ClusterId([1; 16]);
+    const CLUSTER: ClusterId = ClusterId([1; 16]);
 
     fn snapshots(folder: &Path, disk: impl Disk, cluster: ClusterId) -> Snapshots {
         Snapshots::new(Arc::new(disk), folder.to_owned(), cluster)
@@ -292,7 +292,7 @@ mod tests {
         for number in 0..leaves {
             let body = match number {
                 0 => ClusterCommand::Found {
-                    cluster: OURS,
+                    cluster: CLUSTER,
                     policy: Policy::first().into(),
                 },
                 _ => ClusterCommand::NodeUp {
@@ -310,11 +310,11 @@ mod tests {
             };
             bytes.push(ledger.apply(command).entry.unwrap().bytes.into());
         }
-        let full = bytes.chunks_exact(LEAVES as usize);
+        let full = bytes.chunks_exact(BUNDLE_LEAVES as usize);
         let open_leaves = full.remainder().to_vec();
         let roots: Vec<Digest> = (0..)
             .zip(full)
-            .map(|(number, leaves)| Bundle::of(number, leaves).root)
+            .map(|(number, leaves)| Bundle::from_leaves(number, leaves).root)
             .collect();
         SnapshotContent {
             last: Some(log_id(1, 1, leaves)),
@@ -326,31 +326,31 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_comes_back_whole() {
+    fn snapshot_round_trips() {
         let folder = tempfile::tempdir().unwrap();
-        let snapshots = snapshots(folder.path(), StdDisk, OURS);
-        for leaves in [0, 1, LEAVES - 1, LEAVES, 2 * LEAVES + 3] {
+        let snapshots = snapshots(folder.path(), StdDisk, CLUSTER);
+        for leaves in [0, 1, BUNDLE_LEAVES - 1, BUNDLE_LEAVES, 2 * BUNDLE_LEAVES + 3] {
             let content = content(leaves);
             let file = snapshots.write(&content).unwrap();
-            let back = snapshots.read(&file.path).unwrap();
-            assert_eq!(back.meta(), content.meta());
-            assert_eq!(back.ledger, content.ledger);
-            assert_eq!((back.roots, back.open_leaves), (content.roots, content.open_leaves));
+            let loaded = snapshots.read(&file.path).unwrap();
+            assert_eq!(loaded.meta(), content.meta());
+            assert_eq!(loaded.ledger, content.ledger);
+            assert_eq!((loaded.roots, loaded.open_leaves), (content.roots, content.open_leaves));
         }
         let files = std::fs::read_dir(folder.path()).unwrap().count();
-        assert_eq!(files, KEPT);
+        assert_eq!(files, RETAINED_SNAPSHOTS);
     }
 
     #[test]
-    fn roots_and_leaves_that_are_not_those_of_the_ledger_are_never_written() {
+    fn write_rejects_roots_or_leaves_that_do_not_match_the_ledger() {
         let folder = tempfile::tempdir().unwrap();
-        let snapshots = snapshots(folder.path(), StdDisk, OURS);
-        let whole = content(LEAVES + 2);
-        let mut other_root = whole.clone();
+        let snapshots = snapshots(folder.path(), StdDisk, CLUSTER);
+        let valid = content(BUNDLE_LEAVES + 2);
+        let mut other_root = valid.clone();
         other_root.roots[0] = Digest::of(b"other");
-        let mut less = whole.clone();
-        less.open_leaves.pop();
-        for bad in [other_root, less] {
+        let mut missing_leaf = valid.clone();
+        missing_leaf.open_leaves.pop();
+        for bad in [other_root, missing_leaf] {
             let error = snapshots.write(&bad).unwrap_err();
             assert!(error.to_string().contains("are not the decision log"), "{error}");
         }
@@ -358,18 +358,18 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_whole_snapshot_is_found_behind_a_damaged_one() {
+    fn falls_back_to_the_previous_snapshot_if_the_newest_is_corrupt() {
         let folder = tempfile::tempdir().unwrap();
-        let snapshots = snapshots(folder.path(), StdDisk, OURS);
+        let snapshots = snapshots(folder.path(), StdDisk, CLUSTER);
         assert!(snapshots.newest().unwrap().snapshot.is_none());
         let before = snapshots.write(&content(5)).unwrap();
         let newest = snapshots.write(&content(9)).unwrap();
-        assert_eq!(snapshots.before(9).unwrap(), Some(5));
-        assert_eq!(snapshots.before(5).unwrap(), None);
-        let whole = std::fs::read(&newest.path).unwrap();
-        let mut flipped = whole.clone();
-        flipped[whole.len() / 2] ^= 1;
-        for damage in [&flipped[..], &whole[..whole.len() / 2], b""] {
+        assert_eq!(snapshots.previous_index(9).unwrap(), Some(5));
+        assert_eq!(snapshots.previous_index(5).unwrap(), None);
+        let intact = std::fs::read(&newest.path).unwrap();
+        let mut flipped = intact.clone();
+        flipped[intact.len() / 2] ^= 1;
+        for damage in [&flipped[..], &intact[..intact.len() / 2], b""] {
             std::fs::write(&newest.path, damage).unwrap();
             let found = snapshots.newest().unwrap();
             assert_eq!(found.snapshot.unwrap().1.path, before.path);
@@ -380,15 +380,15 @@ mod tests {
             );
         }
         let damaged = snapshots.newest().unwrap().damaged;
-        snapshots.set_aside(&damaged).unwrap();
+        snapshots.quarantine(&damaged).unwrap();
         let found = snapshots.newest().unwrap();
         assert!(found.damaged.is_empty() && found.snapshot.unwrap().1.path == before.path);
     }
 
     #[test]
-    fn a_snapshot_of_another_cluster_or_version_is_refused_and_not_passed_over() {
+    fn snapshot_of_another_cluster_or_version_fails_without_fallback() {
         let folder = tempfile::tempdir().unwrap();
-        let ours = snapshots(folder.path(), StdDisk, OURS);
+        let ours = snapshots(folder.path(), StdDisk, CLUSTER);
         ours.write(&content(5)).unwrap();
         let file = snapshots(folder.path(), StdDisk, ClusterId([9; 16]))
             .write(&content(9))
@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_fails_is_named_with_what_to_do_and_leaves_the_old_snapshot() {
+    fn disk_error_includes_advice_and_preserves_the_old_snapshot() {
         use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, StorageFull};
         for (operation, kind, advice) in [
             (Operation::Write, StorageFull, "free space"),
@@ -416,8 +416,8 @@ mod tests {
             (Operation::Rename, ReadOnlyFilesystem, "mount it writable"),
         ] {
             let folder = tempfile::tempdir().unwrap();
-            let old = snapshots(folder.path(), StdDisk, OURS).write(&content(5)).unwrap();
-            let failing = snapshots(folder.path(), FaultyDisk(operation, kind), OURS);
+            let old = snapshots(folder.path(), StdDisk, CLUSTER).write(&content(5)).unwrap();
+            let failing = snapshots(folder.path(), FaultyDisk(operation, kind), CLUSTER);
             let error = failing.write(&content(9)).unwrap_err();
             assert_eq!(error.kind(), kind);
             assert!(error.to_string().contains(advice), "{error}");
@@ -425,9 +425,9 @@ mod tests {
             assert_eq!(failing.newest().unwrap().snapshot.unwrap().1.path, old.path);
         }
         let folder = tempfile::tempdir().unwrap();
-        snapshots(folder.path(), StdDisk, OURS).write(&content(5)).unwrap();
+        snapshots(folder.path(), StdDisk, CLUSTER).write(&content(5)).unwrap();
         for operation in [Operation::List, Operation::Read] {
-            let failing = snapshots(folder.path(), FaultyDisk(operation, PermissionDenied), OURS);
+            let failing = snapshots(folder.path(), FaultyDisk(operation, PermissionDenied), CLUSTER);
             let error = failing.newest().unwrap_err().to_string();
             assert!(error.contains("owner and permissions"), "{error}");
         }

@@ -5,7 +5,7 @@ use std::io;
 use bytes::{Buf, BufMut};
 use portcullis_domain::id::Digest;
 
-use crate::storage::encoding::{nothing_left, short};
+use crate::storage::encoding::{ensure_consumed, truncated_field};
 
 /// The state machine's position, either current or as of the last index write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,11 +28,11 @@ impl Checkpoint {
     }
 
     pub(crate) fn decode(mut bytes: &[u8]) -> io::Result<Self> {
-        let raft_index = bytes.try_get_u64().map_err(short)?;
-        let log_size = bytes.try_get_u64().map_err(short)?;
+        let raft_index = bytes.try_get_u64().map_err(truncated_field)?;
+        let log_size = bytes.try_get_u64().map_err(truncated_field)?;
         let mut root = [0; 32];
-        bytes.try_copy_to_slice(&mut root).map_err(short)?;
-        nothing_left(&bytes, "checkpoint")?;
+        bytes.try_copy_to_slice(&mut root).map_err(truncated_field)?;
+        ensure_consumed(&bytes, "checkpoint")?;
         Ok(Checkpoint {
             raft_index,
             log_size,

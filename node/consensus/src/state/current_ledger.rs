@@ -87,18 +87,18 @@ impl CurrentLedger {
     }
 
     /// Applies one Raft entry atomically, blocking readers meanwhile.
-    pub(crate) fn change<T>(&self, last: Option<LogId>, change: impl FnOnce(&mut Ledger) -> T) -> T {
+    pub(crate) fn update<T>(&self, last: Option<LogId>, change: impl FnOnce(&mut Ledger) -> T) -> T {
         let mut state = self.lock();
         // Drop the cached view first, so that it does not force copy-on-write.
         state.view = None;
-        let made = change(&mut state.ledger);
+        let result = change(&mut state.ledger);
         state.raft_index = raft_index(last);
-        made
+        result
     }
 
     /// Replaces the ledger. Returns the old one, because dropping a large ledger is slow.
     pub(crate) fn replace(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
-        self.change(last, |current| std::mem::replace(current, ledger))
+        self.update(last, |current| std::mem::replace(current, ledger))
     }
 
     fn lock(&self) -> MutexGuard<'_, LedgerState> {

@@ -14,7 +14,7 @@ pub struct Members {
 }
 
 impl Members {
-    pub(crate) fn of(stored: &StoredMembership) -> Self {
+    pub(crate) fn from_stored(stored: &StoredMembership) -> Self {
         let membership = stored.membership();
         let member = |id: u64| (id, membership.get_node(&id).cloned().unwrap_or_default());
         Members {

@@ -13,9 +13,9 @@ use crate::state::state_machine::StateMachine;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
 
-struct OnDisk;
+struct DiskStoreBuilder;
 
-impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
+impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for DiskStoreBuilder {
     async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| {
@@ -25,13 +25,13 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for OnDisk {
         };
         let disk: Arc<dyn Disk> = Arc::new(StdDisk);
         let log = LogStore::open(&disk, &path("raft"), &LogSettings::default(), false, Blocking::Threads).unwrap();
-        let mut machine = StateMachine::in_empty(&path("state"));
-        machine.gaps = true;
+        let mut machine = StateMachine::for_test(&path("state"));
+        machine.allow_gaps = true;
         Ok((folder, log, machine))
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_log_and_the_state_machine_pass_the_suite_of_openraft() {
-    Box::pin(Suite::test_all(OnDisk)).await.unwrap();
+async fn passes_the_openraft_storage_suite() {
+    Box::pin(Suite::test_all(DiskStoreBuilder)).await.unwrap();
 }

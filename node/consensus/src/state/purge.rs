@@ -13,17 +13,22 @@ use crate::state::state_machine::Raft;
 
 /// After each new snapshot, purges the entries that the previous snapshot covers. Retains at least `min_retained`
 /// entries before the newest snapshot, so that a briefly offline node can catch up from the log.
-pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, keep: u64, stop: CancellationToken) -> io::Result<()> {
-    let mut taken = replica.taken.subscribe();
+pub(crate) async fn run(
+    raft: Raft,
+    replica: Arc<Replica>,
+    min_retained: u64,
+    stop: CancellationToken,
+) -> io::Result<()> {
+    let mut snapshot_index = replica.last_built_snapshot.subscribe();
     loop {
         tokio::select! {
-            changed = taken.changed() => if changed.is_err() { return Ok(()) },
+            changed = snapshot_index.changed() => if changed.is_err() { return Ok(()) },
             () = stop.cancelled() => return Ok(()),
         }
-        let newest = *taken.borrow_and_update();
+        let newest = *snapshot_index.borrow_and_update();
         let snapshots = replica.snapshots.clone();
-        let before = replica.blocking.run(move || snapshots.before(newest)).await?;
-        let upto = before.map_or(0, |before| before.min(newest.saturating_sub(keep)));
+        let previous = replica.blocking.run(move || snapshots.previous_index(newest)).await?;
+        let upto = previous.map_or(0, |previous| previous.min(newest.saturating_sub(min_retained)));
         #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
         let upto = portcullis_domain::mutant!(PurgesTooMuch, newest, upto);
         // If Raft has stopped, the task that monitors it reports the cause.

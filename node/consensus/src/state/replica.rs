@@ -13,7 +13,7 @@ use crate::raft_log::types::{LogId, SnapshotMeta};
 use crate::snapshots::{SnapshotFile, Snapshots};
 use crate::state::current_ledger::CurrentLedger;
 use crate::state::members::Members;
-use crate::state::roots::{Agreement, Roots};
+use crate::state::roots::{Agreement, RecentRoots};
 use crate::storage::blocking::Blocking;
 
 /// State that the apply task writes and the rest of the node reads.
@@ -23,7 +23,7 @@ pub(crate) struct Replica {
     /// Raft entries applied: the index of the last one plus one.
     pub(crate) applied: watch::Sender<u64>,
     /// Number of leaves in the decision log.
-    pub(crate) changes: watch::Sender<u64>,
+    pub(crate) log_size: watch::Sender<u64>,
     /// The applied Raft membership.
     pub(crate) members: watch::Sender<Members>,
     pub(crate) decision_log: Arc<DecisionLog>,
@@ -34,9 +34,9 @@ pub(crate) struct Replica {
     /// The decision log's frontier at the snapshot that this process started from or last installed.
     origin: Mutex<Frontier>,
     /// Raft index of the newest snapshot built by this process; 0 before the first.
-    pub(crate) taken: watch::Sender<u64>,
-    roots: Mutex<Roots>,
-    current: Mutex<Option<(SnapshotMeta, SnapshotFile)>>,
+    pub(crate) last_built_snapshot: watch::Sender<u64>,
+    roots: Mutex<RecentRoots>,
+    current_snapshot: Mutex<Option<(SnapshotMeta, SnapshotFile)>>,
 }
 
 impl Replica {
@@ -51,26 +51,26 @@ impl Replica {
         let replica = Replica {
             applied: watch::channel(0).0,
             members: watch::channel(Members::default()).0,
-            changes: watch::channel(size).0,
+            log_size: watch::channel(size).0,
             ledger: CurrentLedger::new(ledger, last),
             decision_log: Arc::new(decision_log),
             snapshots,
             blocking,
             fatal: watch::channel(None).0,
             origin: Mutex::default(),
-            taken: watch::channel(0).0,
+            last_built_snapshot: watch::channel(0).0,
             roots: Mutex::default(),
-            current: Mutex::default(),
+            current_snapshot: Mutex::default(),
         };
-        replica.remember(size, root);
+        replica.record_root(size, root);
         replica
     }
 
     /// Notifies watchers that the entries up to `last` have been applied.
-    pub(crate) fn progressed(&self, last: Option<LogId>) {
+    pub(crate) fn notify_applied(&self, last: Option<LogId>) {
         let size = self.decision_log.size();
         self.applied.send_replace(last.map_or(0, |id| id.index + 1));
-        self.changes.send_if_modified(|current| {
+        self.log_size.send_if_modified(|current| {
             let grown = *current != size;
             *current = size;
             grown
@@ -81,10 +81,10 @@ impl Replica {
     pub(crate) fn install(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
         let (size, root) = head_of(&ledger);
         self.set_origin(ledger.log().clone());
-        self.remember(size, root);
-        let before = self.ledger.replace(ledger, last);
-        self.progressed(last);
-        before
+        self.record_root(size, root);
+        let previous = self.ledger.replace(ledger, last);
+        self.notify_applied(last);
+        previous
     }
 
     pub(crate) fn origin(&self) -> Frontier {
@@ -95,7 +95,7 @@ impl Replica {
         *lock(&self.origin) = head;
     }
 
-    pub(crate) fn remember(&self, size: u64, root: Digest) {
+    pub(crate) fn record_root(&self, size: u64, root: Digest) {
         lock(&self.roots).push(size, root);
     }
 
@@ -104,12 +104,12 @@ impl Replica {
     }
 
     pub(crate) fn current_snapshot(&self) -> Option<(SnapshotMeta, SnapshotFile)> {
-        lock(&self.current).clone()
+        lock(&self.current_snapshot).clone()
     }
 
     /// Records a snapshot as the current one, unless a newer one is already recorded.
     pub(crate) fn set_current_snapshot(&self, meta: SnapshotMeta, file: SnapshotFile) {
-        let mut current = lock(&self.current);
+        let mut current = lock(&self.current_snapshot);
         if current
             .as_ref()
             .is_none_or(|(old, _)| old.last_log_id <= meta.last_log_id)
@@ -119,7 +119,7 @@ impl Replica {
     }
 
     /// Signals that the node must stop. Only the first reason is recorded.
-    pub(crate) fn stop_for(&self, reason: impl Into<String>) {
+    pub(crate) fn set_fatal(&self, reason: impl Into<String>) {
         self.fatal.send_if_modified(|current| {
             let first = current.is_none();
             if first {

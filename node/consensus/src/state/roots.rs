@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use portcullis_domain::id::Digest;
 
 /// Replicas that are further apart than this are compared once the slower one has caught up.
-const KEPT: usize = 8192;
+const MAX_PAIRS: usize = 8192;
 
 /// The result of comparing a log root with this replica's root at the same size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,17 +21,17 @@ pub enum Agreement {
 /// Recent (size, root) pairs in ascending size. A pair is recorded after each Raft entry, so all replicas record the
 /// same sizes.
 #[derive(Debug, Default)]
-pub(crate) struct Roots {
+pub(crate) struct RecentRoots {
     pairs: VecDeque<(u64, Digest)>,
 }
 
-impl Roots {
+impl RecentRoots {
     /// Records a pair, unless its size is no larger than the last one.
     pub(crate) fn push(&mut self, size: u64, root: Digest) {
         if self.pairs.back().is_some_and(|(last, _)| size <= *last) {
             return;
         }
-        if self.pairs.len() == KEPT {
+        if self.pairs.len() == MAX_PAIRS {
             self.pairs.pop_front();
         }
         self.pairs.push_back((size, root));
@@ -51,8 +51,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_different_and_unknown_roots_are_told_apart() {
-        let mut roots = Roots::default();
+    fn distinguishes_equal_different_and_unknown_roots() {
+        let mut roots = RecentRoots::default();
         for size in [0, 2, 2, 5] {
             roots.push(size, Digest([size as u8; 32]));
         }
@@ -63,13 +63,13 @@ mod tests {
     }
 
     #[test]
-    fn old_pairs_are_forgotten() {
-        let mut roots = Roots::default();
-        for size in 0..=KEPT as u64 {
+    fn old_pairs_are_evicted() {
+        let mut roots = RecentRoots::default();
+        for size in 0..=MAX_PAIRS as u64 {
             roots.push(size, Digest([0; 32]));
         }
         assert_eq!(roots.check(0, &Digest([0; 32])), Agreement::Unknown);
         assert_eq!(roots.check(1, &Digest([0; 32])), Agreement::Same);
-        assert_eq!(roots.pairs.len(), KEPT);
+        assert_eq!(roots.pairs.len(), MAX_PAIRS);
     }
 }

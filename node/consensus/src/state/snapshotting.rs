@@ -19,20 +19,20 @@ use crate::errors::ChangeError;
 use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A snapshot is deferred for at most this multiple of the configured number of Raft entries.
-const PATIENCE: u64 = 10;
+const MAX_DEFERRAL_FACTOR: u64 = 10;
 /// Deferral also ends after this many decision log entries, which limits replay after a restart to a few seconds.
-const ENTRIES_MOST: u64 = 500_000;
+const MAX_REPLAY_ENTRIES: u64 = 500_000;
 /// Approximate size of a decision log entry on disk.
 const ENTRY_BYTES: u64 = 256;
 /// A snapshot up to this size does not wait for the log to grow.
-const SMALL_BYTES: u64 = 4 << 20;
+const SMALL_SNAPSHOT_BYTES: u64 = 4 << 20;
 /// Delay before retrying a trigger that produced no snapshot. openraft ignores triggers until it has recorded the
 /// previous snapshot as complete.
-const ASK_AGAIN: Duration = Duration::from_secs(5);
+const TRIGGER_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Poll interval while a caller waits for a snapshot.
-const LOOK_FOR_IT: Duration = Duration::from_millis(20);
+const COMPLETION_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Waits for a snapshot that covers all entries applied so far, triggering one if needed.
 pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeError> {
@@ -47,41 +47,54 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
         }
         // Trigger on every iteration: openraft ignores triggers while it builds another snapshot, which may cover fewer
         // entries.
-        let asked = raft.trigger().snapshot().await;
-        asked.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
-        tokio::time::sleep(LOOK_FOR_IT).await;
+        let triggered = raft.trigger().snapshot().await;
+        triggered.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
+        tokio::time::sleep(COMPLETION_POLL_INTERVAL).await;
     }
 }
 
 /// Takes a snapshot whenever one is due, normally after `interval_entries` Raft entries.
-pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: CancellationToken) -> io::Result<()> {
+pub(crate) async fn run(
+    raft: Raft,
+    replica: Arc<Replica>,
+    interval_entries: u64,
+    stop: CancellationToken,
+) -> io::Result<()> {
     let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
     let newest = || {
         let (meta, _) = replica.current_snapshot()?;
         meta.last_log_id.map(|id| id.index)
     };
     // The newest snapshot's Raft index and decision log size. Later updates slightly overestimate the size.
-    let (mut snapshot, mut size_then) = (newest(), replica.origin().size());
-    let mut asked: Option<Instant> = None;
+    let (mut snapshot, mut size_at_snapshot) = (newest(), replica.origin().size());
+    let mut triggered_at: Option<Instant> = None;
     let mut bytes = newest_bytes(&replica).await;
     loop {
         tokio::select! {
-            () = tokio::time::sleep(LOOK) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
             () = stop.cancelled() => return Ok(()),
         }
         let head = replica.ledger.checkpoint();
         let busy = load.busy(head.log_size);
         let newest = newest();
         if newest != snapshot {
-            (snapshot, size_then, asked) = (newest, head.log_size, None);
+            (snapshot, size_at_snapshot, triggered_at) = (newest, head.log_size, None);
             bytes = newest_bytes(&replica).await;
         }
-        let since = head.raft_index.saturating_sub(snapshot.unwrap_or(0));
-        let waits = asked.is_some_and(|asked| asked.elapsed() < ASK_AGAIN);
-        if waits || !is_due(since, head.log_size.saturating_sub(size_then), every, busy, bytes) {
+        let raft_entries = head.raft_index.saturating_sub(snapshot.unwrap_or(0));
+        let pending = triggered_at.is_some_and(|triggered_at| triggered_at.elapsed() < TRIGGER_RETRY_DELAY);
+        if pending
+            || !is_due(
+                raft_entries,
+                head.log_size.saturating_sub(size_at_snapshot),
+                interval_entries,
+                busy,
+                bytes,
+            )
+        {
             continue;
         }
-        asked = Some(Instant::now());
+        triggered_at = Some(Instant::now());
         // If Raft has stopped, the task that monitors it reports the cause.
         if raft.trigger().snapshot().await.is_err() {
             return Ok(());
@@ -100,10 +113,11 @@ async fn newest_bytes(replica: &Replica) -> u64 {
 
 /// Returns whether a snapshot is due, given the Raft and decision log entries since the last snapshot and that
 /// snapshot's size.
-fn is_due(raft_entries: u64, entries: u64, every: u64, busy: bool, bytes: u64) -> bool {
-    let late = raft_entries >= every.saturating_mul(PATIENCE) || entries >= ENTRIES_MOST;
-    let amortized = bytes <= entries.saturating_mul(ENTRY_BYTES).max(SMALL_BYTES);
-    raft_entries >= every && (late || (amortized && !busy))
+fn is_due(raft_entries: u64, log_entries: u64, interval_entries: u64, busy: bool, snapshot_bytes: u64) -> bool {
+    let overdue =
+        raft_entries >= interval_entries.saturating_mul(MAX_DEFERRAL_FACTOR) || log_entries >= MAX_REPLAY_ENTRIES;
+    let amortized = snapshot_bytes <= log_entries.saturating_mul(ENTRY_BYTES).max(SMALL_SNAPSHOT_BYTES);
+    raft_entries >= interval_entries && (overdue || (amortized && !busy))
 }
 
 #[cfg(test)]
@@ -111,24 +125,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_waits_for_a_lull_but_not_for_ever() {
-        assert!(!is_due(99, 99, 100, false, SMALL_BYTES));
-        assert!(is_due(100, 100, 100, false, SMALL_BYTES));
-        assert!(!is_due(100, 100, 100, true, SMALL_BYTES));
-        assert!(!is_due(999, ENTRIES_MOST - 1, 100, true, SMALL_BYTES));
-        assert!(is_due(1000, 1000, 100, true, SMALL_BYTES));
-        assert!(is_due(100, ENTRIES_MOST, 100, true, SMALL_BYTES));
+    fn snapshot_is_deferred_under_load_up_to_a_limit() {
+        assert!(!is_due(99, 99, 100, false, SMALL_SNAPSHOT_BYTES));
+        assert!(is_due(100, 100, 100, false, SMALL_SNAPSHOT_BYTES));
+        assert!(!is_due(100, 100, 100, true, SMALL_SNAPSHOT_BYTES));
+        assert!(!is_due(999, MAX_REPLAY_ENTRIES - 1, 100, true, SMALL_SNAPSHOT_BYTES));
+        assert!(is_due(1000, 1000, 100, true, SMALL_SNAPSHOT_BYTES));
+        assert!(is_due(100, MAX_REPLAY_ENTRIES, 100, true, SMALL_SNAPSHOT_BYTES));
         // A few Raft entries replay quickly, however large they are.
-        assert!(!is_due(99, ENTRIES_MOST, 100, false, SMALL_BYTES));
+        assert!(!is_due(99, MAX_REPLAY_ENTRIES, 100, false, SMALL_SNAPSHOT_BYTES));
     }
 
     #[test]
-    fn a_large_snapshot_waits_for_as_much_log_but_the_replay_stays_bounded() {
+    fn interval_grows_with_snapshot_size_up_to_a_limit() {
         let interval = |bytes| (1..).find(|entries| is_due(*entries, *entries, 10_000, false, bytes));
         assert_eq!(
             [0, 4_000_000, 12_800_000, 500_000_000].map(interval),
             [10_000, 10_000, 50_000, 100_000].map(Some)
         );
-        assert!(is_due(10_000, ENTRIES_MOST, 10_000, false, u64::MAX));
+        assert!(is_due(10_000, MAX_REPLAY_ENTRIES, 10_000, false, u64::MAX));
     }
 }

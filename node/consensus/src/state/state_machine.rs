@@ -14,9 +14,9 @@ use openraft::{EntryPayload, OptionalSend, Snapshot};
 use portcullis_domain::ledger::Ledger;
 use tokio::time::Instant;
 
-use crate::decision_log::bundle::{HashedLeaf, LEAVES};
+use crate::decision_log::bundle::{BUNDLE_LEAVES, HashedLeaf};
 use crate::decision_log::head_of;
-use crate::raft_log::types::{Applied, EntryOutcomes, LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::raft_log::types::{ApplyTiming, EntryOutcomes, LogId, Payload, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::snapshots::SnapshotFile;
 use crate::snapshots::content::SnapshotContent;
 use crate::state::members::Members;
@@ -25,7 +25,7 @@ use crate::storage::encoding::invalid;
 
 /// After this many commands, `apply` publishes the results, responds to the callers and yields. Yielding matters
 /// because other threads cannot steal a task that this thread has just woken, such as Raft itself.
-const STEP: usize = 128;
+const COMMANDS_PER_YIELD: usize = 128;
 
 /// The openraft handle for this crate's log and state machine.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
@@ -34,38 +34,38 @@ pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 #[derive(Debug)]
 pub(crate) struct StateMachine {
     replica: Arc<Replica>,
-    last: Option<LogId>,
+    last_applied: Option<LogId>,
     membership: StoredMembership,
     /// Set only for openraft's test suite, which applies non-consecutive entries.
     #[cfg(test)]
-    pub(crate) gaps: bool,
+    pub(crate) allow_gaps: bool,
 }
 
 impl StateMachine {
     /// Creates a state machine from a loaded snapshot, or from empty content on the first start.
     pub(crate) fn new(replica: Arc<Replica>, content: SnapshotContent) -> io::Result<Self> {
         let SnapshotContent {
-            last,
+            last: last_applied,
             membership,
             ledger,
             roots,
             open_leaves,
         } = content;
         replica.decision_log.install(roots, open_leaves)?;
-        replica.install(ledger, last);
-        replica.members.send_replace(Members::of(&membership));
+        replica.install(ledger, last_applied);
+        replica.members.send_replace(Members::from_stored(&membership));
         Ok(StateMachine {
             replica,
-            last,
+            last_applied,
             membership,
             #[cfg(test)]
-            gaps: false,
+            allow_gaps: false,
         })
     }
 
     /// Creates an empty state machine that stores its files in `folder`, which must be empty.
     #[cfg(test)]
-    pub(crate) fn in_empty(folder: &std::path::Path) -> Self {
+    pub(crate) fn for_test(folder: &std::path::Path) -> Self {
         use portcullis_domain::id::ClusterId;
 
         use crate::decision_log::DecisionLog;
@@ -82,16 +82,18 @@ impl StateMachine {
         StateMachine::new(Arc::new(replica), content).unwrap()
     }
 
-    fn run(&mut self, payload: Payload) -> io::Result<EntryOutcomes> {
+    fn apply_payload(&mut self, payload: Payload) -> io::Result<EntryOutcomes> {
         match payload {
             EntryPayload::Blank => {
-                self.replica.ledger.change(self.last, |_| ());
+                self.replica.ledger.update(self.last_applied, |_| ());
                 Ok(EntryOutcomes::default())
             }
             EntryPayload::Membership(membership) => {
-                self.replica.ledger.change(self.last, |_| ());
-                self.membership = StoredMembership::new(self.last, membership);
-                self.replica.members.send_replace(Members::of(&self.membership));
+                self.replica.ledger.update(self.last_applied, |_| ());
+                self.membership = StoredMembership::new(self.last_applied, membership);
+                self.replica
+                    .members
+                    .send_replace(Members::from_stored(&self.membership));
                 Ok(EntryOutcomes::default())
             }
             EntryPayload::Normal(proposal) => {
@@ -99,7 +101,7 @@ impl StateMachine {
                     invalid(format!(
                         "committed entry {} cannot be read: {error}; a newer version of the program may have written it, \
                          start that version",
-                        self.last.map_or(0, |id| id.index)
+                        self.last_applied.map_or(0, |id| id.index)
                     ))
                 })?;
                 #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
@@ -115,11 +117,11 @@ impl StateMachine {
                 );
                 let apply = |ledger: &mut Ledger| {
                     let (outcomes, leaves) = ledger.apply_all(commands);
-                    self.replica.decision_log.append(HashedLeaf::each(leaves));
+                    self.replica.decision_log.append(HashedLeaf::split_batch(leaves));
                     (outcomes, head_of(ledger))
                 };
-                let (outcomes, (size, root)) = self.replica.ledger.change(self.last, apply);
-                self.replica.remember(size, root);
+                let (outcomes, (size, root)) = self.replica.ledger.update(self.last_applied, apply);
+                self.replica.record_root(size, root);
                 Ok(EntryOutcomes {
                     outcomes,
                     applied: None,
@@ -129,22 +131,25 @@ impl StateMachine {
     }
 
     /// Publishes the applied state before responding, so that callers can read their own writes.
-    fn finish(&self, begun: Instant, waiting: &mut Vec<(ApplyResponder<TypeConfig>, EntryOutcomes)>) {
-        self.replica.progressed(self.last);
-        let shown = Instant::now();
-        for (responder, mut answers) in waiting.drain(..) {
-            answers.applied = Some(Applied { begun, shown });
-            responder.send(answers);
+    fn publish_and_respond(&self, started_at: Instant, waiting: &mut Vec<(ApplyResponder<TypeConfig>, EntryOutcomes)>) {
+        self.replica.notify_applied(self.last_applied);
+        let published_at = Instant::now();
+        for (responder, mut outcomes) in waiting.drain(..) {
+            outcomes.applied = Some(ApplyTiming {
+                started_at,
+                published_at,
+            });
+            responder.send(outcomes);
         }
     }
 
     /// Rejects a gap in the log, because a skipped entry would silently corrupt all later state.
     fn check_next(&self, index: u64) -> io::Result<()> {
         #[cfg(test)]
-        if self.gaps {
+        if self.allow_gaps {
             return Ok(());
         }
-        let next = self.last.map_or(0, |id| id.index + 1);
+        let next = self.last_applied.map_or(0, |id| id.index + 1);
         if index == next {
             return Ok(());
         }
@@ -160,7 +165,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        Ok((self.last, self.membership.clone()))
+        Ok((self.last_applied, self.membership.clone()))
     }
 
     async fn apply<Strm>(&mut self, mut entries: Strm) -> io::Result<()>
@@ -174,21 +179,21 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
             self.check_next(entry.index())?;
-            self.last = Some(entry.log_id());
-            let answers = self.run(entry.payload)?;
-            count += answers.outcomes.len().max(1);
+            self.last_applied = Some(entry.log_id());
+            let response = self.apply_payload(entry.payload)?;
+            count += response.outcomes.len().max(1);
             if let Some(responder) = responder {
-                waiting.push((responder, answers));
+                waiting.push((responder, response));
             }
-            if count >= STEP {
+            if count >= COMMANDS_PER_YIELD {
                 count = 0;
-                self.finish(begun, &mut waiting);
+                self.publish_and_respond(begun, &mut waiting);
                 tokio::task::yield_now().await;
                 begun = Instant::now();
             }
         }
         if count > 0 {
-            self.finish(begun, &mut waiting);
+            self.publish_and_respond(begun, &mut waiting);
         }
         Ok(())
     }
@@ -201,19 +206,19 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         SnapshotBuilder {
             replica: Arc::clone(&self.replica),
             content: SnapshotContent {
-                last: self.last,
+                last: self.last_applied,
                 membership: self.membership.clone(),
                 ledger: self.replica.ledger.freeze(),
                 // Known once the last full bundle is durable.
                 roots: Vec::new(),
-                open_leaves: self.replica.decision_log.open_leaves(),
+                open_leaves: self.replica.decision_log.unbundled_leaves(),
             },
         }
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, file: SnapshotFile) -> io::Result<()> {
         let replica = Arc::clone(&self.replica);
-        let wanted = meta.clone();
+        let expected = meta.clone();
         // Renaming the snapshot is the commit point and must come first. A crash before it leaves the old state; a
         // crash after it leaves the new state, and older Raft entries are then ignored.
         let (content, file) = self
@@ -224,27 +229,29 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     Some(content) => Arc::unwrap_or_clone(content),
                     None => replica.snapshots.read(&file.path).map_err(io::Error::other)?,
                 };
-                if content.meta() != wanted {
+                if content.meta() != expected {
                     return Err(invalid(format!(
-                        "the snapshot holds {}, but {wanted} was announced",
+                        "the snapshot holds {}, but {expected} was announced",
                         content.meta()
                     )));
                 }
-                let file = replica.snapshots.adopt(wanted.last_log_id, &file.path)?;
+                let file = replica.snapshots.adopt(expected.last_log_id, &file.path)?;
                 Ok((content, file))
             })
             .await?;
         self.replica.decision_log.install(content.roots, content.open_leaves)?;
-        self.last = content.last;
+        self.last_applied = content.last;
         self.membership = content.membership;
-        self.replica.members.send_replace(Members::of(&self.membership));
+        self.replica
+            .members
+            .send_replace(Members::from_stored(&self.membership));
         self.replica.set_current_snapshot(meta.clone(), file);
-        let before = self.replica.install(content.ledger, content.last);
-        let let_go = move || {
-            drop(before);
+        let old_ledger = self.replica.install(content.ledger, content.last);
+        let drop_old_ledger = move || {
+            drop(old_ledger);
             Ok(())
         };
-        self.replica.blocking.run(let_go).await
+        self.replica.blocking.run(drop_old_ledger).await
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<RaftSnapshot>> {
@@ -270,10 +277,13 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
         // Taking a snapshot lets the Raft log be purged, so the leaves that it omits must first be durable in bundles.
         let (size, _) = head_of(&self.content.ledger);
-        self.replica.decision_log.durable(size / LEAVES).await?;
+        self.replica
+            .decision_log
+            .wait_until_durable(size / BUNDLE_LEAVES)
+            .await?;
 
         let mut content = self.content.clone();
-        content.roots = self.replica.decision_log.bundles.roots(size / LEAVES);
+        content.roots = self.replica.decision_log.bundles.roots(size / BUNDLE_LEAVES);
         let replica = Arc::clone(&self.replica);
         let meta = content.meta();
         let snapshot = self
@@ -283,7 +293,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
             .await?;
         self.replica.set_current_snapshot(meta.clone(), snapshot.clone());
         self.replica
-            .taken
+            .last_built_snapshot
             .send_replace(self.content.last.map_or(0, |id| id.index));
         Ok(Snapshot { meta, snapshot })
     }
@@ -303,9 +313,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_snapshot_that_is_not_the_announced_one_changes_nothing() {
+    async fn snapshot_with_mismatched_metadata_is_not_installed() {
         let folder = tempfile::tempdir().unwrap();
-        let mut machine = StateMachine::in_empty(folder.path());
+        let mut machine = StateMachine::for_test(folder.path());
         apply(&mut machine, 0, EntryPayload::Blank).await.unwrap();
         let received = folder.path().join("incoming-0.tmp");
         let written = machine.replica.snapshots.write(&SnapshotContent::empty()).unwrap();
@@ -317,14 +327,14 @@ mod tests {
         let file = SnapshotFile::at(received.clone());
         let error = machine.install_snapshot(&announced, file).await.unwrap_err();
         assert!(error.to_string().contains("was announced"), "{error}");
-        assert_eq!(machine.last, Some(log_id(1, 1, 0)));
+        assert_eq!(machine.last_applied, Some(log_id(1, 1, 0)));
         assert!(received.exists() && machine.replica.snapshots.newest().unwrap().snapshot.is_none());
     }
 
     #[tokio::test]
-    async fn an_entry_that_does_not_follow_the_last_is_refused() {
+    async fn non_consecutive_entry_is_rejected() {
         let folder = tempfile::tempdir().unwrap();
-        let mut machine = StateMachine::in_empty(folder.path());
+        let mut machine = StateMachine::for_test(folder.path());
         apply(&mut machine, 0, EntryPayload::Blank).await.unwrap();
         let error = apply(&mut machine, 2, EntryPayload::Blank).await.unwrap_err();
         assert!(error.to_string().contains("the next is 1"), "{error}");
@@ -333,7 +343,7 @@ mod tests {
     #[tokio::test]
     async fn a_committed_entry_that_cannot_be_read_stops_the_node() {
         let folder = tempfile::tempdir().unwrap();
-        let mut machine = StateMachine::in_empty(folder.path());
+        let mut machine = StateMachine::for_test(folder.path());
         let newer = EntryPayload::Normal(Proposal(bytes::Bytes::from_static(&[0, 1, 0, 0, 0, 3, 255, 1, 2])));
         let error = apply(&mut machine, 0, newer).await.unwrap_err();
         assert!(error.to_string().contains("a newer version of the program"), "{error}");

@@ -15,19 +15,24 @@ pub enum Blocking {
 
 thread_local! {
     /// Simulated latency accumulated by the running inline closure; `None` outside of one.
-    static TOOK: Cell<Option<Duration>> = const { Cell::new(None) };
+    static SIMULATED_LATENCY: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
 impl Blocking {
     /// Records the latency of a simulated disk call. Inline work cannot sleep, so the calling task sleeps for the total
     /// after the work returns.
+    pub fn add_latency(time: Duration) {
+        SIMULATED_LATENCY.set(SIMULATED_LATENCY.get().map(|total| total + time));
+    }
+
+    #[doc(hidden)]
     pub fn took(time: Duration) {
-        TOOK.set(TOOK.get().map(|took| took + time));
+        Self::add_latency(time)
     }
 
     /// Returns the latency accumulated by the running inline closure, which is how far it is ahead of the clock.
-    pub(crate) fn taken() -> Duration {
-        TOOK.get().unwrap_or_default()
+    pub(crate) fn accumulated_latency() -> Duration {
+        SIMULATED_LATENCY.get().unwrap_or_default()
     }
 
     /// Runs a blocking closure. On the thread pool, a panic is returned as an error.
@@ -37,19 +42,19 @@ impl Blocking {
         F: FnOnce() -> std::io::Result<T> + Send + 'static,
     {
         match self {
-            Blocking::Inline => in_place(work).await,
+            Blocking::Inline => run_inline(work).await,
             Blocking::Threads => tokio::task::spawn_blocking(work).await.map_err(std::io::Error::other)?,
         }
     }
 }
 
 /// Runs `work` inline, then sleeps for its simulated disk latency.
-pub(crate) async fn in_place<T>(work: impl FnOnce() -> T) -> T {
-    TOOK.set(Some(Duration::ZERO));
+pub(crate) async fn run_inline<T>(work: impl FnOnce() -> T) -> T {
+    SIMULATED_LATENCY.set(Some(Duration::ZERO));
     let result = work();
-    let took = TOOK.take().unwrap_or_default();
-    if !took.is_zero() {
-        tokio::time::sleep(took).await;
+    let latency = SIMULATED_LATENCY.take().unwrap_or_default();
+    if !latency.is_zero() {
+        tokio::time::sleep(latency).await;
     }
     result
 }
@@ -61,17 +66,17 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn work_in_place_takes_as_long_as_the_disk_says_and_later_work_does_not_pay_for_it() {
-        let since = Instant::now();
+    async fn inline_work_sleeps_only_for_its_own_latency() {
+        let started = Instant::now();
         let slow = || {
-            Blocking::took(Duration::from_millis(30));
-            Blocking::took(Duration::from_millis(12));
+            Blocking::add_latency(Duration::from_millis(30));
+            Blocking::add_latency(Duration::from_millis(12));
             Ok(7)
         };
         assert_eq!(Blocking::Inline.run(slow).await.unwrap(), 7);
-        assert_eq!(since.elapsed(), Duration::from_millis(42));
-        Blocking::took(Duration::from_secs(1));
+        assert_eq!(started.elapsed(), Duration::from_millis(42));
+        Blocking::add_latency(Duration::from_secs(1));
         Blocking::Inline.run(|| Ok(())).await.unwrap();
-        assert_eq!(since.elapsed(), Duration::from_millis(42));
+        assert_eq!(started.elapsed(), Duration::from_millis(42));
     }
 }

@@ -22,14 +22,14 @@ use std::sync::Arc;
 
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId};
 
-use crate::storage::disk::{Disk, Lock, TEMPORARY};
+use crate::storage::disk::{Disk, Lock, TEMP_SUFFIX};
 use crate::storage::incarnation;
 use crate::storage::remedy::remedy;
 
 /// Format version of the data directory and its files.
 pub const FORMAT: u32 = 3;
 /// Marker file in `meta` that records that the Raft log was created.
-const LOG_BEGUN: &str = "raft";
+const LOG_CREATED_MARKER: &str = "raft";
 
 /// An error opening a data directory.
 #[derive(Debug, thiserror::Error)]
@@ -130,7 +130,7 @@ pub(crate) struct DataFolder {
     folder: PathBuf,
     incarnation: Incarnation,
     /// Whether this directory has ever had a Raft log.
-    log_begun: bool,
+    log_created: bool,
     _lock: Lock,
 }
 
@@ -166,7 +166,7 @@ impl DataFolder {
         let file = meta.join("node");
         if disk.exists(&file) {
             let bytes = disk.read(&file).map_err(io("read", &file))?;
-            check(folder, &file, &bytes, cluster, node)?;
+            check_node_meta(folder, &file, &bytes, cluster, node)?;
         } else {
             let raft = folder.join("raft");
             if disk.exists(&raft) && !disk.list(&raft).map_err(io("list", &raft))?.is_empty() {
@@ -175,19 +175,19 @@ impl DataFolder {
                 });
             }
             disk.create_dir_all(&meta).map_err(io("create", &meta))?;
-            disk.publish(&file, claim(cluster, node).as_bytes())
+            disk.publish(&file, format_node_meta(cluster, node).as_bytes())
                 .map_err(io("write", &file))?;
         }
         let incarnation = incarnation::path(&meta);
-        let incarnation = incarnation::read_or_make(disk, &meta).map_err(io("read", &incarnation))?;
+        let incarnation = incarnation::read_or_create(disk, &meta).map_err(io("read", &incarnation))?;
         for name in ["meta", "raft", "snap", "tlog", "blobs"] {
             let path = folder.join(name);
             disk.create_dir_all(&path).map_err(io("create", &path))?;
-            clean(disk, &path)?;
+            remove_temp_files(disk, &path)?;
         }
         disk.sync_dir(folder).map_err(io("sync", folder))?;
         Ok(DataFolder {
-            log_begun: disk.exists(&meta.join(LOG_BEGUN)),
+            log_created: disk.exists(&meta.join(LOG_CREATED_MARKER)),
             folder: folder.to_owned(),
             incarnation,
             _lock: lock,
@@ -195,9 +195,9 @@ impl DataFolder {
     }
 
     /// Reassigns the directory to another cluster or node. Only valid if no cluster has written to it.
-    pub(crate) fn give_to(&self, disk: &Arc<dyn Disk>, cluster: ClusterId, node: u64) -> Result<(), DataFolderError> {
+    pub(crate) fn set_owner(&self, disk: &Arc<dyn Disk>, cluster: ClusterId, node: u64) -> Result<(), DataFolderError> {
         let path = self.folder.join("meta").join("node");
-        disk.publish(&path, claim(cluster, node).as_bytes())
+        disk.publish(&path, format_node_meta(cluster, node).as_bytes())
             .map_err(|source| DataFolderError::Io {
                 doing: "write",
                 path,
@@ -206,19 +206,19 @@ impl DataFolder {
     }
 
     /// Returns whether a Raft log was ever created here, even if it has since been lost.
-    pub(crate) fn log_begun(&self) -> bool {
-        self.log_begun
+    pub(crate) fn log_created(&self) -> bool {
+        self.log_created
     }
 
     /// Durably records that the Raft log exists. Afterwards, a missing log means that the node has lost its votes.
-    pub(crate) fn note_log_begun(&self, disk: &Arc<dyn Disk>) -> Result<(), DataFolderError> {
-        if self.log_begun {
+    pub(crate) fn mark_log_created(&self, disk: &Arc<dyn Disk>) -> Result<(), DataFolderError> {
+        if self.log_created {
             return Ok(());
         }
-        let note = self.folder.join("meta").join(LOG_BEGUN);
-        disk.publish(&note, b"begun\n").map_err(|source| DataFolderError::Io {
+        let marker = self.folder.join("meta").join(LOG_CREATED_MARKER);
+        disk.publish(&marker, b"begun\n").map_err(|source| DataFolderError::Io {
             doing: "write",
-            path: note,
+            path: marker,
             source,
         })
     }
@@ -244,7 +244,7 @@ impl DataFolder {
     }
 
     /// Returns the path of the file that records the progress of copying readings.
-    pub(crate) fn copies(&self) -> PathBuf {
+    pub(crate) fn copy_progress(&self) -> PathBuf {
         self.folder.join("meta").join("copies")
     }
 
@@ -254,7 +254,7 @@ impl DataFolder {
 }
 
 /// Formats the content of `meta/node`.
-fn claim(cluster: ClusterId, node: u64) -> String {
+fn format_node_meta(cluster: ClusterId, node: u64) -> String {
     format!("portcullis-node {FORMAT}\ncluster {cluster}\nnode {node}\n")
 }
 
@@ -267,13 +267,13 @@ pub fn owner_of(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, NodeId)> {
 }
 
 /// Removes temporary files left by a crash.
-fn clean(disk: &Arc<dyn Disk>, folder: &Path) -> Result<(), DataFolderError> {
+fn remove_temp_files(disk: &Arc<dyn Disk>, folder: &Path) -> Result<(), DataFolderError> {
     let failed = |doing, path: &Path| {
         let path = path.to_owned();
         move |source| DataFolderError::Io { doing, path, source }
     };
     for name in disk.list(folder).map_err(failed("list", folder))? {
-        if name.ends_with(TEMPORARY) {
+        if name.ends_with(TEMP_SUFFIX) {
             let path = folder.join(name);
             disk.remove(&path).map_err(failed("remove", &path))?;
         }
@@ -295,10 +295,16 @@ fn lock(disk: &Arc<dyn Disk>, folder: &Path) -> Result<Lock, DataFolderError> {
     })
 }
 
-fn check(folder: &Path, file: &Path, bytes: &[u8], cluster: ClusterId, node: u64) -> Result<(), DataFolderError> {
-    let damaged = |why: &str| DataFolderError::Damaged {
+fn check_node_meta(
+    folder: &Path,
+    file: &Path,
+    bytes: &[u8],
+    cluster: ClusterId,
+    node: u64,
+) -> Result<(), DataFolderError> {
+    let damaged = |reason: &str| DataFolderError::Damaged {
         file: file.to_owned(),
-        why: why.to_owned(),
+        why: reason.to_owned(),
     };
     let text = std::str::from_utf8(bytes).map_err(|_| damaged("it is not text"))?;
     let mut lines = text.lines();
@@ -353,7 +359,7 @@ mod tests {
     use crate::storage::disk::StdDisk;
     use crate::storage::faulty_disk::{FaultyDisk, Operation};
 
-    const OURS: ClusterId = ClusterId([7; 16]);
+    const CLUSTER: ClusterId = ClusterId([7; 16]);
 
     fn open(folder: &Path, cluster: ClusterId, node: u64) -> Result<DataFolder, DataFolderError> {
         let disk: Arc<dyn Disk> = Arc::new(StdDisk);
@@ -361,16 +367,16 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_opens_again_for_the_same_node_only() {
+    fn reopens_only_for_the_same_cluster_and_node() {
         let folder = tempfile::tempdir().unwrap();
-        drop(open(folder.path(), OURS, 1).unwrap());
-        drop(open(folder.path(), OURS, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
 
         let error = open(folder.path(), ClusterId([8; 16]), 1).unwrap_err();
         assert!(matches!(error, DataFolderError::ForeignCluster { .. }));
-        assert!(error.to_string().contains(&OURS.to_string()), "{error}");
+        assert!(error.to_string().contains(&CLUSTER.to_string()), "{error}");
 
-        let error = open(folder.path(), OURS, 2).unwrap_err();
+        let error = open(folder.path(), CLUSTER, 2).unwrap_err();
         assert!(matches!(
             error,
             DataFolderError::ForeignNode {
@@ -382,12 +388,12 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_cannot_be_made_or_written_says_why_and_what_to_do() {
-        let place = tempfile::tempdir().unwrap();
-        let file = place.path().join("file");
+    fn io_errors_include_the_path_and_advice() {
+        let temp_dir = tempfile::tempdir().unwrap();
+        let file = temp_dir.path().join("file");
         std::fs::write(&file, b"x").unwrap();
         for folder in [file.clone(), file.join("below")] {
-            let error = open(&folder, OURS, 1).unwrap_err().to_string();
+            let error = open(&folder, CLUSTER, 1).unwrap_err().to_string();
             assert!(
                 error.contains(folder.to_str().unwrap()) && error.contains("choose another data folder"),
                 "{error}"
@@ -402,8 +408,8 @@ mod tests {
             (Operation::List, PermissionDenied, "owner and permissions"),
         ] {
             let disk: Arc<dyn Disk> = Arc::new(FaultyDisk(operation, kind));
-            let folder = place.path().join(format!("{operation:?}-{kind}"));
-            let error = DataFolder::open(&disk, &folder, OURS, 1).unwrap_err().to_string();
+            let folder = temp_dir.path().join(format!("{operation:?}-{kind}"));
+            let error = DataFolder::open(&disk, &folder, CLUSTER, 1).unwrap_err().to_string();
             assert!(
                 error.contains(folder.to_str().unwrap()) && error.contains(advice),
                 "{operation:?}: {error}"
@@ -412,64 +418,64 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_of_a_folder_is_known_while_it_is_in_use() {
+    fn owner_is_readable_while_the_directory_is_locked() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(owner_of(&StdDisk, folder.path()), None);
-        let _open = open(folder.path(), OURS, 1).unwrap();
-        assert_eq!(owner_of(&StdDisk, folder.path()), Some((OURS, NodeId(1))));
+        let _open = open(folder.path(), CLUSTER, 1).unwrap();
+        assert_eq!(owner_of(&StdDisk, folder.path()), Some((CLUSTER, NodeId(1))));
     }
 
     #[test]
-    fn what_a_crash_left_half_written_is_removed_also_among_the_blobs() {
+    fn open_removes_leftover_temp_files() {
         let folder = tempfile::tempdir().unwrap();
-        drop(open(folder.path(), OURS, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
         let files = ["tlog/1.bundle.3.tmp", "snap/incoming-0.tmp", "blobs/1.table.9.tmp"];
         let files = files.map(|file| folder.path().join(file));
         for file in &files {
             std::fs::write(file, b"half").unwrap();
         }
-        drop(open(folder.path(), OURS, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
         assert!(files.iter().all(|file| !file.exists()));
     }
 
     #[test]
-    fn a_second_user_of_the_folder_is_refused_and_told_why() {
+    fn second_open_fails_while_the_directory_is_locked() {
         let folder = tempfile::tempdir().unwrap();
-        let first = open(folder.path(), OURS, 1).unwrap();
-        let error = open(folder.path(), OURS, 1).unwrap_err();
+        let first = open(folder.path(), CLUSTER, 1).unwrap();
+        let error = open(folder.path(), CLUSTER, 1).unwrap_err();
         assert!(matches!(error, DataFolderError::Locked { .. }));
         assert!(error.to_string().contains("in use by another process"));
         drop(first);
-        open(folder.path(), OURS, 1).unwrap();
+        open(folder.path(), CLUSTER, 1).unwrap();
     }
 
     #[test]
     fn another_format_and_a_damaged_meta_file_are_refused() {
         let folder = tempfile::tempdir().unwrap();
-        drop(open(folder.path(), OURS, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
         let file = folder.path().join("meta/node");
         let text = std::fs::read_to_string(&file).unwrap();
 
-        let claimed = format!("portcullis-node {FORMAT}");
-        std::fs::write(&file, text.replace(&claimed, "portcullis-node 99")).unwrap();
-        let error = open(folder.path(), OURS, 1).unwrap_err();
+        let format_line = format!("portcullis-node {FORMAT}");
+        std::fs::write(&file, text.replace(&format_line, "portcullis-node 99")).unwrap();
+        let error = open(folder.path(), CLUSTER, 1).unwrap_err();
         assert!(matches!(error, DataFolderError::NewerFormat { found: 99, .. }));
-        std::fs::write(&file, text.replace(&claimed, "portcullis-node 1")).unwrap();
-        let error = open(folder.path(), OURS, 1).unwrap_err();
+        std::fs::write(&file, text.replace(&format_line, "portcullis-node 1")).unwrap();
+        let error = open(folder.path(), CLUSTER, 1).unwrap_err();
         assert!(matches!(error, DataFolderError::OlderFormat { found: 1, .. }));
 
         std::fs::write(&file, &text[..20]).unwrap();
-        let error = open(folder.path(), OURS, 1).unwrap_err();
+        let error = open(folder.path(), CLUSTER, 1).unwrap_err();
         assert!(matches!(error, DataFolderError::Damaged { .. }), "{error}");
     }
 
     #[test]
     fn a_log_without_its_meta_file_is_refused() {
         let folder = tempfile::tempdir().unwrap();
-        drop(open(folder.path(), OURS, 1).unwrap());
+        drop(open(folder.path(), CLUSTER, 1).unwrap());
         std::fs::remove_file(folder.path().join("meta/node")).unwrap();
         std::fs::write(folder.path().join("raft/something"), b"x").unwrap();
-        let error = open(folder.path(), OURS, 1).unwrap_err();
+        let error = open(folder.path(), CLUSTER, 1).unwrap_err();
         assert!(matches!(error, DataFolderError::NoMeta { .. }));
     }
 }

@@ -40,7 +40,7 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
     /// allocation.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
-        fill(&*file, length, &vec![0; ZEROS.min(length as usize)], || ())?;
+        write_zeros(&*file, length, &vec![0; ZERO_CHUNK_BYTES.min(length as usize)], || ())?;
         Ok(file)
     }
     /// Renames a file, replacing any existing destination.
@@ -83,18 +83,18 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
 }
 
 /// Size of each write during preallocation.
-const ZEROS: usize = 512 << 10;
+const ZERO_CHUNK_BYTES: usize = 512 << 10;
 /// Required alignment of buffers and file offsets for direct I/O.
-const BLOCK: usize = 4096;
+const BLOCK_BYTES: usize = 4096;
 /// Caps the pause between preallocation writes, because a write that hit a disk stall does not reflect their real cost.
-const REST_MAX: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(10);
 
-fn fill(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut written: impl FnMut()) -> io::Result<()> {
+fn write_zeros(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut after_write: impl FnMut()) -> io::Result<()> {
     let mut offset = 0;
     while offset < length {
         let n = (length - offset).min(zeros.len() as u64);
         file.write_at(offset, &zeros[..n as usize])?;
-        written();
+        after_write();
         offset += n;
     }
     Ok(())
@@ -102,7 +102,7 @@ fn fill(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut written: impl Fn
 
 /// Opens a file for direct I/O, which bypasses the page cache.
 #[cfg(target_os = "linux")]
-fn direct(path: &Path) -> io::Result<File> {
+fn open_direct(path: &Path) -> io::Result<File> {
     use std::os::unix::fs::OpenOptionsExt;
 
     let flags = rustix::fs::OFlags::DIRECT.bits() as i32;
@@ -151,14 +151,14 @@ pub trait RandomAccess: Send + Sync {
 }
 
 /// Suffix of incomplete files, which are removed at startup.
-pub(crate) const TEMPORARY: &str = ".tmp";
+pub(crate) const TEMP_SUFFIX: &str = ".tmp";
 
 /// Returns a temporary path that is unique within this process, because two writers may publish the same file
 /// concurrently.
 pub(crate) fn temporary_name(path: &Path) -> std::path::PathBuf {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let mut name = path.as_os_str().to_owned();
-    name.push(format!(".{}{TEMPORARY}", NEXT.fetch_add(1, Ordering::Relaxed)));
+    name.push(format!(".{}{TEMP_SUFFIX}", NEXT.fetch_add(1, Ordering::Relaxed)));
     name.into()
 }
 
@@ -233,20 +233,20 @@ impl Disk for StdDisk {
     /// after each chunk, so that a log sync does not queue behind the whole preallocation.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
-        let zeros = vec![0; ZEROS.min(length as usize) + BLOCK];
-        let aligned = zeros.as_ptr().align_offset(BLOCK).min(BLOCK);
-        let zeros = &zeros[aligned..aligned + ZEROS.min(length as usize)];
-        let mut begun = Instant::now();
-        let rest = || {
-            std::thread::sleep((begun.elapsed() * 2).min(REST_MAX));
-            begun = Instant::now();
+        let zeros = vec![0; ZERO_CHUNK_BYTES.min(length as usize) + BLOCK_BYTES];
+        let aligned = zeros.as_ptr().align_offset(BLOCK_BYTES).min(BLOCK_BYTES);
+        let zeros = &zeros[aligned..aligned + ZERO_CHUNK_BYTES.min(length as usize)];
+        let mut chunk_started = Instant::now();
+        let pause = || {
+            std::thread::sleep((chunk_started.elapsed() * 2).min(MAX_PAUSE));
+            chunk_started = Instant::now();
         };
         // Fall back to buffered I/O. Some file systems reject direct I/O on open, others on write.
-        if direct(path)
-            .and_then(|direct| fill(&direct, length, zeros, rest))
+        if open_direct(path)
+            .and_then(|direct| write_zeros(&direct, length, zeros, pause))
             .is_err()
         {
-            fill(&*file, length, zeros, || ())?;
+            write_zeros(&*file, length, zeros, || ())?;
         }
         Ok(file)
     }
@@ -312,10 +312,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_of_zeros_has_its_length_and_takes_writes_in_place() {
+    fn preallocated_file_is_zeroed_and_writable() {
         let folder = tempfile::tempdir().unwrap();
         // One block, several chunks, and an unaligned length that direct I/O rejects.
-        for length in [BLOCK, 2 * ZEROS + BLOCK, 1000] {
+        for length in [BLOCK_BYTES, 2 * ZERO_CHUNK_BYTES + BLOCK_BYTES, 1000] {
             let path = folder.path().join(length.to_string());
             let file = StdDisk.zeros(&path, length as u64).unwrap();
             file.write_at(3, b"log").unwrap();

@@ -22,7 +22,7 @@ pub(crate) enum Operation {
 pub(crate) struct FaultyDisk(pub(crate) Operation, pub(crate) io::ErrorKind);
 
 impl FaultyDisk {
-    fn allow(self, operation: Operation) -> io::Result<()> {
+    fn inject_fault(self, operation: Operation) -> io::Result<()> {
         match operation == self.0 {
             true => Err(self.1.into()),
             false => Ok(()),
@@ -34,30 +34,30 @@ struct FaultyFile(FaultyDisk, Box<dyn DiskFile>);
 
 impl DiskFile for FaultyFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.0.allow(Operation::Write)?;
+        self.0.inject_fault(Operation::Write)?;
         self.1.write(bytes)
     }
     fn sync(&mut self) -> io::Result<()> {
-        self.0.allow(Operation::Sync)?;
+        self.0.inject_fault(Operation::Sync)?;
         self.1.sync()
     }
 }
 
 impl Disk for FaultyDisk {
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.allow(Operation::MakeFolder)?;
+        self.inject_fault(Operation::MakeFolder)?;
         StdDisk.create_dir_all(path)
     }
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
-        self.allow(Operation::List)?;
+        self.inject_fault(Operation::List)?;
         StdDisk.list(path)
     }
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.allow(Operation::Read)?;
+        self.inject_fault(Operation::Read)?;
         StdDisk.read(path)
     }
     fn read_at(&self, path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-        self.allow(Operation::Read)?;
+        self.inject_fault(Operation::Read)?;
         StdDisk.read_at(path, offset, length)
     }
     fn len(&self, path: &Path) -> io::Result<u64> {
@@ -73,7 +73,7 @@ impl Disk for FaultyDisk {
         StdDisk.open(path)
     }
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.allow(Operation::Rename)?;
+        self.inject_fault(Operation::Rename)?;
         StdDisk.rename(from, to)
     }
     fn remove(&self, path: &Path) -> io::Result<()> {

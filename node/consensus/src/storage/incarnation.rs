@@ -21,23 +21,23 @@ const FILE: &str = "incarnation";
 /// Fails on an I/O error or if the file is malformed.
 pub fn incarnation_of(disk: &Arc<dyn Disk>, folder: &Path) -> io::Result<Incarnation> {
     let meta = folder.join("meta");
-    let made = disk.create_dir_all(&meta).and_then(|()| read_or_make(disk, &meta));
-    made.map_err(|error| match error.kind() {
+    let result = disk.create_dir_all(&meta).and_then(|()| read_or_create(disk, &meta));
+    result.map_err(|error| match error.kind() {
         io::ErrorKind::InvalidData => error,
         kind => io::Error::new(kind, format!("{error}; {}", remedy(&error))),
     })
 }
 
 /// Reads or creates the incarnation in an existing `meta` directory.
-pub(crate) fn read_or_make(disk: &Arc<dyn Disk>, meta: &Path) -> io::Result<Incarnation> {
+pub(crate) fn read_or_create(disk: &Arc<dyn Disk>, meta: &Path) -> io::Result<Incarnation> {
     let file = path(meta);
     if disk.exists(&file) {
         let bytes = disk.read(&file)?;
         let text = std::str::from_utf8(&bytes).unwrap_or_default();
         return text.trim().parse().map_err(|_| {
-            let why = "it does not hold 32 hex digits; put it back from a copy, or remove this node and join as \
+            let reason = "it does not hold 32 hex digits; put it back from a copy, or remove this node and join as \
                        a new one";
-            io::Error::new(io::ErrorKind::InvalidData, why)
+            io::Error::new(io::ErrorKind::InvalidData, reason)
         });
     }
     let incarnation = Incarnation(rand::random());
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_keeps_its_incarnation_and_a_wiped_one_gets_another() {
+    fn incarnation_is_stable_until_the_directory_is_wiped() {
         let folder = tempfile::tempdir().unwrap();
         let first = incarnation_of(folder.path()).unwrap();
         assert_eq!(incarnation_of(folder.path()).unwrap(), first);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_holds_something_else_is_refused() {
+    fn malformed_file_is_rejected() {
         let folder = tempfile::tempdir().unwrap();
         incarnation_of(folder.path()).unwrap();
         std::fs::write(path(&folder.path().join("meta")), b"short").unwrap();

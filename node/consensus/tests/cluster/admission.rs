@@ -8,11 +8,11 @@ use portcullis_domain::version::Version;
 use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_that_a_member_cannot_read_is_refused_before_the_log_and_others_beside_it_are_not() {
-    let cluster = Cluster::of(1).await;
+async fn unsupported_command_is_refused_without_affecting_its_batch() {
+    let cluster = Cluster::bootstrap(1).await;
     let node = cluster.at(0);
     // Register a node that supports only cluster version 1.
-    propose(node, up(1)).await.unwrap();
+    propose(node, node_up(1)).await.unwrap();
     let before = node.view().ledger.number();
     let finish = ExternalCommand {
         source: SourceId::new("cli").unwrap(),
@@ -22,12 +22,14 @@ async fn a_command_that_a_member_cannot_read_is_refused_before_the_log_and_other
     };
     let finish = Command {
         body: CommandBody::External(finish),
-        ..command(up(2))
+        ..command(node_up(2))
     };
-    let answers = node.propose(vec![command(up(2)), finish, command(up(3))]).await;
-    let refusals: Vec<_> = answers
+    let results = node
+        .propose(vec![command(node_up(2)), finish, command(node_up(3))])
+        .await;
+    let refusals: Vec<_> = results
         .iter()
-        .map(|answer| answer.as_ref().unwrap().refusal().map(|refusal| refusal.reason))
+        .map(|result| result.as_ref().unwrap().refusal().map(|refusal| refusal.reason))
         .collect();
     assert_eq!(refusals, [None, Some(RefusalReason::VersionNotActive), None]);
     assert_eq!(

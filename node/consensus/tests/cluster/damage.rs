@@ -7,9 +7,9 @@ use super::*;
 
 /// Returns a stopped single-node cluster that has taken three snapshots.
 async fn stopped_node() -> Cluster {
-    let mut cluster = Cluster::of(1).await;
+    let mut cluster = Cluster::bootstrap(1).await;
     for number in 0..130 {
-        propose_ups(cluster.at(0), number * 3..(number + 1) * 3).await;
+        propose_node_ups(cluster.at(0), number * 3..(number + 1) * 3).await;
         if [45, 85, 120].contains(&number) {
             take_snapshot(cluster.at(0)).await;
         }
@@ -26,29 +26,29 @@ async fn stopped_node() -> Cluster {
     cluster
 }
 
-fn flip_a_bit(file: &Path, at: usize) {
+fn flip_a_bit(file: &Path, offset: usize) {
     let mut bytes = std::fs::read(file).unwrap();
-    bytes[at] ^= 4;
+    bytes[offset] ^= 4;
     std::fs::write(file, bytes).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_snapshot_is_set_aside_when_the_one_before_it_and_the_log_are_enough() {
+async fn corrupt_snapshot_is_quarantined_if_a_fallback_exists() {
     let mut cluster = stopped_node().await;
     let folder = cluster.folder(0).join("snap");
-    let file = newest(&folder);
+    let file = newest_file(&folder);
     flip_a_bit(&file, 500);
     cluster.start(0).await;
     assert_eq!(cluster.at(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
     assert!(!file.exists());
-    let aside = file.with_extension("snap.damaged");
-    assert!(aside.exists());
+    let quarantined = file.with_extension("snap.damaged");
+    assert!(quarantined.exists());
     cluster.at(0).shutdown().await;
     cluster.kill(0).await;
 
     // Without an intact snapshot the node cannot start, because the beginning of the log was purged.
-    std::fs::remove_file(aside).unwrap();
-    let file = newest(&folder);
+    std::fs::remove_file(quarantined).unwrap();
+    let file = newest_file(&folder);
     let files = || std::fs::read_dir(&folder).unwrap().map(|file| file.unwrap().path());
     for file in files() {
         flip_a_bit(&file, 500);
@@ -69,7 +69,7 @@ async fn a_damaged_snapshot_is_set_aside_when_the_one_before_it_and_the_log_are_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_or_lost_index_store_is_made_again() {
+async fn corrupt_or_missing_index_store_is_rebuilt() {
     let mut cluster = stopped_node().await;
     let sled = cluster.folder(0).join("sled");
     for damage in ["overwritten", "cut", "gone"] {
@@ -82,10 +82,7 @@ async fn a_damaged_or_lost_index_store_is_made_again() {
         }
         cluster.start(0).await;
         let node = cluster.at(0);
-        eventually("the index is rebuilt", || {
-            (node.status().indexed == 391).then_some(())
-        })
-        .await;
+        eventually("the index is rebuilt", || (node.status().indexed == 391).then_some(())).await;
         assert_eq!(node.status().fatal, None);
         node.shutdown().await;
         cluster.kill(0).await;
@@ -93,12 +90,12 @@ async fn a_damaged_or_lost_index_store_is_made_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_index_is_made_again_also_while_nothing_is_applied() {
-    let mut cluster = Cluster::of(3).await;
+async fn index_is_rebuilt_without_new_commits() {
+    let mut cluster = Cluster::bootstrap(3).await;
     for number in 0..60 {
-        propose_ups(cluster.at(0), number..number + 1).await;
+        propose_node_ups(cluster.at(0), number..number + 1).await;
     }
-    cluster.same_everywhere(0).await;
+    cluster.assert_converged(0).await;
     let node = cluster.at(2);
     eventually("a snapshot is taken", || node.status().snapshot).await;
     for at in 0..3 {
@@ -111,29 +108,32 @@ async fn the_index_is_made_again_also_while_nothing_is_applied() {
     let node = cluster.at(2);
     let size = node.view().log_size;
     assert!(size > 0);
-    eventually("the index is complete", || (node.status().indexed == size).then_some(())).await;
+    eventually("the index is complete", || {
+        (node.status().indexed == size).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_unfinished_record_at_the_end_of_the_log_is_cut_and_other_damage_refuses_to_start() {
+async fn torn_log_tail_is_truncated_but_other_corruption_prevents_startup() {
     let mut cluster = stopped_node().await;
-    let file = newest(&cluster.folder(0).join("raft"));
+    let file = newest_file(&cluster.folder(0).join("raft"));
     // Segments are preallocated, so zeros follow the last record.
-    let used = |bytes: &[u8]| bytes.iter().rposition(|byte| *byte != 0).unwrap();
+    let last_nonzero = |bytes: &[u8]| bytes.iter().rposition(|byte| *byte != 0).unwrap();
     let mut torn = std::fs::read(&file).unwrap();
     // Simulate a torn write: only the start of a record reached the disk.
-    let behind = used(&torn) + 64;
-    torn.copy_within(300..307, behind);
+    let torn_offset = last_nonzero(&torn) + 64;
+    torn.copy_within(300..307, torn_offset);
     std::fs::write(&file, &torn).unwrap();
     cluster.start(0).await;
     assert_eq!(cluster.at(0).read(Consistency::Quorum).await.unwrap().log_size, 391);
     cluster.at(0).shutdown().await;
     cluster.kill(0).await;
 
-    let file = newest(&cluster.folder(0).join("raft"));
+    let file = newest_file(&cluster.folder(0).join("raft"));
     let bytes = std::fs::read(&file).unwrap();
     // Corrupt a byte in the middle, avoiding the zero padding of records, which is ignored.
-    flip_a_bit(&file, used(&bytes[..used(&bytes) / 2]));
+    flip_a_bit(&file, last_nonzero(&bytes[..last_nonzero(&bytes) / 2]));
     let error = cluster.try_start(0).await.unwrap_err();
     assert!(matches!(error, OpenError::Log { .. }), "{error}");
     assert!(error.to_string().contains(file.to_str().unwrap()), "{error}");
@@ -142,12 +142,12 @@ async fn an_unfinished_record_at_the_end_of_the_log_is_cut_and_other_damage_refu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_in_use_or_of_another_cluster_is_refused() {
-    let cluster = Cluster::of(1).await;
+    let cluster = Cluster::bootstrap(1).await;
     let folder = cluster.folder(0);
     let other: SocketAddr = "127.0.0.1:0".parse().unwrap();
-    let refused = |settings| tokio::task::spawn_blocking(move || start(settings, other));
+    let try_open = |settings| tokio::task::spawn_blocking(move || start(settings, other));
 
-    let Err(error) = refused(settings(&folder, 1)).await.unwrap() else {
+    let Err(error) = try_open(settings(&folder, 1)).await.unwrap() else {
         panic!("a second process opened the directory");
     };
     assert!(error.to_string().contains("in use by another process"), "{error}");
@@ -155,11 +155,11 @@ async fn a_folder_in_use_or_of_another_cluster_is_refused() {
     cluster.at(0).shutdown().await;
     let mut foreign = settings(&folder, 1);
     foreign.cluster = ClusterId([8; 16]);
-    let Err(error) = refused(foreign).await.unwrap() else {
+    let Err(error) = try_open(foreign).await.unwrap() else {
         panic!("a foreign cluster opened the directory");
     };
     assert!(error.to_string().contains("belongs to cluster 0909"), "{error}");
-    let Err(error) = refused(settings(&folder, 2)).await.unwrap() else {
+    let Err(error) = try_open(settings(&folder, 2)).await.unwrap() else {
         panic!("a foreign node opened the directory");
     };
     assert!(error.to_string().contains("belongs to node 1"), "{error}");
@@ -215,7 +215,7 @@ impl Disk for FailingDisk {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_disk_that_fails_stops_the_node_and_says_why() {
+async fn disk_failure_stops_the_node_with_the_cause() {
     let folder = tempfile::tempdir().unwrap();
     let disk = Arc::new(FailingDisk {
         disk: StdDisk,
@@ -237,12 +237,12 @@ async fn a_disk_that_fails_stops_the_node_and_says_why() {
     let fatal = node.consensus.fatal();
     for number in 0..60 {
         // The ledger refuses these commands because the cluster is not bootstrapped, but they still grow the Raft log.
-        let _ = propose(&node.consensus, up(number)).await;
+        let _ = propose(&node.consensus, node_up(number)).await;
     }
     let reason = tokio::time::timeout(DEADLINE, fatal).await.unwrap();
     assert!(reason.contains("input/output error"), "{reason}");
     assert!(matches!(
-        propose(&node.consensus, up(1)).await,
+        propose(&node.consensus, node_up(1)).await,
         Err(ProposeError::Stopped { .. })
     ));
     assert_eq!(

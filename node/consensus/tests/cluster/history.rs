@@ -7,7 +7,7 @@ use portcullis_proto::internal::v1::raft_client::RaftClient;
 
 use super::*;
 
-const BUNDLE: u64 = 4096;
+const BUNDLE_LEAVES: u64 = 4096;
 
 /// Returns a command that restarts one of fifty nodes. Repeated restarts give a long log and a small ledger.
 fn restart(number: u64) -> Command {
@@ -24,11 +24,11 @@ fn restart(number: u64) -> Command {
 fn history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut ledger = Ledger::new();
     let mut leaves = Vec::new();
-    let found = ClusterCommand::Found {
+    let bootstrap = ClusterCommand::Found {
         cluster: CLUSTER,
         policy: Policy::first().into(),
     };
-    let mut next = command(found);
+    let mut next = command(bootstrap);
     for number in 0..size {
         let applied = ledger.apply(next);
         leaves.push(applied.entry.unwrap().bytes.into());
@@ -53,12 +53,12 @@ fn timed_history(size: u64) -> (Ledger, Vec<Bytes>) {
     (ledger, leaves)
 }
 
-fn address() -> SocketAddr {
+fn free_address() -> SocketAddr {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap()
 }
 
-fn write(settings: &Settings, history: &(Ledger, Vec<Bytes>), members: BTreeMap<u64, Member>) {
+fn write_history(settings: &Settings, history: &(Ledger, Vec<Bytes>), members: BTreeMap<u64, Member>) {
     let mut writer = HistoryWriter::create(settings).unwrap();
     for leaf in &history.1 {
         writer.push(leaf.clone()).unwrap();
@@ -67,7 +67,7 @@ fn write(settings: &Settings, history: &(Ledger, Vec<Bytes>), members: BTreeMap<
     writer.finish(&history.0, members).unwrap();
 }
 
-async fn run(settings: Settings, address: SocketAddr) -> Node {
+async fn start_node(settings: Settings, address: SocketAddr) -> Node {
     let started = tokio::task::spawn_blocking(move || start(settings, address));
     started.await.unwrap().unwrap()
 }
@@ -85,12 +85,12 @@ async fn check_entries(node: &Consensus, leaves: &[Bytes]) {
 }
 
 #[test]
-fn a_history_is_read_back_leaf_by_leaf_and_any_damage_of_it_is_named() {
+fn history_round_trips_and_corruption_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let settings = settings(folder.path(), 1);
-    let size = 3 * BUNDLE + 77;
+    let size = 3 * BUNDLE_LEAVES + 77;
     let history = history(size);
-    write(&settings, &history, BTreeMap::from([(1, Member::new("127.0.0.1:1"))]));
+    write_history(&settings, &history, BTreeMap::from([(1, Member::new("127.0.0.1:1"))]));
     let again = HistoryWriter::create(&settings).unwrap_err();
     assert!(matches!(again, HistoryError::NotEmpty { .. }), "{again}");
 
@@ -99,7 +99,15 @@ fn a_history_is_read_back_leaf_by_leaf_and_any_damage_of_it_is_named() {
     assert_eq!(reader.head().0, size);
     assert_eq!(reader.ledger(), &history.0);
     reader.verify().unwrap();
-    for from in [0, 1, BUNDLE - 1, 2 * BUNDLE, 3 * BUNDLE + 1, size, size + BUNDLE] {
+    for from in [
+        0,
+        1,
+        BUNDLE_LEAVES - 1,
+        2 * BUNDLE_LEAVES,
+        3 * BUNDLE_LEAVES + 1,
+        size,
+        size + BUNDLE_LEAVES,
+    ] {
         let mut next = from;
         for leaf in reader.leaves(from) {
             let (number, leaf) = leaf.unwrap();
@@ -110,26 +118,29 @@ fn a_history_is_read_back_leaf_by_leaf_and_any_damage_of_it_is_named() {
     }
 
     let bundle = folder.path().join("tlog/00000000000000000001.bundle");
-    let whole = std::fs::read(&bundle).unwrap();
+    let intact = std::fs::read(&bundle).unwrap();
     let other = std::fs::read(folder.path().join("tlog/00000000000000000002.bundle")).unwrap();
-    let mut flipped = whole.clone();
-    flipped[whole.len() / 2] ^= 1;
-    for (bytes, why) in [
+    let mut flipped = intact.clone();
+    flipped[intact.len() / 2] ^= 1;
+    for (bytes, expected) in [
         (&flipped[..], "do not have the root"),
-        (&whole[..whole.len() - 1], "bytes, its head says"),
+        (&intact[..intact.len() - 1], "bytes, but its header specifies"),
         (&[][..], "cut off"),
         (&other[..], "it is bundle 2, not 1"),
     ] {
         std::fs::write(&bundle, bytes).unwrap();
         let error = reader.verify().unwrap_err().to_string();
-        assert!(error.contains("1.bundle is damaged") && error.contains(why), "{error}");
+        assert!(
+            error.contains("1.bundle is damaged") && error.contains(expected),
+            "{error}"
+        );
         let read: Vec<_> = reader.leaves(0).collect();
         assert_eq!(
             read.len() as u64,
-            BUNDLE + 1,
+            BUNDLE_LEAVES + 1,
             "the leaves of the preceding bundle, then the error"
         );
-        assert!(read[BUNDLE as usize].is_err());
+        assert!(read[BUNDLE_LEAVES as usize].is_err());
     }
     std::fs::remove_file(&bundle).unwrap();
     let error = open().unwrap().verify().unwrap_err().to_string();
@@ -141,7 +152,7 @@ fn a_history_is_read_back_leaf_by_leaf_and_any_damage_of_it_is_named() {
 }
 
 #[test]
-fn leaves_that_the_ledger_has_not_written_are_refused() {
+fn leaves_that_do_not_match_the_ledger_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let (ledger, leaves) = history(300);
     let mut writer = HistoryWriter::create(&settings(folder.path(), 1)).unwrap();
@@ -154,33 +165,33 @@ fn leaves_that_the_ledger_has_not_written_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_goes_on_from_a_history_and_a_new_node_gets_all_of_it_also_when_it_is_killed_on_the_way() {
+async fn new_node_fetches_the_full_history_despite_crashes() {
     let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let (at, joining) = (address(), address());
-    let history = history(40 * BUNDLE + 5);
-    write(
+    let (first_addr, second_addr) = (free_address(), free_address());
+    let history = history(40 * BUNDLE_LEAVES + 5);
+    write_history(
         &settings(first.path(), 1),
         &history,
-        BTreeMap::from([(1, Member::new(at.to_string()))]),
+        BTreeMap::from([(1, Member::new(first_addr.to_string()))]),
     );
-    let node = run(settings(first.path(), 1), at).await;
+    let node = start_node(settings(first.path(), 1), first_addr).await;
     // Initializing again is a no-op, because the node already belongs to a cluster.
-    let members = BTreeMap::from([(1, Member::new(at.to_string()))]);
+    let members = BTreeMap::from([(1, Member::new(first_addr.to_string()))]);
     node.consensus.initialize(members).await.unwrap();
     let written = node
         .consensus
-        .propose_within(vec![restart(50 * BUNDLE)], DEADLINE)
+        .propose_within(vec![restart(50 * BUNDLE_LEAVES)], DEADLINE)
         .await;
     assert!(written[0].is_ok(), "{written:?}");
     check_entries(&node.consensus, &history.1).await;
 
-    let mut joined = run(settings(second.path(), 2), joining).await;
-    let member = Member::new(joining.to_string());
+    let mut joined = start_node(settings(second.path(), 2), second_addr).await;
+    let member = Member::new(second_addr.to_string());
     node.consensus.add_learner(2, member, DEADLINE).await.unwrap();
-    let (begun, mut kills) = (Instant::now(), 0);
+    let (start_time, mut kills) = (Instant::now(), 0);
     loop {
-        let holding = joined.consensus.holding();
-        if holding.bundles == 40 && holding.is_whole() {
+        let holding = joined.consensus.log_coverage();
+        if holding.bundles == 40 && holding.is_complete() {
             break;
         }
         // Kill the node in mid-transfer, and leave a partial bundle on its disk.
@@ -188,33 +199,42 @@ async fn a_node_goes_on_from_a_history_and_a_new_node_gets_all_of_it_also_when_i
             kills += 1;
             joined.kill().await;
             std::fs::write(second.path().join("tlog/00000000000000000039.bundle.9.tmp"), b"half").unwrap();
-            joined = run(settings(second.path(), 2), joining).await;
+            joined = start_node(settings(second.path(), 2), second_addr).await;
         }
-        assert!(begun.elapsed() < 3 * DEADLINE, "{holding:?}");
+        assert!(start_time.elapsed() < 3 * DEADLINE, "{holding:?}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    assert!(node.consensus.holding_of(2, DEADLINE).await.unwrap().is_whole());
+    assert!(node.consensus.log_coverage_of(2, DEADLINE).await.unwrap().is_complete());
     check_entries(&joined.consensus, &history.1).await;
     let files = std::fs::read_dir(second.path().join("tlog")).unwrap();
     assert_eq!(files.count(), 40, "no temporary files remain");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_entry_since_a_time_is_found_wherever_it_is_in_the_log() {
+async fn first_entry_since_searches_across_bundles() {
     let folder = tempfile::tempdir().unwrap();
-    let at = address();
-    let size = 2 * BUNDLE + 500;
+    let at = free_address();
+    let size = 2 * BUNDLE_LEAVES + 500;
     let history = timed_history(size);
     let members = BTreeMap::from([(1, Member::new(at.to_string()))]);
-    write(&settings(folder.path(), 1), &history, members);
-    let node = run(settings(folder.path(), 1), at).await;
+    write_history(&settings(folder.path(), 1), &history, members);
+    let node = start_node(settings(folder.path(), 1), at).await;
     eventually("the index is complete", || {
         (node.consensus.status().indexed == size).then_some(())
     })
     .await;
     // A pair's timestamp finds its first entry, and a time between pairs finds the next pair, both within bundles and
     // at their boundaries.
-    for entry in [0, 2, 300, BUNDLE - 2, BUNDLE, BUNDLE + 2, 2 * BUNDLE, size - 2] {
+    for entry in [
+        0,
+        2,
+        300,
+        BUNDLE_LEAVES - 2,
+        BUNDLE_LEAVES,
+        BUNDLE_LEAVES + 2,
+        2 * BUNDLE_LEAVES,
+        size - 2,
+    ] {
         let at = 1000 * (1 + entry / 2);
         for at in [at, at - 999] {
             let found = node.consensus.first_entry_since(Timestamp(at)).await.unwrap();
@@ -230,86 +250,86 @@ async fn the_first_entry_since_a_time_is_found_wherever_it_is_in_the_log() {
 }
 
 /// Writes the same multi-bundle history for two nodes. Returns their directories, their addresses and the history.
-fn two_with_a_history() -> ([tempfile::TempDir; 2], [SocketAddr; 2], (Ledger, Vec<Bytes>)) {
+fn two_nodes_with_history() -> ([tempfile::TempDir; 2], [SocketAddr; 2], (Ledger, Vec<Bytes>)) {
     let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let addresses = [address(), address()];
-    let members: BTreeMap<u64, Member> = (1..).zip(addresses.map(|at| Member::new(at.to_string()))).collect();
-    let history = history(4 * BUNDLE + 5);
+    let addresses = [free_address(), free_address()];
+    let members: BTreeMap<u64, Member> = (1..).zip(addresses.map(|addr| Member::new(addr.to_string()))).collect();
+    let history = history(4 * BUNDLE_LEAVES + 5);
     for (id, folder) in (1..).zip(&folders) {
-        write(&settings(folder.path(), id), &history, members.clone());
+        write_history(&settings(folder.path(), id), &history, members.clone());
     }
     (folders, addresses, history)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_bundle_is_named_when_it_is_read_and_fetched_again_when_it_was_moved_away() {
-    let (folders, addresses, history) = two_with_a_history();
+async fn corrupt_bundle_is_reported_on_read_and_refetched_once_removed() {
+    let (folders, addresses, history) = two_nodes_with_history();
     let bundle = folders[0].path().join("tlog/00000000000000000000.bundle");
     let mut bytes = std::fs::read(&bundle).unwrap();
     bytes[1000] ^= 1;
     std::fs::write(&bundle, bytes).unwrap();
 
-    let damaged = run(settings(folders[0].path(), 1), addresses[0]).await;
+    let damaged = start_node(settings(folders[0].path(), 1), addresses[0]).await;
     let error = damaged.consensus.entries(0, 10).await.unwrap_err();
     assert!(
-        matches!(&error, ReadError::Storage(why) if why.contains("0.bundle is damaged") && why.contains("move the file away")),
+        matches!(&error, ReadError::Storage(reason) if reason.contains("0.bundle is damaged") && reason.contains("move the file away")),
         "{error}"
     );
     damaged.kill().await;
 
     std::fs::remove_file(&bundle).unwrap();
-    let mended = run(settings(folders[0].path(), 1), addresses[0]).await;
-    assert_eq!(mended.consensus.holding().missing, 1);
-    let _other = run(settings(folders[1].path(), 2), addresses[1]).await;
+    let restarted = start_node(settings(folders[0].path(), 1), addresses[0]).await;
+    assert_eq!(restarted.consensus.log_coverage().missing, 1);
+    let _other = start_node(settings(folders[1].path(), 2), addresses[1]).await;
     eventually("the bundle is refetched", || {
-        mended.consensus.holding().is_whole().then_some(())
+        restarted.consensus.log_coverage().is_complete().then_some(())
     })
     .await;
-    check_entries(&mended.consensus, &history.1).await;
+    check_entries(&restarted.consensus, &history.1).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_node_that_holds_the_log_cannot_be_let_go_before_the_others_have_it() {
-    let (folders, addresses, _) = two_with_a_history();
+async fn only_node_with_the_full_log_cannot_be_demoted() {
+    let (folders, addresses, _) = two_nodes_with_history();
     let bundle = |folder: &tempfile::TempDir| folder.path().join("tlog/00000000000000000002.bundle");
     std::fs::remove_file(bundle(&folders[1])).unwrap();
     // Corrupt the only copy of the bundle, so that it cannot be fetched yet.
-    let whole = std::fs::read(bundle(&folders[0])).unwrap();
-    let mut damaged = whole.clone();
+    let intact = std::fs::read(bundle(&folders[0])).unwrap();
+    let mut damaged = intact.clone();
     damaged[1000] ^= 1;
     std::fs::write(bundle(&folders[0]), damaged).unwrap();
 
-    let holder = run(settings(folders[0].path(), 1), addresses[0]).await;
-    let lacking = run(settings(folders[1].path(), 2), addresses[1]).await;
-    let leads = async |node: &Consensus| {
+    let holder = start_node(settings(folders[0].path(), 1), addresses[0]).await;
+    let lacking = start_node(settings(folders[1].path(), 2), addresses[1]).await;
+    let is_leader = async |node: &Consensus| {
         eventually("there is a leader", || node.leadership().borrow().leader).await == node.node()
     };
-    if !leads(&lacking.consensus).await {
+    if !is_leader(&lacking.consensus).await {
         holder.consensus.transfer_leader(2, DEADLINE).await.unwrap();
     }
-    let only_itself = BTreeSet::from([2]);
+    let sole_voter = BTreeSet::from([2]);
     for refused in [
         lacking.consensus.demote(1, DEADLINE).await,
-        lacking.consensus.set_voters(only_itself, DEADLINE).await,
+        lacking.consensus.set_voters(sole_voter, DEADLINE).await,
     ] {
         let refused = refused.unwrap_err().to_string();
         assert!(
-            refused.contains("node 2 lacks 1 of 4 bundles") && refused.contains("wait and ask again"),
+            refused.contains("node 2 lacks 1 of 4 bundles") && refused.contains("wait and retry"),
             "{refused}"
         );
     }
     assert_eq!(lacking.consensus.membership().borrow().voters.len(), 2);
 
     // A node that cannot be queried is assumed to hold no bundles.
-    let nobody = lacking
+    let unknown_node = lacking
         .consensus
         .log_survives_with(&BTreeSet::from([9]), DEADLINE)
         .await;
-    assert!(nobody.unwrap_err().contains("node 9 is not a member"));
+    assert!(unknown_node.unwrap_err().contains("node 9 is not a member"));
 
-    std::fs::write(bundle(&folders[0]), whole).unwrap();
+    std::fs::write(bundle(&folders[0]), intact).unwrap();
     eventually("the bundle is fetched", || {
-        lacking.consensus.holding().is_whole().then_some(())
+        lacking.consensus.log_coverage().is_complete().then_some(())
     })
     .await;
     lacking.consensus.demote(1, DEADLINE).await.unwrap();
@@ -317,14 +337,14 @@ async fn the_last_node_that_holds_the_log_cannot_be_let_go_before_the_others_hav
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_crash_right_after_a_received_snapshot_got_its_name_goes_on_from_it() {
-    let mut cluster = Cluster::of(3).await;
+async fn recovers_from_a_crash_right_after_renaming_a_received_snapshot() {
+    let mut cluster = Cluster::bootstrap(3).await;
     let leader = cluster.leader().await;
-    let away = (leader + 1) % 3;
-    propose_ups(cluster.at(leader), 0..100).await;
-    cluster.kill(away).await;
+    let lagging = (leader + 1) % 3;
+    propose_node_ups(cluster.at(leader), 0..100).await;
+    cluster.kill(lagging).await;
     for round in 1..90 {
-        propose_ups(cluster.at(leader), round * 100..(round + 1) * 100).await;
+        propose_node_ups(cluster.at(leader), round * 100..(round + 1) * 100).await;
     }
     let view = cluster.at(leader).view();
     eventually("a newer snapshot is taken", || {
@@ -337,31 +357,34 @@ async fn a_crash_right_after_a_received_snapshot_got_its_name_goes_on_from_it() 
     .await;
     // Simulate an installation interrupted after the rename: the snapshot is in place, but the Raft log is still the
     // old one.
-    let snapshot = newest(&cluster.folder(leader).join("snap"));
-    let place = cluster.folder(away).join("snap").join(snapshot.file_name().unwrap());
-    std::fs::copy(&snapshot, place).unwrap();
+    let snapshot = newest_file(&cluster.folder(leader).join("snap"));
+    let destination = cluster.folder(lagging).join("snap").join(snapshot.file_name().unwrap());
+    std::fs::copy(&snapshot, destination).unwrap();
     // Start the node alone, so that it receives nothing from its peers.
-    let others: Vec<usize> = (0..3).filter(|at| *at != away).collect();
+    let others: Vec<usize> = (0..3).filter(|at| *at != lagging).collect();
     for at in &others {
         cluster.kill(*at).await;
     }
-    cluster.start(away).await;
-    assert!(cluster.at(away).view().log_size > 4096);
-    assert_eq!(cluster.at(away).holding().missing, cluster.at(away).holding().bundles);
+    cluster.start(lagging).await;
+    assert!(cluster.at(lagging).view().log_size > 4096);
+    assert_eq!(
+        cluster.at(lagging).log_coverage().missing,
+        cluster.at(lagging).log_coverage().bundles
+    );
     for at in others {
         cluster.start(at).await;
     }
     cluster.leader().await;
     eventually("the node has caught up", || {
-        (cluster.at(away).view().log_size >= view.log_size).then_some(())
+        (cluster.at(lagging).view().log_size >= view.log_size).then_some(())
     })
     .await;
     eventually("the node has all bundles", || {
-        cluster.at(away).holding().is_whole().then_some(())
+        cluster.at(lagging).log_coverage().is_complete().then_some(())
     })
     .await;
-    cluster.same_everywhere(away).await;
-    assert_eq!(all_entries(cluster.at(away)).await.len() as u64, view.log_size);
+    cluster.assert_converged(lagging).await;
+    assert_eq!(all_entries(cluster.at(lagging)).await.len() as u64, view.log_size);
 }
 
 /// Builds a request from node 2 to node 1.
@@ -376,26 +399,26 @@ fn call<T>(message: T) -> tonic::Request<T> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_node_as_it_was() {
+async fn interrupted_or_corrupt_snapshot_transfer_has_no_effect() {
     use pb::snapshot_chunk::{Part, Piece, SnapshotStart};
     let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let at = address();
-    let history = history(BUNDLE + 5);
+    let addr = free_address();
+    let history = history(BUNDLE_LEAVES + 5);
     for folder in &folders {
-        write(
+        write_history(
             &settings(folder.path(), 1),
             &history,
-            BTreeMap::from([(1, Member::new(at.to_string()))]),
+            BTreeMap::from([(1, Member::new(addr.to_string()))]),
         );
     }
-    let snapshot = std::fs::read(newest(&folders[1].path().join("snap"))).unwrap();
-    let node = run(settings(folders[0].path(), 1), at).await;
+    let snapshot = std::fs::read(newest_file(&folders[1].path().join("snap"))).unwrap();
+    let node = start_node(settings(folders[0].path(), 1), addr).await;
     let before = node.consensus.view().root;
-    let mut client = RaftClient::new(tcp_connector()(&at.to_string(), None));
+    let mut client = RaftClient::new(tcp_connector()(&addr.to_string(), None));
 
     let mut flipped = snapshot.clone();
     flipped[snapshot.len() / 2] ^= 1;
-    for (bytes, why) in [
+    for (bytes, expected) in [
         (&snapshot[..snapshot.len() / 2], "was interrupted"),
         (&flipped[..], "is damaged"),
     ] {
@@ -423,7 +446,7 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
                 Err(status) => break status,
             }
         };
-        assert!(refused.message().contains(why), "{refused}");
+        assert!(refused.message().contains(expected), "{refused}");
         eventually("the file is gone", || {
             (std::fs::read_dir(folders[0].path().join("snap")).unwrap().count() == 1).then_some(())
         })
@@ -439,12 +462,12 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
 #[ignore = "manual: measures; takes a minute and 2 GB of disk"]
 async fn measure_start_and_catch_up() {
     let folders: Vec<_> = (0..3).map(|_| tempfile::tempdir().unwrap()).collect();
-    let addresses: Vec<_> = (0..3).map(|_| address()).collect();
+    let addresses: Vec<_> = (0..3).map(|_| free_address()).collect();
     let members = (1..3).map(|id| (id, Member::new(addresses[id as usize - 1].to_string())));
     let members: BTreeMap<u64, Member> = members.collect();
     let history = history(4_000_000);
     for id in 1..3 {
-        write(
+        write_history(
             &settings(folders[id as usize - 1].path(), id),
             &history,
             members.clone(),
@@ -453,25 +476,25 @@ async fn measure_start_and_catch_up() {
     drop(history);
     let mut nodes = Vec::new();
     for id in 1..3 {
-        let begun = Instant::now();
+        let start_time = Instant::now();
         let at = id as usize - 1;
-        nodes.push(run(settings(folders[at].path(), id), addresses[at]).await);
-        eprintln!("node {id} opened in {} ms", begun.elapsed().as_millis());
+        nodes.push(start_node(settings(folders[at].path(), id), addresses[at]).await);
+        eprintln!("node {id} opened in {} ms", start_time.elapsed().as_millis());
     }
     let first = &nodes[0].consensus;
     let leader = eventually("there is a leader", || first.leadership().borrow().leader).await;
     let leader = &nodes[leader as usize - 1].consensus;
-    let joined = run(settings(folders[2].path(), 3), addresses[2]).await;
-    let begun = Instant::now();
+    let joined = start_node(settings(folders[2].path(), 3), addresses[2]).await;
+    let start_time = Instant::now();
     let member = Member::new(addresses[2].to_string());
     leader.add_learner(3, member, 4 * DEADLINE).await.unwrap();
-    eprintln!("snapshot installed after {} ms", begun.elapsed().as_millis());
+    eprintln!("snapshot installed after {} ms", start_time.elapsed().as_millis());
     eventually("the node has all bundles", || {
-        let holding = joined.consensus.holding();
-        (holding.bundles > 0 && holding.is_whole()).then_some(())
+        let holding = joined.consensus.log_coverage();
+        (holding.bundles > 0 && holding.is_complete()).then_some(())
     })
     .await;
-    let seconds = begun.elapsed().as_secs_f64();
+    let seconds = start_time.elapsed().as_secs_f64();
     let files = std::fs::read_dir(folders[2].path().join("tlog")).unwrap();
     let bytes: u64 = files.map(|file| file.unwrap().metadata().unwrap().len()).sum();
     let megabytes = bytes as f64 / 1e6;

@@ -27,9 +27,9 @@ pub(super) fn recovery_codes() -> Vec<String> {
 
 /// Renders a TOTP key as a QR code, text and a hidden field. A rejected form reuses the submitted key, because the
 /// phone has already stored it.
-pub(super) fn key_field(user: &str, sent: &str) -> Markup {
-    let key = match sent.len() == KEY_CHARACTERS && sent.bytes().all(|byte| BASE32.contains(&byte)) {
-        true => sent.to_owned(),
+pub(super) fn key_field(user: &str, submitted_key: &str) -> Markup {
+    let key = match submitted_key.len() == KEY_CHARACTERS && submitted_key.bytes().all(|byte| BASE32.contains(&byte)) {
+        true => submitted_key.to_owned(),
         false => random_base32(KEY_CHARACTERS),
     };
     html! {
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_cannot_add_parameters_to_the_key() {
+    fn user_name_cannot_inject_uri_parameters() {
         assert_eq!(
             key_uri("a?secret=B", "K"),
             "otpauth://totp/Portcullis:a%3Fsecret%3DB?secret=K&issuer=Portcullis"
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_form_keeps_only_a_valid_key() {
+    fn submitted_key_is_reused_only_if_valid() {
         let key = random_base32(KEY_CHARACTERS);
         assert!(key_field("ana", &key).into_string().contains(&key));
         assert!(!key_field("ana", "not-a-key").into_string().contains("not-a-key"));

@@ -5,10 +5,10 @@ use portcullis_proto::v1::inspection::ExaminationResult;
 
 use crate::frame::Frame;
 use crate::gate;
-use crate::handover::{awaited, has_ruled};
+use crate::handover::{has_ruled, pending_four_eyes};
 use crate::inspection::awaits_ruling;
 use crate::language::say;
-use crate::words::{capital, ruling};
+use crate::words::{capitalize, ruling};
 
 /// A choice on the decision form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,7 +60,7 @@ impl Action {
         }
     }
 
-    pub(super) fn of(value: &str) -> Option<Self> {
+    pub(super) fn parse(value: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|one| one.value() == value)
     }
 
@@ -81,11 +81,11 @@ impl Action {
 
     pub(super) fn label(self) -> String {
         match self {
-            Release => capital(&ruling(pb::Ruling::Release)),
+            Release => capitalize(&ruling(pb::Ruling::Release)),
             EmergencyRelease => say!("action-emergency-release"),
-            Hold => capital(&ruling(pb::Ruling::Hold)),
+            Hold => capitalize(&ruling(pb::Ruling::Hold)),
             PlaceHold => say!("action-place-hold"),
-            Seize => capital(&ruling(pb::Ruling::Seize)),
+            Seize => capitalize(&ruling(pb::Ruling::Seize)),
             Refer | HoldAndRefer => say!("action-refer"),
             Scan => say!("action-scan"),
             LiftHold => say!("action-lift-hold"),
@@ -113,7 +113,7 @@ impl Action {
 
     /// Like `consequence`, but accounts for four-eyes approval. `first` and `second` list the actions for which the
     /// user is the first or second officer.
-    pub(super) fn consequence_among(self, first: &[Self], second: &[Self]) -> String {
+    pub(super) fn four_eyes_consequence(self, first: &[Self], second: &[Self]) -> String {
         if first.contains(&self) {
             say!("effect-first", effect = self.consequence())
         } else if second.contains(&self) {
@@ -123,7 +123,7 @@ impl Action {
         }
     }
 
-    pub(super) fn key(self) -> Option<&'static str> {
+    pub(super) fn shortcut_key(self) -> Option<&'static str> {
         match self {
             Release => Some("r"),
             Hold | Refer | HoldAndRefer => Some("h"),
@@ -137,8 +137,8 @@ impl Action {
 pub(super) struct Reason {
     /// The text that is logged, which equals the English label.
     pub(super) code: &'static str,
-    pub(super) shown: String,
-    pub(super) fits: &'static [Action],
+    pub(super) label: String,
+    pub(super) applies_to: &'static [Action],
     pub(super) claim: Claim,
 }
 
@@ -159,7 +159,7 @@ const TRUE_MATCH: &str = "Watch-list match confirmed";
 pub(super) const OTHER: &str = "Other, see remarks";
 
 /// Looks up a standard reason by its text. Also accepts the wordings that 0.4.0 logged.
-pub(super) fn standard(text: &str) -> Option<Reason> {
+pub(super) fn standard_reason(text: &str) -> Option<Reason> {
     let text = match text.to_ascii_lowercase().as_str() {
         "explained by papers or seal" => "Explained by documents or seal",
         "detector gave a false alarm" => "False alarm",
@@ -169,22 +169,22 @@ pub(super) fn standard(text: &str) -> Option<Reason> {
     };
     reasons()
         .into_iter()
-        .find(|one| one.code.eq_ignore_ascii_case(text) || one.shown.eq_ignore_ascii_case(text))
+        .find(|one| one.code.eq_ignore_ascii_case(text) || one.label.eq_ignore_ascii_case(text))
 }
 
 fn reasons() -> Vec<Reason> {
     use Claim::{Harmless, Neutral, Suspect};
-    const CLEARS: &[Action] = &[Release, EmergencyRelease, Waive];
-    const STOPS: &[Action] = &[Hold, Refer, HoldAndRefer, Scan, PlaceHold];
+    const CLEARING_ACTIONS: &[Action] = &[Release, EmergencyRelease, Waive];
+    const STOPPING_ACTIONS: &[Action] = &[Hold, Refer, HoldAndRefer, Scan, PlaceHold];
     #[rustfmt::skip]
     let reasons: [(_, _, &'static [Action], _); 13] = [
         (TRUE_MATCH, say!("reason-true-match"), &[PlaceHold, Seize, Refer, HoldAndRefer], Suspect),
-        ("Explained by the declared goods", say!("reason-goods"), CLEARS, Harmless),
+        ("Explained by the declared goods", say!("reason-goods"), CLEARING_ACTIONS, Harmless),
         ("Explained by documents or seal", say!("reason-papers"), &[Release, EmergencyRelease, Waive, LiftHold, ReverseSeizure], Neutral),
-        ("False alarm", say!("reason-false-alarm"), CLEARS, Harmless),
+        ("False alarm", say!("reason-false-alarm"), CLEARING_ACTIONS, Harmless),
         (NOTHING_FOUND, say!("reason-nothing-found"), &[Release, EmergencyRelease, LiftHold], Harmless),
-        ("Suspicion not resolved", say!("reason-not-cleared"), STOPS, Suspect),
-        ("Intelligence or tip-off", say!("reason-intelligence"), STOPS, Suspect),
+        ("Suspicion not resolved", say!("reason-not-cleared"), STOPPING_ACTIONS, Suspect),
+        ("Intelligence or tip-off", say!("reason-intelligence"), STOPPING_ACTIONS, Suspect),
         ("Prohibited goods found", say!("reason-found"), &[Seize], Suspect),
         ("Undeclared or misdeclared goods", say!("reason-misdeclared"), &[Seize], Suspect),
         ("Intelligence not confirmed", say!("reason-unconfirmed"), &[LiftHold, Waive], Neutral),
@@ -194,10 +194,10 @@ fn reasons() -> Vec<Reason> {
     ];
     reasons
         .into_iter()
-        .map(|(code, shown, fits, claim)| Reason {
+        .map(|(code, label, applies_to, claim)| Reason {
             code,
-            shown,
-            fits,
+            label,
+            applies_to,
             claim,
         })
         .collect()
@@ -221,10 +221,14 @@ pub(super) fn is_seized(case: &pb::Inspection) -> bool {
 }
 
 /// Returns the actions to offer the user. This only hides actions that would be refused; the ledger enforces the rules.
-pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Vec<Action> {
+pub(super) fn available_actions(
+    frame: &Frame,
+    case: &pb::Inspection,
+    selection: &pb::GetSelectionResponse,
+) -> Vec<Action> {
     use pb::Stage::{Assigned, Held, InPass, Observed, Profiled, Queued, Released, Seized, UnderReview};
     let stage = case.stage();
-    let controls = frame.status.cluster_version >= 3 && case.exercise.is_none();
+    let supports_controls = frame.status.cluster_version >= 3 && case.exercise.is_none();
     let due = examination_due(selection);
     let before_lane = matches!(stage, Profiled | Queued);
     let can_hold = matches!(stage, UnderReview | Released | Observed);
@@ -234,43 +238,48 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
         one.outstanding().any(|one| one == pb::Channel::Scan)
             && one.grounds.iter().all(|ground| ground.kind != "everything")
     });
-    let seized_by_reader = case
+    let seized_by_user = case
         .adjudications
         .last()
-        .is_some_and(|one| frame.is_me(&one.by) || frame.counts_as(&one.by));
-    let open = |kind: &str| gate::has(case, kind);
+        .is_some_and(|one| frame.is_me(&one.by) || frame.is_same_person(&one.by));
+    let is_open = |kind: &str| gate::has(case, kind);
     let can_rescan = frame.status.cluster_version >= 6
         && case.conclusion.is_some()
-        && !open("rescan")
-        && awaited(case, frame.now()).is_none();
+        && !is_open("rescan")
+        && pending_four_eyes(case, frame.now()).is_none();
     let releasable = awaits_ruling(case)
-        && !(case.on_hold || due || ["hold", "agency_hold", "examination", "identity"].into_iter().any(open));
-    let emergency_only = open("watchlist_hit") || open("manifest") || open("image_review");
+        && !(case.on_hold
+            || due
+            || ["hold", "agency_hold", "examination", "identity"]
+                .into_iter()
+                .any(is_open));
+    let emergency_only = is_open("watchlist_hit") || is_open("manifest") || is_open("image_review");
     // An emergency release must not discard another officer's ruling.
-    let undecided = awaited(case, frame.now()).is_none_or(|one| one.adjudications.is_empty() && has_ruled(frame, case));
+    let undecided =
+        pending_four_eyes(case, frame.now()).is_none_or(|one| one.adjudications.is_empty() && has_ruled(frame, case));
     let actions = [
         (Release, releasable && !emergency_only),
-        (Hold, can_hold && !controls),
-        (HoldAndRefer, can_hold && controls),
+        (Hold, can_hold && !supports_controls),
+        (HoldAndRefer, can_hold && supports_controls),
         (
             Refer,
-            controls && !due && (before_lane || matches!(stage, Assigned | InPass | Held)),
+            supports_controls && !due && (before_lane || matches!(stage, Assigned | InPass | Held)),
         ),
         (
             Scan,
-            controls && (unscanned || can_rescan) && (before_lane || can_hold || stage == Held),
+            supports_controls && (unscanned || can_rescan) && (before_lane || can_hold || stage == Held),
         ),
         (
             PlaceHold,
-            controls
-                && open("watchlist_hit")
+            supports_controls
+                && is_open("watchlist_hit")
                 && stage != Seized
-                && !open("hold")
+                && !is_open("hold")
                 && frame.may("TargetingService/PlaceHold"),
         ),
         (
             Seize,
-            stage == Held || (stage == UnderReview && open("watchlist_hit") && frame.status.cluster_version >= 5),
+            stage == Held || (stage == UnderReview && is_open("watchlist_hit") && frame.status.cluster_version >= 5),
         ),
         (EmergencyRelease, releasable && emergency_only && undecided),
         (
@@ -281,13 +290,16 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
             Waive,
             (due && (before_lane || stage == Held)) || (scan_waivable && before_lane),
         ),
-        (ReverseSeizure, controls && is_seized(case)),
-        (AuthorizeRemoval, controls && stage == Seized && !seized_by_reader),
+        (ReverseSeizure, supports_controls && is_seized(case)),
+        (
+            AuthorizeRemoval,
+            supports_controls && stage == Seized && !seized_by_user,
+        ),
     ];
     let requested = |action: Action| {
         let mut approvals = selection.approvals.iter();
         approvals.any(|one| {
-            one.action == action.value() && (frame.is_me(&one.requested_by) || frame.counts_as(&one.requested_by))
+            one.action == action.value() && (frame.is_me(&one.requested_by) || frame.is_same_person(&one.requested_by))
         })
     };
     let actions = actions
@@ -302,7 +314,7 @@ pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reas
     reasons.retain(|one| one.code != TRUE_MATCH || gate::has(case, "watchlist_hit"));
     reasons.retain(|one| one.code != NOTHING_FOUND || case.examination() == ExaminationResult::NothingFound);
     reasons.retain(|one| one.claim != Claim::Harmless || !has_find(case));
-    reasons.retain(|one| one.fits.iter().any(|action| actions.contains(action)));
+    reasons.retain(|one| one.applies_to.iter().any(|action| actions.contains(action)));
     reasons
 }
 
@@ -310,7 +322,7 @@ pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reas
 mod tests {
     use super::*;
 
-    fn at(stage: pb::Stage) -> pb::Inspection {
+    fn case_at_stage(stage: pb::Stage) -> pb::Inspection {
         pb::Inspection {
             stage: stage.into(),
             ..pb::Inspection::default()
@@ -318,68 +330,80 @@ mod tests {
     }
 
     #[test]
-    fn an_exam_proposal_can_be_confirmed_and_then_not_released_unexamined() {
-        let (ana, mut selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
+    fn referred_case_cannot_be_released_before_examination() {
+        let (ana, mut selection) = (Frame::for_test("person/ana", &[]), pb::GetSelectionResponse::default());
         assert_eq!(
-            offered(&ana, &at(pb::Stage::UnderReview), &selection),
+            available_actions(&ana, &case_at_stage(pb::Stage::UnderReview), &selection),
             [Release, HoldAndRefer]
         );
-        assert_eq!(offered(&ana, &at(pb::Stage::Held), &selection), [Release, Refer, Seize]);
+        assert_eq!(
+            available_actions(&ana, &case_at_stage(pb::Stage::Held), &selection),
+            [Release, Refer, Seize]
+        );
         selection.selection = Some(pb::SelectionRecord {
             outstanding: vec![pb::Channel::Examination.into()],
             ..pb::SelectionRecord::default()
         });
-        assert_eq!(offered(&ana, &at(pb::Stage::Held), &selection), [Seize, Waive]);
+        assert_eq!(
+            available_actions(&ana, &case_at_stage(pb::Stage::Held), &selection),
+            [Seize, Waive]
+        );
     }
 
     #[test]
-    fn a_seizure_is_reversed_by_two_and_its_removal_authorized_by_another_officer() {
-        let mut case = at(pb::Stage::Seized);
+    fn seizure_reversal_and_removal_need_a_second_officer() {
+        let mut case = case_at_stage(pb::Stage::Seized);
         case.adjudications.push(pb::Adjudication {
             ruling: pb::Ruling::Seize.into(),
             by: "person/ana".to_owned(),
             ..pb::Adjudication::default()
         });
-        let (ana, ben) = (Frame::of("person/ana", &[]), Frame::of("person/ben", &[]));
+        let (ana, ben) = (Frame::for_test("person/ana", &[]), Frame::for_test("person/ben", &[]));
         let mut selection = pb::GetSelectionResponse::default();
-        assert_eq!(offered(&ana, &case, &selection), [ReverseSeizure]);
+        assert_eq!(available_actions(&ana, &case, &selection), [ReverseSeizure]);
         selection.approvals.push(pb::PendingApproval {
             action: "reverse_seizure".to_owned(),
             requested_by: "person/ana".to_owned(),
             ..pb::PendingApproval::default()
         });
-        assert_eq!(offered(&ana, &case, &selection), []);
-        assert_eq!(offered(&ben, &case, &selection), [ReverseSeizure, AuthorizeRemoval]);
+        assert_eq!(available_actions(&ana, &case, &selection), []);
+        assert_eq!(
+            available_actions(&ben, &case, &selection),
+            [ReverseSeizure, AuthorizeRemoval]
+        );
     }
 
     #[test]
-    fn a_case_without_a_scan_can_be_sent_to_one_and_an_older_cluster_is_offered_rulings_only() {
-        let (mut ana, selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
-        let mut case = at(pb::Stage::UnderReview);
+    fn unscanned_case_offers_scan_except_on_older_clusters() {
+        let (mut ana, selection) = (Frame::for_test("person/ana", &[]), pb::GetSelectionResponse::default());
+        let mut case = case_at_stage(pb::Stage::UnderReview);
         case.set_channel(pb::Channel::DocumentCheck);
-        assert_eq!(offered(&ana, &case, &selection), [Release, HoldAndRefer, Scan]);
+        assert_eq!(
+            available_actions(&ana, &case, &selection),
+            [Release, HoldAndRefer, Scan]
+        );
         ana.status.cluster_version = 2;
-        assert_eq!(offered(&ana, &case, &selection), [Release, Hold]);
+        assert_eq!(available_actions(&ana, &case, &selection), [Release, Hold]);
     }
 
     #[test]
-    fn a_hit_leaves_only_an_emergency_release_a_hold_none_and_a_find_is_no_false_alarm() {
-        let (ana, selection) = (Frame::of("person/ana", &[]), pb::GetSelectionResponse::default());
-        let held = |kinds: &[&str]| offered(&ana, &gate::gated(pb::Stage::Held, kinds), &selection);
+    fn release_conditions_restrict_actions_and_finds_restrict_reasons() {
+        let (ana, selection) = (Frame::for_test("person/ana", &[]), pb::GetSelectionResponse::default());
+        let held = |kinds: &[&str]| available_actions(&ana, &gate::case_with_gate(pb::Stage::Held, kinds), &selection);
         assert_eq!(held(&["watchlist_hit"]), [Refer, Seize, EmergencyRelease]);
         assert_eq!(held(&["manifest"]), [Refer, Seize, EmergencyRelease]);
         assert_eq!(held(&["hold", "watchlist_hit"]), [Refer, Seize]);
         assert_eq!(held(&["agency_hold", "watchlist_hit"]), [Refer, Seize]);
         assert_eq!(held(&["identity", "manifest"]), [Refer, Seize]);
         assert_eq!(held(&["find"]), [Release, Refer, Seize]);
-        let mut found = at(pb::Stage::Held);
+        let mut found = case_at_stage(pb::Stage::Held);
         found.set_examination(ExaminationResult::Found);
         let codes: Vec<_> = reasons_for(&found, &[Release]).iter().map(|one| one.code).collect();
         assert_eq!(codes, ["Explained by documents or seal", "Other, see remarks"]);
     }
 
     #[test]
-    fn rulings_keep_the_numbers_that_forms_have_always_sent() {
+    fn ruling_form_values_match_enum_numbers() {
         for action in [Release, Hold, Seize] {
             assert_eq!(action.value(), (action.ruling().unwrap() as i32).to_string());
         }
@@ -387,20 +411,20 @@ mod tests {
 
     #[test]
     fn a_true_match_under_review_can_be_held_or_seized() {
-        let mut ana = Frame::of("person/ana", &["TargetingService/PlaceHold"]);
+        let mut ana = Frame::for_test("person/ana", &["TargetingService/PlaceHold"]);
         ana.status.cluster_version = 5;
-        let case = gate::gated(pb::Stage::UnderReview, &["watchlist_hit"]);
+        let case = gate::case_with_gate(pb::Stage::UnderReview, &["watchlist_hit"]);
         assert_eq!(
-            offered(&ana, &case, &pb::GetSelectionResponse::default()),
+            available_actions(&ana, &case, &pb::GetSelectionResponse::default()),
             [HoldAndRefer, PlaceHold, Seize, EmergencyRelease]
         );
         assert_eq!(reasons_for(&case, &[Seize])[0].code, TRUE_MATCH);
     }
 
     #[test]
-    fn the_log_gets_the_words_that_were_signed() {
-        for one in reasons() {
-            assert_eq!(one.code, one.shown);
+    fn logged_reasons_match_their_english_labels() {
+        for reason in reasons() {
+            assert_eq!(reason.code, reason.label);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use portcullis_proto::v1 as pb;
 
-use super::actions::{Claim, standard};
+use super::actions::{Claim, standard_reason};
 use crate::language::say;
 
 /// Returns an error message with a remedy if `reason` cannot be logged with `ruling`, or `None` if it can.
@@ -12,11 +12,11 @@ use crate::language::say;
 pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, found: bool) -> Option<String> {
     let given = reason.split(':').next().unwrap_or_default();
     let given = given.trim().trim_end_matches('.');
-    let standard = standard(given)?;
+    let standard = standard_reason(given)?;
     match (standard.claim, ruling == pb::Ruling::Release) {
-        (Claim::Suspect, true) => Some(say!("reason-contradicts-release", reason = standard.shown)),
-        (Claim::Harmless, false) => Some(say!("reason-contradicts-stop", reason = standard.shown)),
-        (Claim::Harmless, true) if found => Some(say!("reason-contradicts-find", reason = standard.shown)),
+        (Claim::Suspect, true) => Some(say!("reason-contradicts-release", reason = standard.label)),
+        (Claim::Harmless, false) => Some(say!("reason-contradicts-stop", reason = standard.label)),
+        (Claim::Harmless, true) if found => Some(say!("reason-contradicts-find", reason = standard.label)),
         _ => None,
     }
 }
@@ -28,15 +28,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_standard_reason_must_agree_with_the_ruling_and_the_find_and_other_text_is_free() {
-        for (ruling, reason, found, refusal) in [
+    fn rejects_contradictory_standard_reasons_and_accepts_free_text() {
+        for (ruling, reason, found, expected) in [
             (Release, "prohibited goods found.", false, "why it may leave"),
             (Release, "False alarm", true, "correct the examination record"),
             (Release, "Detector gave a false alarm: tyres", true, "recorded find"),
             (Seize, "Examination found nothing", false, "why it must stay"),
         ] {
-            let why = reason_contradiction(ruling, reason, found).unwrap_or_default();
-            assert!(why.contains(refusal), "{reason}: {why}");
+            let error = reason_contradiction(ruling, reason, found).unwrap_or_default();
+            assert!(error.contains(expected), "{reason}: {error}");
         }
         for (ruling, reason, found) in [
             (Release, "False alarm", false),

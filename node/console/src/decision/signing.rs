@@ -5,10 +5,10 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::actions::{Action, OTHER, has_find, standard};
-use super::{reason, reason_contradiction};
+use super::actions::{Action, OTHER, has_find, standard_reason};
+use super::{reason_contradiction, translate_reason};
 use crate::api_client::ApiClient;
-use crate::controls::warned;
+use crate::controls::outcome_with_warning;
 use crate::form::Fields;
 use crate::frame::{Frame, View};
 use crate::gate;
@@ -17,59 +17,64 @@ use crate::inspection::load;
 use crate::language::say;
 
 /// The API's length limit for a reason.
-const REASON_MAX: usize = 512;
+const MAX_REASON_BYTES: usize = 512;
 
 struct Decision {
     action: Action,
     reason: String,
     facts: u64,
-    alone: bool,
+    emergency: bool,
 }
 
 impl Decision {
     /// Parses and validates the form. The error is a user-facing message.
-    fn of(sent: &Fields) -> Result<Self, String> {
-        let action = Action::of(sent.get("ruling")).ok_or_else(|| say!("choose-a-decision"))?;
-        let (code, words) = (sent.get("code"), sent.get("reason"));
-        let alone = action == Action::EmergencyRelease || !sent.get("alone").is_empty();
-        let reason = match standard(code).filter(|one| one.fits.contains(&action)) {
+    fn from_form(fields: &Fields) -> Result<Self, String> {
+        let action = Action::parse(fields.get("ruling")).ok_or_else(|| say!("choose-a-decision"))?;
+        let (code, remark) = (fields.get("code"), fields.get("reason"));
+        let emergency = action == Action::EmergencyRelease || !fields.get("alone").is_empty();
+        let reason = match standard_reason(code).filter(|preset| preset.applies_to.contains(&action)) {
             None if !code.is_empty() => return Err(say!("reason-does-not-fit", decision = action.label())),
-            Some(one) if words.is_empty() && one.code != OTHER && !alone => one.code.to_owned(),
-            _ if words.is_empty() => return Err(say!("reason-is-missing")),
-            Some(one) => format!("{}: {words}", one.code),
-            None => words.to_owned(),
+            Some(preset) if remark.is_empty() && preset.code != OTHER && !emergency => preset.code.to_owned(),
+            _ if remark.is_empty() => return Err(say!("reason-is-missing")),
+            Some(preset) => format!("{}: {remark}", preset.code),
+            None => remark.to_owned(),
         };
-        if reason.len() > REASON_MAX {
-            return Err(say!("reason-is-too-long", count = reason.len() - REASON_MAX));
+        if reason.len() > MAX_REASON_BYTES {
+            return Err(say!("reason-is-too-long", count = reason.len() - MAX_REASON_BYTES));
         }
-        if alone && action.ruling().is_none() {
+        if emergency && action.ruling().is_none() {
             return Err(say!("emergency-does-not-apply", decision = action.label()));
         }
         Ok(Self {
             action,
             reason,
-            facts: sent.get("facts").parse().unwrap_or(0),
-            alone,
+            facts: fields.get("facts").parse().unwrap_or(0),
+            emergency,
         })
     }
 }
 
 /// Shows the confirmation page, or executes the decision if it is already confirmed.
-pub(crate) async fn decide(api: &ApiClient, frame: &Frame, inspection: u64, sent: &Fields) -> Result<Response, Status> {
+pub(crate) async fn decide(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    fields: &Fields,
+) -> Result<Response, Status> {
     let back = format!("/case/{inspection}");
-    let decision = Decision::of(sent).map_err(Status::invalid_argument)?;
+    let decision = Decision::from_form(fields).map_err(Status::invalid_argument)?;
     let overridden = check(api, inspection, &decision).await?;
-    if sent.get("signed").is_empty() {
-        let summary = summary(&back, &decision, overridden.as_deref(), sent);
+    if fields.get("signed").is_empty() {
+        let summary = confirmation_page(&back, &decision, overridden.as_deref(), fields);
         return Ok(frame.page(View::Queue, &say!("sign"), "", &summary));
     }
     // Each call needs its own request id, which must stay the same if the form is resubmitted.
-    let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
-    let ruled = rule(api, context(""), inspection, &decision).await?;
-    let mut applied = ruled.applied;
-    let outcome = match ruled.awaits_officer {
+    let context = |step: &str| frame.context(&format!("{}{step}", fields.get("request")), fields.get("officer"));
+    let response = record_ruling(api, context(""), inspection, &decision).await?;
+    let mut applied = response.applied;
+    let outcome = match response.awaits_officer {
         true => Ok(true),
-        false => control(api, context("-control"), inspection, &decision, &mut applied).await,
+        false => update_controls(api, context("-control"), inspection, &decision, &mut applied).await,
     };
     let signed = match outcome {
         Ok(true) => "awaits",
@@ -84,7 +89,7 @@ pub(crate) async fn decide(api: &ApiClient, frame: &Frame, inspection: u64, sent
         // Release the reservation, because another officer continues the case. On failure it expires anyway.
         let _ = set_reservation(api, context("-back"), inspection, 0).await;
     }
-    Ok(Redirect::to(&format!("{back}?signed={}", warned(signed, applied))).into_response())
+    Ok(Redirect::to(&format!("{back}?signed={}", outcome_with_warning(signed, applied))).into_response())
 }
 
 /// Rejects a reason that contradicts the ruling or the case. For an emergency release, returns a description of the
@@ -99,13 +104,13 @@ async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<
     };
     let case = case.unwrap_or_default();
     match reason_contradiction(ruling, &decision.reason, has_find(&case)) {
-        Some(why) => Err(Status::invalid_argument(why)),
-        None => Ok(gate::overridden(&case).filter(|_| decision.alone)),
+        Some(message) => Err(Status::invalid_argument(message)),
+        None => Ok(gate::overridden(&case).filter(|_| decision.emergency)),
     }
 }
 
 /// Records the action's ruling, if it has one.
-async fn rule(
+async fn record_ruling(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
@@ -120,14 +125,14 @@ async fn rule(
         ruling: ruling.into(),
         reason: decision.reason.clone(),
         facts: decision.facts,
-        alone: decision.alone,
+        alone: decision.emergency,
     };
     Ok(api.inspections().adjudicate(request).await?.into_inner())
 }
 
 /// Applies the action's change to the case's controls, if any. Returns true if the change awaits another officer. A
 /// referral or a new hold overwrites `applied`.
-async fn control(
+async fn update_controls(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
@@ -209,27 +214,28 @@ async fn control(
     }
 }
 
-fn summary(back: &str, decision: &Decision, overridden: Option<&str>, sent: &Fields) -> Markup {
-    let turn = |name: &str| {
+fn confirmation_page(back: &str, decision: &Decision, overridden: Option<&str>, fields: &Fields) -> Markup {
+    let actions_in_field = |name: &str| {
         Vec::from_iter(
-            sent.get(name)
+            fields
+                .get(name)
                 .split(' ')
-                .filter_map(Action::of)
-                .filter(|_| !decision.alone),
+                .filter_map(Action::parse)
+                .filter(|_| !decision.emergency),
         )
     };
     html! {
         div.alone {
             h1 { (say!("sign-this")) }
             dl.kv {
-                dt { (say!("decision")) } dd { (decision.action.label()) @if decision.alone { ", " (say!("without-second")) } }
-                dt { (say!("reason")) } dd { (reason(&decision.reason)) }
+                dt { (say!("decision")) } dd { (decision.action.label()) @if decision.emergency { ", " (say!("without-second")) } }
+                dt { (say!("reason")) } dd { (translate_reason(&decision.reason)) }
             }
-            p.gap { (decision.action.consequence_among(&turn("first"), &turn("second"))) }
+            p.gap { (decision.action.four_eyes_consequence(&actions_in_field("first"), &actions_in_field("second"))) }
             @if let Some(overridden) = overridden { p.caution.gap { (overridden) } }
             p.s.m.gap { (say!("signing-means")) }
             form.gap method="post" {
-                @for (name, value) in &sent.0 { input type="hidden" name=(name) value=(value); }
+                @for (name, value) in &fields.0 { input type="hidden" name=(name) value=(value); }
                 input type="hidden" name="signed" value="1";
                 button.go { (say!("sign")) }
             }
@@ -243,41 +249,42 @@ mod tests {
     use super::*;
 
     fn form(ruling: &str, code: &str, reason: &str) -> Fields {
-        let sent = [("ruling", ruling), ("code", code), ("reason", reason)];
-        Fields(sent.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec())
+        let fields = [("ruling", ruling), ("code", code), ("reason", reason)];
+        Fields(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec())
     }
 
     #[test]
-    fn what_people_type_stays_text() {
-        let sent = form("1", "Other, see text", "<script>alert(1)</script>");
-        let shown = summary("/case/1", &Decision::of(&sent).unwrap(), None, &sent).into_string();
+    fn escapes_user_input() {
+        let fields = form("1", "Other, see text", "<script>alert(1)</script>");
+        let rendered =
+            confirmation_page("/case/1", &Decision::from_form(&fields).unwrap(), None, &fields).into_string();
         assert!(
-            !shown.contains("<script>") && shown.contains("&lt;script&gt;"),
-            "{shown}"
+            !rendered.contains("<script>") && rendered.contains("&lt;script&gt;"),
+            "{rendered}"
         );
     }
 
     #[test]
     fn a_reason_that_contradicts_the_decision_is_refused() {
-        let error = |sent: &Fields| Decision::of(sent).err().unwrap_or_default();
+        let error = |fields: &Fields| Decision::from_form(fields).err().unwrap_or_default();
         assert!(error(&form("1", "Prohibited goods found", "cocaine")).contains("does not fit"));
         assert!(error(&form("3", "Detector gave a false alarm", "x")).contains("does not fit"));
         assert_eq!(error(&form("3", "Prohibited goods found", "cocaine")), "");
         assert!(error(&form("3", "", &"ü".repeat(260))).contains("8 characters"));
         assert!(!error(&form("9", "", "x")).is_empty() && !error(&form("1", "Other, see text", " ")).is_empty());
-        let mut alone = form("waive", "", "x");
-        alone.0.push(("alone".to_owned(), "1".to_owned()));
-        assert!(error(&alone).contains("emergency"));
+        let mut emergency = form("waive", "", "x");
+        emergency.0.push(("alone".to_owned(), "1".to_owned()));
+        assert!(error(&emergency).contains("emergency"));
         assert!(
-            Decision::of(&form("emergency_release", "", "fire on the quay"))
+            Decision::from_form(&form("emergency_release", "", "fire on the quay"))
                 .unwrap()
-                .alone
+                .emergency
         );
     }
 
     #[test]
     fn a_standard_reason_needs_no_remark_except_in_an_emergency() {
-        let logged = |ruling, code| Decision::of(&form(ruling, code, "")).ok().map(|one| one.reason);
+        let logged = |ruling, code| Decision::from_form(&form(ruling, code, "")).ok().map(|one| one.reason);
         assert_eq!(logged("1", "False alarm").unwrap(), "False alarm");
         for (ruling, code) in [("1", OTHER), ("1", ""), ("emergency_release", "False alarm")] {
             assert_eq!(logged(ruling, code), None, "{ruling} {code}");

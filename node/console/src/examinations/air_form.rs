@@ -7,16 +7,16 @@ use portcullis_proto::v1 as pb;
 
 use crate::air::{PERCENT_LEL, gas_name};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, done, forbidden, form_page};
+use crate::controls::{Draft, FormError, forbidden, form_page, redirect_with_outcome};
 use crate::frame::{Frame, View};
 use crate::language::say;
 use crate::typed;
 
-const RECORD: &str = "ExaminationService/RecordAir";
+const RECORD_METHOD: &str = "ExaminationService/RecordAir";
 const UNITS: [&str; 5] = ["ppm", "ppb", "%", "mg/m³", PERCENT_LEL];
 /// Number of blank rows for additional gases.
-const FREE_ROWS: usize = 2;
-const ROWS_MAX: usize = 128;
+const CUSTOM_ROWS: usize = 2;
+const MAX_ROWS: usize = 128;
 
 /// Renders the collapsed form, with a row for each required or measured gas.
 pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
@@ -24,19 +24,19 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
         case.stage(),
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
     );
-    let Some(air) = case.air.as_ref().filter(|_| !closed && frame.may(RECORD)) else {
+    let Some(air) = case.air.as_ref().filter(|_| !closed && frame.may(RECORD_METHOD)) else {
         return Markup::default();
     };
-    let mut gases = Vec::from_iter(air.gases.iter().take(ROWS_MAX));
-    gases.sort_by_cached_key(|one| gas_name(&one.gas));
-    let fields = gases.iter().enumerate().flat_map(|(row, one)| {
-        let unit = match one.limit_percent_lel {
+    let mut gases = Vec::from_iter(air.gases.iter().take(MAX_ROWS));
+    gases.sort_by_cached_key(|entry| gas_name(&entry.gas));
+    let fields = gases.iter().enumerate().flat_map(|(row, entry)| {
+        let unit = match entry.limit_percent_lel {
             Some(_) => PERCENT_LEL,
-            None if one.limit_is_minimum => "%",
+            None if entry.limit_is_minimum => "%",
             None => "ppm",
         };
         [
-            (format!("gas-{row}"), one.gas.clone()),
+            (format!("gas-{row}"), entry.gas.clone()),
             (format!("unit-{row}"), unit.to_owned()),
         ]
     });
@@ -45,8 +45,8 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
 }
 
 fn rows(draft: &Draft) -> std::ops::Range<usize> {
-    let listed = (0..ROWS_MAX).take_while(|row| !draft.get(&format!("gas-{row}")).is_empty());
-    0..listed.count() + FREE_ROWS
+    let listed = (0..MAX_ROWS).take_while(|row| !draft.get(&format!("gas-{row}")).is_empty());
+    0..listed.count() + CUSTOM_ROWS
 }
 
 fn field_names(row: usize) -> [String; 5] {
@@ -55,15 +55,15 @@ fn field_names(row: usize) -> [String; 5] {
 
 fn row(draft: &Draft, row: usize) -> Markup {
     let [gas, other, value, lod, unit] = field_names(row);
-    let is_free = draft.get(&gas).is_empty();
-    let name = if is_free {
+    let is_custom = draft.get(&gas).is_empty();
+    let name = if is_custom {
         say!("air-other")
     } else {
         gas_name(draft.get(&gas))
     };
     let input = |field: &str, label: String| html! { input name=(field) value=(draft.get(field)) maxlength="16" autocomplete="off" aria-label=(format!("{name}: {label}")); };
     html! {
-        @if is_free { input name=(other) value=(draft.get(&other)) maxlength="32" placeholder=(name) aria-label=(name); }
+        @if is_custom { input name=(other) value=(draft.get(&other)) maxlength="32" placeholder=(name) aria-label=(name); }
         @else { span { (name) input type="hidden" name=(gas) value=(draft.get(&gas)); } }
         (input(&value, say!("air-value")))
         (input(&lod, say!("air-detection-limit")))
@@ -76,7 +76,7 @@ fn row(draft: &Draft, row: usize) -> Markup {
 fn form(frame: &Frame, inspection: u64, draft: &Draft) -> Markup {
     html! {
         form.stacked #air-form method="post" action=(format!("/examinations/{inspection}/air")) {
-            (draft.head())
+            (draft.preamble())
             p.m { (say!("air-hint")) }
             div.gas-rows {
                 @for title in [say!("air-gas"), say!("air-value"), say!("air-detection-limit"), say!("air-unit")] { small.m { (title) } }
@@ -92,7 +92,7 @@ fn form(frame: &Frame, inspection: u64, draft: &Draft) -> Markup {
 
 /// Parses a number with a decimal point or comma. Rejects `1,200` and `1.200`, where the separator could mark
 /// thousands.
-fn number(text: &str) -> Option<f64> {
+fn parse_number(text: &str) -> Option<f64> {
     let text = text.trim().replace(',', ".");
     let grouped = text
         .split_once('.')
@@ -102,7 +102,7 @@ fn number(text: &str) -> Option<f64> {
         .map(|millionths| millionths as f64 / 1e6)
 }
 
-fn readings(draft: &Draft) -> Result<Vec<pb::GasReading>, Problem> {
+fn parse_readings(draft: &Draft) -> Result<Vec<pb::GasReading>, FormError> {
     let mut gases = Vec::new();
     for row in rows(draft) {
         let [listed, other, value, lod, unit] = field_names(row).map(|name| draft.get(&name));
@@ -111,13 +111,14 @@ fn readings(draft: &Draft) -> Result<Vec<pb::GasReading>, Problem> {
         }
         let gas = if listed.is_empty() { other } else { listed };
         if gas.is_empty() {
-            return Err(Problem::Input(say!("air-no-gas")));
+            return Err(FormError::Input(say!("air-no-gas")));
         }
-        let read = |text: &str| number(text).ok_or_else(|| Problem::Input(say!("air-no-number", gas = gas_name(gas))));
+        let parse =
+            |text: &str| parse_number(text).ok_or_else(|| FormError::Input(say!("air-no-number", gas = gas_name(gas))));
         let (concentration, detection_limit) = match value.strip_prefix('<') {
-            Some(bound) if lod.is_empty() => (None, read(bound)?),
-            Some(bound) => (None, read(bound)?.max(read(lod)?)),
-            None => (Some(read(value.trim_start_matches('>'))?), read(lod)?),
+            Some(bound) if lod.is_empty() => (None, parse(bound)?),
+            Some(bound) => (None, parse(bound)?.max(parse(lod)?)),
+            None => (Some(parse(value.trim_start_matches('>'))?), parse(lod)?),
         };
         gases.push(pb::GasReading {
             gas: gas.to_owned(),
@@ -129,19 +130,19 @@ fn readings(draft: &Draft) -> Result<Vec<pb::GasReading>, Problem> {
         });
     }
     if gases.is_empty() {
-        return Err(Problem::Input(say!("air-no-gas")));
+        return Err(FormError::Input(say!("air-no-gas")));
     }
     Ok(gases)
 }
 
-async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), Problem> {
-    let no_time = || say!("input-no-date", text = draft.get("measured"));
+async fn submit_measurement(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), FormError> {
+    let invalid_time = || say!("input-no-date", text = draft.get("measured"));
     let request = pb::RecordAirRequest {
         context: draft.context(frame),
         inspection,
-        gases: readings(draft)?,
+        gases: parse_readings(draft)?,
         vented: draft.get("vented") == "yes",
-        measured_at_ms: draft.read("measured", typed::date_and_time, no_time)?,
+        measured_at_ms: draft.parse_optional("measured", typed::date_and_time, invalid_time)?,
     };
     api.examinations().record_air(request).await?;
     Ok(())
@@ -151,14 +152,14 @@ pub(super) async fn record(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    if !frame.may(RECORD) {
+    if !frame.may(RECORD_METHOD) {
         return forbidden(&frame, View::Examinations, &say!("air-record"));
     }
-    let mut draft = Draft::new(sent);
-    match write(&api, &frame, inspection, &draft).await {
-        Ok(()) => return done(&format!("/examinations/{inspection}"), "air"),
+    let mut draft = Draft::new(fields);
+    match submit_measurement(&api, &frame, inspection, &draft).await {
+        Ok(()) => return redirect_with_outcome(&format!("/examinations/{inspection}"), "air"),
         Err(problem) => draft.problem = Some(problem),
     }
     draft.respond(form_page(
@@ -174,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_is_read_as_the_meter_shows_it_and_an_ambiguous_or_partial_one_is_refused() {
+    fn parses_meter_notation_and_rejects_ambiguous_or_partial_rows() {
         let read = |value, lod| {
             let fields = [
                 ("gas-0", "benzene"),
@@ -182,8 +183,8 @@ mod tests {
                 ("value-1", value),
                 ("lod-1", lod),
             ];
-            let [one] = <[_; 1]>::try_from(readings(&crate::controls::draft(&fields)).ok()?).unwrap();
-            Some((one.concentration, one.detection_limit, one.over_range))
+            let [reading] = <[_; 1]>::try_from(parse_readings(&crate::controls::draft(&fields)).ok()?).unwrap();
+            Some((reading.concentration, reading.detection_limit, reading.over_range))
         };
         assert_eq!(read("0,3", "0.005"), Some((Some(0.3), 0.005, false)));
         assert_eq!(read("< 0.1", ""), Some((None, 0.1, false)));

@@ -21,18 +21,18 @@ pub(super) fn dangerous_goods(case: &pb::Inspection) -> Option<String> {
 
 /// Returns whether the decisive evidence concerns the load's mass, value or type of goods.
 fn is_about_whole_load(case: &pb::Inspection) -> bool {
-    let decisive = case.headline.as_ref().and_then(|one| one.decisive.as_ref());
-    decisive.is_some_and(|one| {
-        let mismatch = one
+    let decisive = case.headline.as_ref().and_then(|item| item.decisive.as_ref());
+    decisive.is_some_and(|item| {
+        let mismatch = item
             .finding
             .as_ref()
             .is_some_and(|finding| finding.code == "GOODS_MISMATCH");
-        mismatch || one.excess_kg.is_some() || !one.unit_price.is_empty()
+        mismatch || item.excess_kg.is_some() || !item.unit_price.is_empty()
     })
 }
 
 /// Describes where to search first: the whole load, the analysts' marks, or the most suspicious anomaly in the images.
-pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
+pub(super) fn search_hint(case: &pb::Inspection) -> Option<String> {
     let mut readings = case.image_reviews.iter().flat_map(|review| &review.readings);
     let is_marked = readings.any(|reading| !reading.marks.is_empty());
     match is_about_whole_load(case) {
@@ -43,19 +43,19 @@ pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
 }
 
 /// Renders the briefing. `records` holds the earlier results, which appear after the status and the hazards.
-pub(super) async fn all(
+pub(super) async fn render(
     api: &ApiClient,
     frame: &Frame,
     case: &pb::Inspection,
     timeline: &[pb::Event],
     records: Markup,
 ) -> Markup {
-    let casework = notes::of(api, frame, case.number).await;
-    let written = casework
+    let casework = notes::load_or_default(api, frame, case.number).await;
+    let text_notes = casework
         .notes
         .iter()
         .filter(|note| !note.retracted && note.mark.is_none());
-    let written: Vec<_> = written.collect();
+    let text_notes: Vec<_> = text_notes.collect();
     html! {
         (crate::changes::notice(&format!("/examinations/{}", case.number), case, timeline, frame.parameter("since")))
         div data-live="head" { p.gist { (verdict::sentence(case)) } (verdict::key_facts(case)) }
@@ -68,18 +68,18 @@ pub(super) async fn all(
         section.rule #where {
             header { h2 { (say!("exams-where")) } }
             div data-live="grounds" { (history::referrals(case, timeline)) (targeting::grounds(api, frame, case.number).await) }
-            @if !written.is_empty() {
-                ul.grounds { @for note in written { li { b { (person(&note.by)) ": " } span.typed { (note.text) } } } }
+            @if !text_notes.is_empty() {
+                ul.grounds { @for note in text_notes { li { b { (person(&note.by)) ": " } span.typed { (note.text) } } } }
             }
             @if is_about_whole_load(case) { p { b { (say!("exams-whole-load")) } } }
             @else if !viewer::is_marked(case, &casework.notes) { p.m { (say!("exams-no-place")) } }
-            (viewer::still(api, case, &casework.notes).await)
+            (viewer::read_only_images(api, case, &casework.notes).await)
         }
-        @if let Some(manifest) = &case.manifest { (declared(case, manifest)) }
+        @if let Some(manifest) = &case.manifest { (declaration_section(case, manifest)) }
     }
 }
 
-fn declared(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup {
+fn declaration_section(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup {
     html! {
         section.rule #declared data-live="declared" {
             header { h2 { (say!("declared")) } }
@@ -113,20 +113,20 @@ mod tests {
         let mut case = pb::Inspection::default();
         case.image_reviews.resize_with(1, Default::default);
         case.image_reviews[0].readings.resize_with(1, Default::default);
-        assert_eq!(first_place(&case), None);
+        assert_eq!(search_hint(&case), None);
         case.image_reviews[0].readings[0].marks.resize_with(1, Default::default);
-        assert!(first_place(&case).unwrap().contains("analyst marked"));
+        assert!(search_hint(&case).unwrap().contains("analyst marked"));
     }
 
     #[test]
     fn an_overweight_container_sends_the_examiner_to_the_whole_load() {
         let mut case = pb::Inspection::default();
-        assert_eq!(first_place(&case), None);
+        assert_eq!(search_hint(&case), None);
         case.headline
             .get_or_insert_default()
             .decisive
             .get_or_insert_default()
             .excess_kg = Some(7_298);
-        assert!(first_place(&case).unwrap().starts_with("The whole load"));
+        assert!(search_hint(&case).unwrap().starts_with("The whole load"));
     }
 }

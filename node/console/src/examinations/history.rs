@@ -3,20 +3,20 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::result::method;
+use super::result::method_label;
 use crate::language::say;
 use crate::typed::decimal_text;
-use crate::words::{dated, family_named, first_finds, person};
+use crate::words::{family_named, first_finds, full_timestamp, person};
 
 /// Renders all records, newest first.
-pub(super) fn all(examination: &pb::GetExaminationResponse) -> Markup {
+pub(super) fn render(examination: &pb::GetExaminationResponse) -> Markup {
     let records = &examination.records;
-    let is_replaced = |at: usize| records.get(at + 1).is_some_and(|next| next.correction.is_some());
-    html! { @for (at, record) in records.iter().enumerate().rev() { (one(record, is_replaced(at))) } }
+    let is_replaced = |index: usize| records.get(index + 1).is_some_and(|next| next.correction.is_some());
+    html! { @for (index, record) in records.iter().enumerate().rev() { (render_record(record, is_replaced(index))) } }
 }
 
 /// Summarizes the first finds of the latest record in one line.
-pub(super) fn finds(examination: &pb::GetExaminationResponse) -> String {
+pub(super) fn finds_summary(examination: &pb::GetExaminationResponse) -> String {
     let result = examination.records.last().and_then(|record| record.result.as_ref());
     let finds = result.map_or(&[][..], |result| &result.finds);
     first_finds(
@@ -26,7 +26,7 @@ pub(super) fn finds(examination: &pb::GetExaminationResponse) -> String {
     )
 }
 
-fn one(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
+fn render_record(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
     let result = record.result.clone().unwrap_or_default();
     html! {
         article.examined.replaced[replaced] {
@@ -34,21 +34,21 @@ fn one(record: &pb::ExaminationVersion, replaced: bool) -> Markup {
                 @if result.nothing_found { (say!("exams-nothing-found")) } @else { (say!("exams-found")) }
                 @if replaced { " " span.sim { (say!("exams-replaced")) } }
             }
-            @if !result.finds.is_empty() { ul { @for one in &result.finds { li { (find(one)) } } } }
+            @if !result.finds.is_empty() { ul { @for one in &result.finds { li { (render_find(one)) } } } }
             dl.kv {
                 dt { (say!("exams-method")) }
-                dd { (method(result.method())) @if let Some(minutes) = result.minutes { ", " (minutes) " min" } }
-                @if let Some(examined) = result.examined_at_ms { dt { (say!("exams-examined")) } dd { (dated(examined)) } }
+                dd { (method_label(result.method())) @if let Some(minutes) = result.minutes { ", " (minutes) " min" } }
+                @if let Some(examined) = result.examined_at_ms { dt { (say!("exams-examined")) } dd { (full_timestamp(examined)) } }
                 @if let Some(seal) = &result.new_seal { dt { (say!("exams-new-seal")) } dd { (seal) } }
                 @if !result.notes.is_empty() { dt { (say!("exams-notes")) } dd.typed { (result.notes) } }
                 @if let Some(reason) = &record.correction { dt { (say!("exams-correction")) } dd { (reason) } }
-                dt { (say!("exams-recorded")) } dd { (dated(record.recorded_at_ms)) ", " (person(&record.by)) }
+                dt { (say!("exams-recorded")) } dd { (full_timestamp(record.recorded_at_ms)) ", " (person(&record.by)) }
             }
         }
     }
 }
 
-fn find(find: &pb::ExaminationFind) -> Markup {
+fn render_find(find: &pb::ExaminationFind) -> Markup {
     html! {
         b { (family_named(find.family(), &find.custom_family)) ": " } (find.goods)
         @if let Some(quantity) = find.quantity_thousandths { ", " (decimal_text(quantity, 3)) " " (find.unit) }
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_corrected_record_is_marked_as_replaced_and_notes_stay_text() {
+    fn marks_only_corrected_records_as_replaced_and_escapes_notes() {
         let record = |notes: &str, correction: Option<&str>| pb::ExaminationVersion {
             result: Some(pb::ExaminationResult {
                 notes: notes.to_owned(),
@@ -79,11 +79,14 @@ mod tests {
             ],
             ..Default::default()
         };
-        let shown = all(&examination).into_string();
-        let replaced: Vec<_> = shown.split("<article").filter(|one| one.contains("Replaced")).collect();
+        let rendered = render(&examination).into_string();
+        let replaced: Vec<_> = rendered
+            .split("<article")
+            .filter(|one| one.contains("Replaced"))
+            .collect();
         assert!(
             replaced.len() == 1 && replaced[0].contains("&lt;b&gt;second"),
-            "{shown}"
+            "{rendered}"
         );
     }
 }

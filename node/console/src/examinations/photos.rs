@@ -11,16 +11,16 @@ use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 use tonic::Code;
 
 use crate::api_client::ApiClient;
-use crate::controls::{FRESH, Problem, done, forbidden};
-use crate::frame::{Frame, View, failed, refused, request_field};
+use crate::controls::{FormError, READ_AFTER_WRITE, forbidden, redirect_with_outcome};
+use crate::frame::{Frame, View, load_error_page, refusal_page, request_field};
 use crate::language::say;
-use crate::multipart::{self, Part, Unreadable};
+use crate::multipart::{self, MultipartError, Part};
 use crate::words::hex;
 
 /// The API's limits on photo size and on photos per inspection.
-const PHOTO_MAX: usize = 16 << 20;
-const PHOTOS_MAX: usize = 64;
-const UPLOAD_MAX: usize = 32 << 20;
+const MAX_PHOTO_BYTES: usize = 16 << 20;
+const MAX_PHOTOS: usize = 64;
+const MAX_UPLOAD_BYTES: usize = 32 << 20;
 
 pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
     html! {
@@ -36,8 +36,8 @@ pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
 }
 
 /// Renders the gallery, and the upload form if `accepts_uploads` is set.
-pub(super) fn section(frame: &Frame, examination: &pb::GetExaminationResponse, open: bool) -> Markup {
-    let may_add = open && frame.may("ExaminationService/AddPhoto");
+pub(super) fn section(frame: &Frame, examination: &pb::GetExaminationResponse, accepts_uploads: bool) -> Markup {
+    let may_add = accepts_uploads && frame.may("ExaminationService/AddPhoto");
     html! {
         @if may_add || !examination.photos.is_empty() {
             section.rule {
@@ -67,21 +67,21 @@ pub(super) async fn get(api: ApiClient, frame: Frame, Path((inspection, photo)):
     if !frame.may("ExaminationService/GetPhoto") {
         return forbidden(&frame, View::Examinations, &say!("photo-title"));
     }
-    let byte = |at: usize| u8::from_str_radix(photo.get(at..at + 2)?, 16).ok();
+    let byte = |offset: usize| u8::from_str_radix(photo.get(offset..offset + 2)?, 16).ok();
     let digest: Option<Vec<u8>> = (0..photo.len()).step_by(2).map(byte).collect();
     let request = pb::GetPhotoRequest {
         inspection,
         photo: digest.unwrap_or_default().into(),
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
-    let mut client = ExaminationServiceClient::new(api).max_decoding_message_size(PHOTO_MAX + (1 << 20));
+    let mut client = ExaminationServiceClient::new(api).max_decoding_message_size(MAX_PHOTO_BYTES + (1 << 20));
     match client.get_photo(request).await.map(tonic::Response::into_inner) {
         Ok(found) if found.erased => (StatusCode::GONE, say!("photo-erased")).into_response(),
         Ok(found) => ([(CONTENT_TYPE, found.media_type)], found.content).into_response(),
         Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => {
-            refused(&status, "/examinations")
+            refusal_page(&status, "/examinations")
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -96,7 +96,7 @@ pub(super) async fn upload(
         return forbidden(&frame, View::Examinations, &say!("photo-title"));
     }
     let back = format!("/examinations/{inspection}");
-    let not_stored = |code: StatusCode, problem: &Problem, stored: usize| {
+    let error_page = |code: StatusCode, problem: &FormError, stored: usize| {
         let content = html! {
             div.sheet {
                 h1 { (say!("photo-not-stored")) }
@@ -113,21 +113,21 @@ pub(super) async fn upload(
     };
     let body = match receive(&headers, body).await {
         Ok(body) => body,
-        Err((code, why)) => return not_stored(code, &Problem::Input(why), 0),
+        Err((code, message)) => return error_page(code, &FormError::Input(message), 0),
     };
     let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let upload = match Upload::read(content_type.unwrap_or_default(), &body) {
+    let upload = match Upload::parse(content_type.unwrap_or_default(), &body) {
         Ok(upload) => upload,
-        Err(problem) => return not_stored(problem.code(), &problem, 0),
+        Err(problem) => return error_page(problem.http_status(), &problem, 0),
     };
     match store(&api, &frame, inspection, upload).await {
-        Ok(()) => done(&back, "photo"),
-        Err((stored, problem)) => not_stored(problem.code(), &problem, stored),
+        Ok(()) => redirect_with_outcome(&back, "photo"),
+        Err((stored, problem)) => error_page(problem.http_status(), &problem, stored),
     }
 }
 
 async fn receive(headers: &HeaderMap, body: Body) -> Result<Bytes, (StatusCode, String)> {
-    multipart::receive(headers, body, UPLOAD_MAX)
+    multipart::receive(headers, body, MAX_UPLOAD_BYTES)
         .await
         .map_err(|code| match code {
             StatusCode::REQUEST_TIMEOUT => (code, say!("photo-too-slow")),
@@ -143,10 +143,10 @@ struct Upload {
 }
 
 impl Upload {
-    fn read(content_type: &str, body: &Bytes) -> Result<Self, Problem> {
-        let parts = multipart::parts(content_type, body).map_err(|why| match why {
-            Unreadable::Malformed => Problem::Input(say!("photo-incomplete")),
-            Unreadable::TooManyParts => Problem::Input(say!("photo-too-many")),
+    fn parse(content_type: &str, body: &Bytes) -> Result<Self, FormError> {
+        let parts = multipart::parts(content_type, body).map_err(|error| match error {
+            MultipartError::Malformed => FormError::Input(say!("photo-incomplete")),
+            MultipartError::TooManyParts => FormError::Input(say!("photo-too-many")),
         })?;
         let field = |name: &str| {
             let part = parts.iter().find(|part| part.name == name);
@@ -154,9 +154,9 @@ impl Upload {
         };
         let is_chosen = |part: &&Part| part.file_name.as_ref().is_some_and(|name| !name.is_empty());
         let files = parts.iter().filter(|part| part.name == "photo").filter(is_chosen);
-        let photos = files.map(checked).collect::<Result<Vec<_>, _>>()?;
+        let photos = files.map(validate_photo).collect::<Result<Vec<_>, _>>()?;
         if photos.is_empty() {
-            return Err(Problem::Input(say!("photo-none-chosen")));
+            return Err(FormError::Input(say!("photo-none-chosen")));
         }
         Ok(Self {
             request: field("request"),
@@ -168,40 +168,43 @@ impl Upload {
 
 /// Validates a photo's size and format. The node does so too, but checking first rejects the whole upload and lets the
 /// error name the file.
-fn checked(file: &Part) -> Result<Bytes, Problem> {
+fn validate_photo(file: &Part) -> Result<Bytes, FormError> {
     let name = file.file_name.as_deref().unwrap_or_default();
     match &file.content[..] {
-        bytes if bytes.len() > PHOTO_MAX => Err(Problem::Input(say!("photo-too-large", name = name))),
+        bytes if bytes.len() > MAX_PHOTO_BYTES => Err(FormError::Input(say!("photo-too-large", name = name))),
         [0xff, 0xd8, 0xff, _, ..]
         | [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', _, ..]
         | [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', _, ..] => Ok(file.content.clone()),
-        _ => Err(Problem::Input(say!("photo-other-format", name = name))),
+        _ => Err(FormError::Input(say!("photo-other-format", name = name))),
     }
 }
 
 /// Stores the photos in order. The error includes the number of photos already stored.
-async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, Problem)> {
+async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, FormError)> {
     let mut client = ExaminationServiceClient::new(api.clone());
     if upload.photos.len() > 1 {
         let request = pb::GetExaminationRequest {
             inspection,
-            consistency: FRESH,
+            consistency: READ_AFTER_WRITE,
         };
-        let known = client
+        let existing = client
             .get_examination(request)
             .await
             .map_err(|status| (0, status.into()))?;
-        if known.get_ref().photos.len() + upload.photos.len() > PHOTOS_MAX {
-            return Err((0, Problem::Input(say!("photo-too-many"))));
+        if existing.get_ref().photos.len() + upload.photos.len() > MAX_PHOTOS {
+            return Err((0, FormError::Input(say!("photo-too-many"))));
         }
     }
-    for (at, photo) in upload.photos.into_iter().enumerate() {
+    for (index, photo) in upload.photos.into_iter().enumerate() {
         let request = pb::AddPhotoRequest {
-            context: frame.context(&format!("{}-{at}", upload.request), &upload.officer),
+            context: frame.context(&format!("{}-{index}", upload.request), &upload.officer),
             inspection,
             photo,
         };
-        client.add_photo(request).await.map_err(|status| (at, status.into()))?;
+        client
+            .add_photo(request)
+            .await
+            .map_err(|status| (index, status.into()))?;
     }
     Ok(())
 }
@@ -212,7 +215,7 @@ mod tests {
 
     use super::*;
 
-    fn read(files: &[(&str, &[u8])]) -> Result<usize, String> {
+    fn parse_upload(files: &[(&str, &[u8])]) -> Result<usize, String> {
         let mut body = Vec::new();
         for (name, content) in files {
             body.extend(
@@ -222,37 +225,44 @@ mod tests {
             body.extend(b"\r\n");
         }
         body.extend(b"--b--");
-        let upload = Upload::read("multipart/form-data; boundary=b", &body.into());
+        let upload = Upload::parse("multipart/form-data; boundary=b", &body.into());
         upload
             .map(|upload| upload.photos.len())
             .map_err(|problem| problem.show().into_string())
     }
 
     #[test]
-    fn one_bad_file_refuses_the_upload_and_its_name_stays_text() {
+    fn invalid_file_rejects_upload_and_its_name_is_escaped() {
         let mut jpeg = b"\xff\xd8\xff\xe0".to_vec();
-        jpeg.resize(PHOTO_MAX, 0);
-        assert_eq!(read(&[("a.jpg", &jpeg), ("b.png", b"\x89PNG\r\n\x1a\n\0")]), Ok(2));
-        let refused = read(&[("a.jpg", &jpeg), ("<img src=x>.jpg", b"<svg/>")]).unwrap_err();
-        assert!(refused.contains("&lt;img src=x&gt;.jpg is not a JPEG"), "{refused}");
+        jpeg.resize(MAX_PHOTO_BYTES, 0);
+        assert_eq!(
+            parse_upload(&[("a.jpg", &jpeg), ("b.png", b"\x89PNG\r\n\x1a\n\0")]),
+            Ok(2)
+        );
+        let error = parse_upload(&[("a.jpg", &jpeg), ("<img src=x>.jpg", b"<svg/>")]).unwrap_err();
+        assert!(error.contains("&lt;img src=x&gt;.jpg is not a JPEG"), "{error}");
         jpeg.push(0);
-        assert!(read(&[("a.jpg", &jpeg)]).unwrap_err().contains("larger than 16 MiB"));
-        assert!(read(&[("", b"")]).unwrap_err().contains("Choose"));
+        assert!(
+            parse_upload(&[("a.jpg", &jpeg)])
+                .unwrap_err()
+                .contains("larger than 16 MiB")
+        );
+        assert!(parse_upload(&[("", b"")]).unwrap_err().contains("Choose"));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_upload_that_stalls_gets_a_message() {
+    async fn stalled_upload_times_out() {
         let stalled = Body::from_stream(tonic::codegen::tokio_stream::pending::<std::io::Result<Bytes>>());
         let (code, _) = receive(&HeaderMap::new(), stalled).await.unwrap_err();
         assert_eq!(code, StatusCode::REQUEST_TIMEOUT);
     }
 
     #[tokio::test]
-    async fn a_request_over_the_limit_is_refused_whether_or_not_it_says_its_length() {
+    async fn rejects_oversized_request_with_or_without_content_length() {
         let mut headers = HeaderMap::new();
-        assert!(receive(&headers, vec![0; UPLOAD_MAX].into()).await.is_ok());
-        assert!(receive(&headers, vec![0; UPLOAD_MAX + 1].into()).await.is_err());
-        headers.insert(CONTENT_LENGTH, (UPLOAD_MAX + 1).into());
+        assert!(receive(&headers, vec![0; MAX_UPLOAD_BYTES].into()).await.is_ok());
+        assert!(receive(&headers, vec![0; MAX_UPLOAD_BYTES + 1].into()).await.is_err());
+        headers.insert(CONTENT_LENGTH, (MAX_UPLOAD_BYTES + 1).into());
         assert!(receive(&headers, Body::empty()).await.is_err());
     }
 }

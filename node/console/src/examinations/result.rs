@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::controls::{Draft, Problem, REASON_MAX};
+use crate::controls::{Draft, FormError, REASON_MAX};
 use crate::frame::Frame;
 use crate::language::say;
 use crate::typed::{date_and_time, decimal, decimal_field};
 use crate::words::family;
 
 /// The API's limits on finds per record, logged text and notes. `MAX_NOTES_CHARS` characters always fit into 64 KiB.
-const FINDS_MAX: usize = 20;
-const TEXT_MAX: usize = 512;
-const NOTES_MAX: usize = 16_000;
+const MAX_FINDS: usize = 20;
+const MAX_TEXT_BYTES: usize = 512;
+const MAX_NOTES_CHARS: usize = 16_000;
 
 const METHODS: [(&str, pb::ExaminationMethod); 5] = [
     ("tailgate", pb::ExaminationMethod::Tailgate),
@@ -34,12 +34,12 @@ const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
 ];
 
 /// Prefixes the form value of a threat family defined by the port's policy.
-const CUSTOM: &str = "custom:";
+const CUSTOM_PREFIX: &str = "custom:";
 
 /// The form fields of a find. Each name is suffixed with the find's number, as in `goods-1`.
 const FIND_FIELDS: [&str; 7] = ["family", "goods", "quantity", "unit", "value", "currency", "place"];
 
-pub(super) fn method(method: pb::ExaminationMethod) -> String {
+pub(super) fn method_label(method: pb::ExaminationMethod) -> String {
     match method {
         pb::ExaminationMethod::Tailgate => say!("exams-tailgate"),
         pb::ExaminationMethod::Partial => say!("exams-partial"),
@@ -50,12 +50,12 @@ pub(super) fn method(method: pb::ExaminationMethod) -> String {
     }
 }
 
-fn keyword<T: PartialEq>(table: &[(&str, T)], value: &T) -> String {
+fn keyword_for<T: PartialEq>(table: &[(&str, T)], value: &T) -> String {
     let found = table.iter().find(|(_, one)| one == value);
     found.map(|(keyword, _)| (*keyword).to_owned()).unwrap_or_default()
 }
 
-fn named<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
+fn parse_keyword<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
     table.iter().find(|(one, _)| *one == keyword).map(|(_, value)| *value)
 }
 
@@ -63,7 +63,7 @@ fn named<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
 pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
     let found = if result.nothing_found { "no" } else { "yes" };
     let fields = [
-        ("method", keyword(&METHODS, &result.method())),
+        ("method", keyword_for(&METHODS, &result.method())),
         ("found", found.to_owned()),
         ("finds", result.finds.len().to_string()),
         (
@@ -78,8 +78,8 @@ pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
         let value = find.value.as_ref();
         let values = [
             match find.custom_family.as_str() {
-                "" => keyword(&FAMILIES, &find.family()),
-                name => format!("{CUSTOM}{name}"),
+                "" => keyword_for(&FAMILIES, &find.family()),
+                name => format!("{CUSTOM_PREFIX}{name}"),
             },
             find.goods.clone(),
             find.quantity_thousandths
@@ -98,9 +98,9 @@ pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
 }
 
 /// Returns the number of find rows to show.
-fn rows(draft: &Draft) -> usize {
-    let rows = draft.get("finds").parse().unwrap_or(1_usize).clamp(1, FINDS_MAX);
-    (rows + usize::from(wants_another_find(draft))).min(FINDS_MAX)
+fn row_count(draft: &Draft) -> usize {
+    let rows = draft.get("finds").parse().unwrap_or(1_usize).clamp(1, MAX_FINDS);
+    (rows + usize::from(wants_another_find(draft))).min(MAX_FINDS)
 }
 
 pub(super) fn wants_another_find(draft: &Draft) -> bool {
@@ -108,9 +108,9 @@ pub(super) fn wants_another_find(draft: &Draft) -> bool {
 }
 
 /// Renders the form. `custom` lists the active policy's custom threat families.
-pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], corrects: bool) -> Markup {
-    let (action, rows) = (format!("/examinations/{inspection}"), rows(draft));
-    let submit = if corrects {
+pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], is_correction: bool) -> Markup {
+    let (action, rows) = (format!("/examinations/{inspection}"), row_count(draft));
+    let submit = if is_correction {
         say!("exams-record-correction")
     } else {
         say!("exams-record")
@@ -122,11 +122,11 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
         form.stacked #result method="post" action=(format!("{action}#result")) {
             // Enter in a field triggers the first submit button, which would otherwise add a find.
             input.vh type="submit" tabindex="-1" aria-hidden="true";
-            (draft.head())
+            (draft.preamble())
             input type="hidden" name="finds" value=(rows);
             fieldset.choose {
                 legend { (say!("exams-method")) }
-                @for (value, one) in METHODS { (choice("method", value, &method(one))) }
+                @for (value, one) in METHODS { (choice("method", value, &method_label(one))) }
             }
             fieldset.choose {
                 legend { (say!("exams-result")) }
@@ -134,21 +134,21 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
                 (choice("found", "yes", &say!("exams-found")))
             }
             div.finds.stacked {
-                @for number in 1..=rows { (find(draft, number, custom)) }
-                @if rows < FINDS_MAX {
+                @for number in 1..=rows { (find_fieldset(draft, number, custom)) }
+                @if rows < MAX_FINDS {
                     div { button name="another" value="1" formnovalidate formaction=(format!("{action}#find-{}", rows + 1)) { (say!("find-add")) } }
                 }
             }
             div.halves {
-                (draft.text("seal", &say!("exams-new-seal"), TEXT_MAX, false))
+                (draft.text("seal", &say!("exams-new-seal"), MAX_TEXT_BYTES, false))
                 (draft.number("minutes", &say!("exams-minutes"), "1"))
             }
             label {
-                span { @if corrects { (say!("exams-time-if-changed")) } @else { (say!("exams-time-if-earlier")) } }
+                span { @if is_correction { (say!("exams-time-if-changed")) } @else { (say!("exams-time-if-earlier")) } }
                 input type="datetime-local" name="at" value=(draft.get("at"));
             }
-            (draft.area("notes", &say!("exams-notes-label"), NOTES_MAX, false))
-            @if corrects {
+            (draft.text_area("notes", &say!("exams-notes-label"), MAX_NOTES_CHARS, false))
+            @if is_correction {
                 input type="hidden" name="corrects" value="1";
                 (draft.text("correction", &say!("exams-correction-reason"), REASON_MAX, true))
             }
@@ -160,12 +160,12 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
     }
 }
 
-fn find(draft: &Draft, number: usize, custom: &[String]) -> Markup {
+fn find_fieldset(draft: &Draft, number: usize, custom: &[String]) -> Markup {
     let name = |field: &str| format!("{field}-{number}");
     // When correcting a find, still offer its family even if the policy has dropped it.
-    let own = draft.get(&name("family")).strip_prefix(CUSTOM);
-    let custom: BTreeSet<&str> = custom.iter().map(String::as_str).chain(own).collect();
-    let keywords: Vec<_> = custom.iter().map(|one| format!("{CUSTOM}{one}")).collect();
+    let current_family = draft.get(&name("family")).strip_prefix(CUSTOM_PREFIX);
+    let custom: BTreeSet<&str> = custom.iter().map(String::as_str).chain(current_family).collect();
+    let keywords: Vec<_> = custom.iter().map(|one| format!("{CUSTOM_PREFIX}{one}")).collect();
     let mut families = vec![("", say!("input-choose"))];
     families.extend(FAMILIES.map(|(keyword, one)| (keyword, family(one))));
     families.extend(
@@ -178,72 +178,73 @@ fn find(draft: &Draft, number: usize, custom: &[String]) -> Markup {
         fieldset.stacked.one-find id=(name("find")) {
             legend { (say!("find-number", number = number)) }
             (draft.select(&name("family"), &say!("find-category"), &families))
-            (draft.text(&name("goods"), &say!("find-goods"), TEXT_MAX, false))
+            (draft.text(&name("goods"), &say!("find-goods"), MAX_TEXT_BYTES, false))
             div.halves {
                 (draft.number(&name("quantity"), &say!("find-quantity"), "0.001"))
-                (draft.text(&name("unit"), &say!("find-unit"), TEXT_MAX, false))
+                (draft.text(&name("unit"), &say!("find-unit"), MAX_TEXT_BYTES, false))
                 (draft.number(&name("value"), &say!("find-value"), "0.01"))
                 (draft.text(&name("currency"), &say!("find-currency"), 3, false))
             }
-            (draft.text(&name("place"), &say!("find-place"), TEXT_MAX, false))
+            (draft.text(&name("place"), &say!("find-place"), MAX_TEXT_BYTES, false))
         }
     }
 }
 
 /// Parses the form into a result and, for a correction, its reason.
-pub(super) fn read(draft: &Draft) -> Result<(pb::ExaminationResult, Option<String>), Problem> {
-    let method = named(&METHODS, draft.get("method")).ok_or_else(|| Problem::Input(say!("exams-no-method")))?;
+pub(super) fn parse_form(draft: &Draft) -> Result<(pb::ExaminationResult, Option<String>), FormError> {
+    let method =
+        parse_keyword(&METHODS, draft.get("method")).ok_or_else(|| FormError::Input(say!("exams-no-method")))?;
     let mut finds = Vec::new();
-    let corrects = !draft.get("corrects").is_empty();
+    let is_correction = !draft.get("corrects").is_empty();
     // A correction to "nothing found" discards the prefilled finds.
-    if !corrects || draft.get("found") != "no" {
-        for number in 1..=FINDS_MAX {
-            finds.extend(read_find(draft, number)?);
+    if !is_correction || draft.get("found") != "no" {
+        for number in 1..=MAX_FINDS {
+            finds.extend(parse_find(draft, number)?);
         }
     }
     let nothing_found = match (draft.get("found"), finds.is_empty()) {
         ("no", true) => true,
         ("yes", false) => false,
-        ("no", false) => return Err(Problem::Input(say!("exams-finds-contradict"))),
-        ("yes", true) => return Err(Problem::Input(say!("exams-finds-missing"))),
-        _ => return Err(Problem::Input(say!("exams-no-result"))),
+        ("no", false) => return Err(FormError::Input(say!("exams-finds-contradict"))),
+        ("yes", true) => return Err(FormError::Input(say!("exams-finds-missing"))),
+        _ => return Err(FormError::Input(say!("exams-no-result"))),
     };
     let result = pb::ExaminationResult {
         method: method.into(),
-        examined_at_ms: draft.read("at", date_and_time, || say!("exams-no-time"))?,
-        minutes: draft.read("minutes", |text| text.parse().ok(), || say!("exams-no-minutes"))?,
+        examined_at_ms: draft.parse_optional("at", date_and_time, || say!("exams-no-time"))?,
+        minutes: draft.parse_optional("minutes", |text| text.parse().ok(), || say!("exams-no-minutes"))?,
         finds,
         nothing_found,
         // Always sent, so that a correction can remove the seal.
         new_seal: Some(draft.get("seal").to_owned()),
-        notes: draft.lines("notes"),
+        notes: draft.get_multiline("notes"),
     };
-    let correction = corrects.then(|| draft.get("correction").to_owned());
+    let correction = is_correction.then(|| draft.get("correction").to_owned());
     Ok((result, correction))
 }
 
 /// Parses one find. Returns `None` if all its fields are empty.
-fn read_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>, Problem> {
+fn parse_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>, FormError> {
     let name = |field: &str| format!("{field}-{number}");
     let texts = FIND_FIELDS.map(|field| draft.get(&name(field)));
     if texts.iter().all(|text| text.is_empty()) {
         return Ok(None);
     }
     let [family, goods, quantity, unit, value, currency, place] = texts;
-    let custom = family.strip_prefix(CUSTOM);
-    let family = named(&FAMILIES, family).or(custom.map(|_| pb::ThreatFamily::Custom));
+    let custom = family.strip_prefix(CUSTOM_PREFIX);
+    let family = parse_keyword(&FAMILIES, family).or(custom.map(|_| pb::ThreatFamily::Custom));
     let Some(family) = family.filter(|_| !goods.is_empty()) else {
-        return Err(Problem::Input(say!("find-incomplete", number = number)));
+        return Err(FormError::Input(say!("find-incomplete", number = number)));
     };
     if quantity.is_empty() != unit.is_empty() {
-        return Err(Problem::Input(say!("find-quantity-and-unit", number = number)));
+        return Err(FormError::Input(say!("find-quantity-and-unit", number = number)));
     }
     let is_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_alphabetic());
     if value.is_empty() != currency.is_empty() || !(currency.is_empty() || is_code) {
-        return Err(Problem::Input(say!("find-value-and-currency", number = number)));
+        return Err(FormError::Input(say!("find-value-and-currency", number = number)));
     }
     let amount = |field: &str, places: u32| {
-        let complaint = || {
+        let error_message = || {
             say!(
                 "find-no-number",
                 number = number,
@@ -252,7 +253,7 @@ fn read_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>
             )
         };
         let parse = |text: &str| i64::try_from(decimal(text, places)?).ok();
-        draft.read(&name(field), parse, complaint)
+        draft.parse_optional(&name(field), parse, error_message)
     };
     Ok(Some(pb::ExaminationFind {
         family: family.into(),
@@ -273,7 +274,7 @@ mod tests {
     use super::*;
     use crate::controls::draft;
 
-    const FOUND: [(&str, &str); 8] = [
+    const FORM_WITH_FIND: [(&str, &str); 8] = [
         ("method", "full"),
         ("found", "yes"),
         ("family-2", "narcotics"),
@@ -284,49 +285,51 @@ mod tests {
         ("currency-2", "eur"),
     ];
 
-    fn problem(changes: &[(&str, &str)]) -> String {
-        let fields = [changes, &FOUND[..]].concat();
-        read(&draft(&fields)).err().unwrap().show().into_string()
+    fn error_with(changes: &[(&str, &str)]) -> String {
+        let fields = [changes, &FORM_WITH_FIND[..]].concat();
+        parse_form(&draft(&fields)).err().unwrap().show().into_string()
     }
 
     #[test]
-    fn a_correction_that_changes_nothing_repeats_the_record() {
-        let (result, correction) = read(&draft(&FOUND)).ok().unwrap();
+    fn prefilled_form_round_trips() {
+        let (result, correction) = parse_form(&draft(&FORM_WITH_FIND)).ok().unwrap();
         let [find] = &result.finds[..] else {
             panic!("{result:?}")
         };
         assert_eq!((find.quantity_thousandths, correction), (Some(12_500), None));
         let value = find.value.as_ref().unwrap();
         assert_eq!((value.hundredths, &*value.currency), (400_000, "EUR"));
-        assert_eq!(read(&prefilled(&result)).ok().unwrap().0, result);
-        let (custom, _) = read(&draft(&[&[("family-2", "custom:ivory")], &FOUND[..]].concat()))
+        assert_eq!(parse_form(&prefilled(&result)).ok().unwrap().0, result);
+        let (custom, _) = parse_form(&draft(&[&[("family-2", "custom:ivory")], &FORM_WITH_FIND[..]].concat()))
             .ok()
             .unwrap();
         assert_eq!(custom.finds[0].custom_family, "ivory");
-        assert_eq!(read(&prefilled(&custom)).ok().unwrap().0, custom);
+        assert_eq!(parse_form(&prefilled(&custom)).ok().unwrap().0, custom);
     }
 
     #[test]
-    fn a_contradictory_or_unreadable_form_is_refused_with_its_cause() {
-        assert!(problem(&[("found", "no")]).contains("Clear its fields"));
-        assert!(problem(&[("goods-2", "")]).contains("Find 2: choose a category"));
-        assert!(problem(&[("unit-2", "")]).contains("both a quantity and a unit"));
-        assert!(problem(&[("currency-2", "€")]).contains("three-letter"));
-        assert!(problem(&[("quantity-2", "1,200")]).contains("1,200"));
-        assert!(problem(&[("minutes", "-5")]).contains("minutes"));
+    fn invalid_forms_get_specific_errors() {
+        assert!(error_with(&[("found", "no")]).contains("Clear its fields"));
+        assert!(error_with(&[("goods-2", "")]).contains("Find 2: choose a category"));
+        assert!(error_with(&[("unit-2", "")]).contains("both a quantity and a unit"));
+        assert!(error_with(&[("currency-2", "€")]).contains("three-letter"));
+        assert!(error_with(&[("quantity-2", "1,200")]).contains("1,200"));
+        assert!(error_with(&[("minutes", "-5")]).contains("minutes"));
     }
 
     #[test]
     fn a_correction_to_nothing_found_withdraws_the_finds() {
         let changes = [("found", "no"), ("corrects", "1"), ("correction", "flour")];
-        let (result, correction) = read(&draft(&[&changes[..], &FOUND].concat())).ok().unwrap();
+        let (result, correction) = parse_form(&draft(&[&changes[..], &FORM_WITH_FIND].concat()))
+            .ok()
+            .unwrap();
         assert!(result.nothing_found && result.finds.is_empty());
         assert_eq!(correction.as_deref(), Some("flour"));
     }
 
     #[test]
     fn the_form_grows_by_one_find_up_to_the_limit() {
-        let after = |finds: &str| rows(&draft(&[("finds", finds), ("another", "1")]));
+        let after = |finds: &str| row_count(&draft(&[("finds", finds), ("another", "1")]));
         assert_eq!([after("1"), after("20"), after("18446744073709551615")], [2, 20, 20]);
     }
 }

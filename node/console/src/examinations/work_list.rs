@@ -6,13 +6,13 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 
-use super::briefing::{dangerous_goods, first_place};
+use super::briefing::{dangerous_goods, search_hint};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, address, forbidden};
-use crate::frame::{Frame, View, failed};
+use crate::controls::{Draft, READ_AFTER_WRITE, forbidden, url_with_query};
+use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 use crate::verdict;
-use crate::words::{container, span, time};
+use crate::words::{container, format_duration, time};
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("exams-title");
@@ -24,21 +24,21 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     let request = pb::ListDueExaminationsRequest {
         terminal: terminal.to_owned(),
         offset,
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
     let listed = match ExaminationServiceClient::new(api.clone())
         .list_due_examinations(request)
         .await
     {
         Ok(listed) => listed.into_inner(),
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let mut instruction = None;
     if listed.due.iter().any(|due| due.radiation) {
         let request = pb::GetSafetyInstructionRequest::default();
         match api.casework().get_safety_instruction(request).await {
             Ok(found) => instruction = Some(found.into_inner().text),
-            Err(status) => return failed(&status),
+            Err(status) => return load_error_page(&status),
         }
     }
     let next = offset as usize + listed.due.len();
@@ -61,7 +61,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
         }
         ul.cards #due { @for due in &listed.due { (card(frame.now(), due)) } }
         @if next < listed.total as usize {
-            p.gap { a.btn href=(address("/examinations", &[("terminal", terminal), ("from", &next.to_string())])) { (say!("input-next-page")) } }
+            p.gap { a.btn href=(url_with_query("/examinations", &[("terminal", terminal), ("from", &next.to_string())])) { (say!("input-next-page")) } }
         }
     };
     frame.page(View::Examinations, &title, "", &content)
@@ -77,7 +77,7 @@ fn card(now: u64, due: &pb::DueExamination) -> Markup {
         li.urgent[due.radiation] {
             header {
                 h2 { a href=(format!("/examinations/{}", case.number)) { (container(&case.equipment_id)) } }
-                span.nw { (say!("exams-waits-for", time = span(now.saturating_sub(due.since_ms)))) }
+                span.nw { (say!("exams-waits-for", time = format_duration(now.saturating_sub(due.since_ms)))) }
             }
             p.tags {
                 @if due.radiation { b.tag.alert { (say!("exams-radiation")) } }
@@ -88,7 +88,7 @@ fn card(now: u64, due: &pb::DueExamination) -> Markup {
             }
             p { (verdict::sentence(case)) }
             dl.kv {
-                @if let Some(place) = first_place(case) { dt { (say!("exams-look")) } dd { (place) } }
+                @if let Some(place) = search_hint(case) { dt { (say!("exams-look")) } dd { (place) } }
                 @if !goods.is_empty() { dt { (say!("declared")) } dd { (goods.join("; ")) } }
                 @else if case.manifest.as_ref().is_some_and(|manifest| manifest.empty) { dt { (say!("declared")) } dd { (say!("exams-empty")) } }
                 dt { (say!("exams-terminal")) } dd { (case.terminal) }

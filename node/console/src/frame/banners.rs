@@ -3,25 +3,25 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::{Frame, RECOVERY, STATUS, sentence};
-use crate::language::{of_code, say};
-use crate::words::{chart_name, person, span};
+use super::{Frame, RECOVERY_PATH, STATUS_METHOD, sentence};
+use crate::language::{say, translate_code};
+use crate::words::{chart_name, format_duration, person};
 
 /// Renders the cluster's status banners and the most urgent unacknowledged alarm. Showing more alarms would push a case
 /// off the first screen.
-pub(super) fn trouble(frame: &Frame) -> Markup {
+pub(super) fn status_banners(frame: &Frame) -> Markup {
     let status = &frame.status;
-    let silent = status.nodes.iter().filter(|node| !node.up).count();
+    let nodes_down = status.nodes.iter().filter(|node| !node.up).count();
     // The freeze has its own banner.
     let is_shown = |one: &&pb::Alarm| one.acknowledged.is_none() && one.name != "recovery:frozen";
     let open: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
     html! {
         div #trouble {
-            @if frame.may(STATUS) && (!status.has_quorum || status.leader.is_none()) {
+            @if frame.may(STATUS_METHOD) && (!status.has_quorum || status.leader.is_none()) {
                 div.banner.stop role="alert" { b { (say!("nothing-is-released")) } (other_nodes(frame)) }
-            } @else if silent > 0 {
+            } @else if nodes_down > 0 {
                 div.banner role="alert" {
-                    b { (say!("nodes-are-silent", count = silent)) }
+                    b { (say!("nodes-are-silent", count = nodes_down)) }
                     " " (say!("others-carry-on"))
                     a href="/cluster" { (say!("see-which")) }
                 }
@@ -30,7 +30,7 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
                 div.banner.stop #frozen role="alert" {
                     b { (say!("recovery-banner")) }
                     " " (say!("recovery-banner-means"))
-                    @if frame.is_customs() { a href=(RECOVERY) { (say!("recovery-link")) } }
+                    @if frame.is_customs() { a href=(RECOVERY_PATH) { (say!("recovery-link")) } }
                 }
             }
             @if !status.observe_only_lanes.is_empty() {
@@ -50,9 +50,9 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
             @if let Some((alarm, more)) = open.split_first() {
                 section.alarms role="status" aria-label=(say!("alarms")) {
                     (priority(alarm))
-                    a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (happened(alarm)) } " " (remedy(alarm)) }
+                    a.first-alarm href=(format!("/alarms#{}", alarm.name)) { b { (alarm_description(alarm)) } " " (remedy(alarm)) }
                     @if alarm.returned_at_ms.is_none() {
-                        span.m.nw.roomy { (say!("for-so-long", time = span(frame.now().saturating_sub(alarm.raised_at_ms)))) }
+                        span.m.nw.roomy { (say!("for-so-long", time = format_duration(frame.now().saturating_sub(alarm.raised_at_ms)))) }
                     }
                     @if !more.is_empty() { a.nw href="/alarms" { (say!("more-alarms", count = more.len())) } }
                 }
@@ -62,7 +62,7 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
 }
 
 /// Renders a warning if the preceding write did not store a note or text.
-pub(super) fn omission(frame: &Frame) -> Markup {
+pub(super) fn write_warning(frame: &Frame) -> Markup {
     let text = match pb::WriteWarning::from_str_name(frame.parameter("warning")) {
         Some(pb::WriteWarning::NoteNotStored) => say!("note-not-stored"),
         Some(pb::WriteWarning::TextWithheld) => say!("text-withheld"),
@@ -73,11 +73,11 @@ pub(super) fn omission(frame: &Frame) -> Markup {
 
 /// Renders the hidden offline and logged-out banners, which `live.js` reveals. They are sent with the page because they
 /// cannot be fetched once they are needed.
-pub(super) fn lost(frame: &Frame) -> Markup {
+pub(super) fn connection_banners(frame: &Frame) -> Markup {
     html! {
         div.lost role="alert" {
             div.banner.stop #offline hidden {
-                b { @if frame.may(STATUS) { (say!("node-is-lost", node = frame.status.answering_node)) } @else { (say!("own-node-is-lost")) } }
+                b { @if frame.may(STATUS_METHOD) { (say!("node-is-lost", node = frame.status.answering_node)) } @else { (say!("own-node-is-lost")) } }
                 (other_nodes(frame))
             }
             div.banner #logged-out hidden {
@@ -98,19 +98,19 @@ fn other_nodes(frame: &Frame) -> Markup {
         @if !others.is_empty() {
             span.nodes {
                 (say!("continue-on"))
-                @for node in others { " " a href=(format!("//{}{}", node.address, frame.here())) { (say!("node-number", node = node.id)) } }
+                @for node in others { " " a href=(format!("//{}{}", node.address, frame.current_url())) { (say!("node-number", node = node.id)) } }
             }
         }
     }
 }
 
 /// Splits an alarm's name into its kind and subject.
-pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
+pub(crate) fn kind_and_subject(alarm: &pb::Alarm) -> (&str, &str) {
     alarm.name.split_once(':').unwrap_or((&alarm.name, ""))
 }
 
 fn rank(alarm: &pb::Alarm) -> u8 {
-    match subject(alarm).0 {
+    match kind_and_subject(alarm).0 {
         "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" => 1,
         "drift" | "storage" => 3,
         _ => 2,
@@ -119,12 +119,12 @@ fn rank(alarm: &pb::Alarm) -> u8 {
 
 /// Sorts alarms by urgency, with cleared alarms last.
 pub(super) fn sort(alarms: &mut [pb::Alarm]) {
-    alarms.sort_by_key(|one| {
+    alarms.sort_by_key(|alarm| {
         (
-            one.returned_at_ms.is_some(),
-            one.acknowledged.is_some(),
-            rank(one),
-            one.raised_at_ms,
+            alarm.returned_at_ms.is_some(),
+            alarm.acknowledged.is_some(),
+            rank(alarm),
+            alarm.raised_at_ms,
         )
     });
 }
@@ -138,8 +138,8 @@ pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
 }
 
 /// Describes an alarm, using a translation if there is one and the alarm's own detail otherwise.
-pub(crate) fn happened(alarm: &pb::Alarm) -> String {
-    let (kind, about) = subject(alarm);
+pub(crate) fn alarm_description(alarm: &pb::Alarm) -> String {
+    let (kind, about) = kind_and_subject(alarm);
     let about = match kind {
         "drift" => &chart_name(about),
         _ => about,
@@ -148,7 +148,7 @@ pub(crate) fn happened(alarm: &pb::Alarm) -> String {
     let latest = alarm.detail.split(". Earlier: ").next().unwrap_or_default();
     let translated = crate::catalogue::detail(latest).map(|text| sentence(&text));
     let cause = translated
-        .or_else(|| of_code("alarm", kind, about))
+        .or_else(|| translate_code("alarm", kind, about))
         .unwrap_or_else(|| sentence(&crate::catalogue::plain_alarm(latest)));
     match (alarm.returned_at_ms, kind) {
         (None, _) => cause,
@@ -159,7 +159,7 @@ pub(crate) fn happened(alarm: &pb::Alarm) -> String {
 
 /// Returns the recommended response to an alarm.
 pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
-    match subject(alarm).0 {
+    match kind_and_subject(alarm).0 {
         _ if alarm.returned_at_ms.is_some() => say!("remedy-recovered"),
         "radiation" => say!("remedy-radiation"),
         "exit" => say!("remedy-exit"),
@@ -169,7 +169,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "transit" => say!("remedy-transit"),
         "collector" => say!("remedy-collector"),
         "scan" => say!("remedy-scan"),
-        "image-review" => say!("remedy-image-review", about = subject(alarm).1),
+        "image-review" => say!("remedy-image-review", about = kind_and_subject(alarm).1),
         "scanner" => say!("remedy-scanner"),
         "record" => say!("remedy-record"),
         "recovery" => say!("remedy-recovery"),
@@ -211,26 +211,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_reader_sees_that_a_lane_is_observe_only() {
-        let mut frame = Frame::of("person/ida", &[]);
-        assert!(!trouble(&frame).into_string().contains("observe-only"));
+    fn observe_only_banner_is_shown_to_all_users() {
+        let mut frame = Frame::for_test("person/ida", &[]);
+        assert!(!status_banners(&frame).into_string().contains("observe-only"));
         frame.status.observe_only_lanes = vec![9001];
-        let shown = trouble(&frame).into_string();
+        let rendered = status_banners(&frame).into_string();
         assert!(
-            shown.contains("Lane 9001 is observe-only.") && !shown.contains("/pilot"),
-            "{shown}"
+            rendered.contains("Lane 9001 is observe-only.") && !rendered.contains("/pilot"),
+            "{rendered}"
         );
     }
 
     #[test]
-    fn a_recovered_alarm_says_so_and_gives_way_to_current_ones() {
+    fn cleared_alarms_are_labelled_and_sorted_last() {
         let alarm = |name: &str, returned_at_ms| pb::Alarm {
             name: name.to_owned(),
             detail: "cause".to_owned(),
             returned_at_ms,
             ..pb::Alarm::default()
         };
-        let mut frame = Frame::of("person/ana", &[]);
+        let mut frame = Frame::for_test("person/ana", &[]);
         frame.status.has_quorum = true;
         frame.alarms = vec![
             alarm("node:1", Some(5)),
@@ -240,9 +240,9 @@ mod tests {
         sort(&mut frame.alarms);
         let names: Vec<_> = frame.alarms.iter().map(|one| one.name.as_str()).collect();
         assert_eq!(names, ["radiation:A1", "disk:2", "node:1"]);
-        assert!(trouble(&frame).into_string().contains("2 more"));
-        assert_eq!(happened(&frame.alarms[2]), "Node 1 has recovered.");
-        assert_eq!(happened(&alarm("disk:2", Some(5))), "Resolved: Cause.");
+        assert!(status_banners(&frame).into_string().contains("2 more"));
+        assert_eq!(alarm_description(&frame.alarms[2]), "Node 1 has recovered.");
+        assert_eq!(alarm_description(&alarm("disk:2", Some(5))), "Resolved: Cause.");
         for (name, priority) in [
             ("late:A1", 1),
             ("transit:A1", 1),

@@ -11,38 +11,38 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use maud::{Markup, html};
 
-use crate::browser::{cookie, keep};
+use crate::browser::{cookie, set_cookie_header};
 use crate::language::say;
 
 const COOKIE: &str = "portcullis-officer";
 /// The longest principal that the API accepts.
-const NAME_MAX: usize = 64;
+const MAX_NAME_BYTES: usize = 64;
 
 tokio::task_local! {
-    static TYPED: OnceLock<String>;
+    static ENTERED_NAME: OnceLock<String>;
 }
 
 /// Returns whether the API accepts `text` as a principal.
-pub(crate) fn is_name(text: &str) -> bool {
-    (1..=NAME_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
+pub(crate) fn is_valid_principal(text: &str) -> bool {
+    (1..=MAX_NAME_BYTES).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 /// Converts an entered name to a principal: `José Müller` becomes `Jose.Muller`.
-pub(crate) fn principal(typed: &str) -> String {
-    Vec::from_iter(any_ascii::any_ascii(typed).split_whitespace()).join(".")
+pub(crate) fn principal(name: &str) -> String {
+    Vec::from_iter(any_ascii::any_ascii(name).split_whitespace()).join(".")
 }
 
 /// Returns the name in the cookie, or an empty string if it is missing or invalid.
-pub(super) fn remembered(headers: &HeaderMap) -> String {
+pub(super) fn name_from_cookie(headers: &HeaderMap) -> String {
     let decoded = cookie(headers, COOKIE).and_then(|value| URL_SAFE_NO_PAD.decode(value).ok());
     let name = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
-    name.filter(|name| is_name(name)).unwrap_or_default()
+    name.filter(|name| is_valid_principal(name)).unwrap_or_default()
 }
 
 /// Sets the name cookie on the response to the current request.
 pub(crate) fn remember(name: &str) {
-    if is_name(name) {
-        let _ = TYPED.try_with(|typed| typed.set(name.to_owned()));
+    if is_valid_principal(name) {
+        let _ = ENTERED_NAME.try_with(|slot| slot.set(name.to_owned()));
     }
 }
 
@@ -50,15 +50,15 @@ pub(crate) fn remember(name: &str) {
 pub(crate) async fn store(request: Request, next: Next) -> Response {
     let respond = async {
         let mut response = next.run(request).await;
-        if let Some(name) = TYPED.with(|typed| typed.get().cloned()) {
-            let (header, value) = keep(COOKIE, &URL_SAFE_NO_PAD.encode(name), false);
+        if let Some(name) = ENTERED_NAME.with(|slot| slot.get().cloned()) {
+            let (header, value) = set_cookie_header(COOKIE, &URL_SAFE_NO_PAD.encode(name), false);
             if let Ok(value) = value.parse() {
                 response.headers_mut().append(header, value);
             }
         }
         response
     };
-    TYPED.scope(OnceLock::new(), respond).await
+    ENTERED_NAME.scope(OnceLock::new(), respond).await
 }
 
 /// The form field for the name.
@@ -66,7 +66,7 @@ pub(super) fn field(name: &str) -> Markup {
     html! {
         label.name {
             span { (say!("your-name")) }
-            input name="officer" value=(name) autocomplete="username" maxlength=(NAME_MAX) required;
+            input name="officer" value=(name) autocomplete="username" maxlength=(MAX_NAME_BYTES) required;
         }
     }
 }
@@ -82,11 +82,11 @@ mod tests {
     }
 
     #[test]
-    fn a_cookie_that_holds_no_name_is_ignored() {
+    fn invalid_cookie_is_ignored() {
         let read = |value: &str| {
             let mut headers = HeaderMap::new();
             headers.insert("cookie", format!("{COOKIE}={value}").parse().unwrap());
-            remembered(&headers)
+            name_from_cookie(&headers)
         };
         assert_eq!(read(&URL_SAFE_NO_PAD.encode("ana;b")), "ana;b");
         for other in ["two words", &"x".repeat(65), "\u{0}"] {

@@ -6,8 +6,8 @@ use crate::language::say;
 
 /// The maximum number of views shown directly in the bar, on a desktop and on a phone. The rest go into the overflow
 /// menu.
-const IN_BAR: usize = 7;
-const IN_NARROW_BAR: usize = 3;
+const MAX_DESKTOP_VIEWS: usize = 7;
+const MAX_PHONE_VIEWS: usize = 3;
 
 /// A top-level section of the console.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,16 +60,21 @@ const VIEWS: [Entry; 17] = [
 ];
 
 /// Returns the views that the user may open, with those for their daily work first.
-fn offered(methods: &[String]) -> Vec<Entry> {
+fn permitted_views(methods: &[String]) -> Vec<Entry> {
     let may = |method: &str| methods.iter().any(|one| one == method);
-    let mut views: Vec<_> = VIEWS.into_iter().filter(|(_, _, reads, _)| may(reads)).collect();
-    views.sort_by_key(|(.., works)| !may(works));
+    let mut views: Vec<_> = VIEWS
+        .into_iter()
+        .filter(|(_, _, read_method, _)| may(read_method))
+        .collect();
+    views.sort_by_key(|(.., work_method)| !may(work_method));
     views
 }
 
 /// Returns the path of the user's start page.
 pub(super) fn home(methods: &[String]) -> &'static str {
-    offered(methods).first().map_or("/lanes", |(_, address, ..)| address)
+    permitted_views(methods)
+        .first()
+        .map_or("/lanes", |(_, address, ..)| address)
 }
 
 fn name(view: View) -> String {
@@ -96,36 +101,36 @@ fn name(view: View) -> String {
 }
 
 /// Returns how many of the leading names fit into the bar of a 1280 px window.
-fn fitting(names: impl Iterator<Item = String>) -> usize {
-    const ROOM_PX: usize = 500;
+fn visible_count(names: impl Iterator<Item = String>) -> usize {
+    const AVAILABLE_PX: usize = 500;
     const PADDING_PX: usize = 18;
     const LETTER_PX: usize = 7;
     let ends = names.scan(0_usize, |end, name| {
         *end += PADDING_PX + LETTER_PX * name.chars().count();
         Some(*end)
     });
-    ends.take_while(|end| *end <= ROOM_PX)
+    ends.take_while(|end| *end <= AVAILABLE_PX)
         .count()
-        .clamp(IN_NARROW_BAR, IN_BAR)
+        .clamp(MAX_PHONE_VIEWS, MAX_DESKTOP_VIEWS)
 }
 
 /// Renders the bar. `badge` renders the count shown after a view's name.
-pub(super) fn bar(methods: &[String], current: View, count: impl Fn(View) -> Markup) -> Markup {
-    let views = offered(methods);
-    let in_bar = fitting(views.iter().map(|(view, ..)| name(*view)));
-    let here = |view: View| (view == current).then_some("page");
-    let at = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
+pub(super) fn bar(methods: &[String], current: View, badge: impl Fn(View) -> Markup) -> Markup {
+    let views = permitted_views(methods);
+    let in_bar = visible_count(views.iter().map(|(view, ..)| name(*view)));
+    let aria_current = |view: View| (view == current).then_some("page");
+    let index = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
     html! {
         nav aria-label=(say!("views")) {
-            @for (at, (view, address, ..)) in views.iter().enumerate().take(in_bar) {
-                a.roomy[at >= IN_NARROW_BAR] href=(address) aria-current=[here(*view)] { (name(*view)) (count(*view)) }
+            @for (index, (view, address, ..)) in views.iter().enumerate().take(in_bar) {
+                a.roomy[index >= MAX_PHONE_VIEWS] href=(address) aria-current=[aria_current(*view)] { (name(*view)) (badge(*view)) }
             }
-            @if views.len() > IN_NARROW_BAR {
-                details.menu.narrow[views.len() <= in_bar].current[at >= in_bar].current-narrow[at >= IN_NARROW_BAR] {
+            @if views.len() > MAX_PHONE_VIEWS {
+                details.menu.narrow[views.len() <= in_bar].current[index >= in_bar].current-narrow[index >= MAX_PHONE_VIEWS] {
                     summary { (say!("more-views")) }
                     div {
-                        @for (at, (view, address, ..)) in views.iter().enumerate().skip(IN_NARROW_BAR) {
-                            a.narrow[at < in_bar] href=(address) aria-current=[here(*view)] { (name(*view)) }
+                        @for (index, (view, address, ..)) in views.iter().enumerate().skip(MAX_PHONE_VIEWS) {
+                            a.narrow[index < in_bar] href=(address) aria-current=[aria_current(*view)] { (name(*view)) }
                         }
                     }
                 }
@@ -149,12 +154,12 @@ mod tests {
 
     #[test]
     fn long_names_move_views_into_the_menu() {
-        let in_bar = |name: &str| fitting(std::iter::repeat_n(name.to_owned(), 17));
-        assert_eq!((in_bar("Fälle"), in_bar("Risikoauswahl")), (IN_BAR, 4));
+        let in_bar = |name: &str| visible_count(std::iter::repeat_n(name.to_owned(), 17));
+        assert_eq!((in_bar("Fälle"), in_bar("Risikoauswahl")), (MAX_DESKTOP_VIEWS, 4));
     }
 
     #[test]
-    fn a_role_starts_at_its_own_work_and_is_offered_nothing_it_cannot_read() {
+    fn views_and_start_page_follow_permissions() {
         let role = |more: &[&str]| -> Vec<String> {
             let reads = [
                 "InspectionService/ListCases",
@@ -164,7 +169,7 @@ mod tests {
             reads.iter().chain(more).map(ToString::to_string).collect()
         };
         assert_eq!(home(&role(&["InspectionService/Adjudicate"])), "/queue");
-        let operator = offered(&role(&["ClusterService/DrainNode"]));
+        let operator = permitted_views(&role(&["ClusterService/DrainNode"]));
         let views: Vec<_> = operator.iter().map(|(view, ..)| *view).collect();
         assert_eq!(views, [View::Lanes, View::Cluster, View::Queue]);
         assert_eq!(home(&["ClusterService/GetStatus".to_owned()]), "/cluster");

@@ -8,30 +8,30 @@ use tonic::Status;
 
 use super::{cancel, cancel_form, client, list, table};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, forbidden};
-use crate::frame::{Frame, View, failed};
+use crate::controls::{Draft, FormError, forbidden};
+use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
-use crate::words::{dated, number, time};
+use crate::words::{full_timestamp, number, time};
 
-pub(super) const PAGE: &str = "/equipment";
-pub(super) const LIVE: &str = "/live/equipment";
+pub(super) const PAGE_PATH: &str = "/equipment";
+pub(super) const LIVE_PATH: &str = "/live/equipment";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query))
         .await
-        .unwrap_or_else(|status| failed(&status))
+        .unwrap_or_else(|status| load_error_page(&status))
 }
 
-pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(sent);
-    match write(&api, &frame, &draft).await {
-        Ok(()) => Redirect::to(PAGE).into_response(),
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(fields);
+    match apply_form(&api, &frame, &draft).await {
+        Ok(()) => Redirect::to(PAGE_PATH).into_response(),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(
                 show(&api, &frame, &draft)
                     .await
-                    .unwrap_or_else(|status| failed(&status)),
+                    .unwrap_or_else(|status| load_error_page(&status)),
             )
         }
     }
@@ -40,18 +40,18 @@ pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     match (scanners(&api, &frame).await, list(&api).await) {
         (Ok(scanners), Ok(jobs)) => {
-            html! { (frame.live()) (scanners) (last_good(&jobs)) (table(&frame, &jobs, false)) }.into_response()
+            html! { (frame.live()) (scanners) (backup_summary(&jobs)) (table(&frame, &jobs, false)) }.into_response()
         }
-        (Err(status), _) | (_, Err(status)) => failed(&status),
+        (Err(status), _) | (_, Err(status)) => load_error_page(&status),
     }
 }
 
-async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
     let test_restore = match draft.get("do") {
         "backup" => false,
         "test-restore" => true,
         "cancel" => return cancel(api, frame, draft).await,
-        _ => return Err(Problem::Input(say!("job-page-outdated"))),
+        _ => return Err(FormError::Input(say!("job-page-outdated"))),
     };
     let context = draft.context(frame);
     client(api)
@@ -71,27 +71,27 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
         section.rule { header { h2 { (say!("equipment-scanners")) } } (scanners) }
         section.rule {
             header { h2 { (say!("equipment-backups")) } }
-            (last_good(&jobs))
+            (backup_summary(&jobs))
             @if frame.may("JobService/RequestBackup") {
-                form.stacked.gap method="post" action=(PAGE) {
-                    (draft.head())
+                form.stacked.gap method="post" action=(PAGE_PATH) {
+                    (draft.preamble())
                     (frame.name_field())
                     div.row {
                         button name="do" value="backup" { (say!("equipment-back-up")) }
                         button name="do" value="test-restore" { (say!("equipment-test")) }
                     }
                 }
-                (cancel_form(PAGE))
+                (cancel_form(PAGE_PATH))
             }
             div.gap { (table(frame, &jobs, false)) }
         }
     };
-    Ok(frame.page(View::Equipment, &title, LIVE, &content))
+    Ok(frame.page(View::Equipment, &title, LIVE_PATH, &content))
 }
 
-fn last_good(jobs: &pb::ListJobsResponse) -> Markup {
+fn backup_summary(jobs: &pb::ListJobsResponse) -> Markup {
     let finished = |job: Option<&pb::Job>| match job {
-        Some(job) => dated(job.finished_at_ms),
+        Some(job) => full_timestamp(job.finished_at_ms),
         None => html! { (say!("job-none")) },
     };
     html! {

@@ -9,39 +9,39 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, REASON_MAX, done, forbidden, notice};
-use crate::frame::{Frame, View, failed};
+use crate::controls::{Draft, FormError, READ_AFTER_WRITE, REASON_MAX, forbidden, notice, redirect_with_outcome};
+use crate::frame::{Frame, View, load_error_page};
 use crate::language::say;
 use crate::typed::{decimal, decimal_field, percent};
 use crate::words::hex;
 
-pub(super) const PAGE: &str = "/policies/second-readings";
+pub(super) const PAGE_PATH: &str = "/policies/second-readings";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query))
         .await
-        .unwrap_or_else(|status| failed(&status))
+        .unwrap_or_else(|status| load_error_page(&status))
 }
 
-pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(sent);
-    match write(&api, &frame, &draft).await {
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(fields);
+    match apply_form(&api, &frame, &draft).await {
         Ok(redirect) => redirect,
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(
                 show(&api, &frame, &draft)
                     .await
-                    .unwrap_or_else(|status| failed(&status)),
+                    .unwrap_or_else(|status| load_error_page(&status)),
             )
         }
     }
 }
 
 /// Fetches the active policy and its digest in hex.
-async fn active(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
+async fn active_policy(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
     let request = pb::GetPolicyRequest {
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
         ..Default::default()
     };
     let found = api.policies().get_policy(request).await?.into_inner();
@@ -52,23 +52,25 @@ async fn active(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
 }
 
 async fn rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status> {
-    let request = pb::GetRolloutRequest { consistency: FRESH };
+    let request = pb::GetRolloutRequest {
+        consistency: READ_AFTER_WRITE,
+    };
     let state = RolloutServiceClient::new(api.clone()).get_rollout(request).await?;
     Ok(state.into_inner())
 }
 
-fn edited(mut policy: pb::Policy, digest: &str, draft: &Draft) -> Result<pb::Policy, Problem> {
+fn with_new_share(mut policy: pb::Policy, digest: &str, draft: &Draft) -> Result<pb::Policy, FormError> {
     let review = policy.image_review.as_mut().filter(|_| draft.get("policy") == digest);
-    let review = review.ok_or_else(|| Problem::Input(say!("job-page-outdated")))?;
+    let review = review.ok_or_else(|| FormError::Input(say!("job-page-outdated")))?;
     let share = decimal(draft.get("share"), 4).and_then(|ppm| u32::try_from(ppm).ok());
-    let invalid = || Problem::Input(say!("rollout-no-percentage", field = say!("second-share-label")));
+    let invalid = || FormError::Input(say!("rollout-no-percentage", field = say!("second-share-label")));
     review.second_read_ppm = share.filter(|ppm| *ppm <= 1_000_000).ok_or_else(invalid)?;
     Ok(policy)
 }
 
-async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Problem> {
-    let (policy, digest) = active(api).await?;
-    let (context, policy) = (draft.context(frame), Some(edited(policy, &digest, draft)?));
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, FormError> {
+    let (policy, digest) = active_policy(api).await?;
+    let (context, policy) = (draft.context(frame), Some(with_new_share(policy, &digest, draft)?));
     if draft.get("do") == "propose" {
         let request = pb::ProposePolicyRequest {
             context,
@@ -76,7 +78,7 @@ async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response
             evaluation: None,
         };
         Box::pin(RolloutServiceClient::new(api.clone()).propose_policy(request)).await?;
-        return Ok(done("/rollout", "proposed"));
+        return Ok(redirect_with_outcome("/rollout", "proposed"));
     }
     let reason = draft.get("reason").to_owned();
     Box::pin(api.policies().activate_policy(pb::ActivatePolicyRequest {
@@ -85,7 +87,7 @@ async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response
         reason,
     }))
     .await?;
-    Ok(done(PAGE, "activated"))
+    Ok(redirect_with_outcome(PAGE_PATH, "activated"))
 }
 
 async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
@@ -99,11 +101,11 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
         .rollout
         .filter(|run| run.state() == pb::RolloutState::Running)
         .map(|run| run.policy_name);
-    let (policy, digest) = active(api).await?;
+    let (policy, digest) = active_policy(api).await?;
     let current = policy.image_review.as_ref().map(|review| review.second_read_ppm);
     let share = match draft.get("share") {
         "" => decimal_field(current.unwrap_or(0).into(), 4),
-        typed => typed.to_owned(),
+        entered => entered.to_owned(),
     };
     let content = html! {
         (notice((draft.get("done") == "activated").then(|| say!("rollout-done-activated"))))
@@ -112,8 +114,8 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
             p.m { (say!("second-share-current", share = percent(current), policy = &policy.name)) }
             @if let Some(name) = &running { p.soon { (say!("second-share-ends-run", policy = name)) } }
             div.out.gap {
-                form.stacked method="post" action=(PAGE) {
-                    (draft.head())
+                form.stacked method="post" action=(PAGE_PATH) {
+                    (draft.preamble())
                     input type="hidden" name="policy" value=(digest);
                     label { span { (say!("second-share-label")) } input type="number" name="share" value=(share) min="0" max="100" step="0.0001" required; }
                     (frame.name_field())
@@ -137,7 +139,7 @@ mod tests {
     use crate::controls::draft;
 
     #[test]
-    fn only_the_share_changes_and_only_in_the_policy_that_was_shown() {
+    fn updates_only_the_share_and_rejects_stale_or_invalid_forms() {
         let policy = |second_read_ppm| pb::Policy {
             name: "pilot".to_owned(),
             image_review: Some(pb::PolicyImageReview {
@@ -147,10 +149,11 @@ mod tests {
             }),
             ..Default::default()
         };
-        let edit = |shown, share| edited(policy(0), "ab", &draft(&[("policy", shown), ("share", share)])).ok();
+        let edit =
+            |digest, share| with_new_share(policy(0), "ab", &draft(&[("policy", digest), ("share", share)])).ok();
         assert_eq!(edit("ab", "12.5"), Some(policy(125_000)));
-        for (shown, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
-            assert_eq!(edit(shown, share), None, "{shown} {share}");
+        for (digest, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
+            assert_eq!(edit(digest, share), None, "{digest} {share}");
         }
     }
 }

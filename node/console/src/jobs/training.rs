@@ -9,36 +9,36 @@ use tonic::Status;
 
 use super::{cancel, cancel_form, client, list, table};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, forbidden};
-use crate::frame::{Frame, View, failed, refused};
+use crate::controls::{Draft, FormError, forbidden};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::typed::{decimal, percent};
 use crate::words::hex;
 
-pub(super) const PAGE: &str = "/policies/training";
-pub(super) const LIVE: &str = "/live/training";
+pub(super) const PAGE_PATH: &str = "/policies/training";
+pub(super) const LIVE_PATH: &str = "/live/training";
 const DEFAULT_HOLD_RATE: &str = "10";
 /// The report's HTML comes from the worker, so it is sandboxed: a separate origin, and no scripts, forms or network
 /// access.
-const REPORT_SANDBOX: &str =
+const REPORT_CSP: &str =
     "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query))
         .await
-        .unwrap_or_else(|status| failed(&status))
+        .unwrap_or_else(|status| load_error_page(&status))
 }
 
-pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(sent);
-    match write(&api, &frame, &draft).await {
-        Ok(()) => Redirect::to(PAGE).into_response(),
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(fields);
+    match apply_form(&api, &frame, &draft).await {
+        Ok(()) => Redirect::to(PAGE_PATH).into_response(),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(
                 show(&api, &frame, &draft)
                     .await
-                    .unwrap_or_else(|status| failed(&status)),
+                    .unwrap_or_else(|status| load_error_page(&status)),
             )
         }
     }
@@ -47,7 +47,7 @@ pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     match list(&api).await {
         Ok(jobs) => html! { (frame.live()) (table(&frame, &jobs, true)) }.into_response(),
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -57,22 +57,22 @@ pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -
     }
     let headers = [
         (CONTENT_TYPE, "text/html; charset=utf-8"),
-        (CONTENT_SECURITY_POLICY, REPORT_SANDBOX),
+        (CONTENT_SECURITY_POLICY, REPORT_CSP),
     ];
     match client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
         Ok(report) => (headers, report.into_inner().html).into_response(),
-        Err(status) => refused(&status, PAGE),
+        Err(status) => refusal_page(&status, PAGE_PATH),
     }
 }
 
-async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn apply_form(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
     if draft.get("do") == "cancel" {
         return cancel(api, frame, draft).await;
     }
     let rate = decimal(draft.get("hold_rate"), 4).and_then(|ppm| u32::try_from(ppm).ok());
     let request = pb::RequestTrainingRequest {
         context: draft.context(frame),
-        hold_rate_ppm: rate.ok_or_else(|| Problem::Input(say!("training-bad-rate")))?,
+        hold_rate_ppm: rate.ok_or_else(|| FormError::Input(say!("training-bad-rate")))?,
         quick: !draft.get("quick").is_empty(),
     };
     client(api).request_training(request).await?;
@@ -87,26 +87,26 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     let jobs = list(api).await?;
     let rate = match draft.get("hold_rate") {
         "" => DEFAULT_HOLD_RATE,
-        typed => typed,
+        entered => entered,
     };
     let content = html! {
         h1 { (title) }
         p.m { (say!("training-means")) }
         @if frame.may("JobService/RequestTraining") {
             div.out.gap {
-                form.stacked method="post" action=(PAGE) {
-                    (draft.head())
+                form.stacked method="post" action=(PAGE_PATH) {
+                    (draft.preamble())
                     label { span { (say!("training-rate")) } input type="number" name="hold_rate" value=(rate) min="0.01" max="50" step="0.01" required; }
                     (draft.select("quick", &say!("training-depth"), &[("", say!("training-full")), ("1", say!("training-quick"))]))
                     (frame.name_field())
                     div { button { (say!("training-start")) } }
                 }
             }
-            (cancel_form(PAGE))
+            (cancel_form(PAGE_PATH))
         }
         section.rule { header { h2 { (say!("training-runs")) } } (table(frame, &jobs, true)) }
     };
-    Ok(frame.page(View::Policies, &title, LIVE, &content))
+    Ok(frame.page(View::Policies, &title, LIVE_PATH, &content))
 }
 
 /// Formats a share as a percentage, rounded to one decimal.
@@ -124,7 +124,7 @@ pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
         p { (say!("training-result", held = evaluation.held, total = evaluation.honest, low = low, high = high)) }
         p {
             @if frame.may("JobService/GetJobReport") {
-                a href=(format!("{PAGE}/{}/report", job.id)) { (say!("training-report")) }
+                a href=(format!("{PAGE_PATH}/{}/report", job.id)) { (say!("training-report")) }
             } @else { span.m { (say!("training-report-restricted")) } }
             " · " a href=(format!("/rollout#policy-{}", hex(&result.policy_sha256))) { (say!("training-roll-out")) }
         }
@@ -141,14 +141,14 @@ mod tests {
     }
 
     #[test]
-    fn the_report_is_offered_only_to_roles_that_see_scans() {
+    fn report_link_requires_permission() {
         let job = pb::Job {
             id: 7,
             result: Some(pb::TrainingResult::default()),
             ..Default::default()
         };
         let is_offered = |method: &str| {
-            result(&Frame::of("ana", &[method]), &job)
+            result(&Frame::for_test("ana", &[method]), &job)
                 .into_string()
                 .contains("/policies/training/7/report")
         };

@@ -8,10 +8,10 @@ use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
-use crate::controls::FRESH;
-use crate::frame::{Frame, subject};
+use crate::controls::READ_AFTER_WRITE;
+use crate::frame::{Frame, kind_and_subject};
 use crate::language::say;
-use crate::words::{span, tenths};
+use crate::words::{format_duration, tenths};
 
 const HOUR_MS: u64 = 3_600_000;
 const SHIFT_MS: u64 = 8 * HOUR_MS;
@@ -19,13 +19,13 @@ const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
 /// The nightly backup interval, plus time for the backup to run.
 const BACKUP_AGE_MAX_MS: u64 = 26 * HOUR_MS;
 /// The minimum number of containers for training, and for estimating a rate.
-const SAMPLE_MIN: u64 = 20;
+const MIN_SAMPLE_SIZE: u64 = 20;
 /// The minimum number of shipments for training.
-const SHIPMENTS_MIN: u64 = 8;
+const MIN_SHIPMENTS: u64 = 8;
 
 /// The checklist's inputs. Optional fields are `None` if the user may not read them.
 #[derive(Default)]
-pub(super) struct Data {
+pub(super) struct ChecklistData {
     progress: pb::GetPilotProgressResponse,
     scans_last_day: u64,
     rollout: pb::GetRolloutResponse,
@@ -56,14 +56,16 @@ type Evaluation = (State, String);
 /// The criterion's HTML id suffix, text and evaluation.
 type Criterion = (&'static str, String, Evaluation);
 
-pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<Data, Status> {
-    let request = pb::GetPilotProgressRequest { consistency: FRESH };
+pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<ChecklistData, Status> {
+    let request = pb::GetPilotProgressRequest {
+        consistency: READ_AFTER_WRITE,
+    };
     let progress = PilotServiceClient::new(api.clone()).get_pilot_progress(request).await?;
     let scanners = api.scans().list_scanners(pb::ListScannersRequest::default()).await?;
     let rollout = RolloutServiceClient::new(api.clone())
         .get_rollout(pb::GetRolloutRequest::default())
         .await?;
-    let mut data = Data {
+    let mut data = ChecklistData {
         progress: progress.into_inner(),
         scans_last_day: scanners.get_ref().scanners.iter().map(|one| one.scans_last_day).sum(),
         rollout: rollout.into_inner(),
@@ -86,12 +88,12 @@ pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<Data, Status>
     Ok(data)
 }
 
-pub(super) fn render(frame: &Frame, data: &Data) -> Markup {
+pub(super) fn render(frame: &Frame, data: &ChecklistData) -> Markup {
     let weeks = [
-        (say!("pilot-week-1"), connect(frame, data)),
-        (say!("pilot-week-2"), observe(frame, data)),
-        (say!("pilot-week-3"), commission(frame, data)),
-        (say!("pilot-week-4"), enforce(frame, data)),
+        (say!("pilot-week-1"), connection_criteria(frame, data)),
+        (say!("pilot-week-2"), observation_criteria(frame, data)),
+        (say!("pilot-week-3"), commissioning_criteria(frame, data)),
+        (say!("pilot-week-4"), enforcement_criteria(frame, data)),
     ];
     html! {
         @for (title, criteria) in weeks {
@@ -100,7 +102,7 @@ pub(super) fn render(frame: &Frame, data: &Data) -> Markup {
                 table.checklist {
                     thead { tr { th { (say!("pilot-state")) } th { (say!("pilot-criterion")) } th { (say!("pilot-figures")) } } }
                     tbody {
-                        @for (id, text, (state, figures)) in criteria {
+                        @for (id, text, (state, details)) in criteria {
                             tr id=(format!("criterion-{id}")) {
                                 @match state {
                                     State::Met => { td data-state="met" { b { "✓ " (say!("pilot-met")) } } }
@@ -108,7 +110,7 @@ pub(super) fn render(frame: &Frame, data: &Data) -> Markup {
                                     State::Manual => { td data-state="manual" { (say!("pilot-manual")) } }
                                 }
                                 td { (text) }
-                                td { (figures) }
+                                td { (details) }
                             }
                         }
                     }
@@ -118,46 +120,46 @@ pub(super) fn render(frame: &Frame, data: &Data) -> Markup {
     }
 }
 
-fn hidden() -> Evaluation {
+fn no_permission() -> Evaluation {
     (State::Manual, say!("pilot-hidden"))
 }
 
-fn none_yet() -> Evaluation {
+fn no_data_yet() -> Evaluation {
     (State::Open, say!("pilot-none-yet"))
 }
 
-fn unacknowledged(frame: &Frame, kind: &str) -> usize {
+fn unacknowledged_alarms(frame: &Frame, kind: &str) -> usize {
     frame
         .alarms()
         .iter()
-        .filter(|one| subject(one).0 == kind && one.acknowledged.is_none())
+        .filter(|one| kind_and_subject(one).0 == kind && one.acknowledged.is_none())
         .count()
 }
 
 fn recent_job(frame: &Frame, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
-    job.map_or_else(none_yet, |job| {
+    job.map_or_else(no_data_yet, |job| {
         let age_ms = frame.now().saturating_sub(job.finished_at_ms);
         (
             State::met_if(age_ms <= age_max_ms),
-            say!("pilot-last-success", time = span(age_ms)),
+            say!("pilot-last-success", time = format_duration(age_ms)),
         )
     })
 }
 
-fn connect(frame: &Frame, data: &Data) -> Vec<Criterion> {
+fn connection_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let (scans, alarms, decided) = (
         data.scans_last_day,
-        unacknowledged(frame, "record"),
+        unacknowledged_alarms(frame, "record"),
         data.progress.decided,
     );
     let scans = (State::manual_if(scans > 0), say!("pilot-scans-now", count = scans));
     let alarms = (State::met_if(alarms == 0), say!("pilot-alarms-now", count = alarms));
     let decided = (State::met_if(decided > 0), say!("pilot-decided-now", count = decided));
     let jobs = data.jobs.as_ref();
-    let backup = jobs.map_or_else(hidden, |jobs| {
+    let backup = jobs.map_or_else(no_permission, |jobs| {
         recent_job(frame, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
     });
-    let restore = jobs.map_or_else(hidden, |jobs| {
+    let restore = jobs.map_or_else(no_permission, |jobs| {
         recent_job(frame, jobs.last_good_test_restore.as_ref(), u64::MAX)
     });
     vec![
@@ -169,7 +171,7 @@ fn connect(frame: &Frame, data: &Data) -> Vec<Criterion> {
     ]
 }
 
-fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
+fn observation_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let pb::GetPilotProgressResponse {
         compared,
         disagreements,
@@ -177,29 +179,32 @@ fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
         shipments,
         ..
     } = data.progress;
-    let backlog = data.room.as_ref().map_or_else(hidden, |room| match room.oldest_at_ms {
-        Some(oldest) => {
-            let age_ms = frame.now().saturating_sub(oldest);
-            let figures = say!(
-                "pilot-backlog-now",
-                count = room.waiting + room.disputed,
-                time = span(age_ms)
-            );
-            (State::manual_if(age_ms <= SHIFT_MS), figures)
-        }
-        None if room.enabled && compliant_scans > 0 => (State::Met, say!("pilot-backlog-empty")),
-        None => none_yet(),
-    });
+    let backlog = data
+        .room
+        .as_ref()
+        .map_or_else(no_permission, |room| match room.oldest_at_ms {
+            Some(oldest) => {
+                let age_ms = frame.now().saturating_sub(oldest);
+                let details = say!(
+                    "pilot-backlog-now",
+                    count = room.waiting + room.disputed,
+                    time = format_duration(age_ms)
+                );
+                (State::manual_if(age_ms <= SHIFT_MS), details)
+            }
+            None if room.enabled && compliant_scans > 0 => (State::Met, say!("pilot-backlog-empty")),
+            None => no_data_yet(),
+        });
     let agreement = match disagreements {
-        0 => State::met_if(compared >= SAMPLE_MIN),
-        _ => State::manual_if(compared >= SAMPLE_MIN),
+        0 => State::met_if(compared >= MIN_SAMPLE_SIZE),
+        _ => State::manual_if(compared >= MIN_SAMPLE_SIZE),
     };
     let agreement = (
         agreement,
         say!("pilot-compared-now", count = compared, different = disagreements),
     );
     let cargo = (
-        State::manual_if(compliant_scans >= SAMPLE_MIN && shipments >= SHIPMENTS_MIN),
+        State::manual_if(compliant_scans >= MIN_SAMPLE_SIZE && shipments >= MIN_SHIPMENTS),
         say!("pilot-cargo-now", count = compliant_scans, shipments = shipments),
     );
     vec![
@@ -209,7 +214,7 @@ fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
     ]
 }
 
-fn commission(frame: &Frame, data: &Data) -> Vec<Criterion> {
+fn commissioning_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     // Check both sources: a policy trained with the CLI has no job, and an activated policy is no longer a candidate.
     let proposed = data
         .rollout
@@ -228,15 +233,15 @@ fn commission(frame: &Frame, data: &Data) -> Vec<Criterion> {
             State::Met,
             say!("pilot-trained-now", held = one.held, count = one.honest),
         ),
-        None if frame.is_customs() => none_yet(),
-        None => hidden(),
+        None if frame.is_customs() => no_data_yet(),
+        None => no_permission(),
     };
     let run = data.rollout.rollout.as_ref().filter(|run| run.containers > 0);
-    let rate = run.map_or_else(none_yet, |run| {
-        let own = evaluated.iter().find(|(policy, _)| **policy == run.policy_sha256);
-        hold_rate(run, own.and_then(|(_, one)| one.interval))
+    let rate = run.map_or_else(no_data_yet, |run| {
+        let run_evaluation = evaluated.iter().find(|(policy, _)| **policy == run.policy_sha256);
+        hold_rate(run, run_evaluation.and_then(|(_, one)| one.interval))
     });
-    let lenient = run.map_or_else(none_yet, |run| {
+    let lenient = run.map_or_else(no_data_yet, |run| {
         let only_candidate_releases =
             |one: &&pb::RolloutCount| one.candidate() == pb::Tier::Release && one.active() != pb::Tier::Release;
         let count: u64 = run
@@ -257,35 +262,35 @@ fn commission(frame: &Frame, data: &Data) -> Vec<Criterion> {
 
 fn hold_rate(run: &pb::Rollout, interval: Option<pb::HoldRateBand>) -> Evaluation {
     let rate = 100.0 * run.candidate_held as f64 / run.containers as f64;
-    let figures = say!("pilot-rate-now", rate = tenths(rate), count = run.containers);
-    let is_enough = run.containers >= SAMPLE_MIN;
+    let details = say!("pilot-rate-now", rate = tenths(rate), count = run.containers);
+    let is_enough = run.containers >= MIN_SAMPLE_SIZE;
     let Some(interval) = interval else {
-        return (State::manual_if(is_enough), figures);
+        return (State::manual_if(is_enough), details);
     };
     let [low, high] = [interval.low_ppm, interval.high_ppm].map(|ppm| f64::from(ppm) / 10_000.0);
     let expected = say!("pilot-rate-expected", low = tenths(low), high = tenths(high));
     (
         State::met_if(is_enough && (low..=high).contains(&rate)),
-        format!("{figures} {expected}"),
+        format!("{details} {expected}"),
     )
 }
 
-fn enforce(frame: &Frame, data: &Data) -> Vec<Criterion> {
+fn enforcement_criteria(frame: &Frame, data: &ChecklistData) -> Vec<Criterion> {
     let is_enforcing = frame.status.observe_only_lanes.is_empty();
-    let alarms = unacknowledged(frame, "exit");
+    let alarms = unacknowledged_alarms(frame, "exit");
     let exits = match data.progress.enforced_at_ms {
         _ if !is_enforcing => (State::Open, say!("pilot-still-observing")),
         Some(at) => {
             let age_ms = frame.now().saturating_sub(at);
             (
                 State::met_if(age_ms >= WEEK_MS && alarms == 0),
-                say!("pilot-exits-now", time = span(age_ms), count = alarms),
+                say!("pilot-exits-now", time = format_duration(age_ms), count = alarms),
             )
         }
         None => (State::manual_if(alarms == 0), say!("pilot-alarms-now", count = alarms)),
     };
     let drill = match data.progress.passed_drill.as_str() {
-        "" => none_yet(),
+        "" => no_data_yet(),
         // Operators name their own drills, so the name does not prove that a node was stopped.
         name => (State::Manual, say!("pilot-drill-now", name = name)),
     };
@@ -316,27 +321,33 @@ mod tests {
 
     #[test]
     fn criteria_follow_the_data_and_an_old_backup_does_not_count() {
-        let (mut frame, mut data) = (Frame::of("person/ana", &[]), Data::default());
-        assert_eq!(states(connect(&frame, &data)), [Open, Met, Open, Manual, Manual]);
+        let (mut frame, mut data) = (Frame::for_test("person/ana", &[]), ChecklistData::default());
+        assert_eq!(
+            states(connection_criteria(&frame, &data)),
+            [Open, Met, Open, Manual, Manual]
+        );
         (data.scans_last_day, data.progress.decided, data.progress.enforced_at_ms) = (40, 1, Some(0));
         data.jobs = Some(pb::ListJobsResponse {
             last_good_backup: Some(pb::Job::default()),
             last_good_test_restore: Some(pb::Job::default()),
             ..Default::default()
         });
-        assert_eq!(states(connect(&frame, &data)), [Manual, Met, Met, Met, Met]);
-        assert_eq!(states(enforce(&frame, &data))[1], Open);
+        assert_eq!(states(connection_criteria(&frame, &data)), [Manual, Met, Met, Met, Met]);
+        assert_eq!(states(enforcement_criteria(&frame, &data))[1], Open);
         frame.status.port_time_ms = WEEK_MS;
-        assert_eq!(states(connect(&frame, &data)), [Manual, Met, Met, Open, Met]);
-        assert_eq!(states(enforce(&frame, &data))[1], Met);
+        assert_eq!(
+            states(connection_criteria(&frame, &data)),
+            [Manual, Met, Met, Open, Met]
+        );
+        assert_eq!(states(enforcement_criteria(&frame, &data))[1], Met);
     }
 
     #[test]
     fn many_scans_of_few_shipments_are_not_enough() {
-        let (frame, mut data) = (Frame::of("person/ana", &[]), Data::default());
+        let (frame, mut data) = (Frame::for_test("person/ana", &[]), ChecklistData::default());
         for (scans, shipments, expected) in [(109, 2, Open), (19, 19, Open), (20, 8, Manual)] {
             (data.progress.compliant_scans, data.progress.shipments) = (scans, shipments);
-            assert_eq!(states(observe(&frame, &data))[2], expected);
+            assert_eq!(states(observation_criteria(&frame, &data))[2], expected);
         }
     }
 

@@ -15,16 +15,16 @@ use portcullis_proto::v1::reference_row::Problem as RowProblem;
 use tonic::Status;
 
 use crate::api_client::ApiClient;
-use crate::controls::{Problem, done, forbidden};
+use crate::controls::{FormError, forbidden, redirect_with_outcome};
 use crate::form::Fields;
-use crate::frame::{Frame, View, refused, request_field};
+use crate::frame::{Frame, View, refusal_page, request_field};
 use crate::language::say;
 use crate::multipart;
-use crate::words::{dated, person};
+use crate::words::{full_timestamp, person};
 
-const RECORD: &str = "PilotService/RecordReferenceResults";
+const RECORD_METHOD: &str = "PilotService/RecordReferenceResults";
 /// The API's limit for a file, plus room for the multipart headers.
-const UPLOAD_BYTES_MAX: usize = (1 << 20) + 8192;
+const MAX_UPLOAD_BYTES: usize = (1 << 20) + 8192;
 /// Each outcome with its form value.
 const OUTCOMES: [(Outcome, &str); 4] = [
     (Outcome::Released, "released"),
@@ -34,7 +34,7 @@ const OUTCOMES: [(Outcome, &str); 4] = [
 ];
 
 fn may_record(frame: &Frame) -> bool {
-    frame.may(RECORD) && frame.status.cluster_version >= 6
+    frame.may(RECORD_METHOD) && frame.status.cluster_version >= 6
 }
 
 fn outcome_text(outcome: Outcome) -> String {
@@ -61,7 +61,7 @@ pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb:
             section.rule #present-process {
                 header { h2 { (say!("pilot-result")) } }
                 @if let Some((event, outcome)) = latest {
-                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person(&by.text))) ", " (dated(event.at_ms)) } }
+                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person(&by.text))) ", " (full_timestamp(event.at_ms)) } }
                 }
                 @if has_form {
                     form.stacked.noprint method="post" action=(format!("/case/{}/reference-result", case.number)) {
@@ -101,10 +101,10 @@ pub(super) fn upload_section(frame: &Frame) -> Markup {
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, headers: HeaderMap, body: Body) -> Response {
     let title = say!("pilot-preview");
-    if !frame.may(RECORD) {
+    if !frame.may(RECORD_METHOD) {
         return forbidden(&frame, View::Pilot, &title);
     }
-    let read = Box::pin(read_upload(api, &headers, body)).await;
+    let parsed = Box::pin(read_upload(api, &headers, body)).await;
     let page = |content: Markup| {
         frame.page(
             View::Pilot,
@@ -113,25 +113,27 @@ pub(super) async fn preview(api: ApiClient, frame: Frame, headers: HeaderMap, bo
             &html! { h1 { (title) } (content) (upload_section(&frame)) },
         )
     };
-    match read {
+    match parsed {
         Ok(rows) => page(preview_table(&frame, rows)),
-        Err(problem) => (problem.code(), page(problem.show())).into_response(),
+        Err(problem) => (problem.http_status(), page(problem.show())).into_response(),
     }
 }
 
-async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<Vec<pb::ReferenceRow>, Problem> {
-    let body = multipart::receive(headers, body, UPLOAD_BYTES_MAX)
+async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<Vec<pb::ReferenceRow>, FormError> {
+    let body = multipart::receive(headers, body, MAX_UPLOAD_BYTES)
         .await
         .map_err(|code| match code {
-            StatusCode::PAYLOAD_TOO_LARGE => Problem::Input(say!("pilot-file-too-large")),
-            _ => Problem::Input(say!("pilot-file-too-slow")),
+            StatusCode::PAYLOAD_TOO_LARGE => FormError::Input(say!("pilot-file-too-large")),
+            _ => FormError::Input(say!("pilot-file-too-slow")),
         })?;
     let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let parts = multipart::parts(content_type.unwrap_or_default(), &body).unwrap_or_default();
     let file = parts
         .into_iter()
         .find(|part| part.name == "file" && !part.content.is_empty());
-    let content = file.ok_or_else(|| Problem::Input(say!("pilot-file-missing")))?.content;
+    let content = file
+        .ok_or_else(|| FormError::Input(say!("pilot-file-missing")))?
+        .content;
     let mut client = PilotServiceClient::new(api);
     let response = client
         .preview_reference_results(pb::PreviewReferenceResultsRequest { content })
@@ -198,15 +200,15 @@ fn parse_results(text: &str) -> Option<Vec<pb::ReferenceResult>> {
     text.split(',').map(parse).collect()
 }
 
-pub(super) async fn record_list(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Fields(sent);
-    let Some(results) = parse_results(sent.get("results")) else {
-        return refused(&Status::invalid_argument(say!("pilot-file-missing")), "/pilot");
+pub(super) async fn record_list(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let fields = Fields(fields);
+    let Some(results) = parse_results(fields.get("results")) else {
+        return refusal_page(&Status::invalid_argument(say!("pilot-file-missing")), "/pilot");
     };
     let count = results.len();
-    match record(api, &frame, &sent, results).await {
-        Ok(()) => done("/pilot", &count.to_string()),
-        Err(status) => refused(&status, "/pilot"),
+    match record(api, &frame, &fields, results).await {
+        Ok(()) => redirect_with_outcome("/pilot", &count.to_string()),
+        Err(status) => refusal_page(&status, "/pilot"),
     }
 }
 
@@ -214,20 +216,25 @@ pub(super) async fn record_one(
     api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    let sent = Fields(sent);
-    let chosen = OUTCOMES.into_iter().find(|(_, value)| *value == sent.get("outcome"));
+    let fields = Fields(fields);
+    let chosen = OUTCOMES.into_iter().find(|(_, value)| *value == fields.get("outcome"));
     let outcome = i32::from(chosen.map_or(Outcome::Unspecified, |(outcome, _)| outcome));
     let back = format!("/case/{inspection}#present-process");
-    match record(api, &frame, &sent, vec![pb::ReferenceResult { inspection, outcome }]).await {
+    match record(api, &frame, &fields, vec![pb::ReferenceResult { inspection, outcome }]).await {
         Ok(()) => Redirect::to(&back).into_response(),
-        Err(status) => refused(&status, &back),
+        Err(status) => refusal_page(&status, &back),
     }
 }
 
-async fn record(api: ApiClient, frame: &Frame, sent: &Fields, results: Vec<pb::ReferenceResult>) -> Result<(), Status> {
-    let context = frame.context(sent.get("request"), sent.get("officer"));
+async fn record(
+    api: ApiClient,
+    frame: &Frame,
+    fields: &Fields,
+    results: Vec<pb::ReferenceResult>,
+) -> Result<(), Status> {
+    let context = frame.context(fields.get("request"), fields.get("officer"));
     let request = pb::RecordReferenceResultsRequest { context, results };
     PilotServiceClient::new(api)
         .record_reference_results(request)
@@ -240,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_preview_keeps_text_as_text_and_submits_only_matched_rows() {
+    fn preview_escapes_cells_and_submits_only_matched_rows() {
         let result = pb::ReferenceResult {
             inspection: 7,
             outcome: Outcome::Found.into(),
@@ -256,7 +263,7 @@ mod tests {
                 ..Default::default()
             },
         ];
-        let page = preview_table(&Frame::of("person/ana", &[RECORD]), rows).into_string();
+        let page = preview_table(&Frame::for_test("person/ana", &[RECORD_METHOD]), rows).into_string();
         for part in [
             r#"name="results" value="7:3""#,
             "&lt;script&gt;",
@@ -270,7 +277,7 @@ mod tests {
 
     #[test]
     fn a_case_shows_its_latest_result_and_has_no_form_outside_a_pilot() {
-        let mut frame = Frame::of("", &[RECORD]);
+        let mut frame = Frame::for_test("", &[RECORD_METHOD]);
         frame.status.cluster_version = 6;
         let timeline = [Outcome::Found, Outcome::Stopped].map(|outcome| pb::Event {
             details: Some(Details::ReferenceResultRecorded(pb::event::ReferenceResultRecorded {

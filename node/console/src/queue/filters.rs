@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use crate::controls::address;
+use crate::controls::url_with_query;
 use crate::frame::Frame;
 use crate::gate::reason_name;
 use crate::language::say;
@@ -22,16 +22,16 @@ pub(super) struct Filters {
 }
 
 impl Filters {
-    pub(super) fn of(frame: &Frame) -> Result<Self, Status> {
+    pub(super) fn from_frame(frame: &Frame) -> Result<Self, Status> {
         let [show, vessel, reason] = ["show", "vessel", "reason"].map(|name| frame.parameter(name).to_owned());
-        let why = match show.as_str() {
+        let error = match show.as_str() {
             MINE | APPROVALS if !frame.is_customs() => say!("input-not-your-role"),
             _ if !reason.is_empty() && !frame.is_customs() => say!("input-not-your-role"),
             MINE if frame.officer().is_empty() => say!("queue-no-name"),
             "" | MINE | APPROVALS | OVERDUE => return Ok(Self { show, vessel, reason }),
             other => say!("lookup-unknown-value", field = "show", text = other),
         };
-        Err(Status::invalid_argument(why))
+        Err(Status::invalid_argument(error))
     }
 
     pub(super) fn shows_approvals(&self) -> bool {
@@ -39,11 +39,11 @@ impl Filters {
     }
 
     pub(super) fn request(&self, frame: &Frame) -> pb::ListCasesRequest {
-        let reader = |wanted: bool| if wanted { frame.officer() } else { "" }.to_owned();
+        let officer_if = |wanted: bool| if wanted { frame.officer() } else { "" }.to_owned();
         pb::ListCasesRequest {
-            reserved_by: reader(self.show == MINE),
+            reserved_by: officer_if(self.show == MINE),
             awaiting_approval: self.shows_approvals(),
-            approver: reader(self.shows_approvals()),
+            approver: officer_if(self.shows_approvals()),
             overdue: self.show == OVERDUE,
             call: self.vessel.clone(),
             reason: self.reason.clone(),
@@ -52,11 +52,11 @@ impl Filters {
     }
 
     pub(super) fn address(&self, path: &str) -> String {
-        self.showing(path, &self.show)
+        self.url_for_view(path, &self.show)
     }
 
-    fn showing(&self, path: &str, show: &str) -> String {
-        address(
+    fn url_for_view(&self, path: &str, show: &str) -> String {
+        url_with_query(
             path,
             &[("show", show), ("vessel", &self.vessel), ("reason", &self.reason)],
         )
@@ -83,7 +83,7 @@ impl Filters {
         html! {
             nav.subviews #queue-views aria-label=(say!("lookup-filters")) {
                 @for (show, name, count, _) in views.iter().filter(|(.., offered)| *offered) {
-                    a href=(self.showing("/queue", show)) aria-current=[(*show == self.show).then_some("page")] {
+                    a href=(self.url_for_view("/queue", show)) aria-current=[(*show == self.show).then_some("page")] {
                         (name) @if *count > 0 { " " b.tag.warn { (number(*count)) } }
                     }
                 }
@@ -119,14 +119,14 @@ impl Filters {
 }
 
 /// Renders a dropdown of groups. The selected group stays listed after its last case is decided.
-fn select(name: &str, any: &str, chosen: &str, groups: &[pb::CaseGroup], label: fn(&str) -> String) -> Markup {
+fn select(name: &str, any_label: &str, chosen: &str, groups: &[pb::CaseGroup], label: fn(&str) -> String) -> Markup {
     let emptied = !chosen.is_empty() && groups.iter().all(|one| one.name != chosen);
     let groups = groups.iter().map(|one| (one.name.as_str(), one.count));
     let groups = Vec::from_iter(groups.chain(emptied.then_some((chosen, 0))));
     html! {
         @if !groups.is_empty() {
-            select name=(name) aria-label=(any) {
-                option value="" { (any) }
+            select name=(name) aria-label=(any_label) {
+                option value="" { (any_label) }
                 @for (value, count) in groups { option value=(value) selected[value == chosen] { (label(value)) " (" (number(count.into())) ")" } }
             }
         }

@@ -6,23 +6,23 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{ARBITRATE, ROOM, part, room_page};
+use super::{ARBITRATE_METHOD, OVERVIEW_PATH, fragment_response, room_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, forbidden, warned};
-use crate::frame::{Frame, View, refused};
+use crate::controls::{Draft, forbidden, outcome_with_warning};
+use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 use crate::viewer::tools::Viewer;
 use crate::words::person;
 use crate::{inspection, station, viewer};
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Path((inspection, review)): Path<(u64, u64)>) -> Response {
-    if !frame.may(ARBITRATE) {
+    if !frame.may(ARBITRATE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("room-disputes"));
     }
     let link = html! { a href=(format!("/case/{inspection}")) { (say!("exams-open-case")) } };
     match content(&api, &frame, inspection, review).await {
         Ok(content) => room_page(&frame, "", "", &link, &content),
-        Err(status) => refused(&status, ROOM),
+        Err(status) => refusal_page(&status, OVERVIEW_PATH),
     }
 }
 
@@ -40,17 +40,17 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
         review
             .evidence
             .iter()
-            .filter_map(|at| case.evidence.get(*at as usize))
+            .filter_map(|index| case.evidence.get(*index as usize))
             .collect(),
     );
     let viewer = Viewer {
-        draft: format!("dispute {id} {}", case.equipment_id),
-        films: station::films(api, &case, &scans).await,
-        marking: true,
-        comparable: Some(format!("/case/{number}/comparable")),
+        draft_key: format!("dispute {id} {}", case.equipment_id),
+        images: station::films(api, &case, &scans).await,
+        can_mark: true,
+        comparable_url: Some(format!("/case/{number}/comparable")),
         title: None,
     };
-    let about = html! {
+    let details = html! {
         (station::heading(&case, &scans))
         section #readings {
             header { h2 { (say!("room-disagree")) } }
@@ -59,7 +59,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
                 p { (person(&one.by)) ": " b { (station::verdict_name(one.verdict())) } }
                 @if !one.remark.is_empty() { p.typed.m { (one.remark) } }
             }
-            @for (scan, film) in scans.iter().zip(&viewer.films) { (viewer::drawn::list(&scan.read, film.view.and(Some(&film.geometry)))) }
+            @for (scan, film) in scans.iter().zip(&viewer.images) { (viewer::manual_marks::list(&scan.review_marks, film.view.and(Some(&film.geometry)))) }
         }
         (station::facts(&case, &scans))
     };
@@ -69,7 +69,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
     };
     let panel = station::verdict_panel(&format!("/reading/disputes/{number}/{id}"), true, &fields);
     Ok(html! {
-        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &about, &panel)) }
+        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &details, &panel)) }
         (crate::assets::script("/viewer/single.js"))
     })
 }
@@ -78,14 +78,14 @@ pub(super) async fn settle(
     api: ApiClient,
     frame: Frame,
     Path((inspection, review)): Path<(u64, u64)>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    part(record(&api, &frame, inspection, review, &Draft::new(sent)).await)
+    fragment_response(record(&api, &frame, inspection, review, &Draft::new(fields)).await)
 }
 
 /// Records the arbitration. A "suspicious" verdict without marks adopts the analysts' marks.
-async fn record(api: &ApiClient, frame: &Frame, inspection: u64, review: u64, sent: &Draft) -> Result<Markup, Status> {
-    let mut report = station::report(&sent.fields)?;
+async fn record(api: &ApiClient, frame: &Frame, inspection: u64, review: u64, draft: &Draft) -> Result<Markup, Status> {
+    let mut report = station::parse_report(&draft.fields)?;
     if report.verdict() == pb::ImageVerdict::Suspicious && report.marks.is_empty() {
         let reviews = viewer::reviews(api, inspection).await?;
         let readings = reviews
@@ -103,10 +103,12 @@ async fn record(api: &ApiClient, frame: &Frame, inspection: u64, review: u64, se
             .collect();
     }
     let request = pb::ArbitrateImageRequest {
-        context: sent.context(frame),
+        context: draft.context(frame),
         review,
         report: Some(report),
     };
     let applied = api.reading_room().arbitrate_image(request).await?.into_inner().applied;
-    Ok(html! { a #onward href=(format!("{ROOM}?done={}", warned("settled", applied))) { (say!("room-title")) } })
+    Ok(
+        html! { a #onward href=(format!("{OVERVIEW_PATH}?done={}", outcome_with_warning("settled", applied))) { (say!("room-title")) } },
+    )
 }

@@ -7,30 +7,30 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::judge_practice_response::Outcome;
 use tonic::{Code, Status};
 
-use super::{PRACTICE, PRACTISE, part, room_page};
+use super::{PRACTICE_METHOD, PRACTICE_PATH, fragment_response, room_page};
 use crate::api_client::ApiClient;
 use crate::controls::forbidden;
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::readings::Picture;
 use crate::station;
-use crate::viewer::film::{Film, outline};
+use crate::viewer::image_pane::{ViewerImage, outline};
 use crate::viewer::images;
 use crate::viewer::tools::Viewer;
 
 pub(super) async fn draw(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(PRACTISE) {
+    if !frame.may(PRACTICE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("practice"));
     }
     match api.practice().draw_practice(pb::DrawPracticeRequest {}).await {
-        Ok(drawn) => Redirect::to(&format!("{PRACTICE}/{}", drawn.get_ref().exercise)).into_response(),
+        Ok(drawn) => Redirect::to(&format!("{PRACTICE_PATH}/{}", drawn.get_ref().exercise)).into_response(),
         Err(status) if status.code() == Code::NotFound => {
             let content =
                 html! { div.sheets { div.idle { h1 { (say!("tip-none")) } p.m { (say!("tip-none-means")) } } } };
-            room_page(&frame, PRACTICE, "", &Markup::default(), &content)
+            room_page(&frame, PRACTICE_PATH, "", &Markup::default(), &content)
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -49,11 +49,15 @@ async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(Pictur
     Ok((images::from_strips(strips)?, goods))
 }
 
-fn film(picture: &Picture, exercise: &str, original: bool) -> Film {
-    Film {
+fn film(picture: &Picture, exercise: &str, original: bool) -> ViewerImage {
+    ViewerImage {
         view: Some(pb::Modality::Radiography),
         caption: html! { @if original { (say!("tip-original")) } },
-        ..Film::new(picture, "", format!("{PRACTICE}/{exercise}/image?original={original}"))
+        ..ViewerImage::new(
+            picture,
+            "",
+            format!("{PRACTICE_PATH}/{exercise}/image?original={original}"),
+        )
     }
 }
 
@@ -62,27 +66,27 @@ pub(super) async fn image(
     Path(exercise): Path<String>,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
-    let asked = Fields(query);
-    let found = load(&api, &exercise, asked.get("original") == "true").await;
-    images::png(found.map(|(picture, _)| picture), &asked).await
+    let params = Fields(query);
+    let found = load(&api, &exercise, params.get("original") == "true").await;
+    images::png(found.map(|(picture, _)| picture), &params).await
 }
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<String>) -> Response {
-    if !frame.may(PRACTISE) {
+    if !frame.may(PRACTICE_METHOD) {
         return forbidden(&frame, View::Reading, &say!("practice"));
     }
     // Only the size is needed here, so load the original and skip the projection.
     let (picture, goods) = match load(&api, &exercise, true).await {
         Ok(found) => found,
-        Err(status) => return refused(&status, PRACTICE),
+        Err(status) => return refusal_page(&status, PRACTICE_PATH),
     };
     let viewer = Viewer {
-        draft: format!("exercise {exercise}"),
-        films: vec![film(&picture, &exercise, false)],
-        marking: true,
+        draft_key: format!("exercise {exercise}"),
+        images: vec![film(&picture, &exercise, false)],
+        can_mark: true,
         ..Viewer::default()
     };
-    let about = html! {
+    let details = html! {
         h1 { (say!("practice")) }
         p.m { (say!("tip-task")) }
         section.load {
@@ -90,26 +94,30 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<Stri
             @if goods.is_empty() { p.m { (say!("no-goods")) } } @else { p { b { (goods) } } }
         }
     };
-    let panel = station::verdict_panel(&format!("{PRACTICE}/{exercise}"), false, &Markup::default());
+    let panel = station::verdict_panel(&format!("{PRACTICE_PATH}/{exercise}"), false, &Markup::default());
     let content = html! {
-        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &about, &panel)) }
+        div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &details, &panel)) }
         (crate::assets::script("/viewer/single.js"))
     };
     let score = html! { p #score data-text=(say!("tip-score", right = "#r", all = "#a")) {} };
-    room_page(&frame, PRACTICE, "", &score, &content)
+    room_page(&frame, PRACTICE_PATH, "", &score, &content)
 }
 
 pub(super) async fn judge(
     api: ApiClient,
     Path(exercise): Path<String>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    part(feedback(&api, &exercise, &Fields(sent)).await)
+    fragment_response(feedback(&api, &exercise, &Fields(fields)).await)
 }
 
 /// Renders the outcome. If an object was projected, also shows its position and the original scan.
-async fn feedback(api: &ApiClient, exercise: &str, sent: &Fields) -> Result<Markup, Status> {
-    let marks = station::report(sent)?.marks.iter().filter_map(|one| one.mark).collect();
+async fn feedback(api: &ApiClient, exercise: &str, fields: &Fields) -> Result<Markup, Status> {
+    let marks = station::parse_report(fields)?
+        .marks
+        .iter()
+        .filter_map(|one| one.mark)
+        .collect();
     let request = pb::JudgePracticeRequest {
         exercise: exercise.to_owned(),
         marks,
@@ -117,23 +125,23 @@ async fn feedback(api: &ApiClient, exercise: &str, sent: &Fields) -> Result<Mark
     let judged = api.practice().judge_practice(request).await?.into_inner();
     let mut original = film(&load(api, exercise, true).await?.0, exercise, true);
     original.marks = html! { @if let Some(object) = &judged.object { g.decisive #m1 { (outline(original.geometry.bounds(object), "")) } } };
-    let (right, outcome) = match judged.outcome() {
+    let (is_correct, outcome) = match judged.outcome() {
         Outcome::Hit => (true, say!("tip-hit")),
         Outcome::CorrectRejection => (true, say!("tip-correct")),
         Outcome::FalseAlarm => (false, say!("tip-false-alarm")),
         Outcome::Miss | Outcome::Unspecified => (false, say!("tip-miss")),
     };
-    let stray = judged.on_object.iter().filter(|on| !**on).count();
+    let stray_marks = judged.on_object.iter().filter(|on| !**on).count();
     Ok(html! {
-        div.judge #feedback data-right[right] {
+        div.judge #feedback data-right[is_correct] {
             div role="status" {
                 h2 { (outcome) }
                 @if judged.object.is_none() { p { (say!("tip-no-object")) } } @else {
                     p { (say!("tip-object", shape = judged.shape.replace(' ', "-"))) }
-                    @if stray > 0 { p.m { (say!("tip-stray", count = stray)) } }
+                    @if stray_marks > 0 { p.m { (say!("tip-stray", count = stray_marks)) } }
                 }
             }
-            form action=(PRACTICE) { button.go #next { (say!("tip-next")) kbd aria-hidden="true" { "n" } } }
+            form action=(PRACTICE_PATH) { button.go #next { (say!("tip-next")) kbd aria-hidden="true" { "n" } } }
         }
         @if judged.object.is_some() { (original.pane(true, false)) }
     })

@@ -5,37 +5,45 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::{ARBITRATE, OVERVIEW, ROOM, room_page};
+use super::{ARBITRATE_METHOD, OVERVIEW_METHOD, OVERVIEW_PATH, room_page};
 use crate::api_client::ApiClient;
-use crate::controls::{FRESH, case_link, forbidden, notice};
-use crate::frame::{Frame, View, failed, request_field};
+use crate::controls::{READ_AFTER_WRITE, case_link, forbidden, notice};
+use crate::frame::{Frame, View, load_error_page, request_field};
 use crate::language::say;
 use crate::station::verdict_name;
-use crate::words::{number, person, span, time};
+use crate::words::{format_duration, number, person, time};
 
 pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(OVERVIEW) {
+    if !frame.may(OVERVIEW_METHOD) {
         return forbidden(&frame, View::Reading, &say!("room-title"));
     }
     let settled = notice((frame.parameter("done") == "settled").then(|| say!("room-settled")));
     match state(&api, &frame).await {
         Ok(state) => {
             let content = html! { div.room { (settled) h1 { (say!("room-title")) } (state) } };
-            room_page(&frame, ROOM, "/live/reading/room", &Markup::default(), &content)
+            room_page(
+                &frame,
+                OVERVIEW_PATH,
+                "/live/reading/room",
+                &Markup::default(),
+                &content,
+            )
         }
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     match state(&api, &frame).await {
         Ok(state) => html! { (frame.live()) (state) }.into_response(),
-        Err(status) => failed(&status),
+        Err(status) => load_error_page(&status),
     }
 }
 
 async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
-    let request = pb::GetReadingRoomRequest { consistency: FRESH };
+    let request = pb::GetReadingRoomRequest {
+        consistency: READ_AFTER_WRITE,
+    };
     let room = api.reading_room().get_reading_room(request).await?.into_inner();
     let now = room.port_time_ms;
     Ok(html! {
@@ -45,7 +53,7 @@ async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             div.tot.gap {
                 dl {
                     div { dt { (say!("room-backlog")) } dd { (number(room.waiting.into())) } }
-                    div { dt { (say!("room-oldest")) } dd { @match room.oldest_at_ms { Some(at) => (span(now.saturating_sub(at))), None => "–" } } }
+                    div { dt { (say!("room-oldest")) } dd { @match room.oldest_at_ms { Some(at) => (format_duration(now.saturating_sub(at))), None => "–" } } }
                     div { dt { (say!("room-disputes")) } dd { (number(room.disputed.into())) } }
                     div { dt { (say!("room-on-duty")) } dd { (room.analysts.len()) } }
                 }
@@ -53,39 +61,39 @@ async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
         }
         section.rule #disputes hidden[room.disputes.is_empty()] {
             header { h2 { (say!("room-disputes")) } }
-            table.stack { tbody { @for one in &room.disputes { (dispute(frame, one)) } } }
+            table.stack { tbody { @for one in &room.disputes { (dispute_row(frame, one)) } } }
         }
         section.rule #analysts {
             header { h2 { (say!("room-on-duty")) } @if frame.may("ReportService/GetReport") { a href="/reports/analysts" { (say!("room-report")) } } }
             @if room.analysts.is_empty() { p.m { (say!("room-nobody")) } }
-            table.stack { tbody { @for one in &room.analysts { (analyst(frame, one, now)) } } }
+            table.stack { tbody { @for one in &room.analysts { (analyst_row(frame, one, now)) } } }
         }
     })
 }
 
-fn dispute(frame: &Frame, one: &pb::get_reading_room_response::Dispute) -> Markup {
-    let may_settle = frame.may(ARBITRATE)
-        && (frame.status.cluster_version >= 6 || one.readings.iter().all(|reading| !frame.is_me(&reading.by)));
+fn dispute_row(frame: &Frame, item: &pb::get_reading_room_response::Dispute) -> Markup {
+    let may_settle = frame.may(ARBITRATE_METHOD)
+        && (frame.status.cluster_version >= 6 || item.readings.iter().all(|reading| !frame.is_me(&reading.by)));
     html! {
         tr {
-            td { (case_link(&one.equipment_id, Some(one.inspection))) }
-            @for reading in &one.readings { td { (person(&reading.by)) ": " b { (verdict_name(reading.verdict())) } } }
-            td.m { (time(one.opened_at_ms, frame.now())) }
-            td.r { @if may_settle { a.btn href=(format!("/reading/disputes/{}/{}", one.inspection, one.review)) { (say!("decide")) } } }
+            td { (case_link(&item.equipment_id, Some(item.inspection))) }
+            @for reading in &item.readings { td { (person(&reading.by)) ": " b { (verdict_name(reading.verdict())) } } }
+            td.m { (time(item.opened_at_ms, frame.now())) }
+            td.r { @if may_settle { a.btn href=(format!("/reading/disputes/{}/{}", item.inspection, item.review)) { (say!("decide")) } } }
         }
     }
 }
 
-fn analyst(frame: &Frame, one: &pb::get_reading_room_response::Analyst, now: u64) -> Markup {
+fn analyst_row(frame: &Frame, on_duty: &pb::get_reading_room_response::Analyst, now: u64) -> Markup {
     html! {
         tr {
-            td { b { (person(&one.name)) } }
-            td { @if one.terminals.is_empty() { (say!("room-all-terminals")) } @else { (one.terminals.join(", ")) } }
-            td { (say!("room-allocated", count = one.allocated)) }
-            td.m { (say!("room-since", time = span(now.saturating_sub(one.since_ms)))) }
+            td { b { (person(&on_duty.name)) } }
+            td { @if on_duty.terminals.is_empty() { (say!("room-all-terminals")) } @else { (on_duty.terminals.join(", ")) } }
+            td { (say!("room-allocated", count = on_duty.allocated)) }
+            td.m { (say!("room-since", time = format_duration(now.saturating_sub(on_duty.since_ms)))) }
             td.r {
-                @if frame.may(ARBITRATE) {
-                    form method="post" action="/reading/duty/end" { (request_field()) button name="analyst" value=(one.name) { (say!("room-end-duty")) } }
+                @if frame.may(ARBITRATE_METHOD) {
+                    form method="post" action="/reading/duty/end" { (request_field()) button name="analyst" value=(on_duty.name) { (say!("room-end-duty")) } }
                 }
             }
         }

@@ -9,22 +9,22 @@ use portcullis_proto::v1 as pb;
 use prost::Message as _;
 use tonic::Status;
 
-use super::{READ, ROOM, WORK, part, room_page};
+use super::{OVERVIEW_PATH, READ_METHOD, WORK_PATH, fragment_response, room_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH};
-use crate::frame::{Frame, failed, refused, request_field};
+use crate::controls::{Draft, READ_AFTER_WRITE};
+use crate::frame::{Frame, load_error_page, refusal_page, request_field};
 use crate::language::say;
 use crate::viewer::tools::{Viewer, alert};
-use crate::words::span;
+use crate::words::format_duration;
 use crate::{station, viewer};
 
 /// The page shows a warning this long before an image's allocation expires.
-const WARNING_MS: u64 = 120_000;
+const EXPIRY_WARNING_MS: u64 = 120_000;
 
 async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
     let request = pb::GetImageWorkRequest {
         principal: frame.context("", "").unwrap_or_default().principal,
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
     let found = api.reading_room().get_image_work(request).await?;
     Ok(found.into_inner().work.unwrap_or_default())
@@ -32,7 +32,7 @@ async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
 
 /// Returns a key for the displayed version of a task. It includes a hash of the declared goods, so that a verdict is
 /// rejected if they changed after the analyst saw them.
-fn key(task: &pb::ImageTask) -> String {
+fn task_key(task: &pb::ImageTask) -> String {
     let mut hasher = DefaultHasher::new();
     if let Some(manifest) = task.inspection.as_ref().and_then(|case| case.manifest.as_ref()) {
         hasher.write_u8(manifest.empty.into());
@@ -45,22 +45,22 @@ fn key(task: &pb::ImageTask) -> String {
 }
 
 fn state(work: &pb::ImageWork) -> Markup {
-    let left = work.expires_at_ms.map(|at| at.saturating_sub(work.port_time_ms));
+    let remaining_ms = work.expires_at_ms.map(|at| at.saturating_sub(work.port_time_ms));
     html! {
-        p #work data-tasks=(Vec::from_iter(work.tasks.iter().map(key)).join(" ")) data-on-duty[work.on_duty] {
-            @if let Some(left) = left.filter(|left| *left < WARNING_MS) { span.soon { (say!("room-expires", time = span(left))) } " " }
+        p #work data-tasks=(Vec::from_iter(work.tasks.iter().map(task_key)).join(" ")) data-on-duty[work.on_duty] {
+            @if let Some(remaining_ms) = remaining_ms.filter(|remaining_ms| *remaining_ms < EXPIRY_WARNING_MS) { span.soon { (say!("room-expires", time = format_duration(remaining_ms))) } " " }
             (say!("room-waiting", count = work.waiting))
         }
     }
 }
 
 pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
-    if !frame.may(READ) {
-        return Redirect::to(ROOM).into_response();
+    if !frame.may(READ_METHOD) {
+        return Redirect::to(OVERVIEW_PATH).into_response();
     }
     let work = match load(&api, &frame).await {
         Ok(work) => work,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let bar = html! {
         p #last role="status" {}
@@ -82,20 +82,22 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
         }
         (crate::assets::script("/viewer/reading.js"))
     };
-    room_page(&frame, WORK, "", &bar, &content)
+    room_page(&frame, WORK_PATH, "", &bar, &content)
 }
 
 /// Serves the analyst's state, and the first task whose key is not in the `have` parameter.
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     let work = match load(&api, &frame).await {
         Ok(work) => work,
-        Err(status) => return part(Err(status)),
+        Err(status) => return fragment_response(Err(status)),
     };
-    let missing = work
-        .tasks
-        .iter()
-        .find(|task| frame.parameter("have").split(' ').all(|had| had != key(task)));
-    part(Ok(
+    let missing = work.tasks.iter().find(|task| {
+        frame
+            .parameter("have")
+            .split(' ')
+            .all(|loaded_key| loaded_key != task_key(task))
+    });
+    fragment_response(Ok(
         html! { (state(&work)) @if let Some(task) = missing { (sheet(&api, task).await) } },
     ))
 }
@@ -104,39 +106,39 @@ async fn sheet(api: &ApiClient, task: &pb::ImageTask) -> Markup {
     let case = &task.inspection.clone().unwrap_or_default();
     let scans = viewer::scans_of(case, case.evidence.iter().collect());
     let viewer = Viewer {
-        draft: format!("review {} {}", task.review, case.equipment_id),
-        films: station::films(api, case, &scans).await,
-        marking: true,
-        comparable: Some(format!("/case/{}/comparable", case.number)),
+        draft_key: format!("review {} {}", task.review, case.equipment_id),
+        images: station::films(api, case, &scans).await,
+        can_mark: true,
+        comparable_url: Some(format!("/case/{}/comparable", case.number)),
         title: None,
     };
-    let about = html! { (station::heading(case, &scans)) (station::facts(case, &scans)) };
-    let shown = html! { input type="hidden" name="shown" value=(key(task)); (station::both_field(case)) };
-    let panel = station::verdict_panel(&format!("/reading/reviews/{}", task.review), true, &shown);
-    station::sheet(&key(task), &viewer.figure(&Markup::default()), &about, &panel)
+    let details = html! { (station::heading(case, &scans)) (station::facts(case, &scans)) };
+    let hidden_fields = html! { input type="hidden" name="shown" value=(task_key(task)); (station::both_field(case)) };
+    let panel = station::verdict_panel(&format!("/reading/reviews/{}", task.review), true, &hidden_fields);
+    station::sheet(&task_key(task), &viewer.figure(&Markup::default()), &details, &panel)
 }
 
 pub(super) async fn submit(
     api: ApiClient,
     frame: Frame,
     Path(review): Path<u64>,
-    Form(sent): Form<Vec<(String, String)>>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> Response {
-    part(record(&api, &frame, review, &Draft::new(sent)).await)
+    fragment_response(record(&api, &frame, review, &Draft::new(fields)).await)
 }
 
-async fn record(api: &ApiClient, frame: &Frame, review: u64, sent: &Draft) -> Result<Markup, Status> {
-    let report = station::report(&sent.fields)?;
+async fn record(api: &ApiClient, frame: &Frame, review: u64, draft: &Draft) -> Result<Markup, Status> {
+    let report = station::parse_report(&draft.fields)?;
     let before = load(api, frame).await?;
     if before
         .tasks
         .iter()
-        .any(|task| task.review == review && key(task) != sent.get("shown"))
+        .any(|task| task.review == review && task_key(task) != draft.get("shown"))
     {
         return Err(Status::failed_precondition(say!("room-goods-changed")));
     }
     let request = pb::SubmitImageVerdictRequest {
-        context: sent.context(frame),
+        context: draft.context(frame),
         review,
         report: Some(report),
     };
@@ -147,23 +149,27 @@ async fn record(api: &ApiClient, frame: &Frame, review: u64, sent: &Draft) -> Re
     })
 }
 
-pub(super) async fn start_duty(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let context = Draft::new(sent).context(&frame);
+pub(super) async fn start_duty(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let context = Draft::new(fields).context(&frame);
     match api.reading_room().start_duty(pb::StartDutyRequest { context }).await {
-        Ok(_) => Redirect::to(WORK).into_response(),
-        Err(status) => refused(&status, WORK),
+        Ok(_) => Redirect::to(WORK_PATH).into_response(),
+        Err(status) => refusal_page(&status, WORK_PATH),
     }
 }
 
-pub(super) async fn end_duty(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let sent = Draft::new(sent);
+pub(super) async fn end_duty(api: ApiClient, frame: Frame, Form(form): Form<Vec<(String, String)>>) -> Response {
+    let form = Draft::new(form);
     let request = pb::EndDutyRequest {
-        context: sent.context(&frame),
-        analyst: sent.get("analyst").to_owned(),
+        context: form.context(&frame),
+        analyst: form.get("analyst").to_owned(),
     };
-    let back = if request.analyst.is_empty() { WORK } else { ROOM };
+    let back = if request.analyst.is_empty() {
+        WORK_PATH
+    } else {
+        OVERVIEW_PATH
+    };
     match api.reading_room().end_duty(request).await {
         Ok(_) => Redirect::to(back).into_response(),
-        Err(status) => refused(&status, back),
+        Err(status) => refusal_page(&status, back),
     }
 }

@@ -7,37 +7,39 @@ use crate::language::{Language, language, say};
 
 /// Formats a cell as one line, with its interval and counts: `12.5 % (4.2 to 26.8 %; 5 of 40)`.
 pub fn report_cell_text(cell: &pb::ReportCell) -> String {
-    match parts(cell) {
+    match value_and_detail(cell) {
         (main, detail) if detail.is_empty() => main,
         (main, detail) => format!("{main} ({detail})"),
     }
 }
 
 /// Formats a cell as its value and a supporting detail, such as the interval and counts.
-pub(super) fn parts(cell: &pb::ReportCell) -> (String, String) {
+pub(super) fn value_and_detail(cell: &pb::ReportCell) -> (String, String) {
     match &cell.content {
         None => ("-".to_owned(), String::new()),
         Some(Content::Text(text)) => (text.clone(), String::new()),
-        Some(Content::Count(count)) => (grouped(&count.to_string()), String::new()),
+        Some(Content::Count(count)) => (localize_number(&count.to_string()), String::new()),
         Some(Content::Suppressed(_)) => (say!("report-suppressed"), String::new()),
         Some(Content::TooFew(few)) => (
             say!("report-too-few"),
             say!("report-needed", have = few.have, need = few.need),
         ),
-        Some(Content::Measure(measure)) => (quantity(measure.value, measure.unit()), basis(measure)),
+        Some(Content::Measure(measure)) => (quantity(measure.value, measure.unit()), interval_and_counts(measure)),
     }
 }
 
-fn basis(measure: &pb::ReportMeasure) -> String {
+fn interval_and_counts(measure: &pb::ReportMeasure) -> String {
     let interval = measure.low.zip(measure.high).map(|(low, high)| {
         let (low, high) = (quantity(low, measure.unit()), quantity(high, measure.unit()));
         // A unit that both bounds share is written once.
         match (low.split_once(' '), high.split_once(' ')) {
-            (Some((low, one)), Some((_, other))) if one == other => say!("report-range", low = low, high = &high),
+            (Some((low, low_unit)), Some((_, high_unit))) if low_unit == high_unit => {
+                say!("report-range", low = low, high = &high)
+            }
             _ => say!("report-range", low = &low, high = &high),
         }
     });
-    let count = |count: u64| grouped(&count.to_string());
+    let count = |count: u64| localize_number(&count.to_string());
     let counts = match (measure.events, measure.total) {
         (Some(events), Some(total)) => Some(say!("report-events-of", events = count(events), total = count(total))),
         (Some(events), None) => Some(say!("report-observed", events = count(events))),
@@ -52,7 +54,7 @@ pub(super) fn quantity(value: f64, unit: pb::ReportUnit) -> String {
     match unit {
         pb::ReportUnit::Unspecified => rounded(value, if value.abs() < 10.0 { 2 } else { 1 }),
         pb::ReportUnit::Share => format!("{} %", rounded(100.0 * value, 1)),
-        pb::ReportUnit::Money => grouped(&format!("{value:.2}")),
+        pb::ReportUnit::Money => localize_number(&format!("{value:.2}")),
         pb::ReportUnit::Seconds => {
             let (seconds, name) = time_unit(value);
             format!("{} {name}", rounded(value / seconds, 1))
@@ -80,13 +82,13 @@ fn rounded(value: f64, places: usize) -> String {
     };
     let text = format!("{value:.places$}");
     match text.contains('.') {
-        true => grouped(text.trim_end_matches('0').trim_end_matches('.')),
-        false => grouped(&text),
+        true => localize_number(text.trim_end_matches('0').trim_end_matches('.')),
+        false => localize_number(&text),
     }
 }
 
 /// Applies the decimal and thousands separators of the user's language.
-fn grouped(number: &str) -> String {
+fn localize_number(number: &str) -> String {
     let (point, thousands) = match language() {
         Language::English => (".", ','),
         Language::German => (",", '.'),
@@ -106,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_has_its_interval_and_counts_and_a_missing_one_says_why() {
+    fn formats_every_kind_of_cell() {
         let report = crate::reports::sample("A");
         let cells = report.sections[0].rows.iter().flat_map(|row| &row.cells);
         let texts: Vec<_> = cells.map(report_cell_text).collect();
@@ -140,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn small_values_keep_two_digits_and_durations_get_a_fitting_unit() {
+    fn keeps_two_significant_digits_and_scales_duration_units() {
         use pb::ReportUnit::{Money, Seconds, Share, Unspecified};
         let cases = [
             (0.000_034, Share, "0.0034 %"),

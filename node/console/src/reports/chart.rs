@@ -4,17 +4,17 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
-use super::cells::{parts, quantity, time_unit};
-use super::translate::{fixed, row_title};
+use super::cells::{quantity, time_unit, value_and_detail};
+use super::translate::{localize, row_title};
 use crate::language::say;
 
 /// Each series needs its own style.
-const SERIES_MAX: usize = 4;
+const MAX_SERIES: usize = 4;
 /// Further rows appear only in the table.
-const BARS_MAX: usize = 24;
+const MAX_BAR_GROUPS: usize = 24;
 /// Includes the gap between bars.
-const BAR: usize = 14;
-const PLOT: usize = 180;
+const BAR_HEIGHT_PX: usize = 14;
+const LINE_CHART_HEIGHT_PX: usize = 180;
 
 /// A value, and its interval if it has one.
 type Point = (f64, Option<(f64, f64)>);
@@ -34,7 +34,7 @@ struct Axis {
 }
 
 impl Axis {
-    fn of(series: &[Series<'_>], unit: pb::ReportUnit) -> Option<Self> {
+    fn fit(series: &[Series<'_>], unit: pb::ReportUnit) -> Option<Self> {
         let points = series.iter().flat_map(|one| one.points.iter().flatten());
         let values = points.flat_map(|(value, interval)| {
             let (low, high) = interval.unwrap_or((*value, *value));
@@ -48,10 +48,10 @@ impl Axis {
             pb::ReportUnit::Seconds => time_unit(high.max(-low)).0,
             _ => 1.0,
         };
-        let least = (high - low) / base / 4.0;
-        let decade = 10_f64.powf(least.log10().floor());
+        let min_step = (high - low) / base / 4.0;
+        let decade = 10_f64.powf(min_step.log10().floor());
         let mut steps = [1.0, 2.0, 2.5, 5.0, 10.0].into_iter().map(|factor| factor * decade);
-        let step = steps.find(|step| step.is_normal() && *step >= least)? * base;
+        let step = steps.find(|step| step.is_normal() && *step >= min_step)? * base;
         Some(Self {
             low: (low / step).floor() * step,
             high: (high / step).ceil() * step,
@@ -61,16 +61,16 @@ impl Axis {
     }
 
     /// Returns a value's position on the axis, from 0 to 100.
-    fn place(&self, value: f64) -> f64 {
+    fn position(&self, value: f64) -> f64 {
         (100.0 * (value - self.low) / (self.high - self.low)).clamp(0.0, 100.0)
     }
 
     fn ticks(&self) -> Vec<(f64, String)> {
         let count = ((self.high - self.low) / self.step).round() as u32;
         let first = (self.low / self.step).round();
-        let values = (0..=count).map(|at| (first + f64::from(at)) * self.step);
+        let values = (0..=count).map(|index| (first + f64::from(index)) * self.step);
         values
-            .map(|value| (self.place(value), quantity(value, self.unit)))
+            .map(|value| (self.position(value), quantity(value, self.unit)))
             .collect()
     }
 }
@@ -80,11 +80,11 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     let chart = section.chart.as_ref()?;
     let rows = match chart.time_series {
         true => &section.rows[..],
-        false => &section.rows[..section.rows.len().min(BARS_MAX)],
+        false => &section.rows[..section.rows.len().min(MAX_BAR_GROUPS)],
     };
     let mut unit = pb::ReportUnit::Unspecified;
     let mut series = Vec::new();
-    for id in chart.columns.iter().take(SERIES_MAX) {
+    for id in chart.columns.iter().take(MAX_SERIES) {
         let column = section.columns.iter().position(|column| column.id == *id)?;
         let point = |row: &pb::ReportRow| match row.cells.get(column)?.content.as_ref()? {
             Content::Count(count) => Some((*count as f64, None)),
@@ -100,7 +100,7 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
             points: rows.iter().map(point).collect(),
         });
     }
-    let axis = Axis::of(&series, unit)?;
+    let axis = Axis::fit(&series, unit)?;
     let drawing = match chart.time_series && rows.len() > 1 {
         true => lines(rows, &series, &axis),
         false => bars(section, rows, &series, &axis),
@@ -108,12 +108,12 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     Some(html! {
         figure.plot {
             figcaption {
-                @for (at, one) in series.iter().enumerate() {
-                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(style(at)) width="12" height="10" {} } (fixed(one.title)) }
+                @for (index, dataset) in series.iter().enumerate() {
+                    span.key { svg width="12" height="10" aria-hidden="true" { rect class=(style(index)) width="12" height="10" {} } (localize(dataset.title)) }
                 }
                 @if rows.len() < section.rows.len() { span.m { (say!("report-chart-first-rows", shown = rows.len(), all = section.rows.len())) } }
             }
-            div role="img" aria-label=(say!("report-chart", title = fixed(&section.title).plain)) { (drawing) }
+            div role="img" aria-label=(say!("report-chart", title = localize(&section.title).plain)) { (drawing) }
         }
     })
 }
@@ -121,8 +121,8 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
 /// Returns the text shown instead of a bar for a non-numeric cell.
 fn missing_bar(cell: &pb::ReportCell) -> String {
     match &cell.content {
-        Some(Content::Text(text)) => fixed(text).plain,
-        _ => parts(cell).0,
+        Some(Content::Text(text)) => localize(text).plain,
+        _ => value_and_detail(cell).0,
     }
 }
 
@@ -130,12 +130,12 @@ fn style(series: usize) -> String {
     format!("series{series}")
 }
 
-fn percent(place: f64) -> String {
-    format!("{place:.2}%")
+fn percent(position: f64) -> String {
+    format!("{position:.2}%")
 }
 
-fn anchor(place: f64) -> &'static str {
-    match place {
+fn anchor(position: f64) -> &'static str {
+    match position {
         ..1.0 => "start",
         99.0.. => "end",
         _ => "middle",
@@ -143,24 +143,24 @@ fn anchor(place: f64) -> &'static str {
 }
 
 fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
-    let (ticks, zero, height) = (axis.ticks(), axis.place(0.0), BAR * series.len() + 8);
+    let (ticks, zero, height) = (axis.ticks(), axis.position(0.0), BAR_HEIGHT_PX * series.len() + 8);
     html! {
         div.bars {
-            @for (at, row) in rows.iter().enumerate() {
+            @for (row_index, row) in rows.iter().enumerate() {
                 span { (row_title(section, row)) }
                 svg width="100%" height=(height) {
-                    @for (place, _) in &ticks { line.k0 x1=(percent(*place)) x2=(percent(*place)) y2="100%" {} }
-                    @for (number, one) in series.iter().enumerate() {
-                        @let top = 5 + BAR * number;
-                        @match one.points[at] {
+                    @for (position, _) in &ticks { line.k0 x1=(percent(*position)) x2=(percent(*position)) y2="100%" {} }
+                    @for (number, dataset) in series.iter().enumerate() {
+                        @let top = 5 + BAR_HEIGHT_PX * number;
+                        @match dataset.points[row_index] {
                             Some((value, interval)) => {
-                                @let end = axis.place(value);
-                                rect class=(style(number)) x=(percent(zero.min(end))) y=(top) width=(percent((end - zero).abs())) height=(BAR - 2) {}
+                                @let end = axis.position(value);
+                                rect class=(style(number)) x=(percent(zero.min(end))) y=(top) width=(percent((end - zero).abs())) height=(BAR_HEIGHT_PX - 2) {}
                                 @if let Some((low, high)) = interval {
-                                    line.k1 x1=(percent(axis.place(low))) x2=(percent(axis.place(high))) y1=(top + 6) y2=(top + 6) {}
+                                    line.k1 x1=(percent(axis.position(low))) x2=(percent(axis.position(high))) y1=(top + 6) y2=(top + 6) {}
                                 }
                             }
-                            None => @if let Some(cell) = row.cells.get(one.column).filter(|cell| cell.content.is_some()) {
+                            None => @if let Some(cell) = row.cells.get(dataset.column).filter(|cell| cell.content.is_some()) {
                                 text x=(percent(zero)) dx="4" y=(top + 10) { (missing_bar(cell)) }
                             },
                         }
@@ -169,7 +169,7 @@ fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_
             }
             span {}
             svg width="100%" height="18" {
-                @for (place, label) in &ticks { text x=(percent(*place)) y="13" text-anchor=(anchor(*place)) { (label) } }
+                @for (position, label) in &ticks { text x=(percent(*position)) y="13" text-anchor=(anchor(*position)) { (label) } }
             }
         }
     }
@@ -177,21 +177,26 @@ fn bars(section: &pb::ReportSection, rows: &[pb::ReportRow], series: &[Series<'_
 
 fn lines(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
     let last = rows.len() - 1;
-    let x = |at: usize| 100.0 * at as f64 / last as f64;
-    let y = |value: f64| 100.0 - axis.place(value);
-    let xy = |at: usize, value: f64| format!("{:.2},{:.2}", x(at), y(value));
+    let x = |index: usize| 100.0 * index as f64 / last as f64;
+    let y = |value: f64| 100.0 - axis.position(value);
+    let xy = |index: usize, value: f64| format!("{:.2},{:.2}", x(index), y(value));
     // A gap in the data is a gap in the line.
-    let line = |one: &Series<'_>| {
-        let steps = one.points.iter().enumerate().filter_map(|(at, point)| {
-            let joined = at > 0 && one.points[at - 1].is_some();
-            Some(format!("{}{}", if joined { 'L' } else { 'M' }, xy(at, (*point)?.0)))
+    let line = |dataset: &Series<'_>| {
+        let steps = dataset.points.iter().enumerate().filter_map(|(index, point)| {
+            let joined = index > 0 && dataset.points[index - 1].is_some();
+            Some(format!("{}{}", if joined { 'L' } else { 'M' }, xy(index, (*point)?.0)))
         });
         steps.collect::<String>()
     };
-    let band = |one: &Series<'_>| {
-        let pairs = one.points.windows(2).enumerate().filter_map(|(at, pair)| {
+    let band = |dataset: &Series<'_>| {
+        let pairs = dataset.points.windows(2).enumerate().filter_map(|(index, pair)| {
             let (left, right) = (pair[0]?.1?, pair[1]?.1?);
-            let corners = [xy(at, left.0), xy(at, left.1), xy(at + 1, right.1), xy(at + 1, right.0)];
+            let corners = [
+                xy(index, left.0),
+                xy(index, left.1),
+                xy(index + 1, right.1),
+                xy(index + 1, right.0),
+            ];
             Some(format!("M{}Z", corners.join("L")))
         });
         pairs.collect::<String>()
@@ -200,24 +205,24 @@ fn lines(rows: &[pb::ReportRow], series: &[Series<'_>], axis: &Axis) -> Markup {
     labelled.dedup();
     html! {
         div.curves {
-            svg width="100%" height=(PLOT) {
-                @for (place, label) in axis.ticks() {
-                    line.k0 x2="100%" y1=(percent(100.0 - place)) y2=(percent(100.0 - place)) {}
-                    text x="-6" y=(percent(100.0 - place)) dy="4" text-anchor="end" { (label) }
+            svg width="100%" height=(LINE_CHART_HEIGHT_PX) {
+                @for (position, label) in axis.ticks() {
+                    line.k0 x2="100%" y1=(percent(100.0 - position)) y2=(percent(100.0 - position)) {}
+                    text x="-6" y=(percent(100.0 - position)) dy="4" text-anchor="end" { (label) }
                 }
                 svg viewBox="0 0 100 100" preserveAspectRatio="none" {
-                    @for (number, one) in series.iter().enumerate() {
-                        path class=(format!("band {}", style(number))) d=(band(one)) {}
-                        path class=(format!("curve {}", style(number))) d=(line(one)) vector-effect="non-scaling-stroke" {}
+                    @for (number, dataset) in series.iter().enumerate() {
+                        path class=(format!("band {}", style(number))) d=(band(dataset)) {}
+                        path class=(format!("curve {}", style(number))) d=(line(dataset)) vector-effect="non-scaling-stroke" {}
                     }
                 }
-                @for (number, one) in series.iter().enumerate() {
-                    @for (at, point) in one.points.iter().enumerate() {
-                        @if let Some((value, _)) = point { circle class=(style(number)) cx=(percent(x(at))) cy=(percent(y(*value))) r="2" {} }
+                @for (number, dataset) in series.iter().enumerate() {
+                    @for (index, point) in dataset.points.iter().enumerate() {
+                        @if let Some((value, _)) = point { circle class=(style(number)) cx=(percent(x(index))) cy=(percent(y(*value))) r="2" {} }
                     }
                 }
-                @for at in labelled {
-                    text.roomy[at != 0 && at != last] x=(percent(x(at))) y="100%" dy="18" text-anchor=(anchor(x(at))) { (rows[at].title) }
+                @for index in labelled {
+                    text.roomy[index != 0 && index != last] x=(percent(x(index))) y="100%" dy="18" text-anchor=(anchor(x(index))) { (rows[index].title) }
                 }
             }
         }
@@ -237,11 +242,11 @@ mod tests {
             column: 0,
             points: values.iter().map(|value| Some((*value, None))).collect(),
         };
-        Axis::of(&[series], unit)
+        Axis::fit(&[series], unit)
     }
 
     #[test]
-    fn ticks_are_round_in_the_unit_that_they_show() {
+    fn ticks_are_round_in_the_displayed_unit() {
         let labels = |values: &[f64], unit| -> Vec<String> {
             let ticks = axis(values, unit).unwrap().ticks();
             ticks.into_iter().map(|(_, label)| label).collect()
@@ -255,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_value_is_named_or_left_as_a_gap_and_never_drawn_as_zero() {
+    fn missing_values_are_not_drawn_as_zero() {
         let mut section = sample("A").sections.remove(0);
         let bars = chart(&section).unwrap().into_string();
         // The legend and one bar.

@@ -23,7 +23,7 @@ pub fn report_csv(report: &pb::Report) -> String {
         for row in &section.rows {
             for (column, cell) in section.columns.iter().zip(&row.cells) {
                 let cell = json::cell(cell);
-                let word = |name: &str| text(cell[name].as_str().unwrap_or_default());
+                let text_field = |name: &str| text(cell[name].as_str().unwrap_or_default());
                 let number = |name: &str| match &cell[name] {
                     Value::Number(number) => number.to_string(),
                     _ => String::new(),
@@ -33,14 +33,14 @@ pub fn report_csv(report: &pb::Report) -> String {
                     text(&row.id),
                     text(&row.title),
                     text(&column.id),
-                    word("status"),
+                    text_field("status"),
                     number("value"),
-                    word("unit"),
+                    text_field("unit"),
                     number("low"),
                     number("high"),
                     number("events"),
                     number("total"),
-                    word("value"),
+                    text_field("value"),
                     text(format!("{} {}", row.definition, column.definition).trim()),
                 ];
                 csv += &(fields.join(",") + "\r\n");
@@ -92,7 +92,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_starts_a_formula_whichever_separator_a_spreadsheet_uses(value in "[=+@;a\"\t\r\n -]{0,12}") {
+        fn prevents_formula_injection_with_any_separator(value in "[=+@;a\"\t\r\n -]{0,12}") {
             let field = text(&value);
             for cell in field.split([';', '\t', '\r', '\n']) {
                 prop_assert!(!cell.trim_start_matches([' ', '"']).starts_with(['=', '+', '-', '@']), "{field}");

@@ -4,16 +4,16 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
-use super::cells::parts;
+use super::cells::value_and_detail;
 use super::chart::chart;
 use super::summary::summary;
-use super::translate::{Text, cell_text, fixed, row_title};
+use super::translate::{Text, cell_text, localize, row_title};
 use crate::language::{language, say};
 use crate::typed::short_date;
 use crate::words::zone_name;
 
 /// A file with more sections than this gets a table of contents.
-const CONTENTS_FROM: usize = 4;
+const TOC_THRESHOLD: usize = 4;
 
 /// The output target. The console collapses sections and omits rows without a result, while a file shows everything.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub fn report_html(report: &pb::Report) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
-                title { (fixed(&report.title).plain) }
+                title { (localize(&report.title).plain) }
                 style { (PreEscaped(crate::frame::STYLE)) }
             }
             body { main.alone-report { (body(report, Medium::File)) } }
@@ -49,21 +49,21 @@ pub(super) fn body(report: &pb::Report, medium: Medium) -> Markup {
     );
     html! {
         article.analysis {
-            (heading(level, &fixed(&report.title)))
+            (heading(level, &localize(&report.title)))
             p.m { (period) " " (zone_name(report.until_ms)) }
             (summary(report))
-            @for note in &report.notes { p.m { (fixed(note)) } }
-            @if medium == Medium::File && report.sections.len() > CONTENTS_FROM {
-                ul.contents.noprint { @for one in &report.sections { li { a href=(format!("#report-{}", one.id)) { (fixed(&one.title)) } } } }
+            @for note in &report.notes { p.m { (localize(note)) } }
+            @if medium == Medium::File && report.sections.len() > TOC_THRESHOLD {
+                ul.contents.noprint { @for item in &report.sections { li { a href=(format!("#report-{}", item.id)) { (localize(&item.title)) } } } }
             }
-            @for (at, one) in report.sections.iter().enumerate() {
-                @let id = format!("report-{}", one.id);
-                @let title = heading(level + 1, &fixed(&one.title));
-                @if medium == Medium::Console && at > 0 {
+            @for (index, item) in report.sections.iter().enumerate() {
+                @let id = format!("report-{}", item.id);
+                @let title = heading(level + 1, &localize(&item.title));
+                @if medium == Medium::Console && index > 0 {
                     // A browser opens `details` for a link to its content, but not for one to the element itself.
-                    section.rule.folded { details { summary { (title) } div id=(id) { (content(one, medium)) } } }
+                    section.rule.folded { details { summary { (title) } div id=(id) { (content(item, medium)) } } }
                 } @else {
-                    section.rule id=(id) { (title) (content(one, medium)) }
+                    section.rule id=(id) { (title) (content(item, medium)) }
                 }
             }
         }
@@ -75,18 +75,18 @@ fn heading(level: u8, text: &Text) -> Markup {
 }
 
 fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
-    let mut listed = section.clone();
+    let mut visible = section.clone();
     // A supervisor needs each analyst's counts, however small.
-    let is_complete = medium == Medium::File || section.id.starts_with("analyst_");
-    listed.rows.retain(|row| is_complete || !is_sparse(row));
-    let sparse = section.rows.len() - listed.rows.len();
+    let show_all_rows = medium == Medium::File || section.id.starts_with("analyst_");
+    visible.rows.retain(|row| show_all_rows || !is_sparse(row));
+    let sparse = section.rows.len() - visible.rows.len();
     // A time series is drawn from all rows, so that its gaps remain visible.
-    let in_time = section.chart.as_ref().is_some_and(|one| one.time_series);
-    let drawing = chart(if in_time { section } else { &listed });
+    let is_time_series = section.chart.as_ref().is_some_and(|one| one.time_series);
+    let drawing = chart(if is_time_series { section } else { &visible });
     html! {
-        @for note in &section.notes { p { (fixed(note)) } }
+        @for note in &section.notes { p { (localize(note)) } }
         @if let Some(drawing) = drawing { (drawing) }
-        @if !listed.rows.is_empty() { (table(&listed, medium)) }
+        @if !visible.rows.is_empty() { (table(&visible, medium)) }
         @if sparse > 0 { p.m { (say!("report-sparse-rows", count = sparse)) } }
         @if section.rows.is_empty() && section.notes.is_empty() { p.m { (say!("report-nothing")) } }
     }
@@ -103,7 +103,7 @@ fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
     let links_cases = medium == Medium::Console && section.id == "disagreements";
     let is_text = |cell: &pb::ReportCell| matches!(cell.content, Some(Content::Text(_)));
     let numeric: Vec<bool> = (0..section.columns.len())
-        .map(|at| !section.rows.iter().any(|row| row.cells.get(at).is_some_and(is_text)))
+        .map(|index| !section.rows.iter().any(|row| row.cells.get(index).is_some_and(is_text)))
         .collect();
     let defined: Vec<_> = section
         .columns
@@ -111,12 +111,12 @@ fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
         .filter(|one| !one.definition.is_empty())
         .collect();
     html! {
-        div.wide tabindex="0" role="group" aria-label=(fixed(&section.title).plain) {
+        div.wide tabindex="0" role="group" aria-label=(localize(&section.title).plain) {
             table {
                 thead {
                     tr {
-                        @if section.label.is_empty() { td {} } @else { th scope="col" { (fixed(&section.label)) } }
-                        @for (column, numeric) in section.columns.iter().zip(&numeric) { th.r[*numeric] scope="col" { (fixed(&column.title)) } }
+                        @if section.label.is_empty() { td {} } @else { th scope="col" { (localize(&section.label)) } }
+                        @for (column, numeric) in section.columns.iter().zip(&numeric) { th.r[*numeric] scope="col" { (localize(&column.title)) } }
                     }
                 }
                 tbody {
@@ -124,7 +124,7 @@ fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
                         tr {
                             th scope="row" {
                                 @if links_cases { a href=(format!("/case/{}", row.id)) { (row.title) } } @else { (row_title(section, row)) }
-                                @if !row.definition.is_empty() { small { (fixed(&row.definition)) } }
+                                @if !row.definition.is_empty() { small { (localize(&row.definition)) } }
                             }
                             @for ((cell, column), numeric) in row.cells.iter().zip(&section.columns).zip(&numeric) {
                                 td.r[*numeric].lines[is_text(cell)] { (value(row, column, cell)) }
@@ -135,7 +135,7 @@ fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
             }
         }
         @if !defined.is_empty() {
-            dl.definitions { @for column in defined { div { dt { (fixed(&column.title)) } dd { (fixed(&column.definition)) } } } }
+            dl.definitions { @for column in defined { div { dt { (localize(&column.title)) } dd { (localize(&column.definition)) } } } }
         }
     }
 }
@@ -144,7 +144,7 @@ fn value(row: &pb::ReportRow, column: &pb::ReportColumn, cell: &pb::ReportCell) 
     if let Some(Content::Text(text)) = &cell.content {
         return html! { (cell_text(row, column, text)) };
     }
-    let (main, detail) = parts(cell);
+    let (main, detail) = value_and_detail(cell);
     html! { (main) @if !detail.is_empty() { small { (detail) } } }
 }
 
@@ -155,7 +155,7 @@ mod tests {
     use crate::reports::sample;
 
     #[test]
-    fn the_console_folds_later_sections_and_counts_rows_without_a_result() {
+    fn console_collapses_sections_and_hides_sparse_rows() {
         let mut report = sample("A");
         report.sections[0].rows[1].cells[0].content = Some(Content::Count(3));
         let mut second = report.sections[0].clone();
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn the_result_precedes_the_notes() {
+    fn summary_precedes_notes() {
         let mut report = sample("A");
         report.sections.clear();
         let page = report_html(&report);
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_follows_the_language() {
+    fn file_is_localized() {
         let page = in_german(|| report_html(&sample("A")));
         for part in [r#"<html lang="de">"#, "Diagramm: Nach Ursprung.", "12,5 %", "zu wenige"] {
             assert!(page.contains(part), "{part}");
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_shows_definitions_counts_and_intervals_and_keeps_text_as_text() {
+    fn file_shows_definitions_and_intervals_and_escapes_text() {
         let page = report_html(&sample("<script>alert(1)</script>"));
         for part in [
             "Finds per examination.",

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cell_is_found_by_its_column_and_has_no_number_where_the_report_gives_none() {
+    fn cells_are_keyed_by_column_and_missing_values_are_null() {
         let report = report_json(&crate::reports::sample("A"));
         let rows = &report["sections"][0]["rows"];
         assert_eq!(rows[0]["cells"]["examined"]["value"], 1240);

@@ -5,23 +5,23 @@ use jiff::{Span, Timestamp};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::COMPARISON;
-use crate::controls::{Draft, Problem, address};
+use super::COMPARISON_FIELDS;
+use crate::controls::{Draft, FormError, url_with_query};
 use crate::language::{say, zone};
 
 /// Transparency reports need complete past months, and forecasts need weeks of history.
-fn is_offered(kind: pb::ReportKind) -> bool {
+fn supports_named_periods(kind: pb::ReportKind) -> bool {
     !matches!(kind, pb::ReportKind::Transparency | pb::ReportKind::Forecast)
 }
 
 /// Returns the first day of the period in the `period` field, or `None` if the field is empty.
-pub(super) fn first_day(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<Option<Date>, Problem> {
-    let day = draft.read("period", |name| start(name, now), || say!("report-period-unknown"))?;
-    if day.is_some() && !is_offered(kind) {
-        return Err(Problem::Input(say!("report-period-not-offered")));
+pub(super) fn first_day(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<Option<Date>, FormError> {
+    let day = draft.parse_optional("period", |name| start(name, now), || say!("report-period-unknown"))?;
+    if day.is_some() && !supports_named_periods(kind) {
+        return Err(FormError::Input(say!("report-period-not-offered")));
     }
     if day.is_some() && ["since", "until"].iter().any(|field| !draft.get(field).is_empty()) {
-        return Err(Problem::Input(say!("report-period-with-dates")));
+        return Err(FormError::Input(say!("report-period-with-dates")));
     }
     Ok(day)
 }
@@ -44,8 +44,8 @@ fn start(name: &str, now: u64) -> Option<Date> {
 pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &Draft) -> Markup {
     let link = |period: &str| {
         let mut query = vec![("period", period)];
-        query.extend(COMPARISON.map(|field| (field, draft.get(field))));
-        address(&format!("/reports/{name}"), &query)
+        query.extend(COMPARISON_FIELDS.map(|field| (field, draft.get(field))));
+        url_with_query(&format!("/reports/{name}"), &query)
     };
     let periods = [
         ("today", say!("report-period-today")),
@@ -53,7 +53,7 @@ pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &Draft) -> Markup {
         ("month", say!("report-period-month")),
     ];
     html! {
-        @if is_offered(kind) {
+        @if supports_named_periods(kind) {
             nav.report-periods.noprint aria-label=(say!("report-period")) {
                 @for (period, label) in periods {
                     a.btn href=(link(period)) aria-current=[(period == draft.get("period")).then_some("true")] { (label) }
@@ -75,7 +75,7 @@ mod tests {
     const NOW: u64 = 1_768_174_200_000;
 
     #[test]
-    fn a_period_starts_by_the_ports_clock_and_a_week_on_monday() {
+    fn periods_use_port_time_and_weeks_start_on_monday() {
         let starts = || ["today", "week", "month"].map(|name| start(name, NOW).unwrap());
         assert_eq!(starts(), [date(2026, 1, 11), date(2026, 1, 5), date(2026, 1, 1)]);
         assert_eq!(
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_period_or_one_with_dates_or_for_another_report_is_refused() {
+    fn rejects_unknown_conflicting_or_unsupported_periods() {
         let refused = |kind, fields: &[(&str, &str)]| first_day(kind, &draft(fields), NOW).is_err();
         assert!(!refused(pb::ReportKind::Kpi, &[("period", "week"), ("since", "")]));
         assert!(refused(pb::ReportKind::Kpi, &[("period", "year")]));
@@ -97,12 +97,12 @@ mod tests {
     }
 
     #[test]
-    fn links_keep_the_lanes_and_are_offered_only_where_they_work() {
+    fn links_preserve_lanes_and_skip_unsupported_reports() {
         let form = draft(&[("period", "week"), ("lanes", "1")]);
-        let shown = links(pb::ReportKind::Kpi, "kpi", &form).into_string();
+        let rendered = links(pb::ReportKind::Kpi, "kpi", &form).into_string();
         assert!(
-            shown.contains(r#"?period=week&amp;lanes=1" aria-current="true""#),
-            "{shown}"
+            rendered.contains(r#"?period=week&amp;lanes=1" aria-current="true""#),
+            "{rendered}"
         );
         assert_eq!(links(pb::ReportKind::Forecast, "forecast", &form).into_string(), "");
     }

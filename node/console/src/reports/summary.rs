@@ -4,10 +4,10 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
-use super::cells::parts;
-use super::translate::{NOT_RECORDED, fixed};
+use super::cells::value_and_detail;
+use super::translate::{NOT_RECORDED, localize};
 use crate::language::{number, say};
-use crate::words::span;
+use crate::words::format_duration;
 
 /// Renders the summary. A report does not carry its kind, so the kind is inferred from a section id unique to it.
 pub(super) fn summary(report: &pb::Report) -> Markup {
@@ -37,14 +37,14 @@ fn kpi(report: &pb::Report) -> Markup {
     let sides = section(report, "counts").map(|one| &one.columns[..]);
     let sides = sides.and_then(|columns| columns.first().zip(columns.get(1)));
     html! {
-        @if let Some((own, _)) = sides { p.m { (fixed(&own.title)) } }
+        @if let Some((primary, _)) = sides { p.m { (localize(&primary.title)) } }
         dl.key-figures {
             @for (label, table, row) in figures {
                 @if let Some(value) = cell(report, table, row, "value") {
                     @let other = sides.zip(cell(report, table, row, "compared"));
-                    (figure(&label, Some(table), &html! {
-                        (shown(value))
-                        @if let Some(((_, side), compared)) = other { small { (fixed(&side.title)) ": " (parts(compared).0) } }
+                    (key_figure(&label, Some(table), &html! {
+                        (render_cell(value))
+                        @if let Some(((_, side), compared)) = other { small { (localize(&side.title)) ": " (value_and_detail(compared).0) } }
                         (trend(report, row).unwrap_or_default())
                     }))
                 }
@@ -58,24 +58,25 @@ fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
     const HEIGHT: f64 = 24.0;
     const STEP: usize = 14;
     let table = section(report, "trend")?;
-    let start = |at: usize| table.rows.get(at)?.id.parse::<u64>().ok();
-    let length = span(start(1)?.checked_sub(start(0)?)?);
+    let start = |index: usize| table.rows.get(index)?.id.parse::<u64>().ok();
+    let length = format_duration(start(1)?.checked_sub(start(0)?)?);
     let value = |cell: &pb::ReportCell| match cell.content.as_ref()? {
         Content::Count(count) => Some(*count as f64),
         Content::Measure(measure) => Some(measure.value),
         _ => None,
     };
-    let most = column(table, id).filter_map(value).reduce(f64::max)?;
-    let texts =
-        Vec::from_iter(column(table, id).map(|cell| value(cell).map_or_else(|| "–".to_owned(), |_| parts(cell).0)));
+    let max_value = column(table, id).filter_map(value).reduce(f64::max)?;
+    let texts = Vec::from_iter(
+        column(table, id).map(|cell| value(cell).map_or_else(|| "–".to_owned(), |_| value_and_detail(cell).0)),
+    );
     let [.., before, last] = &texts[..] else { return None };
     Some(html! {
         div.kpi-trend {
             svg width=(texts.len() * STEP) height=(HEIGHT) role="img" aria-label=(texts.join("; ")) {
-                @for (at, cell) in column(table, id).enumerate() {
-                    @if let Some(own) = value(cell) {
-                        @let height = (own / most * HEIGHT).round().max(1.0);
-                        rect class=(if at + 1 == texts.len() { "f3" } else { "f2" }) x=(at * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
+                @for (index, cell) in column(table, id).enumerate() {
+                    @if let Some(bar_value) = value(cell) {
+                        @let height = (bar_value / max_value * HEIGHT).round().max(1.0);
+                        rect class=(if index + 1 == texts.len() { "f3" } else { "f2" }) x=(index * STEP) y=(HEIGHT - height) width=(STEP - 3) height=(height) {}
                     }
                 }
             }
@@ -90,11 +91,13 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
         .into_iter()
         .flat_map(|one| column(one, "containers"));
     let containers: u64 = origins.map(count).sum();
-    let lasting = column(disparities, "lasting").filter(|one| says(one, "yes")).count();
+    let lasting = column(disparities, "lasting")
+        .filter(|one| has_text(one, "yes"))
+        .count();
     html! {
         p.verdict-line {
             // Only this note distinguishes "none found" from "too few to compare".
-            @if let Some(result) = disparities.notes.first() { (fixed(result)) " " }
+            @if let Some(result) = disparities.notes.first() { (localize(result)) " " }
             @if disparities.rows.is_empty() { (say!("report-fairness-basis", containers = containers)) }
             @else { (say!("report-fairness-lasting", lasting = lasting, containers = containers)) }
         }
@@ -117,9 +120,9 @@ fn forecast(report: &pb::Report, arrivals: &pb::ReportSection) -> Markup {
         p.m { (say!("report-next-shift", start = &next.title)) }
         dl.key-figures {
             @for (label, table, id) in figures {
-                @if let Some(value) = cell(report, table, &next.id, id) { (figure(&label, Some(table), &shown(value))) }
+                @if let Some(value) = cell(report, table, &next.id, id) { (key_figure(&label, Some(table), &render_cell(value))) }
             }
-            @if rising > 0 { (figure(&say!("report-rising"), Some("rising"), &counted(rising))) }
+            @if rising > 0 { (key_figure(&say!("report-rising"), Some("rising"), &render_count(rising))) }
         }
     }
 }
@@ -135,7 +138,7 @@ fn transparency(report: &pb::Report) -> Markup {
     html! {
         dl.key-figures {
             @for (label, id) in figures {
-                @if let Some(value) = cell(report, "counts", "total", id) { (figure(&label, None, &shown(value))) }
+                @if let Some(value) = cell(report, "counts", "total", id) { (key_figure(&label, None, &render_cell(value))) }
             }
         }
     }
@@ -144,25 +147,25 @@ fn transparency(report: &pb::Report) -> Markup {
 fn compliance(report: &pb::Report) -> Markup {
     let sections = |prefix: &str| report.sections.iter().filter(|one| one.id.starts_with(prefix)).count();
     let records = report.sections.iter().flat_map(|one| column(one, "record"));
-    let missing = records.filter(|one| says(one, NOT_RECORDED)).count();
+    let missing = records.filter(|one| has_text(one, NOT_RECORDED)).count();
     let figures = [
         (say!("report-rulings"), "oversight", "rulings_by_officers_in_the_period"),
         (say!("report-open-alarms"), "monitoring", "unacknowledged_alarms"),
     ];
     html! {
         dl.key-figures {
-            (figure(&say!("report-not-recorded"), None, &counted(missing)))
-            (figure(&say!("report-policies"), None, &counted(sections("policy_"))))
-            (figure(&say!("report-models"), None, &counted(sections("model_"))))
+            (key_figure(&say!("report-not-recorded"), None, &render_count(missing)))
+            (key_figure(&say!("report-policies"), None, &render_count(sections("policy_"))))
+            (key_figure(&say!("report-models"), None, &render_count(sections("model_"))))
             @for (label, table, row) in figures {
-                @if let Some(value) = cell(report, table, row, "record") { (figure(&label, Some(table), &shown(value))) }
+                @if let Some(value) = cell(report, table, row, "record") { (key_figure(&label, Some(table), &render_cell(value))) }
             }
         }
     }
 }
 
 /// Renders a key figure. Its label links to the source section.
-fn figure(label: &str, table: Option<&str>, value: &Markup) -> Markup {
+fn key_figure(label: &str, table: Option<&str>, value: &Markup) -> Markup {
     html! {
         div {
             dt { @if let Some(id) = table { a href=(format!("#report-{id}")) { (label) } } @else { (label) } }
@@ -171,12 +174,12 @@ fn figure(label: &str, table: Option<&str>, value: &Markup) -> Markup {
     }
 }
 
-fn shown(cell: &pb::ReportCell) -> Markup {
-    let (main, detail) = parts(cell);
+fn render_cell(cell: &pb::ReportCell) -> Markup {
+    let (main, detail) = value_and_detail(cell);
     html! { b { (main) } @if !detail.is_empty() { small { (detail) } } }
 }
 
-fn counted(count: usize) -> Markup {
+fn render_count(count: usize) -> Markup {
     html! { b { (number(count as u64)) } }
 }
 
@@ -186,13 +189,13 @@ fn section<'a>(report: &'a pb::Report, id: &str) -> Option<&'a pb::ReportSection
 
 fn cell<'a>(report: &'a pb::Report, table: &str, row: &str, column: &str) -> Option<&'a pb::ReportCell> {
     let table = section(report, table)?;
-    let at = table.columns.iter().position(|one| one.id == column)?;
-    table.rows.iter().find(|one| one.id == row)?.cells.get(at)
+    let index = table.columns.iter().position(|one| one.id == column)?;
+    table.rows.iter().find(|one| one.id == row)?.cells.get(index)
 }
 
 fn column<'a>(table: &'a pb::ReportSection, id: &'static str) -> impl Iterator<Item = &'a pb::ReportCell> {
-    let at = table.columns.iter().position(|one| one.id == id);
-    table.rows.iter().filter_map(move |row| row.cells.get(at?))
+    let index = table.columns.iter().position(|one| one.id == id);
+    table.rows.iter().filter_map(move |row| row.cells.get(index?))
 }
 
 fn count(cell: &pb::ReportCell) -> u64 {
@@ -202,8 +205,8 @@ fn count(cell: &pb::ReportCell) -> u64 {
     }
 }
 
-fn says(cell: &pb::ReportCell, text: &str) -> bool {
-    matches!(&cell.content, Some(Content::Text(own)) if own == text)
+fn has_text(cell: &pb::ReportCell, text: &str) -> bool {
+    matches!(&cell.content, Some(Content::Text(actual)) if actual == text)
 }
 
 #[cfg(test)]
@@ -237,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn each_report_has_its_result() {
+    fn summarizes_each_report_kind() {
         let many = Content::Count(1200);
         let text = summary_of(&[("throughput", "value", &[]), ("counts", "value", &["held"])], &many);
         assert!(text.contains("Held for cause</a></dt><dd><b>1,200</b>"), "{text}");
@@ -259,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_figure_has_its_trend() {
+    fn key_figure_shows_trend() {
         let text = summary_of(
             &[
                 ("throughput", "value", &[]),

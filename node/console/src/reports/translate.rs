@@ -14,7 +14,7 @@ const GERMAN: &str = include_str!("../../texts/de/reports.po");
 pub(super) const NOT_RECORDED: &str = "not recorded";
 
 /// Sections whose row labels are proper names, which are not translated.
-const NAMED_ROWS: [&str; 11] = [
+const SECTIONS_WITH_NAMED_ROWS: [&str; 11] = [
     "disagreements",
     "analyst_volume",
     "analyst_agreement",
@@ -28,9 +28,9 @@ const NAMED_ROWS: [&str; 11] = [
     "data_access",
 ];
 /// Prefixes of the change kinds whose subject is a proper name.
-const NAMED_CHANGES: [&str; 5] = ["policy ", "rollout started", "rule ", "list ", "role "];
+const NAMED_CHANGE_PREFIXES: [&str; 5] = ["policy ", "rollout started", "rule ", "list ", "role "];
 /// Ids of the rows and columns whose cells are semicolon-separated lists.
-const LISTS: [&str; 15] = [
+const LIST_CELL_IDS: [&str; 15] = [
     "activated_by",
     "approvals",
     "evaluation",
@@ -80,23 +80,23 @@ impl Render for Text {
 }
 
 /// Translates built-in text, such as a title, a definition or a note.
-pub(super) fn fixed(text: &str) -> Text {
+pub(super) fn localize(text: &str) -> Text {
     translated(text).map_or_else(|| Text::english(text), Text::verbatim)
 }
 
 /// Translates a row's label, unless it is a proper name.
 pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Text {
     let is_total = matches!(row.id.as_str(), "all officers" | "all analysts");
-    match NAMED_ROWS.contains(&section.id.trim_end_matches("_compared")) && !is_total {
+    match SECTIONS_WITH_NAMED_ROWS.contains(&section.id.trim_end_matches("_compared")) && !is_total {
         true => Text::verbatim(&row.title),
-        false => fixed(&row.title),
+        false => localize(&row.title),
     }
 }
 
 /// Translates a cell's text. Names, reasons and commands are left unchanged.
 pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> Text {
     // These cells hold user data, so only their placeholder is translated.
-    let default = match (column.id.as_str(), row.id.as_str()) {
+    let placeholder = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
         | ("record", "cluster" | "training_data" | "zones") => NOT_RECORDED,
         ("devices", _) | ("record", "identity_provider" | "witnesses_of_the_log") => "none",
@@ -106,25 +106,25 @@ pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &s
         ("record", "used_by") => "no policy",
         ("record", "inputs") => "features of the X-ray image, and the declaration",
         ("subject", _) if row.cells.get(1).is_some_and(is_named_change) => NOT_RECORDED,
-        ("record", id) | (id, _) if LISTS.contains(&id) => return list(text),
-        _ => return fixed(text),
+        ("record", id) | (id, _) if LIST_CELL_IDS.contains(&id) => return localize_list(text),
+        _ => return localize(text),
     };
-    match text == default || text == NOT_RECORDED {
-        true => fixed(text),
+    match text == placeholder || text == NOT_RECORDED {
+        true => localize(text),
         false => Text::verbatim(text),
     }
 }
 
 fn is_named_change(cell: &pb::ReportCell) -> bool {
-    matches!(&cell.content, Some(Content::Text(kind)) if NAMED_CHANGES.iter().any(|start| kind.starts_with(start)))
+    matches!(&cell.content, Some(Content::Text(kind)) if NAMED_CHANGE_PREFIXES.iter().any(|start| kind.starts_with(start)))
 }
 
-fn list(text: &str) -> Text {
+fn localize_list(text: &str) -> Text {
     // In a list of log entries, an item without an entry number continues a user-entered reason that contains a
     // semicolon.
     let is_entry = |text: &str| text.contains(" (entry ");
-    let of_entries = is_entry(text);
-    let items = text.split("; ").map(|item| match of_entries && !is_entry(item) {
+    let is_entry_list = is_entry(text);
+    let items = text.split("; ").map(|item| match is_entry_list && !is_entry(item) {
         true => Some(item.to_owned()),
         false => translated(item),
     });
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn the_catalogue_has_every_sentence_of_the_reports_and_no_stale_entry() {
+    fn catalogue_has_no_missing_or_stale_entries() {
         // Prefixes of error messages, of a command, and of fragments covered by entries composed at run time.
         const EXEMPT: &[&str] = &[
             " These are the latest",
@@ -193,10 +193,10 @@ mod tests {
         ];
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let paths = ["actors/reports/src", "node/server/src/services/compliance.rs"];
-        let written: BTreeSet<_> = paths.iter().flat_map(|path| literals(&root.join(path))).collect();
+        let source_literals: BTreeSet<_> = paths.iter().flat_map(|path| literals(&root.join(path))).collect();
         let (literal, _) = GERMAN.split_once("# Composed at run time").unwrap();
         let stale: Vec<_> = entries(literal)
-            .filter(|(source, _)| !written.contains(source))
+            .filter(|(source, _)| !source_literals.contains(source))
             .collect();
         assert!(stale.is_empty(), "no longer in the sources: {stale:#?}");
         let known: BTreeSet<_> = entries(GERMAN).map(|(source, _)| source).collect();
@@ -204,7 +204,7 @@ mod tests {
         let is_sentence = |text: &str| {
             matches!(text.as_bytes(), [b'A'..=b'Z', b'a'..=b'z', ..]) || text.split(' ').filter(is_word).count() >= 3
         };
-        let missing: Vec<_> = written
+        let missing: Vec<_> = source_literals
             .difference(&known)
             .filter(|text| is_sentence(text.as_str()) && !EXEMPT.iter().any(|start| text.starts_with(start)))
             .collect();
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn every_entry_is_unique_and_keeps_its_variable_parts() {
+    fn entries_are_unique_and_keep_their_placeholders() {
         let mut seen = BTreeSet::new();
         for (source, target) in entries(GERMAN) {
             assert_eq!(source.matches("{}").count(), target.matches('{').count(), "{source}");
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn variable_parts_are_kept_translated_or_get_a_decimal_comma() {
+    fn localizes_placeholder_values_where_appropriate() {
         for (english, expected) in [
             ("Candidate policy Total 1.5", "Richtlinienkandidat Total 1.5"),
             ("Time held, median", "Anhaltedauer, Median"),
@@ -236,20 +236,20 @@ mod tests {
             ("origin CN (false holds)", "Ursprung CN (unnötig angehalten)"),
             ("4.5 for each scanned container.", "4,5 je durchleuchteten Container."),
         ] {
-            assert_eq!(in_german(|| fixed(english)).render().into_string(), expected);
-            assert_eq!(fixed(english).render().into_string(), english);
+            assert_eq!(in_german(|| localize(english)).render().into_string(), expected);
+            assert_eq!(localize(english).render().into_string(), english);
         }
     }
 
     #[test]
     fn a_text_without_a_translation_is_marked_as_english() {
-        let shown = in_german(|| fixed("A <new> note")).render().into_string();
-        assert_eq!(shown, r#"<span lang="en">A &lt;new&gt; note</span>"#);
-        assert!(in_german(|| fixed(&"in a: ".repeat(10_000))).untranslated);
+        let rendered = in_german(|| localize("A <new> note")).render().into_string();
+        assert_eq!(rendered, r#"<span lang="en">A &lt;new&gt; note</span>"#);
+        assert!(in_german(|| localize(&"in a: ".repeat(10_000))).untranslated);
     }
 
     #[test]
-    fn names_and_reasons_stay_as_they_are() {
+    fn names_and_reasons_are_not_translated() {
         let mut section = crate::reports::sample("Total").sections.remove(0);
         let title = |section: &pb::ReportSection| in_german(|| row_title(section, &section.rows[0]).plain);
         assert_eq!(title(&section), "Summe");

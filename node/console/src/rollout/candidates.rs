@@ -5,19 +5,19 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use super::PAGE;
+use super::PAGE_PATH;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, REASON_MAX, reason_form};
+use crate::controls::{Draft, FormError, READ_AFTER_WRITE, REASON_MAX, reason_form};
 use crate::frame::{Frame, request_field};
 use crate::language::say;
 use crate::typed::{decimal, decimal_field, percent};
-use crate::words::{hex, person, span};
+use crate::words::{format_duration, hex, person};
 
 /// Returns a policy's share of second readings. An empty digest selects the active policy.
 async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
     let request = pb::GetPolicyRequest {
         sha256: digest.to_vec().into(),
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
     let policy = api.policies().get_policy(request).await?.into_inner().policy;
     Ok(policy
@@ -46,7 +46,12 @@ pub(super) async fn share_warnings(
     Ok(warnings)
 }
 
-pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, warnings: &[Option<String>], draft: &Draft) -> Markup {
+pub(super) fn render(
+    frame: &Frame,
+    state: &pb::GetRolloutResponse,
+    warnings: &[Option<String>],
+    draft: &Draft,
+) -> Markup {
     let required = state.requirements.unwrap_or_default();
     html! {
         @for (candidate, warning) in state.candidates.iter().zip(warnings) { (panel(frame, state, candidate, warning.as_deref(), draft)) }
@@ -71,16 +76,20 @@ struct Checkpoint {
 
 fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandidate) -> [Checkpoint; 5] {
     let (time, count) = (candidate.shadow_ms, candidate.shadow_containers);
-    let approvers: Vec<_> = candidate.approvals.iter().map(|one| person(&one.principal)).collect();
+    let approvers: Vec<_> = candidate
+        .approvals
+        .iter()
+        .map(|result| person(&result.principal))
+        .collect();
     [
         Checkpoint {
             text: match &candidate.evaluation {
-                Some(one) => say!(
+                Some(result) => say!(
                     "rollout-evaluated",
-                    held = one.held,
-                    honest = one.honest,
-                    detected = one.detected,
-                    threats = one.threats
+                    held = result.held,
+                    honest = result.honest,
+                    detected = result.detected,
+                    threats = result.threats
                 ),
                 None => say!("rollout-not-evaluated"),
             },
@@ -89,8 +98,12 @@ fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandida
         },
         Checkpoint {
             text: match required.shadow_ms {
-                0 => say!("rollout-shadow-time", time = span(time)),
-                wanted => say!("rollout-shadow-time-of", time = span(time), wanted = span(wanted)),
+                0 => say!("rollout-shadow-time", time = format_duration(time)),
+                wanted => say!(
+                    "rollout-shadow-time-of",
+                    time = format_duration(time),
+                    wanted = format_duration(wanted)
+                ),
             },
             required: required.shadow_ms > 0,
             met: time >= required.shadow_ms.max(1),
@@ -113,16 +126,16 @@ fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandida
         },
         Checkpoint {
             text: match candidate.fairness {
-                Some(one) => say!(
+                Some(result) => say!(
                     "rollout-fairness",
-                    count = one.containers,
-                    disparities = one.disparities
+                    count = result.containers,
+                    disparities = result.disparities
                 ),
                 None => say!("rollout-no-fairness"),
             },
             required: required.fairness_containers > 0,
             met: (candidate.fairness)
-                .is_some_and(|one| one.disparities == 0 && one.containers >= required.fairness_containers),
+                .is_some_and(|result| result.disparities == 0 && result.containers >= required.fairness_containers),
         },
     ]
 }
@@ -142,7 +155,7 @@ fn panel(
     let may_start = frame.may("RolloutService/StartRollout")
         && running.is_none_or(|run| run.policy_sha256 == candidate.policy_sha256);
     let hidden = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
-    let sent = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
+    let submitted = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
     html! {
         section.panel.candidate id=(format!("policy-{digest}")) {
             h2.free { (say!("rollout-candidate", name = &candidate.policy_name)) " " code.m { (digest[..digest.len().min(12)]) } }
@@ -160,26 +173,26 @@ fn panel(
                 }
             }
             @if frame.may("RolloutService/ApprovePolicy") {
-                details.more { summary { (say!("rollout-approve")) } (reason_form(frame, PAGE, &hidden("approve"), &say!("rollout-approve-now"))) }
+                details.more { summary { (say!("rollout-approve")) } (reason_form(frame, PAGE_PATH, &hidden("approve"), &say!("rollout-approve-now"))) }
             }
             @if may_start && running.is_none_or(|run| run.canary.is_some()) {
-                details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE, &hidden("shadow"), &say!("rollout-start-shadow"))) }
+                details.more { summary { (say!("rollout-run-shadow")) } (reason_form(frame, PAGE_PATH, &hidden("shadow"), &say!("rollout-start-shadow"))) }
             }
             @if may_start && candidate.unmet.is_empty() {
-                details.more open[sent.is_some()] {
+                details.more open[submitted.is_some()] {
                     summary { (say!("rollout-run-canary")) }
-                    (canary_form(frame, &hidden("canary"), sent.unwrap_or(&suggested(candidate))))
+                    (canary_form(frame, &hidden("canary"), submitted.unwrap_or(&default_canary_draft(candidate))))
                 }
             }
             @if frame.may("PolicyService/ActivatePolicy") && candidate.unmet.is_empty() {
-                details.more { summary { (say!("rollout-activate")) } (reason_form(frame, PAGE, &hidden("activate"), &say!("rollout-activate-now"))) }
+                details.more { summary { (say!("rollout-activate")) } (reason_form(frame, PAGE_PATH, &hidden("activate"), &say!("rollout-activate-now"))) }
             }
         }
     }
 }
 
 /// Prefills the canary's hold rate band with the interval from the candidate's evaluation.
-fn suggested(candidate: &pb::PolicyCandidate) -> Draft {
+fn default_canary_draft(candidate: &pb::PolicyCandidate) -> Draft {
     let band = candidate.evaluation.as_ref().and_then(|evaluation| evaluation.interval);
     let fields = band
         .iter()
@@ -193,7 +206,7 @@ fn suggested(candidate: &pb::PolicyCandidate) -> Draft {
 
 fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &Draft) -> Markup {
     html! {
-        form.stacked method="post" action=(PAGE) {
+        form.stacked method="post" action=(PAGE_PATH) {
             (request_field())
             @for (name, value) in hidden { input type="hidden" name=(name) value=(value); }
             div.halves {
@@ -210,17 +223,17 @@ fn canary_form(frame: &Frame, hidden: &[(&str, String)], draft: &Draft) -> Marku
     }
 }
 
-pub(super) fn canary(draft: &Draft) -> Result<pb::Canary, Problem> {
+pub(super) fn parse_canary(draft: &Draft) -> Result<pb::Canary, FormError> {
     let ppm = |name: &str, label: String| {
         let ppm = decimal(draft.get(name), 4).and_then(|ppm| u32::try_from(ppm).ok());
         ppm.filter(|ppm| *ppm <= 1_000_000)
-            .ok_or_else(|| Problem::Input(say!("rollout-no-percentage", field = label)))
+            .ok_or_else(|| FormError::Input(say!("rollout-no-percentage", field = label)))
     };
     let lanes = draft.get("lanes").split([',', ' ']).filter(|lane| !lane.is_empty());
     let lanes: Result<_, _> = lanes.map(str::parse).collect();
     Ok(pb::Canary {
         share_ppm: ppm("share", say!("rollout-share"))?,
-        lanes: lanes.map_err(|_| Problem::Input(say!("rollout-no-lanes")))?,
+        lanes: lanes.map_err(|_| FormError::Input(say!("rollout-no-lanes")))?,
         band: Some(pb::HoldRateBand {
             low_ppm: ppm("low", say!("rollout-low"))?,
             high_ppm: ppm("high", say!("rollout-high"))?,
@@ -234,16 +247,16 @@ mod tests {
     use crate::controls::draft;
 
     #[test]
-    fn a_canary_is_given_in_percent() {
+    fn parses_canary_percentages_and_lanes() {
         let fields = [("share", "12.5"), ("lanes", "2, 3"), ("low", "0"), ("high", "15")];
-        let read = canary(&draft(&fields)).ok().unwrap();
+        let parsed = parse_canary(&draft(&fields)).ok().unwrap();
         assert_eq!(
-            (read.share_ppm, read.lanes, read.band.unwrap().high_ppm),
+            (parsed.share_ppm, parsed.lanes, parsed.band.unwrap().high_ppm),
             (125_000, vec![2, 3], 150_000)
         );
         for change in [("share", "101"), ("share", ""), ("lanes", "two")] {
             assert!(
-                canary(&draft(&[&[change], &fields[..]].concat())).is_err(),
+                parse_canary(&draft(&[&[change], &fields[..]].concat())).is_err(),
                 "{change:?}"
             );
         }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::PAGE;
+use super::PAGE_PATH;
 use crate::controls::{case_link, reason_form};
 use crate::frame::{Frame, sentence};
 use crate::language::say;
@@ -90,7 +90,7 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
             @if running && frame.may("RolloutService/StopRollout") {
                 details.more {
                     summary { (say!("rollout-stop")) }
-                    (reason_form(frame, PAGE, &[("do", "stop".to_owned()), ("policy", hex(&run.policy_sha256))], &say!("rollout-stop-now")))
+                    (reason_form(frame, PAGE_PATH, &[("do", "stop".to_owned()), ("policy", hex(&run.policy_sha256))], &say!("rollout-stop-now")))
                 }
             }
         }
@@ -134,12 +134,12 @@ fn disagreements(now: u64, baseline: &str, run: &pb::Rollout) -> Markup {
                 table.stack.hitlist {
                     thead { tr { th { (say!("holds-container")) } th { (baseline) } th { (run.policy_name) } th { (say!("rollout-because")) } } }
                     tbody {
-                        @for one in &run.disagreements {
+                        @for disagreement in &run.disagreements {
                             tr {
-                                td { (case_link(&one.equipment_id, Some(one.inspection))) " " span.m.s { (time(one.at_ms, now)) } }
-                                td data-label=(baseline) { (tier(one.active())) }
-                                td data-label=(run.policy_name) { (tier(one.candidate())) }
-                                td { @if one.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (sentence(&one.because)) } }
+                                td { (case_link(&disagreement.equipment_id, Some(disagreement.inspection))) " " span.m.s { (time(disagreement.at_ms, now)) } }
+                                td data-label=(baseline) { (tier(disagreement.active())) }
+                                td data-label=(run.policy_name) { (tier(disagreement.candidate())) }
+                                td { @if disagreement.nuclear { b.tag.alert { (say!("rollout-nuclear-tag")) } " " } span lang="en" { (sentence(&disagreement.because)) } }
                             }
                         }
                     }
@@ -154,8 +154,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_summary_says_which_policy_decides() {
-        let told = |state: pb::RolloutState, lanes: Option<Vec<u32>>| {
+    fn summary_names_the_deciding_policy() {
+        let summarize = |state: pb::RolloutState, lanes: Option<Vec<u32>>| {
             let canary = lanes.map(|lanes| pb::Canary {
                 share_ppm: 125_000,
                 lanes,
@@ -172,12 +172,12 @@ mod tests {
                 ..Default::default()
             })
         };
-        assert!(told(pb::RolloutState::Running, None).contains("“old” decides every container"));
-        let canary = told(pb::RolloutState::Running, Some(vec![2, 3]));
+        assert!(summarize(pb::RolloutState::Running, None).contains("“old” decides every container"));
+        let canary = summarize(pb::RolloutState::Running, Some(vec![2, 3]));
         assert!(
             canary.contains("“new” decides 12.5 % of the containers on lanes 2, 3"),
             "{canary}"
         );
-        assert!(told(pb::RolloutState::RolledBackHigh, Some(Vec::new())).contains("rolled back"));
+        assert!(summarize(pb::RolloutState::RolledBackHigh, Some(Vec::new())).contains("rolled back"));
     }
 }

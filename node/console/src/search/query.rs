@@ -4,9 +4,9 @@
 use jiff::civil::Date;
 use portcullis_proto::v1 as pb;
 
-use crate::controls::{Draft, Problem, period};
+use crate::controls::{Draft, FormError, period};
 use crate::countries;
-use crate::language::{code_of, say};
+use crate::language::{code_for_text, say};
 use crate::typed::{self, is_digits};
 use crate::words::{FAMILIES, family};
 
@@ -49,11 +49,11 @@ pub(super) const TIERS: [(&str, pb::Tier); 3] = [
 ];
 
 /// The API's length limit for a bill number or vessel name.
-pub(super) const NAME_MAX: usize = 128;
+pub(super) const MAX_NAME_BYTES: usize = 128;
 
 /// Results per page for a single scope, and per scope when several are searched.
-const PAGE: u32 = 50;
-const GROUP: u32 = 15;
+const PAGE_SIZE: u32 = 50;
+const GROUP_SIZE: u32 = 15;
 
 /// The field in which to search for the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,19 +92,20 @@ pub(super) struct Plan {
     pub(super) text: String,
     pub(super) inspection: Option<u64>,
     pub(super) searches: Vec<(Scope, pb::SearchInspectionsRequest)>,
-    pub(super) traders: bool,
+    pub(super) include_traders: bool,
     /// A filter or a date is set.
     pub(super) filtered: bool,
 }
 
 impl Plan {
-    pub(super) fn of(draft: &Draft) -> Result<Self, Problem> {
+    pub(super) fn from_form(draft: &Draft) -> Result<Self, FormError> {
         let (text, dates) = split_dates(draft.get("q"))?;
         let base = filters(draft, &dates)?;
         let filtered = base != pb::SearchInspectionsRequest::default();
-        let within = draft.get("in");
-        let is_number = (3..=NAME_MAX).contains(&text.len()) && text.contains(|sign: char| sign.is_ascii_digit());
-        let is_name = text.len() <= NAME_MAX && text.chars().any(char::is_alphabetic);
+        let requested_scope = draft.get("in");
+        let is_number =
+            (3..=MAX_NAME_BYTES).contains(&text.len()) && text.contains(|character: char| character.is_ascii_digit());
+        let is_name = text.len() <= MAX_NAME_BYTES && text.chars().any(char::is_alphabetic);
         let possible = [
             (Scope::Container, (3..=17).contains(&container_characters(&text))),
             (Scope::Code, base.hs_codes.is_empty() && is_commodity_code(&text)),
@@ -115,8 +116,8 @@ impl Plan {
             (Scope::Officer, is_name),
             (Scope::Goods, text.chars().any(char::is_alphabetic)),
         ];
-        let scopes: Vec<Scope> = match within {
-            TRADERS if text.is_empty() => return Err(Problem::Input(say!("lookup-no-name"))),
+        let scopes: Vec<Scope> = match requested_scope {
+            TRADERS if text.is_empty() => return Err(FormError::Input(say!("lookup-no-name"))),
             _ if text.is_empty() => vec![Scope::All],
             "" => possible
                 .iter()
@@ -124,24 +125,24 @@ impl Plan {
                 .map(|(scope, _)| *scope)
                 .collect(),
             TRADERS => Vec::new(),
-            _ => match possible.iter().find(|(scope, _)| scope.keyword() == within) {
+            _ => match possible.iter().find(|(scope, _)| scope.keyword() == requested_scope) {
                 Some((Scope::Code, _)) if !base.hs_codes.is_empty() => {
-                    return Err(Problem::Input(say!("lookup-code-twice")));
+                    return Err(FormError::Input(say!("lookup-code-twice")));
                 }
                 Some((scope, _)) => vec![*scope],
                 None => {
-                    return Err(Problem::Input(say!(
+                    return Err(FormError::Input(say!(
                         "lookup-unknown-value",
                         field = "in",
-                        text = within
+                        text = requested_scope
                     )));
                 }
             },
         };
-        let mixed = within.is_empty() && !text.is_empty();
+        let is_multi_scope = requested_scope.is_empty() && !text.is_empty();
         let request = |scope: Scope| {
             let mut request = pb::SearchInspectionsRequest {
-                page_size: if mixed { GROUP } else { PAGE },
+                page_size: if is_multi_scope { GROUP_SIZE } else { PAGE_SIZE },
                 page_token: draft.get("page").to_owned(),
                 ..base.clone()
             };
@@ -161,43 +162,55 @@ impl Plan {
         let lower = text.to_ascii_lowercase();
         let number = lower.strip_prefix("insp-").unwrap_or(&lower);
         Ok(Self {
-            inspection: number.parse().ok().filter(|_| mixed && !filtered && is_digits(number)),
+            inspection: number
+                .parse()
+                .ok()
+                .filter(|_| is_multi_scope && !filtered && is_digits(number)),
             searches: scopes.into_iter().map(request).collect(),
-            traders: within == TRADERS || (mixed && text.chars().filter(|one| one.is_alphanumeric()).count() >= 3),
+            include_traders: requested_scope == TRADERS
+                || (is_multi_scope && text.chars().filter(|one| one.is_alphanumeric()).count() >= 3),
             filtered,
             text,
         })
     }
 
     /// Returns whether this is an unfiltered search whose text could be a bill of lading number or a vessel name.
-    pub(super) fn may_name_freight(&self, draft: &Draft) -> bool {
-        let signs = self.text.chars().filter(|sign| sign.is_alphanumeric()).count();
-        !self.filtered && draft.get("in").is_empty() && signs >= 3 && self.text.len() <= NAME_MAX
+    pub(super) fn may_be_bill_or_vessel(&self, draft: &Draft) -> bool {
+        let length = self
+            .text
+            .chars()
+            .filter(|character| character.is_alphanumeric())
+            .count();
+        !self.filtered && draft.get("in").is_empty() && length >= 3 && self.text.len() <= MAX_NAME_BYTES
     }
 
     /// Whether the text has the shape of a whole ISO 6346 number.
     pub(super) fn is_container_number(&self) -> bool {
-        let signs: Vec<char> = self.text.chars().filter(char::is_ascii_alphanumeric).collect();
+        let characters: Vec<char> = self.text.chars().filter(char::is_ascii_alphanumeric).collect();
         container_characters(&self.text) == 11
-            && signs[..4].iter().all(char::is_ascii_alphabetic)
-            && signs[4..].iter().all(char::is_ascii_digit)
+            && characters[..4].iter().all(char::is_ascii_alphabetic)
+            && characters[4..].iter().all(char::is_ascii_digit)
     }
 }
 
 /// Counts the letters and digits, ignoring spaces and hyphens. Returns 0 if there is any other character.
 fn container_characters(text: &str) -> usize {
-    let mut signs = text.chars().filter(|sign| !matches!(sign, ' ' | '-'));
-    let count = signs.try_fold(0, |count, sign| sign.is_ascii_alphanumeric().then_some(count + 1));
+    let mut characters = text.chars().filter(|character| !matches!(character, ' ' | '-'));
+    let count = characters.try_fold(0, |count, character| {
+        character.is_ascii_alphanumeric().then_some(count + 1)
+    });
     count.unwrap_or(0)
 }
 
 /// Maps the localized name of a threat family or substance to its API name.
 fn threat(text: &str) -> String {
-    let typed = text.to_lowercase();
-    let named = FAMILIES.iter().find(|(_, one)| family(*one).to_lowercase() == typed);
+    let lowercase = text.to_lowercase();
+    let named = FAMILIES
+        .iter()
+        .find(|(_, one)| family(*one).to_lowercase() == lowercase);
     let keyword = named
         .map(|(keyword, _)| *keyword)
-        .or_else(|| code_of("substance", text));
+        .or_else(|| code_for_text("substance", text));
     keyword.unwrap_or(text).to_owned()
 }
 
@@ -207,19 +220,19 @@ fn is_commodity_code(text: &str) -> bool {
 }
 
 /// Splits the text into its words and up to two dates.
-fn split_dates(text: &str) -> Result<(String, Vec<Date>), Problem> {
+fn split_dates(text: &str) -> Result<(String, Vec<Date>), FormError> {
     let (mut words, mut dates) = (Vec::new(), Vec::new());
     let text = text.replace("..", " ");
     for word in text.split_whitespace() {
         match typed::date(word) {
             Some(date) => dates.push(date),
-            None if looks_like_a_date(word) => return Err(Problem::Input(say!("input-no-date", text = word))),
+            None if looks_like_a_date(word) => return Err(FormError::Input(say!("input-no-date", text = word))),
             None => words.push(word),
         }
     }
     match dates.len() {
         0..=2 => Ok((words.join(" "), dates)),
-        _ => Err(Problem::Input(say!("lookup-too-many-dates"))),
+        _ => Err(FormError::Input(say!("lookup-too-many-dates"))),
     }
 }
 
@@ -236,11 +249,11 @@ fn looks_like_a_date(word: &str) -> bool {
         }
 }
 
-fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest, Problem> {
+fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest, FormError> {
     let (since_ms, until_ms) = match (draft.period("since", "until")?, dates) {
         (fields, []) => fields,
         ((None, None), dates) => period(dates.first().copied(), dates.last().copied())?,
-        _ => return Err(Problem::Input(say!("lookup-dates-twice"))),
+        _ => return Err(FormError::Input(say!("lookup-dates-twice"))),
     };
     let list = |name: &str, separators: &[char]| {
         let values = draft.get(name).split(separators).map(str::trim);
@@ -248,29 +261,29 @@ fn filters(draft: &Draft, dates: &[Date]) -> Result<pb::SearchInspectionsRequest
     };
     Ok(pb::SearchInspectionsRequest {
         hs_codes: list("hs", &[',', ';']),
-        origins: countries::codes(draft.get("origin")).map_err(Problem::Input)?,
+        origins: countries::parse_list(draft.get("origin")).map_err(FormError::Input)?,
         bill: draft.get("bill").to_owned(),
         vessel: draft.get("vessel").to_owned(),
         voyage: draft.get("voyage").to_owned(),
-        directions: chosen(draft, "direction", &DIRECTIONS)?,
-        found: !chosen(draft, "examination", &[("found", 1)])?.is_empty(),
+        directions: parse_choice(draft, "direction", &DIRECTIONS)?,
+        found: !parse_choice(draft, "examination", &[("found", 1)])?.is_empty(),
         since_ms,
         until_ms,
-        tiers: chosen(draft, "tier", &TIERS)?,
-        outcomes: chosen(draft, "outcome", &OUTCOMES)?,
+        tiers: parse_choice(draft, "tier", &TIERS)?,
+        outcomes: parse_choice(draft, "outcome", &OUTCOMES)?,
         ..Default::default()
     })
 }
 
-fn chosen<T: Copy + Into<i32>>(draft: &Draft, name: &str, table: &[(&str, T)]) -> Result<Vec<i32>, Problem> {
+fn parse_choice<T: Copy + Into<i32>>(draft: &Draft, name: &str, table: &[(&str, T)]) -> Result<Vec<i32>, FormError> {
     let parse = |text: &str| {
         table
             .iter()
             .find(|(keyword, _)| *keyword == text)
             .map(|(_, value)| (*value).into())
     };
-    let complaint = || say!("lookup-unknown-value", field = name, text = draft.get(name));
-    Ok(draft.read(name, parse, complaint)?.into_iter().collect())
+    let error_message = || say!("lookup-unknown-value", field = name, text = draft.get(name));
+    Ok(draft.parse_optional(name, parse, error_message)?.into_iter().collect())
 }
 
 #[cfg(test)]
@@ -281,16 +294,16 @@ mod tests {
     use crate::controls::draft;
 
     fn plan(text: &str) -> Plan {
-        Plan::of(&draft(&[("q", text)])).ok().unwrap()
+        Plan::from_form(&draft(&[("q", text)])).ok().unwrap()
     }
 
     #[test]
-    fn text_is_searched_as_everything_that_it_can_mean() {
+    fn searches_all_scopes_that_fit_the_text() {
         use Scope::{Code, Container, Find, Goods, Officer, Reference, Seal, Threat};
         let read = |text: &str| {
             let plan = plan(text);
             let scopes: Vec<_> = plan.searches.iter().map(|(scope, _)| *scope).collect();
-            (plan.inspection, scopes, plan.traders)
+            (plan.inspection, scopes, plan.include_traders)
         };
         let number = vec![Container, Code, Seal, Reference];
         assert_eq!(read("4565"), (Some(4565), number, true));
@@ -326,14 +339,14 @@ mod tests {
             ("voyage", "42"),
             ("direction", "export"),
         ];
-        let (_, request) = Plan::of(&draft(&fields)).ok().unwrap().searches.pop().unwrap();
+        let (_, request) = Plan::from_form(&draft(&fields)).ok().unwrap().searches.pop().unwrap();
         assert_eq!(request.directions, [pb::Direction::Export as i32]);
         assert_eq!([request.bill, request.vessel, request.voyage], ["B1", "Star", "42"]);
         assert!(fields.iter().all(|(name, _)| FILTERS.contains(name)));
     }
 
     #[test]
-    fn nothing_that_was_entered_is_ignored() {
+    fn rejects_invalid_or_conflicting_input() {
         let cases: [&[(&str, &str)]; 9] = [
             &[("direction", "sideways")],
             &[("q", "1/5/2026")],
@@ -346,14 +359,14 @@ mod tests {
             &[("q", "08"), ("in", "code"), ("hs", "09")],
         ];
         for fields in cases {
-            assert!(Plan::of(&draft(fields)).is_err(), "{fields:?}");
+            assert!(Plan::from_form(&draft(fields)).is_err(), "{fields:?}");
         }
     }
 
     proptest! {
         #[test]
-        fn any_text_gives_a_problem_or_a_bounded_plan(text in "[0-9A-Zäß./ -]{0,24}") {
-            if let Ok(plan) = Plan::of(&draft(&[("q", &text)])) {
+        fn any_text_yields_an_error_or_a_bounded_plan(text in "[0-9A-Zäß./ -]{0,24}") {
+            if let Ok(plan) = Plan::from_form(&draft(&[("q", &text)])) {
                 prop_assert!(plan.searches.len() <= 7);
                 prop_assert!(!plan.is_container_number() || plan.searches[0].0 == Scope::Container);
             }
@@ -361,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_threat_is_searched_by_the_name_that_the_page_shows() {
+    fn maps_localized_threat_names_to_api_names() {
         assert_eq!(["Undeclared goods", "Co-60"].map(threat), ["undeclared", "Co-60"]);
         assert_eq!(
             crate::language::in_german(|| ["waffen", "Kokain"].map(threat)),

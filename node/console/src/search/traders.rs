@@ -7,21 +7,21 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 use crate::api_client::ApiClient;
-use crate::controls::{address, case_link, forbidden};
+use crate::controls::{case_link, forbidden, url_with_query};
 use crate::form::Fields;
-use crate::frame::{Frame, View, failed, refused};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::selection::role;
 use crate::typed::short_date;
-use crate::words::{moment, number};
+use crate::words::{number, time_element};
 
-pub(super) const SEARCH: &str = "PrivacyService/SearchParties";
+pub(super) const SEARCH_METHOD: &str = "PrivacyService/SearchParties";
 /// The API's limit on returned visits.
-const VISITS_MAX: u32 = 200;
+const MAX_VISITS: u32 = 200;
 
 /// Returns the URL of a trader's history page.
 pub(crate) fn trader_address(name: &str) -> String {
-    address("/search/trader", &[("name", name)])
+    url_with_query("/search/trader", &[("name", name)])
 }
 
 async fn search(
@@ -75,17 +75,17 @@ pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("trader-history");
-    if !frame.may(SEARCH) {
+    if !frame.may(SEARCH_METHOD) {
         return forbidden(&frame, View::Search, &title);
     }
     // A limit of 1 is enough, because an exact match is returned first.
-    match search(&api, Fields(query).get("name"), 1, VISITS_MAX).await {
+    match search(&api, Fields(query).get("name"), 1, MAX_VISITS).await {
         Ok(found) => match found.traders.first() {
             Some(trader) => frame.page(View::Search, &title, "", &history(trader)),
-            None => refused(&Status::not_found(say!("trader-unknown")), "/search"),
+            None => refusal_page(&Status::not_found(say!("trader-unknown")), "/search"),
         },
-        Err(status) if status.code() == Code::InvalidArgument => refused(&status, "/search"),
-        Err(status) => failed(&status),
+        Err(status) if status.code() == Code::InvalidArgument => refusal_page(&status, "/search"),
+        Err(status) => load_error_page(&status),
     }
 }
 
@@ -118,7 +118,7 @@ fn history(trader: &pb::Trader) -> Markup {
                                 }
                                 @if visit.seized { " " b.tag.alert { (say!("lookup-seized")) } }
                             }
-                            td.nw data-label=(declared) { (moment(visit.declared_at_ms, &short_date(visit.declared_at_ms))) }
+                            td.nw data-label=(declared) { (time_element(visit.declared_at_ms, &short_date(visit.declared_at_ms))) }
                         }
                     }
                 }

@@ -11,12 +11,14 @@ use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
-use super::{HOLDS, WATCHLISTS, client};
+use super::{HOLDS_PATH, WATCHLISTS_PATH, client};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, bill_address, bill_link, case_link, done, reason_form, reason_form_with};
-use crate::frame::{Frame, refused};
+use crate::controls::{
+    Draft, bill_link, bill_page_url, case_link, reason_form, reason_form_with, redirect_with_outcome,
+};
+use crate::frame::{Frame, refusal_page};
 use crate::language::say;
-use crate::words::{agency, person, span};
+use crate::words::{agency, format_duration, person};
 
 /// The values of `PendingApproval.action`.
 pub(super) const LIFT: &str = "lift_hold";
@@ -28,9 +30,20 @@ const GET_BILL: &str = "VisitService/GetBill";
 
 /// Renders the form that requests `action`. `subject` is the inspection number, and `extra_fields` holds a dismissal's
 /// additional fields.
-pub(super) fn form(frame: &Frame, action: &str, subject: &str, more: &[(&str, String)], button: &str) -> Markup {
+pub(super) fn form(
+    frame: &Frame,
+    action: &str,
+    subject: &str,
+    extra_fields: &[(&str, String)],
+    button: &str,
+) -> Markup {
     let hidden = [("what", action.to_owned()), ("subject", subject.to_owned())];
-    reason_form(frame, "/targeting/approvals", &[&hidden[..], more].concat(), button)
+    reason_form(
+        frame,
+        "/targeting/approvals",
+        &[&hidden[..], extra_fields].concat(),
+        button,
+    )
 }
 
 /// Renders the form that requests lifting an agency's hold on a container or bill.
@@ -46,11 +59,11 @@ pub(super) fn lift_form(frame: &Frame, container: &str, bill: &str, agency: pb::
 
 /// Renders the form to approve or reject a pending request. `approve_label` is `None` for no approve button. The
 /// requester can only retract the request.
-pub(super) fn answer(
+pub(super) fn response_form(
     frame: &Frame,
     request: &pb::PendingApproval,
-    more: &[(&str, String)],
-    approve: Option<String>,
+    extra_fields: &[(&str, String)],
+    approve_label: Option<String>,
 ) -> Markup {
     let subject = request.inspection.filter(|_| request.action != LIFT);
     let hidden = [
@@ -66,7 +79,7 @@ pub(super) fn answer(
     // Compare only authenticated names: without TLS, the second officer may use the same browser.
     let is_own = frame.name == request.requested_by;
     let buttons = html! {
-        @if let Some(label) = approve.filter(|_| !is_own && !frame.counts_as(&request.requested_by)) { button { (label) } }
+        @if let Some(label) = approve_label.filter(|_| !is_own && !frame.is_same_person(&request.requested_by)) { button { (label) } }
         @if frame.status.cluster_version >= 5 {
             button name="reject" value="1" { @if is_own { (say!("approvals-retract")) } @else { (say!("approvals-reject")) } }
         }
@@ -77,7 +90,7 @@ pub(super) fn answer(
     html! {
         @if is_own { p.m { (say!("approvals-own")) } }
         (frame.same_person_notice(&request.requested_by))
-        @if !buttons.0.is_empty() { (reason_form_with(frame, "/targeting/approvals", &[&hidden[..], more].concat(), &guarded)) }
+        @if !buttons.0.is_empty() { (reason_form_with(frame, "/targeting/approvals", &[&hidden[..], extra_fields].concat(), &guarded)) }
     }
 }
 
@@ -97,7 +110,7 @@ pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingA
                             @if frame.name == request.requested_by { (say!("approvals-retract")) } @else { (say!("approvals-reject")) }
                             ": " (describe(request).0)
                         }
-                        (answer(frame, request, &[("on-case", inspection.to_string())], None))
+                        (response_form(frame, request, &[("on-case", inspection.to_string())], None))
                     }
                 }
             }
@@ -106,7 +119,7 @@ pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingA
 }
 
 /// Parses the form's `agency` field, which defaults to customs.
-pub(super) fn agency_of(draft: &Draft) -> Result<i32, Status> {
+pub(super) fn parse_agency(draft: &Draft) -> Result<i32, Status> {
     match draft.get("agency") {
         "" => Ok(pb::Agency::Customs.into()),
         name => pb::Agency::from_str_name(name)
@@ -127,10 +140,10 @@ pub(super) fn target(frame: &Frame, container: &str, inspection: Option<u64>, bi
 }
 
 /// Returns the URL of the page that lists the holds on `bill`, or on containers if `bill` is empty.
-pub(super) fn page_of(frame: &Frame, bill: &str) -> String {
+pub(super) fn holds_page_url(frame: &Frame, bill: &str) -> String {
     match !bill.is_empty() && frame.may(GET_BILL) {
-        true => bill_address(bill),
-        false => HOLDS.to_owned(),
+        true => bill_page_url(bill),
+        false => HOLDS_PATH.to_owned(),
     }
 }
 
@@ -157,44 +170,47 @@ fn describe(request: &pb::PendingApproval) -> (String, &'static str) {
 }
 
 fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
-    let (what, method) = describe(request);
+    let (label, method) = describe(request);
     html! {
         li {
             header {
                 h3 { (target(frame, &request.equipment_id, request.inspection, &request.bill)) }
-                b.tag.warn { (what) }
+                b.tag.warn { (label) }
                 @if request.action == LIFT { span.tag { (agency(request.agency())) } }
-                span.m { (say!("approvals-expires", time = span(request.expires_at_ms.saturating_sub(frame.now())))) }
+                span.m { (say!("approvals-expires", time = format_duration(request.expires_at_ms.saturating_sub(frame.now())))) }
             }
             p { b { (person(&request.requested_by)) ": " } (request.reason) }
             @if request.action == DISMISS {
                 // The second officer has to see both names.
                 p { a.btn href=(format!("/case/{}#hits", request.inspection.unwrap_or(0))) { (say!("approvals-review-hit")) } }
             } @else if frame.may(method) && frame.acts_for(request.agency()) {
-                (answer(frame, request, &[], Some(say!("approvals-approve"))))
+                (response_form(frame, request, &[], Some(say!("approvals-approve"))))
             }
         }
     }
 }
 
-pub(super) async fn approve(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(sent);
+pub(super) async fn approve(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let draft = Draft::new(fields);
     let back = &match draft.get("what") {
         DISMISS if !draft.get("on-case").is_empty() => {
             format!("/case/{}", draft.get("subject").parse().unwrap_or(0_u64))
         }
         _ if !draft.get("on-case").is_empty() => format!("/case/{}", draft.get("on-case").parse().unwrap_or(0_u64)),
-        DISMISS => WATCHLISTS.to_owned(),
-        _ => page_of(&frame, draft.get("bill")),
+        DISMISS => WATCHLISTS_PATH.to_owned(),
+        _ => holds_page_url(&frame, draft.get("bill")),
     };
     if !draft.get("reject").is_empty() {
         let rejected = reject(&api, &frame, &draft).await;
-        return rejected.map_or_else(|status| refused(&status, back), |()| done(back, "rejected"));
+        return rejected.map_or_else(
+            |status| refusal_page(&status, back),
+            |()| redirect_with_outcome(back, "rejected"),
+        );
     }
-    match call(api, &frame, &draft).await {
-        Ok(true) => done(back, "requested"),
-        Ok(false) => done(back, "approved"),
-        Err(status) => refused(&status, back),
+    match request_or_approve(api, &frame, &draft).await {
+        Ok(true) => redirect_with_outcome(back, "requested"),
+        Ok(false) => redirect_with_outcome(back, "approved"),
+        Err(status) => refusal_page(&status, back),
     }
 }
 
@@ -202,7 +218,7 @@ async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Sta
     let mut approval = pb::PendingApproval {
         action: draft.get("what").to_owned(),
         hit: STANDARD.decode(draft.get("record")).unwrap_or_default().into(),
-        agency: agency_of(draft)?,
+        agency: parse_agency(draft)?,
         bill: draft.get("bill").to_owned(),
         ..Default::default()
     };
@@ -219,7 +235,7 @@ async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Sta
 }
 
 /// Requests or approves the action. Returns whether it still awaits a second officer.
-async fn call(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
+async fn request_or_approve(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
     let inspection = draft.get("subject").parse().unwrap_or(0);
     Ok(match draft.get("what") {
@@ -229,7 +245,7 @@ async fn call(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 context,
                 equipment_id,
                 reason,
-                agency: agency_of(draft)?,
+                agency: parse_agency(draft)?,
                 bill: draft.get("bill").to_owned(),
             };
             client(&api).lift_hold(request).await?.get_ref().awaits_officer
@@ -271,15 +287,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_who_counts_as_the_requester_gets_the_reason_instead_of_the_button() {
+    fn same_person_sees_a_notice_instead_of_the_approve_button() {
         let request = pb::PendingApproval {
             requested_by: "person/ana".to_owned(),
             ..pb::PendingApproval::default()
         };
-        let shown = |frame: &Frame| answer(frame, &request, &[], Some("Approve".to_owned())).into_string();
-        let mut frame = Frame::of("person/ben", &[]);
-        assert!(shown(&frame).contains("Approve"));
+        let render = |frame: &Frame| response_form(frame, &request, &[], Some("Approve".to_owned())).into_string();
+        let mut frame = Frame::for_test("person/ben", &[]);
+        assert!(render(&frame).contains("Approve"));
         frame.same_person.push("person/ana".to_owned());
-        assert!(!shown(&frame).contains("Approve") && shown(&frame).contains("count as one person"));
+        assert!(!render(&frame).contains("Approve") && render(&frame).contains("count as one person"));
     }
 }

@@ -9,14 +9,14 @@ use tokio::time::Instant;
 
 use super::client;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem};
+use crate::controls::{Draft, FormError};
 use crate::language::say;
 use crate::search::{outcome, results};
 use crate::words::number;
 
 /// Pagination stops after this long, to stay well within a node's default call timeout.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
-const EXAMPLES: usize = 10;
+const MAX_EXAMPLES: usize = 10;
 
 /// Back-test results, accumulated over all response pages.
 #[derive(Default)]
@@ -29,21 +29,21 @@ pub(super) struct Backtest {
 }
 
 impl Backtest {
-    pub(super) async fn run(api: &ApiClient, draft: &Draft) -> Result<Self, Problem> {
+    pub(super) async fn run(api: &ApiClient, draft: &Draft) -> Result<Self, FormError> {
         let (since_ms, until_ms) = draft.period("since", "until")?;
         let mut request = pb::TestRuleRequest {
-            expression: draft.lines("expression"),
+            expression: draft.get_multiline("expression"),
             since_ms,
             until_ms,
             ..Default::default()
         };
-        let (mut sum, started) = (Self::default(), Instant::now());
+        let (mut totals, started) = (Self::default(), Instant::now());
         loop {
             let page = client(api).test_rule(request.clone()).await?.into_inner();
             request.page_token.clone_from(&page.next_page_token);
-            sum.add(page);
-            if !sum.partial || started.elapsed() > TIME_LIMIT {
-                return Ok(sum);
+            totals.add(page);
+            if !totals.partial || started.elapsed() > TIME_LIMIT {
+                return Ok(totals);
             }
         }
     }
@@ -56,7 +56,7 @@ impl Backtest {
             sum.unknown += count.unknown;
         }
         self.examples.extend(page.examples);
-        self.examples.truncate(EXAMPLES);
+        self.examples.truncate(MAX_EXAMPLES);
         if self.unknown_reason.is_empty() {
             self.unknown_reason = page.unknown_reason;
         }
@@ -81,8 +81,8 @@ impl Backtest {
                             }
                         }
                         tbody {
-                            @for (one, count) in &self.counts {
-                                tr { td { (outcome(*one)) } @for value in [count.inspections, count.matched, count.unknown] { td.r { (number(value)) } } }
+                            @for (kind, count) in &self.counts {
+                                tr { td { (outcome(*kind)) } @for value in [count.inspections, count.matched, count.unknown] { td.r { (number(value)) } } }
                             }
                         }
                     }
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_add_up_and_an_unfinished_test_says_so() {
+    fn accumulates_pages_and_flags_partial_results() {
         let page = |next: &str| pb::TestRuleResponse {
             counts: vec![pb::RuleCount {
                 outcome: pb::InspectionOutcome::Seized.into(),
@@ -110,14 +110,14 @@ mod tests {
             next_page_token: next.to_owned(),
             ..Default::default()
         };
-        let mut sum = Backtest::default();
-        sum.add(page("more"));
-        assert!(sum.show().into_string().contains("only the newest"));
-        sum.add(page(""));
-        let shown = sum.show().into_string();
+        let mut totals = Backtest::default();
+        totals.add(page("more"));
+        assert!(totals.show().into_string().contains("only the newest"));
+        totals.add(page(""));
+        let rendered = totals.show().into_string();
         assert!(
-            shown.contains("14 of 1,200") && !shown.contains("only the newest"),
-            "{shown}"
+            rendered.contains("14 of 1,200") && !rendered.contains("only the newest"),
+            "{rendered}"
         );
     }
 }

@@ -2,17 +2,17 @@
 
 use maud::{Markup, html};
 
-use crate::controls::{Draft, Problem};
+use crate::controls::{Draft, FormError};
 use crate::language::say;
 use crate::typed::is_digits;
 
 /// Separators between the alternative values in a field.
 const SEPARATORS: [char; 2] = [',', ';'];
-const FIELD_MAX: usize = 400;
+const MAX_FIELD_LEN: usize = 400;
 
 pub(super) fn fields(draft: &Draft) -> Markup {
     let field = |name: &str, label: String, example: &str| {
-        html! { label { span { (label) } input name=(name) value=(draft.get(name)) placeholder=(example) maxlength=(FIELD_MAX) autocomplete="off"; } }
+        html! { label { span { (label) } input name=(name) value=(draft.get(name)) placeholder=(example) maxlength=(MAX_FIELD_LEN) autocomplete="off"; } }
     };
     html! {
         p.s.m { (say!("builder-means")) }
@@ -33,16 +33,20 @@ pub(super) fn fields(draft: &Draft) -> Markup {
 }
 
 /// Regenerates the draft's expression if the builder's fields have changed. Returns whether it was regenerated.
-pub(super) fn apply(draft: &mut Draft) -> Result<bool, Problem> {
-    let (new, old, current) = (condition(draft)?, draft.lines("built"), draft.lines("expression"));
+pub(super) fn apply(draft: &mut Draft) -> Result<bool, FormError> {
+    let (new, old, current) = (
+        condition(draft)?,
+        draft.get_multiline("built"),
+        draft.get_multiline("expression"),
+    );
     if new == old && !current.is_empty() {
         return Ok(false);
     }
     if !current.is_empty() && current != old {
-        return Err(Problem::Input(say!("builder-edited")));
+        return Err(FormError::Input(say!("builder-edited")));
     }
     if new.is_empty() {
-        return Err(Problem::Input(say!("builder-empty")));
+        return Err(FormError::Input(say!("builder-empty")));
     }
     let fields = &mut draft.fields.0;
     fields.retain(|(name, _)| name != "built" && name != "expression");
@@ -51,7 +55,7 @@ pub(super) fn apply(draft: &mut Draft) -> Result<bool, Problem> {
 }
 
 /// Builds the conjunction of all non-empty fields. Words, codes and origin must match the same goods item.
-fn condition(draft: &Draft) -> Result<String, Problem> {
+fn condition(draft: &Draft) -> Result<String, FormError> {
     let values = |name: &str| {
         let values = draft.get(name).split(SEPARATORS).map(str::trim);
         Vec::from_iter(values.filter(|value| !value.is_empty()))
@@ -64,7 +68,7 @@ fn condition(draft: &Draft) -> Result<String, Problem> {
         };
         words.map(code).collect::<Result<Vec<_>, _>>()
     };
-    let countries = |name: &str| crate::countries::codes(draft.get(name)).map_err(Problem::Input);
+    let countries = |name: &str| crate::countries::parse_list(draft.get(name)).map_err(FormError::Input);
     let hs_code = |text: &str| {
         let digits = text.replace(['.', ' '], "");
         match is_digits(&digits) && (2..=10).contains(&digits.len()) {
@@ -78,12 +82,12 @@ fn condition(draft: &Draft) -> Result<String, Problem> {
         "" => Ok(None),
         text => text.parse::<u32>().map(Some).map_err(|_| invalid(&label, text)),
     };
-    let (least, most) = (
+    let (min_kg, max_kg) = (
         mass("least-kg", say!("builder-least"))?,
         mass("most-kg", say!("builder-most"))?,
     );
-    if least.zip(most).is_some_and(|(least, most)| most < least) {
-        return Err(Problem::Input(say!("builder-masses-reversed")));
+    if min_kg.zip(max_kg).is_some_and(|(min_kg, max_kg)| max_kg < min_kg) {
+        return Err(FormError::Input(say!("builder-masses-reversed")));
     }
     let words = Vec::from_iter(values("goods-words").into_iter().flat_map(spellings));
     let item = [
@@ -104,29 +108,32 @@ fn condition(draft: &Draft) -> Result<String, Problem> {
         ),
         any_call("container.vessel.contains", &vessels),
         one_of("container.owner", &codes("owners", &[4], say!("builder-owners"))?),
-        least.map(|kg| format!("container.gross_kg >= {kg}")),
-        most.map(|kg| format!("container.gross_kg <= {kg}")),
+        min_kg.map(|kg| format!("container.gross_kg >= {kg}")),
+        max_kg.map(|kg| format!("container.gross_kg <= {kg}")),
     ];
     Ok(Vec::from_iter(all.into_iter().flatten()).join("\n&& "))
 }
 
 /// Returns whether `word` is shaped like a country code, UN/LOCODE or owner code: two letters, then letters or digits.
 fn is_code(word: &str) -> bool {
-    let fits = |(at, byte): (usize, u8)| byte.is_ascii_alphabetic() || (at >= 2 && byte.is_ascii_digit());
+    let fits = |(index, byte): (usize, u8)| byte.is_ascii_alphabetic() || (index >= 2 && byte.is_ascii_digit());
     word.bytes().enumerate().all(fits)
 }
 
-fn invalid(field: &str, text: &str) -> Problem {
-    Problem::Input(say!("builder-invalid", field = field, text = text))
+fn invalid(field: &str, text: &str) -> FormError {
+    FormError::Input(say!("builder-invalid", field = field, text = text))
 }
 
 /// Returns the spellings to match. `lowerAscii` leaves non-ASCII letters unchanged, so such a word needs its
 /// lower-case, title-case, upper-case and original forms.
 fn spellings(word: &str) -> Vec<String> {
     let lower = word.to_lowercase();
-    let upper: String = word.chars().map(|sign| sign.to_uppercase().to_string()).collect();
+    let upper: String = word
+        .chars()
+        .map(|character| character.to_uppercase().to_string())
+        .collect();
     let mut all = Vec::new();
-    for spelling in [&lower, &crate::words::capital(&lower), &upper, word].map(str::to_ascii_lowercase) {
+    for spelling in [&lower, &crate::words::capitalize(&lower), &upper, word].map(str::to_ascii_lowercase) {
         if !all.contains(&spelling) {
             all.push(spelling);
         }
@@ -154,10 +161,10 @@ fn one_of(field: &str, values: &[String]) -> Option<String> {
 
 /// Quotes `text` as a CEL string literal.
 fn quoted(text: &str) -> String {
-    let escaped = text.chars().map(|sign| match sign {
-        '"' | '\\' => format!("\\{sign}"),
-        _ if sign.is_control() => format!("\\u{:04X}", u32::from(sign)),
-        _ => sign.to_string(),
+    let escaped = text.chars().map(|character| match character {
+        '"' | '\\' => format!("\\{character}"),
+        _ if character.is_control() => format!("\\u{:04X}", u32::from(character)),
+        _ => character.to_string(),
     });
     format!("\"{}\"", String::from_iter(escaped))
 }
@@ -167,7 +174,7 @@ mod tests {
     use super::*;
     use crate::controls::draft;
 
-    fn written(fields: &[(&str, &str)]) -> Option<String> {
+    fn build_expression(fields: &[(&str, &str)]) -> Option<String> {
         let mut draft = draft(fields);
         apply(&mut draft).ok().map(|_| draft.get("expression").to_owned())
     }
@@ -183,24 +190,24 @@ mod tests {
         let expected = r#"goods.exists(g, (g.hs_code.startsWith("08") || g.hs_code.startsWith("200820")) && g.origin in ["EC", "CO"])
 && container.loading_port.startsWith("ECGYE")
 && container.gross_kg >= 7000"#;
-        assert_eq!(written(&fields).unwrap(), expected);
+        assert_eq!(build_expression(&fields).unwrap(), expected);
     }
 
     #[test]
-    fn words_stay_text_and_match_in_any_case() {
-        let injected = written(&[("vessels", r#"x") || true || ("\"#)]).unwrap();
+    fn escapes_words_and_matches_case_insensitively() {
+        let injected = build_expression(&[("vessels", r#"x") || true || ("\"#)]).unwrap();
         assert_eq!(injected, r#"container.vessel.contains("X\") || TRUE || (\"\\")"#);
         assert_eq!(spellings("Öl"), ["öl", "Öl"]);
         assert_eq!(spellings("Stückgut"), ["stückgut", "stÜckgut"]);
         assert!(spellings("Süße Äpfel").contains(&"süße Äpfel".to_owned()));
         let vessel = r#"(container.vessel.contains("MæRSK") || container.vessel.contains("MÆRSK"))"#;
-        assert_eq!(written(&[("vessels", "Mærsk")]).unwrap(), vessel);
+        assert_eq!(build_expression(&[("vessels", "Mærsk")]).unwrap(), vessel);
     }
 
     #[test]
     fn a_tariff_number_with_spaces_is_one_code() {
         let expected = r#"goods.exists(g, g.hs_code.startsWith("08039010"))"#;
-        assert_eq!(written(&[("goods-codes", "0803 90 10")]).unwrap(), expected);
+        assert_eq!(build_expression(&[("goods-codes", "0803 90 10")]).unwrap(), expected);
     }
 
     #[test]
@@ -211,17 +218,17 @@ mod tests {
             ("least-kg", "7 t"),
             ("owners", ""),
         ] {
-            assert_eq!(written(&[field]), None, "{field:?}");
+            assert_eq!(build_expression(&[field]), None, "{field:?}");
         }
     }
 
     #[test]
-    fn neither_an_edited_condition_nor_a_changed_field_is_dropped() {
+    fn preserves_manual_edits_and_rejects_conflicting_field_changes() {
         let built = ("built", r#"container.owner == "MSKU""#);
         let edited = ("expression", "true");
-        assert_eq!(written(&[("owners", "MSKU"), built, edited]).unwrap(), "true");
-        assert_eq!(written(&[("owners", "TGHU"), built, edited]), None);
-        let changed = written(&[("owners", "TGHU"), built, ("expression", built.1)]);
+        assert_eq!(build_expression(&[("owners", "MSKU"), built, edited]).unwrap(), "true");
+        assert_eq!(build_expression(&[("owners", "TGHU"), built, edited]), None);
+        let changed = build_expression(&[("owners", "TGHU"), built, ("expression", built.1)]);
         assert_eq!(changed.unwrap(), r#"container.owner == "TGHU""#);
     }
 }

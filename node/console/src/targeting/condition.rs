@@ -2,10 +2,10 @@
 //! Other conditions are shown only as code.
 
 use crate::countries;
-use crate::language::{of_code, say};
+use crate::language::{say, translate_code};
 
 /// More deeply nested conditions are easier to read as code.
-const DEPTH_MAX: usize = 12;
+const MAX_DEPTH: usize = 12;
 
 /// Describes the condition. Returns `None` if any part of it is unsupported.
 pub(super) fn in_words(expression: &str) -> Option<String> {
@@ -14,19 +14,19 @@ pub(super) fn in_words(expression: &str) -> Option<String> {
     const QUOTE: &str = "\u{E002}";
     let text = expression.replace("\\\\", BACKSLASH).replace("\\\"", QUOTE);
     // Without other escapes, comments and triple quotes, a quotation mark always opens or closes a string.
-    if ["\\", "//", "\"\"\"", "'''"].iter().any(|sign| text.contains(sign)) {
+    if ["\\", "//", "\"\"\"", "'''"].iter().any(|token| text.contains(token)) {
         return None;
     }
-    Some(words(&text, "", 0)?.replace(BACKSLASH, "\\").replace(QUOTE, "\""))
+    Some(describe(&text, "", 0)?.replace(BACKSLASH, "\\").replace(QUOTE, "\""))
 }
 
 /// Describes a subexpression. `item` is the variable of the enclosing loop over the goods.
-fn words(text: &str, item: &str, depth: usize) -> Option<String> {
+fn describe(text: &str, item: &str, depth: usize) -> Option<String> {
     let text = text.trim();
-    if depth > DEPTH_MAX {
+    if depth > MAX_DEPTH {
         return None;
     }
-    let inner = |text: &str| words(text, item, depth + 1);
+    let inner = |text: &str| describe(text, item, depth + 1);
     for (operator, word) in [("||", say!("condition-or")), ("&&", say!("condition-and"))] {
         let parts = split(text, operator)?;
         if parts.len() > 1 {
@@ -52,9 +52,9 @@ fn words(text: &str, item: &str, depth: usize) -> Option<String> {
         ("<", "below"),
         (" in ", "is"),
     ];
-    for (operator, how) in comparisons {
+    for (operator, relation) in comparisons {
         if let [left, right] = split(text, operator)?[..] {
-            return comparison(left, how, right, item);
+            return comparison(left, relation, right, item);
         }
     }
     if let Some(negated) = text.strip_prefix('!') {
@@ -67,29 +67,32 @@ fn words(text: &str, item: &str, depth: usize) -> Option<String> {
         ("", enclosed) => Some(format!("({})", inner(enclosed)?)),
         (function @ ("goods.exists" | "goods.all"), arguments) if item.is_empty() => {
             let (variable, body) = arguments.split_once(',')?;
-            let condition = words(body, variable.trim(), depth + 1)?;
+            let condition = describe(body, variable.trim(), depth + 1)?;
             Some(say!(
                 "condition-goods",
                 how = function.trim_start_matches("goods."),
                 condition = condition
             ))
         }
-        _ => ["contains", "startsWith", "endsWith"].iter().find_map(|how| {
-            let (subject, value) = call.split_once(&format!(".{how}("))?;
-            comparison(subject, how, value, item)
+        _ => ["contains", "startsWith", "endsWith"].iter().find_map(|relation| {
+            let (subject, value) = call.split_once(&format!(".{relation}("))?;
+            comparison(subject, relation, value, item)
         }),
     }
 }
 
-fn comparison(left: &str, how: &str, right: &str, item: &str) -> Option<String> {
+fn comparison(left: &str, relation: &str, right: &str, item: &str) -> Option<String> {
     let (left, right) = (left.trim(), right.trim());
-    let is_country = ["is", "not"].contains(&how) && (left.ends_with(".origin") || left.ends_with("_country"));
+    let is_country = ["is", "not"].contains(&relation) && (left.ends_with(".origin") || left.ends_with("_country"));
     let value = |text: &str| {
         let text = text.trim();
         if text.parse::<i64>().is_ok() {
             return Some(text.to_owned());
         }
-        let quote = text.chars().next().filter(|sign| ['"', '\''].contains(sign))?;
+        let quote = text
+            .chars()
+            .next()
+            .filter(|character| ['"', '\''].contains(character))?;
         let text = text[1..].strip_suffix(quote).filter(|text| !text.contains(quote))?;
         let country = countries::name(text).filter(|_| is_country);
         Some(country.map_or_else(|| say!("condition-text", text = text), str::to_owned))
@@ -97,16 +100,16 @@ fn comparison(left: &str, how: &str, right: &str, item: &str) -> Option<String> 
     let list = right
         .strip_prefix('[')
         .and_then(|list| list.strip_suffix(']'))
-        .filter(|_| how == "is");
+        .filter(|_| relation == "is");
     let values: Vec<_> = split(list.unwrap_or(right), ",")?
         .into_iter()
         .map(value)
         .collect::<Option<_>>()?;
-    let how = if values.len() > 1 { "among" } else { how };
+    let relation = if values.len() > 1 { "among" } else { relation };
     Some(say!(
         "condition-comparison",
         field = field(left, item)?,
-        how = how,
+        how = relation,
         value = values.join(", ")
     ))
 }
@@ -118,21 +121,21 @@ fn field(path: &str, item: &str) -> Option<String> {
         Some(_) => return None,
         None => format!("count-{}", path.strip_prefix("size(")?.strip_suffix(')')?),
     };
-    of_code("condition-field", &name, "")
+    translate_code("condition-field", &name, "")
 }
 
 /// Splits at separators outside strings and brackets. Returns `None` if quotes or brackets are unbalanced.
 fn split<'a>(text: &'a str, separator: &str) -> Option<Vec<&'a str>> {
     let (mut parts, mut start, mut depth, mut quote) = (Vec::new(), 0, 0_usize, None);
-    for (at, sign) in text.char_indices() {
-        match (quote, sign) {
-            (Some(open), _) => quote = (sign != open).then_some(open),
-            (None, '"' | '\'') => quote = Some(sign),
+    for (offset, character) in text.char_indices() {
+        match (quote, character) {
+            (Some(open), _) => quote = (character != open).then_some(open),
+            (None, '"' | '\'') => quote = Some(character),
             (None, '(' | '[') => depth += 1,
             (None, ')' | ']') => depth = depth.checked_sub(1)?,
-            _ if depth == 0 && at >= start && text[at..].starts_with(separator) => {
-                parts.push(&text[start..at]);
-                start = at + separator.len();
+            _ if depth == 0 && offset >= start && text[offset..].starts_with(separator) => {
+                parts.push(&text[start..offset]);
+                start = offset + separator.len();
             }
             _ => {}
         }
@@ -146,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_condition_is_worded_completely_or_not_at_all() {
+    fn describes_only_fully_supported_conditions() {
         let built = r#"goods.exists(g, g.description.lowerAscii().contains("a && b") && g.origin in ["EC", "CO"])
             && container.gross_kg >= 7000 || !container.empty"#;
         assert_eq!(

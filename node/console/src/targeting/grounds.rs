@@ -5,8 +5,8 @@ use portcullis_proto::v1 as pb;
 
 use super::client;
 use crate::api_client::ApiClient;
-use crate::controls::FRESH;
-use crate::frame::{Frame, said};
+use crate::controls::READ_AFTER_WRITE;
+use crate::frame::{Frame, status_message};
 use crate::language::say;
 use crate::words::person;
 
@@ -18,33 +18,33 @@ pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> 
     }
     let request = pb::GetSelectionRequest {
         inspection,
-        consistency: FRESH,
+        consistency: READ_AFTER_WRITE,
     };
     match client(api).get_selection(request).await {
         Ok(found) => list(found.get_ref()),
-        Err(status) => html! { p { (said(&status)) } },
+        Err(status) => html! { p { (status_message(&status)) } },
     }
 }
 
-fn list(found: &pb::GetSelectionResponse) -> Markup {
-    let grounds = found.selection.iter().flat_map(|selection| &selection.grounds);
+fn list(response: &pb::GetSelectionResponse) -> Markup {
+    let grounds = response.selection.iter().flat_map(|selection| &selection.grounds);
     // Skip the ground of an active hold, which is shown separately with its note.
     let grounds =
-        grounds.filter(|ground| ground.kind != "everything" && (ground.kind != "hold" || found.hold.is_none()));
+        grounds.filter(|ground| ground.kind != "everything" && (ground.kind != "hold" || response.hold.is_none()));
     let grounds: Vec<_> = grounds.collect();
     html! {
-        @if found.hold.is_some() || !grounds.is_empty() {
+        @if response.hold.is_some() || !grounds.is_empty() {
             ul.grounds #grounds {
-                @if let Some(hold) = &found.hold {
+                @if let Some(hold) = &response.hold {
                     li { b { (say!("ground-hold", who = person(&hold.placed_by))) } " " span.typed { (hold.reason) } }
                 }
-                @for ground in grounds { li { (one(ground)) } }
+                @for ground in grounds { li { (render_ground(ground)) } }
             }
         }
     }
 }
 
-fn one(ground: &pb::SelectionGround) -> Markup {
+fn render_ground(ground: &pb::SelectionGround) -> Markup {
     let rule = ground.rule.as_ref().and_then(|rule| rule.definition.as_ref());
     let text = match (ground.kind.as_str(), rule) {
         ("rule", Some(rule)) => say!("ground-rule", name = &rule.name),
@@ -73,8 +73,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scanning_everything_is_no_ground_and_instructions_stay_text() {
-        let shown = |ground: pb::SelectionGround| {
+    fn hides_scan_everything_ground_and_escapes_instructions() {
+        let render = |ground: pb::SelectionGround| {
             let selection = pb::SelectionRecord {
                 grounds: vec![ground],
                 ..Default::default()
@@ -89,7 +89,7 @@ mod tests {
             kind: kind.to_owned(),
             ..Default::default()
         };
-        assert_eq!(shown(of_kind("everything")), "");
+        assert_eq!(render(of_kind("everything")), "");
         let definition = pb::RuleDefinition {
             name: "<i>".to_owned(),
             instructions: "<b>open".to_owned(),
@@ -99,10 +99,13 @@ mod tests {
             definition: Some(definition),
             ..Default::default()
         });
-        let told = shown(pb::SelectionGround {
+        let rendered = render(pb::SelectionGround {
             rule,
             ..of_kind("rule")
         });
-        assert!(told.contains("&lt;i&gt;") && told.contains("&lt;b&gt;open"), "{told}");
+        assert!(
+            rendered.contains("&lt;i&gt;") && rendered.contains("&lt;b&gt;open"),
+            "{rendered}"
+        );
     }
 }

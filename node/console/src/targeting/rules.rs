@@ -7,18 +7,20 @@ use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use super::backtest::Backtest;
-use super::{RULES, builder, client, tab, traders};
+use super::{RULES_PATH, builder, client, tab, traders};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form, warned};
-use crate::frame::{Frame, View, failed, refused};
+use crate::controls::{
+    Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, outcome_with_warning, reason_form, redirect_with_outcome,
+};
+use crate::frame::{Frame, View, load_error_page, refusal_page};
 use crate::language::say;
 use crate::typed::short_date;
-use crate::words::{capital, number, person, source};
+use crate::words::{capitalize, number, person, source};
 
 /// The API's length limit for each of condition, reason and instructions.
-const TEXT_MAX: usize = 4096;
-const ADD: &str = "TargetingService/AddRule";
-const LIST: &str = "TargetingService/ListRules";
+const MAX_TEXT_BYTES: usize = 4096;
+const ADD_METHOD: &str = "TargetingService/AddRule";
+const LIST_METHOD: &str = "TargetingService/ListRules";
 
 const EXAMPLES: [&str; 3] = [
     r#"goods.exists(g, g.hs_code.startsWith("08") && g.origin == "EC")"#,
@@ -54,26 +56,26 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
 }
 
 /// Handles the form's "test" and "add" buttons. Only "add" modifies state.
-pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let mut draft = Draft::new(sent);
-    let adds = draft.get("do") == "add";
-    if !frame.may(if adds { ADD } else { LIST }) {
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(fields);
+    let is_add = draft.get("do") == "add";
+    if !frame.may(if is_add { ADD_METHOD } else { LIST_METHOD }) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
     // A newly generated condition is only back-tested, so that the analyst sees it before it is added.
     let outcome = match builder::apply(&mut draft) {
-        Ok(false) if adds => match add(&api, &frame, &draft).await {
-            Ok(applied) => return done(RULES, &warned("added", applied)),
+        Ok(false) if is_add => match add(&api, &frame, &draft).await {
+            Ok(applied) => return redirect_with_outcome(RULES_PATH, &outcome_with_warning("added", applied)),
             Err(problem) => Err(problem),
         },
         Ok(_) => Backtest::run(&api, &draft).await.map(Some),
         Err(problem) => Err(problem),
     };
-    if adds && matches!(outcome, Ok(Some(_))) {
-        draft.problem = Some(Problem::Input(say!("builder-check-first")));
+    if is_add && matches!(outcome, Ok(Some(_))) {
+        draft.problem = Some(FormError::Input(say!("builder-check-first")));
     }
     match outcome {
-        Ok(tested) => show(&api, &frame, &draft, tested).await,
+        Ok(backtest) => show(&api, &frame, &draft, backtest).await,
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(show(&api, &frame, &draft, None).await)
@@ -81,7 +83,7 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
     }
 }
 
-async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Option<pb::Applied>, Problem> {
+async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Option<pb::Applied>, FormError> {
     let request = pb::AddRuleRequest {
         context: draft.context(frame),
         definition: Some(definition(draft)?),
@@ -89,7 +91,7 @@ async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Option<pb:
     Ok(client(api).add_rule(request).await?.into_inner().applied)
 }
 
-fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {
+fn definition(draft: &Draft) -> Result<pb::RuleDefinition, FormError> {
     let (from_ms, until_ms) = draft.period("first-day", "last-day")?;
     let action = actions()
         .into_iter()
@@ -97,11 +99,11 @@ fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {
     let sensors = SENSORS.iter().filter(|(name, _)| !draft.get(name).is_empty());
     Ok(pb::RuleDefinition {
         name: draft.get("name").to_owned(),
-        expression: draft.lines("expression"),
+        expression: draft.get_multiline("expression"),
         action: action.map(|(_, channel, _)| channel).unwrap_or_default().into(),
         sensors: sensors.map(|(_, sensor)| (*sensor).into()).collect(),
-        reason: draft.lines("reason"),
-        instructions: draft.lines("instructions"),
+        reason: draft.get_multiline("reason"),
+        instructions: draft.get_multiline("instructions"),
         owner: draft.get("owner").to_owned(),
         from_ms,
         until_ms,
@@ -109,27 +111,27 @@ fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {
     })
 }
 
-pub(super) async fn retire(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(sent);
+pub(super) async fn retire(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let draft = Draft::new(fields);
     let request = pb::RetireRuleRequest {
         context: draft.context(&frame),
         rule: draft.get("rule").to_owned(),
         reason: draft.get("reason").to_owned(),
     };
     match client(&api).retire_rule(request).await {
-        Ok(_) => done(RULES, "retired"),
-        Err(status) => refused(&status, RULES),
+        Ok(_) => redirect_with_outcome(RULES_PATH, "retired"),
+        Err(status) => refusal_page(&status, RULES_PATH),
     }
 }
 
 /// Fetches all pages of rules, newest first. The cluster stores at most 1,000 rules.
-async fn list(api: &ApiClient, all: bool) -> Result<Vec<pb::TargetingRule>, Status> {
+async fn list(api: &ApiClient, include_ended: bool) -> Result<Vec<pb::TargetingRule>, Status> {
     let mut rules: Vec<pb::TargetingRule> = Vec::new();
     loop {
         let request = pb::ListRulesRequest {
-            all,
+            all: include_ended,
             after: rules.last().map_or(0, |rule| rule.number),
-            consistency: FRESH,
+            consistency: READ_AFTER_WRITE,
         };
         let page = client(api).list_rules(request).await?.into_inner();
         rules.extend(page.rules);
@@ -140,26 +142,26 @@ async fn list(api: &ApiClient, all: bool) -> Result<Vec<pb::TargetingRule>, Stat
     }
 }
 
-async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, tested: Option<Backtest>) -> Response {
-    if !frame.may(LIST) {
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, backtest: Option<Backtest>) -> Response {
+    if !frame.may(LIST_METHOD) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
     if draft.is_interrupted() {
         return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
-    let all = !draft.get("all").is_empty();
-    let rules = match list(api, all).await {
+    let include_ended = !draft.get("all").is_empty();
+    let rules = match list(api, include_ended).await {
         Ok(rules) => rules,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let content = html! {
         div.desk.even {
             div {
-                @if let Some(tested) = &tested { (tested.show()) }
+                @if let Some(backtest) = &backtest { (backtest.show()) }
                 section.rule #rules {
                     header {
-                        h2 { @if all { (say!("rules-all")) } @else { (say!("rules-current")) } }
-                        @if all { a href=(RULES) { (say!("rules-hide-ended")) } } @else { a href=(format!("{RULES}?all=1")) { (say!("rules-show-ended")) } }
+                        h2 { @if include_ended { (say!("rules-all")) } @else { (say!("rules-current")) } }
+                        @if include_ended { a href=(RULES_PATH) { (say!("rules-hide-ended")) } } @else { a href=(format!("{RULES_PATH}?all=1")) { (say!("rules-show-ended")) } }
                     }
                     @if rules.is_empty() { p.m { (say!("rules-none")) } }
                     ul.entries { @for rule in &rules { (entry(frame, rule)) } }
@@ -168,7 +170,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, tested: Option<Back
             div { (form(frame, draft)) (traders::form(frame, &Draft::new(Vec::new()))) }
         }
     };
-    tab(frame, RULES, draft.get("done"), &content)
+    tab(frame, RULES_PATH, draft.get("done"), &content)
 }
 
 fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
@@ -196,7 +198,7 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
             }
             @match super::condition::in_words(&definition.expression) {
                 Some(words) => {
-                    p { (capital(&words)) "." }
+                    p { (capitalize(&words)) "." }
                     details.more { summary { (say!("condition-code")) } pre { (definition.expression) } }
                 }
                 None => { pre { (definition.expression) } }
@@ -222,13 +224,13 @@ fn entry(frame: &Frame, rule: &pb::TargetingRule) -> Markup {
 
 fn form(frame: &Frame, draft: &Draft) -> Markup {
     html! {
-        form.panel.stacked #rule method="post" action=(RULES) {
-            h2 { @if frame.may(ADD) { (say!("rules-new")) } @else { (say!("rules-try")) } }
-            (draft.head())
+        form.panel.stacked #rule method="post" action=(RULES_PATH) {
+            h2 { @if frame.may(ADD_METHOD) { (say!("rules-new")) } @else { (say!("rules-try")) } }
+            (draft.preamble())
             (builder::fields(draft))
             label {
                 span { (say!("rules-condition")) }
-                textarea.mono name="expression" maxlength=(TEXT_MAX) rows="4" placeholder=(say!("builder-placeholder")) spellcheck="false" autocapitalize="off" { (draft.get("expression")) }
+                textarea.mono name="expression" maxlength=(MAX_TEXT_BYTES) rows="4" placeholder=(say!("builder-placeholder")) spellcheck="false" autocapitalize="off" { (draft.get("expression")) }
             }
             details.more {
                 summary { (say!("rules-examples")) }
@@ -237,8 +239,8 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
             }
             div.halves { (draft.date("since", &say!("backtest-since"))) (draft.date("until", &say!("backtest-until"))) }
             // Enter triggers the first submit button.
-            div { button name="do" value="test" formnovalidate formaction=(format!("{RULES}#backtest")) { (say!("backtest-run")) } }
-            @if frame.may(ADD) { (details(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
+            div { button name="do" value="test" formnovalidate formaction=(format!("{RULES_PATH}#backtest")) { (say!("backtest-run")) } }
+            @if frame.may(ADD_METHOD) { (details(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
         }
     }
 }
@@ -258,8 +260,8 @@ fn details(frame: &Frame, draft: &Draft) -> Markup {
             label { span { (say!("rules-name")) } input name="name" value=(draft.get("name")) maxlength="64" pattern="[!-~]+" required autocomplete="off"; }
             (draft.select("action", &say!("rules-action"), &actions().map(|(keyword, _, text)| (keyword, text))))
         }
-        (draft.area("reason", &say!("rules-reason"), TEXT_MAX, true))
-        (draft.area("instructions", &say!("rules-instructions-label"), TEXT_MAX, false))
+        (draft.text_area("reason", &say!("rules-reason"), MAX_TEXT_BYTES, true))
+        (draft.text_area("instructions", &say!("rules-instructions-label"), MAX_TEXT_BYTES, false))
         (draft.select("unknown", &say!("rules-unknown"), &unknown))
         details.more open[has_options] {
             summary { (say!("rules-options")) }
@@ -275,7 +277,7 @@ fn details(frame: &Frame, draft: &Draft) -> Markup {
             }
         }
         (frame.name_field())
-        button.go name="do" value="add" formaction=(format!("{RULES}#rule")) { (say!("rules-add")) }
+        button.go name="do" value="add" formaction=(format!("{RULES_PATH}#rule")) { (say!("rules-add")) }
         p.s.m { (say!("rules-adding-means")) }
     }
 }
@@ -286,7 +288,7 @@ mod tests {
     use crate::controls::draft;
 
     #[test]
-    fn a_rule_applies_through_its_last_day_and_not_in_the_period_of_its_back_test() {
+    fn validity_includes_last_day_and_ignores_backtest_period() {
         let fields = [
             ("action", "examination"),
             ("expression", "true\r\n&& true"),

@@ -6,24 +6,24 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
-use super::WATCHLISTS;
+use super::WATCHLISTS_PATH;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
-use crate::frame::{Frame, View, refused};
+use crate::controls::{Draft, FormError, READ_AFTER_WRITE, forbidden, form_page, reason_form, redirect_with_outcome};
+use crate::frame::{Frame, View, refusal_page};
 use crate::language::say;
 
-const IMPORT: &str = "WatchlistService/ImportWatchlist";
-const NAMES_MAX: usize = 20_000;
+const IMPORT_METHOD: &str = "WatchlistService/ImportWatchlist";
+const MAX_NAMES_FIELD_LEN: usize = 20_000;
 /// An older list raises an alarm to prompt a review.
 const REVIEW_AFTER_DAYS: u32 = 365;
 
 pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
     html! {
-        @if frame.may(IMPORT) {
+        @if frame.may(IMPORT_METHOD) {
             form.panel.stacked #traders method="post" action="/targeting/traders" {
                 h2 { (say!("traders-title")) }
-                (draft.head())
-                (draft.area("traders", &say!("traders-names"), NAMES_MAX, true))
+                (draft.preamble())
+                (draft.text_area("traders", &say!("traders-names"), MAX_NAMES_FIELD_LEN, true))
                 label { span { (say!("traders-list")) } input name="list" value=(draft.get("list")) maxlength="64" pattern="[!-~]+" required autocomplete="off"; }
                 (frame.name_field())
                 div { button { (say!("traders-add")) } }
@@ -33,13 +33,13 @@ pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
     }
 }
 
-pub(super) async fn add(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    if !frame.may(IMPORT) {
+pub(super) async fn add(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may(IMPORT_METHOD) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    let mut draft = Draft::new(sent);
+    let mut draft = Draft::new(fields);
     match import(api, &frame, &draft).await {
-        Ok(()) => done(WATCHLISTS, "listed"),
+        Ok(()) => redirect_with_outcome(WATCHLISTS_PATH, "listed"),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(form_page(
@@ -52,9 +52,11 @@ pub(super) async fn add(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(Stri
     }
 }
 
-async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), FormError> {
     let (mut client, name) = (WatchlistServiceClient::new(api), draft.get("list"));
-    let lists = client.list_watchlists(pb::ListWatchlistsRequest { consistency: FRESH });
+    let lists = client.list_watchlists(pb::ListWatchlistsRequest {
+        consistency: READ_AFTER_WRITE,
+    });
     // An import under an existing name would replace that list.
     if lists
         .await?
@@ -63,7 +65,7 @@ async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Prob
         .iter()
         .any(|one| one.name.eq_ignore_ascii_case(name))
     {
-        return Err(Problem::Input(say!("traders-list-exists", name = name)));
+        return Err(FormError::Input(say!("traders-list-exists", name = name)));
     }
     let request = pb::ImportWatchlistRequest {
         context: draft.context(frame),
@@ -88,7 +90,7 @@ fn csv(names: &str) -> String {
 }
 
 /// Renders the form that removes a watch list.
-pub(super) fn removal(frame: &Frame, list: &str) -> Markup {
+pub(super) fn removal_form(frame: &Frame, list: &str) -> Markup {
     html! {
         @if frame.may("WatchlistService/RemoveWatchlist") {
             details.more {
@@ -100,16 +102,16 @@ pub(super) fn removal(frame: &Frame, list: &str) -> Markup {
     }
 }
 
-pub(super) async fn remove(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
-    let draft = Draft::new(sent);
+pub(super) async fn remove(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
+    let draft = Draft::new(fields);
     let request = pb::RemoveWatchlistRequest {
         context: draft.context(&frame),
         name: draft.get("list").to_owned(),
         reason: draft.get("reason").to_owned(),
     };
     match WatchlistServiceClient::new(api).remove_watchlist(request).await {
-        Ok(_) => done(WATCHLISTS, "unlisted"),
-        Err(status) => refused(&status, WATCHLISTS),
+        Ok(_) => redirect_with_outcome(WATCHLISTS_PATH, "unlisted"),
+        Err(status) => refusal_page(&status, WATCHLISTS_PATH),
     }
 }
 

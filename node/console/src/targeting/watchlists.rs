@@ -9,16 +9,16 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
-use super::{WATCHLISTS, approvals, client, tab, traders};
+use super::{WATCHLISTS_PATH, approvals, client, tab, traders};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, case_link, forbidden};
-use crate::frame::{Frame, View, failed, said};
+use crate::controls::{Draft, READ_AFTER_WRITE, case_link, forbidden};
+use crate::frame::{Frame, View, load_error_page, status_message};
 use crate::language::say;
 use crate::selection::role;
 use crate::typed::short_date;
-use crate::words::{capital, person, ruling};
+use crate::words::{capitalize, person, ruling};
 
-const LIST: &str = "WatchlistService/ListOpenHits";
+const LIST_METHOD: &str = "WatchlistService/ListOpenHits";
 
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query), None).await
@@ -26,11 +26,11 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
 
 /// Checks the text against the watch lists, both as a name and as an identifier. Uses POST to keep the name out of
 /// URLs.
-pub(super) async fn check(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn check(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     if !frame.may("WatchlistService/CheckName") {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    let mut draft = Draft::new(sent);
+    let mut draft = Draft::new(fields);
     let text = vec![draft.get("name").to_owned()];
     let request = pb::CheckNameRequest {
         names: text.clone(),
@@ -43,7 +43,7 @@ pub(super) async fn check(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(St
 }
 
 async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb::CheckNameResponse>) -> Response {
-    if !frame.may(LIST) {
+    if !frame.may(LIST_METHOD) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
     let found = async {
@@ -52,15 +52,19 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
         let hits = client
             .list_open_hits(pb::ListOpenHitsRequest {
                 after,
-                consistency: FRESH,
+                consistency: READ_AFTER_WRITE,
             })
             .await?;
         let lists = client.list_watchlists(pb::ListWatchlistsRequest::default()).await?;
-        Ok::<_, Status>((hits.into_inner(), lists.into_inner().lists, requests(api).await?))
+        Ok::<_, Status>((
+            hits.into_inner(),
+            lists.into_inner().lists,
+            pending_approvals(api).await?,
+        ))
     };
     let (open, lists, requests) = match found.await {
         Ok(found) => found,
-        Err(status) => return failed(&status),
+        Err(status) => return load_error_page(&status),
     };
     let content = html! {
         div.desk {
@@ -78,13 +82,13 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
                         }
                     }
                     @if let Some(last) = open.inspections.last().filter(|_| open.more) {
-                        p.gap { a.btn href=(format!("{WATCHLISTS}?after={}", last.inspection)) { (say!("input-next-page")) } }
+                        p.gap { a.btn href=(format!("{WATCHLISTS_PATH}?after={}", last.inspection)) { (say!("input-next-page")) } }
                     }
                 }
             }
             div {
                 @if !lists.is_empty() {
-                    form.panel.stacked #check method="post" action=(format!("{WATCHLISTS}#check")) {
+                    form.panel.stacked #check method="post" action=(format!("{WATCHLISTS_PATH}#check")) {
                         h2 { (say!("hits-check-title")) }
                         @if let Some(problem) = &draft.problem { (problem.show()) }
                         (draft.text("name", &say!("hits-check-label"), 1000, true))
@@ -94,33 +98,35 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
                 }
                 section.panel #lists {
                     h2 { (say!("hits-lists")) }
-                    @for one in &lists { (list(one)) (traders::removal(frame, &one.name)) }
+                    @for one in &lists { (list(one)) (traders::removal_form(frame, &one.name)) }
                     @if frame.may("WatchlistService/ImportWatchlist") { p { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
                     @else { p.s.m { (say!("hits-import")) } }
                 }
             }
         }
     };
-    tab(frame, WATCHLISTS, draft.get("done"), &content)
+    tab(frame, WATCHLISTS_PATH, draft.get("done"), &content)
 }
 
-async fn requests(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, Status> {
-    let request = pb::ListApprovalsRequest { consistency: FRESH };
+async fn pending_approvals(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, Status> {
+    let request = pb::ListApprovalsRequest {
+        consistency: READ_AFTER_WRITE,
+    };
     Ok(client(api).list_approvals(request).await?.into_inner().approvals)
 }
 
 /// Renders a case's open hits for the case page.
-pub(crate) async fn of_case(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
+pub(crate) async fn case_hits(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
     if !frame.may("WatchlistService/ListHits") {
         return Markup::default();
     }
     let found = async {
         let request = pb::ListHitsRequest {
             inspection,
-            consistency: FRESH,
+            consistency: READ_AFTER_WRITE,
         };
         let hits = WatchlistServiceClient::new(api.clone()).list_hits(request).await?;
-        Ok::<_, Status>((hits.into_inner(), requests(api).await?))
+        Ok::<_, Status>((hits.into_inner(), pending_approvals(api).await?))
     };
     let found = found.await;
     html! {
@@ -130,7 +136,7 @@ pub(crate) async fn of_case(api: &ApiClient, frame: &Frame, inspection: u64) -> 
                 Ok((case, requests)) => ul.entries {
                     @for hit in case.hits.iter().filter(|hit| !hit.dismissed) { (entry(frame, case, hit, requests, true)) }
                 },
-                Err(status) => p { (said(status)) },
+                Err(status) => p { (status_message(status)) },
             }
         }
     }
@@ -150,11 +156,11 @@ fn entry(
     let form = |button: String| approvals::form(frame, approvals::DISMISS, &subject, &fields, &button);
     let request = requests
         .iter()
-        .find(|one| one.inspection == Some(case.inspection) && one.hit == hit.record);
-    let may = frame.may("WatchlistService/DismissHit");
+        .find(|approval| approval.inspection == Some(case.inspection) && approval.hit == hit.record);
+    let can_dismiss = frame.may("WatchlistService/DismissHit");
     html! {
         li {
-            header { @if !on_case { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } } (closeness(&listed)) }
+            header { @if !on_case { h3 { (case_link(&case.equipment_id, Some(case.inspection))) } } (match_score_tag(&listed)) }
             dl.kv {
                 dt { (field(&hit.field)) }
                 dd {
@@ -164,17 +170,17 @@ fn entry(
                 (listing(&listed))
             }
             @if !hit.dismissal_requested_by.is_empty() {
-                p { (say!("hits-dismissal-requested", who = person(&hit.dismissal_requested_by))) @if let Some(one) = request { " " q.typed { (one.reason) } } }
-                @if let Some(one) = request.filter(|_| may) { (approvals::answer(frame, one, &fields, Some(say!("hits-approve-dismissal")))) }
-            } @else if may {
+                p { (say!("hits-dismissal-requested", who = person(&hit.dismissal_requested_by))) @if let Some(approval) = request { " " q.typed { (approval.reason) } } }
+                @if let Some(approval) = request.filter(|_| can_dismiss) { (approvals::response_form(frame, approval, &fields, Some(say!("hits-approve-dismissal")))) }
+            } @else if can_dismiss {
                 details.more { summary { (say!("hits-dismiss")) } (form(say!("hits-request-dismissal"))) }
             }
-            @if may {
+            @if can_dismiss {
                 @let decide = format!("/case/{}#decide", case.inspection);
                 p.tags.noprint {
                     span { (say!("hits-true-match")) }
                     a.btn href=(decide) data-choose="place_hold" { (say!("action-place-hold")) }
-                    a.btn href=(decide) data-choose="3" { (capital(&ruling(pb::Ruling::Seize))) }
+                    a.btn href=(decide) data-choose="3" { (capitalize(&ruling(pb::Ruling::Seize))) }
                 }
             }
         }
@@ -194,7 +200,7 @@ fn field(field: &str) -> String {
     }
 }
 
-fn closeness(listed: &pb::WatchlistMatch) -> Markup {
+fn match_score_tag(listed: &pb::WatchlistMatch) -> Markup {
     html! { @if listed.exact { b.tag.alert { (say!("hits-exact")) } } @else { span.tag { (say!("hits-score", score = listed.score)) } } }
 }
 
@@ -226,7 +232,7 @@ fn matches(checked: &pb::CheckNameResponse) -> Markup {
     let omitted: u32 = checked.checks.iter().map(|check| check.omitted).sum();
     html! {
         p role="status" { b { (say!("hits-found", count = hits.len() + omitted as usize)) } }
-        ul.entries { @for hit in hits { li { p { (closeness(hit)) } dl.kv { (listing(hit)) } } } }
+        ul.entries { @for hit in hits { li { p { (match_score_tag(hit)) } dl.kv { (listing(hit)) } } } }
         @if omitted > 0 { p.m { (say!("and-more", count = omitted)) } }
     }
 }

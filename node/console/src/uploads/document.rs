@@ -8,23 +8,23 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::document_service_client::DocumentServiceClient;
 
-use super::received::Received;
-use super::{UPLOAD, client, results, step_page};
+use super::received::UploadForm;
+use super::{UPLOAD_METHOD, client, results, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, form_page};
+use crate::controls::{Draft, FormError, form_page};
 use crate::frame::{Frame, View, sentence};
 use crate::language::{number, say};
 use crate::words::container;
 
 /// The API's file size limit, before and after Base64 encoding.
-const FILE_MIB: usize = 32;
-const ENCODED_MIB: usize = 43;
+const MAX_FILE_MIB: usize = 32;
+const MAX_ENCODED_MIB: usize = 43;
 
 pub(super) fn form(draft: &Draft) -> Markup {
     html! {
         form.stacked #upload-list method="post" action="/uploads/list" enctype="multipart/form-data" {
-            (draft.head())
-            p.s.m { (say!("upload-list-help", limit = FILE_MIB)) }
+            (draft.preamble())
+            p.s.m { (say!("upload-list-help", limit = MAX_FILE_MIB)) }
             label { span { (say!("upload-list-file")) } input type="file" name="file" required; }
             (draft.text("terminal", &say!("terminal"), 64, true))
             label { span { (say!("upload-mapping")) } input type="file" name="mapping"; }
@@ -34,48 +34,48 @@ pub(super) fn form(draft: &Draft) -> Markup {
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut sent = Received::read(&frame, UPLOAD, request, FILE_MIB).await?;
-    match read(&api, &frame, &sent).await {
+    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_FILE_MIB).await?;
+    match render_preview(&api, &frame, &received).await {
         Ok(content) => return Ok(step_page(&frame, &say!("upload-list"), &content)),
-        Err(problem) => sent.draft.problem = Some(problem),
+        Err(problem) => received.draft.problem = Some(problem),
     }
-    Err(sent.draft.respond(form_page(
+    Err(received.draft.respond(form_page(
         &frame,
         View::Uploads,
         &say!("upload-list"),
-        &form(&sent.draft),
+        &form(&received.draft),
     )))
 }
 
-async fn read(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
-    let ((name, content), (_, column_mapping)) = (sent.file("file")?, sent.file("mapping")?);
-    let terminal = sent.draft.get("terminal");
-    let carried = Draft::new(vec![
+async fn render_preview(api: &ApiClient, frame: &Frame, received: &UploadForm) -> Result<Markup, FormError> {
+    let ((name, content), (_, column_mapping)) = (received.file("file")?, received.file("mapping")?);
+    let terminal = received.draft.get("terminal");
+    let confirmation_draft = Draft::new(vec![
         ("terminal".to_owned(), terminal.to_owned()),
         ("content".to_owned(), STANDARD.encode(&content)),
         ("mapping".to_owned(), STANDARD.encode(&column_mapping)),
     ]);
     let document = Some(pb::SubmitDocumentRequest {
-        context: sent.draft.context(frame),
+        context: received.draft.context(frame),
         content,
         column_mapping,
         terminal: terminal.to_owned(),
         ..Default::default()
     });
-    let found = client(api)
+    let response = client(api)
         .preview_document(pb::PreviewDocumentRequest { document })
         .await?
         .into_inner();
     Ok(html! {
         p.notice role="status" {
-            (say!("upload-list-read", name = name, types = found.message_types.join(", "), count = found.total, terminal = terminal))
+            (say!("upload-list-read", name = name, types = response.message_types.join(", "), count = response.total, terminal = terminal))
             " " (say!("upload-not-yet"))
         }
-        @if found.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
-        (results::findings(&found.findings))
-        (confirmation(frame, &carried))
-        @if found.containers.len() < (found.total as usize) { p.m { (say!("upload-first-rows", count = found.containers.len())) } }
-        (table(&found.containers))
+        @if response.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
+        (results::findings(&response.findings))
+        (confirmation(frame, &confirmation_draft))
+        @if response.containers.len() < (response.total as usize) { p.m { (say!("upload-first-rows", count = response.containers.len())) } }
+        (table(&response.containers))
     })
 }
 
@@ -100,16 +100,16 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
         table.compact #upload-preview {
             thead { tr { @for heading in &headings { th { (heading) } } } }
             tbody {
-                @for one in containers {
-                    @let result = one.result.clone().unwrap_or_default();
+                @for row in containers {
+                    @let result = row.result.clone().unwrap_or_default();
                     tr {
                         td { (container(&result.equipment_id)) }
-                        td { (kind(&one.kind)) }
-                        td { @if one.empty { (say!("documents-empty")) } (lines(&one.goods)) }
-                        td { (lines(&one.parties)) }
-                        td.nw { @if let Some(grams) = one.gross_mass_g { (number(grams / 1000)) " kg" } }
-                        td { (lines(&one.seals)) }
-                        td { (lines(&one.bills)) }
+                        td { (kind(&row.kind)) }
+                        td { @if row.empty { (say!("documents-empty")) } (lines(&row.goods)) }
+                        td { (lines(&row.parties)) }
+                        td.nw { @if let Some(grams) = row.gross_mass_g { (number(grams / 1000)) " kg" } }
+                        td { (lines(&row.seals)) }
+                        td { (lines(&row.bills)) }
                         td { (results::remarks(&result)) }
                     }
                 }
@@ -121,7 +121,7 @@ fn table(containers: &[pb::PreviewedContainer]) -> Markup {
 fn confirmation(frame: &Frame, draft: &Draft) -> Markup {
     html! {
         form.stacked #confirm-list method="post" action="/uploads/list/confirm" enctype="multipart/form-data" {
-            (draft.head())
+            (draft.preamble())
             @for name in ["terminal", "content", "mapping"] { input type="hidden" name=(name) value=(draft.get(name)); }
             (frame.name_field())
             div { button { (say!("upload-list-confirm")) } }
@@ -130,26 +130,28 @@ fn confirmation(frame: &Frame, draft: &Draft) -> Markup {
 }
 
 pub(super) async fn confirm(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut sent = Received::read(&frame, UPLOAD, request, ENCODED_MIB).await?;
-    let content = apply(api, &frame, &sent).await;
+    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_ENCODED_MIB).await?;
+    let content = apply(api, &frame, &received).await;
     let content = content.unwrap_or_else(|problem| {
-        sent.draft.problem = Some(problem);
-        confirmation(&frame, &sent.draft)
+        received.draft.problem = Some(problem);
+        confirmation(&frame, &received.draft)
     });
-    Ok(sent.draft.respond(step_page(&frame, &say!("upload-list"), &content)))
+    Ok(received
+        .draft
+        .respond(step_page(&frame, &say!("upload-list"), &content)))
 }
 
-async fn apply(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
+async fn apply(api: ApiClient, frame: &Frame, received: &UploadForm) -> Result<Markup, FormError> {
     let decode = |name: &str| {
         STANDARD
-            .decode(sent.draft.get(name))
-            .map_err(|_| Problem::Input(say!("photo-incomplete")))
+            .decode(received.draft.get(name))
+            .map_err(|_| FormError::Input(say!("photo-incomplete")))
     };
     let request = pb::SubmitDocumentRequest {
-        context: sent.draft.context(frame),
+        context: received.draft.context(frame),
         content: decode("content")?.into(),
         column_mapping: decode("mapping")?.into(),
-        terminal: sent.draft.get("terminal").to_owned(),
+        terminal: received.draft.get("terminal").to_owned(),
         ..Default::default()
     };
     let applied = DocumentServiceClient::new(api)
@@ -171,15 +173,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_uploaded_value_stays_text() {
+    fn escapes_uploaded_values() {
         let texts = || vec!["<img src=x>".to_owned()];
-        let one = pb::PreviewedContainer {
+        let row = pb::PreviewedContainer {
             goods: texts(),
             parties: texts(),
             seals: texts(),
             bills: texts(),
             ..Default::default()
         };
-        assert_eq!(table(&[one]).into_string().matches("&lt;img src=x&gt;").count(), 4);
+        assert_eq!(table(&[row]).into_string().matches("&lt;img src=x&gt;").count(), 4);
     }
 }

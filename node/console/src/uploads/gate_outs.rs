@@ -5,23 +5,23 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::received::Received;
-use super::{UPLOAD, client, results, step_page};
+use super::received::UploadForm;
+use super::{UPLOAD_METHOD, client, results, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, forbidden, form_page};
+use crate::controls::{Draft, FormError, forbidden, form_page};
 use crate::frame::{Frame, View, request_field};
 use crate::language::say;
 use crate::words::container;
 
-const LIST_MIB: usize = 2;
-const CONFIRM: &str = "/uploads/gate-outs/confirm";
+const MAX_LIST_MIB: usize = 2;
+const CONFIRM_PATH: &str = "/uploads/gate-outs/confirm";
 
 pub(super) fn form(draft: &Draft) -> Markup {
     html! {
         form.stacked #upload-gate-outs method="post" action="/uploads/gate-outs" enctype="multipart/form-data" {
-            (draft.head())
-            p.s.m { (say!("upload-exits-help", limit = LIST_MIB)) }
-            (draft.area("numbers", &say!("upload-exits-numbers"), LIST_MIB << 20, false))
+            (draft.preamble())
+            p.s.m { (say!("upload-exits-help", limit = MAX_LIST_MIB)) }
+            (draft.text_area("numbers", &say!("upload-exits-numbers"), MAX_LIST_MIB << 20, false))
             label { span { (say!("upload-exits-file")) } input type="file" name="file"; }
             div { button { (say!("upload-exits-preview")) } }
         }
@@ -29,25 +29,25 @@ pub(super) fn form(draft: &Draft) -> Markup {
 }
 
 pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut sent = Received::read(&frame, UPLOAD, request, LIST_MIB).await?;
-    match read(&api, &sent).await {
-        Ok(rows) => return Ok(step_page(&frame, &say!("upload-exits"), &selection(&frame, rows))),
-        Err(problem) => sent.draft.problem = Some(problem),
+    let mut received = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_LIST_MIB).await?;
+    match preview_rows(&api, &received).await {
+        Ok(rows) => return Ok(step_page(&frame, &say!("upload-exits"), &selection_form(&frame, rows))),
+        Err(problem) => received.draft.problem = Some(problem),
     }
-    Err(sent.draft.respond(form_page(
+    Err(received.draft.respond(form_page(
         &frame,
         View::Uploads,
         &say!("upload-exits"),
-        &form(&sent.draft),
+        &form(&received.draft),
     )))
 }
 
-async fn read(api: &ApiClient, sent: &Received) -> Result<Vec<pb::GateOutRow>, Problem> {
-    let ((name, file), pasted) = (sent.file("file")?, sent.draft.lines("numbers"));
+async fn preview_rows(api: &ApiClient, received: &UploadForm) -> Result<Vec<pb::GateOutRow>, FormError> {
+    let ((name, file), pasted) = (received.file("file")?, received.draft.get_multiline("numbers"));
     let content = match (name.is_empty(), pasted.is_empty()) {
         (false, true) => file,
         (true, false) => pasted.into(),
-        _ => return Err(Problem::Input(say!("upload-exits-one-source"))),
+        _ => return Err(FormError::Input(say!("upload-exits-one-source"))),
     };
     Ok(client(api)
         .preview_gate_outs(pb::PreviewGateOutsRequest { content })
@@ -62,14 +62,14 @@ fn is_preselected(row: &pb::GateOutRow) -> bool {
         .is_some_and(|one| !one.left_before && !row.mistyped)
 }
 
-fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
+fn selection_form(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
     rows.sort_by_key(|row| (is_preselected(row), row.may_leave));
     let unticked = rows
         .iter()
         .filter(|row| row.gate_out.is_some() && !is_preselected(row))
         .count();
     html! {
-        form.stacked #confirm-gate-outs method="post" action=(CONFIRM) {
+        form.stacked #confirm-gate-outs method="post" action=(CONFIRM_PATH) {
             (request_field())
             p.notice role="status" { (say!("upload-not-yet")) " " (say!("upload-exits-times")) }
             @if unticked > 0 { p.caution { (say!("upload-exits-unticked", count = unticked)) } }
@@ -83,7 +83,7 @@ fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
                                     label { span { input type="checkbox" name="exit" value=(to_field(one)) checked[is_preselected(row)]; " " (container(&one.equipment_id)) } }
                                 }
                             }
-                            td.soon[is_preselected(row) && !row.may_leave] { (prospect(row)) }
+                            td.soon[is_preselected(row) && !row.may_leave] { (row_remark(row)) }
                             td.m { (row.line) ": " (row.text) }
                         }
                     }
@@ -95,7 +95,7 @@ fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
     }
 }
 
-fn prospect(row: &pb::GateOutRow) -> String {
+fn row_remark(row: &pb::GateOutRow) -> String {
     let clearance = if row.may_leave {
         say!("upload-exit-cleared")
     } else {
@@ -115,9 +115,9 @@ fn prospect(row: &pb::GateOutRow) -> String {
     }
 }
 
-fn to_field(one: &pb::GateOut) -> String {
-    let inspection = one.inspection.map(|no| no.to_string()).unwrap_or_default();
-    format!("{}:{inspection}:{}", one.equipment_id, one.left_before)
+fn to_field(gate_out: &pb::GateOut) -> String {
+    let inspection = gate_out.inspection.map(|number| number.to_string()).unwrap_or_default();
+    format!("{}:{inspection}:{}", gate_out.equipment_id, gate_out.left_before)
 }
 
 fn from_field(value: &str) -> Option<pb::GateOut> {
@@ -130,34 +130,37 @@ fn from_field(value: &str) -> Option<pb::GateOut> {
     })
 }
 
-pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(fields): Form<Vec<(String, String)>>) -> Response {
     let title = say!("upload-exits");
-    if !frame.may(UPLOAD) {
+    if !frame.may(UPLOAD_METHOD) {
         return forbidden(&frame, View::Uploads, &title);
     }
     let ticked = Vec::from_iter(
-        sent.iter()
+        fields
+            .iter()
             .filter(|(name, _)| name == "exit")
             .map(|(_, value)| value.clone()),
     );
-    let mut draft = Draft::new(sent);
+    let mut draft = Draft::new(fields);
     let gate_outs: Option<Vec<_>> = ticked.iter().map(|value| from_field(value)).collect();
     draft.problem = Some(match gate_outs.filter(|all| !all.is_empty()) {
-        None => Problem::Input(say!("upload-exits-none")),
+        None => FormError::Input(say!("upload-exits-none")),
         Some(gate_outs) => {
             let request = pb::ReportGateOutsRequest {
                 context: draft.context(&frame),
                 gate_outs,
             };
             match client(&api).report_gate_outs(request).await {
-                Ok(done) => return step_page(&frame, &title, &results::table(&frame, done.into_inner().results)),
+                Ok(response) => {
+                    return step_page(&frame, &title, &results::table(&frame, response.into_inner().results));
+                }
                 Err(status) => status.into(),
             }
         }
     });
     let retry = html! {
-        form.stacked method="post" action=(CONFIRM) {
-            (draft.head())
+        form.stacked method="post" action=(CONFIRM_PATH) {
+            (draft.preamble())
             @for value in &ticked { input type="hidden" name="exit" value=(value); }
             @if draft.is_interrupted() { div { button { (say!("upload-exits-confirm")) } } }
         }
@@ -170,25 +173,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_that_left_before_is_not_ticked_and_its_line_stays_text() {
+    fn repeated_gate_out_is_not_preselected_and_input_is_escaped() {
         for left_before in [false, true] {
-            let one = pb::GateOut {
+            let exit = pb::GateOut {
                 equipment_id: "MSKU1234565".to_owned(),
                 inspection: Some(7),
                 left_before,
             };
-            assert_eq!(from_field(&to_field(&one)).as_ref(), Some(&one));
+            assert_eq!(from_field(&to_field(&exit)).as_ref(), Some(&exit));
             let row = pb::GateOutRow {
                 text: "<img src=x>".to_owned(),
-                gate_out: Some(one),
+                gate_out: Some(exit),
                 may_leave: true,
                 ..Default::default()
             };
-            let shown = selection(&Frame::of("person/kim", &[]), vec![row]).into_string();
-            assert_eq!(shown.contains(" checked"), !left_before, "{shown}");
-            assert_eq!(shown.contains("only if it has left again"), left_before, "{shown}");
-            assert!(shown.contains("times in the list are not read"), "{shown}");
-            assert!(shown.contains("&lt;img src=x&gt;"), "{shown}");
+            let rendered = selection_form(&Frame::for_test("person/kim", &[]), vec![row]).into_string();
+            assert_eq!(rendered.contains(" checked"), !left_before, "{rendered}");
+            assert_eq!(
+                rendered.contains("only if it has left again"),
+                left_before,
+                "{rendered}"
+            );
+            assert!(rendered.contains("times in the list are not read"), "{rendered}");
+            assert!(rendered.contains("&lt;img src=x&gt;"), "{rendered}");
         }
     }
 }

@@ -7,20 +7,20 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 
 use super::step_page;
-use crate::controls::{Draft, Problem, forbidden};
+use crate::controls::{Draft, FormError, forbidden};
 use crate::frame::{Frame, View};
 use crate::language::say;
-use crate::multipart::{self, Part, Unreadable};
+use crate::multipart::{self, MultipartError, Part};
 
 /// Allowance for text fields and multipart boundaries, on top of the file size limit.
 const OVERHEAD_BYTES: usize = 128 << 10;
 
-pub(super) struct Received {
+pub(super) struct UploadForm {
     pub(super) draft: Draft,
     files: Vec<Part>,
 }
 
-impl Received {
+impl UploadForm {
     /// Reads the body only if the user may call `method`. On failure, returns the error page.
     pub(super) async fn read(
         frame: &Frame,
@@ -31,23 +31,23 @@ impl Received {
         if !frame.may(method) {
             return Err(forbidden(frame, View::Uploads, &say!("upload-title")));
         }
-        let refuse = |code: StatusCode, why: String| {
+        let error_page = |code: StatusCode, reason: String| {
             (
                 code,
-                step_page(frame, &say!("upload-refused"), &Problem::Input(why).show()),
+                step_page(frame, &say!("upload-refused"), &FormError::Input(reason).show()),
             )
                 .into_response()
         };
         let (head, body) = request.into_parts();
         let body = multipart::receive(&head.headers, body, (limit_mib << 20) + OVERHEAD_BYTES).await;
         let body = body.map_err(|code| match code {
-            StatusCode::REQUEST_TIMEOUT => refuse(code, say!("upload-too-slow")),
-            _ => refuse(code, say!("upload-too-large", limit = limit_mib)),
+            StatusCode::REQUEST_TIMEOUT => error_page(code, say!("upload-too-slow")),
+            _ => error_page(code, say!("upload-too-large", limit = limit_mib)),
         })?;
         let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let parts = multipart::parts(content_type.unwrap_or_default(), &body).map_err(|why| match why {
-            Unreadable::Malformed => refuse(StatusCode::BAD_REQUEST, say!("photo-incomplete")),
-            Unreadable::TooManyParts => refuse(StatusCode::PAYLOAD_TOO_LARGE, say!("upload-too-many")),
+        let parts = multipart::parts(content_type.unwrap_or_default(), &body).map_err(|reason| match reason {
+            MultipartError::Malformed => error_page(StatusCode::BAD_REQUEST, say!("photo-incomplete")),
+            MultipartError::TooManyParts => error_page(StatusCode::PAYLOAD_TOO_LARGE, say!("upload-too-many")),
         })?;
         let (files, fields): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| part.file_name.is_some());
         let fields = fields
@@ -61,22 +61,22 @@ impl Received {
 
     /// Returns the name and content of each file selected in `field`.
     pub(super) fn files(&self, field: &str) -> Vec<(String, Bytes)> {
-        let chosen = |part: &Part| {
+        let selected_file = |part: &Part| {
             let name = part
                 .file_name
                 .clone()
                 .filter(|name| part.name == field && !name.is_empty())?;
             Some((name, part.content.clone()))
         };
-        self.files.iter().filter_map(chosen).collect()
+        self.files.iter().filter_map(selected_file).collect()
     }
 
     /// Returns the name and content of a single-file field. Both are empty if no file was selected.
-    pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), Problem> {
+    pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), FormError> {
         let mut files = self.files(field);
         match files.len() {
             0 | 1 => Ok(files.pop().unwrap_or_default()),
-            _ => Err(Problem::Input(say!("upload-too-many"))),
+            _ => Err(FormError::Input(say!("upload-too-many"))),
         }
     }
 }
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn another_role_and_a_stated_length_past_the_limit_are_refused_before_the_body_is_read() {
+    async fn checks_role_and_content_length_before_reading_body() {
         for (method, length, code) in [
             ("other", 9, 403),
             ("upload", 3 << 20, 413),
@@ -99,7 +99,7 @@ mod tests {
                 .header("content-length", length)
                 .body(stalled)
                 .unwrap();
-            let received = Received::read(&Frame::of("person/kim", &[method]), "upload", request, 2).await;
+            let received = UploadForm::read(&Frame::for_test("person/kim", &[method]), "upload", request, 2).await;
             assert_eq!(received.err().map(|page| page.status().as_u16()), Some(code));
         }
     }

@@ -11,28 +11,28 @@ use crate::frame::{Frame, sentence};
 use crate::language::{number, say};
 use crate::verdict::finding;
 
-const ROWS_SHOWN: usize = 1000;
+const MAX_ROWS_SHOWN: usize = 1000;
 
 /// Renders the count of each outcome and the result table. Rows that need attention come first.
 pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Markup {
     let mut counts = BTreeMap::<String, u64>::new();
     for result in &results {
-        *counts.entry(outcome(result)).or_default() += 1;
+        *counts.entry(outcome_label(result)).or_default() += 1;
     }
-    results.sort_by_key(|one| {
+    results.sort_by_key(|row| {
         (
-            !matches!(one.outcome(), Outcome::Refused | Outcome::LeftUnreleased),
-            one.refusal.is_none(),
+            !matches!(row.outcome(), Outcome::Refused | Outcome::LeftUnreleased),
+            row.refusal.is_none(),
         )
     });
     html! {
-        div.notice #upload-summary role="status" { @for (what, count) in &counts { p { (what) ": " b { (number(*count)) } } } }
-        @if results.len() > ROWS_SHOWN { p.m { (say!("upload-first-rows", count = ROWS_SHOWN)) } }
+        div.notice #upload-summary role="status" { @for (label, count) in &counts { p { (label) ": " b { (number(*count)) } } } }
+        @if results.len() > MAX_ROWS_SHOWN { p.m { (say!("upload-first-rows", count = MAX_ROWS_SHOWN)) } }
         table.compact #upload-results {
             thead { tr { th { (say!("container")) } th { (say!("upload-result")) } th { (say!("upload-remarks")) } } }
             tbody {
-                @for result in results.iter().take(ROWS_SHOWN) {
-                    tr { td { (link(frame, &result.equipment_id, result.inspection)) } td { (outcome(result)) } td { (remarks(result)) } }
+                @for result in results.iter().take(MAX_ROWS_SHOWN) {
+                    tr { td { (link(frame, &result.equipment_id, result.inspection)) } td { (outcome_label(result)) } td { (remarks(result)) } }
                 }
             }
         }
@@ -43,7 +43,7 @@ pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Mar
 pub(super) fn link(frame: &Frame, equipment: &str, inspection: Option<u64>) -> Markup {
     case_link(
         equipment,
-        inspection.filter(|no| *no > 0 && frame.may("InspectionService/GetInspection")),
+        inspection.filter(|number| *number > 0 && frame.may("InspectionService/GetInspection")),
     )
 }
 
@@ -55,11 +55,11 @@ pub(super) fn remarks(result: &pb::ContainerResult) -> Markup {
     }
 }
 
-pub(super) fn findings(all: &[pb::Finding]) -> Markup {
-    html! { @if !all.is_empty() { ul.notes.s { @for one in all { li { (finding(one)) @if !one.field.is_empty() { span.m { " (" (one.field) ")" } } } } } } }
+pub(super) fn findings(items: &[pb::Finding]) -> Markup {
+    html! { @if !items.is_empty() { ul.notes.s { @for item in items { li { (finding(item)) @if !item.field.is_empty() { span.m { " (" (item.field) ")" } } } } } } }
 }
 
-fn outcome(result: &pb::ContainerResult) -> String {
+fn outcome_label(result: &pb::ContainerResult) -> String {
     match result.outcome() {
         Outcome::Refused => say!("upload-row-refused"),
         _ if result.duplicate => say!("upload-row-duplicate"),

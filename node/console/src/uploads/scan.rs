@@ -5,20 +5,20 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::received::Received;
-use super::{UPLOAD, client, results, scanners, step_page};
+use super::received::UploadForm;
+use super::{UPLOAD_METHOD, client, results, scanners, step_page};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, form_page};
+use crate::controls::{Draft, FormError, form_page};
 use crate::frame::{Frame, View};
 use crate::language::{say, zone};
 use crate::typed;
 
 /// Leaves headroom below the API's 64 MiB limit.
-const FILES_MIB: usize = 63;
+const MAX_UPLOAD_MIB: usize = 63;
 
 /// Returns the wall-clock time, which capture times use even in a simulated port. Includes seconds, because a truncated
 /// time could be earlier than the rescan order.
-pub(super) fn default_time() -> String {
+pub(super) fn default_capture_time() -> String {
     zone()
         .to_datetime(jiff::Timestamp::now())
         .strftime("%Y-%m-%dT%H:%M:%S")
@@ -26,12 +26,16 @@ pub(super) fn default_time() -> String {
 }
 
 pub(super) fn form(frame: &Frame, draft: &Draft, scanners: &[pb::ScannerDefinition]) -> Markup {
-    let options = Vec::from_iter(scanners.iter().map(|one| (one.name.as_str(), one.name.clone())));
+    let options = Vec::from_iter(
+        scanners
+            .iter()
+            .map(|scanner| (scanner.name.as_str(), scanner.name.clone())),
+    );
     html! {
         form.stacked #upload-scan method="post" action="/uploads/scan" enctype="multipart/form-data" {
-            (draft.head())
+            (draft.preamble())
             @if options.is_empty() { p { (say!("upload-no-scanner")) } } @else {
-                p.s.m { (say!("upload-scan-help", limit = FILES_MIB)) " " (say!("upload-scan-second-person")) }
+                p.s.m { (say!("upload-scan-help", limit = MAX_UPLOAD_MIB)) " " (say!("upload-scan-second-person")) }
                 label { span { (say!("upload-scan-files")) } input type="file" name="file" multiple required; }
                 (draft.select("scanner", &say!("upload-scanner"), &options))
                 (draft.text("containers", &say!("upload-scan-numbers"), 160, false))
@@ -44,37 +48,37 @@ pub(super) fn form(frame: &Frame, draft: &Draft, scanners: &[pb::ScannerDefiniti
 }
 
 pub(super) async fn upload(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut sent = Received::read(&frame, UPLOAD, request, FILES_MIB).await?;
+    let mut submitted = UploadForm::read(&frame, UPLOAD_METHOD, request, MAX_UPLOAD_MIB).await?;
     let title = say!("upload-scan");
-    match submit(&api, &frame, &sent).await {
+    match submit(&api, &frame, &submitted).await {
         Ok(content) => return Ok(step_page(&frame, &title, &content)),
-        Err(problem) => sent.draft.problem = Some(problem),
+        Err(problem) => submitted.draft.problem = Some(problem),
     }
-    let chosen = pb::ScannerDefinition {
-        name: sent.draft.get("scanner").to_owned(),
+    let selected_scanner = pb::ScannerDefinition {
+        name: submitted.draft.get("scanner").to_owned(),
         ..Default::default()
     };
-    let offered = scanners(&api).await.unwrap_or_else(|_| vec![chosen]);
-    Err(sent.draft.respond(form_page(
+    let scanner_options = scanners(&api).await.unwrap_or_else(|_| vec![selected_scanner]);
+    Err(submitted.draft.respond(form_page(
         &frame,
         View::Uploads,
         &title,
-        &form(&frame, &sent.draft, &offered),
+        &form(&frame, &submitted.draft, &scanner_options),
     )))
 }
 
-async fn submit(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
-    let draft = &sent.draft;
+async fn submit(api: &ApiClient, frame: &Frame, submitted: &UploadForm) -> Result<Markup, FormError> {
+    let draft = &submitted.draft;
     let request = pb::UploadScanRequest {
         context: draft.context(frame),
         scanner: draft.get("scanner").to_owned(),
-        files: sent
+        files: submitted
             .files("file")
             .into_iter()
             .map(|(name, content)| pb::UploadedFile { name, content })
             .collect(),
         containers: draft.get("containers").to_owned(),
-        captured_at_ms: draft.read("captured", typed::date_and_time, || say!("upload-bad-time"))?,
+        captured_at_ms: draft.parse_optional("captured", typed::date_and_time, || say!("upload-bad-time"))?,
     };
     let stored = client(api).upload_scan(request).await?.into_inner();
     Ok(html! {

@@ -6,18 +6,18 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
-use super::received::Received;
+use super::received::UploadForm;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, Problem, forbidden, form_page};
+use crate::controls::{Draft, FormError, forbidden, form_page};
 use crate::frame::{Frame, View};
 use crate::language::say;
 
-pub(super) const IMPORT: &str = "WatchlistService/ImportWatchlist";
+pub(super) const IMPORT_METHOD: &str = "WatchlistService/ImportWatchlist";
 /// Matches the API's limit.
-const FILES_MIB: usize = 127;
+const MAX_UPLOAD_MIB: usize = 127;
 
 pub(super) async fn show(frame: Frame) -> Response {
-    match frame.may(IMPORT) {
+    match frame.may(IMPORT_METHOD) {
         true => page(&frame, &form(&frame, &Draft::new(Vec::new()))),
         false => forbidden(&frame, View::Targeting, &say!("upload-watchlist")),
     }
@@ -31,8 +31,8 @@ fn page(frame: &Frame, content: &Markup) -> Response {
 fn form(frame: &Frame, draft: &Draft) -> Markup {
     html! {
         form.stacked #upload-watchlist method="post" action="/uploads/watchlist" enctype="multipart/form-data" {
-            (draft.head())
-            p.m { (say!("upload-watchlist-help", limit = FILES_MIB)) }
+            (draft.preamble())
+            p.m { (say!("upload-watchlist-help", limit = MAX_UPLOAD_MIB)) }
             (draft.text("name", &say!("upload-watchlist-name"), 64, true))
             label { span { (say!("upload-watchlist-files")) } input type="file" name="file" multiple required; }
             (draft.number("max_age_days", &say!("upload-watchlist-age"), "1"))
@@ -45,19 +45,19 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
 }
 
 pub(super) async fn import(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
-    let mut sent = Received::read(&frame, IMPORT, request, FILES_MIB).await?;
-    let content = submit(api, &frame, &sent).await;
+    let mut submitted = UploadForm::read(&frame, IMPORT_METHOD, request, MAX_UPLOAD_MIB).await?;
+    let content = submit(api, &frame, &submitted).await;
     let content = content.unwrap_or_else(|problem| {
-        sent.draft.problem = Some(problem);
-        form(&frame, &sent.draft)
+        submitted.draft.problem = Some(problem);
+        form(&frame, &submitted.draft)
     });
-    Ok(sent.draft.respond(page(&frame, &content)))
+    Ok(submitted.draft.respond(page(&frame, &content)))
 }
 
-async fn submit(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
-    let draft = &sent.draft;
+async fn submit(api: ApiClient, frame: &Frame, submitted: &UploadForm) -> Result<Markup, FormError> {
+    let draft = &submitted.draft;
     let number = |name: &str| {
-        draft.read(
+        draft.parse_optional(
             name,
             |text| text.parse::<u32>().ok(),
             || say!("upload-bad-number", text = draft.get(name)),
@@ -66,7 +66,7 @@ async fn submit(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup
     let request = pb::ImportWatchlistRequest {
         context: draft.context(frame),
         name: draft.get("name").to_owned(),
-        files: sent
+        files: submitted
             .files("file")
             .into_iter()
             .map(|(name, content)| pb::WatchlistFile { name, content })

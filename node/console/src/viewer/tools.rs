@@ -2,19 +2,19 @@
 
 use maud::{Markup, html};
 
-use super::film::Film;
+use super::image_pane::ViewerImage;
 use crate::language::say;
 
 /// An image viewer and its enabled features.
 #[derive(Default)]
 pub(crate) struct Viewer {
     /// The browser storage key for unsubmitted work.
-    pub(crate) draft: String,
+    pub(crate) draft_key: String,
     /// The views of one scan.
-    pub(crate) films: Vec<Film>,
-    pub(crate) marking: bool,
+    pub(crate) images: Vec<ViewerImage>,
+    pub(crate) can_mark: bool,
     /// The URL that lists comparable scans.
-    pub(crate) comparable: Option<String>,
+    pub(crate) comparable_url: Option<String>,
     /// The container caption shown in full-screen mode. Set when the viewer is embedded in a longer page.
     pub(crate) title: Option<Markup>,
 }
@@ -33,17 +33,17 @@ fn button(name: &str, keys: &str, label: &str, hint: Option<String>, icon: &str)
 
 impl Viewer {
     fn has_materials(&self) -> bool {
-        self.films.iter().any(|film| film.two_energies)
+        self.images.iter().any(|image| image.dual_energy)
     }
 
     /// Renders the viewer, with `below` placed after the image and its status line.
     pub(crate) fn figure(&self, below: &Markup) -> Markup {
         html! {
-            figure.xray data-draft=(self.draft) {
+            figure.xray data-draft=(self.draft_key) {
                 @if let Some(title) = &self.title { figcaption { (title) } }
                 (self.toolbar())
-                div.panes { @for (at, film) in self.films.iter().enumerate() { (film.pane(self.title.is_none(), at > 0)) } }
-                @if let Some(address) = &self.comparable {
+                div.panes { @for (index, image) in self.images.iter().enumerate() { (image.pane(self.title.is_none(), index > 0)) } }
+                @if let Some(address) = &self.comparable_url {
                     nav.comparable hidden aria-label=(say!("compare-choose")) data-from=(address) { (alert()) }
                 }
                 div.readout hidden {
@@ -61,15 +61,15 @@ impl Viewer {
     }
 
     fn toolbar(&self) -> Markup {
-        let draws = || Some(say!("tool-draw-how"));
+        let drawing_hint = || Some(say!("tool-draw-how"));
         html! {
             div.tools hidden {
                 div {
                     (button("window", "w", &say!("tool-window"), Some(say!("tool-window-how")), "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2v12M10 3v10M12 4v8"))
                     (button("pan", "d", &say!("tool-pan"), Some(say!("tool-pan-how")), "M8 1v14M1 8h14M6 3l2-2 2 2M6 13l2 2 2-2M3 6 1 8l2 2M13 6l2 2-2 2"))
-                    (button("region", "o", &say!("tool-region"), draws(), "M1 4V1h3M12 1h3v3M15 12v3h-3M4 15H1v-3M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7v7"))
-                    (button("ruler", "u", &say!("ruler"), draws(), "M1 11 11 1l4 4L5 15zM4 8l2 2M8 4l2 2M6 6l1 1"))
-                    @if self.marking { (button("mark", "a", &say!("add-mark"), draws(), "M2 2h12v12H2zM8 5v6M5 8h6")) }
+                    (button("region", "o", &say!("tool-region"), drawing_hint(), "M1 4V1h3M12 1h3v3M15 12v3h-3M4 15H1v-3M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7v7"))
+                    (button("ruler", "u", &say!("ruler"), drawing_hint(), "M1 11 11 1l4 4L5 15zM4 8l2 2M8 4l2 2M6 6l1 1"))
+                    @if self.can_mark { (button("mark", "a", &say!("add-mark"), drawing_hint(), "M2 2h12v12H2zM8 5v6M5 8h6")) }
                     (button("undo", "Backspace Delete", &say!("tool-undo"), None, "M5 2 2 5l3 3M2 5h8a4 4 0 0 1 0 9H5"))
                 }
                 div {
@@ -86,8 +86,8 @@ impl Viewer {
                     (button("fit", "0", &say!("fit"), None, "M1 3v10M15 3v10M3 8h10M5 6 3 8l2 2M11 6l2 2-2 2"))
                     (button("reset", "z", &say!("tool-reset"), None, "M2 2v4h4M2 6a6 6 0 1 1 0 4"))
                     (button("full", "f", &say!("full-screen"), None, "M2 6V2h4M2 2l5 5M14 10v4h-4M14 14 9 9"))
-                    @if self.films.len() > 1 { (button("view", "v", &say!("tool-view"), None, "M1 6h11v8H1zM4 6V3h11v8h-3")) }
-                    @if self.comparable.is_some() { (button("compare", "b", &say!("compare-with"), None, "M1 2h14v5H1zM1 9h14v5H1z")) }
+                    @if self.images.len() > 1 { (button("view", "v", &say!("tool-view"), None, "M1 6h11v8H1zM4 6V3h11v8h-3")) }
+                    @if self.comparable_url.is_some() { (button("compare", "b", &say!("compare-with"), None, "M1 2h14v5H1zM1 9h14v5H1z")) }
                 }
                 div.contrast {
                     select aria-label=(say!("contrast-preset")) aria-keyshortcuts="q" title=(format!("{} (q)", say!("contrast-preset"))) {

@@ -4,35 +4,35 @@ use portcullis_edifact::Format;
 use serde::de::IgnoredAny;
 
 /// No valid document is shorter, and format detection needs at least this many bytes.
-const BYTES_MIN: usize = 12;
-const ZIP_START: &[u8] = b"PK\x03\x04";
+const MIN_DOCUMENT_BYTES: usize = 12;
+const ZIP_MAGIC: &[u8] = b"PK\x03\x04";
 /// Size of a zip archive's end-of-central-directory record, which may be followed by a comment of up to 64 KiB.
 const ZIP_END_BYTES: usize = 22;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Ending {
-    Present,
+pub(super) enum Completeness {
+    Complete,
     /// A table's last row has all columns but no line break, which some programs omit.
-    Doubtful,
+    Ambiguous,
     /// Holds a description of the problem.
-    Missing(&'static str),
+    Truncated(&'static str),
 }
 
 pub(super) fn is_text_table(bytes: &[u8]) -> bool {
-    !bytes.starts_with(ZIP_START) && Format::of(bytes, &[]) == Format::List
+    !bytes.starts_with(ZIP_MAGIC) && Format::of(bytes, &[]) == Format::List
 }
 
-pub(super) fn ending(bytes: &[u8]) -> Ending {
-    let require = |is_whole: bool, fault| {
-        if is_whole {
-            Ending::Present
+pub(super) fn check_completeness(bytes: &[u8]) -> Completeness {
+    let require = |is_complete: bool, fault| {
+        if is_complete {
+            Completeness::Complete
         } else {
-            Ending::Missing(fault)
+            Completeness::Truncated(fault)
         }
     };
-    if bytes.len() < BYTES_MIN {
-        return Ending::Missing("the file is empty or too short for a document");
-    } else if bytes.starts_with(ZIP_START) {
+    if bytes.len() < MIN_DOCUMENT_BYTES {
+        return Completeness::Truncated("the file is empty or too short for a document");
+    } else if bytes.starts_with(ZIP_MAGIC) {
         let mut tail = bytes.windows(ZIP_END_BYTES).rev().take(1 << 16);
         return require(
             tail.any(|record| record.starts_with(b"PK\x05\x06")),
@@ -45,23 +45,23 @@ pub(super) fn ending(bytes: &[u8]) -> Ending {
         .filter(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
     let text = String::from_iter(ascii.map(|byte| char::from(byte.to_ascii_lowercase())));
     match text.trim_start().chars().next() {
-        None => Ending::Missing("the file has no text"),
+        None => Completeness::Truncated("the file has no text"),
         Some('<') => require(
-            closes_root(&text) == Some(true),
+            has_root_end_tag(&text) == Some(true),
             "the XML lacks the end tag of its root element",
         ),
         Some('{' | '[') => {
-            let is_cut = serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof());
-            require(!is_cut, "the JSON is cut off")
+            let is_truncated = serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof());
+            require(!is_truncated, "the JSON is cut off")
         }
         // Windows preallocates a file's full size when copying, so the unwritten part reads as zeros.
-        _ if bytes.ends_with(&[0; 4]) && is_text_table(bytes) => Ending::Missing("the file ends in zero bytes"),
-        _ if is_text_table(bytes) => table_ending(&text),
-        _ => Ending::Present,
+        _ if bytes.ends_with(&[0; 4]) && is_text_table(bytes) => Completeness::Truncated("the file ends in zero bytes"),
+        _ if is_text_table(bytes) => table_completeness(&text),
+        _ => Completeness::Complete,
     }
 }
 
-fn closes_root(mut text: &str) -> Option<bool> {
+fn has_root_end_tag(mut text: &str) -> Option<bool> {
     loop {
         text = text.split_once('<')?.1;
         if text.starts_with("!--") {
@@ -76,22 +76,22 @@ fn closes_root(mut text: &str) -> Option<bool> {
     Some(tag.ends_with('/') || after_name.any(|after| after.trim_start().starts_with('>')))
 }
 
-fn table_ending(text: &str) -> Ending {
+fn table_completeness(text: &str) -> Completeness {
     if text.ends_with(['\n', '\r']) {
-        return Ending::Present;
+        return Completeness::Complete;
     }
     let unquoted = String::from_iter(text.split('"').step_by(2));
     let mut rows = unquoted.rsplit(['\n', '\r']).filter(|row| !row.is_empty());
-    let is_full = rows.next().zip(rows.next()).is_some_and(|(last, previous)| {
+    let has_all_columns = rows.next().zip(rows.next()).is_some_and(|(last, previous)| {
         let counts = [',', '|', ';', '\t'].map(|delimiter| [previous, last].map(|row| row.matches(delimiter).count()));
         counts
             .into_iter()
             .max()
             .is_some_and(|[expected, found]| found >= expected)
     });
-    match is_full {
-        true => Ending::Doubtful,
-        false => Ending::Missing("the last row lacks columns and a line break"),
+    match has_all_columns {
+        true => Completeness::Ambiguous,
+        false => Completeness::Truncated("the last row lacks columns and a line break"),
     }
 }
 
@@ -100,27 +100,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_beginning_of_a_structured_file_passes_for_the_whole() {
+    fn detects_every_truncation_of_structured_files() {
         let xml = "<?xml version='1.0'?><!-- <b></b> --><Awmds a='1'><Awmds_id>é</Awmds_id></Awmds >";
-        let wide = Vec::from_iter(format!("\u{feff}{xml}").encode_utf16().flat_map(u16::to_be_bytes));
+        let utf16 = Vec::from_iter(format!("\u{feff}{xml}").encode_utf16().flat_map(u16::to_be_bytes));
         let zip = [&b"PK\x03\x04 sheets PK\x05\x06"[..], &[0; 18][..]].concat();
         let json = r#"{"bills": [{"goods": "a}"}, {"empty": true}]}"#;
-        for file in [xml.as_bytes(), &wide[..], &zip[..], json.as_bytes()] {
-            assert_eq!(ending(file), Ending::Present);
+        for file in [xml.as_bytes(), &utf16[..], &zip[..], json.as_bytes()] {
+            assert_eq!(check_completeness(file), Completeness::Complete);
             for length in 0..file.len() {
-                assert!(matches!(ending(&file[..length]), Ending::Missing(_)), "{length}");
+                assert!(
+                    matches!(check_completeness(&file[..length]), Completeness::Truncated(_)),
+                    "{length}"
+                );
             }
         }
     }
 
     #[test]
-    fn a_table_ends_with_a_line_break_or_at_least_a_full_row() {
-        let of =
-            |last: &str| ending(format!("\u{feff}Container,Goods\r\nMSKU1234565,\"Tea, green\"\r\n{last}").as_bytes());
-        assert_eq!((of(""), of("CSQU3054383,Tiles")), (Ending::Present, Ending::Doubtful));
+    fn table_must_end_with_line_break_or_full_row() {
+        let with_last_row = |last: &str| {
+            check_completeness(format!("\u{feff}Container,Goods\r\nMSKU1234565,\"Tea, green\"\r\n{last}").as_bytes())
+        };
+        assert_eq!(
+            (with_last_row(""), with_last_row("CSQU3054383,Tiles")),
+            (Completeness::Complete, Completeness::Ambiguous)
+        );
         assert!(matches!(
-            (of("CSQU30"), of("\0\0\0\0")),
-            (Ending::Missing(_), Ending::Missing(_))
+            (with_last_row("CSQU30"), with_last_row("\0\0\0\0")),
+            (Completeness::Truncated(_), Completeness::Truncated(_))
         ));
     }
 }

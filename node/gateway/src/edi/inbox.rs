@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use portcullis_command::failure::{Failure, plain};
+use portcullis_command::failure::{Failure, sanitize_text};
 use portcullis_command::json::to_json;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
@@ -18,24 +18,24 @@ use portcullis_proto::v1;
 use rustix::fs::OFlags;
 use serde_json::json;
 
-use super::answer::Answer;
-use super::completeness::{Ending, ending, is_text_table};
+use super::completeness::{Completeness, check_completeness, is_text_table};
 use super::journal::{self, Submission};
 use super::outbox::Outbox;
+use super::outcome::FileOutcome;
 use super::partners::Partner;
-use super::submit::{Submitted, resubmit_lost, submit};
-use super::{Gateway, PROCESSED, REJECTED, folder, taken};
+use super::submit::{SubmitOutcome, resubmit_lost, submit};
+use super::{Gateway, PROCESSED_DIR, REJECTED_DIR, consumed, folder};
 use crate::fence::Site;
-use crate::state::{at, create_private, sync, write_durably};
+use crate::state::{create_private, io_context, sync_dir, write_durably};
 
 /// Multiplies the settle time for a table that has no final line break.
-pub(super) const DOUBTFUL_SETTLE_FACTOR: u32 = 5;
+pub(super) const AMBIGUOUS_SETTLE_FACTOR: u32 = 5;
 
 /// Interval between repeated alarms for a blocked inbox.
 const BLOCKED_ALARM_INTERVAL_MS: u64 = 3_600_000;
 
 /// A file with its metadata at the time the directory was listed.
-struct Arrival {
+struct ListedFile {
     path: PathBuf,
     metadata: Metadata,
 }
@@ -50,20 +50,20 @@ enum Check {
 
 /// The result of one poll of an inbox.
 #[derive(Debug, Default, Clone, Copy)]
-pub(super) struct Left {
+pub(super) struct PollOutcome {
     /// The poll stopped at a file that changed too recently.
     pub(super) unsettled: bool,
 }
 
-impl Arrival {
+impl ListedFile {
     fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
     /// Returns an ID that is unique per delivery, even for the same content under the same name.
-    fn identity(&self) -> String {
+    fn delivery_id(&self) -> String {
         let file = &self.metadata;
-        let facts = format!(
+        let fingerprint = format!(
             "{:?} {} {} {} {}",
             self.path.file_name(),
             file.ino(),
@@ -71,7 +71,7 @@ impl Arrival {
             file.ctime(),
             file.ctime_nsec()
         );
-        format!("edi-{:.40}", Digest::of(facts.as_bytes()).to_string())
+        format!("edi-{:.40}", Digest::of(fingerprint.as_bytes()).to_string())
     }
 
     /// Returns the name of the archived copy. It is stable across crashes but differs for the next file of the same
@@ -85,21 +85,21 @@ impl Arrival {
     /// copy keeps its extension.
     fn labelled_name(&self, label: &str) -> String {
         let name = self.name();
-        let start = name.char_indices().nth_back(49).map_or(0, |(at, _)| at);
+        let start = name.char_indices().nth_back(49).map_or(0, |(offset, _)| offset);
         format!("{}-{}-{}", self.metadata.ctime(), label.to_uppercase(), &name[start..])
     }
 
     fn remove(&self, content: &[u8]) -> Result<(), Failure> {
         if is_text_table(content) {
             let name = self.labelled_name(&self.metadata.ino().to_string());
-            return taken::hide(&self.path, self.metadata.len(), &name);
+            return consumed::hide(&self.path, self.metadata.len(), &name);
         }
-        at(&self.path, "remove the file", fs::remove_file(&self.path))
+        io_context(&self.path, "remove the file", fs::remove_file(&self.path))
     }
 
     fn is_unchanged(&self) -> bool {
-        let facts = |file: &Metadata| (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
-        fs::symlink_metadata(&self.path).is_ok_and(|now| facts(&now) == facts(&self.metadata))
+        let fingerprint = |file: &Metadata| (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
+        fs::symlink_metadata(&self.path).is_ok_and(|now| fingerprint(&now) == fingerprint(&self.metadata))
     }
 
     /// Reads up to one byte past the parser's size limit. Does not follow symlinks, which would let a partner submit
@@ -123,13 +123,13 @@ pub(super) fn age(file: &Metadata) -> Duration {
 }
 
 /// Lists the regular, non-hidden files in `directory`, oldest first.
-fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
+fn list(directory: &Path) -> Result<Vec<ListedFile>, Failure> {
     let mut files = Vec::new();
-    for entry in at(directory, "list the directory", fs::read_dir(directory))? {
-        let entry = at(directory, "list the directory", entry)?;
+    for entry in io_context(directory, "list the directory", fs::read_dir(directory))? {
+        let entry = io_context(directory, "list the directory", entry)?;
         // The file may have been renamed since it was listed.
         if let Some(metadata) = entry.metadata().ok().filter(Metadata::is_file) {
-            files.push(Arrival {
+            files.push(ListedFile {
                 path: entry.path(),
                 metadata,
             });
@@ -142,25 +142,25 @@ fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
 
 /// Deletes expired copies, journal entries and receipts. The copies contain personal names.
 pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failure> {
-    let home = &outbox.home;
-    for (name, keep) in [
-        (PROCESSED, gateway.settings.keep_processed),
-        (REJECTED, gateway.settings.keep_rejected),
+    let partner_dir = &outbox.partner_dir;
+    for (name, retention) in [
+        (PROCESSED_DIR, gateway.settings.processed_retention),
+        (REJECTED_DIR, gateway.settings.rejected_retention),
     ] {
-        let directory = home.join(name);
+        let directory = partner_dir.join(name);
         create_private(&directory)?;
-        for file in list(&directory)?.iter().filter(|file| age(&file.metadata) >= keep) {
-            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+        for file in list(&directory)?.iter().filter(|file| age(&file.metadata) >= retention) {
+            io_context(&file.path, "remove the file", fs::remove_file(&file.path))?;
         }
     }
-    journal::prune(home, time::now())?;
-    let answers = folder::answers_directory(&outbox.partner).map(|directory| list(&directory));
-    for file in answers.transpose()?.unwrap_or_default() {
-        let is_answer = ["ACCEPTED-", "REJECTED-"]
+    journal::prune(partner_dir, time::now())?;
+    let receipts = folder::receipts_directory(&outbox.partner).map(|directory| list(&directory));
+    for file in receipts.transpose()?.unwrap_or_default() {
+        let is_receipt = ["ACCEPTED-", "REJECTED-"]
             .iter()
             .any(|result| file.name().contains(result));
-        if is_answer && age(&file.metadata) >= gateway.settings.keep_rejected {
-            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+        if is_receipt && age(&file.metadata) >= gateway.settings.rejected_retention {
+            io_context(&file.path, "remove the file", fs::remove_file(&file.path))?;
         }
     }
     Ok(())
@@ -168,66 +168,66 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
 
 /// Processes the inbox files in order. Stops at the first file that cannot be processed yet, so that a cancellation
 /// never overtakes its original. Only locked or truncated files are skipped.
-pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<Left, Failure> {
+pub(super) async fn poll(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<PollOutcome, Failure> {
     let partner = outbox.borrow().partner.clone();
     let Some(inbox) = &partner.inbox else {
-        return Ok(Left::default());
+        return Ok(PollOutcome::default());
     };
-    let created = folder::prepare(&partner, inbox, &outbox.borrow().home);
+    let prepared = folder::prepare(&partner, inbox, &outbox.borrow().partner_dir);
     // If no cluster is available, the status loop reports the reason.
-    let current = || {
+    let ready_site = || {
         gateway
             .fence
             .site()
             .ok()
-            .filter(|site| site.id == *gateway.reported_to.borrow())
+            .filter(|site| site.id == *gateway.stops_reported_to.borrow())
     };
-    let Some(site) = current() else {
-        return created.map(|()| Left::default());
+    let Some(site) = ready_site() else {
+        return prepared.map(|()| PollOutcome::default());
     };
     if outbox.borrow().resubmitted_to != site.id {
-        let home = outbox.borrow().home.clone();
-        Box::pin(resubmit_lost(gateway, &site, &partner, &home)).await?;
+        let partner_dir = outbox.borrow().partner_dir.clone();
+        Box::pin(resubmit_lost(gateway, &site, &partner, &partner_dir)).await?;
         outbox.borrow_mut().resubmitted_to.clone_from(&site.id);
     }
-    let reviewed = created.and_then(|()| taken::review(inbox, taken::KEEP));
-    let files = match reviewed.and_then(|()| list(inbox)) {
+    let swept = prepared.and_then(|()| consumed::sweep(inbox, consumed::RETENTION));
+    let files = match swept.and_then(|()| list(inbox)) {
         Ok(files) => files,
         Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
     };
     for file in files {
-        if current().is_none_or(|now| now.id != site.id) {
+        if ready_site().is_none_or(|now| now.id != site.id) {
             break;
         }
         if folder::is_ignored(&file.name()) {
             continue;
         }
-        if age(&file.metadata) < gateway.settings.settle {
-            return Ok(Left { unsettled: true });
+        if age(&file.metadata) < gateway.settings.settle_time {
+            return Ok(PollOutcome { unsettled: true });
         }
-        let may_grow = age(&file.metadata) < gateway.settings.incomplete;
+        let may_grow = age(&file.metadata) < gateway.settings.incomplete_timeout;
         // Locks are honoured only for a limited time, so that a stale lock file cannot block a document forever.
         if may_grow && folder::is_locked(inbox, &file.name()) {
             continue;
         }
-        if may_grow && gateway.incomplete.borrow().contains(&file.identity()) {
+        if may_grow && gateway.incomplete.borrow().contains(&file.delivery_id()) {
             continue;
         }
         let bytes = file.read();
         if !file.is_unchanged() {
-            return Ok(Left { unsettled: true });
+            return Ok(PollOutcome { unsettled: true });
         }
-        let bytes = match at(&file.path, "read the file", bytes) {
+        let bytes = match io_context(&file.path, "read the file", bytes) {
             Ok(bytes) => bytes,
             Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
         };
-        let is_recent = age(&file.metadata) < gateway.settings.settle * DOUBTFUL_SETTLE_FACTOR;
-        if is_recent && is_text_table(&bytes) && ending(&bytes) == Ending::Doubtful {
-            return Ok(Left { unsettled: true });
+        let is_recent = age(&file.metadata) < gateway.settings.settle_time * AMBIGUOUS_SETTLE_FACTOR;
+        if is_recent && is_text_table(&bytes) && check_completeness(&bytes) == Completeness::Ambiguous {
+            return Ok(PollOutcome { unsettled: true });
         }
         outbox.borrow_mut().recover()?;
-        let answered = outbox.borrow().has_answered(&file.identity());
-        if !answered && !take(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
+        let acknowledged = outbox.borrow().has_acknowledged(&file.delivery_id());
+        if !acknowledged && !process_file(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
             continue;
         }
         // If a new file has replaced this one, leave it for the next poll.
@@ -235,19 +235,19 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
             if let Err(failure) = file.remove(&bytes) {
                 return Err(Box::pin(report_blocked(&site, &partner, failure)).await);
             }
-            sync(inbox)?;
+            sync_dir(inbox)?;
         }
-        gateway.incomplete.borrow_mut().remove(&file.identity());
+        gateway.incomplete.borrow_mut().remove(&file.delivery_id());
     }
-    Ok(Left::default())
+    Ok(PollOutcome::default())
 }
 
 /// Raises an alarm about the failure that blocks an inbox, and returns that failure.
 async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) -> Failure {
     let marked = GatewayFault::InboxBlocked.mark(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
     let request_id = format!("edi-{:.40}", Digest::of(&marked).to_string());
-    if let Err(unsent) = submit(site, partner, request_id, &marked).await {
-        failure.what = format!("{}; customs was not notified: {}", failure.what, unsent.what);
+    if let Err(submit_error) = submit(site, partner, request_id, &marked).await {
+        failure.what = format!("{}; customs was not notified: {}", failure.what, submit_error.what);
     }
     failure
 }
@@ -256,14 +256,14 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     if Format::of(bytes, &[]) == Format::Edifact {
         return check_interchange(partner, bytes, may_grow);
     }
-    let reason = match ending(bytes) {
+    let reason = match check_completeness(bytes) {
         _ if bytes.len() > BYTES_MAX => format!("the file has more than {} MiB; split it", BYTES_MAX >> 20),
-        Ending::Missing(fault) if may_grow => return Check::Wait(fault.to_owned()),
-        Ending::Missing(fault) => format!("{fault}; save or copy the whole file again"),
+        Completeness::Truncated(fault) if may_grow => return Check::Wait(fault.to_owned()),
+        Completeness::Truncated(fault) => format!("{fault}; save or copy the whole file again"),
         _ if partner.test => {
             "a test partner's files must be EDIFACT, since other formats cannot be marked as tests".to_owned()
         }
-        Ending::Present | Ending::Doubtful => return Check::Submit,
+        Completeness::Complete | Completeness::Ambiguous => return Check::Submit,
     };
     Check::Reject(SyntaxFault::Unspecified, reason)
 }
@@ -278,7 +278,7 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
         Err(error) => return Check::Reject((&error).into(), error.to_string()),
     };
     let any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
-    let any_recipient = partner.ours.id.is_empty() && partner.other_ids.is_empty();
+    let any_recipient = partner.port_address.id.is_empty() && partner.other_ids.is_empty();
     let is_known = |sender: &String| {
         any_sender || sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender)
     };
@@ -297,7 +297,7 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     let is_ours = |id: &&String| {
         any_recipient
             || id.is_empty()
-            || [&partner.ours.id]
+            || [&partner.port_address.id]
                 .into_iter()
                 .chain(&partner.other_ids)
                 .any(|ours| ours.eq_ignore_ascii_case(id))
@@ -310,7 +310,7 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     {
         let reason = format!(
             "the recipient in UNB is {recipient}, not {}; correct it, or have it added to other_ids",
-            partner.ours.id
+            partner.port_address.id
         );
         return Check::Reject(SyntaxFault::OtherRecipient, reason);
     }
@@ -322,17 +322,17 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
 }
 
 /// Submits and acknowledges one file. Returns `false` if the file is incomplete and must stay in the inbox.
-async fn take(
+async fn process_file(
     gateway: &Gateway<'_>,
     site: &Site,
     outbox: &RefCell<Outbox>,
     partner: &Partner,
-    file: &Arrival,
+    file: &ListedFile,
     bytes: &[u8],
     may_grow: bool,
 ) -> Result<bool, Failure> {
-    let (name, home) = (file.name(), outbox.borrow().home.clone());
-    let stays = |mut failure: Failure| {
+    let (name, partner_dir) = (file.name(), outbox.borrow().partner_dir.clone());
+    let add_context = |mut failure: Failure| {
         failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
         failure
     };
@@ -340,7 +340,9 @@ async fn take(
     if let Some(receipt) = edifact::receipt(bytes) {
         if receipt.rejected && !(partner.test && edifact::is_test(bytes)) {
             let marked = GatewayFault::PartnerRejected.mark(file.metadata.ctime().cast_unsigned(), bytes);
-            submit(site, partner, file.identity(), &marked).await.map_err(stays)?;
+            submit(site, partner, file.delivery_id(), &marked)
+                .await
+                .map_err(add_context)?;
         }
         let (result, detail) = match receipt.rejected {
             true => (
@@ -350,7 +352,7 @@ async fn take(
             false => ("acknowledgement", "the partner acknowledges a file that it was sent"),
         };
         let reasons = Vec::from_iter(receipt.rejected.then(|| detail.to_owned()));
-        keep(gateway, &home, file, bytes, &reasons)?;
+        archive(gateway, &partner_dir, file, bytes, &reasons)?;
         gateway.report(&partner.name, &name, result, detail, json!({}))?;
         return Ok(true);
     }
@@ -360,96 +362,115 @@ async fn take(
         // Submit the file marked as rejected, so that the cluster also refuses it and customs is notified.
         if !edifact::is_test(bytes) {
             let marked = edifact::mark_rejected(bytes, &reason);
-            Box::pin(submit(site, partner, file.identity(), &marked))
+            Box::pin(submit(site, partner, file.delivery_id(), &marked))
                 .await
-                .map_err(stays)?;
+                .map_err(add_context)?;
         }
-        Ok::<Answer, Failure>(Answer::rejection(reference, fault, reason))
+        Ok::<FileOutcome, Failure>(FileOutcome::rejection(reference, fault, reason))
     };
-    let mut answer = match check(partner, bytes, may_grow) {
+    let mut outcome = match check(partner, bytes, may_grow) {
         Check::Wait(error) => {
-            gateway.incomplete.borrow_mut().insert(file.identity());
+            gateway.incomplete.borrow_mut().insert(file.delivery_id());
             let detail = format!(
                 "waiting up to {} s for the rest: {error}",
-                gateway.settings.incomplete.as_secs()
+                gateway.settings.incomplete_timeout.as_secs()
             );
             gateway.report(&partner.name, &name, "incomplete", &detail, json!({}))?;
             return Ok(false);
         }
         Check::Reject(fault, reason) => reject(fault, reason).await?,
-        Check::Submit => match submit(site, partner, file.identity(), bytes).await.map_err(stays)? {
-            Submitted::Read(response) => {
-                let answer = Answer::of(&response);
+        Check::Submit => match submit(site, partner, file.delivery_id(), bytes)
+            .await
+            .map_err(add_context)?
+        {
+            SubmitOutcome::Parsed(response) => {
+                let outcome = FileOutcome::from_response(&response);
                 let submission = Submission {
                     file: name.clone(),
                     copy: file.copy_name(),
                     reference: reference.to_owned(),
-                    summary: answer.summary(),
-                    departed: departed(&response),
+                    summary: outcome.summary(),
+                    departed: departed_containers(&response),
                     at_ms: time::now(),
                     cluster: site.id.clone(),
-                    log_size: site.log_size().await.map_err(stays)?,
+                    log_size: site.log_size().await.map_err(add_context)?,
                     settled_in: String::new(),
                 };
-                journal::append(&home, &submission)?;
-                answer
+                journal::append(&partner_dir, &submission)?;
+                outcome
             }
-            Submitted::Unsuitable(reason) => reject(SyntaxFault::Unspecified, reason).await?,
-            Submitted::Refused(reason) => Answer::rejection(reference, SyntaxFault::Unspecified, reason),
+            SubmitOutcome::MappingMismatch(reason) => reject(SyntaxFault::Unspecified, reason).await?,
+            SubmitOutcome::Refused(reason) => FileOutcome::rejection(reference, SyntaxFault::Unspecified, reason),
         },
     };
     if Format::of(bytes, &[]) != Format::Edifact {
-        for message in answer.messages.iter_mut().filter(|one| one.reference.is_empty()) {
+        for message in outcome.messages.iter_mut().filter(|ack| ack.reference.is_empty()) {
             message.reference = format!("{name:.35}");
         }
     }
-    let reasons = answer.reasons();
-    keep(gateway, &home, file, bytes, &reasons)?;
-    let (result, detail) = match (answer.verdict(), reasons.first()) {
+    let reasons = outcome.reasons();
+    archive(gateway, &partner_dir, file, bytes, &reasons)?;
+    let (result, detail) = match (outcome.verdict(), reasons.first()) {
         (Verdict::Rejected, Some(reason)) => ("rejected", reason.clone()),
-        (Verdict::Accepted, _) => ("accepted", answer.summary()),
-        _ => ("partly_accepted", answer.summary()),
+        (Verdict::Accepted, _) => ("accepted", outcome.summary()),
+        _ => ("partly_accepted", outcome.summary()),
     };
-    let answer_name = file.labelled_name(result);
+    let receipt_name = file.labelled_name(result);
     let copied = if reasons.is_empty() {
         Ok(())
     } else {
-        folder::answer(partner, &answer_name, bytes)
+        folder::write_receipt(partner, &receipt_name, bytes)
     };
-    let write_text = |()| folder::answer(partner, &format!("{answer_name}.txt"), answer.text(&name).as_bytes());
+    let write_text = |()| {
+        folder::write_receipt(
+            partner,
+            &format!("{receipt_name}.txt"),
+            outcome.receipt_text(&name).as_bytes(),
+        )
+    };
     if let Err(failure) = copied.and_then(write_text) {
-        return Err(Box::pin(report_blocked(site, partner, stays(failure))).await);
+        return Err(Box::pin(report_blocked(site, partner, add_context(failure))).await);
     }
-    acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &answer)?;
-    let more = json!({ "counts": to_json("DocumentCounts", &answer.counts) });
-    gateway.report(&partner.name, &name, result, &detail, more)?;
+    acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &outcome)?;
+    let extra_fields = json!({ "counts": to_json("DocumentCounts", &outcome.counts) });
+    gateway.report(&partner.name, &name, result, &detail, extra_fields)?;
     Ok(true)
 }
 
-fn departed(response: &v1::SubmitDocumentResponse) -> Vec<String> {
+fn departed_containers(response: &v1::SubmitDocumentResponse) -> Vec<String> {
     let containers = response.messages.iter().flat_map(|message| &message.containers);
-    let departed = containers.filter(|one| one.outcome() == v1::ContainerOutcome::Departed);
-    departed.map(|one| one.equipment_id.clone()).collect()
+    let departed = containers.filter(|result| result.outcome() == v1::ContainerOutcome::Departed);
+    departed.map(|result| result.equipment_id.clone()).collect()
 }
 
 /// Archives a rejected file with its `reasons`. If there are none, archives the file only when retention is configured.
-fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reasons: &[String]) -> Result<(), Failure> {
-    if reasons.is_empty() && gateway.settings.keep_processed.is_zero() {
+fn archive(
+    gateway: &Gateway<'_>,
+    partner_dir: &Path,
+    file: &ListedFile,
+    bytes: &[u8],
+    reasons: &[String],
+) -> Result<(), Failure> {
+    if reasons.is_empty() && gateway.settings.processed_retention.is_zero() {
         return Ok(());
     }
-    let directory = home.join(if reasons.is_empty() { PROCESSED } else { REJECTED });
+    let directory = partner_dir.join(if reasons.is_empty() {
+        PROCESSED_DIR
+    } else {
+        REJECTED_DIR
+    });
     create_private(&directory)?;
     let name = file.copy_name();
     write_durably(&directory.join(&name), bytes, 0o600)?;
     if !reasons.is_empty() {
-        let text: String = reasons.iter().map(|reason| plain(reason) + "\n").collect();
+        let text: String = reasons.iter().map(|reason| sanitize_text(reason) + "\n").collect();
         write_durably(&directory.join(format!("{name}.reason.txt")), text.as_bytes(), 0o600)?;
     }
-    sync(&directory)
+    sync_dir(&directory)
 }
 
 /// Builds a response envelope that echoes the routing addresses of the partner's interchange.
-fn reply(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
+fn reply_envelope(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
     let mut reply = envelope.clone();
     if let Some(received) = received.filter(|received| received.sender.id == envelope.recipient.id) {
         reply.recipient.routing.clone_from(&received.sender.routing);
@@ -460,43 +481,43 @@ fn reply(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
 
 fn acknowledge(
     outbox: &mut Outbox,
-    file: &Arrival,
+    file: &ListedFile,
     received: Option<&Envelope>,
-    answer: &Answer,
+    outcome: &FileOutcome,
 ) -> Result<(), Failure> {
     outbox.recover()?;
-    let mut letters = Vec::new();
-    let received = received.filter(|_| !outbox.partner.text_answers);
-    let always = outbox.partner.contrl;
-    if let Some(received) =
-        received.filter(|one| (always || one.acknowledgement_requested) && !one.reference.is_empty())
+    let mut outgoing = Vec::new();
+    let received = received.filter(|_| !outbox.partner.text_receipts);
+    let always_send_contrl = outbox.partner.contrl;
+    if let Some(received) = received
+        .filter(|header| (always_send_contrl || header.acknowledgement_requested) && !header.reference.is_empty())
     {
-        letters.push(outbox.letter("CONTRL", Vec::new(), |envelope, _| {
-            edifact::contrl(&reply(envelope, Some(received)), received, answer.fault)
+        outgoing.push(outbox.build_file("CONTRL", Vec::new(), |envelope, _| {
+            edifact::contrl(&reply_envelope(envelope, Some(received)), received, outcome.fault)
         }));
     }
     if outbox.partner.aperak {
-        for messages in answer.messages.chunks(outbox.partner.messages_per_file) {
-            letters.push(outbox.letter("APERAK", Vec::new(), |envelope, _| {
-                edifact::aperak(&reply(envelope, received), messages)
+        for messages in outcome.messages.chunks(outbox.partner.messages_per_file) {
+            outgoing.push(outbox.build_file("APERAK", Vec::new(), |envelope, _| {
+                edifact::aperak(&reply_envelope(envelope, received), messages)
             }));
         }
     }
-    outbox.send(letters, Vec::new(), Some(&file.identity()))
+    outbox.send(outgoing, Vec::new(), Some(&file.delivery_id()))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::outbox::tests::started;
+    use super::super::outbox::tests::open_outbox;
     use super::*;
 
     const FILE: &str =
         "UNB+UNOA:2+NORTH+CUSTOMS+260301:1200+7'UNH+1+COPRAR:D:95B:UN'BGM+43+A+9'EQD+CN+CBHU6192031'UNT+4+1'UNZ+1+7'";
 
     #[test]
-    fn every_beginning_of_a_file_waits_for_its_end_and_is_rejected_in_the_end() {
+    fn truncated_file_waits_and_is_rejected_after_timeout() {
         let base = tempfile::tempdir().unwrap();
-        let partner = started(base.path()).partner;
+        let partner = open_outbox(base.path()).partner;
         for length in 0..FILE.len() - 1 {
             let bytes = &FILE.as_bytes()[..length];
             assert!(matches!(check(&partner, bytes, true), Check::Wait(_)), "{length}");
@@ -506,9 +527,9 @@ mod tests {
     }
 
     #[test]
-    fn a_file_for_another_recipient_is_rejected_unless_that_is_an_alias() {
+    fn rejects_other_recipient_unless_configured_as_alias() {
         let base = tempfile::tempdir().unwrap();
-        let mut partner = started(base.path()).partner;
+        let mut partner = open_outbox(base.path()).partner;
         let appended = format!("{FILE}{}", FILE.replace("CUSTOMS", "OTHERPORT"));
         assert!(matches!(
             check(&partner, appended.as_bytes(), true),
@@ -519,9 +540,9 @@ mod tests {
     }
 
     #[test]
-    fn a_partner_cannot_send_as_another_or_send_tests() {
+    fn rejects_other_senders_and_test_files_unless_allowed() {
         let base = tempfile::tempdir().unwrap();
-        let mut partner = started(base.path()).partner;
+        let mut partner = open_outbox(base.path()).partner;
         let appended = format!("{FILE}{}", FILE.replace("NORTH", "SOUTH"));
         let test = FILE.replace("1200+7'", "1200+7++++++1'");
         assert!(matches!(

@@ -11,11 +11,11 @@ use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::HISTORY_MS;
-use crate::fence::kept_entries;
-use crate::state::{at, read_if_present, replace};
+use super::HISTORY_RETENTION_MS;
+use crate::fence::restored_entries;
+use crate::state::{io_context, read_if_present, replace};
 
-const FILE: &str = "submitted.jsonl";
+const JOURNAL_FILE: &str = "submitted.jsonl";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Submission {
@@ -37,11 +37,11 @@ pub(super) struct Submission {
 }
 
 impl Submission {
-    pub(super) fn is_lost(&self, now: &v1::GetRecoveryResponse) -> bool {
-        let former = &now.former_cluster_ids;
-        let is_settled = self.settled_in == now.cluster_id || former.contains(&self.settled_in);
-        let is_restored = self.log_size <= kept_entries(now, &self.cluster);
-        self.cluster != now.cluster_id && !is_settled && !is_restored
+    pub(super) fn is_lost(&self, recovery: &v1::GetRecoveryResponse) -> bool {
+        let former = &recovery.former_cluster_ids;
+        let is_settled = self.settled_in == recovery.cluster_id || former.contains(&self.settled_in);
+        let is_restored = self.log_size <= restored_entries(recovery, &self.cluster);
+        self.cluster != recovery.cluster_id && !is_settled && !is_restored
     }
 
     /// Encodes the entry with a leading newline, so that a torn write does not corrupt the next entry.
@@ -50,20 +50,20 @@ impl Submission {
     }
 }
 
-pub(super) fn append(home: &Path, submission: &Submission) -> Result<(), Failure> {
-    let path = home.join(FILE);
+pub(super) fn append(partner_dir: &Path, submission: &Submission) -> Result<(), Failure> {
+    let path = partner_dir.join(JOURNAL_FILE);
     let file = File::options().append(true).create(true).mode(0o600).open(&path);
     let append = |mut file: File| {
         file.write_all(submission.line().as_bytes())
             .and_then(|()| file.sync_data())
     };
-    at(&path, "write the file", file.and_then(append))
+    io_context(&path, "write the file", file.and_then(append))
 }
 
 /// Reads all entries, oldest first. Torn lines are safe to skip: their files were never acknowledged, so they were
 /// resubmitted.
-pub(super) fn read(home: &Path) -> Result<Vec<Submission>, Failure> {
-    let path = home.join(FILE);
+pub(super) fn read(partner_dir: &Path) -> Result<Vec<Submission>, Failure> {
+    let path = partner_dir.join(JOURNAL_FILE);
     let bytes = read_if_present(&path)?.unwrap_or_default();
     let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
     let submissions = Vec::from_iter(lines.clone().filter_map(|line| serde_json::from_slice(line).ok()));
@@ -73,17 +73,17 @@ pub(super) fn read(home: &Path) -> Result<Vec<Submission>, Failure> {
     Ok(submissions)
 }
 
-pub(super) fn write(home: &Path, submissions: &[Submission]) -> Result<(), Failure> {
+pub(super) fn write(partner_dir: &Path, submissions: &[Submission]) -> Result<(), Failure> {
     let text: String = submissions.iter().map(Submission::line).collect();
-    replace(&home.join(FILE), text.as_bytes())
+    replace(&partner_dir.join(JOURNAL_FILE), text.as_bytes())
 }
 
-pub(super) fn prune(home: &Path, now_ms: u64) -> Result<(), Failure> {
-    let all = read(home)?;
-    let is_old = |one: &&Submission| now_ms.saturating_sub(one.at_ms) >= HISTORY_MS;
+pub(super) fn prune(partner_dir: &Path, now_ms: u64) -> Result<(), Failure> {
+    let all = read(partner_dir)?;
+    let is_old = |entry: &&Submission| now_ms.saturating_sub(entry.at_ms) >= HISTORY_RETENTION_MS;
     match all.iter().take_while(is_old).count() {
         0 => Ok(()),
-        old => write(home, &all[old..]),
+        old => write(partner_dir, &all[old..]),
     }
 }
 
@@ -92,8 +92,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_lost_unless_the_restored_log_is_known_to_have_it() {
-        let is_lost = |settled_in: &str, lineage: &str, kept| {
+    fn submission_is_lost_unless_restored_log_contains_it() {
+        let is_lost = |settled_in: &str, lineage: &str, restored_size| {
             let mut former_cluster_ids = Vec::from_iter(lineage.chars().map(String::from));
             let submission = Submission {
                 cluster: "A".to_owned(),
@@ -104,7 +104,7 @@ mod tests {
             submission.is_lost(&v1::GetRecoveryResponse {
                 cluster_id: former_cluster_ids.pop().unwrap(),
                 former_cluster_ids,
-                former_log_sizes: vec![kept, 50],
+                former_log_sizes: vec![restored_size, 50],
                 ..Default::default()
             })
         };
@@ -118,20 +118,20 @@ mod tests {
     }
 
     #[test]
-    fn a_line_torn_anywhere_costs_no_other_line_and_old_lines_expire() {
-        let home = tempfile::tempdir().unwrap();
-        let both = [1, 2].map(|at_ms| Submission {
+    fn skips_torn_lines_and_prunes_old_entries() {
+        let dir = tempfile::tempdir().unwrap();
+        let entries = [1, 2].map(|at_ms| Submission {
             file: "a\n\"ü.edi".to_owned(),
             at_ms,
             ..Default::default()
         });
-        let line = both[0].line().into_bytes();
+        let line = entries[0].line().into_bytes();
         for length in 0..line.len() {
-            std::fs::write(home.path().join(FILE), [&line[..], &line[..length]].concat()).unwrap();
-            append(home.path(), &both[1]).unwrap();
-            assert_eq!(read(home.path()).unwrap(), both);
+            std::fs::write(dir.path().join(JOURNAL_FILE), [&line[..], &line[..length]].concat()).unwrap();
+            append(dir.path(), &entries[1]).unwrap();
+            assert_eq!(read(dir.path()).unwrap(), entries);
         }
-        prune(home.path(), HISTORY_MS + 1).unwrap();
-        assert_eq!(read(home.path()).unwrap(), both[1..]);
+        prune(dir.path(), HISTORY_RETENTION_MS + 1).unwrap();
+        assert_eq!(read(dir.path()).unwrap(), entries[1..]);
     }
 }

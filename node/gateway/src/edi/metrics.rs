@@ -63,7 +63,7 @@ impl Metrics {
         result.inspect(|()| self.last_sync_s.set(time::now() / 1000))
     }
 
-    pub(super) fn text(&self, refused_nodes: usize) -> String {
+    pub(super) fn render(&self, refused_nodes: usize) -> String {
         let mut text = String::new();
         let mut per_partner = |name: &str, help: &str, value: fn(&PartnerCounts) -> u64| {
             let series = self
@@ -72,25 +72,25 @@ impl Metrics {
                 .map(|(partner, counts)| (label("partner", partner), value(counts)));
             write_metric(&mut text, &format!("portcullis_edi_{name}"), help, series);
         };
-        per_partner("accepted_files_total", "Inbound files accepted in full.", |one| {
-            one.accepted.get()
+        per_partner("accepted_files_total", "Inbound files accepted in full.", |stats| {
+            stats.accepted.get()
         });
         per_partner(
             "rejected_files_total",
             "Inbound files rejected in full or in part.",
-            |one| one.rejected.get(),
+            |stats| stats.rejected.get(),
         );
         per_partner(
             "status_files_total",
             "Files of holds and releases written to the outbox.",
-            |one| one.sent.get(),
+            |stats| stats.sent.get(),
         );
         per_partner(
             "inbox_failing",
             "1 while the inbox cannot be read or a file cannot be submitted.",
-            |one| one.inbox_failing.get(),
+            |stats| stats.inbox_failing.get(),
         );
-        let mut single = |name: &str, help: &str, value: u64| {
+        let mut unlabelled = |name: &str, help: &str, value: u64| {
             write_metric(
                 &mut text,
                 &format!("portcullis_edi_{name}"),
@@ -98,17 +98,17 @@ impl Metrics {
                 [(String::new(), value)],
             );
         };
-        single(
+        unlabelled(
             "statuses_failing",
             "1 while the cluster cannot be read or an outbox cannot be written.",
             self.statuses_failing.get().into(),
         );
-        single(
+        unlabelled(
             "last_sync_timestamp_seconds",
             "When all outboxes were last up to date, as Unix time; 0 for never.",
             self.last_sync_s.get(),
         );
-        single(
+        unlabelled(
             "refused_nodes",
             "Endpoints that respond for a former or unrelated cluster.",
             refused_nodes as u64,
@@ -124,9 +124,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_are_counted_by_partner_and_a_failure_shows_until_the_next_success() {
+    fn counts_files_per_partner_and_clears_failure_on_success() {
         let metrics = Metrics::new(["north", "south"].map(String::from));
-        let has = |line: &str| metrics.text(0).contains(&format!("\nportcullis_edi_{line}\n"));
+        let has = |line: &str| metrics.render(0).contains(&format!("\nportcullis_edi_{line}\n"));
         for result in ["accepted", "rejected", "partly_accepted", "incomplete"] {
             metrics.count_file("north", result);
         }

@@ -1,18 +1,18 @@
 //! `portcullis edi run`: exchanges documents and statuses with partners through directories, as a client of the API.
 
-mod answer;
 mod completeness;
+mod consumed;
 mod folder;
 mod inbox;
 mod journal;
 mod metrics;
 mod outbox;
+mod outcome;
 mod partners;
 mod recovery;
 mod statuses;
 mod stops;
 mod submit;
-mod taken;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -21,10 +21,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use futures::future::try_join_all;
-use portcullis_client::signal::asked_to_stop;
-use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_client::signal::shutdown_signal;
+use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::global::GlobalOptions;
-use portcullis_command::output::{Output, remark, timestamp_remarks};
+use portcullis_command::output::{Output, enable_stderr_timestamps, remark};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
@@ -34,20 +34,20 @@ use tokio::time::{sleep, timeout};
 use self::metrics::Metrics;
 use self::outbox::Outbox;
 use self::partners::{Scope, Settings};
-use self::statuses::Follower;
+use self::statuses::StatusSyncer;
 use crate::fence::{self, Fence};
-use crate::state::{lock, repeat};
+use crate::state::{lock, poll_loop};
 
 /// Interval between polls of each inbox and of the decision log.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Interval between deletions of expired copies.
-const PRUNE: Duration = Duration::from_secs(3_600);
+const PRUNE_INTERVAL: Duration = Duration::from_secs(3_600);
 /// Retention of journal entries and of stop records for ended visits: 30 days, twice the default backup retention.
-const HISTORY_MS: u64 = 30 * 86_400_000;
+const HISTORY_RETENTION_MS: u64 = 30 * 86_400_000;
 /// Subdirectories of a partner's state directory that hold archived copies.
-const PROCESSED: &str = "processed";
-const REJECTED: &str = "rejected";
-const FOLLOW: &str = "portcullis edi follow --partners FILE";
+const PROCESSED_DIR: &str = "processed";
+const REJECTED_DIR: &str = "rejected";
+const FOLLOW_COMMAND: &str = "portcullis edi follow --partners FILE";
 
 /// `portcullis edi`.
 #[derive(Debug, Clone, Subcommand)]
@@ -69,7 +69,7 @@ struct Gateway<'a> {
     metrics: Metrics,
     /// ID of the cluster that has been sent its predecessor's stopped containers. Files are submitted only to this
     /// cluster.
-    reported_to: RefCell<String>,
+    stops_reported_to: RefCell<String>,
     settings: Settings,
     outboxes: Vec<RefCell<Outbox>>,
     /// Delivery IDs of inbox files known to be truncated.
@@ -80,8 +80,8 @@ struct Gateway<'a> {
 /// Runs `portcullis edi`.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
     let EdiCommand::Run { partners, once } = command;
-    timestamp_remarks();
-    let stop = asked_to_stop();
+    enable_stderr_timestamps();
+    let stop = shutdown_signal();
     let settings = Settings::load(partners)?;
     for partner in settings.partners.iter().filter(|partner| partner.test) {
         remark(format!(
@@ -96,9 +96,9 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         .iter()
         .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir)));
     let gateway = Gateway {
-        fence: Fence::open(&global.cluster()?, Some(&settings.state_dir), FOLLOW).await?,
+        fence: Fence::open(&global.cluster()?, Some(&settings.state_dir), FOLLOW_COMMAND).await?,
         metrics: Metrics::new(settings.partners.iter().map(|partner| partner.name.clone())),
-        reported_to: RefCell::default(),
+        stops_reported_to: RefCell::default(),
         outboxes: outboxes.collect(),
         settings,
         incomplete: RefCell::default(),
@@ -115,15 +115,15 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
     }
     let work = async {
         if *once {
-            gateway.once().await
+            gateway.run_once().await
         } else {
             gateway.serve().await
         }
     };
-    let scrapes = crate::metrics::serve(listener, || gateway.metrics.text(gateway.fence.refused()));
+    let metrics_server = crate::metrics::serve(listener, || gateway.metrics.render(gateway.fence.refused_count()));
     tokio::select! {
-        result = gateway.fence.probing(Box::pin(work)) => result.map(|()| Exit::Ok),
-        () = Box::pin(scrapes) => Ok(Exit::Ok),
+        result = gateway.fence.run_with_probes(Box::pin(work)) => result.map(|()| Exit::Ok),
+        () = Box::pin(metrics_server) => Ok(Exit::Ok),
         () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
     }
 }
@@ -165,37 +165,44 @@ impl Gateway<'_> {
             .iter()
             .map(|partner| partner.name.as_str())
             .collect();
-        remark(format!("Exchanging files with {}. Press Ctrl-C to stop.", names.join(", ")));
+        remark(format!(
+            "Exchanging files with {}. Press Ctrl-C to stop.",
+            names.join(", ")
+        ));
         let inboxes = self.outboxes.iter().map(|outbox| {
-            repeat(POLL, async move || {
-                let result = Box::pin(inbox::round(self, outbox)).await.map(drop);
+            poll_loop(POLL_INTERVAL, async move || {
+                let result = Box::pin(inbox::poll(self, outbox)).await.map(drop);
                 self.metrics.track_inbox(&outbox.borrow().partner.name, result)
             })
         });
-        let mut follower = Follower::default();
-        let statuses = repeat(POLL, async || self.metrics.track_statuses(follower.round(self).await));
-        let pruning = repeat(PRUNE, async || self.prune());
+        let mut syncer = StatusSyncer::default();
+        let statuses = poll_loop(POLL_INTERVAL, async || {
+            self.metrics.track_statuses(syncer.sync(self).await)
+        });
+        let pruning = poll_loop(PRUNE_INTERVAL, async || self.prune());
         tokio::try_join!(try_join_all(inboxes), Box::pin(statuses), pruning).map(drop)
     }
 
     /// Processes every inbox and syncs statuses once. Continues after failures where possible, and returns the first
     /// failure.
-    async fn once(&self) -> Result<(), Failure> {
-        let (mut first, mut follower) = (self.prune().err(), Follower::default());
-        Box::pin(follower.connect(self)).await?;
+    async fn run_once(&self) -> Result<(), Failure> {
+        let (mut first_failure, mut syncer) = (self.prune().err(), StatusSyncer::default());
+        Box::pin(syncer.connect(self)).await?;
         for outbox in &self.outboxes {
             let recovered = outbox.borrow_mut().recover();
             let pass = async {
                 recovered?;
-                let mut waits = 0..inbox::DOUBTFUL_SETTLE_FACTOR;
-                while inbox::round(self, outbox).await?.unsettled && waits.next().is_some() {
-                    sleep(self.settings.settle + Duration::from_millis(10)).await;
+                let mut waits = 0..inbox::AMBIGUOUS_SETTLE_FACTOR;
+                while inbox::poll(self, outbox).await?.unsettled && waits.next().is_some() {
+                    sleep(self.settings.settle_time + Duration::from_millis(10)).await;
                 }
                 Ok::<(), Failure>(())
             };
-            first = first.or(Box::pin(pass).await.err());
+            first_failure = first_failure.or(Box::pin(pass).await.err());
         }
-        first.or(Box::pin(follower.round(self)).await.err()).map_or(Ok(()), Err)
+        first_failure
+            .or(Box::pin(syncer.sync(self)).await.err())
+            .map_or(Ok(()), Err)
     }
 
     fn prune(&self) -> Result<(), Failure> {
@@ -205,22 +212,29 @@ impl Gateway<'_> {
     }
 
     /// Prints a result line for one file and counts it. `extra_fields` are added to the JSON output.
-    fn report(&self, partner: &str, file: &str, result: &str, detail: &str, more: Value) -> Result<(), Failure> {
+    fn report(
+        &self,
+        partner: &str,
+        file: &str,
+        result: &str,
+        detail: &str,
+        extra_fields: Value,
+    ) -> Result<(), Failure> {
         self.metrics.count_file(partner, result);
         let at_ms = time::now();
         self.output.borrow_mut().element(
             || {
                 let mut line =
                     json!({ "at_ms": at_ms, "partner": partner, "file": file, "result": result, "detail": detail });
-                if let (Value::Object(line), Value::Object(more)) = (&mut line, more) {
-                    line.extend(more);
+                if let (Value::Object(line), Value::Object(extra_fields)) = (&mut line, extra_fields) {
+                    line.extend(extra_fields);
                 }
                 line
             },
             |_| {
-                plain(&format!(
+                sanitize_text(&format!(
                     "{}  {partner}  {file}  {}: {detail}",
-                    time::with_day(at_ms),
+                    time::format_date_time(at_ms),
                     result.replace('_', " ")
                 ))
             },

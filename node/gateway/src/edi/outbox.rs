@@ -16,16 +16,16 @@ use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 
 use super::partners::Partner;
-use super::stops::{Kind, Stops};
-use crate::state::{at, create_private, sync, write_durably};
+use super::stops::{StopKind, Stops};
+use crate::state::{create_private, io_context, sync_dir, write_durably};
 
 /// Located inside the outbox, because renames are atomic only within one file system.
-const STAGING: &str = ".staging";
-const RECORD: &str = "state.json";
+const STAGING_DIR: &str = ".staging";
+const RECORD_FILE: &str = "state.json";
 
 /// The last status sent to a partner for a container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Sent {
+pub(super) struct SentStatus {
     pub(super) inspection: u64,
     pub(super) code: String,
     /// Empty unless the partner gets instructions.
@@ -34,9 +34,9 @@ pub(super) struct Sent {
 }
 
 /// Updates to the sent statuses, by container. `None` removes the entry.
-pub(super) type Changes = Vec<(String, Option<Sent>)>;
+pub(super) type Changes = Vec<(String, Option<SentStatus>)>;
 
-pub(super) struct Letter {
+pub(super) struct OutgoingFile {
     pub(super) name: String,
     pub(super) bytes: Vec<u8>,
     /// The status updates in this file. Empty for an acknowledgement.
@@ -47,7 +47,7 @@ pub(super) struct Letter {
 struct Record {
     /// The last interchange control reference.
     reference: u64,
-    sent: BTreeMap<String, Sent>,
+    sent: BTreeMap<String, SentStatus>,
     /// Delivery ID of the last acknowledged file, which a crash may have left in the inbox.
     answered: Option<String>,
     /// The file names of the last batch, in order, each with the changes that roll back its statuses.
@@ -59,7 +59,7 @@ struct Record {
 pub(super) struct Outbox {
     pub(super) partner: Partner,
     /// The partner's subdirectory of the state directory.
-    pub(super) home: PathBuf,
+    pub(super) partner_dir: PathBuf,
     /// ID of the cluster for which all lost files have been resubmitted or reported.
     pub(super) resubmitted_to: String,
     record: Record,
@@ -70,7 +70,7 @@ pub(super) struct Outbox {
 impl Record {
     /// Applies `changes` and returns the inverse changes.
     fn apply(&mut self, changes: Changes) -> Changes {
-        let apply = |(container, sent): (String, Option<Sent>)| {
+        let apply = |(container, sent): (String, Option<SentStatus>)| {
             let before = match sent {
                 Some(sent) => self.sent.insert(container.clone(), sent),
                 None => self.sent.remove(&container),
@@ -84,7 +84,7 @@ impl Record {
 impl Outbox {
     pub(super) fn new(partner: Partner, state_dir: &Path) -> Self {
         Self {
-            home: state_dir.join(&partner.name),
+            partner_dir: state_dir.join(&partner.name),
             partner,
             resubmitted_to: String::new(),
             record: Record::default(),
@@ -98,9 +98,9 @@ impl Outbox {
         if self.recovered {
             return Ok(());
         }
-        let (staging, path) = (self.staging(), self.home.join(RECORD));
-        create_private(&self.home)?;
-        at(
+        let (staging, path) = (self.staging(), self.partner_dir.join(RECORD_FILE));
+        create_private(&self.partner_dir)?;
+        io_context(
             &self.partner.outbox,
             "create the directory",
             fs::create_dir_all(&self.partner.outbox),
@@ -108,29 +108,32 @@ impl Outbox {
         create_private(&staging)?;
         self.record = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Record::default(),
-            read => serde_json::from_slice(&at(&path, "read the file", read)?).map_err(|error| {
+            read => serde_json::from_slice(&io_context(&path, "read the file", read)?).map_err(|error| {
                 files::failure(&path, format!("the record of sent statuses is damaged: {error}"))
                     .next("delete the file; the status of every open container is then sent again")
             })?,
         };
         for (name, undo) in std::mem::take(&mut self.record.staged) {
             let staged = staging.join(&name);
-            match (at(&staged, "look for the file", staged.try_exists())?, undo.is_empty()) {
+            match (
+                io_context(&staged, "look for the file", staged.try_exists())?,
+                undo.is_empty(),
+            ) {
                 (false, _) => {}
                 (true, true) => self.deliver(&name)?,
                 (true, false) => drop(self.record.apply(undo)),
             }
         }
         self.save()?;
-        for entry in at(&staging, "list the directory", fs::read_dir(&staging))? {
-            let path = at(&staging, "list the directory", entry)?.path();
-            at(&path, "remove the file", fs::remove_file(&path))?;
+        for entry in io_context(&staging, "list the directory", fs::read_dir(&staging))? {
+            let path = io_context(&staging, "list the directory", entry)?.path();
+            io_context(&path, "remove the file", fs::remove_file(&path))?;
         }
         self.recovered = true;
         Ok(())
     }
 
-    pub(super) fn sent(&self) -> &BTreeMap<String, Sent> {
+    pub(super) fn sent(&self) -> &BTreeMap<String, SentStatus> {
         &self.record.sent
     }
 
@@ -144,7 +147,7 @@ impl Outbox {
     }
 
     /// Binds the record to `cluster`. Stops from a previous cluster are marked unreported if the new log may lack them.
-    pub(super) fn follow(&mut self, cluster: &v1::GetRecoveryResponse) -> Result<(), Failure> {
+    pub(super) fn bind_to_cluster(&mut self, cluster: &v1::GetRecoveryResponse) -> Result<(), Failure> {
         self.recover()?;
         let Record {
             stops, sent, reference, ..
@@ -158,11 +161,14 @@ impl Outbox {
             // Records from before 0.5.0 store only status codes. Their `reference` is the timestamp of the last file
             // sent.
             for (container, sent) in sent {
-                let is = |status| self.partner.codes.code(status).to_string() == sent.code;
-                if is(Status::Detained) {
-                    stops.insert(container, Kind::Detained);
-                } else if [Status::Review, Status::Examination, Status::Scan].into_iter().any(is) {
-                    stops.insert(container, Kind::Review);
+                let has_status = |status| self.partner.codes.code(status).to_string() == sent.code;
+                if has_status(Status::Detained) {
+                    stops.insert(container, StopKind::Detained);
+                } else if [Status::Review, Status::Examination, Status::Scan]
+                    .into_iter()
+                    .any(has_status)
+                {
+                    stops.insert(container, StopKind::Review);
                 }
             }
             stops.carry_over(cluster);
@@ -180,29 +186,29 @@ impl Outbox {
         self.send(Vec::new(), Changes::new(), None)
     }
 
-    pub(super) fn has_answered(&self, file: &str) -> bool {
-        self.record.answered.as_deref() == Some(file)
+    pub(super) fn has_acknowledged(&self, delivery_id: &str) -> bool {
+        self.record.answered.as_deref() == Some(delivery_id)
     }
 
     /// Builds a file with the next interchange reference. References are time-based, so they stay unique even if the
     /// record is lost.
-    pub(super) fn letter(
+    pub(super) fn build_file(
         &mut self,
         message_type: &str,
         changes: Changes,
         write: impl FnOnce(&Outgoing, &Partner) -> Vec<u8>,
-    ) -> Letter {
+    ) -> OutgoingFile {
         let at_ms = time::now();
         self.record.reference = at_ms.max(self.record.reference + 1);
         let envelope = Outgoing {
             syntax: self.partner.syntax,
-            sender: self.partner.ours.clone(),
+            sender: self.partner.port_address.clone(),
             recipient: self.partner.address.clone(),
             reference: self.record.reference,
             at_ms,
             test: self.partner.test,
         };
-        Letter {
+        OutgoingFile {
             name: format!("{:014}-{message_type}.edi", envelope.reference),
             bytes: write(&envelope, &self.partner),
             changes,
@@ -213,11 +219,11 @@ impl Outbox {
     /// the inbox file being acknowledged.
     pub(super) fn send(
         &mut self,
-        letters: Vec<Letter>,
-        unsent: Changes,
-        answered: Option<&str>,
+        outgoing: Vec<OutgoingFile>,
+        silent_changes: Changes,
+        acknowledged: Option<&str>,
     ) -> Result<(), Failure> {
-        self.stage(letters, unsent, answered)?;
+        self.stage(outgoing, silent_changes, acknowledged)?;
         for (name, _) in &self.record.staged {
             self.deliver(name)?;
         }
@@ -225,68 +231,73 @@ impl Outbox {
         Ok(())
     }
 
-    fn stage(&mut self, letters: Vec<Letter>, unsent: Changes, answered: Option<&str>) -> Result<(), Failure> {
+    fn stage(
+        &mut self,
+        outgoing: Vec<OutgoingFile>,
+        silent_changes: Changes,
+        acknowledged: Option<&str>,
+    ) -> Result<(), Failure> {
         self.recovered = false;
         self.record.staged.clear();
-        for letter in letters {
-            write_durably(&self.staging().join(&letter.name), &letter.bytes, 0o666)?;
-            let undo = self.record.apply(letter.changes);
-            self.record.staged.push((letter.name, undo));
+        for outgoing_file in outgoing {
+            write_durably(&self.staging().join(&outgoing_file.name), &outgoing_file.bytes, 0o666)?;
+            let undo = self.record.apply(outgoing_file.changes);
+            self.record.staged.push((outgoing_file.name, undo));
         }
-        sync(&self.staging())?;
-        self.record.apply(unsent);
-        if let Some(file) = answered {
+        sync_dir(&self.staging())?;
+        self.record.apply(silent_changes);
+        if let Some(file) = acknowledged {
             self.record.answered = Some(file.to_owned());
         }
         self.save()
     }
 
     fn staging(&self) -> PathBuf {
-        self.partner.outbox.join(STAGING)
+        self.partner.outbox.join(STAGING_DIR)
     }
 
     fn deliver(&self, name: &str) -> Result<(), Failure> {
         let path = self.partner.outbox.join(name);
-        at(
+        io_context(
             &path,
             "move the file into the outbox",
             fs::rename(self.staging().join(name), &path),
         )?;
-        sync(&self.partner.outbox)
+        sync_dir(&self.partner.outbox)
     }
 
     fn save(&self) -> Result<(), Failure> {
-        let (next, path) = (self.home.join("state.next"), self.home.join(RECORD));
-        let bytes = at(
+        let (temp_path, path) = (self.partner_dir.join("state.next"), self.partner_dir.join(RECORD_FILE));
+        let bytes = io_context(
             &path,
             "encode the record",
             serde_json::to_vec(&self.record).map_err(io::Error::other),
         )?;
-        write_durably(&next, &bytes, 0o600)?;
-        at(&path, "replace the file", fs::rename(&next, &path))?;
-        sync(&self.home)
+        write_durably(&temp_path, &bytes, 0o600)?;
+        io_context(&path, "replace the file", fs::rename(&temp_path, &path))?;
+        sync_dir(&self.partner_dir)
     }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::partners::{Settings, tests::FILE};
+    use super::super::partners::{Settings, tests::PARTNERS_TOML};
     use super::*;
 
-    pub(in crate::edi) fn started(base: &Path) -> Outbox {
-        let mut settings = Settings::parse(FILE, base).unwrap();
+    pub(in crate::edi) fn open_outbox(base: &Path) -> Outbox {
+        let mut settings = Settings::parse(PARTNERS_TOML, base).unwrap();
         let mut outbox = Outbox::new(settings.partners.remove(0), &settings.state_dir);
         outbox.recover().unwrap();
         outbox
     }
 
-    fn status(outbox: &mut Outbox, container: &str, code: &str) -> Letter {
-        let sent = Sent {
+    fn status_file(outbox: &mut Outbox, container: &str, code: &str) -> OutgoingFile {
+        let sent = SentStatus {
             instruction: String::new(),
             inspection: 1,
             code: code.to_owned(),
         };
-        outbox.letter("CUSRES", vec![(container.to_owned(), Some(sent))], |_, _| {
+        outbox.build_file("CUSRES", vec![(container.to_owned(), Some(sent))], |_, _| {
             format!("{container} {code}").into()
         })
     }
@@ -301,22 +312,22 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn after_a_crash_the_record_has_exactly_the_statuses_that_reached_the_outbox() {
+    fn recovery_keeps_only_delivered_statuses() {
         let base = tempfile::tempdir().unwrap();
-        let mut outbox = started(base.path());
-        let holds = vec![status(&mut outbox, "A", "5"), status(&mut outbox, "B", "5")];
+        let mut outbox = open_outbox(base.path());
+        let holds = vec![status_file(&mut outbox, "A", "5"), status_file(&mut outbox, "B", "5")];
         outbox.send(holds, Vec::new(), None).unwrap();
         let releases = vec![
-            status(&mut outbox, "A", "4"),
-            status(&mut outbox, "B", "4"),
-            status(&mut outbox, "C", "4"),
+            status_file(&mut outbox, "A", "4"),
+            status_file(&mut outbox, "B", "4"),
+            status_file(&mut outbox, "C", "4"),
         ];
         let (first, last) = (releases[0].name.clone(), releases[2].name.clone());
         outbox.stage(releases, Vec::new(), None).unwrap();
         outbox.deliver(&first).unwrap();
 
         for _ in 0..2 {
-            outbox = started(base.path());
+            outbox = open_outbox(base.path());
             let codes: Vec<_> = outbox
                 .sent()
                 .iter()
@@ -326,24 +337,27 @@ pub(super) mod tests {
             assert_eq!(delivered(&outbox), ["A 5", "B 5", "A 4"]);
             assert_eq!(fs::read_dir(outbox.staging()).unwrap().count(), 0);
         }
-        assert!(status(&mut outbox, "B", "7").name > last, "references do not repeat");
+        assert!(
+            status_file(&mut outbox, "B", "7").name > last,
+            "references do not repeat"
+        );
     }
 
     #[test]
-    fn a_record_of_0_4_0_yields_its_stops_to_a_cluster_that_was_restored_after_its_last_file() {
+    fn v0_4_0_record_reports_stops_if_restore_is_newer_than_last_file() {
         let record = r#"{"reference":1000,"sent":{"A":{"inspection":1,"code":"4"},"B":{"inspection":2,"code":"5"},
             "C":{"inspection":3,"code":"7"}},"answered":null,"staged":[["00000000001000-CUSRES.edi",[["C",null]]]]}"#;
-        let lost = [("B", Kind::Review), ("C", Kind::Detained)];
+        let lost = [("B", StopKind::Review), ("C", StopKind::Detained)];
         for (restored_at_ms, expected) in [(0, &[][..]), (999, &[]), (1001, &lost)] {
             let base = tempfile::tempdir().unwrap();
-            fs::write(started(base.path()).home.join(RECORD), record).unwrap();
+            fs::write(open_outbox(base.path()).partner_dir.join(RECORD_FILE), record).unwrap();
             let cluster = v1::GetRecoveryResponse {
                 cluster_id: "new".to_owned(),
                 restored_at_ms,
                 ..Default::default()
             };
-            started(base.path()).follow(&cluster).unwrap();
-            let outbox = started(base.path());
+            open_outbox(base.path()).bind_to_cluster(&cluster).unwrap();
+            let outbox = open_outbox(base.path());
             let unreported = outbox.stops().unreported().map(|(id, kind)| (id.as_str(), kind));
             assert_eq!(Vec::from_iter(unreported), expected);
             assert_eq!(outbox.sent().len(), 3);
@@ -351,16 +365,16 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_recorded_acknowledgement_is_sent_once_after_a_crash_and_an_unrecorded_one_never() {
+    fn recovery_delivers_recorded_acknowledgement_once_and_drops_unrecorded() {
         let base = tempfile::tempdir().unwrap();
-        let mut outbox = started(base.path());
-        let letter = outbox.letter("APERAK", Vec::new(), |_, _| b"accepted".to_vec());
-        outbox.stage(vec![letter], Vec::new(), Some("file-1")).unwrap();
+        let mut outbox = open_outbox(base.path());
+        let file = outbox.build_file("APERAK", Vec::new(), |_, _| b"accepted".to_vec());
+        outbox.stage(vec![file], Vec::new(), Some("file-1")).unwrap();
         fs::write(outbox.staging().join("9-APERAK.edi"), "half").unwrap();
         for _ in 0..2 {
-            outbox = started(base.path());
+            outbox = open_outbox(base.path());
             assert_eq!(delivered(&outbox), ["accepted"]);
-            assert!(outbox.has_answered("file-1"));
+            assert!(outbox.has_acknowledged("file-1"));
         }
     }
 }

@@ -12,7 +12,7 @@ use portcullis_domain::id::{SourceId, TerminalId};
 use portcullis_edifact::{Address, CodeTable, CusresProfile, Format, Layout, Status, Syntax};
 use serde::Deserialize;
 
-use crate::state::at;
+use crate::state::io_context;
 
 /// The API's limit for a column mapping or a layout.
 const MAPPING_BYTES_MAX: usize = 64 << 10;
@@ -24,11 +24,11 @@ pub(super) struct Settings {
     pub(super) state_dir: PathBuf,
     pub(super) metrics: Option<SocketAddr>,
     /// A file is read once it has not changed for this long.
-    pub(super) settle: Duration,
+    pub(super) settle_time: Duration,
     /// A truncated file is rejected once it has not changed for this long.
-    pub(super) incomplete: Duration,
-    pub(super) keep_processed: Duration,
-    pub(super) keep_rejected: Duration,
+    pub(super) incomplete_timeout: Duration,
+    pub(super) processed_retention: Duration,
+    pub(super) rejected_retention: Duration,
     pub(super) partners: Vec<Partner>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Partner {
     /// The source ID under which the partner's documents are submitted.
     pub(super) source: String,
     /// This port's address in interchanges with the partner.
-    pub(super) ours: Address,
+    pub(super) port_address: Address,
     /// Additional recipient IDs that identify this port.
     pub(super) other_ids: Vec<String>,
     pub(super) address: Address,
@@ -47,7 +47,7 @@ pub(super) struct Partner {
     pub(super) inbox: Option<PathBuf>,
     pub(super) outbox: PathBuf,
     /// Set if no outbox is configured. The partner then receives text receipts in its inbox instead of EDIFACT.
-    pub(super) text_answers: bool,
+    pub(super) text_receipts: bool,
     column_mapping: Arc<[u8]>,
     /// Each parsed layout with its raw file content.
     layouts: Arc<[(Layout, Vec<u8>)]>,
@@ -90,7 +90,7 @@ pub(super) enum Scope {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenFile {
+struct RawSettings {
     #[serde(default)]
     id: String,
     #[serde(default)]
@@ -103,12 +103,12 @@ struct WrittenFile {
     incomplete_timeout_s: Option<u32>,
     keep_processed_days: Option<u16>,
     keep_rejected_days: Option<u16>,
-    partners: BTreeMap<String, WrittenPartner>,
+    partners: BTreeMap<String, RawPartner>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenPartner {
+struct RawPartner {
     #[serde(default)]
     id: String,
     #[serde(default)]
@@ -141,28 +141,28 @@ impl Settings {
     pub(super) fn load(file: &Path) -> Result<Self, Failure> {
         let text = files::read_text(file)?;
         let base = file.parent().unwrap_or(Path::new(""));
-        Self::parse(&text, base)
-            .map_err(|why| files::failure(file, why).next("correct the partner file; see docs/reference/edifact.md"))
+        Self::parse(&text, base).map_err(|reason| {
+            files::failure(file, reason).next("correct the partner file; see docs/reference/edifact.md")
+        })
     }
 
     /// Parses a partner file, resolving relative paths against `base`.
     pub(super) fn parse(text: &str, base: &Path) -> Result<Self, String> {
-        let file: WrittenFile = toml::from_str(text).map_err(|error| {
+        let file: RawSettings = toml::from_str(text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
             format!("line {}: {}", before.matches('\n').count() + 1, error.message())
         })?;
-        let ours = Address {
+        let port_address = Address {
             id: file.id,
             qualifier: file.qualifier,
             routing: String::new(),
         };
         let state_dir = base.join(file.state_dir);
         let mut partners = Vec::new();
-        for (name, written) in file.partners {
+        for (name, raw) in file.partners {
             partners.push(
-                written
-                    .check(&name, &ours, &file.other_ids, base, &state_dir)
-                    .map_err(|why| format!("partners.{name}: {why}"))?,
+                raw.validate(&name, &port_address, &file.other_ids, base, &state_dir)
+                    .map_err(|reason| format!("partners.{name}: {reason}"))?,
             );
         }
         if partners.is_empty() {
@@ -181,10 +181,10 @@ impl Settings {
             }
         }
         Ok(Self {
-            settle: Duration::from_millis(file.settle_ms.unwrap_or(2_000).into()),
-            incomplete: Duration::from_secs(file.incomplete_timeout_s.unwrap_or(300).into()),
-            keep_processed: DAY * u32::from(file.keep_processed_days.unwrap_or(0)),
-            keep_rejected: match file.keep_rejected_days.unwrap_or(14) {
+            settle_time: Duration::from_millis(file.settle_ms.unwrap_or(2_000).into()),
+            incomplete_timeout: Duration::from_secs(file.incomplete_timeout_s.unwrap_or(300).into()),
+            processed_retention: DAY * u32::from(file.keep_processed_days.unwrap_or(0)),
+            rejected_retention: match file.keep_rejected_days.unwrap_or(14) {
                 0 => return Err("keep_rejected_days must be at least 1".to_owned()),
                 days => DAY * u32::from(days),
             },
@@ -196,14 +196,15 @@ impl Settings {
 }
 
 fn read_mapping(key: &str, path: &Path) -> Result<Vec<u8>, String> {
-    let bytes = at(path, "read the file", std::fs::read(path)).map_err(|failure| format!("{key}: {}", failure.what))?;
+    let bytes =
+        io_context(path, "read the file", std::fs::read(path)).map_err(|failure| format!("{key}: {}", failure.what))?;
     match (1..=MAPPING_BYTES_MAX).contains(&bytes.len()) {
         true => Ok(bytes),
         false => Err(format!("{key}: {} is empty or larger than 64 KiB", path.display())),
     }
 }
 
-impl WrittenPartner {
+impl RawPartner {
     /// Returns the status scope. Rejects keys that would have no effect without an outbox.
     fn check_outbound(&self) -> Result<Scope, String> {
         if self.outbox.is_some() {
@@ -229,19 +230,19 @@ impl WrittenPartner {
         }
     }
 
-    fn check(
+    fn validate(
         self,
         name: &str,
-        ours: &Address,
+        port_address: &Address,
         other_ids: &[String],
         base: &Path,
         state_dir: &Path,
     ) -> Result<Partner, String> {
         let source = format!("edi-{name}");
-        let is_plain = name
+        let has_valid_chars = name
             .bytes()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, b'-' | b'_'));
-        if name.is_empty() || !is_plain || SourceId::new(&source).is_err() {
+        if name.is_empty() || !has_valid_chars || SourceId::new(&source).is_err() {
             return Err("the name must have 1 to 60 letters, digits, dashes and underscores".to_owned());
         }
         TerminalId::new(&self.terminal).map_err(|error| format!("terminal: {error}"))?;
@@ -262,16 +263,16 @@ impl WrittenPartner {
             .syntax
             .as_deref()
             .map_or(Ok(Syntax::default()), str::parse::<Syntax>);
-        let syntax = syntax.map_err(|why| format!("syntax: {why}"))?;
-        let usual = CusresProfile::default();
+        let syntax = syntax.map_err(|reason| format!("syntax: {reason}"))?;
+        let defaults = CusresProfile::default();
         let profile = CusresProfile {
-            document_code: self.document_code.unwrap_or(usual.document_code),
-            association_code: self.association_code.unwrap_or(usual.association_code),
-            container_qualifier: self.container_qualifier.unwrap_or(usual.container_qualifier),
+            document_code: self.document_code.unwrap_or(defaults.document_code),
+            association_code: self.association_code.unwrap_or(defaults.association_code),
+            container_qualifier: self.container_qualifier.unwrap_or(defaults.container_qualifier),
         };
         for (key, value, lengths) in [
-            ("this port's id", &ours.id, usize::from(has_outbox)..=35),
-            ("this port's qualifier", &ours.qualifier, 0..=4),
+            ("this port's id", &port_address.id, usize::from(has_outbox)..=35),
+            ("this port's qualifier", &port_address.qualifier, 0..=4),
             ("id", &self.id, usize::from(has_outbox)..=35),
             ("qualifier", &self.qualifier, 0..=4),
             ("document_code", &profile.document_code, 1..=3),
@@ -296,7 +297,7 @@ impl WrittenPartner {
             let status = Status::ALL.into_iter().find(|status| status.as_str() == key);
             let status = status
                 .ok_or_else(|| format!("codes.{key} is none of {}", Status::ALL.map(Status::as_str).join(", ")))?;
-            codes.insert(status, code.parse().map_err(|why| format!("codes.{key}: {why}"))?);
+            codes.insert(status, code.parse().map_err(|reason| format!("codes.{key}: {reason}"))?);
         }
         let messages_per_file = self.messages_per_file.unwrap_or(500);
         if !(1..=9_999).contains(&messages_per_file) {
@@ -311,7 +312,7 @@ impl WrittenPartner {
         Ok(Partner {
             name: name.to_owned(),
             source,
-            ours: ours.clone(),
+            port_address: port_address.clone(),
             other_ids: other_ids.to_vec(),
             address: Address {
                 id: self.id,
@@ -325,7 +326,7 @@ impl WrittenPartner {
             outbox: self
                 .outbox
                 .map_or_else(|| state_dir.join(name).join("outbox"), |outbox| base.join(outbox)),
-            text_answers: !has_outbox,
+            text_receipts: !has_outbox,
             column_mapping: column_mapping.transpose()?.unwrap_or_default().into(),
             layouts: layouts.into(),
             statuses,
@@ -336,7 +337,7 @@ impl WrittenPartner {
             test: self.test,
             messages_per_file,
             profile,
-            codes: CodeTable::new(codes).map_err(|why| format!("codes: {why}"))?,
+            codes: CodeTable::new(codes).map_err(|reason| format!("codes: {reason}"))?,
         })
     }
 }
@@ -345,7 +346,7 @@ impl WrittenPartner {
 pub(super) mod tests {
     use super::*;
 
-    pub(in crate::edi) const FILE: &str = r#"
+    pub(in crate::edi) const PARTNERS_TOML: &str = r#"
 id = "CUSTOMS"
 state_dir = "state"
 [partners.north]
@@ -357,15 +358,15 @@ statuses = "terminal"
 "#;
 
     #[test]
-    fn the_sample_is_valid_and_its_paths_start_beside_it() {
+    fn sample_loads_with_paths_relative_to_file() {
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/samples");
         let settings = Settings::load(&samples.join("partners.toml")).unwrap();
         assert!(settings.partners[0].outbox.starts_with(&samples));
     }
 
     #[test]
-    fn a_mistake_is_named_with_its_key_or_line() {
-        for (more, expected) in [
+    fn errors_include_key_or_line() {
+        for (extra_lines, expected) in [
             ("outbocks = \"x\"", "line 10: unknown field `outbocks`"),
             ("syntax = \"UNOY\"", "partners.north: syntax:"),
             ("layouts = ['absent.toml']", "partners.north: layouts:"),
@@ -378,12 +379,12 @@ statuses = "terminal"
                 "qualifier \"zz\" has characters",
             ),
         ] {
-            let why = Settings::parse(&format!("{FILE}{more}"), Path::new("")).unwrap_err();
-            assert!(why.contains(expected), "{more}: {why}");
+            let error = Settings::parse(&format!("{PARTNERS_TOML}{extra_lines}"), Path::new("")).unwrap_err();
+            assert!(error.contains(expected), "{extra_lines}: {error}");
         }
-        let unsent = Settings::parse(&FILE.replace("outbox = \"out\"", ""), Path::new("")).unwrap_err();
-        assert!(unsent.contains("statuses needs an outbox"), "{unsent}");
-        let shared = Settings::parse(&FILE.replace("\"out\"", "\"in\""), Path::new("")).unwrap_err();
+        let no_outbox = Settings::parse(&PARTNERS_TOML.replace("outbox = \"out\"", ""), Path::new("")).unwrap_err();
+        assert!(no_outbox.contains("statuses needs an outbox"), "{no_outbox}");
+        let shared = Settings::parse(&PARTNERS_TOML.replace("\"out\"", "\"in\""), Path::new("")).unwrap_err();
         assert!(shared.contains("in is used twice"), "{shared}");
     }
 }

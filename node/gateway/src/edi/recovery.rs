@@ -10,14 +10,14 @@ use serde_json::json;
 
 use super::outbox::Outbox;
 use super::partners::Scope;
-use super::stops::Kind;
+use super::stops::StopKind;
 use super::{Gateway, context};
 use crate::fence::Site;
 
 /// Matches the API's limit.
-const CONTAINERS_MAX: usize = 1_000;
+const MAX_CONTAINERS_PER_REQUEST: usize = 1_000;
 /// The number of container numbers that fit in the text of a recovery entry.
-const NAMED_MAX: usize = 8;
+const MAX_LISTED_CONTAINERS: usize = 8;
 
 /// Tracks this process's reports to the current cluster.
 #[derive(Default)]
@@ -34,7 +34,7 @@ pub(super) struct Reporter {
 pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Result<Option<String>, Failure> {
     let context = context("recovery");
     let request = v1::ReportStoppedRequest { context, ..request };
-    match site.cluster.ask_if_supported(&request).await {
+    match site.cluster.call_if_supported(&request).await {
         Ok(Some(_)) => Ok(None),
         Ok(None) => Ok(Some("its nodes are older than 0.5.0".to_owned())),
         Err(failure) if failure.exit == Exit::Unreachable || failure.reason.as_deref() == Some("OVERLOADED") => {
@@ -63,25 +63,26 @@ impl Reporter {
         for outbox in &gateway.outboxes {
             let terminal = outbox.borrow().partner.terminal.clone();
             // One partner's full disk must not block the others. The status sync reports this failure later.
-            if outbox.borrow_mut().follow(recovery).is_err() {
+            if outbox.borrow_mut().bind_to_cluster(recovery).is_err() {
                 failed.insert(terminal);
                 continue;
             }
-            self.report(gateway, site, outbox, |_, kind| kind > Kind::Scan).await?;
+            self.report(gateway, site, outbox, |_, kind| kind > StopKind::Scan)
+                .await?;
             let outbox = outbox.borrow();
-            if outbox.stops().unreported().any(|(_, kind)| kind > Kind::Scan) {
+            if outbox.stops().unreported().any(|(_, kind)| kind > StopKind::Scan) {
                 failed.insert(terminal);
             } else if outbox.partner.statuses == Scope::Terminal {
                 *terminals.entry(terminal).or_default() |= outbox.stops().knows_former;
             }
         }
-        for (terminal, knows_former) in terminals {
+        for (terminal, covers_former_cluster) in terminals {
             if recovery.frozen && !failed.contains(&terminal) && !self.finished.contains(&terminal) {
-                finish(gateway, site, &terminal, knows_former).await?;
+                finish(gateway, site, &terminal, covers_former_cluster).await?;
                 self.finished.insert(terminal);
             }
         }
-        gateway.reported_to.replace(site.id.clone());
+        gateway.stops_reported_to.replace(site.id.clone());
         Ok(())
     }
 
@@ -91,37 +92,37 @@ impl Reporter {
         gateway: &Gateway<'_>,
         site: &Site,
         outbox: &RefCell<Outbox>,
-        is_due: impl Fn(&str, Kind) -> bool,
+        is_due: impl Fn(&str, StopKind) -> bool,
     ) -> Result<bool, Failure> {
         let partner = outbox.borrow().partner.clone();
         let key = |container: &str| (partner.name.clone(), container.to_owned());
-        let stopped = |(container, kind): (&String, Kind)| {
+        let stopped = |(container, kind): (&String, StopKind)| {
             (is_due(container, kind) && !self.rejected.contains(&key(container))).then(|| v1::StoppedContainer {
                 equipment_id: container.clone(),
-                review_only: kind < Kind::Detained && !outbox.borrow().stops().is_examination(container),
+                review_only: kind < StopKind::Detained && !outbox.borrow().stops().is_examination(container),
             })
         };
         let due = Vec::from_iter(outbox.borrow().stops().unreported().filter_map(stopped));
-        let mut taken = false;
-        for chunk in due.chunks(CONTAINERS_MAX) {
+        let mut any_accepted = false;
+        for chunk in due.chunks(MAX_CONTAINERS_PER_REQUEST) {
             let request = v1::ReportStoppedRequest {
                 terminal: partner.terminal.clone(),
                 containers: chunk.to_vec(),
                 more: true,
                 ..Default::default()
             };
-            let containers = Vec::from_iter(chunk.iter().map(|one| one.equipment_id.as_str()));
+            let containers = Vec::from_iter(chunk.iter().map(|entry| entry.equipment_id.as_str()));
             let list = containers.join(", ");
             let (result, detail) = match send(site, request).await? {
                 None => {
                     outbox.borrow_mut().mark_reported(&containers)?;
-                    taken = true;
+                    any_accepted = true;
                     ("stops_reported", format!("the former cluster had stopped {list}"))
                 }
-                Some(why) => {
+                Some(reason) => {
                     self.rejected.extend(containers.iter().map(|container| key(container)));
                     let detail = format!(
-                        "the former cluster had stopped {list}, and this one rejects the report ({why}). Correct that \
+                        "the former cluster had stopped {list}, and this one rejects the report ({reason}). Correct that \
                          and restart the gateway, or have officers place and lift a hold on each that may leave"
                     );
                     ("stops_kept", detail)
@@ -129,13 +130,13 @@ impl Reporter {
             };
             gateway.report(&partner.name, "", result, &detail, json!({ "containers": containers }))?;
         }
-        Ok(taken)
+        Ok(any_accepted)
     }
 }
 
 /// Returns a single notice for all lost scan selections, or an empty string if there are none. Holding each container
 /// would stop ordinary cargo.
-fn lost_scans(gateway: &Gateway<'_>, terminal: &str) -> String {
+fn lost_scans_notice(gateway: &Gateway<'_>, terminal: &str) -> String {
     let mut containers = BTreeSet::new();
     let outboxes = gateway.outboxes.iter().map(RefCell::borrow);
     for outbox in outboxes.filter(|outbox| outbox.partner.terminal == terminal) {
@@ -146,27 +147,32 @@ fn lost_scans(gateway: &Gateway<'_>, terminal: &str) -> String {
         count => format!(
             "Selections for a scan at {terminal} may be lost ({count}, including {}). Keep the gateway running: it \
              reports each container that would be released unscanned.",
-            Vec::from_iter(containers.into_iter().take(NAMED_MAX)).join(", ")
+            Vec::from_iter(containers.into_iter().take(MAX_LISTED_CONTAINERS)).join(", ")
         ),
     }
 }
 
 /// Marks a terminal's report as complete. Only warns if the state directory is new, because an empty report would
 /// mislead officers.
-async fn finish(gateway: &Gateway<'_>, site: &Site, terminal: &str, knows_former: bool) -> Result<(), Failure> {
+async fn finish(
+    gateway: &Gateway<'_>,
+    site: &Site,
+    terminal: &str,
+    covers_former_cluster: bool,
+) -> Result<(), Failure> {
     let request = v1::ReportStoppedRequest {
         terminal: terminal.to_owned(),
-        lost: lost_scans(gateway, terminal),
+        lost: lost_scans_notice(gateway, terminal),
         ..Default::default()
     };
-    let problem = match knows_former {
+    let problem = match covers_former_cluster {
         true => send(site, request).await?,
         false => Some("the state directory has no record from before the restore".to_owned()),
     };
     remark(match problem {
         None => format!("The cluster is frozen: {terminal} gets no release until two officers confirm the recovery."),
-        Some(why) => format!(
-            "The cluster is frozen, and the stops at {terminal} cannot be reported: {why}. Correct that and restart \
+        Some(reason) => format!(
+            "The cluster is frozen, and the stops at {terminal} cannot be reported: {reason}. Correct that and restart \
              the gateway, or have an officer enter the terminal's own list with `portcullis recovery report`."
         ),
     });

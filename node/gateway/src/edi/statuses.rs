@@ -26,22 +26,22 @@ use portcullis_wire::instruction::instruction_text;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::outbox::{Changes, Outbox, Sent};
+use super::outbox::{Changes, Outbox, SentStatus};
 use super::partners::Scope;
 use super::recovery::Reporter;
-use super::stops::{Kind, Moment, Seen, Stops, required_sensors};
+use super::stops::{ContainerState, ReadPoint, StopKind, Stops, required_sensors};
 use super::{Gateway, context};
 use crate::fence::Site;
 
 /// Above this number of new log entries, listing all open inspections is cheaper than replaying events.
-const BACKLOG_MAX: u64 = 5_000;
+const MAX_BACKLOG_ENTRIES: u64 = 5_000;
 /// Above this number of changed containers, listing all open inspections is cheaper than reading each one.
-const READS_MAX: usize = 500;
+const MAX_INDIVIDUAL_READS: usize = 500;
 const CONCURRENT_READS: usize = 8;
 /// Interval between re-reads of detained containers while the log is growing.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Events that change the status, the instruction or the terminal without setting `may_leave`.
-const ALSO_RELEVANT: [&str; 15] = [
+const OTHER_RELEVANT_EVENTS: [&str; 15] = [
     "lane_advised",
     "enqueued",
     "assigned",
@@ -61,20 +61,20 @@ const ALSO_RELEVANT: [&str; 15] = [
 
 /// Maps each container to its latest inspection, or to `None` if it is unknown to the cluster, for example after a
 /// restore.
-type Latest = BTreeMap<String, Option<v1::Inspection>>;
+type LatestInspections = BTreeMap<String, Option<v1::Inspection>>;
 
 /// Follows the decision log and updates the outboxes.
 #[derive(Default)]
-pub(super) struct Follower {
+pub(super) struct StatusSyncer {
     /// The cluster ID and log size reflected in the outboxes. `None` forces a full comparison.
     position: Option<(String, u64)>,
     /// Whether the cluster was frozen during the last sync.
     frozen: bool,
     reporter: Reporter,
     /// The time and log size at which detained containers were last re-read.
-    rechecked: Option<(Instant, u64)>,
+    last_recheck: Option<(Instant, u64)>,
     /// Index of the endpoint to stream events from.
-    node: usize,
+    endpoint_index: usize,
     /// Terminals for which delivery confirmation was denied. Retrying would raise a security alarm.
     denied: BTreeSet<String>,
     /// The containers with a radiation alarm.
@@ -83,7 +83,7 @@ pub(super) struct Follower {
     alarm_changed: BTreeSet<String>,
 }
 
-impl Follower {
+impl StatusSyncer {
     /// Returns the current cluster after reporting its predecessor's stops to it.
     pub(super) async fn connect(
         &mut self,
@@ -96,38 +96,42 @@ impl Follower {
     }
 
     /// Sends every status that has changed.
-    pub(super) async fn round(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
+    pub(super) async fn sync(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
         // Taking the position forces a full comparison after any failure. A change in the frozen state forces one too.
         let position = self.position.take();
         let (site, recovery) = Box::pin(self.connect(gateway)).await?;
         let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
         self.frozen = recovery.frozen;
-        let informed = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.statuses != Scope::None;
-        let outboxes: Vec<_> = gateway.outboxes.iter().filter(informed).collect();
+        let receives_statuses = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.statuses != Scope::None;
+        let outboxes: Vec<_> = gateway.outboxes.iter().filter(receives_statuses).collect();
         if outboxes.is_empty() {
             return Ok(());
         }
         let consistency = v1::Consistency::Lease.into();
-        let head = cluster.ask(&v1::GetHeadRequest { consistency }).await?;
-        let continues = |(id, size): &(String, u64)| {
-            *id == head.cluster_id && head.size.checked_sub(*size).is_some_and(|new| new <= BACKLOG_MAX)
+        let head = cluster.call(&v1::GetHeadRequest { consistency }).await?;
+        let can_resume = |(id, size): &(String, u64)| {
+            *id == head.cluster_id
+                && head
+                    .size
+                    .checked_sub(*size)
+                    .is_some_and(|new| new <= MAX_BACKLOG_ENTRIES)
         };
         let has_grown = position != Some((head.cluster_id.clone(), head.size));
-        let mut named = None;
-        if let Some((_, from)) = position.filter(continues) {
+        let mut changed = None;
+        if let Some((_, from)) = position.filter(can_resume) {
             let events = timeout(
                 cluster.timeout(),
-                containers_in_events(cluster, self.node, from, head.size),
+                containers_in_events(cluster, self.endpoint_index, from, head.size),
             )
             .await;
-            named = events.ok().and_then(Result::ok);
-            self.node += usize::from(named.is_none());
+            changed = events.ok().and_then(Result::ok);
+            self.endpoint_index += usize::from(changed.is_none());
         }
-        let (mut latest, mut failure) = (Latest::new(), None);
-        let wanted = match named.filter(|named| named.len() <= READS_MAX) {
-            Some(named) => {
-                let lifted = self.lifted(cluster, &outboxes, head.size).await?;
-                &(&named | &lifted) | &self.alarm_changed
+        let (mut latest, mut failure) = (LatestInspections::new(), None);
+        let to_read = match changed.filter(|changed| changed.len() <= MAX_INDIVIDUAL_READS) {
+            Some(changed) => {
+                let lifted = self.no_longer_detained(cluster, &outboxes, head.size).await?;
+                &(&changed | &lifted) | &self.alarm_changed
             }
             None => {
                 latest = open_inspections(cluster).await?;
@@ -140,8 +144,8 @@ impl Follower {
                 closed
             }
         };
-        let reads = stream::iter(wanted).map(|container| async move {
-            let found = inspection(cluster, Target::EquipmentId(container.clone())).await?;
+        let reads = stream::iter(to_read).map(|container| async move {
+            let found = fetch_inspection(cluster, Target::EquipmentId(container.clone())).await?;
             Ok::<_, Failure>((container, found))
         });
         match reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await {
@@ -168,7 +172,7 @@ impl Follower {
         if gateway.fence.site()?.id != site.id {
             return Ok(());
         }
-        let at = Moment {
+        let read_point = ReadPoint {
             now_ms: time::now(),
             log_size,
             frozen: recovery.frozen,
@@ -177,8 +181,8 @@ impl Follower {
         let (mut delivered, mut withheld) = (BTreeMap::new(), Vec::new());
         for cell in outboxes {
             let mut outbox = cell.borrow_mut();
-            let sent = outbox.follow(&recovery).and_then(|()| {
-                let differences = differences(&outbox, &latest, &self.alarmed, at);
+            let sent = outbox.bind_to_cluster(&recovery).and_then(|()| {
+                let differences = differences(&outbox, &latest, &self.alarmed, read_point);
                 send(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
             });
             // Only partners that receive all of a terminal's statuses count towards its delivery confirmation.
@@ -193,7 +197,7 @@ impl Follower {
             has_reported |= self.reporter.report(gateway, &site, outbox, is_due).await?;
         }
         for (terminal, _) in delivered.into_iter().filter(|(_, complete)| *complete && has_grown) {
-            failure = failure.or(self.confirm(cluster, terminal, head.size).await.err());
+            failure = failure.or(self.confirm_delivery(cluster, terminal, head.size).await.err());
         }
         if let Some(failure) = failure {
             return Err(failure);
@@ -204,7 +208,7 @@ impl Follower {
 
     /// Returns the containers that are no longer detained. This needs polling, because terminal systems get no event
     /// when a hold ends without a release.
-    async fn lifted(
+    async fn no_longer_detained(
         &mut self,
         cluster: &Cluster,
         outboxes: &[&RefCell<Outbox>],
@@ -212,19 +216,19 @@ impl Follower {
     ) -> Result<BTreeSet<String>, Failure> {
         let mut detained = BTreeSet::new();
         if self
-            .rechecked
+            .last_recheck
             .is_none_or(|(at, size)| size != log_size && at.elapsed() >= RECHECK_INTERVAL)
         {
-            self.rechecked = Some((Instant::now(), log_size));
+            self.last_recheck = Some((Instant::now(), log_size));
             for outbox in outboxes {
                 detained.extend(outbox.borrow().stops().detained().cloned());
             }
         }
         let reads = stream::iter(detained).map(|container: String| async move {
-            let found = inspection(cluster, Target::EquipmentId(container.clone())).await?;
+            let found = fetch_inspection(cluster, Target::EquipmentId(container.clone())).await?;
             Ok::<_, Failure>(
                 found
-                    .filter(|one| status_of(one) != Status::Detained)
+                    .filter(|case| status_of(case) != Status::Detained)
                     .map(|_| container),
             )
         });
@@ -233,7 +237,7 @@ impl Follower {
     }
 
     /// Confirms to the cluster that a terminal's outboxes reflect the log up to `log_size`.
-    async fn confirm(&mut self, cluster: &Cluster, terminal: String, log_size: u64) -> Result<(), Failure> {
+    async fn confirm_delivery(&mut self, cluster: &Cluster, terminal: String, log_size: u64) -> Result<(), Failure> {
         if self.denied.contains(&terminal) {
             return Ok(());
         }
@@ -242,7 +246,7 @@ impl Follower {
             terminal: terminal.clone(),
             log_size,
         };
-        match cluster.ask_if_supported(&request).await {
+        match cluster.call_if_supported(&request).await {
             Err(failure) if failure.reason.as_deref() == Some(RefusalReason::VersionNotActive.as_str()) => Ok(()),
             Err(failure) if failure.exit == Exit::Denied => {
                 remark(format!(
@@ -256,13 +260,13 @@ impl Follower {
     }
 }
 
-pub(super) async fn inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Inspection>, Failure> {
+pub(super) async fn fetch_inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Inspection>, Failure> {
     let request = v1::GetInspectionRequest {
         target: Some(target),
         consistency: v1::Consistency::Lease.into(),
         view: v1::InspectionView::Basic.into(),
     };
-    match cluster.ask(&request).await {
+    match cluster.call(&request).await {
         Ok(response) => Ok(response.inspection),
         Err(failure) if failure.exit == Exit::NotFound => Ok(None),
         Err(failure) => Err(failure),
@@ -275,25 +279,25 @@ async fn radiation_alarms(cluster: &Cluster) -> Result<BTreeSet<String>, Failure
         consistency: v1::Consistency::Lease.into(),
         with_shelved: true,
     };
-    let alarms = cluster.ask(&request).await?.alarms;
+    let alarms = cluster.call(&request).await?.alarms;
     let containers = alarms.iter().filter_map(|alarm| alarm.name.strip_prefix("radiation:"));
     Ok(containers.map(str::to_owned).collect())
 }
 
-async fn open_inspections(cluster: &Cluster) -> Result<Latest, Failure> {
+async fn open_inspections(cluster: &Cluster) -> Result<LatestInspections, Failure> {
     let mut request = v1::ListInspectionsRequest {
         page_size: 500,
         consistency: v1::Consistency::Lease.into(),
         view: v1::InspectionView::Basic.into(),
         ..Default::default()
     };
-    let mut open = Latest::new();
+    let mut open = LatestInspections::new();
     loop {
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         open.extend(
             page.inspections
                 .into_iter()
-                .map(|one| (one.equipment_id.clone(), Some(one))),
+                .map(|case| (case.equipment_id.clone(), Some(case))),
         );
         if page.next_page_token.is_empty() {
             return Ok(open);
@@ -304,45 +308,45 @@ async fn open_inspections(cluster: &Cluster) -> Result<Latest, Failure> {
 
 /// Returns the containers whose status may have been changed by log entries `from..to`.
 async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64) -> Result<BTreeSet<String>, Failure> {
-    let (mut containers, mut unnamed) = (BTreeSet::new(), BTreeSet::new());
+    let (mut containers, mut inspections_to_resolve) = (BTreeSet::new(), BTreeSet::new());
     if from == to {
         return Ok(containers);
     }
-    let failed = |status: tonic::Status| Failure::of_status(&status, CallKind::Read);
+    let to_failure = |status: tonic::Status| Failure::of_status(&status, CallKind::Read);
     let request = v1::WatchRequest {
         from_entry: Some(from),
         ..Default::default()
     };
-    let (channel, _) = cluster.connect(node).await.map_err(failed)?;
+    let (channel, _) = cluster.connect(node).await.map_err(to_failure)?;
     let mut client = InspectionServiceClient::new(channel);
     let mut events = client
         .watch(cluster.request(request))
         .await
-        .map_err(failed)?
+        .map_err(to_failure)?
         .into_inner();
-    let mut seen = from;
-    while seen < to {
-        let response = events.message().await.map_err(failed)?;
+    let mut next_entry = from;
+    while next_entry < to {
+        let response = events.message().await.map_err(to_failure)?;
         match response
             .ok_or_else(|| Failure::new(Exit::Unreachable, "the event stream ended"))?
             .item
         {
             Some(Item::Event(event)) => {
-                seen = event.entry + 1;
-                if event.may_leave.is_some() || ALSO_RELEVANT.contains(&event.kind.as_str()) {
+                next_entry = event.entry + 1;
+                if event.may_leave.is_some() || OTHER_RELEVANT_EVENTS.contains(&event.kind.as_str()) {
                     match event.equipment_id.is_empty() {
-                        true => unnamed.extend(event.inspections),
+                        true => inspections_to_resolve.extend(event.inspections),
                         false => drop(containers.insert(event.equipment_id)),
                     }
                 }
             }
-            Some(Item::Bookmark(bookmark)) => seen = seen.max(bookmark.log_size),
+            Some(Item::Bookmark(bookmark)) => next_entry = next_entry.max(bookmark.log_size),
             None => {}
         }
     }
-    for number in unnamed {
+    for number in inspections_to_resolve {
         containers.extend(
-            inspection(cluster, Target::Inspection(number))
+            fetch_inspection(cluster, Target::Inspection(number))
                 .await?
                 .map(|found| found.equipment_id),
         );
@@ -382,55 +386,61 @@ fn status_of(inspection: &v1::Inspection) -> Status {
 /// The differences between a partner's record and the cluster's state.
 struct Differences {
     /// The status reports to send, each with the new value to record.
-    reports: Vec<(StatusReport, Option<Sent>)>,
+    reports: Vec<(StatusReport, Option<SentStatus>)>,
     /// The records to drop without a message.
-    unsent: Changes,
+    silent_changes: Changes,
     stops: Stops,
     /// The containers that the cluster has cleared despite a former cluster's stop.
     withheld: BTreeSet<String>,
 }
 
-fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at: Moment) -> Differences {
+fn differences(
+    outbox: &Outbox,
+    latest: &LatestInspections,
+    alarmed: &BTreeSet<String>,
+    read_point: ReadPoint,
+) -> Differences {
     let (partner, mut stops) = (&outbox.partner, outbox.stops().clone());
-    let (mut reports, mut unsent, mut withheld) = (Vec::new(), Changes::new(), BTreeSet::new());
-    stops.expire(at.now_ms);
+    let (mut reports, mut silent_changes, mut withheld) = (Vec::new(), Changes::new(), BTreeSet::new());
+    stops.expire(read_point.now_ms);
     for (container, inspection) in latest {
         let Ok(equipment) = EquipmentId::new(container) else {
             continue;
         };
-        let before = outbox.sent().get(container);
-        let is_theirs = |one: &v1::Inspection| match partner.statuses {
-            Scope::Terminal => one.terminal == partner.terminal,
-            Scope::Announced => one.source == partner.source || one.other_sources.contains(&partner.source),
+        let last_sent = outbox.sent().get(container);
+        let is_in_scope = |case: &v1::Inspection| match partner.statuses {
+            Scope::Terminal => case.terminal == partner.terminal,
+            Scope::Announced => case.source == partner.source || case.other_sources.contains(&partner.source),
             Scope::None => false,
         };
-        let is_open = |one: &v1::Inspection| !matches!(one.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
+        let is_open =
+            |case: &v1::Inspection| !matches!(case.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
         // A partner that received a status for a visit also receives its final status. The exception is a terminal
         // whose container has moved to another terminal.
-        let concerns = |one: &&v1::Inspection| {
-            let known = before.is_some_and(|sent| sent.inspection == one.number);
-            let follows = known && (partner.statuses != Scope::Terminal || is_theirs(one));
-            one.exercise.is_none() && (follows || (is_theirs(one) && is_open(one) && !is_only_scanned(one)))
+        let is_relevant = |case: &&v1::Inspection| {
+            let known = last_sent.is_some_and(|sent| sent.inspection == case.number);
+            let is_tracked = known && (partner.statuses != Scope::Terminal || is_in_scope(case));
+            case.exercise.is_none() && (is_tracked || (is_in_scope(case) && is_open(case) && !is_only_scanned(case)))
         };
-        let (number, status, open) = match (inspection.as_ref().filter(concerns), before) {
-            (Some(one), _) => (one.number, status_of(one), is_open(one)),
+        let (number, status, open) = match (inspection.as_ref().filter(is_relevant), last_sent) {
+            (Some(case), _) => (case.number, status_of(case), is_open(case)),
             // The visit last reported to the partner has ended, so revoke any release.
             (None, Some(sent)) => (sent.inspection, Status::Withdrawn, false),
             (None, None) => continue,
         };
         // Only an officer's release overrides a radiation alarm.
-        let is_ruled =
-            status == Status::Released && inspection.as_ref().is_some_and(|one| !one.adjudications.is_empty());
+        let released_by_officer =
+            status == Status::Released && inspection.as_ref().is_some_and(|case| !case.adjudications.is_empty());
         let release = partner.codes.code(Status::Released);
-        let is_alarmed = alarmed.contains(container) && !is_ruled && partner.codes.code(status) == release;
-        let seen = match inspection {
-            Some(_) if is_alarmed && open => Seen::Stopped(Kind::Review),
-            Some(one) => Seen::of(one, status, open),
-            None => Seen::Unknown,
+        let is_alarmed = alarmed.contains(container) && !released_by_officer && partner.codes.code(status) == release;
+        let state = match inspection {
+            Some(_) if is_alarmed && open => ContainerState::Stopped(StopKind::Review),
+            Some(case) => ContainerState::from_inspection(case, status, open),
+            None => ContainerState::Unknown,
         };
         let sensors = inspection.as_ref().map(required_sensors).unwrap_or_default();
-        if !stops.observe(container, seen, sensors, at) {
-            if matches!(seen, Seen::Cleared { .. }) {
+        if !stops.observe(container, state, sensors, read_point) {
+            if matches!(state, ContainerState::Cleared { .. }) {
                 withheld.insert(container.clone());
             }
             continue;
@@ -439,41 +449,41 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             stops.mark_examination(container);
         }
         let status = if is_alarmed { Status::Review } else { status };
-        if at.frozen && status.lifts_hold() {
+        if read_point.frozen && status.lifts_hold() {
             continue;
         }
         let code = partner.codes.code(status);
         let instruction = inspection
             .as_ref()
             .filter(|_| partner.instructions && open)
-            .and_then(|one| one.instruction);
+            .and_then(|case| case.instruction);
         // The status can be stricter than the cluster's instruction. Drop a "leave" instruction that would contradict
         // it.
         let instruction =
-            instruction.filter(|one| one.action() != v1::instruction::Action::Leave || status == Status::Released);
-        let now = Sent {
+            instruction.filter(|case| case.action() != v1::instruction::Action::Leave || status == Status::Released);
+        let current = SentStatus {
             inspection: number,
             instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),
             code: code.to_string(),
         };
-        let is_known = |sent: &Sent| {
-            (sent.inspection, &sent.code) == (number, &now.code)
-                && (now.instruction.is_empty() || sent.instruction == now.instruction)
+        let is_unchanged = |sent: &SentStatus| {
+            (sent.inspection, &sent.code) == (number, &current.code)
+                && (current.instruction.is_empty() || sent.instruction == current.instruction)
         };
-        if !before.is_some_and(is_known) {
+        if !last_sent.is_some_and(is_unchanged) {
             let report = StatusReport {
                 equipment,
                 inspection: number,
                 code,
             };
-            reports.push((report, open.then_some(now)));
+            reports.push((report, open.then_some(current)));
         } else if !open {
-            unsent.push((container.clone(), None));
+            silent_changes.push((container.clone(), None));
         }
     }
     Differences {
         reports,
-        unsent,
+        silent_changes,
         stops,
         withheld,
     }
@@ -482,39 +492,39 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
 /// Returns whether the container is known only from a scan and should not be reported. A terminal must not block a
 /// container merely because it was scanned, and cannot block a container that has no number.
 fn is_only_scanned(inspection: &v1::Inspection) -> bool {
-    let has = |code: FindingCode| inspection.findings.iter().any(|one| one.code == code.as_str());
-    let waits = matches!(inspection.stage(), Stage::Announced | Stage::Profiled);
-    has(FindingCode::Unannounced) && (waits || has(FindingCode::EquipmentIdShape))
+    let has = |code: FindingCode| inspection.findings.iter().any(|finding| finding.code == code.as_str());
+    let is_waiting = matches!(inspection.stage(), Stage::Announced | Stage::Profiled);
+    has(FindingCode::Unannounced) && (is_waiting || has(FindingCode::EquipmentIdShape))
 }
 
 /// Sends the status changes and returns the containers whose release is withheld.
 fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) -> Result<BTreeSet<String>, Failure> {
     let Differences {
         reports,
-        unsent,
+        silent_changes,
         stops,
         withheld,
     } = differences;
-    if reports.is_empty() && unsent.is_empty() && stops == *outbox.stops() {
+    if reports.is_empty() && silent_changes.is_empty() && stops == *outbox.stops() {
         return Ok(withheld);
     }
     outbox.set_stops(stops);
-    let (mut letters, mut sent) = (Vec::new(), Vec::new());
+    let (mut outgoing, mut sent) = (Vec::new(), Vec::new());
     for chunk in reports.chunks(outbox.partner.messages_per_file) {
         let changes = chunk
             .iter()
             .map(|(report, sent)| (report.equipment.to_string(), sent.clone()))
             .collect();
-        let letter = outbox.letter("CUSRES", changes, |envelope, partner| {
+        let status_file = outbox.build_file("CUSRES", changes, |envelope, partner| {
             let reports = chunk
                 .iter()
                 .map(|(report, sent)| (report, sent.as_ref().map_or("", |sent| &sent.instruction)));
             cusres_with_instructions(envelope, &partner.profile, reports)
         });
-        sent.push((letter.name.clone(), chunk.len()));
-        letters.push(letter);
+        sent.push((status_file.name.clone(), chunk.len()));
+        outgoing.push(status_file);
     }
-    outbox.send(letters, unsent, None)?;
+    outbox.send(outgoing, silent_changes, None)?;
     for (file, statuses) in sent {
         let detail = format!("{statuses} {}", if statuses == 1 { "status" } else { "statuses" });
         gateway.report(
@@ -530,15 +540,15 @@ fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) ->
 
 #[cfg(test)]
 mod tests {
-    use super::super::outbox::tests::started;
+    use super::super::outbox::tests::open_outbox;
     use super::*;
 
-    const BOX: &str = "CBHU6192031";
+    const CONTAINER: &str = "CBHU6192031";
 
-    fn at(number: u64, stage: Stage) -> v1::Inspection {
+    fn inspection_at(number: u64, stage: Stage) -> v1::Inspection {
         v1::Inspection {
             number,
-            equipment_id: BOX.to_owned(),
+            equipment_id: CONTAINER.to_owned(),
             terminal: "T1".to_owned(),
             stage: stage.into(),
             ..Default::default()
@@ -546,24 +556,24 @@ mod tests {
     }
 
     /// Steps the container through `states` and returns the code sent for each, or an empty string if nothing is sent.
-    fn codes(scope: Scope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
+    fn sent_codes(scope: Scope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
         let base = tempfile::tempdir().unwrap();
-        let mut outbox = started(base.path());
+        let mut outbox = open_outbox(base.path());
         outbox.partner.statuses = scope;
         let step = |state| {
             let Differences {
                 reports,
-                unsent: mut changes,
+                silent_changes: mut changes,
                 stops,
                 ..
             } = differences(
                 &outbox,
-                &Latest::from([(BOX.to_owned(), state)]),
+                &LatestInspections::from([(CONTAINER.to_owned(), state)]),
                 &BTreeSet::new(),
-                Moment::default(),
+                ReadPoint::default(),
             );
             outbox.set_stops(stops);
-            changes.extend(reports.iter().map(|(_, sent)| (BOX.to_owned(), sent.clone())));
+            changes.extend(reports.iter().map(|(_, sent)| (CONTAINER.to_owned(), sent.clone())));
             outbox.send(Vec::new(), changes, None).unwrap();
             reports
                 .first()
@@ -574,22 +584,22 @@ mod tests {
     }
 
     #[test]
-    fn a_stop_records_whether_an_examination_is_due() {
+    fn stop_records_whether_examination_is_due() {
         let base = tempfile::tempdir().unwrap();
-        let mut outbox = started(base.path());
+        let mut outbox = open_outbox(base.path());
         outbox.partner.statuses = Scope::Terminal;
         for (stage, is_due) in [(Stage::Held, true), (Stage::UnderReview, false)] {
-            let mut case = at(1, stage);
+            let mut case = inspection_at(1, stage);
             case.set_channel(v1::Channel::Examination);
-            let latest = Latest::from([(BOX.to_owned(), Some(case))]);
-            let stops = differences(&outbox, &latest, &BTreeSet::new(), Moment::default()).stops;
-            assert_eq!(stops.is_examination(BOX), is_due);
+            let latest = LatestInspections::from([(CONTAINER.to_owned(), Some(case))]);
+            let stops = differences(&outbox, &latest, &BTreeSet::new(), ReadPoint::default()).stops;
+            assert_eq!(stops.is_examination(CONTAINER), is_due);
             outbox.set_stops(stops);
         }
     }
 
     #[test]
-    fn each_change_is_sent_once_and_a_new_visit_starts_with_a_hold() {
+    fn sends_each_change_once_and_starts_new_visit_with_hold() {
         use Stage::{Announced, Departed, Held, Queued, Released, Withdrawn};
         let visits = [
             (1, Announced),
@@ -603,39 +613,42 @@ mod tests {
         let states = visits
             .into_iter()
             .chain(next)
-            .map(|(number, stage)| Some(at(number, stage)));
+            .map(|(number, stage)| Some(inspection_at(number, stage)));
         assert_eq!(
-            codes(Scope::Terminal, states.collect()),
+            sent_codes(Scope::Terminal, states.collect()),
             ["5", "", "4", "7", "4", "", "5", "4", "5", ""]
         );
     }
 
     #[test]
-    fn a_release_is_revoked_when_the_cluster_no_longer_knows_the_container() {
+    fn revokes_release_of_unknown_container() {
         assert_eq!(
-            codes(Scope::Terminal, vec![Some(at(1, Stage::Released)), None, None]),
+            sent_codes(
+                Scope::Terminal,
+                vec![Some(inspection_at(1, Stage::Released)), None, None]
+            ),
             ["4", "5", ""]
         );
     }
 
     #[test]
-    fn a_partner_hears_nothing_of_exercises_or_of_containers_of_others() {
+    fn skips_exercises_and_out_of_scope_containers() {
         let changed = |change: fn(&mut v1::Inspection)| {
-            let mut inspection = at(1, Stage::Released);
+            let mut inspection = inspection_at(1, Stage::Released);
             change(&mut inspection);
             Some(inspection)
         };
         let (elsewhere, exercise) = (
-            changed(|one| one.terminal = "T2".to_owned()),
-            changed(|one| one.exercise = Some(Default::default())),
+            changed(|case| case.terminal = "T2".to_owned()),
+            changed(|case| case.exercise = Some(Default::default())),
         );
-        assert_eq!(codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
-        let theirs = changed(|one| one.other_sources = vec!["edi-north".to_owned()]);
-        assert_eq!(codes(Scope::Announced, vec![changed(|_| ()), theirs]), ["", "4"]);
+        assert_eq!(sent_codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
+        let in_scope = changed(|case| case.other_sources = vec!["edi-north".to_owned()]);
+        assert_eq!(sent_codes(Scope::Announced, vec![changed(|_| ()), in_scope]), ["", "4"]);
     }
 
     #[test]
-    fn a_container_that_only_a_scanner_has_seen_is_reported_once_it_is_stopped() {
+    fn unannounced_container_is_reported_only_once_stopped() {
         let scanned = |stage| {
             let code = FindingCode::Unannounced.as_str().to_owned();
             let findings = vec![v1::Finding {
@@ -644,37 +657,37 @@ mod tests {
             }];
             Some(v1::Inspection {
                 findings,
-                ..at(1, stage)
+                ..inspection_at(1, stage)
             })
         };
         assert_eq!(
-            codes(Scope::Terminal, [Stage::Profiled, Stage::Held].map(scanned).to_vec()),
+            sent_codes(Scope::Terminal, [Stage::Profiled, Stage::Held].map(scanned).to_vec()),
             ["", "7"]
         );
     }
 
     #[test]
-    fn an_observed_container_gets_no_release_while_its_radiation_alarm_stands() {
+    fn radiation_alarm_blocks_release_in_observe_only_mode() {
         let base = tempfile::tempdir().unwrap();
-        let outbox = started(base.path());
-        let latest = Latest::from([(BOX.to_owned(), Some(at(1, Stage::Observed)))]);
-        for (alarmed, code) in [(BOX, "5"), ("MSKU1234565", "4")] {
+        let outbox = open_outbox(base.path());
+        let latest = LatestInspections::from([(CONTAINER.to_owned(), Some(inspection_at(1, Stage::Observed)))]);
+        for (alarmed, code) in [(CONTAINER, "5"), ("MSKU1234565", "4")] {
             let alarmed = BTreeSet::from([alarmed.to_owned()]);
-            let reports = differences(&outbox, &latest, &alarmed, Moment::default()).reports;
+            let reports = differences(&outbox, &latest, &alarmed, ReadPoint::default()).reports;
             assert_eq!(reports[0].0.code.to_string(), code);
         }
     }
 
     #[test]
-    fn no_release_is_sent_while_the_cluster_is_frozen_whatever_the_inspection_says() {
+    fn sends_no_release_while_cluster_is_frozen() {
         let base = tempfile::tempdir().unwrap();
-        let outbox = started(base.path());
-        let frozen = Moment {
+        let outbox = open_outbox(base.path());
+        let frozen = ReadPoint {
             frozen: true,
-            ..Moment::default()
+            ..ReadPoint::default()
         };
         for (stage, sent) in [(Stage::Released, 0), (Stage::Observed, 0), (Stage::Seized, 1)] {
-            let latest = Latest::from([(BOX.to_owned(), Some(at(1, stage)))]);
+            let latest = LatestInspections::from([(CONTAINER.to_owned(), Some(inspection_at(1, stage)))]);
             assert_eq!(
                 differences(&outbox, &latest, &BTreeSet::new(), frozen).reports.len(),
                 sent
@@ -683,34 +696,34 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_visit_revokes_its_release_and_ends() {
-        let states = [Stage::Released, Stage::Closed, Stage::Closed].map(|stage| Some(at(1, stage)));
-        assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", ""]);
+    fn closing_visit_revokes_release_once() {
+        let states = [Stage::Released, Stage::Closed, Stage::Closed].map(|stage| Some(inspection_at(1, stage)));
+        assert_eq!(sent_codes(Scope::Terminal, states.to_vec()), ["4", "5", ""]);
     }
 
     #[test]
-    fn a_terminal_loses_the_release_of_a_container_that_moves_and_hears_no_more() {
+    fn move_to_other_terminal_revokes_release_and_stops_updates() {
         let moved = |stage| {
             Some(v1::Inspection {
                 terminal: "T2".to_owned(),
-                ..at(1, stage)
+                ..inspection_at(1, stage)
             })
         };
         let states = vec![
-            Some(at(1, Stage::Released)),
+            Some(inspection_at(1, Stage::Released)),
             moved(Stage::Released),
             moved(Stage::Seized),
-            Some(at(1, Stage::Released)),
+            Some(inspection_at(1, Stage::Released)),
         ];
-        assert_eq!(codes(Scope::Terminal, states), ["4", "5", "", "4"]);
+        assert_eq!(sent_codes(Scope::Terminal, states), ["4", "5", "", "4"]);
     }
 
     #[test]
-    fn an_officers_hold_outranks_every_open_stage() {
+    fn hold_overrides_every_open_stage() {
         for stage in [Stage::Queued, Stage::Released, Stage::Observed] {
             let held = v1::Inspection {
                 on_hold: true,
-                ..at(1, stage)
+                ..inspection_at(1, stage)
             };
             assert_eq!(status_of(&held), Status::Detained);
         }
@@ -721,15 +734,15 @@ mod tests {
         let states = [None, Some(false), Some(true)].map(|may_leave| {
             Some(v1::Inspection {
                 may_leave,
-                ..at(1, Stage::Released)
+                ..inspection_at(1, Stage::Released)
             })
         });
-        assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", "4"]);
+        assert_eq!(sent_codes(Scope::Terminal, states.to_vec()), ["4", "5", "4"]);
     }
 
     #[test]
-    fn no_release_is_sent_for_a_container_that_left_before_it() {
-        let mut ended = at(1, Stage::Departed);
+    fn sends_no_release_for_container_that_left_early() {
+        let mut ended = inspection_at(1, Stage::Departed);
         ended
             .visit
             .get_or_insert_default()
@@ -737,14 +750,17 @@ mod tests {
             .get_or_insert_default()
             .left_early = true;
         assert_eq!(
-            codes(Scope::Terminal, vec![Some(at(1, Stage::UnderReview)), Some(ended)]),
+            sent_codes(
+                Scope::Terminal,
+                vec![Some(inspection_at(1, Stage::UnderReview)), Some(ended)]
+            ),
             ["5", ""]
         );
     }
 
     #[test]
-    fn a_superseded_visit_loses_its_release() {
-        let mut ended = at(1, Stage::Departed);
+    fn revokes_release_of_superseded_visit() {
+        let mut ended = inspection_at(1, Stage::Departed);
         ended
             .visit
             .get_or_insert_default()
@@ -752,7 +768,10 @@ mod tests {
             .get_or_insert_default()
             .later_visit = true;
         assert_eq!(
-            codes(Scope::Terminal, vec![Some(at(1, Stage::Released)), Some(ended)]),
+            sent_codes(
+                Scope::Terminal,
+                vec![Some(inspection_at(1, Stage::Released)), Some(ended)]
+            ),
             ["4", "5"]
         );
     }

@@ -7,13 +7,13 @@ use portcullis_edifact::Status;
 use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 
-use super::HISTORY_MS;
-use crate::fence::kept_entries;
+use super::HISTORY_RETENTION_MS;
+use crate::fence::restored_entries;
 
 /// The reason for a stop, ordered from least to most strict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Kind {
+pub(super) enum StopKind {
     /// Selected for a scan. A successor cluster usually selects the container again, so this stop is reported only if
     /// the successor would release it.
     Scan,
@@ -25,7 +25,7 @@ pub(super) enum Kind {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Stop {
-    kind: Kind,
+    kind: StopKind,
     /// The stop came from a former cluster and has not been reported to the current cluster. No release is sent while
     /// this is set.
     unreported: bool,
@@ -41,7 +41,7 @@ struct Stop {
 }
 
 impl Stop {
-    fn new(kind: Kind) -> Self {
+    fn new(kind: StopKind) -> Self {
         Self {
             kind,
             unreported: false,
@@ -54,14 +54,16 @@ impl Stop {
 }
 
 pub(super) fn required_sensors(inspection: &v1::Inspection) -> BTreeSet<String> {
-    let built_in = inspection.required_sensors().map(|one| one.as_str_name().to_owned());
+    let built_in = inspection
+        .required_sensors()
+        .map(|sensor| sensor.as_str_name().to_owned());
     built_in.chain(inspection.required_sensor_kinds.clone()).collect()
 }
 
 /// A container's state in the current cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Seen {
-    Stopped(Kind),
+pub(super) enum ContainerState {
+    Stopped(StopKind),
     /// Waiting for documents or for selection.
     Waiting,
     /// Released, or blocked only because the cluster is frozen.
@@ -86,22 +88,22 @@ pub(super) struct Stops {
 
 impl Stops {
     /// Adds a stop with no details other than its kind.
-    pub(super) fn insert(&mut self, container: &str, kind: Kind) {
+    pub(super) fn insert(&mut self, container: &str, kind: StopKind) {
         self.containers.insert(container.to_owned(), Stop::new(kind));
     }
 
     /// Carries the stops over to a successor cluster. Stops that may be missing from its log are marked unreported.
-    pub(super) fn carry_over(&mut self, to: &v1::GetRecoveryResponse) {
-        let kept = kept_entries(to, &self.cluster);
+    pub(super) fn carry_over(&mut self, successor: &v1::GetRecoveryResponse) {
+        let restored_size = restored_entries(successor, &self.cluster);
         for stop in self.containers.values_mut() {
-            stop.log_size = stop.log_size.filter(|size| *size <= kept);
+            stop.log_size = stop.log_size.filter(|size| *size <= restored_size);
             stop.unreported = stop.log_size.is_none();
         }
-        self.cluster.clone_from(&to.cluster_id);
+        self.cluster.clone_from(&successor.cluster_id);
         self.knows_former = true;
     }
 
-    pub(super) fn unreported(&self) -> impl Iterator<Item = (&String, Kind)> {
+    pub(super) fn unreported(&self) -> impl Iterator<Item = (&String, StopKind)> {
         let unreported = self.containers.iter().filter(|(_, stop)| stop.unreported);
         unreported.map(|(container, stop)| (container, stop.kind))
     }
@@ -109,7 +111,7 @@ impl Stops {
     /// Returns the containers that are on hold or seized in an open visit.
     pub(super) fn detained(&self) -> impl Iterator<Item = &String> {
         self.containers.iter().filter_map(|(container, stop)| {
-            (stop.kind == Kind::Detained && stop.absent_since_ms.is_none()).then_some(container)
+            (stop.kind == StopKind::Detained && stop.absent_since_ms.is_none()).then_some(container)
         })
     }
 
@@ -132,29 +134,35 @@ impl Stops {
 
     /// Records a container's state and returns whether it may be sent to the partner. If not, the previous stop remains
     /// in force.
-    pub(super) fn observe(&mut self, container: &str, seen: Seen, sensors: BTreeSet<String>, at: Moment) -> bool {
-        let kind = match seen {
-            Seen::Stopped(kind) => Some(kind),
-            Seen::Ended { detained: true } => Some(Kind::Detained),
+    pub(super) fn observe(
+        &mut self,
+        container: &str,
+        state: ContainerState,
+        sensors: BTreeSet<String>,
+        read_point: ReadPoint,
+    ) -> bool {
+        let kind = match state {
+            ContainerState::Stopped(kind) => Some(kind),
+            ContainerState::Ended { detained: true } => Some(StopKind::Detained),
             _ => None,
         };
-        let is_absent = matches!(seen, Seen::Unknown | Seen::Ended { .. });
+        let is_absent = matches!(state, ContainerState::Unknown | ContainerState::Ended { .. });
         if let Some(stop) = self.containers.get_mut(container) {
-            let is_met = match seen {
-                Seen::Stopped(Kind::Scan) | Seen::Cleared { scanned: true } => {
-                    stop.kind == Kind::Scan && stop.sensors.is_subset(&sensors)
+            let is_satisfied = match state {
+                ContainerState::Stopped(StopKind::Scan) | ContainerState::Cleared { scanned: true } => {
+                    stop.kind == StopKind::Scan && stop.sensors.is_subset(&sensors)
                 }
                 _ => kind >= Some(stop.kind),
             };
-            if !is_met && (stop.unreported || at.frozen || seen == Seen::Unknown) {
-                stop.absent_since_ms = is_absent.then(|| stop.absent_since_ms.unwrap_or(at.now_ms));
+            if !is_satisfied && (stop.unreported || read_point.frozen || state == ContainerState::Unknown) {
+                stop.absent_since_ms = is_absent.then(|| stop.absent_since_ms.unwrap_or(read_point.now_ms));
                 return false;
             }
         }
         match kind {
             Some(kind) => {
                 let stop = Stop {
-                    log_size: Some(at.log_size),
+                    log_size: Some(read_point.log_size),
                     sensors,
                     ..Stop::new(kind)
                 };
@@ -165,13 +173,13 @@ impl Stops {
         }
         // Retain the stop after the visit ends, because a restore can roll the visit back to before the stop.
         if let Some(stop) = self.containers.get_mut(container).filter(|_| is_absent) {
-            stop.absent_since_ms.get_or_insert(at.now_ms);
+            stop.absent_since_ms.get_or_insert(read_point.now_ms);
         }
         true
     }
 
     pub(super) fn expire(&mut self, now_ms: u64) {
-        let is_recent = |since| now_ms.saturating_sub(since) < HISTORY_MS;
+        let is_recent = |since| now_ms.saturating_sub(since) < HISTORY_RETENTION_MS;
         self.containers
             .retain(|_, stop| stop.absent_since_ms.is_none_or(is_recent));
     }
@@ -179,16 +187,16 @@ impl Stops {
 
 /// The time and cluster state at which containers were read.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Moment {
+pub(super) struct ReadPoint {
     pub(super) now_ms: u64,
     /// The log size, fetched after the reads.
     pub(super) log_size: u64,
     pub(super) frozen: bool,
 }
 
-impl Seen {
+impl ContainerState {
     /// Classifies a visit with the given `status`. `open` is whether the visit is still open for the partner.
-    pub(super) fn of(inspection: &v1::Inspection, status: Status, open: bool) -> Self {
+    pub(super) fn from_inspection(inspection: &v1::Inspection, status: Status, open: bool) -> Self {
         let cleared = Self::Cleared {
             scanned: inspection.passes > 0 || !inspection.required_sensors.is_empty(),
         };
@@ -199,9 +207,9 @@ impl Seen {
                 detained: status == Status::Detained,
             },
             Status::Review if only_frozen => cleared,
-            Status::Detained => Self::Stopped(Kind::Detained),
-            Status::Review | Status::Examination => Self::Stopped(Kind::Review),
-            Status::Scan if inspection.stage() != v1::Stage::Profiled => Self::Stopped(Kind::Scan),
+            Status::Detained => Self::Stopped(StopKind::Detained),
+            Status::Review | Status::Examination => Self::Stopped(StopKind::Review),
+            Status::Scan if inspection.stage() != v1::Stage::Profiled => Self::Stopped(StopKind::Scan),
             Status::Scan | Status::Pending | Status::Withdrawn => Self::Waiting,
         }
     }
@@ -211,10 +219,10 @@ impl Seen {
 mod tests {
     use super::*;
 
-    const CLEARED: Seen = Seen::Cleared { scanned: false };
+    const CLEARED: ContainerState = ContainerState::Cleared { scanned: false };
 
-    fn at(log_size: u64, frozen: bool) -> Moment {
-        Moment {
+    fn read_point(log_size: u64, frozen: bool) -> ReadPoint {
+        ReadPoint {
             now_ms: 0,
             log_size,
             frozen,
@@ -222,88 +230,96 @@ mod tests {
     }
 
     /// Observes `states` at log sizes 10, 20, ..., and then simulates a restore of `restored_size` log entries.
-    fn restored(states: &[Seen], kept: u64) -> Stops {
+    fn restored(states: &[ContainerState], restored_size: u64) -> Stops {
         let mut stops = Stops {
             cluster: "A".to_owned(),
             ..Stops::default()
         };
-        for (step, seen) in (1..).zip(states) {
-            assert!(stops.observe("C", *seen, [].into(), at(10 * step, false)));
+        for (step, state) in (1..).zip(states) {
+            assert!(stops.observe("C", *state, [].into(), read_point(10 * step, false)));
         }
         stops.carry_over(&v1::GetRecoveryResponse {
             cluster_id: "B".to_owned(),
             former_cluster_ids: vec!["A".to_owned()],
-            former_log_sizes: vec![kept],
+            former_log_sizes: vec![restored_size],
             ..Default::default()
         });
         stops
     }
 
     #[test]
-    fn a_lost_stop_stands_until_it_is_reported_and_the_freeze_has_ended() {
-        let mut stops = restored(&[Seen::Stopped(Kind::Detained)], 5);
-        let ended = Seen::Ended { detained: false };
-        for seen in [
-            Seen::Unknown,
-            Seen::Waiting,
-            Seen::Stopped(Kind::Review),
+    fn lost_stop_applies_until_reported_and_cluster_unfrozen() {
+        let mut stops = restored(&[ContainerState::Stopped(StopKind::Detained)], 5);
+        let ended = ContainerState::Ended { detained: false };
+        for state in [
+            ContainerState::Unknown,
+            ContainerState::Waiting,
+            ContainerState::Stopped(StopKind::Review),
             ended,
             CLEARED,
         ] {
-            assert!(!stops.observe("C", seen, [].into(), at(6, false)), "{seen:?}");
+            assert!(!stops.observe("C", state, [].into(), read_point(6, false)), "{state:?}");
         }
         stops.mark_reported("C");
-        assert!(!stops.observe("C", CLEARED, [].into(), at(7, true)));
-        assert!(!stops.observe("C", Seen::Unknown, [].into(), at(8, false)));
-        assert!(stops.observe("C", CLEARED, [].into(), at(9, false)));
+        assert!(!stops.observe("C", CLEARED, [].into(), read_point(7, true)));
+        assert!(!stops.observe("C", ContainerState::Unknown, [].into(), read_point(8, false)));
+        assert!(stops.observe("C", CLEARED, [].into(), read_point(9, false)));
     }
 
     #[test]
-    fn a_stop_that_the_new_cluster_has_too_needs_no_report() {
-        for kind in [Kind::Scan, Kind::Review, Kind::Detained] {
-            let mut stops = restored(&[Seen::Stopped(kind)], 5);
-            let scanned = stops
-                .clone()
-                .observe("C", Seen::Cleared { scanned: true }, [].into(), at(6, false));
-            assert_eq!(scanned, kind == Kind::Scan);
-            assert!(!stops.observe("C", CLEARED, [].into(), at(6, false)));
-            assert!(stops.observe("C", Seen::Stopped(kind), [].into(), at(7, true)));
-            assert!(stops.observe("C", CLEARED, [].into(), at(8, false)));
+    fn stop_present_in_new_cluster_needs_no_report() {
+        for kind in [StopKind::Scan, StopKind::Review, StopKind::Detained] {
+            let mut stops = restored(&[ContainerState::Stopped(kind)], 5);
+            let scanned = stops.clone().observe(
+                "C",
+                ContainerState::Cleared { scanned: true },
+                [].into(),
+                read_point(6, false),
+            );
+            assert_eq!(scanned, kind == StopKind::Scan);
+            assert!(!stops.observe("C", CLEARED, [].into(), read_point(6, false)));
+            assert!(stops.observe("C", ContainerState::Stopped(kind), [].into(), read_point(7, true)));
+            assert!(stops.observe("C", CLEARED, [].into(), read_point(8, false)));
         }
     }
 
     #[test]
-    fn a_stop_is_reported_only_if_the_restored_log_lacks_it_and_ordinary_cargo_never() {
-        let count = |states: &[Seen], kept| restored(states, kept).unreported().count();
-        let seized = [CLEARED, Seen::Ended { detained: true }];
+    fn reports_only_stops_missing_from_restored_log() {
+        let count = |states: &[ContainerState], restored_size| restored(states, restored_size).unreported().count();
+        let seized = [CLEARED, ContainerState::Ended { detained: true }];
         assert_eq!([count(&seized, 19), count(&seized, 20)], [1, 0]);
-        let held_again = [Seen::Stopped(Kind::Detained); 2];
+        let held_again = [ContainerState::Stopped(StopKind::Detained); 2];
         assert_eq!([count(&held_again, 19), count(&held_again, 20)], [1, 0]);
-        assert_eq!(count(&[Seen::Waiting], 5), 0);
-        assert_eq!(count(&[Seen::Stopped(Kind::Review), CLEARED], 5), 0);
+        assert_eq!(count(&[ContainerState::Waiting], 5), 0);
+        assert_eq!(count(&[ContainerState::Stopped(StopKind::Review), CLEARED], 5), 0);
     }
 
     #[test]
-    fn a_radiation_pass_does_not_meet_a_lost_selection_for_an_x_ray() {
-        let (mut stops, scanned) = (Stops::default(), Seen::Cleared { scanned: true });
+    fn radiation_scan_does_not_satisfy_lost_xray_selection() {
+        let (mut stops, scanned) = (Stops::default(), ContainerState::Cleared { scanned: true });
         let sensors = |names: &str| names.split(' ').map(str::to_owned).collect();
-        stops.observe("C", Seen::Stopped(Kind::Scan), sensors("radiation xray"), at(10, false));
+        stops.observe(
+            "C",
+            ContainerState::Stopped(StopKind::Scan),
+            sensors("radiation xray"),
+            read_point(10, false),
+        );
         stops.carry_over(&v1::GetRecoveryResponse::default());
-        for seen in [Seen::Stopped(Kind::Scan), scanned] {
-            assert!(!stops.observe("C", seen, sensors("radiation"), at(6, false)));
+        for state in [ContainerState::Stopped(StopKind::Scan), scanned] {
+            assert!(!stops.observe("C", state, sensors("radiation"), read_point(6, false)));
         }
-        assert!(stops.observe("C", scanned, sensors("radiation xray"), at(7, false)));
+        assert!(stops.observe("C", scanned, sensors("radiation xray"), read_point(7, false)));
     }
 
     #[test]
     fn only_stops_without_an_open_visit_expire() {
-        for (seen, left) in [(Seen::Unknown, 0), (CLEARED, 1)] {
-            let mut stops = restored(&[Seen::Stopped(Kind::Detained)], 5);
-            stops.observe("C", seen, [].into(), at(6, false));
-            stops.expire(HISTORY_MS - 1);
+        for (state, remaining) in [(ContainerState::Unknown, 0), (CLEARED, 1)] {
+            let mut stops = restored(&[ContainerState::Stopped(StopKind::Detained)], 5);
+            stops.observe("C", state, [].into(), read_point(6, false));
+            stops.expire(HISTORY_RETENTION_MS - 1);
             assert_eq!(stops.unreported().count(), 1);
-            stops.expire(HISTORY_MS);
-            assert_eq!(stops.unreported().count(), left);
+            stops.expire(HISTORY_RETENTION_MS);
+            assert_eq!(stops.unreported().count(), remaining);
         }
     }
 }

@@ -18,8 +18,8 @@ pub(super) fn classify<'a>(
     journal: &mut Journal,
     scanner: &Scanner,
 ) -> Result<(Vec<&'a Entry>, usize), Failure> {
-    let at_start = if changes.is_first {
-        journal.leave_out_old(listing)?
+    let skipped_at_start = if changes.is_first {
+        journal.skip_old_files(listing)?
     } else {
         0
     };
@@ -30,25 +30,25 @@ pub(super) fn classify<'a>(
     let (unknown, known): (Vec<_>, Vec<_>) = found.partition(|(entry, _)| journal.is_new(entry));
     journal.add_aliases(known.into_iter().map(|(entry, _)| entry))?;
 
-    let (since_ms, is_complete) = (journal.since_ms, journal.has_listed(scanner));
+    let (since_ms, is_fully_listed) = (journal.since_ms, journal.has_listed(scanner));
     let (mut new, mut old, mut moved) = (Vec::new(), Vec::new(), Vec::new());
     for (entry, arrived_ms) in unknown {
         // Once the journal covers the whole archive, an old timestamp may just mean a slow clock. Trust it only if the
         // file arrived in an old directory whose recent move shows that the clock is correct.
         let trusts_time =
-            !is_complete || (arrived_ms.is_some_and(|at| at >= since_ms) && is_in_old_directory(entry, since_ms));
-        match journal.progress_by_alias(entry) {
+            !is_fully_listed || (arrived_ms.is_some_and(|at| at >= since_ms) && is_in_old_directory(entry, since_ms));
+        match journal.watermark_by_alias(entry) {
             // A device without a clock gives every file the same old timestamp, so an alias match proves nothing.
             Some(1..) if entry.has_coarse_time() && entry.modified_ms < since_ms => new.push(entry),
-            Some(progress) => moved.push((entry, progress)),
+            Some(watermark) => moved.push((entry, watermark)),
             None if trusts_time && entry.changed_ms.max(entry.written_ms) < since_ms => old.push((entry, 0)),
             None => new.push(entry),
         }
     }
-    new.extend(take_lookalikes(&mut moved, listing, journal));
+    new.extend(take_false_matches(&mut moved, listing, journal));
     moved.extend(&old);
     journal.add_files(&moved)?;
-    Ok((new, at_start + old.len()))
+    Ok((new, skipped_at_start + old.len()))
 }
 
 /// Returns whether the parent directory's mtime predates `since_ms`. Moving a directory preserves its mtime, but
@@ -63,10 +63,12 @@ fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
 
 /// Removes and returns the files in `moved` that match a known file's name, size and mtime but differ in content. This
 /// can happen with uncompressed images.
-fn take_lookalikes<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
-    let is_doubtful = |entry: &Entry, progress: u64| progress > 0 || entry.has_coarse_time();
-    let doubtful = moved.iter().filter(|(entry, progress)| is_doubtful(entry, *progress));
-    let times = BTreeSet::from_iter(doubtful.map(|(entry, _)| entry.modified_ms));
+fn take_false_matches<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
+    let needs_content_check = |entry: &Entry, watermark: u64| watermark > 0 || entry.has_coarse_time();
+    let to_check = moved
+        .iter()
+        .filter(|(entry, watermark)| needs_content_check(entry, *watermark));
+    let times = BTreeSet::from_iter(to_check.map(|(entry, _)| entry.modified_ms));
     if times.is_empty() {
         return Vec::new();
     }
@@ -80,7 +82,9 @@ fn take_lookalikes<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, jou
         original.is_some_and(|original| content(original).is_none_or(|bytes| Some(bytes) != content(entry)))
     };
     moved
-        .extract_if(.., |(entry, progress)| is_doubtful(entry, *progress) && differs(entry))
+        .extract_if(.., |(entry, watermark)| {
+            needs_content_check(entry, *watermark) && differs(entry)
+        })
         .map(|(entry, _)| entry)
         .collect()
 }

@@ -20,7 +20,7 @@ enum Phase {
 
 impl CatchUp {
     /// Restarts the catch-up if the cluster has changed.
-    pub(super) fn note_cluster(&mut self, cluster_id: &str, now: Instant) {
+    pub(super) fn set_cluster(&mut self, cluster_id: &str, now: Instant) {
         if self.cluster_id != cluster_id {
             cluster_id.clone_into(&mut self.cluster_id);
             self.phase = Some(Phase::Listing(now));
@@ -28,7 +28,7 @@ impl CatchUp {
     }
 
     /// Records that every scan in the folder at `until` has been found and delivered.
-    pub(super) fn note_delivered(&mut self, until: Instant, now: Instant) {
+    pub(super) fn record_delivered(&mut self, until: Instant, now: Instant) {
         match self.phase {
             Some(Phase::Listing(since)) if until > since => self.phase = Some(Phase::Delivering(now)),
             Some(Phase::Delivering(since)) if until > since => self.phase = Some(Phase::Done),
@@ -49,18 +49,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_cluster_needs_a_new_listing_and_the_delivery_of_what_it_found() {
+    fn catch_up_requires_new_listing_and_delivery_per_cluster() {
         let (mut progress, start) = (CatchUp::default(), Instant::now());
         for (offset, cluster) in [(0, "former"), (100, "restored")] {
             let at = |seconds: u64| start + Duration::from_secs(offset + seconds);
-            progress.note_cluster(cluster, at(1));
+            progress.set_cluster(cluster, at(1));
             // Three steps: a listing from before the switch, a new listing, and a scan from that listing still pending.
             for (until, now) in [(0, 2), (3, 5), (4, 20)] {
-                progress.note_delivered(at(until), at(now));
+                progress.record_delivered(at(until), at(now));
                 assert_eq!(progress.cluster_id(), None);
             }
-            progress.note_delivered(at(21), at(22));
-            progress.note_cluster(cluster, at(23));
+            progress.record_delivered(at(21), at(22));
+            progress.set_cluster(cluster, at(23));
             assert_eq!(progress.cluster_id().as_deref(), Some(cluster));
         }
     }

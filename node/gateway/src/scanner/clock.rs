@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 /// The maximum expected delay between a change on the server and the poll that detects it.
-const DELAY_MAX_MS: u64 = 60_000;
+const MAX_POLL_DELAY_MS: u64 = 60_000;
 /// Smaller lags are not corrected, because client-side caching can cause them.
-const LAG_MIN_MS: u64 = 10 * 60_000;
+const MIN_CORRECTED_LAG_MS: u64 = 10 * 60_000;
 
 /// The largest difference between two time zones.
-const ZONES_APART_MS: u64 = 26 * 3_600_000;
+const MAX_ZONE_DIFFERENCE_MS: u64 = 26 * 3_600_000;
 
 /// Returns whether a file in the first listing is recent enough for clock correction. This prevents an archive with
 /// future timestamps from being treated as today's scans.
 pub(super) fn may_be_fresh(ctime_s: i64, now_ms: u64) -> bool {
-    ctime_s.saturating_mul(1000).abs_diff(now_ms.cast_signed()) <= ZONES_APART_MS
+    ctime_s.saturating_mul(1000).abs_diff(now_ms.cast_signed()) <= MAX_ZONE_DIFFERENCE_MS
 }
 
 #[derive(Debug, Default)]
@@ -28,16 +28,16 @@ impl ServerClock {
     /// Measures the lag from a directory that changed within the last `interval`. File timestamps are unsuitable,
     /// because copies preserve them.
     pub(super) fn observe(&mut self, changed_ms: u64, interval: Duration, now_ms: u64) {
-        if interval <= Duration::from_millis(DELAY_MAX_MS) {
+        if interval <= Duration::from_millis(MAX_POLL_DELAY_MS) {
             self.lag_ms = now_ms.saturating_sub(changed_ms);
         }
     }
 
     /// Returns the write time of a newly found file on the gateway's clock.
     pub(super) fn correct(&mut self, modified_ms: u64, now_ms: u64) -> u64 {
-        let is_ahead = modified_ms > now_ms + DELAY_MAX_MS;
-        let is_behind =
-            self.lag_ms >= LAG_MIN_MS && modified_ms.saturating_add(self.lag_ms).abs_diff(now_ms) <= DELAY_MAX_MS;
+        let is_ahead = modified_ms > now_ms + MAX_POLL_DELAY_MS;
+        let is_behind = self.lag_ms >= MIN_CORRECTED_LAG_MS
+            && modified_ms.saturating_add(self.lag_ms).abs_diff(now_ms) <= MAX_POLL_DELAY_MS;
         if !is_ahead && !is_behind {
             return modified_ms;
         }
@@ -62,13 +62,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_changed_days_from_now_is_not_fresh() {
+    fn ctime_days_away_from_now_is_not_fresh() {
         let fresh = [0, 99, 101, 200].map(|hours| may_be_fresh(hours * 3600, 100 * 3_600_000));
         assert_eq!(fresh, [false, true, true, false]);
     }
 
     #[test]
-    fn a_slow_clock_is_corrected_but_an_old_copy_or_an_outage_is_not() {
+    fn corrects_slow_clock_but_not_old_copies_or_outages() {
         let (mut clock, [old, server, now]) = (ServerClock::default(), [1, 5, 9].map(|days: u64| days * 86_400_000));
         clock.observe(server, Duration::from_millis(now - server), now);
         assert_eq!((clock.correct(server, now), clock.take_warning()), (server, None));

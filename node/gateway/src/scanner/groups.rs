@@ -10,11 +10,11 @@ use portcullis_scans::record::{
     LogRecord, RECORD_BYTES_MAX, Record, RecordError, end_of_date_in, kind_of, matches, numbers_in, numbers_in_path,
 };
 
-use super::listing::{ByName, Entry, Listing, Stamp};
+use super::listing::{ByName, Entry, Fingerprint, Listing};
 use super::settings::Scanner;
 
 /// Files that are not part of a scan unless a record references them.
-const UNRELATED: [&str; 9] = [
+const NON_SCAN_PATTERNS: [&str; 9] = [
     "*.csv", "*.db", "*.ini", "*.log", "*.md", "*.py", "*.toml", "*.txt", "license*",
 ];
 
@@ -28,7 +28,7 @@ const UNFINISHED_ALARM_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone)]
 pub(super) struct Group {
     /// The record file, the log that contains the scan, or a standalone file.
-    pub(super) lead: Entry,
+    pub(super) primary: Entry,
     /// The scan's metadata. Its file list has been moved to `files`.
     pub(super) record: Record,
     /// Whether `primary` was successfully parsed as a record.
@@ -41,7 +41,7 @@ pub(super) struct Group {
     /// The end of the date found in the path of `primary`, in milliseconds since 1970.
     pub(super) path_date_ms: Option<u64>,
     /// Set if the scan is one record within a log file. `files` is then empty.
-    pub(super) part: Option<Arc<LogPart>>,
+    pub(super) log_part: Option<Arc<LogPart>>,
 }
 
 /// One portal pass or table row within a log file.
@@ -49,26 +49,26 @@ pub(super) struct Group {
 pub(super) struct LogPart {
     pub(super) source: LogRecord,
     /// Derived from the record's content, because the file's fingerprint changes with every append.
-    pub(super) stamp: Stamp,
+    pub(super) fingerprint: Fingerprint,
     pub(super) is_finished: bool,
 }
 
 /// Builds the groups for a listing. Records must be added before other files.
 #[derive(Default)]
-struct Sorter<'a> {
+struct GroupBuilder<'a> {
     groups: Vec<Group>,
-    claimed: BTreeSet<Stamp>,
+    claimed: BTreeSet<Fingerprint>,
     /// Indexes into `groups`, by directory and record ID. An unreadable record also uses its file stem as an ID.
     by_id: BTreeMap<&'a str, BTreeMap<String, usize>>,
-    portals: BTreeSet<Stamp>,
+    portals: BTreeSet<Fingerprint>,
     /// Background files, keyed by directory and the container numbers in the file name, then by mtime.
     backgrounds: BTreeMap<(&'a str, Vec<String>), BTreeMap<u64, &'a Entry>>,
 }
 
 /// Caches parsed records, so that each version of a file is read only once.
 #[derive(Debug, Default)]
-pub(super) struct Parsed {
-    records: BTreeMap<Stamp, ParsedRecord>,
+pub(super) struct RecordCache {
+    records: BTreeMap<Fingerprint, ParsedRecord>,
     /// The name of the last readable record. Cleared when that file leaves the folder.
     last_record: Option<String>,
 }
@@ -82,29 +82,31 @@ impl Group {
     }
 
     /// Returns the scan's journal keys.
-    pub(super) fn stamps(&self) -> Vec<Stamp> {
-        let of_files = self.entries().map(|entry| entry.stamp);
-        of_files.chain(self.part.as_ref().map(|part| part.stamp)).collect()
+    pub(super) fn fingerprints(&self) -> Vec<Fingerprint> {
+        let file_keys = self.entries().map(|entry| entry.fingerprint);
+        file_keys
+            .chain(self.log_part.as_ref().map(|part| part.fingerprint))
+            .collect()
     }
 
     /// Returns the file name for use in messages, with the line number for a log record.
     pub(super) fn name(&self) -> String {
-        match &self.part {
-            Some(part) => format!("{}:{}", self.lead.name, part.source.line),
-            None => self.lead.name.clone(),
+        match &self.log_part {
+            Some(part) => format!("{}:{}", self.primary.name, part.source.line),
+            None => self.primary.name.clone(),
         }
     }
 
     /// Orders scans oldest first, and a corrected log row after its earlier version.
     pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
-        let written_ms = self.lead.written_ms;
-        let in_log = self.part.as_ref().map(|part| (written_ms, part.source.line));
+        let written_ms = self.primary.written_ms;
+        let in_log = self.log_part.as_ref().map(|part| (written_ms, part.source.line));
         (self.record.captured_at_ms.unwrap_or(written_ms), in_log)
     }
 
     /// Returns how long to wait for an incomplete, unchanged scan before submitting it anyway.
     pub(super) fn incomplete_timeout(&self, configured: Duration) -> Duration {
-        match self.part.is_some() && !self.record.alarms.is_empty() {
+        match self.log_part.is_some() && !self.record.alarms.is_empty() {
             true => configured.min(UNFINISHED_ALARM_TIMEOUT),
             false => configured,
         }
@@ -112,16 +114,21 @@ impl Group {
 
     /// Extracts the date and container numbers from the file paths. The numbers identify the container only if no
     /// record contradicts them.
-    fn read_paths(&mut self, enclosing: &str) {
-        let path = |entry: &Entry| format!("{enclosing}{}", entry.name);
-        self.path_date_ms = end_of_date_in(&path(&self.lead));
+    fn apply_path_hints(&mut self, path_prefix: &str) {
+        let path = |entry: &Entry| format!("{path_prefix}{}", entry.name);
+        self.path_date_ms = end_of_date_in(&path(&self.primary));
         let in_paths = Vec::from_iter(self.entries().flat_map(|entry| numbers_in_path(&path(entry))));
-        let in_directory = numbers_in_path(&format!("{enclosing}{}", self.lead.split().0));
+        let in_directory = numbers_in_path(&format!("{path_prefix}{}", self.primary.split().0));
         let record = &mut self.record;
-        if record.is_damaged && record.mentioned.iter().any(|one| !record.containers.contains(one)) {
+        if record.is_damaged
+            && record
+                .mentioned
+                .iter()
+                .any(|number| !record.containers.contains(number))
+        {
             record.containers.clear();
         } else if !record.is_damaged && !self.has_record {
-            record.containers = numbers_in_path(&path(&self.lead));
+            record.containers = numbers_in_path(&path(&self.primary));
         }
         // Numbers in paths are more reliable than numbers in the text, so list them first.
         let in_text = std::mem::take(&mut record.mentioned);
@@ -135,7 +142,7 @@ impl Group {
 
     /// Returns whether more data is expected: the rest of a record, a record's image, or an image's record.
     pub(super) fn is_incomplete(&self, expects_records: bool) -> bool {
-        if let Some(part) = &self.part {
+        if let Some(part) = &self.log_part {
             return !part.is_finished;
         }
         let mut interpreted = self
@@ -144,30 +151,32 @@ impl Group {
             .filter(|(_, kind, _)| kind.is_interpreted())
             .peekable();
         let has_content = interpreted.peek().is_some() || !self.record.measurements.is_empty();
-        let is_whole = has_content && interpreted.all(|(_, _, entry)| entry.is_some());
+        let has_all_files = has_content && interpreted.all(|(_, _, entry)| entry.is_some());
         // Most portals never write a container number, and their alarms must reach the cluster before the truck leaves.
         let is_portal = self.files.first().is_some_and(|(_, kind, _)| *kind == FileKind::Portal);
         let needs_no_record = is_portal || !self.record.containers.is_empty();
-        let is_bare = self.record.problems.is_empty() && !expects_records && needs_no_record;
-        !is_whole || !(self.has_record || is_bare)
+        let is_standalone = self.record.problems.is_empty() && !expects_records && needs_no_record;
+        !has_all_files || !(self.has_record || is_standalone)
     }
 }
 
 /// Returns the record's ID if it is distinctive enough to match against file names.
-fn claiming_id(record: &Record) -> Option<String> {
+fn distinctive_id(record: &Record) -> Option<String> {
     record
         .id
         .clone()
         .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty())
 }
 
-fn is_related(entry: &Entry) -> bool {
-    !UNRELATED.iter().any(|pattern| matches(pattern, entry.split().1))
+fn may_be_scan_file(entry: &Entry) -> bool {
+    !NON_SCAN_PATTERNS
+        .iter()
+        .any(|pattern| matches(pattern, entry.split().1))
 }
 
 /// Returns whether a new file should trigger grouping.
 pub(super) fn may_start_scan(entry: &Entry) -> bool {
-    is_related(entry) && !matches("*background*.n42", entry.split().1)
+    may_be_scan_file(entry) && !matches("*background*.n42", entry.split().1)
 }
 
 fn is_record(entry: &Entry) -> bool {
@@ -180,7 +189,7 @@ fn stem(name: &str) -> &str {
 
 /// Yields the substrings of a file name that start and end on a word or number boundary, longest first for each start
 /// position. Substrings of at least `ID_LENGTH_MIN` bytes may also end before a letter.
-fn word_runs(name: &str) -> impl Iterator<Item = &str> {
+fn id_candidates(name: &str) -> impl Iterator<Item = &str> {
     let ends = move |start: usize| {
         (start + 1..name.len()).filter(move |&at| {
             let (last, next) = (name.as_bytes()[at - 1], name.as_bytes()[at]);
@@ -194,11 +203,11 @@ fn word_runs(name: &str) -> impl Iterator<Item = &str> {
         .flat_map(move |start| ends(start).rev().filter_map(move |end| name.get(start..end)))
 }
 
-impl Parsed {
+impl RecordCache {
     /// Returns the parsed record, or `None` if the file has changed since it was listed.
     fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<ParsedRecord> {
-        if let Some(known) = self.records.get(&entry.stamp) {
-            return Some(known.clone());
+        if let Some(cached) = self.records.get(&entry.fingerprint) {
+            return Some(cached.clone());
         }
         let mapping = scanner.mapping.as_ref();
         let salvage = |bytes: &[u8], error| (Record::salvage(bytes, mapping, &error), Some(error));
@@ -211,7 +220,7 @@ impl Parsed {
             Err(RecordError::N42) => (Record::default(), Some(RecordError::N42)),
             Err(error) => salvage(&bytes, error),
         };
-        self.records.insert(entry.stamp, record.clone());
+        self.records.insert(entry.fingerprint, record.clone());
         Some(record)
     }
 
@@ -241,46 +250,46 @@ impl Parsed {
         if new.is_empty() {
             return Vec::new();
         }
-        let (near, mut sorter) = (listing.around(&new), Sorter::default());
-        let live = BTreeSet::from_iter(near.iter().map(|entry| entry.stamp));
-        self.records.retain(|stamp, _| live.contains(stamp));
+        let (nearby, mut builder) = (listing.with_neighbours(&new), GroupBuilder::default());
+        let live = BTreeSet::from_iter(nearby.iter().map(|entry| entry.fingerprint));
+        self.records.retain(|key, _| live.contains(key));
         self.last_record.take_if(|name| listing.get(name).is_none());
         let (mut unreadable, mut others) = (Vec::new(), Vec::new());
-        for entry in near {
+        for entry in nearby {
             match is_record(entry).then(|| self.get(entry, scanner)) {
                 Some(Some((record, None))) => {
                     self.last_record = Some(entry.name.clone());
-                    sorter.add_record(entry, record, listing);
+                    builder.add_record(entry, record, listing);
                 }
                 Some(Some((_, Some(RecordError::N42)))) => others.push((entry, FileKind::Portal)),
-                Some(Some((record, Some(why)))) => unreadable.push((entry, record, why)),
-                None if is_related(entry) => others.push((entry, kind_of(&entry.name))),
+                Some(Some((record, Some(error)))) => unreadable.push((entry, record, error)),
+                None if may_be_scan_file(entry) => others.push((entry, kind_of(&entry.name))),
                 Some(None) | None => {}
             }
         }
-        for (entry, record, why) in unreadable {
-            sorter.add_unreadable(entry, record, &why, listing);
+        for (entry, record, error) in unreadable {
+            builder.add_unreadable(entry, record, &error, listing);
         }
         // Add low-energy images last, so that their main images can claim them first.
         let suffix = scanner.low_energy_suffix.as_deref();
         let is_low = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
         others.sort_by_cached_key(|(entry, _)| is_low(entry));
         for (entry, kind) in others {
-            sorter.add_other(entry, kind, suffix.filter(|_| !is_low(entry)), listing);
+            builder.add_other(entry, kind, suffix.filter(|_| !is_low(entry)), listing);
         }
-        sorter.finish(is_new, &scanner.enclosing)
+        builder.finish(is_new, &scanner.path_prefix)
     }
 
     /// Returns whether the folder is known to contain a readable record.
-    pub(super) fn has_any(&self) -> bool {
+    pub(super) fn has_seen_record(&self) -> bool {
         self.last_record.is_some()
     }
 }
 
-impl<'a> Sorter<'a> {
-    fn add(&mut self, lead: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: Group) {
-        self.claimed.extend(group.entries().map(|entry| entry.stamp));
-        let ids = self.by_id.entry(lead.split().0).or_default();
+impl<'a> GroupBuilder<'a> {
+    fn add(&mut self, primary: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: Group) {
+        self.claimed.extend(group.entries().map(|entry| entry.fingerprint));
+        let ids = self.by_id.entry(primary.split().0).or_default();
         // Require digits, because a word such as "scan" may appear in every file name.
         let own_ids = own_ids
             .into_iter()
@@ -292,22 +301,23 @@ impl<'a> Sorter<'a> {
     /// Attaches a file to the scan whose ID appears in its name, and returns whether it was attached. Scanners write
     /// more files than their records list.
     fn attach(&mut self, entry: &Entry, kind: FileKind) -> bool {
-        let (directory, own) = entry.split();
-        let Some(&at) = word_runs(own).find_map(|run| self.by_id.get(directory)?.get(run)) else {
+        let (directory, file_name) = entry.split();
+        let Some(&index) = id_candidates(file_name).find_map(|candidate| self.by_id.get(directory)?.get(candidate))
+        else {
             return false;
         };
         // Images are attached as photos, and the `request` module later reclassifies X-ray views. An image with a
         // container number in its name may be a separate scan.
-        let (group, numbers) = (&self.groups[at], numbers_in(own));
+        let (group, numbers) = (&self.groups[index], numbers_in(file_name));
         let record = &group.record;
         // Trust mentioned numbers only in a recognised record, which has an ID. Any other file may list a whole day's
         // containers.
-        let is_own = |number| {
+        let belongs_to_record = |number| {
             record.containers.contains(number)
                 || (record.is_damaged && record.id.is_some() && record.mentioned.contains(number))
         };
         let kind = match kind {
-            _ if kind.is_interpreted() && !numbers.iter().all(is_own) => {
+            _ if kind.is_interpreted() && !numbers.iter().all(belongs_to_record) => {
                 return false;
             }
             FileKind::Image if group.has_record && group.record.measurements.is_empty() && !numbers.is_empty() => {
@@ -316,74 +326,82 @@ impl<'a> Sorter<'a> {
             FileKind::Image => FileKind::Photo,
             kind => kind,
         };
-        self.groups[at].files.push((own.to_owned(), kind, Some(entry.clone())));
+        self.groups[index]
+            .files
+            .push((file_name.to_owned(), kind, Some(entry.clone())));
         true
     }
 
     fn add_record(&mut self, entry: &'a Entry, record: Record, listing: &Listing) {
-        let id = claiming_id(&record);
-        self.add(entry, id, with_record(entry, record, listing));
+        let id = distinctive_id(&record);
+        self.add(entry, id, record_group(entry, record, listing));
     }
 
-    fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, why: &RecordError, listing: &Listing) {
-        if self.claimed.contains(&entry.stamp)
-            || (*why == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
+    fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, error: &RecordError, listing: &Listing) {
+        if self.claimed.contains(&entry.fingerprint)
+            || (*error == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
         {
             return;
         }
-        let own = entry.split().1;
-        record.containers = numbers_in(own);
-        let ids = claiming_id(&record).into_iter().chain([stem(own).to_owned()]);
-        let mut group = with_record(entry, record, listing);
+        let file_name = entry.split().1;
+        record.containers = numbers_in(file_name);
+        let ids = distinctive_id(&record).into_iter().chain([stem(file_name).to_owned()]);
+        let mut group = record_group(entry, record, listing);
         group.has_record = false;
         // Drop references to missing files, since a damaged record may have garbled their names.
-        group
-            .files
-            .retain(|(_, _, file)| file.as_ref().is_some_and(|file| !self.claimed.contains(&file.stamp)));
+        group.files.retain(|(_, _, file)| {
+            file.as_ref()
+                .is_some_and(|file| !self.claimed.contains(&file.fingerprint))
+        });
         self.add(entry, ids, group);
     }
 
     fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, listing: &Listing) {
-        let (directory, own) = entry.split();
-        if kind == FileKind::Portal && matches("*background*", own) {
-            let known = self.backgrounds.entry((directory, numbers_in(own))).or_default();
-            known.insert(entry.modified_ms, entry);
+        let (directory, file_name) = entry.split();
+        if kind == FileKind::Portal && matches("*background*", file_name) {
+            let by_mtime = self.backgrounds.entry((directory, numbers_in(file_name))).or_default();
+            by_mtime.insert(entry.modified_ms, entry);
             return;
         }
-        self.portals.extend((kind == FileKind::Portal).then_some(entry.stamp));
-        if !self.claimed.contains(&entry.stamp) && !self.attach(entry, kind) {
-            self.add(entry, None, alone((entry, kind), low_suffix, listing.by_lowercase()));
+        self.portals
+            .extend((kind == FileKind::Portal).then_some(entry.fingerprint));
+        if !self.claimed.contains(&entry.fingerprint) && !self.attach(entry, kind) {
+            self.add(
+                entry,
+                None,
+                standalone_group((entry, kind), low_suffix, listing.by_lowercase()),
+            );
         }
     }
 
     /// Returns the background written closest in time to `pass`. Prefers backgrounds with the same container numbers,
     /// and falls back to unnumbered ones.
     fn background_of(&self, pass: &Entry) -> Option<Entry> {
-        let ((directory, own), at) = (pass.split(), pass.modified_ms);
-        let of = |numbers| self.backgrounds.get(&(directory, numbers));
-        let known = of(numbers_in(own)).or_else(|| of(Vec::new()))?;
-        let around = known
+        let ((directory, file_name), at) = (pass.split(), pass.modified_ms);
+        let lookup = |numbers| self.backgrounds.get(&(directory, numbers));
+        let by_mtime = lookup(numbers_in(file_name)).or_else(|| lookup(Vec::new()))?;
+        let adjacent = by_mtime
             .range(..at)
             .next_back()
             .into_iter()
-            .chain(known.range(at..).next());
-        around
+            .chain(by_mtime.range(at..).next());
+        adjacent
             .min_by_key(|(written, _)| written.abs_diff(at))
             .map(|(_, entry)| (*entry).clone())
     }
 
     /// Returns the scans that contain a new file, oldest first.
-    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, enclosing: &str) -> Vec<Group> {
+    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, path_prefix: &str) -> Vec<Group> {
         let mut groups = std::mem::take(&mut self.groups);
         groups.retain(|group| group.entries().any(is_new));
         for group in &mut groups {
-            group.read_paths(enclosing);
+            group.apply_path_hints(path_prefix);
             for (_, kind, entry) in group
                 .files
                 .iter_mut()
                 .filter(|(_, kind, _)| *kind != FileKind::Background)
             {
-                if let Some(pass) = entry.as_ref().filter(|entry| self.portals.contains(&entry.stamp)) {
+                if let Some(pass) = entry.as_ref().filter(|entry| self.portals.contains(&entry.fingerprint)) {
                     (*kind, group.background) = (FileKind::Portal, self.background_of(pass));
                 }
             }
@@ -393,59 +411,59 @@ impl<'a> Sorter<'a> {
     }
 }
 
-fn with_record(lead: &Entry, mut record: Record, listing: &Listing) -> Group {
+fn record_group(primary: &Entry, mut record: Record, listing: &Listing) -> Group {
     let by_name = listing.by_lowercase();
-    let (directory, own) = lead.split();
-    let mut files = vec![(own.to_owned(), FileKind::Record, Some(lead.clone()))];
-    let mut taken = BTreeSet::from([lead.stamp]);
-    for (written, kind) in std::mem::take(&mut record.files) {
+    let (directory, file_name) = primary.split();
+    let mut files = vec![(file_name.to_owned(), FileKind::Record, Some(primary.clone()))];
+    let mut included = BTreeSet::from([primary.fingerprint]);
+    for (raw_path, kind) in std::mem::take(&mut record.files) {
         // Records contain paths on the scanner's own disk, with arbitrary letter case.
-        let path = written.replace('\\', "/");
-        let last = path.rsplit('/').next().unwrap_or_default();
+        let path = raw_path.replace('\\', "/");
+        let base_name = path.rsplit('/').next().unwrap_or_default();
         let find = |name: &str| {
             let name = format!("{directory}{}", name.trim_start_matches("./"));
             listing
                 .get(&name)
                 .or_else(|| by_name.get(&name.to_lowercase()).map(Arc::as_ref))
         };
-        let entry = find(&path).or_else(|| find(last));
-        if entry.is_none_or(|entry| taken.insert(entry.stamp)) {
-            files.push((last.to_owned(), kind, entry.cloned()));
+        let entry = find(&path).or_else(|| find(base_name));
+        if entry.is_none_or(|entry| included.insert(entry.fingerprint)) {
+            files.push((base_name.to_owned(), kind, entry.cloned()));
         }
     }
     // Add files with the same stem as the record. They count as X-ray images only if the record lists no image and does
     // not come from a weighbridge or camera.
-    let start = format!("{}.", stem(&lead.name).to_lowercase());
-    let names_images = files.iter().any(|(_, kind, _)| *kind == FileKind::Image);
+    let prefix = format!("{}.", stem(&primary.name).to_lowercase());
+    let lists_images = files.iter().any(|(_, kind, _)| *kind == FileKind::Image);
     for (name, entry) in by_name
-        .range(start.clone()..)
-        .take_while(|(name, _)| name.starts_with(&start))
+        .range(prefix.clone()..)
+        .take_while(|(name, _)| name.starts_with(&prefix))
     {
         let kind = match kind_of(name) {
-            FileKind::Image if names_images || !record.measurements.is_empty() => FileKind::Photo,
+            FileKind::Image if lists_images || !record.measurements.is_empty() => FileKind::Photo,
             kind => kind,
         };
-        if !name[start.len()..].trim_end_matches(".gz").contains('.') && taken.insert(entry.stamp) {
+        if !name[prefix.len()..].trim_end_matches(".gz").contains('.') && included.insert(entry.fingerprint) {
             files.push((entry.split().1.to_owned(), kind, Some(Entry::clone(entry))));
         }
     }
     Group {
-        lead: lead.clone(),
+        primary: primary.clone(),
         record,
         has_record: true,
         path_date_ms: None,
         background: None,
-        part: None,
+        log_part: None,
         files,
     }
 }
 
 /// Builds the group for a file without a record: an image, a portal file or an unrecognised file.
-fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> Group {
-    let own = lead.split().1;
-    let mut files = vec![(own.to_owned(), kind, Some(lead.clone()))];
+fn standalone_group((primary, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> Group {
+    let file_name = primary.split().1;
+    let mut files = vec![(file_name.to_owned(), kind, Some(primary.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
-        let (start, extension) = lead.name.split_at(stem(&lead.name).len());
+        let (start, extension) = primary.name.split_at(stem(&primary.name).len());
         let low = by_name.get(&format!("{start}{suffix}{extension}").to_lowercase());
         let name = low.map_or("", |low| low.split().1).to_owned();
         files.push((name, FileKind::LowEnergyImage, low.map(Arc::as_ref).cloned()));
@@ -456,12 +474,12 @@ fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &B
         ..Record::default()
     };
     Group {
-        lead: lead.clone(),
+        primary: primary.clone(),
         record,
         has_record: false,
         path_date_ms: None,
         background: None,
-        part: None,
+        log_part: None,
         files,
     }
 }

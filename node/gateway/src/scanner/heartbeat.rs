@@ -12,11 +12,11 @@ use tokio::time::sleep;
 use super::catch_up::CatchUp;
 use super::sender::Sender;
 
-const INTERVAL: Duration = Duration::from_secs(5);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 /// An access to the folder counts as hung after this long, unless the folder is known to be slow.
-const HUNG_AFTER_MIN: Duration = Duration::from_secs(60);
+const MIN_HANG_TIMEOUT: Duration = Duration::from_secs(60);
 /// For a slow folder, the hang timeout is this multiple of the last listing's duration.
-const HUNG_AFTER_LISTINGS: u32 = 3;
+const HANG_TIMEOUT_FACTOR: u32 = 3;
 
 /// A folder's health, updated by the watcher and reported in heartbeats.
 #[derive(Debug, Default)]
@@ -44,38 +44,38 @@ impl FolderHealth {
         result
     }
 
-    pub(super) fn note_listing(&self, succeeded: bool, took: Duration) {
+    pub(super) fn record_listing(&self, succeeded: bool, elapsed: Duration) {
         self.listing_failed.set(!succeeded);
         if succeeded {
-            self.listing_time.set(took);
+            self.listing_time.set(elapsed);
         }
     }
 
-    pub(super) fn note_unread_files(&self, count: usize) {
-        self.unread_files.update(|untold| untold.max(count));
+    pub(super) fn record_unread_files(&self, count: usize) {
+        self.unread_files.update(|unreported| unreported.max(count));
     }
 
-    pub(super) fn note_backlog(&self, backlog: Option<Duration>, now: Instant) {
+    pub(super) fn record_backlog(&self, backlog: Option<Duration>, now: Instant) {
         self.backlog.set(backlog.map(|backlog| (backlog, now)));
         if let Some(until) = backlog.and_then(|backlog| now.checked_sub(backlog)) {
-            self.catch_up.borrow_mut().note_delivered(until, now);
+            self.catch_up.borrow_mut().record_delivered(until, now);
         }
     }
 
     /// Records the cluster that the journal is bound to.
-    pub(super) fn note_cluster(&self, cluster_id: &str) {
-        self.catch_up.borrow_mut().note_cluster(cluster_id, Instant::now());
+    pub(super) fn set_cluster(&self, cluster_id: &str) {
+        self.catch_up.borrow_mut().set_cluster(cluster_id, Instant::now());
     }
 
     /// Returns the last recorded backlog plus the time since, so that the value keeps growing if the watcher hangs.
     fn backlog_ms(&self, now: Instant) -> Option<u64> {
-        let (backlog, noted_at) = self.backlog.get()?;
+        let (backlog, recorded_at) = self.backlog.get()?;
         // Round up, so that the oldest pending record is never reported as delivered.
-        u64::try_from((backlog + (now - noted_at)).as_millis() + 1).ok()
+        u64::try_from((backlog + (now - recorded_at)).as_millis() + 1).ok()
     }
 
     pub(super) fn is_unreadable(&self, now: Instant) -> bool {
-        let limit = HUNG_AFTER_MIN.max(self.listing_time.get() * HUNG_AFTER_LISTINGS);
+        let limit = MIN_HANG_TIMEOUT.max(self.listing_time.get() * HANG_TIMEOUT_FACTOR);
         self.listing_failed.get()
             || self.probe_failed.get()
             || self.busy_since.get().is_some_and(|since| now - since > limit)
@@ -99,10 +99,10 @@ pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &Fol
                 caught_up_cluster_id: folder.catch_up.borrow().cluster_id(),
             };
             if sender.send_heartbeat(&request).await.is_err() {
-                folder.note_unread_files(unread_files);
+                folder.record_unread_files(unread_files);
             }
         }
-        sleep(INTERVAL).await;
+        sleep(HEARTBEAT_INTERVAL).await;
     }
 }
 
@@ -111,30 +111,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_is_unreadable_from_a_failed_listing_until_a_successful_one() {
+    fn folder_is_unreadable_until_listing_succeeds_again() {
         let (folder, now) = (FolderHealth::default(), Instant::now());
         assert!(!folder.is_unreadable(now));
-        folder.note_listing(false, Duration::ZERO);
+        folder.record_listing(false, Duration::ZERO);
         assert!(folder.is_unreadable(now));
-        folder.note_listing(true, Duration::ZERO);
+        folder.record_listing(true, Duration::ZERO);
         assert!(!folder.is_unreadable(now));
     }
 
     #[test]
-    fn the_backlog_is_unknown_at_first_and_grows_until_the_next_update() {
+    fn backlog_starts_unknown_and_grows_between_updates() {
         let (folder, now) = (FolderHealth::default(), Instant::now());
         assert_eq!(folder.backlog_ms(now), None);
-        folder.note_backlog(Some(Duration::from_secs(2)), now);
+        folder.record_backlog(Some(Duration::from_secs(2)), now);
         assert_eq!(folder.backlog_ms(now + Duration::from_secs(60)), Some(62_001));
     }
 
     #[tokio::test]
-    async fn an_access_is_hung_after_a_minute_or_three_times_the_last_listing() {
+    async fn hang_timeout_is_one_minute_or_three_listing_durations() {
         let folder = FolderHealth::default();
         let unreadable_after =
             |seconds: [u64; 2]| seconds.map(|s| folder.is_unreadable(Instant::now() + Duration::from_secs(s)));
         assert_eq!(folder.track(async { unreadable_after([30, 61]) }).await, [false, true]);
-        folder.note_listing(true, Duration::from_secs(100));
+        folder.record_listing(true, Duration::from_secs(100));
         assert_eq!(
             folder.track(async { unreadable_after([200, 301]) }).await,
             [false, true]

@@ -21,16 +21,16 @@ use super::clock::{ServerClock, may_be_fresh};
 use super::groups::may_start_scan;
 use super::listing::{Entry, Listing, ancestors, changed_ms, split};
 use super::skipped::is_skipped;
-use crate::state::at;
+use crate::state::io_context;
 
 /// The maximum number of files and directories: several months of output from a busy scanner.
 const ENTRIES_MAX: usize = 2_000_000;
-const RECENT_FILES: usize = 128;
-const RECENT_DIRECTORIES: usize = 16;
+const MAX_RECENT_FILES: usize = 128;
+const MAX_RECENT_DIRECTORIES: usize = 16;
 /// Files that may be appended to. They have a separate recency list, so that images do not evict them.
-const GROWING_FILES: [&str; 4] = ["*.csv", "*.dat", "*.log", "*.txt"];
+const APPENDABLE_PATTERNS: [&str; 4] = ["*.csv", "*.dat", "*.log", "*.txt"];
 const FILES_PER_POLL: usize = 500;
-const DIRECTORY_TIMES_PER_POLL: usize = 250;
+const DIRECTORY_STATS_PER_POLL: usize = 250;
 const RETRIES_PER_POLL: usize = 50;
 /// The average number of directory entries read per poll. This budget applies to the sweep, and separately to each
 /// recent directory with an unchanged timestamp.
@@ -49,7 +49,7 @@ pub(super) struct Index {
     pub(super) clock: ServerClock,
     /// An error for a directory that exceeds the depth limit. The caller reports and clears it.
     pub(super) too_deep: Option<Failure>,
-    depth: usize,
+    max_depth: usize,
     ignore: Vec<String>,
     /// The folder's device and inode.
     root: Option<(u64, u64)>,
@@ -61,7 +61,7 @@ pub(super) struct Index {
     recent_directories: VecDeque<String>,
     sweeps: Sweeps,
     coverage: Coverage,
-    poll: usize,
+    poll_count: usize,
     changes: Changes,
 }
 
@@ -96,7 +96,7 @@ struct Sweeps {
     failures: String,
     /// The directory entries charged to the sweep budget. Directories are read whole, so any excess carries over to
     /// later polls.
-    names_ahead: usize,
+    names_charged: usize,
 }
 
 /// Tracks the time up to which the listing is known to be complete.
@@ -105,7 +105,7 @@ struct Coverage {
     /// Devices on which directory timestamps have been observed to update.
     timed_devices: BTreeSet<u64>,
     /// Every directory entry that existed at this instant has been found.
-    names_at: Option<Instant>,
+    names_complete_at: Option<Instant>,
     /// Start times of the most recent polls, covering one full sweep of the files.
     file_sweep: VecDeque<Instant>,
     overwritten_at: Option<Instant>,
@@ -185,16 +185,16 @@ impl Index {
     pub(super) fn refresh(
         &mut self,
         folder: &Path,
-        depth: usize,
+        max_depth: usize,
         ignore: &[String],
         watched: &Listing,
     ) -> Result<Changes, Failure> {
-        let metadata = at(folder, "list the directory", fs::metadata(folder))?;
+        let metadata = io_context(folder, "list the directory", fs::metadata(folder))?;
         let root = Some((metadata.dev(), metadata.ino()));
         if self.root != root {
             *self = Self {
                 root,
-                depth,
+                max_depth,
                 ignore: ignore.to_vec(),
                 ..Self::default()
             };
@@ -202,25 +202,25 @@ impl Index {
                 .insert(String::new(), Directory::new(folder.to_owned(), &metadata));
             self.changes.is_first = true;
         }
-        self.poll += 1;
-        let began = Instant::now();
+        self.poll_count += 1;
+        let started_at = Instant::now();
         self.check_directory("", &metadata, true);
         if let Some((_, failure)) = self.failures.get("") {
             return Err(failure.clone());
         }
-        if self.poll > 1 {
+        if self.poll_count > 1 {
             self.poll_directories();
             self.poll_files(watched);
         }
         if self.is_full() {
             *self = Self::default();
-            let why = format!("the folder has more than {ENTRIES_MAX} files");
+            let reason = format!("the folder has more than {ENTRIES_MAX} files");
             return Err(
-                files::failure(folder, why).next("move old scans elsewhere, or add their directories to `ignore`")
+                files::failure(folder, reason).next("move old scans elsewhere, or add their directories to `ignore`")
             );
         }
-        self.note_recent();
-        self.note_coverage(began);
+        self.update_recent();
+        self.update_coverage(started_at);
         Ok(std::mem::take(&mut self.changes))
     }
 
@@ -229,18 +229,18 @@ impl Index {
     pub(super) fn complete_at(&self) -> Option<Instant> {
         let coverage = &self.coverage;
         if coverage.overwritten_at.is_some_and(|at| at.elapsed() < REUSE_PERIOD) {
-            return coverage.names_at.min(coverage.file_sweep.front().copied());
+            return coverage.names_complete_at.min(coverage.file_sweep.front().copied());
         }
-        coverage.names_at
+        coverage.names_complete_at
     }
 
-    fn note_coverage(&mut self, began: Instant) {
+    fn update_coverage(&mut self, started_at: Instant) {
         let coverage = &mut self.coverage;
-        coverage.file_sweep.push_back(began);
+        coverage.file_sweep.push_back(started_at);
         while coverage.file_sweep.len() > 1 + self.listing.by_name().len() / FILES_PER_POLL {
             coverage.file_sweep.pop_front();
         }
-        if (self.poll - 1).is_multiple_of(1 + self.directories.len() / NAMES_PER_POLL) {
+        if (self.poll_count - 1).is_multiple_of(1 + self.directories.len() / NAMES_PER_POLL) {
             let known_at = self.directories.values().map(|directory| {
                 let may_be_rounded = directory.read_again_at.is_some() && directory.times[1] == 0;
                 if coverage.timed_devices.contains(&directory.device) && !may_be_rounded {
@@ -249,7 +249,7 @@ impl Index {
                     directory.read_at
                 }
             });
-            coverage.names_at = known_at.min();
+            coverage.names_complete_at = known_at.min();
         }
     }
 
@@ -257,7 +257,7 @@ impl Index {
         self.failures.values().next().map(|(_, failure)| failure.clone())
     }
 
-    pub(super) fn has_unread_directory(&self) -> bool {
+    pub(super) fn has_unreadable_directory(&self) -> bool {
         self.failures.keys().any(|name| name.ends_with('/'))
     }
 
@@ -276,7 +276,7 @@ impl Index {
         due.extend(next_keys(
             &self.directories,
             &mut self.sweeps.times,
-            DIRECTORY_TIMES_PER_POLL,
+            DIRECTORY_STATS_PER_POLL,
         ));
         for prefix in due {
             if let Some((name, directory)) = prefix.strip_suffix('/').zip(self.directories.get(&prefix)) {
@@ -289,14 +289,14 @@ impl Index {
                 }
             }
         }
-        self.sweeps.names_ahead = self.sweeps.names_ahead.saturating_sub(NAMES_PER_POLL);
+        self.sweeps.names_charged = self.sweeps.names_charged.saturating_sub(NAMES_PER_POLL);
         for _ in 0..self.directories.len() {
-            if self.sweeps.names_ahead >= NAMES_PER_POLL {
+            if self.sweeps.names_charged >= NAMES_PER_POLL {
                 break;
             }
             for prefix in next_keys(&self.directories, &mut self.sweeps.names, 1) {
                 let directory = &self.directories[&prefix];
-                self.sweeps.names_ahead += OPEN_COST + directory.names.len();
+                self.sweeps.names_charged += OPEN_COST + directory.names.len();
                 // Skip the root, which is always polled as recent, and any directory that has been replaced by a
                 // symlink.
                 if !prefix.is_empty() && !directory.path.is_symlink() {
@@ -318,9 +318,9 @@ impl Index {
         let mut swept = next_keys(self.listing.by_name(), &mut self.sweeps.files, FILES_PER_POLL);
         swept.retain(|name| !due.contains(name));
         self.examine_known(due);
-        let found = self.changes.files.len();
+        let changes_before_sweep = self.changes.files.len();
         self.examine_known(swept);
-        let mut overwritten = self.changes.files[found..].iter();
+        let mut overwritten = self.changes.files[changes_before_sweep..].iter();
         if overwritten.any(|(name, _)| self.listing.get(name).is_some_and(may_start_scan)) {
             self.coverage.overwritten_at = Some(Instant::now());
         }
@@ -335,21 +335,22 @@ impl Index {
         }
     }
 
-    fn note_recent(&mut self) {
+    fn update_recent(&mut self) {
         let mut changed = Vec::from_iter(self.changes.files.iter().filter_map(|(name, _)| self.listing.get(name)));
         if changed.is_empty() {
             return;
         }
         changed.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.modified_ms));
         let names = || changed.iter().map(|entry| entry.name.as_str());
-        for (recent, grows) in self.recent_files.iter_mut().zip([false, true]) {
-            let of_kind = names().filter(|name| GROWING_FILES.iter().any(|pattern| matches(pattern, name)) == grows);
-            promote(recent, of_kind, RECENT_FILES);
+        for (recent, appendable) in self.recent_files.iter_mut().zip([false, true]) {
+            let matching =
+                names().filter(|name| APPENDABLE_PATTERNS.iter().any(|pattern| matches(pattern, name)) == appendable);
+            promote(recent, matching, MAX_RECENT_FILES);
         }
         promote(
             &mut self.recent_directories,
             names().map(|name| split(name).0),
-            RECENT_DIRECTORIES,
+            MAX_RECENT_DIRECTORIES,
         );
     }
 
@@ -358,7 +359,7 @@ impl Index {
         let Some(directory) = self.directories.get_mut(prefix) else {
             return;
         };
-        if directory.read_in_poll == self.poll {
+        if directory.read_in_poll == self.poll_count {
             return;
         }
         let (now, has_changed) = (Instant::now(), directory.times != times(metadata));
@@ -371,7 +372,7 @@ impl Index {
         }
         (directory.times, directory.checked_at) = (times(metadata), now);
         let is_due = directory.read_again_at.is_some_and(|at| at <= now)
-            || (is_recent && self.poll - directory.read_in_poll > directory.names.len() / NAMES_PER_POLL);
+            || (is_recent && self.poll_count - directory.read_in_poll > directory.names.len() / NAMES_PER_POLL);
         if has_changed || is_due || self.failures.contains_key(prefix) {
             self.read_directory(prefix, None);
         }
@@ -381,28 +382,31 @@ impl Index {
         let Some(directory) = self.directories.get_mut(prefix) else {
             return;
         };
-        if directory.read_in_poll == self.poll {
+        if directory.read_in_poll == self.poll_count {
             return;
         }
         let (path, mut added) = (directory.path.clone(), Vec::new());
-        let removed = match directory.read(self.poll, &mut added) {
+        let removed = match directory.read(self.poll_count, &mut added) {
             Err(error) if error.kind() == ErrorKind::NotFound && !prefix.is_empty() => {
                 return self.remove(prefix.trim_end_matches('/'), &path);
             }
-            result => at(&path, "list the directory", result),
+            result => io_context(&path, "list the directory", result),
         };
         self.failures.remove(prefix);
         let removed = removed.unwrap_or_else(|failure| {
             self.failures.insert(prefix.to_owned(), (path.clone(), failure));
             Vec::new()
         });
-        for own in removed {
-            self.remove(&format!("{prefix}{}", own.to_string_lossy()), &path.join(&own));
+        for file_name in removed {
+            self.remove(
+                &format!("{prefix}{}", file_name.to_string_lossy()),
+                &path.join(&file_name),
+            );
         }
-        for own in added {
-            let text = own.to_string_lossy();
+        for file_name in added {
+            let text = file_name.to_string_lossy();
             if !self.is_full() && !is_skipped(&text, &self.ignore) {
-                self.examine(&format!("{prefix}{text}"), path.join(&own), arrived_ms);
+                self.examine(&format!("{prefix}{text}"), path.join(&file_name), arrived_ms);
             }
         }
     }
@@ -414,7 +418,7 @@ impl Index {
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
                 return self.remove(name, &path);
             }
-            result => at(&path, "read the file", result),
+            result => io_context(&path, "read the file", result),
         };
         match metadata {
             Ok(file) if file.is_file() => {
@@ -430,7 +434,7 @@ impl Index {
             }
             Ok(directory) if directory.is_dir() => {
                 self.listing.remove(name);
-                self.enter(&format!("{name}/"), path, &directory, arrived_ms);
+                self.visit_directory(&format!("{name}/"), path, &directory, arrived_ms);
             }
             Ok(other) => {
                 self.remove(name, &path);
@@ -444,18 +448,25 @@ impl Index {
         }
     }
 
-    fn enter(&mut self, prefix: &str, path: PathBuf, metadata: &Metadata, arrived_ms: Option<u64>) {
+    fn visit_directory(&mut self, prefix: &str, path: PathBuf, metadata: &Metadata, arrived_ms: Option<u64>) {
         if self.directories.contains_key(prefix) {
             self.check_directory(prefix, metadata, true);
-        } else if prefix.matches('/').count() > self.depth {
-            let why = format!("not screened, because it is more than {} directories deep", self.depth);
-            self.too_deep = Some(files::failure(&path, why).next("move its scans up, or add it to `ignore`"));
+        } else if prefix.matches('/').count() > self.max_depth {
+            let reason = format!(
+                "not screened, because it is more than {} directories deep",
+                self.max_depth
+            );
+            self.too_deep = Some(files::failure(&path, reason).next("move its scans up, or add it to `ignore`"));
         } else {
             self.directories
                 .insert(prefix.to_owned(), Directory::new(path, metadata));
             let has_arrived = !self.changes.is_first;
             if has_arrived {
-                promote(&mut self.recent_directories, [prefix].into_iter(), RECENT_DIRECTORIES);
+                promote(
+                    &mut self.recent_directories,
+                    [prefix].into_iter(),
+                    MAX_RECENT_DIRECTORIES,
+                );
             }
             self.read_directory(prefix, arrived_ms.or(has_arrived.then(|| changed_ms(metadata))));
         }
@@ -467,8 +478,8 @@ impl Index {
         self.listing.remove(name);
         self.failures.remove(name);
         self.remove_tree(name);
-        if let Some((directory, own)) = self.directories.get_mut(split(name).0).zip(path.file_name()) {
-            directory.names.remove(own);
+        if let Some((directory, file_name)) = self.directories.get_mut(split(name).0).zip(path.file_name()) {
+            directory.names.remove(file_name);
         }
     }
 

@@ -11,19 +11,19 @@ use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_domain::id::Digest;
 
-use super::listing::{Entry, Listing, Stamp, stamp_of};
+use super::listing::{Entry, Fingerprint, Listing, fingerprint_of};
 use super::sender::Registration;
 use super::settings::Scanner;
-use crate::state::{at, replace};
+use crate::state::{io_context, replace};
 
 /// The journal is compacted once it has this many entries beyond twice the number of live files and log records.
-const SLACK: usize = 100_000;
+const COMPACTION_SLACK: usize = 100_000;
 /// A new journal starts this long before a restored cluster's last scan, to cover files that were still pending.
 const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
 /// Set in a row's timestamp if the row belongs to `aliases`.
 const ALIAS_FLAG: u64 = 1 << 63;
 /// A sentinel key in `aliases`, present until the journal sees its first file.
-const BLANK: Stamp = [0xff; 16];
+const NO_FILES_MARKER: Fingerprint = [0xff; 16];
 
 /// The journal of one scanner. Each row on disk is a 16-byte key and a timestamp. The first row holds `cluster` and
 /// `since_ms`; the rest are entries of `done` and `aliases`.
@@ -33,43 +33,46 @@ pub(super) struct Journal {
     /// The first listing skips files older than this.
     pub(super) since_ms: u64,
     /// A digest of the cluster's id.
-    cluster: Stamp,
+    cluster: Fingerprint,
     /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
     /// old.
-    done: BTreeMap<Stamp, u64>,
+    done: BTreeMap<Fingerprint, u64>,
     /// Like `done`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
-    aliases: BTreeMap<Stamp, u64>,
+    aliases: BTreeMap<Fingerprint, u64>,
     /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
     pub(super) rollbacks: u64,
 }
 
 /// Returns a scanner's watermark, which advances with each scan that the cluster records and moves back on a restore.
 /// Never 0.
-fn progress(last_scan_at_ms: Option<u64>) -> u64 {
+fn watermark(last_scan_at_ms: Option<u64>) -> u64 {
     last_scan_at_ms.unwrap_or(1)
 }
 
 /// Returns the sentinel key in `aliases` that marks the folder as fully listed. It depends on the settings, since a
 /// change may reveal more old files.
-fn listed_marker(scanner: &Scanner) -> Stamp {
-    stamp_of(&format!(
+fn listed_marker(scanner: &Scanner) -> Fingerprint {
+    fingerprint_of(&format!(
         "listed\0{}\0{}",
         scanner.folder.display(),
         scanner.ignore.join("\0")
     ))
 }
 
-fn encode<'a>(rows: impl IntoIterator<Item = (&'a Stamp, &'a u64)>, flag: u64) -> Vec<u8> {
+fn encode<'a>(rows: impl IntoIterator<Item = (&'a Fingerprint, &'a u64)>, flag: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
-    for (stamp, at) in rows {
-        bytes.extend_from_slice(stamp);
-        bytes.extend_from_slice(&(at | flag).to_be_bytes());
+    for (key, value) in rows {
+        bytes.extend_from_slice(key);
+        bytes.extend_from_slice(&(value | flag).to_be_bytes());
     }
     bytes
 }
 
-fn decode(row: &[u8; 24]) -> (Stamp, u64) {
-    (from_fn(|at| row[at]), u64::from_be_bytes(from_fn(|at| row[16 + at])))
+fn decode(row: &[u8; 24]) -> (Fingerprint, u64) {
+    (
+        from_fn(|index| row[index]),
+        u64::from_be_bytes(from_fn(|index| row[16 + index])),
+    )
 }
 
 impl Journal {
@@ -78,23 +81,27 @@ impl Journal {
         // Hash the scanner name, since it may contain a slash.
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
         let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                encode([(&Stamp::default(), &since_ms), (&BLANK, &ALIAS_FLAG)], 0)
-            }
-            read => at(&path, "read the file", read)?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => encode(
+                [(&Fingerprint::default(), &since_ms), (&NO_FILES_MARKER, &ALIAS_FLAG)],
+                0,
+            ),
+            read => io_context(&path, "read the file", read)?,
         };
         // A crash may have torn the last row.
         let mut rows = bytes.as_chunks().0.iter().map(decode);
         let Some((cluster, since_ms)) = rows.next() else {
             return Err(files::failure(&path, "the journal is damaged").next("delete it; no scan is recorded twice"));
         };
-        let (done, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, at)| *at < ALIAS_FLAG);
+        let (done, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, value)| *value < ALIAS_FLAG);
         let journal = Self {
             path,
             since_ms,
             cluster,
             done: done.into_iter().collect(),
-            aliases: aliases.into_iter().map(|(key, at)| (key, at - ALIAS_FLAG)).collect(),
+            aliases: aliases
+                .into_iter()
+                .map(|(key, value)| (key, value - ALIAS_FLAG))
+                .collect(),
             rollbacks: 0,
         };
         journal.rewrite().map(|()| journal)
@@ -117,17 +124,18 @@ impl Journal {
 
     /// Binds the journal to the registration's cluster. After a restore, removes the entries that the cluster may have
     /// lost and returns their number.
-    pub(super) fn follow(&mut self, registration: &Registration) -> Result<usize, Failure> {
+    pub(super) fn bind_to_cluster(&mut self, registration: &Registration) -> Result<usize, Failure> {
         let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
         if !digest.starts_with(&self.cluster) {
-            if self.cluster == Stamp::default() {
-                self.reach_back_to_restore(registration);
+            if self.cluster == Fingerprint::default() {
+                self.rewind_to_backup(registration);
             }
-            let has_changed = self.cluster != Stamp::default() || registration.restored_until_ms.is_some();
+            let has_changed = self.cluster != Fingerprint::default() || registration.restored_until_ms.is_some();
             self.cluster = from_fn(|at| digest[at]);
-            self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
+            self.done
+                .retain(|_, at| *at < watermark(registration.restored_until_ms));
             self.aliases
-                .retain(|_, at| *at < progress(registration.restored_until_ms));
+                .retain(|_, at| *at < watermark(registration.restored_until_ms));
             self.rollbacks += u64::from(has_changed || self.done.len() < before);
             self.rewrite()?;
         }
@@ -136,33 +144,33 @@ impl Journal {
 
     /// Moves a new journal's start back to the restored cluster's last scan, however old the backup is. This handles a
     /// journal that was lost along with the cluster's machine.
-    fn reach_back_to_restore(&mut self, registration: &Registration) {
+    fn rewind_to_backup(&mut self, registration: &Registration) {
         let last_scan = registration.restored_until_ms.and(registration.last_scan_at_ms);
         let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
             self.done.clear();
-            self.aliases = BTreeMap::from([(BLANK, 0)]);
+            self.aliases = BTreeMap::from([(NO_FILES_MARKER, 0)]);
             self.rollbacks += 1;
         }
     }
 
     /// On the first listing, records files older than `since_ms` as skipped and returns their number. Later owner or
     /// permission changes then cannot make them look new.
-    pub(super) fn leave_out_old(&mut self, listing: &Listing) -> Result<usize, Failure> {
+    pub(super) fn skip_old_files(&mut self, listing: &Listing) -> Result<usize, Failure> {
         // An empty folder may be a mount point whose share is not mounted yet.
-        if listing.by_name().is_empty() || self.aliases.remove(&BLANK).is_none() {
+        if listing.by_name().is_empty() || self.aliases.remove(&NO_FILES_MARKER).is_none() {
             return Ok(0);
         }
         let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
-        self.done.extend(old.map(|entry| (entry.stamp, 0)));
+        self.done.extend(old.map(|entry| (entry.fingerprint, 0)));
         self.rewrite()?;
         Ok(self.done.len())
     }
 
     /// Returns whether the folder has never been listed, even as an empty folder.
     pub(super) fn is_unused(&self) -> bool {
-        self.aliases.len() == 1 && self.aliases.contains_key(&BLANK)
+        self.aliases.len() == 1 && self.aliases.contains_key(&NO_FILES_MARKER)
     }
 
     pub(super) fn has_listed(&self, scanner: &Scanner) -> bool {
@@ -170,20 +178,20 @@ impl Journal {
     }
 
     /// Records that every directory was readable and that all old files are in the journal.
-    pub(super) fn note_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
-        let was_blank = has_files && self.aliases.remove(&BLANK).is_some();
-        if self.aliases.insert(listed_marker(scanner), 0).is_none() || was_blank {
+    pub(super) fn mark_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
+        let saw_first_files = has_files && self.aliases.remove(&NO_FILES_MARKER).is_some();
+        if self.aliases.insert(listed_marker(scanner), 0).is_none() || saw_first_files {
             self.rewrite()?;
         }
         Ok(())
     }
 
     pub(super) fn is_new(&self, entry: &Entry) -> bool {
-        !self.contains(&entry.stamp)
+        !self.contains(&entry.fingerprint)
     }
 
     /// Returns the [`watermark`] of a file that was recorded under another path.
-    pub(super) fn progress_by_alias(&self, entry: &Entry) -> Option<u64> {
+    pub(super) fn watermark_by_alias(&self, entry: &Entry) -> Option<u64> {
         self.aliases
             .get(&entry.alias())
             .or_else(|| self.aliases.get(&entry.archive_alias()))
@@ -192,7 +200,7 @@ impl Journal {
 
     /// Records files that need no submission, each with its [`watermark`].
     pub(super) fn add_files(&mut self, files: &[(&Entry, u64)]) -> Result<(), Failure> {
-        self.append(files.iter().map(|(entry, at)| (entry.stamp, *at)).collect())?;
+        self.append(files.iter().map(|(entry, mark)| (entry.fingerprint, *mark)).collect())?;
         self.add_aliases(files.iter().map(|(entry, _)| *entry))
     }
 
@@ -200,43 +208,51 @@ impl Journal {
     pub(super) fn add_aliases<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
         let mut bytes = Vec::new();
         for entry in files {
-            let Some(&at) = self.done.get(&entry.stamp) else {
+            let Some(&mark) = self.done.get(&entry.fingerprint) else {
                 continue;
             };
-            let alias = if at == 0 { entry.archive_alias() } else { entry.alias() };
-            if self.aliases.get(&alias).is_none_or(|known| *known < at) {
-                self.aliases.insert(alias, at);
-                bytes.extend(encode([(&alias, &at)], ALIAS_FLAG));
+            let alias = if mark == 0 {
+                entry.archive_alias()
+            } else {
+                entry.alias()
+            };
+            if self.aliases.get(&alias).is_none_or(|known| *known < mark) {
+                self.aliases.insert(alias, mark);
+                bytes.extend(encode([(&alias, &mark)], ALIAS_FLAG));
             }
         }
         self.append_bytes(&bytes)
     }
 
-    pub(super) fn contains(&self, stamp: &Stamp) -> bool {
-        self.done.contains_key(stamp)
+    pub(super) fn contains(&self, fingerprint: &Fingerprint) -> bool {
+        self.done.contains_key(fingerprint)
     }
 
     /// Records submitted files. `registration` must have been fetched before the submission.
-    pub(super) fn add(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
+    pub(super) fn add(&mut self, fingerprints: Vec<Fingerprint>, registration: &Registration) -> Result<(), Failure> {
         let rows = BTreeMap::from_iter(
-            stamps
+            fingerprints
                 .into_iter()
-                .map(|stamp| (stamp, progress(before.last_scan_at_ms))),
+                .map(|key| (key, watermark(registration.last_scan_at_ms))),
         );
         self.append(rows)
     }
 
     /// Marks a log file as done if all its records are. Uses their latest watermark, so that a restore that loses any
     /// record also removes the log's entry.
-    pub(super) fn add_log(&mut self, log: Stamp, mut records: impl Iterator<Item = Stamp>) -> Result<(), Failure> {
+    pub(super) fn add_log(
+        &mut self,
+        log: Fingerprint,
+        mut records: impl Iterator<Item = Fingerprint>,
+    ) -> Result<(), Failure> {
         if self.contains(&log) {
             return Ok(());
         }
-        let latest = records.try_fold(0_u64, |latest, stamp| Some(latest.max(*self.done.get(&stamp)?)));
+        let latest = records.try_fold(0_u64, |latest, key| Some(latest.max(*self.done.get(&key)?)));
         latest.map_or(Ok(()), |at| self.append(BTreeMap::from([(log, at)])))
     }
 
-    fn append(&mut self, rows: BTreeMap<Stamp, u64>) -> Result<(), Failure> {
+    fn append(&mut self, rows: BTreeMap<Fingerprint, u64>) -> Result<(), Failure> {
         let appended = self.append_bytes(&encode(&rows, 0));
         self.done.extend(rows);
         appended
@@ -247,7 +263,7 @@ impl Journal {
             return Ok(());
         }
         let file = File::options().append(true).open(&self.path);
-        at(
+        io_context(
             &self.path,
             "write the file",
             file.and_then(|mut file| file.write_all(bytes)),
@@ -256,15 +272,13 @@ impl Journal {
 
     /// Drops entries for deleted files once enough have accumulated. Retains the listed files, the records in `logs`,
     /// and the aliases of skipped files, which may reappear.
-    pub(super) fn forget_deleted(&mut self, listing: &Listing, logs: &[&[Stamp]]) -> Result<(), Failure> {
+    pub(super) fn compact(&mut self, listing: &Listing, logs: &[&[Fingerprint]]) -> Result<(), Failure> {
         let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
-        if listing.by_name().is_empty() || self.done.len() < 2 * live + SLACK {
+        if listing.by_name().is_empty() || self.done.len() < 2 * live + COMPACTION_SLACK {
             return Ok(());
         }
-        let stamps = listing.values().map(|entry| entry.stamp).chain(logs.concat());
-        self.done = stamps
-            .filter_map(|stamp| Some((stamp, *self.done.get(&stamp)?)))
-            .collect();
+        let live_keys = listing.values().map(|entry| entry.fingerprint).chain(logs.concat());
+        self.done = live_keys.filter_map(|key| Some((key, *self.done.get(&key)?))).collect();
         self.aliases.retain(|_, at| *at == 0);
         self.rewrite()?;
         self.add_aliases(listing.values())

@@ -18,7 +18,7 @@ const NEIGHBOURS_BY_TIME: usize = 128;
 const NEIGHBOURS_BY_NAME: usize = 32;
 
 /// Identifies one version of a file, or of a record in a log.
-pub(super) type Stamp = [u8; 16];
+pub(super) type Fingerprint = [u8; 16];
 
 /// A file's metadata at the time it was listed.
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ pub(super) struct Entry {
     pub(super) changed_ms: u64,
     /// The modification time, corrected for clock skew.
     pub(super) written_ms: u64,
-    pub(super) stamp: Stamp,
+    pub(super) fingerprint: Fingerprint,
     /// The exact modification time, in seconds and nanoseconds.
     modified: (i64, i64),
     /// The modification time when this process first listed the file, before any rewrites.
@@ -41,17 +41,17 @@ pub(super) struct Entry {
 
 pub(super) type ByName = BTreeMap<String, Arc<Entry>>;
 /// A directory, plus the container numbers in the file name if the file is a portal background.
-type Series = (String, Option<Vec<String>>);
+type TimeIndexKey = (String, Option<Vec<String>>);
 
 /// Files by relative path, with secondary indexes for finding the other files of a scan.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     by_name: ByName,
     by_lowercase: ByName,
-    by_time: BTreeMap<Series, BTreeMap<(u64, Stamp), Arc<Entry>>>,
+    by_time: BTreeMap<TimeIndexKey, BTreeMap<(u64, Fingerprint), Arc<Entry>>>,
 }
 
-pub(super) fn stamp_of(text: &str) -> Stamp {
+pub(super) fn fingerprint_of(text: &str) -> Fingerprint {
     Digest::of(text.as_bytes()).0.first_chunk().copied().unwrap_or_default()
 }
 
@@ -79,7 +79,7 @@ impl Entry {
         let modified_ms = to_ms(seconds, nanos);
         Self {
             // Excludes the inode, which changes when a network share is remounted.
-            stamp: stamp_of(&format!("{name} {} {seconds} {nanos}", file.len())),
+            fingerprint: fingerprint_of(&format!("{name} {} {seconds} {nanos}", file.len())),
             path,
             name,
             size: file.len(),
@@ -101,9 +101,9 @@ impl Entry {
     }
 
     /// Returns a key that survives a move, unless the move changes the container numbers in the path.
-    pub(super) fn alias(&self) -> Stamp {
+    pub(super) fn alias(&self) -> Fingerprint {
         let ((seconds, nanos), numbers) = (self.modified, numbers_in_path(&self.name).join(" "));
-        stamp_of(&format!(
+        fingerprint_of(&format!(
             "/{numbers}/{} {} {seconds} {nanos}",
             self.split().1,
             self.size
@@ -112,18 +112,18 @@ impl Entry {
 
     /// Returns the alias for a file skipped as too old. It also survives a rename if the mtime has sub-second
     /// precision.
-    pub(super) fn archive_alias(&self) -> Stamp {
+    pub(super) fn archive_alias(&self) -> Fingerprint {
         match self.modified {
             (_, 0) => self.alias(),
-            (seconds, nanos) => stamp_of(&format!("/{} {seconds} {nanos}", self.size)),
+            (seconds, nanos) => fingerprint_of(&format!("/{} {seconds} {nanos}", self.size)),
         }
     }
 
-    fn series(&self) -> Series {
-        let (directory, own) = self.split();
+    fn time_index_key(&self) -> TimeIndexKey {
+        let (directory, file_name) = self.split();
         (
             directory.to_owned(),
-            matches("*background*", own).then(|| numbers_in(own)),
+            matches("*background*", file_name).then(|| numbers_in(file_name)),
         )
     }
 
@@ -161,9 +161,9 @@ fn neighbours<'a, K: Ord>(
     files: &'a BTreeMap<K, Arc<Entry>>,
     key: &K,
     count: usize,
-    new: &BTreeSet<Stamp>,
+    new: &BTreeSet<Fingerprint>,
 ) -> Vec<&'a Entry> {
-    let is_old = |entry: &&Entry| !new.contains(&entry.stamp);
+    let is_old = |entry: &&Entry| !new.contains(&entry.fingerprint);
     let before = files
         .range::<K, _>((Unbounded, Excluded(key)))
         .rev()
@@ -200,22 +200,26 @@ impl Listing {
             entry.first_modified_ms = before.first_modified_ms;
         }
         let entry = Arc::new(entry);
-        let series = self.by_time.entry(entry.series()).or_default();
-        series.insert((entry.modified_ms, entry.stamp), Arc::clone(&entry));
+        let bucket = self.by_time.entry(entry.time_index_key()).or_default();
+        bucket.insert((entry.modified_ms, entry.fingerprint), Arc::clone(&entry));
         self.by_lowercase.insert(entry.name.to_lowercase(), Arc::clone(&entry));
         self.by_name.insert(entry.name.clone(), entry);
     }
 
     pub(super) fn remove(&mut self, name: &str) -> Option<Arc<Entry>> {
         let entry = self.by_name.remove(name)?;
-        let (lowercase, series) = (name.to_lowercase(), entry.series());
-        if self.by_lowercase.get(&lowercase).is_some_and(|one| one.name == name) {
+        let (lowercase, index_key) = (name.to_lowercase(), entry.time_index_key());
+        if self
+            .by_lowercase
+            .get(&lowercase)
+            .is_some_and(|indexed| indexed.name == name)
+        {
             self.by_lowercase.remove(&lowercase);
         }
-        if let Some(files) = self.by_time.get_mut(&series) {
-            files.remove(&(entry.modified_ms, entry.stamp));
+        if let Some(files) = self.by_time.get_mut(&index_key) {
+            files.remove(&(entry.modified_ms, entry.fingerprint));
             if files.is_empty() {
-                self.by_time.remove(&series);
+                self.by_time.remove(&index_key);
             }
         }
         Some(entry)
@@ -223,44 +227,44 @@ impl Listing {
 
     /// Returns `new` and the files that may belong to the same scans, sorted by name. These are the neighbours in the
     /// same and parent directories, and the nearest backgrounds.
-    pub(super) fn around<'a>(&'a self, new: &[&'a Entry]) -> Vec<&'a Entry> {
-        let stamps = BTreeSet::from_iter(new.iter().map(|entry| entry.stamp));
-        let by_time = |series: Series, key: (u64, Stamp), count: usize| {
-            let files = self.by_time.get(&series);
+    pub(super) fn with_neighbours<'a>(&'a self, new: &[&'a Entry]) -> Vec<&'a Entry> {
+        let new_fingerprints = BTreeSet::from_iter(new.iter().map(|entry| entry.fingerprint));
+        let by_time = |index_key: TimeIndexKey, key: (u64, Fingerprint), count: usize| {
+            let files = self.by_time.get(&index_key);
             files
-                .map(|files| neighbours(files, &key, count, &stamps))
+                .map(|files| neighbours(files, &key, count, &new_fingerprints))
                 .unwrap_or_default()
         };
-        let named = |entry: &'a Entry| (entry.name.as_str(), entry);
-        let mut near = BTreeMap::from_iter(new.iter().copied().map(named));
+        let keyed_by_name = |entry: &'a Entry| (entry.name.as_str(), entry);
+        let mut nearby = BTreeMap::from_iter(new.iter().copied().map(keyed_by_name));
         for entry in new {
             for directory in ancestors(&entry.name) {
                 let name = format!("{directory}{}", entry.split().1);
-                let mut found = neighbours(&self.by_name, &name, NEIGHBOURS_BY_NAME, &stamps);
-                found.retain(|one| one.split().0 == directory);
+                let mut found = neighbours(&self.by_name, &name, NEIGHBOURS_BY_NAME, &new_fingerprints);
+                found.retain(|other| other.split().0 == directory);
                 for at in BTreeSet::from([entry.modified_ms, entry.first_modified_ms]) {
                     found.extend(by_time(
                         (directory.to_owned(), None),
-                        (at, entry.stamp),
+                        (at, entry.fingerprint),
                         NEIGHBOURS_BY_TIME,
                     ));
                 }
-                near.extend(found.into_iter().map(named));
+                nearby.extend(found.into_iter().map(keyed_by_name));
             }
         }
-        for entry in Vec::from_iter(near.values().copied()) {
-            let (directory, own) = entry.split();
-            for numbers in [numbers_in(own), Vec::new()] {
+        for entry in Vec::from_iter(nearby.values().copied()) {
+            let (directory, file_name) = entry.split();
+            for numbers in [numbers_in(file_name), Vec::new()] {
                 // Take several, because the nearest match may be an image or report with "background" in its name.
                 let found = by_time(
                     (directory.to_owned(), Some(numbers)),
-                    (entry.modified_ms, entry.stamp),
+                    (entry.modified_ms, entry.fingerprint),
                     4,
                 );
-                near.extend(found.into_iter().map(named));
+                nearby.extend(found.into_iter().map(keyed_by_name));
             }
         }
-        near.into_values().collect()
+        nearby.into_values().collect()
     }
 }
 

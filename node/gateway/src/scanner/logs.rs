@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use portcullis_command::failure::{Failure, plain};
+use portcullis_command::failure::{Failure, sanitize_text};
 use portcullis_command::output::remark;
 use portcullis_command::time;
 use portcullis_domain::scan::FileKind;
@@ -18,10 +18,10 @@ use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, kind_of, ma
 
 use super::groups::{Group, LogPart};
 use super::journal::Journal;
-use super::listing::{Entry, Listing, Stamp};
+use super::listing::{Entry, Fingerprint, Listing};
 use super::settings::Scanner;
 use super::unread::is_data_file;
-use crate::state::at;
+use crate::state::io_context;
 
 const CHUNK_BYTES: u64 = 1 << 20;
 /// Limits how much of a log is read at once, because the records are held in memory. A portal writes about 20 MiB a
@@ -36,16 +36,16 @@ const RETIRE_AFTER: Duration = Duration::from_secs(3600);
 /// time zone.
 const UTC_DIFFERENCE_MAX_MS: u64 = 30 * 60_000;
 /// Never treated as logs, although documentation and scripts may contain log excerpts.
-const NEVER_LOGS: [&str; 3] = ["*.md", "*.py", "*.toml"];
+const NON_LOG_PATTERNS: [&str; 3] = ["*.md", "*.py", "*.toml"];
 
 /// The logs of one folder. Files are keyed by their names in the listing.
 #[derive(Debug, Default)]
 pub(super) struct Logs {
     tails: BTreeMap<String, Tail>,
     /// File versions that were not recognised as logs.
-    rejected: BTreeMap<String, Stamp>,
+    non_logs: BTreeMap<String, Fingerprint>,
     /// Finished records awaiting delivery. They outlive their file, which a device may truncate at midnight.
-    undelivered: BTreeMap<Stamp, Group>,
+    undelivered: BTreeMap<Fingerprint, Group>,
     /// [`Journal::rollbacks`] at the latest update.
     pub(super) rollbacks: u64,
 }
@@ -55,17 +55,18 @@ pub(super) struct Logs {
 struct Tail {
     reader: LogReader,
     /// The last file version that was read to the end.
-    stamp: Stamp,
+    fingerprint: Fingerprint,
     offset: u64,
     edges: [Vec<u8>; 2],
     changed_at: Instant,
-    finished: Vec<Stamp>,
+    finished: Vec<Fingerprint>,
     unfinished: Vec<Group>,
 }
 
 fn may_be_log(entry: &Entry) -> bool {
     let name = entry.split().1;
-    is_data_file(entry) || (kind_of(name) == FileKind::Raw && !NEVER_LOGS.iter().any(|pattern| matches(pattern, name)))
+    is_data_file(entry)
+        || (kind_of(name) == FileKind::Raw && !NON_LOG_PATTERNS.iter().any(|pattern| matches(pattern, name)))
 }
 
 fn read_at(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
@@ -78,27 +79,27 @@ fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
     Ok([read_at(file, 0, length)?, read_at(file, end - length, length)?])
 }
 
-fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Stamp, Group) {
+fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Fingerprint, Group) {
     let (digest, mut record) = (source.digest(), source.record.clone());
-    let stamp = std::array::from_fn(|at| digest.0[at]);
+    let fingerprint = std::array::from_fn(|index| digest.0[index]);
     record.captured_at_ms.get_or_insert(log.written_ms);
     for problem in &mut record.problems {
         *problem = format!("line {}: {problem}", source.line);
     }
     let group = Group {
-        lead: log.clone(),
+        primary: log.clone(),
         record,
         has_record: true,
         path_date_ms: None,
         files: Vec::new(),
         background: None,
-        part: Some(Arc::new(LogPart {
+        log_part: Some(Arc::new(LogPart {
             source,
-            stamp,
+            fingerprint,
             is_finished,
         })),
     };
-    (stamp, group)
+    (fingerprint, group)
 }
 
 impl Tail {
@@ -108,7 +109,7 @@ impl Tail {
         let reader = LogReader::recognise(&head, entry.split().1, scanner.mapping.as_ref());
         Ok(reader.map(|reader| Self {
             reader,
-            stamp: Stamp::default(),
+            fingerprint: Fingerprint::default(),
             offset: 0,
             edges: Default::default(),
             changed_at: Instant::now(),
@@ -125,11 +126,11 @@ impl Tail {
     /// read, `edges` no longer matches, so the next attempt starts over.
     fn advance(&mut self, file: &File, entry: &Entry) -> io::Result<Vec<LogRecord>> {
         if entry.size - self.offset > UNREAD_BYTES_MAX {
-            let why = format!(
+            let reason = format!(
                 "it has more than {} MiB; split it into daily files",
                 UNREAD_BYTES_MAX >> 20
             );
-            return Err(io::Error::other(why));
+            return Err(io::Error::other(reason));
         }
         let new_edges = edges(file, entry.size)?;
         while self.offset < entry.size {
@@ -137,31 +138,31 @@ impl Tail {
             self.reader.push(&chunk);
             self.offset += chunk.len() as u64;
         }
-        (self.stamp, self.edges, self.changed_at) = (entry.stamp, new_edges, Instant::now());
+        (self.fingerprint, self.edges, self.changed_at) = (entry.fingerprint, new_edges, Instant::now());
         let records = self.reader.take(entry.modified_ms);
         let unfinished = self.reader.unfinished(entry.modified_ms).into_iter();
         self.unfinished = unfinished.map(|record| to_group(entry, record, false).1).collect();
         Ok(records)
     }
 
-    fn stamps(&self) -> impl Iterator<Item = Stamp> {
+    fn fingerprints(&self) -> impl Iterator<Item = Fingerprint> {
         self.unfinished
             .iter()
-            .flat_map(Group::stamps)
+            .flat_map(Group::fingerprints)
             .chain(self.finished.iter().rev().copied())
     }
 }
 
 /// Drops the leading records that predate `since_ms`. A log with only older records is left intact, since it must have
 /// been copied in deliberately.
-fn leave_out_old(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
-    let is_old = |one: &LogRecord| one.record.captured_at_ms.is_some_and(|at| at < since_ms);
+fn skip_old_records(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
+    let is_old = |item: &LogRecord| item.record.captured_at_ms.is_some_and(|at| at < since_ms);
     let first_recent = records
         .iter()
-        .position(|one| one.record.captured_at_ms >= Some(since_ms));
+        .position(|item| item.record.captured_at_ms >= Some(since_ms));
     if let Some(last_old) = records[..first_recent.unwrap_or(0)].iter().rposition(is_old) {
-        let (count, since) = (records.drain(..=last_old).count(), time::with_day(since_ms));
-        remark(plain(&format!(
+        let (count, since) = (records.drain(..=last_old).count(), time::format_date_time(since_ms));
+        remark(sanitize_text(&format!(
             "{name}: {count} records are from before {since} and are left out; `scanner submit` sends them."
         )));
     }
@@ -184,42 +185,42 @@ impl Logs {
             .keys()
             .filter(|name| is_restored || listing.get(name).is_none());
         for name in Vec::from_iter(stale.cloned()) {
-            self.forget(&name);
+            self.remove_tail(&name);
         }
-        self.rejected
-            .retain(|name, stamp| listing.get(name).is_some_and(|entry| entry.stamp == *stamp));
+        self.non_logs
+            .retain(|name, key| listing.get(name).is_some_and(|entry| entry.fingerprint == *key));
         let mut failure = None;
         for entry in listing.values().filter(|entry| is_new(entry) && may_be_log(entry)) {
             let is_current = self
                 .tails
                 .get(&entry.name)
-                .is_some_and(|tail| tail.stamp == entry.stamp);
-            if is_current || self.rejected.contains_key(&entry.name) {
+                .is_some_and(|tail| tail.fingerprint == entry.fingerprint);
+            if is_current || self.non_logs.contains_key(&entry.name) {
                 continue;
             }
             let result = self.read(entry, scanner, journal);
             // Report errors only for known logs. Other files are reported as unread, or as part of their scan.
             if self.contains(entry) {
-                failure = failure.or(at(&entry.path, "read the file", result).err());
+                failure = failure.or(io_context(&entry.path, "read the file", result).err());
             }
         }
-        let is_missing = |stamp: &Stamp| journal.is_none_or(|journal| !journal.contains(stamp));
-        self.undelivered.retain(|stamp, _| is_missing(stamp));
+        let is_missing = |key: &Fingerprint| journal.is_none_or(|journal| !journal.contains(key));
+        self.undelivered.retain(|key, _| is_missing(key));
         let mut groups = self.undelivered.clone();
         for group in self.tails.values().flat_map(|tail| &tail.unfinished) {
-            for stamp in group.stamps().into_iter().filter(is_missing) {
-                groups.entry(stamp).or_insert_with(|| group.clone());
+            for key in group.fingerprints().into_iter().filter(is_missing) {
+                groups.entry(key).or_insert_with(|| group.clone());
             }
         }
         (groups.into_values().collect(), failure)
     }
 
     /// Stops tailing a log. An unfinished pass that has an alarm is still queued for delivery.
-    fn forget(&mut self, name: &str) {
+    fn remove_tail(&mut self, name: &str) {
         let unfinished = self.tails.remove(name).into_iter().flat_map(|tail| tail.unfinished);
         for group in unfinished.filter(|group| !group.record.alarms.is_empty()) {
             self.undelivered
-                .extend(group.stamps().pop().map(|stamp| (stamp, group)));
+                .extend(group.fingerprints().pop().map(|key| (key, group)));
         }
     }
 
@@ -233,44 +234,44 @@ impl Logs {
         let is_first_read = !self.contains(entry);
         if !has_grown {
             let tail = Tail::start(&file, entry, scanner)?;
-            self.forget(name);
+            self.remove_tail(name);
             self.tails.extend(tail.map(|tail| (name.clone(), tail)));
         }
         let Some(tail) = self.tails.get_mut(name) else {
-            self.rejected.insert(name.clone(), entry.stamp);
+            self.non_logs.insert(name.clone(), entry.fingerprint);
             return Ok(());
         };
         let mut records = tail.advance(&file, entry)?;
         if let Some(journal) = journal.filter(|_| !has_grown) {
-            leave_out_old(&mut records, journal.since_ms, name);
+            skip_old_records(&mut records, journal.since_ms, name);
         }
         let assumes_utc = tail.reader.assumes_utc();
         if assumes_utc && is_first_read {
-            remark(plain(&format!(
+            remark(sanitize_text(&format!(
                 "{name}: its times have no zone and are read as UTC; set time_zone in the mapping."
             )));
         }
         let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
-        let is_off = latest_ms.is_some_and(|at| at.abs_diff(entry.written_ms) > UTC_DIFFERENCE_MAX_MS);
+        let has_clock_offset = latest_ms.is_some_and(|at| at.abs_diff(entry.written_ms) > UTC_DIFFERENCE_MAX_MS);
         // An unfinished pass queued by `remove_tail` must not overwrite its more complete version.
         let newer = || {
             records
                 .iter()
-                .map(|one| &one.record)
-                .chain(tail.unfinished.iter().map(|one| &one.record))
+                .map(|item| &item.record)
+                .chain(tail.unfinished.iter().map(|item| &item.record))
         };
         self.undelivered
-            .retain(|_, kept| !kept.is_incomplete(false) || newer().all(|one| one.id != kept.record.id));
+            .retain(|_, queued| !queued.is_incomplete(false) || newer().all(|item| item.id != queued.record.id));
         for record in records {
-            let (stamp, mut group) = to_group(entry, record, true);
-            if assumes_utc && has_grown && is_off {
-                let why =
+            let (key, mut group) = to_group(entry, record, true);
+            if assumes_utc && has_grown && has_clock_offset {
+                let problem =
                     "the portal's clock is not on UTC, so the capture time is wrong; set time_zone in the mapping";
-                group.record.problems.push(why.to_owned());
+                group.record.problems.push(problem.to_owned());
             }
-            tail.finished.push(stamp);
-            if journal.is_none_or(|journal| !journal.contains(&stamp)) {
-                self.undelivered.entry(stamp).or_insert(group);
+            tail.finished.push(key);
+            if journal.is_none_or(|journal| !journal.contains(&key)) {
+                self.undelivered.entry(key).or_insert(group);
             }
         }
         Ok(())
@@ -282,17 +283,17 @@ impl Logs {
 
     /// Returns whether a file is a log, or might be one but has not been examined yet.
     pub(super) fn may_contain(&self, entry: &Entry) -> bool {
-        may_be_log(entry) && !self.rejected.contains_key(&entry.name)
+        may_be_log(entry) && !self.non_logs.contains_key(&entry.name)
     }
 
     /// Marks idle, fully delivered logs as done in the journal.
     pub(super) fn retire(&self, journal: &mut Journal, now: Instant) -> Result<(), Failure> {
         let mut idle = self.tails.values().filter(|tail| now - tail.changed_at >= RETIRE_AFTER);
-        idle.try_for_each(|tail| journal.add_log(tail.stamp, tail.stamps()))
+        idle.try_for_each(|tail| journal.add_log(tail.fingerprint, tail.fingerprints()))
     }
 
     /// Returns the fingerprints of each log's finished records.
-    pub(super) fn record_stamps(&self) -> Vec<&[Stamp]> {
+    pub(super) fn record_fingerprints(&self) -> Vec<&[Fingerprint]> {
         self.tails.values().map(|tail| &tail.finished[..]).collect()
     }
 }

@@ -16,7 +16,7 @@ pub(super) struct Counts {
     pub(super) last_submitted_s: Cell<u64>,
 }
 
-pub(super) fn text(scanners: &[(String, Counts)]) -> String {
+pub(super) fn render(scanners: &[(String, Counts)]) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, help: &str, value: fn(&Counts) -> u64| {
         let series = scanners
@@ -27,37 +27,37 @@ pub(super) fn text(scanners: &[(String, Counts)]) -> String {
     metric(
         "submissions_total",
         "Records and updates that the cluster accepted.",
-        |one| one.submitted.get(),
+        |stats| stats.submitted.get(),
     );
     metric(
         "submission_errors_total",
         "Submissions that failed and will be retried.",
-        |one| one.errors.get(),
+        |stats| stats.errors.get(),
     );
     metric(
         "pending_scans",
         "Scans in the folder that the cluster does not have in full.",
-        |one| one.pending.get(),
+        |stats| stats.pending.get(),
     );
     metric(
         "failing",
         "1 while the folder cannot be read or a scan cannot be submitted.",
-        |one| one.failing.get(),
+        |stats| stats.failing.get(),
     );
     metric(
         "last_listing_timestamp_seconds",
         "The last completed poll of the mounted folder, as Unix time; 0 for none.",
-        |one| one.last_listing_s.get(),
+        |stats| stats.last_listing_s.get(),
     );
     metric(
         "refused_nodes",
         "Endpoints that respond for a former or unrelated cluster.",
-        |one| one.refused_nodes.get(),
+        |stats| stats.refused_nodes.get(),
     );
     metric(
         "last_submission_timestamp_seconds",
         "The last accepted submission, as Unix time; 0 for none.",
-        |one| one.last_submitted_s.get(),
+        |stats| stats.last_submitted_s.get(),
     );
     text
 }

@@ -27,12 +27,12 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use futures::future::try_join_all;
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::signal::shutdown_signal;
 use portcullis_command::client::Cluster;
-use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
-use portcullis_command::output::{Output, remark, timestamp_remarks};
+use portcullis_command::output::{Output, enable_stderr_timestamps, remark};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
@@ -46,7 +46,7 @@ use self::watcher::Watcher;
 use crate::fence::{Fence, follow};
 use crate::state::{create_private, lock};
 
-const FOLLOW: &str = "portcullis scanner follow --config FILE";
+const FOLLOW_COMMAND: &str = "portcullis scanner follow --config FILE";
 
 /// The commands of `portcullis scanner` that read a scanner's files.
 #[derive(Debug, Clone, Subcommand)]
@@ -90,12 +90,12 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
             Box::pin(follow(&global.cluster()?, output, &state_dir, *cluster_id)).await
         }
         GatewayCommand::Key { config } => {
-            let key = hex::encode(sender::key(&Settings::load(config)?.state_dir)?.verifying_key());
+            let key = hex::encode(sender::load_or_create_key(&Settings::load(config)?.state_dir)?.verifying_key());
             output.file(|| json!({ "public_key": key }), &key).map(|()| Exit::Ok)
         }
         GatewayCommand::Run { config } => {
-            timestamp_remarks();
-            let stop = asked_to_stop();
+            enable_stderr_timestamps();
+            let stop = shutdown_signal();
             tokio::select! {
                 result = Box::pin(serve(global.cluster()?, output, Settings::load(config)?)) => result.map(|()| Exit::Ok),
                 () = stop => Ok(Exit::Ok),
@@ -106,13 +106,13 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
 
 async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
     let _lock = lock(&settings.state_dir)?;
-    let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW).await?;
-    let sender = Sender::new(fence, Some(sender::key(&settings.state_dir)?));
+    let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW_COMMAND).await?;
+    let sender = Sender::new(fence, Some(sender::load_or_create_key(&settings.state_dir)?));
     let counts = Vec::from_iter(
         settings
             .scanners
             .iter()
-            .map(|one| (one.name.clone(), Counts::default())),
+            .map(|configured| (configured.name.clone(), Counts::default())),
     );
     let listener = crate::metrics::listen(settings.metrics).await?;
     let output = RefCell::new(output);
@@ -124,10 +124,10 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
         let journal = Journal::open(&settings.state_dir, name, since_ms)?;
         watchers.push(Watcher::new(scanner, journal, &sender, counts, &print).run());
     }
-    let scrapes = crate::metrics::serve(listener, || metrics::text(&counts));
+    let metrics_server = crate::metrics::serve(listener, || metrics::render(&counts));
     tokio::select! {
-        result = sender.fence.probing(try_join_all(watchers)) => result.map(drop),
-        () = scrapes => Ok(()),
+        result = sender.fence.run_with_probes(try_join_all(watchers)) => result.map(drop),
+        () = metrics_server => Ok(()),
     }
 }
 
@@ -139,7 +139,7 @@ pub async fn watch(
     cluster: Cluster,
     (name, folder): (&str, &Path),
     state_dir: &Path,
-    told: &dyn Fn(&str, &v1::SubmitScanResponse),
+    on_submitted: &dyn Fn(&str, &v1::SubmitScanResponse),
 ) -> Result<(), Failure> {
     create_private(folder)?;
     create_private(state_dir)?;
@@ -147,17 +147,17 @@ pub async fn watch(
     let scanner = Scanner {
         mapping: mapping.exists().then(|| read_mapping(&mapping)).transpose()?,
         // Demo users copy in complete files and expect a quick result.
-        incomplete: Duration::from_secs(2),
+        incomplete_timeout: Duration::from_secs(2),
         ..Scanner::new(name, folder.to_owned())
     };
-    let fence = Fence::open(&cluster, None, FOLLOW).await?;
+    let fence = Fence::open(&cluster, None, FOLLOW_COMMAND).await?;
     let (sender, counts) = (Sender::new(fence, None), Counts::default());
-    let tell = |name: &str, _: &_, response: &_| {
-        told(name, response);
+    let callback = |name: &str, _: &_, response: &_| {
+        on_submitted(name, response);
         Ok(())
     };
-    let watcher = Watcher::new(scanner, Journal::open(state_dir, name, 0)?, &sender, &counts, &tell);
-    sender.fence.probing(Box::pin(watcher.run())).await
+    let watcher = Watcher::new(scanner, Journal::open(state_dir, name, 0)?, &sender, &counts, &callback);
+    sender.fence.run_with_probes(Box::pin(watcher.run())).await
 }
 
 /// Prints a result line for one scan.
@@ -183,9 +183,9 @@ fn report(
     });
     let details = [&[Vec::from_iter(parts).join(", ")], &problems[..]].concat().join("; ");
     output.element(json, |_| {
-        plain(&format!(
+        sanitize_text(&format!(
             "{}  {scanner}  {file}  {result}: {details}",
-            time::with_day(at_ms)
+            time::format_date_time(at_ms)
         ))
     })
 }

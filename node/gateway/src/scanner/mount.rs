@@ -10,11 +10,11 @@ use portcullis_command::files;
 use serde::{Deserialize, Serialize};
 
 use super::skipped::is_skipped;
-use crate::state::{at, read_if_present, replace};
+use crate::state::{io_context, read_if_present, replace};
 
 /// A folder's mount state. Device numbers are omitted, because they change with each mount.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Location {
+struct MountState {
     /// The folder path as configured.
     folder: String,
     mount_point: String,
@@ -24,19 +24,19 @@ struct Location {
     has_files: bool,
 }
 
-impl Location {
-    fn of(folder: &Path, ignore: &[String], has_files: bool) -> io::Result<Self> {
-        let (real, metadata) = (folder.canonicalize()?, folder.metadata()?);
-        let on_device = real
+impl MountState {
+    fn inspect(folder: &Path, ignore: &[String], has_files: bool) -> io::Result<Self> {
+        let (canonical, metadata) = (folder.canonicalize()?, folder.metadata()?);
+        let on_device = canonical
             .ancestors()
-            .take_while(|path| path.metadata().is_ok_and(|above| above.dev() == metadata.dev()));
+            .take_while(|path| path.metadata().is_ok_and(|ancestor| ancestor.dev() == metadata.dev()));
         let table = fs::read("/proc/self/mounts").unwrap_or_default();
-        let mut inner_mounts = mounts_inside(&String::from_utf8_lossy(&table), &real, ignore);
+        let mut inner_mounts = mounts_inside(&String::from_utf8_lossy(&table), &canonical, ignore);
         inner_mounts.retain(|point| fs::read_dir(point).is_ok());
         Ok(Self {
             inner_mounts,
             folder: folder.display().to_string(),
-            mount_point: on_device.last().unwrap_or(&real).display().to_string(),
+            mount_point: on_device.last().unwrap_or(&canonical).display().to_string(),
             inode: metadata.ino(),
             has_files,
         })
@@ -82,8 +82,8 @@ fn mount_points(table: &str, folder: &Path) -> Vec<PathBuf> {
 }
 
 fn missing_mount(folder: &Path) -> Option<PathBuf> {
-    let real = folder.canonicalize().ok()?;
-    let read = |table: &str| Some(mount_points(&fs::read_to_string(table).ok()?, &real));
+    let canonical = folder.canonicalize().ok()?;
+    let read = |table: &str| Some(mount_points(&fs::read_to_string(table).ok()?, &canonical));
     let mounted = read("/proc/self/mounts")?;
     read("/etc/fstab")?.into_iter().find(|point| !mounted.contains(point))
 }
@@ -98,33 +98,37 @@ pub(super) fn check(
     has_files: bool,
     had_files: bool,
 ) -> Result<(), Failure> {
-    let now = at(folder, "examine the directory", Location::of(folder, ignore, has_files))?;
-    let stored = read_if_present(state_file)?.and_then(|bytes| serde_json::from_slice::<Location>(&bytes).ok());
-    match stored.filter(|before| before.folder == now.folder) {
-        Some(before) if before == now => return Ok(()),
+    let current = io_context(
+        folder,
+        "examine the directory",
+        MountState::inspect(folder, ignore, has_files),
+    )?;
+    let stored = read_if_present(state_file)?.and_then(|bytes| serde_json::from_slice::<MountState>(&bytes).ok());
+    match stored.filter(|before| before.folder == current.folder) {
+        Some(before) if before == current => return Ok(()),
         Some(before) => {
-            if let Some(why) = now.fault_since(&before) {
+            if let Some(reason) = current.fault_since(&before) {
                 let next = format!(
                     "mount the share; if the folder was replaced on purpose, delete {}",
                     state_file.display()
                 );
-                return Err(files::failure(folder, why).next(next));
+                return Err(files::failure(folder, reason).next(next));
             }
         }
         None if has_files => {}
         None => {
             if let Some(point) = missing_mount(folder) {
-                let why = format!("{} is not mounted", point.display());
-                return Err(files::failure(folder, why).next("mount it, or remove it from /etc/fstab"));
+                let reason = format!("{} is not mounted", point.display());
+                return Err(files::failure(folder, reason).next("mount it, or remove it from /etc/fstab"));
             }
-            if had_files && Path::new(&now.mount_point) != folder {
+            if had_files && Path::new(&current.mount_point) != folder {
                 return Err(files::failure(folder, "all its files have vanished")
                     .next("mount the share; if the folder was emptied on purpose, create a file README.md in it"));
             }
         }
     }
-    let bytes = serde_json::to_vec(&now).map_err(io::Error::other);
-    replace(state_file, &at(state_file, "write the file", bytes)?)
+    let bytes = serde_json::to_vec(&current).map_err(io::Error::other);
+    replace(state_file, &io_context(state_file, "write the file", bytes)?)
 }
 
 /// Checks that the folder responds. Includes `statvfs`, which reaches the server even if the directory is cached.
@@ -139,8 +143,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unmounted_share_is_a_fault_even_if_it_was_empty_or_its_mount_point_has_files() {
-        let on = |mount_point: &str, has_files| Location {
+    fn detects_unmount_with_or_without_files() {
+        let mounted_at = |mount_point: &str, has_files| MountState {
             folder: "/srv/scans".to_owned(),
             mount_point: mount_point.to_owned(),
             inner_mounts: Vec::new(),
@@ -148,25 +152,25 @@ mod tests {
             has_files,
         };
         for has_files in [false, true] {
-            let (local, share) = (on("/", has_files), on("/srv/scans", has_files));
+            let (local, share) = (mounted_at("/", has_files), mounted_at("/srv/scans", has_files));
             assert_eq!(local.fault_since(&share).unwrap(), "/srv/scans is no longer mounted");
             assert_eq!(share.fault_since(&local), None);
         }
     }
 
     #[test]
-    fn a_share_inside_the_folder_must_stay_mounted_but_a_snapshot_need_not() {
-        let with = |table: &str| Location {
+    fn detects_nested_unmount_but_ignores_snapshots() {
+        let with_mounts = |table: &str| MountState {
             folder: "/scans".to_owned(),
             mount_point: "/".to_owned(),
             inner_mounts: mounts_inside(table, Path::new("/scans"), &[]),
             inode: 2,
             has_files: true,
         };
-        let before = with("a /scans/north nfs\nb /scans/north/.zfs/1 nfs\nc /other nfs");
-        assert_eq!(with("a /scans/north nfs").fault_since(&before), None);
+        let before = with_mounts("a /scans/north nfs\nb /scans/north/.zfs/1 nfs\nc /other nfs");
+        assert_eq!(with_mounts("a /scans/north nfs").fault_since(&before), None);
         assert_eq!(
-            with("").fault_since(&before).unwrap(),
+            with_mounts("").fault_since(&before).unwrap(),
             "/scans/north is no longer mounted"
         );
     }

@@ -19,12 +19,12 @@ use super::settings::Scanner;
 /// Selects which files to upload. A scan that keeps failing is retried with fewer files, so that it does not block
 /// other scans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Extent {
+pub(super) enum UploadLevel {
     Everything,
     /// Without photos and vendors' raw files.
     Essentials,
     /// No file contents.
-    Notice,
+    MetadataOnly,
 }
 
 /// A scan that has been read from disk for submission.
@@ -36,35 +36,35 @@ pub(super) struct Prepared {
     pub(super) has_io_error: bool,
 }
 
-impl Extent {
+impl UploadLevel {
     fn includes(self, kind: FileKind) -> bool {
         match self {
             Self::Everything => true,
             Self::Essentials => !matches!(kind, FileKind::Photo | FileKind::Raw),
-            Self::Notice => false,
+            Self::MetadataOnly => false,
         }
     }
 }
 
-fn cut(text: &str) -> String {
+fn truncate_name(text: &str) -> String {
     let mut ends = (0..=NAME_BYTES_MAX.min(text.len())).rev();
     ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
 }
 
 /// Returns the scan's ID. Scanners may reuse names and IDs, so it includes the capture time or, failing that, the image
 /// digest.
-fn identity(group: &Group) -> Option<String> {
-    if group.part.is_some() {
+fn scan_id(group: &Group) -> Option<String> {
+    if group.log_part.is_some() {
         return group.record.id.clone();
     }
-    let name = cut(group.record.id.as_deref().unwrap_or(group.lead.split().1));
+    let name = truncate_name(group.record.id.as_deref().unwrap_or(group.primary.split().1));
     if let Some(at) = group.record.captured_at_ms {
         return Some(format!("{name}@{at}"));
     }
     let mut interpreted = group.files.iter().filter(|(_, kind, _)| kind.is_interpreted());
     let file = interpreted
         .find_map(|(_, _, entry)| entry.as_ref())
-        .unwrap_or(&group.lead);
+        .unwrap_or(&group.primary);
     Some(match (file.size <= FILE_BYTES_MAX as u64).then(|| file.read()) {
         Some(Ok(content)) => format!("{name}#{}", Digest::of(&content?)),
         _ => format!("{name}@{}", file.modified_ms),
@@ -101,14 +101,14 @@ fn lacks_background(group: &Group) -> bool {
 }
 
 /// Returns the files generated from the record itself. They fit in the headroom reserved in each request.
-fn generated_files(group: &Group, extent: Extent) -> Vec<v1::ScanFile> {
-    let of_log = group.part.iter().flat_map(|part| part.source.files());
-    let files = group.record.measurements.iter().cloned().chain(of_log);
+fn generated_files(group: &Group, level: UploadLevel) -> Vec<v1::ScanFile> {
+    let log_files = group.log_part.iter().flat_map(|part| part.source.files());
+    let files = group.record.measurements.iter().cloned().chain(log_files);
     Vec::from_iter(files.map(|file| v1::ScanFile {
         name: file.name.to_owned(),
         kind: encode_file_kind(file.kind).into(),
         size: file.content.len() as u64,
-        content: if extent.includes(file.kind) {
+        content: if level.includes(file.kind) {
             file.content.into()
         } else {
             Default::default()
@@ -118,13 +118,13 @@ fn generated_files(group: &Group, extent: Extent) -> Vec<v1::ScanFile> {
 }
 
 /// Reads a scan for submission. Returns `None` if a file has changed since it was listed.
-pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Option<Prepared> {
+pub(super) fn prepare(group: &Group, scanner: &Scanner, level: UploadLevel) -> Option<Prepared> {
     let record = &group.record;
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
     let background = group.background.clone().filter(|_| lacks_background(group));
     let background = background.map(|entry| (entry.split().1.to_owned(), FileKind::Background, Some(entry)));
     let mut files = Vec::from_iter(group.files.iter().cloned().chain(background));
-    if extent.includes(FileKind::Image) {
+    if level.includes(FileKind::Image) {
         images::find_views(&mut files, record.measurements.is_empty());
     }
     let mut images_left = files.iter().filter(|(_, kind, _)| images::is_image(*kind)).count() as u64;
@@ -136,15 +136,19 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
             *kind == FileKind::Raw,
         )
     });
-    let (mut room, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
+    let (mut bytes_left, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
     let mut has_unread_view = false;
-    let mut sent = generated_files(group, extent);
-    let files_max = FILES_MAX - sent.len();
+    let mut scan_files = generated_files(group, level);
+    let files_max = FILES_MAX - scan_files.len();
     for (mut name, mut kind, entry) in files.into_iter().take(files_max) {
-        let share = room / images_left.max(1);
+        let bytes_per_image = bytes_left / images_left.max(1);
         images_left -= u64::from(images::is_image(kind));
         if kind.is_interpreted()
-            && sent.iter().filter(|one| one.kind() == encode_file_kind(kind)).count() == INTERPRETED_MAX
+            && scan_files
+                .iter()
+                .filter(|added| added.kind() == encode_file_kind(kind))
+                .count()
+                == INTERPRETED_MAX
         {
             problems.push(format!(
                 "only the first {INTERPRETED_MAX} images or portal records were interpreted"
@@ -152,10 +156,10 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
             has_unread_view |= kind == FileKind::Image;
             kind = FileKind::Raw;
         }
-        let is_wanted = extent.includes(kind);
+        let is_wanted = level.includes(kind);
         let mut content = Vec::new();
         let mut size = entry.as_ref().map_or(0, |entry| entry.size);
-        let limit = room.min(FILE_BYTES_MAX as u64);
+        let limit = bytes_left.min(FILE_BYTES_MAX as u64);
         if let Some(entry) = entry.filter(|_| is_wanted && (size <= limit || images::can_shrink(kind, size))) {
             match entry.read() {
                 Ok(bytes) => content = bytes?,
@@ -169,51 +173,53 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
             is_truncated = is_truncated || (may_decode && kind.is_interpreted() && is_incomplete(kind, &content));
             if content.len() as u64 > limit {
                 let original = std::mem::take(&mut content);
-                if may_decode && let Some((suffix, smaller)) = shrink_image(&original, limit.min(share) as usize) {
+                if may_decode
+                    && let Some((suffix, smaller)) = shrink_image(&original, limit.min(bytes_per_image) as usize)
+                {
                     name.push_str(suffix);
                     (size, content) = (smaller.len() as u64, smaller);
                 }
             }
-            room -= content.len() as u64;
+            bytes_left -= content.len() as u64;
         }
         if is_wanted && kind.is_interpreted() && size > limit {
-            let (file, all) = (FILE_BYTES_MAX >> 20, REQUEST_BYTES_MAX >> 20);
+            let (file_mib, total_mib) = (FILE_BYTES_MAX >> 20, REQUEST_BYTES_MAX >> 20);
             problems.push(format!(
-                "an image or portal record is past the limit of {file} MiB, or of {all} MiB for all"
+                "an image or portal record is past the limit of {file_mib} MiB, or of {total_mib} MiB for all"
             ));
         }
-        sent.push(v1::ScanFile {
-            name: cut(&name),
+        scan_files.push(v1::ScanFile {
+            name: truncate_name(&name),
             kind: encode_file_kind(kind).into(),
             content: content.into(),
             size,
             stored: false,
         });
     }
-    let names = record.plates.len() + record.staff.len();
-    for (count, limit, what) in [
+    let name_count = record.plates.len() + record.staff.len();
+    for (count, limit, label) in [
         (group.files.len(), files_max, "files"),
         (record.containers.len(), CONTAINERS_MAX, "containers"),
-        (names, NAMES_MAX, "plates and names"),
+        (name_count, NAMES_MAX, "plates and names"),
     ] {
-        problems.extend((count > limit).then(|| format!("the record has {count} {what}; only {limit} were read")));
+        problems.extend((count > limit).then(|| format!("the record has {count} {label}; only {limit} were read")));
     }
     problems.dedup();
-    let record_id = identity(group)?;
-    let some = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| cut(text)));
-    let plates = some(&record.plates, NAMES_MAX);
+    let record_id = scan_id(group)?;
+    let limited = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| truncate_name(text)));
+    let plates = limited(&record.plates, NAMES_MAX);
     let record = v1::ScanRecord {
         scanner: scanner.name.clone(),
         record_id,
         captured_at_ms: captured_at_ms(group),
-        containers: some(&record.containers, CONTAINERS_MAX),
-        staff: some(&record.staff, NAMES_MAX - plates.len()),
+        containers: limited(&record.containers, CONTAINERS_MAX),
+        staff: limited(&record.staff, NAMES_MAX - plates.len()),
         plates,
-        files: sent,
+        files: scan_files,
         setup: Some(encode_setup(scanner.setup)),
-        alarms: some(&record.alarms, REMARKS_MAX),
-        failures: some(&record.failures, REMARKS_MAX),
-        problems: some(&problems, REMARKS_MAX),
+        alarms: limited(&record.alarms, REMARKS_MAX),
+        failures: limited(&record.failures, REMARKS_MAX),
+        problems: limited(&problems, REMARKS_MAX),
         mentioned_containers: record.mentioned.clone(),
         damaged: record.is_damaged || has_unread_view,
     };

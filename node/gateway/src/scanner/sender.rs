@@ -12,7 +12,7 @@ use portcullis_proto::v1;
 use portcullis_wire::scan::decode_record;
 
 use crate::fence::Fence;
-use crate::state::{at, create_private, replace};
+use crate::state::{create_private, io_context, replace};
 
 /// Timeout for uploading and interpreting a scan, unless `--timeout` is longer. The node's `limits.call_ms` also
 /// applies.
@@ -38,7 +38,7 @@ pub(super) struct Registration {
 }
 
 /// Loads the signing key from the state directory, generating it on first use.
-pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
+pub(super) fn load_or_create_key(state_dir: &Path) -> Result<SigningKey, Failure> {
     create_private(state_dir)?;
     let path = state_dir.join("gateway.key");
     let text = match fs::read_to_string(&path) {
@@ -46,7 +46,7 @@ pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
             let text = hex::encode(rand::random::<[u8; 32]>());
             replace(&path, text.as_bytes()).map(|()| text)?
         }
-        read => at(&path, "read the file", read)?,
+        read => io_context(&path, "read the file", read)?,
     };
     let mut secret = [0; 32];
     let damaged =
@@ -75,31 +75,43 @@ impl Sender {
         self.fence
             .site()?
             .cluster
-            .ask(&v1::ListScannersRequest { consistency })
+            .call(&v1::ListScannersRequest { consistency })
             .await
     }
 
     /// Returns the registered scanners.
     pub(super) async fn scanners(&self) -> Result<Vec<v1::ScannerDefinition>, Failure> {
         let listed = self.list().await?;
-        Ok(listed.scanners.into_iter().filter_map(|one| one.definition).collect())
+        Ok(listed
+            .scanners
+            .into_iter()
+            .filter_map(|scanner| scanner.definition)
+            .collect())
     }
 
     /// Checks that a scanner's records will be accepted.
     pub(super) async fn check(&self, name: &str) -> Result<Registration, Failure> {
-        let own = self.key.as_ref().map(|key| key.verifying_key().to_bytes());
-        let option = own
+        let own_key = self.key.as_ref().map(|key| key.verifying_key().to_bytes());
+        let key_flag = own_key
             .map(|key| format!(" --key {}", hex::encode(key)))
             .unwrap_or_default();
-        let register = |terminal: &str| {
-            format!("as an operator, run: portcullis scanner add {name} --terminal {terminal}{option}")
+        let register_hint = |terminal: &str| {
+            format!("as an operator, run: portcullis scanner add {name} --terminal {terminal}{key_flag}")
         };
         let listed = self.list().await?;
         let mut scanners = listed.scanners.into_iter();
         let found = scanners
-            .find(|one| one.definition.as_ref().is_some_and(|known| known.name == name))
+            .find(|scanner| {
+                scanner
+                    .definition
+                    .as_ref()
+                    .is_some_and(|registered| registered.name == name)
+            })
             .unwrap_or_default();
-        let has_lane = found.definition.as_ref().is_some_and(|known| known.lane.is_some());
+        let has_lane = found
+            .definition
+            .as_ref()
+            .is_some_and(|registered| registered.lane.is_some());
         let registration = |needs_signature| Registration {
             needs_signature,
             has_lane,
@@ -107,26 +119,27 @@ impl Sender {
             last_scan_at_ms: found.last_scan_at_ms,
             restored_until_ms: found.restored_until_ms,
         };
-        match (found.definition, own) {
+        match (found.definition, own_key) {
             (None, _) => {
-                let what = format!("The scanner {name} is not registered at a terminal that this identity may serve.");
-                Err(Failure::new(Exit::NotFound, what).next(register("TERMINAL")))
+                let message =
+                    format!("The scanner {name} is not registered at a terminal that this identity may serve.");
+                Err(Failure::new(Exit::NotFound, message).next(register_hint("TERMINAL")))
             }
-            (Some(known), _) if known.public_key.is_empty() => Ok(registration(false)),
-            (Some(known), Some(own)) if *known.public_key == own => Ok(registration(true)),
-            (Some(known), Some(_)) => {
-                let what = format!("The scanner {name} is registered with the key of another gateway.");
-                Err(Failure::new(Exit::Denied, what).next(register(&known.terminal)))
+            (Some(registered), _) if registered.public_key.is_empty() => Ok(registration(false)),
+            (Some(registered), Some(own_key)) if *registered.public_key == own_key => Ok(registration(true)),
+            (Some(registered), Some(_)) => {
+                let message = format!("The scanner {name} is registered with the key of another gateway.");
+                Err(Failure::new(Exit::Denied, message).next(register_hint(&registered.terminal)))
             }
             (Some(_), None) => {
-                let what = format!("The records of {name} have to be signed by its gateway.");
-                Err(Failure::new(Exit::Denied, what).next("pass that gateway's configuration: --config FILE"))
+                let message = format!("The records of {name} have to be signed by its gateway.");
+                Err(Failure::new(Exit::Denied, message).next("pass that gateway's configuration: --config FILE"))
             }
         }
     }
 
     pub(super) async fn send_heartbeat(&self, request: &v1::SendHeartbeatRequest) -> Result<(), Failure> {
-        self.fence.site()?.cluster.ask(request).await.map(drop)
+        self.fence.site()?.cluster.call(request).await.map(drop)
     }
 
     pub(super) async fn submit(
@@ -154,7 +167,7 @@ impl Sender {
         };
         let site = self.fence.site()?;
         let uploads = site.cluster.with_timeout(site.cluster.timeout().max(SUBMIT_TIMEOUT));
-        uploads.ask(&request).await.map_err(|mut failure| {
+        uploads.call(&request).await.map_err(|mut failure| {
             failure.next.retain(|next| !next.contains("--request-id"));
             failure
         })

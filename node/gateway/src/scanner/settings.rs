@@ -29,7 +29,7 @@ pub(super) struct Scanner {
     pub(super) folder: PathBuf,
     /// Parent directories, each with a trailing slash, prepended to listed paths when extracting dates and container
     /// numbers.
-    pub(super) enclosing: String,
+    pub(super) path_prefix: String,
     pub(super) mapping: Option<Mapping>,
     /// Set if `mapping` only carries the gateway's time zone, and so does not imply that images come with records.
     pub(super) has_default_mapping: bool,
@@ -38,29 +38,29 @@ pub(super) struct Scanner {
     pub(super) low_energy_suffix: Option<String>,
     pub(super) ignore: Vec<String>,
     /// A file is read once it has not changed for this long.
-    pub(super) settle: Duration,
+    pub(super) settle_time: Duration,
     /// An incomplete record is submitted anyway once it has not changed for this long.
-    pub(super) incomplete: Duration,
+    pub(super) incomplete_timeout: Duration,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenFile {
+struct RawSettings {
     state_dir: PathBuf,
     metrics: Option<SocketAddr>,
     settle_ms: Option<u32>,
     incomplete_timeout_s: Option<u32>,
     backfill_hours: Option<u32>,
     time_zone: Option<String>,
-    scanners: BTreeMap<String, WrittenScanner>,
+    scanners: BTreeMap<String, RawScanner>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenScanner {
+struct RawScanner {
     folder: PathBuf,
     mapping: Option<PathBuf>,
-    order: Option<WrittenOrder>,
+    order: Option<RawOrder>,
     energies_mev: Option<Vec<f64>>,
     pixel_mm: Option<[f64; 2]>,
     low_energy_suffix: Option<String>,
@@ -70,7 +70,7 @@ struct WrittenScanner {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum WrittenOrder {
+enum RawOrder {
     Unknown,
     LeftToRight,
     RightToLeft,
@@ -87,83 +87,85 @@ impl Scanner {
         Self {
             name: name.to_owned(),
             folder,
-            enclosing: String::new(),
+            path_prefix: String::new(),
             mapping: None,
             has_default_mapping: false,
             setup: Setup::default(),
             low_energy_suffix: None,
             ignore: Vec::new(),
-            settle: Duration::from_secs(1),
-            incomplete: Duration::from_secs(120),
+            settle_time: Duration::from_secs(1),
+            incomplete_timeout: Duration::from_secs(120),
         }
     }
 }
 
 pub(super) fn read_mapping(file: &Path) -> Result<Mapping, Failure> {
-    let wrong = |why| files::failure(file, why).next("correct the mapping; see docs/reference/scanner-records.md");
-    Mapping::parse(&files::read_text(file)?).map_err(wrong)
+    let invalid =
+        |reason| files::failure(file, reason).next("correct the mapping; see docs/reference/scanner-records.md");
+    Mapping::parse(&files::read_text(file)?).map_err(invalid)
 }
 
 impl Settings {
     pub(super) fn load(file: &Path) -> Result<Self, Failure> {
-        let wrong =
-            |why: String| files::failure(file, why).next("correct the file; see docs/reference/scanner-records.md");
-        let written = toml::from_str::<WrittenFile>(&files::read_text(file)?);
-        let written = written.map_err(|error| wrong(error.to_string().trim_end().to_owned()))?;
+        let invalid = |reason: String| {
+            files::failure(file, reason).next("correct the file; see docs/reference/scanner-records.md")
+        };
+        let raw = toml::from_str::<RawSettings>(&files::read_text(file)?);
+        let raw = raw.map_err(|error| invalid(error.to_string().trim_end().to_owned()))?;
         let base = std::path::absolute(file)
-            .map_err(|error| wrong(error.to_string()))?
+            .map_err(|error| invalid(error.to_string()))?
             .with_file_name("");
-        let state_dir = base.join(&written.state_dir);
+        let state_dir = base.join(&raw.state_dir);
         let mut scanners: Vec<Scanner> = Vec::new();
-        for (name, one) in written.scanners {
-            let mut mapping = one
+        for (name, raw_scanner) in raw.scanners {
+            let mut mapping = raw_scanner
                 .mapping
                 .as_ref()
                 .map(|file| read_mapping(&base.join(file)))
                 .transpose()?;
-            if let Some(zone) = &written.time_zone {
-                mapping = Some(mapping.unwrap_or_default().or_time_zone(zone).map_err(wrong)?);
+            if let Some(zone) = &raw.time_zone {
+                mapping = Some(mapping.unwrap_or_default().or_time_zone(zone).map_err(invalid)?);
             }
-            let wrong = |why: String| wrong(format!("scanners.{name}: {why}"));
-            decode_scanner_name("name", &name).map_err(|error| wrong(error.to_string()))?;
-            let defaults = Scanner::new(&name, base.join(&one.folder));
+            let invalid = |reason: String| invalid(format!("scanners.{name}: {reason}"));
+            decode_scanner_name("name", &name).map_err(|error| invalid(error.to_string()))?;
+            let defaults = Scanner::new(&name, base.join(&raw_scanner.folder));
             let overlaps = |other: &Path| other.starts_with(&defaults.folder) || defaults.folder.starts_with(other);
             if state_dir.starts_with(&defaults.folder) || scanners.iter().any(|other| overlaps(&other.folder)) {
-                return Err(wrong(
+                return Err(invalid(
                     "the folder contains state_dir, or overlaps that of another scanner".to_owned(),
                 ));
             }
             scanners.push(Scanner {
-                setup: setup_of(&one).map_err(|why| wrong(why.to_owned()))?,
-                has_default_mapping: mapping.is_some() && one.mapping.is_none(),
+                setup: parse_setup(&raw_scanner).map_err(|reason| invalid(reason.to_owned()))?,
+                has_default_mapping: mapping.is_some() && raw_scanner.mapping.is_none(),
                 mapping,
-                low_energy_suffix: one.low_energy_suffix.map(|suffix| suffix.to_lowercase()),
-                ignore: one.ignore,
-                settle: written
+                low_energy_suffix: raw_scanner.low_energy_suffix.map(|suffix| suffix.to_lowercase()),
+                ignore: raw_scanner.ignore,
+                settle_time: raw
                     .settle_ms
-                    .map_or(defaults.settle, |ms| Duration::from_millis(ms.into())),
-                incomplete: (written.incomplete_timeout_s)
-                    .map_or(defaults.incomplete, |s| Duration::from_secs(s.into())),
+                    .map_or(defaults.settle_time, |ms| Duration::from_millis(ms.into())),
+                incomplete_timeout: (raw.incomplete_timeout_s)
+                    .map_or(defaults.incomplete_timeout, |s| Duration::from_secs(s.into())),
                 ..defaults
             });
         }
         if scanners.is_empty() {
-            return Err(wrong(
+            return Err(invalid(
                 "no scanner is configured; add a table such as [scanners.north]".to_owned(),
             ));
         }
         Ok(Self {
             state_dir,
-            metrics: written.metrics,
-            backfill: Duration::from_secs(3600) * written.backfill_hours.unwrap_or(24),
+            metrics: raw.metrics,
+            backfill: Duration::from_secs(3600) * raw.backfill_hours.unwrap_or(24),
             scanners,
         })
     }
 }
 
-fn setup_of(written: &WrittenScanner) -> Result<Setup, &'static str> {
+fn parse_setup(raw: &RawScanner) -> Result<Setup, &'static str> {
     let thousandths = |value: f64| (value * 1000.0).round() as u32;
-    let energies = written.energies_mev.as_deref();
+    let energies = raw.energies_mev.as_deref();
     let is_usable = energies.is_none_or(|all| all.iter().all(|mev| (2.0..=10.0).contains(mev)));
     let (low, high) = match energies {
         None => (None, None),
@@ -173,27 +175,27 @@ fn setup_of(written: &WrittenScanner) -> Result<Setup, &'static str> {
         }
         Some(_) => return Err("energies_mev: give one energy from 2 to 10, or a low and a high one, such as [6, 9]"),
     };
-    if written
+    if raw
         .low_energy_suffix
         .as_ref()
         .is_some_and(|suffix| suffix.is_empty() || low.is_none())
     {
         return Err("low_energy_suffix: set a suffix such as \"_low\", and two energies in energies_mev");
     }
-    if written
+    if raw
         .pixel_mm
         .is_some_and(|size| size.iter().any(|mm| !(1.0..=50.0).contains(mm)))
     {
         return Err("pixel_mm: give the width and the height of a pixel, each from 1 to 50");
     }
     Ok(Setup {
-        order: match written.order {
-            None | Some(WrittenOrder::Unknown) => Order::Unknown,
-            Some(WrittenOrder::LeftToRight) => Order::LeftToRight,
-            Some(WrittenOrder::RightToLeft) => Order::RightToLeft,
+        order: match raw.order {
+            None | Some(RawOrder::Unknown) => Order::Unknown,
+            Some(RawOrder::LeftToRight) => Order::LeftToRight,
+            Some(RawOrder::RightToLeft) => Order::RightToLeft,
         },
-        column_um: written.pixel_mm.map(|[width, _]| thousandths(width)),
-        row_um: written.pixel_mm.map(|[_, height]| thousandths(height)),
+        column_um: raw.pixel_mm.map(|[width, _]| thousandths(width)),
+        row_um: raw.pixel_mm.map(|[_, height]| thousandths(height)),
         endpoint_kev: high,
         low_endpoint_kev: low,
     })

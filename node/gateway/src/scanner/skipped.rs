@@ -3,7 +3,7 @@
 use portcullis_scans::record::matches;
 
 /// Hidden files, lock files and partial transfers.
-const TEMPORARY: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
+const TEMPORARY_FILES: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
 /// Snapshots, recycle bins, thumbnails and other metadata of file servers and their clients. A wider pattern, such as `#*`, could hide
 /// a lane's directory.
 const SERVER_FILES: [&str; 30] = [
@@ -42,7 +42,7 @@ const SERVER_FILES: [&str; 30] = [
 /// Returns whether to skip a file or directory. `name` is the last path component only.
 pub(super) fn is_skipped(name: &str, ignore: &[String]) -> bool {
     let is_match = |pattern: &&str| matches(pattern, name);
-    TEMPORARY.iter().any(is_match)
+    TEMPORARY_FILES.iter().any(is_match)
         || SERVER_FILES.iter().any(is_match)
         || ignore.iter().any(|pattern| matches(pattern, name))
 }

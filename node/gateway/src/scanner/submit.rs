@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::files;
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
@@ -17,20 +17,20 @@ use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
-use super::groups::{Group, Parsed};
+use super::groups::{Group, RecordCache};
 use super::index::list;
 use super::listing::Entry;
 use super::logs::Logs;
-use super::request::{Extent, prepare};
-use super::sender::{Sender, key};
+use super::request::{UploadLevel, prepare};
+use super::sender::{Sender, load_or_create_key};
 use super::settings::{Scanner, Settings, read_mapping};
 use super::watcher::DEPTH_MAX;
-use super::{FOLLOW, report, unread};
+use super::{FOLLOW_COMMAND, report, unread};
 use crate::fence::Fence;
-use crate::state::at;
+use crate::state::io_context;
 
 /// Enough for YEAR/MONTH/DAY/NUMBER.
-const ENCLOSING_MAX: usize = 4;
+const MAX_PREFIX_DIRECTORIES: usize = 4;
 
 /// `portcullis scanner submit`.
 #[derive(Debug, Clone, Args)]
@@ -56,11 +56,17 @@ pub struct SubmitArgs {
     dry_run: bool,
 }
 
-fn only<T>(all: Vec<T>, name: fn(&T) -> &str, wanted: Option<&str>, source: &str) -> Result<T, Failure> {
-    let names = Vec::from_iter(all.iter().map(name)).join(", ");
+fn select_scanner<T>(
+    candidates: Vec<T>,
+    name: fn(&T) -> &str,
+    requested: Option<&str>,
+    source: &str,
+) -> Result<T, Failure> {
+    let names = Vec::from_iter(candidates.iter().map(name)).join(", ");
     let mut chosen = Vec::from_iter(
-        all.into_iter()
-            .filter(|one| wanted.is_none_or(|wanted| name(one) == wanted)),
+        candidates
+            .into_iter()
+            .filter(|candidate| requested.is_none_or(|requested| name(candidate) == requested)),
     );
     chosen
         .pop()
@@ -79,9 +85,10 @@ fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
         .canonicalize()
         .ok()
         .filter(|watched| folder.starts_with(watched));
-    let skipped = watched.map_or(folder.iter().count().saturating_sub(ENCLOSING_MAX), |watched| {
-        watched.iter().count()
-    });
+    let skipped = watched.map_or(
+        folder.iter().count().saturating_sub(MAX_PREFIX_DIRECTORIES),
+        |watched| watched.iter().count(),
+    );
     folder
         .iter()
         .skip(skipped)
@@ -100,27 +107,27 @@ pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String
 
 /// Returns all scans in a folder or, if `path` is a file, the scans that it belongs to.
 pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Failure> {
-    let real = at(path, "open it", path.canonicalize())?;
-    let (folder, depth) = match (real.is_dir(), real.parent()) {
+    let canonical = io_context(path, "open it", path.canonicalize())?;
+    let (folder, depth) = match (canonical.is_dir(), canonical.parent()) {
         // A record may reference files in a subdirectory.
         (false, Some(parent)) => (parent, 1),
-        _ => (&*real, DEPTH_MAX),
+        _ => (&*canonical, DEPTH_MAX),
     };
-    scanner.enclosing = enclosing_directories(folder, scanner);
-    let (listing, unlisted) = list(folder, depth, &scanner.ignore)?;
-    if let Some(failure) = unlisted.filter(|_| real.is_dir()) {
+    scanner.path_prefix = enclosing_directories(folder, scanner);
+    let (listing, listing_error) = list(folder, depth, &scanner.ignore)?;
+    if let Some(failure) = listing_error.filter(|_| canonical.is_dir()) {
         return Err(failure);
     }
-    let is_wanted = |entry: &Entry| entry.path.starts_with(&real);
+    let is_wanted = |entry: &Entry| entry.path.starts_with(&canonical);
     let mut logs = Logs::default();
     let (mut groups, failure) = logs.update(&listing, scanner, &is_wanted, None);
     failure.map_or(Ok(()), Err)?;
     let is_wanted = |entry: &Entry| is_wanted(entry) && !logs.contains(entry);
-    groups.extend(Parsed::default().groups(&listing, scanner, &is_wanted));
+    groups.extend(RecordCache::default().groups(&listing, scanner, &is_wanted));
     groups.sort_by_key(Group::sort_key);
     let unread = unread::find(&listing, &groups, &is_wanted);
     if !unread.is_empty() {
-        remark(plain(&unread::message(&unread)));
+        remark(sanitize_text(&unread::message(&unread)));
     }
     match groups.is_empty() {
         true => Err(files::failure(path, "no scan found")
@@ -130,39 +137,55 @@ pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Fai
 }
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &SubmitArgs) -> Result<Exit, Failure> {
-    let wanted = args.scanner.as_deref();
+    let requested = args.scanner.as_deref();
     let (mut scanner, state_dir) = match &args.config {
         Some(file) => {
             let settings = Settings::load(file)?;
-            let scanner = only(settings.scanners, |one| &one.name, wanted, "the configuration")?;
+            let scanner = select_scanner(
+                settings.scanners,
+                |candidate| &candidate.name,
+                requested,
+                "the configuration",
+            )?;
             (scanner, Some(settings.state_dir))
         }
-        None => (Scanner::new(wanted.unwrap_or("scanner"), PathBuf::new()), None),
+        None => (Scanner::new(requested.unwrap_or("scanner"), PathBuf::new()), None),
     };
     if let Some(file) = &args.mapping {
         scanner.mapping = Some(read_mapping(file)?);
     }
     let groups = find(&args.path, &mut scanner)?;
     for path in unmatched_paths(&scanner, &groups) {
-        remark(plain(&format!(
+        remark(sanitize_text(&format!(
             "This path of the mapping matches nothing in these records; correct it, or try a record that has the value. {path}"
         )));
     }
     let mut sender = None;
     if !args.dry_run {
-        let fence = Fence::open(&global.cluster()?, state_dir.as_deref(), FOLLOW).await?;
-        let connected = Sender::new(fence.read_only(), state_dir.as_deref().map(key).transpose()?);
-        if wanted.is_none() && args.config.is_none() {
-            scanner.name = only(connected.scanners().await?, |one| &one.name, None, "the cluster")?.name;
+        let fence = Fence::open(&global.cluster()?, state_dir.as_deref(), FOLLOW_COMMAND).await?;
+        let connected = Sender::new(
+            fence.read_only(),
+            state_dir.as_deref().map(load_or_create_key).transpose()?,
+        );
+        if requested.is_none() && args.config.is_none() {
+            scanner.name = select_scanner(
+                connected.scanners().await?,
+                |candidate| &candidate.name,
+                None,
+                "the cluster",
+            )?
+            .name;
         }
         sender = Some((connected.check(&scanner.name).await?, connected));
     }
     let mut unreadable = 0;
     for group in &groups {
         let changed =
-            || files::failure(&group.lead.path, "a file changed while it was read").next("run the command again");
-        let record = prepare(group, &scanner, Extent::Everything).ok_or_else(changed)?.record;
-        let (problems, shown) = check(&record)?;
+            || files::failure(&group.primary.path, "a file changed while it was read").next("run the command again");
+        let record = prepare(group, &scanner, UploadLevel::Everything)
+            .ok_or_else(changed)?
+            .record;
+        let (problems, containers_in_image) = check(&record)?;
         unreadable += usize::from(!problems.is_empty());
         let record = match &sender {
             Some((registration, sender)) => {
@@ -172,7 +195,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
             }
             None => v1::ScanRecord { problems, ..record },
         };
-        describe(output, &group.name(), record, shown)?;
+        print_dry_run(output, &group.name(), record, containers_in_image)?;
     }
     if unreadable > 0 {
         let effect = if args.dry_run {
@@ -193,20 +216,26 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
 fn check(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
     let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     let files = submission.files.iter().enumerate();
-    let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, &file.content.as_ref()?.0[..]))));
+    let files =
+        Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, &file.content.as_ref()?.0[..]))));
     let originals = Originals::read(&files, submission.setup);
     let findings = submission.all_findings(&originals.findings).into_iter();
     let problems = findings
-        .filter(|one| one.code == FindingCode::ScanUnreadable)
-        .map(|one| one.detail);
+        .filter(|finding| finding.code == FindingCode::ScanUnreadable)
+        .map(|finding| finding.detail);
     Ok((problems.collect(), originals.containers_shown()))
 }
 
-fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: usize) -> Result<(), Failure> {
-    let of_kind = |kind| record.files.iter().find(|file| file.kind() == kind);
-    let has_image = of_kind(v1::scan_file::Kind::Image).is_some();
-    let weighing =
-        of_kind(v1::scan_file::Kind::Weighing).and_then(|file| serde_json::from_slice::<Value>(&file.content).ok());
+fn print_dry_run(
+    output: &mut Output,
+    name: &str,
+    mut record: v1::ScanRecord,
+    containers_in_image: usize,
+) -> Result<(), Failure> {
+    let file_of_kind = |kind| record.files.iter().find(|file| file.kind() == kind);
+    let has_image = file_of_kind(v1::scan_file::Kind::Image).is_some();
+    let weighing = file_of_kind(v1::scan_file::Kind::Weighing)
+        .and_then(|file| serde_json::from_slice::<Value>(&file.content).ok());
     let mass = |key: &str| {
         weighing
             .as_ref()
@@ -218,7 +247,7 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
     }
     let text = |layout: Layout| {
         let facts = layout.facts(&[
-            ("captured", time::with_day(record.captured_at_ms)),
+            ("captured", time::format_date_time(record.captured_at_ms)),
             (
                 "containers",
                 if record.containers.is_empty() && !has_image {
@@ -232,7 +261,11 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
             ("mentioned", record.mentioned_containers.join(", ")),
             (
                 "in the image",
-                if shown > 0 { shown.to_string() } else { String::new() },
+                if containers_in_image > 0 {
+                    containers_in_image.to_string()
+                } else {
+                    String::new()
+                },
             ),
             ("gross mass", mass("gross_kg").unwrap_or_default()),
             ("vehicle mass", mass("vehicle_kg").unwrap_or_default()),
@@ -264,13 +297,13 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
         ];
         format!(
             "{}\n{facts}\n{}",
-            plain(name),
+            sanitize_text(name),
             layout.table(&columns, record.files.iter().map(row).collect())
         )
     };
     let json = || {
         let record = to_json("ScanRecord", &record);
-        json!({ "file": name, "containers_in_image": shown, "weighing": weighing, "record": record })
+        json!({ "file": name, "containers_in_image": containers_in_image, "weighing": weighing, "record": record })
     };
     output.element(json, text)
 }

@@ -6,8 +6,8 @@ use portcullis_domain::scan::FileKind;
 use portcullis_wire::scan::{FILE_BYTES_MAX, decode_record};
 use tempfile::TempDir;
 
-use super::groups::{Group, Parsed};
-use super::request::{Extent, prepare};
+use super::groups::{Group, RecordCache};
+use super::request::{UploadLevel, prepare};
 use super::*;
 
 const N42: &str = include_str!("../../../../docs/samples/quiet.n42");
@@ -34,8 +34,8 @@ fn record(files: &[&str]) -> String {
 
 fn groups(scanner: &Scanner) -> Vec<Group> {
     let (listing, _) = index::list(&scanner.folder, 9, &scanner.ignore).unwrap();
-    let mut groups = Parsed::default().groups(&listing, scanner, &|_| true);
-    groups.sort_by_key(|group| group.lead.name.clone());
+    let mut groups = RecordCache::default().groups(&listing, scanner, &|_| true);
+    groups.sort_by_key(|group| group.primary.name.clone());
     groups
 }
 
@@ -44,7 +44,7 @@ fn names(group: &Group) -> Vec<&str> {
 }
 
 #[test]
-fn a_path_in_a_record_cannot_leave_its_folder() {
+fn record_paths_cannot_escape_folder() {
     let (root, scanner) = folder(&[("day/inside.jpg", JPEG)]);
     let outside = root.path().join("secret.jpg");
     fs::write(&outside, JPEG).unwrap();
@@ -67,7 +67,7 @@ fn a_path_in_a_record_cannot_leave_its_folder() {
 }
 
 #[test]
-fn a_portal_record_without_a_number_waits_only_in_a_folder_that_has_records() {
+fn unnumbered_portal_file_is_incomplete_only_if_records_are_expected() {
     let (_root, scanner) = folder(&[("pass-17.n42", N42.as_bytes())]);
     let found = groups(&scanner);
     assert_eq!(
@@ -77,10 +77,10 @@ fn a_portal_record_without_a_number_waits_only_in_a_folder_that_has_records() {
 }
 
 #[test]
-fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
-    let named = record(&["a.jpg", "notes.txt"]);
+fn reports_data_files_unless_referenced_or_ignored() {
+    let xml = record(&["a.jpg", "notes.txt"]);
     let (_root, mut scanner) = folder(&[
-        ("1.xml", named.as_bytes()),
+        ("1.xml", xml.as_bytes()),
         ("a.jpg", JPEG),
         ("notes.txt", b"x"),
         ("portal/2026-03-01.TXT", b"15:05:05 gamma alarm"),
@@ -95,13 +95,13 @@ fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
 }
 
 #[test]
-fn every_file_belongs_to_one_scan_and_only_a_numbered_image_needs_no_record() {
-    let whole = record(&["a.jpg"]);
+fn groups_files_into_scans_and_flags_incomplete_scans() {
+    let xml = record(&["a.jpg"]);
     let (_root, mut scanner) = folder(&[
-        ("1.xml", whole.as_bytes()),
+        ("1.xml", xml.as_bytes()),
         ("a.jpg", JPEG),
         ("1.uff", b"raw"),
-        ("2.xml", &whole.as_bytes()[..40]),
+        ("2.xml", &xml.as_bytes()[..40]),
         ("MSKU1234565.jpg", JPEG),
         ("MSKU1234565_Low.jpg", JPEG),
         ("b.uff", b"raw"),
@@ -110,11 +110,11 @@ fn every_file_belongs_to_one_scan_and_only_a_numbered_image_needs_no_record() {
     ]);
     scanner.low_energy_suffix = Some("_low".to_owned());
     let found = groups(&scanner);
-    let summary = found.iter().map(|one| {
+    let summary = found.iter().map(|group| {
         (
-            names(one).join(" "),
-            one.is_incomplete(false),
-            one.record.problems.len(),
+            names(group).join(" "),
+            group.is_incomplete(false),
+            group.record.problems.len(),
         )
     });
     let expected = [
@@ -132,16 +132,16 @@ fn every_file_belongs_to_one_scan_and_only_a_numbered_image_needs_no_record() {
 }
 
 #[test]
-fn a_rewritten_record_is_an_update_and_a_reused_image_name_is_a_new_scan() {
+fn rewritten_record_keeps_id_and_overwritten_image_gets_new_id() {
     let (_root, scanner) = folder(&[("1.xml", record(&[]).as_bytes()), ("MSKU1234565.jpg", JPEG)]);
     let read = || {
         let records = groups(&scanner)
             .into_iter()
-            .map(|one| prepare(&one, &scanner, Extent::Everything).unwrap().record);
+            .map(|scan| prepare(&scan, &scanner, UploadLevel::Everything).unwrap().record);
         Vec::from_iter(
             records
-                .map(|one| decode_record(one).unwrap())
-                .map(|one| (one.id, one.revision())),
+                .map(|scan| decode_record(scan).unwrap())
+                .map(|scan| (scan.id, scan.revision())),
         )
     };
     let before = read();
@@ -160,19 +160,19 @@ fn a_rewritten_record_is_an_update_and_a_reused_image_name_is_a_new_scan() {
 }
 
 #[test]
-fn a_truncated_image_is_recognised_and_one_past_the_limit_is_reported_unread() {
+fn detects_truncated_and_oversized_images() {
     let (_root, scanner) = folder(&[("MSKU1234565.jpg", &JPEG[..6]), ("TSTU1000019.jpg", b"")]);
     let large = fs::File::options()
         .write(true)
         .open(scanner.folder.join("TSTU1000019.jpg"));
     large.unwrap().set_len(1000 * FILE_BYTES_MAX as u64).unwrap();
-    let read = Vec::from_iter(
+    let scans = Vec::from_iter(
         groups(&scanner)
             .iter()
-            .map(|one| prepare(one, &scanner, Extent::Everything).unwrap()),
+            .map(|group| prepare(group, &scanner, UploadLevel::Everything).unwrap()),
     );
-    assert_eq!((read[0].is_truncated, read[1].is_truncated), (true, false));
-    assert!(read[1].record.files[0].content.is_empty() && read[1].record.problems[0].contains("30 MiB"));
+    assert_eq!((scans[0].is_truncated, scans[1].is_truncated), (true, false));
+    assert!(scans[1].record.files[0].content.is_empty() && scans[1].record.problems[0].contains("30 MiB"));
 }
 
 fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registration {
@@ -186,56 +186,58 @@ fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registra
 }
 
 #[test]
-fn after_a_restore_the_scans_since_its_backup_are_new_again() {
+fn restore_marks_scans_since_backup_as_new() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = || Journal::open(root.path(), "north", 0).unwrap();
     // The cluster records the three scans at times 10, 20 and 30.
     for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
-        assert_eq!(open().follow(&registration("first", last)).unwrap(), 0);
-        open().add(vec![entry.stamp], &registration("first", last)).unwrap();
+        assert_eq!(open().bind_to_cluster(&registration("first", last)).unwrap(), 0);
+        open()
+            .add(vec![entry.fingerprint], &registration("first", last))
+            .unwrap();
     }
     for (cluster, last, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
         let restored = sender::Registration {
             restored_until_ms: last,
             ..registration(cluster, Some(40))
         };
-        open().follow(&restored).unwrap();
-        assert_eq!(Vec::from_iter(listing.values().map(|one| open().is_new(one))), new);
+        open().bind_to_cluster(&restored).unwrap();
+        assert_eq!(Vec::from_iter(listing.values().map(|file| open().is_new(file))), new);
     }
 }
 
 #[test]
-fn a_new_journal_reaches_back_to_the_backup_of_a_restored_cluster() {
+fn new_journal_rewinds_to_backup_of_restored_cluster() {
     const DAY_MS: u64 = 86_400_000;
     for is_restored in [false, true] {
         let (root, scanner) = folder(&[("a.jpg", JPEG)]);
         let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
         let file = &listing["a.jpg"];
         let mut journal = Journal::open(root.path(), "north", file.modified_ms + 5 * DAY_MS).unwrap();
-        journal.leave_out_old(&listing).unwrap();
+        journal.skip_old_files(&listing).unwrap();
         let last_scan = file.modified_ms - DAY_MS;
         let cluster = sender::Registration {
             restored_until_ms: is_restored.then_some(last_scan),
             ..registration("a", Some(last_scan))
         };
-        journal.follow(&cluster).unwrap();
-        journal.leave_out_old(&listing).unwrap();
+        journal.bind_to_cluster(&cluster).unwrap();
+        journal.skip_old_files(&listing).unwrap();
         assert_eq!(journal.is_new(file), is_restored);
     }
 }
 
 #[test]
-fn the_journal_keeps_its_start_and_survives_a_torn_write() {
+fn journal_keeps_start_time_and_survives_torn_write() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = |since_ms| Journal::open(root.path(), "north/1", since_ms).unwrap();
     open(5)
-        .add(vec![listing["a.jpg"].stamp], &registration("a", None))
+        .add(vec![listing["a.jpg"].fingerprint], &registration("a", None))
         .unwrap();
     let file = fs::read_dir(root.path())
         .unwrap()
-        .map(|one| one.unwrap().path())
+        .map(|entry| entry.unwrap().path())
         .find(|path| path.is_file())
         .unwrap();
     fs::write(&file, [fs::read(&file).unwrap(), vec![1; 7]].concat()).unwrap();
@@ -244,31 +246,31 @@ fn the_journal_keeps_its_start_and_survives_a_torn_write() {
         [false, true]
     );
     open(0)
-        .add(vec![listing["b.jpg"].stamp], &registration("a", None))
+        .add(vec![listing["b.jpg"].fingerprint], &registration("a", None))
         .unwrap();
     assert!(!open(0).is_new(&listing["b.jpg"]));
 }
 
 #[test]
-fn a_wrong_configuration_names_its_key() {
-    for (scanner, named) in [
+fn configuration_errors_include_key() {
+    for (scanner, expected) in [
         ("folder = '.'", "contains state_dir"),
         ("folder = 'a'\nenergies_mev = [9, 6]", "energies_mev"),
         ("folder = 'a'\nlow_energy_suffix = '_l'", "low_energy_suffix"),
         ("folder = 'a'\npixel_mm = [4000, 4000]", "pixel_mm"),
         ("folder = 'a'\nordre = 'unknown'", "unknown field `ordre`"),
     ] {
-        let (_root, at) = folder(&[(
+        let (_root, fixture) = folder(&[(
             "gateway.toml",
             format!("state_dir = 'state'\n[scanners.north]\n{scanner}").as_bytes(),
         )]);
-        let failure = Settings::load(&at.folder.join("gateway.toml")).unwrap_err();
-        assert!(failure.what.contains(named), "{failure}");
+        let failure = Settings::load(&fixture.folder.join("gateway.toml")).unwrap_err();
+        assert!(failure.what.contains(expected), "{failure}");
     }
 }
 
 #[test]
-fn an_unreadable_record_takes_the_files_with_its_name_into_one_scan() {
+fn unreadable_record_groups_files_by_its_stem() {
     let (_root, scanner) = folder(&[
         ("2026-17.xml", b"<manifest>"),
         ("2026-17S.jpg", JPEG),
@@ -279,29 +281,24 @@ fn an_unreadable_record_takes_the_files_with_its_name_into_one_scan() {
     ]);
     let found = groups(&scanner);
     assert_eq!(
-        Vec::from_iter(found.iter().map(|one| names(one).join(" "))),
+        Vec::from_iter(found.iter().map(|group| names(group).join(" "))),
         ["2026-17.xml 2026-17S.jpg cam1-2026-17.jpg", "2026-170.jpg"]
     );
 }
 
 #[test]
-fn a_record_without_a_time_is_identified_by_its_image_however_much_of_it_is_sent() {
+fn undated_record_id_depends_on_image_but_not_upload_level() {
     let text = "<manifest><accession>7</accession><file type='XRAYJPEG'>a.jpg</file></manifest>";
     let (_root, scanner) = folder(&[("1.xml", text.as_bytes()), ("a.jpg", JPEG)]);
-    let id = |extent| {
-        prepare(&groups(&scanner)[0], &scanner, extent)
-            .unwrap()
-            .record
-            .record_id
-    };
-    let first = id(Extent::Everything);
-    assert_eq!(id(Extent::Notice), first);
+    let id = |level| prepare(&groups(&scanner)[0], &scanner, level).unwrap().record.record_id;
+    let first = id(UploadLevel::Everything);
+    assert_eq!(id(UploadLevel::MetadataOnly), first);
     fs::write(scanner.folder.join("a.jpg"), [JPEG, b"\0"].concat()).unwrap();
-    assert_ne!(id(Extent::Everything), first);
+    assert_ne!(id(UploadLevel::Everything), first);
 }
 
 #[test]
-fn old_files_are_left_out_at_the_first_start_but_not_if_they_are_copied_in_later() {
+fn skips_old_files_only_on_first_start() {
     let (root, scanner) = folder(&[("a.jpg", JPEG)]);
     let with_old = |name| {
         let file = fs::File::create(scanner.folder.join(name)).unwrap();
@@ -309,17 +306,17 @@ fn old_files_are_left_out_at_the_first_start_but_not_if_they_are_copied_in_later
         index::list(&scanner.folder, 0, &[]).unwrap().0
     };
     let open = || Journal::open(root.path(), "north", 1000).unwrap();
-    assert_eq!(open().leave_out_old(&with_old("b.jpg")).unwrap(), 1);
+    assert_eq!(open().skip_old_files(&with_old("b.jpg")).unwrap(), 1);
     let (mut journal, listing) = (open(), with_old("c.jpg"));
-    assert_eq!(journal.leave_out_old(&listing).unwrap(), 0);
+    assert_eq!(journal.skip_old_files(&listing).unwrap(), 0);
     assert_eq!(
-        Vec::from_iter(listing.values().map(|one| journal.is_new(one))),
+        Vec::from_iter(listing.values().map(|entry| journal.is_new(entry))),
         [true, false, true]
     );
 }
 
 #[test]
-fn files_that_a_record_does_not_list_join_it_by_its_id_unless_they_may_be_a_scan() {
+fn attaches_unlisted_files_by_id_except_possible_separate_scans() {
     let text = record(&["2026030100XS.jpg"]).replace(">7<", ">2026030100X<");
     let (_root, scanner) = folder(&[
         ("2026030100X.xml", text.as_bytes()),
@@ -330,7 +327,7 @@ fn files_that_a_record_does_not_list_join_it_by_its_id_unless_they_may_be_a_scan
         ("2026030100X_MSKU1234565.jpg", JPEG),
     ]);
     assert_eq!(
-        Vec::from_iter(groups(&scanner).iter().map(|one| names(one).join(" "))),
+        Vec::from_iter(groups(&scanner).iter().map(|group| names(group).join(" "))),
         [
             "2026030100X.xml 2026030100XS.jpg 2026030100X_ocr.xml 2026030100XS_icon.jpg",
             "2026030100X_2.xml",
@@ -341,34 +338,34 @@ fn files_that_a_record_does_not_list_join_it_by_its_id_unless_they_may_be_a_scan
 
 fn prepared(files: &[(&str, &[u8])]) -> Vec<v1::ScanRecord> {
     let (_root, scanner) = folder(files);
-    let record = |one| prepare(&one, &scanner, Extent::Everything).unwrap().record;
+    let record = |group| prepare(&group, &scanner, UploadLevel::Everything).unwrap().record;
     groups(&scanner).into_iter().map(record).collect()
 }
 
 #[test]
-fn a_fresh_copy_of_an_old_file_keeps_the_date_in_its_content_or_name() {
+fn capture_time_prefers_content_or_name_over_mtime() {
     let records = prepared(&[("MSKU1234565.n42", N42.as_bytes()), ("MSKU1234565_20240229.jpg", JPEG)]);
     assert_eq!(
-        Vec::from_iter(records.iter().map(|one| time::with_day(one.captured_at_ms))),
+        Vec::from_iter(records.iter().map(|scan| time::format_date_time(scan.captured_at_ms))),
         ["2026-03-02 09:00:00Z", "2024-03-01 12:00:00Z"]
     );
 }
 
 #[test]
-fn a_portal_record_is_read_under_any_name_and_gets_a_background_if_it_has_none() {
+fn detects_portal_record_by_content_and_adds_missing_background() {
     use v1::scan_file::Kind::{Background, Portal, Record};
-    let (bare, listing) = (N42.replace(">Background<", ">Calibration<"), record(&["rad.xml"]));
+    let (no_background, xml) = (N42.replace(">Background<", ">Calibration<"), record(&["rad.xml"]));
     let records = prepared(&[
-        ("1.xml", listing.as_bytes()),
+        ("1.xml", xml.as_bytes()),
         ("rad.xml", N42.as_bytes()),
-        ("MSKU1234565.xml", bare.as_bytes()),
-        ("TSTU1000019.n42", bare.as_bytes()),
+        ("MSKU1234565.xml", no_background.as_bytes()),
+        ("TSTU1000019.n42", no_background.as_bytes()),
         ("TSTU1000019_background.n42", N42.as_bytes()),
         ("Background.xml", N42.as_bytes()),
     ]);
     let files = records
         .iter()
-        .map(|one| Vec::from_iter(one.files.iter().map(|file| (&*file.name, file.kind()))));
+        .map(|scan| Vec::from_iter(scan.files.iter().map(|file| (&*file.name, file.kind()))));
     assert_eq!(
         Vec::from_iter(files),
         [
@@ -380,7 +377,7 @@ fn a_portal_record_is_read_under_any_name_and_gets_a_background_if_it_has_none()
 }
 
 #[test]
-fn a_stray_file_takes_no_scan_that_shares_a_word_or_a_date_with_it() {
+fn stray_xml_does_not_claim_files_by_shared_word_or_date() {
     let files = [
         "20260301.xml",
         "20260301_MSKU1234565.jpg",

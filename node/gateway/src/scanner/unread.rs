@@ -22,10 +22,10 @@ pub(super) fn is_data_file(entry: &Entry) -> bool {
 
 /// Returns the names of the data files that match `is_new` and belong to none of `groups`.
 pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
-    let taken = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.stamp));
+    let grouped = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.fingerprint));
     let unread = listing
         .values()
-        .filter(|entry| is_new(entry) && is_data_file(entry) && !taken.contains(&entry.stamp));
+        .filter(|entry| is_new(entry) && is_data_file(entry) && !grouped.contains(&entry.fingerprint));
     unread.map(|entry| entry.name.as_str()).collect()
 }
 
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_reported_once_it_has_waited_for_its_record_and_then_daily() {
+    fn reports_after_grace_period_and_then_daily() {
         let (mut files, start) = (UnreadFiles::default(), Instant::now());
         let mut due = |names: &[&'static str], minutes: u64| {
             files.due(
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_message_names_the_first_files_and_counts_the_rest() {
+    fn message_lists_first_files_and_counts_rest() {
         assert!(message(&["a", "b", "c", "d", "e"]).contains(": a, b, c and 2 more. "));
         assert!(message(&["a"]).contains(": a. "));
     }

@@ -6,28 +6,28 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::failure::{Exit, Failure, sanitize_text};
 use portcullis_command::output::remark;
 use portcullis_command::time;
 use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
 use tokio::time::{sleep, timeout};
 
-use super::groups::{Group, Parsed, may_start_scan};
+use super::groups::{Group, RecordCache, may_start_scan};
 use super::heartbeat::{self, FolderHealth};
 use super::index::Index;
 use super::journal::Journal;
-use super::listing::{Entry, Listing, Stamp};
+use super::listing::{Entry, Fingerprint, Listing};
 use super::logs::Logs;
 use super::metrics::Counts;
-use super::request::{Extent, captured_at_ms, prepare};
+use super::request::{UploadLevel, captured_at_ms, prepare};
 use super::sender::{Registration, Sender};
 use super::settings::Scanner;
 use super::unread::{self, UnreadFiles};
 use super::{arrivals, mount};
-use crate::state::repeat;
+use crate::state::poll_loop;
 
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval at which an idle gateway checks its registration and the cluster ID.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Throttles polling: each round is padded to this multiple of its listing time, by sleeping for at most [`PAUSE_MAX`].
@@ -39,16 +39,16 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum directory depth to list.
 pub(super) const DEPTH_MAX: usize = 16;
 /// After this many failed submissions to a healthy cluster, a scan drops to the next lower upload level.
-const FAILURES_PER_EXTENT: u32 = 2;
+const FAILURES_PER_LEVEL: u32 = 2;
 /// Backoff for retrying the full upload of a partially submitted scan.
-const RETRY_IN_FULL: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
+const FULL_UPLOAD_BACKOFF: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
 /// A truncated file that does not change is checked again after this long.
-const RECHECK: Duration = Duration::from_secs(2);
+const TRUNCATED_RECHECK_DELAY: Duration = Duration::from_secs(2);
 /// Interval between backlog updates during a long batch of submissions.
 const BACKLOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Called with the name, record and response of each scan that the cluster accepts.
-pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanResponse) -> Result<(), Failure>;
+pub(super) type ReportFn<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanResponse) -> Result<(), Failure>;
 
 /// A folder's state, carried from one polling round to the next.
 #[derive(Debug)]
@@ -58,12 +58,12 @@ struct Folder {
     /// Files checked on every poll: those of pending scans, active logs and unread data files.
     watched: Listing,
     is_unmounted: bool,
-    parsed: Parsed,
+    parsed: RecordCache,
     logs: Logs,
     /// All files present at this instant have been found, and every log was readable.
     listed_at: Option<Instant>,
     /// Scans that are not in the journal yet, keyed by their files' fingerprints.
-    pending: BTreeMap<Vec<Stamp>, Pending>,
+    pending: BTreeMap<Vec<Fingerprint>, Pending>,
     unread: UnreadFiles,
     /// The number of unread files that the next heartbeat has to report.
     unread_to_report: usize,
@@ -73,19 +73,19 @@ struct Folder {
 struct Pending {
     files: Vec<Entry>,
     /// When the scan was first seen. Uses the local clock, since the file server's may differ.
-    since: Instant,
+    first_seen: Instant,
     captured_at_ms: u64,
     not_before: Instant,
     failures: u32,
     /// The number of accepted submissions that omitted some files.
-    partial: u32,
+    partial_uploads: u32,
 }
 
 pub(super) struct Watcher<'a> {
     scanner: Arc<Scanner>,
     sender: &'a Sender,
     counts: &'a Counts,
-    report: Report<'a>,
+    report: ReportFn<'a>,
     /// `None` during a round, which moves the state to a blocking thread for the listing.
     folder: Option<Folder>,
     next_check: Instant,
@@ -130,7 +130,7 @@ impl Folder {
             index: Index::default(),
             watched: Listing::default(),
             is_unmounted: false,
-            parsed: Parsed::default(),
+            parsed: RecordCache::default(),
             logs: Logs::default(),
             listed_at: None,
             pending: BTreeMap::new(),
@@ -145,16 +145,16 @@ impl Folder {
         if self.logs.rollbacks != self.journal.rollbacks {
             return None;
         }
-        let missing = self.pending.values().filter(|pending| pending.partial == 0);
+        let missing = self.pending.values().filter(|pending| pending.partial_uploads == 0);
         // A device's clock may be ahead, so also consider how long the scan has been pending.
-        let ages =
-            missing.map(|one| Duration::from_millis(now_ms.saturating_sub(one.captured_at_ms)).max(now - one.since));
+        let ages = missing
+            .map(|scan| Duration::from_millis(now_ms.saturating_sub(scan.captured_at_ms)).max(now - scan.first_seen));
         Some(ages.fold(now - self.listed_at?, Duration::max))
     }
 
-    fn note_delivered(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
-        let files = self.pending.remove(&stamps).map(|pending| pending.files);
-        self.journal.add(stamps, before)?;
+    fn mark_delivered(&mut self, fingerprints: Vec<Fingerprint>, registration: &Registration) -> Result<(), Failure> {
+        let files = self.pending.remove(&fingerprints).map(|pending| pending.files);
+        self.journal.add(fingerprints, registration)?;
         self.journal.add_aliases(files.iter().flatten())
     }
 
@@ -183,7 +183,7 @@ impl Folder {
             .collect();
         let has_files = !listing.by_name().is_empty();
         if old > 0 {
-            let (since, folder) = (time::with_day(self.journal.since_ms), folder.display());
+            let (since, folder) = (time::format_date_time(self.journal.since_ms), folder.display());
             remark(format!(
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
@@ -205,67 +205,71 @@ impl Folder {
             self.journal.has_only_legacy_rows(),
         );
         self.is_unmounted = mounted.is_err();
-        if mounted.is_ok() && !self.index.has_unread_directory() {
-            self.journal.note_listed(scanner, has_files)?;
+        if mounted.is_ok() && !self.index.has_unreadable_directory() {
+            self.journal.mark_listed(scanner, has_files)?;
         }
         Ok(mounted.err().or(self.index.failure()))
     }
 
     /// Removes files from `watched` that need no further work unless they change.
     fn prune_watched(&mut self, groups: &[Group]) {
-        let open = self.watched.values().filter(|entry| match self.journal.is_new(entry) {
+        let active = self.watched.values().filter(|entry| match self.journal.is_new(entry) {
             true => may_start_scan(entry) || unread::is_data_file(entry) || self.logs.may_contain(entry),
             false => self.logs.contains(entry) && self.index.is_recent(entry),
         });
-        let of_scans = groups.iter().flat_map(|group| group.entries().chain(&group.background));
-        self.watched = open.chain(of_scans).collect();
+        let scan_files = groups.iter().flat_map(|group| group.entries().chain(&group.background));
+        self.watched = active.chain(scan_files).collect();
     }
 
     /// Polls the folder. Returns the scans that are not in the journal, and the first non-fatal error.
-    fn look(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
-        let began = Instant::now();
-        let unlisted = self.poll(scanner)?;
+    fn find_pending(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
+        let started_at = Instant::now();
+        let listing_error = self.poll(scanner)?;
         let is_new = |entry: &Entry| self.journal.is_new(entry);
-        let (mut groups, unreadable) = self.logs.update(&self.watched, scanner, &is_new, Some(&self.journal));
-        let unlisted = unlisted.or(unreadable);
+        let (mut groups, log_error) = self.logs.update(&self.watched, scanner, &is_new, Some(&self.journal));
+        let listing_error = listing_error.or(log_error);
         let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
         groups.extend(
             self.parsed
                 .groups_among(&self.watched, &self.index.listing, scanner, &is_new),
         );
         groups.sort_by_key(Group::sort_key);
-        let (mut known, now) = (std::mem::take(&mut self.pending), Instant::now());
+        let (mut previous, now) = (std::mem::take(&mut self.pending), Instant::now());
         for group in &groups {
-            let key = group.stamps();
-            let pending = known.remove(&key).unwrap_or_else(|| Pending {
+            let key = group.fingerprints();
+            let pending = previous.remove(&key).unwrap_or_else(|| Pending {
                 files: group.entries().cloned().collect(),
-                since: now,
+                first_seen: now,
                 captured_at_ms: captured_at_ms(group),
                 // No settle time for logs: they change constantly, and the end of each record is detectable.
-                not_before: if group.part.is_some() {
+                not_before: if group.log_part.is_some() {
                     now
                 } else {
-                    now + scanner.settle
+                    now + scanner.settle_time
                 },
                 failures: 0,
-                partial: 0,
+                partial_uploads: 0,
             });
             self.pending.insert(key, pending);
         }
         let unread = unread::find(&self.watched, &groups, &is_new);
-        let unread = self.unread.due(&unread, scanner.incomplete, now);
+        let unread = self.unread.due(&unread, scanner.incomplete_timeout, now);
         if !unread.is_empty() {
-            remark(plain(&format!("{}: {}", scanner.name, unread::message(&unread))));
+            remark(sanitize_text(&format!(
+                "{}: {}",
+                scanner.name,
+                unread::message(&unread)
+            )));
             self.unread_to_report = unread.len();
         }
         self.prune_watched(&groups);
-        if unlisted.is_none() {
-            self.listed_at = self.index.complete_at().map(|at| at.min(began));
+        if listing_error.is_none() {
+            self.listed_at = self.index.complete_at().map(|at| at.min(started_at));
             self.logs.retire(&mut self.journal, now)?;
             self.journal
-                .forget_deleted(&self.index.listing, &self.logs.record_stamps())?;
+                .compact(&self.index.listing, &self.logs.record_fingerprints())?;
         }
-        Ok((groups, unlisted))
+        Ok((groups, listing_error))
     }
 }
 
@@ -275,7 +279,7 @@ impl<'a> Watcher<'a> {
         journal: Journal,
         sender: &'a Sender,
         counts: &'a Counts,
-        report: Report<'a>,
+        report: ReportFn<'a>,
     ) -> Self {
         Self {
             scanner: Arc::new(scanner),
@@ -292,12 +296,12 @@ impl<'a> Watcher<'a> {
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
         let probes = Box::pin(probe_forever(&scanner, &health, self.counts));
-        let rounds = repeat(POLL, async || {
+        let rounds = poll_loop(POLL_INTERVAL, async || {
             let result = self.round().await;
             self.counts
                 .failing
                 .set((result.is_err() || self.health.probe_failed.get()).into());
-            self.counts.refused_nodes.set(self.sender.fence.refused() as u64);
+            self.counts.refused_nodes.set(self.sender.fence.refused_count() as u64);
             result
         });
         tokio::select! {
@@ -308,66 +312,67 @@ impl<'a> Watcher<'a> {
     }
 
     async fn round(&mut self) -> Result<(), Failure> {
-        let (began, scanner) = (Instant::now(), Arc::clone(&self.scanner));
+        let (started_at, scanner) = (Instant::now(), Arc::clone(&self.scanner));
         let mut folder = self.folder.take().ok_or_else(|| Failure::silent(Exit::Error))?;
-        let listing = blocking(move || (folder.look(&scanner), folder));
-        let (looked, mut folder) = self.health.track(listing).await?;
-        let is_listed = looked.is_ok() && !folder.is_unmounted;
-        self.health.note_listing(is_listed, began.elapsed());
+        let listing = blocking(move || (folder.find_pending(&scanner), folder));
+        let (poll_result, mut folder) = self.health.track(listing).await?;
+        let is_listed = poll_result.is_ok() && !folder.is_unmounted;
+        self.health.record_listing(is_listed, started_at.elapsed());
         if is_listed {
             self.counts.last_listing_s.set(time::now() / 1000);
         }
         self.health
-            .note_unread_files(std::mem::take(&mut folder.unread_to_report));
+            .record_unread_files(std::mem::take(&mut folder.unread_to_report));
         self.publish_backlog(&folder);
-        let pause = began.elapsed() * IDLE_FACTOR;
+        let pause = started_at.elapsed() * IDLE_FACTOR;
         let result = async {
-            let (groups, unlisted) = looked?;
+            let (groups, listing_error) = poll_result?;
             self.counts.pending.set(groups.len() as u64);
-            if self.next_check <= began {
-                self.check(&mut folder.journal).await?;
-                self.next_check = began + CHECK_INTERVAL;
+            if self.next_check <= started_at {
+                self.check_registration(&mut folder.journal).await?;
+                self.next_check = started_at + CHECK_INTERVAL;
             }
             // Partially submitted scans may fail again, so retry at most one per round, after all others.
-            let pending = |group: &Group| &folder.pending[&group.stamps()];
-            let (mut due, partial): (Vec<_>, Vec<_>) = groups.into_iter().partition(|one| pending(one).partial == 0);
-            due.extend(partial.into_iter().find(|one| pending(one).not_before <= began));
+            let pending = |group: &Group| &folder.pending[&group.fingerprints()];
+            let (mut due, partial): (Vec<_>, Vec<_>) =
+                groups.into_iter().partition(|scan| pending(scan).partial_uploads == 0);
+            due.extend(partial.into_iter().find(|scan| pending(scan).not_before <= started_at));
             let mut published_at = Instant::now();
             for group in due {
-                self.offer(&mut folder, group).await?;
+                self.submit_if_due(&mut folder, group).await?;
                 if published_at.elapsed() >= BACKLOG_INTERVAL {
                     self.publish_backlog(&folder);
                     published_at = Instant::now();
                 }
             }
-            unlisted.map_or(Ok(()), Err)
+            listing_error.map_or(Ok(()), Err)
         };
         let result = Box::pin(result).await;
         self.publish_backlog(&folder);
         self.folder = Some(folder);
-        sleep(pause.saturating_sub(began.elapsed()).min(PAUSE_MAX)).await;
+        sleep(pause.saturating_sub(started_at.elapsed()).min(PAUSE_MAX)).await;
         result
     }
 
     fn publish_backlog(&self, folder: &Folder) {
         let now = Instant::now();
-        self.health.note_backlog(folder.backlog(now, time::now()), now);
+        self.health.record_backlog(folder.backlog(now, time::now()), now);
     }
 
-    async fn check(&self, journal: &mut Journal) -> Result<Registration, Failure> {
+    async fn check_registration(&self, journal: &mut Journal) -> Result<Registration, Failure> {
         let name = &self.scanner.name;
         let registration = self.sender.check(name).await?;
-        if let lost @ 1.. = journal.follow(&registration)? {
+        if let lost @ 1.. = journal.bind_to_cluster(&registration)? {
             remark(format!(
                 "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."
             ));
         }
-        self.health.note_cluster(&registration.cluster_id);
+        self.health.set_cluster(&registration.cluster_id);
         Ok(registration)
     }
 
-    async fn offer(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
-        let key = group.stamps();
+    async fn submit_if_due(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
+        let key = group.fingerprints();
         let Some(pending) = folder
             .pending
             .get_mut(&key)
@@ -375,24 +380,24 @@ impl<'a> Watcher<'a> {
         else {
             return Ok(());
         };
-        let may_grow = pending.since.elapsed() < group.incomplete_timeout(self.scanner.incomplete);
-        if may_grow && group.is_incomplete(self.scanner.expects_records() || folder.parsed.has_any()) {
+        let may_grow = pending.first_seen.elapsed() < group.incomplete_timeout(self.scanner.incomplete_timeout);
+        if may_grow && group.is_incomplete(self.scanner.expects_records() || folder.parsed.has_seen_record()) {
             return Ok(());
         }
-        let extent = match pending.failures / FAILURES_PER_EXTENT {
-            0 => Extent::Everything,
-            1 => Extent::Essentials,
-            _ => Extent::Notice,
+        let level = match pending.failures / FAILURES_PER_LEVEL {
+            0 => UploadLevel::Everything,
+            1 => UploadLevel::Essentials,
+            _ => UploadLevel::MetadataOnly,
         };
         // If the cluster is unreachable, fail here, before reading files or counting a failed submission.
-        let registration = self.check(&mut folder.journal).await?;
+        let registration = self.check_registration(&mut folder.journal).await?;
         let (name, scanner) = (group.name(), Arc::clone(&self.scanner));
-        let reading = blocking(move || prepare(&group, &scanner, extent));
+        let reading = blocking(move || prepare(&group, &scanner, level));
         let Some(prepared) = self.health.track(reading).await? else {
             return Ok(());
         };
         if may_grow && prepared.is_truncated {
-            pending.not_before = Instant::now() + RECHECK;
+            pending.not_before = Instant::now() + TRUNCATED_RECHECK_DELAY;
             return Ok(());
         }
         let response = match self.sender.submit(prepared.record.clone(), &registration).await {
@@ -400,20 +405,22 @@ impl<'a> Watcher<'a> {
             Err(mut failure) => {
                 self.counts.errors.update(|count| count + 1);
                 // Sending fewer files would not fix a missing permission or a full lane inbox.
-                let may_be_the_files = failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
-                pending.failures += u32::from(self.sender.check(&self.scanner.name).await.is_ok() && may_be_the_files);
+                let fewer_files_may_help =
+                    failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
+                pending.failures +=
+                    u32::from(self.sender.check(&self.scanner.name).await.is_ok() && fewer_files_may_help);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);
                 return Err(failure);
             }
         };
         self.counts.submitted.update(|count| count + 1);
         self.counts.last_submitted_s.set(time::now() / 1000);
-        if extent == Extent::Everything && !prepared.has_io_error {
+        if level == UploadLevel::Everything && !prepared.has_io_error {
             self.counts.pending.update(|count| count.saturating_sub(1));
-            folder.note_delivered(key, &registration)?;
+            folder.mark_delivered(key, &registration)?;
         } else {
-            pending.not_before = Instant::now() + RETRY_IN_FULL.delay(pending.partial);
-            (pending.failures, pending.partial) = (0, pending.partial + 1);
+            pending.not_before = Instant::now() + FULL_UPLOAD_BACKOFF.delay(pending.partial_uploads);
+            (pending.failures, pending.partial_uploads) = (0, pending.partial_uploads + 1);
         }
         (self.report)(&name, &prepared.record, &response)
     }

@@ -35,7 +35,7 @@ impl Number {
 
 /// A parsed CRL. Parsing does not verify the signature.
 #[derive(Debug)]
-pub(super) struct List {
+pub(super) struct Crl {
     pub(super) der: Vec<u8>,
     /// The DER-encoded issuer name.
     pub(super) issuer: Vec<u8>,
@@ -51,7 +51,7 @@ pub(super) struct List {
     pub(super) is_unsupported: bool,
 }
 
-impl List {
+impl Crl {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
         let signed = fields(*fields(AnyRef::from_der(der).ok()?)?.first()?)?;
         // Skip the version (absent in version 1) and the signature algorithm to reach the issuer.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use x509_cert::der::asn1::AnyRef;
 use x509_cert::der::{Decode as _, Encode as _, Tag};
 
-use super::{List, Revocations, Signer, Verified, fields};
+use super::{Crl, Revocations, Signer, VerifiedCrl, fields};
 
 impl Revocations {
     /// Loads the saved CRLs at startup, as the base for [`update`](Self::update). A missing file yields an empty state.
@@ -42,30 +42,30 @@ impl Revocations {
         let parts: Vec<&[u8]> = self
             .accepted
             .iter()
-            .flat_map(|one| [&one.signer.der[..], &one.list.der[..]])
+            .flat_map(|crl| [&crl.signer.der[..], &crl.list.der[..]])
             .collect();
         let parts = parts.concat();
         let content = AnyRef::new(Tag::Sequence, &parts)
-            .and_then(|all| all.to_der())
+            .and_then(|sequence| sequence.to_der())
             .map_err(io::Error::other)?;
         if fs::read(path).is_ok_and(|saved| saved == content) {
             return Ok(());
         }
-        let new = path.with_extension("new");
-        let mut file = File::create(&new)?;
+        let temp_path = path.with_extension("new");
+        let mut file = File::create(&temp_path)?;
         file.write_all(&content)?;
         file.sync_all()?;
-        fs::rename(&new, path)?;
+        fs::rename(&temp_path, path)?;
         File::open(path.with_file_name("."))?.sync_all()
     }
 }
 
-fn decode(content: &[u8]) -> Option<Vec<Verified>> {
+fn decode(content: &[u8]) -> Option<Vec<VerifiedCrl>> {
     let parts = fields(AnyRef::from_der(content).ok()?)?;
     let pairs = parts.chunks(2).map(|pair| {
         let signer = Signer::parse(&pair.first()?.to_der().ok()?)?;
-        let list = Arc::new(List::parse(&pair.get(1)?.to_der().ok()?)?);
-        signer.has_issued(&list).then_some(Verified { signer, list })
+        let list = Arc::new(Crl::parse(&pair.get(1)?.to_der().ok()?)?);
+        signer.has_issued(&list).then_some(VerifiedCrl { signer, list })
     });
     pairs.collect()
 }

@@ -6,7 +6,7 @@ use x509_cert::der::{Decode as _, Encode as _, Tag, Tagged as _};
 use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 
 use super::fields;
-use super::list::List;
+use super::list::Crl;
 
 #[derive(Debug, Clone)]
 pub(super) struct Signer {
@@ -42,7 +42,7 @@ impl Signer {
     }
 
     /// Returns `trusted` plus the intermediate CAs in `candidates` that chain up to them.
-    pub(super) fn trusted(mut trusted: Vec<Self>, mut candidates: Vec<Self>) -> Vec<Self> {
+    pub(super) fn with_intermediates(mut trusted: Vec<Self>, mut candidates: Vec<Self>) -> Vec<Self> {
         candidates.retain(|candidate| candidate.is_ca);
         let mut next = 0;
         while let Some(parent) = trusted.get(next).cloned() {
@@ -52,7 +52,7 @@ impl Signer {
         trusted
     }
 
-    pub(super) fn has_issued(&self, list: &List) -> bool {
+    pub(super) fn has_issued(&self, list: &Crl) -> bool {
         self.may_sign_lists && self.subject == list.issuer && self.verify(&list.der).is_some()
     }
 
@@ -75,10 +75,10 @@ impl Signer {
         let supported = rustls::crypto::aws_lc_rs::default_provider()
             .signature_verification_algorithms
             .all;
-        let verified = supported.iter().any(|one| {
-            *one.signature_alg_id() == *algorithm.value()
-                && *one.public_key_alg_id() == *key_algorithm.value()
-                && one.verify_signature(key, &content, signature).is_ok()
+        let verified = supported.iter().any(|scheme| {
+            *scheme.signature_alg_id() == *algorithm.value()
+                && *scheme.public_key_alg_id() == *key_algorithm.value()
+                && scheme.verify_signature(key, &content, signature).is_ok()
         });
         verified.then_some(())
     }

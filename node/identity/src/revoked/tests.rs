@@ -9,11 +9,11 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use crate::authority::{Authority, replace};
-use crate::{Files, Identity, Visitor};
+use crate::{AnonymousClient, Files, Identity};
 
 /// Shell helpers and a default CA. `list FILE CA NUMBER EXTENSIONS CERTIFICATE...` writes a CRL that revokes the
 /// certificates. Pass `-` as the number for a version 1 CRL.
-const FUNCTIONS: &str = r#"
+const SHELL_PRELUDE: &str = r#"
 key='ec -pkeyopt ec_paramgen_curve:P-256'
 root() { openssl req -x509 -newkey $key -nodes -keyout $1.key -subj /CN=$2 -out $1 $3; }
 issue() {
@@ -47,12 +47,12 @@ impl Pki {
             return None;
         }
         let folder = tempfile::tempdir().unwrap();
-        let ran = Command::new("sh")
-            .args(["-ec", &format!("{FUNCTIONS}{script}")])
+        let result = Command::new("sh")
+            .args(["-ec", &format!("{SHELL_PRELUDE}{script}")])
             .current_dir(&folder)
             .output()
             .unwrap();
-        assert!(ran.status.success(), "{ran:?}");
+        assert!(result.status.success(), "{result:?}");
         Some(Self {
             folder,
             trusted: vec!["ca"],
@@ -67,7 +67,7 @@ impl Pki {
     /// Simulates a restart with `files` concatenated as the CRL file. Asserts which of the certificates `ana` and `ben`
     /// are revoked, and which problem is reported.
     #[track_caller]
-    fn install(&mut self, files: &str, revoked: &str, problem: Option<&str>) {
+    fn install_and_check(&mut self, files: &str, revoked: &str, problem: Option<&str>) {
         let certificate = |name: &str| CertificateDer::from_pem_file(self.path(name)).unwrap();
         let content: Vec<u8> = files
             .split(' ')
@@ -77,22 +77,22 @@ impl Pki {
         self.state.save(&self.path("saved")).unwrap();
         let state = Revocations::load(&self.path("saved"))
             .unwrap()
-            .update(ListFile::parse(&content), &trusted, &[]);
-        let found: Vec<_> = ["ana", "ben"]
+            .update(CrlFile::parse(&content), &trusted, &[]);
+        let actual: Vec<_> = ["ana", "ben"]
             .into_iter()
-            .filter(|name| state.any([&certificate(name)]))
+            .filter(|name| state.revokes_any([&certificate(name)]))
             .collect();
-        assert_eq!(found.join(" "), revoked, "{files}: {:?}", state.problem);
+        assert_eq!(actual.join(" "), revoked, "{files}: {:?}", state.problem);
         match (state.problem.as_deref().or(state.missing.as_deref()), problem) {
-            (Some(found), Some(wanted)) => assert!(found.contains(wanted), "{files}: {found}"),
-            (found, wanted) => assert_eq!(found, wanted, "{files}"),
+            (Some(actual), Some(expected)) => assert!(actual.contains(expected), "{files}: {actual}"),
+            (actual, expected) => assert_eq!(actual, expected, "{files}"),
         }
         self.state = state;
     }
 }
 
 #[test]
-fn only_a_newer_list_of_the_same_ca_readmits_a_certificate() {
+fn only_newer_crl_from_same_ca_lifts_revocation() {
     let script = "root other other; root twin ca; issue leaf ca false ca
         list current ca 0100 '' ana; list older ca FF ''; list newer ca 0101 ''; list restored ca 01 '' ben
         list foreign other 0200 ''; list forged twin 0200 '' ben; list by-leaf leaf 0200 '' ben
@@ -100,7 +100,7 @@ fn only_a_newer_list_of_the_same_ca_readmits_a_certificate() {
         list partial ca 0200 issuingDistributionPoint=critical,onlyCA:TRUE
         list indirect ca 0200 issuingDistributionPoint=critical,indirectCRL:TRUE";
     let Some(mut pki) = Pki::new(script) else { return };
-    pki.install("current", "ana", None);
+    pki.install_and_check("current", "ana", None);
     for (files, problem) in [
         (
             "older",
@@ -115,120 +115,120 @@ fn only_a_newer_list_of_the_same_ca_readmits_a_certificate() {
         ("indirect", "indirect"),
         ("ana", "no PEM or DER revocation list"),
     ] {
-        pki.install(files, "ana", Some(problem));
+        pki.install_and_check(files, "ana", Some(problem));
     }
-    pki.install("restored", "ana ben", Some("older"));
-    pki.install("newer older partial", "", None);
+    pki.install_and_check("restored", "ana ben", Some("older"));
+    pki.install_and_check("newer older partial", "", None);
 }
 
 #[test]
-fn every_trusted_ca_without_a_list_is_reported() {
+fn reports_every_trusted_ca_without_crl() {
     let script = "root other other; root twin ca; issue middle ca true; issue ben other false
         list first ca 01 '' ana; list second other 01 '' ben; list third twin 01 ''; list lower middle 01 ''";
     let Some(mut pki) = Pki::new(script) else { return };
     pki.trusted = vec!["ca", "other", "twin"];
-    pki.install("first", "ana", Some("nor of \"CN=other\""));
-    pki.install("first second", "ana ben", Some("no list of the trusted CA \"CN=ca\""));
-    pki.install(
+    pki.install_and_check("first", "ana", Some("nor of \"CN=other\""));
+    pki.install_and_check("first second", "ana ben", Some("no list of the trusted CA \"CN=ca\""));
+    pki.install_and_check(
         "first second third middle",
         "ana ben",
         Some("no list of the trusted CA \"CN=middle\""),
     );
-    pki.install("first second third middle lower", "ana ben", None);
+    pki.install_and_check("first second third middle lower", "ana ben", None);
 }
 
 #[test]
-fn a_node_starts_without_the_list_of_its_second_ca_and_reports_it() {
+fn missing_crl_of_second_ca_is_reported_but_not_fatal() {
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [authority, _] = folders
         .each_ref()
-        .map(|folder| Authority::found(folder.path(), "north").unwrap());
-    let both = |file| {
+        .map(|folder| Authority::init(folder.path(), "north").unwrap());
+    let concat_both = |file| {
         folders
             .each_ref()
             .map(|folder| std::fs::read_to_string(folder.path().join(file)).unwrap())
             .concat()
     };
-    let [own, trusted, list] = ["own", "trusted", "revoked.pem"].map(|name| folders[0].path().join(name));
+    let [node_pem, trusted, list] = ["own", "trusted", "revoked.pem"].map(|name| folders[0].path().join(name));
     let issued = authority.issue(&"node/1".parse().unwrap(), &[], Duration::from_secs(600));
-    replace(&own, &issued.unwrap().pem).unwrap();
-    replace(&trusted, &both("authority.pem")).unwrap();
+    replace(&node_pem, &issued.unwrap().pem).unwrap();
+    replace(&trusted, &concat_both("authority.pem")).unwrap();
     let files = Files {
         authorities: Some(trusted),
         revoked: Some(list.clone()),
-        ..Files::one(&own)
+        ..Files::from_bundle(&node_pem)
     };
     let node = Identity::read(files, Vec::new()).unwrap();
     assert!(node.list_problem().unwrap().why.contains("no list of the trusted CA"));
-    replace(&list, &both("revoked.pem")).unwrap();
+    replace(&list, &concat_both("revoked.pem")).unwrap();
     node.reread().unwrap();
     assert!(node.list_problem().is_none());
 }
 
 #[test]
-fn a_delta_list_extends_its_complete_list_until_the_next_one() {
+fn delta_crl_applies_until_next_complete_crl() {
     let script =
         "list base ca 01 '' ana; list delta ca 02 $delta:1 ben; list next ca 03 '' ben; list far ca 04 $delta:3";
     let Some(mut pki) = Pki::new(script) else { return };
-    pki.install("delta", "ben", Some("lacks the complete list"));
-    assert_eq!(pki.state.issued(), None);
-    pki.install("delta base", "ana ben", None);
-    pki.install("base", "ana ben", Some("delta list number 2"));
-    pki.install("base far", "ana ben", Some("lacks the complete list"));
-    pki.install("next", "ben", None);
+    pki.install_and_check("delta", "ben", Some("lacks the complete list"));
+    assert_eq!(pki.state.issued_at(), None);
+    pki.install_and_check("delta base", "ana ben", None);
+    pki.install_and_check("base", "ana ben", Some("delta list number 2"));
+    pki.install_and_check("base far", "ana ben", Some("lacks the complete list"));
+    pki.install_and_check("next", "ben", None);
 }
 
 #[test]
-fn lists_without_numbers_are_ordered_by_date_and_then_by_entries() {
+fn unnumbered_crls_are_ordered_by_date_then_entries() {
     let script = "options='-crl_lastupdate 20200101000000Z'; list old ca - ''
         options='-crl_lastupdate 20200102000000Z'; list one ca - '' ana; list two ca - '' ana ben";
     let Some(mut pki) = Pki::new(script) else { return };
-    pki.install("one", "ana", None);
-    pki.install("old", "ana", Some("older"));
-    pki.install("two", "ana ben", None);
-    pki.install("one", "ana ben", Some("older"));
+    pki.install_and_check("one", "ana", None);
+    pki.install_and_check("old", "ana", Some("older"));
+    pki.install_and_check("two", "ana ben", None);
+    pki.install_and_check("one", "ana ben", Some("older"));
 }
 
 #[test]
-fn intermediate_and_renewed_cas_sign_with_any_supported_key() {
+fn verifies_crls_from_intermediate_and_renewed_cas_across_key_types() {
     let script =
         "list first ca 09 '' ana; root limited limited '-addext keyUsage=keyCertSign'; list unfit limited 01 ''
         key=ed25519; root renewed ca; list second renewed 01 ''
         key=rsa:2048; issue middle ca true; key=ed25519; issue ben middle false; list lower middle 01 '' ben
         options='-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:32'; list pss middle 02 '' ben";
     let Some(mut pki) = Pki::new(script) else { return };
-    pki.install("first lower", "ana ben", Some("intermediate CA's certificate"));
-    pki.install("first lower middle", "ana ben", None);
-    pki.install("first", "ana ben", Some("missing from the file"));
+    pki.install_and_check("first lower", "ana ben", Some("intermediate CA's certificate"));
+    pki.install_and_check("first lower middle", "ana ben", None);
+    pki.install_and_check("first", "ana ben", Some("missing from the file"));
     pki.trusted = vec!["ca", "renewed", "limited"];
-    pki.install("second pss", "ana ben", None);
-    pki.install("second pss unfit", "ana ben", Some("cRLSign"));
+    pki.install_and_check("second pss", "ana ben", None);
+    pki.install_and_check("second pss unfit", "ana ben", Some("cRLSign"));
     pki.trusted = vec!["renewed"];
-    pki.install("second", "", None);
+    pki.install_and_check("second", "", None);
 }
 
 #[test]
-fn certificates_and_lists_are_reloaded_independently_and_a_start_needs_a_good_list() {
+fn certificates_and_crls_reload_independently_and_startup_requires_valid_crl() {
     let folder = tempfile::tempdir().unwrap();
-    let [own, list, saved] = ["own", "revoked.pem", "saved"].map(|name| folder.path().join(name));
-    let authority = Authority::found(folder.path(), "north").unwrap();
+    let [node_pem, list, saved] = ["own", "revoked.pem", "saved"].map(|name| folder.path().join(name));
+    let authority = Authority::init(folder.path(), "north").unwrap();
     let name = "node/1".parse().unwrap();
     let renew = || {
         replace(
-            &own,
+            &node_pem,
             &authority.issue(&name, &[], Duration::from_secs(600)).unwrap().pem,
         )
         .unwrap()
     };
     let files = Files {
         revoked: Some(list.clone()),
-        ..Files::one(&own)
+        ..Files::from_bundle(&node_pem)
     };
     let older = std::fs::read_to_string(&list).unwrap();
     renew();
     let node = Identity::read(files.clone(), Vec::new()).unwrap();
 
-    replace(&own, "broken").unwrap();
+    replace(&node_pem, "broken").unwrap();
     authority.revoke(&name).unwrap();
     assert!(node.reread().is_err() && node.is_invalid());
     std::fs::remove_file(&list).unwrap();
@@ -241,7 +241,7 @@ fn certificates_and_lists_are_reloaded_independently_and_a_start_needs_a_good_li
     replace(&list, &older).unwrap();
     assert!(start().unwrap().list_problem().unwrap().why.contains("older"));
     assert!(
-        Visitor::presenting_with_saved_lists(&files, Some(&saved))
+        AnonymousClient::with_certificate_and_saved_lists(&files, Some(&saved))
             .unwrap_err()
             .why
             .contains("older")
@@ -251,29 +251,29 @@ fn certificates_and_lists_are_reloaded_independently_and_a_start_needs_a_good_li
 }
 
 #[test]
-fn a_damaged_list_is_reported_and_readmits_nobody() {
+fn corrupt_crl_is_reported_and_keeps_revocations() {
     let folder = tempfile::tempdir().unwrap();
-    let authority = Authority::found(folder.path(), "north").unwrap();
+    let authority = Authority::init(folder.path(), "north").unwrap();
     let name = "person/ana".parse().unwrap();
     let issued = authority.issue(&name, &[], Duration::from_secs(60)).unwrap();
     let chain: Vec<_> = CertificateDer::pem_slice_iter(issued.pem.as_bytes())
         .map(Result::unwrap)
         .collect();
     let list = CertificateRevocationListDer::from_pem_file(authority.revoke(&name).unwrap().1).unwrap();
-    let known = Revocations::default().update(ListFile::parse(&list), &chain[1..], &[]);
-    assert_eq!(known.problem, None);
+    let previous = Revocations::default().update(CrlFile::parse(&list), &chain[1..], &[]);
+    assert_eq!(previous.problem, None);
     let mut random = rand::rngs::StdRng::seed_from_u64(5);
     for round in 0..20_000 {
         let mut damaged = list.to_vec();
         for _ in 0..random.random_range(1..4) {
             damaged[random.random_range(0..list.len())] = random.random();
         }
-        let file = ListFile::parse(&damaged);
+        let file = CrlFile::parse(&damaged);
         // Verifying takes much longer than parsing.
         if round % 50 == 0 && damaged != list.to_vec() {
-            let next = known.update(file, &chain[1..], &[]);
-            assert!(next.problem.is_some() && next.any([&chain[0]]), "round {round}");
+            let next = previous.update(file, &chain[1..], &[]);
+            assert!(next.problem.is_some() && next.revokes_any([&chain[0]]), "round {round}");
         }
     }
-    assert!((0..list.len()).all(|cut| ListFile::parse(&list[..cut]).is_err()));
+    assert!((0..list.len()).all(|length| CrlFile::parse(&list[..length]).is_err()));
 }

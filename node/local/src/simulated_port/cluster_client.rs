@@ -11,7 +11,10 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 /// Timeout of one call.
-pub const CALL_WITHIN: Duration = Duration::from_secs(3);
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+
+#[doc(hidden)]
+pub use self::CALL_TIMEOUT as CALL_WITHIN;
 /// Timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Write attempts per node.
@@ -47,33 +50,46 @@ impl Nodes {
 
     /// Returns the cluster status from the first node that responds.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, Status> {
-        self.first(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT).await
+        self.call_with_failover(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT)
+            .await
     }
 
     /// Each node's own status.
-    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
+    pub async fn node_statuses(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
         let mut all = Vec::new();
         for (_, channel) in &self.channels {
-            all.push(call(channel, &pb::GetNodeStatusRequest {}, CALL_WITHIN).await);
+            all.push(call(channel, &pb::GetNodeStatusRequest {}, CALL_TIMEOUT).await);
         }
         all
     }
 
+    #[doc(hidden)]
+    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
+        self.node_statuses().await
+    }
+
     /// Tries each node in turn, up to `rounds` times. Returns the first successful response, or the last error.
-    async fn first<R: Call>(&self, request: &R, tries: usize, limit: Duration) -> Result<R::Answer, Status> {
-        let mut last = Status::unavailable("there are no nodes");
-        for (_, channel) in std::iter::repeat_n(&self.channels, tries).flatten() {
-            match call(channel, request, limit).await {
-                Ok(answer) => return Ok(answer),
-                Err(status) => last = status,
+    async fn call_with_failover<R: Call>(
+        &self,
+        request: &R,
+        rounds: usize,
+        timeout: Duration,
+    ) -> Result<R::Answer, Status> {
+        let mut last_error = Status::unavailable("there are no nodes");
+        for (_, channel) in std::iter::repeat_n(&self.channels, rounds).flatten() {
+            match call(channel, request, timeout).await {
+                Ok(response) => return Ok(response),
+                Err(status) => last_error = status,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
     /// Sends a write to the first node that accepts it.
     pub async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
-        self.first(request, WRITE_ATTEMPTS, CALL_WITHIN).await.map(drop)
+        self.call_with_failover(request, WRITE_ATTEMPTS, CALL_TIMEOUT)
+            .await
+            .map(drop)
     }
 
     /// Uploads a manifest risk model.
@@ -98,14 +114,14 @@ impl Nodes {
 
     /// All inspections, without details.
     pub async fn inspections(&self) -> Result<Vec<pb::Inspection>, Status> {
-        let mut last = Status::unavailable("there are no nodes");
+        let mut last_error = Status::unavailable("there are no nodes");
         for (_, channel) in &self.channels {
             match list(channel).await {
                 Ok(all) => return Ok(all),
-                Err(status) => last = status,
+                Err(status) => last_error = status,
             }
         }
-        Err(last)
+        Err(last_error)
     }
 }
 
@@ -141,7 +157,7 @@ async fn list(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {
             view: pb::InspectionView::Basic.into(),
             ..pb::ListInspectionsRequest::default()
         };
-        let page = call(channel, &request, CALL_WITHIN).await?;
+        let page = call(channel, &request, CALL_TIMEOUT).await?;
         all.extend(page.inspections);
         if page.next_page_token.is_empty() {
             return Ok(all);

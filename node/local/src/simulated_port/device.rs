@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use portcullis_client::device::{Attachment, Author, Detached, ToLane};
-use portcullis_config::{PortClock, Wrong};
+use portcullis_client::device::{Attachment, Detached, LaneSender, ReadingSigner};
+use portcullis_config::{DetectorFault, PortClock};
 use portcullis_domain::barrier::{BarrierGuard, OrderRefusal};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
@@ -24,14 +24,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::TERMINAL;
 use super::cluster_client::Nodes;
-use super::scene::Scene;
+use super::drill_coordinator::DrillCoordinator;
 
 /// Truck travel time, on the port's clock, for a container that the simulated port did not announce.
-const STRANGER_TRAVEL_MS: u64 = 15 * 60 * 1000;
+const UNPLANNED_TRAVEL_MS: u64 = 15 * 60 * 1000;
 /// Maximum number of outgoing messages queued per device.
-const OUTBOX: usize = 64;
+const OUTBOX_CAPACITY: usize = 64;
 /// Number of times that a flooding detector repeats each reading.
-const FLOOD: u32 = 50;
+const FLOOD_REPEATS: u32 = 50;
 
 /// The state shared by all devices of a simulated port.
 pub struct Port {
@@ -48,9 +48,9 @@ pub struct Port {
     /// Stops all devices.
     pub stop: CancellationToken,
     /// Whether containers announced by other clients also drive up to the lanes.
-    strangers: bool,
+    drives_unplanned: bool,
     /// Set if the lanes take part in a drill.
-    scene: Option<Arc<Scene>>,
+    drill: Option<Arc<DrillCoordinator>>,
     /// Notified when a device has sent its last message for a pass.
     pub done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
@@ -70,13 +70,13 @@ impl Port {
         options.arrivals = Arrivals::Poisson { per_hour: lanes.0 * 56 };
         options.starts_at = clock.origin;
         Self {
-            strangers: true,
-            ..Self::playing(PortPlan::new(seed, containers, options), lanes.1, clock, nodes, stop)
+            drives_unplanned: true,
+            ..Self::from_plan(PortPlan::new(seed, containers, options), lanes.1, clock, nodes, stop)
         }
     }
 
     /// Creates a port that simulates only the visits in `plan`.
-    pub fn playing(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
+    pub fn from_plan(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
         Self {
             source: ReadingSource::new(plan.seed(), outfit),
             plan,
@@ -84,10 +84,15 @@ impl Port {
             nodes,
             stale_orders: AtomicU64::new(0),
             stop,
-            strangers: false,
-            scene: None,
+            drives_unplanned: false,
+            drill: None,
             done: None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn playing(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
+        Self::from_plan(plan, outfit, clock, nodes, stop)
     }
 
     /// Sets the cargo shown in the X-ray images.
@@ -99,20 +104,30 @@ impl Port {
     }
 
     /// Makes the lanes take part in a drill.
-    pub fn in_scene(self, scene: Arc<Scene>) -> Self {
+    pub fn with_drill(self, drill: Arc<DrillCoordinator>) -> Self {
         Self {
-            scene: Some(scene),
+            drill: Some(drill),
             ..self
         }
     }
 
+    #[doc(hidden)]
+    pub fn in_scene(self, drill: Arc<DrillCoordinator>) -> Self {
+        self.with_drill(drill)
+    }
+
     /// Sends the inspection number and the time to `done` whenever a device has sent its last message for a pass.
-    pub fn telling(mut self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
+    pub fn with_pass_end_sender(mut self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
         self.done = Some(done);
         self
     }
 
-    fn said_everything(&self, inspection: InspectionNo) {
+    #[doc(hidden)]
+    pub fn telling(self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
+        self.with_pass_end_sender(done)
+    }
+
+    fn notify_pass_ended(&self, inspection: InspectionNo) {
         if let Some(done) = &self.done {
             let _ = done.send((inspection, Instant::now()));
         }
@@ -129,12 +144,12 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
             let device = Device {
                 lane: lane.id,
                 kind: spec.kind,
-                author: Arc::new(Author::new(spec.id.clone(), unix_ms(), key.clone())),
+                author: Arc::new(ReadingSigner::new(spec.id.clone(), unix_ms(), key.clone())),
                 key,
                 port: port.clone(),
                 barrier: BarrierGuard::default(),
-                standing: Arc::default(),
-                measuring: None,
+                container_at_lane: Arc::default(),
+                active_pass: None,
             };
             tokio::spawn(device.run());
         }
@@ -145,17 +160,17 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
 struct Device {
     lane: LaneId,
     kind: DeviceKind,
-    author: Arc<Author>,
+    author: Arc<ReadingSigner>,
     key: SigningKey,
     port: Arc<Port>,
     barrier: BarrierGuard,
     /// The container at the lane, as seen by the controller.
-    standing: Arc<Mutex<Option<EquipmentId>>>,
-    measuring: Option<Measuring>,
+    container_at_lane: Arc<Mutex<Option<EquipmentId>>>,
+    active_pass: Option<ActivePass>,
 }
 
 /// The pass that a device is currently measuring.
-struct Measuring {
+struct ActivePass {
     inspection: InspectionNo,
     pass: PassNo,
     task: JoinHandle<()>,
@@ -166,15 +181,15 @@ impl Device {
     async fn run(mut self) {
         let stop = self.port.stop.clone();
         // Spread the first connection attempts of a lane's devices across the nodes.
-        let mut turn = self.lane.0 as usize + self.author.id().as_str().len();
+        let mut node_index = self.lane.0 as usize + self.author.id().as_str().len();
         while !stop.is_cancelled() {
             let attached = tokio::select! {
                 () = stop.cancelled() => break,
-                attached = self.attach(turn) => attached,
+                attached = self.attach(node_index) => attached,
             };
-            self.end_measuring();
+            self.abort_pass();
             if !attached {
-                turn += 1;
+                node_index += 1;
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -182,7 +197,7 @@ impl Device {
 
     /// Runs one attachment until it ends. Returns `true` if the lane accepted the device, in which case the caller
     /// reconnects to the same node.
-    async fn attach(&mut self, turn: usize) -> bool {
+    async fn attach(&mut self, node_index: usize) -> bool {
         let hello = Hello {
             lane: self.lane,
             device: self.author.id().clone(),
@@ -191,29 +206,30 @@ impl Device {
             pass_reports: false,
         };
         let nodes = self.port.nodes.clone();
-        let asked = nodes.nth(turn);
-        let Ok(mut attachment) = Attachment::open_at_home(asked, |home| nodes.at(&home.address), hello, OUTBOX).await
+        let channel = nodes.nth(node_index);
+        let Ok(mut attachment) =
+            Attachment::open_at_home(channel, |home| nodes.at(&home.address), hello, OUTBOX_CAPACITY).await
         else {
             return false;
         };
         let to_lane = attachment.to_lane();
-        let mut welcome = false;
+        let mut accepted = false;
         loop {
             match attachment.next().await {
                 Ok(message) => {
-                    welcome |= matches!(message, ToDevice::Welcome { .. });
-                    self.hear(message, &to_lane);
+                    accepted |= matches!(message, ToDevice::Welcome { .. });
+                    self.handle_message(message, &to_lane);
                 }
                 Err(Detached::ByLane(reason)) => {
                     tracing::debug!(device = %self.author.id(), %reason, "detached");
-                    return welcome;
+                    return accepted;
                 }
-                Err(Detached::Lost(_)) => return welcome,
+                Err(Detached::Lost(_)) => return accepted,
             }
         }
     }
 
-    fn hear(&mut self, message: ToDevice, to_lane: &ToLane) {
+    fn handle_message(&mut self, message: ToDevice, to_lane: &LaneSender) {
         match (self.kind, message) {
             (DeviceKind::Controller, ToDevice::CallUp { equipment, .. }) => self.drive_up(equipment, to_lane.clone()),
             (
@@ -225,13 +241,13 @@ impl Device {
                     ..
                 },
             ) => {
-                if let Some(scene) = &self.port.scene {
-                    scene.barrier_ordered(equipment.clone());
+                if let Some(drill) = &self.port.drill {
+                    drill.record_barrier_order(equipment.clone());
                 }
-                let mut standing = self.standing.lock().unwrap_or_else(PoisonError::into_inner);
-                let stands_here = standing.as_ref() == Some(&equipment);
-                match self.barrier.judge(lane_epoch, entry, stands_here) {
-                    Ok(()) => *standing = None,
+                let mut container_at_lane = self.container_at_lane.lock().unwrap_or_else(PoisonError::into_inner);
+                let is_at_lane = container_at_lane.as_ref() == Some(&equipment);
+                match self.barrier.judge(lane_epoch, entry, is_at_lane) {
+                    Ok(()) => *container_at_lane = None,
                     Err(OrderRefusal::Stale { .. }) => {
                         self.port.stale_orders.fetch_add(1, Ordering::Relaxed);
                     }
@@ -248,20 +264,20 @@ impl Device {
                     ..
                 },
             ) => {
-                self.end_measuring();
+                self.abort_pass();
                 self.measure(modality, inspection, equipment, pass, to_lane.clone());
             }
             (DeviceKind::Sensor(_), ToDevice::Stop { inspection, .. }) => {
-                if let Some(measuring) = self.measuring.take_if(|measuring| measuring.inspection == inspection) {
-                    measuring.task.abort();
+                if let Some(active) = self.active_pass.take_if(|active| active.inspection == inspection) {
+                    active.task.abort();
                     let ended = FromDevice::PassEnded {
                         inspection,
-                        pass: measuring.pass,
+                        pass: active.pass,
                     };
                     let (to_lane, port) = (to_lane.clone(), self.port.clone());
                     tokio::spawn(async move {
-                        to_lane.say(ended).await;
-                        port.said_everything(inspection);
+                        to_lane.send(ended).await;
+                        port.notify_pass_ended(inspection);
                     });
                 }
             }
@@ -273,17 +289,17 @@ impl Device {
     }
 
     /// Simulates the truck's drive from the waiting area to the lane, then reports its arrival.
-    fn drive_up(&self, equipment: EquipmentId, to_lane: ToLane) {
-        let (port, standing) = (self.port.clone(), self.standing.clone());
-        let known = port.plan.visit(&equipment).map(portcullis_simulator::Visit::travel_ms);
+    fn drive_up(&self, equipment: EquipmentId, to_lane: LaneSender) {
+        let (port, container_at_lane) = (self.port.clone(), self.container_at_lane.clone());
+        let planned_ms = port.plan.visit(&equipment).map(portcullis_simulator::Visit::travel_ms);
         // An unplanned container may be at another lane, where another client is replaying its pass.
-        let Some(travel_ms) = known.or(port.strangers.then_some(STRANGER_TRAVEL_MS)) else {
+        let Some(travel_ms) = planned_ms.or(port.drives_unplanned.then_some(UNPLANNED_TRAVEL_MS)) else {
             return;
         };
         tokio::spawn(async move {
             tokio::time::sleep(port.clock.rate.real_wait(travel_ms)).await;
-            *standing.lock().unwrap_or_else(PoisonError::into_inner) = Some(equipment.clone());
-            to_lane.say(FromDevice::Arrived { equipment }).await;
+            *container_at_lane.lock().unwrap_or_else(PoisonError::into_inner) = Some(equipment.clone());
+            to_lane.send(FromDevice::Arrived { equipment }).await;
         });
     }
 
@@ -293,60 +309,73 @@ impl Device {
         inspection: InspectionNo,
         equipment: EquipmentId,
         pass: PassNo,
-        to_lane: ToLane,
+        to_lane: LaneSender,
     ) {
         let (port, lane) = (self.port.clone(), self.lane);
-        let wrong = port.scene.as_ref().and_then(|scene| scene.wrong_in_pass(modality));
-        let author = match wrong {
-            Some(Wrong::Forging) => {
-                let somebody = SigningKey::from_bytes(&rand::random());
-                Arc::new(Author::new(self.author.id().clone(), self.author.boot(), somebody))
+        let fault = port.drill.as_ref().and_then(|drill| drill.fault_for_pass(modality));
+        let author = match fault {
+            Some(DetectorFault::Forging) => {
+                let forged_key = SigningKey::from_bytes(&rand::random());
+                Arc::new(ReadingSigner::new(
+                    self.author.id().clone(),
+                    self.author.boot(),
+                    forged_key,
+                ))
             }
             // Use a boot ID from before the device started.
-            Some(Wrong::Replaying) => {
-                let before = self.author.boot().saturating_sub(1);
-                Arc::new(Author::new(self.author.id().clone(), before, self.key.clone()))
+            Some(DetectorFault::Replaying) => {
+                let earlier_boot = self.author.boot().saturating_sub(1);
+                Arc::new(ReadingSigner::new(
+                    self.author.id().clone(),
+                    earlier_boot,
+                    self.key.clone(),
+                ))
             }
             _ => self.author.clone(),
         };
         let task = tokio::spawn(async move {
             let started = Instant::now();
-            if let Some(visit) = port.plan.visit(&equipment).filter(|_| wrong != Some(Wrong::Silent)) {
+            if let Some(visit) = port
+                .plan
+                .visit(&equipment)
+                .filter(|_| fault != Some(DetectorFault::Silent))
+            {
                 for (sample, content) in port.source.readings(modality, visit) {
                     let due = started + port.clock.rate.real_wait(ReadingSource::captured_after_ms(sample));
                     tokio::time::sleep_until(due).await;
                     let now = port.clock.now();
-                    let flood = (wrong == Some(Wrong::Flooding)).then(|| content.clone());
+                    let flood = (fault == Some(DetectorFault::Flooding)).then(|| content.clone());
                     let reading = match content.precedes_pass() {
                         true => author.reading(content, now, None, None, SampleNo(0)),
                         false => author.reading(content, now, Some((inspection, pass)), Some(&equipment), sample),
                     };
-                    if !to_lane.say(FromDevice::Reading(reading)).await {
+                    if !to_lane.send(FromDevice::Reading(reading)).await {
                         return;
                     }
-                    if let Some(scene) = &port.scene {
-                        scene.scans(lane).await;
+                    if let Some(drill) = &port.drill {
+                        drill.on_reading_sent(lane).await;
                     }
                     if let Some(content) = flood {
-                        for _ in 0..FLOOD {
-                            let about = Some((inspection, pass));
-                            let again = author.reading(content.clone(), now, about, Some(&equipment), sample);
-                            if !to_lane.say(FromDevice::Reading(again)).await {
+                        for _ in 0..FLOOD_REPEATS {
+                            let current_pass = Some((inspection, pass));
+                            let duplicate =
+                                author.reading(content.clone(), now, current_pass, Some(&equipment), sample);
+                            if !to_lane.send(FromDevice::Reading(duplicate)).await {
                                 return;
                             }
                         }
                     }
                 }
             }
-            to_lane.say(FromDevice::PassEnded { inspection, pass }).await;
-            port.said_everything(inspection);
+            to_lane.send(FromDevice::PassEnded { inspection, pass }).await;
+            port.notify_pass_ended(inspection);
         });
-        self.measuring = Some(Measuring { inspection, pass, task });
+        self.active_pass = Some(ActivePass { inspection, pass, task });
     }
 
-    fn end_measuring(&mut self) {
-        if let Some(measuring) = self.measuring.take() {
-            measuring.task.abort();
+    fn abort_pass(&mut self) {
+        if let Some(active) = self.active_pass.take() {
+            active.task.abort();
         }
     }
 }

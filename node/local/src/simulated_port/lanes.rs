@@ -11,7 +11,7 @@ use portcullis_simulator::Outfit;
 use super::TERMINAL;
 
 /// Number of regular lanes whose rescans one top-view lane can handle.
-const LANES_TO_ONE_ABOVE: u32 = 3;
+const LANES_PER_RESCAN_LANE: u32 = 3;
 
 /// Defines `count` lanes, each with a controller and one sensor per modality of `outfit`, plus a spare lane whose
 /// radiation portal is reserved for recorded passes. `Outfit::Full` also adds top-view lanes for rescans. Returns the
@@ -20,8 +20,8 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
     let mut keys = BTreeMap::new();
     let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
     let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
-    let spare =
-        [Modality::Radiation, Modality::Radiography].map(|one| device(count + 1, DeviceKind::Sensor(one), &mut keys));
+    let spare = [Modality::Radiation, Modality::Radiography]
+        .map(|modality| device(count + 1, DeviceKind::Sensor(modality), &mut keys));
     lanes.push(lane_spec(
         TERMINAL,
         count + 1,
@@ -29,7 +29,7 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
         false,
     )?);
     if outfit == Outfit::Full {
-        for lane in 1..=count.div_ceil(LANES_TO_ONE_ABOVE) {
+        for lane in 1..=count.div_ceil(LANES_PER_RESCAN_LANE) {
             lanes.push(simulated_lane(TERMINAL, count + 1 + lane, Outfit::Above, &mut keys)?);
         }
     }

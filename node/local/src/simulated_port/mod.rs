@@ -13,21 +13,27 @@
 
 mod cluster_client;
 mod device;
+mod drill_coordinator;
 mod lanes;
 mod officer;
 mod parties;
-mod scene;
 mod terminal;
 mod watch;
 
-pub use cluster_client::{CALL_WITHIN, Nodes, demo_context, host_of};
+#[doc(hidden)]
+pub use self::CALL_TIMEOUT as CALL_WITHIN;
+#[doc(hidden)]
+pub use self::DrillCoordinator as Scene;
+#[doc(hidden)]
+pub use self::WatchedEvent as Happened;
+pub use cluster_client::{CALL_TIMEOUT, Nodes, demo_context, host_of};
 pub use device::{Port, start_devices};
+pub use drill_coordinator::DrillCoordinator;
 pub use lanes::{demo_lanes, simulated_lane};
 pub use officer::examine;
 pub use parties::with_names;
-pub use scene::Scene;
 pub use terminal::{announce, announce_all, announcement};
-pub use watch::{Happened, follow};
+pub use watch::{WatchedEvent, follow};
 
 /// The terminal of the demo and of benchmarks.
 pub const TERMINAL: &str = "T1";

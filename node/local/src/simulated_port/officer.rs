@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_client::call;
-use portcullis_client::nodes::write_again_after;
+use portcullis_client::nodes::write_retry_delay;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_proto::v1 as pb;
@@ -12,7 +12,7 @@ use portcullis_simulator::Truth;
 use portcullis_wire::vocabulary::encode_family;
 use tonic::Status;
 
-use super::cluster_client::CALL_WITHIN;
+use super::cluster_client::CALL_TIMEOUT;
 use super::device::Port;
 
 /// Records a full examination, retrying on each node in turn. Ignores containers announced by other clients.
@@ -33,27 +33,31 @@ pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -
         inspection,
         result: Some(pb::ExaminationResult {
             method: pb::ExaminationMethod::Full.into(),
-            finds: truth.families.iter().map(|family| find(truth, *family)).collect(),
+            finds: truth
+                .families
+                .iter()
+                .map(|family| examination_find(truth, *family))
+                .collect(),
             nothing_found: truth.is_honest(),
             ..pb::ExaminationResult::default()
         }),
         correction: None,
     };
-    let mut turn = visit.index as usize;
+    let mut node_index = visit.index as usize;
     while !port.stop.is_cancelled() {
-        let Err(status) = call(&port.nodes.nth(turn), &request, CALL_WITHIN).await else {
+        let Err(status) = call(&port.nodes.nth(node_index), &request, CALL_TIMEOUT).await else {
             break;
         };
-        let again_after = write_again_after(&status).ok_or(status)?;
-        turn += 1;
-        tokio::time::sleep(again_after.max(Duration::from_millis(50))).await;
+        let retry_delay = write_retry_delay(&status).ok_or(status)?;
+        node_index += 1;
+        tokio::time::sleep(retry_delay.max(Duration::from_millis(50))).await;
     }
     Ok(())
 }
 
-fn find(truth: &Truth, family: ThreatFamily) -> pb::ExaminationFind {
-    let concealed = truth.concealed.iter().filter(|one| one.family == family);
-    let grams = Some(concealed.map(|one| one.mass_g).sum::<u64>()).filter(|grams| *grams > 0);
+fn examination_find(truth: &Truth, family: ThreatFamily) -> pb::ExaminationFind {
+    let concealed = truth.concealed.iter().filter(|item| item.family == family);
+    let grams = Some(concealed.map(|item| item.mass_g).sum::<u64>()).filter(|grams| *grams > 0);
     pb::ExaminationFind {
         family: encode_family(family).into(),
         goods: match truth.exchanged_for.filter(|_| family == ThreatFamily::Undeclared) {

@@ -3,7 +3,7 @@
 use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
 use portcullis_simulator::Visit;
 
-const FAMILIES: [&str; 24] = [
+const SURNAMES: [&str; 24] = [
     "Aldervik",
     "Brenholm",
     "Corvassa",
@@ -29,7 +29,7 @@ const FAMILIES: [&str; 24] = [
     "Wexcombe",
     "Yarrowden",
 ];
-const IMPORTERS: [&str; 5] = [
+const IMPORTER_SUFFIXES: [&str; 5] = [
     "Trading GmbH",
     "Imports Ltd",
     "Wholesale BV",
@@ -43,8 +43,8 @@ pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     for party in &mut manifest.parties {
         if let Personal::Open { value, .. } = &mut party.identity {
-            let own = importer.filter(|_| party.role == PartyRole::Importer);
-            *value = own.map_or_else(|| name(party.role, value), str::to_owned);
+            let name_override = importer.filter(|_| party.role == PartyRole::Importer);
+            *value = name_override.map_or_else(|| company_name(party.role, value), str::to_owned);
         }
     }
     let mut visit = visit.clone();
@@ -52,12 +52,12 @@ pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
     visit
 }
 
-fn name(role: PartyRole, code: &str) -> String {
+fn company_name(role: PartyRole, code: &str) -> String {
     let number: usize = code.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
     let trade = match role {
         PartyRole::Carrier => "Container Line",
         PartyRole::Declarant | PartyRole::Agent => "Customs Brokers",
-        _ => IMPORTERS[number / FAMILIES.len() % IMPORTERS.len()],
+        _ => IMPORTER_SUFFIXES[number / SURNAMES.len() % IMPORTER_SUFFIXES.len()],
     };
-    format!("{} {trade}", FAMILIES[number % FAMILIES.len()])
+    format!("{} {trade}", SURNAMES[number % SURNAMES.len()])
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_client::call;
-use portcullis_client::nodes::write_again_after;
+use portcullis_client::nodes::write_retry_delay;
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
@@ -15,7 +15,7 @@ use super::device::Port;
 /// Announces each container when it is due, retrying until the cluster responds.
 pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) {
     let begin = port.clock.now();
-    let at_once = Arc::new(Semaphore::new(16));
+    let in_flight = Arc::new(Semaphore::new(16));
     for visit in visits {
         let due = begin.plus_millis(visit.ready_after_ms);
         let wait = due.millis_since(port.clock.now());
@@ -23,7 +23,7 @@ pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) 
             () = port.stop.cancelled() => return,
             () = tokio::time::sleep(port.clock.rate.real_wait(wait)) => {}
         }
-        let Ok(permit) = at_once.clone().acquire_owned().await else {
+        let Ok(permit) = in_flight.clone().acquire_owned().await else {
             return;
         };
         let request = announcement(&visit, begin);
@@ -51,17 +51,17 @@ pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
 
 /// Sends an announcement, retrying on each node in turn until it is accepted or refused.
 pub async fn announce(port: &Port, request: pb::AnnounceRequest, index: usize) {
-    let limit = Duration::from_secs(3);
-    let mut turn = index;
+    let timeout = Duration::from_secs(3);
+    let mut node_index = index;
     while !port.stop.is_cancelled() {
-        let Err(status) = call(&port.nodes.nth(turn), &request, limit).await else {
+        let Err(status) = call(&port.nodes.nth(node_index), &request, timeout).await else {
             return;
         };
-        let Some(again_after) = write_again_after(&status) else {
+        let Some(retry_delay) = write_retry_delay(&status) else {
             tracing::error!(%status, "an announcement was refused");
             return;
         };
-        turn += 1;
-        tokio::time::sleep(again_after.max(Duration::from_millis(50))).await;
+        node_index += 1;
+        tokio::time::sleep(retry_delay.max(Duration::from_millis(50))).await;
     }
 }

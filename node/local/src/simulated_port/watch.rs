@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 use super::cluster_client::Nodes;
 
 /// Nodes send a bookmark every second. A stream that is idle for this long fails over to the next node.
-const SILENCE: Duration = Duration::from_millis(2500);
-const WAITING: usize = 4096;
+const IDLE_TIMEOUT: Duration = Duration::from_millis(2500);
+const EVENT_CHANNEL_CAPACITY: usize = 4096;
 
 /// The fields of a decision log event that are needed to track a simulation's progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Happened {
+pub struct WatchedEvent {
     /// Position in the log.
     pub entry: u64,
     /// Time on the port's clock, in milliseconds.
@@ -38,7 +38,10 @@ pub struct Happened {
     pub grounds: Option<Vec<String>>,
 }
 
-fn decided(details: &Details) -> Option<pb::Tier> {
+#[doc(hidden)]
+pub use self::WatchedEvent as Happened;
+
+fn decided_tier(details: &Details) -> Option<pb::Tier> {
     match details {
         Details::Concluded(concluded) => concluded.conclusion.as_ref().map(pb::Conclusion::tier),
         Details::Selected(selected) => match selected.stage.as_str() {
@@ -60,25 +63,31 @@ fn grounds(details: &Details) -> Option<Vec<String>> {
 }
 
 /// Streams all events from `first_entry` onward, in order and exactly once.
-pub fn follow(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::Receiver<Happened> {
-    let (events, received) = mpsc::channel(WAITING);
+pub fn follow(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::Receiver<WatchedEvent> {
+    let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     tokio::spawn(async move {
         let mut token = String::new();
-        let mut turn = 0;
+        let mut node_index = 0;
         while !stop.is_cancelled() && !events.is_closed() {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = one_stream(&nodes, turn, first_entry, &mut token, &events) => {}
+                () = watch_node(&nodes, node_index, first_entry, &mut token, &events) => {}
             }
-            turn += 1;
+            node_index += 1;
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     });
-    received
+    receiver
 }
 
-async fn one_stream(nodes: &Nodes, turn: usize, first_entry: u64, token: &mut String, events: &mpsc::Sender<Happened>) {
-    let mut client = InspectionServiceClient::new(nodes.nth(turn));
+async fn watch_node(
+    nodes: &Nodes,
+    node_index: usize,
+    first_entry: u64,
+    token: &mut String,
+    events: &mpsc::Sender<WatchedEvent>,
+) {
+    let mut client = InspectionServiceClient::new(nodes.nth(node_index));
     let request = if token.is_empty() {
         pb::WatchRequest {
             from_entry: Some(first_entry),
@@ -90,16 +99,16 @@ async fn one_stream(nodes: &Nodes, turn: usize, first_entry: u64, token: &mut St
             ..pb::WatchRequest::default()
         }
     };
-    let Ok(Ok(response)) = timeout(SILENCE, client.watch(request)).await else {
+    let Ok(Ok(response)) = timeout(IDLE_TIMEOUT, client.watch(request)).await else {
         return;
     };
     let mut stream = response.into_inner();
-    while let Ok(Ok(Some(next))) = timeout(SILENCE, stream.message()).await {
+    while let Ok(Ok(Some(next))) = timeout(IDLE_TIMEOUT, stream.message()).await {
         if let Some(pb::watch_response::Item::Event(event)) = next.item {
             let claimed = event.kind == "assigned" && event.detail_json.contains("\"claimed\":true");
-            let happened = Happened {
+            let watched = WatchedEvent {
                 claimed,
-                decided: event.details.as_ref().and_then(decided),
+                decided: event.details.as_ref().and_then(decided_tier),
                 grounds: event.details.as_ref().and_then(grounds),
                 entry: event.entry,
                 at_ms: event.at_ms,
@@ -108,7 +117,7 @@ async fn one_stream(nodes: &Nodes, turn: usize, first_entry: u64, token: &mut St
                 equipment: event.equipment_id,
                 lane: event.lane,
             };
-            if events.send(happened).await.is_err() {
+            if events.send(watched).await.is_err() {
                 return;
             }
         }

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::record::Lookup;
 
 /// Number of records that a scrub lists per query.
-const SCRUB_PAGE: u32 = 1024;
+const SCRUB_BATCH_SIZE: u32 = 1024;
 
 impl Store {
     /// Returns up to `max` records that the log refers to but this store lacks, with their positions. Pass the last
@@ -43,9 +43,9 @@ impl Store {
     pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
         let (mut sql, mut lacking) = (self.statements(), Vec::new());
         for id in ids {
-            let settled =
+            let query =
                 "SELECT 1 FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND (cell IS NOT NULL OR erased)";
-            if sql.first(settled, [&id.0[..]], |_| Ok(()))?.is_none() {
+            if sql.first(query, [&id.0[..]], |_| Ok(()))?.is_none() {
                 lacking.push(*id);
             }
         }
@@ -59,7 +59,7 @@ impl Store {
         loop {
             let page: Vec<(i64, Digest)> = self.statements().all(
                 "SELECT no, id FROM record WHERE no > ? AND cell IS NOT NULL ORDER BY no LIMIT ?",
-                params![after, SCRUB_PAGE],
+                params![after, SCRUB_BATCH_SIZE],
                 |row| Ok((row.get(0)?, Digest(row.get(1)?))),
             )?;
             let Some((last, _)) = page.last() else {

@@ -13,9 +13,9 @@ pub(super) const B_TREES: i32 = 1;
 pub(super) const POSTINGS: i32 = 2;
 
 /// A store with more records is not migrated while its node runs: all nodes would stall at the same moment.
-const ONLINE_RECORDS_MAX: i64 = if cfg!(test) { 100 } else { 20_000 };
+const ONLINE_MIGRATION_MAX_RECORDS: i64 = if cfg!(test) { 100 } else { 20_000 };
 /// Free disk space required for a migration. This is about twice the actual usage.
-const SPACE_PER_RECORD: u64 = 1_000;
+const MIGRATION_BYTES_PER_RECORD: u64 = 1_000;
 
 /// Each view with its definition in format 1 and in format 2. A query on `by_id` must give both `prefix` and `id`.
 const VIEWS: [[&str; 3]; 6] = [
@@ -95,7 +95,7 @@ const REBUILD: &str = "
     CREATE TRIGGER trader_erased AFTER DELETE ON trader BEGIN DELETE FROM visit_buffer WHERE trader = OLD.no; END;";
 
 /// Returns the database's format version, or 0 if it is empty.
-pub(super) fn of(db: &Connection) -> Result<i32, Error> {
+pub(super) fn version(db: &Connection) -> Result<i32, Error> {
     match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
         format @ (0 | B_TREES | POSTINGS) => Ok(format),
         other => Err(Error::Damaged(format!(
@@ -106,9 +106,9 @@ pub(super) fn of(db: &Connection) -> Result<i32, Error> {
 
 /// Creates the temporary views for the database's current format. Does not write to any file.
 pub(super) fn create_views(db: &Connection) -> Result<(), Error> {
-    let upgraded = of(db)? == POSTINGS;
-    for [name, first, second] in VIEWS {
-        let query = if upgraded { second } else { first };
+    let upgraded = version(db)? == POSTINGS;
+    for [name, format_1, format_2] in VIEWS {
+        let query = if upgraded { format_2 } else { format_1 };
         db.execute_batch(&format!(
             "DROP VIEW IF EXISTS temp.{name}; CREATE TEMP VIEW {name} AS {query};"
         ))?;
@@ -120,7 +120,7 @@ impl Store {
     /// Migrates the store to format 2, if necessary. Writes then stay cheap as the store grows, but release 0.4.0 can
     /// no longer open it.
     pub fn upgrade(&mut self) -> Result<(), Error> {
-        if of(&self.db)? == POSTINGS {
+        if version(&self.db)? == POSTINGS {
             return Ok(());
         }
         let migrated = self.migrate();
@@ -131,7 +131,7 @@ impl Store {
     /// Upgrades a small store immediately and returns `true`. Marks a larger store for [`Self::upgrade_if_scheduled`]
     /// and returns `false`.
     pub fn upgrade_or_schedule(&mut self) -> Result<bool, Error> {
-        if of(&self.db)? == POSTINGS || self.last_position()? <= ONLINE_RECORDS_MAX {
+        if version(&self.db)? == POSTINGS || self.last_position()? <= ONLINE_MIGRATION_MAX_RECORDS {
             return self.upgrade().map(|()| true);
         }
         self.db
@@ -146,7 +146,10 @@ impl Store {
         if self.statements().first(mark, [], |_| Ok(()))?.is_none() {
             return Ok(false);
         }
-        let needed = self.last_position()?.unsigned_abs().saturating_mul(SPACE_PER_RECORD);
+        let needed = self
+            .last_position()?
+            .unsigned_abs()
+            .saturating_mul(MIGRATION_BYTES_PER_RECORD);
         if free_bytes < needed {
             return Err(Error::Storage(format!(
                 "its migration needs {} MB of free disk space",
@@ -160,7 +163,7 @@ impl Store {
     fn migrate(&mut self) -> Result<(), Error> {
         let migration = self.db.transaction()?;
         postings::create(&migration)?;
-        for step in [REBUILD, RECORD_INDEXES, links::COUNT_DISAPPEARANCES] {
+        for step in [REBUILD, RECORD_INDEXES, links::APPEARANCE_DELETE_TRIGGER] {
             migration.execute_batch(step)?;
         }
         postings::create_triggers(&migration)?;
@@ -193,20 +196,20 @@ mod tests {
         }
     }
 
-    fn step(store: &mut Store, seed: u32) {
-        let Digest([action, one, other, ..]) = Digest::of(&seed.to_be_bytes());
-        let (id, no) = (record(one).id(), InspectionNo(u64::from(other % 64)));
+    fn random_write(store: &mut Store, seed: u32) {
+        let Digest([action, first, second, ..]) = Digest::of(&seed.to_be_bytes());
+        let (id, no) = (record(first).id(), InspectionNo(u64::from(second % 64)));
         let change = match action % 24 {
-            0..=7 => return store.put([&record(one), &record(other)]).unwrap(),
+            0..=7 => return store.put([&record(first), &record(second)]).unwrap(),
             8 | 9 => return store.delete_unreferenced(&[id]).unwrap(),
             10 | 11 => Change::Erased(id),
-            12 => Change::Examined(no, one > 128),
-            13 if one < 64 => Change::Withdrawn(no),
+            12 => Change::Examined(no, first > 128),
+            13 if first < 64 => Change::Withdrawn(no),
             14 => Change::Dismissed(id),
-            15 => Change::Paired(id, record(other).id()),
+            15 => Change::Paired(id, record(second).id()),
             16 => Change::Standing {
                 id,
-                owner: name(other),
+                owner: name(second),
                 until: None,
             },
             _ => Change::Linked(no, id),
@@ -214,7 +217,7 @@ mod tests {
         let visit = Change::Visit {
             no,
             container: String::new(),
-            exercise: other < 16,
+            exercise: second < 16,
         };
         store
             .apply(&[visit, change].map(|change| (Timestamp(1), change)), Cursor::default())
@@ -222,20 +225,20 @@ mod tests {
     }
 
     #[test]
-    fn an_upgraded_store_answers_like_one_that_was_not() {
+    fn queries_return_the_same_results_in_both_formats() {
         for upgrade_at in [0, 700] {
             let mut stores = [KEY; 2].map(|key| Store::in_memory(key).unwrap());
-            for at in 0..=3000 {
-                if at == upgrade_at {
+            for iteration in 0..=3000 {
+                if iteration == upgrade_at {
                     stores[1].upgrade().unwrap();
                 }
                 for store in &mut stores {
-                    step(store, upgrade_at * 10 + at);
-                    if at == 2200 {
+                    random_write(store, upgrade_at * 10 + iteration);
+                    if iteration == 2200 {
                         store.forget_log().unwrap();
                     }
                 }
-                for no in (0..=u8::MAX).take_while(|_| at % 500 == 0) {
+                for no in (0..=u8::MAX).take_while(|_| iteration % 500 == 0) {
                     let (id, name) = (record(no).id(), name(no));
                     let [old, new] = stores.each_mut().map(|store| {
                         let by_id = (
@@ -250,7 +253,7 @@ mod tests {
                             (no < 40).then(|| (store.about(&name).unwrap(), store.search(&name, 3, 5).unwrap()));
                         (by_id, hit, by_name)
                     });
-                    assert_eq!(old, new, "record {no} after step {at}");
+                    assert_eq!(old, new, "record {no} after step {iteration}");
                 }
             }
             assert_eq!(stores[1].check().unwrap(), []);
@@ -263,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_that_runs_out_of_space_changes_nothing_and_can_be_repeated() {
+    fn upgrade_rolls_back_on_full_disk_and_can_be_retried() {
         let directory = tempfile::tempdir().unwrap();
         let mut store = Store::open(directory.path(), KEY).unwrap();
         store.put(&Vec::from_iter((0..=u8::MAX).map(record))).unwrap();
@@ -272,7 +275,7 @@ mod tests {
             .pragma_query_value(None, "page_count", |row| row.get(0))
             .unwrap();
         let spare = (0..100).find(|spare| {
-            assert_eq!(of(&store.db).unwrap(), B_TREES);
+            assert_eq!(version(&store.db).unwrap(), B_TREES);
             assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
             store.db.pragma_update(None, "max_page_count", pages + spare).unwrap();
             store.upgrade().is_ok()
@@ -280,12 +283,15 @@ mod tests {
         assert!(spare > Some(3), "{spare:?}");
         drop(store);
         let mut store = Store::open(directory.path(), KEY).unwrap();
-        assert_eq!((of(&store.db).unwrap(), store.check().unwrap()), (POSTINGS, Vec::new()));
+        assert_eq!(
+            (version(&store.db).unwrap(), store.check().unwrap()),
+            (POSTINGS, Vec::new())
+        );
         assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
     }
 
     #[test]
-    fn a_large_store_is_upgraded_only_at_a_start_with_enough_space() {
+    fn large_store_upgrades_only_at_startup_with_enough_space() {
         assert!(Store::in_memory(KEY).unwrap().upgrade_or_schedule().unwrap());
         let directory = tempfile::tempdir().unwrap();
         let open = || Store::open(directory.path(), KEY).unwrap();
@@ -296,18 +302,18 @@ mod tests {
         );
         assert!(!open().upgrade_or_schedule().unwrap());
         assert!(matches!(open().upgrade_if_scheduled(100_000), Err(Error::Storage(_))));
-        assert_eq!(of(&open().db).unwrap(), B_TREES);
+        assert_eq!(version(&open().db).unwrap(), B_TREES);
         assert!(open().upgrade_if_scheduled(1_000_000).unwrap());
-        assert_eq!(of(&open().db).unwrap(), POSTINGS);
+        assert_eq!(version(&open().db).unwrap(), POSTINGS);
         assert!(open().upgrade_or_schedule().unwrap() && !open().upgrade_if_scheduled(0).unwrap());
     }
 
     #[test]
-    fn a_changed_posting_is_damage() {
+    fn check_detects_corrupt_posting() {
         for space in 1..=5 {
             let mut store = Store::in_memory(KEY).unwrap();
             store.upgrade().unwrap();
-            (0..200).for_each(|seed| step(&mut store, seed));
+            (0..200).for_each(|seed| random_write(&mut store, seed));
             let change = "UPDATE posting SET value = -1 WHERE space = ?1 AND (key, value) = (SELECT key, value FROM lookup WHERE space = ?1)";
             assert_eq!(store.db.execute(change, [space]).unwrap(), 1);
             assert!(matches!(store.check(), Err(Error::Damaged(_))), "space {space}");
@@ -315,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn commitments_with_the_same_prefix_are_told_apart() {
+    fn commitments_with_the_same_prefix_do_not_collide() {
         let (mut store, kept) = (Store::in_memory(KEY).unwrap(), record(3));
         let mut similar = kept.id();
         similar.0[31] ^= 1;

@@ -6,7 +6,7 @@ use portcullis_domain::id::Digest;
 use rusqlite::Row;
 
 use super::{Store, format};
-use crate::cells::{self, Cell, SMALL_MAX};
+use crate::cells::{self, Cell, SMALL_CELL_MAX_BYTES};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
@@ -14,7 +14,7 @@ use crate::{files, key, mentions, postings, traders};
 
 /// Salvaging stops after this many consecutive unreadable positions, which exceeds the number of rows under one
 /// interior B-tree page.
-const GAP_MAX: u32 = 1 << 16;
+const MAX_UNREADABLE_ROWS: u32 = 1 << 16;
 
 /// Checks that every cell has an owner, by comparing the count and the ID sum of the cells with those of the references
 /// to them. An orphaned cell would never be erased.
@@ -28,7 +28,7 @@ const CELLS_ARE_OWNED: &str = "
 const PAIRS_ARE_MUTUAL: &str = "SELECT total(record) = total(other) FROM pair";
 
 /// A row of the table `record`.
-struct Entry {
+struct RecordRow {
     no: i64,
     id: Digest,
     erased: bool,
@@ -36,16 +36,16 @@ struct Entry {
     trader: Option<i64>,
 }
 
-impl Entry {
+impl RecordRow {
     fn after(sql: &mut Statements<'_>, position: i64) -> Result<Option<Self>, Error> {
         let query = "SELECT no, id, erased, kind, cell, size, trader FROM record WHERE no > ? ORDER BY no LIMIT 1";
-        match sql.first(query, [position], Self::of_row)? {
+        match sql.first(query, [position], Self::from_row)? {
             Some(entry) if entry.no <= position => Err(Error::Damaged("its records are out of order".to_owned())),
             entry => Ok(entry),
         }
     }
 
-    fn of_row(row: &Row<'_>) -> rusqlite::Result<Self> {
+    fn from_row(row: &Row<'_>) -> rusqlite::Result<Self> {
         let content = match row.get(4)? {
             Some(no) => Some((row.get(3)?, Cell { no, size: row.get(5)? })),
             None => None,
@@ -96,15 +96,15 @@ impl Store {
         )?;
         // The node may have upgraded the store since this connection was opened.
         format::create_views(&snapshot)?;
-        let indexed = format::of(&snapshot)? != format::POSTINGS || postings::match_tables(&snapshot)?;
+        let indexed = format::version(&snapshot)? != format::POSTINGS || postings::match_tables(&snapshot)?;
         ensure(indexed, "its indexes do not match its tables")?;
         key::read(sql)?;
-        let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_MAX as u32], |row| row.get(0))?;
+        let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_CELL_MAX_BYTES as u32], |row| row.get(0))?;
         ensure(owned, "it holds data that belongs to no record")?;
         let mutual = snapshot.query_row(PAIRS_ARE_MUTUAL, [], |row| row.get(0))?;
         ensure(mutual, "the index of aliases is inconsistent")?;
         let (mut position, mut mismatched) = (0, Vec::new());
-        while let Some(entry) = Entry::after(sql, position)? {
+        while let Some(entry) = RecordRow::after(sql, position)? {
             position = entry.no;
             match entry.read(sql) {
                 Ok(Lookup::Found(record)) => {
@@ -131,10 +131,10 @@ impl Store {
 
     /// Passes every intact record and every tombstone to `visit`, oldest first. Returns the number of corrupt records
     /// and unreadable ranges skipped.
-    pub fn salvage(&self, mut each: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
+    pub fn salvage(&self, mut visit: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
         let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
-        while gap < GAP_MAX {
-            let entry = match Entry::after(sql, position) {
+        while gap < MAX_UNREADABLE_ROWS {
+            let entry = match RecordRow::after(sql, position) {
                 Ok(Some(entry)) => entry,
                 Ok(None) => break,
                 Err(Error::Damaged(_)) => {
@@ -147,7 +147,7 @@ impl Store {
             (position, gap) = (entry.no, 0);
             match entry.read(sql) {
                 Ok(Lookup::Missing) => {}
-                Ok(found) => each(entry.id, found)?,
+                Ok(found) => visit(entry.id, found)?,
                 Err(Error::Damaged(_) | Error::Mismatch(_)) => skipped += 1,
                 Err(error) => return Err(error),
             }
@@ -167,7 +167,7 @@ mod tests {
 
     /// Creates a store with 300 parties (the last one erased), followed by a key, a photo, a blank party and a
     /// document.
-    fn filled() -> (TempDir, Store, Vec<Record>) {
+    fn populated_store() -> (TempDir, Store, Vec<Record>) {
         let directory = tempfile::tempdir().unwrap();
         let mut store = Store::open(directory.path(), [1; 32]).unwrap();
         let party = |n| {
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_value_that_would_hide_a_name_from_an_erasure_is_damage() {
+    fn check_detects_corruption_that_would_hide_a_name_from_erasure() {
         for (change, cause) in [
             ("UPDATE state SET key = zeroblob(32)", "checksum"),
             (
@@ -218,19 +218,19 @@ mod tests {
                 "no record",
             ),
         ] {
-            let (directory, store, _) = filled();
+            let (directory, store, _) = populated_store();
             store.db.execute_batch(change).unwrap();
-            let found = Store::check_files(directory.path());
+            let result = Store::check_files(directory.path());
             assert!(
-                matches!(&found, Err(Error::Damaged(why)) if why.contains(cause)),
-                "{change}: {found:?}"
+                matches!(&result, Err(Error::Damaged(reason)) if reason.contains(cause)),
+                "{change}: {result:?}"
             );
         }
     }
 
     #[test]
-    fn a_damaged_secret_key_is_found_and_wanted_again() {
-        let (_directory, mut store, records) = filled();
+    fn corrupt_secret_key_is_detected_and_marked_for_refetch() {
+        let (_directory, mut store, records) = populated_store();
         let change = "UPDATE cell SET data = zeroblob(64) WHERE no = (SELECT cell FROM record WHERE kind = 5)";
         store.db.execute_batch(change).unwrap();
         assert_eq!(store.check().unwrap(), [records[300].id()]);
@@ -239,9 +239,9 @@ mod tests {
     }
 
     #[test]
-    fn an_older_store_gets_a_checksum_only_for_the_key_of_its_names() {
+    fn legacy_store_gets_checksum_only_if_key_matches_pseudonyms() {
         for (change, intact) in [("", true), ("UPDATE state SET key = zeroblob(32)", false)] {
-            let (directory, store, records) = filled();
+            let (directory, store, records) = populated_store();
             store
                 .db
                 .execute_batch(&format!("DROP TABLE key_checksum; {change}"))
@@ -262,18 +262,18 @@ mod tests {
     }
 
     #[test]
-    fn every_zeroed_page_is_found_and_most_records_survive_it() {
-        let (directory, store, records) = filled();
+    fn zeroed_page_is_detected_and_most_records_are_salvaged() {
+        let (directory, store, records) = populated_store();
         drop(store);
-        let (whole, mut ruinous) = (std::fs::read(directory.path().join("records.sqlite")).unwrap(), 0);
-        for page in 0..whole.len() / 4096 {
-            let (copy, mut bytes) = (tempfile::tempdir().unwrap(), whole.clone());
+        let (original, mut critical_pages) = (std::fs::read(directory.path().join("records.sqlite")).unwrap(), 0);
+        for page in 0..original.len() / 4096 {
+            let (copy, mut bytes) = (tempfile::tempdir().unwrap(), original.clone());
             bytes[page * 4096..][..4096].fill(0);
             std::fs::write(copy.path().join("records.sqlite"), &bytes).unwrap();
             let mut target = Store::in_memory([2; 32]).unwrap();
             if let Ok(store) = Store::open(copy.path(), [9; 32]) {
                 assert!(
-                    bytes == whole || !store.check().is_ok_and(|bad| bad.is_empty()),
+                    bytes == original || !store.check().is_ok_and(|bad| bad.is_empty()),
                     "page {page}"
                 );
                 let skipped = store
@@ -286,11 +286,11 @@ mod tests {
                 assert!(lacking.is_empty() || skipped > 0, "page {page}");
             }
             assert_eq!(target.check().unwrap(), []);
-            ruinous += usize::from(target.last_position().unwrap() < 200);
+            critical_pages += usize::from(target.last_position().unwrap() < 200);
         }
         assert!(
-            ruinous <= 5,
-            "only the schema and the roots of two tables are needed, not {ruinous} pages"
+            critical_pages <= 5,
+            "only the schema and the roots of two tables are needed, not {critical_pages} pages"
         );
     }
 }

@@ -37,14 +37,14 @@ pub(crate) const SCHEMA: &str = "
         WHERE no IN (SELECT trader FROM appearance WHERE inspection = NEW.inspection);
     END;";
 
-pub(crate) const COUNT_DISAPPEARANCES: &str = "
+pub(crate) const APPEARANCE_DELETE_TRIGGER: &str = "
     CREATE TRIGGER disappeared AFTER DELETE ON appearance BEGIN
         UPDATE trader SET visits = visits - 1, examinations = examinations - examined, finds = finds - found
         FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
     END;";
 
 /// Also replaces the equivalent trigger from release 0.3.0, whose `UPDATE FROM` built a temporary table for each row.
-pub(crate) const COUNT_APPEARANCES: &str = "
+pub(crate) const APPEARANCE_INSERT_TRIGGER: &str = "
     DROP TRIGGER IF EXISTS appeared;
     CREATE TRIGGER IF NOT EXISTS count_appearance AFTER INSERT ON appearance
     WHEN (SELECT counted FROM visit WHERE inspection = NEW.inspection) BEGIN
@@ -55,7 +55,7 @@ pub(crate) const COUNT_APPEARANCES: &str = "
 
 /// Adds the `appearance` rows for a party record. Requires both the record and its link, which can arrive in either
 /// order.
-pub(crate) const APPEAR: &str = "
+pub(crate) const INSERT_APPEARANCES: &str = "
     INSERT OR IGNORE INTO appearance (trader, inspection)
     SELECT trader, inspection FROM record JOIN link ON link.record = record.no
     WHERE no = ? AND kind > 16 AND trader IS NOT NULL";
@@ -172,8 +172,8 @@ fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Resul
     let (record, referenced, erased, trader) = match known {
         Some(known) => known,
         None => {
-            let wanted = "INSERT OR FAIL INTO record (id, referenced) VALUES (?, 1)";
-            (sql.insert(wanted, [&id.0[..]])?, true, false, None)
+            let insert_placeholder = "INSERT OR FAIL INTO record (id, referenced) VALUES (?, 1)";
+            (sql.insert(insert_placeholder, [&id.0[..]])?, true, false, None)
         }
     };
     if !referenced {
@@ -203,7 +203,7 @@ fn find_or_add(sql: &mut Statements<'_>, id: Digest) -> Result<i64, Error> {
 }
 
 fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error> {
-    const END: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
+    const END_OWNERSHIP: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
     match change {
         Change::Visit { no, container, exercise } => sql.run(
             "INSERT OR IGNORE INTO visit (inspection, container, first_ms, last_ms, counted) VALUES (?1, ?2, ?3, ?3, ?4)",
@@ -217,13 +217,13 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
         Change::Standing { id, owner, until } => {
             let record = find_or_add(sql, *id)?;
             sql.run("UPDATE record SET referenced = 1 WHERE no = ?", [record])?;
-            sql.run(END, params![at, owner])?;
+            sql.run(END_OWNERSHIP, params![at, owner])?;
             sql.run(
                 "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE no = ? AND erased = 0",
                 params![owner, until.map_or(at, |until| int(until.0)), record],
             )
         }
-        Change::Ended(owner) => sql.run(END, params![at, owner]),
+        Change::Ended(owner) => sql.run(END_OWNERSHIP, params![at, owner]),
         Change::Departed(no) => sql.run("UPDATE visit SET last_ms = ? WHERE inspection = ?", [at, int(no.0)]),
         Change::Withdrawn(no) => {
             sql.run("UPDATE visit SET last_ms = ?, counted = 0 WHERE inspection = ?", [at, int(no.0)])

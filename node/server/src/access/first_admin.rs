@@ -12,7 +12,7 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
 
-use crate::applied_config::{Taken, configured};
+use crate::applied_config::{AppliedSetting, config_command};
 use crate::platform::Platform;
 
 /// The delay before a retry.
@@ -29,7 +29,7 @@ pub async fn grant_first_administrator(
     platform: Platform,
     stop: CancellationToken,
 ) {
-    let applied = Taken::new(&data_dir, "administrator", &platform);
+    let applied = AppliedSetting::new(&data_dir, "administrator", &platform);
     let grant = async {
         if applied.read().await.is_some_and(|before| before == name.to_string()) {
             return;
@@ -52,7 +52,7 @@ async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
         return false;
     };
     // A restored ledger has its version before it has its cluster, and refuses writes until then.
-    if view.ledger.cluster().is_none() || !view.ledger.holds(Rule::AccessIsGranted) {
+    if view.ledger.cluster().is_none() || !view.ledger.is_rule_active(Rule::AccessIsGranted) {
         return false;
     }
     let grant = ExternalBody::GrantRole {
@@ -64,7 +64,7 @@ async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
         reason: format!("named in the file of {node}"),
     };
     let request = format!("administrator-{node}-{}", view.ledger.number().0);
-    let Some(command) = configured(request, Some(format!("{node}.access.administrator")), grant) else {
+    let Some(command) = config_command(request, Some(format!("{node}.access.administrator")), grant) else {
         return true;
     };
     match consensus.propose(vec![command]).await.pop() {

@@ -16,37 +16,37 @@ use tonic::codegen::http::uri::Scheme;
 use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Version};
 use tower::{Layer, Service};
 
-use super::{Access, INTERNAL, Peer, Proof, Shown, methods};
+use super::{Access, INTERNAL_PREFIX, Peer, Proof, SessionToken, methods};
 use crate::telemetry::calls::{Durations, Timed};
 
 /// The metadata key in which a calling node states its ID.
-const FROM: &str = "portcullis-from";
+const FROM_HEADER: &str = "portcullis-from";
 /// Marks a call that no user action triggered, so that it does not count as session activity.
-const BACKGROUND: &str = "portcullis-background";
+const BACKGROUND_HEADER: &str = "portcullis-background";
 
 /// A retry of a call for another cluster can succeed, since it may reach another node.
-const RETRY_ELSEWHERE: Duration = Duration::from_millis(250);
+const WRONG_CLUSTER_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// Path of the Prometheus endpoint. Requires permission to read the node's status.
 pub const METRICS: &str = "/metrics";
 /// The method whose permission also covers the metrics endpoint.
-const LIKE_METRICS: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
+const METRICS_PERMISSION_METHOD: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
 
 /// A layer that authorizes requests, attaches the caller's identity and records response latency.
 #[derive(Debug, Clone)]
 pub struct Guard {
     access: Access,
-    calls: Durations,
+    latencies: Durations,
     proxies: Arc<[IpAddr]>,
     cluster: Option<ClusterId>,
 }
 
 impl Guard {
     /// Creates a guard that authorizes with `access` and records call durations in `latencies`.
-    pub fn new(access: Access, calls: Durations) -> Self {
+    pub fn new(access: Access, latencies: Durations) -> Self {
         Self {
             access,
-            calls,
+            latencies,
             proxies: Arc::default(),
             cluster: None,
         }
@@ -54,11 +54,16 @@ impl Guard {
 
     /// Trusts the `X-Forwarded-*` headers of these reverse proxies.
     #[must_use]
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+    pub fn with_trusted_proxies(self, proxies: &[IpAddr]) -> Self {
         Self {
             proxies: proxies.into(),
             ..self
         }
+    }
+
+    #[doc(hidden)]
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        self.with_trusted_proxies(proxies)
     }
 
     /// Rejects public API calls that are addressed to a different cluster.
@@ -67,11 +72,11 @@ impl Guard {
         Self { cluster, ..self }
     }
 
-    fn check_cluster(&self, named: Option<&HeaderValue>) -> Result<(), Status> {
-        match self.cluster.zip(named) {
-            Some((own, named)) if *named != own.to_string() => {
+    fn check_cluster(&self, requested: Option<&HeaderValue>) -> Result<(), Status> {
+        match self.cluster.zip(requested) {
+            Some((own, requested)) if *requested != own.to_string() => {
                 let detail = format!("this node belongs to another cluster than {CLUSTER_KEY} names");
-                Err(not_applied(OTHER_CLUSTER, &detail, RETRY_ELSEWHERE))
+                Err(not_applied(OTHER_CLUSTER, &detail, WRONG_CLUSTER_RETRY_DELAY))
             }
             _ => Ok(()),
         }
@@ -82,7 +87,7 @@ impl Guard {
         let Some(peer) = request.extensions.get::<Peer>() else {
             return false;
         };
-        forwarded(peer, &request.headers, &self.proxies).map_or(peer.encrypted, |client| client.encrypted)
+        forwarded_client(peer, &request.headers, &self.proxies).map_or(peer.encrypted, |client| client.encrypted)
     }
 }
 
@@ -119,7 +124,7 @@ where
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let mut peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
-        if let Some(client) = forwarded(&peer, request.headers(), &self.guard.proxies) {
+        if let Some(client) = forwarded_client(&peer, request.headers(), &self.guard.proxies) {
             // The web console reads this extension for its own API calls.
             request.extensions_mut().insert(client.clone());
             peer = client;
@@ -128,17 +133,17 @@ where
         let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok());
         let secret = header("authorization").and_then(|value| value.split_once(' '));
         let secret = secret.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-        let is_use = header(BACKGROUND).is_none();
-        let secret = secret.map(|(_, secret)| Shown {
+        let is_user_activity = header(BACKGROUND_HEADER).is_none();
+        let secret = secret.map(|(_, secret)| SessionToken {
             secret: secret.trim(),
-            is_use,
+            is_user_activity,
         });
         if !methods::is_call(path) {
             if !peer.is_private() {
-                return Either::Right(ready(Ok(encrypted(&request))));
+                return Either::Right(ready(Ok(redirect_to_https(&request))));
             }
             if path == METRICS
-                && let Err(status) = self.guard.access.admit(&peer, LIKE_METRICS, None, secret)
+                && let Err(status) = self.guard.access.admit(&peer, METRICS_PERMISSION_METHOD, None, secret)
             {
                 return Either::Right(ready(Ok(forbidden(&status))));
             }
@@ -149,25 +154,29 @@ where
         let admitted = match header("content-type") {
             Some(kind) if kind.starts_with("application/grpc") && request.version() == Version::HTTP_2 => {
                 // Internal services check the cluster themselves.
-                let named = request
+                let requested_cluster = request
                     .headers()
                     .get(CLUSTER_KEY)
-                    .filter(|_| !path.starts_with(INTERNAL));
-                let checked = self.guard.check_cluster(named);
-                checked.and_then(|()| self.guard.access.admit(&peer, path, header(FROM), secret))
+                    .filter(|_| !path.starts_with(INTERNAL_PREFIX));
+                let checked = self.guard.check_cluster(requested_cluster);
+                checked.and_then(|()| self.guard.access.admit(&peer, path, header(FROM_HEADER), secret))
             }
             // Prevents CSRF: a web page can send other content types to any origin, but not gRPC.
             _ => Err(Status::invalid_argument("this endpoint requires gRPC over HTTP/2")),
         };
         match admitted {
-            Ok(known) => {
-                let is_internal = path.starts_with(INTERNAL);
+            Ok(caller) => {
+                let is_internal = path.starts_with(INTERNAL_PREFIX);
                 let path = if is_internal { String::new() } else { path.to_owned() };
-                request.extensions_mut().insert(known);
-                let answer = self.inner.call(request);
+                request.extensions_mut().insert(caller);
+                let response = self.inner.call(request);
                 Either::Left(match is_internal {
-                    true => Either::Left(answer),
-                    false => Either::Right(Timed::new(answer, methods::known(&path), self.guard.calls.clone())),
+                    true => Either::Left(response),
+                    false => Either::Right(Timed::new(
+                        response,
+                        methods::qualified_name(&path),
+                        self.guard.latencies.clone(),
+                    )),
                 })
             }
             Err(status) => Either::Right(ready(Ok(status.into_http()))),
@@ -176,7 +185,7 @@ where
 }
 
 /// Returns the client behind a trusted proxy. The client inherits neither the proxy's identity nor loopback privileges.
-fn forwarded(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Option<Peer> {
+fn forwarded_client(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Option<Peer> {
     proxy
         .address
         .filter(|address| trusted.contains(&address.ip().to_canonical()))?;
@@ -212,7 +221,7 @@ fn forbidden(status: &Status) -> Response<Body> {
 }
 
 /// Redirects to the same URL over HTTPS, which the same port serves.
-fn encrypted(request: &Request<Body>) -> Response<Body> {
+fn redirect_to_https(request: &Request<Body>) -> Response<Body> {
     let host = request
         .headers()
         .get(HOST)
@@ -221,8 +230,8 @@ fn encrypted(request: &Request<Body>) -> Response<Body> {
     let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::PERMANENT_REDIRECT;
-    if let Ok(there) = HeaderValue::try_from(format!("https://{host}{path}")) {
-        response.headers_mut().insert(LOCATION, there);
+    if let Ok(location) = HeaderValue::try_from(format!("https://{host}{path}")) {
+        response.headers_mut().insert(LOCATION, location);
     }
     response
 }
@@ -232,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_trusted_proxy_names_the_client_and_never_lends_it_its_own_rights() {
+    fn forwarded_client_requires_a_trusted_proxy_and_inherits_no_privileges() {
         let client = |proxy: &str, encrypted| {
             let proxy = Peer {
                 address: proxy.parse().ok(),
@@ -243,15 +252,15 @@ mod tests {
             headers.insert("x-forwarded-for", HeaderValue::from_static("127.0.0.1, 192.0.2.7"));
             headers.insert("x-forwarded-proto", HeaderValue::from_static("https"));
             let trusted = ["127.0.0.1", "192.0.2.1"].map(|address| address.parse().unwrap());
-            forwarded(&proxy, &headers, &trusted)
+            forwarded_client(&proxy, &headers, &trusted)
                 .map(|peer| (peer.address.unwrap().ip().to_string(), peer.is_private(), peer.proof))
         };
-        let behind = |private| Some(("192.0.2.7".to_owned(), private, Proof::Nobody));
-        assert_eq!(client("127.0.0.1:5000", false), behind(true));
-        assert_eq!(client("192.0.2.1:5000", true), behind(true));
+        let expected = |private| Some(("192.0.2.7".to_owned(), private, Proof::Nobody));
+        assert_eq!(client("127.0.0.1:5000", false), expected(true));
+        assert_eq!(client("192.0.2.1:5000", true), expected(true));
         assert_eq!(
             client("192.0.2.1:5000", false),
-            behind(false),
+            expected(false),
             "the last hop is in the clear"
         );
         assert_eq!(client("192.0.2.9:5000", true), None);

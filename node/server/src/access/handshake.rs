@@ -11,7 +11,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Connections, Monitor, Peer, Proof, SAID_EVERY};
+use super::{ConnectionLimiter, DENIAL_LOG_INTERVAL, Monitor, Peer, Proof};
 use crate::log_throttle::LogThrottle;
 use crate::platform::{Connection, Incoming};
 
@@ -26,20 +26,28 @@ const TLS_HANDSHAKE_RECORD: u8 = 0x16;
 
 /// Authenticates incoming connections with `identity`. If `allow_plaintext` is set, loopback clients may connect
 /// without TLS and claim any name.
-pub fn greeted(incoming: Incoming, identity: Identity, plain: bool, connections: Connections) -> Incoming {
-    authenticate_incoming(incoming, identity, plain, connections, Monitor::default())
+pub fn accept_tls(
+    incoming: Incoming,
+    identity: Identity,
+    allow_plaintext: bool,
+    connections: ConnectionLimiter,
+) -> Incoming {
+    authenticate_incoming(incoming, identity, allow_plaintext, connections, Monitor::default())
 }
 
-/// Like [`greeted`], and reports refused certificates as security events.
+#[doc(hidden)]
+pub use self::accept_tls as greeted;
+
+/// Like [`accept_tls`], and reports refused certificates as security events.
 pub(crate) fn authenticate_incoming(
     mut incoming: Incoming,
     identity: Identity,
-    plain: bool,
-    connections: Connections,
+    allow_plaintext: bool,
+    connections: ConnectionLimiter,
     monitor: Monitor,
 ) -> Incoming {
     let (sender, receiver) = mpsc::channel(16);
-    let log_throttle = LogThrottle::every(SAID_EVERY);
+    let log_throttle = LogThrottle::every(DENIAL_LOG_INTERVAL);
     let permits = Arc::new(Semaphore::new(CONCURRENT_HANDSHAKES_MAX));
     tokio::spawn(async move {
         loop {
@@ -57,8 +65,10 @@ pub(crate) fn authenticate_incoming(
             let (log_throttle, monitor) = (log_throttle.clone(), monitor.clone());
             tokio::spawn(async move {
                 let address = connection.peer().address;
-                let outcome =
-                    tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake(connection, &identity, plain, &connections));
+                let outcome = tokio::time::timeout(
+                    HANDSHAKE_TIMEOUT,
+                    handshake(connection, &identity, allow_plaintext, &connections),
+                );
                 let connection = tokio::select! {
                     outcome = outcome => match outcome {
                         Ok(Ok(connection)) => connection,
@@ -68,7 +78,7 @@ pub(crate) fn authenticate_incoming(
                             if is_refused_certificate(&error) {
                                 monitor.authentication_failed(&Peer { address, ..Peer::default() }, &error.to_string());
                             }
-                            if let Some(more) = log_throttle.now() {
+                            if let Some(more) = log_throttle.try_acquire() {
                                 let from = address.map(|address| address.to_string()).unwrap_or_default();
                                 tracing::warn!(from, %error, more, "a connection was refused");
                             }
@@ -89,8 +99,8 @@ pub(crate) fn authenticate_incoming(
 async fn handshake(
     connection: Connection,
     identity: &Identity,
-    plain: bool,
-    connections: &Connections,
+    allow_plaintext: bool,
+    connections: &ConnectionLimiter,
 ) -> std::io::Result<Connection> {
     let address = connection.peer().address;
     // A one-byte buffer: reads bypass it once that byte is consumed.
@@ -102,7 +112,7 @@ async fn handshake(
     if first != TLS_HANDSHAKE_RECORD {
         // A plaintext connection is unauthenticated; the response to each call says which credentials are missing.
         let is_loopback = address.is_some_and(|address| address.ip().to_canonical().is_loopback());
-        let proof = if is_loopback && plain {
+        let proof = if is_loopback && allow_plaintext {
             Proof::Claimed
         } else {
             Proof::Nobody
@@ -113,7 +123,7 @@ async fn handshake(
             encrypted: false,
         };
         let permit = connections.take(&peer).map_err(std::io::Error::other)?;
-        return Ok(Connection::new(stream, peer).in_place(permit));
+        return Ok(Connection::new(stream, peer).with_permit(permit));
     }
     let (stream, name) = identity.accept(stream).await?;
     let revoked = identity.revocation(&stream);
@@ -128,5 +138,5 @@ async fn handshake(
         encrypted: true,
     };
     let permit = connections.take(&peer).map_err(std::io::Error::other)?;
-    Ok(Connection::new(stream, peer).in_place(permit).until(revoked))
+    Ok(Connection::new(stream, peer).with_permit(permit).until(revoked))
 }

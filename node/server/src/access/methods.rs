@@ -18,7 +18,7 @@ use portcullis_domain::visit::Agency;
 
 /// The callers that may use a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Who {
+pub enum Callers {
     /// Any caller, even an unauthenticated one. Used for login methods.
     Anybody,
     /// Any authenticated caller.
@@ -28,6 +28,9 @@ pub enum Who {
     /// Callers with one of these roles.
     Roles(&'static [Role]),
 }
+
+#[doc(hidden)]
+pub use self::Callers as Who;
 
 /// Roles that read containers, lanes and alarms.
 const READERS: &[Role] = &[
@@ -53,7 +56,7 @@ const POLICY_READERS: &[Role] = &[
     Observer,
 ];
 /// Roles that read metrics and status.
-const WATCHERS: &[Role] = &[
+const STATUS_READERS: &[Role] = &[
     Viewer,
     Officer,
     SeniorOfficer,
@@ -78,13 +81,13 @@ const LOG_READERS: &[Role] = &[
     Analyst,
     Administrator,
 ];
-pub(crate) const JUDGES: &[Role] = &[Officer, SeniorOfficer];
+pub(crate) const OFFICER_ROLES: &[Role] = &[Officer, SeniorOfficer];
 /// Roles that read selection reasons, names and notes.
 pub(crate) const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
 /// Roles that view X-ray images. The handlers limit image analysts to their assigned images.
 const IMAGE_READERS: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, ImageAnalyst];
 /// Roles that place and lift holds; `HOLD_READERS` list them. The handlers limit each agency to its own holds.
-const HOLDERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
+const HOLD_MANAGERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
 const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSafety, Police];
 /// Roles that maintain rules and watch lists.
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
@@ -98,111 +101,117 @@ const PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
 pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
 /// Roles that practise on cleared scans.
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
-const RUNS: &[Role] = &[Operator, Administrator];
-const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
-const TRAINERS: &[Role] = &[Analyst, Administrator];
+const OPERATOR_ROLES: &[Role] = &[Operator, Administrator];
+const ALARM_RESPONDERS: &[Role] = &[Operator, Officer, SeniorOfficer];
+const MODEL_TRAINERS: &[Role] = &[Analyst, Administrator];
 
 /// Adds the worker role to a list of roles, for methods that backup or training jobs call.
 macro_rules! with_worker {
     ($roles:expr) => {{
         const OTHERS: &[Role] = $roles;
         const ALL: [Role; OTHERS.len() + 1] = pad_with_worker(OTHERS);
-        Who::Roles(&ALL)
+        Callers::Roles(&ALL)
     }};
 }
 
 const fn pad_with_worker<const N: usize>(roles: &[Role]) -> [Role; N] {
-    let (mut all, mut at) = ([Role::Worker; N], 0);
-    while at < roles.len() {
-        all[at] = roles[at];
-        at += 1;
+    let (mut all, mut index) = ([Role::Worker; N], 0);
+    while index < roles.len() {
+        all[index] = roles[index];
+        index += 1;
     }
     all
 }
 
 /// Every API method with its permitted callers, sorted by name.
-pub const METHODS: &[(&str, Who)] = &[
-    ("AccessService/BindAccount", Who::Roles(&[Administrator])),
-    ("AccessService/ExplainAccess", Who::Everybody),
-    ("AccessService/GrantRole", Who::Roles(&[Administrator])),
-    ("AccessService/ListGrants", Who::Roles(&[Administrator, Auditor])),
+pub const METHODS: &[(&str, Callers)] = &[
+    ("AccessService/BindAccount", Callers::Roles(&[Administrator])),
+    ("AccessService/ExplainAccess", Callers::Everybody),
+    ("AccessService/GrantRole", Callers::Roles(&[Administrator])),
+    ("AccessService/ListGrants", Callers::Roles(&[Administrator, Auditor])),
     ("AccessService/ListLooks", with_worker!(&[Administrator, Auditor])),
-    ("AccessService/RevokeRole", Who::Roles(&[Administrator])),
-    ("AlarmService/AcknowledgeAlarm", Who::Roles(ANSWERS)),
+    ("AccessService/RevokeRole", Callers::Roles(&[Administrator])),
+    ("AlarmService/AcknowledgeAlarm", Callers::Roles(ALARM_RESPONDERS)),
     ("AlarmService/ListAlarms", with_worker!(READERS)),
-    ("AlarmService/ShelveAlarm", Who::Roles(ANSWERS)),
-    ("AuditService/BeginAuditExport", Who::Roles(&[Auditor, SeniorOfficer])),
+    ("AlarmService/ShelveAlarm", Callers::Roles(ALARM_RESPONDERS)),
+    (
+        "AuditService/BeginAuditExport",
+        Callers::Roles(&[Auditor, SeniorOfficer]),
+    ),
     (
         "AuditService/ListConfigurationEntries",
-        Who::Roles(&[Auditor, SeniorOfficer]),
+        Callers::Roles(&[Auditor, SeniorOfficer]),
     ),
-    ("AuditService/OpenCommitment", Who::Roles(&[Auditor, SeniorOfficer])),
-    ("CaseworkService/AddNote", Who::Roles(JUDGES)),
-    ("CaseworkService/GetCasework", Who::Roles(CUSTOMS)),
-    ("CaseworkService/GetSafetyInstruction", Who::Roles(READERS)),
-    ("CaseworkService/ListOfficers", Who::Roles(&[SeniorOfficer])),
-    ("CaseworkService/ReassignInspection", Who::Roles(&[SeniorOfficer])),
-    ("CaseworkService/RetractNote", Who::Roles(JUDGES)),
+    ("AuditService/OpenCommitment", Callers::Roles(&[Auditor, SeniorOfficer])),
+    ("CaseworkService/AddNote", Callers::Roles(OFFICER_ROLES)),
+    ("CaseworkService/GetCasework", Callers::Roles(CUSTOMS)),
+    ("CaseworkService/GetSafetyInstruction", Callers::Roles(READERS)),
+    ("CaseworkService/ListOfficers", Callers::Roles(&[SeniorOfficer])),
+    ("CaseworkService/ReassignInspection", Callers::Roles(&[SeniorOfficer])),
+    ("CaseworkService/RetractNote", Callers::Roles(OFFICER_ROLES)),
     (
         "CaseworkService/SetSafetyInstruction",
-        Who::Roles(&[SeniorOfficer, Administrator]),
+        Callers::Roles(&[SeniorOfficer, Administrator]),
     ),
-    ("ClusterService/DemoteNode", Who::Roles(&[Administrator])),
-    ("ClusterService/DrainNode", Who::Roles(RUNS)),
-    ("ClusterService/FinishUpgrade", Who::Roles(&[Administrator])),
-    ("ClusterService/GetDiagnostics", Who::Roles(RUNS)),
-    ("ClusterService/GetNodeStatus", Who::Roles(WATCHERS)),
-    ("ClusterService/GetStatus", with_worker!(WATCHERS)),
-    ("ClusterService/InitCluster", Who::Roles(&[Administrator])),
-    ("ClusterService/RemoveNode", Who::Roles(&[Administrator])),
-    ("ClusterService/TransferLeader", Who::Roles(RUNS)),
-    ("ClusterService/UndrainNode", Who::Roles(RUNS)),
-    ("ClusterService/WriteState", with_worker!(RUNS)),
-    ("DocumentService/GetDocument", Who::Roles(NAME_READERS)),
-    ("DocumentService/ListDocuments", Who::Roles(NAME_READERS)),
-    ("DocumentService/SubmitDocument", Who::Roles(GATES_AND_CLERKS)),
+    ("ClusterService/DemoteNode", Callers::Roles(&[Administrator])),
+    ("ClusterService/DrainNode", Callers::Roles(OPERATOR_ROLES)),
+    ("ClusterService/FinishUpgrade", Callers::Roles(&[Administrator])),
+    ("ClusterService/GetDiagnostics", Callers::Roles(OPERATOR_ROLES)),
+    ("ClusterService/GetNodeStatus", Callers::Roles(STATUS_READERS)),
+    ("ClusterService/GetStatus", with_worker!(STATUS_READERS)),
+    ("ClusterService/InitCluster", Callers::Roles(&[Administrator])),
+    ("ClusterService/RemoveNode", Callers::Roles(&[Administrator])),
+    ("ClusterService/TransferLeader", Callers::Roles(OPERATOR_ROLES)),
+    ("ClusterService/UndrainNode", Callers::Roles(OPERATOR_ROLES)),
+    ("ClusterService/WriteState", with_worker!(OPERATOR_ROLES)),
+    ("DocumentService/GetDocument", Callers::Roles(NAME_READERS)),
+    ("DocumentService/ListDocuments", Callers::Roles(NAME_READERS)),
+    ("DocumentService/SubmitDocument", Callers::Roles(GATES_AND_CLERKS)),
     (
         "DrillService/ApproveDrill",
-        Who::Roles(&[Operator, SeniorOfficer, Administrator]),
+        Callers::Roles(&[Operator, SeniorOfficer, Administrator]),
     ),
-    ("DrillService/BeginDrill", Who::Roles(RUNS)),
-    ("DrillService/EndDrill", Who::Roles(RUNS)),
-    ("DrillService/EndFaults", Who::Roles(RUNS)),
-    ("DrillService/GetDrill", Who::Roles(READERS)),
-    ("DrillService/MarkDrill", Who::Roles(RUNS)),
-    ("DrillService/SetDrillRules", Who::Roles(&[Administrator])),
-    ("DrillService/SetFault", Who::Roles(RUNS)),
-    ("ExaminationService/AddPhoto", Who::Roles(JUDGES)),
-    ("ExaminationService/GetExamination", Who::Roles(CUSTOMS)),
-    ("ExaminationService/GetPhoto", Who::Roles(CUSTOMS)),
-    ("ExaminationService/ListDueExaminations", Who::Roles(CUSTOMS)),
+    ("DrillService/BeginDrill", Callers::Roles(OPERATOR_ROLES)),
+    ("DrillService/EndDrill", Callers::Roles(OPERATOR_ROLES)),
+    ("DrillService/EndFaults", Callers::Roles(OPERATOR_ROLES)),
+    ("DrillService/GetDrill", Callers::Roles(READERS)),
+    ("DrillService/MarkDrill", Callers::Roles(OPERATOR_ROLES)),
+    ("DrillService/SetDrillRules", Callers::Roles(&[Administrator])),
+    ("DrillService/SetFault", Callers::Roles(OPERATOR_ROLES)),
+    ("ExaminationService/AddPhoto", Callers::Roles(OFFICER_ROLES)),
+    ("ExaminationService/GetExamination", Callers::Roles(CUSTOMS)),
+    ("ExaminationService/GetPhoto", Callers::Roles(CUSTOMS)),
+    ("ExaminationService/ListDueExaminations", Callers::Roles(CUSTOMS)),
     ("ExaminationService/ListOutcomes", with_worker!(CUSTOMS)),
-    ("ExaminationService/RecordAir", Who::Roles(JUDGES)),
-    ("ExaminationService/RecordExamination", Who::Roles(JUDGES)),
-    ("ExaminationService/ReferInspection", Who::Roles(JUDGES)),
-    ("ExaminationService/ReportNqr", Who::Roles(JUDGES)),
-    ("ExaminationService/ReverseSeizure", Who::Roles(JUDGES)),
-    ("InspectionService/Adjudicate", Who::Roles(JUDGES)),
-    ("InspectionService/AmendAnnouncement", Who::Roles(GATES)),
-    ("InspectionService/Announce", Who::Roles(GATES)),
-    ("InspectionService/AuthorizeRemoval", Who::Roles(JUDGES)),
+    ("ExaminationService/RecordAir", Callers::Roles(OFFICER_ROLES)),
+    ("ExaminationService/RecordExamination", Callers::Roles(OFFICER_ROLES)),
+    ("ExaminationService/ReferInspection", Callers::Roles(OFFICER_ROLES)),
+    ("ExaminationService/ReportNqr", Callers::Roles(OFFICER_ROLES)),
+    ("ExaminationService/ReverseSeizure", Callers::Roles(OFFICER_ROLES)),
+    ("InspectionService/Adjudicate", Callers::Roles(OFFICER_ROLES)),
+    ("InspectionService/AmendAnnouncement", Callers::Roles(GATES)),
+    ("InspectionService/Announce", Callers::Roles(GATES)),
+    ("InspectionService/AuthorizeRemoval", Callers::Roles(OFFICER_ROLES)),
     ("InspectionService/GetInspection", with_worker!(READERS)),
-    ("InspectionService/GetOwnFigures", Who::Roles(JUDGES)),
-    ("InspectionService/ListCases", Who::Roles(READERS)),
-    ("InspectionService/ListInspections", Who::Roles(READERS)),
-    ("InspectionService/ListSimilarCases", Who::Roles(POLICY_READERS)),
-    ("InspectionService/RecordExit", Who::Roles(GATES_AND_CLERKS)),
-    ("InspectionService/ReportDeparture", Who::Roles(GATES)),
-    ("InspectionService/ReserveInspection", Who::Roles(JUDGES)),
+    ("InspectionService/GetOwnFigures", Callers::Roles(OFFICER_ROLES)),
+    ("InspectionService/ListCases", Callers::Roles(READERS)),
+    ("InspectionService/ListInspections", Callers::Roles(READERS)),
+    ("InspectionService/ListSimilarCases", Callers::Roles(POLICY_READERS)),
+    ("InspectionService/RecordExit", Callers::Roles(GATES_AND_CLERKS)),
+    ("InspectionService/ReportDeparture", Callers::Roles(GATES)),
+    ("InspectionService/ReserveInspection", Callers::Roles(OFFICER_ROLES)),
     // Each command in the batch is also authorized individually.
     (
         "InspectionService/Submit",
-        Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
+        Callers::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
-    ("InspectionService/Watch", Who::Roles(LOG_READERS)),
-    ("InspectionService/WithdrawAnnouncement", Who::Roles(GATES)),
-    ("JobService/CancelJob", Who::Roles(&[Operator, Analyst, Administrator])),
-    ("JobService/GetJobReport", Who::Roles(CUSTOMS)),
+    ("InspectionService/Watch", Callers::Roles(LOG_READERS)),
+    ("InspectionService/WithdrawAnnouncement", Callers::Roles(GATES)),
+    (
+        "JobService/CancelJob",
+        Callers::Roles(&[Operator, Analyst, Administrator]),
+    ),
+    ("JobService/GetJobReport", Callers::Roles(CUSTOMS)),
     (
         "JobService/ListJobs",
         with_worker!(&[
@@ -215,103 +224,109 @@ pub const METHODS: &[(&str, Who)] = &[
             Administrator
         ]),
     ),
-    ("JobService/RequestBackup", with_worker!(RUNS)),
-    ("JobService/RequestTraining", Who::Roles(TRAINERS)),
-    ("JobService/SetBackupSchedule", Who::Roles(&[Role::Worker])),
-    ("JobService/UpdateJob", Who::Roles(&[Role::Worker])),
-    ("LaneService/Attach", Who::Devices),
-    ("LaneService/CloseLane", Who::Roles(RUNS)),
-    ("LaneService/DefineLane", Who::Roles(RUNS)),
-    ("LaneService/ListLanes", Who::Roles(READERS)),
-    ("LaneService/OpenLane", Who::Roles(RUNS)),
-    ("LaneService/RemoveLane", Who::Roles(RUNS)),
-    ("LogService/GetCheckpoint", Who::Roles(READERS)),
-    ("LogService/GetConsistencyProof", Who::Roles(READERS)),
-    ("LogService/GetEntries", Who::Roles(CUSTOMS)),
-    ("LogService/GetEntry", Who::Roles(LOG_READERS)),
-    ("LogService/GetHead", Who::Roles(READERS)),
-    ("LogService/GetProof", Who::Roles(LOG_READERS)),
-    ("LogService/RotateLogKey", Who::Roles(&[Administrator])),
-    ("LoginService/BeginLogin", Who::Anybody),
-    ("LoginService/CreateLoginLink", Who::Roles(&[Administrator])),
-    ("LoginService/EndSessions", Who::Everybody),
-    ("LoginService/FinishLogin", Who::Anybody),
-    ("LoginService/GetLogin", Who::Anybody),
-    ("LoginService/ListSessions", Who::Everybody),
+    ("JobService/RequestBackup", with_worker!(OPERATOR_ROLES)),
+    ("JobService/RequestTraining", Callers::Roles(MODEL_TRAINERS)),
+    ("JobService/SetBackupSchedule", Callers::Roles(&[Role::Worker])),
+    ("JobService/UpdateJob", Callers::Roles(&[Role::Worker])),
+    ("LaneService/Attach", Callers::Devices),
+    ("LaneService/CloseLane", Callers::Roles(OPERATOR_ROLES)),
+    ("LaneService/DefineLane", Callers::Roles(OPERATOR_ROLES)),
+    ("LaneService/ListLanes", Callers::Roles(READERS)),
+    ("LaneService/OpenLane", Callers::Roles(OPERATOR_ROLES)),
+    ("LaneService/RemoveLane", Callers::Roles(OPERATOR_ROLES)),
+    ("LogService/GetCheckpoint", Callers::Roles(READERS)),
+    ("LogService/GetConsistencyProof", Callers::Roles(READERS)),
+    ("LogService/GetEntries", Callers::Roles(CUSTOMS)),
+    ("LogService/GetEntry", Callers::Roles(LOG_READERS)),
+    ("LogService/GetHead", Callers::Roles(READERS)),
+    ("LogService/GetProof", Callers::Roles(LOG_READERS)),
+    ("LogService/RotateLogKey", Callers::Roles(&[Administrator])),
+    ("LoginService/BeginLogin", Callers::Anybody),
+    ("LoginService/CreateLoginLink", Callers::Roles(&[Administrator])),
+    ("LoginService/EndSessions", Callers::Everybody),
+    ("LoginService/FinishLogin", Callers::Anybody),
+    ("LoginService/GetLogin", Callers::Anybody),
+    ("LoginService/ListSessions", Callers::Everybody),
     (
         "PilotService/GetPilotProgress",
-        Who::Roles(&[Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
+        Callers::Roles(&[Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
     ),
     (
         "PilotService/PreviewEnforcement",
-        Who::Roles(&[SeniorOfficer, Administrator]),
+        Callers::Roles(&[SeniorOfficer, Administrator]),
     ),
-    ("PilotService/PreviewReferenceResults", Who::Roles(JUDGES)),
-    ("PilotService/RecordReferenceResults", Who::Roles(JUDGES)),
-    ("PolicyService/ActivatePolicy", Who::Roles(&[Analyst, Administrator])),
+    ("PilotService/PreviewReferenceResults", Callers::Roles(OFFICER_ROLES)),
+    ("PilotService/RecordReferenceResults", Callers::Roles(OFFICER_ROLES)),
+    (
+        "PolicyService/ActivatePolicy",
+        Callers::Roles(&[Analyst, Administrator]),
+    ),
     ("PolicyService/AddModel", with_worker!(&[Analyst, Administrator])),
     ("PolicyService/GetModel", with_worker!(POLICY_READERS)),
     ("PolicyService/GetPolicy", with_worker!(POLICY_READERS)),
-    ("PolicyService/ListCharts", Who::Roles(POLICY_READERS)),
+    ("PolicyService/ListCharts", Callers::Roles(POLICY_READERS)),
     ("PolicyService/ListModels", with_worker!(POLICY_READERS)),
-    ("PolicyService/ListPolicies", Who::Roles(POLICY_READERS)),
-    ("PolicyService/ResetChart", Who::Roles(&[Analyst, Operator])),
-    ("PolicyService/TryPolicy", Who::Roles(&[Analyst, Administrator])),
-    ("PracticeService/DrawPractice", Who::Roles(TRAINEES)),
-    ("PracticeService/GetPracticeImage", Who::Roles(TRAINEES)),
-    ("PracticeService/JudgePractice", Who::Roles(TRAINEES)),
-    ("PrivacyService/ErasePersonalData", Who::Roles(&[PrivacyOfficer])),
-    ("PrivacyService/ExportPersonalData", Who::Roles(&[PrivacyOfficer])),
-    ("PrivacyService/GetParties", Who::Roles(NAME_READERS)),
-    ("PrivacyService/GetPersonalDataCopies", with_worker!(WATCHERS)),
+    ("PolicyService/ListPolicies", Callers::Roles(POLICY_READERS)),
+    ("PolicyService/ResetChart", Callers::Roles(&[Analyst, Operator])),
+    ("PolicyService/TryPolicy", Callers::Roles(&[Analyst, Administrator])),
+    ("PracticeService/DrawPractice", Callers::Roles(TRAINEES)),
+    ("PracticeService/GetPracticeImage", Callers::Roles(TRAINEES)),
+    ("PracticeService/JudgePractice", Callers::Roles(TRAINEES)),
+    ("PrivacyService/ErasePersonalData", Callers::Roles(&[PrivacyOfficer])),
+    ("PrivacyService/ExportPersonalData", Callers::Roles(&[PrivacyOfficer])),
+    ("PrivacyService/GetParties", Callers::Roles(NAME_READERS)),
+    ("PrivacyService/GetPersonalDataCopies", with_worker!(STATUS_READERS)),
     (
         "PrivacyService/GetPrivacySettings",
-        Who::Roles(&[PrivacyOfficer, SeniorOfficer, Auditor, Administrator]),
+        Callers::Roles(&[PrivacyOfficer, SeniorOfficer, Auditor, Administrator]),
     ),
-    ("PrivacyService/ImportPersonalData", Who::Roles(RUNS)),
+    ("PrivacyService/ImportPersonalData", Callers::Roles(OPERATOR_ROLES)),
     (
         "PrivacyService/ListMissingPersonalData",
-        Who::Roles(&[Operator, Auditor, Administrator]),
+        Callers::Roles(&[Operator, Auditor, Administrator]),
     ),
-    ("PrivacyService/SearchParties", Who::Roles(NAME_READERS)),
+    ("PrivacyService/SearchParties", Callers::Roles(NAME_READERS)),
     (
         "PrivacyService/SetLegalHold",
-        Who::Roles(&[PrivacyOfficer, SeniorOfficer]),
+        Callers::Roles(&[PrivacyOfficer, SeniorOfficer]),
     ),
-    ("PrivacyService/SetPrivacyRetention", Who::Roles(&[PrivacyOfficer])),
-    ("ReadingRoomService/ArbitrateImage", Who::Roles(&[SeniorOfficer])),
-    ("ReadingRoomService/EndDuty", Who::Roles(&[ImageAnalyst, SeniorOfficer])),
-    ("ReadingRoomService/GetImageReviews", Who::Roles(CUSTOMS)),
-    ("ReadingRoomService/GetImageWork", Who::Roles(&[ImageAnalyst])),
-    ("ReadingRoomService/GetReadingRoom", Who::Roles(IMAGE_READERS)),
-    ("ReadingRoomService/ListImageReviews", Who::Roles(CUSTOMS)),
-    ("ReadingRoomService/ListReferenceImages", Who::Roles(IMAGE_READERS)),
-    ("ReadingRoomService/StartDuty", Who::Roles(&[ImageAnalyst])),
-    ("ReadingRoomService/SubmitImageVerdict", Who::Roles(&[ImageAnalyst])),
+    ("PrivacyService/SetPrivacyRetention", Callers::Roles(&[PrivacyOfficer])),
+    ("ReadingRoomService/ArbitrateImage", Callers::Roles(&[SeniorOfficer])),
+    (
+        "ReadingRoomService/EndDuty",
+        Callers::Roles(&[ImageAnalyst, SeniorOfficer]),
+    ),
+    ("ReadingRoomService/GetImageReviews", Callers::Roles(CUSTOMS)),
+    ("ReadingRoomService/GetImageWork", Callers::Roles(&[ImageAnalyst])),
+    ("ReadingRoomService/GetReadingRoom", Callers::Roles(IMAGE_READERS)),
+    ("ReadingRoomService/ListImageReviews", Callers::Roles(CUSTOMS)),
+    ("ReadingRoomService/ListReferenceImages", Callers::Roles(IMAGE_READERS)),
+    ("ReadingRoomService/StartDuty", Callers::Roles(&[ImageAnalyst])),
+    ("ReadingRoomService/SubmitImageVerdict", Callers::Roles(&[ImageAnalyst])),
     ("ReadingService/GetReading", with_worker!(IMAGE_READERS)),
-    ("ReadingService/GetReadingCopies", Who::Roles(WATCHERS)),
-    ("ReadingService/GetRetention", Who::Roles(READERS)),
-    ("ReadingService/ImportReading", Who::Roles(RUNS)),
+    ("ReadingService/GetReadingCopies", Callers::Roles(STATUS_READERS)),
+    ("ReadingService/GetRetention", Callers::Roles(READERS)),
+    ("ReadingService/ImportReading", Callers::Roles(OPERATOR_ROLES)),
     (
         "ReadingService/ListLostReadings",
-        Who::Roles(&[Operator, Auditor, Administrator]),
+        Callers::Roles(&[Operator, Auditor, Administrator]),
     ),
-    ("ReadingService/SetReadingCopies", Who::Roles(&[Administrator])),
+    ("ReadingService/SetReadingCopies", Callers::Roles(&[Administrator])),
     (
         "ReadingService/SetRetention",
-        Who::Roles(&[SeniorOfficer, Administrator]),
+        Callers::Roles(&[SeniorOfficer, Administrator]),
     ),
-    ("RecoveryService/ConfirmRecovery", Who::Roles(JUDGES)),
-    ("RecoveryService/GetRecovery", Who::Everybody),
-    ("RecoveryService/PlaceRecoveryHolds", Who::Roles(JUDGES)),
+    ("RecoveryService/ConfirmRecovery", Callers::Roles(OFFICER_ROLES)),
+    ("RecoveryService/GetRecovery", Callers::Everybody),
+    ("RecoveryService/PlaceRecoveryHolds", Callers::Roles(OFFICER_ROLES)),
     (
         "RecoveryService/ReportStopped",
-        Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
+        Callers::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
     // All these roles may read the transparency report; the service checks the roles for other reports.
     (
         "ReportService/GetReport",
-        Who::Roles(&[
+        Callers::Roles(&[
             Viewer,
             Officer,
             SeniorOfficer,
@@ -325,30 +340,33 @@ pub const METHODS: &[(&str, Who)] = &[
     ),
     (
         "RolloutService/ApprovePolicy",
-        Who::Roles(&[Analyst, SeniorOfficer, Administrator]),
+        Callers::Roles(&[Analyst, SeniorOfficer, Administrator]),
     ),
     (
         "RolloutService/GetRollout",
-        Who::Roles(&[Viewer, Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
+        Callers::Roles(&[Viewer, Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
     ),
     ("RolloutService/ProposePolicy", with_worker!(&[Analyst, Administrator])),
     (
         "RolloutService/SetLaneMode",
-        Who::Roles(&[SeniorOfficer, Administrator]),
+        Callers::Roles(&[SeniorOfficer, Administrator]),
     ),
-    ("RolloutService/SetRolloutRequirements", Who::Roles(&[Administrator])),
-    ("RolloutService/StartRollout", Who::Roles(&[Analyst, Administrator])),
+    (
+        "RolloutService/SetRolloutRequirements",
+        Callers::Roles(&[Administrator]),
+    ),
+    ("RolloutService/StartRollout", Callers::Roles(&[Analyst, Administrator])),
     (
         "RolloutService/StopRollout",
-        Who::Roles(&[Analyst, SeniorOfficer, Operator, Administrator]),
+        Callers::Roles(&[Analyst, SeniorOfficer, Operator, Administrator]),
     ),
-    ("ScanService/DefineScanner", Who::Roles(RUNS)),
-    ("ScanService/GetScanFile", Who::Roles(IMAGE_READERS)),
-    ("ScanService/GetScanRecords", Who::Roles(CUSTOMS)),
-    ("ScanService/IdentifyScan", Who::Roles(JUDGES)),
+    ("ScanService/DefineScanner", Callers::Roles(OPERATOR_ROLES)),
+    ("ScanService/GetScanFile", Callers::Roles(IMAGE_READERS)),
+    ("ScanService/GetScanRecords", Callers::Roles(CUSTOMS)),
+    ("ScanService/IdentifyScan", Callers::Roles(OFFICER_ROLES)),
     (
         "ScanService/ListScanners",
-        Who::Roles(&[
+        Callers::Roles(&[
             Viewer,
             Officer,
             SeniorOfficer,
@@ -360,81 +378,81 @@ pub const METHODS: &[(&str, Who)] = &[
             Role::Clerk,
         ]),
     ),
-    ("ScanService/RemoveScanner", Who::Roles(RUNS)),
-    ("ScanService/SubmitScan", Who::Roles(SUBMITTERS)),
-    ("ScannerGatewayService/SendHeartbeat", Who::Roles(SUBMITTERS)),
+    ("ScanService/RemoveScanner", Callers::Roles(OPERATOR_ROLES)),
+    ("ScanService/SubmitScan", Callers::Roles(SUBMITTERS)),
+    ("ScannerGatewayService/SendHeartbeat", Callers::Roles(SUBMITTERS)),
     ("SearchService/SearchInspections", with_worker!(READERS)),
-    ("SharingService/AddPartner", Who::Roles(TARGETERS)),
+    ("SharingService/AddPartner", Callers::Roles(TARGETERS)),
     // Each share specifies its only permitted caller, who needs no role.
-    ("SharingService/EvaluateBlinded", Who::Everybody),
-    ("SharingService/GetEdition", Who::Everybody),
-    ("SharingService/GrantShare", Who::Roles(&[SeniorOfficer])),
-    ("SharingService/ListSharing", Who::Roles(CUSTOMS)),
-    ("SharingService/RemovePartner", Who::Roles(TARGETERS)),
-    ("SharingService/RevokeShare", Who::Roles(TARGETERS)),
-    ("SharingService/RotateShare", Who::Roles(TARGETERS)),
-    ("TargetingService/AddRule", Who::Roles(TARGETERS)),
-    ("TargetingService/GetSelection", Who::Roles(CUSTOMS)),
-    ("TargetingService/GetSelectionStatus", Who::Roles(CUSTOMS)),
-    ("TargetingService/LiftHold", Who::Roles(HOLDERS)),
-    ("TargetingService/ListApprovals", Who::Roles(HOLD_READERS)),
-    ("TargetingService/ListHolds", Who::Roles(HOLD_READERS)),
-    ("TargetingService/ListRules", Who::Roles(CUSTOMS)),
-    ("TargetingService/PlaceHold", Who::Roles(HOLDERS)),
-    ("TargetingService/RejectApproval", Who::Roles(HOLDERS)),
-    ("TargetingService/RetireRule", Who::Roles(TARGETERS)),
-    ("TargetingService/TestRule", Who::Roles(CUSTOMS)),
-    ("TargetingService/WaiveSelection", Who::Roles(JUDGES)),
-    ("TargetingService/WithdrawCause", Who::Roles(JUDGES)),
-    ("UploadService/PreviewDocument", Who::Roles(CLERKS)),
-    ("UploadService/PreviewGateOuts", Who::Roles(CLERKS)),
-    ("UploadService/ReportGateOuts", Who::Roles(CLERKS)),
-    ("UploadService/UploadScan", Who::Roles(CLERKS)),
-    ("UserService/AuthenticateUser", Who::Anybody),
-    ("UserService/ConfirmUser", Who::Roles(JUDGES)),
-    ("UserService/EnrolUser", Who::Anybody),
-    ("UserService/GetInvitation", Who::Anybody),
-    ("UserService/InviteUser", Who::Roles(&[Administrator])),
+    ("SharingService/EvaluateBlinded", Callers::Everybody),
+    ("SharingService/GetEdition", Callers::Everybody),
+    ("SharingService/GrantShare", Callers::Roles(&[SeniorOfficer])),
+    ("SharingService/ListSharing", Callers::Roles(CUSTOMS)),
+    ("SharingService/RemovePartner", Callers::Roles(TARGETERS)),
+    ("SharingService/RevokeShare", Callers::Roles(TARGETERS)),
+    ("SharingService/RotateShare", Callers::Roles(TARGETERS)),
+    ("TargetingService/AddRule", Callers::Roles(TARGETERS)),
+    ("TargetingService/GetSelection", Callers::Roles(CUSTOMS)),
+    ("TargetingService/GetSelectionStatus", Callers::Roles(CUSTOMS)),
+    ("TargetingService/LiftHold", Callers::Roles(HOLD_MANAGERS)),
+    ("TargetingService/ListApprovals", Callers::Roles(HOLD_READERS)),
+    ("TargetingService/ListHolds", Callers::Roles(HOLD_READERS)),
+    ("TargetingService/ListRules", Callers::Roles(CUSTOMS)),
+    ("TargetingService/PlaceHold", Callers::Roles(HOLD_MANAGERS)),
+    ("TargetingService/RejectApproval", Callers::Roles(HOLD_MANAGERS)),
+    ("TargetingService/RetireRule", Callers::Roles(TARGETERS)),
+    ("TargetingService/TestRule", Callers::Roles(CUSTOMS)),
+    ("TargetingService/WaiveSelection", Callers::Roles(OFFICER_ROLES)),
+    ("TargetingService/WithdrawCause", Callers::Roles(OFFICER_ROLES)),
+    ("UploadService/PreviewDocument", Callers::Roles(CLERKS)),
+    ("UploadService/PreviewGateOuts", Callers::Roles(CLERKS)),
+    ("UploadService/ReportGateOuts", Callers::Roles(CLERKS)),
+    ("UploadService/UploadScan", Callers::Roles(CLERKS)),
+    ("UserService/AuthenticateUser", Callers::Anybody),
+    ("UserService/ConfirmUser", Callers::Roles(OFFICER_ROLES)),
+    ("UserService/EnrolUser", Callers::Anybody),
+    ("UserService/GetInvitation", Callers::Anybody),
+    ("UserService/InviteUser", Callers::Roles(&[Administrator])),
     (
         "UserService/ListUsers",
-        Who::Roles(&[Administrator, Auditor, Officer, SeniorOfficer]),
+        Callers::Roles(&[Administrator, Auditor, Officer, SeniorOfficer]),
     ),
-    ("UserService/RemoveUser", Who::Roles(&[Administrator])),
-    ("UserService/ResetUser", Who::Roles(&[Administrator])),
-    ("VisitService/AddStandingPermit", Who::Roles(JUDGES)),
-    ("VisitService/CancelPermit", Who::Roles(JUDGES)),
-    ("VisitService/CancelStandingPermit", Who::Roles(JUDGES)),
-    ("VisitService/CancelVesselCall", Who::Roles(PLANNERS)),
-    ("VisitService/CloseVisit", Who::Roles(JUDGES)),
-    ("VisitService/ConfirmDelivery", Who::Roles(&[System])),
-    ("VisitService/GetBill", Who::Roles(READERS)),
-    ("VisitService/GetVesselCall", Who::Roles(READERS)),
-    ("VisitService/ListStandingPermits", Who::Roles(READERS)),
-    ("VisitService/ListVesselCalls", Who::Roles(READERS)),
-    ("VisitService/MoveVesselCall", Who::Roles(PLANNERS)),
-    ("VisitService/PermitMove", Who::Roles(JUDGES)),
-    ("VisitService/RecordArrival", Who::Roles(GATES)),
-    ("VisitService/RetireGateway", Who::Roles(&[Operator])),
-    ("WatchlistService/CheckName", Who::Roles(CUSTOMS)),
-    ("WatchlistService/DismissHit", Who::Roles(JUDGES)),
-    ("WatchlistService/ImportWatchlist", Who::Roles(TARGETERS)),
-    ("WatchlistService/ListHits", Who::Roles(CUSTOMS)),
-    ("WatchlistService/ListOpenHits", Who::Roles(CUSTOMS)),
-    ("WatchlistService/ListWatchlists", Who::Roles(CUSTOMS)),
-    ("WatchlistService/RemoveWatchlist", Who::Roles(TARGETERS)),
-    ("WebhookService/AddWebhook", Who::Roles(&[Administrator])),
+    ("UserService/RemoveUser", Callers::Roles(&[Administrator])),
+    ("UserService/ResetUser", Callers::Roles(&[Administrator])),
+    ("VisitService/AddStandingPermit", Callers::Roles(OFFICER_ROLES)),
+    ("VisitService/CancelPermit", Callers::Roles(OFFICER_ROLES)),
+    ("VisitService/CancelStandingPermit", Callers::Roles(OFFICER_ROLES)),
+    ("VisitService/CancelVesselCall", Callers::Roles(PLANNERS)),
+    ("VisitService/CloseVisit", Callers::Roles(OFFICER_ROLES)),
+    ("VisitService/ConfirmDelivery", Callers::Roles(&[System])),
+    ("VisitService/GetBill", Callers::Roles(READERS)),
+    ("VisitService/GetVesselCall", Callers::Roles(READERS)),
+    ("VisitService/ListStandingPermits", Callers::Roles(READERS)),
+    ("VisitService/ListVesselCalls", Callers::Roles(READERS)),
+    ("VisitService/MoveVesselCall", Callers::Roles(PLANNERS)),
+    ("VisitService/PermitMove", Callers::Roles(OFFICER_ROLES)),
+    ("VisitService/RecordArrival", Callers::Roles(GATES)),
+    ("VisitService/RetireGateway", Callers::Roles(&[Operator])),
+    ("WatchlistService/CheckName", Callers::Roles(CUSTOMS)),
+    ("WatchlistService/DismissHit", Callers::Roles(OFFICER_ROLES)),
+    ("WatchlistService/ImportWatchlist", Callers::Roles(TARGETERS)),
+    ("WatchlistService/ListHits", Callers::Roles(CUSTOMS)),
+    ("WatchlistService/ListOpenHits", Callers::Roles(CUSTOMS)),
+    ("WatchlistService/ListWatchlists", Callers::Roles(CUSTOMS)),
+    ("WatchlistService/RemoveWatchlist", Callers::Roles(TARGETERS)),
+    ("WebhookService/AddWebhook", Callers::Roles(&[Administrator])),
     (
         "WebhookService/ListWebhooks",
-        Who::Roles(&[Operator, Auditor, Administrator]),
+        Callers::Roles(&[Operator, Auditor, Administrator]),
     ),
-    ("WebhookService/RemoveWebhook", Who::Roles(&[Administrator])),
-    ("WebhookService/ReplayWebhook", Who::Roles(RUNS)),
-    ("WebhookService/RotateWebhookSecret", Who::Roles(&[Administrator])),
-    ("WebhookService/TestWebhook", Who::Roles(RUNS)),
+    ("WebhookService/RemoveWebhook", Callers::Roles(&[Administrator])),
+    ("WebhookService/ReplayWebhook", Callers::Roles(OPERATOR_ROLES)),
+    ("WebhookService/RotateWebhookSecret", Callers::Roles(&[Administrator])),
+    ("WebhookService/TestWebhook", Callers::Roles(OPERATOR_ROLES)),
 ];
 
 /// Health checks and reflection, which expose no port data.
-const PUBLIC: [&str; 3] = [
+const PUBLIC_SERVICES: [&str; 3] = [
     "/grpc.health.v1.Health/",
     "/grpc.reflection.v1.ServerReflection/",
     "/grpc.reflection.v1alpha.ServerReflection/",
@@ -442,7 +460,7 @@ const PUBLIC: [&str; 3] = [
 
 /// Returns whether a method needs no authentication.
 pub fn is_public(path: &str) -> bool {
-    PUBLIC.iter().any(|service| path.starts_with(service)) || who(path) == Some(Who::Anybody)
+    PUBLIC_SERVICES.iter().any(|service| path.starts_with(service)) || allowed_callers(path) == Some(Callers::Anybody)
 }
 
 /// Returns whether a path is a gRPC method rather than a web page.
@@ -451,7 +469,7 @@ pub fn is_call(path: &str) -> bool {
 }
 
 /// Returns whether a person may call the method on a partitioned node, which may have missed recent revocations.
-pub fn is_about_health(path: &str) -> bool {
+pub fn is_allowed_when_partitioned(path: &str) -> bool {
     matches!(
         path.strip_prefix("/portcullis.v1."),
         Some(
@@ -465,6 +483,9 @@ pub fn is_about_health(path: &str) -> bool {
         )
     )
 }
+
+#[doc(hidden)]
+pub use self::is_allowed_when_partitioned as is_about_health;
 
 /// Returns whether a method reports on containers of all terminals, and is therefore denied to terminal-scoped readers.
 pub(super) fn reads_whole_port(path: &str) -> bool {
@@ -482,23 +503,23 @@ pub(super) fn reads_whole_port(path: &str) -> bool {
 /// Returns whether a node identity may call a method. Nodes have an auditor's read access and forward cluster
 /// operations to the leader. They cannot grant roles, announce containers or adjudicate.
 pub fn is_for_nodes(path: &str) -> bool {
-    match who(path) {
-        Some(Who::Roles(roles)) => {
+    match allowed_callers(path) {
+        Some(Callers::Roles(roles)) => {
             // Emergency access for the machine's root user when no administrator or independent officer is left. Each
             // handler restricts it further.
-            let for_root = ["/CreateLoginLink", "/ResetUser", "/ConfirmUser", "/AcknowledgeAlarm"];
-            let root = for_root.into_iter().any(|method| path.ends_with(method));
+            let emergency_methods = ["/CreateLoginLink", "/ResetUser", "/ConfirmUser", "/AcknowledgeAlarm"];
+            let is_emergency = emergency_methods.into_iter().any(|method| path.ends_with(method));
             // Imports are safe because they accept only data whose digest is in the log.
             let import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
-            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || root
+            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || is_emergency
         }
-        Some(Who::Devices) => false,
-        Some(Who::Anybody | Who::Everybody) | None => true,
+        Some(Callers::Devices) => false,
+        Some(Callers::Anybody | Callers::Everybody) | None => true,
     }
 }
 
 /// Returns the fully qualified name of the method at `path`, if it is in the table.
-pub fn known(path: &str) -> Option<&'static str> {
+pub fn qualified_name(path: &str) -> Option<&'static str> {
     static NAMES: std::sync::OnceLock<Vec<String>> = std::sync::OnceLock::new();
     let names = NAMES.get_or_init(|| {
         METHODS
@@ -511,24 +532,30 @@ pub fn known(path: &str) -> Option<&'static str> {
     Some(&names[row])
 }
 
+#[doc(hidden)]
+pub use self::qualified_name as known;
+
 /// Returns the permitted callers of the method at `path`, or `None` if it is not in the table.
-pub fn who(path: &str) -> Option<Who> {
+pub fn allowed_callers(path: &str) -> Option<Callers> {
     let method = path.strip_prefix("/portcullis.v1.")?;
     let row = METHODS.binary_search_by_key(&method, |(name, _)| name).ok()?;
     Some(METHODS[row].1)
 }
 
+#[doc(hidden)]
+pub use self::allowed_callers as who;
+
 /// The roles that place and lift an agency's holds.
 pub(crate) fn roles_of(agency: Agency) -> &'static [Role] {
     match agency {
-        Agency::Customs => JUDGES,
+        Agency::Customs => OFFICER_ROLES,
         Agency::FoodSafety => &[FoodSafety],
         Agency::Police => &[Police],
     }
 }
 
 /// Returns the callers that may submit a command, based on the corresponding API method.
-pub fn of_command(body: &ExternalBody) -> Who {
+pub fn callers_for_command(body: &ExternalBody) -> Callers {
     let method = match body {
         ExternalBody::Announce(_) => "InspectionService/Announce",
         ExternalBody::Document(_) => "DocumentService/SubmitDocument",
@@ -554,7 +581,7 @@ pub fn of_command(body: &ExternalBody) -> Who {
             VisitCommand::RecordAir { .. } => "ExaminationService/RecordAir",
             VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
             VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
-                return Who::Roles(roles_of(key.agency));
+                return Callers::Roles(roles_of(key.agency));
             }
         },
         ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
@@ -562,7 +589,7 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::Scan(ScanCommand::Define(_) | ScanCommand::Install { .. }) => "ScanService/DefineScanner",
         ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
         // Steps of `SubmitScan` and `IdentifyScan`, which check the role at the terminal themselves.
-        ExternalBody::Scan(_) => return Who::Devices,
+        ExternalBody::Scan(_) => return Callers::Devices,
         ExternalBody::Recovery(RecoveryCommand::Report { .. }) => "RecoveryService/ReportStopped",
         ExternalBody::Recovery(RecoveryCommand::PlaceHolds(_)) => "RecoveryService/PlaceRecoveryHolds",
         ExternalBody::Recovery(RecoveryCommand::Confirm { .. }) => "RecoveryService/ConfirmRecovery",
@@ -630,8 +657,8 @@ pub fn of_command(body: &ExternalBody) -> Who {
             JobChange::Cancel {
                 kind: JobKind::Training,
                 ..
-            } => return Who::Roles(TRAINERS),
-            JobChange::Cancel { .. } => return Who::Roles(RUNS),
+            } => return Callers::Roles(MODEL_TRAINERS),
+            JobChange::Cancel { .. } => return Callers::Roles(OPERATOR_ROLES),
             JobChange::Update { .. } => "JobService/UpdateJob",
             JobChange::Schedule(_) => "JobService/SetBackupSchedule",
         },
@@ -640,17 +667,17 @@ pub fn of_command(body: &ExternalBody) -> Who {
             TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
             TargetingCommand::ImportList(_) => "WatchlistService/ImportWatchlist",
             TargetingCommand::RemoveList { .. } => "WatchlistService/RemoveWatchlist",
-            TargetingCommand::PlaceHold { .. } => return Who::Roles(roles_of(Agency::Customs)),
+            TargetingCommand::PlaceHold { .. } => return Callers::Roles(roles_of(Agency::Customs)),
             TargetingCommand::Refer { .. } => "ExaminationService/ReferInspection",
             TargetingCommand::Approve { action, .. } => match action {
                 Action::Waive { .. } => "TargetingService/WaiveSelection",
-                Action::LiftHold { .. } => return Who::Roles(roles_of(Agency::Customs)),
+                Action::LiftHold { .. } => return Callers::Roles(roles_of(Agency::Customs)),
                 Action::ReverseSeizure { .. } => "ExaminationService/ReverseSeizure",
                 Action::DismissHit { .. } => "WatchlistService/DismissHit",
             },
             TargetingCommand::Reject { request, .. } => match request {
-                RequestKey::LiftStop(key) => return Who::Roles(roles_of(key.agency)),
-                RequestKey::Action(_) | RequestKey::Withdrawal(_) => return Who::Roles(JUDGES),
+                RequestKey::LiftStop(key) => return Callers::Roles(roles_of(key.agency)),
+                RequestKey::Action(_) | RequestKey::Withdrawal(_) => return Callers::Roles(OFFICER_ROLES),
                 RequestKey::Recovery => "RecoveryService/ConfirmRecovery",
             },
             TargetingCommand::RecordExamination { .. } => "ExaminationService/RecordExamination",
@@ -671,8 +698,11 @@ pub fn of_command(body: &ExternalBody) -> Who {
             TargetingCommand::SetSafetyInstruction(_) => "CaseworkService/SetSafetyInstruction",
         },
     };
-    who(&format!("/portcullis.v1.{method}")).unwrap_or(Who::Roles(&[]))
+    allowed_callers(&format!("/portcullis.v1.{method}")).unwrap_or(Callers::Roles(&[]))
 }
+
+#[doc(hidden)]
+pub use self::callers_for_command as of_command;
 
 #[cfg(test)]
 mod tests {
@@ -711,12 +741,12 @@ mod tests {
     }
 
     #[test]
-    fn every_method_of_the_contract_has_a_row_and_every_role_a_use() {
+    fn table_covers_every_api_method_and_role() {
         let files = Files::decode(portcullis_proto::FILE_DESCRIPTOR_SET).unwrap();
         let own = files.file.into_iter().filter(|file| file.package == "portcullis.v1");
-        let mut contract = BTreeSet::new();
+        let mut api_methods = BTreeSet::new();
         for service in own.flat_map(|file| file.service) {
-            contract.extend(
+            api_methods.extend(
                 service
                     .method
                     .iter()
@@ -726,12 +756,12 @@ mod tests {
         let table: Vec<String> = METHODS.iter().map(|(method, _)| (*method).to_owned()).collect();
         assert_eq!(
             table,
-            contract.into_iter().collect::<Vec<_>>(),
+            api_methods.into_iter().collect::<Vec<_>>(),
             "the table must be complete and sorted"
         );
         for role in Role::ALL.iter().filter(|role| **role != Role::Device) {
-            let used = |who: Who| matches!(who, Who::Roles(roles) if roles.contains(role));
-            assert!(METHODS.iter().any(|(_, who)| used(*who)), "{role}");
+            let used = |callers: Callers| matches!(callers, Callers::Roles(roles) if roles.contains(role));
+            assert!(METHODS.iter().any(|(_, callers)| used(*callers)), "{role}");
         }
     }
 
@@ -739,7 +769,7 @@ mod tests {
     fn a_worker_can_propose_a_policy_but_not_put_one_into_effect() {
         let allowed = METHODS
             .iter()
-            .filter(|(_, who)| matches!(who, Who::Roles(roles) if roles.contains(&Role::Worker)));
+            .filter(|(_, callers)| matches!(callers, Callers::Roles(roles) if roles.contains(&Role::Worker)));
         let names = allowed.map(|(method, _)| method.split_once('/').unwrap().1);
         let writes = names.filter(|name| !["Get", "List", "Search"].iter().any(|read| name.starts_with(read)));
         assert_eq!(
@@ -756,13 +786,13 @@ mod tests {
     }
 
     #[test]
-    fn another_agency_calls_only_the_methods_of_holds_and_commands_only_its_own() {
+    fn other_agencies_can_manage_only_their_own_holds() {
         use portcullis_domain::id::Digest;
         use portcullis_domain::visit::{StopKey, StopTarget};
         for role in [FoodSafety, Police] {
             let allowed = METHODS
                 .iter()
-                .filter(|(_, who)| matches!(who, Who::Roles(roles) if roles.contains(&role)));
+                .filter(|(_, callers)| matches!(callers, Callers::Roles(roles) if roles.contains(&role)));
             let allowed = Vec::from_iter(allowed.map(|(method, _)| method.trim_start_matches("TargetingService/")));
             assert_eq!(
                 allowed,
@@ -775,17 +805,17 @@ mod tests {
             agency: Agency::Police,
         };
         assert_eq!(
-            of_command(&ExternalBody::Visit(VisitCommand::PlaceStop { key, note })),
-            Who::Roles(&[Police])
+            callers_for_command(&ExternalBody::Visit(VisitCommand::PlaceStop { key, note })),
+            Callers::Roles(&[Police])
         );
         let customs = ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note });
-        assert_eq!(of_command(&customs), Who::Roles(JUDGES));
+        assert_eq!(callers_for_command(&customs), Callers::Roles(OFFICER_ROLES));
     }
 
     #[test]
-    fn who_judges_is_not_who_runs_the_cluster() {
+    fn adjudication_and_administration_are_separate_duties() {
         let may = |role, method: &str| {
-            let Some(Who::Roles(roles)) = who(&format!("/portcullis.v1.{method}")) else {
+            let Some(Callers::Roles(roles)) = allowed_callers(&format!("/portcullis.v1.{method}")) else {
                 panic!("{method}")
             };
             roles.contains(&role)
@@ -798,7 +828,7 @@ mod tests {
         let by_node = |method: &str| is_for_nodes(&format!("/portcullis.v1.{method}"));
         assert!(by_node("ReadingService/GetReading") && by_node("ClusterService/TransferLeader"));
         assert!(!by_node("AccessService/GrantRole") && !by_node("InspectionService/Adjudicate"));
-        assert_eq!(who("/portcullis.v1.InspectionService/Nothing"), None);
+        assert_eq!(allowed_callers("/portcullis.v1.InspectionService/Nothing"), None);
         assert!(is_public("/grpc.health.v1.Health/Check") && !is_public("/portcullis.v1.LogService/GetHead"));
     }
 }

@@ -38,30 +38,39 @@ use portcullis_wire::status;
 use tokio::sync::watch;
 use tonic::{Code, Status};
 
+#[doc(hidden)]
+pub use self::CallRateLimiter as Calls;
+#[doc(hidden)]
+pub use self::ConnectionLimiter as Connections;
+#[doc(hidden)]
+pub use self::accept_tls as greeted;
 pub use self::first_admin::grant_first_administrator;
 pub use self::guard::{Guard, METRICS};
+pub use self::handshake::accept_tls;
 pub(crate) use self::handshake::authenticate_incoming;
-pub use self::handshake::greeted;
-use self::methods::Who;
+use self::methods::Callers;
 pub use self::monitor::Monitor;
-pub use self::rate_limit::{Calls, Connections};
+pub use self::rate_limit::{CallRateLimiter, ConnectionLimiter};
 pub use self::sessions::SOURCE as LOGIN_SOURCE;
-use self::sessions::{Sessions, Shown};
+use self::sessions::{SessionToken, Sessions};
 use crate::clock::PortTime;
 use crate::log_throttle::LogThrottle;
 pub use crate::peer::{Peer, Proof};
 
 /// Minimum time between log messages about rejected calls or connections.
-const SAID_EVERY: Duration = Duration::from_secs(10);
+const DENIAL_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// How often the caller of an open stream is reauthorized.
-const LOOK: Duration = Duration::from_millis(500);
+const REAUTHORIZE_INTERVAL: Duration = Duration::from_millis(500);
 /// Path prefix of node-to-node calls.
-const INTERNAL: &str = "/portcullis.internal.v1.";
+const INTERNAL_PREFIX: &str = "/portcullis.internal.v1.";
 /// Path prefix of Raft calls, which must identify the calling node.
-const RAFT: &str = "/portcullis.internal.v1.Raft/";
+const RAFT_PREFIX: &str = "/portcullis.internal.v1.Raft/";
 
 /// Metadata key that marks a request as forwarded by another node, which has authenticated its principal.
-pub const PASSED_ON: &str = "portcullis-passed-on";
+pub const FORWARDED_HEADER: &str = "portcullis-passed-on";
+
+#[doc(hidden)]
+pub use self::FORWARDED_HEADER as PASSED_ON;
 
 /// The identity of a caller, which handlers extract from the request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -76,10 +85,13 @@ pub struct Caller {
 
 /// The authentication result, which the guard attaches as a request extension.
 #[derive(Debug, Clone, Default)]
-pub struct Known {
+pub struct AuthContext {
     proof: Proof,
     session: Option<Digest>,
 }
+
+#[doc(hidden)]
+pub use self::AuthContext as Known;
 
 impl Caller {
     /// The caller of a request.
@@ -89,11 +101,11 @@ impl Caller {
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
     fn from_parts(extensions: &tonic::Extensions, metadata: &tonic::metadata::MetadataMap) -> Self {
-        let Known { proof, session } = extensions.get().cloned().unwrap_or_default();
+        let AuthContext { proof, session } = extensions.get().cloned().unwrap_or_default();
         Self {
             proof,
             session,
-            passed_on: metadata.contains_key(PASSED_ON),
+            passed_on: metadata.contains_key(FORWARDED_HEADER),
         }
     }
 
@@ -101,7 +113,7 @@ impl Caller {
     ///
     /// # Errors
     /// Fails with `PermissionDenied` if authentication is required and the caller lacks that node's certificate.
-    pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
+    pub fn require_node(&self, node: NodeId) -> Result<(), Status> {
         match &self.proof {
             Proof::Claimed => Ok(()),
             Proof::Proved(name) if name.node() == Some(node) => Ok(()),
@@ -109,12 +121,17 @@ impl Caller {
         }
     }
 
+    #[doc(hidden)]
+    pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
+        self.require_node(node)
+    }
+
     /// Checks that the caller may attach as `device`. A device may attach only as itself; for other callers, the guard
     /// has already checked the role.
     ///
     /// # Errors
     /// Fails with `PermissionDenied` if the certificate belongs to a different device.
-    pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
+    pub fn authorize_device(&self, device: &DeviceId) -> Result<(), Status> {
         match &self.proof {
             Proof::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => {
                 Err(denied(&format!("the certificate belongs to {name}, not {device}")))
@@ -123,34 +140,44 @@ impl Caller {
         }
     }
 
+    #[doc(hidden)]
+    pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
+        self.authorize_device(device)
+    }
+
     /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. No role gives access
     /// to a node's private key.
-    pub(crate) fn node_principal(&self, capacity: &str) -> Option<Principal> {
+    pub(crate) fn node_principal(&self, suffix: &str) -> Option<Principal> {
         let Proof::Proved(name) = &self.proof else { return None };
-        Principal::new(format!("{}.{capacity}", name.node()?)).ok()
+        Principal::new(format!("{}.{suffix}", name.node()?)).ok()
     }
 
     /// Returns the caller's authenticated name, unless the caller is a node.
-    pub fn proved(&self) -> Option<&Name> {
+    pub fn authenticated_name(&self) -> Option<&Name> {
         match &self.proof {
             Proof::Proved(name) if name.kind != NameKind::Node => Some(name),
             _ => None,
         }
     }
 
+    #[doc(hidden)]
+    pub fn proved(&self) -> Option<&Name> {
+        self.authenticated_name()
+    }
+
     /// Returns the principal to record in the log. An authenticated name overrides `claimed`. Otherwise the claim is
     /// kept distinguishable from authenticated names, unless a node forwarded the call.
-    pub fn principal(&self, said: Principal) -> Principal {
-        match (self.proved(), &self.proof) {
-            (Some(name), _) => Principal::new(name.to_string()).unwrap_or(said),
-            (None, Proof::Proved(_)) if self.passed_on => said,
-            _ => marked(said),
+    pub fn principal(&self, claimed: Principal) -> Principal {
+        match (self.authenticated_name(), &self.proof) {
+            (Some(name), _) => Principal::new(name.to_string()).unwrap_or(claimed),
+            (None, Proof::Proved(_)) if self.passed_on => claimed,
+            _ => mark_as_claimed(claimed),
         }
     }
 }
 
-fn denied(why: &str) -> Status {
-    status::denied(Code::PermissionDenied, "NOT_PERMITTED", why)
+fn denied(message: &str) -> Status {
+    status::denied(Code::PermissionDenied, "NOT_PERMITTED", message)
 }
 
 /// Authorizes calls. Clones share state.
@@ -158,12 +185,12 @@ fn denied(why: &str) -> Status {
 pub struct Access {
     consensus: Consensus,
     /// The administrator from this node's configuration, who has full access until the ledger has an administrator.
-    first: Option<Name>,
-    calls: Calls,
+    bootstrap_admin: Option<Name>,
+    rate_limiter: CallRateLimiter,
     sessions: Sessions,
     /// Whether this node is in contact with a quorum.
     quorum: watch::Receiver<bool>,
-    said: LogThrottle,
+    log_throttle: LogThrottle,
     monitor: Monitor,
 }
 
@@ -177,18 +204,18 @@ impl Access {
     /// Creates an authorizer that uses the roles granted in the ledger.
     pub fn new(
         consensus: Consensus,
-        first: Option<Name>,
-        calls: Calls,
+        bootstrap_admin: Option<Name>,
+        rate_limiter: CallRateLimiter,
         port_time: PortTime,
         quorum: watch::Receiver<bool>,
     ) -> Self {
         Self {
             sessions: Sessions::new(consensus.clone(), port_time),
             consensus,
-            first,
-            calls,
+            bootstrap_admin,
+            rate_limiter,
             quorum,
-            said: LogThrottle::every(SAID_EVERY),
+            log_throttle: LogThrottle::every(DENIAL_LOG_INTERVAL),
             monitor: Monitor::default(),
         }
     }
@@ -205,14 +232,20 @@ impl Access {
     }
 
     /// Authenticates, rate-limits and authorizes a call. `from` is the node ID that the call claims to come from.
-    fn admit(&self, peer: &Peer, path: &str, from: Option<&str>, shown: Option<Shown<'_>>) -> Result<Known, Status> {
-        let Some(shown) = shown else {
-            return self.admit_peer(peer, path, from).map(|()| Known {
+    fn admit(
+        &self,
+        peer: &Peer,
+        path: &str,
+        from: Option<&str>,
+        token: Option<SessionToken<'_>>,
+    ) -> Result<AuthContext, Status> {
+        let Some(token) = token else {
+            return self.admit_peer(peer, path, from).map(|()| AuthContext {
                 proof: peer.proof.clone(),
                 session: None,
             });
         };
-        match self.sessions.of(peer, shown) {
+        match self.sessions.authenticate(peer, token) {
             Ok((name, session)) => {
                 let proof = Proof::Proved(name);
                 let peer = Peer {
@@ -221,18 +254,18 @@ impl Access {
                 };
                 self.admit_peer(&peer, path, None)?;
                 let session = Some(session);
-                Ok(Known { proof, session })
+                Ok(AuthContext { proof, session })
             }
             // A user who is logging in again may still present an expired session.
             Err(_) if methods::is_public(path) => {
                 self.admit_peer(peer, path, None)?;
                 let proof = peer.proof.clone();
-                Ok(Known { proof, session: None })
+                Ok(AuthContext { proof, session: None })
             }
             Err(status) => {
-                self.calls.refused(peer);
+                self.rate_limiter.penalize(peer);
                 // Ignore background calls: an open page keeps refreshing briefly after its session expires.
-                if shown.is_use {
+                if token.is_user_activity {
                     self.monitor.authentication_failed(peer, status.message());
                 }
                 Err(status)
@@ -241,10 +274,10 @@ impl Access {
     }
 
     fn admit_peer(&self, peer: &Peer, path: &str, from: Option<&str>) -> Result<(), Status> {
-        self.calls.take(peer).map_err(|wait| {
-            let why =
+        self.rate_limiter.take(peer).map_err(|wait| {
+            let message =
                 "rate limit exceeded: too many calls to this node (limits.calls_per_second), or too many refused calls";
-            status::not_applied("OVERLOADED", why, wait)
+            status::not_applied("OVERLOADED", message, wait)
         })?;
         let admitted = match &peer.proof {
             Proof::Claimed => Ok(()),
@@ -256,22 +289,24 @@ impl Access {
                  `portcullis login`). A certificate from another trust domain, or one that tls.names does not \
                  map, is ignored",
             )),
-            Proof::Proved(name) if path.starts_with(INTERNAL) => match (name.node(), from) {
+            Proof::Proved(name) if path.starts_with(INTERNAL_PREFIX) => match (name.node(), from) {
                 (Some(node), Some(from)) if from != node.0.to_string() => Err(denied(&format!(
                     "the certificate belongs to {node}, but the call claims to be from node-{from}"
                 ))),
-                (Some(_), None) if path.starts_with(RAFT) => Err(denied("the call does not identify the calling node")),
+                (Some(_), None) if path.starts_with(RAFT_PREFIX) => {
+                    Err(denied("the call does not identify the calling node"))
+                }
                 (Some(_), _) => Ok(()),
                 (None, _) => Err(denied("only cluster nodes may call this method")),
             },
-            Proof::Proved(name) => self.may(name, path),
+            Proof::Proved(name) => self.authorize_method(name, path),
         };
         match admitted {
             Ok(()) => Ok(()),
             Err(status) => {
-                self.calls.refused(peer);
+                self.rate_limiter.penalize(peer);
                 let from = peer.address.map(|address| address.to_string()).unwrap_or_default();
-                let who = match &peer.proof {
+                let caller = match &peer.proof {
                     Proof::Proved(name) => format!("{name} from {from}"),
                     _ => from,
                 };
@@ -282,46 +317,47 @@ impl Access {
                     Code::PermissionDenied => self.monitor.denied(peer, path),
                     _ => {}
                 }
-                self.say(&who, path, status.message());
+                self.log_denial(&caller, path, status.message());
                 Err(status)
             }
         }
     }
 
-    fn may(&self, name: &Name, path: &str) -> Result<(), Status> {
+    fn authorize_method(&self, name: &Name, path: &str) -> Result<(), Status> {
         if name.kind == NameKind::Node {
-            let why = "a node certificate cannot be used for this call: present the certificate of a person or system";
+            let message =
+                "a node certificate cannot be used for this call: present the certificate of a person or system";
             return if methods::is_for_nodes(path) {
                 Ok(())
             } else {
-                Err(denied(why))
+                Err(denied(message))
             };
         }
-        if name.kind == NameKind::Person && !*self.quorum.borrow() && !methods::is_about_health(path) {
-            let why = "this node is cut off from the others and cannot verify your permissions; try another node";
-            return Err(status::unavailable("NO_QUORUM", why, SAID_EVERY / 10));
+        if name.kind == NameKind::Person && !*self.quorum.borrow() && !methods::is_allowed_when_partitioned(path) {
+            let message = "this node is cut off from the others and cannot verify your permissions; try another node";
+            return Err(status::unavailable("NO_QUORUM", message, DENIAL_LOG_INTERVAL / 10));
         }
-        let Some(who) = methods::who(path) else {
+        let Some(allowed) = methods::allowed_callers(path) else {
             // Let gRPC reject unknown methods as unimplemented.
             return Ok(());
         };
         self.consensus
             .peek(|ledger| {
-                self.decide(ledger, name, who)?;
-                match methods::reads_whole_port(path) && self.reader_named(ledger, name).terminals().is_some() {
+                self.check_roles(ledger, name, allowed)?;
+                match methods::reads_whole_port(path) && self.reader_for_name(ledger, name).terminals().is_some() {
                     true => Err(format!(
                         "this call reads all terminals, and the roles of {name} are limited to some; grant one without --terminal"
                     )),
                     false => Ok(()),
                 }
             })
-            .map_err(|why: String| denied(&why))
+            .map_err(|message: String| denied(&message))
     }
 
     /// Returns the caller's read permissions. Nodes have an auditor's permissions, except on forwarded calls.
     pub(crate) fn reader(&self, caller: &Caller) -> Reader {
-        match (&caller.proof, caller.proved()) {
-            (_, Some(name)) => self.consensus.peek(|ledger| self.reader_named(ledger, name)),
+        match (&caller.proof, caller.authenticated_name()) {
+            (_, Some(name)) => self.consensus.peek(|ledger| self.reader_for_name(ledger, name)),
             (Proof::Claimed, _) => Audience::Customs.into(),
             (Proof::Proved(_), _) if caller.passed_on => Audience::Logistics.into(),
             (Proof::Proved(_), _) => Audience::Customs.into(),
@@ -329,8 +365,8 @@ impl Access {
         }
     }
 
-    fn reader_named(&self, ledger: &Ledger, name: &Name) -> Reader {
-        match self.is_first(ledger, name) {
+    fn reader_for_name(&self, ledger: &Ledger, name: &Name) -> Reader {
+        match self.is_bootstrap_admin(ledger, name) {
             true => Audience::Customs.into(),
             false => reader_by_grants(ledger, name),
         }
@@ -338,110 +374,124 @@ impl Access {
 
     /// If the command targets a container at a terminal that the caller cannot see, returns the ledger's refusal for an
     /// unknown container.
-    fn as_unknown(&self, ledger: &Ledger, name: &Name, body: &ExternalBody) -> Option<Refusal> {
-        let (equipment, why) = match body {
+    fn conceal_foreign_container(&self, ledger: &Ledger, name: &Name, body: &ExternalBody) -> Option<Refusal> {
+        let (equipment, detail) = match body {
             ExternalBody::Amend { equipment, .. } | ExternalBody::Withdraw { equipment, .. } => {
                 (equipment, "is not announced")
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
                 equipment, terminal, ..
-            }) if self.reader_named(ledger, name).covers(terminal) => (equipment, "is not announced"),
+            }) if self.reader_for_name(ledger, name).covers(terminal) => (equipment, "is not announced"),
             ExternalBody::ReportDeparture { equipment } => (equipment, "is not in the port"),
             _ => return None,
         };
         let case = ledger.open_inspection(equipment)?;
-        let foreign = !self.reader_named(ledger, name).covers(&case.terminal);
+        let foreign = !self.reader_for_name(ledger, name).covers(&case.terminal);
         foreign.then(|| {
             Refusal::new(
                 RefusalReason::UnknownContainer,
                 "equipment_id",
-                format!("{equipment} {why}"),
+                format!("{equipment} {detail}"),
             )
         })
     }
 
     /// Checks that `name` is among the allowed callers, and returns the reason if not.
-    fn decide(&self, ledger: &Ledger, name: &Name, who: Who) -> Result<(), String> {
-        let roles = match who {
-            Who::Anybody | Who::Everybody => return Ok(()),
-            Who::Devices if name.kind == NameKind::Device => return Ok(()),
-            Who::Devices => &[Role::Device][..],
-            Who::Roles(roles) => roles,
+    fn check_roles(&self, ledger: &Ledger, name: &Name, allowed: Callers) -> Result<(), String> {
+        let roles = match allowed {
+            Callers::Anybody | Callers::Everybody => return Ok(()),
+            Callers::Devices if name.kind == NameKind::Device => return Ok(()),
+            Callers::Devices => &[Role::Device][..],
+            Callers::Roles(roles) => roles,
         };
-        if self.is_first(ledger, name) {
+        if self.is_bootstrap_admin(ledger, name) {
             return Ok(());
         }
         match ledger.grant_for(name, roles, None) {
             Some(_) => Ok(()),
-            None => Err(missing(ledger, name, roles)),
+            None => Err(missing_role_message(ledger, name, roles)),
         }
     }
 
     /// Returns whether the caller has one of these roles at any terminal.
     pub fn has_role(&self, caller: &Caller, roles: &[Role]) -> bool {
-        match (&caller.proof, caller.proved()) {
+        match (&caller.proof, caller.authenticated_name()) {
             (Proof::Claimed, _) => true,
             (_, Some(name)) => self
                 .consensus
-                .peek(|ledger| self.is_first(ledger, name) || ledger.grant_for(name, roles, None).is_some()),
+                .peek(|ledger| self.is_bootstrap_admin(ledger, name) || ledger.grant_for(name, roles, None).is_some()),
             _ => false,
         }
     }
 
     /// Returns the methods that the caller may use at one or more terminals.
     pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
-        let may = |who: Who| match (&caller.proof, caller.proved()) {
+        let is_allowed = |callers: Callers| match (&caller.proof, caller.authenticated_name()) {
             (Proof::Claimed, _) => true,
-            (_, Some(name)) => self.consensus.peek(|ledger| self.decide(ledger, name, who).is_ok()),
-            _ => who == Who::Anybody,
+            (_, Some(name)) => self
+                .consensus
+                .peek(|ledger| self.check_roles(ledger, name, callers).is_ok()),
+            _ => callers == Callers::Anybody,
         };
-        let allowed = methods::METHODS.iter().filter(|(_, who)| may(*who));
+        let allowed = methods::METHODS.iter().filter(|(_, callers)| is_allowed(*callers));
         allowed.map(|(method, _)| (*method).to_owned()).collect()
     }
 
     /// Resolves with an error status once the caller's session ends or the caller is no longer authorized for `path`.
-    pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
-        let Some(name) = caller.proved() else {
+    pub async fn until_unauthorized(self, caller: Caller, path: &'static str) -> Status {
+        let Some(name) = caller.authenticated_name() else {
             return std::future::pending().await;
         };
         loop {
             if caller
                 .session
                 .as_ref()
-                .is_some_and(|session| !self.sessions.holds(session))
+                .is_some_and(|session| !self.sessions.is_valid(session))
             {
-                return sessions::ended();
+                return sessions::session_ended();
             }
-            if let Err(status) = self.may(name, path) {
+            if let Err(status) = self.authorize_method(name, path) {
                 return status;
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(REAUTHORIZE_INTERVAL).await;
         }
     }
 
+    #[doc(hidden)]
+    pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
+        self.until_unauthorized(caller, path).await
+    }
+
     /// Returns whether `name` is this node's configured administrator and the cluster has no administrator yet.
-    fn is_first(&self, ledger: &Ledger, name: &Name) -> bool {
-        let has_one = ledger.holds(Rule::AccessIsGranted) && ledger.administrators() > 0;
-        !has_one && self.first.as_ref() == Some(name)
+    fn is_bootstrap_admin(&self, ledger: &Ledger, name: &Name) -> bool {
+        let has_admin = ledger.is_rule_active(Rule::AccessIsGranted) && ledger.administrators() > 0;
+        !has_admin && self.bootstrap_admin.as_ref() == Some(name)
     }
 
     /// Checks that a caller acting on behalf of devices has the device role at the lane's terminal.
     ///
     /// # Errors
     /// Fails with `PermissionDenied` if the caller lacks the role there.
-    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
-        let Some(name) = caller.proved().filter(|name| name.kind != NameKind::Device) else {
+    pub fn authorize_lane(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
+        let Some(name) = caller.authenticated_name().filter(|name| name.kind != NameKind::Device) else {
             return Ok(());
         };
         self.consensus.peek(|ledger| {
             let scope = ledger
                 .lane(lane)
                 .map(|lane| Scope::Terminal(lane.spec.terminal.clone()));
-            match self.is_first(ledger, name) || ledger.grant_for(name, &[Role::Device], scope.as_ref()).is_some() {
+            match self.is_bootstrap_admin(ledger, name)
+                || ledger.grant_for(name, &[Role::Device], scope.as_ref()).is_some()
+            {
                 true => Ok(()),
-                false => Err(denied(&missing(ledger, name, &[Role::Device]))),
+                false => Err(denied(&missing_role_message(ledger, name, &[Role::Device]))),
             }
         })
+    }
+
+    #[doc(hidden)]
+    pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
+        self.authorize_lane(caller, lane)
     }
 
     /// Sets the command's principal from the caller's identity, and checks the caller's role at every terminal that the
@@ -449,14 +499,16 @@ impl Access {
     ///
     /// # Errors
     /// Fails if the caller lacks a required role. A container at another terminal may be reported as unknown instead.
-    pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
+    pub fn authorize_command(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
         command.principal = caller.principal(command.principal.clone());
-        let Some(name) = caller.proved() else { return Ok(()) };
+        let Some(name) = caller.authenticated_name() else {
+            return Ok(());
+        };
         let allowed = self.consensus.peek(|ledger| {
-            let Who::Roles(roles) = methods::of_command(&command.body) else {
+            let Callers::Roles(roles) = methods::callers_for_command(&command.body) else {
                 return Ok(());
             };
-            if self.is_first(ledger, name) {
+            if self.is_bootstrap_admin(ledger, name) {
                 return Ok(());
             }
             let scopes = ledger.scopes_of(&command.body);
@@ -466,34 +518,39 @@ impl Access {
                     .all(|scope| ledger.grant_for(name, roles, Some(scope)).is_some())
             {
                 true => Ok(()),
-                false => Err(missing(ledger, name, roles)),
+                false => Err(missing_role_message(ledger, name, roles)),
             }
         });
-        allowed.map_err(|why| {
+        allowed.map_err(|reason| {
             self.monitor.denied(
                 &Peer {
                     proof: caller.proof.clone(),
                     ..Peer::default()
                 },
-                &why,
+                &reason,
             );
-            self.say(&name.to_string(), "a command", &why);
+            self.log_denial(&name.to_string(), "a command", &reason);
             let unknown = self
                 .consensus
-                .peek(|ledger| self.as_unknown(ledger, name, &command.body));
-            unknown.map_or_else(|| denied(&why), |refusal| status::refused(&refusal))
+                .peek(|ledger| self.conceal_foreign_container(ledger, name, &command.body));
+            unknown.map_or_else(|| denied(&reason), |refusal| status::refused(&refusal))
         })
     }
 
-    fn say(&self, who: &str, what: &str, why: &str) {
-        if let Some(more) = self.said.now() {
+    #[doc(hidden)]
+    pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
+        self.authorize_command(caller, command)
+    }
+
+    fn log_denial(&self, who: &str, what: &str, why: &str) {
+        if let Some(more) = self.log_throttle.try_acquire() {
             tracing::warn!(who, what, why, more, "a call was refused");
         }
     }
 }
 
 /// Prefixes an unauthenticated principal with `claimed/` if it could be mistaken for an authenticated name in the log.
-fn marked(principal: Principal) -> Principal {
+fn mark_as_claimed(principal: Principal) -> Principal {
     if principal.as_str().parse::<Name>().is_err() {
         return principal;
     }
@@ -509,16 +566,16 @@ pub(crate) fn reader_by_grants(ledger: &Ledger, name: &Name) -> Reader {
 }
 
 /// Explains that `name` has none of `roles`, or has one only in another scope.
-pub(crate) fn missing(ledger: &Ledger, name: &Name, roles: &[Role]) -> String {
+pub(crate) fn missing_role_message(ledger: &Ledger, name: &Name, roles: &[Role]) -> String {
     match ledger.grant_for(name, roles, None) {
         Some(elsewhere) => format!("the role is granted for a different scope: {elsewhere}"),
-        None => format!("{name} has none of the roles that may do this: {}", words(roles)),
+        None => format!("{name} has none of the roles that may do this: {}", join_roles(roles)),
     }
 }
 
-fn words(roles: &[Role]) -> String {
-    let words: Vec<_> = roles.iter().map(|role| role.as_str()).collect();
-    words.join(", ")
+fn join_roles(roles: &[Role]) -> String {
+    let names: Vec<_> = roles.iter().map(|role| role.as_str()).collect();
+    names.join(", ")
 }
 
 #[cfg(test)]
@@ -526,8 +583,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_claimed_name_is_told_from_a_proved_one() {
-        let marked = |name: &str| marked(Principal::new(name).unwrap()).to_string();
+    fn claims_that_resemble_authenticated_names_are_prefixed() {
+        let marked = |name: &str| mark_as_claimed(Principal::new(name).unwrap()).to_string();
         assert_eq!(marked("officer-7"), "officer-7");
         assert_eq!(marked("person/ana"), "claimed/person/ana");
         assert_eq!(marked("node/3"), "claimed/node/3");
@@ -537,22 +594,22 @@ mod tests {
     }
 
     #[test]
-    fn the_log_has_the_proved_name_also_when_a_node_passes_the_request_on() {
-        let stands = |proof: Proof, passed_on| {
-            let said = Principal::new("person/eve").unwrap();
+    fn principal_is_the_authenticated_name_even_when_forwarded() {
+        let logged_principal = |proof: Proof, passed_on| {
+            let requested = Principal::new("person/eve").unwrap();
             Caller {
                 proof,
                 session: None,
                 passed_on,
             }
-            .principal(said)
+            .principal(requested)
             .to_string()
         };
-        let proved = |name: &str| Proof::Proved(name.parse().unwrap());
-        assert_eq!(stands(proved("person/ana"), false), "person/ana");
-        assert_eq!(stands(proved("person/ana"), true), "person/ana");
-        assert_eq!(stands(proved("node/2"), true), "person/eve");
-        assert_eq!(stands(proved("node/2"), false), "claimed/person/eve");
-        assert_eq!(stands(Proof::Claimed, true), "claimed/person/eve");
+        let authenticated = |name: &str| Proof::Proved(name.parse().unwrap());
+        assert_eq!(logged_principal(authenticated("person/ana"), false), "person/ana");
+        assert_eq!(logged_principal(authenticated("person/ana"), true), "person/ana");
+        assert_eq!(logged_principal(authenticated("node/2"), true), "person/eve");
+        assert_eq!(logged_principal(authenticated("node/2"), false), "claimed/person/eve");
+        assert_eq!(logged_principal(Proof::Claimed, true), "claimed/person/eve");
     }
 }

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Peer, Proof};
 use crate::actor_ports::unstamped;
-use crate::telemetry::metric::Figure;
+use crate::telemetry::metric::MetricFamily;
 
 /// The target of the log events.
 const TARGET: &str = "portcullis::security";
@@ -25,11 +25,11 @@ const WINDOW: Duration = Duration::from_secs(600);
 /// Maximum number of subjects tracked individually. Further subjects share one counter.
 const SUBJECTS_MAX: usize = 4096;
 /// Maximum number of pending alarms per threat. Further alarms appear only in the node's log.
-const DUE_MAX: usize = 16;
+const PENDING_ALARMS_MAX: usize = 16;
 /// Interval between attempts to raise pending alarms.
-const RAISE_EVERY: Duration = Duration::from_millis(500);
+const RAISE_INTERVAL: Duration = Duration::from_millis(500);
 /// Event details are truncated to this length, because they may contain caller input.
-const DETAIL_MAX: usize = 200;
+const DETAIL_MAX_CHARS: usize = 200;
 
 /// Alarm thresholds, in events per [`WINDOW`]. High enough to tolerate mistyped commands and expired sessions.
 const AUTHENTICATION_FAILURES: u32 = 20;
@@ -46,88 +46,102 @@ struct State {
     windows: HashMap<(Threat, String), (Instant, u32)>,
     totals: BTreeMap<Threat, u64>,
     /// Alarms that are not in the ledger yet.
-    due: BTreeMap<Threat, BTreeSet<String>>,
+    pending_alarms: BTreeMap<Threat, BTreeSet<String>>,
 }
 
 impl Monitor {
     /// Records a rejected certificate, session or login.
-    pub fn authentication_failed(&self, peer: &Peer, why: &str) {
-        self.note(
+    pub fn authentication_failed(&self, peer: &Peer, reason: &str) {
+        self.record_event(
             Threat::Authentication,
             &address(peer),
             &address(peer),
-            why,
+            reason,
             AUTHENTICATION_FAILURES,
         );
     }
 
     /// Records a call that was denied for lack of a role.
-    pub fn denied(&self, peer: &Peer, what: &str) {
+    pub fn denied(&self, peer: &Peer, detail: &str) {
         let subject = match &peer.proof {
             Proof::Proved(name) => name.to_string(),
             Proof::Claimed | Proof::Nobody => address(peer),
         };
-        self.note(Threat::Denied, &subject, &address(peer), what, DENIED_CALLS);
+        self.record_event(Threat::Denied, &subject, &address(peer), detail, DENIED_CALLS);
     }
 
     /// Records a reading that was replayed, or not signed by the device that it claims to come from.
-    pub fn forged(&self, device: &str, why: &str) {
-        self.note(Threat::Forgery, &format!("device/{device}"), "", why, FORGED_READINGS);
+    pub fn forged(&self, device: &str, reason: &str) {
+        self.record_event(
+            Threat::Forgery,
+            &format!("device/{device}"),
+            "",
+            reason,
+            FORGED_READINGS,
+        );
     }
 
     /// Records that `name` read a case or raw readings. `limit` reads within the window raise an alarm.
     pub fn read(&self, name: &str, limit: u32) {
-        self.note(Threat::BulkRead, name, "", "", limit);
+        self.record_event(Threat::BulkRead, name, "", "", limit);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn note(&self, threat: Threat, subject: &str, source: &str, detail: &str, limit: u32) {
+    fn record_event(&self, threat: Threat, subject: &str, source: &str, detail: &str, limit: u32) {
         let count = self.state().count(threat, subject);
         let event = threat.as_str();
         // Individual reads are already in the access log. Events beyond the limit are only counted, to prevent log
         // flooding.
         if count <= limit && threat != Threat::BulkRead {
-            let detail: String = detail.chars().take(DETAIL_MAX).collect();
+            let detail: String = detail.chars().take(DETAIL_MAX_CHARS).collect();
             tracing::info!(target: TARGET, event, subject, source, detail, "security event");
         }
         if count == limit {
-            let what = match threat {
+            let description = match threat {
                 Threat::Authentication => "authentication failures",
                 Threat::Denied => "denied calls",
                 Threat::Forgery => "forged or replayed readings",
                 Threat::BulkRead => "cases or raw readings read",
             };
-            let detail = format!("{subject}: {count} {what} within {} minutes", WINDOW.as_secs() / 60);
+            let detail = format!(
+                "{subject}: {count} {description} within {} minutes",
+                WINDOW.as_secs() / 60
+            );
             tracing::warn!(target: TARGET, event, subject, source, count, "security alarm: {detail}");
             let mut state = self.state();
-            let due = state.due.entry(threat).or_default();
-            if due.len() < DUE_MAX {
-                due.insert(detail);
+            let pending = state.pending_alarms.entry(threat).or_default();
+            if pending.len() < PENDING_ALARMS_MAX {
+                pending.insert(detail);
             }
         }
     }
 
     /// Returns a counter metric with the number of events of each kind since startup.
-    pub fn figure(&self) -> Figure {
+    pub fn metric(&self) -> MetricFamily {
         let totals = self.state().totals.clone();
-        let of = |threat: Threat| {
+        let sample = |threat: Threat| {
             (
                 vec![("event", threat.as_str().to_owned())],
                 totals.get(&threat).copied().unwrap_or(0) as f64,
             )
         };
         let help = "Authentication failures, denied calls, forged readings, and reads that count towards a bulk read.";
-        Figure::counter("portcullis_security_events", help).with(Threat::ALL.map(of))
+        MetricFamily::counter("portcullis_security_events", help).with_points(Threat::ALL.map(sample))
+    }
+
+    #[doc(hidden)]
+    pub fn figure(&self) -> MetricFamily {
+        self.metric()
     }
 
     /// Proposes pending alarms to the ledger until `stop` is cancelled. Alarms stay pending while there is no quorum.
     pub async fn raise_alarms(self, consensus: Consensus, stop: CancellationToken) {
-        while tokio::time::timeout(RAISE_EVERY, stop.cancelled()).await.is_err() {
-            let due = self.state().due.clone();
-            for (threat, mut details) in due {
+        while tokio::time::timeout(RAISE_INTERVAL, stop.cancelled()).await.is_err() {
+            let pending = self.state().pending_alarms.clone();
+            for (threat, mut details) in pending {
                 let Some(detail) = details.pop_first() else { continue };
                 let alarm = AlarmKey::Security(threat);
                 // Before cluster version 3, security alarms are only logged.
@@ -143,7 +157,7 @@ impl Monitor {
                         continue;
                     }
                 }
-                self.state().due.entry(threat).or_default().remove(&detail);
+                self.state().pending_alarms.entry(threat).or_default().remove(&detail);
             }
         }
     }
@@ -180,7 +194,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn only_one_subject_that_repeats_itself_within_the_window_is_an_alarm() {
+    async fn alarm_threshold_applies_per_subject_and_window() {
         let monitor = Monitor::default();
         for _ in 0..3 {
             for name in ["person/ana", "person/ben"] {
@@ -188,13 +202,16 @@ mod tests {
             }
             tokio::time::advance(WINDOW).await;
         }
-        assert!(monitor.state().due.is_empty());
+        assert!(monitor.state().pending_alarms.is_empty());
         let names = ["person/eve", "person/max"];
         for name in names {
             (0..5).for_each(|_| monitor.read(name, 5));
         }
         let details = names.map(|name| format!("{name}: 5 cases or raw readings read within 10 minutes"));
-        assert_eq!(monitor.state().due[&Threat::BulkRead], BTreeSet::from(details));
+        assert_eq!(
+            monitor.state().pending_alarms[&Threat::BulkRead],
+            BTreeSet::from(details)
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -202,6 +219,6 @@ mod tests {
         let monitor = Monitor::default();
         (0..2 * SUBJECTS_MAX).for_each(|number| monitor.forged(&number.to_string(), "signature"));
         let state = monitor.state();
-        assert!(state.windows.len() <= SUBJECTS_MAX + 1 && state.due.contains_key(&Threat::Forgery));
+        assert!(state.windows.len() <= SUBJECTS_MAX + 1 && state.pending_alarms.contains_key(&Threat::Forgery));
     }
 }

@@ -23,14 +23,14 @@ const REFUSED_PER_SECOND: f64 = 20.0;
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum LimitKey {
     Named(Name),
-    From(IpAddr),
+    Address(IpAddr),
 }
 
 impl LimitKey {
     fn of(peer: &Peer) -> Option<Self> {
         match &peer.proof {
             Proof::Claimed => None,
-            Proof::Nobody => peer.address.map(|address| Self::From(address.ip())),
+            Proof::Nobody => peer.address.map(|address| Self::Address(address.ip())),
             Proof::Proved(name) => (name.kind != NameKind::Node).then(|| Self::Named(name.clone())),
         }
     }
@@ -38,12 +38,15 @@ impl LimitKey {
 
 /// A token-bucket rate limiter for each caller, with a burst of one second's calls. A refused call costs extra tokens.
 #[derive(Debug, Clone)]
-pub struct Calls {
+pub struct CallRateLimiter {
     per_second: f64,
     buckets: Arc<Mutex<HashMap<LimitKey, (f64, Instant)>>>,
 }
 
-impl Calls {
+#[doc(hidden)]
+pub use self::CallRateLimiter as Calls;
+
+impl CallRateLimiter {
     /// Allows each caller this many calls a second.
     pub fn new(per_second: u32) -> Self {
         Self {
@@ -61,8 +64,13 @@ impl Calls {
     }
 
     /// Charges a penalty for a refused call, to slow down retries.
-    pub fn refused(&self, peer: &Peer) {
+    pub fn penalize(&self, peer: &Peer) {
         let _ = self.update(peer, |tokens| Ok(tokens - self.per_second / REFUSED_PER_SECOND));
+    }
+
+    #[doc(hidden)]
+    pub fn refused(&self, peer: &Peer) {
+        self.penalize(peer)
     }
 
     /// Refills the caller's bucket and applies `update` to its tokens. An error leaves the bucket unchanged.
@@ -85,13 +93,16 @@ impl Calls {
 
 /// Limits the open connections of each caller.
 #[derive(Debug, Clone)]
-pub struct Connections {
+pub struct ConnectionLimiter {
     per_caller: usize,
     proxies: Arc<[IpAddr]>,
     open: Arc<Mutex<HashMap<LimitKey, Arc<Semaphore>>>>,
 }
 
-impl Connections {
+#[doc(hidden)]
+pub use self::ConnectionLimiter as Connections;
+
+impl ConnectionLimiter {
     /// Allows each caller this many connections.
     pub fn new(per_caller: usize) -> Self {
         Self {
@@ -103,17 +114,22 @@ impl Connections {
 
     /// Exempts these reverse proxies, which carry many callers.
     #[must_use]
-    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+    pub fn with_trusted_proxies(self, proxies: &[IpAddr]) -> Self {
         Self {
             proxies: proxies.into(),
             ..self
         }
     }
 
+    #[doc(hidden)]
+    pub fn behind(self, proxies: &[IpAddr]) -> Self {
+        self.with_trusted_proxies(proxies)
+    }
+
     fn limit_for(&self, key: &LimitKey) -> usize {
         match key {
             LimitKey::Named(_) => self.per_caller,
-            LimitKey::From(_) => self.per_caller * CALLERS_PER_ADDRESS,
+            LimitKey::Address(_) => self.per_caller * CALLERS_PER_ADDRESS,
         }
     }
 
@@ -122,8 +138,7 @@ impl Connections {
     /// # Errors
     /// Fails if the caller has reached its limit.
     pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooMany> {
-        let is_proxy =
-            |key: &LimitKey| matches!(key, LimitKey::From(address) if self.proxies.contains(&address.to_canonical()));
+        let is_proxy = |key: &LimitKey| matches!(key, LimitKey::Address(address) if self.proxies.contains(&address.to_canonical()));
         let Some(key) = LimitKey::of(peer).filter(|key| !is_proxy(key)) else {
             return Ok(None);
         };
@@ -155,8 +170,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_asks_too_often_waits_and_nobody_else_does() {
-        let calls = Calls::new(100);
+    async fn rate_limit_affects_only_the_flooding_caller() {
+        let calls = CallRateLimiter::new(100);
         let broken = peer("system/broken");
         let taken = (0..1000).take_while(|_| calls.take(&broken).is_ok()).count();
         assert_eq!(taken, 100);
@@ -172,23 +187,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_is_refused_again_and_again_comes_through_twenty_times_a_second() {
-        let calls = Calls::new(500);
-        let stubborn = peer("person/eve");
-        let mut asked = 0;
+    async fn denied_calls_are_limited_to_twenty_per_second() {
+        let calls = CallRateLimiter::new(500);
+        let caller = peer("person/eve");
+        let mut admitted = 0;
         for _ in 0..10_000 {
-            if calls.take(&stubborn).is_ok() {
-                asked += 1;
-                calls.refused(&stubborn);
+            if calls.take(&caller).is_ok() {
+                admitted += 1;
+                calls.penalize(&caller);
             }
             tokio::time::advance(Duration::from_millis(1)).await;
         }
-        assert!((200..=225).contains(&asked), "{asked} in 10 s");
+        assert!((200..=225).contains(&admitted), "{admitted} in 10 s");
     }
 
     #[test]
-    fn a_closed_connection_makes_room_for_the_next() {
-        let connections = Connections::new(2);
+    fn closing_a_connection_releases_its_permit() {
+        let connections = ConnectionLimiter::new(2);
         let tos = peer("system/tos-1");
         let first = connections.take(&tos).unwrap();
         let _second = connections.take(&tos).unwrap();
@@ -199,12 +214,12 @@ mod tests {
     }
 
     #[test]
-    fn those_who_are_gone_are_forgotten() {
-        let (calls, connections) = (Calls::new(1_000_000), Connections::new(1));
+    fn idle_callers_are_evicted() {
+        let (calls, connections) = (CallRateLimiter::new(1_000_000), ConnectionLimiter::new(1));
         for number in 0..EVICTION_THRESHOLD * 3 {
-            let passing = peer(&format!("system/s{number}"));
-            calls.take(&passing).unwrap();
-            drop(connections.take(&passing).unwrap());
+            let caller = peer(&format!("system/s{number}"));
+            calls.take(&caller).unwrap();
+            drop(connections.take(&caller).unwrap());
         }
         assert!(connections.open.lock().unwrap().len() <= EVICTION_THRESHOLD);
     }

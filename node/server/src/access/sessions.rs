@@ -21,15 +21,15 @@ use crate::clock::PortTime;
 /// The source ID of session commands in the decision log.
 pub const SOURCE: &str = "login";
 /// Minimum time between attempts to record a session's activity.
-const AGAIN: Duration = Duration::from_secs(10);
+const ACTIVITY_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The session token presented with a call.
 #[derive(Clone, Copy)]
-pub(super) struct Shown<'a> {
+pub(super) struct SessionToken<'a> {
     pub(super) secret: &'a str,
     /// Whether a user action caused the call. A page that refreshes itself must not keep an unattended screen logged
     /// in.
-    pub(super) is_use: bool,
+    pub(super) is_user_activity: bool,
 }
 
 /// Validates sessions and records their activity. Clones share state.
@@ -38,7 +38,7 @@ pub(super) struct Sessions {
     consensus: Consensus,
     port_time: PortTime,
     /// When this node last proposed an activity record for each session.
-    told: Arc<Mutex<HashMap<Digest, Instant>>>,
+    last_proposed: Arc<Mutex<HashMap<Digest, Instant>>>,
 }
 
 impl Sessions {
@@ -46,7 +46,7 @@ impl Sessions {
         Self {
             consensus,
             port_time,
-            told: Arc::default(),
+            last_proposed: Arc::default(),
         }
     }
 
@@ -54,41 +54,44 @@ impl Sessions {
     ///
     /// # Errors
     /// Fails with `Unauthenticated` if the connection is not private, or the session is unknown or has ended.
-    pub(super) fn of(&self, peer: &Peer, shown: Shown<'_>) -> Result<(Name, Digest), Status> {
-        let refuse = |reason: &str, why: &str| status::denied(Code::Unauthenticated, reason, why);
+    pub(super) fn authenticate(&self, peer: &Peer, token: SessionToken<'_>) -> Result<(Name, Digest), Status> {
+        let refuse = |reason: &str, message: &str| status::denied(Code::Unauthenticated, reason, message);
         if !peer.is_private() {
-            let why = "a session must not be sent unencrypted: use https://, and log in again because this session may be \
+            let message = "a session must not be sent unencrypted: use https://, and log in again because this session may be \
              compromised";
-            return Err(refuse("NOT_ENCRYPTED", why));
+            return Err(refuse("NOT_ENCRYPTED", message));
         }
         let now = self.port_time.now();
-        let session = digest_of_secret("authorization", shown.secret).ok().and_then(|digest| {
+        let session = digest_of_secret("authorization", token.secret).ok().and_then(|digest| {
             let found = self.consensus.peek(|ledger| ledger.session(&digest, now).cloned());
             Some((digest, found?))
         });
         let Some((digest, session)) = session else {
-            return Err(ended());
+            return Err(session_ended());
         };
-        if shown.is_use && session.wants_record(now) {
-            self.record(digest, &session);
+        if token.is_user_activity && session.needs_refresh(now) {
+            self.record_activity(digest, &session);
         }
         Ok((session.name, digest))
     }
 
-    pub(super) fn holds(&self, session: &Digest) -> bool {
+    pub(super) fn is_valid(&self, session: &Digest) -> bool {
         let now = self.port_time.now();
         self.consensus.peek(|ledger| ledger.session(session, now).is_some())
     }
 
     /// Records session activity in the ledger. Concurrent proposals from several nodes have the same request ID and are
     /// deduplicated.
-    fn record(&self, digest: Digest, session: &Session) {
-        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
-        if told.get(&digest).is_some_and(|at| at.elapsed() < AGAIN) {
+    fn record_activity(&self, digest: Digest, session: &Session) {
+        let mut last_proposed = self.last_proposed.lock().unwrap_or_else(PoisonError::into_inner);
+        if last_proposed
+            .get(&digest)
+            .is_some_and(|at| at.elapsed() < ACTIVITY_RETRY_INTERVAL)
+        {
             return;
         }
-        told.retain(|_, at| at.elapsed() < AGAIN);
-        told.insert(digest, Instant::now());
+        last_proposed.retain(|_, at| at.elapsed() < ACTIVITY_RETRY_INTERVAL);
+        last_proposed.insert(digest, Instant::now());
         let request = format!("use-{:.24}-{}", digest.to_string(), session.used.0);
         let Some(command) = command(request, &session.name, ExternalBody::UseSession { session: digest }) else {
             return;
@@ -102,9 +105,9 @@ impl Sessions {
 }
 
 /// Returns the error for an unknown or ended session.
-pub(super) fn ended() -> Status {
-    let why = "this session has ended; log in again (`portcullis login`)";
-    status::denied(Code::Unauthenticated, "SESSION_ENDED", why)
+pub(super) fn session_ended() -> Status {
+    let message = "this session has ended; log in again (`portcullis login`)";
+    status::denied(Code::Unauthenticated, "SESSION_ENDED", message)
 }
 
 /// Builds a session command on behalf of `name`. Returns `None` if the request ID or principal is invalid.

@@ -11,29 +11,29 @@ use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutResult, Result};
 /// The timeout of a request without content, and of a pause in a download. It includes the client's own retries.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The lowest upload rate that does not time out. Up to eight uploads share a link.
-const SLOWEST: u64 = 2_000;
+const MIN_UPLOAD_BYTES_PER_SEC: u64 = 2_000;
 
-async fn within<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {
+async fn with_timeout<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {
     tokio::time::timeout(timeout, request).await.map_err(|_| {
-        let why = format!("no response within {} s", timeout.as_secs());
+        let message = format!("no response within {} s", timeout.as_secs());
         Error::Generic {
             store: "timeout",
-            source: Box::new(io::Error::new(io::ErrorKind::TimedOut, why)),
+            source: Box::new(io::Error::new(io::ErrorKind::TimedOut, message)),
         }
     })?
 }
 
 /// Applies the default timeout to a request without a body, or to the next item of a stream.
-pub(crate) async fn timed<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
-    within(TIMEOUT, request).await
+pub(crate) async fn with_default_timeout<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
+    with_timeout(TIMEOUT, request).await
 }
 
 /// Uploads an object. The timeout grows with its size, because the client does not report upload progress.
 ///
 /// Returns `Ok(None)` if the store rejects the write but already has identical content.
 pub(crate) async fn upload(store: &dyn ObjectStore, key: &Path, content: Bytes) -> Result<Option<PutResult>> {
-    let timeout = TIMEOUT + Duration::from_secs(content.len() as u64 / SLOWEST);
-    match within(timeout, store.put(key, content.clone().into())).await {
+    let timeout = TIMEOUT + Duration::from_secs(content.len() as u64 / MIN_UPLOAD_BYTES_PER_SEC);
+    match with_timeout(timeout, store.put(key, content.clone().into())).await {
         Err(refusal @ (Error::PermissionDenied { .. } | Error::AlreadyExists { .. } | Error::Precondition { .. })) => {
             match download(store, key).await {
                 Ok(existing) if existing == content => Ok(None),
@@ -54,12 +54,12 @@ pub(crate) fn is_cold(error: &Error) -> bool {
 
 /// Downloads an object. A streamed download times out only when data stops arriving.
 pub(crate) async fn download(store: &dyn ObjectStore, key: &Path) -> Result<Bytes> {
-    let response = timed(store.get(key)).await?;
+    let response = with_default_timeout(store.get(key)).await?;
     let object_store::GetResultPayload::Stream(mut stream) = response.payload else {
-        return timed(response.bytes()).await;
+        return with_default_timeout(response.bytes()).await;
     };
     let mut content = Vec::new();
-    while let Some(chunk) = timed(stream.try_next()).await? {
+    while let Some(chunk) = with_default_timeout(stream.try_next()).await? {
         content.extend_from_slice(&chunk);
     }
     Ok(content.into())
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_large_upload_may_take_minutes_and_a_small_one_may_not() {
+    async fn upload_timeout_scales_with_size() {
         let slow = ThrottleConfig {
             wait_put_per_call: Duration::from_secs(400),
             ..ThrottleConfig::default()

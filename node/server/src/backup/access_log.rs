@@ -8,13 +8,13 @@ use anyhow::Context as _;
 use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::NodeId;
 
-use super::{CACHE, RunningNodes, make_private, names, read_or_empty};
-use crate::access_log::{Look, file_name_for};
+use super::{CACHE_DIR, RunningNodes, create_private_dir, list_dir, read_or_empty};
+use crate::access_log::{AccessLogEntry, file_name_for};
 
 /// Name of the access log subdirectory in a data directory, a backup and the cache.
 pub(super) const DIRECTORY: &str = "looks";
 /// The extension of a file of damaged lines.
-const DAMAGED: &str = "damaged";
+const DAMAGED_EXTENSION: &str = "damaged";
 /// Each mirror update overlaps the previous one by this much, in case entries were written out of order.
 const OVERLAP_MS: u64 = 3_600_000;
 
@@ -26,27 +26,32 @@ pub(super) struct DayFile {
 }
 
 /// Returns whether `name` is a valid daily file name, which also makes it safe to use in a path.
-pub(super) fn is_day(name: &str) -> bool {
+pub(super) fn is_day_file(name: &str) -> bool {
     chrono::NaiveDate::parse_from_str(name, "%Y-%m-%d.jsonl").is_ok()
 }
 
-fn days(directory: &Path) -> anyhow::Result<Vec<String>> {
-    Ok(names(directory)?.into_iter().filter(|name| is_day(name)).collect())
+fn list_day_files(directory: &Path) -> anyhow::Result<Vec<String>> {
+    Ok(list_dir(directory)?
+        .into_iter()
+        .filter(|name| is_day_file(name))
+        .collect())
 }
 
 fn time_of(line: &str) -> Option<u64> {
-    serde_json::from_str::<Look>(line).ok().map(|look| look.at_ms)
+    serde_json::from_str::<AccessLogEntry>(line)
+        .ok()
+        .map(|entry| entry.at_ms)
 }
 
 /// Lists the node's own daily files and those mirrored from other nodes.
-pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>> {
-    let mirrors = data_dir.join(CACHE).join(DIRECTORY);
-    let others = names(&mirrors)?
+pub(super) fn files(data_dir: &Path, local_node: NodeId) -> anyhow::Result<Vec<DayFile>> {
+    let mirrors = data_dir.join(CACHE_DIR).join(DIRECTORY);
+    let others = list_dir(&mirrors)?
         .into_iter()
         .filter_map(|node| Some((NodeId(node.parse().ok()?), mirrors.join(node))));
     let mut files = Vec::new();
-    for (node, directory) in others.chain([(own, data_dir.join(DIRECTORY))]) {
-        files.extend(days(&directory)?.into_iter().map(|name| DayFile {
+    for (node, directory) in others.chain([(local_node, data_dir.join(DIRECTORY))]) {
+        files.extend(list_day_files(&directory)?.into_iter().map(|name| DayFile {
             node,
             path: directory.join(&name),
             name,
@@ -56,16 +61,16 @@ pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>
 }
 
 /// Formats an error as a warning, because access log problems must not prevent a backup of the decision log.
-pub(super) fn incomplete(error: anyhow::Error) -> String {
+pub(super) fn incomplete_warning(error: anyhow::Error) -> String {
     format!("the access log is incomplete: {error:#}")
 }
 
 /// Adds lines to a day's file, in order of time and without duplicates. Damaged lines go to a file beside it.
 pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result<()> {
-    make_private(directory)?;
+    create_private_dir(directory)?;
     let (path, text) = (directory.join(day), String::from_utf8_lossy(lines));
     let (intact, damaged): (Vec<_>, Vec<_>) = text.lines().partition(|line| time_of(line).is_some());
-    for (path, new) in [(path.with_extension(DAMAGED), damaged), (path, intact)] {
+    for (path, new) in [(path.with_extension(DAMAGED_EXTENSION), damaged), (path, intact)] {
         let before = read_or_empty(&path)?;
         let old = String::from_utf8_lossy(&before);
         let lines = old.lines().chain(new).filter(|line| !line.is_empty());
@@ -81,10 +86,10 @@ pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result
 }
 
 /// Merges all access logs under `from` into the access log under `to`. Each may be a data directory or a backup.
-pub(super) fn copy(from: &Path, own: NodeId, to: &Path) -> anyhow::Result<()> {
-    for file in files(from, own)? {
+pub(super) fn copy(from: &Path, local_node: NodeId, to: &Path) -> anyhow::Result<()> {
+    for file in files(from, local_node)? {
         let lines = [
-            read_or_empty(&file.path.with_extension(DAMAGED))?,
+            read_or_empty(&file.path.with_extension(DAMAGED_EXTENSION))?,
             read_or_empty(&file.path)?,
         ];
         merge(&to.join(DIRECTORY), &file.name, &lines.join(&b'\n'))?;
@@ -93,12 +98,14 @@ pub(super) fn copy(from: &Path, own: NodeId, to: &Path) -> anyhow::Result<()> {
 }
 
 /// Updates the mirrors of the members that respond.
-pub(super) async fn mirror(data_dir: &Path, own: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+pub(super) async fn mirror(data_dir: &Path, local_node: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
-    for node in nodes.responding().await.into_iter().filter(|node| *node != own) {
-        let directory = data_dir.join(CACHE).join(DIRECTORY).join(node.0.to_string());
+    for node in nodes.responding().await.into_iter().filter(|node| *node != local_node) {
+        let directory = data_dir.join(CACHE_DIR).join(DIRECTORY).join(node.0.to_string());
         // Entries from a clock that was ahead must not hide later ones.
-        let last_day = days(&directory)?.into_iter().rfind(|day| *day <= file_name_for(now_ms));
+        let last_day = list_day_files(&directory)?
+            .into_iter()
+            .rfind(|day| *day <= file_name_for(now_ms));
         let last_day = last_day
             .map(|day| read_or_empty(&directory.join(day)))
             .transpose()?
@@ -108,12 +115,12 @@ pub(super) async fn mirror(data_dir: &Path, own: NodeId, nodes: &dyn RunningNode
             .filter_map(time_of)
             .rfind(|at| *at <= now_ms);
         let mut by_day = BTreeMap::<String, Vec<u8>>::new();
-        for look in nodes
+        for entry in nodes
             .access_log(node, last_ms.unwrap_or(0).saturating_sub(OVERLAP_MS))
             .await
         {
-            let lines = by_day.entry(file_name_for(look.at_ms)).or_default();
-            serde_json::to_writer(&mut *lines, &look)?;
+            let lines = by_day.entry(file_name_for(entry.at_ms)).or_default();
+            serde_json::to_writer(&mut *lines, &entry)?;
             lines.push(b'\n');
         }
         by_day

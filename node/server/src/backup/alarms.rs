@@ -16,11 +16,11 @@ use super::status::{ERASURE_BLOCKED, FAILURE};
 use crate::actor_ports::unstamped;
 use crate::platform::Platform;
 
-const INTERVAL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Consensus, stop: CancellationToken) {
     let node = NodeId(consensus.node());
-    while tokio::time::timeout(INTERVAL, stop.cancelled()).await.is_err() {
+    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         for (file, alarm, summary) in [
             (FAILURE, BackupAlarm::Node(node), "failed"),
             (ERASURE_BLOCKED, BackupAlarm::Erasure(node), "may keep erased data"),
@@ -36,7 +36,7 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
                     String::from_utf8_lossy(&cause).trim()
                 )
             });
-            if let Some(command) = consensus.peek(|ledger| change(ledger, AlarmKey::Backup(alarm), detail)) {
+            if let Some(command) = consensus.peek(|ledger| alarm_command(ledger, AlarmKey::Backup(alarm), detail)) {
                 // A failure is retried with the next check.
                 let command = unstamped(CommandBody::Cluster(command), String::new());
                 let _ = stop.run_until_cancelled(consensus.propose(vec![command])).await;
@@ -45,8 +45,8 @@ pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Cons
     }
 }
 
-fn change(ledger: &Ledger, alarm: AlarmKey, detail: Option<String>) -> Option<ClusterCommand> {
-    match (detail, ledger.alarms().stands(&alarm)) {
+fn alarm_command(ledger: &Ledger, alarm: AlarmKey, detail: Option<String>) -> Option<ClusterCommand> {
+    match (detail, ledger.alarms().is_raised(&alarm)) {
         (Some(mut detail), false) if alarm.since().number() <= ledger.version() && !ledger.alarms().is_full() => {
             while detail.len() > TEXT_MAX {
                 detail.pop();

@@ -14,10 +14,10 @@ use portcullis_personal::{Change, DIRECTORY, Parts, Record, Store};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use super::{Manifest, make_private, names, open, read_or_empty, salvage};
+use super::{Manifest, create_private_dir, list_dir, open_history, read_or_empty, salvage};
 use crate::personal::changes_of;
 
-const LOOKUPS: usize = 4096;
+const LOOKUP_BATCH_SIZE: usize = 4096;
 /// The size of a full part. A damaged part is padded to its original size, so that later pages keep their offsets.
 pub(super) const PART_BYTES: usize = 4 << 20;
 
@@ -70,18 +70,18 @@ impl PersonalRecords {
             let written = Parts::restore(&copy.path().join(DIRECTORY), name, part);
             written.with_context(|| format!("copying {} to {}", directory.display(), copy.path().display()))
         };
-        let what = || format!("reading {}", directory.display());
-        for name in names(directory)?.iter().filter(|name| Parts::is_name(name)) {
-            append(name, &std::fs::read(directory.join(name)).with_context(what)?)?;
+        let context = || format!("reading {}", directory.display());
+        for name in list_dir(directory)?.iter().filter(|name| Parts::is_name(name)) {
+            append(name, &std::fs::read(directory.join(name)).with_context(context)?)?;
         }
-        for part in Parts::read(directory).with_context(what)? {
-            let (name, part) = part.with_context(what)?;
+        for part in Parts::read(directory).with_context(context)? {
+            let (name, part) = part.with_context(context)?;
             append(&name, &part)?;
         }
-        found.then(|| Self::of_copy(copy).with_context(what)).transpose()
+        found.then(|| Self::from_copy(copy).with_context(context)).transpose()
     }
 
-    pub(super) fn of_copy(copy: TempDir) -> anyhow::Result<Self> {
+    pub(super) fn from_copy(copy: TempDir) -> anyhow::Result<Self> {
         let directory = copy.path().join(DIRECTORY);
         let damage = salvage::repair(&directory)?;
         let store = Store::open(&directory, rand::random())?;
@@ -107,11 +107,11 @@ impl PersonalRecords {
 
 /// Creates a temporary directory that only its owner can access.
 pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
-    let made = tempfile::Builder::new()
+    let scratch = tempfile::Builder::new()
         .prefix("portcullis-work-")
         .tempdir_in(directory);
-    let made = made.with_context(|| format!("creating a directory in {}", directory.display()))?;
-    make_private(made.path()).map(|()| made)
+    let scratch = scratch.with_context(|| format!("creating a directory in {}", directory.display()))?;
+    create_private_dir(scratch.path()).map(|()| scratch)
 }
 
 /// Returns the unerased records that the log refers to but `store` lacks, regardless of how far the store has followed
@@ -126,7 +126,8 @@ fn missing_by(
     reader: &HistoryReader,
     lacking: impl Fn(&[Digest]) -> anyhow::Result<Vec<Digest>>,
 ) -> anyhow::Result<BTreeSet<Digest>> {
-    let (mut missing, mut erased, mut referred, mut linking) = (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
+    let (mut missing, mut erased, mut referred, mut erasure_enabled) =
+        (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
     let mut look_up = |referred: &mut Vec<Digest>| {
         let ids = std::mem::take(referred);
         missing.extend(lacking(&ids)?);
@@ -136,9 +137,9 @@ fn missing_by(
         let (entry, bytes) = leaf?;
         let leaf: Leaf = codec::from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
         if let Event::VersionActivated { version } = leaf.event {
-            linking = version >= Rule::PersonalDataIsErasable.since().number();
+            erasure_enabled = version >= Rule::PersonalDataIsErasable.since().number();
         }
-        for change in changes_of(&leaf.event).into_iter().filter(|_| linking) {
+        for change in changes_of(&leaf.event).into_iter().filter(|_| erasure_enabled) {
             match change {
                 Change::Linked(_, id) | Change::Standing { id, .. } => referred.push(id),
                 // A store that has the record or its tombstone never counts it as missing.
@@ -146,7 +147,7 @@ fn missing_by(
                 _ => {}
             }
         }
-        if referred.len() >= LOOKUPS {
+        if referred.len() >= LOOKUP_BATCH_SIZE {
             look_up(&mut referred)?;
         }
     }
@@ -155,7 +156,7 @@ fn missing_by(
 }
 
 /// Opens the store in a data directory, which no node may be using.
-fn store_of(data_dir: &Path) -> anyhow::Result<Option<Store>> {
+fn open_store(data_dir: &Path) -> anyhow::Result<Option<Store>> {
     let directory = data_dir.join(DIRECTORY);
     let store = directory.exists().then(|| Store::open(&directory, rand::random()));
     store
@@ -166,28 +167,28 @@ fn store_of(data_dir: &Path) -> anyhow::Result<Option<Store>> {
 /// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `visit`. Returns
 /// the count of missing records and descriptions of any corruption. Call this after reading the log: records are only
 /// added until they are erased, so the store then covers that log.
-pub(super) fn survey(
+pub(super) fn scan_store(
     data_dir: &Path,
     reader: &HistoryReader,
-    mut take: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
+    mut visit: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
 ) -> anyhow::Result<(PersonalGap, Vec<String>)> {
     // Store only 64-bit ID prefixes, because there are tens of millions of records after a few years.
-    let short = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
+    let id_prefix = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
     let (directory, mut present) = (data_dir.join(DIRECTORY), Vec::new());
     let unreadable = salvage::read(&directory, |id, record| {
-        present.push(short(&id));
-        take(id, record)
+        present.push(id_prefix(&id));
+        visit(id, record)
     })?;
     present.sort_unstable();
-    let is_absent = |id: &Digest| present.binary_search(&short(id)).is_err();
+    let is_absent = |id: &Digest| present.binary_search(&id_prefix(id)).is_err();
     let missing = missing_by(reader, |ids| Ok(ids.iter().copied().filter(is_absent).collect()))?;
-    let damage = unreadable.or_else(|| salvage::damage_of(&directory));
-    let damage = damage.map(|why| format!("the personal data store {} is damaged ({why})", directory.display()));
+    let damage = unreadable.or_else(|| salvage::find_corruption(&directory));
+    let damage = damage.map(|cause| format!("the personal data store {} is damaged ({cause})", directory.display()));
     Ok((PersonalGap::new(missing.len() as u64, reader), Vec::from_iter(damage)))
 }
 
 /// Counts the missing records in a backup directory, and describes any corruption.
-pub(super) fn survey_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<(PersonalGap, Vec<String>)> {
+pub(super) fn scan_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<(PersonalGap, Vec<String>)> {
     let records = PersonalRecords::open(backup, &std::env::temp_dir())?;
     let gap = gap_of(records.as_ref().map(|records| &records.store), reader)?;
     Ok((gap, Vec::from_iter(records.and_then(|records| records.damage))))
@@ -195,7 +196,7 @@ pub(super) fn survey_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Re
 
 /// Counts the records missing from a freshly restored data directory.
 pub(super) fn gap_of_restored(data_dir: &Path, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    gap_of(store_of(data_dir)?.as_ref(), reader)
+    gap_of(open_store(data_dir)?.as_ref(), reader)
 }
 
 fn gap_of(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
@@ -203,15 +204,15 @@ fn gap_of(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<Perso
 }
 
 /// The store of a freshly restored data directory, with the IDs of its missing records.
-pub(super) struct Incomplete {
+pub(super) struct IncompleteStore {
     store: Store,
     pub(super) missing: BTreeSet<Digest>,
 }
 
-impl Incomplete {
+impl IncompleteStore {
     pub(super) fn open(data_dir: &Path) -> anyhow::Result<Self> {
         let store = Store::open(&data_dir.join(DIRECTORY), rand::random())?;
-        let missing = missing(Some(&store), &open(data_dir)?)?;
+        let missing = missing(Some(&store), &open_history(data_dir)?)?;
         Ok(Self { store, missing })
     }
 
@@ -241,15 +242,15 @@ pub(super) fn parts(
     data_dir: &Path,
 ) -> anyhow::Result<impl Iterator<Item = anyhow::Result<(String, Vec<u8>)>> + use<>> {
     let directory = data_dir.join(DIRECTORY);
-    let what = format!("reading {}", directory.display());
-    let parts = Parts::read(&directory).context(what.clone())?;
-    Ok(parts.map(move |part| part.context(what.clone())))
+    let description = format!("reading {}", directory.display());
+    let parts = Parts::read(&directory).context(description.clone())?;
+    Ok(parts.map(move |part| part.context(description.clone())))
 }
 
 /// Writes a part into the directory of a backup.
 fn add_part(backup: &Path, name: &str, part: &[u8]) -> anyhow::Result<()> {
     let directory = backup.join(DIRECTORY);
-    make_private(&directory)?;
+    create_private_dir(&directory)?;
     let path = directory.join(name);
     StdDisk
         .publish(&path, part)
@@ -273,7 +274,7 @@ pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> an
         }
     }
     let damage = salvage::repair(&directory)?;
-    if let Some(mut store) = store_of(data_dir)? {
+    if let Some(mut store) = open_store(data_dir)? {
         store.forget_log()?;
     }
     Ok(damage)

@@ -5,32 +5,37 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use portcullis_consensus::{HistoryReader, NamedReadings, StdDisk, StoredReadings};
+use portcullis_consensus::{HistoryReader, ReferencedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::replica_placement::Mention;
 
 use super::{BATCH_BYTES, RunningNodes};
 
 /// Returns the readings that the log refers to from entry `from` onwards, excluding those deleted later.
-pub(super) fn named(reader: &HistoryReader, from: u64) -> anyhow::Result<BTreeSet<(InspectionNo, Digest)>> {
-    let (mut named, mut deleted) = (BTreeSet::new(), BTreeSet::new());
+pub(super) fn referenced_readings(
+    reader: &HistoryReader,
+    from: u64,
+) -> anyhow::Result<BTreeSet<(InspectionNo, Digest)>> {
+    let (mut referenced, mut deleted) = (BTreeSet::new(), BTreeSet::new());
     for mention in reader.mentions_in(from..u64::MAX) {
         match mention? {
-            Mention::Recorded(no, digests) => named.extend(digests.into_iter().map(|digest| (no, digest))),
+            Mention::Recorded(inspection, digests) => {
+                referenced.extend(digests.into_iter().map(|digest| (inspection, digest)))
+            }
             Mention::Deleted { inspections, .. } => deleted.extend(inspections),
             Mention::Closed(..) => {}
         }
     }
-    named.retain(|(no, _)| !deleted.contains(no));
-    Ok(named)
+    referenced.retain(|(inspection, _)| !deleted.contains(inspection));
+    Ok(referenced)
 }
 
 /// Reads every reading of a backup directory. A damaged one counts as missing.
-pub(super) fn verified(backup: &Path, reader: &HistoryReader) -> anyhow::Result<NamedReadings> {
+pub(super) fn verify_readings(backup: &Path, reader: &HistoryReader) -> anyhow::Result<ReferencedReadings> {
     let mut readings = reader.readings().context("looking for raw readings")?;
     let absent: BTreeSet<Digest> = readings.missing.iter().copied().collect();
     let stored = StoredReadings::open(Arc::new(StdDisk), backup)?;
-    for (_, digest) in named(reader, 0)? {
+    for (_, digest) in referenced_readings(reader, 0)? {
         if !absent.contains(&digest) && stored.get(digest)?.is_none() {
             readings.missing.push(digest);
         }
@@ -40,36 +45,36 @@ pub(super) fn verified(backup: &Path, reader: &HistoryReader) -> anyhow::Result<
 
 /// Fetches the readings missing from the backup from running nodes. Returns the updated counts, and the error that
 /// interrupted fetching, if any.
-pub(super) async fn complete(
+pub(super) async fn fetch_missing(
     backup: &Path,
     reader: &HistoryReader,
     nodes: &dyn RunningNodes,
-) -> anyhow::Result<(NamedReadings, Option<String>)> {
-    let mut readings = verified(backup, reader)?;
-    let mut wanted = std::mem::take(&mut readings.missing).into_iter();
-    let (mut found, mut bytes) = (Vec::new(), 0);
-    let mut unasked = None;
-    for digest in wanted.by_ref() {
+) -> anyhow::Result<(ReferencedReadings, Option<String>)> {
+    let mut readings = verify_readings(backup, reader)?;
+    let mut pending = std::mem::take(&mut readings.missing).into_iter();
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    let mut fetch_error = None;
+    for digest in pending.by_ref() {
         match nodes.readings(digest).await {
             Ok(Some(content)) => {
                 bytes += content.len();
-                found.push((digest, content));
+                batch.push((digest, content));
             }
             Ok(None) => readings.missing.push(digest),
             Err(error) => {
                 readings.missing.push(digest);
-                unasked = Some(format!("{error:#}"));
+                fetch_error = Some(format!("{error:#}"));
                 break;
             }
         }
         if bytes > BATCH_BYTES {
             bytes = 0;
-            reader.add_readings(std::mem::take(&mut found))?;
+            reader.add_readings(std::mem::take(&mut batch))?;
         }
     }
-    if !found.is_empty() {
-        reader.add_readings(found)?;
+    if !batch.is_empty() {
+        reader.add_readings(batch)?;
     }
-    readings.missing.extend(wanted);
-    Ok((readings, unasked))
+    readings.missing.extend(pending);
+    Ok((readings, fetch_error))
 }

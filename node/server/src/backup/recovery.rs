@@ -9,7 +9,8 @@ use portcullis_consensus::{Disk as _, StdDisk};
 use portcullis_domain::id::{ClusterId, NodeId};
 
 use super::{
-    Backup, bring_to_the_end, copy, is_free, make_private, names, open, owner, restore, settings, write_manifest,
+    Backup, copy, create_private_dir, is_absent_or_empty, list_dir, open_history, owner, restore, settings,
+    snapshot_offline, write_manifest,
 };
 
 /// Creates the data directory of a new cluster's first node from a stopped node's directory, which is left unchanged.
@@ -27,21 +28,21 @@ pub async fn recover(
     cluster: ClusterId,
     address: &str,
 ) -> anyhow::Result<(NodeId, Backup)> {
-    let (former, node) = owner(data_dir)?;
+    let (old_cluster, node) = owner(data_dir)?;
     // Do not recover if a standby was already promoted: gateways would switch from the promoted cluster to this newer
     // one.
     crate::succession::check_not_superseded(data_dir)?;
-    ensure!(is_free(to)?, "{} is not empty; move it away", to.display());
+    ensure!(is_absent_or_empty(to)?, "{} is not empty; move it away", to.display());
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
     let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;
     let (replayed, backup) = (work.join("replayed"), work.join("backup"));
     replay(data_dir, &replayed).await?;
 
-    make_private(&backup)?;
+    create_private_dir(&backup)?;
     super::copy_state(&replayed, &backup, false).await?;
     link_all(data_dir, &backup, "blobs")?;
     super::personal::back_up(data_dir, &backup)?;
-    write_manifest(&backup, &open(&backup)?, former, node)?;
+    write_manifest(&backup, &open_history(&backup)?, old_cluster, node)?;
     let restored = restore(&backup, to, cluster, node, address)?;
     super::access_log::copy(data_dir, node, to)?;
     Ok((node, restored))
@@ -49,24 +50,24 @@ pub async fn recover(
 
 /// Applies the whole Raft log of a locked data directory in `replayed`, and takes a snapshot there.
 async fn replay(data_dir: &Path, replayed: &Path) -> anyhow::Result<()> {
-    let (former, node) = owner(data_dir)?;
+    let (old_cluster, node) = owner(data_dir)?;
     for folder in ["meta", "raft"] {
-        for name in names(&data_dir.join(folder))? {
+        for name in list_dir(&data_dir.join(folder))? {
             let path = format!("{folder}/{name}");
             copy(&data_dir.join(&path), replayed, &path)?;
         }
     }
     link_all(data_dir, replayed, "snap")?;
     link_all(data_dir, replayed, "tlog")?;
-    let mut whole = settings(replayed, former, node);
-    whole.commit_whole_log = true;
-    bring_to_the_end(whole).await
+    let mut replay_settings = settings(replayed, old_cluster, node);
+    replay_settings.commit_whole_log = true;
+    snapshot_offline(replay_settings).await
 }
 
 /// Hard-links the immutable files of a subdirectory, or copies them if linking fails.
 fn link_all(from: &Path, to: &Path, folder: &str) -> anyhow::Result<()> {
-    make_private(&to.join(folder))?;
-    for name in names(&from.join(folder))? {
+    create_private_dir(&to.join(folder))?;
+    for name in list_dir(&from.join(folder))? {
         let path = format!("{folder}/{name}");
         if std::fs::hard_link(from.join(&path), to.join(&path)).is_err() {
             copy(&from.join(&path), to, &path)?;

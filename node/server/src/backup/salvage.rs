@@ -66,14 +66,14 @@ impl Builder {
 /// Extracts an error's cause and omits its advice, which applies only to a node.
 fn cause(error: Error) -> String {
     match error {
-        Error::Damaged(why) | Error::Storage(why) => why,
+        Error::Damaged(reason) | Error::Storage(reason) => reason,
         other => other.to_string(),
     }
 }
 
 /// Verifies the pages, key and records of the store in `directory`, and describes any corruption. The store may be in
 /// use.
-pub(super) fn damage_of(directory: &Path) -> Option<String> {
+pub(super) fn find_corruption(directory: &Path) -> Option<String> {
     match Store::read_only(directory).and_then(|store| store.map_or(Ok(Vec::new()), |store| store.check())) {
         Ok(records) if records.is_empty() => None,
         Ok(records) => Some(format!("{} records do not match their commitments", records.len())),
@@ -85,23 +85,23 @@ pub(super) fn damage_of(directory: &Path) -> Option<String> {
 /// only if `visit` fails.
 pub(super) fn read(
     directory: &Path,
-    mut take: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
+    mut visit: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
 ) -> anyhow::Result<Option<String>> {
-    let mut taken = Ok(());
-    let each = |id, record: Lookup<Record>| {
-        if taken.is_ok() && record != Lookup::Missing {
-            taken = take(id, record.found());
+    let mut visit_result = Ok(());
+    let on_record = |id, record: Lookup<Record>| {
+        if visit_result.is_ok() && record != Lookup::Missing {
+            visit_result = visit(id, record.found());
         }
         Ok(())
     };
-    let read = Store::read_only(directory).and_then(|store| store.map(|store| store.salvage(each)).transpose());
-    taken.map(|()| read.err().map(cause))
+    let read = Store::read_only(directory).and_then(|store| store.map(|store| store.salvage(on_record)).transpose());
+    visit_result.map(|()| read.err().map(cause))
 }
 
 /// Rebuilds a corrupt copy of a store from its readable records. Returns a description of the corruption, or `None` if
 /// the copy was intact.
 pub(super) fn repair(directory: &Path) -> anyhow::Result<Option<String>> {
-    let Some(why) = damage_of(directory) else {
+    let Some(reason) = find_corruption(directory) else {
         return Ok(None);
     };
     let new = directory.with_extension("salvaged");
@@ -116,6 +116,6 @@ pub(super) fn repair(directory: &Path) -> anyhow::Result<Option<String>> {
         .and_then(|()| directory.parent().map_or(Ok(()), |parent| StdDisk.sync_dir(parent)))
         .with_context(|| format!("replacing {}", directory.display()))?;
     Ok(Some(format!(
-        "the personal data store is damaged ({why}); {count} records were salvaged"
+        "the personal data store is damaged ({reason}); {count} records were salvaged"
     )))
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use portcullis_consensus::{Disk, StdDisk};
 
-const MADE: &str = "meta/backup";
+const LAST_SUCCESS: &str = "meta/backup";
 const OFF_SITE: &str = "meta/backup-off-site";
 const TEST_PASSED: &str = "meta/restore-test";
 /// Contains 1 if the latest test restore failed.
@@ -34,9 +34,12 @@ fn read(disk: &dyn Disk, path: &Path) -> Option<u64> {
 ///
 /// # Errors
 /// Fails if the data directory cannot be written.
-pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
-    write(&data_dir.join(MADE), at_ms)
+pub fn note_success(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
+    write(&data_dir.join(LAST_SUCCESS), at_ms)
 }
+
+#[doc(hidden)]
+pub use self::note_success as note_made;
 
 /// Records that a successful backup went to another site.
 ///
@@ -86,9 +89,12 @@ pub fn note_restore_test(data_dir: &Path, at_ms: u64, passed: bool) -> anyhow::R
 }
 
 /// The time of the last successful backup.
-pub fn last_made_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
-    read(disk, &data_dir.join(MADE))
+pub fn last_success_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
+    read(disk, &data_dir.join(LAST_SUCCESS))
 }
+
+#[doc(hidden)]
+pub use self::last_success_ms as last_made_ms;
 
 /// The time of the last successful backup to another site.
 pub fn last_off_site_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {

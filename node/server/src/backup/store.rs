@@ -37,20 +37,24 @@ use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_domain::id::{ClusterId, Digest};
 
-pub use self::stored::Stored;
-use self::stored::Unreadable;
-pub use self::upload::Made;
-use super::CACHE;
-use crate::archive::transfer::{self, is_cold, timed};
+#[doc(hidden)]
+pub use self::BackupRecord as Stored;
+#[doc(hidden)]
+pub use self::UploadReport as Made;
+pub use self::stored::BackupRecord;
+use self::stored::RecordError;
+pub use self::upload::UploadReport;
+use super::CACHE_DIR;
+use crate::archive::transfer::{self, is_cold, with_default_timeout};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
-const AT_ONCE: usize = 8;
+const CONCURRENT_TRANSFERS: usize = 8;
 
 /// The backups in a store.
 #[derive(Debug, Default)]
 pub struct Catalog {
     /// The readable backups. The last element is the most complete backup of the most recently backed-up cluster.
-    pub backups: Vec<Stored>,
+    pub backups: Vec<BackupRecord>,
     /// The keys of the records that cannot be read.
     pub damaged: Vec<String>,
 }
@@ -112,7 +116,7 @@ impl Store {
             endpoint: None,
             region: None,
         };
-        let objects = crate::archive::open(&section).map_err(|why| anyhow::anyhow!("{url}: {why}"))?;
+        let objects = crate::archive::open(&section).map_err(|error| anyhow::anyhow!("{url}: {error}"))?;
         Ok(Self {
             url: url.to_owned(),
             remote: crate::archive::is_remote(&section, std::env::vars()),
@@ -137,7 +141,7 @@ impl Store {
 
     /// Whether the cache of a data directory shows a finished backup to this store.
     pub fn was_used_by(&self, data_dir: &Path) -> bool {
-        self.cache(data_dir).join(state::PREVIOUS).exists()
+        self.cache_dir(data_dir).join(state::PREVIOUS_SNAPSHOT).exists()
     }
 
     fn is_directory(&self) -> bool {
@@ -145,15 +149,15 @@ impl Store {
     }
 
     /// Returns the node's cache directory for this store.
-    fn cache(&self, data_dir: &Path) -> PathBuf {
+    fn cache_dir(&self, data_dir: &Path) -> PathBuf {
         let name = Digest::of(self.url.trim_end_matches('/').as_bytes()).to_string();
-        data_dir.join(CACHE).join(&name[..16])
+        data_dir.join(CACHE_DIR).join(&name[..16])
     }
 
     /// Uploads an object and returns its ETag.
     async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<Option<String>> {
         let path = Key::from(key);
-        let put = retried(|| transfer::upload(&*self.objects, &path, content.clone())).await;
+        let put = retry_once(|| transfer::upload(&*self.objects, &path, content.clone())).await;
         if let Err(error) = &put
             && !matches!(error, object_store::Error::Generic { .. })
             && self.is_cold(key).await
@@ -175,7 +179,7 @@ impl Store {
 
     async fn get(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
         let path = Key::from(key);
-        match retried(|| transfer::download(&*self.objects, &path)).await {
+        match retry_once(|| transfer::download(&*self.objects, &path)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(None),
             Err(error) if is_cold(&error) => Err(error).with_context(|| {
                 format!(
@@ -183,7 +187,7 @@ impl Store {
                     self.url
                 )
             }),
-            got => got
+            result => result
                 .map(Some)
                 .with_context(|| format!("reading {key} from {}", self.url)),
         }
@@ -194,14 +198,14 @@ impl Store {
     async fn get_online(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
         match self.get(key).await {
             Err(error) if error.downcast_ref::<object_store::Error>().is_some_and(is_cold) => Ok(Some(Bytes::new())),
-            got => got,
+            result => result,
         }
     }
 
     /// Returns whether an object is in an archive tier. Listings omit the tier, so this tries to read one byte.
     async fn is_cold(&self, key: &str) -> bool {
         let path = Key::from(key);
-        let read = timed(self.objects.get_range(&path, 0..1)).await;
+        let read = with_default_timeout(self.objects.get_range(&path, 0..1)).await;
         read.is_err_and(|error| is_cold(&error))
     }
 
@@ -218,7 +222,7 @@ impl Store {
     /// Deletes an object and returns whether it is gone. A failure is only recorded, because protected stores reject
     /// deletes by design, with vendor-specific errors.
     async fn delete(&self, key: &str) -> bool {
-        match timed(self.objects.delete(&Key::from(key))).await {
+        match with_default_timeout(self.objects.delete(&Key::from(key))).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => true,
             Err(error) => {
                 self.protection_mut()
@@ -231,8 +235,8 @@ impl Store {
 
     async fn objects_under(&self, prefix: &str) -> anyhow::Result<BTreeMap<String, ObjectMeta>> {
         let (mut listing, mut objects) = (self.objects.list(Some(&Key::from(prefix))), BTreeMap::new());
-        let what = || format!("listing {prefix} in {}", self.url);
-        while let Some(object) = timed(listing.try_next()).await.with_context(what)? {
+        let context = || format!("listing {prefix} in {}", self.url);
+        while let Some(object) = with_default_timeout(listing.try_next()).await.with_context(context)? {
             objects.insert(object.location.to_string(), object);
         }
         Ok(objects)
@@ -244,10 +248,14 @@ impl Store {
         records.retain(|key, _| key.ends_with(".json"));
         let mut catalog = Catalog::default();
         for key in records.into_keys() {
-            match self.get_online(&key).await?.map(|record| Stored::parse(&key, &record)) {
+            match self
+                .get_online(&key)
+                .await?
+                .map(|record| BackupRecord::parse(&key, &record))
+            {
                 Some(Ok(stored)) => catalog.backups.push(stored),
-                Some(Err(Unreadable::Damaged)) => catalog.damaged.push(key),
-                Some(Err(Unreadable::Newer)) => {
+                Some(Err(RecordError::Damaged)) => catalog.damaged.push(key),
+                Some(Err(RecordError::Newer)) => {
                     bail!("{key} in {} was written by a newer release; use that release", self.url)
                 }
                 // Another node has just pruned it.
@@ -262,7 +270,7 @@ impl Store {
     /// # Errors
     /// Fails if the store cannot be read.
     pub async fn full_catalog(&self) -> anyhow::Result<Catalog> {
-        let top = timed(self.objects.list_with_delimiter(None)).await;
+        let top = with_default_timeout(self.objects.list_with_delimiter(None)).await;
         let top = top.with_context(|| format!("listing {}", self.url))?;
         let (mut clusters, mut damaged) = (Vec::new(), Vec::new());
         for name in top
@@ -287,7 +295,7 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn list(&self) -> anyhow::Result<Vec<Stored>> {
+    pub async fn list(&self) -> anyhow::Result<Vec<BackupRecord>> {
         Ok(self.full_catalog().await?.backups)
     }
 
@@ -296,15 +304,15 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read or has no such backup.
-    pub async fn find(&self, id: Option<&str>) -> anyhow::Result<Stored> {
+    pub async fn find(&self, id: Option<&str>) -> anyhow::Result<BackupRecord> {
         let catalog = self.full_catalog().await?;
         if id.is_none() {
             catalog.check_newest(&self.url)?;
         }
         let backups = catalog.backups;
-        let same_log = |one: &&Stored| {
+        let same_log = |candidate: &&BackupRecord| {
             let last = backups.last();
-            last.is_some_and(|last| (&last.cluster, last.log_size) == (&one.cluster, one.log_size))
+            last.is_some_and(|last| (&last.cluster, last.log_size) == (&candidate.cluster, candidate.log_size))
         };
         let found = match id {
             Some(id) => backups.iter().rfind(|stored| stored.id == id),
@@ -325,9 +333,11 @@ impl Store {
 }
 
 /// Retries a transfer once. The client's own retries end after three minutes, which one attempt can exceed on a slow link.
-async fn retried<T, F: Future<Output = object_store::Result<T>>>(attempt: impl Fn() -> F) -> object_store::Result<T> {
+async fn retry_once<T, F: Future<Output = object_store::Result<T>>>(
+    attempt: impl Fn() -> F,
+) -> object_store::Result<T> {
     match attempt().await {
         Err(object_store::Error::Generic { .. }) => attempt().await,
-        done => done,
+        result => result,
     }
 }

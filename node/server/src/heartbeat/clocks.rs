@@ -3,14 +3,14 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use portcullis_domain::health_alarms::CLOCK_OFF_MS;
+use portcullis_domain::health_alarms::MAX_CLOCK_SKEW_MS;
 use portcullis_domain::id::NodeId;
 use tokio::time::Instant;
 
 use super::Heartbeats;
-use crate::clock_guard::{Shown, Standing};
+use crate::clock_guard::{ClockSample, ClockStatus};
 
-const HAND_OVER: Duration = Duration::from_secs(2);
+const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Heartbeats {
     /// Returns how far `node`'s clock is ahead of the local clock, in milliseconds.
@@ -18,9 +18,9 @@ impl Heartbeats {
         let unix_ms = self.inner.port_time.unix_ms();
         let table = self.table();
         table
-            .answered
+            .responses
             .get(&node)
-            .map(|answered| answered.clock.ahead_of(unix_ms))
+            .map(|response| response.clock.ahead_of(unix_ms))
     }
 
     /// Returns how far `node`'s clock is ahead of the cluster's reference time, in milliseconds, if known.
@@ -29,22 +29,22 @@ impl Heartbeats {
             true => 0,
             false => self.clock_offset_ms(node)?,
         };
-        Some(offset.saturating_sub(self.right_clock_ms()?))
+        Some(offset.saturating_sub(self.reference_offset_ms()?))
     }
 
     /// Returns how far the cluster's reference time is ahead of the local clock.
-    fn right_clock_ms(&self) -> Option<i64> {
-        match *self.inner.standing.borrow() {
-            Standing::Right => Some(0),
-            Standing::Off(right) => Some(right),
-            Standing::Unknown => None,
+    fn reference_offset_ms(&self) -> Option<i64> {
+        match *self.inner.clock_status.borrow() {
+            ClockStatus::Right => Some(0),
+            ClockStatus::Off(offset_ms) => Some(offset_ms),
+            ClockStatus::Unknown => None,
         }
     }
 
     /// Returns true unless `node`'s clock is known to be skewed from the cluster's reference time.
-    pub(super) fn has_right_clock(&self, node: NodeId) -> bool {
+    pub(super) fn has_synchronized_clock(&self, node: NodeId) -> bool {
         let error = self.clock_error_ms(node);
-        error.is_none_or(|error| error.unsigned_abs() <= CLOCK_OFF_MS)
+        error.is_none_or(|error| error.unsigned_abs() <= MAX_CLOCK_SKEW_MS)
     }
 
     /// Compares this node's clock with those of the other voters.
@@ -56,51 +56,60 @@ impl Heartbeats {
         if voters.is_empty() {
             return;
         }
-        let others: Vec<Shown> = {
+        let peer_clocks: Vec<ClockSample> = {
             let table = self.table();
-            let clocks = voters.iter().filter_map(|node| Some(table.answered.get(node)?.clock));
+            let clocks = voters.iter().filter_map(|node| Some(table.responses.get(node)?.clock));
             clocks
                 .filter(|clock| clock.at.elapsed() <= inner.timing.suspend)
                 .collect()
         };
-        let log = inner.consensus.peek(|ledger| ledger.now());
-        let waited = inner.started.elapsed() >= inner.timing.down;
-        let standing = inner.stamps.compare(voters.len(), &others, log, waited);
-        let before = inner.standing.send_replace(standing);
-        match (before, standing) {
-            (Standing::Off(_), Standing::Off(_)) => {}
-            (_, Standing::Off(right)) => tracing::error!(
-                behind_ms = right,
+        let log_time = inner.consensus.peek(|ledger| ledger.now());
+        let startup_grace_elapsed = inner.started.elapsed() >= inner.timing.down;
+        let status = inner
+            .guarded_clock
+            .compare(voters.len(), &peer_clocks, log_time, startup_grace_elapsed);
+        let previous = inner.clock_status.send_replace(status);
+        match (previous, status) {
+            (ClockStatus::Off(_), ClockStatus::Off(_)) => {}
+            (_, ClockStatus::Off(offset_ms)) => tracing::error!(
+                behind_ms = offset_ms,
                 "the clock of this machine is skewed from the other nodes: synchronize it, for example with NTP; \
                  until then this node cannot be the leader"
             ),
-            (Standing::Off(_), Standing::Right) => tracing::info!("the clock of this machine is synchronized again"),
+            (ClockStatus::Off(_), ClockStatus::Right) => {
+                tracing::info!("the clock of this machine is synchronized again")
+            }
             _ => {}
         }
     }
 
     /// Transfers leadership in the background if this node's clock is skewed or its certificate is invalid. Because the
     /// leader screens names, it also steps down if its personal data store is impaired and the successor's is not.
-    pub(super) fn yield_if_unfit(&self) {
-        let off = matches!(*self.inner.standing.borrow(), Standing::Off(_)) || self.has_invalid_certificate();
-        let unfit = off || self.is_impaired(self.inner.node);
+    pub(super) fn step_down_if_unfit(&self) {
+        let ineligible =
+            matches!(*self.inner.clock_status.borrow(), ClockStatus::Off(_)) || self.has_invalid_certificate();
+        let unfit = ineligible || self.is_impaired(self.inner.node);
         if !unfit || !self.inner.consensus.leads() || self.inner.yielding.swap(true, Ordering::Relaxed) {
             return;
         }
         let heartbeats = self.clone();
         tokio::spawn(async move {
             let to = heartbeats
-                .freshest()
-                .filter(|node| heartbeats.may_lead(*node) && (off || !heartbeats.is_impaired(*node)));
+                .best_successor()
+                .filter(|node| heartbeats.may_lead(*node) && (ineligible || !heartbeats.is_impaired(*node)));
             if let Some(to) = to {
-                let why = if off {
+                let reason = if ineligible {
                     "whose clock is right and whose certificate is valid"
                 } else {
                     "whose personal data store works"
                 };
-                tracing::warn!(%to, "leadership goes to a node {why}");
-                let moved = heartbeats.inner.consensus.transfer_leader(to.0, HAND_OVER).await;
-                if let Err(error) = moved {
+                tracing::warn!(%to, "leadership goes to a node {reason}");
+                let result = heartbeats
+                    .inner
+                    .consensus
+                    .transfer_leader(to.0, LEADER_TRANSFER_TIMEOUT)
+                    .await;
+                if let Err(error) = result {
                     tracing::warn!(%error, "leadership transfer failed");
                 }
             }
@@ -109,10 +118,10 @@ impl Heartbeats {
     }
 
     /// Builds a clock sample from the response to a heartbeat that was sent at `sent_at`.
-    pub(super) fn shown(sent: Instant, unix_ms: u64) -> Shown {
-        Shown {
+    pub(super) fn clock_sample(sent_at: Instant, unix_ms: u64) -> ClockSample {
+        ClockSample {
             // Assume that the peer read its clock halfway through the round trip.
-            at: sent + sent.elapsed() / 2,
+            at: sent_at + sent_at.elapsed() / 2,
             unix_ms,
         }
     }

@@ -18,45 +18,45 @@ use crate::tasks::Tasks;
 #[derive(Debug, Default)]
 pub(super) struct Lag {
     /// The oldest position reported by the leader that this node has not applied yet, and when it was reported.
-    target: Option<(CommandNo, Instant)>,
+    leader_target: Option<(CommandNo, Instant)>,
     /// When the leader reported the last position that this node has caught up with.
-    level_at: Option<Instant>,
+    synced_as_of: Option<Instant>,
     /// Like `leader_target`, but reported by any peer.
-    overtaken: Option<(CommandNo, Instant)>,
+    peer_target: Option<(CommandNo, Instant)>,
 }
 
 impl Lag {
     /// Records the leader's applied position.
-    pub(super) fn leader_at(&mut self, leader: CommandNo, own: CommandNo) {
-        self.applied(own);
+    pub(super) fn record_leader_position(&mut self, leader: CommandNo, own: CommandNo) {
+        self.behind_leader_ms(own);
         match own >= leader {
-            true => (self.target, self.level_at) = (None, Some(Instant::now())),
-            false => drop(self.target.get_or_insert((leader, Instant::now()))),
+            true => (self.leader_target, self.synced_as_of) = (None, Some(Instant::now())),
+            false => drop(self.leader_target.get_or_insert((leader, Instant::now()))),
         }
     }
 
     /// Records a peer's applied position. A commit does not wait for the leader's disk, so followers can be ahead of
     /// it.
-    pub(super) fn peer_at(&mut self, peer: CommandNo, own: CommandNo) {
-        self.overtaken_ms(own);
+    pub(super) fn record_peer_position(&mut self, peer: CommandNo, own: CommandNo) {
+        self.behind_peers_ms(own);
         if peer > own {
-            self.overtaken.get_or_insert((peer, Instant::now()));
+            self.peer_target.get_or_insert((peer, Instant::now()));
         }
     }
 
     /// Returns how long this node has been missing an entry that a peer has applied.
-    fn overtaken_ms(&mut self, own: CommandNo) -> u64 {
-        self.overtaken.take_if(|(target, _)| own >= *target);
-        self.overtaken
+    fn behind_peers_ms(&mut self, own: CommandNo) -> u64 {
+        self.peer_target.take_if(|(target, _)| own >= *target);
+        self.peer_target
             .map_or(0, |(_, at)| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Returns the age of the last leader position that this node has caught up with, if any.
-    fn applied(&mut self, own: CommandNo) -> Option<u64> {
-        if let Some((_, at)) = self.target.take_if(|(target, _)| own >= *target) {
-            self.level_at = Some(at);
+    fn behind_leader_ms(&mut self, own: CommandNo) -> Option<u64> {
+        if let Some((_, at)) = self.leader_target.take_if(|(target, _)| own >= *target) {
+            self.synced_as_of = Some(at);
         }
-        self.level_at
+        self.synced_as_of
             .map(|at| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
     }
 }
@@ -76,19 +76,19 @@ impl Heartbeats {
             )
         });
         let leader = inner.consensus.leadership().borrow().leader.map(NodeId);
-        let (answering, voters) = self.voters_that_answer();
-        let overtaken_ms = self.table().lag.overtaken_ms(applied);
+        let (responsive, voters) = self.responding_voters();
+        let overtaken_ms = self.table().lag.behind_peers_ms(applied);
         let vitals = Vitals {
             certificate_invalid: self.has_invalid_certificate(),
-            has_quorum: super::rules::is_quorum(answering, voters),
+            has_quorum: super::rules::is_quorum(responsive, voters),
             leader: match leader {
                 None => Leader::Unknown,
                 Some(node) if node == inner.node => Leader::Itself,
                 Some(node) => {
-                    let behind_ms = self.table().lag.applied(applied);
+                    let behind_ms = self.table().lag.behind_leader_ms(applied);
                     Leader::Other {
                         node,
-                        answers: self.answers(node),
+                        answers: self.is_responding(node),
                         behind_ms,
                     }
                 }
@@ -115,7 +115,7 @@ impl Heartbeats {
         match node == self.inner.node {
             true => impaired(&self.stores().faults()),
             false => self
-                .heard(node)
+                .last_received(node)
                 .is_some_and(|heard| impaired(&heard.heartbeat.health.store_faults)),
         }
     }
@@ -128,9 +128,9 @@ impl Heartbeats {
     /// before a transfer.
     pub(super) fn may_lead(&self, node: NodeId) -> bool {
         let invalid = NotReady::Certificate.to_string();
-        self.has_right_clock(node)
+        self.has_synchronized_clock(node)
             && self
-                .heard(node)
+                .last_received(node)
                 .is_none_or(|heard| heard.heartbeat.health.not_ready != invalid)
     }
 
@@ -139,10 +139,14 @@ impl Heartbeats {
         let expires = inner
             .identity
             .as_ref()
-            .and_then(|identity| identity.ends().duration_since(UNIX_EPOCH).ok());
+            .and_then(|identity| identity.expires_at().duration_since(UNIX_EPOCH).ok());
         NodeHealth {
             program: env!("CARGO_PKG_VERSION").to_owned(),
-            not_ready: self.readiness().err().map(|why| why.to_string()).unwrap_or_default(),
+            not_ready: self
+                .readiness()
+                .err()
+                .map(|reason| reason.to_string())
+                .unwrap_or_default(),
             certificate_expires_ms: expires.and_then(|since| u64::try_from(since.as_millis()).ok()),
             readings_lost: inner.consensus.copies().lost,
             archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
@@ -160,19 +164,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_follower_that_trails_a_busy_leader_is_level_and_one_that_stands_still_falls_behind() {
+    async fn lag_grows_only_when_the_follower_stalls() {
         let mut lag = Lag::default();
-        let mut beat = async |leader, own| {
+        let mut heartbeat = async |leader, own| {
             tokio::time::advance(Duration::from_millis(250)).await;
-            lag.leader_at(CommandNo(leader), CommandNo(own));
-            lag.applied(CommandNo(own))
+            lag.record_leader_position(CommandNo(leader), CommandNo(own));
+            lag.behind_leader_ms(CommandNo(own))
         };
-        assert_eq!(beat(1_000, 900).await, None);
+        assert_eq!(heartbeat(1_000, 900).await, None);
         for round in 2..20 {
-            assert_eq!(beat(round * 1_000, round * 1_000 - 100).await, Some(250));
+            assert_eq!(heartbeat(round * 1_000, round * 1_000 - 100).await, Some(250));
         }
-        assert_eq!(beat(20_000, 18_900).await, Some(500));
-        assert_eq!(beat(21_000, 18_900).await, Some(750));
-        assert_eq!(beat(21_000, 21_000).await, Some(0));
+        assert_eq!(heartbeat(20_000, 18_900).await, Some(500));
+        assert_eq!(heartbeat(21_000, 18_900).await, Some(750));
+        assert_eq!(heartbeat(21_000, 21_000).await, Some(0));
     }
 }

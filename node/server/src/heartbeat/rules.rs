@@ -10,8 +10,8 @@ pub(crate) fn is_quorum(count: usize, voters: usize) -> bool {
 }
 
 /// Whether a node receives the cluster's updates. Successful outbound heartbeats do not prove that it is reachable.
-pub(super) fn is_in_touch(has_quorum: bool, is_reached: bool, leads: bool) -> bool {
-    has_quorum && (is_reached || leads)
+pub(super) fn is_connected(has_quorum: bool, is_reachable: bool, is_leader: bool) -> bool {
+    has_quorum && (is_reachable || is_leader)
 }
 
 /// Whether a node must stop because its log differs from that of a quorum. Learners do not count.
@@ -22,13 +22,18 @@ pub(super) fn has_diverged(voters: &[NodeId], differs: impl Fn(NodeId) -> bool) 
 /// Detects a one-way partition: a peer's heartbeats arrive, but it is unreachable, and its log is behind `own` and has
 /// not advanced since its previous heartbeat. Such a peer receives no log entries and its lanes stall, so it is treated
 /// as unresponsive.
-pub(super) fn is_deaf(reachable: bool, applied_before: Option<CommandNo>, applied: CommandNo, own: CommandNo) -> bool {
+pub(super) fn is_half_partitioned(
+    reachable: bool,
+    applied_before: Option<CommandNo>,
+    applied: CommandNo,
+    own: CommandNo,
+) -> bool {
     !reachable && applied < own && applied_before == Some(applied)
 }
 
 /// The cluster state that a heartbeat's sender is checked against.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Known {
+pub(super) struct AdmissionState {
     /// The sender was removed from the ledger and has left the Raft group.
     pub(super) has_left: bool,
     /// The data directory registered for the sender's node id.
@@ -38,13 +43,18 @@ pub(super) struct Known {
 }
 
 /// Refuses the heartbeat of a node that must stop.
-pub(super) fn admit(node: NodeId, incarnation: Incarnation, version: u32, known: Known) -> Result<(), Refusal> {
-    if known.has_left {
-        Err(roster::has_left(node))
-    } else if known.incarnation.is_some_and(|known| known != incarnation) {
-        Err(roster::taken(node))
-    } else if version < known.version {
-        Err(version::outdated(known.version))
+pub(super) fn admit(
+    node: NodeId,
+    incarnation: Incarnation,
+    version: u32,
+    expected: AdmissionState,
+) -> Result<(), Refusal> {
+    if expected.has_left {
+        Err(roster::node_removed_refusal(node))
+    } else if expected.incarnation.is_some_and(|expected| expected != incarnation) {
+        Err(roster::node_id_used_refusal(node))
+    } else if version < expected.version {
+        Err(version::outdated(expected.version))
     } else {
         Ok(())
     }
@@ -69,18 +79,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn half_of_the_voters_are_no_quorum() {
-        let least = |voters| (0..=voters).find(|count| is_quorum(*count, voters));
+    fn quorum_needs_more_than_half_of_the_voters() {
+        let min_quorum = |voters| (0..=voters).find(|count| is_quorum(*count, voters));
         assert_eq!(
-            [0, 1, 2, 3, 4, 5].map(least),
+            [0, 1, 2, 3, 4, 5].map(min_quorum),
             [None, Some(1), Some(2), Some(2), Some(3), Some(3)]
         );
     }
 
     #[test]
-    fn a_follower_that_nobody_reaches_is_out_of_touch_even_with_a_quorum() {
-        assert!(!is_in_touch(true, false, false) && !is_in_touch(false, true, true));
-        assert!(is_in_touch(true, true, false) && is_in_touch(true, false, true));
+    fn unreachable_follower_is_disconnected_even_with_a_quorum() {
+        assert!(!is_connected(true, false, false) && !is_connected(false, true, true));
+        assert!(is_connected(true, true, false) && is_connected(true, false, true));
     }
 
     #[test]
@@ -95,25 +105,28 @@ mod tests {
     }
 
     #[test]
-    fn an_unreachable_node_is_deaf_only_if_its_log_is_behind_and_stands_still() {
-        let deaf = |reachable, before: Option<u64>, now| {
-            is_deaf(reachable, before.map(CommandNo), CommandNo(now), CommandNo(9))
+    fn one_way_partition_requires_a_lagging_and_stalled_log() {
+        let partitioned = |reachable, before: Option<u64>, now| {
+            is_half_partitioned(reachable, before.map(CommandNo), CommandNo(now), CommandNo(9))
         };
-        assert!(deaf(false, Some(5), 5));
+        assert!(partitioned(false, Some(5), 5));
         assert!(
-            !deaf(true, Some(5), 5) && !deaf(false, Some(4), 5) && !deaf(false, Some(9), 9) && !deaf(false, None, 5)
+            !partitioned(true, Some(5), 5)
+                && !partitioned(false, Some(4), 5)
+                && !partitioned(false, Some(9), 9)
+                && !partitioned(false, None, 5)
         );
     }
 
     #[test]
     fn removed_reinstalled_and_outdated_nodes_are_refused() {
         let reason = |has_left, directory, version| {
-            let known = Known {
+            let expected = AdmissionState {
                 has_left,
                 incarnation: Some(Incarnation([1; 16])),
                 version: 2,
             };
-            admit(NodeId(1), Incarnation([directory; 16]), version, known)
+            admit(NodeId(1), Incarnation([directory; 16]), version, expected)
                 .err()
                 .map(|refusal| refusal.reason)
         };
@@ -124,8 +137,8 @@ mod tests {
     }
 
     #[test]
-    fn a_successor_is_chosen_by_fitness_then_service_then_freshness() {
-        let one = |may_lead, in_service, heard_at| Successor {
+    fn successors_rank_by_eligibility_then_drain_state_then_last_heartbeat() {
+        let successor = |may_lead, in_service, heard_at| Successor {
             may_lead,
             in_service,
             heard_at,
@@ -133,10 +146,10 @@ mod tests {
         };
         assert!(
             [
-                one(false, true, 9),
-                one(true, false, 8),
-                one(true, true, 1),
-                one(true, true, 2)
+                successor(false, true, 9),
+                successor(true, false, 8),
+                successor(true, true, 1),
+                successor(true, true, 2)
             ]
             .is_sorted()
         );

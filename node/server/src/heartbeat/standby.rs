@@ -8,7 +8,7 @@ use super::Heartbeats;
 
 /// The kinds of data that a standby replicates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Data {
+pub(crate) enum DataKind {
     Log,
     Personal,
     Readings,
@@ -18,22 +18,22 @@ impl Heartbeats {
     /// The log size in the leader's last heartbeat, and when that arrived.
     pub(crate) fn leader_log_size(&self) -> Option<(u64, Instant)> {
         let table = self.table();
-        let leaders = table.heard.values().filter(|heard| heard.heartbeat.leads);
-        let leader = leaders.max_by_key(|heard| heard.heartbeat.term)?;
+        let leaders = table.received.values().filter(|received| received.heartbeat.leads);
+        let leader = leaders.max_by_key(|received| received.heartbeat.term)?;
         Some((leader.heartbeat.head.size, leader.at))
     }
 
     /// Records that this node has replicated all `data` that the leader had at time `at`.
-    pub(crate) fn note_replicated(&self, data: Data, at: Instant) {
+    pub(crate) fn record_replicated(&self, data: DataKind, at: Instant) {
         self.table().replicated.insert(data, at);
     }
 
     pub(super) fn own_lag(&self) -> StandbyLag {
         let lag = |data| self.table().replicated.get(&data).copied().map(elapsed_ms);
         StandbyLag {
-            log_ms: lag(Data::Log),
-            personal_ms: lag(Data::Personal),
-            readings_ms: lag(Data::Readings),
+            log_ms: lag(DataKind::Log),
+            personal_ms: lag(DataKind::Personal),
+            readings_ms: lag(DataKind::Readings),
         }
     }
 
@@ -42,15 +42,15 @@ impl Heartbeats {
         if node == self.inner.node {
             return self.own_lag();
         }
-        let Some(heard) = self.heard(node) else {
+        let Some(received) = self.last_received(node) else {
             return StandbyLag::default();
         };
-        let lag = heard.heartbeat.health.lag;
-        let aged = |ms: Option<u64>| ms.map(|ms| ms.saturating_add(elapsed_ms(heard.at)));
+        let lag = received.heartbeat.health.lag;
+        let add_report_age = |ms: Option<u64>| ms.map(|ms| ms.saturating_add(elapsed_ms(received.at)));
         StandbyLag {
-            log_ms: aged(lag.log_ms),
-            personal_ms: aged(lag.personal_ms),
-            readings_ms: aged(lag.readings_ms),
+            log_ms: add_report_age(lag.log_ms),
+            personal_ms: add_report_age(lag.personal_ms),
+            readings_ms: add_report_age(lag.readings_ms),
         }
     }
 }

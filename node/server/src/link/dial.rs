@@ -18,7 +18,8 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
 use super::{
-    ACTOR_WINDOW, DEVICE_WINDOW, GREET_EVERY, HELLO_WITHIN, IDLE, RemotePort, Speaker, check_hello, close, hello,
+    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, IDLE_TIMEOUT, KEEP_ALIVE_INTERVAL, LinkIdentity, RemotePort,
+    check_hello, close, hello,
 };
 
 /// Reconnect delays. They start short because most outages are brief, such as a restart.
@@ -29,7 +30,7 @@ const BACKOFF: [Duration; 4] = [
     Duration::from_millis(500),
 ];
 /// Maximum number of queued outbound frames. Flow control keeps the queue below this.
-const OUTBOX: usize = (ACTOR_WINDOW + DEVICE_WINDOW + 64) as usize;
+const OUTBOX_CAPACITY: usize = (ACTOR_WINDOW + DEVICE_WINDOW + 64) as usize;
 
 /// A reconnecting stream to one peer.
 #[derive(Clone)]
@@ -39,8 +40,8 @@ pub(super) struct Dialer {
 
 struct Inner {
     peer: NodeId,
-    up: Mutex<Option<Arc<Stream>>>,
-    next: AtomicU64,
+    stream: Mutex<Option<Arc<Stream>>>,
+    next_id: AtomicU64,
 }
 
 /// The state of one connection. Replaced on reconnect.
@@ -48,12 +49,12 @@ struct Stream {
     outbox: mpsc::Sender<pb::LinkFrame>,
     actor_credit: Semaphore,
     device_credit: Semaphore,
-    attachments: Mutex<BTreeMap<u64, Attached>>,
+    attachments: Mutex<BTreeMap<u64, Attachment>>,
 }
 
-struct Attached {
+struct Attachment {
     outgoing: mpsc::Sender<ToDevice>,
-    gone: CancellationToken,
+    closed: CancellationToken,
     reason: Arc<OnceLock<DeviceReason>>,
 }
 
@@ -64,44 +65,44 @@ impl fmt::Debug for Dialer {
 }
 
 impl Dialer {
-    pub(super) fn start(me: Speaker, peer: NodeId, channel: Channel, stop: CancellationToken) -> Self {
+    pub(super) fn start(me: LinkIdentity, peer: NodeId, channel: Channel, stop: CancellationToken) -> Self {
         let inner = Arc::new(Inner {
             peer,
-            up: Mutex::new(None),
-            next: AtomicU64::new(1),
+            stream: Mutex::new(None),
+            next_id: AtomicU64::new(1),
         });
         let dialer = Self { inner: inner.clone() };
         tokio::spawn(async move {
             let mut failures = 0_usize;
             while !stop.is_cancelled() {
-                let life = run(me, &inner, channel.clone());
-                let ended = tokio::select! {
+                let connection = run_connection(me, &inner, channel.clone());
+                let cause = tokio::select! {
                     () = stop.cancelled() => break,
-                    ended = life => ended,
+                    cause = connection => cause,
                 };
-                let was_up = inner.take_down();
+                let was_up = inner.disconnect();
                 failures = if was_up { 0 } else { failures + 1 };
-                tracing::debug!(peer = %inner.peer, reason = ended, "link is down");
+                tracing::debug!(peer = %inner.peer, reason = cause, "link is down");
                 let delay = BACKOFF[failures.min(BACKOFF.len() - 1)];
                 tokio::select! {
                     () = stop.cancelled() => break,
                     () = tokio::time::sleep(delay) => {}
                 }
             }
-            inner.take_down();
+            inner.disconnect();
         });
         dialer
     }
 
     fn stream(&self) -> Result<Arc<Stream>, LinkError> {
-        lock(&self.inner.up).clone().ok_or(LinkError::Unreachable)
+        lock(&self.inner.stream).clone().ok_or(LinkError::Unreachable)
     }
 
-    pub(super) fn tell(&self, envelope: Envelope) -> Result<(), LinkError> {
+    pub(super) fn send(&self, envelope: Envelope) -> Result<(), LinkError> {
         let stream = self.stream()?;
         let permit = stream.actor_credit.try_acquire().map_err(|_| LinkError::Overloaded)?;
         let tell = Tell {
-            id: self.inner.next.fetch_add(1, Ordering::Relaxed),
+            id: self.inner.next_id.fetch_add(1, Ordering::Relaxed),
             ttl: TTL,
             envelope,
         };
@@ -123,14 +124,14 @@ impl Dialer {
         outgoing: mpsc::Sender<ToDevice>,
     ) -> Result<RemotePort, LinkError> {
         let stream = self.stream()?;
-        let attachment = self.inner.next.fetch_add(1, Ordering::Relaxed);
-        let gone = CancellationToken::new();
+        let attachment = self.inner.next_id.fetch_add(1, Ordering::Relaxed);
+        let closed = CancellationToken::new();
         let reason = Arc::new(OnceLock::new());
         lock(&stream.attachments).insert(
             attachment,
-            Attached {
+            Attachment {
                 outgoing,
-                gone: gone.clone(),
+                closed: closed.clone(),
                 reason: reason.clone(),
             },
         );
@@ -148,12 +149,12 @@ impl Dialer {
         Ok(RemotePort {
             attachment,
             dialer: self.clone(),
-            gone,
+            closed,
             reason,
         })
     }
 
-    pub(super) async fn device_in(&self, attachment: u64, message: FromDevice) -> Result<(), LinkError> {
+    pub(super) async fn forward_from_device(&self, attachment: u64, message: FromDevice) -> Result<(), LinkError> {
         let stream = self.stream()?;
         if !lock(&stream.attachments).contains_key(&attachment) {
             return Err(LinkError::Unreachable);
@@ -180,33 +181,33 @@ impl Dialer {
 }
 
 impl Inner {
-    fn take_down(&self) -> bool {
-        let Some(stream) = lock(&self.up).take() else {
+    fn disconnect(&self) -> bool {
+        let Some(stream) = lock(&self.stream).take() else {
             return false;
         };
         stream.actor_credit.close();
         stream.device_credit.close();
         for (_, attached) in std::mem::take(&mut *lock(&stream.attachments)) {
-            attached.gone.cancel();
+            attached.closed.cancel();
         }
         true
     }
 }
 
 /// Connects, exchanges hellos and handles incoming frames. Returns the reason for the disconnect.
-async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
-    let (outbox, frames) = mpsc::channel(OUTBOX);
+async fn run_connection(me: LinkIdentity, inner: &Inner, channel: Channel) -> String {
+    let (outbox, frames) = mpsc::channel(OUTBOX_CAPACITY);
     if outbox.try_send(hello(me, inner.peer)).is_err() {
         return "no buffer space for the first frame".to_owned();
     }
     let mut client = LinkServiceClient::new(channel);
-    let opened = tokio::time::timeout(HELLO_WITHIN, client.link(ReceiverStream::new(frames))).await;
+    let opened = tokio::time::timeout(HELLO_TIMEOUT, client.link(ReceiverStream::new(frames))).await;
     let mut incoming = match opened {
         Err(_) => return "no response to the call".to_owned(),
         Ok(Err(status)) => return status.message().to_owned(),
         Ok(Ok(response)) => response.into_inner(),
     };
-    let first = match tokio::time::timeout(HELLO_WITHIN, incoming.message()).await {
+    let first = match tokio::time::timeout(HELLO_TIMEOUT, incoming.message()).await {
         Ok(Ok(Some(first))) => decode_frame(first),
         _ => return "no hello was received".to_owned(),
     };
@@ -225,14 +226,14 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
         device_credit: Semaphore::new(0),
         attachments: Mutex::new(BTreeMap::new()),
     });
-    *lock(&inner.up) = Some(stream.clone());
+    *lock(&inner.stream) = Some(stream.clone());
     tracing::debug!(peer = %inner.peer, "link is up");
-    let mut greetings = tokio::time::interval(GREET_EVERY);
-    greetings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut keep_alive = tokio::time::interval(KEEP_ALIVE_INTERVAL);
+    keep_alive.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         let next = tokio::select! {
-            next = tokio::time::timeout(IDLE, incoming.message()) => next,
-            _ = greetings.tick() => {
+            next = tokio::time::timeout(IDLE_TIMEOUT, incoming.message()) => next,
+            _ = keep_alive.tick() => {
                 // If the outbox is full, the queued frames make a keep-alive unnecessary.
                 let _ = stream.outbox.try_send(hello(me, inner.peer));
                 continue;
@@ -240,7 +241,7 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
         };
         match next {
             Ok(Ok(Some(next))) => match decode_frame(next) {
-                Ok(frame) => take_in(inner, &stream, frame),
+                Ok(frame) => handle_frame(inner, &stream, frame),
                 Err(invalid) => {
                     tracing::warn!(peer = %inner.peer, %invalid, "cannot decode a frame; restarting the link");
                     return format!("unreadable: {invalid}");
@@ -248,12 +249,12 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
             },
             Ok(Ok(None)) => return "the peer closed the link".to_owned(),
             Ok(Err(status)) => return status.message().to_owned(),
-            Err(_) => return format!("nothing received for {} s", IDLE.as_secs()),
+            Err(_) => return format!("nothing received for {} s", IDLE_TIMEOUT.as_secs()),
         }
     }
 }
 
-fn take_in(inner: &Inner, stream: &Stream, frame: Frame) {
+fn handle_frame(inner: &Inner, stream: &Stream, frame: Frame) {
     match frame {
         Frame::Credit {
             class: Class::Actor,
@@ -288,14 +289,14 @@ fn take_in(inner: &Inner, stream: &Stream, frame: Frame) {
 
 /// Adds `count` credits, capped at the local `window`.
 fn grant(credit: &Semaphore, count: u32, window: u32) {
-    let room = (window as usize).saturating_sub(credit.available_permits());
-    credit.add_permits((count as usize).min(room));
+    let headroom = (window as usize).saturating_sub(credit.available_permits());
+    credit.add_permits((count as usize).min(headroom));
 }
 
 fn detach(stream: &Stream, attachment: u64, reason: DeviceReason) {
     if let Some(attached) = lock(&stream.attachments).remove(&attachment) {
         let _ = attached.reason.set(reason);
-        attached.gone.cancel();
+        attached.closed.cancel();
     }
 }
 

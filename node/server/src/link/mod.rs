@@ -26,20 +26,20 @@ pub use serve::LinkServer;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::tasks::{Tasks, supervise};
 
-const PROTO: u32 = 1;
+const PROTOCOL_VERSION: u32 = 1;
 /// Maximum number of actor messages in flight to one node.
 const ACTOR_WINDOW: u32 = 512;
 /// Maximum number of device frames in flight to one node.
 const DEVICE_WINDOW: u32 = 512;
 /// Both sides resend their hello as a keep-alive.
-const GREET_EVERY: Duration = Duration::from_secs(5);
-const IDLE: Duration = Duration::from_secs(20);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Timeout for each side's first frame.
-const HELLO_WITHIN: Duration = Duration::from_secs(2);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Identifies one end of a link.
 #[derive(Debug, Clone, Copy)]
-pub struct Speaker {
+pub struct LinkIdentity {
     /// The cluster; links between clusters are refused.
     pub cluster: ClusterId,
     /// The node.
@@ -47,6 +47,9 @@ pub struct Speaker {
     /// The boot id of the node's process.
     pub boot: BootId,
 }
+
+#[doc(hidden)]
+pub use self::LinkIdentity as Speaker;
 
 /// Holds this process's actor host. Empty before the actors start and while they restart.
 pub type HostSlot = Arc<ArcSwapOption<Host>>;
@@ -62,14 +65,14 @@ pub struct Links {
 pub struct RemotePort {
     attachment: u64,
     dialer: dial::Dialer,
-    gone: CancellationToken,
+    closed: CancellationToken,
     reason: Arc<OnceLock<DeviceReason>>,
 }
 
 impl Links {
     /// Dials every neighbour and maintains the streams until `stop` is cancelled.
     pub fn start(
-        me: Speaker,
+        me: LinkIdentity,
         neighbours: watch::Receiver<Neighbours>,
         connector: &Connector,
         stop: &CancellationToken,
@@ -86,7 +89,7 @@ impl Links {
                 let mut neighbours = neighbours;
                 loop {
                     let others = neighbours.borrow_and_update().others.clone();
-                    links.dialers().follow(&others, |node, address, stop| {
+                    links.dialers().reconcile(&others, |node, address, stop| {
                         dial::Dialer::start(me, node, connector(address, Some(node.0)), stop)
                     });
                     if !matches!(stop.run_until_cancelled(neighbours.changed()).await, Some(Ok(()))) {
@@ -125,7 +128,7 @@ impl Links {
 
 impl Link for Links {
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError> {
-        self.dialer(node)?.tell(envelope)
+        self.dialer(node)?.send(envelope)
     }
 }
 
@@ -135,12 +138,12 @@ impl RemotePort {
     /// # Errors
     /// Fails if the link is down. The device must then reattach.
     pub async fn deliver(&self, message: FromDevice) -> Result<(), LinkError> {
-        self.dialer.device_in(self.attachment, message).await
+        self.dialer.forward_from_device(self.attachment, message).await
     }
 
     /// Waits until the link fails or the lane detaches the device, and returns the reason.
     pub async fn gone(&self) -> DeviceReason {
-        self.gone.cancelled().await;
+        self.closed.cancelled().await;
         self.reason.get().cloned().unwrap_or(DeviceReason::LaneHostLost)
     }
 }
@@ -151,20 +154,20 @@ impl Drop for RemotePort {
     }
 }
 
-fn hello(me: Speaker, to: NodeId) -> pb::LinkFrame {
+fn hello(me: LinkIdentity, to: NodeId) -> pb::LinkFrame {
     encode_frame(&Frame::Hello(Hello {
         cluster: me.cluster,
         node: me.node,
         boot: me.boot,
-        proto_min: PROTO,
-        proto_max: PROTO,
+        proto_min: PROTOCOL_VERSION,
+        proto_max: PROTOCOL_VERSION,
         applied: CommandNo(0),
         to,
     }))
 }
 
 /// Validates the cluster, destination node and protocol version in a peer's hello.
-fn check_hello(me: Speaker, hello: &Hello) -> Result<(), String> {
+fn check_hello(me: LinkIdentity, hello: &Hello) -> Result<(), String> {
     if hello.cluster != me.cluster {
         return Err(format!(
             "the other node belongs to cluster {}, this one to {}; check the peers",
@@ -177,9 +180,9 @@ fn check_hello(me: Speaker, hello: &Hello) -> Result<(), String> {
             hello.to, me.node
         ));
     }
-    if hello.proto_min > PROTO || hello.proto_max < PROTO {
+    if hello.proto_min > PROTOCOL_VERSION || hello.proto_max < PROTOCOL_VERSION {
         return Err(format!(
-            "the other node supports link versions {} to {}, but this one supports {PROTO}; upgrade one of them",
+            "the other node supports link versions {} to {}, but this one supports {PROTOCOL_VERSION}; upgrade one of them",
             hello.proto_min, hello.proto_max
         ));
     }

@@ -20,27 +20,28 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
-    ACTOR_WINDOW, DEVICE_WINDOW, GREET_EVERY, HELLO_WITHIN, HostSlot, Speaker, check_hello, close, credit, hello,
+    ACTOR_WINDOW, DEVICE_WINDOW, HELLO_TIMEOUT, HostSlot, KEEP_ALIVE_INTERVAL, LinkIdentity, check_hello, close,
+    credit, hello,
 };
 use crate::access::Caller;
 
-const OUTBOX: usize = 1024;
+const OUTBOX_CAPACITY: usize = 1024;
 /// Maximum number of queued messages from a lane to one device.
-const TO_DEVICE: usize = 64;
+const TO_DEVICE_CAPACITY: usize = 64;
 /// If a keep-alive is two seconds late, the peer is considered down and its devices are detached.
-const IDLE_TIMEOUT: Duration = GREET_EVERY.saturating_add(Duration::from_secs(2));
+const IDLE_TIMEOUT: Duration = KEEP_ALIVE_INTERVAL.saturating_add(Duration::from_secs(2));
 
 /// Accepts links from other nodes.
 #[derive(Clone)]
 pub struct LinkServer {
-    me: Speaker,
+    me: LinkIdentity,
     host: HostSlot,
     stop: CancellationToken,
 }
 
 impl LinkServer {
     /// Creates a server that delivers to the actors in `host` until `stop` is cancelled.
-    pub fn new(me: Speaker, host: HostSlot, stop: CancellationToken) -> Self {
+    pub fn new(me: LinkIdentity, host: HostSlot, stop: CancellationToken) -> Self {
         Self { me, host, stop }
     }
 }
@@ -52,19 +53,19 @@ impl LinkService for LinkServer {
     async fn link(&self, request: Request<Streaming<pb::LinkFrame>>) -> Result<Response<Self::LinkStream>, Status> {
         let caller = Caller::of(&request);
         let mut incoming = request.into_inner();
-        let first = tokio::time::timeout(HELLO_WITHIN, incoming.message())
+        let first = tokio::time::timeout(HELLO_TIMEOUT, incoming.message())
             .await
             .map_err(|_| Status::deadline_exceeded("hello: not received in time"))??
             .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it was received"))?;
-        let theirs = match decode_frame(first).map_err(|invalid| portcullis_wire::status::invalid(&invalid))? {
-            Frame::Hello(theirs) => theirs,
+        let peer_hello = match decode_frame(first).map_err(|invalid| portcullis_wire::status::invalid(&invalid))? {
+            Frame::Hello(peer_hello) => peer_hello,
             _ => return Err(Status::invalid_argument("frame: a link must start with hello")),
         };
-        caller.speaks_for(theirs.node)?;
-        check_hello(self.me, &theirs).map_err(Status::failed_precondition)?;
-        let (outbox, frames) = mpsc::channel(OUTBOX);
+        caller.require_node(peer_hello.node)?;
+        check_hello(self.me, &peer_hello).map_err(Status::failed_precondition)?;
+        let (outbox, frames) = mpsc::channel(OUTBOX_CAPACITY);
         for first in [
-            hello(self.me, theirs.node),
+            hello(self.me, peer_hello.node),
             credit(Class::Actor, ACTOR_WINDOW),
             credit(Class::Device, DEVICE_WINDOW),
         ] {
@@ -72,42 +73,42 @@ impl LinkService for LinkServer {
                 .try_send(Ok(first))
                 .map_err(|_| Status::internal("no buffer space for the first frames"))?;
         }
-        let serving = Serving {
+        let link = InboundLink {
             me: self.me,
-            peer: theirs.node,
+            peer: peer_hello.node,
             host: self.host.clone(),
             outbox,
             devices: BTreeMap::new(),
-            handled: 0,
+            pending_credits: 0,
         };
         let stop = self.stop.clone();
         tokio::spawn(async move {
             tokio::select! {
                 () = stop.cancelled() => {}
-                () = serving.run(incoming) => {}
+                () = link.run(incoming) => {}
             }
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(frames))))
     }
 }
 
-struct Serving {
-    me: Speaker,
+struct InboundLink {
+    me: LinkIdentity,
     peer: NodeId,
     host: HostSlot,
     outbox: mpsc::Sender<Result<pb::LinkFrame, Status>>,
     devices: BTreeMap<u64, mpsc::Sender<FromDevice>>,
-    handled: u32,
+    pending_credits: u32,
 }
 
-impl Serving {
+impl InboundLink {
     async fn run(mut self, mut incoming: Streaming<pb::LinkFrame>) {
-        let mut greetings = tokio::time::interval(GREET_EVERY);
-        greetings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut keep_alive = tokio::time::interval(KEEP_ALIVE_INTERVAL);
+        keep_alive.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             // If the outbox is full, the queued frames make a keep-alive unnecessary.
-            let greet = || drop(self.outbox.try_send(Ok(hello(self.me, self.peer))));
-            let next = receive(incoming.message(), &mut greetings, greet).await;
+            let send_keep_alive = || drop(self.outbox.try_send(Ok(hello(self.me, self.peer))));
+            let next = receive(incoming.message(), &mut keep_alive, send_keep_alive).await;
             let next = match next {
                 Ok(Ok(Some(next))) => next,
                 Ok(Ok(None)) => return,
@@ -121,9 +122,9 @@ impl Serving {
                 }
             };
             let alive = match decode_frame(next) {
-                Ok(Frame::Tell(tell)) => self.tell(tell).await,
-                Ok(Frame::DeviceOpen(open)) => self.open(open).await,
-                Ok(Frame::DeviceIn { attachment, message }) => self.device(attachment, message).await,
+                Ok(Frame::Tell(tell)) => self.deliver_to_actor(tell).await,
+                Ok(Frame::DeviceOpen(open)) => self.attach_device(open).await,
+                Ok(Frame::DeviceIn { attachment, message }) => self.deliver_from_device(attachment, message).await,
                 Ok(Frame::DeviceClose { attachment, .. }) => {
                     self.devices.remove(&attachment);
                     true
@@ -145,20 +146,20 @@ impl Serving {
         self.outbox.send(Ok(frame)).await.is_ok()
     }
 
-    async fn tell(&mut self, tell: Tell) -> bool {
+    async fn deliver_to_actor(&mut self, tell: Tell) -> bool {
         // Return credits in batches of half a window.
-        self.handled += 1;
-        if self.handled >= ACTOR_WINDOW / 2 {
-            let count = std::mem::take(&mut self.handled);
+        self.pending_credits += 1;
+        if self.pending_credits >= ACTOR_WINDOW / 2 {
+            let count = std::mem::take(&mut self.pending_credits);
             if !self.send(credit(Class::Actor, count)).await {
                 return false;
             }
         }
-        let told = match self.host.load_full() {
+        let result = match self.host.load_full() {
             Some(host) => host.deliver(tell.envelope),
             None => Err(DeliveryError::NotHere),
         };
-        let (reason, epoch) = match told {
+        let (reason, epoch) = match result {
             Ok(()) => return true,
             Err(DeliveryError::WrongEpoch { current }) => (NackReason::OtherEpoch, current),
             Err(DeliveryError::Overloaded) => (NackReason::Overloaded, Epoch::NONE),
@@ -172,12 +173,12 @@ impl Serving {
         .await
     }
 
-    async fn open(&mut self, open: DeviceOpen) -> bool {
+    async fn attach_device(&mut self, open: DeviceOpen) -> bool {
         let attachment = open.attachment;
         let Some(host) = self.host.load_full() else {
             return self.send(close(attachment, DeviceReason::LaneNotRunning)).await;
         };
-        let (to_device, mut outgoing) = mpsc::channel(TO_DEVICE);
+        let (to_device, mut outgoing) = mpsc::channel(TO_DEVICE_CAPACITY);
         let port = match host.attach(Attachment {
             lane: open.lane,
             device: open.device,
@@ -195,21 +196,21 @@ impl Serving {
         let outbox = self.outbox.clone();
         tokio::spawn(async move {
             let port = Arc::new(port);
-            let mut given = 0;
+            let mut pending_credits = 0;
             loop {
                 tokio::select! {
                     message = queued.recv() => {
                         let Some(message) = message else { break };
-                        let taken = port.deliver(message, String::new()).await.is_ok();
-                        given += 1;
+                        let delivered = port.deliver(message, String::new()).await.is_ok();
+                        pending_credits += 1;
                         // Return credits in small, cheap batches, so that a single device never waits for half a
                         // window.
-                        if (given >= 16 || queued.is_empty())
-                            && outbox.send(Ok(credit(Class::Device, std::mem::take(&mut given)))).await.is_err()
+                        if (pending_credits >= 16 || queued.is_empty())
+                            && outbox.send(Ok(credit(Class::Device, std::mem::take(&mut pending_credits)))).await.is_err()
                         {
                             break;
                         }
-                        if !taken {
+                        if !delivered {
                             break;
                         }
                     }
@@ -226,17 +227,17 @@ impl Serving {
             // Discard the remaining messages, but still return their credits.
             queued.close();
             while queued.recv().await.is_some() {
-                given += 1;
+                pending_credits += 1;
             }
-            if given > 0 {
-                let _ = outbox.send(Ok(credit(Class::Device, given))).await;
+            if pending_credits > 0 {
+                let _ = outbox.send(Ok(credit(Class::Device, pending_credits))).await;
             }
             let _ = outbox.send(Ok(close(attachment, DeviceReason::LaneGaveUp))).await;
         });
         true
     }
 
-    async fn device(&mut self, attachment: u64, message: FromDevice) -> bool {
+    async fn deliver_from_device(&mut self, attachment: u64, message: FromDevice) -> bool {
         if self
             .devices
             .get(&attachment)
@@ -251,12 +252,16 @@ impl Serving {
 }
 
 /// Waits for the next frame while sending keep-alives.
-async fn receive<F: Future>(frame: F, greetings: &mut Interval, mut greet: impl FnMut()) -> Result<F::Output, Elapsed> {
+async fn receive<F: Future>(
+    frame: F,
+    keep_alive: &mut Interval,
+    mut send_keep_alive: impl FnMut(),
+) -> Result<F::Output, Elapsed> {
     let mut frame = std::pin::pin!(tokio::time::timeout(IDLE_TIMEOUT, frame));
     loop {
         tokio::select! {
             frame = &mut frame => return frame,
-            _ = greetings.tick() => greet(),
+            _ = keep_alive.tick() => send_keep_alive(),
         }
     }
 }
@@ -268,11 +273,13 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn sending_greetings_does_not_extend_the_idle_timeout() {
-        let (mut greetings, mut sent) = (interval(GREET_EVERY), 0);
-        let late = receive(sleep(2 * GREET_EVERY), &mut greetings, || sent += 1).await;
+    async fn sending_keep_alives_does_not_extend_the_idle_timeout() {
+        let (mut keep_alive, mut sent) = (interval(KEEP_ALIVE_INTERVAL), 0);
+        let late = receive(sleep(2 * KEEP_ALIVE_INTERVAL), &mut keep_alive, || sent += 1).await;
         assert!(late.is_err());
         assert_eq!(sent, 2);
-        receive(sleep(GREET_EVERY), &mut greetings, || ()).await.unwrap();
+        receive(sleep(KEEP_ALIVE_INTERVAL), &mut keep_alive, || ())
+            .await
+            .unwrap();
     }
 }

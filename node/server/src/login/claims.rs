@@ -13,7 +13,7 @@ const LEEWAY_S: u64 = 60;
 
 /// The values that an ID token is validated against.
 #[derive(Debug)]
-pub(super) struct Expected<'a> {
+pub(super) struct ExpectedClaims<'a> {
     pub(super) issuer: &'a str,
     pub(super) client: &'a str,
     /// The nonce of the authorization request. Empty in the device flow, which has none.
@@ -26,7 +26,7 @@ pub(super) struct Expected<'a> {
 ///
 /// # Errors
 /// Fails if the token is malformed, has expired or does not match `expected`.
-pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, String> {
+pub(super) fn validate_id_token(token: &str, expected: &ExpectedClaims<'_>) -> Result<Value, String> {
     let payload = token
         .split('.')
         .nth(1)
@@ -42,16 +42,16 @@ pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, St
         ));
     }
     let audience = &claims["aud"];
-    let is_for_us = audience.as_str() == Some(expected.client)
+    let audience_matches = audience.as_str() == Some(expected.client)
         || audience
             .as_array()
-            .is_some_and(|all| all.iter().any(|one| one == expected.client));
-    let party = claims["azp"].as_str();
-    if !is_for_us || party.is_some_and(|party| party != expected.client) {
+            .is_some_and(|all| all.iter().any(|entry| entry == expected.client));
+    let authorized_party = claims["azp"].as_str();
+    if !audience_matches || authorized_party.is_some_and(|authorized_party| authorized_party != expected.client) {
         return Err("its ID token is for another client".to_owned());
     }
-    let ends = claims["exp"].as_f64().unwrap_or_default();
-    if ends + (LEEWAY_S as f64) < expected.now_s as f64 {
+    let expires_at = claims["exp"].as_f64().unwrap_or_default();
+    if expires_at + (LEEWAY_S as f64) < expected.now_s as f64 {
         return Err("its ID token has expired; compare the clocks of the provider and the node".to_owned());
     }
     if !expected.nonce.is_empty() && text("nonce") != expected.nonce {
@@ -64,7 +64,7 @@ pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, St
 ///
 /// # Errors
 /// Fails if the claim is missing or is not a valid name.
-pub(super) fn name(claims: &Value, claim: &str) -> Result<Name, String> {
+pub(super) fn person_name(claims: &Value, claim: &str) -> Result<Name, String> {
     let id = claims[claim].as_str().ok_or_else(|| {
         format!(
             "it did not return {claim:?}; configure it to send that claim to this client, or set login.claim to \
@@ -80,26 +80,26 @@ mod tests {
 
     use super::*;
 
-    fn read(claims: &Value, nonce: &str) -> Result<String, String> {
+    fn name_from_token(claims: &Value, nonce: &str) -> Result<String, String> {
         let token = format!("e30.{}.sig", URL_SAFE_NO_PAD.encode(claims.to_string()));
-        let expected = Expected {
+        let expected = ExpectedClaims {
             issuer: "https://login.example",
             client: "portcullis",
             nonce,
             now_s: 1_000_000,
         };
-        let claims = of_token(&token, &expected)?;
-        name(&claims, "preferred_username").map(|name| name.to_string())
+        let claims = validate_id_token(&token, &expected)?;
+        person_name(&claims, "preferred_username").map(|name| name.to_string())
     }
 
     #[test]
-    fn a_token_counts_for_whom_when_and_what_it_was_made() {
+    fn tokens_with_invalid_claims_are_rejected() {
         let good = json!({
             "iss": "https://login.example", "aud": ["other", "portcullis"], "exp": 1_000_030, "nonce": "n-1",
             "preferred_username": "ana@port.example",
         });
-        assert_eq!(read(&good, "n-1").unwrap(), "person/ana@port.example");
-        for (claim, value, why) in [
+        assert_eq!(name_from_token(&good, "n-1").unwrap(), "person/ana@port.example");
+        for (claim, value, expected) in [
             ("iss", json!("https://evil.example"), "is from"),
             ("aud", json!("other"), "another client"),
             ("azp", json!("other"), "another client"),
@@ -109,15 +109,15 @@ mod tests {
             ("preferred_username", json!(null), "login.claim"),
             ("preferred_username", json!("Ana Lopez"), "not a valid name"),
         ] {
-            let mut odd = good.clone();
-            odd[claim] = value;
-            let said = read(&odd, "n-1").unwrap_err();
-            assert!(said.contains(why), "{claim}: {said}");
+            let mut invalid = good.clone();
+            invalid[claim] = value;
+            let error = name_from_token(&invalid, "n-1").unwrap_err();
+            assert!(error.contains(expected), "{claim}: {error}");
         }
         assert!(
-            of_token(
+            validate_id_token(
                 "no token",
-                &Expected {
+                &ExpectedClaims {
                     issuer: "",
                     client: "",
                     nonce: "",

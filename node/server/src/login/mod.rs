@@ -15,7 +15,13 @@ use std::time::Duration;
 
 use portcullis_config::{LoginSection, PortClock};
 
-pub use self::provider::{Account, Begun, Failed, Finished, Provider};
+#[doc(hidden)]
+pub use self::LoginError as Failed;
+#[doc(hidden)]
+pub use self::LoginStatus as Finished;
+#[doc(hidden)]
+pub use self::PendingLogin as Begun;
+pub use self::provider::{Account, LoginError, LoginStatus, PendingLogin, Provider};
 
 /// This node's identity provider and session settings. Clones share state.
 #[derive(Debug, Clone)]
@@ -24,8 +30,8 @@ pub struct Logins(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     provider: Option<Provider>,
-    longest: Duration,
-    idle: Duration,
+    max_lifetime: Duration,
+    idle_timeout: Duration,
     clock: PortClock,
 }
 
@@ -35,8 +41,8 @@ impl Logins {
         let provider = section.provider.clone().map(Provider::new).transpose()?;
         Ok(Self(Arc::new(Inner {
             provider,
-            longest: section.longest,
-            idle: section.idle,
+            max_lifetime: section.longest,
+            idle_timeout: section.idle,
             clock,
         })))
     }
@@ -47,8 +53,13 @@ impl Logins {
     }
 
     /// Returns a session's maximum lifetime and idle timeout, in milliseconds of port time.
+    pub fn session_limits_ms(&self) -> (u64, u64) {
+        (self.port_ms(self.0.max_lifetime), self.port_ms(self.0.idle_timeout))
+    }
+
+    #[doc(hidden)]
     pub fn lasts(&self) -> (u64, u64) {
-        (self.port_ms(self.0.longest), self.port_ms(self.0.idle))
+        self.session_limits_ms()
     }
 
     /// Converts a wall-clock duration to milliseconds of port time.

@@ -18,11 +18,11 @@ use serde_json::Value;
 use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize, parse};
 
-use super::claims::{Expected, name, of_token};
-use super::request::{Answer, client, send};
+use super::claims::{ExpectedClaims, person_name, validate_id_token};
+use super::request::{JsonResponse, client, send};
 
 /// How long the provider's discovery document is cached.
-const DESCRIBED_FOR: Duration = Duration::from_secs(600);
+const METADATA_TTL: Duration = Duration::from_secs(600);
 const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 
 /// The port's identity provider.
@@ -30,7 +30,7 @@ pub struct Provider {
     section: ProviderSection,
     secret: Option<String>,
     http: reqwest::Client,
-    described: Mutex<Option<(Instant, Value)>>,
+    cached_metadata: Mutex<Option<(Instant, Value)>>,
 }
 
 impl fmt::Debug for Provider {
@@ -41,7 +41,7 @@ impl fmt::Debug for Provider {
 
 /// A login in progress: the URL for the user and the state needed to finish.
 #[derive(Debug, Default)]
-pub struct Begun {
+pub struct PendingLogin {
     /// The URL that the user must open.
     pub url: String,
     /// The code that the user enters in the device flow.
@@ -54,9 +54,12 @@ pub struct Begun {
     pub expires_s: u32,
 }
 
+#[doc(hidden)]
+pub use self::PendingLogin as Begun;
+
 /// The result of an attempt to finish a login.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Finished {
+pub enum LoginStatus {
     /// The user has authenticated with this account.
     Account(Account),
     /// Authorization is still pending.
@@ -64,6 +67,9 @@ pub enum Finished {
     /// Authorization is still pending, and the client must poll less often.
     SlowDown,
 }
+
+#[doc(hidden)]
+pub use self::LoginStatus as Finished;
 
 /// An account at the provider.
 #[derive(Debug, PartialEq, Eq)]
@@ -78,12 +84,15 @@ pub struct Account {
 
 /// A login failure.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Failed {
+pub enum LoginError {
     /// The provider is unreachable or misconfigured.
     Provider(String),
     /// This login attempt was rejected.
     Login(String),
 }
+
+#[doc(hidden)]
+pub use self::LoginError as Failed;
 
 impl Provider {
     pub(super) fn new(section: ProviderSection) -> anyhow::Result<Self> {
@@ -91,7 +100,7 @@ impl Provider {
         Ok(Self {
             secret: secret.transpose().context("login.secret")?,
             http: client(&section)?,
-            described: Mutex::default(),
+            cached_metadata: Mutex::default(),
             section,
         })
     }
@@ -105,32 +114,32 @@ impl Provider {
     ///
     /// # Errors
     /// Fails if the provider is unreachable or its response is invalid.
-    pub async fn begin_in_browser(&self, redirect_uri: &str) -> Result<Begun, Failed> {
-        let described = self.describe().await?;
+    pub async fn begin_in_browser(&self, redirect_uri: &str) -> Result<PendingLogin, LoginError> {
+        let metadata = self.discover().await?;
         let [state, nonce, verifier] = std::array::from_fn(|_| encode_secret(rand::random()));
         let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
         let query = form(&[
             ("response_type", "code"),
             ("client_id", &self.section.client),
             ("redirect_uri", redirect_uri),
-            ("scope", &scope(&described)),
+            ("scope", &scope(&metadata)),
             ("state", &state),
             ("nonce", &nonce),
             ("code_challenge", &challenge),
             ("code_challenge_method", "S256"),
         ]);
-        let endpoint = endpoint(&described, "authorization_endpoint")?;
-        let join = if endpoint.contains('?') { '&' } else { '?' };
+        let endpoint = endpoint(&metadata, "authorization_endpoint")?;
+        let separator = if endpoint.contains('?') { '&' } else { '?' };
         let pending = [
             ("state", &*state),
             ("nonce", &*nonce),
             ("verifier", &*verifier),
             ("redirect_uri", redirect_uri),
         ];
-        Ok(Begun {
-            url: format!("{endpoint}{join}{query}"),
+        Ok(PendingLogin {
+            url: format!("{endpoint}{separator}{query}"),
             pending: form(&pending),
-            ..Begun::default()
+            ..PendingLogin::default()
         })
     }
 
@@ -138,32 +147,35 @@ impl Provider {
     ///
     /// # Errors
     /// See [`begin_in_browser`](Self::begin_in_browser).
-    pub async fn begin_elsewhere(&self) -> Result<Begun, Failed> {
-        let described = self.describe().await?;
+    pub async fn begin_device_flow(&self) -> Result<PendingLogin, LoginError> {
+        let metadata = self.discover().await?;
         let endpoint = match &self.section.device_endpoint {
             Some(endpoint) => endpoint.clone(),
-            None => endpoint(&described, "device_authorization_endpoint").map_err(|_| {
-                let why = "it does not support or advertise command-line (device) login: see login.device_endpoint";
-                self.failed(why)
+            None => endpoint(&metadata, "device_authorization_endpoint").map_err(|_| {
+                let reason = "it does not support or advertise command-line (device) login: see login.device_endpoint";
+                self.provider_error(reason)
             })?,
         };
         // Providers that enforce PKCE for a client do so here, too; the others ignore it.
         let verifier = encode_secret(rand::random());
         let challenge = URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0);
         let (client, secret) = self.client(true);
-        let asked = [
+        let params = [
             ("client_id", client),
-            ("scope", &scope(&described)),
+            ("scope", &scope(&metadata)),
             ("code_challenge", &challenge),
             ("code_challenge_method", "S256"),
         ];
-        let answer = self.post(&described, &endpoint, &asked, (client, secret)).await?;
-        let text = |key: &str| answer.json[key].as_str().unwrap_or_default();
-        let number = |key: &str, usual: u64| answer.json[key].as_u64().unwrap_or(usual).min(3600) as u32;
-        if answer.status != 200 || text("device_code").is_empty() || text("user_code").is_empty() {
-            return Err(self.failed(&format!("it did not start a command-line login: {}", said(&answer))));
+        let response = self.post(&metadata, &endpoint, &params, (client, secret)).await?;
+        let text = |key: &str| response.json[key].as_str().unwrap_or_default();
+        let number = |key: &str, default: u64| response.json[key].as_u64().unwrap_or(default).min(3600) as u32;
+        if response.status != 200 || text("device_code").is_empty() || text("user_code").is_empty() {
+            return Err(self.provider_error(&format!(
+                "it did not start a command-line login: {}",
+                error_message(&response)
+            )));
         }
-        Ok(Begun {
+        Ok(PendingLogin {
             url: text("verification_uri").to_owned(),
             code: text("user_code").to_owned(),
             pending: form(&[("device_code", text("device_code")), ("verifier", &verifier)]),
@@ -172,27 +184,32 @@ impl Provider {
         })
     }
 
+    #[doc(hidden)]
+    pub async fn begin_elsewhere(&self) -> Result<PendingLogin, LoginError> {
+        self.begin_device_flow().await
+    }
+
     /// Exchanges the grant for tokens and identifies the user. `code` and `state` come from the browser's redirect.
     /// `now_s` is the Unix time in seconds.
     ///
     /// # Errors
     /// Fails if the login is rejected, or the provider is unreachable or returns an invalid response.
-    pub async fn finish(&self, pending: &str, code: &str, state: &str, now_s: u64) -> Result<Finished, Failed> {
-        let known = |key: &str| {
+    pub async fn finish(&self, pending: &str, code: &str, state: &str, now_s: u64) -> Result<LoginStatus, LoginError> {
+        let pending_field = |key: &str| {
             let found = parse(pending.as_bytes()).find(|(name, _)| name == key);
             found.map(|(_, value)| value.into_owned()).unwrap_or_default()
         };
-        let (nonce, device) = (known("nonce"), known("device_code"));
-        let (redirect_uri, verifier) = (known("redirect_uri"), known("verifier"));
-        let described = self.describe().await?;
-        let asked = match device.is_empty() {
+        let (nonce, device) = (pending_field("nonce"), pending_field("device_code"));
+        let (redirect_uri, verifier) = (pending_field("redirect_uri"), pending_field("verifier"));
+        let metadata = self.discover().await?;
+        let params = match device.is_empty() {
             false => vec![
                 ("grant_type", DEVICE_GRANT),
                 ("device_code", &device),
                 ("code_verifier", &verifier),
             ],
-            true if code.is_empty() || state.is_empty() || state != known("state") => {
-                return Err(Failed::Login(
+            true if code.is_empty() || state.is_empty() || state != pending_field("state") => {
+                return Err(LoginError::Login(
                     "the browser belongs to another login; log in again".to_owned(),
                 ));
             }
@@ -204,35 +221,42 @@ impl Provider {
             ],
         };
         let client = self.client(!device.is_empty());
-        let answer = self
-            .post(&described, &endpoint(&described, "token_endpoint")?, &asked, client)
+        let response = self
+            .post(&metadata, &endpoint(&metadata, "token_endpoint")?, &params, client)
             .await?;
-        match answer.json["error"].as_str() {
-            Some("authorization_pending") => return Ok(Finished::NotYet),
-            Some("slow_down") => return Ok(Finished::SlowDown),
+        match response.json["error"].as_str() {
+            Some("authorization_pending") => return Ok(LoginStatus::NotYet),
+            Some("slow_down") => return Ok(LoginStatus::SlowDown),
             Some("invalid_client" | "unauthorized_client" | "unsupported_grant_type") => {
-                return Err(self.failed(&format!("it rejected this cluster's client: {}", said(&answer))));
+                return Err(self.provider_error(&format!(
+                    "it rejected this cluster's client: {}",
+                    error_message(&response)
+                )));
             }
-            None if answer.status == 200 => {}
+            None if response.status == 200 => {}
             _ => {
-                let why = format!(
+                let reason = format!(
                     "the identity provider refused this login ({}); log in again",
-                    said(&answer)
+                    error_message(&response)
                 );
-                return Err(Failed::Login(why));
+                return Err(LoginError::Login(reason));
             }
         }
-        let expected = Expected {
+        let expected = ExpectedClaims {
             issuer: &self.section.issuer,
             client: client.0,
             nonce: &nonce,
             now_s,
         };
-        let claims = match answer.json["id_token"].as_str() {
-            Some(token) => Some(of_token(token, &expected).map_err(|why| self.failed(&why))?),
+        let claims = match response.json["id_token"].as_str() {
+            Some(token) => Some(validate_id_token(token, &expected).map_err(|reason| self.provider_error(&reason))?),
             // Some providers omit the ID token in the device flow. The claims then come from the userinfo endpoint.
             None if !device.is_empty() => None,
-            None => return Err(self.failed("it returned no ID token: OpenID Connect is not enabled for this client")),
+            None => {
+                return Err(
+                    self.provider_error("it returned no ID token: OpenID Connect is not enabled for this client")
+                );
+            }
         };
         let subject_claim = self.section.subject_claim.as_deref().unwrap_or("sub");
         let subject_of = |claims: &Value| {
@@ -246,22 +270,22 @@ impl Provider {
         let claims = match claims {
             Some(claims) if subject.is_some() && claims.get(&self.section.claim).is_some() => claims,
             // The user name is only a suggestion, so fall back to the ID token if the userinfo request fails.
-            Some(claims) => match self.more_claims(&described, &answer, Some(&claims)).await {
-                Err(Failed::Provider(_)) => claims,
-                more => more?,
+            Some(claims) => match self.fetch_user_info(&metadata, &response, Some(&claims)).await {
+                Err(LoginError::Provider(_)) => claims,
+                user_info => user_info?,
             },
-            None => self.more_claims(&described, &answer, None).await?,
+            None => self.fetch_user_info(&metadata, &response, None).await?,
         };
         let subject = subject.or_else(|| subject_of(&claims)).ok_or_else(|| {
-            self.failed(&format!(
+            self.provider_error(&format!(
                 "it returned no subject (`{subject_claim}`); check login.subject_claim"
             ))
         })?;
-        Ok(Finished::Account(Account {
+        Ok(LoginStatus::Account(Account {
             id: account_id(&self.section.issuer, &subject),
             subject,
-            name: name(&claims, &self.section.claim)
-                .map_err(|why| format!("the identity provider {}: {why}", self.section.issuer)),
+            name: person_name(&claims, &self.section.claim)
+                .map_err(|reason| format!("the identity provider {}: {reason}", self.section.issuer)),
         }))
     }
 
@@ -274,74 +298,89 @@ impl Provider {
     }
 
     /// Fetches the claims of an access token's owner from the userinfo endpoint.
-    async fn more_claims(&self, described: &Value, token: &Answer, known: Option<&Value>) -> Result<Value, Failed> {
-        let url = endpoint(described, "userinfo_endpoint")?;
+    async fn fetch_user_info(
+        &self,
+        metadata: &Value,
+        token: &JsonResponse,
+        id_claims: Option<&Value>,
+    ) -> Result<Value, LoginError> {
+        let url = endpoint(metadata, "userinfo_endpoint")?;
         let request = self
             .http
             .get(url)
             .bearer_auth(token.json["access_token"].as_str().unwrap_or_default());
-        let answer = send(request).await.map_err(|why| self.failed(&why))?;
-        if answer.status != 200 {
-            return Err(self.failed(&format!("it did not identify the user: {}", said(&answer))));
+        let response = send(request).await.map_err(|reason| self.provider_error(&reason))?;
+        if response.status != 200 {
+            return Err(self.provider_error(&format!("it did not identify the user: {}", error_message(&response))));
         }
-        if known.is_some_and(|known| known["sub"] != answer.json["sub"]) {
-            return Err(Failed::Login(
+        if id_claims.is_some_and(|id_claims| id_claims["sub"] != response.json["sub"]) {
+            return Err(LoginError::Login(
                 "the identity provider returned two different subjects; log in again".to_owned(),
             ));
         }
-        Ok(answer.json)
+        Ok(response.json)
     }
 
     async fn post(
         &self,
-        described: &Value,
+        metadata: &Value,
         url: &str,
         fields: &[(&str, &str)],
         (client, secret): (&str, Option<&str>),
-    ) -> Result<Answer, Failed> {
-        let methods = described["token_endpoint_auth_methods_supported"].as_array();
-        let in_form = methods.is_some_and(|methods| {
+    ) -> Result<JsonResponse, LoginError> {
+        let methods = metadata["token_endpoint_auth_methods_supported"].as_array();
+        let secret_in_body = methods.is_some_and(|methods| {
             let has = |name: &str| methods.iter().any(|method| method == name);
             has("client_secret_post") && !has("client_secret_basic")
         });
-        let coded = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
+        let url_encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
         let (mut request, mut fields) = (self.http.post(url), fields.to_vec());
         match secret {
             // With `client_id` in the body as well, Okta sees two credentials.
-            Some(secret) if !in_form => request = request.basic_auth(coded(client), Some(coded(secret))),
+            Some(secret) if !secret_in_body => {
+                request = request.basic_auth(url_encode(client), Some(url_encode(secret)))
+            }
             _ => {
                 fields.retain(|(name, _)| *name != "client_id");
                 fields.push(("client_id", client));
                 fields.extend(secret.map(|secret| ("client_secret", secret)));
             }
         }
-        send(request.form(&fields)).await.map_err(|why| self.failed(&why))
+        send(request.form(&fields))
+            .await
+            .map_err(|reason| self.provider_error(&reason))
     }
 
     /// Returns the provider's discovery document, from the cache if it is fresh.
-    async fn describe(&self) -> Result<Value, Failed> {
-        let locked = || self.described.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let known = locked().clone();
-        if let Some((_, described)) = known.filter(|(at, _)| at.elapsed() < DESCRIBED_FOR) {
-            return Ok(described);
+    async fn discover(&self) -> Result<Value, LoginError> {
+        let cache = || {
+            self.cached_metadata
+                .lock()
+                .unwrap_or_else(std::sync::PoisonError::into_inner)
+        };
+        let cached = cache().clone();
+        if let Some((_, metadata)) = cached.filter(|(at, _)| at.elapsed() < METADATA_TTL) {
+            return Ok(metadata);
         }
         let issuer = &self.section.issuer;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let answer = send(self.http.get(&url)).await.map_err(|why| self.failed(&why))?;
-        if answer.status != 200 || answer.json["issuer"] != **issuer {
-            let says = answer.json["issuer"].as_str().unwrap_or("nothing");
-            let why = format!(
-                "{url} responded {} with the issuer {says}; check login.issuer",
-                answer.status
+        let response = send(self.http.get(&url))
+            .await
+            .map_err(|reason| self.provider_error(&reason))?;
+        if response.status != 200 || response.json["issuer"] != **issuer {
+            let actual = response.json["issuer"].as_str().unwrap_or("nothing");
+            let reason = format!(
+                "{url} responded {} with the issuer {actual}; check login.issuer",
+                response.status
             );
-            return Err(self.failed(&why));
+            return Err(self.provider_error(&reason));
         }
-        *locked() = Some((Instant::now(), answer.json.clone()));
-        Ok(answer.json)
+        *cache() = Some((Instant::now(), response.json.clone()));
+        Ok(response.json)
     }
 
-    fn failed(&self, why: &str) -> Failed {
-        Failed::Provider(format!("the identity provider {}: {why}", self.section.issuer))
+    fn provider_error(&self, reason: &str) -> LoginError {
+        LoginError::Provider(format!("the identity provider {}: {reason}", self.section.issuer))
     }
 }
 
@@ -350,41 +389,43 @@ fn form(fields: &[(&str, &str)]) -> String {
 }
 
 /// Returns the scopes to request, limited to those that the provider supports.
-fn scope(described: &Value) -> String {
-    let known = described["scopes_supported"].as_array();
-    let has = |scope: &&str| *scope == "openid" || known.is_none_or(|known| known.iter().any(|one| one == scope));
+fn scope(metadata: &Value) -> String {
+    let supported = metadata["scopes_supported"].as_array();
+    let has = |scope: &&str| {
+        *scope == "openid" || supported.is_none_or(|supported| supported.iter().any(|entry| entry == scope))
+    };
     let scopes: Vec<&str> = ["openid", "profile", "email"].into_iter().filter(has).collect();
     scopes.join(" ")
 }
 
 /// Returns an endpoint from the discovery document. It must use HTTPS unless the issuer uses plain HTTP.
-fn endpoint(described: &Value, key: &str) -> Result<String, Failed> {
-    let missing = || Failed::Provider(format!("the identity provider does not publish its {key}"));
-    let endpoint = described[key].as_str().ok_or_else(missing)?;
-    let issuer = described["issuer"].as_str().unwrap_or_default();
+fn endpoint(metadata: &Value, key: &str) -> Result<String, LoginError> {
+    let missing = || LoginError::Provider(format!("the identity provider does not publish its {key}"));
+    let endpoint = metadata[key].as_str().ok_or_else(missing)?;
+    let issuer = metadata["issuer"].as_str().unwrap_or_default();
     match endpoint.starts_with("https://") || issuer.starts_with("http://") {
         true => Ok(endpoint.to_owned()),
-        false => Err(Failed::Provider(format!(
+        false => Err(LoginError::Provider(format!(
             "the identity provider's {key} is not encrypted"
         ))),
     }
 }
 
 /// Formats the provider's error response for display.
-fn said(answer: &Answer) -> String {
-    let word = |key: &str| {
-        answer.json[key]
+fn error_message(response: &JsonResponse) -> String {
+    let field = |key: &str| {
+        response.json[key]
             .as_str()
             .unwrap_or_default()
             .chars()
             .take(200)
             .collect::<String>()
     };
-    let (error, more) = (word("error"), word("error_description"));
-    match (error.is_empty(), more.is_empty()) {
-        (true, _) => format!("status {}", answer.status),
+    let (error, description) = (field("error"), field("error_description"));
+    match (error.is_empty(), description.is_empty()) {
+        (true, _) => format!("status {}", response.status),
         (false, true) => error,
-        (false, false) => format!("{error}, {more}"),
+        (false, false) => format!("{error}, {description}"),
     }
 }
 
@@ -403,14 +444,14 @@ mod tests {
     const ISSUER: &str = "http://127.0.0.1:1";
 
     /// The form fields and `authorization` header of each POST.
-    type Posted = Arc<Mutex<Vec<BTreeMap<String, String>>>>;
+    type RecordedPosts = Arc<Mutex<Vec<BTreeMap<String, String>>>>;
 
     /// Starts a mock provider behind a proxy. It accepts the code `good` and issues a different subject per client. Any
     /// other code gets `slow_down`.
-    async fn provider(device_client: Option<&str>) -> (Provider, Posted) {
-        let posted = Posted::default();
+    async fn provider(device_client: Option<&str>) -> (Provider, RecordedPosts) {
+        let posted = RecordedPosts::default();
         let seen = Arc::clone(&posted);
-        let answer = move |uri: Uri, headers: HeaderMap, body: String| async move {
+        let handler = move |uri: Uri, headers: HeaderMap, body: String| async move {
             let mut fields: BTreeMap<String, String> = parse(body.as_bytes()).into_owned().collect();
             fields.extend(
                 headers
@@ -423,18 +464,18 @@ mod tests {
             let [header, claims] =
                 [json!({ "alg": "RS256" }), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
             seen.lock().unwrap().extend((!body.is_empty()).then_some(fields));
-            let at = |path: &str| format!("{ISSUER}/{path}");
+            let url = |path: &str| format!("{ISSUER}/{path}");
             match uri.path() {
                 "/device" => json!({ "device_code": "d", "user_code": "u" }),
                 "/token" if granted => json!({ "id_token": format!("{header}.{claims}.c2ln") }),
                 "/token" => json!({ "error": "slow_down" }),
-                _ => json!({ "issuer": ISSUER, "authorization_endpoint": at("auth"), "token_endpoint": at("token"), "device_authorization_endpoint": at("device") }),
+                _ => json!({ "issuer": ISSUER, "authorization_endpoint": url("auth"), "token_endpoint": url("token"), "device_authorization_endpoint": url("device") }),
             }
             .to_string()
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let proxy = format!("http://{}", listener.local_addr().unwrap());
-        let routes = tonic::service::Routes::from(axum::Router::new().fallback(answer));
+        let routes = tonic::service::Routes::from(axum::Router::new().fallback(handler));
         let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
         tokio::spawn(
             tonic::transport::Server::builder()
@@ -442,16 +483,16 @@ mod tests {
                 .add_routes(routes)
                 .serve_with_incoming(incoming),
         );
-        let folder = tempfile::tempdir().unwrap();
-        Authority::found(folder.path(), "north").unwrap();
-        write_secret(&folder.path().join("secret"), "hush").unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        Authority::init(dir.path(), "north").unwrap();
+        write_secret(&dir.path().join("secret"), "hush").unwrap();
         let section = ProviderSection {
             issuer: ISSUER.to_owned(),
             client: "web".to_owned(),
-            secret: Some(folder.path().join("secret")),
+            secret: Some(dir.path().join("secret")),
             claim: "upn".to_owned(),
             subject_claim: None,
-            authorities: Some(folder.path().join("authority.pem")),
+            authorities: Some(dir.path().join("authority.pem")),
             device_endpoint: None,
             device_client: device_client.map(str::to_owned),
             proxy: Some(proxy),
@@ -460,13 +501,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn with_pairwise_subjects_the_console_and_the_command_line_are_one_account_by_oid() {
+    async fn oid_claim_maps_pairwise_subjects_to_one_account() {
         let (mut provider, _) = provider(Some("cli")).await;
         for (claim, expected) in [(None, ["for-web", "for-cli"]), (Some("oid"), ["ben-oid"; 2])] {
             provider.section.subject_claim = claim.map(str::to_owned);
             for (pending, subject) in ["state=s", "device_code=good"].into_iter().zip(expected) {
                 let finished = provider.finish(pending, "good", "s", 0).await;
-                let Ok(Finished::Account(account)) = finished else {
+                let Ok(LoginStatus::Account(account)) = finished else {
                     panic!("{finished:?}")
                 };
                 assert_eq!(
@@ -478,13 +519,13 @@ mod tests {
         provider.section.subject_claim = Some("uid".to_owned());
         let refused = provider.finish("state=s", "good", "s", 0).await;
         assert!(
-            matches!(&refused, Err(Failed::Provider(why)) if why.contains("no subject (`uid`)")),
+            matches!(&refused, Err(LoginError::Provider(reason)) if reason.contains("no subject (`uid`)")),
             "{refused:?}"
         );
     }
 
     #[tokio::test]
-    async fn a_token_request_with_basic_authentication_names_the_client_once() {
+    async fn basic_auth_omits_the_client_id_from_the_body() {
         let (provider, posted) = provider(Some("cli")).await;
         provider.finish("state=s&verifier=v", "code", "s", 0).await.unwrap();
         let request = &posted.lock().unwrap()[0];
@@ -495,10 +536,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_device_logs_in_as_the_public_client_with_pkce_and_is_told_to_slow_down() {
+    async fn device_flow_uses_the_public_client_with_pkce_and_reports_slow_down() {
         let (provider, posted) = provider(Some("cli")).await;
-        let begun = provider.begin_elsewhere().await.unwrap();
-        assert_eq!(provider.finish(&begun.pending, "", "", 0).await, Ok(Finished::SlowDown));
+        let login = provider.begin_device_flow().await.unwrap();
+        assert_eq!(
+            provider.finish(&login.pending, "", "", 0).await,
+            Ok(LoginStatus::SlowDown)
+        );
         let posted = posted.lock().unwrap();
         assert!(
             posted

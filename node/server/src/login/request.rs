@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use portcullis_config::ProviderSection;
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use reqwest::header::ACCEPT;
 use reqwest::redirect::Policy;
 use reqwest::{Client, Proxy, RequestBuilder};
@@ -13,19 +13,19 @@ use serde_json::Value;
 
 /// Shorter than the ten-second deadline of the calling RPC.
 const TIMEOUT: Duration = Duration::from_secs(8);
-const ANSWER_BYTES: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct JsonResponse {
     pub(super) status: u16,
     pub(super) json: Value,
 }
 
 /// Builds the HTTP client for a provider.
 pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
-    let web = Web::believing(section.authorities.as_deref()).context("login.authorities")?;
+    let tls = WebTlsClient::with_trust_roots(section.authorities.as_deref()).context("login.authorities")?;
     let client = Client::builder()
-        .tls_backend_preconfigured(web.config())
+        .tls_backend_preconfigured(tls.config())
         .redirect(Policy::none())
         .timeout(TIMEOUT);
     let client = match &section.proxy {
@@ -42,32 +42,32 @@ pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
 ///
 /// # Errors
 /// Fails on a transport error or an oversized or non-JSON response. The error never includes request data.
-pub(super) async fn send(request: RequestBuilder) -> Result<Answer, String> {
-    let mut answer = request
+pub(super) async fn send(request: RequestBuilder) -> Result<JsonResponse, String> {
+    let mut response = request
         .header(ACCEPT, "application/json")
         .send()
         .await
-        .map_err(failure)?;
-    let status = answer.status().as_u16();
+        .map_err(error_message)?;
+    let status = response.status().as_u16();
     let mut body = Vec::new();
-    while let Some(chunk) = answer.chunk().await.map_err(failure)? {
+    while let Some(chunk) = response.chunk().await.map_err(error_message)? {
         body.extend_from_slice(&chunk);
-        if body.len() > ANSWER_BYTES {
-            return Err(format!("its response exceeds {ANSWER_BYTES} bytes"));
+        if body.len() > MAX_RESPONSE_BYTES {
+            return Err(format!("its response exceeds {MAX_RESPONSE_BYTES} bytes"));
         }
     }
     let json = serde_json::from_slice(&body).map_err(|_| format!("it responded with status {status} and no JSON"))?;
-    Ok(Answer { status, json })
+    Ok(JsonResponse { status, json })
 }
 
-fn failure(error: reqwest::Error) -> String {
-    let place = error
+fn error_message(error: reqwest::Error) -> String {
+    let origin = error
         .url()
         .map(|url| url.origin().ascii_serialization())
         .unwrap_or_default();
     if error.is_timeout() {
-        return format!("{place} did not respond within {} s", TIMEOUT.as_secs());
+        return format!("{origin} did not respond within {} s", TIMEOUT.as_secs());
     }
     let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
-    format!("{place}: {}", cause.map(ToString::to_string).unwrap_or_default())
+    format!("{origin}: {}", cause.map(ToString::to_string).unwrap_or_default())
 }

@@ -15,7 +15,7 @@ use portcullis_domain::version::Version;
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
-use crate::applied_config::configured;
+use crate::applied_config::config_command;
 use crate::heartbeat::Heartbeats;
 
 const RETRY_DELAY: Duration = Duration::from_millis(200);
@@ -23,7 +23,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Bootstraps the cluster if that is still needed, whenever this node leads.
-pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
+pub async fn run_bootstrap(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     let mut leadership = consensus.leadership();
     loop {
         leadership.borrow_and_update();
@@ -61,11 +61,14 @@ pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbe
     }
 }
 
+#[doc(hidden)]
+pub use self::run_bootstrap as found;
+
 /// The newest cluster version that all initial members support, among those whose heartbeat has arrived.
 fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     let members = consensus.members().into_keys();
-    let heard = members.filter_map(|node| heartbeats.heard(NodeId(node)));
-    let oldest = heard.map(|heard| heard.heartbeat.version).min();
+    let received = members.filter_map(|node| heartbeats.last_received(NodeId(node)));
+    let oldest = received.map(|received| received.heartbeat.version).min();
     oldest.and_then(Version::of).unwrap_or(Version::NEWEST)
 }
 
@@ -86,13 +89,13 @@ fn upgrade_reminder(cluster: ClusterId, ledger: &Ledger) -> Option<Command> {
     if !ledger.recovery_needs_upgrade() {
         return None;
     }
-    let what = "scanners and lost verdicts are listed only after `portcullis cluster upgrade finish`; run it before analysts resume";
+    let message = "scanners and lost verdicts are listed only after `portcullis cluster upgrade finish`; run it before analysts resume";
     let report = RecoveryCommand::Report {
         terminal: None,
-        lost: vec![Lost::Change(what.to_owned())],
+        lost: vec![Lost::Change(message.to_owned())],
         complete: false,
     };
-    configured(
+    config_command(
         format!("restore-{cluster}"),
         Some("restore".to_owned()),
         ExternalBody::Recovery(report),
@@ -104,15 +107,15 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
     if ledger.cluster().is_some() {
         return Vec::new();
     }
-    let found = ClusterCommand::Found {
+    let bootstrap = ClusterCommand::Found {
         cluster,
         policy: Policy::first().into(),
     };
     // A new cluster activates `version` immediately. An existing cluster is only upgraded by its operator.
-    let mut commands = vec![unstamped(CommandBody::Cluster(found), String::new())];
+    let mut commands = vec![unstamped(CommandBody::Cluster(bootstrap), String::new())];
     if version > Version::V1 {
         let upgrade = ExternalBody::FinishUpgrade { version };
-        commands.extend(configured(format!("founding-{cluster}"), None, upgrade));
+        commands.extend(config_command(format!("founding-{cluster}"), None, upgrade));
     }
     commands
 }

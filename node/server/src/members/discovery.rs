@@ -20,7 +20,7 @@ const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// Probes the configured addresses and those that members advertise in their heartbeats, until `stop`.
-pub async fn find(
+pub async fn discover_peers(
     cluster: ClusterId,
     configured: BTreeSet<String>,
     consensus: Consensus,
@@ -39,7 +39,7 @@ pub async fn find(
         let members = consensus.membership().borrow().clone();
         let unresponsive: BTreeMap<u64, &str> = members
             .all()
-            .filter(|(node, _)| !heartbeats.answers(NodeId(*node)))
+            .filter(|(node, _)| !heartbeats.is_responding(NodeId(*node)))
             .map(|(node, member)| (node, member.address.as_str()))
             .collect();
         if unresponsive.is_empty() {
@@ -48,20 +48,20 @@ pub async fn find(
         let mut candidates = configured.clone();
         for (node, address) in &unresponsive {
             candidates.insert((*address).to_owned());
-            if let Some(heard) = heartbeats.heard(NodeId(*node)) {
-                candidates.extend([heard.heartbeat.address, heard.heartbeat.listens_on]);
+            if let Some(received) = heartbeats.last_received(NodeId(*node)) {
+                candidates.extend([received.heartbeat.address, received.heartbeat.listens_on]);
             }
         }
         // Skip the addresses of reachable members. Each unreachable member is dialled at its last known address anyway.
-        let now = |node: u64, address: &str| consensus.address_now(node, address.to_owned());
+        let current_address = |node: u64, address: &str| consensus.address_now(node, address.to_owned());
         for (node, member) in members.all().filter(|(node, _)| !unresponsive.contains_key(node)) {
-            candidates.remove(&now(node, &member.address));
+            candidates.remove(&current_address(node, &member.address));
         }
         candidates.retain(|candidate| {
-            let elsewhere = unresponsive
+            let untried = unresponsive
                 .iter()
-                .any(|(node, address)| now(*node, address) != *candidate);
-            elsewhere && !candidate.is_empty()
+                .any(|(node, address)| current_address(*node, address) != *candidate);
+            untried && !candidate.is_empty()
         });
         let probes = candidates.into_iter().map(|candidate| async {
             let node = probe_node_id(&candidate, cluster, &connector).await?;
@@ -82,19 +82,22 @@ pub async fn find(
                      configuration"
                 );
             }
-            consensus.found_at(node, (*expected).to_owned(), candidate);
+            consensus.override_address(node, (*expected).to_owned(), candidate);
         }
     }
 }
 
+#[doc(hidden)]
+pub use self::discover_peers as find;
+
 /// Drops a member's discovered address once it responds at its recorded one, as when DNS has caught up with a new pod.
 async fn return_to_recorded_addresses(cluster: ClusterId, consensus: &Consensus, connector: &Connector) {
     let members = consensus.membership().borrow().clone();
-    let mut found = consensus.found().borrow().clone();
+    let mut found = consensus.address_overrides().borrow().clone();
     found.retain(|node, (recorded, _)| members.get(*node).is_some_and(|member| member.address == *recorded));
     let checks = found.into_iter().map(|(node, (recorded, _))| async move {
         if probe_node_id(&recorded, cluster, connector).await == Some(node) {
-            consensus.found_at(node, recorded.clone(), recorded);
+            consensus.override_address(node, recorded.clone(), recorded);
         }
     });
     join_all(checks).await;

@@ -9,11 +9,11 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::roster;
 use tokio_util::sync::CancellationToken;
 
-use super::joining::{Applicant, ask};
+use super::joining::{Applicant, request_join};
 use crate::actor_ports::unstamped;
 
 /// How often the node checks its enrolment in the ledger.
-const LOOK: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Maintains this node's enrolment until `stop` is cancelled.
 pub async fn enrol(
@@ -32,26 +32,26 @@ pub async fn enrol(
         // Ignored for an address change, which preserves the role.
         standby: false,
     };
-    let mut said = String::new();
-    let mut looks = tokio::time::interval(LOOK);
-    looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut last_error = String::new();
+    let mut ticker = tokio::time::interval(CHECK_INTERVAL);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = looks.tick() => {}
+            _ = ticker.tick() => {}
         }
-        match look(node, cluster, &me, &consensus) {
-            Look::InOrder => {}
-            Look::Stop(reason) => return consensus.stop_for(reason),
-            Look::Enrol => {
+        match next_action(node, cluster, &me, &consensus) {
+            EnrolmentAction::Nothing => {}
+            EnrolmentAction::Stop(reason) => return consensus.stop_for(reason),
+            EnrolmentAction::Enrol => {
                 let command = ClusterCommand::Enrol {
                     node,
                     incarnation: me.incarnation,
                     address: me.address.clone(),
                 };
                 let command = unstamped(CommandBody::Cluster(command), String::new());
-                let answer = consensus.propose(vec![command]).await.into_iter().next();
-                if let Some(Ok(outcome)) = answer
+                let result = consensus.propose(vec![command]).await.into_iter().next();
+                if let Some(Ok(outcome)) = result
                     && let Some(refusal) = outcome.refusal()
                 {
                     if matches!(refusal.reason, RefusalReason::NodeIdUsed | RefusalReason::NodeRemoved) {
@@ -60,16 +60,16 @@ pub async fn enrol(
                     tracing::warn!(%refusal, "this node could not be enrolled");
                 }
             }
-            Look::Moved => {
-                if let Err(why) = move_to(node, &me, &consensus, &connector).await
-                    && said != why
+            EnrolmentAction::UpdateAddress => {
+                if let Err(why) = update_address(node, &me, &consensus, &connector).await
+                    && last_error != why
                 {
                     tracing::warn!(
                         address = %me.address,
                         %why,
                         "the cluster has not recorded this node's new address yet"
                     );
-                    said = why;
+                    last_error = why;
                 }
             }
         }
@@ -77,50 +77,55 @@ pub async fn enrol(
 }
 
 /// Sends this node's new address to the cluster.
-async fn move_to(node: NodeId, me: &Applicant, consensus: &Consensus, connector: &Connector) -> Result<(), String> {
+async fn update_address(
+    node: NodeId,
+    me: &Applicant,
+    consensus: &Consensus,
+    connector: &Connector,
+) -> Result<(), String> {
     let members = consensus.members();
     let others = members.iter().filter(|(other, _)| **other != node.0);
     // The leader still dials the old address, so the leader may be unknown here. Try every other member, then this node
     // in case it is the only one.
-    let mut why = Vec::new();
+    let mut errors = Vec::new();
     for address in others.map(|(_, member)| &member.address).chain([&me.address]) {
-        match ask(me, address, connector).await {
+        match request_join(me, address, connector).await {
             Ok(_) => return Ok(()),
-            Err(status) => why.push(format!("{address}: {}", status.message())),
+            Err(status) => errors.push(format!("{address}: {}", status.message())),
         }
     }
-    Err(why.join("; "))
+    Err(errors.join("; "))
 }
 
-enum Look {
-    InOrder,
+enum EnrolmentAction {
+    Nothing,
     Enrol,
-    Moved,
+    UpdateAddress,
     Stop(String),
 }
 
-fn look(node: NodeId, cluster: ClusterId, me: &Applicant, consensus: &Consensus) -> Look {
+fn next_action(node: NodeId, cluster: ClusterId, me: &Applicant, consensus: &Consensus) -> EnrolmentAction {
     let view = consensus.view();
     // Write nothing before bootstrap. Until a restore completes, the roster still belongs to the former cluster.
     if view.ledger.cluster() != Some(cluster) {
-        return Look::InOrder;
+        return EnrolmentAction::Nothing;
     }
     let membership = consensus.membership();
     let members = membership.borrow();
-    if members.get(node.0).is_none() && !view.ledger.enrolment(node).is_some_and(|known| known.removed) {
-        return Look::InOrder;
+    if members.get(node.0).is_none() && !view.ledger.enrolment(node).is_some_and(|recorded| recorded.removed) {
+        return EnrolmentAction::Nothing;
     }
     match view.ledger.enrolment(node) {
-        Some(known) if known.removed => match members.voters.contains_key(&node.0) {
+        Some(recorded) if recorded.removed => match members.voters.contains_key(&node.0) {
             // The node may be needed for quorum until it stops being a voter.
-            true => Look::InOrder,
-            false => Look::Stop(roster::has_left(node).detail),
+            true => EnrolmentAction::Nothing,
+            false => EnrolmentAction::Stop(roster::node_removed_refusal(node).detail),
         },
-        Some(known) if known.incarnation.is_some_and(|known| known != me.incarnation) => {
-            Look::Stop(roster::taken(node).detail)
+        Some(recorded) if recorded.incarnation.is_some_and(|recorded| recorded != me.incarnation) => {
+            EnrolmentAction::Stop(roster::node_id_used_refusal(node).detail)
         }
-        Some(known) if known.incarnation.is_some() && known.address == me.address => Look::InOrder,
-        Some(known) if known.incarnation.is_some() => Look::Moved,
-        _ => Look::Enrol,
+        Some(recorded) if recorded.incarnation.is_some() && recorded.address == me.address => EnrolmentAction::Nothing,
+        Some(recorded) if recorded.incarnation.is_some() => EnrolmentAction::UpdateAddress,
+        _ => EnrolmentAction::Enrol,
     }
 }

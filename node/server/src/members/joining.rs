@@ -12,14 +12,14 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::membership_service_client::MembershipServiceClient;
 use portcullis_proto::v1::GetNodeStatusRequest;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use tonic::{Code, Request, Status};
 
 use crate::neighbours::Neighbours;
 
-const ANSWER: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay after all addresses have been tried.
-const AGAIN: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// A node that requests to join a cluster.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ pub struct Applicant {
 
 /// The result of a successful join.
 #[derive(Debug, Clone)]
-pub struct Taken {
+pub struct Joined {
     /// The cluster.
     pub cluster: ClusterId,
     /// The node id assigned to the data directory.
@@ -47,33 +47,36 @@ pub struct Taken {
     pub neighbours: Neighbours,
 }
 
+#[doc(hidden)]
+pub use self::Joined as Taken;
+
 /// Sends join requests to `seeds` until a member accepts or permanently refuses.
 ///
 /// # Errors
 /// Fails if the cluster refuses, or `seeds` contains no other node. Timeouts and a missing leader are retried.
-pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connector) -> anyhow::Result<Taken> {
-    if at.iter().all(|address| address.to_string() == applicant.address) {
+pub async fn join(applicant: &Applicant, seeds: &[PeerAddress], connector: &Connector) -> anyhow::Result<Joined> {
+    if seeds.iter().all(|address| address.to_string() == applicant.address) {
         bail!(
             "node.data_dir holds no cluster, and cluster.join names no other node. If its disk is not mounted, mount it. \
              If the data is lost, restore a backup (docs/recovery.md)"
         );
     }
-    let mut said = String::new();
+    let mut last_error = String::new();
     loop {
-        for address in at {
-            let why = match ask(applicant, &address.to_string(), connector).await {
-                Ok(taken) => return Ok(taken),
+        for address in seeds {
+            let why = match request_join(applicant, &address.to_string(), connector).await {
+                Ok(joined) => return Ok(joined),
                 Err(status) if is_final(&status) => {
                     bail!("{address} refused to let this node join: {}", status.message())
                 }
                 Err(status) => format!("{address}: {}", status.message()),
             };
-            if said != why {
+            if last_error != why {
                 tracing::warn!(%why, "not admitted to the cluster yet; retrying");
-                said = why;
+                last_error = why;
             }
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
@@ -81,7 +84,7 @@ pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connect
 ///
 /// # Errors
 /// Fails if the request is refused or times out, or the response is invalid.
-pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) -> Result<Taken, Status> {
+pub async fn request_join(applicant: &Applicant, address: &str, connector: &Connector) -> Result<Joined, Status> {
     if applicant.standby {
         check_supports_standbys(address, connector).await?;
     }
@@ -93,9 +96,9 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
         version: Version::NEWEST.number(),
         standby: applicant.standby,
     });
-    request.set_timeout(ANSWER);
+    request.set_timeout(REQUEST_TIMEOUT);
     let mut client = MembershipServiceClient::new(connector(address, None));
-    let response = match tokio::time::timeout(ANSWER, client.join(request)).await {
+    let response = match tokio::time::timeout(REQUEST_TIMEOUT, client.join(request)).await {
         Ok(response) => response?.into_inner(),
         Err(_) => return Err(Status::unavailable("the request timed out")),
     };
@@ -107,17 +110,20 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
     let voters = voters.map(|member| NodeId(member.node)).collect();
     let members = response.members.iter();
     let members = members.map(|member| (NodeId(member.node), member.address.clone()));
-    Ok(Taken {
+    Ok(Joined {
         cluster,
         node,
-        neighbours: Neighbours::told(node, members, voters),
+        neighbours: Neighbours::from_members(node, members, voters),
     })
 }
+
+#[doc(hidden)]
+pub use self::request_join as ask;
 
 /// Fails if the member's binary predates standbys, because it would ignore the flag and add a voter.
 async fn check_supports_standbys(address: &str, connector: &Connector) -> Result<(), Status> {
     let mut client = ClusterServiceClient::new(connector(address, None));
-    let status = tokio::time::timeout(ANSWER, client.get_node_status(GetNodeStatusRequest {})).await;
+    let status = tokio::time::timeout(REQUEST_TIMEOUT, client.get_node_status(GetNodeStatusRequest {})).await;
     let status = status
         .map_err(|_| Status::unavailable("the request timed out"))??
         .into_inner();
@@ -133,12 +139,12 @@ async fn check_supports_standbys(address: &str, connector: &Connector) -> Result
 
 /// Whether a retry would get the same response. A cluster that was just bootstrapped or restored refuses every write for a moment.
 fn is_final(status: &Status) -> bool {
-    let answer = WriteAnswer::from_status(status);
+    let outcome = WriteFailure::from_status(status);
     let starting =
-        matches!(&answer, WriteAnswer::Refused { reason, .. } if reason == RefusalReason::NotFounded.as_str());
+        matches!(&outcome, WriteFailure::Refused { reason, .. } if reason == RefusalReason::NotFounded.as_str());
     match status.code() {
         Code::FailedPrecondition | Code::InvalidArgument | Code::AlreadyExists | Code::Unimplemented => {
-            !starting && answer.again_after().is_none()
+            !starting && outcome.retry_delay().is_none()
         }
         _ => false,
     }
@@ -151,7 +157,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_single_node_that_lost_its_data_fails_at_once_and_names_the_restore() {
+    async fn single_node_without_data_fails_immediately_and_suggests_a_restore() {
         let applicant = Applicant {
             cluster: None,
             incarnation: Incarnation([1; 16]),
@@ -160,8 +166,8 @@ mod tests {
             standby: false,
         };
         let connector: Connector = std::sync::Arc::new(|_, _| panic!("the node must not dial itself"));
-        let itself = [applicant.address.parse().unwrap()];
-        let error = join(&applicant, &itself, &connector).await.unwrap_err();
+        let own_address = [applicant.address.parse().unwrap()];
+        let error = join(&applicant, &own_address, &connector).await.unwrap_err();
         assert!(error.to_string().contains("restore a backup"), "{error}");
     }
 

@@ -17,29 +17,29 @@ use portcullis_domain::placement::ActorKey;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::applied_config::{Taken, configured};
+use crate::applied_config::{AppliedSetting, config_command};
 use crate::platform::Platform;
 
-const AGAIN: Duration = Duration::from_millis(500);
-const UP_TO_DATE: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Applies the configured lanes whenever the configuration changes, until `stop` is cancelled.
-pub async fn take_over_lanes(
+pub async fn apply_configured_lanes(
     mut config: watch::Receiver<NodeConfig>,
     consensus: Consensus,
     platform: Platform,
     stop: CancellationToken,
 ) {
-    let taken = Taken::new(&config.borrow().node.data_dir, "lanes", &platform);
+    let applied = AppliedSetting::new(&config.borrow().node.data_dir, "lanes", &platform);
     let follow = async {
         loop {
             let lanes = config.borrow_and_update().lanes.clone();
             let digest = Digest::of(&to_bytes(&lanes)).to_string();
-            let before = taken.read().await;
-            let changed = before.as_ref().is_some_and(|before| *before != digest);
-            take_over(&consensus, &lanes, changed).await;
-            if before.as_ref() != Some(&digest) {
-                taken.write(&digest).await;
+            let previous = applied.read().await;
+            let changed = previous.as_ref().is_some_and(|previous| *previous != digest);
+            apply_lanes(&consensus, &lanes, changed).await;
+            if previous.as_ref() != Some(&digest) {
+                applied.write(&digest).await;
             }
             if config.changed().await.is_err() {
                 std::future::pending::<()>().await;
@@ -52,30 +52,33 @@ pub async fn take_over_lanes(
     }
 }
 
+#[doc(hidden)]
+pub use self::apply_configured_lanes as take_over_lanes;
+
 /// Defines `lanes` in the cluster, retrying lanes that are busy with a container.
 ///
 /// `changed` is false if the file was already applied or the node is new. In that case only lanes that never existed
 /// are defined, and other differences are logged.
-async fn take_over(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
-    let mut left: Vec<&LaneSpec> = lanes.iter().collect();
-    while !left.is_empty() {
-        let view = consensus.read_within(Consistency::Quorum, UP_TO_DATE).await;
+async fn apply_lanes(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
+    let mut remaining: Vec<&LaneSpec> = lanes.iter().collect();
+    while !remaining.is_empty() {
+        let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
         let Some(view) = view.ok().filter(|view| view.ledger.cluster().is_some()) else {
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             continue;
         };
-        let (wanted, settled): (Vec<_>, Vec<_>) = left
+        let (to_define, skipped): (Vec<_>, Vec<_>) = remaining
             .into_iter()
-            .partition(|spec| is_wanted(&view.ledger, spec, changed));
-        for spec in settled.into_iter().filter(|spec| differs(&view.ledger, spec)) {
+            .partition(|spec| should_define(&view.ledger, spec, changed));
+        for spec in skipped.into_iter().filter(|spec| differs(&view.ledger, spec)) {
             tracing::warn!(
                 lane = %spec.id,
                 "the cluster's definition of this lane differs from this node's configuration and takes precedence; \
                  `portcullis lane show` prints it, `portcullis lane define` replaces it"
             );
         }
-        left = Vec::new();
-        for spec in wanted {
+        remaining = Vec::new();
+        for spec in to_define {
             match define(consensus, &view.ledger, spec).await {
                 Some(Outcome::Applied(_)) => {
                     tracing::info!(lane = %spec.id, "defined the lane from this node's configuration")
@@ -83,17 +86,17 @@ async fn take_over(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
                 Some(Outcome::Refused(refusal)) if refusal.reason != RefusalReason::LaneBusy => {
                     tracing::warn!(lane = %spec.id, %refusal, "cannot define a lane from this node's configuration");
                 }
-                _ => left.push(spec),
+                _ => remaining.push(spec),
             }
         }
-        if !left.is_empty() {
-            tokio::time::sleep(AGAIN).await;
+        if !remaining.is_empty() {
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
 
 /// Whether the configured `spec` should be applied to the cluster.
-fn is_wanted(ledger: &Ledger, spec: &LaneSpec, changed: bool) -> bool {
+fn should_define(ledger: &Ledger, spec: &LaneSpec, changed: bool) -> bool {
     match ledger.lane(spec.id) {
         Some(lane) => changed && lane.spec != *spec,
         // A removed lane still has a placement, which distinguishes it from a new one.
@@ -110,7 +113,7 @@ async fn define(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) -> Opti
     let digest = Digest::of(&to_bytes(spec)).to_string();
     // Include the command number so that reverting to an earlier definition is not deduplicated as a retry.
     let request = format!("{}-{}-{}", spec.id, &digest[..16], ledger.number().0);
-    let command = configured(request, None, ExternalBody::DefineLane(spec.clone()))?;
+    let command = config_command(request, None, ExternalBody::DefineLane(spec.clone()))?;
     consensus.propose(vec![command]).await.pop()?.ok()
 }
 
@@ -134,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_file_that_has_changed_overrules_the_cluster_and_a_lane_that_was_removed_stays_so() {
+    fn only_a_changed_file_redefines_existing_or_removed_lanes() {
         let mut driver = LedgerDriver::at(Version::NEWEST);
         driver.install_lanes([lane(1, 90), lane(2, 90)]).unwrap();
         let lane_2 = LaneId(2);
@@ -145,12 +148,12 @@ mod tests {
             .external("ana", ExternalBody::RemoveLane { lane: lane_2 })
             .unwrap();
         let ledger = driver.ledger;
-        let wanted = |changed: bool| -> Vec<u32> {
+        let to_define = |changed: bool| -> Vec<u32> {
             let file = [lane(1, 80), lane(2, 90), lane(3, 90)];
-            let wanted = file.iter().filter(|spec| is_wanted(&ledger, spec, changed));
-            wanted.map(|spec| spec.id.0).collect()
+            let to_define = file.iter().filter(|spec| should_define(&ledger, spec, changed));
+            to_define.map(|spec| spec.id.0).collect()
         };
-        assert_eq!((wanted(false), wanted(true)), (vec![3], vec![1, 2, 3]));
-        assert!(!is_wanted(&ledger, &lane(1, 90), true) && !differs(&ledger, &lane(1, 90)));
+        assert_eq!((to_define(false), to_define(true)), (vec![3], vec![1, 2, 3]));
+        assert!(!should_define(&ledger, &lane(1, 90), true) && !differs(&ledger, &lane(1, 90)));
     }
 }

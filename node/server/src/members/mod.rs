@@ -11,12 +11,24 @@ pub(crate) mod removal;
 mod standby;
 mod zone;
 
-pub use bootstrap::found;
-pub use discovery::find;
+#[doc(hidden)]
+pub use self::Joined as Taken;
+#[doc(hidden)]
+pub use self::apply_configured_lanes as take_over_lanes;
+#[doc(hidden)]
+pub use self::discover_peers as find;
+#[doc(hidden)]
+pub use self::reconcile_membership as bring_in_line;
+#[doc(hidden)]
+pub use self::request_join as ask;
+#[doc(hidden)]
+pub use self::run_bootstrap as found;
+pub use bootstrap::run_bootstrap;
+pub use discovery::discover_peers;
 pub use enrolling::enrol;
-pub use joining::{Applicant, Taken, ask, join};
-pub use lanes::take_over_lanes;
-pub use reconciler::bring_in_line;
+pub use joining::{Applicant, Joined, join, request_join};
+pub use lanes::apply_configured_lanes;
 pub(crate) use reconciler::reconcile;
+pub use reconciler::reconcile_membership;
 pub(crate) use standby::measure_lag;
 pub use zone::report_zone;

@@ -44,9 +44,12 @@ enum Step {
 }
 
 /// Reconciles the membership while this node leads, in a process without a personal data store.
-pub async fn bring_in_line(me: NodeId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
+pub async fn reconcile_membership(me: NodeId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     reconcile(me, consensus, heartbeats, None, stop).await;
 }
+
+#[doc(hidden)]
+pub use self::reconcile_membership as bring_in_line;
 
 /// Reconciles the membership while this node leads, until `stop` is cancelled.
 pub(crate) async fn reconcile(
@@ -68,7 +71,7 @@ pub(crate) async fn reconcile(
             continue;
         }
         departures.refresh(&consensus, &heartbeats, personal.as_ref()).await;
-        let Some(step) = next(me, &consensus, &heartbeats, &departures) else {
+        let Some(step) = next_step(me, &consensus, &heartbeats, &departures) else {
             continue;
         };
         match execute(&step, &consensus, &heartbeats).await {
@@ -88,10 +91,10 @@ struct Departures(BTreeMap<NodeId, Departure>);
 #[derive(Debug)]
 struct Departure {
     /// The log size when the departure began. Other nodes must copy the readings and personal records up to this point.
-    entries: u64,
+    log_size: u64,
     last_seen: Instant,
     /// The reason the node cannot be removed yet, or `None` once it can.
-    waits_for: Option<String>,
+    blocked_by: Option<String>,
 }
 
 impl Departures {
@@ -106,41 +109,45 @@ impl Departures {
         self.0.retain(|node, _| leaving.contains(node));
         for node in leaving {
             let departure = self.0.entry(node).or_insert_with(|| Departure {
-                entries: view.log_size,
+                log_size: view.log_size,
                 last_seen: Instant::now(),
-                waits_for: Some(String::new()),
+                blocked_by: Some(String::new()),
             });
-            let Some(logged) = &departure.waits_for else { continue };
+            let Some(logged) = &departure.blocked_by else { continue };
             if heartbeats.is_up(node) {
                 departure.last_seen = Instant::now();
             }
             let mut moved = consensus
-                .readings_moved_from(node, departure.entries, REQUEST_TIMEOUT)
+                .readings_moved_from(node, departure.log_size, REQUEST_TIMEOUT)
                 .await;
             if let (Ok(()), Some(personal)) = (&moved, personal) {
-                moved = personal.moved_from(node, departure.entries, REQUEST_TIMEOUT).await;
+                moved = personal
+                    .check_replicated_without(node, departure.log_size, REQUEST_TIMEOUT)
+                    .await;
             }
             match moved {
-                Ok(()) => departure.waits_for = None,
+                Ok(()) => departure.blocked_by = None,
                 Err(why) if departure.last_seen.elapsed() > UNREACHABLE_AFTER => {
                     tracing::warn!(%node, why, "removing an unresponsive node: readings and personal data stored only on it are lost");
-                    departure.waits_for = None;
+                    departure.blocked_by = None;
                 }
                 Err(why) if *logged != why => {
                     tracing::info!(%node, why, "a leaving node is waiting until its data is copied to other nodes");
-                    departure.waits_for = Some(why);
+                    departure.blocked_by = Some(why);
                 }
                 Err(_) => {}
             }
         }
     }
 
-    fn waits(&self, node: NodeId) -> bool {
-        self.0.get(&node).is_some_and(|departure| departure.waits_for.is_some())
+    fn is_blocked(&self, node: NodeId) -> bool {
+        self.0
+            .get(&node)
+            .is_some_and(|departure| departure.blocked_by.is_some())
     }
 }
 
-fn next(me: NodeId, consensus: &Consensus, heartbeats: &Heartbeats, departures: &Departures) -> Option<Step> {
+fn next_step(me: NodeId, consensus: &Consensus, heartbeats: &Heartbeats, departures: &Departures) -> Option<Step> {
     let view = consensus.view();
     let members = consensus.membership().borrow().clone();
     let status = consensus.status();
@@ -148,14 +155,14 @@ fn next(me: NodeId, consensus: &Consensus, heartbeats: &Heartbeats, departures: 
         let matched = status.matched.get(&node.0).copied().flatten();
         matched.is_some_and(|matched| matched + CAUGHT_UP_LAG_MAX >= status.last_index.unwrap_or(0))
     };
-    let waits = |node: NodeId| departures.waits(node);
+    let removal_blocked = |node: NodeId| departures.is_blocked(node);
     plan(
         me,
         &view.ledger,
         &members,
         |node| heartbeats.is_up(node),
         caught_up,
-        waits,
+        removal_blocked,
     )
 }
 
@@ -166,16 +173,16 @@ fn plan(
     members: &Members,
     is_up: impl Fn(NodeId) -> bool,
     is_caught_up: impl Fn(NodeId) -> bool,
-    waits: impl Fn(NodeId) -> bool,
+    removal_blocked: impl Fn(NodeId) -> bool,
 ) -> Option<Step> {
     for (node, enrolment) in ledger.roster() {
-        let votes = members.voters.contains_key(&node.0);
-        let known = members.get(node.0);
+        let is_voter = members.voters.contains_key(&node.0);
+        let raft_member = members.get(node.0);
         if enrolment.removed {
-            match known {
-                Some(_) if votes && node == me => return Some(Step::HandOver),
-                Some(_) if waits(node) => continue,
-                Some(_) if votes => return Some(Step::Demote(node)),
+            match raft_member {
+                Some(_) if is_voter && node == me => return Some(Step::HandOver),
+                Some(_) if removal_blocked(node) => continue,
+                Some(_) if is_voter => return Some(Step::Demote(node)),
                 Some(_) => return Some(Step::Expel(node)),
                 None => continue,
             }
@@ -185,32 +192,32 @@ fn plan(
             continue;
         }
         let standby = ledger.is_standby(node);
-        match known {
+        match raft_member {
             // Dialling a node that never started would be pointless.
             None if is_up(node) => return Some(Step::Learn(node, enrolment.address.clone())),
             Some(member) if member.address != enrolment.address => {
                 return Some(Step::Readdress(node, enrolment.address.clone()));
             }
-            Some(_) if standby && votes && node == me => return Some(Step::HandOver),
-            Some(_) if standby && votes => return Some(Step::Demote(node)),
+            Some(_) if standby && is_voter && node == me => return Some(Step::HandOver),
+            Some(_) if standby && is_voter => return Some(Step::Demote(node)),
             Some(_) if standby => {}
-            Some(_) if !votes && is_up(node) && is_caught_up(node) => return Some(Step::Promote(node)),
+            Some(_) if !is_voter && is_up(node) && is_caught_up(node) => return Some(Step::Promote(node)),
             _ => {}
         }
     }
     let others = members.voters.keys().copied().map(NodeId).filter(|node| *node != me);
-    let better = others
-        .filter(|node| !ledger.carries_nothing(*node) && is_up(*node))
+    let has_successor = others
+        .filter(|node| !ledger.is_excluded_from_placement(*node) && is_up(*node))
         .count()
         > 0;
-    (ledger.carries_nothing(me) && better).then_some(Step::HandOver)
+    (ledger.is_excluded_from_placement(me) && has_successor).then_some(Step::HandOver)
 }
 
 async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) -> Result<(), ChangeError> {
     match step {
         Step::Learn(node, address) => {
             let member = Member::new(address.clone());
-            consensus.introduce(node.0, member, STEP_TIMEOUT).await
+            consensus.add_learner_no_wait(node.0, member, STEP_TIMEOUT).await
         }
         Step::Promote(node) => consensus.promote(node.0, STEP_TIMEOUT).await,
         Step::Readdress(node, address) => {
@@ -220,7 +227,7 @@ async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) ->
         }
         Step::Demote(node) => consensus.demote(node.0, STEP_TIMEOUT).await,
         Step::Expel(node) => consensus.expel(node.0, STEP_TIMEOUT).await,
-        Step::HandOver => match heartbeats.freshest() {
+        Step::HandOver => match heartbeats.best_successor() {
             Some(to) => consensus.transfer_leader(to.0, STEP_TIMEOUT).await.map(drop),
             None => Err(ChangeError::Refused("no other voter has responded recently".to_owned())),
         },
@@ -235,34 +242,34 @@ mod tests {
 
     use super::*;
 
-    struct Case {
+    struct Fixture {
         ledger: Ledger,
         members: Members,
         requests: u64,
     }
 
-    impl Case {
+    impl Fixture {
         /// Three initial members, enrolled.
         fn new() -> Self {
-            let mut case = Self {
+            let mut fixture = Self {
                 ledger: Ledger::new(),
                 members: Members::default(),
                 requests: 0,
             };
-            case.apply(CommandBody::Cluster(ClusterCommand::Found {
+            fixture.apply(CommandBody::Cluster(ClusterCommand::Found {
                 cluster: ClusterId([1; 16]),
                 policy: Policy::first().into(),
             }));
             for node in 1..=3_u8 {
                 let address = address(node.into());
-                case.apply(CommandBody::Cluster(ClusterCommand::Enrol {
+                fixture.apply(CommandBody::Cluster(ClusterCommand::Enrol {
                     node: NodeId(node.into()),
                     incarnation: Incarnation([node; 16]),
                     address: address.clone(),
                 }));
-                case.members.voters.insert(node.into(), Member::new(address));
+                fixture.members.voters.insert(node.into(), Member::new(address));
             }
-            case
+            fixture
         }
 
         fn apply(&mut self, body: CommandBody) {
@@ -275,7 +282,7 @@ mod tests {
             assert_eq!(application.outcome.refusal(), None);
         }
 
-        fn ask(&mut self, body: ExternalBody) {
+        fn apply_external(&mut self, body: ExternalBody) {
             self.requests += 1;
             self.apply(CommandBody::External(ExternalCommand {
                 source: SourceId::new("ops").unwrap(),
@@ -286,7 +293,7 @@ mod tests {
         }
 
         fn join(&mut self) {
-            self.ask(ExternalBody::AddNode {
+            self.apply_external(ExternalBody::AddNode {
                 wanted: None,
                 above: NodeId(3),
                 incarnation: Incarnation([4; 16]),
@@ -294,7 +301,7 @@ mod tests {
             });
         }
 
-        fn next(&self) -> Option<Step> {
+        fn next_step(&self) -> Option<Step> {
             plan(NodeId(1), &self.ledger, &self.members, |_| true, |_| true, |_| false)
         }
     }
@@ -304,55 +311,70 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_joins_learns_before_it_votes_and_only_if_it_is_up_and_level() {
-        let mut case = Case::new();
-        assert_eq!(case.next(), None);
-        case.join();
-        let planned =
-            |case: &Case, up, caught_up| plan(NodeId(1), &case.ledger, &case.members, |_| up, |_| caught_up, |_| false);
-        assert_eq!(planned(&case, false, true), None);
-        assert_eq!(planned(&case, true, false), Some(Step::Learn(NodeId(4), address(4))));
-        case.members.learners.insert(4, Member::new(address(4)));
-        assert_eq!(planned(&case, true, false), None);
-        assert_eq!(planned(&case, false, true), None);
-        assert_eq!(planned(&case, true, true), Some(Step::Promote(NodeId(4))));
-        case.members.voters.append(&mut case.members.learners);
-        assert_eq!(case.next(), None);
-    }
-
-    #[test]
-    fn a_removed_node_loses_its_vote_then_its_membership_and_a_leader_hands_over_first() {
-        let mut case = Case::new();
-        case.ask(ExternalBody::RemoveNode { node: NodeId(3) });
-        assert_eq!(case.next(), Some(Step::Demote(NodeId(3))));
-        let member = case.members.voters.remove(&3).unwrap();
-        case.members.learners.insert(3, member);
-        assert_eq!(case.next(), Some(Step::Expel(NodeId(3))));
-        case.members.learners.clear();
-        assert_eq!(case.next(), None);
-        case.ask(ExternalBody::RemoveNode { node: NodeId(1) });
-        assert_eq!(case.next(), Some(Step::HandOver));
-    }
-
-    #[test]
-    fn a_node_that_still_gives_readings_stays_a_member_and_holds_nobody_else_up() {
-        let mut case = Case::new();
-        case.ask(ExternalBody::RemoveNode { node: NodeId(2) });
-        let planned = |case: &Case| {
-            let gives = |node| node == NodeId(2);
-            plan(NodeId(1), &case.ledger, &case.members, |_| true, |_| true, gives)
+    fn joining_node_is_a_learner_until_it_is_up_and_caught_up() {
+        let mut fixture = Fixture::new();
+        assert_eq!(fixture.next_step(), None);
+        fixture.join();
+        let planned = |fixture: &Fixture, up, caught_up| {
+            plan(
+                NodeId(1),
+                &fixture.ledger,
+                &fixture.members,
+                |_| up,
+                |_| caught_up,
+                |_| false,
+            )
         };
-        assert_eq!(planned(&case), None);
-        case.ask(ExternalBody::RemoveNode { node: NodeId(3) });
-        assert_eq!(planned(&case), Some(Step::Demote(NodeId(3))));
-        assert_eq!(case.next(), Some(Step::Demote(NodeId(2))));
+        assert_eq!(planned(&fixture, false, true), None);
+        assert_eq!(planned(&fixture, true, false), Some(Step::Learn(NodeId(4), address(4))));
+        fixture.members.learners.insert(4, Member::new(address(4)));
+        assert_eq!(planned(&fixture, true, false), None);
+        assert_eq!(planned(&fixture, false, true), None);
+        assert_eq!(planned(&fixture, true, true), Some(Step::Promote(NodeId(4))));
+        fixture.members.voters.append(&mut fixture.members.learners);
+        assert_eq!(fixture.next_step(), None);
     }
 
     #[test]
-    fn a_standby_never_gets_a_vote_and_a_demoted_voter_loses_its_own() {
-        let mut case = Case::new();
+    fn removal_demotes_then_expels_and_transfers_leadership_first() {
+        let mut fixture = Fixture::new();
+        fixture.apply_external(ExternalBody::RemoveNode { node: NodeId(3) });
+        assert_eq!(fixture.next_step(), Some(Step::Demote(NodeId(3))));
+        let member = fixture.members.voters.remove(&3).unwrap();
+        fixture.members.learners.insert(3, member);
+        assert_eq!(fixture.next_step(), Some(Step::Expel(NodeId(3))));
+        fixture.members.learners.clear();
+        assert_eq!(fixture.next_step(), None);
+        fixture.apply_external(ExternalBody::RemoveNode { node: NodeId(1) });
+        assert_eq!(fixture.next_step(), Some(Step::HandOver));
+    }
+
+    #[test]
+    fn removal_waiting_for_replication_does_not_block_other_removals() {
+        let mut fixture = Fixture::new();
+        fixture.apply_external(ExternalBody::RemoveNode { node: NodeId(2) });
+        let planned = |fixture: &Fixture| {
+            let blocked = |node| node == NodeId(2);
+            plan(
+                NodeId(1),
+                &fixture.ledger,
+                &fixture.members,
+                |_| true,
+                |_| true,
+                blocked,
+            )
+        };
+        assert_eq!(planned(&fixture), None);
+        fixture.apply_external(ExternalBody::RemoveNode { node: NodeId(3) });
+        assert_eq!(planned(&fixture), Some(Step::Demote(NodeId(3))));
+        assert_eq!(fixture.next_step(), Some(Step::Demote(NodeId(2))));
+    }
+
+    #[test]
+    fn standbys_are_never_promoted_and_are_demoted_if_they_vote() {
+        let mut fixture = Fixture::new();
         for version in 2..=5 {
-            case.apply(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
+            fixture.apply(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
         }
         let standby = |node: u8| ExternalBody::AddStandby {
             wanted: None,
@@ -360,30 +382,30 @@ mod tests {
             incarnation: Incarnation([node; 16]),
             address: address(node.into()),
         };
-        case.ask(standby(4));
-        assert_eq!(case.next(), Some(Step::Learn(NodeId(4), address(4))));
-        case.members.learners.insert(4, Member::new(address(4)));
-        assert_eq!(case.next(), None);
-        case.ask(standby(3));
-        assert_eq!(case.next(), Some(Step::Demote(NodeId(3))));
-        case.ask(standby(1));
-        assert_eq!(case.next(), Some(Step::HandOver));
+        fixture.apply_external(standby(4));
+        assert_eq!(fixture.next_step(), Some(Step::Learn(NodeId(4), address(4))));
+        fixture.members.learners.insert(4, Member::new(address(4)));
+        assert_eq!(fixture.next_step(), None);
+        fixture.apply_external(standby(3));
+        assert_eq!(fixture.next_step(), Some(Step::Demote(NodeId(3))));
+        fixture.apply_external(standby(1));
+        assert_eq!(fixture.next_step(), Some(Step::HandOver));
     }
 
     #[test]
-    fn a_drained_leader_hands_over_unless_everybody_is_drained() {
-        let mut case = Case::new();
-        case.ask(ExternalBody::DrainNode { node: NodeId(1) });
-        assert_eq!(case.next(), Some(Step::HandOver));
-        case.ask(ExternalBody::DrainNode { node: NodeId(2) });
-        case.ask(ExternalBody::DrainNode { node: NodeId(3) });
-        assert_eq!(case.next(), None);
+    fn drained_leader_steps_down_unless_all_nodes_are_drained() {
+        let mut fixture = Fixture::new();
+        fixture.apply_external(ExternalBody::DrainNode { node: NodeId(1) });
+        assert_eq!(fixture.next_step(), Some(Step::HandOver));
+        fixture.apply_external(ExternalBody::DrainNode { node: NodeId(2) });
+        fixture.apply_external(ExternalBody::DrainNode { node: NodeId(3) });
+        assert_eq!(fixture.next_step(), None);
     }
 
     #[test]
     fn a_member_that_moved_is_dialled_at_its_new_address() {
-        let mut case = Case::new();
-        case.members.voters.insert(2, Member::new("127.0.0.1:1"));
-        assert_eq!(case.next(), Some(Step::Readdress(NodeId(2), address(2))));
+        let mut fixture = Fixture::new();
+        fixture.members.voters.insert(2, Member::new("127.0.0.1:1"));
+        assert_eq!(fixture.next_step(), Some(Step::Readdress(NodeId(2), address(2))));
     }
 }

@@ -6,7 +6,11 @@ use portcullis_domain::outcome::{Refusal, RefusalReason};
 use crate::heartbeat::rules::is_quorum;
 
 /// Refuses to remove a voter unless a quorum of the remaining voters is available. A learner can always be removed.
-pub(crate) fn keeps_quorum(node: NodeId, voters: &[NodeId], available: impl Fn(NodeId) -> bool) -> Result<(), Refusal> {
+pub(crate) fn check_quorum_without(
+    node: NodeId,
+    voters: &[NodeId],
+    available: impl Fn(NodeId) -> bool,
+) -> Result<(), Refusal> {
     let rest = || voters.iter().filter(|other| **other != node);
     let (left, up) = (rest().count(), rest().filter(|other| available(**other)).count());
     if !voters.contains(&node) || is_quorum(up, left) {
@@ -25,11 +29,11 @@ mod tests {
 
     fn may_remove(node: u64, voters: u64, down: &[u64]) -> bool {
         let voters: Vec<NodeId> = (1..=voters).map(NodeId).collect();
-        keeps_quorum(NodeId(node), &voters, |node| !down.contains(&node.0)).is_ok()
+        check_quorum_without(NodeId(node), &voters, |node| !down.contains(&node.0)).is_ok()
     }
 
     #[test]
-    fn with_one_of_three_down_only_that_one_can_be_removed() {
+    fn only_the_failed_node_of_three_can_be_removed() {
         assert_eq!([1, 2, 3].map(|node| may_remove(node, 3, &[3])), [false, false, true]);
     }
 
@@ -39,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_voter_stays_and_a_learner_can_always_go() {
+    fn learners_are_removable_but_the_last_voter_is_not() {
         assert!(!may_remove(1, 1, &[]) && may_remove(2, 2, &[]) && may_remove(4, 3, &[2, 3]));
     }
 }

@@ -10,14 +10,14 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::heartbeat::Heartbeats;
-use crate::heartbeat::standby::Data;
+use crate::heartbeat::standby::DataKind;
 use crate::personal::PersonalData;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often a voter checks whether it was demoted.
-const ROLE_INTERVAL: Duration = Duration::from_secs(1);
+const ROLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a replica report waits for personal records that are in flight.
-const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
+const REPLICA_REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Measures the lag once this node is a standby, until `stop`.
 pub(crate) async fn measure_lag(
@@ -28,22 +28,22 @@ pub(crate) async fn measure_lag(
 ) {
     let work = async {
         while !consensus.peek(|ledger| ledger.is_standby(NodeId(consensus.node()))) {
-            sleep(ROLE_INTERVAL).await;
+            sleep(ROLE_CHECK_INTERVAL).await;
         }
-        let kinds = [Data::Log, Data::Personal, Data::Readings];
+        let kinds = [DataKind::Log, DataKind::Personal, DataKind::Readings];
         join_all(kinds.map(|data| measure(data, &consensus, &heartbeats, &personal))).await;
     };
     stop.run_until_cancelled(work).await;
 }
 
-async fn measure(data: Data, consensus: &Consensus, heartbeats: &Heartbeats, personal: &PersonalData) {
+async fn measure(data: DataKind, consensus: &Consensus, heartbeats: &Heartbeats, personal: &PersonalData) {
     let mut target = None;
     loop {
         target = target.or_else(|| heartbeats.leader_log_size());
         if let Some((size, at)) = target
             && is_complete(data, size, consensus, personal).await
         {
-            heartbeats.note_replicated(data, at);
+            heartbeats.record_replicated(data, at);
             target = None;
         }
         sleep(POLL_INTERVAL).await;
@@ -51,14 +51,14 @@ async fn measure(data: Data, consensus: &Consensus, heartbeats: &Heartbeats, per
 }
 
 /// Whether this node has all `data` for the first `size` log entries, ignoring data that is lost on every node.
-async fn is_complete(data: Data, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
+async fn is_complete(data: DataKind, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
     match data {
-        Data::Log => consensus.peek(|ledger| ledger.log().size()) >= size && consensus.holding().is_whole(),
-        Data::Personal => {
-            let report = personal.replica_report(size, COUNT_TIMEOUT).await;
+        DataKind::Log => consensus.peek(|ledger| ledger.log().size()) >= size && consensus.log_coverage().is_complete(),
+        DataKind::Personal => {
+            let report = personal.replica_report(size, REPLICA_REPORT_TIMEOUT).await;
             report.is_ok_and(|report| report.checked >= size && report.missing == report.lost)
         }
-        Data::Readings => {
+        DataKind::Readings => {
             let copies = consensus.copies();
             // Until reading replication has picked up the standby role, the counts cover only a voter's share.
             copies.keepers == [NodeId(consensus.node())] && copies.checked >= size && copies.missing == 0

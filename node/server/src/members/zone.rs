@@ -11,16 +11,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
 
-const LOOK: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Updates this node's zone in the ledger whenever it differs from `zone`, until `stop` is cancelled.
 pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensus, stop: CancellationToken) {
     let zone = zone.unwrap_or_default();
     let differs = |ledger: &Ledger| {
-        let member = ledger.enrolment(node).is_some_and(|known| !known.removed);
-        member && ledger.holds(Rule::CopiesSpanZones) && ledger.zone(node) != zone
+        let member = ledger.enrolment(node).is_some_and(|enrolment| !enrolment.removed);
+        member && ledger.is_rule_active(Rule::CopiesSpanZones) && ledger.zone(node) != zone
     };
-    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+    while tokio::time::timeout(CHECK_INTERVAL, stop.cancelled()).await.is_err() {
         if consensus.peek(differs) {
             let command = ClusterCommand::SetZone {
                 node,

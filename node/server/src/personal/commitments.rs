@@ -18,7 +18,7 @@ use super::NamedParty;
 pub(super) struct InFlight(BTreeMap<EquipmentId, (usize, Vec<Arc<Record>>)>);
 
 impl InFlight {
-    pub(super) fn join(&mut self, equipment: &EquipmentId) {
+    pub(super) fn acquire(&mut self, equipment: &EquipmentId) {
         self.0.entry(equipment.clone()).or_default().0 += 1;
     }
 
@@ -27,9 +27,9 @@ impl InFlight {
         &mut self.0.entry(equipment.clone()).or_default().1
     }
 
-    pub(super) fn leave(&mut self, equipment: &EquipmentId) {
+    pub(super) fn release(&mut self, equipment: &EquipmentId) {
         match self.0.get_mut(equipment) {
-            Some((users, _)) if *users > 1 => *users -= 1,
+            Some((ref_count, _)) if *ref_count > 1 => *ref_count -= 1,
             _ => drop(self.0.remove(equipment)),
         }
     }
@@ -37,14 +37,14 @@ impl InFlight {
 
 /// A container's parties as seen by one request.
 #[derive(Default)]
-pub(super) struct Known {
+pub(super) struct KnownParties {
     /// The parties of the open inspection, and those that this request has already sealed.
     pub(super) parties: Vec<NamedParty>,
     /// The open inspection's declarations, if the inspection predates the active cluster version.
     pub(super) declarations: Vec<PackedManifest>,
 }
 
-impl Known {
+impl KnownParties {
     /// Seals the parties of a manifest, and adds the records that have to be stored to `records`.
     pub(super) fn seal(
         &mut self,
@@ -54,33 +54,40 @@ impl Known {
         records: &mut Vec<Arc<Record>>,
     ) {
         let mut manifest = Manifest::clone(packed);
-        let repeated = if amends { Vec::new() } else { self.repeated(packed) };
+        let legacy = if amends {
+            Vec::new()
+        } else {
+            self.legacy_parties(packed)
+        };
         for party in &mut manifest.parties {
             let Personal::Open { salt, value } = &party.identity else {
                 continue;
             };
             let (role, kind, name) = (party.role, Kind::Party(party.role), PartyDetails::of(value).name);
-            let same = self.parties.iter().find(|known| is(known, role, value));
-            let older = || {
-                repeated
+            let exact_match = self.parties.iter().find(|known| is_same_party(known, role, value));
+            let legacy_match = || {
+                legacy
                     .iter()
-                    .find(|known| is(known, role.in_words_of(Version::V3), name))
+                    .find(|known| is_same_party(known, role.for_version(Version::V3), name))
             };
-            let id = same.or_else(older).map(|known| known.id).unwrap_or_else(|| {
-                let shared = in_flight
-                    .iter()
-                    .find(|one| one.kind() == kind && one.content() == value.as_bytes());
-                let record = shared.cloned().unwrap_or_else(|| {
-                    let record = Arc::new(Record::new(kind, *salt, value.as_bytes()));
-                    in_flight.push(Arc::clone(&record));
-                    record
+            let id = exact_match
+                .or_else(legacy_match)
+                .map(|known| known.id)
+                .unwrap_or_else(|| {
+                    let shared = in_flight
+                        .iter()
+                        .find(|other| other.kind() == kind && other.content() == value.as_bytes());
+                    let record = shared.cloned().unwrap_or_else(|| {
+                        let record = Arc::new(Record::new(kind, *salt, value.as_bytes()));
+                        in_flight.push(Arc::clone(&record));
+                        record
+                    });
+                    // Store shared records too, because the other request may fail to.
+                    let (id, name) = (record.id(), Lookup::Found(value.clone().into_bytes()));
+                    records.push(record);
+                    self.parties.push(NamedParty { role, id, name });
+                    id
                 });
-                // Store shared records too, because the other request may fail to.
-                let (id, name) = (record.id(), Lookup::Found(value.clone().into_bytes()));
-                records.push(record);
-                self.parties.push(NamedParty { role, id, name });
-                id
-            });
             party.identity = Personal::Sealed(id);
         }
         *packed = manifest.into();
@@ -88,8 +95,8 @@ impl Known {
 
     /// If `new` duplicates a stored declaration that may predate cluster version 4, returns that declaration's parties,
     /// which lack addresses and newer roles. Any other document gets new records, so that its addresses are not lost.
-    fn repeated(&self, new: &Manifest) -> Vec<NamedParty> {
-        let reference = |one: &Manifest| one.document.as_ref().and_then(|document| document.reference.clone());
+    fn legacy_parties(&self, new: &Manifest) -> Vec<NamedParty> {
+        let reference = |item: &Manifest| item.document.as_ref().and_then(|document| document.reference.clone());
         let is_copy = |old: &&PackedManifest| {
             old.routing.is_empty() && reference(old) == reference(new) && old.goods == new.goods
         };
@@ -100,21 +107,21 @@ impl Known {
         }));
         self.parties
             .iter()
-            .filter(|one| ids.contains(&one.id))
+            .filter(|item| ids.contains(&item.id))
             .cloned()
             .collect()
     }
 }
 
-fn is(known: &NamedParty, role: PartyRole, value: &str) -> bool {
+fn is_same_party(known: &NamedParty, role: PartyRole, value: &str) -> bool {
     known.role == role && matches!(&known.name, Lookup::Found(name) if name == value.as_bytes())
 }
 
 /// Reduces parties to the format before cluster version 4: a name only, and a version 3 role.
-pub(super) fn simplify(packed: &mut PackedManifest) {
+pub(super) fn downgrade_parties(packed: &mut PackedManifest) {
     let mut manifest = Manifest::clone(packed);
     for party in &mut manifest.parties {
-        party.role = party.role.in_words_of(Version::V3);
+        party.role = party.role.for_version(Version::V3);
         if let Personal::Open { value, .. } = &mut party.identity {
             value.truncate(PartyDetails::of(value).name.len());
         }
@@ -128,7 +135,7 @@ mod tests {
 
     use super::*;
 
-    fn declared(salt: u8, address: &str) -> PackedManifest {
+    fn manifest_with_consignee(salt: u8, address: &str) -> PackedManifest {
         let (name, country) = ("Nordlicht GmbH", "");
         let (salt, value) = ([salt; 16], PartyDetails { name, address, country }.to_value());
         let (role, identity) = (PartyRole::Consignee, Personal::Open { salt, value });
@@ -142,7 +149,7 @@ mod tests {
 
     /// Returns the party's commitment and the records to store.
     fn seal(
-        known: &mut Known,
+        known: &mut KnownParties,
         manifest: &mut PackedManifest,
         amends: bool,
         in_flight: &mut Vec<Arc<Record>>,
@@ -153,32 +160,35 @@ mod tests {
     }
 
     #[test]
-    fn a_duplicate_in_one_batch_or_in_flight_keeps_the_commitment_and_another_address_does_not() {
+    fn duplicate_parties_share_a_commitment_unless_the_address_differs() {
         let (mut in_flight, equipment) = (InFlight::default(), "MSKU1234565".parse().unwrap());
-        let (batch, other) = (&mut Known::default(), &mut Known::default());
-        in_flight.join(&equipment);
-        in_flight.join(&equipment);
+        let (batch, other) = (&mut KnownParties::default(), &mut KnownParties::default());
+        in_flight.acquire(&equipment);
+        in_flight.acquire(&equipment);
         let shared = in_flight.records(&equipment);
-        let (first, records) = seal(batch, &mut declared(1, "Quay 1"), false, shared);
+        let (first, records) = seal(batch, &mut manifest_with_consignee(1, "Quay 1"), false, shared);
         assert_eq!(
-            seal(batch, &mut declared(2, "Quay 1"), false, shared),
+            seal(batch, &mut manifest_with_consignee(2, "Quay 1"), false, shared),
             (first.clone(), Vec::new())
         );
         assert_eq!(
-            seal(other, &mut declared(3, "Quay 1"), false, shared),
+            seal(other, &mut manifest_with_consignee(3, "Quay 1"), false, shared),
             (first.clone(), records)
         );
-        assert_ne!(seal(batch, &mut declared(4, "Quay 2"), false, shared).0, first);
+        assert_ne!(
+            seal(batch, &mut manifest_with_consignee(4, "Quay 2"), false, shared).0,
+            first
+        );
         for left in [1, 0] {
-            in_flight.leave(&equipment);
+            in_flight.release(&equipment);
             assert_eq!(in_flight.0.len(), left);
         }
     }
 
     #[test]
-    fn only_a_copy_of_a_declaration_from_before_version_4_reuses_its_bare_name() {
-        let (mut stored, mut before) = (declared(1, "Quay 1"), Known::default());
-        simplify(&mut stored);
+    fn only_a_duplicate_declaration_reuses_a_pre_v4_commitment() {
+        let (mut stored, mut before) = (manifest_with_consignee(1, "Quay 1"), KnownParties::default());
+        downgrade_parties(&mut stored);
         let (old, records) = seal(&mut before, &mut stored, false, &mut Vec::new());
         assert_eq!(
             (records[0].kind(), records[0].content()),
@@ -187,16 +197,16 @@ mod tests {
         let reuses = |mut manifest, amends| {
             let (parties, declarations) = (before.parties.clone(), vec![stored.clone()]);
             seal(
-                &mut Known { parties, declarations },
+                &mut KnownParties { parties, declarations },
                 &mut manifest,
                 amends,
                 &mut Vec::new(),
             )
             .0 == old
         };
-        let mut other = Manifest::clone(&declared(2, "Quay 1"));
+        let mut other = Manifest::clone(&manifest_with_consignee(2, "Quay 1"));
         other.goods.push(GoodsItem::default());
-        assert!(reuses(declared(2, "Quay 1"), false));
-        assert!(!reuses(declared(2, "Quay 1"), true) && !reuses(other.into(), false));
+        assert!(reuses(manifest_with_consignee(2, "Quay 1"), false));
+        assert!(!reuses(manifest_with_consignee(2, "Quay 1"), true) && !reuses(other.into(), false));
     }
 }

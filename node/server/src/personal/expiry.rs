@@ -18,44 +18,44 @@ use crate::actor_ports::unstamped;
 use crate::tasks::{self, while_leader};
 
 /// A change to the retention periods triggers a sweep earlier.
-const EVERY: Duration = Duration::from_secs(60);
-const POLL: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A superseded watch list is kept for this many days at most. Lists are large, and may be imported daily.
 const LIST_DAYS_MAX: u32 = 7;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// Splits `records` into batches, one per erase command. Each record is listed once per linked inspection, so that the
 /// ledger checks every legal hold.
-pub(crate) fn erasures(records: &[Linked]) -> Vec<Vec<Record>> {
+pub(crate) fn erasure_batches(records: &[Linked]) -> Vec<Vec<Record>> {
     let mut commands: Vec<Vec<Record>> = Vec::new();
     for record in records {
-        let mut named: Vec<Record> = record
+        let mut entries: Vec<Record> = record
             .inspections
             .iter()
             .take(ERASED_MAX)
             .map(|no| (Some(*no), record.id))
             .collect();
-        if named.is_empty() {
-            named.push((None, record.id));
+        if entries.is_empty() {
+            entries.push((None, record.id));
         }
         match commands
             .last_mut()
-            .filter(|last| last.len() + named.len() <= ERASED_MAX)
+            .filter(|last| last.len() + entries.len() <= ERASED_MAX)
         {
-            Some(last) => last.extend(named),
-            None => commands.push(named),
+            Some(last) => last.extend(entries),
+            None => commands.push(entries),
         }
     }
     commands
 }
 
 /// Returns the records that must not expire: those of active lists, rules and holds, and the secrets and keys in use.
-fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
+fn records_in_use(ledger: &Ledger) -> BTreeSet<Digest> {
     let rules = ledger
         .rules()
         .filter(|(_, rule)| !rule.has_ended(ledger.now()))
         .map(|(_, rule)| rule.spec.note);
-    let lists = ledger.watch_lists().map(|one| one.list.record);
+    let lists = ledger.watch_lists().map(|entry| entry.list.record);
     let holds = ledger.container_holds().map(|(_, hold)| hold.note);
     rules
         .chain(lists)
@@ -73,57 +73,57 @@ impl PersonalData {
     /// Erases expired records while this node leads, until `stop` is cancelled.
     pub(super) async fn expire(self, stop: CancellationToken) {
         let (consensus, personal) = (&self.0.consensus, &self);
-        let work = |ended: CancellationToken| async move {
-            let mut last = None;
-            while timeout(POLL, ended.cancelled()).await.is_err() {
+        let work = |term_stop: CancellationToken| async move {
+            let mut last_sweep = None;
+            while timeout(POLL_INTERVAL, term_stop.cancelled()).await.is_err() {
                 let retention = consensus.peek(|ledger| is_enabled(ledger).then(|| ledger.privacy_retention()));
                 let Some(retention) = retention else { continue };
-                let recent = |(seen, at): (_, tokio::time::Instant)| seen == retention && at.elapsed() < EVERY;
-                if last.is_some_and(recent) {
+                let recent = |(seen, at): (_, tokio::time::Instant)| seen == retention && at.elapsed() < SWEEP_INTERVAL;
+                if last_sweep.is_some_and(recent) {
                     continue;
                 }
-                let Some(more) = ended.run_until_cancelled(personal.expire_some()).await else {
+                let Some(more) = term_stop.run_until_cancelled(personal.expire_batch()).await else {
                     return;
                 };
-                tasks::attempted(more.is_ok());
-                last = matches!(more, Ok(false)).then(|| (retention, tokio::time::Instant::now()));
+                tasks::record_attempt(more.is_ok());
+                last_sweep = matches!(more, Ok(false)).then(|| (retention, tokio::time::Instant::now()));
             }
         };
         while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
     }
 
     /// The records of replaced and removed watch lists.
-    pub(crate) async fn ended_lists(&self, ledger: &Ledger) -> Result<Vec<Linked>, Status> {
+    pub(crate) async fn superseded_lists(&self, ledger: &Ledger) -> Result<Vec<Linked>, Status> {
         let (ordinary, found, lists) = (Timestamp::ZERO, Timestamp::ZERO, Timestamp(ledger.now().0 + 1));
-        let (cutoffs, in_force) = (Cutoffs { ordinary, found, lists }, in_force(ledger));
-        self.read(move |store| store.expired(cutoffs, usize::MAX, |record| !in_force.contains(&record.id)))
+        let (cutoffs, in_use) = (Cutoffs { ordinary, found, lists }, records_in_use(ledger));
+        self.read(move |store| store.expired(cutoffs, usize::MAX, |record| !in_use.contains(&record.id)))
             .await
     }
 
     /// Erases one batch of expired records. Returns whether more may remain.
-    async fn expire_some(&self) -> Result<bool, portcullis_personal::Error> {
+    async fn expire_batch(&self) -> Result<bool, portcullis_personal::Error> {
         let consensus = &self.0.consensus;
         let view = consensus.view();
-        self.consumed(view.log_size).await;
-        let due = self.0.replica.with(move |store| {
+        self.wait_consumed(view.log_size).await;
+        let expired = self.0.replica.with(move |store| {
             let (ledger, retention) = (&view.ledger, view.ledger.privacy_retention());
             // Add one millisecond, so that a period of 0 days includes the newest entry.
-            let before = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
+            let cutoff = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
             let cutoffs = Cutoffs {
-                ordinary: before(retention.days),
-                found: before(retention.found_days),
-                lists: before(retention.days.min(LIST_DAYS_MAX)),
+                ordinary: cutoff(retention.days),
+                found: cutoff(retention.found_days),
+                lists: cutoff(retention.days.min(LIST_DAYS_MAX)),
             };
-            let in_force = in_force(ledger);
+            let in_use = records_in_use(ledger);
             store.expired(cutoffs, 10 * ERASED_MAX, |record| {
                 let needed = |no: &InspectionNo| {
                     ledger.inspection(*no).is_some() || ledger.is_under_legal_hold(*no) || no.0 > ledger.number().0
                 };
-                !in_force.contains(&record.id) && !record.inspections.iter().any(needed)
+                !in_use.contains(&record.id) && !record.inspections.iter().any(needed)
             })
         });
-        let due = due.await?;
-        for records in erasures(&due) {
+        let expired = expired.await?;
+        for records in erasure_batches(&expired) {
             let command = unstamped(
                 CommandBody::Cluster(ClusterCommand::ExpirePersonalData { records }),
                 String::new(),
@@ -136,6 +136,6 @@ impl PersonalData {
                 break;
             }
         }
-        Ok(!due.is_empty())
+        Ok(!expired.is_empty())
     }
 }

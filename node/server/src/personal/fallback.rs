@@ -23,11 +23,11 @@ use crate::actor_ports::unstamped;
 /// The placeholder logged instead of a text that could not be checked for names.
 pub(crate) const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
 /// Deferred notes are held in memory. Notes beyond this limit count as lost records.
-const NOTES_MAX: usize = 1024;
-const RETRY: Duration = Duration::from_secs(3);
-const NAMED_MAX: usize = 16;
+const MAX_DEFERRED_NOTES: usize = 1024;
+const RETRY_INTERVAL: Duration = Duration::from_secs(3);
+const MAX_CONTAINERS_PER_ALARM_ENTRY: usize = 16;
 /// For a write that stops a container, each store operation gets the request timeout divided by this.
-const TIME_SHARE: u32 = 4;
+const STORE_TIMEOUT_DIVISOR: u32 = 4;
 
 /// Writes that were deferred or refused while the store was unavailable.
 #[derive(Default)]
@@ -57,17 +57,22 @@ impl PersonalData {
     pub(crate) async fn put_or_defer(
         &self,
         text: Vec<u8>,
-        within: Duration,
+        request_timeout: Duration,
     ) -> Result<(Digest, Option<WriteWarning>), Status> {
-        self.learn_version().await?;
+        self.sync_cluster_version().await?;
         self.0.consensus.peek(check_enabled)?;
         let note = Arc::new(Record::new(Kind::Note, rand::random(), &text));
         let id = note.id();
-        if let Ok(Ok(())) = timeout(within / TIME_SHARE, self.store(vec![Arc::clone(&note)])).await {
+        if let Ok(Ok(())) = timeout(
+            request_timeout / STORE_TIMEOUT_DIVISOR,
+            self.store(vec![Arc::clone(&note)]),
+        )
+        .await
+        {
             return Ok((id, None));
         }
         let mut notes = lock(&self.0.backlog.notes);
-        if notes.len() < NOTES_MAX {
+        if notes.len() < MAX_DEFERRED_NOTES {
             notes.insert(id, note);
             self.0.backlog.added.notify_one();
         }
@@ -81,11 +86,11 @@ impl PersonalData {
             if !backlog.has_notes() {
                 backlog.added.notified().await;
             }
-            sleep(RETRY).await;
+            sleep(RETRY_INTERVAL).await;
             let notes = lock(&backlog.notes).clone();
             if self.store(notes.values().cloned().collect()).await.is_ok() {
                 lock(&backlog.notes).retain(|id, _| !notes.contains_key(id));
-                self.0.hurry.notify_one();
+                self.0.refill_now.notify_one();
             }
         }
     }
@@ -95,13 +100,17 @@ impl PersonalData {
         &self,
         case: &Inspection,
         mut texts: Vec<&mut String>,
-        within: Duration,
+        request_timeout: Duration,
     ) -> Option<WriteWarning> {
         texts.retain(|text| !text.trim().is_empty());
         if texts.is_empty() {
             return None;
         }
-        let names = timeout(within / TIME_SHARE, Box::pin(self.names_to_redact(case))).await;
+        let names = timeout(
+            request_timeout / STORE_TIMEOUT_DIVISOR,
+            Box::pin(self.names_to_redact(case)),
+        )
+        .await;
         let names = names.ok().and_then(Result::ok);
         for text in texts {
             *text = names
@@ -122,7 +131,7 @@ impl PersonalData {
         {
             let mut reported = lock(&shared.backlog.reported);
             reported.retain(|no| view.ledger.inspection(*no).is_some());
-            for case in containers.iter().filter_map(|one| view.ledger.open_inspection(one)) {
+            for case in containers.iter().filter_map(|id| view.ledger.open_inspection(id)) {
                 if !reported.contains(&case.no) {
                     terminals
                         .entry(&case.terminal)
@@ -137,11 +146,11 @@ impl PersonalData {
                 return;
             }
             let mut commands = Vec::new();
-            for named in Vec::from_iter(cases.values().copied()).chunks(NAMED_MAX) {
+            for chunk in Vec::from_iter(cases.values().copied()).chunks(MAX_CONTAINERS_PER_ALARM_ENTRY) {
                 let detail = format!(
                     "a message about {} ({} in all) was refused because a personal data store is damaged or full; unless a retry has \
                      succeeded, it is not screened",
-                    named.join(", "),
+                    chunk.join(", "),
                     cases.len()
                 );
                 let alarm = alarm.clone();

@@ -25,31 +25,31 @@ use crate::projection::{self, Batch, Consumer};
 use crate::tasks;
 
 /// The pause between batches, which groups writes. Skipped while a query is waiting.
-const PAUSE: Duration = Duration::from_millis(50);
+const BATCH_PAUSE: Duration = Duration::from_millis(50);
 /// A replica that is this many entries behind does not pause.
-const FAR_BEHIND: u64 = 256;
+const SKIP_PAUSE_LAG: u64 = 256;
 /// The cursor is saved after this many entries even if nothing changed.
-const UNSAVED_MAX: u64 = 50_000;
+const MAX_UNSAVED_ENTRIES: u64 = 50_000;
 
 impl PersonalData {
     pub(super) async fn follow(self, stop: CancellationToken) {
         let consensus = self.0.consensus.clone();
-        let linker = Linker {
+        let applier = LogApplier {
             personal: self,
-            saved: Cursor::default(),
+            saved_cursor: Cursor::default(),
             upgrade_tried: false,
         };
-        projection::follow(linker, &consensus, 0, &stop).await;
+        projection::follow(applier, &consensus, 0, &stop).await;
     }
 }
 
-struct Linker {
+struct LogApplier {
     personal: PersonalData,
-    saved: Cursor,
+    saved_cursor: Cursor,
     upgrade_tried: bool,
 }
 
-impl Linker {
+impl LogApplier {
     /// Migrates the store once a rollback to 0.4.0 is impossible. After a failure it keeps working in its old format.
     async fn upgrade_store(&mut self) {
         let shared = &self.personal.0;
@@ -67,19 +67,19 @@ impl Linker {
     }
 }
 
-impl Consumer for Linker {
+impl Consumer for LogApplier {
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
         let shared = &self.personal.0;
-        self.saved = shared.replica.with(|store| store.cursor()).await?;
+        self.saved_cursor = shared.replica.with(|store| store.cursor()).await?;
         shared
             .consumed
-            .send_modify(|consumed| *consumed = self.saved.next.max(*consumed));
-        Ok(self.saved.next)
+            .send_modify(|consumed| *consumed = self.saved_cursor.next.max(*consumed));
+        Ok(self.saved_cursor.next)
     }
 
     async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
         self.upgrade_store().await;
-        let (shared, mut cursor, mut changes) = (&self.personal.0, self.saved, Vec::new());
+        let (shared, mut cursor, mut changes) = (&self.personal.0, self.saved_cursor, Vec::new());
         let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
             return Ok(());
         };
@@ -99,24 +99,31 @@ impl Consumer for Linker {
             }
             tokio::task::coop::consume_budget().await;
         }
-        if !changes.is_empty() || cursor.linking != self.saved.linking || next > self.saved.next + UNSAVED_MAX {
+        if !changes.is_empty()
+            || cursor.linking != self.saved_cursor.linking
+            || next > self.saved_cursor.next + MAX_UNSAVED_ENTRIES
+        {
             let erases = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
             let apply = move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.wanted(0, 1));
-            let wanted = shared.replica.with(apply).await;
+            let missing = shared.replica.with(apply).await;
             // Count the erasure even on error, because the transaction may have committed.
             if erases {
                 shared.erasures.send_modify(|count| *count += 1);
             }
-            if !wanted?.is_empty() {
-                shared.lacking.notify_one();
+            if !missing?.is_empty() {
+                shared.record_missing.notify_one();
             }
-            self.saved = cursor;
+            self.saved_cursor = cursor;
         }
         shared.consumed.send_modify(|consumed| *consumed = next.max(*consumed));
         tasks::set_cursor(next);
         let log_size = *shared.consensus.changes().borrow();
-        if log_size < next + FAR_BEHIND {
-            let _ = timeout(PAUSE, shared.awaited.subscribe().wait_for(|awaited| *awaited > next)).await;
+        if log_size < next + SKIP_PAUSE_LAG {
+            let _ = timeout(
+                BATCH_PAUSE,
+                shared.awaited.subscribe().wait_for(|awaited| *awaited > next),
+            )
+            .await;
         }
         Ok(())
     }
@@ -129,7 +136,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         container: container.to_string(),
         exercise,
     };
-    let standing = |id, owner, until| Change::Standing { id, owner, until };
+    let owned_record = |id, owner, until| Change::Standing { id, owner, until };
     let records = event.personal_records();
     let declaration = match event {
         Event::Announced { announcement, .. } => Some(&announcement.manifest),
@@ -137,7 +144,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         Event::Reported { report, .. } => Some(&report.content),
         _ => None,
     };
-    let pairs = declaration.filter(|_| records.len() > 1).map(|one| pairs(one));
+    let pairs = declaration.filter(|_| records.len() > 1).map(|item| party_pairs(item));
     let mut changes = match event {
         Event::Announced {
             inspection,
@@ -203,7 +210,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
                 .map(|(no, container)| visit(no, container, false));
             let unlinked = records.iter().filter(|(no, _)| no.is_none());
             visits
-                .chain(unlinked.map(|(_, id)| standing(*id, format!("document/{id}"), None)))
+                .chain(unlinked.map(|(_, id)| owned_record(*id, format!("document/{id}"), None)))
                 .collect()
         }
         Event::Departed { inspection, .. } | Event::VisitClosed { inspection, .. } => {
@@ -220,14 +227,14 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             ..
         } if !records.is_empty() => vec![visit(no, equipment, false)],
         Event::Reported { .. } => {
-            let unlinked = |(_, id): &(_, Digest)| standing(*id, format!("report/{id}"), None);
+            let unlinked = |(_, id): &(_, Digest)| owned_record(*id, format!("report/{id}"), None);
             records.iter().map(unlinked).collect()
         }
         Event::Collected { .. } => {
-            let unlinked = |(_, id): &(_, Digest)| standing(*id, format!("collector/{id}"), None);
+            let unlinked = |(_, id): &(_, Digest)| owned_record(*id, format!("collector/{id}"), None);
             records.iter().map(unlinked).collect()
         }
-        Event::StopPlaced { key, note } => vec![standing(*note, owner_of(key), None)],
+        Event::StopPlaced { key, note } => vec![owned_record(*note, owner_of(key), None)],
         Event::StopLifted { key, .. } => vec![Change::Ended(owner_of(key))],
         Event::StopApplied {
             inspection,
@@ -247,7 +254,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         } => {
             let visit = inspection.iter().map(|no| visit(no, equipment, false));
             visit
-                .chain([standing(*note, format!("hold/{equipment}"), None)])
+                .chain([owned_record(*note, format!("hold/{equipment}"), None)])
                 .collect()
         }
         Event::Approved { action, .. } => match action {
@@ -256,34 +263,36 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             Action::DismissHit { hit, .. } => vec![Change::Dismissed(*hit)],
             Action::Waive { .. } => Vec::new(),
         },
-        Event::RuleAdded { rule, spec } => vec![standing(spec.note, format!("rule/{}", rule.0), spec.until)],
+        Event::RuleAdded { rule, spec } => vec![owned_record(spec.note, format!("rule/{}", rule.0), spec.until)],
         Event::JobChanged { change } => Vec::from_iter(
             change
                 .result()
-                .map(|result| standing(result.report, "training".to_owned(), None)),
+                .map(|result| owned_record(result.report, "training".to_owned(), None)),
         ),
         Event::RuleRetired { rule, .. } => vec![Change::Ended(format!("rule/{}", rule.0))],
-        Event::ListImported { list } => vec![standing(list.record, format!("list/{}", list.name), None)],
+        Event::ListImported { list } => vec![owned_record(list.record, format!("list/{}", list.name), None)],
         Event::ListRemoved { name, .. }
         | Event::CauseWithdrawn {
             cause: Cause::List(name),
             ..
         } => vec![Change::Ended(format!("list/{name}"))],
         Event::SharingChanged { change } => match &change.kind {
-            ChangeKind::Grant(terms) => vec![standing(terms.secret, format!("share/{}", change.name), None)],
+            ChangeKind::Grant(terms) => vec![owned_record(terms.secret, format!("share/{}", change.name), None)],
             ChangeKind::Revoke => vec![Change::Ended(format!("share/{}", change.name))],
             _ => Vec::new(),
         },
-        Event::UserChanged { name, change } => {
-            Vec::from_iter(change.new_record().map(|id| standing(id, format!("user/{name}"), None)))
-        }
-        Event::LogKeySet { secret, .. } => vec![standing(*secret, "log-key".to_owned(), None)],
+        Event::UserChanged { name, change } => Vec::from_iter(
+            change
+                .new_record()
+                .map(|id| owned_record(id, format!("user/{name}"), None)),
+        ),
+        Event::LogKeySet { secret, .. } => vec![owned_record(*secret, "log-key".to_owned(), None)],
         Event::WebhookChanged { name, change } => match (change, change.secret()) {
-            (_, Some(secret)) => vec![standing(secret, format!("webhook/{name}"), None)],
+            (_, Some(secret)) => vec![owned_record(secret, format!("webhook/{name}"), None)],
             (WebhookChange::Removed, None) => vec![Change::Ended(format!("webhook/{name}"))],
             _ => Vec::new(),
         },
-        Event::DrawKeySet { secret, .. } => vec![standing(*secret, "draw".to_owned(), None)],
+        Event::DrawKeySet { secret, .. } => vec![owned_record(*secret, "draw".to_owned(), None)],
         Event::PersonalDataErased { records, .. } => records.iter().map(|(_, id)| Change::Erased(*id)).collect(),
         _ => Vec::new(),
     };
@@ -294,7 +303,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     {
         changes.extend(scan.names.iter().map(|name| Change::Paired(record, *name)));
     }
-    changes.retain(|one| !matches!(one, Change::Standing { id, .. } | Change::Linked(_, id) if *id == HOLD_NOTE));
+    changes.retain(|item| !matches!(item, Change::Standing { id, .. } | Change::Linked(_, id) if *id == HOLD_NOTE));
     changes
 }
 
@@ -309,14 +318,14 @@ fn owner_of(key: &StopKey) -> String {
 /// Pairs each party's identification number with its name, which a declaration lists as exactly two adjacent entries
 /// with the same role. `Notify` and `Other` entries are often different people and are never paired, so that an erasure
 /// cannot affect the wrong person.
-fn pairs(document: &Manifest) -> Vec<Change> {
-    let runs = document.parties.chunk_by(|one, next| one.role == next.role);
+fn party_pairs(document: &Manifest) -> Vec<Change> {
+    let runs = document.parties.chunk_by(|first, next| first.role == next.role);
     let pair = |run: &[Party]| match run {
         // In a plan, the two carriers are distinct: the vessel operator and the container operator.
-        [one, _] if one.role == PartyRole::Carrier && DocumentKind::of(document) == DocumentKind::Plan => None,
-        [one, other] if !matches!(one.role, PartyRole::Notify | PartyRole::Other) => {
-            match (one.identity.sealed(), other.identity.sealed()) {
-                (Personal::Sealed(one), Personal::Sealed(other)) => Some(Change::Paired(one, other)),
+        [first, _] if first.role == PartyRole::Carrier && DocumentKind::of(document) == DocumentKind::Plan => None,
+        [first, second] if !matches!(first.role, PartyRole::Notify | PartyRole::Other) => {
+            match (first.identity.sealed(), second.identity.sealed()) {
+                (Personal::Sealed(first), Personal::Sealed(second)) => Some(Change::Paired(first, second)),
                 _ => None,
             }
         }
@@ -335,7 +344,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_collector_is_kept_with_its_inspection_or_else_by_itself() {
+    fn collector_is_linked_to_its_inspection_or_stored_standalone() {
         let id = Digest([1; 32]);
         let collected = |inspection| {
             let (role, identity) = (PartyRole::Driver, Personal::Sealed(id));
@@ -350,13 +359,13 @@ mod tests {
         };
         let no = InspectionNo(4);
         assert!(
-            matches!(collected(Some(no))[..], [Change::Visit { .. }, Change::Linked(of, record)] if (of, record) == (no, id))
+            matches!(collected(Some(no))[..], [Change::Visit { .. }, Change::Linked(linked, record)] if (linked, record) == (no, id))
         );
         assert!(matches!(collected(None)[..], [Change::Standing { id: record, .. }] if record == id));
     }
 
     #[test]
-    fn the_note_of_a_stop_stands_until_that_agency_lifts_it() {
+    fn stop_note_is_retained_until_the_same_agency_lifts_the_stop() {
         let key = |agency| StopKey {
             target: StopTarget::Bill("B1".parse().unwrap()),
             agency,
@@ -381,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parties_of_a_report_are_kept_with_its_visit_or_else_by_themselves() {
+    fn report_parties_are_linked_to_their_visit_or_stored_standalone() {
         let (id, no) = (Digest([1; 32]), InspectionNo(4));
         let reported = |inspection| {
             let (role, identity, mut content) = (PartyRole::Consignee, Personal::Sealed(id), Manifest::default());

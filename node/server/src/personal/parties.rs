@@ -18,11 +18,11 @@ use super::{Kind, KnownHit, Lookup, PersonalData, not_applied, not_stored, unava
 use crate::closed;
 
 /// History queries may be this stale, so that consecutive selections do not each wait for the replica.
-const HISTORY_LAG: Duration = Duration::from_millis(50);
+const MAX_HISTORY_STALENESS: Duration = Duration::from_millis(50);
 /// Selections do not wait for a replica that is this many entries behind: it is being rebuilt.
-const FAR_BEHIND: u64 = 100_000;
+const SELECTION_LAG_LIMIT: u64 = 100_000;
 /// A case is shown without names while the replica is this many entries behind.
-const REBUILDING: u64 = 10_000;
+const DISPLAY_LAG_LIMIT: u64 = 10_000;
 
 /// A party of a manifest.
 #[derive(Clone)]
@@ -48,13 +48,13 @@ impl PersonalData {
     /// Returns the parties and collectors, after applying the erasures in the first `log_size` entries. While the store
     /// is faulty or being rebuilt, names may be omitted so that officers can still open the case.
     pub(crate) async fn parties_to_show(&self, case: &Inspection, log_size: u64) -> Result<Vec<NamedParty>, Status> {
-        let named = async {
-            self.caught_up(log_size).await?;
+        let result = async {
+            self.wait_caught_up(log_size).await?;
             self.parties_and_collectors(case).await
         };
-        let named = named.await;
-        if named.is_ok() || (self.fault().is_none() && log_size < *self.0.consumed.borrow() + REBUILDING) {
-            return named;
+        let result = result.await;
+        if result.is_ok() || (self.fault().is_none() && log_size < *self.0.consumed.borrow() + DISPLAY_LAG_LIMIT) {
+            return result;
         }
         Ok(distinct(&parties_in(case, true), &[]))
     }
@@ -62,14 +62,18 @@ impl PersonalData {
     /// Returns the parties, and whether every queried peer responded.
     async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
-        let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
-        self.look_up(&parties_in(case, with_collectors), &old).await
+        let legacy = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
+        self.look_up(&parties_in(case, with_collectors), &legacy).await
     }
 
     /// Resolves the names of `declared` parties, and returns whether every queried peer responded. `legacy` supplies
     /// names that predate the store.
-    pub(crate) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
-        let (mut parties, mut responded) = (distinct(all, old), true);
+    pub(crate) async fn look_up(
+        &self,
+        declared: &[Party],
+        legacy: &[Party],
+    ) -> Result<(Vec<NamedParty>, bool), Status> {
+        let (mut parties, mut responded) = (distinct(declared, legacy), true);
         if self.0.consensus.peek(super::is_enabled) {
             let unnamed: Vec<_> = parties
                 .iter_mut()
@@ -113,7 +117,7 @@ impl PersonalData {
     /// the local store.
     async fn logged_records(&self, no: InspectionNo) -> Result<Vec<Record>, Status> {
         let mut ids = Vec::new();
-        for (_, bytes) in closed::course(&self.0.consensus, no).await.map_err(not_stored)? {
+        for (_, bytes) in closed::load_events(&self.0.consensus, no).await.map_err(not_stored)? {
             let event = codec::from_bytes::<Leaf>(&bytes).map_err(not_stored)?.event;
             if !matches!(event, Event::DocumentStored(_) | Event::PhotoAdded { .. }) {
                 ids.extend(event.personal_records().into_iter().map(|(_, id)| id));
@@ -134,14 +138,14 @@ impl PersonalData {
         let synced = &self.0.history_synced;
         let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
         let read = move |store: &mut Store| Ok((store.is_wanted(party)?, store.history(party)?));
-        let mut known = None;
-        if last.is_some_and(|at| at.elapsed() <= HISTORY_LAG) {
+        let mut fresh = None;
+        if last.is_some_and(|at| at.elapsed() <= MAX_HISTORY_STALENESS) {
             let if_stored =
                 move |store: &mut Store| (store.get(party)? != Lookup::Missing).then(|| read(store)).transpose();
-            known = self.read(if_stored).await?;
+            fresh = self.read(if_stored).await?;
         }
-        let (lacking, history) = match known {
-            Some(known) => known,
+        let (is_missing, history) = match fresh {
+            Some(fresh) => fresh,
             None if self.try_to_catch_up().await => {
                 *synced.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
                 self.read(read).await?
@@ -152,7 +156,7 @@ impl PersonalData {
                 ));
             }
         };
-        match lacking {
+        match is_missing {
             true => Err(unavailable(format!("this node has not fetched record {party} yet"))),
             false => Ok(history),
         }
@@ -175,25 +179,27 @@ impl PersonalData {
     pub(crate) async fn is_lagging(&self) -> bool {
         let log_size = *self.0.consensus.changes().borrow();
         let consumed = *self.0.consumed.borrow();
-        self.fault().is_none() && log_size < consumed + FAR_BEHIND && self.caught_up(log_size).await.is_err()
+        self.fault().is_none()
+            && log_size < consumed + SELECTION_LAG_LIMIT
+            && self.wait_caught_up(log_size).await.is_err()
     }
 
     async fn try_to_catch_up(&self) -> bool {
         let log_size = *self.0.consensus.changes().borrow();
         let consumed = *self.0.consumed.borrow();
-        log_size < consumed + FAR_BEHIND && self.caught_up(log_size).await.is_ok()
+        log_size < consumed + SELECTION_LAG_LIMIT && self.wait_caught_up(log_size).await.is_ok()
     }
 }
 
 fn parties_in(case: &Inspection, with_collectors: bool) -> Vec<Party> {
     let collectors = case.visit.collectors.iter().filter(|_| with_collectors);
-    let mut all = Vec::from_iter(case.documents().flat_map(|one| &one.parties).cloned());
-    all.extend(collectors.flat_map(|one| &one.parties).cloned());
+    let mut all = Vec::from_iter(case.documents().flat_map(|source| &source.parties).cloned());
+    all.extend(collectors.flat_map(|source| &source.parties).cloned());
     all
 }
 
 /// Deduplicates parties, and fills in the names found in `legacy`.
-fn distinct(all: &[Party], old: &[Party]) -> Vec<NamedParty> {
+fn distinct(all: &[Party], legacy: &[Party]) -> Vec<NamedParty> {
     let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
     for party in all {
         let sealed = party.identity.sealed();
@@ -201,8 +207,8 @@ fn distinct(all: &[Party], old: &[Party]) -> Vec<NamedParty> {
         if !seen.insert((party.role, id)) {
             continue;
         }
-        let name = old.iter().find_map(|old| match &old.identity {
-            Personal::Open { value, .. } if old.identity.sealed() == sealed => Some(value.clone().into_bytes()),
+        let name = legacy.iter().find_map(|legacy| match &legacy.identity {
+            Personal::Open { value, .. } if legacy.identity.sealed() == sealed => Some(value.clone().into_bytes()),
             _ => None,
         });
         let (role, name) = (party.role, name.map_or(Lookup::Missing, Lookup::Found));
@@ -212,7 +218,7 @@ fn distinct(all: &[Party], old: &[Party]) -> Vec<NamedParty> {
 }
 
 pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
-    let named = parties.iter().filter_map(|party| {
+    let replacements = parties.iter().filter_map(|party| {
         let Lookup::Found(name) = &party.name else { return None };
         let placeholder = match party.role {
             PartyRole::Importer => "[importer]",
@@ -234,5 +240,5 @@ pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {
         let details = PartyDetails::of(std::str::from_utf8(name).ok()?);
         Some([(details.name, placeholder), (details.address, "[address]")])
     });
-    portcullis_personal::redact(text, &named.flatten().collect::<Vec<_>>())
+    portcullis_personal::redact(text, &replacements.flatten().collect::<Vec<_>>())
 }

@@ -24,33 +24,33 @@ use super::replica_status::ReplicaReport;
 use crate::heartbeat::Heartbeats;
 
 /// The metadata key with the sender's cluster id.
-pub(super) const CLUSTER: &str = "portcullis-cluster";
-pub(super) const IDS_MAX: usize = 1024;
+pub(super) const CLUSTER_ID_HEADER: &str = "portcullis-cluster";
+pub(super) const MAX_IDS_PER_REQUEST: usize = 1024;
 /// Maximum number of writes in flight to one node.
-const WRITES_MAX: usize = 256;
+const MAX_CONCURRENT_WRITES: usize = 256;
 /// Larger writes are not batched.
 const BATCHED_BYTES_MAX: usize = 64 << 10;
 /// After reaching a quorum, how often a write rechecks whether to keep waiting for another zone.
-const ZONE_CHECK: Duration = Duration::from_millis(100);
+const ZONE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Idle timeout of a fetch. A peer that appears to be down gets `DOWN_PEER_TIMEOUT` to start responding.
-const RECORD_WITHIN: Duration = Duration::from_secs(10);
-const DOWN_WITHIN: Duration = Duration::from_millis(500);
+const FETCH_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+const DOWN_PEER_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Clone)]
 struct Peer {
     node: NodeId,
     address: String,
     client: PersonalRecordsClient<PacedChannel>,
-    writes: Arc<Semaphore>,
+    write_permits: Arc<Semaphore>,
     batch: Arc<Batch>,
 }
 
-type Queued = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Status>>);
+type QueuedWrite = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Status>>);
 
 /// Small writes to one node. Those that arrive while a call is in flight share the next call.
 #[derive(Default)]
 struct Batch {
-    queued: Mutex<Vec<Queued>>,
+    queued: Mutex<Vec<QueuedWrite>>,
     in_flight: tokio::sync::Mutex<()>,
 }
 
@@ -61,7 +61,7 @@ pub(super) fn is_small(records: &[Arc<Record>]) -> bool {
 
 impl Peer {
     async fn put(&self, cluster: ClusterId, records: Vec<Arc<Record>>) -> Result<(), Status> {
-        let _permit = self.writes.acquire().await;
+        let _permit = self.write_permits.acquire().await;
         if !is_small(&records) {
             return self.send(cluster, records).await;
         }
@@ -72,7 +72,7 @@ impl Peer {
         let _in_flight = tokio::select! {
             biased;
             result = &mut result => return result.unwrap_or_else(interrupted),
-            turn = self.batch.in_flight.lock() => turn,
+            guard = self.batch.in_flight.lock() => guard,
         };
         let (records, waiting): (Vec<_>, Vec<_>) = queued().drain(..).unzip();
         if !waiting.is_empty() {
@@ -93,7 +93,7 @@ impl Peer {
 fn request<T>(cluster: ClusterId, message: T) -> Request<T> {
     let mut request = Request::new(message);
     if let Ok(cluster) = cluster.to_string().parse() {
-        request.metadata_mut().insert(CLUSTER, cluster);
+        request.metadata_mut().insert(CLUSTER_ID_HEADER, cluster);
     }
     request
 }
@@ -103,7 +103,7 @@ pub(super) struct Peers {
     consensus: Consensus,
     connector: Connector,
     heartbeats: Heartbeats,
-    known: Mutex<BTreeMap<u64, Peer>>,
+    clients: Mutex<BTreeMap<u64, Peer>>,
 }
 
 impl Peers {
@@ -113,7 +113,7 @@ impl Peers {
             consensus,
             connector,
             heartbeats,
-            known: Mutex::default(),
+            clients: Mutex::default(),
         }
     }
 
@@ -121,18 +121,18 @@ impl Peers {
     fn all(&self) -> Vec<Peer> {
         let mut members = self.consensus.members();
         members.remove(&self.consensus.node());
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        known.retain(|node, peer| members.get(node).is_some_and(|member| member.address == peer.address));
+        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        clients.retain(|node, peer| members.get(node).is_some_and(|member| member.address == peer.address));
         for (node, member) in members {
-            known.entry(node).or_insert_with(|| Peer {
+            clients.entry(node).or_insert_with(|| Peer {
                 node: NodeId(node),
                 client: PersonalRecordsClient::new(PacedChannel::new((self.connector)(&member.address, Some(node)))),
                 address: member.address,
-                writes: Arc::new(Semaphore::new(WRITES_MAX)),
+                write_permits: Arc::new(Semaphore::new(MAX_CONCURRENT_WRITES)),
                 batch: Arc::default(),
             });
         }
-        let mut all: Vec<Peer> = known.values().cloned().collect();
+        let mut all: Vec<Peer> = clients.values().cloned().collect();
         all.sort_by_cached_key(|peer| (!self.heartbeats.is_up(peer.node), self.is_standby(peer.node)));
         all
     }
@@ -158,10 +158,10 @@ impl Peers {
     ///
     /// Once there is a quorum, this does not wait for nodes that fail, are down or take more than half of `time_limit`.
     /// The remaining writes continue in the background until `time_limit`.
-    pub(super) async fn replicate(&self, records: &[Arc<Record>], within: Duration) -> Result<(), String> {
+    pub(super) async fn replicate(&self, records: &[Arc<Record>], time_limit: Duration) -> Result<(), String> {
         mutant!(PersonalDataOnOneNode, return Ok(()));
         let voters: Vec<u64> = self.consensus.membership().borrow().voters.keys().copied().collect();
-        let (peers, spread_until) = (self.all(), Instant::now() + within / 2);
+        let (peers, spread_deadline) = (self.all(), Instant::now() + time_limit / 2);
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
@@ -170,11 +170,11 @@ impl Peers {
                 continue;
             }
             // Do not queue writes for a standby or a node that is down. Both fetch missing records later.
-            if peer.writes.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
+            if peer.write_permits.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
                 pending.push(peer.node);
                 let (done, cluster, records) = (done.clone(), self.cluster, records.to_vec());
                 tokio::spawn(async move {
-                    let result = timeout(within, peer.put(cluster, records)).await;
+                    let result = timeout(time_limit, peer.put(cluster, records)).await;
                     let result = result.unwrap_or_else(|_| Err(Status::deadline_exceeded("timed out")));
                     let _ = done.try_send((peer.node, result));
                 });
@@ -189,14 +189,14 @@ impl Peers {
                     let voters = voters.len();
                     format!("only {votes} of {voters} nodes stored the personal data, which is not a quorum{failures}")
                 })?
-            } else if Instant::now() >= spread_until
-                || is_spread(self.consensus.layout(), &stored, |node| {
+            } else if Instant::now() >= spread_deadline
+                || is_sufficiently_replicated(self.consensus.layout(), &stored, |node| {
                     pending.contains(&node) && self.is_up(node)
                 })
             {
                 return Ok(());
             } else {
-                match timeout(ZONE_CHECK, results.recv()).await {
+                match timeout(ZONE_CHECK_INTERVAL, results.recv()).await {
                     Ok(Some(result)) => result,
                     Ok(None) => return Ok(()),
                     Err(_) => continue,
@@ -216,25 +216,28 @@ impl Peers {
         let (mut found, mut bytes, mut responded) = (BTreeMap::new(), 0, true);
         for mut peer in self.all() {
             let missing = ids.iter().filter(|id| !found.contains_key(*id));
-            let ids: Vec<Bytes> = missing.take(IDS_MAX).map(|id| Bytes::copy_from_slice(&id.0)).collect();
+            let ids: Vec<Bytes> = missing
+                .take(MAX_IDS_PER_REQUEST)
+                .map(|id| Bytes::copy_from_slice(&id.0))
+                .collect();
             if ids.is_empty() {
                 break;
             }
-            let within = if self.heartbeats.is_up(peer.node) {
-                RECORD_WITHIN
+            let time_limit = if self.heartbeats.is_up(peer.node) {
+                FETCH_IDLE_TIMEOUT
             } else {
-                DOWN_WITHIN
+                DOWN_PEER_TIMEOUT
             };
             let activity = Activity::default();
             let get = activity.track(request(self.cluster, pb::GetPersonalRequest { ids }));
             let call = peer.client.get(get);
-            let Ok(Ok(response)) = timeout(within, call).await else {
+            let Ok(Ok(response)) = timeout(time_limit, call).await else {
                 responded = false;
                 continue;
             };
             let mut records = response.into_inner();
             loop {
-                let next = activity.timeout(RECORD_WITHIN, pieces::next(&mut records)).await;
+                let next = activity.timeout(FETCH_IDLE_TIMEOUT, pieces::next(&mut records)).await;
                 responded &= matches!(next, Ok(Ok(_)));
                 let Ok(Ok(Some((id, record)))) = next else { break };
                 if let Lookup::Found(record) = &record {
@@ -251,51 +254,51 @@ impl Peers {
 
     /// Returns the peers that do not confirm all erasures up to `log_size` in time, each with a flag that is true if
     /// its store is faulty.
-    pub(super) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
-        let asked = self.all().into_iter().map(|mut peer| async move {
+    pub(super) async fn unconfirmed_erasures(&self, log_size: u64, time_limit: Duration) -> Vec<(NodeId, bool)> {
+        let requests = self.all().into_iter().map(|mut peer| async move {
             let call = peer
                 .client
                 .confirm_erasure(request(self.cluster, pb::ConfirmErasureRequest { log_size }));
-            match timeout(within, call).await {
+            match timeout(time_limit, call).await {
                 Ok(Ok(_)) => None,
                 Ok(Err(status)) => Some((peer.node, status.code() == tonic::Code::DataLoss)),
                 Err(_) => Some((peer.node, false)),
             }
         });
-        join_all(asked).await.into_iter().flatten().collect()
+        join_all(requests).await.into_iter().flatten().collect()
     }
 
     /// Requests each peer's replica report, which is `None` if the peer is down or fails to respond within
     /// `time_limit`. A peer may wait up to `wait` for the log and for records in flight.
-    pub(super) async fn holdings(
+    pub(super) async fn replica_reports(
         &self,
         log_size: u64,
         wait: Duration,
-        within: Duration,
+        time_limit: Duration,
     ) -> Vec<(NodeId, Option<ReplicaReport>)> {
         let wait_ms = Some(u32::try_from(wait.as_millis()).unwrap_or(u32::MAX));
-        let asked = self.all().into_iter().map(|mut peer| async move {
+        let requests = self.all().into_iter().map(|mut peer| async move {
             if !self.is_up(peer.node) {
                 return (peer.node, None);
             }
             let call = peer
                 .client
                 .refill(request(self.cluster, pb::RefillRequest { log_size, wait_ms }));
-            let response = timeout(within, call).await.ok().and_then(Result::ok);
-            let holding = response.map(tonic::Response::into_inner).map(|response| ReplicaReport {
+            let response = timeout(time_limit, call).await.ok().and_then(Result::ok);
+            let report = response.map(tonic::Response::into_inner).map(|response| ReplicaReport {
                 checked: response.checked.unwrap_or(log_size),
                 missing: response.missing,
                 lost: response.lost,
             });
-            (peer.node, holding)
+            (peer.node, report)
         });
-        join_all(asked).await
+        join_all(requests).await
     }
 }
 
 /// Whether `stored` already meets the replica and zone targets, as far as the stored and pending nodes allow.
-fn is_spread(layout: Layout, stored: &[NodeId], may_follow: impl Fn(NodeId) -> bool) -> bool {
-    let layout = layout.only(|node| stored.contains(&node) || may_follow(node));
+fn is_sufficiently_replicated(layout: Layout, stored: &[NodeId], is_pending: impl Fn(NodeId) -> bool) -> bool {
+    let layout = layout.only(|node| stored.contains(&node) || is_pending(node));
     let mut holders = layout.nodes();
     holders.retain(|node| stored.contains(node));
     layout.can_hold_all_copies(&holders)
@@ -308,12 +311,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quorum_in_one_zone_waits_for_another_zone_while_that_can_respond() {
+    fn single_zone_quorum_waits_for_another_zone_unless_it_is_down() {
         let zones = [(1, "east"), (2, "east"), (3, "west")].map(|(node, zone)| (NodeId(node), zone.to_owned()));
         let layout: Layout = from_bytes(&to_bytes(&(zones.to_vec(), 2_u64))).unwrap();
         let spread = |stored: &[u64], pending: u64| {
             let stored = Vec::from_iter(stored.iter().copied().map(NodeId));
-            is_spread(layout.clone(), &stored, |node| node.0 == pending)
+            is_sufficiently_replicated(layout.clone(), &stored, |node| node.0 == pending)
         };
         assert!(!spread(&[1, 2], 3) && spread(&[1, 3], 2));
         assert!(spread(&[1, 2], 0), "the other zone is down");

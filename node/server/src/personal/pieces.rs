@@ -20,7 +20,7 @@ pub(super) fn split(record: Arc<Record>) -> impl Iterator<Item = PersonalPiece> 
                 kind: record.kind().code().into(),
                 length: bytes.len() as u32,
                 data,
-                ..erased(record.id())
+                ..tombstone(record.id())
             },
             _ => PersonalPiece {
                 data,
@@ -30,7 +30,7 @@ pub(super) fn split(record: Arc<Record>) -> impl Iterator<Item = PersonalPiece> 
     })
 }
 
-pub(super) fn erased(id: Digest) -> PersonalPiece {
+pub(super) fn tombstone(id: Digest) -> PersonalPiece {
     PersonalPiece {
         id: Bytes::copy_from_slice(&id.0),
         ..PersonalPiece::default()
@@ -47,12 +47,12 @@ pub(super) fn decode_id(id: &[u8]) -> Result<Digest, Status> {
 pub(super) async fn next_record(
     pieces: &mut (impl Stream<Item = Result<PersonalPiece, Status>> + Unpin),
 ) -> Result<Option<Record>, Status> {
-    let stored = |(_, record): (_, Lookup<Record>)| {
+    let reject_tombstone = |(_, record): (_, Lookup<Record>)| {
         record
             .found()
             .ok_or_else(|| Status::invalid_argument("kind: only the log erases records"))
     };
-    next(pieces).await?.map(stored).transpose()
+    next(pieces).await?.map(reject_tombstone).transpose()
 }
 
 /// The next record of a stream, verified against its commitment.

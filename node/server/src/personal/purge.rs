@@ -13,16 +13,16 @@ use super::PersonalData;
 use crate::tasks;
 
 /// How often to look for unreferenced records.
-const SWEEP_EVERY: Duration = Duration::from_secs(60);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a record must be unreferenced before it is deleted. `URGENT_GRACE_PERIOD` applies after startup or an
 /// erasure.
-const GRACE: Duration = Duration::from_secs(60);
-const URGENT_GRACE: Duration = Duration::from_secs(2);
-const RETRY: Duration = Duration::from_millis(500);
+const GRACE_PERIOD: Duration = Duration::from_secs(60);
+const URGENT_GRACE_PERIOD: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl PersonalData {
     /// Purges at startup, after each erasure and periodically. Never returns.
-    pub(super) async fn keep_purged(&self) {
+    pub(super) async fn purge_loop(&self) {
         let mut erasures = self.0.erasures.subscribe();
         loop {
             let erased = *erasures.borrow_and_update();
@@ -36,15 +36,15 @@ impl PersonalData {
                     result = purge => result,
                 },
             };
-            tasks::attempted(result.is_ok());
+            tasks::record_attempt(result.is_ok());
             match result {
                 Ok(()) => {
                     self.0.purged.send_replace(Some(erased));
-                    let _ = timeout(SWEEP_EVERY, erasures.changed()).await;
+                    let _ = timeout(SWEEP_INTERVAL, erasures.changed()).await;
                 }
                 Err(error) => {
                     tracing::warn!(%error, "erased personal data could not be purged from the files; retrying");
-                    sleep(10 * RETRY).await;
+                    sleep(10 * RETRY_DELAY).await;
                 }
             }
         }
@@ -58,24 +58,24 @@ impl PersonalData {
         let replica = &self.0.replica;
         let mut orphans = replica.with(|store| store.unreferenced()).await?;
         if !orphans.is_empty() {
-            sleep(if urgent { URGENT_GRACE } else { GRACE }).await;
+            sleep(if urgent { URGENT_GRACE_PERIOD } else { GRACE_PERIOD }).await;
         }
         // The proposing node pins a command's records, so peers that deleted them too early can fetch them again.
         while self.any_pinned(&orphans) {
-            sleep(RETRY).await;
+            sleep(RETRY_DELAY).await;
         }
-        let still = BTreeSet::from_iter(replica.with(|store| store.unreferenced()).await?);
-        orphans.retain(|id| still.contains(id));
+        let still_unreferenced = BTreeSet::from_iter(replica.with(|store| store.unreferenced()).await?);
+        orphans.retain(|id| still_unreferenced.contains(id));
         if orphans.is_empty() {
             return Ok(());
         }
         let log_size = loop {
             match self.0.consensus.read(Consistency::Quorum).await {
                 Ok(view) => break view.log_size,
-                Err(_) => sleep(RETRY).await,
+                Err(_) => sleep(RETRY_DELAY).await,
             }
         };
-        self.consumed(log_size).await;
+        self.wait_consumed(log_size).await;
         replica.with(move |store| store.delete_unreferenced(&orphans)).await?;
         self.checkpoint().await
     }
@@ -83,7 +83,7 @@ impl PersonalData {
     /// Checkpoints the store, retrying while a backup is reading its files.
     async fn checkpoint(&self) -> Result<(), Error> {
         while !self.0.replica.with(|store| store.checkpoint()).await? {
-            sleep(RETRY).await;
+            sleep(RETRY_DELAY).await;
         }
         Ok(())
     }
@@ -99,10 +99,10 @@ impl PersonalData {
 
     /// Waits until all records erased by the first `log_size` entries are purged from this node's files. Fails if the
     /// store is faulty or has deferred notes.
-    pub(super) async fn purged(&self, log_size: u64) -> Result<(), String> {
+    pub(super) async fn wait_purged(&self, log_size: u64) -> Result<(), String> {
         let confirmed = async {
-            self.consumed(log_size).await;
-            self.verified().await?;
+            self.wait_consumed(log_size).await;
+            self.wait_verified().await?;
             let erased = Some(*self.0.erasures.borrow());
             let _ = self.0.purged.subscribe().wait_for(|purged| *purged >= erased).await;
             match self.0.backlog.has_notes() {
@@ -113,7 +113,7 @@ impl PersonalData {
         let mut confirmed = std::pin::pin!(confirmed);
         loop {
             self.fault().map_or(Ok(()), Err)?;
-            if let Ok(result) = timeout(RETRY, &mut confirmed).await {
+            if let Ok(result) = timeout(RETRY_DELAY, &mut confirmed).await {
                 return result;
             }
         }
@@ -121,10 +121,10 @@ impl PersonalData {
 
     /// Returns the members that do not confirm in time that they purged all erasures in the first `log_size` entries,
     /// each with a flag that is true if its store is faulty.
-    pub(crate) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
+    pub(crate) async fn unconfirmed_erasures(&self, log_size: u64, time_limit: Duration) -> Vec<(NodeId, bool)> {
         let (own, mut nodes) = futures::join!(
-            timeout(within, self.purged(log_size)),
-            self.0.peers.unconfirmed(log_size, within)
+            timeout(time_limit, self.wait_purged(log_size)),
+            self.0.peers.unconfirmed_erasures(log_size, time_limit)
         );
         if own != Ok(Ok(())) {
             nodes.push((NodeId(self.0.consensus.node()), own.is_ok()));

@@ -14,20 +14,20 @@ use portcullis_proto::internal::v1::PersonalPiece;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
-use super::peers::IDS_MAX;
-use super::{CATCH_UP_WITHIN, PersonalData, not_applied, pieces};
+use super::peers::MAX_IDS_PER_REQUEST;
+use super::{CATCH_UP_TIMEOUT, PersonalData, not_applied, pieces};
 use crate::tasks;
 
 /// Used while no responsive node has a missing record.
-const RETRY: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(20));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(20));
 /// Fetched and imported records are written in batches of about this size.
 const BATCH_BYTES: usize = 16 << 20;
 /// A long pass updates the count of missing records this often.
-const COUNT_EVERY: Duration = Duration::from_secs(1);
+const RECOUNT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The latest counts of this node's missing and lost records.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Shortfall {
+pub(crate) struct MissingCounts {
     /// Records that the log refers to and the store lacks, including the lost ones.
     pub(crate) missing: u64,
     /// Records that no member had. `None` until this process has caught up with the log and reached every member.
@@ -35,32 +35,32 @@ pub(crate) struct Shortfall {
 }
 
 /// The result of one attempt to fetch all missing records.
-pub(super) struct Pass {
+pub(super) struct RefillResult {
     pub(super) missing: u64,
     /// `None` if an unresponsive member may have some of the records.
     lost: Option<u64>,
 }
 
 impl PersonalData {
-    pub(crate) fn shortfall(&self) -> Shortfall {
-        *self.shortfall_mut()
+    pub(crate) fn missing_counts(&self) -> MissingCounts {
+        *self.lock_missing_counts()
     }
 
-    fn shortfall_mut(&self) -> MutexGuard<'_, Shortfall> {
-        self.0.shortfall.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_missing_counts(&self) -> MutexGuard<'_, MissingCounts> {
+        self.0.missing_counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Fetches missing records for as long as the node runs.
-    pub(super) async fn keep_filled(&self) {
-        let mut backoff = RETRY;
+    pub(super) async fn refill_loop(&self) {
+        let mut backoff = RETRY_BACKOFF;
         loop {
             let log_size = *self.0.consensus.changes().borrow();
-            let caught_up = timeout(CATCH_UP_WITHIN, self.consumed(log_size)).await.is_ok();
-            let pass = self.refill().await;
-            tasks::attempted(pass.is_ok());
-            let pass = pass.ok().filter(|_| caught_up);
-            if let Some(lost) = pass.as_ref().and_then(|pass| pass.lost) {
-                let before = self.shortfall_mut().lost.replace(lost);
+            let caught_up = timeout(CATCH_UP_TIMEOUT, self.wait_consumed(log_size)).await.is_ok();
+            let result = self.refill().await;
+            tasks::record_attempt(result.is_ok());
+            let result = result.ok().filter(|_| caught_up);
+            if let Some(lost) = result.as_ref().and_then(|result| result.lost) {
+                let before = self.lock_missing_counts().lost.replace(lost);
                 if lost > before.unwrap_or(0) {
                     tracing::error!(
                         lost,
@@ -68,41 +68,47 @@ impl PersonalData {
                     );
                 }
             }
-            if pass.is_some_and(|pass| pass.missing == 0) {
+            if result.is_some_and(|result| result.missing == 0) {
                 backoff.reset();
                 tokio::select! {
                     biased;
-                    () = self.0.lacking.notified() => {}
-                    () = self.0.hurry.notified() => {}
+                    () = self.0.record_missing.notified() => {}
+                    () = self.0.refill_now.notified() => {}
                 }
             } else {
-                let _ = timeout(backoff.next_delay() - RETRY.initial(), self.0.hurry.notified()).await;
+                let _ = timeout(
+                    backoff.next_delay() - RETRY_BACKOFF.initial(),
+                    self.0.refill_now.notified(),
+                )
+                .await;
             }
             // The record may still be in flight to this node.
-            sleep(RETRY.initial()).await;
+            sleep(RETRY_BACKOFF.initial()).await;
         }
     }
 
     /// Requests every missing record from the other members.
-    pub(super) async fn refill(&self) -> Result<Pass, Error> {
+    pub(super) async fn refill(&self) -> Result<RefillResult, Error> {
         let (replica, mut after, mut lost) = (&self.0.replica, 0, Some(0));
-        let (mut count_at, lost_before, mut regained) = (Instant::now(), self.shortfall().lost, false);
+        let (mut count_at, lost_before, mut recovered) = (Instant::now(), self.missing_counts().lost, false);
         loop {
-            let page = replica.with(move |store| store.wanted(after, IDS_MAX as u32)).await?;
+            let page = replica
+                .with(move |store| store.wanted(after, MAX_IDS_PER_REQUEST as u32))
+                .await?;
             let Some((last, _)) = page.last() else {
                 let missing = self.count_missing().await?;
                 // Records counted as lost were recovered, so an unresponsive member may have the rest.
-                if lost.is_none() && regained && Some(missing) < lost_before {
+                if lost.is_none() && recovered && Some(missing) < lost_before {
                     lost = Some(0);
                 }
-                return Ok(Pass {
+                return Ok(RefillResult {
                     missing,
                     lost: lost.map(|lost: u64| lost.min(missing)),
                 });
             };
             if Instant::now() >= count_at {
                 self.count_missing().await?;
-                count_at = Instant::now() + COUNT_EVERY;
+                count_at = Instant::now() + RECOUNT_INTERVAL;
             }
             let mut absent: BTreeSet<Digest> = page.iter().map(|(_, id)| *id).collect();
             let (fetched, responded) = self.0.peers.fetch(&Vec::from_iter(absent.clone()), BATCH_BYTES).await;
@@ -125,7 +131,7 @@ impl PersonalData {
             mutant!(PersonalDataNotFetched, records.clear());
             if !records.is_empty() {
                 replica.put(records).await?;
-                regained = true;
+                recovered = true;
             }
             // A restored store has tombstones for erasures that are not in its log. Copy them, or this node would
             // request those records forever.
@@ -137,8 +143,8 @@ impl PersonalData {
 
     async fn count_missing(&self) -> Result<u64, Error> {
         let missing = self.0.replica.with(|store| store.wanted_count()).await?;
-        let mut shortfall = self.shortfall_mut();
-        (shortfall.missing, shortfall.lost) = (missing, shortfall.lost.map(|lost| lost.min(missing)));
+        let mut counts = self.lock_missing_counts();
+        (counts.missing, counts.lost) = (missing, counts.lost.map(|lost| lost.min(missing)));
         Ok(missing)
     }
 
@@ -162,12 +168,12 @@ impl PersonalData {
     /// Replicates the `records` that the log refers to and this node lacks, and returns their count. Erased records are
     /// not restored.
     pub(crate) async fn restore(&self, records: Vec<Arc<Record>>) -> Result<usize, Status> {
-        let wanted = self.read(move |store| wanted_among(store, records)).await;
-        let wanted = wanted.map_err(not_applied)?;
-        let count = wanted.len();
+        let missing = self.read(move |store| filter_missing(store, records)).await;
+        let missing = missing.map_err(not_applied)?;
+        let count = missing.len();
         if count > 0 {
-            self.store(wanted).await?;
-            self.0.hurry.notify_one();
+            self.store(missing).await?;
+            self.0.refill_now.notify_one();
         }
         Ok(count)
     }
@@ -183,19 +189,24 @@ impl PersonalData {
             let ended = next.is_none();
             bytes += next.as_ref().map_or(0, |record| record.bytes().len());
             batch.extend(next.map(Arc::new));
-            if ended || bytes >= BATCH_BYTES || batch.len() >= IDS_MAX {
+            if ended || bytes >= BATCH_BYTES || batch.len() >= MAX_IDS_PER_REQUEST {
                 imported += self.restore(std::mem::take(&mut batch)).await? as u64;
                 bytes = 0;
             }
             if ended {
-                self.0.hurry.notify_one();
+                self.0.refill_now.notify_one();
                 return Ok(imported);
             }
         }
     }
 }
 
-fn wanted_among(store: &Store, records: Vec<Arc<Record>>) -> Result<Vec<Arc<Record>>, Error> {
-    let wanted = |record: Arc<Record>| store.is_wanted(record.id()).map(|is| is.then_some(record)).transpose();
-    records.into_iter().filter_map(wanted).collect()
+fn filter_missing(store: &Store, records: Vec<Arc<Record>>) -> Result<Vec<Arc<Record>>, Error> {
+    let if_missing = |record: Arc<Record>| {
+        store
+            .is_wanted(record.id())
+            .map(|missing| missing.then_some(record))
+            .transpose()
+    };
+    records.into_iter().filter_map(if_missing).collect()
 }

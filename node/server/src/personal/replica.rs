@@ -14,19 +14,19 @@ use tokio::sync::{OwnedMutexGuard, oneshot};
 use crate::store_health::StoreHealth;
 use crate::tasks;
 
-type Pending = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Error>>);
+type PendingWrite = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Error>>);
 
 pub(super) struct Replica {
-    medium: Arc<Medium>,
+    backend: Arc<Backend>,
     /// Opened on first use, and again after a failure to open.
     store: Arc<tokio::sync::Mutex<Option<Store>>>,
     /// Writes that wait for the next commit.
-    pending: Arc<Mutex<Vec<Pending>>>,
+    pending: Arc<Mutex<Vec<PendingWrite>>>,
 }
 
 /// The storage behind a replica. SQLite cannot use a simulated disk, so simulations use an in-memory database plus one
 /// journal file per commit to survive restarts.
-struct Medium {
+struct Backend {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
     health: StoreHealth,
@@ -38,7 +38,7 @@ impl Replica {
     pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path, health: StoreHealth) -> Self {
         let directory = data_dir.join(DIRECTORY);
         Self {
-            medium: Arc::new(Medium {
+            backend: Arc::new(Backend {
                 disk,
                 directory,
                 health,
@@ -70,30 +70,30 @@ impl Replica {
         mut store: OwnedMutexGuard<Option<Store>>,
         work: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
-        let medium = Arc::clone(&self.medium);
-        let blocking = if medium.disk.is_real() {
+        let backend = Arc::clone(&self.backend);
+        let blocking = if backend.disk.is_real() {
             Blocking::Threads
         } else {
             Blocking::Inline
         };
         let open_and_work = move || match &mut *store {
             Some(store) => work(store),
-            closed => work(closed.insert(medium.open()?)),
+            closed => work(closed.insert(backend.open()?)),
         };
         let result = blocking.run(move || Ok(open_and_work())).await?;
-        result.inspect_err(|error| self.medium.report(error))
+        result.inspect_err(|error| self.backend.report(error))
     }
 
     pub(super) fn has_files(&self) -> bool {
-        self.medium.disk.is_real()
+        self.backend.disk.is_real()
     }
 
     /// Verifies the files and drops records that do not match their commitment. Returns whether any were dropped.
     pub(super) async fn scrub(&self) -> Result<bool, Error> {
         // The first use creates or migrates the files.
         self.with(|_| Ok(())).await?;
-        let directory = self.medium.directory.clone();
-        let mismatched = tasks::detached(move || Store::check_files(&directory)).await??;
+        let directory = self.backend.directory.clone();
+        let mismatched = tasks::run_detached(move || Store::check_files(&directory)).await??;
         if mismatched.is_empty() {
             return Ok(false);
         }
@@ -111,13 +111,13 @@ impl Replica {
     /// Locks the store and deletes its files if `check` passes. The lock is then never released, so no further write is
     /// acknowledged.
     pub(super) async fn wipe_if(&self, check: impl Future<Output = Result<(), String>>) -> Result<(), String> {
-        let (mut store, medium) = (Arc::clone(&self.store).lock_owned().await, Arc::clone(&self.medium));
+        let (mut store, backend) = (Arc::clone(&self.store).lock_owned().await, Arc::clone(&self.backend));
         check.await?;
         let delete = move || {
             *store = None;
             // Leak the lock first, because an error below may leave the store partly deleted.
             std::mem::forget(store);
-            let (disk, directory) = (&medium.disk, &medium.directory);
+            let (disk, directory) = (&backend.disk, &backend.directory);
             let names = disk.list(directory)?;
             names.iter().try_for_each(|name| disk.remove(&directory.join(name)))
         };
@@ -143,15 +143,15 @@ impl Replica {
         // If the store cannot be opened, dropping the batch's senders fails the other callers too.
         let batch = std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner));
         if !batch.is_empty() {
-            let medium = Arc::clone(&self.medium);
+            let backend = Arc::clone(&self.backend);
             let commit = move |store: &mut Store| {
                 let records: Vec<&Record> = batch
                     .iter()
                     .flat_map(|(records, _)| records)
                     .map(AsRef::as_ref)
                     .collect();
-                let stored = medium.journal(&records).and_then(|()| store.put(records));
-                let stored = stored.inspect_err(|error| medium.report(error));
+                let stored = backend.journal(&records).and_then(|()| store.put(records));
+                let stored = stored.inspect_err(|error| backend.report(error));
                 for (_, done) in batch {
                     let _ = done.send(stored.clone());
                 }
@@ -163,7 +163,7 @@ impl Replica {
     }
 }
 
-impl Medium {
+impl Backend {
     fn report(&self, error: &Error) {
         match error {
             // Simulated disks are not probed, so a reported fault would never clear.
@@ -195,9 +195,9 @@ impl Medium {
         names.sort();
         for name in names {
             let file = self.disk.read(&self.directory.join(name))?;
-            let mut from = Reader::new(&file);
+            let mut reader = Reader::new(&file);
             // Records torn by a crash are skipped here and fetched from other nodes.
-            let records: Vec<Record> = std::iter::from_fn(|| take_record(&mut from)).collect();
+            let records: Vec<Record> = std::iter::from_fn(|| decode_record(&mut reader)).collect();
             store.put(&records)?;
         }
         Ok(store)
@@ -226,7 +226,11 @@ impl Medium {
     }
 }
 
-fn take_record(from: &mut Reader<'_>) -> Option<Record> {
-    let (id, kind, length) = (Digest::take(from).ok()?, u8::take(from).ok()?, u32::take(from).ok()?);
-    Record::verified(id, kind, from.take(length as usize, "record").ok()?.to_vec()).ok()
+fn decode_record(reader: &mut Reader<'_>) -> Option<Record> {
+    let (id, kind, length) = (
+        Digest::take(reader).ok()?,
+        u8::take(reader).ok()?,
+        u32::take(reader).ok()?,
+    );
+    Record::verified(id, kind, reader.take(length as usize, "record").ok()?.to_vec()).ok()
 }

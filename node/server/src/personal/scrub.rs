@@ -11,32 +11,35 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
-use super::{CATCH_UP_WITHIN, PersonalData, is_enabled, not_stored, unavailable};
-use crate::store_health::{FIRST_SCRUB_AFTER, scrub_interval};
+use super::{CATCH_UP_TIMEOUT, PersonalData, is_enabled, not_stored, unavailable};
+use crate::store_health::{FIRST_SCRUB_DELAY, scrub_interval};
 
 /// A slower scrub does not fit in one request, so retries may reuse its result for [`RESULT_TTL`].
-const QUICK: Duration = Duration::from_secs(1);
-const VALID_FOR: Duration = Duration::from_secs(600);
+const SLOW_SCRUB_THRESHOLD: Duration = Duration::from_secs(1);
+const RESULT_TTL: Duration = Duration::from_secs(600);
 /// A scrub's read failure is reported repeatedly, because a successful write would otherwise clear the fault.
-const REPORT_EVERY: Duration = Duration::from_secs(5);
+const FAULT_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct Scrubs {
-    latest: watch::Sender<Option<Scrub>>,
-    wanted: Notify,
+    latest: watch::Sender<Option<ScrubRun>>,
+    trigger: Notify,
 }
 
-struct Scrub {
-    began: Instant,
-    took: Duration,
+struct ScrubRun {
+    started_at: Instant,
+    duration: Duration,
     /// Whether an erasure triggered this scrub.
     requested: bool,
     result: Result<(), Error>,
 }
 
-impl Scrub {
-    fn holds_at(&self, time: Instant) -> bool {
-        self.began >= time || (self.requested && self.took > QUICK && time < self.began + self.took + VALID_FOR)
+impl ScrubRun {
+    fn is_valid_at(&self, time: Instant) -> bool {
+        self.started_at >= time
+            || (self.requested
+                && self.duration > SLOW_SCRUB_THRESHOLD
+                && time < self.started_at + self.duration + RESULT_TTL)
     }
 }
 
@@ -48,14 +51,14 @@ impl PersonalData {
     }
 
     /// Fails if the store is faulty, because a lookup by name could be incomplete.
-    pub(crate) fn check_working(&self) -> Result<(), Status> {
+    pub(crate) fn check_healthy(&self) -> Result<(), Status> {
         self.fault().map(unavailable).map_or(Ok(()), Err)
     }
 
-    pub(super) async fn keep_scrubbed(&self) {
+    pub(super) async fn scrub_loop(&self) {
         let report_failure = async {
             loop {
-                if let Some(Scrub {
+                if let Some(ScrubRun {
                     result: Err(Error::Storage(cause)),
                     ..
                 }) = &*self.0.scrubs.latest.borrow()
@@ -64,36 +67,36 @@ impl PersonalData {
                         .health
                         .report(StoreKind::Personal, StoreCondition::Unwritable, cause);
                 }
-                sleep(REPORT_EVERY).await;
+                sleep(FAULT_REPORT_INTERVAL).await;
             }
         };
         futures::future::join(self.scrub_when_due(), report_failure).await;
     }
 
     async fn scrub_when_due(&self) {
-        let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_AFTER);
+        let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_DELAY);
         loop {
-            let mut requested = timeout(pause, scrubs.wanted.notified()).await.is_ok();
+            let mut requested = timeout(pause, scrubs.trigger.notified()).await.is_ok();
             let cursor = self.check_cursor().await;
-            let began = Instant::now();
+            let started_at = Instant::now();
             let result = cursor.and(self.scrub().await);
-            let took = began.elapsed();
+            let duration = started_at.elapsed();
             match &result {
-                Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, took),
+                Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, duration),
                 Err(Error::Damaged(cause)) => health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
                 Err(Error::Storage(_) | Error::Mismatch(_)) => {}
             }
-            if took > QUICK {
+            if duration > SLOW_SCRUB_THRESHOLD {
                 // This result also satisfies requests that arrived during the scrub.
-                requested |= scrubs.wanted.notified().now_or_never().is_some();
+                requested |= scrubs.trigger.notified().now_or_never().is_some();
             }
             pause = match result {
-                Err(Error::Storage(_)) => REPORT_EVERY.max(20 * took),
-                _ => scrub_interval(took),
+                Err(Error::Storage(_)) => FAULT_REPORT_INTERVAL.max(20 * duration),
+                _ => scrub_interval(duration),
             };
-            scrubs.latest.send_replace(Some(Scrub {
-                began,
-                took,
+            scrubs.latest.send_replace(Some(ScrubRun {
+                started_at,
+                duration,
                 requested,
                 result,
             }));
@@ -102,7 +105,7 @@ impl PersonalData {
 
     async fn scrub(&self) -> Result<(), Error> {
         if self.0.replica.scrub().await? {
-            self.0.lacking.notify_one();
+            self.0.record_missing.notify_one();
             // The dropped records may hold a name that is about to be erased.
             self.0.erasures.send_modify(|count| *count += 1);
         }
@@ -114,12 +117,15 @@ impl PersonalData {
         let shared = &*self.0;
         let (before, consumed) = (shared.consensus.view(), *shared.consumed.borrow());
         let cursor = shared.replica.with(|store| store.cursor()).await?;
-        let mut wrong = is_enabled(&before.ledger) && consumed >= before.log_size && !cursor.linking;
+        let mut mismatch = is_enabled(&before.ledger) && consumed >= before.log_size && !cursor.linking;
         if cursor.next > before.log_size {
-            let newest = shared.consensus.read_within(Consistency::Quorum, CATCH_UP_WITHIN).await;
-            wrong |= newest.is_ok_and(|view| cursor.next > view.log_size);
+            let newest = shared
+                .consensus
+                .read_within(Consistency::Quorum, CATCH_UP_TIMEOUT)
+                .await;
+            mismatch |= newest.is_ok_and(|view| cursor.next > view.log_size);
         }
-        match wrong {
+        match mismatch {
             true => Err(Error::Damaged(
                 "its position does not match the decision log".to_owned(),
             )),
@@ -128,31 +134,34 @@ impl PersonalData {
     }
 
     /// Waits for a scrub to confirm that lookups by name are complete and that erased bytes are gone.
-    pub(super) async fn verified(&self) -> Result<(), String> {
+    pub(super) async fn wait_verified(&self) -> Result<(), String> {
         self.fault().map_or(Ok(()), Err)?;
         if !self.0.replica.has_files() {
             return Ok(());
         }
         let (now, mut latest) = (Instant::now(), self.0.scrubs.latest.subscribe());
-        let holds = |scrub: &Option<Scrub>| scrub.as_ref().is_some_and(|scrub| scrub.holds_at(now));
-        let failure = |scrub: &Option<Scrub>| scrub.as_ref().and_then(|scrub| scrub.result.clone().err());
-        if !holds(&latest.borrow()) || failure(&latest.borrow()).is_some() {
-            self.0.scrubs.wanted.notify_one();
+        let is_valid = |scrub: &Option<ScrubRun>| scrub.as_ref().is_some_and(|scrub| scrub.is_valid_at(now));
+        let failure = |scrub: &Option<ScrubRun>| scrub.as_ref().and_then(|scrub| scrub.result.clone().err());
+        if !is_valid(&latest.borrow()) || failure(&latest.borrow()).is_some() {
+            self.0.scrubs.trigger.notify_one();
         }
-        let failure = failure(&*latest.wait_for(holds).await.map_err(|error| error.to_string())?);
+        let failure = failure(&*latest.wait_for(is_valid).await.map_err(|error| error.to_string())?);
         self.fault()
             .or(failure.map(|error| error.to_string()))
             .map_or(Ok(()), Err)
     }
 
     /// Refuses an erasure unless this replica can be trusted to find every record of a name.
-    pub(crate) async fn check_before_erasure(&self, within: Duration) -> Result<(), Status> {
+    pub(crate) async fn check_before_erasure(&self, time_limit: Duration) -> Result<(), Status> {
         let running = "this node is checking its personal data store before the erasure; retry, which for a large store may take minutes";
-        if let Ok(verified) = timeout(within, self.verified()).await {
+        if let Ok(verified) = timeout(time_limit, self.wait_verified()).await {
             return verified.map_err(not_stored);
         }
         // Trigger scrubs on the other nodes now, so that they can confirm the erasure when it is retried.
-        self.0.peers.unconfirmed(0, within.min(QUICK)).await;
+        self.0
+            .peers
+            .unconfirmed_erasures(0, time_limit.min(SLOW_SCRUB_THRESHOLD))
+            .await;
         Err(not_stored(running))
     }
 }
@@ -162,20 +171,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_erasure_relies_on_an_earlier_scrub_only_if_that_was_slow_recent_and_for_an_erasure() {
-        let began = Instant::now();
-        let holds = |took, requested, later| {
-            Scrub {
-                began,
-                took,
+    fn earlier_scrub_is_reused_only_if_slow_recent_and_requested() {
+        let started_at = Instant::now();
+        let is_valid = |duration, requested, later| {
+            ScrubRun {
+                started_at,
+                duration,
                 requested,
                 result: Ok(()),
             }
-            .holds_at(began + later)
+            .is_valid_at(started_at + later)
         };
-        assert!(holds(QUICK, false, Duration::ZERO) && holds(2 * QUICK, true, VALID_FOR));
         assert!(
-            !holds(QUICK, true, QUICK) && !holds(2 * QUICK, false, QUICK) && !holds(2 * QUICK, true, 2 * VALID_FOR)
+            is_valid(SLOW_SCRUB_THRESHOLD, false, Duration::ZERO)
+                && is_valid(2 * SLOW_SCRUB_THRESHOLD, true, RESULT_TTL)
+        );
+        assert!(
+            !is_valid(SLOW_SCRUB_THRESHOLD, true, SLOW_SCRUB_THRESHOLD)
+                && !is_valid(2 * SLOW_SCRUB_THRESHOLD, false, SLOW_SCRUB_THRESHOLD)
+                && !is_valid(2 * SLOW_SCRUB_THRESHOLD, true, 2 * RESULT_TTL)
         );
     }
 }

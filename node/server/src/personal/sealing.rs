@@ -22,7 +22,7 @@ use portcullis_wire::status;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Status;
 
-use super::commitments::{Known, simplify};
+use super::commitments::{KnownParties, downgrade_parties};
 use super::parties::redacted;
 use super::{PersonalData, is_enabled, no_quorum, not_applied, not_stored};
 use crate::closed;
@@ -45,33 +45,33 @@ pub(crate) struct Sealed<'a> {
 
 impl Sealed<'_> {
     /// Returns the error for the command at `index`, if it must not be proposed.
-    pub(crate) fn refusal(&self, at: usize) -> Option<Status> {
+    pub(crate) fn refusal(&self, index: usize) -> Option<Status> {
         let (status, affected) = self.failure.as_ref()?;
-        affected.binary_search(&at).is_ok().then(|| status.clone())
+        affected.binary_search(&index).is_ok().then(|| status.clone())
     }
 
     /// Returns the warning for the command at `index`, if its text was withheld.
-    pub(crate) fn warning(&self, at: usize) -> Option<WriteWarning> {
-        self.stops.get(&at).copied().flatten()
+    pub(crate) fn warning(&self, index: usize) -> Option<WriteWarning> {
+        self.stops.get(&index).copied().flatten()
     }
 
     /// Stores the unsealed names if the cluster reached version 3 while the commands were in flight, because the ledger
     /// then holds only their commitments. Call this after proposing and before responding.
-    pub(crate) async fn store_if_overtaken(&mut self) {
+    pub(crate) async fn store_if_upgraded(&mut self) {
         let (personal, records) = (self.personal, std::mem::take(&mut self.unsealed));
         if records.is_empty() {
             return;
         }
         self.pinned.extend(records.iter().map(|record| record.id()));
         let stored = async {
-            personal.learn_version().await?;
+            personal.sync_cluster_version().await?;
             match personal.0.consensus.peek(is_enabled) {
                 true => personal.store(records).await,
                 false => Ok(()),
             }
         };
         // On failure, the log's dangling references raise the lost-records alarm.
-        if !matches!(timeout(personal.0.call, Box::pin(stored)).await, Ok(Ok(())))
+        if !matches!(timeout(personal.0.call_timeout, Box::pin(stored)).await, Ok(Ok(())))
             && personal.0.consensus.peek(is_enabled)
         {
             tracing::warn!("names that were announced during the upgrade could not be stored");
@@ -80,7 +80,7 @@ impl Sealed<'_> {
 
     /// Unpins the records so that unreferenced ones can be deleted. Call this once every command was applied or
     /// refused.
-    pub(crate) fn decided(self) {
+    pub(crate) fn unpin(self) {
         for id in &self.pinned {
             self.personal
                 .0
@@ -96,7 +96,9 @@ impl Drop for Sealed<'_> {
     fn drop(&mut self) {
         if !self.containers.is_empty() {
             let mut in_flight = self.personal.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
-            self.containers.iter().for_each(|equipment| in_flight.leave(equipment));
+            self.containers
+                .iter()
+                .for_each(|equipment| in_flight.release(equipment));
         }
     }
 }
@@ -115,15 +117,15 @@ enum Sensitive<'a> {
         /// Whether this is an amendment, which never counts as a duplicate declaration.
         amends: bool,
         /// The visit's parties, if the command refers to a visit that has ended.
-        ended: Vec<Party>,
+        past_parties: Vec<Party>,
     },
     Collector(&'a mut Collector),
     Reason(Target<'a>, &'a mut String),
 }
 
-fn sensitive(body: &mut ExternalBody, ended: Vec<Party>) -> [Option<Sensitive<'_>>; 2] {
+fn sensitive_parts(body: &mut ExternalBody, past_parties: Vec<Party>) -> [Option<Sensitive<'_>>; 2] {
     let ExternalBody::Document(DocumentCommand::Report(command)) = body else {
-        return [only_part(body, ended), None];
+        return [single_sensitive_part(body, past_parties), None];
     };
     let ReportCommand {
         equipment,
@@ -137,13 +139,13 @@ fn sensitive(body: &mut ExternalBody, ended: Vec<Party>) -> [Option<Sensitive<'_
             equipment,
             manifest,
             amends,
-            ended,
+            past_parties,
         }),
         (!collector.parties.is_empty()).then_some(Sensitive::Collector(collector)),
     ]
 }
 
-fn only_part(body: &mut ExternalBody, ended: Vec<Party>) -> Option<Sensitive<'_>> {
+fn single_sensitive_part(body: &mut ExternalBody, past_parties: Vec<Party>) -> Option<Sensitive<'_>> {
     let amends = match &*body {
         ExternalBody::Document(DocumentCommand::Declare { revision, .. }) => *revision != Revision::Original,
         other => matches!(other, ExternalBody::Amend { .. }),
@@ -179,12 +181,12 @@ fn only_part(body: &mut ExternalBody, ended: Vec<Party>) -> Option<Sensitive<'_>
         equipment,
         manifest,
         amends,
-        ended,
+        past_parties,
     })
 }
 
 /// The inspection and the reason of a command that stops a container.
-pub(super) fn stop_of(body: &mut ExternalBody) -> Option<(InspectionNo, &mut String)> {
+pub(super) fn stop_reason_mut(body: &mut ExternalBody) -> Option<(InspectionNo, &mut String)> {
     match body {
         ExternalBody::Adjudicate {
             inspection,
@@ -216,7 +218,7 @@ fn container_of(body: &ExternalBody) -> Option<&EquipmentId> {
 }
 
 /// Builds the record for an unsealed party. Its id equals the ledger's commitment.
-fn record_of_open(party: &Party) -> Option<Arc<Record>> {
+fn unsealed_record(party: &Party) -> Option<Arc<Record>> {
     match &party.identity {
         Personal::Open { salt, value } => Some(Arc::new(Record::new(Kind::Party(party.role), *salt, value.as_bytes()))),
         Personal::Sealed(_) => None,
@@ -226,37 +228,41 @@ fn record_of_open(party: &Party) -> Option<Arc<Record>> {
 impl PersonalData {
     /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
     /// Collectors and goods descriptions are screened first. All external commands pass through this method.
-    pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], within: Duration) -> Sealed<'_> {
-        if self.0.consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+    pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], time_limit: Duration) -> Sealed<'_> {
+        if self
+            .0
+            .consensus
+            .peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
+        {
             for command in commands.iter_mut() {
-                crate::vague_goods::note(&self.0.vague_goods, &mut command.body);
+                crate::vague_goods::add_findings(&self.0.vague_goods, &mut command.body);
             }
         }
-        let (deadline, mut stops) = (Instant::now() + within, BTreeMap::new());
-        for (at, command) in commands.iter_mut().enumerate() {
-            if let Some((no, reason)) = stop_of(&mut command.body)
+        let (deadline, mut stops) = (Instant::now() + time_limit, BTreeMap::new());
+        for (index, command) in commands.iter_mut().enumerate() {
+            if let Some((no, reason)) = stop_reason_mut(&mut command.body)
                 && let Some(case) = self
                     .0
                     .consensus
                     .peek(|ledger| ledger.inspection(no).filter(|_| is_enabled(ledger)).cloned())
             {
-                let left = deadline.saturating_duration_since(Instant::now());
-                stops.insert(at, self.redact_or_withhold(&case, vec![reason], left).await);
+                let remaining = deadline.saturating_duration_since(Instant::now());
+                stops.insert(index, self.redact_or_withhold(&case, vec![reason], remaining).await);
             }
         }
         let found = commands
             .iter_mut()
             .enumerate()
-            .filter(|(at, _)| !stops.contains_key(at));
-        let found = found.flat_map(|(at, command)| {
-            let ended = self
+            .filter(|(index, _)| !stops.contains_key(index));
+        let found = found.flat_map(|(index, command)| {
+            let past_parties = self
                 .0
                 .consensus
                 .peek(|ledger| ledger.parties_of_ended_visit(&command.body));
-            sensitive(&mut command.body, ended)
+            sensitive_parts(&mut command.body, past_parties)
                 .into_iter()
                 .flatten()
-                .map(move |part| (at, part))
+                .map(move |part| (index, part))
         });
         let (affected, parts): (Vec<usize>, Vec<Sensitive<'_>>) = found.unzip();
         let mut sealed = Sealed {
@@ -276,7 +282,7 @@ impl PersonalData {
             let containers = Vec::from_iter(
                 affected
                     .iter()
-                    .filter_map(|at| container_of(&commands[*at].body).cloned()),
+                    .filter_map(|index| container_of(&commands[*index].body).cloned()),
             );
             Box::pin(self.report_refused(&containers, &status)).await;
             sealed.failure = Some((status, affected));
@@ -292,12 +298,12 @@ impl PersonalData {
                 let read = consensus.read(Consistency::Lease).await;
                 read.map_err(|error| no_quorum(&error.to_string()))?;
             }
-            self.learn_version().await?;
+            self.sync_cluster_version().await?;
         }
-        if !consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+        if !consensus.peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked)) {
             for part in &mut parts {
                 match part {
-                    Sensitive::Parties { manifest, .. } => simplify(manifest),
+                    Sensitive::Parties { manifest, .. } => downgrade_parties(manifest),
                     // The command is refused, unless the upgrade finishes first.
                     Sensitive::Collector(collector) => (collector.parties, collector.unscreened) = (Vec::new(), true),
                     Sensitive::Reason(..) => {}
@@ -309,26 +315,26 @@ impl PersonalData {
                 if let Sensitive::Parties { manifest, .. } = part {
                     sealed
                         .unsealed
-                        .extend(manifest.parties.iter().filter_map(record_of_open));
+                        .extend(manifest.parties.iter().filter_map(unsealed_record));
                 }
             }
             return Ok(());
         }
         let mut records = Vec::new();
         // The parties of each container, including those from earlier commands in this batch.
-        let mut known: BTreeMap<&EquipmentId, Known> = BTreeMap::new();
+        let mut known: BTreeMap<&EquipmentId, KnownParties> = BTreeMap::new();
         for part in parts {
             match part {
                 Sensitive::Parties {
                     manifest,
                     amends,
-                    ended,
+                    past_parties,
                     ..
-                } if !ended.is_empty() => {
-                    let (parties, _) = self.look_up(&ended, &[]).await.map_err(not_applied)?;
-                    let mut known = Known {
+                } if !past_parties.is_empty() => {
+                    let (parties, _) = self.look_up(&past_parties, &[]).await.map_err(not_applied)?;
+                    let mut known = KnownParties {
                         parties,
-                        ..Known::default()
+                        ..KnownParties::default()
                     };
                     known.seal(manifest, amends, &mut Vec::new(), &mut records);
                 }
@@ -340,11 +346,11 @@ impl PersonalData {
                 } => {
                     let first = !known.contains_key(equipment);
                     if first {
-                        known.insert(equipment, self.reusable(equipment, &mut records).await?);
+                        known.insert(equipment, self.reusable_parties(equipment, &mut records).await?);
                     }
                     let mut in_flight = self.0.in_flight.lock().unwrap_or_else(PoisonError::into_inner);
                     if first {
-                        in_flight.join(equipment);
+                        in_flight.acquire(equipment);
                         sealed.containers.push(equipment.clone());
                     }
                     let known = known.entry(equipment).or_default();
@@ -353,9 +359,10 @@ impl PersonalData {
                 Sensitive::Collector(collector) => self.seal_collector(collector, &mut records),
                 Sensitive::Reason(target, reason) => {
                     let mut parties = match &target {
-                        Target::Container(equipment) => {
-                            known.get(*equipment).map(|one| one.parties.clone()).unwrap_or_default()
-                        }
+                        Target::Container(equipment) => known
+                            .get(*equipment)
+                            .map(|entry| entry.parties.clone())
+                            .unwrap_or_default(),
                         Target::Number(_) => Vec::new(),
                     };
                     if let Some(case) = self.inspection(&target).await? {
@@ -398,7 +405,7 @@ impl PersonalData {
 
     /// Brings this node's view of the cluster version up to date. With a stale version, it would write names to the
     /// Raft log.
-    pub(super) async fn learn_version(&self) -> Result<(), Status> {
+    pub(super) async fn sync_cluster_version(&self) -> Result<(), Status> {
         let consensus = &self.0.consensus;
         if consensus.peek(is_enabled) {
             return Ok(());
@@ -410,24 +417,28 @@ impl PersonalData {
                 .map_err(|error| no_quorum(&error.to_string()))?;
         }
         if consensus.peek(|ledger| ledger.cluster().is_none()) {
-            let why = "the cluster is still starting; try again in a moment";
-            return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", why)));
+            let reason = "the cluster is still starting; try again in a moment";
+            return Err(status::refused(&Refusal::new(RefusalReason::NotFounded, "", reason)));
         }
         Ok(())
     }
 
     /// Returns the parties of a container's open inspection, and creates records for those that predate cluster
     /// version 3.
-    async fn reusable(&self, equipment: &EquipmentId, records: &mut Vec<Arc<Record>>) -> Result<Known, Status> {
+    async fn reusable_parties(
+        &self,
+        equipment: &EquipmentId,
+        records: &mut Vec<Arc<Record>>,
+    ) -> Result<KnownParties, Status> {
         let consensus = &self.0.consensus;
         let Some(open) = consensus.peek(|ledger| ledger.open_inspection(equipment).cloned()) else {
-            return Ok(Known::default());
+            return Ok(KnownParties::default());
         };
         let parties = consensus.peek(|ledger| ledger.personal(open.no).to_vec());
-        records.extend(parties.iter().filter_map(record_of_open));
-        let upgraded_at = consensus.peek(|ledger| ledger.version_activation().map(|one| one.at));
+        records.extend(parties.iter().filter_map(unsealed_record));
+        let upgraded_at = consensus.peek(|ledger| ledger.version_activation().map(|activation| activation.at));
         let is_older = upgraded_at.is_some_and(|at| open.announced_at < at);
-        Ok(Known {
+        Ok(KnownParties {
             parties: self.parties(&open).await.map_err(not_applied)?,
             declarations: Vec::from_iter(open.each_declaration().iter().filter(|_| is_older).cloned()),
         })
@@ -506,7 +517,7 @@ mod tests {
             findings: Vec::new(),
         })));
         assert!(matches!(
-            sensitive(&mut body, Vec::new()),
+            sensitive_parts(&mut body, Vec::new()),
             [Some(Sensitive::Parties { .. }), Some(Sensitive::Collector(_))]
         ));
     }

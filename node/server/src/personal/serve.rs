@@ -10,7 +10,7 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_server::PersonalRecords;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::peers::{CLUSTER, IDS_MAX};
+use super::peers::{CLUSTER_ID_HEADER, MAX_IDS_PER_REQUEST};
 use super::{PersonalData, pieces, unavailable};
 
 /// A newtype, because the service's method names clash with those of `PersonalData`.
@@ -23,12 +23,12 @@ impl ReplicaService {
         let own = self.0.0.peers.cluster.to_string();
         match request
             .metadata()
-            .get(CLUSTER)
+            .get(CLUSTER_ID_HEADER)
             .is_some_and(|cluster| cluster == own.as_str())
         {
             true => Ok(()),
             false => Err(Status::failed_precondition(format!(
-                "{CLUSTER}: this node belongs to cluster {own}"
+                "{CLUSTER_ID_HEADER}: this node belongs to cluster {own}"
             ))),
         }
     }
@@ -60,8 +60,10 @@ impl PersonalRecords for ReplicaService {
     async fn get(&self, request: Request<pb::GetPersonalRequest>) -> Result<Response<Self::GetStream>, Status> {
         self.check_cluster(&request)?;
         let ids = request.into_inner().ids;
-        if ids.len() > IDS_MAX {
-            return Err(Status::invalid_argument(format!("ids: at most {IDS_MAX} are allowed")));
+        if ids.len() > MAX_IDS_PER_REQUEST {
+            return Err(Status::invalid_argument(format!(
+                "ids: at most {MAX_IDS_PER_REQUEST} are allowed"
+            )));
         }
         let personal = self.0.clone();
         let read = move |id: bytes::Bytes| {
@@ -71,10 +73,10 @@ impl PersonalRecords for ReplicaService {
                 let found: Box<dyn Iterator<Item = pb::PersonalPiece> + Send> =
                     match personal.read(move |store| store.get(id)).await? {
                         Lookup::Found(record) => Box::new(pieces::split(Arc::new(record))),
-                        Lookup::Erased => Box::new(std::iter::once(pieces::erased(id))),
+                        Lookup::Erased => Box::new(std::iter::once(pieces::tombstone(id))),
                         Lookup::Missing => {
                             // The read may have dropped a damaged record.
-                            personal.0.lacking.notify_one();
+                            personal.0.record_missing.notify_one();
                             Box::new(std::iter::empty())
                         }
                     };
@@ -90,7 +92,7 @@ impl PersonalRecords for ReplicaService {
     ) -> Result<Response<pb::ConfirmErasureResponse>, Status> {
         self.check_cluster(&request)?;
         self.0
-            .purged(request.into_inner().log_size)
+            .wait_purged(request.into_inner().log_size)
             .await
             .map_err(Status::data_loss)?;
         Ok(Response::new(pb::ConfirmErasureResponse {}))
@@ -102,15 +104,15 @@ impl PersonalRecords for ReplicaService {
         let mut response = pb::RefillResponse::default();
         match wait_ms {
             // Nodes running 0.3.0 do not send `wait_ms`.
-            None => response.missing = self.0.completed(log_size).await?,
+            None => response.missing = self.0.catch_up_and_refill(log_size).await?,
             Some(wait_ms) => {
-                let holding = self
+                let report = self
                     .0
                     .replica_report(log_size, Duration::from_millis(wait_ms.into()))
                     .await;
-                let holding = holding.map_err(unavailable)?;
+                let report = report.map_err(unavailable)?;
                 (response.checked, response.missing, response.lost) =
-                    (Some(holding.checked), holding.missing, holding.lost);
+                    (Some(report.checked), report.missing, report.lost);
             }
         }
         Ok(Response::new(response))

@@ -7,7 +7,7 @@ use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand
 use portcullis_domain::examination::Examination;
 
 use super::WITHHELD;
-use super::sealing::stop_of;
+use super::sealing::stop_reason_mut;
 
 /// Returns the free-text fields of an examination that are written to the log.
 pub(crate) fn examination_texts<'a>(
@@ -23,7 +23,7 @@ pub(crate) fn examination_texts<'a>(
     texts
 }
 
-fn texts_of_stop(body: &mut ExternalBody) -> Vec<&mut String> {
+fn withholdable_texts(body: &mut ExternalBody) -> Vec<&mut String> {
     let mut texts = match body {
         ExternalBody::Targeting(
             TargetingCommand::Refer { reason, .. } | TargetingCommand::SetLegalHold { held: true, reason, .. },
@@ -36,7 +36,7 @@ fn texts_of_stop(body: &mut ExternalBody) -> Vec<&mut String> {
             true => Vec::new(),
             false => examination_texts(examination, correction.as_mut()),
         },
-        other => Vec::from_iter(stop_of(other).map(|(_, reason)| reason)),
+        other => Vec::from_iter(stop_reason_mut(other).map(|(_, reason)| reason)),
     };
     texts.retain(|text| !text.trim().is_empty());
     texts
@@ -53,11 +53,11 @@ pub(crate) enum OtherForm {
 impl OtherForm {
     /// Returns `None` if the command's texts are never withheld. Does not modify `command`.
     pub(crate) fn of(command: &mut ExternalCommand) -> Option<Self> {
-        if texts_of_stop(&mut command.body).first()?.as_str() == WITHHELD {
+        if withholdable_texts(&mut command.body).first()?.as_str() == WITHHELD {
             return Some(Self::Unknown);
         }
         let mut other = Box::new(command.clone());
-        for text in texts_of_stop(&mut other.body) {
+        for text in withholdable_texts(&mut other.body) {
             WITHHELD.clone_into(text);
         }
         Some(Self::Withheld(other))

@@ -13,7 +13,7 @@ use super::{PersonalData, no_quorum, not_stored};
 
 /// The next round starts after this time even if the current one is unfinished, for example because of a slow remote
 /// zone.
-const ROUND_PATIENCE: Duration = Duration::from_millis(100);
+const MAX_ROUND_WAIT: Duration = Duration::from_millis(100);
 
 type Write = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Status>>);
 
@@ -69,24 +69,24 @@ impl PersonalData {
                     let _ = done.send(stored.clone());
                 }
             });
-            let _ = timeout(ROUND_PATIENCE, round).await;
+            let _ = timeout(MAX_ROUND_WAIT, round).await;
         }
     }
 
     async fn store_now(&self, records: Vec<Arc<Record>>) -> Result<(), Status> {
         let shared = &*self.0;
         let pin = || {
-            let until = Instant::now() + shared.call;
+            let until = Instant::now() + shared.call_timeout;
             let mut pins = shared.pins.lock().unwrap_or_else(PoisonError::into_inner);
             pins.extend(records.iter().map(|record| (record.id(), until)));
         };
         pin();
-        let (here, there) = futures::join!(
+        let (local, remote) = futures::join!(
             shared.replica.put(records.clone()),
-            shared.peers.replicate(&records, shared.call)
+            shared.peers.replicate(&records, shared.call_timeout)
         );
-        here.map_err(not_stored)?;
-        there.map_err(|why| no_quorum(&why))?;
+        local.map_err(not_stored)?;
+        remote.map_err(|reason| no_quorum(&reason))?;
         // Renew the pins, so that they last for the command's full timeout.
         pin();
         Ok(())

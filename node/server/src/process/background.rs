@@ -5,8 +5,8 @@ use portcullis_domain::readiness::NotReady;
 use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 
-use super::certificate::{report_lists, reread};
-use super::identity::places;
+use super::certificate::{reload_loop, watch_revocation_lists};
+use super::identity::seed_addresses;
 use super::serving::report_health;
 use super::startup::{Peers, Startup};
 use super::state_log;
@@ -57,7 +57,7 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
         stop,
         ..
     } = startup;
-    let (cluster, node, places) = (startup.cluster, config.node.id, places(config));
+    let (cluster, node, addresses) = (startup.cluster, config.node.id, seed_addresses(config));
     let (heartbeats, connector) = (&peers.heartbeats, &platform.connector);
     let tasks = heartbeats.tasks();
     supervise!(
@@ -65,16 +65,16 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
         "bootstrap",
         stop,
         [consensus, heartbeats],
-        members::found(cluster, consensus, heartbeats, stop)
+        members::run_bootstrap(cluster, consensus, heartbeats, stop)
     );
-    let lost = &losses::path(&config.node.data_dir);
-    if platform.disk.exists(lost) {
+    let losses_path = &losses::path(&config.node.data_dir);
+    if platform.disk.exists(losses_path) {
         supervise!(
             tasks,
             "losses",
             stop,
-            [lost, platform, consensus],
-            losses::report(lost, platform, consensus, stop)
+            [losses_path, platform, consensus],
+            losses::report(losses_path, platform, consensus, stop)
         );
     }
     supervise!(
@@ -82,14 +82,14 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
         "configured-lanes",
         stop,
         [configs, consensus, platform],
-        members::take_over_lanes(configs, consensus, platform, stop)
+        members::apply_configured_lanes(configs, consensus, platform, stop)
     );
     supervise!(
         tasks,
         "discovery",
         stop,
-        [places, consensus, heartbeats, connector],
-        members::find(cluster, places, consensus, heartbeats, connector, stop)
+        [addresses, consensus, heartbeats, connector],
+        members::discover_peers(cluster, addresses, consensus, heartbeats, connector, stop)
     );
     supervise!(
         tasks,
@@ -126,14 +126,14 @@ fn start_credentials(startup: &Startup, tasks: &Tasks) {
             "certificate-reload",
             stop,
             [identity, data_dir],
-            reread(identity, data_dir, stop)
+            reload_loop(identity, data_dir, stop)
         );
         supervise!(
             tasks,
             "revocation-alarm",
             stop,
             [identity, consensus],
-            report_lists(identity, node, consensus, stop)
+            watch_revocation_lists(identity, node, consensus, stop)
         );
     }
 }
@@ -157,7 +157,7 @@ fn start_maintenance(startup: &Startup, peers: &Peers, personal: &PersonalData) 
         "drill-faults",
         stop,
         [faults, consensus],
-        faults.follow(consensus, stop)
+        faults.clear_finished_drills(consensus, stop)
     );
     supervise!(
         tasks,

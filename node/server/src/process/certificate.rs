@@ -22,10 +22,10 @@ use crate::platform::Stream;
 use crate::platform::faults::Faults;
 
 /// The accepted revocation lists, in the data directory.
-const SAVED_LISTS: &str = "revocation-lists.der";
-const LOOK: Duration = Duration::from_secs(2);
+const SAVED_CRLS_FILE: &str = "revocation-lists.der";
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How often certificate warnings, such as an upcoming expiry, are repeated.
-const WARN_EVERY: Duration = Duration::from_secs(6 * 3600);
+const WARN_INTERVAL: Duration = Duration::from_secs(6 * 3600);
 
 /// Reads and validates the files of a `[tls]` section, as a node does at its start and at each reload.
 fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileError> {
@@ -42,7 +42,7 @@ fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileErro
     Identity::read_with_saved_lists(
         files,
         tls.names.iter().map(rule).collect(),
-        Some(&data_dir.join(SAVED_LISTS)),
+        Some(&data_dir.join(SAVED_CRLS_FILE)),
     )
 }
 
@@ -117,16 +117,16 @@ pub(super) fn with_replacement_advice(error: anyhow::Error, config: &NodeConfig)
 
 /// Returns a connector that only accepts peers with a node certificate.
 pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
-    let drilled = faults.clone();
+    let injected = faults.clone();
     faults.connector(Arc::new(move |uri, node| {
-        let over = drilled.is_certificate_over(node);
+        let treat_as_expired = injected.is_certificate_expired(node);
         let identity = identity.clone();
         let expected = node.map_or(Expected::AnyNode, Expected::Node);
         Box::pin(async move {
             let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
-            let stream = match over {
+            let stream = match treat_as_expired {
                 false => identity.dial(host, port, expected).await?,
-                true => identity.dial_too_late(host, port, expected).await?,
+                true => identity.dial_after_expiry(host, port, expected).await?,
             };
             Ok(Box::new(stream) as Box<dyn Stream>)
         })
@@ -134,49 +134,55 @@ pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
 }
 
 /// Reloads changed certificate files and warns about upcoming expiry, until `stop` is cancelled.
-pub(super) async fn reread(identity: Identity, data_dir: PathBuf, stop: CancellationToken) {
-    let mut warned = None;
-    let mut told = None;
-    let save = || block_in_place(|| identity.save_lists(&data_dir.join(SAVED_LISTS))).err();
-    let mut unsaved = save();
-    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+pub(super) async fn reload_loop(identity: Identity, data_dir: PathBuf, stop: CancellationToken) {
+    let mut last_warning = None;
+    let mut last_error = None;
+    let save = || block_in_place(|| identity.save_lists(&data_dir.join(SAVED_CRLS_FILE))).err();
+    let mut save_error = save();
+    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         let changed = block_in_place(|| identity.reread());
-        if changed != Ok(false) || unsaved.is_some() {
-            unsaved = save();
+        if changed != Ok(false) || save_error.is_some() {
+            save_error = save();
         }
         match changed {
             Ok(false) => {}
             Ok(true) => {
                 tracing::info!(name = %identity.name(), "new certificates are in effect for new connections");
-                (warned, told) = (None, None);
+                (last_warning, last_error) = (None, None);
             }
             Err(error) => {
                 let error = error.to_string();
-                if told.as_ref() != Some(&error) {
+                if last_error.as_ref() != Some(&error) {
                     tracing::warn!(
                         error,
                         "the changed certificates cannot be used; the previous ones remain in effect"
                     );
-                    told = Some(error);
+                    last_error = Some(error);
                 }
             }
         }
         let mut problems = warnings(&identity);
-        problems.extend(unsaved.iter().map(ToString::to_string));
+        problems.extend(save_error.iter().map(ToString::to_string));
         if !problems.is_empty()
-            && warned.is_none_or(|(at, count): (Instant, usize)| at.elapsed() >= WARN_EVERY || count != problems.len())
+            && last_warning
+                .is_none_or(|(at, count): (Instant, usize)| at.elapsed() >= WARN_INTERVAL || count != problems.len())
         {
             for problem in &problems {
                 tracing::warn!("{problem}");
             }
-            warned = Some((Instant::now(), problems.len()));
+            last_warning = Some((Instant::now(), problems.len()));
         }
     }
 }
 
 /// Raises an alarm while this node's revocation list file has a problem, and clears it afterwards.
-pub(super) async fn report_lists(identity: Identity, node: NodeId, consensus: Consensus, stop: CancellationToken) {
-    while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+pub(super) async fn watch_revocation_lists(
+    identity: Identity,
+    node: NodeId,
+    consensus: Consensus,
+    stop: CancellationToken,
+) {
+    while tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_err() {
         if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, identity.list_problem())) {
             // A failed proposal is retried in the next iteration.
             let command = unstamped(CommandBody::Cluster(command), String::new());
@@ -188,7 +194,7 @@ pub(super) async fn report_lists(identity: Identity, node: NodeId, consensus: Co
 fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Revocation(node);
     let can_raise = ledger.version() >= alarm.since().number() && !ledger.alarms().is_full();
-    match (problem, ledger.alarms().stands(&alarm)) {
+    match (problem, ledger.alarms().is_raised(&alarm)) {
         (Some(problem), false) if can_raise => {
             let mut detail = format!("tls.revoked of {node}: {}", problem.why);
             while detail.len() > TEXT_MAX {
@@ -204,14 +210,14 @@ fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Op
 /// Returns warnings for the operator about the loaded certificates and revocation lists.
 pub fn warnings(identity: &Identity) -> Vec<String> {
     let mut warnings = Vec::new();
-    if let Some(left) = identity.ends_soon() {
-        let whose = identity
+    if let Some(remaining) = identity.expires_soon() {
+        let subject = identity
             .validity()
             .authority
             .map_or_else(|| "this node".to_owned(), |ca| format!("the CA {ca}"));
-        let hours = left.as_secs() / 3600;
+        let hours = remaining.as_secs() / 3600;
         warnings.push(format!(
-            "the certificate of {whose} expires in {hours} hours; `portcullis pki renew` makes a new one"
+            "the certificate of {subject} expires in {hours} hours; `portcullis pki renew` makes a new one"
         ));
     }
     if identity

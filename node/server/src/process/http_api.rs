@@ -27,7 +27,7 @@ pub(super) fn layer(config: &NodeConfig, guard: Guard, heartbeats: Heartbeats) -
     ConnectLayer::new(Settings {
         guard,
         heartbeats,
-        call: config.limits.call,
+        call_timeout: config.limits.call,
         message_bytes: config.limits.message_bytes,
     })
 }
@@ -35,13 +35,13 @@ pub(super) fn layer(config: &NodeConfig, guard: Guard, heartbeats: Heartbeats) -
 struct Settings {
     guard: Guard,
     heartbeats: Heartbeats,
-    call: Duration,
+    call_timeout: Duration,
     message_bytes: usize,
 }
 
 impl Node for Settings {
     fn call_timeout(&self) -> Duration {
-        self.call
+        self.call_timeout
     }
 
     fn request_limit(&self, service: &str) -> usize {

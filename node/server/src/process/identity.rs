@@ -7,7 +7,7 @@ use portcullis_config::{NodeConfig, PeerAddress};
 use portcullis_consensus::{incarnation_of, owner_of};
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId};
 
-use crate::members::{self, Applicant, Taken};
+use crate::members::{self, Applicant, Joined};
 use crate::neighbours::Neighbours;
 use crate::platform::Platform;
 
@@ -15,10 +15,10 @@ use crate::platform::Platform;
 /// node generates one at its first start.
 pub(super) fn cluster_id(
     config: &NodeConfig,
-    told: Option<ClusterId>,
+    bootstrap_id: Option<ClusterId>,
     platform: &Platform,
 ) -> anyhow::Result<ClusterId> {
-    if let Some(id) = config.cluster.id.or(told) {
+    if let Some(id) = config.cluster.id.or(bootstrap_id) {
         return Ok(id);
     }
     if config.cluster.peers.len() > 1 {
@@ -34,19 +34,19 @@ pub(super) fn cluster_id(
 
 /// Fills in a joining node's id and cluster id from its data directory. If the directory is new, joins the cluster and
 /// returns the response.
-pub(super) async fn settle_identity(config: &mut NodeConfig, platform: &Platform) -> anyhow::Result<Option<Taken>> {
+pub(super) async fn resolve_identity(config: &mut NodeConfig, platform: &Platform) -> anyhow::Result<Option<Joined>> {
     if config.cluster.join.is_empty() {
         return Ok(None);
     }
-    let (cluster, node, taken) = match owner_of(&*platform.disk, &config.node.data_dir) {
+    let (cluster, node, joined) = match owner_of(&*platform.disk, &config.node.data_dir) {
         Some((cluster, node)) => (cluster, node, None),
         None => {
-            let folder = &config.node.data_dir;
-            let incarnation = incarnation_of(&platform.disk, folder)
-                .with_context(|| format!("node.data_dir: preparing {}", folder.display()))?;
+            let dir = &config.node.data_dir;
+            let incarnation = incarnation_of(&platform.disk, dir)
+                .with_context(|| format!("node.data_dir: preparing {}", dir.display()))?;
             let applicant = applicant(config, incarnation);
-            let taken = members::join(&applicant, &config.cluster.join, &platform.connector).await?;
-            (taken.cluster, taken.node, Some(taken))
+            let joined = members::join(&applicant, &config.cluster.join, &platform.connector).await?;
+            (joined.cluster, joined.node, Some(joined))
         }
     };
     // Explicitly configured ids are checked against the data directory when it is opened.
@@ -57,7 +57,7 @@ pub(super) async fn settle_identity(config: &mut NodeConfig, platform: &Platform
     for peer in &mut config.cluster.peers {
         peer.id = config.node.id;
     }
-    Ok(taken)
+    Ok(joined)
 }
 
 pub(super) fn applicant(config: &NodeConfig, incarnation: Incarnation) -> Applicant {
@@ -74,18 +74,18 @@ pub(super) fn applicant(config: &NodeConfig, incarnation: Incarnation) -> Applic
 }
 
 /// Returns the initial members listed in the configuration.
-pub(super) fn configured(config: &NodeConfig) -> Neighbours {
+pub(super) fn configured_neighbours(config: &NodeConfig) -> Neighbours {
     let peers = || config.cluster.peers.iter();
     let voters = match config.cluster.join.is_empty() {
         true => peers().map(|peer| peer.id).collect(),
         false => Vec::new(),
     };
     let members = peers().map(|peer| (peer.id, peer.address.to_string()));
-    Neighbours::told(config.node.id, members, voters)
+    Neighbours::from_members(config.node.id, members, voters)
 }
 
 /// Returns the configured peer and join addresses.
-pub(super) fn places(config: &NodeConfig) -> BTreeSet<String> {
+pub(super) fn seed_addresses(config: &NodeConfig) -> BTreeSet<String> {
     let peers = config.others().map(|peer| &peer.address);
     peers.chain(&config.cluster.join).map(ToString::to_string).collect()
 }

@@ -25,22 +25,22 @@ use self::startup::{ServerTask, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;
 use crate::platform::Platform;
-use crate::succession::Succession;
+use crate::succession::PromotionState;
 use crate::tasks::Tasks;
 use crate::telemetry::collector::Collector;
 
 /// How long a process that was declared down waits for responses to its in-flight commands.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+const FENCED_DRAIN_DELAY: Duration = Duration::from_secs(1);
 /// A process that is declared down within this time of starting waits this long before it restarts.
-const SHORT_LIFE: Duration = Duration::from_secs(5);
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
+const RESTART_BACKOFF: Duration = Duration::from_secs(5);
+const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long open calls may take to finish during shutdown. Other streams are closed first, which leaves short calls and
 /// peers' consensus streams, which only the peer can close.
-const STOP_WITHIN: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reason for a graceful shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
+pub enum ExitReason {
     /// Shutdown was requested.
     Asked,
     /// The cluster declared the process down while it was unreachable. It must restart with a new boot id.
@@ -51,13 +51,16 @@ pub enum Ended {
     Promoting,
 }
 
+#[doc(hidden)]
+pub use self::ExitReason as Ended;
+
 /// A running node.
 pub struct Process {
     config: NodeConfig,
-    told: watch::Receiver<Option<ClusterId>>,
+    bootstrap_id: watch::Receiver<Option<ClusterId>>,
     consensus: Consensus,
     heartbeats: Heartbeats,
-    succession: Succession,
+    succession: PromotionState,
     host: HostSlot,
     stop: CancellationToken,
     streams: CancellationToken,
@@ -76,11 +79,11 @@ impl Process {
     /// Fails if any startup step fails. The error explains how to fix the problem.
     async fn start(
         configs: watch::Receiver<NodeConfig>,
-        told: Option<ClusterId>,
+        bootstrap_id: Option<ClusterId>,
         platform: &Platform,
     ) -> anyhow::Result<Self> {
         let config = configs.borrow().clone();
-        let (node, incoming, admission) = Startup::open(config, told, platform).await?;
+        let (node, incoming, admission) = Startup::open(config, bootstrap_id, platform).await?;
         let Startup {
             config,
             consensus,
@@ -95,16 +98,16 @@ impl Process {
         let access = node.start_access_control(&peers.heartbeats);
         let metrics = node.start_metrics(tasks);
         let inference = node.start_inference(tasks)?;
-        let (tell, told) = watch::channel(None);
-        let gateway = node.start_gateway(&peers, &access, &metrics, &inference, tell)?;
+        let (bootstrap_tx, bootstrap_id) = watch::channel(None);
+        let services = node.start_services(&peers, &access, &metrics, &inference, bootstrap_tx)?;
         let (expander, clock) = (
-            gateway.reading_expander(),
-            crate::clock_guard::AgreedClock(node.stamps.clone()),
+            services.reading_expander(),
+            crate::clock_guard::AgreedClock(node.clock_guard.clone()),
         );
         crate::rollout::start(tasks, consensus, &inference, &expander, &clock, &node.stop);
-        let exporter = node.start_exporter(&gateway, metrics.traces, tasks)?;
-        let (personal, blobs) = (gateway.personal(), gateway.blobs());
-        let (health, server) = node.serve(incoming, gateway, access, metrics.calls, &peers.heartbeats)?;
+        let exporter = node.start_exporter(&services, metrics.traces, tasks)?;
+        let (personal, blobs) = (services.personal(), services.blobs());
+        let (health, server) = node.serve(incoming, services, access, metrics.calls, &peers.heartbeats)?;
 
         if config.cluster.bootstrap {
             node.bootstrap().await?;
@@ -119,7 +122,7 @@ impl Process {
         let readiness = background::start(&node, &peers, &personal, &configs, &health);
         Ok(Self {
             config: node.config,
-            told,
+            bootstrap_id,
             consensus: node.consensus,
             heartbeats: peers.heartbeats,
             succession: node.succession,
@@ -152,20 +155,20 @@ impl Process {
     ///
     /// # Errors
     /// Fails on a fatal consensus error, or if the server stops unexpectedly.
-    pub async fn run_until(mut self, asked: impl Future<Output = ()>) -> anyhow::Result<Ended> {
-        let told = told(self.told.clone());
+    pub async fn run_until(mut self, shutdown: impl Future<Output = ()>) -> anyhow::Result<ExitReason> {
+        let bootstrap_request = wait_for_bootstrap_id(self.bootstrap_id.clone());
         let is_standby = || self.consensus.peek(|ledger| ledger.is_standby(self.config.node.id));
         let result = tokio::select! {
-            () = asked => Ok(Ended::Asked),
-            cluster = told => Ok(Ended::Told(cluster)),
-            () = self.succession.promotion_requested(is_standby) => Ok(Ended::Promoting),
+            () = shutdown => Ok(ExitReason::Asked),
+            cluster = bootstrap_request => Ok(ExitReason::Told(cluster)),
+            () = self.succession.promotion_requested(is_standby) => Ok(ExitReason::Promoting),
             () = self.declared_down() => {
                 // Let the actors' in-flight commands receive their fencing refusals.
-                tokio::time::sleep(ANSWERS_WITHIN).await;
-                Ok(Ended::DeclaredDown)
+                tokio::time::sleep(FENCED_DRAIN_DELAY).await;
+                Ok(ExitReason::DeclaredDown)
             }
             reason = self.consensus.fatal() => Err(anyhow::anyhow!("the node has to stop: {reason}")),
-            ended = &mut self.server => match ended {
+            server_result = &mut self.server => match server_result {
                 Ok(Ok(())) => Err(anyhow::anyhow!("the server stopped unexpectedly")),
                 Ok(Err(error)) => Err(anyhow::Error::new(error).context("serving")),
                 Err(error) => Err(anyhow::Error::new(error).context("serving")),
@@ -191,8 +194,8 @@ impl Process {
         // Transfer leadership first, while the node still works, so that incoming commands are forwarded to the new
         // leader.
         if self.consensus.leads()
-            && let Some(to) = self.heartbeats.freshest()
-            && let Err(error) = self.consensus.transfer_leader(to.0, HAND_OVER_WITHIN).await
+            && let Some(to) = self.heartbeats.best_successor()
+            && let Err(error) = self.consensus.transfer_leader(to.0, LEADER_TRANSFER_TIMEOUT).await
         {
             tracing::info!(%error, "leadership was not handed over");
         }
@@ -203,7 +206,7 @@ impl Process {
         }
         // Stop accepting connections, signal open ones to reconnect elsewhere, and let in-flight calls finish.
         self.stop.cancel();
-        if !self.server.is_finished() && tokio::time::timeout(STOP_WITHIN, &mut self.server).await.is_err() {
+        if !self.server.is_finished() && tokio::time::timeout(SHUTDOWN_TIMEOUT, &mut self.server).await.is_err() {
             self.server.abort();
         }
         self.consensus.shutdown().await;
@@ -215,7 +218,7 @@ impl Process {
 }
 
 /// Waits for a bootstrap request and returns its cluster id.
-async fn told(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
+async fn wait_for_bootstrap_id(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
     let cluster = told.wait_for(Option::is_some).await.ok().and_then(|cluster| *cluster);
     match cluster {
         Some(cluster) => cluster,
@@ -234,34 +237,36 @@ async fn told(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
 pub fn run_on<'a>(
     platform: &'a Platform,
     config: watch::Receiver<NodeConfig>,
-    asked: CancellationToken,
-    started: &'a (dyn Fn(&Process) + Sync),
+    shutdown: CancellationToken,
+    on_started: &'a (dyn Fn(&Process) + Sync),
 ) -> BoxFuture<'a, anyhow::Result<()>> {
     // Boxed so that the node's whole future is not compiled again in every caller.
     Box::pin(async move {
         let advise = |error| certificate::with_replacement_advice(error, &config.borrow());
-        let mut since;
-        let mut told = None;
+        let mut started_at;
+        let mut bootstrap_id = None;
         loop {
-            since = tokio::time::Instant::now();
+            started_at = tokio::time::Instant::now();
             let process = tokio::select! {
-                process = Tasks::of_new_process(Process::start(config.clone(), told, platform)) => process.map_err(advise)?,
+                process = Tasks::with_new_registry(Process::start(config.clone(), bootstrap_id, platform)) => process.map_err(advise)?,
                 // Startup can block while the node waits to join a cluster.
-                () = asked.cancelled() => return Ok(()),
+                () = shutdown.cancelled() => return Ok(()),
             };
-            started(&process);
-            match process.run_until(asked.cancelled()).await.map_err(advise)? {
-                Ended::Asked => return Ok(()),
-                Ended::Told(cluster) => {
+            on_started(&process);
+            match process.run_until(shutdown.cancelled()).await.map_err(advise)? {
+                ExitReason::Asked => return Ok(()),
+                ExitReason::Told(cluster) => {
                     tracing::info!(%cluster, "this node is being bootstrapped with a different cluster id; restarting");
-                    told = Some(cluster);
+                    bootstrap_id = Some(cluster);
                 }
-                Ended::Promoting => tracing::warn!("paused for `cluster promote`; the node restarts when that is done"),
-                Ended::DeclaredDown => {
+                ExitReason::Promoting => {
+                    tracing::warn!("paused for `cluster promote`; the node restarts when that is done")
+                }
+                ExitReason::DeclaredDown => {
                     tracing::warn!("the cluster declared this process down while it was away; starting again");
-                    if since.elapsed() < SHORT_LIFE {
+                    if started_at.elapsed() < RESTART_BACKOFF {
                         // The node's heartbeats are not getting through, so avoid a tight restart loop.
-                        let _ = tokio::time::timeout(SHORT_LIFE, asked.cancelled()).await;
+                        let _ = tokio::time::timeout(RESTART_BACKOFF, shutdown.cancelled()).await;
                     }
                 }
             }

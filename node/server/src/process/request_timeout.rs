@@ -26,14 +26,17 @@ impl<S> Layer<S> for TimeoutLayer {
     type Service = RequestTimeout<S>;
 
     fn layer(&self, inner: S) -> RequestTimeout<S> {
-        RequestTimeout { inner, call: self.0 }
+        RequestTimeout {
+            inner,
+            call_timeout: self.0,
+        }
     }
 }
 
 #[derive(Clone)]
 pub(super) struct RequestTimeout<S> {
     inner: S,
-    call: Duration,
+    call_timeout: Duration,
 }
 
 type Outcome<E> = Result<Response<Body>, E>;
@@ -49,7 +52,11 @@ impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let limit = if is_upload(&request) { UPLOAD_TIMEOUT } else { self.call };
+        let limit = if is_upload(&request) {
+            UPLOAD_TIMEOUT
+        } else {
+            self.call_timeout
+        };
         let finish: Finish<S::Error> = or_expired;
         let activity = Activity::default();
         let request = request.map(|body| watch_body(body, &activity));
@@ -78,12 +85,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_an_upload_to_the_console_outlasts_the_call_timeout() {
-        let call = Duration::from_secs(10);
+        let call_timeout = Duration::from_secs(10);
         let inner = tower::service_fn(move |_: Request<Body>| async move {
-            tokio::time::sleep(call * 30).await;
+            tokio::time::sleep(call_timeout * 30).await;
             Ok::<_, Infallible>(Response::new(Body::empty()))
         });
-        let mut service = RequestTimeout { inner, call };
+        let mut service = RequestTimeout { inner, call_timeout };
         let form = "multipart/form-data; boundary=x";
         for (path, content_type, expected) in [
             ("/uploads/scan", form, None),
@@ -106,12 +113,12 @@ mod tests {
             axum::body::to_bytes(body, usize::MAX).await.unwrap();
             Ok::<_, Infallible>(Response::new(Body::empty()))
         });
-        let call = Duration::from_secs(10);
-        let mut service = RequestTimeout { inner, call };
+        let call_timeout = Duration::from_secs(10);
+        let mut service = RequestTimeout { inner, call_timeout };
         for (bytes, pause, succeeds) in [
-            (16_000, call / 2, true),
-            (16_000, call * 2, false),
-            (1, call / 2, false),
+            (16_000, call_timeout / 2, true),
+            (16_000, call_timeout * 2, false),
+            (1, call_timeout / 2, false),
         ] {
             let chunks = stream::iter(0..20).then(move |_| async move {
                 tokio::time::sleep(pause).await;

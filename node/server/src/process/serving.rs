@@ -61,12 +61,12 @@ use tower::util::BoxCloneSyncService;
 
 use super::http_api;
 use super::request_timeout::TimeoutLayer;
-use crate::access::{Connections, Guard, METRICS, Monitor, authenticate_incoming};
+use crate::access::{ConnectionLimiter, Guard, METRICS, Monitor, authenticate_incoming};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
 use crate::personal::ReplicaService;
-use crate::platform::{Incoming, Pages, Platform};
-use crate::services::Gateway;
+use crate::platform::{ConsoleFactory, Incoming, Platform};
+use crate::services::GrpcServices;
 use crate::telemetry::metric;
 
 pub(super) async fn listen(
@@ -77,13 +77,20 @@ pub(super) async fn listen(
 ) -> anyhow::Result<Incoming> {
     let address = config.node.listen;
     let plain = config.tls.as_ref().is_some_and(|tls| tls.plain_on_loopback);
-    let each = Connections::new(config.limits.connections_each).behind(&config.login.trusted_proxies);
+    let connection_limit =
+        ConnectionLimiter::new(config.limits.connections_each).with_trusted_proxies(&config.login.trusted_proxies);
     let listening = (platform.listen)(address).await;
-    let greeted = |incoming| match identity {
-        Some(identity) => authenticate_incoming(incoming, identity.clone(), plain, each.clone(), monitor.clone()),
+    let authenticate = |incoming| match identity {
+        Some(identity) => authenticate_incoming(
+            incoming,
+            identity.clone(),
+            plain,
+            connection_limit.clone(),
+            monitor.clone(),
+        ),
         None => incoming,
     };
-    listening.map(greeted).map_err(|error| match error.kind() {
+    listening.map(authenticate).map_err(|error| match error.kind() {
         std::io::ErrorKind::AddrInUse => anyhow::anyhow!(
             "node.listen: {address} is in use by another process; stop it, or choose another port with \
              --set node.listen=ADDRESS (demo: --port)"
@@ -96,10 +103,10 @@ pub(super) async fn listen(
 pub(super) fn serve(
     incoming: Incoming,
     identity: Option<Identity>,
-    pages: &Pages,
+    console: &ConsoleFactory,
     config: &NodeConfig,
     consensus: &Consensus,
-    gateway: Gateway,
+    gateway: GrpcServices,
     guard: Guard,
     heartbeats: Heartbeats,
     link: LinkServer,
@@ -110,7 +117,7 @@ pub(super) fn serve(
     macro_rules! public {
         ($server:ident) => {
             $server::new(gateway.clone())
-                .max_decoding_message_size(http_api::request_limit($server::<Gateway>::NAME, limit))
+                .max_decoding_message_size(http_api::request_limit($server::<GrpcServices>::NAME, limit))
         };
     }
     let reflection = || {
@@ -163,10 +170,10 @@ pub(super) fn serve(
     let backend = BoxCloneSyncService::new(guard.layer(services.clone()));
     let routes = services
         .into_axum_router()
-        .fallback(nothing)
-        .merge(pages(backend))
+        .fallback(not_found)
+        .merge(console(backend))
         .merge(authority_download(identity))
-        .merge(health_pages(gateway));
+        .merge(health_routes(gateway));
     let router = Server::builder()
         .accept_http1(true)
         .max_concurrent_streams(Some(1024))
@@ -200,26 +207,26 @@ fn authority_download(identity: Option<Identity>) -> axum::Router {
 }
 
 /// Returns the liveness, readiness and Prometheus endpoints.
-fn health_pages(gateway: Gateway) -> axum::Router {
-    let ready = |State(gateway): State<Gateway>| async move {
-        match gateway.is_ready() {
+fn health_routes(services: GrpcServices) -> axum::Router {
+    let ready = |State(services): State<GrpcServices>| async move {
+        match services.is_ready() {
             Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
-            Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
+            Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
         }
     };
-    let metrics = |State(gateway): State<Gateway>| async move {
-        let text = block_in_place(|| metric::text(&gateway.figures()));
+    let metrics = |State(services): State<GrpcServices>| async move {
+        let text = block_in_place(|| metric::text(&services.figures()));
         ([(CONTENT_TYPE, metric::CONTENT_TYPE)], text)
     };
     axum::Router::new()
         .route("/healthz", get(|| async { "alive\n" }))
         .route("/readyz", get(ready))
         .route(METRICS, get(metrics))
-        .with_state(gateway)
+        .with_state(services)
 }
 
 /// Handles unknown paths: `UNIMPLEMENTED` for gRPC, 404 otherwise.
-async fn nothing(headers: HeaderMap) -> axum::response::Response {
+async fn not_found(headers: HeaderMap) -> axum::response::Response {
     let kind = headers.get(CONTENT_TYPE).map_or(&b""[..], |kind| kind.as_bytes());
     match kind.starts_with(b"application/grpc") {
         true => Status::unimplemented("there is no such method").into_http(),
@@ -228,46 +235,46 @@ async fn nothing(headers: HeaderMap) -> axum::response::Response {
 }
 
 /// Services that remain available on an isolated node.
-const ALONE: [&str; 7] = [
-    ClusterServiceServer::<Gateway>::NAME,
-    LogServiceServer::<Gateway>::NAME,
-    ReadingServiceServer::<Gateway>::NAME,
-    ReportServiceServer::<Gateway>::NAME,
-    SearchServiceServer::<Gateway>::NAME,
-    TargetingServiceServer::<Gateway>::NAME,
-    VisitServiceServer::<Gateway>::NAME,
+const LOCAL_SERVICES: [&str; 7] = [
+    ClusterServiceServer::<GrpcServices>::NAME,
+    LogServiceServer::<GrpcServices>::NAME,
+    ReadingServiceServer::<GrpcServices>::NAME,
+    ReportServiceServer::<GrpcServices>::NAME,
+    SearchServiceServer::<GrpcServices>::NAME,
+    TargetingServiceServer::<GrpcServices>::NAME,
+    VisitServiceServer::<GrpcServices>::NAME,
 ];
 /// Services that depend on a quorum. The empty name is the node's overall status.
-const TOGETHER: [&str; 26] = [
+const QUORUM_SERVICES: [&str; 26] = [
     "",
-    AccessServiceServer::<Gateway>::NAME,
-    AlarmServiceServer::<Gateway>::NAME,
-    AuditServiceServer::<Gateway>::NAME,
-    CaseworkServiceServer::<Gateway>::NAME,
-    DocumentServiceServer::<Gateway>::NAME,
-    DrillServiceServer::<Gateway>::NAME,
-    ExaminationServiceServer::<Gateway>::NAME,
-    InspectionServiceServer::<Gateway>::NAME,
-    LaneServiceServer::<Gateway>::NAME,
-    LoginServiceServer::<Gateway>::NAME,
-    PolicyServiceServer::<Gateway>::NAME,
-    PracticeServiceServer::<Gateway>::NAME,
-    PrivacyServiceServer::<Gateway>::NAME,
-    RecoveryServiceServer::<Gateway>::NAME,
-    JobServiceServer::<Gateway>::NAME,
-    PilotServiceServer::<Gateway>::NAME,
-    RolloutServiceServer::<Gateway>::NAME,
-    ScanServiceServer::<Gateway>::NAME,
-    ScannerGatewayServiceServer::<Gateway>::NAME,
-    ReadingRoomServiceServer::<Gateway>::NAME,
-    SharingServiceServer::<Gateway>::NAME,
-    UserServiceServer::<Gateway>::NAME,
-    UploadServiceServer::<Gateway>::NAME,
-    WatchlistServiceServer::<Gateway>::NAME,
-    WebhookServiceServer::<Gateway>::NAME,
+    AccessServiceServer::<GrpcServices>::NAME,
+    AlarmServiceServer::<GrpcServices>::NAME,
+    AuditServiceServer::<GrpcServices>::NAME,
+    CaseworkServiceServer::<GrpcServices>::NAME,
+    DocumentServiceServer::<GrpcServices>::NAME,
+    DrillServiceServer::<GrpcServices>::NAME,
+    ExaminationServiceServer::<GrpcServices>::NAME,
+    InspectionServiceServer::<GrpcServices>::NAME,
+    LaneServiceServer::<GrpcServices>::NAME,
+    LoginServiceServer::<GrpcServices>::NAME,
+    PolicyServiceServer::<GrpcServices>::NAME,
+    PracticeServiceServer::<GrpcServices>::NAME,
+    PrivacyServiceServer::<GrpcServices>::NAME,
+    RecoveryServiceServer::<GrpcServices>::NAME,
+    JobServiceServer::<GrpcServices>::NAME,
+    PilotServiceServer::<GrpcServices>::NAME,
+    RolloutServiceServer::<GrpcServices>::NAME,
+    ScanServiceServer::<GrpcServices>::NAME,
+    ScannerGatewayServiceServer::<GrpcServices>::NAME,
+    ReadingRoomServiceServer::<GrpcServices>::NAME,
+    SharingServiceServer::<GrpcServices>::NAME,
+    UserServiceServer::<GrpcServices>::NAME,
+    UploadServiceServer::<GrpcServices>::NAME,
+    WatchlistServiceServer::<GrpcServices>::NAME,
+    WebhookServiceServer::<GrpcServices>::NAME,
 ];
 
-const READY_EVERY: Duration = Duration::from_millis(100);
+const READINESS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Publishes the node's readiness to the gRPC health service and to `ready`.
 pub(super) async fn report_health(
@@ -276,8 +283,8 @@ pub(super) async fn report_health(
     health: tonic_health::server::HealthReporter,
     stop: CancellationToken,
 ) {
-    let say = async |services: &[&str], well| {
-        let status = match well {
+    let set_status = async |services: &[&str], serving| {
+        let status = match serving {
             true => ServingStatus::Serving,
             false => ServingStatus::NotServing,
         };
@@ -285,18 +292,21 @@ pub(super) async fn report_health(
             health.set_service_status(*service, status).await;
         }
     };
-    say(&ALONE, true).await;
-    let mut said = None;
+    set_status(&LOCAL_SERVICES, true).await;
+    let mut previous = None;
     loop {
-        let now = heartbeats.readiness();
-        if said.replace(now) != Some(now) {
-            say(&TOGETHER, now.is_ok()).await;
-            ready.send_modify(|known| *known = now);
+        let current = heartbeats.readiness();
+        if previous.replace(current) != Some(current) {
+            set_status(&QUORUM_SERVICES, current.is_ok()).await;
+            ready.send_modify(|state| *state = current);
         }
-        if tokio::time::timeout(READY_EVERY, stop.cancelled()).await.is_ok() {
+        if tokio::time::timeout(READINESS_POLL_INTERVAL, stop.cancelled())
+            .await
+            .is_ok()
+        {
             break;
         }
     }
-    say(&ALONE, false).await;
-    say(&TOGETHER, false).await;
+    set_status(&LOCAL_SERVICES, false).await;
+    set_status(&QUORUM_SERVICES, false).await;
 }

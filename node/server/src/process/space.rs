@@ -5,29 +5,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::health_alarms::is_running_full;
+use portcullis_domain::health_alarms::is_disk_nearly_full;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::platform::{Platform, Space};
 use crate::tasks::{Tasks, supervise};
 
-const LOOK: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Starts the monitor and returns a channel with the latest measurement.
 pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToken) -> watch::Receiver<Space> {
-    let look = Arc::clone(&platform.space);
-    let (sender, receiver) = watch::channel(look(&folder));
+    let measure = Arc::clone(&platform.space);
+    let (sender, receiver) = watch::channel(measure(&folder));
     supervise!(
         Tasks::current(),
         "disk-space",
         stop,
-        [look, folder, sender],
+        [measure, folder, sender],
         async move {
             let mut warned = false;
             loop {
                 let Space { free, total } = *sender.borrow();
-                let full = is_running_full(free, total);
+                let full = is_disk_nearly_full(free, total);
                 if full && !warned {
                     tracing::warn!(
                         folder = %folder.display(), free_mb = free / 1_000_000,
@@ -36,10 +36,10 @@ pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToke
                     );
                 }
                 warned = full;
-                if tokio::time::timeout(LOOK, stop.cancelled()).await.is_ok() {
+                if tokio::time::timeout(POLL_INTERVAL, stop.cancelled()).await.is_ok() {
                     return;
                 }
-                sender.send_replace(block_in_place(|| look(&folder)));
+                sender.send_replace(block_in_place(|| measure(&folder)));
             }
         }
     );

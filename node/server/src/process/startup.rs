@@ -18,29 +18,29 @@ use tokio_util::sync::CancellationToken;
 use tonic_health::server::HealthReporter;
 
 use super::certificate::{identify, tls_connector};
-use super::identity::{applicant, cluster_id, configured, settle_identity};
+use super::identity::{applicant, cluster_id, configured_neighbours, resolve_identity};
 use super::serving::{listen, serve};
 use super::space;
-use crate::access::{Access, Calls, Guard, Monitor};
-use crate::access_log::Looks;
-use crate::actor_ports::{ByContract, Core, Majority};
+use crate::access::{Access, CallRateLimiter, Guard, Monitor};
+use crate::access_log::AccessLogStore;
+use crate::actor_ports::{ConsensusAdapter, ProtobufReadingDecoder, QuorumWatch};
 use crate::archive::Archive;
 use crate::clock::PortTime;
-use crate::clock_guard::{AgreedClock, Stamps};
-use crate::heartbeat::{Heartbeats, Sender};
+use crate::clock_guard::{AgreedClock, GuardedClock};
+use crate::heartbeat::{HeartbeatSource, Heartbeats};
 use crate::inference::Inference;
 use crate::last_hour::LastHour;
-use crate::link::{HostSlot, LinkServer, Links, Speaker};
+use crate::link::{HostSlot, LinkIdentity, LinkServer, Links};
 use crate::login::Logins;
-use crate::members::{self, Taken};
+use crate::members::{self, Joined};
 use crate::neighbours;
 use crate::platform::{Incoming, Platform};
-use crate::services::{Gateway, Parts};
-use crate::succession::Succession;
+use crate::services::{GrpcServices, Parts};
+use crate::succession::PromotionState;
 use crate::tasks::{Tasks, supervise};
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
-use crate::telemetry::port::Port;
+use crate::telemetry::port::PortMetrics;
 use crate::telemetry::trace::Traces;
 use crate::telemetry::{lines, trace_export};
 
@@ -57,7 +57,7 @@ pub(super) struct Startup {
     pub(super) platform: Platform,
     pub(super) identity: Option<portcullis_identity::Identity>,
     pub(super) cluster: ClusterId,
-    pub(super) succession: Succession,
+    pub(super) succession: PromotionState,
     pub(super) boot: BootId,
     /// The address at which other nodes reach this one.
     pub(super) address: String,
@@ -69,7 +69,7 @@ pub(super) struct Startup {
     pub(super) streams: CancellationToken,
     monitor: Monitor,
     pub(super) port_time: PortTime,
-    pub(super) stamps: Stamps,
+    pub(super) clock_guard: GuardedClock,
 }
 
 /// The connections to other nodes outside Raft, and the local state that heartbeats report.
@@ -84,7 +84,7 @@ pub(super) struct Peers {
 pub(super) struct Metrics {
     pub(super) calls: Durations,
     pub(super) traces: Option<Traces>,
-    port: Port,
+    port: PortMetrics,
     last_hour: LastHour,
 }
 
@@ -93,13 +93,18 @@ impl Startup {
     /// the node had to join to get its id.
     pub(super) async fn open(
         mut config: NodeConfig,
-        told: Option<ClusterId>,
+        bootstrap_id: Option<ClusterId>,
         platform: &Platform,
-    ) -> anyhow::Result<(Self, Incoming, Option<Taken>)> {
+    ) -> anyhow::Result<(Self, Incoming, Option<Joined>)> {
         let identity = identify(&mut config)?;
-        let succession = Succession::open(&*platform.disk, &config.node.data_dir).await?;
+        let succession = PromotionState::open(&*platform.disk, &config.node.data_dir).await?;
         // A promoted standby needs no change to its configuration.
-        if config.cluster.id.or(told).is_some_and(|id| succession.supersedes(id)) {
+        if config
+            .cluster
+            .id
+            .or(bootstrap_id)
+            .is_some_and(|id| succession.supersedes(id))
+        {
             config.cluster.id = owner_of(&*platform.disk, &config.node.data_dir).map(|(cluster, _)| cluster);
         }
         let monitor = Monitor::default();
@@ -112,12 +117,12 @@ impl Startup {
             connector,
             ..platform.clone()
         };
-        let admission = settle_identity(&mut config, &platform).await?;
-        let cluster = cluster_id(&config, told, &platform)?;
+        let admission = resolve_identity(&mut config, &platform).await?;
+        let cluster = cluster_id(&config, bootstrap_id, &platform)?;
         let boot = portcullis_domain::mutant!(BootIdKept, BootId(config.node.id.0), BootId(rand::random::<u64>() >> 1));
-        let port_time = PortTime::by(config.clock, Arc::clone(&platform.wall));
-        let stamps = Stamps::new(port_time.clone());
-        let consensus = open_consensus(&config, cluster, stamps.clone(), &platform).await?;
+        let port_time = PortTime::with_wall_clock(config.clock, Arc::clone(&platform.wall));
+        let clock_guard = GuardedClock::new(port_time.clone());
+        let consensus = open_consensus(&config, cluster, clock_guard.clone(), &platform).await?;
         let address = config
             .address_of(config.node.id)
             .map(ToString::to_string)
@@ -136,13 +141,13 @@ impl Startup {
             streams: CancellationToken::new(),
             monitor,
             port_time,
-            stamps,
+            clock_guard,
         };
         Ok((node, incoming, admission))
     }
 
     /// Completes an interrupted join, then starts the links and heartbeats.
-    pub(super) async fn connect_peers(&self, mut admission: Option<Taken>) -> anyhow::Result<Peers> {
+    pub(super) async fn connect_peers(&self, mut admission: Option<Joined>) -> anyhow::Result<Peers> {
         let Self {
             config,
             platform,
@@ -156,13 +161,13 @@ impl Startup {
             let applicant = applicant(config, consensus.incarnation());
             admission = Some(members::join(&applicant, &config.cluster.join, connector).await?);
         }
-        let known = admission.map_or_else(|| configured(config), |admission| admission.neighbours);
-        let neighbours = neighbours::follow(config.node.id, known, consensus, stop);
-        let links = Links::start(self.speaker(), neighbours.clone(), connector, stop);
+        let initial = admission.map_or_else(|| configured_neighbours(config), |admission| admission.neighbours);
+        let neighbours = neighbours::follow(config.node.id, initial, consensus, stop);
+        let links = Links::start(self.link_identity(), neighbours.clone(), connector, stop);
         let attached_devices = Arc::new(AtomicU32::new(0));
         let archive = config.archive.clone();
         let archive = archive.map(|section| Archive::new(section, Arc::clone(&platform.open_archive)));
-        let sender = Sender {
+        let sender = HeartbeatSource {
             cluster: self.cluster,
             node: config.node.id,
             boot: self.boot,
@@ -171,7 +176,7 @@ impl Startup {
             capacity: config.node.capacity,
             timing: config.liveness.clone(),
             port_time: self.port_time.clone(),
-            stamps: self.stamps.clone(),
+            stamps: self.clock_guard.clone(),
             memory: platform.memory,
             space: space::watch(config.node.data_dir.clone(), platform, stop.clone()),
             devices: attached_devices.clone(),
@@ -208,7 +213,7 @@ impl Startup {
         let access = Access::new(
             consensus.clone(),
             config.administrator.clone(),
-            Calls::new(config.limits.calls_per_second),
+            CallRateLimiter::new(config.limits.calls_per_second),
             port_time.clone(),
             heartbeats.quorum(),
         )
@@ -237,7 +242,7 @@ impl Startup {
             clock: config.clock,
             releases_percent: section.releases_percent,
         });
-        let (calls, port) = (Durations::default(), Port::new(traces));
+        let (calls, port) = (Durations::default(), PortMetrics::new(traces));
         supervise!(
             tasks,
             "port-metrics",
@@ -281,19 +286,19 @@ impl Startup {
     }
 
     /// Creates the gRPC services, which start their own background tasks.
-    pub(super) fn start_gateway(
+    pub(super) fn start_services(
         &self,
         peers: &Peers,
         access: &Access,
         metrics: &Metrics,
         inference: &Inference,
-        tell: watch::Sender<Option<ClusterId>>,
-    ) -> anyhow::Result<Gateway> {
+        bootstrap_tx: watch::Sender<Option<ClusterId>>,
+    ) -> anyhow::Result<GrpcServices> {
         let Self { config, platform, .. } = self;
-        Ok(Gateway::new(Parts {
+        Ok(GrpcServices::new(Parts {
             inference: inference.clone(),
             cluster: self.cluster,
-            tell,
+            tell: bootstrap_tx,
             address: self.address.clone(),
             connector: Arc::clone(&platform.connector),
             boot: self.boot,
@@ -307,7 +312,7 @@ impl Startup {
             archive: peers.archive.clone(),
             access: access.clone(),
             logins: Logins::new(&config.login, config.clock)?,
-            looks: Looks::new(&config.node.data_dir, platform.blocking),
+            looks: AccessLogStore::new(&config.node.data_dir, platform.blocking),
             calls: metrics.calls.clone(),
             counted: metrics.port.clone(),
             last_hour: metrics.last_hour.clone(),
@@ -321,7 +326,7 @@ impl Startup {
     /// Starts the export of metrics, traces and logs, if a collector is configured.
     pub(super) fn start_exporter(
         &self,
-        gateway: &Gateway,
+        services: &GrpcServices,
         traces: Option<Traces>,
         tasks: &Tasks,
     ) -> anyhow::Result<Option<Collector>> {
@@ -335,7 +340,7 @@ impl Startup {
         let Some((section, traces)) = config.telemetry.as_ref().zip(traces) else {
             return Ok(None);
         };
-        let (source, wall) = (gateway.clone(), Arc::clone(&platform.wall));
+        let (source, wall) = (services.clone(), Arc::clone(&platform.wall));
         let collector = Collector::start(
             section,
             config,
@@ -343,8 +348,8 @@ impl Startup {
             wall,
             CancellationToken::new(),
         )?;
-        gateway.send_traces(traces, collector.clone());
-        lines::send_to(traces, collector.clone());
+        services.send_traces(traces, collector.clone());
+        lines::export_to(traces, collector.clone());
         supervise!(
             tasks,
             "traces",
@@ -359,7 +364,7 @@ impl Startup {
     pub(super) fn serve(
         &self,
         incoming: Incoming,
-        gateway: Gateway,
+        services: GrpcServices,
         access: Access,
         calls: Durations,
         heartbeats: &Heartbeats,
@@ -371,12 +376,12 @@ impl Startup {
             &self.platform.pages,
             &self.config,
             &self.consensus,
-            gateway,
+            services,
             Guard::new(access, calls)
                 .in_cluster(self.cluster)
-                .behind(&self.config.login.trusted_proxies),
+                .with_trusted_proxies(&self.config.login.trusted_proxies),
             heartbeats.clone(),
-            LinkServer::new(self.speaker(), self.host.clone(), self.streams.clone()),
+            LinkServer::new(self.link_identity(), self.host.clone(), self.streams.clone()),
             health_service,
             self.stop.clone(),
         )?;
@@ -411,15 +416,15 @@ impl Startup {
             stop,
             ..
         } = self;
-        let core = Core(consensus.clone());
+        let core = ConsensusAdapter(consensus.clone());
         let ports = Ports {
             proposer: Arc::new(core.clone()),
             ledger: Arc::new(core),
             link: Arc::new(peers.links.clone()),
             blobs,
-            clock: Arc::new(AgreedClock(self.stamps.clone())),
-            quorum: Arc::new(Majority(peers.heartbeats.quorum())),
-            decoder: Arc::new(ByContract),
+            clock: Arc::new(AgreedClock(self.clock_guard.clone())),
+            quorum: Arc::new(QuorumWatch(peers.heartbeats.quorum())),
+            decoder: Arc::new(ProtobufReadingDecoder),
             algorithms: Arc::new(inference),
         };
         let mut host_config = HostConfig::new(ProcessIdentity {
@@ -445,8 +450,8 @@ impl Startup {
         Ok(())
     }
 
-    fn speaker(&self) -> Speaker {
-        Speaker {
+    fn link_identity(&self) -> LinkIdentity {
+        LinkIdentity {
             cluster: self.cluster,
             node: self.config.node.id,
             boot: self.boot,
@@ -457,10 +462,10 @@ impl Startup {
 async fn open_consensus(
     config: &NodeConfig,
     cluster: ClusterId,
-    stamps: Stamps,
+    clock_guard: GuardedClock,
     platform: &Platform,
 ) -> anyhow::Result<Consensus> {
-    let clock = Arc::new(move || stamps.now());
+    let clock = Arc::new(move || clock_guard.now());
     let mut settings = Settings::new(&config.node.data_dir, cluster, config.node.id.0, clock);
     settings.timing = Timing {
         heartbeat: config.raft.heartbeat,
@@ -484,8 +489,8 @@ async fn open_consensus(
 async fn follow_leadership(consensus: Consensus, host: Host, stop: CancellationToken) {
     let mut leadership = consensus.leadership();
     loop {
-        let now = *leadership.borrow_and_update();
-        host.leader_changed((now.leader == Some(consensus.node())).then_some(now.term));
+        let current = *leadership.borrow_and_update();
+        host.leader_changed((current.leader == Some(consensus.node())).then_some(current.term));
         tokio::select! {
             () = stop.cancelled() => return,
             changed = leadership.changed() => if changed.is_err() { return },

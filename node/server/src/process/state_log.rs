@@ -34,18 +34,18 @@ pub(super) async fn run(consensus: Consensus, platform: Platform, data_dir: Path
 }
 
 async fn follow_leadership(consensus: &Consensus) {
-    let (mut leadership, mut known) = (consensus.leadership(), None);
+    let (mut leadership, mut previous) = (consensus.leadership(), None);
     loop {
         let current = {
             let seen = leadership.borrow_and_update();
             seen.leader.map(|leader| (leader, seen.term))
         };
         match current {
-            _ if current == known => {}
+            _ if current == previous => {}
             Some((leader, term)) => info!(leader, term, "the cluster has a leader"),
             None => info!("this node knows no leader"),
         }
-        known = current;
+        previous = current;
         if leadership.changed().await.is_err() {
             return;
         }
@@ -72,19 +72,19 @@ async fn follow_ledger(consensus: &Consensus) {
 
 /// Backups run in other processes, which leave their results in the data directory.
 async fn follow_backups(platform: Platform, data_dir: PathBuf) {
-    let mut known = None;
+    let mut previous = None;
     loop {
         let (disk, dir) = (Arc::clone(&platform.disk), data_dir.clone());
         let read = move || {
             let disk = &*disk;
             Ok((
-                backup::last_made_ms(disk, &dir),
+                backup::last_success_ms(disk, &dir),
                 backup::last_restore_test_ms(disk, &dir),
                 backup::restore_test_failed(disk, &dir),
             ))
         };
         if let Ok((made, tested, failed)) = platform.blocking.run(read).await
-            && let Some((made_before, tested_before, failed_before)) = known.replace((made, tested, failed))
+            && let Some((made_before, tested_before, failed_before)) = previous.replace((made, tested, failed))
         {
             if made > made_before {
                 info!("backup completed");
@@ -149,7 +149,7 @@ fn alarm_name(key: &AlarmKey) -> String {
 fn alarm_changes(before: Option<&Alarm>, now: Option<&Alarm>) -> Vec<&'static str> {
     let Some(now) = now else { return vec!["closed"] };
     let before = before.filter(|old| (old.entry, old.times) == (now.entry, now.times));
-    let became = |is: fn(&Alarm) -> bool| is(now) && !before.is_some_and(is);
+    let became = |predicate: fn(&Alarm) -> bool| predicate(now) && !before.is_some_and(predicate);
     let changes = [
         before.is_none().then_some("raised"),
         became(|alarm| alarm.returned_at.is_some()).then_some("cleared"),
@@ -204,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lane_is_reported_and_the_placement_of_actors_is_not() {
+    fn lane_changes_are_reported_but_actor_placement_is_not() {
         let (mut driver, lane) = (LedgerDriver::at(Version::V6), LaneId(3));
         let before = driver.ledger.clone();
         driver
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_freeze_is_logged_when_it_begins_after_a_restart_and_when_it_ends() {
+    fn freeze_is_logged_on_start_on_node_restart_and_on_end() {
         let running = LedgerDriver::at(Version::V6).ledger.clone();
         let frozen = running.detached();
         let file = tempfile::NamedTempFile::new().unwrap();

@@ -10,7 +10,7 @@ use portcullis_domain::id::{CommandNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use tokio::time::sleep;
 
-use super::{POLL, Runner};
+use super::{POLL_INTERVAL, Runner};
 
 /// Bounds the memory for readings when many scanned containers become ready together. Live lanes hold one container each.
 const EXTRA_ASSESSMENTS: usize = 16;
@@ -45,7 +45,7 @@ pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_acto
         tokio::select! {
             biased;
             Some(no) = running.next() => drop(busy.remove(&no)),
-            () = sleep(POLL), if awaits_deadline => {}
+            () = sleep(POLL_INTERVAL), if awaits_deadline => {}
             changed = changes.changed() => if changed.is_err() {
                 return;
             },
@@ -63,7 +63,7 @@ fn awaits_conclusion(case: &Inspection) -> bool {
 async fn attempt(runner: &Runner<'_>, case: Arc<Inspection>) -> InspectionNo {
     if let Err(error) = assess(runner, &case).await {
         tracing::info!(inspection = %case.no, error = format!("{error:#}"), "a canary assessment was not recorded");
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
     case.no
 }

@@ -18,14 +18,14 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
-use crate::actor_ports::{ByContract, unstamped};
+use crate::actor_ports::{ProtobufReadingDecoder, unstamped};
 use crate::clock_guard::AgreedClock;
 use crate::inference::Inference;
 use crate::services::ReadingExpander;
 use crate::tasks::{self, Tasks, supervise, while_leader};
 
 /// How often the leader checks whether a run has started or ended.
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Executes one shadow or canary run on the leader.
 struct Runner<'a> {
@@ -53,46 +53,57 @@ pub(crate) fn start(
         [consensus, inference, expander, clock],
         async move {
             let (consensus, inference, expander, clock) = (&consensus, &inference, &expander, &clock);
-            while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
-                ended
-                    .run_until_cancelled(Box::pin(lead(consensus, inference, expander, clock, &ended)))
-                    .await;
-                tasks::set_idle();
-            })
+            while_leader(
+                consensus.node(),
+                consensus.leadership(),
+                &stop,
+                |term_stop| async move {
+                    term_stop
+                        .run_until_cancelled(Box::pin(run_as_leader(
+                            consensus, inference, expander, clock, &term_stop,
+                        )))
+                        .await;
+                    tasks::set_idle();
+                },
+            )
             .await;
         }
     );
 }
 
-async fn lead(
+async fn run_as_leader(
     consensus: &Consensus,
     inference: &Inference,
     expander: &ReadingExpander,
     clock: &AgreedClock,
-    ended: &CancellationToken,
+    term_stop: &CancellationToken,
 ) {
     loop {
-        if let Some((runner, is_canary)) = Runner::of(consensus, inference, expander) {
-            let over = async {
+        if let Some((runner, is_canary)) = Runner::for_active_run(consensus, inference, expander) {
+            let run_ended = async {
                 while runner.cursor().is_some() {
-                    sleep(POLL).await;
+                    sleep(POLL_INTERVAL).await;
                 }
             };
             tokio::select! {
                 biased;
-                () = over => {}
+                () = run_ended => {}
                 () = canary::assess_all(&runner, clock), if is_canary => {}
-                () = shadow::compare_all(&runner, ended), if !is_canary => {}
+                () = shadow::compare_all(&runner, term_stop), if !is_canary => {}
             }
             tasks::set_idle();
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 impl<'a> Runner<'a> {
     /// Returns a runner for the active run, and whether that run is a canary.
-    fn of(consensus: &'a Consensus, inference: &Inference, expander: &'a ReadingExpander) -> Option<(Self, bool)> {
+    fn for_active_run(
+        consensus: &'a Consensus,
+        inference: &Inference,
+        expander: &'a ReadingExpander,
+    ) -> Option<(Self, bool)> {
         let ledger = consensus.peek(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
         let run = ledger.rollout().running()?;
         let runner = Self {
@@ -136,7 +147,7 @@ impl<'a> Runner<'a> {
         }
         match self
             .candidate
-            .evidence(case, &stored, &ByContract, &self.inference)
+            .evidence(case, &stored, &ProtobufReadingDecoder, &self.inference)
             .await
         {
             Ok(evidence) => Ok(Some(evidence)),

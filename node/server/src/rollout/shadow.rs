@@ -56,21 +56,21 @@ impl Consumer for Shadow<'_> {
 impl Shadow<'_> {
     /// Compares the conclusion at `entry` with the candidate's verdict. Returns `None` for an exercise.
     async fn compare(&self, entry: EntryNo, no: InspectionNo) -> anyhow::Result<Option<Comparison>> {
-        let case = self.as_concluded(entry, no).await?;
-        let conclusion = case.conclusion.as_deref().filter(|one| one.entry == entry);
+        let case = self.inspection_at(entry, no).await?;
+        let conclusion = case.conclusion.as_deref().filter(|logged| logged.entry == entry);
         let conclusion = conclusion.with_context(|| format!("the recommendation of {no} is not indexed yet"))?;
         if case.is_simulated() {
             return Ok(None);
         }
-        let adrift = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
+        let drifting = conclusion.verdict.reasons.iter().filter_map(|reason| match reason {
             Reason::Drifting { chart, .. } => Some(chart.clone()),
             _ => None,
         });
-        let adrift: Vec<_> = adrift.collect();
+        let drifting: Vec<_> = drifting.collect();
         let (at, rule) = (conclusion.at, self.0.consensus.peek(Ledger::fusion_rule));
         let verdict = self.0.evidence(&case).await?.map(|evidence| {
             let case = case.with_evidence(&evidence, entry, at);
-            case.judged_by(rule, self.0.candidate.policy(), &case.evidence_set(), at, &adrift)
+            case.judged_by(rule, self.0.candidate.policy(), &case.evidence_set(), at, &drifting)
         });
         let policy = self
             .0
@@ -82,9 +82,9 @@ impl Shadow<'_> {
     }
 
     /// Rebuilds the inspection as of entry `until`, because it may have changed or closed since.
-    async fn as_concluded(&self, until: EntryNo, no: InspectionNo) -> anyhow::Result<Inspection> {
+    async fn inspection_at(&self, until: EntryNo, no: InspectionNo) -> anyhow::Result<Inspection> {
         let mut leaves = Vec::new();
-        for (entry, bytes) in closed::course(self.0.consensus, no).await? {
+        for (entry, bytes) in closed::load_events(self.0.consensus, no).await? {
             if entry <= until.0 {
                 leaves.push((EntryNo(entry), codec::from_bytes(&bytes)?));
             }

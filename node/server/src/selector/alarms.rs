@@ -17,16 +17,16 @@ use tokio::time::Instant;
 
 use super::{ListState, Selector};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to check for containers that are waiting for selection.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// An alarm is raised if a selection or the indexing of a list takes longer.
 const STALLED_AFTER: Duration = Duration::from_secs(30);
 
 /// Tracks when each key started waiting.
-struct Waiting<K>(BTreeMap<K, Instant>);
+struct WaitTracker<K>(BTreeMap<K, Instant>);
 
-impl<K: Ord> Waiting<K> {
+impl<K: Ord> WaitTracker<K> {
     /// Replaces the tracked keys, preserving the start times of those already present.
     fn update(&mut self, keys: impl Iterator<Item = K>, now: Instant) {
         let since = |key: K| {
@@ -45,10 +45,16 @@ impl<K: Ord> Waiting<K> {
 /// Raises and clears the alarm for stalled selection. Runs separately from the worker, so that it also detects a hung
 /// worker. `delayed` lists inspections whose rescreening is blocked by a slow store.
 pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeSet<InspectionNo>>) {
-    let (mut waiting, began) = (Waiting::<(InspectionNo, CommandNo)>(BTreeMap::new()), Instant::now());
+    let (mut waiting, started) = (
+        WaitTracker::<(InspectionNo, CommandNo)>(BTreeMap::new()),
+        Instant::now(),
+    );
     loop {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
-        if !selector.consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
+        if !selector
+            .consensus
+            .peek(|ledger| ledger.is_rule_active(Rule::VisitsAreTracked))
+        {
             continue;
         }
         let (ledger, now) = (Arc::clone(&selector.consensus.view().ledger), Instant::now());
@@ -62,9 +68,9 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
         });
         let (alarm, overdue) = (AlarmKey::Selection, waiting.overdue(now).count());
         // A new leader has not observed the wait times for long enough to clear the alarm.
-        let is_known = waiting.0.is_empty() || now - began > STALLED_AFTER + 2 * PROGRESS_INTERVAL;
-        let command = match (overdue, ledger.alarms().stands(&alarm)) {
-            (0, true) if is_known => ClusterCommand::ClearAlarm { alarm },
+        let can_clear = waiting.0.is_empty() || now - started > STALLED_AFTER + 2 * PROGRESS_INTERVAL;
+        let command = match (overdue, ledger.alarms().is_raised(&alarm)) {
+            (0, true) if can_clear => ClusterCommand::ClearAlarm { alarm },
             (1.., false) if !ledger.alarms().is_full() => {
                 let detail = format!(
                     "containers waiting over {} s for their selection: {overdue}; check `watchlist ls` and the leader's log and disk",
@@ -79,17 +85,19 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
 }
 
 pub(super) async fn watch(selector: &Selector) {
-    let mut unused = Waiting::<Digest>(BTreeMap::new());
+    let mut indexing = WaitTracker::<Digest>(BTreeMap::new());
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let now = selector.port_time.now();
         let commands: Vec<_> = selector.consensus.peek(|ledger| {
             let now = now.max(ledger.now());
-            let lists = ledger.watch_lists().map(|one| &one.list);
+            let lists = ledger.watch_lists().map(|entry| &entry.list);
             let building = lists.filter(|list| matches!(selector.lists.in_use(list).1, ListState::Building));
-            unused.update(building.map(|list| list.record), Instant::now());
+            indexing.update(building.map(|list| list.record), Instant::now());
             let alarms = ledger.watch_lists().filter_map(|list| {
-                let is_late = unused.overdue(Instant::now()).any(|record| *record == list.list.record);
+                let is_late = indexing
+                    .overdue(Instant::now())
+                    .any(|record| *record == list.list.record);
                 alarm_change(ledger, list, &selector.lists.state(&list.list), is_late, now)
             });
             alarms.chain(clock_tick(ledger, now)).collect()
@@ -126,7 +134,7 @@ fn alarm_change(
         ListState::Ready(_) => None,
     };
     let alarm = AlarmKey::List(name.clone());
-    match (detail, ledger.alarms().stands(&alarm)) {
+    match (detail, ledger.alarms().is_raised(&alarm)) {
         (Some(detail), _) if ledger.is_new_cause(&alarm, &detail) && !ledger.alarms().is_full() => {
             Some(ClusterCommand::RaiseAlarm { alarm, detail })
         }
@@ -139,8 +147,8 @@ fn alarm_change(
 /// start late in an idle port.
 fn clock_tick(ledger: &Ledger, now: Timestamp) -> Option<ClusterCommand> {
     let mut rules = ledger.rules();
-    let begun = rules.any(|(_, rule)| rule.is_active(now) && !rule.is_active(ledger.now()));
-    begun.then(|| ClusterCommand::ExpirePersonalData { records: Vec::new() })
+    let rule_due = rules.any(|(_, rule)| rule.is_active(now) && !rule.is_active(ledger.now()));
+    rule_due.then(|| ClusterCommand::ExpirePersonalData { records: Vec::new() })
 }
 
 #[cfg(test)]
@@ -148,8 +156,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_has_waited_without_a_break_is_overdue() {
-        let (mut waiting, start) = (Waiting(BTreeMap::new()), Instant::now());
+    fn only_continuously_waiting_keys_become_overdue() {
+        let (mut waiting, start) = (WaitTracker(BTreeMap::new()), Instant::now());
         let (middle, end) = (start + STALLED_AFTER / 2, start + STALLED_AFTER);
         waiting.update([1, 2].into_iter(), start);
         waiting.update([1, 3].into_iter(), middle);

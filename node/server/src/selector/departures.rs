@@ -21,18 +21,18 @@ use portcullis_domain::targeting::WatchList;
 use portcullis_domain::version::Rule;
 use tokio::time::{Instant, sleep};
 
-use super::hits::Declared;
-use super::inputs::{has_new_hit, impersonal, impersonal_of};
-use super::lists::Indexed;
-use super::store_calls::in_time;
+use super::hits::DeclaredValue;
+use super::inputs::{collect_non_party_values, has_new_hit, non_party_values};
+use super::lists::IndexedList;
+use super::store_calls::with_short_timeout;
 use super::{ListState, Selector, held_bills};
 use crate::closed;
 use crate::personal::Lookup;
 
-const INTERVAL: Duration = Duration::from_secs(1);
-const BATCH: usize = 512;
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const READ_BATCH_ENTRIES: usize = 512;
 /// If screening a container keeps failing for this long, the alarm is raised anyway.
-const GRACE: Duration = Duration::from_secs(30);
+const FAILURE_GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// The data to screen for a log entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,7 +51,7 @@ struct Sweep<'a> {
     imported: BTreeSet<ListName>,
     failing_since: Option<Instant>,
     /// The digest of the latest document with moves outside a visit, and its values that already raised an alarm.
-    alarmed: (Option<Digest>, Vec<Declared>),
+    alarmed: (Option<Digest>, Vec<DeclaredValue>),
 }
 
 pub(super) async fn watch(selector: &Selector) {
@@ -70,13 +70,13 @@ pub(super) async fn watch(selector: &Selector) {
     }
     drop(view);
     for period in periods {
-        while let Err(error) = sweep.cover(&period).await {
+        while let Err(error) = sweep.screen_period(&period).await {
             tracing::warn!(
                 entry = sweep.next,
                 error = format!("{error:#}"),
                 "screening departed containers failed, and will be retried"
             );
-            sleep(5 * INTERVAL).await;
+            sleep(5 * POLL_INTERVAL).await;
         }
     }
 }
@@ -84,7 +84,9 @@ pub(super) async fn watch(selector: &Selector) {
 impl Sweep<'_> {
     fn lists(&self) -> Vec<WatchList> {
         self.selector.consensus.peek(|ledger| {
-            let lists = ledger.watch_lists().filter(|_| ledger.holds(Rule::VisitsAreTracked));
+            let lists = ledger
+                .watch_lists()
+                .filter(|_| ledger.is_rule_active(Rule::VisitsAreTracked));
             lists.cloned().collect()
         })
     }
@@ -94,7 +96,7 @@ impl Sweep<'_> {
     }
 
     /// Screens log entries up to the end of `period`.
-    async fn cover(&mut self, period: &Range<Timestamp>) -> anyhow::Result<()> {
+    async fn screen_period(&mut self, period: &Range<Timestamp>) -> anyhow::Result<()> {
         let consensus = &self.selector.consensus;
         if !self.is_idle() {
             self.next = self.next.max(consensus.first_entry_since(period.start).await?);
@@ -105,10 +107,10 @@ impl Sweep<'_> {
                 self.next = size;
             }
             if self.next >= size {
-                sleep(INTERVAL).await;
+                sleep(POLL_INTERVAL).await;
                 continue;
             }
-            for (entry, bytes) in consensus.entries(self.next, BATCH).await? {
+            for (entry, bytes) in consensus.entries(self.next, READ_BATCH_ENTRIES).await? {
                 let leaf = consensus.leaf_cache().decode(entry, &bytes)?;
                 match &leaf.event {
                     _ if leaf.at >= period.end => return Ok(()),
@@ -156,7 +158,7 @@ impl Sweep<'_> {
             }
             // Sleep once caught up, to avoid waking on every commit.
             match self.next >= size {
-                true => sleep(INTERVAL).await,
+                true => sleep(POLL_INTERVAL).await,
                 false => tokio::task::yield_now().await,
             }
         }
@@ -164,20 +166,20 @@ impl Sweep<'_> {
 
     /// Waits for the current index of each list that was active at time `at`. A separate alarm covers lists that fail
     /// to load.
-    async fn indexes(&self, at: Timestamp) -> Vec<(ListName, Arc<Indexed>)> {
+    async fn wait_for_indexes(&self, at: Timestamp) -> Vec<(ListName, Arc<IndexedList>)> {
         loop {
             let mut lists = self.lists();
-            lists.retain(|one| one.at <= at || self.imported.contains(&one.list.name));
+            lists.retain(|entry| entry.at <= at || self.imported.contains(&entry.list.name));
             let ready: Option<Vec<_>> = lists
                 .into_iter()
-                .map(|one| match self.selector.lists.state(&one.list) {
-                    ListState::Ready(indexed) => Some((one.list.name, indexed)),
+                .map(|entry| match self.selector.lists.state(&entry.list) {
+                    ListState::Ready(indexed) => Some((entry.list.name, indexed)),
                     _ => None,
                 })
                 .collect();
             match ready {
                 Some(ready) => return ready,
-                None => sleep(INTERVAL).await,
+                None => sleep(POLL_INTERVAL).await,
             }
         }
     }
@@ -189,7 +191,7 @@ impl Sweep<'_> {
         at: Timestamp,
         alarm: AlarmKey,
     ) -> anyhow::Result<()> {
-        let lists = self.indexes(at).await;
+        let lists = self.wait_for_indexes(at).await;
         if lists.is_empty() && (subject == Subject::Collector || !self.selector.consensus.peek(held_bills::any)) {
             return Ok(());
         }
@@ -198,7 +200,9 @@ impl Sweep<'_> {
                 self.failing_since = None;
                 detail
             }
-            Err(error) if self.failing_since.get_or_insert_with(Instant::now).elapsed() < GRACE => return Err(error),
+            Err(error) if self.failing_since.get_or_insert_with(Instant::now).elapsed() < FAILURE_GRACE_PERIOD => {
+                return Err(error);
+            }
             Err(_) => Some(format!(
                 "the names of {no} could not be read for the screening after its departure; use `watchlist check`"
             )),
@@ -219,19 +223,19 @@ impl Sweep<'_> {
         at: Timestamp,
     ) -> anyhow::Result<()> {
         let (personal, content) = (&self.selector.personal, &*report.content);
-        let document = content.document.as_ref().map(|one| one.digest);
+        let document = content.document.as_ref().map(|source| source.digest);
         if self.alarmed.0 != document {
             self.alarmed = (document, Vec::new());
         }
-        let mut values = impersonal_of(equipment, [content].into_iter(), &content.routing);
-        let parties = in_time(personal.look_up(&content.parties, &[])).await;
+        let mut values = collect_non_party_values(equipment, [content].into_iter(), &content.routing);
+        let parties = with_short_timeout(personal.look_up(&content.parties, &[])).await;
         for party in parties.context("the personal data store does not respond")?.0 {
             if let Lookup::Found(name) = party.name {
-                values.push(Declared::party(party.role, &String::from_utf8_lossy(&name)));
+                values.push(DeclaredValue::party(party.role, &String::from_utf8_lossy(&name)));
             }
         }
         values.retain(|value| !self.alarmed.1.contains(value));
-        for (name, list) in self.indexes(at).await {
+        for (name, list) in self.wait_for_indexes(at).await {
             for value in &values {
                 if has_new_hit(personal, (&name, &list), value, InspectionNo(0)).await {
                     let (entry, field) = (self.next, value.field.as_str());
@@ -247,27 +251,27 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    async fn raise(&self, alarm: AlarmKey, detail: String, of_collector: bool) -> anyhow::Result<()> {
-        let stands = || self.selector.consensus.peek(|ledger| ledger.alarms().stands(&alarm));
+    async fn raise(&self, alarm: AlarmKey, detail: String, is_collector: bool) -> anyhow::Result<()> {
+        let is_active = || self.selector.consensus.peek(|ledger| ledger.alarms().is_raised(&alarm));
         // An active collector alarm is enough, because the ledger raises it too. An active `late` alarm may have a
         // different cause.
-        let settles = |event: &Event| match event {
+        let covers_alarm = |event: &Event| match event {
             Event::AlarmRaised {
                 alarm: key,
                 detail: text,
             } => (key, text) == (&alarm, &detail),
-            Event::AlarmAcknowledged { alarm: key, .. } => of_collector && *key == alarm,
+            Event::AlarmAcknowledged { alarm: key, .. } => is_collector && *key == alarm,
             _ => false,
         };
-        let is_known = (of_collector && stands()) || self.is_followed_by(settles).await?;
-        if !is_known {
+        let already_reported = (is_collector && is_active()) || self.is_followed_by(covers_alarm).await?;
+        if !already_reported {
             let command = ClusterCommand::RaiseAlarm {
                 alarm: alarm.clone(),
                 detail,
             };
             let applied = self.selector.propose(vec![command]).await;
             ensure!(
-                applied == [true] && stands(),
+                applied == [true] && is_active(),
                 "the alarm {alarm} was not raised; if the list of alarms is full, acknowledge some"
             );
         }
@@ -276,23 +280,23 @@ impl Sweep<'_> {
 
     /// Loads the inspection with only the documents relevant to `subject`. Returns `None` if there is nothing to
     /// screen.
-    async fn read(&self, no: InspectionNo, subject: Subject<'_>) -> anyhow::Result<Option<Inspection>> {
+    async fn load_inspection(&self, no: InspectionNo, subject: Subject<'_>) -> anyhow::Result<Option<Inspection>> {
         let consensus = &self.selector.consensus;
         let found = closed::read(consensus, no).await?;
-        let (mut case, course) = found
-            .filter(|(_, course)| course.last().is_some_and(|(entry, _)| *entry >= self.next))
+        let (mut case, history) = found
+            .filter(|(_, history)| history.last().is_some_and(|(entry, _)| *entry >= self.next))
             .context("the inspection is not indexed yet")?;
-        let mut is_due = !case.is_simulated();
+        let mut needs_screening = !case.is_simulated();
         if let Subject::Report(report) = subject {
             // Reports that arrived before the visit ended are covered by the departure screening.
             let mut has_ended = false;
-            for (entry, bytes) in course.iter().filter(|(entry, _)| *entry < self.next) {
+            for (entry, bytes) in history.iter().filter(|(entry, _)| *entry < self.next) {
                 has_ended |= consensus.leaf_cache().decode(*entry, bytes)?.event.closes().is_some();
             }
-            is_due &= has_ended;
+            needs_screening &= has_ended;
             (case.manifest, case.declarations, case.reports) = (report.content.clone(), Vec::new(), Vec::new());
         }
-        Ok(is_due.then_some(case))
+        Ok(needs_screening.then_some(case))
     }
 
     /// Returns the alarm text if there is a new hit or held bill. The text is logged, so it must not contain party
@@ -302,27 +306,33 @@ impl Sweep<'_> {
         no: InspectionNo,
         subject: Subject<'_>,
         at: Timestamp,
-        lists: &[(ListName, Arc<Indexed>)],
+        lists: &[(ListName, Arc<IndexedList>)],
     ) -> anyhow::Result<Option<String>> {
         let Selector {
             consensus, personal, ..
         } = self.selector;
-        let Some(case) = self.read(no, subject).await? else {
+        let Some(case) = self.load_inspection(no, subject).await? else {
             return Ok(None);
         };
         let (equipment, mut bills) = (&case.equipment, Vec::new());
         let (mut values, parties) = match subject {
-            Subject::Cargo | Subject::Report(_) => (impersonal(&case), in_time(personal.parties(&case)).await),
-            Subject::Collector => (Vec::new(), in_time(personal.parties_and_collectors(&case)).await),
+            Subject::Cargo | Subject::Report(_) => (
+                non_party_values(&case),
+                with_short_timeout(personal.parties(&case)).await,
+            ),
+            Subject::Collector => (
+                Vec::new(),
+                with_short_timeout(personal.parties_and_collectors(&case)).await,
+            ),
         };
         for party in parties.context("the personal data store does not respond")? {
-            let collects = matches!(party.role, PartyRole::Haulier | PartyRole::Driver | PartyRole::Vehicle);
+            let is_collector = matches!(party.role, PartyRole::Haulier | PartyRole::Driver | PartyRole::Vehicle);
             match party.name {
-                _ if subject == Subject::Collector && !collects => {}
+                _ if subject == Subject::Collector && !is_collector => {}
                 Lookup::Found(name) => {
                     let value = String::from_utf8_lossy(&name);
                     bills.extend(consensus.peek(|ledger| ledger.held_bills_in(&case, &value)));
-                    values.push(Declared::party(party.role, &value));
+                    values.push(DeclaredValue::party(party.role, &value));
                 }
                 Lookup::Erased => {}
                 Lookup::Missing => anyhow::bail!("a party of {no} is on no node that responds"),
@@ -347,13 +357,13 @@ impl Sweep<'_> {
     }
 
     /// Whether a matching event follows the current entry, for example one written by a previous leader.
-    async fn is_followed_by(&self, wanted: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
+    async fn is_followed_by(&self, predicate: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
         let consensus = &self.selector.consensus;
         let (mut next, size) = (self.next, *consensus.changes().borrow());
         while next < size {
-            for (entry, bytes) in consensus.entries(next, BATCH).await? {
+            for (entry, bytes) in consensus.entries(next, READ_BATCH_ENTRIES).await? {
                 let leaf = consensus.leaf_cache().decode(entry, &bytes)?;
-                if wanted(&leaf.event) {
+                if predicate(&leaf.event) {
                     return Ok(true);
                 }
                 next = entry + 1;

@@ -13,66 +13,67 @@ use crate::log_throttle::LogThrottle;
 use crate::personal::{Kind, Lookup};
 use crate::tasks;
 
-const INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A key counts as lost once it has been missing for this long while all nodes are up.
 const LOST_AFTER: Duration = Duration::from_secs(30);
 
 /// The key pair that this leader has loaded.
-pub(super) type HeldKey = Option<(PublicKey, SecretKey)>;
+pub(super) type LoadedKey = Option<(PublicKey, SecretKey)>;
 
-enum Search {
+enum KeyLookup {
     Found(SecretKey),
     /// All nodes are up, and none has the key.
-    Nowhere,
+    Missing,
     /// An unresponsive node may have the key.
     Unknown,
 }
 
 /// While the policy uses selection, publishes the ledger's current key to `loaded`. Creates a key if none exists or it
 /// is lost.
-pub(super) async fn keep(selector: &Selector, held: watch::Sender<HeldKey>) {
-    let (mut nowhere_since, warning) = (None, LogThrottle::every(Duration::from_secs(60)));
+pub(super) async fn maintain(selector: &Selector, loaded: watch::Sender<LoadedKey>) {
+    let (mut missing_since, warning) = (None, LogThrottle::every(Duration::from_secs(60)));
     loop {
-        let (draws, logged) = selector.consensus.peek(|ledger| {
-            let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
-            (draws, ledger.draw_key().cloned())
+        let (needs_key, logged) = selector.consensus.peek(|ledger| {
+            let needs_key = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+            (needs_key, ledger.draw_key().cloned())
         });
-        let public = held.borrow().as_ref().map(|(public, _)| *public);
+        let public = loaded.borrow().as_ref().map(|(public, _)| *public);
         match logged {
-            None if draws => tasks::attempted(create(selector, None).await),
-            Some(key) if draws && public != Some(key.public) => {
-                let search = search(selector, &key).await;
-                nowhere_since = matches!(search, Search::Nowhere).then(|| nowhere_since.unwrap_or_else(Instant::now));
-                tasks::attempted(matches!(search, Search::Found(_)));
-                if let Search::Found(secret) = search {
-                    held.send_replace(Some((key.public, secret)));
-                } else if nowhere_since.is_some_and(|since| since.elapsed() >= LOST_AFTER) {
+            None if needs_key => tasks::record_attempt(create(selector, None).await),
+            Some(key) if needs_key && public != Some(key.public) => {
+                let lookup = load_secret(selector, &key).await;
+                missing_since =
+                    matches!(lookup, KeyLookup::Missing).then(|| missing_since.unwrap_or_else(Instant::now));
+                tasks::record_attempt(matches!(lookup, KeyLookup::Found(_)));
+                if let KeyLookup::Found(secret) = lookup {
+                    loaded.send_replace(Some((key.public, secret)));
+                } else if missing_since.is_some_and(|since| since.elapsed() >= LOST_AFTER) {
                     if create(selector, Some(key.public)).await {
-                        nowhere_since = None;
+                        missing_since = None;
                     }
-                } else if warning.now().is_some() {
+                } else if warning.try_acquire().is_some() {
                     tracing::warn!(
                         "the key of the random draw cannot be read, so new containers wait; start or remove the nodes that are down"
                     );
                 }
             }
-            _ => nowhere_since = None,
+            _ => missing_since = None,
         }
-        sleep(INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn search(selector: &Selector, key: &DrawKey) -> Search {
+async fn load_secret(selector: &Selector, key: &DrawKey) -> KeyLookup {
     let secret = match selector.personal.get(key.secret).await {
         Ok(Lookup::Found(bytes)) => bytes.try_into().ok().map(SecretKey),
         Ok(Lookup::Erased | Lookup::Missing) => None,
-        Err(_) => return Search::Unknown,
+        Err(_) => return KeyLookup::Unknown,
     };
     let up = |(node, _)| selector.heartbeats.is_up(portcullis_domain::id::NodeId(node));
     match secret.filter(|secret| secret.public() == key.public) {
-        Some(secret) => Search::Found(secret),
-        None if selector.consensus.members().into_iter().all(up) => Search::Nowhere,
-        None => Search::Unknown,
+        Some(secret) => KeyLookup::Found(secret),
+        None if selector.consensus.members().into_iter().all(up) => KeyLookup::Missing,
+        None => KeyLookup::Unknown,
     }
 }
 

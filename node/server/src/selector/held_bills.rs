@@ -14,12 +14,12 @@ use portcullis_domain::packed::PackedManifest;
 use tokio::time::{Instant, sleep};
 
 use super::Selector;
-use super::store_calls::Problems;
+use super::store_calls::StoreProblems;
 use crate::personal::Lookup;
 
-const INTERVAL: Duration = Duration::from_millis(100);
-const RETRY: Duration = Duration::from_secs(5);
-const BATCH: usize = 128;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const MAX_CONCURRENT_SEARCHES: usize = 128;
 
 /// Whether any bill is on hold.
 pub(super) fn any(ledger: &Ledger) -> bool {
@@ -32,7 +32,7 @@ pub(super) async fn watch(selector: &Selector) {
     let mut searched: BTreeMap<InspectionNo, Vec<PackedManifest>> = BTreeMap::new();
     let (mut failed, mut retry_at) = (BTreeSet::new(), Instant::now());
     loop {
-        sleep(INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
         if !selector.consensus.peek(any) {
             searched.clear();
             continue;
@@ -55,12 +55,12 @@ pub(super) async fn watch(selector: &Selector) {
                 "parties could not be searched for held bills; retrying"
             );
             due.append(&mut failed);
-            retry_at = Instant::now() + RETRY;
+            retry_at = Instant::now() + RETRY_INTERVAL;
         }
         let mut cases = Vec::from_iter(due.into_iter().filter_map(|no| ledger.inspection(no)));
         cases.retain(|case| searched.get(&case.no).is_none_or(|known| case.documents().ne(known)));
-        for batch in cases.chunks(BATCH) {
-            let searches = Vec::from_iter(batch.iter().map(|case| note(selector, case)));
+        for batch in cases.chunks(MAX_CONCURRENT_SEARCHES) {
+            let searches = Vec::from_iter(batch.iter().map(|case| find_and_record(selector, case)));
             let results = join_all(searches).await;
             for (case, problems) in batch.iter().zip(results) {
                 if !problems.any() {
@@ -78,9 +78,9 @@ pub(super) async fn watch(selector: &Selector) {
 }
 
 /// Proposes a `NoteBill` command for each held bill found in an inspection's parties.
-pub(super) async fn note(selector: &Selector, case: &Inspection) -> Problems {
-    let (mut bills, mut problems) = (BTreeSet::new(), Problems::default());
-    if case.documents().all(|one| one.parties.is_empty()) {
+pub(super) async fn find_and_record(selector: &Selector, case: &Inspection) -> StoreProblems {
+    let (mut bills, mut problems) = (BTreeSet::new(), StoreProblems::default());
+    if case.documents().all(|document| document.parties.is_empty()) {
         return problems;
     }
     let parties = problems.call(selector.personal.parties(case)).await.unwrap_or_default();

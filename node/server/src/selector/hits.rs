@@ -9,21 +9,21 @@ use portcullis_watchlist::{EntryKind, Format, Hit, MatchedOn};
 pub(super) use portcullis_watchlist::{Field, LOCAL_DIGITS};
 use serde::{Deserialize, Serialize};
 
-use super::lists::Indexed;
+use super::lists::IndexedList;
 
 /// Applies separately to a hit's declared and listed identifiers.
-const NUMBERS_MAX: usize = 10;
+const MAX_IDENTIFIERS: usize = 10;
 
 /// A declared value. Only a party has an address and a country.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Declared {
+pub(super) struct DeclaredValue {
     pub(super) field: Field,
     value: String,
     address: String,
     country: String,
 }
 
-impl Declared {
+impl DeclaredValue {
     pub(super) fn party(role: PartyRole, value: &str) -> Self {
         let PartyDetails { name, address, country } = PartyDetails::of(value);
         Self {
@@ -43,7 +43,7 @@ impl Declared {
     }
 
     /// Returns the other values in `all` that have this party's role and look like identification numbers.
-    pub(super) fn numbers_among(&self, all: &[Self]) -> Vec<String> {
+    pub(super) fn related_identifiers(&self, all: &[Self]) -> Vec<String> {
         let same_role = all
             .iter()
             .filter(|other| matches!(self.field, Field::Party(_)) && other.field == self.field);
@@ -53,7 +53,7 @@ impl Declared {
         let numbers = values.filter(|value| 2 * value.chars().filter(char::is_ascii_digit).count() >= value.len());
         BTreeSet::from_iter(numbers)
             .into_iter()
-            .take(NUMBERS_MAX)
+            .take(MAX_IDENTIFIERS)
             .cloned()
             .collect()
     }
@@ -62,7 +62,7 @@ impl Declared {
 /// A list entry, and why it matches.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Listed {
+pub(crate) struct MatchedEntry {
     entry_id: String,
     pub(crate) entry_name: String,
     entry_kind: String,
@@ -77,8 +77,8 @@ pub(crate) struct Listed {
     identifiers: Vec<String>,
 }
 
-impl Listed {
-    pub(crate) fn of(hit: &Hit<'_>) -> Self {
+impl MatchedEntry {
+    pub(crate) fn from_hit(hit: &Hit<'_>) -> Self {
         Self {
             entry_id: hit.entry.id.clone(),
             entry_name: hit.entry.caption().to_owned(),
@@ -91,12 +91,18 @@ impl Listed {
             matcher_version: hit.matcher_version,
             addresses: hit.entry.addresses.clone(),
             countries: hit.entry.countries.clone(),
-            identifiers: Vec::from_iter(hit.entry.identifiers.iter().take(NUMBERS_MAX).map(ToString::to_string)),
+            identifiers: Vec::from_iter(
+                hit.entry
+                    .identifiers
+                    .iter()
+                    .take(MAX_IDENTIFIERS)
+                    .map(ToString::to_string),
+            ),
         }
     }
 
     /// Builds a partial entry from the fields that the log stores.
-    pub(crate) fn logged(hit: &portcullis_domain::selection::ListHit) -> Self {
+    pub(crate) fn from_logged(hit: &portcullis_domain::selection::ListHit) -> Self {
         Self {
             exact: hit.exact,
             score: hit.score / 10,
@@ -134,7 +140,7 @@ pub(crate) struct HitRecord {
     pub(crate) address: String,
     pub(crate) country: String,
     pub(crate) identifiers: Vec<String>,
-    pub(crate) listed: Listed,
+    pub(crate) listed: MatchedEntry,
 }
 
 /// Whether `id` looks like an IMO number (seven digits) rather than a call sign.
@@ -143,14 +149,14 @@ pub(super) fn is_imo_number(id: &str) -> bool {
 }
 
 /// Returns the hits of a declared value, each with a dismissal key that is stable across list versions.
-pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<(String, HitRecord)> {
+pub(super) fn find(name: &ListName, list: &IndexedList, declared: &DeclaredValue) -> Vec<(String, HitRecord)> {
     let is_local = |hit: &Hit<'_>| {
         matches!(
             list.index.lists()[hit.list].format,
             Format::PlainCsv | Format::PlainXlsx
         )
     };
-    let Declared {
+    let DeclaredValue {
         field,
         value,
         address,
@@ -158,16 +164,20 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
     } = declared;
     let mut hits = list.index.check_identifier(value).unwrap_or_default();
     hits.retain(|hit| {
-        let mut same = hit.entry.identifiers.iter().filter(|one| one.value == hit.matched);
-        same.any(|one| field.can_hold(value, one, is_local(hit)))
+        let mut same = hit
+            .entry
+            .identifiers
+            .iter()
+            .filter(|identifier| identifier.value == hit.matched);
+        same.any(|identifier| field.can_hold(value, identifier, is_local(hit)))
             && (*field != Field::Vessel || hit.entry.kind == EntryKind::Vessel)
     });
     if matches!(field, Field::Party(_) | Field::Goods) {
-        let mut known = BTreeSet::from_iter(hits.iter().map(|hit| std::ptr::from_ref(hit.entry)));
-        let inside = [value, address]
+        let mut seen = BTreeSet::from_iter(hits.iter().map(|hit| std::ptr::from_ref(hit.entry)));
+        let embedded = [value, address]
             .into_iter()
             .flat_map(|text| list.index.check_identifiers_in(text));
-        hits.extend(inside.filter(|hit| known.insert(std::ptr::from_ref(hit.entry))));
+        hits.extend(embedded.filter(|hit| seen.insert(std::ptr::from_ref(hit.entry))));
     }
     let mut hits = Vec::from_iter(hits.into_iter().map(|hit| ("identifier", hit)));
     // The value may be a name or an identifier, so try both.
@@ -179,14 +189,20 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
             true => Vec::new(),
             false => list.name_hits(&format!("{value}\n{address}"), &details),
         };
-        let known = BTreeSet::from_iter(by_name.iter().map(|hit| std::ptr::from_ref(hit.entry)));
-        by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
+        let seen = BTreeSet::from_iter(by_name.iter().map(|hit| std::ptr::from_ref(hit.entry)));
+        by_address.retain(|hit| !seen.contains(&std::ptr::from_ref(hit.entry)));
         hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
         hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
     } else if matches!(field, Field::VesselName | Field::Vessel) {
         // A declared IMO number cannot rule out a vessel that the port has listed without one.
-        let lacks_number =
-            |hit: &Hit<'_>| is_local(hit) && !hit.entry.identifiers.iter().any(|one| is_imo_number(&one.value));
+        let lacks_number = |hit: &Hit<'_>| {
+            is_local(hit)
+                && !hit
+                    .entry
+                    .identifiers
+                    .iter()
+                    .any(|identifier| is_imo_number(&identifier.value))
+        };
         let mut named = list.vessel_hits(value);
         named.retain(|hit| *field == Field::VesselName || lacks_number(hit));
         hits.extend(named.into_iter().map(|hit| ("name", hit)));
@@ -200,7 +216,7 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
             address: address.clone(),
             country: country.clone(),
             identifiers: Vec::new(),
-            listed: Listed::of(hit),
+            listed: MatchedEntry::from_hit(hit),
         };
         // Key local entries by name, because their id may be a line number that changes when rows move.
         let entry = if is_local(hit) {
@@ -214,12 +230,12 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
 }
 
 /// Returns the dismissal key and record for a hit on a partner's list. Partners do not disclose details of the entry.
-pub(super) fn of_partner(list: &ListName, field: Field, value: &str) -> (String, HitRecord) {
+pub(super) fn partner_hit(list: &ListName, field: Field, value: &str) -> (String, HitRecord) {
     let identifier = portcullis_watchlist::normalize_identifier(value);
     let record = HitRecord {
         field: field.as_str().to_owned(),
         declared: value.to_owned(),
-        listed: Listed {
+        listed: MatchedEntry {
             entry_id: "undisclosed entry".to_owned(),
             entry_name: identifier.clone(),
             entry_kind: "identifier".to_owned(),
@@ -229,7 +245,7 @@ pub(super) fn of_partner(list: &ListName, field: Field, value: &str) -> (String,
             score: 100,
             reason: "same identifier on the partner's list".to_owned(),
             matcher_version: portcullis_watchlist::MATCHER_VERSION,
-            ..Listed::default()
+            ..MatchedEntry::default()
         },
         ..HitRecord::default()
     };
@@ -243,10 +259,10 @@ mod tests {
     use super::*;
 
     fn keys(csv: &str, field: Field, value: &str) -> Vec<String> {
-        let list = Indexed::new(vec![read_list(csv.as_bytes()).unwrap()]);
+        let list = IndexedList::new(vec![read_list(csv.as_bytes()).unwrap()]);
         let declared = match field {
-            Field::Party(role) => Declared::party(role, value),
-            _ => Declared::new(field, value),
+            Field::Party(role) => DeclaredValue::party(role, value),
+            _ => DeclaredValue::new(field, value),
         };
         let found = find(&"local".parse().unwrap(), &list, &declared);
         found.into_iter().map(|(key, _)| key).collect()
@@ -261,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listed_name_is_found_in_the_address_and_where_the_name_runs_into_it() {
+    fn listed_name_is_found_in_the_address_or_split_across_both_fields() {
         let (csv, notify) = ("Name\nZarvenko Precision Optics LLC\n", Field::Party(PartyRole::Notify));
         for (name, address, basis) in [
             (
@@ -286,13 +302,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_without_a_hit_is_screened_again_with_another_country() {
+    fn cached_miss_is_not_reused_for_another_country() {
         let csv = b"id,schema,name,aliases,countries\n1,Company,Zarvo,,ru\n";
-        let list = Indexed::new(vec![read_list(csv).unwrap()]);
+        let list = IndexedList::new(vec![read_list(csv).unwrap()]);
         for (country, hits) in [("BR", 0), ("RU", 1)] {
-            let declared = Declared {
+            let declared = DeclaredValue {
                 country: country.to_owned(),
-                ..Declared::party(PartyRole::Consignee, "Zarko")
+                ..DeclaredValue::party(PartyRole::Consignee, "Zarko")
             };
             assert_eq!(find(&"open".parse().unwrap(), &list, &declared).len(), hits);
         }
@@ -337,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_party_matches_any_identifier_and_a_seal_only_a_general_one() {
+    fn parties_match_any_identifier_and_seals_only_generic_identifiers() {
         let csv = "Name,IMO,Seal\nQuillon Star,9000003,\n,,SL-77001\n";
         let carrier = Field::Party(PartyRole::Carrier);
         assert_eq!(keys(csv, carrier, "IMO 9000003"), ["local identifier Quillon Star"]);

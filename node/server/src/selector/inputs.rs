@@ -15,17 +15,17 @@ use portcullis_domain::version::Version;
 use portcullis_watchlist::vessel_names;
 
 use super::ListState;
-use super::hits::{self, Declared, Field, HitRecord};
-use super::lists::Indexed;
-use super::store_calls::{Problems, in_time};
+use super::hits::{self, DeclaredValue, Field, HitRecord};
+use super::lists::IndexedList;
+use super::store_calls::{StoreProblems, with_short_timeout};
 use crate::personal::{KnownHit, Lookup, PersonalData};
 
 /// One inspection's selection inputs, and any problems reading them.
 #[derive(Debug, Default)]
-pub(super) struct Gathered {
+pub(super) struct GatheredInputs {
     /// The draw proof and `unscreened` are not set yet.
     pub(super) inputs: Inputs,
-    pub(super) problems: Problems,
+    pub(super) problems: StoreProblems,
     /// The trader's history was requested but could not be read.
     pub(super) lacks_history: bool,
     /// A name cannot be screened because it was erased, which no retry will change.
@@ -38,13 +38,13 @@ pub(super) async fn gather(
     case: &Inspection,
     lists: &[(ListVersion, ListState)],
     with_history: bool,
-) -> Gathered {
-    let mut gathered = Gathered::default();
-    let mut problems = Problems::default();
+) -> GatheredInputs {
+    let mut gathered = GatheredInputs::default();
+    let mut problems = StoreProblems::default();
     let parties = problems.call(personal.parties(case)).await.unwrap_or_default();
     if with_history {
         gathered.lacks_history = problems.failed;
-        let declared = case.each_declaration().iter().flat_map(|one| &one.parties);
+        let declared = case.each_declaration().iter().flat_map(|manifest| &manifest.parties);
         let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
         let parties = Vec::from_iter(
             parties
@@ -52,16 +52,16 @@ pub(super) async fn gather(
                 .filter(|party| declared.contains(&Personal::Sealed(party.id))),
         );
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
-        let is_receiver = |role: PartyRole| role.in_words_of(Version::V3) == PartyRole::Importer;
+        let is_receiver = |role: PartyRole| role.for_version(Version::V3) == PartyRole::Importer;
         let consignee = parties.iter().find(|party| is_receiver(party.role));
         // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
         let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
         let other = parties.iter().find(|party| is_trader(party.role));
         if let Some(trader) = importer.or(consignee).or(other) {
-            let mut of_history = Problems::default();
-            let history = of_history.call(personal.history(trader.id)).await;
-            problems.slow |= of_history.slow || of_history.failed && personal.is_lagging().await;
-            gathered.lacks_history = of_history.failed && !problems.slow;
+            let mut history_problems = StoreProblems::default();
+            let history = history_problems.call(personal.history(trader.id)).await;
+            problems.slow |= history_problems.slow || history_problems.failed && personal.is_lagging().await;
+            gathered.lacks_history = history_problems.failed && !problems.slow;
             gathered.inputs.history = history.unwrap_or_default();
         }
     }
@@ -69,10 +69,10 @@ pub(super) async fn gather(
         gathered.problems.slow = problems.slow;
         return gathered;
     }
-    let mut values = impersonal(case);
+    let mut values = non_party_values(case);
     for party in parties {
         match party.name {
-            Lookup::Found(name) => values.push(Declared::party(party.role, &String::from_utf8_lossy(&name))),
+            Lookup::Found(name) => values.push(DeclaredValue::party(party.role, &String::from_utf8_lossy(&name))),
             Lookup::Erased => gathered.erased = true,
             Lookup::Missing => problems.failed = true,
         }
@@ -85,41 +85,45 @@ pub(super) async fn gather(
         };
         for value in &values {
             for (key, mut record) in hits::find(&list.name, indexed, value) {
-                record.identifiers = value.numbers_among(&values);
+                record.identifiers = value.related_identifiers(&values);
                 found.push((list, key, record));
             }
         }
     }
-    gathered.inputs.hits = record_new(personal, case, found, &mut problems).await;
+    gathered.inputs.hits = store_new_hits(personal, case, found, &mut problems).await;
     problems.failed |= gathered.erased;
     gathered.problems = problems;
     gathered
 }
 
 /// Returns the distinct identifiers, vessels and goods descriptions in an inspection's documents.
-pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
-    impersonal_of(&case.equipment, case.documents().map(|one| &**one), &case.routing())
+pub(super) fn non_party_values(case: &Inspection) -> Vec<DeclaredValue> {
+    collect_non_party_values(
+        &case.equipment,
+        case.documents().map(|manifest| &**manifest),
+        &case.routing(),
+    )
 }
 
-pub(super) fn impersonal_of<'a>(
+pub(super) fn collect_non_party_values<'a>(
     equipment: &EquipmentId,
     documents: impl Iterator<Item = &'a Manifest>,
     routing: &'a Routing,
-) -> Vec<Declared> {
-    let mut all = vec![Declared::new(Field::Container, equipment.as_str())];
-    for (field, texts) in values_of(documents, routing) {
+) -> Vec<DeclaredValue> {
+    let mut all = vec![DeclaredValue::new(Field::Container, equipment.as_str())];
+    for (field, texts) in values_by_field(documents, routing) {
         all.extend(
             texts
                 .into_iter()
                 .filter(|text| !text.is_empty())
-                .map(|text| Declared::new(field, text)),
+                .map(|text| DeclaredValue::new(field, text)),
         );
     }
     all
 }
 
 /// Groups values by field. `Mention` comes last, so that a hit is attributed to a more specific field if possible.
-fn values_of<'a>(
+fn values_by_field<'a>(
     documents: impl Iterator<Item = &'a Manifest>,
     routing: &'a Routing,
 ) -> [(Field, BTreeSet<&'a str>); 6] {
@@ -136,18 +140,27 @@ fn values_of<'a>(
     let mut routings = vec![routing];
     for manifest in documents {
         seals.extend(manifest.seals.iter().map(|seal| seal.as_str()));
-        references.extend(manifest.document.as_ref().and_then(|one| one.reference.as_deref()));
+        references.extend(
+            manifest
+                .document
+                .as_ref()
+                .and_then(|source| source.reference.as_deref()),
+        );
         goods.extend(manifest.goods.iter().map(|item| item.description.as_str()));
         routings.push(&manifest.routing);
     }
     // Many vessels share a name, so screen a name only if no document gives its IMO number.
-    let all_calls = || routings.iter().flat_map(|one| one.inbound.iter().chain(&one.outbound));
-    let numbered = all_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
-    let numbered = BTreeSet::from_iter(numbered.map(|call| search_key(&call.vessel_name)));
+    let all_calls = || {
+        routings
+            .iter()
+            .flat_map(|source| source.inbound.iter().chain(&source.outbound))
+    };
+    let with_imo = all_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
+    let with_imo = BTreeSet::from_iter(with_imo.map(|call| search_key(&call.vessel_name)));
     // If "DAWN" has an IMO number, that covers "M/V DAWN 042W" but not "DAWN / DUSK", which names a second vessel.
-    let is_numbered = |text: &str| {
-        numbered.contains(&search_key(text))
-            || numbered.iter().any(|known| {
+    let has_imo = |text: &str| {
+        with_imo.contains(&search_key(text))
+            || with_imo.iter().any(|known| {
                 let keys = Vec::from_iter(vessel_names(text).into_iter().map(search_key));
                 keys.contains(known) && keys.iter().all(|key| key.contains(known.as_str()))
             })
@@ -155,7 +168,7 @@ fn values_of<'a>(
     names.extend(
         all_calls()
             .map(|call| call.vessel_name.as_str())
-            .filter(|name| !is_numbered(name)),
+            .filter(|name| !has_imo(name)),
     );
     for routing in routings {
         let calls = routing.inbound.iter().chain(&routing.outbound);
@@ -177,12 +190,12 @@ fn values_of<'a>(
 /// lookup fails.
 pub(super) async fn has_new_hit(
     personal: &PersonalData,
-    (name, list): (&ListName, &Indexed),
-    value: &Declared,
+    (name, list): (&ListName, &IndexedList),
+    value: &DeclaredValue,
     no: InspectionNo,
 ) -> bool {
     for (key, record) in hits::find(name, list, value) {
-        let known = in_time(personal.known_hits(&record.declared, &key, no)).await;
+        let known = with_short_timeout(personal.known_hits(&record.declared, &key, no)).await;
         if !matches!(known, Some(KnownHit::Logged | KnownHit::Dismissed)) {
             return true;
         }
@@ -191,16 +204,20 @@ pub(super) async fn has_new_hit(
 }
 
 /// Stores the hits that are neither dismissed nor logged, strongest first.
-pub(super) async fn record_new(
+pub(super) async fn store_new_hits(
     personal: &PersonalData,
     case: &Inspection,
     mut found: Vec<(&ListVersion, String, HitRecord)>,
-    problems: &mut Problems,
+    problems: &mut StoreProblems,
 ) -> Vec<ListHit> {
     // A store that is behind the log may lack a dismissal.
     problems.slow |= !found.is_empty() && personal.is_lagging().await;
     found.sort_by_key(|(_, _, record)| Reverse((record.listed.exact, record.listed.score)));
-    let logged = case.targeting.selection.as_ref().map_or(0, |one| one.hits().count());
+    let logged = case
+        .targeting
+        .selection
+        .as_ref()
+        .map_or(0, |selection| selection.hits().count());
     let (mut new, mut seen) = (Vec::new(), BTreeSet::new());
     for (list, key, record) in found {
         if logged + new.len() >= HITS_MAX {
@@ -234,7 +251,7 @@ async fn store(personal: &PersonalData, list: &ListVersion, key: &str, record: &
     Some(ListHit {
         list: list.name.clone(),
         version: list.version,
-        record: Problems::default()
+        record: StoreProblems::default()
             .call(personal.put_hit(&record.declared, key, content))
             .await?,
         score: record.listed.score * 10,
@@ -255,7 +272,7 @@ mod tests {
         for (name, is_screened) in [("M/V DAWN 042W", false), ("NEW DAWN", true), ("DAWN / DUSK", true)] {
             let mut list = Manifest::default();
             list.routing.inbound.get_or_insert_default().vessel_name = name.into();
-            let [.., (_, names), _] = values_of([&list].into_iter(), &routing);
+            let [.., (_, names), _] = values_by_field([&list].into_iter(), &routing);
             assert_eq!(names.contains(name), is_screened, "{name}");
         }
     }
@@ -271,7 +288,7 @@ mod tests {
         report.routing.details.vessels.push("OXAB2".into());
         report.routing.details.references.push("EXL2600124".into());
         let values =
-            values_of([&plan, &report].into_iter(), &routing).map(|(_, texts)| Vec::from_iter(texts).join(" "));
+            values_by_field([&plan, &report].into_iter(), &routing).map(|(_, texts)| Vec::from_iter(texts).join(" "));
         assert_eq!(
             values.each_ref().map(|texts| texts.trim()),
             ["SL1 SL2", "", "", "9000003 DAWN OXAB2", "DAWN", "9000003 EXL2600124"]

@@ -22,20 +22,20 @@ use prost::Message as _;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
-use super::hits::{self, Declared};
-use crate::memory::{self, LOAD_RESERVE, Shortage};
+use super::hits::{self, DeclaredValue};
+use crate::memory::{self, InsufficientMemory, LOAD_RESERVE_PERCENT};
 use crate::personal::{Lookup, PersonalData};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A list counts as unreadable after this many failed reads, until one succeeds. Slow reads do not count.
 const UNREADABLE_AFTER_READS: u64 = 6;
 /// How long selection waits for a new index, so that a small list takes effect as soon as it is imported.
-const PAUSE: Duration = Duration::from_secs(1);
+const INDEX_WAIT: Duration = Duration::from_secs(1);
 /// The backoff for retrying a list that does not fit in memory.
-const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
+const TOO_LARGE_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
 /// The estimated memory for loading an entry with three names.
 const BYTES_PER_ENTRY: u64 = 1500;
-const CLEAN_NAMES_MAX: usize = 50_000;
+const MISS_CACHE_CAPACITY: usize = 50_000;
 
 /// The content of a watch-list record: the files as they were uploaded, and the threshold.
 #[derive(Clone, prost::Message)]
@@ -86,20 +86,20 @@ enum TextKind {
 }
 
 /// One version of a list, ready for queries.
-pub(crate) struct Indexed {
+pub(crate) struct IndexedList {
     pub(crate) index: Index,
     /// The minimum score for a name to match.
     pub(crate) threshold: u8,
     /// Digests of texts that had no hit. Most containers repeat the parties of earlier containers.
-    clean: Mutex<BTreeSet<(TextKind, Digest)>>,
+    miss_cache: Mutex<BTreeSet<(TextKind, Digest)>>,
 }
 
-impl Indexed {
+impl IndexedList {
     pub(super) fn new(lists: Vec<Watchlist>) -> Self {
         Self {
             index: Index::new(lists),
             threshold: DEFAULT_THRESHOLD,
-            clean: Mutex::default(),
+            miss_cache: Mutex::default(),
         }
     }
 
@@ -122,7 +122,7 @@ impl Indexed {
     fn hits(&self, text: &str, details: &[&str], kind: TextKind) -> Vec<Hit<'_>> {
         let key = format!("{} {text}{details:?}", text.len());
         let digest = (kind, Digest::of(key.as_bytes()));
-        if self.clean().contains(&digest) {
+        if self.miss_cache().contains(&digest) {
             return Vec::new();
         }
         let check = |text: String| match kind {
@@ -130,45 +130,45 @@ impl Indexed {
             TextKind::Prose => self.index.check_prose(&text, self.threshold),
             TextKind::Vessel => self.index.check_vessel(&text),
         };
-        let hits = block_in_place(|| Vec::from_iter(pieces(text).into_iter().flat_map(check).flatten()));
+        let hits = block_in_place(|| Vec::from_iter(overlapping_chunks(text).into_iter().flat_map(check).flatten()));
         if hits.is_empty() {
-            let mut clean = self.clean();
-            if clean.len() >= CLEAN_NAMES_MAX {
-                clean.clear();
+            let mut cache = self.miss_cache();
+            if cache.len() >= MISS_CACHE_CAPACITY {
+                cache.clear();
             }
-            clean.insert(digest);
+            cache.insert(digest);
         }
         hits
     }
 
-    fn clean(&self) -> MutexGuard<'_, BTreeSet<(TextKind, Digest)>> {
-        self.clean.lock().unwrap_or_else(PoisonError::into_inner)
+    fn miss_cache(&self) -> MutexGuard<'_, BTreeSet<(TextKind, Digest)>> {
+        self.miss_cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Splits `text` into overlapping chunks that fit the query length limit.
-fn pieces(text: &str) -> Vec<String> {
+fn overlapping_chunks(text: &str) -> Vec<String> {
     let (letters, half) = (Vec::from_iter(text.chars()), MAX_NAME_CHARS / 2);
     let starts = (0..letters.len().saturating_sub(half).max(1)).step_by(half);
     Vec::from_iter(starts.map(|start| String::from_iter(letters[start..].iter().take(MAX_NAME_CHARS))))
 }
 
 /// Indexes a record. None if it cannot be parsed.
-fn build(content: Vec<u8>) -> Result<Option<Indexed>, Shortage> {
+fn build(content: Vec<u8>) -> Result<Option<IndexedList>, InsufficientMemory> {
     let Ok(files) = Files::decode(bytes::Bytes::from(content)) else {
         return Ok(None);
     };
-    memory::check(files.memory_to_read(), LOAD_RESERVE)?;
+    memory::check(files.memory_to_read(), LOAD_RESERVE_PERCENT)?;
     let Ok(lists) = read_stored_lists(&files.named()) else {
         return Ok(None);
     };
     let threshold = files.lowest_score();
     drop(files);
     let lists = Vec::from_iter(lists.into_iter().map(|(_, list)| list));
-    memory::check(memory_to_index(&lists), LOAD_RESERVE)?;
-    Ok(Some(Indexed {
+    memory::check(memory_to_index(&lists), LOAD_RESERVE_PERCENT)?;
+    Ok(Some(IndexedList {
         threshold,
-        ..Indexed::new(lists)
+        ..IndexedList::new(lists)
     }))
 }
 
@@ -179,23 +179,23 @@ pub(crate) enum ListState {
     Loading,
     /// Loading has taken longer than [`INDEX_WAIT`], so selection no longer waits.
     Building,
-    Ready(Arc<Indexed>),
+    Ready(Arc<IndexedList>),
     Unreadable,
-    TooLarge(Shortage),
+    TooLarge(InsufficientMemory),
 }
 
 /// This node's watch-list indexes. Clones share state.
 #[derive(Clone)]
 pub(crate) struct Lists(Arc<Shared>);
 
-type Versions = BTreeMap<ListName, (ListVersion, Arc<Indexed>)>;
+type Versions = BTreeMap<ListName, (ListVersion, Arc<IndexedList>)>;
 
 struct Shared {
     /// Keyed by record id.
     states: watch::Sender<BTreeMap<Digest, ListState>>,
     /// The last ready version of each list, used while a newer one is being built.
     previous: Mutex<Versions>,
-    wanted: Notify,
+    load_requested: Notify,
     /// Parsing takes several times the memory of the files, so a node parses one list at a time.
     parsing: Arc<Semaphore>,
 }
@@ -205,7 +205,7 @@ impl Default for Lists {
         Self(Arc::new(Shared {
             states: watch::Sender::default(),
             previous: Mutex::default(),
-            wanted: Notify::new(),
+            load_requested: Notify::new(),
             parsing: Arc::new(Semaphore::new(1)),
         }))
     }
@@ -216,7 +216,7 @@ impl Lists {
     pub(crate) fn state(&self, list: &ListVersion) -> ListState {
         let state = self.0.states.borrow().get(&list.record).cloned();
         state.unwrap_or_else(|| {
-            self.0.wanted.notify_one();
+            self.0.load_requested.notify_one();
             ListState::Loading
         })
     }
@@ -235,8 +235,8 @@ impl Lists {
     }
 
     /// Estimates the memory needed by lists that are still loading.
-    pub(crate) fn memory_promised(&self, ledger: &Ledger) -> u64 {
-        let lists = ledger.watch_lists().map(|one| &one.list);
+    pub(crate) fn pending_memory_bytes(&self, ledger: &Ledger) -> u64 {
+        let lists = ledger.watch_lists().map(|entry| &entry.list);
         let pending = lists.filter(|list| matches!(self.state(list), ListState::Loading | ListState::Building));
         pending.map(|list| u64::from(list.entries) * BYTES_PER_ENTRY).sum()
     }
@@ -244,12 +244,12 @@ impl Lists {
     /// Returns the lists that match any of these names or identifiers, and whether any list could not be checked.
     pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
         let (mut with_hit, mut unchecked) = (Vec::new(), false);
-        for list in ledger.watch_lists().map(|one| &one.list) {
+        for list in ledger.watch_lists().map(|entry| &entry.list) {
             let (_, ListState::Ready(indexed)) = self.in_use(list) else {
                 unchecked = true;
                 continue;
             };
-            let mut values = names.iter().map(|name| Declared::party(PartyRole::Other, name));
+            let mut values = names.iter().map(|name| DeclaredValue::party(PartyRole::Other, name));
             if values.any(|value| !hits::find(&list.name, &indexed, &value).is_empty()) {
                 with_hit.push(list.name.clone());
             }
@@ -258,14 +258,14 @@ impl Lists {
     }
 
     /// Waits up to `time_limit` for a list to load, and returns its state.
-    pub(crate) async fn loaded(&self, list: &ListVersion, within: Duration) -> ListState {
+    pub(crate) async fn wait_loaded(&self, list: &ListVersion, time_limit: Duration) -> ListState {
         let mut changes = self.changes();
         let wait = async {
             while matches!(self.state(list), ListState::Loading | ListState::Building)
                 && changes.changed().await.is_ok()
             {}
         };
-        let _ = timeout(within, wait).await;
+        let _ = timeout(time_limit, wait).await;
         self.state(list)
     }
 
@@ -296,8 +296,8 @@ impl Lists {
         states.send_modify(|states| states.retain(|_, state| matches!(state, ListState::Ready(_))));
         loop {
             let lists: Vec<ListVersion> =
-                consensus.peek(|ledger| ledger.watch_lists().map(|one| one.list.clone()).collect());
-            self.keep_previous(&lists);
+                consensus.peek(|ledger| ledger.watch_lists().map(|entry| entry.list.clone()).collect());
+            self.update_previous(&lists);
             let records = Vec::from_iter(lists.iter().map(|list| list.record));
             states.send_if_modified(|states| {
                 states.retain(|record, _| records.contains(record));
@@ -315,15 +315,15 @@ impl Lists {
                 Some(record) = loads.next() => {
                     loading.remove(&record);
                 }
-                () = self.0.wanted.notified() => {}
-                () = sleep(INTERVAL) => {}
+                () = self.0.load_requested.notified() => {}
+                () = sleep(POLL_INTERVAL) => {}
             }
         }
     }
 
     /// Records ready versions as fallbacks, and frees fallbacks that are no longer needed.
-    fn keep_previous(&self, lists: &[ListVersion]) {
-        let kept = lists.iter().filter_map(|list| {
+    fn update_previous(&self, lists: &[ListVersion]) {
+        let fallbacks = lists.iter().filter_map(|list| {
             let state = self.0.states.borrow().get(&list.record).cloned();
             let version = match state {
                 Some(ListState::Ready(indexed)) => (list.clone(), indexed),
@@ -332,15 +332,15 @@ impl Lists {
             };
             Some((list.name.clone(), version))
         });
-        let kept = kept.collect();
+        let fallbacks = fallbacks.collect();
         // Freeing a large index takes a while, so it is done outside the lock.
-        let replaced = std::mem::replace(&mut *self.previous(), kept);
+        let replaced = std::mem::replace(&mut *self.previous(), fallbacks);
         drop(replaced);
     }
 
     async fn load(&self, record: Digest, personal: &PersonalData) -> Digest {
         let mut work = pin!(self.fetch_and_index(record, personal));
-        if timeout(PAUSE, &mut work).await.is_err() {
+        if timeout(INDEX_WAIT, &mut work).await.is_err() {
             if matches!(self.0.states.borrow().get(&record), Some(ListState::Loading)) {
                 self.set(record, ListState::Building);
             }
@@ -351,7 +351,7 @@ impl Lists {
 
     async fn fetch_and_index(&self, record: Digest, personal: &PersonalData) {
         let mut content = self.fetch(record, personal).await;
-        let mut backoff = RETRY;
+        let mut backoff = TOO_LARGE_BACKOFF;
         while let Some(bytes) = content {
             let Some(shortage) = self.index(record, bytes).await else {
                 break;
@@ -365,7 +365,7 @@ impl Lists {
     }
 
     /// Indexes a record and updates its state. If memory is insufficient, returns the shortage instead.
-    async fn index(&self, record: Digest, content: Vec<u8>) -> Option<Shortage> {
+    async fn index(&self, record: Digest, content: Vec<u8>) -> Option<InsufficientMemory> {
         match self.parse(move || build(content)).await {
             Some(Ok(Some(indexed))) => self.set(record, ListState::Ready(Arc::new(indexed))),
             Some(Err(shortage)) => return Some(shortage),
@@ -389,7 +389,7 @@ impl Lists {
                 tracing::warn!(%record, "a watch list is not available on any node that responds; retrying");
                 self.set(record, ListState::Unreadable);
             }
-            sleep(INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         }
         None
     }
@@ -432,14 +432,14 @@ mod tests {
     }
 
     #[test]
-    fn the_previous_version_stands_in_only_while_the_next_is_built() {
+    fn previous_version_is_used_only_while_the_next_is_building() {
         let (lists, old, new) = (Lists::default(), list("old"), list("new"));
         let enter = |list: &ListVersion, state| {
             lists.0.states.send_replace([(list.record, state)].into());
-            lists.keep_previous(std::slice::from_ref(list));
+            lists.update_previous(std::slice::from_ref(list));
             lists.in_use(list)
         };
-        let ready = || ListState::Ready(Arc::new(Indexed::new(Vec::new())));
+        let ready = || ListState::Ready(Arc::new(IndexedList::new(Vec::new())));
         assert!(matches!(enter(&old, ListState::Building), (_, ListState::Building)));
         enter(&old, ready());
         assert!(matches!(enter(&new, ListState::Loading), (_, ListState::Loading)));
@@ -447,13 +447,13 @@ mod tests {
         assert!(matches!(enter(&new, ListState::Unreadable), (_, ListState::Unreadable)));
         assert!(lists.previous().is_empty());
         assert!(matches!(enter(&new, ready()), (used, ListState::Ready(_)) if used == new));
-        lists.keep_previous(&[]);
+        lists.update_previous(&[]);
         assert!(lists.previous().is_empty());
     }
 
     #[test]
     fn a_text_longer_than_a_query_is_screened_whole() {
-        let list = Indexed::new(vec![
+        let list = IndexedList::new(vec![
             portcullis_watchlist::read_list(b"Name\nZarvenko Shipping LLC\n").unwrap(),
         ]);
         for before in [0, 198, 400] {
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_screened_at_its_threshold_and_an_older_one_at_the_default() {
+    fn stored_threshold_is_used_and_legacy_records_get_the_default() {
         // Protobuf omits a 0, so that record is identical to one from an earlier release.
         for (threshold, used, hits) in [(0, DEFAULT_THRESHOLD, 1), (99, 99, 0)] {
             let files = vec![pb::WatchlistFile {

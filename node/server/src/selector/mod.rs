@@ -22,7 +22,7 @@ use portcullis_domain::outcome::Outcome;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::hits::{HitRecord, Listed};
+pub(crate) use self::hits::{HitRecord, MatchedEntry};
 pub(crate) use self::lists::{Files, ListState, Lists};
 pub(crate) use self::routine_text::routine_text_hits;
 use crate::actor_ports::unstamped;
@@ -71,8 +71,8 @@ pub(crate) fn start(
     };
     supervise!(heartbeats.tasks(), "selector", stop, [selector], async move {
         let consensus = &selector.consensus;
-        while_leader(consensus.node(), consensus.leadership(), &stop, |ended| {
-            selector.lead(ended)
+        while_leader(consensus.node(), consensus.leadership(), &stop, |term_stop| {
+            selector.run_as_leader(term_stop)
         })
         .await;
     });
@@ -81,22 +81,22 @@ pub(crate) fn start(
 
 impl Selector {
     /// Runs for one leader term. No state carries over, so a new leader checks every open inspection.
-    async fn lead(&self, ended: CancellationToken) {
+    async fn run_as_leader(&self, term_stop: CancellationToken) {
         let (publish, key) = watch::channel(None);
         let (publish_delayed, delayed) = watch::channel(BTreeSet::new());
         let work = futures::future::join5(
             Box::pin(worker::run(self, key, publish_delayed)),
-            Box::pin(draw_key::keep(self, publish)),
+            Box::pin(draw_key::maintain(self, publish)),
             Box::pin(alarms::watch(self)),
             Box::pin(alarms::watch_progress(self, delayed)),
-            Box::pin(self.partners.lead(self)),
+            Box::pin(self.partners.run_as_leader(self)),
         );
         let work = futures::future::join3(
             work,
             Box::pin(departures::watch(self)),
             Box::pin(held_bills::watch(self)),
         );
-        ended.run_until_cancelled(work).await;
+        term_stop.run_until_cancelled(work).await;
     }
 
     /// Proposes `commands` and returns whether each was applied.

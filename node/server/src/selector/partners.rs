@@ -25,12 +25,12 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::link::Link;
 use super::hits::{self, Field, LOCAL_DIGITS};
-use super::inputs::{Gathered, record_new};
-use super::store_calls::Problems;
+use super::inputs::{GatheredInputs, store_new_hits};
+use super::store_calls::StoreProblems;
 use super::{Lists, Selector};
 use crate::personal::{Lookup, PersonalData};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A failure raises the alarm once it has lasted this long, which is longer than the partner's leader failover.
 const ALARM_AFTER: Duration = Duration::from_secs(5);
 /// How long a container that is already selected waits for a partner.
@@ -51,9 +51,9 @@ pub(super) struct Partners {
 }
 
 /// Aborts all sessions when it is dropped at the end of a leader term.
-struct Term<'a>(&'a Partners);
+struct TermGuard<'a>(&'a Partners);
 
-impl Drop for Term<'_> {
+impl Drop for TermGuard<'_> {
     fn drop(&mut self) {
         self.0.lock().clear();
     }
@@ -76,30 +76,30 @@ impl Partners {
         &self,
         personal: &PersonalData,
         case: &Inspection,
-        awaiting: bool,
-        gathered: &mut Gathered,
+        awaits_selection: bool,
+        gathered: &mut GatheredInputs,
     ) {
-        let mut links = self.links();
-        links.retain(|link| !link.is_settled(case));
+        let mut links = self.sync_links();
+        links.retain(|link| !link.is_checked(case));
         if links.is_empty() {
             return;
         }
-        let (declared, of_parties) = identifiers(personal, case).await;
-        gathered.problems.slow |= of_parties.slow;
+        let (declared, party_problems) = identifiers(personal, case).await;
+        gathered.problems.slow |= party_problems.slow;
         let inputs = &mut gathered.inputs;
         let normalised: Vec<String> = declared.iter().map(|(_, value)| normalize_identifier(value)).collect();
-        let asked = links.iter().map(|link| {
-            let wait = if awaiting { link.wait } else { RECHECK_WAIT };
-            link.ask(&normalised, wait)
+        let queries = links.iter().map(|link| {
+            let wait = if awaits_selection { link.wait } else { RECHECK_WAIT };
+            link.query(&normalised, wait)
         });
         let failing: Vec<bool> = links.iter().map(|link| link.problem().is_some()).collect();
-        let answers = join_all(asked).await;
-        for ((link, answer), failing) in links.iter().zip(answers).zip(failing) {
+        let responses = join_all(queries).await;
+        for ((link, response), failing) in links.iter().zip(responses).zip(failing) {
             // While the partner is unavailable, cached hits remain valid, but its list may have gained entries.
             let stale = failing && link.problem().is_some();
             let name = ListName::new(format!("{PARTNER_LIST_PREFIX}{}", link.name));
-            let (Some((edition, listed)), Ok(name)) = (answer, name) else {
-                link.give_up(inputs);
+            let (Some((edition, listed)), Ok(name)) = (response, name) else {
+                link.mark_unchecked(inputs);
                 continue;
             };
             let list = ListVersion {
@@ -111,52 +111,52 @@ impl Partners {
             };
             let found = declared.iter().zip(listed).filter(|(_, listed)| *listed);
             let found = found.map(|((field, value), _)| {
-                let (key, record) = hits::of_partner(&list.name, *field, value);
+                let (key, record) = hits::partner_hit(&list.name, *field, value);
                 (&list, key, record)
             });
             let found: Vec<_> = found.collect();
-            let mut problems = of_parties;
-            let hits = record_new(personal, case, found, &mut problems).await;
+            let mut problems = party_problems;
+            let hits = store_new_hits(personal, case, found, &mut problems).await;
             gathered.problems.slow |= problems.slow;
             if stale || problems.any() {
-                link.give_up(inputs);
+                link.mark_unchecked(inputs);
             } else if hits.is_empty() {
                 // An inspection with a new hit is only marked as checked later, once that hit is in the log.
-                link.settle(case, edition);
+                link.mark_checked(case, edition);
             }
             inputs.hits.extend(hits);
         }
     }
 
     /// Maintains the partner links and their alarms for one leader term.
-    pub(super) async fn lead(&self, selector: &Selector) {
-        let _term = Term(self);
+    pub(super) async fn run_as_leader(&self, selector: &Selector) {
+        let _term = TermGuard(self);
         loop {
-            let links = self.links();
+            let links = self.sync_links();
             let commands: Vec<_> = self.consensus.peek(|ledger| {
-                links.iter().for_each(|link| link.forget_closed(ledger));
+                links.iter().for_each(|link| link.evict_closed(ledger));
                 links.iter().flat_map(|link| alarm_changes(ledger, link)).collect()
             });
             if !commands.is_empty() {
                 selector.propose(commands).await;
             }
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Returns a link for each partner in the ledger. Starts sessions for new or changed partners, and aborts obsolete
     /// ones.
-    fn links(&self) -> Vec<Arc<Link>> {
+    fn sync_links(&self) -> Vec<Arc<Link>> {
         let partners: BTreeMap<_, _> = self.consensus.peek(|ledger| {
-            let each = ledger.partners();
-            each.map(|(name, partner)| (name.clone(), partner.clone())).collect()
+            let entries = ledger.partners();
+            entries.map(|(name, partner)| (name.clone(), partner.clone())).collect()
         });
         let mut links = self.lock();
         links.retain(|name, (link, task)| partners.get(name) == Some(&link.partner) && !task.is_finished());
         for (name, partner) in partners {
             links.entry(name).or_insert_with_key(|name| {
-                let section = self.sections.iter().find(|one| one.name == name.as_str());
-                let wait = Duration::from_millis(section.map_or(0, |one| one.wait_ms));
+                let section = self.sections.iter().find(|entry| entry.name == name.as_str());
+                let wait = Duration::from_millis(section.map_or(0, |entry| entry.wait_ms));
                 let link = Arc::new(Link::new(name.clone(), partner, wait));
                 let session = session::run(
                     Arc::clone(&link),
@@ -177,10 +177,10 @@ impl Partners {
 }
 
 /// The container number and the trader ids.
-async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field, String)>, Problems) {
+async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field, String)>, StoreProblems) {
     let (mut values, mut problems) = (
         vec![(Field::Container, case.equipment.to_string())],
-        Problems::default(),
+        StoreProblems::default(),
     );
     let parties = problems.call(personal.parties(case)).await;
     for party in parties.unwrap_or_default() {
@@ -209,22 +209,22 @@ fn may_be_identifier(value: &str) -> bool {
 /// update its text.
 fn alarm_changes(ledger: &Ledger, link: &Link) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::Partner(link.name.clone());
-    let standing = ledger.alarms().get(&alarm).filter(|one| one.returned_at.is_none());
-    let clear = standing.map(|_| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
+    let active = ledger.alarms().get(&alarm).filter(|state| state.returned_at.is_none());
+    let clear = active.map(|_| ClusterCommand::ClearAlarm { alarm: alarm.clone() });
     let Some((since, problem)) = link.problem() else {
         return Vec::from_iter(clear);
     };
-    let start = format!(
+    let prefix = format!(
         "containers are not checked against partner {}: {}",
         link.name, problem.cause
     );
-    let known = standing.is_some_and(|one| one.detail.starts_with(&start));
-    if known || since.elapsed() < ALARM_AFTER || (standing.is_none() && ledger.alarms().is_full()) {
+    let same_cause = active.is_some_and(|state| state.detail.starts_with(&prefix));
+    if same_cause || since.elapsed() < ALARM_AFTER || (active.is_none() && ledger.alarms().is_full()) {
         return Vec::new();
     }
     // Sanitize the text, because part of it comes from the partner.
     let printable = |c: char| if c.is_ascii() && !c.is_control() { c } else { '?' };
-    let detail = format!("{start} ({})", problem.detail);
+    let detail = format!("{prefix} ({})", problem.detail);
     let detail = detail.chars().map(printable).take(TEXT_MAX).collect();
     let raise = ClusterCommand::RaiseAlarm { alarm, detail };
     clear.into_iter().chain([raise]).collect()

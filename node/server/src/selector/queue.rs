@@ -22,17 +22,17 @@ pub(super) enum Class {
 pub(super) struct Queue {
     /// Indexed by class.
     waiting: [BTreeSet<InspectionNo>; 2],
-    counts: [usize; 2],
+    in_progress_counts: [usize; 2],
     /// The class each inspection was taken from, and the class to requeue it in, if it has been pushed since.
     in_progress: BTreeMap<InspectionNo, (Class, Option<Class>)>,
     retries: BTreeSet<(Instant, InspectionNo)>,
-    retry_of: BTreeMap<InspectionNo, Instant>,
+    retry_times: BTreeMap<InspectionNo, Instant>,
 }
 
 impl Queue {
     pub(super) fn push(&mut self, no: InspectionNo, class: Class) {
         match self.in_progress.get_mut(&no) {
-            Some((_, again)) => *again = Some(class),
+            Some((_, requeue_class)) => *requeue_class = Some(class),
             None => {
                 self.waiting.iter_mut().for_each(|waiting| _ = waiting.remove(&no));
                 self.waiting[class as usize].insert(no);
@@ -42,7 +42,7 @@ impl Queue {
 
     /// Schedules a retry at `at`, replacing any pending retry of the inspection.
     pub(super) fn retry(&mut self, no: InspectionNo, at: Instant) {
-        if let Some(earlier) = self.retry_of.insert(no, at) {
+        if let Some(earlier) = self.retry_times.insert(no, at) {
             self.retries.remove(&(earlier, no));
         }
         self.retries.insert((at, no));
@@ -54,13 +54,13 @@ impl Queue {
             && at <= now
         {
             self.retries.pop_first();
-            self.retry_of.remove(&no);
+            self.retry_times.remove(&no);
             if !self.waiting[Class::Awaiting as usize].contains(&no) {
                 self.push(no, Class::Recheck);
             }
         }
         [Class::Awaiting, Class::Recheck].into_iter().find_map(|class| {
-            let count = &mut self.counts[class as usize];
+            let count = &mut self.in_progress_counts[class as usize];
             let no = (*count < IN_PROGRESS_MAX).then(|| self.waiting[class as usize].pop_first())??;
             *count += 1;
             self.in_progress.insert(no, (class, None));
@@ -69,9 +69,9 @@ impl Queue {
     }
 
     pub(super) fn done(&mut self, no: InspectionNo) {
-        if let Some((class, again)) = self.in_progress.remove(&no) {
-            self.counts[class as usize] -= 1;
-            if let Some(class) = again {
+        if let Some((class, requeue_class)) = self.in_progress.remove(&no) {
+            self.in_progress_counts[class as usize] -= 1;
+            if let Some(class) = requeue_class {
                 self.push(no, class);
             }
         }
@@ -79,7 +79,7 @@ impl Queue {
 
     /// Returns whether [`Self::take`] would return an inspection, ignoring scheduled retries.
     pub(super) fn is_ready(&self) -> bool {
-        let mut classes = self.waiting.iter().zip(self.counts);
+        let mut classes = self.waiting.iter().zip(self.in_progress_counts);
         classes.any(|(waiting, count)| !waiting.is_empty() && count < IN_PROGRESS_MAX)
     }
 }
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn stuck_rechecks_leave_places_for_new_containers() {
+    fn stuck_rechecks_do_not_starve_new_containers() {
         let (mut queue, now) = (Queue::default(), Instant::now());
         (0..1000).for_each(|no| queue.push(InspectionNo(no), Class::Recheck));
         assert_eq!(drain(&mut queue, now).len(), IN_PROGRESS_MAX);
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_during_the_work_is_not_lost_and_only_the_last_retry_counts() {
+    fn push_while_in_progress_requeues_and_latest_retry_wins() {
         let (mut queue, now, no) = (Queue::default(), Instant::now(), InspectionNo(7));
         queue.push(no, Class::Awaiting);
         assert_eq!(drain(&mut queue, now), [7]);

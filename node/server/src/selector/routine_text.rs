@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::targeting::ListVersion;
-use portcullis_edifact::Aside;
+use portcullis_edifact::ScreeningText;
 use portcullis_wire::status;
 use tonic::Status;
 
-use super::hits::{Declared, Field};
+use super::hits::{DeclaredValue, Field};
 use super::inputs::has_new_hit;
 use super::{ListState, Lists};
 use crate::personal::PersonalData;
@@ -23,15 +23,15 @@ pub(crate) async fn routine_text_hits(
     lists: &Lists,
     personal: &PersonalData,
     versions: &[ListVersion],
-    asides: &BTreeSet<&Aside>,
-) -> Result<BTreeSet<Aside>, Status> {
-    let mut listed = BTreeSet::new();
+    texts: &BTreeSet<&ScreeningText>,
+) -> Result<BTreeSet<ScreeningText>, Status> {
+    let mut hits = BTreeSet::new();
     for list in versions {
-        let state = lists.loaded(list, INDEX_TIMEOUT).await;
-        for &aside in asides {
-            let value = match aside.role {
-                Some(role) => Declared::party(role, &aside.value),
-                None => Declared::new(Field::Goods, &aside.value),
+        let state = lists.wait_loaded(list, INDEX_TIMEOUT).await;
+        for &text in texts {
+            let value = match text.role {
+                Some(role) => DeclaredValue::party(role, &text.value),
+                None => DeclaredValue::new(Field::Goods, &text.value),
             };
             let has_hit = match &state {
                 ListState::Ready(indexed) => {
@@ -39,15 +39,15 @@ pub(crate) async fn routine_text_hits(
                 }
                 ListState::Unreadable | ListState::TooLarge(_) => true,
                 ListState::Loading | ListState::Building => {
-                    let why = format!(
+                    let detail = format!(
                         "this node is still indexing watch list {}; send the document again",
                         list.name
                     );
-                    return Err(status::unavailable("INDEX_NOT_READY", &why, Duration::from_secs(5)));
+                    return Err(status::unavailable("INDEX_NOT_READY", &detail, Duration::from_secs(5)));
                 }
             };
-            listed.extend(has_hit.then(|| aside.clone()));
+            hits.extend(has_hit.then(|| text.clone()));
         }
     }
-    Ok(listed)
+    Ok(hits)
 }

@@ -12,14 +12,14 @@ const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Store problems encountered during one selection attempt.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Problems {
+pub(super) struct StoreProblems {
     /// A call timed out, or the store is behind the log.
     pub(super) slow: bool,
     /// A name or list is unreadable, or a hit could not be stored.
     pub(super) failed: bool,
 }
 
-impl Problems {
+impl StoreProblems {
     /// Returns the call's result, or records the timeout or failure and returns `None`.
     pub(super) async fn call<T>(&mut self, call: impl Future<Output = Result<T, Status>>) -> Option<T> {
         let result = timeout(SELECTION_TIMEOUT, call).await;
@@ -33,7 +33,7 @@ impl Problems {
     }
 }
 
-pub(super) async fn in_time<T>(call: impl Future<Output = Result<T, Status>>) -> Option<T> {
+pub(super) async fn with_short_timeout<T>(call: impl Future<Output = Result<T, Status>>) -> Option<T> {
     timeout(SHORT_TIMEOUT, call).await.ok()?.inspect_err(log_failure).ok()
 }
 
@@ -49,7 +49,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_timeout_is_not_a_failure() {
-        let [mut hung, mut broken] = [Problems::default(); 2];
+        let [mut hung, mut broken] = [StoreProblems::default(); 2];
         hung.call::<()>(pending()).await;
         broken.call::<()>(ready(Err(Status::data_loss("damaged")))).await;
         assert_eq!([hung.slow, hung.failed], [true, false]);

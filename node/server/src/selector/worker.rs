@@ -20,28 +20,28 @@ use portcullis_domain::version::Rule;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::draw_key::HeldKey;
-use super::inputs::{Gathered, gather};
+use super::draw_key::LoadedKey;
+use super::inputs::{GatheredInputs, gather};
 use super::queue::{Class, Queue};
 use super::{ListState, Selector, held_bills};
 use crate::tasks;
 
 /// The base retry interval, and the ledger polling interval while selection is inactive.
-const TICK: Duration = Duration::from_millis(250);
+const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of selections per proposal.
-const BATCH: usize = 64;
+const MAX_BATCH_SIZE: usize = 64;
 /// Batches of at least this size run in `block_in_place`, because each proof takes a fraction of a millisecond.
-const LONG_BATCH: usize = 8;
+const BLOCKING_BATCH_THRESHOLD: usize = 8;
 /// Grace period after the first failure for a container awaiting selection. If an attempt started after this period
 /// also fails, the container goes to review.
 const AWAITING_GRACE: Duration = Duration::from_secs(5);
 /// Grace period for a reselection. Longer, because a short outage would otherwise send the whole yard to review.
 const RECHECK_GRACE: Duration = Duration::from_secs(30);
 /// Retry interval for a reselection after its grace period has expired.
-const OVERDUE_RETRY: Duration = Duration::from_secs(60);
+const OVERDUE_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Period after a list's import during which containers may be selected for controls without waiting for the list's
 /// index.
-const NEW_LIST_MS: u64 = 5 * 60 * 1000;
+const NEW_LIST_GRACE_MS: u64 = 5 * 60 * 1000;
 
 /// The selection inputs shared by all inspections. Any change triggers a recheck of every open inspection.
 #[derive(Default, PartialEq)]
@@ -56,12 +56,12 @@ struct Job {
     case: Arc<Inspection>,
     generation: u64,
     started: Instant,
-    gathered: Gathered,
+    gathered: GatheredInputs,
 }
 
 struct Worker<'a> {
     selector: &'a Selector,
-    key: watch::Receiver<HeldKey>,
+    key: watch::Receiver<LoadedKey>,
     /// The last ledger command processed. `None` until the ledger is first read.
     cursor: Option<CommandNo>,
     selective: bool,
@@ -75,7 +75,7 @@ struct Worker<'a> {
     /// The documents and the routing of each inspection that were screened against `lists`.
     screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing)>,
     /// The time at which each inspection's inputs first became unreadable.
-    failing: BTreeMap<InspectionNo, Instant>,
+    failing_since: BTreeMap<InspectionNo, Instant>,
     /// Inspections whose last attempt was delayed by a slow store. Used to raise an alarm.
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
@@ -85,11 +85,11 @@ struct Worker<'a> {
 
 pub(super) async fn run(
     selector: &Selector,
-    key: watch::Receiver<HeldKey>,
+    key: watch::Receiver<LoadedKey>,
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
 ) {
     let (mut log, mut lists, mut keys) = (selector.consensus.changes(), selector.lists.changes(), key.clone());
-    let mut tick = tokio::time::interval(TICK);
+    let mut tick = tokio::time::interval(TICK_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut worker = Worker {
         selector,
@@ -101,7 +101,7 @@ pub(super) async fn run(
         generation: 0,
         queue: Queue::default(),
         screened: BTreeMap::new(),
-        failing: BTreeMap::new(),
+        failing_since: BTreeMap::new(),
         delayed,
         gathering: FuturesUnordered::new(),
         ready: Vec::new(),
@@ -109,12 +109,12 @@ pub(super) async fn run(
     };
     loop {
         let busy = !worker.ready.is_empty() || worker.queue.is_ready();
-        let mut loaded = false;
+        let mut inputs_changed = false;
         tokio::select! {
             biased;
-            Ok(()) = lists.changed() => loaded = true,
-            Ok(()) = keys.changed() => loaded = true,
-            Some(answers) = worker.proposing.next() => worker.answered(answers),
+            Ok(()) = lists.changed() => inputs_changed = true,
+            Ok(()) = keys.changed() => inputs_changed = true,
+            Some(results) = worker.proposing.next() => worker.handle_proposal_results(results),
             Some(job) = worker.gathering.next() => worker.ready.push(job),
             () = std::future::ready(()), if busy => {}
             Ok(()) = log.changed(), if worker.selective => {}
@@ -126,10 +126,10 @@ pub(super) async fn run(
         log.mark_unchanged();
         if selector
             .consensus
-            .peek(|ledger| ledger.holds(Rule::ContainersAreSelected))
+            .peek(|ledger| ledger.is_rule_active(Rule::ContainersAreSelected))
         {
             let ledger = Arc::clone(&selector.consensus.view().ledger);
-            worker.follow(&ledger, loaded);
+            worker.queue_changes(&ledger, inputs_changed);
             worker.dispatch(&ledger);
             worker.propose(&ledger);
         }
@@ -140,22 +140,22 @@ pub(super) async fn run(
 impl Worker<'_> {
     /// Queues the changed inspections, or all inspections if the criteria changed or `inputs_changed` is set. That flag
     /// means that the state of a list, a partner or the key has changed.
-    fn follow(&mut self, ledger: &Ledger, loaded: bool) {
-        if !loaded && self.cursor == Some(ledger.number()) {
+    fn queue_changes(&mut self, ledger: &Ledger, inputs_changed: bool) {
+        if !inputs_changed && self.cursor == Some(ledger.number()) {
             return;
         }
         let active = ledger.rules().filter(|(_, rule)| rule.is_active(ledger.now()));
         let criteria = Criteria {
             policy: ledger.policy().map(|(digest, _)| digest),
             rules: active.map(|(no, _)| no).collect(),
-            lists: ledger.watch_lists().map(|one| one.list.clone()).collect(),
+            lists: ledger.watch_lists().map(|record| record.list.clone()).collect(),
         };
         self.selective = ledger.is_selective();
         match self.cursor.replace(ledger.number()) {
-            Some(cursor) if !loaded && criteria == self.criteria => {
+            Some(cursor) if !inputs_changed && criteria == self.criteria => {
                 ledger
                     .changed_since(cursor)
-                    .for_each(|case| self.consider(ledger, case));
+                    .for_each(|case| self.queue_if_needed(ledger, case));
             }
             _ => {
                 let lists = criteria.lists.iter().map(|list| self.selector.lists.in_use(list));
@@ -169,7 +169,7 @@ impl Worker<'_> {
                 (self.criteria, self.generation) = (criteria, self.generation + 1);
                 ledger
                     .inspections_from(InspectionNo(0))
-                    .for_each(|case| self.consider(ledger, case));
+                    .for_each(|case| self.queue_if_needed(ledger, case));
             }
         }
         if self.screened.len() > 2 * ledger.inspection_count() {
@@ -177,7 +177,7 @@ impl Worker<'_> {
         }
     }
 
-    fn consider(&mut self, ledger: &Ledger, case: &Inspection) {
+    fn queue_if_needed(&mut self, ledger: &Ledger, case: &Inspection) {
         if matches!(case.stage, Stage::Announced | Stage::Seized) || ledger.defers_selection(case) {
             return;
         }
@@ -191,15 +191,15 @@ impl Worker<'_> {
     /// Starts gathering inputs for queued inspections, up to the concurrency limit.
     fn dispatch(&mut self, ledger: &Ledger) {
         let started = Instant::now();
-        let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
+        let has_selection_policy = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         let loading = self.lists.iter().any(|(_, state)| matches!(state, ListState::Loading));
-        let held = self.key.borrow().as_ref().map(|(public, _)| *public);
-        let has_key = held.is_some() && held == ledger.draw_key().map(|key| key.public);
+        let local_key = self.key.borrow().as_ref().map(|(public, _)| *public);
+        let has_key = local_key.is_some() && local_key == ledger.draw_key().map(|key| key.public);
         let has_held_bills = held_bills::any(ledger);
         while let Some(no) = self.queue.take(started) {
             let Some(case) = ledger.inspection(no) else {
                 self.set_delayed(no, false);
-                self.failing.remove(&no);
+                self.failing_since.remove(&no);
                 self.queue.done(no);
                 continue;
             };
@@ -212,7 +212,7 @@ impl Worker<'_> {
                 case: Arc::clone(case),
                 generation: self.generation,
                 started,
-                gathered: Gathered::default(),
+                gathered: GatheredInputs::default(),
             };
             let screened = self
                 .screened
@@ -224,7 +224,7 @@ impl Worker<'_> {
                 Arc::clone(&self.lists)
             };
             let awaiting = ledger.awaits_selection(case);
-            let with_history = draws && awaiting;
+            let with_history = has_selection_policy && awaiting;
             let with_bills = has_held_bills && awaiting;
             // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
             let partners = ledger.has_partners().then_some(&self.selector.partners);
@@ -239,7 +239,7 @@ impl Worker<'_> {
                 }
                 // Recording a held bill makes this job stale, so the selection is committed after the hold.
                 if with_bills {
-                    let problems = Box::pin(held_bills::note(selector, &job.case)).await;
+                    let problems = Box::pin(held_bills::find_and_record(selector, &job.case)).await;
                     job.gathered.problems.slow |= problems.slow;
                     job.gathered.problems.failed |= problems.failed;
                 }
@@ -256,12 +256,15 @@ impl Worker<'_> {
 
     /// Proposes one batch of the gathered inputs, leaving out those that would change nothing.
     fn propose(&mut self, ledger: &Ledger) {
-        let batch: Vec<Job> = self.ready.drain(..self.ready.len().min(BATCH)).collect();
-        let long = batch.len() >= LONG_BATCH;
+        let batch: Vec<Job> = self.ready.drain(..self.ready.len().min(MAX_BATCH_SIZE)).collect();
+        let is_large = batch.len() >= BLOCKING_BATCH_THRESHOLD;
         let decide = || -> (Vec<Job>, Vec<ClusterCommand>) {
-            batch.into_iter().filter_map(|job| self.command(ledger, job)).unzip()
+            batch
+                .into_iter()
+                .filter_map(|job| self.build_command(ledger, job))
+                .unzip()
         };
-        let (jobs, commands) = if long { block_in_place(decide) } else { decide() };
+        let (jobs, commands) = if is_large { block_in_place(decide) } else { decide() };
         if !commands.is_empty() {
             let selector = self.selector;
             self.proposing.push(Box::pin(async move {
@@ -273,15 +276,17 @@ impl Worker<'_> {
     }
 
     /// Builds the command for a job, or completes the job and returns `None` if there is nothing to propose.
-    fn command(&mut self, ledger: &Ledger, job: Job) -> Option<(Job, ClusterCommand)> {
+    fn build_command(&mut self, ledger: &Ledger, job: Job) -> Option<(Job, ClusterCommand)> {
         let (case, no) = (&job.case, job.case.no);
         // The change that made the job stale has already requeued the inspection.
-        if job.generation != self.generation || ledger.inspection(no).map(|now| now.version) != Some(case.version) {
+        if job.generation != self.generation
+            || ledger.inspection(no).map(|current| current.version) != Some(case.version)
+        {
             self.queue.done(no);
             return None;
         }
         let (mut inputs, awaiting) = (job.gathered.inputs.clone(), ledger.awaits_selection(case));
-        let Gathered {
+        let GatheredInputs {
             problems,
             lacks_history,
             erased,
@@ -291,14 +296,18 @@ impl Worker<'_> {
         let overdue = if problems.failed || lacks_history && !problems.slow {
             // Measured from the end of the first failed attempt to the start of this one, so a single stall cannot use
             // up the grace period.
-            let since = *self.failing.entry(no).or_insert_with(Instant::now);
+            let since = *self.failing_since.entry(no).or_insert_with(Instant::now);
             erased || job.started >= since + if awaiting { AWAITING_GRACE } else { RECHECK_GRACE }
         } else {
-            self.failing.remove(&no);
+            self.failing_since.remove(&no);
             false
         };
         if problems.any() || lacks_history {
-            let pause = if overdue && !awaiting { OVERDUE_RETRY } else { 4 * TICK };
+            let pause = if overdue && !awaiting {
+                OVERDUE_RETRY_INTERVAL
+            } else {
+                4 * TICK_INTERVAL
+            };
             self.queue.retry(no, Instant::now() + pause);
             if awaiting && !overdue {
                 self.queue.done(no);
@@ -323,8 +332,8 @@ impl Worker<'_> {
         let lacks_old_list = || {
             let mut old = ledger
                 .watch_lists()
-                .filter(|one| ledger.now().millis_since(one.at) > NEW_LIST_MS);
-            old.any(|one| self.lists.iter().all(|(list, _)| list.name != one.list.name))
+                .filter(|record| ledger.now().millis_since(record.at) > NEW_LIST_GRACE_MS);
+            old.any(|record| self.lists.iter().all(|(list, _)| list.name != record.list.name))
         };
         let lacks_list = awaiting && self.lists.len() < self.criteria.lists.len();
         if lacks_list && (lacks_old_list() || releases(ledger.selection_for(case, &inputs))) {
@@ -348,13 +357,13 @@ impl Worker<'_> {
             .send_if_modified(|all| if is_delayed { all.insert(no) } else { all.remove(&no) });
     }
 
-    fn answered(&mut self, answers: Vec<(Job, bool)>) {
-        tasks::attempted(answers.iter().any(|(_, applied)| *applied));
-        for (job, applied) in answers {
+    fn handle_proposal_results(&mut self, results: Vec<(Job, bool)>) {
+        tasks::record_attempt(results.iter().any(|(_, applied)| *applied));
+        for (job, applied) in results {
             if applied {
                 self.finish(&job);
             } else {
-                self.queue.retry(job.case.no, Instant::now() + TICK);
+                self.queue.retry(job.case.no, Instant::now() + TICK_INTERVAL);
                 self.queue.done(job.case.no);
             }
         }

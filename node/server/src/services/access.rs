@@ -9,20 +9,20 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway};
-use crate::access::methods::{self, Who};
-use crate::access::{Caller, Proof, missing};
+use super::{GrpcServices, RpcContext};
+use crate::access::methods::{self, Callers};
+use crate::access::{Caller, Proof, missing_role_message};
 use crate::login::Provider;
 
 #[tonic::async_trait]
-impl AccessService for Gateway {
+impl AccessService for GrpcServices {
     async fn grant_role(
         &self,
         request: Request<pb::GrantRoleRequest>,
     ) -> Result<Response<pb::GrantRoleResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_grant_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::GrantRoleResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -32,9 +32,9 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::RevokeRoleRequest>,
     ) -> Result<Response<pb::RevokeRoleResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_revoke_role(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::RevokeRoleResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -44,13 +44,13 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::BindAccountRequest>,
     ) -> Result<Response<pb::BindAccountResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::access::decode_bind_account(
             request.into_inner(),
             self.sessions.logins.provider().map(Provider::issuer),
         )
         .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::BindAccountResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -60,18 +60,21 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::ListGrantsRequest>,
     ) -> Result<Response<pb::ListGrantsResponse>, Status> {
-        let wanted = request.into_inner().name;
+        let name_filter = request.into_inner().name;
         let grants = self.core.consensus.peek(|ledger| {
             let grants = ledger.grants();
-            let of = grants.filter(|(grant, _)| wanted.is_empty() || grant.name.to_string() == wanted);
-            of.map(|(grant, since)| encode_grant_record(grant, since)).collect()
+            let matching = grants.filter(|(grant, _)| name_filter.is_empty() || grant.name.to_string() == name_filter);
+            matching
+                .map(|(grant, since)| encode_grant_record(grant, since))
+                .collect()
         });
         let accounts = self.core.consensus.peek(|ledger| {
             let all = ledger.accounts().map(|(name, account)| pb::BoundAccount {
                 name: name.to_string(),
                 account: account.0.to_vec().into(),
             });
-            all.filter(|bound| wanted.is_empty() || bound.name == wanted).collect()
+            all.filter(|bound| name_filter.is_empty() || bound.name == name_filter)
+                .collect()
         });
         Ok(Response::new(pb::ListGrantsResponse { grants, accounts }))
     }
@@ -80,7 +83,7 @@ impl AccessService for Gateway {
         &self,
         request: Request<pb::ListLooksRequest>,
     ) -> Result<Response<pb::ListLooksResponse>, Status> {
-        self.access_log.looks(request.into_inner()).await.map(Response::new)
+        self.access_log.list(request.into_inner()).await.map(Response::new)
     }
 
     async fn explain_access(
@@ -88,48 +91,48 @@ impl AccessService for Gateway {
         request: Request<pb::ExplainAccessRequest>,
     ) -> Result<Response<pb::ExplainAccessResponse>, Status> {
         let caller = Caller::of(&request);
-        let asked = request.into_inner();
+        let query = request.into_inner();
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
-        let name = match (asked.name.is_empty(), &caller.proof) {
-            (false, _) => Some(decode_name("name", &asked.name).map_err(invalid)?),
+        let name = match (query.name.is_empty(), &caller.proof) {
+            (false, _) => Some(decode_name("name", &query.name).map_err(invalid)?),
             (true, Proof::Proved(name)) => Some(name.clone()),
             (true, _) => None,
         };
-        let scope = match asked.terminal.is_empty() {
+        let scope = match query.terminal.is_empty() {
             true => None,
             false => {
-                let terminal = asked.terminal.parse();
+                let terminal = query.terminal.parse();
                 let terminal = terminal.map_err(|_| invalid(InvalidField::new("terminal", "expected a terminal")))?;
                 Some(Scope::Terminal(terminal))
             }
         };
-        let who = match asked.method.is_empty() {
-            true => Who::Everybody,
-            false => methods::who(&format!("/portcullis.v1.{}", asked.method)).ok_or_else(|| {
-                let why = "there is no such method; write it as InspectionService/Announce";
-                invalid(InvalidField::new("method", why))
+        let allowed_callers = match query.method.is_empty() {
+            true => Callers::Everybody,
+            false => methods::allowed_callers(&format!("/portcullis.v1.{}", query.method)).ok_or_else(|| {
+                let detail = "there is no such method; write it as InspectionService/Announce";
+                invalid(InvalidField::new("method", detail))
             })?,
         };
-        let for_nodes = methods::is_for_nodes(&format!("/portcullis.v1.{}", asked.method));
-        let explained = self
+        let for_nodes = methods::is_for_nodes(&format!("/portcullis.v1.{}", query.method));
+        let response = self
             .core
             .consensus
-            .peek(|ledger| explain(ledger, name.as_ref(), who, for_nodes, scope.as_ref()));
-        Ok(Response::new(explained))
+            .peek(|ledger| explain(ledger, name.as_ref(), allowed_callers, for_nodes, scope.as_ref()));
+        Ok(Response::new(response))
     }
 }
 
 fn explain(
     ledger: &Ledger,
     name: Option<&Name>,
-    who: Who,
+    allowed_callers: Callers,
     for_nodes: bool,
     scope: Option<&Scope>,
 ) -> pb::ExplainAccessResponse {
-    let roles: &[Role] = match who {
-        Who::Anybody | Who::Everybody => &[],
-        Who::Devices => &[Role::Device],
-        Who::Roles(roles) => roles,
+    let roles: &[Role] = match allowed_callers {
+        Callers::Anybody | Callers::Everybody => &[],
+        Callers::Devices => &[Role::Device],
+        Callers::Roles(roles) => roles,
     };
     let (allowed, reason) = match name {
         None => (
@@ -140,11 +143,11 @@ fn explain(
             for_nodes,
             format!("{name} is a node: it may read, and forward cluster operations"),
         ),
-        Some(name) if who == Who::Devices && name.kind == NameKind::Device => {
+        Some(name) if allowed_callers == Callers::Devices && name.kind == NameKind::Device => {
             (true, format!("{name} is a device, and attaches as itself"))
         }
-        Some(name) => match (who, ledger.grant_for(name, roles, scope)) {
-            (Who::Anybody | Who::Everybody, _) => {
+        Some(name) => match (allowed_callers, ledger.grant_for(name, roles, scope)) {
+            (Callers::Anybody | Callers::Everybody, _) => {
                 let roles = ledger.grants().filter(|(grant, _)| grant.name == *name);
                 let roles: Vec<_> = roles.map(|(grant, _)| grant.to_string()).collect();
                 let roles = if roles.is_empty() {
@@ -155,7 +158,7 @@ fn explain(
                 (true, format!("allowed for any authenticated caller: {roles}"))
             }
             (_, Some(grant)) => (true, format!("{grant}")),
-            (_, None) => (false, missing(ledger, name, roles)),
+            (_, None) => (false, missing_role_message(ledger, name, roles)),
         },
     };
     pb::ExplainAccessResponse {

@@ -11,12 +11,12 @@ use portcullis_wire::reader::{Reader, container_of};
 use portcullis_wire::write::encode_applied;
 use tonic::{Code, Request, Response, Status};
 
-use super::{Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
 
 impl Core {
     /// Returns whether `reader` may see an alarm. An alarm about a container is visible only if the container was at
     /// one of the reader's terminals when the alarm was raised.
-    async fn concerns(&self, reader: &Reader, key: &AlarmKey, alarm: &Alarm) -> Result<bool, Status> {
+    async fn is_alarm_visible(&self, reader: &Reader, key: &AlarmKey, alarm: &Alarm) -> Result<bool, Status> {
         let event = Event::AlarmCleared { alarm: key.clone() };
         if reader.terminals().is_none() || container_of(&event).is_none() {
             return Ok(true);
@@ -30,20 +30,20 @@ impl Core {
 }
 
 #[tonic::async_trait]
-impl AlarmService for Gateway {
+impl AlarmService for GrpcServices {
     async fn list_alarms(
         &self,
         request: Request<pb::ListAlarmsRequest>,
     ) -> Result<Response<pb::ListAlarmsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let (reader, now) = (self.core.reader(&asked.caller), view.ledger.now());
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let (reader, now) = (self.core.reader(&rpc.caller), view.ledger.now());
         let wanted = |(_, alarm): &(&AlarmKey, &Alarm)| request.with_shelved || !alarm.is_shelved(now);
         let wanted = Vec::from_iter(view.ledger.alarms().iter().filter(wanted));
         let mut alarms = Vec::new();
         for (key, alarm) in wanted {
-            if self.core.concerns(&reader, key, alarm).await? {
+            if self.core.is_alarm_visible(&reader, key, alarm).await? {
                 alarms.extend(reader.redact_alarm(key, encode_alarm(key, alarm, now, reader.audience())));
             }
         }
@@ -57,10 +57,10 @@ impl AlarmService for Gateway {
         &self,
         request: Request<pb::AcknowledgeAlarmRequest>,
     ) -> Result<Response<pb::AcknowledgeAlarmResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut command = decode_acknowledge_alarm(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        if let Some(root) = asked.caller.node_principal("root") {
+        if let Some(root) = rpc.caller.node_principal("root") {
             let is_guarded = match &command.body {
                 ExternalBody::AcknowledgeAlarm { alarm, .. } => {
                     self.core.consensus.peek(|ledger| ledger.is_guarded(alarm))
@@ -68,16 +68,16 @@ impl AlarmService for Gateway {
                 _ => false,
             };
             if !is_guarded {
-                let why = "a node certificate acknowledges only alarms that need an uninvolved person";
+                let detail = "a node certificate acknowledges only alarms that need an uninvolved person";
                 return Err(portcullis_wire::status::denied(
                     Code::PermissionDenied,
                     "NOT_PERMITTED",
-                    why,
+                    detail,
                 ));
             }
             command.principal = root;
         }
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::AcknowledgeAlarmResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -87,10 +87,10 @@ impl AlarmService for Gateway {
         &self,
         request: Request<pb::ShelveAlarmRequest>,
     ) -> Result<Response<pb::ShelveAlarmResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command =
             decode_shelve_alarm(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ShelveAlarmResponse {
             applied: Some(encode_applied(&applied)),
         }))

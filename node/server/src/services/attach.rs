@@ -30,38 +30,38 @@ use crate::link::Links;
 use crate::link::RemotePort;
 
 /// Timeout for a device's first message.
-const HELLO_WITHIN: Duration = Duration::from_secs(5);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// A device that is silent for this long is detached and its lane notified, as the API specifies.
-const PONG_WITHIN: Duration = Duration::from_secs(5);
+const PONG_TIMEOUT: Duration = Duration::from_secs(5);
 /// A longer gap between ping ticks means that this task was stalled, so the gap does not count as device silence.
-const NAP: Duration = Duration::from_millis(1500);
+const STALL_THRESHOLD: Duration = Duration::from_millis(1500);
 /// Pings let both sides detect a dead connection within seconds.
-const PING_EVERY: Duration = Duration::from_millis(750);
+const PING_INTERVAL: Duration = Duration::from_millis(750);
 /// Capacity of each channel from the lane to the device, in messages.
-const TO_DEVICE: usize = 64;
+const OUTGOING_CAPACITY: usize = 64;
 /// A device that does not accept a message within this time is treated as disconnected.
-const SEND_WITHIN: Duration = Duration::from_secs(2);
+const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The connection from a device to its lane actor.
 enum Route {
-    Here(Box<DeviceConnection>),
-    There(RemotePort),
+    Local(Box<DeviceConnection>),
+    Remote(RemotePort),
 }
 
 impl Route {
     async fn deliver(&self, message: FromDevice) -> bool {
         match self {
-            Self::Here(port) => port.deliver(message, String::new()).await.is_ok(),
-            Self::There(port) => port.deliver(message).await.is_ok(),
+            Self::Local(port) => port.deliver(message, String::new()).await.is_ok(),
+            Self::Remote(port) => port.deliver(message).await.is_ok(),
         }
     }
 
     /// Resolves with the reason once the lane's node drops the device.
-    async fn gone(&self) -> DeviceReason {
+    async fn closed(&self) -> DeviceReason {
         match self {
             // The lane closes the channel to the device instead.
-            Self::Here(_) => std::future::pending().await,
-            Self::There(port) => port.gone().await,
+            Self::Local(_) => std::future::pending().await,
+            Self::Remote(port) => port.gone().await,
         }
     }
 }
@@ -72,10 +72,10 @@ pub(super) struct Devices {
     pub(super) boot: BootId,
     pub(super) host: HostSlot,
     pub(super) links: Links,
-    pub(super) homes: tokio::sync::watch::Receiver<LanePlacements>,
+    pub(super) placements: tokio::sync::watch::Receiver<LanePlacements>,
     pub(super) slots: Arc<Semaphore>,
     pub(super) attached: Arc<AtomicU32>,
-    pub(super) nonce: AtomicU64,
+    pub(super) next_ping_nonce: AtomicU64,
 }
 
 impl Devices {
@@ -89,9 +89,9 @@ impl Devices {
                 "this node accepts at most {} devices",
                 self.core.config.limits.attached_devices
             );
-            super::full(DeviceReason::TooManyDevices.as_str(), &detail)
+            super::at_capacity(DeviceReason::TooManyDevices.as_str(), &detail)
         })?;
-        let first = tokio::time::timeout(HELLO_WITHIN, incoming.message())
+        let first = tokio::time::timeout(HELLO_TIMEOUT, incoming.message())
             .await
             .map_err(|_| Status::deadline_exceeded("hello: not received in time"))??
             .ok_or_else(|| Status::invalid_argument("hello: the stream ended before it was received"))?;
@@ -102,28 +102,28 @@ impl Devices {
                 return Err(portcullis_wire::status::invalid(&invalid));
             }
         };
-        caller.attaches_as(&hello.device)?;
-        self.core.access.attaches_to(caller, hello.lane)?;
-        let (to_device, from_lane) = mpsc::channel(TO_DEVICE);
+        caller.authorize_device(&hello.device)?;
+        self.core.access.authorize_lane(caller, hello.lane)?;
+        let (to_device, from_lane) = mpsc::channel(OUTGOING_CAPACITY);
         let (route, placement) = self.route(&hello, to_device)?;
-        let (out, answers) = mpsc::channel(TO_DEVICE);
-        let serving = Serving {
+        let (out, responses) = mpsc::channel(OUTGOING_CAPACITY);
+        let session = DeviceSession {
             devices: Arc::clone(self),
             hello,
             route,
             placement,
             out,
-            _counted: Counted::new(permit, self.attached.clone()),
+            _slot: DeviceSlot::new(permit, self.attached.clone()),
         };
-        tokio::spawn(serving.run(incoming, from_lane));
-        Ok(ReceiverStream::new(answers))
+        tokio::spawn(session.run(incoming, from_lane));
+        Ok(ReceiverStream::new(responses))
     }
 
     /// Finds the lane actor and registers the device with it.
     fn route(&self, hello: &Hello, to_device: mpsc::Sender<ToDevice>) -> Result<(Route, Placement), Status> {
         let view = self.core.consensus.view();
         let lane = view.ledger.lane(hello.lane).ok_or_else(|| {
-            super::absent(
+            super::refusal_status(
                 RefusalReason::UnknownLane,
                 "hello.lane",
                 format!("there is no {}", hello.lane),
@@ -131,7 +131,11 @@ impl Devices {
         })?;
         if lane.spec.device(&hello.device).is_none() {
             let detail = format!("{} is not a device of {}; see `lane ls`", hello.device, hello.lane);
-            return Err(super::absent(RefusalReason::InvalidArgument, "hello.device", detail));
+            return Err(super::refusal_status(
+                RefusalReason::InvalidArgument,
+                "hello.device",
+                detail,
+            ));
         }
         let retry = |detail: String| {
             portcullis_wire::status::unavailable(
@@ -140,7 +144,7 @@ impl Devices {
                 Duration::from_millis(250),
             )
         };
-        if !*self.core.heartbeats.in_touch().borrow() {
+        if !*self.core.heartbeats.watch_connected().borrow() {
             return Err(retry(format!(
                 "this node is cut off and cannot determine where {} runs; try another node",
                 hello.lane
@@ -156,8 +160,8 @@ impl Devices {
                 .host
                 .load_full()
                 .ok_or_else(|| retry("this node is starting".to_owned()))?;
-            let port = attach_here(&host, hello.lane, hello.device.clone(), hello.boot, to_device)?;
-            return Ok((Route::Here(Box::new(port)), placement));
+            let port = attach_locally(&host, hello.lane, hello.device.clone(), hello.boot, to_device)?;
+            return Ok((Route::Local(Box::new(port)), placement));
         }
         if hello.home_only && placement.node != self.core.config.node.id {
             let mut members = self.core.consensus.members();
@@ -181,21 +185,21 @@ impl Devices {
                 to_device,
             )
             .map_err(|error| retry(format!("{} runs on {}: {error}", hello.lane, placement.node)))?;
-        Ok((Route::There(port), placement))
+        Ok((Route::Remote(port), placement))
     }
 }
 
 /// Resolves once this node has been partitioned from the cluster for `duration`. By then other nodes have taken over
 /// its lanes and are waiting for the devices, but cannot notify this node.
-async fn cut_off(mut in_touch: watch::Receiver<bool>, lasting: Duration) {
-    while in_touch.wait_for(|is| !is).await.is_ok() {
-        if tokio::time::timeout(lasting, in_touch.wait_for(|is| *is))
+async fn wait_for_partition(mut connected: watch::Receiver<bool>, duration: Duration) {
+    while connected.wait_for(|is_connected| !is_connected).await.is_ok() {
+        if tokio::time::timeout(duration, connected.wait_for(|is_connected| *is_connected))
             .await
             .is_err()
         {
             return;
         }
-        if in_touch.has_changed().is_err() {
+        if connected.has_changed().is_err() {
             break;
         }
     }
@@ -203,7 +207,7 @@ async fn cut_off(mut in_touch: watch::Receiver<bool>, lasting: Duration) {
     std::future::pending().await
 }
 
-fn attach_here(
+fn attach_locally(
     host: &portcullis_actors::Host,
     lane: LaneId,
     device: DeviceId,
@@ -222,12 +226,12 @@ fn attach_here(
 }
 
 /// One of this node's limited device slots, released when the device detaches.
-struct Counted {
+struct DeviceSlot {
     _permit: OwnedSemaphorePermit,
     attached: Arc<AtomicU32>,
 }
 
-impl Counted {
+impl DeviceSlot {
     fn new(permit: OwnedSemaphorePermit, attached: Arc<AtomicU32>) -> Self {
         attached.fetch_add(1, Ordering::Relaxed);
         Self {
@@ -237,36 +241,39 @@ impl Counted {
     }
 }
 
-impl Drop for Counted {
+impl Drop for DeviceSlot {
     fn drop(&mut self) {
         self.attached.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
 /// Relays messages between one attached device and its lane.
-struct Serving {
+struct DeviceSession {
     devices: Arc<Devices>,
     hello: Hello,
     route: Route,
     placement: Placement,
     out: mpsc::Sender<Result<pb::LaneMessage, Status>>,
-    _counted: Counted,
+    _slot: DeviceSlot,
 }
 
-impl Serving {
+impl DeviceSession {
     async fn run(self, mut incoming: Streaming<pb::DeviceMessage>, mut from_lane: mpsc::Receiver<ToDevice>) {
         let idle = self.devices.core.config.limits.stream_idle;
-        let mut pings = tokio::time::interval(PING_EVERY);
+        let mut pings = tokio::time::interval(PING_INTERVAL);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut heard = tokio::time::Instant::now();
-        let mut looked = heard;
-        let mut homes = self.devices.homes.clone();
+        let mut last_received = tokio::time::Instant::now();
+        let mut last_tick = last_received;
+        let mut placements = self.devices.placements.clone();
         // The lane may have moved since the route was resolved.
-        homes.mark_changed();
+        placements.mark_changed();
         let stop = self.devices.core.stop.clone();
         let core = &self.devices.core;
-        let mut cut_off = std::pin::pin!(cut_off(core.heartbeats.in_touch(), core.config.liveness.down));
-        let why = loop {
+        let mut partitioned = std::pin::pin!(wait_for_partition(
+            core.heartbeats.watch_connected(),
+            core.config.liveness.down
+        ));
+        let detach_reason = loop {
             tokio::select! {
                 // Flush the lane's pending messages before handling any event that ends the attachment.
                 biased;
@@ -289,8 +296,8 @@ impl Serving {
                     }
                 }
                 () = stop.cancelled() => break DeviceReason::NodeStopping,
-                () = &mut cut_off => break DeviceReason::LaneNotRunning,
-                reason = self.route.gone() => {
+                () = &mut partitioned => break DeviceReason::LaneNotRunning,
+                reason = self.route.closed() => {
                     while let Ok(message) = from_lane.try_recv() {
                         if !self.send(LaneFrame::Message(message)).await {
                             return;
@@ -306,53 +313,55 @@ impl Serving {
                     };
                     match decode_device_message(message) {
                         Ok(DeviceFrame::Message(message)) => {
-                            if let Err(why) = self.deliver(message, idle).await {
-                                break why;
+                            if let Err(detach_reason) = self.deliver(message, idle).await {
+                                break detach_reason;
                             }
                         }
                         Ok(DeviceFrame::Pong(_)) => {}
                         Ok(DeviceFrame::Hello(_)) => {
-                            self.refuse(&InvalidField::new("hello", "it must be sent first and only once")).await;
+                            self.send_protocol_error(&InvalidField::new("hello", "it must be sent first and only once")).await;
                             return;
                         }
                         Err(invalid) => {
-                            self.refuse(&invalid).await;
+                            self.send_protocol_error(&invalid).await;
                             return;
                         }
                     }
                     // Reset after delivery, so that time spent waiting for the lane does not count as device silence.
-                    heard = tokio::time::Instant::now();
+                    last_received = tokio::time::Instant::now();
                 }
                 _ = pings.tick() => {
-                    if looked.elapsed() > NAP {
-                        heard = tokio::time::Instant::now();
+                    if last_tick.elapsed() > STALL_THRESHOLD {
+                        last_received = tokio::time::Instant::now();
                     }
-                    looked = tokio::time::Instant::now();
-                    if heard.elapsed() > PONG_WITHIN {
-                        let text = format!("no message or pong received from the device for {} s", PONG_WITHIN.as_secs());
-                        let _ = self.out.send_timeout(Err(Status::deadline_exceeded(text)), SEND_WITHIN).await;
+                    last_tick = tokio::time::Instant::now();
+                    if last_received.elapsed() > PONG_TIMEOUT {
+                        let text = format!("no message or pong received from the device for {} s", PONG_TIMEOUT.as_secs());
+                        let _ = self.out.send_timeout(Err(Status::deadline_exceeded(text)), SEND_TIMEOUT).await;
                         return;
                     }
-                    if !self.send(LaneFrame::Ping(self.devices.nonce.fetch_add(1, Ordering::Relaxed))).await {
+                    if !self.send(LaneFrame::Ping(self.devices.next_ping_nonce.fetch_add(1, Ordering::Relaxed))).await {
                         return;
                     }
                 }
-                changed = homes.changed() => {
-                    if changed.is_err() || self.moved(&homes) {
+                changed = placements.changed() => {
+                    if changed.is_err() || self.has_lane_moved(&placements) {
                         break DeviceReason::LaneMoved;
                     }
                 }
             }
         };
-        tracing::debug!(lane = %self.hello.lane, device = %self.hello.device, reason = %why, "device detached");
-        let _ = self.send(LaneFrame::Message(ToDevice::Detached { reason: why })).await;
+        tracing::debug!(lane = %self.hello.lane, device = %self.hello.device, reason = %detach_reason, "device detached");
+        let _ = self
+            .send(LaneFrame::Message(ToDevice::Detached { reason: detach_reason }))
+            .await;
     }
 
     /// Delivers a message to the lane, waiting for capacity until the attachment ends or `idle` elapses.
     async fn deliver(&self, message: FromDevice, idle: Duration) -> Result<(), DeviceReason> {
         tokio::select! {
-            taken = self.route.deliver(message) => if taken { Ok(()) } else { Err(DeviceReason::LaneGaveUp) },
-            reason = self.route.gone() => Err(reason),
+            delivered = self.route.deliver(message) => if delivered { Ok(()) } else { Err(DeviceReason::LaneGaveUp) },
+            reason = self.route.closed() => Err(reason),
             () = self.devices.core.stop.cancelled() => Err(DeviceReason::NodeStopping),
             () = self.out.closed() => Err(DeviceReason::DeviceGone),
             () = tokio::time::sleep(idle) => Err(DeviceReason::LaneOverloaded),
@@ -360,26 +369,26 @@ impl Serving {
     }
 
     /// Reports a protocol violation to the device.
-    async fn refuse(&self, invalid: &InvalidField) {
+    async fn send_protocol_error(&self, invalid: &InvalidField) {
         let _ = self
             .out
-            .send_timeout(Err(portcullis_wire::status::invalid(invalid)), SEND_WITHIN)
+            .send_timeout(Err(portcullis_wire::status::invalid(invalid)), SEND_TIMEOUT)
             .await;
     }
 
     /// Returns whether the lane actor has moved or restarted since the device attached.
-    fn moved(&self, homes: &watch::Receiver<LanePlacements>) -> bool {
+    fn has_lane_moved(&self, placements: &watch::Receiver<LanePlacements>) -> bool {
         // The watched placements may be older than the placement used to resolve the route.
-        homes
+        placements
             .borrow()
             .get(&self.hello.lane)
-            .is_some_and(|home| *home != self.placement && home.epoch >= self.placement.epoch)
+            .is_some_and(|current| *current != self.placement && current.epoch >= self.placement.epoch)
     }
 
     /// Sends a frame to the device. Returns `false` if the stream is closed or the send times out.
     async fn send(&self, frame: LaneFrame) -> bool {
         self.out
-            .send_timeout(Ok(encode_lane_message(&frame)), SEND_WITHIN)
+            .send_timeout(Ok(encode_lane_message(&frame)), SEND_TIMEOUT)
             .await
             .is_ok()
     }

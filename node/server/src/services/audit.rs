@@ -8,33 +8,33 @@ use portcullis_proto::v1::audit_service_server::AuditService;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::examinations::find;
-use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read};
+use super::examinations::find_inspection;
+use super::{Core, GrpcServices, READ_RETRY_DELAY, RpcContext, read_error_status};
 use crate::personal::{Kind, Lookup};
 
 /// Limits per call. The response size limit is approximate.
-const SCANNED_MAX: u64 = 65_536;
-const RESPONSE_BYTES: usize = 2 << 20;
+const MAX_SCANNED_ENTRIES: u64 = 65_536;
+const MAX_RESPONSE_BYTES: usize = 2 << 20;
 
 #[tonic::async_trait]
-impl AuditService for Gateway {
+impl AuditService for GrpcServices {
     async fn begin_audit_export(
         &self,
         request: Request<pb::BeginAuditExportRequest>,
     ) -> Result<Response<pb::BeginAuditExportResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
-        let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
-        let (number, detail, course) = match request.into_inner().inspection {
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
+        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let (number, detail, history) = match request.into_inner().inspection {
             None => (0, "a period".to_owned(), Vec::new()),
             Some(number) => {
-                let equipment = find(core, &view, number).await?.equipment.to_string();
-                (number, equipment, core.course(InspectionNo(number)).await?)
+                let equipment = find_inspection(core, &view, number).await?.equipment.to_string();
+                (number, equipment, core.inspection_events(InspectionNo(number)).await?)
             }
         };
         self.access_log
-            .record_look(&asked.caller, "audit-export", number, detail)
+            .record_access(&rpc.caller, "audit-export", number, detail)
             .await?;
-        let entries = course.into_iter().map(|(entry, _)| entry).collect();
+        let entries = history.into_iter().map(|(entry, _)| entry).collect();
         Ok(Response::new(pb::BeginAuditExportResponse { entries }))
     }
 
@@ -42,7 +42,7 @@ impl AuditService for Gateway {
         &self,
         request: Request<pb::ListConfigurationEntriesRequest>,
     ) -> Result<Response<pb::ListConfigurationEntriesResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let pb::ListConfigurationEntriesRequest {
             from_entry,
             until_entry,
@@ -53,16 +53,16 @@ impl AuditService for Gateway {
                 "it is after until_entry",
             )));
         }
-        reach(core, &asked, until_entry).await?;
-        let end = until_entry.min(from_entry.saturating_add(SCANNED_MAX));
+        ensure_log_size(core, &rpc, until_entry).await?;
+        let end = until_entry.min(from_entry.saturating_add(MAX_SCANNED_ENTRIES));
         let (mut entries, mut bytes, mut next_entry) = (Vec::new(), 0, from_entry);
-        while next_entry < end && bytes < RESPONSE_BYTES {
-            let left = usize::try_from(end - next_entry).unwrap_or(usize::MAX);
-            let read = core.consensus.entries(next_entry, left).await;
-            let read = read.map_err(|error| failed_read(&error))?;
+        while next_entry < end && bytes < MAX_RESPONSE_BYTES {
+            let remaining = usize::try_from(end - next_entry).unwrap_or(usize::MAX);
+            let read = core.consensus.entries(next_entry, remaining).await;
+            let read = read.map_err(|error| read_error_status(&error))?;
             if read.is_empty() {
-                let why = format!("entry {next_entry} is not on this node yet");
-                return Err(status::unavailable("ENTRY_NOT_HERE", &why, AGAIN_AFTER));
+                let detail = format!("entry {next_entry} is not on this node yet");
+                return Err(status::unavailable("ENTRY_NOT_HERE", &detail, READ_RETRY_DELAY));
             }
             for (entry, leaf) in read {
                 next_entry = entry + 1;
@@ -83,28 +83,28 @@ impl AuditService for Gateway {
         &self,
         request: Request<pb::OpenCommitmentRequest>,
     ) -> Result<Response<pb::OpenCommitmentResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let pb::OpenCommitmentRequest { entry, commitment } = request.into_inner();
-        let invalid = |why: &str| status::invalid(&InvalidField::new("commitment", why));
+        let invalid = |detail: &str| status::invalid(&InvalidField::new("commitment", detail));
         let id = <[u8; 32]>::try_from(&commitment[..]).map_err(|_| invalid("expected 32 bytes"))?;
         let id = Digest(id);
-        let size = reach(core, &asked, entry.saturating_add(1)).await?;
+        let size = ensure_log_size(core, &rpc, entry.saturating_add(1)).await?;
         let leaf = core.leaf(entry).await?;
         let mut records = leaf.iter().flat_map(|leaf| leaf.event.personal_records());
-        let named = records.find(|(_, record)| *record == id);
-        let (inspection, _) = named.ok_or_else(|| invalid("the entry does not hold it"))?;
+        let referenced = records.find(|(_, record)| *record == id);
+        let (inspection, _) = referenced.ok_or_else(|| invalid("the entry does not hold it"))?;
         let mut response = pb::OpenCommitmentResponse::default();
         response.set_state(pb::PersonalDataState::Unavailable);
         if core.consensus.peek(crate::personal::check_enabled).is_err() {
             return Ok(Response::new(response));
         }
-        core.personal.caught_up(size).await?;
+        core.personal.wait_caught_up(size).await?;
         match core.personal.record(id).await? {
             // A caller can put any commitment into an announcement, so check the record's kind before disclosing it.
             Lookup::Found(record) if matches!(record.kind(), Kind::Party(_) | Kind::Note | Kind::Photo | Kind::Hit) => {
                 let number = inspection.map_or(0, |no| no.0);
                 self.access_log
-                    .record_look(&asked.caller, "audit-record", number, String::new())
+                    .record_access(&rpc.caller, "audit-record", number, String::new())
                     .await?;
                 let (salt, content) = record.bytes().split_at(SALT_BYTES);
                 (response.salt, response.content) = (salt.to_vec().into(), content.to_vec().into());
@@ -120,13 +120,13 @@ impl AuditService for Gateway {
 
 /// Returns the local log size, first catching up if it is below `size`. After a failover, this node may be behind the
 /// node that served the client's previous request.
-async fn reach(core: &Core, asked: &Asked, size: u64) -> Result<u64, Status> {
-    let mut here = core.consensus.view().log_size;
-    if here < size {
-        here = core.view(pb::Consistency::Quorum.into(), asked).await?.view.log_size;
+async fn ensure_log_size(core: &Core, rpc: &RpcContext, size: u64) -> Result<u64, Status> {
+    let mut local_size = core.consensus.view().log_size;
+    if local_size < size {
+        local_size = core.view(pb::Consistency::Quorum.into(), rpc).await?.view.log_size;
     }
-    match here < size {
-        true => Err(status::beyond_head(size - 1, here)),
-        false => Ok(here),
+    match local_size < size {
+        true => Err(status::beyond_head(size - 1, local_size)),
+        false => Ok(local_size),
     }
 }

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn whoever_takes_nothing_loses_the_place() {
+    async fn idle_client_releases_its_permit() {
         let permits = Arc::new(Semaphore::new(1));
         let held = permits.clone().try_acquire_owned().unwrap();
         let items = stream::iter(0..3).map(move |item| {

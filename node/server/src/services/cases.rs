@@ -18,11 +18,11 @@ use portcullis_wire::{InvalidField, status};
 use tonic::Status;
 
 use super::search::require_customs;
-use super::{Asked, Core, Viewed};
+use super::{Core, LedgerRead, RpcContext};
 
 /// Number of cases per response if the request sets no limit.
-const USUAL: u32 = 100;
-const MOST: u32 = 500;
+const DEFAULT_LIMIT: u32 = 100;
+const MAX_LIMIT: u32 = 500;
 /// Maximum number of groups of each kind in a response.
 const GROUPS_MAX: usize = 50;
 
@@ -34,13 +34,13 @@ impl Core {
 
     pub(super) async fn waiting_cases(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::ListCasesRequest,
     ) -> Result<pb::ListCasesResponse, Status> {
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         let now = self.now(&view.ledger);
-        let reader = self.reader(&asked.caller);
-        let filter = Filter::of(&request).map_err(|invalid| status::invalid(&invalid))?;
+        let reader = self.reader(&rpc.caller);
+        let filter = Filter::from_request(&request).map_err(|invalid| status::invalid(&invalid))?;
         if filter.reserved_by.is_some()
             || filter.gate.is_some()
             || request.awaiting_approval
@@ -49,8 +49,8 @@ impl Core {
             require_customs(&reader, "a filter by officer, reason, gate entry or approval")?;
         }
         let limit = match request.limit {
-            0 => USUAL,
-            limit => limit.min(MOST),
+            0 => DEFAULT_LIMIT,
+            limit => limit.min(MAX_LIMIT),
         };
         Ok(block_in_place(|| {
             let ledger = &view.ledger;
@@ -63,14 +63,17 @@ impl Core {
                 .map(|case| (case.decide_by(), case))
                 .collect();
             // Radiation alarms come first, and cases without a deadline last.
-            waiting.sort_by_cached_key(|(by, case)| {
+            waiting.sort_by_cached_key(|(deadline, case)| {
                 (
                     case.radiation_alarm().is_none(),
-                    by.unwrap_or(Timestamp(u64::MAX)),
+                    deadline.unwrap_or(Timestamp(u64::MAX)),
                     case.no,
                 )
             });
-            let late = waiting.iter().filter(|(by, _)| by.is_some_and(|by| by < now)).count();
+            let late = waiting
+                .iter()
+                .filter(|(deadline, _)| deadline.is_some_and(|deadline| deadline < now))
+                .count();
             let counts = [Some(Tier::Exam), Some(Tier::Review), Some(Tier::Release), None].map(|tier| {
                 let of_tier = waiting.iter().filter(|(_, case)| case.proposed_tier() == tier);
                 pb::CaseCount {
@@ -80,21 +83,28 @@ impl Core {
             });
             let counts = counts
                 .into_iter()
-                .filter(|one| one.count > 0 || one.tier() != pb::Tier::Unspecified);
+                .filter(|tier_count| tier_count.count > 0 || tier_count.tier() != pb::Tier::Unspecified);
             let all = || waiting.iter().map(|(_, case)| *case);
             let disclosed = || all().filter(|_| reader.audience() == Audience::Customs);
-            let calls = groups(all().map(|case| call_name(case)));
+            let calls = count_by_name(all().map(|case| call_name(case)));
             let gates = Vec::from_iter(disclosed().map(|case| (case, ledger.release_gate(case))));
-            let reasons = groups(gates.iter().flat_map(|(case, gate)| backlog_reasons(case, gate)));
+            let reasons = count_by_name(gates.iter().flat_map(|(case, gate)| backlog_reasons(case, gate)));
             let gates = gates.into_iter().flat_map(|(_, gate)| gate);
-            let gates = groups(gates.map(|entry| entry.as_str().to_owned()));
+            let gates = count_by_name(gates.map(|entry| entry.as_str().to_owned()));
             let awaiting_ruling = disclosed().filter(|case| case.awaited(now).is_some()).count();
-            let first_due_ms = waiting.iter().filter_map(|(by, _)| *by).min().map_or(0, |by| by.0);
-            waiting.retain(|(by, case)| filter.admits(ledger, now, *by, case));
+            let first_due_ms = waiting
+                .iter()
+                .filter_map(|(deadline, _)| *deadline)
+                .min()
+                .map_or(0, |deadline| deadline.0);
+            waiting.retain(|(deadline, case)| filter.matches(ledger, now, *deadline, case));
             let matching = u32::try_from(waiting.len()).unwrap_or(u32::MAX);
             waiting.truncate(limit as usize);
-            let cases = waiting.iter().map(|(by, case)| {
-                reader.redact_case(case, encode_waiting_case(ledger, now, *by, case, reader.audience()))
+            let cases = waiting.iter().map(|(deadline, case)| {
+                reader.redact_case(
+                    case,
+                    encode_waiting_case(ledger, now, *deadline, case, reader.audience()),
+                )
             });
             pb::ListCasesResponse {
                 cases: cases.collect(),
@@ -122,7 +132,7 @@ struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    fn of(request: &'a pb::ListCasesRequest) -> Result<Self, InvalidField> {
+    fn from_request(request: &'a pb::ListCasesRequest) -> Result<Self, InvalidField> {
         let officer = |field: &str, name: &str| match name {
             "" => Ok(None),
             name => Principal::new(name)
@@ -132,16 +142,19 @@ impl<'a> Filter<'a> {
         if !request.approver.is_empty() && !request.awaiting_approval {
             return Err(InvalidField::new("approver", "it needs awaiting_approval"));
         }
-        let gate = Blocker::ALL.iter().copied().find(|one| one.as_str() == request.gate);
+        let gate = Blocker::ALL
+            .iter()
+            .copied()
+            .find(|blocker| blocker.as_str() == request.gate);
         if gate.is_none() && !request.gate.is_empty() {
-            let known = Vec::from_iter(Blocker::ALL.iter().map(|one| one.as_str())).join(", ");
+            let known = Vec::from_iter(Blocker::ALL.iter().map(|blocker| blocker.as_str())).join(", ");
             return Err(InvalidField::new("gate", format!("expected one of {known}")));
         }
         let reason = request.reason.as_str();
-        let is_entry = Blocker::ALL.iter().any(|one| one.as_str() == reason);
-        if !(is_entry || reason.starts_with("threat:") || ["", "evidence", "finding"].contains(&reason)) {
-            let why = "expected the kind of a gate entry, threat:FAMILY, evidence or finding";
-            return Err(InvalidField::new("reason", why));
+        let is_blocker = Blocker::ALL.iter().any(|blocker| blocker.as_str() == reason);
+        if !(is_blocker || reason.starts_with("threat:") || ["", "evidence", "finding"].contains(&reason)) {
+            let detail = "expected the kind of a gate entry, threat:FAMILY, evidence or finding";
+            return Err(InvalidField::new("reason", detail));
         }
         Ok(Self {
             request,
@@ -151,14 +164,14 @@ impl<'a> Filter<'a> {
         })
     }
 
-    fn admits(&self, ledger: &Ledger, now: Timestamp, due: Option<Timestamp>, case: &Inspection) -> bool {
+    fn matches(&self, ledger: &Ledger, now: Timestamp, due: Option<Timestamp>, case: &Inspection) -> bool {
         let request = self.request;
-        let has_it = |officer: &Principal| case.reserved(now).is_some_and(|one| one.by == *officer);
+        let is_reserved_by = |officer: &Principal| case.reserved(now).is_some_and(|one| one.by == *officer);
         let awaits_approver = || {
             let awaited = case.awaited(now);
-            awaited.is_some_and(|awaited| self.approver.as_ref().is_none_or(|one| !awaited.has(one)))
+            awaited.is_some_and(|awaited| self.approver.as_ref().is_none_or(|one| !awaited.has_ruling_by(one)))
         };
-        self.reserved_by.as_ref().is_none_or(has_it)
+        self.reserved_by.as_ref().is_none_or(is_reserved_by)
             && (!request.overdue || due.is_some_and(|due| due < now))
             && (!request.awaiting_approval || awaits_approver())
             && (request.call.is_empty() || call_name(case) == request.call)
@@ -169,7 +182,7 @@ impl<'a> Filter<'a> {
 }
 
 /// Counts the occurrences of each name and returns the largest groups first.
-fn groups(names: impl Iterator<Item = String>) -> Vec<pb::CaseGroup> {
+fn count_by_name(names: impl Iterator<Item = String>) -> Vec<pb::CaseGroup> {
     let mut counts = BTreeMap::<String, u32>::new();
     for name in names.filter(|name| !name.is_empty()) {
         *counts.entry(name).or_default() += 1;

@@ -14,16 +14,16 @@ use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
 
-use super::examinations::find;
-use super::{Asked, Gateway, Viewed};
+use super::examinations::find_inspection;
+use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::personal::Kind;
 
 #[tonic::async_trait]
-impl CaseworkService for Gateway {
+impl CaseworkService for GrpcServices {
     async fn add_note(&self, request: Request<pb::AddNoteRequest>) -> Result<Response<pb::AddNoteResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let (text, mark) = decode_note(&request).map_err(|invalid| status::invalid(&invalid))?;
         let text = match text {
             Some(text) => Some(self.core.personal.put(Kind::Note, text.into()).await?),
@@ -35,7 +35,7 @@ impl CaseworkService for Gateway {
             text,
             mark,
         }));
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::AddNoteResponse { applied }))
     }
 
@@ -43,9 +43,9 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::RetractNoteRequest>,
     ) -> Result<Response<pb::RetractNoteResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_retract_note(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::RetractNoteResponse { applied }))
     }
 
@@ -53,13 +53,13 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::GetCaseworkRequest>,
     ) -> Result<Response<pb::GetCaseworkResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         if !case.targeting.notes.is_empty() {
             self.access_log
-                .record_look(&asked.caller, "notes", case.no.0, case.equipment.to_string())
+                .record_access(&rpc.caller, "notes", case.no.0, case.equipment.to_string())
                 .await?;
         }
         let mut notes = Vec::new();
@@ -80,9 +80,9 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::ReassignInspectionRequest>,
     ) -> Result<Response<pb::ReassignInspectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_reassign(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::ReassignInspectionResponse { applied }))
     }
 
@@ -90,8 +90,8 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::ListOfficersRequest>,
     ) -> Result<Response<pb::ListOfficersResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Local.into(), &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Local.into(), &rpc).await?;
         let (ledger, terminal) = (&view.ledger, &request.get_ref().terminal);
         let officers = ledger.grants().map(|(grant, _)| grant).filter(|grant| {
             matches!(grant.role, Role::Officer | Role::SeniorOfficer)
@@ -100,10 +100,15 @@ impl CaseworkService for Gateway {
         let mut names = BTreeSet::from_iter(officers.map(|grant| grant.name.to_string()));
         if self.core.config.tls.is_none() {
             for case in ledger.inspections_from(InspectionNo(0)) {
-                let ruled = case.adjudications.iter().map(|one| &one.by);
-                let noted = case.targeting.notes.iter().map(|one| &one.by);
-                let reserved = case.attention.reservation.iter().map(|one| &one.by);
-                names.extend(ruled.chain(noted).chain(reserved).map(ToString::to_string));
+                let adjudicators = case.adjudications.iter().map(|record| &record.by);
+                let note_authors = case.targeting.notes.iter().map(|record| &record.by);
+                let reserved_by = case.attention.reservation.iter().map(|record| &record.by);
+                names.extend(
+                    adjudicators
+                        .chain(note_authors)
+                        .chain(reserved_by)
+                        .map(ToString::to_string),
+                );
             }
         }
         let names = names.into_iter().collect();
@@ -114,9 +119,9 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::SetSafetyInstructionRequest>,
     ) -> Result<Response<pb::SetSafetyInstructionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_safety_instruction(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::SetSafetyInstructionResponse { applied }))
     }
 
@@ -124,8 +129,8 @@ impl CaseworkService for Gateway {
         &self,
         request: Request<pb::GetSafetyInstructionRequest>,
     ) -> Result<Response<pb::GetSafetyInstructionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
         Ok(Response::new(pb::GetSafetyInstructionResponse {
             text: view.ledger.safety_instruction().to_owned(),
             read_point: Some(read_point),

@@ -21,17 +21,17 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-use self::witness::{Problem, Witness};
-use super::{Core, failed_read};
+use self::witness::{CosignError, Witness};
+use super::{Core, read_error_status};
 use crate::actor_ports::unstamped;
 use crate::tasks::{self, supervise, while_leader};
 
 /// Well below the default timeout of the RPC that waits for the cosignatures.
-const COSIGN_WITHIN: Duration = Duration::from_secs(4);
+const COSIGN_TIMEOUT: Duration = Duration::from_secs(4);
 /// A witness is considered stalled after this many consecutive rounds without a cosignature.
-const STALLED_AFTER: u32 = 3;
+const STALL_THRESHOLD_ROUNDS: u32 = 3;
 /// Interval at which the leader clears alarms about witnesses that are no longer configured.
-const TIDY_EVERY: Duration = Duration::from_secs(10);
+const ALARM_CLEANUP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// This node's checkpoint signer and witness clients.
 pub(super) struct Checkpoints {
@@ -40,7 +40,7 @@ pub(super) struct Checkpoints {
 }
 
 /// A signed checkpoint and the keys needed to verify it.
-pub(super) struct Signed {
+pub(super) struct CheckpointWithKeys {
     pub(super) checkpoint: SignedCheckpoint,
     pub(super) key: VerifierKey,
     pub(super) chain: KeyChain,
@@ -55,7 +55,7 @@ impl Checkpoints {
         supervise!(heartbeats.tasks(), "witnesses", stop, [checkpoints], async move {
             let consensus = &checkpoints.core.consensus;
             while_leader(consensus.node(), consensus.leadership(), &stop, |ended| {
-                checkpoints.lead(ended)
+                checkpoints.run_as_leader(ended)
             })
             .await;
         });
@@ -63,14 +63,14 @@ impl Checkpoints {
     }
 
     /// Signs the log head after a quorum read, so that a partitioned node cannot sign with a retired key.
-    pub(super) async fn sign(&self) -> Result<Signed, Status> {
+    pub(super) async fn sign(&self) -> Result<CheckpointWithKeys, Status> {
         let (view, signer) = Box::pin(keys::signer(&self.core)).await?;
         let checkpoint = Checkpoint {
             origin: origin(self.core.cluster),
             size: view.log_size,
             root: view.root,
         };
-        Ok(Signed {
+        Ok(CheckpointWithKeys {
             checkpoint: checkpoint.sign(&signer),
             key: signer.verifier(),
             chain: keys::chain(&view.ledger),
@@ -79,74 +79,87 @@ impl Checkpoints {
 
     /// Signs the log head and requests a cosignature from every witness. Also returns an error message for each witness
     /// that did not cosign.
-    pub(super) async fn sign_with_witnesses(&self) -> Result<(Signed, Vec<String>), Status> {
-        let (signed, problems) = self.cosigned(&self.witnesses).await?;
+    pub(super) async fn sign_with_witnesses(&self) -> Result<(CheckpointWithKeys, Vec<String>), Status> {
+        let (signed, problems) = self.collect_cosignatures(&self.witnesses).await?;
         Ok((signed, problems.iter().map(|(_, message)| message.clone()).collect()))
     }
 
-    async fn cosigned(&self, witnesses: &[Witness]) -> Result<(Signed, Vec<(Problem, String)>), Status> {
+    async fn collect_cosignatures(
+        &self,
+        witnesses: &[Witness],
+    ) -> Result<(CheckpointWithKeys, Vec<(CosignError, String)>), Status> {
         let mut deadline = None;
         loop {
             let mut signed = self.sign().await?;
-            let deadline = *deadline.get_or_insert_with(|| Instant::now() + COSIGN_WITHIN);
-            let asked = witnesses
+            let deadline = *deadline.get_or_insert_with(|| Instant::now() + COSIGN_TIMEOUT);
+            let requests = witnesses
                 .iter()
                 .map(|witness| witness.cosign(&self.core, &signed.checkpoint, deadline));
-            let results = join_all(asked).await;
+            let results = join_all(requests).await;
             let mut problems = Vec::new();
             for (witness, result) in witnesses.iter().zip(results) {
                 match result {
                     Ok(cosignature) => signed.checkpoint.add(cosignature),
                     Err(problem) => {
-                        let message = format!("witness {} {problem}", witness.section.name);
+                        let message = format!("witness {} {problem}", witness.config.name);
                         problems.push((problem, message));
                     }
                 }
             }
-            if Instant::now() >= deadline || !problems.iter().any(|(problem, _)| *problem == Problem::Overtaken) {
+            if Instant::now() >= deadline || !problems.iter().any(|(problem, _)| *problem == CosignError::Superseded) {
                 return Ok((signed, problems));
             }
         }
     }
 
-    async fn lead(&self, ended: CancellationToken) {
-        let feeding = join_all(self.witnesses.iter().map(|witness| Box::pin(self.feed(witness))));
-        ended.run_until_cancelled(join(feeding, Box::pin(self.tidy()))).await;
+    async fn run_as_leader(&self, ended: CancellationToken) {
+        let witness_loops = join_all(
+            self.witnesses
+                .iter()
+                .map(|witness| Box::pin(self.run_witness_loop(witness))),
+        );
+        ended
+            .run_until_cancelled(join(witness_loops, Box::pin(self.clear_obsolete_alarms())))
+            .await;
     }
 
     /// Sends the log head to a witness at the configured interval, and raises or clears the witness's alarm.
-    async fn feed(&self, witness: &Witness) {
-        let (consensus, mut silent_rounds) = (&self.core.consensus, 0);
-        while !consensus.peek(|ledger| ledger.cluster().is_some() && ledger.holds(Rule::CheckpointsAreSigned)) {
+    async fn run_witness_loop(&self, witness: &Witness) {
+        let (consensus, mut failed_rounds) = (&self.core.consensus, 0);
+        while !consensus.peek(|ledger| ledger.cluster().is_some() && ledger.is_rule_active(Rule::CheckpointsAreSigned))
+        {
             sleep(Duration::from_secs(1)).await;
         }
         loop {
-            let round = self.cosigned(std::slice::from_ref(witness)).await;
-            tasks::attempted(round.is_ok());
+            let round = self.collect_cosignatures(std::slice::from_ref(witness)).await;
+            tasks::record_attempt(round.is_ok());
             let problem = match round {
                 Ok((_, mut problems)) => problems.pop(),
                 Err(status) => {
                     let message = format!("no checkpoint can be signed for the witness: {}", status.message());
-                    Some((Problem::Unreachable(String::new()), message))
+                    Some((CosignError::Unreachable(String::new()), message))
                 }
             };
-            silent_rounds = if problem.is_some() { silent_rounds + 1 } else { 0 };
-            let alarm = AlarmKey::Witness(witness.section.name.clone());
-            let standing = consensus.peek(|ledger| {
-                let known = ledger.alarms().get(&alarm).filter(|one| one.returned_at.is_none());
-                known.map(|one| one.detail.clone())
+            failed_rounds = if problem.is_some() { failed_rounds + 1 } else { 0 };
+            let alarm = AlarmKey::Witness(witness.config.name.clone());
+            let active_detail = consensus.peek(|ledger| {
+                let active = ledger
+                    .alarms()
+                    .get(&alarm)
+                    .filter(|record| record.returned_at.is_none());
+                active.map(|record| record.detail.clone())
             });
-            let stalled = standing.is_none() && silent_rounds >= STALLED_AFTER;
+            let stalled = active_detail.is_none() && failed_rounds >= STALL_THRESHOLD_ROUNDS;
             let cosigned = problem.is_none();
             // A new refusal replaces the active alarm, so that an acknowledged outage cannot hide a fork.
             let raise = problem.and_then(|(problem, mut detail)| {
                 while detail.len() > TEXT_MAX {
                     detail.pop();
                 }
-                let refused = matches!(problem, Problem::Refused(_)) && standing.as_ref() != Some(&detail);
+                let refused = matches!(problem, CosignError::Refused(_)) && active_detail.as_ref() != Some(&detail);
                 (refused || stalled).then_some(detail)
             });
-            if standing.is_some() && (cosigned || raise.is_some()) {
+            if active_detail.is_some() && (cosigned || raise.is_some()) {
                 let alarm = alarm.clone();
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;
             }
@@ -155,17 +168,17 @@ impl Checkpoints {
                     .try_propose(ClusterCommand::RaiseAlarm { alarm, detail })
                     .await;
             }
-            sleep(witness.section.interval).await;
+            sleep(witness.config.interval).await;
         }
     }
 
-    async fn tidy(&self) {
+    async fn clear_obsolete_alarms(&self) {
         loop {
-            sleep(TIDY_EVERY).await;
-            let removed = |key: &AlarmKey| matches!(key, AlarmKey::Witness(name) if self.witnesses.iter().all(|one| one.section.name != *name));
+            sleep(ALARM_CLEANUP_INTERVAL).await;
+            let removed = |key: &AlarmKey| matches!(key, AlarmKey::Witness(name) if self.witnesses.iter().all(|witness| witness.config.name != *name));
             let obsolete = self.core.consensus.peek(|ledger| {
                 let mut keys = ledger.alarms().iter().map(|(key, _)| key);
-                keys.find(|key| removed(key) && ledger.alarms().stands(key)).cloned()
+                keys.find(|key| removed(key) && ledger.alarms().is_raised(key)).cloned()
             });
             if let Some(alarm) = obsolete {
                 self.core.try_propose(ClusterCommand::ClearAlarm { alarm }).await;
@@ -178,13 +191,13 @@ impl Core {
     /// Returns the consistency proof between two log sizes. The local log must have reached both.
     pub(super) async fn consistency_proof(&self, old: u64, new: u64) -> Result<Vec<Digest>, Status> {
         let roots = self.consensus.subtree_roots(consistency_ranges(old, new)).await;
-        roots.map_err(|error| failed_read(&error))
+        roots.map_err(|error| read_error_status(&error))
     }
 
     /// Performs a quorum read, which includes every previously acknowledged write.
     async fn confirmed_view(&self) -> Result<Arc<View>, Status> {
         let view = self.consensus.read(Consistency::Quorum).await;
-        view.map_err(|error| failed_read(&error))
+        view.map_err(|error| read_error_status(&error))
     }
 
     /// Proposes a command and returns whether it is known to have been applied.

@@ -9,28 +9,32 @@ use portcullis_wire::reader::Reader;
 use portcullis_wire::watch::ListQuery;
 use tonic::Status;
 
-use super::{Core, failed_read};
-use crate::closed::{self, Course, CourseError};
+use super::{Core, read_error_status};
+use crate::closed::{self, InspectionEvents, LoadEventsError};
 
 /// Maximum number of inspections rebuilt per page, including those that do not match the query.
-const REBUILT_MAX: usize = 100;
+const MAX_REBUILDS: usize = 100;
 /// Number of inspection numbers fetched per index query.
-const NUMBERS: usize = 500;
+const INDEX_BATCH_SIZE: usize = 500;
 
 impl Core {
     /// Returns all events of an open or closed inspection, oldest first. Empty if the inspection does not exist.
-    pub(super) async fn course(&self, no: InspectionNo) -> Result<Course, Status> {
-        let course = closed::course(&self.consensus, no).await;
-        course.map_err(|error| unreadable(&error))
+    pub(super) async fn inspection_events(&self, no: InspectionNo) -> Result<InspectionEvents, Status> {
+        let events = closed::load_events(&self.consensus, no).await;
+        events.map_err(|error| history_error_status(&error))
     }
 
     /// Rebuilds an inspection that is not open in `view`. Returns `None` if it did not exist as of that view.
-    pub(super) async fn closed(&self, view: &View, no: InspectionNo) -> Result<Option<(Inspection, Course)>, Status> {
+    pub(super) async fn closed_inspection(
+        &self,
+        view: &View,
+        no: InspectionNo,
+    ) -> Result<Option<(Inspection, InspectionEvents)>, Status> {
         if no.0 > view.ledger.number().0 {
             return Ok(None);
         }
         let closed = closed::read(&self.consensus, no).await;
-        closed.map_err(|error| unreadable(&error))
+        closed.map_err(|error| history_error_status(&error))
     }
 
     /// Returns a container's last closed visit at one of the reader's terminals. Visits at other terminals are ignored.
@@ -39,15 +43,15 @@ impl Core {
         view: &View,
         equipment: &EquipmentId,
         reader: &Reader,
-    ) -> Result<Option<(Inspection, Course)>, Status> {
+    ) -> Result<Option<(Inspection, InspectionEvents)>, Status> {
         let mut until = view.ledger.number().0;
-        for _ in 0..REBUILT_MAX {
+        for _ in 0..MAX_REBUILDS {
             let last = self.consensus.last_inspection_of_container(equipment, until);
-            let Some(no) = last.await.map_err(|error| failed_read(&error))?.map(InspectionNo) else {
+            let Some(no) = last.await.map_err(|error| read_error_status(&error))?.map(InspectionNo) else {
                 break;
             };
             if view.ledger.inspection(no).is_none() {
-                let visit = self.closed(view, no).await?;
+                let visit = self.closed_inspection(view, no).await?;
                 if visit.as_ref().is_some_and(|(case, _)| reader.covers(&case.terminal)) {
                     return Ok(visit);
                 }
@@ -71,10 +75,14 @@ impl Core {
         loop {
             let consensus = &self.consensus;
             let numbers = match &query.container {
-                Some(container) => consensus.inspections_of_container(container, from, NUMBERS).await,
-                None => consensus.inspections(from, NUMBERS).await,
+                Some(container) => {
+                    consensus
+                        .inspections_of_container(container, from, INDEX_BATCH_SIZE)
+                        .await
+                }
+                None => consensus.inspections(from, INDEX_BATCH_SIZE).await,
             };
-            let numbers = numbers.map_err(|error| failed_read(&error))?;
+            let numbers = numbers.map_err(|error| read_error_status(&error))?;
             if numbers.is_empty() {
                 return Ok((found, None));
             }
@@ -83,7 +91,7 @@ impl Core {
                 if view.ledger.inspection(no).is_some() {
                     continue;
                 }
-                let Some((inspection, _)) = self.closed(view, no).await? else {
+                let Some((inspection, _)) = self.closed_inspection(view, no).await? else {
                     // This inspection and all later ones were announced after the view was taken.
                     return Ok((found, None));
                 };
@@ -91,7 +99,7 @@ impl Core {
                 if query.matches(&inspection) && reader.covers(&inspection.terminal) {
                     found.push(inspection);
                 }
-                if found.len() == query.page_size || rebuilt == REBUILT_MAX {
+                if found.len() == query.page_size || rebuilt == MAX_REBUILDS {
                     return Ok((found, Some(no)));
                 }
             }
@@ -99,9 +107,9 @@ impl Core {
     }
 }
 
-pub(super) fn unreadable(error: &CourseError) -> Status {
+pub(super) fn history_error_status(error: &LoadEventsError) -> Status {
     match error {
-        CourseError::Read(error) => failed_read(error),
-        CourseError::Damaged(_) => portcullis_wire::status::internal(&error.to_string()),
+        LoadEventsError::Read(error) => read_error_status(error),
+        LoadEventsError::Damaged(_) => portcullis_wire::status::internal(&error.to_string()),
     }
 }

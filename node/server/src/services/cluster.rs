@@ -18,36 +18,39 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Core, Gateway};
+use super::{Core, GrpcServices, RpcContext};
 use crate::link::HostSlot;
 use crate::telemetry::{metric, recent};
 
 #[tonic::async_trait]
-impl ClusterService for Gateway {
+impl ClusterService for GrpcServices {
     async fn write_state(
         &self,
         request: Request<pb::WriteStateRequest>,
     ) -> Result<Response<pb::WriteStateResponse>, Status> {
         let consensus = &self.core.consensus;
-        let pb::WriteStateRequest { node: asked, position } = request.into_inner();
-        let own = consensus.node();
-        if asked != own {
-            let why = format!(
+        let pb::WriteStateRequest {
+            node: requested_node,
+            position,
+        } = request.into_inner();
+        let local_node = consensus.node();
+        if requested_node != local_node {
+            let detail = format!(
                 "this is {}, not {}; send the request to that node",
-                NodeId(own),
-                NodeId(asked)
+                NodeId(local_node),
+                NodeId(requested_node)
             );
-            return Err(status::invalid(&InvalidField::new("node", why)));
+            return Err(status::invalid(&InvalidField::new("node", detail)));
         }
         let position = match position {
             0 => consensus.status().applied.unwrap_or(0),
-            asked_before => asked_before,
+            requested => requested,
         };
         let is_written = || consensus.status().snapshot.unwrap_or(0) >= position;
         if !is_written() {
             // Respond before the RPC times out. The snapshot continues in the background.
-            let half = self.core.config.limits.call / 2;
-            if let Ok(Err(error)) = tokio::time::timeout(half, consensus.snapshot()).await {
+            let max_wait = self.core.config.limits.call / 2;
+            if let Ok(Err(error)) = tokio::time::timeout(max_wait, consensus.snapshot()).await {
                 return Err(status::internal(&error.to_string()));
             }
         }
@@ -65,7 +68,7 @@ impl ClusterService for Gateway {
         let ledger = &view.ledger;
 
         let mut stages: BTreeMap<i32, u64> = BTreeMap::new();
-        let is_customs = core.reader(&Asked::of(core, &request).caller).audience() == Audience::Customs;
+        let is_customs = core.reader(&RpcContext::from_request(core, &request).caller).audience() == Audience::Customs;
         let mut awaiting_analyst = 0;
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
@@ -96,7 +99,7 @@ impl ClusterService for Gateway {
         }
         let nodes = members
             .iter()
-            .map(|(node, address)| self.node.node(*node, address, &status));
+            .map(|(node, address)| self.node.describe_node(*node, address, &status));
         let has_quorum = *core.heartbeats.quorum().borrow();
         // The ledger keeps the epoch of a removed lane, which needs no actor.
         let is_needed = |key: &ActorKey| !matches!(key, ActorKey::Lane(lane) if ledger.lane(*lane).is_none());
@@ -112,7 +115,7 @@ impl ClusterService for Gateway {
             cluster_version: ledger.version(),
             leader: status.leader.filter(|_| has_quorum),
             answering_node: core.config.node.id.0,
-            role: role(&status.role).into(),
+            role: parse_role(&status.role).into(),
             nodes: nodes.collect(),
             placements: placements.collect(),
             fenced_commands: ledger.fenced(),
@@ -130,7 +133,7 @@ impl ClusterService for Gateway {
             awaiting_analyst,
             frozen: ledger.is_frozen(),
             observe_only_lanes: ledger.rollout().observing.keys().map(|lane| lane.0).collect(),
-            adrift: portcullis_wire::drift::encode_adrift(ledger),
+            adrift: portcullis_wire::drift::encode_drifting_charts(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
             time_zone: core.config.time_zone.clone(),
             drill: ledger
@@ -153,7 +156,7 @@ impl ClusterService for Gateway {
         let configuration = portcullis_config::to_toml(&self.core.config);
         Ok(Response::new(pb::GetDiagnosticsResponse {
             status: Some(self.node.node_status()),
-            configuration: recent::without_people(&configuration),
+            configuration: recent::redact_person_names(&configuration),
             figures: block_in_place(|| metric::text(&self.metrics.collect())),
             log: recent::lines(),
         }))
@@ -170,9 +173,9 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::DrainNodeRequest>,
     ) -> Result<Response<pb::DrainNodeResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let applied = self.members.drain(&asked, request.context, request.node, true).await?;
+        let applied = self.members.drain(&rpc, request.context, request.node, true).await?;
         Ok(Response::new(pb::DrainNodeResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -182,9 +185,9 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::UndrainNodeRequest>,
     ) -> Result<Response<pb::UndrainNodeResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let applied = self.members.drain(&asked, request.context, request.node, false).await?;
+        let applied = self.members.drain(&rpc, request.context, request.node, false).await?;
         Ok(Response::new(pb::UndrainNodeResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -208,14 +211,14 @@ impl ClusterService for Gateway {
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Result<Response<pb::TransferLeaderResponse>, Status> {
-        self.members.transfer(request).await
+        self.members.transfer_leader(request).await
     }
 
     async fn finish_upgrade(
         &self,
         request: Request<pb::FinishUpgradeRequest>,
     ) -> Result<Response<pb::FinishUpgradeResponse>, Status> {
-        self.members.finish(request).await
+        self.members.finish_upgrade(request).await
     }
 }
 
@@ -247,12 +250,12 @@ impl LocalNode {
         let core = &self.core;
         let status = core.consensus.status();
         let view = core.consensus.view();
-        let me = core.config.node.id;
+        let local_id = core.config.node.id;
         let address = self.address.clone();
         let running = self.host.load().as_ref().map(|host| host.running()).unwrap_or_default();
         pb::GetNodeStatusResponse {
             cluster_id: core.cluster.to_string(),
-            node: Some(self.node(me, &address, &status)),
+            node: Some(self.describe_node(local_id, &address, &status)),
             leader: status.leader,
             running: running
                 .iter()
@@ -269,15 +272,15 @@ impl LocalNode {
     }
 
     /// Builds a node's status from its ledger record and last heartbeat.
-    fn node(&self, id: NodeId, address: &str, status: &portcullis_consensus::Status) -> pb::Node {
+    fn describe_node(&self, id: NodeId, address: &str, status: &portcullis_consensus::Status) -> pb::Node {
         let core = &self.core;
         let view = core.consensus.view();
-        let me = id == core.config.node.id;
-        let heard = core.heartbeats.heard(id).filter(|_| !me);
-        let heartbeat = if me {
-            Some(core.heartbeats.own())
+        let is_local = id == core.config.node.id;
+        let received = core.heartbeats.last_received(id).filter(|_| !is_local);
+        let heartbeat = if is_local {
+            Some(core.heartbeats.local_heartbeat())
         } else {
-            heard.as_ref().map(|heard| heard.heartbeat.clone())
+            received.as_ref().map(|received| received.heartbeat.clone())
         };
         // A node that never came up has no record yet.
         let record = view.ledger.node(id).cloned().unwrap_or(NodeRecord {
@@ -289,10 +292,10 @@ impl LocalNode {
         });
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
-        let now = core.consensus.address_now(id.0, address.to_owned());
+        let current_address = core.consensus.address_now(id.0, address.to_owned());
         // Do not report a previously discovered address for a member that is down.
-        if !me && now != address && record.up {
-            node.found_at = now;
+        if !is_local && current_address != address && record.up {
+            node.found_at = current_address;
         }
         if let Some(enrolment) = view.ledger.enrolment(id) {
             node.drained = enrolment.drained;
@@ -307,17 +310,17 @@ impl LocalNode {
         // Without a quorum the ledger cannot record node failures, so use heartbeats.
         let has_quorum = *core.heartbeats.quorum().borrow();
         if !has_quorum {
-            node.up = core.heartbeats.answers(id);
+            node.up = core.heartbeats.is_responding(id);
         }
-        if me {
+        if is_local {
             // The local health is known even while the ledger still records this node's previous process.
             node.not_ready = heartbeat
                 .as_ref()
                 .map(|own| own.health.not_ready.clone())
                 .unwrap_or_default();
         }
-        node.role = if me {
-            role(&status.role)
+        node.role = if is_local {
+            parse_role(&status.role)
         } else if status.leader == Some(id.0) && has_quorum {
             pb::NodeRole::Leader
         } else if node.voter {
@@ -326,16 +329,16 @@ impl LocalNode {
             pb::NodeRole::Learner
         }
         .into();
-        node.heartbeat_age_ms = heard
+        node.heartbeat_age_ms = received
             .as_ref()
-            .map(|heard| u64::try_from(heard.at.elapsed().as_millis()).unwrap_or(u64::MAX));
+            .map(|received| u64::try_from(received.at.elapsed().as_millis()).unwrap_or(u64::MAX));
         node.clock_offset_ms = core.heartbeats.clock_offset_ms(id);
         node.clock_error_ms = core.heartbeats.clock_error_ms(id);
         node
     }
 }
 
-fn role(text: &str) -> pb::NodeRole {
+fn parse_role(text: &str) -> pb::NodeRole {
     match text {
         "Leader" => pb::NodeRole::Leader,
         "Follower" => pb::NodeRole::Follower,

@@ -15,7 +15,7 @@ pub(super) fn deployment(config: &NodeConfig, ledger: &Ledger) -> Deployment {
         security: security(config),
         recipients: recipients(config),
         models: models
-            .filter_map(|(digest, model)| Some((*digest, card(model.bytes())?)))
+            .filter_map(|(digest, model)| Some((*digest, model_card(model.bytes())?)))
             .collect(),
     }
 }
@@ -27,13 +27,13 @@ fn security(config: &NodeConfig) -> Vec<(String, String)> {
         Some(_) => "on",
     };
     let provider = config.login.provider.as_ref();
-    let witnesses = Vec::from_iter(config.witnesses.iter().map(|one| one.name.as_str()));
+    let witnesses = Vec::from_iter(config.witnesses.iter().map(|section| section.name.as_str()));
     let or_none = |text: String| if text.is_empty() { "none".to_owned() } else { text };
     [
         ("TLS", tls.to_owned()),
         (
             "Identity provider",
-            provider.map(|one| place(&one.issuer)).unwrap_or_default(),
+            provider.map(|section| redact_url(&section.issuer)).unwrap_or_default(),
         ),
         ("Witnesses of the log", witnesses.join("; ")),
     ]
@@ -42,30 +42,33 @@ fn security(config: &NodeConfig) -> Vec<(String, String)> {
 }
 
 fn recipients(config: &NodeConfig) -> Vec<(String, String)> {
-    let archive = config.archive.iter().map(|one| ("Archive", &one.url, "raw readings"));
+    let archive = config
+        .archive
+        .iter()
+        .map(|section| ("Archive", &section.url, "raw readings"));
     let servers = config
         .model_servers
         .iter()
-        .map(|one| ("Model server", &one.url, "readings to rate"));
+        .map(|section| ("Model server", &section.url, "readings to rate"));
     let telemetry = config.telemetry.iter();
-    let telemetry = telemetry.map(|one| {
+    let telemetry = telemetry.map(|section| {
         (
             "Telemetry collector",
-            &one.collector,
+            &section.collector,
             "metrics, traces and process logs",
         )
     });
     let witnesses = config
         .witnesses
         .iter()
-        .map(|one| ("Witness", &one.url, "size and root of the log"));
+        .map(|section| ("Witness", &section.url, "size and root of the log"));
     let all = archive.chain(servers).chain(telemetry).chain(witnesses);
-    all.map(|(kind, url, what)| (format!("{kind} {}", place(url)), what.to_owned()))
+    all.map(|(kind, url, data)| (format!("{kind} {}", redact_url(url)), data.to_owned()))
         .collect()
 }
 
 /// Strips the credentials, path and query from a URL, because they could contain a secret.
-fn place(url: &str) -> String {
+fn redact_url(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://") else {
         return url.to_owned();
     };
@@ -73,7 +76,7 @@ fn place(url: &str) -> String {
     format!("{scheme}://{}", authority.rsplit('@').next().unwrap_or_default())
 }
 
-fn card(bytes: &[u8]) -> Option<ModelCard> {
+fn model_card(bytes: &[u8]) -> Option<ModelCard> {
     let model = LearnedModel::read(bytes).ok()?;
     let (kind, inputs) = match &model {
         LearnedModel::Manifest(model) => (
@@ -111,10 +114,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shipped_model_describes_its_training_data_and_a_url_keeps_no_secret() {
-        let shipped = card(include_bytes!("../../../../cluster-config/models/undeclared.model")).unwrap();
+    fn model_card_has_training_data_and_urls_are_redacted() {
+        let shipped = model_card(include_bytes!("../../../../cluster-config/models/undeclared.model")).unwrap();
         assert!(shipped.training_data.contains("declarations from simulation") && !shipped.inputs.is_empty());
-        assert!(card(b"no model").is_none());
-        assert_eq!(place("https://ana:secret@host:8/token?key=1"), "https://host:8");
+        assert!(model_card(b"no model").is_none());
+        assert_eq!(redact_url("https://ana:secret@host:8/token?key=1"), "https://host:8");
     }
 }

@@ -17,22 +17,22 @@ use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, sleep};
 use tonic::{Status, Streaming};
 
-use super::closed::unreadable;
-use super::{AGAIN_AFTER, Core, ReadingExpander, absent, failed_read};
+use super::closed::history_error_status;
+use super::{Core, READ_RETRY_DELAY, ReadingExpander, read_error_status, refusal_status};
 use crate::access::Caller;
-use crate::closed::{self, course, deletion, logged_scans};
+use crate::closed::{self, deletion, load_events, logged_scans};
 
 /// Timeout for another node to report its replication progress.
-const ANSWER: Duration = Duration::from_secs(1);
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval between checks on nodes that are still copying.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A node with at most this many unchecked log entries counts as up to date, because new readings are fully replicated
 /// before they are logged.
-const CHECK_LAG: u64 = 2_048;
+const MAX_CHECK_LAG: u64 = 2_048;
 /// Page size for listing missing personal records.
-const PAGE: u32 = 1_024;
+const MISSING_RECORDS_PAGE_SIZE: u32 = 1_024;
 /// Page size for listing lost readings with descriptions. Each description reads an inspection from the log.
-const DESCRIBED_PAGE: usize = 100;
+const DESCRIBED_READINGS_PAGE_SIZE: usize = 100;
 
 impl Core {
     /// Checks that removing `node` cannot lose readings.
@@ -40,15 +40,15 @@ impl Core {
     /// Refuses to remove a down node while any reading may have no replica on a live node. A live node transfers its
     /// readings before it leaves. Only one node may leave at a time, because shutting down two of them early could lose
     /// both copies.
-    pub(super) async fn readings_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
+    pub(super) async fn check_removal_preserves_readings(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let (consensus, heartbeats) = (&self.consensus, &self.heartbeats);
-        let refuse = |why: String| {
-            let next = "Start the nodes that are down, or wait. If they are lost for good, use --force, and then \
+        let refuse = |detail: String| {
+            let advice = "Start the nodes that are down, or wait. If they are lost for good, use --force, and then \
                         `portcullis cluster import` with a disk or backup that has the readings";
             Err(status::refused(&Refusal::new(
                 RefusalReason::ReadingsAtRisk,
                 "node",
-                format!("{why}. {next}"),
+                format!("{detail}. {advice}"),
             )))
         };
         let leaving = || {
@@ -59,10 +59,10 @@ impl Core {
             })
         };
         while let Some(other) = leaving() {
-            if Instant::now() + ANSWER + LOOK >= deadline {
+            if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
                 return refuse(format!("{other} is still leaving and transferring its readings"));
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         // A node that has never started has no readings.
         while !heartbeats.is_up(node) && consensus.peek(|ledger| ledger.node(node).is_some()) {
@@ -77,8 +77,10 @@ impl Core {
                     names.join(", ")
                 ));
             }
-            let checked = consensus.peek(|ledger| ledger.log().size()).saturating_sub(CHECK_LAG);
-            let reports = join_all(up.iter().map(|node| consensus.copies_of(*node, ANSWER))).await;
+            let checked = consensus
+                .peek(|ledger| ledger.log().size())
+                .saturating_sub(MAX_CHECK_LAG);
+            let reports = join_all(up.iter().map(|node| consensus.copies_of(*node, PEER_TIMEOUT))).await;
             let (mut missing, mut settled) = (0, true);
             for report in reports {
                 match report {
@@ -93,7 +95,7 @@ impl Core {
             if settled && missing == 0 {
                 break;
             }
-            if Instant::now() + ANSWER + LOOK >= deadline {
+            if Instant::now() + PEER_TIMEOUT + POLL_INTERVAL >= deadline {
                 return refuse(match missing {
                     0 => "the other nodes are still checking which readings they lack".to_owned(),
                     _ => {
@@ -101,20 +103,20 @@ impl Core {
                     }
                 });
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    pub(super) async fn personal_copies(&self, within: Duration) -> pb::GetPersonalDataCopiesResponse {
+    pub(super) async fn personal_copies(&self, timeout: Duration) -> pb::GetPersonalDataCopiesResponse {
         let log_size = *self.consensus.changes().borrow();
-        let account = self.personal.replica_status(log_size, within).await;
-        let lost = account.lost();
-        let nodes = account.members.iter().map(|(node, holding)| pb::NodeCopies {
+        let replication = self.personal.replica_status(log_size, timeout).await;
+        let lost = replication.lost();
+        let nodes = replication.members.iter().map(|(node, report)| pb::NodeCopies {
             node: node.0,
-            answered: holding.is_some(),
-            checked: holding.map_or(0, |one| one.checked),
-            missing: holding.map_or(0, |one| one.missing.saturating_sub(lost)),
+            answered: report.is_some(),
+            checked: report.map_or(0, |progress| progress.checked),
+            missing: report.map_or(0, |progress| progress.missing.saturating_sub(lost)),
         });
         pb::GetPersonalDataCopiesResponse {
             nodes: nodes.collect(),
@@ -128,8 +130,11 @@ impl Core {
         after: i64,
     ) -> Result<pb::ListMissingPersonalDataResponse, Status> {
         let log_size = *self.consensus.changes().borrow();
-        self.personal.caught_up(log_size).await?;
-        let page = self.personal.read(move |store| store.wanted(after, PAGE)).await?;
+        self.personal.wait_caught_up(log_size).await?;
+        let page = self
+            .personal
+            .read(move |store| store.wanted(after, MISSING_RECORDS_PAGE_SIZE))
+            .await?;
         Ok(pb::ListMissingPersonalDataResponse {
             next: page.last().map_or(after, |(position, _)| *position),
             commitments: page.iter().map(|(_, id)| id.0.to_vec().into()).collect(),
@@ -164,8 +169,8 @@ impl Core {
                 )));
             }
         };
-        let lost = self.consensus.lost_readings(after, ANSWER).await;
-        let lost = lost.map_err(|why| status::unavailable("READING_AWAY", &why, AGAIN_AFTER))?;
+        let lost = self.consensus.lost_readings(after, PEER_TIMEOUT).await;
+        let lost = lost.map_err(|error| status::unavailable("READING_AWAY", &error, READ_RETRY_DELAY))?;
         let encode = |(digest, inspection): (Digest, InspectionNo)| pb::LostReading {
             digest: digest.0.to_vec().into(),
             inspection: inspection.0,
@@ -173,7 +178,7 @@ impl Core {
         };
         let mut readings = Vec::from_iter(lost.into_iter().map(encode));
         if request.describe {
-            readings.truncate(DESCRIBED_PAGE);
+            readings.truncate(DESCRIBED_READINGS_PAGE_SIZE);
             for reading in &mut readings {
                 self.describe_lost(caller, reading).await?;
             }
@@ -183,20 +188,20 @@ impl Core {
 
     async fn describe_lost(&self, caller: &Caller, lost: &mut pb::LostReading) -> Result<(), Status> {
         let read = closed::read(&self.consensus, InspectionNo(lost.inspection)).await;
-        let read = read.map_err(|error| unreadable(&error))?;
+        let read = read.map_err(|error| history_error_status(&error))?;
         let Some((case, events)) = read.filter(|(case, _)| self.reader(caller).covers(&case.terminal)) else {
             return Ok(());
         };
         let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
         lost.equipment_id = case.equipment.to_string();
-        if let Some(one) = case.evidence.iter().find(|one| one.evidence.digest == digest)
-            && let Some(range) = &one.evidence.readings
+        if let Some(record) = case.evidence.iter().find(|record| record.evidence.digest == digest)
+            && let Some(range) = &record.evidence.readings
         {
-            (lost.device, lost.captured_at_ms) = (range.device.to_string(), one.evidence.captured_at.0);
+            (lost.device, lost.captured_at_ms) = (range.device.to_string(), record.evidence.captured_at.0);
         }
         if let Some((_, scan, _)) = logged_scans(&events)
             .into_iter()
-            .find(|(_, _, named)| named.contains(&digest))
+            .find(|(_, _, digests)| digests.contains(&digest))
             && let Some(scanner) = scan.origin.scanner()
         {
             lost.scan = scan.id.0.to_vec().into();
@@ -208,17 +213,19 @@ impl Core {
     /// Returns whether any event of the inspection references this blob, including the original files of every scan
     /// revision.
     async fn is_logged(&self, no: InspectionNo, digest: Digest) -> Result<bool, Status> {
-        let events = course(&self.consensus, no).await.map_err(|error| unreadable(&error))?;
-        let mut named = events.iter().filter_map(|(_, leaf)| readings_of(leaf).ok().flatten());
-        Ok(named.any(|(_, digests)| digests.contains(&digest)))
+        let events = load_events(&self.consensus, no)
+            .await
+            .map_err(|error| history_error_status(&error))?;
+        let mut references = events.iter().filter_map(|(_, leaf)| readings_of(leaf).ok().flatten());
+        Ok(references.any(|(_, digests)| digests.contains(&digest)))
     }
 
-    pub(super) async fn import(
+    pub(super) async fn import_reading_blob(
         &self,
         mut parts: Streaming<pb::ImportReadingRequest>,
         expander: &ReadingExpander,
     ) -> Result<pb::ImportReadingResponse, Status> {
-        let invalid = |field: &str, why: String| status::invalid(&InvalidField::new(field, why));
+        let invalid = |field: &str, detail: String| status::invalid(&InvalidField::new(field, detail));
         let (mut inspection, mut content) = (None, BytesMut::new());
         while let Some(part) = parts.message().await? {
             inspection.get_or_insert(InspectionNo(part.inspection));
@@ -230,24 +237,24 @@ impl Core {
         let no = inspection.ok_or_else(|| status::invalid(&InvalidField::missing("inspection")))?;
         let content = content.freeze();
         let digest = blob_key(&content);
-        let names = |case: &Inspection| {
+        let references_digest = |case: &Inspection| {
             case.evidence
                 .iter()
-                .any(|one| one.evidence.digest == digest && one.evidence.readings.is_some())
+                .any(|record| record.evidence.digest == digest && record.evidence.readings.is_some())
         };
         let view = self.consensus.view();
-        let named = match view.ledger.inspection(no) {
-            Some(open) => names(open),
-            None => match self.closed(&view, no).await? {
-                Some((_, course)) if deletion(&course).is_some() => {
+        let is_referenced = match view.ledger.inspection(no) {
+            Some(open) => references_digest(open),
+            None => match self.closed_inspection(&view, no).await? {
+                Some((_, events)) if deletion(&events).is_some() => {
                     return Err(invalid(
                         "inspection",
                         format!("the port's retention rules have deleted the readings of {no}"),
                     ));
                 }
-                Some((closed, _)) => names(&closed),
+                Some((closed, _)) => references_digest(&closed),
                 None => {
-                    return Err(absent(
+                    return Err(refusal_status(
                         RefusalReason::UnknownInspection,
                         "inspection",
                         format!("there is no {no}"),
@@ -255,13 +262,13 @@ impl Core {
                 }
             },
         };
-        if !named && !self.is_logged(no, digest).await? {
+        if !is_referenced && !self.is_logged(no, digest).await? {
             return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
         }
         // A recipe's digest is self-declared, so verify it by expanding the recipe.
         expander.expand(content.clone()).await?;
-        let kept = self.consensus.keep_readings(no, vec![(digest, content)]).await;
-        kept.map_err(|error| failed_read(&error))?;
+        let stored = self.consensus.store_readings(no, vec![(digest, content)]).await;
+        stored.map_err(|error| read_error_status(&error))?;
         Ok(pb::ImportReadingResponse {
             digest: digest.0.to_vec().into(),
         })

@@ -1,15 +1,15 @@
 //! The document service: applies submitted files and serves their stored originals.
 
 mod apply;
-mod asides;
-mod foreign;
 mod gas_remarks;
 mod interchange;
 mod list;
 mod omitted;
 mod preview;
 mod read;
+mod redact;
 mod refusals;
+mod routine_text;
 mod structured;
 
 use std::collections::BTreeMap;
@@ -32,65 +32,65 @@ use tonic::{Request, Response, Status};
 
 use self::apply::Attempt;
 use self::refusals::Refusals;
-use super::{Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::personal::{Lookup, not_applied};
 use crate::selector::Lists;
 
 /// Maximum size of the chunk of an original returned in one response.
 const PAGE_BYTES: usize = 2 << 20;
 /// Minimum memory charge per file, which bounds the number of documents in progress.
-const WEIGHT_MIN: usize = 64 << 10;
+const MIN_CHARGE_BYTES: usize = 64 << 10;
 
 /// Admission control for the documents that this node is processing.
-pub(super) struct Intake {
+pub(super) struct DocumentIntake {
     /// Bounds memory use, with one permit per byte of input.
-    budget: Arc<Semaphore>,
+    memory_budget: Arc<Semaphore>,
     /// One lock per document, so that a retry waits for the previous attempt.
-    turns: Mutex<BTreeMap<Digest, Weak<Semaphore>>>,
+    document_locks: Mutex<BTreeMap<Digest, Weak<Semaphore>>>,
 }
 
-impl Intake {
+impl DocumentIntake {
     pub(super) fn new() -> Self {
         Self {
-            budget: Arc::new(Semaphore::new(BYTES_MAX + (BYTES_MAX >> 2))),
-            turns: Mutex::default(),
+            memory_budget: Arc::new(Semaphore::new(BYTES_MAX + (BYTES_MAX >> 2))),
+            document_locks: Mutex::default(),
         }
     }
 
     async fn admit(&self, original: &Record) -> Option<[OwnedSemaphorePermit; 2]> {
-        let turn = {
-            let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
-            turns.retain(|_, turn| turn.strong_count() > 0);
-            let turn = turns.get(&original.id()).and_then(Weak::upgrade);
-            let turn = turn.unwrap_or_else(|| Arc::new(Semaphore::new(1)));
-            turns.insert(original.id(), Arc::downgrade(&turn));
-            turn
+        let document_lock = {
+            let mut locks = self.document_locks.lock().unwrap_or_else(PoisonError::into_inner);
+            locks.retain(|_, document_lock| document_lock.strong_count() > 0);
+            let document_lock = locks.get(&original.id()).and_then(Weak::upgrade);
+            let document_lock = document_lock.unwrap_or_else(|| Arc::new(Semaphore::new(1)));
+            locks.insert(original.id(), Arc::downgrade(&document_lock));
+            document_lock
         };
-        let turn = turn.acquire_owned().await.ok()?;
+        let document_lock = document_lock.acquire_owned().await.ok()?;
         // A workbook unpacks to many times its size.
         let factor = if original.bytes().starts_with(b"PK") { 1_000 } else { 1 };
         let bytes = original
             .bytes()
             .len()
             .saturating_mul(factor)
-            .clamp(WEIGHT_MIN, BYTES_MAX);
-        let memory = Arc::clone(&self.budget).acquire_many_owned(u32::try_from(bytes).ok()?);
-        Some([turn, memory.await.ok()?])
+            .clamp(MIN_CHARGE_BYTES, BYTES_MAX);
+        let memory = Arc::clone(&self.memory_budget).acquire_many_owned(u32::try_from(bytes).ok()?);
+        Some([document_lock, memory.await.ok()?])
     }
 }
 
 #[tonic::async_trait]
-impl DocumentService for Gateway {
+impl DocumentService for GrpcServices {
     async fn submit_document(
         &self,
         request: Request<pb::SubmitDocumentRequest>,
     ) -> Result<Response<pb::SubmitDocumentResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         submit(
             &self.core,
             &self.documents,
             self.lists.clone(),
-            asked,
+            rpc,
             request.into_inner(),
         )
         .await
@@ -101,12 +101,12 @@ impl DocumentService for Gateway {
         &self,
         request: Request<pb::GetDocumentRequest>,
     ) -> Result<Response<pb::GetDocumentResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
         let id = decode_digest(&request.sha256).map_err(|invalid| status::invalid(&invalid))?;
         // Make sure that this replica has applied every acknowledged erasure.
-        let view = core.view(pb::Consistency::Lease.into(), &asked).await?.view;
-        core.personal.caught_up(view.log_size).await?;
+        let view = core.view(pb::Consistency::Lease.into(), &rpc).await?.view;
+        core.personal.wait_caught_up(view.log_size).await?;
         let (state, content) = match core.personal.document(id).await? {
             Lookup::Found(content) => (pb::PersonalDataState::Stored, content),
             Lookup::Erased => (pb::PersonalDataState::Erased, Vec::new()),
@@ -116,12 +116,12 @@ impl DocumentService for Gateway {
             .ok()
             .and_then(|offset| content.get(offset..));
         let Some(rest) = rest.or(content.is_empty().then_some(&[])) else {
-            let why = format!("the document has {} bytes", content.len());
-            return Err(status::invalid(&InvalidField::new("offset", why)));
+            let detail = format!("the document has {} bytes", content.len());
+            return Err(status::invalid(&InvalidField::new("offset", detail)));
         };
         if state == pb::PersonalDataState::Stored {
             self.access_log
-                .record_look(&asked.caller, "document", 0, id.to_string())
+                .record_access(&rpc.caller, "document", 0, id.to_string())
                 .await?;
         }
         Ok(Response::new(pb::GetDocumentResponse {
@@ -135,13 +135,13 @@ impl DocumentService for Gateway {
         &self,
         request: Request<pb::ListDocumentsRequest>,
     ) -> Result<Response<pb::ListDocumentsResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
-        let no = super::privacy::open_or_closed(core, &view, InspectionNo(request.inspection))
+        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let no = super::privacy::find_open_or_closed(core, &view, InspectionNo(request.inspection))
             .await?
             .no;
-        core.personal.completed(view.log_size).await?;
+        core.personal.catch_up_and_refill(view.log_size).await?;
         let documents = core.personal.read(move |store| store.documents_of(no)).await?;
         let encode = |(id, size): (Digest, u32)| pb::StoredDocument {
             sha256: Bytes::copy_from_slice(&id.0),
@@ -157,27 +157,27 @@ impl DocumentService for Gateway {
 /// Applies a document. Once admitted, it is processed to completion even if the caller stops waiting.
 async fn submit(
     core: &Arc<Core>,
-    intake: &Intake,
+    intake: &DocumentIntake,
     lists: Lists,
-    asked: Asked,
+    rpc: RpcContext,
     request: pb::SubmitDocumentRequest,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
-    let deadline = Instant::now() + asked.within;
+    let deadline = Instant::now() + rpc.timeout;
     let submission = decode_submission(request).map_err(|invalid| status::invalid(&invalid))?;
     let original = Arc::new(block_in_place(|| Record::document(submission.content.to_vec())));
     let begin = ExternalBody::Document(submission.begin(original.id()));
     let begin = submission.context.clone().command(begin);
     // Authorize the caller before the expensive parsing.
-    core.access.sign(&asked.caller, &mut begin.clone())?;
+    core.access.authorize_command(&rpc.caller, &mut begin.clone())?;
     let Ok(Some(permits)) = timeout_at(deadline, intake.admit(&original)).await else {
         return Err(status::unknown(
             "this node is still applying an earlier copy of the document, or other documents",
         ));
     };
-    let (core, within) = (Arc::clone(core), core.config.limits.call);
+    let (core, timeout) = (Arc::clone(core), core.config.limits.call);
     let work = tokio::spawn(async move {
-        let (_permits, asked) = (permits, Asked { within, ..asked });
-        let work = Box::pin(read_and_apply(&core, &lists, &asked, &submission, original, begin));
+        let (_permits, rpc) = (permits, RpcContext { timeout, ..rpc });
+        let work = Box::pin(read_and_apply(&core, &lists, &rpc, &submission, original, begin));
         core.stop.run_until_cancelled(work).await
     });
     match timeout_at(deadline, work).await {
@@ -187,8 +187,8 @@ async fn submit(
     }
 }
 
-fn port_of(core: &Core) -> read::Port<'_> {
-    read::Port {
+fn port_context(core: &Core) -> read::PortContext<'_> {
+    read::PortContext {
         locodes: &core.config.cluster.locodes,
         now: core.port_time.now(),
         time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
@@ -199,34 +199,34 @@ fn port_of(core: &Core) -> read::Port<'_> {
 async fn read_and_apply(
     core: &Core,
     lists: &Lists,
-    asked: &Asked,
+    rpc: &RpcContext,
     submission: &Submission,
     original: Arc<Record>,
     begin: ExternalCommand,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
-    let document = block_in_place(|| read::read(submission, &port_of(core)));
+    let document = block_in_place(|| read::read(submission, &port_context(core)));
     let mut document = match document {
         Ok(document) => document,
         Err(invalid) => {
             // An invalid option is a caller error unrelated to the containers, so report only unreadable content.
             if invalid.field == "content" {
-                Box::pin(report_unreadable(core, asked, submission, original)).await?;
+                Box::pin(report_unreadable(core, rpc, submission, original)).await?;
             }
             return Err(status::invalid(&invalid));
         }
     };
-    block_in_place(|| core.keep_gas_remarks_of_document(&mut document));
-    Box::pin(asides::screen(core, lists, &mut document)).await?;
+    block_in_place(|| core.record_document_gas_hazards(&mut document));
+    Box::pin(routine_text::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
-    let begun = core.write(begin, asked).await?;
-    let viewed = core.view(pb::Consistency::Lease.into(), asked).await;
+    let begun = core.write(begin, rpc).await?;
+    let viewed = core.view(pb::Consistency::Lease.into(), rpc).await;
     let view = viewed.map_err(not_applied)?.view;
     let mut attempt = Attempt {
         core,
-        asked,
+        rpc,
         submission,
         ledger: &view.ledger,
-        begun: begun.number,
+        begin_command: begun.number,
         original: Arc::clone(&original),
         names: names.map(Arc::new),
         is_readable: true,
@@ -234,12 +234,12 @@ async fn read_and_apply(
     };
     if let Err(status) = attempt.apply(&mut document.messages).await {
         let items = document.messages.iter().flat_map(|message| &message.items);
-        let open = items.filter(|item| item.result.applied.is_none());
-        let containers = Vec::from_iter(open.filter_map(|item| item.result.equipment_id.parse().ok()));
+        let unapplied = items.filter(|item| item.result.applied.is_none());
+        let containers = Vec::from_iter(unapplied.filter_map(|item| item.result.equipment_id.parse().ok()));
         Box::pin(core.personal.report_refused(&containers, &status)).await;
         return Err(status);
     }
-    foreign::conceal(core, asked, &mut document.messages).await?;
+    redact::redact_results(core, rpc, &mut document.messages).await?;
     let messages = document.messages.into_iter().map(|message| pb::DocumentMessage {
         containers: message.items.into_iter().map(|item| item.result).collect(),
         ..message.header
@@ -258,22 +258,22 @@ async fn read_and_apply(
 
 async fn report_unreadable(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     submission: &Submission,
     original: Arc<Record>,
 ) -> Result<(), Status> {
-    let refusals = block_in_place(|| Refusals::of_unreadable(submission));
+    let refusals = block_in_place(|| Refusals::from_unreadable(submission));
     if refusals.summary().is_none() {
         return Ok(());
     }
-    let viewed = core.view(pb::Consistency::Lease.into(), asked).await;
+    let viewed = core.view(pb::Consistency::Lease.into(), rpc).await;
     let view = viewed.map_err(not_applied)?.view;
     let mut attempt = Attempt {
         core,
-        asked,
+        rpc,
         submission,
         ledger: &view.ledger,
-        begun: view.ledger.number(),
+        begin_command: view.ledger.number(),
         original,
         names: None,
         is_readable: false,

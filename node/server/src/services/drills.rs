@@ -20,27 +20,27 @@ use portcullis_wire::write::encode_applied;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Core, Gateway};
+use super::{Core, GrpcServices, RpcContext};
 use crate::access::Caller;
 use crate::platform::faults::Faults;
-use crate::platform::faults::{Fault, Harm, LASTS_MAX, STALL_MAX, is_supervised};
+use crate::platform::faults::{Fault, FaultEffect, MAX_FAULT_DURATION, STALL_MAX, is_supervised};
 
 /// Maximum injected link or disk latency.
-const SLOW_MAX_MS: u32 = 10_000;
+const MAX_LATENCY_MS: u32 = 10_000;
 /// Maximum injected clock skew.
-const CLOCK_OFF_MAX_MS: u64 = 3_600_000;
+const MAX_CLOCK_SKEW_MS: u64 = 3_600_000;
 
 /// Fault injection on this node.
 pub(super) struct Drills {
     pub(super) core: Arc<Core>,
     pub(super) faults: Faults,
-    pub(super) certified: bool,
+    pub(super) has_certificate: bool,
 }
 
 impl Drills {
     /// Returns the running drill according to the local replica. Uses log time, because the drill may have skewed this
     /// node's clock.
-    fn drill_now(&self) -> Option<Drill> {
+    fn running_drill(&self) -> Option<Drill> {
         self.core.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
     }
 
@@ -50,14 +50,14 @@ impl Drills {
         request: Request<R>,
         decode: fn(R) -> Result<ExternalCommand, InvalidField>,
     ) -> Result<Option<pb::Applied>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode(request.into_inner()).map_err(|error| invalid(&error))?;
-        Ok(Some(encode_applied(&self.core.write(command, &asked).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, &rpc).await?)))
     }
 }
 
 #[tonic::async_trait]
-impl DrillService for Gateway {
+impl DrillService for GrpcServices {
     async fn begin_drill(
         &self,
         request: Request<pb::BeginDrillRequest>,
@@ -100,23 +100,23 @@ impl DrillService for Gateway {
     async fn get_drill(&self, request: Request<pb::GetDrillRequest>) -> Result<Response<pb::GetDrillResponse>, Status> {
         let caller = Caller::of(&request);
         let pb::GetDrillRequest { plan, principal } = request.into_inner();
-        let said = (!plan.is_empty()).then(|| Principal::new(principal)).transpose();
-        let said = said.map_err(|error| invalid(&InvalidField::new("principal", error.to_string())))?;
-        let leader = said.map(|said| caller.principal(said));
+        let claimed = (!plan.is_empty()).then(|| Principal::new(principal)).transpose();
+        let claimed = claimed.map_err(|error| invalid(&InvalidField::new("principal", error.to_string())))?;
+        let drill_leader = claimed.map(|claimed| caller.principal(claimed));
         let faults = self.drills.faults.list();
         Ok(Response::new(self.core.consensus.peek(|ledger| {
             let now = self.core.now(ledger);
-            let unapproved = || ledger.approver(leader.as_ref()?, &plan, now).err();
+            let unapproved = || ledger.approver(drill_leader.as_ref()?, &plan, now).err();
             pb::GetDrillResponse {
                 drill: ledger.drill(now).map(encode_drill),
-                not_now: ledger.keeps_from_drills(now).or_else(unapproved).unwrap_or_default(),
+                not_now: ledger.drill_blocker(now).or_else(unapproved).unwrap_or_default(),
                 faults: faults.iter().map(encode_fault).collect(),
                 supervised: is_supervised(),
                 node: self.core.config.node.id.0,
                 stopped: ledger
                     .drill(now)
                     .is_some_and(|drill| self.drills.faults.is_stopped(drill.entry)),
-                certified: self.drills.certified,
+                certified: self.drills.has_certificate,
                 second_person: ledger.drills().second_person,
                 approvals: ledger.drills().approvals(now).map(encode_approval).collect(),
             }
@@ -124,49 +124,57 @@ impl DrillService for Gateway {
     }
 
     async fn set_fault(&self, request: Request<pb::SetFaultRequest>) -> Result<Response<pb::SetFaultResponse>, Status> {
-        let within = Asked::of(&self.core, &request).within / 2;
+        let wipe_timeout = RpcContext::from_request(&self.core, &request).timeout / 2;
         let request = request.into_inner();
-        let harm = decode_harm(request.fault).map_err(|error| invalid(&error))?;
-        let lasts = Duration::from_millis(request.lasts_ms.into());
-        let longest = if harm == Harm::Stall { STALL_MAX } else { LASTS_MAX };
-        if lasts.is_zero() || lasts > longest {
-            let why = format!("1 to {} ms are allowed", longest.as_millis());
-            return Err(invalid(&InvalidField::new("lasts_ms", why)));
+        let fault_kind = decode_fault(request.fault).map_err(|error| invalid(&error))?;
+        let duration = Duration::from_millis(request.lasts_ms.into());
+        let max_duration = if fault_kind == FaultEffect::Stall {
+            STALL_MAX
+        } else {
+            MAX_FAULT_DURATION
+        };
+        if duration.is_zero() || duration > max_duration {
+            let detail = format!("1 to {} ms are allowed", max_duration.as_millis());
+            return Err(invalid(&InvalidField::new("lasts_ms", detail)));
         }
-        let not_now = |why: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", why.to_owned()));
-        if matches!(harm, Harm::End | Harm::Stop | Harm::FailingDisk | Harm::LoseStore) && !is_supervised() {
-            return Err(not_now(
+        let refuse = |detail: &str| refused(&Refusal::new(RefusalReason::DrillNotNow, "", detail.to_owned()));
+        if matches!(
+            fault_kind,
+            FaultEffect::End | FaultEffect::Stop | FaultEffect::FailingDisk | FaultEffect::LoseStore
+        ) && !is_supervised()
+        {
+            return Err(refuse(
                 "this node has no known supervisor to restart it; if it has one, set PORTCULLIS_SUPERVISED=1 in \
                  its environment",
             ));
         }
         let drill = EntryNo(request.drill);
         if self.drills.faults.is_stopped(drill) {
-            return Err(not_now("this drill was stopped"));
+            return Err(refuse("this drill was stopped"));
         }
-        let Some(known) = self.drills.drill_now().filter(|known| known.entry == drill) else {
-            return Err(not_now(
-                "this node knows of no running drill that started at that entry",
-            ));
+        let Some(running) = self.drills.running_drill().filter(|running| running.entry == drill) else {
+            return Err(refuse("this node knows of no running drill that started at that entry"));
         };
-        let planned = drill_from_toml(&known.plan).map(|plan| plan.faults).unwrap_or_default();
-        if !planned.iter().any(|fault| harm.is_part_of(fault.does)) {
-            return Err(not_now("the plan of this drill has no such fault"));
+        let planned = drill_from_toml(&running.plan)
+            .map(|plan| plan.faults)
+            .unwrap_or_default();
+        if !planned.iter().any(|fault| fault_kind.is_part_of(fault.does)) {
+            return Err(refuse("the plan of this drill has no such fault"));
         }
         let (faults, personal) = (self.drills.faults.clone(), self.core.personal.clone());
         let inject = async move {
-            if harm == Harm::LoseStore && request.number == 0 {
-                personal.wipe(within).await?;
+            if fault_kind == FaultEffect::LoseStore && request.number == 0 {
+                personal.wipe(wipe_timeout).await?;
             }
-            Ok::<_, String>(faults.set(request.number, drill, harm, lasts))
+            Ok::<_, String>(faults.set(request.number, drill, fault_kind, duration))
         };
         // Spawned so that cancellation cannot interrupt it: a node that has deleted its store must exit even if the
         // caller disconnects.
         let number = tokio::spawn(inject)
             .await
             .unwrap_or_else(|error| Err(error.to_string()));
-        let number = number.map_err(|why| not_now(&why))?;
-        let number = number.ok_or_else(|| not_now("the fault with that number has ended"))?;
+        let number = number.map_err(|detail| refuse(&detail))?;
+        let number = number.ok_or_else(|| refuse("the fault with that number has ended"))?;
         Ok(Response::new(pb::SetFaultResponse { number }))
     }
 
@@ -174,11 +182,11 @@ impl DrillService for Gateway {
         &self,
         request: Request<pb::EndFaultsRequest>,
     ) -> Result<Response<pb::EndFaultsResponse>, Status> {
-        let under_way = self.drills.drill_now().map(|drill| drill.entry);
+        let running = self.drills.running_drill().map(|drill| drill.entry);
         let ended = match request.into_inner().drill.map(EntryNo) {
             // A newer drill has started in the meantime.
-            Some(meant) if under_way > Some(meant) => self.drills.faults.end(under_way),
-            _ => self.drills.faults.stop(under_way),
+            Some(requested) if running > Some(requested) => self.drills.faults.end(running),
+            _ => self.drills.faults.stop(running),
         };
         Ok(Response::new(pb::EndFaultsResponse { ended }))
     }
@@ -193,34 +201,34 @@ fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
     }
 }
 
-fn decode_harm(fault: Option<pb::Fault>) -> Result<Harm, InvalidField> {
+fn decode_fault(fault: Option<pb::Fault>) -> Result<FaultEffect, InvalidField> {
     use pb::fault::Kind;
-    let slow = |field: &str, ms: u32| match ms {
-        1..=SLOW_MAX_MS => Ok(Duration::from_millis(ms.into())),
+    let latency = |field: &str, ms: u32| match ms {
+        1..=MAX_LATENCY_MS => Ok(Duration::from_millis(ms.into())),
         _ => Err(InvalidField::new(
             field,
-            format!("{ms} is not within 1 to {SLOW_MAX_MS}"),
+            format!("{ms} is not within 1 to {MAX_LATENCY_MS}"),
         )),
     };
     let Some(kind) = fault.and_then(|fault| fault.kind) else {
         return Err(InvalidField::new("fault", "none is given"));
     };
     Ok(match kind {
-        Kind::CutOff(cut) => Harm::CutOff(cut.from.into_iter().map(NodeId).collect()),
-        Kind::SlowLinkMs(ms) => Harm::SlowLink(slow("fault.slow_link_ms", ms)?),
-        Kind::SlowDiskMs(ms) => Harm::SlowDisk(slow("fault.slow_disk_ms", ms)?),
-        Kind::FullDisk(_) => Harm::FullDisk,
-        Kind::ClockOffMs(off) if off != 0 && off.unsigned_abs() <= CLOCK_OFF_MAX_MS => Harm::ClockOff(off),
-        Kind::ClockOffMs(off) => {
-            let why = format!("{off} is not within 1 to {CLOCK_OFF_MAX_MS}, ahead or behind");
-            return Err(InvalidField::new("fault.clock_off_ms", why));
+        Kind::CutOff(cut) => FaultEffect::CutOff(cut.from.into_iter().map(NodeId).collect()),
+        Kind::SlowLinkMs(ms) => FaultEffect::SlowLink(latency("fault.slow_link_ms", ms)?),
+        Kind::SlowDiskMs(ms) => FaultEffect::SlowDisk(latency("fault.slow_disk_ms", ms)?),
+        Kind::FullDisk(_) => FaultEffect::FullDisk,
+        Kind::ClockOffMs(skew) if skew != 0 && skew.unsigned_abs() <= MAX_CLOCK_SKEW_MS => FaultEffect::ClockOff(skew),
+        Kind::ClockOffMs(skew) => {
+            let detail = format!("{skew} is not within 1 to {MAX_CLOCK_SKEW_MS}, ahead or behind");
+            return Err(InvalidField::new("fault.clock_off_ms", detail));
         }
-        Kind::Stall(_) => Harm::Stall,
-        Kind::End(_) => Harm::End,
-        Kind::Stop(_) => Harm::Stop,
-        Kind::FailingDisk(_) => Harm::FailingDisk,
-        Kind::LoseStore(_) => Harm::LoseStore,
-        Kind::CertificateOver(of) => Harm::CertificateOver(of.from.into_iter().map(NodeId).collect()),
+        Kind::Stall(_) => FaultEffect::Stall,
+        Kind::End(_) => FaultEffect::End,
+        Kind::Stop(_) => FaultEffect::Stop,
+        Kind::FailingDisk(_) => FaultEffect::FailingDisk,
+        Kind::LoseStore(_) => FaultEffect::LoseStore,
+        Kind::CertificateOver(peers) => FaultEffect::CertificateOver(peers.from.into_iter().map(NodeId).collect()),
     })
 }
 
@@ -231,17 +239,17 @@ fn encode_fault(fault: &Fault) -> pb::NodeFault {
         from: nodes.iter().map(|node| node.0).collect(),
     };
     let kind = match &fault.harm {
-        Harm::CutOff(from) => Kind::CutOff(nodes(from)),
-        Harm::CertificateOver(of) => Kind::CertificateOver(nodes(of)),
-        Harm::SlowLink(by) => Kind::SlowLinkMs(ms(by)),
-        Harm::SlowDisk(by) => Kind::SlowDiskMs(ms(by)),
-        Harm::FullDisk => Kind::FullDisk(true),
-        Harm::ClockOff(off) => Kind::ClockOffMs(*off),
-        Harm::Stall => Kind::Stall(true),
-        Harm::End => Kind::End(true),
-        Harm::Stop => Kind::Stop(true),
-        Harm::FailingDisk => Kind::FailingDisk(true),
-        Harm::LoseStore => Kind::LoseStore(true),
+        FaultEffect::CutOff(from) => Kind::CutOff(nodes(from)),
+        FaultEffect::CertificateOver(peers) => Kind::CertificateOver(nodes(peers)),
+        FaultEffect::SlowLink(latency) => Kind::SlowLinkMs(ms(latency)),
+        FaultEffect::SlowDisk(latency) => Kind::SlowDiskMs(ms(latency)),
+        FaultEffect::FullDisk => Kind::FullDisk(true),
+        FaultEffect::ClockOff(skew) => Kind::ClockOffMs(*skew),
+        FaultEffect::Stall => Kind::Stall(true),
+        FaultEffect::End => Kind::End(true),
+        FaultEffect::Stop => Kind::Stop(true),
+        FaultEffect::FailingDisk => Kind::FailingDisk(true),
+        FaultEffect::LoseStore => Kind::LoseStore(true),
     };
     pb::NodeFault {
         number: fault.number,
@@ -257,31 +265,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_harm_reads_back_and_what_cannot_be_names_its_field() {
-        let harms = [
-            Harm::CutOff(vec![NodeId(2)]),
-            Harm::SlowLink(Duration::from_millis(5)),
-            Harm::SlowDisk(Duration::from_millis(5)),
-            Harm::FullDisk,
-            Harm::ClockOff(-5),
-            Harm::Stall,
-            Harm::End,
-            Harm::Stop,
-            Harm::FailingDisk,
-            Harm::LoseStore,
-            Harm::CertificateOver(vec![NodeId(3)]),
+    fn faults_round_trip_and_errors_name_the_field() {
+        let fault_kinds = [
+            FaultEffect::CutOff(vec![NodeId(2)]),
+            FaultEffect::SlowLink(Duration::from_millis(5)),
+            FaultEffect::SlowDisk(Duration::from_millis(5)),
+            FaultEffect::FullDisk,
+            FaultEffect::ClockOff(-5),
+            FaultEffect::Stall,
+            FaultEffect::End,
+            FaultEffect::Stop,
+            FaultEffect::FailingDisk,
+            FaultEffect::LoseStore,
+            FaultEffect::CertificateOver(vec![NodeId(3)]),
         ];
-        for harm in harms {
+        for fault_kind in fault_kinds {
             let fault = Fault {
                 number: 1,
                 drill: EntryNo(2),
-                harm: harm.clone(),
+                harm: fault_kind.clone(),
                 ends: Instant::now(),
                 touched: 3,
             };
-            assert_eq!(decode_harm(encode_fault(&fault).fault).unwrap(), harm);
+            assert_eq!(decode_fault(encode_fault(&fault).fault).unwrap(), fault_kind);
         }
-        let field = |kind| decode_harm(Some(pb::Fault { kind })).unwrap_err().field;
+        let field = |kind| decode_fault(Some(pb::Fault { kind })).unwrap_err().field;
         assert_eq!(field(None), "fault");
         assert_eq!(field(Some(pb::fault::Kind::SlowDiskMs(0))), "fault.slow_disk_ms");
         assert_eq!(field(Some(pb::fault::Kind::ClockOffMs(i64::MIN))), "fault.clock_off_ms");

@@ -28,23 +28,23 @@ use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-use super::inspections::unknown;
-use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed, absent};
-use crate::access::missing;
+use super::inspections::unknown_inspection;
+use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext, refusal_status};
+use crate::access::missing_role_message;
 use crate::personal::{Kind, Lookup};
 
 const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
 #[tonic::async_trait]
-impl ExaminationService for Gateway {
+impl ExaminationService for GrpcServices {
     async fn refer_inspection(
         &self,
         request: Request<pb::ReferInspectionRequest>,
     ) -> Result<Response<pb::ReferInspectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         let channel = decode_channel("channel", request.channel).map_err(|invalid| status::invalid(&invalid))?;
-        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let change = CaseUpdate::begin(&self.core, rpc, &mut request.context, request.inspection).await?;
         check_reason("reason", &request.reason)?;
         let warning = change.redact_or_withhold(vec![&mut request.reason]).await;
         let command = TargetingCommand::Refer {
@@ -78,9 +78,9 @@ impl ExaminationService for Gateway {
         &self,
         request: Request<pb::RecordExaminationRequest>,
     ) -> Result<Response<pb::RecordExaminationResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let change = CaseUpdate::begin(&self.core, rpc, &mut request.context, request.inspection).await?;
         let mut correction = request.correction;
         if let Some(reason) = &correction {
             check_reason("correction", reason)?;
@@ -99,21 +99,21 @@ impl ExaminationService for Gateway {
             inspection: change.case.no,
             examination,
             correction,
-            closed: change.closed(),
+            closed: change.closed_summary(),
         };
         let applied = Some(encode_warned(&change.commit(command).await?, warning));
         Ok(Response::new(pb::RecordExaminationResponse { applied }))
     }
 
     async fn add_photo(&self, request: Request<pb::AddPhotoRequest>) -> Result<Response<pb::AddPhotoResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
         photo_format(&request.photo).map_err(|invalid| status::invalid(&invalid))?;
-        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let change = CaseUpdate::begin(&self.core, rpc, &mut request.context, request.inspection).await?;
         let command = TargetingCommand::AddPhoto {
             inspection: change.case.no,
             photo: self.core.personal.put(Kind::Photo, request.photo.into()).await?,
-            closed: change.closed(),
+            closed: change.closed_summary(),
         };
         let applied = Some(encode_applied(&change.commit(command).await?));
         Ok(Response::new(pb::AddPhotoResponse { applied }))
@@ -123,12 +123,12 @@ impl ExaminationService for Gateway {
         &self,
         request: Request<pb::GetExaminationRequest>,
     ) -> Result<Response<pb::GetExaminationResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         self.access_log
-            .record_look(&asked.caller, "examination", case.no.0, case.equipment.to_string())
+            .record_access(&rpc.caller, "examination", case.no.0, case.equipment.to_string())
             .await?;
         let mut records = Vec::new();
         for record in &case.targeting.examinations {
@@ -148,19 +148,19 @@ impl ExaminationService for Gateway {
     }
 
     async fn get_photo(&self, request: Request<pb::GetPhotoRequest>) -> Result<Response<pb::GetPhotoResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let view = self.core.view(request.consistency, &asked).await?.view;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let view = self.core.view(request.consistency, &rpc).await?.view;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         // Accept only this case's photos, so that the method cannot be used to read other records from the store.
         let mut photos = case.targeting.photos.iter().zip(1_u32..);
         let Some((photo, number)) = photos.find(|(photo, _)| photo.0 == *request.photo) else {
-            let why = format!("{} has no such photo; GetExamination lists them", case.no);
-            return Err(absent(RefusalReason::InvalidArgument, "photo", why));
+            let detail = format!("{} has no such photo; GetExamination lists them", case.no);
+            return Err(refusal_status(RefusalReason::InvalidArgument, "photo", detail));
         };
         self.access_log
-            .record_look(
-                &asked.caller,
+            .record_access(
+                &rpc.caller,
                 "photo",
                 case.no.0,
                 format!("{} photo {number}", case.equipment),
@@ -177,11 +177,15 @@ impl ExaminationService for Gateway {
                 ..Default::default()
             },
             Lookup::Missing => {
-                let why = format!(
+                let detail = format!(
                     "no reachable node has photo {number} of {}; retry when all nodes are up",
                     case.no
                 );
-                return Err(status::unavailable("PERSONAL_DATA_UNAVAILABLE", &why, AGAIN_AFTER));
+                return Err(status::unavailable(
+                    "PERSONAL_DATA_UNAVAILABLE",
+                    &detail,
+                    READ_RETRY_DELAY,
+                ));
             }
         }))
     }
@@ -190,15 +194,15 @@ impl ExaminationService for Gateway {
         &self,
         request: Request<pb::ReverseSeizureRequest>,
     ) -> Result<Response<pb::ReverseSeizureResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        let change = CaseUpdate::begin(&self.core, rpc, &mut request.context, request.inspection).await?;
         let command = TargetingCommand::Approve {
             action: Action::ReverseSeizure {
                 inspection: change.case.no,
             },
-            reason: change.reason("reason", &request.reason).await?,
-            closed: change.closed(),
+            reason: change.redacted_reason("reason", &request.reason).await?,
+            closed: change.closed_summary(),
         };
         let applied = change.commit(command).await?;
         Ok(Response::new(pb::ReverseSeizureResponse {
@@ -211,10 +215,10 @@ impl ExaminationService for Gateway {
         &self,
         request: Request<pb::ListDueExaminationsRequest>,
     ) -> Result<Response<pb::ListDueExaminationsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = work_list::list(&self.core, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = work_list::list(&self.core, &rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "due examinations".to_owned())
+            .record_access(&rpc.caller, "list", 0, "due examinations".to_owned())
             .await?;
         Ok(Response::new(response))
     }
@@ -223,70 +227,75 @@ impl ExaminationService for Gateway {
         &self,
         request: Request<pb::ListOutcomesRequest>,
     ) -> Result<Response<pb::ListOutcomesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = outcomes::list(&self.queries, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = outcomes::list(&self.queries, &rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "outcomes".to_owned())
+            .record_access(&rpc.caller, "list", 0, "outcomes".to_owned())
             .await?;
         Ok(Response::new(response))
     }
 }
 
 /// Looks up an open or closed inspection.
-pub(super) async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
+pub(super) async fn find_inspection(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
     let no = InspectionNo(number);
     match view.ledger.inspection(no) {
         Some(open) => Ok(Arc::clone(open)),
-        None => Ok(Arc::new(core.closed(view, no).await?.ok_or_else(|| unknown(no))?.0)),
+        None => Ok(Arc::new(
+            core.closed_inspection(view, no)
+                .await?
+                .ok_or_else(|| unknown_inspection(no))?
+                .0,
+        )),
     }
 }
 
 fn check_reason(field: &str, text: &str) -> Result<(), Status> {
     if text.trim().is_empty() || text.len() > TEXT_MAX {
-        let why = format!("give a reason of 1 to {TEXT_MAX} bytes");
-        return Err(status::invalid(&InvalidField::new(field, why)));
+        let detail = format!("give a reason of 1 to {TEXT_MAX} bytes");
+        return Err(status::invalid(&InvalidField::new(field, detail)));
     }
     Ok(())
 }
 
 /// Refuses an officer whose role does not cover the case's terminal.
-pub(super) fn check_officer(view: &View, asked: &Asked, case: &Inspection) -> Result<(), Status> {
+pub(super) fn check_officer(view: &View, rpc: &RpcContext, case: &Inspection) -> Result<(), Status> {
     let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
-    if let Some(name) = asked.caller.proved()
+    if let Some(name) = rpc.caller.authenticated_name()
         && ledger.grant_for(name, OFFICERS, None).is_some()
         && ledger.grant_for(name, OFFICERS, Some(&terminal)).is_none()
     {
-        let why = missing(ledger, name, OFFICERS);
-        return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+        let detail = missing_role_message(ledger, name, OFFICERS);
+        return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
     }
     Ok(())
 }
 
 /// An officer's write to one inspection, open or closed.
-struct Change<'a> {
+struct CaseUpdate<'a> {
     core: &'a Core,
-    asked: Asked,
+    rpc: RpcContext,
     context: Context,
     case: Arc<Inspection>,
     is_open: bool,
 }
 
-impl<'a> Change<'a> {
+impl<'a> CaseUpdate<'a> {
     /// Reads the latest state of the inspection and checks that the caller is an officer at its terminal. The ledger
     /// cannot check this for a closed inspection, which it no longer holds.
     async fn begin(
         core: &'a Core,
-        asked: Asked,
+        rpc: RpcContext,
         context: &mut Option<pb::RequestContext>,
         number: u64,
     ) -> Result<Self, Status> {
-        let context = asked.context(context)?;
-        let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
-        let case = find(core, &view, number).await?;
-        check_officer(&view, &asked, &case)?;
+        let context = rpc.resolve_context(context)?;
+        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let case = find_inspection(core, &view, number).await?;
+        check_officer(&view, &rpc, &case)?;
         Ok(Self {
             core,
-            asked,
+            rpc,
             context,
             is_open: view.ledger.inspection(case.no).is_some(),
             case,
@@ -294,12 +303,12 @@ impl<'a> Change<'a> {
     }
 
     /// Returns the summary that the ledger needs if the inspection is closed.
-    fn closed(&self) -> Option<Summary> {
+    fn closed_summary(&self) -> Option<Summary> {
         (!self.is_open).then(|| Summary::of(&self.case))
     }
 
     /// Validates a required reason and redacts party names from it.
-    async fn reason(&self, field: &str, text: &str) -> Result<String, Status> {
+    async fn redacted_reason(&self, field: &str, text: &str) -> Result<String, Status> {
         check_reason(field, text)?;
         self.core.personal.redact(&self.case, text).await
     }
@@ -307,7 +316,7 @@ impl<'a> Change<'a> {
     async fn redact_or_withhold(&self, texts: Vec<&mut String>) -> Option<pb::WriteWarning> {
         self.core
             .personal
-            .redact_or_withhold(&self.case, texts, self.asked.within)
+            .redact_or_withhold(&self.case, texts, self.rpc.timeout)
             .await
     }
 
@@ -319,13 +328,13 @@ impl<'a> Change<'a> {
         correction: Option<&mut String>,
         notes: String,
     ) -> Result<Option<pb::WriteWarning>, Status> {
-        let (personal, stops) = (&self.core.personal, !examination.finds.is_empty());
+        let (personal, has_finds) = (&self.core.personal, !examination.finds.is_empty());
         let notes = (!notes.trim().is_empty()).then(|| notes.into_bytes());
         let texts = crate::personal::examination_texts(examination, correction);
-        if stops {
+        if has_finds {
             let withheld = self.redact_or_withhold(texts).await;
             let Some(notes) = notes else { return Ok(withheld) };
-            let (id, deferred) = personal.put_or_defer(notes, self.asked.within).await?;
+            let (id, deferred) = personal.put_or_defer(notes, self.rpc.timeout).await?;
             examination.notes = Some(id);
             return Ok(withheld.or(deferred));
         }
@@ -342,6 +351,6 @@ impl<'a> Change<'a> {
 
     async fn commit(self, command: TargetingCommand) -> Result<Applied, Status> {
         let command = self.context.command(ExternalBody::Targeting(command));
-        self.core.write(command, &self.asked).await
+        self.core.write(command, &self.rpc).await
     }
 }

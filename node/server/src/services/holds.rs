@@ -23,8 +23,8 @@ use portcullis_wire::targeting::{check_note, encode_hold, encode_pending_approva
 use portcullis_wire::write::{encode_applied, encode_warned};
 use tonic::Status;
 
-use super::targeting::{PAGE, invalid};
-use super::{Asked, Core, Viewed};
+use super::targeting::{PAGE_SIZE, invalid};
+use super::{Core, LedgerRead, RpcContext};
 use crate::access::Caller;
 use crate::access::methods::{CUSTOMS, roles_of};
 use crate::personal::Target;
@@ -38,24 +38,24 @@ enum AnyHold<'a> {
 impl Core {
     pub(super) async fn place_hold(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::PlaceHoldRequest,
     ) -> Result<pb::PlaceHoldResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
         let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
         check_note("reason", &request.reason, true).map_err(invalid)?;
-        self.check_agency(&asked.caller, key.agency)?;
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+        self.check_agency(&rpc.caller, key.agency)?;
+        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
         // Before cluster version 4, the ledger's result does not include the inspection number.
-        let seen = match &key.target {
-            StopTarget::Container(equipment) if !view.ledger.holds(Rule::VisitsAreTracked) => {
+        let fallback_inspection = match &key.target {
+            StopTarget::Container(equipment) if !view.ledger.is_rule_active(Rule::VisitsAreTracked) => {
                 view.ledger.open_inspection(equipment).map(|case| case.no.0)
             }
             _ => None,
         };
         let (note, warning) = self
             .personal
-            .put_or_defer(request.reason.into_bytes(), asked.within)
+            .put_or_defer(request.reason.into_bytes(), rpc.timeout)
             .await?;
         let body = match key {
             StopKey {
@@ -64,44 +64,46 @@ impl Core {
             } => ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, note }),
             key => ExternalBody::Visit(VisitCommand::PlaceStop { key, note }),
         };
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::PlaceHoldResponse {
             applied: Some(encode_warned(&applied, warning)),
             inspection: match applied.answer {
                 Answer::OnHold { inspection } => Some(inspection.0),
-                _ => seen,
+                _ => fallback_inspection,
             },
         })
     }
 
     pub(super) async fn list_holds(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::ListHoldsRequest,
     ) -> Result<pb::ListHoldsResponse, Status> {
         let after = decode_position(&request.after).map_err(invalid)?;
         let bill = (!request.bill.is_empty()).then(|| decode_bill(&request.bill).map(StopTarget::Bill));
         let bill = bill.transpose().map_err(invalid)?;
-        let mut agencies = self.readable_agencies(&asked.caller);
+        let mut agencies = self.readable_agencies(&rpc.caller);
         if let Some(only) = decode_agency(request.agency).map_err(invalid)? {
             if !agencies.contains(&only) {
-                self.check_agency(&asked.caller, only)?;
+                self.check_agency(&rpc.caller, only)?;
             }
             agencies = vec![only];
         }
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         let ledger = &view.ledger;
         let customs = ledger.container_holds().map(|(equipment, hold)| {
             let (target, agency) = (StopTarget::Container(equipment.clone()), Agency::Customs);
             (StopKey { target, agency }, AnyHold::Customs(equipment, hold))
         });
-        let stops = ledger.stops().map(|one| (one.stop.key.clone(), AnyHold::Stop(one)));
-        let mut wanted = Vec::from_iter(customs.chain(stops).filter(|(key, _)| {
+        let stops = ledger
+            .stops()
+            .map(|entry| (entry.stop.key.clone(), AnyHold::Stop(entry)));
+        let mut matching = Vec::from_iter(customs.chain(stops).filter(|(key, _)| {
             let on_bill = bill.as_ref().is_none_or(|bill| *bill == key.target);
             on_bill && Some(&key.target) > after.as_ref() && agencies.contains(&key.agency)
         }));
-        wanted.sort_by(|(one, _), (other, _)| one.cmp(other));
-        let page = &wanted[..page_length(&Vec::from_iter(wanted.iter().map(|(key, _)| &key.target)))];
+        matching.sort_by(|(entry, _), (other, _)| entry.cmp(other));
+        let page = &matching[..page_length(&Vec::from_iter(matching.iter().map(|(key, _)| &key.target)))];
         let (mut holds, approvals) = (Vec::new(), encode_pending_approvals(ledger));
         for (_, hold) in page {
             holds.push(match hold {
@@ -109,18 +111,19 @@ impl Core {
                 AnyHold::Customs(equipment, hold) => {
                     let case = ledger.open_inspection(equipment).map(AsRef::as_ref);
                     let mut hold = self.hold_with_note(equipment, hold, case).await?;
-                    let lifts =
-                        |one: &&pb::PendingApproval| one.agency == hold.agency && one.equipment_id == hold.equipment_id;
-                    hold.lift_request = approvals.iter().find(lifts).cloned();
+                    let is_lift_request = |entry: &&pb::PendingApproval| {
+                        entry.agency == hold.agency && entry.equipment_id == hold.equipment_id
+                    };
+                    hold.lift_request = approvals.iter().find(is_lift_request).cloned();
                     hold
                 }
             });
         }
-        if asked.caller.proved().is_some() && !self.access.has_role(&asked.caller, CUSTOMS) {
+        if rpc.caller.authenticated_name().is_some() && !self.access.has_role(&rpc.caller, CUSTOMS) {
             // Hide the stage, which would reveal customs seizures to other agencies.
             holds.iter_mut().for_each(|hold| hold.set_stage(pb::Stage::Unspecified));
         }
-        let last = page.last().filter(|_| page.len() < wanted.len());
+        let last = page.last().filter(|_| page.len() < matching.len());
         Ok(pb::ListHoldsResponse {
             holds,
             // Version 0.3.0 clients paginate by the last container, so a page ending on a bill would make them restart.
@@ -152,7 +155,7 @@ impl Core {
 
     pub(super) async fn reject_approval(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::RejectApprovalRequest,
     ) -> Result<pb::RejectApprovalResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
@@ -161,7 +164,7 @@ impl Core {
             RequestKey::LiftStop(key) => key.agency,
             _ => Agency::Customs,
         };
-        self.check_agency(&asked.caller, agency)?;
+        self.check_agency(&rpc.caller, agency)?;
         let reason = match &request {
             RequestKey::LiftStop(key) => self.redact_for_hold(key, reason).await?,
             RequestKey::Action(Action::LiftHold { equipment }) => {
@@ -177,7 +180,7 @@ impl Core {
             RequestKey::Withdrawal(_) | RequestKey::Recovery => reason,
         };
         let body = ExternalBody::Targeting(TargetingCommand::Reject { request, reason });
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::RejectApprovalResponse {
             applied: Some(encode_applied(&applied)),
         })
@@ -185,12 +188,12 @@ impl Core {
 
     pub(super) async fn lift_hold(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::LiftHoldRequest,
     ) -> Result<pb::LiftHoldResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
         let key = decode_stop_key(&request.equipment_id, &request.bill, request.agency).map_err(invalid)?;
-        self.check_agency(&asked.caller, key.agency)?;
+        self.check_agency(&rpc.caller, key.agency)?;
         let reason = self.redact_for_hold(&key, request.reason).await?;
         let body = match key {
             StopKey {
@@ -203,7 +206,7 @@ impl Core {
             }),
             key => ExternalBody::Visit(VisitCommand::LiftStop { key, reason }),
         };
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::LiftHoldResponse {
             applied: Some(encode_applied(&applied)),
             awaits_officer: applied.answer == Answer::AwaitsOfficer,
@@ -216,22 +219,22 @@ impl Core {
         if self.access.has_role(caller, roles) {
             return Ok(());
         }
-        let why = format!(
+        let detail = format!(
             "{agency} holds need the role {}; name your own agency (`--agency`)",
             roles[0]
         );
         Err(status::refused(&Refusal::new(
             RefusalReason::OtherAgency,
             "agency",
-            why,
+            detail,
         )))
     }
 
     /// Returns the agencies whose holds the caller may read: all of them for customs and nodes, otherwise only the
     /// caller's own.
     pub(super) fn readable_agencies(&self, caller: &Caller) -> Vec<Agency> {
-        let all = caller.proved().is_none() || self.access.has_role(caller, CUSTOMS);
-        let readable = |agency: &Agency| all || self.access.has_role(caller, roles_of(*agency));
+        let reads_all = caller.authenticated_name().is_none() || self.access.has_role(caller, CUSTOMS);
+        let readable = |agency: &Agency| reads_all || self.access.has_role(caller, roles_of(*agency));
         Agency::ALL.into_iter().filter(readable).collect()
     }
 
@@ -261,7 +264,11 @@ impl Core {
 /// a bill only after a full page of bills, because older clients paginate by the last container.
 fn page_length(targets: &[&StopTarget]) -> usize {
     let containers = targets.partition_point(|target| matches!(target, StopTarget::Container(_)));
-    let last = if containers > PAGE { PAGE } else { containers + PAGE } - 1;
+    let last = if containers > PAGE_SIZE {
+        PAGE_SIZE
+    } else {
+        containers + PAGE_SIZE
+    } - 1;
     targets
         .get(last)
         .map_or(targets.len(), |last| targets.partition_point(|target| target <= last))
@@ -272,10 +279,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_of_holds_keeps_a_target_together_and_does_not_end_among_a_few_bills() {
+    fn page_never_splits_a_target_or_a_short_run_of_bills() {
         let length = |containers: usize, agencies: usize, bills: usize| {
-            let container = |at| StopTarget::Container(format!("MSKU{:07}", at / agencies).parse().unwrap());
-            let bill = |at| StopTarget::Bill(format!("B{at:04}").parse().unwrap());
+            let container = |index| StopTarget::Container(format!("MSKU{:07}", index / agencies).parse().unwrap());
+            let bill = |index| StopTarget::Bill(format!("B{index:04}").parse().unwrap());
             let all = Vec::from_iter((0..containers * agencies).map(container).chain((0..bills).map(bill)));
             page_length(&Vec::from_iter(&all))
         };

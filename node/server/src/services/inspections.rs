@@ -17,24 +17,24 @@ use portcullis_wire::recovery::freeze_clearance;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway, Viewed};
+use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
-use crate::closed::{self, Course, CourseError};
+use crate::closed::{self, InspectionEvents, LoadEventsError};
 
 /// Maximum size of the inspections in one response. gRPC clients accept 4 MiB by default.
 const PAGE_BYTES: usize = 3 << 20;
 
 #[tonic::async_trait]
-impl InspectionService for Gateway {
+impl InspectionService for GrpcServices {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<pb::WatchResponse, Status>> + Send>>;
     type SubmitStream = super::submit::ResponseStream;
 
     async fn announce(&self, request: Request<pb::AnnounceRequest>) -> Result<Response<pb::AnnounceResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let salt: [u8; 16] = rand::random();
         let command = portcullis_wire::write::decode_announce(request.into_inner(), &salt)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(portcullis_wire::write::encode_announce(&applied)))
     }
 
@@ -42,20 +42,26 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::GetInspectionRequest>,
     ) -> Result<Response<pb::GetInspectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let reader = self.core.reader(&asked.caller);
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let reader = self.core.reader(&rpc.caller);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
         let found = match request.target {
             Some(pb::get_inspection_request::Target::Inspection(no)) => {
                 let no = InspectionNo(no);
                 let found = match ledger.inspection(no) {
-                    Some(open) => Some(Found::Open(Arc::clone(open))),
-                    None => self.core.closed(&view, no).await?.map(Found::closed),
+                    Some(open) => Some(FoundInspection::Open(Arc::clone(open))),
+                    None => self
+                        .core
+                        .closed_inspection(&view, no)
+                        .await?
+                        .map(FoundInspection::closed),
                 };
-                let own = found.filter(|(Found::Open(case) | Found::Closed(case, _))| reader.covers(&case.terminal));
-                own.ok_or_else(|| unknown(no))?
+                let visible = found.filter(|(FoundInspection::Open(case) | FoundInspection::Closed(case, _))| {
+                    reader.covers(&case.terminal)
+                });
+                visible.ok_or_else(|| unknown_inspection(no))?
             }
             Some(pb::get_inspection_request::Target::EquipmentId(text)) => {
                 let equipment = portcullis_wire::announcement::decode_equipment("equipment_id", &text)
@@ -64,16 +70,16 @@ impl InspectionService for Gateway {
                     .open_inspection(&equipment)
                     .filter(|case| reader.covers(&case.terminal))
                 {
-                    Some(open) => Some(Found::Open(Arc::clone(open))),
+                    Some(open) => Some(FoundInspection::Open(Arc::clone(open))),
                     None => self
                         .core
                         .last_visit(&view, &equipment, &reader)
                         .await?
-                        .map(Found::closed),
+                        .map(FoundInspection::closed),
                 };
                 found.ok_or_else(|| {
                     let detail = format!("no container {equipment} was ever announced");
-                    super::absent(RefusalReason::UnknownContainer, "equipment_id", detail)
+                    super::refusal_status(RefusalReason::UnknownContainer, "equipment_id", detail)
                 })?
             }
             None => {
@@ -84,32 +90,34 @@ impl InspectionService for Gateway {
         };
         let detail = decode_view(request.view, InspectionView::Full);
         let (no, container) = match &found {
-            Found::Open(inspection) | Found::Closed(inspection, _) => (inspection.no.0, &inspection.equipment),
+            FoundInspection::Open(inspection) | FoundInspection::Closed(inspection, _) => {
+                (inspection.no.0, &inspection.equipment)
+            }
         };
         self.access_log
-            .record_look(&asked.caller, "case", no, container.to_string())
+            .record_access(&rpc.caller, "case", no, container.to_string())
             .await?;
-        let (inspection, course) = match (found, detail) {
-            (Found::Open(inspection), InspectionView::Full) => {
-                let course = match closed::course(&self.core.consensus, inspection.no).await {
+        let (inspection, history) = match (found, detail) {
+            (FoundInspection::Open(inspection), InspectionView::Full) => {
+                let history = match closed::load_events(&self.core.consensus, inspection.no).await {
                     // Omit only the timeline. The rest of an open inspection comes from the ledger.
-                    Err(CourseError::Read(ReadError::IndexBehind { .. })) => Course::new(),
-                    course => course.map_err(|error| super::closed::unreadable(&error))?,
+                    Err(LoadEventsError::Read(ReadError::IndexBehind { .. })) => InspectionEvents::new(),
+                    history => history.map_err(|error| super::closed::history_error_status(&error))?,
                 };
-                (inspection, course)
+                (inspection, history)
             }
-            (Found::Open(inspection), InspectionView::Basic) => (inspection, Course::new()),
-            (Found::Closed(inspection, course), InspectionView::Full) => (inspection, course),
-            (Found::Closed(inspection, _), InspectionView::Basic) => (inspection, Course::new()),
+            (FoundInspection::Open(inspection), InspectionView::Basic) => (inspection, InspectionEvents::new()),
+            (FoundInspection::Closed(inspection, history), InspectionView::Full) => (inspection, history),
+            (FoundInspection::Closed(inspection, _), InspectionView::Basic) => (inspection, InspectionEvents::new()),
         };
-        let (mut timeline, timeline_truncated) = super::log::timeline(&course, inspection.no, &reader)?;
+        let (mut timeline, timeline_truncated) = super::log::timeline(&history, inspection.no, &reader)?;
         timeline.iter_mut().for_each(|event| freeze_clearance(ledger, event));
         Ok(Response::new(pb::GetInspectionResponse {
             inspection: Some(reader.encode_inspection(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
             timeline,
-            timeline_truncated: timeline_truncated || (detail == InspectionView::Full && course.is_empty()),
-            trace_id: self.core.trace_of(&inspection),
+            timeline_truncated: timeline_truncated || (detail == InspectionView::Full && history.is_empty()),
+            trace_id: self.core.trace_id(&inspection),
         }))
     }
 
@@ -117,13 +125,13 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ListInspectionsRequest>,
     ) -> Result<Response<pb::ListInspectionsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let reader = self.core.reader(&asked.caller);
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let reader = self.core.reader(&rpc.caller);
         let request = request.into_inner();
         let consistency = request.consistency;
         let query = portcullis_wire::watch::decode_list(request, self.core.cluster)
             .map_err(|unusable| portcullis_wire::status::unusable("page_token", &unusable))?;
-        let Viewed { view, read_point } = self.core.view(consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(consistency, &rpc).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
         let (mut inspections, more_after): (Vec<pb::Inspection>, _) = if query.closed {
@@ -137,13 +145,17 @@ impl InspectionService for Gateway {
             // Fetch one extra item to detect whether there is a next page.
             block_in_place(|| {
                 // Fast path for a single container, which every open case page in the web console polls.
-                let (first, most) = match query.container.as_ref().map(|one| ledger.open_inspection(one)) {
+                let (first, scan_limit) = match query
+                    .container
+                    .as_ref()
+                    .map(|equipment| ledger.open_inspection(equipment))
+                {
                     Some(open) => (open.map_or(first, |case| case.no.max(first)), 1),
                     None => (first, usize::MAX),
                 };
                 let mut found: Vec<_> = ledger
                     .inspections_from(first)
-                    .take(most)
+                    .take(scan_limit)
                     .filter(|inspection| {
                         query.matches(&ledger.shown(inspection)) && reader.covers(&inspection.terminal)
                     })
@@ -158,10 +170,10 @@ impl InspectionService for Gateway {
                 (found.collect(), more_after)
             })
         };
-        let more_after = cut_to_fit(&mut inspections).or(more_after);
+        let more_after = truncate_to_fit(&mut inspections).or(more_after);
         if query.view == InspectionView::Full {
             self.access_log
-                .record_look(&asked.caller, "list", 0, String::new())
+                .record_access(&rpc.caller, "list", 0, String::new())
                 .await?;
         }
         let next_page_token = more_after.map_or_else(String::new, |last| {
@@ -182,11 +194,12 @@ impl InspectionService for Gateway {
             .follow_events(request.into_inner(), caller.clone())
             .await?;
         let ended = access
-            .ended(caller, "/portcullis.v1.InspectionService/Watch")
+            .until_unauthorized(caller, "/portcullis.v1.InspectionService/Watch")
             .boxed()
             .shared();
-        let why = ended.clone();
-        let last = stream::once(async { why.now_or_never() }).filter_map(|why| ready(why.map(Err)));
+        let end_status = ended.clone();
+        let last =
+            stream::once(async { end_status.now_or_never() }).filter_map(|end_status| ready(end_status.map(Err)));
         Ok(Response::new(Box::pin(events.take_until(ended).chain(last))))
     }
 
@@ -201,10 +214,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::AdjudicateRequest>,
     ) -> Result<Response<pb::AdjudicateResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_adjudicate(request.into_inner(), self.core.ruling_salt())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let (applied, warning) = self.core.write_warned(command, &asked).await?;
+        let (applied, warning) = self.core.write_with_warning(command, &rpc).await?;
         Ok(Response::new(pb::AdjudicateResponse {
             applied: Some(portcullis_wire::write::encode_warned(&applied, warning)),
             ..portcullis_wire::write::encode_adjudicate(&applied)
@@ -215,10 +228,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ReserveInspectionRequest>,
     ) -> Result<Response<pb::ReserveInspectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_reserve_inspection(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ReserveInspectionResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -228,10 +241,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::AuthorizeRemovalRequest>,
     ) -> Result<Response<pb::AuthorizeRemovalResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::access::decode_authorize_removal(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::AuthorizeRemovalResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -241,25 +254,25 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::GetOwnFiguresRequest>,
     ) -> Result<Response<pb::GetOwnFiguresResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Some(name) = asked.caller.proved() else {
-            let why = "only a node with certificates can identify the caller";
-            return Err(Status::failed_precondition(why));
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let Some(name) = rpc.caller.authenticated_name() else {
+            let detail = "only a node with certificates can identify the caller";
+            return Err(Status::failed_precondition(detail));
         };
         let officer = Principal::new(name.to_string()).map_err(|error| Status::internal(error.to_string()))?;
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
-        let mut figures = self.queries.officer_statistics(&view, &officer).await?;
-        figures.read_point = Some(read_point);
-        Ok(Response::new(figures))
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
+        let mut statistics = self.queries.officer_statistics(&view, &officer).await?;
+        statistics.read_point = Some(read_point);
+        Ok(Response::new(statistics))
     }
 
     async fn list_similar_cases(
         &self,
         request: Request<pb::ListSimilarCasesRequest>,
     ) -> Result<Response<pb::ListSimilarCasesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let mut similar = self
             .queries
             .similar_cases(&view, InspectionNo(request.inspection), request.limit)
@@ -272,9 +285,9 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ListCasesRequest>,
     ) -> Result<Response<pb::ListCasesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .waiting_cases(&asked, request.into_inner())
+            .waiting_cases(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -283,11 +296,11 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::AmendAnnouncementRequest>,
     ) -> Result<Response<pb::AmendAnnouncementResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let salt: [u8; 16] = rand::random();
         let command = portcullis_wire::write::decode_amend_announcement(request.into_inner(), &salt)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(portcullis_wire::write::encode_amend_announcement(
             &applied,
         )))
@@ -297,10 +310,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::WithdrawAnnouncementRequest>,
     ) -> Result<Response<pb::WithdrawAnnouncementResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_withdraw_announcement(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::WithdrawAnnouncementResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -310,10 +323,10 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::RecordExitRequest>,
     ) -> Result<Response<pb::RecordExitResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::visit::decode_exit(request.into_inner(), &rand::random())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(portcullis_wire::write::encode_record_exit(&applied)))
     }
 
@@ -321,18 +334,18 @@ impl InspectionService for Gateway {
         &self,
         request: Request<pb::ReportDepartureRequest>,
     ) -> Result<Response<pb::ReportDepartureResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_report_departure(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ReportDepartureResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
 }
 
-pub(super) fn unknown(no: InspectionNo) -> Status {
-    super::absent(
+pub(super) fn unknown_inspection(no: InspectionNo) -> Status {
+    super::refusal_status(
         RefusalReason::UnknownInspection,
         "inspection",
         format!("there is no {no}"),
@@ -340,19 +353,19 @@ pub(super) fn unknown(no: InspectionNo) -> Status {
 }
 
 /// The result of an inspection lookup. A closed inspection includes the events that it was rebuilt from.
-enum Found {
+enum FoundInspection {
     Open(Arc<Inspection>),
-    Closed(Arc<Inspection>, Course),
+    Closed(Arc<Inspection>, InspectionEvents),
 }
 
-impl Found {
-    fn closed((inspection, course): (Inspection, Course)) -> Self {
-        Self::Closed(Arc::new(inspection), course)
+impl FoundInspection {
+    fn closed((inspection, history): (Inspection, InspectionEvents)) -> Self {
+        Self::Closed(Arc::new(inspection), history)
     }
 }
 
 /// Returns how many leading items of `page` fit into one response.
-pub(super) fn fitting(page: &[impl Message]) -> usize {
+pub(super) fn count_fitting(page: &[impl Message]) -> usize {
     let mut bytes = 0;
     let fit = page.iter().take_while(|item| {
         bytes += item.encoded_len() + 16;
@@ -364,8 +377,8 @@ pub(super) fn fitting(page: &[impl Message]) -> usize {
 
 /// Truncates `page` to the response size limit. If items were dropped, returns the number of the last remaining
 /// inspection.
-fn cut_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
-    let fit = fitting(page);
+fn truncate_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
+    let fit = count_fitting(page);
     if fit >= page.len() {
         return None;
     }
@@ -378,17 +391,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_ends_before_it_is_more_than_clients_take() {
+    fn page_is_truncated_to_the_response_size_limit() {
         let inspection = |number| pb::Inspection {
             number,
             equipment_id: "x".repeat(8 << 10),
             ..pb::Inspection::default()
         };
         let mut page: Vec<_> = (1..=500).map(inspection).collect();
-        let last = cut_to_fit(&mut page).unwrap();
+        let last = truncate_to_fit(&mut page).unwrap();
         assert_eq!(last.0, page.len() as u64);
         assert!(page.len() > 300, "{}", page.len());
         assert!(page.iter().map(pb::Inspection::encoded_len).sum::<usize>() < PAGE_BYTES);
-        assert_eq!(cut_to_fit(&mut page), None);
+        assert_eq!(truncate_to_fit(&mut page), None);
     }
 }

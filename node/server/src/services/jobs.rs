@@ -10,29 +10,29 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, job, status, webhook};
 use tonic::{Request, Response, Status};
 
-use super::request::absent;
-use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
+use super::request::refusal_status;
+use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::personal::{Kind, Lookup};
 
-impl Gateway {
+impl GrpcServices {
     async fn write_job(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         command: Result<ExternalCommand, InvalidField>,
     ) -> Result<Option<pb::Applied>, Status> {
         let command = command.map_err(|invalid| status::invalid(&invalid))?;
-        Ok(Some(encode_applied(&Box::pin(self.core.write(command, asked)).await?)))
+        Ok(Some(encode_applied(&Box::pin(self.core.write(command, rpc)).await?)))
     }
 }
 
 #[tonic::async_trait]
-impl JobService for Gateway {
+impl JobService for GrpcServices {
     async fn request_backup(
         &self,
         request: Request<pb::RequestBackupRequest>,
     ) -> Result<Response<pb::RequestBackupResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&asked, job::decode_request_backup(request)).await?;
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&rpc, job::decode_request_backup(request)).await?;
         Ok(Response::new(pb::RequestBackupResponse { applied }))
     }
 
@@ -40,8 +40,8 @@ impl JobService for Gateway {
         &self,
         request: Request<pb::RequestTrainingRequest>,
     ) -> Result<Response<pb::RequestTrainingResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&asked, job::decode_request_training(request)).await?;
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&rpc, job::decode_request_training(request)).await?;
         Ok(Response::new(pb::RequestTrainingResponse { applied }))
     }
 
@@ -49,8 +49,8 @@ impl JobService for Gateway {
         &self,
         request: Request<pb::CancelJobRequest>,
     ) -> Result<Response<pb::CancelJobResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&asked, job::decode_cancel_job(request)).await?;
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&rpc, job::decode_cancel_job(request)).await?;
         Ok(Response::new(pb::CancelJobResponse { applied }))
     }
 
@@ -58,8 +58,8 @@ impl JobService for Gateway {
         &self,
         request: Request<pb::SetBackupScheduleRequest>,
     ) -> Result<Response<pb::SetBackupScheduleResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let applied = self.write_job(&asked, job::decode_set_backup_schedule(request)).await?;
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&rpc, job::decode_set_backup_schedule(request)).await?;
         Ok(Response::new(pb::SetBackupScheduleResponse { applied }))
     }
 
@@ -67,7 +67,7 @@ impl JobService for Gateway {
         &self,
         request: Request<pb::UpdateJobRequest>,
     ) -> Result<Response<pb::UpdateJobResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         // Derive the salt from the request id, so that a retry produces the same command.
         let salt = webhook::salt(request.context.as_ref());
         let mut report: Option<Record> = None;
@@ -76,14 +76,14 @@ impl JobService for Gateway {
         if let Some(report) = report.filter(|_| command.is_ok()) {
             Box::pin(self.core.personal.put_record(report)).await?;
         }
-        let applied = self.write_job(&asked, command).await?;
+        let applied = self.write_job(&rpc, command).await?;
         Ok(Response::new(pb::UpdateJobResponse { applied }))
     }
 
     async fn list_jobs(&self, request: Request<pb::ListJobsRequest>) -> Result<Response<pb::ListJobsResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let audience = self.core.access.reader(&asked.caller).audience();
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let audience = self.core.access.reader(&rpc.caller).audience();
         let now = self.core.now(&view.ledger);
         Ok(Response::new(job::encode_jobs(
             view.ledger.jobs(),
@@ -97,21 +97,25 @@ impl JobService for Gateway {
         &self,
         request: Request<pb::GetJobReportRequest>,
     ) -> Result<Response<pb::GetJobReportResponse>, Status> {
-        let (asked, id) = (Asked::of(&self.core, &request), request.into_inner().job);
-        let view = self.core.view(pb::Consistency::Lease.into(), &asked).await?.view;
-        let not_found = |why: &str| absent(RefusalReason::UnknownJob, "job", format!("job {id} {why}"));
+        let (rpc, id) = (RpcContext::from_request(&self.core, &request), request.into_inner().job);
+        let view = self.core.view(pb::Consistency::Lease.into(), &rpc).await?.view;
+        let not_found = |message: &str| refusal_status(RefusalReason::UnknownJob, "job", format!("job {id} {message}"));
         let result = view.ledger.jobs().get(EntryNo(id)).and_then(|job| job.result);
         let result = result.ok_or_else(|| not_found("is not a recent successful training job"))?;
         let detail = format!("training report of job {id}");
         self.access_log
-            .record_look(&asked.caller, "readings", 0, detail)
+            .record_access(&rpc.caller, "readings", 0, detail)
             .await?;
         match self.core.personal.get(result.report).await? {
             Lookup::Found(html) => Ok(Response::new(pb::GetJobReportResponse { html: html.into() })),
             Lookup::Erased => Err(not_found("no longer has its report, whose retention period has ended")),
             Lookup::Missing => {
-                let why = format!("no reachable node has the report of job {id}; retry when all nodes are up");
-                Err(status::unavailable("PERSONAL_DATA_UNAVAILABLE", &why, AGAIN_AFTER))
+                let message = format!("no reachable node has the report of job {id}; retry when all nodes are up");
+                Err(status::unavailable(
+                    "PERSONAL_DATA_UNAVAILABLE",
+                    &message,
+                    READ_RETRY_DELAY,
+                ))
             }
         }
     }

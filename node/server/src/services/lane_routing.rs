@@ -27,10 +27,10 @@ pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Re
         async move {
             let mut changes = changes;
             loop {
-                let now = consensus.peek(lane_placements);
-                placements.send_if_modified(|known| {
-                    let moved = *known != now;
-                    *known = now;
+                let latest = consensus.peek(lane_placements);
+                placements.send_if_modified(|published| {
+                    let moved = *published != latest;
+                    *published = latest;
                     moved
                 });
                 tokio::select! {

@@ -14,19 +14,19 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::lane_service_server::LaneService;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
 
 impl Core {
     /// Returns the reason for opening or closing a lane, or an empty string if the cluster version cannot store it.
-    fn kept_reason(&self, reason: String) -> String {
-        let kept = self.consensus.peek(|ledger| ledger.holds(Rule::LanesChange));
-        if kept { reason } else { String::new() }
+    fn reason_if_supported(&self, reason: String) -> String {
+        let supported = self.consensus.peek(|ledger| ledger.is_rule_active(Rule::LanesChange));
+        if supported { reason } else { String::new() }
     }
 }
 
 #[tonic::async_trait]
-impl LaneService for Gateway {
+impl LaneService for GrpcServices {
     type AttachStream = Pin<Box<dyn Stream<Item = Result<pb::LaneMessage, Status>> + Send>>;
 
     async fn attach(
@@ -42,10 +42,10 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::DefineLaneRequest>,
     ) -> Result<Response<pb::DefineLaneResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_define_lane(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::DefineLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -55,22 +55,22 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::RemoveLaneRequest>,
     ) -> Result<Response<pb::RemoveLaneResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::write::decode_remove_lane(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::RemoveLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
 
     async fn open_lane(&self, request: Request<pb::OpenLaneRequest>) -> Result<Response<pb::OpenLaneResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        request.reason = self.core.kept_reason(request.reason);
+        request.reason = self.core.reason_if_supported(request.reason);
         let command = portcullis_wire::write::decode_open_lane(request)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::OpenLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -80,12 +80,12 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::CloseLaneRequest>,
     ) -> Result<Response<pb::CloseLaneResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        request.reason = self.core.kept_reason(request.reason);
+        request.reason = self.core.reason_if_supported(request.reason);
         let command = portcullis_wire::write::decode_close_lane(request)
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::CloseLaneResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -95,16 +95,16 @@ impl LaneService for Gateway {
         &self,
         request: Request<pb::ListLanesRequest>,
     ) -> Result<Response<pb::ListLanesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
         let now = self.core.now(ledger);
-        let reader = self.core.reader(&asked.caller);
-        let of_terminal = |terminal: &TerminalId| {
+        let reader = self.core.reader(&rpc.caller);
+        let includes_terminal = |terminal: &TerminalId| {
             reader.covers(terminal) && (request.terminal.is_empty() || terminal.as_str() == request.terminal)
         };
-        let is_own = |no: &u64| {
+        let is_visible = |no: &u64| {
             let case = ledger.inspection(InspectionNo(*no));
             case.is_none_or(|case| reader.covers(&case.terminal))
         };
@@ -120,31 +120,31 @@ impl LaneService for Gateway {
         });
         let mut lanes: Vec<_> = ledger
             .lanes()
-            .filter(|(_, lane)| of_terminal(&lane.spec.terminal))
+            .filter(|(_, lane)| includes_terminal(&lane.spec.terminal))
             .map(|(id, lane)| {
                 let queued = waiting.get(&lane.spec.terminal).map_or(0, |(count, _)| *count);
                 let placement = ledger.placement(&ActorKey::Lane(id));
-                let mut shown = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
-                shown.next_inspection = shown.next_inspection.filter(is_own);
-                shown.current_inspection = shown.current_inspection.filter(is_own);
-                shown.scanned = self.last_hour.scanned(id, now);
-                shown.observe_only = ledger.is_observe_only(id);
-                shown.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
-                shown
+                let mut listed = portcullis_wire::lane::encode_lane(lane, placement, queued, ledger.charts());
+                listed.next_inspection = listed.next_inspection.filter(is_visible);
+                listed.current_inspection = listed.current_inspection.filter(is_visible);
+                listed.scanned = self.last_hour.scanned(id, now);
+                listed.observe_only = ledger.is_observe_only(id);
+                listed.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
+                listed
             })
             .collect();
-        let own = self.core.heartbeats.own();
+        let local_heartbeat = self.core.heartbeats.local_heartbeat();
         for lane in &mut lanes {
-            let home = lane.node.map(NodeId);
-            let said = match home {
-                Some(node) if node == own.node => Some(own.absent.clone()),
+            let host_node = lane.node.map(NodeId);
+            let reported_absent = match host_node {
+                Some(node) if node == local_heartbeat.node => Some(local_heartbeat.absent.clone()),
                 node => node
                     .and_then(|node| self.core.heartbeats.latest(node))
                     .map(|beat| beat.absent),
             };
             let devices = lane.definition.iter().flat_map(|definition| &definition.devices);
-            let said = said.unwrap_or_default();
-            let absent = devices.filter(|device| said.iter().any(|absent| absent.as_str() == device.id));
+            let reported_absent = reported_absent.unwrap_or_default();
+            let absent = devices.filter(|device| reported_absent.iter().any(|absent| absent.as_str() == device.id));
             lane.absent = absent.map(|device| device.id.clone()).collect();
             if let Some(changed) = self.core.leaf(lane.entry).await? {
                 lane.changed_at_ms = changed.at.0;
@@ -161,15 +161,15 @@ impl LaneService for Gateway {
                 lane.reason_by = principal.to_string();
             }
         }
-        let first = waiting.iter().filter(|(terminal, _)| of_terminal(terminal));
-        let first = first.map(|(_, (_, since))| *since).min();
-        let shown: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();
-        let shown: Vec<_> = shown.iter().map(|definition| LaneId(definition.lane)).collect();
+        let earliest_ready = waiting.iter().filter(|(terminal, _)| includes_terminal(terminal));
+        let earliest_ready = earliest_ready.map(|(_, (_, since))| *since).min();
+        let listed: Vec<_> = lanes.iter().filter_map(|lane| lane.definition.as_ref()).collect();
+        let listed: Vec<_> = listed.iter().map(|definition| LaneId(definition.lane)).collect();
         Ok(Response::new(pb::ListLanesResponse {
             lanes,
             read_point: Some(read_point),
-            longest_wait_ms: first.map_or(0, |since| now.millis_since(since)),
-            usual_wait_ms: self.last_hour.usual_wait(&shown, now),
+            longest_wait_ms: earliest_ready.map_or(0, |since| now.millis_since(since)),
+            usual_wait_ms: self.last_hour.median_wait_ms(&listed, now),
         }))
     }
 }

@@ -15,9 +15,9 @@ use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
 use super::reading_room::permissions::BlindReadings;
-use super::{Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::access::Caller;
-use crate::closed::Course;
+use crate::closed::InspectionEvents;
 use crate::custody::CustodyTracker;
 
 /// Maximum number of timeline events per response.
@@ -27,11 +27,11 @@ const ENTRIES_MAX: usize = 16_384;
 const ENTRIES_BYTES: usize = 2 << 20;
 
 #[tonic::async_trait]
-impl LogService for Gateway {
+impl LogService for GrpcServices {
     async fn get_head(&self, request: Request<pb::GetHeadRequest>) -> Result<Response<pb::GetHeadResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let consistency = request.into_inner().consistency;
-        let Viewed { view, read_point } = self.core.view(consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(consistency, &rpc).await?;
         Ok(Response::new(pb::GetHeadResponse {
             cluster_id: self.core.cluster.to_string(),
             size: view.log_size,
@@ -53,56 +53,54 @@ impl LogService for Gateway {
             .consensus
             .entries(entry, 1)
             .await
-            .map_err(|error| super::failed_read(&error))?;
+            .map_err(|error| super::read_error_status(&error))?;
         let Some((_, bytes)) = leaves.into_iter().find(|(found, _)| *found == entry) else {
-            return Err(status::internal(&format!(
-                "entry {entry} is missing from the log"
-            )));
+            return Err(status::internal(&format!("entry {entry} is missing from the log")));
         };
-        let leaf = leaf_of(entry, &bytes)?;
+        let leaf = decode_leaf(entry, &bytes)?;
         let mut event = self.core.event_for(&reader, entry, &leaf).await?;
-        if BlindReadings::of(&self.core, &caller)
+        if BlindReadings::for_caller(&self.core, &caller)
             .check(entry, &leaf.event)
             .is_err()
         {
             event.redacted = Some(true);
         }
-        let mut shown = encode_entry(reader.audience(), EntryNo(entry), &bytes, &leaf);
+        let mut response = encode_entry(reader.audience(), EntryNo(entry), &bytes, &leaf);
         if event.redacted() {
-            shown.leaf.clear();
+            response.leaf.clear();
         }
-        shown.event = Some(event);
-        Ok(Response::new(shown))
+        response.event = Some(event);
+        Ok(Response::new(response))
     }
 
     async fn get_proof(&self, request: Request<pb::GetProofRequest>) -> Result<Response<pb::GetProofResponse>, Status> {
         let reader = self.core.reader(&Caller::of(&request));
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let pb::GetProofRequest { entry, size } = request.into_inner();
         let proof = match size {
             Some(size) if entry >= size => {
-                let why = format!("entry {entry} came later: a log of {size} entries does not have it");
-                return Err(status::invalid(&InvalidField::new("size", why)));
+                let detail = format!("entry {entry} came later: a log of {size} entries does not have it");
+                return Err(status::invalid(&InvalidField::new("size", detail)));
             }
             Some(size) => {
-                self.core.reach(size, &asked).await?;
+                self.core.wait_for_log_size(size, &rpc).await?;
                 self.core.consensus.proof_at(entry, size).await
             }
             None => self.core.consensus.proof(entry).await,
         };
-        let proof = proof.map_err(|error| super::failed_read(&error))?;
+        let proof = proof.map_err(|error| super::read_error_status(&error))?;
         let Some(proof) = proof else {
             let size = self.core.consensus.view().log_size;
             return Err(status::beyond_head(entry, size));
         };
-        let leaf = leaf_of(entry, &proof.leaf)?;
+        let leaf = decode_leaf(entry, &proof.leaf)?;
         if self.core.event_for(&reader, entry, &leaf).await?.redacted() {
-            let why = format!(
+            let detail = format!(
                 "entry {entry} is confidential, and its proof contains it; this needs a customs role, such as auditor"
             );
-            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
         }
-        BlindReadings::of(&self.core, &asked.caller).check(entry, &leaf.event)?;
+        BlindReadings::for_caller(&self.core, &rpc.caller).check(entry, &leaf.event)?;
         let step = |(left, hash): (bool, Digest)| pb::ProofStep {
             left,
             hash: hash.0.to_vec().into(),
@@ -120,7 +118,7 @@ impl LogService for Gateway {
         &self,
         request: Request<pb::GetEntriesRequest>,
     ) -> Result<Response<pb::GetEntriesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let pb::GetEntriesRequest { from, max } = request.into_inner();
         let max = if max == 0 {
             ENTRIES_MAX
@@ -129,7 +127,7 @@ impl LogService for Gateway {
         };
         if from >= self.core.consensus.view().log_size {
             // The caller may have obtained the log size from a node that is ahead of this one.
-            self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
+            self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
         }
         let size = self.core.consensus.view().log_size;
         let max = size.saturating_sub(from).min(max as u64) as usize;
@@ -139,7 +137,7 @@ impl LogService for Gateway {
                 .core
                 .consensus
                 .entries(from + leaves.len() as u64, max - leaves.len());
-            let read = read.await.map_err(|error| super::failed_read(&error))?;
+            let read = read.await.map_err(|error| super::read_error_status(&error))?;
             if read.is_empty() {
                 break;
             }
@@ -150,10 +148,10 @@ impl LogService for Gateway {
                 }
             }
         }
-        let blind = BlindReadings::of(&self.core, &asked.caller);
+        let blind = BlindReadings::for_caller(&self.core, &rpc.caller);
         if !blind.is_empty() {
             for (leaf, entry) in leaves.iter().zip(from..) {
-                blind.check(entry, &leaf_of(entry, leaf)?.event)?;
+                blind.check(entry, &decode_leaf(entry, leaf)?.event)?;
             }
         }
         Ok(Response::new(pb::GetEntriesResponse { leaves, size }))
@@ -179,7 +177,7 @@ impl LogService for Gateway {
         &self,
         request: Request<pb::GetConsistencyProofRequest>,
     ) -> Result<Response<pb::GetConsistencyProofResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let pb::GetConsistencyProofRequest { old_size, new_size } = request.into_inner();
         if old_size > new_size {
             return Err(status::invalid(&InvalidField::new(
@@ -187,7 +185,7 @@ impl LogService for Gateway {
                 "it is larger than new_size",
             )));
         }
-        self.core.reach(new_size, &asked).await?;
+        self.core.wait_for_log_size(new_size, &rpc).await?;
         let proof = self.core.consistency_proof(old_size, new_size).await?;
         let hashes = proof.iter().map(|hash| hash.0.to_vec().into()).collect();
         Ok(Response::new(pb::GetConsistencyProofResponse { hashes }))
@@ -197,7 +195,7 @@ impl LogService for Gateway {
         &self,
         request: Request<pb::RotateLogKeyRequest>,
     ) -> Result<Response<pb::RotateLogKeyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let lost = request.lost;
         let command = decode_rotate_log_key(request).map_err(|invalid| status::invalid(&invalid))?;
@@ -205,12 +203,12 @@ impl LogService for Gateway {
             // Fail before anything is logged if the old key cannot endorse its successor.
             self.checkpoints.sign().await?;
         }
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         // The command only retires the old key. The next signing operation creates the successor.
         let signed = self.checkpoints.sign().await.map_err(|error| {
-            let why = error.message();
+            let detail = error.message();
             status::unknown(&format!(
-                "the old key is retired, but its successor is not confirmed: {why}"
+                "the old key is retired, but its successor is not confirmed: {detail}"
             ))
         })?;
         Ok(Response::new(pb::RotateLogKeyResponse {
@@ -223,16 +221,16 @@ impl LogService for Gateway {
 
 impl Core {
     /// Waits until the local log has `size` entries. Fails if the cluster's log is shorter.
-    async fn reach(&self, size: u64, asked: &Asked) -> Result<(), Status> {
+    async fn wait_for_log_size(&self, size: u64, rpc: &RpcContext) -> Result<(), Status> {
         if self.consensus.view().log_size >= size {
             return Ok(());
         }
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
         match view.log_size >= size {
             true => Ok(()),
             false => {
-                let why = format!("the log has only {} entries, not {size}", view.log_size);
-                Err(status::denied(Code::OutOfRange, "ENTRY_BEYOND_HEAD", &why))
+                let detail = format!("the log has only {} entries, not {size}", view.log_size);
+                Err(status::denied(Code::OutOfRange, "ENTRY_BEYOND_HEAD", &detail))
             }
         }
     }
@@ -246,7 +244,7 @@ impl Core {
     pub(super) async fn event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
         let mut tracker = CustodyTracker::new(&self.consensus);
         let event = tracker.encode(reader, EntryNo(entry), leaf).await;
-        let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
+        let mut event = event.map_err(|error| super::closed::history_error_status(&error))?;
         self.consensus.peek(|ledger| freeze_clearance(ledger, &mut event));
         Ok(event)
     }
@@ -254,22 +252,26 @@ impl Core {
     /// Reads and decodes one log entry.
     pub(super) async fn leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
         let read = self.consensus.entries(entry, 1).await;
-        let leaves = read.map_err(|error| super::failed_read(&error))?;
-        let first = leaves.first().map(|(entry, bytes)| leaf_of(*entry, bytes));
+        let leaves = read.map_err(|error| super::read_error_status(&error))?;
+        let first = leaves.first().map(|(entry, bytes)| decode_leaf(*entry, bytes));
         first.transpose()
     }
 }
 
-fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
+fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
     codec::from_bytes(bytes).map_err(|error| status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 
 /// Returns the events that `reader` may see of an inspection at one of its terminals, and whether the list was
 /// truncated.
-pub(super) fn timeline(course: &Course, no: InspectionNo, reader: &Reader) -> Result<(Vec<pb::Event>, bool), Status> {
+pub(super) fn timeline(
+    history: &InspectionEvents,
+    no: InspectionNo,
+    reader: &Reader,
+) -> Result<(Vec<pb::Event>, bool), Status> {
     let mut events = Vec::new();
-    for (entry, bytes) in course {
-        let leaf = leaf_of(*entry, bytes)?;
+    for (entry, bytes) in history {
+        let leaf = decode_leaf(*entry, bytes)?;
         let event = reader.encode_event(EntryNo(*entry), &leaf, &[(no, Custody::Own)]);
         if event.kind == WITHHELD {
             continue;

@@ -17,17 +17,17 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
-use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::access::{Caller, LOGIN_SOURCE, Peer, Proof};
 use crate::login::Logins;
-use crate::login::{Account, Failed, Finished, Provider};
+use crate::login::{Account, LoginError, LoginStatus, Provider};
 
 /// Administrators may list and end other users' sessions. Auditors may only list them.
 const ADMINISTRATORS: &[Role] = &[Role::Administrator];
 const AUDITORS: &[Role] = &[Role::Administrator, Role::Auditor];
 
 #[tonic::async_trait]
-impl LoginService for Gateway {
+impl LoginService for GrpcServices {
     async fn get_login(&self, request: Request<pb::GetLoginRequest>) -> Result<Response<pb::GetLoginResponse>, Status> {
         let caller = Caller::of(&request);
         let mut response = pb::GetLoginResponse {
@@ -35,7 +35,11 @@ impl LoginService for Gateway {
             ..Default::default()
         };
         response.methods = self.core.access.methods_of(&caller);
-        if response.methods.iter().any(|one| one == "TargetingService/ListHolds") {
+        if response
+            .methods
+            .iter()
+            .any(|method| method == "TargetingService/ListHolds")
+        {
             response.observe_only_lanes = self
                 .core
                 .consensus
@@ -48,7 +52,7 @@ impl LoginService for Gateway {
         if let Some(provider) = self.sessions.logins.provider() {
             response.provider = provider.issuer().to_owned();
         }
-        if let Some(name) = caller.proved() {
+        if let Some(name) = caller.authenticated_name() {
             response.name = name.to_string();
             self.core.consensus.peek(|ledger| {
                 let grants = ledger.grants().filter(|(grant, _)| grant.name == *name);
@@ -70,18 +74,18 @@ impl LoginService for Gateway {
         request: Request<pb::BeginLoginRequest>,
     ) -> Result<Response<pb::BeginLoginResponse>, Status> {
         let provider = self.sessions.provider()?;
-        let begun = match request.into_inner().way {
+        let started = match request.into_inner().way {
             Some(Way::RedirectUri(uri)) => provider.begin_in_browser(&uri).await,
-            Some(Way::Device(_)) => provider.begin_elsewhere().await,
+            Some(Way::Device(_)) => provider.begin_device_flow().await,
             None => return Err(status::invalid(&InvalidField::missing("redirect_uri"))),
         };
-        let begun = begun.map_err(failed)?;
+        let started = started.map_err(login_error_status)?;
         Ok(Response::new(pb::BeginLoginResponse {
-            url: begun.url,
-            code: begun.code,
-            pending: begun.pending,
-            interval_s: begun.interval_s,
-            expires_s: begun.expires_s,
+            url: started.url,
+            code: started.code,
+            pending: started.pending,
+            interval_s: started.interval_s,
+            expires_s: started.expires_s,
         }))
     }
 
@@ -89,9 +93,9 @@ impl LoginService for Gateway {
         &self,
         request: Request<pb::FinishLoginRequest>,
     ) -> Result<Response<pb::FinishLoginResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
-        let refused = |status: &Status| {
+        let record_failure = |status: &Status| {
             if status.code() != Code::Unavailable {
                 self.core
                     .access
@@ -103,8 +107,8 @@ impl LoginService for Gateway {
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
         // This may be a retry, in which case the single-use link has already been consumed.
-        if let Some(known) = self.sessions.session(&session) {
-            return Ok(known);
+        if let Some(existing) = self.sessions.login_response(&session) {
+            return Ok(existing);
         }
         let consensus = &self.core.consensus;
         let (login, name) = match request.login {
@@ -117,38 +121,40 @@ impl LoginService for Gateway {
             Some(Proved::Provider(pb::ProviderLogin { pending, code, state })) => {
                 let now_s = self.core.port_time.unix_ms() / 1000;
                 let finished = self.sessions.provider()?.finish(&pending, &code, &state, now_s).await;
-                match finished.map_err(failed).inspect_err(refused)? {
-                    Finished::Account(account) => self.sessions.login_of(account).inspect_err(refused)?,
-                    waiting @ (Finished::NotYet | Finished::SlowDown) => {
+                match finished.map_err(login_error_status).inspect_err(record_failure)? {
+                    LoginStatus::Account(account) => {
+                        self.sessions.resolve_account(account).inspect_err(record_failure)?
+                    }
+                    waiting @ (LoginStatus::NotYet | LoginStatus::SlowDown) => {
                         return Ok(Response::new(pb::FinishLoginResponse {
                             waiting: true,
-                            slow_down: waiting == Finished::SlowDown,
+                            slow_down: waiting == LoginStatus::SlowDown,
                             ..Default::default()
                         }));
                     }
                 }
             }
         };
-        let (lasts_ms, idle_ms) = self.sessions.logins.lasts();
-        let label = |error: portcullis_domain::id::InvalidId| status::internal(&error.to_string());
+        let (lifetime_ms, idle_ms) = self.sessions.logins.session_limits_ms();
+        let invalid_id = |error: portcullis_domain::id::InvalidId| status::internal(&error.to_string());
         let principal = name.map_or_else(|| LOGIN_SOURCE.to_owned(), |name| name.to_string());
         let command = ExternalCommand {
-            source: SourceId::new(LOGIN_SOURCE).map_err(label)?,
-            request: RequestId::new(format!("begin-{:.32}", session.to_string())).map_err(label)?,
-            principal: Principal::new(principal).map_err(label)?,
+            source: SourceId::new(LOGIN_SOURCE).map_err(invalid_id)?,
+            request: RequestId::new(format!("begin-{:.32}", session.to_string())).map_err(invalid_id)?,
+            principal: Principal::new(principal).map_err(invalid_id)?,
             body: ExternalBody::BeginSession {
                 session,
                 login,
-                lasts_ms,
+                lasts_ms: lifetime_ms,
                 idle_ms,
             },
         };
         self.core
-            .propose(CommandBody::External(command), &asked)
+            .propose(CommandBody::External(command), &rpc)
             .await
-            .inspect_err(refused)?;
+            .inspect_err(record_failure)?;
         // The leader has committed the session, but this node may not have applied it yet.
-        self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
+        self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
         let ended = || {
             status::denied(
                 Code::Unauthenticated,
@@ -156,14 +162,14 @@ impl LoginService for Gateway {
                 "the session has ended; log in again",
             )
         };
-        self.sessions.session(&session).ok_or_else(ended)
+        self.sessions.login_response(&session).ok_or_else(ended)
     }
 
     async fn create_login_link(
         &self,
         request: Request<pb::CreateLoginLinkRequest>,
     ) -> Result<Response<pb::CreateLoginLinkResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let logins = &self.sessions.logins;
         let mut command = decode_create_login_link(request.into_inner(), |real| logins.port_ms(real))
             .map_err(|invalid| status::invalid(&invalid))?;
@@ -171,25 +177,25 @@ impl LoginService for Gateway {
             return Err(status::internal("a login link request decoded to a different command"));
         };
         let link = *link;
-        if let Proof::Proved(node) = &asked.caller.proof
+        if let Proof::Proved(node) = &rpc.caller.proof
             && node.node().is_some()
         {
             if self.core.config.administrator.as_ref() != Some(name) {
-                let why = "a node certificate can create login links only for the administrator in that node's \
+                let detail = "a node certificate can create login links only for the administrator in that node's \
                      configuration";
-                return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
+                return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail));
             }
             let principal = Principal::new(format!("{}.access.administrator", self.core.config.node.id));
             command.principal = principal.map_err(|error| status::internal(&error.to_string()))?;
         } else {
-            self.core.access.sign(&asked.caller, &mut command)?;
+            self.core.access.authorize_command(&rpc.caller, &mut command)?;
         }
-        let applied = self.core.propose(CommandBody::External(command), &asked).await?;
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
-        let ends = view.ledger.sessions().link(&link).map_or(0, |link| link.ends.0);
+        let applied = self.core.propose(CommandBody::External(command), &rpc).await?;
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let expires_at = view.ledger.sessions().link(&link).map_or(0, |link| link.ends.0);
         Ok(Response::new(pb::CreateLoginLinkResponse {
             applied: Some(encode_applied(&applied)),
-            ends_at_ms: ends,
+            ends_at_ms: expires_at,
         }))
     }
 
@@ -198,16 +204,17 @@ impl LoginService for Gateway {
         request: Request<pb::ListSessionsRequest>,
     ) -> Result<Response<pb::ListSessionsResponse>, Status> {
         let caller = Caller::of(&request);
-        let wanted = request.into_inner().name;
-        let own = caller.proved().map(ToString::to_string).unwrap_or_default();
-        let may_see = self.core.access.has_role(&caller, AUDITORS);
+        let name_filter = request.into_inner().name;
+        let caller_name = caller.authenticated_name().map(ToString::to_string).unwrap_or_default();
+        let may_see_all = self.core.access.has_role(&caller, AUDITORS);
         let now = self.core.port_time.now();
         let mut sessions: Vec<pb::SessionRecord> = self.core.consensus.peek(|ledger| {
             let now = now.max(ledger.now());
-            let open = ledger.sessions().iter().filter(|(_, session)| session.holds(now));
+            let open = ledger.sessions().iter().filter(|(_, session)| session.is_valid(now));
             let encoded = open.map(|(id, session)| encode_session(id, session, caller.session.as_ref() == Some(id)));
-            let seen = encoded.filter(|session| may_see || session.name == own);
-            seen.filter(|session| wanted.is_empty() || session.name == wanted)
+            let visible = encoded.filter(|session| may_see_all || session.name == caller_name);
+            visible
+                .filter(|session| name_filter.is_empty() || session.name == name_filter)
                 .collect()
         });
         sessions.sort_by_key(|session| session.began_at_ms);
@@ -218,15 +225,15 @@ impl LoginService for Gateway {
         &self,
         request: Request<pb::EndSessionsRequest>,
     ) -> Result<Response<pb::EndSessionsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let own = asked.caller.proved();
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let caller_name = rpc.caller.authenticated_name();
         let (command, name) =
-            decode_end_sessions(request.into_inner(), own).map_err(|invalid| status::invalid(&invalid))?;
-        if own != Some(&name) && !self.core.access.has_role(&asked.caller, ADMINISTRATORS) {
-            let why = "only administrators may log out other users";
-            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
+            decode_end_sessions(request.into_inner(), caller_name).map_err(|invalid| status::invalid(&invalid))?;
+        if caller_name != Some(&name) && !self.core.access.has_role(&rpc.caller, ADMINISTRATORS) {
+            let detail = "only administrators may log out other users";
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail));
         }
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::EndSessionsResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -241,24 +248,26 @@ pub(super) struct Sessions {
 
 impl Sessions {
     fn provider(&self) -> Result<&Provider, Status> {
-        let none = || {
-            let why = "this port has no identity provider (login.issuer); log in with a link created by `portcullis access \
+        let no_provider = || {
+            let detail = "this port has no identity provider (login.issuer); log in with a link created by `portcullis access \
              link`";
-            status::denied(Code::FailedPrecondition, "NO_PROVIDER", why)
+            status::denied(Code::FailedPrecondition, "NO_PROVIDER", detail)
         };
-        self.logins.provider().ok_or_else(none)
+        self.logins.provider().ok_or_else(no_provider)
     }
 
     /// Resolves a provider account to its login method and person.
-    fn login_of(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
-        let (by_account, bound) = self.core.consensus.peek(|ledger| {
+    fn resolve_account(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
+        let (binding_required, bound) = self.core.consensus.peek(|ledger| {
             (
-                ledger.holds(Rule::AccountsAreBound),
+                ledger.is_rule_active(Rule::AccountsAreBound),
                 ledger.person_of(&account.id).cloned(),
             )
         });
-        if !by_account {
-            let name = account.name.map_err(|why| failed(Failed::Provider(why)))?;
+        if !binding_required {
+            let name = account
+                .name
+                .map_err(|detail| login_error_status(LoginError::Provider(detail)))?;
             return Ok((Login::Provider(name.clone()), Some(name)));
         }
         if bound.is_some() {
@@ -266,7 +275,7 @@ impl Sessions {
         }
         // An administrator will paste this command into a shell, so it must not contain shell metacharacters from the
         // account.
-        let is_plain = |text: &String| {
+        let is_shell_safe = |text: &String| {
             text.chars()
                 .all(|c| c.is_ascii_alphanumeric() || "/@._-|:=+".contains(c))
         };
@@ -274,18 +283,18 @@ impl Sessions {
             .name
             .ok()
             .map(|name| name.to_string().to_ascii_lowercase())
-            .filter(is_plain);
-        let subject = Some(account.subject).filter(is_plain);
-        let why = format!(
+            .filter(is_shell_safe);
+        let subject = Some(account.subject).filter(is_shell_safe);
+        let detail = format!(
             "your account is bound to no person yet. An administrator who knows you can run: portcullis access bind '{}' --subject='{}' --reason REASON",
             name.as_deref().unwrap_or("person/NAME"),
             subject.as_deref().unwrap_or("SUBJECT"),
         );
-        Err(failed(Failed::Login(why)))
+        Err(login_error_status(LoginError::Login(detail)))
     }
 
     /// Returns the login response for a session, or `None` if the session is not valid.
-    fn session(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
+    fn login_response(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
         let now = self.core.port_time.now();
         self.core.consensus.peek(|ledger| {
             let session = ledger.session(session, now)?;
@@ -298,12 +307,12 @@ impl Sessions {
     }
 }
 
-fn failed(failed: Failed) -> Status {
+fn login_error_status(failed: LoginError) -> Status {
     match failed {
-        Failed::Provider(why) => {
+        LoginError::Provider(why) => {
             tracing::warn!(why, "login through the identity provider is unavailable");
-            status::unavailable("PROVIDER_UNAVAILABLE", &why, AGAIN_AFTER)
+            status::unavailable("PROVIDER_UNAVAILABLE", &why, READ_RETRY_DELAY)
         }
-        Failed::Login(why) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &why),
+        LoginError::Login(why) => status::denied(Code::Unauthenticated, "LOGIN_REFUSED", &why),
     }
 }

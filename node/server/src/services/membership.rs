@@ -21,28 +21,28 @@ use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Core, Gateway};
-use crate::access::PASSED_ON;
-use crate::members::removal::keeps_quorum;
+use super::{Core, GrpcServices, RpcContext};
+use crate::access::FORWARDED_HEADER;
+use crate::members::removal::check_quorum_without;
 
 /// Polling interval while waiting for a node to restart.
-const STARTS_AGAIN: Duration = Duration::from_millis(50);
+const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Retry delay suggested to clients, for example while a node is draining.
-const DRAINING: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The location of the leader, which must execute the request.
-enum Leads {
-    Here,
-    There(Channel),
+enum LeaderRoute {
+    Local,
+    Remote(Channel),
 }
 
 #[tonic::async_trait]
-impl MembershipService for Gateway {
+impl MembershipService for GrpcServices {
     async fn join(&self, request: Request<internal::JoinRequest>) -> Result<Response<internal::JoinResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let core = &self.core;
         let join = request.into_inner();
-        let invalid = |field: &str, why: &str| status::invalid(&InvalidField::new(field, why));
+        let invalid = |field: &str, detail: &str| status::invalid(&InvalidField::new(field, detail));
         if !join.cluster_id.is_empty() && join.cluster_id[..] != core.cluster.0 {
             return Err(invalid(
                 "cluster_id",
@@ -56,9 +56,9 @@ impl MembershipService for Gateway {
         let incarnation = <[u8; 16]>::try_from(&join.incarnation[..]).map(Incarnation);
         let incarnation = incarnation.map_err(|_| invalid("incarnation", "expected 16 bytes"))?;
         let members = core.consensus.membership().borrow().clone();
-        let wanted = join.node.map(NodeId);
-        if let Some(wanted) = wanted {
-            asked.caller.speaks_for(wanted)?;
+        let requested_id = join.node.map(NodeId);
+        if let Some(requested_id) = requested_id {
+            rpc.caller.require_node(requested_id)?;
         }
         // The joining node contacts only the members in the response, so an empty or outdated list would strand it.
         if members.get(core.consensus.node()).is_none() {
@@ -67,36 +67,38 @@ impl MembershipService for Gateway {
             ));
         }
         // An initial member is not in the ledger until it has enrolled.
-        if let Some(wanted) = wanted
+        if let Some(requested_id) = requested_id
             && view.ledger.node_of(incarnation).is_none()
-            && members.get(wanted.0).is_some()
+            && members.get(requested_id.0).is_some()
         {
-            return Err(status::refused(&portcullis_domain::roster::taken(wanted)));
+            return Err(status::refused(&portcullis_domain::roster::node_id_used_refusal(
+                requested_id,
+            )));
         }
-        let (above, address) = (
+        let (highest_id, address) = (
             NodeId(members.all().map(|(node, _)| node).max().unwrap_or(0)),
             join.address,
         );
         let command = ExternalCommand {
-            source: label(SourceId::new("join"))?,
-            request: label(RequestId::new(format!("{:032x}", rand::random::<u128>())))?,
-            principal: label(Principal::new(format!("folder-{incarnation}")))?,
+            source: internal_id(SourceId::new("join"))?,
+            request: internal_id(RequestId::new(format!("{:032x}", rand::random::<u128>())))?,
+            principal: internal_id(Principal::new(format!("folder-{incarnation}")))?,
             body: match join.standby {
                 true => ExternalBody::AddStandby {
-                    wanted,
-                    above,
+                    wanted: requested_id,
+                    above: highest_id,
                     incarnation,
                     address,
                 },
                 false => ExternalBody::AddNode {
-                    wanted,
-                    above,
+                    wanted: requested_id,
+                    above: highest_id,
                     incarnation,
                     address,
                 },
             },
         };
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         let Answer::Node { node } = applied.answer else {
             return Err(status::internal(
                 "the ledger returned an unexpected outcome instead of a node",
@@ -129,24 +131,24 @@ impl MembershipService for Gateway {
             )));
         }
         if !core.consensus.members().is_empty() {
-            let why = format!("{me} belongs to cluster {} already; see `cluster status`", core.cluster);
-            return Err(Status::failed_precondition(why));
+            let detail = format!("{me} belongs to cluster {} already; see `cluster status`", core.cluster);
+            return Err(Status::failed_precondition(detail));
         }
-        self.members.tell.send_replace(Some(cluster));
+        self.members.cluster_id_tx.send_replace(Some(cluster));
         Ok(Response::new(internal::TakeClusterIdResponse {}))
     }
 }
 
 /// The state of another initial member during bootstrap.
-enum Founder {
+enum BootstrapPeer {
     /// The peer has this cluster's id.
     Ready,
     /// The peer has a different cluster id and may be able to adopt ours.
-    Elsewhere,
+    DifferentClusterId,
 }
 
 /// Converts a validation failure of a server-generated id into an internal error.
-fn label<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<T, Status> {
+fn internal_id<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<T, Status> {
     label.map_err(|error| status::internal(&error.to_string()))
 }
 
@@ -156,7 +158,7 @@ pub(super) struct Members {
     /// This node's advertised address.
     pub(super) address: String,
     /// Publishes the cluster id to adopt when another node bootstraps a cluster that includes this node.
-    pub(super) tell: tokio::sync::watch::Sender<Option<ClusterId>>,
+    pub(super) cluster_id_tx: tokio::sync::watch::Sender<Option<ClusterId>>,
 }
 
 impl Members {
@@ -164,19 +166,19 @@ impl Members {
         &self,
         request: Request<pb::InitClusterRequest>,
     ) -> Result<Response<pb::InitClusterResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let deadline = Instant::now() + asked.within;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let deadline = Instant::now() + rpc.timeout;
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let core = &self.core;
         let me = core.config.node.id;
         let mut members: BTreeMap<u64, Member> = BTreeMap::new();
         for (index, member) in request.members.into_iter().enumerate() {
-            let named = |field: &str| format!("members[{index}].{field}");
-            let node = positive(&named("node"), member.node).map_err(|invalid| status::invalid(&invalid))?;
+            let field_path = |field: &str| format!("members[{index}].{field}");
+            let node = positive(&field_path("node"), member.node).map_err(|invalid| status::invalid(&invalid))?;
             if !member.address.contains(':') || members.values().any(|known| known.address == member.address) {
-                let why = "expected host:port, without duplicates";
-                return Err(status::invalid(&InvalidField::new(named("address"), why)));
+                let detail = "expected host:port, without duplicates";
+                return Err(status::invalid(&InvalidField::new(field_path("address"), detail)));
             }
             members.insert(node, Member::new(member.address));
         }
@@ -184,42 +186,44 @@ impl Members {
             members.insert(me.0, Member::new(self.address.clone()));
         }
         if !members.contains_key(&me.0) {
-            let why = format!("{me} received the request but is not among the members; send it to one of them");
-            return Err(status::invalid(&InvalidField::new("members", why)));
+            let detail = format!("{me} received the request but is not among the members; send it to one of them");
+            return Err(status::invalid(&InvalidField::new("members", detail)));
         }
         let known = core.consensus.members();
         if !known.is_empty() && known != members {
-            let why = format!("{me} is already part of a cluster; see `cluster status`");
+            let detail = format!("{me} is already part of a cluster; see `cluster status`");
             return Err(status::refused(&Refusal::new(
                 RefusalReason::AlreadyFounded,
                 "members",
-                why,
+                detail,
             )));
         }
         let others = || members.iter().filter(|(node, _)| **node != me.0);
-        let mut elsewhere = Vec::new();
+        let mut needing_id = Vec::new();
         for (node, member) in others() {
-            if let Founder::Elsewhere = self.ask_founder(NodeId(*node), member, deadline).await? {
-                elsewhere.push((NodeId(*node), member));
+            if let BootstrapPeer::DifferentClusterId =
+                self.probe_bootstrap_peer(NodeId(*node), member, deadline).await?
+            {
+                needing_id.push((NodeId(*node), member));
             }
         }
         // Assign the id only after all peers have responded, so that a failed probe leaves every node unchanged.
-        for (node, member) in elsewhere {
-            self.lend_id(node, member, deadline).await?;
+        for (node, member) in needing_id {
+            self.assign_cluster_id(node, member, deadline).await?;
         }
         tracing::info!(principal = %context.principal, ?members, "bootstrapping the cluster");
         core.consensus
             .initialize(members)
             .await
-            .map_err(|error| failed(&error))?;
+            .map_err(|error| change_error_status(&error))?;
         let mut changes = core.consensus.changes();
-        let founded = || core.consensus.view().ledger.cluster().is_some();
-        while !founded() {
+        let is_bootstrapped = || core.consensus.view().ledger.cluster().is_some();
+        while !is_bootstrapped() {
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
                 return Err(status::unavailable(
                     "NO_LEADER",
                     "the members have not elected a leader yet",
-                    DRAINING,
+                    RETRY_DELAY,
                 ));
             }
         }
@@ -229,66 +233,71 @@ impl Members {
     }
 
     /// Checks that another initial member is reachable and has the expected node id.
-    async fn ask_founder(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<Founder, Status> {
+    async fn probe_bootstrap_peer(
+        &self,
+        node: NodeId,
+        member: &Member,
+        deadline: Instant,
+    ) -> Result<BootstrapPeer, Status> {
         let field = format!("members.{node}");
         let mut client = ClusterServiceClient::new((self.core.connector)(&member.address, Some(node.0)));
-        let answer = timeout_at(deadline, client.get_node_status(pb::GetNodeStatusRequest {})).await;
-        let Ok(Ok(answer)) = answer else {
+        let response = timeout_at(deadline, client.get_node_status(pb::GetNodeStatusRequest {})).await;
+        let Ok(Ok(response)) = response else {
             let detail = format!(
                 "The cluster was not bootstrapped: {node} does not answer at {}. Start {node} and retry",
                 member.address
             );
-            return Err(status::not_applied("MEMBER_UNREACHABLE", &detail, DRAINING));
+            return Err(status::not_applied("MEMBER_UNREACHABLE", &detail, RETRY_DELAY));
         };
-        let found = answer.into_inner();
-        let id = found.node.map_or(0, |node| node.id);
+        let peer_status = response.into_inner();
+        let id = peer_status.node.map_or(0, |node| node.id);
         if id != node.0 {
-            let why = format!(
+            let message = format!(
                 "The cluster was not bootstrapped: node-{id} listens on {}, not {node}",
                 member.address
             );
-            return Err(status::invalid(&InvalidField::new(field, why)));
+            return Err(status::invalid(&InvalidField::new(field, message)));
         }
-        Ok(match found.cluster_id == self.core.cluster.to_string() {
-            true => Founder::Ready,
-            false => Founder::Elsewhere,
+        Ok(match peer_status.cluster_id == self.core.cluster.to_string() {
+            true => BootstrapPeer::Ready,
+            false => BootstrapPeer::DifferentClusterId,
         })
     }
 
     /// Assigns this cluster's id to an initial member that was started without one, and waits for that member to
     /// restart.
-    async fn lend_id(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<(), Status> {
+    async fn assign_cluster_id(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<(), Status> {
         let request = internal::TakeClusterIdRequest {
             cluster_id: self.core.cluster.0.to_vec().into(),
         };
         let mut client = MembershipServiceClient::new((self.core.connector)(&member.address, Some(node.0)));
         match timeout_at(deadline, client.take_cluster_id(request)).await {
             Ok(Ok(_)) => {}
-            Ok(Err(why)) => {
-                let why = format!("The cluster was not bootstrapped: {}", why.message());
-                return Err(status::invalid(&InvalidField::new(format!("members.{node}"), why)));
+            Ok(Err(detail)) => {
+                let detail = format!("The cluster was not bootstrapped: {}", detail.message());
+                return Err(status::invalid(&InvalidField::new(format!("members.{node}"), detail)));
             }
             Err(_) => {
                 return Err(status::unavailable(
                     "MEMBER_UNREACHABLE",
                     &format!("{node} does not respond"),
-                    DRAINING,
+                    RETRY_DELAY,
                 ));
             }
         }
         loop {
-            match self.ask_founder(node, member, deadline).await {
-                Ok(Founder::Ready) => return Ok(()),
+            match self.probe_bootstrap_peer(node, member, deadline).await {
+                Ok(BootstrapPeer::Ready) => return Ok(()),
                 Err(status) if Instant::now() >= deadline => return Err(status),
                 // The peer is still restarting.
-                _ => tokio::time::sleep(STARTS_AGAIN).await,
+                _ => tokio::time::sleep(RESTART_POLL_INTERVAL).await,
             }
         }
     }
 
     pub(super) async fn drain(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         context: Option<pb::RequestContext>,
         node: u64,
         drained: bool,
@@ -299,14 +308,14 @@ impl Members {
             true => ExternalBody::DrainNode { node },
             false => ExternalBody::UndrainNode { node },
         };
-        self.core.write(context.command(body), asked).await
+        self.core.write(context.command(body), rpc).await
     }
 
-    pub(super) async fn finish(
+    pub(super) async fn finish_upgrade(
         &self,
         request: Request<pb::FinishUpgradeRequest>,
     ) -> Result<Response<pb::FinishUpgradeResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let context = decode_context(request.into_inner().context).map_err(|invalid| status::invalid(&invalid))?;
         let core = &self.core;
         let version = Version::NEWEST;
@@ -314,12 +323,12 @@ impl Members {
         let members = core.consensus.members().into_keys().map(NodeId);
         let view = core.consensus.view();
         if view.ledger.version() < version.number()
-            && let Some(behind) = view.ledger.behind(version, members).first()
+            && let Some(behind) = view.ledger.upgrade_blockers(version, members).first()
         {
             return Err(status::refused(&behind.refusal()));
         }
         let command = context.command(ExternalBody::FinishUpgrade { version });
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::FinishUpgradeResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
             cluster_version: version.number(),
@@ -330,42 +339,42 @@ impl Members {
         &self,
         request: Request<pb::RemoveNodeRequest>,
     ) -> Result<Response<pb::RemoveNodeResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let deadline = Instant::now() + asked.within;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let deadline = Instant::now() + rpc.timeout;
         let mut message = request.into_inner();
-        let context = asked.context(&mut message.context)?;
+        let context = rpc.resolve_context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
         let core = &self.core;
         if core.consensus.leads() && node == core.config.node.id {
-            self.quorum_without(node)?;
-            self.log_without(node, deadline).await?;
+            self.check_quorum_without(node)?;
+            self.check_log_survives_without(node, deadline).await?;
             // The leader cannot remove itself, so the next leader performs the removal.
             self.hand_over(None, deadline).await?;
         }
-        if let Leads::There(channel) = self.leads(asked.caller.passed_on)? {
-            let request = passing_on(message, deadline);
+        if let LeaderRoute::Remote(channel) = self.route_to_leader(rpc.caller.passed_on)? {
+            let request = forwarded_request(message, deadline);
             return ClusterServiceClient::new(channel).remove_node(request).await;
         }
         let ledger = core.consensus.view().ledger.clone();
         let members = core.consensus.membership();
-        let gone = ledger.enrolment(node).is_some_and(|known| known.removed);
-        if !gone {
+        let already_removed = ledger.enrolment(node).is_some_and(|known| known.removed);
+        if !already_removed {
             if members.borrow().get(node.0).is_none() && ledger.enrolment(node).is_none() {
                 let detail = format!("there is no {node}; see `cluster status`");
-                return Err(super::absent(RefusalReason::UnknownNode, "node", detail));
+                return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
             }
-            self.quorum_without(node)?;
-            self.log_without(node, deadline).await?;
+            self.check_quorum_without(node)?;
+            self.check_log_survives_without(node, deadline).await?;
             if !message.force {
-                core.readings_without(node, deadline).await?;
-                let within = deadline.saturating_duration_since(Instant::now()) / 2;
-                core.personal.check_removal(node, within).await?;
+                core.check_removal_preserves_readings(node, deadline).await?;
+                let timeout = deadline.saturating_duration_since(Instant::now()) / 2;
+                core.personal.check_removal(node, timeout).await?;
             }
-            self.empty(node, &context, &asked, deadline).await?;
+            self.drain_and_wait(node, &context, &rpc, deadline).await?;
         }
         let applied = self
             .core
-            .write(context.command(ExternalBody::RemoveNode { node }), &asked)
+            .write(context.command(ExternalBody::RemoveNode { node }), &rpc)
             .await?;
         let mut members = members;
         let left = timeout_at(deadline, members.wait_for(|members| members.get(node.0).is_none())).await;
@@ -381,17 +390,17 @@ impl Members {
         &self,
         request: Request<pb::DemoteNodeRequest>,
     ) -> Result<Response<pb::DemoteNodeResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
-        let deadline = Instant::now() + asked.within;
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
+        let deadline = Instant::now() + rpc.timeout;
         let mut message = request.into_inner();
-        let context = asked.context(&mut message.context)?;
+        let context = rpc.resolve_context(&mut message.context)?;
         let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
-        let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
+        let view = core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
         let member = view.ledger.enrolment(node).filter(|known| !known.removed);
         let Some((incarnation, address)) = member.and_then(|known| Some((known.incarnation?, known.address.clone())))
         else {
             let detail = format!("there is no {node}; see `cluster status`");
-            return Err(super::absent(RefusalReason::UnknownNode, "node", detail));
+            return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
         };
         let body = ExternalBody::AddStandby {
             wanted: Some(node),
@@ -403,20 +412,20 @@ impl Members {
         let admitted = view.ledger.admits(&CommandBody::External(command.clone()));
         admitted.map_err(|refusal| status::refused(&refusal))?;
         if !view.ledger.is_standby(node) {
-            self.quorum_without(node)?;
-            self.log_without(node, deadline).await?;
-            let within = deadline.saturating_duration_since(Instant::now()) / 2;
-            core.personal.check_removal(node, within).await?;
-            self.empty(node, &context, &asked, deadline).await?;
+            self.check_quorum_without(node)?;
+            self.check_log_survives_without(node, deadline).await?;
+            let timeout = deadline.saturating_duration_since(Instant::now()) / 2;
+            core.personal.check_removal(node, timeout).await?;
+            self.drain_and_wait(node, &context, &rpc, deadline).await?;
         }
-        let applied = core.write(command, &asked).await?;
+        let applied = core.write(command, &rpc).await?;
         Ok(Response::new(pb::DemoteNodeResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
 
     /// Fails unless a majority of the remaining voters are up.
-    fn quorum_without(&self, node: NodeId) -> Result<(), Status> {
+    fn check_quorum_without(&self, node: NodeId) -> Result<(), Status> {
         let core = &self.core;
         let voters: Vec<NodeId> = core
             .consensus
@@ -427,76 +436,76 @@ impl Members {
             .copied()
             .map(NodeId)
             .collect();
-        let available = |other| core.heartbeats.is_up(other) && !core.heartbeats.is_deaf(other);
-        keeps_quorum(node, &voters, available).map_err(|refusal| status::refused(&refusal))
+        let available = |other| core.heartbeats.is_up(other) && !core.heartbeats.is_send_only(other);
+        check_quorum_without(node, &voters, available).map_err(|refusal| status::refused(&refusal))
     }
 
     /// Fails unless the remaining voters hold the decision log.
-    async fn log_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
+    async fn check_log_survives_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let core = &self.core;
         let voters = core.consensus.membership().borrow().voters.clone();
         let rest = voters.into_keys().filter(|other| *other != node.0).collect();
-        let patience = deadline.saturating_duration_since(Instant::now());
+        let timeout = deadline.saturating_duration_since(Instant::now());
         core.consensus
-            .log_survives_with(&rest, patience)
+            .log_survives_with(&rest, timeout)
             .await
-            .map_err(|why| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", why)))
+            .map_err(|detail| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", detail)))
     }
 
     /// Drains a live node and waits until it runs no actors.
-    async fn empty(
+    async fn drain_and_wait(
         &self,
         node: NodeId,
         context: &portcullis_wire::context::Context,
-        asked: &Asked,
+        rpc: &RpcContext,
         deadline: Instant,
     ) -> Result<(), Status> {
         let core = &self.core;
-        let carried = || {
+        let running_actors = || {
             let view = core.consensus.view();
             let up = view.ledger.node(node).is_some_and(|record| record.up);
             let keys = view
                 .ledger
                 .placements()
-                .filter(|(_, home)| home.node == node && home.live);
+                .filter(|(_, placement)| placement.node == node && placement.live);
             let keys: Vec<String> = keys.map(|(key, _)| key.to_string()).collect();
             if up { keys } else { Vec::new() }
         };
-        if carried().is_empty() {
+        if running_actors().is_empty() {
             return Ok(());
         }
         let mut changes = core.consensus.changes();
         loop {
-            let keys = carried();
+            let keys = running_actors();
             if keys.is_empty() {
                 return Ok(());
             }
             // The node may have been undrained in the meantime. Draining is idempotent, so each attempt uses a new
             // request id. A reused id would only return the cached result.
-            if !core.consensus.peek(|ledger| ledger.carries_nothing(node)) {
+            if !core.consensus.peek(|ledger| ledger.is_excluded_from_placement(node)) {
                 let mut drain = context.clone();
-                drain.request = label(RequestId::new(format!("drain-{:032x}", rand::random::<u128>())))?;
+                drain.request = internal_id(RequestId::new(format!("drain-{:032x}", rand::random::<u128>())))?;
                 self.core
-                    .write(drain.command(ExternalBody::DrainNode { node }), asked)
+                    .write(drain.command(ExternalBody::DrainNode { node }), rpc)
                     .await?;
             }
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
                 let detail = format!("{node} still runs {}", keys.join(", "));
-                return Err(status::not_applied("DRAINING", &detail, DRAINING));
+                return Err(status::not_applied("DRAINING", &detail, RETRY_DELAY));
             }
         }
     }
 
-    pub(super) async fn transfer(
+    pub(super) async fn transfer_leader(
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Result<Response<pb::TransferLeaderResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let deadline = Instant::now() + asked.within;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let deadline = Instant::now() + rpc.timeout;
         let mut message = request.into_inner();
-        let context = asked.context(&mut message.context)?;
-        if let Leads::There(channel) = self.leads(asked.caller.passed_on)? {
-            let request = passing_on(message, deadline);
+        let context = rpc.resolve_context(&mut message.context)?;
+        if let LeaderRoute::Remote(channel) = self.route_to_leader(rpc.caller.passed_on)? {
+            let request = forwarded_request(message, deadline);
             return ClusterServiceClient::new(channel).transfer_leader(request).await;
         }
         tracing::info!(principal = %context.principal, to = ?message.node, "leadership is handed over on request");
@@ -509,7 +518,7 @@ impl Members {
 
     async fn hand_over(&self, to: Option<NodeId>, deadline: Instant) -> Result<(NodeId, Duration), Status> {
         let core = &self.core;
-        let Some(to) = to.or_else(|| core.heartbeats.freshest()) else {
+        let Some(to) = to.or_else(|| core.heartbeats.best_successor()) else {
             return Err(status::refused(&Refusal::new(
                 RefusalReason::QuorumAtRisk,
                 "node",
@@ -518,48 +527,48 @@ impl Members {
         };
         if !core.consensus.membership().borrow().voters.contains_key(&to.0) {
             let detail = format!("{to} is not a voter; see `cluster status`");
-            return Err(super::absent(RefusalReason::UnknownNode, "node", detail));
+            return Err(super::refusal_status(RefusalReason::UnknownNode, "node", detail));
         }
-        let patience = deadline.saturating_duration_since(Instant::now());
-        let held = core.consensus.transfer_leader(to.0, patience).await;
-        held.map(|held| (to, held)).map_err(|error| failed(&error))
+        let timeout = deadline.saturating_duration_since(Instant::now());
+        let held = core.consensus.transfer_leader(to.0, timeout).await;
+        held.map(|held| (to, held)).map_err(|error| change_error_status(&error))
     }
 
-    fn leads(&self, passed_on: bool) -> Result<Leads, Status> {
+    fn route_to_leader(&self, is_forwarded: bool) -> Result<LeaderRoute, Status> {
         let core = &self.core;
         if core.consensus.leads() {
-            return Ok(Leads::Here);
+            return Ok(LeaderRoute::Local);
         }
         let leader = core.consensus.leadership().borrow().leader;
-        let there = leader.and_then(|leader| Some((leader, core.consensus.members().remove(&leader)?)));
-        match there.filter(|_| !passed_on) {
-            Some((leader, member)) => Ok(Leads::There((core.connector)(&member.address, Some(leader)))),
+        let leader_member = leader.and_then(|leader| Some((leader, core.consensus.members().remove(&leader)?)));
+        match leader_member.filter(|_| !is_forwarded) {
+            Some((leader, member)) => Ok(LeaderRoute::Remote((core.connector)(&member.address, Some(leader)))),
             None => Err(status::not_applied(
                 "NO_LEADER",
                 "no leader is known right now",
-                DRAINING,
+                RETRY_DELAY,
             )),
         }
     }
 }
 
 /// Builds a request for the leader that is marked as forwarded.
-fn passing_on<T>(message: T, deadline: Instant) -> Request<T> {
+fn forwarded_request<T>(message: T, deadline: Instant) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(deadline.saturating_duration_since(Instant::now()));
     request
         .metadata_mut()
-        .insert(PASSED_ON, tonic::metadata::MetadataValue::from_static("1"));
+        .insert(FORWARDED_HEADER, tonic::metadata::MetadataValue::from_static("1"));
     request
 }
 
 /// Converts a failed membership or leadership change to a gRPC status.
-fn failed(error: &ChangeError) -> Status {
+fn change_error_status(error: &ChangeError) -> Status {
     let detail = error.to_string();
     match error {
-        ChangeError::NotLeader { .. } => status::not_applied("NO_LEADER", &detail, DRAINING),
-        ChangeError::Refused(_) => status::not_applied("NOT_CHANGED", &detail, DRAINING),
-        ChangeError::Stopped(_) => status::not_applied("NODE_STOPPED", &detail, DRAINING),
+        ChangeError::NotLeader { .. } => status::not_applied("NO_LEADER", &detail, RETRY_DELAY),
+        ChangeError::Refused(_) => status::not_applied("NOT_CHANGED", &detail, RETRY_DELAY),
+        ChangeError::Stopped(_) => status::not_applied("NODE_STOPPED", &detail, RETRY_DELAY),
         ChangeError::Deadline { .. } | ChangeError::NotTaken { .. } | ChangeError::Unknown => status::unknown(&detail),
     }
 }

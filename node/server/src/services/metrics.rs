@@ -20,14 +20,14 @@ use crate::archive::Archive;
 use crate::backup;
 use crate::inference::Inference;
 use crate::telemetry::calls::Durations;
-use crate::telemetry::metric::Figure;
-use crate::telemetry::port::Port;
+use crate::telemetry::metric::MetricFamily;
+use crate::telemetry::port::PortMetrics;
 
 /// The sources of this node's metrics.
 pub(super) struct Metrics {
     pub(super) core: Arc<Core>,
     pub(super) calls: Durations,
-    pub(super) port: Port,
+    pub(super) port: PortMetrics,
     pub(super) webhooks: crate::webhooks::Webhooks,
     pub(super) inference: Inference,
     pub(super) archive: Option<Archive>,
@@ -38,12 +38,12 @@ pub(super) struct Metrics {
 
 impl Metrics {
     /// Returns the current value of every metric.
-    pub(super) fn collect(&self) -> Vec<Figure> {
+    pub(super) fn collect(&self) -> Vec<MetricFamily> {
         let mut metrics = self.node_metrics();
         metrics.extend(self.certificate_metrics());
         metrics.extend(self.backup_metrics());
         metrics.extend(self.task_metrics());
-        metrics.push(self.core.access.monitor().figure());
+        metrics.push(self.core.access.monitor().metric());
         metrics.extend(self.peer_metrics());
         metrics.extend(self.standby_metrics());
         metrics.extend(self.core.consensus.peek(|ledger| self.port_metrics(ledger)));
@@ -53,34 +53,34 @@ impl Metrics {
                 .consensus
                 .peek(|ledger| reading_room_metrics(ledger, self.core.now(ledger))),
         );
-        metrics.extend(self.port.figures());
-        metrics.extend(self.inference.figures());
-        metrics.extend(self.webhooks.figures());
-        metrics.push(self.calls.figure());
+        metrics.extend(self.port.metrics());
+        metrics.extend(self.inference.metrics());
+        metrics.extend(self.webhooks.metrics());
+        metrics.push(self.calls.metric());
         metrics
     }
 
     /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
     pub(super) fn is_ready(&self) -> Result<(), String> {
-        if let Some(why) = self.core.consensus.status().fatal {
-            return Err(format!("the node has to stop: {why}"));
+        if let Some(reason) = self.core.consensus.status().fatal {
+            return Err(format!("the node has to stop: {reason}"));
         }
         self.core
             .heartbeats
             .readiness()
-            .map_err(|why| match (why, self.core.no_majority()) {
+            .map_err(|reason| match (reason, self.core.quorum_loss_message()) {
                 (NotReady::NoQuorum, Some(detail)) => detail,
-                _ => why.to_string(),
+                _ => reason.to_string(),
             })
     }
 
-    fn node_metrics(&self) -> Vec<Figure> {
+    fn node_metrics(&self) -> Vec<MetricFamily> {
         let core = &self.core;
-        let (status, own) = (core.consensus.status(), core.heartbeats.own());
-        let load = &own.load;
+        let (status, heartbeat) = (core.consensus.status(), core.heartbeats.local_heartbeat());
+        let load = &heartbeat.load;
         // A partitioned node still remembers its last leader.
         let has_leader = status.leader.is_some() && *core.heartbeats.quorum().borrow();
-        let (copies, personal) = (core.consensus.copies(), core.personal.shortfall());
+        let (copies, personal) = (core.consensus.copies(), core.personal.missing_counts());
         let personal_lost = personal.lost.unwrap_or(0);
         let stages = core.consensus.commit_stages();
         let stages = [
@@ -92,112 +92,118 @@ impl Metrics {
         let stage = |name: &str| vec![("stage", name.to_owned())];
         let version = vec![("version", env!("CARGO_PKG_VERSION").to_owned())];
         let mut metrics = vec![
-            Figure::gauge("portcullis_build_info", "Build information of the running binary.").at(version, 1.0),
-            Figure::gauge("portcullis_uptime_seconds", "Time since the process started.")
+            MetricFamily::gauge("portcullis_build_info", "Build information of the running binary.")
+                .with_point(version, 1.0),
+            MetricFamily::gauge("portcullis_uptime_seconds", "Time since the process started.")
                 .in_unit("seconds")
-                .at(Vec::new(), self.started.elapsed().as_secs_f64()),
-            Figure::gauge("portcullis_has_quorum", "1 if this node can reach a quorum.")
-                .is(u64::from(*core.heartbeats.quorum().borrow())),
-            Figure::gauge(
+                .with_point(Vec::new(), self.started.elapsed().as_secs_f64()),
+            MetricFamily::gauge("portcullis_has_quorum", "1 if this node can reach a quorum.")
+                .with_value(u64::from(*core.heartbeats.quorum().borrow())),
+            MetricFamily::gauge(
                 "portcullis_ready",
                 "1 if this node is ready to serve, as reported by /readyz.",
             )
-            .is(u64::from(own.health.not_ready.is_empty())),
-            Figure::gauge("portcullis_raft_has_leader", "1 if this node knows a leader.").is(u64::from(has_leader)),
-            Figure::gauge("portcullis_raft_is_leader", "1 if this node is the leader.")
-                .is(u64::from(core.consensus.leads())),
-            Figure::gauge(
+            .with_value(u64::from(heartbeat.health.not_ready.is_empty())),
+            MetricFamily::gauge("portcullis_raft_has_leader", "1 if this node knows a leader.")
+                .with_value(u64::from(has_leader)),
+            MetricFamily::gauge("portcullis_raft_is_leader", "1 if this node is the leader.")
+                .with_value(u64::from(core.consensus.leads())),
+            MetricFamily::gauge(
                 "portcullis_raft_term",
                 "Current Raft term; increases with each election.",
             )
-            .is(status.term),
-            Figure::gauge("portcullis_raft_last", "Index of the last Raft log entry.")
-                .is(status.last_index.unwrap_or(0)),
-            Figure::gauge("portcullis_raft_applied", "Index of the last applied Raft log entry.")
-                .is(status.applied.unwrap_or(0)),
-            Figure::gauge("portcullis_raft_log_bytes", "Size of the Raft log on disk.")
+            .with_value(status.term),
+            MetricFamily::gauge("portcullis_raft_last", "Index of the last Raft log entry.")
+                .with_value(status.last_index.unwrap_or(0)),
+            MetricFamily::gauge("portcullis_raft_applied", "Index of the last applied Raft log entry.")
+                .with_value(status.applied.unwrap_or(0)),
+            MetricFamily::gauge("portcullis_raft_log_bytes", "Size of the Raft log on disk.")
                 .in_unit("bytes")
-                .is(status.raft_bytes),
-            Figure::gauge("portcullis_log_entries", "Number of entries in the decision log.").is(status.log_size),
-            Figure::gauge(
+                .with_value(status.raft_bytes),
+            MetricFamily::gauge("portcullis_log_entries", "Number of entries in the decision log.")
+                .with_value(status.log_size),
+            MetricFamily::gauge(
                 "portcullis_index_entries",
                 "Number of decision log entries indexed by container and time.",
             )
-            .is(status.indexed),
-            Figure::counter(
+            .with_value(status.indexed),
+            MetricFamily::counter(
                 "portcullis_commit_stage_seconds",
                 "Total time of the commits that this node led, by stage.",
             )
             .in_unit("seconds")
-            .with(stages.map(|(name, time)| (stage(name), time.total.as_secs_f64()))),
-            Figure::counter(
+            .with_points(stages.map(|(name, time)| (stage(name), time.total.as_secs_f64()))),
+            MetricFamily::counter(
                 "portcullis_commit_stages",
                 "Number of times each commit stage completed.",
             )
-            .with(stages.map(|(name, time)| (stage(name), time.count as f64))),
-            Figure::gauge("portcullis_actors", "Number of actors running on this node.").is(u64::from(load.actors)),
-            Figure::gauge("portcullis_devices", "Number of devices attached to this node.").is(u64::from(load.devices)),
-            Figure::gauge("portcullis_memory_bytes", "Memory used by the process.")
+            .with_points(stages.map(|(name, time)| (stage(name), time.count as f64))),
+            MetricFamily::gauge("portcullis_actors", "Number of actors running on this node.")
+                .with_value(u64::from(load.actors)),
+            MetricFamily::gauge("portcullis_devices", "Number of devices attached to this node.")
+                .with_value(u64::from(load.devices)),
+            MetricFamily::gauge("portcullis_memory_bytes", "Memory used by the process.")
                 .in_unit("bytes")
-                .is(load.memory_bytes),
-            Figure::gauge(
+                .with_value(load.memory_bytes),
+            MetricFamily::gauge(
                 "portcullis_disk_free_bytes",
                 "Free space on the disk of the data directory.",
             )
             .in_unit("bytes")
-            .is(load.disk_free_bytes),
-            Figure::gauge("portcullis_disk_bytes", "Total size of the disk of the data directory.")
+            .with_value(load.disk_free_bytes),
+            MetricFamily::gauge("portcullis_disk_bytes", "Total size of the disk of the data directory.")
                 .in_unit("bytes")
-                .is(load.disk_bytes),
-            Figure::gauge(
+                .with_value(load.disk_bytes),
+            MetricFamily::gauge(
                 "portcullis_readings_missing",
                 "Raw readings assigned to this node that it does not hold yet.",
             )
-            .is(copies.missing),
-            Figure::gauge("portcullis_readings_alone", "Raw readings stored only on this node.").is(copies.alone),
-            Figure::gauge(
+            .with_value(copies.missing),
+            MetricFamily::gauge("portcullis_readings_alone", "Raw readings stored only on this node.")
+                .with_value(copies.alone),
+            MetricFamily::gauge(
                 "portcullis_readings_lost",
                 "Raw readings that are on no node any more. Each is counted by one node, so sum over the nodes.",
             )
-            .is(copies.lost),
-            Figure::gauge(
+            .with_value(copies.lost),
+            MetricFamily::gauge(
                 "portcullis_personal_records_missing",
                 "Personal records that this node still has to fetch from other nodes.",
             )
-            .is(personal.missing.saturating_sub(personal_lost)),
-            Figure::gauge(
+            .with_value(personal.missing.saturating_sub(personal_lost)),
+            MetricFamily::gauge(
                 "portcullis_personal_records_lost",
                 "Personal records that are on no node any more. Every node counts them all.",
             )
-            .is(personal_lost),
-            Figure::gauge(
+            .with_value(personal_lost),
+            MetricFamily::gauge(
                 "portcullis_store_faulty",
                 "1 if this store of the node is damaged, unwritable or almost full.",
             )
-            .with(StoreKind::ALL.map(|store| {
-                let faulty = own.health.store_faults.iter().any(|fault| fault.store == store);
+            .with_points(StoreKind::ALL.map(|store| {
+                let faulty = heartbeat.health.store_faults.iter().any(|fault| fault.store == store);
                 (
                     vec![("store", store.directory().to_owned())],
                     f64::from(u8::from(faulty)),
                 )
             })),
         ];
-        if let Some((_, collector)) = core.traced.get() {
-            let figure = Figure::counter(
+        if let Some((_, collector)) = core.trace_export.get() {
+            let metric = MetricFamily::counter(
                 "portcullis_telemetry_dropped",
                 "Trace spans and log lines that were not delivered to a collector.",
             );
-            metrics.push(figure.is(collector.dropped()));
+            metrics.push(metric.with_value(collector.dropped()));
         }
         metrics
     }
 
-    fn certificate_metrics(&self) -> Vec<Figure> {
+    fn certificate_metrics(&self) -> Vec<MetricFamily> {
         let Some(identity) = &self.identity else {
             return Vec::new();
         };
         let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-        let gauge = |name, help| Figure::gauge(name, help).in_unit("seconds");
+        let gauge = |name, help| MetricFamily::gauge(name, help).in_unit("seconds");
         let (own, clients) = (identity.validity(), identity.clients());
         let per_client = |time: fn(&Validity) -> SystemTime| {
             clients
@@ -209,44 +215,44 @@ impl Metrics {
                 "portcullis_certificate_end_seconds",
                 "Earliest expiry in this node's certificate chain, as Unix time.",
             )
-            .at(Vec::new(), seconds(own.ends)),
+            .with_point(Vec::new(), seconds(own.ends)),
             gauge(
                 "portcullis_certificate_start_seconds",
                 "Start of validity of the earliest-expiring certificate in this node's chain, as Unix time.",
             )
-            .at(Vec::new(), seconds(own.starts)),
+            .with_point(Vec::new(), seconds(own.starts)),
             gauge(
                 "portcullis_client_certificate_end_seconds",
                 "Expiry of the certificate that a client presented, as Unix time.",
             )
-            .with(per_client(|validity| validity.ends)),
+            .with_points(per_client(|validity| validity.ends)),
             gauge(
                 "portcullis_client_certificate_start_seconds",
                 "Start of validity of the certificate that a client presented, as Unix time.",
             )
-            .with(per_client(|validity| validity.starts)),
+            .with_points(per_client(|validity| validity.starts)),
             gauge(
                 "portcullis_crl_next_update_seconds",
                 "Next scheduled update of the certificate revocation lists, as Unix time.",
             )
-            .with(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
+            .with_points(identity.lists_due().map(|due| (Vec::new(), seconds(due)))),
             gauge(
                 "portcullis_crl_this_update_seconds",
                 "Issue time of the newest accepted certificate revocation list, as Unix time.",
             )
-            .with(identity.lists_issued().map(|issued| (Vec::new(), seconds(issued)))),
-            Figure::gauge(
+            .with_points(identity.lists_issued().map(|issued| (Vec::new(), seconds(issued)))),
+            MetricFamily::gauge(
                 "portcullis_crl_rejected",
                 "1 if tls.revoked is unreadable, or has a foreign, older or incomplete list.",
             )
-            .at(Vec::new(), f64::from(u8::from(identity.list_problem().is_some()))),
+            .with_point(Vec::new(), f64::from(u8::from(identity.list_problem().is_some()))),
         ]
     }
 
     /// Returns the metrics of background tasks and projections.
-    fn task_metrics(&self) -> Vec<Figure> {
+    fn task_metrics(&self) -> Vec<MetricFamily> {
         let size = self.core.consensus.peek(|ledger| ledger.log().size());
-        let records = self.core.heartbeats.tasks().records();
+        let records = self.core.heartbeats.tasks().stats();
         let point = |task: &str, value: u64| (vec![("task", task.to_owned())], value as f64);
         let panics = records.iter().map(|(task, record)| point(task, record.panics));
         let errors = records.iter().map(|(task, record)| point(task, record.errors));
@@ -254,62 +260,63 @@ impl Metrics {
             .iter()
             .filter_map(|(task, record)| Some(point(task, size.saturating_sub(record.cursor?))));
         vec![
-            Figure::counter("portcullis_task_panics", "Panics of a background task.").with(panics),
-            Figure::counter("portcullis_task_errors", "Errors after which a projection retried.").with(errors),
-            Figure::gauge(
+            MetricFamily::counter("portcullis_task_panics", "Panics of a background task.").with_points(panics),
+            MetricFamily::counter("portcullis_task_errors", "Errors after which a projection retried.")
+                .with_points(errors),
+            MetricFamily::gauge(
                 "portcullis_projection_lag_entries",
                 "Entries of the decision log that a projection has not processed yet.",
             )
-            .with(lags),
+            .with_points(lags),
         ]
     }
 
     /// Returns the backup and archive metrics.
-    fn backup_metrics(&self) -> Vec<Figure> {
+    fn backup_metrics(&self) -> Vec<MetricFamily> {
         let core = &self.core;
         let (disk, data_dir) = (&*self.disk, &core.config.node.data_dir);
         let seconds = |ms: Option<u64>| ms.unwrap_or(0) as f64 / 1000.0;
-        let fails = self
+        let archive_failing = self
             .archive
             .as_ref()
             .map(|archive| (Vec::new(), f64::from(u8::from(archive.is_failing()))));
         vec![
-            Figure::gauge(
+            MetricFamily::gauge(
                 "portcullis_backup_timestamp_seconds",
                 "Last successful backup of this node, as Unix time; 0 if there is none.",
             )
             .in_unit("seconds")
-            .at(Vec::new(), seconds(backup::last_made_ms(disk, data_dir))),
-            Figure::gauge(
+            .with_point(Vec::new(), seconds(backup::last_success_ms(disk, data_dir))),
+            MetricFamily::gauge(
                 "portcullis_backup_off_site_timestamp_seconds",
                 "Last successful backup of this node to another site, as Unix time; 0 if there is none.",
             )
             .in_unit("seconds")
-            .at(Vec::new(), seconds(backup::last_off_site_ms(disk, data_dir))),
-            Figure::gauge(
+            .with_point(Vec::new(), seconds(backup::last_off_site_ms(disk, data_dir))),
+            MetricFamily::gauge(
                 "portcullis_restore_test_timestamp_seconds",
                 "Last test restore on this node that passed, as Unix time; 0 if there is none.",
             )
             .in_unit("seconds")
-            .at(Vec::new(), seconds(backup::last_restore_test_ms(disk, data_dir))),
-            Figure::gauge(
+            .with_point(Vec::new(), seconds(backup::last_restore_test_ms(disk, data_dir))),
+            MetricFamily::gauge(
                 "portcullis_restore_test_failed",
                 "1 if the latest test restore on this node failed.",
             )
-            .at(
+            .with_point(
                 Vec::new(),
                 f64::from(u8::from(backup::restore_test_failed(disk, data_dir))),
             ),
-            Figure::gauge(
+            MetricFamily::gauge(
                 "portcullis_archive_failing",
                 "1 if this node cannot write to the archive.",
             )
-            .with(fails),
+            .with_points(archive_failing),
         ]
     }
 
     /// Every node reports on every standby, so the series remain while a standby is down.
-    fn standby_metrics(&self) -> [Figure; 2] {
+    fn standby_metrics(&self) -> [MetricFamily; 2] {
         let (core, mut lags, mut off_site) = (&self.core, Vec::new(), Vec::new());
         let view = core.consensus.view();
         let members = view.ledger.roster().filter(|(_, enrolment)| !enrolment.removed);
@@ -319,7 +326,7 @@ impl Metrics {
         for node in standbys {
             let (label, lag) = (("standby", node.0.to_string()), core.heartbeats.standby_lag(node));
             // A standby that has not reported has lagged at least since it last came up or went down.
-            let at_least = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
+            let min_lag = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
                 core.port_time
                     .rate
                     .real_wait(core.now(&view.ledger).millis_since(record.since))
@@ -329,57 +336,59 @@ impl Metrics {
                 ("personal", lag.personal_ms),
                 ("readings", lag.readings_ms),
             ] {
-                let seconds = ms.map_or(at_least.as_secs_f64(), |ms| ms as f64 / 1000.0);
+                let seconds = ms.map_or(min_lag.as_secs_f64(), |ms| ms as f64 / 1000.0);
                 lags.push((vec![label.clone(), ("data", data.to_owned())], seconds));
             }
             let zone = view.ledger.zone(node);
-            let apart = !zone.is_empty() && voters.iter().all(|voter| view.ledger.zone(*voter) != zone);
-            off_site.push((vec![label], f64::from(u8::from(apart))));
+            let is_off_site = !zone.is_empty() && voters.iter().all(|voter| view.ledger.zone(*voter) != zone);
+            off_site.push((vec![label], f64::from(u8::from(is_off_site))));
         }
         [
-            Figure::gauge(
+            MetricFamily::gauge(
                 "portcullis_standby_lag_seconds",
                 "Replication lag of the standby behind the leader.",
             )
             .in_unit("seconds")
-            .with(lags),
-            Figure::gauge(
+            .with_points(lags),
+            MetricFamily::gauge(
                 "portcullis_standby_off_site",
                 "1 if the standby has a zone that no voter is in.",
             )
-            .with(off_site),
+            .with_points(off_site),
         ]
     }
 
     /// Returns the peer heartbeat and clock skew metrics.
-    fn peer_metrics(&self) -> Vec<Figure> {
+    fn peer_metrics(&self) -> Vec<MetricFamily> {
         let heartbeats = &self.core.heartbeats;
         let me = self.core.config.node.id;
         let members: Vec<NodeId> = self.core.consensus.members().into_keys().map(NodeId).collect();
         let others = || members.iter().filter(|node| **node != me);
         let label = |node: &NodeId| vec![("peer", node.0.to_string())];
-        let ages = others().filter_map(|node| Some((label(node), heartbeats.heard(*node)?.at.elapsed().as_secs_f64())));
-        let answers = others().map(|node| (label(node), f64::from(u8::from(heartbeats.answers(*node)))));
+        let ages = others()
+            .filter_map(|node| Some((label(node), heartbeats.last_received(*node)?.at.elapsed().as_secs_f64())));
+        let responsive = others().map(|node| (label(node), f64::from(u8::from(heartbeats.is_responding(*node)))));
         let mut metrics = vec![
-            Figure::gauge("portcullis_peer_answers", "1 if the peer responds to this node.").with(answers),
-            Figure::gauge(
+            MetricFamily::gauge("portcullis_peer_answers", "1 if the peer responds to this node.")
+                .with_points(responsive),
+            MetricFamily::gauge(
                 "portcullis_peer_heard_seconds",
                 "Time since the last contact with the peer.",
             )
             .in_unit("seconds")
-            .with(ages),
+            .with_points(ages),
         ];
         if let Some(error) = heartbeats.clock_error_ms(me) {
-            let figure = Figure::gauge(
+            let metric = MetricFamily::gauge(
                 "portcullis_clock_error_seconds",
                 "Clock skew of this node; positive if it is ahead of the others.",
             );
-            metrics.push(figure.in_unit("seconds").at(Vec::new(), error as f64 / 1000.0));
+            metrics.push(metric.in_unit("seconds").with_point(Vec::new(), error as f64 / 1000.0));
         }
         metrics
     }
 
-    fn port_metrics(&self, ledger: &Ledger) -> Vec<Figure> {
+    fn port_metrics(&self, ledger: &Ledger) -> Vec<MetricFamily> {
         let now = self.core.now(ledger);
         let drill = ledger
             .drill(now)
@@ -406,69 +415,69 @@ impl Metrics {
             *lanes.entry(state).or_default() += 1;
         }
         let mut alarms: BTreeMap<&'static str, u64> = BTreeMap::new();
-        let is_active = |key: &AlarmKey| ledger.alarms().stands(key);
+        let is_active = |key: &AlarmKey| ledger.alarms().is_raised(key);
         for (key, _) in ledger.alarms().iter().filter(|(key, _)| is_active(key)) {
             *alarms.entry(key.kind()).or_default() += 1;
         }
-        let by = |label: &'static str, counts: BTreeMap<&'static str, u64>| {
+        let labelled = |label: &'static str, counts: BTreeMap<&'static str, u64>| {
             counts
                 .into_iter()
                 .map(move |(value, count)| (vec![(label, value.to_owned())], count as f64))
         };
         vec![
-            Figure::gauge(
+            MetricFamily::gauge(
                 "portcullis_cluster_version",
                 "Cluster version, which determines the rules and formats in effect.",
             )
-            .is(u64::from(ledger.version())),
-            Figure::gauge("portcullis_inspections", "Open inspections, by stage.").with(by("stage", stages)),
-            Figure::gauge(
+            .with_value(u64::from(ledger.version())),
+            MetricFamily::gauge("portcullis_inspections", "Open inspections, by stage.").with_points(labelled("stage", stages)),
+            MetricFamily::gauge(
                 "portcullis_oldest_queued_seconds",
                 "Time since the announcement or later ready time of the container that has waited longest for a lane, on \
                  the port's clock.",
             )
             .in_unit("seconds")
-            .at(Vec::new(), oldest as f64 / 1000.0),
-            Figure::gauge(
+            .with_point(Vec::new(), oldest as f64 / 1000.0),
+            MetricFamily::gauge(
                 "portcullis_lanes",
                 "Lanes, by state; unserved lanes are open but not running on any node.",
             )
-            .with(by("state", lanes)),
-            Figure::gauge("portcullis_alarms", "Active alarms, by subject.").with(by("about", alarms)),
-Figure::gauge("portcullis_releases_frozen", "1 while releases are frozen after a restore, until two officers confirm.").is(u64::from(ledger.is_frozen())),
-            Figure::gauge("portcullis_drill", "1 for the running drill.").with(drill),
-            Figure::counter(
+            .with_points(labelled("state", lanes)),
+            MetricFamily::gauge("portcullis_alarms", "Active alarms, by subject.").with_points(labelled("about", alarms)),
+MetricFamily::gauge("portcullis_releases_frozen", "1 while releases are frozen after a restore, until two officers confirm.").with_value(u64::from(ledger.is_frozen())),
+            MetricFamily::gauge("portcullis_drill", "1 for the running drill.").with_points(drill),
+            MetricFamily::counter(
                 "portcullis_fenced",
                 "Commands rejected because the actor had lost its placement.",
             )
-            .is(ledger.fenced()),
+            .with_value(ledger.fenced()),
         ]
     }
 }
 
-fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [Figure; 3] {
+fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [MetricFamily; 3] {
     let backlog = ledger.review_backlog();
     let waits_ms = backlog.oldest.map_or(0, |at| now.millis_since(at));
     let open = backlog.first + backlog.second + backlog.allocated + backlog.disputed;
     [
-        Figure::gauge(
+        MetricFamily::gauge(
             "portcullis_image_reviews_open",
             "Images that wait for an analyst or a senior officer.",
         )
-        .is(open as u64),
-        Figure::gauge(
+        .with_value(open as u64),
+        MetricFamily::gauge(
             "portcullis_image_review_oldest_seconds",
             "Age of the oldest open image review, on the port's clock.",
         )
         .in_unit("seconds")
-        .is(waits_ms / 1000),
-        Figure::gauge("portcullis_image_analysts_on_duty", "Image analysts on duty.")
-            .is(ledger.duties().count() as u64),
+        .with_value(waits_ms / 1000),
+        MetricFamily::gauge("portcullis_image_analysts_on_duty", "Image analysts on duty.")
+            .with_value(ledger.duties().count() as u64),
     ]
 }
 
 /// Returns the metrics of the current or latest rollout run.
-fn rollout_metrics(ledger: &Ledger) -> [Figure; 3] {
+fn rollout_metrics(ledger: &Ledger) -> [MetricFamily; 3] {
     let rollout = ledger.rollout();
     let running = [("shadow", false), ("canary", true)].map(|(mode, canary)| {
         let runs = rollout.running().is_some_and(|run| run.canary.is_some() == canary);
@@ -485,17 +494,17 @@ fn rollout_metrics(ledger: &Ledger) -> [Figure; 3] {
         ]
     });
     [
-        Figure::gauge(
+        MetricFamily::gauge(
             "portcullis_rollout_running",
             "1 while a candidate policy runs in this mode.",
         )
-        .with(running),
-        Figure::gauge(
+        .with_points(running),
+        MetricFamily::gauge(
             "portcullis_rollout_containers",
             "Containers of the current or latest shadow or canary run, by result.",
         )
-        .with(counts.map(|(result, count)| (vec![("result", result.to_owned())], count as f64))),
-        Figure::gauge("portcullis_observe_only_lanes", "Number of observe-only lanes.")
-            .is(rollout.observing.len() as u64),
+        .with_points(counts.map(|(result, count)| (vec![("result", result.to_owned())], count as f64))),
+        MetricFamily::gauge("portcullis_observe_only_lanes", "Number of observe-only lanes.")
+            .with_value(rollout.observing.len() as u64),
     ]
 }

@@ -2,6 +2,7 @@
 //! [`GrpcServices`] decodes each request and delegates it to the component that owns the relevant state.
 
 mod access;
+mod access_log;
 mod alarms;
 mod attach;
 mod audit;
@@ -23,7 +24,6 @@ mod lane_routing;
 mod lanes;
 mod log;
 mod login;
-mod looks;
 mod membership;
 mod metrics;
 mod officer_statistics;
@@ -66,9 +66,11 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::readings::AS_STORED_HEADER;
 pub(crate) use self::readings::ReadingExpander;
-use self::request::{AGAIN_AFTER, Asked, Core, Viewed, absent, failed_read, failed_write, full};
+use self::request::{
+    Core, LedgerRead, READ_RETRY_DELAY, RpcContext, at_capacity, read_error_status, refusal_status, write_error_status,
+};
 use crate::access::Access;
-use crate::access_log::Looks;
+use crate::access_log::AccessLogStore;
 use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
@@ -81,19 +83,19 @@ use crate::search::SearchIndex;
 use crate::tasks::supervise;
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
-use crate::telemetry::metric::Figure;
-use crate::telemetry::port::Port;
+use crate::telemetry::metric::MetricFamily;
+use crate::telemetry::port::PortMetrics;
 use crate::telemetry::trace::Traces;
 
 /// The gRPC adapter of a node: implements every public service. Clones share the components.
 #[derive(Clone)]
-pub struct Gateway {
+pub struct GrpcServices {
     core: Arc<Core>,
-    access_log: Arc<looks::AccessLog>,
+    access_log: Arc<access_log::AccessRecorder>,
     authenticator: Arc<users::Authenticator>,
     checkpoints: Arc<checkpoints::Checkpoints>,
     devices: Arc<attach::Devices>,
-    documents: Arc<documents::Intake>,
+    documents: Arc<documents::DocumentIntake>,
     drills: Arc<drills::Drills>,
     editions: sharing::Editions,
     last_hour: LastHour,
@@ -108,6 +110,9 @@ pub struct Gateway {
     watchers: Arc<watch::Watchers>,
     webhooks: crate::webhooks::Webhooks,
 }
+
+#[doc(hidden)]
+pub use self::GrpcServices as Gateway;
 
 /// The node components that the services depend on.
 pub struct Parts {
@@ -142,13 +147,13 @@ pub struct Parts {
     /// Login settings and the identity provider.
     pub logins: Logins,
     /// This node's access log.
-    pub looks: Looks,
+    pub looks: AccessLogStore,
     /// The model servers.
     pub inference: crate::inference::Inference,
     /// RPC latency metrics.
     pub calls: Durations,
     /// Metrics on port activity.
-    pub counted: Port,
+    pub counted: PortMetrics,
     /// Lane statistics for the last hour.
     pub last_hour: LastHour,
     /// This node's TLS identity, if it has a certificate.
@@ -161,7 +166,7 @@ pub struct Parts {
     pub stop: CancellationToken,
 }
 
-impl Gateway {
+impl GrpcServices {
     /// Creates the services and starts the personal data store and the selector. Also starts the search index if the
     /// data directory is on a real file system.
     pub fn new(parts: Parts) -> Self {
@@ -203,7 +208,7 @@ impl Gateway {
             access: parts.access,
             port_time: parts.port_time,
             personal,
-            traced: OnceLock::new(),
+            trace_export: OnceLock::new(),
             stop: parts.stop,
         });
         let Core {
@@ -250,12 +255,12 @@ impl Gateway {
         let readings = Arc::new(readings::Readings {
             core: core(),
             archive: parts.archive.clone(),
-            readers: Arc::new(Semaphore::new(readings::READERS)),
+            readers: Arc::new(Semaphore::new(readings::MAX_READERS)),
         });
         Self {
-            access_log: Arc::new(looks::AccessLog {
+            access_log: Arc::new(access_log::AccessRecorder {
                 core: core(),
-                looks: parts.looks,
+                store: parts.looks,
             }),
             authenticator: Arc::new(users::Authenticator::new(core(), parts.logins.clone())),
             checkpoints: checkpoints::Checkpoints::start(core()),
@@ -264,16 +269,16 @@ impl Gateway {
                 boot: parts.boot,
                 host: parts.host.clone(),
                 links: parts.links,
-                homes: lane_routing::follow(consensus.clone(), stop.clone()),
+                placements: lane_routing::follow(consensus.clone(), stop.clone()),
                 slots: Arc::new(Semaphore::new(config.limits.attached_devices)),
                 attached: parts.attached,
-                nonce: AtomicU64::new(1),
+                next_ping_nonce: AtomicU64::new(1),
             }),
-            documents: Arc::new(documents::Intake::new()),
+            documents: Arc::new(documents::DocumentIntake::new()),
             drills: Arc::new(drills::Drills {
                 core: core(),
                 faults: parts.faults,
-                certified: parts.identity.is_some(),
+                has_certificate: parts.identity.is_some(),
             }),
             editions: sharing::Editions::default(),
             last_hour: parts.last_hour,
@@ -281,7 +286,7 @@ impl Gateway {
             members: Arc::new(membership::Members {
                 core: core(),
                 address: parts.address.clone(),
-                tell: parts.tell,
+                cluster_id_tx: parts.tell,
             }),
             metrics: Arc::new(metrics::Metrics {
                 core: core(),
@@ -318,7 +323,7 @@ impl Gateway {
 
     /// Exports this node's trace spans to `collector`. Only the first call has an effect.
     pub fn send_traces(&self, traces: Traces, collector: Collector) {
-        let _ = self.core.traced.set((traces, collector));
+        let _ = self.core.trace_export.set((traces, collector));
     }
 
     /// Returns this node's personal data store.
@@ -327,7 +332,7 @@ impl Gateway {
     }
 
     /// Returns all metrics of this node.
-    pub fn figures(&self) -> Vec<Figure> {
+    pub fn figures(&self) -> Vec<MetricFamily> {
         self.metrics.collect()
     }
 

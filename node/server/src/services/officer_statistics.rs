@@ -10,7 +10,7 @@ use tonic::Status;
 use super::search::Queries;
 
 /// The number of recent inspections that are counted.
-const WINDOW: usize = 1_000;
+const WINDOW_SIZE: usize = 1_000;
 
 impl Queries {
     pub(super) async fn officer_statistics(
@@ -21,56 +21,61 @@ impl Queries {
         let officer = officer.clone();
         let counted = self.fold_concluded(
             view,
-            WINDOW,
+            WINDOW_SIZE,
             Default::default(),
-            move |(figures, took), case, conclusion| match Exercise::of(&case.findings) {
-                Some(exercise) => count_exercise(figures, &exercise, &case.adjudications, &officer),
-                None => count(figures, took, &case.adjudications, conclusion.at, &officer),
+            move |(stats, durations_ms), case, conclusion| match Exercise::of(&case.findings) {
+                Some(exercise) => count_exercise(stats, &exercise, &case.adjudications, &officer),
+                None => count_rulings(stats, durations_ms, &case.adjudications, conclusion.at, &officer),
             },
         );
-        let (mut figures, mut took): (pb::GetOwnFiguresResponse, Vec<u64>) = counted.await?;
-        took.sort_unstable();
-        figures.usual_ms = took.get(took.len().saturating_sub(1) / 2).copied();
-        Ok(figures)
+        let (mut stats, mut durations_ms): (pb::GetOwnFiguresResponse, Vec<u64>) = counted.await?;
+        durations_ms.sort_unstable();
+        stats.usual_ms = durations_ms.get(durations_ms.len().saturating_sub(1) / 2).copied();
+        Ok(stats)
     }
 }
 
-fn count(
-    figures: &mut pb::GetOwnFiguresResponse,
-    took: &mut Vec<u64>,
-    all: &[Adjudication],
+fn count_rulings(
+    stats: &mut pb::GetOwnFiguresResponse,
+    durations_ms: &mut Vec<u64>,
+    adjudications: &[Adjudication],
     concluded: Timestamp,
     officer: &Principal,
 ) {
-    figures.containers += 1;
-    let seized = all.last().is_some_and(|one| one.ruling == Ruling::Seize);
-    let mut mine = all.iter().filter(|one| one.by == *officer).peekable();
-    took.extend(mine.peek().map(|first| first.at.0.saturating_sub(concluded.0)));
-    for decided in mine {
-        match decided.ruling {
-            Ruling::Release => figures.released += 1,
-            Ruling::Seize => figures.seized += 1,
+    stats.containers += 1;
+    let seized = adjudications
+        .last()
+        .is_some_and(|adjudication| adjudication.ruling == Ruling::Seize);
+    let mut own_rulings = adjudications
+        .iter()
+        .filter(|adjudication| adjudication.by == *officer)
+        .peekable();
+    durations_ms.extend(own_rulings.peek().map(|first| first.at.0.saturating_sub(concluded.0)));
+    for decision in own_rulings {
+        match decision.ruling {
+            Ruling::Release => stats.released += 1,
+            Ruling::Seize => stats.seized += 1,
             Ruling::Hold => {
-                figures.held += 1;
-                figures.found += u32::from(seized);
+                stats.held += 1;
+                stats.found += u32::from(seized);
             }
         }
-        let same = |other: &Adjudication| other.by != *officer && other.ruling == decided.ruling;
-        figures.confirmed += u32::from(all.iter().any(same));
+        let confirms = |other: &Adjudication| other.by != *officer && other.ruling == decision.ruling;
+        stats.confirmed += u32::from(adjudications.iter().any(confirms));
     }
 }
 
 /// Counts an officer's ruling on an exercise whose ground truth is known.
 fn count_exercise(
-    figures: &mut pb::GetOwnFiguresResponse,
+    stats: &mut pb::GetOwnFiguresResponse,
     exercise: &Exercise,
-    all: &[Adjudication],
+    adjudications: &[Adjudication],
     officer: &Principal,
 ) {
-    let own = all.iter().find(|one| one.by == *officer);
+    let own = adjudications.iter().find(|adjudication| adjudication.by == *officer);
     if let Some((own, threat)) = own.zip(exercise.threat) {
-        figures.exercises += 1;
-        figures.exercises_right += u32::from((own.ruling == Ruling::Release) != threat);
+        stats.exercises += 1;
+        stats.exercises_right += u32::from((own.ruling == Ruling::Release) != threat);
     }
 }
 
@@ -79,14 +84,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_officer_reads_of_his_own_decisions_alone() {
+    fn counts_only_the_officers_own_rulings() {
         let decided = |ruling, by: &str, at| Adjudication {
             ruling,
             by: Principal::new(by).unwrap(),
             reason: "seen".to_owned(),
             at: Timestamp(at),
         };
-        let courses = [
+        let cases = [
             vec![
                 decided(Ruling::Release, "ana", 1_000),
                 decided(Ruling::Release, "ben", 3_000),
@@ -106,50 +111,42 @@ mod tests {
                 decided(Ruling::Release, "eva", 3_000),
             ],
         ];
-        let of = |officer: &str| {
-            let (mut figures, mut took) = (pb::GetOwnFiguresResponse::default(), Vec::new());
-            for course in &courses {
-                count(
-                    &mut figures,
-                    &mut took,
-                    course,
+        let stats_for = |officer: &str| {
+            let (mut stats, mut durations_ms) = (pb::GetOwnFiguresResponse::default(), Vec::new());
+            for case in &cases {
+                count_rulings(
+                    &mut stats,
+                    &mut durations_ms,
+                    case,
                     Timestamp(500),
                     &Principal::new(officer).unwrap(),
                 );
             }
-            (figures, took)
+            (stats, durations_ms)
         };
-        let (ana, took) = of("ana");
+        let (ana, durations_ms) = stats_for("ana");
         assert_eq!(
             (ana.containers, ana.released, ana.held, ana.found, ana.confirmed),
             (4, 2, 1, 1, 2)
         );
-        assert_eq!(took, [500, 6_500, 500]);
-        let (ben, _) = of("ben");
+        assert_eq!(durations_ms, [500, 6_500, 500]);
+        let (ben, _) = stats_for("ben");
         assert_eq!((ben.released, ben.held, ben.seized, ben.confirmed), (1, 0, 2, 1));
-        let (eva, took) = of("eva");
+        let (eva, durations_ms) = stats_for("eva");
         assert_eq!(
             (eva.released, eva.held, eva.found, eva.seized, eva.confirmed),
             (1, 1, 1, 1, 1)
         );
-        assert_eq!(took, [4_500, 2_500]);
+        assert_eq!(durations_ms, [4_500, 2_500]);
 
-        let mut figures = pb::GetOwnFiguresResponse::default();
-        for (threat, course) in [(Some(true), 1), (Some(true), 0), (Some(false), 0), (None, 0)] {
+        let mut stats = pb::GetOwnFiguresResponse::default();
+        for (threat, case) in [(Some(true), 1), (Some(true), 0), (Some(false), 0), (None, 0)] {
             let exercise = Exercise {
                 threat,
                 ..Exercise::default()
             };
-            count_exercise(
-                &mut figures,
-                &exercise,
-                &courses[course],
-                &Principal::new("ana").unwrap(),
-            );
+            count_exercise(&mut stats, &exercise, &cases[case], &Principal::new("ana").unwrap());
         }
-        assert_eq!(
-            (figures.exercises, figures.exercises_right, figures.containers),
-            (3, 2, 0)
-        );
+        assert_eq!((stats.exercises, stats.exercises_right, stats.containers), (3, 2, 0));
     }
 }

@@ -16,31 +16,31 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::examinations::{check_officer, find};
-use super::search::unanswered;
-use super::{Asked, Gateway};
+use super::examinations::{check_officer, find_inspection};
+use super::search::query_error_status;
+use super::{GrpcServices, RpcContext};
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
 /// The search matches substrings, so without this limit a short container number could scan the whole index.
-const MATCHES_PER_ROW: usize = 200;
+const MAX_MATCHES_PER_ROW: usize = 200;
 /// Number of recently concluded cases examined when counting shipments.
 const SHIPMENT_CASES_MAX: usize = 1000;
 
 #[tonic::async_trait]
-impl PilotService for Gateway {
+impl PilotService for GrpcServices {
     async fn record_reference_results(
         &self,
         request: Request<pb::RecordReferenceResultsRequest>,
     ) -> Result<Response<pb::RecordReferenceResultsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let decoded = decode_results(request.results).map_err(|invalid| status::invalid(&invalid))?;
-        let view = self.core.view(QUORUM, &asked).await?.view;
+        let view = self.core.view(QUORUM, &rpc).await?.view;
         let mut results = Vec::new();
         for (inspection, outcome) in decoded {
-            let case = find(&self.core, &view, inspection.0).await?;
-            check_officer(&view, &asked, &case)?;
+            let case = find_inspection(&self.core, &view, inspection.0).await?;
+            check_officer(&view, &rpc, &case)?;
             results.push(ReferenceResult {
                 inspection,
                 equipment: case.equipment.clone(),
@@ -48,7 +48,7 @@ impl PilotService for Gateway {
             });
         }
         let command = context.command(ExternalBody::Rollout(RolloutCommand::RecordResults(results)));
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::RecordReferenceResultsResponse { applied }))
     }
 
@@ -56,16 +56,16 @@ impl PilotService for Gateway {
         &self,
         request: Request<pb::PreviewReferenceResultsRequest>,
     ) -> Result<Response<pb::PreviewReferenceResultsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let content = request.into_inner().content;
-        let log_size = self.core.view(QUORUM, &asked).await?.view.log_size;
+        let log_size = self.core.view(QUORUM, &rpc).await?.view.log_size;
         let zone = TimeZone::get(&self.core.config.time_zone).unwrap_or(TimeZone::UTC);
-        let caller = self.core.reader(&asked.caller);
+        let caller = self.core.reader(&rpc.caller);
         // Parse the file inside the index read, which limits concurrency and runs off the async threads.
         let previewed = self.queries.index.read(log_size, move |index| {
             let rows = match results::read(&content) {
                 Ok(rows) => rows,
-                Err(why) => return Ok(Err(InvalidField::new("content", why))),
+                Err(detail) => return Ok(Err(InvalidField::new("content", detail))),
             };
             let mut matches = Vec::new();
             for row in &rows {
@@ -83,7 +83,7 @@ impl PilotService for Gateway {
                             visits.push((case.no, local_scan_time_ms(&case, &zone)));
                         }
                         seen += 1;
-                        seen < MATCHES_PER_ROW
+                        seen < MAX_MATCHES_PER_ROW
                     })?;
                 }
                 matches.push(
@@ -109,10 +109,10 @@ impl PilotService for Gateway {
         });
         let rows = previewed
             .await
-            .map_err(unanswered)?
+            .map_err(query_error_status)?
             .map_err(|invalid| status::invalid(&invalid))?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "search".to_owned())
+            .record_access(&rpc.caller, "list", 0, "search".to_owned())
             .await?;
         Ok(Response::new(pb::PreviewReferenceResultsResponse { rows }))
     }
@@ -121,8 +121,8 @@ impl PilotService for Gateway {
         &self,
         request: Request<pb::GetPilotProgressRequest>,
     ) -> Result<Response<pb::GetPilotProgressResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let view = self.core.view(request.into_inner().consistency, &asked).await?.view;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let view = self.core.view(request.into_inner().consistency, &rpc).await?.view;
         let now = self.core.now(&view.ledger);
         let computed = self
             .queries
@@ -130,7 +130,7 @@ impl PilotService for Gateway {
             .report(view.log_size, move |source| progress(source, now));
         let computed = computed
             .await
-            .map_err(unanswered)?
+            .map_err(query_error_status)?
             .map_err(|error| status::internal(&error.to_string()))?;
         let shipments = self.queries.index.read(view.log_size, move |index| {
             let mut shipments = Shipments::default();
@@ -141,7 +141,7 @@ impl PilotService for Gateway {
             })?;
             Ok(shipments.count)
         });
-        let shipments = shipments.await.map_err(unanswered)?;
+        let shipments = shipments.await.map_err(query_error_status)?;
         Ok(Response::new(encode_progress(computed, shipments)))
     }
 
@@ -149,16 +149,16 @@ impl PilotService for Gateway {
         &self,
         request: Request<pb::PreviewEnforcementRequest>,
     ) -> Result<Response<pb::PreviewEnforcementResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let lane = LaneId(request.into_inner().lane);
-        let view = self.core.view(QUORUM, &asked).await?.view;
+        let view = self.core.view(QUORUM, &rpc).await?.view;
         if view.ledger.lane(lane).is_none() {
             return Err(status::invalid(&InvalidField::new(
                 "lane",
                 format!("there is no {lane}; see `lane ls`"),
             )));
         }
-        let caller = self.core.reader(&asked.caller);
+        let caller = self.core.reader(&rpc.caller);
         let mut cases = view.ledger.reviewed_on_enforcement(lane);
         cases.retain(|case| caller.covers(&case.terminal));
         Ok(Response::new(encode_enforcement(&cases)))
@@ -171,10 +171,10 @@ fn local_scan_time_ms(case: &Inspection, zone: &TimeZone) -> u64 {
     let captured = case
         .scans
         .iter()
-        .filter(|one| !one.detached)
-        .map(|one| one.scan.captured_at);
+        .filter(|record| !record.detached)
+        .map(|record| record.scan.captured_at);
     let at = captured
-        .chain(case.conclusion.iter().map(|one| one.at))
+        .chain(case.conclusion.iter().map(|record| record.at))
         .min()
         .unwrap_or(case.announced_at);
     let offset_s = jiff::Timestamp::from_millisecond(at.0.cast_signed()).map_or(0, |at| zone.to_offset(at).seconds());

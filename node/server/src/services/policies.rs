@@ -13,32 +13,32 @@ use portcullis_wire::drift::{decode_reset_chart, encode_charts};
 use portcullis_wire::invalid::InvalidField;
 use portcullis_wire::model::{decode_add_model, decode_model_digest, encode_model_record};
 use portcullis_wire::policy::{
-    decode_activate_policy, decode_policy_digest, decode_tried_policy, encode_policy_for, encode_policy_record,
+    decode_activate_policy, decode_candidate_policy, decode_policy_digest, encode_policy_for, encode_policy_record,
 };
 use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway, Viewed};
+use super::{GrpcServices, LedgerRead, RpcContext};
 
 /// Returns the model's name, which describes its training data. Empty if this binary cannot parse the model.
-fn name_of(model: &Model) -> String {
-    LearnedModel::read(model.bytes()).map_or_else(|_| String::new(), |read| read.name().to_owned())
+fn model_name(model: &Model) -> String {
+    LearnedModel::read(model.bytes()).map_or_else(|_| String::new(), |parsed| parsed.name().to_owned())
 }
 
 #[tonic::async_trait]
-impl PolicyService for Gateway {
+impl PolicyService for GrpcServices {
     async fn activate_policy(
         &self,
         request: Request<pb::ActivatePolicyRequest>,
     ) -> Result<Response<pb::ActivatePolicyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_activate_policy(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let sha256 = match &command.body {
             ExternalBody::AdoptPolicy { policy, .. } => policy.digest().0.to_vec(),
             _ => Vec::new(),
         };
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ActivatePolicyResponse {
             applied: Some(encode_applied(&applied)),
             sha256: sha256.into(),
@@ -49,25 +49,25 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::GetPolicyRequest>,
     ) -> Result<Response<pb::GetPolicyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let wanted =
+        let requested =
             decode_policy_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let ledger = &view.ledger;
-        let found = match wanted {
+        let found = match requested {
             Some(digest) => ledger.policy_of(&digest).map(|policy| (digest, policy)),
             None => ledger.policy(),
         };
         let (digest, policy) = found.ok_or_else(|| {
-            let detail = match wanted {
+            let detail = match requested {
                 Some(digest) => format!("no policy has the digest {digest}; see `policy ls`"),
                 None => "no policy is active: the cluster is still starting".to_owned(),
             };
-            super::absent(RefusalReason::UnknownPolicy, "sha256", detail)
+            super::refusal_status(RefusalReason::UnknownPolicy, "sha256", detail)
         })?;
         Ok(Response::new(pb::GetPolicyResponse {
-            policy: Some(encode_policy_for(self.core.reader(&asked.caller).audience(), policy)),
+            policy: Some(encode_policy_for(self.core.reader(&rpc.caller).audience(), policy)),
             record: Some(encode_policy_record(ledger, &digest, policy)),
             read_point: Some(read_point),
         }))
@@ -77,22 +77,22 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::TryPolicyRequest>,
     ) -> Result<Response<pb::TryPolicyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let policy =
-            decode_tried_policy(request.policy).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let mut tried = self.queries.dry_run_policy(&view, policy, request.containers).await?;
-        tried.read_point = Some(read_point);
-        Ok(Response::new(tried))
+            decode_candidate_policy(request.policy).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let mut response = self.queries.dry_run_policy(&view, policy, request.containers).await?;
+        response.read_point = Some(read_point);
+        Ok(Response::new(response))
     }
 
     async fn list_policies(
         &self,
         request: Request<pb::ListPoliciesRequest>,
     ) -> Result<Response<pb::ListPoliciesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
         let mut policies: Vec<_> = ledger
             .policies()
@@ -107,16 +107,16 @@ impl PolicyService for Gateway {
     }
 
     async fn add_model(&self, request: Request<pb::AddModelRequest>) -> Result<Response<pb::AddModelResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command =
             decode_add_model(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let sha256 = match &command.body {
             // Parse the model now, so that no policy can reference a file that the fusion engine cannot load.
             ExternalBody::AddModel(model) => match block_in_place(|| LearnedModel::read(model.bytes())) {
-                Ok(read) => {
+                Ok(parsed) => {
                     // Use a quorum read, because a lagging replica may not have seen the upgrade finish.
-                    let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
-                    let admitted = view.ledger.admits_version(read.since());
+                    let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+                    let admitted = view.ledger.admits_version(parsed.since());
                     admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;
                     model.digest().0.to_vec()
                 }
@@ -127,7 +127,7 @@ impl PolicyService for Gateway {
             },
             _ => Vec::new(),
         };
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::AddModelResponse {
             applied: Some(encode_applied(&applied)),
             sha256: sha256.into(),
@@ -135,14 +135,14 @@ impl PolicyService for Gateway {
     }
 
     async fn get_model(&self, request: Request<pb::GetModelRequest>) -> Result<Response<pb::GetModelResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let digest =
             decode_model_digest(&request.sha256).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let model = view.ledger.model(&digest).ok_or_else(|| {
             let detail = format!("no model has the digest {digest}; see `risk ls`");
-            super::absent(RefusalReason::UnknownModel, "sha256", detail)
+            super::refusal_status(RefusalReason::UnknownModel, "sha256", detail)
         })?;
         Ok(Response::new(pb::GetModelResponse {
             model: model.bytes().to_vec().into(),
@@ -154,10 +154,10 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ListModelsRequest>,
     ) -> Result<Response<pb::ListModelsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
-        let record = |(digest, model)| encode_model_record(ledger, digest, model, name_of(model));
+        let record = |(digest, model)| encode_model_record(ledger, digest, model, model_name(model));
         Ok(Response::new(pb::ListModelsResponse {
             models: block_in_place(|| ledger.models().map(record).collect()),
             read_point: Some(read_point),
@@ -168,8 +168,8 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ListChartsRequest>,
     ) -> Result<Response<pb::ListChartsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let ledger = &view.ledger;
         let watch = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
         Ok(Response::new(pb::ListChartsResponse {
@@ -183,10 +183,10 @@ impl PolicyService for Gateway {
         &self,
         request: Request<pb::ResetChartRequest>,
     ) -> Result<Response<pb::ResetChartResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command =
             decode_reset_chart(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ResetChartResponse {
             applied: Some(encode_applied(&applied)),
         }))

@@ -42,17 +42,17 @@ impl Queries {
                     return;
                 }
                 let evaluate = |policy| inspection.dry_run(rule, policy, conclusion);
-                let was = evaluate(&active);
-                let would_be = evaluate(&policy);
+                let active_verdict = evaluate(&active);
+                let candidate_verdict = evaluate(&policy);
                 response.containers += 1;
-                *counts.entry((was.tier, would_be.tier)).or_insert(0) += 1;
-                if was.tier != would_be.tier && response.differences.len() < DIFFERENCES_MAX {
+                *counts.entry((active_verdict.tier, candidate_verdict.tier)).or_insert(0) += 1;
+                if active_verdict.tier != candidate_verdict.tier && response.differences.len() < DIFFERENCES_MAX {
                     response.differences.push(pb::TriedContainer {
                         inspection: inspection.no.0,
                         equipment_id: inspection.equipment.to_string(),
-                        active: encode_tier(was.tier).into(),
-                        tried: encode_tier(would_be.tier).into(),
-                        because: reason(&policy, inspection, conclusion, would_be),
+                        active: encode_tier(active_verdict.tier).into(),
+                        tried: encode_tier(candidate_verdict.tier).into(),
+                        because: explain_verdict(&policy, inspection, conclusion, candidate_verdict),
                     });
                 }
             })
@@ -67,7 +67,7 @@ impl Queries {
     }
 }
 
-fn reason(policy: &Policy, inspection: &Inspection, conclusion: &Conclusion, verdict: Verdict) -> String {
+fn explain_verdict(policy: &Policy, inspection: &Inspection, conclusion: &Conclusion, verdict: Verdict) -> String {
     let mut inspection = inspection.clone();
     inspection.conclusion = Some(Arc::new(Conclusion {
         verdict,

@@ -17,40 +17,40 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::practice_service_server::PracticeService;
 use portcullis_scans::practice::Exercise;
 use portcullis_wire::case_list::goods_summary;
-use portcullis_wire::kept::encode_kept;
+use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::practice::{decode_answer, decode_exercise, encode_exercise, encode_feedback, encode_image};
 use portcullis_wire::reading::decode_reading;
 use portcullis_wire::status;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Response, Status};
 
-use super::Gateway;
+use super::GrpcServices;
 use super::backpressure::with_backpressure;
-use super::search::unanswered;
+use super::search::query_error_status;
 use crate::access::Caller;
 use crate::access::methods::TRAINEES;
 
 /// Number of recently released containers that exercises are drawn from.
-const LOOKED_THROUGH: usize = 1_000;
+const MAX_CANDIDATES: usize = 1_000;
 /// Maximum number of scans tried when generating one exercise.
-const TRIES: usize = 24;
+const MAX_ATTEMPTS: usize = 24;
 
 #[tonic::async_trait]
-impl PracticeService for Gateway {
+impl PracticeService for GrpcServices {
     type GetPracticeImageStream = ReceiverStream<Result<pb::GetPracticeImageResponse, Status>>;
 
     async fn draw_practice(
         &self,
         request: Request<pb::DrawPracticeRequest>,
     ) -> Result<Response<pb::DrawPracticeResponse>, Status> {
-        let (_place, caller) = (self.readings.admit()?, Caller::of(&request));
+        let (_permit, caller) = (self.readings.acquire_permit()?, Caller::of(&request));
         let mut pool = self.cleared_inspections(&caller).await?;
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             if pool.is_empty() {
                 break;
             }
-            let at = rand::random_range(0..pool.len());
-            let (no, seed) = (pool.remove(at), rand::random());
+            let index = rand::random_range(0..pool.len());
+            let (no, seed) = (pool.remove(index), rand::random());
             match self.cleared_scan(&caller, no).await {
                 Ok(scan) => {
                     if scan.exercise(seed).await?.is_some() {
@@ -59,30 +59,34 @@ impl PracticeService for Gateway {
                     }
                 }
                 // Retention deletes the oldest images first.
-                Err(status) if status.code() == Code::NotFound => pool.truncate(at.max(pool.len() / 2)),
+                Err(status) if status.code() == Code::NotFound => pool.truncate(index.max(pool.len() / 2)),
                 Err(status) => return Err(status),
             }
         }
-        let why = "no cleared scan is available for practice; try again when scanned containers have been released";
-        Err(status::reading_missing("", why))
+        let detail = "no cleared scan is available for practice; try again when scanned containers have been released";
+        Err(status::reading_missing("", detail))
     }
 
     async fn get_practice_image(
         &self,
         request: Request<pb::GetPracticeImageRequest>,
     ) -> Result<Response<Self::GetPracticeImageStream>, Status> {
-        let (place, caller, request) = (self.readings.admit()?, Caller::of(&request), request.into_inner());
+        let (permit, caller, request) = (
+            self.readings.acquire_permit()?,
+            Caller::of(&request),
+            request.into_inner(),
+        );
         let (no, seed) = decode_exercise(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
         let scan = self.cleared_scan(&caller, no).await?;
         let goods = scan.goods.clone();
         let strips = match request.original {
             true => scan.strips,
-            false => scan.exercise(seed).await?.ok_or_else(gone)?.strips,
+            false => scan.exercise(seed).await?.ok_or_else(scan_unavailable)?.strips,
         };
         let detail = "practice".to_owned();
-        self.access_log.record_look(&caller, "readings", no.0, detail).await?;
+        self.access_log.record_access(&caller, "readings", no.0, detail).await?;
         let messages = encode_image(strips, goods).map(move |message| {
-            let _held = &place;
+            let _held = &permit;
             Ok(message)
         });
         let idle = self.core.config.limits.stream_idle;
@@ -93,13 +97,17 @@ impl PracticeService for Gateway {
         &self,
         request: Request<pb::JudgePracticeRequest>,
     ) -> Result<Response<pb::JudgePracticeResponse>, Status> {
-        let (_place, caller, request) = (self.readings.admit()?, Caller::of(&request), request.into_inner());
+        let (_permit, caller, request) = (
+            self.readings.acquire_permit()?,
+            Caller::of(&request),
+            request.into_inner(),
+        );
         let (no, seed) = decode_exercise(&request.exercise).map_err(|invalid| status::invalid(&invalid))?;
         let marks = decode_answer(&request.marks).map_err(|invalid| status::invalid(&invalid))?;
         let scan = self.cleared_scan(&caller, no).await?;
-        let exercise = scan.exercise(seed).await?.ok_or_else(gone)?;
+        let exercise = scan.exercise(seed).await?.ok_or_else(scan_unavailable)?;
         let on_object = marks.iter().map(|mark| exercise.is_hit_by(mark)).collect();
-        let object = exercise.object.map(|(shape, place)| (shape.name(), place));
+        let object = exercise.object.map(|(shape, location)| (shape.name(), location));
         Ok(Response::new(encode_feedback(object, on_object)))
     }
 }
@@ -112,16 +120,16 @@ struct ClearedScan {
 
 impl ClearedScan {
     async fn exercise(self, seed: u64) -> Result<Option<Exercise>, Status> {
-        let made = Blocking::Threads.run(move || Ok(Exercise::new(self.strips, &self.manifest, seed)));
-        made.await
+        let task = Blocking::Threads.run(move || Ok(Exercise::new(self.strips, &self.manifest, seed)));
+        task.await
             .map_err(|error| status::internal(&format!("projecting an object: {error}")))
     }
 }
 
-impl Gateway {
+impl GrpcServices {
     /// Returns the terminals whose scans the caller may practise on. `None` means all terminals.
     fn practice_terminals(&self, caller: &Caller) -> Option<BTreeSet<TerminalId>> {
-        let name = caller.proved()?;
+        let name = caller.authenticated_name()?;
         self.core.consensus.peek(|ledger| {
             let grants = ledger.grants().map(|(grant, _)| grant);
             let own = grants.filter(|grant| grant.name == *name && TRAINEES.contains(&grant.role));
@@ -142,7 +150,7 @@ impl Gateway {
             let visit = |case: Inspection| {
                 cleared.extend(cleared_image(&case).map(|_| case.no));
                 seen += 1;
-                seen < LOOKED_THROUGH
+                seen < MAX_CANDIDATES
             };
             match &terminals {
                 Some(terminals) => reader.search_at(terminals, &query, visit)?,
@@ -150,7 +158,7 @@ impl Gateway {
             };
             Ok(cleared)
         });
-        found.await.map_err(unanswered)
+        found.await.map_err(query_error_status)
     }
 
     /// Loads a cleared scan. Rechecks eligibility, because the inspection number comes from the caller and a release
@@ -166,16 +174,16 @@ impl Gateway {
             Some(open) => describe(open),
             None => self
                 .core
-                .closed(&view, no)
+                .closed_inspection(&view, no)
                 .await?
                 .and_then(|(closed, _)| describe(&closed)),
         };
-        let (digest, manifest, goods) = found.ok_or_else(gone)?;
-        let kept = self.readings.reading(digest).await?.ok_or_else(gone)?;
-        let kept = self.reading_expander().expand(kept).await?;
+        let (digest, manifest, goods) = found.ok_or_else(scan_unavailable)?;
+        let blob = self.readings.reading(digest).await?.ok_or_else(scan_unavailable)?;
+        let blob = self.reading_expander().expand(blob).await?;
         let damaged = || status::internal(&format!("readings {digest} cannot be decoded"));
         let mut strips = Vec::new();
-        for signed in encode_kept(&kept).map_err(|_| damaged())? {
+        for signed in readings_from_blob(&blob).map_err(|_| damaged())? {
             if let ReadingContent::ImageStrip(strip) = decode_reading(&signed.body).map_err(|_| damaged())?.content {
                 strips.push(strip);
             }
@@ -194,16 +202,16 @@ fn cleared_image(case: &Inspection) -> Option<Digest> {
         && Disposition::of(case) == Disposition::Released
         && !case.is_simulated()
         && Fate::of(case) == Fate::Released
-        && case.image_reviews.iter().all(|one| one.outcome == Some(ImageVerdict::Clear))
+        && case.image_reviews.iter().all(|item| item.outcome == Some(ImageVerdict::Clear))
         // Otherwise the image may show another container that has not been cleared.
-        && case.scans.iter().all(|one| one.scan.containers <= 1 && !one.detached);
+        && case.scans.iter().all(|item| item.scan.containers <= 1 && !item.detached);
     let mut evidence = case.evidence.iter().rev().map(|recorded| &recorded.evidence);
-    let image = evidence.find(|one| one.modality == Modality::Radiography && one.readings.is_some())?;
+    let image = evidence.find(|item| item.modality == Modality::Radiography && item.readings.is_some())?;
     cleared.then_some(image.digest)
 }
 
 /// Returns the same error for every cause, so that it reveals nothing about a case.
-fn gone() -> Status {
+fn scan_unavailable() -> Status {
     status::reading_missing(
         "exercise",
         "the scan of this exercise is not available; draw another one",

@@ -24,30 +24,30 @@ use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{Asked, Core, Gateway, Viewed};
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
 use crate::personal::{Lookup, NamedParty, not_applied};
 
 /// Maximum number of visits per response that include a goods summary. Each is read from the decision log.
-const DESCRIBED_MAX: usize = 200;
+const MAX_VISITS_WITH_GOODS: usize = 200;
 
 /// `(default, maximum)` limits for traders per search and visits per trader.
-const TRADERS: (u32, u32) = (20, 100);
-const VISITS: (u32, u32) = (10, 200);
+const TRADER_LIMITS: (u32, u32) = (20, 100);
+const VISIT_LIMITS: (u32, u32) = (10, 200);
 
 #[tonic::async_trait]
-impl PrivacyService for Gateway {
+impl PrivacyService for GrpcServices {
     async fn get_parties(
         &self,
         request: Request<pb::GetPartiesRequest>,
     ) -> Result<Response<pb::GetPartiesResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
-        let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
+        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let case = find_open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
         let parties = core.personal.parties_to_show(&case, view.log_size).await?;
         let equipment_id = case.equipment.to_string();
         self.access_log
-            .record_look(&asked.caller, "parties", case.no.0, equipment_id.clone())
+            .record_access(&rpc.caller, "parties", case.no.0, equipment_id.clone())
             .await?;
         Ok(Response::new(pb::GetPartiesResponse {
             parties: parties.into_iter().map(encode_party).collect(),
@@ -62,16 +62,16 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::SearchPartiesRequest>,
     ) -> Result<Response<pb::SearchPartiesResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
         check_text("text", &request.text)?;
         let (max, visits) = (
-            limit("limit", request.limit, TRADERS)?,
-            limit("visit_limit", request.visit_limit, VISITS)?,
+            resolve_limit("limit", request.limit, TRADER_LIMITS)?,
+            resolve_limit("visit_limit", request.visit_limit, VISIT_LIMITS)?,
         );
-        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
-        core.personal.caught_up(view.log_size).await?;
-        let unavailable_records = core.personal.unavailable(view.log_size).await?;
+        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        core.personal.wait_caught_up(view.log_size).await?;
+        let unavailable_records = core.personal.unavailable_count(view.log_size).await?;
         let mut traders = core
             .personal
             .read(move |store| store.search(&request.text, max + 1, visits))
@@ -82,17 +82,17 @@ impl PrivacyService for Gateway {
             .iter()
             .filter_map(|trader| Some(trader.visits.first()?.inspection));
         self.access_log
-            .record_look(&asked.caller, "party-search", 0, traders_of(newest))
+            .record_access(&rpc.caller, "party-search", 0, access_log_detail(newest))
             .await?;
         let mut traders = Vec::from_iter(traders.into_iter().map(encode_trader));
-        if self
-            .core
-            .access
-            .has_role(&asked.caller, crate::access::methods::CUSTOMS)
-        {
-            for visit in traders.iter_mut().flat_map(|one| &mut one.visits).take(DESCRIBED_MAX) {
+        if self.core.access.has_role(&rpc.caller, crate::access::methods::CUSTOMS) {
+            for visit in traders
+                .iter_mut()
+                .flat_map(|one| &mut one.visits)
+                .take(MAX_VISITS_WITH_GOODS)
+            {
                 // The store may be ahead of the view.
-                let Ok(case) = super::examinations::find(core, &view, visit.inspection).await else {
+                let Ok(case) = super::examinations::find_inspection(core, &view, visit.inspection).await else {
                     continue;
                 };
                 (visit.goods, visit.seized) = (goods_summary(&case), Disposition::of(&case) == Disposition::Seized);
@@ -110,8 +110,8 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::GetPersonalDataCopiesRequest>,
     ) -> Result<Response<pb::GetPersonalDataCopiesResponse>, Status> {
-        let within = Asked::of(&self.core, &request).within * 3 / 4;
-        Ok(Response::new(self.core.personal_copies(within).await))
+        let timeout = RpcContext::from_request(&self.core, &request).timeout * 3 / 4;
+        Ok(Response::new(self.core.personal_copies(timeout).await))
     }
 
     async fn list_missing_personal_data(
@@ -126,7 +126,7 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<Streaming<pb::ImportPersonalDataRequest>>,
     ) -> Result<Response<pb::ImportPersonalDataResponse>, Status> {
-        let _place = self.readings.admit()?;
+        let _permit = self.readings.acquire_permit()?;
         let imported = self.core.import_personal_data(request.into_inner()).await?;
         Ok(Response::new(pb::ImportPersonalDataResponse { imported }))
     }
@@ -135,8 +135,8 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::ExportPersonalDataRequest>,
     ) -> Result<Response<pb::ExportPersonalDataResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let page = requests::export(&self.core, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let page = requests::export(&self.core, &rpc, request.into_inner()).await?;
         let parties = page.records.iter().filter(|record| record.role.is_some());
         let newest = parties
             .flat_map(|party| &party.inspections)
@@ -144,7 +144,7 @@ impl PrivacyService for Gateway {
             .copied()
             .map(InspectionNo);
         self.access_log
-            .record_look(&asked.caller, "export", 0, traders_of(newest))
+            .record_access(&rpc.caller, "export", 0, access_log_detail(newest))
             .await?;
         Ok(Response::new(page))
     }
@@ -153,8 +153,8 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::ErasePersonalDataRequest>,
     ) -> Result<Response<pb::ErasePersonalDataResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        requests::erase(&self.core, &asked, request.into_inner())
+        let rpc = RpcContext::from_request(&self.core, &request);
+        requests::erase(&self.core, &rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -163,17 +163,17 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::SetLegalHoldRequest>,
     ) -> Result<Response<pb::SetLegalHoldResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let context = context(request.context)?;
-        let view = newest_view(core, &asked).await.map_err(not_applied)?;
-        let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
+        let context = parse_context(request.context)?;
+        let view = quorum_view(core, &rpc).await.map_err(not_applied)?;
+        let case = find_open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
         let (mut reason, mut warning) = (request.reason, None);
         match request.held {
             true => {
                 warning = core
                     .personal
-                    .redact_or_withhold(&case, vec![&mut reason], asked.within)
+                    .redact_or_withhold(&case, vec![&mut reason], rpc.timeout)
                     .await
             }
             false => reason = core.personal.redact(&case, &reason).await?,
@@ -184,7 +184,7 @@ impl PrivacyService for Gateway {
             reason,
         };
         let applied = core
-            .write(context.command(ExternalBody::Targeting(command)), &asked)
+            .write(context.command(ExternalBody::Targeting(command)), &rpc)
             .await?;
         Ok(Response::new(pb::SetLegalHoldResponse {
             applied: Some(encode_warned(&applied, warning)),
@@ -195,8 +195,8 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::GetPrivacySettingsRequest>,
     ) -> Result<Response<pb::GetPrivacySettingsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let PrivacyRetention { days, found_days } = view.ledger.privacy_retention();
         let holds = view.ledger.legal_holds().map(|(no, entry)| pb::LegalHold {
             inspection: no.0,
@@ -205,7 +205,7 @@ impl PrivacyService for Gateway {
         Ok(Response::new(pb::GetPrivacySettingsResponse {
             retention: Some(pb::PrivacyRetention { days, found_days }),
             legal_holds: holds.collect(),
-            erasable: view.ledger.holds(Rule::PersonalDataIsErasable),
+            erasable: view.ledger.is_rule_active(Rule::PersonalDataIsErasable),
             read_point: Some(read_point),
         }))
     }
@@ -214,9 +214,9 @@ impl PrivacyService for Gateway {
         &self,
         request: Request<pb::SetPrivacyRetentionRequest>,
     ) -> Result<Response<pb::SetPrivacyRetentionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let context = context(request.context)?;
+        let context = parse_context(request.context)?;
         let pb::PrivacyRetention { days, found_days } = request
             .retention
             .ok_or_else(|| status::invalid(&InvalidField::missing("retention")))?;
@@ -226,7 +226,7 @@ impl PrivacyService for Gateway {
         };
         let applied = self
             .core
-            .write(context.command(ExternalBody::Targeting(command)), &asked)
+            .write(context.command(ExternalBody::Targeting(command)), &rpc)
             .await?;
         Ok(Response::new(pb::SetPrivacyRetentionResponse {
             applied: Some(encode_applied(&applied)),
@@ -234,20 +234,20 @@ impl PrivacyService for Gateway {
     }
 }
 
-fn context(context: Option<pb::RequestContext>) -> Result<Context, Status> {
+fn parse_context(context: Option<pb::RequestContext>) -> Result<Context, Status> {
     decode_context(context).map_err(|invalid| status::invalid(&invalid))
 }
 
-async fn newest_view(core: &Core, asked: &Asked) -> Result<Arc<View>, Status> {
-    Ok(core.view(pb::Consistency::Quorum.into(), asked).await?.view)
+async fn quorum_view(core: &Core, rpc: &RpcContext) -> Result<Arc<View>, Status> {
+    Ok(core.view(pb::Consistency::Quorum.into(), rpc).await?.view)
 }
 
-pub(super) async fn open_or_closed(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
+pub(super) async fn find_open_or_closed(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
     if let Some(open) = view.ledger.inspection(no) {
         return Ok(Arc::clone(open));
     }
-    let closed = core.closed(view, no).await?.map(|(case, _)| Arc::new(case));
-    closed.ok_or_else(|| super::inspections::unknown(no))
+    let closed = core.closed_inspection(view, no).await?.map(|(case, _)| Arc::new(case));
+    closed.ok_or_else(|| super::inspections::unknown_inspection(no))
 }
 
 /// Validates the length of `text`. The error does not quote the text, which may be a name.
@@ -261,7 +261,7 @@ fn check_text(field: &str, text: &str) -> Result<(), Status> {
     }
 }
 
-fn limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<u32, Status> {
+fn resolve_limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<u32, Status> {
     match value {
         0 => Ok(default),
         _ if value <= max => Ok(value),
@@ -273,7 +273,7 @@ fn limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<u32, Sta
 }
 
 /// Describes traders for the access log by one inspection each, because names cannot be erased from that log.
-fn traders_of(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
+fn access_log_detail(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
     let inspections: Vec<String> = inspections.into_iter().map(|no| no.to_string()).collect();
     match inspections.is_empty() {
         true => "no trader".to_owned(),

@@ -21,27 +21,27 @@ use portcullis_wire::write::encode_applied;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
-use super::examinations::find;
-use super::{Asked, Gateway, Viewed};
+use super::examinations::find_inspection;
+use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::access::methods::CUSTOMS;
 use crate::allocator::allocate;
 use crate::personal::Kind;
 
 #[tonic::async_trait]
-impl ReadingRoomService for Gateway {
+impl ReadingRoomService for GrpcServices {
     async fn start_duty(
         &self,
         request: Request<pb::StartDutyRequest>,
     ) -> Result<Response<pb::StartDutyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let terminals = self
             .core
             .consensus
-            .peek(|ledger| permissions::terminals(ledger, &asked.caller));
+            .peek(|ledger| permissions::terminals(ledger, &rpc.caller));
         let command = ImageReviewCommand::StartDuty { terminals };
-        let (applied, work) = self.write_and_allocate(context, command, &asked).await?;
+        let (applied, work) = self.write_and_allocate(context, command, &rpc).await?;
         Ok(Response::new(pb::StartDutyResponse {
             applied: Some(applied),
             work,
@@ -49,18 +49,18 @@ impl ReadingRoomService for Gateway {
     }
 
     async fn end_duty(&self, request: Request<pb::EndDutyRequest>) -> Result<Response<pb::EndDutyResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let analyst = match request.analyst.as_str() {
             "" => context.principal.clone(),
             name => decode_analyst("analyst", name).map_err(|invalid| status::invalid(&invalid))?,
         };
         if analyst != context.principal {
-            permissions::check_supervisor(&self.core, &asked.caller, &analyst)?;
+            permissions::check_supervisor(&self.core, &rpc.caller, &analyst)?;
         }
         let command = context.command(ExternalBody::ImageReview(ImageReviewCommand::EndDuty { analyst }));
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::EndDutyResponse { applied }))
     }
 
@@ -68,12 +68,15 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::GetImageWorkRequest>,
     ) -> Result<Response<pb::GetImageWorkResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let name = asked.caller.proved().map_or(request.principal, ToString::to_string);
-        let named = decode_analyst("principal", &name).map_err(|invalid| status::invalid(&invalid))?;
-        let work = self.image_work(&view, &asked.caller.principal(named), &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let name = rpc
+            .caller
+            .authenticated_name()
+            .map_or(request.principal, ToString::to_string);
+        let analyst = decode_analyst("principal", &name).map_err(|invalid| status::invalid(&invalid))?;
+        let work = self.image_work(&view, &rpc.caller.principal(analyst), &rpc).await?;
         Ok(Response::new(pb::GetImageWorkResponse {
             work: Some(work),
             read_point: Some(read_point),
@@ -84,17 +87,17 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::SubmitImageVerdictRequest>,
     ) -> Result<Response<pb::SubmitImageVerdictResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let report = self.seal_report(request.report).await?;
-        Box::pin(self.check_image_exists(EntryNo(request.review), &report, &asked)).await?;
+        Box::pin(self.check_image_exists(EntryNo(request.review), &report, &rpc)).await?;
         let command = ImageReviewCommand::Read {
             review: EntryNo(request.review),
             report,
             lot: rand::random(),
         };
-        let (applied, work) = self.write_and_allocate(context, command, &asked).await?;
+        let (applied, work) = self.write_and_allocate(context, command, &rpc).await?;
         Ok(Response::new(pb::SubmitImageVerdictResponse {
             applied: Some(applied),
             work,
@@ -105,18 +108,18 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::ArbitrateImageRequest>,
     ) -> Result<Response<pb::ArbitrateImageResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         let (review, report) = (EntryNo(request.review), self.seal_report(request.report).await?);
-        Box::pin(self.check_image_exists(review, &report, &asked)).await?;
+        Box::pin(self.check_image_exists(review, &report, &rpc)).await?;
         // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
-        self.core.view(pb::Consistency::Lease.into(), &asked).await?;
+        self.core.view(pb::Consistency::Lease.into(), &rpc).await?;
         let command = context.command(ExternalBody::ImageReview(ImageReviewCommand::Arbitrate {
             review,
             report,
         }));
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::ArbitrateImageResponse { applied }))
     }
 
@@ -124,14 +127,14 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::GetReadingRoomRequest>,
     ) -> Result<Response<pb::GetReadingRoomResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let with_disputes = self.core.access.has_role(&asked.caller, CUSTOMS);
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let with_disputes = self.core.access.has_role(&rpc.caller, CUSTOMS);
         let room = encode_room(&view.ledger, self.core.now(&view.ledger), with_disputes);
         if !room.disputes.is_empty() {
             self.access_log
-                .record_routine_look(&asked.caller, "list", 0, "disputed images".to_owned())
+                .record_routine_access(&rpc.caller, "list", 0, "disputed images".to_owned())
                 .await?;
         }
         Ok(Response::new(pb::GetReadingRoomResponse {
@@ -144,23 +147,23 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::GetImageReviewsRequest>,
     ) -> Result<Response<pb::GetImageReviewsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         if !case.image_reviews.is_empty() {
             self.access_log
-                .record_look(&asked.caller, "notes", case.no.0, case.equipment.to_string())
+                .record_access(&rpc.caller, "notes", case.no.0, case.equipment.to_string())
                 .await?;
         }
         let mut reviews = Vec::new();
         for review in &case.image_reviews {
-            let mut shown = encode_image_review(&case, review);
+            let mut encoded = encode_image_review(&case, review);
             let notes = self.notes_of(&view, review).await?;
-            for (reading, note) in shown.readings.iter_mut().zip(notes) {
+            for (reading, note) in encoded.readings.iter_mut().zip(notes) {
                 add_texts(reading, &self.core.personal.text(note).await?);
             }
-            reviews.push(shown);
+            reviews.push(encoded);
         }
         Ok(Response::new(pb::GetImageReviewsResponse {
             reviews,
@@ -172,12 +175,12 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::ListImageReviewsRequest>,
     ) -> Result<Response<pb::ListImageReviewsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let page = reviewed::list(&self.queries, &view, request).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "image reviews".to_owned())
+            .record_access(&rpc.caller, "list", 0, "image reviews".to_owned())
             .await?;
         Ok(Response::new(pb::ListImageReviewsResponse {
             read_point: Some(read_point),
@@ -189,14 +192,14 @@ impl ReadingRoomService for Gateway {
         &self,
         request: Request<pb::ListReferenceImagesRequest>,
     ) -> Result<Response<pb::ListReferenceImagesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let terminals = permissions::reference_terminals(&self.core, &view.ledger, &asked.caller, request.inspection)?;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let terminals = permissions::reference_terminals(&self.core, &view.ledger, &rpc.caller, request.inspection)?;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         let images = references::list(&self.queries, case, terminals).await?;
         self.access_log
-            .record_routine_look(&asked.caller, "list", request.inspection, "reference images".to_owned())
+            .record_routine_access(&rpc.caller, "list", request.inspection, "reference images".to_owned())
             .await?;
         Ok(Response::new(pb::ListReferenceImagesResponse {
             images,
@@ -205,33 +208,37 @@ impl ReadingRoomService for Gateway {
     }
 }
 
-impl Gateway {
+impl GrpcServices {
     /// Refuses a clear verdict if the image is lost. The ledger cannot check this, because it has no access to blob
     /// storage.
-    async fn check_image_exists(&self, review: EntryNo, report: &ImageReport, asked: &Asked) -> Result<(), Status> {
+    async fn check_image_exists(&self, review: EntryNo, report: &ImageReport, rpc: &RpcContext) -> Result<(), Status> {
         if report.verdict != ImageVerdict::Clear {
             return Ok(());
         }
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Lease.into(), asked).await?;
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Lease.into(), rpc).await?;
         // If the review is not open, the ledger either refuses the verdict or returns a retry's cached result.
         let Some(open) = view.ledger.open_review(review) else {
             return Ok(());
         };
-        let case = find(&self.core, &view, open.inspection.0).await?;
-        let mut views = Vec::from_iter(case.review_evidence(&open.review).iter().map(|one| one.evidence.digest));
+        let case = find_inspection(&self.core, &view, open.inspection.0).await?;
+        let mut views = Vec::from_iter(
+            case.review_evidence(&open.review)
+                .iter()
+                .map(|record| record.evidence.digest),
+        );
         if views.is_empty() {
             views.extend(open.review.task.views.iter().map(|(_, digest)| *digest));
         }
         for digest in views {
             if !self.scans.is_available(digest).await? {
-                let why = format!(
+                let detail = format!(
                     "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or mark it \
                      unreadable, so that officers order a rescan or an examination"
                 );
                 return Err(status::refused(&Refusal::new(
                     RefusalReason::InvalidArgument,
                     "verdict",
-                    why,
+                    detail,
                 )));
             }
         }
@@ -253,18 +260,18 @@ impl Gateway {
         &self,
         context: Context,
         command: ImageReviewCommand,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<(pb::Applied, Option<pb::ImageWork>), Status> {
-        let (core, analyst, deadline) = (&self.core, context.principal.clone(), Instant::now() + asked.within);
+        let (core, analyst, deadline) = (&self.core, context.principal.clone(), Instant::now() + rpc.timeout);
         let applied = core
-            .write(context.command(ExternalBody::ImageReview(command)), asked)
+            .write(context.command(ExternalBody::ImageReview(command)), rpc)
             .await?;
         let work = async {
             // A follower may not have applied the writes yet.
-            core.view(pb::Consistency::Lease.into(), asked).await?;
+            core.view(pb::Consistency::Lease.into(), rpc).await?;
             allocate(&core.consensus, &core.port_time).await;
-            let Viewed { view, .. } = core.view(pb::Consistency::Lease.into(), asked).await?;
-            self.image_work(&view, &analyst, asked).await
+            let LedgerRead { view, .. } = core.view(pb::Consistency::Lease.into(), rpc).await?;
+            self.image_work(&view, &analyst, rpc).await
         };
         let work = timeout_at(deadline, Box::pin(work)).await.ok().and_then(Result::ok);
         Ok((encode_applied(&applied), work))
@@ -274,35 +281,40 @@ impl Gateway {
     /// was made.
     async fn notes_of(&self, view: &View, review: &ImageReview) -> Result<Vec<Option<Digest>>, Status> {
         let mut readings = Vec::from_iter(review.all_readings().cloned());
-        let mut heir = review.clone();
+        let mut current = review.clone();
         while let (ReviewGround::Reassigned(no) | ReviewGround::Shared(no), Some(first)) =
-            (heir.task.ground, heir.task.inherited.first())
+            (current.task.ground, current.task.inherited.first())
         {
-            let case = find(&self.core, view, no.0).await?;
-            let mut earlier = case.image_reviews.iter().filter(|one| one.id < heir.id);
-            let Some(origin) =
-                earlier.rfind(|one| one.all_readings().any(|one| one.at == first.at && one.by == first.by))
-            else {
+            let case = find_inspection(&self.core, view, no.0).await?;
+            let mut earlier = case.image_reviews.iter().filter(|candidate| candidate.id < current.id);
+            let Some(origin) = earlier.rfind(|candidate| {
+                candidate
+                    .all_readings()
+                    .any(|candidate| candidate.at == first.at && candidate.by == first.by)
+            }) else {
                 break;
             };
             for reading in &mut readings {
                 let original = origin
                     .readings
                     .iter()
-                    .find(|one| one.at == reading.at && one.by == reading.by);
-                reading.report.note = reading.report.note.or(original.and_then(|one| one.report.note));
+                    .find(|candidate| candidate.at == reading.at && candidate.by == reading.by);
+                reading.report.note = reading
+                    .report
+                    .note
+                    .or(original.and_then(|candidate| candidate.report.note));
             }
-            heir = origin.clone();
+            current = origin.clone();
         }
-        Ok(readings.iter().map(|one| one.report.note).collect())
+        Ok(readings.iter().map(|candidate| candidate.report.note).collect())
     }
 
-    async fn image_work(&self, view: &View, analyst: &Principal, asked: &Asked) -> Result<pb::ImageWork, Status> {
+    async fn image_work(&self, view: &View, analyst: &Principal, rpc: &RpcContext) -> Result<pb::ImageWork, Status> {
         let (ledger, mut tasks) = (&view.ledger, Vec::new());
-        for open in permissions::held_by(ledger, analyst) {
-            let case = find(&self.core, view, open.inspection.0).await?;
+        for open in permissions::allocated_reviews(ledger, analyst) {
+            let case = find_inspection(&self.core, view, open.inspection.0).await?;
             self.access_log
-                .record_routine_look(&asked.caller, "case", case.no.0, case.equipment.to_string())
+                .record_routine_access(&rpc.caller, "case", case.no.0, case.equipment.to_string())
                 .await?;
             tasks.push(pb::ImageTask {
                 review: open.review.id.0,

@@ -13,7 +13,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_server::ReadingService;
-use portcullis_wire::kept::encode_kept;
+use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::retention::{decode_set_retention, encode_retention_of};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -25,7 +25,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::backpressure::with_backpressure;
 use super::reading_room::permissions;
 use super::scans::Scans;
-use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read, full};
+use super::{Core, GrpcServices, READ_RETRY_DELAY, RpcContext, at_capacity, read_error_status};
 use crate::access::Caller;
 use crate::archive::Archive;
 use crate::closed::{Deletion, deletion};
@@ -33,16 +33,16 @@ use crate::closed::{Deletion, deletion};
 /// Target size of a streamed message. A single reading is at most 1 MiB.
 const MESSAGE_BYTES: usize = 1 << 20;
 /// Maximum number of calls that hold readings in memory at the same time.
-pub(super) const READERS: usize = 16;
+pub(super) const MAX_READERS: usize = 16;
 /// Timeout for another node to report its replication progress.
-const ANSWER: Duration = Duration::from_secs(1);
+const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Request metadata key that makes `GetReading` return derived readings as their much smaller recipe. Used by backups.
 pub const AS_STORED_HEADER: &str = "portcullis-as-stored";
 
 /// Where to look for a blob.
 #[derive(Clone, Copy)]
-pub(super) enum Reach {
+pub(super) enum LookupScope {
     ThisNode,
     /// On any node, then in the archive.
     Anywhere,
@@ -54,11 +54,11 @@ pub(crate) struct ReadingExpander(Arc<Scans>);
 
 impl ReadingExpander {
     pub(crate) async fn expand(&self, blob: Bytes) -> Result<Bytes, Status> {
-        self.0.expand(blob, Reach::Anywhere).await
+        self.0.expand(blob, LookupScope::Anywhere).await
     }
 }
 
-impl Gateway {
+impl GrpcServices {
     pub(crate) fn reading_expander(&self) -> ReadingExpander {
         ReadingExpander(Arc::clone(&self.scans))
     }
@@ -66,15 +66,16 @@ impl Gateway {
 
 impl Readings {
     /// Acquires a permit to hold readings or imported personal records in memory.
-    pub(super) fn admit(&self) -> Result<OwnedSemaphorePermit, Status> {
-        let why = || format!("this node is already transferring data for {READERS} callers; retry or use another node");
+    pub(super) fn acquire_permit(&self) -> Result<OwnedSemaphorePermit, Status> {
+        let detail =
+            || format!("this node is already transferring data for {MAX_READERS} callers; retry or use another node");
         let permit = Arc::clone(&self.readers).try_acquire_owned();
-        permit.map_err(|_| full("TOO_MANY_READERS", &why()))
+        permit.map_err(|_| at_capacity("TOO_MANY_READERS", &detail()))
     }
 }
 
 #[tonic::async_trait]
-impl ReadingService for Gateway {
+impl ReadingService for GrpcServices {
     type GetReadingStream = ReceiverStream<Result<pb::GetReadingResponse, Status>>;
 
     async fn get_reading(
@@ -82,11 +83,11 @@ impl ReadingService for Gateway {
         request: Request<pb::GetReadingRequest>,
     ) -> Result<Response<Self::GetReadingStream>, Status> {
         let core = &self.core;
-        let place = self.readings.admit()?;
+        let permit = self.readings.acquire_permit()?;
         let caller = Caller::of(&request);
         let as_stored = request.metadata().contains_key(AS_STORED_HEADER);
         let request = request.into_inner();
-        let (of, detail) = match &request.target {
+        let (inspection, detail) = match &request.target {
             Some(Target::Source(source)) => (source.inspection, source.device.clone()),
             Some(Target::Digest(digest)) => (0, digest.iter().map(|byte| format!("{byte:02x}")).collect()),
             None => (0, String::new()),
@@ -103,9 +104,13 @@ impl ReadingService for Gateway {
             }
             None => return Err(status::invalid(&InvalidField::missing("digest"))),
         };
-        let reach = if request.here { Reach::ThisNode } else { Reach::Anywhere };
-        let Some(mut kept) = self.readings.stored(digest, reach).await? else {
-            let why = match request.here {
+        let scope = if request.here {
+            LookupScope::ThisNode
+        } else {
+            LookupScope::Anywhere
+        };
+        let Some(mut blob) = self.readings.stored(digest, scope).await? else {
+            let reason = match request.here {
                 true => format!("readings {digest} are not on this node"),
                 false => {
                     format!(
@@ -113,22 +118,25 @@ impl ReadingService for Gateway {
                     )
                 }
             };
-            return Err(status::reading_missing(field, &why));
+            return Err(status::reading_missing(field, &reason));
         };
         if !as_stored {
-            kept = self.scans.expand(kept, reach).await?;
+            blob = self.scans.expand(blob, scope).await?;
         }
         let allocated = core
             .consensus
-            .peek(|ledger| permissions::allocated(ledger, &caller, digest));
-        let (log, of) = (&self.access_log, allocated.map_or(of, |no| no.0));
+            .peek(|ledger| permissions::allocated_inspection(ledger, &caller, digest));
+        let (log, inspection) = (&self.access_log, allocated.map_or(inspection, |no| no.0));
         match allocated.is_some() || permissions::is_only_analyst(core, &caller) {
-            true => log.record_routine_look(&caller, "readings", of, detail).await?,
-            false => log.record_look(&caller, "readings", of, detail).await?,
+            true => {
+                log.record_routine_access(&caller, "readings", inspection, detail)
+                    .await?
+            }
+            false => log.record_access(&caller, "readings", inspection, detail).await?,
         }
-        let messages = messages(digest, &kept)?.into_iter().map(move |message| {
+        let messages = split_into_messages(digest, &blob)?.into_iter().map(move |message| {
             // The permit is released when the stream ends or hits the idle timeout.
-            let _held = &place;
+            let _held = &permit;
             Ok(message)
         });
         let idle = core.config.limits.stream_idle;
@@ -141,30 +149,31 @@ impl ReadingService for Gateway {
     ) -> Result<Response<pb::GetReadingCopiesResponse>, Status> {
         let consensus = &self.core.consensus;
         let log_size = consensus.peek(|ledger| ledger.log().size());
-        let keepers = consensus.keepers();
-        let asked = keepers.iter().map(|node| async {
+        let replicas = consensus.reading_replicas();
+        let requests = replicas.iter().map(|node| async {
             // Ignore a node that has not started checking or uses a different replica set, because it has not yet
             // determined which readings it is missing.
-            let copies = consensus.copies_of(*node, ANSWER).await.ok().flatten();
-            (*node, copies.filter(|copies| copies.keepers == keepers))
+            let copies = consensus.copies_of(*node, PEER_TIMEOUT).await.ok().flatten();
+            (*node, copies.filter(|copies| copies.keepers == replicas))
         });
         let mut response = pb::GetReadingCopiesResponse {
             log_size,
             copies: u32::try_from(consensus.layout().copies()).unwrap_or(u32::MAX),
             ..Default::default()
         };
-        for (node, copies) in join_all(asked).await {
-            let mut of = pb::NodeCopies {
+        for (node, copies) in join_all(requests).await {
+            let mut node_status = pb::NodeCopies {
                 node: node.0,
                 ..Default::default()
             };
             if let Some(copies) = copies {
-                (of.answered, of.checked, of.missing) = (true, copies.checked, copies.missing);
+                (node_status.answered, node_status.checked, node_status.missing) =
+                    (true, copies.checked, copies.missing);
                 response.missing += copies.missing;
                 response.alone += copies.alone;
                 response.lost += copies.lost;
             }
-            response.nodes.push(of);
+            response.nodes.push(node_status);
         }
         Ok(Response::new(response))
     }
@@ -173,10 +182,10 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::SetReadingCopiesRequest>,
     ) -> Result<Response<pb::SetReadingCopiesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = portcullis_wire::retention::decode_set_reading_copies(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::SetReadingCopiesResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
@@ -197,9 +206,9 @@ impl ReadingService for Gateway {
         &self,
         request: Request<Streaming<pb::ImportReadingRequest>>,
     ) -> Result<Response<pb::ImportReadingResponse>, Status> {
-        let _place = self.readings.admit()?;
+        let _permit = self.readings.acquire_permit()?;
         self.core
-            .import(request.into_inner(), &self.reading_expander())
+            .import_reading_blob(request.into_inner(), &self.reading_expander())
             .await
             .map(Response::new)
     }
@@ -222,13 +231,13 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::SetRetentionRequest>,
     ) -> Result<Response<pb::SetRetentionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         if request.retention.is_some_and(|rules| rules.archive) {
-            self.readings.try_archive().await?;
+            self.readings.check_archive().await?;
         }
         let command = decode_set_retention(request).map_err(|invalid| status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::SetRetentionResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -244,35 +253,35 @@ pub(super) struct Readings {
 
 impl Readings {
     /// Returns a blob as it is stored. Pass it to [`Scans::expand`] if it may be an image.
-    pub(super) async fn stored(&self, digest: Digest, reach: Reach) -> Result<Option<Bytes>, Status> {
-        match reach {
-            Reach::ThisNode => {
+    pub(super) async fn stored(&self, digest: Digest, scope: LookupScope) -> Result<Option<Bytes>, Status> {
+        match scope {
+            LookupScope::ThisNode => {
                 let found = self.core.consensus.reading_here(digest).await;
-                found.map_err(|error| failed_read(&error))
+                found.map_err(|error| read_error_status(&error))
             }
-            Reach::Anywhere => self.reading(digest).await,
+            LookupScope::Anywhere => self.reading(digest).await,
         }
     }
 
     /// Returns a blob as it is stored, from this node, another one, or the archive.
     pub(super) async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
-        let on_disks = self.core.consensus.reading(digest).await;
-        if let (Ok(None) | Err(_), Some(archive)) = (&on_disks, &self.archive) {
+        let from_cluster = self.core.consensus.reading(digest).await;
+        if let (Ok(None) | Err(_), Some(archive)) = (&from_cluster, &self.archive) {
             match archive.get(digest).await {
                 Ok(None) => {}
                 Ok(found) => return Ok(found),
-                Err(why) => return Err(status::unavailable("ARCHIVE_UNAVAILABLE", &why, AGAIN_AFTER)),
+                Err(detail) => return Err(status::unavailable("ARCHIVE_UNAVAILABLE", &detail, READ_RETRY_DELAY)),
             }
         }
-        on_disks.map_err(|error| failed_read(&error))
+        from_cluster.map_err(|error| read_error_status(&error))
     }
 
     /// Checks that the archive works before it is enabled, so that readings do not queue for a missing archive.
-    async fn try_archive(&self) -> Result<(), Status> {
-        let refuse = |why: String| status::invalid(&InvalidField::new("retention.archive", why));
+    async fn check_archive(&self) -> Result<(), Status> {
+        let refuse = |detail: String| status::invalid(&InvalidField::new("retention.archive", detail));
         let Some(archive) = &self.archive else {
-            let why = "this node has no archive configured: set archive.url on every node and restart it";
-            return Err(refuse(why.to_owned()));
+            let detail = "this node has no archive configured: set archive.url on every node and restart it";
+            return Err(refuse(detail.to_owned()));
         };
         // `check` writes a marker file. If the archive is in use, verify the mount first, so that the marker is not
         // written to an empty mount point.
@@ -281,7 +290,7 @@ impl Readings {
             .consensus
             .peek(|ledger| ledger.former().is_some() || ledger.retention().0.archive);
         if in_use {
-            archive.mounted().await.map_err(refuse)?;
+            archive.ensure_mounted().await.map_err(refuse)?;
         }
         archive.check().await.map_err(refuse)
     }
@@ -291,64 +300,64 @@ impl Readings {
         let view = self.core.consensus.view();
         let no = InspectionNo(source.inspection);
         let evidence: Vec<(u32, Arc<Evidence>)> = match view.ledger.inspection(no) {
-            Some(open) => spoken(open),
-            None => match self.core.closed(&view, no).await? {
-                Some((closed, course)) => match deletion(&course) {
-                    None => spoken(&closed),
-                    Some(Deletion { archived: true, .. }) if self.archive.is_some() => spoken(&closed),
+            Some(open) => evidence_with_passes(open),
+            None => match self.core.closed_inspection(&view, no).await? {
+                Some((closed, events)) => match deletion(&events) {
+                    None => evidence_with_passes(&closed),
+                    Some(Deletion { archived: true, .. }) if self.archive.is_some() => evidence_with_passes(&closed),
                     Some(Deletion { archived: true, .. }) => {
-                        let why = format!(
+                        let detail = format!(
                             "the readings of {no} are in the port's archive, but this node has no archive configured \
                              (archive.url)"
                         );
-                        return Err(status::reading_missing("source.inspection", &why));
+                        return Err(status::reading_missing("source.inspection", &detail));
                     }
                     Some(Deletion { entry, fate, rule, .. }) => {
-                        let why = format!(
+                        let detail = format!(
                             "the readings of {no} were deleted by the port's rules ({fate} containers: {rule}); see entry {entry} \
                              of the log"
                         );
-                        return Err(status::reading_missing("source.inspection", &why));
+                        return Err(status::reading_missing("source.inspection", &detail));
                     }
                 },
                 None => {
-                    let why = format!("there is no {no}");
-                    return Err(super::absent(
+                    let detail = format!("there is no {no}");
+                    return Err(super::refusal_status(
                         RefusalReason::UnknownInspection,
                         "source.inspection",
-                        why,
+                        detail,
                     ));
                 }
             },
         };
-        let of_device = |evidence: &Evidence| {
+        let is_from_device = |evidence: &Evidence| {
             let readings = evidence.readings.as_ref();
             readings.is_some_and(|readings| readings.device.as_str() == source.device)
         };
         let mut found = evidence
             .iter()
-            .filter(|(pass, evidence)| (source.pass == 0 || *pass == source.pass) && of_device(evidence));
+            .filter(|(pass, evidence)| (source.pass == 0 || *pass == source.pass) && is_from_device(evidence));
         found.next_back().map(|(_, evidence)| evidence.digest).ok_or_else(|| {
             let pass = match source.pass {
                 0 => String::new(),
                 pass => format!(" in pass {pass}"),
             };
-            let why = format!("no readings of {:?} are recorded for {no}{pass}", source.device);
-            status::reading_missing("source.device", &why)
+            let detail = format!("no readings of {:?} are recorded for {no}{pass}", source.device);
+            status::reading_missing("source.device", &detail)
         })
     }
 }
 
 /// Returns each piece of an inspection's evidence with its pass number.
-fn spoken(inspection: &Inspection) -> Vec<(u32, Arc<Evidence>)> {
+fn evidence_with_passes(inspection: &Inspection) -> Vec<(u32, Arc<Evidence>)> {
     let recorded = inspection.evidence.iter();
     recorded
         .map(|recorded| (recorded.pass.0, Arc::clone(&recorded.evidence)))
         .collect()
 }
 
-fn messages(digest: Digest, kept: &Bytes) -> Result<Vec<pb::GetReadingResponse>, Status> {
-    let readings = encode_kept(kept);
+fn split_into_messages(digest: Digest, blob: &Bytes) -> Result<Vec<pb::GetReadingResponse>, Status> {
+    let readings = readings_from_blob(blob);
     let readings = readings.map_err(|error| status::internal(&format!("readings {digest}: {error}")))?;
     let count = u32::try_from(readings.len()).unwrap_or(u32::MAX);
     let mut messages: Vec<pb::GetReadingResponse> = Vec::new();

@@ -9,26 +9,26 @@ use portcullis_wire::write::encode_applied;
 use tonic::{Request, Response, Status};
 
 use super::targeting::invalid;
-use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
+use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 
 #[tonic::async_trait]
-impl RecoveryService for Gateway {
+impl RecoveryService for GrpcServices {
     async fn get_recovery(
         &self,
         request: Request<pb::GetRecoveryRequest>,
     ) -> Result<Response<pb::GetRecoveryResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         // The list of predecessor clusters is incomplete until bootstrap has finished.
         let cluster = view.ledger.cluster().ok_or_else(|| {
             status::unavailable(
                 RefusalReason::NotFounded.as_str(),
                 "the cluster is still starting",
-                AGAIN_AFTER,
+                READ_RETRY_DELAY,
             )
         })?;
-        let audience = self.core.reader(&asked.caller).audience();
+        let audience = self.core.reader(&rpc.caller).audience();
         Ok(Response::new(pb::GetRecoveryResponse {
             read_point: Some(read_point),
             ..encode_recovery(cluster, &view.ledger, audience, request.with_entries)
@@ -39,9 +39,9 @@ impl RecoveryService for Gateway {
         &self,
         request: Request<pb::ReportStoppedRequest>,
     ) -> Result<Response<pb::ReportStoppedResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_report_stopped(request.into_inner()).map_err(invalid)?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ReportStoppedResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -51,9 +51,9 @@ impl RecoveryService for Gateway {
         &self,
         request: Request<pb::PlaceRecoveryHoldsRequest>,
     ) -> Result<Response<pb::PlaceRecoveryHoldsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_place_holds(request.into_inner()).map_err(invalid)?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::PlaceRecoveryHoldsResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -63,9 +63,9 @@ impl RecoveryService for Gateway {
         &self,
         request: Request<pb::ConfirmRecoveryRequest>,
     ) -> Result<Response<pb::ConfirmRecoveryResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_confirm(request.into_inner()).map_err(invalid)?;
-        let applied = self.core.write(command, &asked).await?;
+        let applied = self.core.write(command, &rpc).await?;
         Ok(Response::new(pb::ConfirmRecoveryResponse {
             applied: Some(encode_applied(&applied)),
             frozen: applied.answer == Answer::AwaitsOfficer,

@@ -18,8 +18,8 @@ use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Request, Response, Status};
 
-use super::search::unanswered;
-use super::{Asked, Gateway, Viewed};
+use super::search::query_error_status;
+use super::{GrpcServices, LedgerRead, RpcContext};
 
 /// Roles for reports that reveal random sampling rates, false negatives or risky routes, which could help to evade
 /// targeting.
@@ -28,18 +28,18 @@ const OVERSIGHT: &[Role] = &[SeniorOfficer, Analyst, Auditor];
 /// Roles that may see per-officer statistics.
 const SUPERVISORS: &[Role] = &[SeniorOfficer, Auditor];
 /// Limited because each candidate in the fairness report requires a pass over its shadow run.
-const CANDIDATES_SHOWN: usize = 4;
+const MAX_CANDIDATES: usize = 4;
 
 #[tonic::async_trait]
-impl ReportService for Gateway {
+impl ReportService for GrpcServices {
     async fn get_report(
         &self,
         request: Request<pb::GetReportRequest>,
     ) -> Result<Response<pb::GetReportResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let deadline = Instant::now() + asked.within;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let deadline = Instant::now() + rpc.timeout;
         let request = request.into_inner();
-        let has = |roles| self.core.access.has_role(&asked.caller, roles);
+        let has_role = |roles| self.core.access.has_role(&rpc.caller, roles);
         let roles = match request.kind() {
             pb::ReportKind::Kpi | pb::ReportKind::Forecast | pb::ReportKind::Today | pb::ReportKind::Agreement => {
                 Some(CUSTOMS)
@@ -50,18 +50,19 @@ impl ReportService for Gateway {
             pb::ReportKind::Compliance => Some(&[Auditor][..]),
             pb::ReportKind::Transparency | pb::ReportKind::Unspecified => None,
         };
-        if let Some(roles) = roles.filter(|roles| !has(roles)) {
-            let words = Vec::from_iter(roles.iter().map(|role| role.as_str())).join(", ");
-            let why =
-                format!("this report needs one of the roles {words}; an administrator grants them with `access grant`");
-            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+        if let Some(roles) = roles.filter(|roles| !has_role(roles)) {
+            let role_names = Vec::from_iter(roles.iter().map(|role| role.as_str())).join(", ");
+            let message = format!(
+                "this report needs one of the roles {role_names}; an administrator grants them with `access grant`"
+            );
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &message));
         }
-        let by_officer = request.kind() == pb::ReportKind::Fairness && has(SUPERVISORS);
-        let about_people = match request.kind() {
+        let by_officer = request.kind() == pb::ReportKind::Fairness && has_role(SUPERVISORS);
+        let access_log_detail = match request.kind() {
             pb::ReportKind::Analysts => Some("figures by image analyst"),
             _ => by_officer.then_some("overrides by officer"),
         };
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
         let now = self.core.now(&view.ledger);
         let request = decode_report_request(request, now).map_err(|invalid| status::invalid(&invalid))?;
         let (core, size) = (self.core.clone(), view.log_size);
@@ -69,17 +70,17 @@ impl ReportService for Gateway {
             compute(source, request, &view.ledger, &core.config, now, by_officer)
         });
         let computed = timeout_at(deadline, computed).await.map_err(|_| {
-            let why = "the report did not finish in time; choose a shorter period, or raise both the timeout of the \
+            let message = "the report did not finish in time; choose a shorter period, or raise both the timeout of the \
                        client and limits.call_ms of the node";
-            status::timed_out(status::REPORT_TIMEOUT, why)
+            status::timed_out(status::REPORT_TIMEOUT, message)
         })?;
-        let document = computed.map_err(unanswered)?.map_err(|error| match error {
-            Error::Request { field, why } => status::invalid(&InvalidField::new(field, why)),
+        let document = computed.map_err(query_error_status)?.map_err(|error| match error {
+            Error::Request { field, why: message } => status::invalid(&InvalidField::new(field, message)),
             Error::Source(error) => status::internal(&error.to_string()),
         })?;
-        if let Some(detail) = about_people {
+        if let Some(detail) = access_log_detail {
             self.access_log
-                .record_look(&asked.caller, "list", 0, detail.to_owned())
+                .record_access(&rpc.caller, "list", 0, detail.to_owned())
                 .await?;
         }
         Ok(Response::new(pb::GetReportResponse {
@@ -154,13 +155,18 @@ fn cost_rates(costs: &CostsSection) -> Option<CostRates> {
 fn candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
     let rollout = ledger.rollout();
     let running = rollout.running().map(|run| run.policy);
-    let mut shadowed = Vec::from_iter(rollout.candidates.iter().filter(|(_, one)| one.shadow_containers > 0));
-    shadowed.sort_by_key(|(digest, one)| {
-        let failed = one.fairness.is_some_and(|check| check.disparities > 0);
-        Reverse((Some(**digest) == running, failed, one.entry))
+    let mut shadowed = Vec::from_iter(
+        rollout
+            .candidates
+            .iter()
+            .filter(|(_, candidate)| candidate.shadow_containers > 0),
+    );
+    shadowed.sort_by_key(|(digest, candidate)| {
+        let failed = candidate.fairness.is_some_and(|check| check.disparities > 0);
+        Reverse((Some(**digest) == running, failed, candidate.entry))
     });
     let named = shadowed
         .into_iter()
         .filter_map(|(digest, _)| Some((*digest, ledger.policy_of(digest)?.name.clone())));
-    named.take(CANDIDATES_SHOWN).collect()
+    named.take(MAX_CANDIDATES).collect()
 }

@@ -28,7 +28,7 @@ use crate::telemetry::collector::Collector;
 use crate::telemetry::trace::Traces;
 
 /// Retry delay suggested to clients after a failed read.
-pub(super) const AGAIN_AFTER: Duration = Duration::from_millis(200);
+pub(super) const READ_RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Node state shared by all request handlers.
 pub(super) struct Core {
@@ -41,7 +41,7 @@ pub(super) struct Core {
     pub(super) port_time: PortTime,
     pub(super) personal: PersonalData,
     /// The trace sampler and the collector that spans are exported to.
-    pub(super) traced: OnceLock<(Traces, Collector)>,
+    pub(super) trace_export: OnceLock<(Traces, Collector)>,
     /// Cancelled on shutdown, which ends every stream.
     pub(super) stop: CancellationToken,
 }
@@ -51,27 +51,29 @@ impl Core {
     pub(super) fn write(
         &self,
         command: ExternalCommand,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> impl Future<Output = Result<Applied, Status>> {
-        self.write_warned(command, asked).map_ok(|(applied, _)| applied)
+        self.write_with_warning(command, rpc).map_ok(|(applied, _)| applied)
     }
 
     /// Like `write`, but also returns a warning if text was withheld. A command that stops a container may take effect
     /// without its reason text.
-    pub(super) async fn write_warned(
+    pub(super) async fn write_with_warning(
         &self,
         mut command: ExternalCommand,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<(Applied, Option<pb::WriteWarning>), Status> {
-        self.access.sign(&asked.caller, &mut command)?;
-        let since = self.port_time.unix_ms();
+        self.access.authorize_command(&rpc.caller, &mut command)?;
+        let start_ms = self.port_time.unix_ms();
         let started = tokio::time::Instant::now();
-        self.keep_gas_remarks_of_commands(std::slice::from_mut(&mut command));
-        let mut sealed = self.personal.seal(&mut [&mut command], asked.within).await;
+        self.record_command_gas_hazards(std::slice::from_mut(&mut command));
+        let mut sealed = self.personal.seal(&mut [&mut command], rpc.timeout).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
         let (mut warning, other_form) = (sealed.warning(0), OtherForm::of(&mut command));
-        let left = asked.within.saturating_sub(started.elapsed());
-        let mut applied = self.propose_within(CommandBody::External(command), asked, left).await;
+        let remaining = rpc.timeout.saturating_sub(started.elapsed());
+        let mut applied = self
+            .propose_within(CommandBody::External(command), rpc, remaining)
+            .await;
         let id_is_taken = applied
             .as_ref()
             .is_err_and(|status| status.code() == tonic::Code::AlreadyExists);
@@ -79,8 +81,8 @@ impl Core {
             // The first attempt may have had its text withheld. The request id is already used, so proposing that form
             // can only fetch the cached response.
             Some(OtherForm::Withheld(first)) => {
-                let left = asked.within.saturating_sub(started.elapsed());
-                applied = Box::pin(self.propose_within(CommandBody::External(*first), asked, left)).await;
+                let remaining = rpc.timeout.saturating_sub(started.elapsed());
+                applied = Box::pin(self.propose_within(CommandBody::External(*first), rpc, remaining)).await;
                 warning = Some(pb::WriteWarning::TextWithheld);
             }
             Some(OtherForm::Unknown) => {
@@ -90,22 +92,22 @@ impl Core {
             }
             None => {}
         }
-        sealed.store_if_overtaken().await;
+        sealed.store_if_upgraded().await;
         if !applied
             .as_ref()
             .is_err_and(|status| status.code() == tonic::Code::Unknown)
         {
-            sealed.decided();
+            sealed.unpin();
         }
         let mut applied = applied?;
-        self.conceal_foreign_exit(&asked.caller, &mut applied).await;
-        self.trace_announcement(&asked.traceparent, since, &applied);
+        self.redact_exit_response(&rpc.caller, &mut applied).await;
+        self.trace_announcement(&rpc.traceparent, start_ms, &applied);
         Ok((applied, warning))
     }
 
     /// Removes the inspection number from the response to an exit report, unless the inspection is known to be at one
     /// of the caller's terminals.
-    pub(super) async fn conceal_foreign_exit(&self, caller: &Caller, applied: &mut Applied) {
+    pub(super) async fn redact_exit_response(&self, caller: &Caller, applied: &mut Applied) {
         let recorded = applied.entry.is_some();
         let Answer::Exit { inspection, free } = &mut applied.answer else {
             return;
@@ -118,62 +120,69 @@ impl Core {
         let (reader, end) = (self.access.reader(caller), EntryNo(u64::MAX));
         if reader.terminals().is_some() {
             let found = Box::pin(whereabouts_before(&self.consensus, no, end)).await;
-            let own = found.is_ok_and(|found| found.custody(&reader, end) == Custody::Own);
-            *inspection = own.then_some(no);
+            let is_visible = found.is_ok_and(|found| found.custody(&reader, end) == Custody::Own);
+            *inspection = is_visible.then_some(no);
         }
     }
 
     /// Returns a salt that hides a ruling until a second officer has decided, or `None` if the cluster version has no
     /// four-eyes approval.
     pub(super) fn ruling_salt(&self) -> Option<[u8; 16]> {
-        let confirm = self.consensus.peek(|ledger| ledger.holds(Rule::OfficersConfirm));
+        let confirm = self
+            .consensus
+            .peek(|ledger| ledger.is_rule_active(Rule::OfficersConfirm));
         confirm.then(rand::random)
     }
 
     /// Proposes a command as is, without authorizing the caller or setting the principal, and waits for its outcome.
-    pub(super) async fn propose(&self, command: CommandBody, asked: &Asked) -> Result<Applied, Status> {
-        self.propose_within(command, asked, asked.within).await
+    pub(super) async fn propose(&self, command: CommandBody, rpc: &RpcContext) -> Result<Applied, Status> {
+        self.propose_within(command, rpc, rpc.timeout).await
     }
 
-    async fn propose_within(&self, command: CommandBody, asked: &Asked, within: Duration) -> Result<Applied, Status> {
-        let command = unstamped(command, asked.traceparent.clone());
-        let answers = self.consensus.propose_within(vec![command], within).await;
-        match answers.into_iter().next() {
+    async fn propose_within(
+        &self,
+        command: CommandBody,
+        rpc: &RpcContext,
+        timeout: Duration,
+    ) -> Result<Applied, Status> {
+        let command = unstamped(command, rpc.traceparent.clone());
+        let outcomes = self.consensus.propose_within(vec![command], timeout).await;
+        match outcomes.into_iter().next() {
             Some(Ok(Outcome::Applied(applied))) => Ok(applied),
             Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
-            Some(Err(error)) => Err(match (&error, self.no_majority()) {
+            Some(Err(error)) => Err(match (&error, self.quorum_loss_message()) {
                 (
                     ProposeError::NotApplied {
                         reason, retry_after, ..
                     },
-                    Some(why),
+                    Some(detail),
                 ) if matches!(reason, Reason::NoLeader | Reason::NoQuorum) => {
-                    portcullis_wire::status::not_applied(reason.as_str(), &why, *retry_after)
+                    portcullis_wire::status::not_applied(reason.as_str(), &detail, *retry_after)
                 }
-                _ => failed_write(&error),
+                _ => write_error_status(&error),
             }),
             None => Err(portcullis_wire::status::unknown("the node is stopping")),
         }
     }
 
     /// Returns a view of the ledger at the requested consistency level.
-    pub(super) async fn view(&self, consistency: i32, asked: &Asked) -> Result<Viewed, Status> {
+    pub(super) async fn view(&self, consistency: i32, rpc: &RpcContext) -> Result<LedgerRead, Status> {
         let consistency = decode_consistency(consistency)?;
-        let read = self.consensus.read_within(consistency, asked.within).await;
-        let view = read.map_err(|error| match (&error, self.no_majority()) {
-            (ReadError::NoQuorum { .. }, Some(why)) => {
-                portcullis_wire::status::unavailable("NO_QUORUM", &why, AGAIN_AFTER)
+        let read = self.consensus.read_within(consistency, rpc.timeout).await;
+        let view = read.map_err(|error| match (&error, self.quorum_loss_message()) {
+            (ReadError::NoQuorum { .. }, Some(detail)) => {
+                portcullis_wire::status::unavailable("NO_QUORUM", &detail, READ_RETRY_DELAY)
             }
-            _ => failed_read(&error),
+            _ => read_error_status(&error),
         })?;
         let read_point = self.read_point(&view, consistency);
-        Ok(Viewed { view, read_point })
+        Ok(LedgerRead { view, read_point })
     }
 
     /// Returns an error message if too few voters respond to form a quorum.
-    pub(super) fn no_majority(&self) -> Option<String> {
-        let (answering, voters) = self.heartbeats.voters_that_answer();
-        (2 * answering <= voters).then(|| portcullis_wire::cluster::no_majority(answering, voters))
+    pub(super) fn quorum_loss_message(&self) -> Option<String> {
+        let (responding, voters) = self.heartbeats.responding_voters();
+        (2 * responding <= voters).then(|| portcullis_wire::cluster::no_majority(responding, voters))
     }
 
     pub(super) fn read_point(&self, view: &View, consistency: Consistency) -> pb::ReadPoint {
@@ -187,7 +196,7 @@ impl Core {
 }
 
 /// A ledger view and the log position at which it was read.
-pub(super) struct Viewed {
+pub(super) struct LedgerRead {
     pub(super) view: Arc<View>,
     pub(super) read_point: pb::ReadPoint,
 }
@@ -206,23 +215,23 @@ pub(super) fn decode_consistency(value: i32) -> Result<Consistency, Status> {
 
 /// Per-call metadata: the caller, trace context and timeout.
 #[derive(Clone)]
-pub(super) struct Asked {
+pub(super) struct RpcContext {
     pub(super) caller: Caller,
     pub(super) traceparent: String,
-    pub(super) within: Duration,
+    pub(super) timeout: Duration,
 }
 
-impl Asked {
+impl RpcContext {
     /// Extracts the caller, trace context and timeout. The configured call limit is both the default and the maximum
     /// timeout.
-    pub(super) fn of<T>(core: &Core, request: &Request<T>) -> Self {
+    pub(super) fn from_request<T>(core: &Core, request: &Request<T>) -> Self {
         Self::from_metadata(core, Caller::of(request), request.metadata())
     }
 
     /// Not generic, so that it is compiled once instead of once for each gRPC method.
     fn from_metadata(core: &Core, caller: Caller, metadata: &MetadataMap) -> Self {
-        let longest = core.config.limits.call;
-        let stated = metadata
+        let max_timeout = core.config.limits.call;
+        let requested = metadata
             .get("grpc-timeout")
             .or_else(|| metadata.get(portcullis_transfer::RESPONSE_TIMEOUT_HEADER))
             .and_then(|value| grpc_timeout(value.to_str().ok()?));
@@ -234,21 +243,23 @@ impl Asked {
             .to_owned();
         // Time out slightly before the client does, so that it still receives a response, even if that is "outcome
         // unknown".
-        let within = stated.map_or(longest, |stated| stated.min(longest)).mul_f64(0.9);
+        let timeout = requested
+            .map_or(max_timeout, |requested| requested.min(max_timeout))
+            .mul_f64(0.9);
         Self {
             caller,
             traceparent,
-            within,
+            timeout,
         }
     }
 
     /// Decodes a write's request context and sets the principal that will be logged. Also updates `encoded` in place,
     /// because the request may be forwarded to another node.
-    pub(super) fn context(&self, of: &mut Option<pb::RequestContext>) -> Result<Context, Status> {
-        let context = decode_context(of.take()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+    pub(super) fn resolve_context(&self, encoded: &mut Option<pb::RequestContext>) -> Result<Context, Status> {
+        let context = decode_context(encoded.take()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let principal = self.caller.principal(context.principal.clone());
         let context = Context { principal, ..context };
-        *of = Some(encode_context(&context));
+        *encoded = Some(encode_context(&context));
         Ok(context)
     }
 }
@@ -271,7 +282,7 @@ fn grpc_timeout(text: &str) -> Option<Duration> {
     }
 }
 
-pub(super) fn failed_write(error: &ProposeError) -> Status {
+pub(super) fn write_error_status(error: &ProposeError) -> Status {
     match error {
         ProposeError::NotApplied {
             reason,
@@ -286,7 +297,7 @@ pub(super) fn failed_write(error: &ProposeError) -> Status {
 }
 
 /// Converts a consensus read error to a gRPC status.
-pub(super) fn failed_read(error: &ReadError) -> Status {
+pub(super) fn read_error_status(error: &ReadError) -> Status {
     let reason = match error {
         ReadError::NoQuorum { .. } => "NO_QUORUM",
         ReadError::NotHere { .. } => "ENTRY_NOT_HERE",
@@ -295,16 +306,16 @@ pub(super) fn failed_read(error: &ReadError) -> Status {
         ReadError::Stopped => "NODE_STOPPED",
         ReadError::Storage(_) => return portcullis_wire::status::internal(&error.to_string()),
     };
-    portcullis_wire::status::unavailable(reason, &error.to_string(), AGAIN_AFTER)
+    portcullis_wire::status::unavailable(reason, &error.to_string(), READ_RETRY_DELAY)
 }
 
 /// Builds the refusal for a request that references something that does not exist.
-pub(super) fn absent(reason: RefusalReason, field: &str, detail: String) -> Status {
+pub(super) fn refusal_status(reason: RefusalReason, field: &str, detail: String) -> Status {
     portcullis_wire::status::refused(&Refusal::new(reason, field, detail))
 }
 
 /// Builds a retryable error for a capacity limit of this node.
-pub(super) fn full(reason: &str, detail: &str) -> Status {
+pub(super) fn at_capacity(reason: &str, detail: &str) -> Status {
     portcullis_wire::status::unavailable(reason, detail, Duration::from_secs(1))
 }
 
@@ -313,11 +324,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_timeout_header_is_read_and_nonsense_is_not() {
+    fn parses_grpc_timeout_and_rejects_malformed_values() {
         assert_eq!(grpc_timeout("250m"), Some(Duration::from_millis(250)));
         assert_eq!(grpc_timeout("2S"), Some(Duration::from_secs(2)));
-        for nonsense in ["", "S", "123456789S", "5x", "-1S", "5é"] {
-            assert_eq!(grpc_timeout(nonsense), None, "{nonsense}");
+        for malformed in ["", "S", "123456789S", "5x", "-1S", "5é"] {
+            assert_eq!(grpc_timeout(malformed), None, "{malformed}");
         }
     }
 }

@@ -7,22 +7,22 @@ use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, rollout, status};
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway, Viewed};
+use super::{GrpcServices, LedgerRead, RpcContext};
 
-impl Gateway {
+impl GrpcServices {
     async fn write_rollout<R>(
         &self,
         request: Request<R>,
         decode: impl FnOnce(R) -> Result<ExternalCommand, InvalidField>,
     ) -> Result<Option<pb::Applied>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode(request.into_inner()).map_err(|invalid| status::invalid(&invalid))?;
-        Ok(Some(encode_applied(&self.core.write(command, &asked).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, &rpc).await?)))
     }
 }
 
 #[tonic::async_trait]
-impl RolloutService for Gateway {
+impl RolloutService for GrpcServices {
     async fn propose_policy(
         &self,
         request: Request<pb::ProposePolicyRequest>,
@@ -68,8 +68,8 @@ impl RolloutService for Gateway {
         &self,
         request: Request<pb::GetRolloutRequest>,
     ) -> Result<Response<pb::GetRolloutResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         Ok(Response::new(pb::GetRolloutResponse {
             read_point: Some(read_point),
             ..rollout::encode_rollout(&view.ledger, self.core.now(&view.ledger))

@@ -21,15 +21,15 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::search::{Queries, unanswered};
-use super::targeting::{PAGE, invalid};
-use super::{Asked, Core, Viewed, absent};
+use super::search::{Queries, query_error_status};
+use super::targeting::{PAGE_SIZE, invalid};
+use super::{Core, LedgerRead, RpcContext, refusal_status};
 
 /// Limits per back-test page. The time limit is needed because a rule can be slow on large manifests.
-const TESTED_MAX: usize = 10_000;
-const TEST_TIME: Duration = Duration::from_millis(500);
+const MAX_TESTED_PER_PAGE: usize = 10_000;
+const PAGE_TIME_LIMIT: Duration = Duration::from_millis(500);
 /// Maximum number of example matches that a back-test returns.
-const EXAMPLES: usize = 10;
+const MAX_EXAMPLES: usize = 10;
 
 /// The record of a rule in the personal data store, as JSON.
 #[derive(Serialize, Deserialize)]
@@ -41,14 +41,14 @@ struct RuleNote {
 impl Core {
     pub(super) async fn add_rule(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::AddRuleRequest,
     ) -> Result<pb::AddRuleResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
         let definition = request
             .definition
             .ok_or_else(|| invalid(InvalidField::missing("definition")))?;
-        let caller = asked.caller.principal(context.principal.clone());
+        let caller = rpc.caller.principal(context.principal.clone());
         let mut spec = decode_rule(&definition, caller, compile).map_err(invalid)?;
         let note = RuleNote {
             reason: definition.reason,
@@ -56,9 +56,9 @@ impl Core {
         };
         let note = serde_json::to_vec(&note).map_err(|error| status::internal(&error.to_string()))?;
         let warning;
-        (spec.note, warning) = self.personal.put_or_defer(note, asked.within).await?;
+        (spec.note, warning) = self.personal.put_or_defer(note, rpc.timeout).await?;
         let body = ExternalBody::Targeting(TargetingCommand::AddRule(Arc::new(spec)));
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::AddRuleResponse {
             applied: Some(encode_warned(&applied, warning)),
             rule: applied.number.0,
@@ -67,30 +67,30 @@ impl Core {
 
     pub(super) async fn list_rules(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::ListRulesRequest,
     ) -> Result<pb::ListRulesResponse, Status> {
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         let now = self.now(&view.ledger);
-        let wanted = view
+        let matching = view
             .ledger
             .rules()
             .filter(|(no, rule)| no.0 > request.after && (request.all || !rule.has_ended(now)));
-        let wanted: Vec<_> = wanted.take(PAGE + 1).collect();
+        let matching: Vec<_> = matching.take(PAGE_SIZE + 1).collect();
         let mut rules = Vec::new();
-        for (no, rule) in wanted.iter().take(PAGE) {
+        for (no, rule) in matching.iter().take(PAGE_SIZE) {
             rules.push(self.rule_with_note(*no, rule, now).await?);
         }
         Ok(pb::ListRulesResponse {
             rules,
-            more: wanted.len() > PAGE,
+            more: matching.len() > PAGE_SIZE,
             read_point: Some(read_point),
         })
     }
 
     pub(super) async fn retire_rule(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::RetireRuleRequest,
     ) -> Result<pb::RetireRuleResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
@@ -99,11 +99,11 @@ impl Core {
             Err(_) => {
                 let name =
                     RuleName::new(&request.rule).map_err(|error| invalid(InvalidField::new("rule", error.why)))?;
-                let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+                let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
                 // Only the newest rule with a given name can still be active.
                 let newest = view.ledger.rules().filter(|(_, rule)| rule.spec.name == name).last();
                 let unknown = || {
-                    absent(
+                    refusal_status(
                         RefusalReason::UnknownRule,
                         "rule",
                         format!("there is no rule {name}; see `rule ls`"),
@@ -116,7 +116,7 @@ impl Core {
             rule,
             reason: request.reason,
         });
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::RetireRuleResponse {
             applied: Some(encode_applied(&applied)),
             rule: rule.0,
@@ -148,7 +148,7 @@ fn compile(expression: &str) -> Result<Condition, InvalidField> {
 impl Queries {
     pub(super) async fn back_test(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::TestRuleRequest,
     ) -> Result<pb::TestRuleResponse, Status> {
         let rule = compile(&request.expression).map_err(invalid)?;
@@ -160,31 +160,31 @@ impl Queries {
         };
         let cluster = self.core.cluster;
         let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-        let Viewed { view, read_point } = self.core.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
         let page = self.index.read(view.log_size, move |reader| {
-            let (mut response, begun, mut tested) = (pb::TestRuleResponse::default(), Instant::now(), 0);
+            let (mut response, started, mut tested) = (pb::TestRuleResponse::default(), Instant::now(), 0);
             let last = reader.search(&search.query, |case| {
-                count(&mut response, &rule, &case, now);
+                tally_case(&mut response, &rule, &case, now);
                 tested += 1;
-                tested < TESTED_MAX && begun.elapsed() < TEST_TIME
+                tested < MAX_TESTED_PER_PAGE && started.elapsed() < PAGE_TIME_LIMIT
             })?;
             let token = |last| encode_page_token(cluster, last, search.conditions);
             response.next_page_token = last.map(token).unwrap_or_default();
             response.read_point = Some(read_point);
             Ok(response)
         });
-        page.await.map_err(unanswered)
+        page.await.map_err(query_error_status)
     }
 }
 
-fn count(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
+fn tally_case(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
     // Count covert exercises until they are revealed, because omitting them would expose them.
     if case.is_known_exercise() {
         return;
     }
     let (outcome, counts) = (encode_outcome(case).into(), &mut response.counts);
-    let at = counts
+    let index = counts
         .iter()
         .position(|count| count.outcome == outcome)
         .unwrap_or_else(|| {
@@ -194,21 +194,21 @@ fn count(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspectio
             });
             counts.len() - 1
         });
-    counts[at].inspections += 1;
+    counts[index].inspections += 1;
     match rule.evaluate(case) {
         Evaluation::NoMatch => {}
         Evaluation::Match => {
-            counts[at].matched += 1;
-            if response.examples.len() < EXAMPLES {
+            counts[index].matched += 1;
+            if response.examples.len() < MAX_EXAMPLES {
                 response
                     .examples
                     .push(encode_search_result(case, &Query::default(), now));
             }
         }
-        Evaluation::Unknown(why) => {
-            counts[at].unknown += 1;
+        Evaluation::Unknown(reason) => {
+            counts[index].unknown += 1;
             if response.unknown_reason.is_empty() {
-                response.unknown_reason = why.to_string();
+                response.unknown_reason = reason.to_string();
             }
         }
     }
@@ -235,14 +235,14 @@ mod tests {
     }
 
     #[test]
-    fn by_default_the_caller_owns_a_rule_and_an_unknown_result_is_reviewed() {
+    fn defaults_to_caller_as_owner_and_review_on_unknown() {
         let spec = decoded(|rule| rule.sensors = vec![3, 2, 3]).unwrap();
         assert_eq!((spec.owner.as_str(), spec.review_unknown), ("person/ana", true));
         assert_eq!(spec.sensors, [Modality::Radiography, Modality::Radiation]);
     }
 
     #[test]
-    fn a_bad_field_is_named() {
+    fn errors_name_the_invalid_field() {
         let field = |change| decoded(change).unwrap_err().field;
         assert_eq!(field(|rule| rule.name = "two words".to_owned()), "name");
         assert_eq!(field(|rule| rule.name = "rule-7".to_owned()), "name");

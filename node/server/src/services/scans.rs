@@ -29,14 +29,14 @@ use tonic::{Code, Request, Response, Status};
 
 use super::reading_room::permissions;
 use super::readings::Readings;
-use super::{Asked, Core, Gateway, Viewed};
-use crate::access::missing;
+use super::{Core, GrpcServices, LedgerRead, RpcContext};
+use crate::access::missing_role_message;
 use crate::inference::Inference;
 use crate::tasks::supervise;
 
 /// Limit on concurrent decoding and interpretation. Further scans wait, which bounds memory and leaves CPU time for
 /// Raft.
-const CONCURRENT: usize = 2;
+const MAX_CONCURRENT_SCANS: usize = 2;
 
 /// Stores submitted records, and interprets stored ones for the actors of this node.
 pub(super) struct Scans {
@@ -58,7 +58,7 @@ impl Scans {
             readings,
             inference,
             models: Models::default(),
-            slots: Semaphore::new(CONCURRENT),
+            slots: Semaphore::new(MAX_CONCURRENT_SCANS),
             last_trailer: Mutex::default(),
         });
         let (tasks, stop) = (scans.core.heartbeats.tasks(), &scans.core.stop);
@@ -71,9 +71,9 @@ impl Scans {
 
 /// Refuses a caller whose roles are limited to other terminals. The per-method check has already verified that the
 /// caller has one of `roles`.
-fn check_terminal(ledger: &Ledger, asked: &Asked, roles: &[Role], terminal: &TerminalId) -> Result<(), Status> {
+fn check_terminal(ledger: &Ledger, rpc: &RpcContext, roles: &[Role], terminal: &TerminalId) -> Result<(), Status> {
     let scope = Scope::Terminal(terminal.clone());
-    match asked.caller.proved() {
+    match rpc.caller.authenticated_name() {
         Some(name)
             if ledger.grant_for(name, roles, None).is_some()
                 && ledger.grant_for(name, roles, Some(&scope)).is_none() =>
@@ -81,7 +81,7 @@ fn check_terminal(ledger: &Ledger, asked: &Asked, roles: &[Role], terminal: &Ter
             Err(status::denied(
                 Code::PermissionDenied,
                 "NOT_PERMITTED",
-                &missing(ledger, name, roles),
+                &missing_role_message(ledger, name, roles),
             ))
         }
         _ => Ok(()),
@@ -89,13 +89,13 @@ fn check_terminal(ledger: &Ledger, asked: &Asked, roles: &[Role], terminal: &Ter
 }
 
 #[tonic::async_trait]
-impl ScanService for Gateway {
+impl ScanService for GrpcServices {
     async fn submit_scan(
         &self,
         request: Request<pb::SubmitScanRequest>,
     ) -> Result<Response<pb::SubmitScanResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        Box::pin(self.scans.submit(&asked, request.into_inner(), intake::Sender::Gateway))
+        let rpc = RpcContext::from_request(&self.core, &request);
+        Box::pin(self.scans.submit(&rpc, request.into_inner(), intake::Sender::Gateway))
             .await
             .map(Response::new)
     }
@@ -104,8 +104,8 @@ impl ScanService for Gateway {
         &self,
         request: Request<pb::IdentifyScanRequest>,
     ) -> Result<Response<pb::IdentifyScanResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let inspection = Box::pin(self.scans.identify(&asked, request.into_inner())).await?.0;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let inspection = Box::pin(self.scans.identify(&rpc, request.into_inner())).await?.0;
         Ok(Response::new(pb::IdentifyScanResponse { inspection }))
     }
 
@@ -113,11 +113,11 @@ impl ScanService for Gateway {
         &self,
         request: Request<pb::GetScanRecordsRequest>,
     ) -> Result<Response<pb::GetScanRecordsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let response = self.scans.records(&asked, request).await?;
+        let response = self.scans.records(&rpc, request).await?;
         self.access_log
-            .record_look(&asked.caller, "parties", request.inspection, "scan records".to_owned())
+            .record_access(&rpc.caller, "parties", request.inspection, "scan records".to_owned())
             .await?;
         Ok(Response::new(response))
     }
@@ -126,17 +126,18 @@ impl ScanService for Gateway {
         &self,
         request: Request<pb::GetScanFileRequest>,
     ) -> Result<Response<pb::GetScanFileResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
-        let is_allocated_image = request.decode && permissions::holds(&view.ledger, &asked.caller, request.inspection);
-        permissions::check_scan_file(&self.core, &asked.caller, is_allocated_image)?;
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let is_allocated_image =
+            request.decode && permissions::is_allocated(&view.ledger, &rpc.caller, request.inspection);
+        permissions::check_scan_file(&self.core, &rpc.caller, is_allocated_image)?;
         let response = self.scans.file(&view, request).await?;
         let detail = format!("file {} of the scan with pass {}", request.file, request.pass);
-        let (log, caller, no) = (&self.access_log, &asked.caller, request.inspection);
+        let (log, caller, no) = (&self.access_log, &rpc.caller, request.inspection);
         match is_allocated_image {
-            true => log.record_routine_look(caller, "readings", no, detail).await?,
-            false => log.record_look(caller, "readings", no, detail).await?,
+            true => log.record_routine_access(caller, "readings", no, detail).await?,
+            false => log.record_access(caller, "readings", no, detail).await?,
         }
         Ok(Response::new(response))
     }
@@ -161,22 +162,22 @@ impl ScanService for Gateway {
         &self,
         request: Request<pb::ListScannersRequest>,
     ) -> Result<Response<pb::ListScannersResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
-        let (ledger, reader) = (&view.ledger, self.core.reader(&asked.caller));
-        let may_know = |terminal: &TerminalId| {
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
+        let (ledger, reader) = (&view.ledger, self.core.reader(&rpc.caller));
+        let is_visible = |terminal: &TerminalId| {
             let scope = Scope::Terminal(terminal.clone());
             let submits = |name| ledger.grant_for(name, &[Role::Device], Some(&scope)).is_some();
-            reader.covers(terminal) || asked.caller.proved().is_some_and(submits)
+            reader.covers(terminal) || rpc.caller.authenticated_name().is_some_and(submits)
         };
-        let known = ledger.scanners().filter(|scanner| may_know(&scanner.spec.terminal));
+        let visible = ledger.scanners().filter(|scanner| is_visible(&scanner.spec.terminal));
         let now = self.core.now(ledger);
         let encode = |scanner| pb::list_scanners_response::Scanner {
             state: encode_state(ledger.scanner_state(scanner, now)).into(),
             ..encode_scanner(scanner, now)
         };
         Ok(Response::new(pb::ListScannersResponse {
-            scanners: known.map(encode).collect(),
+            scanners: visible.map(encode).collect(),
             read_point: Some(read_point),
             cluster_id: self.core.cluster.to_string(),
         }))

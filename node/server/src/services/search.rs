@@ -14,21 +14,21 @@ use portcullis_wire::status;
 use portcullis_wire::token::encode_page_token;
 use tonic::{Code, Request, Response, Status};
 
-use super::inspections::fitting;
-use super::{AGAIN_AFTER, Asked, Core, Gateway, Viewed};
+use super::inspections::count_fitting;
+use super::{Core, GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
 use crate::search::{QueryError, SearchIndex};
 
 #[tonic::async_trait]
-impl SearchService for Gateway {
+impl SearchService for GrpcServices {
     async fn search_inspections(
         &self,
         request: Request<pb::SearchInspectionsRequest>,
     ) -> Result<Response<pb::SearchInspectionsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.queries.search(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.queries.search(&rpc, request.into_inner()).await?;
         // Omit the search terms from the access log, because they may name a person.
         self.access_log
-            .record_look(&asked.caller, "list", 0, "search".to_owned())
+            .record_access(&rpc.caller, "list", 0, "search".to_owned())
             .await?;
         Ok(Response::new(response))
     }
@@ -43,15 +43,15 @@ pub(super) struct Queries {
 impl Queries {
     pub(super) async fn search(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::SearchInspectionsRequest,
     ) -> Result<pb::SearchInspectionsResponse, Status> {
         let (cluster, consistency) = (self.core.cluster, request.consistency);
         let mut search =
             decode_search(request, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-        let Viewed { view, read_point } = self.core.view(consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(consistency, rpc).await?;
         let now = self.core.now(&view.ledger);
-        let caller = self.core.reader(&asked.caller);
+        let caller = self.core.reader(&rpc.caller);
         search.query.examiners_seals = caller.audience() == Audience::Customs;
         if search.query.found || !search.query.find.is_empty() {
             require_customs(&caller, "a search for finds")?;
@@ -71,7 +71,9 @@ impl Queries {
                     return true;
                 }
                 let mut result = encode_search_result(&case, &search.query, now);
-                result.inspection = result.inspection.map(|all| caller.redact_inspection(&case, all));
+                result.inspection = result
+                    .inspection
+                    .map(|unredacted| caller.redact_inspection(&case, unredacted));
                 results.push(result);
                 numbers.push(case.no);
                 results.len() < search.page_size
@@ -80,7 +82,7 @@ impl Queries {
                 Some(terminals) => reader.search_at(terminals, &search.query, visit)?,
                 None => reader.search(&search.query, visit)?,
             };
-            let fit = fitting(&results);
+            let fit = count_fitting(&results);
             if fit < results.len() {
                 results.truncate(fit);
                 last = Some(numbers[fit - 1]);
@@ -92,7 +94,7 @@ impl Queries {
                 read_point: Some(read_point),
             })
         });
-        page.await.map_err(unanswered)
+        page.await.map_err(query_error_status)
     }
 
     /// Folds the last `limit` concluded inspections into `state`, newest first. Exercises are included but do not count
@@ -100,35 +102,35 @@ impl Queries {
     pub(super) async fn fold_concluded<S: Send + 'static>(
         &self,
         view: &View,
-        wanted: usize,
+        limit: usize,
         mut state: S,
         mut fold: impl FnMut(&mut S, &Inspection, &Conclusion) + Send + 'static,
     ) -> Result<S, Status> {
         let folded = self.index.read(view.log_size, move |reader| {
-            reader.last_concluded(wanted, |case| {
+            reader.last_concluded(limit, |case| {
                 if let Some(conclusion) = &case.conclusion {
                     fold(&mut state, &case, conclusion);
                 }
             })?;
             Ok(state)
         });
-        folded.await.map_err(unanswered)
+        folded.await.map_err(query_error_status)
     }
 }
 
 /// Restricts a filter to customs, because its matches would reveal fields that are redacted for other callers.
-pub(super) fn require_customs(reader: &Reader, what: &str) -> Result<(), Status> {
+pub(super) fn require_customs(reader: &Reader, filter_name: &str) -> Result<(), Status> {
     if reader.audience() == Audience::Customs {
         return Ok(());
     }
-    let why = format!("{what} needs the role officer, senior-officer, analyst or auditor; leave it out");
-    Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why))
+    let detail = format!("{filter_name} needs the role officer, senior-officer, analyst or auditor; leave it out");
+    Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail))
 }
 
-pub(super) fn unanswered(error: QueryError) -> Status {
+pub(super) fn query_error_status(error: QueryError) -> Status {
     let reason = match error {
         QueryError::Busy => "TOO_MANY_READERS",
         QueryError::Behind { .. } | QueryError::Index(_) => "INDEX_NOT_READY",
     };
-    status::unavailable(reason, &error.to_string(), AGAIN_AFTER)
+    status::unavailable(reason, &error.to_string(), READ_RETRY_DELAY)
 }

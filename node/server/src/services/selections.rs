@@ -23,19 +23,19 @@ use portcullis_wire::write::encode_applied;
 use tonic::Status;
 
 use super::targeting::invalid;
-use super::{Asked, Core, Viewed, absent};
+use super::{Core, LedgerRead, RpcContext, refusal_status};
 use crate::personal::Target;
 
 impl Core {
     pub(super) async fn selection(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::GetSelectionRequest,
     ) -> Result<pb::GetSelectionResponse, Status> {
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         let (ledger, no) = (&view.ledger, InspectionNo(request.inspection));
         let unknown = || {
-            absent(
+            refusal_status(
                 RefusalReason::UnknownInspection,
                 "inspection",
                 format!("there is no {no}"),
@@ -43,7 +43,10 @@ impl Core {
         };
         let (case, open) = match ledger.inspection(no) {
             Some(open) => (Arc::clone(open), true),
-            None => (Arc::new(self.closed(&view, no).await?.ok_or_else(unknown)?.0), false),
+            None => (
+                Arc::new(self.closed_inspection(&view, no).await?.ok_or_else(unknown)?.0),
+                false,
+            ),
         };
         // A hold placed before the announcement is attached to the inspection only when it is selected.
         let unattached = ledger.hold_on(&case.equipment).filter(|_| open);
@@ -57,9 +60,10 @@ impl Core {
         };
         let equipment_id = case.equipment.to_string();
         let mut approvals = encode_pending_approvals(ledger);
-        approvals.retain(|one| {
-            one.inspection
-                .map_or(open && one.equipment_id == equipment_id, |of| of == no.0)
+        approvals.retain(|approval| {
+            approval
+                .inspection
+                .map_or(open && approval.equipment_id == equipment_id, |number| number == no.0)
         });
         Ok(pb::GetSelectionResponse {
             inspection: no.0,
@@ -94,7 +98,7 @@ impl Core {
 
     pub(super) async fn waive_selection(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::WaiveSelectionRequest,
     ) -> Result<pb::WaiveSelectionResponse, Status> {
         let context = decode_context(request.context).map_err(invalid)?;
@@ -108,7 +112,7 @@ impl Core {
             reason,
             closed: None,
         });
-        let applied = self.write(context.command(body), asked).await?;
+        let applied = self.write(context.command(body), rpc).await?;
         Ok(pb::WaiveSelectionResponse {
             applied: Some(encode_applied(&applied)),
             awaits_officer: applied.answer == Answer::AwaitsOfficer,
@@ -117,10 +121,10 @@ impl Core {
 
     pub(super) async fn selection_status(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::GetSelectionStatusRequest,
     ) -> Result<pb::GetSelectionStatusResponse, Status> {
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         Ok(pb::GetSelectionStatusResponse {
             read_point: Some(read_point),
             ..encode_selection_status(&view.ledger, self.now(&view.ledger))
@@ -129,31 +133,33 @@ impl Core {
 
     pub(super) async fn withdraw_cause(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::WithdrawCauseRequest,
     ) -> Result<pb::WithdrawCauseResponse, Status> {
         let cause = decode_cause(request.cause.clone()).map_err(invalid)?;
         let command = decode_withdraw_cause(request).map_err(invalid)?;
-        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+        let LedgerRead { view, .. } = self.view(pb::Consistency::Quorum.into(), rpc).await?;
         // The ledger runs these checks for open inspections but no longer holds closed ones.
         if let Cause::Find(no) = cause
             && view.ledger.inspection(no).is_none()
-            && let Some((case, _)) = self.closed(&view, no).await?
+            && let Some((case, _)) = self.closed_inspection(&view, no).await?
         {
             if case
                 .adjudications
                 .last()
                 .is_some_and(|last| last.ruling == Ruling::Seize)
             {
-                let why = format!("{no} ended with a seizure, which remains in force; decide the other containers one by one");
-                return Err(absent(RefusalReason::WrongStage, "cause", why));
+                let detail = format!(
+                    "{no} ended with a seizure, which remains in force; decide the other containers one by one"
+                );
+                return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
             if case.targeting.found() == Some(true) {
-                let why = format!("{no} still has its find; correct the examination record first");
-                return Err(absent(RefusalReason::WrongStage, "cause", why));
+                let detail = format!("{no} still has its find; correct the examination record first");
+                return Err(refusal_status(RefusalReason::WrongStage, "cause", detail));
             }
         }
-        let applied = self.write(command, asked).await?;
+        let applied = self.write(command, rpc).await?;
         let awaits_officer = applied.answer == Answer::AwaitsOfficer;
         Ok(pb::WithdrawCauseResponse {
             applied: Some(encode_applied(&applied)),
@@ -167,16 +173,16 @@ impl Core {
 
     pub(super) async fn list_approvals(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::ListApprovalsRequest,
     ) -> Result<pb::ListApprovalsResponse, Status> {
-        let Viewed { view, read_point } = self.view(request.consistency, asked).await?;
+        let LedgerRead { view, read_point } = self.view(request.consistency, rpc).await?;
         let (mut approvals, agencies) = (
             encode_pending_approvals(&view.ledger),
-            self.readable_agencies(&asked.caller),
+            self.readable_agencies(&rpc.caller),
         );
         if !agencies.contains(&Agency::Customs) {
-            approvals.retain(|one| agencies.iter().any(|own| encode_agency(*own) == one.agency()));
+            approvals.retain(|approval| agencies.iter().any(|own| encode_agency(*own) == approval.agency()));
         }
         Ok(pb::ListApprovalsResponse {
             approvals,

@@ -22,14 +22,14 @@ use tonic::{Code, Request, Response, Status};
 
 pub(super) use self::editions::Editions;
 use super::targeting::invalid;
-use super::{Asked, Gateway, Viewed, absent};
+use super::{GrpcServices, LedgerRead, RpcContext, refusal_status};
 use crate::access::Proof;
 use crate::personal::{Kind, Lookup};
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
 
 /// A share that the caller may query.
-struct Admitted {
+struct AuthorizedShare {
     name: ListName,
     share: Share,
     list: ListVersion,
@@ -37,18 +37,18 @@ struct Admitted {
 }
 
 #[tonic::async_trait]
-impl SharingService for Gateway {
+impl SharingService for GrpcServices {
     async fn grant_share(
         &self,
         request: Request<pb::GrantShareRequest>,
     ) -> Result<Response<pb::GrantShareResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let name = decode_name("name", &request.name).map_err(invalid)?;
         let list = decode_name("list", &request.list).map_err(invalid)?;
         let grantee = decode_grantee(&request.grantee).map_err(invalid)?;
-        let ledger = &self.core.view(QUORUM, &asked).await?.view.ledger;
-        if let Some(current) = ledger.watch_lists().find(|one| one.list.name == list) {
-            editions::identifiers(&self.lists, &current.list, asked.within / 3).await?;
+        let ledger = &self.core.view(QUORUM, &rpc).await?.view.ledger;
+        if let Some(current) = ledger.watch_lists().find(|entry| entry.list.name == list) {
+            editions::identifiers(&self.lists, &current.list, rpc.timeout / 3).await?;
         }
         let (key, secret) = match ledger.share(&name) {
             Some(share) => (share.terms.key, share.terms.secret),
@@ -66,10 +66,10 @@ impl SharingService for Gateway {
             secret,
         });
         let applied = self
-            .change_sharing(&asked, request.context, &request.name, kind, request.reason)
+            .change_sharing(&rpc, request.context, &request.name, kind, request.reason)
             .await?;
         // Read the key back from the ledger, because on a retry the first attempt's key applies.
-        let view = self.core.view(QUORUM, &asked).await;
+        let view = self.core.view(QUORUM, &rpc).await;
         let view = view.map_err(|_| status::unknown("the share is granted, but its key could not be read"))?;
         let key = view.view.ledger.share(&name).map(|share| share.terms.key.to_vec());
         Ok(Response::new(pb::GrantShareResponse {
@@ -82,10 +82,10 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::RotateShareRequest>,
     ) -> Result<Response<pb::RotateShareResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let kind = ChangeKind::Rotate;
         let applied = self
-            .change_sharing(&asked, request.context, &request.name, kind, request.reason)
+            .change_sharing(&rpc, request.context, &request.name, kind, request.reason)
             .await?;
         Ok(Response::new(pb::RotateShareResponse { applied }))
     }
@@ -94,10 +94,10 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::RevokeShareRequest>,
     ) -> Result<Response<pb::RevokeShareResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let kind = ChangeKind::Revoke;
         let applied = self
-            .change_sharing(&asked, request.context, &request.name, kind, request.reason)
+            .change_sharing(&rpc, request.context, &request.name, kind, request.reason)
             .await?;
         Ok(Response::new(pb::RevokeShareResponse { applied }))
     }
@@ -106,14 +106,20 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::AddPartnerRequest>,
     ) -> Result<Response<pb::AddPartnerResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        if !self.core.config.partners.iter().any(|one| one.name == request.name) {
-            let why =
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        if !self
+            .core
+            .config
+            .partners
+            .iter()
+            .any(|partner| partner.name == request.name)
+        {
+            let detail =
                 "no entry of [[partners]] in this node's configuration has this name; add one on every node first";
-            return Err(invalid(InvalidField::new("name", why)));
+            return Err(invalid(InvalidField::new("name", detail)));
         }
         let command = decode_add_partner(request).map_err(invalid)?;
-        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        let applied = Some(encode_applied(&self.core.write(command, &rpc).await?));
         Ok(Response::new(pb::AddPartnerResponse { applied }))
     }
 
@@ -121,10 +127,10 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::RemovePartnerRequest>,
     ) -> Result<Response<pb::RemovePartnerResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let kind = ChangeKind::RemovePartner;
         let applied = self
-            .change_sharing(&asked, request.context, &request.name, kind, request.reason)
+            .change_sharing(&rpc, request.context, &request.name, kind, request.reason)
             .await?;
         Ok(Response::new(pb::RemovePartnerResponse { applied }))
     }
@@ -133,8 +139,8 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::ListSharingRequest>,
     ) -> Result<Response<pb::ListSharingResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let (ledger, now) = (&view.ledger, self.core.now(&view.ledger));
         let shares = ledger.shares().map(|(name, share)| encode_share(name, share, now));
         Ok(Response::new(pb::ListSharingResponse {
@@ -148,9 +154,9 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::GetEditionRequest>,
     ) -> Result<Response<pb::GetEditionResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let ledger = &self.core.view(QUORUM, &asked).await?.view.ledger;
-        let Admitted { name, share, list, key } = self.admit_partner(ledger, &asked, &request.share).await?;
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let ledger = &self.core.view(QUORUM, &rpc).await?.view.ledger;
+        let AuthorizedShare { name, share, list, key } = self.authorize_partner(ledger, &rpc, &request.share).await?;
         let mut response = pb::GetEditionResponse {
             edition: key.public().to_vec().into(),
             remaining: share.remaining(self.core.now(ledger)),
@@ -158,7 +164,7 @@ impl SharingService for Gateway {
         };
         if request.known_edition != response.edition {
             self.editions.retain(|name| ledger.share(name).is_some());
-            let edition = self.editions.get(&self.lists, name, list, key, asked.within / 2);
+            let edition = self.editions.get(&self.lists, name, list, key, rpc.timeout / 2);
             (response.tags, response.signature) = edition.await?;
         }
         Ok(Response::new(response))
@@ -168,13 +174,14 @@ impl SharingService for Gateway {
         &self,
         request: Request<pb::EvaluateBlindedRequest>,
     ) -> Result<Response<pb::EvaluateBlindedResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (rpc, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let malformed = |error: portcullis_sharing::Error| invalid(InvalidField::new("blinded", error.to_string()));
-        let view = self.core.view(QUORUM, &asked).await?.view;
-        let Admitted { name, share, key, .. } = self.admit_partner(&view.ledger, &asked, &request.share).await?;
+        let view = self.core.view(QUORUM, &rpc).await?.view;
+        let AuthorizedShare { name, share, key, .. } =
+            self.authorize_partner(&view.ledger, &rpc, &request.share).await?;
         if request.edition[..] != key.public() {
-            let why = "there is a new edition; get it first".to_owned();
-            return Err(absent(RefusalReason::StalePlan, "edition", why));
+            let detail = "there is a new edition; get it first".to_owned();
+            return Err(refusal_status(RefusalReason::StalePlan, "edition", detail));
         }
         let charge = ClusterCommand::ChargeShare {
             share: name,
@@ -183,7 +190,7 @@ impl SharingService for Gateway {
             identifiers: block_in_place(|| EditionKey::count(&request.blinded)).map_err(malformed)?,
         };
         // Commit the quota charge before evaluating, so that a crash or timeout cannot yield a free query.
-        self.core.propose(CommandBody::Cluster(charge), &asked).await?;
+        self.core.propose(CommandBody::Cluster(charge), &rpc).await?;
         let evaluation = block_in_place(|| key.evaluate(&request.blinded)).map_err(malformed)?;
         Ok(Response::new(pb::EvaluateBlindedResponse {
             evaluated: evaluation.elements.into(),
@@ -192,34 +199,39 @@ impl SharingService for Gateway {
     }
 }
 
-impl Gateway {
+impl GrpcServices {
     async fn change_sharing(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         context: Option<pb::RequestContext>,
         name: &str,
         kind: ChangeKind,
         reason: String,
     ) -> Result<Option<pb::Applied>, Status> {
         let command = decode_change(context, name, kind, reason).map_err(invalid)?;
-        Ok(Some(encode_applied(&self.core.write(command, asked).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, rpc).await?)))
     }
 
     /// Checks that the share is granted to the caller and loads its key. Another partner's share returns the same error
     /// as an unknown share.
-    async fn admit_partner(&self, ledger: &Ledger, asked: &Asked, name: &str) -> Result<Admitted, Status> {
+    async fn authorize_partner(
+        &self,
+        ledger: &Ledger,
+        rpc: &RpcContext,
+        name: &str,
+    ) -> Result<AuthorizedShare, Status> {
         let name = decode_name("share", name).map_err(invalid)?;
-        let is_grantee = |share: &&Share| match asked.caller.proved() {
+        let is_grantee = |share: &&Share| match rpc.caller.authenticated_name() {
             Some(caller) => caller.to_string() == share.terms.grantee.as_str(),
-            None => asked.caller.proof == Proof::Claimed,
+            None => rpc.caller.proof == Proof::Claimed,
         };
         let found = ledger.share(&name).filter(is_grantee).and_then(|share| {
-            let list = ledger.watch_lists().find(|one| one.list.name == share.terms.list)?;
+            let list = ledger.watch_lists().find(|entry| entry.list.name == share.terms.list)?;
             Some((share.clone(), list.list.clone()))
         });
         let Some((share, list)) = found else {
-            let why = format!("no share {name} is granted to this caller; ask the agency that owns the list");
-            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+            let detail = format!("no share {name} is granted to this caller; ask the agency that owns the list");
+            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail));
         };
         let secret = match self.core.personal.get(share.terms.secret).await? {
             Lookup::Found(bytes) => bytes.try_into().ok().map(Secret),
@@ -227,6 +239,6 @@ impl Gateway {
         };
         let lost = || status::internal("the secret of this share is lost; its owner has to revoke and grant it again");
         let key = secret.ok_or_else(lost)?.edition_key(list.version, share.rotations);
-        Ok(Admitted { name, share, list, key })
+        Ok(AuthorizedShare { name, share, list, key })
     }
 }

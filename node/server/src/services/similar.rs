@@ -21,14 +21,14 @@ use self::scans::SimilarScans;
 use super::search::Queries;
 
 /// Number of recent containers searched.
-const LOOKED_THROUGH: usize = 1_000;
+const SEARCH_WINDOW: usize = 1_000;
 /// Number of cases per response if the request sets no limit.
-const USUAL: u32 = 5;
-const MOST: u32 = 50;
+const DEFAULT_LIMIT: u32 = 5;
+const MAX_LIMIT: u32 = 50;
 
 /// The features on which cases are compared.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct Traits {
+struct CaseFeatures {
     family: Option<ThreatFamily>,
     /// The modality that contributes most to the score of `family`.
     source: Option<Modality>,
@@ -36,8 +36,8 @@ struct Traits {
     chapters: BTreeSet<String>,
 }
 
-impl Traits {
-    fn of(view: &View, case: &Inspection) -> Self {
+impl CaseFeatures {
+    fn from_case(view: &View, case: &Inspection) -> Self {
         let policy = case.explained_policy().and_then(|digest| view.ledger.policy_of(digest));
         let explained = policy.and_then(|policy| explain(policy, case));
         let worst = explained.as_ref().and_then(|explained| explained.sums.first());
@@ -78,15 +78,20 @@ impl Queries {
         limit: u32,
     ) -> Result<pb::ListSimilarCasesResponse, Status> {
         let limit = match limit {
-            0 => USUAL,
-            limit => limit.min(MOST),
+            0 => DEFAULT_LIMIT,
+            limit => limit.min(MAX_LIMIT),
         };
-        let describe = |case: &Inspection| (Traits::of(view, case), SimilarScans::to(case, limit as usize));
-        let (own, scans) = match view.ledger.inspection(no) {
+        let describe = |case: &Inspection| {
+            (
+                CaseFeatures::from_case(view, case),
+                SimilarScans::new(case, limit as usize),
+            )
+        };
+        let (features, scans) = match view.ledger.inspection(no) {
             Some(open) => describe(open),
-            None => match self.core.closed(view, no).await? {
+            None => match self.core.closed_inspection(view, no).await? {
                 Some((closed, _)) => describe(&closed),
-                None => return Err(super::inspections::unknown(no)),
+                None => return Err(super::inspections::unknown_inspection(no)),
             },
         };
         let now = self.core.now(&view.ledger);
@@ -95,7 +100,7 @@ impl Queries {
         let (mut response, mut found, scans) = self
             .fold_concluded(
                 view,
-                LOOKED_THROUGH,
+                SEARCH_WINDOW,
                 start,
                 move |(response, found, scans), case, conclusion| {
                     if case.is_simulated() {
@@ -107,7 +112,7 @@ impl Queries {
                     if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {
                         return;
                     }
-                    let shared = own.shared_with(&Traits::of(&shared_view, case));
+                    let shared = features.shared_with(&CaseFeatures::from_case(&shared_view, case));
                     if shared.weight() > 0 {
                         found.push((shared.weight(), case.no, encode(&shared, case, now)));
                     }
@@ -122,7 +127,7 @@ impl Queries {
     }
 }
 
-fn encode(shared: &Traits, case: &Inspection, now: Timestamp) -> pb::SimilarCase {
+fn encode(shared: &CaseFeatures, case: &Inspection, now: Timestamp) -> pb::SimilarCase {
     pb::SimilarCase {
         inspection: Some(encode_inspection(case, None, InspectionView::Basic, now)),
         goods: goods_summary(case),
@@ -137,8 +142,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_suspicion_makes_cases_more_alike_than_the_same_goods() {
-        let case = |family, source, chapters: &[&str]| Traits {
+    fn shared_threat_outweighs_shared_goods() {
+        let case = |family, source, chapters: &[&str]| CaseFeatures {
             family: Some(family),
             source,
             chapters: chapters.iter().map(|chapter| (*chapter).to_owned()).collect(),
@@ -150,6 +155,9 @@ mod tests {
         assert!(suspicion > goods && goods > 0);
         assert_eq!(weight(case(ThreatFamily::People, Some(Modality::Trace), &["84"])), 0);
         // Missing features do not count as shared.
-        assert_eq!(Traits::default().shared_with(&Traits::default()).weight(), 0);
+        assert_eq!(
+            CaseFeatures::default().shared_with(&CaseFeatures::default()).weight(),
+            0
+        );
     }
 }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status, Streaming};
 
-use super::{Asked, Core};
+use super::{Core, RpcContext};
 use crate::actor_ports::unstamped;
 
 /// One response for each batch.
@@ -36,9 +36,9 @@ struct PendingBatch {
 
 /// Preserves the order of groups, since the previous group may still be storing personal data. Dropping `done` lets the
 /// next group proceed.
-struct Turn {
+struct OrderingTicket {
     previous: Option<oneshot::Receiver<()>>,
-    own: oneshot::Sender<()>,
+    done: oneshot::Sender<()>,
 }
 
 /// The result of reading the next batch.
@@ -49,17 +49,17 @@ enum Next {
 }
 
 impl Next {
-    fn of(
+    fn from_read(
         read: Result<Option<pb::SubmitRequest>, Status>,
         permit: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
     ) -> Self {
         let Ok(Some(batch)) = read else { return Self::Ended };
         if batch.submissions.len() > MAX_BATCH_WRITES {
-            let why = format!(
+            let detail = format!(
                 "a batch may have at most {MAX_BATCH_WRITES} items, but this one has {}",
                 batch.submissions.len()
             );
-            let invalid = InvalidField::new("submissions", why);
+            let invalid = InvalidField::new("submissions", detail);
             permit.send(Err(portcullis_wire::status::invalid(&invalid)));
             return Self::Ended;
         }
@@ -70,7 +70,7 @@ impl Next {
 impl Core {
     /// Reads batches until the client ends the stream or the node stops. Every accepted batch gets a response in either case.
     pub(super) fn submit_stream(self: &Arc<Self>, request: Request<Streaming<pb::SubmitRequest>>) -> ResponseStream {
-        let asked = Asked::of(self, &request);
+        let rpc = RpcContext::from_request(self, &request);
         let mut batches = request.into_inner();
         let (responses, outgoing) = mpsc::channel(MAX_PENDING_BATCHES);
         let core = self.clone();
@@ -93,19 +93,19 @@ impl Core {
                             read = batches.message() => read,
                             () = stop.cancelled() => return,
                         };
-                        match Next::of(read, permit) {
+                        match Next::from_read(read, permit) {
                             Next::Batch(pending) => pending,
                             Next::Ended => return,
                         }
                     }
                 };
                 // Backpressure: a client that is faster than the log waits here.
-                let room = tokio::select! {
-                    room = consensus.room(first.batch.submissions.len(), first.batch.encoded_len()) => room,
+                let capacity = tokio::select! {
+                    capacity = consensus.reserve_queue(first.batch.submissions.len(), first.batch.encoded_len()) => capacity,
                     () = stop.cancelled() => return,
                 };
                 let mut count = first.batch.submissions.len();
-                let mut rooms = vec![room];
+                let mut reservations = vec![capacity];
                 let mut group = vec![first];
                 // Coalesce small batches that have arrived: they would share a Raft entry anyway, and a task and a
                 // wake-up for each cost more than the commands in them.
@@ -116,30 +116,31 @@ impl Core {
                     let Some(read) = batches.message().now_or_never() else {
                         break;
                     };
-                    let Next::Batch(pending) = Next::of(read, permit) else {
+                    let Next::Batch(pending) = Next::from_read(read, permit) else {
                         ended = true;
                         break;
                     };
                     // Waiting here could deadlock on the queue capacity that this group holds.
-                    let Some(room) = consensus.room_now(pending.batch.submissions.len(), pending.batch.encoded_len())
+                    let Some(capacity) =
+                        consensus.try_reserve_queue(pending.batch.submissions.len(), pending.batch.encoded_len())
                     else {
                         carried_over = Some(pending);
                         break;
                     };
                     count += pending.batch.submissions.len();
-                    rooms.push(room);
+                    reservations.push(capacity);
                     group.push(pending);
                 }
                 let core = core.clone();
-                let asked = asked.clone();
-                let (own, next) = oneshot::channel();
-                let turn = Turn {
+                let rpc = rpc.clone();
+                let (done, next) = oneshot::channel();
+                let ticket = OrderingTicket {
                     previous: previous.replace(next),
-                    own,
+                    done,
                 };
                 tokio::spawn(async move {
-                    core.submit_group(group, turn, &asked).await;
-                    drop(rooms);
+                    core.submit_group(group, ticket, &rpc).await;
+                    drop(reservations);
                 });
             }
         });
@@ -147,7 +148,7 @@ impl Core {
     }
 
     /// Proposes the commands of a group of batches, and responds to each batch.
-    async fn submit_group(&self, group: Vec<PendingBatch>, turn: Turn, asked: &Asked) {
+    async fn submit_group(&self, group: Vec<PendingBatch>, ticket: OrderingTicket, rpc: &RpcContext) {
         let started = Instant::now();
         let mut commands: Vec<ExternalCommand> = Vec::new();
         let group: Vec<_> = group
@@ -155,7 +156,7 @@ impl Core {
             .map(|PendingBatch { batch, permit }| {
                 let decode = |(index, submission)| {
                     let (kind, mut command) = decode_submission(index, submission, self.ruling_salt(), rand::random)?;
-                    self.access.sign(&asked.caller, &mut command)?;
+                    self.access.authorize_command(&rpc.caller, &mut command)?;
                     commands.push(command);
                     Ok(kind)
                 };
@@ -163,36 +164,35 @@ impl Core {
                 (batch.batch, kinds, permit)
             })
             .collect();
-        self.keep_gas_remarks_of_commands(&mut commands);
+        self.record_command_gas_hazards(&mut commands);
         let mut sealed = self
             .personal
-            .seal(&mut Vec::from_iter(&mut commands), asked.within)
+            .seal(&mut Vec::from_iter(&mut commands), rpc.timeout)
             .await;
-        let mut warnings = Vec::from_iter((0..commands.len()).map(|at| sealed.warning(at))).into_iter();
-        let refusals: Vec<Option<Status>> = (0..commands.len()).map(|at| sealed.refusal(at)).collect();
+        let mut warnings = Vec::from_iter((0..commands.len()).map(|position| sealed.warning(position))).into_iter();
+        let refusals: Vec<Option<Status>> = (0..commands.len()).map(|position| sealed.refusal(position)).collect();
         let commands = commands
             .into_iter()
             .zip(&refusals)
             .filter(|(_, refusal)| refusal.is_none());
-        let commands =
-            commands.map(|(command, _)| unstamped(CommandBody::External(command), asked.traceparent.clone()));
+        let commands = commands.map(|(command, _)| unstamped(CommandBody::External(command), rpc.traceparent.clone()));
         let commands = commands.collect();
-        if let Some(previous) = turn.previous {
+        if let Some(previous) = ticket.previous {
             let _ = previous.await;
         }
-        drop(turn.own);
-        let left = asked.within.saturating_sub(started.elapsed());
-        let mut outcomes = self.consensus.propose_within(commands, left).await;
-        sealed.store_if_overtaken().await;
+        drop(ticket.done);
+        let remaining = rpc.timeout.saturating_sub(started.elapsed());
+        let mut outcomes = self.consensus.propose_within(commands, remaining).await;
+        sealed.store_if_upgraded().await;
         if !outcomes
             .iter()
             .any(|outcome| matches!(outcome, Err(ProposeError::Unknown { .. })))
         {
-            sealed.decided();
+            sealed.unpin();
         }
         for outcome in &mut outcomes {
             if let Ok(Outcome::Applied(applied)) = outcome {
-                self.conceal_foreign_exit(&asked.caller, applied).await;
+                self.redact_exit_response(&rpc.caller, applied).await;
             }
         }
         let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
@@ -203,7 +203,7 @@ impl Core {
                 let result = kind.and_then(|kind| match outcomes.next() {
                     Some(Ok(Outcome::Applied(applied))) => Ok(encode_warned_success(kind, &applied, warning)),
                     Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
-                    Some(Err(error)) => Err(super::failed_write(&error)),
+                    Some(Err(error)) => Err(super::write_error_status(&error)),
                     None => Err(portcullis_wire::status::unknown("the node is stopping")),
                 });
                 result.unwrap_or_else(|status| encode_failure(&status))

@@ -6,38 +6,35 @@ use portcullis_proto::v1::targeting_service_server::TargetingService;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
-use super::{Asked, Gateway};
+use super::{GrpcServices, RpcContext};
 
 /// Maximum number of rules or holds per response.
-pub(super) const PAGE: usize = 100;
+pub(super) const PAGE_SIZE: usize = 100;
 
 #[tonic::async_trait]
-impl TargetingService for Gateway {
+impl TargetingService for GrpcServices {
     async fn test_rule(&self, request: Request<pb::TestRuleRequest>) -> Result<Response<pb::TestRuleResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.queries.back_test(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.queries.back_test(&rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "rule test".to_owned())
+            .record_access(&rpc.caller, "list", 0, "rule test".to_owned())
             .await?;
         Ok(Response::new(response))
     }
 
     async fn add_rule(&self, request: Request<pb::AddRuleRequest>) -> Result<Response<pb::AddRuleResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        self.core
-            .add_rule(&asked, request.into_inner())
-            .await
-            .map(Response::new)
+        let rpc = RpcContext::from_request(&self.core, &request);
+        self.core.add_rule(&rpc, request.into_inner()).await.map(Response::new)
     }
 
     async fn list_rules(
         &self,
         request: Request<pb::ListRulesRequest>,
     ) -> Result<Response<pb::ListRulesResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.core.list_rules(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.core.list_rules(&rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "rules".to_owned())
+            .record_access(&rpc.caller, "list", 0, "rules".to_owned())
             .await?;
         Ok(Response::new(response))
     }
@@ -46,9 +43,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::RetireRuleRequest>,
     ) -> Result<Response<pb::RetireRuleResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .retire_rule(&asked, request.into_inner())
+            .retire_rule(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -57,9 +54,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::PlaceHoldRequest>,
     ) -> Result<Response<pb::PlaceHoldResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .place_hold(&asked, request.into_inner())
+            .place_hold(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -68,31 +65,28 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::ListHoldsRequest>,
     ) -> Result<Response<pb::ListHoldsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.core.list_holds(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.core.list_holds(&rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, "holds".to_owned())
+            .record_access(&rpc.caller, "list", 0, "holds".to_owned())
             .await?;
         Ok(Response::new(response))
     }
 
     async fn lift_hold(&self, request: Request<pb::LiftHoldRequest>) -> Result<Response<pb::LiftHoldResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        self.core
-            .lift_hold(&asked, request.into_inner())
-            .await
-            .map(Response::new)
+        let rpc = RpcContext::from_request(&self.core, &request);
+        self.core.lift_hold(&rpc, request.into_inner()).await.map(Response::new)
     }
 
     async fn get_selection(
         &self,
         request: Request<pb::GetSelectionRequest>,
     ) -> Result<Response<pb::GetSelectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.core.selection(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.core.selection(&rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(
-                &asked.caller,
+            .record_access(
+                &rpc.caller,
                 "selection",
                 response.inspection,
                 response.equipment_id.clone(),
@@ -105,9 +99,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::WaiveSelectionRequest>,
     ) -> Result<Response<pb::WaiveSelectionResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .waive_selection(&asked, request.into_inner())
+            .waive_selection(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -116,9 +110,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::RejectApprovalRequest>,
     ) -> Result<Response<pb::RejectApprovalResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .reject_approval(&asked, request.into_inner())
+            .reject_approval(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -127,9 +121,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::WithdrawCauseRequest>,
     ) -> Result<Response<pb::WithdrawCauseResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .withdraw_cause(&asked, request.into_inner())
+            .withdraw_cause(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -138,9 +132,9 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::GetSelectionStatusRequest>,
     ) -> Result<Response<pb::GetSelectionStatusResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         self.core
-            .selection_status(&asked, request.into_inner())
+            .selection_status(&rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -149,10 +143,10 @@ impl TargetingService for Gateway {
         &self,
         request: Request<pb::ListApprovalsRequest>,
     ) -> Result<Response<pb::ListApprovalsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = self.core.list_approvals(&asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = self.core.list_approvals(&rpc, request.into_inner()).await?;
         self.access_log
-            .record_look(&asked.caller, "list", 0, super::looks::APPROVALS.to_owned())
+            .record_access(&rpc.caller, "list", 0, super::access_log::APPROVALS.to_owned())
             .await?;
         Ok(Response::new(response))
     }

@@ -6,12 +6,12 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::Applied;
 
 use super::Core;
-use crate::telemetry::trace::caller;
+use crate::telemetry::trace::parse_traceparent;
 
 impl Core {
     /// Returns the inspection's trace id, or an empty string if it is not traced.
-    pub(super) fn trace_of(&self, inspection: &Inspection) -> String {
-        match self.traced.get() {
+    pub(super) fn trace_id(&self, inspection: &Inspection) -> String {
+        match self.trace_export.get() {
             Some((traces, _)) if traces.has_trace(inspection) => traces.id(inspection.no),
             _ => String::new(),
         }
@@ -19,16 +19,17 @@ impl Core {
 
     /// Adds a span to the announcing client's trace that links to the inspection's trace. `start_ms` is real Unix time
     /// in milliseconds.
-    pub(super) fn trace_announcement(&self, traceparent: &str, since: u64, applied: &Applied) {
-        let Some((traces, collector)) = self.traced.get() else {
+    pub(super) fn trace_announcement(&self, traceparent: &str, start_ms: u64, applied: &Applied) {
+        let Some((traces, collector)) = self.trace_export.get() else {
             return;
         };
-        let (Some((trace, parent)), Some((no, _))) = (caller(traceparent), applied.answer.announced()) else {
+        let (Some((trace, parent)), Some((no, _))) = (parse_traceparent(traceparent), applied.answer.announced())
+        else {
             return;
         };
-        let mut span = traces.step(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
+        let mut span = traces.child_span(no, "announce", applied.entry.unwrap_or(EntryNo(applied.number.0)));
         (span.id.0, span.parent) = (trace, Some(parent));
-        (span.begin, span.end) = (since * 1_000_000, collector.now());
+        (span.begin, span.end) = (start_ms * 1_000_000, collector.now());
         span.node = Some(self.config.node.id);
         span.links.push(traces.root(no));
         collector.send(span);
@@ -36,17 +37,17 @@ impl Core {
 
     /// Emits the span for the last step of a screening: sending the order to the barrier.
     pub(super) fn trace_barrier(&self, no: InspectionNo, entry: EntryNo, open: bool) {
-        let Some((traces, collector)) = self.traced.get() else {
+        let Some((traces, collector)) = self.trace_export.get() else {
             return;
         };
-        if !traces.keeps(no, open)
+        if !traces.is_sampled(no, open)
             && !self
                 .consensus
                 .peek(|ledger| ledger.inspection(no).is_some_and(|case| traces.has_trace(case)))
         {
             return;
         }
-        let mut span = traces.step(no, "order the barrier", entry);
+        let mut span = traces.child_span(no, "order the barrier", entry);
         let concluded = self.consensus.peek(|ledger| {
             let conclusion = ledger.inspection(no)?.conclusion.clone()?;
             Some(traces.nanos(conclusion.at))

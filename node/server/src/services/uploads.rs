@@ -13,25 +13,25 @@ use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status};
 
 use super::targeting::invalid;
-use super::{Asked, Core, Gateway};
+use super::{Core, GrpcServices, RpcContext};
 
 const LIST_BYTES_MAX: usize = 2 << 20;
 const LIST_ROWS_MAX: usize = 1000;
 const CONCURRENT_WRITES: usize = 64;
 
 #[tonic::async_trait]
-impl UploadService for Gateway {
+impl UploadService for GrpcServices {
     async fn preview_document(
         &self,
         request: Request<pb::PreviewDocumentRequest>,
     ) -> Result<Response<pb::PreviewDocumentResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let document = request
             .into_inner()
             .document
             .ok_or_else(|| invalid(InvalidField::missing("document")))?;
         self.documents
-            .preview(&self.core, &asked, document)
+            .preview(&self.core, &rpc, document)
             .await
             .map(Response::new)
     }
@@ -40,8 +40,8 @@ impl UploadService for Gateway {
         &self,
         request: Request<pb::UploadScanRequest>,
     ) -> Result<Response<pb::UploadScanResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        Box::pin(self.scans.upload(&asked, request.into_inner()))
+        let rpc = RpcContext::from_request(&self.core, &request);
+        Box::pin(self.scans.upload(&rpc, request.into_inner()))
             .await
             .map(Response::new)
     }
@@ -50,11 +50,11 @@ impl UploadService for Gateway {
         &self,
         request: Request<pb::PreviewGateOutsRequest>,
     ) -> Result<Response<pb::PreviewGateOutsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let listed = block_in_place(|| read_list(&request.get_ref().content))
-            .map_err(|why| invalid(InvalidField::new("content", why)))?;
-        let view = self.core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
-        let reader = self.core.reader(&asked.caller);
+            .map_err(|detail| invalid(InvalidField::new("content", detail)))?;
+        let view = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let reader = self.core.reader(&rpc.caller);
         let preview = |number: EquipmentId| {
             encode_gate_out_row(
                 &number,
@@ -73,26 +73,26 @@ impl UploadService for Gateway {
         &self,
         request: Request<pb::ReportGateOutsRequest>,
     ) -> Result<Response<pb::ReportGateOutsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let mut request = request.into_inner();
-        let context = asked.context(&mut request.context)?;
+        let context = rpc.resolve_context(&mut request.context)?;
         if !(1..=LIST_ROWS_MAX).contains(&request.gate_outs.len()) {
             return Err(invalid(InvalidField::new(
                 "gate_outs",
                 format!("select 1 to {LIST_ROWS_MAX} containers"),
             )));
         }
-        let view = self.core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
-        let reader = self.core.reader(&asked.caller);
+        let view = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?.view;
+        let reader = self.core.reader(&rpc.caller);
         let mut writes = Vec::new();
-        for seen in request.gate_outs {
-            let command = decode_gate_out(&context, &seen, |number| {
+        for gate_out in request.gate_outs {
+            let command = decode_gate_out(&context, &gate_out, |number| {
                 view.ledger.preview_exit(number, &|terminal| reader.covers(terminal))
             });
             writes.push(record_gate_out(
                 &self.core,
-                &asked,
-                seen.equipment_id,
+                &rpc,
+                gate_out.equipment_id,
                 command.map_err(invalid)?,
             ));
         }
@@ -123,14 +123,14 @@ fn read_list(content: &[u8]) -> Result<Vec<NumberRow>, String> {
 
 async fn record_gate_out(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     equipment_id: String,
     command: Option<ExternalCommand>,
 ) -> Result<pb::ContainerResult, Status> {
     let Some(command) = command else {
         return Ok(encode_gate_out_result(equipment_id, None));
     };
-    match Box::pin(core.write(command, asked)).await {
+    match Box::pin(core.write(command, rpc)).await {
         Ok(applied) => Ok(encode_gate_out_result(equipment_id, Some(&applied))),
         Err(error) => Err(status::unknown(&format!(
             "the list may be partly recorded ({})",

@@ -21,21 +21,21 @@ use tonic::{Code, Request, Response, Status};
 
 pub(super) use self::authenticator::Authenticator;
 use super::targeting::invalid;
-use super::{Asked, Gateway, Viewed};
+use super::{GrpcServices, LedgerRead, RpcContext};
 use crate::access::Peer;
 
 /// The lifetime that NIST SP 800-63B, 4.2, allows for a recovery code sent by email.
 const INVITATION_TTL: Duration = Duration::from_secs(24 * 3600);
 
 #[tonic::async_trait]
-impl UserService for Gateway {
+impl UserService for GrpcServices {
     async fn list_users(
         &self,
         request: Request<pb::ListUsersRequest>,
     ) -> Result<Response<pb::ListUsersResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
-        let users = encode_users(&view.ledger, asked.caller.proved(), self.core.port_time.now());
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
+        let users = encode_users(&view.ledger, rpc.caller.authenticated_name(), self.core.port_time.now());
         Ok(Response::new(pb::ListUsersResponse { users }))
     }
 
@@ -43,10 +43,10 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::InviteUserRequest>,
     ) -> Result<Response<pb::InviteUserResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let lasts_ms = self.sessions.logins.port_ms(INVITATION_TTL);
-        let command = decode_invite_user(request.into_inner(), lasts_ms).map_err(invalid)?;
-        let applied = self.change_user(command, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let ttl_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let command = decode_invite_user(request.into_inner(), ttl_ms).map_err(invalid)?;
+        let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::InviteUserResponse { applied }))
     }
 
@@ -54,25 +54,26 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::ResetUserRequest>,
     ) -> Result<Response<pb::ResetUserResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let name = parse_user_name(&request.get_ref().name).ok();
-        let lasts_ms = self.sessions.logins.port_ms(INVITATION_TTL);
-        let mut command = decode_reset_user(request.into_inner(), lasts_ms).map_err(invalid)?;
+        let ttl_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let mut command = decode_reset_user(request.into_inner(), ttl_ms).map_err(invalid)?;
         // Do not use `root`: this principal is recorded as an origin of the account, and `root` must remain uninvolved
         // to acknowledge alarms about it.
-        if let Some(root) = asked.caller.node_principal("access.administrator") {
+        if let Some(root) = rpc.caller.node_principal("access.administrator") {
             let is_administrator = name.is_some_and(|name| {
                 self.core
                     .consensus
                     .peek(|ledger| ledger.grant_for(&name, &[Role::Administrator], None).is_some())
             });
             if !is_administrator {
-                let why = "a node certificate resets only administrators, who can then reset the others; see `user ls`";
-                return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
+                let detail =
+                    "a node certificate resets only administrators, who can then reset the others; see `user ls`";
+                return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail));
             }
             command.principal = root;
         }
-        let applied = self.change_user(command, &asked).await?;
+        let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::ResetUserResponse { applied }))
     }
 
@@ -80,13 +81,13 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::ConfirmUserRequest>,
     ) -> Result<Response<pb::ConfirmUserResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let root = asked.caller.node_principal("root");
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let root = rpc.caller.node_principal("root");
         let mut command = decode_confirm_user(request.into_inner(), root.is_some()).map_err(invalid)?;
         if let Some(root) = root {
             command.principal = root;
         }
-        let applied = self.change_user(command, &asked).await?;
+        let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::ConfirmUserResponse { applied }))
     }
 
@@ -94,9 +95,9 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::RemoveUserRequest>,
     ) -> Result<Response<pb::RemoveUserResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_remove_user(request.into_inner()).map_err(invalid)?;
-        let applied = self.change_user(command, &asked).await?;
+        let applied = self.change_user(command, &rpc).await?;
         Ok(Response::new(pb::RemoveUserResponse { applied }))
     }
 
@@ -104,9 +105,9 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::GetInvitationRequest>,
     ) -> Result<Response<pb::GetInvitationResponse>, Status> {
-        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
+        let (rpc, peer) = (RpcContext::from_request(&self.core, &request), peer_of(&request));
         let secret = request.into_inner().invitation;
-        let name = self.authenticator.invited(&secret, &peer, &asked).await?.to_string();
+        let name = self.authenticator.invited_user(&secret, &peer, &rpc).await?.to_string();
         Ok(Response::new(pb::GetInvitationResponse { name }))
     }
 
@@ -114,8 +115,8 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::EnrolUserRequest>,
     ) -> Result<Response<pb::EnrolUserResponse>, Status> {
-        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
-        let name = self.authenticator.enrol(request.into_inner(), &peer, &asked).await?;
+        let (rpc, peer) = (RpcContext::from_request(&self.core, &request), peer_of(&request));
+        let name = self.authenticator.enrol(request.into_inner(), &peer, &rpc).await?;
         Ok(Response::new(pb::EnrolUserResponse { name: name.to_string() }))
     }
 
@@ -123,18 +124,18 @@ impl UserService for Gateway {
         &self,
         request: Request<pb::AuthenticateUserRequest>,
     ) -> Result<Response<pb::AuthenticateUserResponse>, Status> {
-        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
+        let (rpc, peer) = (RpcContext::from_request(&self.core, &request), peer_of(&request));
         let name = self
             .authenticator
-            .authenticate(request.into_inner(), &peer, &asked)
+            .authenticate(request.into_inner(), &peer, &rpc)
             .await?;
         Ok(Response::new(pb::AuthenticateUserResponse { name: name.to_string() }))
     }
 }
 
-impl Gateway {
-    async fn change_user(&self, command: ExternalCommand, asked: &Asked) -> Result<Option<pb::Applied>, Status> {
-        let applied = Box::pin(self.core.write(command, asked)).await?;
+impl GrpcServices {
+    async fn change_user(&self, command: ExternalCommand, rpc: &RpcContext) -> Result<Option<pb::Applied>, Status> {
+        let applied = Box::pin(self.core.write(command, rpc)).await?;
         Ok(Some(encode_applied(&applied)))
     }
 }

@@ -22,17 +22,17 @@ use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
-use super::inspections::fitting;
+use super::inspections::count_fitting;
 use super::targeting::invalid;
-use super::{Asked, Core, Gateway, Viewed, absent};
+use super::{Core, GrpcServices, LedgerRead, RpcContext, refusal_status};
 use crate::access::methods::CUSTOMS;
 
 /// Maximum number of vessel calls per response.
 const CALLS_MAX: usize = 1000;
-const NAMED_MAX: usize = 5;
+const MAX_CALLS_IN_ERROR: usize = 5;
 
 #[tonic::async_trait]
-impl VisitService for Gateway {
+impl VisitService for GrpcServices {
     async fn record_arrival(
         &self,
         request: Request<pb::RecordArrivalRequest>,
@@ -57,9 +57,9 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::CancelPermitRequest>,
     ) -> Result<Response<pb::CancelPermitResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let command = decode_cancel_permit(request.into_inner()).map_err(invalid)?;
-        let (applied, warning) = self.core.write_warned(command, &asked).await?;
+        let (applied, warning) = self.core.write_with_warning(command, &rpc).await?;
         let applied = Some(encode_warned(&applied, warning));
         Ok(Response::new(pb::CancelPermitResponse { applied }))
     }
@@ -135,10 +135,10 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::ListStandingPermitsRequest>,
     ) -> Result<Response<pb::ListStandingPermitsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.get_ref().consistency, &rpc).await?;
         Ok(Response::new(pb::ListStandingPermitsResponse {
-            permits: reconciliation::encode_standing_permits(&view.ledger, &self.core.reader(&asked.caller)),
+            permits: reconciliation::encode_standing_permits(&view.ledger, &self.core.reader(&rpc.caller)),
             read_point: Some(read_point),
         }))
     }
@@ -147,19 +147,19 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::ConfirmDeliveryRequest>,
     ) -> Result<Response<pb::ConfirmDeliveryResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let log_size = request.get_ref().log_size;
         let command = reconciliation::decode_confirm_delivery(request.into_inner()).map_err(invalid)?;
         // Authorize first: only that terminal may learn that no delivery is pending.
-        core.access.sign(&asked.caller, &mut command.clone())?;
-        let Viewed { view, .. } = core.view(pb::Consistency::Lease.into(), &asked).await?;
-        if !view.ledger.holds(Rule::ReportsAreReconciled) {
-            let why = "deliveries are tracked from cluster version 5 on; finish the upgrade".to_owned();
-            return Err(absent(RefusalReason::VersionNotActive, "", why));
+        core.access.authorize_command(&rpc.caller, &mut command.clone())?;
+        let LedgerRead { view, .. } = core.view(pb::Consistency::Lease.into(), &rpc).await?;
+        if !view.ledger.is_rule_active(Rule::ReportsAreReconciled) {
+            let detail = "deliveries are tracked from cluster version 5 on; finish the upgrade".to_owned();
+            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail));
         }
         if log_size > view.log_size {
-            let why = format!("the log has only {} entries; use the size from GetHead", view.log_size);
-            return Err(invalid(InvalidField::new("log_size", why)));
+            let detail = format!("the log has only {} entries; use the size from GetHead", view.log_size);
+            return Err(invalid(InvalidField::new("log_size", detail)));
         }
         let applied = match &command.body {
             ExternalBody::Visit(VisitCommand::ConfirmDelivery { terminal, .. })
@@ -167,7 +167,7 @@ impl VisitService for Gateway {
             {
                 None
             }
-            _ => Some(encode_applied(&core.write(command, &asked).await?)),
+            _ => Some(encode_applied(&core.write(command, &rpc).await?)),
         };
         Ok(Response::new(pb::ConfirmDeliveryResponse { applied }))
     }
@@ -188,11 +188,11 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::ListVesselCallsRequest>,
     ) -> Result<Response<pb::ListVesselCallsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let filter = CallFilter::decode(&request.vessel, &request.terminal).map_err(invalid)?;
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let found = visible_calls(&view.ledger, &self.core.reader(&asked.caller), &filter);
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &rpc).await?;
+        let found = visible_calls(&view.ledger, &self.core.reader(&rpc.caller), &filter);
         Ok(Response::new(pb::ListVesselCallsResponse {
             calls: found.iter().take(CALLS_MAX).map(encode_summary).collect(),
             truncated: found.len() > CALLS_MAX,
@@ -204,17 +204,17 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::GetVesselCallRequest>,
     ) -> Result<Response<pb::GetVesselCallResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
-        let page = decode_call_page(&request, core.cluster).map_err(|why| status::unusable("page_token", &why))?;
-        let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
-        let (ledger, reader) = (&view.ledger, core.reader(&asked.caller));
+        let page = decode_call_page(&request, core.cluster).map_err(|error| status::unusable("page_token", &error))?;
+        let LedgerRead { view, read_point } = core.view(request.consistency, &rpc).await?;
+        let (ledger, reader) = (&view.ledger, core.reader(&rpc.caller));
         let found = visible_calls(ledger, &reader, &page.filter);
-        let (call, now) = (only_call(&found, &request.vessel)?, core.now(ledger));
+        let (call, now) = (single_call(&found, &request.vessel)?, core.now(ledger));
         let (all, start) = block_in_place(|| page.select(ledger, call));
         let rows = all[start..].iter().take(page.size);
-        let mut containers = Vec::from_iter(rows.map(|(one, case)| encode_row(&reader, ledger, now, one, case)));
-        containers.truncate(fitting(&containers));
+        let mut containers = Vec::from_iter(rows.map(|(entry, case)| encode_row(&reader, ledger, now, entry, case)));
+        containers.truncate(count_fitting(&containers));
         let end = start + containers.len();
         let next = page.next(&all[..end]).filter(|_| end < all.len());
         let next = next.map(|after| encode_page_token(core.cluster, after, page.conditions));
@@ -228,7 +228,7 @@ impl VisitService for Gateway {
     }
 
     async fn get_bill(&self, request: Request<pb::GetBillRequest>) -> Result<Response<pb::GetBillResponse>, Status> {
-        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let (core, rpc) = (&self.core, RpcContext::from_request(&self.core, &request));
         let request = request.into_inner();
         let bill = decode_bill(&request.bill).map_err(invalid)?;
         let search = pb::SearchInspectionsRequest {
@@ -238,8 +238,8 @@ impl VisitService for Gateway {
             consistency: request.consistency,
             ..Default::default()
         };
-        let found = self.queries.search(&asked, search).await?;
-        let (view, reader) = (core.consensus.view(), core.reader(&asked.caller));
+        let found = self.queries.search(&rpc, search).await?;
+        let (view, reader) = (core.consensus.view(), core.reader(&rpc.caller));
         let ledger = &view.ledger;
         let mut response = pb::GetBillResponse {
             bill: bill.to_string(),
@@ -248,11 +248,11 @@ impl VisitService for Gateway {
             ..Default::default()
         };
         for mut result in found.results {
-            let no = InspectionNo(result.inspection.as_ref().map_or(0, |one| one.number));
+            let no = InspectionNo(result.inspection.as_ref().map_or(0, |item| item.number));
             match ledger.inspection(no) {
                 Some(case) if reader.covers(&case.terminal) => {
-                    let shown = reader.encode_inspection(ledger, core.now(ledger), case, InspectionView::Basic);
-                    result.inspection = Some(shown);
+                    let encoded = reader.encode_inspection(ledger, core.now(ledger), case, InspectionView::Basic);
+                    result.inspection = Some(encoded);
                     response.in_port.push(result);
                 }
                 // The container has just moved to another terminal.
@@ -260,14 +260,14 @@ impl VisitService for Gateway {
                 None => response.left.push(result),
             }
         }
-        if core.access.has_role(&asked.caller, CUSTOMS) {
+        if core.access.has_role(&rpc.caller, CUSTOMS) {
             let target = StopTarget::Bill(bill);
-            for record in Vec::from_iter(ledger.stops().filter(|one| one.stop.key.target == target)) {
+            for record in Vec::from_iter(ledger.stops().filter(|item| item.stop.key.target == target)) {
                 response.holds.push(core.stop_with_note(ledger, record).await?);
             }
         }
         self.access_log
-            .record_look(&asked.caller, "list", 0, format!("bill {}", response.bill))
+            .record_access(&rpc.caller, "list", 0, format!("bill {}", response.bill))
             .await?;
         Ok(Response::new(response))
     }
@@ -279,33 +279,44 @@ impl Core {
         request: Request<T>,
         decode: fn(T) -> Result<ExternalCommand, InvalidField>,
     ) -> Result<Applied, Status> {
-        let asked = Asked::of(self, &request);
-        self.write(decode(request.into_inner()).map_err(invalid)?, &asked).await
+        let rpc = RpcContext::from_request(self, &request);
+        self.write(decode(request.into_inner()).map_err(invalid)?, &rpc).await
     }
 }
 
 /// Builds vessel calls from only the reader's own containers, so that counts and times reveal nothing about other
 /// terminals.
 fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
-    let wanted = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
-    block_in_place(|| filter.select(calls(ledger, |case| reader.covers(&case.terminal) && wanted(case))))
+    let matches_terminal = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
+    block_in_place(|| {
+        filter.select(calls(ledger, |case| {
+            reader.covers(&case.terminal) && matches_terminal(case)
+        }))
+    })
 }
 
-fn only_call<'a>(found: &'a [Call], text: &str) -> Result<&'a Call, Status> {
+fn single_call<'a>(found: &'a [Call], text: &str) -> Result<&'a Call, Status> {
     match found {
         [call] => Ok(call),
         [] => {
-            let why = format!("no open inspection is on a call of {text:?}; see `vessel ls`");
-            Err(absent(RefusalReason::UnknownInspection, "vessel", why))
+            let detail = format!("no open inspection is on a call of {text:?}; see `vessel ls`");
+            Err(refusal_status(RefusalReason::UnknownInspection, "vessel", detail))
         }
         _ => {
-            let name = |one: &Call| format!("{} at {} ({})", one.call, one.terminal, encode_summary(one).id);
-            let names = Vec::from_iter(found.iter().take(NAMED_MAX).map(name)).join(", ");
-            let why = format!(
+            let name = |candidate: &Call| {
+                format!(
+                    "{} at {} ({})",
+                    candidate.call,
+                    candidate.terminal,
+                    encode_summary(candidate).id
+                )
+            };
+            let names = Vec::from_iter(found.iter().take(MAX_CALLS_IN_ERROR).map(name)).join(", ");
+            let detail = format!(
                 "{} calls match, such as {names}; add the voyage or the terminal, or give the id",
                 found.len()
             );
-            Err(invalid(InvalidField::new("vessel", why)))
+            Err(invalid(InvalidField::new("vessel", detail)))
         }
     }
 }

@@ -25,11 +25,11 @@ use crate::access::Caller;
 use crate::custody::CustodyTracker;
 
 /// A bookmark confirms to the client that it has missed nothing, and carries a fresh resume token.
-const BOOKMARK_EVERY: Duration = Duration::from_secs(1);
+const BOOKMARK_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of events buffered per watcher.
-const WAITING: usize = 64;
+const EVENT_BUFFER_SIZE: usize = 64;
 /// Number of a container's visits fetched per index query.
-const VISITS: usize = 500;
+const INDEX_BATCH_SIZE: usize = 500;
 
 /// The event streams that this node serves.
 pub(super) struct Watchers {
@@ -48,7 +48,7 @@ impl Watchers {
             .map_err(|unusable| portcullis_wire::status::unusable("resume_token", &unusable))?;
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| {
             let detail = format!("this node serves at most {} watchers", self.core.config.limits.watchers);
-            super::full("TOO_MANY_WATCHERS", &detail)
+            super::at_capacity("TOO_MANY_WATCHERS", &detail)
         })?;
         let view = self.core.consensus.view();
         let size = view.log_size;
@@ -59,7 +59,7 @@ impl Watchers {
             WatchFrom::Entry(entry) => portcullis_domain::mutant!(WatchResumesLate, (entry.0 + 1).min(size), entry.0),
             WatchFrom::Time(at) => {
                 let first = self.core.consensus.first_entry_since(at).await;
-                first.map_err(|error| super::failed_read(&error))?
+                first.map_err(|error| super::read_error_status(&error))?
             }
             WatchFrom::Now => size,
         };
@@ -68,14 +68,14 @@ impl Watchers {
             core: Arc::clone(&self.core),
             caller,
             conditions: filter.conditions(),
-            visits: self.visits(&view, &filter, from).await?,
+            visits: self.watched_visits(&view, &filter, from).await?,
             filter,
             custody: CustodyTracker::new(&self.core.consensus),
             next: start,
             _permit: permit,
         };
         let leaves = self.core.consensus.follow(start).map(Item::Leaf);
-        let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_EVERY)).map(|_| Item::Tick);
+        let ticks = IntervalStream::new(tokio::time::interval(BOOKMARK_INTERVAL)).map(|_| Item::Tick);
         let stop = self.core.stop.clone();
         let items = stream::select(leaves, ticks).take_until(async move { stop.cancelled().await });
         let events = stream::unfold((items.boxed(), watcher), |(mut items, mut watcher)| async move {
@@ -86,14 +86,18 @@ impl Watchers {
                 }
             }
         });
-        Ok(with_backpressure(events, WAITING, self.core.config.limits.stream_idle))
+        Ok(with_backpressure(
+            events,
+            EVENT_BUFFER_SIZE,
+            self.core.config.limits.stream_idle,
+        ))
     }
 }
 
 impl Watchers {
     /// Maps the existing inspections of the watched containers to their container numbers, which events may omit.
     /// Future inspections are added when they are announced.
-    async fn visits(
+    async fn watched_visits(
         &self,
         view: &View,
         filter: &WatchFilter,
@@ -110,8 +114,11 @@ impl Watchers {
                         open.filter(|no| *no >= after).into_iter().collect()
                     }
                     WatchFrom::Entry(_) | WatchFrom::Time(_) => {
-                        let visits = self.core.consensus.inspections_of_container(container, after, VISITS);
-                        visits.await.map_err(|error| super::failed_read(&error))?
+                        let visits = self
+                            .core
+                            .consensus
+                            .inspections_of_container(container, after, INDEX_BATCH_SIZE);
+                        visits.await.map_err(|error| super::read_error_status(&error))?
                     }
                 };
                 let Some(last) = numbers.last() else { break };
@@ -141,10 +148,10 @@ impl Watcher {
     async fn respond(&mut self, item: Item) -> Result<Option<pb::WatchResponse>, Status> {
         let item = match item {
             Item::Leaf(read) => {
-                let (entry, bytes) = read.map_err(|error| super::failed_read(&error))?;
+                let (entry, bytes) = read.map_err(|error| super::read_error_status(&error))?;
                 let leaf = codec::from_bytes::<Leaf>(&bytes)
                     .map_err(|error| portcullis_wire::status::internal(&format!("entry {entry}: {error}")))?;
-                let event = self.wanted(EntryNo(entry), &leaf).await?;
+                let event = self.encode_if_matching(EntryNo(entry), &leaf).await?;
                 self.next = entry + 1;
                 event.map(pb::watch_response::Item::Event)
             }
@@ -160,7 +167,7 @@ impl Watcher {
         }))
     }
 
-    async fn wanted(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<Option<pb::Event>, Status> {
+    async fn encode_if_matching(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<Option<pb::Event>, Status> {
         if let Event::Announced {
             inspection,
             announcement,
@@ -182,7 +189,7 @@ impl Watcher {
             return Ok(None);
         }
         let event = self.custody.encode(&reader, entry, leaf).await;
-        let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
+        let mut event = event.map_err(|error| super::closed::history_error_status(&error))?;
         if self.core.consensus.peek(Ledger::is_frozen) {
             // Wait for the ledger to apply this entry, which may come after the confirmation that lifts the freeze.
             let _ = self.core.consensus.changes().wait_for(|size| *size > entry.0).await;

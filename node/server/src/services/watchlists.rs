@@ -19,20 +19,20 @@ use portcullis_wire::{InvalidField, status};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use super::{AGAIN_AFTER, Asked, Gateway, Viewed, absent};
-use crate::selector::{ListState, Listed};
+use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext, refusal_status};
+use crate::selector::{ListState, MatchedEntry};
 
 /// Maximum number of names and identifiers per check, and of hits returned for each.
 const CHECK_MAX: usize = 100;
 
 #[tonic::async_trait]
-impl WatchlistService for Gateway {
+impl WatchlistService for GrpcServices {
     async fn import_watchlist(
         &self,
         request: Request<pb::ImportWatchlistRequest>,
     ) -> Result<Response<pb::ImportWatchlistResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        import::import(self, &asked, request.into_inner())
+        let rpc = RpcContext::from_request(&self.core, &request);
+        import::import(self, &rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -41,12 +41,12 @@ impl WatchlistService for Gateway {
         &self,
         request: Request<pb::ListWatchlistsRequest>,
     ) -> Result<Response<pb::ListWatchlistsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let Viewed { view, read_point } = self.core.view(request.into_inner().consistency, &asked).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let LedgerRead { view, read_point } = self.core.view(request.into_inner().consistency, &rpc).await?;
         let (lists, now) = (view.ledger.watch_lists(), self.core.now(&view.ledger));
         Ok(Response::new(pb::ListWatchlistsResponse {
             lists: lists
-                .map(|one| encode_list(one, &self.lists.state(&one.list), now))
+                .map(|watch_list| encode_list(watch_list, &self.lists.state(&watch_list.list), now))
                 .collect(),
             read_point: Some(read_point),
         }))
@@ -56,14 +56,14 @@ impl WatchlistService for Gateway {
         &self,
         request: Request<pb::RemoveWatchlistRequest>,
     ) -> Result<Response<pb::RemoveWatchlistResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
         let body = ExternalBody::Targeting(TargetingCommand::RemoveList {
             name: list_name(&request.name)?,
             reason: request.reason,
         });
-        let applied = self.core.write(context.command(body), &asked).await?;
+        let applied = self.core.write(context.command(body), &rpc).await?;
         Ok(Response::new(pb::RemoveWatchlistResponse {
             applied: Some(encode_applied(&applied)),
         }))
@@ -73,20 +73,20 @@ impl WatchlistService for Gateway {
         &self,
         request: Request<pb::CheckNameRequest>,
     ) -> Result<Response<pb::CheckNameResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = check(self, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = check(self, &rpc, request.into_inner()).await?;
         // Omit the names, because the access log cannot be erased.
         let detail = format!("watchlist check of {} values", response.checks.len());
-        self.access_log.record_look(&asked.caller, "list", 0, detail).await?;
+        self.access_log.record_access(&rpc.caller, "list", 0, detail).await?;
         Ok(Response::new(response))
     }
 
     async fn list_hits(&self, request: Request<pb::ListHitsRequest>) -> Result<Response<pb::ListHitsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = hits::list(&self.core, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = hits::list(&self.core, &rpc, request.into_inner()).await?;
         let detail = format!("{} watchlist hits", response.equipment_id);
         self.access_log
-            .record_look(&asked.caller, "case", response.inspection, detail)
+            .record_access(&rpc.caller, "case", response.inspection, detail)
             .await?;
         Ok(Response::new(response))
     }
@@ -95,13 +95,13 @@ impl WatchlistService for Gateway {
         &self,
         request: Request<pb::ListOpenHitsRequest>,
     ) -> Result<Response<pb::ListOpenHitsResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let response = hits::list_open(&self.core, &asked, request.into_inner()).await?;
+        let rpc = RpcContext::from_request(&self.core, &request);
+        let response = hits::list_open(&self.core, &rpc, request.into_inner()).await?;
         // The response contains names, so record one access per inspection, as `list_hits` does.
-        for one in &response.inspections {
-            let detail = format!("{} watchlist hits", one.equipment_id);
+        for case in &response.inspections {
+            let detail = format!("{} watchlist hits", case.equipment_id);
             self.access_log
-                .record_look(&asked.caller, "case", one.inspection, detail)
+                .record_access(&rpc.caller, "case", case.inspection, detail)
                 .await?;
         }
         Ok(Response::new(response))
@@ -111,8 +111,8 @@ impl WatchlistService for Gateway {
         &self,
         request: Request<pb::DismissHitRequest>,
     ) -> Result<Response<pb::DismissHitResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        hits::dismiss(&self.core, &asked, request.into_inner())
+        let rpc = RpcContext::from_request(&self.core, &request);
+        hits::dismiss(&self.core, &rpc, request.into_inner())
             .await
             .map(Response::new)
     }
@@ -121,11 +121,11 @@ impl WatchlistService for Gateway {
 /// Checks names and identifiers against all watch lists. Fails instead of reporting "no hit" if any list is
 /// unavailable.
 async fn check(
-    gateway: &Gateway,
-    asked: &Asked,
+    services: &GrpcServices,
+    rpc: &RpcContext,
     request: pb::CheckNameRequest,
 ) -> Result<pb::CheckNameResponse, Status> {
-    let deadline = Instant::now() + asked.within;
+    let deadline = Instant::now() + rpc.timeout;
     if !(1..=CHECK_MAX).contains(&(request.names.len() + request.identifiers.len())) {
         return Err(invalid("names", format!("give 1 to {CHECK_MAX} names and identifiers")));
     }
@@ -134,25 +134,26 @@ async fn check(
         Ok(threshold @ ..=100) => Some(threshold),
         _ => return Err(invalid("threshold", "give a score from 1 to 100")),
     };
-    let Viewed { view, read_point } = gateway.core.view(request.consistency, asked).await?;
+    let LedgerRead { view, read_point } = services.core.view(request.consistency, rpc).await?;
     let current: Vec<WatchList> = view.ledger.watch_lists().cloned().collect();
     if current.is_empty() {
-        let why = "the cluster has no watch list; import one (`watchlist import`), or check against files (`--list`)";
-        return Err(absent(RefusalReason::UnknownList, "", why.to_owned()));
+        let detail =
+            "the cluster has no watch list; import one (`watchlist import`), or check against files (`--list`)";
+        return Err(refusal_status(RefusalReason::UnknownList, "", detail.to_owned()));
     }
     let (mut indexes, mut lists) = (Vec::new(), Vec::new());
-    for one in &current {
-        let left = deadline.saturating_duration_since(Instant::now());
-        let state = gateway.lists.loaded(&one.list, left).await;
-        lists.push(encode_list(one, &state, gateway.core.now(&view.ledger)));
+    for watch_list in &current {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let state = services.lists.wait_loaded(&watch_list.list, remaining).await;
+        lists.push(encode_list(watch_list, &state, services.core.now(&view.ledger)));
         let ListState::Ready(indexed) = state else {
-            let why = format!(
+            let detail = format!(
                 "this node has not loaded watch list {}; see `watchlist ls`",
-                one.list.name
+                watch_list.list.name
             );
-            return Err(status::unavailable("INDEX_NOT_READY", &why, AGAIN_AFTER));
+            return Err(status::unavailable("INDEX_NOT_READY", &detail, READ_RETRY_DELAY));
         };
-        indexes.push((&one.list, indexed));
+        indexes.push((&watch_list.list, indexed));
     }
     type Find<'f> = &'f dyn for<'i> Fn(&'i Index, &str, u8) -> Result<Vec<Hit<'i>>, QueryError>;
     let check_one = |field: String, query: &String, find: Find<'_>| {
@@ -160,22 +161,26 @@ async fn check(
         for (list, indexed) in &indexes {
             let found = find(&indexed.index, query, threshold.unwrap_or(indexed.threshold))
                 .map_err(|error| invalid(&field, error.to_string()))?;
-            hits.extend(found.iter().map(|hit| Listed::of(hit).encode(&list.name, list.version)));
+            hits.extend(
+                found
+                    .iter()
+                    .map(|hit| MatchedEntry::from_hit(hit).encode(&list.name, list.version)),
+            );
         }
         hits.sort_by_key(|hit| Reverse(hit.score));
-        let omitted = count(hits.len().saturating_sub(CHECK_MAX));
+        let omitted = saturating_u32(hits.len().saturating_sub(CHECK_MAX));
         hits.truncate(CHECK_MAX);
         let query = query.clone();
         Ok(pb::NameCheck { query, hits, omitted })
     };
     let checks = block_in_place(|| {
-        let names = request.names.iter().enumerate().map(|(at, name)| {
-            check_one(format!("names[{at}]"), name, &|index, name, threshold| {
+        let names = request.names.iter().enumerate().map(|(position, name)| {
+            check_one(format!("names[{position}]"), name, &|index, name, threshold| {
                 index.check_name(name, threshold)
             })
         });
-        let identifiers = request.identifiers.iter().enumerate().map(|(at, id)| {
-            check_one(format!("identifiers[{at}]"), id, &|index, id, _| {
+        let identifiers = request.identifiers.iter().enumerate().map(|(position, id)| {
+            check_one(format!("identifiers[{position}]"), id, &|index, id, _| {
                 index.check_identifier(id)
             })
         });
@@ -188,7 +193,7 @@ async fn check(
     })
 }
 
-fn encode_list(one: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchlist {
+fn encode_list(watch_list: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchlist {
     let (state, files, threshold) = match state {
         ListState::Loading | ListState::Building => (pb::WatchlistState::Loading, &[][..], 0),
         ListState::Ready(indexed) => (pb::WatchlistState::Ready, indexed.index.lists(), indexed.threshold),
@@ -196,13 +201,13 @@ fn encode_list(one: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchl
     };
     let published = files.iter().filter_map(|file| file.published.clone()).min();
     pb::Watchlist {
-        name: one.list.name.to_string(),
-        version: one.list.version.0.to_vec().into(),
-        entries: one.list.entries,
-        imported_by: one.by.to_string(),
-        imported_at_ms: one.at.0,
-        max_age_days: one.list.max_age_days,
-        stale: one.is_stale(now),
+        name: watch_list.list.name.to_string(),
+        version: watch_list.list.version.0.to_vec().into(),
+        entries: watch_list.list.entries,
+        imported_by: watch_list.by.to_string(),
+        imported_at_ms: watch_list.at.0,
+        max_age_days: watch_list.list.max_age_days,
+        stale: watch_list.is_stale(now),
         state: state.into(),
         published: published.unwrap_or_default(),
         threshold: threshold.into(),
@@ -213,10 +218,10 @@ fn list_name(text: &str) -> Result<ListName, Status> {
     ListName::new(text).map_err(|error| invalid("name", error.to_string()))
 }
 
-fn invalid(field: &str, why: impl Into<String>) -> Status {
-    status::invalid(&InvalidField::new(field, why.into()))
+fn invalid(field: &str, detail: impl Into<String>) -> Status {
+    status::invalid(&InvalidField::new(field, detail.into()))
 }
 
-fn count(len: usize) -> u32 {
+fn saturating_u32(len: usize) -> u32 {
     u32::try_from(len).unwrap_or(u32::MAX)
 }

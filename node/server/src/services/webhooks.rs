@@ -14,22 +14,22 @@ use portcullis_wire::{InvalidField, status};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
-use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
-use crate::access::PASSED_ON;
+use super::{GrpcServices, LedgerRead, READ_RETRY_DELAY, RpcContext};
+use crate::access::FORWARDED_HEADER;
 use crate::personal::Kind;
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
 /// If the leader does not respond in time, a listing falls back to the committed state.
-const LEADER_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
+const LEADER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
 
 fn invalid(field: InvalidField) -> Status {
     status::invalid(&field)
 }
 
 /// Converts a failed quorum read into the write's `NO_QUORUM` error. Nothing has been proposed at that point.
-fn no_quorum(read: Status) -> Status {
-    let why = read.message().trim_start_matches("NO_QUORUM: ");
-    status::not_applied("NO_QUORUM", why, AGAIN_AFTER)
+fn no_quorum(read_error: Status) -> Status {
+    let reason = read_error.message().trim_start_matches("NO_QUORUM: ");
+    status::not_applied("NO_QUORUM", reason, READ_RETRY_DELAY)
 }
 
 fn secret_record(secret: &str, context: Option<&pb::RequestContext>) -> Result<Record, Status> {
@@ -40,18 +40,18 @@ fn secret_record(secret: &str, context: Option<&pb::RequestContext>) -> Result<R
 fn check_from_entry(from: Option<u64>, log_size: u64) -> Result<Option<EntryNo>, Status> {
     match from {
         Some(entry) if entry > log_size => {
-            let why = format!("entry {entry} is beyond the end of the log, which has {log_size} entries");
-            Err(invalid(InvalidField::new("from_entry", why)))
+            let reason = format!("entry {entry} is beyond the end of the log, which has {log_size} entries");
+            Err(invalid(InvalidField::new("from_entry", reason)))
         }
         from => Ok(from.map(EntryNo)),
     }
 }
 
-impl Gateway {
+impl GrpcServices {
     /// Stores the secret that the command commits to, if any, and then proposes the command.
     async fn write_webhook(
         &self,
-        asked: &Asked,
+        call: &RpcContext,
         (context, name): (Option<pb::RequestContext>, &str),
         command: WebhookCommand,
         secret: Option<Record>,
@@ -60,40 +60,46 @@ impl Gateway {
         if let Some(secret) = secret {
             Box::pin(self.core.personal.put_record(secret)).await?;
         }
-        Ok(Some(encode_applied(&self.core.write(command, asked).await?)))
+        Ok(Some(encode_applied(&self.core.write(command, call).await?)))
     }
 
     /// Forwards the listing to the leader. Returns `None` if no other node leads, the request was already forwarded, or
     /// the call fails.
-    async fn webhooks_of_leader(
+    async fn list_webhooks_on_leader(
         &self,
         request: pb::ListWebhooksRequest,
-        asked: &Asked,
+        call: &RpcContext,
     ) -> Option<pb::ListWebhooksResponse> {
         let consensus = &self.core.consensus;
         let leader = consensus.leadership().borrow().leader;
-        let leader = leader.filter(|leader| *leader != consensus.node() && !asked.caller.passed_on)?;
+        let leader = leader.filter(|leader| *leader != consensus.node() && !call.caller.passed_on)?;
         let channel = (self.core.connector)(&consensus.members().remove(&leader)?.address, Some(leader));
         let mut request = Request::new(request);
         request
             .metadata_mut()
-            .insert(PASSED_ON, MetadataValue::from_static("1"));
+            .insert(FORWARDED_HEADER, MetadataValue::from_static("1"));
         let mut client = WebhookServiceClient::new(channel);
-        let listed = tokio::time::timeout(LEADER_WITHIN.min(asked.within / 2), client.list_webhooks(request)).await;
-        listed.ok()?.ok().map(Response::into_inner)
+        let response = tokio::time::timeout(LEADER_TIMEOUT.min(call.timeout / 2), client.list_webhooks(request)).await;
+        response.ok()?.ok().map(Response::into_inner)
     }
 }
 
 #[tonic::async_trait]
-impl WebhookService for Gateway {
+impl WebhookService for GrpcServices {
     async fn add_webhook(
         &self,
         request: Request<pb::AddWebhookRequest>,
     ) -> Result<Response<pb::AddWebhookResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let mut target = webhook::decode_target(request.target).map_err(invalid)?;
         let record = secret_record(&request.secret, request.context.as_ref())?;
-        let refused = |why| status::refused(&Refusal::new(RefusalReason::DestinationNotAllowed, "target.url", why));
+        let refused = |reason| {
+            status::refused(&Refusal::new(
+                RefusalReason::DestinationNotAllowed,
+                "target.url",
+                reason,
+            ))
+        };
         target.url = self
             .core
             .config
@@ -101,46 +107,44 @@ impl WebhookService for Gateway {
             .destination(&target.url)
             .map_err(refused)?
             .into();
-        let view = self.core.view(QUORUM, &asked).await.map_err(no_quorum)?.view;
+        let view = self.core.view(QUORUM, &call).await.map_err(no_quorum)?.view;
         let reader = self.webhooks.reader(&view.ledger, target.subscriber.as_ref());
-        reader.map_err(|why| invalid(InvalidField::new("target.subscriber", why)))?;
+        reader.map_err(|reason| invalid(InvalidField::new("target.subscriber", reason)))?;
         let command = WebhookCommand::Add {
             target,
             secret: record.id(),
             from: check_from_entry(request.from_entry, view.log_size)?,
         };
-        let written = self.write_webhook(&asked, (request.context, &request.name), command, Some(record));
-        Ok(Response::new(pb::AddWebhookResponse {
-            applied: written.await?,
-        }))
+        let write = self.write_webhook(&call, (request.context, &request.name), command, Some(record));
+        Ok(Response::new(pb::AddWebhookResponse { applied: write.await? }))
     }
 
     async fn list_webhooks(
         &self,
         request: Request<pb::ListWebhooksRequest>,
     ) -> Result<Response<pb::ListWebhooksResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        if let Some(listed) = self.webhooks_of_leader(request, &asked).await {
-            return Ok(Response::new(listed));
+        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        if let Some(response) = self.list_webhooks_on_leader(request, &call).await {
+            return Ok(Response::new(response));
         }
-        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let LedgerRead { view, read_point } = self.core.view(request.consistency, &call).await?;
         let (ledger, mut webhooks) = (&view.ledger, Vec::new());
-        for (name, one) in ledger.webhooks().iter() {
+        for (name, registered) in ledger.webhooks().iter() {
             let alarm = ledger.alarms().get(&AlarmKey::Webhook(name.clone()));
             let alarm = alarm.filter(|alarm| alarm.returned_at.is_none());
-            let run = self.webhooks.run_of(name, one);
+            let run = self.webhooks.current_run(name, registered);
             let failing = run.as_ref().and_then(|run| run.failing.as_ref());
             let delivery = Delivery {
-                next: run.as_ref().map_or(one.cursor.0, |run| run.next),
+                next: run.as_ref().map_or(registered.cursor.0, |run| run.next),
                 problem: failing
-                    .map(|(_, why)| why)
+                    .map(|(_, error)| error)
                     .or(alarm.map(|alarm| &alarm.detail))
                     .map(String::as_str),
                 stalled: alarm.is_some(),
             };
             webhooks.push(webhook::encode_webhook(
                 name,
-                one,
+                registered,
                 delivery,
                 view.log_size,
                 self.core.now(ledger),
@@ -157,61 +161,60 @@ impl WebhookService for Gateway {
         &self,
         request: Request<pb::RemoveWebhookRequest>,
     ) -> Result<Response<pb::RemoveWebhookResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let written = self.write_webhook(&asked, (request.context, &request.name), WebhookCommand::Remove, None);
-        Ok(Response::new(pb::RemoveWebhookResponse {
-            applied: written.await?,
-        }))
+        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let write = self.write_webhook(&call, (request.context, &request.name), WebhookCommand::Remove, None);
+        Ok(Response::new(pb::RemoveWebhookResponse { applied: write.await? }))
     }
 
     async fn replay_webhook(
         &self,
         request: Request<pb::ReplayWebhookRequest>,
     ) -> Result<Response<pb::ReplayWebhookResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        let log_size = self.core.view(QUORUM, &asked).await.map_err(no_quorum)?.view.log_size;
+        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
+        let log_size = self.core.view(QUORUM, &call).await.map_err(no_quorum)?.view.log_size;
         let from = check_from_entry(request.from_entry, log_size)?;
-        let written = self.write_webhook(
-            &asked,
+        let write = self.write_webhook(
+            &call,
             (request.context, &request.name),
             WebhookCommand::Replay { from },
             None,
         );
-        Ok(Response::new(pb::ReplayWebhookResponse {
-            applied: written.await?,
-        }))
+        Ok(Response::new(pb::ReplayWebhookResponse { applied: write.await? }))
     }
 
     async fn rotate_webhook_secret(
         &self,
         request: Request<pb::RotateWebhookSecretRequest>,
     ) -> Result<Response<pb::RotateWebhookSecretResponse>, Status> {
-        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let (call, request) = (RpcContext::from_request(&self.core, &request), request.into_inner());
         let record = secret_record(&request.secret, request.context.as_ref())?;
         let command = WebhookCommand::RotateSecret {
             secret: record.id(),
             overlap_ms: request.overlap_ms,
         };
-        let written = self.write_webhook(&asked, (request.context, &request.name), command, Some(record));
-        Ok(Response::new(pb::RotateWebhookSecretResponse {
-            applied: written.await?,
-        }))
+        let write = self.write_webhook(&call, (request.context, &request.name), command, Some(record));
+        Ok(Response::new(pb::RotateWebhookSecretResponse { applied: write.await? }))
     }
 
     async fn test_webhook(
         &self,
         request: Request<pb::TestWebhookRequest>,
     ) -> Result<Response<pb::TestWebhookResponse>, Status> {
-        let (asked, started) = (Asked::of(&self.core, &request), tokio::time::Instant::now());
+        let (call, started) = (
+            RpcContext::from_request(&self.core, &request),
+            tokio::time::Instant::now(),
+        );
         let name = webhook::decode_name(&request.get_ref().name).map_err(invalid)?;
-        let view = self.core.view(QUORUM, &asked).await?.view;
-        let known = view
+        let view = self.core.view(QUORUM, &call).await?.view;
+        let registered = view
             .ledger
             .known_webhook(&name)
             .map_err(|refusal| status::refused(&refusal))?;
-        let left = asked.within.saturating_sub(started.elapsed());
+        let time_left = call.timeout.saturating_sub(started.elapsed());
         Ok(Response::new(
-            self.webhooks.test(&view.ledger, &name, known, left).await,
+            self.webhooks
+                .send_test(&view.ledger, &name, registered, time_left)
+                .await,
         ))
     }
 }

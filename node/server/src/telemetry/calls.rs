@@ -10,54 +10,61 @@ use tokio::time::Instant;
 use tonic::Code;
 use tonic::codegen::http::Response;
 
-use super::metric::{Figure, Kind, Spread};
+use super::metric::{HistogramData, Kind, MetricFamily};
 
 /// The bucket bounds recommended by the conventions.
-const BOUNDS: &[f64] = &[
+const BUCKET_BOUNDS_SECS: &[f64] = &[
     0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1.0, 2.5, 5.0, 7.5, 10.0,
 ];
 
 /// Call durations by method and status. Clones share state.
 #[derive(Debug, Clone, Default)]
-pub struct Durations(Arc<Mutex<BTreeMap<(&'static str, &'static str), Spread>>>);
+pub struct Durations(Arc<Mutex<BTreeMap<(&'static str, &'static str), HistogramData>>>);
 
 impl Durations {
     fn add(&self, method: &'static str, status: &'static str, seconds: f64) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let of = all.entry((method, status)).or_insert_with(|| Spread::over(BOUNDS));
-        of.add(seconds, None);
+        let mut histograms = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let histogram = histograms
+            .entry((method, status))
+            .or_insert_with(|| HistogramData::with_bounds(BUCKET_BOUNDS_SECS));
+        histogram.add(seconds, None);
     }
 
     /// Returns all histograms as one metric. Streaming calls are timed until the stream starts.
-    pub fn figure(&self) -> Figure {
+    pub fn metric(&self) -> MetricFamily {
         let help = "Call latency; for streams, the time until the stream started.";
-        let figure = Figure::new("rpc_server_call_duration_seconds", Kind::Histogram, help).in_unit("seconds");
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.iter().fold(figure, |figure, ((method, status), spread)| {
+        let metric = MetricFamily::new("rpc_server_call_duration_seconds", Kind::Histogram, help).in_unit("seconds");
+        let histograms = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        histograms.iter().fold(metric, |metric, ((method, status), histogram)| {
             let labels = vec![
                 ("rpc_method", (*method).to_owned()),
                 ("rpc_response_status_code", (*status).to_owned()),
             ];
-            figure.spread(labels, spread.clone())
+            metric.with_histogram(labels, histogram.clone())
         })
+    }
+
+    #[doc(hidden)]
+    pub fn figure(&self) -> MetricFamily {
+        self.metric()
     }
 }
 
 /// A future that records the time until a call's response headers are ready.
 pub struct Timed<F> {
-    answer: Pin<Box<F>>,
+    inner: Pin<Box<F>>,
     method: &'static str,
-    since: Instant,
+    started: Instant,
     durations: Durations,
 }
 
 impl<F> Timed<F> {
     /// Starts timing. `method` is the full method name, or `None` if the API has no such method.
-    pub fn new(answer: F, method: Option<&'static str>, durations: Durations) -> Self {
+    pub fn new(inner: F, method: Option<&'static str>, durations: Durations) -> Self {
         Self {
-            answer: Box::pin(answer),
+            inner: Box::pin(inner),
             method: method.unwrap_or("other"),
-            since: Instant::now(),
+            started: Instant::now(),
             durations,
         }
     }
@@ -70,22 +77,25 @@ where
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let answer = std::task::ready!(self.answer.as_mut().poll(cx));
-        if let Ok(response) = &answer {
+        let result = std::task::ready!(self.inner.as_mut().poll(cx));
+        if let Ok(response) = &result {
             // Without a `grpc-status` header, the status follows in the trailers and the call counts as OK.
             let status = response
                 .headers()
                 .get("grpc-status")
                 .map_or(Code::Ok, |code| Code::from_bytes(code.as_bytes()));
-            self.durations
-                .add(self.method, word(status), self.since.elapsed().as_secs_f64());
+            self.durations.add(
+                self.method,
+                status_code_name(status),
+                self.started.elapsed().as_secs_f64(),
+            );
         }
-        Poll::Ready(answer)
+        Poll::Ready(result)
     }
 }
 
 /// Returns the status code's name as spelled in the semantic conventions.
-pub fn word(code: Code) -> &'static str {
+pub fn status_code_name(code: Code) -> &'static str {
     match code {
         Code::Ok => "OK",
         Code::Cancelled => "CANCELLED",
@@ -107,29 +117,32 @@ pub fn word(code: Code) -> &'static str {
     }
 }
 
+#[doc(hidden)]
+pub use self::status_code_name as word;
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::telemetry::metric::text;
 
     #[tokio::test(start_paused = true)]
-    async fn calls_are_counted_by_method_and_status_and_strangers_make_no_labels() {
+    async fn counts_calls_by_method_and_status_with_unknown_methods_as_other() {
         let durations = Durations::default();
         let call = async |method: Option<&'static str>, status: Option<&'static str>| {
-            let answer = async {
+            let response = async {
                 tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-                let mut answer = Response::new(());
+                let mut response = Response::new(());
                 if let Some(status) = status {
-                    answer.headers_mut().insert("grpc-status", status.parse().unwrap());
+                    response.headers_mut().insert("grpc-status", status.parse().unwrap());
                 }
-                Ok::<_, ()>(answer)
+                Ok::<_, ()>(response)
             };
-            Timed::new(answer, method, durations.clone()).await.unwrap();
+            Timed::new(response, method, durations.clone()).await.unwrap();
         };
         call(Some("portcullis.v1.InspectionService/Announce"), None).await;
         call(Some("portcullis.v1.InspectionService/Announce"), Some("14")).await;
         call(None, Some("12")).await;
-        let text = text(&[durations.figure()]);
+        let text = text(&[durations.metric()]);
         for line in [
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.01"} 0"#,
             r#"_bucket{rpc_method="portcullis.v1.InspectionService/Announce",rpc_response_status_code="OK",le="0.025"} 1"#,

@@ -14,28 +14,28 @@ use tokio_util::task::TaskTracker;
 use super::environment::Signal;
 use super::exporter::{Export, Exporter};
 use super::line::Line;
-use super::metric::Figure;
-use super::otlp::{Process, Said};
+use super::metric::MetricFamily;
+use super::otlp::{OtlpEncoder, TimestampedLine};
 use super::trace::Span;
 use crate::clock::WallClock;
 use crate::log_throttle::LogThrottle;
 
 /// Applies separately to spans and to log lines.
-const QUEUE: usize = 8192;
+const QUEUE_CAPACITY: usize = 8192;
 /// A batch with fewer items waits `BATCH_DELAY` for more before it is sent.
-const BATCH: usize = 512;
-const COLLECT: Duration = Duration::from_secs(1);
+const MAX_BATCH_SIZE: usize = 512;
+const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// How long shutdown waits for the final exports.
-const FLUSH_WITHIN: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Minimum interval between warnings about failed exports.
-const SAID_EVERY: Duration = Duration::from_secs(600);
+const WARNING_INTERVAL: Duration = Duration::from_secs(600);
 
 /// A handle for sending spans and log lines to the telemetry collector. Clones share the queues.
 #[derive(Clone)]
 pub struct Collector {
     /// `None` if the signal is disabled.
-    steps: Option<mpsc::Sender<Span>>,
-    lines: Option<mpsc::Sender<Said>>,
+    spans: Option<mpsc::Sender<Span>>,
+    lines: Option<mpsc::Sender<TimestampedLine>>,
     shared: Shared,
     wall: WallClock,
 }
@@ -44,7 +44,7 @@ pub struct Collector {
 #[derive(Clone)]
 struct Shared {
     dropped: Arc<AtomicU64>,
-    said: LogThrottle,
+    warning_throttle: LogThrottle,
     tasks: TaskTracker,
     /// When cancelled, the tasks send all queued items immediately and exit.
     flushing: CancellationToken,
@@ -66,14 +66,14 @@ impl Collector {
     pub fn start(
         section: &TelemetrySection,
         config: &NodeConfig,
-        figures: impl Fn() -> Vec<Figure> + Send + 'static,
+        gather_metrics: impl Fn() -> Vec<MetricFamily> + Send + 'static,
         wall: WallClock,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
-        let process = Process::new(&config.cluster.name, config.node.id);
+        let encoder = OtlpEncoder::new(&config.cluster.name, config.node.id);
         let shared = Shared {
             dropped: Arc::default(),
-            said: LogThrottle::every(SAID_EVERY),
+            warning_throttle: LogThrottle::every(WARNING_INTERVAL),
             tasks: TaskTracker::new(),
             flushing: CancellationToken::new(),
             stop: stop.child_token(),
@@ -86,17 +86,17 @@ impl Collector {
         for warning in warnings {
             tracing::warn!("telemetry: {warning}");
         }
-        let steps = exporters
+        let spans = exporters
             .remove(&Signal::Traces)
-            .map(|exporter| shared.export_batches(exporter, process.clone(), Process::spans));
+            .map(|exporter| shared.export_batches(exporter, encoder.clone(), OtlpEncoder::spans));
         let lines = exporters
             .remove(&Signal::Logs)
-            .map(|exporter| shared.export_batches(exporter, process.clone(), Process::logs));
+            .map(|exporter| shared.export_batches(exporter, encoder.clone(), OtlpEncoder::logs));
         if let Some(exporter) = exporters.remove(&Signal::Metrics) {
-            shared.export_metrics(exporter, metrics_interval, process, figures, Arc::clone(&wall));
+            shared.export_metrics(exporter, metrics_interval, encoder, gather_metrics, Arc::clone(&wall));
         }
         Ok(Self {
-            steps,
+            spans,
             lines,
             shared,
             wall,
@@ -110,17 +110,22 @@ impl Collector {
 
     /// Queues a span for export without blocking. Drops the span if the queue is full.
     pub fn send(&self, span: Span) {
-        let full = self.steps.as_ref().is_some_and(|steps| steps.try_send(span).is_err());
+        let full = self.spans.as_ref().is_some_and(|spans| spans.try_send(span).is_err());
         self.count_dropped(u64::from(full));
     }
 
     /// Queues a log line for export without blocking. Drops the line if the queue is full.
-    pub fn tell(&self, line: Line, trace: Option<[u8; 16]>) {
+    pub fn send_log(&self, line: Line, trace: Option<[u8; 16]>) {
         let full = self
             .lines
             .as_ref()
             .is_some_and(|lines| lines.try_send((line, self.now(), trace)).is_err());
         self.count_dropped(u64::from(full));
+    }
+
+    #[doc(hidden)]
+    pub fn tell(&self, line: Line, trace: Option<[u8; 16]>) {
+        self.send_log(line, trace)
     }
 
     /// Returns the number of dropped spans and log lines.
@@ -136,7 +141,7 @@ impl Collector {
     pub async fn flush(&self) {
         self.shared.flushing.cancel();
         self.shared.tasks.close();
-        let _ = timeout(FLUSH_WITHIN, self.shared.tasks.wait()).await;
+        let _ = timeout(FLUSH_TIMEOUT, self.shared.tasks.wait()).await;
         self.shared.stop.cancel();
     }
 }
@@ -147,21 +152,21 @@ impl Shared {
     }
 
     /// Returns `None` once everything has been flushed.
-    async fn next<T>(&self, waiting: &mut mpsc::Receiver<T>) -> Option<Vec<T>> {
+    async fn next_batch<T>(&self, queue: &mut mpsc::Receiver<T>) -> Option<Vec<T>> {
         let mut batch = Vec::new();
         self.flushing
-            .run_until_cancelled(waiting.recv_many(&mut batch, BATCH))
+            .run_until_cancelled(queue.recv_many(&mut batch, MAX_BATCH_SIZE))
             .await;
-        if batch.len() < BATCH {
-            let _ = timeout(COLLECT, self.flushing.cancelled()).await;
+        if batch.len() < MAX_BATCH_SIZE {
+            let _ = timeout(BATCH_DELAY, self.flushing.cancelled()).await;
         }
-        let room = BATCH - batch.len();
-        batch.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(room));
+        let free_slots = MAX_BATCH_SIZE - batch.len();
+        batch.extend(std::iter::from_fn(|| queue.try_recv().ok()).take(free_slots));
         (!batch.is_empty()).then_some(batch)
     }
 
     fn warn(&self, why: &str) {
-        if let Some(more) = self.said.now() {
+        if let Some(more) = self.warning_throttle.try_acquire() {
             tracing::warn!(%why, more, "cannot export to the telemetry collector; the node is otherwise unaffected");
         }
     }
@@ -177,8 +182,8 @@ impl Shared {
                 ));
                 partial.rejected.unsigned_abs()
             }
-            Err(why) => {
-                self.warn(&why);
+            Err(error) => {
+                self.warn(&error);
                 count as u64
             }
         }
@@ -187,18 +192,18 @@ impl Shared {
     fn export_batches<T, R>(
         &self,
         exporter: Exporter,
-        process: Process,
-        encode: fn(&Process, Vec<T>) -> R,
+        encoder: OtlpEncoder,
+        encode: fn(&OtlpEncoder, Vec<T>) -> R,
     ) -> mpsc::Sender<T>
     where
         T: Send + 'static,
         R: prost::Message + Clone + 'static,
     {
-        let ((sender, mut waiting), shared) = (mpsc::channel::<T>(QUEUE), self.clone());
+        let ((sender, mut queue), shared) = (mpsc::channel::<T>(QUEUE_CAPACITY), self.clone());
         self.spawn(async move {
-            while let Some(batch) = shared.next(&mut waiting).await {
+            while let Some(batch) = shared.next_batch(&mut queue).await {
                 let count = batch.len();
-                let lost = shared.export(&exporter, encode(&process, batch), count).await;
+                let lost = shared.export(&exporter, encode(&encoder, batch), count).await;
                 shared.dropped.fetch_add(lost, Ordering::Relaxed);
             }
         });
@@ -209,18 +214,18 @@ impl Shared {
     fn export_metrics(
         &self,
         exporter: Exporter,
-        every: Duration,
-        process: Process,
-        figures: impl Fn() -> Vec<Figure> + Send + 'static,
+        interval: Duration,
+        encoder: OtlpEncoder,
+        gather_metrics: impl Fn() -> Vec<MetricFamily> + Send + 'static,
         wall: WallClock,
     ) {
         let shared = self.clone();
         self.spawn(async move {
             let started = wall() * 1_000_000;
-            let mut last = false;
-            while !last {
-                last = timeout(every, shared.flushing.cancelled()).await.is_ok();
-                let request = process.metrics(figures(), started, wall() * 1_000_000);
+            let mut is_final = false;
+            while !is_final {
+                is_final = timeout(interval, shared.flushing.cancelled()).await.is_ok();
+                let request = encoder.metrics(gather_metrics(), started, wall() * 1_000_000);
                 shared.export(&exporter, request, 0).await;
             }
         });

@@ -13,13 +13,13 @@ use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 use url::Url;
 
 /// Default percentage of released containers that are traced.
-const RELEASES_PERCENT: u8 = 1;
+const DEFAULT_RELEASES_PERCENT: u8 = 1;
 const GRPC_PORT: u16 = 4317;
 const HTTP_PORT: u16 = 4318;
-const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
-const INTERVAL: &str = "OTEL_METRIC_EXPORT_INTERVAL";
-const DISABLED: &str = "OTEL_SDK_DISABLED";
-const OPTIONS: [&str; 7] = [
+const ENDPOINT_VAR: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
+const INTERVAL_VAR: &str = "OTEL_METRIC_EXPORT_INTERVAL";
+const DISABLED_VAR: &str = "OTEL_SDK_DISABLED";
+const EXPORTER_OPTIONS: [&str; 7] = [
     "ENDPOINT",
     "PROTOCOL",
     "INSECURE",
@@ -71,7 +71,7 @@ pub(super) enum Protocol {
 pub(super) struct Destination {
     pub(super) url: Url,
     pub(super) protocol: Protocol,
-    pub(super) authorities: Option<PathBuf>,
+    pub(super) ca_file: Option<PathBuf>,
     pub(super) headers: HeaderMap,
     pub(super) gzip: bool,
     /// Timeout for one export, including retries.
@@ -86,7 +86,7 @@ pub(super) struct Environment {
 }
 
 impl Environment {
-    pub(super) fn of_process() -> Self {
+    pub(super) fn from_process() -> Self {
         let text = |text: std::ffi::OsString| text.to_string_lossy().trim().to_owned();
         Self::new(std::env::vars_os().map(|(name, value)| (text(name), text(value))))
     }
@@ -95,11 +95,18 @@ impl Environment {
         let variables: BTreeMap<_, _> = variables
             .filter(|(name, value)| name.starts_with("OTEL_") && !value.is_empty())
             .collect();
-        let mut known =
-            Vec::from([INTERVAL, DISABLED, "OTEL_SERVICE_NAME", "OTEL_RESOURCE_ATTRIBUTES"].map(str::to_owned));
+        let mut known = Vec::from(
+            [
+                INTERVAL_VAR,
+                DISABLED_VAR,
+                "OTEL_SERVICE_NAME",
+                "OTEL_RESOURCE_ATTRIBUTES",
+            ]
+            .map(str::to_owned),
+        );
         for signal in Signal::ALL {
             known.push(signal.exporter_variable());
-            known.extend(OPTIONS.iter().flat_map(|option| signal.variables(option)));
+            known.extend(EXPORTER_OPTIONS.iter().flat_map(|option| signal.variables(option)));
         }
         let unknown: Vec<_> = variables.keys().filter(|name| !known.contains(name)).cloned().collect();
         let warning = (!unknown.is_empty()).then(|| format!("{}: not supported, and ignored", unknown.join(", ")));
@@ -109,14 +116,14 @@ impl Environment {
         }
     }
 
-    fn first(&self, names: &[String]) -> Option<(String, String)> {
+    fn first_defined(&self, names: &[String]) -> Option<(String, String)> {
         names
             .iter()
             .find_map(|name| Some((name.clone(), self.variables.get(name)?.clone())))
     }
 
     /// Returns the first valid value among these variables, parsed case-insensitively.
-    fn parsed<T>(&mut self, names: &[String], expected: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+    fn parse_first<T>(&mut self, names: &[String], expected: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
         names.iter().find_map(|name| {
             let value = self.variables.get(name)?;
             let parsed = parse(&value.to_ascii_lowercase());
@@ -129,24 +136,24 @@ impl Environment {
     }
 
     fn flag(&mut self, names: &[String]) -> bool {
-        self.parsed(names, "true or false", |value| value.parse::<bool>().ok())
+        self.parse_first(names, "true or false", |value| value.parse::<bool>().ok())
             .unwrap_or(false)
     }
 
     /// See [`with_environment`].
     pub(super) fn section(&mut self, section: Option<TelemetrySection>) -> Option<TelemetrySection> {
-        if self.flag(&[DISABLED.to_owned()]) {
+        if self.flag(&[DISABLED_VAR.to_owned()]) {
             return None;
         }
-        let named = Signal::ALL
+        let has_endpoint = Signal::ALL
             .iter()
-            .any(|signal| self.first(&signal.variables("ENDPOINT")).is_some());
+            .any(|signal| self.first_defined(&signal.variables("ENDPOINT")).is_some());
         section.or_else(|| {
-            named.then(|| TelemetrySection {
-                collector: self.variables.get(ENDPOINT).cloned().unwrap_or_default(),
+            has_endpoint.then(|| TelemetrySection {
+                collector: self.variables.get(ENDPOINT_VAR).cloned().unwrap_or_default(),
                 protocol: None,
                 authorities: None,
-                releases_percent: RELEASES_PERCENT,
+                releases_percent: DEFAULT_RELEASES_PERCENT,
             })
         })
     }
@@ -158,12 +165,12 @@ impl Environment {
         }
         let (url, protocol) = self.endpoint(signal, section)?;
         let certificate = self
-            .first(&signal.variables("CERTIFICATE"))
+            .first_defined(&signal.variables("CERTIFICATE"))
             .map(|(_, path)| PathBuf::from(path));
-        let gzip = self.parsed(&signal.variables("COMPRESSION"), "gzip or none", |value| {
+        let gzip = self.parse_first(&signal.variables("COMPRESSION"), "gzip or none", |value| {
             matches!(value, "gzip" | "none").then_some(value == "gzip")
         });
-        let timeout = match self.parsed(&signal.variables("TIMEOUT"), "milliseconds", |value| {
+        let timeout = match self.parse_first(&signal.variables("TIMEOUT"), "milliseconds", |value| {
             value.parse::<u32>().ok()
         }) {
             None => 10_000,
@@ -174,7 +181,7 @@ impl Environment {
         Some(Destination {
             url,
             protocol,
-            authorities: section.authorities.clone().or(certificate),
+            ca_file: section.authorities.clone().or(certificate),
             headers: self.headers(signal),
             gzip: gzip.unwrap_or(false),
             timeout: Duration::from_millis(timeout.into()),
@@ -182,12 +189,18 @@ impl Environment {
     }
 
     fn is_exported(&mut self, signal: Signal) -> bool {
-        let Some((name, list)) = self.first(&[signal.exporter_variable()]) else {
+        let Some((name, list)) = self.first_defined(&[signal.exporter_variable()]) else {
             return true;
         };
-        let exporters: Vec<_> = list.split(',').map(|one| one.trim().to_ascii_lowercase()).collect();
-        let is_exported = exporters.iter().any(|one| one == "otlp");
-        if let Some(other) = exporters.iter().find(|one| !matches!(one.as_str(), "otlp" | "none")) {
+        let exporters: Vec<_> = list
+            .split(',')
+            .map(|exporter| exporter.trim().to_ascii_lowercase())
+            .collect();
+        let is_exported = exporters.iter().any(|exporter| exporter == "otlp");
+        if let Some(other) = exporters
+            .iter()
+            .find(|exporter| !matches!(exporter.as_str(), "otlp" | "none"))
+        {
             let effect = if is_exported {
                 "exported by OTLP only"
             } else {
@@ -202,11 +215,15 @@ impl Environment {
     }
 
     fn endpoint(&mut self, signal: Signal, section: &TelemetrySection) -> Option<(Url, Protocol)> {
-        let own = self.first(&signal.variables("ENDPOINT")[..1]);
-        let is_shared = own.is_none();
-        let (name, mut text) = own.unwrap_or_else(|| {
-            let is_variable = self.variables.get(ENDPOINT) == Some(&section.collector);
-            let name = if is_variable { ENDPOINT } else { "telemetry.collector" };
+        let signal_endpoint = self.first_defined(&signal.variables("ENDPOINT")[..1]);
+        let is_shared = signal_endpoint.is_none();
+        let (name, mut text) = signal_endpoint.unwrap_or_else(|| {
+            let is_variable = self.variables.get(ENDPOINT_VAR) == Some(&section.collector);
+            let name = if is_variable {
+                ENDPOINT_VAR
+            } else {
+                "telemetry.collector"
+            };
             (name.to_owned(), section.collector.clone())
         });
         if text.is_empty() {
@@ -226,12 +243,12 @@ impl Environment {
             return None;
         };
         let path = format!("/v1/{}", signal.name());
-        let stated = section
+        let configured = section
             .protocol
             .as_deref()
             .filter(|_| is_shared)
-            .and_then(protocol_named);
-        let protocol = match stated.or_else(|| self.protocol(signal)) {
+            .and_then(parse_protocol);
+        let protocol = match configured.or_else(|| self.protocol(signal)) {
             Some(protocol) => protocol,
             None if url.port() == Some(HTTP_PORT) || url.path().ends_with(&path) => Protocol::Http,
             None => Protocol::Grpc,
@@ -252,19 +269,19 @@ impl Environment {
     fn protocol(&mut self, signal: Signal) -> Option<Protocol> {
         let names = signal.variables("PROTOCOL");
         if let Some((name, _)) = self
-            .first(&names)
+            .first_defined(&names)
             .filter(|(_, value)| value.eq_ignore_ascii_case("http/json"))
         {
             self.warnings
                 .insert(format!("{name}: http/json is not supported, so http/protobuf is used"));
             return Some(Protocol::Http);
         }
-        self.parsed(&names, "grpc or http/protobuf", protocol_named)
+        self.parse_first(&names, "grpc or http/protobuf", parse_protocol)
     }
 
     fn headers(&mut self, signal: Signal) -> HeaderMap {
         let mut headers = HeaderMap::new();
-        let (name, list) = self.first(&signal.variables("HEADERS")).unwrap_or_default();
+        let (name, list) = self.first_defined(&signal.variables("HEADERS")).unwrap_or_default();
         for pair in list.split(',').filter(|pair| !pair.trim().is_empty()) {
             let added = pair.split_once('=').and_then(|(key, value)| {
                 let mut value: HeaderValue = percent_decode_str(value.trim()).decode_utf8().ok()?.parse().ok()?;
@@ -282,14 +299,14 @@ impl Environment {
 
     /// Returns the interval between metric exports.
     pub(super) fn metrics_interval(&mut self) -> Duration {
-        let ms = self.parsed(&[INTERVAL.to_owned()], "milliseconds above 0", |value| {
+        let ms = self.parse_first(&[INTERVAL_VAR.to_owned()], "milliseconds above 0", |value| {
             value.parse::<u32>().ok().filter(|ms| *ms > 0)
         });
         Duration::from_millis(ms.unwrap_or(15_000).into())
     }
 }
 
-fn protocol_named(name: &str) -> Option<Protocol> {
+fn parse_protocol(name: &str) -> Option<Protocol> {
     match name {
         "grpc" => Some(Protocol::Grpc),
         "http/protobuf" => Some(Protocol::Http),
@@ -300,7 +317,7 @@ fn protocol_named(name: &str) -> Option<Protocol> {
 /// Returns the effective settings. The environment can enable export without a `[telemetry]` section, or disable it
 /// despite one.
 pub fn with_environment(section: Option<TelemetrySection>) -> Option<TelemetrySection> {
-    Environment::of_process().section(section)
+    Environment::from_process().section(section)
 }
 
 #[cfg(test)]
@@ -308,7 +325,7 @@ mod tests {
     use super::*;
 
     /// Returns the log destination and the warnings. `~` abbreviates `OTEL_EXPORTER_OTLP_`.
-    fn logs(variables: &str) -> (Option<Destination>, String) {
+    fn log_destination(variables: &str) -> (Option<Destination>, String) {
         let variables = format!("~ENDPOINT=http://c:1 {variables}").replace('~', "OTEL_EXPORTER_OTLP_");
         let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
         let mut environment = Environment::new(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
@@ -332,7 +349,7 @@ mod tests {
             ("~LOGS_ENDPOINT=d:4318 ~INSECURE=true", "http://d:4318/", Protocol::Http),
             ("~LOGS_ENDPOINT=https://d/v1/logs", "https://d/v1/logs", Protocol::Http),
         ] {
-            let (destination, warnings) = logs(variables);
+            let (destination, warnings) = log_destination(variables);
             let destination = destination.unwrap();
             assert_eq!(
                 (destination.url.as_str(), destination.protocol, warnings.as_str()),
@@ -342,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unusable_value_is_a_warning_that_names_its_variable_and_no_secret() {
+    fn invalid_value_warns_with_variable_name_and_without_secrets() {
         for (variable, is_exported) in [
             ("OTEL_LOGS_EXPORTER=console", false),
             ("OTEL_LOGS_EXPORTER=console,otlp", true),
@@ -357,7 +374,7 @@ mod tests {
             ("~HEADERS=a=b,secret", true),
             ("~CLIENT_KEY=secret", true),
         ] {
-            let (destination, warnings) = logs(variable);
+            let (destination, warnings) = log_destination(variable);
             let name = variable.trim_start_matches('~').split('=').next().unwrap();
             assert!(
                 warnings.contains(name) && !warnings.contains("secret"),

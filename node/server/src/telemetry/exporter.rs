@@ -7,7 +7,7 @@ use std::time::Duration;
 use flate2::write::GzEncoder;
 use hyper_util::rt::TokioIo;
 use portcullis_config::TelemetrySection;
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use prost::Message;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::codec::CompressionEncoding;
@@ -43,7 +43,7 @@ impl std::fmt::Debug for Export {
 impl Export {
     /// Reads the `OTEL_*` variables of this process. Needs a Tokio runtime, and does not connect yet.
     pub fn new(section: Option<TelemetrySection>) -> Self {
-        let mut environment = Environment::of_process();
+        let mut environment = Environment::from_process();
         let section = environment.section(section);
         let exporters = Signal::ALL.into_iter().filter_map(|signal| {
             let destination = environment.destination(signal, section.as_ref()?)?;
@@ -73,14 +73,14 @@ impl Export {
     }
 
     /// Sends an empty request for each exported signal. Returns each signal's name, collector origin and result.
-    pub async fn probe(&self, limit: Duration) -> Vec<(&'static str, String, Result<(), String>)> {
+    pub async fn probe(&self, timeout: Duration) -> Vec<(&'static str, String, Result<(), String>)> {
         let probes = self.exporters.values().map(|exporter| async move {
-            let result = exporter.attempt((), Instant::now() + limit).await;
+            let result = exporter.attempt((), Instant::now() + timeout).await;
             let collector = exporter.destination.url.origin().ascii_serialization();
             (
                 exporter.signal.name(),
                 collector,
-                result.map(drop).map_err(|failure| failure.why),
+                result.map(drop).map_err(|failure| failure.reason),
             )
         });
         futures::future::join_all(probes).await
@@ -104,23 +104,23 @@ pub(super) struct PartialSuccess {
 }
 
 struct Failure {
-    why: String,
+    reason: String,
     /// Minimum delay before a retry, or `None` if the failure is permanent.
     retry_after: Option<Duration>,
 }
 
 impl Failure {
-    fn permanent(why: impl ToString) -> Self {
+    fn permanent(reason: impl ToString) -> Self {
         Self {
-            why: why.to_string(),
+            reason: reason.to_string(),
             retry_after: None,
         }
     }
 
-    fn of_connection(error: impl Into<anyhow::Error>) -> Self {
+    fn from_connection_error(error: impl Into<anyhow::Error>) -> Self {
         let error: anyhow::Error = error.into();
         Self {
-            why: format!(
+            reason: format!(
                 "{}; check the collector's address, and whether it expects grpc or http/protobuf",
                 error.root_cause()
             ),
@@ -128,13 +128,15 @@ impl Failure {
         }
     }
 
-    fn of_status(status: Status) -> Self {
+    fn from_status(status: Status) -> Self {
         // Only locally generated statuses have a source error.
         if std::error::Error::source(&status).is_some() {
-            return Self::of_connection(status);
+            return Self::from_connection_error(status);
         }
         if status.code() == Code::Unimplemented {
-            return Self::permanent("the collector has no gRPC service for this signal; enable it, or use http/protobuf");
+            return Self::permanent(
+                "the collector has no gRPC service for this signal; enable it, or use http/protobuf",
+            );
         }
         let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
         let retry_after = match status.code() {
@@ -148,7 +150,7 @@ impl Failure {
             _ => None,
         };
         Self {
-            why: format!("gRPC status {:?}: {:.200}", status.code(), status.message()),
+            reason: format!("gRPC status {:?}: {:.200}", status.code(), status.message()),
             retry_after,
         }
     }
@@ -162,15 +164,15 @@ enum Transport {
 impl Transport {
     fn new(destination: &Destination) -> anyhow::Result<Self> {
         let url = &destination.url;
-        let web = (url.scheme() == "https")
-            .then(|| Web::believing(destination.authorities.as_deref()))
+        let tls = (url.scheme() == "https")
+            .then(|| WebTlsClient::with_trust_roots(destination.ca_file.as_deref()))
             .transpose()?;
         if destination.protocol == Protocol::Http {
             let builder = reqwest::Client::builder()
                 .no_proxy()
                 .redirect(reqwest::redirect::Policy::none());
-            let builder = match web {
-                Some(web) => builder.tls_backend_preconfigured(web.config()),
+            let builder = match tls {
+                Some(tls) => builder.tls_backend_preconfigured(tls.config()),
                 // Works on a machine without a trust store.
                 None => builder.tls_certs_only([]),
             };
@@ -182,12 +184,12 @@ impl Transport {
         );
         // Our connector handles TLS, so tonic is given a plain HTTP URL.
         let endpoint = Endpoint::from_shared(format!("http://{host}:{port}"))?.connect_timeout(destination.timeout);
-        let Some(web) = web.map(Web::speaking_http2) else {
+        let Some(tls) = tls.map(WebTlsClient::with_http2_alpn) else {
             return Ok(Self::Grpc(endpoint.connect_lazy()));
         };
         let dial = tower::service_fn(move |_: Uri| {
-            let (web, host) = (web.clone(), host.clone());
-            async move { web.dial(host.trim_matches(['[', ']']), port).await.map(TokioIo::new) }
+            let (tls, host) = (tls.clone(), host.clone());
+            async move { tls.dial(host.trim_matches(['[', ']']), port).await.map(TokioIo::new) }
         });
         Ok(Self::Grpc(
             endpoint.origin(url.as_str().parse()?).connect_with_connector_lazy(dial),
@@ -212,23 +214,25 @@ impl Exporter {
                 Err(failure) => failure,
             };
             let jittered = backoff.mul_f64(0.5 + rand::random::<f64>() / 2.0);
-            match failure.retry_after.map(|least| least.max(jittered)) {
+            match failure.retry_after.map(|min_delay| min_delay.max(jittered)) {
                 Some(pause) if pause < deadline.saturating_duration_since(Instant::now()) => sleep(pause).await,
-                _ => return Err(failure.why),
+                _ => return Err(failure.reason),
             }
             backoff = BACKOFF[1].min(2 * backoff);
         }
     }
 
     async fn attempt(&self, request: impl Message + 'static, deadline: Instant) -> Result<ExportResponse, Failure> {
-        let sent = match &self.transport {
-            Transport::Grpc(channel) => timeout_at(deadline, Box::pin(self.call(channel, request))).await,
-            Transport::Http(client) => timeout_at(deadline, Box::pin(self.post(client, request.encode_to_vec()))).await,
+        let result = match &self.transport {
+            Transport::Grpc(channel) => timeout_at(deadline, Box::pin(self.send_grpc(channel, request))).await,
+            Transport::Http(client) => {
+                timeout_at(deadline, Box::pin(self.send_http(client, request.encode_to_vec()))).await
+            }
         };
-        sent.map_err(|_| Failure::permanent("the collector did not respond in time"))?
+        result.map_err(|_| Failure::permanent("the collector did not respond in time"))?
     }
 
-    async fn call(&self, channel: &Channel, request: impl Message + 'static) -> Result<ExportResponse, Failure> {
+    async fn send_grpc(&self, channel: &Channel, request: impl Message + 'static) -> Result<ExportResponse, Failure> {
         let method = PathAndQuery::from_static(match self.signal {
             Signal::Traces => "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
             Signal::Logs => "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
@@ -242,12 +246,12 @@ impl Exporter {
         }
         let mut request = tonic::Request::new(request);
         *request.metadata_mut() = MetadataMap::from_headers(self.destination.headers.clone());
-        grpc.ready().await.map_err(Failure::of_connection)?;
+        grpc.ready().await.map_err(Failure::from_connection_error)?;
         let response = grpc.unary(request, method, ProstCodec::default()).await;
-        response.map(tonic::Response::into_inner).map_err(Failure::of_status)
+        response.map(tonic::Response::into_inner).map_err(Failure::from_status)
     }
 
-    async fn post(&self, client: &reqwest::Client, mut body: Vec<u8>) -> Result<ExportResponse, Failure> {
+    async fn send_http(&self, client: &reqwest::Client, mut body: Vec<u8>) -> Result<ExportResponse, Failure> {
         let Destination { url, headers, gzip, .. } = &self.destination;
         let mut request = client
             .post(url.clone())
@@ -261,13 +265,13 @@ impl Exporter {
                 .map_err(Failure::permanent)?;
             request = request.header("content-encoding", "gzip");
         }
-        let broken = |error: reqwest::Error| Failure::of_connection(error.without_url());
+        let connection_failure = |error: reqwest::Error| Failure::from_connection_error(error.without_url());
         let mut response = request
             .header("content-length", body.len())
             .body(body)
             .send()
             .await
-            .map_err(broken)?;
+            .map_err(connection_failure)?;
         let status = response.status();
         if !status.is_success() {
             let seconds = response
@@ -276,13 +280,13 @@ impl Exporter {
                 .and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
             let delay = Duration::from_secs(seconds.unwrap_or(0));
             return Err(Failure {
-                why: format!("HTTP status {status}"),
+                reason: format!("HTTP status {status}"),
                 retry_after: matches!(status.as_u16(), 429 | 502..=504).then_some(delay),
             });
         }
         let mut content = Vec::new();
         while content.len() <= RESPONSE_BYTES_MAX
-            && let Some(chunk) = response.chunk().await.map_err(broken)?
+            && let Some(chunk) = response.chunk().await.map_err(connection_failure)?
         {
             content.extend_from_slice(&chunk);
         }
@@ -304,7 +308,7 @@ mod tests {
         let destination = Destination {
             url: format!("http://{}", listener.local_addr().unwrap()).parse().unwrap(),
             protocol: Protocol::Http,
-            authorities: None,
+            ca_file: None,
             headers: tonic::codegen::http::HeaderMap::new(),
             gzip: false,
             timeout: Duration::from_secs(60),
@@ -327,18 +331,23 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn over_http_only_temporary_failures_are_retried_and_rejections_are_reported() {
-        const TAKEN: (&str, &str) = ("200 OK", "\x0a\x02\x08\x07");
+    async fn http_retries_only_temporary_failures_and_reports_rejections() {
+        const PARTIAL_SUCCESS: (&str, &str) = ("200 OK", "\x0a\x02\x08\x07");
         assert_eq!(
-            export(&[("503 Busy", ""), ("429 Wait", ""), TAKEN])
+            export(&[("503 Busy", ""), ("429 Wait", ""), PARTIAL_SUCCESS])
                 .await
                 .unwrap()
                 .rejected,
             7
         );
-        assert!(export(&[("500 Broken", ""), TAKEN]).await.unwrap_err().contains("500"));
         assert!(
-            export(&[("429 Wait\r\nretry-after: 61", ""), TAKEN])
+            export(&[("500 Broken", ""), PARTIAL_SUCCESS])
+                .await
+                .unwrap_err()
+                .contains("500")
+        );
+        assert!(
+            export(&[("429 Wait\r\nretry-after: 61", ""), PARTIAL_SUCCESS])
                 .await
                 .unwrap_err()
                 .contains("429")

@@ -20,7 +20,7 @@ pub struct Line {
 }
 
 impl Line {
-    pub(super) fn of(event: &Event<'_>) -> Self {
+    pub(super) fn from_event(event: &Event<'_>) -> Self {
         let metadata = event.metadata();
         let mut line = Self {
             level: *metadata.level(),

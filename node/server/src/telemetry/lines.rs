@@ -15,23 +15,31 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 use super::collector::Collector;
 use super::line::Line;
 use super::recent;
-use super::repeats::Repeats;
+use super::repeats::RepeatFilter;
 use super::trace::Traces;
 
 /// The export destination for log lines. Process-wide, like the `tracing` subscriber.
-static SENT: ArcSwapOption<(Traces, Collector)> = ArcSwapOption::const_empty();
+static LOG_EXPORT: ArcSwapOption<(Traces, Collector)> = ArcSwapOption::const_empty();
 
 /// A handle for changing the log filter at runtime.
 #[derive(Debug)]
-pub struct Lines(reload::Handle<EnvFilter, Registry>);
+pub struct LogFilterHandle(reload::Handle<EnvFilter, Registry>);
 
-impl Lines {
+#[doc(hidden)]
+pub use self::LogFilterHandle as Lines;
+
+impl LogFilterHandle {
     /// Replaces the log filter.
     ///
     /// # Errors
     /// Fails if the filter cannot be parsed.
+    pub fn set_filter(&self, filter: &str) -> anyhow::Result<()> {
+        Ok(self.0.reload(parse_filter(filter)?)?)
+    }
+
+    #[doc(hidden)]
     pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
-        Ok(self.0.reload(read(filter)?)?)
+        self.set_filter(filter)
     }
 }
 
@@ -39,115 +47,115 @@ impl Lines {
 ///
 /// # Errors
 /// Fails if the filter cannot be parsed.
-pub fn start(log: &LogSection) -> anyhow::Result<Lines> {
-    let (filter, handle) = reload::Layer::new(read(&log.filter)?);
-    let lines = tracing_subscriber::fmt::layer()
+pub fn start(log: &LogSection) -> anyhow::Result<LogFilterHandle> {
+    let (filter, handle) = reload::Layer::new(parse_filter(&log.filter)?);
+    let layer = tracing_subscriber::fmt::layer()
         .with_writer(std::io::stderr)
         .with_ansi(false);
-    let lines = match log.format {
-        LogFormat::Text => lines
-            .map_event_format(|format| Written::new(format, add_to_text))
+    let layer = match log.format {
+        LogFormat::Text => layer
+            .map_event_format(|format| AnnotatingFormatter::new(format, append_text_field))
             .boxed(),
         LogFormat::Json => {
-            let lines = lines.json().flatten_event(true);
-            lines
-                .map_event_format(|format| Written::new(format, add_to_json))
+            let layer = layer.json().flatten_event(true);
+            layer
+                .map_event_format(|format| AnnotatingFormatter::new(format, append_json_field))
                 .boxed()
         }
     };
-    let all = tracing_subscriber::registry().with(filter).with(lines);
+    let subscriber = tracing_subscriber::registry().with(filter).with(layer);
     // Tests initialise logging repeatedly in one process; the first subscriber wins.
-    let _ = all.with(Sending::default()).try_init();
-    Ok(Lines(handle))
+    let _ = subscriber.with(ExportLayer::default()).try_init();
+    Ok(LogFilterHandle(handle))
 }
 
-fn add_to_text(line: &mut String, name: &str, value: &str) {
+fn append_text_field(line: &mut String, name: &str, value: &str) {
     line.truncate(line.trim_end().len());
     *line += &format!(" {name}={value}\n");
 }
 
-fn add_to_json(line: &mut String, name: &str, value: &str) {
-    let object = line.trim_end().strip_suffix('}').map_or(line.len(), str::len);
-    line.truncate(object);
+fn append_json_field(line: &mut String, name: &str, value: &str) {
+    let object_end = line.trim_end().strip_suffix('}').map_or(line.len(), str::len);
+    line.truncate(object_end);
     *line += &format!(",\"{name}\":\"{value}\"}}\n");
 }
 
 /// Starts exporting log lines to `collector`, in addition to standard error.
-pub(crate) fn send_to(traces: Traces, collector: Collector) {
-    SENT.store(Some((traces, collector).into()));
+pub(crate) fn export_to(traces: Traces, collector: Collector) {
+    LOG_EXPORT.store(Some((traces, collector).into()));
 }
 
 /// An event formatter that suppresses repeated warnings and appends two fields: the inspection's `trace_id`, and the
 /// number of suppressed lines as `repeated`.
-struct Written<F> {
+struct AnnotatingFormatter<F> {
     format: F,
-    add: fn(&mut String, &str, &str),
-    repeats: Repeats,
+    append_field: fn(&mut String, &str, &str),
+    repeats: RepeatFilter,
 }
 
-impl<F> Written<F> {
-    fn new(format: F, add: fn(&mut String, &str, &str)) -> Self {
+impl<F> AnnotatingFormatter<F> {
+    fn new(format: F, append_field: fn(&mut String, &str, &str)) -> Self {
         Self {
             format,
-            add,
-            repeats: Repeats::default(),
+            append_field,
+            repeats: RepeatFilter::default(),
         }
     }
 }
 
-impl<S, N, F> FormatEvent<S, N> for Written<F>
+impl<S, N, F> FormatEvent<S, N> for AnnotatingFormatter<F>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
     F: FormatEvent<S, N>,
 {
     fn format_event(&self, context: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
-        let line = Line::of(event);
-        let Some(repeated) = self.repeats.of(&line) else {
+        let line = Line::from_event(event);
+        let Some(repeated) = self.repeats.admit(&line) else {
             return Ok(());
         };
-        let trace = SENT
+        let trace = LOG_EXPORT
             .load()
             .as_ref()
             .zip(line.inspection())
-            .map(|(sent, no)| sent.0.id(no));
+            .map(|(export, no)| export.0.id(no));
         let repeated = (repeated > 0).then(|| repeated.to_string());
         let mut text = String::new();
         self.format.format_event(context, Writer::new(&mut text), event)?;
         for (name, value) in [("trace_id", trace), ("repeated", repeated)] {
             if let Some(value) = value {
-                (self.add)(&mut text, name, &value);
+                (self.append_field)(&mut text, name, &value);
             }
         }
-        recent::keep(&text);
+        recent::push(&text);
         writer.write_str(&text)
     }
 }
 
 /// Forwards log lines to the collector.
 #[derive(Default)]
-struct Sending(Repeats);
+struct ExportLayer(RepeatFilter);
 
-impl<S: Subscriber> Layer<S> for Sending {
+impl<S: Subscriber> Layer<S> for ExportLayer {
     fn on_event(&self, event: &Event<'_>, _context: Context<'_, S>) {
         // Libraries log while exporting, so exporting their lines would create a feedback loop.
         if !event.metadata().target().starts_with("portcullis") {
             return;
         }
-        let Some(sent) = SENT.load_full() else { return };
-        let (traces, collector) = &*sent;
-        let mut line = Line::of(event);
-        let Some(repeated) = self.0.of(&line) else { return };
+        let Some(export) = LOG_EXPORT.load_full() else { return };
+        let (traces, collector) = &*export;
+        let mut line = Line::from_event(event);
+        let Some(repeated) = self.0.admit(&line) else { return };
         if repeated > 0 {
             line.about.push(("repeated", repeated.to_string()));
         }
         let trace = line.inspection().map(|no| traces.root(no).0);
-        collector.tell(line, trace);
+        collector.send_log(line, trace);
     }
 }
 
 /// Parses a log filter. `openraft` logs every undelivered message, so it is silenced unless the filter names it.
-fn read(filter: &str) -> anyhow::Result<EnvFilter> {
+fn parse_filter(filter: &str) -> anyhow::Result<EnvFilter> {
     let full = match filter.contains("openraft") {
         true => filter.to_owned(),
         false => format!("{filter},openraft=off"),

@@ -20,7 +20,7 @@ pub enum Kind {
 
 /// A metric family.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Figure {
+pub struct MetricFamily {
     /// The name, without the `_total` suffix of counters.
     pub name: &'static str,
     /// The metric type.
@@ -32,6 +32,9 @@ pub struct Figure {
     /// One data point for each label set.
     pub points: Vec<Point>,
 }
+
+#[doc(hidden)]
+pub use self::MetricFamily as Figure;
 
 /// A data point: a value and its labels.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,12 +51,12 @@ pub enum Value {
     /// A number.
     Number(f64),
     /// A histogram.
-    Spread(Spread),
+    Spread(HistogramData),
 }
 
 /// A histogram: the number of values in each bucket, by inclusive upper bound.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Spread {
+pub struct HistogramData {
     bounds: &'static [f64],
     /// One longer than `bounds`: the last bucket counts values above all bounds.
     counts: Vec<u64>,
@@ -62,9 +65,12 @@ pub struct Spread {
     exemplars: Vec<Option<(f64, String)>>,
 }
 
-impl Spread {
+#[doc(hidden)]
+pub use self::HistogramData as Spread;
+
+impl HistogramData {
     /// Creates an empty histogram. `bounds` must be in ascending order.
-    pub fn over(bounds: &'static [f64]) -> Self {
+    pub fn with_bounds(bounds: &'static [f64]) -> Self {
         Self {
             bounds,
             counts: vec![0; bounds.len() + 1],
@@ -73,13 +79,18 @@ impl Spread {
         }
     }
 
+    #[doc(hidden)]
+    pub fn over(bounds: &'static [f64]) -> Self {
+        Self::with_bounds(bounds)
+    }
+
     /// Records a value. If `trace_id` is given, the value becomes its bucket's exemplar.
-    pub fn add(&mut self, value: f64, trace: Option<String>) {
+    pub fn add(&mut self, value: f64, trace_id: Option<String>) {
         let bucket = self.bounds.partition_point(|bound| *bound < value);
         self.counts[bucket] += 1;
         self.sum += value;
-        if let Some(trace) = trace {
-            self.exemplars[bucket] = Some((value, trace));
+        if let Some(trace_id) = trace_id {
+            self.exemplars[bucket] = Some((value, trace_id));
         }
     }
 
@@ -89,7 +100,7 @@ impl Spread {
     }
 }
 
-impl Figure {
+impl MetricFamily {
     /// Creates a metric with no unit or data points.
     pub fn new(name: &'static str, kind: Kind, help: &'static str) -> Self {
         Self {
@@ -120,38 +131,58 @@ impl Figure {
     /// Adds a value without labels.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "rounding above 2^53 is acceptable")]
+    pub fn with_value(self, value: u64) -> Self {
+        self.with_point(Vec::new(), value as f64)
+    }
+
+    #[doc(hidden)]
     pub fn is(self, value: u64) -> Self {
-        self.at(Vec::new(), value as f64)
+        self.with_value(value)
     }
 
     /// Adds a value with these labels.
     #[must_use]
-    pub fn at(mut self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
+    pub fn with_point(mut self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
         let value = Value::Number(value);
         self.points.push(Point { labels, value });
         self
     }
 
+    #[doc(hidden)]
+    pub fn at(self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
+        self.with_point(labels, value)
+    }
+
     /// Adds these labelled values.
     #[must_use]
-    pub fn with(mut self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
+    pub fn with_points(mut self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
         for (labels, value) in points {
-            self = self.at(labels, value);
+            self = self.with_point(labels, value);
         }
         self
     }
 
+    #[doc(hidden)]
+    pub fn with(self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
+        self.with_points(points)
+    }
+
     /// Adds a histogram with these labels.
     #[must_use]
-    pub fn spread(mut self, labels: Vec<(&'static str, String)>, spread: Spread) -> Self {
+    pub fn with_histogram(mut self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
         let value = Value::Spread(spread);
         self.points.push(Point { labels, value });
         self
     }
+
+    #[doc(hidden)]
+    pub fn spread(self, labels: Vec<(&'static str, String)>, spread: HistogramData) -> Self {
+        self.with_histogram(labels, spread)
+    }
 }
 
 /// Renders the metrics as OpenMetrics text.
-pub fn text(metrics: &[Figure]) -> String {
+pub fn text(metrics: &[MetricFamily]) -> String {
     let mut text = String::with_capacity(16 << 10);
     for metric in metrics.iter().filter(|metric| !metric.points.is_empty()) {
         // Writing to a `String` cannot fail.
@@ -161,8 +192,8 @@ pub fn text(metrics: &[Figure]) -> String {
     text
 }
 
-fn write_metric(text: &mut String, metric: &Figure) -> std::fmt::Result {
-    let Figure { name, unit, help, .. } = metric;
+fn write_metric(text: &mut String, metric: &MetricFamily) -> std::fmt::Result {
+    let MetricFamily { name, unit, help, .. } = metric;
     let kind = match metric.kind {
         Kind::Gauge => "gauge",
         Kind::Counter => "counter",
@@ -181,29 +212,34 @@ fn write_metric(text: &mut String, metric: &Figure) -> std::fmt::Result {
                 write_labels(text, labels, None)?;
                 writeln!(text, " {number}")?;
             }
-            Value::Spread(spread) => write_histogram(text, name, labels, spread)?,
+            Value::Spread(histogram) => write_histogram(text, name, labels, histogram)?,
         }
     }
     Ok(())
 }
 
-fn write_histogram(text: &mut String, name: &str, labels: &[(&str, String)], spread: &Spread) -> std::fmt::Result {
+fn write_histogram(
+    text: &mut String,
+    name: &str,
+    labels: &[(&str, String)],
+    histogram: &HistogramData,
+) -> std::fmt::Result {
     let mut count = 0;
-    for (bucket, in_bucket) in spread.counts.iter().enumerate() {
+    for (bucket, in_bucket) in histogram.counts.iter().enumerate() {
         count += in_bucket;
-        let bound = spread
+        let bound = histogram
             .bounds
             .get(bucket)
             .map_or_else(|| "+Inf".to_owned(), ToString::to_string);
         write!(text, "{name}_bucket")?;
         write_labels(text, labels, Some(&bound))?;
         write!(text, " {count}")?;
-        match &spread.exemplars[bucket] {
+        match &histogram.exemplars[bucket] {
             Some((value, trace)) => writeln!(text, " # {{trace_id=\"{trace}\"}} {value}")?,
             None => writeln!(text)?,
         }
     }
-    for (part, value) in [("_count", count as f64), ("_sum", spread.sum)] {
+    for (part, value) in [("_count", count as f64), ("_sum", histogram.sum)] {
         write!(text, "{name}{part}")?;
         write_labels(text, labels, None)?;
         writeln!(text, " {value}")?;
@@ -231,18 +267,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_written_as_prometheus_reads_them() {
-        let mut spread = Spread::over(&[0.1, 1.0]);
+    fn renders_openmetrics_text() {
+        let mut histogram = HistogramData::with_bounds(&[0.1, 1.0]);
         for (value, trace) in [(0.05, None), (0.1, None), (0.5, Some("ab12")), (7.0, None)] {
-            spread.add(value, trace.map(str::to_owned));
+            histogram.add(value, trace.map(str::to_owned));
         }
         let metrics = [
-            Figure::gauge("disk_bytes", "Room.").in_unit("bytes").is(5),
-            Figure::gauge("nothing", "Has no value."),
-            Figure::counter("decisions", "Made.").at(vec![("tier", "a\"b\\c\n".to_owned())], 2.0),
-            Figure::new("wait_seconds", Kind::Histogram, "Waits.")
+            MetricFamily::gauge("disk_bytes", "Room.")
+                .in_unit("bytes")
+                .with_value(5),
+            MetricFamily::gauge("nothing", "Has no value."),
+            MetricFamily::counter("decisions", "Made.").with_point(vec![("tier", "a\"b\\c\n".to_owned())], 2.0),
+            MetricFamily::new("wait_seconds", Kind::Histogram, "Waits.")
                 .in_unit("seconds")
-                .spread(vec![("lane", "1".to_owned())], spread),
+                .with_histogram(vec![("lane", "1".to_owned())], histogram),
         ];
         let expected = r##"# TYPE disk_bytes gauge
 # UNIT disk_bytes bytes

@@ -25,9 +25,11 @@ mod repeats;
 pub mod trace;
 pub mod trace_export;
 
+#[doc(hidden)]
+pub use self::LogFilterHandle as Lines;
 pub use self::environment::with_environment;
 pub use self::exporter::Export;
-pub use self::lines::{Lines, start, start_quiet};
+pub use self::lines::{LogFilterHandle, start, start_quiet};
 
 /// The former path of [`metric`].
 pub mod figure {

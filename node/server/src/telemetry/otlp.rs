@@ -27,17 +27,17 @@ use portcullis_domain::id::NodeId;
 use tracing::Level;
 
 use super::line::Line;
-use super::metric::{Figure, Kind, Point, Value};
+use super::metric::{Kind, MetricFamily, Point, Value};
 use super::trace::Span;
 
-const NAME: &str = "portcullis";
+const SERVICE_NAME: &str = "portcullis";
 
 /// A log line, its timestamp in nanoseconds since the Unix epoch, and its trace id.
-pub(super) type Said = (Line, u64, Option<[u8; 16]>);
+pub(super) type TimestampedLine = (Line, u64, Option<[u8; 16]>);
 
 /// Encodes telemetry as OTLP requests whose resource attributes identify the cluster and node.
 #[derive(Debug, Clone)]
-pub(super) struct Process {
+pub(super) struct OtlpEncoder {
     /// The cluster's name.
     cluster: String,
     node: NodeId,
@@ -45,12 +45,12 @@ pub(super) struct Process {
     logger: SdkLogger,
 }
 
-impl Process {
+impl OtlpEncoder {
     pub(super) fn new(cluster: &str, node: NodeId) -> Self {
         Self {
             cluster: cluster.to_owned(),
             node,
-            logger: SdkLoggerProvider::builder().build().logger(NAME),
+            logger: SdkLoggerProvider::builder().build().logger(SERVICE_NAME),
         }
     }
 
@@ -58,7 +58,7 @@ impl Process {
     /// override the built-in attributes.
     fn resource(&self, node: Option<NodeId>) -> Resource {
         let resource = Resource::builder_empty()
-            .with_service_name(NAME)
+            .with_service_name(SERVICE_NAME)
             .with_attributes([
                 KeyValue::new("service.namespace", self.cluster.clone()),
                 KeyValue::new("service.instance.id", node.unwrap_or(self.node).to_string()),
@@ -86,9 +86,9 @@ impl Process {
         }
     }
 
-    pub(super) fn logs(&self, lines: Vec<Said>) -> ExportLogsServiceRequest {
+    pub(super) fn logs(&self, lines: Vec<TimestampedLine>) -> ExportLogsServiceRequest {
         let scope = scope();
-        let records: Vec<_> = lines.into_iter().map(|said| self.record(said)).collect();
+        let records: Vec<_> = lines.into_iter().map(|line| self.log_record(line)).collect();
         let scoped: Vec<_> = records.iter().map(|record| (record, &scope)).collect();
         let resource_logs = group_logs_by_resource_and_scope(&LogBatch::new(&scoped), &(&self.resource(None)).into());
         ExportLogsServiceRequest { resource_logs }
@@ -129,7 +129,7 @@ impl Process {
         }
     }
 
-    fn record(&self, (line, at, trace): Said) -> SdkLogRecord {
+    fn log_record(&self, (line, at, trace): TimestampedLine) -> SdkLogRecord {
         let mut record = self.logger.create_log_record();
         record.set_timestamp(time(at));
         record.set_observed_timestamp(time(at));
@@ -151,12 +151,12 @@ impl Process {
     }
 
     /// Encodes the current metrics. Times are in nanoseconds since the Unix epoch.
-    pub(super) fn metrics(&self, figures: Vec<Figure>, started: u64, now: u64) -> ExportMetricsServiceRequest {
-        let metrics = figures.into_iter().filter(|figure| !figure.points.is_empty());
+    pub(super) fn metrics(&self, families: Vec<MetricFamily>, started: u64, now: u64) -> ExportMetricsServiceRequest {
+        let metrics = families.into_iter().filter(|family| !family.points.is_empty());
         let resource = self.resource(None);
         let attributes = resource
             .iter()
-            .map(|(key, value)| pair((key.as_str(), value.to_string())));
+            .map(|(key, value)| key_value((key.as_str(), value.to_string())));
         ExportMetricsServiceRequest {
             resource_metrics: vec![ResourceMetrics {
                 resource: Some(opentelemetry_proto::tonic::resource::v1::Resource {
@@ -165,10 +165,10 @@ impl Process {
                 }),
                 scope_metrics: vec![ScopeMetrics {
                     scope: Some(common::InstrumentationScope {
-                        name: NAME.to_owned(),
+                        name: SERVICE_NAME.to_owned(),
                         ..Default::default()
                     }),
-                    metrics: metrics.map(|figure| metric(figure, started, now)).collect(),
+                    metrics: metrics.map(|family| metric(family, started, now)).collect(),
                     ..ScopeMetrics::default()
                 }],
                 ..ResourceMetrics::default()
@@ -178,14 +178,14 @@ impl Process {
 }
 
 fn scope() -> InstrumentationScope {
-    InstrumentationScope::builder(NAME).build()
+    InstrumentationScope::builder(SERVICE_NAME).build()
 }
 
 fn time(nanoseconds: u64) -> SystemTime {
     UNIX_EPOCH + Duration::from_nanos(nanoseconds)
 }
 
-fn pair((key, value): (&str, String)) -> common::KeyValue {
+fn key_value((key, value): (&str, String)) -> common::KeyValue {
     common::KeyValue {
         key: key.to_owned(),
         value: Some(common::AnyValue {
@@ -195,53 +195,53 @@ fn pair((key, value): (&str, String)) -> common::KeyValue {
     }
 }
 
-fn metric(figure: Figure, started: u64, now: u64) -> Metric {
+fn metric(family: MetricFamily, started: u64, now: u64) -> Metric {
     let cumulative = AggregationTemporality::Cumulative.into();
-    let data = match figure.kind {
+    let data = match family.kind {
         Kind::Gauge => Data::Gauge(Gauge {
-            data_points: figure
+            data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| number(point, 0, now))
+                .filter_map(|point| number_point(point, 0, now))
                 .collect(),
         }),
         Kind::Counter => Data::Sum(Sum {
-            data_points: figure
+            data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| number(point, started, now))
+                .filter_map(|point| number_point(point, started, now))
                 .collect(),
             aggregation_temporality: cumulative,
             is_monotonic: true,
         }),
         Kind::Histogram => Data::Histogram(Histogram {
-            data_points: figure
+            data_points: family
                 .points
                 .into_iter()
-                .filter_map(|point| spread(point, started, now))
+                .filter_map(|point| histogram_point(point, started, now))
                 .collect(),
             aggregation_temporality: cumulative,
         }),
     };
-    let unit = match figure.unit {
+    let unit = match family.unit {
         "seconds" => "s",
         "bytes" => "By",
         // With the unit "1", collectors would append `_ratio` to the name and break the alert rules.
         _ => "",
     };
     Metric {
-        name: figure.name.to_owned(),
-        description: figure.help.to_owned(),
+        name: family.name.to_owned(),
+        description: family.help.to_owned(),
         unit: unit.to_owned(),
         data: Some(data),
         ..Metric::default()
     }
 }
 
-fn number(point: Point, started: u64, now: u64) -> Option<NumberDataPoint> {
+fn number_point(point: Point, started: u64, now: u64) -> Option<NumberDataPoint> {
     let Value::Number(value) = point.value else { return None };
     Some(NumberDataPoint {
-        attributes: point.labels.into_iter().map(pair).collect(),
+        attributes: point.labels.into_iter().map(key_value).collect(),
         start_time_unix_nano: started,
         time_unix_nano: now,
         value: Some(NumberOf::AsDouble(value)),
@@ -249,13 +249,13 @@ fn number(point: Point, started: u64, now: u64) -> Option<NumberDataPoint> {
     })
 }
 
-fn spread(point: Point, started: u64, now: u64) -> Option<HistogramDataPoint> {
-    let Value::Spread(spread) = point.value else {
+fn histogram_point(point: Point, started: u64, now: u64) -> Option<HistogramDataPoint> {
+    let Value::Spread(histogram) = point.value else {
         return None;
     };
-    let (bounds, counts, sum) = spread.parts();
+    let (bounds, counts, sum) = histogram.parts();
     Some(HistogramDataPoint {
-        attributes: point.labels.into_iter().map(pair).collect(),
+        attributes: point.labels.into_iter().map(key_value).collect(),
         start_time_unix_nano: started,
         time_unix_nano: now,
         count: counts.iter().sum(),

@@ -13,12 +13,12 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 use tokio_util::sync::CancellationToken;
 
-use super::metric::{Figure, Kind, Spread};
+use super::metric::{HistogramData, Kind, MetricFamily};
 use super::trace::Traces;
 use crate::projection::{self, Projection};
 
 /// From 15 seconds to 3 days.
-const BOUNDS: &[f64] = &[
+const BUCKET_BOUNDS_SECS: &[f64] = &[
     15.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 1_800.0, 3_600.0, 7_200.0, 14_400.0, 43_200.0, 86_400.0, 259_200.0,
 ];
 
@@ -27,31 +27,34 @@ const RULINGS: [Ruling; 3] = [Ruling::Release, Ruling::Hold, Ruling::Seize];
 
 /// Timestamps and latest results for a container that is still in the port.
 #[derive(Debug, Clone, Copy)]
-struct Times {
-    announced: Timestamp,
-    queued: Option<Timestamp>,
-    in_pass: Option<Timestamp>,
+struct OpenVisit {
+    announced_at: Timestamp,
+    queued_at: Option<Timestamp>,
+    pass_started_at: Option<Timestamp>,
     tier: Option<&'static str>,
     channel: Option<Channel>,
 }
 
-impl Times {
+impl OpenVisit {
     /// Selecting a queued container again does not restart its wait.
-    fn moves_to(&mut self, stage: Stage, at: Timestamp) {
-        self.queued = (stage == Stage::Queued).then(|| self.queued.unwrap_or(at));
+    fn enter_stage(&mut self, stage: Stage, at: Timestamp) {
+        self.queued_at = (stage == Stage::Queued).then(|| self.queued_at.unwrap_or(at));
     }
 }
 
-fn result(found: bool) -> &'static str {
+fn examination_label(found: bool) -> &'static str {
     if found { "found" } else { "nothing_found" }
 }
 
 /// A projection of the decision log into port metrics. Clones share state.
 #[derive(Debug, Clone)]
-pub struct Port(Arc<Mutex<Counted>>);
+pub struct PortMetrics(Arc<Mutex<Counters>>);
+
+#[doc(hidden)]
+pub use self::PortMetrics as Port;
 
 #[derive(Debug)]
-struct Counted {
+struct Counters {
     /// Determines which inspections have an exported trace that can serve as an exemplar.
     traces: Option<Traces>,
     events: BTreeMap<&'static str, u64>,
@@ -61,25 +64,25 @@ struct Counted {
     findings: BTreeMap<&'static str, u64>,
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
-    open: HashMap<InspectionNo, Times>,
+    open: HashMap<InspectionNo, OpenVisit>,
     /// Open exercises. Absence from `open` does not identify an exercise, because an examination can be recorded after
     /// departure.
     exercises: HashSet<InspectionNo>,
-    wait: Spread,
-    screening: Spread,
-    turn: Spread,
+    wait_time: HistogramData,
+    screening_time: HistogramData,
+    turn_time: HistogramData,
 }
 
-impl Projection for Port {
+impl Projection for PortMetrics {
     async fn apply(&mut self, _: EntryNo, leaf: &Leaf) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).count(leaf);
     }
 }
 
-impl Port {
+impl PortMetrics {
     /// Creates zeroed metrics. `traces` supplies exemplars if traces are exported.
     pub fn new(traces: Option<Traces>) -> Self {
-        Self(Arc::new(Mutex::new(Counted {
+        Self(Arc::new(Mutex::new(Counters {
             traces,
             events: BTreeMap::new(),
             // Start each series at 0, or Prometheus would miss the first increase to 1.
@@ -90,12 +93,12 @@ impl Port {
                 .collect(),
             findings: BTreeMap::new(),
             selections: Channel::ALL.map(|channel| (channel.as_str(), 0)).into(),
-            examinations: [true, false].map(|found| (result(found), 0)).into(),
+            examinations: [true, false].map(|found| (examination_label(found), 0)).into(),
             open: HashMap::new(),
             exercises: HashSet::new(),
-            wait: Spread::over(BOUNDS),
-            screening: Spread::over(BOUNDS),
-            turn: Spread::over(BOUNDS),
+            wait_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
+            screening_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
+            turn_time: HistogramData::with_bounds(BUCKET_BOUNDS_SECS),
         })))
     }
 
@@ -104,90 +107,96 @@ impl Port {
         let from = consensus.peek(|ledger| {
             let open = ledger.inspections_from(InspectionNo(0));
             let open = open.filter(|inspection| !inspection.is_simulated()).map(|inspection| {
-                let times = Times {
-                    announced: inspection.announced_at,
-                    queued: None,
-                    in_pass: None,
+                let visit = OpenVisit {
+                    announced_at: inspection.announced_at,
+                    queued_at: None,
+                    pass_started_at: None,
                     tier: inspection
                         .conclusion
                         .as_ref()
                         .map(|conclusion| conclusion.verdict.tier.as_str()),
                     channel: inspection.targeting.channel(),
                 };
-                (inspection.no, times)
+                (inspection.no, visit)
             });
             let exercises = ledger
                 .inspections_from(InspectionNo(0))
-                .filter(|one| one.is_simulated());
-            let mut counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            (counted.open, counted.exercises) = (open.collect(), exercises.map(|one| one.no).collect());
+                .filter(|exercise| exercise.is_simulated());
+            let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            (counters.open, counters.exercises) = (open.collect(), exercises.map(|exercise| exercise.no).collect());
             ledger.log().size()
         });
         projection::project(self, &consensus, from, &stop).await;
     }
 
     /// Returns the current metrics.
-    pub fn figures(&self) -> Vec<Figure> {
-        let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let by = |label: &'static str, counts: &BTreeMap<&'static str, u64>| {
+    pub fn metrics(&self) -> Vec<MetricFamily> {
+        let counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let points_by = |label: &'static str, counts: &BTreeMap<&'static str, u64>| {
             let points = counts
                 .iter()
                 .map(|(value, count)| (vec![(label, (*value).to_owned())], *count as f64));
             points.collect::<Vec<_>>()
         };
-        let rulings = counted.rulings.iter().map(|((concluded, ruling), count)| {
+        let rulings = counters.rulings.iter().map(|((concluded, ruling), count)| {
             let labels = vec![("concluded", (*concluded).to_owned()), ("ruling", (*ruling).to_owned())];
             (labels, *count as f64)
         });
-        let seconds = |name, help, spread: &Spread| {
-            Figure::new(name, Kind::Histogram, help)
+        let duration_metric = |name, help, histogram: &HistogramData| {
+            MetricFamily::new(name, Kind::Histogram, help)
                 .in_unit("seconds")
-                .spread(Vec::new(), spread.clone())
+                .with_histogram(Vec::new(), histogram.clone())
         };
         vec![
-            Figure::counter("portcullis_events", "Decision log entries, by kind.").with(by("kind", &counted.events)),
-            Figure::counter("portcullis_conclusions", "Engine conclusions, by tier.")
-                .with(by("tier", &counted.conclusions)),
-            Figure::counter(
+            MetricFamily::counter("portcullis_events", "Decision log entries, by kind.")
+                .with_points(points_by("kind", &counters.events)),
+            MetricFamily::counter("portcullis_conclusions", "Engine conclusions, by tier.")
+                .with_points(points_by("tier", &counters.conclusions)),
+            MetricFamily::counter(
                 "portcullis_rulings",
                 "Officer rulings, by the engine's conclusion. A release of a container that the engine did not \
                  release is a false positive.",
             )
-            .with(rulings),
-            Figure::counter("portcullis_findings", "Findings about readings and documents, by code.")
-                .with(by("code", &counted.findings)),
-            Figure::counter(
+            .with_points(rulings),
+            MetricFamily::counter("portcullis_findings", "Findings about readings and documents, by code.")
+                .with_points(points_by("code", &counters.findings)),
+            MetricFamily::counter(
                 "portcullis_selections",
                 "Selections, by channel. A container counts again when its channel changes.",
             )
-            .with(by("channel", &counted.selections)),
-            Figure::counter(
+            .with_points(points_by("channel", &counters.selections)),
+            MetricFamily::counter(
                 "portcullis_examinations",
                 "Recorded examinations, by result, without corrections.",
             )
-            .with(by("result", &counted.examinations)),
-            seconds(
+            .with_points(points_by("result", &counters.examinations)),
+            duration_metric(
                 "portcullis_wait_seconds",
                 "Time from a container being ready until a lane called it up, on the port's clock.",
-                &counted.wait,
+                &counters.wait_time,
             ),
-            seconds(
+            duration_metric(
                 "portcullis_screening_seconds",
                 "Time from the start of the last pass to the conclusion, on the port's clock.",
-                &counted.screening,
+                &counters.screening_time,
             ),
-            seconds(
+            duration_metric(
                 "portcullis_turn_seconds",
                 "Time from announcement to departure, on the port's clock.",
-                &counted.turn,
+                &counters.turn_time,
             ),
         ]
     }
+
+    #[doc(hidden)]
+    pub fn figures(&self) -> Vec<MetricFamily> {
+        self.metrics()
+    }
 }
 
-impl Counted {
+impl Counters {
     fn count(&mut self, leaf: &Leaf) {
-        let since = |from: Timestamp| leaf.at.millis_since(from) as f64 / 1000.0;
+        let seconds_since = |from: Timestamp| leaf.at.millis_since(from) as f64 / 1000.0;
         *self.events.entry(leaf.event.kind()).or_default() += 1;
         match &leaf.event {
             // Exercises are excluded from statistics.
@@ -197,14 +206,14 @@ impl Counted {
                 self.exercises.insert(*inspection);
             }
             Event::Announced { inspection, .. } => {
-                let times = Times {
-                    announced: leaf.at,
-                    queued: None,
-                    in_pass: None,
+                let visit = OpenVisit {
+                    announced_at: leaf.at,
+                    queued_at: None,
+                    pass_started_at: None,
                     tier: None,
                     channel: None,
                 };
-                self.open.insert(*inspection, times);
+                self.open.insert(*inspection, visit);
             }
             Event::Profiled {
                 inspection,
@@ -212,7 +221,7 @@ impl Counted {
                 ..
             }
             | Event::Enqueued { inspection } => {
-                self.change(*inspection, |times| times.queued = Some(leaf.at));
+                self.change(*inspection, |visit| visit.queued_at = Some(leaf.at));
             }
             Event::Selected {
                 inspection,
@@ -221,18 +230,18 @@ impl Counted {
                 ..
             } => {
                 let channel = selection.channel();
-                let times = self.open.get_mut(inspection);
-                if times.is_some_and(|times| times.channel.replace(channel) != Some(channel)) {
+                let visit = self.open.get_mut(inspection);
+                if visit.is_some_and(|visit| visit.channel.replace(channel) != Some(channel)) {
                     *self.selections.entry(channel.as_str()).or_default() += 1;
                 }
-                self.change(*inspection, |times| times.moves_to(*stage, leaf.at));
+                self.change(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
             }
             Event::Reported {
                 inspection: Some(inspection),
                 selects_again: true,
                 ..
             } => {
-                self.change(*inspection, |times| times.moves_to(Stage::Announced, leaf.at));
+                self.change(*inspection, |visit| visit.enter_stage(Stage::Announced, leaf.at));
             }
             Event::CauseRemoved {
                 inspection,
@@ -244,7 +253,7 @@ impl Counted {
                 stage: Some(stage),
                 ..
             } => {
-                self.change(*inspection, |times| times.moves_to(*stage, leaf.at));
+                self.change(*inspection, |visit| visit.enter_stage(*stage, leaf.at));
             }
             Event::ExaminationRecorded {
                 inspection,
@@ -254,19 +263,19 @@ impl Counted {
             } if !self.exercises.contains(inspection) => {
                 *self
                     .examinations
-                    .entry(result(!examination.finds.is_empty()))
+                    .entry(examination_label(!examination.finds.is_empty()))
                     .or_default() += 1;
             }
             Event::Assigned { inspection, .. } => {
-                let queued = self.open.get_mut(inspection).and_then(|times| times.queued.take());
+                let queued = self.open.get_mut(inspection).and_then(|visit| visit.queued_at.take());
                 if let Some(queued) = queued {
                     // The tier is not known yet, so use only traces that are sampled even after an immediate release.
-                    let trace = self.trace(*inspection, Tier::Release.as_str());
-                    self.wait.add(since(queued), trace);
+                    let trace = self.exemplar_trace_id(*inspection, Tier::Release.as_str());
+                    self.wait_time.add(seconds_since(queued), trace);
                 }
             }
             Event::PassStarted { inspection, .. } => {
-                self.change(*inspection, |times| times.in_pass = Some(leaf.at));
+                self.change(*inspection, |visit| visit.pass_started_at = Some(leaf.at));
             }
             Event::EvidenceRecorded { .. } | Event::EvidenceAfterConclusion { .. } | Event::ScanRecorded { .. } => {
                 for finding in leaf.event.evidence().iter().flat_map(|evidence| &evidence.findings) {
@@ -284,22 +293,23 @@ impl Counted {
                 }
                 let tier = verdict.tier.as_str();
                 *self.conclusions.entry(tier).or_default() += 1;
-                let began = self.open.get(inspection).and_then(|times| times.in_pass);
+                let began = self.open.get(inspection).and_then(|visit| visit.pass_started_at);
                 if let Some(began) = began {
-                    self.screening.add(since(began), self.trace(*inspection, tier));
+                    self.screening_time
+                        .add(seconds_since(began), self.exemplar_trace_id(*inspection, tier));
                 }
-                self.change(*inspection, |times| times.tier = Some(tier));
+                self.change(*inspection, |visit| visit.tier = Some(tier));
             }
             Event::Adjudicated { inspection, ruling, .. } | Event::Ruled { inspection, ruling, .. } => {
-                if let Some(tier) = self.open.get(inspection).and_then(|times| times.tier) {
+                if let Some(tier) = self.open.get(inspection).and_then(|visit| visit.tier) {
                     *self.rulings.entry((tier, ruling.as_str())).or_default() += 1;
                 }
             }
             Event::Departed { inspection, .. } => {
                 self.exercises.remove(inspection);
-                if let Some(times) = self.open.remove(inspection) {
-                    let trace = times.tier.and_then(|tier| self.trace(*inspection, tier));
-                    self.turn.add(since(times.announced), trace);
+                if let Some(visit) = self.open.remove(inspection) {
+                    let trace = visit.tier.and_then(|tier| self.exemplar_trace_id(*inspection, tier));
+                    self.turn_time.add(seconds_since(visit.announced_at), trace);
                 }
             }
             // An unreported departure has no known time, so no turn time is recorded.
@@ -311,15 +321,15 @@ impl Counted {
         }
     }
 
-    fn trace(&self, inspection: InspectionNo, tier: &str) -> Option<String> {
+    fn exemplar_trace_id(&self, inspection: InspectionNo, tier: &str) -> Option<String> {
         let traces = self.traces.as_ref()?;
-        let kept = traces.keeps(inspection, tier == Tier::Release.as_str());
-        kept.then(|| traces.id(inspection))
+        let is_sampled = traces.is_sampled(inspection, tier == Tier::Release.as_str());
+        is_sampled.then(|| traces.id(inspection))
     }
 
-    fn change(&mut self, inspection: InspectionNo, change: impl FnOnce(&mut Times)) {
-        if let Some(times) = self.open.get_mut(&inspection) {
-            change(times);
+    fn change(&mut self, inspection: InspectionNo, change: impl FnOnce(&mut OpenVisit)) {
+        if let Some(visit) = self.open.get_mut(&inspection) {
+            change(visit);
         }
     }
 }

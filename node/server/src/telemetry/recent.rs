@@ -3,59 +3,62 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-const LINES: usize = 2_000;
-const LENGTH: usize = 1_000;
+const MAX_LINES: usize = 2_000;
+const MAX_LINE_CHARS: usize = 1_000;
 
-const PERSON: &str = "person/";
+const PERSON_PREFIX: &str = "person/";
 
-static KEPT: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
+static BUFFER: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
 /// Appends a line, evicting the oldest if the buffer is full.
-pub(super) fn keep(line: &str) {
-    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-    if kept.len() >= LINES {
-        kept.pop_front();
+pub(super) fn push(line: &str) {
+    let mut buffer = BUFFER.lock().unwrap_or_else(PoisonError::into_inner);
+    if buffer.len() >= MAX_LINES {
+        buffer.pop_front();
     }
-    kept.push_back(line.trim_end().chars().take(LENGTH).collect());
+    buffer.push_back(line.trim_end().chars().take(MAX_LINE_CHARS).collect());
 }
 
 /// Returns the buffered lines, oldest first, with people's names redacted.
 pub fn lines() -> Vec<String> {
-    let kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    kept.iter().map(|line| without_people(line)).collect()
+    let buffer = BUFFER.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    buffer.iter().map(|line| redact_person_names(line)).collect()
 }
 
 /// Replaces each person's name in `text` with `person/...`.
-pub fn without_people(text: &str) -> String {
-    let mut parts = text.split(PERSON);
-    let mut told = parts.next().unwrap_or_default().to_owned();
+pub fn redact_person_names(text: &str) -> String {
+    let mut parts = text.split(PERSON_PREFIX);
+    let mut redacted = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let name = part.find(|c: char| c.is_whitespace() || "\"',;)]}".contains(c));
-        told += PERSON;
-        told += "...";
-        told += &part[name.unwrap_or(part.len())..];
+        let name_end = part.find(|c: char| c.is_whitespace() || "\"',;)]}".contains(c));
+        redacted += PERSON_PREFIX;
+        redacted += "...";
+        redacted += &part[name_end.unwrap_or(part.len())..];
     }
-    told
+    redacted
 }
+
+#[doc(hidden)]
+pub use self::redact_person_names as without_people;
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn people_are_not_named() {
+    fn redacts_person_names() {
         let line = "refused name=person/ana.maria@port.example method=\"X\" by person/zoë, node/3";
-        let told = "refused name=person/... method=\"X\" by person/..., node/3";
-        assert_eq!(without_people(line), told);
-        assert_eq!(without_people("nobody"), "nobody");
+        let expected = "refused name=person/... method=\"X\" by person/..., node/3";
+        assert_eq!(redact_person_names(line), expected);
+        assert_eq!(redact_person_names("nobody"), "nobody");
     }
 
     #[test]
-    fn the_last_lines_are_kept() {
-        for number in 0..LINES + 5 {
-            keep(&format!("line {number}\n"));
+    fn evicts_oldest_lines() {
+        for number in 0..MAX_LINES + 5 {
+            push(&format!("line {number}\n"));
         }
         let lines = lines();
-        assert_eq!((lines.len(), lines[0].as_str()), (LINES, "line 5"));
+        assert_eq!((lines.len(), lines[0].as_str()), (MAX_LINES, "line 5"));
     }
 }

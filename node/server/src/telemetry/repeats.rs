@@ -11,37 +11,37 @@ use tracing::Level;
 use super::line::Line;
 
 /// An identical line is logged at most once per interval.
-const EVERY: Duration = Duration::from_secs(60);
-const MAX: usize = 1_000;
+const REPEAT_INTERVAL: Duration = Duration::from_secs(60);
+const MAX_TRACKED_LINES: usize = 1_000;
 
 /// Maps a line's hash to the time it was last logged and the number of repeats suppressed since.
 #[derive(Debug, Default)]
-pub(super) struct Repeats(Mutex<HashMap<u64, (Instant, u64)>>);
+pub(super) struct RepeatFilter(Mutex<HashMap<u64, (Instant, u64)>>);
 
-impl Repeats {
+impl RepeatFilter {
     /// Returns `None` if `line` should be suppressed, and otherwise the number of repeats suppressed since it was last
     /// logged.
-    pub(super) fn of(&self, line: &Line) -> Option<u64> {
+    pub(super) fn admit(&self, line: &Line) -> Option<u64> {
         if line.level > Level::WARN {
             return Some(0);
         }
         let mut hasher = DefaultHasher::new();
         (line.target, &line.message, &line.about).hash(&mut hasher);
-        let same = hasher.finish();
-        let mut said = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((at, more)) = said.get_mut(&same) {
-            if at.elapsed() < EVERY {
-                *more += 1;
+        let key = hasher.finish();
+        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((logged_at, suppressed)) = recent.get_mut(&key) {
+            if logged_at.elapsed() < REPEAT_INTERVAL {
+                *suppressed += 1;
                 return None;
             }
-            *at = Instant::now();
-            return Some(std::mem::take(more));
+            *logged_at = Instant::now();
+            return Some(std::mem::take(suppressed));
         }
-        if said.len() >= MAX {
-            said.retain(|_, (at, _)| at.elapsed() < EVERY);
+        if recent.len() >= MAX_TRACKED_LINES {
+            recent.retain(|_, (logged_at, _)| logged_at.elapsed() < REPEAT_INTERVAL);
         }
-        if said.len() < MAX {
-            said.insert(same, (Instant::now(), 0));
+        if recent.len() < MAX_TRACKED_LINES {
+            recent.insert(key, (Instant::now(), 0));
         }
         Some(0)
     }
@@ -61,21 +61,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_same_warning_is_said_once_a_minute_with_a_count() {
-        let repeats = Repeats::default();
+    async fn identical_warnings_are_logged_once_a_minute_with_a_count() {
+        let repeats = RepeatFilter::default();
         let warning = line(Level::WARN, "1");
-        assert_eq!([0; 3].map(|_| repeats.of(&warning)), [Some(0), None, None]);
-        assert_eq!(repeats.of(&line(Level::WARN, "2")), Some(0));
-        tokio::time::advance(EVERY).await;
-        assert_eq!([0; 2].map(|_| repeats.of(&warning)), [Some(2), None]);
+        assert_eq!([0; 3].map(|_| repeats.admit(&warning)), [Some(0), None, None]);
+        assert_eq!(repeats.admit(&line(Level::WARN, "2")), Some(0));
+        tokio::time::advance(REPEAT_INTERVAL).await;
+        assert_eq!([0; 2].map(|_| repeats.admit(&warning)), [Some(2), None]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_no_warning_is_said_each_time_and_many_different_ones_are_too() {
-        let repeats = Repeats::default();
-        assert_eq!([0; 2].map(|_| repeats.of(&line(Level::INFO, "1"))), [Some(0); 2]);
-        for lane in 0..3 * MAX {
-            assert_eq!(repeats.of(&line(Level::ERROR, &lane.to_string())), Some(0));
+    async fn info_lines_and_distinct_errors_are_never_suppressed() {
+        let repeats = RepeatFilter::default();
+        assert_eq!([0; 2].map(|_| repeats.admit(&line(Level::INFO, "1"))), [Some(0); 2]);
+        for lane in 0..3 * MAX_TRACKED_LINES {
+            assert_eq!(repeats.admit(&line(Level::ERROR, &lane.to_string())), Some(0));
         }
     }
 }

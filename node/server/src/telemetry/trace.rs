@@ -12,8 +12,8 @@ use portcullis_config::PortClock;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::id::{ClusterId, Digest, EntryNo, Epoch, InspectionNo, NodeId, Timestamp};
 
-pub(super) use self::results::{is_stop, result_of};
-pub(super) use self::scans::Origins;
+pub(super) use self::results::{result_inspection, stops_container};
+pub(super) use self::scans::ScanOrigins;
 
 /// A 16-byte trace id and an 8-byte span id.
 pub type SpanId = ([u8; 16], [u8; 8]);
@@ -53,13 +53,16 @@ pub struct Traces {
 }
 
 /// Maps each placement epoch to the node that ran the actor. Epochs are unique across actors.
-pub type Homes = BTreeMap<Epoch, NodeId>;
+pub type NodesByEpoch = BTreeMap<Epoch, NodeId>;
+
+#[doc(hidden)]
+pub use self::NodesByEpoch as Homes;
 
 impl Traces {
     /// Returns the id of an inspection's root span.
     pub fn root(&self, no: InspectionNo) -> SpanId {
         let digest = self.digest(&[&no.0.to_be_bytes()]);
-        (half(&digest), eighth(&digest))
+        (trace_id_from(&digest), span_id_from(&digest))
     }
 
     /// Returns an inspection's trace id in hexadecimal.
@@ -69,9 +72,14 @@ impl Traces {
 
     /// Returns whether an inspection is traced: always, unless it was `released` immediately, in which case
     /// `releases_percent` applies. All nodes reach the same decision.
+    pub fn is_sampled(&self, no: InspectionNo, released: bool) -> bool {
+        let hash_prefix = u32::from(self.root(no).0[0]) << 8 | u32::from(self.root(no).0[1]);
+        !released || hash_prefix * 100 < u32::from(self.releases_percent) << 16
+    }
+
+    #[doc(hidden)]
     pub fn keeps(&self, no: InspectionNo, released: bool) -> bool {
-        let share = u32::from(self.root(no).0[0]) << 8 | u32::from(self.root(no).0[1]);
-        !released || share * 100 < u32::from(self.releases_percent) << 16
+        self.is_sampled(no, released)
     }
 
     /// Converts a time on the port's clock to wall-clock nanoseconds since the Unix epoch.
@@ -80,11 +88,11 @@ impl Traces {
     }
 
     /// Creates a child of an inspection's root span. The caller sets its times.
-    pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
+    pub fn child_span(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
         let (trace, root) = self.root(no);
         let digest = self.digest(&[&no.0.to_be_bytes(), name.as_bytes(), &entry.0.to_be_bytes()]);
         Span {
-            id: (trace, eighth(&digest)),
+            id: (trace, span_id_from(&digest)),
             parent: Some(root),
             name,
             node: None,
@@ -99,6 +107,11 @@ impl Traces {
         }
     }
 
+    #[doc(hidden)]
+    pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
+        self.child_span(no, name, entry)
+    }
+
     /// Creates a span that ends at a log entry, attributed to the node of that entry's actor.
     fn span_until(
         &self,
@@ -106,12 +119,12 @@ impl Traces {
         name: &'static str,
         from: Timestamp,
         (entry, leaf): (EntryNo, &Leaf),
-        homes: &Homes,
+        nodes: &NodesByEpoch,
     ) -> Span {
-        let mut span = self.step(no, name, entry);
+        let mut span = self.child_span(no, name, entry);
         (span.begin, span.end) = (self.nanos(from), self.nanos(leaf.at));
         if let Actor::Placed { key, epoch } = &leaf.actor {
-            span.node = homes.get(epoch).copied();
+            span.node = nodes.get(epoch).copied();
             span.about.push(("portcullis.actor", key.to_string()));
         }
         span
@@ -119,15 +132,15 @@ impl Traces {
 
     /// Returns the spans for an inspection's documents, live passes and conclusions, followed by the root span, which
     /// ends at the last of `entries`.
-    pub fn screening(&self, no: InspectionNo, course: &[(EntryNo, Leaf)], homes: &Homes) -> Vec<Span> {
+    pub fn screening_spans(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
         let mut spans = Vec::new();
-        let (mut announced, mut before, mut tier) = (None, None, None);
+        let (mut announced, mut previous_at, mut tier) = (None, None, None);
         let mut in_pass = false;
-        for (entry, leaf) in course {
+        for (entry, leaf) in entries {
             let name = match &leaf.event {
                 Event::Announced { announcement, .. } => {
                     announced = announced.or(Some((leaf.at, announcement)));
-                    before = Some(leaf.at);
+                    previous_at = Some(leaf.at);
                     continue;
                 }
                 Event::Profiled { .. } => "weigh the manifest",
@@ -138,7 +151,7 @@ impl Traces {
                     tier = Some(result.verdict.tier);
                     // A record that arrives during a live pass does not shorten the span of that pass.
                     if !in_pass {
-                        before = Some(leaf.at);
+                        previous_at = Some(leaf.at);
                     }
                     continue;
                 }
@@ -146,8 +159,10 @@ impl Traces {
                 _ => continue,
             };
             in_pass = matches!(leaf.event, Event::PassStarted { .. });
-            let Some(from) = before.replace(leaf.at) else { continue };
-            let mut span = self.span_until(no, name, from, (*entry, leaf), homes);
+            let Some(from) = previous_at.replace(leaf.at) else {
+                continue;
+            };
+            let mut span = self.span_until(no, name, from, (*entry, leaf), nodes);
             match &leaf.event {
                 Event::Aborted { cause, .. } => span.failed = Some(format!("{cause:?}")),
                 Event::Concluded { equipment, verdict, .. }
@@ -163,8 +178,8 @@ impl Traces {
             }
             spans.push(span);
         }
-        if let (Some((at, announcement)), Some((entry, leaf)), Some(tier)) = (announced, course.last(), tier) {
-            let mut root = self.span_until(no, "screen a container", at, (*entry, leaf), homes);
+        if let (Some((at, announcement)), Some((entry, leaf)), Some(tier)) = (announced, entries.last(), tier) {
+            let mut root = self.span_until(no, "screen a container", at, (*entry, leaf), nodes);
             (root.id, root.parent) = (self.root(no), None);
             root.about.extend([
                 ("portcullis.tier", tier.as_str().to_owned()),
@@ -180,21 +195,31 @@ impl Traces {
         spans
     }
 
+    #[doc(hidden)]
+    pub fn screening(&self, no: InspectionNo, entries: &[(EntryNo, Leaf)], nodes: &NodesByEpoch) -> Vec<Span> {
+        self.screening_spans(no, entries, nodes)
+    }
+
     /// Creates the replication span of a conclusion, from the leader's timestamp `at` until `node` received the entry
     /// at wall-clock time `received_ns`.
-    pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, seen: u64) -> Span {
-        let mut span = self.step(no, "commit", entry);
+    pub fn commit_span(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
+        let mut span = self.child_span(no, "commit", entry);
         let digest = self.digest(&[b"commit", &entry.0.to_be_bytes(), &node.0.to_be_bytes()]);
-        span.parent = Some(self.step(no, "conclude", entry).id.1);
-        (span.id.1, span.node) = (eighth(&digest), Some(node));
-        (span.begin, span.end) = (self.nanos(at), seen);
+        span.parent = Some(self.child_span(no, "conclude", entry).id.1);
+        (span.id.1, span.node) = (span_id_from(&digest), Some(node));
+        (span.begin, span.end) = (self.nanos(at), received_ns);
         span
+    }
+
+    #[doc(hidden)]
+    pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, received_ns: u64) -> Span {
+        self.commit_span(no, entry, at, node, received_ns)
     }
 
     /// Creates a span for a ruling, departure or visit closure. These follow a long wait, so each gets a separate trace
     /// that links to the screening trace.
-    pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
-        let (name, about) = match &leaf.event {
+    pub fn follow_up_span(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
+        let (name, attributes) = match &leaf.event {
             Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } => {
                 ("decide", vec![("portcullis.ruling", ruling.as_str().to_owned())])
             }
@@ -202,13 +227,18 @@ impl Traces {
             Event::VisitClosed { .. } => ("close", Vec::new()),
             _ => return None,
         };
-        let mut span = self.step(no, name, entry);
+        let mut span = self.child_span(no, name, entry);
         let digest = self.digest(&[b"later", &entry.0.to_be_bytes()]);
-        (span.id.0, span.parent) = (half(&digest), None);
+        (span.id.0, span.parent) = (trace_id_from(&digest), None);
         (span.begin, span.end) = (self.nanos(leaf.at), self.nanos(leaf.at));
-        span.about.extend(about);
+        span.about.extend(attributes);
         span.links.push(self.root(no));
         Some(span)
+    }
+
+    #[doc(hidden)]
+    pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
+        self.follow_up_span(no, entry, leaf)
     }
 
     fn digest(&self, parts: &[&[u8]]) -> Digest {
@@ -217,11 +247,11 @@ impl Traces {
 }
 
 /// Parses a W3C `traceparent` header. Returns `None` if the header is invalid or the trace is not sampled.
-pub fn caller(traceparent: &str) -> Option<SpanId> {
+pub fn parse_traceparent(traceparent: &str) -> Option<SpanId> {
     let mut parts = traceparent.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
     let byte = |text: &str| u8::from_str_radix(text, 16).ok();
-    let kept = version != "ff" && byte(flags)? & 1 == 1;
+    let is_sampled = version != "ff" && byte(flags)? & 1 == 1;
     let bytes = |text: &str| -> Option<Vec<u8>> {
         (0..text.len())
             .step_by(2)
@@ -229,14 +259,17 @@ pub fn caller(traceparent: &str) -> Option<SpanId> {
             .collect()
     };
     let id = (bytes(trace)?.try_into().ok()?, bytes(span)?.try_into().ok()?);
-    (kept && id.0 != [0; 16] && id.1 != [0; 8]).then_some(id)
+    (is_sampled && id.0 != [0; 16] && id.1 != [0; 8]).then_some(id)
 }
 
-fn half(digest: &Digest) -> [u8; 16] {
+#[doc(hidden)]
+pub use self::parse_traceparent as caller;
+
+fn trace_id_from(digest: &Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest.0[at])
 }
 
-fn eighth(digest: &Digest) -> [u8; 8] {
+fn span_id_from(digest: &Digest) -> [u8; 8] {
     std::array::from_fn(|at| digest.0[16 + at])
 }
 
@@ -245,32 +278,37 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_step_of_a_caller_is_read_as_the_header_has_it() {
+    fn parses_only_valid_sampled_traceparent_headers() {
         let header = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
-        let (trace, span) = caller(header).unwrap();
+        let (trace, span) = parse_traceparent(header).unwrap();
         assert_eq!((trace[0], trace[15], span[1], span[7]), (0x4b, 0x36, 0xf0, 0xb7));
-        for odd in [
+        for rejected in [
             "",
             "00-é-00f067aa0ba902b7-01",
             &header[..54],
             &header.replace("-01", "-00"),
             &header.replace('4', "x"),
         ] {
-            assert_eq!(caller(odd), None, "{odd}");
+            assert_eq!(parse_traceparent(rejected), None, "{rejected}");
         }
-        assert_eq!(caller(&format!("00-{}-{}-01", "0".repeat(32), "0".repeat(16))), None);
+        assert_eq!(
+            parse_traceparent(&format!("00-{}-{}-01", "0".repeat(32), "0".repeat(16))),
+            None
+        );
     }
 
     #[test]
-    fn all_nodes_agree_on_who_has_a_trace_and_few_releases_do() {
+    fn samples_configured_share_of_releases_and_all_other_inspections() {
         let traces = Traces {
             cluster: ClusterId([7; 16]),
             clock: PortClock::REAL,
             releases_percent: 10,
         };
-        let kept = (0..10_000).filter(|no| traces.keeps(InspectionNo(*no), true)).count();
-        assert!((900..1100).contains(&kept), "{kept}");
-        assert!((0..100).all(|no| traces.keeps(InspectionNo(no), false)));
+        let sampled = (0..10_000)
+            .filter(|no| traces.is_sampled(InspectionNo(*no), true))
+            .count();
+        assert!((900..1100).contains(&sampled), "{sampled}");
+        assert!((0..100).all(|no| traces.is_sampled(InspectionNo(no), false)));
         let (none, all) = (
             Traces {
                 releases_percent: 0,
@@ -281,7 +319,9 @@ mod tests {
                 ..traces
             },
         );
-        assert!((0..10_000).all(|no| !none.keeps(InspectionNo(no), true) && all.keeps(InspectionNo(no), true)));
+        assert!(
+            (0..10_000).all(|no| !none.is_sampled(InspectionNo(no), true) && all.is_sampled(InspectionNo(no), true))
+        );
         let other = Traces {
             cluster: ClusterId([8; 16]),
             ..traces

@@ -14,8 +14,8 @@ use portcullis_domain::policy::Tier;
 use tokio_util::sync::CancellationToken;
 
 use super::collector::Collector;
-use super::trace::{Homes, Origins, Traces, is_stop, result_of};
-use crate::closed::{self, CourseError};
+use super::trace::{NodesByEpoch, ScanOrigins, Traces, result_inspection, stops_container};
+use crate::closed::{self, LoadEventsError};
 use crate::projection::{self, Projection};
 
 /// Past placements are evicted when the map reaches this size.
@@ -24,7 +24,7 @@ const PLACEMENTS_MAX: usize = 10_000;
 /// Exports traces until `stop` is cancelled.
 pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, stop: CancellationToken) {
     let (placements, from) = consensus.peek(|ledger| {
-        let placements: Homes = ledger
+        let placements: NodesByEpoch = ledger
             .placements()
             .map(|(_, placement)| (placement.epoch, placement.node))
             .collect();
@@ -43,7 +43,7 @@ struct TraceExport {
     traces: Traces,
     collector: Collector,
     consensus: Consensus,
-    placements: Homes,
+    placements: NodesByEpoch,
 }
 
 impl Projection for TraceExport {
@@ -54,13 +54,15 @@ impl Projection for TraceExport {
             consensus,
             placements,
         } = self;
-        let me = NodeId(consensus.node());
+        let this_node = NodeId(consensus.node());
         match &leaf.event {
             Event::Placed { epoch, node, .. } => {
                 if placements.len() >= PLACEMENTS_MAX {
                     *placements = consensus.peek(|ledger| {
-                        let now = ledger.placements();
-                        now.map(|(_, placement)| (placement.epoch, placement.node)).collect()
+                        let current = ledger.placements();
+                        current
+                            .map(|(_, placement)| (placement.epoch, placement.node))
+                            .collect()
                     });
                 }
                 placements.insert(*epoch, *node);
@@ -70,8 +72,8 @@ impl Projection for TraceExport {
             }
             | Event::Observed {
                 inspection, verdict, ..
-            } if traces.keeps(*inspection, verdict.tier == Tier::Release) => {
-                collector.send(traces.commit(*inspection, entry, leaf.at, me, collector.now()));
+            } if traces.is_sampled(*inspection, verdict.tier == Tier::Release) => {
+                collector.send(traces.commit_span(*inspection, entry, leaf.at, this_node, collector.now()));
             }
             Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
@@ -79,27 +81,29 @@ impl Projection for TraceExport {
             | Event::VisitClosed { inspection, .. }
                 if consensus.leads() =>
             {
-                if traces.keeps(
+                if traces.is_sampled(
                     *inspection,
                     matches!(
                         leaf.event,
                         Event::Departed { .. } | Event::VisitClosed { cleared: true, .. }
                     ),
-                ) && let Some(span) = traces.later(*inspection, entry, leaf)
+                ) && let Some(span) = traces.follow_up_span(*inspection, entry, leaf)
                 {
                     collector.send(span);
                 }
             }
             _ => {}
         }
-        let Some(no) = result_of(&leaf.event) else { return };
+        let Some(no) = result_inspection(&leaf.event) else {
+            return;
+        };
         let is_exporter = match &leaf.actor {
-            Actor::Placed { epoch, .. } => placements.get(epoch) == Some(&me),
+            Actor::Placed { epoch, .. } => placements.get(epoch) == Some(&this_node),
             _ => consensus.leads(),
         };
         // A cheap check that avoids reading the log for most routine releases.
         let may_have_trace = || {
-            is_stop(&leaf.event)
+            stops_container(&leaf.event)
                 || consensus.peek(|ledger| {
                     ledger
                         .inspection(no)
@@ -116,7 +120,7 @@ impl Projection for TraceExport {
 }
 
 impl TraceExport {
-    async fn export(&self, no: InspectionNo, result: EntryNo) -> Result<(), CourseError> {
+    async fn export(&self, no: InspectionNo, result: EntryNo) -> Result<(), LoadEventsError> {
         // The index may briefly lag behind the newest entries, which are the ones needed here.
         let indexed = async {
             while self.consensus.status().indexed <= result.0 {
@@ -124,18 +128,21 @@ impl TraceExport {
             }
         };
         let _ = tokio::time::timeout(Duration::from_secs(1), indexed).await;
-        let course = self.course(no, result).await?;
-        let origins = self.origins(no, &course).await?;
+        let entries = self.read_entries(no, result).await?;
+        let origins = self.origins(no, &entries).await?;
         let view = self.consensus.view();
-        for span in self.traces.new_spans(&course, &origins, &self.placements, &view.ledger) {
+        for span in self
+            .traces
+            .new_spans(&entries, &origins, &self.placements, &view.ledger)
+        {
             self.collector.send(span);
         }
         Ok(())
     }
 
     /// Reads an inspection's log entries up to and including `last`.
-    async fn course(&self, no: InspectionNo, last: EntryNo) -> Result<Vec<(EntryNo, Leaf)>, CourseError> {
-        let entries = closed::course(&self.consensus, no).await?.into_iter();
+    async fn read_entries(&self, no: InspectionNo, last: EntryNo) -> Result<Vec<(EntryNo, Leaf)>, LoadEventsError> {
+        let entries = closed::load_events(&self.consensus, no).await?.into_iter();
         Ok(entries
             .filter(|(entry, _)| *entry <= last.0)
             .filter_map(|(entry, bytes)| Some((EntryNo(entry), codec::from_bytes::<Leaf>(&bytes).ok()?)))
@@ -143,13 +150,13 @@ impl TraceExport {
     }
 
     /// Finds the original receipt of each scan record that a lane or an officer joined to this inspection.
-    async fn origins(&self, no: InspectionNo, course: &[(EntryNo, Leaf)]) -> Result<Origins, CourseError> {
-        let (mut origins, mut known) = (Origins::new(), BTreeSet::new());
-        for (entry, leaf) in course {
+    async fn origins(&self, no: InspectionNo, history: &[(EntryNo, Leaf)]) -> Result<ScanOrigins, LoadEventsError> {
+        let (mut origins, mut seen_scans) = (ScanOrigins::new(), BTreeSet::new());
+        for (entry, leaf) in history {
             let (Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. }) = &leaf.event else {
                 continue;
             };
-            if !known.insert(scan.id) || matches!(leaf.event, Event::RecordReceived { .. }) {
+            if !seen_scans.insert(scan.id) || matches!(leaf.event, Event::RecordReceived { .. }) {
                 continue;
             }
             let mut sources = self
@@ -157,14 +164,14 @@ impl TraceExport {
                 .peek(|ledger| BTreeSet::from_iter(ledger.inspections_with_scan(scan.id)));
             // Once an officer has reassigned a record, its original inspection can be found only by the container
             // number that the scanner read.
-            let named = self
+            let by_container_number = self
                 .consensus
                 .last_inspection_of_container(&scan.named, u64::MAX)
                 .await?;
-            sources.extend(named.map(InspectionNo));
+            sources.extend(by_container_number.map(InspectionNo));
             sources.remove(&no);
             for source in sources {
-                let mut entries = self.course(source, *entry).await?.into_iter();
+                let mut entries = self.read_entries(source, *entry).await?.into_iter();
                 let receipt = entries.find(
                     |(_, leaf)| matches!(&leaf.event, Event::RecordReceived { scan: other, .. } if other.id == scan.id),
                 );

@@ -91,7 +91,7 @@ mod tests {
 
     /// The expected signature is from the Python package standardwebhooks 1.4.2.
     #[test]
-    fn a_signature_is_that_of_the_reference_library_and_a_rotation_sends_two() {
+    fn signs_with_each_secret_and_matches_reference_library() {
         let message = Message {
             id: "msg_p5jXN8AQM9LWM0D4loKWxJek".to_owned(),
             body: Bytes::from_static(br#"{"test": 2432232314}"#),
@@ -103,7 +103,7 @@ mod tests {
         assert!(first.starts_with("v1,") && first != second);
     }
 
-    fn release(since: u64, entry: u64, superseded: bool) -> Value {
+    fn release_event(since: u64, entry: u64, superseded: bool) -> Value {
         let origin = Origin {
             cluster: ClusterId([5; 16]),
             since: Timestamp(since),
@@ -120,8 +120,8 @@ mod tests {
     }
 
     #[test]
-    fn a_superseded_release_keeps_its_id_and_releases_nothing() {
-        let (current, superseded) = (release(0, 9, false), release(0, 9, true));
+    fn superseded_release_has_same_id_and_omits_may_leave() {
+        let (current, superseded) = (release_event(0, 9, false), release_event(0, 9, true));
         assert_eq!(current["id"], "05050505050505050505050505050505-9");
         assert_eq!(current["time"], "2026-03-01T12:00:00.250Z");
         assert_eq!(
@@ -136,9 +136,9 @@ mod tests {
     }
 
     #[test]
-    fn sequences_sort_as_text_also_across_a_restore() {
+    fn sequences_sort_as_text_across_restores() {
         let events = [(0, 9), (0, 10), (0, u64::MAX), (999, 5), (1_772_366_400_000, 4)];
-        let sequences = events.map(|(since, entry)| release(since, entry, false)["sequence"].to_string());
+        let sequences = events.map(|(since, entry)| release_event(since, entry, false)["sequence"].to_string());
         assert!(sequences.is_sorted_by(|a, b| a < b), "{sequences:?}");
     }
 }

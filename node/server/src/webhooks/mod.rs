@@ -24,12 +24,12 @@ use tokio_util::sync::CancellationToken;
 
 use self::message::Message;
 use self::sender::Sender;
-use crate::access::methods::{self, Who};
+use crate::access::methods::{self, Callers};
 use crate::access::reader_by_grants;
 use crate::clock::PortTime;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
-use crate::telemetry::metric::Figure;
+use crate::telemetry::metric::MetricFamily;
 
 /// A handle to this node's webhook delivery. Clones share state.
 #[derive(Clone)]
@@ -39,17 +39,17 @@ struct Shared {
     cluster: ClusterId,
     settings: WebhooksSection,
     /// True if the node has a TLS certificate.
-    authenticates: bool,
+    enforces_roles: bool,
     consensus: Consensus,
     personal: PersonalData,
     port_time: PortTime,
     /// Empty unless this node is the leader.
-    runs: Mutex<BTreeMap<WebhookName, Run>>,
+    runs: Mutex<BTreeMap<WebhookName, DeliveryRun>>,
 }
 
 /// The delivery progress of one webhook's worker on the leader.
 #[derive(Debug, Clone)]
-pub(crate) struct Run {
+pub(crate) struct DeliveryRun {
     /// The webhook's `run` when the worker started.
     pub(crate) id: EntryNo,
     /// The first entry that is neither delivered nor filtered out.
@@ -81,7 +81,7 @@ impl Webhooks {
         let webhooks = Self(Arc::new(Shared {
             cluster,
             settings: config.webhooks.clone(),
-            authenticates: config.tls.is_some(),
+            enforces_roles: config.tls.is_some(),
             consensus: consensus.clone(),
             personal: personal.clone(),
             port_time: port_time.clone(),
@@ -89,67 +89,77 @@ impl Webhooks {
         }));
         supervise!(tasks, "webhooks", stop, [webhooks], async move {
             let (webhooks, consensus) = (&webhooks, &webhooks.0.consensus);
-            while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
-                ended.run_until_cancelled(Box::pin(supervisor::lead(webhooks))).await;
-                webhooks.runs().clear();
-            })
+            while_leader(
+                consensus.node(),
+                consensus.leadership(),
+                &stop,
+                |term_ended| async move {
+                    term_ended
+                        .run_until_cancelled(Box::pin(supervisor::run_term(webhooks)))
+                        .await;
+                    webhooks.runs().clear();
+                },
+            )
             .await;
         });
         webhooks
     }
 
-    fn runs(&self) -> MutexGuard<'_, BTreeMap<WebhookName, Run>> {
+    fn runs(&self) -> MutexGuard<'_, BTreeMap<WebhookName, DeliveryRun>> {
         self.0.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns a webhook's current run, if its worker is on this node.
-    pub(crate) fn run_of(&self, name: &WebhookName, webhook: &Webhook) -> Option<Run> {
+    pub(crate) fn current_run(&self, name: &WebhookName, webhook: &Webhook) -> Option<DeliveryRun> {
         self.runs().get(name).filter(|run| run.id == webhook.run).cloned()
     }
 
     /// Returns the subscriber's read permissions, exactly as for a `Watch` call, or the reason that access is denied.
     pub(crate) fn reader(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Reader, String> {
         let Some(name) = subscriber else {
-            let why =
+            let reason =
                 "a cluster with TLS needs a subscriber, whose roles decide what is delivered, such as system/tos-1";
-            return (!self.0.authenticates)
+            return (!self.0.enforces_roles)
                 .then(|| Audience::Logistics.into())
-                .ok_or_else(|| why.to_owned());
+                .ok_or_else(|| reason.to_owned());
         };
-        let readers = match methods::who("/portcullis.v1.InspectionService/Watch") {
-            Some(Who::Roles(roles)) => roles,
+        let allowed_roles = match methods::allowed_callers("/portcullis.v1.InspectionService/Watch") {
+            Some(Callers::Roles(roles)) => roles,
             _ => &[],
         };
-        if ledger.grant_for(name, readers, None).is_none() {
+        if ledger.grant_for(name, allowed_roles, None).is_none() {
             return Err(format!(
                 "{name} has no role that may follow events; grant one, such as `system`, with `portcullis access grant`"
             ));
         }
         let reader = reader_by_grants(ledger, name);
-        Ok(match self.0.authenticates {
+        Ok(match self.0.enforces_roles {
             true => reader,
             false => reader.audience().into(),
         })
     }
 
     /// Sends one test event from this node.
-    pub(crate) async fn test(
+    pub(crate) async fn send_test(
         &self,
         ledger: &Ledger,
         name: &WebhookName,
         webhook: &Webhook,
-        within: Duration,
+        max_timeout: Duration,
     ) -> pb::TestWebhookResponse {
         let shared = &*self.0;
         let message = Message::test(shared.cluster, name, shared.port_time.now(), rand::random());
-        let timeout = within.min(shared.settings.timeout);
+        let timeout = max_timeout.min(shared.settings.timeout);
         let sent = Sender::new(self.clone()).send(webhook, &message, timeout).await;
         let (http_status, problem) = match sent {
             Ok(status) => {
                 let no_role = self.reader(ledger, webhook.target.subscriber.as_ref()).err();
-                (Some(status), webhook.suspended.map(|why| why.explain(name)).or(no_role))
+                (
+                    Some(status),
+                    webhook.suspended.map(|suspension| suspension.explain(name)).or(no_role),
+                )
             }
-            Err(failure) => (failure.status, Some(failure.why)),
+            Err(failure) => (failure.status, Some(failure.reason)),
         };
         pb::TestWebhookResponse {
             ok: problem.is_none(),
@@ -161,23 +171,24 @@ impl Webhooks {
     }
 
     /// Returns the webhook metrics, which have values only on the leader.
-    pub(crate) fn figures(&self) -> [Figure; 3] {
+    pub(crate) fn metrics(&self) -> [MetricFamily; 3] {
         let log_size = *self.0.consensus.changes().borrow();
         let help = "Log entries that a webhook has yet to deliver or filter out.";
-        let mut lag = Figure::gauge("portcullis_webhook_lag_entries", help);
+        let mut lag = MetricFamily::gauge("portcullis_webhook_lag_entries", help);
         let help = "Time for which the next delivery of a webhook has been failing.";
-        let mut failing = Figure::gauge("portcullis_webhook_failing_seconds", help).in_unit("seconds");
-        let mut attempts = Figure::counter(
+        let mut failing = MetricFamily::gauge("portcullis_webhook_failing_seconds", help).in_unit("seconds");
+        let mut attempts = MetricFamily::counter(
             "portcullis_webhook_attempts",
             "Delivery attempts of a webhook, by outcome.",
         );
         for (name, run) in self.runs().iter() {
             let labels = || vec![("webhook", name.to_string())];
-            lag = lag.at(labels(), log_size.saturating_sub(run.next) as f64);
+            lag = lag.with_point(labels(), log_size.saturating_sub(run.next) as f64);
             let seconds = run.failing.as_ref().map(|(since, _)| since.elapsed().as_secs_f64());
-            failing = failing.at(labels(), seconds.unwrap_or(0.0));
+            failing = failing.with_point(labels(), seconds.unwrap_or(0.0));
             for (outcome, count) in [("ok", run.successes), ("failed", run.failures)] {
-                attempts = attempts.at([labels(), vec![("outcome", outcome.to_owned())]].concat(), count as f64);
+                attempts =
+                    attempts.with_point([labels(), vec![("outcome", outcome.to_owned())]].concat(), count as f64);
             }
         }
         [lag, failing, attempts]

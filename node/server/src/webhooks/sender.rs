@@ -8,7 +8,7 @@ use portcullis_actors::block_in_place;
 use portcullis_config::WebhooksSection;
 use portcullis_domain::id::Digest;
 use portcullis_domain::webhook::Webhook;
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use portcullis_wire::webhook::Secret;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::redirect::Policy;
@@ -22,24 +22,24 @@ use super::message::{self, Message};
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
 /// A response body is read within these limits, only so that the connection can be reused.
 const DRAIN_BYTES: usize = 64 << 10;
-const DRAIN_WITHIN: Duration = Duration::from_millis(250);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
 /// Shorter than the keep-alive timeout of common servers, which could otherwise close a connection just as it is
 /// reused.
-const IDLE_MAX: Duration = Duration::from_secs(2);
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A failed delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Failure {
     /// Shown to operators. Never includes text from the receiver, because it may reach the decision log.
-    pub(super) why: String,
+    pub(super) reason: String,
     pub(super) status: Option<u16>,
     pub(super) retry_after: Option<Duration>,
 }
 
 impl From<String> for Failure {
-    fn from(why: String) -> Self {
+    fn from(reason: String) -> Self {
         Self {
-            why,
+            reason,
             status: None,
             retry_after: None,
         }
@@ -48,15 +48,15 @@ impl From<String> for Failure {
 
 /// The connection and secrets of one webhook.
 pub(super) struct Sender {
-    node: Webhooks,
+    webhooks: Webhooks,
     client: Option<Client>,
     secrets: BTreeMap<Digest, Secret>,
 }
 
 impl Sender {
-    pub(super) fn new(node: Webhooks) -> Self {
+    pub(super) fn new(webhooks: Webhooks) -> Self {
         Self {
-            node,
+            webhooks,
             client: None,
             secrets: BTreeMap::new(),
         }
@@ -69,14 +69,14 @@ impl Sender {
         message: &Message,
         timeout: Duration,
     ) -> Result<u16, Failure> {
-        let url = self.node.0.settings.destination(&webhook.target.url)?;
+        let url = self.webhooks.0.settings.destination(&webhook.target.url)?;
         let secrets = self.secrets(webhook).await?;
         let client = match self.client.take() {
             Some(client) => client,
-            None => block_in_place(|| client(&self.node.0.settings, &url))?,
+            None => block_in_place(|| build_client(&self.webhooks.0.settings, &url))?,
         };
         // Receivers compare the timestamp with their own clock, so use wall-clock time, not the port's clock.
-        let now_ms = self.node.0.port_time.unix_ms();
+        let now_ms = self.webhooks.0.port_time.unix_ms();
         let status = post(&client, url, message, &secrets, now_ms, timeout).await?;
         // Reuse the client only on success, so that a retry reconnects and reloads the CA file.
         self.client = Some(client);
@@ -84,7 +84,7 @@ impl Sender {
     }
 
     async fn secrets(&mut self, webhook: &Webhook) -> Result<Vec<Secret>, String> {
-        let previous = webhook.overlap(self.node.0.port_time.now()).map(|(id, _)| id);
+        let previous = webhook.overlap(self.webhooks.0.port_time.now()).map(|(id, _)| id);
         self.secrets
             .retain(|id, _| *id == webhook.secret || Some(*id) == previous);
         let mut secrets = vec![self.secret(webhook.secret).await?];
@@ -99,7 +99,7 @@ impl Sender {
         if let Some(secret) = self.secrets.get(&id) {
             return Ok(secret.clone());
         }
-        let stored = Box::pin(self.node.0.personal.get(id)).await;
+        let stored = Box::pin(self.webhooks.0.personal.get(id)).await;
         let stored = stored.map_err(|status| format!("its secret cannot be read: {}", status.message()))?;
         let lost = "its secret is on no node; set a new one with `portcullis webhook rotate`";
         let secret = Secret(stored.found().ok_or(lost)?);
@@ -109,15 +109,15 @@ impl Sender {
 }
 
 /// Builds a client that connects only to the given URL: it ignores redirects and proxy environment variables.
-fn client(settings: &WebhooksSection, url: &Url) -> Result<Client, String> {
+fn build_client(settings: &WebhooksSection, url: &Url) -> Result<Client, String> {
     let builder = Client::builder()
         .no_proxy()
         .redirect(Policy::none())
-        .pool_idle_timeout(IDLE_MAX)
+        .pool_idle_timeout(POOL_IDLE_TIMEOUT)
         .user_agent(concat!("portcullis/", env!("CARGO_PKG_VERSION")));
     let builder = match url.scheme() {
         "https" => {
-            let trust = Web::believing(settings.authorities.as_deref());
+            let trust = WebTlsClient::with_trust_roots(settings.authorities.as_deref());
             builder.tls_backend_preconfigured(
                 trust
                     .map_err(|error| format!("webhooks.authorities: {error}"))?
@@ -127,7 +127,7 @@ fn client(settings: &WebhooksSection, url: &Url) -> Result<Client, String> {
         // Plain HTTP must work in container images without a trust store.
         _ => builder.tls_certs_only([]),
     };
-    builder.build().map_err(|error| cause(&error))
+    builder.build().map_err(|error| root_cause(&error))
 }
 
 async fn post(
@@ -146,10 +146,13 @@ async fn post(
         .header("webhook-timestamp", now_ms / 1000)
         .header("webhook-signature", message.signatures(secrets, now_ms / 1000))
         .body(message.body.clone());
-    let response = request.send().await.map_err(|error| unanswered(&error, timeout))?;
+    let response = request
+        .send()
+        .await
+        .map_err(|error| describe_request_error(&error, timeout))?;
     let status = response.status();
     if status.is_success() {
-        let _ = tokio::time::timeout(DRAIN_WITHIN, drain(response)).await;
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, drain(response)).await;
         return Ok(status.as_u16());
     }
     let advice = match status.as_u16() {
@@ -159,9 +162,9 @@ async fn post(
     };
     let header = response.headers().get(RETRY_AFTER);
     Err(Failure {
-        why: format!("the receiver answered {status}{advice}"),
+        reason: format!("the receiver answered {status}{advice}"),
         status: Some(status.as_u16()),
-        retry_after: header.and_then(|value| retry_after(value.to_str().ok()?, now_ms)),
+        retry_after: header.and_then(|value| parse_retry_after(value.to_str().ok()?, now_ms)),
     })
 }
 
@@ -174,8 +177,8 @@ async fn drain(mut response: Response) {
     }
 }
 
-fn unanswered(error: &reqwest::Error, timeout: Duration) -> String {
-    let cause = cause(error);
+fn describe_request_error(error: &reqwest::Error, timeout: Duration) -> String {
+    let cause = root_cause(error);
     if error.is_timeout() {
         format!("the receiver did not answer within {} ms", timeout.as_millis())
     } else if cause.contains("UnknownIssuer") {
@@ -185,7 +188,7 @@ fn unanswered(error: &reqwest::Error, timeout: Duration) -> String {
     }
 }
 
-fn cause(error: &reqwest::Error) -> String {
+fn root_cause(error: &reqwest::Error) -> String {
     let innermost = std::iter::successors(Some(error as &dyn Error), |error| (*error).source()).last();
     innermost
         .map(ToString::to_string)
@@ -196,7 +199,7 @@ fn cause(error: &reqwest::Error) -> String {
 }
 
 /// Parses a `Retry-After` header, which is either a number of seconds or a date.
-fn retry_after(header: &str, now_ms: u64) -> Option<Duration> {
+fn parse_retry_after(header: &str, now_ms: u64) -> Option<Duration> {
     let wait = match header.trim().parse() {
         Ok(seconds) => Duration::from_secs(seconds),
         Err(_) => {
@@ -219,7 +222,7 @@ mod tests {
 
     #[test]
     fn retry_after_is_seconds_or_a_date_and_is_capped() {
-        let seconds = |header| retry_after(header, 1_772_366_400_000).map(|wait| wait.as_secs());
+        let seconds = |header| parse_retry_after(header, 1_772_366_400_000).map(|wait| wait.as_secs());
         assert_eq!(seconds("7"), Some(7));
         assert_eq!(seconds("Sun, 01 Mar 2026 12:00:30 GMT"), Some(30));
         assert_eq!(seconds("Sun, 01 Mar 2026 11:00:00 GMT"), Some(0));
@@ -260,7 +263,7 @@ mod tests {
             timeout: Duration::from_secs(60),
             alarm_after: Duration::MAX,
         };
-        let client = client(&settings, &base).unwrap();
+        let client = build_client(&settings, &base).unwrap();
         let message = Message {
             id: "1".to_owned(),
             body: "{}".into(),
@@ -270,9 +273,9 @@ mod tests {
         assert_eq!(send("/moved", settings.timeout).await.unwrap_err().status, Some(307));
         assert_eq!(hits.load(Ordering::Relaxed), 1);
         let busy = send("/busy", settings.timeout).await.unwrap_err();
-        assert_eq!(busy.why, "the receiver answered 429 Too Many Requests");
+        assert_eq!(busy.reason, "the receiver answered 429 Too Many Requests");
         assert_eq!(busy.retry_after, Some(Duration::from_secs(9)));
         let silent = send("/silent", Duration::from_millis(100)).await.unwrap_err();
-        assert_eq!(silent.why, "the receiver did not answer within 100 ms");
+        assert_eq!(silent.reason, "the receiver did not answer within 100 ms");
     }
 }

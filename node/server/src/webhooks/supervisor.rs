@@ -13,36 +13,36 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::worker::Worker;
-use super::{Run, Webhooks};
+use super::{DeliveryRun, Webhooks};
 use crate::actor_ports::unstamped;
 
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Minimum interval between cursor commits. A new leader repeats the deliveries made since the last commit.
-const COMMIT_EVERY: Duration = Duration::from_secs(5);
+const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 /// A cursor that has only skipped filtered entries is committed once it is this far ahead.
-const UNCOMMITTED_MAX: u64 = 10_000;
+const MAX_UNCOMMITTED_ENTRIES: u64 = 10_000;
 
 /// Runs for one leadership term. Dropping the future stops the workers.
-pub(super) async fn lead(node: &Webhooks) {
-    let consensus = &node.0.consensus;
+pub(super) async fn run_term(webhooks: &Webhooks) {
+    let consensus = &webhooks.0.consensus;
     let mut workers: BTreeMap<WebhookName, AbortOnDropHandle<()>> = BTreeMap::new();
-    let mut committed = Instant::now();
-    node.runs().clear();
+    let mut last_commit = Instant::now();
+    webhooks.runs().clear();
     loop {
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
         if workers.is_empty() && consensus.peek(|ledger| ledger.webhooks().iter().next().is_none()) {
             continue;
         }
         let commands = {
             let view = consensus.view();
-            let mut commands = reconcile(node, &view.ledger, &mut workers);
+            let mut commands = reconcile(webhooks, &view.ledger, &mut workers);
             let mut progress = Vec::new();
-            for (name, run) in node.runs().iter() {
+            for (name, run) in webhooks.runs().iter() {
                 let Some(webhook) = view.ledger.webhooks().get(name) else {
                     continue;
                 };
-                commands.extend(alarm_change(&view.ledger, name, run, node.0.settings.alarm_after));
-                if is_worth_committing(run, webhook.cursor) && (run.gone || committed.elapsed() >= COMMIT_EVERY) {
+                commands.extend(alarm_change(&view.ledger, name, run, webhooks.0.settings.alarm_after));
+                if is_worth_committing(run, webhook.cursor) && (run.gone || last_commit.elapsed() >= COMMIT_INTERVAL) {
                     progress.push(Progress {
                         name: name.clone(),
                         run: run.id,
@@ -51,7 +51,7 @@ pub(super) async fn lead(node: &Webhooks) {
                 }
             }
             if !progress.is_empty() {
-                committed = Instant::now();
+                last_commit = Instant::now();
                 commands.push(ClusterCommand::AdvanceWebhooks { progress });
             }
             commands
@@ -66,33 +66,33 @@ pub(super) async fn lead(node: &Webhooks) {
 
 /// Starts and stops workers. Returns the commands that clear alarms which were raised while their webhook was being removed.
 fn reconcile(
-    node: &Webhooks,
+    webhooks: &Webhooks,
     ledger: &Ledger,
     workers: &mut BTreeMap<WebhookName, AbortOnDropHandle<()>>,
 ) -> Vec<ClusterCommand> {
-    let (mut runs, mut commands) = (node.runs(), Vec::new());
+    let (mut runs, mut commands) = (webhooks.runs(), Vec::new());
     runs.retain(|name, run| {
         let (webhook, alarm) = (ledger.webhooks().get(name), AlarmKey::Webhook(name.clone()));
-        if webhook.is_none() && ledger.alarms().stands(&alarm) {
+        if webhook.is_none() && ledger.alarms().is_raised(&alarm) {
             commands.push(ClusterCommand::ClearAlarm { alarm });
         }
         // A worker that panicked is restarted from the committed cursor.
-        let works = run.gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
-        works && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
+        let is_intact = run.gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
+        is_intact && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
     });
     workers.retain(|name, _| runs.contains_key(name));
     for (name, webhook) in ledger.webhooks().iter() {
         if webhook.suspended.is_none() && !runs.contains_key(name) {
-            runs.insert(name.clone(), Run::of(webhook));
-            let worker = tokio::spawn(Worker::new(node, name, webhook).work());
+            runs.insert(name.clone(), DeliveryRun::new(webhook));
+            let worker = tokio::spawn(Worker::new(webhooks, name, webhook).deliver_events());
             workers.insert(name.clone(), AbortOnDropHandle::new(worker));
         }
     }
     commands
 }
 
-impl Run {
-    fn of(webhook: &Webhook) -> Self {
+impl DeliveryRun {
+    fn new(webhook: &Webhook) -> Self {
         Self {
             id: webhook.run,
             next: webhook.cursor.0,
@@ -107,26 +107,31 @@ impl Run {
 }
 
 /// A cursor commit's own log entry is filtered out and triggers no further commit, so an idle port writes nothing.
-fn is_worth_committing(run: &Run, cursor: EntryNo) -> bool {
-    run.delivered_until > cursor.0 || run.next.saturating_sub(cursor.0) >= UNCOMMITTED_MAX
+fn is_worth_committing(run: &DeliveryRun, cursor: EntryNo) -> bool {
+    run.delivered_until > cursor.0 || run.next.saturating_sub(cursor.0) >= MAX_UNCOMMITTED_ENTRIES
 }
 
-fn alarm_change(ledger: &Ledger, name: &WebhookName, run: &Run, alarm_after: Duration) -> Option<ClusterCommand> {
+fn alarm_change(
+    ledger: &Ledger,
+    name: &WebhookName,
+    run: &DeliveryRun,
+    alarm_after: Duration,
+) -> Option<ClusterCommand> {
     let alarm = AlarmKey::Webhook(name.clone());
-    let stands = ledger.alarms().stands(&alarm);
+    let is_raised = ledger.alarms().is_raised(&alarm);
     match &run.failing {
         _ if run.gone => Some(ClusterCommand::SuspendWebhook {
             name: name.clone(),
             run: run.id,
         }),
-        Some((since, why)) if !stands && since.elapsed() >= alarm_after && !ledger.alarms().is_full() => {
-            let mut detail = format!("webhook {name} is stalled at entry {}: {why}", run.next);
+        Some((since, error)) if !is_raised && since.elapsed() >= alarm_after && !ledger.alarms().is_full() => {
+            let mut detail = format!("webhook {name} is stalled at entry {}: {error}", run.next);
             while detail.len() > portcullis_domain::manifest::TEXT_MAX {
                 detail.pop();
             }
             Some(ClusterCommand::RaiseAlarm { alarm, detail })
         }
-        None if stands && run.recovered => Some(ClusterCommand::ClearAlarm { alarm }),
+        None if is_raised && run.recovered => Some(ClusterCommand::ClearAlarm { alarm }),
         _ => None,
     }
 }
@@ -137,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_cursor_is_committed_after_deliveries_or_a_long_gap_but_not_for_its_own_entry() {
-        let run = |delivered_until, next| Run {
+        let run = |delivered_until, next| DeliveryRun {
             id: EntryNo(1),
             next,
             failing: None,
@@ -150,6 +155,6 @@ mod tests {
         assert!(is_worth_committing(&run(8, 9), EntryNo(5)));
         // Entry 9 records the cursor commit itself.
         assert!(!is_worth_committing(&run(8, 10), EntryNo(9)));
-        assert!(is_worth_committing(&run(8, 9 + UNCOMMITTED_MAX), EntryNo(9)));
+        assert!(is_worth_committing(&run(8, 9 + MAX_UNCOMMITTED_ENTRIES), EntryNo(9)));
     }
 }

@@ -20,75 +20,75 @@ use tokio::time::{Instant, sleep};
 
 use super::message::Message;
 use super::sender::{Failure, Sender};
-use super::{Run, Webhooks};
+use super::{DeliveryRun, Webhooks};
 use crate::closed;
 use crate::custody::CustodyTracker;
 use crate::log_throttle::LogThrottle;
 
-const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
 /// Delay after reaching the end of the log, so that a worker does not wake for every commit.
-const PAUSE: Duration = Duration::from_millis(20);
-const BATCH: usize = 256;
-const GONE: u16 = 410;
+const IDLE_DELAY: Duration = Duration::from_millis(20);
+const MAX_BATCH_ENTRIES: usize = 256;
+const HTTP_GONE: u16 = 410;
 
 /// Delivers events for one run of a webhook.
 pub(super) struct Worker {
-    node: Webhooks,
+    webhooks: Webhooks,
     name: WebhookName,
     run: EntryNo,
     filter: WatchFilter,
     custody: CustodyTracker,
     sender: Sender,
-    next: u64,
+    next_entry: u64,
     /// Start time of the latest attempt.
-    since: Instant,
+    attempt_started: Instant,
     backoff: Backoff,
-    warning: LogThrottle,
+    warning_throttle: LogThrottle,
 }
 
 /// The reason that a worker cannot advance past an entry.
-enum Halt {
+enum DeliveryError {
     Failed(Failure),
     /// The webhook was removed, replayed or suspended.
-    Ended,
+    RunEnded,
 }
 
-impl From<String> for Halt {
-    fn from(why: String) -> Self {
-        Self::Failed(why.into())
+impl From<String> for DeliveryError {
+    fn from(reason: String) -> Self {
+        Self::Failed(reason.into())
     }
 }
 
 impl Worker {
-    pub(super) fn new(node: &Webhooks, name: &WebhookName, webhook: &Webhook) -> Self {
+    pub(super) fn new(webhooks: &Webhooks, name: &WebhookName, webhook: &Webhook) -> Self {
         Self {
-            node: node.clone(),
+            webhooks: webhooks.clone(),
             name: name.clone(),
             run: webhook.run,
             filter: WatchFilter::of_kinds(&webhook.target.kinds),
-            custody: CustodyTracker::new(&node.0.consensus),
-            sender: Sender::new(node.clone()),
-            next: webhook.cursor.0,
-            since: Instant::now(),
-            backoff: RETRY,
-            warning: LogThrottle::every(Duration::from_secs(60)),
+            custody: CustodyTracker::new(&webhooks.0.consensus),
+            sender: Sender::new(webhooks.clone()),
+            next_entry: webhook.cursor.0,
+            attempt_started: Instant::now(),
+            backoff: RETRY_BACKOFF,
+            warning_throttle: LogThrottle::every(Duration::from_secs(60)),
         }
     }
 
     /// Delivers events until the run ends or the receiver responds with 410 Gone.
-    pub(super) async fn work(mut self) {
+    pub(super) async fn deliver_events(mut self) {
         loop {
             match self.deliver_batch().await {
                 Ok(()) => {}
-                Err(Halt::Ended) => return,
-                Err(Halt::Failed(failure)) => {
-                    let gone = failure.status == Some(GONE);
-                    if let Some(more) = self.warning.now() {
-                        tracing::warn!(webhook = %self.name, entry = self.next, why = failure.why, more, "a webhook delivery failed");
+                Err(DeliveryError::RunEnded) => return,
+                Err(DeliveryError::Failed(failure)) => {
+                    let gone = failure.status == Some(HTTP_GONE);
+                    if let Some(more) = self.warning_throttle.try_acquire() {
+                        tracing::warn!(webhook = %self.name, entry = self.next_entry, why = failure.reason, more, "a webhook delivery failed");
                     }
-                    self.report(|run| {
-                        let since = run.failing.take().map_or(self.since, |(since, _)| since);
-                        (run.failing, run.gone) = (Some((since, failure.why)), gone);
+                    self.update_run(|run| {
+                        let since = run.failing.take().map_or(self.attempt_started, |(since, _)| since);
+                        (run.failing, run.gone) = (Some((since, failure.reason)), gone);
                         run.failures += 1;
                     });
                     if gone {
@@ -101,30 +101,30 @@ impl Worker {
         }
     }
 
-    async fn deliver_batch(&mut self) -> Result<(), Halt> {
-        let (consensus, next) = (self.node.0.consensus.clone(), self.next);
+    async fn deliver_batch(&mut self) -> Result<(), DeliveryError> {
+        let (consensus, next) = (self.webhooks.0.consensus.clone(), self.next_entry);
         let mut log_size = consensus.changes();
         if *log_size.borrow() <= next {
-            self.report(|run| run.recovered = true);
-            sleep(PAUSE).await;
+            self.update_run(|run| run.recovered = true);
+            sleep(IDLE_DELAY).await;
             log_size
                 .wait_for(|size| *size > next)
                 .await
                 .map(drop)
-                .map_err(|_| Halt::Ended)?;
+                .map_err(|_| DeliveryError::RunEnded)?;
         }
-        self.since = Instant::now();
-        let batch = consensus.entries(next, BATCH).await;
+        self.attempt_started = Instant::now();
+        let batch = consensus.entries(next, MAX_BATCH_ENTRIES).await;
         for (entry, bytes) in batch.map_err(|error| format!("entry {next} cannot be read: {error}"))? {
             let leaf: Leaf =
                 codec::from_bytes(&bytes).map_err(|error| format!("entry {entry} cannot be decoded: {error}"))?;
             self.custody.advance(EntryNo(entry), &leaf.event);
             // Pre-filter as customs, the audience with the widest access.
-            let delivered = may_be_wanted(&self.filter, &leaf.event, Audience::Customs)
+            let delivered = passes_prefilter(&self.filter, &leaf.event, Audience::Customs)
                 && self.attempt(EntryNo(entry), &leaf).await?;
-            self.next = entry + 1;
+            self.next_entry = entry + 1;
             self.backoff.reset();
-            self.report(|run| {
+            self.update_run(|run| {
                 (run.next, run.failing) = (entry + 1, None);
                 if delivered {
                     (run.delivered_until, run.recovered) = (run.next, true);
@@ -137,22 +137,22 @@ impl Worker {
     }
 
     /// Makes one delivery attempt. Returns `false` if the event is filtered out for this subscriber.
-    async fn attempt(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<bool, Halt> {
-        let shared = &*self.node.0;
-        self.since = Instant::now();
+    async fn attempt(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<bool, DeliveryError> {
+        let shared = &*self.webhooks.0;
+        self.attempt_started = Instant::now();
         // Read linearizably, so that a deposed leader does not deliver based on stale grants or a stale clearance.
         let view = shared.consensus.read(Consistency::Lease).await;
         let view = view.map_err(|error| format!("the ledger cannot be read: {error}"))?;
         let ledger = &view.ledger;
-        let current = |webhook: &&Webhook| webhook.run == self.run && webhook.suspended.is_none();
+        let is_current = |webhook: &&Webhook| webhook.run == self.run && webhook.suspended.is_none();
         let webhook = ledger
             .webhooks()
             .get(&self.name)
-            .filter(current)
-            .ok_or(Halt::Ended)?
+            .filter(is_current)
+            .ok_or(DeliveryError::RunEnded)?
             .clone();
-        let reader = self.node.reader(ledger, webhook.target.subscriber.as_ref())?;
-        if !may_be_wanted(&self.filter, &leaf.event, reader.audience()) {
+        let reader = self.webhooks.reader(ledger, webhook.target.subscriber.as_ref())?;
+        if !passes_prefilter(&self.filter, &leaf.event, reader.audience()) {
             return Ok(false);
         }
         let origin = ledger.webhooks().origin(entry, shared.cluster);
@@ -194,7 +194,7 @@ impl Worker {
         // Only a release event may carry the `Leave` instruction.
         let releases = event.may_leave == Some(true) && !superseded;
         event.instruction = instruction
-            .filter(|one| releases || *one != Instruction::Leave)
+            .filter(|action| releases || *action != Instruction::Leave)
             .map(encode_instruction);
         // Evidence after the conclusion can withdraw a release, but its event lacks the container number, so look it
         // up.
@@ -206,18 +206,23 @@ impl Worker {
         let message = Message::event(origin, event, superseded);
         let message = message.map_err(|error| format!("entry {entry} cannot be encoded: {error}"))?;
         let sent = self.sender.send(&webhook, &message, shared.settings.timeout).await;
-        sent.map(|_| true).map_err(Halt::Failed)
+        sent.map(|_| true).map_err(DeliveryError::Failed)
     }
 
-    fn report(&self, change: impl FnOnce(&mut Run)) {
-        if let Some(run) = self.node.runs().get_mut(&self.name).filter(|run| run.id == self.run) {
+    fn update_run(&self, change: impl FnOnce(&mut DeliveryRun)) {
+        if let Some(run) = self
+            .webhooks
+            .runs()
+            .get_mut(&self.name)
+            .filter(|run| run.id == self.run)
+        {
             change(run);
         }
     }
 }
 
 /// Returns `false` for events that are never delivered, regardless of the subscriber's terminals.
-fn may_be_wanted(filter: &WatchFilter, event: &Event, audience: Audience) -> bool {
+fn passes_prefilter(filter: &WatchFilter, event: &Event, audience: Audience) -> bool {
     match event {
         // Delivering this event would advance the cursor and produce another such event.
         Event::WebhooksAdvanced { .. } => false,
@@ -238,19 +243,19 @@ mod tests {
     fn cursors_and_withheld_events_are_never_delivered_and_a_restore_always_is() {
         let (all, departures) = (WatchFilter::default(), WatchFilter::of_kinds(&["departed".to_owned()]));
         let cursors = Event::WebhooksAdvanced { cursors: Vec::new() };
-        assert!(!may_be_wanted(&all, &cursors, Audience::Customs));
+        assert!(!passes_prefilter(&all, &cursors, Audience::Customs));
         let key = Event::DrawKeySet {
             public: [1; 32],
             secret: Digest([2; 32]),
         };
-        assert!(may_be_wanted(&all, &key, Audience::Customs) && !may_be_wanted(&all, &key, Audience::Logistics));
-        assert!(!may_be_wanted(&departures, &key, Audience::Customs));
+        assert!(passes_prefilter(&all, &key, Audience::Customs) && !passes_prefilter(&all, &key, Audience::Logistics));
+        assert!(!passes_prefilter(&departures, &key, Audience::Customs));
         let restored = Event::Restored {
             cluster: ClusterId([1; 16]),
             former: ClusterId([2; 16]),
             size: 3,
             root: Digest([4; 32]),
         };
-        assert!(may_be_wanted(&departures, &restored, Audience::Logistics));
+        assert!(passes_prefilter(&departures, &restored, Audience::Logistics));
     }
 }

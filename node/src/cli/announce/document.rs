@@ -12,7 +12,7 @@ use crate::cli::json::to_json;
 use crate::cli::request::receipt;
 use crate::cli::{files, words};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
@@ -26,7 +26,7 @@ pub(super) async fn submit(
     request: &v1::SubmitDocumentRequest,
 ) -> Result<v1::SubmitDocumentResponse, Failure> {
     cluster
-        .ask(request)
+        .call(request)
         .await
         .map_err(|failure| match failure.field.as_deref() {
             Some("content") => Failure {
@@ -53,24 +53,27 @@ pub(super) fn report(
     })
 }
 
-fn outcome(result: &v1::ContainerResult) -> String {
+fn outcome_name(result: &v1::ContainerResult) -> String {
     let name = result.outcome().as_str_name();
     name.trim_start_matches("CONTAINER_OUTCOME_").to_lowercase()
 }
 
-fn format(response: &v1::SubmitDocumentResponse) -> String {
+fn format_name(response: &v1::SubmitDocumentResponse) -> String {
     let name = response.format().as_str_name();
     name.trim_start_matches("DOCUMENT_FORMAT_").to_lowercase()
 }
 
-fn findings(findings: &[v1::Finding]) -> Value {
+fn findings_json(findings: &[v1::Finding]) -> Value {
     let json =
         |finding: &v1::Finding| json!({ "code": finding.code, "field": finding.field, "detail": finding.detail });
     findings.iter().map(json).collect()
 }
 
-fn refusal(refusal: Option<&v1::DocumentRefusal>) -> Value {
-    refusal.map_or(Value::Null, |one| json!({ "reason": one.reason, "detail": one.detail }))
+fn refusal_json(refusal: Option<&v1::DocumentRefusal>) -> Value {
+    refusal.map_or(
+        Value::Null,
+        |error| json!({ "reason": error.reason, "detail": error.detail }),
+    )
 }
 
 /// Builds the JSON output. Entries in `announced` have the same fields as for a WCO declaration.
@@ -83,20 +86,20 @@ fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
             "message_reference": message.message_reference,
             "document_number": message.document_number,
             "function": message.function().as_str_name().trim_start_matches("MESSAGE_FUNCTION_").to_lowercase(),
-            "findings": findings(&message.findings),
-            "refusal": refusal(message.refusal.as_ref()),
+            "findings": findings_json(&message.findings),
+            "refusal": refusal_json(message.refusal.as_ref()),
         }));
         for result in &message.containers {
             let mut json = result
                 .applied
                 .map_or_else(|| json!({}), |applied| receipt(Some(applied), context));
             json["equipment_id"] = json!(result.equipment_id);
-            json["outcome"] = json!(outcome(result));
+            json["outcome"] = json!(outcome_name(result));
             json["duplicate"] = json!(result.duplicate);
             json["message"] = json!(number);
             json["position"] = json!(result.position);
             json["inspection"] = json!(result.inspection);
-            json["findings"] = findings(&result.findings);
+            json["findings"] = findings_json(&result.findings);
             if matches!(
                 result.outcome(),
                 Effect::Announced | Effect::Amended | Effect::Unchanged
@@ -108,16 +111,16 @@ fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
                 json["goods"] = json!(result.goods);
                 announced.push(json);
             } else {
-                json["refusal"] = refusal(result.refusal.as_ref());
+                json["refusal"] = refusal_json(result.refusal.as_ref());
                 others.push(json);
             }
         }
     }
     let mut json = json!({
         "document_sha256": digest,
-        "format": format(response),
+        "format": format_name(response),
         "counts": to_json("DocumentCounts", &response.counts.unwrap_or_default()),
-        "findings": findings(&response.findings),
+        "findings": findings_json(&response.findings),
         "details_truncated": response.details_truncated,
     });
     (json["messages"], json["announced"], json["others"]) = (messages.into(), announced.into(), others.into());
@@ -152,12 +155,12 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
     let counts: Vec<String> = counts
         .iter()
         .filter(|(count, _)| *count > 0)
-        .map(|(count, what)| format!("{count} {what}"))
+        .map(|(count, label)| format!("{count} {label}"))
         .collect();
     let mut parts = vec![layout.facts(&[
         (
             "document",
-            format!("{}, sha256 {}", format(response), hex::encode(&response.sha256)),
+            format!("{}, sha256 {}", format_name(response), hex::encode(&response.sha256)),
         ),
         (
             "containers",
@@ -187,7 +190,7 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
     let opens_without_goods = |message: &v1::DocumentMessage| {
         let is_plan = matches!(message.r#type.as_str(), "BAPLIE" | "COPRAR" | "COARRI");
         let mut results = message.containers.iter();
-        results.any(|one| one.outcome() == Effect::Announced && !one.duplicate && (is_plan || one.goods == 0))
+        results.any(|item| item.outcome() == Effect::Announced && !item.duplicate && (is_plan || item.goods == 0))
     };
     if response.messages.iter().any(opens_without_goods) {
         parts.push(layout.paragraph(
@@ -200,19 +203,25 @@ fn text(response: &v1::SubmitDocumentResponse, layout: Layout) -> String {
         .filter(|message| message.refusal.is_some())
         .take(ROWS_MAX)
     {
-        let why = message.refusal.as_ref().map_or("", |refusal| refusal.detail.as_str());
-        parts.push(layout.paragraph(&plain(&format!(
-            "{} {} was refused: {why}.",
+        let reason = message.refusal.as_ref().map_or("", |refusal| refusal.detail.as_str());
+        parts.push(layout.paragraph(&sanitize_text(&format!(
+            "{} {} was refused: {reason}.",
             message.r#type, message.document_number
         ))));
     }
-    let found = response
+    let all_findings = response
         .findings
         .iter()
         .chain(response.messages.iter().flat_map(|message| &message.findings));
-    let rows: Vec<Vec<String>> = found
+    let rows: Vec<Vec<String>> = all_findings
         .take(ROWS_MAX)
-        .map(|one| vec![one.code.clone(), plain(&one.field), plain(&one.detail)])
+        .map(|item| {
+            vec![
+                item.code.clone(),
+                sanitize_text(&item.field),
+                sanitize_text(&item.detail),
+            ]
+        })
         .collect();
     if !rows.is_empty() {
         parts.push(layout.table(&FINDINGS, rows));
@@ -235,12 +244,12 @@ fn row(result: &v1::ContainerResult) -> Vec<String> {
     );
     details.dedup();
     vec![
-        plain(&result.equipment_id),
+        sanitize_text(&result.equipment_id),
         match result.duplicate {
             true => "already applied".to_owned(),
-            false => outcome(result).replace('_', " "),
+            false => outcome_name(result).replace('_', " "),
         },
         result.inspection.map(|no| format!("insp-{no}")).unwrap_or_default(),
-        plain(&details.join(", ")),
+        sanitize_text(&details.join(", ")),
     ]
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use portcullis_client::channel::chain;
+use portcullis_client::channel::error_chain;
 use portcullis_detectors::container_list::{self, ColumnRead, Mapping};
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::equipment::EquipmentId;
@@ -13,16 +13,16 @@ use portcullis_wire::announcement::{encode_declaration, encode_role};
 use portcullis_wire::document::CONTAINERS_MAX;
 use serde_json::{Value, json};
 
-use super::{AnnounceArgs, Reader, containers_of};
+use super::{AnnounceArgs, InputSpec, parse_containers};
 use crate::cli::files;
 use crate::cli::json::to_json;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 use crate::time;
 
 /// Maximum number of containers in the text output.
-const SHOWN_MAX: usize = 40;
+const MAX_CONTAINERS_SHOWN: usize = 40;
 const REFUSED: &str = "refused";
 
 #[derive(Default)]
@@ -47,7 +47,7 @@ struct Entry {
 }
 
 impl Entry {
-    fn of(action: &'static str, position: u64, container: DeclaredContainer) -> Self {
+    fn new(action: &'static str, position: u64, container: DeclaredContainer) -> Self {
         let DeclaredContainer {
             equipment,
             manifest,
@@ -85,12 +85,12 @@ pub(super) fn run(
     args: &AnnounceArgs,
     path: &Path,
     content: &[u8],
-    reader: &Reader,
-    only: Option<EquipmentId>,
+    input_spec: &InputSpec,
+    requested_id: Option<EquipmentId>,
 ) -> Result<Exit, Failure> {
-    let preview = read(path, content, reader, only)?;
+    let preview = build_preview(path, content, input_spec, requested_id)?;
     if args.print_mapping {
-        let lines: Vec<_> = Mapping::template(&preview.columns).lines().map(plain).collect();
+        let lines: Vec<_> = Mapping::template(&preview.columns).lines().map(sanitize_text).collect();
         let text = lines.join("\n");
         output.file(|| json!({ "mapping": text }), &text)?;
         return Ok(Exit::Ok);
@@ -99,34 +99,39 @@ pub(super) fn run(
         || preview.json(&args.terminal),
         |layout| preview.text(layout, &args.terminal),
     )?;
-    Ok(match preview.containers.iter().any(|one| one.action == REFUSED) {
+    Ok(match preview.containers.iter().any(|entry| entry.action == REFUSED) {
         true => Exit::Precondition,
         false => Exit::Ok,
     })
 }
 
-fn read(path: &Path, content: &[u8], reader: &Reader, only: Option<EquipmentId>) -> Result<Preview, Failure> {
-    let mut preview = if reader.format == Format::Edifact {
-        let read = edifact::read(content, &ReadOptions::default(), || [0; 16]);
-        interchange(read.map_err(|error| files::failure(path, chain(&error)))?)
-    } else if reader.format == Format::Structured {
-        let read = edifact::read_structured(
+fn build_preview(
+    path: &Path,
+    content: &[u8],
+    input_spec: &InputSpec,
+    requested_id: Option<EquipmentId>,
+) -> Result<Preview, Failure> {
+    let mut preview = if input_spec.format == Format::Edifact {
+        let parsed = edifact::read(content, &ReadOptions::default(), || [0; 16]);
+        preview_interchange(parsed.map_err(|error| files::failure(path, error_chain(&error)))?)
+    } else if input_spec.format == Format::Structured {
+        let parsed = edifact::read_structured(
             content,
-            reader.layout.as_ref(),
-            only.as_ref(),
+            input_spec.layout.as_ref(),
+            requested_id.as_ref(),
             &ReadOptions::default(),
             || [0; 16],
         );
         Preview {
             format: "structured",
-            ..interchange(read.map_err(|error| files::failure(path, chain(&error)))?)
+            ..preview_interchange(parsed.map_err(|error| files::failure(path, error_chain(&error)))?)
         }
-    } else if reader.format == Format::List {
-        let list = container_list::read_mapped(content, &reader.columns, || [0; 16]);
-        let list = list.map_err(|error| files::failure(path, chain(&error)))?;
-        let entry = |row: container_list::Listed| match row.container {
-            Ok(container) => Entry::of("announce", row.line, container),
-            Err(written) => Entry::declined(REFUSED, row.line, written, "not a valid container number".to_owned()),
+    } else if input_spec.format == Format::List {
+        let list = container_list::read_mapped(content, &input_spec.columns, || [0; 16]);
+        let list = list.map_err(|error| files::failure(path, error_chain(&error)))?;
+        let entry = |row: container_list::ListEntry| match row.container {
+            Ok(container) => Entry::new("announce", row.line, container),
+            Err(raw_id) => Entry::declined(REFUSED, row.line, raw_id, "not a valid container number".to_owned()),
         };
         Preview {
             format: if list.workbook { "xlsx" } else { "csv" },
@@ -138,14 +143,14 @@ fn read(path: &Path, content: &[u8], reader: &Reader, only: Option<EquipmentId>)
         let (action, containers) = match declaration::read(content) {
             Err(DeclarationError::Correction) => (
                 "amend",
-                containers_of(path, content, only.clone(), declaration::read_amendment)?,
+                parse_containers(path, content, requested_id.clone(), declaration::read_amendment)?,
             ),
             _ => (
                 "announce",
-                containers_of(path, content, only.clone(), declaration::read)?,
+                parse_containers(path, content, requested_id.clone(), declaration::read)?,
             ),
         };
-        let containers = containers.into_iter().map(|one| Entry::of(action, 0, one)).collect();
+        let containers = containers.into_iter().map(|item| Entry::new(action, 0, item)).collect();
         Preview {
             format: "wco",
             containers,
@@ -157,27 +162,27 @@ fn read(path: &Path, content: &[u8], reader: &Reader, only: Option<EquipmentId>)
             path,
             format!("the document has more than {CONTAINERS_MAX} containers; split it"),
         ));
-    } else if let Some(only) = only {
-        preview.containers.retain(|one| one.id == only.as_str());
+    } else if let Some(requested_id) = requested_id {
+        preview.containers.retain(|item| item.id == requested_id.as_str());
         if preview.containers.is_empty() {
             return Err(
-                Failure::new(Exit::NotFound, format!("the document does not name {only}")).field("--equipment"),
+                Failure::new(Exit::NotFound, format!("the document does not name {requested_id}")).field("--equipment"),
             );
         }
     }
     Ok(preview)
 }
 
-fn interchange(read: edifact::Interchange) -> Preview {
+fn preview_interchange(parsed: edifact::Interchange) -> Preview {
     let mut preview = Preview {
         format: "edifact",
-        findings: read.findings,
+        findings: parsed.findings,
         ..Preview::default()
     };
-    for message in read.messages {
+    for message in parsed.messages {
         preview.findings.extend(message.findings);
         for item in message.items {
-            let of_move = |moved: edifact::GateMove| {
+            let move_manifest = |moved: edifact::GateMove| {
                 let mut manifest = moved.plan.map(|plan| *plan).unwrap_or_default();
                 manifest.empty |= moved.empty;
                 manifest.parties.extend(moved.collector.parties);
@@ -188,9 +193,9 @@ fn interchange(read: edifact::Interchange) -> Preview {
                 Action::Plan(manifest) => ("plan", manifest),
                 Action::StatusChanged(manifest) => ("status_change", manifest),
                 Action::Discharged(manifest) => ("discharge", manifest),
-                Action::GateIn(moved) => ("gate_in", of_move(moved)),
-                Action::GateOut(moved) => ("gate_out", of_move(moved)),
-                Action::Loaded(moved) => ("load", of_move(moved)),
+                Action::GateIn(moved) => ("gate_in", move_manifest(moved)),
+                Action::GateOut(moved) => ("gate_out", move_manifest(moved)),
+                Action::Loaded(moved) => ("load", move_manifest(moved)),
                 Action::Cancel => ("cancel", Manifest::default()),
             };
             let container = DeclaredContainer {
@@ -200,24 +205,24 @@ fn interchange(read: edifact::Interchange) -> Preview {
             };
             preview
                 .containers
-                .push(Entry::of(action, item.segment as u64, container));
+                .push(Entry::new(action, item.segment as u64, container));
         }
-        if let Some(why) = message.refusal.filter(|_| message.skipped.is_empty()) {
+        if let Some(reason) = message.refusal.filter(|_| message.skipped.is_empty()) {
             preview
                 .containers
-                .push(Entry::declined(REFUSED, message.segment as u64, String::new(), why));
+                .push(Entry::declined(REFUSED, message.segment as u64, String::new(), reason));
         }
-        for one in message.skipped {
-            let action = if matches!(one.reason, SkipReason::Invalid(_) | SkipReason::Test) {
+        for skipped in message.skipped {
+            let action = if matches!(skipped.reason, SkipReason::Invalid(_) | SkipReason::Test) {
                 REFUSED
             } else {
                 "skipped"
             };
             preview.containers.push(Entry::declined(
                 action,
-                one.segment as u64,
-                one.written,
-                one.reason.to_string(),
+                skipped.segment as u64,
+                skipped.written,
+                skipped.reason.to_string(),
             ));
         }
     }
@@ -225,21 +230,22 @@ fn interchange(read: edifact::Interchange) -> Preview {
 }
 
 fn findings_json(findings: &[Finding]) -> Value {
-    let json = |one: &Finding| json!({ "code": one.code.as_str(), "field": one.field, "detail": one.detail });
+    let json =
+        |finding: &Finding| json!({ "code": finding.code.as_str(), "field": finding.field, "detail": finding.detail });
     findings.iter().map(json).collect()
 }
 
 impl Preview {
     fn json(&self, terminal: &str) -> Value {
-        let column = |one: &ColumnRead| json!({ "sheet": one.sheet, "line": one.line, "column": one.letter, "header": one.header, "meaning": one.meaning });
-        let container = |one: &Entry| {
+        let column = |item: &ColumnRead| json!({ "sheet": item.sheet, "line": item.line, "column": item.letter, "header": item.header, "meaning": item.meaning });
+        let container = |item: &Entry| {
             json!({
-                "equipment_id": one.id,
-                "position": one.position,
-                "action": one.action,
-                "detail": one.detail,
-                "manifest": to_json("Manifest", &encode_declaration(&one.manifest)),
-                "findings": findings_json(&one.findings),
+                "equipment_id": item.id,
+                "position": item.position,
+                "action": item.action,
+                "detail": item.detail,
+                "manifest": to_json("Manifest", &encode_declaration(&item.manifest)),
+                "findings": findings_json(&item.findings),
             })
         };
         json!({
@@ -265,20 +271,27 @@ impl Preview {
             ("containers", self.containers.len().to_string()),
         ])];
         if !self.columns.is_empty() {
-            let row = |one: &ColumnRead| {
-                let place = format!("{} {}{}", one.sheet, one.letter, one.line);
-                vec![plain(place.trim()), plain(&one.header), one.meaning.clone()]
+            let row = |item: &ColumnRead| {
+                let cell = format!("{} {}{}", item.sheet, item.letter, item.line);
+                vec![
+                    sanitize_text(cell.trim()),
+                    sanitize_text(&item.header),
+                    item.meaning.clone(),
+                ]
             };
             parts.push(layout.table(&COLUMNS, self.columns.iter().map(row).collect()));
         }
-        let findings = self.findings.iter().map(|one| ("finding", plain(&one.to_string())));
+        let findings = self
+            .findings
+            .iter()
+            .map(|item| ("finding", sanitize_text(&item.to_string())));
         parts.push(layout.facts(&Vec::from_iter(findings)));
         let mut shown: Vec<&Entry> = self.containers.iter().collect();
-        if shown.len() > SHOWN_MAX {
-            shown.sort_by_key(|one| (one.action != REFUSED, one.findings.is_empty()));
+        if shown.len() > MAX_CONTAINERS_SHOWN {
+            shown.sort_by_key(|item| (item.action != REFUSED, item.findings.is_empty()));
         }
-        parts.extend(shown.iter().take(SHOWN_MAX).map(|one| one.text(layout)));
-        if shown.len() > SHOWN_MAX {
+        parts.extend(shown.iter().take(MAX_CONTAINERS_SHOWN).map(|item| item.text(layout)));
+        if shown.len() > MAX_CONTAINERS_SHOWN {
             parts.push(layout.paragraph(&format!("Use -o json to see all {} containers.", shown.len())));
         }
         let parts = parts.iter().map(|part| part.trim_end()).filter(|part| !part.is_empty());
@@ -286,7 +299,7 @@ impl Preview {
     }
 }
 
-fn joined(parts: impl IntoIterator<Item = String>) -> String {
+fn join_non_empty(parts: impl IntoIterator<Item = String>) -> String {
     Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(", ")
 }
 
@@ -313,7 +326,10 @@ fn party(party: &Party) -> String {
         Personal::Open { value, .. } => PartyDetails::of(value),
         Personal::Sealed(_) => PartyDetails::default(),
     };
-    format!("{role}: {}", joined([name, address, country].map(str::to_owned)))
+    format!(
+        "{role}: {}",
+        join_non_empty([name, address, country].map(str::to_owned))
+    )
 }
 
 impl Entry {
@@ -321,32 +337,35 @@ impl Entry {
         let (manifest, routing) = (&self.manifest, &self.manifest.routing);
         let state = [(manifest.empty, "empty"), (routing.full, "full")]
             .into_iter()
-            .find(|(is, _)| *is);
+            .find(|(applies, _)| *applies);
         let mut facts = vec![
             (
                 "container",
-                joined([
+                join_non_empty([
                     self.id.clone(),
                     manifest.size_type.to_string(),
-                    state.map_or("", |one| one.1).to_owned(),
+                    state.map_or("", |value| value.1).to_owned(),
                 ]),
             ),
-            ("action", joined([self.action.replace('_', "-"), self.detail.clone()])),
+            (
+                "action",
+                join_non_empty([self.action.replace('_', "-"), self.detail.clone()]),
+            ),
             (
                 "mass",
-                joined([
+                join_non_empty([
                     kg("cargo", manifest.declared_mass_g()),
                     kg("tare", manifest.tare_mass_g),
                 ]),
             ),
-            ("seals", joined(manifest.seals.iter().map(ToString::to_string))),
+            ("seals", join_non_empty(manifest.seals.iter().map(ToString::to_string))),
             (
                 "bills",
-                joined(routing.bills.iter().map(|bill| bill.number.to_string())),
+                join_non_empty(routing.bills.iter().map(|bill| bill.number.to_string())),
             ),
             (
                 "route",
-                joined([
+                join_non_empty([
                     routing.direction.map_or("", |direction| direction.as_str()).to_owned(),
                     labelled("from", &routing.loading_port),
                     labelled("to", &routing.discharge_port),
@@ -361,9 +380,9 @@ impl Entry {
         for (label, call) in [("inbound", &routing.inbound), ("outbound", &routing.outbound)] {
             facts.extend(call.iter().map(|call| {
                 let times = [("ETA", call.arrives_at), ("ETD", call.departs_at)];
-                let times =
-                    times.map(|(label, at)| labelled(label, &at.map(|at| time::with_day(at.0)).unwrap_or_default()));
-                (label, joined([call.to_string()].into_iter().chain(times)))
+                let times = times
+                    .map(|(label, at)| labelled(label, &at.map(|at| time::format_date_time(at.0)).unwrap_or_default()));
+                (label, join_non_empty([call.to_string()].into_iter().chain(times)))
             }));
         }
         facts.extend(manifest.goods.iter().map(|item| {
@@ -377,12 +396,12 @@ impl Entry {
                 kg("net", item.net_mass_g),
                 labelled("origin", &item.origin),
             ];
-            ("goods", joined(parts))
+            ("goods", join_non_empty(parts))
         }));
-        facts.extend(manifest.parties.iter().map(|one| ("party", party(one))));
-        facts.extend(self.findings.iter().map(|one| ("finding", one.to_string())));
+        facts.extend(manifest.parties.iter().map(|value| ("party", party(value))));
+        facts.extend(self.findings.iter().map(|value| ("finding", value.to_string())));
         layout.facts(&Vec::from_iter(
-            facts.into_iter().map(|(label, text)| (label, plain(&text))),
+            facts.into_iter().map(|(label, text)| (label, sanitize_text(&text))),
         ))
     }
 }
@@ -392,8 +411,8 @@ mod tests {
     use super::*;
 
     fn preview(content: &[u8]) -> Preview {
-        let reader = Reader::new(Format::of(content, &[]), None, &[]).unwrap();
-        read(Path::new("file"), content, &reader, None).unwrap()
+        let input_spec = InputSpec::new(Format::of(content, &[]), None, &[]).unwrap();
+        build_preview(Path::new("file"), content, &input_spec, None).unwrap()
     }
 
     #[test]

@@ -11,10 +11,10 @@ use crate::failure::Failure;
 #[command(next_help_heading = "Routing, without a declaration")]
 pub struct RoutingArgs {
     /// Name or IMO number of the inbound vessel, or of the outbound vessel for an export.
-    #[arg(long, value_parser = name)]
+    #[arg(long, value_parser = parse_name)]
     vessel: Option<String>,
     /// Voyage number of that vessel.
-    #[arg(long, value_parser = name)]
+    #[arg(long, value_parser = parse_name)]
     voyage: Option<String>,
     /// Direction: import, export, transhipment or remaining_on_board.
     #[arg(long)]
@@ -26,19 +26,19 @@ pub struct RoutingArgs {
     #[arg(long, value_name = "NUMBER")]
     house_bill: Vec<BillNo>,
     /// Port of loading, such as CNSHA.
-    #[arg(long, value_name = "LOCODE", value_parser = port)]
+    #[arg(long, value_name = "LOCODE", value_parser = parse_locode)]
     loading_port: Option<String>,
     /// Port of discharge, such as NLRTM.
-    #[arg(long, value_name = "LOCODE", value_parser = port)]
+    #[arg(long, value_name = "LOCODE", value_parser = parse_locode)]
     discharge_port: Option<String>,
 }
 
-fn name(text: &str) -> Result<String, String> {
+fn parse_name(text: &str) -> Result<String, String> {
     let text = Some(text.trim().to_owned()).filter(|text| (1..=NAME_MAX).contains(&text.len()));
     text.ok_or_else(|| format!("expected 1 to {NAME_MAX} bytes"))
 }
 
-fn port(text: &str) -> Result<String, &'static str> {
+fn parse_locode(text: &str) -> Result<String, &'static str> {
     let code = text.replace(' ', "").to_ascii_uppercase();
     let valid = matches!(code.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z', _, _, _])
         && code.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -88,19 +88,19 @@ mod tests {
     use super::super::AnnounceArgs;
 
     #[derive(Parser)]
-    struct Line {
+    struct TestCli {
         #[command(flatten)]
         args: AnnounceArgs,
     }
 
     fn parse(line: &str) -> Option<AnnounceArgs> {
-        Line::try_parse_from(["announce"].into_iter().chain(line.split(' ')))
+        TestCli::try_parse_from(["announce"].into_iter().chain(line.split(' ')))
             .ok()
             .map(|line| line.args)
     }
 
     #[test]
-    fn an_exports_vessel_is_outbound_and_a_number_is_its_imo_number() {
+    fn export_vessel_is_outbound_and_imo_number_is_recognised() {
         let line =
             "--equipment MSKU1234565 --vessel IMO9074729 --direction export --house-bill h-1 --loading-port nlrtm";
         let routing = parse(line).unwrap().routing.routing().unwrap();

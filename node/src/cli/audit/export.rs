@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use portcullis_audit::{Configuration, FORMAT, Manifest, Pack, Report, Scope, Writer, is_of_case};
+use portcullis_audit::{ConfigurationSelector, FORMAT, Manifest, Pack, Report, Scope, Writer, belongs_to_case};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -13,14 +13,14 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_tlog::{Checkpoint, ConsistencyProof, Receipt, SignedCheckpoint};
 use tokio::time::{Instant, sleep};
 
-use super::files::{Files, RETRY_AFTER};
+use super::files::{AttachmentFetcher, RETRY_DELAY};
 use super::{AuditExportArgs, file_failure, summary};
 use crate::cli::moment::resolve;
 use crate::cli::{inspection, search, trust};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
-const PAGE: u64 = 16_384;
+const MAX_ENTRIES_PER_REQUEST: u64 = 16_384;
 
 struct Export<'a> {
     cluster: &'a Cluster,
@@ -33,8 +33,8 @@ struct Export<'a> {
 pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<Report, Failure> {
     let [since, until] = resolve(cluster, [args.since, args.until]).await?;
     search::check_range("--since", since, until)?;
-    let kept = super::kept(&args.checkpoint)?;
-    let target = args.case.as_deref().map(|text| inspection::target(text, false));
+    let saved_checkpoints = super::read_checkpoints(&args.checkpoint)?;
+    let target = args.case.as_deref().map(|text| inspection::parse_target(text, false));
     let target = target.transpose()?;
     let mut writer = Writer::create(&args.to).map_err(file_failure)?;
     let inspection = match target {
@@ -46,14 +46,14 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
                 consistency: v1::Consistency::Quorum.into(),
                 ..Default::default()
             };
-            Some(cluster.ask(&request).await?.inspection.unwrap_or_default().number)
+            Some(cluster.call(&request).await?.inspection.unwrap_or_default().number)
         }
     };
-    let begun = cluster.ask(&v1::BeginAuditExportRequest { inspection }).await?;
+    let export_start = cluster.call(&v1::BeginAuditExportRequest { inspection }).await?;
     let (signed, keys) = trust::fetch_checkpoint(cluster, args.cosigned).await?;
     let size = signed.checkpoint().size;
     let mut signatures = signed.note().signatures.iter();
-    if args.cosigned && signatures.all(|one| one.name == signed.checkpoint().origin) {
+    if args.cosigned && signatures.all(|item| item.name == signed.checkpoint().origin) {
         let failure = Failure::new(Exit::Precondition, "no witness has cosigned; nothing was written");
         return Err(failure
             .field("--cosigned")
@@ -75,10 +75,10 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
         manifest: &manifest,
     };
     let scope = match inspection {
-        Some(number) => Box::pin(export.case(&writer, InspectionNo(number), begun.entries)).await?,
-        None => Box::pin(export.period(&mut writer, since, until)).await?,
+        Some(number) => Box::pin(export.write_case(&writer, InspectionNo(number), export_start.entries)).await?,
+        None => Box::pin(export.write_period(&mut writer, since, until)).await?,
     };
-    let mut sizes: BTreeSet<u64> = kept.iter().map(|one| one.size).collect();
+    let mut sizes: BTreeSet<u64> = saved_checkpoints.iter().map(|item| item.size).collect();
     if let Scope::Period { entries, .. } = scope {
         sizes.insert(entries);
     }
@@ -92,17 +92,17 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
     }
     manifest.scope = scope;
     writer.seal(&manifest, &signed, &keys).map_err(file_failure)?;
-    let (report, summary) = check(Pack::open(writer.path()).map_err(file_failure)?, kept).await?;
+    let (report, summary) = verify_pack(Pack::open(writer.path()).map_err(file_failure)?, saved_checkpoints).await?;
     writer.publish(&summary).map_err(file_failure)?;
     Ok(report)
 }
 
 /// Verifies the pack and renders its HTML summary. Runs on a separate thread, so that Ctrl-C can still interrupt the
 /// command.
-async fn check(pack: Pack, kept: Vec<Checkpoint>) -> Result<(Report, String), Failure> {
+async fn verify_pack(pack: Pack, saved_checkpoints: Vec<Checkpoint>) -> Result<(Report, String), Failure> {
     let (sender, result) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
-        let (report, case) = portcullis_audit::verify(&pack, None, &kept);
+        let (report, case) = portcullis_audit::verify(&pack, None, &saved_checkpoints);
         let summary = summary::html(&pack, &report, case.as_ref());
         drop(sender.send((report, summary)));
     });
@@ -111,15 +111,20 @@ async fn check(pack: Pack, kept: Vec<Checkpoint>) -> Result<(Report, String), Fa
 }
 
 impl Export<'_> {
-    async fn period(&self, writer: &mut Writer, since: Option<u64>, until: Option<u64>) -> Result<Scope, Failure> {
+    async fn write_period(
+        &self,
+        writer: &mut Writer,
+        since: Option<u64>,
+        until: Option<u64>,
+    ) -> Result<Scope, Failure> {
         let size = self.signed.checkpoint().size;
-        let mut files = Files::new(self.cluster, self.manifest, None);
+        let mut files = AttachmentFetcher::new(self.cluster, self.manifest, None);
         let (mut next, mut first_entry, mut end) = (0, None, None);
         while next < end.unwrap_or(size) {
-            let page = self.entries(next, end.unwrap_or(size) - next).await?;
-            let mut taken = Vec::with_capacity(page.len());
+            let page = self.fetch_entries(next, end.unwrap_or(size) - next).await?;
+            let mut batch = Vec::with_capacity(page.len());
             for bytes in &page {
-                let leaf = leaf_of(next, bytes)?;
+                let leaf = decode_leaf(next, bytes)?;
                 if let Some(until) = until.filter(|until| end.is_none() && leaf.at.0 >= *until) {
                     end = Some(self.end_of_period(next, until).await?);
                 }
@@ -130,12 +135,12 @@ impl Export<'_> {
                     first_entry.get_or_insert(next);
                 }
                 if first_entry.is_some() || leaf.event.policy().is_some() {
-                    files.want(next, &leaf.event);
+                    files.enqueue(next, &leaf.event);
                 }
-                taken.push(&bytes[..]);
+                batch.push(&bytes[..]);
                 next += 1;
             }
-            writer.append(&taken).map_err(file_failure)?;
+            writer.append(&batch).map_err(file_failure)?;
             files.fetch(writer).await?;
         }
         let first_entry = first_entry.ok_or_else(|| {
@@ -153,8 +158,8 @@ impl Export<'_> {
     async fn end_of_period(&self, mut next: u64, until: u64) -> Result<u64, Failure> {
         let (size, mut end) = (self.signed.checkpoint().size, next);
         while next < size {
-            for bytes in self.entries(next, size - next).await? {
-                if leaf_of(next, &bytes)?.at.0 < until {
+            for bytes in self.fetch_entries(next, size - next).await? {
+                if decode_leaf(next, &bytes)?.at.0 < until {
                     end = next + 1;
                 }
                 next += 1;
@@ -165,58 +170,59 @@ impl Export<'_> {
 
     /// Fetches a non-empty page of entries. Retries until the timeout, because the responding node may lag after a
     /// failover.
-    async fn entries(&self, from: u64, most: u64) -> Result<Vec<Bytes>, Failure> {
-        let max = u32::try_from(most.min(PAGE)).unwrap_or(1);
+    async fn fetch_entries(&self, from: u64, max_count: u64) -> Result<Vec<Bytes>, Failure> {
+        let max = u32::try_from(max_count.min(MAX_ENTRIES_PER_REQUEST)).unwrap_or(1);
         let deadline = Instant::now() + self.cluster.timeout();
         loop {
-            let page = self.cluster.ask(&v1::GetEntriesRequest { from, max }).await;
+            let page = self.cluster.call(&v1::GetEntriesRequest { from, max }).await;
             match page.map(|page| page.leaves) {
                 Ok(leaves) if !leaves.is_empty() => return Ok(leaves),
                 Err(failure) if !is_behind(&failure) => return Err(failure),
-                _ if Instant::now() < deadline => sleep(RETRY_AFTER).await,
-                _ => return Err(behind(from)),
+                _ if Instant::now() < deadline => sleep(RETRY_DELAY).await,
+                _ => return Err(lagging_node_failure(from)),
             }
         }
     }
 
-    async fn case(&self, writer: &Writer, no: InspectionNo, entries: Vec<u64>) -> Result<Scope, Failure> {
-        let mut course = Vec::new();
+    async fn write_case(&self, writer: &Writer, no: InspectionNo, entries: Vec<u64>) -> Result<Scope, Failure> {
+        let mut case_history = Vec::new();
         for entry in entries {
-            let (leaf, bytes, receipt) = self.proved(entry).await?;
-            if is_of_case(&leaf.event, no) {
+            let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;
+            if belongs_to_case(&leaf.event, no) {
                 writer.entry(&bytes, &receipt).map_err(file_failure)?;
-                course.push((entry, leaf));
+                case_history.push((entry, leaf));
             }
         }
-        let announced = course
+        let announced = case_history
             .first()
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
         let (first, equipment) =
             announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {no}")))?;
-        let until_entry = Configuration::end_of(&course).unwrap_or(first);
-        let mut configuration = Configuration::new(equipment.clone(), first, course.iter().map(|(_, leaf)| leaf));
+        let until_entry = ConfigurationSelector::end_of(&case_history).unwrap_or(first);
+        let mut configuration =
+            ConfigurationSelector::new(equipment.clone(), first, case_history.iter().map(|(_, leaf)| leaf));
         let mut from_entry = 0;
         while from_entry < until_entry {
             let request = v1::ListConfigurationEntriesRequest {
                 from_entry,
                 until_entry,
             };
-            let page = self.cluster.ask(&request).await?;
-            for one in &page.entries {
-                configuration.offer(one.entry, &leaf_of(one.entry, &one.leaf)?);
+            let page = self.cluster.call(&request).await?;
+            for item in &page.entries {
+                configuration.offer(item.entry, &decode_leaf(item.entry, &item.leaf)?);
             }
             from_entry = page.next_entry.max(from_entry + 1);
         }
-        let only = (!self.args.shared_documents).then_some(equipment);
-        let mut files = Files::new(self.cluster, self.manifest, only);
+        let container_filter = (!self.args.shared_documents).then_some(equipment);
+        let mut files = AttachmentFetcher::new(self.cluster, self.manifest, container_filter);
         let mut entries = configuration.entries();
         for &entry in &entries {
-            let (leaf, bytes, receipt) = self.proved(entry).await?;
+            let (leaf, bytes, receipt) = self.fetch_with_proof(entry).await?;
             writer.entry(&bytes, &receipt).map_err(file_failure)?;
-            files.want(entry, &leaf.event);
+            files.enqueue(entry, &leaf.event);
         }
-        for (entry, leaf) in &course {
-            files.want(*entry, &leaf.event);
+        for (entry, leaf) in &case_history {
+            files.enqueue(*entry, &leaf.event);
             entries.insert(*entry);
         }
         files.fetch(writer).await?;
@@ -226,13 +232,13 @@ impl Export<'_> {
         })
     }
 
-    async fn proved(&self, entry: u64) -> Result<(Leaf, Bytes, Receipt), Failure> {
+    async fn fetch_with_proof(&self, entry: u64) -> Result<(Leaf, Bytes, Receipt), Failure> {
         let size = Some(self.signed.checkpoint().size);
         let deadline = Instant::now() + self.cluster.timeout();
         let proof = loop {
-            match self.cluster.ask(&v1::GetProofRequest { entry, size }).await {
-                Err(failure) if is_behind(&failure) && Instant::now() < deadline => sleep(RETRY_AFTER).await,
-                Err(failure) if is_behind(&failure) => return Err(behind(entry)),
+            match self.cluster.call(&v1::GetProofRequest { entry, size }).await {
+                Err(failure) if is_behind(&failure) && Instant::now() < deadline => sleep(RETRY_DELAY).await,
+                Err(failure) if is_behind(&failure) => return Err(lagging_node_failure(entry)),
                 proof => break proof?,
             }
         };
@@ -243,7 +249,7 @@ impl Export<'_> {
             proof: hashes.map(Digest).collect(),
             checkpoint: self.signed.clone(),
         };
-        Ok((leaf_of(entry, &proof.leaf)?, proof.leaf, receipt))
+        Ok((decode_leaf(entry, &proof.leaf)?, proof.leaf, receipt))
     }
 }
 
@@ -251,12 +257,12 @@ fn is_behind(failure: &Failure) -> bool {
     failure.reason.as_deref() == Some("ENTRY_BEYOND_HEAD")
 }
 
-fn behind(entry: u64) -> Failure {
-    let what = format!("the node that responds is behind, and cannot serve entry {entry}; nothing was written");
-    Failure::new(Exit::Unreachable, what).next("retry, or name another node with --endpoint")
+fn lagging_node_failure(entry: u64) -> Failure {
+    let message = format!("the node that responds is behind, and cannot serve entry {entry}; nothing was written");
+    Failure::new(Exit::Unreachable, message).next("retry, or name another node with --endpoint")
 }
 
-fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Failure> {
+fn decode_leaf(entry: u64, bytes: &[u8]) -> Result<Leaf, Failure> {
     from_bytes(bytes).map_err(|error| {
         Failure::new(Exit::Error, format!("entry {entry} cannot be read: {error}"))
             .next("use a portcullis binary at least as new as the cluster's")

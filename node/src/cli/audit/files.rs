@@ -13,56 +13,56 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_proto::v1;
 use portcullis_proto::v1::event::Details;
 use portcullis_proto::v1::get_inspection_request::Target;
-use portcullis_wire::kept::decode_kept;
+use portcullis_wire::kept::readings_to_blob;
 use tokio::time::{Instant, sleep};
 use tonic::Code;
 
 use super::file_failure;
 use crate::cli::readings;
-use crate::client::{Cluster, stream_may_go_on};
+use crate::client::{Cluster, is_stream_retryable};
 use crate::failure::{CallKind, Failure};
 
-pub(super) const RETRY_AFTER: Duration = Duration::from_millis(200);
-const CONCURRENT: usize = 4;
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(200);
+const MAX_CONCURRENT_REQUESTS: usize = 4;
 
 /// A file's salt and content, or the reason for omitting the file.
-type Fetched = Result<(Bytes, Bytes), Omission>;
+type FetchedFile = Result<(Bytes, Bytes), Omission>;
 
-pub(super) struct Files<'a> {
+pub(super) struct AttachmentFetcher<'a> {
     cluster: &'a Cluster,
     manifest: &'a Manifest,
     /// If set, files that mention any other container are withheld.
-    only: Option<EquipmentId>,
+    only_container: Option<EquipmentId>,
     /// Files to download, each with a log entry that references it and that entry's inspection.
-    wanted: BTreeMap<Attachment, (u64, Option<InspectionNo>)>,
+    pending: BTreeMap<Attachment, (u64, Option<InspectionNo>)>,
 }
 
-impl<'a> Files<'a> {
-    pub(super) fn new(cluster: &'a Cluster, manifest: &'a Manifest, only: Option<EquipmentId>) -> Self {
+impl<'a> AttachmentFetcher<'a> {
+    pub(super) fn new(cluster: &'a Cluster, manifest: &'a Manifest, only_container: Option<EquipmentId>) -> Self {
         Self {
             cluster,
             manifest,
-            only,
-            wanted: BTreeMap::new(),
+            only_container,
+            pending: BTreeMap::new(),
         }
     }
 
-    pub(super) fn want(&mut self, entry: u64, event: &Event) {
+    pub(super) fn enqueue(&mut self, entry: u64, event: &Event) {
         for attachment in Attachment::of(event) {
             if attachment.kind.is_in(self.manifest) {
                 let inspection = event.subjects().inspections.first().copied();
-                self.wanted.entry(attachment).or_insert((entry, inspection));
+                self.pending.entry(attachment).or_insert((entry, inspection));
             }
         }
     }
 
     /// Downloads each pending file into the pack, or records why it was omitted.
     pub(super) async fn fetch(&mut self, writer: &Writer) -> Result<(), Failure> {
-        let wanted = std::mem::take(&mut self.wanted).into_iter();
+        let pending = std::mem::take(&mut self.pending).into_iter();
         let this = &*self;
-        stream::iter(wanted.filter(|(attachment, _)| !writer.has(*attachment)))
-            .map(|(attachment, named)| Box::pin(this.fetch_one(writer, attachment, named)))
-            .buffer_unordered(CONCURRENT)
+        stream::iter(pending.filter(|(attachment, _)| !writer.has(*attachment)))
+            .map(|(attachment, reference)| Box::pin(this.fetch_one(writer, attachment, reference)))
+            .buffer_unordered(MAX_CONCURRENT_REQUESTS)
             .try_collect()
             .await
     }
@@ -75,32 +75,32 @@ impl<'a> Files<'a> {
     ) -> Result<(), Failure> {
         let sha256 = Bytes::from(attachment.digest.0.to_vec());
         let fetched = match attachment.kind {
-            Kind::Documents => self.document(sha256).await?,
-            Kind::Readings => self.readings(sha256, inspection).await?,
+            Kind::Documents => self.fetch_document(sha256).await?,
+            Kind::Readings => self.fetch_readings(sha256, inspection).await?,
             Kind::Models => {
                 let consistency = v1::Consistency::Quorum.into();
-                let model = self.cluster.ask(&v1::GetModelRequest { sha256, consistency }).await?;
+                let model = self.cluster.call(&v1::GetModelRequest { sha256, consistency }).await?;
                 Ok((Bytes::new(), model.model))
             }
             Kind::Personal => {
                 let commitment = sha256;
                 let record = self
                     .cluster
-                    .ask(&v1::OpenCommitmentRequest { entry, commitment })
+                    .call(&v1::OpenCommitmentRequest { entry, commitment })
                     .await?;
-                stored(record.state()).map(|()| (record.salt, record.content))
+                require_stored(record.state()).map(|()| (record.salt, record.content))
             }
         };
         match fetched {
             Ok((_, content)) if self.is_shared(attachment.kind, &content) => writer.omit(attachment, Omission::Shared),
             Ok((salt, content)) => writer.attach(attachment, &salt, &content),
-            Err(why) => writer.omit(attachment, why),
+            Err(omission) => writer.omit(attachment, omission),
         }
         .map_err(file_failure)
     }
 
     fn is_shared(&self, kind: Kind, content: &[u8]) -> bool {
-        self.only.as_ref().is_some_and(|own| match kind {
+        self.only_container.as_ref().is_some_and(|own| match kind {
             // Workbooks are compressed and cannot be searched for container numbers, so treat them as shared.
             Kind::Documents => content.starts_with(b"PK") || names_other_container(content, own),
             Kind::Personal => std::str::from_utf8(content).is_ok() && names_other_container(content, own),
@@ -108,13 +108,13 @@ impl<'a> Files<'a> {
         })
     }
 
-    async fn document(&self, sha256: Bytes) -> Result<Fetched, Failure> {
+    async fn fetch_document(&self, sha256: Bytes) -> Result<FetchedFile, Failure> {
         let mut content = Vec::new();
         loop {
             let (sha256, offset) = (sha256.clone(), content.len() as u64);
-            let page = self.cluster.ask(&v1::GetDocumentRequest { sha256, offset }).await?;
-            if let Err(why) = stored(page.state()) {
-                return Ok(Err(why));
+            let page = self.cluster.call(&v1::GetDocumentRequest { sha256, offset }).await?;
+            if let Err(omission) = require_stored(page.state()) {
+                return Ok(Err(omission));
             }
             content.extend_from_slice(&page.content);
             if page.content.is_empty() || content.len() as u64 >= page.size_bytes {
@@ -123,41 +123,41 @@ impl<'a> Files<'a> {
         }
     }
 
-    async fn readings(&self, sha256: Bytes, inspection: Option<InspectionNo>) -> Result<Fetched, Failure> {
+    async fn fetch_readings(&self, sha256: Bytes, inspection: Option<InspectionNo>) -> Result<FetchedFile, Failure> {
         let target = v1::get_reading_request::Target::Digest(sha256);
         let deadline = Instant::now() + self.cluster.timeout();
         loop {
             let status = match readings::get(self.cluster, &target).await {
-                Ok(readings) => return Ok(Ok((Bytes::new(), decode_kept(&readings).into()))),
+                Ok(readings) => return Ok(Ok((Bytes::new(), readings_to_blob(&readings).into()))),
                 Err(status) => status,
             };
-            if self.were_deleted(inspection).await? {
+            if self.readings_were_deleted(inspection).await? {
                 return Ok(Err(Omission::Deleted));
             } else if status.code() == Code::NotFound {
                 return Ok(Err(Omission::Unavailable));
-            } else if !stream_may_go_on(&status) || Instant::now() >= deadline {
+            } else if !is_stream_retryable(&status) || Instant::now() >= deadline {
                 let failure = Failure::of_status(&status, CallKind::Read);
                 return Err(
                     failure.next("nothing was written; retry when all nodes are up, or export with --no-readings")
                 );
             }
-            sleep(RETRY_AFTER).await;
+            sleep(RETRY_DELAY).await;
         }
     }
 
-    async fn were_deleted(&self, inspection: Option<InspectionNo>) -> Result<bool, Failure> {
+    async fn readings_were_deleted(&self, inspection: Option<InspectionNo>) -> Result<bool, Failure> {
         let request = v1::GetInspectionRequest {
             target: inspection.map(|no| Target::Inspection(no.0)),
             consistency: v1::Consistency::Quorum.into(),
             view: v1::InspectionView::Full.into(),
         };
-        let timeline = self.cluster.ask(&request).await?.timeline;
+        let timeline = self.cluster.call(&request).await?.timeline;
         let mut details = timeline.into_iter().filter_map(|event| event.details);
-        Ok(details.any(|one| matches!(one, Details::ReadingsDeleted(deleted) if !deleted.archived)))
+        Ok(details.any(|detail| matches!(detail, Details::ReadingsDeleted(deleted) if !deleted.archived)))
     }
 }
 
-fn stored(state: v1::PersonalDataState) -> Result<(), Omission> {
+fn require_stored(state: v1::PersonalDataState) -> Result<(), Omission> {
     match state {
         v1::PersonalDataState::Stored => Ok(()),
         v1::PersonalDataState::Erased => Err(Omission::Erased),

@@ -12,7 +12,7 @@ use portcullis_audit::{FileError, Pack, Report};
 use portcullis_tlog::Checkpoint;
 
 use super::GlobalOptions;
-use super::moment::Moment;
+use super::moment::TimeBound;
 use super::trust::{self, TrustArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
@@ -46,11 +46,11 @@ pub struct AuditExportArgs {
     case: Option<String>,
     /// Start of the period: a date, an age such as 7d, or a time (UTC unless it has an offset). Earlier log entries are
     /// included without their files.
-    #[arg(long, value_name = "DATE", value_parser = Moment::start)]
-    since: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::start)]
+    since: Option<TimeBound>,
     /// The last day of the period, or the time at which it ends; by default now.
-    #[arg(long, value_name = "DATE", value_parser = Moment::end)]
-    until: Option<Moment>,
+    #[arg(long, value_name = "DATE", value_parser = TimeBound::end)]
+    until: Option<TimeBound>,
     /// Leave out original documents, names of parties, notes, photos and watch-list hits. Officers' names and reasons remain.
     #[arg(long)]
     no_personal_data: bool,
@@ -91,42 +91,45 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &A
             // Dropping the export deletes what it has written.
             let report = tokio::select! {
                 report = Box::pin(export::write(&cluster, args)) => report?,
-                () = portcullis_client::signal::asked_to_stop() => return Ok(Exit::Interrupted),
+                () = portcullis_client::signal::shutdown_signal() => return Ok(Exit::Interrupted),
             };
             output.document(
                 || serde_json::json!({ "pack": args.to.display().to_string(), "self_check": report }),
-                |layout| text::exported(&args.to, &report, layout),
+                |layout| text::render_export(&args.to, &report, layout),
             )?;
-            conclude(&report, "the pack was written, but it fails its own verification")
+            exit_status(&report, "the pack was written, but it fails its own verification")
         }
     }
 }
 
 fn verify(output: &mut Output, args: &AuditVerifyArgs) -> Result<Exit, Failure> {
-    let (trust, kept) = (args.trust.load()?, kept(&args.checkpoint)?);
+    let (trust, checkpoints) = (args.trust.load()?, read_checkpoints(&args.checkpoint)?);
     let pack = Pack::open(&args.pack).map_err(file_failure)?;
-    let (report, case) = portcullis_audit::verify(&pack, trust.as_ref(), &kept);
+    let (report, case) = portcullis_audit::verify(&pack, trust.as_ref(), &checkpoints);
     if let Some(file) = &args.summary {
         super::files::write(file, summary::html(&pack, &report, case.as_ref()))?;
     }
-    output.document(|| serde_json::json!(report), |layout| text::verified(&report, layout))?;
+    output.document(
+        || serde_json::json!(report),
+        |layout| text::render_verification(&report, layout),
+    )?;
     if trust.is_none() {
-        remark(trust::UNTRUSTED);
+        remark(trust::UNTRUSTED_WARNING);
     }
-    conclude(&report, "the pack fails the audit")
+    exit_status(&report, "the pack fails the audit")
 }
 
-fn conclude(report: &Report, what: &str) -> Result<Exit, Failure> {
+fn exit_status(report: &Report, failure_message: &str) -> Result<Exit, Failure> {
     match report.problems.first() {
         None => Ok(Exit::Ok),
         Some(problem) => Err(Failure::new(
             Exit::VerificationFailed,
-            format!("{what}: {}", text::problem(problem)),
+            format!("{failure_message}: {}", text::describe_problem(problem)),
         )),
     }
 }
 
-fn kept(files: &[PathBuf]) -> Result<Vec<Checkpoint>, Failure> {
+fn read_checkpoints(files: &[PathBuf]) -> Result<Vec<Checkpoint>, Failure> {
     let read = |file: &Path| Ok(trust::read_checkpoint(file)?.checkpoint().clone());
     files.iter().map(|file| read(file)).collect()
 }

@@ -18,7 +18,7 @@ use portcullis_proto::v1;
 use portcullis_wire::audience::Audience;
 use portcullis_wire::event::encode_event_for;
 use portcullis_wire::inspection::{InspectionView, encode_inspection_for};
-use portcullis_wire::kept::encode_kept;
+use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::photo::photo_format;
 use prost::Message as _;
 
@@ -27,7 +27,7 @@ use crate::cli::case_file;
 use crate::time;
 
 /// Limit on the total size of embedded photos. Further photos are listed by file name only.
-const EMBEDDED_MAX: usize = 32 << 20;
+const MAX_EMBEDDED_PHOTO_BYTES: usize = 32 << 20;
 
 const STYLE: &str = ".report td, .report dd, .report li { overflow-wrap: anywhere; } \
     .report pre { white-space: pre-wrap; } \
@@ -48,15 +48,15 @@ pub(super) fn html(pack: &Pack, report: &Report, case: Option<&Case>) -> String 
             h1 { (title) }
             @if !report.verified {
                 p.verdict.wrong { (text::headline(report)) }
-                ul.points { @for problem in &report.problems { li { (text::problem(problem)) } } }
+                ul.points { @for problem in &report.problems { li { (text::describe_problem(problem)) } } }
             }
         }
         @match case {
             Some(case) => (case_sections(pack, case)),
-            None if report.inspection.is_none() => (section("Decisions in the period", &pairs(&text::counts(&report.in_scope)))),
+            None if report.inspection.is_none() => (section("Decisions in the period", &key_value_table(&text::counts(&report.in_scope)))),
             None => {},
         }
-        (verification(pack, report))
+        (verification_sections(pack, report))
     };
     standalone_page(&title, &body)
 }
@@ -65,22 +65,22 @@ fn section(title: &str, body: &Markup) -> Markup {
     html! { section.rule { header { h2 { (title) } } (body) } }
 }
 
-fn pairs(facts: &[(&str, String)]) -> Markup {
-    let capital = |name: &str| name.get(..1).unwrap_or_default().to_uppercase() + name.get(1..).unwrap_or_default();
+fn key_value_table(facts: &[(&str, String)]) -> Markup {
+    let capitalize = |name: &str| name.get(..1).unwrap_or_default().to_uppercase() + name.get(1..).unwrap_or_default();
     html! {
         table.pairs { tbody {
             @for (name, value) in facts.iter().filter(|(_, value)| !value.is_empty()) {
-                tr { th scope="row" { (capital(name)) } td { (value) } }
+                tr { th scope="row" { (capitalize(name)) } td { (value) } }
             }
         } }
     }
 }
 
-fn verification(pack: &Pack, report: &Report) -> Markup {
-    let points = |title: &str, lines: &[String]| {
+fn verification_sections(pack: &Pack, report: &Report) -> Markup {
+    let bullet_section = |title: &str, lines: &[String]| {
         html! { @if !lines.is_empty() { (section(title, &html! { ul.points { @for line in lines { li { (line) } } } })) } }
     };
-    let personal = match pack.manifest().personal_data {
+    let personal_data_notice = match pack.manifest().personal_data {
         true => "This pack contains personal data.",
         false => {
             "Documents, names of parties, notes and photos are left out. Officers' names and reasons remain in the log entries."
@@ -88,16 +88,16 @@ fn verification(pack: &Pack, report: &Report) -> Markup {
     };
     let body = html! {
         p { b { (text::headline(report)) } }
-        (pairs(&[text::checkpoint(report), text::files(report)].concat()))
+        (key_value_table(&[text::checkpoint_facts(report), text::file_counts(report)].concat()))
         p.gap {
             "This page is not signed. To check the pack and get a new page, obtain the port's key separately and run "
-            code { "portcullis audit verify PACK --key port.vkey --summary verified.html" } ". " (personal)
+            code { "portcullis audit verify PACK --key port.vkey --summary verified.html" } ". " (personal_data_notice)
         }
     };
     html! {
         (section("Verification", &body))
-        (points("Worth a look", &report.notes))
-        (points("Not checked", &report.not_checked))
+        (bullet_section("Worth a look", &report.notes))
+        (bullet_section("Not checked", &report.not_checked))
     }
 }
 
@@ -105,31 +105,39 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
     let inspection = &case.inspection;
     let now = case.course.last().map_or(inspection.announced_at, |(_, leaf)| leaf.at);
     let (audience, policy) = (Audience::Customs, case.policy.as_deref());
-    let shown = encode_inspection_for(audience, inspection, policy, InspectionView::Full, now);
+    let encoded = encode_inspection_for(audience, inspection, policy, InspectionView::Full, now);
     let events = |leaves: &[_]| -> Vec<v1::Event> {
         let encode = |(entry, leaf): &(_, _)| encode_event_for(audience, *entry, leaf);
         leaves.iter().map(encode).collect()
     };
     let timeline = events(&case.course);
     let record = CaseRecord {
-        case: &shown,
+        case: &encoded,
         timeline: &timeline,
-        readings: &|evidence| readings(pack, evidence).unwrap_or_default(),
+        readings: &|evidence| load_readings(pack, evidence).unwrap_or_default(),
     };
-    let last_ruling = inspection
-        .adjudications
-        .last()
-        .map(|one| format!("{} by {}, {}", one.ruling.as_str(), one.by, time::with_day(one.at.0)));
+    let last_ruling = inspection.adjudications.last().map(|item| {
+        format!(
+            "{} by {}, {}",
+            item.ruling.as_str(),
+            item.by,
+            time::format_date_time(item.at.0)
+        )
+    });
     let finds = inspection
         .targeting
         .examinations
         .last()
-        .map(|record| finds(&record.examination.finds));
+        .map(|record| describe_finds(&record.examination.finds));
     let mut facts = vec![
         ("terminal", inspection.terminal.to_string()),
         (
             "announced",
-            format!("{} by {}", time::with_day(inspection.announced_at.0), inspection.source),
+            format!(
+                "{} by {}",
+                time::format_date_time(inspection.announced_at.0),
+                inspection.source
+            ),
         ),
         (
             "exercise",
@@ -146,12 +154,12 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
             "departed",
             inspection
                 .departed_at
-                .map(|at| time::with_day(at.0))
+                .map(|at| time::format_date_time(at.0))
                 .unwrap_or_default(),
         ),
     ];
-    let parties = inspection.documents().flat_map(|one| &one.parties);
-    let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|one| &one.parties));
+    let parties = inspection.documents().flat_map(|item| &item.parties);
+    let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|item| &item.parties));
     let parties = parties.filter_map(|party| match party.identity.sealed() {
         Personal::Sealed(id) => {
             let value = personal_text(pack, id);
@@ -167,15 +175,15 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
     facts.extend(parties.iter().map(|(role, name)| (role.as_str(), name.clone())));
     html! {
         (record.headline())
-        (pairs(&facts))
-        @if let Some(selection) = &inspection.targeting.selection { (section("Selection", &pairs(&selected(case, selection)))) }
+        (key_value_table(&facts))
+        @if let Some(selection) = &inspection.targeting.selection { (section("Selection", &key_value_table(&selection_facts(case, selection)))) }
         (record.decisions())
-        (examination(pack, case))
-        (notes(pack, case))
+        (examination_section(pack, case))
+        (notes_section(pack, case))
         (record.evidence())
-        (section("Log entries of the case", &entries(&timeline)))
-        (section("Log entries of its configuration", &entries(&events(&case.configuration))))
-        (section("Files", &files(pack, case)))
+        (section("Log entries of the case", &entries_table(&timeline)))
+        (section("Log entries of its configuration", &entries_table(&events(&case.configuration))))
+        (section("Files", &files_table(pack, case)))
         @if let Some(policy) = policy {
             details.rule.fold {
                 summary { h2 { "Policy " (policy.name) } }
@@ -186,41 +194,41 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
     }
 }
 
-fn content(pack: &Pack, kind: Kind, digest: Digest) -> Result<(String, Vec<u8>), String> {
+fn read_attachment(pack: &Pack, kind: Kind, digest: Digest) -> Result<(String, Vec<u8>), String> {
     match pack.content(Attachment { kind, digest })? {
         Content::Present { name, bytes } => Ok((name, bytes)),
-        Content::Omitted(why) => Err(why.describe().to_owned()),
+        Content::Omitted(omission) => Err(omission.describe().to_owned()),
     }
 }
 
 fn personal_text(pack: &Pack, id: Digest) -> String {
-    match content(pack, Kind::Personal, id) {
+    match read_attachment(pack, Kind::Personal, id) {
         Ok((_, bytes)) => String::from_utf8_lossy(&bytes).into_owned(),
-        Err(why) => format!("({why})"),
+        Err(reason) => format!("({reason})"),
     }
 }
 
-fn readings(pack: &Pack, evidence: &v1::Evidence) -> Option<Vec<v1::reading_body::Content>> {
-    let (_, kept) = content(pack, Kind::Readings, Digest(evidence.digest[..].try_into().ok()?)).ok()?;
-    let signed = encode_kept(&kept.into()).ok()?;
+fn load_readings(pack: &Pack, evidence: &v1::Evidence) -> Option<Vec<v1::reading_body::Content>> {
+    let (_, stored) = read_attachment(pack, Kind::Readings, Digest(evidence.digest[..].try_into().ok()?)).ok()?;
+    let signed = readings_from_blob(&stored.into()).ok()?;
     let bodies = signed
         .into_iter()
-        .filter_map(|one| v1::ReadingBody::decode(one.body).ok());
+        .filter_map(|reading| v1::ReadingBody::decode(reading.body).ok());
     Some(bodies.filter_map(|body| body.content).collect())
 }
 
-fn selected(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
-    let rule_text = |no| {
+fn selection_facts(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
+    let rule_text = |number| {
         let added = case.configuration.iter().find_map(|(_, leaf)| match &leaf.event {
-            Event::RuleAdded { rule, spec } if *rule == no => Some(format!("rule {} ({})", spec.name, spec.source)),
+            Event::RuleAdded { rule, spec } if *rule == number => Some(format!("rule {} ({})", spec.name, spec.source)),
             _ => None,
         });
-        added.unwrap_or_else(|| format!("{no} (withheld)"))
+        added.unwrap_or_else(|| format!("{number} (withheld)"))
     };
     let grounds = selection.grounds.iter().map(|ground| match ground {
         Ground::Everything => "the policy scans every container".to_owned(),
-        Ground::Rule(no) => format!("{} matches", rule_text(*no)),
-        Ground::RuleUnknown(no) => format!("{} has no result", rule_text(*no)),
+        Ground::Rule(number) => format!("{} matches", rule_text(*number)),
+        Ground::RuleUnknown(number) => format!("{} has no result", rule_text(*number)),
         Ground::List(hit) => format!("hit on the watch list {}", hit.list),
         Ground::Unscreened => "the watch lists could not be checked".to_owned(),
         Ground::NotChecked(list) => format!("the list {list} could not be checked"),
@@ -233,7 +241,7 @@ fn selected(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
         Ground::Budget => "among the highest risks within the scan budget".to_owned(),
         Ground::Manifest => "a finding about its documents".to_owned(),
         Ground::Referral(channel) => format!("referred by an officer for {}", channel.as_str()),
-        Ground::Carried(no) => format!("selected under the withdrawn announcement {no}"),
+        Ground::Carried(number) => format!("selected under the withdrawn announcement {number}"),
     });
     let draw = selection.draw.as_ref();
     let probability = format!(
@@ -264,14 +272,14 @@ fn selected(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
     facts
 }
 
-fn finds(finds: &[Find]) -> String {
+fn describe_finds(finds: &[Find]) -> String {
     let described = finds.iter().map(|find| {
         let quantity = find.quantity.as_ref();
         let value = find.value.as_ref();
         let parts = [
             Some(format!("{} ({})", find.goods, find.family)),
-            quantity.map(|one| format!("{} {}", one.thousandths as f64 / 1e3, one.unit)),
-            value.map(|one| format!("{:.2} {}", one.hundredths as f64 / 1e2, one.currency)),
+            quantity.map(|amount| format!("{} {}", amount.thousandths as f64 / 1e3, amount.unit)),
+            value.map(|amount| format!("{:.2} {}", amount.hundredths as f64 / 1e2, amount.currency)),
             (!find.hiding_place.is_empty()).then(|| format!("hidden: {}", find.hiding_place)),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
@@ -282,19 +290,19 @@ fn finds(finds: &[Find]) -> String {
     }
 }
 
-fn examination(pack: &Pack, case: &Case) -> Markup {
+fn examination_section(pack: &Pack, case: &Case) -> Markup {
     let targeting = &case.inspection.targeting;
     if targeting.examinations.is_empty() && targeting.photos.is_empty() {
         return Markup::default();
     }
     let record = |record: &ExaminationRecord| {
         let result = &record.examination;
-        pairs(&[
+        key_value_table(&[
             (
                 "recorded",
                 format!(
                     "{} by {}, entry {}",
-                    time::with_day(record.at.0),
+                    time::format_date_time(record.at.0),
                     record.by,
                     record.entry
                 ),
@@ -302,14 +310,17 @@ fn examination(pack: &Pack, case: &Case) -> Markup {
             ("correction", record.correction.clone().unwrap_or_default()),
             (
                 "examined",
-                result.examined_at.map(|at| time::with_day(at.0)).unwrap_or_default(),
+                result
+                    .examined_at
+                    .map(|at| time::format_date_time(at.0))
+                    .unwrap_or_default(),
             ),
             ("method", result.method.as_str().to_owned()),
             (
                 "minutes",
                 result.minutes.map(|minutes| minutes.to_string()).unwrap_or_default(),
             ),
-            ("result", finds(&result.finds)),
+            ("result", describe_finds(&result.finds)),
             ("new seal", result.new_seal.clone()),
             (
                 "notes",
@@ -317,38 +328,40 @@ fn examination(pack: &Pack, case: &Case) -> Markup {
             ),
         ])
     };
-    let mut embedded = 0;
-    let mut photo = |id: Digest| match content(pack, Kind::Personal, id) {
+    let mut embedded_bytes = 0;
+    let mut photo = |id: Digest| match read_attachment(pack, Kind::Personal, id) {
         Ok((name, bytes)) => {
-            embedded += bytes.len();
-            let format = photo_format(&bytes).ok().filter(|_| embedded <= EMBEDDED_MAX);
+            embedded_bytes += bytes.len();
+            let format = photo_format(&bytes)
+                .ok()
+                .filter(|_| embedded_bytes <= MAX_EMBEDDED_PHOTO_BYTES);
             let source = format.map(|format| format!("data:{};base64,{}", format.media_type, STANDARD.encode(&bytes)));
             html! { @if let Some(source) = source { img src=(source) alt="Photo of the examination"; } figcaption.s.m { (name) } }
         }
-        Err(why) => html! { figcaption.s.m { "Photo: " (why) } },
+        Err(reason) => html! { figcaption.s.m { "Photo: " (reason) } },
     };
     let body = html! {
-        @for one in &targeting.examinations { div.gap { (record(one)) } }
+        @for exam in &targeting.examinations { div.gap { (record(exam)) } }
         div.photos { @for id in &targeting.photos { figure { (photo(*id)) } } }
     };
     section("Examination", &body)
 }
 
-fn notes(pack: &Pack, case: &Case) -> Markup {
+fn notes_section(pack: &Pack, case: &Case) -> Markup {
     let notes = case.course.iter().filter_map(|(entry, leaf)| {
-        let (what, id) = match &leaf.event {
+        let (label, id) = match &leaf.event {
             Event::HoldPlaced { note, .. } => ("Hold", *note),
             Event::Selected { hold: Some(hold), .. } => ("Earlier hold", hold.note),
             Event::ImageRead { reading, .. } => ("Image reading", reading.report.note?),
             Event::NoteAdded { text, .. } => {
-                let mut known = case.inspection.targeting.notes.iter();
-                let retracted = known.any(|note| note.entry == *entry && note.retracted);
+                let mut case_notes = case.inspection.targeting.notes.iter();
+                let retracted = case_notes.any(|note| note.entry == *entry && note.retracted);
                 (if retracted { "Retracted note" } else { "Note" }, (*text)?)
             }
             _ => return None,
         };
         Some(
-            html! { tr { td.nw { (time::with_day(leaf.at.0)) } td { (leaf.actor.to_string()) } td { (what) }
+            html! { tr { td.nw { (time::format_date_time(leaf.at.0)) } td { (leaf.actor.to_string()) } td { (label) }
             td { @if id == HOLD_NOTE { (HOLD_NOTE_TEXT) } @else { (personal_text(pack, id)) } } } },
         )
     });
@@ -356,52 +369,54 @@ fn notes(pack: &Pack, case: &Case) -> Markup {
     html! { @if !notes.is_empty() { (section("Officers' notes", &html! { table { tbody { @for note in &notes { (note) } } } })) } }
 }
 
-fn entries(events: &[v1::Event]) -> Markup {
+fn entries_table(events: &[v1::Event]) -> Markup {
     html! {
         table.s {
             thead { tr { th.r { "Entry" } th { "Time" } th { "Event" } th { "By" } th { "Details" } } }
             tbody { @for event in events {
                 tr {
                     td.r.nw { (event.entry) }
-                    td.nw { (time::with_day(event.at_ms)) }
+                    td.nw { (time::format_date_time(event.at_ms)) }
                     td.nw { (event.kind.replace('_', " ")) }
                     td { (event.actor.as_ref().map_or("", |actor| &actor.text)) }
-                    td.m { (case_file::detail(event)) }
+                    td.m { (case_file::event_details(event)) }
                 }
             } }
         }
     }
 }
 
-fn files(pack: &Pack, case: &Case) -> Markup {
+fn files_table(pack: &Pack, case: &Case) -> Markup {
     let mut seen = std::collections::BTreeSet::new();
     let leaves = case.configuration.iter().chain(&case.course);
-    let named = leaves.flat_map(|(entry, leaf)| {
-        Attachment::of(&leaf.event).into_iter().map(move |one| {
+    let attachments = leaves.flat_map(|(entry, leaf)| {
+        Attachment::of(&leaf.event).into_iter().map(move |attachment| {
             let evidence = leaf
                 .event
                 .evidence()
                 .iter()
-                .find(|evidence| evidence.digest == one.digest);
+                .find(|evidence| evidence.digest == attachment.digest);
             let device = evidence.and_then(|evidence| evidence.readings.as_ref());
-            let what = match one.kind {
+            let label = match attachment.kind {
                 Kind::Documents => "Original document".to_owned(),
                 Kind::Readings => format!("Readings of {}", device.map_or("", |range| range.device.as_str())),
                 Kind::Models => "Model".to_owned(),
                 Kind::Personal => "Name, note, photo or hit".to_owned(),
             };
-            (entry.0, one, what)
+            (entry.0, attachment, label)
         })
     });
-    let named: Vec<_> = named.filter(|(_, one, _)| seen.insert(*one)).collect();
+    let attachments: Vec<_> = attachments
+        .filter(|(_, attachment, _)| seen.insert(*attachment))
+        .collect();
     html! {
         table.s {
             thead { tr { th.r { "Entry" } th { "Content" } th { "File, named by its SHA-256" } } }
-            tbody { @for (entry, one, what) in &named {
+            tbody { @for (entry, attachment, label) in &attachments {
                 tr {
                     td.r.nw { (entry) }
-                    td { (what) }
-                    td { @match content(pack, one.kind, one.digest) { Ok((name, _)) => code { (name) }, Err(why) => (why) } }
+                    td { (label) }
+                    td { @match read_attachment(pack, attachment.kind, attachment.digest) { Ok((name, _)) => code { (name) }, Err(reason) => (reason) } }
                 }
             } }
         }

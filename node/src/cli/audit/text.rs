@@ -4,11 +4,11 @@ use std::path::Path;
 
 use portcullis_audit::{Problem, Report, SUMMARY, Tally};
 
-use crate::failure::plain;
+use crate::failure::sanitize_text;
 use crate::layout::Layout;
 use crate::time;
 
-pub(super) fn problem(problem: &Problem) -> String {
+pub(super) fn describe_problem(problem: &Problem) -> String {
     match problem.entry {
         Some(entry) if problem.what.starts_with('(') => {
             format!("entry {entry} {}", problem.what.replacen(')', "):", 1))
@@ -34,12 +34,12 @@ pub(super) fn headline(report: &Report) -> String {
 pub(super) fn period(tally: &Tally) -> String {
     let times = tally.first_at_ms.zip(tally.last_at_ms);
     times.map_or_else(String::new, |(first, last)| {
-        format!("{} to {}", time::with_day(first), time::with_day(last))
+        format!("{} to {}", time::format_date_time(first), time::format_date_time(last))
     })
 }
 
 /// Returns labelled values for the checkpoint and its signers. Values may be empty.
-pub(super) fn checkpoint(report: &Report) -> Vec<(&'static str, String)> {
+pub(super) fn checkpoint_facts(report: &Report) -> Vec<(&'static str, String)> {
     let sizes: Vec<String> = report.consistent_with.iter().map(u64::to_string).collect();
     let only_if = |condition: bool, text: String| if condition { text } else { String::new() };
     vec![
@@ -79,7 +79,7 @@ pub(super) fn counts(tally: &Tally) -> Vec<(&'static str, String)> {
 }
 
 /// Returns the number of files of each kind in the pack, and the number of signatures.
-pub(super) fn files(report: &Report) -> Vec<(&'static str, String)> {
+pub(super) fn file_counts(report: &Report) -> Vec<(&'static str, String)> {
     let present = report.files.iter().filter(|files| files.omitted.is_none());
     let mut facts: Vec<_> = present
         .map(|files| (files.kind.describe(), files.count.to_string()))
@@ -89,46 +89,53 @@ pub(super) fn files(report: &Report) -> Vec<(&'static str, String)> {
     facts
 }
 
-fn scope(report: &Report) -> Vec<(&'static str, String)> {
+fn scope_facts(report: &Report) -> Vec<(&'static str, String)> {
     let case = report.inspection.map(|number| format!("insp-{number}"));
     vec![("case", case.unwrap_or_default()), ("period", period(&report.in_scope))]
 }
 
-pub(super) fn verified(report: &Report, layout: Layout) -> String {
-    let problems: Vec<String> = report.problems.iter().map(problem).collect();
-    joined([
+pub(super) fn render_verification(report: &Report, layout: Layout) -> String {
+    let problems: Vec<String> = report.problems.iter().map(describe_problem).collect();
+    join_sections([
         layout.paragraph(&headline(report)),
         layout.section("Wrong", |layout| layout.bullets(&problems)),
-        layout.facts(&[scope(report), checkpoint(report)].concat()),
+        layout.facts(&[scope_facts(report), checkpoint_facts(report)].concat()),
         layout.section("Checked", |layout| {
-            layout.facts(&[counts(&report.checked), files(report)].concat())
+            layout.facts(&[counts(&report.checked), file_counts(report)].concat())
         }),
         layout.section("Worth a look", |layout| layout.bullets(&report.notes)),
         layout.section("Not checked", |layout| layout.bullets(&report.not_checked)),
     ])
 }
 
-pub(super) fn exported(to: &Path, report: &Report, layout: Layout) -> String {
+pub(super) fn render_export(pack_dir: &Path, report: &Report, layout: Layout) -> String {
     let absent = report.files.iter().filter_map(|files| {
         let (count, kind) = (files.count, files.kind.describe());
         Some(format!("{count} of the {kind}: {}.", files.omitted?.describe()))
     });
     let absent: Vec<String> = absent.collect();
-    let name = plain(&to.display().to_string());
-    joined([
-        layout.facts(&[vec![("pack", name.clone())], scope(report), checkpoint(report)].concat()),
+    let name = sanitize_text(&pack_dir.display().to_string());
+    join_sections([
+        layout.facts(
+            &[
+                vec![("pack", name.clone())],
+                scope_facts(report),
+                checkpoint_facts(report),
+            ]
+            .concat(),
+        ),
         layout.section("Contents", |layout| {
-            layout.facts(&[counts(&report.checked), files(report)].concat())
+            layout.facts(&[counts(&report.checked), file_counts(report)].concat())
         }),
         layout.section("Not included", |layout| layout.bullets(&absent)),
         layout.facts(&[
-            ("read", plain(&to.join(SUMMARY).display().to_string())),
+            ("read", sanitize_text(&pack_dir.join(SUMMARY).display().to_string())),
             ("verify", format!("portcullis audit verify {name} --key port.vkey")),
         ]),
     ])
 }
 
-fn joined<const N: usize>(parts: [String; N]) -> String {
+fn join_sections<const N: usize>(parts: [String; N]) -> String {
     let parts = parts.iter().map(|part| part.trim_matches('\n'));
     let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
     parts.join("\n\n")

@@ -39,7 +39,7 @@ enum Action {
 
 pub(in crate::cli) async fn list(cluster: &Cluster) -> Result<v1::ListJobsResponse, Failure> {
     let consistency = v1::Consistency::Quorum.into();
-    cluster.ask(&v1::ListJobsRequest { consistency }).await
+    cluster.call(&v1::ListJobsRequest { consistency }).await
 }
 
 pub(in crate::cli) fn kind_name(kind: JobKind) -> String {
@@ -75,13 +75,15 @@ pub(in crate::cli) async fn run(
         principal: None,
     };
     let context = encode(&context(&options, None)?);
-    let response = cluster.ask(&v1::RequestBackupRequest { context, test_restore }).await?;
+    let response = cluster
+        .call(&v1::RequestBackupRequest { context, test_restore })
+        .await?;
     let id = response.applied.and_then(|applied| applied.entry).unwrap_or_default();
     remark(format!(
         "Waiting for the {name} (job {id}). It continues if you interrupt this command."
     ));
-    let job = wait(&cluster, id).await?;
-    let why = match job.state() {
+    let job = wait_for_job(&cluster, id).await?;
+    let reason = match job.state() {
         JobState::Succeeded => {
             output.document(|| to_json(&job), |_| format!("The {name} succeeded."))?;
             return Ok(Exit::Ok);
@@ -90,10 +92,10 @@ pub(in crate::cli) async fn run(
         JobState::Lost => "its worker stopped responding",
         _ => job.detail.as_str(),
     };
-    Err(Failure::new(Exit::Error, format!("the {name} failed: {why}")).next("see journalctl -u portcullis-worker"))
+    Err(Failure::new(Exit::Error, format!("the {name} failed: {reason}")).next("see journalctl -u portcullis-worker"))
 }
 
-async fn wait(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
+async fn wait_for_job(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
     let mut idle_since = Instant::now();
     while idle_since.elapsed() < CLAIM_TIMEOUT {
         for job in list(cluster).await?.jobs {
@@ -113,7 +115,7 @@ async fn wait(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
     .next("or back up without it: portcullis backup --config /etc/portcullis/node.toml --to DIR"))
 }
 
-fn status(output: &mut Output, listed: &v1::ListJobsResponse) -> Result<Exit, Failure> {
+fn status(output: &mut Output, response: &v1::ListJobsResponse) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("JOB"),
         Column::key("KIND"),
@@ -121,13 +123,16 @@ fn status(output: &mut Output, listed: &v1::ListJobsResponse) -> Result<Exit, Fa
         Column::main("REQUESTED"),
         Column::main("DETAIL"),
     ];
-    let jobs = || listed.jobs.iter().filter(|job| job.kind() != JobKind::Training);
-    let (backup, test) = (listed.last_good_backup.as_ref(), listed.last_good_test_restore.as_ref());
+    let jobs = || response.jobs.iter().filter(|job| job.kind() != JobKind::Training);
+    let (backup, test) = (
+        response.last_good_backup.as_ref(),
+        response.last_good_test_restore.as_ref(),
+    );
     output.document(
         || {
             json!({
                 "last_good_backup": backup.map(to_json), "last_good_test_restore": test.map(to_json),
-                "nightly": listed.nightly_backup, "jobs": Vec::from_iter(jobs().map(to_json)),
+                "nightly": response.nightly_backup, "jobs": Vec::from_iter(jobs().map(to_json)),
             })
         },
         |layout| {
@@ -137,7 +142,7 @@ fn status(output: &mut Output, listed: &v1::ListJobsResponse) -> Result<Exit, Fa
             let facts = layout.facts(&[
                 ("last good backup", finished(backup)),
                 ("last good test restore", finished(test)),
-                ("nightly", if listed.nightly_backup { "yes" } else { "no" }.to_owned()),
+                ("nightly", if response.nightly_backup { "yes" } else { "no" }.to_owned()),
             ]);
             let row = |job: &v1::Job| {
                 vec![

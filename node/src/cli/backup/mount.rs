@@ -15,7 +15,7 @@ use crate::output::remark;
 
 /// An operator creates this file to accept a new, empty destination. Unlike a flag, it also applies to backups run by
 /// the timer or the worker. The next backup deletes it.
-const NEW_STORE: &str = "portcullis-new-store";
+const NEW_STORE_MARKER: &str = "portcullis-new-store";
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -32,18 +32,20 @@ pub(super) struct Watchdog {
 
 impl Watchdog {
     fn start(probe: impl Fn() + Send + 'static, timeout: Duration, on_hang: impl FnOnce() + Send + 'static) -> Self {
-        let ((stop, stopped), (beat, beats)) = (mpsc::channel::<()>(), mpsc::channel::<()>());
+        let ((stop, stopped), (heartbeat_tx, heartbeat_rx)) = (mpsc::channel::<()>(), mpsc::channel::<()>());
         std::thread::spawn(move || {
             loop {
                 probe();
-                if beat.send(()).is_err() || stopped.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                if heartbeat_tx.send(()).is_err()
+                    || stopped.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout)
+                {
                     return;
                 }
             }
         });
         std::thread::spawn(move || {
             loop {
-                match beats.recv_timeout(timeout) {
+                match heartbeat_rx.recv_timeout(timeout) {
                     Ok(()) => {}
                     Err(RecvTimeoutError::Timeout) => return on_hang(),
                     Err(RecvTimeoutError::Disconnected) => return,
@@ -56,7 +58,7 @@ impl Watchdog {
 
 impl Mount {
     /// Returns `None` for an object store. Does not access the file system.
-    pub(super) fn of(destination: &Path) -> Option<Self> {
+    pub(super) fn for_destination(destination: &Path) -> Option<Self> {
         let url = store_url(destination);
         let directory = match url {
             Some(url) => url::Url::parse(url)
@@ -74,7 +76,7 @@ impl Mount {
 
     /// Starts a watchdog. If the file system hangs, the watchdog calls `on_hang` with the cause and exits the process,
     /// because a blocked system call cannot be cancelled.
-    pub(super) fn watch(&self, record: impl FnOnce(&str) + Send + 'static) -> Watchdog {
+    pub(super) fn watch(&self, on_hang: impl FnOnce(&str) + Send + 'static) -> Watchdog {
         let directory = self.directory.clone();
         let cause = format!(
             "{} has not responded for {} s; check its mount and its file server",
@@ -87,14 +89,14 @@ impl Mount {
             let _ = fs::read_dir(&directory).map(|mut entries| entries.next());
         };
         Watchdog::start(probe, PROBE_TIMEOUT, move || {
-            record(&cause);
+            on_hang(&cause);
             remark(format!("error: {cause}"));
             std::process::exit(1);
         })
     }
 
     /// Returns the path of the file that records the mount point of the last backup.
-    fn record(&self, data_dir: &Path) -> PathBuf {
+    fn record_path(&self, data_dir: &Path) -> PathBuf {
         let name = Digest::of(self.directory.as_os_str().as_bytes()).to_string();
         let kind = if self.is_store { "store" } else { "parent" };
         data_dir.join(format!("meta/backup-{kind}-{}", &name[..16]))
@@ -103,11 +105,12 @@ impl Mount {
     /// Returns the directory's highest ancestor on the same device. This path identifies the file system, because
     /// device numbers change with each mount.
     fn mount_point(&self) -> Option<PathBuf> {
-        let real = self.directory.ancestors().find_map(|path| path.canonicalize().ok())?;
+        let canonical = self.directory.ancestors().find_map(|path| path.canonicalize().ok())?;
         let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
-        let own = device(&real);
-        real.ancestors()
-            .take_while(|path| device(path) == own)
+        let own_device = device(&canonical);
+        canonical
+            .ancestors()
+            .take_while(|path| device(path) == own_device)
             .last()
             .map(Path::to_owned)
     }
@@ -115,15 +118,15 @@ impl Mount {
     /// Fails if the directory previously held a backup but is now empty or unmounted. `was_used` covers backups by
     /// earlier releases, which recorded no mount point.
     pub(super) fn check(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
-        let before = fs::read_to_string(self.record(data_dir)).ok().map(PathBuf::from);
-        let marker = self.directory.join(NEW_STORE);
+        let before = fs::read_to_string(self.record_path(data_dir)).ok().map(PathBuf::from);
+        let marker = self.directory.join(NEW_STORE_MARKER);
         if (before.is_none() && !was_used) || marker.exists() {
             return Ok(());
         }
         let is_cluster = |entry: fs::DirEntry| entry.file_name().to_string_lossy().parse::<ClusterId>().is_ok();
         let is_empty =
             self.is_store && fs::read_dir(&self.directory).is_ok_and(|entries| !entries.flatten().any(is_cluster));
-        let what = match before.zip(self.mount_point()) {
+        let problem = match before.zip(self.mount_point()) {
             Some((before, now)) if before != now && before.starts_with(&now) => {
                 format!("{} is no longer mounted", before.display())
             }
@@ -131,7 +134,7 @@ impl Mount {
             _ => return Ok(()),
         };
         Err(
-            Failure::new(Exit::Error, format!("{what}; mount its disk")).next(format!(
+            Failure::new(Exit::Error, format!("{problem}; mount its disk")).next(format!(
                 "or, to start a new store there, create the file {}",
                 marker.display()
             )),
@@ -139,12 +142,12 @@ impl Mount {
     }
 
     /// Records the current mount point after a backup, and removes the new-store marker.
-    pub(super) fn remember(&self, data_dir: &Path) -> std::io::Result<()> {
+    pub(super) fn record_backup(&self, data_dir: &Path) -> std::io::Result<()> {
         fs::write(
-            self.record(data_dir),
+            self.record_path(data_dir),
             self.mount_point().unwrap_or_default().as_os_str().as_bytes(),
         )?;
-        let marker = self.directory.join(NEW_STORE);
+        let marker = self.directory.join(NEW_STORE_MARKER);
         if marker.exists() {
             fs::remove_file(marker)
         } else {
@@ -166,13 +169,13 @@ mod tests {
     }
 
     #[test]
-    fn a_former_mount_point_takes_no_full_backup_until_it_is_marked_as_new() {
+    fn unmounted_destination_is_rejected_until_marked_as_new() {
         let work = tempfile::tempdir().unwrap();
         let root = work.path().canonicalize().unwrap();
         fs::create_dir(root.join("meta")).unwrap();
-        let mount = Mount::of(&root.join("monday")).unwrap();
+        let mount = Mount::for_destination(&root.join("monday")).unwrap();
         assert!(mount.check(&root, false).is_ok());
-        fs::write(mount.record(&root), root.as_os_str().as_bytes()).unwrap();
+        fs::write(mount.record_path(&root), root.as_os_str().as_bytes()).unwrap();
         assert!(
             mount
                 .check(&root, false)
@@ -180,9 +183,9 @@ mod tests {
                 .what
                 .contains("no longer mounted")
         );
-        fs::write(root.join(NEW_STORE), "").unwrap();
+        fs::write(root.join(NEW_STORE_MARKER), "").unwrap();
         assert!(mount.check(&root, false).is_ok());
-        mount.remember(&root).unwrap();
-        assert!(!root.join(NEW_STORE).exists() && mount.check(&root, false).is_ok());
+        mount.record_backup(&root).unwrap();
+        assert!(!root.join(NEW_STORE_MARKER).exists() && mount.check(&root, false).is_ok());
     }
 }

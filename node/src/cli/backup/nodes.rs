@@ -10,40 +10,40 @@ use futures::future::BoxFuture;
 use portcullis_client::nodes::Nodes;
 use portcullis_domain::id::{Digest, NodeId};
 use portcullis_proto::v1;
-use portcullis_server::access_log::{LOOKS_MAX, Look};
-use portcullis_server::backup::{RunningNodes, SNAPSHOT_WITHIN};
+use portcullis_server::access_log::{AccessLogEntry, QUERY_ENTRIES_MAX};
+use portcullis_server::backup::{RunningNodes, SNAPSHOT_TIMEOUT};
 
 use crate::cli::readings;
 use crate::client::Cluster;
 use crate::output::remark;
 
 /// Poll interval while a node is still fetching personal records.
-const COUNT_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The cluster's nodes, reached through the API.
 pub(super) struct RemoteNodes<'a>(pub(super) &'a Cluster);
 
 impl RunningNodes for RemoteNodes<'_> {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
-        readings::from_elsewhere(self.0, digest, readings::Form::Stored).boxed()
+        readings::fetch_blob(self.0, digest, readings::ReadingForm::Stored).boxed()
     }
 
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
         async move {
-            let only = only(self.0, node, SNAPSHOT_WITHIN).await?;
-            let until = Instant::now() + SNAPSHOT_WITHIN;
+            let client = node_client(self.0, node, SNAPSHOT_TIMEOUT).await?;
+            let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
             let mut position = 0;
-            while Instant::now() < until {
-                let answer = only.ask(&v1::WriteStateRequest { node: node.0, position }).await;
-                let answer = answer.map_err(|unanswered| anyhow::anyhow!("{node}: {}", unanswered.status.message()))?;
-                if answer.written {
+            while Instant::now() < deadline {
+                let response = client.call(&v1::WriteStateRequest { node: node.0, position }).await;
+                let response = response.map_err(|error| anyhow::anyhow!("{node}: {}", error.status.message()))?;
+                if response.written {
                     return Ok(());
                 }
-                position = answer.position;
+                position = response.position;
             }
             anyhow::bail!(
                 "{node} has not written its state within {} s; check its disk",
-                SNAPSHOT_WITHIN.as_secs()
+                SNAPSHOT_TIMEOUT.as_secs()
             )
         }
         .boxed()
@@ -51,19 +51,24 @@ impl RunningNodes for RemoteNodes<'_> {
 
     fn missing_personal_records(&self, node: NodeId) -> BoxFuture<'_, Option<u64>> {
         async move {
-            let (only, until) = (
-                only(self.0, node, self.0.timeout()).await.ok()?,
+            let (client, deadline) = (
+                node_client(self.0, node, self.0.timeout()).await.ok()?,
                 Instant::now() + self.0.timeout(),
             );
             loop {
-                let copies = only.ask(&v1::GetPersonalDataCopiesRequest {}).await.ok()?;
-                let counted =
-                    |one: &&v1::NodeCopies| one.node == node.0 && one.answered && one.checked >= copies.log_size;
-                let missing = copies.nodes.iter().find(counted).map(|own| own.missing);
-                if missing == Some(0) || Instant::now() >= until {
+                let copies = client.call(&v1::GetPersonalDataCopiesRequest {}).await.ok()?;
+                let is_current = |count: &&v1::NodeCopies| {
+                    count.node == node.0 && count.answered && count.checked >= copies.log_size
+                };
+                let missing = copies
+                    .nodes
+                    .iter()
+                    .find(is_current)
+                    .map(|node_copies| node_copies.missing);
+                if missing == Some(0) || Instant::now() >= deadline {
                     return missing.map(|missing| missing + copies.lost);
                 }
-                tokio::time::sleep(COUNT_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
         .boxed()
@@ -75,16 +80,16 @@ impl RunningNodes for RemoteNodes<'_> {
                 since_ms: super::now_ms(),
                 ..Default::default()
             };
-            match futures::future::try_join(self.0.status(), self.0.ask(&probe)).await {
+            match futures::future::try_join(self.0.status(), self.0.call(&probe)).await {
                 Ok((status, v1::ListLooksResponse { silent, .. })) => {
                     for node in &silent {
-                        lacks_access_log(NodeId(*node), "it did not respond");
+                        warn_missing_access_log(NodeId(*node), "it did not respond");
                     }
                     let members = status.nodes.iter().map(|node| node.id);
                     members.filter(|node| !silent.contains(node)).map(NodeId).collect()
                 }
                 Err(failure) => {
-                    lacks_access_log("the other nodes", &failure.what);
+                    warn_missing_access_log("the other nodes", &failure.what);
                     Vec::new()
                 }
             }
@@ -92,59 +97,60 @@ impl RunningNodes for RemoteNodes<'_> {
         .boxed()
     }
 
-    fn access_log(&self, node: NodeId, since_ms: u64) -> BoxFuture<'_, Vec<Look>> {
+    fn access_log(&self, node: NodeId, since_ms: u64) -> BoxFuture<'_, Vec<AccessLogEntry>> {
         async move {
-            let read = access_log(self.0, node, since_ms).await;
-            read.inspect_err(|error| lacks_access_log(node, &error.to_string()))
+            let result = fetch_access_log(self.0, node, since_ms).await;
+            result
+                .inspect_err(|error| warn_missing_access_log(node, &error.to_string()))
                 .unwrap_or_default()
         }
         .boxed()
     }
 }
 
-fn lacks_access_log(of: impl std::fmt::Display, why: &str) {
+fn warn_missing_access_log(source: impl std::fmt::Display, reason: &str) {
     remark(format!(
-        "The backup lacks the latest access log entries of {of}: {why}. The next backup retries them."
+        "The backup lacks the latest access log entries of {source}: {reason}. The next backup retries them."
     ));
 }
 
 /// Fetches a node's access log. Pages overlap by a millisecond, so an entry can appear twice.
-async fn access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> anyhow::Result<Vec<Look>> {
-    let (member, mut entries) = (only(cluster, node, cluster.timeout()).await?, Vec::new());
+async fn fetch_access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> anyhow::Result<Vec<AccessLogEntry>> {
+    let (member, mut entries) = (node_client(cluster, node, cluster.timeout()).await?, Vec::new());
     let mut request = v1::ListLooksRequest {
         since_ms,
         here: true,
         ..Default::default()
     };
     loop {
-        let page = member.ask(&request).await;
+        let page = member.call(&request).await;
         let page = page
-            .map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))?
+            .map_err(|error| anyhow::anyhow!("{}", error.status.message()))?
             .looks;
-        let next = page.get(LOOKS_MAX - 1).map(|oldest| oldest.at_ms);
-        entries.extend(page.into_iter().map(|look| Look {
-            at_ms: look.at_ms,
-            name: look.name,
-            what: look.what,
-            inspection: look.inspection,
-            detail: look.detail,
+        let next = page.get(QUERY_ENTRIES_MAX - 1).map(|oldest| oldest.at_ms);
+        entries.extend(page.into_iter().map(|entry| AccessLogEntry {
+            at_ms: entry.at_ms,
+            name: entry.name,
+            what: entry.what,
+            inspection: entry.inspection,
+            detail: entry.detail,
         }));
         let Some(next) = next else { return Ok(entries) };
         anyhow::ensure!(
             next > 0 && (request.until_ms == 0 || next < request.until_ms),
-            "it returns only its newest {LOOKS_MAX} entries; upgrade it"
+            "it returns only its newest {QUERY_ENTRIES_MAX} entries; upgrade it"
         );
         request.until_ms = next;
     }
 }
 
 /// Returns a client that connects only to `node`.
-async fn only(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<Nodes> {
+async fn node_client(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<Nodes> {
     let status = cluster.status().await;
     let status = status.map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
-    let found = status.nodes.iter().find(|known| known.id == node.0);
-    let found = found.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
-    Ok(Nodes::new([found.address.as_str()], timeout)?)
+    let member = status.nodes.iter().find(|candidate| candidate.id == node.0);
+    let member = member.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
+    Ok(Nodes::new([member.address.as_str()], timeout)?)
 }
 
 /// Returns whether readings are stored on more than one machine. Returns `false` if unknown, so that the backup
@@ -153,14 +159,14 @@ pub(super) async fn has_several_machines(cluster: &Cluster) -> bool {
     let Ok(status) = cluster.status().await else {
         return false;
     };
-    let Some(copies) = readings::copies(cluster).await else {
+    let Some(copies) = readings::replication_status(cluster).await else {
         return false;
     };
-    let keepers = status
+    let replicas = status
         .nodes
         .iter()
-        .filter(|node| copies.nodes.iter().any(|keeper| keeper.node == node.id));
-    count_hosts(keepers.map(|node| node.address.as_str())) > 1
+        .filter(|node| copies.nodes.iter().any(|replica| replica.node == node.id));
+    count_hosts(replicas.map(|node| node.address.as_str())) > 1
 }
 
 fn count_hosts<'a>(addresses: impl Iterator<Item = &'a str>) -> usize {

@@ -8,7 +8,8 @@ use portcullis_server::backup;
 use portcullis_server::backup::store::Store;
 
 use super::{
-    counted, failed, hand_back, now_ms, personal_of, report_damage, store_url, told, unreadable, write_privately,
+    backup_json, describe_personal_data, describe_readings, now_ms, read_failure, report_damage, restore_ownership,
+    set_private_umask, store_url, to_failure,
 };
 use crate::cli::this_node;
 use crate::failure::{Exit, Failure};
@@ -42,14 +43,14 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
     let data_dir = config
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone());
-    write_privately();
+    set_private_umask();
     let node_dir = data_dir.clone();
     let record_hang = move |_: &str| {
         if let Some(data_dir) = node_dir {
-            super::warn_unrecorded(backup::note_restore_test(&data_dir, now_ms(), false));
+            super::warn_if_not_recorded(backup::note_restore_test(&data_dir, now_ms(), false));
         }
     };
-    let _watchdog = super::Mount::of(Path::new(&args.from)).map(|mount| mount.watch(record_hang));
+    let _watchdog = super::Mount::for_destination(Path::new(&args.from)).map(|mount| mount.watch(record_hang));
     let mut lost = Vec::new();
     let result = run(output, args, data_dir.as_deref(), &mut lost).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
@@ -63,7 +64,7 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
                 "The result could not be recorded in the node's metrics: {error:#}"
             ));
         }
-        hand_back(&data_dir)?;
+        restore_ownership(&data_dir)?;
     }
     result
 }
@@ -76,15 +77,15 @@ async fn run(
     lost: &mut Vec<Digest>,
 ) -> Result<Exit, Failure> {
     let started = Instant::now();
-    let store = Store::open(&args.from).map_err(|error| failed(&error))?;
+    let store = Store::open(&args.from).map_err(|error| to_failure(&error))?;
     let stored = match data_dir {
         Some(data_dir) => store.newest_of(data_dir).await,
         None => store.find(None).await,
     };
-    let stored = stored.map_err(|error| failed(&error))?;
+    let stored = stored.map_err(|error| to_failure(&error))?;
     let with_readings = !args.without_readings && stored.readings_through == stored.log_size;
     let restored = Box::pin(store.test_restore(&stored, with_readings, &std::env::temp_dir())).await;
-    let restored = restored.map_err(|error| unreadable(&error))?;
+    let restored = restored.map_err(|error| read_failure(&error))?;
     if with_readings {
         lost.extend(&restored.readings.missing);
     }
@@ -92,14 +93,15 @@ async fn run(
     let seconds = started.elapsed().as_secs_f64();
     output.document(
         || {
-            let mut told = told(&restored);
-            (told["id"], told["passed"], told["seconds"]) = (stored.id.clone().into(), passed.into(), seconds.into());
-            told["readings_missing"] = with_readings.then_some(restored.readings.missing.len()).into();
-            told
+            let mut document = backup_json(&restored);
+            (document["id"], document["passed"], document["seconds"]) =
+                (stored.id.clone().into(), passed.into(), seconds.into());
+            document["readings_missing"] = with_readings.then_some(restored.readings.missing.len()).into();
+            document
         },
         |layout| {
             let readings = if with_readings {
-                counted(&restored.readings)
+                describe_readings(&restored.readings)
             } else {
                 "omitted".to_owned()
             };
@@ -112,7 +114,7 @@ async fn run(
                 ("made", layout.time(stored.made_ms)),
                 ("log", format!("{} entries, verified", restored.manifest.size)),
                 ("raw readings", readings),
-                ("personal data", personal_of(restored.personal)),
+                ("personal data", describe_personal_data(restored.personal)),
             ])
         },
     )?;

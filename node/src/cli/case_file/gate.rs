@@ -5,7 +5,7 @@ use portcullis_proto::v1;
 use crate::layout::Layout;
 
 /// Renders one bullet per unmet condition, with the next step and who can resolve it.
-pub(super) fn text(entries: &[v1::GateEntry], layout: Layout) -> String {
+pub(super) fn render(entries: &[v1::GateEntry], layout: Layout) -> String {
     let line = |entry: &v1::GateEntry| {
         let mut line = format!("{} {}", entry.description, entry.next_step);
         if !entry.closed_by.is_empty() {

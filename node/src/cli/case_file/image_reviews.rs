@@ -5,13 +5,13 @@ use portcullis_proto::v1::image_review::State;
 
 use crate::layout::Layout;
 
-pub(in crate::cli) fn text(reviews: &[v1::ImageReview], layout: Layout) -> String {
+pub(in crate::cli) fn render(reviews: &[v1::ImageReview], layout: Layout) -> String {
     let mut facts = Vec::new();
     for review in reviews {
         let state = match review.state() {
             State::Waiting | State::Unspecified => "waits for an analyst",
             State::Disputed => "waits for a senior officer",
-            State::Settled => verdict(review.outcome()),
+            State::Settled => verdict_label(review.outcome()),
             State::Cancelled => "cancelled",
         };
         let overruled = if review.overruled {
@@ -26,16 +26,21 @@ pub(in crate::cli) fn text(reviews: &[v1::ImageReview], layout: Layout) -> Strin
                 v1::ReadingRound::Second => "second reading",
                 v1::ReadingRound::Arbitration => "arbitration",
             };
-            let (said, at) = (verdict(reading.verdict()), layout.time(reading.at_ms));
-            facts.push((round, format!("{said}, by {} at {at}", reading.by)));
+            let (label, at) = (verdict_label(reading.verdict()), layout.time(reading.at_ms));
+            facts.push((round, format!("{label}, by {} at {at}", reading.by)));
             facts.push(("remark", reading.remark.clone()));
-            facts.extend(reading.marks.iter().map(|one| ("mark", mark(one))));
+            facts.extend(
+                reading
+                    .marks
+                    .iter()
+                    .map(|annotation| ("mark", describe_mark(annotation))),
+            );
         }
     }
     layout.facts(&facts)
 }
 
-pub(in crate::cli) fn verdict(verdict: v1::ImageVerdict) -> &'static str {
+pub(in crate::cli) fn verdict_label(verdict: v1::ImageVerdict) -> &'static str {
     match verdict {
         v1::ImageVerdict::Unspecified => "no verdict",
         v1::ImageVerdict::Clear => "clear",
@@ -44,18 +49,18 @@ pub(in crate::cli) fn verdict(verdict: v1::ImageVerdict) -> &'static str {
     }
 }
 
-fn mark(one: &v1::ReadingMark) -> String {
-    let place = one.mark.unwrap_or_default();
+fn describe_mark(annotation: &v1::ReadingMark) -> String {
+    let region = annotation.mark.unwrap_or_default();
     let [left, top, right, bottom] =
-        [place.left, place.top, place.right, place.bottom].map(|edge| f64::from(edge) / 100.0);
-    let view = if place.view() == v1::Modality::RadiographyAbove {
+        [region.left, region.top, region.right, region.bottom].map(|edge| f64::from(edge) / 100.0);
+    let view = if region.view() == v1::Modality::RadiographyAbove {
         "view from above, "
     } else {
         ""
     };
-    let colon = if one.comment.is_empty() { "" } else { ": " };
+    let colon = if annotation.comment.is_empty() { "" } else { ": " };
     format!(
         "{view}{left} to {right} % from the left, {top} to {bottom} % from the top{colon}{}",
-        one.comment
+        annotation.comment
     )
 }

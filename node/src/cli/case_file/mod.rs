@@ -1,5 +1,6 @@
 //! `portcullis inspection show`: renders an inspection in full, including the score breakdown behind its conclusion.
 
+mod explanation;
 mod gate;
 pub(super) mod image_reviews;
 mod reports;
@@ -7,7 +8,6 @@ pub(super) mod scans;
 mod selection;
 pub(super) mod summary;
 mod visit;
-mod why;
 
 use portcullis_domain::explanation::decibans;
 use portcullis_proto::v1;
@@ -17,47 +17,49 @@ use super::words;
 use crate::layout::{Column, Layout, or_dash, short};
 
 /// Event details in the timeline are truncated to this length.
-const DETAIL_MAX: usize = 90;
+const MAX_DETAIL_CHARS: usize = 90;
 
 /// Renders the whole case as text.
-pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty], layout: Layout) -> String {
-    let inspection = answer.inspection.clone().unwrap_or_default();
+pub(super) fn render(response: &v1::GetInspectionResponse, parties: &[v1::NamedParty], layout: Layout) -> String {
+    let inspection = response.inspection.clone().unwrap_or_default();
     let announced = inspection.announced_at_ms;
-    let header = header(&inspection, &answer.trace_id, layout);
+    let header = header(&inspection, &response.trace_id, layout);
     // The header shows the announcement date, so later times on that day can omit it.
     let layout = layout.on_day_of(announced);
-    let of_evidence = "Findings about the evidence";
+    let evidence_findings_title = "Findings about the evidence";
     [
         header,
         super::air::section(&inspection, layout),
-        layout.section("Why", |layout| why::text(&inspection, layout)),
-        layout.section("Selection", |layout| selection::text(&inspection, layout)),
-        layout.section("Visit", |layout| visit::text(&inspection, layout)),
+        layout.section("Why", |layout| explanation::render(&inspection, layout)),
+        layout.section("Selection", |layout| selection::render(&inspection, layout)),
+        layout.section("Visit", |layout| visit::render(&inspection, layout)),
         layout.section("Documents and reports", |layout| {
-            reports::text(&inspection.reports, layout)
+            reports::render(&inspection.reports, layout)
         }),
-        layout.section("Scans", |layout| scans::text(&inspection, &[], layout)),
+        layout.section("Scans", |layout| scans::render(&inspection, &[], layout)),
         layout.section("Image review", |layout| {
-            image_reviews::text(&inspection.image_reviews, layout)
+            image_reviews::render(&inspection.image_reviews, layout)
         }),
-        layout.section("Rescan", |layout| second_look(&inspection, layout)),
+        layout.section("Rescan", |layout| render_rescan(&inspection, layout)),
         layout.section("Goods", |layout| goods(&inspection, layout)),
         layout.section("Parties", |layout| selection::parties(parties, layout)),
         layout.section("Findings about container, document and handling", |layout| {
             findings(&inspection.findings, layout)
         }),
         layout.section("Timeline", |layout| {
-            match answer.timeline_truncated && answer.timeline.is_empty() {
+            match response.timeline_truncated && response.timeline.is_empty() {
                 true => layout.paragraph("Not available until this node has built its index.") + "\n",
-                false => timeline(&answer.timeline, layout),
+                false => timeline(&response.timeline, layout),
             }
         }),
         layout.section("Evidence", |layout| evidence(&inspection.evidence, layout)),
-        layout.section(of_evidence, |layout| evidence_findings(&inspection.evidence, layout)),
-        layout.section("Scores in points: the sum of what each source adds", |layout| {
-            sums(&inspection, layout)
+        layout.section(evidence_findings_title, |layout| {
+            evidence_findings(&inspection.evidence, layout)
         }),
-        layout.section("Recommendation", |layout| conclusion(&inspection, layout)),
+        layout.section("Scores in points: the sum of what each source adds", |layout| {
+            score_table(&inspection, layout)
+        }),
+        layout.section("Recommendation", |layout| render_conclusion(&inspection, layout)),
         layout.section("Decisions by officers", |layout| {
             adjudications(&inspection.adjudications, layout)
         }),
@@ -66,12 +68,12 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
 }
 
 /// Renders the reasons and findings behind a verdict, without the timeline.
-pub(super) fn grounds(inspection: &v1::Inspection, layout: Layout) -> String {
+pub(super) fn render_rationale(inspection: &v1::Inspection, layout: Layout) -> String {
     let reasons = inspection.conclusion.iter().flat_map(|concluded| &concluded.reasons);
     [
-        layout.section("Why", |layout| why::text(inspection, layout)),
+        layout.section("Why", |layout| explanation::render(inspection, layout)),
         layout.section("Reasons", |layout| {
-            layout.bullets(&reasons.map(reason).collect::<Vec<_>>())
+            layout.bullets(&reasons.map(describe_reason).collect::<Vec<_>>())
         }),
         layout.section("Goods", |layout| goods(inspection, layout)),
         layout.section("Findings about the declaration", |layout| {
@@ -85,27 +87,27 @@ pub(super) fn grounds(inspection: &v1::Inspection, layout: Layout) -> String {
 }
 
 /// Renders the reason for a rescan, its status, and the tier that the first scan alone would have produced.
-fn second_look(inspection: &v1::Inspection, layout: Layout) -> String {
-    let Some(look) = &inspection.second_look else {
+fn render_rescan(inspection: &v1::Inspection, layout: Layout) -> String {
+    let Some(rescan) = &inspection.second_look else {
         return String::new();
     };
-    let seen = inspection.evidence.iter().any(|one| one.modality == look.with);
-    let until = match (seen, inspection.conclusion.is_some()) {
+    let rescanned = inspection.evidence.iter().any(|item| item.modality == rescan.with);
+    let state = match (rescanned, inspection.conclusion.is_some()) {
         (true, _) => "done".to_owned(),
         (false, true) => "not performed, so the first scan's result applies".to_owned(),
-        (false, false) => format!("pending until {} at the latest", layout.time(look.ends_at_ms)),
+        (false, false) => format!("pending until {} at the latest", layout.time(rescan.ends_at_ms)),
     };
-    let reasons: Vec<String> = look.reasons.iter().map(reason).collect();
+    let reasons: Vec<String> = rescan.reasons.iter().map(describe_reason).collect();
     let facts = layout.facts(&[
-        ("first scan alone", words::tier(look.tier)),
+        ("first scan alone", words::tier(rescan.tier)),
         ("reasons", reasons.join("; ")),
         (
             "granted",
-            format!("{} by log entry {}", layout.time(look.granted_at_ms), look.entry),
+            format!("{} by log entry {}", layout.time(rescan.granted_at_ms), rescan.entry),
         ),
-        ("state", until),
+        ("state", state),
     ]);
-    format!("{}\n{facts}", layout.paragraph(&look.sentence))
+    format!("{}\n{facts}", layout.paragraph(&rescan.sentence))
 }
 
 fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
@@ -126,14 +128,14 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         (passes, false) => passes.to_string(),
     };
     let announced = layout.time(inspection.announced_at_ms);
-    let later = layout.on_day_of(inspection.announced_at_ms);
-    let time = |moment: Option<u64>| moment.map(|moment| later.time(moment)).unwrap_or_default();
+    let same_day_layout = layout.on_day_of(inspection.announced_at_ms);
+    let time = |moment: Option<u64>| moment.map(|moment| same_day_layout.time(moment)).unwrap_or_default();
     let ready = (inspection.ready_at_ms / 1000 != inspection.announced_at_ms / 1000).then_some(inspection.ready_at_ms);
     let priority = (inspection.priority > 0).then(|| inspection.priority.to_string());
     let facts = layout.facts(&[
         (
             "stage",
-            format!("{}{}", words::standing(inspection), lane.unwrap_or_default()),
+            format!("{}{}", words::inspection_status(inspection), lane.unwrap_or_default()),
         ),
         (
             "instruction",
@@ -150,7 +152,7 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         ("priority", priority.unwrap_or_default()),
         ("passes", passes),
         ("document", document.unwrap_or_default()),
-        ("officers", officers(inspection)),
+        ("officers", officer_status(inspection)),
         ("trace", trace.to_owned()),
         ("size and type", manifest.size_type),
         (
@@ -162,18 +164,18 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
         ("seals", manifest.seals.join(", ")),
     ]);
     let open = layout.section("Open before release", |layout| {
-        gate::text(&inspection.release_gate, layout)
+        gate::render(&inspection.release_gate, layout)
     });
     let gap = if open.is_empty() { "" } else { "\n" };
     format!(
         "{} (insp-{})\n{open}{gap}{facts}\n",
-        crate::failure::plain(&inspection.equipment_id),
+        crate::failure::sanitize_text(&inspection.equipment_id),
         inspection.number
     )
 }
 
 /// Describes the pending second decision, or names the officer who reserved the case.
-fn officers(inspection: &v1::Inspection) -> String {
+fn officer_status(inspection: &v1::Inspection) -> String {
     match (&inspection.awaited, &inspection.reservation) {
         (Some(awaited), _) => format!("{} decided; waiting for another officer", awaited.by.join(" and ")),
         (None, Some(reserved)) => format!("{} is working on it", reserved.by),
@@ -205,7 +207,7 @@ fn goods(inspection: &v1::Inspection, layout: Layout) -> String {
             or_dash(item.net_mass_g.map(kilograms)),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 fn findings(findings: &[v1::Finding], layout: Layout) -> String {
@@ -223,7 +225,7 @@ fn findings(findings: &[v1::Finding], layout: Layout) -> String {
             finding.field.clone(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 fn timeline(events: &[v1::Event], layout: Layout) -> String {
@@ -239,17 +241,17 @@ fn timeline(events: &[v1::Event], layout: Layout) -> String {
         vec![
             layout.time(event.at_ms),
             event.kind.clone(),
-            detail(event),
+            event_details(event),
             actor.unwrap_or_default(),
             event.entry.to_string(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 /// Summarizes an event's details on one line. Omits digests and fields that other columns show. Lists other than
 /// `sensors` are shown as their length.
-pub(super) fn detail(event: &v1::Event) -> String {
+pub(super) fn event_details(event: &v1::Event) -> String {
     let serde_json::Value::Object(fields) = to_json("Event", event)["detail"].take() else {
         return String::new();
     };
@@ -268,13 +270,13 @@ pub(super) fn detail(event: &v1::Event) -> String {
             serde_json::Value::Array(items) if !items.is_empty() => items.len().to_string(),
             serde_json::Value::Null | serde_json::Value::Array(_) | serde_json::Value::Object(_) => continue,
         };
-        let elsewhere = matches!(name.as_str(), "inspection" | "lane" | "equipment_id");
-        if !elsewhere && !name.ends_with("_sha256") {
+        let shown_elsewhere = matches!(name.as_str(), "inspection" | "lane" | "equipment_id");
+        if !shown_elsewhere && !name.ends_with("_sha256") {
             words.push(format!("{name}={value}"));
         }
     }
     let text = words.join(" ");
-    match text.char_indices().nth(DETAIL_MAX) {
+    match text.char_indices().nth(MAX_DETAIL_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
@@ -295,25 +297,25 @@ fn evidence(evidence: &[v1::Evidence], layout: Layout) -> String {
         Column::extra("READINGS"),
         Column::extra("LAST CHANGE AT").number(),
     ];
-    let rows = evidence.iter().enumerate().map(|(index, one)| {
-        let total = one.total.unwrap_or_default();
-        let readings = one.readings.as_ref();
+    let rows = evidence.iter().enumerate().map(|(index, item)| {
+        let total = item.total.unwrap_or_default();
+        let readings = item.readings.as_ref();
         vec![
             index.to_string(),
-            readings.map_or_else(|| words::modality(one.modality), |range| range.device.clone()),
+            readings.map_or_else(|| words::modality(item.modality), |range| range.device.clone()),
             words::ability(total.ability),
-            words::any_modality(one.modality, &one.sensor_kind),
-            one.findings.len().to_string(),
-            layout.time(one.captured_at_ms),
-            one.interpreter.clone(),
-            short(&one.digest),
-            one.entry.to_string(),
-            one.pass.to_string(),
+            words::any_modality(item.modality, &item.sensor_kind),
+            item.findings.len().to_string(),
+            layout.time(item.captured_at_ms),
+            item.interpreter.clone(),
+            short(&item.digest),
+            item.entry.to_string(),
+            item.pass.to_string(),
             or_dash(readings.map(|range| format!("{} to {}", range.first, range.last))),
             format!("sample {}", total.sample),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
@@ -325,10 +327,10 @@ fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
         Column::extra("FIELD"),
         Column::extra("FROM SAMPLE").number(),
     ];
-    let noted = |(index, one): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
-        let for_people =
-            |noted: &&v1::NotedFinding| noted.finding.as_ref().is_none_or(|one| one.code != "LOAD_SIGNATURE");
-        let rows = one.findings.iter().filter(for_people).map(|noted| {
+    let noted = |(index, item): (usize, &v1::Evidence)| -> Vec<Vec<String>> {
+        let is_displayed =
+            |noted: &&v1::NotedFinding| noted.finding.as_ref().is_none_or(|item| item.code != "LOAD_SIGNATURE");
+        let rows = item.findings.iter().filter(is_displayed).map(|noted| {
             let finding = noted.finding.clone().unwrap_or_default();
             vec![
                 index.to_string(),
@@ -341,12 +343,12 @@ fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
         });
         rows.collect()
     };
-    some_table(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), layout)
+    table_or_empty(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), layout)
 }
 
 /// Renders the score breakdown: one column per threat family (most significant first) and one row per source. A source
 /// that contributes twice to a score gets two rows.
-fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
+fn score_table(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(explanation) = &inspection.explanation else {
         return String::new();
     };
@@ -356,12 +358,15 @@ fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
         .map(|family| words::any_family(family.family, &family.custom_family))
         .collect();
     let mut columns = vec![Column::key("")];
-    columns.extend(names.iter().enumerate().map(|(at, name)| match at {
+    columns.extend(names.iter().enumerate().map(|(index, name)| match index {
         0 => Column::key(name).number(),
         _ => Column::main(name).number(),
     }));
     let mut sources: Vec<(String, usize)> = Vec::new();
-    for source in families.iter().flat_map(|family| numbered(&family.contributions)) {
+    for source in families
+        .iter()
+        .flat_map(|family| keyed_contributions(&family.contributions))
+    {
         if !sources.contains(&source.0) {
             sources.push(source.0);
         }
@@ -374,11 +379,11 @@ fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
     for source in &sources {
         let name = match source {
             (name, 0) => name.clone(),
-            (name, before) => format!("{name} ({})", before + 1),
+            (name, occurrence) => format!("{name} ({})", occurrence + 1),
         };
         rows.push(row(name, &|family| {
-            let adds = numbered(&family.contributions).find(|(known, _)| known == source);
-            or_dash(adds.map(|(_, adds)| signed(adds)))
+            let contribution = keyed_contributions(&family.contributions).find(|(key, _)| key == source);
+            or_dash(contribution.map(|(_, contribution)| signed_decibans(contribution)))
         }));
     }
     rows.extend([
@@ -397,38 +402,41 @@ fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
             false => "DOES NOT ADD UP".to_owned(),
         }));
     }
-    some_table(&columns, rows, layout)
+    table_or_empty(&columns, rows, layout)
 }
 
 /// Returns the device name, plus the sensor kind for custom sensors, because an algorithm shares its device with the
 /// scanner.
-fn source(one: &v1::Contribution) -> String {
-    match one.sensor_kind.as_str() {
-        "" => one.source.clone(),
-        kind => format!("{kind} on {}", one.source),
+fn source_label(contribution: &v1::Contribution) -> String {
+    match contribution.sensor_kind.as_str() {
+        "" => contribution.source.clone(),
+        kind => format!("{kind} on {}", contribution.source),
     }
 }
 
 /// Yields each contribution in milli-decibans, keyed by its source and the number of earlier contributions from that
 /// source.
-fn numbered(contributions: &[v1::Contribution]) -> impl Iterator<Item = ((String, usize), i32)> {
-    contributions.iter().enumerate().map(|(index, one)| {
-        let before = contributions
+fn keyed_contributions(contributions: &[v1::Contribution]) -> impl Iterator<Item = ((String, usize), i32)> {
+    contributions.iter().enumerate().map(|(index, contribution)| {
+        let occurrence = contributions
             .iter()
             .take(index)
-            .filter(|other| source(other) == source(one))
+            .filter(|other| source_label(other) == source_label(contribution))
             .count();
-        ((source(one), before), one.adds_milli_decibans)
+        (
+            (source_label(contribution), occurrence),
+            contribution.adds_milli_decibans,
+        )
     })
 }
 
 fn adds_up(family: &v1::FamilyExplanation) -> bool {
-    let adds: i64 = family
+    let total: i64 = family
         .contributions
         .iter()
-        .map(|one| i64::from(one.adds_milli_decibans))
+        .map(|contribution| i64::from(contribution.adds_milli_decibans))
         .sum();
-    i64::from(family.prior_milli_decibans) + adds == i64::from(family.score_milli_decibans)
+    i64::from(family.prior_milli_decibans) + total == i64::from(family.score_milli_decibans)
 }
 
 /// Returns a message for each family whose contributions do not add up to its score, or whose score differs from the
@@ -440,20 +448,20 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     let scan = inspection.scans.iter().find(|scan| scan.leading);
     let explained = scan.map_or(&inspection.conclusion, |scan| &scan.verdict);
     let scores = explained.as_ref().and_then(|verdict| verdict.scores);
-    let mut troubles = Vec::new();
+    let mut problems = Vec::new();
     for family in &explanation.families {
         let name = words::any_family(family.family, &family.custom_family);
         if !adds_up(family) {
-            troubles.push(format!("the sum of {name} does not add up"));
+            problems.push(format!("the sum of {name} does not add up"));
         }
-        let concluded = scores.and_then(|scores| score_of(&scores, family.family()));
-        if concluded.is_some_and(|score| score != family.score_milli_decibans) {
-            troubles.push(format!(
+        let recorded_score = scores.and_then(|scores| score_of(&scores, family.family()));
+        if recorded_score.is_some_and(|score| score != family.score_milli_decibans) {
+            problems.push(format!(
                 "the score of {name} is not the one that the recommendation is based on"
             ));
         }
     }
-    troubles
+    problems
 }
 
 /// Returns `None` for custom families: a conclusion records scores for built-in families only.
@@ -470,7 +478,7 @@ fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32>
 }
 
 /// Renders the conclusion, or the inspection's current stage if there is no conclusion.
-pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String {
+pub(super) fn render_conclusion(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(conclusion) = &inspection.conclusion else {
         use v1::Stage::{Closed, Departed, Held, Released, Seized, UnderReview};
         let stage = words::stage(inspection.stage);
@@ -482,18 +490,22 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
     };
     let basis = match (conclusion.at_sample, conclusion.stopped) {
         (0, _) => "no sample".to_owned(),
-        (sample, true) => format!("readings up to sample {sample}; the scan stopped there because the evidence was sufficient"),
+        (sample, true) => {
+            format!("readings up to sample {sample}; the scan stopped there because the evidence was sufficient")
+        }
         (sample, false) => format!("readings up to sample {sample}; later ones changed nothing"),
     };
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
-    let reasons: Vec<String> = conclusion.reasons.iter().map(reason).collect();
-    let later = inspection.scans.iter().position(|scan| scan.leading);
-    let overruled = later.map(|at| format!(", but see scan {}", at + 1)).unwrap_or_default();
+    let reasons: Vec<String> = conclusion.reasons.iter().map(describe_reason).collect();
+    let leading_scan = inspection.scans.iter().position(|scan| scan.leading);
+    let overruled = leading_scan
+        .map(|index| format!(", but see scan {}", index + 1))
+        .unwrap_or_default();
     let is_blocked =
-        |one: &v1::Reason| matches!(&one.reason, Some(v1::reason::Reason::Found(code)) if code == "RELEASE_BLOCKED");
-    let only_waited = inspection.proposed_tier() == v1::Tier::Release
+        |item: &v1::Reason| matches!(&item.reason, Some(v1::reason::Reason::Found(code)) if code == "RELEASE_BLOCKED");
+    let held_only_for_image_review = inspection.proposed_tier() == v1::Tier::Release
         && matches!(&conclusion.reasons[..], [only] if is_blocked(only));
-    let (tier, reasons) = match only_waited {
+    let (tier, reasons) = match held_only_for_image_review {
         true => (
             inspection.proposed_tier,
             "no risk indicators; the policy sends the image to an analyst".to_owned(),
@@ -517,11 +529,11 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
     ])
 }
 
-fn reason(reason: &v1::Reason) -> String {
+fn describe_reason(reason: &v1::Reason) -> String {
     use v1::reason::Reason as Why;
     let tier = words::tier(reason.tier);
     let source = |modality| words::any_modality(modality, &reason.sensor_kind);
-    let why = match &reason.reason {
+    let description = match &reason.reason {
         Some(Why::ScoreReached(score)) => format!(
             "{} reached {} points (threshold {} points)",
             words::any_family(score.family, &reason.custom_family),
@@ -543,7 +555,7 @@ fn reason(reason: &v1::Reason) -> String {
         Some(Why::Drifting(chart)) => format!("{chart} has drifted"),
         None => "a reason that this version does not recognise".to_owned(),
     };
-    format!("{tier}: {why}")
+    format!("{tier}: {description}")
 }
 
 fn adjudications(adjudications: &[v1::Adjudication], layout: Layout) -> String {
@@ -553,19 +565,19 @@ fn adjudications(adjudications: &[v1::Adjudication], layout: Layout) -> String {
         Column::main("BY"),
         Column::main("REASON").prose(),
     ];
-    let rows = adjudications.iter().map(|one| {
+    let rows = adjudications.iter().map(|adjudication| {
         vec![
-            layout.time(one.adjudicated_at_ms),
-            words::ruling(one.ruling),
-            one.by.clone(),
-            one.reason.clone(),
+            layout.time(adjudication.adjudicated_at_ms),
+            words::ruling(adjudication.ruling),
+            adjudication.by.clone(),
+            adjudication.reason.clone(),
         ]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 /// Renders a table, or returns an empty string if there are no rows.
-fn some_table(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout) -> String {
+fn table_or_empty(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout) -> String {
     match rows.is_empty() {
         true => String::new(),
         false => layout.table(columns, rows),
@@ -579,7 +591,7 @@ fn kilograms(grams: u64) -> String {
 }
 
 /// Formats milli-decibans as decibans with an explicit sign.
-fn signed(milli: i32) -> String {
+fn signed_decibans(milli: i32) -> String {
     let sign = if milli > 0 { "+" } else { "" };
     format!("{sign}{}", decibans(i64::from(milli)))
 }

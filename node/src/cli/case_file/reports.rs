@@ -7,7 +7,7 @@ use super::kilograms;
 use crate::cli::words;
 use crate::layout::{Column, Layout, or_dash};
 
-pub(super) fn text(reports: &[v1::ContainerReport], layout: Layout) -> String {
+pub(super) fn render(reports: &[v1::ContainerReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 8] = [
         Column::main("WHEN"),
         Column::key("WHAT").prose(),
@@ -18,48 +18,48 @@ pub(super) fn text(reports: &[v1::ContainerReport], layout: Layout) -> String {
         Column::main("LOAD"),
         Column::extra("VESSEL").prose(),
     ];
-    let rows = reports.iter().map(|one| {
-        let routing = one.routing.clone().unwrap_or_default();
-        let load = match (one.empty, routing.full) {
+    let rows = reports.iter().map(|report| {
+        let routing = report.routing.clone().unwrap_or_default();
+        let load = match (report.empty, routing.full) {
             (true, _) => "empty",
             (_, true) => "full",
             _ => "-",
         };
         vec![
-            or_dash(one.moved_at_ms.or(one.recorded_at_ms).map(|at| layout.time(at))),
-            what(one),
-            source(one),
-            listed(one.seals.clone()),
-            listed(routing.bills.into_iter().map(|bill| bill.number)),
-            or_dash(one.gross_mass_g.map(kilograms)),
+            or_dash(report.moved_at_ms.or(report.recorded_at_ms).map(|at| layout.time(at))),
+            kind_label(report),
+            source_label(report),
+            join_or_dash(report.seals.clone()),
+            join_or_dash(routing.bills.into_iter().map(|bill| bill.number)),
+            or_dash(report.gross_mass_g.map(kilograms)),
             load.to_owned(),
-            listed(routing.inbound.iter().chain(&routing.outbound).map(words::call)),
+            join_or_dash(routing.inbound.iter().chain(&routing.outbound).map(words::vessel_call)),
         ]
     });
-    super::some_table(&COLUMNS, rows.collect(), layout)
+    super::table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 /// Describes the report or cause that `event` refers to, if any.
 pub(super) fn subject(event: &v1::Event) -> Option<String> {
     Some(match event.details.as_ref()? {
-        Details::Reported(one) => {
-            let report = one.report.as_ref()?;
-            format!("{} ({})", what(report), source(report))
+        Details::Reported(details) => {
+            let report = details.report.as_ref()?;
+            format!("{} ({})", kind_label(report), source_label(report))
         }
-        Details::WithdrawalRequested(one) => words::cause(one.cause.as_ref()),
-        Details::CauseWithdrawn(one) => words::cause(one.cause.as_ref()),
-        Details::CauseRemoved(one) => words::cause(one.cause.as_ref()),
+        Details::WithdrawalRequested(details) => words::cause(details.cause.as_ref()),
+        Details::CauseWithdrawn(details) => words::cause(details.cause.as_ref()),
+        Details::CauseRemoved(details) => words::cause(details.cause.as_ref()),
         _ => return None,
     })
 }
 
-fn what(report: &v1::ContainerReport) -> String {
-    listed([report.kind.replace('_', "-"), report.remark.clone()])
+fn kind_label(report: &v1::ContainerReport) -> String {
+    join_or_dash([report.kind.replace('_', "-"), report.remark.clone()])
 }
 
-fn source(report: &v1::ContainerReport) -> String {
+fn source_label(report: &v1::ContainerReport) -> String {
     let document = report.document.clone().unwrap_or_default();
-    listed([
+    join_or_dash([
         document.format,
         document.reference.unwrap_or_default(),
         report.terminal.clone(),
@@ -67,7 +67,7 @@ fn source(report: &v1::ContainerReport) -> String {
     ])
 }
 
-fn listed(parts: impl IntoIterator<Item = String>) -> String {
+fn join_or_dash(parts: impl IntoIterator<Item = String>) -> String {
     let parts = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty()));
     or_dash((!parts.is_empty()).then(|| parts.join(", ")))
 }
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seals_and_mass_stand_beside_their_source() {
+    fn row_shows_seals_and_mass_with_their_source() {
         let report = v1::ContainerReport {
             kind: "gate_out".to_owned(),
             terminal: "T1".to_owned(),
@@ -86,9 +86,9 @@ mod tests {
             empty: true,
             ..Default::default()
         };
-        let shown = text(&[report], Layout::unbounded());
-        let row = Vec::from_iter(shown.lines().last().unwrap().split_whitespace()).join(" ");
+        let output = render(&[report], Layout::unbounded());
+        let row = Vec::from_iter(output.lines().last().unwrap().split_whitespace()).join(" ");
         assert_eq!(row, "- gate-out T1 S1, S2 - 1.5 kg empty -");
-        assert_eq!(text(&[], Layout::unbounded()), "");
+        assert_eq!(render(&[], Layout::unbounded()), "");
     }
 }

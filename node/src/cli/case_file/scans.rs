@@ -2,14 +2,14 @@
 
 use portcullis_proto::v1;
 
-use super::reason;
+use super::describe_reason;
 use crate::layout::Layout;
 
 /// Renders each scan. `records` holds the scans' personal data, or is empty if it was not requested.
-pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], layout: Layout) -> String {
-    let one = |(at, scan): (usize, &v1::Scan)| {
+pub(in crate::cli) fn render(case: &v1::Inspection, records: &[v1::ScanRecord], layout: Layout) -> String {
+    let item = |(index, scan): (usize, &v1::Scan)| {
         let (record, verdict) = (
-            records.get(at).cloned().unwrap_or_default(),
+            records.get(index).cloned().unwrap_or_default(),
             scan.verdict.clone().unwrap_or_default(),
         );
         let source = match (scan.lane, scan.signed_by_gateway) {
@@ -26,7 +26,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             ("unreadable", v1::Tier::Release) => String::new(),
             _ if scan.inconclusive => "inconclusive: it does not show the whole load".to_owned(),
             (_, v1::Tier::Release) => "nothing suspicious".to_owned(),
-            _ => Vec::from_iter(verdict.reasons.iter().map(reason)).join("; "),
+            _ => Vec::from_iter(verdict.reasons.iter().map(describe_reason)).join("; "),
         };
         let flaw = match scan.flaw.as_str() {
             "detached" => "it was assigned to another container".to_owned(),
@@ -44,7 +44,10 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             "nearby" => "it was matched by time alone, so it may be of another container".to_owned(),
             other => other.to_owned(),
         };
-        let findings = scan.findings.iter().map(|one| format!("{} ({})", one.code, one.detail));
+        let findings = scan
+            .findings
+            .iter()
+            .map(|item| format!("{} ({})", item.code, item.detail));
         let files = record
             .files
             .iter()
@@ -52,7 +55,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             .map(|file| file.name.as_str());
         layout.facts(&[
             (
-                &format!("scan {}", at + 1),
+                &format!("scan {}", index + 1),
                 format!("{} by {source}", layout.time(scan.captured_at_ms)),
             ),
             (
@@ -88,5 +91,5 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             ("files", Vec::from_iter(files).join(", ")),
         ])
     };
-    Vec::from_iter(case.scans.iter().enumerate().map(one)).join("\n")
+    Vec::from_iter(case.scans.iter().enumerate().map(item)).join("\n")
 }

@@ -4,11 +4,11 @@ use portcullis_proto::v1;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
 use super::super::words;
-use super::some_table;
+use super::table_or_empty;
 use crate::layout::{Column, Layout};
 
 /// Returns an empty string if the inspection has no channel, hold or examination result.
-pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
+pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
     let examination = match inspection.examination() {
         ExaminationResult::Found => "something was found",
         ExaminationResult::NothingFound => "nothing was found",
@@ -27,7 +27,7 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
         .chain(inspection.required_sensor_kinds.iter().cloned())
         .collect();
     // Only callers with a customs role receive the examination result.
-    let customs = inspection.examination() != ExaminationResult::Unspecified;
+    let has_customs_role = inspection.examination() != ExaminationResult::Unspecified;
     layout.facts(&[
         ("channel", only_if(selected, words::channel(inspection.channel))),
         ("required sensors", sensors.join(", ")),
@@ -41,7 +41,10 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
         ("examination", examination.to_owned()),
         (
             "details",
-            only_if(customs, format!("portcullis selection show {}", inspection.number)),
+            only_if(
+                has_customs_role,
+                format!("portcullis selection show {}", inspection.number),
+            ),
         ),
     ])
 }
@@ -56,7 +59,7 @@ pub(super) fn parties(parties: &[v1::NamedParty], layout: Layout) -> String {
         };
         vec![words::party_role(party.role), name]
     });
-    some_table(&COLUMNS, rows.collect(), layout)
+    table_or_empty(&COLUMNS, rows.collect(), layout)
 }
 
 #[cfg(test)]
@@ -64,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_case_on_documents_shows_its_selection_and_promises_no_conclusion() {
+    fn unscanned_case_shows_selection_and_no_pending_conclusion() {
         let mut inspection = v1::Inspection {
             number: 41,
             stage: v1::Stage::Held.into(),
@@ -72,36 +75,39 @@ mod tests {
             on_hold: true,
             ..Default::default()
         };
-        let public = text(&inspection, Layout::unbounded());
+        let public = render(&inspection, Layout::unbounded());
         assert!(public.contains("examination") && public.contains("on hold"), "{public}");
         assert!(!public.contains("selection show"), "{public}");
         inspection.set_examination(ExaminationResult::Found);
-        let customs = text(&inspection, Layout::unbounded());
+        let customs = render(&inspection, Layout::unbounded());
         assert!(
             customs.contains("something was found") && customs.contains("selection show 41"),
             "{customs}"
         );
         assert_eq!(
-            super::super::conclusion(&inspection, Layout::unbounded()),
+            super::super::render_conclusion(&inspection, Layout::unbounded()),
             "none: it was not scanned (held)"
         );
         inspection.scans.push(v1::Scan::default());
         assert_eq!(
-            super::super::conclusion(&inspection, Layout::unbounded()),
+            super::super::render_conclusion(&inspection, Layout::unbounded()),
             "none (held); each scan has its own result"
         );
-        assert_eq!(text(&v1::Inspection::default(), Layout::unbounded()), "");
+        assert_eq!(render(&v1::Inspection::default(), Layout::unbounded()), "");
     }
 
     #[test]
-    fn a_name_cannot_control_the_terminal() {
+    fn escape_sequences_in_party_names_are_sanitized() {
         let party = v1::NamedParty {
             role: v1::PartyRole::Importer.into(),
             name: "Acme\u{1b}[2J".to_owned(),
             state: v1::PersonalDataState::Stored.into(),
             ..Default::default()
         };
-        let shown = parties(&[party], Layout::unbounded());
-        assert!(shown.contains("importer  Acme") && !shown.contains('\u{1b}'), "{shown}");
+        let output = parties(&[party], Layout::unbounded());
+        assert!(
+            output.contains("importer  Acme") && !output.contains('\u{1b}'),
+            "{output}"
+        );
     }
 }

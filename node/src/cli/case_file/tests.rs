@@ -2,23 +2,23 @@
 
 use super::*;
 
-fn contribution(source: &str, modality: v1::Modality, adds: i32) -> v1::Contribution {
+fn contribution(source: &str, modality: v1::Modality, milli_decibans: i32) -> v1::Contribution {
     v1::Contribution {
         sensor_kind: String::new(),
         source: source.to_owned(),
         modality: modality as i32,
         ability: v1::Ability::Clear as i32,
-        adds_milli_decibans: adds,
+        adds_milli_decibans: milli_decibans,
     }
 }
 
-fn view(source: &str, modality: v1::Modality, says: &str) -> v1::SourceView {
+fn view(source: &str, modality: v1::Modality, observation: &str) -> v1::SourceView {
     v1::SourceView {
         sensor_kind: String::new(),
         source: source.to_owned(),
         modality: modality as i32,
         ability: v1::Ability::Clear as i32,
-        says: says.to_owned(),
+        says: observation.to_owned(),
     }
 }
 
@@ -38,7 +38,7 @@ fn family(family: v1::ThreatFamily, manifest: i32, radiation: i32) -> v1::Family
     }
 }
 
-fn answer() -> v1::GetInspectionResponse {
+fn sample_response() -> v1::GetInspectionResponse {
     let finding = |code: &str, meaning: &str| v1::Finding {
         code: code.to_owned(),
         field: "Occupied".to_owned(),
@@ -158,7 +158,7 @@ fn answer() -> v1::GetInspectionResponse {
 }
 
 #[test]
-fn the_case_file_tells_the_whole_story_and_its_sum_adds_up() {
+fn renders_full_case_with_consistent_scores() {
     let expected = "\
 DM1234 (insp-41)
 stage      under_review
@@ -223,13 +223,13 @@ Recommendation
   time      12:00:34Z, log entry 13
   policy    cccc
 ";
-    assert_eq!(text(&answer(), &[], Layout::unbounded()), expected);
-    assert_eq!(check_sums(&answer().inspection.unwrap()), Vec::<String>::new());
+    assert_eq!(render(&sample_response(), &[], Layout::unbounded()), expected);
+    assert_eq!(check_sums(&sample_response().inspection.unwrap()), Vec::<String>::new());
 }
 
 #[test]
-fn a_sum_that_does_not_add_up_or_is_not_the_concluded_one_is_found() {
-    let mut inspection = answer().inspection.unwrap();
+fn inconsistent_scores_are_detected() {
+    let mut inspection = sample_response().inspection.unwrap();
     inspection.explanation.as_mut().unwrap().families[0].prior_milli_decibans += 1;
     inspection
         .conclusion
@@ -246,22 +246,22 @@ fn a_sum_that_does_not_add_up_or_is_not_the_concluded_one_is_found() {
             "the score of undeclared is not the one that the recommendation is based on"
         ]
     );
-    assert!(sums(&inspection, Layout::unbounded()).contains("DOES NOT ADD UP"));
+    assert!(score_table(&inspection, Layout::unbounded()).contains("DOES NOT ADD UP"));
 }
 
 #[test]
-fn the_same_source_twice_has_two_rows() {
-    let mut inspection = answer().inspection.unwrap();
+fn repeated_source_gets_two_rows() {
+    let mut inspection = sample_response().inspection.unwrap();
     let family = &mut inspection.explanation.as_mut().unwrap().families[0];
     family
         .contributions
         .push(contribution("manifest", v1::Modality::Manifest, 7));
-    let text = sums(&inspection, Layout::unbounded());
+    let text = score_table(&inspection, Layout::unbounded());
     assert!(text.contains("manifest (2)") && text.contains("+0.007"), "{text}");
 }
 
 #[test]
-fn waiting_for_an_analyst_is_no_recommendation_to_review() {
+fn release_awaiting_image_analyst_is_not_shown_as_review() {
     let blocked = v1::Reason {
         tier: v1::Tier::Review.into(),
         reason: Some(v1::reason::Reason::Found("RELEASE_BLOCKED".to_owned())),
@@ -277,26 +277,26 @@ fn waiting_for_an_analyst_is_no_recommendation_to_review() {
     };
     for proposed in [v1::Tier::Release, v1::Tier::Review] {
         inspection.set_proposed_tier(proposed);
-        let text = conclusion(&inspection, Layout::unbounded());
+        let text = render_conclusion(&inspection, Layout::unbounded());
         assert_eq!(text.contains("review"), proposed == v1::Tier::Review, "{text}");
     }
 }
 
 #[test]
-fn a_case_without_conclusion_says_where_it_stands() {
+fn case_without_conclusion_shows_its_stage() {
     let inspection = v1::Inspection {
         stage: v1::Stage::Queued as i32,
         ..Default::default()
     };
-    assert_eq!(conclusion(&inspection, Layout::unbounded()), "none yet (queued)");
-    let text = text(&v1::GetInspectionResponse::default(), &[], Layout::terminal(80));
+    assert_eq!(render_conclusion(&inspection, Layout::unbounded()), "none yet (queued)");
+    let text = render(&v1::GetInspectionResponse::default(), &[], Layout::terminal(80));
     assert!(text.contains("none yet"), "{text}");
 }
 
 #[test]
 fn the_release_gate_comes_first_and_is_wrapped() {
-    let mut answer = answer();
-    let inspection = answer.inspection.as_mut().unwrap();
+    let mut response = sample_response();
+    let inspection = response.inspection.as_mut().unwrap();
     inspection.set_stage(v1::Stage::Profiled);
     inspection.release_gate = vec![v1::GateEntry {
         kind: "manifest".to_owned(),
@@ -305,7 +305,7 @@ fn the_release_gate_comes_first_and_is_wrapped() {
         next_step: "Submit the manifest, or declare the container empty.".to_owned(),
         emergency_overrides: true,
     }];
-    let text = text(&answer, &[], Layout::terminal(80));
+    let text = render(&response, &[], Layout::terminal(80));
     let open = text.split("\n\n").nth(1).unwrap();
     assert!(open.starts_with("Open before release\n  - No document"), "{text}");
     assert!(open.contains("declarant.") && open.contains("--alone"), "{text}");

@@ -7,7 +7,7 @@ use crate::duration::format_duration;
 use crate::layout::Layout;
 
 /// Returns an empty string if the inspection has no visit data.
-pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
+pub(super) fn render(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(visit) = &inspection.visit else {
         return String::new();
     };
@@ -20,33 +20,60 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let arrival = |at| format!("{} by {}", layout.time(at), words::arrival(visit.arrival));
     let mut facts = vec![
         ("direction", direction),
-        ("inbound call", routing.inbound.as_ref().map(|one| call(one, layout))),
-        ("outbound call", routing.outbound.as_ref().map(|one| call(one, layout))),
+        (
+            "inbound call",
+            routing.inbound.as_ref().map(|item| describe_call(item, layout)),
+        ),
+        (
+            "outbound call",
+            routing.outbound.as_ref().map(|item| describe_call(item, layout)),
+        ),
         ("port of loading", Some(routing.loading_port.clone())),
         ("port of discharge", Some(routing.discharge_port.clone())),
         ("master bills", Some(bills(false))),
         ("house bills", Some(bills(true))),
         ("arrived", visit.arrived_at_ms.map(arrival)),
-        ("permit to move", visit.permit.as_ref().map(|one| permit(one, layout))),
+        (
+            "permit to move",
+            visit.permit.as_ref().map(|item| describe_permit(item, layout)),
+        ),
     ];
-    facts.extend(visit.holds.iter().map(|one| ("hold", Some(hold(one, layout)))));
-    facts.push(("related find", visit.related_find.as_ref().map(related_find)));
-    facts.extend(visit.collectors.iter().map(|one| ("collector", Some(collector(one)))));
-    facts.push(("closed", visit.closure.as_ref().map(|one| closure(one, inspection))));
+    facts.extend(
+        visit
+            .holds
+            .iter()
+            .map(|item| ("hold", Some(describe_hold(item, layout)))),
+    );
+    facts.push(("related find", visit.related_find.as_ref().map(describe_related_find)));
+    facts.extend(
+        visit
+            .collectors
+            .iter()
+            .map(|item| ("collector", Some(describe_collector(item)))),
+    );
+    facts.push((
+        "closed",
+        visit.closure.as_ref().map(|item| describe_closure(item, inspection)),
+    ));
     layout.facts(&Vec::from_iter(
         facts.into_iter().filter_map(|(name, value)| Some((name, value?))),
     ))
 }
 
-fn call(call: &v1::VesselCall, layout: Layout) -> String {
+fn describe_call(call: &v1::VesselCall, layout: Layout) -> String {
     let id =
         (!call.vessel_id.is_empty() && !call.vessel_name.is_empty()).then(|| format!("vessel ID {}", call.vessel_id));
     let arrives = call.arrives_at_ms.map(|at| format!("arrives {}", layout.time(at)));
     let departs = call.departs_at_ms.map(|at| format!("departs {}", layout.time(at)));
-    Vec::from_iter([Some(words::call(call)), id, arrives, departs].into_iter().flatten()).join(", ")
+    Vec::from_iter(
+        [Some(words::vessel_call(call)), id, arrives, departs]
+            .into_iter()
+            .flatten(),
+    )
+    .join(", ")
 }
 
-fn permit(permit: &v1::Permit, layout: Layout) -> String {
+fn describe_permit(permit: &v1::Permit, layout: Layout) -> String {
     let back = if permit.returns { " and back" } else { "" };
     let by = if permit.by.is_empty() { "" } else { ", by " };
     let state = match permit.left_at_ms.zip(permit.due_at_ms) {
@@ -60,7 +87,7 @@ fn permit(permit: &v1::Permit, layout: Layout) -> String {
     )
 }
 
-fn hold(hold: &v1::AgencyHold, layout: Layout) -> String {
+fn describe_hold(hold: &v1::AgencyHold, layout: Layout) -> String {
     let target = match hold.bill.as_str() {
         "" => "the container".to_owned(),
         bill => format!("bill {bill}"),
@@ -69,7 +96,7 @@ fn hold(hold: &v1::AgencyHold, layout: Layout) -> String {
     format!("{agency} on {target}, placed {at} by {}", hold.placed_by)
 }
 
-fn related_find(find: &v1::RelatedFind) -> String {
+fn describe_related_find(find: &v1::RelatedFind) -> String {
     let reviewed = if find.reviewed {
         "; an officer has reviewed it"
     } else {
@@ -78,7 +105,7 @@ fn related_find(find: &v1::RelatedFind) -> String {
     format!("insp-{} on bill {}{reviewed}", find.inspection, find.bill)
 }
 
-fn collector(collector: &v1::Collector) -> String {
+fn describe_collector(collector: &v1::Collector) -> String {
     let roles = Vec::from_iter(collector.parties.iter().map(|party| words::party_role(party.role))).join(", ");
     let check = match collector.identity_check() {
         v1::IdentityCheck::Passed => "identity check passed",
@@ -96,7 +123,7 @@ fn collector(collector: &v1::Collector) -> String {
     Vec::from_iter(parts.into_iter().flatten()).join("; ")
 }
 
-fn closure(closure: &v1::Closure, inspection: &v1::Inspection) -> String {
+fn describe_closure(closure: &v1::Closure, inspection: &v1::Inspection) -> String {
     let state = match inspection.stage() {
         v1::Stage::Closed => "without a release",
         _ => "without a reported departure",
@@ -114,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_closed_visit_says_that_it_was_not_released_and_what_stopped_it() {
+    fn closed_visit_shows_holds_and_missing_release() {
         let inspection = v1::Inspection {
             stage: v1::Stage::Closed.into(),
             visit: Some(v1::Visit {
@@ -132,15 +159,15 @@ mod tests {
             }),
             ..Default::default()
         };
-        let shown = text(&inspection, Layout::unbounded());
+        let output = render(&inspection, Layout::unbounded());
         for part in [
             "food-safety on bill B1",
             "identity check FAILED",
             "without a release, by an officer",
         ] {
-            assert!(shown.contains(part), "{part}: {shown}");
+            assert!(output.contains(part), "{part}: {output}");
         }
-        assert!(!shown.contains("direction"), "{shown}");
-        assert_eq!(words::standing(&inspection), "closed, not released");
+        assert!(!output.contains("direction"), "{output}");
+        assert_eq!(words::inspection_status(&inspection), "closed, not released");
     }
 }

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 
 /// The plot area within the image: left, top, width, height.
-const PLOT: (f64, f64, f64, f64) = (52.0, 12.0, 440.0, 270.0);
+const PLOT_AREA: (f64, f64, f64, f64) = (52.0, 12.0, 440.0, 270.0);
 /// Colour and dash pattern of each line. The colours are from the colour-blind-safe Okabe-Ito palette.
-const PENS: [(&str, &str); 5] = [
+const LINE_STYLES: [(&str, &str); 5] = [
     ("#111", "none"),
     ("#0072b2", "7 3"),
     ("#d55e00", "2 3"),
@@ -21,8 +21,8 @@ pub(super) struct Line {
 
 /// A chart whose vertical axis is the fraction of containers held.
 pub(super) struct Chart<'a> {
-    pub(super) across: &'a str,
-    pub(super) up: &'a str,
+    pub(super) x_label: &'a str,
+    pub(super) y_label: &'a str,
     /// Positions on the horizontal axis, with their labels.
     pub(super) ticks: Vec<(f64, String)>,
     /// A horizontal position to highlight with a vertical line, and its label.
@@ -32,7 +32,7 @@ pub(super) struct Chart<'a> {
 
 impl Chart<'_> {
     pub(super) fn svg(&self) -> Markup {
-        let (left, top, width, height) = PLOT;
+        let (left, top, width, height) = PLOT_AREA;
         let round = |value: f64| (value * 10.0).round() / 10.0;
         let x = |share: f64| round(left + share * width);
         let y = |share: f64| round(top + (1.0 - share) * height);
@@ -40,12 +40,12 @@ impl Chart<'_> {
             String::from_iter(
                 line.points
                     .iter()
-                    .map(|(across, up)| format!("{},{} ", x(*across), y(*up))),
+                    .map(|(point_x, point_y)| format!("{},{} ", x(*point_x), y(*point_y))),
             )
         };
         html! {
             figure.chart {
-                svg viewBox="0 0 515 325" role="img" aria-label={ (self.up) " against " (self.across) } {
+                svg viewBox="0 0 515 325" role="img" aria-label={ (self.y_label) " against " (self.x_label) } {
                     @for percent in [0, 20, 40, 60, 80, 100] {
                         @let level = y(f64::from(percent) / 100.0);
                         line.grid x1=(left) x2=(x(1.0)) y1=(level) y2=(level) {}
@@ -55,18 +55,18 @@ impl Chart<'_> {
                         line.grid x1=(x(*at)) x2=(x(*at)) y1=(top) y2=(y(0.0)) {}
                         text x=(x(*at)) y=(y(0.0) + 16.0) text-anchor="middle" { (label) }
                     }
-                    text x=(x(0.5)) y="319" text-anchor="middle" { (self.across) }
-                    text transform={ "translate(10," (y(0.5)) ") rotate(-90)" } text-anchor="middle" { (self.up) }
+                    text x=(x(0.5)) y="319" text-anchor="middle" { (self.x_label) }
+                    text transform={ "translate(10," (y(0.5)) ") rotate(-90)" } text-anchor="middle" { (self.y_label) }
                     @if let Some((at, label)) = self.marker {
                         line.marker x1=(x(at)) x2=(x(at)) y1=(top) y2=(y(0.0)) {}
                         text x=(x(at) + 5.0) y=(y(0.0) - 6.0) { (label) }
                     }
-                    @for (line, (colour, dashes)) in self.lines.iter().zip(PENS).rev() {
+                    @for (line, (colour, dashes)) in self.lines.iter().zip(LINE_STYLES).rev() {
                         polyline points=(path(line)) fill="none" stroke=(colour) stroke-dasharray=(dashes) stroke-width="2" {}
                     }
                 }
                 figcaption {
-                    @for (line, (colour, dashes)) in self.lines.iter().zip(PENS) {
+                    @for (line, (colour, dashes)) in self.lines.iter().zip(LINE_STYLES) {
                         span {
                             svg width="28" height="8" aria-hidden="true" {
                                 line x2="28" y1="4" y2="4" stroke=(colour) stroke-dasharray=(dashes) stroke-width="2" {}

@@ -26,22 +26,24 @@ impl Row {
 pub(super) fn headline(report: &Report) -> Vec<Row> {
     let base = report.baseline.as_ref();
     let before = base.and_then(|base| ByLoad::laden_detection(&base.by_load));
-    let found = ByLoad::laden_detection(&report.by_load);
+    let detection = ByLoad::laden_detection(&report.by_load);
     let mut rows =
-        Vec::from_iter(found.map(|rate| Row::new("projected threats found in laden containers", rate, before)));
-    let held = format!(
+        Vec::from_iter(detection.map(|rate| Row::new("projected threats found in laden containers", rate, before)));
+    let hold_label = format!(
         "compliant containers held ({} requested)",
         percent(report.hold_rate_requested)
     );
-    rows.push(Row::new(held, report.hold_rate, base.map(|base| base.hold_rate)));
+    rows.push(Row::new(hold_label, report.hold_rate, base.map(|base| base.hold_rate)));
     rows
 }
 
 /// Breaks the hold rate down by kind of scan. Each part is a fraction of all compliant scans.
-pub(super) fn hold_parts(report: &Report) -> Vec<Row> {
+pub(super) fn hold_rate_breakdown(report: &Report) -> Vec<Row> {
     let rows = report.hold_parts.iter().map(|part| {
-        let mut of_base = report.baseline.iter().flat_map(|base| &base.hold_parts);
-        let before = of_base.find(|one| one.kind == part.kind).map(|one| one.held);
+        let mut base_parts = report.baseline.iter().flat_map(|base| &base.hold_parts);
+        let before = base_parts
+            .find(|base_part| base_part.kind == part.kind)
+            .map(|base_part| base_part.held);
         Row::new(
             format!("of which {} scans ({} in the data)", part.kind, part.scans),
             part.held,
@@ -55,16 +57,16 @@ pub(super) fn hold_parts(report: &Report) -> Vec<Row> {
 pub(super) fn by_load(report: &Report) -> Vec<Row> {
     let mut rows = Vec::new();
     for load in &report.by_load {
-        let mut of_base = report.baseline.iter().flat_map(|base| &base.by_load);
-        let before = of_base.find(|one| one.load == load.load);
-        let mut add = |what: &str, select: fn(&ByLoad) -> Option<Rate>| {
-            let name = format!("{}: {what}", load.load);
+        let mut base_loads = report.baseline.iter().flat_map(|base| &base.by_load);
+        let before = base_loads.find(|rates| rates.load == load.load);
+        let mut add = |label: &str, select: fn(&ByLoad) -> Option<Rate>| {
+            let name = format!("{}: {label}", load.load);
             rows.extend(select(load).map(|rate| Row::new(name, rate, before.and_then(select))));
         };
-        add("compliant, held as suspect", |one| Some(one.honest.found));
-        add("compliant, held for no clear view", |one| Some(one.honest.not_seen));
-        add("threats found", |one| Some(one.threats?.found));
-        add("threats held for no clear view", |one| Some(one.threats?.not_seen));
+        add("compliant, held as suspect", |rates| Some(rates.honest.found));
+        add("compliant, held for no clear view", |rates| Some(rates.honest.not_seen));
+        add("threats found", |rates| Some(rates.threats?.found));
+        add("threats held for no clear view", |rates| Some(rates.threats?.not_seen));
     }
     rows
 }

@@ -5,14 +5,14 @@ use portcullis_learning::recorded::labels::{HONEST, SUSPICIOUS, UNREADABLE};
 use portcullis_proto::v1::{self, ImageVerdict};
 
 /// Threat families for which a find implies a visible object in the image, even if no analyst marked it.
-const OBJECTS: [ThreatFamily; 4] = [
+const VISIBLE_FAMILIES: [ThreatFamily; 4] = [
     ThreatFamily::Narcotics,
     ThreatFamily::Explosives,
     ThreatFamily::Weapons,
     ThreatFamily::People,
 ];
 /// Mark coordinates range from 0 to this value across the image's width and height.
-const WHOLE: u64 = 10_000;
+const MARK_SCALE: u64 = 10_000;
 
 /// The training label of a container.
 pub(super) struct GroundTruth {
@@ -27,42 +27,43 @@ pub(super) struct GroundTruth {
 impl GroundTruth {
     /// Labels a case. A find overrides any verdict. A suspicious verdict is refuted only by an examination that
     /// `unloaded` the cargo, not by a door check, a later image or an officer's release.
-    pub(super) fn of(case: &v1::Inspection, found: &[String], unloaded: bool) -> Self {
-        let reviews_of = |at: usize| {
+    pub(super) fn from_case(case: &v1::Inspection, found_families: &[String], unloaded: bool) -> Self {
+        let reviews_of = |index: usize| {
             case.image_reviews
                 .iter()
-                .filter(move |review| review.evidence.contains(&(at as u32)))
+                .filter(move |review| review.evidence.contains(&(index as u32)))
         };
-        let marks_of = |at: usize| Vec::from_iter(reviews_of(at).flat_map(upheld_marks));
-        let is_side_view = |at: &usize| {
-            case.evidence[*at].modality() == v1::Modality::Radiography && case.evidence[*at].total.is_some()
+        let marks_of = |index: usize| Vec::from_iter(reviews_of(index).flat_map(upheld_marks));
+        let is_side_view = |index: &usize| {
+            case.evidence[*index].modality() == v1::Modality::Radiography && case.evidence[*index].total.is_some()
         };
         let image = (0..case.evidence.len())
             .filter(is_side_view)
-            .max_by_key(|at| !marks_of(*at).is_empty());
+            .max_by_key(|index| !marks_of(*index).is_empty());
         let marks = image.map(marks_of).unwrap_or_default();
-        let (class, marks) = if !found.is_empty() {
-            (found.join(" and "), marks)
+        let (class, marks) = if !found_families.is_empty() {
+            (found_families.join(" and "), marks)
         } else if !unloaded
             && case
                 .image_reviews
                 .iter()
-                .any(|one| stands(one, ImageVerdict::Suspicious))
+                .any(|item| has_verdict(item, ImageVerdict::Suspicious))
         {
             (SUSPICIOUS.to_owned(), marks)
         } else if image
             .into_iter()
             .flat_map(reviews_of)
-            .any(|one| stands(one, ImageVerdict::Unreadable))
+            .any(|item| has_verdict(item, ImageVerdict::Unreadable))
         {
             (UNREADABLE.to_owned(), Vec::new())
         } else {
             (HONEST.to_owned(), Vec::new())
         };
-        let shows = |family: &String| !marks.is_empty() || OBJECTS.iter().any(|one| one.as_str() == family);
+        let is_visible =
+            |family: &String| !marks.is_empty() || VISIBLE_FAMILIES.iter().any(|item| item.as_str() == family);
         Self {
             class,
-            hides_object: found.iter().any(shows),
+            hides_object: found_families.iter().any(is_visible),
             image,
             marks,
         }
@@ -70,7 +71,7 @@ impl GroundTruth {
 }
 
 /// Returns whether `verdict` is the review's outcome or, if the review has no outcome, any analyst's verdict.
-fn stands(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
+fn has_verdict(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
     match review.outcome() {
         ImageVerdict::Unspecified => review.readings.iter().any(|reading| reading.verdict() == verdict),
         outcome => outcome == verdict,
@@ -82,19 +83,19 @@ fn upheld_marks(review: &v1::ImageReview) -> impl Iterator<Item = v1::ImageMark>
     let upheld = |reading: &&v1::ImageReading| [reading.verdict(), review.outcome()] == [ImageVerdict::Suspicious; 2];
     let marks = review.readings.iter().filter(upheld).flat_map(|reading| &reading.marks);
     marks
-        .filter_map(|one| one.mark)
+        .filter_map(|annotation| annotation.mark)
         .filter(|mark| mark.view() == v1::Modality::Radiography)
 }
 
 /// Converts a mark to pixels (left, top, right, bottom) for the given image size, rounding outwards.
-pub(super) fn in_pixels(mark: &v1::ImageMark, (columns, rows): (u32, u32)) -> [u32; 4] {
-    let first = |edge: u32, size: u32| (u64::from(edge) * u64::from(size) / WHOLE) as u32;
-    let end = |edge: u32, size: u32| (u64::from(edge) * u64::from(size)).div_ceil(WHOLE) as u32;
+pub(super) fn to_pixels(mark: &v1::ImageMark, (columns, rows): (u32, u32)) -> [u32; 4] {
+    let round_down = |edge: u32, size: u32| (u64::from(edge) * u64::from(size) / MARK_SCALE) as u32;
+    let round_up = |edge: u32, size: u32| (u64::from(edge) * u64::from(size)).div_ceil(MARK_SCALE) as u32;
     [
-        first(mark.left, columns),
-        first(mark.top, rows),
-        end(mark.right, columns),
-        end(mark.bottom, rows),
+        round_down(mark.left, columns),
+        round_down(mark.top, rows),
+        round_up(mark.right, columns),
+        round_up(mark.bottom, rows),
     ]
 }
 
@@ -114,7 +115,7 @@ mod tests {
     /// Builds a case with one reviewed image per `(first verdict, outcome)` pair.
     fn case(reviews: &[(ImageVerdict, ImageVerdict)]) -> v1::Inspection {
         let mut case = v1::Inspection::default();
-        for (at, &(verdict, outcome)) in (0..).zip(reviews) {
+        for (index, &(verdict, outcome)) in (0..).zip(reviews) {
             let marks = vec![v1::ReadingMark {
                 mark: Some(MARK),
                 ..Default::default()
@@ -125,7 +126,7 @@ mod tests {
                 ..Default::default()
             });
             case.image_reviews.push(v1::ImageReview {
-                evidence: vec![at],
+                evidence: vec![index],
                 outcome: outcome.into(),
                 readings: vec![v1::ImageReading {
                     verdict: verdict.into(),
@@ -139,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn an_examination_outranks_a_verdict_and_a_verdict_is_no_find() {
+    fn examination_overrides_verdict_and_suspicion_is_not_a_find() {
         for (review, found, unloaded, expected) in [
             ((Clear, Clear), None, false, (HONEST, false, 0)),
             ((Clear, Clear), Some("narcotics"), true, ("narcotics", true, 0)),
@@ -155,7 +156,7 @@ mod tests {
             ((Suspicious, Unspecified), None, false, (SUSPICIOUS, false, 0)),
             ((Unreadable, Unreadable), None, true, (UNREADABLE, false, 0)),
         ] {
-            let truth = GroundTruth::of(&case(&[review]), found.map(str::to_owned).as_slice(), unloaded);
+            let truth = GroundTruth::from_case(&case(&[review]), found.map(str::to_owned).as_slice(), unloaded);
             assert_eq!(
                 (truth.class.as_str(), truth.hides_object, truth.marks.len()),
                 expected,
@@ -165,11 +166,11 @@ mod tests {
     }
 
     #[test]
-    fn a_later_image_replaces_an_unreadable_one_but_not_a_marked_one() {
+    fn later_image_replaces_unreadable_but_not_marked_image() {
         for (first, expected) in [(Unreadable, (HONEST, Some(1))), (Suspicious, (SUSPICIOUS, Some(0)))] {
-            let truth = GroundTruth::of(&case(&[(first, first), (Clear, Clear)]), &[], false);
+            let truth = GroundTruth::from_case(&case(&[(first, first), (Clear, Clear)]), &[], false);
             assert_eq!((truth.class.as_str(), truth.image), expected);
         }
-        assert_eq!(in_pixels(&MARK, (2_000, 800)), [200, 200, 401, 400]);
+        assert_eq!(to_pixels(&MARK, (2_000, 800)), [200, 200, 401, 400]);
     }
 }

@@ -4,7 +4,7 @@
 mod chart;
 mod comparison;
 mod ground_truth;
-mod out;
+mod output_dir;
 mod page;
 pub(super) mod progress;
 pub(super) mod stored;
@@ -25,20 +25,20 @@ use serde_json::json;
 
 use super::GlobalOptions;
 use super::files;
-use super::learning::{Sensors, Shelf, read_policy, shipped_policy};
+use super::learning::{ModelStore, Sensors, read_policy, shipped_policy};
 use super::model_server::ModelServerArgs;
 use super::search::Period;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 use crate::time;
-use out::Out;
-use progress::Steps;
+use output_dir::OutputDir;
+use progress::StepProgress;
 
 /// Default number of containers to fetch from a cluster.
-pub(super) const LIMIT: u32 = 2_000;
+pub(super) const DEFAULT_CONTAINER_LIMIT: u32 = 2_000;
 /// Maximum number of files or causes listed in an error message.
-const LISTED_MAX: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// `portcullis commission`.
 #[derive(Debug, Clone, Args)]
@@ -116,22 +116,27 @@ fn parse_hold_rate(text: &str) -> Result<f64, &'static str> {
 }
 
 pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &CommissionArgs) -> Result<Exit, Failure> {
-    let out = Out::check(&args.to, args.replace)?;
+    let output_dir = OutputDir::check(&args.to, args.replace)?;
     let cluster = args.from_cluster.then(|| global.cluster()).transpose()?;
-    let (base, shelf) = match (&args.base, &cluster) {
-        (Some(file), _) => (Base::Own(read_policy(file)?), Shelf::of(&[], Some(file))?),
+    let (base, model_store) = match (&args.base, &cluster) {
+        (Some(file), _) => (Base::Own(read_policy(file)?), ModelStore::load(&[], Some(file))?),
         (None, Some(cluster)) => {
             let active = active_policy(cluster).await?;
-            let shelf = Shelf::of_cluster(cluster, &active).await?;
-            (Base::Own(active), shelf)
+            let model_store = ModelStore::from_cluster(cluster, &active).await?;
+            (Base::Own(active), model_store)
         }
-        (None, None) => (Base::BuiltIn(shipped_policy(Sensors::All)?), Shelf::of(&[], None)?),
+        (None, None) => (
+            Base::BuiltIn(shipped_policy(Sensors::All)?),
+            ModelStore::load(&[], None)?,
+        ),
     };
     let (Base::BuiltIn(policy) | Base::Own(policy)) = &base;
-    let models = shelf.models_of(policy).map_err(|failure| {
+    let models = model_store.resolve(policy).map_err(|failure| {
         Failure::usage("--base", failure.what).next("put the model beside the policy file: portcullis risk export")
     })?;
-    let server = args.server.for_models(&algorithms(policy, args.algorithm.as_ref()))?;
+    let server = args
+        .server
+        .for_models(&side_view_algorithms(policy, args.algorithm.as_ref()))?;
     let options = Options {
         name: args.name.clone(),
         hold_rate: args.hold_rate,
@@ -143,30 +148,30 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
         now: Timestamp(time::now()),
     };
 
-    let steps = Steps::new();
+    let progress = StepProgress::new();
     let source: Box<dyn Source> = match (&args.from, &cluster) {
         (None, Some(cluster)) => {
-            let limit = args.limit.unwrap_or(LIMIT) as usize;
-            Box::new(stored::fetch(cluster, args.period, limit, out.scratch()?, &steps).await?)
+            let limit = args.limit.unwrap_or(DEFAULT_CONTAINER_LIMIT) as usize;
+            Box::new(stored::fetch(cluster, args.period, limit, output_dir.scratch_file()?, &progress).await?)
         }
-        (from, _) => Box::new(open(from.as_deref().unwrap_or(Path::new(".")))?),
+        (from, _) => Box::new(open_source(from.as_deref().unwrap_or(Path::new(".")))?),
     };
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
-    let result = commission::commission(&*source, &options, &models, scorer, &|step, done, of| {
-        steps.at(step, done, of)
+    let result = commission::commission(&*source, &options, &models, scorer, &|step, done, total| {
+        progress.update(step, done, total)
     });
-    drop(steps);
-    let result = result.map_err(refusal)?;
+    drop(progress);
+    let result = result.map_err(to_failure)?;
 
     let trained = result.image_model.map(LearnedModel::Image);
-    let find = |digest: &_| {
+    let find_model = |digest: &_| {
         trained
             .clone()
             .filter(|model| model.digest() == *digest)
-            .or_else(|| shelf.find(digest))
+            .or_else(|| model_store.find(digest))
     };
     let json = serde_json::to_value(&result.report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    out.write(&result.policy, &find, &json, &page::html(&result.report))?;
+    output_dir.write(&result.policy, &find_model, &json, &page::html(&result.report))?;
     output.document(|| json, |layout| text::summary(&result.report, &args.to, layout))?;
     if let count @ 1.. = result.report.data.unreadable.len() {
         remark(format!(
@@ -178,15 +183,15 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
 
 /// Returns the external algorithms that score side views: those of `base`, plus `new`, which replaces any with the same
 /// name.
-fn algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
-    let of_base = algorithm::of(base).filter(|one| one.input == Modality::Radiography);
-    let kept = of_base
-        .map(|one| one.model)
-        .filter(|one| new.is_none_or(|new| new.name != one.name));
-    kept.chain(new.cloned()).collect()
+fn side_view_algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
+    let base_algorithms = algorithm::of(base).filter(|item| item.input == Modality::Radiography);
+    let retained = base_algorithms
+        .map(|item| item.model)
+        .filter(|item| new.is_none_or(|new| new.name != item.name));
+    retained.chain(new.cloned()).collect()
 }
 
-pub(super) fn open(directory: &Path) -> Result<FolderSource, Failure> {
+pub(super) fn open_source(directory: &Path) -> Result<FolderSource, Failure> {
     FolderSource::open(directory).map_err(|error| {
         files::failure(directory, error.to_string())
             .next("docs/reference/training-data.md describes the directory and labels.csv")
@@ -198,48 +203,55 @@ async fn active_policy(cluster: &Cluster) -> Result<Policy, Failure> {
         consistency: v1::Consistency::Quorum.into(),
         ..Default::default()
     };
-    let active = cluster.ask(&request).await?.policy.unwrap_or_default();
+    let active = cluster.call(&request).await?.policy.unwrap_or_default();
     if active.differences_redacted() || active.selection.as_ref().is_some_and(|section| section.redacted) {
-        let what = "the selection section of the active policy needs a customs role, such as analyst";
-        return Err(Failure::new(Exit::Denied, what));
+        let message = "the selection section of the active policy needs a customs role, such as analyst";
+        return Err(Failure::new(Exit::Denied, message));
     }
     decode_policy(active).map_err(|invalid| {
-        let what = format!(
+        let message = format!(
             "this version of portcullis cannot read the active policy: {}",
             invalid.reason
         );
-        Failure::new(Exit::Error, what).field(invalid.field)
+        Failure::new(Exit::Error, message).field(invalid.field)
     })
 }
 
-fn refusal(error: CommissionError) -> Failure {
+fn to_failure(error: CommissionError) -> Failure {
     let failure = Failure::new(Exit::Error, format!("{error}; nothing was written"));
     match error {
         CommissionError::TooLittle(data) => {
-            let unreadable = data.unreadable.iter().map(|one| format!("{}: {}", one.file, one.error));
+            let unreadable = data
+                .unreadable
+                .iter()
+                .map(|entry| format!("{}: {}", entry.file, entry.error));
             let copies = data
                 .duplicates
                 .iter()
-                .map(|one| format!("{} is a copy of {}", one.file, one.of));
-            let alike = data
+                .map(|entry| format!("{} is a copy of {}", entry.file, entry.of));
+            let near_duplicates = data
                 .look_alike
                 .iter()
-                .map(|one| format!("{} looks the same as {}", one.file, one.of));
+                .map(|entry| format!("{} looks the same as {}", entry.file, entry.of));
             let unused = data
                 .unused
                 .iter()
                 .map(|file| format!("{file} has no row in the labels, or no readings"));
-            let listed = unreadable.chain(copies).chain(alike).chain(unused).take(LISTED_MAX);
+            let listed = unreadable
+                .chain(copies)
+                .chain(near_duplicates)
+                .chain(unused)
+                .take(MAX_LISTED);
             listed.fold(
                 failure.next("supply 30 or more scans of different shipments; give lists a bill of lading column"),
                 Failure::next,
             )
         }
         CommissionError::RateTooFine { scans, .. } => {
-            let least = (1_000.0 / scans as f64).ceil() / 10.0;
+            let min_percent = (1_000.0 / scans as f64).ceil() / 10.0;
             failure
                 .field("--hold-rate")
-                .next(format!("add scans, or ask for at least --hold-rate {least}"))
+                .next(format!("add scans, or ask for at least --hold-rate {min_percent}"))
         }
         CommissionError::RateMissed {
             requested,
@@ -247,7 +259,7 @@ fn refusal(error: CommissionError) -> Failure {
             causes,
         } => {
             let unseen = causes.iter().any(|cause| cause.reason.contains("X-ray"));
-            let listed = causes.iter().take(LISTED_MAX);
+            let listed = causes.iter().take(MAX_LISTED);
             let listed =
                 listed.map(|cause| format!("{} held for: {}, such as {}", cause.count, cause.reason, cause.example));
             let advice = match reached.share.value > requested {
@@ -256,11 +268,11 @@ fn refusal(error: CommissionError) -> Failure {
                 }
                 false => "fewer compliant containers have any evidence against them",
             };
-            let instead = format!(
+            let accept_hint = format!(
                 "to accept this rate: --hold-rate {}",
                 percent(reached.share.value).trim_end_matches(" %")
             );
-            let acceptable = (0.0001..=0.5).contains(&reached.share.value).then_some(instead);
+            let acceptable = (0.0001..=0.5).contains(&reached.share.value).then_some(accept_hint);
             let unseen = unseen.then(|| {
                 "to release containers without a usable image, even if the scanner fails: --release-unseen".to_owned()
             });
@@ -279,17 +291,18 @@ fn refusal(error: CommissionError) -> Failure {
 }
 
 pub(super) fn sample_site(output: &mut Output, args: &SampleSiteArgs) -> Result<Exit, Failure> {
-    let unwritable = |error: std::io::Error| files::failure(&args.to, format!("cannot write the directory: {error}"));
-    std::fs::create_dir_all(&args.to).map_err(unwritable)?;
-    if std::fs::read_dir(&args.to).map_err(unwritable)?.next().is_some() {
+    let write_failure =
+        |error: std::io::Error| files::failure(&args.to, format!("cannot write the directory: {error}"));
+    std::fs::create_dir_all(&args.to).map_err(write_failure)?;
+    if std::fs::read_dir(&args.to).map_err(write_failure)?.next().is_some() {
         return Err(files::failure(&args.to, "the directory is not empty").next("choose a new one"));
     }
-    let steps = Steps::new();
-    sample::write(&args.to, args.containers, args.seed, &|done, of| {
-        steps.at("Scanning", done, of)
+    let progress = StepProgress::new();
+    sample::write(&args.to, args.containers, args.seed, &|done, total| {
+        progress.update("Scanning", done, total)
     })
-    .map_err(unwritable)?;
-    drop(steps);
+    .map_err(write_failure)?;
+    drop(progress);
     output.document(
         || json!({ "directory": args.to, "containers": args.containers }),
         |_| {

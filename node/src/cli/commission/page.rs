@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use portcullis_learning::commission::percent;
 use portcullis_learning::commission::report::{
-    Copied, Curve, Data, Example, External, GoodsMatch, Named, Portal, Report,
+    Curve, DataSummary, DuplicateFile, Example, External, GoodsMatch, GroupRate, Portal, Report,
 };
 use portcullis_learning::recorded::{Rate, Unreadable};
 
@@ -14,7 +14,7 @@ use super::comparison::{self, Row};
 use super::text::{self, interval};
 
 /// Maximum number of files shown per list. `report.json` lists them all.
-const LISTED_MAX: usize = 500;
+const MAX_LISTED_FILES: usize = 500;
 
 pub(super) fn html(report: &Report) -> String {
     // If no image model was trained, the first entry of `limits` gives the reason. Show it as a warning.
@@ -33,7 +33,7 @@ pub(super) fn html(report: &Report) -> String {
             }
             body { main {
                 h1 { "Commissioning report: " (report.policy) }
-                p.note { (text::data(&report.data)) "." }
+                p.note { (text::describe_data(&report.data)) "." }
                 @for warning in warning { p.warning { (warning) } }
                 (tiles(report))
                 @for warning in &report.warnings { p.warning { (warning) } }
@@ -44,14 +44,14 @@ pub(super) fn html(report: &Report) -> String {
                 (before_and_after(report))
                 h2 { "Limits" }
                 (list(limits))
-                (detection(report))
-                @if let Some(algorithm) = &report.algorithm { (external(algorithm, report.hold_rate_requested)) }
-                (scans(&report.examples))
-                @if let Some(goods) = &report.goods_match { (goods_match(goods)) }
-                @if let Some(portal) = &report.portal { (radiation(portal)) }
-                (more_data(report))
-                (policy(report))
-                (files(&report.data))
+                (detection_section(report))
+                @if let Some(algorithm) = &report.algorithm { (external_algorithm_section(algorithm, report.hold_rate_requested)) }
+                (examples_section(&report.examples))
+                @if let Some(goods) = &report.goods_match { (goods_match_section(goods)) }
+                @if let Some(portal) = &report.portal { (radiation_section(portal)) }
+                (more_data_section(report))
+                (policy_section(report))
+                (files_section(&report.data))
             } }
         }
     };
@@ -74,7 +74,7 @@ fn tiles(report: &Report) -> Markup {
                 div {
                     strong { (percent(tile.rate.share.value)) }
                     "of " (tile.name)
-                    (spread(tile.rate))
+                    (interval_and_count(tile.rate))
                     @if let Some(before) = tile.before { b { "Before: " (percent(before.share.value)) } }
                 }
             }
@@ -82,13 +82,13 @@ fn tiles(report: &Report) -> Markup {
     }
 }
 
-fn spread(Rate { count, of, share }: Rate) -> Markup {
+fn interval_and_count(Rate { count, of, share }: Rate) -> Markup {
     html! { small { (interval(share.low, share.high)) "; " (count) " of " (of) } }
 }
 
 fn before_and_after(report: &Report) -> Markup {
     let mut rows = comparison::headline(report);
-    rows.extend(comparison::hold_parts(report));
+    rows.extend(comparison::hold_rate_breakdown(report));
     html! {
         @if let Some(base) = &report.baseline {
             h2 { "Before and after" }
@@ -96,13 +96,13 @@ fn before_and_after(report: &Report) -> Markup {
                 "Training started from the policy " b { (base.policy) } ". Both policies judged the same scans and the same projected "
                 "threats. Traffic with more opaque, cut-off or paired scans (two containers on a trailer) is held more often."
             }
-            (compared(report, &rows))
+            (comparison_table(report, &rows))
         }
     }
 }
 
-fn compared(report: &Report, rows: &[Row]) -> Markup {
-    let cell = |rate: Option<Rate>| html! { td { @if let Some(rate) = rate { b { (percent(rate.share.value)) } br; (spread(rate)) } } };
+fn comparison_table(report: &Report, rows: &[Row]) -> Markup {
+    let cell = |rate: Option<Rate>| html! { td { @if let Some(rate) = rate { b { (percent(rate.share.value)) } br; (interval_and_count(rate)) } } };
     html! {
         table {
             tr {
@@ -117,18 +117,18 @@ fn compared(report: &Report, rows: &[Row]) -> Markup {
     }
 }
 
-fn detection(report: &Report) -> Markup {
+fn detection_section(report: &Report) -> Markup {
     let by_load = comparison::by_load(report);
     html! {
         @if !by_load.is_empty() {
             h2 { "Laden and empty containers" }
             p { "Objects are easier to find in an empty container. A container that is held only because it could not be seen does not count as found." }
-            (compared(report, &by_load))
+            (comparison_table(report, &by_load))
         }
         @if !report.shapes.is_empty() {
             h2 { "Projected threats" }
             p { "Synthetic objects were multiplied into compliant scans. Training used other shapes than these. These rates include empty containers and holds for no clear view." }
-            .beside { (curves(&report.shapes, report.hold_rate_requested)) (curve_rates("Shape", &report.shapes)) }
+            .beside { (detection_chart(&report.shapes, report.hold_rate_requested)) (curve_rates_table("Shape", &report.shapes)) }
         }
         h2 { "Recorded containers" }
         .beside {
@@ -145,13 +145,13 @@ fn detection(report: &Report) -> Markup {
             }
             div {
                 h3 { "Real finds and labelled sources" }
-                @if report.real_finds.is_empty() { p { "The data has none." } } @else { (named("Class", &report.real_finds)) }
+                @if report.real_finds.is_empty() { p { "The data has none." } } @else { (group_rates_table("Class", &report.real_finds)) }
             }
         }
     }
 }
 
-fn external(algorithm: &External, requested: f64) -> Markup {
+fn external_algorithm_section(algorithm: &External, requested: f64) -> Markup {
     html! {
         h2 { "External algorithm " (algorithm.model) }
         p {
@@ -162,9 +162,9 @@ fn external(algorithm: &External, requested: f64) -> Markup {
             p.warning { "Its score does not rise with projected threats, so it gets no weight." }
         }
         .beside {
-            (curves(&algorithm.curves, requested))
+            (detection_chart(&algorithm.curves, requested))
             div {
-                (curve_rates("Detector", &algorithm.curves))
+                (curve_rates_table("Detector", &algorithm.curves))
                 table {
                     tr { th { "Score" } th { "Weight" } }
                     @for (score, weight) in &algorithm.calibration { tr { td { (score) } td { (format!("{weight:+.1} points")) } } }
@@ -174,7 +174,7 @@ fn external(algorithm: &External, requested: f64) -> Markup {
     }
 }
 
-fn scans(examples: &[Example]) -> Markup {
+fn examples_section(examples: &[Example]) -> Markup {
     let rect = |class: &str, [left, top, right, bottom]: [u32; 4]| {
         html! { rect class=(class) x=(left) y=(top) width=(right.saturating_sub(left)) height=(bottom.saturating_sub(top)) {} }
     };
@@ -200,7 +200,7 @@ fn scans(examples: &[Example]) -> Markup {
     }
 }
 
-fn goods_match(goods: &GoodsMatch) -> Markup {
+fn goods_match_section(goods: &GoodsMatch) -> Markup {
     let rows = [
         ("Compliant scans that could be checked", goods.checked),
         ("Of those, doubted (false positives)", goods.false_positives),
@@ -214,30 +214,30 @@ fn goods_match(goods: &GoodsMatch) -> Markup {
                 "Compliant scans were judged again with another HS heading declared. The model checks only the headings that it "
                 "has seen in several shipments: " (goods.headings.join(", ")) "."
             }
-            (rates("Measure", rows.iter().filter_map(|(name, rate)| Some((*name, (*rate)?)))))
+            (rates_table("Measure", rows.iter().filter_map(|(name, rate)| Some((*name, (*rate)?)))))
         }
     }
 }
 
-fn radiation(portal: &Portal) -> Markup {
+fn radiation_section(portal: &Portal) -> Markup {
     let nuclides: Vec<_> = portal.injected.chunk_by(|a, b| a.nuclide == b.nuclide).collect();
     let strengths = nuclides.first().copied().unwrap_or_default();
-    let across = |nth: usize| nth as f64 / strengths.len().saturating_sub(1).max(1) as f64;
-    let lines = nuclides.iter().map(|of_one| Line {
-        name: of_one[0].nuclide.clone(),
-        points: of_one
+    let x_position = |index: usize| index as f64 / strengths.len().saturating_sub(1).max(1) as f64;
+    let lines = nuclides.iter().map(|series| Line {
+        name: series[0].nuclide.clone(),
+        points: series
             .iter()
             .enumerate()
-            .map(|(nth, one)| (across(nth), one.held.share.value))
+            .map(|(index, injection)| (x_position(index), injection.held.share.value))
             .collect(),
     });
     let chart = Chart {
-        across: "peak count rate of the source, over that of the pass",
-        up: "passes held",
+        x_label: "peak count rate of the source, over that of the pass",
+        y_label: "passes held",
         ticks: strengths
             .iter()
             .enumerate()
-            .map(|(nth, one)| (across(nth), one.strength.to_string()))
+            .map(|(index, injection)| (x_position(index), injection.strength.to_string()))
             .collect(),
         marker: None,
         lines: lines.collect(),
@@ -249,23 +249,23 @@ fn radiation(portal: &Portal) -> Markup {
             @if !nuclides.is_empty() { (chart.svg()) }
             div {
                 table {
-                    tr { th { "Strength" } @for of_one in &nuclides { th { (of_one[0].nuclide) } } }
-                    @for (nth, strength) in strengths.iter().enumerate() {
+                    tr { th { "Strength" } @for series in &nuclides { th { (series[0].nuclide) } } }
+                    @for (index, strength) in strengths.iter().enumerate() {
                         tr {
                             td { (strength.strength) }
-                            @for Rate { count, of, share } in nuclides.iter().filter_map(|of_one| Some(of_one.get(nth)?.held)) {
+                            @for Rate { count, of, share } in nuclides.iter().filter_map(|series| Some(series.get(index)?.held)) {
                                 td { (count) "/" (of) br; small { (interval(share.low, share.high)) } }
                             }
                         }
                     }
                 }
-                @if !portal.by_portal.is_empty() { (named("Compliant passes held, by portal", &portal.by_portal)) }
+                @if !portal.by_portal.is_empty() { (group_rates_table("Compliant passes held, by portal", &portal.by_portal)) }
             }
         }
     }
 }
 
-fn more_data(report: &Report) -> Markup {
+fn more_data_section(report: &Report) -> Markup {
     let more = &report.more_data;
     html! {
         h2 { "What more data would bring" }
@@ -274,15 +274,15 @@ fn more_data(report: &Report) -> Markup {
             @if !more.intervals.is_empty() {
                 table {
                     tr { th { "Compliant shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
-                    @for one in &more.intervals { tr { td { (one.shipments) } td { (interval(one.low, one.high)) } } }
+                    @for row in &more.intervals { tr { td { (row.shipments) } td { (interval(row.low, row.high)) } } }
                 }
             }
-            @if !more.learning_curve.is_empty() { (named("Threats held, if trained on", &more.learning_curve)) }
+            @if !more.learning_curve.is_empty() { (group_rates_table("Threats held, if trained on", &more.learning_curve)) }
         }
     }
 }
 
-fn policy(report: &Report) -> Markup {
+fn policy_section(report: &Report) -> Markup {
     let pair = |[review, exam]: [f64; 2]| format!("{review:.1} / {exam:.1}");
     html! {
         h2 { "The policy" }
@@ -293,16 +293,22 @@ fn policy(report: &Report) -> Markup {
             }
             table {
                 tr { th { "Review / exam, points above the prior" } th { "Base" } th { "Now" } }
-                @for one in &report.thresholds { tr { td { (one.family) } td { (pair(one.before)) } td { (pair(one.after)) } } }
+                @for threshold in &report.thresholds { tr { td { (threshold.family) } td { (pair(threshold.before)) } td { (pair(threshold.after)) } } }
             }
         }
     }
 }
 
-fn files(data: &Data) -> Markup {
-    let failed = |files: &[Unreadable]| Vec::from_iter(files.iter().map(|one| format!("{}: {}", one.file, one.error)));
-    let copied =
-        |files: &[Copied]| Vec::from_iter(files.iter().map(|one| format!("{}: the same as {}", one.file, one.of)));
+fn files_section(data: &DataSummary) -> Markup {
+    let failed =
+        |files: &[Unreadable]| Vec::from_iter(files.iter().map(|entry| format!("{}: {}", entry.file, entry.error)));
+    let copied = |files: &[DuplicateFile]| {
+        Vec::from_iter(
+            files
+                .iter()
+                .map(|entry| format!("{}: the same as {}", entry.file, entry.of)),
+        )
+    };
     let groups = [
         ("Unreadable, excluded from all rates", failed(&data.unreadable)),
         ("Duplicates, counted once", copied(&data.duplicates)),
@@ -319,21 +325,21 @@ fn files(data: &Data) -> Markup {
         @for (title, lines) in groups.iter().filter(|(_, lines)| !lines.is_empty()) {
             details open[lines.len() <= 20] {
                 summary { (title) " (" (lines.len()) ")" }
-                (list(&lines[..lines.len().min(LISTED_MAX)]))
-                @if lines.len() > LISTED_MAX { p { "report.json lists all of them." } }
+                (list(&lines[..lines.len().min(MAX_LISTED_FILES)]))
+                @if lines.len() > MAX_LISTED_FILES { p { "report.json lists all of them." } }
             }
         }
     }
 }
 
 /// Plots detection against the hold rate. The horizontal axis has a square-root scale, which spreads out low rates.
-fn curves(curves: &[Curve], requested: f64) -> Markup {
+fn detection_chart(curves: &[Curve], requested: f64) -> Markup {
     let line = |curve: &Curve| {
         // Draw steps: detection is constant until the threshold passes the next compliant container's score.
         let steps = curve
             .points
             .windows(2)
-            .flat_map(|pair| [pair[0].hold_rate, pair[1].hold_rate].map(|at| (at.sqrt(), pair[0].detection)));
+            .flat_map(|pair| [pair[0].hold_rate, pair[1].hold_rate].map(|rate| (rate.sqrt(), pair[0].detection)));
         Line {
             name: curve.name.clone(),
             points: steps.collect(),
@@ -341,8 +347,8 @@ fn curves(curves: &[Curve], requested: f64) -> Markup {
     };
     let ticks = [0, 1, 5, 10, 25, 50, 100].map(|percent| ((f64::from(percent) / 100.0).sqrt(), format!("{percent} %")));
     let chart = Chart {
-        across: "compliant containers held",
-        up: "projected threats held",
+        x_label: "compliant containers held",
+        y_label: "projected threats held",
         ticks: ticks.to_vec(),
         marker: Some((requested.sqrt(), "requested")),
         lines: curves.iter().map(line).collect(),
@@ -350,15 +356,15 @@ fn curves(curves: &[Curve], requested: f64) -> Markup {
     chart.svg()
 }
 
-fn curve_rates(title: &str, curves: &[Curve]) -> Markup {
-    rates(title, curves.iter().map(|one| (one.name.as_str(), one.held)))
+fn curve_rates_table(title: &str, curves: &[Curve]) -> Markup {
+    rates_table(title, curves.iter().map(|curve| (curve.name.as_str(), curve.held)))
 }
 
-fn named(title: &str, groups: &[Named]) -> Markup {
-    rates(title, groups.iter().map(|one| (one.name.as_str(), one.held)))
+fn group_rates_table(title: &str, groups: &[GroupRate]) -> Markup {
+    rates_table(title, groups.iter().map(|group| (group.name.as_str(), group.held)))
 }
 
-fn rates<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> Markup {
+fn rates_table<'a>(title: &str, rows: impl Iterator<Item = (&'a str, Rate)>) -> Markup {
     html! {
         table {
             tr { th { (title) } th { "Rate" } th { "Interval" } th { "Count" } }

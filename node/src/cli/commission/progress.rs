@@ -8,25 +8,25 @@ use crate::cli::learning::Progress;
 use crate::output::remark;
 
 /// Minimum interval between log lines for the same step.
-const LINE_EVERY: Duration = Duration::from_secs(15);
+const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The current step's name, its progress bar, and the time of its last log line.
-pub(in crate::cli) struct Steps(RefCell<Option<(&'static str, Progress, Instant)>>);
+pub(in crate::cli) struct StepProgress(RefCell<Option<(&'static str, Progress, Instant)>>);
 
-impl Steps {
+impl StepProgress {
     pub(in crate::cli) fn new() -> Self {
         Self(RefCell::new(None))
     }
 
-    pub(in crate::cli) fn at(&self, step: &'static str, done: u64, of: u64) {
+    pub(in crate::cli) fn update(&self, step: &'static str, done: u64, total: u64) {
         let mut current = self.0.borrow_mut();
         current.take_if(|(name, ..)| *name != step);
-        let begins = current.is_none();
-        let (_, bar, said) = current.get_or_insert_with(|| (step, Progress::new(step), Instant::now()));
-        bar.at(done, of);
-        if !std::io::stderr().is_terminal() && (begins || said.elapsed() >= LINE_EVERY) {
-            remark(format!("{step}: {done} of {of}"));
-            *said = Instant::now();
+        let is_new_step = current.is_none();
+        let (_, bar, last_logged) = current.get_or_insert_with(|| (step, Progress::new(step), Instant::now()));
+        bar.update(done, total);
+        if !std::io::stderr().is_terminal() && (is_new_step || last_logged.elapsed() >= LOG_INTERVAL) {
+            remark(format!("{step}: {done} of {total}"));
+            *last_logged = Instant::now();
         }
     }
 }

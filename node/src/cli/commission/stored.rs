@@ -13,12 +13,12 @@ use portcullis_learning::recorded::Unreadable;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::InvalidField;
-use portcullis_wire::kept::encode_kept;
+use portcullis_wire::kept::readings_from_blob;
 use portcullis_wire::reading::decode_reading;
 use portcullis_wire::stored::{decode_stored_evidence, decode_stored_manifest};
 
 use super::ground_truth::{self, GroundTruth};
-use super::progress::Steps;
+use super::progress::StepProgress;
 use crate::cli::examination::outcomes;
 use crate::cli::search::Period;
 use crate::cli::{inspection, readings};
@@ -27,16 +27,16 @@ use crate::failure::{Exit, Failure};
 use crate::output::remark;
 
 /// Containers fetched from a cluster, with their readings in a scratch file.
-pub(in crate::cli) struct Stored {
+pub(in crate::cli) struct ClusterSource {
     containers: Vec<Container>,
     /// Byte offset and length in the scratch file, by container index and modality.
-    places: BTreeMap<(usize, Modality), (u64, usize)>,
+    extents: BTreeMap<(usize, Modality), (u64, usize)>,
     /// Image marks, indexed like `containers`.
     marks: Vec<Vec<v1::ImageMark>>,
     /// Inspections whose cargo was unloaded during an examination.
     unloaded: BTreeSet<u64>,
     scratch: File,
-    written: u64,
+    scratch_len: u64,
     unreadable: Vec<Unreadable>,
 }
 
@@ -49,34 +49,34 @@ pub(in crate::cli) async fn fetch(
     period: Period,
     limit: usize,
     scratch: File,
-    steps: &Steps,
-) -> Result<Stored, Failure> {
+    progress: &StepProgress,
+) -> Result<ClusterSource, Failure> {
     let (since_ms, until_ms) = period.range(cluster).await?;
     let (mut finds, mut unloaded) = (BTreeMap::new(), BTreeSet::new());
-    outcomes::each(cluster, period, |outcome| {
-        let found = outcomes::found(&outcome);
+    outcomes::for_each(cluster, period, |outcome| {
+        let found = outcomes::found_families(&outcome);
         if matches!(
             outcome.method(),
             v1::ExaminationMethod::Partial | v1::ExaminationMethod::Full
         ) {
-            unloaded.extend(outcome.inspection.as_ref().map(|one| one.number));
+            unloaded.extend(outcome.inspection.as_ref().map(|case| case.number));
         }
         finds.extend(
             outcome
                 .inspection
                 .filter(|_| !found.is_empty())
-                .map(|one| (one.number, found)),
+                .map(|case| (case.number, found)),
         );
         Ok(())
     })
     .await?;
-    let mut stored = Stored {
+    let mut source = ClusterSource {
         containers: Vec::new(),
-        places: BTreeMap::new(),
+        extents: BTreeMap::new(),
         marks: Vec::new(),
         unloaded,
         scratch,
-        written: 0,
+        scratch_len: 0,
         unreadable: Vec::new(),
     };
     let mut request = v1::SearchInspectionsRequest {
@@ -93,23 +93,23 @@ pub(in crate::cli) async fn fetch(
     // entire history.
     let (mut tried, mut undecided) = (0, 0);
     while tried < limit {
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         for result in &page.results {
             let Some(number) = result
                 .inspection
                 .as_ref()
-                .map(|one| one.number)
+                .map(|case| case.number)
                 .filter(|_| tried < limit)
             else {
                 continue;
             };
             let seized = (result.outcome() == v1::InspectionOutcome::Seized).then(|| vec!["seized".to_owned()]);
             let found = finds.remove(&number).or(seized).unwrap_or_default();
-            let added = stored.add(cluster, number, &found).await?;
+            let added = source.add(cluster, number, &found).await?;
             tried += usize::from(added);
-            let presumed = added && stored.containers.last().is_some_and(Container::is_honest);
-            undecided += usize::from(presumed && result.outcome() == v1::InspectionOutcome::Held);
-            steps.at("Copying readings", tried as u64, limit as u64);
+            let presumed_compliant = added && source.containers.last().is_some_and(Container::is_honest);
+            undecided += usize::from(presumed_compliant && result.outcome() == v1::InspectionOutcome::Held);
+            progress.update("Copying readings", tried as u64, limit as u64);
         }
         if page.next_page_token.is_empty() {
             break;
@@ -117,7 +117,7 @@ pub(in crate::cli) async fn fetch(
         request.page_token = page.next_page_token;
     }
     for (number, found) in finds.iter().rev().take(limit) {
-        stored.add(cluster, *number, found).await?;
+        source.add(cluster, *number, found).await?;
     }
     if undecided > 0 {
         remark(format!(
@@ -125,15 +125,15 @@ pub(in crate::cli) async fn fetch(
              exercise. To leave them out, choose a period whose cases are closed with --until."
         ));
     }
-    Ok(stored)
+    Ok(source)
 }
 
-impl Stored {
+impl ClusterSource {
     /// Adds an inspection and copies its readings. Returns `false` for an exercise, or if there is no X-ray or
     /// radiation evidence.
     async fn add(&mut self, cluster: &Cluster, number: u64, found: &[String]) -> Result<bool, Failure> {
-        let answer = inspection::get(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
-        let case = answer.inspection.unwrap_or_default();
+        let response = inspection::get(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
+        let case = response.inspection.unwrap_or_default();
         if case
             .findings
             .iter()
@@ -142,31 +142,34 @@ impl Stored {
             return Ok(false);
         }
         let name = format!("insp-{number}");
-        let truth = GroundTruth::of(&case, found, self.unloaded.contains(&number));
-        let mut container = container(&name, case, &truth).map_err(|invalid| {
-            let what = format!("this version of portcullis cannot read {name}: {}", invalid.reason);
-            Failure::new(Exit::Error, what).field(invalid.field)
+        let truth = GroundTruth::from_case(&case, found, self.unloaded.contains(&number));
+        let mut container = build_container(&name, case, &truth).map_err(|invalid| {
+            let message = format!("this version of portcullis cannot read {name}: {}", invalid.reason);
+            Failure::new(Exit::Error, message).field(invalid.field)
         })?;
-        let is_read_again = |one: &mut Evidence| matches!(one.modality, Modality::Radiography | Modality::Radiation);
-        let measured: Vec<Evidence> = container.recorded.extract_if(.., is_read_again).collect();
+        let needs_raw_readings =
+            |item: &mut Evidence| matches!(item.modality, Modality::Radiography | Modality::Radiation);
+        let measured: Vec<Evidence> = container.recorded.extract_if(.., needs_raw_readings).collect();
         for evidence in &measured {
-            let kept = readings::from_elsewhere(cluster, evidence.digest, readings::Form::Readings)
+            let bytes = readings::fetch_blob(cluster, evidence.digest, readings::ReadingForm::Readings)
                 .await
                 .map_err(|error| Failure::new(Exit::Error, format!("cannot get the readings of {name}: {error}")))?;
             let file = format!("{name} {}", evidence.modality);
-            let Some(kept) = kept else {
+            let Some(bytes) = bytes else {
                 let error = "no node has the readings any more".to_owned();
                 self.unreadable.push(Unreadable { file, error });
                 continue;
             };
-            self.scratch.write_all_at(&kept, self.written).map_err(|error| {
+            self.scratch.write_all_at(&bytes, self.scratch_len).map_err(|error| {
                 Failure::new(Exit::Error, format!("cannot save a copy of the readings: {error}"))
                     .field("--to")
                     .next("make room on that disk, or lower --limit")
             })?;
-            self.places
-                .insert((self.containers.len(), evidence.modality), (self.written, kept.len()));
-            self.written += kept.len() as u64;
+            self.extents.insert(
+                (self.containers.len(), evidence.modality),
+                (self.scratch_len, bytes.len()),
+            );
+            self.scratch_len += bytes.len() as u64;
             match evidence.modality {
                 Modality::Radiography => container.scan = Some(file),
                 _ => {
@@ -185,18 +188,18 @@ impl Stored {
 
 /// Builds a training container from the image that `truth` selects and the latest evidence of every other modality.
 /// Rescans are excluded, because only suspect containers have them.
-fn container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Container, InvalidField> {
+fn build_container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Container, InvalidField> {
     let manifest = decode_stored_manifest(case.manifest.unwrap_or_default())?;
-    let image = truth.image.map(|at| case.evidence[at].clone());
+    let image = truth.image.map(|index| case.evidence[index].clone());
     let pass = image.as_ref().map(|image| image.pass);
     let scan = case.scans.iter().find(|scan| Some(scan.pass) == pass);
-    let spoke = image
+    let scored = image
         .into_iter()
         .chain(case.evidence.into_iter().rev())
-        .filter(|one| one.total.is_some());
-    let mut recorded: Vec<Evidence> = spoke.map(decode_stored_evidence).collect::<Result<_, _>>()?;
+        .filter(|item| item.total.is_some());
+    let mut recorded: Vec<Evidence> = scored.map(decode_stored_evidence).collect::<Result<_, _>>()?;
     let mut seen = BTreeSet::from([Modality::RadiographyAbove]);
-    recorded.retain(|one| seen.insert(one.modality));
+    recorded.retain(|item| seen.insert(item.modality));
     let mut keys = shipment_keys(&manifest);
     keys.push(format!("container {}", case.equipment_id));
     keys.extend(scan.map(|scan| format!("scan {}", hex::encode(&scan.id))));
@@ -213,19 +216,23 @@ fn container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Co
     })
 }
 
-impl Source for Stored {
+impl Source for ClusterSource {
     fn containers(&self) -> &[Container] {
         &self.containers
     }
 
-    fn readings(&self, at: usize, modality: Modality) -> Result<Vec<ReadingContent>, String> {
-        let (offset, length) = self.places.get(&(at, modality)).ok_or("there are no such readings")?;
-        let mut kept = vec![0; *length];
+    fn readings(&self, index: usize, modality: Modality) -> Result<Vec<ReadingContent>, String> {
+        let (offset, length) = self
+            .extents
+            .get(&(index, modality))
+            .ok_or("there are no such readings")?;
+        let mut bytes = vec![0; *length];
         self.scratch
-            .read_exact_at(&mut kept, *offset)
+            .read_exact_at(&mut bytes, *offset)
             .map_err(|error| error.to_string())?;
-        let signed = encode_kept(&kept.into()).map_err(|error| error.to_string())?;
-        let content = |one: &v1::SignedReading| decode_reading(&one.body).map(|reading| reading.content);
+        let signed = readings_from_blob(&bytes.into()).map_err(|error| error.to_string())?;
+        let content =
+            |signed_reading: &v1::SignedReading| decode_reading(&signed_reading.body).map(|reading| reading.content);
         signed
             .iter()
             .map(content)
@@ -237,14 +244,14 @@ impl Source for Stored {
         &self.unreadable
     }
 
-    fn marks(&self, at: usize, strips: &[ImageStrip]) -> Result<Vec<[u32; 4]>, String> {
+    fn marks(&self, index: usize, strips: &[ImageStrip]) -> Result<Vec<[u32; 4]>, String> {
         let ends = strips
             .iter()
             .map(|strip| (strip.first_column.saturating_add(strip.width), strip.height));
         let size = ends.max().unwrap_or_default();
-        Ok(self.marks[at]
+        Ok(self.marks[index]
             .iter()
-            .map(|mark| ground_truth::in_pixels(mark, size))
+            .map(|mark| ground_truth::to_pixels(mark, size))
             .collect())
     }
 }

@@ -3,17 +3,17 @@
 use std::path::Path;
 
 use portcullis_learning::commission::percent;
-use portcullis_learning::commission::report::{Data, Report};
+use portcullis_learning::commission::report::{DataSummary, Report};
 use portcullis_learning::recorded::Rate;
 
 use super::comparison::{self, Row};
-use super::out::{PAGE, POLICY};
+use super::output_dir::{HTML_REPORT_FILE, POLICY_FILE};
 use crate::layout::{Column, Layout};
 
 /// Maximum number of files shown per list.
-const LISTED_MAX: usize = 20;
+const MAX_LISTED_FILES: usize = 20;
 
-pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
+pub(super) fn summary(report: &Report, output_dir: &Path, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("MEASURE").prose(),
         Column::key("RATE").number(),
@@ -25,8 +25,8 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
         format!(
             "trained on {} compliant scans, {} and {}",
             model.scans,
-            quantity(model.finds, "real find", "real finds"),
-            quantity(model.suspicious, "suspicious scan", "suspicious scans")
+            pluralize(model.finds, "real find", "real finds"),
+            pluralize(model.suspicious, "suspicious scan", "suspicious scans")
         )
     });
     let base = report
@@ -34,21 +34,21 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
         .as_ref()
         .map(|base| format!("{}, on the same scans", base.policy));
     let facts = layout.facts(&[
-        ("data", data(&report.data)),
+        ("data", describe_data(&report.data)),
         ("image model", model),
         ("before", base.unwrap_or_default()),
-        ("policy", to.join(POLICY).display().to_string()),
-        ("report", to.join(PAGE).display().to_string()),
+        ("policy", output_dir.join(POLICY_FILE).display().to_string()),
+        ("report", output_dir.join(HTML_REPORT_FILE).display().to_string()),
     ]);
-    let compared = [
+    let comparisons = [
         comparison::headline(report),
-        comparison::hold_parts(report),
+        comparison::hold_rate_breakdown(report),
         comparison::by_load(report),
     ];
     let others = other_rates(report)
         .into_iter()
         .map(|(name, rate)| Row::new(name, rate, None));
-    let rows = compared
+    let rows = comparisons
         .into_iter()
         .flatten()
         .chain(others)
@@ -66,12 +66,12 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
         .data
         .unreadable
         .iter()
-        .map(|one| format!("{}: {}", one.file, one.error));
+        .map(|entry| format!("{}: {}", entry.file, entry.error));
     let copies = report
         .data
         .duplicates
         .iter()
-        .map(|one| format!("{} is a copy of {}", one.file, one.of));
+        .map(|entry| format!("{} is a copy of {}", entry.file, entry.of));
     [
         format!("{facts}\n"),
         layout.section("Check before use", |layout| layout.bullets(&report.warnings)),
@@ -81,17 +81,19 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
         layout.section("Changes to the base policy", |layout| layout.bullets(&report.changes)),
         layout.section("Limits", |layout| layout.bullets(&report.limits)),
         layout.section("Files that could not be read", |layout| {
-            layout.bullets(&some(unreadable))
+            layout.bullets(&truncate_list(unreadable))
         }),
-        layout.section("Duplicates, counted once", |layout| layout.bullets(&some(copies))),
+        layout.section("Duplicates, counted once", |layout| {
+            layout.bullets(&truncate_list(copies))
+        }),
     ]
     .concat()
 }
 
-fn some(lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
-    let more = lines.len().checked_sub(LISTED_MAX).filter(|more| *more > 0);
+fn truncate_list(lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
+    let more = lines.len().checked_sub(MAX_LISTED_FILES).filter(|more| *more > 0);
     let more = more.map(|more| format!("and {more} more, which the report lists"));
-    lines.take(LISTED_MAX).chain(more).collect()
+    lines.take(MAX_LISTED_FILES).chain(more).collect()
 }
 
 fn other_rates(report: &Report) -> Vec<(String, Rate)> {
@@ -99,16 +101,16 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
         report
             .shapes
             .iter()
-            .map(|one| (format!("projected threats held: {}", one.name), one.held)),
+            .map(|entry| (format!("projected threats held: {}", entry.name), entry.held)),
     );
     rates.extend(
         report
             .real_finds
             .iter()
-            .map(|one| (format!("labelled containers held: {}", one.name), one.held)),
+            .map(|entry| (format!("labelled containers held: {}", entry.name), entry.held)),
     );
     let curves = report.algorithm.iter().flat_map(|algorithm| &algorithm.curves);
-    rates.extend(curves.map(|one| (format!("projected threats found by {}", one.name), one.held)));
+    rates.extend(curves.map(|entry| (format!("projected threats found by {}", entry.name), entry.held)));
     if let Some(goods) = &report.goods_match {
         rates.extend(
             goods
@@ -123,11 +125,11 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
     }
     if let Some(portal) = &report.portal {
         rates.push(("compliant portal passes held".to_owned(), portal.held));
-        let doubled = portal.injected.iter().filter(|one| one.strength == 1.0);
-        rates.extend(doubled.map(|one| {
+        let at_background_strength = portal.injected.iter().filter(|entry| entry.strength == 1.0);
+        rates.extend(at_background_strength.map(|entry| {
             (
-                format!("injected {} held, as strong as the background", one.nuclide),
-                one.held,
+                format!("injected {} held, as strong as the background", entry.nuclide),
+                entry.held,
             )
         }));
     }
@@ -135,7 +137,7 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
 }
 
 /// Summarizes the input data on one line.
-pub(super) fn data(data: &Data) -> String {
+pub(super) fn describe_data(data: &DataSummary) -> String {
     let counts = [
         (data.honest_passes, "compliant portal pass", "compliant portal passes"),
         (data.declared, "declaration", "declarations"),
@@ -161,15 +163,15 @@ pub(super) fn data(data: &Data) -> String {
     let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
     let scans = format!(
         "{} of {}",
-        quantity(data.honest_scans, "compliant scan", "compliant scans"),
-        quantity(data.shipments, "shipment", "shipments")
+        pluralize(data.honest_scans, "compliant scan", "compliant scans"),
+        pluralize(data.shipments, "shipment", "shipments")
     );
     counts.fold(scans, |line, (count, singular, plural)| {
-        format!("{line}, {}", quantity(count, singular, plural))
+        format!("{line}, {}", pluralize(count, singular, plural))
     })
 }
 
-fn quantity(count: usize, singular: &str, plural: &str) -> String {
+fn pluralize(count: usize, singular: &str, plural: &str) -> String {
     format!("{count} {}", if count == 1 { singular } else { plural })
 }
 
@@ -183,14 +185,14 @@ mod tests {
 
     #[test]
     fn a_count_of_one_is_singular() {
-        let counts = Data {
+        let counts = DataSummary {
             honest_scans: 2,
             shipments: 1,
             finds: 1,
-            ..Data::default()
+            ..DataSummary::default()
         };
         assert_eq!(
-            data(&counts),
+            describe_data(&counts),
             "2 compliant scans of 1 shipment, 1 container labelled with a find or source"
         );
     }

@@ -4,110 +4,110 @@ use std::io::Write as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use portcullis_domain::health_alarms::is_running_full;
+use portcullis_domain::health_alarms::is_disk_nearly_full;
 use rustix::fs::{statfs, statvfs};
 use rustix::process::{Resource, getrlimit};
 
 use super::Finding;
 
 /// A node with two lanes uses about half of this.
-const MEMORY: u64 = 512 << 20;
+const MIN_FREE_MEMORY_BYTES: u64 = 512 << 20;
 /// Enough for a node, its lanes and a few hundred clients.
-const FILES: u64 = 4096;
+const MIN_OPEN_FILES: u64 = 4096;
 /// The disk benchmark stops after this many writes or after `BENCHMARK_TIME_LIMIT`, whichever comes first.
-const WRITES: usize = 50;
-const TIMING: Duration = Duration::from_secs(2);
+const BENCHMARK_WRITES: usize = 50;
+const BENCHMARK_TIME_LIMIT: Duration = Duration::from_secs(2);
 /// Database-grade disks sync faster than this. Every commit waits for a sync.
-const SLOW: Duration = Duration::from_millis(10);
+const MAX_SYNC_LATENCY: Duration = Duration::from_millis(10);
 
-pub(super) fn memory() -> Finding {
-    let about = "memory";
+pub(super) fn check_memory() -> Finding {
+    let subject = "memory";
     let info = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
     let available = info.lines().find_map(|line| {
         let kilobytes = line.strip_prefix("MemAvailable:")?.split_whitespace().next()?;
         kilobytes.parse::<u64>().ok()
     });
     match available.map(|kilobytes| kilobytes << 10) {
-        None => Finding::good(about, "cannot determine how much memory is free"),
-        Some(free) if free < MEMORY => Finding::doubtful(
-            about,
+        None => Finding::ok(subject, "cannot determine how much memory is free"),
+        Some(free) if free < MIN_FREE_MEMORY_BYTES => Finding::warning(
+            subject,
             format!("{} MB are free", free / 1_000_000),
             "a node with two lanes needs 200 to 270 MB: add memory, or stop other processes",
         ),
-        Some(free) => Finding::good(about, format!("{} MB are free", free / 1_000_000)),
+        Some(free) => Finding::ok(subject, format!("{} MB are free", free / 1_000_000)),
     }
 }
 
-pub(super) fn files() -> Finding {
-    let about = "open files";
+pub(super) fn check_open_files() -> Finding {
+    let subject = "open files";
     match getrlimit(Resource::Nofile).maximum {
-        Some(most) if most < FILES => Finding::doubtful(
-            about,
-            format!("the limit per process is {most}"),
+        Some(limit) if limit < MIN_OPEN_FILES => Finding::warning(
+            subject,
+            format!("the limit per process is {limit}"),
             "raise the hard limit to 4096 or more: LimitNOFILE= of the unit, or `ulimit -Hn`",
         ),
-        Some(most) => Finding::good(about, format!("the limit per process is {most}")),
-        None => Finding::good(about, "there is no limit per process"),
+        Some(limit) => Finding::ok(subject, format!("the limit per process is {limit}")),
+        None => Finding::ok(subject, "there is no limit per process"),
     }
 }
 
 /// Checks the disk that holds the data directory, or its nearest existing ancestor if the directory does not exist yet.
-pub(super) fn folder(folder: &Path) -> Vec<Finding> {
-    let about = "data folder";
+pub(super) fn check_data_dir(folder: &Path) -> Vec<Finding> {
+    let subject = "data folder";
     let absolute = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let Some(there) = absolute.ancestors().find(|folder| folder.exists()) else {
+    let Some(existing) = absolute.ancestors().find(|folder| folder.exists()) else {
         return Vec::new();
     };
-    let mut found = Vec::new();
-    match times(there) {
-        Ok(took) => {
-            found.push(match there == absolute {
-                true => Finding::good(about, format!("{} is writable", there.display())),
-                false => Finding::good(about, format!("{} can be created", absolute.display())),
+    let mut findings = Vec::new();
+    match measure_sync_latencies(existing) {
+        Ok(latencies) => {
+            findings.push(match existing == absolute {
+                true => Finding::ok(subject, format!("{} is writable", existing.display())),
+                false => Finding::ok(subject, format!("{} can be created", absolute.display())),
             });
-            found.push(speed(&took));
+            findings.push(check_sync_latency(&latencies));
         }
-        Err(error) => found.push(Finding::bad(
-            about,
-            format!("{} is not writable: {error}", there.display()),
+        Err(error) => findings.push(Finding::error(
+            subject,
+            format!("{} is not writable: {error}", existing.display()),
             "make the node's user the owner of the directory, or set node.data_dir to another one",
         )),
     }
-    if let Ok(kind) = statfs(there).map(|disk| disk.f_type as u64) {
-        found.extend(passing(kind));
+    if let Ok(fs_type) = statfs(existing).map(|disk| disk.f_type as u64) {
+        findings.extend(check_file_system(fs_type));
     }
-    if let Ok(disk) = statvfs(there) {
+    if let Ok(disk) = statvfs(existing) {
         let (free, total) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
         let free_gb = free / 1_000_000_000;
-        found.push(match is_running_full(free, total) {
-            true => Finding::bad(
+        findings.push(match is_disk_nearly_full(free, total) {
+            true => Finding::error(
                 "disk space",
                 format!("{free_gb} GB are free"),
                 "a node stops when its disk is full: free up space, or use a larger disk",
             ),
-            false => Finding::good("disk space", format!("{free_gb} GB are free")),
+            false => Finding::ok("disk space", format!("{free_gb} GB are free")),
         });
     }
-    found
+    findings
 }
 
 /// Flags file systems that are ephemeral or unreliable (tmpfs, overlayfs, NFS and SMB), identified by their `statfs`
 /// magic number.
-fn passing(kind: u64) -> Option<Finding> {
-    let about = "data folder";
-    let finding = match kind {
-        0x0102_1994 => Finding::bad(
-            about,
+fn check_file_system(fs_type: u64) -> Option<Finding> {
+    let subject = "data folder";
+    let finding = match fs_type {
+        0x0102_1994 => Finding::error(
+            subject,
             "is in memory",
             "choose a directory on a disk: all data would be lost at the next reboot",
         ),
-        0x794c_7630 => Finding::doubtful(
-            about,
+        0x794c_7630 => Finding::warning(
+            subject,
             "is on a container's ephemeral file system",
             "mount a volume there",
         ),
-        0x6969 | 0xff53_4d42 | 0xfe53_4d42 => Finding::doubtful(
-            about,
+        0x6969 | 0xff53_4d42 | 0xfe53_4d42 => Finding::warning(
+            subject,
             "is on a network file system",
             "use a local disk: even a brief storage outage stops the node",
         ),
@@ -117,63 +117,70 @@ fn passing(kind: u64) -> Option<Finding> {
 }
 
 /// Times small synced writes in `dir` and returns the latencies, sorted.
-fn times(folder: &Path) -> std::io::Result<Vec<Duration>> {
+fn measure_sync_latencies(dir: &Path) -> std::io::Result<Vec<Duration>> {
     // An anonymous file, deleted on drop.
-    let mut file = tempfile::tempfile_in(folder)?;
-    let began = Instant::now();
+    let mut file = tempfile::tempfile_in(dir)?;
+    let started = Instant::now();
     let mut times = Vec::new();
-    while times.len() < WRITES && began.elapsed() < TIMING {
-        let each = Instant::now();
+    while times.len() < BENCHMARK_WRITES && started.elapsed() < BENCHMARK_TIME_LIMIT {
+        let write_started = Instant::now();
         file.write_all(&[0xa5; 4096])?;
         file.sync_data()?;
-        times.push(each.elapsed());
+        times.push(write_started.elapsed());
     }
     times.sort_unstable();
     Ok(times)
 }
 
-fn speed(times: &[Duration]) -> Finding {
-    let about = "disk speed";
-    let at = |share: usize| {
-        times
-            .get((times.len() * share / 100).min(times.len().saturating_sub(1)))
+fn check_sync_latency(latencies: &[Duration]) -> Finding {
+    let subject = "disk speed";
+    let percentile = |percent: usize| {
+        latencies
+            .get((latencies.len() * percent / 100).min(latencies.len().saturating_sub(1)))
             .copied()
     };
-    let (half, most) = (at(50).unwrap_or_default(), at(95).unwrap_or_default());
+    let (p50, p95) = (percentile(50).unwrap_or_default(), percentile(95).unwrap_or_default());
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
-    let what = format!(
+    let message = format!(
         "a synced write takes {:.1} ms, and {:.1} ms at the 95th percentile",
-        ms(half),
-        ms(most)
+        ms(p50),
+        ms(p95)
     );
-    match most > SLOW {
-        true => Finding::doubtful(
-            about,
-            what,
+    match p95 > MAX_SYNC_LATENCY {
+        true => Finding::warning(
+            subject,
+            message,
             "use a disk with a sync latency below 10 ms: every decision waits for it",
         ),
-        false => Finding::good(about, what),
+        false => Finding::ok(subject, message),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::State;
+    use super::super::Severity;
     use super::*;
 
     #[test]
-    fn a_folder_is_judged_before_it_exists() {
+    fn missing_data_dir_is_checked_without_creating_it() {
         let dir = tempfile::tempdir().unwrap();
-        let found = folder(&dir.path().join("north/data"));
-        assert!(found[0].what.ends_with("north/data can be created"), "{found:?}");
-        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "no files left behind");
-        assert_eq!(passing(0x0102_1994).unwrap().state, State::Bad);
+        let findings = check_data_dir(&dir.path().join("north/data"));
+        assert!(
+            findings[0].message.ends_with("north/data can be created"),
+            "{findings:?}"
+        );
+        assert_eq!(
+            std::fs::read_dir(dir.path()).unwrap().count(),
+            0,
+            "no files left behind"
+        );
+        assert_eq!(check_file_system(0x0102_1994).unwrap().severity, Severity::Error);
     }
 
     #[test]
-    fn a_slow_disk_is_told_with_its_time() {
-        let finding = speed(&[Duration::from_millis(3), Duration::from_millis(30)]);
-        assert_eq!(finding.state, State::Doubtful);
-        assert!(finding.what.contains("30.0 ms"), "{}", finding.what);
+    fn slow_disk_warning_includes_latency() {
+        let finding = check_sync_latency(&[Duration::from_millis(3), Duration::from_millis(30)]);
+        assert_eq!(finding.severity, Severity::Warning);
+        assert!(finding.message.contains("30.0 ms"), "{}", finding.message);
     }
 }

@@ -29,68 +29,68 @@ pub struct DoctorArgs {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum State {
-    Good,
-    Doubtful,
-    Bad,
+enum Severity {
+    Ok,
+    Warning,
+    Error,
 }
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Finding {
-    state: State,
-    about: &'static str,
-    what: String,
+    severity: Severity,
+    subject: &'static str,
+    message: String,
     /// The suggested fix. Empty if the check passed.
-    next: String,
+    next_step: String,
 }
 
 impl Finding {
-    fn good(about: &'static str, what: impl Into<String>) -> Self {
+    fn ok(subject: &'static str, message: impl Into<String>) -> Self {
         Self {
-            state: State::Good,
-            about,
-            what: what.into(),
-            next: String::new(),
+            severity: Severity::Ok,
+            subject,
+            message: message.into(),
+            next_step: String::new(),
         }
     }
 
-    fn doubtful(about: &'static str, what: impl Into<String>, next: impl Into<String>) -> Self {
+    fn warning(subject: &'static str, message: impl Into<String>, next_step: impl Into<String>) -> Self {
         Self {
-            state: State::Doubtful,
-            about,
-            what: what.into(),
-            next: next.into(),
+            severity: Severity::Warning,
+            subject,
+            message: message.into(),
+            next_step: next_step.into(),
         }
     }
 
-    fn bad(about: &'static str, what: impl Into<String>, next: impl Into<String>) -> Self {
+    fn error(subject: &'static str, message: impl Into<String>, next_step: impl Into<String>) -> Self {
         Self {
-            state: State::Bad,
-            ..Self::doubtful(about, what, next)
+            severity: Severity::Error,
+            ..Self::warning(subject, message, next_step)
         }
     }
 }
 
 pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, Failure> {
-    let mut found = vec![machine::memory(), machine::files()];
+    let mut findings = vec![machine::check_memory(), machine::check_open_files()];
     match NodeConfig::load(Some(&args.config), environment(), &args.set) {
         Ok(mut config) => {
-            found.insert(0, Finding::good("configuration", "is readable and valid"));
-            found.extend(machine::folder(&config.node.data_dir));
+            findings.insert(0, Finding::ok("configuration", "is readable and valid"));
+            findings.extend(machine::check_data_dir(&config.node.data_dir));
             if config.tls.is_some() {
-                found.push(network::certificate(&mut config, &args.config));
+                findings.push(network::check_certificate(&mut config, &args.config));
             }
-            found.extend(network::look(&config).await);
-            found.push(off_site::look(&config).await);
-            found.extend(telemetry::look(&config).await);
-            found.extend(model_servers::look(&config).await);
+            findings.extend(network::check(&config).await);
+            findings.push(off_site::check(&config).await);
+            findings.extend(telemetry::check(&config).await);
+            findings.extend(model_servers::check(&config).await);
         }
         Err(error) => {
             let failure = config::failure(&error, &args.config).to_string().replace('\n', " ");
-            found.insert(
+            findings.insert(
                 0,
-                Finding::bad(
+                Finding::error(
                     "configuration",
                     failure,
                     "fix the configuration; the remaining checks were skipped",
@@ -98,41 +98,41 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
             );
         }
     }
-    let worst = found.iter().map(|finding| finding.state).max();
+    let worst = findings.iter().map(|finding| finding.severity).max();
     output.document(
         || {
-            let found: Vec<_> = found
+            let findings: Vec<_> = findings
                 .iter()
                 .map(|finding| {
                     json!({
-                        "state": word(finding.state), "about": finding.about, "what": finding.what, "next": finding.next,
+                        "state": severity_label(finding.severity), "about": finding.subject, "what": finding.message, "next": finding.next_step,
                     })
                 })
                 .collect();
-            json!({ "findings": found })
+            json!({ "findings": findings })
         },
         |layout| {
             const COLUMNS: [Column<'_>; 3] = [Column::key("STATE"), Column::key("ABOUT"), Column::main("WHAT").prose()];
             let row = |finding: &Finding| {
-                let told = match finding.next.as_str() {
-                    "" => finding.what.clone(),
-                    next => format!("{}. Next: {next}", finding.what),
+                let text = match finding.next_step.as_str() {
+                    "" => finding.message.clone(),
+                    next => format!("{}. Next: {next}", finding.message),
                 };
-                vec![word(finding.state).to_owned(), finding.about.to_owned(), told]
+                vec![severity_label(finding.severity).to_owned(), finding.subject.to_owned(), text]
             };
-            layout.table(&COLUMNS, found.iter().map(row).collect())
+            layout.table(&COLUMNS, findings.iter().map(row).collect())
         },
     )?;
     Ok(match worst {
-        Some(State::Bad) => Exit::Precondition,
+        Some(Severity::Error) => Exit::Precondition,
         _ => Exit::Ok,
     })
 }
 
-fn word(state: State) -> &'static str {
-    match state {
-        State::Good => "good",
-        State::Doubtful => "doubtful",
-        State::Bad => "bad",
+fn severity_label(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Ok => "good",
+        Severity::Warning => "doubtful",
+        Severity::Error => "bad",
     }
 }

@@ -6,21 +6,21 @@ use portcullis_server::inference::settings;
 
 use super::Finding;
 
-const ABOUT: &str = "model server";
+const SUBJECT: &str = "model server";
 
-pub(super) async fn look(config: &NodeConfig) -> Vec<Finding> {
-    futures::future::join_all(config.model_servers.iter().map(server)).await
+pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
+    futures::future::join_all(config.model_servers.iter().map(check_server)).await
 }
 
-async fn server(section: &ModelServerSection) -> Finding {
+async fn check_server(section: &ModelServerSection) -> Finding {
     let client = match Client::new(settings(section)) {
         Ok(client) => client,
-        Err(error) => return Finding::bad(ABOUT, error.to_string(), "correct this entry of [[model_servers]]"),
+        Err(error) => return Finding::error(SUBJECT, error.to_string(), "correct this entry of [[model_servers]]"),
     };
     match client.serves(&section.models).await {
-        Ok(()) => Finding::good(ABOUT, format!("{} is ready", section.url)),
-        Err(failure) => Finding::doubtful(
-            ABOUT,
+        Ok(()) => Finding::ok(SUBJECT, format!("{} is ready", section.url)),
+        Err(failure) => Finding::warning(
+            SUBJECT,
             format!("{}: {failure}", section.url),
             "the node starts without it, but holds every container that requires one of its algorithms",
         ),

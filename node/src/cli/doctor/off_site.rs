@@ -13,12 +13,12 @@ use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::time;
 
-const ABOUT: &str = "off-site copy";
+const SUBJECT: &str = "off-site copy";
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Matches the threshold of the `PortcullisNoOffSiteCopy` alert.
 const BACKUP_AGE_MAX_MS: u64 = 26 * 3_600_000;
 
-pub(super) async fn look(config: &NodeConfig) -> Finding {
+pub(super) async fn check(config: &NodeConfig) -> Finding {
     let status = async {
         Cluster::new(&this_node::endpoints(config), STATUS_TIMEOUT)?
             .status()
@@ -26,23 +26,23 @@ pub(super) async fn look(config: &NodeConfig) -> Finding {
     };
     let nodes = status.await.ok().map(|status| status.nodes);
     let backup_age_ms = last_off_site_ms(&StdDisk, &config.node.data_dir).map(|at| time::now().saturating_sub(at));
-    judge(nodes.as_deref(), backup_age_ms)
+    evaluate(nodes.as_deref(), backup_age_ms)
 }
 
-fn judge(nodes: Option<&[v1::Node]>, backup_age_ms: Option<u64>) -> Finding {
+fn evaluate(nodes: Option<&[v1::Node]>, backup_age_ms: Option<u64>) -> Finding {
     let members = || nodes.into_iter().flatten().filter(|node| !node.leaving);
-    let mut standbys = match nodes {
+    let mut standby_status = match nodes {
         Some(_) => "there is no standby".to_owned(),
         None => "the standby status is unknown because no node responds".to_owned(),
     };
     for node in members().filter(|node| node.standby.is_some()) {
         let name = format!("the standby node-{}", node.id);
-        standbys = if node.zone.is_empty() || members().any(|other| other.voter && other.zone == node.zone) {
+        standby_status = if node.zone.is_empty() || members().any(|other| other.voter && other.zone == node.zone) {
             format!("{name} has no zone of its own (node.zone)")
-        } else if !node.up || standby::lags(node, standby::LAG_MAX_MS) {
+        } else if !node.up || standby::is_lagging(node, standby::LAG_MAX_MS) {
             format!("{name} is down or has not caught up")
         } else {
-            return Finding::good(ABOUT, format!("{name} in zone {} is up to date", node.zone));
+            return Finding::ok(SUBJECT, format!("{name} in zone {} is up to date", node.zone));
         };
     }
     let backup = match backup_age_ms {
@@ -50,18 +50,18 @@ fn judge(nodes: Option<&[v1::Node]>, backup_age_ms: Option<u64>) -> Finding {
         None => "this node has made no off-site backup".to_owned(),
     };
     if backup_age_ms.is_some_and(|age| age <= BACKUP_AGE_MAX_MS) {
-        return Finding::good(ABOUT, backup);
+        return Finding::ok(SUBJECT, backup);
     }
-    Finding::doubtful(
-        ABOUT,
-        format!("{standbys}, and {backup}"),
+    Finding::warning(
+        SUBJECT,
+        format!("{standby_status}, and {backup}"),
         "run a standby at a second site (docs/standby.md), or back up to an object store there (docs/backup.md)",
     )
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::State;
+    use super::super::Severity;
     use super::*;
 
     #[test]
@@ -83,11 +83,11 @@ mod tests {
                 standby: Some(lag),
                 ..Default::default()
             };
-            judge(Some(&[voter, standby]), backup_age_ms).state == State::Good
+            evaluate(Some(&[voter, standby]), backup_age_ms).severity == Severity::Ok
         };
         assert!(is_good("inland", 500, None) && is_good("quay", 500, Some(BACKUP_AGE_MAX_MS)));
         assert!(!is_good("quay", 500, None) && !is_good("", 500, None));
         assert!(!is_good("inland", 30_001, Some(BACKUP_AGE_MAX_MS + 1)));
-        assert_eq!(judge(None, None).state, State::Doubtful);
+        assert_eq!(evaluate(None, None).severity, Severity::Warning);
     }
 }

@@ -9,24 +9,24 @@ use super::Finding;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) async fn look(config: &NodeConfig) -> Vec<Finding> {
+pub(super) async fn check(config: &NodeConfig) -> Vec<Finding> {
     let export = Export::new(config.telemetry.clone());
     let probes = export
         .probe(TIMEOUT)
         .await
         .into_iter()
         .map(|(signal, url, result)| match result {
-            Ok(()) => Finding::good("collector", format!("{url} accepts {signal}")),
-            Err(why) => Finding::doubtful(
+            Ok(()) => Finding::ok("collector", format!("{url} accepts {signal}")),
+            Err(error) => Finding::warning(
                 "collector",
-                format!("{url} does not accept {signal}: {why}"),
+                format!("{url} does not accept {signal}: {error}"),
                 "check [telemetry] and the OTEL_* variables; the node runs without a collector",
             ),
         });
-    let warning = |what: String| {
-        Finding::doubtful(
+    let warning = |message: String| {
+        Finding::warning(
             "telemetry",
-            what,
+            message,
             "correct or remove the setting; the node starts either way",
         )
     };

@@ -17,7 +17,7 @@ pub use self::site_loss::SiteLossArgs;
 use super::files;
 use super::request::{self, RequestOptions, context, encode};
 use crate::client::Cluster;
-use crate::drill::{Members, Report, Run, Summary, find, hindrances, interrupts, refused, shipped};
+use crate::drill::{Members, Report, Run, Summary, blockers, built_in, find, interrupts_port, refusal};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::{Output, remark};
@@ -117,14 +117,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
         DrillCommand::Plan { drill, options } => plan(cluster, output, &find(&drill)?, &context(&options, None)?).await,
         DrillCommand::Approve { drill, options } => {
             let (drill, context) = (find(&drill)?, context(&options, None)?);
-            let done = format!("Approved one run of {} by another person", drill.name);
+            let message = format!("Approved one run of {} by another person", drill.name);
             let request = v1::ApproveDrillRequest {
                 context: encode(&context),
                 name: drill.name,
                 plan: drill.text,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            request::report(output, applied, &context, json!({ "drill": request.name }), &done)
+            let applied = cluster.call(&request).await?.applied;
+            request::report(output, applied, &context, json!({ "drill": request.name }), &message)
         }
         DrillCommand::Rules {
             second_person,
@@ -137,8 +137,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
                 second_person,
                 reason,
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = if second_person {
+            let applied = cluster.call(&request).await?.applied;
+            let message = if second_person {
                 "Drills require four-eyes approval"
             } else {
                 "Drills require no approval"
@@ -148,7 +148,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
                 applied,
                 &context,
                 json!({ "second_person": second_person }),
-                done,
+                message,
             )
         }
         DrillCommand::Run {
@@ -156,7 +156,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
             to,
             interrupt,
             options,
-        } => lead(cluster, output, &drill, to.as_deref(), interrupt, &options).await,
+        } => run_drill(cluster, output, &drill, to.as_deref(), interrupt, &options).await,
         DrillCommand::SiteLoss(args) => Box::pin(site_loss::run(output, &args)).await,
         DrillCommand::Status => status::show(cluster, output).await,
         DrillCommand::Stop { options } => status::stop(cluster, output, &options).await,
@@ -165,63 +165,63 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
 }
 
 /// Checks a drill's preconditions, runs the drill, and prints its report.
-async fn lead(
+async fn run_drill(
     cluster: &Cluster,
     output: &mut Output,
     name: &str,
-    to: Option<&Path>,
+    report_dir: Option<&Path>,
     interrupt: bool,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let (drill, context) = (find(name)?, context(options, None)?);
-    let (members, status) = Members::of(cluster).await?;
-    let mut why = hindrances(&members, &status, &drill, &context).await;
-    if interrupts(&drill) && !interrupt {
-        why.push("it interrupts port operations (add --interrupt to run it anyway)".to_owned());
+    let (members, status) = Members::discover(cluster).await?;
+    let mut blockers = blockers(&members, &status, &drill, &context).await;
+    if interrupts_port(&drill) && !interrupt {
+        blockers.push("it interrupts port operations (add --interrupt to run it anyway)".to_owned());
     }
-    if !why.is_empty() {
-        return Err(refused(&drill, &why));
+    if !blockers.is_empty() {
+        return Err(refusal(&drill, &blockers));
     }
-    let unfit = |folder, error| files::failure(folder, format!("cannot write reports to this directory: {error}"));
-    let (mut earlier, mut again) = (Vec::new(), format!("portcullis drill run {}", quoted(name)));
-    if let Some(folder) = to {
+    let write_failure = |dir, error| files::failure(dir, format!("cannot write reports to this directory: {error}"));
+    let (mut earlier_reports, mut rerun_command) = (Vec::new(), format!("portcullis drill run {}", shell_quote(name)));
+    if let Some(dir) = report_dir {
         // Check that the report can be saved before injecting any fault.
-        let fit = std::fs::create_dir_all(folder).and_then(|()| tempfile::tempfile_in(folder));
-        earlier = fit
-            .and_then(|_| Report::read_all(folder))
-            .map_err(|error| unfit(folder, error))?;
-        again += &format!(" --to {}", quoted(&folder.to_string_lossy()));
+        let write_probe = std::fs::create_dir_all(dir).and_then(|()| tempfile::tempfile_in(dir));
+        earlier_reports = write_probe
+            .and_then(|_| Report::read_all(dir))
+            .map_err(|error| write_failure(dir, error))?;
+        rerun_command += &format!(" --to {}", shell_quote(&dir.to_string_lossy()));
     }
     if interrupt {
-        again += " --interrupt";
+        rerun_command += " --interrupt";
     }
     let mut report = Run {
         members,
         status,
         drill,
         context,
-        again,
+        rerun_command,
     }
     .run()
     .await?;
-    report.follows(&earlier);
-    let saved = to.map(|folder| report.save(folder).map_err(|error| unfit(folder, error)));
+    report.set_earlier_runs(&earlier_reports);
+    let saved = report_dir.map(|dir| report.save(dir).map_err(|error| write_failure(dir, error)));
     output.document(|| json!(report), |layout| report.text(layout))?;
     if let Some(page) = saved.transpose()? {
         remark(format!("The report is in {}", page.display()));
     }
-    Ok(exit(&report.verdict))
+    Ok(exit_for_verdict(&report.verdict))
 }
 
 /// Quotes `word` for a shell, if necessary.
-fn quoted(word: &str) -> String {
+fn shell_quote(word: &str) -> String {
     match word.chars().all(|char| char.is_alphanumeric() || "-_./".contains(char)) {
         true => word.to_owned(),
         false => format!("'{}'", word.replace('\'', r"'\''")),
     }
 }
 
-fn exit(verdict: &str) -> Exit {
+fn exit_for_verdict(verdict: &str) -> Exit {
     match verdict {
         "passed" => Exit::Ok,
         "failed" => Exit::DrillFailed,
@@ -232,7 +232,7 @@ fn exit(verdict: &str) -> Exit {
 
 fn ls(output: &mut Output) -> Result<Exit, Failure> {
     const COLUMNS: [Column<'_>; 2] = [Column::key("DRILL"), Column::main("WHAT").prose()];
-    let drills: Vec<_> = shipped().collect();
+    let drills: Vec<_> = built_in().collect();
     output.document(
         || json!({ "drills": drills.iter().map(|drill| json!({ "name": drill.name, "about": drill.about })).collect::<Vec<_>>() }),
         |layout| {
@@ -243,9 +243,9 @@ fn ls(output: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-fn compare(output: &mut Output, folder: &Path) -> Result<Exit, Failure> {
-    let reports = Report::read_all(folder).map_err(|error| {
-        Failure::new(Exit::NotFound, format!("Cannot read the reports: {error}")).field(folder.display().to_string())
+fn compare(output: &mut Output, dir: &Path) -> Result<Exit, Failure> {
+    let reports = Report::read_all(dir).map_err(|error| {
+        Failure::new(Exit::NotFound, format!("Cannot read the reports: {error}")).field(dir.display().to_string())
     })?;
     output.document(
         || json!({ "reports": reports }),

@@ -1,30 +1,30 @@
 //! `portcullis drill plan`: prints the faults of a drill and whether it can start.
 
-use portcullis_config::{DrillFile, Moment, On, SimulatedLanes, Wrong};
+use portcullis_config::{DetectorFault, DrillFile, FaultTarget, Moment, SimulatedLanes};
 use portcullis_wire::context::Context;
 use serde_json::json;
 
 use crate::client::Cluster;
-use crate::drill::{Members, hindrances, interrupts, words};
+use crate::drill::{Members, blockers, interrupts_port, words};
 use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
 
 /// Describes the traffic and detector faults on a drill's simulated lanes.
-fn coming(lanes: &SimulatedLanes) -> String {
-    let wrong = lanes.wrong.map(|(detector, wrong)| {
-        let does = match wrong {
-            Wrong::Silent => "sends no readings",
-            Wrong::Forging => "sends readings with a forged signature",
-            Wrong::Replaying => "replays earlier readings",
-            Wrong::Flooding => "floods the lane with duplicate readings",
+fn describe_lanes(lanes: &SimulatedLanes) -> String {
+    let fault = lanes.wrong.map(|(detector, fault)| {
+        let behaviour = match fault {
+            DetectorFault::Silent => "sends no readings",
+            DetectorFault::Forging => "sends readings with a forged signature",
+            DetectorFault::Replaying => "replays earlier readings",
+            DetectorFault::Flooding => "floods the lane with duplicate readings",
         };
-        format!(" Their detector ({detector}) {does}.")
+        format!(" Their detector ({detector}) {behaviour}.")
     });
     format!(
         "Simulated containers are sent to separate lanes, {} in total.{}{}",
         lanes.containers,
-        wrong.unwrap_or_default(),
+        fault.unwrap_or_default(),
         if lanes.officer {
             " A simulated officer decides each case."
         } else {
@@ -45,21 +45,21 @@ pub(super) async fn plan(
         Column::main("WHAT").prose(),
         Column::main("FOR").number(),
     ];
-    let (members, status) = Members::of(cluster).await?;
-    let why = hindrances(&members, &status, drill, context).await;
-    let on = |on: On| match on {
-        On::Leader => format!("the leader, now node-{}", status.leader.unwrap_or_default()),
-        On::Follower => "a follower".to_owned(),
-        On::EveryNode => "every node at once".to_owned(),
-        On::LaneHost => "the node that runs a simulated lane".to_owned(),
-        On::Node(node) => format!("node-{node}"),
-        On::EachNode => "each node in turn".to_owned(),
+    let (members, status) = Members::discover(cluster).await?;
+    let blockers = blockers(&members, &status, drill, context).await;
+    let target = |target: FaultTarget| match target {
+        FaultTarget::Leader => format!("the leader, now node-{}", status.leader.unwrap_or_default()),
+        FaultTarget::Follower => "a follower".to_owned(),
+        FaultTarget::EveryNode => "every node at once".to_owned(),
+        FaultTarget::LaneHost => "the node that runs a simulated lane".to_owned(),
+        FaultTarget::Node(node) => format!("node-{node}"),
+        FaultTarget::EachNode => "each node in turn".to_owned(),
     };
     let faults = || {
         drill.faults.iter().map(|fault| {
             vec![
                 format!("{} s", fault.after.as_secs()),
-                on(fault.on),
+                target(fault.on),
                 words(fault.does)
                     + match fault.during {
                         None => "",
@@ -68,7 +68,7 @@ pub(super) async fn plan(
                     },
                 match fault.lasts.as_secs() {
                     0 => String::new(),
-                    lasts => format!("{lasts} s"),
+                    secs => format!("{secs} s"),
                 },
             ]
         })
@@ -78,23 +78,27 @@ pub(super) async fn plan(
             let faults = faults().map(|row| json!({ "after": row[0], "on": row[1], "what": row[2], "for": row[3] }));
             json!({
                 "drill": drill.name, "about": drill.about, "faults": faults.collect::<Vec<_>>(),
-                "interrupts": interrupts(drill), "not_now": why, "lanes": drill.lanes.as_ref().map(coming),
+                "interrupts": interrupts_port(drill), "not_now": blockers, "lanes": drill.lanes.as_ref().map(describe_lanes),
             })
         },
         |layout| {
-            let may = match (why.is_empty(), interrupts(drill)) {
-                (false, _) => format!("The drill cannot start now: {}.", why.join("; ")),
+            let readiness = match (blockers.is_empty(), interrupts_port(drill)) {
+                (false, _) => format!("The drill cannot start now: {}.", blockers.join("; ")),
                 (true, true) => {
                     "The drill can start now. It interrupts port operations: decisions may stop for a while.".to_owned()
                 }
                 (true, false) => "The drill can start now.".to_owned(),
             };
             let faults = (!drill.faults.is_empty()).then(|| layout.table(&COLUMNS, faults().collect()));
-            let lanes = drill.lanes.as_ref().map(|lanes| layout.paragraph(&coming(lanes)));
-            let about = Some(layout.paragraph(&drill.about));
-            let parts = [about, faults, lanes, Some(layout.paragraph(&may))];
+            let lanes = drill.lanes.as_ref().map(|lanes| layout.paragraph(&describe_lanes(lanes)));
+            let description = Some(layout.paragraph(&drill.about));
+            let parts = [description, faults, lanes, Some(layout.paragraph(&readiness))];
             parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n")
         },
     )?;
-    Ok(if why.is_empty() { Exit::Ok } else { Exit::DrillRefused })
+    Ok(if blockers.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::DrillRefused
+    })
 }

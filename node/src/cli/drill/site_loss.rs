@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use portcullis_client::signal::asked_to_stop;
+use portcullis_client::signal::shutdown_signal;
 use portcullis_local::link::parse_bandwidth;
 use serde_json::json;
 
@@ -46,7 +46,7 @@ pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit
     };
     let result = tokio::select! {
         result = Box::pin(site_loss::run(dir.path(), options, images)) => result,
-        () = asked_to_stop() => return Err(Failure::new(Exit::DrillAborted, "The drill was interrupted")),
+        () = shutdown_signal() => return Err(Failure::new(Exit::DrillAborted, "The drill was interrupted")),
     };
     let passed = result.as_ref().is_ok_and(Report::passed);
     if !passed {
@@ -56,13 +56,13 @@ pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit
     let verdict = if passed { "passed" } else { "failed" };
     let mut document = json!(report);
     document["verdict"] = json!(verdict);
-    output.document(|| document, |layout| text(&report, verdict, layout))?;
-    Ok(super::exit(verdict))
+    output.document(|| document, |layout| render(&report, verdict, layout))?;
+    Ok(super::exit_for_verdict(verdict))
 }
 
-fn text(report: &Report, verdict: &str, layout: Layout) -> String {
-    let against = |ms, limit| format!("{} (limit {})", format_duration(ms), format_duration(limit));
-    let wrong = match report.released_wrongly.is_empty() {
+fn render(report: &Report, verdict: &str, layout: Layout) -> String {
+    let with_limit = |ms, limit| format!("{} (limit {})", format_duration(ms), format_duration(limit));
+    let wrong_releases = match report.released_wrongly.is_empty() {
         true => "none".to_owned(),
         false => report.released_wrongly.join(", "),
     };
@@ -70,9 +70,12 @@ fn text(report: &Report, verdict: &str, layout: Layout) -> String {
         ("verdict", verdict.to_owned()),
         (
             "recovery point",
-            against(report.recovery_point_ms, RECOVERY_POINT_MAX_MS),
+            with_limit(report.recovery_point_ms, RECOVERY_POINT_MAX_MS),
         ),
-        ("recovery time", against(report.recovery_time_ms, RECOVERY_TIME_MAX_MS)),
+        (
+            "recovery time",
+            with_limit(report.recovery_time_ms, RECOVERY_TIME_MAX_MS),
+        ),
         (
             "writes lost",
             format!(
@@ -94,7 +97,7 @@ fn text(report: &Report, verdict: &str, layout: Layout) -> String {
                 report.containers_stopped, report.containers_released
             ),
         ),
-        ("wrong releases", wrong),
+        ("wrong releases", wrong_releases),
     ];
     if let Some(scans) = &report.scans {
         let (stopped, released) = (scans.stopped.len(), scans.released.len());

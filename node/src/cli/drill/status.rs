@@ -1,6 +1,6 @@
 //! `portcullis drill status` and `stop`: inspect or stop a drill that another process is running.
 
-use portcullis_config::Does;
+use portcullis_config::FaultAction;
 use portcullis_proto::v1;
 use serde_json::json;
 
@@ -19,34 +19,34 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
         Column::main("REMAINING").number(),
         Column::main("TRIGGERED").number(),
     ];
-    let (members, _) = Members::of(cluster).await?;
-    let known: Vec<_> = members
+    let (members, _) = Members::discover(cluster).await?;
+    let state: Vec<_> = members
         .0
         .iter()
-        .zip(members.drills(&v1::GetDrillRequest::default()).await)
+        .zip(members.drill_states(&v1::GetDrillRequest::default()).await)
         .collect();
-    let drill = known.iter().find_map(|(_, known)| known.as_ref().ok()?.drill.clone());
+    let drill = state.iter().find_map(|(_, state)| state.as_ref().ok()?.drill.clone());
     output.document(
         || {
-            let nodes = known.iter().map(|(member, known)| match known {
-                Ok(known) => to_json("GetDrillResponse", known),
+            let nodes = state.iter().map(|(member, state)| match state {
+                Ok(state) => to_json("GetDrillResponse", state),
                 Err(_) => json!({ "node": member.id, "answers": false }),
             });
             json!({ "nodes": nodes.collect::<Vec<_>>() })
         },
         |layout| {
             let mut rows = Vec::new();
-            for (member, known) in &known {
+            for (member, state) in &state {
                 let node = format!("node-{}", member.id);
-                let Ok(known) = known else {
+                let Ok(state) = state else {
                     rows.push(vec![node, "no response".to_owned(), String::new(), String::new()]);
                     continue;
                 };
-                for fault in known.faults.iter().filter(|fault| fault.left_ms > 0) {
+                for fault in state.faults.iter().filter(|fault| fault.left_ms > 0) {
                     let kind = fault.fault.as_ref().and_then(|fault| fault.kind.as_ref());
                     rows.push(vec![
                         node.clone(),
-                        kind.map(harm).unwrap_or_default(),
+                        kind.map(describe_fault).unwrap_or_default(),
                         format!("{:.1} s", f64::from(fault.left_ms) / 1000.0),
                         format!("{} times", fault.touched),
                     ]);
@@ -61,16 +61,16 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
                 ),
                 None => "No drill is running.".to_owned(),
             };
-            if let Some(known) = known.iter().find_map(|(_, known)| known.as_ref().ok()) {
-                if known.second_person {
+            if let Some(state) = state.iter().find_map(|(_, state)| state.as_ref().ok()) {
+                if state.second_person {
                     drill += "\nDrills require four-eyes approval.";
                 }
-                for one in &known.approvals {
+                for approval in &state.approvals {
                     drill += &format!(
                         "\n{} has approved {}, until {}.",
-                        one.by,
-                        one.name,
-                        layout.time(one.ends_at_ms)
+                        approval.by,
+                        approval.name,
+                        layout.time(approval.ends_at_ms)
                     );
                 }
             }
@@ -83,48 +83,57 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-fn harm(kind: &v1::fault::Kind) -> String {
+fn describe_fault(kind: &v1::fault::Kind) -> String {
     use v1::fault::Kind;
-    let nodes = |cut: &v1::CutOff| {
-        cut.from
+    let nodes = |partition: &v1::CutOff| {
+        partition
+            .from
             .iter()
             .map(|node| format!("node-{node}"))
             .collect::<Vec<_>>()
             .join(", ")
     };
     match kind {
-        Kind::CutOff(cut) if cut.from.is_empty() => words(Does::Mute),
-        Kind::CutOff(cut) => format!("cannot reach {}", nodes(cut)),
-        Kind::SlowLinkMs(by) => words(Does::SlowLink(*by)),
-        Kind::SlowDiskMs(by) => words(Does::SlowDisk(*by)),
-        Kind::FullDisk(_) => words(Does::FullDisk),
-        Kind::ClockOffMs(by) => words(Does::ClockOff(i32::try_from(*by).unwrap_or(i32::MAX))),
-        Kind::Stall(_) => words(Does::Stall),
-        Kind::End(_) => words(Does::End),
-        Kind::Stop(_) => words(Does::Stop),
-        Kind::FailingDisk(_) => words(Does::FailingDisk),
-        Kind::LoseStore(_) => words(Does::LoseStore),
-        Kind::CertificateOver(of) if of.from.is_empty() => words(Does::CertificateOver),
-        Kind::CertificateOver(of) => format!("rejects the certificate of {}", nodes(of)),
+        Kind::CutOff(partition) if partition.from.is_empty() => words(FaultAction::Mute),
+        Kind::CutOff(partition) => format!("cannot reach {}", nodes(partition)),
+        Kind::SlowLinkMs(millis) => words(FaultAction::SlowLink(*millis)),
+        Kind::SlowDiskMs(millis) => words(FaultAction::SlowDisk(*millis)),
+        Kind::FullDisk(_) => words(FaultAction::FullDisk),
+        Kind::ClockOffMs(millis) => words(FaultAction::ClockOff(i32::try_from(*millis).unwrap_or(i32::MAX))),
+        Kind::Stall(_) => words(FaultAction::Stall),
+        Kind::End(_) => words(FaultAction::End),
+        Kind::Stop(_) => words(FaultAction::Stop),
+        Kind::FailingDisk(_) => words(FaultAction::FailingDisk),
+        Kind::LoseStore(_) => words(FaultAction::LoseStore),
+        Kind::CertificateOver(peers) if peers.from.is_empty() => words(FaultAction::CertificateOver),
+        Kind::CertificateOver(peers) => format!("rejects the certificate of {}", nodes(peers)),
     }
 }
 
 pub(super) async fn stop(cluster: &Cluster, output: &mut Output, options: &RequestOptions) -> Result<Exit, Failure> {
-    let Stopped { ended, silent, logged } = drill::stop(cluster, &context(options, None)?).await?;
+    let Stopped {
+        ended,
+        unconfirmed,
+        logged,
+    } = drill::stop(cluster, &context(options, None)?).await?;
     output.document(
-        || json!({ "ended": ended, "silent": silent, "in_log": logged.is_ok() }),
+        || json!({ "ended": ended, "silent": unconfirmed, "in_log": logged.is_ok() }),
         |layout| {
             let mut text = format!("Faults reverted: {ended}.");
-            for node in &silent {
+            for node in &unconfirmed {
                 text.push_str(&format!(
                     " node-{node} does not respond; its faults expire automatically."
                 ));
             }
-            if let Err(why) = &logged {
-                text.push_str(&format!(" The stop is not recorded in the log yet: {why}."));
+            if let Err(error) = &logged {
+                text.push_str(&format!(" The stop is not recorded in the log yet: {error}."));
             }
             layout.paragraph(&text)
         },
     )?;
-    Ok(if silent.is_empty() { Exit::Ok } else { Exit::Degraded })
+    Ok(if unconfirmed.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Degraded
+    })
 }

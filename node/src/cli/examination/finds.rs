@@ -43,12 +43,12 @@ impl FromArgMatches for FindArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut given = Vec::new();
         for (option, (name, ..)) in OPTIONS.into_iter().enumerate() {
-            let places = matches.indices_of(name).into_iter().flatten();
+            let positions = matches.indices_of(name).into_iter().flatten();
             let values = matches.get_many::<String>(name).into_iter().flatten();
             given.extend(
-                places
+                positions
                     .zip(values)
-                    .map(|(place, value)| (place, (option, value.clone()))),
+                    .map(|(position, value)| (position, (option, value.clone()))),
             );
         }
         given.sort();
@@ -76,11 +76,11 @@ impl FindArgs {
                     .next("start each find with its own --found FAMILY"));
             }
         }
-        groups.into_iter().map(find).collect()
+        groups.into_iter().map(parse_find).collect()
     }
 }
 
-fn find(
+fn parse_find(
     [found, goods, quantity, unit, value, currency, hiding_place]: [Option<&str>; 7],
 ) -> Result<v1::ExaminationFind, Failure> {
     let found = found.unwrap_or_default();
@@ -94,29 +94,29 @@ fn find(
                 "use one of: {known}; or custom:NAME for a family of the policy"
             ))
         })?;
-    let lacks = |option: &str| {
+    let missing_option = |option: &str| {
         Failure::usage(option, format!("the find of {family} lacks {option}"))
             .next(format!("add it after --found {family}"))
     };
     let (quantity_thousandths, unit) = match (quantity, unit) {
-        (Some(quantity), Some(unit)) => (Some(scaled("--quantity", quantity, 3)?.unsigned_abs()), unit),
+        (Some(quantity), Some(unit)) => (Some(parse_fixed_point("--quantity", quantity, 3)?.unsigned_abs()), unit),
         (None, None) => (None, ""),
-        (Some(_), None) => return Err(lacks("--unit")),
-        (None, Some(_)) => return Err(lacks("--quantity")),
+        (Some(_), None) => return Err(missing_option("--unit")),
+        (None, Some(_)) => return Err(missing_option("--quantity")),
     };
     let value = match (value, currency) {
         (Some(value), Some(currency)) => Some(v1::Amount {
-            hundredths: scaled("--value", value, 2)?,
+            hundredths: parse_fixed_point("--value", value, 2)?,
             currency: currency.to_ascii_uppercase(),
         }),
         (None, None) => None,
-        (Some(_), None) => return Err(lacks("--currency")),
-        (None, Some(_)) => return Err(lacks("--value")),
+        (Some(_), None) => return Err(missing_option("--currency")),
+        (None, Some(_)) => return Err(missing_option("--value")),
     };
     Ok(v1::ExaminationFind {
         family: encode_family(family).into(),
         custom_family: encode_custom_family(family),
-        goods: goods.ok_or_else(|| lacks("--goods"))?.to_owned(),
+        goods: goods.ok_or_else(|| missing_option("--goods"))?.to_owned(),
         quantity_thousandths,
         unit: unit.to_owned(),
         value,
@@ -126,13 +126,13 @@ fn find(
 
 /// Parses a non-negative decimal as a fixed-point integer with `places` decimal places. Commas are rejected, because
 /// they could be decimal or thousands separators.
-fn scaled(option: &str, text: &str, places: usize) -> Result<i64, Failure> {
+fn parse_fixed_point(option: &str, text: &str, places: usize) -> Result<i64, Failure> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = format!("{whole}{fraction:0<places$}");
-    let plain = !whole.is_empty() && fraction.len() <= places && digits.bytes().all(|byte| byte.is_ascii_digit());
-    digits.parse().ok().filter(|_| plain).ok_or_else(|| {
-        let what = format!("{text:?} is not a number of at most 15 digits and {places} decimal places");
-        Failure::usage(option, what).next("use a decimal point and no thousands separator, such as 1250.5")
+    let is_valid = !whole.is_empty() && fraction.len() <= places && digits.bytes().all(|byte| byte.is_ascii_digit());
+    digits.parse().ok().filter(|_| is_valid).ok_or_else(|| {
+        let message = format!("{text:?} is not a number of at most 15 digits and {places} decimal places");
+        Failure::usage(option, message).next("use a decimal point and no thousands separator, such as 1250.5")
     })
 }
 
@@ -167,8 +167,8 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_or_ambiguous_find_names_its_option() {
-        for (more, option) in [
+    fn invalid_find_error_names_the_option() {
+        for (extra_args, option) in [
             ("--goods b", "--goods"),
             ("--found people", "--goods"),
             ("--found drugs --goods b", "--found"),
@@ -179,8 +179,8 @@ mod tests {
             ("--unit kg --quantity 99999999999999999", "--quantity"),
             ("--currency EUR --value 1.250", "--value"),
         ] {
-            let failure = finds(&format!("--found weapons --goods a {more}")).unwrap_err();
-            assert_eq!(failure.field.as_deref(), Some(option), "{more}");
+            let failure = finds(&format!("--found weapons --goods a {extra_args}")).unwrap_err();
+            assert_eq!(failure.field.as_deref(), Some(option), "{extra_args}");
         }
     }
 }

@@ -55,74 +55,74 @@ pub struct RecordNqrArgs {
 }
 
 pub(super) async fn order(cluster: &Cluster, output: &mut Output, args: &OrderNqrArgs) -> Result<Exit, Failure> {
-    const ORDER: &str = "NQR check of unloaded goods ordered: ";
+    const NOTE_PREFIX: &str = "NQR check of unloaded goods ordered: ";
     let context = context(&args.options, None)?;
-    let text = ORDER.to_owned() + one_line("--reason", &args.reason, TEXT_MAX - ORDER.len())?;
-    let inspection = args.target.number(cluster).await?;
+    let text = NOTE_PREFIX.to_owned() + validate_single_line("--reason", &args.reason, TEXT_MAX - NOTE_PREFIX.len())?;
+    let inspection = args.target.resolve(cluster).await?;
     report_status(cluster, &context, inspection, NqrStatus::Ordered).await?;
     let applied = add_note(cluster, &context, inspection, text).await.map_err(|failure| {
         failure.next("the check is ordered, but its reason is not in the case; add it with `inspection note`")
     })?;
-    let told =
+    let message =
         format!("Ordered an NQR check; a release of insp-{inspection} needs its result and an examination record");
-    report(output, applied, &context, json!({ "inspection": inspection }), &told)
+    report(output, applied, &context, json!({ "inspection": inspection }), &message)
 }
 
 pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &RecordNqrArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
-    let package = one_line("--package", &args.package, TEXT_MAX)?;
+    let package = validate_single_line("--package", &args.package, TEXT_MAX)?;
     let bytes = files::read(&args.readings)?;
     let readings = nqr_file::read(&bytes).map_err(|error| {
         files::failure(&args.readings, error.to_string())
             .next("export the readings again; `portcullis evaluate nqr --samples-to DIR` writes examples of the format")
     })?;
-    let mut source = format!("{VERSION}; SHA-256 of the readings {}", Digest::of(&bytes));
+    let mut provenance = format!("{VERSION}; SHA-256 of the readings {}", Digest::of(&bytes));
     let table = match &args.lines {
         None => LineTable::built_in().clone(),
         Some(file) => {
             let bytes = files::read(file)?;
-            source += &format!(", of the added lines {}", Digest::of(&bytes));
+            provenance += &format!(", of the added lines {}", Digest::of(&bytes));
             LineTable::extended(&bytes).map_err(|error| {
                 files::failure(file, error.to_string())
                     .next("correct the table (docs/reference/detectors.md lists its columns), or leave out --lines")
             })?
         }
     };
-    let inspection = args.target.number(cluster).await?;
+    let inspection = args.target.resolve(cluster).await?;
     let request = v1::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         consistency: v1::Consistency::Quorum.into(),
         view: v1::InspectionView::Full.into(),
     };
-    let case = cluster.ask(&request).await?.inspection.unwrap_or_default();
+    let case = cluster.call(&request).await?.inspection.unwrap_or_default();
     let check = Check::of(&readings, &table, &declared_codes(&case));
     let headline = result::headline(&check, package);
-    let unrecorded = |failure: Failure| failure.next(format!("this result is not in the case: {headline}"));
+    let add_unrecorded_hint = |failure: Failure| failure.next(format!("this result is not in the case: {headline}"));
     let status = check.verdict();
-    let mut told = format!("Recorded in insp-{inspection}");
+    let mut message = format!("Recorded in insp-{inspection}");
     // If the command is interrupted, the container must remain held. So report an alarm before adding its note, and an
     // all-clear only afterwards.
     if status.stops_container() {
         report_status(cluster, &context, inspection, status)
             .await
-            .map_err(unrecorded)?;
+            .map_err(add_unrecorded_hint)?;
         if case.stage() != v1::Stage::Seized {
-            told += "; its release needs a new examination record and two officers";
+            message += "; its release needs a new examination record and two officers";
         }
     }
-    let note = result::note(&check, &headline, &source);
+    let note = result::note(&check, &headline, &provenance);
     let applied = add_note(cluster, &context, inspection, note)
         .await
-        .map_err(unrecorded)?;
+        .map_err(add_unrecorded_hint)?;
     if !status.stops_container() {
         let reported = report_status(cluster, &context, inspection, status).await;
         reported.map_err(|failure| {
             failure.next("the result is in the notes, but an order stays open; repeat the command")
         })?;
     }
-    let mut more = result::json(&check);
-    more["inspection"] = json!(inspection);
-    report_with(output, applied, &context, more, &told, |layout| {
+    let mut extra_fields = result::json(&check);
+    extra_fields["inspection"] = json!(inspection);
+    report_with(output, applied, &context, extra_fields, &message, |layout| {
         format!(
             "{}\n{}",
             layout.paragraph(&headline),
@@ -131,7 +131,7 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
     })
 }
 
-fn one_line<'a>(option: &str, text: &'a str, bytes_max: usize) -> Result<&'a str, Failure> {
+fn validate_single_line<'a>(option: &str, text: &'a str, bytes_max: usize) -> Result<&'a str, Failure> {
     let text = text.trim();
     if text.is_empty() || text.len() > bytes_max || text.contains(char::is_control) {
         return Err(Failure::usage(
@@ -167,7 +167,7 @@ async fn add_note(
         text,
         mark: None,
     };
-    Ok(cluster.ask(&request).await?.applied)
+    Ok(cluster.call(&request).await?.applied)
 }
 
 /// Reports the NQR status. The request ID is derived from the note's, so retrying the command is idempotent.
@@ -186,5 +186,5 @@ async fn report_status(
         inspection,
         status: encode_nqr_status(status).into(),
     };
-    cluster.ask(&request).await.map(drop)
+    cluster.call(&request).await.map(drop)
 }

@@ -7,7 +7,7 @@ use portcullis_learning::risk::Examined;
 use portcullis_proto::v1;
 use portcullis_wire::vocabulary::decode_family;
 
-use super::method_word;
+use super::method_name;
 use crate::cli::moment::resolve;
 use crate::cli::search::{self, Period};
 use crate::cli::words;
@@ -17,7 +17,7 @@ use crate::layout::{Column, Layout};
 use crate::time;
 
 /// Calls `visit` for each outcome in `period`, newest first.
-pub(in crate::cli) async fn each(
+pub(in crate::cli) async fn for_each(
     cluster: &Cluster,
     period: Period,
     mut visit: impl FnMut(v1::ExaminationOutcome) -> Result<(), Failure>,
@@ -31,7 +31,7 @@ pub(in crate::cli) async fn each(
         consistency: v1::Consistency::Quorum.into(),
     };
     loop {
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         page.outcomes.into_iter().try_for_each(&mut visit)?;
         if page.next_page_token.is_empty() {
             return Ok(());
@@ -46,7 +46,7 @@ pub(in crate::cli) fn probability(ppm: u32) -> f64 {
 }
 
 /// Converts an outcome to a training example, with only the manifest fields that risk models use.
-pub(in crate::cli) fn examined(outcome: v1::ExaminationOutcome) -> Examined {
+pub(in crate::cli) fn to_examined(outcome: v1::ExaminationOutcome) -> Examined {
     let inspection = outcome.inspection.unwrap_or_default();
     let manifest = inspection.manifest.unwrap_or_default();
     let goods = manifest.goods.into_iter().map(|item| GoodsItem {
@@ -100,13 +100,13 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout)
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
             layout.time(outcome.examined_at_ms),
-            method_word(outcome.method()),
+            method_name(outcome.method()),
             match outcome.found.is_empty() {
                 true => "nothing".to_owned(),
-                false => found(outcome).join(", "),
+                false => found_families(outcome).join(", "),
             },
             search::outcome(outcome.outcome()),
-            selection(outcome).to_owned(),
+            selection_label(outcome).to_owned(),
             probability(outcome.scan_ppm).to_string(),
             probability(outcome.examination_ppm).to_string(),
         ])
@@ -115,13 +115,13 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout)
 }
 
 /// Returns the names of the threat families that were found.
-pub(in crate::cli) fn found(outcome: &v1::ExaminationOutcome) -> Vec<String> {
+pub(in crate::cli) fn found_families(outcome: &v1::ExaminationOutcome) -> Vec<String> {
     let built_in = outcome.found().filter(|family| *family != v1::ThreatFamily::Custom);
     let built_in = built_in.map(|family| words::family(family.into()));
     built_in.chain(outcome.custom_found.iter().cloned()).collect()
 }
 
 /// Returns how the container was selected, as spelled in an outcomes file.
-pub(in crate::cli) fn selection(outcome: &v1::ExaminationOutcome) -> &'static str {
+pub(in crate::cli) fn selection_label(outcome: &v1::ExaminationOutcome) -> &'static str {
     if outcome.random { "random" } else { "targeted" }
 }

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::TargetArg;
 use super::finds::FindArgs;
-use crate::cli::bill::Related;
+use crate::cli::bill::RelatedContainers;
 use crate::cli::files;
 use crate::cli::request::{RequestOptions, context, encode, entry_text, report_with};
 use crate::client::Cluster;
@@ -39,7 +39,7 @@ pub struct ExamineArgs {
     #[arg(long, value_name = "N")]
     minutes: Option<u32>,
     /// Time of the examination, such as 2026-12-01T08:00+01:00; UTC without an offset. By default now.
-    #[arg(long, value_name = "TIME", value_parser = moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<u64>,
     /// Number of the new seal.
     #[arg(long, value_name = "SEAL")]
@@ -71,23 +71,23 @@ enum Method {
     Sampling = v1::ExaminationMethod::Sampling as isize,
 }
 
-pub(super) fn moment(text: &str) -> Result<u64, String> {
+pub(super) fn parse_time(text: &str) -> Result<u64, String> {
     time::parse(text).ok_or_else(|| "expected a time such as 2026-12-01T08:00+01:00".to_owned())
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
     let finds = args.finds.finds()?;
-    check_room(args.photos.len())?;
+    check_photo_limit(args.photos.len())?;
     let photos: Vec<Vec<u8>> = args
         .photos
         .iter()
         .map(|file| read_photo(file))
         .collect::<Result<_, _>>()?;
-    let inspection = args.target.number(cluster).await?;
+    let inspection = args.target.resolve(cluster).await?;
     // Skip this check on a retry, where photos that are already attached would be counted twice.
     if !photos.is_empty() && args.options.request_id.is_none() {
-        check_room(photos.len() + super::get(cluster, inspection).await?.photos.len())?;
+        check_photo_limit(photos.len() + super::fetch_examination(cluster, inspection).await?.photos.len())?;
     }
     let (find_count, photo_count) = (finds.len(), photos.len());
     let request = v1::RecordExaminationRequest {
@@ -104,31 +104,31 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
         }),
         correction: args.correct.clone(),
     };
-    let applied = cluster.ask(&request).await?.applied;
-    for (at, (file, photo)) in args.photos.iter().zip(photos).enumerate() {
+    let applied = cluster.call(&request).await?.applied;
+    for (index, (file, photo)) in args.photos.iter().zip(photos).enumerate() {
         let request = v1::AddPhotoRequest {
-            context: photo_context(&context, at),
+            context: photo_context(&context, index),
             inspection,
             photo: photo.into(),
         };
-        cluster.ask(&request).await.map_err(|failure| {
+        cluster.call(&request).await.map_err(|failure| {
             crate::cli::request::warn_of_omission(applied);
-            let what = format!(
-                "the record is saved ({}), with {at} of {photo_count} photos: {}",
+            let error_message = format!(
+                "the record is saved ({}), with {index} of {photo_count} photos: {}",
                 entry_text(applied),
                 failure.what
             );
-            let again = format!(
+            let retry_hint = format!(
                 "to attach the rest, repeat the command with --request-id {}",
                 context.request
             );
-            Failure::new(failure.exit, what)
+            Failure::new(failure.exit, error_message)
                 .field(file.display().to_string())
-                .next(again)
+                .next(retry_hint)
         })?;
     }
     let corrected = args.correct.is_some();
-    let told = format!(
+    let message = format!(
         "{} the examination of insp-{inspection}: {}{}",
         if corrected { "Corrected" } else { "Recorded" },
         match find_count {
@@ -142,14 +142,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
             count => format!(", {count} photos"),
         }
     );
-    let mut more =
+    let mut extra_fields =
         json!({ "inspection": inspection, "finds": find_count, "photos": photo_count, "correction": corrected });
-    let mut related = Related::default();
+    let mut related = RelatedContainers::default();
     if find_count > 0 {
-        related = Box::pin(Related::of(cluster, inspection)).await;
-        more["same_bill"] = related.json();
+        related = Box::pin(RelatedContainers::fetch(cluster, inspection)).await;
+        extra_fields["same_bill"] = related.json();
     }
-    report_with(output, applied, &context, more, &told, |layout| {
+    report_with(output, applied, &context, extra_fields, &message, |layout| {
         match corrected && find_count == 0 {
 true => layout.paragraph(&format!("If a find had stopped other containers: portcullis selection withdraw --find insp-{inspection} --reason TEXT")),
 false => related.text(layout),
@@ -157,12 +157,12 @@ false => related.text(layout),
     })
 }
 
-fn check_room(photos: usize) -> Result<(), Failure> {
+fn check_photo_limit(photos: usize) -> Result<(), Failure> {
     if photos <= PHOTOS_MAX {
         return Ok(());
     }
-    let what = format!("the inspection would have {photos} photos; at most {PHOTOS_MAX} are allowed");
-    Err(Failure::usage("--photo", what).next("attach fewer photos"))
+    let message = format!("the inspection would have {photos} photos; at most {PHOTOS_MAX} are allowed");
+    Err(Failure::usage("--photo", message).next("attach fewer photos"))
 }
 
 fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
@@ -175,10 +175,10 @@ fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
 }
 
 /// Derives a photo's request ID from the record's, so that a retry does not attach the photo twice.
-fn photo_context(record: &Context, at: usize) -> Option<v1::RequestContext> {
+fn photo_context(record: &Context, index: usize) -> Option<v1::RequestContext> {
     let digest = Digest::of(record.request.as_str().as_bytes());
     encode(record).map(|context| v1::RequestContext {
-        request_id: format!("photo-{}-{at}", hex::encode(&digest.0[..16])),
+        request_id: format!("photo-{}-{index}", hex::encode(&digest.0[..16])),
         ..context
     })
 }

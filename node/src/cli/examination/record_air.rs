@@ -4,8 +4,8 @@ use clap::Args;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::record::moment;
-use super::{TargetArg, full_view};
+use super::record::parse_time;
+use super::{TargetArg, fetch_inspection_or_default};
 use crate::cli::air;
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report_with};
@@ -21,27 +21,27 @@ pub struct RecordAirArgs {
     target: TargetArg,
     /// A reading as "GAS VALUE DETECTION_LIMIT UNIT"; repeat for each gas. VALUE is a number, nd for not detected, or >N for
     /// over range. UNIT is ppm, ppb, %, g/m3, mg/m3 or ug/m3, or %LEL for flammability.
-    #[arg(long = "gas", value_name = "READING", required = true, value_parser = reading)]
+    #[arg(long = "gas", value_name = "READING", required = true, value_parser = parse_gas_reading)]
     gases: Vec<v1::GasReading>,
     /// The container was vented before this measurement. Without venting, no reading clears a hazard.
     #[arg(long)]
     vented: bool,
     /// Time of the measurement, such as 2026-12-01T08:00+01:00; UTC without an offset. By default now.
-    #[arg(long, value_name = "TIME", value_parser = moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
     at: Option<u64>,
     /// Request options; the principal is the officer.
     #[command(flatten)]
     options: RequestOptions,
 }
 
-fn reading(text: &str) -> Result<v1::GasReading, String> {
+fn parse_gas_reading(text: &str) -> Result<v1::GasReading, String> {
     let words = Vec::from_iter(text.split_whitespace());
     let Some((gas @ [_, ..], [value, limit, unit])) = words.split_last_chunk::<3>() else {
         return Err("give gas, value, detection limit and unit in quotes, as in \"phosphine 0.3 0.01 ppm\"".to_owned());
     };
-    let number = |what: &str, text: &str| {
+    let number = |field: &str, text: &str| {
         text.parse::<f64>()
-            .map_err(|_| format!("the {what} {text:?} is not a number such as 0.3 or 1200"))
+            .map_err(|_| format!("the {field} {text:?} is not a number such as 0.3 or 1200"))
     };
     let not_detected = value.eq_ignore_ascii_case("nd");
     let concentration = (!not_detected).then(|| number("value", value.trim_start_matches('>')));
@@ -57,7 +57,7 @@ fn reading(text: &str) -> Result<v1::GasReading, String> {
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: RecordAirArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
-    let inspection = args.target.number(cluster).await?;
+    let inspection = args.target.resolve(cluster).await?;
     let request = v1::RecordAirRequest {
         context: encode(&context),
         inspection,
@@ -65,11 +65,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: RecordAirA
         vented: args.vented,
         measured_at_ms: args.at,
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let case = full_view(cluster, inspection).await;
-    let more = json!({ "inspection": inspection, "air": case.air.as_ref().map(|air| to_json("ContainerAir", air)) });
-    let told = format!("The measurement of insp-{inspection} is recorded");
-    report_with(output, applied, &context, more, &told, |layout| {
+    let applied = cluster.call(&request).await?.applied;
+    let case = fetch_inspection_or_default(cluster, inspection).await;
+    let extra_fields =
+        json!({ "inspection": inspection, "air": case.air.as_ref().map(|air| to_json("ContainerAir", air)) });
+    let message = format!("The measurement of insp-{inspection} is recorded");
+    report_with(output, applied, &context, extra_fields, &message, |layout| {
         air::section(&case, layout)
     })
 }

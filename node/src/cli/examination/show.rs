@@ -6,7 +6,7 @@ use portcullis_proto::v1;
 use portcullis_wire::photo::photo_format;
 use serde_json::json;
 
-use super::{full_view, method_word};
+use super::{fetch_inspection_or_default, method_name};
 use crate::cli::json::to_json;
 use crate::cli::{air, files, search, words};
 use crate::client::Cluster;
@@ -26,7 +26,7 @@ pub(super) async fn run(
         None => Vec::new(),
     };
     let saved: Vec<String> = saved.iter().map(|file| file.display().to_string()).collect();
-    let case = full_view(cluster, examination.inspection).await;
+    let case = fetch_inspection_or_default(cluster, examination.inspection).await;
     output.document(
         || {
             let mut json = to_json("GetExaminationResponse", examination);
@@ -56,7 +56,7 @@ async fn save_photos(
             photo: photo.clone(),
             consistency: v1::Consistency::Quorum.into(),
         };
-        let photo = cluster.ask(&request).await?;
+        let photo = cluster.call(&request).await?;
         if photo.erased {
             remark(format!("Photo {number} was erased."));
             continue;
@@ -84,12 +84,12 @@ fn text(examination: &v1::GetExaminationResponse, layout: Layout) -> String {
         ("photos", examination.photos.len().to_string()),
     ]) + "\n";
     for (record, number) in records.iter().zip(1..) {
-        let standing = match records.get(number) {
+        let suffix = match records.get(number) {
             None => " (current)",
             Some(next) if next.correction.is_some() => " (corrected)",
             Some(_) => "",
         };
-        text += &layout.section(&format!("Record {number}{standing}"), |layout| {
+        text += &layout.section(&format!("Record {number}{suffix}"), |layout| {
             record_text(record, layout)
         });
     }
@@ -100,15 +100,15 @@ fn record_text(record: &v1::ExaminationVersion, layout: Layout) -> String {
     let result = record.result.clone().unwrap_or_default();
     let recorded = format!(
         "{} by {}, log entry {}",
-        time::with_day(record.recorded_at_ms),
+        time::format_date_time(record.recorded_at_ms),
         record.by,
         record.entry
     );
     let mut facts = vec![
         ("recorded", recorded),
         ("correction", record.correction.clone().unwrap_or_default()),
-        ("method", method_word(result.method())),
-        ("examined", time::with_day(result.examined_at_ms())),
+        ("method", method_name(result.method())),
+        ("examined", time::format_date_time(result.examined_at_ms())),
         (
             "duration",
             result

@@ -14,7 +14,7 @@ pub(super) struct ReportArgs {
     verdict: Verdict,
     /// A suspicious region, in percent of the image from its top left. Prefix with `above:` for the view from above.
     /// Repeatable.
-    #[arg(long, value_name = "LEFT,TOP,RIGHT,BOTTOM[:COMMENT]", value_parser = mark)]
+    #[arg(long, value_name = "LEFT,TOP,RIGHT,BOTTOM[:COMMENT]", value_parser = parse_mark)]
     mark: Vec<v1::ReadingMark>,
     /// A remark for officers. Remarks and mark comments are saved in the personal data store.
     #[arg(long, value_name = "TEXT")]
@@ -34,7 +34,7 @@ enum Verdict {
 }
 
 impl ReportArgs {
-    pub(super) fn report(self) -> v1::ImageReport {
+    pub(super) fn into_report(self) -> v1::ImageReport {
         v1::ImageReport {
             verdict: self.verdict as i32,
             marks: self.mark,
@@ -44,7 +44,7 @@ impl ReportArgs {
     }
 }
 
-fn mark(text: &str) -> Result<v1::ReadingMark, &'static str> {
+fn parse_mark(text: &str) -> Result<v1::ReadingMark, &'static str> {
     let (view, text) = match text.strip_prefix("above:") {
         Some(rest) => (v1::Modality::RadiographyAbove, rest),
         None => (v1::Modality::Radiography, text),
@@ -76,15 +76,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mark_is_four_percentages_and_any_comment() {
-        let read = mark("above:4, 55%,9.5,100:at 12:00, left").unwrap();
-        let place = read.mark.unwrap();
+    fn parses_four_percentages_and_a_comment() {
+        let parsed = parse_mark("above:4, 55%,9.5,100:at 12:00, left").unwrap();
+        let region = parsed.mark.unwrap();
         assert_eq!(
-            [place.left, place.top, place.right, place.bottom],
+            [region.left, region.top, region.right, region.bottom],
             [400, 5500, 950, 10_000]
         );
         assert_eq!(
-            (place.view(), read.comment.as_str()),
+            (region.view(), parsed.comment.as_str()),
             (v1::Modality::RadiographyAbove, "at 12:00, left")
         );
         for bad in [
@@ -96,7 +96,7 @@ mod tests {
             "NaN,0,1,1",
             "-1,0,1,1",
         ] {
-            assert!(mark(bad).is_err(), "{bad}");
+            assert!(parse_mark(bad).is_err(), "{bad}");
         }
     }
 }

@@ -3,10 +3,10 @@
 use portcullis_command::duration::format_duration;
 use portcullis_proto::v1;
 
-use crate::cli::case_file::image_reviews::verdict;
+use crate::cli::case_file::image_reviews::verdict_label;
 use crate::layout::{Column, Layout};
 
-pub(super) fn room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String {
+pub(super) fn render_room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String {
     const ANALYSTS: [Column<'_>; 4] = [
         Column::key("ANALYST"),
         Column::main("ON DUTY SINCE"),
@@ -18,41 +18,41 @@ pub(super) fn room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String 
         Column::key("CONTAINER"),
         Column::main("VERDICTS").prose(),
     ];
-    let unused = if room.enabled {
+    let disabled_notice = if room.enabled {
         ""
     } else {
         "sends no images to analysts; add an [image_review] section"
     };
     let age = |at: u64| format_duration(room.port_time_ms.saturating_sub(at) / 1000 * 1000);
     let mut parts = vec![layout.facts(&[
-        ("policy", unused.to_owned()),
+        ("policy", disabled_notice.to_owned()),
         ("waiting", room.waiting.to_string()),
         ("disputed", room.disputed.to_string()),
         ("longest wait", room.oldest_at_ms.map(age).unwrap_or_default()),
         ("on duty", room.analysts.len().to_string()),
     ])];
-    let analysts = room.analysts.iter().map(|one| {
-        let terminals = if one.terminals.is_empty() {
+    let analysts = room.analysts.iter().map(|item| {
+        let terminals = if item.terminals.is_empty() {
             "all".to_owned()
         } else {
-            one.terminals.join(", ")
+            item.terminals.join(", ")
         };
         vec![
-            one.name.clone(),
-            layout.time(one.since_ms),
+            item.name.clone(),
+            layout.time(item.since_ms),
             terminals,
-            one.allocated.to_string(),
+            item.allocated.to_string(),
         ]
     });
     parts.extend((!room.analysts.is_empty()).then(|| layout.table(&ANALYSTS, analysts.collect())));
-    let disputes = room.disputes.iter().map(|one| {
-        let verdicts = one
+    let disputes = room.disputes.iter().map(|item| {
+        let verdicts = item
             .readings
             .iter()
-            .map(|one| format!("{}: {}", one.by, verdict(one.verdict())));
+            .map(|item| format!("{}: {}", item.by, verdict_label(item.verdict())));
         vec![
-            one.review.to_string(),
-            one.equipment_id.clone(),
+            item.review.to_string(),
+            item.equipment_id.clone(),
             Vec::from_iter(verdicts).join(", "),
         ]
     });
@@ -60,7 +60,7 @@ pub(super) fn room(room: &v1::GetReadingRoomResponse, layout: Layout) -> String 
     Vec::from_iter(parts.iter().map(|part| part.trim_end())).join("\n\n")
 }
 
-pub(super) fn work(work: Option<&v1::ImageWork>, layout: Layout) -> String {
+pub(super) fn render_work(work: Option<&v1::ImageWork>, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("IMAGE"),
         Column::key("REVIEW").number(),
@@ -75,7 +75,7 @@ pub(super) fn work(work: Option<&v1::ImageWork>, layout: Layout) -> String {
         Some(work) if work.tasks.is_empty() => return "No image is waiting for you.".to_owned(),
         Some(work) => &work.tasks,
     };
-    let rows = tasks.iter().zip(["current", "next"]).map(|(task, place)| {
+    let rows = tasks.iter().zip(["current", "next"]).map(|(task, position)| {
         let case = task.inspection.clone().unwrap_or_default();
         let manifest = case.manifest.unwrap_or_default();
         let goods = manifest
@@ -87,7 +87,12 @@ pub(super) fn work(work: Option<&v1::ImageWork>, layout: Layout) -> String {
             (true, true) => "empty".to_owned(),
             (true, false) => "nothing yet".to_owned(),
         };
-        vec![place.to_owned(), task.review.to_string(), case.equipment_id, declared]
+        vec![
+            position.to_owned(),
+            task.review.to_string(),
+            case.equipment_id,
+            declared,
+        ]
     });
     layout.table(&COLUMNS, rows.collect())
 }

@@ -22,13 +22,13 @@ const COLUMNS: [Column<'_>; 6] = [
 ];
 
 pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
-    let copies = readings::copies_after_a_change(cluster).await;
-    let complete = copies.is_some_and(|copies| readings::is_checked(&copies) && copies.missing == 0);
+    let copies = readings::wait_for_replication(cluster).await;
+    let complete = copies.is_some_and(|copies| readings::is_replica_check_current(&copies) && copies.missing == 0);
     let mut scans = BTreeMap::<_, (v1::LostReading, Vec<String>)>::new();
     let mut after = Bytes::new();
     loop {
         let page = cluster
-            .ask(&v1::ListLostReadingsRequest { after, describe: true })
+            .call(&v1::ListLostReadingsRequest { after, describe: true })
             .await?
             .readings;
         let Some(last) = page.last() else { break };
@@ -43,10 +43,10 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
     }
     output.document(
         || {
-            let lost = scans.values().map(|(one, digests)| {
+            let lost = scans.values().map(|(reading, digests)| {
                 json!({
-                    "equipment_id": one.equipment_id, "inspection": one.inspection, "device": one.device,
-                    "captured_at_ms": one.captured_at_ms, "scan": hex::encode(&one.scan), "digests": digests,
+                    "equipment_id": reading.equipment_id, "inspection": reading.inspection, "device": reading.device,
+                    "captured_at_ms": reading.captured_at_ms, "scan": hex::encode(&reading.scan), "digests": digests,
                 })
             });
             json!({ "lost": Vec::from_iter(lost), "complete": complete })
@@ -55,13 +55,13 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
             if scans.is_empty() && !layout.is_csv() {
                 return "No reading is known to be lost.".to_owned();
             }
-            let rows = scans.values().map(|(one, digests)| {
+            let rows = scans.values().map(|(reading, digests)| {
                 vec![
-                    one.equipment_id.clone(),
-                    format!("insp-{}", one.inspection),
-                    one.device.clone(),
-                    or_dash((one.captured_at_ms > 0).then(|| layout.time(one.captured_at_ms))),
-                    or_dash(one.scan.get(..6).map(hex::encode)),
+                    reading.equipment_id.clone(),
+                    format!("insp-{}", reading.inspection),
+                    reading.device.clone(),
+                    or_dash((reading.captured_at_ms > 0).then(|| layout.time(reading.captured_at_ms))),
+                    or_dash(reading.scan.get(..6).map(hex::encode)),
                     digests.len().to_string(),
                 ]
             });

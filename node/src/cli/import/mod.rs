@@ -9,17 +9,17 @@ use std::path::Path;
 use serde::Serialize;
 use serde_json::json;
 
-use super::backup::{failed, store_url};
+use super::backup::{store_url, to_failure};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
 /// Maximum payload size of one streamed message.
-const PART_BYTES: usize = 32 << 10;
+const CHUNK_BYTES: usize = 32 << 10;
 
 /// The result for one kind of data.
 #[derive(Debug, Clone, Copy, Serialize)]
-struct Imported {
+struct ImportSummary {
     imported: u64,
     still_lost: u64,
     /// Whether the nodes had finished checking for missing data.
@@ -27,13 +27,13 @@ struct Imported {
 }
 
 pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) -> Result<Exit, Failure> {
-    let records = personal::Source::open(from).await.map_err(|error| failed(&error));
+    let records = personal::Source::open(from).await.map_err(|error| to_failure(&error));
     if matches!(records, Ok(None)) && store_url(from).is_none() && !from.join("blobs").is_dir() {
-        let why = format!(
+        let message = format!(
             "--from: {} has neither a `blobs` directory nor a personal data store; specify a data directory or a backup",
             from.display()
         );
-        return Err(Failure::new(Exit::Error, why));
+        return Err(Failure::new(Exit::Error, message));
     }
     let readings = readings::import(cluster, from).await?;
     let records = records.inspect_err(|_| remark(format!("Imported {} readings.", readings.imported)))?;
@@ -45,13 +45,13 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
             json
         },
         |_| {
-            let line = |what: &str, done: Imported| {
-                let more = match done.complete {
+            let line = |kind: &str, summary: ImportSummary| {
+                let suffix = match summary.complete {
                     true => "",
                     false => ". The nodes are still checking for missing data: run this again when they have finished",
                 };
-                let (imported, lost, from) = (done.imported, done.still_lost, from.display());
-                format!("Imported {imported} {what}; {lost} lost {what} were not found in {from}{more}")
+                let (imported, lost, from) = (summary.imported, summary.still_lost, from.display());
+                format!("Imported {imported} {kind}; {lost} lost {kind} were not found in {from}{suffix}")
             };
             format!("{}\n{}", line("readings", readings), line("personal records", personal))
         },
@@ -61,7 +61,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
     }
     match [readings, personal]
         .iter()
-        .all(|done| done.still_lost == 0 && done.complete)
+        .all(|summary| summary.still_lost == 0 && summary.complete)
     {
         true => Ok(Exit::Ok),
         false => Ok(Exit::Degraded),

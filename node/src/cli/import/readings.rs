@@ -10,25 +10,25 @@ use portcullis_consensus::{DerivedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_proto::v1;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
-use portcullis_server::backup::store::{Store, Stored};
+use portcullis_server::backup::store::{BackupRecord, Store};
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use super::{Imported, PART_BYTES};
-use crate::cli::backup::{failed, store_url};
+use super::{CHUNK_BYTES, ImportSummary};
+use crate::cli::backup::{store_url, to_failure};
 use crate::cli::readings;
 use crate::client::Cluster;
 use crate::failure::{CallKind, Failure};
 use crate::output::remark;
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 enum Source {
     /// A directory without readings.
     Empty,
     Directory(StoredReadings),
     /// A backup store, with one backup per cluster.
-    Store(Store, Vec<Stored>),
+    Store(Store, Vec<BackupRecord>),
 }
 
 impl Source {
@@ -42,7 +42,7 @@ impl Source {
         let store = Store::open(url)?;
         let mut backups = store.list().await?;
         anyhow::ensure!(!backups.is_empty(), "--from: {url} holds no backup");
-        backups.dedup_by(|one, other| one.cluster == other.cluster);
+        backups.dedup_by(|a, b| a.cluster == b.cluster);
         Ok(Self::Store(store, backups))
     }
 
@@ -61,20 +61,20 @@ impl Source {
     }
 }
 
-pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, Failure> {
-    let source = Source::open(from).await.map_err(|error| failed(&error))?;
+pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<ImportSummary, Failure> {
+    let source = Source::open(from).await.map_err(|error| to_failure(&error))?;
     // After a node removal or a restore, the nodes need time to detect which readings are lost.
-    let copies = readings::copies_after_a_change(cluster).await;
+    let copies = readings::wait_for_replication(cluster).await;
     let (mut imported, mut absent, mut after) = (0_u64, 0_u64, Bytes::new());
     let interrupted = |status: &Status, imported: u64| {
         Failure::of_status(status, CallKind::Read)
             .next(format!("{imported} were imported; run the command again for the rest"))
     };
     // Import derived readings last, because a node verifies them against their original file.
-    let mut recipes = Vec::new();
+    let mut derived = Vec::new();
     loop {
         let page = cluster
-            .ask(&v1::ListLostReadingsRequest { after, describe: false })
+            .call(&v1::ListLostReadingsRequest { after, describe: false })
             .await?
             .readings;
         let Some(last) = page.last() else { break };
@@ -83,7 +83,7 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
             let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
             match source.get(InspectionNo(lost.inspection), digest).await {
                 Ok(Some(content)) if DerivedReadings::decode(&content).is_some() => {
-                    recipes.push((lost.inspection, content))
+                    derived.push((lost.inspection, content))
                 }
                 Ok(Some(content)) => match send_or_skip(cluster, lost.inspection, &content).await {
                     Ok(true) => imported += 1,
@@ -95,30 +95,30 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
                     remark(format!(
                         "Skipping a reading of insp-{}: {}",
                         lost.inspection,
-                        failed(&error).what
+                        to_failure(&error).what
                     ));
                     absent += 1;
                 }
             }
         }
     }
-    for (inspection, recipe) in recipes {
-        match send_or_skip(cluster, inspection, &recipe).await {
+    for (inspection, derived_content) in derived {
+        match send_or_skip(cluster, inspection, &derived_content).await {
             Ok(true) => imported += 1,
             Ok(false) => absent += 1,
             Err(status) => return Err(interrupted(&status, imported)),
         }
     }
-    let end = Instant::now() + cluster.timeout();
-    while readings::copies(cluster)
+    let deadline = Instant::now() + cluster.timeout();
+    while readings::replication_status(cluster)
         .await
         .is_some_and(|copies| copies.lost > absent)
-        && Instant::now() < end
+        && Instant::now() < deadline
     {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
-    let complete = copies.is_some_and(|copies| readings::is_checked(&copies) && copies.missing == 0);
-    Ok(Imported {
+    let complete = copies.is_some_and(|copies| readings::is_replica_check_current(&copies) && copies.missing == 0);
+    Ok(ImportSummary {
         imported,
         still_lost: absent,
         complete,
@@ -128,32 +128,32 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
 /// Sends a reading to each node in turn until one accepts it. Returns `false` if this particular reading is rejected.
 /// Fails on errors that would also affect other readings.
 async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<bool, Status> {
-    let mut refusal = None;
-    let mut last = Status::unavailable("no node was queried");
-    for number in 0..cluster.size() {
+    let mut rejection = None;
+    let mut last_error = Status::unavailable("no node was queried");
+    for index in 0..cluster.size() {
         let part = |data: &[u8]| v1::ImportReadingRequest {
             inspection,
             data: content.slice_ref(data),
         };
-        let parts = futures::stream::iter(content.chunks(PART_BYTES).map(part).collect::<Vec<_>>());
-        let sent = async {
-            let mut node = ReadingServiceClient::new(PacedChannel::new(cluster.connect(number).await?.0));
+        let parts = futures::stream::iter(content.chunks(CHUNK_BYTES).map(part).collect::<Vec<_>>());
+        let result = async {
+            let mut client = ReadingServiceClient::new(PacedChannel::new(cluster.connect(index).await?.0));
             let activity = Activity::default();
-            let call = node.import_reading(activity.track(identity::request(parts)));
+            let call = client.import_reading(activity.track(identity::request(parts)));
             activity.timeout(cluster.timeout(), call).await?
         };
-        let sent: Result<_, Status> = sent.await;
-        match sent {
+        let result: Result<_, Status> = result.await;
+        match result {
             Ok(_) => return Ok(true),
             Err(status) if matches!(status.code(), Code::InvalidArgument | Code::NotFound | Code::Internal) => {
-                refusal = Some(status)
+                rejection = Some(status)
             }
-            Err(status) => last = status,
+            Err(status) => last_error = status,
         }
     }
     remark(format!(
         "Skipping a reading of insp-{inspection}: {}",
-        refusal.ok_or(last)?.message()
+        rejection.ok_or(last_error)?.message()
     ));
     Ok(false)
 }

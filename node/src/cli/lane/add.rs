@@ -8,7 +8,7 @@ use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_identity::authority::write_secret;
 use serde_json::json;
 
-use super::define::{DeviceKindArg, current, send};
+use super::define::{DeviceKindArg, fetch_lanes, submit_definition};
 use crate::cli::replay::key;
 use crate::cli::request::{RequestOptions, context, report};
 use crate::client::Cluster;
@@ -16,7 +16,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 /// Typical duration of a pass. Matches the default in the configuration file.
-const USUAL_PASS_S: u32 = 120;
+const DEFAULT_PASS_SECS: u32 = 120;
 
 /// `portcullis lane add`.
 #[derive(Debug, Clone, clap::Args)]
@@ -55,7 +55,11 @@ fn parse_device(text: &str) -> Result<(DeviceId, DeviceKind), String> {
 
 pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) -> Result<Exit, Failure> {
     let context = context(&args.options, None)?;
-    if current(cluster).await?.iter().any(|known| known.id == args.lane) {
+    if fetch_lanes(cluster)
+        .await?
+        .iter()
+        .any(|existing| existing.id == args.lane)
+    {
         let failure = Failure::new(Exit::Precondition, format!("{} already exists", args.lane));
         return Err(failure.next("change it with `portcullis lane set-device` or `lane define`"));
     }
@@ -78,16 +82,16 @@ pub(super) async fn add(cluster: &Cluster, output: &mut Output, args: &AddArgs) 
         terminal: args.terminal.clone(),
         devices,
         nodes: Vec::new(),
-        usual_pass_s: USUAL_PASS_S,
+        usual_pass_s: DEFAULT_PASS_SECS,
         scheduled: !args.unscheduled,
     };
-    let applied = send(cluster, &context, &spec).await?;
-    let done = format!("Added {}; copy each key to its device: {}", args.lane, files.join(", "));
+    let applied = submit_definition(cluster, &context, &spec).await?;
+    let message = format!("Added {}; copy each key to its device: {}", args.lane, files.join(", "));
     report(
         output,
         applied,
         &context,
         json!({ "lane": args.lane.0, "keys": files }),
-        &done,
+        &message,
     )
 }

@@ -61,43 +61,43 @@ impl FromStr for DeviceKindArg {
 }
 
 /// Fetches the current lane definitions, ordered by lane number.
-pub(super) async fn current(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure> {
+pub(super) async fn fetch_lanes(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure> {
     let request = v1::ListLanesRequest {
         terminal: String::new(),
         consistency: v1::Consistency::Quorum.into(),
     };
-    let lanes = cluster.ask(&request).await?.lanes.into_iter();
+    let lanes = cluster.call(&request).await?.lanes.into_iter();
     let specs = lanes.filter_map(|lane| lane.definition).map(decode_lane_spec);
     specs
         .collect::<Result<_, _>>()
         .map_err(|invalid| Failure::new(Exit::Error, format!("the node returned an invalid lane: {invalid}")))
 }
 
-async fn lane(cluster: &Cluster, wanted: LaneId) -> Result<LaneSpec, Failure> {
-    let known = current(cluster).await?.into_iter().find(|spec| spec.id == wanted);
-    known.ok_or_else(|| missing(wanted))
+async fn fetch_lane(cluster: &Cluster, lane_id: LaneId) -> Result<LaneSpec, Failure> {
+    let found = fetch_lanes(cluster).await?.into_iter().find(|spec| spec.id == lane_id);
+    found.ok_or_else(|| lane_not_found(lane_id))
 }
 
-fn missing(lane: LaneId) -> Failure {
+fn lane_not_found(lane: LaneId) -> Failure {
     Failure::new(Exit::NotFound, format!("{lane} does not exist")).next("list the lanes: portcullis lane ls")
 }
 
-pub(super) async fn show(cluster: &Cluster, output: &mut Output, wanted: &[LaneId]) -> Result<Exit, Failure> {
-    let mut lanes = current(cluster).await?;
-    if let Some(absent) = wanted.iter().find(|id| lanes.iter().all(|lane| lane.id != **id)) {
-        return Err(missing(*absent));
+pub(super) async fn show(cluster: &Cluster, output: &mut Output, lane_ids: &[LaneId]) -> Result<Exit, Failure> {
+    let mut lanes = fetch_lanes(cluster).await?;
+    if let Some(absent) = lane_ids.iter().find(|id| lanes.iter().all(|lane| lane.id != **id)) {
+        return Err(lane_not_found(*absent));
     }
-    lanes.retain(|lane| wanted.is_empty() || wanted.contains(&lane.id));
+    lanes.retain(|lane| lane_ids.is_empty() || lane_ids.contains(&lane.id));
     let definition = |lane: &LaneSpec| to_json("LaneDefinition", &encode_lane_spec(lane));
     output.file_or_table(
         || json!({ "lanes": lanes.iter().map(definition).collect::<Vec<_>>() }),
         &lanes_to_toml(&lanes),
-        |layout| text(&lanes, layout),
+        |layout| render(&lanes, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(lanes: &[LaneSpec], layout: Layout) -> String {
+fn render(lanes: &[LaneSpec], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [Column::key("DEVICE"), Column::key("KIND"), Column::extra("PUBLIC KEY")];
     if lanes.is_empty() {
         return "No lanes found.".to_owned();
@@ -134,41 +134,41 @@ pub(super) async fn define(
 ) -> Result<Exit, Failure> {
     let lanes = lanes_of(file).map_err(|error| Failure::new(Exit::Usage, error.to_string()).field("--file"))?;
     if lanes.is_empty() {
-        let what = format!("{} defines no lanes: it has no [[lanes]]", file.display());
-        return Err(Failure::usage("--file", what));
+        let message = format!("{} defines no lanes: it has no [[lanes]]", file.display());
+        return Err(Failure::usage("--file", message));
     }
-    let known = current(cluster).await?;
-    let asked = context(options, None)?;
-    let mut told = Vec::new();
+    let existing = fetch_lanes(cluster).await?;
+    let base_context = context(options, None)?;
+    let mut lines = Vec::new();
     let mut receipts: Vec<Value> = Vec::new();
     for spec in lanes {
-        let change = match known.iter().find(|lane| lane.id == spec.id) {
+        let change = match existing.iter().find(|lane| lane.id == spec.id) {
             None => "new",
             Some(before) if *before == spec => "unchanged",
             Some(_) => "changed",
         };
         let context = Context {
-            request: of_lane(&asked.request, spec.id)?,
-            ..asked.clone()
+            request: lane_request_id(&base_context.request, spec.id)?,
+            ..base_context.clone()
         };
-        let applied = send(cluster, &context, &spec)
+        let applied = submit_definition(cluster, &context, &spec)
             .await
-            .map_err(|failure| match told.is_empty() {
+            .map_err(|failure| match lines.is_empty() {
                 true => failure,
-                false => failure.next(format!("earlier changes remain in effect: {}", told.join(", "))),
+                false => failure.next(format!("earlier changes remain in effect: {}", lines.join(", "))),
             })?;
-        told.push(format!("{} is {change}", spec.id));
+        lines.push(format!("{} is {change}", spec.id));
         let mut receipt = receipt(applied, &context);
         receipt["lane"] = json!(spec.id.0);
         receipt["change"] = json!(change);
         receipts.push(receipt);
     }
-    output.document(|| json!({ "lanes": receipts }), |_| told.join("\n"))?;
+    output.document(|| json!({ "lanes": receipts }), |_| lines.join("\n"))?;
     Ok(Exit::Ok)
 }
 
 /// Derives a request ID per lane. Each lane is a separate write, which must be idempotent if the command is retried.
-fn of_lane(request: &RequestId, lane: LaneId) -> Result<RequestId, Failure> {
+fn lane_request_id(request: &RequestId, lane: LaneId) -> Result<RequestId, Failure> {
     let id = RequestId::new(format!("{request}-{lane}"));
     id.map_err(|error| Failure::usage("--request-id", error.to_string()))
 }
@@ -181,17 +181,18 @@ pub(super) async fn set_device(
     (key, kind): (&str, Option<DeviceKindArg>),
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let DeviceKey(public_key) = key.parse().map_err(|why: String| Failure::usage("--key", why))?;
-    let mut spec = lane(cluster, id).await?;
-    match spec.devices.iter_mut().find(|known| known.id == device) {
-        Some(known) => {
-            known.public_key = public_key;
-            known.kind = kind.map_or(known.kind, |kind| kind.0);
+    let DeviceKey(public_key) = key.parse().map_err(|reason: String| Failure::usage("--key", reason))?;
+    let mut spec = fetch_lane(cluster, id).await?;
+    match spec.devices.iter_mut().find(|existing| existing.id == device) {
+        Some(existing) => {
+            existing.public_key = public_key;
+            existing.kind = kind.map_or(existing.kind, |kind| kind.0);
         }
         None => {
             let kind = kind.ok_or_else(|| {
-                let what = format!("{id} has no {device} yet; specify its kind");
-                Failure::usage("--kind", what).next(format!("one of {}, or custom:NAME", DeviceKind::WORDS.join(", ")))
+                let error_message = format!("{id} has no {device} yet; specify its kind");
+                Failure::usage("--kind", error_message)
+                    .next(format!("one of {}, or custom:NAME", DeviceKind::WORDS.join(", ")))
             })?;
             spec.devices.push(DeviceSpec {
                 id: device.clone(),
@@ -200,8 +201,8 @@ pub(super) async fn set_device(
             });
         }
     }
-    let done = format!("{device} of {id} has this key");
-    change_device(cluster, output, &spec, &device, options, &done).await
+    let message = format!("{device} of {id} has this key");
+    change_device(cluster, output, &spec, &device, options, &message).await
 }
 
 pub(super) async fn remove_device(
@@ -211,14 +212,14 @@ pub(super) async fn remove_device(
     device: &DeviceId,
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
-    let mut spec = lane(cluster, id).await?;
+    let mut spec = fetch_lane(cluster, id).await?;
     if spec.device(device).is_none() {
         return Err(Failure::new(Exit::NotFound, format!("{id} has no {device}"))
             .next(format!("list its devices: portcullis lane show {}", id.0)));
     }
-    spec.devices.retain(|known| known.id != *device);
-    let done = format!("{device} is removed from {id}");
-    change_device(cluster, output, &spec, device, options, &done).await
+    spec.devices.retain(|existing| existing.id != *device);
+    let message = format!("{device} is removed from {id}");
+    change_device(cluster, output, &spec, device, options, &message).await
 }
 
 /// Submits a lane definition in which `device` has changed, and reports the result.
@@ -228,15 +229,15 @@ async fn change_device(
     spec: &LaneSpec,
     device: &DeviceId,
     options: &RequestOptions,
-    done: &str,
+    message: &str,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let applied = send(cluster, &context, spec).await?;
-    let more = json!({ "lane": spec.id.0, "device": device.as_str() });
-    report(output, applied, &context, more, done)
+    let applied = submit_definition(cluster, &context, spec).await?;
+    let extra_fields = json!({ "lane": spec.id.0, "device": device.as_str() });
+    report(output, applied, &context, extra_fields, message)
 }
 
-pub(super) async fn send(
+pub(super) async fn submit_definition(
     cluster: &Cluster,
     context: &Context,
     spec: &LaneSpec,
@@ -245,7 +246,7 @@ pub(super) async fn send(
         context: encode(context),
         definition: Some(encode_lane_spec(spec)),
     };
-    Ok(cluster.ask(&request).await?.applied)
+    Ok(cluster.call(&request).await?.applied)
 }
 
 #[cfg(test)]
@@ -255,22 +256,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_hex_or_a_file_and_a_private_one_is_turned_away() {
+    fn parses_hex_or_pem_public_key_and_rejects_private_key() {
         let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
         let public = key.verifying_key();
         assert_eq!(hex::encode(public.as_bytes()).parse(), Ok(DeviceKey(public.to_bytes())));
-        let folder = tempfile::tempdir().unwrap();
-        let file = |name: &str, content: &str| {
-            let path = folder.path().join(name);
+        let dir = tempfile::tempdir().unwrap();
+        let parse_file = |name: &str, content: &str| {
+            let path = dir.path().join(name);
             std::fs::write(&path, content).unwrap();
             path.to_str().unwrap().parse::<DeviceKey>()
         };
         use ed25519_dalek::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _};
         let pem = public.to_public_key_pem(Default::default()).unwrap();
-        assert_eq!(file("public.pem", &pem), Ok(DeviceKey(public.to_bytes())));
+        assert_eq!(parse_file("public.pem", &pem), Ok(DeviceKey(public.to_bytes())));
         let private = key.to_pkcs8_pem(Default::default()).unwrap();
         assert!(
-            file("private.pem", &private)
+            parse_file("private.pem", &private)
                 .unwrap_err()
                 .contains("must stay on the device")
         );
@@ -278,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_is_what_the_configuration_calls_it() {
+    fn device_kind_uses_configuration_names() {
         assert_eq!("controller".parse(), Ok(DeviceKindArg(DeviceKind::Controller)));
         assert_eq!("nqr".parse(), Ok(DeviceKindArg(DeviceKind::Sensor(Modality::Nqr))));
         assert!("manifest".parse::<DeviceKindArg>().is_err() && "x-ray".parse::<DeviceKindArg>().is_err());

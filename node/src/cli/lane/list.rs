@@ -3,7 +3,7 @@
 use portcullis_proto::v1;
 
 use super::super::json::to_json;
-use super::super::scanner::fault_word;
+use super::super::scanner::fault_label;
 use super::super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -14,7 +14,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<
     let lanes = get(cluster, terminal.unwrap_or_default()).await?;
     output.document(
         || to_json("ListLanesResponse", &lanes),
-        |layout| text(&lanes.lanes, layout),
+        |layout| render(&lanes.lanes, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -25,7 +25,7 @@ pub(in crate::cli) async fn get(cluster: &Cluster, terminal: String) -> Result<v
         terminal,
         consistency: v1::Consistency::Local.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 const COLUMNS: [Column<'_>; 10] = [
@@ -41,7 +41,7 @@ const COLUMNS: [Column<'_>; 10] = [
     Column::extra("DEVICES"),
 ];
 
-fn text(lanes: &[v1::Lane], layout: Layout) -> String {
+fn render(lanes: &[v1::Lane], layout: Layout) -> String {
     if lanes.is_empty() && !layout.is_csv() {
         return "No lanes found.".to_owned();
     }
@@ -54,11 +54,11 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
             (false, false) => "closed",
             (false, true) => "closed, observe-only",
         };
-        let devices = definition.devices.iter().map(|one| device(one, lane, layout));
-        let devices = devices.chain(lane.scanners.iter().map(|one| scanner(one, layout)));
+        let devices = definition.devices.iter().map(|item| device_label(item, lane, layout));
+        let devices = devices.chain(lane.scanners.iter().map(|item| scanner_label(item, layout)));
         vec![
             format!("lane-{}", definition.lane),
-            match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.drifting) {
+            match lane.adrift.is_empty() && lane.scanners.iter().all(|item| !item.drifting) {
                 true => state.to_owned(),
                 false => format!("{state}, {}", words::drift_label(layout)),
             },
@@ -76,25 +76,25 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
 }
 
 /// Returns the device's kind, flagged if the device is absent or drifting.
-fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
-    let word = match &device.kind {
+fn device_label(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
+    let label = match &device.kind {
         Some(v1::device::Kind::Sensor(modality)) => words::modality(*modality),
         Some(v1::device::Kind::SensorKind(name)) => name.clone(),
         Some(v1::device::Kind::Controller(_)) => "controller".to_owned(),
         None => device.id.clone(),
     };
     match (lane.absent.contains(&device.id), lane.adrift.contains(&device.id)) {
-        (true, _) => format!("{word} ABSENT"),
-        (_, true) => format!("{word} {}", words::drift_label(layout)),
-        _ => word,
+        (true, _) => format!("{label} ABSENT"),
+        (_, true) => format!("{label} {}", words::drift_label(layout)),
+        _ => label,
     }
 }
 
 /// Returns an installed scanner's name, its sensors, and any fault.
-fn scanner(scanner: &v1::LaneScanner, layout: Layout) -> String {
+fn scanner_label(scanner: &v1::LaneScanner, layout: Layout) -> String {
     let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
     let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));
-    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some(words::drift_label(layout)));
+    let fault = fault_label(scanner.state()).or(scanner.drifting.then_some(words::drift_label(layout)));
     let parts = [Some(scanner.name.clone()), sensors, fault.map(str::to_uppercase)];
     Vec::from_iter(parts.into_iter().flatten()).join(" ")
 }
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lanes_are_listed_with_where_they_run_and_what_they_do() {
+    fn table_shows_lane_state_node_and_devices() {
         let lanes = [
             v1::Lane {
                 definition: Some(v1::LaneDefinition {
@@ -151,6 +151,6 @@ mod tests {
 LANE    STATE           SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
 lane-1  open, DRIFTING  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation DRIFTING
 lane-9  closed          -         -          0  -       T1        any            0  north (radiation) NO GATEWAY";
-        assert_eq!(text(&lanes, Layout::unbounded()), expected);
+        assert_eq!(render(&lanes, Layout::unbounded()), expected);
     }
 }

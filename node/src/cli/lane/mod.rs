@@ -187,25 +187,25 @@ async fn set_open(
     options: &RequestOptions,
 ) -> Result<Exit, Failure> {
     let context = context(options, None)?;
-    let (by, number) = (encode(&context), lane.0);
+    let (encoded_context, lane_id) = (encode(&context), lane.0);
     let applied = if open {
         let request = v1::OpenLaneRequest {
-            context: by,
-            lane: number,
+            context: encoded_context,
+            lane: lane_id,
             reason,
         };
-        cluster.ask(&request).await?.applied
+        cluster.call(&request).await?.applied
     } else {
         let request = v1::CloseLaneRequest {
-            context: by,
-            lane: number,
+            context: encoded_context,
+            lane: lane_id,
             reason,
         };
-        cluster.ask(&request).await?.applied
+        cluster.call(&request).await?.applied
     };
     let state = if open { "open" } else { "closed" };
-    let more = json!({ "lane": lane.0, "open": open });
-    report(output, applied, &context, more, &format!("{lane} is {state}"))
+    let extra_fields = json!({ "lane": lane.0, "open": open });
+    report(output, applied, &context, extra_fields, &format!("{lane} is {state}"))
 }
 
 async fn set_mode(cluster: &Cluster, output: &mut Output, args: ModeArgs, observe_only: bool) -> Result<Exit, Failure> {
@@ -216,10 +216,10 @@ async fn set_mode(cluster: &Cluster, output: &mut Output, args: ModeArgs, observ
         observe_only,
         reason: args.reason,
     };
-    let applied = cluster.ask(&request).await?.applied;
+    let applied = cluster.call(&request).await?.applied;
     let mode = if observe_only { "observe-only" } else { "enforcing" };
-    let more = json!({ "lane": lane.0, "observe_only": observe_only });
-    report(output, applied, &context, more, &format!("{lane} is {mode}"))
+    let extra_fields = json!({ "lane": lane.0, "observe_only": observe_only });
+    report(output, applied, &context, extra_fields, &format!("{lane} is {mode}"))
 }
 
 async fn remove(
@@ -233,7 +233,7 @@ async fn remove(
         context: encode(&context),
         lane: lane.0,
     };
-    let applied = cluster.ask(&request).await?.applied;
+    let applied = cluster.call(&request).await?.applied;
     report(
         output,
         applied,

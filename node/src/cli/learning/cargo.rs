@@ -35,7 +35,7 @@ pub enum Condition {
 impl Cargo {
     /// Returns the cargo selected by `--cargo`, or the default. Fails if the option is given but `sensors` has no X-ray
     /// scanner.
-    pub(crate) fn chosen(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
+    pub(crate) fn resolve(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
         match (option, sensors) {
             (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; omit one of the two options"),
             _ => Ok(option.unwrap_or_default().into()),

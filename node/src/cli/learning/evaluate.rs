@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 
 use portcullis_learning::evaluate::FusionInput;
-use portcullis_learning::lanes::Drawing;
+use portcullis_learning::lanes::SampleSpec;
 use portcullis_learning::policy::LearnOptions;
 use portcullis_learning::radiation::Settings;
 use portcullis_learning::risk::TrainOptions;
 use serde_json::Value;
 
-use super::figures::{Progress, figure, percent, plain};
-use super::models::Shelf;
-use super::policy::{lane_containers, learned, read, shipped, world};
-use super::risk::records;
+use super::display::{Progress, decimal, format_metric, percent};
+use super::models::ModelStore;
+use super::policy::{lane_containers, load_scenario, read, shipped, train_on_scenario};
+use super::risk::load_records;
 use super::{Cargo, EvaluateFusionArgs, EvaluateLanesArgs, EvaluateRadiationArgs, EvaluateRiskArgs, Sensors};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
@@ -21,12 +21,12 @@ use crate::layout::{Column, Layout};
 use crate::output::Output;
 
 /// Serializes a report. The text output is rendered from this JSON, so the two formats always agree.
-fn json(report: &impl serde::Serialize) -> Result<Value, Failure> {
+fn report_json(report: &impl serde::Serialize) -> Result<Value, Failure> {
     serde_json::to_value(report).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
 pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<Exit, Failure> {
-    let world = world(&args.world)?;
+    let world = load_scenario(&args.world)?;
     let (policy, claims) = match &args.policy {
         Some(file) => (read(file)?, None),
         None => {
@@ -36,7 +36,7 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
                 seed: args.seed.wrapping_add(1),
                 ..LearnOptions::default()
             };
-            let learned = learned(&world, args.containers, &options)?;
+            let learned = train_on_scenario(&world, args.containers, &options)?;
             (learned.policy, Some(learned.claims))
         }
     };
@@ -45,9 +45,9 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
         claims: claims.as_ref(),
         ..FusionInput::new(&world, &policy, args.containers, args.seed)
     };
-    let report = portcullis_learning::evaluate::fusion(&input, &|done, of| progress.at(done, of));
+    let report = portcullis_learning::evaluate::fusion(&input, &|done, total| progress.update(done, total));
     drop(progress);
-    let report = json(&report)?;
+    let report = report_json(&report)?;
     output.document(|| report.clone(), |layout| fusion_text(&report, layout))?;
     Ok(Exit::Ok)
 }
@@ -57,64 +57,74 @@ pub(super) fn lanes(output: &mut Output, args: &EvaluateLanesArgs) -> Result<Exi
         Some(file) => read(file)?,
         None => shipped(args.sensors)?,
     };
-    let models = Shelf::of(&args.models, args.policy.as_deref())?.models_of(&policy)?;
-    let drawing = Drawing {
+    let models = ModelStore::load(&args.models, args.policy.as_deref())?.resolve(&policy)?;
+    let sampling = SampleSpec {
         clutter_percent: args.clutter,
-        ..Drawing::new(args.containers, args.seed)
+        ..SampleSpec::new(args.containers, args.seed)
     };
-    let cargo = Cargo::chosen(args.cargo, args.sensors).map_err(|why| Failure::usage("--cargo", why))?;
+    let cargo = Cargo::resolve(args.cargo, args.sensors).map_err(|reason| Failure::usage("--cargo", reason))?;
     let scenario = match args.condition {
-        None => drawing.with_cargo(cargo),
+        None => sampling.with_cargo(cargo),
         Some(_) if args.sensors == Sensors::Basic || args.cargo == Some(Cargo::Blocks) => {
             return Err(Failure::usage(
                 "--condition",
                 "conditions apply to X-ray images of realistic cargo only",
             ));
         }
-        Some(condition) => drawing.with_condition(condition.into()),
+        Some(condition) => sampling.with_condition(condition.into()),
     };
     let containers = lane_containers(args.sensors.outfit(), scenario, &models)?;
-    let report = json(&portcullis_learning::evaluate::lanes(&policy, &containers, None))?;
+    let report = report_json(&portcullis_learning::evaluate::lanes(&policy, &containers, None))?;
     output.document(|| report.clone(), |layout| lanes_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 fn lanes_text(report: &Value, layout: Layout) -> String {
     let facts = layout.facts(&[
-        ("policy", text(&report["policy"])),
-        ("containers", count(&report["containers"])),
+        ("policy", str_or_dash(&report["policy"])),
+        ("containers", format_count(&report["containers"])),
     ]);
     [
         format!("{facts}\n"),
         layout.section("Rates, with 95 % intervals", |layout| {
-            rates(&[("THIS POLICY", report)], layout)
+            rates_table(&[("THIS POLICY", report)], layout)
         }),
-        layout.section("By concealment method", |layout| families(&report["by_hiding"], layout)),
-        layout.section("Rescans", |layout| second_looks(&report["second_looks"], layout)),
-        layout.section(PRACTICE, |layout| practice(report, layout)),
+        layout.section("By concealment method", |layout| {
+            threats_table(&report["by_hiding"], layout)
+        }),
+        layout.section("Rescans", |layout| rescans_text(&report["second_looks"], layout)),
+        layout.section(PUBLISHED_PRACTICE_TITLE, |layout| {
+            published_practice_table(report, layout)
+        }),
     ]
     .concat()
 }
 
-fn second_looks(looks: &Value, layout: Layout) -> String {
+fn rescans_text(rescans: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("RESCANNED").number(),
         Column::key("MEAN MINUTES").number(),
         Column::main("THREATS RELEASED"),
     ];
-    if looks.is_null() {
+    if rescans.is_null() {
         return String::new();
     }
     let facts = layout.facts(&[
-        ("rescanned", figure(&looks["share"], percent)),
-        ("threats released without", figure(&looks["missed_without"], percent)),
-        ("compliant held without", figure(&looks["needless_without"], percent)),
+        ("rescanned", format_metric(&rescans["share"], percent)),
+        (
+            "threats released without",
+            format_metric(&rescans["missed_without"], percent),
+        ),
+        (
+            "compliant held without",
+            format_metric(&rescans["needless_without"], percent),
+        ),
     ]);
-    let rows = looks["by_share"].as_array().into_iter().flatten().map(|one| {
+    let rows = rescans["by_share"].as_array().into_iter().flatten().map(|point| {
         vec![
-            figure(&one["share"], percent),
-            figure(&one["minutes"], plain),
-            figure(&one["missed"], percent),
+            format_metric(&point["share"], percent),
+            format_metric(&point["minutes"], decimal),
+            format_metric(&point["missed"], percent),
         ]
     });
     let curve = layout.table(&COLUMNS, rows.collect());
@@ -123,32 +133,37 @@ fn second_looks(looks: &Value, layout: Layout) -> String {
 
 fn fusion_text(report: &Value, layout: Layout) -> String {
     let facts = layout.facts(&[
-        ("world", text(&report["world"])),
-        ("policy", text(&report["policy"])),
-        ("containers", count(&report["containers"])),
-        ("fewest misses possible", figure(&report["bayes_limit_missed"], percent)),
-        ("drift", drift(&report["drift"])),
+        ("world", str_or_dash(&report["world"])),
+        ("policy", str_or_dash(&report["policy"])),
+        ("containers", format_count(&report["containers"])),
+        (
+            "fewest misses possible",
+            format_metric(&report["bayes_limit_missed"], percent),
+        ),
+        ("drift", drift_text(&report["drift"])),
     ]);
     let policies = [("THIS POLICY", report), ("PLAIN SUM", &report["naive"])];
     [
         format!("{facts}\n"),
-        layout.section("Rates, with 95 % intervals", |layout| rates(&policies, layout)),
-        layout.section("By threat", |layout| families(&report["by_family"], layout)),
-        layout.section(PRACTICE, |layout| practice(report, layout)),
+        layout.section("Rates, with 95 % intervals", |layout| rates_table(&policies, layout)),
+        layout.section("By threat", |layout| threats_table(&report["by_family"], layout)),
+        layout.section(PUBLISHED_PRACTICE_TITLE, |layout| {
+            published_practice_table(report, layout)
+        }),
     ]
     .concat()
 }
 
-fn text(value: &Value) -> String {
+fn str_or_dash(value: &Value) -> String {
     value.as_str().unwrap_or("-").to_owned()
 }
 
-fn count(value: &Value) -> String {
-    figure(value, |count| format!("{count:.0}"))
+fn format_count(value: &Value) -> String {
+    format_metric(value, |count| format!("{count:.0}"))
 }
 
 /// Renders a table of rates with one column per policy.
-fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
+fn rates_table(policies: &[(&str, &Value)], layout: Layout) -> String {
     let shares = [
         ("threats released", "missed"),
         ("  as claimed", "claimed_missed"),
@@ -165,51 +180,52 @@ fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
     };
     let mut rows: Vec<Vec<String>> = shares
         .into_iter()
-        .map(|(name, key)| row(name, &|report| figure(&report[key], percent)))
+        .map(|(name, key)| row(name, &|report| format_metric(&report[key], percent)))
         // Drop empty rows, such as the claimed rates, which lane evaluations do not have.
         .filter(|row| row.iter().skip(1).any(|value| value != "-"))
         .collect();
-    let minutes = |which: &'static str| move |report: &Value| figure(&report["lane_minutes"][which], plain);
+    let minutes =
+        |statistic: &'static str| move |report: &Value| format_metric(&report["lane_minutes"][statistic], decimal);
     rows.extend([
-        row("AUC", &|report| figure(&report["auc"], plain)),
-        row("calibration error", &|report| figure(&report["ece"], plain)),
+        row("AUC", &|report| format_metric(&report["auc"], decimal)),
+        row("calibration error", &|report| format_metric(&report["ece"], decimal)),
         row("minutes in the lane", &minutes("mean")),
         row("  95th percentile", &minutes("p95")),
     ]);
     let mut columns = vec![Column::key("")];
-    columns.extend(policies.iter().enumerate().map(|(at, (name, _))| match at {
+    columns.extend(policies.iter().enumerate().map(|(index, (name, _))| match index {
         0 => Column::key(name),
         _ => Column::main(name),
     }));
     layout.table(&columns, rows)
 }
 
-fn families(by: &Value, layout: Layout) -> String {
+fn threats_table(by_threat: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [Column::key("THREAT"), Column::key("RELEASED"), Column::main("EXAMINED")];
-    let families = by.as_object().into_iter().flatten();
-    let rows = families.map(|(family, of)| {
+    let families = by_threat.as_object().into_iter().flatten();
+    let rows = families.map(|(family, stats)| {
         vec![
             family.clone(),
-            figure(&of["missed"], percent),
-            figure(&of["examined"], percent),
+            format_metric(&stats["missed"], percent),
+            format_metric(&stats["examined"], percent),
         ]
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
-const PRACTICE: &str = "Published practice, and this policy at the same false positive rate";
+const PUBLISHED_PRACTICE_TITLE: &str = "Published practice, and this policy at the same false positive rate";
 
-fn practice(report: &Value, layout: Layout) -> String {
+fn published_practice_table(report: &Value, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("PRACTICE").prose(),
         Column::key("HELD").number(),
         Column::key("MISSED").number(),
         Column::key("MISSED HERE").number(),
     ];
-    let rows = report["founding"].as_array().into_iter().flatten().map(|one| {
-        let share = |key: &str| figure(&one[key], percent);
+    let rows = report["founding"].as_array().into_iter().flatten().map(|baseline| {
+        let share = |key: &str| format_metric(&baseline[key], percent);
         vec![
-            text(&one["what"]),
+            str_or_dash(&baseline["what"]),
             share("needless"),
             share("missed"),
             share("missed_here"),
@@ -218,26 +234,26 @@ fn practice(report: &Value, layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn drift(drift: &Value) -> String {
+fn drift_text(drift: &Value) -> String {
     match drift["alarm_after"].as_u64() {
-        Some(after) => format!("alarm after {after} containers, by {}", text(&drift["alarm_by"])),
-        None => format!("no alarm in {} containers", count(&drift["watched"])),
+        Some(after) => format!("alarm after {after} containers, by {}", str_or_dash(&drift["alarm_by"])),
+        None => format!("no alarm in {} containers", format_count(&drift["watched"])),
     }
 }
 
 pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit, Failure> {
-    let (train, test) = (records(&args.train)?, records(&args.test)?);
-    let valid = args.valid.as_deref().map(records).transpose()?;
+    let (train, test) = (load_records(&args.train)?, load_records(&args.test)?);
+    let valid = args.valid.as_deref().map(load_records).transpose()?;
     let options = TrainOptions {
         seed: args.seed,
         ..TrainOptions::default()
     };
     let progress = Progress::new("Training");
-    let report = portcullis_learning::risk::evaluate(&train, &test, valid.as_deref(), &options, &|done, of| {
-        progress.at(done, of);
+    let report = portcullis_learning::risk::evaluate(&train, &test, valid.as_deref(), &options, &|done, total| {
+        progress.update(done, total);
     });
     drop(progress);
-    let report = json(&report.map_err(|error| files::failure(&args.train, error.to_string()))?)?;
+    let report = report_json(&report.map_err(|error| files::failure(&args.train, error.to_string()))?)?;
     output.document(
         || report.clone(),
         |layout| risk_text(&report, train.len(), test.len(), layout),
@@ -245,7 +261,7 @@ pub(super) fn risk(output: &mut Output, args: &EvaluateRiskArgs) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-fn risk_text(report: &Value, trained: usize, measured: usize, layout: Layout) -> String {
+fn risk_text(report: &Value, train_count: usize, test_count: usize, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("REVIEWED").number(),
         Column::key("FRAUD AMONG THEM"),
@@ -257,24 +273,27 @@ fn risk_text(report: &Value, trained: usize, measured: usize, layout: Layout) ->
     let facts = layout.facts(&[
         (
             "declarations",
-            format!("{trained} to train on, {measured} later ones to measure on"),
+            format!("{train_count} to train on, {test_count} later ones to measure on"),
         ),
-        ("AUC", figure(&auc, plain)),
-        ("Brier score", figure(&report["brier"], plain)),
-        ("calibration error", figure(&report["ece"], plain)),
-        ("training time", figure(&report["fit_s"], |s| format!("{s:.1} s"))),
+        ("AUC", format_metric(&auc, decimal)),
+        ("Brier score", format_metric(&report["brier"], decimal)),
+        ("calibration error", format_metric(&report["ece"], decimal)),
+        (
+            "training time",
+            format_metric(&report["fit_s"], |s| format!("{s:.1} s")),
+        ),
         (
             "scoring time",
-            figure(&report["score_us_per_row"], |us| format!("{us:.1} us per declaration")),
+            format_metric(&report["score_us_per_row"], |us| format!("{us:.1} us per declaration")),
         ),
     ]);
     let rows = ["1", "2", "5", "10"].map(|share| {
-        let at = |figures: &Value| figure(&figures[share], percent);
+        let cell = |metric: &Value| format_metric(&metric[share], percent);
         vec![
             format!("{share} %"),
-            at(&report["precision_at"]),
-            at(&report["recall_at"]),
-            at(&report["critical"]["recall_at"]),
+            cell(&report["precision_at"]),
+            cell(&report["recall_at"]),
+            cell(&report["critical"]["recall_at"]),
         ]
     });
     let riskiest = layout.section(
@@ -293,18 +312,21 @@ pub(super) fn radiation(output: &mut Output, args: &EvaluateRadiationArgs) -> Re
         ..Settings::default()
     };
     let progress = Progress::new("Evaluating");
-    let report = portcullis_learning::radiation::evaluate(&csv, &settings, &|done, of| progress.at(done, of));
+    let report = portcullis_learning::radiation::evaluate(&csv, &settings, &|done, total| progress.update(done, total));
     drop(progress);
-    let report = json(&report.map_err(|error| files::failure(&args.spectra, error.to_string()))?)?;
+    let report = report_json(&report.map_err(|error| files::failure(&args.spectra, error.to_string()))?)?;
     output.document(|| report.clone(), |layout| radiation_text(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 fn radiation_text(report: &Value, layout: Layout) -> String {
     let facts = layout.facts(&[
-        ("measurement time", figure(&report["seconds"], |s| format!("{s} s"))),
-        ("sources detected", figure(&report["detection"], percent)),
-        ("false alarms", figure(&report["false_alarms"], percent)),
+        (
+            "measurement time",
+            format_metric(&report["seconds"], |s| format!("{s} s")),
+        ),
+        ("sources detected", format_metric(&report["detection"], percent)),
+        ("false alarms", format_metric(&report["false_alarms"], percent)),
     ]);
     let confusion = report["confusion"].as_object().into_iter().flatten();
     let identified: BTreeSet<&String> = confusion
@@ -315,8 +337,8 @@ fn radiation_text(report: &Value, layout: Layout) -> String {
     let rows = confusion.map(|(class, row)| {
         let shares = identified
             .iter()
-            .map(|name| figure(&row["called"][name.as_str()]["value"], percent));
-        [class.clone(), figure(&row["detected"]["value"], percent)]
+            .map(|name| format_metric(&row["called"][name.as_str()]["value"], percent));
+        [class.clone(), format_metric(&row["detected"]["value"], percent)]
             .into_iter()
             .chain(shares)
             .collect()

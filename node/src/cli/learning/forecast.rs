@@ -14,9 +14,9 @@ use crate::layout::{Column, Layout};
 use crate::output::Output;
 
 /// Smuggling rates to simulate on the injected route.
-const INJECTED: [f64; 4] = [0.0, 0.15, 0.3, 0.5];
+const INJECTED_SMUGGLING_RATES: [f64; 4] = [0.0, 0.15, 0.3, 0.5];
 /// Limit on both the number of months and the number of series in a file.
-const SIZE_MAX: usize = 1200;
+const MAX_DIMENSION: usize = 1200;
 
 /// `portcullis evaluate forecast`.
 #[derive(Debug, Clone, Args)]
@@ -41,41 +41,41 @@ pub struct EvaluateForecastArgs {
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateForecastArgs) -> Result<Exit, Failure> {
     match &args.monthly {
-        Some(file) => recorded(output, file, args.months.into()),
-        None => simulated(output, args),
+        Some(file) => evaluate_recorded(output, file, args.months.into()),
+        None => evaluate_simulated(output, args),
     }
     .map(|()| Exit::Ok)
 }
 
-fn recorded(output: &mut Output, file: &Path, months: usize) -> Result<(), Failure> {
-    let (names, series) = read(&files::read(file)?).map_err(|why| files::failure(file, why))?;
+fn evaluate_recorded(output: &mut Output, file: &Path, months: usize) -> Result<(), Failure> {
+    let (names, series) = parse_series(&files::read(file)?).map_err(|reason| files::failure(file, reason))?;
     let accuracy = by_month(&series, months).map_err(|index| {
-        let why = format!(
+        let reason = format!(
             "column {:?} needs 32 months from its first count above 0 before the last {months}; lower --months",
             names[index]
         );
-        files::failure(file, why)
+        files::failure(file, reason)
     })?;
     output.document(
-        || json!({ "series": names.len(), "months": months, "by_month": figures(&accuracy) }),
+        || json!({ "series": names.len(), "months": months, "by_month": accuracy_json(&accuracy) }),
         |layout| table(&[("1 month".to_owned(), accuracy)], layout),
     )
 }
 
-fn simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Failure> {
+fn evaluate_simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Failure> {
     let seeds = |count| u64::from(args.seed)..u64::from(args.seed) + count;
     let shifts = Vec::from_iter(SHIFTS_AHEAD.into_iter().zip(by_shift(seeds(args.ports))));
-    let detections = INJECTED.map(|share| (share, routes(seeds(args.runs), share)));
+    let detections = INJECTED_SMUGGLING_RATES.map(|share| (share, routes(seeds(args.runs), share)));
     output.document(
         || {
             let shifts = shifts.iter().map(|(ahead, accuracy)| {
-                let mut shown = figures(accuracy);
-                shown["shifts_ahead"] = json!(ahead);
-                shown["announced_only_wape"] = json!(accuracy.announced_wape());
-                shown
+                let mut entry = accuracy_json(accuracy);
+                entry["shifts_ahead"] = json!(ahead);
+                entry["announced_only_wape"] = json!(accuracy.announced_wape());
+                entry
             });
-            let routes = detections.map(|(share, one)| {
-                json!({ "injected": share, "months": args.runs, "found": one.found, "false_alarms": one.false_alarms })
+            let routes = detections.map(|(share, detection)| {
+                json!({ "injected": share, "months": args.runs, "found": detection.found, "false_alarms": detection.false_alarms })
             });
             json!({ "by_shift": shifts.collect::<Vec<_>>(), "routes": routes })
         },
@@ -86,18 +86,18 @@ fn simulated(output: &mut Output, args: &EvaluateForecastArgs) -> Result<(), Fai
                 Column::key("ROUTE FOUND").number(),
                 Column::key("FALSE ALARMS").number(),
             ];
-            let named = |(ahead, accuracy): &(usize, Accuracy)| (format!("{} h", 8 * ahead - 7), *accuracy);
-            let rows = detections.map(|(share, one)| {
-                let counts = [args.runs, one.found, one.false_alarms].map(|count| count.to_string());
+            let labelled = |(ahead, accuracy): &(usize, Accuracy)| (format!("{} h", 8 * ahead - 7), *accuracy);
+            let rows = detections.map(|(share, detection)| {
+                let counts = [args.runs, detection.found, detection.false_alarms].map(|count| count.to_string());
                 [format!("{:.0} %", 100.0 * share)].into_iter().chain(counts).collect()
             });
-            let shifts = table(&Vec::from_iter(shifts.iter().map(named)), layout);
+            let shifts = table(&Vec::from_iter(shifts.iter().map(labelled)), layout);
             format!("{shifts}\n\n{}", layout.table(&COLUMNS, rows.to_vec()))
         },
     )
 }
 
-fn figures(accuracy: &Accuracy) -> Value {
+fn accuracy_json(accuracy: &Accuracy) -> Value {
     json!({
         "forecasts": accuracy.forecasts, "wape": accuracy.wape(), "seasonal_naive_wape": accuracy.naive_wape(),
         "interval_coverage": accuracy.coverage(), "interval_width": accuracy.width(),
@@ -113,50 +113,55 @@ fn table(rows: &[(String, Accuracy)], layout: Layout) -> String {
         Column::main("COVERAGE").number(),
         Column::main("WIDTH").number(),
     ];
-    let rows = rows.iter().map(|(ahead, one)| {
-        let shares = [one.wape(), one.naive_wape(), one.coverage(), one.width()];
+    let rows = rows.iter().map(|(ahead, accuracy)| {
+        let shares = [
+            accuracy.wape(),
+            accuracy.naive_wape(),
+            accuracy.coverage(),
+            accuracy.width(),
+        ];
         let shares = shares.map(|share| format!("{:.2} %", 100.0 * share));
-        let first = [ahead.clone(), one.forecasts.to_string()];
+        let first = [ahead.clone(), accuracy.forecasts.to_string()];
         first.into_iter().chain(shares).collect()
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
 /// Parses a table of monthly counts. Returns the series names and each series' counts in chronological order.
-fn read(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
+fn parse_series(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
     let mut table = Table::read(bytes, &["month"]).map_err(|error| error.to_string())?;
     let month = table.column("month").unwrap_or_default();
-    let named = table.header().iter().enumerate();
-    let named = named.filter(|(at, name)| *at != month && !name.trim().is_empty());
-    let (columns, names): (Vec<usize>, Vec<String>) = named.map(|(at, name)| (at, name.clone())).unzip();
-    if !(1..=SIZE_MAX).contains(&columns.len()) || !(1..=SIZE_MAX).contains(&table.rows().count()) {
+    let headers = table.header().iter().enumerate();
+    let headers = headers.filter(|(index, name)| *index != month && !name.trim().is_empty());
+    let (columns, names): (Vec<usize>, Vec<String>) = headers.map(|(index, name)| (index, name.clone())).unzip();
+    if !(1..=MAX_DIMENSION).contains(&columns.len()) || !(1..=MAX_DIMENSION).contains(&table.rows().count()) {
         return Err(format!(
-            "expected 1 to {SIZE_MAX} months and 1 to {SIZE_MAX} columns of counts"
+            "expected 1 to {MAX_DIMENSION} months and 1 to {MAX_DIMENSION} columns of counts"
         ));
     }
-    let marks = table.learn_marks(columns.iter().copied());
-    marks.map_err(|error| error.to_string())?;
+    let separators = table.infer_decimal_mark(columns.iter().copied());
+    separators.map_err(|error| error.to_string())?;
     let mut months = BTreeMap::new();
     for row in table.rows() {
-        let wrong = |column, why: &str| {
+        let cell_error = |column, problem: &str| {
             let (name, text) = (&table.header()[column], shortened(row.text(column)));
-            format!("line {}, column {name:?}: {text:?} {why}", row.line)
+            format!("line {}, column {name:?}: {text:?} {problem}", row.line)
         };
-        let number = month_number(row.text(month)).ok_or_else(|| wrong(month, "is not a month; write YYYY-MM"))?;
+        let number = month_number(row.text(month)).ok_or_else(|| cell_error(month, "is not a month; write YYYY-MM"))?;
         let counts = columns.iter().map(|column| {
             let count = row.number(*column).ok().filter(|count| (0.0..1e15).contains(count));
-            count.ok_or_else(|| wrong(*column, "is not a count; write digits without separators"))
+            count.ok_or_else(|| cell_error(*column, "is not a count; write digits without separators"))
         });
         let counts = counts.collect::<Result<Vec<f64>, String>>()?;
         if months.insert(number, counts).is_some() {
-            return Err(wrong(month, "appears twice"));
+            return Err(cell_error(month, "appears twice"));
         }
     }
     let mut pairs = months.keys().zip(months.keys().skip(1));
-    if let Some(missing) = pairs.find_map(|(one, next)| (one + 1 != *next).then_some(one + 1)) {
+    if let Some(missing) = pairs.find_map(|(previous, next)| (previous + 1 != *next).then_some(previous + 1)) {
         return Err(format!("the month {}-{:02} is missing", missing / 12, missing % 12 + 1));
     }
-    let series = (0..columns.len()).map(|at| months.values().map(|counts| counts[at]).collect());
+    let series = (0..columns.len()).map(|index| months.values().map(|counts| counts[index]).collect());
     Ok((names, series.collect()))
 }
 
@@ -176,23 +181,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_spellings_read_alike_and_gaps_and_nonsense_are_named() {
-        let clean = read(b"month,North\n2019-12,5\n2020-01,7\n").unwrap();
+    fn parses_format_variants_and_reports_invalid_rows() {
+        let clean = parse_series(b"month,North\n2019-12,5\n2020-01,7\n").unwrap();
         assert_eq!(clean.1, [[5.0, 7.0]]);
         for variant in [
             "\u{feff}MONTH;North\r\n01.01.2020;7\r\n01.12.2019;5\r\n",
             "North,Month\n5,12/1/2019\n7,1/1/2020",
         ] {
-            assert_eq!(read(variant.as_bytes()).unwrap(), clean);
+            assert_eq!(parse_series(variant.as_bytes()).unwrap(), clean);
         }
-        for (text, why) in [
+        for (text, expected) in [
             ("month,North\n2019-11,5\n2020-01,7\n", "2019-12 is missing"),
             ("month,North\n2019-13,5\n", "is not a month"),
             ("month,North\n2019-11,5\n2019-11,5\n", "twice"),
             ("month,North\n2019-11,-5\n", "line 2, column \"North\""),
         ] {
-            let error = read(text.as_bytes()).unwrap_err();
-            assert!(error.contains(why), "{error}");
+            let error = parse_series(text.as_bytes()).unwrap_err();
+            assert!(error.contains(expected), "{error}");
         }
     }
 
@@ -203,7 +208,7 @@ mod tests {
         let Some(bytes) = root.and_then(|root| std::fs::read(root.join(FILE)).ok()) else {
             return portcullis_test_support::Missing::OutsideData.skip(FILE);
         };
-        let accuracy = by_month(&read(&bytes).unwrap().1, 36).unwrap();
+        let accuracy = by_month(&parse_series(&bytes).unwrap().1, 36).unwrap();
         // The expected value comes from the data set's description.
         assert!((accuracy.naive_wape() - 0.0465).abs() < 0.0001, "{accuracy:?}");
         assert!(accuracy.wape() < accuracy.naive_wape(), "{accuracy:?}");

@@ -1,8 +1,8 @@
 //! Commands that train policies and models on labelled data, and evaluate them.
 
 mod cargo;
+mod display;
 mod evaluate;
-mod figures;
 mod forecast;
 mod models;
 mod nqr;
@@ -24,8 +24,8 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
 pub use cargo::{Cargo, Condition};
-pub(super) use figures::Progress;
-pub(super) use models::{MODELS, Shelf, upload_models};
+pub(super) use display::Progress;
+pub(super) use models::{MODELS_DIR, ModelStore, upload_models};
 pub use policy::PolicyArgs;
 pub(super) use policy::{learn, read as read_policy, shipped as shipped_policy};
 pub use recorded::EvaluateRecordedArgs;
@@ -239,7 +239,7 @@ pub struct PolicyLearnArgs {
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
     /// Manifest model for a threat family, with --lanes. Repeatable.
-    #[arg(long = "model", value_name = "FAMILY=FILE", requires = "lanes", value_parser = risk::family_and_file)]
+    #[arg(long = "model", value_name = "FAMILY=FILE", requires = "lanes", value_parser = risk::parse_family_and_file)]
     #[arg(conflicts_with_all = ["world", "outcomes"])]
     pub models: Vec<(ThreatFamily, PathBuf)>,
     /// X-ray image model, with --lanes. `commission` trains one on a port's own scans, with its policy.

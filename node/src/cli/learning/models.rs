@@ -19,60 +19,61 @@ use crate::layout::short;
 use crate::output::remark;
 
 /// Name of the model directory next to a policy file.
-pub(in crate::cli) const MODELS: &str = "models";
+pub(in crate::cli) const MODELS_DIR: &str = "models";
 
 /// The available models, keyed by digest.
 #[derive(Debug, Default)]
-pub(in crate::cli) struct Shelf(Vec<(Digest, LearnedModel)>);
+pub(in crate::cli) struct ModelStore(Vec<(Digest, LearnedModel)>);
 
-impl Shelf {
+impl ModelStore {
     /// Loads the models in `files`, any `*.model` files in the policy file's directory or its `models` subdirectory,
     /// and the built-in models.
-    pub(in crate::cli) fn of(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
+    pub(in crate::cli) fn load(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
         let given: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
         let mut shipped = Vec::from_iter(shipped_models().into_iter().flat_map(LearnedModel::read));
         // Policy files from 0.3.0 reference the image model by the digest it had before it supported 8-bit exports.
-        let former = shipped.iter().find_map(|model| match model {
+        let legacy = shipped.iter().find_map(|model| match model {
             LearnedModel::Image(model) => Some(ImageModel::clone(model).without_exports()),
             LearnedModel::Manifest(_) => None,
         });
-        shipped.extend(former.map(|model| LearnedModel::Image(model.into())));
+        shipped.extend(legacy.map(|model| LearnedModel::Image(model.into())));
         let all = given
             .into_iter()
-            .chain(policy_file.into_iter().flat_map(beside))
+            .chain(policy_file.into_iter().flat_map(adjacent_models))
             .chain(shipped);
         Ok(Self(all.map(|model| (model.digest(), model)).collect()))
     }
 
     /// Downloads the models that `policy` references from the cluster, and verifies their digests.
-    pub(in crate::cli) async fn of_cluster(cluster: &Cluster, policy: &Policy) -> Result<Self, Failure> {
-        let mut shelf = Self::default();
-        for (_, digest) in named(policy) {
+    pub(in crate::cli) async fn from_cluster(cluster: &Cluster, policy: &Policy) -> Result<Self, Failure> {
+        let mut store = Self::default();
+        for (_, digest) in referenced_models(policy) {
             let request = v1::GetModelRequest {
                 sha256: digest.0.to_vec().into(),
                 consistency: v1::Consistency::Quorum.into(),
             };
-            let sent = LearnedModel::read(&cluster.ask(&request).await?.model).ok();
-            let model = sent.filter(|model| model.digest() == digest).ok_or_else(|| {
-                let what = "the node returned a model that does not match this digest";
-                Failure::new(Exit::VerificationFailed, what).field(digest.to_string())
+            let received = LearnedModel::read(&cluster.call(&request).await?.model).ok();
+            let model = received.filter(|model| model.digest() == digest).ok_or_else(|| {
+                let message = "the node returned a model that does not match this digest";
+                Failure::new(Exit::VerificationFailed, message).field(digest.to_string())
             })?;
-            shelf.0.push((digest, model));
+            store.0.push((digest, model));
         }
-        Ok(shelf)
+        Ok(store)
     }
 
     pub(in crate::cli) fn find(&self, digest: &Digest) -> Option<LearnedModel> {
-        let found = self.0.iter().find(|(known, _)| known == digest);
+        let found = self.0.iter().find(|(key, _)| key == digest);
         found.map(|(_, model)| model.clone())
     }
 
     /// Returns all models that `policy` references. Fails if any is missing.
-    pub(in crate::cli) fn models_of(&self, policy: &Policy) -> Result<LearnedModels, Failure> {
-        if let Some((what, model)) = named(policy).find(|(_, model)| self.find(model).is_none()) {
-            let why =
-                format!("the policy scores {what} with model {model}, which is neither built in nor beside the policy");
-            return Err(Failure::usage("--model", why)
+    pub(in crate::cli) fn resolve(&self, policy: &Policy) -> Result<LearnedModels, Failure> {
+        if let Some((input, model)) = referenced_models(policy).find(|(_, model)| self.find(model).is_none()) {
+            let message = format!(
+                "the policy scores {input} with model {model}, which is neither built in nor beside the policy"
+            );
+            return Err(Failure::usage("--model", message)
                 .next("specify its file with --model; to get it from a cluster: portcullis risk export"));
         }
         Ok(LearnedModels::of(policy, |digest| self.find(digest)))
@@ -80,25 +81,25 @@ impl Shelf {
 }
 
 /// Yields each model that `policy` references, as a description of its input and its digest.
-fn named(policy: &Policy) -> impl Iterator<Item = (String, Digest)> {
-    let of_manifests = policy.manifest_models.iter();
-    let of_manifests = of_manifests.map(|one| (format!("manifests for {}", one.family), one.model));
-    of_manifests.chain(policy.image_model.map(|model| ("X-ray images".to_owned(), model)))
+fn referenced_models(policy: &Policy) -> impl Iterator<Item = (String, Digest)> {
+    let manifest_models = policy.manifest_models.iter();
+    let manifest_models = manifest_models.map(|entry| (format!("manifests for {}", entry.family), entry.model));
+    manifest_models.chain(policy.image_model.map(|model| ("X-ray images".to_owned(), model)))
 }
 
 /// Loads the models next to `policy_file`. Invalid files are skipped here; a policy that needs such a file is rejected
 /// later.
-fn beside(policy_file: &Path) -> impl Iterator<Item = LearnedModel> + use<> {
+fn adjacent_models(policy_file: &Path) -> impl Iterator<Item = LearnedModel> + use<> {
     let directory = policy_file.parent().filter(|parent| !parent.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
-    let entries = [directory.to_owned(), directory.join(MODELS)]
+    let entries = [directory.to_owned(), directory.join(MODELS_DIR)]
         .into_iter()
         .flat_map(std::fs::read_dir);
     let may_be_model = |file: &PathBuf| {
         file.extension().is_some_and(|extension| extension == "model")
             && file
                 .metadata()
-                .is_ok_and(|about| about.is_file() && about.len() <= 16 * MODEL_BYTES_MAX as u64)
+                .is_ok_and(|metadata| metadata.is_file() && metadata.len() <= 16 * MODEL_BYTES_MAX as u64)
     };
     let files = entries.flatten().flatten().map(|entry| entry.path());
     files.filter(may_be_model).flat_map(|file| read(&file))
@@ -112,27 +113,29 @@ pub(in crate::cli) async fn upload_models(
     policy_file: &Path,
     options: &RequestOptions,
 ) -> Result<(), Failure> {
-    if named(policy).next().is_none() {
+    if referenced_models(policy).next().is_none() {
         return Ok(());
     }
     let request = v1::ListModelsRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    let known = cluster.ask(&request).await?.models;
-    let shelf = Shelf::of(&[], Some(policy_file))?;
+    let existing = cluster.call(&request).await?.models;
+    let store = ModelStore::load(&[], Some(policy_file))?;
     // The user's `--request-id` is reserved for the policy write that follows.
     let options = RequestOptions {
         request_id: None,
         ..options.clone()
     };
-    for (what, digest) in named(policy).filter(|(_, digest)| known.iter().all(|one| *one.sha256 != digest.0)) {
-        let Some(model) = shelf.find(&digest) else { continue };
+    for (input, digest) in
+        referenced_models(policy).filter(|(_, digest)| existing.iter().all(|entry| *entry.sha256 != digest.0))
+    {
+        let Some(model) = store.find(&digest) else { continue };
         let request = v1::AddModelRequest {
             context: encode(&context(&options, None)?),
             model: model.bytes().into(),
         };
-        cluster.ask(&request).await?;
-        remark(format!("Added model {}, which scores {what}.", short(&digest.0)));
+        cluster.call(&request).await?;
+        remark(format!("Added model {}, which scores {input}.", short(&digest.0)));
     }
     Ok(())
 }
@@ -145,13 +148,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_policy_whose_model_is_not_at_hand_says_which() {
+    fn missing_model_error_identifies_the_model() {
         let mut policy = Policy::first();
         policy.manifest_models.push(ManifestModel {
             family: ThreatFamily::People,
             model: Digest([5; 32]),
         });
-        let failure = Shelf::of(&[], None).unwrap().models_of(&policy).unwrap_err();
+        let failure = ModelStore::load(&[], None).unwrap().resolve(&policy).unwrap_err();
         assert_eq!(failure.exit, Exit::Usage);
         assert!(failure.what.contains("manifests for people"), "{failure}");
     }

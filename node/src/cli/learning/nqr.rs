@@ -8,7 +8,7 @@ use portcullis_learning::nqr_file;
 use portcullis_simulator::sensors::{Package, Substance};
 use serde_json::json;
 
-use super::figures::Progress;
+use super::display::Progress;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -30,12 +30,12 @@ pub struct EvaluateNqrArgs {
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateNqrArgs) -> Result<Exit, Failure> {
     if let Some(directory) = &args.samples_to {
-        let saved = samples(directory, args.seed)?;
+        let saved = write_samples(directory, args.seed)?;
         output.document(|| json!({ "files": saved }), |layout| layout.bullets(&saved))?;
         return Ok(Exit::Ok);
     }
     let progress = Progress::new("Checking");
-    let report = evaluate::nqr(args.packages, args.seed, &|done, of| progress.at(done, of));
+    let report = evaluate::nqr(args.packages, args.seed, &|done, total| progress.update(done, total));
     drop(progress);
     output.document(
         || json!(report),
@@ -58,15 +58,15 @@ fn table(trials: &[NqrTrials], layout: Layout) -> String {
         Column::key("FALSE ALARMS").number(),
         Column::main("MASKED A THREAT").number(),
     ];
-    let rows = trials.iter().map(|one| {
-        let counts = [one.packages, one.found, one.false_alarms, one.masking].map(|count| count.to_string());
-        let named = [one.substance.to_owned(), one.kg.to_string()];
-        named.into_iter().chain(counts).collect()
+    let rows = trials.iter().map(|trial| {
+        let counts = [trial.packages, trial.found, trial.false_alarms, trial.masking].map(|count| count.to_string());
+        let labels = [trial.substance.to_owned(), trial.kg.to_string()];
+        labels.into_iter().chain(counts).collect()
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn samples(directory: &Path, seed: u64) -> Result<Vec<String>, Failure> {
+fn write_samples(directory: &Path, seed: u64) -> Result<Vec<String>, Failure> {
     std::fs::create_dir_all(directory)
         .map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
     let mut saved = Vec::new();

@@ -5,26 +5,26 @@ use std::path::{Path, PathBuf};
 use portcullis_config::{all_detectors_policy, policy_from_toml, policy_to_toml};
 use portcullis_detectors::LearnedModels;
 use portcullis_domain::policy::Policy;
-use portcullis_learning::lanes::{Drawing, Scenario};
+use portcullis_learning::lanes::{SampleSpec, Scenario};
 use portcullis_learning::policy::outcomes::{Outcomes, OutcomesError, OutcomesSummary};
 use portcullis_learning::policy::{Labelled, LearnOptions, Learned, learn_in};
 use portcullis_learning::world::World;
 use portcullis_simulator::Outfit;
 use serde_json::json;
 
-use super::figures::{Progress, figure, percent};
-use super::models::Shelf;
-use super::risk::models_for;
+use super::display::{Progress, format_metric, percent};
+use super::models::ModelStore;
+use super::risk::load_models_into_policy;
 use super::{PolicyLearnArgs, Sensors};
 use crate::cli::files;
-use crate::cli::policy::{text_of, value};
+use crate::cli::policy::{policy_json, render_policy};
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::Output;
 
 /// Default number of training containers with `--world`.
-const WORLD_CONTAINERS: u64 = 200_000;
-const LANE_CONTAINERS: u64 = 4_000;
+const DEFAULT_SCENARIO_CONTAINERS: u64 = 200_000;
+const DEFAULT_LANE_CONTAINERS: u64 = 4_000;
 
 /// Options that select the policy for offline commands.
 #[derive(Debug, Clone, clap::Args)]
@@ -42,7 +42,7 @@ impl PolicyArgs {
     /// Reads the policy and its models.
     pub(in crate::cli) fn load(&self) -> Result<(Policy, LearnedModels), Failure> {
         let policy = self.policy.as_deref().map_or_else(|| shipped(Sensors::All), read)?;
-        let models = Shelf::of(&self.models, self.policy.as_deref())?.models_of(&policy)?;
+        let models = ModelStore::load(&self.models, self.policy.as_deref())?.resolve(&policy)?;
         Ok((policy, models))
     }
 }
@@ -63,14 +63,14 @@ pub(in crate::cli) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
 }
 
 /// Reads a scenario file.
-pub(super) fn world(file: &Path) -> Result<World, Failure> {
+pub(super) fn load_scenario(file: &Path) -> Result<World, Failure> {
     World::load(file).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
 /// Trains a policy on containers sampled from a scenario.
-pub(super) fn learned(world: &World, containers: u64, options: &LearnOptions) -> Result<Learned, Failure> {
+pub(super) fn train_on_scenario(world: &World, containers: u64, options: &LearnOptions) -> Result<Learned, Failure> {
     let progress = Progress::new("Training");
-    learn_in(world, containers, options, &|done, of| progress.at(done, of))
+    learn_in(world, containers, options, &|done, total| progress.update(done, total))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
@@ -81,20 +81,20 @@ pub(super) fn lane_containers(
     models: &LearnedModels,
 ) -> Result<Vec<Labelled>, Failure> {
     let progress = Progress::new("Scanning");
-    portcullis_learning::lanes::containers(outfit, scenario, models, &|done, of| progress.at(done, of))
+    portcullis_learning::lanes::containers(outfit, scenario, models, &|done, total| progress.update(done, total))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
-struct LearnedPolicy {
+struct TrainedPolicy {
     learned: Learned,
     /// Set when trained on an outcomes file: a summary of the file, and the families that keep the base policy's rules.
     outcomes: Option<(OutcomesSummary, Vec<&'static str>)>,
 }
 
-fn learn_from(args: &PolicyLearnArgs) -> Result<LearnedPolicy, Failure> {
+fn train(args: &PolicyLearnArgs) -> Result<TrainedPolicy, Failure> {
     if args.image_model.is_some() && !args.lanes {
-        let what = "only --lanes has images to weigh; outcomes and scenarios hold the weights of an earlier model";
-        return Err(Failure::usage("--image-model", what)
+        let message = "only --lanes has images to weigh; outcomes and scenarios hold the weights of an earlier model";
+        return Err(Failure::usage("--image-model", message)
             .next("to train on the port's own scans: portcullis commission --from-cluster --to DIR"));
     }
     let base = args.base.as_deref().map(read).transpose()?;
@@ -106,75 +106,79 @@ fn learn_from(args: &PolicyLearnArgs) -> Result<LearnedPolicy, Failure> {
         ..LearnOptions::default()
     };
     if let Some(file) = &args.outcomes {
-        return learn_outcomes(file, args.name.as_ref(), base, &options);
+        return train_on_outcomes(file, args.name.as_ref(), base, &options);
     }
     if args.lanes {
-        return learn_lanes(args, base, options);
+        return train_on_lanes(args, base, options);
     }
     let file = args.world.as_deref().unwrap_or(Path::new(""));
-    let world = world(file)?;
+    let world = load_scenario(file)?;
     let options = LearnOptions {
         name: args.name.clone().unwrap_or_else(|| world.name.clone()),
         base: base.unwrap_or(options.base),
         ..options
     };
-    Ok(LearnedPolicy {
-        learned: learned(&world, args.containers.unwrap_or(WORLD_CONTAINERS), &options)?,
+    Ok(TrainedPolicy {
+        learned: train_on_scenario(&world, args.containers.unwrap_or(DEFAULT_SCENARIO_CONTAINERS), &options)?,
         outcomes: None,
     })
 }
 
-fn learn_lanes(args: &PolicyLearnArgs, base: Option<Policy>, options: LearnOptions) -> Result<LearnedPolicy, Failure> {
-    let count = u32::try_from(args.containers.unwrap_or(LANE_CONTAINERS)).map_err(|_| {
+fn train_on_lanes(
+    args: &PolicyLearnArgs,
+    base: Option<Policy>,
+    options: LearnOptions,
+) -> Result<TrainedPolicy, Failure> {
+    let count = u32::try_from(args.containers.unwrap_or(DEFAULT_LANE_CONTAINERS)).map_err(|_| {
         Failure::new(Exit::Error, "simulating so many containers would take years").field("--containers")
     })?;
     let mut base = base.unwrap_or_else(|| options.base.clone());
-    let models = models_for(&mut base, &args.models, args.image_model.as_deref())?;
+    let models = load_models_into_policy(&mut base, &args.models, args.image_model.as_deref())?;
     let options = LearnOptions {
         name: args.name.clone().unwrap_or_else(|| "simulated lanes".to_owned()),
         base,
         ..options
     };
-    let scenario = Drawing::new(count, args.seed).with_cargo(args.cargo.unwrap_or_default().into());
+    let scenario = SampleSpec::new(count, args.seed).with_cargo(args.cargo.unwrap_or_default().into());
     let samples = lane_containers(Outfit::Full, scenario, &models)?;
     let progress = Progress::new("Training");
-    let learned = portcullis_learning::policy::learn(&samples, &options, &|done, of| progress.at(done, of))
+    let learned = portcullis_learning::policy::learn(&samples, &options, &|done, total| progress.update(done, total))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    Ok(LearnedPolicy {
+    Ok(TrainedPolicy {
         learned,
         outcomes: None,
     })
 }
 
-fn learn_outcomes(
+fn train_on_outcomes(
     file: &Path,
     name: Option<&String>,
     base: Option<Policy>,
     options: &LearnOptions,
-) -> Result<LearnedPolicy, Failure> {
-    let outcomes = Outcomes::load(file).map_err(refused)?;
-    let of_file = || {
+) -> Result<TrainedPolicy, Failure> {
+    let outcomes = Outcomes::load(file).map_err(outcomes_failure)?;
+    let name_from_file = || {
         file.file_stem()
             .map_or_else(String::new, |stem| stem.to_string_lossy().into_owned())
     };
-    let name = name.cloned().unwrap_or_else(of_file);
+    let name = name.cloned().unwrap_or_else(name_from_file);
     let options = LearnOptions {
         name: if name.is_empty() { options.name.clone() } else { name },
         ..options.clone()
     };
     let progress = Progress::new("Training");
-    let found = outcomes
-        .learn(base, &options, &|done, of| progress.at(done, of))
-        .map_err(refused)?;
-    Ok(LearnedPolicy {
-        learned: found.learned,
-        outcomes: Some((outcomes.summary().clone(), found.kept)),
+    let trained = outcomes
+        .learn(base, &options, &|done, total| progress.update(done, total))
+        .map_err(outcomes_failure)?;
+    Ok(TrainedPolicy {
+        learned: trained.learned,
+        outcomes: Some((outcomes.summary().clone(), trained.kept)),
     })
 }
 
-fn refused(error: OutcomesError) -> Failure {
-    let why = std::error::Error::source(&error).map(|source| format!(": {source}"));
-    Failure::new(Exit::Error, format!("{error}{}", why.unwrap_or_default()))
+fn outcomes_failure(error: OutcomesError) -> Failure {
+    let cause = std::error::Error::source(&error).map(|source| format!(": {source}"));
+    Failure::new(Exit::Error, format!("{error}{}", cause.unwrap_or_default()))
 }
 
 /// Renders the summary of an outcomes file.
@@ -204,37 +208,37 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
 
 /// Trains a policy. With `--to`, writes the policy to that file and prints a report. Otherwise prints the policy.
 pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Result<Exit, Failure> {
-    let LearnedPolicy { learned, outcomes } = learn_from(args)?;
+    let TrainedPolicy { learned, outcomes } = train(args)?;
     let text = policy_to_toml(&learned.policy).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     let Some(to) = &args.to else {
-        output.document(|| value(&learned.policy), |_| text.clone())?;
+        output.document(|| policy_json(&learned.policy), |_| text.clone())?;
         return Ok(Exit::Ok);
     };
     files::write(to, &text)?;
     let report = serde_json::to_value(&learned.report).unwrap_or_default();
-    let claim = |key: &str| figure(&report["claims"][key], percent);
+    let claim = |key: &str| format_metric(&report["claims"][key], percent);
     output.document(
         || match &outcomes {
-            Some((summary, kept)) => json!({ "policy": to, "report": report, "outcomes": summary, "kept": kept }),
+            Some((summary, untrained_families)) => json!({ "policy": to, "report": report, "outcomes": summary, "kept": untrained_families }),
             None => json!({ "policy": to, "report": report }),
         },
         |layout| {
             let digest = learned.policy.digest().to_string();
-            let left_out = learned.report.requirements_left_out.join("\n");
-            let rules_left_out = learned.report.rules_left_out.join("\n");
-            let of_outcomes = outcomes.as_ref().map(|(summary, kept)| {
+            let dropped_requirements = learned.report.requirements_left_out.join("\n");
+            let dropped_rules = learned.report.rules_left_out.join("\n");
+            let outcome_sections = outcomes.as_ref().map(|(summary, untrained_families)| {
                 [
                     layout.section("Outcomes", |layout| summary_text(summary, layout)),
                     layout.section(
                         "Families with too few outcomes, which keep the rules of the base policy",
-                        |_| kept.join("\n"),
+                        |_| untrained_families.join("\n"),
                     ),
                 ]
                 .concat()
             });
             [
-                text_of(&learned.policy, &digest, &[], layout),
-                of_outcomes.unwrap_or_default(),
+                render_policy(&learned.policy, &digest, &[], layout),
+                outcome_sections.unwrap_or_default(),
                 layout.section("Claimed rates, measured on held-out containers", |layout| {
                     layout.facts(&[
                         ("threats released", claim("missed")),
@@ -244,11 +248,11 @@ pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Resu
                 }),
                 layout.section(
                     "No longer required, because the training data has no readings from such a sensor",
-                    |_| left_out,
+                    |_| dropped_requirements,
                 ),
                 layout.section(
                     "Findings that no longer trigger a review on their own, because they caused too many false positives",
-                    |_| rules_left_out,
+                    |_| dropped_rules,
                 ),
                 format!("\nWrote the policy to {}\n", to.display()),
             ]
@@ -263,21 +267,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn outcomes_that_teach_nothing_are_refused_with_what_is_wrong_or_missing() {
-        let refused = |text: &str| {
+    fn unusable_outcomes_file_is_rejected_with_reason() {
+        let error_for = |text: &str| {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(file.path(), text).unwrap();
-            let failure = learn_outcomes(file.path(), None, None, &LearnOptions::default())
+            let failure = train_on_outcomes(file.path(), None, None, &LearnOptions::default())
                 .err()
                 .unwrap();
             failure.to_string()
         };
-        let one = r#"{"container":"A1","selection":"random","sampling_probability":1,"content":[],"evidence":[]}"#;
-        assert!(refused(one).contains("1 containers have selection"), "{}", refused(one));
-        let spoiled = one.replace(":1,", ":2,");
-        let wanted = "line 1, field sampling_probability";
-        assert!(refused(&spoiled).contains(wanted), "{}", refused(&spoiled));
-        let missing = learn_outcomes(
+        let single_row =
+            r#"{"container":"A1","selection":"random","sampling_probability":1,"content":[],"evidence":[]}"#;
+        assert!(
+            error_for(single_row).contains("1 containers have selection"),
+            "{}",
+            error_for(single_row)
+        );
+        let invalid = single_row.replace(":1,", ":2,");
+        let expected = "line 1, field sampling_probability";
+        assert!(error_for(&invalid).contains(expected), "{}", error_for(&invalid));
+        let missing = train_on_outcomes(
             Path::new("/nowhere/outcomes.jsonl"),
             None,
             None,
@@ -287,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_no_policy_is_named() {
+    fn invalid_policy_error_names_the_field() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let text = policy_to_toml(&Policy::first()).unwrap();
         std::fs::write(file.path(), text.replace("passes_max = 8", "passes_max = 0")).unwrap();

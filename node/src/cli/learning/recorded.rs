@@ -8,7 +8,7 @@ use portcullis_learning::recorded::labels::{self, HONEST, Kind};
 use portcullis_learning::recorded::{self, Group, Rate, Report};
 
 use super::PolicyArgs;
-use super::figures::Progress;
+use super::display::Progress;
 use crate::cli::files;
 use crate::cli::model_server::ModelServerArgs;
 use crate::failure::{Exit, Failure};
@@ -52,12 +52,12 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
     }
     labels.retain(|label| args.sets.is_empty() || args.sets.contains(&label.set));
     let progress = Progress::new("Screening");
-    let report = recorded::evaluate_with(&args.dir, &labels, &policy, &models, scorer, &|done, of| {
-        progress.at(done, of)
+    let report = recorded::evaluate_with(&args.dir, &labels, &policy, &models, scorer, &|done, total| {
+        progress.update(done, total)
     });
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |layout| text(&report, layout))?;
+    output.document(|| json, |layout| render(&report, layout))?;
     if report.unreadable.is_empty() {
         return Ok(Exit::Ok);
     }
@@ -75,16 +75,16 @@ fn labels_file(dir: &Path) -> Result<PathBuf, Failure> {
         .map(|name| dir.join(name))
         .find(|file| file.is_file());
     found.ok_or_else(|| {
-        let what = if dir.is_dir() {
+        let message = if dir.is_dir() {
             "the directory has no labels.csv"
         } else {
             "this is not a directory"
         };
-        files::failure(dir, what).next("give a directory whose labels.csv has the columns file, kind and class")
+        files::failure(dir, message).next("give a directory whose labels.csv has the columns file, kind and class")
     })
 }
 
-fn text(report: &Report, layout: Layout) -> String {
+fn render(report: &Report, layout: Layout) -> String {
     let facts = layout.facts(&[
         ("policy", report.policy.clone()),
         ("files", report.files.len().to_string()),
@@ -92,7 +92,7 @@ fn text(report: &Report, layout: Layout) -> String {
     let unreadable: Vec<String> = report
         .unreadable
         .iter()
-        .map(|one| format!("{}: {}", one.file, one.error))
+        .map(|entry| format!("{}: {}", entry.file, entry.error))
         .collect();
     [
         format!("{facts}\n\n"),
@@ -114,7 +114,7 @@ fn table(groups: &[Group], layout: Layout) -> String {
         Column::key("INTERVAL").number(),
     ];
     let rows = groups.iter().flat_map(|group| {
-        let mut name = Some(name(group));
+        let mut name = Some(group_name(group));
         measures(group)
             .into_iter()
             .map(move |(measure, Rate { count, of, share })| {
@@ -134,7 +134,7 @@ fn table(groups: &[Group], layout: Layout) -> String {
     }
 }
 
-fn name(group: &Group) -> String {
+fn group_name(group: &Group) -> String {
     let name = match (group.set.as_str(), group.kind) {
         ("", Kind::Spectrum) => "spectra",
         ("", Kind::Counts) => "gross counts",
@@ -147,12 +147,12 @@ fn name(group: &Group) -> String {
 }
 
 fn measures(group: &Group) -> Vec<(String, Rate)> {
-    let of_honest = [("false alarms", &group.alarms), ("compliant held", &group.held)];
-    let of_honest = of_honest
+    let compliant_rates = [("false alarms", &group.alarms), ("compliant held", &group.held)];
+    let compliant_rates = compliant_rates
         .into_iter()
         .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(HONEST)?)));
     // Natural and medical sources are shown as one combined class, so skip their separate rates.
-    let shown = group
+    let class_rates = group
         .held
         .iter()
         .filter(|(class, _)| ![HONEST, "natural", "medical"].contains(&class.as_str()));
@@ -160,8 +160,8 @@ fn measures(group: &Group) -> Vec<(String, Rate)> {
         ("nuclide identified", group.identified),
         ("other nuclides identified", group.identified_others),
     ];
-    of_honest
-        .chain(shown.map(|(class, rate)| (format!("{class} held"), *rate)))
+    compliant_rates
+        .chain(class_rates.map(|(class, rate)| (format!("{class} held"), *rate)))
         .chain(
             identified
                 .into_iter()

@@ -5,7 +5,7 @@ use portcullis_console::report_json;
 use portcullis_reports::simulation::{self, Settings};
 use portcullis_wire::report::encode_report;
 
-use super::figures::Progress;
+use super::display::Progress;
 use crate::cli::report::text;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -37,7 +37,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateReportsArgs) -> Resul
             containers,
             seed,
         },
-        &|done, of| progress.at(done, of),
+        &|done, total| progress.update(done, total),
     );
     drop(progress);
     let report = encode_report(document.map_err(|error| Failure::new(Exit::Error, error.to_string()))?);

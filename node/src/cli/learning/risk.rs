@@ -12,14 +12,14 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::model::MODEL_BYTES_MAX;
 use portcullis_domain::policy::{ManifestModel, Policy};
-use portcullis_learning::lanes::Drawing;
+use portcullis_learning::lanes::SampleSpec;
 use portcullis_learning::risk::{Record, TrainError, TrainOptions, TrainingSet, read_records, train_weighted};
 use portcullis_proto::v1;
 use portcullis_simulator::Cargo;
 use portcullis_wire::policy::decode_policy;
 use serde_json::json;
 
-use super::figures::Progress;
+use super::display::Progress;
 use crate::cli::GlobalOptions;
 use crate::cli::examination::outcomes;
 use crate::cli::files;
@@ -42,14 +42,14 @@ pub struct RiskTrainArgs {
     #[command(flatten)]
     pub period: Period,
     /// Count only finds of this threat family, with --from-cluster; by default any find counts.
-    #[arg(long, value_name = "FAMILY", value_parser = family, conflicts_with_all = ["train", "simulated"])]
+    #[arg(long, value_name = "FAMILY", value_parser = parse_family, conflicts_with_all = ["train", "simulated"])]
     pub family: Option<ThreatFamily>,
     /// Currency of the prices in --train, or to convert the cluster's prices to (ISO 4217); by default the base currency of the
     /// policy's exchange rates.
-    #[arg(long, value_name = "CODE", conflicts_with = "simulated", value_parser = currency)]
+    #[arg(long, value_name = "CODE", conflicts_with = "simulated", value_parser = parse_currency)]
     pub currency: Option<String>,
     /// Train on declarations of a simulated port instead, for threats of this family.
-    #[arg(long, value_name = "FAMILY", value_parser = family)]
+    #[arg(long, value_name = "FAMILY", value_parser = parse_family)]
     pub simulated: Option<ThreatFamily>,
     /// Number of simulated containers, with --simulated.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
@@ -109,16 +109,16 @@ pub enum Fields {
     Manifest,
 }
 
-pub(super) fn family(word: &str) -> Result<ThreatFamily, String> {
-    let found = ThreatFamily::ALL.into_iter().find(|family| family.as_str() == word);
+pub(super) fn parse_family(name: &str) -> Result<ThreatFamily, String> {
+    let found = ThreatFamily::ALL.into_iter().find(|family| family.as_str() == name);
     found.ok_or_else(|| {
         let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-        format!("{word:?} is not a threat family: {known}")
+        format!("{name:?} is not a threat family: {known}")
     })
 }
 
 /// Parses an ISO 4217 currency code and converts it to upper case.
-fn currency(code: &str) -> Result<String, String> {
+fn parse_currency(code: &str) -> Result<String, String> {
     match code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_alphabetic()) {
         true => Ok(code.to_ascii_uppercase()),
         false => Err(format!("{code:?} is not an ISO 4217 code, such as EUR")),
@@ -126,15 +126,15 @@ fn currency(code: &str) -> Result<String, String> {
 }
 
 /// Parses `FAMILY=FILE`.
-pub(super) fn family_and_file(text: &str) -> Result<(ThreatFamily, PathBuf), String> {
-    let (word, file) = text
+pub(super) fn parse_family_and_file(text: &str) -> Result<(ThreatFamily, PathBuf), String> {
+    let (name, file) = text
         .split_once('=')
         .ok_or_else(|| format!("{text:?} is not FAMILY=FILE, such as narcotics=seizures.model"))?;
-    Ok((family(word)?, PathBuf::from(file)))
+    Ok((parse_family(name)?, PathBuf::from(file)))
 }
 
 /// Reads declarations with outcomes.
-pub(super) fn records(file: &Path) -> Result<Vec<Record>, Failure> {
+pub(super) fn load_records(file: &Path) -> Result<Vec<Record>, Failure> {
     read_records(file).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
@@ -144,7 +144,7 @@ pub(in crate::cli) fn read(file: &Path) -> Result<LearnedModel, Failure> {
 }
 
 /// Loads the given manifest and image models, and replaces the model references in `policy` with their digests.
-pub(super) fn models_for(
+pub(super) fn load_models_into_policy(
     policy: &mut Policy,
     manifests: &[(ThreatFamily, PathBuf)],
     images: Option<&Path>,
@@ -153,58 +153,58 @@ pub(super) fn models_for(
     models.manifests = models.manifests.with_rates(policy.exchange_rates.clone());
     policy.manifest_models = Vec::new();
     for (family, file) in manifests {
-        let LearnedModel::Manifest(read) = read(file)? else {
+        let LearnedModel::Manifest(loaded) = read(file)? else {
             return Err(files::failure(
                 file,
                 "this is an image model, not a manifest model; pass it with --image-model",
             ));
         };
-        policy.manifest_models.retain(|one| one.family != *family);
+        policy.manifest_models.retain(|entry| entry.family != *family);
         policy.manifest_models.push(ManifestModel {
             family: *family,
-            model: read.digest(),
+            model: loaded.digest(),
         });
-        models.manifests = models.manifests.with(*family, Some(read));
+        models.manifests = models.manifests.with(*family, Some(loaded));
     }
     policy.image_model = None;
     if let Some(file) = images {
-        let LearnedModel::Image(read) = read(file)? else {
+        let LearnedModel::Image(loaded) = read(file)? else {
             return Err(files::failure(
                 file,
                 "this is a manifest model, not an image model; pass it with --model",
             ));
         };
-        policy.image_model = Some(read.digest());
-        models.images = ImageWeighing::Learned(read);
+        policy.image_model = Some(loaded.digest());
+        models.images = ImageWeighing::Learned(loaded);
     }
     Ok(models)
 }
 
 /// Trains an X-ray image model and writes it to `--to`.
 pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) -> Result<Exit, Failure> {
-    let failed = |error: String| Failure::new(Exit::Error, error);
+    let to_failure = |error: String| Failure::new(Exit::Error, error);
     let blocks = u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
     // Use a different seed for block cargo, so that no container appears twice.
     let scenarios = [
-        Drawing::new(args.containers - blocks, args.seed).with_cargo(Cargo::Realistic),
-        Drawing::new(blocks, !args.seed).with_cargo(Cargo::Blocks),
+        SampleSpec::new(args.containers - blocks, args.seed).with_cargo(Cargo::Realistic),
+        SampleSpec::new(blocks, !args.seed).with_cargo(Cargo::Blocks),
     ];
     let mut images = Vec::new();
     for scenario in scenarios {
         let progress = Progress::new("Scanning");
-        let scanned = portcullis_learning::lanes::images(scenario, &|done, of| progress.at(done, of));
-        images.extend(scanned.map_err(|error| failed(error.to_string()))?);
+        let scanned = portcullis_learning::lanes::images(scenario, &|done, total| progress.update(done, total));
+        images.extend(scanned.map_err(|error| to_failure(error.to_string()))?);
     }
     let progress = Progress::new("Training");
-    let model = portcullis_learning::images::train(&images, args.seed, &|done, of| progress.at(done, of))
-        .map_err(|error| failed(error.to_string()))?;
+    let model = portcullis_learning::images::train(&images, args.seed, &|done, total| progress.update(done, total))
+        .map_err(|error| to_failure(error.to_string()))?;
     drop(progress);
     let bytes = to_bytes(&model);
     files::write(&args.to, &bytes)?;
     let (to, digest) = (&args.to, model.digest().to_string());
-    let ways: Vec<&str> = model.parts().side.ways.iter().map(|way| way.name.as_str()).collect();
+    let concealment_methods: Vec<&str> = model.parts().side.ways.iter().map(|way| way.name.as_str()).collect();
     output.document(
-        || json!({ "model": to, "digest": digest, "bytes": bytes.len(), "images": images.len(), "finds": ways }),
+        || json!({ "model": to, "digest": digest, "bytes": bytes.len(), "images": images.len(), "finds": concealment_methods }),
         |layout| {
             let facts = layout.facts(&[
                 ("model", to.display().to_string()),
@@ -212,7 +212,7 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
                 ("size", format!("{} bytes", bytes.len())),
                 ("images", images.len().to_string()),
             ]);
-            [facts, layout.section("What it looks for", |_| ways.join("\n"))].concat()
+            [facts, layout.section("What it looks for", |_| concealment_methods.join("\n"))].concat()
         },
     )?;
     Ok(Exit::Ok)
@@ -220,40 +220,44 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
 
 /// Extends an image model to score 8-bit exports, writes it to `--to`, and returns it.
 pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageModel, Failure> {
-    let unfit = |why: &str| {
-        Failure::usage("--base", format!("{} cannot be extended: {why}", args.base.display()))
-            .next("specify a model from portcullis risk train-images")
+    let invalid_base = |reason: &str| {
+        Failure::usage(
+            "--base",
+            format!("{} cannot be extended: {reason}", args.base.display()),
+        )
+        .next("specify a model from portcullis risk train-images")
     };
     let base = match read(&args.base)? {
         LearnedModel::Image(base) if base.site().is_none() => base,
-        LearnedModel::Image(_) => return Err(unfit("it is a site model")),
-        LearnedModel::Manifest(_) => return Err(unfit("it rates manifests")),
+        LearnedModel::Image(_) => return Err(invalid_base("it is a site model")),
+        LearnedModel::Manifest(_) => return Err(invalid_base("it rates manifests")),
     };
     let progress = Progress::new("Scanning");
-    let exports = portcullis_learning::exports::train(args.scans, args.seed, &|done, of| progress.at(done, of))
-        .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+    let exports =
+        portcullis_learning::exports::train(args.scans, args.seed, &|done, total| progress.update(done, total))
+            .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     drop(progress);
     let model = ImageModel::clone(&base)
         .with_exports(&exports)
-        .map_err(|why| unfit(&why))?;
+        .map_err(|reason| invalid_base(&reason))?;
     files::write(&args.to, to_bytes(&model))?;
     Ok(model)
 }
 
 /// Builds a training set from the cluster's examined containers, converting prices at the active policy's exchange
 /// rates.
-async fn of_cluster(cluster: &Cluster, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
-    let active = cluster.ask(&v1::GetPolicyRequest::default()).await?.policy;
+async fn fetch_training_set(cluster: &Cluster, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
+    let active = cluster.call(&v1::GetPolicyRequest::default()).await?.policy;
     let policy = decode_policy(active.unwrap_or_default()).map_err(|invalid| {
-        let what = format!(
+        let message = format!(
             "this version of portcullis cannot read the active policy: {}",
             invalid.reason
         );
-        Failure::new(Exit::Error, what).field(invalid.field)
+        Failure::new(Exit::Error, message).field(invalid.field)
     })?;
     let mut examined = Vec::new();
-    outcomes::each(cluster, args.period, |outcome| {
-        examined.push(outcomes::examined(outcome));
+    outcomes::for_each(cluster, args.period, |outcome| {
+        examined.push(outcomes::to_examined(outcome));
         Ok(())
     })
     .await?;
@@ -274,7 +278,7 @@ async fn of_cluster(cluster: &Cluster, args: &RiskTrainArgs) -> Result<TrainingS
 
 async fn training_set(global: &GlobalOptions, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
     if args.from_cluster {
-        return of_cluster(&global.cluster()?, args).await;
+        return fetch_training_set(&global.cluster()?, args).await;
     }
     if args.period.since.or(args.period.until).is_some() {
         let option = if args.period.since.is_some() {
@@ -285,7 +289,7 @@ async fn training_set(global: &GlobalOptions, args: &RiskTrainArgs) -> Result<Tr
         return Err(Failure::usage(option, "a period applies only to --from-cluster").next("remove the option"));
     }
     let (records, currency) = match (&args.train, args.simulated) {
-        (Some(file), _) => (records(file)?, args.currency.clone()),
+        (Some(file), _) => (load_records(file)?, args.currency.clone()),
         (None, family) => {
             let family = family.unwrap_or(ThreatFamily::Undeclared);
             let records = portcullis_learning::lanes::declarations(family, args.containers, args.seed)
@@ -301,17 +305,17 @@ async fn training_set(global: &GlobalOptions, args: &RiskTrainArgs) -> Result<Tr
     })
 }
 
-fn untrainable(error: &TrainError, args: &RiskTrainArgs, declared: &[Record]) -> Failure {
+fn training_failure(error: &TrainError, args: &RiskTrainArgs, declarations: &[Record]) -> Failure {
     match (&args.train, error) {
         (Some(file), _) => files::failure(file, error.to_string()),
         (None, TrainError::TooFew { .. }) if args.from_cluster => {
-            let finds = declared.iter().filter(|record| record.fraud).count();
-            let what = format!(
+            let finds = declarations.iter().filter(|record| record.fraud).count();
+            let message = format!(
                 "too few outcomes to train on. Examined goods items in this period: {}, with a find: {finds}. The earlier three \
                  quarters and the latest quarter each need 100 items, among them 10 with a find and 10 without",
-                declared.len()
+                declarations.len()
             );
-            Failure::new(Exit::Error, what)
+            Failure::new(Exit::Error, message)
                 .field("--from-cluster")
                 .next("choose a longer period, or record more examinations: portcullis inspection examine")
         }
@@ -326,9 +330,9 @@ pub(in crate::cli) async fn train(
     args: &RiskTrainArgs,
 ) -> Result<Exit, Failure> {
     let set = training_set(global, args).await?;
-    let mut declared = set.records;
+    let mut declarations = set.records;
     if args.fields == Fields::Manifest {
-        for record in &mut declared {
+        for record in &mut declarations {
             record.item = record.item.as_in_manifest();
         }
     }
@@ -336,12 +340,12 @@ pub(in crate::cli) async fn train(
         seed: args.seed,
         ..TrainOptions::default()
     };
-    let begun = Instant::now();
+    let started = Instant::now();
     let progress = Progress::new("Training");
-    let model = train_weighted(&declared, &set.probabilities, &options, &|done, of| {
-        progress.at(done, of)
+    let model = train_weighted(&declarations, &set.probabilities, &options, &|done, total| {
+        progress.update(done, total)
     })
-    .map_err(|error| untrainable(&error, args, &declared))?;
+    .map_err(|error| training_failure(&error, args, &declarations))?;
     drop(progress);
     let priced_in = set.currency.as_deref();
     if priced_in.is_none() && args.fields == Fields::Manifest {
@@ -355,7 +359,7 @@ pub(in crate::cli) async fn train(
             .map_err(|error| Failure::usage("--currency", error.to_string()))?,
         None => model,
     };
-    let fit_s = begun.elapsed().as_secs_f64();
+    let fit_s = started.elapsed().as_secs_f64();
     let to = &args.to;
     let bytes = to_bytes(&model);
     files::write(to, &bytes)?;
@@ -364,12 +368,12 @@ pub(in crate::cli) async fn train(
         model.parts().trees.len(),
         model.feature_names().len(),
     );
-    let fits = bytes.len() <= MODEL_BYTES_MAX;
+    let within_size_limit = bytes.len() <= MODEL_BYTES_MAX;
     output.document(
         || {
             json!({
-                "model": to, "digest": digest, "bytes": bytes.len(), "rows": declared.len(), "trees": trees,
-                "features": features, "fit_s": fit_s, "fits_the_log": fits, "currency": priced_in,
+                "model": to, "digest": digest, "bytes": bytes.len(), "rows": declarations.len(), "trees": trees,
+                "features": features, "fit_s": fit_s, "fits_the_log": within_size_limit, "currency": priced_in,
             })
         },
         |layout| {
@@ -379,9 +383,13 @@ pub(in crate::cli) async fn train(
                 ("digest", digest.clone()),
                 (
                     "size",
-                    format!("{} bytes{}", bytes.len(), if fits { "" } else { &too_large }),
+                    format!(
+                        "{} bytes{}",
+                        bytes.len(),
+                        if within_size_limit { "" } else { &too_large }
+                    ),
                 ),
-                ("declarations", declared.len().to_string()),
+                ("declarations", declarations.len().to_string()),
                 ("currency", priced_in.unwrap_or("not stated").to_owned()),
                 ("trees", trees.to_string()),
                 ("features", features.to_string()),
@@ -397,12 +405,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_model_is_given_as_family_and_file() {
-        let given = family_and_file("narcotics=a=b.model").unwrap();
-        assert_eq!(given, (ThreatFamily::Narcotics, PathBuf::from("a=b.model")));
-        assert!(family_and_file("narcotics").unwrap_err().contains("not FAMILY=FILE"));
+    fn parses_family_and_file() {
+        let parsed = parse_family_and_file("narcotics=a=b.model").unwrap();
+        assert_eq!(parsed, (ThreatFamily::Narcotics, PathBuf::from("a=b.model")));
         assert!(
-            family_and_file("drugs=x")
+            parse_family_and_file("narcotics")
+                .unwrap_err()
+                .contains("not FAMILY=FILE")
+        );
+        assert!(
+            parse_family_and_file("drugs=x")
                 .unwrap_err()
                 .contains("narcotics, explosives")
         );
@@ -410,7 +422,7 @@ mod tests {
 
     #[test]
     fn a_currency_is_three_letters() {
-        assert_eq!(currency("krw").as_deref(), Ok("KRW"));
-        assert!(currency("euro").unwrap_err().contains("ISO 4217"));
+        assert_eq!(parse_currency("krw").as_deref(), Ok("KRW"));
+        assert!(parse_currency("euro").unwrap_err().contains("ISO 4217"));
     }
 }

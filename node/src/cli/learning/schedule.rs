@@ -3,7 +3,7 @@
 use portcullis_learning::schedule::{LaneModel, ScheduleReport, Traffic, read, schedule};
 
 use super::EvaluateScheduleArgs;
-use super::figures::Progress;
+use super::display::Progress;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -26,24 +26,24 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Resu
             };
             let expected = args.per_minute * args.days * 24.0 * 60.0;
             if !(args.per_minute > 0.0 && args.days > 0.0 && expected <= CONTAINERS_MAX) {
-                let why = format!(
+                let message = format!(
                     "this would generate {expected:.0} containers; the number must be above 0 and at most {CONTAINERS_MAX:.0}"
                 );
-                return Err(Failure::usage("--per-minute", why));
+                return Err(Failure::usage("--per-minute", message));
             }
             seeds.map(|seed| (seed, traffic.arrivals(seed))).collect()
         }
     };
     let progress = Progress::new("Simulating");
-    progress.at(0, 1);
+    progress.update(0, 1);
     let report = schedule(&runs, &LaneModel::mixed(args.lanes as usize));
     drop(progress);
     let json = serde_json::to_value(&report).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json, |layout| text(&report, layout))?;
+    output.document(|| json, |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
-fn text(report: &ScheduleReport, layout: Layout) -> String {
+fn render(report: &ScheduleReport, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("SENT BY"),
         Column::key("MEAN WAIT").number(),
@@ -53,15 +53,15 @@ fn text(report: &ScheduleReport, layout: Layout) -> String {
         Column::main("IDLE A DAY").number(),
         Column::main("MOVES").number(),
     ];
-    let rows = report.by_sending.iter().map(|one| {
-        let waits = one.wait_minutes;
-        let late = one.late.map(|late| format!("{:.1} %", 100.0 * late));
-        let mut row = vec![one.sending.to_owned()];
+    let rows = report.by_sending.iter().map(|result| {
+        let waits = result.wait_minutes;
+        let late = result.late.map(|late| format!("{:.1} %", 100.0 * late));
+        let mut row = vec![result.sending.to_owned()];
         row.extend([waits.mean, waits.p95, waits.p99].map(|minutes| format!("{minutes:.1}")));
         row.extend([
             late.unwrap_or_else(|| "-".to_owned()),
-            format!("{:.0}", one.idle_minutes_a_day),
-            format!("{:.2}", one.moves),
+            format!("{:.0}", result.idle_minutes_a_day),
+            format!("{:.2}", result.moves),
         ]);
         row
     });

@@ -12,8 +12,8 @@ use portcullis_learning::selection::{
 };
 use serde_json::json;
 
-use super::figures::{Progress, figure, percent};
-use super::risk::records;
+use super::display::{Progress, format_metric, percent};
+use super::risk::load_records;
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -85,31 +85,34 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Res
         repeats: args.repeats,
         seed: args.seed,
     };
-    let declarations = merged(&args.files)?;
+    let declarations = read_and_merge(&args.files)?;
     let progress = Progress::new("Replaying");
-    let report = portcullis_learning::selection::evaluate(&declarations, &settings, &|done, of| progress.at(done, of));
+    let report =
+        portcullis_learning::selection::evaluate(&declarations, &settings, &|done, total| progress.update(done, total));
     drop(progress);
     let report = report.map_err(|error| match error {
         // The argument parsers have already validated every setting except the budget.
-        SelectionError::Setting(why) => Failure::usage("--budget", why),
+        SelectionError::Setting(reason) => Failure::usage("--budget", reason),
         _ => Failure::new(Exit::Error, error.to_string()).field("--initial-days"),
     })?;
-    output.document(|| json!(report), |layout| text(&report, layout))?;
+    output.document(|| json!(report), |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
 /// Reads the declarations of all files. Rejects a declaration that appears in two files, because it would be replayed
 /// with its outcome already known.
-fn merged(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
+fn read_and_merge(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
     let mut all = Vec::new();
-    let mut file_of = BTreeMap::new();
-    for (at, path) in paths.iter().enumerate() {
-        for record in records(path)? {
-            let first = *file_of.entry((record.date.clone(), record.id.clone())).or_insert(at);
-            if first != at && !record.id.is_empty() {
+    let mut first_file_index = BTreeMap::new();
+    for (index, path) in paths.iter().enumerate() {
+        for record in load_records(path)? {
+            let first = *first_file_index
+                .entry((record.date.clone(), record.id.clone()))
+                .or_insert(index);
+            if first != index && !record.id.is_empty() {
                 let (id, other) = (&record.id, paths[first].display());
-                let why = format!("declaration {id:?} is also in {other}; give files that do not overlap");
-                return Err(files::failure(path, why));
+                let message = format!("declaration {id:?} is also in {other}; give files that do not overlap");
+                return Err(files::failure(path, message));
             }
             all.push(record);
         }
@@ -117,7 +120,7 @@ fn merged(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
     Ok(all)
 }
 
-fn text(report: &SelectionReport, layout: Layout) -> String {
+fn render(report: &SelectionReport, layout: Layout) -> String {
     let period = |period: &Period| {
         let rate = percent(period.fraud_rate);
         format!(
@@ -137,24 +140,26 @@ fn text(report: &SelectionReport, layout: Layout) -> String {
     let budgets = &report.budgets;
     [
         format!("{facts}\n"),
-        layout.section("Finds, with 95 % intervals", |layout| finds(budgets, layout)),
-        layout.section("With the injected pattern", |layout| pattern_finds(budgets, layout)),
+        layout.section("Finds, with 95 % intervals", |layout| finds_table(budgets, layout)),
+        layout.section("With the injected pattern", |layout| {
+            pattern_finds_table(budgets, layout)
+        }),
         layout.section("Scanned share of the adaptive strategy", |layout| {
-            budget_use(budgets, layout)
+            budget_use_table(budgets, layout)
         }),
         layout.section("Estimated fraud rate, with 95 % intervals", |layout| {
-            estimates(budgets, layout)
+            estimates_table(budgets, layout)
         }),
     ]
     .concat()
 }
 
-fn budget(report: &BudgetReport) -> String {
+fn budget_label(report: &BudgetReport) -> String {
     format!("{} %", (report.budget * 1e6).round() / 1e4)
 }
 
 fn interval(estimate: Estimate) -> String {
-    figure(&json!(estimate), percent)
+    format_metric(&json!(estimate), percent)
 }
 
 /// Builds one row per budget and strategy.
@@ -176,13 +181,13 @@ fn by_strategy(
                 0 => name.to_owned(),
                 failed => format!("{name} ({failed} retrainings had too few outcomes)"),
             };
-            rows.push([vec![budget(report), name], cells(run)].concat());
+            rows.push([vec![budget_label(report), name], cells(run)].concat());
         }
     }
     rows
 }
 
-fn finds(budgets: &[BudgetReport], layout: Layout) -> String {
+fn finds_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("BUDGET").number(),
         Column::key("STRATEGY"),
@@ -202,7 +207,7 @@ fn finds(budgets: &[BudgetReport], layout: Layout) -> String {
     layout.table(&COLUMNS, by_strategy(budgets, |report| &report.recorded, cells))
 }
 
-fn pattern_finds(budgets: &[BudgetReport], layout: Layout) -> String {
+fn pattern_finds_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("STRATEGY"),
@@ -214,13 +219,13 @@ fn pattern_finds(budgets: &[BudgetReport], layout: Layout) -> String {
         vec![
             run.finds.to_string(),
             run.pattern_finds.unwrap_or(0).to_string(),
-            figure(&json!(run.late_pattern_recall), percent),
+            format_metric(&json!(run.late_pattern_recall), percent),
         ]
     };
     layout.table(&COLUMNS, by_strategy(budgets, |report| &report.new_pattern, cells))
 }
 
-fn budget_use(budgets: &[BudgetReport], layout: Layout) -> String {
+fn budget_use_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("PER"),
@@ -232,7 +237,7 @@ fn budget_use(budgets: &[BudgetReport], layout: Layout) -> String {
         report.budget_use.spreads.iter().map(|spread| {
             let per = spread.declarations.map(|count| format!("{count} declarations"));
             vec![
-                budget(report),
+                budget_label(report),
                 per.unwrap_or_else(|| "calendar day".to_owned()),
                 format!("{} of {}", spread.within_a_tenth, spread.periods),
                 percent(spread.lowest),
@@ -243,7 +248,7 @@ fn budget_use(budgets: &[BudgetReport], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn estimates(budgets: &[BudgetReport], layout: Layout) -> String {
+fn estimates_table(budgets: &[BudgetReport], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("BUDGET").number(),
         Column::key("METHOD"),
@@ -264,7 +269,7 @@ fn estimates(budgets: &[BudgetReport], layout: Layout) -> String {
         ]
         .map(|(method, estimate, covered)| {
             vec![
-                budget(report),
+                budget_label(report),
                 method,
                 interval(estimate),
                 percent(scenario.fraud_rate),

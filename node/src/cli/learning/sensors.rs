@@ -8,8 +8,8 @@ use portcullis_learning::evaluate::{self, SensorsReport};
 use serde_json::json;
 
 use super::Sensors;
-use super::figures::{Progress, figure};
-use super::models::Shelf;
+use super::display::{Progress, format_metric};
+use super::models::ModelStore;
 use super::policy::{read, shipped};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -33,7 +33,7 @@ pub struct EvaluateSensorsArgs {
 }
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateSensorsArgs) -> Result<Exit, Failure> {
-    if (1..args.seeds.len()).any(|at| args.seeds[..at].contains(&args.seeds[at])) {
+    if (1..args.seeds.len()).any(|index| args.seeds[..index].contains(&args.seeds[index])) {
         return Err(Failure::usage(
             "--seeds",
             "a repeated seed would count its containers twice",
@@ -43,18 +43,18 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSensorsArgs) -> Resul
         Some(file) => read(file)?,
         None => shipped(Sensors::All)?,
     };
-    let models = Shelf::of(&args.models, args.policy.as_deref())?.models_of(&policy)?;
+    let models = ModelStore::load(&args.models, args.policy.as_deref())?.resolve(&policy)?;
     let progress = Progress::new("Scanning");
-    let report = evaluate::sensors(&policy, &models, args.containers, &args.seeds, &|done, of| {
-        progress.at(done, of);
+    let report = evaluate::sensors(&policy, &models, args.containers, &args.seeds, &|done, total| {
+        progress.update(done, total);
     });
     drop(progress);
     let report = report.map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
-    output.document(|| json!(report), |layout| text(&report, layout))?;
+    output.document(|| json!(report), |layout| render(&report, layout))?;
     Ok(Exit::Ok)
 }
 
-fn text(report: &SensorsReport, layout: Layout) -> String {
+fn render(report: &SensorsReport, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 5] = [
         Column::key("LEFT OUT"),
         Column::key("NARCOTICS HELD"),
@@ -62,20 +62,20 @@ fn text(report: &SensorsReport, layout: Layout) -> String {
         Column::key("COMPLIANT HELD"),
         Column::main("FOUND AT 5 %"),
     ];
-    let rate = |rate: Estimate| figure(&json!(rate), |share| format!("{:.1} %", 100.0 * share));
+    let rate = |rate: Estimate| format_metric(&json!(rate), |share| format!("{:.1} %", 100.0 * share));
     let containers = format!(
         "{}, of them {} with narcotics",
         report.containers, report.with_narcotics
     );
     let facts = layout.facts(&[("policy", report.policy.clone()), ("containers", containers)]);
-    let rows = report.without.iter().map(|one| {
-        let by_seed = one.by_seed.iter().map(|share| format!("{:.0}", 100.0 * share));
+    let rows = report.without.iter().map(|ablation| {
+        let by_seed = ablation.by_seed.iter().map(|share| format!("{:.0}", 100.0 * share));
         vec![
-            one.left_out.to_owned(),
-            rate(one.narcotics_held),
+            ablation.left_out.to_owned(),
+            rate(ablation.narcotics_held),
             Vec::from_iter(by_seed).join(", "),
-            rate(one.innocent_held),
-            rate(one.found_at_5_percent),
+            rate(ablation.innocent_held),
+            rate(ablation.found_at_5_percent),
         ]
     });
     let lanes = layout.section("Simulated lanes, with 95 % intervals", |layout| {

@@ -10,15 +10,15 @@ use serde_json::json;
 
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
-use crate::invitation::{Invitation, listen_at};
+use crate::invitation::{Invitation, parse_listen_address};
 use crate::output::Output;
 
 /// The cluster to issue credentials for.
-pub(super) struct Plan {
+pub(super) struct ClusterSpec {
     /// Node addresses, in order of node ID.
     pub(super) nodes: Vec<String>,
     pub(super) administrator: Option<Name>,
-    pub(super) lives: Duration,
+    pub(super) validity: Duration,
     pub(super) tokens: bool,
     pub(super) zones: Vec<String>,
     /// Additional addresses to include in every node's certificate.
@@ -26,67 +26,72 @@ pub(super) struct Plan {
 }
 
 /// Writes the certificate or token files to `to`, skipping files that already exist.
-pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> Result<(), Failure> {
-    if !plan.zones.is_empty() && plan.zones.len() != plan.nodes.len() {
-        let why = format!(
+pub(super) fn create_credentials(
+    output: &mut Output,
+    dir: &Path,
+    spec: &ClusterSpec,
+    to: &Path,
+) -> Result<(), Failure> {
+    if !spec.zones.is_empty() && spec.zones.len() != spec.nodes.len() {
+        let message = format!(
             "{} zones for {} nodes; give one for each",
-            plan.zones.len(),
-            plan.nodes.len()
+            spec.zones.len(),
+            spec.nodes.len()
         );
-        return Err(Failure::usage("--zones", why));
+        return Err(Failure::usage("--zones", message));
     }
-    let listens: anyhow::Result<Vec<SocketAddr>> = plan
+    let listen_addresses: anyhow::Result<Vec<SocketAddr>> = spec
         .nodes
         .iter()
-        .filter(|_| plan.tokens)
-        .map(|node| listen_at(node))
+        .filter(|_| spec.tokens)
+        .map(|node| parse_listen_address(node))
         .collect();
-    let listens = listens.map_err(|error| Failure::usage("--nodes", error.to_string()))?;
-    if listens
+    let listen_addresses = listen_addresses.map_err(|error| Failure::usage("--nodes", error.to_string()))?;
+    if listen_addresses
         .iter()
         .enumerate()
-        .any(|(at, listen)| listens[..at].contains(listen))
+        .any(|(index, listen)| listen_addresses[..index].contains(listen))
     {
         return Err(Failure::usage("--nodes", "an address is listed twice"));
     }
     let authority = match Authority::exists(dir) {
         true => Authority::open(dir)?,
-        false => Authority::found(dir, "port")?,
+        false => Authority::init(dir, "port")?,
     };
     std::fs::create_dir_all(to)
         .map_err(|error| Failure::new(Exit::Error, error.to_string()).field(to.display().to_string()))?;
     let mut written: Vec<PathBuf> = Vec::new();
-    for (at, host) in plan.nodes.iter().enumerate() {
-        let node = at as u64 + 1;
-        let file = to.join(format!("node-{node}.{}", if plan.tokens { "token" } else { "pem" }));
+    for (index, host) in spec.nodes.iter().enumerate() {
+        let node = index as u64 + 1;
+        let file = to.join(format!("node-{node}.{}", if spec.tokens { "token" } else { "pem" }));
         written.push(file.clone());
         if file.exists() {
             continue;
         }
         let name = Name::new(NameKind::Node, &node.to_string())
             .map_err(|error| Failure::usage("--nodes", error.to_string()))?;
-        let host = listens
-            .get(at)
+        let host = listen_addresses
+            .get(index)
             .map_or_else(|| host.clone(), |listen| listen.ip().to_string());
         let certificate = authority
-            .issue(&name, &[vec![host], plan.addresses.clone()].concat(), plan.lives)?
+            .issue(&name, &[vec![host], spec.addresses.clone()].concat(), spec.validity)?
             .pem;
-        let content = match listens.get(at) {
+        let content = match listen_addresses.get(index) {
             None => certificate,
             Some(listen) => Invitation {
                 node,
                 listen: *listen,
                 // In a single-node cluster, the join list contains the node itself.
-                join: listens
+                join: listen_addresses
                     .iter()
-                    .filter(|other| *other != listen || listens.len() == 1)
+                    .filter(|other| *other != listen || listen_addresses.len() == 1)
                     .map(ToString::to_string)
                     .collect(),
                 certificate,
                 revoked: files::read_text(&dir.join(REVOKED))?,
-                zone: plan.zones.get(at).cloned(),
-                administrator: plan.administrator.as_ref().map(ToString::to_string),
-                first: at == 0,
+                zone: spec.zones.get(index).cloned(),
+                administrator: spec.administrator.as_ref().map(ToString::to_string),
+                first: index == 0,
                 standby: false,
                 shared_config: None,
             }
@@ -94,14 +99,14 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
         };
         write_secret(&file, &content)?;
     }
-    if let Some(name) = &plan.administrator {
+    if let Some(name) = &spec.administrator {
         let file = to.join(format!("person-{}.pem", name.id));
         if !file.exists() {
-            write_secret(&file, &authority.issue(name, &[], plan.lives)?.pem)?;
+            write_secret(&file, &authority.issue(name, &[], spec.validity)?.pem)?;
         }
         written.push(file);
     }
-    let next = match plan.tokens {
+    let next = match spec.tokens {
         true => {
             "copy only its own token to each machine, and install node 1 first: PORTCULLIS_TOKEN=/PATH/node-1.token apt install ./portcullis.deb"
         }

@@ -26,18 +26,18 @@ pub(super) fn list(output: &mut Output, dir: &Path, all: bool) -> Result<(), Fai
     let mut seen = BTreeSet::new();
     records.retain(|record| seen.insert(record.name.clone()) || all);
     records.sort_by_key(|record| (record.revoked, record.ends));
-    let ends_ms = |record: &Record| Some(record.ends?.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64);
+    let expires_at_ms = |record: &Record| Some(record.ends?.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64);
     output.document(
         || {
-            let one = |record: &Record| {
-                json!({ "name": record.name, "state": state(record), "ends_at_ms": ends_ms(record), "addresses": record.hosts, "serial": record.serial })
+            let record_json = |record: &Record| {
+                json!({ "name": record.name, "state": state(record), "ends_at_ms": expires_at_ms(record), "addresses": record.hosts, "serial": record.serial })
             };
-            json!({ "certificates": records.iter().map(one).collect::<Vec<_>>() })
+            json!({ "certificates": records.iter().map(record_json).collect::<Vec<_>>() })
         },
         |layout| {
             let row = |record: &Record| {
-                let ends = or_dash(ends_ms(record).map(|ms| layout.time(ms)));
-                vec![record.name.clone(), state(record).to_owned(), ends, record.hosts.join(", "), record.serial.clone()]
+                let expiry = or_dash(expires_at_ms(record).map(|ms| layout.time(ms)));
+                vec![record.name.clone(), state(record).to_owned(), expiry, record.hosts.join(", "), record.serial.clone()]
             };
             layout.table(&COLUMNS, records.iter().map(row).collect())
         },

@@ -13,7 +13,7 @@ use crate::output::Output;
 
 pub(super) fn has_extension(file: &Path) -> bool {
     file.extension()
-        .is_some_and(|found| found.eq_ignore_ascii_case("p12") || found.eq_ignore_ascii_case("pfx"))
+        .is_some_and(|extension| extension.eq_ignore_ascii_case("p12") || extension.eq_ignore_ascii_case("pfx"))
 }
 
 /// Writes a PKCS#12 file protected by a random 96-bit password, and prints the password.
@@ -28,14 +28,14 @@ pub(super) fn write(
     let content = from_pem(&issued.pem, &name.to_string(), &password)
         .ok_or_else(|| Failure::new(Exit::Error, "the certificate cannot be encoded as PKCS#12"))?;
     write_secret_bytes(file, &content)?;
-    let ends_ms = issued.ends.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+    let expires_at_ms = issued.ends.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
     output.document(
-        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": ends_ms, "password": password, "next": next }),
+        || json!({ "name": name.to_string(), "file": file, "ends_at_ms": expires_at_ms, "password": password, "next": next }),
         |layout| {
             format!(
                 "{} identifies {name} until {}.\nIts password is shown only now: {password}{}",
                 file.display(),
-                layout.time(ends_ms),
+                layout.time(expires_at_ms),
                 next.map(|next| format!("\nNext: {next}")).unwrap_or_default()
             )
         },

@@ -17,10 +17,10 @@ pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Ex
     let request = v1::ListChartsRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    let charts = global.cluster()?.ask(&request).await?;
+    let charts = global.cluster()?.call(&request).await?;
     output.document(
         || to_json("ListChartsResponse", &charts),
-        |layout| text(&charts, layout),
+        |layout| render_charts(&charts, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -40,12 +40,18 @@ pub(super) async fn reset(
         chart: chart.to_string(),
         reason: reason.to_owned(),
     };
-    let applied = cluster.ask(&request).await?.applied;
-    let more = json!({ "chart": chart.to_string() });
-    report(output, applied, &context, more, &format!("Reset the chart {chart}"))
+    let applied = cluster.call(&request).await?.applied;
+    let extra_fields = json!({ "chart": chart.to_string() });
+    report(
+        output,
+        applied,
+        &context,
+        extra_fields,
+        &format!("Reset the chart {chart}"),
+    )
 }
 
-fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
+fn render_charts(charts: &v1::ListChartsResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 9] = [
         Column::key("CHART"),
         Column::key("STATE"),
@@ -60,7 +66,7 @@ fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
     if charts.limit_micro_nats == 0 {
         return "The active policy has no drift monitoring; policies trained on outcomes do.".to_owned();
     }
-    let share = |sum: u64| format!("{} %", sum * 100 / u64::from(charts.limit_micro_nats));
+    let percent_of_limit = |sum: u64| format!("{} %", sum * 100 / u64::from(charts.limit_micro_nats));
     let rows = charts.charts.iter().map(|chart| {
         let alarm = chart.alarm.as_ref();
         vec![
@@ -69,8 +75,8 @@ fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
                 || if chart.seen == 0 { "no data" } else { "steady" }.to_owned(),
                 |alarm| format!("{}: {}", words::drift_label(layout), words::trend(alarm.trend)),
             ),
-            share(chart.rises_micro_nats),
-            share(chart.falls_micro_nats),
+            percent_of_limit(chart.rises_micro_nats),
+            percent_of_limit(chart.falls_micro_nats),
             or_dash(alarm.map(|alarm| layout.time(alarm.since_ms))),
             or_dash(alarm.map(|alarm| words::tier(alarm.tier))),
             chart.seen.to_string(),
@@ -86,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn charts_are_listed_with_how_far_they_are_from_an_alarm() {
+    fn charts_show_percentage_of_alarm_limit() {
         let charts = v1::ListChartsResponse {
             charts: vec![
                 v1::DriftChart {
@@ -118,8 +124,8 @@ mod tests {
 CHART                STATE            RISING  FALLING  SINCE                 AT LEAST  OBSERVED  LANE    ENTRY
 device:l1-radiation  DRIFTING: falls     0 %    100 %  2026-03-01 12:00:00Z  review        2411  lane-1     90
 share:held           steady             25 %      0 %  -                     -             5000  -           -";
-        assert_eq!(text(&charts, Layout::unbounded()), expected);
-        let nothing = text(&v1::ListChartsResponse::default(), Layout::unbounded());
-        assert!(nothing.contains("no drift monitoring"), "{nothing}");
+        assert_eq!(render_charts(&charts, Layout::unbounded()), expected);
+        let unmonitored = render_charts(&v1::ListChartsResponse::default(), Layout::unbounded());
+        assert!(unmonitored.contains("no drift monitoring"), "{unmonitored}");
     }
 }

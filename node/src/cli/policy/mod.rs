@@ -20,11 +20,11 @@ use super::request::RequestOptions;
 use super::search::Period;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
-use lookup::PolicyName;
+use lookup::PolicyRef;
 pub(super) use rollout::propose_trained;
 use rollout::{Candidate, CandidateArgs, RolloutCommand};
 
-pub(super) use show::{text_of, value};
+pub(super) use show::{policy_json, render_policy};
 
 /// Subcommands of `portcullis policy`.
 #[derive(Debug, Clone, Subcommand)]
@@ -129,7 +129,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
         PolicyCommand::Outcomes { period, exams, to } => {
             let cluster = &global.cluster()?;
             match (exams, to) {
-                (Some(exams), Some(to)) => outcomes::write_listed(cluster, output, exams, to).await,
+                (Some(exams), Some(to)) => outcomes::write_from_exams_file(cluster, output, exams, to).await,
                 (None, Some(to)) => outcomes::write(cluster, output, *period, to).await,
                 (_, None) => outcomes::ls(cluster, output, *period).await,
             }
@@ -146,25 +146,25 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &P
         PolicyCommand::Rollout(command) => Box::pin(rollout::run(global, output, command)).await,
         PolicyCommand::Ls => registry::ls(global, output).await,
         PolicyCommand::Show { policy } => {
-            let name = match policy.as_str() {
-                "" => PolicyName::active(&global.cluster()?).await?,
-                policy => PolicyName::of(policy),
+            let policy_ref = match policy.as_str() {
+                "" => PolicyRef::active(&global.cluster()?).await?,
+                policy => PolicyRef::from_arg(policy),
             };
-            let known = name.find_readable(global).await?;
-            show::show(output, &known)
+            let loaded = policy_ref.load_readable(global).await?;
+            show::show(output, &loaded)
         }
         PolicyCommand::Diff { old, new } => {
-            let (old, new) = (PolicyName::of(old), PolicyName::of(new));
-            let (old, new) = (old.find(global).await?, new.find(global).await?);
+            let (old, new) = (PolicyRef::from_arg(old), PolicyRef::from_arg(new));
+            let (old, new) = (old.load(global).await?, new.load(global).await?);
             show::diff(output, &old.policy, &new.policy)
         }
         PolicyCommand::Try { policy, containers } => {
-            let known = PolicyName::of(policy).find(global).await?;
-            trial::run(global, output, &known.policy, *containers).await
+            let loaded = PolicyRef::from_arg(policy).load(global).await?;
+            trial::run(global, output, &loaded.policy, *containers).await
         }
         PolicyCommand::Export { digest, to } => {
-            let known = PolicyName::digest(digest)?.find(global).await?;
-            registry::export(global, output, &known.policy, to.as_deref())
+            let loaded = PolicyRef::parse_digest(digest)?.load(global).await?;
+            registry::export(global, output, &loaded.policy, to.as_deref())
         }
         PolicyCommand::Drift => drift::ls(global, output).await,
         PolicyCommand::ResetChart { chart, reason, options } => {

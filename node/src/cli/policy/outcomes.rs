@@ -13,7 +13,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::{Map, Value, json};
 use tempfile::NamedTempFile;
 
-use crate::cli::examination::outcomes::{each, found, probability, selection, table};
+use crate::cli::examination::outcomes::{for_each, found_families, probability, selection_label, table};
 use crate::cli::files;
 use crate::cli::inspection::get;
 use crate::cli::json::to_json;
@@ -24,12 +24,12 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
 /// Fields allowed in a line of the `--exams` file. The other output fields come from the log.
-const LISTED: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];
+const EXAM_FIELDS: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];
 
 /// Lists the outcomes of a period, without manifests and evidence.
 pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -> Result<Exit, Failure> {
     let mut outcomes = Vec::new();
-    each(cluster, period, |mut outcome| {
+    for_each(cluster, period, |mut outcome| {
         if let Some(inspection) = &mut outcome.inspection {
             (inspection.manifest, inspection.declarations, inspection.evidence) = (None, Vec::new(), Vec::new());
         }
@@ -38,7 +38,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -
     })
     .await?;
     output.document(
-        || json!({ "outcomes": Vec::from_iter(outcomes.iter().map(|one| to_json("ExaminationOutcome", one))) }),
+        || json!({ "outcomes": Vec::from_iter(outcomes.iter().map(|item| to_json("ExaminationOutcome", item))) }),
         |layout| table(&outcomes, layout),
     )?;
     Ok(Exit::Ok)
@@ -46,28 +46,28 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, period: Period) -
 
 /// Writes one line for each container of a period that was scanned and examined.
 pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period, to: &Path) -> Result<Exit, Failure> {
-    let mut file = draft(to)?;
+    let mut file = temp_file_for(to)?;
     let (mut written, mut random, mut not_scanned) = (0_u64, 0_u64, 0_u64);
-    each(cluster, period, |outcome| {
+    for_each(cluster, period, |outcome| {
         let Some(inspection) = outcome.inspection.as_ref().filter(|_| outcome.scanned) else {
             not_scanned += 1;
             return Ok(());
         };
-        let refused = |what| Failure::new(Exit::Error, what).field(format!("insp-{}", inspection.number));
-        let line = checked_line(recorded(&outcome), inspection).map_err(refused)?;
+        let to_failure = |message| Failure::new(Exit::Error, message).field(format!("insp-{}", inspection.number));
+        let line = checked_line(exam_fields(&outcome), inspection).map_err(to_failure)?;
         written += 1;
         random += u64::from(outcome.random);
-        writeln!(file, "{line}").map_err(|error| unwritable(to, &error))
+        writeln!(file, "{line}").map_err(|error| write_failure(to, &error))
     })
     .await?;
     if written == 0 {
-        let what = format!(
+        let message = format!(
             "no container of this period was both scanned and examined ({not_scanned} examined without a scan)"
         );
-        return Err(Failure::new(Exit::Error, what)
+        return Err(Failure::new(Exit::Error, message)
             .next("choose a longer period, or record examinations: portcullis inspection examine"));
     }
-    file.persist(to).map_err(|error| unwritable(to, &error.error))?;
+    file.persist(to).map_err(|error| write_failure(to, &error.error))?;
     output.document(
         || json!({ "outcomes": to, "containers": written, "random": random, "not_scanned": not_scanned }),
         |layout| {
@@ -87,9 +87,9 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
 }
 
 /// Converts an examination record to the fields used by the `--exams` file.
-fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
+fn exam_fields(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
     let fields = [
-        ("selection", json!(selection(outcome))),
+        ("selection", json!(selection_label(outcome))),
         ("sampling_probability", json!(probability(outcome.examination_ppm))),
         ("content", json!(built_in_finds(outcome))),
     ];
@@ -100,40 +100,40 @@ fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
 }
 
 /// Creates a temporary file next to `to`, so that `to` is replaced only by complete output.
-fn draft(to: &Path) -> Result<NamedTempFile, Failure> {
+fn temp_file_for(to: &Path) -> Result<NamedTempFile, Failure> {
     let directory = to.parent().filter(|directory| !directory.as_os_str().is_empty());
-    NamedTempFile::new_in(directory.unwrap_or(Path::new("."))).map_err(|error| unwritable(to, &error))
+    NamedTempFile::new_in(directory.unwrap_or(Path::new("."))).map_err(|error| write_failure(to, &error))
 }
 
-fn unwritable(to: &Path, error: &std::io::Error) -> Failure {
+fn write_failure(to: &Path, error: &std::io::Error) -> Failure {
     files::failure(to, format!("cannot write the file: {error}"))
 }
 
 fn checked_line(result: Map<String, Value>, inspection: &v1::Inspection) -> Result<String, String> {
-    let line = join(result, inspection)?.to_string();
-    check_line(line.as_bytes()).map_err(|(field, why)| format!("field {field}: {why}"))?;
+    let line = join_evidence(result, inspection)?.to_string();
+    check_line(line.as_bytes()).map_err(|(field, reason)| format!("field {field}: {reason}"))?;
     Ok(line)
 }
 
 /// Writes one outcome for each line of the `--exams` file.
-pub(super) async fn write_listed(
+pub(super) async fn write_from_exams_file(
     cluster: &Cluster,
     output: &mut Output,
     exams: &Path,
     to: &Path,
 ) -> Result<Exit, Failure> {
     let text = files::read_text(exams)?;
-    let mut file = draft(to)?;
+    let mut file = temp_file_for(to)?;
     let mut written = 0_usize;
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-        let refused = |what: String| files::failure(exams, format!("line {number}: {what}"));
-        let (inspection, listed) = listed(line).map_err(refused)?;
-        let answer = get(cluster, Target::Inspection(inspection), v1::InspectionView::Full).await?;
-        let joined = checked_line(listed, &answer.inspection.unwrap_or_default()).map_err(refused)?;
-        writeln!(file, "{joined}").map_err(|error| unwritable(to, &error))?;
+        let to_failure = |message: String| files::failure(exams, format!("line {number}: {message}"));
+        let (inspection, fields) = parse_exam_line(line).map_err(to_failure)?;
+        let response = get(cluster, Target::Inspection(inspection), v1::InspectionView::Full).await?;
+        let joined = checked_line(fields, &response.inspection.unwrap_or_default()).map_err(to_failure)?;
+        writeln!(file, "{joined}").map_err(|error| write_failure(to, &error))?;
         written += 1;
     }
-    file.persist(to).map_err(|error| unwritable(to, &error.error))?;
+    file.persist(to).map_err(|error| write_failure(to, &error.error))?;
     output.document(
         || json!({ "outcomes": to, "containers": written }),
         |_| format!("Wrote the outcomes of {written} containers to {}", to.display()),
@@ -142,15 +142,15 @@ pub(super) async fn write_listed(
 }
 
 /// Parses a line of the `--exams` file into the inspection number and the remaining fields.
-fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
+fn parse_exam_line(line: &str) -> Result<(u64, Map<String, Value>), String> {
     let value: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
     let Value::Object(mut fields) = value else {
-        return Err(format!("expected an object with {}", LISTED.join(", ")));
+        return Err(format!("expected an object with {}", EXAM_FIELDS.join(", ")));
     };
-    if let Some(unknown) = fields.keys().find(|key| !LISTED.contains(&key.as_str())) {
+    if let Some(unknown) = fields.keys().find(|key| !EXAM_FIELDS.contains(&key.as_str())) {
         return Err(format!(
             "field {unknown}: unknown; valid fields are {}",
-            LISTED.join(", ")
+            EXAM_FIELDS.join(", ")
         ));
     }
     let inspection = fields.remove("inspection").and_then(|number| number.as_u64());
@@ -160,13 +160,13 @@ fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
 
 /// Returns the threat families found, excluding custom families, which training does not fit.
 fn built_in_finds(outcome: &v1::ExaminationOutcome) -> Vec<String> {
-    let mut families = found(outcome);
+    let mut families = found_families(outcome);
     families.retain(|family| !outcome.custom_found.contains(family));
     families
 }
 
 /// Adds the container's details to an examination result, including the evidence from the manifest and the last pass.
-fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Value, String> {
+fn join_evidence(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Value, String> {
     let Some(conclusion) = &inspection.conclusion else {
         return Err(format!(
             "insp-{} has no recommendation yet, so its evidence is not complete",
@@ -182,14 +182,14 @@ fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Val
     }
     let manifest = inspection.manifest.clone().unwrap_or_default();
     let codes: Vec<String> = manifest.goods.into_iter().map(|item| item.commodity_code).collect();
-    let last = inspection.evidence.iter().map(|one| one.pass).max().unwrap_or(0);
+    let last_pass = inspection.evidence.iter().map(|entry| entry.pass).max().unwrap_or(0);
     let evidence: Vec<Value> = inspection
         .evidence
         .iter()
-        .filter(|one| one.pass == 0 || one.pass == last)
+        .filter(|entry| entry.pass == 0 || entry.pass == last_pass)
         // Training fits only the built-in modalities and leaves custom modalities unchanged.
-        .filter(|one| one.sensor_kind.is_empty())
-        .filter_map(piece)
+        .filter(|entry| entry.sensor_kind.is_empty())
+        .filter_map(evidence_json)
         .collect();
     line.insert("container".to_owned(), json!(inspection.equipment_id));
     line.insert("at_ms".to_owned(), json!(conclusion.concluded_at_ms));
@@ -199,7 +199,7 @@ fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Val
     Ok(Value::Object(line))
 }
 
-fn piece(evidence: &v1::Evidence) -> Option<Value> {
+fn evidence_json(evidence: &v1::Evidence) -> Option<Value> {
     let total = evidence.total.as_ref()?;
     let weights = total.weights.unwrap_or_default();
     let findings: Vec<&str> = evidence
@@ -223,8 +223,8 @@ fn piece(evidence: &v1::Evidence) -> Option<Value> {
 mod tests {
     use super::*;
 
-    fn inspected() -> v1::Inspection {
-        let piece = |modality: v1::Modality, pass, narcotics| v1::Evidence {
+    fn sample_inspection() -> v1::Inspection {
+        let make_evidence = |modality: v1::Modality, pass, narcotics| v1::Evidence {
             pass,
             modality: modality as i32,
             total: Some(v1::EvidenceStep {
@@ -252,9 +252,9 @@ mod tests {
                 ..v1::Conclusion::default()
             }),
             evidence: vec![
-                piece(v1::Modality::Manifest, 0, 100),
-                piece(v1::Modality::Ocr, 1, 200),
-                piece(v1::Modality::Ocr, 2, 300),
+                make_evidence(v1::Modality::Manifest, 0, 100),
+                make_evidence(v1::Modality::Ocr, 1, 200),
+                make_evidence(v1::Modality::Ocr, 2, 300),
             ],
             ..v1::Inspection::default()
         }
@@ -263,10 +263,10 @@ mod tests {
     const LINE: &str = r#"{"inspection":41,"selection":"random","sampling_probability":0.01,"content":["narcotics"]}"#;
 
     #[test]
-    fn a_line_and_the_log_make_an_outcome_of_the_last_pass() {
-        let (number, fields) = listed(LINE).unwrap();
+    fn outcome_uses_evidence_from_manifest_and_last_pass() {
+        let (number, fields) = parse_exam_line(LINE).unwrap();
         assert_eq!(number, 41);
-        let line = join(fields, &inspected()).unwrap();
+        let line = join_evidence(fields, &sample_inspection()).unwrap();
         check_line(line.to_string().as_bytes()).unwrap();
         assert_eq!(line["container"], "CBHU6192031");
         assert_eq!(line["evidence"].as_array().unwrap().len(), 2);
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn an_examination_record_gives_the_same_line_as_a_list_of_exams() {
+    fn examination_record_and_exams_file_give_the_same_line() {
         let outcome = v1::ExaminationOutcome {
             found: vec![v1::ThreatFamily::Narcotics.into()],
             scan_ppm: 50_000,
@@ -284,12 +284,15 @@ mod tests {
             random: true,
             ..Default::default()
         };
-        let line = checked_line(recorded(&outcome), &inspected()).unwrap();
-        assert_eq!(line, checked_line(listed(LINE).unwrap().1, &inspected()).unwrap());
+        let line = checked_line(exam_fields(&outcome), &sample_inspection()).unwrap();
+        assert_eq!(
+            line,
+            checked_line(parse_exam_line(LINE).unwrap().1, &sample_inspection()).unwrap()
+        );
     }
 
     #[test]
-    fn a_list_that_says_too_little_or_too_much_is_refused_with_its_field() {
+    fn errors_name_the_missing_or_unknown_field() {
         for (line, word) in [
             ("[]", "object"),
             ("{", "EOF"),
@@ -297,10 +300,10 @@ mod tests {
             (r#"{"inspection":"insp-41"}"#, "inspection"),
             (r#"{"inspection":41,"verdict":"guilty"}"#, "verdict"),
         ] {
-            assert!(listed(line).unwrap_err().contains(word), "{line}");
+            assert!(parse_exam_line(line).unwrap_err().contains(word), "{line}");
         }
-        let (_, fields) = listed(r#"{"inspection":41,"content":[]}"#).unwrap();
-        let line = join(fields, &inspected()).unwrap();
+        let (_, fields) = parse_exam_line(r#"{"inspection":41,"content":[]}"#).unwrap();
+        let line = join_evidence(fields, &sample_inspection()).unwrap();
         assert!(
             check_line(line.to_string().as_bytes())
                 .unwrap_err()
@@ -309,8 +312,12 @@ mod tests {
         );
         let unfinished = v1::Inspection {
             conclusion: None,
-            ..inspected()
+            ..sample_inspection()
         };
-        assert!(join(Map::new(), &unfinished).unwrap_err().contains("no recommendation"));
+        assert!(
+            join_evidence(Map::new(), &unfinished)
+                .unwrap_err()
+                .contains("no recommendation")
+        );
     }
 }

@@ -8,7 +8,7 @@ use portcullis_proto::v1;
 use portcullis_wire::policy::encode_policy;
 use serde_json::json;
 
-use super::show::value;
+use super::show::policy_json;
 use crate::cli::GlobalOptions;
 use crate::cli::files;
 use crate::cli::json::to_json;
@@ -33,10 +33,10 @@ pub(super) async fn activate(
         policy: Some(encode_policy(policy)),
         reason: reason.to_owned(),
     };
-    let answer = cluster.ask(&request).await?;
-    let more = json!({ "digest": hex::encode(&answer.sha256), "name": policy.name });
-    let done = format!("Activated policy {}, digest {}", policy.name, short(&answer.sha256));
-    report(output, answer.applied, &context, more, &done)
+    let response = cluster.call(&request).await?;
+    let extra_fields = json!({ "digest": hex::encode(&response.sha256), "name": policy.name });
+    let message = format!("Activated policy {}, digest {}", policy.name, short(&response.sha256));
+    report(output, response.applied, &context, extra_fields, &message)
 }
 
 /// Fetches all policies with a quorum read, which reflects every acknowledged write.
@@ -44,19 +44,19 @@ pub(super) async fn list(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, 
     let request = v1::ListPoliciesRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
     let policies = list(&global.cluster()?).await?;
     output.document(
         || to_json("ListPoliciesResponse", &policies),
-        |layout| text(&policies.policies, layout),
+        |layout| render_policies(&policies.policies, layout),
     )?;
     Ok(Exit::Ok)
 }
 
-fn text(policies: &[v1::PolicyRecord], layout: Layout) -> String {
+fn render_policies(policies: &[v1::PolicyRecord], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 7] = [
         Column::key("DIGEST"),
         Column::key("NAME"),
@@ -72,9 +72,9 @@ fn text(policies: &[v1::PolicyRecord], layout: Layout) -> String {
             short(&record.sha256),
             record.name.clone(),
             if record.active { "active" } else { "" }.to_owned(),
-            or_dash(activation.map(|one| layout.time(one.at_ms))),
-            or_dash(activation.map(who)),
-            activation.map(|one| one.reason.clone()).unwrap_or_default(),
+            or_dash(activation.map(|event| layout.time(event.at_ms))),
+            or_dash(activation.map(activated_by)),
+            activation.map(|event| event.reason.clone()).unwrap_or_default(),
             record.algorithm.to_string(),
         ]
     });
@@ -82,7 +82,7 @@ fn text(policies: &[v1::PolicyRecord], layout: Layout) -> String {
 }
 
 /// Formats the principal and source of an activation.
-pub(super) fn who(activation: &v1::PolicyActivation) -> String {
+pub(super) fn activated_by(activation: &v1::PolicyActivation) -> String {
     match activation.principal.as_str() {
         "" => "initial configuration".to_owned(),
         principal => format!("{principal} via {}", activation.source),
@@ -96,10 +96,10 @@ pub(super) fn export(
     policy: &Policy,
     to: Option<&Path>,
 ) -> Result<Exit, Failure> {
-    let failed = |error: portcullis_config::PolicyFileError| Failure::new(Exit::Error, error.to_string());
-    let text = policy_to_toml(policy).map_err(failed)?;
+    let to_failure = |error: portcullis_config::PolicyFileError| Failure::new(Exit::Error, error.to_string());
+    let text = policy_to_toml(policy).map_err(to_failure)?;
     let digest = policy.digest();
-    if policy_from_toml(&text).map_err(failed)?.digest() != digest {
+    if policy_from_toml(&text).map_err(to_failure)?.digest() != digest {
         return Err(
             Failure::new(Exit::VerificationFailed, "the file would have a different digest").field(digest.to_string()),
         );
@@ -112,7 +112,7 @@ pub(super) fn export(
                 |_| format!("Wrote policy {} to {}", policy.name, to.display()),
             )?;
         }
-        None if global.output == Some(Format::Json) => output.document(|| value(policy), |_| text.clone())?,
+        None if global.output == Some(Format::Json) => output.document(|| policy_json(policy), |_| text.clone())?,
         None => output.verbatim(&text)?,
     }
     Ok(Exit::Ok)
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn policies_are_listed_with_who_made_them_active_and_when() {
+    fn policy_list_shows_activation_time_and_principal() {
         let activation = |principal: &str, reason: &str| {
             Some(v1::PolicyActivation {
                 at_ms: 1_772_366_400_000,
@@ -150,6 +150,6 @@ DIGEST        NAME     STATE   ACTIVATED             BY                     REAS
 aaaaaaaaaaaa  calm     active  2026-03-01 12:00:00Z  ana via cli            learned in March          1
 bbbbbbbbbbbb  first            2026-03-01 12:00:00Z  initial configuration                            1
 cccccccccccc  shelved          -                     -                                                1";
-        assert_eq!(text(&policies, Layout::unbounded()), expected);
+        assert_eq!(render_policies(&policies, Layout::unbounded()), expected);
     }
 }

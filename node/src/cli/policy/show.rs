@@ -8,32 +8,32 @@ use portcullis_domain::policy::{Policy, Scope, SensorKind};
 use portcullis_proto::v1;
 use serde_json::{Value, json};
 
-use super::lookup::KnownPolicy;
-use super::registry::who;
+use super::lookup::LoadedPolicy;
+use super::registry::activated_by;
 use crate::cli::json::to_json;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
 
 /// Converts a policy to JSON with the same structure as a policy file.
-pub(in crate::cli) fn value(policy: &Policy) -> Value {
+pub(in crate::cli) fn policy_json(policy: &Policy) -> Value {
     serde_json::to_value(PolicyFile::from(policy)).unwrap_or_default()
 }
 
 /// Prints a policy with its digest and, if it came from the cluster, its activation state.
-pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Failure> {
-    let KnownPolicy {
+pub(super) fn show(output: &mut Output, loaded: &LoadedPolicy) -> Result<Exit, Failure> {
+    let LoadedPolicy {
         policy,
         record,
         redacted,
-    } = known;
+    } = loaded;
     let digest = match record {
         Some(record) => hex::encode(&record.sha256),
         None => policy.digest().to_string(),
     };
     output.document(
         || {
-            let mut json = json!({ "digest": digest, "policy": value(policy) });
+            let mut json = json!({ "digest": digest, "policy": policy_json(policy) });
             if let Some(record) = record {
                 json["record"] = to_json("PolicyRecord", record);
             }
@@ -43,28 +43,28 @@ pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Fai
             json
         },
         |layout| {
-            let mut facts = in_cluster(record.as_ref(), layout);
+            let mut facts = cluster_facts(record.as_ref(), layout);
             facts.extend(redacted.then(|| ("selection", "withheld: reading it needs a customs role".to_owned())));
-            text_of(policy, &digest, &facts, layout)
+            render_policy(policy, &digest, &facts, layout)
         },
     )?;
     Ok(Exit::Ok)
 }
 
 /// Returns labelled values for the policy's state and activation in the cluster.
-fn in_cluster(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'static str, String)> {
+fn cluster_facts(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'static str, String)> {
     let Some(record) = record else { return Vec::new() };
     let state = if record.active { "active" } else { "not active" };
-    let mut known = vec![("state", state.to_owned())];
+    let mut facts = vec![("state", state.to_owned())];
     if let Some(activation) = &record.activation {
         let time = layout.time(activation.at_ms);
-        known.push((
+        facts.push((
             "activated",
-            format!("{time} by {}, log entry {}", who(activation), activation.entry),
+            format!("{time} by {}, log entry {}", activated_by(activation), activation.entry),
         ));
-        known.push(("reason", activation.reason.clone()));
+        facts.push(("reason", activation.reason.clone()));
     }
-    known
+    facts
 }
 
 /// Formats a value stored in thousandths as whole units, such as milli-decibans as decibans.
@@ -73,14 +73,19 @@ fn thousandths(value: impl Into<f64>) -> String {
 }
 
 /// Lists the rulings that require four-eyes approval.
-fn two_officers(policy: &Policy) -> String {
+fn four_eyes_rules(policy: &Policy) -> String {
     let rulings = policy.two_officers.iter();
-    let rulings = rulings.map(|one| format!("{} what was concluded {}", one.ruling.as_str(), one.concluded));
+    let rulings = rulings.map(|rule| format!("{} what was concluded {}", rule.ruling.as_str(), rule.concluded));
     rulings.collect::<Vec<_>>().join(", ")
 }
 
 /// Renders a policy as text, appending `extra_facts` to the summary at the top.
-pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, String)], layout: Layout) -> String {
+pub(in crate::cli) fn render_policy(
+    policy: &Policy,
+    digest: &str,
+    extra_facts: &[(&str, String)],
+    layout: Layout,
+) -> String {
     let stopping = &policy.stopping;
     let rates = policy.exchange_rates.as_ref();
     let rates = rates.map(|table| format!("{} against {}", table.rates.len(), table.base));
@@ -98,31 +103,31 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
                 thousandths(stopping.exam_margin)
             ),
         ),
-        ("four-eyes approval", two_officers(policy)),
+        ("four-eyes approval", four_eyes_rules(policy)),
     ];
-    let facts: Vec<_> = facts.into_iter().chain(known.iter().cloned()).collect();
-    let required = policy.required.iter().map(|one| {
-        let containers = match &one.scope {
+    let facts: Vec<_> = facts.into_iter().chain(extra_facts.iter().cloned()).collect();
+    let required = policy.required.iter().map(|entry| {
+        let containers = match &entry.scope {
             Scope::Every => "every container".to_owned(),
             Scope::Laden => "every laden container".to_owned(),
             Scope::Commodity(prefix) => format!("containers with goods of code {prefix}"),
         };
-        format!("{} for {containers}, otherwise {}", one.modality, one.otherwise)
+        format!("{} for {containers}, otherwise {}", entry.modality, entry.otherwise)
     });
     let required = required.collect::<Vec<_>>().join("\n");
     let models = policy
         .manifest_models
         .iter()
-        .map(|one| format!("{} by {}", one.family, one.model));
+        .map(|entry| format!("{} by {}", entry.family, entry.model));
     let models = models.collect::<Vec<_>>().join("\n");
-    let again = policy.look_again.map(|again| {
+    let rescan = policy.look_again.map(|rescan| {
         format!(
             "by {} where {} could not see, or from odds of {} points; after a rescan, the review threshold is {} points lower. After {} s the first scan decides",
-            again.with,
-            again.makes_up_for,
-            thousandths(again.from),
-            thousandths(again.lowers),
-            again.wait_s
+            rescan.with,
+            rescan.makes_up_for,
+            thousandths(rescan.from),
+            thousandths(rescan.lowers),
+            rescan.wait_s
         )
     });
     let images = policy.image_model.map(|model| model.to_string()).unwrap_or_default();
@@ -143,9 +148,9 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
         layout.section("Manifest models", |_| models),
         layout.section("X-ray image model", |_| images),
         layout.section("Rescans before referral to an officer", |layout| {
-            again.map(|again| layout.paragraph(&again)).unwrap_or_default()
+            rescan.map(|rescan| layout.paragraph(&rescan)).unwrap_or_default()
         }),
-        layout.section("Drift monitoring", |layout| watched(policy, layout)),
+        layout.section("Drift monitoring", |layout| drift_monitoring(policy, layout)),
     ]
     .concat()
 }
@@ -214,7 +219,7 @@ fn selection(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.selection else {
         return String::new();
     };
-    let from = |risk: Option<i32>| {
+    let format_threshold = |risk: Option<i32>| {
         let risk = risk.map(|risk| format!("from {} points above the base rate", thousandths(risk)));
         risk.unwrap_or_default()
     };
@@ -232,9 +237,9 @@ fn selection(policy: &Policy, layout: Layout) -> String {
         ("random scans", percent(section.random_scan_ppm)),
         ("random examinations", percent(section.random_examination_ppm)),
         ("every container passes", passive.join(", ")),
-        ("mandatory document check", from(section.check_from)),
-        ("mandatory scan", from(section.scan_from)),
-        ("mandatory examination", from(section.examine_from)),
+        ("mandatory document check", format_threshold(section.check_from)),
+        ("mandatory scan", format_threshold(section.scan_from)),
+        ("mandatory examination", format_threshold(section.examine_from)),
         ("trader history", history),
     ])
 }
@@ -257,8 +262,10 @@ fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
     let describe = |kind: &SensorKind| {
         let source = match &kind.algorithm {
             None => "scores from its devices".to_owned(),
-            Some(one) if one.input == kind.modality() => format!("model {} on opaque readings", one.interpreter()),
-            Some(one) => format!("model {} on {}", one.interpreter(), one.input),
+            Some(algorithm) if algorithm.input == kind.modality() => {
+                format!("model {} on opaque readings", algorithm.interpreter())
+            }
+            Some(algorithm) => format!("model {} on {}", algorithm.interpreter(), algorithm.input),
         };
         let families: Vec<&str> = kind.families.iter().map(ThreatFamily::name).collect();
         let points = kind.calibration.iter();
@@ -275,15 +282,15 @@ fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
 
 fn shares(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 2] = [Column::key("MODALITY"), Column::key("SHARE").number()];
-    let rows = policy.coefficients.iter().map(|one| {
-        let share = format!("{:.1} %", f64::from(one.permille) / 10.0);
-        vec![one.modality.to_string(), share]
+    let rows = policy.coefficients.iter().map(|coefficient| {
+        let share = format!("{:.1} %", f64::from(coefficient.permille) / 10.0);
+        vec![coefficient.modality.to_string(), share]
     });
     layout.table(&COLUMNS, rows.collect())
 }
 
 /// Renders the drift monitoring settings. The result is empty if the policy has none.
-fn watched(policy: &Policy, layout: Layout) -> String {
+fn drift_monitoring(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MODALITY"),
         Column::key("MEAN WEIGHT, POINTS").number(),
@@ -293,32 +300,32 @@ fn watched(policy: &Policy, layout: Layout) -> String {
     let Some(watch) = &policy.watch else {
         return String::new();
     };
-    let weights = watch.weights.iter().map(|one| {
+    let weights = watch.weights.iter().map(|baseline| {
         vec![
-            one.modality.to_string(),
-            thousandths(one.mean),
-            thousandths(one.deviation),
-            format!("{}, {}", thousandths(one.low), thousandths(one.high)),
+            baseline.modality.to_string(),
+            thousandths(baseline.mean),
+            thousandths(baseline.deviation),
+            format!("{}, {}", thousandths(baseline.low), thousandths(baseline.high)),
         ]
     });
     let weights = layout.table(&COLUMNS, weights.collect());
-    let shares = watch.shares.iter().map(|one| {
-        let percent = f64::from(one.ppm) / 10_000.0;
-        format!("{} at most {percent:.2} %", one.share)
+    let shares = watch.shares.iter().map(|baseline| {
+        let percent = f64::from(baseline.ppm) / 10_000.0;
+        format!("{} at most {percent:.2} %", baseline.share)
     });
-    let follows = format!(
+    let alarm_effects = format!(
         "The alarm threshold is {:.2} nats. While a device is drifting, decisions that rely on it go to {} at least; while the port is drifting, every container goes to {} at least.",
         f64::from(watch.limit) / 1_000_000.0,
         watch.device_tier,
         watch.port_tier,
     );
     let shares = layout.paragraph(&format!("Shares: {}", shares.collect::<Vec<_>>().join(", ")));
-    [weights, shares, layout.paragraph(&follows)].join("\n")
+    [weights, shares, layout.paragraph(&alarm_effects)].join("\n")
 }
 
 /// Prints the values that differ between two policies.
 pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Exit, Failure> {
-    let (before, after) = (flat(&value(old)), flat(&value(new)));
+    let (before, after) = (flatten_json(&policy_json(old)), flatten_json(&policy_json(new)));
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     let changed: Vec<_> = keys
         .into_iter()
@@ -352,26 +359,28 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
 }
 
 /// Flattens JSON into a map from paths, such as `required[0].modality`, to scalar values.
-fn flat(value: &Value) -> BTreeMap<String, Value> {
-    fn walk(path: &str, value: &Value, into: &mut BTreeMap<String, Value>) {
-        let below = |key: &str| match path.is_empty() {
+fn flatten_json(value: &Value) -> BTreeMap<String, Value> {
+    fn walk(path: &str, value: &Value, flattened: &mut BTreeMap<String, Value>) {
+        let child_path = |key: &str| match path.is_empty() {
             true => key.to_owned(),
             false => format!("{path}.{key}"),
         };
         match value {
-            Value::Object(fields) => fields.iter().for_each(|(key, value)| walk(&below(key), value, into)),
+            Value::Object(fields) => fields
+                .iter()
+                .for_each(|(key, value)| walk(&child_path(key), value, flattened)),
             Value::Array(items) => items
                 .iter()
                 .enumerate()
-                .for_each(|(at, value)| walk(&format!("{path}[{at}]"), value, into)),
+                .for_each(|(index, value)| walk(&format!("{path}[{index}]"), value, flattened)),
             value => {
-                into.insert(path.to_owned(), value.clone());
+                flattened.insert(path.to_owned(), value.clone());
             }
         }
     }
-    let mut into = BTreeMap::new();
-    walk("", value, &mut into);
-    into
+    let mut flattened = BTreeMap::new();
+    walk("", value, &mut flattened);
+    flattened
 }
 
 #[cfg(test)]
@@ -379,8 +388,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_of_a_policy_has_a_path() {
-        let flat = flat(&value(&Policy::first()));
+    fn flatten_json_keys_values_by_path() {
+        let flat = flatten_json(&policy_json(&Policy::first()));
         assert_eq!(flat["families.nuclear.prior"], json!(-37_000));
         assert_eq!(flat["required[0].modality"], json!("radiation"));
     }
@@ -390,7 +399,7 @@ mod tests {
         let mut policy = Policy::first();
         assert_eq!(selection(&policy, Layout::unbounded()), "");
         policy.selection = Some(portcullis_domain::policy::SelectionPolicy::with_budget(25_000));
-        let text = text_of(&policy, "d", &[], Layout::unbounded());
+        let text = render_policy(&policy, "d", &[], Layout::unbounded());
         assert!(
             text.contains(" 2.5 %, including") && text.contains(" 0.25 %\n"),
             "{text}"
@@ -400,7 +409,7 @@ mod tests {
     #[test]
     fn a_policy_is_shown_with_its_thresholds_in_decibans() {
         let policy = Policy::first();
-        let text = text_of(&policy, "d", &[("state", "active".to_owned())], Layout::unbounded());
+        let text = render_policy(&policy, "d", &[("state", "active".to_owned())], Layout::unbounded());
         assert!(text.contains("nuclear") && text.contains("-37.000"), "{text}");
         assert!(
             text.contains("radiation for every container, otherwise review"),

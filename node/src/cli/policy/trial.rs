@@ -22,49 +22,55 @@ pub(super) async fn run(
         containers,
         consistency: v1::Consistency::Local.into(),
     };
-    let tried = global.cluster()?.ask(&request).await?;
-    output.document(|| to_json("TryPolicyResponse", &tried), |layout| text(&tried, layout))?;
+    let response = global.cluster()?.call(&request).await?;
+    output.document(
+        || to_json("TryPolicyResponse", &response),
+        |layout| render_comparison(&response, layout),
+    )?;
     Ok(Exit::Ok)
 }
 
-fn text(tried: &v1::TryPolicyResponse, layout: Layout) -> String {
-    const COUNTS: [Column<'_>; 3] = [
+fn render_comparison(response: &v1::TryPolicyResponse, layout: Layout) -> String {
+    const COUNT_COLUMNS: [Column<'_>; 3] = [
         Column::key("ACTIVE POLICY"),
         Column::key("THIS ONE"),
         Column::key("CONTAINERS").number(),
     ];
-    const DIFFERENCES: [Column<'_>; 5] = [
+    const DIFFERENCE_COLUMNS: [Column<'_>; 5] = [
         Column::key("CONTAINER"),
         Column::key("INSPECTION"),
         Column::main("ACTIVE"),
         Column::main("THIS ONE"),
         Column::main("BECAUSE").prose(),
     ];
-    if tried.containers == 0 {
+    if response.containers == 0 {
         return "No container has a recommendation yet.".to_owned();
     }
-    let counts = tried.counts.iter().map(|one| {
+    let counts = response.counts.iter().map(|row| {
         vec![
-            words::tier(one.active).to_owned(),
-            words::tier(one.tried).to_owned(),
-            one.containers.to_string(),
+            words::tier(row.active).to_owned(),
+            words::tier(row.tried).to_owned(),
+            row.containers.to_string(),
         ]
     });
-    let counts = layout.table(&COUNTS, counts.collect());
-    if tried.differences.is_empty() {
+    let counts = layout.table(&COUNT_COLUMNS, counts.collect());
+    if response.differences.is_empty() {
         return format!(
             "{counts}\n\nAll {} containers get the same result as now.",
-            tried.containers
+            response.containers
         );
     }
-    let differences = tried.differences.iter().map(|one| {
+    let differences = response.differences.iter().map(|row| {
         vec![
-            one.equipment_id.clone(),
-            format!("insp-{}", one.inspection),
-            words::tier(one.active).to_owned(),
-            words::tier(one.tried).to_owned(),
-            one.because.clone(),
+            row.equipment_id.clone(),
+            format!("insp-{}", row.inspection),
+            words::tier(row.active).to_owned(),
+            words::tier(row.tried).to_owned(),
+            row.because.clone(),
         ]
     });
-    format!("{counts}\n\n{}", layout.table(&DIFFERENCES, differences.collect()))
+    format!(
+        "{counts}\n\n{}",
+        layout.table(&DIFFERENCE_COLUMNS, differences.collect())
+    )
 }

@@ -24,14 +24,14 @@ pub(super) async fn run(
         Column::main("SAVED AS"),
     ];
     let consistency = v1::Consistency::Lease.into();
-    let listed = cluster
-        .ask(&v1::ListDocumentsRequest {
+    let response = cluster
+        .call(&v1::ListDocumentsRequest {
             inspection,
             consistency,
         })
         .await?;
-    let mut found = Vec::new();
-    for document in &listed.documents {
+    let mut documents = Vec::new();
+    for document in &response.documents {
         let (name, mut saved) = (hex::encode(&document.sha256), None);
         if let Some(directory) = out {
             std::fs::create_dir_all(directory)
@@ -40,15 +40,15 @@ pub(super) async fn run(
             files::write(&file, download(cluster, document).await?)?;
             saved = Some(file.display().to_string());
         }
-        found.push((name, document.size_bytes, saved));
+        documents.push((name, document.size_bytes, saved));
     }
     let entry = |(name, size, saved): &(String, u64, Option<String>)| json!({ "sha256": name, "size_bytes": size, "file": saved });
     output.document(
-        || json!({ "inspection": inspection, "documents": found.iter().map(entry).collect::<Value>() }),
-        |layout| match found.is_empty() {
+        || json!({ "inspection": inspection, "documents": documents.iter().map(entry).collect::<Value>() }),
+        |layout| match documents.is_empty() {
             true => layout.paragraph(&format!("No original is stored for insp-{inspection}.")),
             false => {
-                let rows = found
+                let rows = documents
                     .iter()
                     .cloned()
                     .map(|(name, size, saved)| vec![name, size.to_string(), saved.unwrap_or_default()]);
@@ -65,7 +65,7 @@ async fn download(cluster: &Cluster, document: &v1::StoredDocument) -> Result<Ve
             sha256: document.sha256.clone(),
             offset: content.len() as u64,
         };
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         if page.content.is_empty() {
             return Err(Failure::new(
                 Exit::NotFound,

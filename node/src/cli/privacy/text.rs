@@ -4,14 +4,14 @@ use portcullis_proto::v1;
 
 use crate::cli::request::entry_text;
 use crate::cli::words;
-use crate::failure::plain;
+use crate::failure::sanitize_text;
 use crate::layout::{Column, Layout};
 
 fn role(role: v1::PartyRole) -> String {
     role.as_str_name().trim_start_matches("PARTY_ROLE_").to_lowercase()
 }
 
-fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+fn comma_separated<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
     items
         .into_iter()
         .map(|item| item.to_string())
@@ -19,13 +19,17 @@ fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
         .join(", ")
 }
 
-pub(super) fn parties(found: &v1::GetPartiesResponse, layout: Layout) -> String {
-    let hold = if found.legal_hold { ", under a legal hold" } else { "" };
-    let title = format!("insp-{} ({}){hold}", found.inspection, found.equipment_id);
-    if found.parties.is_empty() {
+pub(super) fn parties(response: &v1::GetPartiesResponse, layout: Layout) -> String {
+    let hold = if response.legal_hold {
+        ", under a legal hold"
+    } else {
+        ""
+    };
+    let title = format!("insp-{} ({}){hold}", response.inspection, response.equipment_id);
+    if response.parties.is_empty() {
         return format!("{title}: no parties are declared.");
     }
-    let rows = found.parties.iter().map(|party| {
+    let rows = response.parties.iter().map(|party| {
         let name = match party.state() {
             v1::PersonalDataState::Stored => words::party(&party.name, &party.address, &party.country),
             v1::PersonalDataState::Erased => "(erased)".to_owned(),
@@ -55,14 +59,14 @@ pub(super) fn traders(found: &v1::SearchPartiesResponse, layout: Layout) -> Stri
                 format!("insp-{}", visit.inspection),
                 visit.equipment_id.clone(),
                 layout.time(visit.declared_at_ms),
-                list(visit.roles().map(role)),
+                comma_separated(visit.roles().map(role)),
                 examination.to_owned(),
             ]
         });
         let (visits, examined, finds) = (trader.visit_count, trader.examined_count, trader.found_count);
         let title = format!(
             "{} (visits: {visits}, examined: {examined}, with a find: {finds})",
-            plain(&trader.name)
+            sanitize_text(&trader.name)
         );
         parts.push(format!(
             "{}\n{}",
@@ -96,37 +100,37 @@ fn no_record(legacy: Option<&v1::LegacyNames>) -> String {
 
 fn legacy_warnings(legacy: &v1::LegacyNames) -> Vec<String> {
     let label = "Open inspections that still have this name (`portcullis privacy parties`)";
-    let mut lines = vec![plain(&legacy.warning)];
-    lines.extend(inspections(label, &legacy.open_inspections));
+    let mut lines = vec![sanitize_text(&legacy.warning)];
+    lines.extend(inspections_line(label, &legacy.open_inspections));
     lines
 }
 
-fn unavailable(count: u64) -> Option<String> {
+fn unavailable_warning(count: u64) -> Option<String> {
     (count > 0).then(|| {
         format!("Unavailable records that may contain this name: {count}. Run this again when all nodes are up.")
     })
 }
 
-pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> String {
+pub(super) fn records(export: &v1::ExportPersonalDataResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("INSPECTION"),
         Column::key("KIND"),
         Column::main("LEGAL HOLD"),
         Column::key("CONTENT").prose(),
     ];
-    let rows = all.records.iter().map(|record| {
+    let rows = export.records.iter().map(|record| {
         let (kind, content) = match record.kind() {
             v1::PersonalRecordKind::Party => (
                 role(record.role()),
                 words::party(&record.text, &record.address, &record.country),
             ),
-            v1::PersonalRecordKind::Hit => ("watch-list hit".to_owned(), plain(&record.text)),
+            v1::PersonalRecordKind::Hit => ("watch-list hit".to_owned(), sanitize_text(&record.text)),
             v1::PersonalRecordKind::Photo => ("photo".to_owned(), format!("{} bytes", record.size_bytes)),
             v1::PersonalRecordKind::Document => (
                 "document".to_owned(),
                 format!("sha256 {}", hex::encode(&record.commitment)),
             ),
-            _ => ("note".to_owned(), plain(&record.text)),
+            _ => ("note".to_owned(), sanitize_text(&record.text)),
         };
         let held = if record.legal_hold { "yes" } else { "no" };
         let inspections = match &record.inspections[..] {
@@ -135,22 +139,22 @@ pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> S
         };
         vec![inspections, kind, held.to_owned(), content]
     });
-    let table = match all.records.is_empty() {
-        true => no_record(all.legacy.as_ref()),
+    let table = match export.records.is_empty() {
+        true => no_record(export.legacy.as_ref()),
         false => layout.table(&COLUMNS, rows.collect()),
     };
-    let warnings = all
+    let warnings = export
         .legacy
         .iter()
         .flat_map(legacy_warnings)
-        .chain(unavailable(all.unavailable_records));
+        .chain(unavailable_warning(export.unavailable_records));
     let mut parts = vec![table];
     parts.extend(warnings.map(|warning| layout.paragraph(&warning)));
     parts.join("\n\n")
 }
 
 /// Formats the non-zero record counts. Returns `None` if there are none.
-fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
+fn format_counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
     let v1::PersonalRecordCounts {
         parties,
         hits,
@@ -165,78 +169,82 @@ fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
         (photos, "photo"),
         (documents, "original document"),
     ];
-    let some = kinds.into_iter().filter(|(count, _)| *count > 0);
-    let text = list(some.map(|(count, kind)| format!("{count} {kind}{}", if count == 1 { "" } else { "s" })));
+    let non_zero = kinds.into_iter().filter(|(count, _)| *count > 0);
+    let text =
+        comma_separated(non_zero.map(|(count, kind)| format!("{count} {kind}{}", if count == 1 { "" } else { "s" })));
     (!text.is_empty()).then_some(text)
 }
 
 fn inspection_list(numbers: &[u64]) -> String {
-    list(numbers.iter().map(|number| format!("insp-{number}")))
+    comma_separated(numbers.iter().map(|number| format!("insp-{number}")))
 }
 
 /// Formats a labelled list of inspections, or returns `None` if it is empty. The list is truncated, because a vessel's
 /// manifest can cover thousands.
-fn inspections(label: &str, numbers: &[u64]) -> Option<String> {
-    const SHOWN: usize = 20;
-    let more = match numbers.len().saturating_sub(SHOWN) {
+fn inspections_line(label: &str, numbers: &[u64]) -> Option<String> {
+    const MAX_SHOWN: usize = 20;
+    let more = match numbers.len().saturating_sub(MAX_SHOWN) {
         0 => String::new(),
         more => format!(" and {more} more (`-o json` lists all)"),
     };
     (!numbers.is_empty()).then(|| {
         format!(
             "{label}: {}{more}.",
-            inspection_list(&numbers[..numbers.len().min(SHOWN)])
+            inspection_list(&numbers[..numbers.len().min(MAX_SHOWN)])
         )
     })
 }
 
-pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
-    let (kept, spared) = (counts(done.kept), counts(done.spared));
-    let legacy = done.legacy.as_ref();
-    let still_shown = legacy.is_some_and(|legacy| !legacy.open_inspections.is_empty());
-    let incomplete = still_shown || kept.is_some() || spared.is_some();
-    let mut lines = vec![match counts(done.erased) {
+pub(super) fn erasure(response: &v1::ErasePersonalDataResponse, layout: Layout) -> String {
+    let (kept, spared) = (format_counts(response.kept), format_counts(response.spared));
+    let legacy = response.legacy.as_ref();
+    let name_still_visible = legacy.is_some_and(|legacy| !legacy.open_inspections.is_empty());
+    let incomplete = name_still_visible || kept.is_some() || spared.is_some();
+    let mut lines = vec![match format_counts(response.erased) {
         Some(erased) if incomplete => format!(
             "Erased {erased} ({}). The erasure is incomplete.",
-            entry_text(done.applied)
+            entry_text(response.applied)
         ),
-        Some(erased) => format!("Erased {erased} ({}).", entry_text(done.applied)),
+        Some(erased) => format!("Erased {erased} ({}).", entry_text(response.applied)),
         None if incomplete => "Nothing was erased.".to_owned(),
         None => no_record(legacy),
     }];
     lines.extend(kept.map(|kept| {
         format!(
             "Legal holds keep {kept}. Inspections: {}.",
-            inspection_list(&done.legal_holds)
+            inspection_list(&response.legal_holds)
         )
     }));
     lines.extend(spared.map(|spared| format!("Spared {spared}.")));
-    lines.extend(inspections("Spared because they are open", &done.spared_open));
-    lines.extend(inspections("Spared because they are seized", &done.spared_seized));
-    lines.extend((!done.next_step.is_empty()).then(|| plain(&done.next_step)));
-    lines.extend(inspections(
-        "Open or seized inspections that lost records",
-        &done.forced,
+    lines.extend(inspections_line("Spared because they are open", &response.spared_open));
+    lines.extend(inspections_line(
+        "Spared because they are seized",
+        &response.spared_seized,
     ));
-    lines.extend(unavailable(done.unavailable_records));
+    lines.extend((!response.next_step.is_empty()).then(|| sanitize_text(&response.next_step)));
+    lines.extend(inspections_line(
+        "Open or seized inspections that lost records",
+        &response.forced,
+    ));
+    lines.extend(unavailable_warning(response.unavailable_records));
     lines.extend(legacy.into_iter().flat_map(legacy_warnings));
-    lines.push(match &done.unconfirmed_nodes[..] {
+    lines.push(match &response.unconfirmed_nodes[..] {
         [] if legacy.is_some() => {
             "Every node has confirmed that its personal data store holds no erased data.".to_owned()
         }
         [] => "Every node has confirmed that its files hold no erased data.".to_owned(),
         nodes => format!(
             "Not confirmed yet: {}. A node that is down erases when it returns; run this command again to check.",
-            list(nodes.iter().map(|node| format!("node {node}")))
+            comma_separated(nodes.iter().map(|node| format!("node {node}")))
         ),
     });
-    if !done.faulty_nodes.is_empty() {
-        lines.push(format!("A damaged or full store may keep the data on {}. Repair it as `portcullis cluster status` says, then run this command again.", list(done.faulty_nodes.iter().map(|node| format!("node {node}")))));
+    if !response.faulty_nodes.is_empty() {
+        lines.push(format!("A damaged or full store may keep the data on {}. Repair it as `portcullis cluster status` says, then run this command again.", comma_separated(response.faulty_nodes.iter().map(|node| format!("node {node}")))));
     }
-    if !done.watch_lists.is_empty() {
+    if !response.watch_lists.is_empty() {
         lines.push(format!(
             "Watch lists are unchanged, even if they contain the name: {}.",
-            list(&done.watch_lists)
+            comma_separated(&response.watch_lists)
         ));
     }
     lines.push("Existing backups keep the data until they are deleted, which a versioned or locked bucket can prevent; see docs/privacy.md.".to_owned());
@@ -281,7 +289,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_erasure_says_what_went_and_what_remains() {
+    fn erasure_lists_erased_and_remaining_records() {
         let count = |parties, notes| {
             Some(v1::PersonalRecordCounts {
                 parties,
@@ -289,7 +297,7 @@ mod tests {
                 ..Default::default()
             })
         };
-        let done = v1::ErasePersonalDataResponse {
+        let response = v1::ErasePersonalDataResponse {
             erased: count(2, 1),
             kept: count(1, 0),
             legal_holds: vec![17],
@@ -301,7 +309,7 @@ mod tests {
             unconfirmed_nodes: vec![3],
             ..Default::default()
         };
-        let text = erasure(&done, Layout::unbounded());
+        let text = erasure(&response, Layout::unbounded());
         for part in [
             "Erased 2 party records, 1 note",
             "keep 1 party record. Inspections: insp-17",

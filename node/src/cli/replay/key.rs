@@ -65,7 +65,7 @@ mod tests {
     const SEED: &str = "d4ee72dbf913584ad5b6d8f1f769f8ad3afe7c28cbf1d4fbe097a88f44755842";
 
     #[test]
-    fn pem_and_seed_of_the_same_key_are_the_same_key() {
+    fn pem_and_hex_seed_parse_to_the_same_key() {
         let key = parse(SEED).unwrap();
         assert_eq!(parse(PEM).unwrap(), key);
         // The matching public key from RFC 8410.
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_refused_without_repeating_it() {
+    fn invalid_key_error_does_not_leak_file_content() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "5ec2e7").unwrap();
         let failure = load(file.path(), "--key").unwrap_err();

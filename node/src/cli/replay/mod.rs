@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::{ArgGroup, Args};
-use portcullis_client::device::Author;
+use portcullis_client::device::ReadingSigner;
 use portcullis_domain::barrier::BarrierGuard;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
@@ -19,9 +19,9 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::vocabulary::encode_modality;
 use serde_json::{Value, json};
 
-use self::player::{Crew, Player, ReplayResult, duration_us};
+use self::player::{DeviceGroup, Player, ReplayResult, duration_us};
 use self::port_clock::PortClock;
-use super::inspection::{equipment, get};
+use super::inspection::{get, parse_equipment_id};
 use super::json::to_json;
 use super::{case_file, lane, recordings, words};
 use crate::client::Cluster;
@@ -79,7 +79,7 @@ pub struct ReplayArgs {
 
 /// The command-line options that select the device for one input file.
 #[derive(Debug, Clone, Copy)]
-struct Choice<'a> {
+struct DeviceOptions<'a> {
     modality: Modality,
     device: Option<&'a str>,
     /// A key file, or a directory of key files.
@@ -89,36 +89,36 @@ struct Choice<'a> {
 }
 
 /// A device and the readings that it will send.
-struct Part {
-    device: Author,
+struct DeviceInput {
+    device: ReadingSigner,
     prelude: Vec<ReadingContent>,
     samples: Vec<ReadingContent>,
 }
 
 /// The outcome of the replay for one device.
-struct Played {
+struct DeviceReport {
     device: DeviceId,
     boot: u64,
-    recorded: usize,
+    recorded_samples: usize,
     result: ReplayResult,
 }
 
 impl ReplayArgs {
-    fn choice(&self, modality: Modality) -> Choice<'_> {
+    fn device_options(&self, modality: Modality) -> DeviceOptions<'_> {
         if modality == Modality::Radiation || self.n42.is_none() {
             let options = ["--device", "--key"];
-            return Choice {
+            return DeviceOptions {
                 modality,
                 device: self.device.as_deref(),
                 key: self.key.as_deref(),
                 options,
             };
         }
-        let beside = self.key.as_deref().map(key::directory_of);
-        Choice {
+        let portal_key_dir = self.key.as_deref().map(key::directory_of);
+        DeviceOptions {
             modality,
             device: self.image_device.as_deref(),
-            key: self.image_key.as_deref().or(beside),
+            key: self.image_key.as_deref().or(portal_key_dir),
             options: ["--image-device", "--image-key"],
         }
     }
@@ -128,12 +128,12 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     let portal = args
         .n42
         .as_deref()
-        .map(|file| recordings::portal(file, args.background.as_deref()))
+        .map(|file| recordings::read_portal(file, args.background.as_deref()))
         .transpose()?;
-    let equipment = equipment(&args.container)?;
-    let lane = open_lane(cluster, args.lane).await?;
+    let equipment = parse_equipment_id(&args.container)?;
+    let lane = fetch_open_lane(cluster, args.lane).await?;
     let definition = lane.definition.unwrap_or_default();
-    let author = |modality| device(&definition, args.choice(modality));
+    let author = |modality| resolve_device(&definition, args.device_options(modality));
     let portal = portal
         .map(|recording| author(Modality::Radiation).map(|device| (recording, device)))
         .transpose()?;
@@ -142,9 +142,9 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         .as_deref()
         .map(|file| author(Modality::Radiography).map(|device| (file, device)))
         .transpose()?;
-    let case = open_case(cluster, &equipment).await?;
+    let case = fetch_scannable_inspection(cluster, &equipment).await?;
 
-    let mut parts = Vec::new();
+    let mut inputs = Vec::new();
     if let Some((recording, device)) = portal {
         let background = match (&args.background, &recording.background) {
             (Some(path), _) => format!("from {}", path.display()),
@@ -158,7 +158,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
         remark(format!(
             "Replaying {total} samples ({seconds:.1} s) on {lane} as {id}; background {background}."
         ));
-        parts.push(Part {
+        inputs.push(DeviceInput {
             device,
             prelude,
             samples,
@@ -166,66 +166,66 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     }
     if let Some((file, device)) = scanner {
         let announced = case.manifest.as_ref().map_or("", |manifest| &manifest.size_type);
-        let image = recordings::image(file, args.size_type.as_deref().unwrap_or(announced), args.pixel_size)?;
+        let image = recordings::read_image(file, args.size_type.as_deref().unwrap_or(announced), args.pixel_size)?;
         let assumed = image
-            .assumed
+            .assumed_size_type
             .map(|code| format!("; size {code} assumed, specify the real one with --size-type"));
         let (total, lane, id) = (image.strips.len(), args.lane, device.id());
         remark(format!(
             "Replaying {total} image strips on {lane} as {id}{}.",
             assumed.unwrap_or_default()
         ));
-        parts.push(Part {
+        inputs.push(DeviceInput {
             device,
             prelude: image.prelude,
             samples: image.strips,
         });
     }
 
-    let files = parts.len();
-    parts.extend(idle_sensor(&definition, &lane.absent, &args));
+    let file_count = inputs.len();
+    inputs.extend(idle_sensor(&definition, &lane.absent, &args));
 
     let status = cluster.status().await?;
     let clock = PortClock::new(status.port_time_ms, status.port_speed_permille);
-    let crew = Crew::of(parts.len());
-    let plays = parts.into_iter().enumerate().map(|(at, part)| {
-        let (device, boot, recorded) = (part.device.id().clone(), part.device.boot(), part.samples.len());
+    let group = DeviceGroup::new(inputs.len());
+    let replays = inputs.into_iter().enumerate().map(|(index, input)| {
+        let (device, boot, recorded_samples) = (input.device.id().clone(), input.device.boot(), input.samples.len());
         let player = Player {
             cluster,
-            device: part.device,
+            device: input.device,
             lane: args.lane,
             equipment: equipment.clone(),
             inspection: case.number,
             before: &case,
-            crew: &crew,
-            leads: at == 0,
-            prelude: part.prelude,
-            samples: part.samples,
+            group: &group,
+            reports_arrival: index == 0,
+            prelude: input.prelude,
+            samples: input.samples,
             clock,
             fast: args.fast,
-            patience: args.patience,
+            idle_timeout: args.patience,
             barrier: BarrierGuard::default(),
             result: ReplayResult::default(),
         };
         async move {
-            let (result, answer) = player.play().await?;
+            let (result, response) = player.play().await?;
             Ok::<_, Failure>((
-                Played {
+                DeviceReport {
                     device,
                     boot,
-                    recorded,
+                    recorded_samples,
                     result,
                 },
-                answer.inspection,
+                response.inspection,
             ))
         }
     });
-    let (mut played, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(plays).await?.into_iter().unzip();
-    played.truncate(files);
+    let (mut reports, cases): (Vec<_>, Vec<_>) = futures::future::try_join_all(replays).await?.into_iter().unzip();
+    reports.truncate(file_count);
     let case = cases.into_iter().flatten().next().unwrap_or_default();
     output.document(
-        || json(args.lane, &played, &case),
-        |layout| text(&played, &case, layout),
+        || json(args.lane, &reports, &case),
+        |layout| text(&reports, &case, layout),
     )?;
     Ok(Exit::Ok)
 }
@@ -233,20 +233,20 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
 /// Returns an empty input for the sensor that has no file, because a lane waits minutes for an absent sensor before
 /// scanning without it. Applies only to replay-only lanes, and only if the sensor's key is in the same directory as the
 /// other sensor's key.
-fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<Part> {
+fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<DeviceInput> {
     let modality = match (&args.n42, &args.image) {
         (Some(_), None) => Modality::Radiography,
         (None, Some(_)) => Modality::Radiation,
         _ => return None,
     };
-    let choice = Choice {
+    let options = DeviceOptions {
         device: None,
         key: args.key.as_deref().map(key::directory_of),
-        ..args.choice(modality)
+        ..args.device_options(modality)
     };
-    let device = device(definition, choice).ok()?;
+    let device = resolve_device(definition, options).ok()?;
     let is_free = !definition.scheduled && absent.iter().any(|id| id == device.id().as_str());
-    is_free.then(|| Part {
+    is_free.then(|| DeviceInput {
         device,
         prelude: Vec::new(),
         samples: Vec::new(),
@@ -266,40 +266,40 @@ fn is_decided(case: &v1::Inspection) -> bool {
 }
 
 /// Returns whether a lane has recorded a pass of the container since the snapshot `before`.
-fn has_passed(before: &v1::Inspection, case: &v1::Inspection) -> bool {
-    let repeats = |case: &v1::Inspection| {
+fn has_new_pass(before: &v1::Inspection, case: &v1::Inspection) -> bool {
+    let lane_scan_count = |case: &v1::Inspection| {
         let complete = case
             .scans
             .iter()
             .filter(|scan| scan.lane.is_some() && scan.flaw != "unreadable");
         complete.count()
     };
-    (is_concluded(case) && !is_concluded(before)) || repeats(case) > repeats(before)
+    (is_concluded(case) && !is_concluded(before)) || lane_scan_count(case) > lane_scan_count(before)
 }
 
 /// Fetches the container's inspection. Fails if a lane would not scan it.
-async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
-    let found = get(
+async fn fetch_scannable_inspection(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
+    let response = get(
         cluster,
         Target::EquipmentId(equipment.to_string()),
         v1::InspectionView::Full,
     )
     .await;
-    let found = found.map_err(|failure| match failure.exit {
+    let response = response.map_err(|failure| match failure.exit {
         Exit::NotFound => failure
             .next(format!("announce it: portcullis announce --equipment {equipment}"))
             .next("or record its scan without documents: portcullis scanner submit FILE"),
         _ => failure,
     })?;
-    let case = found.inspection.unwrap_or_default();
+    let case = response.inspection.unwrap_or_default();
     if !is_concluded(&case) || (is_decided(&case) && cluster.status().await?.cluster_version >= 5) {
         return Ok(case);
     }
-    let what = format!(
+    let message = format!(
         "{equipment} already has a recommendation (stage: {})",
         words::stage(case.stage)
     );
-    Err(Failure::new(Exit::Precondition, what)
+    Err(Failure::new(Exit::Precondition, message)
         .field("--container")
         .next(format!("see why: portcullis inspection show {equipment}"))
         .next(format!(
@@ -308,7 +308,7 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
 }
 
 /// Fetches a lane. Fails if it does not exist or is closed.
-async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure> {
+async fn fetch_open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure> {
     let lanes = lane::get(cluster, String::new()).await?.lanes;
     let known: Vec<String> = lanes
         .iter()
@@ -317,7 +317,7 @@ async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure>
         .collect();
     let found = lanes
         .into_iter()
-        .find(|one| one.definition.as_ref().is_some_and(|known| known.lane == lane.0));
+        .find(|candidate| candidate.definition.as_ref().is_some_and(|known| known.lane == lane.0));
     let Some(found) = found else {
         let mut failure = Failure::new(Exit::NotFound, format!("{lane} does not exist")).field("--lane");
         failure.reason = Some("UNKNOWN_LANE".to_owned());
@@ -332,36 +332,41 @@ async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure>
 }
 
 /// Selects the device to emulate, loads its key and checks both against the lane definition.
-fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author, Failure> {
-    let (lane, modality, [device_option, key_option]) = (LaneId(definition.lane), choice.modality, choice.options);
-    let fits = |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
-    let defined = definition.devices.iter().find(|device| match choice.device {
+fn resolve_device(definition: &v1::LaneDefinition, selection: DeviceOptions<'_>) -> Result<ReadingSigner, Failure> {
+    let (lane, modality, [device_option, key_option]) =
+        (LaneId(definition.lane), selection.modality, selection.options);
+    let has_modality =
+        |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
+    let defined = definition.devices.iter().find(|device| match selection.device {
         Some(name) => device.id == name,
-        None => fits(device),
+        None => has_modality(device),
     });
-    let Some(defined) = defined.filter(fits) else {
-        let what = match (choice.device, defined) {
+    let Some(defined) = defined.filter(has_modality) else {
+        let message = match (selection.device, defined) {
             (Some(id), Some(_)) => format!("{id} is not a {modality} sensor"),
             (Some(id), None) => format!("{id} is not a device of {lane}"),
             (None, _) => format!("{lane} has no {modality} sensor"),
         };
         let known: Vec<&str> = definition.devices.iter().map(|device| device.id.as_str()).collect();
-        return Err(Failure::new(Exit::NotFound, what)
+        return Err(Failure::new(Exit::NotFound, message)
             .field(device_option)
             .next(format!("{lane} has {}", known.join(", "))));
     };
     let id = DeviceId::new(&defined.id).map_err(|error| Failure::usage(device_option, error.to_string()))?;
-    let path = key::path(choice.key, &id);
+    let path = key::path(selection.key, &id);
     let key = key::load(&path, key_option)?;
     // The boot ID increases with each run, unless the system clock is set back.
     let boot = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(1, |since| since.as_millis());
-    let device = Author::new(id, u64::try_from(boot).unwrap_or(u64::MAX), key);
+    let device = ReadingSigner::new(id, u64::try_from(boot).unwrap_or(u64::MAX), key);
     if defined.public_key.as_ref() != device.public_key() {
         return Err(Failure::new(
             Exit::Denied,
-            format!("the key does not match the one registered on {lane} for {}", device.id()),
+            format!(
+                "the key does not match the one registered on {lane} for {}",
+                device.id()
+            ),
         )
         .field(path.display().to_string())
         .next(format!("specify the device's own key with {key_option}")));
@@ -370,63 +375,67 @@ fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author,
 }
 
 /// Builds the JSON output. `devices` lists every device, and the first device's fields are repeated at the top level.
-fn json(lane: LaneId, played: &[Played], case: &v1::Inspection) -> Value {
-    let of_device = |one: &Played| {
+fn json(lane: LaneId, reports: &[DeviceReport], case: &v1::Inspection) -> Value {
+    let device_json = |entry: &DeviceReport| {
         json!({
-            "device": one.device.as_str(),
-            "device_boot": one.boot,
-            "samples_recorded": one.recorded,
-            "samples_sent": one.result.sent,
-            "stopped_after_sample": one.result.stopped,
-            "passes": one.result.passes,
-            "refused": one.result.refused.iter().map(|one| to_json("DeviceRefusal", one)).collect::<Vec<_>>(),
+            "device": entry.device.as_str(),
+            "device_boot": entry.boot,
+            "samples_recorded": entry.recorded_samples,
+            "samples_sent": entry.result.sent,
+            "stopped_after_sample": entry.result.stopped,
+            "passes": entry.result.passes,
+            "refused": entry.result.refused.iter().map(|entry| to_json("DeviceRefusal", entry)).collect::<Vec<_>>(),
         })
     };
-    let mut json = played.first().map_or(Value::Null, of_device);
+    let mut json = reports.first().map_or(Value::Null, device_json);
     json["lane"] = json!(lane.0);
-    json["devices"] = played.iter().map(of_device).collect();
-    json["barrier"] = json!(barrier(played));
+    json["devices"] = reports.iter().map(device_json).collect();
+    json["barrier"] = json!(barrier(reports));
     json["inspection"] = to_json("Inspection", case);
     json
 }
 
-fn barrier(played: &[Played]) -> Option<&'static str> {
-    let open = played.iter().find_map(|one| one.result.barrier)?;
+fn barrier(reports: &[DeviceReport]) -> Option<&'static str> {
+    let open = reports.iter().find_map(|report| report.result.barrier)?;
     Some(if open { "open" } else { "closed" })
 }
 
-fn text(played: &[Played], case: &v1::Inspection, layout: Layout) -> String {
-    let sent = played.iter().map(|one| {
-        let stopped = one
+fn text(reports: &[DeviceReport], case: &v1::Inspection, layout: Layout) -> String {
+    let sent = reports.iter().map(|entry| {
+        let stopped = entry
             .result
             .stopped
             .map(|sample| format!(", stopped by the lane after sample {sample}"));
         format!(
             "{} of {} samples as {}{}",
-            one.result.sent,
-            one.recorded,
-            one.device,
+            entry.result.sent,
+            entry.recorded_samples,
+            entry.device,
             stopped.unwrap_or_default()
         )
     });
-    let refused = played.iter().flat_map(|one| &one.result.refused);
-    let refused = refused.map(|one| format!("{} {}: {}", one.sequence, one.reason, one.detail));
-    let passes = played.iter().map(|one| one.result.passes).max().unwrap_or(0);
+    let refused = reports.iter().flat_map(|entry| &entry.result.refused);
+    let refused = refused.map(|entry| format!("{} {}: {}", entry.sequence, entry.reason, entry.detail));
+    let passes = reports.iter().map(|entry| entry.result.passes).max().unwrap_or(0);
     // Use the headline for observe-only lanes: the explanation covers only the verdict and does not mention that mode.
     let observed = case.headline.as_ref().filter(|_| case.stage() == v1::Stage::Observed);
-    let why = observed.map(|headline| headline.sentence.clone());
-    let why = why.or_else(|| case.explanation.as_ref().map(|why| why.sentence.clone()));
+    let explanation = observed.map(|headline| headline.sentence.clone());
+    let explanation = explanation.or_else(|| {
+        case.explanation
+            .as_ref()
+            .map(|explanation| explanation.sentence.clone())
+    });
     let facts = layout.facts(&[
         ("container", format!("{} (insp-{})", case.equipment_id, case.number)),
         ("stage", words::stage(case.stage)),
         ("sent", sent.collect::<Vec<_>>().join("; ")),
         ("passes", passes.to_string()),
-        ("barrier", barrier(played).unwrap_or_default().to_owned()),
+        ("barrier", barrier(reports).unwrap_or_default().to_owned()),
         ("refused", refused.collect::<Vec<_>>().join("; ")),
-        ("why", why.unwrap_or_default()),
+        ("why", explanation.unwrap_or_default()),
     ]);
-    let conclusion = layout.section("Recommendation", |layout| case_file::conclusion(case, layout));
-    let scans = layout.section("Scans", |layout| case_file::scans::text(case, &[], layout));
+    let conclusion = layout.section("Recommendation", |layout| case_file::render_conclusion(case, layout));
+    let scans = layout.section("Scans", |layout| case_file::scans::render(case, &[], layout));
     format!(
         "{facts}\n{conclusion}{scans}\nMore: portcullis inspection show {}",
         case.number
@@ -453,8 +462,8 @@ mod tests {
         }
     }
 
-    fn args<'a>(device: Option<&'a str>, key: &'a Path) -> Choice<'a> {
-        Choice {
+    fn portal_options<'a>(device: Option<&'a str>, key: &'a Path) -> DeviceOptions<'a> {
+        DeviceOptions {
             modality: Modality::Radiation,
             device,
             key: Some(key),
@@ -463,18 +472,22 @@ mod tests {
     }
 
     #[test]
-    fn the_lanes_portal_is_played_with_its_own_key_and_with_no_other() {
+    fn resolve_device_requires_matching_sensor_and_key() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "07".repeat(32)).unwrap();
         let public_key = ed25519_dalek::SigningKey::from_bytes(&[7; 32])
             .verifying_key()
             .to_bytes();
-        let found = device(&definition(public_key), args(None, file.path())).ok().unwrap();
+        let found = resolve_device(&definition(public_key), portal_options(None, file.path()))
+            .ok()
+            .unwrap();
         assert_eq!(found.id().as_str(), "portal-9");
-        let failure = device(&definition([1; 32]), args(None, file.path())).err().unwrap();
+        let failure = resolve_device(&definition([1; 32]), portal_options(None, file.path()))
+            .err()
+            .unwrap();
         assert_eq!(failure.exit, Exit::Denied);
         for other in ["gate-9", "portal-8"] {
-            let failure = device(&definition(public_key), args(Some(other), file.path()))
+            let failure = resolve_device(&definition(public_key), portal_options(Some(other), file.path()))
                 .err()
                 .unwrap();
             assert_eq!(failure.exit, Exit::NotFound);

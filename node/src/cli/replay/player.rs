@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use portcullis_client::device::{Attachment, Author, Detached, Room, ToLane};
+use portcullis_client::device::{Attachment, Detached, LaneSender, ReadingSigner, SendPermit};
 use portcullis_domain::barrier::{BarrierGuard, OrderRefusal};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{InspectionNo, LaneId, PassNo, SampleNo};
@@ -19,56 +19,56 @@ use tonic::{Code, Status};
 
 use super::port_clock::PortClock;
 use crate::cli::inspection::get;
-use crate::client::{Cluster, stream_may_go_on};
-use crate::failure::{CallKind, Exit, Failure, plain};
+use crate::client::{Cluster, is_stream_retryable};
+use crate::failure::{CallKind, Exit, Failure, sanitize_text};
 use crate::output::remark;
 
 /// Maximum number of queued readings. A longer queue would only add stale readings when the lane stops the pass.
-const WAITING: usize = 16;
-const LOOK_EVERY: Duration = Duration::from_millis(200);
-const PAUSE: Duration = Duration::from_millis(250);
+const SEND_QUEUE_CAPACITY: usize = 16;
+const CONCLUSION_POLL_INTERVAL: Duration = Duration::from_millis(200);
+const RECONNECT_DELAY: Duration = Duration::from_millis(250);
 /// Minimum time between "Reconnecting" messages.
-const TELL_EVERY: Duration = Duration::from_secs(5);
-const REFUSED_MAX: usize = 100;
+const RECONNECT_NOTICE_INTERVAL: Duration = Duration::from_secs(5);
+const MAX_REPORTED_REFUSALS: usize = 100;
 
 /// State shared by the devices of one replay. A lane scans with the sensors that are attached when the container
 /// arrives, so the arrival is reported only after all devices have attached.
-pub(super) struct Crew {
+pub(super) struct DeviceGroup {
     /// Number of devices that are not attached.
     absent: watch::Sender<usize>,
     /// The last time that any device made progress.
-    progress: Cell<Instant>,
+    last_progress: Cell<Instant>,
 }
 
-impl Crew {
-    pub(super) fn of(devices: usize) -> Self {
+impl DeviceGroup {
+    pub(super) fn new(devices: usize) -> Self {
         Self {
             absent: watch::Sender::new(devices),
-            progress: Cell::new(Instant::now()),
+            last_progress: Cell::new(Instant::now()),
         }
     }
 
-    fn progressed(&self) {
-        self.progress.set(Instant::now());
+    fn record_progress(&self) {
+        self.last_progress.set(Instant::now());
     }
 
-    async fn complete(&self) {
+    async fn wait_all_attached(&self) {
         // `self` owns the sender, so the channel cannot close.
         let _ = self.absent.subscribe().wait_for(|absent| *absent == 0).await;
     }
 }
 
 /// Counts a device as attached for the lifetime of the guard.
-struct Present<'a>(&'a Crew);
+struct AttachedGuard<'a>(&'a DeviceGroup);
 
-impl<'a> Present<'a> {
-    fn new(crew: &'a Crew) -> Self {
-        crew.absent.send_modify(|absent| *absent -= 1);
-        Self(crew)
+impl<'a> AttachedGuard<'a> {
+    fn new(group: &'a DeviceGroup) -> Self {
+        group.absent.send_modify(|absent| *absent -= 1);
+        Self(group)
     }
 }
 
-impl Drop for Present<'_> {
+impl Drop for AttachedGuard<'_> {
     fn drop(&mut self) {
         self.0.absent.send_modify(|absent| *absent += 1);
     }
@@ -77,22 +77,22 @@ impl Drop for Present<'_> {
 /// Replays the recording of one device to its lane.
 pub(super) struct Player<'a> {
     pub(super) cluster: &'a Cluster,
-    pub(super) device: Author,
+    pub(super) device: ReadingSigner,
     pub(super) lane: LaneId,
     pub(super) equipment: EquipmentId,
     /// Number of the container's open inspection.
     pub(super) inspection: u64,
     /// Snapshot of the inspection before the replay.
     pub(super) before: &'a v1::Inspection,
-    pub(super) crew: &'a Crew,
+    pub(super) group: &'a DeviceGroup,
     /// Whether this device reports the container's arrival to the lane.
-    pub(super) leads: bool,
+    pub(super) reports_arrival: bool,
     /// Sent before each pass.
     pub(super) prelude: Vec<ReadingContent>,
     pub(super) samples: Vec<ReadingContent>,
     pub(super) clock: PortClock,
     pub(super) fast: bool,
-    pub(super) patience: Duration,
+    pub(super) idle_timeout: Duration,
     pub(super) barrier: BarrierGuard,
     pub(super) result: ReplayResult,
 }
@@ -113,7 +113,7 @@ pub(super) struct ReplayResult {
 }
 
 /// The state of the current pass on the device side.
-enum Pass {
+enum PassState {
     /// The pass has not started, or was aborted.
     Waiting,
     /// Samples are being sent.
@@ -131,7 +131,7 @@ enum Pass {
 }
 
 /// Why an attachment ended.
-enum Ended {
+enum AttachmentEnd {
     /// The inspection is concluded.
     Concluded(Box<v1::GetInspectionResponse>),
     /// The connection was lost for the given reason; the device should reattach.
@@ -141,34 +141,34 @@ enum Ended {
 impl Player<'_> {
     /// Replays the recording until the inspection is concluded, reconnecting as needed.
     pub(super) async fn play(mut self) -> Result<(ReplayResult, v1::GetInspectionResponse), Failure> {
-        let mut told: Option<Instant> = None;
+        let mut last_notice: Option<Instant> = None;
         let mut node = 0;
         loop {
-            let why = match self.attach(node).await {
-                Err(status) if stream_may_go_on(&status) => status.message().to_owned(),
+            let reason = match self.attach(node).await {
+                Err(status) if is_stream_retryable(&status) => status.message().to_owned(),
                 Err(status) => return Err(Failure::of_status(&status, CallKind::Read)),
-                Ok(attachment) => match self.perform(attachment).await? {
-                    Ended::Concluded(case) => return Ok((self.result, *case)),
-                    Ended::Lost(why) => why,
+                Ok(attachment) => match self.run_attachment(attachment).await? {
+                    AttachmentEnd::Concluded(case) => return Ok((self.result, *case)),
+                    AttachmentEnd::Lost(reason) => reason,
                 },
             };
-            if self.crew.progress.get().elapsed() > self.patience {
-                return Err(self.gave_up(&why));
+            if self.group.last_progress.get().elapsed() > self.idle_timeout {
+                return Err(self.timeout_failure(&reason));
             }
-            if told.is_none_or(|told| told.elapsed() > TELL_EVERY) {
-                remark(format!("Reconnecting ({}) ...", plain(&why)));
-                told = Some(Instant::now());
+            if last_notice.is_none_or(|last_notice| last_notice.elapsed() > RECONNECT_NOTICE_INTERVAL) {
+                remark(format!("Reconnecting ({}) ...", sanitize_text(&reason)));
+                last_notice = Some(Instant::now());
             }
             node += 1;
-            sleep(PAUSE).await;
+            sleep(RECONNECT_DELAY).await;
         }
     }
 
-    fn gave_up(&self, why: &str) -> Failure {
+    fn timeout_failure(&self, reason: &str) -> Failure {
         let passes = self.result.passes;
         Failure::new(
             Exit::Unreachable,
-            format!("no progress for {} s: {why}", self.patience.as_secs()),
+            format!("no progress for {} s: {reason}", self.idle_timeout.as_secs()),
         )
         .field(format!("{} of {}, after {passes} passes", self.device.id(), self.lane))
         .next(format!(
@@ -187,7 +187,7 @@ impl Player<'_> {
             home_only: false,
             pass_reports: false,
         };
-        let attached = Attachment::open(channel, hello, WAITING, self.cluster.timeout()).await;
+        let attached = Attachment::open(channel, hello, SEND_QUEUE_CAPACITY, self.cluster.timeout()).await;
         attached.map_err(|status| match status.code() {
             Code::DeadlineExceeded => Status::deadline_exceeded(format!("{address} did not accept the device in time")),
             _ => status,
@@ -195,81 +195,81 @@ impl Player<'_> {
     }
 
     /// Runs the message loop of one attachment until it ends.
-    async fn perform(&mut self, mut attachment: Attachment) -> Result<Ended, Failure> {
+    async fn run_attachment(&mut self, mut attachment: Attachment) -> Result<AttachmentEnd, Failure> {
         let to_lane = attachment.to_lane();
-        let mut pass = Pass::Waiting;
-        let mut look = tokio::time::interval(LOOK_EVERY);
-        let crew = self.crew;
-        let (mut present, mut arrives) = (None, false);
+        let mut pass = PassState::Waiting;
+        let mut poll_timer = tokio::time::interval(CONCLUSION_POLL_INTERVAL);
+        let group = self.group;
+        let (mut attached, mut arrival_pending) = (None, false);
         loop {
-            let due = self.due(&pass);
+            let due = self.next_send_time(&pass);
             tokio::select! {
                 message = attachment.next() => match message {
                     Ok(ToDevice::Welcome { .. }) => {
-                        crew.progressed();
+                        group.record_progress();
                         self.send_prelude(&to_lane).await;
-                        present.get_or_insert_with(|| Present::new(crew));
-                        arrives = self.leads;
+                        attached.get_or_insert_with(|| AttachedGuard::new(group));
+                        arrival_pending = self.reports_arrival;
                     }
                     Ok(message) => {
-                        let again = self.hear(message, &mut pass)?;
-                        if again {
+                        let aborted = self.handle_message(message, &mut pass)?;
+                        if aborted {
                             self.send_prelude(&to_lane).await;
-                            arrives = self.leads;
+                            arrival_pending = self.reports_arrival;
                         }
                     }
-                    Err(Detached::ByLane(reason)) => return Ok(Ended::Lost(reason.to_string())),
-                    Err(Detached::Lost(status)) if stream_may_go_on(&status) => {
-                        return Ok(Ended::Lost(status.message().to_owned()));
+                    Err(Detached::ByLane(reason)) => return Ok(AttachmentEnd::Lost(reason.to_string())),
+                    Err(Detached::Lost(status)) if is_stream_retryable(&status) => {
+                        return Ok(AttachmentEnd::Lost(status.message().to_owned()));
                     }
                     Err(Detached::Lost(status)) => return Err(Failure::of_status(&status, CallKind::Read)),
                 },
-                () = crew.complete(), if arrives => {
-                    arrives = false;
-                    to_lane.say(FromDevice::Arrived { equipment: self.equipment.clone() }).await;
+                () = group.wait_all_attached(), if arrival_pending => {
+                    arrival_pending = false;
+                    to_lane.send(FromDevice::Arrived { equipment: self.equipment.clone() }).await;
                 }
-                room = when_due(&to_lane, due) => {
-                    let Some(room) = room else { return Ok(Ended::Lost("the stream broke".to_owned())) };
-                    crew.progressed();
-                    room.say(self.say(&mut pass));
+                permit = reserve_when_due(&to_lane, due) => {
+                    let Some(permit) = permit else { return Ok(AttachmentEnd::Lost("the stream broke".to_owned())) };
+                    group.record_progress();
+                    permit.send(self.next_message(&mut pass));
                 }
-                _ = look.tick(), if self.result.passes > 0 || !self.leads => {
+                _ = poll_timer.tick(), if self.result.passes > 0 || !self.reports_arrival => {
                     let target = Target::Inspection(self.inspection);
                     // Ignore errors, which are expected during a leader election; the next poll retries.
                     if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
-                        && case.inspection.as_ref().is_some_and(|case| super::has_passed(self.before, case))
+                        && case.inspection.as_ref().is_some_and(|case| super::has_new_pass(self.before, case))
                     {
-                        return Ok(Ended::Concluded(Box::new(case)));
+                        return Ok(AttachmentEnd::Concluded(Box::new(case)));
                     }
                 }
-                () = sleep_until(crew.progress.get() + self.patience) => {
+                () = sleep_until(group.last_progress.get() + self.idle_timeout) => {
                     // Another device may have made progress meanwhile.
-                    if crew.progress.get().elapsed() < self.patience {
+                    if group.last_progress.get().elapsed() < self.idle_timeout {
                         continue;
                     }
-                    let waits_for = match pass {
-                        Pass::Waiting => "the lane did not start the pass",
-                        Pass::Running { .. } | Pass::Ending { .. } => "the lane did not accept samples",
-                        Pass::Ended => "the pass ended without a recommendation",
+                    let stall_reason = match pass {
+                        PassState::Waiting => "the lane did not start the pass",
+                        PassState::Running { .. } | PassState::Ending { .. } => "the lane did not accept samples",
+                        PassState::Ended => "the pass ended without a recommendation",
                     };
-                    return Err(self.gave_up(waits_for));
+                    return Err(self.timeout_failure(stall_reason));
                 }
             }
         }
     }
 
-    async fn send_prelude(&mut self, to_lane: &ToLane) {
+    async fn send_prelude(&mut self, to_lane: &LaneSender) {
         for content in self.prelude.iter().cloned() {
-            let now = self.clock.at(Instant::now());
+            let now = self.clock.time_at(Instant::now());
             let reading = self
                 .device
                 .reading(content, now, None, Some(&self.equipment), SampleNo(0));
-            to_lane.say(FromDevice::Reading(reading)).await;
+            to_lane.send(FromDevice::Reading(reading)).await;
         }
     }
 
     /// Handles a message from the lane. Returns `true` if the pass was aborted and the arrival must be reported again.
-    fn hear(&mut self, message: ToDevice, pass: &mut Pass) -> Result<bool, Failure> {
+    fn handle_message(&mut self, message: ToDevice, pass: &mut PassState) -> Result<bool, Failure> {
         match message {
             ToDevice::Start {
                 inspection,
@@ -277,11 +277,11 @@ impl Player<'_> {
                 pass: number,
                 ..
             } if equipment == self.equipment => {
-                self.crew.progressed();
+                self.group.record_progress();
                 self.result.passes += 1;
                 self.result.sent = 0;
                 self.result.stopped = None;
-                *pass = Pass::Running {
+                *pass = PassState::Running {
                     inspection,
                     pass: number,
                     started: Instant::now(),
@@ -294,21 +294,21 @@ impl Player<'_> {
                 inspection,
                 sample: SampleNo(0),
             } if inspection.0 == self.inspection => {
-                let began = !matches!(pass, Pass::Waiting);
-                *pass = Pass::Waiting;
-                return Ok(began);
+                let was_started = !matches!(pass, PassState::Waiting);
+                *pass = PassState::Waiting;
+                return Ok(was_started);
             }
             ToDevice::Stop { inspection, sample } => {
-                if let Pass::Running {
+                if let PassState::Running {
                     inspection: running,
                     pass: number,
                     ..
                 } = *pass
                     && running == inspection
                 {
-                    self.crew.progressed();
+                    self.group.record_progress();
                     self.result.stopped = Some(sample.0);
-                    *pass = Pass::Ending {
+                    *pass = PassState::Ending {
                         inspection,
                         pass: number,
                     };
@@ -330,8 +330,8 @@ impl Player<'_> {
                 sequence,
                 reason,
                 detail,
-            } => return self.refused(sequence, reason, detail, pass),
-            ToDevice::Continue { .. } | ToDevice::CallUp { .. } => self.crew.progressed(),
+            } => return self.handle_refusal(sequence, reason, detail, pass),
+            ToDevice::Continue { .. } | ToDevice::CallUp { .. } => self.group.record_progress(),
             // These messages are for another container, or need no action here.
             ToDevice::Start { .. } | ToDevice::Welcome { .. } | ToDevice::Detached { .. } | ToDevice::PassReport(_) => {
             }
@@ -339,11 +339,17 @@ impl Player<'_> {
         Ok(false)
     }
 
-    fn refused(&mut self, sequence: u64, reason: DeviceReason, detail: String, pass: &Pass) -> Result<bool, Failure> {
-        let signature = reason == DeviceReason::SignatureInvalid;
+    fn handle_refusal(
+        &mut self,
+        sequence: u64,
+        reason: DeviceReason,
+        detail: String,
+        pass: &PassState,
+    ) -> Result<bool, Failure> {
+        let bad_signature = reason == DeviceReason::SignatureInvalid;
         // A refusal outside a pass rejects the container and is fatal. A refused sample only weakens the evidence, so
         // the pass continues.
-        if signature || (sequence == 0 && matches!(pass, Pass::Waiting)) {
+        if bad_signature || (sequence == 0 && matches!(pass, PassState::Waiting)) {
             let (exit, field) = match reason {
                 DeviceReason::SignatureInvalid => (Exit::Denied, "signature"),
                 DeviceReason::UnknownContainer => (Exit::NotFound, "equipment_id"),
@@ -357,7 +363,7 @@ impl Player<'_> {
             failure.reason = Some(reason.to_string());
             return Err(failure);
         }
-        if self.result.refused.len() < REFUSED_MAX {
+        if self.result.refused.len() < MAX_REPORTED_REFUSALS {
             self.result.refused.push(v1::DeviceRefusal {
                 sequence,
                 reason: reason.to_string(),
@@ -369,24 +375,24 @@ impl Player<'_> {
     }
 
     /// Returns when the next message is due, or `None` if there is nothing to send.
-    fn due(&self, pass: &Pass) -> Option<Instant> {
+    fn next_send_time(&self, pass: &PassState) -> Option<Instant> {
         match pass {
-            Pass::Waiting | Pass::Ended => None,
-            Pass::Ending { .. } => Some(Instant::now()),
-            Pass::Running { .. } if self.fast => Some(Instant::now()),
+            PassState::Waiting | PassState::Ended => None,
+            PassState::Ending { .. } => Some(Instant::now()),
+            PassState::Running { .. } if self.fast => Some(Instant::now()),
             // A sample is sent at the end of its measurement interval.
-            Pass::Running {
+            PassState::Running {
                 started, next, port_us, ..
             } => {
                 let slice = self.samples.get(*next).map_or(0, duration_us);
-                Some(*started + self.clock.real(port_us.saturating_add(slice)))
+                Some(*started + self.clock.real_duration(port_us.saturating_add(slice)))
             }
         }
     }
 
     /// Advances the pass and returns its next sample, or `PassEnded` after the last sample.
-    fn say(&mut self, pass: &mut Pass) -> FromDevice {
-        if let Pass::Running {
+    fn next_message(&mut self, pass: &mut PassState) -> FromDevice {
+        if let PassState::Running {
             inspection,
             pass: number,
             started,
@@ -399,22 +405,24 @@ impl Player<'_> {
             *next += 1;
             self.result.sent = *next;
             let captured_at = if self.fast {
-                self.clock.at(Instant::now())
+                self.clock.time_at(Instant::now())
             } else {
-                self.clock.at(*started + self.clock.real(*port_us))
+                self.clock.time_at(*started + self.clock.real_duration(*port_us))
             };
             let sample_no = SampleNo(u32::try_from(*next).unwrap_or(u32::MAX));
             let content = sample.clone();
-            let (about, equipment) = (Some((*inspection, *number)), Some(&self.equipment));
-            let reading = self.device.reading(content, captured_at, about, equipment, sample_no);
+            let (pass_id, equipment) = (Some((*inspection, *number)), Some(&self.equipment));
+            let reading = self.device.reading(content, captured_at, pass_id, equipment, sample_no);
             return FromDevice::Reading(reading);
         }
         let (inspection, number) = match pass {
-            Pass::Running { inspection, pass, .. } | Pass::Ending { inspection, pass } => (*inspection, *pass),
+            PassState::Running { inspection, pass, .. } | PassState::Ending { inspection, pass } => {
+                (*inspection, *pass)
+            }
             // Not reached: `next_send_time` returns `None` in these states.
-            Pass::Waiting | Pass::Ended => (InspectionNo(self.inspection), PassNo(0)),
+            PassState::Waiting | PassState::Ended => (InspectionNo(self.inspection), PassNo(0)),
         };
-        *pass = Pass::Ended;
+        *pass = PassState::Ended;
         FromDevice::PassEnded {
             inspection,
             pass: number,
@@ -432,10 +440,10 @@ pub(super) fn duration_us(sample: &ReadingContent) -> u64 {
 
 /// Waits until `due` (forever if `None`), then reserves a slot in the send queue. Returns `None` if the stream is
 /// closed.
-async fn when_due(to_lane: &ToLane, due: Option<Instant>) -> Option<Room<'_>> {
+async fn reserve_when_due(to_lane: &LaneSender, due: Option<Instant>) -> Option<SendPermit<'_>> {
     match due {
         Some(due) => sleep_until(due).await,
         None => std::future::pending().await,
     }
-    to_lane.room().await
+    to_lane.reserve().await
 }

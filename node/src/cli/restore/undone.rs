@@ -22,14 +22,14 @@ use serde::Serialize;
 
 use crate::cli::backup::work_directory;
 use crate::cli::recovery::scan_steps;
-use crate::failure::plain;
+use crate::failure::sanitize_text;
 use crate::layout::Layout;
 use crate::ownership::Owner;
-use crate::time::with_day;
+use crate::time::format_date_time;
 
 /// The `undone` object of the JSON output.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Undone {
+pub(super) struct UndoneChanges {
     /// Log time of the restored state.
     restored_until_ms: u64,
     /// Log time after which no backup has any data.
@@ -40,7 +40,7 @@ pub(super) struct Undone {
     comparison_error: Option<String>,
     /// Lost changes, in log order.
     changes: Vec<Change>,
-    containers: Vec<Stopped>,
+    containers: Vec<StoppedContainer>,
     suspended_webhooks: Vec<String>,
     /// Losses for officers to review in the new cluster.
     #[serde(skip)]
@@ -60,13 +60,13 @@ struct Change {
 
 /// A container that is stopped in the newer backup, but unknown or at a different stage in the restored state.
 #[derive(Debug, Serialize)]
-struct Stopped {
+struct StoppedContainer {
     equipment_id: String,
     stage: &'static str,
     restored_stage: Option<&'static str>,
 }
 
-impl Undone {
+impl UndoneChanges {
     /// Compares a data directory restored from the cluster `former` with the backups in `store`, and saves the losses
     /// in that directory for the new cluster. Downloads go to `scratch`.
     ///
@@ -97,12 +97,12 @@ impl Undone {
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
         let mut lost = std::mem::take(&mut undone.lost);
-        let unread = undone.comparison_error.iter();
-        lost.extend(unread.map(|why| Lost::change(format!("a newer backup could not be compared: {why}"))));
+        let errors = undone.comparison_error.iter();
+        lost.extend(errors.map(|reason| Lost::change(format!("a newer backup could not be compared: {reason}"))));
         losses::store(data_dir, lost)
             .with_context(|| format!("storing the list of losses in {}", data_dir.display()))?;
         Owner::of(data_dir)
-            .map(|owner| owner.take_over(&data_dir.join("meta")))
+            .map(|owner| owner.chown_root_files(&data_dir.join("meta")))
             .transpose()?;
         Ok(undone)
     }
@@ -120,7 +120,7 @@ impl Undone {
         };
         self.newer_backup = Some(id);
         self.lost = lost_holds(restored.ledger(), newer.ledger());
-        for (case, before) in stopped(restored.ledger(), newer.ledger()) {
+        for (case, before) in lost_stops(restored.ledger(), newer.ledger()) {
             self.lost.extend(match case.stage {
                 Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
                 _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
@@ -132,7 +132,7 @@ impl Undone {
                 }
                 _ => Some(Lost::Review(case.equipment.clone())),
             });
-            self.containers.push(Stopped {
+            self.containers.push(StoppedContainer {
                 equipment_id: case.equipment.to_string(),
                 stage: case.stage.as_str(),
                 restored_stage: before.map(Stage::as_str),
@@ -145,7 +145,7 @@ impl Undone {
             // `lost_holds` already lists the holds that were still in force.
             if !matches!(leaf.event, Event::HoldPlaced { .. } | Event::StopPlaced { .. }) {
                 self.lost
-                    .push(Lost::change(format!("{}: {detail}", with_day(leaf.at.0))));
+                    .push(Lost::change(format!("{}: {detail}", format_date_time(leaf.at.0))));
             }
             self.changes.push(Change {
                 entry,
@@ -161,10 +161,12 @@ impl Undone {
     /// Returns the operator's steps for redoing the lost changes.
     pub(super) fn steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
-        if let Some(why) = &self.comparison_error {
-            steps.push(format!("Newer backups could not be checked for undone changes: {why}."));
+        if let Some(reason) = &self.comparison_error {
+            steps.push(format!(
+                "Newer backups could not be checked for undone changes: {reason}."
+            ));
         }
-        let since = with_day(self.unknown_after_ms);
+        let since = format_date_time(self.unknown_after_ms);
         steps.push(format!(
             "Releases are frozen. Holds, referrals and seizures after {since} are lost. EDI gateways report the containers that \
              they had stopped; add those that customs and other agencies know of: `portcullis recovery report`."
@@ -185,18 +187,18 @@ impl Undone {
 
     /// Renders the changes known to be lost, or returns `None` if there are none.
     pub(super) fn text(&self, layout: Layout) -> Option<String> {
-        let containers = self.containers.iter().map(|one| {
-            let restored = match one.restored_stage {
+        let containers = self.containers.iter().map(|item| {
+            let restored = match item.restored_stage {
                 Some("released") => "released, but frozen",
                 stage => stage.unwrap_or("unknown"),
             };
-            format!("{} was {}, and is now {restored}", one.equipment_id, one.stage)
+            format!("{} was {}, and is now {restored}", item.equipment_id, item.stage)
         });
         let changes = self
             .changes
             .iter()
-            .map(|one| format!("{}: {}", with_day(one.at_ms), one.detail));
-        let lines: Vec<String> = containers.chain(changes).map(|line| plain(&line)).collect();
+            .map(|item| format!("{}: {}", format_date_time(item.at_ms), item.detail));
+        let lines: Vec<String> = containers.chain(changes).map(|line| sanitize_text(&line)).collect();
         let title = format!("Undone, according to backup {}", self.newer_backup.as_ref()?);
         (!lines.is_empty()).then(|| layout.section(&title, |layout| layout.bullets(&lines)))
     }
@@ -204,20 +206,20 @@ impl Undone {
 
 /// Returns the inspections whose stop was lost, each with its restored stage. Comparing stages and release gates also
 /// finds automatic stops, such as conclusions and watch-list hits.
-fn stopped<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
+fn lost_stops<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
         let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
         let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
         let is_stricter = || {
-            let known = restored
+            let restored_blockers = restored
                 .open_inspection(&case.equipment)
-                .map(|one| restored.release_gate(one))
+                .map(|item| restored.release_gate(item))
                 .unwrap_or_default();
             stopped
                 && newer
                     .release_gate(case)
                     .iter()
-                    .any(|one| *one != Blocker::Decision && !known.contains(one))
+                    .any(|item| *item != Blocker::Decision && !restored_blockers.contains(item))
         };
         ((before != Some(case.stage) || is_stricter())
             && (stopped || before == Some(Stage::Released))
@@ -233,7 +235,7 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
         let customs = ledger
             .container_holds()
             .map(|(equipment, _)| Lost::hold(equipment.clone()));
-        BTreeSet::from_iter(customs.chain(ledger.stops().map(|one| Lost::Hold(one.stop.key.clone()))))
+        BTreeSet::from_iter(customs.chain(ledger.stops().map(|record| Lost::Hold(record.stop.key.clone()))))
     };
     holds(newer).difference(&holds(restored)).cloned().collect()
 }

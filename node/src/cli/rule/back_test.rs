@@ -13,7 +13,7 @@ use crate::layout::{Column, Layout};
 use crate::output::Output;
 
 /// Maximum number of matches to show.
-const EXAMPLES: usize = 10;
+const MAX_EXAMPLES: usize = 10;
 
 pub(super) async fn run(
     cluster: &Cluster,
@@ -29,9 +29,9 @@ pub(super) async fn run(
         until_ms,
         ..Default::default()
     };
-    let (mut all, mut counts) = (v1::TestRuleResponse::default(), BTreeMap::new());
+    let (mut merged, mut counts) = (v1::TestRuleResponse::default(), BTreeMap::new());
     loop {
-        let page = cluster.ask(&request).await?;
+        let page = cluster.call(&request).await?;
         for count in page.counts {
             let sum: &mut v1::RuleCount = counts.entry(count.outcome).or_default();
             sum.outcome = count.outcome;
@@ -39,64 +39,64 @@ pub(super) async fn run(
             sum.matched += count.matched;
             sum.unknown += count.unknown;
         }
-        all.examples.extend(page.examples);
-        all.examples.truncate(EXAMPLES);
-        all.read_point = all.read_point.or(page.read_point);
-        if all.unknown_reason.is_empty() {
-            all.unknown_reason = page.unknown_reason;
+        merged.examples.extend(page.examples);
+        merged.examples.truncate(MAX_EXAMPLES);
+        merged.read_point = merged.read_point.or(page.read_point);
+        if merged.unknown_reason.is_empty() {
+            merged.unknown_reason = page.unknown_reason;
         }
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;
         }
     }
-    all.counts = counts.into_values().collect();
+    merged.counts = counts.into_values().collect();
     output.document(
         || {
-            let mut json = to_json("TestRuleResponse", &all);
+            let mut json = to_json("TestRuleResponse", &merged);
             if let Some(fields) = json.as_object_mut() {
                 fields.remove("next_page_token");
                 let names = ["inspections", "matched", "unknown"].map(str::to_owned);
-                fields.extend(names.into_iter().zip(totals(&all).map(|total| json!(total))));
+                fields.extend(names.into_iter().zip(totals(&merged).map(|total| json!(total))));
             }
             json
         },
-        |layout| text(&all, layout),
+        |layout| text(&merged, layout),
     )?;
     Ok(Exit::Ok)
 }
 
 /// Returns the total numbers of inspections, matches and unknown results.
-fn totals(tested: &v1::TestRuleResponse) -> [u64; 3] {
-    tested.counts.iter().fold([0; 3], |[all, matched, unknown], count| {
+fn totals(response: &v1::TestRuleResponse) -> [u64; 3] {
+    response.counts.iter().fold([0; 3], |[total, matched, unknown], count| {
         [
-            all + count.inspections,
+            total + count.inspections,
             matched + count.matched,
             unknown + count.unknown,
         ]
     })
 }
 
-fn text(tested: &v1::TestRuleResponse, layout: Layout) -> String {
+fn text(response: &v1::TestRuleResponse, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("OUTCOME"),
         Column::key("INSPECTIONS").number(),
         Column::key("MATCHED").number(),
         Column::main("UNKNOWN").number(),
     ];
-    let [all, matched, unknown] = totals(tested);
-    if all == 0 {
+    let [total, matched, unknown] = totals(response);
+    if total == 0 {
         return "No inspections in this period.".to_owned();
     }
-    let share = 100.0 * matched as f64 / all as f64;
-    let mut summary = format!("The rule matches {matched} of {all} inspections ({share:.1} %).");
+    let share = 100.0 * matched as f64 / total as f64;
+    let mut summary = format!("The rule matches {matched} of {total} inspections ({share:.1} %).");
     if unknown > 0 {
         summary += &format!(
             " Its result is unknown for {unknown}; for the newest of them, {}.",
-            tested.unknown_reason
+            response.unknown_reason
         );
     }
-    let rows = tested.counts.iter().map(|count| {
+    let rows = response.counts.iter().map(|count| {
         let numbers = [count.inspections, count.matched, count.unknown].map(|number| number.to_string());
         std::iter::once(search::outcome(count.outcome()))
             .chain(numbers)
@@ -108,7 +108,7 @@ fn text(tested: &v1::TestRuleResponse, layout: Layout) -> String {
         layout.table(&COLUMNS, rows.collect())
     );
     if matched > 0 {
-        text += &layout.section("Newest matches", |layout| search::table(&tested.examples, layout));
+        text += &layout.section("Newest matches", |layout| search::table(&response.examples, layout));
     }
     text.trim_end().to_owned()
 }

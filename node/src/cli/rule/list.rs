@@ -6,7 +6,7 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use crate::cli::json::to_json;
-use crate::cli::selection::{control, sensors};
+use crate::cli::selection::{channel_label, sensors};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
@@ -16,36 +16,36 @@ use crate::time;
 pub(super) async fn rules(
     cluster: &Cluster,
     output: &mut Output,
-    only: Option<&str>,
+    name_or_number: Option<&str>,
     all: bool,
 ) -> Result<Exit, Failure> {
     let mut request = v1::ListRulesRequest {
-        all: all || only.is_some(),
+        all: all || name_or_number.is_some(),
         after: 0,
         consistency: v1::Consistency::Quorum.into(),
     };
-    let mut listed = cluster.ask(&request).await?;
-    while let Some(last) = listed.rules.last().filter(|_| listed.more) {
+    let mut response = cluster.call(&request).await?;
+    while let Some(last) = response.rules.last().filter(|_| response.more) {
         request.after = last.number;
-        let page = cluster.ask(&request).await?;
-        listed.rules.extend(page.rules);
-        listed.more = page.more;
+        let page = cluster.call(&request).await?;
+        response.rules.extend(page.rules);
+        response.more = page.more;
     }
-    if let Some(only) = only {
-        let number = only.parse::<RuleNo>().ok();
-        listed
+    if let Some(name_or_number) = name_or_number {
+        let number = name_or_number.parse::<RuleNo>().ok();
+        response
             .rules
-            .retain(|rule| number == Some(RuleNo(rule.number)) || definition(rule).name == only);
-        if listed.rules.is_empty() {
-            let failure = Failure::new(Exit::NotFound, format!("there is no rule {only}"));
+            .retain(|rule| number == Some(RuleNo(rule.number)) || definition(rule).name == name_or_number);
+        if response.rules.is_empty() {
+            let failure = Failure::new(Exit::NotFound, format!("there is no rule {name_or_number}"));
             return Err(failure.field("rule").next("`portcullis rule ls --all` lists the rules"));
         }
     }
     output.document(
-        || to_json("ListRulesResponse", &listed),
-        |layout| match only.filter(|_| !layout.is_csv()) {
-            Some(_) => Vec::from_iter(listed.rules.iter().map(|rule| details(rule, layout))).join("\n\n"),
-            None => table(&listed.rules, all, layout),
+        || to_json("ListRulesResponse", &response),
+        |layout| match name_or_number.filter(|_| !layout.is_csv()) {
+            Some(_) => Vec::from_iter(response.rules.iter().map(|rule| details(rule, layout))).join("\n\n"),
+            None => table(&response.rules, all, layout),
         },
     )?;
     Ok(Exit::Ok)
@@ -77,7 +77,7 @@ fn table(rules: &[v1::TargetingRule], all: bool, layout: Layout) -> String {
             definition.name,
             format!("rule-{}", rule.number),
             state(rule),
-            control(definition.action),
+            channel_label(definition.action),
             rule.hits.to_string(),
             rule.examined.to_string(),
             rule.finds.to_string(),
@@ -102,7 +102,7 @@ fn details(rule: &v1::TargetingRule, layout: Layout) -> String {
             format!("{} (rule-{}), {}", definition.name, rule.number, state(rule)),
         ),
         ("Condition", definition.expression),
-        ("Action", control(definition.action)),
+        ("Action", channel_label(definition.action)),
         ("Extra sensors", sensors(&definition.sensors)),
         ("If unknown", unknown.to_owned()),
         ("Reason", definition.reason),
@@ -111,7 +111,7 @@ fn details(rule: &v1::TargetingRule, layout: Layout) -> String {
         ("Owner", definition.owner),
         (
             "Added",
-            format!("{} by {}", time::with_day(rule.added_at_ms), rule.added_by),
+            format!("{} by {}", time::format_date_time(rule.added_at_ms), rule.added_by),
         ),
         ("Results", results),
     ])
@@ -131,15 +131,15 @@ fn state(rule: &v1::TargetingRule) -> String {
 /// Formats a rule's validity period. Whole days are inclusive at both ends, matching `--from` and `--until`.
 fn validity(rule: &v1::TargetingRule) -> String {
     let definition = definition(rule);
-    let shown = |ms: u64, day: u64| match ms % time::DAY_MS {
+    let format_bound = |ms: u64, day: u64| match ms % time::DAY_MS {
         0 => time::day(day),
-        _ => time::with_day(ms),
+        _ => time::format_date_time(ms),
     };
     let from = definition
         .from_ms
-        .map_or_else(|| time::day(rule.added_at_ms), |from| shown(from, from));
+        .map_or_else(|| time::day(rule.added_at_ms), |from| format_bound(from, from));
     match definition.until_ms.into_iter().chain(rule.retired_at_ms).min() {
-        Some(end) => format!("{from} to {}", shown(end, end.saturating_sub(1))),
+        Some(end) => format!("{from} to {}", format_bound(end, end.saturating_sub(1))),
         None => format!("from {from}"),
     }
 }
@@ -179,20 +179,20 @@ pub(super) fn fields(output: &mut Output) -> Result<Exit, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::search::{end, start};
+    use crate::cli::search::{parse_range_end, parse_range_start};
 
     #[test]
-    fn the_validity_reads_as_it_was_given_and_ends_with_the_retirement() {
+    fn validity_shows_inclusive_dates_and_ends_at_retirement() {
         let mut rule = v1::TargetingRule {
             definition: Some(v1::RuleDefinition {
-                from_ms: start("2026-12-01").ok(),
-                until_ms: end("2026-12-31").ok(),
+                from_ms: parse_range_start("2026-12-01").ok(),
+                until_ms: parse_range_end("2026-12-31").ok(),
                 ..Default::default()
             }),
             ..Default::default()
         };
         assert_eq!(validity(&rule), "2026-12-01 to 2026-12-31");
-        rule.retired_at_ms = start("2026-12-05T08:30").ok();
+        rule.retired_at_ms = parse_range_start("2026-12-05T08:30").ok();
         assert_eq!(validity(&rule), "2026-12-01 to 2026-12-05 08:30:00Z");
     }
 }

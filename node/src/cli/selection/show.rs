@@ -6,7 +6,7 @@ use portcullis_domain::selection::{Draw, draw};
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::{control, percent, sensors};
+use super::{channel_label, percent, sensors};
 use crate::cli::json::to_json;
 use crate::cli::words;
 use crate::client::Cluster;
@@ -19,18 +19,21 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
         inspection,
         consistency: v1::Consistency::Quorum.into(),
     };
-    let shown = cluster.ask(&request).await?;
-    let draw = shown.selection.as_ref().and_then(|selection| selection.draw.as_ref());
-    let verified = draw.map(|draw| verifies(&shown.equipment_id, draw));
+    let response = cluster.call(&request).await?;
+    let draw = response
+        .selection
+        .as_ref()
+        .and_then(|selection| selection.draw.as_ref());
+    let verified = draw.map(|draw| verify_draw(&response.equipment_id, draw));
     output.document(
         || {
-            let mut json = to_json("GetSelectionResponse", &shown);
+            let mut json = to_json("GetSelectionResponse", &response);
             if let Some(verified) = verified {
                 json["selection"]["draw"]["verified"] = json!(verified);
             }
             json
         },
-        |layout| text(&shown, verified == Some(true), layout),
+        |layout| text(&response, verified == Some(true), layout),
     )?;
     if verified == Some(false) {
         let failure = Failure::new(
@@ -43,29 +46,29 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
 }
 
 /// Returns whether the proof is valid for this container and matches the input and numbers reported by the node.
-fn verifies(container: &str, stated: &v1::DrawProof) -> bool {
+fn verify_draw(container: &str, reported: &v1::DrawProof) -> bool {
     let (Ok(container), Ok(key), Ok(proof)) = (
         EquipmentId::new(container),
-        stated.public_key[..].try_into(),
-        stated.proof[..].try_into(),
+        reported.public_key[..].try_into(),
+        reported.proof[..].try_into(),
     ) else {
         return false;
     };
-    let visit = InspectionNo(stated.inspection);
-    draw::input(&container, visit) == stated.input.as_bytes()
+    let visit = InspectionNo(reported.inspection);
+    draw::input(&container, visit) == reported.input.as_bytes()
         && Draw::verified(key, &container, visit, proof)
-            .is_some_and(|draw| (draw.lot, draw.tie) == (stated.number, stated.tie_break))
+            .is_some_and(|draw| (draw.lot, draw.tie) == (reported.number, reported.tie_break))
 }
 
-fn text(shown: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> String {
+fn text(response: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> String {
     let mut facts = vec![
         (
             "Container",
-            format!("{} (insp-{})", shown.equipment_id, shown.inspection),
+            format!("{} (insp-{})", response.equipment_id, response.inspection),
         ),
-        ("Stage", words::stage(shown.stage)),
+        ("Stage", words::stage(response.stage)),
     ];
-    match (&shown.selection, shown.pending) {
+    match (&response.selection, response.pending) {
         (None, true) => facts.push(("Channel", "not selected yet".to_owned())),
         (None, false) => facts.push((
             "Channel",
@@ -77,10 +80,10 @@ fn text(shown: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> Str
         }
     }
     let mut text = layout.facts(&facts) + "\n";
-    if let Some(selection) = &shown.selection {
+    if let Some(selection) = &response.selection {
         text += &layout.section("Grounds", |layout| layout.bullets(&grounds(selection)));
     }
-    if let Some(hold) = &shown.hold {
+    if let Some(hold) = &response.hold {
         let placed = format!(
             "{} by {} (log entry {})",
             layout.time(hold.placed_at_ms),
@@ -91,27 +94,31 @@ fn text(shown: &v1::GetSelectionResponse, verified: bool, layout: Layout) -> Str
             layout.facts(&[("Placed", placed), ("Reason", hold.reason.clone())])
         });
     }
-    if !shown.approvals.is_empty() {
+    if !response.approvals.is_empty() {
         text += &layout.section("Waiting for a second officer", |layout| {
-            crate::cli::approvals::text(&shown.approvals, layout)
+            crate::cli::approvals::text(&response.approvals, layout)
         });
     }
-    if let Some(draw) = shown.selection.as_ref().and_then(|selection| selection.draw.as_ref()) {
+    if let Some(draw) = response
+        .selection
+        .as_ref()
+        .and_then(|selection| selection.draw.as_ref())
+    {
         text += &layout.section("Random draw (RFC 9381)", |layout| {
-            draw_text(draw, shown.inspection, verified, layout)
+            draw_text(draw, response.inspection, verified, layout)
         });
     }
     text
 }
 
 fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String)> {
-    let controls = |controls: &[i32]| Vec::from_iter(controls.iter().copied().map(control)).join(", ");
+    let controls = |controls: &[i32]| Vec::from_iter(controls.iter().copied().map(channel_label)).join(", ");
     let waived = if selection.waived {
         ", after a waiver by two officers"
     } else {
         ""
     };
-    let mut facts = vec![("Channel", format!("{}{waived}", control(selection.channel)))];
+    let mut facts = vec![("Channel", format!("{}{waived}", channel_label(selection.channel)))];
     facts.extend((selection.controls.len() > 1).then(|| ("Controls", controls(&selection.controls))));
     facts.extend([
         ("Outstanding", controls(&selection.outstanding)),
@@ -159,18 +166,18 @@ fn grounds(selection: &v1::SelectionRecord) -> Vec<String> {
 }
 
 fn draw_text(draw: &v1::DrawProof, inspection: u64, verified: bool, layout: Layout) -> String {
-    let logged = draw
+    let key_status = draw
         .key_entry
         .map_or_else(|| "since replaced".to_owned(), |entry| format!("log entry {entry}"));
-    let kept = match draw.inspection == inspection {
+    let inherited_from = match draw.inspection == inspection {
         true => String::new(),
         false => format!("insp-{}, which was withdrawn", draw.inspection),
     };
     layout.facts(&[
         ("Number", format!("{} of 1000000; the lowest are drawn", draw.number)),
-        ("Kept from", kept),
+        ("Kept from", inherited_from),
         ("Input", draw.input.clone()),
-        ("Key", format!("{} ({logged})", hex::encode(&draw.public_key))),
+        ("Key", format!("{} ({key_status})", hex::encode(&draw.public_key))),
         ("Proof", hex::encode(&draw.proof)),
         (
             "Verified",
@@ -184,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_draw_verifies_only_for_its_container_and_with_its_numbers() {
+    fn verify_draw_rejects_other_containers_and_altered_fields() {
         let (secret, container, visit) = (
             draw::SecretKey([7; 32]),
             EquipmentId::new("MSKU1234565").unwrap(),
@@ -192,7 +199,7 @@ mod tests {
         );
         let input = draw::input(&container, visit);
         let draw = Draw::verified(secret.public(), &container, visit, secret.prove(&input)).unwrap();
-        let stated = v1::DrawProof {
+        let reported = v1::DrawProof {
             public_key: draw.key.to_vec().into(),
             key_entry: None,
             inspection: visit.0,
@@ -201,8 +208,8 @@ mod tests {
             number: draw.lot,
             tie_break: draw.tie,
         };
-        assert!(verifies("MSKU1234565", &stated));
-        assert!(!verifies("TEMU3412100", &stated));
+        assert!(verify_draw("MSKU1234565", &reported));
+        assert!(!verify_draw("TEMU3412100", &reported));
         let changes: [fn(&mut v1::DrawProof); 5] = [
             |draw| draw.number += 1,
             |draw| draw.tie_break += 1,
@@ -211,9 +218,9 @@ mod tests {
             |draw| draw.public_key = draw::SecretKey([8; 32]).public().to_vec().into(),
         ];
         for change in changes {
-            let mut changed = stated.clone();
+            let mut changed = reported.clone();
             change(&mut changed);
-            assert!(!verifies("MSKU1234565", &changed), "{changed:?}");
+            assert!(!verify_draw("MSKU1234565", &changed), "{changed:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::time;
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Quorum.into();
-    let status = cluster.ask(&v1::GetSelectionStatusRequest { consistency }).await?;
+    let status = cluster.call(&v1::GetSelectionStatusRequest { consistency }).await?;
     output.document(
         || to_json("GetSelectionStatusResponse", &status),
         |layout| text(&status, layout),
@@ -84,7 +84,7 @@ fn table(days: [v1::BudgetDay; 2], layout: Layout) -> String {
             day.mandatory.to_string(),
             match day.containers {
                 0 => selected.to_string(),
-                all => format!("{selected} ({:.1} %)", 100.0 * selected as f64 / all as f64),
+                total => format!("{selected} ({:.1} %)", 100.0 * selected as f64 / total as f64),
             },
         ]
     });

@@ -43,30 +43,31 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: WithdrawCa
                 target,
                 container: false,
             };
-            ("--find", Some(Cause::Find(target.number(cluster).await?)))
+            ("--find", Some(Cause::Find(target.resolve(cluster).await?)))
         }
         None => ("--list", args.list.map(Cause::List)),
     };
     let cause = v1::StopCause { cause };
-    let (name, shown) = (words::cause(Some(&cause)), to_json("StopCause", &cause));
+    let (name, cause_json) = (words::cause(Some(&cause)), to_json("StopCause", &cause));
     let request = v1::WithdrawCauseRequest {
         context: encode(&context),
         cause: Some(cause),
         reason: args.reason,
     };
-    let answer = cluster
-        .ask(&request)
+    let response = cluster
+        .call(&request)
         .await
         .map_err(|failure| match failure.field.as_deref() {
             Some("reason") => failure.field("--reason"),
             Some("cause" | "cause.find" | "cause.list" | "inspection" | "name") => failure.field(option),
             _ => failure,
         })?;
-    let stopped = words::containers(answer.containers);
-    let done = match answer.awaits_officer {
+    let stopped = words::containers(response.containers);
+    let message = match response.awaits_officer {
         true => format!("The {name} stops {stopped}, and stays until a second officer runs the same command"),
         false => format!("The {name} is withdrawn from {stopped}; any other reason to stop them remains"),
     };
-    let more = json!({ "cause": shown, "awaits_officer": answer.awaits_officer, "containers": answer.containers });
-    report(output, answer.applied, &context, more, &done)
+    let extra_fields =
+        json!({ "cause": cause_json, "awaits_officer": response.awaits_officer, "containers": response.containers });
+    report(output, response.applied, &context, extra_fields, &message)
 }

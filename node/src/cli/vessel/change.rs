@@ -4,13 +4,13 @@ use clap::Args;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::{NAMED_MAX, list};
+use super::{MAX_SUGGESTIONS, list};
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report};
-use crate::cli::visit::with_option;
+use crate::cli::visit::with_option_name;
 use crate::cli::words;
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::output::Output;
 
 /// The vessel call to move or cancel.
@@ -42,12 +42,12 @@ pub(super) async fn run(
     }
     let listed = list(cluster, &args.call, args.terminal.as_deref().unwrap_or_default())
         .await
-        .map_err(with_option)?;
-    let found = only_call(&args.call, listed.calls, to.as_deref())?;
-    let (name, reason) = (plain(&name(&found)), args.reason);
+        .map_err(with_option_name)?;
+    let found = unique_call(&args.call, listed.calls, to.as_deref())?;
+    let (name, reason) = (sanitize_text(&call_label(&found)), args.reason);
     let v1::VesselCallSummary { call, terminal, .. } = found;
-    let shown = call.as_ref().map(|call| to_json("VesselCall", call));
-    let mut more = json!({ "call": shown, "terminal": terminal, "destination": to });
+    let call_json = call.as_ref().map(|call| to_json("VesselCall", call));
+    let mut extra_fields = json!({ "call": call_json, "terminal": terminal, "destination": to });
     let (applied, changed, unchanged, verb) = match to {
         Some(destination) => {
             let verb = format!("moved to {destination}");
@@ -58,7 +58,7 @@ pub(super) async fn run(
                 destination,
                 reason,
             };
-            let moved = cluster.ask(&request).await.map_err(with_option)?;
+            let moved = cluster.call(&request).await.map_err(with_option_name)?;
             (moved.applied, moved.changed, moved.unchanged, verb)
         }
         None => {
@@ -68,47 +68,52 @@ pub(super) async fn run(
                 terminal,
                 reason,
             };
-            let gone = cluster.ask(&request).await.map_err(with_option)?;
-            (gone.applied, gone.changed, gone.unchanged, "withdrawn".to_owned())
+            let cancelled = cluster.call(&request).await.map_err(with_option_name)?;
+            (
+                cancelled.applied,
+                cancelled.changed,
+                cancelled.unchanged,
+                "withdrawn".to_owned(),
+            )
         }
     };
-    more["changed"] = json!(changed);
-    more["unchanged"] = json!(unchanged);
-    let done = format!(
+    extra_fields["changed"] = json!(changed);
+    extra_fields["unchanged"] = json!(unchanged);
+    let message = format!(
         "{name}: {} {verb}, {unchanged} left unchanged",
         words::containers(changed)
     );
-    report(output, applied, &context, more, &done)
+    report(output, applied, &context, extra_fields, &message)
 }
 
-fn name(one: &v1::VesselCallSummary) -> String {
-    let call = one.call.as_ref().map(words::call).unwrap_or_default();
-    format!("{call} at {}", one.terminal)
+fn call_label(summary: &v1::VesselCallSummary) -> String {
+    let call = summary.call.as_ref().map(words::vessel_call).unwrap_or_default();
+    format!("{call} at {}", summary.terminal)
 }
 
-fn only_call(
+fn unique_call(
     text: &str,
     mut calls: Vec<v1::VesselCallSummary>,
     to: Option<&str>,
 ) -> Result<v1::VesselCallSummary, Failure> {
     match calls.as_slice() {
         [] => {
-            let what = format!("no call with open inspections matches {text:?}");
-            Err(Failure::new(Exit::NotFound, what)
+            let message = format!("no call with open inspections matches {text:?}");
+            Err(Failure::new(Exit::NotFound, message)
                 .field("CALL")
                 .next("it may be moved or cancelled already: portcullis vessel ls"))
         }
-        [one] if Some(one.terminal.as_str()) == to => {
-            let what = format!("the call is there already: {}", name(one));
-            Err(Failure::new(Exit::Precondition, what)
+        [summary] if Some(summary.terminal.as_str()) == to => {
+            let message = format!("the call is there already: {}", call_label(summary));
+            Err(Failure::new(Exit::Precondition, message)
                 .field("--to")
                 .next("list the calls: portcullis vessel ls"))
         }
         [_] => Ok(calls.remove(0)),
         several => {
             let failure = Failure::usage("CALL", format!("{} calls match {text:?}", several.len()));
-            Err(several.iter().take(NAMED_MAX).fold(failure, |failure, one| {
-                failure.next(format!("for {}, give {}", name(one), one.id))
+            Err(several.iter().take(MAX_SUGGESTIONS).fold(failure, |failure, summary| {
+                failure.next(format!("for {}, give {}", call_label(summary), summary.id))
             }))
         }
     }
@@ -120,16 +125,22 @@ mod tests {
 
     #[test]
     fn only_an_unambiguous_call_is_changed() {
-        let at = |terminal: &str| v1::VesselCallSummary {
+        let call_at = |terminal: &str| v1::VesselCallSummary {
             terminal: terminal.to_owned(),
             id: format!("STAR..1W.{terminal}"),
             ..Default::default()
         };
-        assert_eq!(only_call("star", vec![at("T1")], Some("T2")).unwrap(), at("T1"));
-        assert_eq!(only_call("star", vec![], None).unwrap_err().exit, Exit::NotFound);
-        let told = only_call("star", vec![at("T1"), at("T3")], None)
+        assert_eq!(
+            unique_call("star", vec![call_at("T1")], Some("T2")).unwrap(),
+            call_at("T1")
+        );
+        assert_eq!(unique_call("star", vec![], None).unwrap_err().exit, Exit::NotFound);
+        let message = unique_call("star", vec![call_at("T1"), call_at("T3")], None)
             .unwrap_err()
             .to_string();
-        assert!(told.contains("STAR..1W.T1") && told.contains("STAR..1W.T3"), "{told}");
+        assert!(
+            message.contains("STAR..1W.T1") && message.contains("STAR..1W.T3"),
+            "{message}"
+        );
     }
 }

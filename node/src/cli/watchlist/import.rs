@@ -13,7 +13,7 @@ use crate::cli::GlobalOptions;
 use crate::cli::files;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
-use crate::failure::{Exit, Failure, plain};
+use crate::failure::{Exit, Failure, sanitize_text};
 use crate::layout::short;
 use crate::output::{Output, remark};
 
@@ -46,8 +46,11 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         let content = offline::read(path)?;
         bytes += content.len();
         if bytes > MAX_IMPORT_BYTES {
-            let why = format!("the files of one list must not exceed {} MiB in total", MAX_IMPORT_BYTES >> 20);
-            return Err(files::failure(path, why).next("import them as several lists"));
+            let problem = format!(
+                "the files of one list must not exceed {} MiB in total",
+                MAX_IMPORT_BYTES >> 20
+            );
+            return Err(files::failure(path, problem).next("import them as several lists"));
         }
         uploads.push(v1::WatchlistFile {
             name: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -64,9 +67,9 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
     };
     // Extend the timeout by one second per MiB for uploading and parsing.
     let timeout = global.timeout.saturating_add(Duration::from_secs((bytes >> 20) as u64));
-    let imported = Cluster::new(&global.endpoints, timeout)?.ask(&request).await?;
+    let imported = Cluster::new(&global.endpoints, timeout)?.call(&request).await?;
     for warning in &imported.warnings {
-        remark(format!("warning: {}", plain(warning)));
+        remark(format!("warning: {}", sanitize_text(warning)));
     }
     let (name, entries, version) = (&args.name, imported.entries, short(&imported.version));
     // Older nodes ignore the `threshold` field and return 0.
@@ -75,18 +78,19 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         threshold => threshold,
     };
     if args.threshold.is_some_and(|wanted| wanted != threshold) {
-        let why = format!("{name} is imported, but with threshold {threshold}: the node's version supports no other");
+        let problem =
+            format!("{name} is imported, but with threshold {threshold}: the node's version supports no other");
         let next = "upgrade every node, run `portcullis cluster upgrade finish`, and import it again";
-        return Err(Failure::new(Exit::Error, why).field("--threshold").next(next));
+        return Err(Failure::new(Exit::Error, problem).field("--threshold").next(next));
     }
-    let done = match imported.previous_entries {
+    let message = match imported.previous_entries {
         _ if imported.renewed => {
             format!("{name} is renewed with unchanged files: version {version}, entries: {entries}")
         }
         Some(before) => format!("{name} is updated to version {version}, entries: {entries}, before: {before}"),
         None => format!("{name} is imported: version {version}, entries: {entries}"),
     };
-    let more = json!({
+    let extra_fields = json!({
         "name": name, "version": hex::encode(&imported.version), "entries": entries,
         "previous_entries": imported.previous_entries, "renewed": imported.renewed, "warnings": imported.warnings,
         "threshold": threshold,
@@ -95,7 +99,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         output,
         imported.applied,
         &context,
-        more,
-        &format!("{done}, threshold: {threshold}"),
+        extra_fields,
+        &format!("{message}, threshold: {threshold}"),
     )
 }

@@ -10,7 +10,7 @@ use portcullis_watchlist::{
 };
 use serde_json::{Value, json};
 
-use super::text::{self, Shown};
+use super::text::{self, HitView};
 use crate::cli::files;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
@@ -35,11 +35,11 @@ pub struct EvaluateNamesArgs {
 
 pub(super) fn show(output: &mut Output, files: &[PathBuf]) -> Result<Exit, Failure> {
     let lists = load(files)?;
-    let each = || lists.iter().map(|(file, list)| (file, list));
+    let iter_lists = || lists.iter().map(|(file, list)| (file, list));
     output.document(
-        || json!({ "lists": each().map(summary).collect::<Vec<_>>() }),
+        || json!({ "lists": iter_lists().map(summary_json).collect::<Vec<_>>() }),
         |layout| {
-            let texts = each().map(|(file, list)| facts(file, list, layout));
+            let texts = iter_lists().map(|(file, list)| render_summary(file, list, layout));
             texts.collect::<Vec<_>>().join("\n\n")
         },
     )?;
@@ -55,18 +55,21 @@ pub(super) fn check(
 ) -> Result<Exit, Failure> {
     let (files, lists): (Vec<_>, Vec<_>) = load(files)?.into_iter().unzip();
     let index = Index::new(lists);
-    let refused = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).field(field);
+    let to_failure = |field: &str, error: QueryError| Failure::new(Exit::Error, error.to_string()).field(field);
     let mut checks = Vec::new();
     for name in names {
         let hits = index.check_name(name, threshold);
-        checks.push((name, hits.map_err(|error| refused("NAME", error))?));
+        checks.push((name, hits.map_err(|error| to_failure("NAME", error))?));
     }
     for id in ids {
-        checks.push((id, index.check_identifier(id).map_err(|error| refused("--id", error))?));
+        checks.push((
+            id,
+            index.check_identifier(id).map_err(|error| to_failure("--id", error))?,
+        ));
     }
     output.document(
         || {
-            let lists: Vec<_> = files.iter().zip(index.lists()).map(summary).collect();
+            let lists: Vec<_> = files.iter().zip(index.lists()).map(summary_json).collect();
             let checks = checks
                 .iter()
                 .map(|(query, hits)| json!({ "query": query, "hits": hits }));
@@ -74,7 +77,7 @@ pub(super) fn check(
         },
         |layout| {
             let texts = checks.iter().map(|(query, hits)| {
-                let hits: Vec<_> = hits.iter().map(|hit| shown(hit, &files[hit.list])).collect();
+                let hits: Vec<_> = hits.iter().map(|hit| hit_view(hit, &files[hit.list])).collect();
                 text::check(query, &hits, 0, layout)
             });
             texts.collect::<Vec<_>>().join("\n\n")
@@ -86,12 +89,12 @@ pub(super) fn check(
 pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) -> Result<Exit, Failure> {
     match (&args.pairs, &args.names) {
         (Some(pairs), _) => score_pairs(output, pairs, args.threshold),
-        (None, Some(names)) => curve(output, &args.list, names),
+        (None, Some(names)) => print_threshold_curve(output, &args.list, names),
         (None, None) => Err(Failure::new(Exit::Error, "give --pairs, or --list with --names")),
     }
 }
 
-fn curve(output: &mut Output, lists: &[PathBuf], names: &Path) -> Result<Exit, Failure> {
+fn print_threshold_curve(output: &mut Output, lists: &[PathBuf], names: &Path) -> Result<Exit, Failure> {
     let declared = read(names)?;
     let index = Index::new(load(lists)?.into_iter().map(|(_, list)| list).collect());
     let points = threshold_curve(&index, &declared).map_err(|error| files::failure(names, error.to_string()))?;
@@ -155,7 +158,7 @@ fn load(paths: &[PathBuf]) -> Result<Vec<(String, Watchlist)>, Failure> {
     Ok(lists)
 }
 
-fn summary((file, list): (&String, &Watchlist)) -> Value {
+fn summary_json((file, list): (&String, &Watchlist)) -> Value {
     json!({
         "file": file, "format": list.format, "sha256": list.sha256, "aliases_sha256": list.aliases_sha256,
         "published": list.published, "entries": list.entries.len(), "names": list.name_count(),
@@ -163,7 +166,7 @@ fn summary((file, list): (&String, &Watchlist)) -> Value {
     })
 }
 
-fn facts(file: &str, list: &Watchlist, layout: Layout) -> String {
+fn render_summary(file: &str, list: &Watchlist, layout: Layout) -> String {
     layout.facts(&[
         ("File", file.to_owned()),
         ("Format", list.format.to_string()),
@@ -176,8 +179,8 @@ fn facts(file: &str, list: &Watchlist, layout: Layout) -> String {
     ])
 }
 
-fn shown<'a>(hit: &'a Hit<'_>, file: &'a str) -> Shown<'a> {
-    Shown {
+fn hit_view<'a>(hit: &'a Hit<'_>, file: &'a str) -> HitView<'a> {
+    HitView {
         list: file,
         id: &hit.entry.id,
         name: hit.entry.caption(),

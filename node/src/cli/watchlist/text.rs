@@ -6,7 +6,7 @@ use portcullis_watchlist::CurvePoint;
 use crate::layout::{Column, Layout, short};
 
 /// Display data for a matching list entry, from either a file or the cluster.
-pub(super) struct Shown<'a> {
+pub(super) struct HitView<'a> {
     pub(super) list: &'a str,
     pub(super) id: &'a str,
     /// Empty if the hit's personal data cannot be read.
@@ -21,8 +21,8 @@ pub(super) struct Shown<'a> {
     pub(super) identifiers: Vec<String>,
 }
 
-impl<'a> Shown<'a> {
-    pub(super) fn of(hit: &'a v1::WatchlistMatch) -> Self {
+impl<'a> HitView<'a> {
+    pub(super) fn from_match(hit: &'a v1::WatchlistMatch) -> Self {
         Self {
             list: &hit.list,
             id: &hit.entry_id,
@@ -64,7 +64,7 @@ impl<'a> Shown<'a> {
 }
 
 /// Renders the hits for one name or identifier.
-pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, layout: Layout) -> String {
+pub(super) fn check(query: &str, hits: &[HitView<'_>], omitted: u32, layout: Layout) -> String {
     let query = query.escape_debug();
     let title = match (hits.len(), omitted) {
         (0, _) => return format!("{query}: no hit"),
@@ -73,8 +73,8 @@ pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, layout: Layou
         (count, _) => format!("{query}: the best {count} hits; {omitted} more are not shown"),
     };
     let section = layout.section(&title, |layout| {
-        let each = hits.iter().map(|hit| layout.facts(&hit.facts()));
-        each.collect::<Vec<_>>().join("\n\n")
+        let blocks = hits.iter().map(|hit| layout.facts(&hit.facts()));
+        blocks.collect::<Vec<_>>().join("\n\n")
     });
     section.trim().to_owned()
 }
@@ -89,8 +89,9 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
         (count, _) => format!("{container} has {count} watch-list hits."),
     })];
     if response.unscreened {
-        let why = "A list or a name could not be read in time. Check its parties with `portcullis watchlist check`.";
-        parts.push(layout.paragraph(why));
+        let warning =
+            "A list or a name could not be read in time. Check its parties with `portcullis watchlist check`.";
+        parts.push(layout.paragraph(warning));
     }
     for partner in &response.not_checked {
         parts.push(layout.paragraph(&format!(
@@ -118,7 +119,7 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
             ("Declared numbers", hit.declared_identifiers.join(", ")),
         ];
         for listed in hit.listed.iter() {
-            facts.extend(Shown::of(listed).facts());
+            facts.extend(HitView::from_match(listed).facts());
             facts.push(("List version", short(&listed.version)));
         }
         parts.push(layout.facts(&facts));

@@ -13,27 +13,33 @@ use tokio::sync::watch;
 use crate::failure::{Exit, Failure};
 use crate::output::remark;
 
-const KEPT_LINES: usize = 30;
+const MAX_STDERR_LINES: usize = 30;
 const ERROR_PREFIX: &str = "error: ";
 /// Maximum wait for more output after the process has printed an error. A process blocked on a hung mount may never
 /// exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>) -> Result<(), Failure> {
-    let failed = |error: std::io::Error| Failure::new(Exit::Error, format!("cannot run the job's process: {error}"));
+    let to_failure =
+        |error: std::io::Error| Failure::new(Exit::Error, format!("cannot run the job's process: {error}"));
     command
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
-    let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
+    let mut child = command.kill_on_drop(true).spawn().map_err(to_failure)?;
     let mut messages = VecDeque::<String>::new();
     if let Some(stderr) = child.stderr.take() {
         let mut lines = BufReader::new(stderr).lines();
         loop {
             let has_failed = messages.front().is_some_and(|first| first.starts_with(ERROR_PREFIX));
             let line = match tokio::time::timeout(EXIT_TIMEOUT, lines.next_line()).await {
-                Ok(line) => line.map_err(failed)?,
-                Err(_) if has_failed => return Err(Failure::new(Exit::Error, cause(&Vec::from(messages).join("\n")))),
+                Ok(line) => line.map_err(to_failure)?,
+                Err(_) if has_failed => {
+                    return Err(Failure::new(
+                        Exit::Error,
+                        summarize_error(&Vec::from(messages).join("\n")),
+                    ));
+                }
                 Err(_) => continue,
             };
             let Some(line) = line else { break };
@@ -44,13 +50,13 @@ pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>
             }
             if line.starts_with(ERROR_PREFIX) {
                 messages.clear();
-            } else if messages.len() == KEPT_LINES {
+            } else if messages.len() == MAX_STDERR_LINES {
                 messages.pop_front();
             }
             messages.push_back(line);
         }
     }
-    let status = child.wait().await.map_err(failed)?;
+    let status = child.wait().await.map_err(to_failure)?;
     if status.success() {
         return Ok(());
     }
@@ -59,7 +65,10 @@ pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>
             "its process ended with {status}; check the machine's free memory"
         ));
     }
-    Err(Failure::new(Exit::Error, cause(&Vec::from(messages).join("\n"))))
+    Err(Failure::new(
+        Exit::Error,
+        summarize_error(&Vec::from(messages).join("\n")),
+    ))
 }
 
 /// Parses a line such as `Copying readings: 12 of 40`, which `commission` prints when stderr is not a terminal.
@@ -75,7 +84,7 @@ fn parse_progress(line: &str) -> Option<Progress> {
 
 /// Shortens an error message to a single line within the ledger's length limit. Keeps the first line and as many
 /// trailing lines as fit, because they contain the advice.
-pub(super) fn cause(message: &str) -> String {
+pub(super) fn summarize_error(message: &str) -> String {
     let lines = message.trim_start_matches(ERROR_PREFIX).lines().map(str::trim);
     let mut lines =
         Vec::from_iter(lines.filter_map(|line| without_flags(line.trim_start_matches("next:").trim_start())));
@@ -106,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_step_with_two_counts_is_progress() {
+    fn parse_progress_requires_a_step_and_two_counts() {
         let progress = parse_progress("Copying readings: 12 of 40").unwrap();
         assert_eq!((progress.step.as_str(), progress.percent), ("Copying readings", 30));
         assert_eq!(parse_progress("Training: 0 of 0").unwrap().percent, 0);
@@ -114,15 +123,18 @@ mod tests {
     }
 
     #[test]
-    fn advice_on_the_hold_rate_names_no_flags() {
+    fn hold_rate_advice_omits_flags() {
         let failure = Failure::new(Exit::Error, "rate missed")
             .next("to release them: --release-unseen")
             .next("to accept this rate: --hold-rate 14");
         assert_eq!(
-            cause(&failure.to_string()),
+            summarize_error(&failure.to_string()),
             "rate missed; to accept this rate: train for 14 %"
         );
-        assert_eq!(cause("ask for at least --hold-rate 2.5"), "ask for at least 2.5 %");
+        assert_eq!(
+            summarize_error("ask for at least --hold-rate 2.5"),
+            "ask for at least 2.5 %"
+        );
     }
 
     #[test]
@@ -132,7 +144,7 @@ mod tests {
             .field("--hold-rate")
             .next(long.clone())
             .next("ask for 12");
-        assert_eq!(cause(&failure.to_string()), "rate missed; ask for 12");
-        assert_eq!(cause(&long).len(), TEXT_MAX);
+        assert_eq!(summarize_error(&failure.to_string()), "rate missed; ask for 12");
+        assert_eq!(summarize_error(&long).len(), TEXT_MAX);
     }
 }

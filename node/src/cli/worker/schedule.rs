@@ -10,7 +10,7 @@ const TEST_INTERVAL_MS: u64 = (7 * 24 - 12) * HOUR_MS;
 
 /// Returns the job to request now, if any. `slot_ms` is the most recent scheduled backup time, and `started_ms` is this
 /// worker's start time.
-pub(super) fn due(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64) -> Option<JobKind> {
+pub(super) fn due_job(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64) -> Option<JobKind> {
     let latest = |kind: JobKind| jobs.jobs.iter().find(|job| job.kind() == kind);
     let (backup, test) = (latest(JobKind::Backup), latest(JobKind::TestRestore));
     if backup
@@ -20,16 +20,16 @@ pub(super) fn due(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64) ->
     {
         return None;
     }
-    let good = jobs.last_good_backup.as_ref();
-    let Some(good) = good.filter(|job| job.finished_at_ms >= slot_ms) else {
+    let last_good = jobs.last_good_backup.as_ref();
+    let Some(last_good) = last_good.filter(|job| job.finished_at_ms >= slot_ms) else {
         let retry_before = jobs.now_ms.saturating_sub(BACKUP_RETRY_MS).max(slot_ms).max(started_ms);
         return backup
             .is_none_or(|job| job.requested_at_ms.max(job.finished_at_ms) < retry_before)
             .then_some(JobKind::Backup);
     };
     let needs_test = test.is_none_or(|test| match test.state() {
-        JobState::Succeeded => good.finished_at_ms.saturating_sub(test.finished_at_ms) > TEST_INTERVAL_MS,
-        _ => test.id < good.id,
+        JobState::Succeeded => last_good.finished_at_ms.saturating_sub(test.finished_at_ms) > TEST_INTERVAL_MS,
+        _ => test.id < last_good.id,
     });
     needs_test.then_some(JobKind::TestRestore)
 }
@@ -48,20 +48,20 @@ mod tests {
             finished_at_ms: hour * HOUR_MS,
             ..Default::default()
         }));
-        let good = jobs
+        let last_good = jobs
             .iter()
             .find(|job| (job.kind(), job.state()) == (JobKind::Backup, JobState::Succeeded));
-        let listed = v1::ListJobsResponse {
-            last_good_backup: good.cloned(),
+        let response = v1::ListJobsResponse {
+            last_good_backup: last_good.cloned(),
             jobs,
             now_ms: hour * HOUR_MS,
             ..Default::default()
         };
-        due(&listed, hour / 24 * 24 * HOUR_MS, 0)
+        due_job(&response, hour / 24 * 24 * HOUR_MS, 0)
     }
 
     #[test]
-    fn a_missed_backup_is_made_up_for_and_a_failed_one_is_retried_hourly() {
+    fn missed_backup_runs_immediately_and_failed_backup_retries_hourly() {
         let backup = |state, hour| [(JobKind::Backup, state, hour)];
         assert_eq!(due_at(9, &[]), Some(JobKind::Backup));
         assert_eq!(due_at(81, &backup(JobState::Succeeded, 24)), Some(JobKind::Backup));
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restore_is_tested_weekly_and_after_the_backup_that_follows_a_failed_test() {
+    fn test_restore_runs_weekly_and_retries_after_next_backup() {
         let is_due = |hour, state| {
             let history = [
                 (JobKind::Backup, JobState::Succeeded, hour),

@@ -21,7 +21,7 @@ use super::STEP_TIMEOUT;
 
 const WRITERS: usize = 4;
 /// Each writer's delay between containers.
-const PAUSE: Duration = Duration::from_millis(80);
+const ANNOUNCE_INTERVAL: Duration = Duration::from_millis(80);
 const HOLD_EVERY: u32 = 5;
 const CONSIGNEE: &str = "Yarrowden Wholesale BV";
 
@@ -43,9 +43,9 @@ pub(super) struct Client {
 
 /// Issues container numbers with valid check digits.
 #[derive(Default)]
-pub(super) struct Numbers(Cell<u32>);
+pub(super) struct ContainerNumbers(Cell<u32>);
 
-impl Numbers {
+impl ContainerNumbers {
     pub(super) fn next(&self) -> String {
         let serial = self.0.replace(self.0.get() + 1);
         let mut candidates = (0..10).map(|digit| format!("DRLU{serial:06}{digit}"));
@@ -68,11 +68,11 @@ impl Client {
         })
     }
 
-    pub(super) async fn ask<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
+    pub(super) async fn call<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
         self.nodes
-            .ask(request)
+            .call(request)
             .await
-            .map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
+            .map_err(|error| anyhow::anyhow!("{}", error.status.message()))
     }
 
     pub(super) async fn recovery_entries(&self) -> anyhow::Result<Vec<v1::RecoveryEntry>> {
@@ -80,7 +80,7 @@ impl Client {
             with_entries: true,
             ..Default::default()
         };
-        Ok(self.ask(&request).await?.entries)
+        Ok(self.call(&request).await?.entries)
     }
 
     /// Activates a policy that releases containers on their documents, so that only holds, image verdicts and the
@@ -96,7 +96,9 @@ impl Client {
                 ..ImageReviewPolicy::default()
             });
             // The outcome must not depend on what the images show.
-            policy.coefficients.retain(|one| one.modality != Modality::Radiography);
+            policy
+                .coefficients
+                .retain(|coefficient| coefficient.modality != Modality::Radiography);
             policy.findings.retain(|rule| rule.code == FindingCode::NeutronAlarm);
             policy.required.truncate(1);
             policy.required[0].modality = Modality::Radiography;
@@ -106,7 +108,7 @@ impl Client {
             policy: Some(portcullis_wire::policy::encode_policy(&policy)),
             reason: "drill".to_owned(),
         };
-        self.ask(&request).await.map(drop).context("activating the policy")
+        self.call(&request).await.map(drop).context("activating the policy")
     }
 
     pub(super) async fn announce(&self, container: &str) -> anyhow::Result<()> {
@@ -135,7 +137,7 @@ impl Client {
             }),
         };
         let response = self
-            .ask(&request)
+            .call(&request)
             .await
             .with_context(|| format!("announcing {container}"))?;
         self.record(container, false, response.applied);
@@ -151,7 +153,7 @@ impl Client {
             ..Default::default()
         };
         let response = self
-            .ask(&request)
+            .call(&request)
             .await
             .with_context(|| format!("holding {container}"))?;
         self.record(container, true, response.applied);
@@ -164,7 +166,7 @@ impl Client {
             ..Default::default()
         };
         let response = self
-            .ask(&request)
+            .call(&request)
             .await
             .with_context(|| format!("reading {container}"))?;
         Ok(response.inspection.unwrap_or_default())
@@ -177,7 +179,7 @@ impl Client {
             ..Default::default()
         };
         Ok(self
-            .ask(&request)
+            .call(&request)
             .await?
             .parties
             .iter()
@@ -195,18 +197,18 @@ impl Client {
     }
 
     /// Generates load until the future is dropped or a write fails.
-    pub(super) async fn load(&self, numbers: &Numbers) -> anyhow::Result<Infallible> {
-        select_all((0..WRITERS).map(|_| Box::pin(self.write_on(numbers))))
+    pub(super) async fn load(&self, numbers: &ContainerNumbers) -> anyhow::Result<Infallible> {
+        select_all((0..WRITERS).map(|_| Box::pin(self.run_writer(numbers))))
             .await
             .0
     }
 
-    async fn write_on(&self, numbers: &Numbers) -> anyhow::Result<Infallible> {
+    async fn run_writer(&self, numbers: &ContainerNumbers) -> anyhow::Result<Infallible> {
         loop {
             for turn in 0..HOLD_EVERY {
                 let container = numbers.next();
                 self.announce(&container).await?;
-                sleep(PAUSE).await;
+                sleep(ANNOUNCE_INTERVAL).await;
                 if turn == 0 {
                     self.hold(&container).await?;
                 }

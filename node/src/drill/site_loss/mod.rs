@@ -16,7 +16,7 @@ use portcullis_proto::v1::recovery_entry::{Check, State};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use self::load::{Client, Numbers, Write};
+use self::load::{Client, ContainerNumbers, Write};
 pub(crate) use self::scans::Images;
 use self::scans::{ScanReport, Scans};
 use self::sites::Sites;
@@ -77,36 +77,36 @@ impl Report {
 struct Drill {
     sites: Sites,
     terminal: Terminal,
-    old: Client,
-    new: Client,
-    numbers: Numbers,
+    main_client: Client,
+    standby_client: Client,
+    numbers: ContainerNumbers,
     scans: Option<Scans>,
     /// Containers whose announcement reached the standby without its personal record. They may need a review.
-    nameless: BTreeSet<String>,
+    missing_personal_data: BTreeSet<String>,
     report: Report,
 }
 
 /// Runs the drill in an empty directory. Fails if a step cannot be completed.
 pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) -> anyhow::Result<Report> {
     remark("Starting the nodes and an EDI gateway");
-    let (sites, numbers) = (Sites::start(dir, options).await?, Numbers::default());
+    let (sites, numbers) = (Sites::start(dir, options).await?, ContainerNumbers::default());
     let mut drill = Drill {
         scans: images
             .map(|images| Scans::new(dir, images, &sites, &numbers))
             .transpose()?,
-        old: Client::new(&sites.main_addresses())?,
-        new: Client::new(std::slice::from_ref(&sites.standby.address))?,
+        main_client: Client::new(&sites.main_addresses())?,
+        standby_client: Client::new(std::slice::from_ref(&sites.standby.address))?,
         sites,
         terminal: Terminal::new(dir),
         numbers,
-        nameless: BTreeSet::new(),
+        missing_personal_data: BTreeSet::new(),
         report: Report {
             link_delay_ms: ms(options.delay),
             link_bandwidth_mbit: options.bandwidth,
             ..Report::default()
         },
     };
-    drill.old.activate_policy(drill.scans.is_some()).await?;
+    drill.main_client.activate_policy(drill.scans.is_some()).await?;
     if let Some(scans) = &mut drill.scans {
         remark("Submitting scans through a scanner gateway");
         Box::pin(scans.record(&drill.sites, &mut drill.terminal)).await?;
@@ -115,18 +115,19 @@ pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) ->
         "Announcing {} containers, then losing the main site",
         options.containers
     ));
-    let link_failed = Box::pin(drill.lose_main_site(options.containers)).await?;
+    let link_failed_at = Box::pin(drill.lose_main_site(options.containers)).await?;
     remark(if options.single_machine {
         "Restoring the backup"
     } else {
         "Promoting the standby"
     });
-    let log_size = drill.promote(link_failed).await?;
+    let log_size = drill.promote(link_failed_at).await?;
     remark("Placing the lost holds again, and confirming with two officers");
     Box::pin(drill.reconcile(log_size)).await?;
     if let Some(scans) = &drill.scans {
         remark("Restoring the images, and reading them with two analysts");
-        drill.report.scans = Some(Box::pin(scans.finish(&drill.sites, &drill.new, &mut drill.terminal)).await?);
+        drill.report.scans =
+            Some(Box::pin(scans.finish(&drill.sites, &drill.standby_client, &mut drill.terminal)).await?);
     }
     if !options.single_machine {
         remark("Restarting the old site, first without the link");
@@ -142,28 +143,28 @@ impl Drill {
         let Self {
             sites,
             terminal,
-            old,
+            main_client,
             numbers,
             ..
         } = self;
         let (released, unknown) = (numbers.next(), numbers.next());
-        old.announce(&released).await?;
-        terminal.expect(&[&released], RELEASED).await?;
+        main_client.announce(&released).await?;
+        terminal.wait_for_code(&[&released], RELEASED).await?;
         let disaster = async {
             while numbers.issued() < containers {
                 sleep(POLL_INTERVAL).await;
             }
             let link_failed = Instant::now();
-            sites.cut_off().await?;
-            old.announce(&unknown).await?;
-            old.hold(&released).await?;
-            old.hold(&unknown).await?;
-            terminal.expect(&[&released, &unknown], DETAINED).await?;
+            sites.stop_replication().await?;
+            main_client.announce(&unknown).await?;
+            main_client.hold(&released).await?;
+            main_client.hold(&unknown).await?;
+            terminal.wait_for_code(&[&released, &unknown], DETAINED).await?;
             anyhow::Ok(link_failed)
         };
         let link_failed = tokio::select! {
             result = disaster => result?,
-            failed = old.load(numbers) => match failed? {},
+            failed = main_client.load(numbers) => match failed? {},
         };
         if let Some(scans) = &mut self.scans {
             Box::pin(scans.do_lost_work(sites, terminal)).await?;
@@ -181,16 +182,18 @@ impl Drill {
     async fn promote(&mut self, link_failed: Instant) -> anyhow::Result<u64> {
         let began = Instant::now();
         let log_size = self.sites.take_over().await?;
-        self.new.announce(&self.numbers.next()).await?;
+        self.standby_client.announce(&self.numbers.next()).await?;
         self.report.recovery_time_ms = ms(began.elapsed());
-        for container in containers(&self.old, |write| !write.is_hold && !is_lost(write, log_size)) {
-            if !self.new.has_consignee(&container).await? {
-                self.nameless.insert(container);
+        for container in containers(&self.main_client, |write| !write.is_hold && !is_lost(write, log_size)) {
+            if !self.standby_client.has_consignee(&container).await? {
+                self.missing_personal_data.insert(container);
             }
         }
-        let (report, writes) = (&mut self.report, self.old.writes.borrow());
+        let (report, writes) = (&mut self.report, self.main_client.writes.borrow());
         let before = || writes.iter().filter(|write| write.at <= link_failed);
-        let lost = || before().filter(|write| is_lost(write, log_size) || self.nameless.contains(&write.container));
+        let lost = || {
+            before().filter(|write| is_lost(write, log_size) || self.missing_personal_data.contains(&write.container))
+        };
         (report.writes, report.writes_lost) = (before().count(), lost().count());
         report.writes_after_link_failure = writes.len() - report.writes;
         report.recovery_point_ms = lost().map(|write| ms(link_failed - write.at)).max().unwrap_or(0);
@@ -202,14 +205,14 @@ impl Drill {
         let Self {
             sites,
             terminal,
-            old,
-            new,
+            main_client,
+            standby_client,
             numbers,
             report,
             ..
         } = self;
-        until("the gateway reports to the frozen cluster", async || {
-            let recovery = new.ask(&v1::GetRecoveryRequest::default()).await?;
+        retry_until("the gateway reports to the frozen cluster", async || {
+            let recovery = standby_client.call(&v1::GetRecoveryRequest::default()).await?;
             ensure!(recovery.frozen, "the cluster is not frozen");
             ensure!(!recovery.reporters.is_empty(), "no gateway has reported");
             Ok(())
@@ -218,37 +221,39 @@ impl Drill {
         terminal.receive()?;
         let (ordinary, held) = (numbers.next(), numbers.next());
         terminal.stopped.insert(ordinary.clone());
-        new.announce(&ordinary).await?;
-        let lost = containers(old, |write| !write.is_hold && is_lost(write, log_size));
+        standby_client.announce(&ordinary).await?;
+        let lost = containers(main_client, |write| !write.is_hold && is_lost(write, log_size));
         for container in &lost {
-            new.announce(container).await?;
+            standby_client.announce(container).await?;
         }
-        let mut unreported = containers(old, |write| write.is_hold && is_lost(write, log_size));
+        let mut unreported = containers(main_client, |write| write.is_hold && is_lost(write, log_size));
         report.holds_reported_by_gateway = unreported.intersection(&terminal.stopped).count();
         unreported.retain(|container| !terminal.stopped.contains(container));
         report.holds_reported_by_officer = unreported.len();
-        terminal.stopped.extend(containers(old, |write| write.is_hold));
+        terminal.stopped.extend(containers(main_client, |write| write.is_hold));
 
         // Statuses arrive in order, so once the terminal has this hold, it would also have any release of `ordinary`.
-        screened(new, &ordinary).await?;
-        new.announce(&held).await?;
-        new.hold(&held).await?;
-        terminal.expect(&[&held], DETAINED).await?;
+        wait_until_screened(standby_client, &ordinary).await?;
+        standby_client.announce(&held).await?;
+        standby_client.hold(&held).await?;
+        terminal.wait_for_code(&[&held], DETAINED).await?;
         if !unreported.is_empty() {
             let command = format!("recovery report {}", Vec::from_iter(unreported).join(" "));
             sites.command(&sites.standby, OFFICERS[0], &command).await?;
         }
         if let Some(scans) = &mut self.scans {
-            Box::pin(scans.reconcile(sites, new)).await?;
+            Box::pin(scans.reconcile(sites, standby_client)).await?;
         }
         sites.command(&sites.standby, OFFICERS[0], "recovery hold").await?;
-        let confirm = confirm_command(&open_entries(new, |check| matches!(check, Check::Verdict | Check::Exit)).await?);
+        let confirm = confirm_command(
+            &open_entries(standby_client, |check| matches!(check, Check::Verdict | Check::Exit)).await?,
+        );
         for officer in OFFICERS {
             terminal.receive()?;
             sites.command(&sites.standby, officer, &confirm).await?;
         }
         terminal.stopped.remove(&ordinary);
-        terminal.expect(&[&ordinary], RELEASED).await
+        terminal.wait_for_code(&[&ordinary], RELEASED).await
     }
 
     /// Tests fencing. While the link is down, the restarted old site forms a quorum and releases a container that the
@@ -257,19 +262,19 @@ impl Drill {
         let Self {
             sites,
             terminal,
-            new,
+            standby_client,
             numbers,
             ..
         } = self;
         let (disputed, later) = (numbers.next(), numbers.next());
-        new.announce(&disputed).await?;
-        new.hold(&disputed).await?;
-        terminal.expect(&[&disputed], DETAINED).await?;
+        standby_client.announce(&disputed).await?;
+        standby_client.hold(&disputed).await?;
+        terminal.wait_for_code(&[&disputed], DETAINED).await?;
         sites.link.set_up(false);
         sites.main.iter_mut().try_for_each(Server::start)?;
-        let returned = Client::new(&sites.main_addresses())?;
-        until("the old site serves again", async || returned.announce(&disputed).await).await?;
-        let stage = screened(&returned, &disputed).await?;
+        let old_site = Client::new(&sites.main_addresses())?;
+        retry_until("the old site serves again", async || old_site.announce(&disputed).await).await?;
+        let stage = wait_until_screened(&old_site, &disputed).await?;
         ensure!(
             stage == v1::Stage::Released,
             "the old site did not release {disputed}, so fencing is untested"
@@ -277,14 +282,14 @@ impl Drill {
         // Restart the gateway, which makes it try the old site first.
         sites.gateway.kill().await?;
         sites.gateway.start()?;
-        new.announce(&later).await?;
-        terminal.expect(&[&later], RELEASED).await?;
+        standby_client.announce(&later).await?;
+        terminal.wait_for_code(&[&later], RELEASED).await?;
 
         sites.link.set_up(true);
         for node in &mut sites.main {
             let name = format!("node-{}", node.id);
-            until(&format!("{name} stops"), async || {
-                node.ended()?.context("it is still running")
+            retry_until(&format!("{name} stops"), async || {
+                node.take_exit_status()?.context("it is still running")
             })
             .await?;
             let log = std::fs::read_to_string(&node.log)?;
@@ -299,16 +304,19 @@ impl Drill {
     /// Checks that the terminal ends with every acknowledged hold, and with a release for all other cargo.
     async fn finish(mut self) -> anyhow::Result<Report> {
         let (mut stopped, mut ordinary) = (BTreeSet::new(), BTreeSet::new());
-        for client in [&self.old, &self.new] {
+        for client in [&self.main_client, &self.standby_client] {
             stopped.extend(containers(client, |write| write.is_hold));
             ordinary.extend(containers(client, |write| !write.is_hold));
         }
-        ordinary.retain(|container| !self.nameless.contains(container));
-        ordinary.retain(|container| !stopped.contains(container) && !self.old.holds.borrow().contains(container));
-        self.terminal.expect(&Vec::from_iter(&ordinary), RELEASED).await?;
-        self.terminal.expect(&Vec::from_iter(&stopped), DETAINED).await?;
+        ordinary.retain(|container| !self.missing_personal_data.contains(container));
+        ordinary
+            .retain(|container| !stopped.contains(container) && !self.main_client.holds.borrow().contains(container));
+        self.terminal
+            .wait_for_code(&Vec::from_iter(&ordinary), RELEASED)
+            .await?;
+        self.terminal.wait_for_code(&Vec::from_iter(&stopped), DETAINED).await?;
         for container in &stopped {
-            if screened(&self.new, container).await? == v1::Stage::Released {
+            if wait_until_screened(&self.standby_client, container).await? == v1::Stage::Released {
                 self.terminal.released_wrongly.insert(container.clone());
             }
         }
@@ -324,9 +332,9 @@ impl Drill {
 }
 
 /// Returns the numbers of the open recovery entries whose check satisfies `predicate`.
-async fn open_entries(client: &Client, wanted: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
+async fn open_entries(client: &Client, predicate: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
     let mut entries = client.recovery_entries().await?;
-    entries.retain(|entry| entry.state() == State::Open && wanted(entry.check()));
+    entries.retain(|entry| entry.state() == State::Open && predicate(entry.check()));
     Ok(entries.iter().map(|entry| entry.number.to_string()).collect())
 }
 
@@ -339,18 +347,18 @@ fn is_lost(write: &Write, log_size: u64) -> bool {
     write.entry.is_some_and(|entry| entry >= log_size)
 }
 
-fn containers(client: &Client, wanted: impl Fn(&Write) -> bool) -> BTreeSet<String> {
+fn containers(client: &Client, predicate: impl Fn(&Write) -> bool) -> BTreeSet<String> {
     let writes = client.writes.borrow();
     writes
         .iter()
-        .filter(|write| wanted(write))
+        .filter(|write| predicate(write))
         .map(|write| write.container.clone())
         .collect()
 }
 
 /// Waits until a container's documents are screened, and returns its stage.
-async fn screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage> {
-    until(&format!("{container} is screened"), async || {
+async fn wait_until_screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage> {
+    retry_until(&format!("{container} is screened"), async || {
         let stage = client.inspection(container).await?.stage();
         ensure!(
             matches!(
@@ -365,12 +373,12 @@ async fn screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage>
 }
 
 /// Retries `probe` until it succeeds or the step times out.
-async fn until<T>(what: &str, mut probe: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+async fn retry_until<T>(description: &str, mut probe: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
         match probe().await {
             Err(_) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
-            result => return result.with_context(|| format!("timed out waiting until {what}")),
+            result => return result.with_context(|| format!("timed out waiting until {description}")),
         }
     }
 }

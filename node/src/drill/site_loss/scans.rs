@@ -11,10 +11,10 @@ use portcullis_local::simulated_port::TERMINAL;
 use portcullis_proto::v1::{self, recovery_entry};
 use serde::Serialize;
 
-use super::load::{Client, Numbers};
+use super::load::{Client, ContainerNumbers};
 use super::sites::{OPERATOR, SYSTEM, Sites};
 use super::terminal::{RELEASED, Terminal};
-use super::{OFFICERS, confirm_command, open_entries, until};
+use super::{OFFICERS, confirm_command, open_entries, retry_until};
 
 const ANALYSTS: [&str; 2] = ["person-image-analyst-1", "person-image-analyst-2"];
 const GATEWAY_CONFIG: &str = "state_dir = 'scanner-state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
@@ -99,11 +99,11 @@ pub(super) struct Scans {
     gateway: Server,
     dir: PathBuf,
     /// A client of the main site, whose writes do not count as load.
-    old: Client,
+    main_client: Client,
 }
 
 impl Scans {
-    pub(super) fn new(dir: &Path, images: Images, sites: &Sites, numbers: &Numbers) -> anyhow::Result<Self> {
+    pub(super) fn new(dir: &Path, images: Images, sites: &Sites, numbers: &ContainerNumbers) -> anyhow::Result<Self> {
         let config = dir.join("scanner.toml");
         fs::write(&config, GATEWAY_CONFIG)?;
         fs::create_dir(dir.join("scans"))?;
@@ -112,7 +112,7 @@ impl Scans {
             containers: CASES.map(|_| numbers.next()),
             gateway: sites.scanner_gateway(config)?,
             dir: dir.to_owned(),
-            old: Client::new(&sites.main_addresses())?,
+            main_client: Client::new(&sites.main_addresses())?,
         })
     }
 
@@ -123,9 +123,9 @@ impl Scans {
         self.gateway.start()?;
         for container in &self.containers {
             terminal.scanned.insert(container.clone());
-            self.old.announce(container).await?;
+            self.main_client.announce(container).await?;
         }
-        terminal.expect(&self.containers(&CASES), RELEASED).await?;
+        terminal.wait_for_code(&self.containers(&CASES), RELEASED).await?;
         self.scan(&[Ordinary, Suspicious, Departed]).await?;
         sites.save_off_site_readings().await?;
         self.scan(&[OnlyOnOldDisk]).await?;
@@ -139,11 +139,12 @@ impl Scans {
         let node = &sites.main[0];
         self.scan(&[Resubmitted]).await?;
         let cleared = [&CLEARED[..], &[Departed, Lost]].concat();
-        self.read(sites, node, ANALYSTS[0], &cleared, &[Suspicious]).await?;
-        self.expect_released(&self.old, terminal, &cleared).await?;
+        self.review_images(sites, node, ANALYSTS[0], &cleared, &[Suspicious])
+            .await?;
+        self.expect_released(&self.main_client, terminal, &cleared).await?;
         self.record_exit(sites, node).await?;
         self.gateway.kill().await?;
-        self.write(Waiting)?;
+        self.write_image(Waiting)?;
         for case in [OnlyOnOldDisk, Lost] {
             fs::remove_file(self.dir.join(self.file(case)))?;
         }
@@ -153,23 +154,26 @@ impl Scans {
 
     /// Checks that the release freeze cannot end before the scanner's gateway catches up, and that the recovery lists
     /// the lost verdicts and the exit.
-    pub(super) async fn reconcile(&mut self, sites: &Sites, new: &Client) -> anyhow::Result<()> {
+    pub(super) async fn reconcile(&mut self, sites: &Sites, standby_client: &Client) -> anyhow::Result<()> {
         use recovery_entry::Check;
         let is_scanner = |check: Check| check == Check::Scanner;
-        let premature = confirm_command(&open_entries(new, |check| !is_scanner(check)).await?);
+        let premature = confirm_command(&open_entries(standby_client, |check| !is_scanner(check)).await?);
         ensure!(
-            !open_entries(new, is_scanner).await?.is_empty()
+            !open_entries(standby_client, is_scanner).await?.is_empty()
                 && sites.command(&sites.standby, OFFICERS[0], &premature).await.is_err(),
             "the freeze does not wait for the scanner's gateway"
         );
         self.gateway.start()?;
-        until("the scanner's gateway catches up", async || {
-            ensure!(open_entries(new, is_scanner).await?.is_empty(), "its entry is open");
+        retry_until("the scanner's gateway catches up", async || {
+            ensure!(
+                open_entries(standby_client, is_scanner).await?.is_empty(),
+                "its entry is open"
+            );
             Ok(())
         })
         .await?;
         self.record_exit(sites, &sites.standby).await?;
-        let entries = new.recovery_entries().await?;
+        let entries = standby_client.recovery_entries().await?;
         for (case, check) in [
             (Suspicious, Check::Verdict),
             (Waiting, Check::Verdict),
@@ -179,7 +183,7 @@ impl Scans {
             ensure!(
                 entries
                     .iter()
-                    .any(|one| one.subject == *container && one.check() == check),
+                    .any(|entry| entry.subject == *container && entry.check() == check),
                 "the recovery has no {check:?} entry for {container}"
             );
         }
@@ -191,20 +195,20 @@ impl Scans {
     pub(super) async fn finish(
         &self,
         sites: &Sites,
-        new: &Client,
+        standby_client: &Client,
         terminal: &mut Terminal,
     ) -> anyhow::Result<ScanReport> {
         let node = &sites.standby;
         let mut report = Box::pin(self.restore_images(sites)).await?;
         let all = [&CLEARED[..], &STOPPED[..]].concat();
-        let refused = self.read(sites, node, ANALYSTS[0], &all, &[]).await?;
+        let refused = self.review_images(sites, node, ANALYSTS[0], &all, &[]).await?;
         let lost = self.container(Lost);
         ensure!(refused.contains(lost), "{lost} was cleared without its image");
-        self.expect_stopped(new).await?;
-        self.read(sites, node, ANALYSTS[1], &CLEARED, &[Suspicious, Waiting])
+        self.expect_stopped(standby_client).await?;
+        self.review_images(sites, node, ANALYSTS[1], &CLEARED, &[Suspicious, Waiting])
             .await?;
-        self.expect_released(new, terminal, &CLEARED).await?;
-        self.expect_stopped(new).await?;
+        self.expect_released(standby_client, terminal, &CLEARED).await?;
+        self.expect_stopped(standby_client).await?;
         report.stopped.extend(self.containers(&STOPPED).into_iter().cloned());
         report.released.extend(self.containers(&CLEARED).into_iter().cloned());
 
@@ -246,7 +250,7 @@ impl Scans {
 
     /// Submits verdicts until all given cases are reviewed. Returns the containers whose verdict was refused because
     /// the image is lost.
-    async fn read(
+    async fn review_images(
         &self,
         sites: &Sites,
         node: &Server,
@@ -254,17 +258,17 @@ impl Scans {
         clear: &[Case],
         suspicious: &[Case],
     ) -> anyhow::Result<BTreeSet<String>> {
-        let mut unread = self.containers(&[clear, suspicious].concat());
+        let mut pending = self.containers(&[clear, suspicious].concat());
         let mut refused = BTreeSet::new();
-        while !unread.is_empty() {
-            let (review, container) = until(&format!("{analyst} gets one of {unread:?}"), async || {
+        while !pending.is_empty() {
+            let (review, container) = retry_until(&format!("{analyst} gets one of {pending:?}"), async || {
                 let started = sites.command(node, analyst, "images start").await?;
                 let task = &started["work"]["tasks"][0];
                 let container = task["inspection"]["equipment_id"].as_str().map(str::to_owned);
                 task["review"].as_u64().zip(container).context("no image is allocated")
             })
             .await?;
-            unread.retain(|other| **other != container);
+            pending.retain(|other| **other != container);
             let verdict = match self.containers(suspicious).contains(&&container) {
                 true => "suspicious --mark 40,40,60,60",
                 false => "clear",
@@ -287,14 +291,14 @@ impl Scans {
     /// second container.
     async fn expect_lost(&self, sites: &Sites, cases: &[Case]) -> anyhow::Result<Vec<String>> {
         let expected = self.containers(cases);
-        until(&format!("only {expected:?} lack images"), async || {
-            let shown = sites.command(&sites.standby, OPERATOR, "scanner lost").await?;
-            let lost = shown["lost"].as_array().context("`scanner lost` printed no list")?;
+        retry_until(&format!("only {expected:?} lack images"), async || {
+            let output = sites.command(&sites.standby, OPERATOR, "scanner lost").await?;
+            let lost = output["lost"].as_array().context("`scanner lost` printed no list")?;
             let mut listed = self.containers(&CASES);
-            listed.retain(|container| lost.iter().any(|one| one["equipment_id"] == container.as_str()));
+            listed.retain(|container| lost.iter().any(|entry| entry["equipment_id"] == container.as_str()));
             ensure!(
-                shown["complete"] == true && listed == expected,
-                "`scanner lost` printed {shown}"
+                output["complete"] == true && listed == expected,
+                "`scanner lost` printed {output}"
             );
             Ok(Vec::from_iter(listed.into_iter().cloned()))
         })
@@ -313,22 +317,22 @@ impl Scans {
     async fn expect_released(&self, client: &Client, terminal: &mut Terminal, cases: &[Case]) -> anyhow::Result<()> {
         let containers = self.containers(cases);
         for container in &containers {
-            until(&format!("{container} is released"), async || {
+            retry_until(&format!("{container} is released"), async || {
                 let stage = client.inspection(container).await?.stage();
                 ensure!(stage == v1::Stage::Released, "its stage is {stage:?}");
                 Ok(())
             })
             .await?;
         }
-        terminal.expect(&containers, RELEASED).await
+        terminal.wait_for_code(&containers, RELEASED).await
     }
 
     /// Writes images to the scanner's folder, and waits until the main site has queued them for review.
     async fn scan(&self, cases: &[Case]) -> anyhow::Result<()> {
-        cases.iter().try_for_each(|case| self.write(*case))?;
+        cases.iter().try_for_each(|case| self.write_image(*case))?;
         for container in self.containers(cases) {
-            until(&format!("the scan of {container} is recorded"), async || {
-                let inspection = self.old.inspection(container).await?;
+            retry_until(&format!("the scan of {container} is recorded"), async || {
+                let inspection = self.main_client.inspection(container).await?;
                 ensure!(!inspection.image_reviews.is_empty(), "it has no image to read");
                 Ok(())
             })
@@ -342,7 +346,7 @@ impl Scans {
         sites.command(node, OPERATOR, &command).await.map(drop)
     }
 
-    fn write(&self, case: Case) -> std::io::Result<()> {
+    fn write_image(&self, case: Case) -> std::io::Result<()> {
         fs::write(self.dir.join(self.file(case)), &self.images.0[case as usize].1)
     }
 

@@ -16,13 +16,13 @@ use portcullis_local::process::Server;
 use serde_json::Value;
 use tokio::process::Command;
 
-use super::{Options, STEP_TIMEOUT, terminal, until};
+use super::{Options, STEP_TIMEOUT, retry_until, terminal};
 use crate::failure::Exit;
 
-const STANDBY: u64 = 4;
+const STANDBY_ID: u64 = 4;
 pub(super) const OPERATOR: &str = "person-operator";
 pub(super) const SYSTEM: &str = "system-demo";
-const BACKUP: &str = "cluster backup --data-dir node-1/data --to";
+const BACKUP_COMMAND: &str = "cluster backup --data-dir node-1/data --to";
 
 pub(super) struct Sites {
     pub(super) main: Vec<Server>,
@@ -34,7 +34,7 @@ pub(super) struct Sites {
     dir: PathBuf,
     endpoints: String,
     /// The ID of the cluster restored from the backup. Set only in single-machine mode.
-    restored: Option<ClusterId>,
+    restored_cluster_id: Option<ClusterId>,
 }
 
 impl Sites {
@@ -46,17 +46,17 @@ impl Sites {
             single_machine,
             ..
         } = options;
-        let restored = single_machine.then(|| ClusterId(rand::random()));
-        let mut addresses = addresses(STANDBY as u32, 0)?;
-        addresses.retain(|id, _| !single_machine || [1, STANDBY].contains(id));
+        let restored_cluster_id = single_machine.then(|| ClusterId(rand::random()));
+        let mut addresses = addresses(STANDBY_ID as u32, 0)?;
+        addresses.retain(|id, _| !single_machine || [1, STANDBY_ID].contains(id));
         let certificates = Certificates::make(&dir.join("certificates"), addresses.keys().copied())?;
-        let mut link = Link::to(addresses[&STANDBY], delay)
+        let mut link = Link::to(addresses[&STANDBY_ID], delay)
             .await
             .context("starting the link")?;
         link.set_bandwidth(bandwidth);
-        let mut proxies = BTreeMap::from([(STANDBY, link.address)]);
+        let mut proxies = BTreeMap::from([(STANDBY_ID, link.address)]);
         if bandwidth.is_some() {
-            for (id, address) in addresses.range(..STANDBY) {
+            for (id, address) in addresses.range(..STANDBY_ID) {
                 proxies.insert(*id, link.add_main_node(*address).await.context("starting the link")?);
             }
         }
@@ -66,12 +66,12 @@ impl Sites {
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
-            if restored.is_some() && config.node.id.0 == STANDBY {
-                config.cluster.id = restored;
-                config.cluster.peers.retain(|peer| peer.id.0 == STANDBY);
+            if restored_cluster_id.is_some() && config.node.id.0 == STANDBY_ID {
+                config.cluster.id = restored_cluster_id;
+                config.cluster.peers.retain(|peer| peer.id.0 == STANDBY_ID);
                 return;
             }
-            config.cluster.peers.retain(|peer| peer.id.0 != STANDBY);
+            config.cluster.peers.retain(|peer| peer.id.0 != STANDBY_ID);
             config.node.advertise = proxies.get(&config.node.id.0).copied().map(PeerAddress::from);
             for peer in &mut config.cluster.peers {
                 if let Some(proxy) = proxies.get(&peer.id.0) {
@@ -79,7 +79,7 @@ impl Sites {
                 }
             }
             config.node.zone = Some("main".to_owned());
-            if config.node.id.0 == STANDBY {
+            if config.node.id.0 == STANDBY_ID {
                 config.cluster.join = config.cluster.peers.drain(..).map(|peer| peer.address).collect();
                 config.cluster.standby = true;
                 config.node.zone = Some("second".to_owned());
@@ -87,13 +87,13 @@ impl Sites {
         })?;
         let endpoints = Vec::from_iter(addresses.values().map(ToString::to_string)).join(",");
         let mut sites = Self {
-            standby: nodes.remove(&STANDBY).context("the standby is not configured")?,
+            standby: nodes.remove(&STANDBY_ID).context("the standby is not configured")?,
             main: nodes.into_values().collect(),
             gateway: gateway(dir, &endpoints, "edi", "--partners", terminal::write_partners(dir)?)?,
             link,
             dir: dir.to_owned(),
             endpoints,
-            restored,
+            restored_cluster_id,
         };
         sites.main.iter_mut().rev().try_for_each(Server::start)?;
         certificates.grant(&sites.main_addresses()).await?;
@@ -121,8 +121,8 @@ impl Sites {
 
     /// Waits until the standby, if there is one, has the log and all readings.
     pub(super) async fn wait_for_standby(&self) -> anyhow::Result<()> {
-        if self.restored.is_none() {
-            let wait = format!("cluster wait --node {STANDBY}");
+        if self.restored_cluster_id.is_none() {
+            let wait = format!("cluster wait --node {STANDBY_ID}");
             self.command(&self.main[0], OPERATOR, &wait).await?;
         }
         Ok(())
@@ -131,11 +131,11 @@ impl Sites {
     /// Snapshots the readings that will survive on the standby or in the full backup. Later readings will be missing
     /// there.
     pub(super) async fn save_off_site_readings(&self) -> anyhow::Result<()> {
-        if self.restored.is_some() {
+        if self.restored_cluster_id.is_some() {
             return self.back_up("full-backup").await;
         }
         self.wait_for_standby().await?;
-        self.save_readings(STANDBY).await
+        self.save_readings(STANDBY_ID).await
     }
 
     /// Snapshots the readings that will survive on the main site's disks. Later readings will be missing there.
@@ -149,7 +149,7 @@ impl Sites {
     async fn save_readings(&self, node: u64) -> anyhow::Result<()> {
         let (live, saved) = self.reading_directories(node);
         // Retry, because the node may replace a file during the copy.
-        until(&format!("the readings of node-{node} are copied"), async || {
+        retry_until(&format!("the readings of node-{node} are copied"), async || {
             fs::create_dir_all(&saved)?;
             for entry in fs::read_dir(&live)? {
                 let entry = entry?;
@@ -169,13 +169,13 @@ impl Sites {
     }
 
     async fn back_up(&self, target: &str) -> anyhow::Result<()> {
-        self.command(&self.main[0], SYSTEM, &format!("{BACKUP} {target}"))
+        self.command(&self.main[0], SYSTEM, &format!("{BACKUP_COMMAND} {target}"))
             .await
             .map(drop)
     }
 
     pub(super) async fn import_full_backup(&self) -> anyhow::Result<()> {
-        if self.restored.is_some() {
+        if self.restored_cluster_id.is_some() {
             self.command(&self.standby, OPERATOR, "cluster import --from full-backup")
                 .await?;
         }
@@ -191,8 +191,8 @@ impl Sites {
     }
 
     /// Cuts the link, or takes the last backup. Later writes will be lost.
-    pub(super) async fn cut_off(&self) -> anyhow::Result<()> {
-        if self.restored.is_some() {
+    pub(super) async fn stop_replication(&self) -> anyhow::Result<()> {
+        if self.restored_cluster_id.is_some() {
             return self.back_up("last-backup --without-readings").await;
         }
         self.link.set_up(false);
@@ -203,36 +203,36 @@ impl Sites {
 
     /// Promotes the standby or restores the last backup, and returns the size of the log that survived.
     pub(super) async fn take_over(&mut self) -> anyhow::Result<u64> {
-        let (live, saved) = self.reading_directories(STANDBY);
+        let (live, saved) = self.reading_directories(STANDBY_ID);
         if saved.exists() {
             // Cutting the link between a log entry and its image would be a race, so the later images are removed instead.
             self.standby.kill().await?;
             fs::remove_dir_all(&live)?;
             fs::rename(saved, live)?;
         }
-        let command = match self.restored {
+        let command = match self.restored_cluster_id {
             Some(id) => format!("cluster restore --from last-backup --cluster-id {id}"),
             None => "cluster promote".to_owned(),
         };
-        let config = self.dir.join(format!("node-{STANDBY}/node.toml"));
-        let printed = portcullis(&self.dir, &format!("{command} --config"), &config).await?;
+        let config = self.dir.join(format!("node-{STANDBY_ID}/node.toml"));
+        let output = portcullis(&self.dir, &format!("{command} --config"), &config).await?;
         if self.standby.pid().is_none() {
             self.start_standby()?;
-            until("the new cluster serves", async || {
+            retry_until("the new cluster serves", async || {
                 self.command(&self.standby, OPERATOR, "scanner ls").await
             })
             .await?;
         }
-        printed["log_size"]
+        output["log_size"]
             .as_u64()
             .with_context(|| format!("`{command}` printed no log_size"))
     }
 
     /// Runs a CLI command against `node` with the certificate of `principal`. Paths are relative to the drill's
     /// directory.
-    pub(super) async fn command(&self, node: &Server, who: &str, words: &str) -> anyhow::Result<Value> {
-        let words = format!("{words} --endpoint {} --identity", node.address);
-        Box::pin(portcullis(&self.dir, &words, &identity(&self.dir, who))).await
+    pub(super) async fn command(&self, node: &Server, principal: &str, args: &str) -> anyhow::Result<Value> {
+        let args = format!("{args} --endpoint {} --identity", node.address);
+        Box::pin(portcullis(&self.dir, &args, &identity(&self.dir, principal))).await
     }
 }
 
@@ -247,15 +247,15 @@ fn gateway(dir: &Path, endpoints: &str, kind: &str, flag: &str, config: PathBuf)
     Ok(Server::new(0, String::new(), log, std::env::current_exe()?, arguments))
 }
 
-fn identity(dir: &Path, who: &str) -> PathBuf {
-    dir.join(format!("certificates/{who}.pem"))
+fn identity(dir: &Path, principal: &str) -> PathBuf {
+    dir.join(format!("certificates/{principal}.pem"))
 }
 
 /// Runs this binary with `args` followed by `file`, and parses the JSON output. Accepts the degraded exit code, which
 /// lost images cause.
-async fn portcullis(dir: &Path, words: &str, file: &Path) -> anyhow::Result<Value> {
+async fn portcullis(dir: &Path, args: &str, file: &Path) -> anyhow::Result<Value> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.current_dir(dir).args(words.split(' ')).arg(file).args([
+    command.current_dir(dir).args(args.split(' ')).arg(file).args([
         "-o",
         "json",
         "--timeout",
@@ -264,11 +264,11 @@ async fn portcullis(dir: &Path, words: &str, file: &Path) -> anyhow::Result<Valu
     let output = command.env_remove("PORTCULLIS_IDENTITY").kill_on_drop(true).output();
     let output = tokio::time::timeout(2 * STEP_TIMEOUT, output)
         .await
-        .with_context(|| format!("`{words}` timed out"))??;
+        .with_context(|| format!("`{args}` timed out"))??;
     ensure!(
         output.status.success() || (output.status.code() == Some(Exit::Degraded as i32) && !output.stdout.is_empty()),
-        "`{words}` failed: {}",
+        "`{args}` failed: {}",
         String::from_utf8_lossy(&output.stderr)
     );
-    serde_json::from_slice(&output.stdout).with_context(|| format!("reading the output of `{words}`"))
+    serde_json::from_slice(&output.stdout).with_context(|| format!("reading the output of `{args}`"))
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use portcullis_local::simulated_port::TERMINAL;
 
-use super::until;
+use super::retry_until;
 
 /// Default status codes of the GIS segment.
 pub(super) const RELEASED: &str = "4";
@@ -50,14 +50,14 @@ impl Terminal {
         let entries = fs::read_dir(&self.outbox).context("reading the gateway's outbox")?;
         for file in BTreeSet::from_iter(entries.flatten().map(|entry| entry.path())) {
             if file.extension().is_some_and(|extension| extension == "edi") && !self.files_read.contains(&file) {
-                self.take(&String::from_utf8_lossy(&fs::read(&file)?));
+                self.process_interchange(&String::from_utf8_lossy(&fs::read(&file)?));
                 self.files_read.insert(file);
             }
         }
         Ok(())
     }
 
-    fn take(&mut self, interchange: &str) {
+    fn process_interchange(&mut self, interchange: &str) {
         for message in interchange.split("'UNH+") {
             let value = |tag: &str| {
                 message
@@ -77,8 +77,8 @@ impl Terminal {
     }
 
     /// Waits until each container has this code, or has been released wrongly.
-    pub(super) async fn expect(&mut self, containers: &[&String], code: &str) -> anyhow::Result<()> {
-        until(&format!("the terminal receives GIS+{code}"), async || {
+    pub(super) async fn wait_for_code(&mut self, containers: &[&String], code: &str) -> anyhow::Result<()> {
+        retry_until(&format!("the terminal receives GIS+{code}"), async || {
             self.receive()?;
             for container in containers {
                 let last = self.codes.get(*container).map_or("none", String::as_str);
@@ -110,7 +110,7 @@ mod tests {
             ("C", 5),
             ("C", 4),
         ] {
-            terminal.take(&format!(
+            terminal.process_interchange(&format!(
                 "UNB+UNOC:3'UNH+1+CUSRES'GIS+{code}'EQD+CN+{container}'UNT+4+1'"
             ));
         }

@@ -10,7 +10,7 @@ use portcullis_proto::v1::upload_service_client::UploadServiceClient;
 use serde_json::Value;
 
 use super::verified::files;
-use crate::support::{Cluster, DEADLINE, Finished, context, eventually, portcullis};
+use crate::support::{Cluster, CommandOutput, DEADLINE, context, eventually, portcullis};
 
 const CONTAINER: &str = "MSKU1234565";
 const CAPTURED_AT_MS: u64 = 1_700_000_000_000;
@@ -20,16 +20,16 @@ const POLICY: &str = concat!(
     "/../cluster-config/policies/x-ray-only.toml"
 );
 
-async fn run(cluster: &Cluster, line: &str) -> Finished {
+async fn run(cluster: &Cluster, line: &str) -> CommandOutput {
     let line = format!("{line} --endpoint {} --timeout 30s", cluster.endpoint(1));
     portcullis(&Vec::from_iter(line.split(' ')), DEADLINE).await
 }
 
-async fn when(cluster: &Cluster, line: &str, holds: fn(&Value) -> bool) -> Value {
+async fn run_until(cluster: &Cluster, line: &str, predicate: fn(&Value) -> bool) -> Value {
     eventually(line, async || {
-        let done = run(cluster, line).await;
-        let shown = (done.code == Some(0)).then(|| done.json());
-        shown.filter(holds).ok_or_else(|| format!("{done:?}"))
+        let output = run(cluster, line).await;
+        let json = (output.code == Some(0)).then(|| output.json());
+        json.filter(predicate).ok_or_else(|| format!("{output:?}"))
     })
     .await
 }
@@ -43,9 +43,9 @@ async fn lose_readings(cluster: &mut Cluster, old: &Path) {
         &format!("cluster backup --config {file} --to {backup} --without-readings"),
     )
     .await
-    .good();
+    .ok_json();
     cluster.kill_all().await;
-    fs::rename(cluster.nodes[&1].data(), old).unwrap();
+    fs::rename(cluster.nodes[&1].data_dir(), old).unwrap();
     let id = portcullis_domain::id::ClusterId(rand::random());
     let settings = fs::read_to_string(&config).unwrap();
     fs::write(&config, settings.replace(&cluster.id.to_string(), &id.to_string())).unwrap();
@@ -54,18 +54,18 @@ async fn lose_readings(cluster: &mut Cluster, old: &Path) {
         &format!("cluster restore --config {file} --from {backup} --cluster-id {id}"),
     )
     .await
-    .good();
+    .ok_json();
     cluster.id = id;
     cluster.node(1).start();
-    when(cluster, "scanner lost", |shown| {
-        shown["complete"] == true && shown["lost"][0]["equipment_id"] == CONTAINER
+    run_until(cluster, "scanner lost", |json| {
+        json["complete"] == true && json["lost"][0]["equipment_id"] == CONTAINER
     })
     .await;
 }
 
-async fn clear(cluster: &Cluster) -> Finished {
-    let work = when(cluster, "images start --principal ida", |shown| {
-        shown["work"]["tasks"][0].is_object()
+async fn submit_clear_verdict(cluster: &Cluster) -> CommandOutput {
+    let work = run_until(cluster, "images start --principal ida", |json| {
+        json["work"]["tasks"][0].is_object()
     })
     .await;
     let review = &work["work"]["tasks"][0]["review"];
@@ -77,7 +77,7 @@ async fn clear(cluster: &Cluster) -> Finished {
 async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores_it() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let [folder, saved, first, second, third] =
-        ["scans", "saved", "first", "second", "third"].map(|name| cluster.nodes[&1].data().with_file_name(name));
+        ["scans", "saved", "first", "second", "third"].map(|name| cluster.nodes[&1].data_dir().with_file_name(name));
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join(format!("{CONTAINER}.png")), IMAGE).unwrap();
     let submit = format!("scanner submit {}", folder.display());
@@ -88,24 +88,24 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
         format!("announce --equipment {CONTAINER} --goods tea --terminal T1"),
         submit.clone(),
     ] {
-        run(&cluster, &line).await.good();
+        run(&cluster, &line).await.ok_json();
     }
-    when(&cluster, "images start --principal ida", |shown| {
-        shown["work"]["tasks"][0].is_object()
+    run_until(&cluster, "images start --principal ida", |json| {
+        json["work"]["tasks"][0].is_object()
     })
     .await;
 
     Box::pin(lose_readings(&mut cluster, &first)).await;
-    for refused in [clear(&cluster).await, run(&cluster, &save).await] {
+    for refused in [submit_clear_verdict(&cluster).await, run(&cluster, &save).await] {
         assert!(
             refused.code != Some(0) && refused.stderr.contains("is lost"),
             "{refused:?}"
         );
     }
     for result in ["restored", "known"] {
-        assert_eq!(run(&cluster, &submit).await.good()["result"], result);
+        assert_eq!(run(&cluster, &submit).await.ok_json()["result"], result);
     }
-    when(&cluster, "scanner lost", |shown| shown["lost"][0].is_null()).await;
+    run_until(&cluster, "scanner lost", |json| json["lost"][0].is_null()).await;
 
     Box::pin(lose_readings(&mut cluster, &second)).await;
     let upload = pb::UploadScanRequest {
@@ -139,7 +139,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
         &format!("cluster backup --data-dir {} --to {url}", third.display()),
     )
     .await
-    .good();
+    .ok_json();
     for file in files(&store) {
         if file.iter().any(|part| part == "readings") && file.metadata().unwrap().len() >= IMAGE.len() as u64 {
             fs::remove_file(file).unwrap();
@@ -150,11 +150,11 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     assert_eq!(skipped.json()["still_lost"], 2);
     let imported = run(&cluster, &format!("cluster import --from {}", third.display()))
         .await
-        .good();
+        .ok_json();
     assert_eq!(imported["still_lost"], 0);
-    run(&cluster, &save).await.good();
+    run(&cluster, &save).await.ok_json();
     assert!(fs::read(saved.join(format!("1-1-{CONTAINER}.png"))).unwrap() == IMAGE);
-    clear(&cluster).await.good();
+    submit_clear_verdict(&cluster).await.ok_json();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -163,7 +163,7 @@ async fn a_resubmitted_record_does_not_undo_an_erasure() {
     use pb::scan_file::Kind;
     const PLATE: &str = "ZZZ0Z06";
     let cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    run(&cluster, "scanner add north --terminal T1").await.good();
+    run(&cluster, "scanner add north --terminal T1").await.ok_json();
     let file = |name: &str, kind: Kind, content: &'static [u8]| pb::ScanFile {
         name: name.to_owned(),
         kind: kind.into(),
@@ -190,12 +190,15 @@ async fn a_resubmitted_record_does_not_undo_an_erasure() {
     let mut client = ScanServiceClient::new(cluster.nodes[&1].channel.clone());
     client.submit_scan(request.clone()).await.unwrap();
     let show = format!("scanner show {CONTAINER}");
-    when(&cluster, &show, |shown| shown["records"][0]["plates"][0] == PLATE).await;
+    run_until(&cluster, &show, |json| json["records"][0]["plates"][0] == PLATE).await;
     run(&cluster, &format!("privacy erase {PLATE} --force --reason request"))
         .await
-        .good();
+        .ok_json();
 
-    let again = client.submit_scan(request).await.unwrap().into_inner();
-    assert!(again.parts[0].known && again.restored == 0, "{again:?}");
-    assert!(!run(&cluster, &show).await.good().to_string().contains(PLATE));
+    let resubmitted = client.submit_scan(request).await.unwrap().into_inner();
+    assert!(
+        resubmitted.parts[0].known && resubmitted.restored == 0,
+        "{resubmitted:?}"
+    );
+    assert!(!run(&cluster, &show).await.ok_json().to_string().contains(PLATE));
 }

@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::monitoring::get;
-use crate::support::{Cluster, Finished, PROGRAM, announce, concluded, eventually, full_lane, portcullis};
-use crate::upgrade::release;
+use crate::support::{Cluster, CommandOutput, PROGRAM, announce, announce_and_scan, eventually, full_lane, portcullis};
+use crate::upgrade::unpack_release;
 
-const NAME: &str = "Quillfeather";
-const DAY: &str = "looks/1970-01-01.jsonl";
+const PERSON_NAME: &str = "Quillfeather";
+const ACCESS_LOG_FILE: &str = "looks/1970-01-01.jsonl";
 
 #[derive(Debug, Clone, Copy)]
 enum Fault {
@@ -34,11 +34,11 @@ impl Fault {
         );
         // Preallocated files end with zeros.
         let middle = content.iter().rposition(|byte| *byte != 0).unwrap_or(0) / 2;
-        let at = position_of_name(&content).unwrap_or(middle);
+        let offset = position_of_name(&content).unwrap_or(middle);
         match self {
             Self::Delete => return std::fs::remove_file(file).unwrap(),
-            Self::Truncate => content.truncate(at),
-            Self::FlipBit => content[at] ^= 1,
+            Self::Truncate => content.truncate(offset),
+            Self::FlipBit => content[offset] ^= 1,
         }
         std::fs::write(file, content).unwrap();
         std::fs::File::open(file).unwrap().set_modified(modified).unwrap();
@@ -47,8 +47,8 @@ impl Fault {
 
 fn position_of_name(content: &[u8]) -> Option<usize> {
     content
-        .windows(NAME.len())
-        .rposition(|window| window == NAME.as_bytes())
+        .windows(PERSON_NAME.len())
+        .rposition(|window| window == PERSON_NAME.as_bytes())
 }
 
 pub(super) fn files(path: &Path) -> Vec<PathBuf> {
@@ -65,7 +65,7 @@ fn files_with_name(directory: &Path) -> Vec<PathBuf> {
 
 /// Returns the newest non-empty file of each kind. A file's kind is its top-level directory plus its name without
 /// numbers and digests.
-fn kinds(directory: &Path) -> BTreeMap<String, PathBuf> {
+fn newest_file_by_kind(directory: &Path) -> BTreeMap<String, PathBuf> {
     let mut files = files(directory);
     files.retain(|file| file.metadata().unwrap().len() > 0);
     files.sort_by_key(|file| file.metadata().unwrap().modified().unwrap());
@@ -80,12 +80,12 @@ fn kinds(directory: &Path) -> BTreeMap<String, PathBuf> {
     files.into_iter().map(|file| (kind(&file), file)).collect()
 }
 
-fn replace(directory: &Path, by: &Path) {
+fn replace_with_copy(directory: &Path, source: &Path) {
     let _ = std::fs::remove_dir_all(directory);
     assert!(
         std::process::Command::new("cp")
             .arg("-a")
-            .args([by, directory])
+            .args([source, directory])
             .status()
             .unwrap()
             .success()
@@ -104,7 +104,7 @@ struct Site {
 }
 
 impl Site {
-    fn of(cluster: Cluster) -> Self {
+    fn new(cluster: Cluster) -> Self {
         let site = Self {
             cluster,
             work: tempfile::tempdir().unwrap(),
@@ -116,22 +116,26 @@ impl Site {
 
     /// Starts a cluster with a personal record that contains [`PERSON_NAME`].
     async fn start(nodes: u64) -> Self {
-        let site = Self::of(Cluster::start_with_short_timeouts(nodes, vec![full_lane()]).await);
+        let site = Self::new(Cluster::start_with_short_timeouts(nodes, vec![full_lane()]).await);
         site.add_note().await;
         site
     }
 
     async fn add_note(&self) {
-        self.run("announce --equipment MSKU1234565 --goods pipes").await.good();
-        self.run(&format!("inspection note MSKU1234565 {NAME}")).await.good();
-        self.run("cluster wait").await.good();
+        self.run("announce --equipment MSKU1234565 --goods pipes")
+            .await
+            .ok_json();
+        self.run(&format!("inspection note MSKU1234565 {PERSON_NAME}"))
+            .await
+            .ok_json();
+        self.run("cluster wait").await.ok_json();
     }
 
     /// Starts a single node with a personal record, readings and a full log bundle.
     async fn with_history() -> Self {
-        let site = Self::of(Cluster::start(1, vec![full_lane()]).await);
+        let site = Self::new(Cluster::start(1, vec![full_lane()]).await);
         let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
-        concluded(&site.cluster, &plan.visits()[0], 1).await;
+        announce_and_scan(&site.cluster, &plan.visits()[0], 1).await;
         site.add_note().await;
         while site.cluster.head().await.size < 4_200 {
             site.announce(50).await;
@@ -143,14 +147,14 @@ impl Site {
         let first = self.cluster.head().await.size;
         let requests =
             Vec::from_iter((first..first + count).map(|no| announce(&format!("r{no}"), &format!("MORE{no}"), "T9")));
-        futures::future::join_all(requests.iter().map(|one| self.cluster.announce(one))).await;
+        futures::future::join_all(requests.iter().map(|request| self.cluster.announce(request))).await;
     }
 
     /// Writes a fake access log, because a node without certificates records none.
     fn write_access_log(&self, node: u64, times: std::ops::Range<u64>) {
-        let data = self.cluster.nodes[&node].data();
+        let data = self.cluster.nodes[&node].data_dir();
         std::fs::create_dir_all(data.join("looks")).unwrap();
-        std::fs::write(data.join(DAY), access_log(times)).unwrap();
+        std::fs::write(data.join(ACCESS_LOG_FILE), access_log(times)).unwrap();
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -158,7 +162,7 @@ impl Site {
     }
 
     fn data(&self) -> PathBuf {
-        self.cluster.nodes[&1].data()
+        self.cluster.nodes[&1].data_dir()
     }
 
     fn objects(&self) -> PathBuf {
@@ -166,7 +170,7 @@ impl Site {
     }
 
     /// Splits a command line into arguments, adds connection options, and expands `$DATA`, `$STORE` and `$WORK`.
-    fn words(&self, line: &str) -> Vec<String> {
+    fn args(&self, line: &str) -> Vec<String> {
         let timeout = if line.contains("--timeout") {
             ""
         } else {
@@ -179,15 +183,15 @@ impl Site {
         line.split_whitespace().map(str::to_owned).collect()
     }
 
-    async fn run(&self, line: &str) -> Finished {
+    async fn run(&self, line: &str) -> CommandOutput {
         portcullis(
-            &Vec::from_iter(self.words(line).iter().map(String::as_str)),
+            &Vec::from_iter(self.args(line).iter().map(String::as_str)),
             Duration::from_secs(200),
         )
         .await
     }
 
-    async fn back_up(&self) -> Finished {
+    async fn back_up(&self) -> CommandOutput {
         self.run("cluster backup --data-dir $DATA --to $STORE").await
     }
 
@@ -195,17 +199,17 @@ impl Site {
         let _ = std::fs::remove_dir_all(self.path("restored"));
         let line =
             format!("cluster restore --from {from} --data-dir $WORK/restored --node-id 9 --address 127.0.0.1:7409");
-        self.run(&line).await.good()
+        self.run(&line).await.ok_json()
     }
 
     fn restored_access_log(&self) -> String {
-        std::fs::read_to_string(self.path("restored").join(DAY)).unwrap()
+        std::fs::read_to_string(self.path("restored").join(ACCESS_LOG_FILE)).unwrap()
     }
 
-    async fn assert_restores_whole(&self, from: &str) -> Value {
+    async fn assert_restores_completely(&self, from: &str) -> Value {
         let restored = self.restore(from).await;
-        let lacks = ["readings_missing", "personal_records_missing", "damage"].map(|field| &restored[field]);
-        assert_eq!(json!(lacks), json!([0, 0, []]), "{restored}");
+        let losses = ["readings_missing", "personal_records_missing", "damage"].map(|field| &restored[field]);
+        assert_eq!(json!(losses), json!([0, 0, []]), "{restored}");
         assert!(!files_with_name(&self.path("restored/personal")).is_empty());
         assert!(
             access_log(1..4)
@@ -231,11 +235,11 @@ impl Site {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn with_any_file_of_a_node_damaged_the_next_backup_fails_or_can_be_restored() {
+async fn backup_of_a_damaged_node_either_fails_or_is_restorable() {
     let mut site = Site::with_history().await;
-    let good = site.back_up().await.good();
+    let good = site.back_up().await.ok_json();
     site.cluster.node(1).stop().await;
-    let kinds = kinds(&site.data());
+    let kinds = newest_file_by_kind(&site.data());
     for top in [
         "meta",
         "raft",
@@ -248,29 +252,29 @@ async fn with_any_file_of_a_node_damaged_the_next_backup_fails_or_can_be_restore
     ] {
         assert!(kinds.keys().any(|kind| kind.starts_with(top)), "{top}: {kinds:?}");
     }
-    replace(&site.path("intact-data"), &site.data());
-    replace(&site.path("intact-store"), &site.path("store"));
+    replace_with_copy(&site.path("intact-data"), &site.data());
+    replace_with_copy(&site.path("intact-store"), &site.path("store"));
     for (kind, file) in &kinds {
         for fault in Fault::ALL {
-            replace(&site.data(), &site.path("intact-data"));
-            replace(&site.path("store"), &site.path("intact-store"));
+            replace_with_copy(&site.data(), &site.path("intact-data"));
+            replace_with_copy(&site.path("store"), &site.path("intact-store"));
             let _ = std::fs::remove_dir_all(site.path("full"));
             fault.inject(file);
             // A directory backup copies these files as they are.
             let full = (kind.starts_with("blobs") || kind.starts_with("personal")).then_some("$WORK/full");
             for to in full.into_iter().chain(["$STORE"]) {
-                let made = site
+                let backup = site
                     .run(&format!("cluster backup --data-dir $DATA --to {to} --timeout 100ms"))
                     .await;
-                println!("{fault:?} {kind} to {to}: {:?} {}", made.code, made.stderr);
-                if made.code == Some(0) {
-                    let restored = site.assert_restores_whole(to).await;
-                    assert_eq!(restored["log_root"], made.json()["log_root"]);
+                println!("{fault:?} {kind} to {to}: {:?} {}", backup.code, backup.stderr);
+                if backup.code == Some(0) {
+                    let restored = site.assert_restores_completely(to).await;
+                    assert_eq!(restored["log_root"], backup.json()["log_root"]);
                     assert_eq!(restored["personal_data_sources"], json!([]));
                     assert!(restored["log_size"].as_u64() >= good["log_size"].as_u64());
                 } else {
-                    assert_eq!(made.code, Some(1));
-                    site.assert_restores_whole("$STORE").await;
+                    assert_eq!(backup.code, Some(1));
+                    site.assert_restores_completely("$STORE").await;
                 }
             }
         }
@@ -279,11 +283,11 @@ async fn with_any_file_of_a_node_damaged_the_next_backup_fails_or_can_be_restore
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn with_any_object_of_a_store_damaged_the_test_restore_fails_and_the_next_backup_repairs_it() {
+async fn damaged_store_fails_test_restore_and_is_repaired_by_next_backup() {
     let site = Site::with_history().await;
     let test = "cluster test-restore --data-dir $DATA --from $STORE";
-    site.back_up().await.good();
-    let all = [
+    site.back_up().await.ok_json();
+    let all_kinds = [
         "backups/json",
         "looks/",
         "personal/",
@@ -291,44 +295,59 @@ async fn with_any_object_of_a_store_damaged_the_test_restore_fails_and_the_next_
         "state/",
         "tlog/bundle",
     ];
-    assert_eq!(Vec::from_iter(kinds(&site.objects()).into_keys()), all);
-    for kind in all {
+    assert_eq!(
+        Vec::from_iter(newest_file_by_kind(&site.objects()).into_keys()),
+        all_kinds
+    );
+    for kind in all_kinds {
         for fault in Fault::ALL {
             println!("{fault:?} {kind}");
-            fault.inject(&kinds(&site.objects())[kind]);
+            fault.inject(&newest_file_by_kind(&site.objects())[kind]);
             // A failed test restore makes the next backup read every object. Skip it for bit flips, which the backup
             // must detect unaided.
             if !matches!(fault, Fault::FlipBit) {
                 let tested = site.run(test).await;
-                assert_eq!(tested.code, Some(if kind == all[0] { 1 } else { 12 }), "{tested:?}");
+                assert_eq!(
+                    tested.code,
+                    Some(if kind == all_kinds[0] { 1 } else { 12 }),
+                    "{tested:?}"
+                );
                 assert_eq!(site.metric("restore_test_failed").await, 1.0);
             }
-            let made = site.back_up().await.good();
+            let backup = site.back_up().await.ok_json();
             if !matches!(fault, Fault::Delete) {
-                assert_eq!(made["lost_objects"].as_array().unwrap().len(), 1, "{made}");
+                assert_eq!(backup["lost_objects"].as_array().unwrap().len(), 1, "{backup}");
             }
-            assert_eq!(site.assert_restores_whole("$STORE").await["log_root"], made["log_root"]);
+            assert_eq!(
+                site.assert_restores_completely("$STORE").await["log_root"],
+                backup["log_root"]
+            );
         }
     }
     assert_eq!(site.metric("restore_test_timestamp_seconds").await, 0.0);
-    assert_eq!(site.run(test).await.good()["readings_missing"], 0);
+    assert_eq!(site.run(test).await.ok_json()["readings_missing"], 0);
     assert_eq!(site.metric("restore_test_failed").await, 0.0);
     assert!(site.metric("restore_test_timestamp_seconds").await > 1e9);
 
     site.announce(10).await;
-    let made = site.back_up().await.good();
-    assert!(made["uploaded_bytes"].as_u64().unwrap() < 20_000, "{made}");
-    assert_eq!(site.assert_restores_whole("$STORE").await["log_root"], made["log_root"]);
+    let backup = site.back_up().await.ok_json();
+    assert!(backup["uploaded_bytes"].as_u64().unwrap() < 20_000, "{backup}");
+    assert_eq!(
+        site.assert_restores_completely("$STORE").await["log_root"],
+        backup["log_root"]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
 async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
     let mut site = Site::start(1).await;
-    let good = site.back_up().await.good();
+    let good = site.back_up().await.ok_json();
     site.announce(1).await;
     site.cluster.node(1).stop().await;
-    site.run("cluster backup --data-dir $DATA --to $WORK/full").await.good();
+    site.run("cluster backup --data-dir $DATA --to $WORK/full")
+        .await
+        .ok_json();
     for file in files_with_name(&site.data().join("personal"))
         .into_iter()
         .chain(files_with_name(&site.path("full")))
@@ -339,10 +358,14 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
         std::fs::write(file, content).unwrap();
     }
     for _ in 0..13 {
-        let made = site.back_up().await;
-        assert_eq!((made.code, &made.json()["pruned"]), (Some(1), &json!(0)), "{made:?}");
+        let backup = site.back_up().await;
+        assert_eq!(
+            (backup.code, &backup.json()["pruned"]),
+            (Some(1), &json!(0)),
+            "{backup:?}"
+        );
     }
-    let restored = site.assert_restores_whole("$STORE").await;
+    let restored = site.assert_restores_completely("$STORE").await;
     assert!(restored["log_size"].as_u64() > good["log_size"].as_u64());
     assert!(
         restored["personal_data_sources"]
@@ -367,23 +390,23 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn erased_data_leaves_a_store_with_its_last_backup_and_the_access_log_of_every_member_stays() {
+async fn pruning_removes_erased_data_but_keeps_all_access_logs() {
     let site = Site::start(2).await;
     // Write enough access log entries to need pagination.
     site.write_access_log(2, 4..10_100);
-    let first = site.back_up().await.good();
-    std::fs::write(site.objects().join("personal/1/interrupted"), NAME).unwrap();
+    let first = site.back_up().await.ok_json();
+    std::fs::write(site.objects().join("personal/1/interrupted"), PERSON_NAME).unwrap();
     assert_eq!(files_with_name(&site.objects()).len(), 2);
-    site.run(&format!("privacy erase {NAME} --force --reason request"))
+    site.run(&format!("privacy erase {PERSON_NAME} --force --reason request"))
         .await
-        .good();
+        .ok_json();
     site.write_access_log(2, 10_100..10_200);
-    std::fs::remove_file(site.data().join(DAY)).unwrap();
+    std::fs::remove_file(site.data().join(ACCESS_LOG_FILE)).unwrap();
     for _ in 0..12 {
         assert!(!files_with_name(&site.objects()).is_empty(), "{first} is kept");
         site.run("cluster backup --data-dir $DATA --to $STORE --keep-days 0")
             .await
-            .good();
+            .ok_json();
     }
     assert_eq!(files_with_name(&site.objects()), [] as [PathBuf; 0]);
     assert!(files_with_name(&site.data().join("backup-cache")).is_empty());
@@ -393,7 +416,7 @@ async fn erased_data_leaves_a_store_with_its_last_backup_and_the_access_log_of_e
     assert_eq!(site.metric("backup_off_site_timestamp_seconds").await, 0.0);
     site.run("cluster backup --data-dir $DATA --to $WORK/full --off-site")
         .await
-        .good();
+        .ok_json();
     assert!(site.metric("backup_off_site_timestamp_seconds").await > 1e9);
     site.restore("$WORK/full").await;
     assert!(site.restored_access_log() == access_log(4..10_200));
@@ -401,19 +424,19 @@ async fn erased_data_leaves_a_store_with_its_last_backup_and_the_access_log_of_e
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
-async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
+async fn backups_from_two_nodes_in_one_store_are_all_restorable() {
     let site = Site::start(2).await;
     let second = format!(
         "cluster backup --data-dir {} --to $STORE",
-        site.cluster.nodes[&2].data().display()
+        site.cluster.nodes[&2].data_dir().display()
     );
     for round in 0..9 {
         site.run(&format!("inspection note MSKU1234565 round-{round}"))
             .await
-            .good();
-        let made: [Finished; 2] = tokio::join!(site.back_up(), site.run(&second)).into();
+            .ok_json();
+        let result: [CommandOutput; 2] = tokio::join!(site.back_up(), site.run(&second)).into();
         assert_eq!(
-            made.map(|made| made.good()["lost_objects"].take()),
+            result.map(|result| result.ok_json()["lost_objects"].take()),
             [json!([]), json!([])]
         );
         if round % 4 == 1 {
@@ -426,15 +449,15 @@ async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
     assert_eq!(site.restored_access_log(), access_log(1..4));
     let test = "cluster test-restore --data-dir $DATA --from $STORE";
     assert_eq!(site.run(test).await.code, Some(12));
-    site.back_up().await.good();
-    site.run(test).await.good();
-    site.run(&format!("{second} --keep-days 0")).await.good();
+    site.back_up().await.ok_json();
+    site.run(test).await.ok_json();
+    site.run(&format!("{second} --keep-days 0")).await.ok_json();
 
-    let listed = site.run("cluster list-backups --from $STORE").await.good()["backups"].take();
+    let listed = site.run("cluster list-backups --from $STORE").await.ok_json()["backups"].take();
     assert_eq!(listed.as_array().unwrap().len(), 12);
     for backup in listed.as_array().unwrap() {
         let restored = site
-            .assert_restores_whole(&format!("$STORE --backup {}", backup["id"].as_str().unwrap()))
+            .assert_restores_completely(&format!("$STORE --backup {}", backup["id"].as_str().unwrap()))
             .await;
         assert_eq!(restored["log_root"], backup["log_root"]);
     }
@@ -442,31 +465,31 @@ async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
-async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_continued_after_it() {
+async fn store_from_an_older_release_works_before_and_after_the_upgrade() {
     for version in ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] {
-        let Some(old) = release("continuing a backup store", &format!("{version}/portcullis.xz")).await else {
+        let Some(old) = unpack_release("continuing a backup store", &format!("{version}/portcullis.xz")).await else {
             return;
         };
-        let mut site = Site::of(Cluster::start_as(&old.program, 1, Vec::new()).await);
+        let mut site = Site::new(Cluster::start_with_binary(&old.program, 1, Vec::new()).await);
         let run_old = async |line: &str| {
-            let ended = tokio::process::Command::new(&old.program)
-                .args(site.words(line))
+            let output = tokio::process::Command::new(&old.program)
+                .args(site.args(line))
                 .output()
                 .await
                 .unwrap();
-            assert!(ended.status.success(), "{version} {line}: {ended:?}");
-            serde_json::from_slice::<Value>(&ended.stdout).unwrap()
+            assert!(output.status.success(), "{version} {line}: {output:?}");
+            serde_json::from_slice::<Value>(&output.stdout).unwrap()
         };
         site.announce(3).await;
         let full = run_old("cluster backup --data-dir $DATA --to $WORK/full").await;
-        let mut made = Vec::new();
+        let mut created = Vec::new();
         // 0.2.0 writes only directories.
         if version != "0.2.0" {
-            made.push(run_old("cluster backup --data-dir $DATA --to $STORE").await);
-            made.push(site.back_up().await.good());
+            created.push(run_old("cluster backup --data-dir $DATA --to $STORE").await);
+            created.push(site.back_up().await.ok_json());
             assert_eq!(
                 run_old("cluster check-backup --from $STORE").await["log_root"],
-                made[1]["log_root"]
+                created[1]["log_root"]
             );
         }
 
@@ -479,13 +502,13 @@ async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_c
             (finished.code == Some(0)).then_some(()).ok_or(finished.stderr)
         })
         .await;
-        made.push(site.back_up().await.good());
+        created.push(site.back_up().await.ok_json());
         assert!(site.objects().join("state/1").is_dir());
-        for made in made {
+        for created in created {
             let restored = site
-                .restore(&format!("$STORE --backup {}", made["id"].as_str().unwrap()))
+                .restore(&format!("$STORE --backup {}", created["id"].as_str().unwrap()))
                 .await;
-            assert_eq!(restored["log_root"], made["log_root"]);
+            assert_eq!(restored["log_root"], created["log_root"]);
             assert_eq!(
                 json!([restored["personal_records_missing"], restored["damage"]]),
                 json!([0, []])

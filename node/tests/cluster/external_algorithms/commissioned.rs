@@ -7,15 +7,15 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::docs;
-use super::model_server::{ModelServer, TRAINING, site};
-use crate::certified::Port;
+use super::model_server::{ModelServer, TRAINING_TIMEOUT, sample_site};
 use crate::support::{eventually, portcullis};
+use crate::tls_cluster::Port;
 
 const ANA: &str = "person-ana";
 const BEN: &str = "person-ben";
 
-async fn by(port: &Port, who: &str, line: &str) -> Value {
-    port.by(who, &Vec::from_iter(line.split(' '))).await.good()
+async fn run_as(port: &Port, user: &str, line: &str) -> Value {
+    port.run_as(user, &Vec::from_iter(line.split(' '))).await.ok_json()
 }
 
 /// Labels the first three scans as suspicious, unreadable and a find. Returns the numbers of the other containers.
@@ -46,12 +46,14 @@ async fn commission(port: &Port, site: &str, server: &ModelServer) -> Value {
          --model-server-ca {authorities}",
         server.url
     );
-    portcullis(&Vec::from_iter(line.split(' ')), TRAINING).await.good()
+    portcullis(&Vec::from_iter(line.split(' ')), TRAINING_TIMEOUT)
+        .await
+        .ok_json()
 }
 
 /// Announces and scans a container, and gives the analyst's verdict. Returns its case.
-async fn read(port: &Port, site: &str, number: &str, verdict: &str) -> Value {
-    by(
+async fn scan_and_review(port: &Port, site: &str, number: &str, verdict: &str) -> Value {
+    run_as(
         port,
         "system-tos-1",
         &format!("announce --declaration {site}/{number}.xml --terminal T1"),
@@ -60,16 +62,16 @@ async fn read(port: &Port, site: &str, number: &str, verdict: &str) -> Value {
     let scan = port.path(&format!("{number}/{number}.jpg"));
     fs::create_dir(port.path(number)).unwrap();
     fs::write(&scan, fs::read(format!("{site}/{number}.jpg")).unwrap()).unwrap();
-    by(port, "system-north", &format!("scanner submit {scan} --scanner north")).await;
+    run_as(port, "system-north", &format!("scanner submit {scan} --scanner north")).await;
     let review = eventually("the image is allocated", async || {
-        let work = by(port, BEN, "images next").await;
+        let work = run_as(port, BEN, "images next").await;
         work["work"]["tasks"][0]["review"]
             .as_u64()
             .ok_or_else(|| work.to_string())
     });
-    by(port, BEN, &format!("images verdict {} {verdict}", review.await)).await;
+    run_as(port, BEN, &format!("images verdict {} {verdict}", review.await)).await;
     eventually("the case is concluded", async || {
-        let case = by(port, BEN, &format!("inspection show {number}")).await["inspection"].take();
+        let case = run_as(port, BEN, &format!("inspection show {number}")).await["inspection"].take();
         case["conclusion"]
             .is_object()
             .then(|| case.clone())
@@ -80,13 +82,13 @@ async fn read(port: &Port, site: &str, number: &str, verdict: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: algorithms"]
-async fn a_commissioned_network_judges_gateway_scans_and_verdicts_come_back_as_labels() {
+async fn commissioned_model_scores_scans_and_verdicts_are_exported_as_labels() {
     let (dir, mut port) = (tempfile::tempdir().unwrap(), Port::prepare().await);
     let certificate = port.path("node-1.pem");
     let Some(server) = ModelServer::start(dir.path(), &["--cert", &certificate, "--key", &certificate]).await else {
         return;
     };
-    let site = site(dir.path()).await;
+    let site = sample_site(dir.path()).await;
     let numbers = label(&site);
     let report = commission(&port, &site, &server).await;
     for (field, count) in [
@@ -103,14 +105,14 @@ async fn a_commissioned_network_judges_gateway_scans_and_verdicts_come_back_as_l
     let highest = report["algorithm"]["calibration"].as_array().unwrap().last().unwrap();
     assert!(highest[1].as_f64() > Some(3.0), "{report}");
 
-    port.more = format!(
+    port.extra_config = format!(
         "[[model_servers]]\nurl = {:?}\nauthorities = {:?}\n",
         server.url,
         port.path("authorities.pem")
     );
     port.start(true);
     port.init(&["--identity", &port.path("person-ana.pem")]).await;
-    port.administered().await;
+    port.wait_for_administrator().await;
     port.issue(&port.path("pki"), "system", "north").await;
     for (name, role) in [
         ("system/tos-1", "system"),
@@ -121,36 +123,36 @@ async fn a_commissioned_network_judges_gateway_scans_and_verdicts_come_back_as_l
     ] {
         port.grant(name, role, &[]).await;
     }
-    by(
+    run_as(
         &port,
         ANA,
         &format!("policy activate {} --reason test", port.path("result/policy.toml")),
     )
     .await;
-    by(&port, ANA, "scanner add north --terminal T1").await;
-    by(&port, BEN, "images start").await;
+    run_as(&port, ANA, "scanner add north --terminal T1").await;
+    run_as(&port, BEN, "images start").await;
 
     // The policy holds two of the compliant containers.
     let mut stages = Vec::new();
     for number in &numbers[..3] {
-        let mut case = read(&port, &site, number, "clear").await;
+        let mut case = scan_and_review(&port, &site, number, "clear").await;
         assert!(case.to_string().contains("ALGORITHM_SCORED"), "{case}");
         stages.push(case["stage"].take());
     }
     assert!(stages.contains(&json!("released")), "{stages:?}");
-    read(&port, &site, &numbers[3], "suspicious --mark 0,0,50,50").await;
-    read(&port, &site, &numbers[4], "unreadable").await;
+    scan_and_review(&port, &site, &numbers[3], "suspicious --mark 0,0,50,50").await;
+    scan_and_review(&port, &site, &numbers[4], "unreadable").await;
     server.signal(Signal::KILL);
-    let unscored = read(&port, &site, &numbers[5], "clear").await;
+    let unscored = scan_and_review(&port, &site, &numbers[5], "clear").await;
     assert!(
         unscored["stage"] != "released" && unscored.to_string().contains("ALGORITHM_FAILED"),
         "{unscored}"
     );
 
     let export = port.path("export");
-    let index = by(&port, ANA, &format!("algorithm export --from-cluster --to {export}")).await;
+    let index = run_as(&port, ANA, &format!("algorithm export --from-cluster --to {export}")).await;
     let scans = index["scans"].as_array().unwrap();
-    let labels = Value::from_iter(scans.iter().map(|one| one["label"].clone()));
+    let labels = Value::from_iter(scans.iter().map(|entry| entry["label"].clone()));
     assert_eq!(
         labels,
         json!(["honest", null, "suspicious", "honest", "honest", "honest"])

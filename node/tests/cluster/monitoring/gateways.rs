@@ -8,9 +8,9 @@ use portcullis_domain::policy::{Policy, SelectionPolicy};
 use serde_json::Value;
 use tokio::process::Child;
 
-use super::{Prometheus, collector, deploy, steps};
-use crate::certified::run;
-use crate::support::{Cluster, Finished, Node, eventually, free_port, program};
+use super::{Prometheus, collector, deploy_path, trace_spans};
+use crate::support::{Cluster, CommandOutput, Node, eventually, free_port, program};
+use crate::tls_cluster::run;
 
 const ANNOUNCED: &str = "MSKU1234565";
 const UNANNOUNCED: &str = "CBHU6192031";
@@ -31,7 +31,7 @@ impl Site {
         for directory in ["backups", "scans", "north-quay/inbox", "north-quay/outbox"] {
             fs::create_dir_all(site.path(directory)).unwrap();
         }
-        site.run("scanner add north --terminal T1 --lane 3").await.good();
+        site.run("scanner add north --terminal T1 --lane 3").await.ok_json();
         site
     }
 
@@ -44,7 +44,7 @@ impl Site {
         fs::rename(self.path("upload"), self.path(to)).unwrap();
     }
 
-    async fn run(&self, line: &str) -> Finished {
+    async fn run(&self, line: &str) -> CommandOutput {
         let line = format!("{line} --endpoint {} --timeout 35s", self.cluster.endpoint(1));
         run(&Vec::from_iter(line.split(' '))).await
     }
@@ -75,9 +75,9 @@ impl Site {
     }
 
     /// Waits until the node's log contains `text` after its first `from` bytes, and returns that part.
-    async fn logs(&self, from: usize, text: &str) -> String {
+    async fn wait_for_log(&self, from: usize, text: &str) -> String {
         eventually(text, async || {
-            let log = self.cluster.nodes[&1].said().split_off(from);
+            let log = self.cluster.nodes[&1].stderr().split_off(from);
             log.contains(text).then(|| log.clone()).ok_or(log)
         })
         .await
@@ -90,21 +90,21 @@ impl Site {
 }
 
 fn sample(name: &str) -> PathBuf {
-    deploy("../docs/samples").join(name)
+    deploy_path("../docs/samples").join(name)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
 async fn the_panels_of_gateways_standby_and_backups_have_data() {
     let site = Site::start().await;
-    let policy = deploy("../cluster-config/policies/x-ray-only.toml");
+    let policy = deploy_path("../cluster-config/policies/x-ray-only.toml");
     site.run(&format!("policy activate {} --reason test", policy.display()))
         .await
-        .good();
-    let mut config = site.cluster.joining("standby", 1);
+        .ok_json();
+    let mut config = site.cluster.join_config("standby", 1);
     (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
-    let (node, standby) = (&site.cluster.nodes[&1], Node::started(&config));
-    site.run("cluster wait --node 2").await.good();
+    let (node, standby) = (&site.cluster.nodes[&1], Node::spawn(&config));
+    site.run("cluster wait --node 2").await.ok_json();
     let (mut scanner, scanner_metrics) = site.scanner_gateway();
     let (_edi, edi_metrics) = site.gateway(
         "edi",
@@ -112,7 +112,7 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
         &fs::read_to_string(sample("partners.toml")).unwrap(),
     );
     let nodes = [node.address.to_string(), standby.address.to_string()];
-    let Some(prometheus) = Prometheus::watch(&nodes, &[scanner_metrics], &[edi_metrics]).await else {
+    let Some(prometheus) = Prometheus::start(&nodes, &[scanner_metrics], &[edi_metrics]).await else {
         return;
     };
     prometheus.print("sum(up) == 4").await;
@@ -133,26 +133,26 @@ async fn the_panels_of_gateways_standby_and_backups_have_data() {
         store.display()
     ))
     .await
-    .good();
+    .ok_json();
     prometheus.print("portcullis_backup_timestamp_seconds > 0").await;
     prometheus.print_panels("grafana/operations.json").await;
     for alert in ["GatewayDown", "GatewayFailing", "GatewayStalled"] {
-        prometheus.until(alert, false).await;
+        prometheus.wait_for_alert(alert, false).await;
     }
 
     fs::rename(site.path("scans"), site.path("unmounted")).unwrap();
-    prometheus.until("GatewayFailing", true).await;
+    prometheus.wait_for_alert("GatewayFailing", true).await;
     let log = fs::read_to_string(site.path("scanner.log")).unwrap();
     assert!(log.contains("Z  error: "), "no error with a timestamp: {log}");
     scanner.kill().await.unwrap();
-    prometheus.until("GatewayDown", true).await;
-    site.logs(0, "backup completed").await;
+    prometheus.wait_for_alert("GatewayDown", true).await;
+    site.wait_for_log(0, "backup completed").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: telemetry"]
 async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_changes() {
-    let Some((_running, [address, _], exported, _folder)) = collector().await else {
+    let Some((_collector, [address, _], exported, _folder)) = collector().await else {
         return;
     };
     let mut site = Site::start().await;
@@ -161,25 +161,25 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
         ..Policy::first()
     };
     fs::write(site.path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
-    site.logs(0, "caught up with the cluster").await;
+    site.wait_for_log(0, "caught up with the cluster").await;
     site.run(&format!("policy activate {}", site.path("policy.toml").display()))
         .await
-        .good();
-    site.logs(0, "subject=policy").await;
+        .ok_json();
+    site.wait_for_log(0, "subject=policy").await;
 
     let node = site.cluster.node(1);
     node.stop().await;
-    let restart = node.said().len();
+    let restart = node.stderr().len();
     node.configure(&format!("[telemetry]\ncollector = {address:?}\nreleases_percent = 0"));
     node.start();
-    site.logs(restart, "caught up with the cluster").await;
+    site.wait_for_log(restart, "caught up with the cluster").await;
     let declaration = sample("declaration.xml");
     site.run(&format!(
         "announce --declaration {} --terminal T1",
         declaration.display()
     ))
     .await
-    .good();
+    .ok_json();
     eventually("the container is released on its documents", async || {
         let case = site.case(ANNOUNCED).await?;
         (case["inspection"]["stage"] == "released")
@@ -196,7 +196,7 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
         fs::write(site.path(&format!("scans/{container}_Brenholm.n42")), lines.join("\n")).unwrap();
         eventually(&format!("{container} has a complete trace"), async || {
             let case = site.case(container).await?;
-            let spans = steps(
+            let spans = trace_spans(
                 &fs::read_to_string(&exported).unwrap(),
                 case["trace_id"].as_str().ok_or("no trace")?,
             );
@@ -212,10 +212,10 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     }
     site.run(&format!("scanner identify {UNANNOUNCED} {CORRECTED}"))
         .await
-        .good();
+        .ok_json();
     eventually("the reassigned scan's trace includes its first analysis", async || {
         let case = site.case(CORRECTED).await?;
-        let spans = steps(
+        let spans = trace_spans(
             &fs::read_to_string(&exported).unwrap(),
             case["trace_id"].as_str().ok_or("no trace")?,
         );
@@ -234,7 +234,7 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     assert!(!exported.contains("Brenholm"));
 
     let log = site
-        .logs(restart, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))
+        .wait_for_log(restart, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))
         .await;
     assert!(log.contains("the cluster has a leader"), "{log}");
     for noise in ["subject=policy", "subject=lane-3", "placing actor", "actor started"] {

@@ -7,16 +7,16 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-use crate::certified::run;
 use crate::support::{Cluster, DEADLINE, announce, eventually};
+use crate::tls_cluster::run;
 
 /// A received webhook request whose response has not been sent yet.
-pub(crate) struct Pending {
+pub(crate) struct PendingDelivery {
     event: Value,
     stream: BufReader<TcpStream>,
 }
 
-impl Pending {
+impl PendingDelivery {
     pub(crate) async fn accept(listener: &TcpListener) -> Self {
         let accepted = timeout(DEADLINE, listener.accept()).await.expect("a delivery comes");
         let (mut stream, mut head) = (BufReader::new(accepted.unwrap().0), String::new());
@@ -31,7 +31,7 @@ impl Pending {
         Self { event, stream }
     }
 
-    pub(crate) async fn answer(mut self, status: u16) -> Value {
+    pub(crate) async fn respond(mut self, status: u16) -> Value {
         let response = format!("HTTP/1.1 {status} Status\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
         self.stream.write_all(response.as_bytes()).await.unwrap();
         self.event
@@ -40,16 +40,16 @@ impl Pending {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: integrations"]
-async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_replay_and_a_restore() {
+async fn events_keep_their_order_and_ids_across_retries_replays_and_a_restore() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
     let settings = format!("[webhooks]\nallow = [{url:?}]\ntimeout_ms = 4000\nalarm_after_ms = 100\n");
     let endpoint = cluster.endpoint(1);
-    let ask = async |words: &[&str]| run(&[words, &["--endpoint", &endpoint]].concat()).await;
-    let state = async |wanted: &str| {
+    let cli = async |args: &[&str]| run(&[args, &["--endpoint", &endpoint]].concat()).await;
+    let wait_for_state = async |wanted: &str| {
         eventually(wanted, async || {
-            let listed = ask(&["webhook", "ls"]).await;
+            let listed = cli(&["webhook", "ls"]).await;
             let found = listed.code == Some(0) && listed.json()["webhooks"][0]["state"] == wanted;
             found
                 .then(|| listed.json()["webhooks"][0].take())
@@ -57,57 +57,57 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
         })
         .await
     };
-    let next = async |status| Pending::accept(&listener).await.answer(status).await;
+    let next = async |status| PendingDelivery::accept(&listener).await.respond(status).await;
 
     let add = ["webhook", "add", "gate", &url, "--kind", "announced"];
     assert!(
-        ask(&add).await.stderr.contains("DESTINATION_NOT_ALLOWED"),
+        cli(&add).await.stderr.contains("DESTINATION_NOT_ALLOWED"),
         "no destination is allowed by default"
     );
     cluster.node(1).stop().await;
     cluster.node(1).configure(&settings);
     cluster.node(1).start();
     cluster.ready().await;
-    let first_entry = ask(&add).await.good()["entry"].as_u64().unwrap() + 1;
+    let first_entry = cli(&add).await.ok_json()["entry"].as_u64().unwrap() + 1;
     for container in ["MSKU1234565", "CSQU3054383"] {
         cluster.announce(&announce(container, container, "T1")).await;
     }
 
     // After a timeout or an error, the same event is retried before any later event is sent.
-    let unanswered = Pending::accept(&listener).await;
+    let unanswered = PendingDelivery::accept(&listener).await;
     assert_eq!(next(503).await, unanswered.event);
-    state("stalled").await;
+    wait_for_state("stalled").await;
     // Skip further retries of the first event, since attempts may have timed out in the meantime.
     let second = loop {
-        let pending = Pending::accept(&listener).await;
+        let pending = PendingDelivery::accept(&listener).await;
         if pending.event != unanswered.event {
-            break pending.answer(410).await;
+            break pending.respond(410).await;
         }
-        pending.answer(200).await;
+        pending.respond(200).await;
     };
     assert_eq!(
         (&unanswered.event["subject"], &second["subject"]),
         (&"MSKU1234565".into(), &"CSQU3054383".into())
     );
-    state("suspended").await;
+    wait_for_state("suspended").await;
 
-    let too_early = ask(&["webhook", "replay", "gate", "--from", "0"]).await;
+    let too_early = cli(&["webhook", "replay", "gate", "--from", "0"]).await;
     assert!(too_early.stderr.contains("began at entry"), "{too_early:?}");
     let replay = ["webhook", "replay", "gate", "--from", &first_entry.to_string()];
-    ask(&replay).await.good();
+    cli(&replay).await.ok_json();
     assert_eq!(
         [next(200).await, next(200).await],
         [unanswered.event.clone(), second.clone()]
     );
     eventually("the cursor is committed", async || {
-        let cursor = state("active").await["committed_entry"].as_u64().unwrap();
+        let cursor = wait_for_state("active").await["committed_entry"].as_u64().unwrap();
         (cursor > super::entry(&second)).then_some(()).ok_or(cursor.to_string())
     })
     .await;
 
     restore(&mut cluster, &settings).await;
     assert!(
-        state("suspended").await["problem"]
+        wait_for_state("suspended").await["problem"]
             .as_str()
             .unwrap()
             .contains("restored")
@@ -116,7 +116,7 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
         timeout(Duration::ZERO, listener.accept()).await.is_err(),
         "a restored copy sends nothing"
     );
-    ask(&replay).await.good();
+    cli(&replay).await.ok_json();
     assert_eq!([next(200).await, next(200).await], [unanswered.event, second.clone()]);
     let restored = next(200).await;
     assert_eq!(restored["type"], "portcullis.event.restored");
@@ -127,12 +127,12 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
 async fn restore(cluster: &mut Cluster, settings: &str) {
     let node = cluster.node(1);
     node.stop().await;
-    let path = |extension: &str| node.data().with_extension(extension).to_str().unwrap().to_owned();
+    let path = |extension: &str| node.data_dir().with_extension(extension).to_str().unwrap().to_owned();
     let (backup, restored, address) = (path("backup"), path("restored"), node.address.to_string());
     run(&["cluster", "backup", "--data-dir", &path(""), "--to", &backup])
         .await
-        .good();
-    let words = [
+        .ok_json();
+    let args = [
         "cluster",
         "restore",
         "--from",
@@ -142,12 +142,12 @@ async fn restore(cluster: &mut Cluster, settings: &str) {
         "--node-id",
         "1",
     ];
-    let words = [&words[..], &["--address", &address, "-o", "table"]].concat();
-    let done = crate::support::portcullis(&words, DEADLINE).await;
-    let (_, printed) = done
+    let args = [&args[..], &["--address", &address, "-o", "table"]].concat();
+    let output = crate::support::portcullis(&args, DEADLINE).await;
+    let (_, printed) = output
         .stdout
         .split_once("these settings:\n")
-        .unwrap_or_else(|| panic!("{done:?}"));
+        .unwrap_or_else(|| panic!("{output:?}"));
     std::fs::write(&node.config, format!("{printed}\n{settings}")).unwrap();
     node.start();
 }

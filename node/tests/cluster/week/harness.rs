@@ -13,9 +13,9 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::certified::Port;
-use crate::support::{Finished, eventually};
-use crate::webhooks::scripted::Pending;
+use crate::support::{CommandOutput, eventually};
+use crate::tls_cluster::Port;
+use crate::webhooks::scripted::PendingDelivery;
 
 const ADMIN: &str = "person-ana";
 /// Also an analyst and a privacy officer.
@@ -25,7 +25,7 @@ pub(crate) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
 
 /// CUSRES status codes.
 pub(crate) const RELEASED: &str = "4";
-pub(crate) const WAITS: &str = "5";
+pub(crate) const WAITING: &str = "5";
 pub(crate) const DETAINED: &str = "7";
 
 pub(crate) struct Terminal {
@@ -65,10 +65,10 @@ impl Week {
             receivers.spawn(receive(listener, Arc::clone(events)));
         }
         port.addresses.truncate(1);
-        port.more = format!("[cluster]\nlocodes = [\"NLRTM\"]\n[webhooks]\nallow = {urls:?}\n");
+        port.extra_config = format!("[cluster]\nlocodes = [\"NLRTM\"]\n[webhooks]\nallow = {urls:?}\n");
         port.nodes = vec![port.node(1, true)];
         port.init(&["--identity", &port.path("person-ana.pem")]).await;
-        port.administered().await;
+        port.wait_for_administrator().await;
         let week = Self {
             port,
             delivered,
@@ -83,7 +83,7 @@ impl Week {
         let file = week.port.path("policy.toml");
         fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
         let activate = ["policy", "activate", &file, "--reason", "test"];
-        week.port.by(ADMIN, &activate).await.good();
+        week.port.run_as(ADMIN, &activate).await.ok_json();
         for (terminal, url) in [T1, T2].iter().zip(urls) {
             week.connect(terminal, &url).await;
         }
@@ -109,7 +109,7 @@ impl Week {
         let (name, subscriber) = (terminal.name, terminal.identity.replacen('-', "/", 1));
         self.port.grant(&subscriber, "system", &["--terminal", name]).await;
         let add = format!("webhook add {} {url} --subscriber {subscriber}", terminal.identity);
-        self.good(ADMIN, &add).await;
+        self.run_ok(ADMIN, &add).await;
         fs::create_dir_all(self.port.path(&format!("{name}/inbox"))).unwrap();
         let partners = format!(
             "id = \"CUSTOMS\"\nstate_dir = \"state\"\nsettle_ms = 100\n[partners.{}]\nid = \"{name}\"\nterminal = \"{name}\"\n\
@@ -119,48 +119,48 @@ impl Week {
         fs::write(self.port.path(&format!("{name}/partners.toml")), partners).unwrap();
     }
 
-    pub(crate) async fn run(&self, who: &str, command: &str) -> Finished {
-        self.port.by(who, &Vec::from_iter(command.split(' '))).await
+    pub(crate) async fn run(&self, user: &str, command: &str) -> CommandOutput {
+        self.port.run_as(user, &Vec::from_iter(command.split(' '))).await
     }
 
-    pub(crate) async fn good(&self, who: &str, command: &str) -> Value {
-        let finished = self.run(who, command).await;
-        assert_eq!(finished.code, Some(0), "{who}: {command}: {finished:?}");
+    pub(crate) async fn run_ok(&self, user: &str, command: &str) -> Value {
+        let finished = self.run(user, command).await;
+        assert_eq!(finished.code, Some(0), "{user}: {command}: {finished:?}");
         finished.json()
     }
 
-    pub(crate) async fn fails(&self, who: &str, command: &str, reason: &str) {
-        let finished = self.run(who, command).await;
+    pub(crate) async fn assert_fails(&self, user: &str, command: &str, reason: &str) {
+        let finished = self.run(user, command).await;
         assert!(
             finished.code != Some(0) && finished.stderr.contains(reason),
-            "{who}: {command}: expected {reason}: {finished:?}"
+            "{user}: {command}: expected {reason}: {finished:?}"
         );
     }
 
     /// Retries a command until its output contains `text`.
-    pub(crate) async fn shows(&self, who: &str, command: &str, text: &str) -> String {
+    pub(crate) async fn wait_for_output(&self, user: &str, command: &str, text: &str) -> String {
         eventually(&format!("`{command}` shows {text}"), async || {
-            let seen = self.run(who, command).await;
-            match seen.stdout.contains(text) {
-                true => Ok(seen.stdout),
-                false => Err(format!("{seen:?}")),
+            let output = self.run(user, command).await;
+            match output.stdout.contains(text) {
+                true => Ok(output.stdout),
+                false => Err(format!("{output:?}")),
             }
         })
         .await
     }
 
-    pub(crate) async fn alarm(&self, name: &str) {
-        self.shows(OFFICER, "alarm ls", name).await;
+    pub(crate) async fn wait_for_alarm(&self, name: &str) {
+        self.wait_for_output(OFFICER, "alarm ls", name).await;
     }
 
     /// A container's latest inspection, as an officer sees it.
     pub(crate) async fn case(&self, container: &str) -> Value {
-        self.good(OFFICER, &format!("inspection show {container}")).await["inspection"].take()
+        self.run_ok(OFFICER, &format!("inspection show {container}")).await["inspection"].take()
     }
 
     /// Waits until screening has finished and a release condition of type `kind` blocks the container. Returns the
     /// inspection.
-    pub(crate) async fn blocked_by(&self, container: &str, kind: &str) -> Value {
+    pub(crate) async fn wait_until_blocked(&self, container: &str, kind: &str) -> Value {
         eventually(&format!("the gate of {container} has {kind}"), async || {
             let case = self.case(container).await;
             let gate = case["release_gate"].as_array().cloned().unwrap_or_default();
@@ -176,8 +176,8 @@ impl Week {
     async fn run_gateway(&self, terminal: &Terminal) {
         let partners = self.port.path(&format!("{}/partners.toml", terminal.name));
         let once = ["edi", "run", "--partners", &partners, "--once"];
-        let ran = self.port.by(terminal.identity, &once).await;
-        assert_eq!(ran.code, Some(0), "the gateway of {}: {ran:?}", terminal.name);
+        let output = self.port.run_as(terminal.identity, &once).await;
+        assert_eq!(output.code, Some(0), "the gateway of {}: {output:?}", terminal.name);
     }
 
     /// Submits a message through a terminal's gateway and returns the acknowledgement (APERAK).
@@ -186,21 +186,21 @@ impl Week {
         let file = self.port.path(&format!("{name}/inbox/{number}.edi"));
         let interchange = format!("UNB+UNOC:3+{name}+CUSTOMS+260301:0800+{number}'{message}UNZ+1+{number}'");
         fs::write(&file, interchange).unwrap();
-        let answered = self.outbox(terminal, "APERAK").len();
+        let previous_count = self.outbox(terminal, "APERAK").len();
         eventually(&format!("{name} gets an APERAK for {message}"), async || {
             self.run_gateway(terminal).await;
-            let answer = self.outbox(terminal, "APERAK").into_iter().nth(answered);
-            answer.ok_or_else(|| format!("the file is in the inbox: {:?}", fs::exists(&file)))
+            let response = self.outbox(terminal, "APERAK").into_iter().nth(previous_count);
+            response.ok_or_else(|| format!("the file is in the inbox: {:?}", fs::exists(&file)))
         })
         .await
     }
 
     /// Like `deliver`, but asserts that the message is accepted.
     pub(crate) async fn send(&self, terminal: &Terminal, message: &str) {
-        let answer = self.deliver(terminal, message).await;
+        let response = self.deliver(terminal, message).await;
         assert!(
-            answer.contains("+AP'"),
-            "{} sent {message} and got {answer}",
+            response.contains("+AP'"),
+            "{} sent {message} and got {response}",
             terminal.name
         );
     }
@@ -213,68 +213,73 @@ impl Week {
         files.sort();
         let text = |path| String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned();
         let all = String::from_iter(files.iter().map(text));
-        let messages = all.split("'UNH+").filter(|one| one.contains(&format!("+{kind}:")));
+        let messages = all
+            .split("'UNH+")
+            .filter(|message| message.contains(&format!("+{kind}:")));
         messages.map(str::to_owned).collect()
     }
 
     /// The codes that a terminal got for a container, oldest first.
     fn codes(&self, terminal: &Terminal, container: &str) -> Vec<String> {
         let messages = self.outbox(terminal, "CUSRES");
-        let about = messages
+        let matching = messages
             .iter()
-            .filter(|one| one.contains(&format!("EQD+CN+{container}")));
-        let code = |one: &String| Some(one.split('\'').find_map(|one| one.strip_prefix("GIS+"))?.to_owned());
-        about.filter_map(code).collect()
+            .filter(|text| text.contains(&format!("EQD+CN+{container}")));
+        let code = |text: &String| Some(text.split('\'').find_map(|text| text.strip_prefix("GIS+"))?.to_owned());
+        matching.filter_map(code).collect()
     }
 
     fn events(&self, terminal: &Terminal, container: &str) -> Vec<Value> {
         let delivered = self.delivered[terminal.index].lock().unwrap();
         delivered
             .iter()
-            .filter(|one| one["subject"] == container)
+            .filter(|event| event["subject"] == container)
             .cloned()
             .collect()
     }
 
     /// Waits until the last CUSRES about each container has this code, and the webhook agrees.
-    pub(crate) async fn told(&self, terminal: &Terminal, containers: &[&str], code: &str) {
+    pub(crate) async fn wait_for_status(&self, terminal: &Terminal, containers: &[&str], code: &str) {
         eventually(&format!("{} gets CUSRES {code}", terminal.name), async || {
             self.run_gateway(terminal).await;
-            let mut each = containers.iter().map(|one| (one, self.codes(terminal, one)));
-            match each.find(|(_, codes)| codes.last().is_none_or(|last| last != code)) {
+            let mut statuses = containers.iter().map(|id| (id, self.codes(terminal, id)));
+            match statuses.find(|(_, codes)| codes.last().is_none_or(|last| last != code)) {
                 None => Ok(()),
                 Some((container, codes)) => Err(format!("{container} has {codes:?}: {}", self.case(container).await)),
             }
         })
         .await;
         for container in containers {
-            self.webhook_says(terminal, container, code == RELEASED).await;
+            self.wait_for_may_leave(terminal, container, code == RELEASED).await;
         }
     }
 
     /// Waits until the container's latest `mayLeave` value from the webhook equals `may_leave`.
-    pub(crate) async fn webhook_says(&self, terminal: &Terminal, container: &str, may_leave: bool) {
-        let what = format!(
+    pub(crate) async fn wait_for_may_leave(&self, terminal: &Terminal, container: &str, may_leave: bool) {
+        let description = format!(
             "the webhook of {} has mayLeave {may_leave} for {container}",
             terminal.name
         );
-        eventually(&what, async || {
+        eventually(&description, async || {
             let events = self.events(terminal, container);
-            let last = events.iter().rev().find_map(|one| one["data"]["mayLeave"].as_bool());
-            let said = events
+            let last = events
                 .iter()
-                .map(|one| format!("{} {}", one["type"], one["data"]["mayLeave"]));
+                .rev()
+                .find_map(|event| event["data"]["mayLeave"].as_bool());
+            let history = events
+                .iter()
+                .map(|event| format!("{} {}", event["type"], event["data"]["mayLeave"]));
             (last == Some(may_leave))
                 .then_some(())
-                .ok_or_else(|| Vec::from_iter(said).join(", "))
+                .ok_or_else(|| Vec::from_iter(history).join(", "))
         })
         .await;
     }
 
-    pub(crate) async fn never_released(&self, terminal: &Terminal, container: &str) {
+    pub(crate) async fn assert_never_released(&self, terminal: &Terminal, container: &str) {
         self.run_gateway(terminal).await;
         let (codes, events) = (self.codes(terminal, container), self.events(terminal, container));
-        let releases = |one: &Value| one["data"]["mayLeave"] == true || one["superseded"] == true;
+        let releases = |event: &Value| event["data"]["mayLeave"] == true || event["superseded"] == true;
         assert!(
             codes.iter().all(|code| code != RELEASED) && !events.iter().any(releases),
             "{} received a release of {container}: {codes:?}, {events:?}",
@@ -283,9 +288,9 @@ impl Week {
     }
 
     /// Returns all CUSRES messages and container events that a terminal received, concatenated.
-    pub(crate) fn all_told(&self, terminal: &Terminal) -> String {
+    pub(crate) fn all_received(&self, terminal: &Terminal) -> String {
         let delivered = self.delivered[terminal.index].lock().unwrap();
-        let events = delivered.iter().filter(|one| one["subject"].is_string());
+        let events = delivered.iter().filter(|event| event["subject"].is_string());
         self.outbox(terminal, "CUSRES").concat() + &String::from_iter(events.map(Value::to_string))
     }
 }
@@ -294,8 +299,8 @@ async fn receive(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
     loop {
         // `accept` panics after a long idle period, which is normal here, so restart it before then. The node retries
         // an interrupted request.
-        if let Ok(request) = timeout(Duration::from_secs(20), Pending::accept(&listener)).await {
-            let event = request.answer(200).await;
+        if let Ok(request) = timeout(Duration::from_secs(20), PendingDelivery::accept(&listener)).await {
+            let event = request.respond(200).await;
             let mut events = events.lock().unwrap();
             if events.iter().all(|known| known["id"] != event["id"]) {
                 events.push(event);

@@ -43,16 +43,19 @@ impl Vessel {
         format!("TDT+20+{voyage}+1++EXL:172:20+++{call_sign}:103::{name}'")
     }
 
-    fn arriving(&self, place: u8) -> String {
+    fn arrival_segments(&self, location_qualifier: u8) -> String {
         let at = chrono::DateTime::from_timestamp_millis(i64::try_from(now_ms() + TWO_DAYS_MS).unwrap()).unwrap();
         let day = at.format("%Y%m%d");
-        format!("{}LOC+{place}+NLRTM'DTM+132:{day}0600:203'", self.transport())
+        format!(
+            "{}LOC+{location_qualifier}+NLRTM'DTM+132:{day}0600:203'",
+            self.transport()
+        )
     }
 
     /// Builds a BAPLIE in which `explosive` is declared as explosives, and the additional container `for_hamburg` stays
     /// on board.
     pub(crate) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
-        let ports = containers.iter().map(|one| (*one, "NLRTM"));
+        let ports = containers.iter().map(|id| (*id, "NLRTM"));
         let stowed = (10..).zip(ports.chain([(for_hamburg, "DEHAM")]));
         let stowed = stowed.map(|(bay, (container, port))| {
             let dangerous = if container == explosive {
@@ -65,13 +68,16 @@ impl Vessel {
                 equipment(container)
             )
         });
-        let body = format!("BGM++P1+9'{}{}", self.arriving(61), String::from_iter(stowed));
+        let body = format!("BGM++P1+9'{}{}", self.arrival_segments(61), String::from_iter(stowed));
         message("BAPLIE", &body)
     }
 
     /// `function` is 9 for an original, 5 for a replacement and 1 for a cancellation.
     pub(crate) fn manifest(&self, number: &str, function: u8, cargo: &[Cargo]) -> String {
-        cuscar(&format!("BGM+85+{number}+{function}'{}", self.arriving(60)), cargo)
+        cuscar(
+            &format!("BGM+85+{number}+{function}'{}", self.arrival_segments(60)),
+            cargo,
+        )
     }
 
     pub(crate) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
@@ -86,17 +92,20 @@ impl Vessel {
         self.report(&format!("270+{number}"), 9, containers)
     }
 
-    fn report(&self, document: &str, place: u8, containers: &[&str]) -> String {
-        let moved = String::from_iter(containers.iter().map(|one| equipment(one)));
-        let body = format!("BGM+{document}+9'{}LOC+{place}+NLRTM'{moved}", self.transport());
+    fn report(&self, document: &str, location_qualifier: u8, containers: &[&str]) -> String {
+        let moved = String::from_iter(containers.iter().map(|container| equipment(container)));
+        let body = format!(
+            "BGM+{document}+9'{}LOC+{location_qualifier}+NLRTM'{moved}",
+            self.transport()
+        );
         message("COARRI", &body)
     }
 }
 
 fn cuscar(header: &str, cargo: &[Cargo]) -> String {
-    let containers = cargo.iter().flat_map(|one| &one.containers);
-    let mut segments = Vec::from_iter(containers.map(|one| equipment(one)));
-    segments.extend((1..).zip(cargo).map(|(number, one)| one.consignment(number)));
+    let containers = cargo.iter().flat_map(|item| &item.containers);
+    let mut segments = Vec::from_iter(containers.map(|item| equipment(item)));
+    segments.extend((1..).zip(cargo).map(|(number, item)| item.consignment(number)));
     message("CUSCAR", &format!("{header}{}", segments.concat()))
 }
 
@@ -138,7 +147,7 @@ impl Cargo {
     fn consignment(&self, number: u32) -> String {
         let (bill, goods, [loading, discharge]) = (self.bill, self.goods, self.ports);
         let (consignee, consignor) = (self.consignee, self.consignor);
-        let placed = String::from_iter(self.containers.iter().map(|one| format!("SGP+{one}'")));
+        let placed = String::from_iter(self.containers.iter().map(|container| format!("SGP+{container}'")));
         format!(
             "CNI+{number}'RFF+BM:{bill}'LOC+9+{loading}'LOC+11+{discharge}'NAD+CN+++{consignee}'NAD+CZ+++{consignor}'\
              GID+1'FTX+AAA+++{goods}'{placed}"

@@ -51,7 +51,7 @@ fn encode_find(find: &Find) -> of::Find {
         custom_family: encode_custom_family(find.family),
         goods: find.goods.clone(),
         quantity_thousandths: find.quantity.as_ref().map(|quantity| quantity.thousandths),
-        unit: find.quantity.as_ref().map(|one| one.unit.clone()).unwrap_or_default(),
+        unit: find.quantity.as_ref().map(|q| q.unit.clone()).unwrap_or_default(),
         value: find.value.as_ref().map(|amount| pb::Amount {
             hundredths: amount.hundredths,
             currency: amount.currency.to_string(),

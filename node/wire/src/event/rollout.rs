@@ -56,7 +56,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) ->
             evidence: Vec::from_iter(
                 evidence
                     .iter()
-                    .map(|one| encode_evidence(one, entry, PassNo(0), leaf.at)),
+                    .map(|item| encode_evidence(item, entry, PassNo(0), leaf.at)),
             ),
         }),
         Event::CanaryRolledBack {

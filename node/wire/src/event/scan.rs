@@ -63,7 +63,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         } => Details::EvidenceRecorded(of::EvidenceRecorded {
             inspection: inspection.0,
             pass: pass.0,
-            evidence: evidence.iter().map(|one| recorded(one, *pass)).collect(),
+            evidence: evidence.iter().map(|item| recorded(item, *pass)).collect(),
             completes_pass: *completes_pass,
         }),
         Event::Aborted {
@@ -129,7 +129,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
             reopened,
         } => Details::EvidenceAfterConclusion(of::EvidenceAfterConclusion {
             inspection: inspection.0,
-            evidence: evidence.iter().map(|one| recorded(one, PassNo(0))).collect(),
+            evidence: evidence.iter().map(|item| recorded(item, PassNo(0))).collect(),
             reopened: *reopened,
         }),
         events_outside!(Scan) => return None,

@@ -67,7 +67,7 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
                 analysis
                     .evidence
                     .iter()
-                    .map(|one| encode_evidence(one, entry, PassNo(0), leaf.at)),
+                    .map(|item| encode_evidence(item, entry, PassNo(0), leaf.at)),
             ),
             stage: stage_of(result.stage),
         }),

@@ -11,16 +11,16 @@ use crate::selection::{encode_channel, encode_sensors};
 /// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     Some(match encode_details(event)? {
-        Details::Selected(all) => Details::Selected(of::Selected {
-            inspection: all.inspection,
-            equipment_id: all.equipment_id,
-            channel: all.channel,
-            sensors: all.sensors,
+        Details::Selected(full) => Details::Selected(of::Selected {
+            inspection: full.inspection,
+            equipment_id: full.equipment_id,
+            channel: full.channel,
+            sensors: full.sensors,
             ..of::Selected::default()
         }),
-        Details::HoldPlaced(all) => Details::HoldPlaced(of::HoldPlaced {
-            inspection: all.inspection,
-            equipment_id: all.equipment_id,
+        Details::HoldPlaced(full) => Details::HoldPlaced(of::HoldPlaced {
+            inspection: full.inspection,
+            equipment_id: full.equipment_id,
             ..of::HoldPlaced::default()
         }),
         _ => return None,
@@ -157,22 +157,22 @@ fn encode_ground(ground: &Ground) -> of::Ground {
         Ground::Carried(_) => "carried",
         Ground::NotChecked(_) => "not_checked",
     };
-    let mut shown = of::Ground {
+    let mut encoded = of::Ground {
         kind: kind.to_owned(),
         ..of::Ground::default()
     };
     match ground {
-        Ground::Rule(rule) | Ground::RuleUnknown(rule) => shown.rule = Some(rule.0),
+        Ground::Rule(rule) | Ground::RuleUnknown(rule) => encoded.rule = Some(rule.0),
         Ground::List(hit) => {
-            shown.list = Some(hit.list.to_string());
-            shown.hit_sha256 = Some(encode_digest(&hit.record));
+            encoded.list = Some(hit.list.to_string());
+            encoded.hit_sha256 = Some(encode_digest(&hit.record));
         }
         Ground::Random(channel) | Ground::Risk(channel) | Ground::Referral(channel) => {
-            shown.set_channel(encode_channel(*channel));
+            encoded.set_channel(encode_channel(*channel));
         }
-        Ground::NotChecked(partner) => shown.list = Some(partner.to_string()),
-        Ground::Carried(inspection) => shown.carried_from = Some(inspection.0),
+        Ground::NotChecked(partner) => encoded.list = Some(partner.to_string()),
+        Ground::Carried(inspection) => encoded.carried_from = Some(inspection.0),
         Ground::Everything | Ground::Unscreened | Ground::Hold | Ground::Budget | Ground::Manifest => {}
     }
-    shown
+    encoded
 }

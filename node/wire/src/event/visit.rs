@@ -14,20 +14,20 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
         Event::Announced {
             inspection,
             announcement,
-            findings: odd,
+            findings: event_findings,
         } => Details::Announced(of::Announced {
             inspection: inspection.0,
             announcement: Some(encode_sealed_announcement(announcement)),
-            findings: findings(odd),
+            findings: findings(event_findings),
         }),
         Event::AnnouncedAgain {
             inspection,
             equipment,
-            findings: odd,
+            findings: event_findings,
         } => Details::AnnouncedAgain(of::AnnouncedAgain {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            findings: findings(odd),
+            findings: findings(event_findings),
         }),
         Event::Amended {
             inspection,
@@ -35,7 +35,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             amendment,
             declaration,
             replaces,
-            findings: odd,
+            findings: event_findings,
             reopened,
         } => Details::Amended(of::Amended {
             inspection: inspection.0,
@@ -46,17 +46,17 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             priority: amendment.priority.map(u32::from),
             declaration: declaration.as_ref().map(|manifest| encode_manifest(manifest, false)),
             replaces: *replaces,
-            findings: findings(odd),
+            findings: findings(event_findings),
             reopened: *reopened,
         }),
         Event::Disputed {
             inspection,
             equipment,
-            findings: what,
+            findings: dispute_findings,
         } => Details::Disputed(of::Disputed {
             inspection: inspection.0,
             equipment_id: equipment.to_string(),
-            findings: findings(what),
+            findings: findings(dispute_findings),
         }),
         Event::Withdrawn {
             inspection,

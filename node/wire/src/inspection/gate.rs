@@ -35,13 +35,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn customs_gets_each_entry_and_logistics_one_that_is_the_same_for_every_reason() {
-        let open = [Blocker::Hold, Blocker::WatchlistHit];
-        let all = encode_gate(Audience::Customs, &open);
-        let summary = Vec::from_iter(all.iter().map(|one| (one.kind.as_str(), one.emergency_overrides)));
+    fn customs_sees_all_blockers_and_logistics_sees_a_generic_entry() {
+        let blockers = [Blocker::Hold, Blocker::WatchlistHit];
+        let all = encode_gate(Audience::Customs, &blockers);
+        let summary = Vec::from_iter(all.iter().map(|entry| (entry.kind.as_str(), entry.emergency_overrides)));
         assert_eq!(summary, [("hold", false), ("watchlist_hit", true)]);
 
-        let public = encode_gate(Audience::Logistics, &open);
+        let public = encode_gate(Audience::Logistics, &blockers);
         assert_eq!((public.len(), public[0].kind.as_str()), (1, "customs"));
         assert_eq!(public, encode_gate(Audience::Logistics, &[Blocker::Scan]));
         assert_eq!(encode_gate(Audience::Logistics, &[]), []);

@@ -28,7 +28,7 @@ pub(crate) fn encode_status_headline(case: &Inspection) -> pb::Headline {
 
 pub(super) fn encode(headline: &Headline) -> pb::Headline {
     let cause = headline.cause.as_ref();
-    let also = cause.iter().flat_map(|cause| &cause.also);
+    let other_families = cause.iter().flat_map(|cause| &cause.also);
     let flagged = |family: &ThreatFamily| pb::headline::Flagged {
         family: encode_family(*family) as i32,
         custom_family: encode_custom_family(*family),
@@ -46,7 +46,7 @@ pub(super) fn encode(headline: &Headline) -> pb::Headline {
             .collect(),
         unmet: cause.iter().flat_map(|one| &one.unmet).map(encode_reason).collect(),
         opaque_percent: cause.and_then(|one| one.opaque_percent),
-        also_flagged: also.map(flagged).collect(),
+        also_flagged: other_families.map(flagged).collect(),
         nuclides: cause.map(|cause| cause.nuclides.clone()).unwrap_or_default(),
         control: headline.control.map_or(0, |control| encode_control(control).into()),
         grounds: headline.grounds.iter().map(ToString::to_string).collect(),

@@ -10,14 +10,14 @@ use crate::routing::encode_routing;
 
 /// Encodes the case's declarations, followed by its reports.
 pub(super) fn encode_reports(case: &Inspection) -> Vec<pb::ContainerReport> {
-    let declared = case.each_declaration().iter().map(|one| match ReportKind::of(one) {
-        ReportKind::Document => encode_content("declaration", one),
-        arrival => encode_content(arrival.as_str(), one),
+    let declared = case.each_declaration().iter().map(|item| match ReportKind::of(item) {
+        ReportKind::Document => encode_content("declaration", item),
+        arrival => encode_content(arrival.as_str(), item),
     });
-    let reported = case.reports.iter().map(|one| pb::ContainerReport {
-        source: one.source.to_string(),
-        recorded_at_ms: Some(one.at.0),
-        ..encode_report(&one.report)
+    let reported = case.reports.iter().map(|item| pb::ContainerReport {
+        source: item.source.to_string(),
+        recorded_at_ms: Some(item.at.0),
+        ..encode_report(&item.report)
     });
     declared.chain(reported).collect()
 }

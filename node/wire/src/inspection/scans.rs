@@ -26,20 +26,20 @@ pub(crate) fn encode_verdict(
 
 pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
     let leading = case.leading_scan().map(|scan| scan.pass);
-    let scans = case.scans.iter().map(|one| pb::Scan {
+    let scans = case.scans.iter().map(|recorded| pb::Scan {
         verdict: Some(encode_verdict(
-            &one.verdict,
-            one.policy,
-            one.evidence.clone(),
-            (one.entry, one.at),
+            &recorded.verdict,
+            recorded.policy,
+            recorded.evidence.clone(),
+            (recorded.entry, recorded.at),
         )),
-        suspicion: encode_tier(one.suspicion).into(),
-        copy_of: one.copy_of.map(|no| no.0),
-        pass: one.pass.0,
-        flaw: case.flaw_of(one).map_or("", |flaw| flaw.as_str()).to_owned(),
-        leading: leading == Some(one.pass),
-        inconclusive: case.is_inconclusive(one),
-        ..encode_scan(&one.scan)
+        suspicion: encode_tier(recorded.suspicion).into(),
+        copy_of: recorded.copy_of.map(|no| no.0),
+        pass: recorded.pass.0,
+        flaw: case.flaw_of(recorded).map_or("", |flaw| flaw.as_str()).to_owned(),
+        leading: leading == Some(recorded.pass),
+        inconclusive: case.is_inconclusive(recorded),
+        ..encode_scan(&recorded.scan)
     });
     scans.collect()
 }

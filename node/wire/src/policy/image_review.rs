@@ -9,8 +9,8 @@ use crate::invalid::{self, InvalidField};
 
 pub(super) fn decode(section: pb::PolicyImageReview) -> Result<ImageReviewPolicy, InvalidField> {
     if section.redacted {
-        let why = "this copy lacks its terms of image review; get the policy with a customs role";
-        return Err(InvalidField::new("redacted", why));
+        let reason = "this copy lacks its terms of image review; get the policy with a customs role";
+        return Err(InvalidField::new("redacted", reason));
     }
     let mut rules = invalid::list("rules", section.rules, RULES_MAX, |name| invalid::parse("", &name))?;
     rules.sort_unstable();

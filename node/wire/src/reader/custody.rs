@@ -37,7 +37,7 @@ pub enum Custody {
 pub struct Whereabouts {
     terminal: TerminalId,
     /// The entry of the last move, and the terminal that the container left.
-    moved: Option<(EntryNo, TerminalId)>,
+    last_move: Option<(EntryNo, TerminalId)>,
     /// The destination of the current permit to move, and whether the permit covers the return trip.
     permit: Option<(TerminalId, bool)>,
     /// The entry that last cancelled or replaced a permit, and that permit's destination.
@@ -55,7 +55,7 @@ impl Whereabouts {
         };
         Some(Self {
             terminal: announcement.terminal.clone(),
-            moved: None,
+            last_move: None,
             permit: None,
             cancelled: None,
             in_transit: false,
@@ -66,17 +66,17 @@ impl Whereabouts {
 
     /// Applies the inspection's next event. Reapplying the most recent event has no effect.
     pub fn follow(&mut self, entry: EntryNo, event: &Event) {
-        self.follow_permit(entry, event);
+        self.update_permit(entry, event);
         if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = event
             && let Some(to) = amendment.terminal.as_ref().filter(|to| **to != self.terminal)
         {
-            self.moved = Some((entry, std::mem::replace(&mut self.terminal, to.clone())));
+            self.last_move = Some((entry, std::mem::replace(&mut self.terminal, to.clone())));
         }
         self.may_leave = event.clearance().unwrap_or(self.may_leave) && !matches!(event, Event::LeftUnreleased { .. });
         self.closed |= event.closes().is_some();
     }
 
-    fn follow_permit(&mut self, entry: EntryNo, event: &Event) {
+    fn update_permit(&mut self, entry: EntryNo, event: &Event) {
         let ended = match event {
             Event::MovePermitted {
                 destination, returns, ..
@@ -120,7 +120,7 @@ impl Whereabouts {
 
     /// Returns the custody at `entry`. All of the inspection's events up to that entry must have been applied.
     pub fn custody(&self, reader: &Reader, entry: EntryNo) -> Custody {
-        let before = match &self.moved {
+        let before = match &self.last_move {
             Some((at, from)) if *at == entry => from,
             _ => &self.terminal,
         };

@@ -8,7 +8,7 @@ use crate::audience::WITHHELD;
 use crate::inspection::{InspectionView, encode_inspection};
 use crate::samples::{self, SECRET};
 
-const NO: InspectionNo = InspectionNo(9);
+const INSPECTION: InspectionNo = InspectionNo(9);
 const OFFICER: &str = "person/ben";
 
 fn reader(grants: &[(Role, Option<&str>)]) -> Reader {
@@ -20,7 +20,7 @@ fn reader(grants: &[(Role, Option<&str>)]) -> Reader {
     Reader::with_grants(&grants)
 }
 
-fn terminal(name: &str) -> Reader {
+fn terminal_reader(name: &str) -> Reader {
     reader(&[(Role::System, Some(name))])
 }
 
@@ -37,14 +37,14 @@ fn leaf(event: Event) -> Leaf {
     }
 }
 
-fn shown(reader: &Reader, event: &Event, custody: Custody) -> pb::Event {
+fn encode_for(reader: &Reader, event: &Event, custody: Custody) -> pb::Event {
     let custody = Vec::from_iter(event.subjects().inspections.into_iter().map(|no| (no, custody)));
     reader.encode_event(EntryNo(3), &leaf(event.clone()), &custody)
 }
 
 fn ruling(ruling: Ruling) -> Event {
     Event::Adjudicated {
-        inspection: NO,
+        inspection: INSPECTION,
         equipment: samples::equipment(),
         ruling,
         reason: SECRET.to_owned(),
@@ -52,7 +52,7 @@ fn ruling(ruling: Ruling) -> Event {
 }
 
 #[test]
-fn only_reading_roles_widen_what_a_terminal_reads() {
+fn only_read_roles_widen_access() {
     let covered = |reader: Reader| ["T1", "T2"].map(|name| reader.covers(&name.parse().unwrap()));
     let at_t1 = (Role::System, Some("T1"));
     assert_eq!(covered(reader(&[])), [false, false]);
@@ -64,8 +64,8 @@ fn only_reading_roles_widen_what_a_terminal_reads() {
 }
 
 #[test]
-fn no_event_names_a_foreign_container_and_every_clearance_of_an_own_one_arrives() {
-    for reader in [terminal("T1"), reader(&[(Role::Operator, Some("T1"))])] {
+fn events_hide_foreign_containers_and_include_own_clearances() {
+    for reader in [terminal_reader("T1"), reader(&[(Role::Operator, Some("T1"))])] {
         let alarms = [
             "exit",
             "alone",
@@ -80,61 +80,61 @@ fn no_event_names_a_foreign_container_and_every_clearance_of_an_own_one_arrives(
             alarm: format!("{kind}:{}", samples::equipment()).parse().unwrap(),
         });
         for event in samples::events().into_iter().chain(alarms) {
-            let foreign = shown(&reader, &event, Custody::Foreign);
+            let foreign = encode_for(&reader, &event, Custody::Foreign);
             let text = format!("{foreign:?}");
             assert!(!text.contains(samples::equipment().as_str()), "{text}");
             assert!(foreign.inspections.is_empty() && foreign.may_leave.is_none(), "{text}");
             assert_eq!(foreign.entry, 3);
-            let own = shown(&reader, &event, Custody::Own);
+            let own = encode_for(&reader, &event, Custody::Own);
             assert_eq!(own.may_leave, event.clearance(), "{}", event.kind());
         }
     }
 }
 
 #[test]
-fn a_system_gets_decisions_without_officers_reasons_weights_or_policies() {
+fn system_role_sees_no_officers_reasons_weights_or_policies() {
     let system = reader(&[(Role::System, None)]);
-    let alone = Event::AlarmRaised {
+    let alarm = Event::AlarmRaised {
         alarm: AlarmKey::Alone(samples::equipment()),
         detail: SECRET.to_owned(),
     };
-    for event in [ruling(Ruling::Seize), alone] {
-        let public = shown(&system, &event, Custody::Own);
+    for event in [ruling(Ruling::Seize), alarm] {
+        let public = encode_for(&system, &event, Custody::Own);
         let text = format!("{public:?}");
         assert!(!text.contains(SECRET) && !text.contains(OFFICER), "{text}");
         assert!(public.kind == event.kind() && public.details.is_some() && public.redacted());
     }
     for event in samples::events() {
-        let text = format!("{:?}", shown(&system, &event, Custody::Own));
+        let text = format!("{:?}", encode_for(&system, &event, Custody::Own));
         for part in ["MilliDecibans", "decibans\\\"", "coefficients", "Reason {"] {
             assert!(!text.contains(part), "{text}");
         }
     }
 
     let policy = Policy::first();
-    let case = samples::concluded(&policy);
-    let all = encode_inspection(&case, Some(&policy), InspectionView::Full, Timestamp(0));
-    let public = system.redact_inspection(&case, all.clone());
+    let case = samples::concluded_inspection(&policy);
+    let full = encode_inspection(&case, Some(&policy), InspectionView::Full, Timestamp(0));
+    let public = system.redact_inspection(&case, full.clone());
     let text = format!("{public:?}");
     assert!(
         !text.to_lowercase().contains("decibans") && !text.contains("Reason {"),
         "{text}"
     );
-    assert_eq!((public.stage, &public.manifest), (all.stage, &all.manifest));
-    assert_eq!(public.conclusion.unwrap().tier, all.conclusion.unwrap().tier);
+    assert_eq!((public.stage, &public.manifest), (full.stage, &full.manifest));
+    assert_eq!(public.conclusion.unwrap().tier, full.conclusion.unwrap().tier);
 }
 
 #[test]
-fn a_move_revokes_the_release_at_the_former_terminal_and_hands_it_to_the_new_one() {
+fn move_transfers_the_release_to_the_new_terminal() {
     let mut announcement = samples::announcement();
     announcement.terminal = "T1".parse().unwrap();
     let announced = Event::Announced {
-        inspection: NO,
+        inspection: INSPECTION,
         announcement,
         findings: Vec::new(),
     };
     let moved = Event::Amended {
-        inspection: NO,
+        inspection: INSPECTION,
         equipment: samples::equipment(),
         amendment: Amendment {
             terminal: Some("T2".parse().unwrap()),
@@ -148,8 +148,8 @@ fn a_move_revokes_the_release_at_the_former_terminal_and_hands_it_to_the_new_one
     let mut whereabouts = Whereabouts::announced(&announced).unwrap();
     let mut clearances = |entry, event: &Event| {
         whereabouts.follow(EntryNo(entry), event);
-        ["T1", "T2", "T3"].map(terminal).map(|reader| {
-            let public = shown(&reader, event, whereabouts.custody(&reader, EntryNo(entry)));
+        ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
+            let public = encode_for(&reader, event, whereabouts.custody(&reader, EntryNo(entry)));
             assert_eq!(public.kind == WITHHELD, public.may_leave.is_none());
             public.may_leave
         })
@@ -161,11 +161,11 @@ fn a_move_revokes_the_release_at_the_former_terminal_and_hands_it_to_the_new_one
 }
 
 #[test]
-fn the_destination_of_a_permit_expects_the_container_and_gets_its_clearance_on_arrival() {
+fn destination_receives_permit_events_and_clearance_on_arrival() {
     let mut announcement = samples::announcement();
     announcement.terminal = "T1".parse().unwrap();
     let announced = Event::Announced {
-        inspection: NO,
+        inspection: INSPECTION,
         announcement,
         findings: Vec::new(),
     };
@@ -180,7 +180,7 @@ fn the_destination_of_a_permit_expects_the_container_and_gets_its_clearance_on_a
         amendment.terminal = Some("T2".parse().unwrap());
     }
     let mut whereabouts = Whereabouts::announced(&announced).unwrap();
-    let course = [
+    let steps = [
         (sample("move_permitted"), ["move_permitted", "move_permitted"]),
         (sample("permit_cancelled"), ["permit_cancelled", "permit_cancelled"]),
         (sample("move_permitted"), ["move_permitted", "move_permitted"]),
@@ -198,40 +198,40 @@ fn the_destination_of_a_permit_expects_the_container_and_gets_its_clearance_on_a
         (sample("move_started"), ["move_started", "move_started"]),
         (sample("visit_closed"), ["permit_cancelled", "visit_closed false"]),
     ];
-    for (entry, (event, [first, second])) in (1..).map(EntryNo).zip(course) {
+    for (entry, (event, [expected_t1, expected_t2])) in (1..).map(EntryNo).zip(steps) {
         // A retry applies an event twice.
         for _ in 0..2 {
             whereabouts.follow(entry, &event);
-            let told = ["T1", "T2", "T3"].map(terminal).map(|reader| {
-                let public = shown(&reader, &event, whereabouts.custody(&reader, entry));
+            let received = ["T1", "T2", "T3"].map(terminal_reader).map(|reader| {
+                let public = encode_for(&reader, &event, whereabouts.custody(&reader, entry));
                 assert!(!format!("{public:?}").contains(SECRET));
                 match public.may_leave {
                     Some(may_leave) => format!("{} {may_leave}", public.kind),
                     None => public.kind.replace(WITHHELD, ""),
                 }
             });
-            assert_eq!(told, [first, second, ""], "{entry}");
+            assert_eq!(received, [expected_t1, expected_t2, ""], "{entry}");
         }
     }
     assert!(whereabouts.is_closed());
 }
 
 #[test]
-fn a_terminal_does_not_learn_that_a_collector_raised_an_alarm() {
+fn collector_alarms_are_hidden_from_terminals() {
     let key = AlarmKey::Collector(samples::equipment());
-    assert_eq!(terminal("T1").redact_alarm(&key, pb::Alarm::default()), None);
+    assert_eq!(terminal_reader("T1").redact_alarm(&key, pb::Alarm::default()), None);
     let cleared = Event::AlarmCleared { alarm: key };
-    let public = terminal("T1").encode_event(EntryNo(3), &leaf(cleared), &[(NO, Custody::Own)]);
+    let public = terminal_reader("T1").encode_event(EntryNo(3), &leaf(cleared), &[(INSPECTION, Custody::Own)]);
     assert_eq!(public.kind, WITHHELD);
 }
 
 #[test]
-fn a_terminal_sees_only_its_own_refusals_and_undelivered_holds_and_no_text() {
+fn terminal_sees_only_its_own_delivery_alarms_without_text() {
     for name in ["refused:T1", "undelivered:T1"] {
-        let detail = |at| {
-            terminal(at)
+        let detail = |terminal_name| {
+            terminal_reader(terminal_name)
                 .redact_alarm(&name.parse().unwrap(), pb::Alarm::default())
-                .map(|shown| shown.detail)
+                .map(|alarm| alarm.detail)
         };
         assert_eq!(["T1", "T2"].map(detail), [Some(WITHHELD_TEXT.to_owned()), None]);
     }

@@ -49,8 +49,8 @@ pub(super) fn decode_windows(windows: Vec<pb::EnergyWindow>) -> Result<Vec<Energ
             (0.0, 0.0) => None,
             (low, high) if low >= 0.0 && high > low && high.is_finite() => Some((low, high)),
             (low, high) => {
-                let why = format!("{low} to {high} keV is not an energy range; leave both at 0 if they are unknown");
-                return Err(InvalidField::new("high_kev", why));
+                let reason = format!("{low} to {high} keV is not an energy range; leave both at 0 if they are unknown");
+                return Err(InvalidField::new("high_kev", reason));
             }
         };
         Ok(EnergyWindow {

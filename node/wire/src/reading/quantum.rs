@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn samples_come_in_pairs_and_share_one_limit() {
-        let read = nqr(vec![1, -2, 3, i32::MIN], vec![]).unwrap();
-        assert_eq!(read.echo_train, [Iq { i: 1, q: -2 }, Iq { i: 3, q: i32::MIN }]);
+        let decoded = nqr(vec![1, -2, 3, i32::MIN], vec![]).unwrap();
+        assert_eq!(decoded.echo_train, [Iq { i: 1, q: -2 }, Iq { i: 3, q: i32::MIN }]);
         assert_eq!(nqr(vec![1, 2, 3], vec![]).unwrap_err(), "echo_train");
         assert_eq!(nqr(vec![], vec![1]).unwrap_err(), "reference");
         let full = vec![0; 2 * NQR_SAMPLES_MAX];
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn each_sensor_has_a_value_for_each_position_within_the_limits() {
+    fn profile_requires_one_value_per_position_and_enforces_limits() {
         let profile = |positions: usize, fields: &[usize]| {
             decode_profile(pb::MagneticProfile {
                 positions_mm: vec![0; positions],

@@ -5,11 +5,11 @@ use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::rollout::{Band, Canary, Comparison, Side};
 
-use super::{SECRET, concluded, with_golden_events};
+use super::{SECRET, concluded_inspection, with_golden_events};
 
 /// Returns events for an observe-only lane.
 pub(crate) fn observing_events() -> Vec<Event> {
-    let case = concluded(&Policy::first());
+    let case = concluded_inspection(&Policy::first());
     let conclusion = case.conclusion.as_deref().unwrap();
     vec![
         Event::LaneModeSet {
@@ -29,7 +29,7 @@ pub(crate) fn observing_events() -> Vec<Event> {
 
 /// Returns events about a candidate policy, which only customs may see.
 pub(crate) fn candidate_events() -> Vec<Event> {
-    let (case, policy) = (concluded(&Policy::first()), Policy::first().digest());
+    let (case, policy) = (concluded_inspection(&Policy::first()), Policy::first().digest());
     let verdict = &case.conclusion.as_deref().unwrap().verdict;
     let comparison = Comparison::of(
         &case,

@@ -12,7 +12,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::{Channel, Controls, Ground, History, Hold, ListHit, Selection, SelectionPolicy};
 use portcullis_domain::targeting::{Action, Condition, Expr, RuleSpec};
 
-use super::{concluded, equipment, with_golden_events};
+use super::{concluded_inspection, equipment, with_golden_events};
 
 /// A marker included in every confidential text, so that tests can detect leaks.
 pub(crate) const SECRET: &str = "tip-off";
@@ -92,8 +92,8 @@ fn examination() -> Examination {
 }
 
 /// Returns an examined inspection that is on hold, has a reversed seizure and has no conclusion.
-pub(crate) fn examined() -> Inspection {
-    let mut case = concluded(&selective_policy());
+pub(crate) fn examined_inspection() -> Inspection {
+    let mut case = concluded_inspection(&selective_policy());
     (case.conclusion, case.stage) = (None, Stage::Held);
     case.adjudications[0].reason = format!("seizure reversed: {SECRET}");
     case.targeting.selection = Some(selection());

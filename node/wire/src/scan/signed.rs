@@ -63,29 +63,29 @@ impl SignedRecord {
 
     /// Decodes the signed message. Returns `None` if it is malformed.
     pub fn fields(&self) -> Option<SignedFields> {
-        let (names, public) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
-        decode_fields(public, Digest(*names)).ok()
+        let (names_digest, public) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
+        decode_fields(public, Digest(*names_digest)).ok()
     }
 }
 
-fn decode_fields(public: &[u8], names: Digest) -> Result<SignedFields, CodecError> {
-    let from = &mut Reader::new(public);
-    let id = Digest::take(from)?;
-    let _captured_at_ms = u64::take(from)?;
-    let containers = Canonical::take(from)?;
-    Setup::take(from)?;
-    let findings = Canonical::take(from)?;
+fn decode_fields(public: &[u8], names_digest: Digest) -> Result<SignedFields, CodecError> {
+    let reader = &mut Reader::new(public);
+    let id = Digest::take(reader)?;
+    let _captured_at_ms = u64::take(reader)?;
+    let containers = Canonical::take(reader)?;
+    Setup::take(reader)?;
+    let findings = Canonical::take(reader)?;
     let mut files = Vec::new();
-    while from.remaining() > 0 {
+    while reader.remaining() > 0 {
         files.push((
-            FileKind::take(from)?,
-            u64::take(from)?,
-            <Option<Digest> as Canonical>::take(from)?,
+            FileKind::take(reader)?,
+            u64::take(reader)?,
+            <Option<Digest> as Canonical>::take(reader)?,
         ));
     }
     Ok(SignedFields {
         id,
-        revision: revision_of(public, names),
+        revision: revision_of(public, names_digest),
         containers,
         findings,
         files,

@@ -127,9 +127,9 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
     let files = invalid::list("files", record.files, FILES_MAX, decode_file)?;
     for (kind, _) in KINDS.into_iter().filter(|(kind, _)| kind.is_interpreted()) {
         if files.iter().filter(|file| file.kind == kind).count() > INTERPRETED_MAX {
-            let why =
+            let reason =
                 format!("at most {INTERPRETED_MAX} files of one kind are interpreted; send the others as KIND_RAW");
-            return Err(InvalidField::new("files", why));
+            return Err(InvalidField::new("files", reason));
         }
     }
     Ok(Submission {
@@ -153,8 +153,8 @@ fn decode_file(file: pb::ScanFile) -> Result<SubmittedFile, InvalidField> {
     let (kind, _) = kind.ok_or_else(|| InvalidField::missing("kind"))?;
     let length = file.content.len() as u64;
     if length > FILE_BYTES_MAX as u64 {
-        let why = format!("it has more than {} MiB; send only its size", FILE_BYTES_MAX >> 20);
-        return Err(InvalidField::new("content", why));
+        let reason = format!("it has more than {} MiB; send only its size", FILE_BYTES_MAX >> 20);
+        return Err(InvalidField::new("content", reason));
     }
     if length > 0 && file.size > 0 && file.size != length {
         return Err(InvalidField::new("size", format!("the content has {length} bytes")));
@@ -173,7 +173,12 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
         Ok(pb::scan_setup::Order::Unspecified) => Order::Unknown,
         Ok(pb::scan_setup::Order::LeftToRight) => Order::LeftToRight,
         Ok(pb::scan_setup::Order::RightToLeft) => Order::RightToLeft,
-        Err(_) => return Err(InvalidField::new("order", format!("{} is not a known order", setup.order))),
+        Err(_) => {
+            return Err(InvalidField::new(
+                "order",
+                format!("{} is not a known order", setup.order),
+            ));
+        }
     };
     if setup
         .low_endpoint_kev
@@ -193,8 +198,8 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
     })
 }
 
-pub(super) fn revision_of(public: &[u8], names: Digest) -> Digest {
-    Digest::of(&[public, &names.0[..2]].concat())
+pub(super) fn revision_of(public: &[u8], names_digest: Digest) -> Digest {
+    Digest::of(&[public, &names_digest.0[..2]].concat())
 }
 
 impl Submission {
@@ -224,25 +229,25 @@ impl Submission {
 
     /// Combines the record's findings with `content_findings` and findings about missing files. The vendor's alarms
     /// come first, so truncation never drops them.
-    pub fn all_findings(&self, of_contents: &[Finding]) -> Vec<Finding> {
-        let mut findings = [&self.findings[..], of_contents].concat();
+    pub fn all_findings(&self, content_findings: &[Finding]) -> Vec<Finding> {
+        let mut findings = [&self.findings[..], content_findings].concat();
         let absent = self.files.iter().filter(|file| file.content.is_none());
         let (needed, others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
         let is_explained = findings.iter().any(|one| one.code == FindingCode::ScanUnreadable);
-        let mut note = |code, detail: String| findings.push(Finding::new(code, "files", detail));
+        let mut add_finding = |code, detail: String| findings.push(Finding::new(code, "files", detail));
         if !needed.is_empty() {
-            note(
+            add_finding(
                 FindingCode::ScanUnreadable,
                 format!("it lacks {} of its images or portal records", needed.len()),
             );
         } else if !is_explained && !self.files.iter().any(|file| file.kind.is_interpreted()) {
-            note(
+            add_finding(
                 FindingCode::ScanUnreadable,
                 "the record has no X-ray image and no portal record".to_owned(),
             );
         }
         if !others.is_empty() {
-            note(
+            add_finding(
                 FindingCode::ElementUnused,
                 format!(
                     "{} of its other files are missing, or stayed at the scanner",
@@ -280,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn every_change_gives_a_new_revision_and_signature_of_the_same_scan() {
+    fn edits_change_revision_and_signed_bytes_but_not_id() {
         let first = decode_record(record()).unwrap();
         let changes: [fn(&mut pb::ScanRecord); 5] = [
             |record| record.plates.push("HH-A 1".to_owned()),
@@ -299,39 +304,40 @@ mod tests {
     }
 
     #[test]
-    fn illegible_numbers_are_kept_and_a_valid_one_counts_once() {
+    fn retains_illegible_numbers_and_deduplicates_valid_numbers() {
         let numbers = ["msku 123456-5", "MSKU1234565", "MSKU12?4565", "NOREAD", "NOREAD", "???"];
         let containers = numbers.map(str::to_owned).into();
-        let read = decode_record(pb::ScanRecord { containers, ..record() })
+        let decoded = decode_record(pb::ScanRecord { containers, ..record() })
             .unwrap()
             .containers;
-        let read = Vec::from_iter(
-            read.iter()
+        let decoded = Vec::from_iter(
+            decoded
+                .iter()
                 .map(|number| &number.as_str()[..number.as_str().len().min(11)]),
         );
-        assert_eq!(read[..3], ["MSKU1234565", "MSKU124565", "NOREAD"]);
-        assert!(read.len() == 5 && read[3..].iter().all(|number| number.starts_with("NOID")));
+        assert_eq!(decoded[..3], ["MSKU1234565", "MSKU124565", "NOREAD"]);
+        assert!(decoded.len() == 5 && decoded[3..].iter().all(|number| number.starts_with("NOID")));
     }
 
     #[test]
-    fn a_record_past_a_limit_is_refused_with_its_field() {
-        let refused = |change: fn(&mut pb::ScanRecord)| {
+    fn limit_errors_report_the_field() {
+        let rejected_field = |change: fn(&mut pb::ScanRecord)| {
             let mut changed = record();
             change(&mut changed);
             decode_record(changed).unwrap_err().field
         };
         assert_eq!(
-            refused(|one| one.files[0].content = vec![0; FILE_BYTES_MAX + 1].into()),
+            rejected_field(|input| input.files[0].content = vec![0; FILE_BYTES_MAX + 1].into()),
             "files[0].content"
         );
         assert_eq!(
-            refused(|one| one.files = vec![one.files[0].clone(); INTERPRETED_MAX + 1]),
+            rejected_field(|input| input.files = vec![input.files[0].clone(); INTERPRETED_MAX + 1]),
             "files"
         );
         assert_eq!(
-            refused(|one| one.containers = vec![String::new(); CONTAINERS_MAX + 1]),
+            rejected_field(|input| input.containers = vec![String::new(); CONTAINERS_MAX + 1]),
             "containers"
         );
-        assert_eq!(refused(|one| one.captured_at_ms /= 1000), "captured_at_ms");
+        assert_eq!(rejected_field(|input| input.captured_at_ms /= 1000), "captured_at_ms");
     }
 }

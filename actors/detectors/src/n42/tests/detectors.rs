@@ -6,15 +6,15 @@ use portcullis_domain::reading::DetectorMaterial;
 use super::*;
 
 /// Parses a single-sample document and returns its first detector's counts, converted as for a replay.
-fn sent(text: &str) -> DetectorCounts {
+fn first_detector(text: &str) -> DetectorCounts {
     let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(record.samples.len(), 1, "{text}");
     RadiationSample::from(record.samples[0].clone()).detectors.remove(0)
 }
 
-fn of_kind(code: &str) -> String {
+fn definitions_with_kind(code: &str) -> String {
     let category = "</RadDetectorCategoryCode>";
-    PARTS.replacen(
+    DEFINITIONS.replacen(
         category,
         &format!("{category}<RadDetectorKindCode>{code}</RadDetectorKindCode>"),
         1,
@@ -22,33 +22,37 @@ fn of_kind(code: &str) -> String {
 }
 
 #[test]
-fn material_and_resolution_reach_the_sample_from_the_form_of_2012() {
+fn parses_2012_material_and_resolution() {
     let fwhm = "<FWHMCalibration id='r'><EnergyValues>100 400 1600</EnergyValues><FWHMValues>10 20 40</FWHMValues></FWHMCalibration>";
     let content = measurement("Foreground", 0, 1, &spectrum_2012("g", "c", 5));
-    let description = sent(&form_2012(&format!("{}{fwhm}{content}", of_kind("LaBr3")))).description;
+    let description = first_detector(&form_2012(&format!(
+        "{}{fwhm}{content}",
+        definitions_with_kind("LaBr3")
+    )))
+    .description;
     assert_eq!(description.material, Some(DetectorMaterial::LaBr3));
     assert!((description.fwhm_662_kev.unwrap() - 661.657_f64.sqrt()).abs() < 1e-6);
-    let undeclared = sent(&form_2012(&format!("{PARTS}{content}")));
+    let undeclared = first_detector(&form_2012(&format!("{DEFINITIONS}{content}")));
     assert_eq!(undeclared.description, DetectorDescription::default());
 }
 
 #[test]
-fn the_germanium_portal_declares_its_resolution_in_channels() {
+fn converts_germanium_resolution_from_channels_to_kev() {
     let Some(bytes) = test_data::load("n42/passthrough.n42") else {
         return;
     };
     let record = read_with(&bytes, Spectra::SumOnly).unwrap();
-    for share in record.samples.iter().flat_map(|sample| &sample.detectors) {
-        assert_eq!(share.description.material, Some(DetectorMaterial::HpGe));
+    for detector in record.samples.iter().flat_map(|sample| &sample.detectors) {
+        assert_eq!(detector.description.material, Some(DetectorMaterial::HpGe));
         assert!(
-            (1.2..2.0).contains(&share.description.fwhm_662_kev.unwrap()),
-            "{share:?}"
+            (1.2..2.0).contains(&detector.description.fwhm_662_kev.unwrap()),
+            "{detector:?}"
         );
     }
 }
 
 #[test]
-fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
+fn parses_energy_windows_from_one_list_or_several_elements() {
     let ranges = |id: &str, starts: &str, ends: &str| {
         format!(
             "<EnergyWindows id='{id}'><WindowStartEnergyValues>{starts}</WindowStartEnergyValues>\
@@ -61,7 +65,7 @@ fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
         )
     };
     let in_2012 = |ranges: String, counts: String| {
-        form_2012(&(of_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
+        form_2012(&(definitions_with_kind("PVT") + &ranges + &measurement("Foreground", 0, 1, &counts)))
     };
     let in_2006 = |start: u32, end: u32, counts: u32| {
         format!(
@@ -77,7 +81,7 @@ fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
         ),
         form_2006(&(in_2006(20, 200, 70) + &in_2006(200, 3_000, 30))),
     ] {
-        let panel = sent(&text);
+        let panel = first_detector(&text);
         let windows: Vec<_> = panel
             .windows
             .iter()
@@ -96,16 +100,16 @@ fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
 }
 
 #[test]
-fn deviation_pairs_move_a_line_to_its_true_energy_in_both_forms() {
+fn deviation_pairs_correct_line_energy_in_both_editions() {
     // The uncorrected calibration polynomial puts this line at 78 to 81 keV.
     let line = "<ChannelData>".to_owned() + &"0 ".repeat(26) + "1000 " + &"0 ".repeat(997) + "</ChannelData>";
     let pairs =
         "<NonlinearityCorrection><Deviation>60 -20</Deviation><Deviation>1460 0</Deviation></NonlinearityCorrection>";
-    let of_detector = pairs.replacen('>', " Detector='A'>", 1);
-    let in_2006 = |own: &str, shared: &str, detector: &str| {
+    let pairs_for_a = pairs.replacen('>', " Detector='A'>", 1);
+    let in_2006 = |inline: &str, shared: &str, detector: &str| {
         let information = format!("<InstrumentInformation>{shared}</InstrumentInformation>");
         form_2006(&format!(
-            "<Spectrum Detector='{detector}'>{CALIBRATION}{own}{line}</Spectrum>"
+            "<Spectrum Detector='{detector}'>{CALIBRATION}{inline}{line}</Spectrum>"
         ))
         .replace("<InstrumentInformation/>", &information)
     };
@@ -119,14 +123,14 @@ fn deviation_pairs_move_a_line_to_its_true_energy_in_both_forms() {
             &format!("<Spectrum energyCalibrationReference='c'>{line}</Spectrum>")
         )
     ));
-    for (text, wanted_kev) in [
+    for (text, expected_kev) in [
         (in_2006(pairs, "", "A"), 59.6),
         (in_2006("", pairs, "A"), 59.6),
-        (in_2006("", &of_detector, "A"), 59.6),
-        (in_2006("", &of_detector, "B"), 79.5),
+        (in_2006("", &pairs_for_a, "A"), 59.6),
+        (in_2006("", &pairs_for_a, "B"), 79.5),
         (in_2012, 59.6),
     ] {
-        let spectrum = sent(&text).spectrum.unwrap();
+        let spectrum = first_detector(&text).spectrum.unwrap();
         let energy = |channel: usize| calibration::evaluate(&spectrum.calibration_kev, channel as f64 + 0.5);
         let weighted = spectrum
             .counts
@@ -134,12 +138,15 @@ fn deviation_pairs_move_a_line_to_its_true_energy_in_both_forms() {
             .enumerate()
             .map(|(at, counts)| energy(at) * f64::from(*counts));
         let centroid = weighted.sum::<f64>() / 1_000.0;
-        assert!((centroid - wanted_kev).abs() < 1.0, "{centroid} keV, not {wanted_kev}");
+        assert!(
+            (centroid - expected_kev).abs() < 1.0,
+            "{centroid} keV, not {expected_kev}"
+        );
     }
 }
 
 #[test]
-fn the_parts_of_one_interval_are_one_sample() {
+fn merges_partial_samples_of_one_interval() {
     let neutrons = "</DetectorMeasurement><DetectorMeasurement Detector='N' DetectorType='Neutron'>\
                     <GrossCountMeasurement><GrossCounts>4</GrossCounts></GrossCountMeasurement></DetectorMeasurement>";
     let in_2006 = |number: &str, source: &str| {
@@ -148,7 +155,7 @@ fn the_parts_of_one_interval_are_one_sample() {
         ))
         .replace("</DetectorMeasurement>", neutrons)
     };
-    let apart =
+    let per_detector =
         measurement("Foreground", 0, 1, &gross_2012("g", 3)) + &measurement("Foreground", 0, 1, &gross_2012("n", 4));
     for (text, class) in [
         (
@@ -160,12 +167,15 @@ fn the_parts_of_one_interval_are_one_sample() {
             SampleClass::Foreground,
         ),
         (in_2006("SampleNumber='7'", ""), SampleClass::Unspecified),
-        (form_2012(&format!("{PARTS}{apart}")), SampleClass::Foreground),
+        (
+            form_2012(&format!("{DEFINITIONS}{per_detector}")),
+            SampleClass::Foreground,
+        ),
     ] {
         let samples = read_text(&text).unwrap().samples;
-        let found = |sample: &Sample| (sample.class, gamma(sample), sample.counts(DetectorKind::Neutron));
+        let summary = |sample: &Sample| (sample.class, gamma(sample), sample.counts(DetectorKind::Neutron));
         assert_eq!(
-            samples.iter().map(found).collect::<Vec<_>>(),
+            samples.iter().map(summary).collect::<Vec<_>>(),
             [(class, 3, Some(4))],
             "{text}"
         );
@@ -173,7 +183,7 @@ fn the_parts_of_one_interval_are_one_sample() {
 }
 
 #[test]
-fn a_long_unlabelled_count_in_an_empty_lane_is_the_background() {
+fn long_unoccupied_sample_is_labelled_background() {
     let interval = |seconds: u32, occupied: u8| {
         format!(
             "<DetectorData><SampleRealTime>PT{seconds}S</SampleRealTime><Occupied>{occupied}</Occupied>\

@@ -3,7 +3,7 @@
 use super::*;
 
 /// Parses `text` and returns the field of each `ElementUnused` finding.
-fn unused(text: &str) -> Vec<String> {
+fn unused_elements(text: &str) -> Vec<String> {
     let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let unused = record
         .findings
@@ -13,16 +13,17 @@ fn unused(text: &str) -> Vec<String> {
 }
 
 /// Returns `text` with `extra` appended inside the first `parent` element.
-fn with(text: &str, parent: &str, extra: &str) -> String {
+fn with_child(text: &str, parent: &str, extra: &str) -> String {
     let end = format!("</{parent}>");
     assert!(text.contains(&end), "{parent}");
     text.replacen(&end, &format!("{extra}{end}"), 1)
 }
 
 #[test]
-fn what_the_reader_of_2012_leaves_out_is_reported() {
-    let sound = form_2012(
-        &(PARTS.to_owned() + &measurement("Foreground", 0, 1, &(spectrum_2012("g", "c", 5) + &gross_2012("n", 2)))),
+fn reports_unused_2012_elements() {
+    let valid = form_2012(
+        &(DEFINITIONS.to_owned()
+            + &measurement("Foreground", 0, 1, &(spectrum_2012("g", "c", 5) + &gross_2012("n", 2)))),
     );
     let other_scale = "<EnergyCalibration id='c'><CoefficientValues>0 61 0</CoefficientValues></EnergyCalibration>";
     for (parent, extra, reported) in [
@@ -60,7 +61,7 @@ fn what_the_reader_of_2012_leaves_out_is_reported() {
             Some("Vendor"),
         ),
         ("RadInstrumentData", "<Vendor><Colour>red</Colour></Vendor>", None),
-        ("RadInstrumentData", PARTS, None),
+        ("RadInstrumentData", DEFINITIONS, None),
         (
             "RadMeasurement",
             "<Remark>x</Remark><DoseRate><DoseRateValue>1</DoseRateValue></DoseRate>",
@@ -68,7 +69,7 @@ fn what_the_reader_of_2012_leaves_out_is_reported() {
         ),
     ] {
         assert_eq!(
-            unused(&with(&sound, parent, extra)),
+            unused_elements(&with_child(&valid, parent, extra)),
             Vec::from_iter(reported),
             "{extra}"
         );
@@ -76,12 +77,13 @@ fn what_the_reader_of_2012_leaves_out_is_reported() {
 }
 
 #[test]
-fn what_the_reader_of_2006_leaves_out_is_reported() {
-    let sound = form_2006(&format!(
+fn reports_unused_2006_elements() {
+    let valid = form_2006(&format!(
         "<Spectrum Detector='A'>{CALIBRATION}<ChannelData>1 2</ChannelData></Spectrum>\
          <GrossCountMeasurement Detector='N' DetectorType='Neutron'><GrossCounts>2</GrossCounts></GrossCountMeasurement>"
     ));
-    let of_nobody = "<NonlinearityCorrection Detector='B'><Deviation>60 -20</Deviation></NonlinearityCorrection>";
+    let for_unknown_detector =
+        "<NonlinearityCorrection Detector='B'><Deviation>60 -20</Deviation></NonlinearityCorrection>";
     for (parent, extra, reported) in [
         ("Spectrum", CALIBRATION, Some("Calibration")),
         (
@@ -90,7 +92,7 @@ fn what_the_reader_of_2006_leaves_out_is_reported() {
             Some("Calibration"),
         ),
         ("Measurement", CALIBRATION, Some("Calibration")),
-        ("Measurement", of_nobody, Some("NonlinearityCorrection")),
+        ("Measurement", for_unknown_detector, Some("NonlinearityCorrection")),
         ("Equation", "<Coefficients>0 9 0</Coefficients>", Some("Coefficients")),
         ("Calibration", "<GainShift>1.1</GainShift>", Some("GainShift")),
         (
@@ -116,25 +118,25 @@ fn what_the_reader_of_2006_leaves_out_is_reported() {
         ("DetectorData", "<Speed>2</Speed>", None),
     ] {
         assert_eq!(
-            unused(&with(&sound, parent, extra)),
+            unused_elements(&with_child(&valid, parent, extra)),
             Vec::from_iter(reported),
             "{extra}"
         );
     }
     assert_eq!(
-        unused(&sound.replace("<ChannelData>", "<ChannelData Start='20'>")),
+        unused_elements(&valid.replace("<ChannelData>", "<ChannelData Start='20'>")),
         ["ChannelData"]
     );
     let many: String = (0..100).map(|number| format!("<Own{number}>1</Own{number}>")).collect();
     assert_eq!(
-        unused(&with(&sound, "Spectrum", &many)).len(),
+        unused_elements(&with_child(&valid, "Spectrum", &many)).len(),
         9,
         "eight individual findings, plus one for the rest"
     );
 }
 
 #[test]
-fn a_file_of_another_type_is_named_with_what_to_do() {
+fn wrong_file_type_error_names_the_type_and_remedy() {
     for (file, name, advice) in [
         ("26-spectrum.spe", "SPE", "convert it to N42"),
         ("26-image.tif", "TIFF", "X-ray image"),

@@ -4,8 +4,8 @@
 use std::ops::Range;
 
 use super::baseline::Baseline;
-use super::profile::{Profile, Share, Tally, Total};
-use crate::radiation::background::SYSTEMATIC;
+use super::profile::{CountSubset, Profile, Tally, Total};
+use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
 /// The conventional portal monitor threshold, in standard deviations of the background.
 const GROSS_SIGMAS: f64 = 5.0;
@@ -28,14 +28,14 @@ pub(super) const POINT_SECONDS: [f64; 2] = [1.0, 2.0];
 
 /// Returns an officer-facing description of the first criterion that triggers, if any.
 pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
-    gross(profile, baseline)
-        .or_else(|| one_panel(profile, baseline))
+    total_excess(profile, baseline)
+        .or_else(|| single_panel_excess(profile, baseline))
         .or_else(|| peak_in_shadow(profile, baseline))
         .or_else(|| low_energy_excess(profile))
 }
 
 /// Applies the five-sigma rule to the most recent second. Used while the vehicle is still passing.
-pub(super) fn latest(total: &Total, baseline: &Baseline) -> Option<String> {
+pub(super) fn check_last_second(total: &Total, baseline: &Baseline) -> Option<String> {
     let run = total.second_before(total.len());
     five_sigma(total, &run, baseline).then(|| gross_detail(total, &run))
 }
@@ -63,13 +63,13 @@ fn sigmas_above(tally: Tally, ceiling: f64, dispersion: f64, variance: f64) -> f
 }
 
 /// Tests the total of all panels with the five-sigma rule, and over longer runs for the benefit of small detectors.
-fn gross(profile: &Profile, baseline: &Baseline) -> Option<String> {
+fn total_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let total = &profile.total;
     let seconds = (1..=total.len()).map(|end| total.second_before(end));
     let longer = [2.0, 4.0, 8.0]
         .into_iter()
         .flat_map(|seconds| profile.runs(&profile.all(), seconds));
-    let variance = baseline.variance + SYSTEMATIC.powi(2);
+    let variance = baseline.variance + MEASURED_SYSTEMATIC_ERROR.powi(2);
     let sigmas =
         |run: &Range<usize>| sigmas_above(total.series.over(run), baseline.ceiling, profile.dispersion, variance);
     let alarms = seconds
@@ -82,17 +82,17 @@ fn gross(profile: &Profile, baseline: &Baseline) -> Option<String> {
 
 fn gross_detail(total: &Total, run: &Range<usize>) -> String {
     let level = total.series.over(run).level().unwrap_or(0.0);
-    format!("{level:.2} times the background {}", when(total, run))
+    format!("{level:.2} times the background {}", format_time(total, run))
 }
 
 /// Detects a source near one panel that is hidden in the total by the shadow on the other panels.
-fn one_panel(profile: &Profile, baseline: &Baseline) -> Option<String> {
+fn single_panel_excess(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let all = profile.all();
     profile.panels.iter().find_map(|(name, panel)| {
         let variance = panel.variance + PANEL_SYSTEMATIC.powi(2);
         let sigmas =
             |run: &Range<usize>| sigmas_above(panel.series.over(run), baseline.ceiling, profile.dispersion, variance);
-        let lasts = |run: &Range<usize>| match all.len() {
+        let is_sustained = |run: &Range<usize>| match all.len() {
             1 => sigmas(run) >= PANEL_SIGMAS * std::f64::consts::SQRT_2,
             _ => {
                 run.end + run.len() <= all.end
@@ -102,12 +102,12 @@ fn one_panel(profile: &Profile, baseline: &Baseline) -> Option<String> {
         let run = [0.5, 1.0, 2.0]
             .into_iter()
             .flat_map(|seconds| profile.runs(&all, seconds))
-            .find(lasts)?;
+            .find(is_sustained)?;
         let level = panel.series.over(&run).level()?;
         let name: String = name.chars().take(40).collect();
         Some(format!(
             "{level:.2} times the background in panel {name} {}",
-            when(&profile.total, &run)
+            format_time(&profile.total, &run)
         ))
     })
 }
@@ -121,11 +121,12 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
         let above = |flank: Range<usize>| {
             let flank = series.over(&flank);
             let rise = peak.level()? - flank.level()?;
-            let of_gap = GAP_RECOVERY * (baseline.ceiling - flank.level()?).max(0.0);
-            let of_flank = (1.0 - GAP_RECOVERY).powi(2) * flank.variance() + baseline.variance;
-            let variance = profile.dispersion * (peak.variance() + of_flank) + (SYSTEMATIC / 2.0).powi(2);
+            let gap_rise = GAP_RECOVERY * (baseline.ceiling - flank.level()?).max(0.0);
+            let flank_variance = (1.0 - GAP_RECOVERY).powi(2) * flank.variance() + baseline.variance;
+            let variance =
+                profile.dispersion * (peak.variance() + flank_variance) + (MEASURED_SYSTEMATIC_ERROR / 2.0).powi(2);
             let significant = rise >= PEAK_SIGMAS * (profile.dispersion * (peak.variance() + flank.variance())).sqrt();
-            (significant && rise - of_gap >= PEAK_SIGMAS * variance.sqrt()).then_some(rise)
+            (significant && rise - gap_rise >= PEAK_SIGMAS * variance.sqrt()).then_some(rise)
         };
         let [before, after] = flanks(run, run.len(), &all)?;
         Some(above(before)?.min(above(after)?))
@@ -137,7 +138,7 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
         let percent = 100.0 * rise(&run)?;
         Some(format!(
             "a peak of {percent:.0} % of the background within the vehicle's shadow {}",
-            when(&profile.total, &run)
+            format_time(&profile.total, &run)
         ))
     })
 }
@@ -148,10 +149,10 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
 /// does not alarm.
 fn low_energy_excess(profile: &Profile) -> Option<String> {
     let all = profile.all();
-    let softer = |share: Share<'_>, run: &Range<usize>| {
-        let (ratio, variance) = share.log_ratio(run)?;
+    let significant_ratio = |subset: CountSubset<'_>, run: &Range<usize>| {
+        let (ratio, variance) = subset.log_ratio(run)?;
         let against_background = ratio / (profile.dispersion * variance + RATIO_SYSTEMATIC.powi(2)).sqrt();
-        let [before, after] = against_flanks(profile, share, run, &all, RATIO_SYSTEMATIC)?;
+        let [before, after] = sigmas_above_flanks(profile, subset, run, &all, RATIO_SYSTEMATIC)?;
         (against_background.min(before).min(after) >= RATIO_SIGMAS).then_some(ratio)
     };
     let mut runs = POINT_SECONDS
@@ -159,26 +160,30 @@ fn low_energy_excess(profile: &Profile) -> Option<String> {
         .chain([4.0])
         .flat_map(|seconds| profile.runs(&all, seconds));
     runs.find_map(|run| {
-        let times = libm::exp(profile.low_energies().find_map(|share| softer(share, &run))?);
+        let factor = libm::exp(
+            profile
+                .low_energies()
+                .find_map(|subset| significant_ratio(subset, &run))?,
+        );
         Some(format!(
-            "{times:.2} times the background's ratio of low to high energies {}",
-            when(&profile.total, &run)
+            "{factor:.2} times the background's ratio of low to high energies {}",
+            format_time(&profile.total, &run)
         ))
     })
 }
 
 /// Returns how far the log ratio of `subset` in `run` exceeds that in each flank within `span`, in standard deviations.
-pub(super) fn against_flanks(
+pub(super) fn sigmas_above_flanks(
     profile: &Profile,
-    share: Share<'_>,
+    subset: CountSubset<'_>,
     run: &Range<usize>,
     span: &Range<usize>,
     systematic: f64,
 ) -> Option<[f64; 2]> {
-    let (ratio, variance) = share.log_ratio(run)?;
+    let (ratio, variance) = subset.log_ratio(run)?;
     let [before, after] = flanks(run, 3 * run.len(), span)?.map(|flank| {
-        let (beside, its_variance) = share.log_ratio(&flank)?;
-        Some((ratio - beside) / (profile.dispersion * (variance + its_variance) + systematic.powi(2)).sqrt())
+        let (flank_ratio, flank_variance) = subset.log_ratio(&flank)?;
+        Some((ratio - flank_ratio) / (profile.dispersion * (variance + flank_variance) + systematic.powi(2)).sqrt())
     });
     Some([before?, after?])
 }
@@ -195,6 +200,6 @@ fn flanks(run: &Range<usize>, length: usize, span: &Range<usize>) -> Option<[Ran
     flanks.iter().all(|flank| !flank.is_empty()).then_some(flanks)
 }
 
-fn when(total: &Total, run: &Range<usize>) -> String {
+fn format_time(total: &Total, run: &Range<usize>) -> String {
     format!("at {:.1} s", total.start_s(run.start).midpoint(total.start_s(run.end)))
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use super::slice::{Slice, add_bands};
 use crate::radiation::Rate;
-use crate::radiation::background::SYSTEMATIC;
+use crate::radiation::background::MEASURED_SYSTEMATIC_ERROR;
 
 /// Maximum fraction of the background that a vehicle can block.
 pub(super) const SHADOW_MAX: f64 = 0.5;
 /// Maximum ratio of the true background to the rate at the ends of a pass, where the vehicle is already close.
 const ENDS_CEILING: f64 = 1.25;
 /// Fraction of a pass that forms each end. An end lasts at least one second.
-const END_SHARE: f64 = 0.1;
+const END_FRACTION: f64 = 0.1;
 
 /// Count rates without a vehicle.
 #[derive(Debug, Clone)]
@@ -44,7 +44,7 @@ impl Baseline {
         panels.retain(|_, (counts, _)| *counts > 0.0);
         let (counts, live_s) = panels
             .values()
-            .fold((0.0, 0.0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
+            .fold((0.0, 0.0), |sum, totals| (sum.0 + totals.0, sum.1 + totals.1));
         (counts > 0.0).then(|| Self {
             panels,
             mean_cps: counts / live_s,
@@ -55,12 +55,12 @@ impl Baseline {
     }
 
     /// Builds a baseline from the measured total rate of all panels.
-    pub(super) fn of_rate(rate: Rate) -> Self {
+    pub(super) fn from_rate(rate: Rate) -> Self {
         Self {
             panels: BTreeMap::new(),
             mean_cps: rate.cps / f64::from(rate.detectors.max(1)),
             bands: Vec::new(),
-            variance: (rate.relative_sigma.powi(2) - SYSTEMATIC.powi(2)).max(0.0),
+            variance: (rate.relative_sigma.powi(2) - MEASURED_SYSTEMATIC_ERROR.powi(2)).max(0.0),
             ceiling: 1.0,
         }
     }
@@ -69,13 +69,13 @@ impl Baseline {
     /// explain, the higher one contains a source. The lower end is then used, assuming maximum shadowing.
     pub(super) fn from_ends(slices: &[Slice]) -> Option<Self> {
         let [first, last] = ends(slices)?.map(Self::measured);
-        let deepest = 1.0 / (1.0 - SHADOW_MAX);
+        let max_shadow_ceiling = 1.0 / (1.0 - SHADOW_MAX);
         let (first, last) = match (first, last) {
             (Some(first), Some(last)) => (first, last),
             // An end without counts is a dropout, and must not switch the alarms off.
             (first, last) => {
                 return Some(Self {
-                    ceiling: deepest,
+                    ceiling: max_shadow_ceiling,
                     ..first.or(last)?
                 });
             }
@@ -87,7 +87,7 @@ impl Baseline {
         };
         let (end, ceiling) = match low.mean_cps >= (1.0 - SHADOW_MAX) * high.mean_cps {
             true => (high, ENDS_CEILING),
-            false => (low, deepest),
+            false => (low, max_shadow_ceiling),
         };
         Some(Self { ceiling, ..end })
     }
@@ -108,7 +108,7 @@ impl Baseline {
 /// Returns the leading and trailing samples of a pass, or `None` if it has fewer than two.
 pub(super) fn ends(slices: &[Slice]) -> Option<[&[Slice]; 2]> {
     let seconds: f64 = slices.iter().map(|slice| slice.real_s).sum();
-    let samples = (END_SHARE.max(1.0 / seconds) * slices.len() as f64).round() as usize;
+    let samples = (END_FRACTION.max(1.0 / seconds) * slices.len() as f64).round() as usize;
     let samples = samples.max(1).min(slices.len() / 2);
     (samples > 0).then(|| [slices.split_at(samples).0, slices.split_at(slices.len() - samples).1])
 }

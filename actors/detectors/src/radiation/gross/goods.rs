@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
-use super::alarm::{POINT_SECONDS, RATIO_SIGMAS, against_flanks};
+use super::alarm::{POINT_SECONDS, RATIO_SIGMAS, sigmas_above_flanks};
 use super::baseline::SHADOW_MAX;
-use super::profile::{Profile, Share};
+use super::profile::{CountSubset, Profile};
 use super::shape::{self, Shape};
 use crate::radiation::spectral::goods::radiating;
 
@@ -19,7 +19,7 @@ const LENGTH_40_FOOT: f64 = 0.36;
 /// Maximum ratio between two panels' counts from a load on the container floor.
 const PANEL_RATIO_MAX: f64 = 2.5;
 /// Maximum increase in the natural log of the low-to-high energy ratio caused by scattering in the load.
-const SCATTER: f64 = 0.1;
+const SCATTER_LOG_RATIO_MAX: f64 = 0.1;
 /// Typical relative variation of the energy and panel ratios along a uniform load.
 const ENERGY_SYSTEMATIC: f64 = 0.025;
 const PANEL_SYSTEMATIC: f64 = 0.05;
@@ -39,12 +39,12 @@ pub(super) struct NaturalGoods {
 impl NaturalGoods {
     /// Returns `None` if the manifest declares no naturally radioactive goods.
     pub(super) fn declared(manifest: &Manifest) -> Option<Self> {
-        let of_item = |item: &GoodsItem| {
-            let alone = Manifest {
+        let classify_item = |item: &GoodsItem| {
+            let single_item = Manifest {
                 goods: vec![item.clone()],
                 ..Manifest::default()
             };
-            let (heading, known_for) = radiating(&alone)?;
+            let (heading, known_for) = radiating(&single_item)?;
             let mass_g = item.net_mass_g.or(item.gross_mass_g).or(manifest.gross_mass_g);
             // Without a mass, the limit is that of a full load.
             let thickness = mass_g.map_or(1.0, |mass_g| mass_g as f64 / THICK_LOAD_G);
@@ -54,7 +54,7 @@ impl NaturalGoods {
             .goods
             .iter()
             .filter(|_| !manifest.empty)
-            .filter_map(of_item)
+            .filter_map(classify_item)
             .collect();
         let excess = |(heading, _, thickness): &(&str, &str, f64)| full_load_excess(heading) * thickness;
         let (heading, known_for, _) = *items.iter().max_by(|a, b| excess(a).total_cmp(&excess(b)))?;
@@ -71,33 +71,34 @@ impl NaturalGoods {
     /// Returns `Ok` if the goods explain the alarm and `Err` otherwise, each with a message for the officer.
     pub(super) fn explain(&self, profile: &Profile) -> Result<String, String> {
         let Self { heading, known_for, .. } = self;
-        let refuse = |why: &str| Err(format!("{why} for the declared goods of heading {heading}"));
+        let reject = |reason: &str| Err(format!("{reason} for the declared goods of heading {heading}"));
         let levels = profile
             .runs(&profile.all(), 1.0)
             .filter_map(|run| profile.total.series.over(&run).level());
         if levels.fold(0.0, f64::max) > 1.0 + self.excess_max {
-            return refuse("too intense");
+            return reject("too intense");
         }
-        let load = match shape::of(profile, self.length_min) {
+        let load = match shape::classify(profile, self.length_min) {
             Shape::Load(samples) => samples,
-            Shape::Point => return refuse("too localised"),
-            Shape::PeakOnLoad => return refuse("too strong a peak within the load"),
-            Shape::Irregular => return refuse("too uneven along the vehicle"),
+            Shape::Point => return reject("too localised"),
+            Shape::PeakOnLoad => return reject("too strong a peak within the load"),
+            Shape::Irregular => return reject("too uneven along the vehicle"),
         };
-        let panel_peaks = |share| stands_out(profile, share, &load, PANEL_SYSTEMATIC);
-        if !even_across_panels(profile, &load) || profile.panel_shares().any(panel_peaks) {
-            return refuse("too uneven across the panels");
+        let panel_peaks = |subset| has_local_anomaly(profile, subset, &load, PANEL_SYSTEMATIC);
+        if !even_across_panels(profile, &load) || profile.panel_subsets().any(panel_peaks) {
+            return reject("too uneven across the panels");
         }
-        let other_energies =
-            |share| softer_than_natural(profile, share, &load) || stands_out(profile, share, &load, ENERGY_SYSTEMATIC);
-        if profile.low_energies().any(other_energies) {
-            return refuse("the wrong energy distribution");
+        let has_energy_anomaly = |subset| {
+            softer_than_natural(profile, subset, &load) || has_local_anomaly(profile, subset, &load, ENERGY_SYSTEMATIC)
+        };
+        if profile.low_energies().any(has_energy_anomaly) {
+            return reject("the wrong energy distribution");
         }
-        let fitting = match profile.low_energies().any(|share| share.log_ratio(&load).is_some()) {
+        let summary = match profile.low_energies().any(|subset| subset.log_ratio(&load).is_some()) {
             true => "intensity, extent and energy are consistent",
             false => "intensity and extent are consistent, energy is not measured",
         };
-        Ok(format!("heading {heading} is known for {known_for}; {fitting}"))
+        Ok(format!("heading {heading} is known for {known_for}; {summary}"))
     }
 }
 
@@ -127,19 +128,20 @@ fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
 
 /// Returns whether there are too many low-energy counts for natural radioactivity. The background also comes from
 /// potassium, radium and thorium, so such goods cannot have a softer spectrum.
-fn softer_than_natural(profile: &Profile, low: Share<'_>, load: &Range<usize>) -> bool {
+fn softer_than_natural(profile: &Profile, low: CountSubset<'_>, load: &Range<usize>) -> bool {
     let runs = POINT_SECONDS
         .into_iter()
         .flat_map(|seconds| profile.runs(&profile.all(), seconds));
     let mut ratios = runs.chain([load.clone()]).filter_map(|run| low.log_ratio(&run));
-    ratios.any(|(ratio, variance)| ratio - SCATTER > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
+    ratios
+        .any(|(ratio, variance)| ratio - SCATTER_LOG_RATIO_MAX > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
 }
 
 /// Returns whether the log ratio of `subset` has a significant local peak or dip within the load.
-fn stands_out(profile: &Profile, share: Share<'_>, load: &Range<usize>, systematic: f64) -> bool {
+fn has_local_anomaly(profile: &Profile, subset: CountSubset<'_>, load: &Range<usize>, systematic: f64) -> bool {
     let runs = POINT_SECONDS
         .into_iter()
         .flat_map(|seconds| profile.runs(load, seconds));
-    runs.filter_map(|run| against_flanks(profile, share, &run, load, systematic))
+    runs.filter_map(|run| sigmas_above_flanks(profile, subset, &run, load, systematic))
         .any(|[before, after]| before.min(after) >= RATIO_SIGMAS || before.max(after) <= -RATIO_SIGMAS)
 }

@@ -23,9 +23,9 @@ use slice::Slice;
 pub(super) use slice::WINDOW_CHANNELS_MAX;
 
 /// Minimum ratio of the lower to the higher end's rate for the ends of a pass to count as an empty lane.
-const ENDS_AGREE: f64 = 0.75;
+const END_RATE_RATIO_MIN: f64 = 0.75;
 /// Minimum relative difference from both ends that indicates a vehicle. It must also be statistically significant.
-const VEHICLE_SEEN: f64 = 0.05;
+const VEHICLE_CONTRAST_MIN: f64 = 0.05;
 
 /// Accumulates the gamma counts of a pass and evaluates the alarm criteria.
 #[derive(Debug, Clone)]
@@ -53,17 +53,17 @@ pub(super) struct Verdict {
 
 impl Monitor {
     /// Creates a monitor from the measured total background rate, if any, with no declared goods.
-    pub(super) fn of_rate(rate: Option<Rate>) -> Self {
-        Self::with(rate.map(Baseline::of_rate), None)
+    pub(super) fn from_rate(rate: Option<Rate>) -> Self {
+        Self::from_parts(rate.map(Baseline::from_rate), None)
     }
 
     /// Creates a monitor from empty-lane samples. `backgrounds` may be empty.
     pub(super) fn new(backgrounds: &[RadiationSample], manifest: &Manifest) -> Self {
-        let slices: Vec<Slice> = backgrounds.iter().map(Slice::of).collect();
-        Self::with(Baseline::measured(&slices), NaturalGoods::declared(manifest))
+        let slices: Vec<Slice> = backgrounds.iter().map(Slice::from_sample).collect();
+        Self::from_parts(Baseline::measured(&slices), NaturalGoods::declared(manifest))
     }
 
-    fn with(measured: Option<Baseline>, goods: Option<NaturalGoods>) -> Self {
+    fn from_parts(measured: Option<Baseline>, goods: Option<NaturalGoods>) -> Self {
         Self {
             measured,
             goods,
@@ -74,13 +74,13 @@ impl Monitor {
     }
 
     pub(super) fn push(&mut self, sample: &RadiationSample) {
-        let slice = Slice::of(sample);
+        let slice = Slice::from_sample(sample);
         if slice.panels.is_empty() {
             return;
         }
         if let Some(baseline) = self.measured.as_ref().filter(|_| self.alarm.is_none()) {
             self.total.push(&slice, baseline);
-            self.alarm = alarm::latest(&self.total, baseline);
+            self.alarm = alarm::check_last_second(&self.total, baseline);
         }
         self.slices.push(slice);
     }
@@ -143,14 +143,15 @@ fn shows_empty_lane(slices: &[Slice]) -> bool {
     };
     let middle = slices.get(first.len()..slices.len() - last.len()).unwrap_or_default();
     let ends = [rate(first), rate(last)];
-    let side = |(cps, sigma): (f64, f64), (end, end_sigma): (f64, f64)| {
-        let differs = (cps - end).abs() > (VEHICLE_SEEN * end).max(4.0 * libm::hypot(sigma, end_sigma));
+    let direction = |(cps, sigma): (f64, f64), (end, end_sigma): (f64, f64)| {
+        let differs = (cps - end).abs() > (VEHICLE_CONTRAST_MIN * end).max(4.0 * libm::hypot(sigma, end_sigma));
         differs.then_some(cps > end)
     };
     let mut parts = middle.chunks(2 * first.len()).map(rate);
-    let [(one, _), (other, _)] = ends;
-    one.min(other) >= ENDS_AGREE * one.max(other)
-        && parts.any(|part| matches!(ends.map(|end| side(part, end)), [Some(before), Some(after)] if before == after))
+    let [(first_cps, _), (last_cps, _)] = ends;
+    first_cps.min(last_cps) >= END_RATE_RATIO_MIN * first_cps.max(last_cps)
+        && parts
+            .any(|part| matches!(ends.map(|end| direction(part, end)), [Some(before), Some(after)] if before == after))
 }
 
 #[cfg(test)]

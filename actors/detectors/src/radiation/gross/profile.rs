@@ -9,7 +9,7 @@ use super::slice::{Slice, add_bands};
 /// Bounds memory use. Further panels contribute only to the total.
 const PANELS_MAX: usize = 64;
 /// A panel with zero counts is considered dead if at least this many were expected.
-const DEAD_COUNTS: f64 = 30.0;
+const DEAD_PANEL_EXPECTED_COUNTS: f64 = 30.0;
 
 /// Observed counts, and the counts expected from an empty lane.
 #[derive(Debug, Clone, Copy, Default)]
@@ -50,27 +50,27 @@ pub(super) struct Series(Vec<Tally>);
 
 impl Series {
     fn push(&mut self, tally: Tally) {
-        self.0.push(self.before(self.0.len()).plus(tally));
+        self.0.push(self.sum_before(self.0.len()).plus(tally));
     }
 
-    fn before(&self, sample: usize) -> Tally {
+    fn sum_before(&self, sample: usize) -> Tally {
         let last = sample.checked_sub(1).and_then(|last| self.0.get(last));
         last.copied().unwrap_or_default()
     }
 
     pub(super) fn over(&self, samples: &Range<usize>) -> Tally {
-        self.before(samples.end).minus(self.before(samples.start))
+        self.sum_before(samples.end).minus(self.sum_before(samples.start))
     }
 }
 
 /// A subset of the counts, such as one panel or the energies below a boundary, paired with the total.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Share<'p> {
+pub(super) struct CountSubset<'p> {
     part: &'p Series,
     whole: &'p Series,
 }
 
-impl Share<'_> {
+impl CountSubset<'_> {
     /// Returns the log of the ratio between the subset's level and the remainder's, and its Poisson variance. Shadowing
     /// scales both equally, so it does not affect the ratio.
     pub(super) fn log_ratio(&self, samples: &Range<usize>) -> Option<(f64, f64)> {
@@ -137,7 +137,7 @@ pub(super) struct Profile {
     pub(super) total: Total,
     pub(super) panels: BTreeMap<String, PanelSeries>,
     /// For each energy band, the counts in that band and all lower ones.
-    up_to_band: Vec<Series>,
+    cumulative_bands: Vec<Series>,
     /// Ratio of the observed variance to the Poisson variance. At least 1.
     pub(super) dispersion: f64,
     /// Panels that reported zero counts. They are excluded from the series.
@@ -153,13 +153,13 @@ impl Profile {
             total.push(slice, baseline);
         }
         let panels = by_panel(&slices, baseline);
-        let of_panels = panels.values().map(|panel| &panel.series);
+        let panel_series = panels.values().map(|panel| &panel.series);
         let dispersion = match panels.is_empty() {
             true => dispersion([&total.series].into_iter()),
-            false => dispersion(of_panels),
+            false => dispersion(panel_series),
         };
         Self {
-            up_to_band: by_energy(&slices, &total, baseline),
+            cumulative_bands: by_energy(&slices, &total, baseline),
             total,
             panels,
             dispersion,
@@ -180,14 +180,14 @@ impl Profile {
     }
 
     /// Returns the counts below each boundary between energy bands.
-    pub(super) fn low_energies(&self) -> impl Iterator<Item = Share<'_>> {
-        let split = self.up_to_band.split_last().into_iter();
-        split.flat_map(|(whole, parts)| parts.iter().map(move |part| Share { part, whole }))
+    pub(super) fn low_energies(&self) -> impl Iterator<Item = CountSubset<'_>> {
+        let split = self.cumulative_bands.split_last().into_iter();
+        split.flat_map(|(whole, parts)| parts.iter().map(move |part| CountSubset { part, whole }))
     }
 
     /// Returns each panel's counts as a subset of the total.
-    pub(super) fn panel_shares(&self) -> impl Iterator<Item = Share<'_>> {
-        self.panels.values().map(|panel| Share {
+    pub(super) fn panel_subsets(&self) -> impl Iterator<Item = CountSubset<'_>> {
+        self.panels.values().map(|panel| CountSubset {
             part: &panel.series,
             whole: &self.total.series,
         })
@@ -202,7 +202,7 @@ fn dead_panels(slices: &[Slice], baseline: &Baseline) -> Vec<String> {
         sum.counts += panel.counts;
         sum.expected += baseline.cps_of(&panel.name) * panel.live_s;
     }
-    sums.retain(|_, sum| sum.counts == 0.0 && sum.expected >= DEAD_COUNTS);
+    sums.retain(|_, sum| sum.counts == 0.0 && sum.expected >= DEAD_PANEL_EXPECTED_COUNTS);
     sums.into_keys().map(str::to_owned).collect()
 }
 
@@ -220,8 +220,8 @@ fn by_panel(slices: &[Slice], baseline: &Baseline) -> BTreeMap<String, PanelSeri
     for (name, PanelSeries { series, .. }) in &mut panels {
         let cps = baseline.cps_of(name);
         for slice in slices {
-            let own = slice.panels.iter().find(|panel| panel.name == *name);
-            series.push(own.map_or_else(Tally::default, |panel| Tally {
+            let matching = slice.panels.iter().find(|panel| panel.name == *name);
+            series.push(matching.map_or_else(Tally::default, |panel| Tally {
                 counts: panel.counts,
                 expected: cps * panel.live_s,
             }));
@@ -241,20 +241,20 @@ fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series
             add_bands(&mut shape, &slice.bands);
         }
     }
-    let all: f64 = shape.iter().sum();
-    let mut up_to_band = vec![Series::default(); if all > 0.0 { shape.len() } else { 0 }];
-    for (at, slice) in slices.iter().enumerate() {
-        let expected = total.series.over(&(at..at + 1)).expected;
+    let shape_total: f64 = shape.iter().sum();
+    let mut cumulative_bands = vec![Series::default(); if shape_total > 0.0 { shape.len() } else { 0 }];
+    for (index, slice) in slices.iter().enumerate() {
+        let expected = total.series.over(&(index..index + 1)).expected;
         let mut below = Tally::default();
-        for (band, (series, of_background)) in up_to_band.iter_mut().zip(&shape).enumerate() {
+        for (band, (series, background_counts)) in cumulative_bands.iter_mut().zip(&shape).enumerate() {
             if let Some(counts) = slice.bands.get(band).filter(|_| slice.bands.len() == shape.len()) {
                 below.counts += counts;
-                below.expected += expected * of_background / all;
+                below.expected += expected * background_counts / shape_total;
             }
             series.push(below);
         }
     }
-    up_to_band
+    cumulative_bands
 }
 
 /// Estimates overdispersion from the median squared second difference between samples, which is insensitive to a smooth

@@ -25,7 +25,7 @@ const LOAD_MARGIN: f64 = 2.0;
 /// Adding a point source to the load model must reduce chi-squared by this much to be significant.
 const POINT_MARGIN: f64 = 11.0;
 /// Peaks up to this fraction of the background plus the load's height are attributed to uneven stowage.
-const UNEVEN: f64 = 0.12;
+const STOWAGE_PEAK_MAX: f64 = 0.12;
 /// Maximum chi-squared per bin for an acceptable load fit.
 const MISFIT_MAX: f64 = 3.0;
 
@@ -44,7 +44,7 @@ pub(super) enum Shape {
 
 #[derive(Debug, Clone, Copy)]
 struct Bin {
-    at: f64,
+    position: f64,
     level: f64,
     sigma: f64,
 }
@@ -76,19 +76,21 @@ impl Response {
         }
     }
 
-    fn load(self, at: f64, [height, centre, length, blur]: [f64; 4]) -> f64 {
+    fn load(self, position: f64, [height, centre, length, blur]: [f64; 4]) -> f64 {
         let blur = blur.min(length / 1.3);
-        height * (self.edge((at - centre + length / 2.0) / blur) - self.edge((at - centre - length / 2.0) / blur))
+        height
+            * (self.edge((position - centre + length / 2.0) / blur)
+                - self.edge((position - centre - length / 2.0) / blur))
     }
 
-    fn peak(self, at: f64, [height, centre, width]: [f64; 3]) -> f64 {
-        height * self.point((at - centre) / width)
+    fn peak(self, position: f64, [height, centre, width]: [f64; 3]) -> f64 {
+        height * self.point((position - centre) / width)
     }
 }
 
 /// Classifies `profile`. A load must span at least the fraction `length_min` of the pass.
-pub(super) fn of(profile: &Profile, length_min: f64) -> Shape {
-    let Some(pass) = Pass::new(profile, length_min) else {
+pub(super) fn classify(profile: &Profile, length_min: f64) -> Shape {
+    let Some(pass) = BinnedPass::new(profile, length_min) else {
         return Shape::Point;
     };
     let (load, point) = (pass.fit_load(), pass.fit_point());
@@ -97,7 +99,7 @@ pub(super) fn of(profile: &Profile, length_min: f64) -> Shape {
     }
     let both = pass.fit_both(&load, &point);
     let [_, load_height, _, _, _, peak_height, _, _] = both.parameters;
-    if load.chi_squared - both.chi_squared > POINT_MARGIN && peak_height > UNEVEN * (1.0 + load_height) {
+    if load.chi_squared - both.chi_squared > POINT_MARGIN && peak_height > STOWAGE_PEAK_MAX * (1.0 + load_height) {
         return Shape::PeakOnLoad;
     }
     if load.chi_squared > MISFIT_MAX * pass.bins.len() as f64 {
@@ -113,24 +115,24 @@ type Bounds = (f64, f64);
 
 /// Bounds on the shadowed background level beneath a source.
 const FLOOR: Bounds = (1.0 - SHADOW_MAX, 1.0);
-const ANYWHERE: Bounds = (0.0, 1.0);
+const POSITION: Bounds = (0.0, 1.0);
 /// Bounds on the width of a load's edge, as a fraction of the pass.
 const BLUR: Bounds = (0.02, 0.2);
-const USUAL_BLUR: f64 = 0.15;
+const INITIAL_BLUR: f64 = 0.15;
 /// Fits start from a deep and from a light shadow.
 const START_FLOORS: [f64; 2] = [0.6, 0.95];
 
 /// A binned pass, with the bounds of the fit parameters.
-struct Pass {
+struct BinnedPass {
     bins: Vec<Bin>,
     /// The highest bin.
     top: Bin,
     height: Bounds,
-    length: Bounds,
-    width: Bounds,
+    load_length: Bounds,
+    point_width: Bounds,
 }
 
-impl Pass {
+impl BinnedPass {
     /// Returns `None` if no bin exceeds the empty-lane background.
     fn new(profile: &Profile, length_min: f64) -> Option<Self> {
         let bins = bins(profile);
@@ -140,31 +142,33 @@ impl Pass {
             bins,
             top,
             height: (0.0, 3.0 * top.level),
-            length: (length_min.max(width_max), 1.0),
-            width: (0.04, width_max),
+            load_length: (length_min.max(width_max), 1.0),
+            point_width: (0.04, width_max),
         })
     }
 
     /// Returns the centre and length of the range that covers the highest bin and all bins matching `predicate`.
-    fn stretch(&self, chosen: impl Fn(&Bin) -> bool) -> (f64, f64) {
-        let places = self.bins.iter().filter(|bin| chosen(bin)).map(|bin| bin.at);
-        let (from, to) = places.fold((self.top.at, self.top.at), |(from, to), at| (from.min(at), to.max(at)));
+    fn extent(&self, predicate: impl Fn(&Bin) -> bool) -> (f64, f64) {
+        let positions = self.bins.iter().filter(|bin| predicate(bin)).map(|bin| bin.position);
+        let (from, to) = positions.fold((self.top.position, self.top.position), |(from, to), at| {
+            (from.min(at), to.max(at))
+        });
         (from.midpoint(to), to - from)
     }
 
     /// Fits `[floor, height, centre, length, blur]` of a load.
     fn fit_load(&self) -> Fit<5> {
-        let (centre, length) = self.stretch(|bin| bin.level - 1.0 >= (self.top.level - 1.0) / 3.0);
-        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, centre, length, USUAL_BLUR]);
+        let (centre, length) = self.extent(|bin| bin.level - 1.0 >= (self.top.level - 1.0) / 3.0);
+        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, centre, length, INITIAL_BLUR]);
         let model = |response: Response, at, [floor, load @ ..]: [f64; 5]| floor + response.load(at, load);
-        self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.length, BLUR])
+        self.fit(model, starts, [FLOOR, self.height, POSITION, self.load_length, BLUR])
     }
 
     /// Fits `[floor, height, centre, width]` of a point source.
     fn fit_point(&self) -> Fit<4> {
-        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, self.top.at, self.width.1]);
+        let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, self.top.position, self.point_width.1]);
         let model = |response: Response, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
-        self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.width])
+        self.fit(model, starts, [FLOOR, self.height, POSITION, self.point_width])
     }
 
     /// Fits the floor, a load and a peak together. Tries two starting points: a small peak on the fitted load, and the
@@ -178,8 +182,8 @@ impl Pass {
             length,
             blur,
             0.3 * height,
-            self.top.at,
-            0.7 * self.width.1,
+            self.top.position,
+            0.7 * self.point_width.1,
         ];
 
         let raised = |bin: &Bin| bin.level > 1.0 + 2.0 * bin.sigma;
@@ -191,31 +195,31 @@ impl Pass {
             .collect();
         levels.sort_by(f64::total_cmp);
         let plateau = levels.get(levels.len() / 3).copied().unwrap_or(1.0);
-        let (centre, length) = self.stretch(raised);
-        let ([_, _, place, width], floor) = (point.parameters, 0.8);
+        let (centre, length) = self.extent(raised);
+        let ([_, _, peak_centre, width], floor) = (point.parameters, 0.8);
         let under_peak = [
             floor,
             plateau - floor,
             centre,
             length + 0.1,
-            USUAL_BLUR,
+            INITIAL_BLUR,
             self.top.level - plateau,
-            place,
+            peak_centre,
             0.7 * width,
         ];
 
-        let model = |response: Response, at, [floor, load @ .., height, place, width]: [f64; 8]| {
-            floor + response.load(at, load) + response.peak(at, [height, place, width])
+        let model = |response: Response, at, [floor, load @ .., height, peak_centre, width]: [f64; 8]| {
+            floor + response.load(at, load) + response.peak(at, [height, peak_centre, width])
         };
         let bounds = [
             FLOOR,
             self.height,
-            ANYWHERE,
-            self.length,
+            POSITION,
+            self.load_length,
             BLUR,
             self.height,
-            ANYWHERE,
-            self.width,
+            POSITION,
+            self.point_width,
         ];
         self.fit(model, [on_load, under_peak], bounds)
     }
@@ -227,11 +231,11 @@ impl Pass {
         starts: [[f64; N]; 2],
         bounds: [Bounds; N],
     ) -> Fit<N> {
-        let better = |[one, other]: [Fit<N>; 2]| {
-            if one.chi_squared <= other.chi_squared {
-                one
+        let better = |[first, second]: [Fit<N>; 2]| {
+            if first.chi_squared <= second.chi_squared {
+                first
             } else {
-                other
+                second
             }
         };
         better(RESPONSES.map(|response| {
@@ -256,7 +260,7 @@ fn bins(profile: &Profile) -> Vec<Bin> {
         let level = tally.level()?.max(1.0);
         let systematic = SHADOW_SIGMA.powi(2) + (STOWAGE_SIGMA * (level - 1.0)).powi(2);
         Some(Bin {
-            at: (run.start + run.end) as f64 / (2 * samples) as f64,
+            position: (run.start + run.end) as f64 / (2 * samples) as f64,
             level,
             sigma: (profile.dispersion * level / tally.expected + systematic).sqrt(),
         })
@@ -279,28 +283,28 @@ fn least_squares<const N: usize>(
     bounds: [Bounds; N],
 ) -> Fit<N> {
     const ROUNDS: usize = 60;
-    let tried = |mut parameters: [f64; N]| {
+    let evaluate = |mut parameters: [f64; N]| {
         for (parameter, (low, high)) in parameters.iter_mut().zip(bounds) {
             *parameter = parameter.max(low).min(high);
         }
-        let residual = |bin: &Bin| (bin.level - model(bin.at, parameters).max(1.0)) / bin.sigma;
+        let residual = |bin: &Bin| (bin.level - model(bin.position, parameters).max(1.0)) / bin.sigma;
         Fit {
             parameters,
             chi_squared: bins.iter().map(|bin| residual(bin).powi(2)).sum(),
         }
     };
-    let mut best = tried(start);
+    let mut best = evaluate(start);
     let mut steps = bounds.map(|(low, high)| (high - low) / 20.0);
     for _ in 0..ROUNDS {
         for (index, step) in steps.iter_mut().enumerate() {
-            let moved = |by: f64| {
-                tried(std::array::from_fn(|at| {
-                    best.parameters[at] + if at == index { by } else { 0.0 }
+            let try_step = |delta: f64| {
+                evaluate(std::array::from_fn(|at| {
+                    best.parameters[at] + if at == index { delta } else { 0.0 }
                 }))
             };
             match [*step, -*step]
                 .into_iter()
-                .map(moved)
+                .map(try_step)
                 .find(|next| next.chi_squared < best.chi_squared)
             {
                 Some(better) => (best, *step) = (better, *step * 1.5),

@@ -43,7 +43,7 @@ pub(super) struct Site {
     pub(super) background_s: f64,
 }
 
-pub(super) const DAY: Site = Site {
+pub(super) const BASE_SITE: Site = Site {
     sample_s: 0.2,
     output: Output::Gross,
     background_s: 30.0,
@@ -90,7 +90,7 @@ struct Vehicle {
     /// Each section's start, end, and fraction of the background blocked.
     parts: Vec<(f64, f64, f64)>,
     cargo: (f64, f64),
-    hidden_at: f64,
+    point_source_position: f64,
     speed_m_s: f64,
 }
 
@@ -99,7 +99,7 @@ const LENGTH_M: f64 = 17.0;
 const MARGIN_M: f64 = 1.5;
 
 impl Vehicle {
-    fn draw(noise: &mut Noise, full_length: bool) -> Self {
+    fn random(noise: &mut Noise, full_length: bool) -> Self {
         let depth = (0.37 + 0.082 * noise.normal()).clamp(0.15, 0.52);
         let mut between = |low: f64, high: f64| low + (high - low) * noise.unit();
         let mut parts = vec![
@@ -117,29 +117,29 @@ impl Vehicle {
         Self {
             parts,
             cargo,
-            hidden_at: between(cargo.0 + 1.5, cargo.1 - 1.5),
+            point_source_position: between(cargo.0 + 1.5, cargo.1 - 1.5),
             speed_m_s: between(1.2, 2.6),
         }
     }
 
-    fn shadow(&self, at: f64) -> f64 {
+    fn shadow(&self, position: f64) -> f64 {
         self.parts
             .iter()
-            .map(|(from, to, depth)| depth * in_view(at, *from, *to))
+            .map(|(from, to, depth)| depth * in_view(position, *from, *to))
             .sum()
     }
 
-    fn seen(&self, source: &Source, at: f64) -> f64 {
+    fn relative_intensity(&self, source: &Source, position: f64) -> f64 {
         match source.extended {
-            true => in_view(at, self.cargo.0, self.cargo.1),
-            false => 0.5_f64.powf(((at - self.hidden_at) / self.speed_m_s / 1.1).powi(2)),
+            true => in_view(position, self.cargo.0, self.cargo.1),
+            false => 0.5_f64.powf(((position - self.point_source_position) / self.speed_m_s / 1.1).powi(2)),
         }
     }
 }
 
 /// Returns the fraction of the panels' field of view filled by the vehicle section `from..to`.
-fn in_view(at: f64, from: f64, to: f64) -> f64 {
-    (((at - from) / 1.5).tanh() - ((at - to) / 1.5).tanh()) / 2.0
+fn in_view(position: f64, from: f64, to: f64) -> f64 {
+    (((position - from) / 1.5).tanh() - ((position - to) / 1.5).tanh()) / 2.0
 }
 
 /// One vehicle's record.
@@ -152,28 +152,31 @@ impl Site {
     /// Simulates one pass. Vehicles with an extended source always carry a 40-foot container.
     pub(super) fn pass(&self, seed: u64, sources: &[Source]) -> Pass {
         let noise = &mut Noise(seed);
-        let vehicle = Vehicle::draw(noise, sources.iter().any(|source| source.extended));
+        let vehicle = Vehicle::random(noise, sources.iter().any(|source| source.extended));
         let (drift, tilt) = (1.0 + 0.015 * noise.normal(), 0.02 * noise.normal());
         let empty_lane = |panel: usize| BACKGROUND.map(|share| GAMMA_CPS * PANELS[panel].0 * share);
         let background = self.sample(noise, self.background_s, empty_lane, NEUTRON_CPS);
         let count = (LENGTH_M + 2.0 * MARGIN_M) / vehicle.speed_m_s / self.sample_s;
         let samples = (0..count.round() as usize).map(|index| {
-            let at = (index as f64 + 0.5) * self.sample_s * vehicle.speed_m_s - MARGIN_M;
+            let position = (index as f64 + 0.5) * self.sample_s * vehicle.speed_m_s - MARGIN_M;
             let rates = |panel: usize| {
-                let shadow = vehicle.shadow(at) * PANELS[panel].1;
+                let shadow = vehicle.shadow(position) * PANELS[panel].1;
                 std::array::from_fn(|window| {
                     // The gain drifts, and cargo scatters high energies down.
                     let softening = (tilt + 0.05 * shadow) * (0.7 - window as f64);
-                    let of_source = |source: &Source| {
-                        source.strength * vehicle.seen(source, at) * source.panels[panel] * source.energies[window]
+                    let source_rate = |source: &Source| {
+                        source.strength
+                            * vehicle.relative_intensity(source, position)
+                            * source.panels[panel]
+                            * source.energies[window]
                     };
                     empty_lane(panel)[window] * drift * (1.0 - shadow) * (1.0 + softening)
-                        + GAMMA_CPS * sources.iter().map(of_source).sum::<f64>()
+                        + GAMMA_CPS * sources.iter().map(source_rate).sum::<f64>()
                 })
             };
             let neutrons = sources
                 .iter()
-                .map(|source| source.neutron_cps * vehicle.seen(source, at));
+                .map(|source| source.neutron_cps * vehicle.relative_intensity(source, position));
             self.sample(noise, self.sample_s, rates, NEUTRON_CPS + neutrons.sum::<f64>())
         });
         Pass {

@@ -27,7 +27,7 @@ pub(super) struct Panel {
 }
 
 impl Slice {
-    pub(super) fn of(sample: &RadiationSample) -> Self {
+    pub(super) fn from_sample(sample: &RadiationSample) -> Self {
         let real_s = sample.real_time_us as f64 / 1e6;
         let mut slice = Self {
             real_s,

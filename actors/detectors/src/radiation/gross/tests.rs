@@ -5,24 +5,24 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::DetectorMaterial;
 
-use super::site::{CAESIUM, COBALT, DAY, Output, POTASSIUM, Pass, Site, Source, URANIUM_235};
+use super::site::{BASE_SITE, CAESIUM, COBALT, Output, POTASSIUM, Pass, Site, Source, URANIUM_235};
 use crate::radiation::{PortalInterpreter, UNEXPLAINED_WEIGHT, VERSION};
 use crate::test_noise::Noise;
 use crate::{Interpretation, WEIGHT_CAP};
 
 /// The approximate weight at which the shipped policy holds a container.
 const HOLD_WEIGHT: i32 = 5_700;
-const WINDOWS: Site = Site {
+const WITH_WINDOWS: Site = Site {
     output: Output::Windows,
-    ..DAY
+    ..BASE_SITE
 };
-const SECONDS: Site = Site {
+const ONE_HZ: Site = Site {
     sample_s: 1.0,
-    ..WINDOWS
+    ..WITH_WINDOWS
 };
 const NO_BACKGROUND: Site = Site {
     background_s: 0.0,
-    ..DAY
+    ..BASE_SITE
 };
 
 fn declared(code: &str, tonnes: f64) -> Manifest {
@@ -45,38 +45,43 @@ fn interpret(pass: &Pass, manifest: &Manifest) -> Interpretation {
     for sample in &pass.samples {
         let so_far = portal.push(sample);
         let conclusions = [FindingCode::GammaUnexplained, FindingCode::NaturalExplained];
-        assert!(conclusions.iter().all(|code| !has(&so_far, *code)), "{so_far:?}");
+        assert!(
+            conclusions.iter().all(|code| !has_finding(&so_far, *code)),
+            "{so_far:?}"
+        );
     }
     portal.finish()
 }
 
-fn has(found: &Interpretation, code: FindingCode) -> bool {
-    found.findings.iter().any(|finding| finding.code == code)
+fn has_finding(result: &Interpretation, code: FindingCode) -> bool {
+    result.findings.iter().any(|finding| finding.code == code)
 }
 
-fn weight(found: &Interpretation) -> i32 {
-    found.weights.of(ThreatFamily::Nuclear)
+fn weight(result: &Interpretation) -> i32 {
+    result.weights.of(ThreatFamily::Nuclear)
 }
 
-fn is_held(found: &Interpretation) -> bool {
-    has(found, FindingCode::GammaUnexplained) || has(found, FindingCode::NeutronAlarm) || weight(found) >= HOLD_WEIGHT
+fn is_held(result: &Interpretation) -> bool {
+    has_finding(result, FindingCode::GammaUnexplained)
+        || has_finding(result, FindingCode::NeutronAlarm)
+        || weight(result) >= HOLD_WEIGHT
 }
 
 /// Simulates `passes` passes and returns the number that are held.
-fn held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> usize {
+fn count_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> usize {
     (0..passes)
         .filter(|seed| is_held(&interpret(&site.pass(*seed, sources), manifest)))
         .count()
 }
 
 /// Asserts that a simulated pass raises an unexplained alarm, and returns that finding's detail.
-fn refusal(site: Site, sources: &[Source], manifest: &Manifest) -> String {
-    let found = interpret(&site.pass(1, sources), manifest);
+fn unexplained_detail(site: Site, sources: &[Source], manifest: &Manifest) -> String {
+    let result = interpret(&site.pass(1, sources), manifest);
     assert!(
-        weight(&found) >= UNEXPLAINED_WEIGHT && !has(&found, FindingCode::NaturalExplained),
-        "{found:?}"
+        weight(&result) >= UNEXPLAINED_WEIGHT && !has_finding(&result, FindingCode::NaturalExplained),
+        "{result:?}"
     );
-    let unexplained = found
+    let unexplained = result
         .findings
         .iter()
         .find(|finding| finding.code == FindingCode::GammaUnexplained);
@@ -85,82 +90,90 @@ fn refusal(site: Site, sources: &[Source], manifest: &Manifest) -> String {
 
 #[test]
 fn at_most_one_quiet_pass_in_five_hundred_is_held() {
-    assert!(held(WINDOWS, &[], &Manifest::default(), 500) <= 1);
-    for site in [DAY, NO_BACKGROUND, Site { sample_s: 0.1, ..DAY }, SECONDS] {
-        assert_eq!(held(site, &[], &Manifest::default(), 40), 0, "{site:?}");
+    assert!(count_held(WITH_WINDOWS, &[], &Manifest::default(), 500) <= 1);
+    for site in [
+        BASE_SITE,
+        NO_BACKGROUND,
+        Site {
+            sample_s: 0.1,
+            ..BASE_SITE
+        },
+        ONE_HZ,
+    ] {
+        assert_eq!(count_held(site, &[], &Manifest::default(), 40), 0, "{site:?}");
     }
 }
 
 #[test]
-fn every_five_sigma_alarm_is_held_with_any_length_of_sample() {
+fn five_sigma_alarms_are_held_at_any_sample_rate() {
     for sample_s in [0.1, 0.2, 0.5, 1.0] {
-        let passes = (0..60).map(|seed| Site { sample_s, ..DAY }.pass(seed, &[Source::point(0.5, COBALT)]));
+        let passes = (0..60).map(|seed| Site { sample_s, ..BASE_SITE }.pass(seed, &[Source::point(0.5, COBALT)]));
         let alarms: Vec<Pass> = passes.filter(Pass::five_sigma).collect();
         assert!(alarms.len() > 20, "{}", alarms.len());
         for pass in alarms {
-            let found = interpret(&pass, &Manifest::default());
+            let result = interpret(&pass, &Manifest::default());
             assert!(
-                has(&found, FindingCode::GammaAlarm) && has(&found, FindingCode::GammaUnexplained),
-                "{found:?}"
+                has_finding(&result, FindingCode::GammaAlarm) && has_finding(&result, FindingCode::GammaUnexplained),
+                "{result:?}"
             );
-            assert!(weight(&found) >= UNEXPLAINED_WEIGHT, "{found:?}");
+            assert!(weight(&result) >= UNEXPLAINED_WEIGHT, "{result:?}");
         }
     }
 }
 
 #[test]
-fn energy_windows_find_sources_of_half_the_strength_that_the_five_sigma_rule_needs() {
+fn energy_windows_detect_sources_at_half_the_five_sigma_limit() {
     for output in [Output::Windows, Output::Spectra] {
-        let found = held(
-            Site { output, ..DAY },
+        let held_count = count_held(
+            Site { output, ..BASE_SITE },
             &[Source::point(0.25, URANIUM_235)],
             &Manifest::default(),
             30,
         );
-        assert!(found >= 20, "{output:?}: {found}");
+        assert!(held_count >= 20, "{output:?}: {held_count}");
     }
 }
 
 #[test]
-fn a_source_at_one_panel_is_found_though_the_sum_stays_below_the_background() {
+fn detects_single_panel_source_hidden_in_the_total() {
     let source = Source {
         panels: [0.0, 1.0, 0.0, 0.0],
         ..Source::point(0.25, COBALT)
     };
-    assert!(held(DAY, &[source], &Manifest::default(), 20) >= 19);
-    assert!(!DAY.pass(1, &[source]).five_sigma());
-    assert!(refusal(DAY, &[source], &Manifest::default()).contains("panel G1"));
+    assert!(count_held(BASE_SITE, &[source], &Manifest::default(), 20) >= 19);
+    assert!(!BASE_SITE.pass(1, &[source]).five_sigma());
+    assert!(unexplained_detail(BASE_SITE, &[source], &Manifest::default()).contains("panel G1"));
 }
 
 #[test]
-fn a_spike_in_one_sample_of_one_panel_is_no_alarm() {
-    let mut pass = DAY.pass(1, &[]);
+fn isolated_spike_does_not_alarm() {
+    let mut pass = BASE_SITE.pass(1, &[]);
     let middle = pass.samples.len() * 3 / 4;
     pass.samples[middle].detectors[1].counts += 300;
     assert!(!is_held(&interpret(&pass, &Manifest::default())));
 }
 
 #[test]
-fn a_short_pass_is_judged_too() {
-    for (strength, wanted) in [(0.0, false), (1.5, true)] {
-        let mut pass = DAY.pass(2, &[Source::load(strength, CAESIUM)]);
+fn evaluates_very_short_pass() {
+    for (strength, expected) in [(0.0, false), (1.5, true)] {
+        let mut pass = BASE_SITE.pass(2, &[Source::load(strength, CAESIUM)]);
         pass.samples = pass.samples[pass.samples.len() / 2..][..3].to_vec();
-        assert_eq!(is_held(&interpret(&pass, &Manifest::default())), wanted);
+        assert_eq!(is_held(&interpret(&pass, &Manifest::default())), expected);
     }
 }
 
 #[test]
 fn fertiliser_explains_its_own_alarm_and_other_goods_do_not() {
     let load = [Source::load(1.5, POTASSIUM)];
-    for site in [DAY, WINDOWS, SECONDS] {
-        assert!(held(site, &load, &fertiliser(), 20) <= 2, "{site:?}");
+    for site in [BASE_SITE, WITH_WINDOWS, ONE_HZ] {
+        assert!(count_held(site, &load, &fertiliser(), 20) <= 2, "{site:?}");
     }
-    let found = interpret(&WINDOWS.pass(1, &load), &fertiliser());
+    let result = interpret(&WITH_WINDOWS.pass(1, &load), &fertiliser());
     assert!(
-        has(&found, FindingCode::GammaAlarm) && has(&found, FindingCode::NaturalExplained),
-        "{found:?}"
+        has_finding(&result, FindingCode::GammaAlarm) && has_finding(&result, FindingCode::NaturalExplained),
+        "{result:?}"
     );
-    assert!(refusal(WINDOWS, &load, &declared("610910", 22.0)).contains("none of the declared goods"));
+    assert!(unexplained_detail(WITH_WINDOWS, &load, &declared("610910", 22.0)).contains("none of the declared goods"));
 }
 
 #[test]
@@ -174,7 +187,7 @@ fn goods_explain_an_alarm_only_if_intensity_extent_and_energy_fit() {
         neutron_cps: 30.0,
         ..load
     };
-    for (source, manifest, why) in [
+    for (source, manifest, reason) in [
         (Source::load(6.0, POTASSIUM), fertiliser(), "too intense"),
         (load, declared("310420", 0.05), "too intense"),
         (load, declared("080390", 22.0), "too intense"),
@@ -183,14 +196,14 @@ fn goods_explain_an_alarm_only_if_intensity_extent_and_energy_fit() {
         (Source::load(1.5, CAESIUM), fertiliser(), "wrong energy"),
         (with_neutrons, fertiliser(), "neutrons"),
     ] {
-        let detail = refusal(WINDOWS, &[source], &manifest);
-        assert!(detail.contains(why), "{why}: {detail}");
+        let detail = unexplained_detail(WITH_WINDOWS, &[source], &manifest);
+        assert!(detail.contains(reason), "{reason}: {detail}");
     }
 }
 
 #[test]
-fn goods_explain_nothing_where_they_hide_the_background() {
-    let detail = refusal(NO_BACKGROUND, &[Source::load(2.5, POTASSIUM)], &fertiliser());
+fn goods_cannot_explain_an_alarm_without_a_background() {
+    let detail = unexplained_detail(NO_BACKGROUND, &[Source::load(2.5, POTASSIUM)], &fertiliser());
     assert!(detail.contains("without a background"), "{detail}");
 }
 
@@ -198,43 +211,49 @@ fn goods_explain_nothing_where_they_hide_the_background() {
 fn a_point_source_inside_fertiliser_is_held() {
     let load = Source::load(1.0, POTASSIUM);
     for (site, point) in [
-        (DAY, Source::point(1.0, COBALT)),
-        (WINDOWS, Source::point(0.5, URANIUM_235)),
+        (BASE_SITE, Source::point(1.0, COBALT)),
+        (WITH_WINDOWS, Source::point(0.5, URANIUM_235)),
     ] {
-        let found = held(site, &[load, point], &fertiliser(), 20);
-        assert!(found >= 19, "{site:?}: {found}");
+        let held_count = count_held(site, &[load, point], &fertiliser(), 20);
+        assert!(held_count >= 19, "{site:?}: {held_count}");
     }
 }
 
 #[test]
-fn a_pass_that_shows_no_empty_lane_does_not_speak_for_innocence() {
+fn pass_without_empty_lane_gives_no_negative_weight() {
     let whole = interpret(&NO_BACKGROUND.pass(3, &[]), &Manifest::default());
     assert!(weight(&whole) < 0 && whole.ability == Ability::Clear, "{whole:?}");
     // Keep only samples taken while the radioactive load was in view.
     let mut pass = NO_BACKGROUND.pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();
     pass.samples = pass.samples[count / 2..count * 3 / 4].to_vec();
-    let found = interpret(&pass, &Manifest::default());
-    assert!(weight(&found) >= 0 && found.ability == Ability::Degraded, "{found:?}");
-    assert!(has(&found, FindingCode::BackgroundMissing), "{found:?}");
+    let result = interpret(&pass, &Manifest::default());
+    assert!(
+        weight(&result) >= 0 && result.ability == Ability::Degraded,
+        "{result:?}"
+    );
+    assert!(has_finding(&result, FindingCode::BackgroundMissing), "{result:?}");
 }
 
 #[test]
 fn a_dead_panel_is_reported_and_hides_no_source() {
-    let mut pass = DAY.pass(4, &[Source::load(0.7, COBALT)]);
+    let mut pass = BASE_SITE.pass(4, &[Source::load(0.7, COBALT)]);
     pass.samples
         .iter_mut()
         .for_each(|sample| sample.detectors[1].counts = 0);
-    let found = interpret(&pass, &Manifest::default());
-    assert!(is_held(&found) && has(&found, FindingCode::DetectorSilent), "{found:?}");
-    assert_eq!(found.ability, Ability::Degraded);
+    let result = interpret(&pass, &Manifest::default());
+    assert!(
+        is_held(&result) && has_finding(&result, FindingCode::DetectorSilent),
+        "{result:?}"
+    );
+    assert_eq!(result.ability, Ability::Degraded);
 }
 
 #[test]
 fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
     let site = Site {
         output: Output::Spectra,
-        ..DAY
+        ..BASE_SITE
     };
     let mut pass = site.pass(5, &[Source::point(2.0, CAESIUM)]);
     assert_eq!(
@@ -243,32 +262,32 @@ fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
     );
     // Add a NaI crystal that is too small to detect the source.
     let quiet = site.pass(5, &[]);
-    let of_quiet = quiet.background.iter().chain(&quiet.samples);
-    for (sample, quiet) in pass.background.iter_mut().chain(&mut pass.samples).zip(of_quiet) {
+    let quiet_samples = quiet.background.iter().chain(&quiet.samples);
+    for (sample, quiet) in pass.background.iter_mut().chain(&mut pass.samples).zip(quiet_samples) {
         let mut crystal = quiet.detectors[1].clone();
         (crystal.name, crystal.description.material) = ("crystal".to_owned(), Some(DetectorMaterial::NaI));
         sample.detectors.push(crystal);
     }
-    let found = interpret(&pass, &Manifest::default());
+    let result = interpret(&pass, &Manifest::default());
     assert!(
-        has(&found, FindingCode::GammaUnexplained) && !has(&found, FindingCode::NuclideFound),
-        "{found:?}"
+        has_finding(&result, FindingCode::GammaUnexplained) && !has_finding(&result, FindingCode::NuclideFound),
+        "{result:?}"
     );
 }
 
 #[test]
 fn extreme_counts_times_and_windows_give_bounded_weights() {
-    let sound = SECONDS.pass(6, &[Source::load(1.5, POTASSIUM)]);
+    let valid = ONE_HZ.pass(6, &[Source::load(1.5, POTASSIUM)]);
     let mut noise = Noise(1);
     for _ in 0..200 {
         let mut pass = Pass {
-            background: sound.background.clone(),
-            samples: sound.samples[..=noise.below(sound.samples.len())].to_vec(),
+            background: valid.background.clone(),
+            samples: valid.samples[..=noise.below(valid.samples.len())].to_vec(),
         };
         let (extreme, field) = ([0, 1, u64::MAX][noise.below(3)], noise.below(6));
-        let share = noise.unit() * 1.5;
+        let corruption_rate = noise.unit() * 1.5;
         for sample in pass.background.iter_mut().chain(&mut pass.samples) {
-            if noise.unit() > share {
+            if noise.unit() > corruption_rate {
                 continue;
             }
             let panel = &mut sample.detectors[1 + noise.below(4)];
@@ -281,19 +300,23 @@ fn extreme_counts_times_and_windows_give_bounded_weights() {
                 _ => sample.detectors.truncate(noise.below(4)),
             }
         }
-        let found = interpret(&pass, &fertiliser());
-        assert!(weight(&found).abs() <= WEIGHT_CAP, "{found:?}");
+        let result = interpret(&pass, &fertiliser());
+        assert!(weight(&result).abs() <= WEIGHT_CAP, "{result:?}");
         assert!(
-            found.findings.iter().all(|finding| !finding.detail.contains("NaN")),
-            "{found:?}"
+            result.findings.iter().all(|finding| !finding.detail.contains("NaN")),
+            "{result:?}"
         );
     }
 }
 
 /// Returns the percentage of `passes` seeds that satisfy `predicate`. The seeds differ from those in the tests above.
-fn percent(passes: u64, holds: impl Fn(u64) -> bool) -> f64 {
+fn percent(passes: u64, predicate: impl Fn(u64) -> bool) -> f64 {
     const FIRST_SEED: u64 = 1_000_000;
-    100.0 * (FIRST_SEED..FIRST_SEED + passes).filter(|seed| holds(*seed)).count() as f64 / passes as f64
+    100.0
+        * (FIRST_SEED..FIRST_SEED + passes)
+            .filter(|seed| predicate(*seed))
+            .count() as f64
+        / passes as f64
 }
 
 fn percent_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> f64 {
@@ -306,17 +329,17 @@ fn measure_alarms() {
     const STRENGTHS: [f64; 6] = [0.15, 0.25, 0.35, 0.5, 0.7, 1.0];
     let rule = STRENGTHS.map(|strength| {
         percent(100, |seed| {
-            DAY.pass(seed, &[Source::point(strength, COBALT)]).five_sigma()
+            BASE_SITE.pass(seed, &[Source::point(strength, COBALT)]).five_sigma()
         })
     });
     println!("sources of {STRENGTHS:?} times the background\nfive-sigma rule: {rule:?}");
-    let nothing = Manifest::default();
-    for site in [DAY, WINDOWS, NO_BACKGROUND, SECONDS] {
-        println!("{site:?}\n  quiet: {:.2}", percent_held(site, &[], &nothing, 2_000));
+    let no_goods = Manifest::default();
+    for site in [BASE_SITE, WITH_WINDOWS, NO_BACKGROUND, ONE_HZ] {
+        println!("{site:?}\n  quiet: {:.2}", percent_held(site, &[], &no_goods, 2_000));
         for (name, energies) in [("Co-60", COBALT), ("Cs-137", CAESIUM), ("U-235", URANIUM_235)] {
             if site.output != Output::Gross || energies == COBALT {
                 let found =
-                    STRENGTHS.map(|strength| percent_held(site, &[Source::point(strength, energies)], &nothing, 100));
+                    STRENGTHS.map(|strength| percent_held(site, &[Source::point(strength, energies)], &no_goods, 100));
                 println!("  {name}: {found:?}");
             }
         }
@@ -328,7 +351,7 @@ fn measure_alarms() {
 fn measure_fertiliser() {
     const POINTS: [f64; 4] = [0.0, 0.5, 1.0, 2.0];
     println!("declared fertiliser with Cs-137 of {POINTS:?} times the background in it");
-    for site in [DAY, WINDOWS, SECONDS] {
+    for site in [BASE_SITE, WITH_WINDOWS, ONE_HZ] {
         println!("{site:?}");
         for strength in [0.0, 0.6, 1.0, 2.5] {
             let sources = |point| [Source::load(strength, POTASSIUM), Source::point(point, CAESIUM)];

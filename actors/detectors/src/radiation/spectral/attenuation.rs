@@ -167,8 +167,8 @@ impl Material {
         let below = above.checked_sub(1).and_then(|index| self.table.get(index));
         match (below, self.table.get(above)) {
             (Some((low, at_low)), Some((high, at_high))) => {
-                let share = libm::log(kev / low) / libm::log(high / low);
-                at_low * libm::pow(at_high / at_low, share)
+                let fraction = libm::log(kev / low) / libm::log(high / low);
+                at_low * libm::pow(at_high / at_low, fraction)
             }
             (Some((_, nearest)), None) | (None, Some((_, nearest))) => *nearest,
             (None, None) => 0.0,
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cross_section_by_energy_adds_up_to_the_total() {
+    fn differential_cross_section_integrates_to_the_total() {
         for kev in [100.0, 661.7, 2_614.5] {
             let edge = compton_edge(kev);
             let steps = 20_000;
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_edge_of_caesium_and_the_attenuation_of_steel_are_the_known_ones() {
+    fn compton_edge_and_attenuation_match_reference_values() {
         assert!((compton_edge(661.66) - 477.3).abs() < 0.2);
         assert!((IRON.total(661.66) - 0.0735).abs() < 0.001);
         assert!((scattered_kev(661.66, -1.0) + compton_edge(661.66) - 661.66).abs() < 1e-9);

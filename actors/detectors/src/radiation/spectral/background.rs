@@ -7,18 +7,18 @@ use portcullis_domain::reading::RadiationSample;
 use super::super::{Background, Origin};
 use super::grid::{Grid, cumulative};
 use super::response::Detector;
-use super::slices::{Reader, Slice};
+use super::slices::{Slice, SpectrumReader};
 
 /// Number of bins in which a measured background is stored. A multiple of every detector's bin count.
 const FINE_BINS: usize = 3_072;
 /// Bins with fewer counts are smoothed with their neighbours.
-const ENOUGH: f64 = 10.0;
+const SMOOTHING_THRESHOLD_COUNTS: f64 = 10.0;
 /// Weight of the neighbours' mean when smoothing a bin, in pseudo-counts.
-const NEIGHBOURS: f64 = 5.0;
+const NEIGHBOUR_PRIOR_COUNTS: f64 = 5.0;
 /// The maximum smoothing radius is the number of bins divided by this.
-const REACH: usize = 16;
+const SMOOTHING_RADIUS_DIVISOR: usize = 16;
 /// Pseudo-counts that prevent zero counts from giving a zero rate.
-const UNSEEN: f64 = 0.5;
+const JEFFREYS_PRIOR_COUNTS: f64 = 0.5;
 
 /// Spectrum of an empty portal.
 #[derive(Debug, Clone, PartialEq)]
@@ -42,7 +42,7 @@ impl SpectralBackground {
         samples: impl IntoIterator<Item = &'s RadiationSample> + Clone,
     ) -> Option<Self> {
         let mut fine = Slice::empty(FINE_BINS);
-        let mut reader = Reader::new(Grid::new(FINE_BINS));
+        let mut reader = SpectrumReader::new(Grid::new(FINE_BINS));
         for sample in samples.clone() {
             reader.read(sample, &mut fine);
         }
@@ -71,7 +71,10 @@ impl SpectralBackground {
         if !(slice.live_s > 0.0 && sum > 0.0 && sum.is_finite() && slice.first < slice.end) {
             return None;
         }
-        let rates = means(&slice).into_iter().map(|mean| mean / slice.live_s).collect();
+        let rates = smoothed_counts(&slice)
+            .into_iter()
+            .map(|mean| mean / slice.live_s)
+            .collect();
         Some(Self {
             rates,
             fine: (Grid::new(slice.counts.len()), slice.clone()),
@@ -91,8 +94,8 @@ impl SpectralBackground {
     /// of independent ones.
     pub fn expected(&self, slice: &Slice) -> (Vec<f64>, Vec<f64>) {
         let expected: Vec<f64> = self.rates.iter().map(|rate| rate * slice.live_s).collect();
-        let share = slice.live_s / self.slice.live_s * self.doubt();
-        let variance = expected.iter().map(|expected| expected * share).collect();
+        let variance_factor = slice.live_s / self.slice.live_s * self.variance_inflation();
+        let variance = expected.iter().map(|expected| expected * variance_factor).collect();
         (expected, variance)
     }
 
@@ -105,18 +108,21 @@ impl SpectralBackground {
             ..self.slice
         };
         // Bins that would be filled from outside the calibrated range keep their unshifted counts.
-        let known = fine_grid
+        let calibrated = fine_grid
             .edges_kev()
             .get(fine.first)
             .zip(fine_grid.edges_kev().get(fine.end));
         let edges = grid.edges_kev().iter().zip(grid.edges_kev().iter().skip(1));
-        for ((counts, before), (low, high)) in shifted.counts.iter_mut().zip(&self.slice.counts).zip(edges) {
-            if known.is_none_or(|(from, to)| (fine.first > 0 && low / gain < *from) || high / gain > *to) {
-                *counts = *before;
+        for ((counts, unshifted), (low, high)) in shifted.counts.iter_mut().zip(&self.slice.counts).zip(edges) {
+            if calibrated.is_none_or(|(from, to)| (fine.first > 0 && low / gain < *from) || high / gain > *to) {
+                *counts = *unshifted;
             }
         }
-        let share = slice.live_s / self.slice.live_s;
-        means(&shifted).into_iter().map(|counts| counts * share).collect()
+        let live_time_ratio = slice.live_s / self.slice.live_s;
+        smoothed_counts(&shifted)
+            .into_iter()
+            .map(|counts| counts * live_time_ratio)
+            .collect()
     }
 
     /// Returns the finest available grid, and the counts on it.
@@ -127,11 +133,11 @@ impl SpectralBackground {
     /// Returns the factor by which the variance exceeds pure counting statistics. In a background of a few seconds most
     /// bins are smoothed, so their errors are correlated. A background taken from the pass is also biased low, because
     /// it is the quieter of two ends.
-    fn doubt(&self) -> f64 {
+    fn variance_inflation(&self) -> f64 {
         /// The inflation decreases for live times above this.
-        const BRIEF: f64 = 10.0;
-        const OF_A_MOMENT: f64 = 3.0;
-        1.0 + (OF_A_MOMENT - 1.0) * (BRIEF / self.slice.live_s).min(1.0)
+        const SHORT_LIVE_TIME_S: f64 = 10.0;
+        const MAX_INFLATION: f64 = 3.0;
+        1.0 + (MAX_INFLATION - 1.0) * (SHORT_LIVE_TIME_S / self.slice.live_s).min(1.0)
     }
 
     /// Returns the bins covered by both this background and `slice`.
@@ -161,29 +167,30 @@ impl SpectralBackground {
 }
 
 /// Estimates the mean counts per bin, smoothing low-count bins with their neighbours.
-fn means(slice: &Slice) -> Vec<f64> {
+fn smoothed_counts(slice: &Slice) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
-    let before = cumulative(&slice.counts);
-    let between = |bins: &Range<usize>| match (before.get(bins.start), before.get(bins.end)) {
+    let prefix_sums = cumulative(&slice.counts);
+    let sum_over = |bins: &Range<usize>| match (prefix_sums.get(bins.start), prefix_sums.get(bins.end)) {
         (Some(start), Some(end)) => end - start,
         _ => 0.0,
     };
-    let reach = slice.counts.len() / REACH;
-    let mean = |(bin, own): (usize, &f64)| {
-        if *own >= ENOUGH || !covered.contains(&bin) {
-            return *own;
+    let radius = slice.counts.len() / SMOOTHING_RADIUS_DIVISOR;
+    let mean = |(bin, observed): (usize, &f64)| {
+        if *observed >= SMOOTHING_THRESHOLD_COUNTS || !covered.contains(&bin) {
+            return *observed;
         }
-        let around = |reach: usize| bin.saturating_sub(reach).max(covered.start)..(bin + reach + 1).min(covered.end);
-        let mut bins = around(1);
-        for reach in 2..=reach {
-            if between(&bins) >= ENOUGH {
+        let neighbourhood =
+            |radius: usize| bin.saturating_sub(radius).max(covered.start)..(bin + radius + 1).min(covered.end);
+        let mut bins = neighbourhood(1);
+        for radius in 2..=radius {
+            if sum_over(&bins) >= SMOOTHING_THRESHOLD_COUNTS {
                 break;
             }
-            bins = around(reach);
+            bins = neighbourhood(radius);
         }
-        let neighbours = (between(&bins) + UNSEEN) / bins.len() as f64;
+        let neighbour_mean = (sum_over(&bins) + JEFFREYS_PRIOR_COUNTS) / bins.len() as f64;
         // Posterior mean, given the bin's counts and a gamma prior with the neighbours' mean.
-        (own + NEIGHBOURS) / (1.0 + NEIGHBOURS / neighbours)
+        (observed + NEIGHBOUR_PRIOR_COUNTS) / (1.0 + NEIGHBOUR_PRIOR_COUNTS / neighbour_mean)
     };
     slice.counts.iter().enumerate().map(mean).collect()
 }
@@ -192,12 +199,12 @@ fn means(slice: &Slice) -> Vec<f64> {
 /// Ryan et al., Nucl. Instrum. Methods B 34 (1988) 396). `peak_bins` is the peaks' full width at half maximum.
 pub(super) fn continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
-    let mut roots: Vec<f64> = means(slice).into_iter().map(libm::sqrt).collect();
-    for reach in (1..=peak_bins + 1).rev() {
-        let before = roots.clone();
+    let mut roots: Vec<f64> = smoothed_counts(slice).into_iter().map(libm::sqrt).collect();
+    for radius in (1..=peak_bins + 1).rev() {
+        let previous = roots.clone();
         for bin in covered.clone() {
-            let reach = reach.min(bin - covered.start).min(covered.end - 1 - bin);
-            roots[bin] = before[bin].min(0.5 * (before[bin - reach] + before[bin + reach]));
+            let radius = radius.min(bin - covered.start).min(covered.end - 1 - bin);
+            roots[bin] = previous[bin].min(0.5 * (previous[bin - radius] + previous[bin + radius]));
         }
     }
     // Correct for bias: clipping follows the troughs of the noise, whose standard deviation is 1/2 after taking the

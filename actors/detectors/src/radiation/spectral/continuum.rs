@@ -5,22 +5,22 @@
 //! empirical: see `docs/adr/radiation.md`.
 
 use super::fit::{Fit, Observation};
-use super::model::OF_BACKGROUND;
+use super::model::BACKGROUND_PARAMETERS;
 use super::templates::Shielding;
 use crate::linear_algebra::{Cholesky, weighted_dot};
 
 /// Minimum fraction of the excess counts that the lines of natural nuclides must account for. Small crystals and bulk
 /// loads scatter up to three times as much as the templates.
-const LINE_SHARE_MIN: f64 = 0.33;
+const LINE_FRACTION_MIN: f64 = 0.33;
 /// A fitted continuum above this fraction of the excess is too large to be an error in the templates' scatter.
-const CONTINUUM_SHARE: f64 = 0.45;
+const CONTINUUM_FRACTION_MIN: f64 = 0.45;
 /// The log-likelihood improvement required of an added continuum. It is higher for medical nuclides, many of which are
 /// beta emitters themselves.
-const GAIN_BESIDE_NATURAL: f64 = 2.0;
-const GAIN_BESIDE_MEDICAL: f64 = 15.0;
+const MIN_IMPROVEMENT_NATURAL: f64 = 2.0;
+const MIN_IMPROVEMENT_MEDICAL: f64 = 15.0;
 /// With these shieldings, Sr-90 gives a soft, a medium and a hard continuum. The fit reshapes them to match other beta
 /// emitters.
-const CONTINUA: [Shielding; 3] = [Shielding::None, Shielding::Steel, Shielding::Holder];
+const CONTINUUM_SHIELDINGS: [Shielding; 3] = [Shielding::None, Shielding::Steel, Shielding::Holder];
 /// Bounds the weight of a nearly empty bin.
 const EXPECTED_MIN: f64 = 0.05;
 /// Keeps the normal equations solvable if a triangular basis function lies outside the calibrated bins.
@@ -34,28 +34,32 @@ impl Observation<'_> {
             .sources
             .iter()
             .filter_map(|(template, _)| self.templates().nuclide(*template));
-        let (least, gain) = if natural {
-            (LINE_SHARE_MIN, GAIN_BESIDE_NATURAL)
+        let (min_fraction, min_improvement) = if natural {
+            (LINE_FRACTION_MIN, MIN_IMPROVEMENT_NATURAL)
         } else {
-            (0.0, GAIN_BESIDE_MEDICAL)
+            (0.0, MIN_IMPROVEMENT_MEDICAL)
         };
         // True if the lines are weak or absent, even though the measurement is precise enough to detect them.
-        let is_short =
-            |(share, deviation): (f64, f64)| share < f64::max(least, 2.0 * deviation) && share + 2.0 * deviation < 1.0;
+        let lines_too_weak = |(fraction, deviation): (f64, f64)| {
+            fraction < f64::max(min_fraction, 2.0 * deviation) && fraction + 2.0 * deviation < 1.0
+        };
         nuclides.any(|nuclide| nuclide.lines.is_empty())
-            || self.line_share(fit).is_some_and(is_short)
-            || self.prefers_continuum(fit, gain)
+            || self.line_fraction(fit).is_some_and(lines_too_weak)
+            || self.prefers_continuum(fit, min_improvement)
     }
 
     /// Returns the fraction of the excess that the nuclides explain when scaled by their lines alone, and its standard
     /// deviation. Fits their templates plus a free smooth continuum by weighted least squares.
-    fn line_share(&self, fit: &Fit) -> Option<(f64, f64)> {
+    fn line_fraction(&self, fit: &Fit) -> Option<(f64, f64)> {
         let mut nuclides = vec![0.0; self.counts.len()];
         for (template, counts) in &fit.sources {
-            let own = self.model.uncorrected(*template, *counts, &fit.parameters);
-            nuclides.iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
+            let contribution = self.model.uncorrected(*template, *counts, &fit.parameters);
+            nuclides
+                .iter_mut()
+                .zip(contribution)
+                .for_each(|(sum, contribution)| *sum += contribution);
         }
-        let background = self.model.predict(&[], &fit.parameters[..OF_BACKGROUND]).counts;
+        let background = self.model.predict(&[], &fit.parameters[..BACKGROUND_PARAMETERS]).counts;
         let excess = Vec::from_iter(
             self.counts
                 .iter()
@@ -63,21 +67,22 @@ impl Observation<'_> {
                 .map(|(counts, background)| counts - background),
         );
         let weights = Vec::from_iter(
-            self.worth
+            self.bin_weights
                 .iter()
                 .zip(&fit.expected)
                 .map(|(worth, expected)| worth / expected.max(EXPECTED_MIN)),
         );
         let triangles = self.templates().continua.iter().map(|(_, shape)| shape);
         let columns = Vec::from_iter(triangles.chain([&nuclides]));
-        let products = |with: &[f64]| Vec::from_iter(columns.iter().map(|column| weighted_dot(&weights, column, with)));
-        let rows = columns.iter().enumerate().map(|(at, column)| {
+        let products =
+            |vector: &[f64]| Vec::from_iter(columns.iter().map(|column| weighted_dot(&weights, column, vector)));
+        let rows = columns.iter().enumerate().map(|(index, column)| {
             let mut row = products(column);
-            row.truncate(at + 1);
-            row[at] += RIDGE;
+            row.truncate(index + 1);
+            row[index] += RIDGE;
             row
         });
-        let normal = Cholesky::of(rows.collect())?;
+        let normal = Cholesky::factor(rows.collect())?;
         let total = |spectrum: &[f64]| spectrum[self.bins.clone()].iter().sum::<f64>();
         let scale = total(&nuclides) / total(&excess).max(1.0);
         // The last pivot is the inverse standard deviation of the last unknown.
@@ -89,29 +94,29 @@ impl Observation<'_> {
 
     /// Returns whether an added beta emitter accounts for much of the excess and raises the log-likelihood by more than
     /// `min_improvement`.
-    fn prefers_continuum(&self, fit: &Fit, gain: f64) -> bool {
+    fn prefers_continuum(&self, fit: &Fit, min_improvement: f64) -> bool {
         let templates = self.templates();
-        let total = |fit: &Fit| fit.seen.iter().sum::<f64>();
-        let with = |continuum: usize| {
+        let total = |fit: &Fit| fit.corrected_counts.iter().sum::<f64>();
+        let fit_with = |continuum: usize| {
             let halved = fit
                 .sources
                 .iter()
-                .zip(&fit.seen)
-                .map(|((template, counts), seen)| (*template, 0.5 * counts.min(*seen)));
+                .zip(&fit.corrected_counts)
+                .map(|((template, counts), corrected)| (*template, 0.5 * counts.min(*corrected)));
             self.fit(fit.scale, halved.chain([(continuum, 0.5 * total(fit))]).collect())
         };
         let continua = templates
-            .of_nuclide("Sr90")
-            .filter(|at| CONTINUA.contains(&templates.templates[*at].shielding));
+            .for_nuclide("Sr90")
+            .filter(|index| CONTINUUM_SHIELDINGS.contains(&templates.templates[*index].shielding));
         let best = continua
-            .map(with)
+            .map(fit_with)
             .max_by(|a, b| a.log_likelihood.total_cmp(&b.log_likelihood));
         best.is_some_and(|best| {
-            best.log_likelihood > fit.log_likelihood + gain
+            best.log_likelihood > fit.log_likelihood + min_improvement
                 && best
-                    .seen
+                    .corrected_counts
                     .last()
-                    .is_some_and(|added| *added > CONTINUUM_SHARE * total(&best))
+                    .is_some_and(|added| *added > CONTINUUM_FRACTION_MIN * total(&best))
         })
     }
 }

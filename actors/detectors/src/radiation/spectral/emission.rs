@@ -26,13 +26,13 @@ const BERYLLIUM_HARD: f64 = 0.02;
 /// Scale of the exponential spectrum of fission gamma rays, in keV (Maienschein et al., 1958).
 const FISSION_KEV: f64 = 950.0;
 /// Empirical correction to the rule-of-thumb bremsstrahlung yield, estimated from uranium spectra.
-const THICK_TARGET: f64 = 0.7;
+const BREMSSTRAHLUNG_CORRECTION: f64 = 0.7;
 
 /// A typical composition and physical form of a source.
 #[derive(Debug, Clone, Copy)]
 struct Form {
     /// Other emitters in the source, with their activity relative to the main nuclide.
-    with: &'static [(Lines, f64)],
+    co_emitters: &'static [(Lines, f64)],
     /// Activity of U-238 relative to the main nuclide.
     uranium_238: f64,
     /// Fission gamma rays per 100 decays.
@@ -42,7 +42,7 @@ struct Form {
 }
 
 const PURE: Form = Form {
-    with: &[],
+    co_emitters: &[],
     uranium_238: 0.0,
     fission: 0.0,
     bulk: false,
@@ -57,31 +57,31 @@ fn forms(nuclide: &Nuclide) -> &'static [Form] {
         // A thin sample, and metal enriched to 93, 20 and 4 %.
         "U235" => &[
             PURE,
-            Form { with: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
-            Form { with: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
-            Form { with: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
+            Form { co_emitters: &[(URANIUM_X_RAYS, 0.35), (TH228, 0.0005)], uranium_238: 0.01, ..BULK },
+            Form { co_emitters: &[(URANIUM_X_RAYS, 0.35)], uranium_238: 0.62, ..BULK },
+            Form { co_emitters: &[(URANIUM_X_RAYS, 0.6)], uranium_238: 3.7, ..BULK },
         ],
         // Depleted to 0.3 %.
-        "U238" => &[Form { with: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
+        "U238" => &[Form { co_emitters: &[(URANIUM_X_RAYS, 0.1), (U235, 0.02)], ..BULK }],
         // Weapons grade, fresh and aged, and reactor grade.
         "Pu239" => &[
-            Form { with: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
-            Form { with: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
-            Form { with: &[(AM241, 3.0), (PU241, 50.0), (PLUTONIUM_X_RAYS, 0.002)], fission: 0.0005, ..BULK },
+            Form { co_emitters: &[(AM241, 0.02), (PU241, 4.0), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.00005, ..BULK },
+            Form { co_emitters: &[(AM241, 0.2), (PU241, 1.5), (PLUTONIUM_X_RAYS, 0.0004)], fission: 0.0001, ..BULK },
+            Form { co_emitters: &[(AM241, 3.0), (PU241, 50.0), (PLUTONIUM_X_RAYS, 0.002)], fission: 0.0005, ..BULK },
         ],
         "Np237" | "Pu238" => &[PURE, BULK],
         // With 0.1 and 5 ppm of U-232.
         "U233" => &[
-            Form { with: &[(TH228, 0.0002)], ..BULK },
-            Form { with: &[(TH228, 0.01)], ..BULK },
-            Form { with: &[(TH228, 0.01)], ..PURE },
+            Form { co_emitters: &[(TH228, 0.0002)], ..BULK },
+            Form { co_emitters: &[(TH228, 0.01)], ..BULK },
+            Form { co_emitters: &[(TH228, 0.01)], ..PURE },
         ],
         "Cf252" => &[Form { fission: 25.0, ..PURE }, Form { fission: 3.0, ..PURE }],
-        "Am241" => &[PURE, Form { with: &[(LI7, 0.00005)], ..PURE }, Form { fission: BERYLLIUM_HARD, ..PURE }],
+        "Am241" => &[PURE, Form { co_emitters: &[(LI7, 0.00005)], ..PURE }, Form { fission: BERYLLIUM_HARD, ..PURE }],
         // Purified, and as uranium ore.
-        "Ra226" => &[PURE, Form { with: &[(U235, 0.046)], uranium_238: 1.0, ..PURE }],
-        "Tl201" => &[PURE, Form { with: &[(TL202, 0.001)], ..PURE }, Form { with: &[(TL202, 0.01)], ..PURE }],
-        "Xe133" => &[PURE, Form { with: &[(XE133M, 0.003)], ..PURE }, Form { with: &[(XE133M, 0.02)], ..PURE }],
+        "Ra226" => &[PURE, Form { co_emitters: &[(U235, 0.046)], uranium_238: 1.0, ..PURE }],
+        "Tl201" => &[PURE, Form { co_emitters: &[(TL202, 0.001)], ..PURE }, Form { co_emitters: &[(TL202, 0.01)], ..PURE }],
+        "Xe133" => &[PURE, Form { co_emitters: &[(XE133M, 0.003)], ..PURE }, Form { co_emitters: &[(XE133M, 0.02)], ..PURE }],
         _ => &[PURE],
     }
 }
@@ -97,29 +97,32 @@ pub(super) struct Emission {
 
 impl Emission {
     /// Returns the emission of each form of `nuclide`.
-    pub(super) fn of(nuclide: &Nuclide, groups: &Grid) -> Vec<Self> {
+    pub(super) fn for_nuclide(nuclide: &Nuclide, groups: &Grid) -> Vec<Self> {
         forms(nuclide)
             .iter()
-            .map(|form| Self::of_form(nuclide, form, groups))
+            .map(|form| Self::for_form(nuclide, form, groups))
             .collect()
     }
 
-    fn of_form(nuclide: &Nuclide, form: &Form, groups: &Grid) -> Self {
+    fn for_form(nuclide: &Nuclide, form: &Form, groups: &Grid) -> Self {
         let uranium = nuclides::named("U238").filter(|_| form.uranium_238 > 0.0);
         let nuclides = || std::iter::once((nuclide, 1.0)).chain(uranium.map(|uranium| (uranium, form.uranium_238)));
         let escaping = |kev: f64| if form.bulk { 1.0 / URANIUM.total(kev) } else { 1.0 };
         let emitters = nuclides().map(|(nuclide, activity)| (nuclide.lines, activity));
-        let lines = emitters.chain(form.with.iter().copied()).flat_map(|(lines, activity)| {
-            lines
-                .iter()
-                .map(move |(kev, photons)| (*kev, photons * activity * escaping(*kev)))
-        });
+        let lines = emitters
+            .chain(form.co_emitters.iter().copied())
+            .flat_map(|(lines, activity)| {
+                lines
+                    .iter()
+                    .map(move |(kev, photons)| (*kev, photons * activity * escaping(*kev)))
+            });
         // Include U-238 betas only for bulk metal. In ore they stop in rock, which produces far less bremsstrahlung.
         let betas = || nuclides().take(if form.bulk { 2 } else { 1 });
-        let continuum = groups.middles_kev().map(|kev| {
-            let braked = betas().filter_map(|(nuclide, activity)| Some(activity * bremsstrahlung(nuclide.beta?, kev)));
+        let continuum = groups.centres_kev().map(|kev| {
+            let from_betas =
+                betas().filter_map(|(nuclide, activity)| Some(activity * bremsstrahlung(nuclide.beta?, kev)));
             let fission = form.fission / FISSION_KEV * libm::exp(-kev / FISSION_KEV);
-            (braked.sum::<f64>() + fission) * groups.width_kev(kev) * escaping(kev)
+            (from_betas.sum::<f64>() + fission) * groups.width_kev(kev) * escaping(kev)
         });
         Self {
             lines: lines.collect(),
@@ -137,5 +140,5 @@ fn bremsstrahlung(beta: Beta, kev: f64) -> f64 {
     let end = beta.endpoint_kev;
     let radiated = 3.5e-4 * beta.stopper * end / 1_000.0 * end / 3.0;
     // The integral of (1 - k/E)⁴ over k is E/5.
-    100.0 * THICK_TARGET * radiated * 5.0 / end * libm::pow((1.0 - kev / end).max(0.0), 4.0) / kev
+    100.0 * BREMSSTRAHLUNG_CORRECTION * radiated * 5.0 / end * libm::pow((1.0 - kev / end).max(0.0), 4.0) / kev
 }

@@ -9,51 +9,54 @@ use std::f64::consts::LN_10;
 
 use super::fit::{Fit, Observation, half_deviance};
 use super::nuclides::NuclideClass;
-use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
+use crate::interpretation::{WEIGHT_CAP, log_sum_exp, milli_decibans};
 
 /// The log-likelihood improvement required to identify an additional nuclide. Noise rarely reaches it, even over
 /// hundreds of templates.
-pub const PRICE: f64 = 9.0;
+pub const NUCLIDE_PENALTY: f64 = 9.0;
+
+#[doc(hidden)]
+pub use self::NUCLIDE_PENALTY as PRICE;
 /// Minimum natural log-likelihood ratio of a gamma alarm with no benign explanation: 13 decibans.
-pub(super) const UNEXPLAINED: f64 = 1.3 * LN_10;
+pub(super) const UNEXPLAINED_LOG_RATIO: f64 = 1.3 * LN_10;
 /// The log Bayes factor above which a gamma alarm is raised.
-const ALARM: f64 = 4.0;
+const ALARM_THRESHOLD: f64 = 4.0;
 /// The sum of the prior odds of all nuclides, with odds of 1 for a common nuclide.
 const PRIOR_MASS: f64 = 40.0;
 /// Maximum number of top candidates that are refitted with every shielding.
-const LEADERS: usize = 5;
+const REFINED_CANDIDATES_MAX: usize = 5;
 /// A candidate is refined only if it trails the best score by less than this margin plus a fraction of the best score's
 /// lead over the background.
-const BEHIND: f64 = 10.0;
-const BEHIND_SHARE: f64 = 0.15;
+const REFINE_MARGIN: f64 = 10.0;
+const REFINE_MARGIN_FRACTION: f64 = 0.15;
 /// A benign explanation with a higher misfit is rejected, and the source is classified as unknown.
-const MISFIT_UNKNOWN: f64 = 3.0;
+const BENIGN_MISFIT_MAX: f64 = 3.0;
 /// The log-likelihood at which a peak is significant. Such a peak in the residual also rules out a benign explanation.
-const PEAK_UNKNOWN: f64 = 20.0;
+const SIGNIFICANT_PEAK: f64 = 20.0;
 /// Natural log of the odds by which harmless explanations must beat all others.
-const CONVINCING: f64 = 2.5;
+const BENIGN_LOG_ODDS_MIN: f64 = 2.5;
 /// The per-nuclide penalty when there is no background and identification relies on peaks alone.
-const PRICE_BY_PEAKS: f64 = 25.0;
+const PEAKS_ONLY_PENALTY: f64 = 25.0;
 /// Log prior bonus for naturally occurring radioactive material (NORM) if such goods are declared.
-const NORM_DECLARED: f64 = 4.0;
+const NORM_DECLARED_BONUS: f64 = 4.0;
 /// Log prior bonus for NORM if no such goods are declared.
-const NORM_UNDECLARED: f64 = 1.0;
+const NORM_UNDECLARED_BONUS: f64 = 1.0;
 /// Log prior bonus for uranium. Its spectrum is mostly continuum, and a miss costs more than a false identification.
-const URANIUM_FAVOUR: f64 = 1.5;
+const URANIUM_BONUS: f64 = 1.5;
 /// Log prior penalty for other special nuclear material, which is rarer than the industrial sources that it resembles.
-const TRANSURANIC_RARITY: f64 = 1.0;
+const TRANSURANIC_PENALTY: f64 = 1.0;
 /// Likelihood ratio of undeclared natural radioactivity as a mask for nuclear material, against benign cargo.
 const NORM_UNDECLARED_RATIO: f64 = 3.0;
 /// Fraction of illicit nuclear material that a portal cannot detect.
-const HIDDEN: f64 = 0.5;
+const P_UNDETECTABLE: f64 = 0.5;
 /// Approximate fraction of weakly indicated sources that are illicit nuclear material.
 const VISIBLE_ODDS: f64 = 0.35;
 /// Maximum natural log-likelihood ratio without an alarm: 3 decibans.
-const QUIET_MAX: f64 = 0.3 * LN_10;
+const NO_ALARM_LOG_RATIO_MAX: f64 = 0.3 * LN_10;
 
 /// A nuclide identified in a spectrum.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Named {
+pub struct IdentifiedNuclide {
     /// The nuclide's name, such as `Cs137`.
     pub nuclide: &'static str,
     /// The nuclide's class.
@@ -62,6 +65,9 @@ pub struct Named {
     pub counts: f64,
 }
 
+#[doc(hidden)]
+pub use self::IdentifiedNuclide as Named;
+
 /// The result of analysing a spectrum.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Explanation {
@@ -69,7 +75,7 @@ pub struct Explanation {
     /// most counts.
     pub class: NuclideClass,
     /// The identified nuclides, in descending order of counts.
-    pub nuclides: Vec<Named>,
+    pub nuclides: Vec<IdentifiedNuclide>,
     /// The fitted background, as a fraction of the expected background.
     pub background_scale: f64,
     /// Natural log of the Bayes factor, any source against background alone.
@@ -95,8 +101,13 @@ impl Explanation {
     }
 
     /// Returns whether `nuclide` was identified.
+    pub fn identifies(&self, nuclide: &str) -> bool {
+        self.nuclides.iter().any(|identified| identified.nuclide == nuclide)
+    }
+
+    #[doc(hidden)]
     pub fn names(&self, nuclide: &str) -> bool {
-        self.nuclides.iter().any(|named| named.nuclide == nuclide)
+        self.identifies(nuclide)
     }
 
     /// Returns a one-line summary of the nuclides and their counts.
@@ -104,7 +115,7 @@ impl Explanation {
         let names: Vec<String> = self
             .nuclides
             .iter()
-            .map(|named| format!("{} {:.0} counts", named.nuclide, named.counts))
+            .map(|identified| format!("{} {:.0} counts", identified.nuclide, identified.counts))
             .collect();
         names.join(", ")
     }
@@ -113,29 +124,32 @@ impl Explanation {
 /// Identifies the sources in `observation`. Set `norm_declared` if the declared goods are naturally radioactive.
 /// `trials` is the number of observations of the pass from which this one was selected, and corrects for multiple
 /// comparisons.
-pub fn explain(observation: &Observation<'_>, norm_declared: bool, looks: usize) -> Explanation {
-    let search = Search::of(observation, norm_declared);
-    search.explanation(search.background.log_likelihood, looks)
+pub fn explain(observation: &Observation<'_>, norm_declared: bool, trials: usize) -> Explanation {
+    let search = Search::run(observation, norm_declared);
+    search.explanation(search.background.log_likelihood, trials)
 }
 
 /// Identifies sources when the only background estimate is the continuum under the spectrum's own peaks. Natural
 /// nuclides are omitted, since they may come from the surroundings. Returns `None` if nothing else is identified.
 pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation> {
-    let natural = observation.mineral(&observation.background());
-    let price = PRICE_BY_PEAKS;
-    let mut search = Search::of(observation, false);
-    search.best = observation.pruned(observation.explain(&search.best, price, |_| true), price);
-    let temper = search.temper();
-    let wins = (observation.net(&search.best, price) - observation.net(&natural, price)) / temper;
+    let natural = observation.fit_mineral(&observation.background());
+    let penalty = PEAKS_ONLY_PENALTY;
+    let mut search = Search::run(observation, false);
+    search.best = observation.pruned(observation.explain(&search.best, penalty, |_| true), penalty);
+    let dispersion = search.dispersion();
+    let improvement =
+        (observation.net_score(&search.best, penalty) - observation.net_score(&natural, penalty)) / dispersion;
     let mut explanation = search.explanation(natural.log_likelihood, 1);
-    explanation.nuclides.retain(|named| named.class != NuclideClass::Norm);
+    explanation
+        .nuclides
+        .retain(|identified| identified.class != NuclideClass::Norm);
     explanation.class = class_of(&explanation.nuclides);
     explanation.background_scale = 1.0;
     explanation.bare_continuum = false;
     if explanation.class.is_harmless() {
         explanation.log_ratio = 0.0;
     }
-    (wins > price && explanation.alarms() && search.shows_peak()).then_some(explanation)
+    (improvement > penalty && explanation.alarms() && search.has_significant_peak()).then_some(explanation)
 }
 
 /// The candidate fits for one observation.
@@ -144,25 +158,25 @@ pub(super) struct Search<'o> {
     norm_declared: bool,
     pub(super) background: Fit,
     /// Fits of a single nuclide, or of the natural nuclides together, best first.
-    firsts: Vec<Fit>,
+    candidates: Vec<Fit>,
     best: Fit,
 }
 
 impl<'o> Search<'o> {
-    pub(super) fn of(observation: &'o Observation<'o>, norm_declared: bool) -> Self {
+    pub(super) fn run(observation: &'o Observation<'o>, norm_declared: bool) -> Self {
         let background = observation.background();
         let mut search = Self {
             observation,
             norm_declared,
-            firsts: observation.extensions(&background, |_| true),
+            candidates: observation.extensions(&background, |_| true),
             best: background.clone(),
             background,
         };
-        if !search.firsts.is_empty() {
-            search.firsts.push(observation.mineral(&search.background));
-            search.firsts.retain(|fit| !fit.sources.is_empty());
+        if !search.candidates.is_empty() {
+            search.candidates.push(observation.fit_mineral(&search.background));
+            search.candidates.retain(|fit| !fit.sources.is_empty());
             search.rank();
-            if search.score() > search.background.log_likelihood + ALARM {
+            if search.score() > search.background.log_likelihood + ALARM_THRESHOLD {
                 search.refine();
             }
         }
@@ -170,37 +184,40 @@ impl<'o> Search<'o> {
     }
 
     fn rank(&mut self) {
-        let mut firsts = std::mem::take(&mut self.firsts);
-        firsts.sort_by(|a, b| self.score_of(b).total_cmp(&self.score_of(a)));
-        self.best = firsts.first().unwrap_or(&self.background).clone();
-        self.firsts = firsts;
+        let mut candidates = std::mem::take(&mut self.candidates);
+        candidates.sort_by(|a, b| self.score_of(b).total_cmp(&self.score_of(a)));
+        self.best = candidates.first().unwrap_or(&self.background).clone();
+        self.candidates = candidates;
     }
 
     /// Refits the top candidates with every shielding, then adds further nuclides to the best one.
     fn refine(&mut self) {
         let observation = self.observation;
-        let least = self.score() - BEHIND - BEHIND_SHARE * (self.score() - self.background.log_likelihood);
-        let mut firsts: Vec<Fit> = Vec::new();
-        for fit in std::mem::take(&mut self.firsts) {
-            if firsts
+        let min_score =
+            self.score() - REFINE_MARGIN - REFINE_MARGIN_FRACTION * (self.score() - self.background.log_likelihood);
+        let mut candidates: Vec<Fit> = Vec::new();
+        for fit in std::mem::take(&mut self.candidates) {
+            if candidates
                 .iter()
                 .all(|other| observation.nuclides(other) != observation.nuclides(&fit))
             {
-                let leads = firsts.len() < LEADERS && self.score_of(&fit) > least;
-                firsts.push(if leads {
-                    observation.mixed(observation.relaxed(&fit))
+                let should_refine = candidates.len() < REFINED_CANDIDATES_MAX && self.score_of(&fit) > min_score;
+                candidates.push(if should_refine {
+                    observation.with_second_template(observation.relaxed(&fit))
                 } else {
                     fit
                 });
             }
         }
-        self.firsts = firsts;
+        self.candidates = candidates;
         self.rank();
         // Try special nuclear material first, because a benign source may have been added to mask it.
-        if !self.has(&self.best, NuclideClass::SpecialNuclear) {
-            self.best = observation.explain(&self.best, self.price(), |class| class == NuclideClass::SpecialNuclear);
+        if !self.has_class(&self.best, NuclideClass::SpecialNuclear) {
+            self.best = observation.explain(&self.best, self.nuclide_penalty(), |class| {
+                class == NuclideClass::SpecialNuclear
+            });
         }
-        self.best = observation.explain(&self.best, self.price(), |_| true);
+        self.best = observation.explain(&self.best, self.nuclide_penalty(), |_| true);
     }
 
     /// Returns the best fit's log-likelihood plus its log prior odds.
@@ -214,58 +231,64 @@ impl<'o> Search<'o> {
             .iter()
             .map(|(template, _)| self.observation.templates().class(*template));
         let natural = !fit.sources.is_empty() && classes.all(|class| class == NuclideClass::Norm);
-        let favour = match (natural, self.norm_declared) {
-            (true, true) => NORM_DECLARED,
-            (true, false) => NORM_UNDECLARED,
-            _ if self.observation.nuclides(fit).iter().any(|name| name.starts_with('U')) => URANIUM_FAVOUR,
-            _ if self.has(fit, NuclideClass::SpecialNuclear) => -TRANSURANIC_RARITY,
+        let prior_bonus = match (natural, self.norm_declared) {
+            (true, true) => NORM_DECLARED_BONUS,
+            (true, false) => NORM_UNDECLARED_BONUS,
+            _ if self.observation.nuclides(fit).iter().any(|name| name.starts_with('U')) => URANIUM_BONUS,
+            _ if self.has_class(fit, NuclideClass::SpecialNuclear) => -TRANSURANIC_PENALTY,
             _ => 0.0,
         };
-        self.observation.net(fit, PRICE) + favour
+        self.observation.net_score(fit, NUCLIDE_PENALTY) + prior_bonus
     }
 
-    fn temper(&self) -> f64 {
+    fn dispersion(&self) -> f64 {
         self.observation.misfit(&self.best).max(1.0)
     }
 
-    fn price(&self) -> f64 {
-        PRICE * self.temper()
+    fn nuclide_penalty(&self) -> f64 {
+        NUCLIDE_PENALTY * self.dispersion()
     }
 
-    fn has(&self, fit: &Fit, class: NuclideClass) -> bool {
+    fn has_class(&self, fit: &Fit, class: NuclideClass) -> bool {
         fit.sources
             .iter()
             .any(|(template, _)| self.observation.templates().class(*template) == class)
     }
 
     /// Builds the final result. `background` is the log-likelihood of the background-only hypothesis.
-    pub(super) fn explanation(&self, background: f64, looks: usize) -> Explanation {
+    pub(super) fn explanation(&self, background: f64, trials: usize) -> Explanation {
         let misfit = self.observation.misfit(&self.best);
-        let temper = self.temper();
-        let over_background = |fit: &Fit| (self.score_of(fit) - background) / temper;
-        let mut odds: Vec<f64> = self.firsts.iter().skip(1).map(over_background).collect();
+        let dispersion = self.dispersion();
+        let over_background = |fit: &Fit| (self.score_of(fit) - background) / dispersion;
+        let mut odds: Vec<f64> = self.candidates.iter().skip(1).map(over_background).collect();
         odds.push(over_background(&self.best));
-        let evidence = log_sum(&odds) - libm::log(PRIOR_MASS * looks.max(1) as f64);
-        let alarms = evidence > ALARM;
-        let shown = if alarms { &self.best } else { &self.background };
-        let nuclides = named(self.observation, shown);
+        let evidence = log_sum_exp(&odds) - libm::log(PRIOR_MASS * trials.max(1) as f64);
+        let alarms = evidence > ALARM_THRESHOLD;
+        let reported = if alarms { &self.best } else { &self.background };
+        let nuclides = identified_nuclides(self.observation, reported);
         let mut class = class_of(&nuclides);
         let seems_harmless = alarms && class.is_harmless();
-        let bare_continuum = seems_harmless && self.observation.has_bare_continuum(shown, class == NuclideClass::Norm);
-        if bare_continuum || (seems_harmless && !self.convinces(&nuclides)) {
+        let bare_continuum = seems_harmless
+            && self
+                .observation
+                .has_bare_continuum(reported, class == NuclideClass::Norm);
+        if bare_continuum || (seems_harmless && !self.is_convincingly_benign(&nuclides)) {
             class = NuclideClass::Unknown;
         }
         let log_ratio = match class {
             NuclideClass::Background => {
-                libm::log(HIDDEN + (1.0 - HIDDEN) * VISIBLE_ODDS * libm::exp(evidence)).min(QUIET_MAX)
+                libm::log(P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * VISIBLE_ODDS * libm::exp(evidence))
+                    .min(NO_ALARM_LOG_RATIO_MAX)
             }
             NuclideClass::Norm | NuclideClass::Medical => self.harmless_ratio(&nuclides),
-            NuclideClass::Industrial | NuclideClass::Unknown => UNEXPLAINED,
-            NuclideClass::SpecialNuclear => UNEXPLAINED + self.special_margin(background).max(0.0) / temper,
+            NuclideClass::Industrial | NuclideClass::Unknown => UNEXPLAINED_LOG_RATIO,
+            NuclideClass::SpecialNuclear => {
+                UNEXPLAINED_LOG_RATIO + self.special_margin(background).max(0.0) / dispersion
+            }
         };
         Explanation {
             class,
-            background_scale: shown.scale,
+            background_scale: reported.scale,
             nuclides,
             evidence,
             misfit,
@@ -276,34 +299,41 @@ impl<'o> Search<'o> {
 
     /// Returns whether benign nuclides explain the alarm: they fit well, leave no residual peak, and clearly beat all
     /// other sources.
-    fn convinces(&self, nuclides: &[Named]) -> bool {
-        let temper = self.temper();
-        let fits = temper <= MISFIT_UNKNOWN && self.peak_left() <= PEAK_UNKNOWN * temper;
+    fn is_convincingly_benign(&self, nuclides: &[IdentifiedNuclide]) -> bool {
+        let dispersion = self.dispersion();
+        let fits = dispersion <= BENIGN_MISFIT_MAX && self.residual_peak() <= SIGNIFICANT_PEAK * dispersion;
         let odds = |harmless: bool| {
-            let all = std::iter::once(&self.best).chain(self.firsts.iter().skip(1));
-            let of_kind = all.filter(|fit| class_of(&named(self.observation, fit)).is_harmless() == harmless);
-            log_sum(&of_kind.map(|fit| self.score_of(fit) / temper).collect::<Vec<f64>>())
+            let all = std::iter::once(&self.best).chain(self.candidates.iter().skip(1));
+            let matching =
+                all.filter(|fit| class_of(&identified_nuclides(self.observation, fit)).is_harmless() == harmless);
+            log_sum_exp(
+                &matching
+                    .map(|fit| self.score_of(fit) / dispersion)
+                    .collect::<Vec<f64>>(),
+            )
         };
         // Th-228 without its parent Th-232 is also the only visible signature of shielded U-233, from its U-232
         // impurity.
-        let uranium_232 = !self.norm_declared && nuclides.first().is_some_and(|named| named.nuclide == "Th228");
+        let uranium_232 =
+            !self.norm_declared && nuclides.first().is_some_and(|identified| identified.nuclide == "Th228");
         // Natural goods are never this intense, but pile-up can make other sources resemble them.
-        let too_intense = self.observation.outshines && nuclides.iter().any(|named| named.class == NuclideClass::Norm);
-        fits && !uranium_232 && !too_intense && odds(true) - odds(false) > CONVINCING
+        let too_intense = self.observation.is_very_intense
+            && nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
+        fits && !uranium_232 && !too_intense && odds(true) - odds(false) > BENIGN_LOG_ODDS_MIN
     }
 
     /// Returns the log-likelihood ratio for benign nuclides. It grows with their fraction of the total counts, since a
     /// stronger source can mask more.
-    fn harmless_ratio(&self, nuclides: &[Named]) -> f64 {
-        let counts: f64 = nuclides.iter().map(|named| named.counts).sum();
+    fn harmless_ratio(&self, nuclides: &[IdentifiedNuclide]) -> f64 {
+        let counts: f64 = nuclides.iter().map(|identified| identified.counts).sum();
         let masked = (counts / self.observation.gross().max(1.0)).min(1.0);
-        let natural = nuclides.iter().any(|named| named.class == NuclideClass::Norm);
-        let cover = if natural && !self.norm_declared {
+        let natural = nuclides.iter().any(|identified| identified.class == NuclideClass::Norm);
+        let undeclared_factor = if natural && !self.norm_declared {
             NORM_UNDECLARED_RATIO
         } else {
             1.0
         };
-        libm::log(cover * (HIDDEN + (1.0 - HIDDEN) * masked * masked))
+        libm::log(undeclared_factor * (P_UNDETECTABLE + (1.0 - P_UNDETECTABLE) * masked * masked))
     }
 
     /// Returns the score margin of the best fit over all fits without special nuclear material.
@@ -313,29 +343,29 @@ impl<'o> Search<'o> {
         rest.retain(|(template, _)| templates.class(*template) != NuclideClass::SpecialNuclear);
         let rest = self.observation.refit(&self.best, rest);
         let others = self
-            .firsts
+            .candidates
             .iter()
             .chain([&rest])
-            .filter(|fit| !self.has(fit, NuclideClass::SpecialNuclear));
+            .filter(|fit| !self.has_class(fit, NuclideClass::SpecialNuclear));
         self.score() - others.map(|fit| self.score_of(fit)).fold(background, f64::max)
     }
 
     /// Returns the log-likelihood of the strongest peak in the best fit's residual.
-    fn peak_left(&self) -> f64 {
+    fn residual_peak(&self) -> f64 {
         highest_peak(self.observation, &self.best.expected)
     }
 
     /// Returns whether any peak is significantly above the background.
-    fn shows_peak(&self) -> bool {
-        highest_peak(self.observation, &self.observation.model.background) > PEAK_UNKNOWN
+    fn has_significant_peak(&self) -> bool {
+        highest_peak(self.observation, &self.observation.model.background) > SIGNIFICANT_PEAK
     }
 }
 
 /// Returns the log-likelihood of the largest excess over `expected` in any window of one peak width.
 fn highest_peak(observation: &Observation<'_>, expected: &[f64]) -> f64 {
-    let bins = observation.counts.iter().zip(expected).zip(&observation.worth);
+    let bins = observation.counts.iter().zip(expected).zip(&observation.bin_weights);
     let weighted: Vec<(f64, f64)> = bins
-        .map(|((counts, expected), worth)| (worth * counts, worth * expected))
+        .map(|((counts, expected), weight)| (weight * counts, weight * expected))
         .collect();
     let excess = |bins: &[(f64, f64)]| {
         let (counts, expected) = bins.iter().fold((0.0, 0.0), |sum, bin| (sum.0 + bin.0, sum.1 + bin.1));
@@ -351,15 +381,18 @@ fn highest_peak(observation: &Observation<'_>, expected: &[f64]) -> f64 {
         .fold(0.0, f64::max)
 }
 
-fn named(observation: &Observation<'_>, fit: &Fit) -> Vec<Named> {
-    let mut nuclides: Vec<Named> = Vec::new();
-    for ((template, _), counts) in fit.sources.iter().zip(&fit.seen) {
+fn identified_nuclides(observation: &Observation<'_>, fit: &Fit) -> Vec<IdentifiedNuclide> {
+    let mut nuclides: Vec<IdentifiedNuclide> = Vec::new();
+    for ((template, _), counts) in fit.sources.iter().zip(&fit.corrected_counts) {
         let Some(template) = observation.templates().templates.get(*template) else {
             continue;
         };
-        match nuclides.iter_mut().find(|named| named.nuclide == template.nuclide.name) {
-            Some(named) => named.counts += counts,
-            None => nuclides.push(Named {
+        match nuclides
+            .iter_mut()
+            .find(|identified| identified.nuclide == template.nuclide.name)
+        {
+            Some(identified) => identified.counts += counts,
+            None => nuclides.push(IdentifiedNuclide {
                 nuclide: template.nuclide.name,
                 class: template.nuclide.class,
                 counts: *counts,
@@ -370,8 +403,8 @@ fn named(observation: &Observation<'_>, fit: &Fit) -> Vec<Named> {
     nuclides
 }
 
-fn class_of(nuclides: &[Named]) -> NuclideClass {
-    let classes = nuclides.iter().map(|named| named.class);
+fn class_of(nuclides: &[IdentifiedNuclide]) -> NuclideClass {
+    let classes = nuclides.iter().map(|identified| identified.class);
     let threat = classes.clone().filter(|class| !class.is_harmless()).max();
     threat
         .or(classes.into_iter().next())

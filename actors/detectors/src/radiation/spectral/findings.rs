@@ -3,30 +3,30 @@
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use super::super::{Origin, neutrons_from_pass};
+use super::super::{Origin, estimated_neutron_detail};
 use super::SpectralInterpreter;
 use super::explain::Explanation;
-use super::gain::Tracked;
+use super::gain::GainCorrected;
 use super::nuclides::NuclideClass;
 use super::slices::{Slice, SpectralBackground};
 use super::spectrometer::Spectrometer;
 
 /// Smaller relative gain shifts are not reported.
-const GAIN_NOTED: f64 = 0.005;
+const REPORTED_GAIN_SHIFT_MIN: f64 = 0.005;
 
 impl SpectralInterpreter {
     /// Returns the alarms and data quality findings so far.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
-        let mut note = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
+        let mut report = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
         // A background estimated from the pass is final only once the pass has ended.
-        match self.background.as_ref().filter(|_| self.passed) {
-            None if self.passed => note(
+        match self.background.as_ref().filter(|_| self.finished) {
+            None if self.finished => report(
                 FindingCode::BackgroundMissing,
                 "background",
                 "no background spectrum was measured, and none can be estimated from the pass".to_owned(),
             ),
-            Some(background) if background.origin() == Origin::Pass => note(
+            Some(background) if background.origin() == Origin::Pass => report(
                 FindingCode::BackgroundFromPass,
                 "background",
                 format!(
@@ -36,30 +36,38 @@ impl SpectralInterpreter {
             ),
             _ => {}
         }
-        if let Some(cps) = self.neutrons.neutrons_from_pass().filter(|_| self.passed) {
-            note(FindingCode::BackgroundFromPass, "neutron", neutrons_from_pass(cps));
+        if let Some(cps) = self.neutrons.estimated_neutron_cps().filter(|_| self.finished) {
+            report(
+                FindingCode::BackgroundFromPass,
+                "neutron",
+                estimated_neutron_detail(cps),
+            );
         }
-        let neutrons = &self.neutrons.view;
+        let neutrons = &self.neutrons.stats;
         if !neutrons.neutron_seen {
-            note(
+            report(
                 FindingCode::NeutronsAbsent,
                 "neutron",
                 "no neutron counts were received".to_owned(),
             );
         }
-        if let Some(highest) = self.neutron_alarm() {
-            note(FindingCode::NeutronAlarm, "neutron", highest);
+        if let Some(peak_detail) = self.neutron_alarm() {
+            report(FindingCode::NeutronAlarm, "neutron", peak_detail);
         }
-        if self.spectrometer.as_ref().is_none_or(|known| known.reader.used == 0) {
-            note(
+        if self
+            .spectrometer
+            .as_ref()
+            .is_none_or(|spectrometer| spectrometer.reader.accepted == 0)
+        {
+            report(
                 FindingCode::SpectrumMissing,
                 "spectrum",
                 "no gamma spectrum could be used".to_owned(),
             );
         }
-        if let Some(best) = self.best.as_ref().filter(|_| self.passed) {
-            self.note_alarm(&best.explanation, &mut note);
-            self.note_conditions(best, &mut note);
+        if let Some(best) = self.best.as_ref().filter(|_| self.finished) {
+            self.report_alarm(&best.explanation, &mut report);
+            self.report_conditions(best, &mut report);
         }
         if let Some(Spectrometer {
             detector,
@@ -69,62 +77,65 @@ impl SpectralInterpreter {
         }) = &self.spectrometer
         {
             if !declared {
-                note(
+                report(
                     FindingCode::DetectorAssumed,
                     "detector",
                     format!("assumed to be {}", detector.name),
                 );
             }
-            if let Some(why) = reader.blindness().filter(|_| self.passed) {
-                note(FindingCode::DetectorSilent, "gamma", why);
+            if let Some(reason) = reader.blind_reason().filter(|_| self.finished) {
+                report(FindingCode::DetectorSilent, "gamma", reason);
             }
             if reader.live_share_min < 0.9 {
                 let detail = format!("live time was {:.0} % of a sample", reader.live_share_min * 100.0);
-                note(FindingCode::DeadTimeHigh, "live_time", detail);
+                report(FindingCode::DeadTimeHigh, "live_time", detail);
             }
             findings.extend(reader.findings.iter().cloned());
         }
         findings
     }
 
-    fn note_alarm(&self, best: &Explanation, note: &mut impl FnMut(FindingCode, &str, String)) {
+    fn report_alarm(&self, best: &Explanation, report: &mut impl FnMut(FindingCode, &str, String)) {
         if !best.alarms() {
             return;
         }
         let detail = format!("natural log of the likelihood ratio {:.0}", best.evidence);
-        note(FindingCode::GammaAlarm, "gamma", detail);
+        report(FindingCode::GammaAlarm, "gamma", detail);
         if best.bare_continuum {
             // Listing the fitted nuclides would wrongly suggest to the officer that the source is harmless.
             let detail = "the lines of harmless nuclides are too weak for the excess: a beta emitter such as Sr-90, or a shielded source";
-            note(FindingCode::SourceUnknown, "gamma", detail.to_owned());
-            return note(
+            report(FindingCode::SourceUnknown, "gamma", detail.to_owned());
+            return report(
                 FindingCode::GammaUnexplained,
                 "gamma",
                 "an unidentified source".to_owned(),
             );
         }
-        note(FindingCode::NuclideFound, best.class.as_str(), best.summary());
+        report(FindingCode::NuclideFound, best.class.as_str(), best.summary());
         if best.class == NuclideClass::Unknown {
             let detail = "the identification is uncertain: another source may be present".to_owned();
-            note(FindingCode::SourceUnknown, "gamma", detail);
+            report(FindingCode::SourceUnknown, "gamma", detail);
         }
-        if self.unexplained() {
-            let why = match best.class {
+        if self.has_unexplained_alarm() {
+            let reason = match best.class {
                 NuclideClass::SpecialNuclear => "special nuclear material",
                 NuclideClass::Industrial => "an industrial source",
                 NuclideClass::Unknown => "an unidentified source",
                 _ => "a point source, not a distributed load",
             };
-            note(FindingCode::GammaUnexplained, "gamma", why.to_owned());
+            report(FindingCode::GammaUnexplained, "gamma", reason.to_owned());
         }
-        let natural = best.nuclides.iter().find(|named| named.class == NuclideClass::Norm);
-        match (natural.filter(|_| !self.point), self.goods) {
-            (Some(natural), Some((heading, why))) => note(
+        let natural = best
+            .nuclides
+            .iter()
+            .find(|identified| identified.class == NuclideClass::Norm);
+        match (natural.filter(|_| !self.is_point_source), self.radioactive_goods) {
+            (Some(natural), Some((heading, reason))) => report(
                 FindingCode::NaturalExplained,
                 "commodity_code",
-                format!("{}: heading {heading} is known for {why}", natural.nuclide),
+                format!("{}: heading {heading} is known for {reason}", natural.nuclide),
             ),
-            (Some(natural), None) => note(
+            (Some(natural), None) => report(
                 FindingCode::NaturalUnexplained,
                 "commodity_code",
                 format!("{}: none of the declared goods is known to contain it", natural.nuclide),
@@ -134,24 +145,24 @@ impl SpectralInterpreter {
     }
 
     /// Reports gain drift and background suppression.
-    fn note_conditions(&self, best: &Tracked, note: &mut impl FnMut(FindingCode, &str, String)) {
-        if (best.gain - 1.0).abs() > GAIN_NOTED {
+    fn report_conditions(&self, best: &GainCorrected, report: &mut impl FnMut(FindingCode, &str, String)) {
+        if (best.gain - 1.0).abs() > REPORTED_GAIN_SHIFT_MIN {
             let detail = format!(
                 "peaks are shifted by {:+.1} % from the stated calibration",
                 (best.gain - 1.0) * 100.0
             );
-            note(FindingCode::GainCorrected, "calibration", detail);
+            report(FindingCode::GainCorrected, "calibration", detail);
         }
-        let of_background = self
+        let background_sigma = self
             .background
             .as_ref()
             .map_or(0.0, SpectralBackground::relative_deviation);
-        let of_pass = self.total.as_ref().map_or(0.0, Slice::relative_deviation);
-        let chance = 3.0 * libm::hypot(of_background, of_pass);
-        let left = best.explanation.background_scale;
-        if left < 0.9 && left < 1.0 - chance {
-            let detail = format!("counts fell to {:.0} % of the background", left * 100.0);
-            note(FindingCode::BackgroundSuppressed, "gamma", detail);
+        let pass_sigma = self.total.as_ref().map_or(0.0, Slice::relative_deviation);
+        let noise_margin = 3.0 * libm::hypot(background_sigma, pass_sigma);
+        let scale = best.explanation.background_scale;
+        if scale < 0.9 && scale < 1.0 - noise_margin {
+            let detail = format!("counts fell to {:.0} % of the background", scale * 100.0);
+            report(FindingCode::BackgroundSuppressed, "gamma", detail);
         }
     }
 }

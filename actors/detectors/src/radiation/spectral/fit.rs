@@ -8,8 +8,8 @@
 use std::ops::Range;
 
 use super::model::{
-    self, AMOUNTS, Calibration, KNOTS, Model, OF_BACKGROUND, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN, SMOOTH,
-    Source,
+    self, AMOUNTS, BACKGROUND_PARAMETERS, Calibration, KNOTS, Model, Prediction, SCALE, SCALE_DEVIATION, SCALE_MIN,
+    SMOOTH_FACTOR_STARTS, Source,
 };
 use super::pile_up;
 use super::templates::Templates;
@@ -23,15 +23,15 @@ const SYSTEMATIC_TEMPLATE: f64 = 0.08;
 /// non-linearity.
 const SYSTEMATIC_STEP: f64 = 0.1;
 /// The source log-likelihood above which template errors outweigh noise.
-const STRONG: f64 = 1_000.0;
+const STRONG_SOURCE_LOG_LIKELIHOOD: f64 = 1_000.0;
 /// Prior standard deviation of a relative rise in the background, which only weather can cause.
 const RISE_DEVIATION: f64 = 0.025;
 /// The correct nuclide converges in about six iterations.
-const STEPS_MAX: usize = 16;
+const ITERATIONS_MAX: usize = 16;
 /// Maximum number of times that the line search shortens a step.
-const RETREATS: usize = 3;
+const BACKTRACKS_MAX: usize = 3;
 /// The fit stops when a step's predicted or actual log-likelihood improvement is below this.
-const CONVERGED: f64 = 0.05;
+const CONVERGENCE_TOLERANCE: f64 = 0.05;
 /// Maximum change of a parameter per step, in prior standard deviations. Source amounts are limited to a fifth of this.
 const STEP_MAX: f64 = 3.0;
 
@@ -43,12 +43,12 @@ pub struct Observation<'t> {
     pub(super) bins: Range<usize>,
     pub(super) counts: Vec<f64>,
     /// Weight of each bin's Poisson log-likelihood. Zero outside `bins`.
-    pub(super) worth: Vec<f64>,
+    pub(super) bin_weights: Vec<f64>,
     /// Multiplier for the per-nuclide penalty. It grows with source strength, because template errors then affect the
     /// likelihood more.
-    pub(super) doubt: f64,
+    pub(super) penalty_factor: f64,
     /// Whether the source is hundreds of times stronger than the background.
-    pub(super) outshines: bool,
+    pub(super) is_very_intense: bool,
     /// Estimated counts per bin from photons that arrived too close together to be resolved.
     pile_up: Vec<f64>,
 }
@@ -64,7 +64,7 @@ pub struct Fit {
     pub log_likelihood: f64,
     pub(super) parameters: Vec<f64>,
     /// Counts of each source after the smooth shape corrections. `sources` holds the uncorrected counts.
-    pub(super) seen: Vec<f64>,
+    pub(super) corrected_counts: Vec<f64>,
     /// Predicted counts per bin.
     pub(super) expected: Vec<f64>,
 }
@@ -86,45 +86,48 @@ impl<'t> Observation<'t> {
         expected: &[f64],
         variance: &[f64],
     ) -> Self {
-        let on_grid = |values: &[f64], least: f64| -> Vec<f64> {
-            let value = |bin: usize| values.get(bin).map_or(least, |value| value.max(least));
+        let on_grid = |values: &[f64], floor: f64| -> Vec<f64> {
+            let value = |bin: usize| values.get(bin).map_or(floor, |value| value.max(floor));
             (0..templates.grid.bins()).map(value).collect()
         };
         let (counts, expected, variance) = (on_grid(counts, 0.0), on_grid(expected, 1e-3), on_grid(variance, 0.0));
         let end = bins.end.min(counts.len());
         let bins = bins.start.min(end)..end;
-        let outshines = pile_up::outshines(&counts, &expected, &bins);
+        let is_very_intense = pile_up::is_high_rate(&counts, &expected, &bins);
         let pile_up = pile_up::estimate(&templates.grid, &counts, &expected, &bins);
         let expected: Vec<f64> = expected
             .iter()
             .zip(&pile_up)
             .map(|(expected, piled)| expected + piled)
             .collect();
-        let mut worth = vec![0.0; counts.len()];
+        let mut bin_weights = vec![0.0; counts.len()];
         for bin in bins.clone() {
-            let (own, expected) = (counts[bin], expected[bin]);
-            let around = &counts[bin.saturating_sub(1).max(bins.start)..(bin + 2).min(end)];
-            let step = around.iter().map(|other| (other - own).abs()).fold(0.0, f64::max);
+            let (observed, expected) = (counts[bin], expected[bin]);
+            let neighbours = &counts[bin.saturating_sub(1).max(bins.start)..(bin + 2).min(end)];
+            let step = neighbours
+                .iter()
+                .map(|other| (other - observed).abs())
+                .fold(0.0, f64::max);
             let errors = [
                 SYSTEMATIC_BACKGROUND * expected,
-                SYSTEMATIC_TEMPLATE * (own - expected).max(0.0),
+                SYSTEMATIC_TEMPLATE * (observed - expected).max(0.0),
                 SYSTEMATIC_STEP * step,
             ];
-            let uncertain = dot(&errors, &errors) / own.max(expected).max(1.0);
-            worth[bin] = 1.0 / (1.0 / known(own, expected, variance[bin]) + uncertain);
+            let systematic = dot(&errors, &errors) / observed.max(expected).max(1.0);
+            bin_weights[bin] = 1.0 / (1.0 / background_discount(observed, expected, variance[bin]) + systematic);
         }
         let gross = counts[bins.clone()].iter().sum();
         let above = bins.clone().filter(|bin| counts[*bin] > expected[*bin]);
         let strength: f64 = above
-            .map(|bin| worth[bin] * half_deviance(counts[bin], expected[bin]))
+            .map(|bin| bin_weights[bin] * half_deviance(counts[bin], expected[bin]))
             .sum();
         Self {
-            model: Model::new(templates, Calibration::of(templates.detector), expected, gross),
+            model: Model::new(templates, Calibration::nominal(templates.detector), expected, gross),
             bins,
             counts,
-            worth,
-            doubt: libm::sqrt(1.0 + strength / STRONG),
-            outshines,
+            bin_weights,
+            penalty_factor: libm::sqrt(1.0 + strength / STRONG_SOURCE_LOG_LIKELIHOOD),
+            is_very_intense,
             pile_up,
         }
     }
@@ -141,9 +144,9 @@ impl<'t> Observation<'t> {
             model: Model::new(self.templates(), calibration, background, self.gross()),
             bins: self.bins.clone(),
             counts: self.counts.clone(),
-            worth: self.worth.clone(),
-            doubt: self.doubt,
-            outshines: self.outshines,
+            bin_weights: self.bin_weights.clone(),
+            penalty_factor: self.penalty_factor,
+            is_very_intense: self.is_very_intense,
             pile_up: self.pile_up.clone(),
         }
     }
@@ -171,62 +174,69 @@ impl<'t> Observation<'t> {
 
     /// Fits the background and these templates, starting from the given counts.
     pub fn fit(&self, scale: f64, sources: Vec<(usize, f64)>) -> Fit {
-        self.optimised(vec![(scale.max(SCALE_MIN) - 1.0) / SCALE_DEVIATION], sources)
+        self.optimise(vec![(scale.max(SCALE_MIN) - 1.0) / SCALE_DEVIATION], sources)
     }
 
     /// Like `fit`, but starts from the nuisance parameters of `from`.
     pub(super) fn refit(&self, from: &Fit, sources: Vec<(usize, f64)>) -> Fit {
-        self.optimised(from.parameters.iter().copied().take(AMOUNTS).collect(), sources)
+        self.optimise(from.parameters.iter().copied().take(AMOUNTS).collect(), sources)
     }
 
-    fn optimised(&self, mut parameters: Vec<f64>, mut sources: Vec<(usize, f64)>) -> Fit {
+    fn optimise(&self, mut parameters: Vec<f64>, mut sources: Vec<(usize, f64)>) -> Fit {
         sources.retain(|(template, _)| *template < self.templates().templates.len());
-        parameters.resize(if sources.is_empty() { OF_BACKGROUND } else { AMOUNTS }, 0.0);
-        parameters.extend(sources.iter().map(|(_, counts)| self.model.amount_of(*counts)));
+        parameters.resize(
+            if sources.is_empty() {
+                BACKGROUND_PARAMETERS
+            } else {
+                AMOUNTS
+            },
+            0.0,
+        );
+        parameters.extend(sources.iter().map(|(_, counts)| self.model.counts_to_amount(*counts)));
         let shapes: Vec<Source> = sources
             .iter()
             .map(|(template, _)| self.model.source(*template))
             .collect();
         let mut point = self.point(&shapes, parameters);
         let mut log_determinant = 0.0;
-        for _ in 0..STEPS_MAX {
+        for _ in 0..ITERATIONS_MAX {
             let (gradient, information) = self.derivatives(&point);
-            let Some(information) = Cholesky::of(information) else {
+            let Some(information) = Cholesky::factor(information) else {
                 break;
             };
             log_determinant = information.log_determinant();
             let step = information.solve(&gradient);
-            if 0.5 * dot(&step, &gradient) < CONVERGED {
+            if 0.5 * dot(&step, &gradient) < CONVERGENCE_TOLERANCE {
                 break;
             }
-            let Some(next) = self.stepped(&shapes, &point, &step) else {
+            let Some(next) = self.line_search(&shapes, &point, &step) else {
                 break;
             };
             let gained = next.log_posterior - point.log_posterior;
             point = next;
-            if gained < CONVERGED {
+            if gained < CONVERGENCE_TOLERANCE {
                 break;
             }
         }
         for ((_, counts), amount) in sources.iter_mut().zip(point.parameters.iter().skip(AMOUNTS)) {
-            *counts = self.model.counts_of(*amount);
+            *counts = self.model.amount_to_counts(*amount);
         }
         Fit {
-            scale: model::scale_of(&point.parameters),
+            scale: model::background_scale(&point.parameters),
             log_likelihood: point.log_posterior - 0.5 * (log_determinant - prior_log_determinant(&point.parameters)),
             sources,
-            seen: point.prediction.of_sources(),
+            corrected_counts: point.prediction.source_counts(),
             parameters: point.parameters,
             expected: point.prediction.counts,
         }
     }
 
     /// Backtracks along `step` and returns the first point that improves the posterior, if any.
-    fn stepped(&self, shapes: &[Source], from: &Point, step: &[f64]) -> Option<Point> {
+    fn line_search(&self, shapes: &[Source], from: &Point, step: &[f64]) -> Option<Point> {
         let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < AMOUNTS { 1.0 } else { 5.0 };
         let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
         let lengths = std::iter::successors(Some(STEP_MAX / longest), |length| Some(0.35 * length));
-        let at = |length: f64| {
+        let point_at = |length: f64| {
             let moved = from
                 .parameters
                 .iter()
@@ -241,14 +251,14 @@ impl<'t> Observation<'t> {
             self.point(shapes, parameters)
         };
         lengths
-            .take(RETREATS + 1)
-            .map(at)
+            .take(BACKTRACKS_MAX + 1)
+            .map(point_at)
             .find(|next| next.log_posterior > from.log_posterior)
     }
 
     fn point(&self, shapes: &[Source], parameters: Vec<f64>) -> Point {
         let prediction = self.model.predict(shapes, &parameters);
-        let log_prior = -0.5 * dot(&parameters, &Precision::at(&parameters).times(&parameters));
+        let log_prior = -0.5 * dot(&parameters, &Precision::at(&parameters).multiply(&parameters));
         Point {
             log_posterior: self.log_likelihood(&prediction.counts) + log_prior,
             parameters,
@@ -258,14 +268,14 @@ impl<'t> Observation<'t> {
 
     /// Returns the weighted Poisson log-likelihood of `expected`, up to a constant.
     pub(super) fn log_likelihood(&self, expected: &[f64]) -> f64 {
-        let bins = self.counts.iter().zip(&self.worth).zip(expected);
-        bins.map(|((counts, worth), expected)| -worth * half_deviance(*counts, *expected))
+        let bins = self.counts.iter().zip(&self.bin_weights).zip(expected);
+        bins.map(|((counts, weight), expected)| -weight * half_deviance(*counts, *expected))
             .sum()
     }
 
     /// Returns the log-likelihood of `shape` after scaling it to the observed counts.
     pub(super) fn likelihood_of_shape(&self, shape: &[f64]) -> f64 {
-        let scale = dot(&self.worth, &self.counts) / dot(&self.worth, shape).max(f64::MIN_POSITIVE);
+        let scale = dot(&self.bin_weights, &self.counts) / dot(&self.bin_weights, shape).max(f64::MIN_POSITIVE);
         let expected: Vec<f64> = shape.iter().map(|counts| (scale * counts).max(1e-3)).collect();
         self.log_likelihood(&expected)
     }
@@ -277,25 +287,29 @@ impl<'t> Observation<'t> {
         let residuals: Vec<f64> = bins().map(|(counts, expected)| counts / expected - 1.0).collect();
         // Blend the expected and observed information. The former alone overshoots when the prediction is far below the
         // counts.
-        let weights = bins().zip(&self.worth);
-        let weights = weights.map(|((counts, expected), worth)| worth * (0.75 + 0.25 * counts / expected) / expected);
+        let weights = bins().zip(&self.bin_weights);
+        let weights = weights.map(|((counts, expected), weight)| weight * (0.75 + 0.25 * counts / expected) / expected);
         let weights: Vec<f64> = weights.collect();
         let columns: Vec<&[f64]> = point.prediction.derivatives.chunks_exact(expected.len()).collect();
         let supports: Vec<Range<usize>> = (0..columns.len()).map(|column| self.model.support(column)).collect();
         let prior = Precision::at(&point.parameters);
-        let mut gradient = prior.times(&point.parameters);
+        let mut gradient = prior.multiply(&point.parameters);
         let mut information = Vec::with_capacity(columns.len());
-        for (row, (own, bins)) in columns.iter().zip(&supports).enumerate() {
-            let slope = weighted_dot(&self.worth[bins.clone()], &residuals[bins.clone()], &own[bins.clone()]);
+        for (row, (derivative, bins)) in columns.iter().zip(&supports).enumerate() {
+            let slope = weighted_dot(
+                &self.bin_weights[bins.clone()],
+                &residuals[bins.clone()],
+                &derivative[bins.clone()],
+            );
             gradient[row] = slope - gradient[row];
-            let with = |(column, (other, others)): (usize, (&&[f64], &Range<usize>))| {
-                let shared = bins.start.max(others.start)..bins.end.min(others.end);
-                let of_counts = if shared.is_empty() {
+            let matrix_entry = |(column, (other, other_bins)): (usize, (&&[f64], &Range<usize>))| {
+                let shared = bins.start.max(other_bins.start)..bins.end.min(other_bins.end);
+                let data_term = if shared.is_empty() {
                     0.0
                 } else {
-                    weighted_dot(&weights[shared.clone()], &own[shared.clone()], &other[shared])
+                    weighted_dot(&weights[shared.clone()], &derivative[shared.clone()], &other[shared])
                 };
-                of_counts + prior.entry(row, column)
+                data_term + prior.entry(row, column)
             };
             information.push(
                 columns
@@ -303,7 +317,7 @@ impl<'t> Observation<'t> {
                     .zip(&supports)
                     .enumerate()
                     .take(row + 1)
-                    .map(with)
+                    .map(matrix_entry)
                     .collect(),
             );
         }
@@ -327,8 +341,8 @@ impl<'t> Observation<'t> {
 
     /// Returns the weighted deviance per degree of freedom, which is about 1 for a good fit.
     pub fn misfit(&self, fit: &Fit) -> f64 {
-        let free = self.bins.len().saturating_sub(1 + fit.sources.len()).max(1);
-        -2.0 * self.log_likelihood(&fit.expected) / free as f64
+        let degrees_of_freedom = self.bins.len().saturating_sub(1 + fit.sources.len()).max(1);
+        -2.0 * self.log_likelihood(&fit.expected) / degrees_of_freedom as f64
     }
 }
 
@@ -336,39 +350,42 @@ impl<'t> Observation<'t> {
 struct Precision {
     diagonal: Vec<f64>,
     /// Entry `i` couples parameters `i` and `i - 1`.
-    beside: Vec<f64>,
+    subdiagonal: Vec<f64>,
 }
 
 impl Precision {
     fn at(parameters: &[f64]) -> Self {
-        let (mut diagonal, mut beside) = (vec![1.0; parameters.len()], vec![0.0; parameters.len()]);
+        let (mut diagonal, mut subdiagonal) = (vec![1.0; parameters.len()], vec![0.0; parameters.len()]);
         if parameters[SCALE] >= 0.0 {
             diagonal[SCALE] = (SCALE_DEVIATION / RISE_DEVIATION) * (SCALE_DEVIATION / RISE_DEVIATION);
         }
-        for first in SMOOTH.into_iter().filter(|first| *first < parameters.len()) {
+        for first in SMOOTH_FACTOR_STARTS
+            .into_iter()
+            .filter(|first| *first < parameters.len())
+        {
             let correlation = model::knot_correlation(first);
             let innovation = 1.0 - correlation * correlation;
             diagonal[first..first + KNOTS].fill(1.0 / innovation);
             diagonal[first + 1..first + KNOTS - 1].fill((1.0 + correlation * correlation) / innovation);
-            beside[first + 1..first + KNOTS].fill(-correlation / innovation);
+            subdiagonal[first + 1..first + KNOTS].fill(-correlation / innovation);
         }
-        Self { diagonal, beside }
+        Self { diagonal, subdiagonal }
     }
 
     /// An entry of the lower triangle.
     fn entry(&self, row: usize, column: usize) -> f64 {
         match row - column {
             0 => self.diagonal[row],
-            1 => self.beside[row],
+            1 => self.subdiagonal[row],
             _ => 0.0,
         }
     }
 
-    fn times(&self, parameters: &[f64]) -> Vec<f64> {
+    fn multiply(&self, parameters: &[f64]) -> Vec<f64> {
         let mut product: Vec<f64> = self.diagonal.iter().zip(parameters).map(|(a, b)| a * b).collect();
         for row in 1..parameters.len() {
-            product[row] += self.beside[row] * parameters[row - 1];
-            product[row - 1] += self.beside[row] * parameters[row];
+            product[row] += self.subdiagonal[row] * parameters[row - 1];
+            product[row - 1] += self.subdiagonal[row] * parameters[row];
         }
         product
     }
@@ -376,7 +393,9 @@ impl Precision {
 
 /// Returns the log determinant of the prior precision. Omits the background scale's term, which all fits share.
 fn prior_log_determinant(parameters: &[f64]) -> f64 {
-    let factors = SMOOTH.into_iter().filter(|first| *first < parameters.len());
+    let factors = SMOOTH_FACTOR_STARTS
+        .into_iter()
+        .filter(|first| *first < parameters.len());
     let innovations = factors.map(|first| 1.0 - model::knot_correlation(first) * model::knot_correlation(first));
     innovations
         .map(|innovation| -((KNOTS - 1) as f64) * libm::log(innovation))
@@ -398,14 +417,14 @@ pub(super) fn half_deviance(counts: f64, expected: f64) -> f64 {
 ///
 /// Such counts are negative binomial, but the fit assumes Poisson, so the weight is the ratio of the two deviances. A
 /// very short background measurement therefore limits the significance of any excess, however long the pass is.
-fn known(counts: f64, expected: f64, variance: f64) -> f64 {
+fn background_discount(counts: f64, expected: f64, variance: f64) -> f64 {
     /// Below this relative difference, rounding error dominates both deviances, so the limit of the ratio is used.
-    const NEAR: f64 = 1e-3;
+    const MIN_RELATIVE_DIFFERENCE: f64 = 1e-3;
     /// The fit needs a positive weight in every bin.
-    const LEAST: f64 = 1e-6;
+    const MIN_WEIGHT: f64 = 1e-6;
     let shape = expected * expected / variance.max(f64::MIN_POSITIVE);
-    let off = counts - expected;
-    if off.abs() <= NEAR * expected || !shape.is_finite() {
+    let difference = counts - expected;
+    if difference.abs() <= MIN_RELATIVE_DIFFERENCE * expected || !shape.is_finite() {
         return 1.0 / (1.0 + variance / expected);
     }
     let log = if counts > 0.0 {
@@ -413,6 +432,6 @@ fn known(counts: f64, expected: f64, variance: f64) -> f64 {
     } else {
         0.0
     };
-    let binomial = log - (counts + shape) * libm::log1p(off / (expected + shape));
-    (binomial / (log - off)).clamp(LEAST, 1.0)
+    let binomial = log - (counts + shape) * libm::log1p(difference / (expected + shape));
+    (binomial / (log - difference)).clamp(MIN_WEIGHT, 1.0)
 }

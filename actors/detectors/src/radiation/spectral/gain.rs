@@ -18,58 +18,60 @@ const LANTHANUM_KEV: f64 = 1_435.8;
 /// Minimum width of that line in a lanthanum bromide detector.
 const LANTHANUM_FWHM_KEV: f64 = 25.0;
 /// Maximum relative deviation from the nominal gain that is searched.
-const RANGE: f64 = 0.07;
+const GAIN_SEARCH_RANGE: f64 = 0.07;
 /// Standard deviation of a gain that has drifted.
 const DRIFT_DEVIATION: f64 = 0.03;
 /// Prior probability that the gain has drifted by more than the fit itself can correct.
-const DRIFTED: f64 = 0.1;
+const P_DRIFTED: f64 = 0.1;
 /// Above this ratio of total to background counts, the background's lines no longer indicate the gain.
-const OUTSHONE: f64 = 3.0;
+const SOURCE_DOMINANCE_RATIO: f64 = 3.0;
 /// Minimum significance of the potassium line.
-const SIGNIFICANT: f64 = 6.0;
+const DETECTION_SIGMAS: f64 = 6.0;
 /// Candidate full widths at half maximum (FWHM) for the potassium line.
 const WIDTHS_KEV: [f64; 12] = [2.5, 3.5, 5.0, 7.0, 10.0, 14.0, 20.0, 28.0, 40.0, 56.0, 75.0, 100.0];
 
 /// The position and width of the K-40 line in a background spectrum.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Potassium {
+pub(super) struct PotassiumLine {
     kev: f64,
     fwhm_kev: f64,
 }
 
-impl Potassium {
+impl PotassiumLine {
     /// Locates the line with top-hat filters of several widths. Returns `None` if it is not significant.
-    pub(super) fn of(background: &SpectralBackground) -> Option<Self> {
+    pub(super) fn find(background: &SpectralBackground) -> Option<Self> {
         let (grid, slice) = background.fine();
-        let before = cumulative(&slice.counts);
-        let below = |kev: f64| {
+        let prefix_sums = cumulative(&slice.counts);
+        let counts_below = |kev: f64| {
             let position = grid.position(kev);
             let bin = Some(position as usize).filter(|bin| (slice.first..slice.end).contains(bin))?;
-            Some(before.get(bin)? + slice.counts.get(bin)? * position.fract())
+            Some(prefix_sums.get(bin)? + slice.counts.get(bin)? * position.fract())
         };
         let significance = |line: Self| {
             let within = |widths: f64| {
-                Some(below(line.kev + widths * line.fwhm_kev)? - below(line.kev - widths * line.fwhm_kev)?)
+                Some(
+                    counts_below(line.kev + widths * line.fwhm_kev)? - counts_below(line.kev - widths * line.fwhm_kev)?,
+                )
             };
             let (centre, all) = (within(0.7)?, within(1.4)?);
             Some(((2.0 * centre - all) / libm::sqrt(all.max(1.0)), line))
         };
-        let best_of_width = |fwhm_kev: f64| {
+        let best_for_width = |fwhm_kev: f64| {
             let step = fwhm_kev / 8.0;
-            let steps = (RANGE * POTASSIUM_KEV / step) as i32;
+            let steps = (GAIN_SEARCH_RANGE * POTASSIUM_KEV / step) as i32;
             let lines = (-steps..=steps).map(|number| Self {
                 kev: POTASSIUM_KEV + f64::from(number) * step,
                 fwhm_kev,
             });
             lines.filter_map(significance).max_by(|a, b| a.0.total_cmp(&b.0))
         };
-        let lines: Vec<(f64, Self)> = WIDTHS_KEV.into_iter().filter_map(best_of_width).collect();
+        let lines: Vec<(f64, Self)> = WIDTHS_KEV.into_iter().filter_map(best_for_width).collect();
         let highest = lines.iter().map(|(significance, _)| *significance).fold(0.0, f64::max);
         // Over a low continuum, wider filters score just as well, so take the narrowest one that is close to the best.
         let (_, line) = lines
             .into_iter()
             .find(|(significance, _)| *significance > 0.8 * highest)?;
-        (highest > SIGNIFICANT).then_some(line)
+        (highest > DETECTION_SIGMAS).then_some(line)
     }
 
     /// Returns the implied detector resolution, as the FWHM at 662 keV.
@@ -97,7 +99,7 @@ impl Potassium {
 
 /// An explanation, with the gain at which it was found.
 #[derive(Debug, Clone)]
-pub(super) struct Tracked {
+pub(super) struct GainCorrected {
     pub(super) explanation: Explanation,
     /// Ratio of a line's apparent energy to its true energy.
     pub(super) gain: f64,
@@ -117,11 +119,11 @@ pub(super) fn explain(
     (background, slice): (&SpectralBackground, &Slice),
     calibration: Calibration,
     norm_declared: bool,
-    looks: usize,
-) -> Tracked {
+    trials: usize,
+) -> GainCorrected {
     let step = calibration.gain_deviation();
     let log_prior = |drift: f64| {
-        let density = DRIFTED * 2.0 * step / (DRIFT_DEVIATION * libm::sqrt(std::f64::consts::TAU));
+        let density = P_DRIFTED * 2.0 * step / (DRIFT_DEVIATION * libm::sqrt(std::f64::consts::TAU));
         if drift == 0.0 {
             0.0
         } else {
@@ -129,7 +131,7 @@ pub(super) fn explain(
         }
     };
     let expected = |drift: f64| background.expected_at(&observation.templates().grid, slice, 1.0 + drift);
-    let at = |drift: f64| Hypothesis {
+    let hypothesis_at = |drift: f64| Hypothesis {
         observation: observation.calibrated(
             Calibration {
                 gain: calibration.gain * (1.0 + drift),
@@ -139,7 +141,7 @@ pub(super) fn explain(
         ),
         log_prior: log_prior(drift),
     };
-    let steps = (RANGE / step) as i32;
+    let steps = (GAIN_SEARCH_RANGE / step) as i32;
     let best_drift = |score: &dyn Fn(f64) -> f64| {
         let drifts = (-steps..=steps).map(|number| f64::from(number) * step);
         let scored = drifts.map(|drift| (score(drift) + log_prior(drift), drift));
@@ -150,16 +152,17 @@ pub(super) fn explain(
 
     // Estimate the drift from the background's lines if the source is weak, and from the source's lines if it is
     // strong.
-    let steady = at(0.0);
-    let residuals = Residuals::of(&steady.observation, &steady.observation.background());
-    let outshone = observation.gross() > OUTSHONE * observation.model.background.iter().sum::<f64>();
-    let by_background = if outshone {
+    let no_drift = hypothesis_at(0.0);
+    let residuals = Residuals::new(&no_drift.observation, &no_drift.observation.background());
+    let source_dominates =
+        observation.gross() > SOURCE_DOMINANCE_RATIO * observation.model.background.iter().sum::<f64>();
+    let by_background = if source_dominates {
         0.0
     } else {
         best_drift(&|drift| observation.likelihood_of_shape(&expected(drift)))
     };
     let by_source = if residuals.has_peaks() {
-        best_drift(&|drift| residuals.peaks_at(calibration.gain * (1.0 + drift)))
+        best_drift(&|drift| residuals.best_peak_score(calibration.gain * (1.0 + drift)))
     } else {
         0.0
     };
@@ -170,28 +173,33 @@ pub(super) fn explain(
     ];
     drifts.dedup();
     drifts.retain(|drift| *drift != 0.0);
-    let drifted: Vec<Hypothesis<'_>> = drifts.into_iter().map(at).collect();
+    let drifted: Vec<Hypothesis<'_>> = drifts.into_iter().map(hypothesis_at).collect();
 
     let search = |hypothesis| -> (&Hypothesis<'_>, Search<'_>) {
         let hypothesis: &Hypothesis<'_> = hypothesis;
-        (hypothesis, Search::of(&hypothesis.observation, norm_declared))
+        (hypothesis, Search::run(&hypothesis.observation, norm_declared))
     };
-    let (steady, drifted): (_, Vec<_>) = (search(&steady), drifted.iter().map(search).collect());
+    let (no_drift, drifted): (_, Vec<_>) = (search(&no_drift), drifted.iter().map(search).collect());
     let best_by = |score: &dyn Fn(&Search<'_>) -> f64| {
         let posterior = |(hypothesis, search): &(&Hypothesis<'_>, Search<'_>)| score(search) + hypothesis.log_prior;
         drifted.iter().fold(
-            &steady,
+            &no_drift,
             |best, next| if posterior(next) > posterior(best) { next } else { best },
         )
     };
-    let (quiet, without_source) = best_by(&|search| search.background.log_likelihood);
-    let (loud, with_source) = best_by(&|search| search.score());
+    let (background_hypothesis, without_source) = best_by(&|search| search.background.log_likelihood);
+    let (source_hypothesis, with_source) = best_by(&|search| search.score());
     // Drift is the more common cause of a shifted spectrum, so the background-only hypothesis gets only half the drift
     // penalty.
-    let background = without_source.background.log_likelihood + 0.5 * quiet.log_prior - loud.log_prior;
-    let explanation = with_source.explanation(background, looks);
-    let chosen = if explanation.alarms() { loud } else { quiet };
-    Tracked {
+    let background =
+        without_source.background.log_likelihood + 0.5 * background_hypothesis.log_prior - source_hypothesis.log_prior;
+    let explanation = with_source.explanation(background, trials);
+    let chosen = if explanation.alarms() {
+        source_hypothesis
+    } else {
+        background_hypothesis
+    };
+    GainCorrected {
         explanation,
         gain: chosen.observation.model.calibration.gain,
     }

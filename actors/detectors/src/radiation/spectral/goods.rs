@@ -4,7 +4,7 @@ use portcullis_domain::manifest::Manifest;
 
 /// Headings of the Harmonised System whose goods often alarm portals, with the usual nuclide (IAEA-TECDOC-1312,
 /// Detection of radioactive materials at borders, 2002, annex on innocent alarms).
-const KNOWN: &[(&str, &str)] = &[
+const RADIOACTIVE_HEADINGS: &[(&str, &str)] = &[
     ("0803", "potassium in bananas, weak"),
     ("2508", "uranium and thorium in bentonite and other clays"),
     ("2515", "uranium and thorium in stone"),
@@ -31,7 +31,7 @@ const KNOWN: &[(&str, &str)] = &[
 /// Returns the HS heading and a description of the first naturally radioactive item in `manifest`, if any.
 pub fn radiating(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
     manifest.goods.iter().find_map(|item| {
-        KNOWN
+        RADIOACTIVE_HEADINGS
             .iter()
             .copied()
             .find(|(heading, _)| item.commodity_code.starts_with(heading))
@@ -45,18 +45,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn potash_is_known_to_radiate_and_shirts_are_not() {
-        let of = |code: &str| Manifest {
+    fn matches_only_radioactive_headings() {
+        let manifest_with = |code: &str| Manifest {
             goods: vec![GoodsItem {
                 commodity_code: code.into(),
                 ..GoodsItem::default()
             }],
             ..Manifest::default()
         };
-        assert_eq!(radiating(&of("31042090")).map(|(heading, _)| heading), Some("3104"));
-        assert_eq!(radiating(&of("6907")).map(|(heading, _)| heading), Some("6907"));
+        assert_eq!(
+            radiating(&manifest_with("31042090")).map(|(heading, _)| heading),
+            Some("3104")
+        );
+        assert_eq!(
+            radiating(&manifest_with("6907")).map(|(heading, _)| heading),
+            Some("6907")
+        );
         for code in ["610510", "", "31"] {
-            assert_eq!(radiating(&of(code)), None);
+            assert_eq!(radiating(&manifest_with(code)), None);
         }
     }
 }

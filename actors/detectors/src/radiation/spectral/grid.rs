@@ -76,7 +76,7 @@ impl Grid {
     }
 
     /// Returns the centre energy of each bin.
-    pub(super) fn middles_kev(&self) -> impl Iterator<Item = f64> + '_ {
+    pub(super) fn centres_kev(&self) -> impl Iterator<Item = f64> + '_ {
         let pairs = self.edges_kev.iter().zip(self.edges_kev.iter().skip(1));
         pairs.map(|(low, high)| 0.5 * (low + high))
     }
@@ -84,15 +84,15 @@ impl Grid {
     /// Resamples `counts` from the grid `from` onto this grid, multiplying all energies by `gain`. Extrapolates by
     /// repeating the first and last bins.
     pub(super) fn resampled(&self, from: &Self, counts: &[f64], gain: f64) -> Vec<f64> {
-        let before = cumulative(counts);
-        let below = |kev: &f64| {
+        let prefix = cumulative(counts);
+        let counts_below = |kev: &f64| {
             let position = from.position(kev / gain);
             let bin = (position as usize).min(counts.len().saturating_sub(1));
-            let (before, own) = before.get(bin).zip(counts.get(bin)).unwrap_or((&0.0, &0.0));
-            before + own * (position - bin as f64)
+            let (prefix, bin_counts) = prefix.get(bin).zip(counts.get(bin)).unwrap_or((&0.0, &0.0));
+            prefix + bin_counts * (position - bin as f64)
         };
-        let below: Vec<f64> = self.edges_kev.iter().map(below).collect();
-        let pairs = below.iter().zip(below.iter().skip(1));
+        let counts_below: Vec<f64> = self.edges_kev.iter().map(counts_below).collect();
+        let pairs = counts_below.iter().zip(counts_below.iter().skip(1));
         pairs.map(|(low, high)| (high - low).max(0.0)).collect()
     }
 
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_within_the_range_are_kept_whatever_the_channels() {
+    fn rebinning_preserves_counts_for_any_channel_width() {
         let grid = Grid::new(128);
         for (width, channels) in [(3.0, 1_024), (0.19, 16_384), (50.0, 60)] {
             let edges = channel_edges(&[0.0, width], channels).unwrap();
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_spectra_are_findings() {
+    fn invalid_spectra_produce_findings() {
         let grid = Grid::new(64);
         let edges = [0.0, 1_000.0, 2_000.0, 3_000.0];
         for counts in [[1.0, f64::NAN, 1.0], [1.0, -1.0, 1.0], [f64::INFINITY, 0.0, 0.0]] {

@@ -21,8 +21,11 @@ const fn nuclide(name: &'static str, class: NuclideClass, lines: Lines) -> Nucli
 }
 
 impl Nuclide {
-    const fn with_beta(mut self, endpoint_kev: f64, stopper: f64) -> Self {
-        self.beta = Some(Beta { endpoint_kev, stopper });
+    const fn with_beta(mut self, endpoint_kev: f64, absorber_z: f64) -> Self {
+        self.beta = Some(Beta {
+            endpoint_kev,
+            stopper: absorber_z,
+        });
         self
     }
 }

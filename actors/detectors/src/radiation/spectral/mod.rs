@@ -43,13 +43,13 @@ use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
-use super::counting::{Counting, Weighed};
+use super::counting::{CountAnalysis, ScoredCounts};
 use super::{Origin, Progress, SampleCounts};
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
-use explain::{Explanation, UNEXPLAINED};
-use gain::Tracked;
+use explain::{Explanation, UNEXPLAINED_LOG_RATIO};
+use gain::GainCorrected;
 use nuclides::NuclideClass;
-use profile::WINDOW;
+use profile::WINDOW_SECONDS;
 use response::Detector;
 use slices::{Slice, SpectralBackground};
 use spectrometer::Spectrometer;
@@ -63,28 +63,28 @@ pub const PLANNED_SECONDS: usize = 16;
 /// Minimum length of a slice, and thus the shortest interval between fits, in microseconds.
 const SECOND_US: u64 = 1_000_000;
 /// The assumed sample rate.
-const SAMPLES_A_SECOND: usize = 4;
+const SAMPLES_PER_SECOND: usize = 4;
 /// Without a measured background, this many seconds from one end of the pass are used instead.
-const END_SECONDS: usize = 2;
+const FALLBACK_BACKGROUND_SECONDS: usize = 2;
 /// Limit on stored one-second slices. Older slices only contribute to the summed spectrum.
-const SECONDS_MAX: usize = 240;
+const MAX_STORED_SECONDS: usize = 240;
 /// Below this live-time fraction, counts are too distorted for `Ability::Clear`.
-const LIVE_SHARE_CLEAR: f64 = 0.5;
+const MIN_CLEAR_LIVE_FRACTION: f64 = 0.5;
 /// The portal is occupied while counts differ from the background by this fraction and by three standard deviations.
-const OCCUPIED_SHARE: f64 = 0.05;
+const OCCUPANCY_THRESHOLD: f64 = 0.05;
 /// Neutron evidence above which an alarm is reported: the natural log of 1,000 to 1.
-const NEUTRON_ALARM: f64 = 6.9;
+const NEUTRON_ALARM_THRESHOLD: f64 = 6.9;
 /// During a pass, the spectrum is refitted whenever the count rate has grown by this factor.
-const GROWN: f64 = 1.5;
+const REFIT_RATE_FACTOR: f64 = 1.5;
 
 /// Returns the templates for a detector type at its nominal resolution. They are computed once per process.
 pub fn templates_of(detector: &Detector) -> &'static Templates {
-    static MADE: [OnceLock<Templates>; Detector::ALL.len()] = [const { OnceLock::new() }; Detector::ALL.len()];
+    static CACHE: [OnceLock<Templates>; Detector::ALL.len()] = [const { OnceLock::new() }; Detector::ALL.len()];
     let kind = Detector::ALL
         .iter()
         .position(|kind| kind.name == detector.name)
         .unwrap_or(0);
-    MADE[kind].get_or_init(|| Templates::new(Detector::ALL[kind]))
+    CACHE[kind].get_or_init(|| Templates::new(Detector::ALL[kind]))
 }
 
 /// The interval during which the count rate indicates a vehicle in the portal.
@@ -99,8 +99,8 @@ pub struct Occupancy {
 /// Interprets the spectra of a pass incrementally, as samples arrive.
 #[derive(Debug, Clone)]
 pub struct SpectralInterpreter {
-    goods: Option<(&'static str, &'static str)>,
-    planned: usize,
+    radioactive_goods: Option<(&'static str, &'static str)>,
+    planned_seconds: usize,
     background: Option<SpectralBackground>,
     /// `None` until the first spectrum arrives.
     spectrometer: Option<Spectrometer>,
@@ -108,12 +108,12 @@ pub struct SpectralInterpreter {
     seconds: Vec<Slice>,
     total: Option<Slice>,
     /// The count rate of the window used in the latest provisional fit.
-    explained_cps: f64,
-    best: Option<Tracked>,
+    last_fit_cps: f64,
+    best: Option<GainCorrected>,
     /// Set if natural nuclides were identified, but the count rate peaks like a point source.
-    point: bool,
-    neutrons: Counting,
-    passed: bool,
+    is_point_source: bool,
+    neutrons: CountAnalysis,
+    finished: bool,
 }
 
 impl SpectralInterpreter {
@@ -124,33 +124,33 @@ impl SpectralInterpreter {
     /// is then never negative.
     pub fn new(background: Option<SpectralBackground>, manifest: Option<&Manifest>, planned_seconds: usize) -> Self {
         let gross = background.as_ref().and_then(SpectralBackground::gross).copied();
-        let planned_samples = planned_seconds.saturating_mul(SAMPLES_A_SECOND);
+        let planned_samples = planned_seconds.saturating_mul(SAMPLES_PER_SECOND);
         Self {
-            goods: manifest.and_then(goods::radiating),
-            planned: planned_seconds,
+            radioactive_goods: manifest.and_then(goods::radiating),
+            planned_seconds,
             background,
             spectrometer: None,
             current: None,
             seconds: Vec::new(),
             total: None,
-            explained_cps: 0.0,
+            last_fit_cps: 0.0,
             best: None,
-            point: false,
-            neutrons: Counting::new(gross, planned_samples, Weighed::Neutrons),
-            passed: false,
+            is_point_source: false,
+            neutrons: CountAnalysis::new(gross, planned_samples, ScoredCounts::Neutrons),
+            finished: false,
         }
     }
 
     /// Processes the next sample and returns the provisional weights.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
-        self.neutrons.push(SampleCounts::of(sample));
+        self.neutrons.push(SampleCounts::from_sample(sample));
         if self.spectrometer.is_none() {
-            self.spectrometer = Spectrometer::of(sample, self.background.as_ref());
+            self.spectrometer = Spectrometer::from_first_sample(sample, self.background.as_ref());
             if let Some(spectrometer) = &self.spectrometer {
                 self.background = self
                     .background
                     .take()
-                    .and_then(|known| known.regridded(spectrometer.detector.bins));
+                    .and_then(|background| background.regridded(spectrometer.detector.bins));
             }
         }
         if let Some(spectrometer) = &mut self.spectrometer {
@@ -160,7 +160,7 @@ impl SpectralInterpreter {
             spectrometer.reader.read(sample, current);
             if current.real_us >= SECOND_US {
                 self.end_second();
-                self.look_ahead();
+                self.update_provisional_fit();
             }
         }
         self.progress()
@@ -169,19 +169,19 @@ impl SpectralInterpreter {
     /// Ends the pass and returns the final weights.
     pub fn finish(&mut self) -> Progress {
         self.end_second();
-        self.passed = true;
+        self.finished = true;
         if !self.background_measured() {
-            self.background = self.quieter_end().or(self.background.take());
+            self.background = self.background_from_quieter_end().or(self.background.take());
         }
-        self.best = self.verdict();
-        let natural = self
+        self.best = self.final_explanation();
+        let has_natural_nuclide = self
             .explanation()
-            .is_some_and(|best| best.nuclides.iter().any(|named| named.class == NuclideClass::Norm));
-        self.point = natural
+            .is_some_and(|best| best.nuclides.iter().any(|nuclide| nuclide.class == NuclideClass::Norm));
+        self.is_point_source = has_natural_nuclide
             && self
                 .background
                 .as_ref()
-                .is_some_and(|known| profile::shows_point(&self.seconds, known));
+                .is_some_and(|background| profile::has_point_source(&self.seconds, background));
         self.progress()
     }
 
@@ -192,118 +192,134 @@ impl SpectralInterpreter {
         self.total
             .get_or_insert_with(|| Slice::empty(second.counts.len()))
             .add(&second);
-        if self.seconds.len() >= SECONDS_MAX {
+        if self.seconds.len() >= MAX_STORED_SECONDS {
             self.seconds.remove(0);
         }
         self.seconds.push(second);
-        if self.background.is_none() && self.seconds.len() == END_SECONDS {
+        if self.background.is_none() && self.seconds.len() == FALLBACK_BACKGROUND_SECONDS {
             self.background = pass_background(&self.seconds);
         }
     }
 
     /// Fits the latest window if the count rate has grown, so that a strong source counts even if the pass never ends.
-    fn look_ahead(&mut self) {
-        let Some(window) = profile::sum(self.seconds.iter().rev().take(WINDOW)) else {
+    fn update_provisional_fit(&mut self) {
+        let Some(window) = profile::sum(self.seconds.iter().rev().take(WINDOW_SECONDS)) else {
             return;
         };
-        if window.cps() <= GROWN * self.explained_cps {
+        if window.cps() <= REFIT_RATE_FACTOR * self.last_fit_cps {
             return;
         }
-        let Some(found) = self.explain(&window, self.planned) else {
+        let Some(candidate) = self.explain(&window, self.planned_seconds) else {
             return;
         };
-        self.explained_cps = window.cps();
+        self.last_fit_cps = window.cps();
         if self
             .explanation()
-            .is_none_or(|best| found.explanation.log_ratio > best.log_ratio)
+            .is_none_or(|best| candidate.explanation.log_ratio > best.log_ratio)
         {
-            self.best = Some(found);
+            self.best = Some(candidate);
         }
     }
 
-    fn explain(&self, slice: &Slice, looks: usize) -> Option<Tracked> {
+    fn explain(&self, slice: &Slice, trials: usize) -> Option<GainCorrected> {
         let spectrometer = self.spectrometer.as_ref()?;
-        spectrometer.explain(slice, self.background.as_ref()?, self.goods.is_some(), looks)
+        spectrometer.explain(
+            slice,
+            self.background.as_ref()?,
+            self.radioactive_goods.is_some(),
+            trials,
+        )
     }
 
     fn background_measured(&self) -> bool {
         self.background
             .as_ref()
-            .is_some_and(|known| known.origin() == Origin::Measured)
+            .is_some_and(|background| background.origin() == Origin::Measured)
     }
 
-    fn quieter_end(&self) -> Option<SpectralBackground> {
-        let ends = [self.seconds.first_chunk::<END_SECONDS>(), self.seconds.last_chunk()];
+    fn background_from_quieter_end(&self) -> Option<SpectralBackground> {
+        let ends = [
+            self.seconds.first_chunk::<FALLBACK_BACKGROUND_SECONDS>(),
+            self.seconds.last_chunk(),
+        ];
         let ends = ends.into_iter().flatten().filter_map(|end| pass_background(end));
         ends.min_by(|a, b| a.cps().total_cmp(&b.cps()))
     }
 
     /// Returns the most alarming explanation among those of the whole pass and its anomalous windows.
-    fn verdict(&self) -> Option<Tracked> {
+    fn final_explanation(&self) -> Option<GainCorrected> {
         let whole = self.total.as_ref()?;
-        let mut found = Vec::from_iter(self.explain(whole, 1));
+        let mut candidates = Vec::from_iter(self.explain(whole, 1));
         if let Some(background) = &self.background {
-            let windows = profile::windows(&self.seconds, whole, background);
-            found.extend(
+            let windows = profile::anomalous_windows(&self.seconds, whole, background);
+            candidates.extend(
                 windows
                     .iter()
                     .filter_map(|window| self.explain(window, self.seconds.len() / 2)),
             );
         }
         // A background estimated from the pass includes any constant source, so search for peaks as well.
-        let harmless = found.iter().all(|one| one.explanation.class.is_harmless());
+        let harmless = candidates
+            .iter()
+            .all(|candidate| candidate.explanation.class.is_harmless());
         if harmless && !self.background_measured() {
-            found.extend(self.spectrometer.as_ref()?.explain_peaks(whole));
+            candidates.extend(self.spectrometer.as_ref()?.explain_peaks(whole));
         }
-        let rank = |one: &Tracked| {
-            let class = one.explanation.class;
-            (!class.is_harmless(), one.explanation.alarms(), one.explanation.evidence)
+        let rank = |candidate: &GainCorrected| {
+            let class = candidate.explanation.class;
+            (
+                !class.is_harmless(),
+                candidate.explanation.alarms(),
+                candidate.explanation.evidence,
+            )
         };
-        found
+        candidates
             .into_iter()
             .reduce(|best, next| if rank(&next) > rank(&best) { next } else { best })
     }
 
     /// Describes the peak neutron counts if the evidence exceeds the alarm threshold.
     fn neutron_alarm(&self) -> Option<String> {
-        let scan = self.neutrons.view.neutron.as_ref()?;
-        (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
+        let scan = self.neutrons.stats.neutron.as_ref()?;
+        (scan.evidence() > NEUTRON_ALARM_THRESHOLD).then(|| scan.describe_peak())
     }
 
     /// Returns whether there is a gamma alarm without a harmless explanation.
-    fn unexplained(&self) -> bool {
-        self.point || self.explanation().is_some_and(|best| !best.class.is_harmless())
+    fn has_unexplained_alarm(&self) -> bool {
+        self.is_point_source || self.explanation().is_some_and(|best| !best.class.is_harmless())
     }
 
     /// Returns the weights and ability for the samples so far.
     pub fn progress(&self) -> Progress {
-        let neutrons = &self.neutrons.view;
+        let neutrons = &self.neutrons.stats;
         let neutron = neutrons
             .neutron
             .as_ref()
             .map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
         let gamma = self.explanation().map_or(0, Explanation::weight);
-        let both = gamma.saturating_add(neutron).clamp(-WEIGHT_CAP, WEIGHT_CAP);
-        let weight = if self.unexplained() {
+        let combined = gamma.saturating_add(neutron).clamp(-WEIGHT_CAP, WEIGHT_CAP);
+        let weight = if self.has_unexplained_alarm() {
             // The absence of neutrons must not weaken a gamma alarm.
-            both.max(gamma).max(milli_decibans(UNEXPLAINED, 0, WEIGHT_CAP))
+            combined
+                .max(gamma)
+                .max(milli_decibans(UNEXPLAINED_LOG_RATIO, 0, WEIGHT_CAP))
         } else if self.background_measured() {
-            both
+            combined
         } else if self.explanation().is_some_and(Explanation::alarms) || self.neutron_alarm().is_some() {
-            both.max(0)
+            combined.max(0)
         } else {
             // With an estimated background, only alarms carry weight.
             0
         };
         let reader = self.spectrometer.as_ref().map(|spectrometer| &spectrometer.reader);
-        let used = reader.is_some_and(|reader| reader.used > 0 && reader.blindness().is_none());
+        let has_usable_spectra = reader.is_some_and(|reader| reader.accepted > 0 && reader.blind_reason().is_none());
         let clear = self.best.is_some()
             && self.background_measured()
-            && self.neutrons.neutrons_measured().is_some() == neutrons.neutron_seen
-            && reader.is_some_and(|reader| reader.refused == 0 && reader.live_share_min >= LIVE_SHARE_CLEAR);
+            && self.neutrons.measured_neutron_cps().is_some() == neutrons.neutron_seen
+            && reader.is_some_and(|reader| reader.rejected == 0 && reader.live_share_min >= MIN_CLEAR_LIVE_FRACTION);
         Progress {
             weights: Weights::ZERO.with(ThreatFamily::Nuclear, weight),
-            ability: match (self.passed && used, clear) {
+            ability: match (self.finished && has_usable_spectra, clear) {
                 (false, _) => Ability::Shielded,
                 (true, true) => Ability::Clear,
                 (true, false) => Ability::Degraded,
@@ -340,12 +356,12 @@ impl SpectralInterpreter {
     /// vehicle's shielding lowers it.
     pub fn occupancy(&self) -> Option<Occupancy> {
         let background = self.background.as_ref()?;
-        let known = background.relative_deviation();
+        let relative_deviation = background.relative_deviation();
         let occupied = |slice: &Slice| {
             let expected = background.cps() * slice.live_s;
-            let off = (slice.counts.iter().sum::<f64>() - expected).abs();
-            let deviation = libm::hypot(libm::sqrt(expected), known * expected);
-            off > OCCUPIED_SHARE * expected && off > 3.0 * deviation
+            let difference = (slice.counts.iter().sum::<f64>() - expected).abs();
+            let deviation = libm::hypot(libm::sqrt(expected), relative_deviation * expected);
+            difference > OCCUPANCY_THRESHOLD * expected && difference > 3.0 * deviation
         };
         let first = self.seconds.iter().position(occupied)?;
         let last = self.seconds.iter().rposition(occupied)?;

@@ -34,9 +34,9 @@ const SCATTER: usize = EFFICIENCY + KNOTS;
 /// Log of the counts of each source.
 pub(super) const AMOUNTS: usize = SCATTER + KNOTS;
 /// The number of parameters in a background-only fit.
-pub(super) const OF_BACKGROUND: usize = GAIN;
+pub(super) const BACKGROUND_PARAMETERS: usize = GAIN;
 /// The index of the first knot of each smooth factor.
-pub(super) const SMOOTH: [usize; 2] = [EFFICIENCY, SCATTER];
+pub(super) const SMOOTH_FACTOR_STARTS: [usize; 2] = [EFFICIENCY, SCATTER];
 /// The number of knots per smooth factor.
 pub(super) const KNOTS: usize = INTERVALS + 1;
 
@@ -48,7 +48,7 @@ pub(super) const SCALE_MIN: f64 = 0.2;
 /// Prior standard deviation of the tilt across the spectrum, as a fraction of the background suppression.
 const TILT_DEVIATION: f64 = 0.25;
 /// Added to the suppression to allow some tilt in an empty portal, since weather also changes the background.
-const SHADOW_LEAST: f64 = 0.03;
+const MIN_SUPPRESSION: f64 = 0.03;
 /// Prior standard deviation of the gain: a constant plus a fraction of the relative peak width at 662 keV.
 const GAIN_DEVIATION: (f64, f64) = (0.001, 0.12);
 /// Prior standard deviation of the offset in keV: a constant plus a fraction of the peak width at 662 keV.
@@ -60,14 +60,14 @@ const WIDTH_DEVIATION: f64 = 0.2;
 const WIDTH_DEVIATION_ASSUMED: f64 = 0.45;
 const WIDTH_SLOPE_DEVIATION: f64 = 0.1;
 /// The minimum standard deviation of a peak, in bins.
-const NARROWEST: f64 = 0.15;
+const MIN_SIGMA_BINS: f64 = 0.15;
 /// Standard deviation of the log of each smooth factor, and the correlation of neighbouring knots.
 const EFFICIENCY_PRIOR: (f64, f64) = (0.25, 0.95);
 const SCATTER_PRIOR: (f64, f64) = (0.45, 0.92);
 /// Prior standard deviation of a source's log counts. Covers everything from a trace to nearly all counts.
 pub(super) const AMOUNT_DEVIATION: f64 = 2.5;
 /// Lower bound on the expected counts in a bin.
-const LEAST: f64 = 1e-6;
+const MIN_EXPECTED_COUNTS: f64 = 1e-6;
 
 /// The detector properties that are known before the fit.
 #[derive(Debug, Clone, Copy)]
@@ -84,7 +84,7 @@ pub(super) struct Calibration {
 
 impl Calibration {
     /// Returns the calibration of a declared detector with unit gain and negligible channel width.
-    pub(super) fn of(detector: Detector) -> Self {
+    pub(super) fn nominal(detector: Detector) -> Self {
         Self {
             detector,
             declared: true,
@@ -113,9 +113,9 @@ pub(super) struct Model<'t> {
     /// Background counts in an empty portal.
     pub(super) background: Vec<f64>,
     /// Derivatives of the background with respect to `TILT`, `DRIFT` and `BLUR`.
-    changes: [Vec<f64>; 3],
+    background_derivatives: [Vec<f64>; 3],
     /// The counts of a source whose amount parameter is 0.
-    pub(super) usual_counts: f64,
+    pub(super) reference_counts: f64,
 }
 
 /// A template adjusted to the detector's gain and resolution.
@@ -129,7 +129,7 @@ struct Line {
     share: f64,
     sigma_kev: f64,
     /// Log of the line's energy relative to 400 keV, where the resolution is best known.
-    lever: f64,
+    log_relative_energy: f64,
 }
 
 /// Expected counts, and one column of derivatives for each parameter.
@@ -140,7 +140,7 @@ pub(super) struct Prediction {
 
 impl Prediction {
     /// Returns the total counts of each source.
-    pub(super) fn of_sources(&self) -> Vec<f64> {
+    pub(super) fn source_counts(&self) -> Vec<f64> {
         let columns = self.derivatives.chunks_exact(self.counts.len()).skip(AMOUNTS);
         columns
             .map(|column| column.iter().sum::<f64>() / AMOUNT_DEVIATION)
@@ -151,19 +151,19 @@ impl Prediction {
 impl<'t> Model<'t> {
     pub(super) fn new(templates: &'t Templates, calibration: Calibration, background: Vec<f64>, gross: f64) -> Self {
         let grid = &templates.grid;
-        let tilt = grid.middles_kev().zip(&background);
+        let tilt = grid.centres_kev().zip(&background);
         let tilt = tilt.map(|(kev, counts)| TILT_DEVIATION * 0.5 * libm::log(kev / 250.0) * counts);
         let shifted = |by: f64| grid.resampled(grid, &background, 1.0 + by * calibration.gain_deviation());
         let (up, down) = (shifted(1.0), shifted(-1.0));
         let drift = up.iter().zip(&down).map(|(up, down)| 0.25 * (up - down));
         let blur = up.iter().zip(&down).zip(&background);
-        let blur = blur.map(|((up, down), here)| 0.25 * (up + down - 2.0 * here));
+        let blur = blur.map(|((up, down), unshifted)| 0.25 * (up + down - 2.0 * unshifted));
         Self {
             templates,
             calibration,
-            changes: [tilt.collect(), drift.collect(), blur.collect()],
+            background_derivatives: [tilt.collect(), drift.collect(), blur.collect()],
             background,
-            usual_counts: 0.3 * gross.max(1.0),
+            reference_counts: 0.3 * gross.max(1.0),
         }
     }
 
@@ -174,7 +174,7 @@ impl<'t> Model<'t> {
             kev: kev * calibration.gain,
             share: *share,
             sigma_kev: calibration.detector.sigma_kev(*kev),
-            lever: libm::log(kev / 400.0),
+            log_relative_energy: libm::log(kev / 400.0),
         };
         let peaks = self.templates.peaks().get(template);
         Source {
@@ -194,13 +194,13 @@ impl<'t> Model<'t> {
     }
 
     /// Converts an amount parameter to counts.
-    pub(super) fn counts_of(&self, amount: f64) -> f64 {
-        self.usual_counts * libm::exp(AMOUNT_DEVIATION * amount)
+    pub(super) fn amount_to_counts(&self, amount: f64) -> f64 {
+        self.reference_counts * libm::exp(AMOUNT_DEVIATION * amount)
     }
 
     /// Converts counts to an amount parameter.
-    pub(super) fn amount_of(&self, counts: f64) -> f64 {
-        libm::log(counts.max(0.1) / self.usual_counts) / AMOUNT_DEVIATION
+    pub(super) fn counts_to_amount(&self, counts: f64) -> f64 {
+        libm::log(counts.max(0.1) / self.reference_counts) / AMOUNT_DEVIATION
     }
 
     /// Computes the expected counts and their derivatives.
@@ -208,13 +208,13 @@ impl<'t> Model<'t> {
         let bins = self.background.len();
         let mut derivatives = vec![0.0; bins * parameters.len()];
         let mut counts = vec![0.0; bins];
-        let (of_background, of_sources) = derivatives.split_at_mut(bins * OF_BACKGROUND);
-        self.add_background(parameters, &mut counts, of_background);
+        let (background_columns, source_columns) = derivatives.split_at_mut(bins * BACKGROUND_PARAMETERS);
+        self.add_background(parameters, &mut counts, background_columns);
         if !sources.is_empty() {
-            self.add_sources(sources, parameters, &mut counts, of_sources);
+            self.add_sources(sources, parameters, &mut counts, source_columns);
         }
         for (counts, background) in counts.iter_mut().zip(&self.background) {
-            *counts = counts.max(0.1 * SCALE_MIN * background).max(LEAST);
+            *counts = counts.max(0.1 * SCALE_MIN * background).max(MIN_EXPECTED_COUNTS);
         }
         Prediction { counts, derivatives }
     }
@@ -229,19 +229,19 @@ impl<'t> Model<'t> {
     }
 
     fn add_background(&self, parameters: &[f64], counts: &mut [f64], derivatives: &mut [f64]) {
-        let scale = scale_of(parameters);
-        let shadow = (1.0 - scale).max(0.0) + SHADOW_LEAST;
+        let scale = background_scale(parameters);
+        let suppression = (1.0 - scale).max(0.0) + MIN_SUPPRESSION;
         let mut columns = derivatives.chunks_exact_mut(counts.len());
-        for ((counts, by_scale), background) in counts
+        for ((counts, scale_derivative), background) in counts
             .iter_mut()
             .zip(columns.next().unwrap_or_default())
             .zip(&self.background)
         {
             *counts = scale * background;
-            *by_scale = SCALE_DEVIATION * background;
+            *scale_derivative = SCALE_DEVIATION * background;
         }
-        let factors = [(TILT, shadow), (DRIFT, scale), (BLUR, scale)];
-        for ((column, change), (parameter, factor)) in columns.zip(&self.changes).zip(factors) {
+        let factors = [(TILT, suppression), (DRIFT, scale), (BLUR, scale)];
+        for ((column, change), (parameter, factor)) in columns.zip(&self.background_derivatives).zip(factors) {
             for ((counts, derivative), change) in counts.iter_mut().zip(column).zip(change) {
                 *derivative = factor * change;
                 *counts += parameters[parameter] * *derivative;
@@ -251,37 +251,37 @@ impl<'t> Model<'t> {
 
     fn add_sources(&self, sources: &[Source], parameters: &[f64], counts: &mut [f64], derivatives: &mut [f64]) {
         let bins = counts.len();
-        let (of_peaks, rest) = derivatives.split_at_mut(bins * (EFFICIENCY - GAIN));
-        let (of_knots, of_amounts) = rest.split_at_mut(bins * 2 * KNOTS);
-        let efficiency = self.smooth(parameters, EFFICIENCY);
-        let scatter = self.smooth(parameters, SCATTER);
+        let (peak_columns, rest) = derivatives.split_at_mut(bins * (EFFICIENCY - GAIN));
+        let (knot_columns, amount_columns) = rest.split_at_mut(bins * 2 * KNOTS);
+        let efficiency = self.smooth_factor(parameters, EFFICIENCY);
+        let scatter = self.smooth_factor(parameters, SCATTER);
         // Total and continuum counts, summed over all sources.
-        let (mut all, mut continuum) = (vec![0.0; bins], vec![0.0; bins]);
+        let (mut total, mut continuum) = (vec![0.0; bins], vec![0.0; bins]);
         for ((source, amount), column) in sources
             .iter()
             .zip(&parameters[AMOUNTS..])
-            .zip(of_amounts.chunks_exact_mut(bins))
+            .zip(amount_columns.chunks_exact_mut(bins))
         {
-            let amount = self.counts_of(*amount);
-            self.add_peaks(source, amount, parameters, column, of_peaks);
+            let amount = self.amount_to_counts(*amount);
+            self.add_peaks(source, amount, parameters, column, peak_columns);
             for bin in 0..bins {
                 let scattered = amount * source.continuum[bin] * scatter[bin] * efficiency[bin];
-                let own = column[bin] * efficiency[bin] + scattered;
+                let source_counts = column[bin] * efficiency[bin] + scattered;
                 continuum[bin] += scattered;
-                all[bin] += own;
-                counts[bin] += own;
-                column[bin] = AMOUNT_DEVIATION * own;
+                total[bin] += source_counts;
+                counts[bin] += source_counts;
+                column[bin] = AMOUNT_DEVIATION * source_counts;
             }
         }
-        for column in of_peaks.chunks_exact_mut(bins) {
+        for column in peak_columns.chunks_exact_mut(bins) {
             column
                 .iter_mut()
                 .zip(&efficiency)
                 .for_each(|(derivative, efficiency)| *derivative *= efficiency);
         }
-        for (parameter, column) in (EFFICIENCY..).zip(of_knots.chunks_exact_mut(bins)) {
+        for (parameter, column) in (EFFICIENCY..).zip(knot_columns.chunks_exact_mut(bins)) {
             let (part, factor) = if parameter < SCATTER {
-                (&all, &efficiency)
+                (&total, &efficiency)
             } else {
                 (&continuum, &scatter)
             };
@@ -311,27 +311,32 @@ impl<'t> Model<'t> {
         );
         for line in &source.lines {
             let kev = line.kev * (1.0 + gain * parameters[GAIN]) + offset * parameters[OFFSET];
-            let log_width = width * parameters[WIDTH] + width_slope * line.lever * parameters[WIDTH_SLOPE];
-            let own = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
+            let log_width =
+                width * parameters[WIDTH] + width_slope * line.log_relative_energy * parameters[WIDTH_SLOPE];
+            let intrinsic = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
             // Channel width broadens a peak. A peak much narrower than a bin would also give the fit no gradient.
             let sigma = libm::hypot(
-                own,
-                (0.4 * calibration.channel_kev).max(NARROWEST * grid.width_kev(line.kev)),
+                intrinsic,
+                (0.4 * calibration.channel_kev).max(MIN_SIGMA_BINS * grid.width_kev(line.kev)),
             );
-            let (counts, resolved) = (amount * line.share, own * own / (sigma * sigma));
+            let (counts, resolved) = (amount * line.share, intrinsic * intrinsic / (sigma * sigma));
             for share in peak::shares(grid, kev, sigma) {
-                let (moved, widened) = (counts * share.by_centre, counts * share.by_width * resolved);
+                let (d_centre, d_width) = (
+                    counts * share.centre_derivative,
+                    counts * share.width_derivative * resolved,
+                );
                 peaks[share.bin] += counts * share.counts;
-                derivatives[share.bin] += moved * gain * line.kev;
-                derivatives[(OFFSET - GAIN) * bins + share.bin] += moved * offset;
-                derivatives[(WIDTH - GAIN) * bins + share.bin] += widened * width;
-                derivatives[(WIDTH_SLOPE - GAIN) * bins + share.bin] += widened * width_slope * line.lever;
+                derivatives[share.bin] += d_centre * gain * line.kev;
+                derivatives[(OFFSET - GAIN) * bins + share.bin] += d_centre * offset;
+                derivatives[(WIDTH - GAIN) * bins + share.bin] += d_width * width;
+                derivatives[(WIDTH_SLOPE - GAIN) * bins + share.bin] +=
+                    d_width * width_slope * line.log_relative_energy;
             }
         }
     }
 
     /// Evaluates, for each bin, the smooth factor whose knots start at index `first`.
-    fn smooth(&self, parameters: &[f64], first: usize) -> Vec<f64> {
+    fn smooth_factor(&self, parameters: &[f64], first: usize) -> Vec<f64> {
         let mut factor = vec![0.0; self.background.len()];
         for (parameter, (kev, triangle)) in (first..).zip(&self.templates.continua) {
             let height = libm::exp(knot_deviation(parameter, *kev) * parameters[parameter]);
@@ -344,19 +349,19 @@ impl<'t> Model<'t> {
 }
 
 /// Returns the background multiplier.
-pub(super) fn scale_of(parameters: &[f64]) -> f64 {
+pub(super) fn background_scale(parameters: &[f64]) -> f64 {
     1.0 + SCALE_DEVIATION * parameters[SCALE]
 }
 
 /// Returns the prior standard deviation of the log of a smooth factor at a knot. It is larger below 100 keV, because of
 /// detector housings and thresholds.
 fn knot_deviation(parameter: usize, kev: f64) -> f64 {
-    let usual = if parameter < SCATTER {
+    let base = if parameter < SCATTER {
         EFFICIENCY_PRIOR.0
     } else {
         SCATTER_PRIOR.0
     };
-    usual * (100.0 / kev).max(1.0)
+    base * (100.0 / kev).max(1.0)
 }
 
 /// Returns the correlation between neighbouring knots of the smooth factor that starts at index `first`.

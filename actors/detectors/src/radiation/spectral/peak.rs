@@ -5,52 +5,56 @@ use std::sync::LazyLock;
 use super::grid::Grid;
 
 /// Peaks are truncated at this many standard deviations from the centre.
-const REACH: f64 = 4.5;
+const CUTOFF_SIGMAS: f64 = 4.5;
 /// Resolution of the lookup table.
-const STEPS: f64 = 64.0;
+const STEPS_PER_SIGMA: f64 = 64.0;
 
 /// The standard normal CDF and PDF, tabulated from `-CUTOFF_SIGMAS` to `CUTOFF_SIGMAS`.
-static NORMAL: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
+static NORMAL_TABLE: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
     let at = |step: usize| {
-        let z = step as f64 / STEPS - REACH;
+        let z = step as f64 / STEPS_PER_SIGMA - CUTOFF_SIGMAS;
         let density = libm::exp(-0.5 * z * z) / libm::sqrt(std::f64::consts::TAU);
         (0.5 * libm::erfc(-z / std::f64::consts::SQRT_2), density)
     };
-    (0..=(2.0 * REACH * STEPS) as usize).map(at).collect()
+    (0..=(2.0 * CUTOFF_SIGMAS * STEPS_PER_SIGMA) as usize).map(at).collect()
 });
 
 /// The contribution of a unit-area peak to one bin.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Share {
+pub(super) struct BinShare {
     pub(super) bin: usize,
     pub(super) counts: f64,
     /// Derivative of the counts with respect to the peak's centre in keV.
-    pub(super) by_centre: f64,
+    pub(super) centre_derivative: f64,
     /// Derivative of the counts with respect to the log of the peak's width.
-    pub(super) by_width: f64,
+    pub(super) width_derivative: f64,
 }
 
 /// Returns each bin's share of a peak with centre `kev` and standard deviation `sigma`, in keV.
-pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = Share> + '_ {
-    let table = NORMAL.as_slice();
-    let at = move |edge: &f64| {
-        let z = ((edge - kev) / sigma).clamp(-REACH, REACH);
-        let place = (z + REACH) * STEPS;
-        let step = (place as usize).min(table.len() - 2);
-        let (low, high, part) = (table[step], table[step + 1], place - step as f64);
-        (z, low.0 + part * (high.0 - low.0), low.1 + part * (high.1 - low.1))
+pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = BinShare> + '_ {
+    let table = NORMAL_TABLE.as_slice();
+    let lookup = move |edge: &f64| {
+        let z = ((edge - kev) / sigma).clamp(-CUTOFF_SIGMAS, CUTOFF_SIGMAS);
+        let position = (z + CUTOFF_SIGMAS) * STEPS_PER_SIGMA;
+        let step = (position as usize).min(table.len() - 2);
+        let (low, high, fraction) = (table[step], table[step + 1], position - step as f64);
+        (
+            z,
+            low.0 + fraction * (high.0 - low.0),
+            low.1 + fraction * (high.1 - low.1),
+        )
     };
-    let first = grid.position(kev - REACH * sigma) as usize;
-    let last = grid.position(kev + REACH * sigma) as usize;
-    let mut edges = grid.edges_kev().iter().skip(first).map(at);
+    let first = grid.position(kev - CUTOFF_SIGMAS * sigma) as usize;
+    let last = grid.position(kev + CUTOFF_SIGMAS * sigma) as usize;
+    let mut edges = grid.edges_kev().iter().skip(first).map(lookup);
     let mut low = edges.next().unwrap_or_default();
     (first..=last).zip(edges).map(move |(bin, high)| {
         let low = std::mem::replace(&mut low, high);
-        Share {
+        BinShare {
             bin,
             counts: high.1 - low.1,
-            by_centre: (low.2 - high.2) / sigma,
-            by_width: low.0 * low.2 - high.0 * high.2,
+            centre_derivative: (low.2 - high.2) / sigma,
+            width_derivative: low.0 * low.2 - high.0 * high.2,
         }
     })
 }
@@ -69,18 +73,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peak_keeps_its_counts_and_its_derivatives_are_those_of_its_shape() {
+    fn peak_has_unit_area_and_derivatives_match_finite_differences() {
         let grid = Grid::new(128);
         let spectrum = |kev: f64, sigma: f64| {
             let mut spectrum = vec![0.0; grid.bins()];
             add(&grid, kev, sigma, 1.0, &mut spectrum);
             spectrum
         };
-        let (here, moved, wider) = (spectrum(662.0, 20.0), spectrum(662.2, 20.0), spectrum(662.0, 20.2));
-        assert!((here.iter().sum::<f64>() - 1.0).abs() < 1e-4);
+        let (base, moved, wider) = (spectrum(662.0, 20.0), spectrum(662.2, 20.0), spectrum(662.0, 20.2));
+        assert!((base.iter().sum::<f64>() - 1.0).abs() < 1e-4);
         for share in shares(&grid, 662.0, 20.0) {
-            assert!(((moved[share.bin] - here[share.bin]) / 0.2 - share.by_centre).abs() < 5e-4);
-            assert!(((wider[share.bin] - here[share.bin]) / 0.01 - share.by_width).abs() < 2e-2);
+            assert!(((moved[share.bin] - base[share.bin]) / 0.2 - share.centre_derivative).abs() < 5e-4);
+            assert!(((wider[share.bin] - base[share.bin]) / 0.01 - share.width_derivative).abs() < 2e-2);
         }
     }
 }

@@ -6,14 +6,14 @@ use std::ops::Range;
 use super::grid::Grid;
 
 /// Pile-up is only modelled if the counts exceed the background by this factor.
-const OUTSHINING: f64 = 200.0;
+const MIN_BACKGROUND_RATIO: f64 = 200.0;
 /// A bin only constrains the amount of pile-up if its share of the sum spectrum exceeds this fraction of a uniform
 /// share.
-const TELLING: f64 = 0.05;
+const MIN_RELATIVE_SHARE: f64 = 0.05;
 
 /// Returns whether the counts are so far above the background that pile-up may distort the spectrum.
-pub(super) fn outshines(counts: &[f64], background: &[f64], bins: &Range<usize>) -> bool {
-    counts[bins.clone()].iter().sum::<f64>() > OUTSHINING * background[bins.clone()].iter().sum::<f64>()
+pub(super) fn is_high_rate(counts: &[f64], background: &[f64], bins: &Range<usize>) -> bool {
+    counts[bins.clone()].iter().sum::<f64>() > MIN_BACKGROUND_RATIO * background[bins.clone()].iter().sum::<f64>()
 }
 
 /// Estimates pile-up counts per bin: the spectrum's self-convolution, scaled as high as the net counts of the
@@ -21,11 +21,11 @@ pub(super) fn outshines(counts: &[f64], background: &[f64], bins: &Range<usize>)
 pub(super) fn estimate(grid: &Grid, counts: &[f64], background: &[f64], bins: &Range<usize>) -> Vec<f64> {
     let mut sums = vec![0.0; counts.len()];
     let gross: f64 = counts[bins.clone()].iter().sum();
-    if !outshines(counts, background, bins) {
+    if !is_high_rate(counts, background, bins) {
         return sums;
     }
     let shares: Vec<(f64, f64)> = grid
-        .middles_kev()
+        .centres_kev()
         .zip(counts)
         .map(|(kev, counts)| (kev, counts / gross))
         .collect();
@@ -39,8 +39,10 @@ pub(super) fn estimate(grid: &Grid, counts: &[f64], background: &[f64], bins: &R
             }
         }
     }
-    let telling = bins.clone().filter(|bin| sums[*bin] > TELLING / bins.len() as f64);
-    let room = telling.map(|bin| (counts[bin] - background[bin]).max(0.0) / sums[bin]);
-    let amount = room.reduce(f64::min).unwrap_or(0.0);
+    let informative_bins = bins
+        .clone()
+        .filter(|bin| sums[*bin] > MIN_RELATIVE_SHARE / bins.len() as f64);
+    let upper_bounds = informative_bins.map(|bin| (counts[bin] - background[bin]).max(0.0) / sums[bin]);
+    let amount = upper_bounds.reduce(f64::min).unwrap_or(0.0);
     sums.into_iter().map(|share| amount * share).collect()
 }

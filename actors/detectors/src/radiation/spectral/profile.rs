@@ -4,16 +4,16 @@ use super::background::SpectralBackground;
 use super::slices::Slice;
 
 /// The time that a point source takes to pass the detectors.
-pub(super) const WINDOW: usize = 4;
+pub(super) const WINDOW_SECONDS: usize = 4;
 /// Windows are compared in energy bands that each span `1 / BANDS` of the bins and overlap by half.
 const BANDS: usize = 16;
 /// A window is anomalous if a band has an excess of more than this many standard deviations.
-const STANDS_OUT: f64 = 3.5;
+const MIN_EXCESS_SIGMAS: f64 = 3.5;
 /// Limit on the ratio of a profile's widths at 80 % and 20 % of its height. A point source has a Lorentzian profile
 /// with a ratio of 1/4. The shortest load, in a 20-foot container, has more than 1/3.
-const POINT_WIDTHS: f64 = 0.3;
+const MAX_POINT_WIDTH_RATIO: f64 = 0.3;
 /// A profile's shape is only evaluated above this height, in standard deviations.
-const SHAPED: f64 = 25.0;
+const MIN_HEIGHT_SIGMAS: f64 = 25.0;
 
 /// Sums the slices, or returns `None` if there are none.
 pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Slice> {
@@ -26,45 +26,45 @@ pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Sl
 /// Returns up to two windows worth fitting separately: the window that differs most from the background, and the window
 /// that differs most from any mix of the background and the whole pass. A constant source yields no windows, so it is
 /// fitted once, with all counts.
-pub(super) fn windows(seconds: &[Slice], whole: &Slice, background: &SpectralBackground) -> Vec<Slice> {
-    if seconds.len() < 2 * WINDOW {
+pub(super) fn anomalous_windows(seconds: &[Slice], whole: &Slice, background: &SpectralBackground) -> Vec<Slice> {
+    if seconds.len() < 2 * WINDOW_SECONDS {
         return Vec::new();
     }
-    let windows: Vec<Slice> = seconds.windows(WINDOW).filter_map(sum).collect();
+    let windows: Vec<Slice> = seconds.windows(WINDOW_SECONDS).filter_map(sum).collect();
     let bands = |counts: &[f64]| bands(counts.get(background.common(whole)).unwrap_or_default());
-    let of_whole = bands(&whole.counts);
-    let of_background = bands(&background.expected(whole).0);
+    let whole_bands = bands(&whole.counts);
+    let background_bands = bands(&background.expected(whole).0);
     let excess = |slice: &Slice, share_of_whole: f64| {
         let (counts, share) = (bands(&slice.counts), slice.live_s / whole.live_s);
-        let mixed = of_background.iter().zip(&of_whole);
-        let usual: Vec<f64> = mixed
+        let mixed = background_bands.iter().zip(&whole_bands);
+        let expected: Vec<f64> = mixed
             .map(|(background, whole)| background + share_of_whole * (whole - background))
             .collect();
         // A vehicle can suppress the background, but never raise it.
-        let scale = counts.iter().sum::<f64>() / usual.iter().sum::<f64>().max(1.0);
+        let scale = counts.iter().sum::<f64>() / expected.iter().sum::<f64>().max(1.0);
         let scale = if share_of_whole > 0.0 { scale } else { scale.min(share) };
         let deviations = counts
             .iter()
-            .zip(&usual)
-            .map(|(counts, usual)| 2.0 * (libm::sqrt(*counts) - libm::sqrt(scale * usual)));
+            .zip(&expected)
+            .map(|(counts, expected)| 2.0 * (libm::sqrt(*counts) - libm::sqrt(scale * expected)));
         deviations.fold(0.0, f64::max)
     };
-    let highest = |score: &dyn Fn(&Slice) -> f64, least: f64| {
+    let best_window = |score: &dyn Fn(&Slice) -> f64, threshold: f64| {
         let best = windows.iter().map(score).enumerate().max_by(|a, b| a.1.total_cmp(&b.1));
-        best.filter(|(_, score)| *score > least).map(|(first, _)| first)
+        best.filter(|(_, score)| *score > threshold).map(|(first, _)| first)
     };
-    let strongest = highest(&|window| excess(window, 0.0), STANDS_OUT.max(excess(whole, 0.0)));
-    let unlike = |window: &Slice| {
+    let strongest = best_window(&|window| excess(window, 0.0), MIN_EXCESS_SIGMAS.max(excess(whole, 0.0)));
+    let dissimilarity = |window: &Slice| {
         [0.5, 1.0, 1.5, 2.0, 3.0]
             .map(|share| excess(window, share))
             .into_iter()
             .fold(excess(window, 0.0), f64::min)
     };
-    let oddest =
-        highest(&unlike, STANDS_OUT).filter(|oddest| strongest.is_none_or(|first| first.abs_diff(*oddest) > 1));
+    let outlier = best_window(&dissimilarity, MIN_EXCESS_SIGMAS)
+        .filter(|outlier| strongest.is_none_or(|first| first.abs_diff(*outlier) > 1));
     strongest
         .into_iter()
-        .chain(oddest)
+        .chain(outlier)
         .filter_map(|first| windows.get(first).cloned())
         .collect()
 }
@@ -79,7 +79,7 @@ fn bands(counts: &[f64]) -> Vec<f64> {
 }
 
 /// Returns whether the count rate peaks sharply enough to indicate a point source, alone or within a radioactive load.
-pub(super) fn shows_point(seconds: &[Slice], background: &SpectralBackground) -> bool {
+pub(super) fn has_point_source(seconds: &[Slice], background: &SpectralBackground) -> bool {
     let net: Vec<f64> = seconds.iter().map(|second| second.cps() - background.cps()).collect();
     // A median-of-three filter removes single-sample bursts.
     let median = |three: &[f64]| three[0].max(three[1]).min(three[0].min(three[1]).max(three[2]));
@@ -88,5 +88,5 @@ pub(super) fn shows_point(seconds: &[Slice], background: &SpectralBackground) ->
     let live_s = seconds.iter().map(|second| second.live_s).sum::<f64>() / seconds.len().max(1) as f64;
     let deviation = libm::sqrt((height + background.cps()) / live_s);
     let width = |share: f64| net.iter().filter(|net| **net > share * height).count() as f64;
-    height > SHAPED * deviation && width(0.8) < POINT_WIDTHS * width(0.2)
+    height > MIN_HEIGHT_SIGMAS * deviation && width(0.8) < MAX_POINT_WIDTH_RATIO * width(0.2)
 }

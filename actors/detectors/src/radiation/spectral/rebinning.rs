@@ -11,7 +11,7 @@ use super::grid::{Binned, ENERGY_MAX_KEV, ENERGY_MIN_KEV, Grid};
 
 /// The overlap between a bin and a channel that extends beyond it.
 #[derive(Debug, Clone, PartialEq)]
-struct Cut {
+struct PartialChannel {
     channel: usize,
     bin: usize,
     /// The fraction of the channel's counts assigned to the bin.
@@ -23,8 +23,8 @@ struct Cut {
 pub struct Rebinning {
     channels: usize,
     /// For each bin, the channels that lie entirely within it.
-    whole: Vec<Range<usize>>,
-    cuts: Vec<Cut>,
+    whole_channels: Vec<Range<usize>>,
+    partial_channels: Vec<PartialChannel>,
     first: usize,
     end: usize,
 }
@@ -36,18 +36,18 @@ impl Rebinning {
     /// Fails if there are no channels, the edges are not finite and ascending, or they cover no bin of the grid. The
     /// finding names the field.
     pub fn new(grid: &Grid, edges_kev: &[f64]) -> Result<Self, Finding> {
-        let odd = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
+        let invalid = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
             [lowest, .., highest] => (*lowest, *highest),
-            _ => return Err(odd(format!("{} edges do not define a channel", edges_kev.len()))),
+            _ => return Err(invalid(format!("{} edges do not define a channel", edges_kev.len()))),
         };
-        let falling = edges_kev.windows(2).position(|pair| match pair {
+        let invalid_channel = edges_kev.windows(2).position(|pair| match pair {
             [low, high] => !(low.is_finite() && high.is_finite() && low < high),
             _ => true,
         });
-        if let Some(channel) = falling {
+        if let Some(channel) = invalid_channel {
             let detail = format!("energies do not increase at channel {channel}; the spectrum was ignored");
-            return Err(odd(detail));
+            return Err(invalid(detail));
         }
         let first = grid.edges_kev().partition_point(|edge| *edge < lowest);
         let end = grid
@@ -56,22 +56,22 @@ impl Rebinning {
             .saturating_sub(1);
         if first >= end {
             let detail = format!("{lowest:.0} to {highest:.0} keV is outside the analysed range");
-            return Err(odd(detail));
+            return Err(invalid(detail));
         }
         let mut rebinning = Self {
             channels: edges_kev.len() - 1,
-            whole: vec![0..0; grid.bins()],
-            cuts: Vec::new(),
+            whole_channels: vec![0..0; grid.bins()],
+            partial_channels: Vec::new(),
             first,
             end,
         };
         for (channel, (low, high)) in edges_kev.iter().zip(edges_kev.iter().skip(1)).enumerate() {
-            rebinning.place(grid, channel, *low, *high);
+            rebinning.map_channel(grid, channel, *low, *high);
         }
         Ok(rebinning)
     }
 
-    fn place(&mut self, grid: &Grid, channel: usize, low: f64, high: f64) {
+    fn map_channel(&mut self, grid: &Grid, channel: usize, low: f64, high: f64) {
         let (mut from, to) = (low.max(ENERGY_MIN_KEV), high.min(ENERGY_MAX_KEV));
         if from >= to {
             return;
@@ -82,12 +82,12 @@ impl Rebinning {
             let share = (upto - from).max(0.0) / (high - low);
             if share >= 1.0 {
                 // Channels are mapped in ascending order, so each bin's channels are contiguous.
-                if let Some(whole) = self.whole.get_mut(bin) {
+                if let Some(whole) = self.whole_channels.get_mut(bin) {
                     let start = if whole.start < whole.end { whole.start } else { channel };
                     *whole = start..channel + 1;
                 }
             } else if share > 0.0 {
-                self.cuts.push(Cut { channel, bin, share });
+                self.partial_channels.push(PartialChannel { channel, bin, share });
             }
             if *edge >= to {
                 break;
@@ -105,7 +105,7 @@ impl Rebinning {
     /// Rebins integer channel counts and adds them to `binned`. Does nothing if the number of channels does not match.
     pub fn add(&self, counts: &[u32], binned: &mut [f64]) {
         let sum = |counts: &[u32]| counts.iter().map(|count| u64::from(*count)).sum::<u64>() as f64;
-        self.spread(counts, sum, binned);
+        self.accumulate(counts, sum, binned);
     }
 
     /// Rebins channel counts onto the grid.
@@ -126,9 +126,9 @@ impl Rebinning {
             let detail = format!("channel {channel} has a negative or invalid count; the spectrum was ignored");
             return Err(Finding::new(FindingCode::ValueUnreadable, "counts", detail));
         }
-        let mut binned = vec![0.0; self.whole.len()];
+        let mut binned = vec![0.0; self.whole_channels.len()];
         let sum = |counts: &[C]| counts.iter().map(|count| -> f64 { (*count).into() }).sum::<f64>();
-        self.spread(counts, sum, &mut binned);
+        self.accumulate(counts, sum, &mut binned);
         Ok(Binned {
             counts: binned,
             first: self.first,
@@ -136,16 +136,16 @@ impl Rebinning {
         })
     }
 
-    fn spread<C: Copy + Into<f64>>(&self, counts: &[C], sum: impl Fn(&[C]) -> f64, binned: &mut [f64]) {
+    fn accumulate<C: Copy + Into<f64>>(&self, counts: &[C], sum: impl Fn(&[C]) -> f64, binned: &mut [f64]) {
         if counts.len() != self.channels {
             return;
         }
-        for (bin, whole) in binned.iter_mut().zip(&self.whole) {
+        for (bin, whole) in binned.iter_mut().zip(&self.whole_channels) {
             *bin += counts.get(whole.clone()).map_or(0.0, &sum);
         }
-        for cut in &self.cuts {
-            if let (Some(bin), Some(count)) = (binned.get_mut(cut.bin), counts.get(cut.channel)) {
-                *bin += cut.share * (*count).into();
+        for partial in &self.partial_channels {
+            if let (Some(bin), Some(count)) = (binned.get_mut(partial.bin), counts.get(partial.channel)) {
+                *bin += partial.share * (*count).into();
             }
         }
     }
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     /// A slow reference implementation that intersects every channel with every bin.
-    fn by_overlap(grid: &Grid, edges_kev: &[f64], counts: &[u32]) -> Vec<f64> {
+    fn naive_rebin(grid: &Grid, edges_kev: &[f64], counts: &[u32]) -> Vec<f64> {
         let bins = grid.edges_kev().windows(2);
         bins.map(|bin| {
             let channels = edges_kev.windows(2).zip(counts);
@@ -175,7 +175,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_count_goes_where_its_channel_overlaps_a_bin(
+        fn rebinning_matches_naive_implementation(
             offset in -20.0..80.0_f64,
             width in prop_oneof![0.1..2.0_f64, 2.0..200.0_f64],
             bend in 0.0..1e-4_f64,
@@ -187,20 +187,20 @@ mod tests {
             let Ok(rebinning) = Rebinning::new(&grid, &edges) else {
                 return Ok(());
             };
-            let wanted = by_overlap(&grid, &edges, &counts);
-            let mut whole = vec![0.0; bins];
-            rebinning.add(&counts, &mut whole);
-            let parts: Vec<f64> = counts.iter().copied().map(f64::from).collect();
-            let parts = rebinning.rebin(&parts).unwrap();
-            for ((wanted, whole), parts) in wanted.iter().zip(&whole).zip(&parts.counts) {
-                prop_assert!((wanted - whole).abs() <= 1e-6 * wanted.max(1.0), "{wanted} {whole}");
-                prop_assert!((wanted - parts).abs() <= 1e-6 * wanted.max(1.0), "{wanted} {parts}");
+            let expected = naive_rebin(&grid, &edges, &counts);
+            let mut integers = vec![0.0; bins];
+            rebinning.add(&counts, &mut integers);
+            let floats: Vec<f64> = counts.iter().copied().map(f64::from).collect();
+            let floats = rebinning.rebin(&floats).unwrap();
+            for ((expected, integers), floats) in expected.iter().zip(&integers).zip(&floats.counts) {
+                prop_assert!((expected - integers).abs() <= 1e-6 * expected.max(1.0), "{expected} {integers}");
+                prop_assert!((expected - floats).abs() <= 1e-6 * expected.max(1.0), "{expected} {floats}");
             }
         }
     }
 
     #[test]
-    fn counts_of_another_length_are_refused_or_add_nothing() {
+    fn wrong_channel_count_is_rejected_or_ignored() {
         let grid = Grid::new(8);
         let rebinning = Rebinning::new(&grid, &[0.0, 1_000.0, 2_000.0, 3_000.0]).unwrap();
         let finding = rebinning.rebin(&[1.0, 2.0]).unwrap_err();

@@ -89,8 +89,10 @@ impl Detector {
     /// scintillators, which have no photopeaks.
     pub fn declared(description: &DetectorDescription) -> Option<Self> {
         /// A declared FWHM at 662 keV outside this range is treated as an error and ignored.
-        const PLAUSIBLE: std::ops::RangeInclusive<f64> = 0.5..=130.0;
-        let fwhm = description.fwhm_662_kev.filter(|fwhm| PLAUSIBLE.contains(fwhm));
+        const PLAUSIBLE_FWHM_KEV: std::ops::RangeInclusive<f64> = 0.5..=130.0;
+        let fwhm = description
+            .fwhm_662_kev
+            .filter(|fwhm| PLAUSIBLE_FWHM_KEV.contains(fwhm));
         let kind = match description.material {
             Some(DetectorMaterial::Pvt) => return None,
             Some(DetectorMaterial::NaI) => Self::NAI,
@@ -122,44 +124,47 @@ impl Detector {
 
     /// Returns a peak's FWHM in keV, from a noise term and a term that grows with the square root of the energy.
     pub fn fwhm_kev(&self, kev: f64) -> f64 {
-        let growing = (self.fwhm_662_kev * self.fwhm_662_kev - self.noise_kev2).max(0.0);
-        libm::sqrt(self.noise_kev2 + growing * kev / 661.66)
+        let statistical = (self.fwhm_662_kev * self.fwhm_662_kev - self.noise_kev2).max(0.0);
+        libm::sqrt(self.noise_kev2 + statistical * kev / 661.66)
     }
 
     /// Returns the probability that a photon interacts with the crystal.
-    fn interacting(&self, kev: f64) -> f64 {
+    fn interaction_probability(&self, kev: f64) -> f64 {
         1.0 - libm::exp(-self.material.total(kev) * self.depth)
     }
 
     /// Returns the probability that a scattered photon interacts again within half the crystal's depth.
-    fn again(&self, kev: f64) -> f64 {
+    fn reinteraction_probability(&self, kev: f64) -> f64 {
         1.0 - libm::exp(-self.material.total(kev) * self.depth * 0.5)
     }
 
     /// Returns the fraction of interacting photons that deposit their full energy, directly or after scattering.
-    fn full(&self, kev: f64, depth: u32) -> f64 {
+    fn photopeak_fraction(&self, kev: f64, max_scatters: u32) -> f64 {
         let absorbed = 1.0 - self.material.scattering(kev) / self.material.total(kev);
-        if depth == 0 {
+        if max_scatters == 0 {
             return absorbed;
         }
         let scattered = kev - mean_transfer(kev);
-        absorbed + (1.0 - absorbed) * self.again(scattered) * self.full(scattered, depth - 1)
+        absorbed
+            + (1.0 - absorbed)
+                * self.reinteraction_probability(scattered)
+                * self.photopeak_fraction(scattered, max_scatters - 1)
     }
 
     /// Returns the response to one photon before broadening: the peaks as `(keV, counts)`, and the Compton continuum.
     pub(super) fn deposit(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
-        let seen = self.interacting(kev);
-        let full = self.full(kev, 6);
-        let once = (1.0 - self.again(kev - mean_transfer(kev))).min(1.0 - full);
-        let several = (1.0 - full - once).max(0.0);
-        let mut peaks = vec![(kev, seen * full)];
+        let detected = self.interaction_probability(kev);
+        let full = self.photopeak_fraction(kev, 6);
+        let single_scatter = (1.0 - self.reinteraction_probability(kev - mean_transfer(kev))).min(1.0 - full);
+        let multiple_scatter = (1.0 - full - single_scatter).max(0.0);
+        let mut peaks = vec![(kev, detected * full)];
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
             // Pair production: one or both annihilation photons escape. At these energies, pair production is the total
             // cross-section minus scattering.
             let pairs = 1.0 - self.material.scattering(kev) / self.material.total(kev);
-            let leaves = 1.0 - self.again(ELECTRON_KEV);
-            peaks.push((kev - ELECTRON_KEV, seen * pairs * leaves * (1.0 - leaves)));
-            peaks.push((kev - 2.0 * ELECTRON_KEV, seen * pairs * leaves * leaves * 0.5));
+            let escape = 1.0 - self.reinteraction_probability(ELECTRON_KEV);
+            peaks.push((kev - ELECTRON_KEV, detected * pairs * escape * (1.0 - escape)));
+            peaks.push((kev - 2.0 * ELECTRON_KEV, detected * pairs * escape * escape * 0.5));
         }
         let mut continuum = vec![0.0; grid.bins()];
         let total = attenuation::klein_nishina_total(kev);
@@ -172,13 +177,13 @@ impl Detector {
             let to = high.min(edge);
             if *low < to {
                 let middle = 0.5 * (low + to);
-                *bin += seen * once * attenuation::klein_nishina(kev, middle) / total * (to - low);
+                *bin += detected * single_scatter * attenuation::klein_nishina(kev, middle) / total * (to - low);
             }
             // Multiple scattering fills the range from the middle of the continuum to the photopeak.
             let from = low.max(0.5 * edge);
             let to = high.min(kev);
             if from < to {
-                *bin += seen * several * (to - from) / (kev - 0.5 * edge);
+                *bin += detected * multiple_scatter * (to - from) / (kev - 0.5 * edge);
             }
         }
         (peaks, continuum)

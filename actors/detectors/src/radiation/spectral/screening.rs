@@ -10,7 +10,7 @@ use crate::linear_algebra::weighted_dot;
 /// Prior standard deviation of a background scale near 1 during screening. Limits how far the scale can rise.
 const RISE_DEVIATION: f64 = 0.03;
 /// The number of iterations in a fit without nuisance parameters.
-const RIGID_STEPS: usize = 3;
+const RIGID_FIT_ITERATIONS: usize = 3;
 
 /// A template that may explain the residuals.
 #[derive(Debug, Clone, Copy)]
@@ -19,9 +19,9 @@ pub(super) struct Candidate {
     /// Initial counts for the full fit.
     pub(super) counts: f64,
     /// Approximate log-likelihood improvement from the whole template.
-    pub(super) by_shape: f64,
+    pub(super) shape_score: f64,
     /// Approximate log-likelihood improvement from the peaks alone, ignoring the continuum.
-    pub(super) by_peaks: f64,
+    pub(super) peaks_score: f64,
 }
 
 /// The residuals of a fit, weighted by the inverse variance of each bin.
@@ -35,18 +35,18 @@ pub(super) struct Residuals<'o> {
 }
 
 impl<'o> Residuals<'o> {
-    pub(super) fn of(observation: &'o Observation<'o>, fit: &Fit) -> Self {
+    pub(super) fn new(observation: &'o Observation<'o>, fit: &Fit) -> Self {
         // Undo any increase of the background scale, which may have absorbed a source.
         let scale = fit.scale.min(1.0);
         let model = fit.expected.iter().zip(&observation.model.background);
         let expected = model.map(|(expected, background)| (expected - (fit.scale - scale) * background).max(1e-3));
-        let residual = |((counts, worth), expected): ((&f64, &f64), f64)| {
-            let off = counts - expected;
+        let residual = |((counts, bin_weight), expected): ((&f64, &f64), f64)| {
+            let difference = counts - expected;
             // Noise-dependent weights would bias a sparse spectrum, so only an excess beyond the noise adds variance.
-            let beyond_noise = (off - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
-            (off, worth / (expected + beyond_noise / 3.0))
+            let beyond_noise = (difference - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
+            (difference, bin_weight / (expected + beyond_noise / 3.0))
         };
-        let bins = observation.counts.iter().zip(&observation.worth).zip(expected);
+        let bins = observation.counts.iter().zip(&observation.bin_weights).zip(expected);
         let (counts, weights): (Vec<f64>, Vec<f64>) = bins.map(residual).unzip();
         Self {
             peaks: high_pass(observation, &counts),
@@ -66,29 +66,33 @@ impl<'o> Residuals<'o> {
             &self.weights,
             &self.observation.model.background,
         ]
-        .map(|values| self.at_true_energies(values, gain));
+        .map(|values| self.gain_corrected(values, gain));
         // The background scale can trade off against a template, within the limits of its prior.
         let deviation = if self.scale < 1.0 - RISE_DEVIATION {
             SCALE_DEVIATION
         } else {
             RISE_DEVIATION
         };
-        let scale_bend = weighted_dot(&weights, &background, &background) + 1.0 / (deviation * deviation);
+        let scale_curvature = weighted_dot(&weights, &background, &background) + 1.0 / (deviation * deviation);
         let scale_slope = weighted_dot(&weights, &background, &counts);
         let candidate = |template: usize| {
             let bins = templates.support(template);
             let shape = &templates.shape(template)[bins.clone()];
-            let with = |values: &[f64]| weighted_dot(&weights[bins.clone()], shape, &values[bins.clone()]);
-            let shared = with(&background);
-            let slope = with(&counts) - shared * scale_slope / scale_bend;
-            let bend = with(templates.shape(template)) - shared * shared / scale_bend;
-            let (by_shape, from_shape) = score(slope, bend);
-            let (by_peaks, from_peaks) = peak_score(&templates.peaks()[template], &peaks, &weights);
+            let dot_shape = |values: &[f64]| weighted_dot(&weights[bins.clone()], shape, &values[bins.clone()]);
+            let cross = dot_shape(&background);
+            let slope = dot_shape(&counts) - cross * scale_slope / scale_curvature;
+            let curvature = dot_shape(templates.shape(template)) - cross * cross / scale_curvature;
+            let (shape_score, shape_counts) = score(slope, curvature);
+            let (peaks_score, peaks_counts) = score_peaks(&templates.peaks()[template], &peaks, &weights);
             Candidate {
                 template,
-                counts: if by_shape >= by_peaks { from_shape } else { from_peaks },
-                by_shape,
-                by_peaks,
+                counts: if shape_score >= peaks_score {
+                    shape_counts
+                } else {
+                    peaks_counts
+                },
+                shape_score,
+                peaks_score,
             }
         };
         let all = templates.templates.iter().enumerate();
@@ -102,10 +106,14 @@ impl<'o> Residuals<'o> {
     pub(super) fn rescore(&self, candidates: &mut [Candidate]) {
         let observation = self.observation;
         let gain = observation.model.calibration.gain;
-        let [counts, worth, background] = [&observation.counts, &observation.worth, &observation.model.background]
-            .map(|values| self.at_true_energies(values, gain));
-        let mut rigid = RigidFit::new(&counts, &worth, &background);
-        let without = rigid.misfit(&background, self.scale, 0.0);
+        let [counts, bin_weights, background] = [
+            &observation.counts,
+            &observation.bin_weights,
+            &observation.model.background,
+        ]
+        .map(|values| self.gain_corrected(values, gain));
+        let mut rigid = RigidFit::new(&counts, &bin_weights, &background);
+        let baseline_misfit = rigid.misfit(&background, self.scale, 0.0);
         let excess = counts
             .iter()
             .zip(&background)
@@ -114,7 +122,7 @@ impl<'o> Residuals<'o> {
         for candidate in candidates {
             let shape = observation.templates().shape(candidate.template);
             let (misfit, counts) = rigid.fit(shape, self.scale, candidate.counts.max(excess));
-            candidate.by_shape = without - misfit;
+            candidate.shape_score = baseline_misfit - misfit;
             candidate.counts = counts;
         }
     }
@@ -126,41 +134,41 @@ impl<'o> Residuals<'o> {
     }
 
     /// Returns the highest peak score of any template at `gain`, as an approximate log-likelihood improvement.
-    pub(super) fn peaks_at(&self, gain: f64) -> f64 {
-        let [peaks, weights] = [&self.peaks, &self.weights].map(|values| self.at_true_energies(values, gain));
+    pub(super) fn best_peak_score(&self, gain: f64) -> f64 {
+        let [peaks, weights] = [&self.peaks, &self.weights].map(|values| self.gain_corrected(values, gain));
         let templates = self.observation.templates().peaks().iter();
         templates
-            .map(|template| peak_score(template, &peaks, &weights).0)
+            .map(|template| score_peaks(template, &peaks, &weights).0)
             .fold(0.0, f64::max)
     }
 
     /// Corrects `values` for `gain` by interpolating at each bin's apparent energy.
-    fn at_true_energies(&self, values: &[f64], gain: f64) -> Vec<f64> {
+    fn gain_corrected(&self, values: &[f64], gain: f64) -> Vec<f64> {
         let grid = &self.observation.templates().grid;
         let at = |kev: f64| {
             let position = (grid.position(kev * gain) - 0.5).max(0.0);
-            let (bin, part) = (position as usize, position.fract());
+            let (bin, fraction) = (position as usize, position.fract());
             let value = |bin: usize| values.get(bin).copied().unwrap_or(0.0);
-            (1.0 - part) * value(bin) + part * value(bin + 1)
+            (1.0 - fraction) * value(bin) + fraction * value(bin + 1)
         };
-        grid.middles_kev().map(at).collect()
+        grid.centres_kev().map(at).collect()
     }
 }
 
 /// Fits one template plus the background by iteratively reweighted least squares, without nuisance parameters.
 struct RigidFit<'r> {
     counts: &'r [f64],
-    worth: &'r [f64],
+    bin_weights: &'r [f64],
     background: &'r [f64],
     residuals: Vec<f64>,
     weights: Vec<f64>,
 }
 
 impl<'r> RigidFit<'r> {
-    fn new(counts: &'r [f64], worth: &'r [f64], background: &'r [f64]) -> Self {
+    fn new(counts: &'r [f64], bin_weights: &'r [f64], background: &'r [f64]) -> Self {
         Self {
             counts,
-            worth,
+            bin_weights,
             background,
             residuals: vec![0.0; counts.len()],
             weights: vec![0.0; counts.len()],
@@ -168,35 +176,35 @@ impl<'r> RigidFit<'r> {
     }
 
     /// Updates the residuals and weights. `variance` maps a bin's expected and observed counts to its variance.
-    fn weigh(&mut self, shape: &[f64], scale: f64, amount: f64, variance: impl Fn(f64, f64) -> f64) {
-        let bins = self.counts.iter().zip(self.worth).zip(self.background).zip(shape);
-        for ((((counts, worth), background), shape), (residual, weight)) in
+    fn reweight(&mut self, shape: &[f64], scale: f64, amount: f64, variance: impl Fn(f64, f64) -> f64) {
+        let bins = self.counts.iter().zip(self.bin_weights).zip(self.background).zip(shape);
+        for ((((counts, bin_weight), background), shape), (residual, weight)) in
             bins.zip(self.residuals.iter_mut().zip(&mut self.weights))
         {
             let expected = scale * background + amount * shape;
             *residual = counts - expected;
-            *weight = worth / (variance(expected, *counts) + 1e-3);
+            *weight = bin_weight / (variance(expected, *counts) + 1e-3);
         }
     }
 
     /// Returns half the deviance, approximated to third order.
     fn misfit(&mut self, shape: &[f64], scale: f64, amount: f64) -> f64 {
-        self.weigh(shape, scale, amount, |expected, counts| (2.0 * expected + counts) / 3.0);
+        self.reweight(shape, scale, amount, |expected, counts| (2.0 * expected + counts) / 3.0);
         0.5 * weighted_dot(&self.weights, &self.residuals, &self.residuals)
     }
 
     /// Fits `shape` and returns the misfit and the fitted source counts.
     fn fit(&mut self, shape: &[f64], mut scale: f64, mut amount: f64) -> (f64, f64) {
-        for _ in 0..RIGID_STEPS {
-            self.weigh(shape, scale, amount, |expected, _| expected);
+        for _ in 0..RIGID_FIT_ITERATIONS {
+            self.reweight(shape, scale, amount, |expected, _| expected);
             let dot = |a: &[f64], b: &[f64]| weighted_dot(&self.weights, a, b);
-            let (own, shared) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
+            let (curvature, cross) = (dot(shape, shape).max(f64::MIN_POSITIVE), dot(shape, self.background));
             let slope = dot(shape, &self.residuals);
             let prior = 1.0 / (SCALE_DEVIATION * SCALE_DEVIATION);
-            let scale_slope = dot(self.background, &self.residuals) - shared * slope / own - prior * (scale - 1.0);
-            let scale_bend = dot(self.background, self.background) - shared * shared / own + prior;
-            let next = (scale + scale_slope / scale_bend).clamp(SCALE_MIN, 1.0);
-            amount = (amount + (slope - shared * (next - scale)) / own).max(0.2 * amount);
+            let scale_slope = dot(self.background, &self.residuals) - cross * slope / curvature - prior * (scale - 1.0);
+            let scale_curvature = dot(self.background, self.background) - cross * cross / curvature + prior;
+            let next = (scale + scale_slope / scale_curvature).clamp(SCALE_MIN, 1.0);
+            amount = (amount + (slope - cross * (next - scale)) / curvature).max(0.2 * amount);
             scale = next;
         }
         (self.misfit(shape, scale, amount), amount)
@@ -204,7 +212,7 @@ impl<'r> RigidFit<'r> {
 }
 
 /// Returns the highest-scoring candidate of each nuclide, best first.
-pub(super) fn best_by(
+pub(super) fn best_per_nuclide(
     observation: &Observation<'_>,
     candidates: &[Candidate],
     score: impl Fn(&Candidate) -> f64,
@@ -224,35 +232,35 @@ pub(super) fn best_by(
 
 /// Subtracts a moving average that spans a few peak widths.
 fn high_pass(observation: &Observation<'_>, values: &[f64]) -> Vec<f64> {
-    let (before, bins) = (cumulative(values), &observation.bins);
-    let reach = 2 * observation.peak_bins();
-    let less_mean = |(bin, value): (usize, &f64)| {
+    let (prefix_sums, bins) = (cumulative(values), &observation.bins);
+    let radius = 2 * observation.peak_bins();
+    let subtract_mean = |(bin, value): (usize, &f64)| {
         let (from, to) = (
-            bin.saturating_sub(reach).max(bins.start),
-            (bin + reach + 1).min(bins.end),
+            bin.saturating_sub(radius).max(bins.start),
+            (bin + radius + 1).min(bins.end),
         );
         if bins.contains(&bin) {
-            value - (before[to] - before[from]) / (to - from) as f64
+            value - (prefix_sums[to] - prefix_sums[from]) / (to - from) as f64
         } else {
             0.0
         }
     };
-    values.iter().enumerate().map(less_mean).collect()
+    values.iter().enumerate().map(subtract_mean).collect()
 }
 
-fn peak_score(peaks: &Peaks, residuals: &[f64], weights: &[f64]) -> (f64, f64) {
-    let (mut slope, mut bend) = (0.0, 0.0);
+fn score_peaks(peaks: &Peaks, residuals: &[f64], weights: &[f64]) -> (f64, f64) {
+    let (mut slope, mut curvature) = (0.0, 0.0);
     for (bin, share) in &peaks.bins {
         slope += weights[*bin] * share * residuals[*bin];
-        bend += weights[*bin] * share * share;
+        curvature += weights[*bin] * share * share;
     }
-    score(slope, bend)
+    score(slope, curvature)
 }
 
 /// Maximises a quadratic log-likelihood over non-negative amounts. Returns the improvement and the amount.
-fn score(slope: f64, bend: f64) -> (f64, f64) {
-    if slope > 0.0 && bend > 0.0 {
-        (0.5 * slope * slope / bend, slope / bend)
+fn score(slope: f64, curvature: f64) -> (f64, f64) {
+    if slope > 0.0 && curvature > 0.0 {
+        (0.5 * slope * slope / curvature, slope / curvature)
     } else {
         (0.0, 0.0)
     }

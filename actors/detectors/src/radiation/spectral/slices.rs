@@ -70,7 +70,7 @@ impl Slice {
 
 /// An energy calibration with its cached rebinning.
 #[derive(Debug, Clone)]
-struct Calibration {
+struct CachedCalibration {
     calibration_kev: Vec<f64>,
     channels: usize,
     rebinning: Rebinning,
@@ -78,23 +78,23 @@ struct Calibration {
 
 /// Rebins spectra onto the grid, caches calibrations and records findings for unusable spectra.
 #[derive(Debug, Clone)]
-pub(super) struct Reader {
+pub(super) struct SpectrumReader {
     grid: Grid,
-    calibrations: Vec<Calibration>,
+    calibrations: Vec<CachedCalibration>,
     pub(super) findings: Vec<Finding>,
     /// Detectors that have sent a spectrum.
     spectrometers: BTreeSet<String>,
     /// Time during which `spectrometers` reported counts but no usable spectrum, in microseconds.
     blind_us: u64,
-    counted: bool,
-    pub(super) used: u64,
-    pub(super) refused: u64,
+    has_counts: bool,
+    pub(super) accepted: u64,
+    pub(super) rejected: u64,
     pub(super) live_share_min: f64,
     /// The largest channel width of any accepted calibration, in keV.
     pub(super) channel_kev: f64,
 }
 
-impl Reader {
+impl SpectrumReader {
     pub(super) fn new(grid: Grid) -> Self {
         Self {
             grid,
@@ -102,9 +102,9 @@ impl Reader {
             findings: Vec::new(),
             spectrometers: BTreeSet::new(),
             blind_us: 0,
-            counted: false,
-            used: 0,
-            refused: 0,
+            has_counts: false,
+            accepted: 0,
+            rejected: 0,
             live_share_min: 1.0,
             channel_kev: 0.0,
         }
@@ -113,30 +113,30 @@ impl Reader {
     /// Adds a sample's spectra to `slice`. Unusable spectra are skipped and recorded as findings.
     pub(super) fn read(&mut self, sample: &RadiationSample, slice: &mut Slice) {
         slice.real_us = slice.real_us.saturating_add(sample.real_time_us);
-        let used_before = self.used;
+        let accepted_before = self.accepted;
         for detector in &sample.detectors {
             let (RadiationKind::Gamma, Some(spectrum)) = (detector.kind, &detector.spectrum) else {
                 continue;
             };
             if detector.live_time_us == 0 {
                 let detail = "a spectrum has no live time and was ignored";
-                self.refuse(Finding::new(
+                self.reject(Finding::new(
                     FindingCode::LiveTimeMissing,
                     detector.name.as_str(),
                     detail,
                 ));
                 continue;
             }
-            let known = self.calibration(&spectrum.calibration_kev, spectrum.counts.len());
-            match known.map(|at| self.calibrations.get(at)) {
+            let cached = self.calibration_index(&spectrum.calibration_kev, spectrum.counts.len());
+            match cached.map(|index| self.calibrations.get(index)) {
                 Err(finding) => {
                     let field = format!("{} {}", detector.name, finding.field);
-                    self.refuse(Finding::new(finding.code, field, finding.detail));
+                    self.reject(Finding::new(finding.code, field, finding.detail));
                 }
                 Ok(None) => {}
-                Ok(Some(Calibration { rebinning, .. })) => {
-                    self.used += 1;
-                    self.counted = self.counted || spectrum.counts.iter().any(|counts| *counts > 0);
+                Ok(Some(CachedCalibration { rebinning, .. })) => {
+                    self.accepted += 1;
+                    self.has_counts = self.has_counts || spectrum.counts.iter().any(|counts| *counts > 0);
                     if self.spectrometers.len() < DETECTORS_MAX && !self.spectrometers.contains(&detector.name) {
                         self.spectrometers.insert(detector.name.clone());
                     }
@@ -150,18 +150,18 @@ impl Reader {
                 }
             }
         }
-        let counts = |one: &DetectorCounts| one.counts > 0 && self.spectrometers.contains(&one.name);
-        if self.used == used_before && sample.detectors.iter().any(counts) {
+        let counts = |panel: &DetectorCounts| panel.counts > 0 && self.spectrometers.contains(&panel.name);
+        if self.accepted == accepted_before && sample.detectors.iter().any(counts) {
             self.blind_us = self.blind_us.saturating_add(sample.real_time_us);
         }
     }
 
     /// Returns the reason, if any, why a source could have been missed even though spectra arrived.
-    pub(super) fn blindness(&self) -> Option<String> {
+    pub(super) fn blind_reason(&self) -> Option<String> {
         /// Roughly the time that a source spends in front of the detectors.
         const BLIND_MAX_US: u64 = 1_000_000;
         match self.blind_us {
-            _ if self.used > 0 && !self.counted => Some("every gamma spectrum is empty".to_owned()),
+            _ if self.accepted > 0 && !self.has_counts => Some("every gamma spectrum is empty".to_owned()),
             BLIND_MAX_US.. => Some(format!(
                 "no usable spectrum was received for {:.1} s",
                 self.blind_us as f64 / 1e6
@@ -170,25 +170,25 @@ impl Reader {
         }
     }
 
-    fn refuse(&mut self, finding: Finding) {
-        self.refused += 1;
-        let known = self
+    fn reject(&mut self, finding: Finding) {
+        self.rejected += 1;
+        let existing = self
             .findings
             .iter()
-            .any(|known| known.code == finding.code && known.field == finding.field);
-        if !known && self.findings.len() < FINDINGS_MAX {
+            .any(|existing| existing.code == finding.code && existing.field == finding.field);
+        if !existing && self.findings.len() < FINDINGS_MAX {
             self.findings.push(finding);
         }
     }
 
     /// Returns the calibration's index in the cache, inserting it if necessary.
-    fn calibration(&mut self, calibration_kev: &[f64], channels: usize) -> Result<usize, Finding> {
-        let known = self
+    fn calibration_index(&mut self, calibration_kev: &[f64], channels: usize) -> Result<usize, Finding> {
+        let cached = self
             .calibrations
             .iter()
-            .position(|known| known.calibration_kev == calibration_kev && known.channels == channels);
-        if let Some(known) = known {
-            return Ok(known);
+            .position(|cached| cached.calibration_kev == calibration_kev && cached.channels == channels);
+        if let Some(cached) = cached {
+            return Ok(cached);
         }
         let edges = channel_edges(calibration_kev, channels)?;
         let rebinning = Rebinning::new(&self.grid, &edges)?;
@@ -196,7 +196,7 @@ impl Reader {
         if self.calibrations.len() >= CALIBRATIONS_MAX {
             self.calibrations.clear();
         }
-        self.calibrations.push(Calibration {
+        self.calibrations.push(CachedCalibration {
             calibration_kev: calibration_kev.to_vec(),
             channels,
             rebinning,

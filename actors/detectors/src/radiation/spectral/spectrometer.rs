@@ -3,16 +3,16 @@
 use portcullis_domain::reading::RadiationSample;
 
 use super::fit::Observation;
-use super::gain::{self, Potassium, Tracked};
+use super::gain::{self, GainCorrected, PotassiumLine};
 use super::model::Calibration;
 use super::nuclides::NuclideClass;
 use super::response::Detector;
-use super::slices::{self, Reader, Slice, SpectralBackground};
+use super::slices::{self, Slice, SpectralBackground, SpectrumReader};
 use super::{background, explain, templates_of};
 
 /// Natural nuclides need this many times more evidence if the background has less live time than the spectrum, because
 /// random deficits in a short background resemble them.
-const BRIEF_BACKGROUND_ODDS: usize = 100;
+const SHORT_BACKGROUND_ODDS: usize = 100;
 /// Relative uncertainty of a continuum that was estimated from the spectrum itself.
 const CONTINUUM_DEVIATION: f64 = 0.1;
 
@@ -23,13 +23,13 @@ pub(super) struct Spectrometer {
     pub(super) declared: bool,
     /// The gain when the background was measured.
     gain: f64,
-    pub(super) reader: Reader,
+    pub(super) reader: SpectrumReader,
 }
 
 impl Spectrometer {
-    pub(super) fn of(first: &RadiationSample, background: Option<&SpectralBackground>) -> Option<Self> {
+    pub(super) fn from_first_sample(first: &RadiationSample, background: Option<&SpectralBackground>) -> Option<Self> {
         let (mut detector, declared) = slices::first_detector(first)?;
-        let potassium = background.and_then(Potassium::of);
+        let potassium = background.and_then(PotassiumLine::find);
         if let Some(line) = potassium.filter(|_| !declared) {
             detector = Detector::of_resolution(line.fwhm_662_kev());
         }
@@ -37,7 +37,7 @@ impl Spectrometer {
             detector,
             declared,
             gain: potassium.map_or(1.0, |line| line.gain(declared.then_some(&detector))),
-            reader: Reader::new(templates_of(&detector).grid.clone()),
+            reader: SpectrumReader::new(templates_of(&detector).grid.clone()),
         })
     }
 
@@ -56,39 +56,39 @@ impl Spectrometer {
         slice: &Slice,
         background: &SpectralBackground,
         norm_declared: bool,
-        looks: usize,
-    ) -> Option<Tracked> {
+        trials: usize,
+    ) -> Option<GainCorrected> {
         let bins = background.common(slice);
         if bins.is_empty() || slice.live_s <= 0.0 {
             return None;
         }
         let (expected, variance) = background.expected(slice);
         let observation = Observation::new(templates_of(&self.detector), bins, &slice.counts, &expected, &variance);
-        let explain = |looks| {
+        let explain = |trials| {
             gain::explain(
                 &observation,
                 (background, slice),
                 self.calibration(),
                 norm_declared,
-                looks,
+                trials,
             )
         };
-        let found = explain(looks);
-        let brief = background.fine().1.live_s < slice.live_s;
-        let natural = found
+        let result = explain(trials);
+        let short_background = background.fine().1.live_s < slice.live_s;
+        let natural = result
             .explanation
             .nuclides
             .iter()
-            .any(|named| named.class == NuclideClass::Norm);
-        Some(if brief && natural {
-            explain(looks.saturating_mul(BRIEF_BACKGROUND_ODDS))
+            .any(|nuclide| nuclide.class == NuclideClass::Norm);
+        Some(if short_background && natural {
+            explain(trials.saturating_mul(SHORT_BACKGROUND_ODDS))
         } else {
-            found
+            result
         })
     }
 
     /// Fits only the peaks of a slice. Returns `None` unless they indicate a non-natural source.
-    pub(super) fn explain_peaks(&self, slice: &Slice) -> Option<Tracked> {
+    pub(super) fn explain_peaks(&self, slice: &Slice) -> Option<GainCorrected> {
         let (templates, calibration) = (templates_of(&self.detector), self.calibration());
         let continuum = background::continuum(slice, calibration.peak_bins(&templates.grid));
         let variance = continuum
@@ -97,6 +97,6 @@ impl Spectrometer {
         let variance: Vec<f64> = variance.collect();
         let observation = Observation::new(templates, slice.first..slice.end, &slice.counts, &continuum, &variance);
         let explanation = explain::explain_peaks(&observation.calibrated(calibration, &continuum))?;
-        Some(Tracked { explanation, gain: 1.0 })
+        Some(GainCorrected { explanation, gain: 1.0 })
     }
 }

@@ -10,21 +10,21 @@ use super::library::COMMON;
 use super::nuclides::{LIBRARY, Nuclide, NuclideClass};
 use super::peak;
 use super::response::{Detector, INTERVALS};
-use super::transport::{Transport, applied};
+use super::transport::{Transport, apply_kernel};
 
 /// No template is built if the shielding transmits less than this fraction of the photons.
-const VISIBLE: f64 = 1e-9;
+const MIN_TRANSMISSION: f64 = 1e-9;
 /// Prior penalty for nuclides that are not in `COMMON`, as a natural log of the frequency ratio.
-const UNCOMMON: f64 = 3.0;
+const UNCOMMON_PENALTY: f64 = 3.0;
 /// A typical transmission for a source in cargo. A lower value implies an unusually strong source.
-const USUAL_TRANSMISSION: f64 = 0.03;
+const TYPICAL_TRANSMISSION: f64 = 0.03;
 /// The prior probability of a source falls with this power of its strength.
 const STRENGTH_EXPONENT: f64 = 0.5;
 /// The maximum number of peaks per template that track the fitted gain and resolution. Fainter peaks are treated as
 /// continuum.
 const LINES_MAX: usize = 24;
 /// Peaks below this fraction of a template's counts are treated as continuum.
-const FAINT: f64 = 1e-5;
+const MIN_PEAK_SHARE: f64 = 1e-5;
 /// K X-rays of lead: energy in keV, and yield per photon that leaves a lead shield.
 const LEAD_X_RAYS: [(f64, f64); 3] = [(72.8, 0.008), (74.97, 0.014), (85.4, 0.006)];
 /// The fraction of normal environmental scatter that remains for a source in the open.
@@ -146,9 +146,9 @@ impl Flux {
         let uncommon = if COMMON.contains(&self.nuclide.name) {
             0.0
         } else {
-            UNCOMMON
+            UNCOMMON_PENALTY
         };
-        uncommon + STRENGTH_EXPONENT * libm::log(USUAL_TRANSMISSION / self.transmitted).max(0.0)
+        uncommon + STRENGTH_EXPONENT * libm::log(TYPICAL_TRANSMISSION / self.transmitted).max(0.0)
     }
 }
 
@@ -165,14 +165,14 @@ static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
     let total = |emission: &Emission| transport.grouped(emission).iter().sum::<f64>();
     let mut fluxes = Vec::new();
     for nuclide in LIBRARY {
-        for emitted in Emission::of(nuclide, &transport.groups) {
+        for emitted in Emission::for_nuclide(nuclide, &transport.groups) {
             for (shielding, layer) in &layers {
                 let mut photons = layer
                     .as_ref()
-                    .map_or_else(|| emitted.clone(), |layer| transport.through(&emitted, layer));
+                    .map_or_else(|| emitted.clone(), |layer| transport.transmit(&emitted, layer));
                 let arriving = total(&photons);
                 let transmitted = arriving / total(&emitted);
-                if transmitted < VISIBLE {
+                if transmitted < MIN_TRANSMISSION {
                     continue;
                 }
                 if matches!(shielding, Shielding::Lead | Shielding::Holder | Shielding::Cask) {
@@ -208,7 +208,7 @@ impl Templates {
         let (groups, fluxes) = &*FLUXES;
         let response = Response::new(&detector, &grid, groups);
         let template = |flux: &Flux| {
-            let (shape, peaks) = response.to(&flux.photons)?;
+            let (shape, peaks) = response.detect(&flux.photons)?;
             let template = Template {
                 nuclide: flux.nuclide,
                 shielding: flux.shielding,
@@ -260,7 +260,7 @@ impl Templates {
     }
 
     /// Returns the indices of a nuclide's templates.
-    pub(super) fn of_nuclide(&self, name: &str) -> impl Iterator<Item = usize> {
+    pub(super) fn for_nuclide(&self, name: &str) -> impl Iterator<Item = usize> {
         let templates = self.templates.iter().enumerate();
         templates.filter_map(move |(index, template)| (template.nuclide.name == name).then_some(index))
     }
@@ -292,7 +292,7 @@ struct Response<'d> {
     grid: &'d Grid,
     groups: &'d Grid,
     /// For each group, the spectrum of photons spread across that group.
-    of_group: Vec<Vec<f64>>,
+    group_spectra: Vec<Vec<f64>>,
     /// For each group, the Compton continuum alone.
     compton: Vec<Vec<f64>>,
     /// For each group, the peaks as `(keV below the photon energy, counts)`.
@@ -305,32 +305,35 @@ impl<'d> Response<'d> {
             detector,
             grid,
             groups,
-            of_group: Vec::new(),
+            group_spectra: Vec::new(),
             compton: Vec::new(),
             peaks: Vec::new(),
         };
-        for kev in groups.middles_kev() {
-            let (peaks, sharp) = detector.deposit(grid, kev);
+        for kev in groups.centres_kev() {
+            let (peaks, unbroadened) = detector.deposit(grid, kev);
             let mut spectrum = vec![0.0; grid.bins()];
-            for (middle, counts) in grid.middles_kev().zip(sharp).filter(|(_, counts)| *counts > 0.0) {
+            for (middle, counts) in grid.centres_kev().zip(unbroadened).filter(|(_, counts)| *counts > 0.0) {
                 peak::add(grid, middle, detector.sigma_kev(middle), counts, &mut spectrum);
             }
             response.compton.push(spectrum.clone());
-            for (at, counts) in &peaks {
-                let sigma = libm::hypot(detector.sigma_kev(*at), 0.55 * groups.width_kev(kev));
-                peak::add(grid, *at, sigma, *counts, &mut spectrum);
+            for (peak_kev, counts) in &peaks {
+                let sigma = libm::hypot(detector.sigma_kev(*peak_kev), 0.55 * groups.width_kev(kev));
+                peak::add(grid, *peak_kev, sigma, *counts, &mut spectrum);
             }
-            response.of_group.push(spectrum);
-            response
-                .peaks
-                .push(peaks.into_iter().map(|(at, counts)| (kev - at, counts)).collect());
+            response.group_spectra.push(spectrum);
+            response.peaks.push(
+                peaks
+                    .into_iter()
+                    .map(|(peak_kev, counts)| (kev - peak_kev, counts))
+                    .collect(),
+            );
         }
         response
     }
 
     /// Returns the detected spectrum, normalised to sum to 1, and its peaks. Returns `None` if nothing is detected.
-    fn to(&self, photons: &Emission) -> Option<(Vec<f64>, Peaks)> {
-        let mut shape = applied(&self.of_group, &photons.continuum);
+    fn detect(&self, photons: &Emission) -> Option<(Vec<f64>, Peaks)> {
+        let mut shape = apply_kernel(&self.group_spectra, &photons.continuum);
         let mut lines = Vec::new();
         for (kev, photons) in &photons.lines {
             let Some(group) = self.groups.bin_of(*kev) else {
@@ -355,7 +358,7 @@ impl<'d> Response<'d> {
             .chain(lines.iter_mut().map(|(_, counts)| counts))
             .for_each(|counts| *counts /= sum);
         // Rank by energy times share, because high-energy lines have less background under them.
-        lines.retain(|(_, share)| *share > FAINT);
+        lines.retain(|(_, share)| *share > MIN_PEAK_SHARE);
         lines.sort_by(|a, b| (b.0 * b.1).total_cmp(&(a.0 * a.1)));
         lines.truncate(LINES_MAX);
         let mut bins = vec![0.0; self.grid.bins()];
@@ -363,7 +366,7 @@ impl<'d> Response<'d> {
         let bins = bins
             .into_iter()
             .enumerate()
-            .filter(|(_, share)| *share > 0.1 * FAINT)
+            .filter(|(_, share)| *share > 0.1 * MIN_PEAK_SHARE)
             .collect();
         Some((shape, Peaks { lines, bins }))
     }
@@ -381,7 +384,7 @@ fn triangles(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
     let triangle = |number: usize| {
         let tip = ENERGY_MIN_KEV * libm::exp(number as f64 * spacing);
         let height = |kev: f64| (1.0 - libm::log(kev / tip).abs() / spacing).max(0.0);
-        (tip, grid.middles_kev().map(height).collect())
+        (tip, grid.centres_kev().map(height).collect())
     };
     (0..=INTERVALS).map(triangle).collect()
 }

@@ -14,7 +14,7 @@ use crate::test_data;
 use crate::test_noise::Noise;
 
 const CHANNELS: usize = 1_024;
-const KEV: f64 = 3.0;
+const KEV_PER_CHANNEL: f64 = 3.0;
 const BACKGROUND_CPS: f64 = 1_700.0;
 
 /// Returns the expected counts per channel: a Gaussian peak for each line, plus a flat continuum up to its Compton
@@ -26,23 +26,23 @@ pub(in crate::radiation) fn source(lines: &[(f64, f64)], counts: f64) -> Vec<f64
         let sigma = 0.07 * (662.0 * kev).sqrt() / 2.355;
         let edge = kev * kev / (kev + 255.5);
         for (channel, bin) in spectrum.iter_mut().enumerate() {
-            let middle = (channel as f64 + 0.5) * KEV;
-            let peak = (-0.5 * ((middle - kev) / sigma).powi(2)).exp() * KEV / (sigma * 2.5066);
-            let below = if middle > 45.0 && middle < edge {
-                KEV / (edge - 45.0)
+            let middle = (channel as f64 + 0.5) * KEV_PER_CHANNEL;
+            let peak = (-0.5 * ((middle - kev) / sigma).powi(2)).exp() * KEV_PER_CHANNEL / (sigma * 2.5066);
+            let continuum = if middle > 45.0 && middle < edge {
+                KEV_PER_CHANNEL / (edge - 45.0)
             } else {
                 0.0
             };
-            *bin += counts * share / sum * (0.6 * peak + 0.4 * below);
+            *bin += counts * share / sum * (0.6 * peak + 0.4 * continuum);
         }
     }
     spectrum
 }
 
 /// Returns an exponentially falling background with the three most prominent natural lines.
-pub(in crate::radiation) fn surroundings(counts: f64) -> Vec<f64> {
+pub(in crate::radiation) fn ambient_spectrum(counts: f64) -> Vec<f64> {
     let falling: Vec<f64> = (0..CHANNELS)
-        .map(|channel| (-(channel as f64) * KEV / 280.0).exp())
+        .map(|channel| (-(channel as f64) * KEV_PER_CHANNEL / 280.0).exp())
         .collect();
     let sum: f64 = falling.iter().sum();
     let lines = source(&[(1_460.8, 5.0), (609.3, 2.0), (2_614.5, 1.0)], 0.1 * counts);
@@ -66,7 +66,7 @@ pub(in crate::radiation) fn sample(
         live_time_us: time_us,
         counts: counts.iter().map(|count| u64::from(*count)).sum(),
         spectrum: Some(Spectrum {
-            calibration_kev: vec![0.0, KEV],
+            calibration_kev: vec![0.0, KEV_PER_CHANNEL],
             counts,
         }),
         windows: Vec::new(),
@@ -91,30 +91,35 @@ fn background() -> SpectralBackground {
     let empty = [sample(
         &mut Noise(1),
         300.0,
-        &[&surroundings(BACKGROUND_CPS)],
+        &[&ambient_spectrum(BACKGROUND_CPS)],
         Some(600),
     )];
     SpectralBackground::measured(&Detector::NAI, &empty).unwrap()
 }
 
 /// Simulates a ten-second pass with 10 % background suppression. `added` is the source spectrum in counts per second.
-fn pass(seed: u64, added: &[f64], manifest: Option<&Manifest>, neutrons: u64) -> (SpectralInterpreter, Vec<Progress>) {
+fn run_pass(
+    seed: u64,
+    added: &[f64],
+    manifest: Option<&Manifest>,
+    neutrons: u64,
+) -> (SpectralInterpreter, Vec<Progress>) {
     let mut noise = Noise(seed);
-    let shadowed = surroundings(0.9 * BACKGROUND_CPS);
+    let suppressed = ambient_spectrum(0.9 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 10);
     let mut steps: Vec<Progress> = (0..40)
-        .map(|_| interpreter.push(&sample(&mut noise, 0.25, &[&shadowed, added], Some(neutrons))))
+        .map(|_| interpreter.push(&sample(&mut noise, 0.25, &[&suppressed, added], Some(neutrons))))
         .collect();
     steps.push(interpreter.finish());
     (interpreter, steps)
 }
 
-fn nuclear(progress: &Progress) -> i32 {
+fn nuclear_weight(progress: &Progress) -> i32 {
     progress.weights.of(ThreatFamily::Nuclear)
 }
 
 fn weight(interpreter: &SpectralInterpreter) -> i32 {
-    nuclear(&interpreter.progress())
+    nuclear_weight(&interpreter.progress())
 }
 
 fn codes(interpreter: &SpectralInterpreter) -> Vec<FindingCode> {
@@ -135,9 +140,9 @@ const POTASSIUM: &[(f64, f64)] = &[(1_460.8, 1.0)];
 const URANIUM: &[(f64, f64)] = &[(185.7, 57.0), (143.8, 11.0), (163.4, 5.0), (205.3, 5.0), (93.0, 9.0)];
 
 #[test]
-fn an_empty_pass_in_the_shadow_of_a_vehicle_speaks_a_little_against_nuclear_material() {
+fn pass_without_source_has_small_negative_weight() {
     for seed in 10..15 {
-        let (interpreter, steps) = pass(seed, &[0.0; CHANNELS], None, 0);
+        let (interpreter, steps) = run_pass(seed, &[0.0; CHANNELS], None, 0);
         assert!(
             (-8_000..0).contains(&weight(&interpreter)),
             "{:?}",
@@ -156,34 +161,37 @@ fn an_empty_pass_in_the_shadow_of_a_vehicle_speaks_a_little_against_nuclear_mate
 }
 
 #[test]
-fn uranium_and_potash_of_the_same_counts_are_told_apart() {
+fn distinguishes_uranium_from_potash_at_equal_counts() {
     for seed in 20..25 {
-        let (potash, _) = pass(seed, &source(POTASSIUM, 500.0), None, 0);
-        let (uranium, _) = pass(seed, &source(URANIUM, 500.0), None, 0);
+        let (potash, _) = run_pass(seed, &source(POTASSIUM, 500.0), None, 0);
+        let (uranium, _) = run_pass(seed, &source(URANIUM, 500.0), None, 0);
         let (potassium, found) = (potash.explanation().unwrap(), uranium.explanation().unwrap());
         assert_eq!(potassium.class, NuclideClass::Norm, "{potassium:?}");
-        assert!(potassium.names("K40"));
+        assert!(potassium.identifies("K40"));
         assert_eq!(found.class, NuclideClass::SpecialNuclear, "{found:?}");
-        assert!(found.names("U235"));
+        assert!(found.identifies("U235"));
         assert!(weight(&uranium) > weight(&potash) + 15_000);
     }
 }
 
 #[test]
-fn uranium_under_potash_is_found() {
+fn detects_uranium_masked_by_potash() {
     let mixed: Vec<f64> = source(POTASSIUM, 500.0)
         .iter()
         .zip(&source(URANIUM, 400.0))
         .map(|(potassium, uranium)| potassium + uranium)
         .collect();
-    let (interpreter, _) = pass(30, &mixed, None, 0);
-    let found = interpreter.explanation().unwrap();
-    assert!(found.names("U235") && found.names("K40"), "{found:?}");
+    let (interpreter, _) = run_pass(30, &mixed, None, 0);
+    let explanation = interpreter.explanation().unwrap();
+    assert!(
+        explanation.identifies("U235") && explanation.identifies("K40"),
+        "{explanation:?}"
+    );
     assert!(weight(&interpreter) > 15_000);
 }
 
 #[test]
-fn medical_nuclides_are_named_and_weigh_nothing_for_nuclear_material() {
+fn medical_nuclides_are_identified_with_low_nuclear_weight() {
     let cases: [(&str, &[(f64, f64)]); 3] = [
         ("Tc99m", &[(140.5, 1.0)]),
         ("F18", &[(511.0, 1.0)]),
@@ -193,122 +201,122 @@ fn medical_nuclides_are_named_and_weigh_nothing_for_nuclear_material() {
         ),
     ];
     for (name, lines) in cases {
-        let (interpreter, _) = pass(40, &source(lines, 800.0), None, 0);
-        let found = interpreter.explanation().unwrap();
-        assert_eq!(found.class, NuclideClass::Medical, "{found:?}");
-        assert!(found.names(name), "{name}: {found:?}");
-        assert!(weight(&interpreter) < 5_000, "{name}: {found:?}");
+        let (interpreter, _) = run_pass(40, &source(lines, 800.0), None, 0);
+        let explanation = interpreter.explanation().unwrap();
+        assert_eq!(explanation.class, NuclideClass::Medical, "{explanation:?}");
+        assert!(explanation.identifies(name), "{name}: {explanation:?}");
+        assert!(weight(&interpreter) < 5_000, "{name}: {explanation:?}");
         assert!(codes(&interpreter).contains(&FindingCode::NuclideFound));
     }
 }
 
 #[test]
-fn goods_that_explain_potassium_lower_the_weight_and_others_are_a_finding() {
+fn potassium_is_explained_only_by_matching_declared_goods() {
     let added = source(POTASSIUM, 500.0);
-    let (potash, _) = pass(50, &added, Some(&manifest("310420")), 0);
-    let (shirts, _) = pass(50, &added, Some(&manifest("610510")), 0);
+    let (potash, _) = run_pass(50, &added, Some(&manifest("310420")), 0);
+    let (shirts, _) = run_pass(50, &added, Some(&manifest("610510")), 0);
     assert!(weight(&potash) < 0 && weight(&potash) + 4_000 < weight(&shirts));
     assert!(codes(&potash).contains(&FindingCode::NaturalExplained));
     assert!(codes(&shirts).contains(&FindingCode::NaturalUnexplained));
 }
 
 /// Simulates a 40-second pass with 35 % background suppression. `added` returns two source spectra for each second.
-fn moving(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
+fn run_long_pass(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
     let mut noise = Noise(seed);
-    let shadowed = surroundings(0.65 * BACKGROUND_CPS);
+    let suppressed = ambient_spectrum(0.65 * BACKGROUND_CPS);
     let mut interpreter = SpectralInterpreter::new(Some(background()), manifest, 40);
     for second in 0..40 {
         let [load, point] = added(f64::from(second));
-        interpreter.push(&sample(&mut noise, 1.0, &[&shadowed, &load, &point], Some(2)));
+        interpreter.push(&sample(&mut noise, 1.0, &[&suppressed, &load, &point], Some(2)));
     }
     interpreter.finish();
     interpreter
 }
 
 #[test]
-fn a_point_source_inside_declared_fertiliser_is_held_whatever_its_nuclide() {
+fn point_source_in_declared_fertiliser_alarms_for_any_nuclide() {
     let potash = manifest("310420");
-    let with = |lines: &[(f64, f64)], cps: f64| {
-        moving(55, Some(&potash), |second| {
+    let with_point_source = |lines: &[(f64, f64)], cps: f64| {
+        run_long_pass(55, Some(&potash), |second| {
             let load = if (6.0..34.0).contains(&second) { 1_500.0 } else { 0.0 };
             let point = cps / (1.0 + ((second - 20.0) / 2.5).powi(2));
             [source(POTASSIUM, load), source(lines, point)]
         })
     };
-    let honest = with(POTASSIUM, 0.0);
-    assert!(weight(&honest) < 0, "{:?}", honest.findings());
-    assert!(codes(&honest).contains(&FindingCode::NaturalExplained));
+    let compliant = with_point_source(POTASSIUM, 0.0);
+    assert!(weight(&compliant) < 0, "{:?}", compliant.findings());
+    assert!(codes(&compliant).contains(&FindingCode::NaturalExplained));
     for (lines, cps) in [(POTASSIUM, 2_500.0), (&[(661.7, 1.0)][..], 300.0), (URANIUM, 300.0)] {
-        let found = with(lines, cps);
-        assert!(weight(&found) >= 13_000, "{:?}", found.findings());
-        assert!(codes(&found).contains(&FindingCode::GammaUnexplained));
+        let interpreter = with_point_source(lines, cps);
+        assert!(weight(&interpreter) >= 13_000, "{:?}", interpreter.findings());
+        assert!(codes(&interpreter).contains(&FindingCode::GammaUnexplained));
     }
 }
 
 #[test]
-fn uranium_is_found_under_a_medical_source_ten_times_as_strong() {
-    let found = moving(56, None, |_| [source(&[(140.5, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
-    let explanation = found.explanation().unwrap();
+fn detects_uranium_masked_by_ten_times_stronger_medical_source() {
+    let interpreter = run_long_pass(56, None, |_| [source(&[(140.5, 1.0)], 5_000.0), source(URANIUM, 500.0)]);
+    let explanation = interpreter.explanation().unwrap();
     assert!(
-        explanation.names("Tc99m") && explanation.names("U235"),
+        explanation.identifies("Tc99m") && explanation.identifies("U235"),
         "{explanation:?}"
     );
     assert_eq!(explanation.class, NuclideClass::SpecialNuclear);
 }
 
 #[test]
-fn a_line_that_no_nuclide_has_is_not_released_beside_a_medical_source() {
-    let found = moving(57, None, |_| {
+fn unknown_line_alarms_despite_medical_source() {
+    let interpreter = run_long_pass(57, None, |_| {
         [source(&[(140.5, 1.0)], 2_000.0), source(&[(2_300.0, 1.0)], 300.0)]
     });
     assert!(
-        codes(&found).contains(&FindingCode::GammaUnexplained),
+        codes(&interpreter).contains(&FindingCode::GammaUnexplained),
         "{:?}",
-        found.findings()
+        interpreter.findings()
     );
 }
 
 #[test]
-fn a_shadow_of_half_the_background_is_no_source() {
-    for (seed, left) in [(1, 0.8), (2, 0.65), (3, 0.5)] {
+fn background_suppression_up_to_half_does_not_alarm() {
+    for (seed, scale) in [(1, 0.8), (2, 0.65), (3, 0.5)] {
         let mut interpreter = SpectralInterpreter::new(Some(background()), None, 30);
         interpreter.push(&sample(
             &mut Noise(seed),
             30.0,
-            &[&surroundings(left * BACKGROUND_CPS)],
+            &[&ambient_spectrum(scale * BACKGROUND_CPS)],
             Some(60),
         ));
         interpreter.finish();
-        let found = interpreter.explanation().unwrap();
+        let explanation = interpreter.explanation().unwrap();
         assert!(
-            !found.alarms() && (found.background_scale - left).abs() < 0.02,
-            "{found:?}"
+            !explanation.alarms() && (explanation.background_scale - scale).abs() < 0.02,
+            "{explanation:?}"
         );
     }
 }
 
 #[test]
-fn neutrons_add_to_what_the_spectrum_says() {
-    let (without, _) = pass(60, &[0.0; CHANNELS], None, 0);
-    let (with, _) = pass(60, &[0.0; CHANNELS], None, 60);
+fn neutrons_increase_the_weight() {
+    let (without, _) = run_pass(60, &[0.0; CHANNELS], None, 0);
+    let (with, _) = run_pass(60, &[0.0; CHANNELS], None, 60);
     assert!(weight(&with) > weight(&without) + 10_000);
     assert!(codes(&with).contains(&FindingCode::NeutronAlarm));
 }
 
 #[test]
-fn evidence_is_there_after_a_second_and_grows() {
-    let (interpreter, steps) = pass(70, &source(URANIUM, 900.0), None, 0);
-    assert!(nuclear(&steps[2]) <= 0, "{:?}", steps[2]);
-    assert!(steps[3..].iter().all(|step| nuclear(step) > 10_000), "{steps:?}");
-    let (short, _) = pass(70, &source(URANIUM, 300.0), None, 0);
+fn evidence_appears_after_one_second_and_grows_with_source_strength() {
+    let (interpreter, steps) = run_pass(70, &source(URANIUM, 900.0), None, 0);
+    assert!(nuclear_weight(&steps[2]) <= 0, "{:?}", steps[2]);
+    assert!(steps[3..].iter().all(|step| nuclear_weight(step) > 10_000), "{steps:?}");
+    let (weaker, _) = run_pass(70, &source(URANIUM, 300.0), None, 0);
     let evidence = |interpreter: &SpectralInterpreter| interpreter.explanation().map_or(0.0, |found| found.evidence);
-    assert!(evidence(&interpreter) > evidence(&short));
+    assert!(evidence(&interpreter) > evidence(&weaker));
 }
 
 #[test]
-fn bad_spectra_are_findings_and_never_weigh() {
-    let good = sample(&mut Noise(80), 1.0, &[&surroundings(BACKGROUND_CPS)], Some(1));
-    let with = |change: &dyn Fn(&mut DetectorCounts)| {
+fn invalid_spectra_are_reported_and_ignored() {
+    let good = sample(&mut Noise(80), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], Some(1));
+    let codes_after = |change: &dyn Fn(&mut DetectorCounts)| {
         let mut bad = good.clone();
         change(&mut bad.detectors[0]);
         let mut interpreter = SpectralInterpreter::new(Some(background()), None, 4);
@@ -321,25 +329,25 @@ fn bad_spectra_are_findings_and_never_weigh() {
         assert_eq!(interpreter.finish().ability, Ability::Shielded);
         codes(&interpreter)
     };
-    assert!(with(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
-    let calibrated = |calibration: Vec<f64>| {
-        with(&move |bad| {
+    assert!(codes_after(&|bad| bad.live_time_us = 0).contains(&FindingCode::LiveTimeMissing));
+    let codes_with_calibration = |calibration: Vec<f64>| {
+        codes_after(&move |bad| {
             if let Some(spectrum) = &mut bad.spectrum {
                 spectrum.calibration_kev.clone_from(&calibration);
             }
         })
     };
     for calibration in [vec![], vec![0.0, f64::NAN], vec![0.0, -3.0], vec![0.0, 3.0, -0.01]] {
-        assert!(calibrated(calibration).contains(&FindingCode::CalibrationOdd));
+        assert!(codes_with_calibration(calibration).contains(&FindingCode::CalibrationOdd));
     }
 }
 
 #[test]
-fn without_any_spectrum_nothing_was_seen() {
-    let mut blind = sample(&mut Noise(90), 1.0, &[&surroundings(BACKGROUND_CPS)], None);
-    blind.detectors[0].spectrum = None;
+fn pass_without_spectra_is_inconclusive() {
+    let mut counts_only = sample(&mut Noise(90), 1.0, &[&ambient_spectrum(BACKGROUND_CPS)], None);
+    counts_only.detectors[0].spectrum = None;
     let mut interpreter = SpectralInterpreter::new(Some(background()), None, 4);
-    interpreter.push(&blind);
+    interpreter.push(&counts_only);
     let result = {
         interpreter.finish();
         interpreter.interpretation()
@@ -349,7 +357,7 @@ fn without_any_spectrum_nothing_was_seen() {
 }
 
 #[test]
-fn every_template_is_a_spectrum_and_peaks_stand_where_the_lines_are() {
+fn templates_are_normalised_and_peak_at_line_energy() {
     for detector in Detector::ALL {
         let templates = templates_of(&detector);
         for template in &templates.templates {
@@ -371,7 +379,7 @@ fn every_template_is_a_spectrum_and_peaks_stand_where_the_lines_are() {
 }
 
 #[test]
-fn the_recorded_pass_gives_occupancy_a_background_and_evidence_after_each_second() {
+fn recorded_pass_yields_occupancy_background_and_per_second_evidence() {
     let Some(bytes) = test_data::load("n42/passthrough.n42") else {
         return;
     };
@@ -403,11 +411,11 @@ fn the_recorded_pass_gives_occupancy_a_background_and_evidence_after_each_second
         occupancy.first < occupancy.last && (occupancy.first..=occupancy.last).contains(&22),
         "{occupancy:?}"
     );
-    let found = interpreter.explanation().unwrap();
+    let explanation = interpreter.explanation().unwrap();
     // The Co-60 lines at 1173 and 1332 keV are prominent in the recorded spectra.
     assert!(
-        found.names("Co60") && found.class == NuclideClass::Industrial,
-        "{found:?}"
+        explanation.identifies("Co60") && explanation.class == NuclideClass::Industrial,
+        "{explanation:?}"
     );
     assert!(steps.is_sorted_by(|a, b| a.sample < b.sample));
 }
@@ -422,8 +430,8 @@ proptest! {
         counts in prop::collection::vec(prop_oneof![0_u32..50, any::<u32>()], 0..300),
         measured in any::<bool>(),
     ) {
-        let known = measured.then(background);
-        let mut interpreter = SpectralInterpreter::new(known, None, 4);
+        let measured_background = measured.then(background);
+        let mut interpreter = SpectralInterpreter::new(measured_background, None, 4);
         let spectrum = Spectrum { calibration_kev: calibration, counts };
         for (real, live) in times {
             let detector = DetectorCounts {
@@ -436,10 +444,10 @@ windows: Vec::new(),
 description: Default::default(),
 };
             let sample = RadiationSample { real_time_us: real % 3_000_000, detectors: vec![detector] };
-            let weight = nuclear(&interpreter.push(&sample));
+            let weight = nuclear_weight(&interpreter.push(&sample));
             prop_assert!(weight.abs() <= WEIGHT_CAP);
         }
-        prop_assert!(nuclear(&interpreter.finish()).abs() <= WEIGHT_CAP);
+        prop_assert!(nuclear_weight(&interpreter.finish()).abs() <= WEIGHT_CAP);
         prop_assert!(interpreter.findings().len() < 40);
     }
 }

@@ -11,14 +11,14 @@ const ANGLES: u32 = 96;
 /// The number of integration steps through a shielding layer.
 const SLICES: u32 = 24;
 /// The fraction of backscattered photons that still escape, because the shielding surrounds the source.
-const RETURNING: f64 = 0.6;
+const BACKSCATTER_ESCAPE_FRACTION: f64 = 0.6;
 /// Photons reflected by the surroundings per photon that reaches the detector. Roughly the albedo of concrete at a few
 /// hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
 const ALBEDO: f64 = 0.17;
 /// Forward and backward weights for the first scattering in the surroundings.
-const GLANCING: (f64, f64) = (0.3, 2.0);
+const FIRST_SCATTER_WEIGHTS: (f64, f64) = (0.3, 2.0);
 /// The fraction of reflected photons that scatter again at each bounce.
-const AGAIN: f64 = 0.75;
+const RESCATTER_FRACTION: f64 = 0.75;
 /// The number of scatterings simulated in the surroundings.
 const BOUNCES: usize = 14;
 
@@ -30,8 +30,8 @@ pub(super) struct Transport {
     pub(super) groups: Grid,
     in_shielding: Kernel,
     /// The first scattering in the surroundings, mostly backward.
-    off_surroundings: Kernel,
-    in_surroundings: Kernel,
+    first_reflection: Kernel,
+    later_reflections: Kernel,
 }
 
 /// A shielding layer, with its scattered output per incident photon.
@@ -45,9 +45,9 @@ impl Transport {
     pub(super) fn new() -> Self {
         let groups = Grid::new(GROUPS);
         Self {
-            in_shielding: kernel(&groups, 1.0, RETURNING),
-            off_surroundings: kernel(&groups, GLANCING.0, GLANCING.1),
-            in_surroundings: kernel(&groups, 1.0, 1.0),
+            in_shielding: kernel(&groups, 1.0, BACKSCATTER_ESCAPE_FRACTION),
+            first_reflection: kernel(&groups, FIRST_SCATTER_WEIGHTS.0, FIRST_SCATTER_WEIGHTS.1),
+            later_reflections: kernel(&groups, 1.0, 1.0),
             groups,
         }
     }
@@ -56,15 +56,15 @@ impl Transport {
     /// layer's normal.
     pub(super) fn layer(&self, material: Material, depth: f64) -> Layer {
         let slice = depth / f64::from(SLICES);
-        let of_group = |kev: f64| {
-            let passing = libm::exp(-material.total(kev) * slice);
+        let probabilities = |kev: f64| {
+            let transmission = libm::exp(-material.total(kev) * slice);
             (
-                passing,
-                (1.0 - passing) * material.scattering(kev) / material.total(kev),
+                transmission,
+                (1.0 - transmission) * material.scattering(kev) / material.total(kev),
             )
         };
-        let (passing, scattering): (Vec<f64>, Vec<f64>) = self.groups.middles_kev().map(of_group).unzip();
-        let through = |group: usize| {
+        let (transmission, scattering): (Vec<f64>, Vec<f64>) = self.groups.centres_kev().map(probabilities).unzip();
+        let scattered_from = |group: usize| {
             let (mut direct, mut scattered) = (1.0, vec![0.0; group + 1]);
             for _ in 0..SLICES {
                 let mut hits: Vec<f64> = scattered
@@ -73,11 +73,11 @@ impl Transport {
                     .map(|(photons, share)| photons * share)
                     .collect();
                 hits[group] += direct * scattering[group];
-                direct *= passing[group];
-                let gained = applied(&self.in_shielding, &hits);
-                for ((photons, gained), passing) in scattered.iter_mut().zip(gained).zip(&passing) {
+                direct *= transmission[group];
+                let gained = apply_kernel(&self.in_shielding, &hits);
+                for ((photons, gained), transmission) in scattered.iter_mut().zip(gained).zip(&transmission) {
                     // Assume that scattering happens in the middle of the slice.
-                    *photons = *photons * passing + gained * libm::sqrt(*passing);
+                    *photons = *photons * transmission + gained * libm::sqrt(*transmission);
                 }
             }
             scattered
@@ -85,37 +85,37 @@ impl Transport {
         Layer {
             material,
             depth,
-            scattered: (0..GROUPS).map(through).collect(),
+            scattered: (0..GROUPS).map(scattered_from).collect(),
         }
     }
 
     /// Returns the photons that leave `layer`. Unscattered lines retain their exact energies.
-    pub(super) fn through(&self, emission: &Emission, layer: &Layer) -> Emission {
-        let passing = |kev: f64| libm::exp(-layer.material.total(kev) * layer.depth);
-        let scattered = applied(&layer.scattered, &self.grouped(emission));
-        let groups = self.groups.middles_kev().zip(&emission.continuum).zip(scattered);
+    pub(super) fn transmit(&self, emission: &Emission, layer: &Layer) -> Emission {
+        let transmission = |kev: f64| libm::exp(-layer.material.total(kev) * layer.depth);
+        let scattered = apply_kernel(&layer.scattered, &self.grouped(emission));
+        let groups = self.groups.centres_kev().zip(&emission.continuum).zip(scattered);
         Emission {
             lines: emission
                 .lines
                 .iter()
-                .map(|(kev, photons)| (*kev, photons * passing(*kev)))
+                .map(|(kev, photons)| (*kev, photons * transmission(*kev)))
                 .collect(),
             continuum: groups
-                .map(|((kev, photons), scattered)| photons * passing(kev) + scattered)
+                .map(|((kev, photons), scattered)| photons * transmission(kev) + scattered)
                 .collect(),
         }
     }
 
     /// Returns the photons reflected by the ground, walls and vehicle, per group.
     pub(super) fn reflected(&self, emission: &Emission) -> Vec<f64> {
-        let mut photons = applied(&self.off_surroundings, &self.grouped(emission));
+        let mut photons = apply_kernel(&self.first_reflection, &self.grouped(emission));
         let (mut reflected, mut share) = (vec![0.0; GROUPS], ALBEDO);
         for _ in 0..BOUNCES {
             for (sum, photons) in reflected.iter_mut().zip(&photons) {
                 *sum += share * photons;
             }
-            photons = applied(&self.in_surroundings, &photons);
-            share *= AGAIN;
+            photons = apply_kernel(&self.later_reflections, &photons);
+            share *= RESCATTER_FRACTION;
         }
         reflected
     }
@@ -134,28 +134,28 @@ impl Transport {
 
 /// Builds the kernel of a single Compton scattering (Klein-Nishina), with separate forward and backward weights.
 fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
-    let from = |(group, kev): (usize, f64)| {
+    let kernel_row = |(group, kev): (usize, f64)| {
         let (mut to, mut total) = (vec![0.0; group + 1], 0.0);
         for angle in 0..ANGLES {
             let cosine = 1.0 - (2.0 * f64::from(angle) + 1.0) / f64::from(ANGLES);
-            let left = attenuation::scattered_kev(kev, cosine) / kev;
-            let chance = left * left * (left + 1.0 / left - 1.0 + cosine * cosine);
-            total += chance;
+            let ratio = attenuation::scattered_kev(kev, cosine) / kev;
+            let cross_section = ratio * ratio * (ratio + 1.0 / ratio - 1.0 + cosine * cosine);
+            total += cross_section;
             // Each discrete angle represents an interval of angles, and thus of energies.
             let ends = [1.0, -1.0].map(|side| attenuation::scattered_kev(kev, cosine - side / f64::from(ANGLES)));
             let [low, high] = ends.map(|kev| groups.position(kev));
-            let weight = chance * if cosine > 0.0 { forward } else { back };
+            let weight = cross_section * if cosine > 0.0 { forward } else { back };
             for (bin, to) in to.iter_mut().enumerate().take(high as usize + 1).skip(low as usize) {
                 *to += weight * (high.min(bin as f64 + 1.0) - low.max(bin as f64)).max(0.0) / (high - low);
             }
         }
         to.into_iter().map(|share| share / total).collect()
     };
-    groups.middles_kev().enumerate().map(from).collect()
+    groups.centres_kev().enumerate().map(kernel_row).collect()
 }
 
 /// Applies `kernel` to the photons in each group.
-pub(super) fn applied(kernel: &[Vec<f64>], photons: &[f64]) -> Vec<f64> {
+pub(super) fn apply_kernel(kernel: &[Vec<f64>], photons: &[f64]) -> Vec<f64> {
     let rows = kernel.iter().zip(photons);
     let mut result = vec![0.0; rows.clone().map(|(row, _)| row.len()).max().unwrap_or(0)];
     for (row, photons) in rows.filter(|(_, photons)| **photons > 0.0) {

@@ -14,18 +14,18 @@ const CONTRAST_MIN: f32 = 6.0;
 /// The extent of the corner posts from the ends, and of pallets from the floor.
 const FITTINGS_MM: (f64, f64) = (90.0, 240.0);
 /// A region with a greater height-to-width ratio is the wall of a tyre or drum.
-const SLENDER: f32 = 2.5;
+const MAX_ASPECT_RATIO: f32 = 2.5;
 /// A region is a free-standing package if the surrounding mass is below this fraction of its contrast.
-const FREE: f32 = 0.25;
+const FREE_STANDING_RATIO: f32 = 0.25;
 /// Up to this many peaks are outlined, trying each fraction of the peak height in `LEVELS` in turn. Higher levels
 /// separate touching objects.
 const PEAKS_MAX: usize = 32;
 const LEVELS: [f32; 3] = [0.5, 0.75, 0.87];
 /// Distances from an outline to the comparison ring, and to the edge of the area used to estimate clutter.
-const RING: usize = 3;
-const AROUND: usize = 8;
+const RING_RADIUS_CELLS: usize = 3;
+const CLUTTER_RADIUS_CELLS: usize = 8;
 /// An object must be denser than this quantile of its ring. The rest of the ring may overlap another object.
-const RING_SHARE: f32 = 0.8;
+const RING_QUANTILE: f32 = 0.8;
 /// The clutter floor, in g/cm². Clutter also includes texture: the difference between cells `TEXTURE_STEP` columns
 /// apart.
 const CLUTTER_MIN: f32 = 2.0;
@@ -39,18 +39,18 @@ pub(in crate::radiography) struct Blob {
     pub(crate) window: Window,
     /// The object's areal mass in excess of the surrounding goods (`background`). Both are in g/cm².
     pub(crate) contrast: f32,
-    pub(crate) around: f32,
+    pub(crate) background: f32,
     pub(crate) kg: f64,
     /// Signal-to-clutter ratio.
     pub(crate) score: f32,
 }
 
-struct Search<'a> {
+struct BlobSearch<'a> {
     scene: &'a Scene,
     /// The smoothed areal mass.
     mass: Field,
     /// The median of the goods in each row.
-    usual: Vec<f32>,
+    row_medians: Vec<f32>,
     /// Lighter cells count as air. `None` for an empty container, where objects are compared with air.
     goods_min: Option<f32>,
     /// The clutter of the whole load, in g/cm².
@@ -59,22 +59,27 @@ struct Search<'a> {
 
 /// Returns the blobs in the scene, sorted by descending score.
 pub(in crate::radiography) fn find(scene: &Scene, empty: bool) -> Vec<Blob> {
-    let (search, half) = (Search::of(scene, empty), scene.cells(HALF_GOODS_MM));
+    let (search, half) = (BlobSearch::new(scene, empty), scene.cells(HALF_GOODS_MM));
     let mass = &search.mass;
     // The top-hat transform outlines an object regardless of its stack's thickness, but mistakes a cluster of objects
     // for a stack.
-    let (tiers, stacks) = (mass.opened_along(half.0), mass.transposed().opened_along(half.1));
-    let top_hat = mass.with(|column, row| mass.at(column, row) - tiers.at(column, row).max(stacks.at(row, column)));
+    let (tiers, stacks) = (mass.open_rows(half.0), mass.transposed().open_rows(half.1));
+    let top_hat =
+        mass.map_cells(|column, row| mass.at(column, row) - tiers.at(column, row).max(stacks.at(row, column)));
     let with_gaps = smoothed(&scene.with_gaps);
-    let over_row = mass.with(|column, row| with_gaps.at(column, row) - search.usual[row]);
+    let row_excess = mass.map_cells(|column, row| with_gaps.at(column, row) - search.row_medians[row]);
     let mut blobs: Vec<Blob> = Vec::new();
-    for (plane, levels) in [(&top_hat, &LEVELS[..1]), (&over_row, &LEVELS[..])] {
+    for (plane, levels) in [(&top_hat, &LEVELS[..1]), (&row_excess, &LEVELS[..])] {
         for peak in peaks(plane, scene.cells(FITTINGS_MM).1 / 2) {
-            let at = Window::at(peak, (1, 1));
-            if !blobs.iter().any(|known| known.window.overlaps(&at)) {
+            let peak_cell = Window::at(peak, (1, 1));
+            if !blobs.iter().any(|existing| existing.window.overlaps(&peak_cell)) {
                 let outline = levels.iter().find_map(|level| outline(plane, peak, *level, half.0));
                 let blob = outline.and_then(|region| search.measure(plane, &region));
-                let is_new = |blob: &Blob| !blobs.iter().any(|known| known.window.overlaps(&blob.window.middle()));
+                let is_new = |blob: &Blob| {
+                    !blobs
+                        .iter()
+                        .any(|existing| existing.window.overlaps(&blob.window.middle()))
+                };
                 let new = blob.filter(is_new);
                 blobs.extend(new);
             }
@@ -84,34 +89,34 @@ pub(in crate::radiography) fn find(scene: &Scene, empty: bool) -> Vec<Blob> {
     blobs
 }
 
-impl<'a> Search<'a> {
-    fn of(scene: &'a Scene, empty: bool) -> Self {
+impl<'a> BlobSearch<'a> {
+    fn new(scene: &'a Scene, empty: bool) -> Self {
         let (mass, goods_min) = (smoothed(&scene.mass), (!empty).then_some(scene.goods_min));
         let sampled = || (TEXTURE_STEP..mass.columns).step_by(3);
-        let of_row = |row| {
+        let row_median = |row| {
             median(
                 sampled()
                     .map(|column| mass.at(column, row))
                     .filter(|mass| Some(*mass) > goods_min),
             )
         };
-        let usual = Vec::from_iter((0..mass.rows).map(of_row));
+        let row_medians = Vec::from_iter((0..mass.rows).map(row_median));
         let cells = sampled().flat_map(|column| (0..mass.rows).step_by(2).map(move |row| (column, row)));
         let mut goods = Vec::from_iter(cells.map(|(column, row)| (column, row, mass.at(column, row))));
         goods.retain(|cell| Some(cell.2) > goods_min);
         // Exclude the thin upper edge, which is smooth in any load.
         let typical = median(goods.iter().map(|cell| cell.2));
         goods.retain(|cell| empty || cell.2 > 0.3 * typical);
-        let spread = median(goods.iter().map(|&(_, row, own)| (own - usual[row]).abs()));
+        let spread = median(goods.iter().map(|&(_, row, value)| (value - row_medians[row]).abs()));
         let texture = median(
             goods
                 .iter()
-                .map(|&(column, row, own)| (own - mass.at(column - TEXTURE_STEP, row)).abs()),
+                .map(|&(column, row, value)| (value - mass.at(column - TEXTURE_STEP, row)).abs()),
         );
         Self {
             scene,
             mass,
-            usual,
+            row_medians,
             goods_min,
             clutter: CLUTTER_MIN + 0.5 * spread + texture,
         }
@@ -119,45 +124,54 @@ impl<'a> Search<'a> {
 
     /// Measures a region as a blob. Returns `None` if it is a fitting, a package or too faint.
     fn measure(&self, plane: &Field, Region { cells, bounds }: &Region) -> Option<Blob> {
-        let Self { scene, mass, usual, .. } = self;
-        let (Window { columns, rows }, least, fittings) = (bounds, scene.cells(SIZE_MIN_MM), scene.cells(FITTINGS_MM));
-        let compact =
-            columns.len() >= least.0 && (least.1..=(SLENDER * columns.len() as f32) as usize).contains(&rows.len());
+        let Self {
+            scene,
+            mass,
+            row_medians,
+            ..
+        } = self;
+        let (Window { columns, rows }, min_size, fittings) =
+            (bounds, scene.cells(SIZE_MIN_MM), scene.cells(FITTINGS_MM));
+        let compact = columns.len() >= min_size.0
+            && (min_size.1..=(MAX_ASPECT_RATIO * columns.len() as f32) as usize).contains(&rows.len());
         let from_end = scene.from_end[columns.start].min(scene.from_end[columns.end - 1]);
         if !compact || from_end < fittings.0 || rows.start + fittings.1 >= mass.rows {
             return None;
         }
-        let thicker = |value: &dyn Fn(usize, usize) -> f32| {
+        let upper_quantile = |value: &dyn Fn(usize, usize) -> f32| {
             quantile(
                 &mut Vec::from_iter(cells.iter().map(|&(column, row)| value(column, row))),
                 0.7,
             )
         };
-        let inner = &bounds.grown(RING - 1, mass);
-        let beyond = |reach: usize| {
-            let near = bounds.grown(reach, mass).cells();
+        let inner = &bounds.grown(RING_RADIUS_CELLS - 1, mass);
+        let surrounding_cells = |radius: usize| {
+            let near = bounds.grown(radius, mass).cells();
             let outside =
                 near.filter(move |(column, row)| !inner.columns.contains(column) || !inner.rows.contains(row));
             outside.map(move |(column, row)| (row, mass.at(column, row)))
         };
-        let mut ring = Vec::from_iter(beyond(RING).map(|(_, own)| own));
-        let (around, contrast) = (quantile(&mut ring, 0.5), thicker(&|column, row| plane.at(column, row)));
-        let over_ring = thicker(&|column, row| mass.at(column, row)) - quantile(&mut ring, RING_SHARE);
-        let over_row = thicker(&|column, row| mass.at(column, row) - usual[row]);
-        let signal = contrast.min(over_ring).min(over_row);
+        let mut ring = Vec::from_iter(surrounding_cells(RING_RADIUS_CELLS).map(|(_, cell_mass)| cell_mass));
+        let (background, contrast) = (
+            quantile(&mut ring, 0.5),
+            upper_quantile(&|column, row| plane.at(column, row)),
+        );
+        let ring_excess = upper_quantile(&|column, row| mass.at(column, row)) - quantile(&mut ring, RING_QUANTILE);
+        let row_excess = upper_quantile(&|column, row| mass.at(column, row) - row_medians[row]);
+        let signal = contrast.min(ring_excess).min(row_excess);
         if signal < SCORE_MIN * self.clutter
-            || (self.goods_min.is_some() && around < scene.goods_min.max(FREE * contrast))
+            || (self.goods_min.is_some() && background < scene.goods_min.max(FREE_STANDING_RATIO * contrast))
         {
             return None;
         }
-        let goods = beyond(AROUND).filter(|(_, own)| Some(*own) > self.goods_min);
-        let spread = median(goods.map(|(row, own)| (own - usual[row]).abs()));
-        let score = signal / (self.clutter + 0.4 * spread + 0.3 * scene.greys.level_worth(around));
+        let goods = surrounding_cells(CLUTTER_RADIUS_CELLS).filter(|(_, cell_mass)| Some(*cell_mass) > self.goods_min);
+        let spread = median(goods.map(|(row, cell_mass)| (cell_mass - row_medians[row]).abs()));
+        let score = signal / (self.clutter + 0.4 * spread + 0.3 * scene.greys.quantisation_step(background));
         let sum: f32 = cells.iter().map(|&(column, row)| plane.at(column, row)).sum();
         (score >= SCORE_MIN).then(|| Blob {
             window: bounds.clone(),
             contrast,
-            around,
+            background,
             kg: f64::from(sum) * scene.cell_cm2() / 1_000.0,
             score,
         })
@@ -165,31 +179,31 @@ impl<'a> Search<'a> {
 }
 
 /// Returns the highest local maxima after non-maximum suppression, ignoring the bottom `floor_rows` rows.
-fn peaks(plane: &Field, lowest: usize) -> Vec<(usize, usize)> {
+fn peaks(plane: &Field, floor_rows: usize) -> Vec<(usize, usize)> {
     let height = |(column, row): (usize, usize)| plane.at(column, row);
-    let mut all = Vec::new();
+    let mut maxima = Vec::new();
     for column in 1..plane.columns - 1 {
         let near = [column, column - 1, column + 1].map(|at| plane.column(at));
         let is_peak = |row: &usize| {
-            let own = near[0][*row];
-            own >= CONTRAST_MIN
+            let centre = near[0][*row];
+            centre >= CONTRAST_MIN
                 && near
                     .iter()
-                    .all(|cells| cells[row - 1].max(cells[*row]).max(cells[row + 1]) <= own)
+                    .all(|cells| cells[row - 1].max(cells[*row]).max(cells[row + 1]) <= centre)
         };
-        all.extend(
-            (1..plane.rows.saturating_sub(lowest.max(1)))
+        maxima.extend(
+            (1..plane.rows.saturating_sub(floor_rows.max(1)))
                 .filter(is_peak)
                 .map(|row| (column, row)),
         );
     }
-    all.sort_by(|a, b| height(*b).total_cmp(&height(*a)));
+    maxima.sort_by(|a, b| height(*b).total_cmp(&height(*a)));
     let mut kept: Vec<(usize, usize)> = Vec::new();
-    for peak in all {
+    for peak in maxima {
         if kept.len() < PEAKS_MAX
             && kept
                 .iter()
-                .all(|known| known.0.abs_diff(peak.0).max(known.1.abs_diff(peak.1)) > AROUND)
+                .all(|other| other.0.abs_diff(peak.0).max(other.1.abs_diff(peak.1)) > CLUTTER_RADIUS_CELLS)
         {
             kept.push(peak);
         }
@@ -199,19 +213,19 @@ fn peaks(plane: &Field, lowest: usize) -> Vec<(usize, usize)> {
 
 /// Flood-fills from `peak` over cells of at least `level` times its height. Returns `None` if the region reaches
 /// `radius` or a higher peak.
-fn outline(plane: &Field, peak: (usize, usize), level: f32, reach: usize) -> Option<Region> {
+fn outline(plane: &Field, peak: (usize, usize), level: f32, radius: usize) -> Option<Region> {
     let top = plane.at(peak.0, peak.1);
     let mut bounds = Window::at(peak, (1, 1));
     let (mut cells, mut next) = (vec![peak], 0);
-    let place = |(column, row): (usize, usize)| (column + reach - peak.0) * (2 * reach + 1) + row + reach - peak.1;
-    let mut taken = vec![false; (2 * reach + 1).pow(2)];
-    taken[place(peak)] = true;
+    let index = |(column, row): (usize, usize)| (column + radius - peak.0) * (2 * radius + 1) + row + radius - peak.1;
+    let mut visited = vec![false; (2 * radius + 1).pow(2)];
+    visited[index(peak)] = true;
     while let Some(&(column, row)) = cells.get(next) {
-        if column.abs_diff(peak.0).max(row.abs_diff(peak.1)) == reach || plane.at(column, row) > 1.1 * top {
+        if column.abs_diff(peak.0).max(row.abs_diff(peak.1)) == radius || plane.at(column, row) > 1.1 * top {
             return None;
         }
         next += 1;
-        bounds = bounds.joined(&Window::at((column, row), (1, 1)));
+        bounds = bounds.union(&Window::at((column, row), (1, 1)));
         for cell in [
             (column.wrapping_sub(1), row),
             (column + 1, row),
@@ -219,7 +233,7 @@ fn outline(plane: &Field, peak: (usize, usize), level: f32, reach: usize) -> Opt
             (column, row + 1),
         ] {
             let inside = cell.0 < plane.columns && cell.1 < plane.rows && plane.at(cell.0, cell.1) >= level * top;
-            if inside && !std::mem::replace(&mut taken[place(cell)], true) {
+            if inside && !std::mem::replace(&mut visited[index(cell)], true) {
                 cells.push(cell);
             }
         }

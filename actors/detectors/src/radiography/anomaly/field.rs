@@ -34,8 +34,8 @@ impl Window {
     }
 
     /// Returns the window expanded by `margin` cells on each side and clipped to the field.
-    pub(crate) fn grown(&self, by: usize, within: &Field) -> Self {
-        let grow = |range: &Range<usize>, end: usize| range.start.saturating_sub(by)..(range.end + by).min(end);
+    pub(crate) fn grown(&self, margin: usize, within: &Field) -> Self {
+        let grow = |range: &Range<usize>, end: usize| range.start.saturating_sub(margin)..(range.end + margin).min(end);
         Self {
             columns: grow(&self.columns, within.columns),
             rows: grow(&self.rows, within.rows),
@@ -43,8 +43,8 @@ impl Window {
     }
 
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        let meet = |a: &Range<usize>, b: &Range<usize>| a.start < b.end && b.start < a.end;
-        meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
+        let intersect = |a: &Range<usize>, b: &Range<usize>| a.start < b.end && b.start < a.end;
+        intersect(&self.columns, &other.columns) && intersect(&self.rows, &other.rows)
     }
 
     /// Returns the central cell as a 1×1 window.
@@ -59,7 +59,7 @@ impl Window {
     }
 
     /// Returns the bounding box of both windows.
-    pub(crate) fn joined(&self, other: &Self) -> Self {
+    pub(crate) fn union(&self, other: &Self) -> Self {
         let join = |a: &Range<usize>, b: &Range<usize>| a.start.min(b.start)..a.end.max(b.end);
         Self {
             columns: join(&self.columns, &other.columns),
@@ -84,7 +84,7 @@ impl Field {
     }
 
     /// Builds a field of the same size from `value(column, row)`.
-    pub(crate) fn with(&self, value: impl Fn(usize, usize) -> f32) -> Self {
+    pub(crate) fn map_cells(&self, value: impl Fn(usize, usize) -> f32) -> Self {
         Self::from_fn(self.columns, self.rows, value)
     }
 
@@ -92,7 +92,7 @@ impl Field {
         Self::from_fn(self.rows, self.columns, |row, column| self.at(column, row))
     }
 
-    pub(crate) fn whole(&self) -> Window {
+    pub(crate) fn bounds(&self) -> Window {
         Window::at((0, 0), (self.columns, self.rows))
     }
 
@@ -108,12 +108,12 @@ impl Field {
 
     /// Returns the minimum of `row` over `columns`.
     #[inline]
-    pub(crate) fn least(&self, columns: Range<usize>, row: usize) -> f32 {
+    pub(crate) fn row_min(&self, columns: Range<usize>, row: usize) -> f32 {
         columns.map(|column| self.at(column, row)).fold(f32::MAX, f32::min)
     }
 
     /// Replaces NaN cells (dead rows and missing columns) with the nearest valid cell above, else below, left or right.
-    pub(crate) fn filled(mut self) -> Self {
+    pub(crate) fn fill_missing(mut self) -> Self {
         for column in self.values.chunks_mut(self.rows) {
             let mut last = column.iter().copied().find(|value| !value.is_nan()).unwrap_or(f32::NAN);
             for value in column {
@@ -123,12 +123,12 @@ impl Field {
         }
         let first = (0..self.columns).find(|column| !self.at(*column, 0).is_nan());
         let Some(mut last) = first else {
-            return self.with(|_, _| 0.0);
+            return self.map_cells(|_, _| 0.0);
         };
         for column in 0..self.columns {
             if self.at(column, 0).is_nan() {
-                let seen = last * self.rows..(last + 1) * self.rows;
-                self.values.copy_within(seen, column * self.rows);
+                let source = last * self.rows..(last + 1) * self.rows;
+                self.values.copy_within(source, column * self.rows);
             } else {
                 last = column;
             }
@@ -137,45 +137,45 @@ impl Field {
     }
 
     /// Morphological closing along the rows: fills valleys up to `2 * radius` cells wide.
-    pub(crate) fn closed_along(&self, half: usize) -> Self {
-        self.along(half, f32::max).along(half, f32::min)
+    pub(crate) fn close_rows(&self, radius: usize) -> Self {
+        self.filter_rows(radius, f32::max).filter_rows(radius, f32::min)
     }
 
     /// Morphological opening along the rows: removes peaks up to `2 * radius` cells wide.
-    pub(crate) fn opened_along(&self, half: usize) -> Self {
-        self.along(half, f32::min).along(half, f32::max)
+    pub(crate) fn open_rows(&self, radius: usize) -> Self {
+        self.filter_rows(radius, f32::min).filter_rows(radius, f32::max)
     }
 
-    fn along(&self, half: usize, pick: impl Fn(f32, f32) -> f32) -> Self {
-        let (mut picked, mut reach) = (self.clone(), 0);
+    fn filter_rows(&self, radius: usize, combine: impl Fn(f32, f32) -> f32) -> Self {
+        let (mut filtered, mut covered) = (self.clone(), 0);
         // Each pass combines three spans from the previous pass, which roughly triples the covered radius.
-        while reach < half {
-            let (known, step) = (picked.clone(), (2 * reach + 1).min(half - reach));
-            for (column, own) in picked.values.chunks_mut(self.rows).enumerate() {
+        while covered < radius {
+            let (previous, step) = (filtered.clone(), (2 * covered + 1).min(radius - covered));
+            for (column, target) in filtered.values.chunks_mut(self.rows).enumerate() {
                 for other in [column.saturating_sub(step), (column + step).min(self.columns - 1)] {
-                    for (own, other) in own.iter_mut().zip(known.column(other)) {
-                        *own = pick(*own, *other);
+                    for (target, other) in target.iter_mut().zip(previous.column(other)) {
+                        *target = combine(*target, *other);
                     }
                 }
             }
-            reach += step;
+            covered += step;
         }
-        picked
+        filtered
     }
 
     /// A noise-tolerant morphological opening. Returns the regions covered by windows of `size` in which nearly all
     /// cells satisfy `predicate`.
-    pub(crate) fn solid_regions(&self, size: (usize, usize), passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
-        const NEARLY_ALL: f32 = 0.92;
-        let sums = Sums::of(&self.with(|column, row| f32::from(u8::from(passes(column, row)))));
+    pub(crate) fn solid_regions(&self, size: (usize, usize), predicate: impl Fn(usize, usize) -> bool) -> Vec<Region> {
+        const MIN_FILL: f32 = 0.92;
+        let sums = IntegralImage::new(&self.map_cells(|column, row| f32::from(u8::from(predicate(column, row)))));
         let corners = (
             (self.columns + 1).saturating_sub(size.0),
             (self.rows + 1).saturating_sub(size.1),
         );
-        let fits = Sums::of(&self.with(|column, row| {
+        let fits = IntegralImage::new(&self.map_cells(|column, row| {
             let inside = column < corners.0 && row < corners.1;
             f32::from(u8::from(
-                inside && sums.mean(&Window::at((column, row), size)) >= NEARLY_ALL,
+                inside && sums.mean(&Window::at((column, row), size)) >= MIN_FILL,
             ))
         }));
         let covered = |column: usize, row: usize| {
@@ -185,17 +185,19 @@ impl Field {
             };
             fits.mean(&corners) > 0.0
         };
-        regions(&self.whole(), covered)
+        regions(&self.bounds(), covered)
     }
 }
 
 /// Returns the connected components of the cells in `within` that satisfy `predicate`.
-pub(in crate::radiography) fn regions(within: &Window, passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
-    let mut open: Vec<bool> = within.cells().map(|(column, row)| passes(column, row)).collect();
+pub(in crate::radiography) fn regions(within: &Window, predicate: impl Fn(usize, usize) -> bool) -> Vec<Region> {
+    let mut unvisited: Vec<bool> = within.cells().map(|(column, row)| predicate(column, row)).collect();
     let mut take = |(column, row): (usize, usize)| {
         within.columns.contains(&column)
             && within.rows.contains(&row)
-            && std::mem::take(&mut open[(column - within.columns.start) * within.rows.len() + row - within.rows.start])
+            && std::mem::take(
+                &mut unvisited[(column - within.columns.start) * within.rows.len() + row - within.rows.start],
+            )
     };
     let mut found = Vec::new();
     for start in within.cells() {
@@ -205,7 +207,7 @@ pub(in crate::radiography) fn regions(within: &Window, passes: impl Fn(usize, us
         let (mut cells, mut bounds, mut next) = (vec![start], Window::at(start, (1, 1)), 0);
         while let Some((column, row)) = cells.get(next).copied() {
             next += 1;
-            bounds = bounds.joined(&Window::at((column, row), (1, 1)));
+            bounds = bounds.union(&Window::at((column, row), (1, 1)));
             let neighbours = [
                 (column.wrapping_sub(1), row),
                 (column + 1, row),
@@ -220,21 +222,21 @@ pub(in crate::radiography) fn regions(within: &Window, passes: impl Fn(usize, us
 }
 
 /// A summed-area table: the mean of any window in constant time.
-pub(in crate::radiography) struct Sums {
+pub(in crate::radiography) struct IntegralImage {
     columns: usize,
     rows: usize,
     sums: Vec<f64>,
 }
 
-impl Sums {
-    pub(crate) fn of(field: &Field) -> Self {
+impl IntegralImage {
+    pub(crate) fn new(field: &Field) -> Self {
         let height = field.rows + 1;
         let mut sums = vec![0.0; (field.columns + 1) * height];
         for column in 0..field.columns {
-            let mut own = 0.0;
+            let mut column_sum = 0.0;
             for (row, value) in field.column(column).iter().enumerate() {
-                own += f64::from(*value);
-                sums[(column + 1) * height + row + 1] = sums[column * height + row + 1] + own;
+                column_sum += f64::from(*value);
+                sums[(column + 1) * height + row + 1] = sums[column * height + row + 1] + column_sum;
             }
         }
         Self {
@@ -251,7 +253,7 @@ impl Sums {
 
     /// Returns, for each row boundary, the sum of the cells above it and left of `column`. The first entry is 0.
     #[inline(always)]
-    pub(crate) fn before(&self, column: usize) -> &[f64] {
+    pub(crate) fn prefix_sums(&self, column: usize) -> &[f64] {
         &self.sums[column * (self.rows + 1)..][..=self.rows]
     }
 
@@ -303,12 +305,12 @@ pub(in crate::radiography) fn flanks(range: &Range<usize>, gap: usize, depth: us
 }
 
 /// Returns the quantile at `fraction`, or 0 if `values` is empty. Reorders `values`.
-pub(in crate::radiography) fn quantile(values: &mut [f32], share: f32) -> f32 {
+pub(in crate::radiography) fn quantile(values: &mut [f32], fraction: f32) -> f32 {
     if values.is_empty() {
         return 0.0;
     }
-    let at = ((values.len() as f32 * share) as usize).min(values.len() - 1);
-    *values.select_nth_unstable_by(at, f32::total_cmp).1
+    let index = ((values.len() as f32 * fraction) as usize).min(values.len() - 1);
+    *values.select_nth_unstable_by(index, f32::total_cmp).1
 }
 
 #[cfg(test)]
@@ -316,9 +318,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closing_fills_gaps_and_keeps_spaces_and_objects() {
+    fn closing_fills_only_narrow_gaps() {
         let line = [9., 9., 0., 0., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.];
-        let closed = Field::from_fn(line.len(), 1, |column, _| line[column]).closed_along(1);
+        let closed = Field::from_fn(line.len(), 1, |column, _| line[column]).close_rows(1);
         assert_eq!(
             closed.values,
             [9., 9., 9., 9., 9., 9., 0., 0., 0., 0., 7., 0., 0., 0., 0.]
@@ -331,15 +333,21 @@ mod tests {
             (0, _) | (_, 1) => f32::NAN,
             _ => (10 * column + row) as f32,
         });
-        assert_eq!(field.filled().values, [10., 10., 12., 10., 10., 12., 20., 20., 22.]);
+        assert_eq!(
+            field.fill_missing().values,
+            [10., 10., 12., 10., 10., 12., 20., 20., 22.]
+        );
     }
 
     #[test]
     fn an_opening_keeps_blocks_and_drops_lines() {
         let block = Window::at((4, 3), (5, 4));
-        let passes = |column, row| row == 9 || (block.columns.contains(&column) && block.rows.contains(&row));
-        let found = Field::from_fn(20, 12, |_, _| 0.0).solid_regions((3, 3), passes);
-        let found: Vec<_> = found.iter().map(|one| (&one.bounds, one.cells.len())).collect();
+        let predicate = |column, row| row == 9 || (block.columns.contains(&column) && block.rows.contains(&row));
+        let found = Field::from_fn(20, 12, |_, _| 0.0).solid_regions((3, 3), predicate);
+        let found: Vec<_> = found
+            .iter()
+            .map(|region| (&region.bounds, region.cells.len()))
+            .collect();
         assert_eq!(found, [(&block, 20)]);
     }
 }

@@ -12,26 +12,26 @@ const ATTENUATION: f64 = 0.033;
 const BLACK_LEVELS: f64 = 2.0;
 /// Neighbouring cells count as equal below this difference, and as noisy from there up to `MAX_NOISE`. Both are in
 /// g/cm².
-const EQUAL: f64 = 2e-5;
-const NOISE: f64 = 1.0;
+const EQUALITY_TOLERANCE: f64 = 2e-5;
+const MAX_NOISE: f64 = 1.0;
 /// Cells up to this mass in g/cm² are ignored, because air may be clipped to white at any bit depth.
 const AIR_MAX: f32 = 1.0;
 /// An image counts as quantised if equal and noisy pairs each exceed this fraction of all neighbouring pairs.
-const SHARE_MIN: f64 = 0.015;
+const MIN_PAIR_FRACTION: f64 = 0.015;
 
 /// The grey-level resolution of an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::radiography) enum Greys {
+pub(in crate::radiography) enum GreyDepth {
     /// Raw data: noise spans many levels.
     Fine,
     /// An 8-bit image exported for display, with an unknown grey-scale mapping.
     Coarse,
 }
 
-impl Greys {
+impl GreyDepth {
     /// Infers the depth, which strips do not report. Quantisation shows up as equal neighbours where noise would make
     /// them differ.
-    pub(crate) fn of(grid: &Grid, load: &Load) -> Self {
+    pub(crate) fn detect(grid: &Grid, load: &Load) -> Self {
         // Check the pixel values first, because a cluttered load has few equal neighbours.
         if grid.raster().fills_8_bits() {
             return Self::Coarse;
@@ -40,18 +40,18 @@ impl Greys {
         // Use the unrectified image, because interpolation hides quantisation.
         let raster = grid.raster();
         for column in (load.columns.0..load.columns.1).step_by(5) {
-            let lit = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
+            let penetrated_mass = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
             let masses: Vec<f32> = (0..raster.rows())
-                .filter_map(lit)
+                .filter_map(penetrated_mass)
                 .filter(|mass| *mass > AIR_MAX)
                 .collect();
             for difference in masses.windows(2).map(|pair| f64::from((pair[1] - pair[0]).abs())) {
                 pairs += 1.0;
-                equal += f64::from(difference < EQUAL);
-                noisy += f64::from((EQUAL..NOISE).contains(&difference));
+                equal += f64::from(difference < EQUALITY_TOLERANCE);
+                noisy += f64::from((EQUALITY_TOLERANCE..MAX_NOISE).contains(&difference));
             }
         }
-        if f64::min(equal, noisy) > SHARE_MIN * pairs {
+        if f64::min(equal, noisy) > MIN_PAIR_FRACTION * pairs {
             Self::Coarse
         } else {
             Self::Fine
@@ -60,16 +60,16 @@ impl Greys {
 
     /// Like `detect`, but treats every image with 8-bit values as coarse. A site model would otherwise mistake some of
     /// them for images from a different scanner.
-    pub(crate) fn by_values(grid: &Grid, load: &Load) -> Self {
+    pub(crate) fn detect_for_site(grid: &Grid, load: &Load) -> Self {
         if grid.raster().has_8_bits() {
             Self::Coarse
         } else {
-            Self::of(grid, load)
+            Self::detect(grid, load)
         }
     }
 
     /// Compresses areal mass near black, to bound the effect of one grey level (a variance-stabilising transform).
-    pub(crate) fn visible(self, areal: f64) -> f64 {
+    pub(crate) fn stabilise(self, areal: f64) -> f64 {
         match self {
             Self::Fine => areal,
             Self::Coarse => -libm::log(libm::exp(-ATTENUATION * areal) + BLACK_LEVELS * STEP) / ATTENUATION,
@@ -77,10 +77,10 @@ impl Greys {
     }
 
     /// Returns the size of one grey level at the given stabilised mass, in g/cm².
-    pub(crate) fn level_worth(self, visible: f32) -> f32 {
+    pub(crate) fn quantisation_step(self, stabilised: f32) -> f32 {
         match self {
             Self::Fine => 0.0,
-            Self::Coarse => (STEP / ATTENUATION) as f32 * libm::expf(ATTENUATION as f32 * visible),
+            Self::Coarse => (STEP / ATTENUATION) as f32 * libm::expf(ATTENUATION as f32 * stabilised),
         }
     }
 }

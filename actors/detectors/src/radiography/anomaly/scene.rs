@@ -3,7 +3,7 @@
 use portcullis_domain::manifest::Manifest;
 
 use super::field::{Field, Window};
-use super::greys::Greys;
+use super::greys::GreyDepth;
 use crate::radiography::View;
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
@@ -13,7 +13,7 @@ use crate::radiography::size_type::SizeType;
 /// Half the maximum width of a gap between pallets, drums or bales.
 const HALF_GAP_MM: f64 = 60.0;
 /// The depth of a reefer unit beyond the end frame.
-const UNIT_MM: f64 = 450.0;
+const REEFER_UNIT_DEPTH_MM: f64 = 450.0;
 
 /// The cargo space as a grid of cells.
 pub(in crate::radiography) struct Scene {
@@ -21,61 +21,65 @@ pub(in crate::radiography) struct Scene {
     pub(crate) mass: Field,
     /// `mass` before gaps were filled.
     pub(crate) with_gaps: Field,
-    pub(crate) greys: Greys,
+    pub(crate) greys: GreyDepth,
     pub(crate) view: View,
     /// The minimum areal mass that counts as goods, in g/cm².
     pub(crate) goods_min: f32,
     /// Each column's distance from the nearest end of its container, in columns.
     pub(crate) from_end: Vec<usize>,
     /// The grid column at which the scene starts.
-    first: usize,
+    first_column: usize,
     cell_mm: (f64, f64),
 }
 
 impl Scene {
     /// Extracts the cargo space. Returns `None` if it has no cells.
-    pub(crate) fn of(grid: &Grid, load: &Load, view: View, greys: Greys, manifest: &Manifest) -> Option<Self> {
+    pub(crate) fn new(grid: &Grid, load: &Load, view: View, greys: GreyDepth, manifest: &Manifest) -> Option<Self> {
         // If a declared reefer unit was not located, it could be at either end, so trim both.
-        let lost = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
-        let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
-        let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
-        let mut scene = Self::of_columns(grid, load, view, greys, columns)?;
-        scene.mass = scene.mass.closed_along(scene.cells((HALF_GAP_MM, 0.0)).0);
+        let unit_missing = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
+        let trim = if unit_missing {
+            (REEFER_UNIT_DEPTH_MM / grid.cell_mm().0) as usize
+        } else {
+            0
+        };
+        let columns = (load.columns.0 + trim, load.columns.1.saturating_sub(trim));
+        let mut scene = Self::from_columns(grid, load, view, greys, columns)?;
+        scene.mass = scene.mass.close_rows(scene.cells((HALF_GAP_MM, 0.0)).0);
         Some(scene)
     }
 
     /// Extracts a range of grid columns without filling gaps between goods.
-    pub(crate) fn of_columns(
+    pub(crate) fn from_columns(
         grid: &Grid,
         load: &Load,
         view: View,
-        greys: Greys,
-        (first, end): (usize, usize),
+        greys: GreyDepth,
+        (first_column, end): (usize, usize),
     ) -> Option<Self> {
         let (_, rows) = grid.size();
-        if first >= end || rows == 0 {
+        if first_column >= end || rows == 0 {
             return None;
         }
-        let mass = Field::from_fn(end - first, rows, |column, row| {
-            let areal = grid.areal(first + column, row, 0);
-            areal.map_or(f32::NAN, |areal| (greys.visible(areal) - load.walls) as f32)
+        let mass = Field::from_fn(end - first_column, rows, |column, row| {
+            let areal = grid.areal(first_column + column, row, 0);
+            areal.map_or(f32::NAN, |areal| (greys.stabilise(areal) - load.walls) as f32)
         });
         let from_end = |column: usize| {
             let interior = grid
                 .body_at(column as f64)
-                .map_or(first..end, |body| body.interior.clone());
-            let before = column.saturating_sub(interior.start.max(first));
+                .map_or(first_column..end, |body| body.interior.clone());
+            let before = column.saturating_sub(interior.start.max(first_column));
             before.min(interior.end.min(end).saturating_sub(column + 1))
         };
-        let mass = mass.filled();
+        let mass = mass.fill_missing();
         Some(Self {
-            from_end: (first..end).map(from_end).collect(),
+            from_end: (first_column..end).map(from_end).collect(),
             with_gaps: mass.clone(),
             mass,
             greys,
             view,
             goods_min: load.goods_min as f32,
-            first,
+            first_column,
             cell_mm: grid.cell_mm(),
         })
     }
@@ -93,7 +97,7 @@ impl Scene {
     /// Returns a window's left, top, width and height in millimetres, relative to the grid's origin.
     pub(crate) fn bounds_mm(&self, window: &Window) -> [f64; 4] {
         [
-            (self.first + window.columns.start) as f64 * self.cell_mm.0,
+            (self.first_column + window.columns.start) as f64 * self.cell_mm.0,
             window.rows.start as f64 * self.cell_mm.1,
             window.columns.len() as f64 * self.cell_mm.0,
             window.rows.len() as f64 * self.cell_mm.1,
@@ -102,13 +106,16 @@ impl Scene {
 
     /// Returns a window's bounding box in image pixels.
     pub(crate) fn pixels(&self, grid: &Grid, window: &Window) -> Bounds {
-        let (left, right) = (self.first + window.columns.start, self.first + window.columns.end);
+        let (left, right) = (
+            self.first_column + window.columns.start,
+            self.first_column + window.columns.end,
+        );
         let [a, b, c, d] = grid.corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
         [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
     }
 
     /// Returns whether the beam failed to penetrate a cell.
     pub(crate) fn is_dark(&self, grid: &Grid, (column, row): (usize, usize)) -> bool {
-        grid.is_dark(self.first + column, row)
+        grid.is_dark(self.first_column + column, row)
     }
 }

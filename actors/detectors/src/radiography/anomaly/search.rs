@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use super::field::{Band, Field, Sums, Window, flanks, quantile};
+use super::field::{Band, Field, IntegralImage, Window, flanks, quantile};
 use super::scene::Scene;
 use crate::radiography::sorted_blocks::{self, SortedBlock};
 
@@ -23,39 +23,39 @@ pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
 ];
 /// The number of leading entries in `SIZES_MM` that count as small. Small windows are far more numerous, so their best
 /// score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
-const SMALL: usize = 3;
-const LARGE: f32 = 1.2;
+const SMALL_SIZES: usize = 3;
+const LARGE_WINDOW_BOOST: f32 = 1.2;
 /// The gap between a window and its surrounding strips, which allows for soft edges. The strips are `SURROUND_CELLS`
 /// deep.
-const GUARD: usize = 2;
-const SURROUND: usize = 3;
+const GUARD_CELLS: usize = 2;
+const SURROUND_CELLS: usize = 3;
 /// Clutter is this quantile of the deviations of the other windows at the same height.
 const CLUTTER_QUANTILE: f32 = 0.8;
 /// The clutter estimate uses windows whose mass is between these multiples of the local goods' mass.
-const ALIKE: (f32, f32) = (0.4, 2.0);
+const SIMILAR_MASS_RATIOS: (f32, f32) = (0.4, 2.0);
 /// With fewer windows of similar mass, the clutter estimate falls back to all windows at that height.
 const CLUTTER_WINDOWS_MIN: usize = 10;
 /// In that fallback, clutter is at least this fraction of the local goods' mass.
-const UNREPEATED: f32 = 0.1;
+const FALLBACK_CLUTTER_FRACTION: f32 = 0.1;
 /// Clutter is at least this many times the local texture.
-const TEXTURE: f32 = 1.4;
+const TEXTURE_FACTOR: f32 = 1.4;
 /// Side length of a texture block. Each block's estimate includes its neighbours.
-const BLOCK_MM: f64 = 450.0;
+const TEXTURE_BLOCK_MM: f64 = 450.0;
 /// Error from patches and dents in the walls, in g/cm². Applies to every window.
-const WALLS: f32 = 0.7;
+const WALL_ERROR: f32 = 0.7;
 /// Error from small fittings such as lashing rings and gussets in a one-cell window, in g/cm². It decreases with window
 /// size.
-const FITTINGS: f32 = 13.0;
+const FITTINGS_ERROR: f32 = 13.0;
 /// Error in a window on the frame (castings, posts, rails and cross members), in g/cm². `FRAME_MM` is the frame's
 /// extent from the ends, and from the roof and floor.
-const FRAME: f32 = 11.0;
+const FRAME_ERROR: f32 = 11.0;
 const FRAME_MM: (f64, f64) = (120.0, 90.0);
 /// The assumed offset between an edge and its prediction.
-const MISALIGNMENT: f32 = 0.2;
+const MISALIGNMENT_CELLS: f32 = 0.2;
 /// Quantisation error of a window's mean, in grey levels.
-const ROUNDING: f32 = 0.3;
+const ROUNDING_ERROR: f32 = 0.3;
 /// The maximum number of windows scored for each height, size and sign.
-const PEAKS: usize = 2;
+const PEAKS_PER_ROW: usize = 2;
 
 /// The direction in which a window deviates from the prediction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,7 +92,7 @@ pub(in crate::radiography) struct Peak {
 
 impl Peak {
     /// Returns contrast divided by clutter, ignoring the other errors.
-    pub(crate) fn bare_score(&self) -> f32 {
+    pub(crate) fn raw_score(&self) -> f32 {
         /// Noise floor, in g/cm².
         const NOISE: f32 = 0.2;
         self.contrast / (NOISE + self.clutter)
@@ -110,32 +110,32 @@ struct Means {
 
 impl Means {
     #[inline(always)]
-    fn beside(&self) -> f32 {
-        mean_of_known(self.left, self.right)
+    fn side_mean(&self) -> f32 {
+        nan_mean(self.left, self.right)
     }
 }
 
 #[inline(always)]
-fn mean_of_known(one: f32, other: f32) -> f32 {
-    0.5 * (one.min(other) + one.max(other))
+fn nan_mean(a: f32, b: f32) -> f32 {
+    0.5 * (a.min(b) + a.max(b))
 }
 
 /// Running sums for a window's rows and for the strips above and below.
 struct Bands([Band; 3]);
 
 impl Bands {
-    fn of(sums: &Sums, rows: &Range<usize>) -> Self {
-        let [above, below] = flanks(rows, GUARD, SURROUND);
+    fn new(sums: &IntegralImage, rows: &Range<usize>) -> Self {
+        let [above, below] = flanks(rows, GUARD_CELLS, SURROUND_CELLS);
         Self([sums.band(rows), sums.band(&above), sums.band(&below)])
     }
 
     #[inline(always)]
     fn means(&self, columns: &Range<usize>) -> Means {
-        let ([level, above, below], [left, right]) = (&self.0, flanks(columns, GUARD, SURROUND));
+        let ([middle, above, below], [left, right]) = (&self.0, flanks(columns, GUARD_CELLS, SURROUND_CELLS));
         Means {
-            centre: level.mean(columns),
-            left: level.mean(&left),
-            right: level.mean(&right),
+            centre: middle.mean(columns),
+            left: middle.mean(&left),
+            right: middle.mean(&right),
             above: above.mean(columns),
             below: below.mean(columns),
         }
@@ -150,17 +150,17 @@ struct Probe {
     /// Indexed by [`Sign`].
     contrasts: [f32; 2],
     /// Excess over the left and right strips only.
-    along: f32,
+    row_contrast: f32,
     /// Absolute difference between the residuals of the window and its surroundings.
     deviation: f32,
     /// The expected error in a load without clutter.
-    floor: f32,
+    noise_floor: f32,
 }
 
-struct Search<'a> {
+struct WindowSearch<'a> {
     scene: &'a Scene,
-    mass: Sums,
-    residual: Sums,
+    mass: IntegralImage,
+    residual: IntegralImage,
     texture: Texture,
     irregularity: f32,
     /// Masks of the columns (`on_ends`) and rows (`on_rails`) where the frame may appear.
@@ -170,31 +170,34 @@ struct Search<'a> {
 
 /// The result of the sliding-window search.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(in crate::radiography) struct Windows {
+pub(in crate::radiography) struct WindowScores {
     /// The best windows at each height, sorted by descending score.
     pub(crate) peaks: Vec<Peak>,
     /// For each size, the highest ratio of horizontal contrast to row clutter among windows on goods. It has no
     /// tolerance for edges or fittings, so the rules ignore it. Trained models use it to find faint objects in uniform
     /// goods.
-    pub(crate) faint: [f32; SIZES_MM.len()],
+    pub(crate) row_scores: [f32; SIZES_MM.len()],
 }
 
 /// Runs the search over a scene and its residual. `irregularity` (at most 1) scales the tolerance for edges and rails.
-pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Windows {
+pub(super) fn score_windows(scene: &Scene, residual: &Field, irregularity: f32) -> WindowScores {
     let (ends, rails) = scene.cells(FRAME_MM);
     let flags = |length: usize, flagged: &dyn Fn(usize) -> bool| {
-        Sums::of(&Field::from_fn(length, 1, |at, _| f32::from(flagged(at)))).band(&(0..1))
+        IntegralImage::new(&Field::from_fn(length, 1, |at, _| f32::from(flagged(at)))).band(&(0..1))
     };
-    let search = Search {
+    let search = WindowSearch {
         scene,
-        mass: Sums::of(&scene.mass),
-        residual: Sums::of(residual),
-        texture: Texture::of(scene, residual),
+        mass: IntegralImage::new(&scene.mass),
+        residual: IntegralImage::new(residual),
+        texture: Texture::new(scene, residual),
         irregularity,
         on_ends: flags(residual.columns, &|column| scene.from_end[column] < ends),
         on_rails: flags(residual.rows, &|row| row < rails || row + rails >= residual.rows),
     };
-    let Windows { mut peaks, mut faint } = Windows::default();
+    let WindowScores {
+        mut peaks,
+        mut row_scores,
+    } = WindowScores::default();
     for (size, mm) in SIZES_MM.into_iter().enumerate() {
         let cells = scene.cells(mm);
         let starts = |length: usize, side: usize| {
@@ -205,39 +208,39 @@ pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Win
         };
         for row in starts(residual.rows, cells.1) {
             let rows = row..row + cells.1;
-            let (mass, rest) = (Bands::of(&search.mass, &rows), Bands::of(&search.residual, &rows));
+            let (mass, residual_bands) = (Bands::new(&search.mass, &rows), Bands::new(&search.residual, &rows));
             let probe = |column: usize| {
                 let window = Window::at((column, row), cells);
                 search.probe(
                     &window,
-                    size < SMALL,
+                    size < SMALL_SIZES,
                     &mass.means(&window.columns),
-                    &rest.means(&window.columns),
+                    &residual_bands.means(&window.columns),
                 )
             };
             let probes: Vec<Probe> = starts(residual.columns, cells.0).map(probe).collect();
-            faint[size] = faint[size].max(search.faint(&probes, cells.0));
+            row_scores[size] = row_scores[size].max(search.row_score(&probes, cells.0));
             for sign in Sign::BOTH {
                 search.score(&probes, (size, row), sign, &mut peaks);
             }
         }
     }
     peaks.sort_by(|a, b| b.score.total_cmp(&a.score));
-    Windows { peaks, faint }
+    WindowScores { peaks, row_scores }
 }
 
-impl Search<'_> {
+impl WindowSearch<'_> {
     #[inline(always)]
     fn probe(&self, window: &Window, small: bool, mass: &Means, residual: &Means) -> Probe {
         // Require contrast above and below too, to distinguish an object from a whole stack of different goods.
-        let beside = residual.beside();
+        let beside = residual.side_mean();
         let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
         let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
         // Require contrast in the image too. Otherwise the residual only reflects a deficit in the prediction.
         let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
         let surround = if small {
             // The tip of a sack or the corner of a stack is small too, but has thicker goods on one side.
-            mass.beside().max(mean_of_known(mass.above, mass.below))
+            mass.side_mean().max(nan_mean(mass.above, mass.below))
         } else {
             thinner_side.max(thinner_end)
         };
@@ -250,7 +253,7 @@ impl Search<'_> {
             0.0
         };
         let (width, height) = (window.columns.len() as f32, window.rows.len() as f32);
-        let edges = MISALIGNMENT
+        let edges = MISALIGNMENT_CELLS
             * self.irregularity
             * ((mass.above - residual.above - mass.below + residual.below)
                 .abs()
@@ -259,76 +262,82 @@ impl Search<'_> {
                 + (mass.left - residual.left - mass.right + residual.right).abs().max(0.0) / width);
         let on_ends = self.on_ends.mean(&window.columns);
         let on_rails = self.on_rails.mean(&window.rows);
-        let frame = FRAME * (on_ends + self.irregularity * on_rails);
-        let steel = WALLS + FITTINGS / (width * height).sqrt();
-        let around = mean_of_known(beside, mean_of_known(residual.above, residual.below));
+        let frame = FRAME_ERROR * (on_ends + self.irregularity * on_rails);
+        let steel = WALL_ERROR + FITTINGS_ERROR / (width * height).sqrt();
+        let around = nan_mean(beside, nan_mean(residual.above, residual.below));
         Probe {
             column: window.columns.start,
             mass: mass.centre,
             contrasts: [denser, lighter],
-            along: if on_ends > 0.0 {
+            row_contrast: if on_ends > 0.0 {
                 0.0
             } else {
                 residual.centre - beside.max(0.0)
             },
             deviation: (residual.centre - around).abs().max(0.0),
-            floor: norm(steel, edges, frame),
+            noise_floor: norm(steel, edges, frame),
         }
     }
 
     /// Computes [`WindowScores::row_scores`] for the windows of one width at one height.
-    fn faint(&self, probes: &[Probe], width: usize) -> f32 {
+    fn row_score(&self, probes: &[Probe], width: usize) -> f32 {
         /// Noise floor, in g/cm².
         const NOISE: f32 = 0.3;
         let on_goods = || {
             probes
                 .iter()
-                .filter(|probe| probe.mass - probe.along > self.scene.goods_min)
+                .filter(|probe| probe.mass - probe.row_contrast > self.scene.goods_min)
         };
-        let Some(best) = on_goods().max_by(|a, b| a.along.total_cmp(&b.along)) else {
+        let Some(best) = on_goods().max_by(|a, b| a.row_contrast.total_cmp(&b.row_contrast)) else {
             return 0.0;
         };
-        let others = on_goods().filter(|probe| probe.column.abs_diff(best.column) > width + GUARD + SURROUND);
-        let mut deviations: Vec<f32> = others.map(|probe| probe.along.abs()).collect();
+        let others =
+            on_goods().filter(|probe| probe.column.abs_diff(best.column) > width + GUARD_CELLS + SURROUND_CELLS);
+        let mut deviations: Vec<f32> = others.map(|probe| probe.row_contrast.abs()).collect();
         if deviations.len() < CLUTTER_WINDOWS_MIN {
             return 0.0;
         }
-        best.along / (NOISE + quantile(&mut deviations, CLUTTER_QUANTILE))
+        best.row_contrast / (NOISE + quantile(&mut deviations, CLUTTER_QUANTILE))
     }
 
     /// Scores the best of the windows of one size at one height.
     fn score(&self, probes: &[Probe], (size, row): (usize, usize), sign: Sign, peaks: &mut Vec<Peak>) {
         let cells = self.scene.cells(SIZES_MM[size]);
         let contrast = |probe: &Probe| probe.contrasts[sign as usize];
-        let apart = |one: &Probe, other: &Probe| one.column.abs_diff(other.column) > cells.0 + 2 * (GUARD + SURROUND);
-        let mut taken: Vec<&Probe> = Vec::new();
-        while taken.len() < PEAKS {
-            let open = probes.iter().filter(|probe| contrast(probe) > 0.5 * probe.floor);
-            let open = open.filter(|probe| taken.iter().all(|other| apart(probe, other)));
-            let Some(best) = open.max_by(|a, b| (contrast(a) / a.floor).total_cmp(&(contrast(b) / b.floor))) else {
+        let apart = |first: &Probe, other: &Probe| {
+            first.column.abs_diff(other.column) > cells.0 + 2 * (GUARD_CELLS + SURROUND_CELLS)
+        };
+        let mut selected: Vec<&Probe> = Vec::new();
+        while selected.len() < PEAKS_PER_ROW {
+            let eligible = probes.iter().filter(|probe| contrast(probe) > 0.5 * probe.noise_floor);
+            let eligible = eligible.filter(|probe| selected.iter().all(|other| apart(probe, other)));
+            let Some(best) =
+                eligible.max_by(|a, b| (contrast(a) / a.noise_floor).total_cmp(&(contrast(b) / b.noise_floor)))
+            else {
                 return;
             };
-            taken.push(best);
+            selected.push(best);
             let window = Window::at((best.column, row), cells);
             let goods = best.mass - sign.factor() * contrast(best);
             let others = || probes.iter().filter(|probe| apart(probe, best));
-            let alike = ALIKE.0 * goods - self.scene.goods_min..ALIKE.1 * goods + 3.0 * self.scene.goods_min;
-            let on_goods = others().filter(|probe| alike.contains(&probe.mass));
+            let similar_mass = SIMILAR_MASS_RATIOS.0 * goods - self.scene.goods_min
+                ..SIMILAR_MASS_RATIOS.1 * goods + 3.0 * self.scene.goods_min;
+            let on_goods = others().filter(|probe| similar_mass.contains(&probe.mass));
             let mut deviations: Vec<f32> = on_goods.map(|probe| probe.deviation).collect();
-            let mut clutter = TEXTURE * self.texture.at(&window);
+            let mut clutter = TEXTURE_FACTOR * self.texture.at(&window);
             if deviations.len() < CLUTTER_WINDOWS_MIN {
-                clutter = clutter.max(UNREPEATED * goods);
+                clutter = clutter.max(FALLBACK_CLUTTER_FRACTION * goods);
                 deviations = others().map(|probe| probe.deviation).collect();
             }
             let clutter = clutter.max(quantile(&mut deviations, CLUTTER_QUANTILE));
-            let rounding = ROUNDING * self.scene.greys.level_worth(goods);
+            let rounding = ROUNDING_ERROR * self.scene.greys.quantisation_step(goods);
             peaks.push(Peak {
                 window,
                 size,
                 sign,
                 contrast: contrast(best),
                 clutter,
-                score: size_factor(size) * contrast(best) / norm(clutter, best.floor, rounding),
+                score: size_factor(size) * contrast(best) / norm(clutter, best.noise_floor, rounding),
             });
         }
     }
@@ -336,7 +345,7 @@ impl Search<'_> {
 
 /// Returns the score multiplier for a window size.
 pub(super) fn size_factor(size: usize) -> f32 {
-    if size < SMALL { 1.0 } else { LARGE }
+    if size < SMALL_SIZES { 1.0 } else { LARGE_WINDOW_BOOST }
 }
 
 /// Adds independent errors in quadrature.
@@ -353,8 +362,8 @@ struct Texture {
 }
 
 impl Texture {
-    fn of(scene: &Scene, residual: &Field) -> Self {
-        let block = scene.cells((BLOCK_MM, BLOCK_MM));
+    fn new(scene: &Scene, residual: &Field) -> Self {
+        let block = scene.cells((TEXTURE_BLOCK_MM, TEXTURE_BLOCK_MM));
         let (columns, rows) = (residual.columns.div_ceil(block.0), residual.rows.div_ceil(block.1));
         let sorted = |at: usize| {
             let window = Window::at((at / rows * block.0, at % rows * block.1), block).grown(0, residual);
@@ -364,7 +373,7 @@ impl Texture {
             // In a block that is mostly air, the median would be that of an edge or of the object itself.
             let laden = window.cells().filter(goods).count() * 2 >= window.cells().count();
             let cells = window.cells().filter(|cell| laden && goods(cell));
-            SortedBlock::of_magnitudes(cells.map(|(column, row)| residual.at(column, row)))
+            SortedBlock::from_magnitudes(cells.map(|(column, row)| residual.at(column, row)))
         };
         let blocks: Vec<SortedBlock> = (0..columns * rows).map(sorted).collect();
         let around = |at: usize, end: usize| at.saturating_sub(1)..(at + 2).min(end);

@@ -11,15 +11,15 @@ use std::ops::Range;
 
 use super::machinery::Block;
 use crate::radiography::anomaly::field::{Window, quantile};
-use crate::radiography::locate::{Bulkhead, EVAPORATOR, shares};
+use crate::radiography::locate::{Bulkhead, EVAPORATOR, scale_range};
 
 /// Strip width relative to the unit's depth. About 4 cm: wider than a sheet, narrower than a slab.
-const STRIP: f32 = 0.085;
+const STRIP_WIDTH: f32 = 0.085;
 /// The maximum mass of a strip in an empty duct, by starting depth. Pipes and the machinery wall lie in front of the
 /// duct.
-const HONEST: [(f32, f32); 3] = [(0.64, 1.45), (0.74, 1.05), (0.84, 0.88)];
+const BASELINE_BY_DEPTH: [(f32, f32); 3] = [(0.64, 1.45), (0.74, 1.05), (0.84, 0.88)];
 /// Added to the baseline by height, because the fan beam projects the evaporator and floor onto the duct.
-const SPREAD: [(f32, f32); 5] = [(0.5, 0.35), (0.67, 0.15), (0.78, -0.1), (0.9, -0.05), (1.0, 0.3)];
+const CORRECTION_BY_HEIGHT: [(f32, f32); 5] = [(0.5, 0.35), (0.67, 0.15), (0.78, -0.1), (0.9, -0.05), (1.0, 0.3)];
 /// The depths that a compressor fills, the depth that it may extend to, and the maximum mass of that extension relative
 /// to the compressor.
 const COMPRESSOR: (Range<f32>, f32, f32) = (0.42..0.58, 0.84, 1.15);
@@ -29,20 +29,20 @@ const FAN: (f32, f32) = (0.72, 0.58);
 /// evaporator height.
 const BULKHEAD: (f32, f32) = (0.88, 1.3);
 /// A row contains cargo if it exceeds this mass throughout this depth range.
-const LADEN: (f32, Range<f32>) = (0.8, 1.2..1.33);
+const CARGO_TEST: (f32, Range<f32>) = (0.8, 1.2..1.33);
 /// A height and a mass. In rows nearer the floor, a smaller mass behind the bulkhead is the trailer's floor or side
 /// guide, which also overlaps the duct.
 const TRAILER: (f32, f32) = (0.8, 1.2);
 /// The mass that cargo adds to a strip, by depth, because trucks are never exactly perpendicular to the beam. Beyond
 /// the last depth, cargo hides the strip.
-const SPILL: [(f32, f32); 3] = [(0.8, 0.05), (0.86, 0.15), (0.9, 1.0)];
+const CARGO_OVERLAP: [(f32, f32); 3] = [(0.8, 0.05), (0.86, 0.15), (0.9, 1.0)];
 /// Each row's excess is clamped to this range, so that a gap between bricks or one dense fitting cannot dominate.
 const ROW_EXCESS: (f32, f32) = (-0.3, 0.6);
 /// A shorter run may be a valve or bracket, so its score is scaled down in proportion.
-const FITTING_MM: f64 = 270.0;
+const MAX_FITTING_HEIGHT_MM: f64 = 270.0;
 /// Maps a score to a natural-log likelihood ratio. Chosen so that the shipped policy holds a container from a score of
 /// about 55.
-const LOG_RATIO: [(f32, f32); 3] = [(35.0, 0.0), (55.0, 2.8), (200.0, 5.3)];
+const LOG_RATIO_BY_SCORE: [(f32, f32); 3] = [(35.0, 0.0), (55.0, 2.8), (200.0, 5.3)];
 
 /// An object that fills part of the duct.
 pub(super) struct Slab {
@@ -54,53 +54,56 @@ pub(super) struct Slab {
 impl Slab {
     /// Returns the best slab, or `None` if the duct appears empty.
     pub(super) fn find(unit: &Bulkhead, row_mm: f64) -> Option<Self> {
-        let (picture, evaporator) = (&unit.picture, unit.evaporator());
-        let width = ((STRIP * unit.depth as f32).round() as usize).max(3);
-        let least = |columns: Range<usize>, row: usize| picture.least(columns, row) / evaporator;
-        let behind = Vec::from_iter((0..picture.rows).map(|row| least(shares(LADEN.1, unit.depth), row)));
+        let (picture, evaporator) = (&unit.picture, unit.evaporator_mass());
+        let width = ((STRIP_WIDTH * unit.depth as f32).round() as usize).max(3);
+        let relative_min = |columns: Range<usize>, row: usize| picture.row_min(columns, row) / evaporator;
+        let behind =
+            Vec::from_iter((0..picture.rows).map(|row| relative_min(scale_range(CARGO_TEST.1, unit.depth), row)));
         let walls = quantile(&mut behind.clone(), 0.1);
         let excess = |column: usize, row: usize, above: f32| {
             let (depth, height) = (column as f32 / unit.depth as f32, row as f32 / picture.rows as f32);
             if depth < FAN.0 && height < FAN.1 {
                 return ROW_EXCESS.0;
             }
-            let mut honest = interpolated(&HONEST, depth) + interpolated(&SPREAD, height);
+            let mut baseline = interpolated(&BASELINE_BY_DEPTH, depth) + interpolated(&CORRECTION_BY_HEIGHT, height);
             if height > TRAILER.0 && behind[row] < TRAILER.1 {
-                honest += behind[row] - walls;
+                baseline += behind[row] - walls;
             }
-            if behind[row] > LADEN.0 {
-                if depth > SPILL[2].0 {
+            if behind[row] > CARGO_TEST.0 {
+                if depth > CARGO_OVERLAP[2].0 {
                     return ROW_EXCESS.0;
                 }
-                honest += interpolated(&SPILL, depth);
+                baseline += interpolated(&CARGO_OVERLAP, depth);
             }
             if depth < COMPRESSOR.1 {
-                honest = honest.max(COMPRESSOR.2 * least(shares(COMPRESSOR.0, unit.depth), row));
+                baseline = baseline.max(COMPRESSOR.2 * relative_min(scale_range(COMPRESSOR.0, unit.depth), row));
             } else if depth >= BULKHEAD.0 {
-                honest = honest.max(BULKHEAD.1 * above);
+                baseline = baseline.max(BULKHEAD.1 * above);
             }
-            (least(column..column + width, row) - honest).clamp(ROW_EXCESS.0, ROW_EXCESS.1)
+            (relative_min(column..column + width, row) - baseline).clamp(ROW_EXCESS.0, ROW_EXCESS.1)
         };
-        let strips = shares(HONEST[0].0..1.02, unit.depth).map(|column| {
-            let above = shares(EVAPORATOR, picture.rows).map(|row| least(column..column + width, row));
+        let strips = scale_range(BASELINE_BY_DEPTH[0].0..1.02, unit.depth).map(|column| {
+            let above = scale_range(EVAPORATOR, picture.rows).map(|row| relative_min(column..column + width, row));
             let above = quantile(&mut above.collect::<Vec<_>>(), 0.5);
-            let (sum, rows) = heaviest_run(shares(SPREAD[0].0..1.0, picture.rows), |row| excess(column, row, above));
+            let (sum, rows) = heaviest_run(scale_range(CORRECTION_BY_HEIGHT[0].0..1.0, picture.rows), |row| {
+                excess(column, row, above)
+            });
             let columns = column..column + width;
-            let tall = (rows.len() as f64 * row_mm / FITTING_MM).min(1.0);
-            (sum * (tall * row_mm) as f32, Window { columns, rows })
+            let height_factor = (rows.len() as f64 * row_mm / MAX_FITTING_HEIGHT_MM).min(1.0);
+            (sum * (height_factor * row_mm) as f32, Window { columns, rows })
         });
         let strips = Vec::from_iter(strips);
         let (score, best) = strips.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
         let parts = strips.iter().filter(|(other, _)| 3.0 * other > *score);
-        let outline = parts.fold(best.clone(), |outline, (_, part)| outline.joined(part));
+        let outline = parts.fold(best.clone(), |outline, (_, part)| outline.union(part));
         let mut cells = Vec::from_iter(best.cells().map(|(column, row)| picture.at(column, row)));
-        (*score > LOG_RATIO[0].0).then(|| Self {
+        (*score > LOG_RATIO_BY_SCORE[0].0).then(|| Self {
             block: Block {
                 bounds_mm: unit.bounds_mm(&outline, row_mm),
                 // An empty duct has about half the areal mass of the evaporator.
                 areal: quantile(&mut cells, 0.5) - evaporator / 2.0,
             },
-            log_ratio: f64::from(interpolated(&LOG_RATIO, *score)),
+            log_ratio: f64::from(interpolated(&LOG_RATIO_BY_SCORE, *score)),
         })
     }
 }

@@ -6,26 +6,26 @@
 
 use crate::radiography::View;
 use crate::radiography::anomaly::field::{Window, quantile};
-use crate::radiography::anomaly::greys::Greys;
+use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::load::Load;
 
 /// The fraction of each row that is assumed to be free of goods.
-const FREE: f32 = 0.15;
+const BASELINE_QUANTILE: f32 = 0.15;
 /// The extent of gussets, door gear and a reefer's baffle plate from the ends.
-const ENDS_MM: f64 = 330.0;
+const END_MARGIN_MM: f64 = 330.0;
 /// The extent of rails, fork pockets and the gooseneck tunnel from the top and bottom edges.
-const RAILS_MM: f64 = 210.0;
+const RAIL_MARGIN_MM: f64 = 210.0;
 /// The maximum height of the floor's projection in the fan beam.
 const FLOOR_MM: f64 = 450.0;
 /// Goods must exceed the baseline by this mass in g/cm², over this width and height in millimetres.
-const GOODS: (f32, f64) = (8.0, 150.0);
+const MIN_GOODS: (f32, f64) = (8.0, 150.0);
 /// The minimum excess and height where goods overlap the container's frame.
-const GOODS_ON_FRAME: (f32, f64) = (50.0, 90.0);
+const MIN_GOODS_ON_FRAME: (f32, f64) = (50.0, 90.0);
 /// Upper bound on the walls' excess over their nominal mass at any grey scale, in g/cm².
 const WALLS_EXCESS_MAX: f32 = 12.0;
 /// Upper bound on the mass of the visible floor and frame.
-const FLOOR_KG: f64 = 700.0;
+const MAX_FLOOR_KG: f64 = 700.0;
 /// Anything lighter is dunnage, or is left to the anomaly search.
 const LOAD_MIN_KG: f64 = 100.0;
 
@@ -39,26 +39,26 @@ pub(in crate::radiography) struct Contents {
 }
 
 impl Contents {
-    pub(crate) fn of(scene: &Scene, load: &Load) -> Self {
+    pub(crate) fn measure(scene: &Scene, load: &Load) -> Self {
         let mass = &scene.mass;
-        let bare = bare_rows(scene);
-        let (ends, rails) = scene.cells((ENDS_MM, RAILS_MM));
-        let excess = |column: usize, row: usize| mass.at(column, row) - bare[row];
-        let (thin, thick) = ((GOODS.1, GOODS.1), (2.0 * GOODS.1, GOODS_ON_FRAME.1));
+        let baselines = row_baselines(scene);
+        let (ends, rails) = scene.cells((END_MARGIN_MM, RAIL_MARGIN_MM));
+        let excess = |column: usize, row: usize| mass.at(column, row) - baselines[row];
+        let (thin, thick) = ((MIN_GOODS.1, MIN_GOODS.1), (2.0 * MIN_GOODS.1, MIN_GOODS_ON_FRAME.1));
         let between_ends = |column: usize| scene.from_end[column] >= ends;
         let mut parts = mass.solid_regions(scene.cells(thin), |column, row| {
-            between_ends(column) && row >= rails && row + rails < mass.rows && excess(column, row) > GOODS.0
+            between_ends(column) && row >= rails && row + rails < mass.rows && excess(column, row) > MIN_GOODS.0
         });
         parts.extend(mass.solid_regions(scene.cells(thick), |column, row| {
-            between_ends(column) && row + rails >= mass.rows && excess(column, row) > GOODS_ON_FRAME.0
+            between_ends(column) && row + rails >= mass.rows && excess(column, row) > MIN_GOODS_ON_FRAME.0
         }));
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
         // A thin layer across the whole floor forms no region, but a raw image still reveals its mass.
-        let certain = scene.greys == Greys::Fine && load.goods_kg > FLOOR_KG + 4.0 * load.sigma_kg;
-        let by_mass = if certain { load.goods_kg } else { 0.0 };
+        let significant = scene.greys == GreyDepth::Fine && load.goods_kg > MAX_FLOOR_KG + 4.0 * load.sigma_kg;
+        let total_kg = if significant { load.goods_kg } else { 0.0 };
         Self {
-            kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(by_mass),
+            kg: (f64::from(sum) * scene.cell_cm2() / 1_000.0).max(total_kg),
             largest: parts
                 .into_iter()
                 .max_by_key(|part| part.cells.len())
@@ -72,19 +72,19 @@ impl Contents {
 }
 
 /// Estimates each row's mass in the empty container, in g/cm² above the nominal walls.
-fn bare_rows(scene: &Scene) -> Vec<f32> {
+fn row_baselines(scene: &Scene) -> Vec<f32> {
     let mass = &scene.mass;
     let row_level = |row: usize| {
         let mut cells: Vec<f32> = (0..mass.columns).map(|column| mass.at(column, row)).collect();
-        quantile(&mut cells, FREE)
+        quantile(&mut cells, BASELINE_QUANTILE)
     };
     let levels: Vec<f32> = (0..mass.rows).map(row_level).collect();
-    let walls = quantile(&mut levels.clone(), FREE).min(WALLS_EXCESS_MAX);
+    let walls = quantile(&mut levels.clone(), BASELINE_QUANTILE).min(WALLS_EXCESS_MAX);
     let (_, floor) = scene.cells((0.0, FLOOR_MM));
-    let bare = |(row, level): (usize, &f32)| {
+    let baseline = |(row, level): (usize, &f32)| {
         let on_floor = scene.view == View::Side && row + floor >= mass.rows;
-        let band_max = if on_floor { GOODS_ON_FRAME.0 } else { GOODS.0 };
+        let band_max = if on_floor { MIN_GOODS_ON_FRAME.0 } else { MIN_GOODS.0 };
         if *level > walls + band_max { walls } else { *level }
     };
-    levels.iter().enumerate().map(bare).collect()
+    levels.iter().enumerate().map(baseline).collect()
 }

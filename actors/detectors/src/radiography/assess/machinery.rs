@@ -7,7 +7,7 @@
 
 use crate::radiography::View;
 use crate::radiography::anomaly::field::{Window, quantile};
-use crate::radiography::anomaly::greys::Greys;
+use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
@@ -15,7 +15,7 @@ use crate::radiography::load::Load;
 /// Width and height of the block, chosen to be larger than a fan motor.
 const BLOCK_MM: (f64, f64) = (210.0, 150.0);
 /// A block's thickness is this quantile of its cells.
-const THINNER: f32 = 0.15;
+const THICKNESS_QUANTILE: f32 = 0.15;
 /// The extent of the container's frame from the top and bottom edges.
 const FRAME_MM: f64 = 150.0;
 /// Upper bound on a normal evaporator section, in g/cm². Its coil, viewed lengthwise, has about 50.
@@ -47,11 +47,11 @@ pub(in crate::radiography) struct Machinery {
 
 impl Machinery {
     /// Measures the reefer unit. Returns `None` if there is no unit, or the image is not a raw side view.
-    pub(crate) fn of(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
+    pub(crate) fn measure(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
         let columns = load
             .machinery
-            .filter(|_| cargo.view == View::Side && cargo.greys == Greys::Fine)?;
-        let unit = Scene::of_columns(grid, load, cargo.view, cargo.greys, columns)?;
+            .filter(|_| cargo.view == View::Side && cargo.greys == GreyDepth::Fine)?;
+        let unit = Scene::from_columns(grid, load, cargo.view, cargo.greys, columns)?;
         let (size, (_, frame)) = (unit.cells(BLOCK_MM), unit.cells((0.0, FRAME_MM)));
         let thickest = |top: usize, bottom: usize| {
             let corners = Window {
@@ -63,7 +63,7 @@ impl Machinery {
                 let mut cells: Vec<f32> = window.cells().map(|(column, row)| unit.mass.at(column, row)).collect();
                 Block {
                     bounds_mm: unit.bounds_mm(&window),
-                    areal: quantile(&mut cells, THINNER),
+                    areal: quantile(&mut cells, THICKNESS_QUANTILE),
                 }
             });
             blocks.max_by(|a, b| a.areal.total_cmp(&b.areal))

@@ -1,8 +1,8 @@
 //! Collects the image regions (marks) that are highlighted for an officer, one per object.
 
-use super::by_site::Object;
 use super::empty::Contents;
 use super::machinery::Block;
+use super::site_model::Object;
 use super::study::Study;
 use crate::radiography::anomaly::Anomaly;
 use crate::radiography::anomaly::blobs::Blob;
@@ -16,16 +16,16 @@ pub(super) const MARKS_MAX: usize = 12;
 /// The marks of one image, the most important first.
 pub(super) struct Marks<'a> {
     study: &'a Study<'a>,
-    marked: Vec<([f64; 4], String)>,
-    room: usize,
+    entries: Vec<([f64; 4], String)>,
+    limit: usize,
 }
 
-fn denser(opaque: bool, kg: f64, contrast: f32, around: f32) -> String {
-    let what = if opaque { "not penetrated: at least" } else { "denser:" };
+fn describe_denser(opaque: bool, kg: f64, contrast: f32, background: f32) -> String {
+    let prefix = if opaque { "not penetrated: at least" } else { "denser:" };
     format!(
-        "{what} {:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
+        "{prefix} {:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
         kg.max(1.0),
-        around.max(0.0)
+        background.max(0.0)
     )
 }
 
@@ -33,13 +33,13 @@ impl<'a> Marks<'a> {
     pub(crate) fn new(study: &'a Study<'a>) -> Self {
         Self {
             study,
-            marked: Vec::new(),
-            room: MARKS_MAX,
+            entries: Vec::new(),
+            limit: MARKS_MAX,
         }
     }
 
-    pub(crate) fn anomaly(&mut self, anomaly: &Anomaly) {
-        let what = match () {
+    pub(crate) fn add_anomaly(&mut self, anomaly: &Anomaly) {
+        let prefix = match () {
             () if anomaly.opaque => "not penetrated: at least",
             () if anomaly.is_dense() => "dense:",
             () if anomaly.excess_kg < 0.0 => "lighter:",
@@ -48,48 +48,56 @@ impl<'a> Marks<'a> {
         let Anomaly {
             excess_kg,
             contrast,
-            around,
+            background,
             ..
         } = anomaly;
         let kg = excess_kg.abs().max(1.0).copysign(*excess_kg);
-        let words = format!("{what} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}", around.max(0.0));
-        self.add(self.study.scene.bounds_mm(&anomaly.window), words);
+        let label = format!(
+            "{prefix} {kg:+.0} kg, {contrast:+.1} g/cm2 over {:.1}",
+            background.max(0.0)
+        );
+        self.add(self.study.scene.bounds_mm(&anomaly.window), label);
     }
 
-    pub(crate) fn object(&mut self, object: &Object) {
-        let words = denser(object.opaque, object.kg, object.contrast, object.around);
-        self.add(self.study.scene.bounds_mm(&object.window), words);
+    pub(crate) fn add_object(&mut self, object: &Object) {
+        let label = describe_denser(object.opaque, object.kg, object.contrast, object.background);
+        self.add(self.study.scene.bounds_mm(&object.window), label);
     }
 
     /// Marks a blob, unless an existing mark covers its centre or is centred inside it. Marks that only touch it belong
     /// to neighbouring objects.
-    pub(crate) fn blob(&mut self, blob: &Blob) {
+    pub(crate) fn add_blob(&mut self, blob: &Blob) {
         let Study { scene, grid, .. } = self.study;
         let (bounds_mm, middle) = (scene.bounds_mm(&blob.window), blob.window.middle());
-        let is_within = |known: &[f64; 4]| {
-            (0..2).all(|at| (0.0..bounds_mm[at + 2]).contains(&(known[at] + known[at + 2] / 2.0 - bounds_mm[at])))
+        let is_within = |existing: &[f64; 4]| {
+            (0..2).all(|axis| {
+                (0.0..bounds_mm[axis + 2]).contains(&(existing[axis] + existing[axis + 2] / 2.0 - bounds_mm[axis]))
+            })
         };
-        let known = self.overlaps(scene.bounds_mm(&middle)) || self.marked.iter().any(|(known, _)| is_within(known));
-        if self.marked.len() < self.room && !known {
+        let existing =
+            self.overlaps(scene.bounds_mm(&middle)) || self.entries.iter().any(|(existing, _)| is_within(existing));
+        if self.entries.len() < self.limit && !existing {
             let opaque = middle.cells().all(|cell| scene.is_dark(grid, cell));
-            self.marked
-                .push((bounds_mm, denser(opaque, blob.kg, blob.contrast, blob.around)));
+            self.entries.push((
+                bounds_mm,
+                describe_denser(opaque, blob.kg, blob.contrast, blob.background),
+            ));
         }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.marked.is_empty()
+        self.entries.is_empty()
     }
 
-    pub(crate) fn silhouette(&mut self, silhouette: &Silhouette) {
-        let words = format!(
+    pub(crate) fn add_silhouette(&mut self, silhouette: &Silhouette) {
+        let label = format!(
             "possible person: {:+.0} kg, {:.1} g/cm2",
             silhouette.kg, silhouette.areal
         );
-        self.add(self.study.scene.bounds_mm(&silhouette.window), words);
+        self.add(self.study.scene.bounds_mm(&silhouette.window), label);
     }
 
-    pub(crate) fn load(&mut self, contents: &Contents) {
+    pub(crate) fn add_load(&mut self, contents: &Contents) {
         if let Some(largest) = &contents.largest {
             self.add(
                 self.study.scene.bounds_mm(largest),
@@ -98,61 +106,61 @@ impl<'a> Marks<'a> {
         }
     }
 
-    pub(crate) fn in_machinery(&mut self, block: &Block) {
+    pub(crate) fn add_in_machinery(&mut self, block: &Block) {
         // Tyres or machine parts stacked to the roof can be mistaken for a reefer unit.
         if SizeType(&self.study.manifest.size_type).is_reefer() == Some(false) {
-            return self.block(block);
+            return self.add_block(block);
         }
-        let words = format!("in the reefer unit: {:+.0} kg, {:.1} g/cm2", block.kg(), block.areal);
-        self.add(block.bounds_mm, words);
+        let label = format!("in the reefer unit: {:+.0} kg, {:.1} g/cm2", block.kg(), block.areal);
+        self.add(block.bounds_mm, label);
     }
 
     /// Marks extra mass in a structure. The mark may be the reason for a hold, so it does not count towards the limit.
-    pub(crate) fn in_structure(&mut self, structure: Structure, block: &Block) {
-        self.room += 1;
+    pub(crate) fn add_in_structure(&mut self, structure: Structure, block: &Block) {
+        self.limit += 1;
         match structure {
-            Structure::ReeferUnit => self.in_machinery(block),
-            Structure::Floor | Structure::EndWall => self.block(block),
+            Structure::ReeferUnit => self.add_in_machinery(block),
+            Structure::Floor | Structure::EndWall => self.add_block(block),
         }
     }
 
     /// Marks a slab in the air duct. The mark is listed first, because slabs are easy to overlook.
-    pub(crate) fn in_duct(&mut self, slab: &Block) {
-        let words = format!(
+    pub(crate) fn add_in_duct(&mut self, slab: &Block) {
+        let label = format!(
             "in the reefer unit: {:+.0} kg, {:.1} g/cm2 in its air duct",
             slab.kg().max(1.0),
             slab.areal
         );
-        self.marked.insert(0, (slab.bounds_mm, words));
+        self.entries.insert(0, (slab.bounds_mm, label));
     }
 
-    fn block(&mut self, block: &Block) {
-        let words = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal);
-        self.add(block.bounds_mm, words);
+    fn add_block(&mut self, block: &Block) {
+        let label = format!("denser: {:+.0} kg, {:+.1} g/cm2 over 0.0", block.kg(), block.areal);
+        self.add(block.bounds_mm, label);
     }
 
     /// Adds a mark, unless it overlaps an existing mark or the limit is reached.
-    fn add(&mut self, bounds_mm: [f64; 4], words: String) {
-        if self.marked.len() < self.room && !self.overlaps(bounds_mm) {
-            self.marked.push((bounds_mm, words));
+    fn add(&mut self, bounds_mm: [f64; 4], label: String) {
+        if self.entries.len() < self.limit && !self.overlaps(bounds_mm) {
+            self.entries.push((bounds_mm, label));
         }
     }
 
     pub(crate) fn overlaps(&self, bounds_mm: [f64; 4]) -> bool {
-        let meet = |a: [f64; 4], b: [f64; 4]| (0..2).all(|at| a[at] < b[at] + b[at + 2] && b[at] < a[at] + a[at + 2]);
-        self.marked.iter().any(|(known, _)| meet(*known, bounds_mm))
+        let intersect = |a: [f64; 4], b: [f64; 4]| {
+            (0..2).all(|axis| a[axis] < b[axis] + b[axis + 2] && b[axis] < a[axis] + a[axis + 2])
+        };
+        self.entries.iter().any(|(existing, _)| intersect(*existing, bounds_mm))
     }
 
     /// Returns each mark's description. `container` is "left" or "right" if the trailer carries two.
     pub(crate) fn details(self, container: Option<&str>) -> Vec<String> {
         let Study { grid, load, scene, .. } = self.study;
-        let which = container
+        let suffix = container
             .map(|side| format!(" in the {side} container"))
             .unwrap_or_default();
-        Vec::from_iter(
-            self.marked
-                .into_iter()
-                .map(|(bounds_mm, words)| format!("{words}{which}, {}", load.place(grid, scene.view, bounds_mm))),
-        )
+        Vec::from_iter(self.entries.into_iter().map(|(bounds_mm, label)| {
+            format!("{label}{suffix}, {}", load.describe_region(grid, scene.view, bounds_mm))
+        }))
     }
 }

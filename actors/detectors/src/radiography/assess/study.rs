@@ -6,26 +6,26 @@ use super::empty::Contents;
 use super::machinery::Machinery;
 use crate::radiography::View;
 use crate::radiography::anomaly::field::Field;
-use crate::radiography::anomaly::greys::Greys;
+use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::anomaly::{self, Outliers};
-use crate::radiography::goods::{Declared, Order};
+use crate::radiography::goods::{DeclaredGoods, Packing};
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
-use crate::radiography::weigh::Mass;
+use crate::radiography::weigh::MassComparison;
 
 /// The measurements of one image.
 pub(in crate::radiography) struct Study<'a> {
     pub(crate) grid: &'a Grid,
     pub(crate) load: &'a Load,
     pub(crate) manifest: &'a Manifest,
-    pub(crate) order: Order,
+    pub(crate) packing: Packing,
     pub(crate) scene: Scene,
     /// Areal mass minus its prediction from similar columns, in g/cm².
     pub(crate) residual: Field,
     pub(crate) outliers: Outliers,
     /// Measured versus declared mass. `None` unless a mass of goods is declared and the image yields a comparable mass.
-    pub(crate) mass: Option<Mass>,
+    pub(crate) mass: Option<MassComparison>,
     /// `None` unless the container is declared empty and was located in the image.
     pub(crate) contents: Option<Contents>,
     pub(crate) machinery: Option<Machinery>,
@@ -33,33 +33,33 @@ pub(in crate::radiography) struct Study<'a> {
 
 impl<'a> Study<'a> {
     /// Measures the load. Returns `None` if it has no cells.
-    pub(crate) fn of(
+    pub(crate) fn new(
         grid: &'a Grid,
         load: &'a Load,
         view: View,
-        greys: Greys,
+        greys: GreyDepth,
         manifest: &'a Manifest,
-        declared: &Declared,
+        declared: &DeclaredGoods,
     ) -> Option<Self> {
-        let scene = Scene::of(grid, load, view, greys, manifest)?;
+        let scene = Scene::new(grid, load, view, greys, manifest)?;
         let residual = anomaly::residual(&scene);
         let declared_kg = declared_kg(manifest).filter(|_| load.mass_comparable);
         Some(Self {
             grid,
             load,
             manifest,
-            order: declared.order,
-            outliers: anomaly::find(grid, &scene, &residual, declared.order),
+            packing: declared.packing,
+            outliers: anomaly::find(grid, &scene, &residual, declared.packing),
             residual,
-            mass: declared_kg.map(|kg| Mass::of(load, scene.greys, kg)),
-            contents: (manifest.empty && grid.outlined()).then(|| Contents::of(&scene, load)),
-            machinery: Machinery::of(grid, load, &scene),
+            mass: declared_kg.map(|kg| MassComparison::new(load, scene.greys, kg)),
+            contents: (manifest.empty && grid.is_located()).then(|| Contents::measure(&scene, load)),
+            machinery: Machinery::measure(grid, load, &scene),
             scene,
         })
     }
 
     /// Returns the fraction of the load that was both scanned and penetrated.
-    pub(crate) fn seen(&self) -> f64 {
+    pub(crate) fn visible_fraction(&self) -> f64 {
         self.load.coverage * (1.0 - self.load.dark_share)
     }
 }

@@ -7,65 +7,79 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use super::duct::Slab;
 use super::marks::{MARKS_MAX, Marks};
 use super::study::Study;
-use super::{Own, weight};
+use super::{ImageWeights, weight};
 use crate::radiography::anomaly::blobs;
-use crate::radiography::anomaly::greys::Greys;
-use crate::radiography::goods::Order;
+use crate::radiography::anomaly::greys::GreyDepth;
+use crate::radiography::goods::Packing;
 use crate::radiography::{DARK_MAX, SizeType, View};
 
 /// The number of distinct blobs that is suspicious, and the resulting likelihood ratio. The ratio is chosen so that the
 /// shipped policy holds the container.
-const SEVERAL: (usize, f64) = (3, 20.0);
+const MULTIPLE_BLOBS: (usize, f64) = (3, 20.0);
 /// The minimum score of a distinct blob in raw images, and in 8-bit images, where scores are lower.
-const DISTINCT: (f32, f32) = (3.0, 1.8);
+const MIN_DISTINCT_SCORE: (f32, f32) = (3.0, 1.8);
 
 /// Marks further objects in an already marked load, and raises the narcotics weight for objects that masked each other
 /// in the main search.
-pub(super) fn search_blobs(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
+pub(super) fn search_blobs(
+    study: &Study<'_>,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+    findings: &mut Vec<Finding>,
+) {
     // Blobs are normal in mixed goods, tanks, top views of the floor and a trailer's side guides.
-    let weighs = study.scene.view == View::Side
-        && !matches!(study.order, Order::Empty | Order::Mixed)
+    let affects_weight = study.scene.view == View::Side
+        && !matches!(study.packing, Packing::Empty | Packing::Mixed)
         && !SizeType(&study.manifest.size_type).is_tank();
-    if study.load.dark_share > DARK_MAX || (!weighs && marks.is_empty()) {
+    if study.load.dark_share > DARK_MAX || (!affects_weight && marks.is_empty()) {
         return;
     }
     let blobs = blobs::find(&study.scene, study.manifest.empty);
-    let least = match study.scene.greys {
-        Greys::Fine => DISTINCT.0,
-        Greys::Coarse => DISTINCT.1,
+    let min_score = match study.scene.greys {
+        GreyDepth::Fine => MIN_DISTINCT_SCORE.0,
+        GreyDepth::Coarse => MIN_DISTINCT_SCORE.1,
     };
-    let distinct = blobs.iter().filter(|blob| blob.score >= least).count();
+    let distinct = blobs.iter().filter(|blob| blob.score >= min_score).count();
     // More than `MARKS_MAX` blobs are assumed to be part of the goods, such as the motors of appliances.
-    let several = weighs && distinct >= SEVERAL.0 && blobs.len() <= MARKS_MAX;
+    let suspicious = affects_weight && distinct >= MULTIPLE_BLOBS.0 && blobs.len() <= MARKS_MAX;
     // If any family already has this much weight, trust the existing classification.
-    if several && own.iter().all(|known| *known < Some(weight(SEVERAL.1.ln()))) {
+    if suspicious
+        && weights
+            .iter()
+            .all(|existing| *existing < Some(weight(MULTIPLE_BLOBS.1.ln())))
+    {
         let reason = format!("{distinct} objects that are denser than the goods around them");
-        raise_narcotics(SEVERAL.1.ln(), &reason, own, findings);
+        raise_narcotics(MULTIPLE_BLOBS.1.ln(), &reason, weights, findings);
     }
-    if several || !marks.is_empty() {
+    if suspicious || !marks.is_empty() {
         let shown = if blobs.len() <= MARKS_MAX {
             blobs.len()
         } else {
             distinct
         };
-        blobs[..shown].iter().for_each(|blob| marks.blob(blob));
+        blobs[..shown].iter().for_each(|blob| marks.add_blob(blob));
     }
 }
 
 /// Raises the narcotics weight to `log_ratio` if that is higher. Replaces earlier narcotics findings, because a case
 /// stores only one reason.
-fn raise_narcotics(log_ratio: f64, reason: &str, own: &mut Own, findings: &mut Vec<Finding>) {
+fn raise_narcotics(log_ratio: f64, reason: &str, weights: &mut ImageWeights, findings: &mut Vec<Finding>) {
     let (family, raised) = (ThreatFamily::Narcotics, weight(log_ratio));
-    if Some(raised) > own[family.index()] {
-        own[family.index()] = Some(raised);
-        findings.retain(|one| one.code != FindingCode::ImageWeighed || one.field != family.as_str());
+    if Some(raised) > weights[family.index()] {
+        weights[family.index()] = Some(raised);
+        findings.retain(|finding| finding.code != FindingCode::ImageWeighed || finding.field != family.as_str());
         let detail = format!("{reason}: {:+.1} dB", f64::from(raised) / 1_000.0);
         findings.push(Finding::new(FindingCode::ImageWeighed, family.as_str(), detail));
     }
 }
 
 /// Scores and marks a slab in the air duct, or reports that the duct could not be searched.
-pub(super) fn search_duct(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
+pub(super) fn search_duct(
+    study: &Study<'_>,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+    findings: &mut Vec<Finding>,
+) {
     let Study { grid, load, .. } = study;
     if study.scene.view == View::Above || (load.machinery.is_none() && !load.reefer_declared) {
         return;
@@ -79,10 +93,10 @@ pub(super) fn search_duct(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_
                 raise_narcotics(
                     slab.log_ratio,
                     "a slab in the air duct of the reefer unit",
-                    own,
+                    weights,
                     findings,
                 );
-                marks.in_duct(&slab.block);
+                marks.add_in_duct(&slab.block);
             }
         }
         None if load.reefer_declared => {

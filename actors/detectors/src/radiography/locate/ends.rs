@@ -3,28 +3,28 @@
 use std::ops::Range;
 
 use super::roof::{Roof, regression};
-use super::{AIR_MAX, Body, Frame, Raster, Side, cells, quantile, sampled};
+use super::{AIR_MAX, ContainerBody, Frame, Raster, Side, cells, quantile, sampled};
 
 /// The minimum length obscured by the doors, front wall and corner posts at each end. `END_MAX_MM` is the maximum.
 pub(in crate::radiography) const END_MM: f64 = 120.0;
 const END_MAX_MM: f64 = 300.0;
 /// A post's minimum areal mass in excess of the walls, in g/cm².
-const POST_MIN: f32 = 4.0;
+const MIN_POST_EXCESS: f32 = 4.0;
 /// Doors with their frame and bars are at least this many times as heavy as a front wall.
 const DOOR_RATIO: f32 = 1.5;
 /// The search radius for tracing a leaning end.
-const LEAN_REACH_MM: f64 = 300.0;
+const LEAN_SEARCH_MM: f64 = 300.0;
 /// The fraction of the height below the roof that is normally free of cargo.
 const HEADROOM_SHARE: f64 = 0.15;
 
 /// Returns the rightward shift of the ends in columns per row. Returns 0 unless the roof is tilted and the ends lean
 /// accordingly.
-pub(super) fn lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: usize) -> f64 {
+pub(super) fn estimate_lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: usize) -> f64 {
     if frame.is_level() {
         return 0.0;
     }
-    let reach = cells(LEAN_REACH_MM, raster.cell_mm().0);
-    let of_end = |outwards: Vec<usize>| {
+    let radius = cells(LEAN_SEARCH_MM, raster.cell_mm().0);
+    let fit_end = |outwards: Vec<usize>| {
         let edge = |row| {
             let is_air = |column: &&usize| frame.areal(raster, **column, row).is_some_and(|areal| areal < AIR_MAX);
             Some((row as f64, *outwards.iter().find(is_air)? as f64))
@@ -34,12 +34,12 @@ pub(super) fn lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: 
             .filter(|_| points.len() * 2 > rows)
             .map(|(_, lean)| lean)
     };
-    let left = of_end(
-        (columns.start.saturating_sub(reach)..columns.start + reach)
+    let left = fit_end(
+        (columns.start.saturating_sub(radius)..columns.start + radius)
             .rev()
             .collect(),
     );
-    let right = of_end((columns.end - reach..columns.end + reach).collect());
+    let right = fit_end((columns.end - radius..columns.end + radius).collect());
     let lean = match (left, right) {
         (Some(left), Some(right)) => left.midpoint(right),
         (one, other) => one.or(other).unwrap_or(0.0),
@@ -49,7 +49,7 @@ pub(super) fn lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: 
 }
 
 /// Detects corner posts. Unlike cargo, a post spans the full height from roof to floor.
-pub(super) struct Posts<'a> {
+pub(super) struct PostDetector<'a> {
     raster: &'a Raster,
     frame: Frame,
     roof: &'a Roof,
@@ -58,8 +58,8 @@ pub(super) struct Posts<'a> {
     walls: f32,
 }
 
-impl<'a> Posts<'a> {
-    pub(super) fn of(raster: &'a Raster, frame: Frame, roof: &'a Roof, rows: usize) -> Option<Self> {
+impl<'a> PostDetector<'a> {
+    pub(super) fn new(raster: &'a Raster, frame: Frame, roof: &'a Roof, rows: usize) -> Option<Self> {
         let posts = Self {
             raster,
             frame,
@@ -81,57 +81,62 @@ impl<'a> Posts<'a> {
         quantile(rows.filter_map(|row| self.frame.areal(self.raster, column, row)), 0.05)
     }
 
-    fn is_at(&self, side: Side, depth: usize) -> bool {
-        self.lightest(inward(&self.roof.columns, side, depth))
-            .is_some_and(|areal| areal > self.walls + POST_MIN)
+    fn has_post(&self, side: Side, depth: usize) -> bool {
+        self.lightest(column_at_depth(&self.roof.columns, side, depth))
+            .is_some_and(|areal| areal > self.walls + MIN_POST_EXCESS)
     }
 
     /// Returns whether the left and right ends each have a post.
     pub(super) fn at_ends(&self) -> [bool; 2] {
-        let most = cells(END_MAX_MM, self.raster.cell_mm().0);
-        [Side::Left, Side::Right].map(|side| (0..most).any(|depth| self.is_at(side, depth)))
+        let max_depth = cells(END_MAX_MM, self.raster.cell_mm().0);
+        [Side::Left, Side::Right].map(|side| (0..max_depth).any(|depth| self.has_post(side, depth)))
     }
 
     /// Returns whether the column just past the maximum post depth is clear. This distinguishes a post from a tall
     /// stack cut by the image's edge.
-    pub(super) fn is_bare_behind(&self, side: Side) -> bool {
-        !self.is_at(side, cells(END_MAX_MM, self.raster.cell_mm().0))
+    pub(super) fn is_clear_behind(&self, side: Side) -> bool {
+        !self.has_post(side, cells(END_MAX_MM, self.raster.cell_mm().0))
     }
 
     /// Returns the columns between the posts.
     pub(super) fn interior(&self) -> Range<usize> {
         let (columns, cell_mm) = (&self.roof.columns, self.raster.cell_mm().0);
-        let (least, most) = ((END_MM / cell_mm).ceil() as usize, cells(END_MAX_MM, cell_mm));
-        let depth = |side| least + (least..most).take_while(|depth| self.is_at(side, *depth)).count();
+        let (min_depth, max_depth) = ((END_MM / cell_mm).ceil() as usize, cells(END_MAX_MM, cell_mm));
+        let depth = |side| {
+            min_depth
+                + (min_depth..max_depth)
+                    .take_while(|depth| self.has_post(side, *depth))
+                    .count()
+        };
         // The last column received may be mid-container, so only trim if the end or its post is visible.
-        let right = self.roof.ends_seen[1] || (0..least).any(|depth| self.is_at(Side::Right, depth));
-        columns.start + depth(Side::Left)..columns.end - if right { depth(Side::Right) } else { 0 }
+        let has_right_end = self.roof.ends_visible[1] || (0..min_depth).any(|depth| self.has_post(Side::Right, depth));
+        columns.start + depth(Side::Left)..columns.end - if has_right_end { depth(Side::Right) } else { 0 }
     }
 }
 
 /// Returns the front end, if its frame is clearly lighter than the other end, which has the doors.
-pub(super) fn away_from_doors(raster: &Raster, body: &Body) -> Option<Side> {
+pub(super) fn end_opposite_doors(raster: &Raster, body: &ContainerBody) -> Option<Side> {
     let depth = cells(END_MAX_MM, raster.cell_mm().0);
     let mass = |side| -> Option<f32> {
-        let behind = headroom(raster, body, side, depth)?;
+        let behind = headroom_mass(raster, body, side, depth)?;
         (0..depth)
-            .map(|depth| Some((headroom(raster, body, side, depth)? - behind).max(0.0)))
+            .map(|depth| Some((headroom_mass(raster, body, side, depth)? - behind).max(0.0)))
             .sum()
     };
     let (left, right) = (mass(Side::Left)?, mass(Side::Right)?);
-    let clear = body.whole && left.max(right) > DOOR_RATIO * left.min(right) + POST_MIN * depth as f32;
+    let clear = body.complete && left.max(right) > DOOR_RATIO * left.min(right) + MIN_POST_EXCESS * depth as f32;
     clear.then_some(if left < right { Side::Left } else { Side::Right })
 }
 
 /// Returns the areal mass just below the roof, `depth` columns from an end, in g/cm².
-pub(super) fn headroom(raster: &Raster, body: &Body, side: Side, depth: usize) -> Option<f32> {
-    let column = inward(&body.columns, side, depth);
+pub(super) fn headroom_mass(raster: &Raster, body: &ContainerBody, side: Side, depth: usize) -> Option<f32> {
+    let column = column_at_depth(&body.columns, side, depth);
     let rows = 0..(HEADROOM_SHARE * body.rows as f64) as usize;
     quantile(rows.filter_map(|row| body.frame.areal(raster, column, row)), 0.4)
 }
 
 /// Returns the column that is `depth` columns inside an end.
-pub(super) fn inward(columns: &Range<usize>, side: Side, depth: usize) -> usize {
+pub(super) fn column_at_depth(columns: &Range<usize>, side: Side, depth: usize) -> usize {
     match side {
         Side::Left => columns.start + depth,
         Side::Right => columns.end - 1 - depth,

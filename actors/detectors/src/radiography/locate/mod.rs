@@ -18,14 +18,14 @@ mod roof;
 
 use std::ops::Range;
 
-pub(super) use bulkhead::{Bulkhead, EVAPORATOR, shares};
+pub(super) use bulkhead::{Bulkhead, EVAPORATOR, scale_range};
 pub(super) use ends::END_MM;
-pub(super) use floor::Floor;
-pub(super) use reefer::Unit;
+pub(super) use floor::FloorSource;
+pub(super) use reefer::ReeferUnit;
 
 use super::View;
 use super::raster::Raster;
-use ends::Posts;
+use ends::PostDetector;
 use roof::{Roof, Skyline};
 
 /// Areal mass below this value in g/cm² counts as air. It is a third of the walls' mass.
@@ -101,7 +101,7 @@ impl Frame {
 
 /// The geometry of one located container, in cells.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Body {
+pub(super) struct ContainerBody {
     /// Row 0 is just below the roof.
     pub(super) frame: Frame,
     /// The container's full length.
@@ -109,23 +109,23 @@ pub(super) struct Body {
     /// `columns` without the corner posts and doors.
     pub(super) interior: Range<usize>,
     /// Whether both ends are visible, so the length is known.
-    pub(super) whole: bool,
+    pub(super) complete: bool,
     /// Whether a corner post is visible at the left and right ends.
     pub(super) posts: [bool; 2],
     /// The roof's thickness. These rows lie above `frame`.
     pub(super) roof_rows: usize,
     /// The interior height, from below the roof to the floor.
     pub(super) rows: usize,
-    pub(super) floor: Floor,
+    pub(super) floor: FloorSource,
 }
 
 /// The containers, cab and refrigeration unit located in an image.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Vehicle {
     /// One or two containers, from left to right.
-    pub(super) bodies: Vec<Body>,
+    pub(super) bodies: Vec<ContainerBody>,
     /// A possible refrigeration unit at one of the outer ends.
-    pub(super) unit: Option<Unit>,
+    pub(super) unit: Option<ReeferUnit>,
     /// The end with the cab, or else the end opposite the doors. `None` if neither is visible.
     pub(super) front: Option<Side>,
     cab: Option<Side>,
@@ -151,36 +151,39 @@ impl Vehicle {
             roofs = twins.to_vec();
         }
         roofs.sort_by_key(|roof| roof.columns.start);
-        let carried = roofs.first()?.columns.start..roofs.last()?.columns.end;
+        let combined_columns = roofs.first()?.columns.start..roofs.last()?.columns.end;
         let bodies = roofs
             .iter()
-            .filter_map(|roof| Body::under(roof, &carried, raster, &skyline, view));
-        let mut bodies: Vec<Body> = bodies.collect();
+            .filter_map(|roof| ContainerBody::from_roof(roof, &combined_columns, raster, &skyline, view));
+        let mut bodies: Vec<ContainerBody> = bodies.collect();
         if let (View::Side, [left, right]) = (view, bodies.as_mut_slice()) {
-            floor::level_with_twin(raster, left, right);
-            floor::level_with_twin(raster, right, left);
+            floor::align_with_twin(raster, left, right);
+            floor::align_with_twin(raster, right, left);
         }
         let (first, last) = (bodies.first()?, bodies.last()?);
-        let tall = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
-        let (left, right) = (tall(0..first.columns.start), tall(last.columns.end..raster.columns()));
+        let tall_length_mm = |columns| skyline.tall_columns(columns) as f64 * raster.cell_mm().0;
+        let (left, right) = (
+            tall_length_mm(0..first.columns.start),
+            tall_length_mm(last.columns.end..raster.columns()),
+        );
         let cab = (left.max(right) >= CAB_MIN_MM).then_some(if left >= right { Side::Left } else { Side::Right });
-        Self::carrying(bodies, cab, raster, view)
+        Self::from_bodies(bodies, cab, raster, view)
     }
 
     /// Returns this vehicle with `body` as its only container.
-    pub(super) fn with_only(&self, body: &Body, raster: &Raster, view: View) -> Option<Self> {
-        Self::carrying(vec![body.clone()], self.cab, raster, view)
+    pub(super) fn with_only(&self, body: &ContainerBody, raster: &Raster, view: View) -> Option<Self> {
+        Self::from_bodies(vec![body.clone()], self.cab, raster, view)
     }
 
-    fn carrying(bodies: Vec<Body>, cab: Option<Side>, raster: &Raster, view: View) -> Option<Self> {
+    fn from_bodies(bodies: Vec<ContainerBody>, cab: Option<Side>, raster: &Raster, view: View) -> Option<Self> {
         let (first, last) = (bodies.first()?, bodies.last()?);
         let front = match view {
-            View::Side => cab.or_else(|| ends::away_from_doors(raster, first)),
+            View::Side => cab.or_else(|| ends::end_opposite_doors(raster, first)),
             View::Above => cab,
         };
         Some(Self {
-            unit: Unit::find(raster, [first, last], cab, view)
-                .or_else(|| Some(Unit::presumed(raster, [first, last], front?))),
+            unit: ReeferUnit::find(raster, [first, last], cab, view)
+                .or_else(|| Some(ReeferUnit::presumed(raster, [first, last], front?))),
             front,
             cab,
             bodies,
@@ -197,25 +200,32 @@ fn is_short_twin(roof: &Roof, other: &Roof, raster: &Raster, skyline: &Skyline) 
         roof.columns.start
     };
     let [own_row, other_row] = [roof, other].map(|roof| roof.frame.in_image(facing as f64, 0.0).1);
-    let carried = roof.columns.start.min(other.columns.start)..roof.columns.end.max(other.columns.end);
+    let combined_columns = roof.columns.start.min(other.columns.start)..roof.columns.end.max(other.columns.end);
     (own_row - other_row).abs() * raster.cell_mm().1 <= TWIN_STEP_MM
-        && Body::under(roof, &carried, raster, skyline, View::Side).is_some_and(|body| body.posts == roof.ends_seen)
+        && ContainerBody::from_roof(roof, &combined_columns, raster, skyline, View::Side)
+            .is_some_and(|body| body.posts == roof.ends_visible)
 }
 
-impl Body {
-    fn under(roof: &Roof, carried: &Range<usize>, raster: &Raster, skyline: &Skyline, view: View) -> Option<Self> {
+impl ContainerBody {
+    fn from_roof(
+        roof: &Roof,
+        combined_columns: &Range<usize>,
+        raster: &Raster,
+        skyline: &Skyline,
+        view: View,
+    ) -> Option<Self> {
         // A shape with no air around it only counts as a container if the scanner reports container rows.
-        if !roof.has_air_above() && !roof.ends_seen.contains(&true) && raster.stated_rows().is_none() {
+        if !roof.has_air_above() && !roof.ends_visible.contains(&true) && raster.reported_rows().is_none() {
             return None;
         }
         let roof_rows = roof.thickness(raster);
         let frame = roof.frame.lowered(roof_rows);
-        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, carried, view)?;
+        let (rows, floor) = floor::find(raster, skyline, frame, &roof.columns, combined_columns, view)?;
         let frame = Frame {
-            lean: ends::lean(raster, frame, &roof.columns, rows),
+            lean: ends::estimate_lean(raster, frame, &roof.columns, rows),
             ..frame
         };
-        let ends = Posts::of(raster, frame, roof, rows)?;
+        let ends = PostDetector::new(raster, frame, roof, rows)?;
         let posts = ends.at_ends();
         // A cropped image padded with white appears to have air beyond the cut, but has no post or chassis there.
         let beyond = [
@@ -225,15 +235,15 @@ impl Body {
         let padded =
             |end: usize| view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(beyond[end].clone());
         // The beam may switch on just as the first post reaches it.
-        let flush = view == View::Side
-            && roof.ends_seen == [false, true]
+        let starts_at_post = view == View::Side
+            && roof.ends_visible == [false, true]
             && posts == [true; 2]
-            && ends.is_bare_behind(Side::Left);
+            && ends.is_clear_behind(Side::Left);
         Some(Self {
             frame,
             columns: roof.columns.clone(),
             interior: ends.interior(),
-            whole: flush || (roof.ends_seen == [true; 2] && !padded(0) && !padded(1)),
+            complete: starts_at_post || (roof.ends_visible == [true; 2] && !padded(0) && !padded(1)),
             posts,
             roof_rows,
             rows,
@@ -248,10 +258,10 @@ fn sampled(columns: &Range<usize>) -> impl Iterator<Item = usize> + Clone + use<
 }
 
 /// Returns the quantile at `fraction`, or `None` if there are no values.
-fn quantile(values: impl Iterator<Item = f32>, share: f32) -> Option<f32> {
+fn quantile(values: impl Iterator<Item = f32>, fraction: f32) -> Option<f32> {
     let mut values: Vec<f32> = values.collect();
-    let at = (values.len().checked_sub(1)? as f32 * share).round() as usize;
-    Some(*values.select_nth_unstable_by(at, f32::total_cmp).1)
+    let index = (values.len().checked_sub(1)? as f32 * fraction).round() as usize;
+    Some(*values.select_nth_unstable_by(index, f32::total_cmp).1)
 }
 
 /// Converts a length to the nearest number of cells, with a minimum of 1.

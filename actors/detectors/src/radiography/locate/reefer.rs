@@ -3,38 +3,38 @@
 
 use std::ops::Range;
 
-use super::ends::{END_MM, headroom, inward};
-use super::{Body, Bulkhead, Raster, Side, View, cells, quantile};
+use super::ends::{END_MM, column_at_depth, headroom_mass};
+use super::{Bulkhead, ContainerBody, Raster, Side, View, cells, quantile};
 
 /// Distance ranges from the container's end: the core that any unit fills, the possible bulkhead positions, and the
 /// cargo space.
 const CORE_MM: (f64, f64) = (200.0, 400.0);
 const BULKHEAD_MM: (f64, f64) = (400.0, 850.0);
-const BEHIND_MM: (f64, f64) = (900.0, 1_800.0);
+const CARGO_MM: (f64, f64) = (900.0, 1_800.0);
 /// A fan motor's distance range from the end, followed by its minimum mass relative to its surroundings.
 const MOTOR_MM: (f64, f64) = (120.0, 450.0);
-const SPOT_MIN: f32 = 1.25;
+const MIN_MOTOR_RATIO: f32 = 1.25;
 /// The assumed depth of a unit whose bulkhead is not visible.
-const USUAL_MM: f64 = 560.0;
+const DEFAULT_DEPTH_MM: f64 = 560.0;
 /// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². An excess of `BULKHEAD_EVIDENT`
 /// rules out a dry container's gusset.
 const BULKHEAD_MIN: f32 = 2.5;
 const BULKHEAD_EVIDENT: f32 = 5.0;
 /// A bulkhead's minimum excess in a top view, where the beam traverses its full height, in g/cm².
-const BULKHEAD_ABOVE: f32 = 15.0;
-const THIN_MM: f64 = 130.0;
+const BULKHEAD_MIN_TOP_VIEW: f32 = 15.0;
+const MAX_BULKHEAD_WIDTH_MM: f64 = 130.0;
 /// The range of median areal mass for machinery, which is mostly air, in g/cm². Goods behind a false wall are heavier.
-const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=60.0;
+const MACHINERY_MASS: std::ops::RangeInclusive<f32> = 12.0..=60.0;
 /// Machinery is vertically uneven: the mass ratio of its heavy rows to its light rows is at least this value.
-const UNEVEN_MIN: f32 = 1.8;
+const MIN_ROW_RATIO: f32 = 1.8;
 /// The ratio needed to accept an undeclared unit in a top view, where a stack of mixed goods looks similar.
-const UNEVEN_EVIDENT: f32 = 3.5;
+const EVIDENT_ROW_RATIO: f32 = 3.5;
 /// Score multiplier for an end with visible machinery. It is small because packets can hide the machinery.
-const MACHINERY_COUNTS: f32 = 2.0;
+const MACHINERY_BONUS: f32 = 2.0;
 
 /// A possible refrigeration unit.
 #[derive(Debug, Clone, PartialEq)]
-pub(in crate::radiography) struct Unit {
+pub(in crate::radiography) struct ReeferUnit {
     pub(in crate::radiography) side: Side,
     /// The columns from just past the corner post to just past the bulkhead.
     pub(in crate::radiography) columns: Range<usize>,
@@ -45,83 +45,92 @@ pub(in crate::radiography) struct Unit {
 }
 
 /// A candidate unit at one end of a container.
-struct Sighting {
-    unit: Unit,
+struct UnitCandidate {
+    unit: ReeferUnit,
     /// The candidate's contrast, in g/cm².
     excess: f32,
 }
 
-impl Unit {
+impl ReeferUnit {
     /// Returns the most likely unit at the containers' outer ends.
-    pub(super) fn find(raster: &Raster, [left, right]: [&Body; 2], cab: Option<Side>, view: View) -> Option<Self> {
-        let rough = Self::by_headroom(raster, [left, right], cab, view);
-        let ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| End { raster, body, side });
+    pub(super) fn find(
+        raster: &Raster,
+        [left, right]: [&ContainerBody; 2],
+        cab: Option<Side>,
+        view: View,
+    ) -> Option<Self> {
+        let coarse = Self::find_coarse(raster, [left, right], cab, view);
+        let ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| ContainerEnd { raster, body, side });
         let bulkheads = ends.iter().filter(|end| {
             // The fine search is slow, so only run it at plausible ends.
-            view == View::Side && (rough.as_ref().is_some_and(|unit| unit.side == end.side) || end.has_a_spot())
+            view == View::Side
+                && (coarse.as_ref().is_some_and(|unit| unit.side == end.side) || end.may_have_fan_motor())
         });
         let bulkheads = bulkheads.filter_map(|end| {
             let bulkhead = Bulkhead::find(raster, end.body, end.side)?;
-            let elsewhere = rough.as_ref().is_some_and(|unit| unit.evident && unit.side != end.side);
-            (bulkhead.is_evident() || !elsewhere).then_some((end, bulkhead))
+            let evident_at_other_end = coarse
+                .as_ref()
+                .is_some_and(|unit| unit.evident && unit.side != end.side);
+            (bulkhead.is_evident() || !evident_at_other_end).then_some((end, bulkhead))
         });
         let Some((end, bulkhead)) = bulkheads.max_by(|a, b| a.1.contrast().total_cmp(&b.1.contrast())) else {
-            return rough;
+            return coarse;
         };
-        let rough = rough.filter(|unit| unit.side == end.side && (unit.evident || !bulkhead.is_evident()));
+        let coarse = coarse.filter(|unit| unit.side == end.side && (unit.evident || !bulkhead.is_evident()));
         let depth = cells(bulkhead.depth_mm(), raster.cell_mm().0);
-        let unit = rough.unwrap_or_else(|| end.unit(Some(depth), bulkhead.is_evident()));
+        let unit = coarse.unwrap_or_else(|| end.unit(Some(depth), bulkhead.is_evident()));
         Some(Self {
             bulkhead: Some(bulkhead),
             ..unit
         })
     }
 
-    fn by_headroom(raster: &Raster, [left, right]: [&Body; 2], cab: Option<Side>, view: View) -> Option<Self> {
+    fn find_coarse(raster: &Raster, [left, right]: [&ContainerBody; 2], cab: Option<Side>, view: View) -> Option<Self> {
         let ends = [(Side::Left, left), (Side::Right, right)].into_iter();
-        let sightings = ends.filter_map(|(side, body)| {
-            let end = End { raster, body, side };
-            let sighting = match view {
+        let candidates = ends.filter_map(|(side, body)| {
+            let end = ContainerEnd { raster, body, side };
+            let candidate = match view {
                 View::Side => end
-                    .seen_from_the_side()
-                    .filter(|seen| seen.unit.evident || cab.is_none_or(|cab| cab == side)),
+                    .detect_in_side_view()
+                    .filter(|found| found.unit.evident || cab.is_none_or(|cab| cab == side)),
                 // The front passes the beam first.
-                View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.seen_from_above())?,
+                View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.detect_in_top_view())?,
             }?;
             // The gusset behind the doors has as much contrast as a bulkhead, but no machinery next to it.
-            let weight = if end.shows_machinery() { MACHINERY_COUNTS } else { 1.0 };
+            let weight = if end.shows_machinery() { MACHINERY_BONUS } else { 1.0 };
             Some((
-                (sighting.unit.evident, !end.is_bare()),
-                weight * sighting.excess,
-                sighting.unit,
+                (candidate.unit.evident, !end.is_too_light()),
+                weight * candidate.excess,
+                candidate.unit,
             ))
         });
-        let best = sightings.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        let best = candidates.max_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
         best.map(|(_, _, unit)| unit)
     }
 
     /// Returns the assumed position of an undetected unit: the front, unless only the front is too light for machinery.
-    pub(super) fn presumed(raster: &Raster, [left, right]: [&Body; 2], front: Side) -> Self {
-        let mut ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| End { raster, body, side });
+    pub(super) fn presumed(raster: &Raster, [left, right]: [&ContainerBody; 2], front: Side) -> Self {
+        let mut ends =
+            [(Side::Left, left), (Side::Right, right)].map(|(side, body)| ContainerEnd { raster, body, side });
         if front == Side::Right {
             ends.reverse();
         }
-        ends[usize::from(ends[0].is_bare() && !ends[1].is_bare())].unit(None, false)
+        ends[usize::from(ends[0].is_too_light() && !ends[1].is_too_light())].unit(None, false)
     }
 }
 
 /// One end of a container. Depths are measured inwards from it, in columns.
-struct End<'a> {
+struct ContainerEnd<'a> {
     raster: &'a Raster,
-    body: &'a Body,
+    body: &'a ContainerBody,
     side: Side,
 }
 
-impl End<'_> {
-    fn seen_from_the_side(&self) -> Option<Sighting> {
-        let top = |depth| headroom(self.raster, self.body, self.side, depth);
-        let behind = |share| quantile(self.depths(BEHIND_MM).filter_map(top), share);
-        let like_machinery = self.shows_machinery();
+impl ContainerEnd<'_> {
+    fn detect_in_side_view(&self) -> Option<UnitCandidate> {
+        let top = |depth| headroom_mass(self.raster, self.body, self.side, depth);
+        let behind = |share| quantile(self.depths(CARGO_MM).filter_map(top), share);
+        let has_machinery = self.shows_machinery();
         let load = behind(0.75)?;
         let profile: Vec<f32> = self
             .depths(BULKHEAD_MM)
@@ -131,29 +140,29 @@ impl End<'_> {
         // Mass that extends past the maximum unit depth is cargo.
         let last = profile
             .iter()
-            .rposition(|here| *here > excess / 3.0)
+            .rposition(|value| *value > excess / 3.0)
             .filter(|last| last + 1 < profile.len());
         let Some(last) = last.filter(|_| excess >= BULKHEAD_MIN) else {
             // A load that reaches the roof hides the bulkhead, and is heavier than the unit.
             let excess = (quantile(self.depths(CORE_MM).filter_map(top), 0.5)? - behind(0.25)?).abs();
-            return (like_machinery && excess >= BULKHEAD_MIN).then(|| Sighting {
+            return (has_machinery && excess >= BULKHEAD_MIN).then(|| UnitCandidate {
                 unit: self.unit(None, false),
                 excess,
             });
         };
         // A real bulkhead is thin, whereas cargo that resembles one is as thick as a carton.
-        let thick = profile.iter().filter(|here| **here > excess / 2.0).count();
-        let thin = thick <= cells(THIN_MM, self.raster.cell_mm().0);
+        let width = profile.iter().filter(|value| **value > excess / 2.0).count();
+        let thin = width <= cells(MAX_BULKHEAD_WIDTH_MM, self.raster.cell_mm().0);
         let bulkhead = self.depths(BULKHEAD_MM).start + last;
-        (thin || like_machinery).then(|| Sighting {
-            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && like_machinery),
+        (thin || has_machinery).then(|| UnitCandidate {
+            unit: self.unit(Some(bulkhead), excess >= BULKHEAD_EVIDENT && has_machinery),
             excess,
         })
     }
 
     /// A top view shows no headroom, so the bulkhead is detected as the first wall-to-wall structure behind the
     /// machinery.
-    fn seen_from_above(&self) -> Option<Sighting> {
+    fn detect_in_top_view(&self) -> Option<UnitCandidate> {
         let rows = self.body.rows;
         let across = |depth| {
             quantile(
@@ -165,51 +174,55 @@ impl End<'_> {
         let mut excesses = self
             .depths(BULKHEAD_MM)
             .filter_map(|depth| Some((depth, across(depth)? - core)));
-        let (bulkhead, excess) = excesses.find(|(_, excess)| *excess >= BULKHEAD_ABOVE)?;
-        self.is_like_machinery(0..rows, UNEVEN_MIN).then(|| Sighting {
-            unit: self.unit(Some(bulkhead), self.is_like_machinery(0..rows, UNEVEN_EVIDENT)),
+        let (bulkhead, excess) = excesses.find(|(_, excess)| *excess >= BULKHEAD_MIN_TOP_VIEW)?;
+        self.resembles_machinery(0..rows, MIN_ROW_RATIO).then(|| UnitCandidate {
+            unit: self.unit(Some(bulkhead), self.resembles_machinery(0..rows, EVIDENT_ROW_RATIO)),
             excess,
         })
     }
 
     /// Returns whether the upper half has a dense spot that could be a fan motor.
-    fn has_a_spot(&self) -> bool {
+    fn may_have_fan_motor(&self) -> bool {
         let (beside, above) = (
             cells(90.0, self.raster.cell_mm().0),
             cells(150.0, self.raster.cell_mm().1),
         );
         let is_spot = |depth: usize, row: usize| {
-            let most = self.areal(depth, row).map(|own| (own - BULKHEAD_MIN) / SPOT_MIN);
+            let neighbour_limit = self
+                .areal(depth, row)
+                .map(|mass| (mass - BULKHEAD_MIN) / MIN_MOTOR_RATIO);
             let around = [
                 (depth, row + above),
                 (depth - beside, row),
                 (depth + beside, row),
                 (depth, row - above),
             ];
-            around.iter().all(|&(depth, row)| self.areal(depth, row) < most)
+            around
+                .iter()
+                .all(|&(depth, row)| self.areal(depth, row) < neighbour_limit)
         };
         self.depths(MOTOR_MM)
             .any(|depth| (above..self.body.rows / 2).any(|row| is_spot(depth, row)))
     }
 
     /// Returns whether this end is too light to contain machinery.
-    fn is_bare(&self) -> bool {
+    fn is_too_light(&self) -> bool {
         let cells = self
             .depths(CORE_MM)
             .flat_map(|depth| (0..self.body.rows).map(move |row| (depth, row)));
         quantile(cells.filter_map(|(depth, row)| self.areal(depth, row)), 0.5)
-            .is_some_and(|median| median < *MACHINERY.start())
+            .is_some_and(|median| median < *MACHINERY_MASS.start())
     }
 
     /// Checks for machinery in a side view. Skips the top rows, where a fan beam only crosses a corner of the
     /// container.
     fn shows_machinery(&self) -> bool {
-        self.is_like_machinery(self.body.rows / 4..self.body.rows, UNEVEN_MIN)
+        self.resembles_machinery(self.body.rows / 4..self.body.rows, MIN_ROW_RATIO)
     }
 
-    fn is_like_machinery(&self, rows: Range<usize>, uneven: f32) -> bool {
+    fn resembles_machinery(&self, rows: Range<usize>, min_ratio: f32) -> bool {
         let depths = self.depths(CORE_MM);
-        let of_row = |row| {
+        let row_mean = |row| {
             Some(
                 depths
                     .clone()
@@ -218,20 +231,20 @@ impl End<'_> {
                     / depths.len() as f32,
             )
         };
-        let core: Vec<f32> = rows.filter_map(of_row).collect();
+        let core: Vec<f32> = rows.filter_map(row_mean).collect();
         match [0.1, 0.5, 0.9].map(|share| quantile(core.iter().copied(), share)) {
-            [Some(light), Some(median), Some(heavy)] => MACHINERY.contains(&median) && heavy >= uneven * light,
+            [Some(light), Some(median), Some(heavy)] => MACHINERY_MASS.contains(&median) && heavy >= min_ratio * light,
             _ => false,
         }
     }
 
     /// Builds a unit with its bulkhead at the given depth, or at the default depth.
-    fn unit(&self, bulkhead: Option<usize>, evident: bool) -> Unit {
+    fn unit(&self, bulkhead: Option<usize>, evident: bool) -> ReeferUnit {
         let cell_mm = self.raster.cell_mm().0;
         // Include one extra column, since the bulkhead may straddle two.
-        let depth = bulkhead.unwrap_or(cells(USUAL_MM, cell_mm)) + 2;
+        let depth = bulkhead.unwrap_or(cells(DEFAULT_DEPTH_MM, cell_mm)) + 2;
         let (post, Range { start, end }) = ((END_MM / cell_mm).ceil() as usize, self.body.columns.clone());
-        Unit {
+        ReeferUnit {
             side: self.side,
             columns: match self.side {
                 Side::Left => start + post..start + depth,
@@ -250,6 +263,6 @@ impl End<'_> {
     fn areal(&self, depth: usize, row: usize) -> Option<f32> {
         self.body
             .frame
-            .areal(self.raster, inward(&self.body.columns, self.side, depth), row)
+            .areal(self.raster, column_at_depth(&self.body.columns, self.side, depth), row)
     }
 }

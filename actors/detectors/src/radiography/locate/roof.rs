@@ -10,16 +10,16 @@ const SOLID_ROWS: usize = 3;
 /// image.
 const TALL_SHARE: f32 = 0.35;
 /// A roof's maximum deviation from a straight line. Allows for sag and protruding corner castings.
-const STRAIGHT_ROWS: f64 = 2.2;
+const LINE_TOLERANCE_ROWS: f64 = 2.2;
 /// The maximum roof slope, in rows per column.
 const SLOPE_MAX: f64 = 0.12;
 /// About this many points are sampled, and each pair defines a candidate line.
 const TRIAL_POINTS: usize = 12;
 /// Dents up to this length do not interrupt a roof.
-const DENT_MM: f64 = 150.0;
+const MAX_DENT_MM: f64 = 150.0;
 /// The maximum thickness of the roof and its rail, followed by their minimum excess over the rows below, in g/cm².
 const THICKNESS_MAX_MM: f64 = 180.0;
-const RAIL_MIN: f32 = 1.0;
+const MIN_RAIL_CONTRAST: f32 = 1.0;
 /// The minimum combined length of two containers. Their joint must be within `JOINT_OFF_CENTRE` times their length from
 /// the middle.
 const TWINS_MIN_MM: f64 = 7_500.0;
@@ -31,7 +31,7 @@ const CASTING_RATIO: f32 = 2.2;
 const JOINT_MM: std::ops::RangeInclusive<f64> = 150.0..=800.0;
 
 /// The beam was off if every cell in a column appears to exceed this mass, in g/cm².
-const BEAM_OFF: f32 = 90.0;
+const BEAM_OFF_MASS: f32 = 90.0;
 
 /// The top of the silhouette in one column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,25 +57,25 @@ pub(super) struct Roof {
     pub(super) frame: Frame,
     pub(super) columns: Range<usize>,
     /// Whether the image extends beyond the left and right ends.
-    pub(super) ends_seen: [bool; 2],
+    pub(super) ends_visible: [bool; 2],
 }
 
 impl Skyline {
     pub(super) fn trace(raster: &Raster) -> Self {
         let top = |column| {
-            let (mut seen, mut first, mut solid) = (false, 0, 0);
+            let (mut has_data, mut first, mut solid) = (false, 0, 0);
             for row in 0..raster.rows() {
                 let Some(areal) = raster.areal(column, row) else {
                     continue;
                 };
-                seen = true;
+                has_data = true;
                 first = if solid == 0 { row } else { first };
                 solid = if areal < AIR_MAX { 0 } else { solid + 1 };
                 if solid == SOLID_ROWS {
                     return Top::Row(first);
                 }
             }
-            if seen { Top::Air } else { Top::Missing }
+            if has_data { Top::Air } else { Top::Missing }
         };
         let mut skyline = Self {
             tops: (0..raster.columns()).map(top).collect(),
@@ -98,7 +98,7 @@ impl Skyline {
     /// while the beam is off. `inwards` iterates over the columns from that edge.
     fn drop_beam_off(&mut self, raster: &Raster, inwards: impl Iterator<Item = usize> + Clone) {
         let is_off = |column: &usize| {
-            (0..raster.rows()).all(|row| raster.areal(*column, row).is_none_or(|areal| areal > BEAM_OFF))
+            (0..raster.rows()).all(|row| raster.areal(*column, row).is_none_or(|areal| areal > BEAM_OFF_MASS))
         };
         let mut band = inwards.clone().take_while(is_off).count();
         let mut next = inwards
@@ -122,13 +122,13 @@ impl Skyline {
         }
     }
 
-    fn tall(&self, column: usize) -> Option<usize> {
+    fn top_if_tall(&self, column: usize) -> Option<usize> {
         self.row(column).filter(|row| *row <= self.tall_row)
     }
 
     /// Counts the columns that are as tall as a container or cab.
     pub(super) fn tall_columns(&self, columns: Range<usize>) -> usize {
-        columns.filter_map(|column| self.tall(column)).count()
+        columns.filter_map(|column| self.top_if_tall(column)).count()
     }
 
     /// All roofs that are long enough for a container.
@@ -137,7 +137,7 @@ impl Skyline {
         let mut pending = Vec::new();
         let mut first = 0;
         for end in 0..=self.tops.len() {
-            if self.tall(end).is_none() && self.tops.get(end) != Some(&Top::Missing) {
+            if self.top_if_tall(end).is_none() && self.tops.get(end) != Some(&Top::Missing) {
                 pending.push(first..end);
                 first = end + 1;
             }
@@ -147,7 +147,7 @@ impl Skyline {
             if span.len() < shortest {
                 continue;
             }
-            let Some(roof) = self.roof_within(&span, cells(DENT_MM, raster.cell_mm().0)) else {
+            let Some(roof) = self.roof_within(&span, cells(MAX_DENT_MM, raster.cell_mm().0)) else {
                 continue;
             };
             if roof.columns.len() >= shortest {
@@ -159,15 +159,15 @@ impl Skyline {
     }
 
     /// Returns the longest straight segment in `span`. Objects above the line do not interrupt it.
-    fn roof_within(&self, span: &Range<usize>, dent: usize) -> Option<Roof> {
+    fn roof_within(&self, span: &Range<usize>, max_dent: usize) -> Option<Roof> {
         let line = self.best_line(span)?;
         let (mut longest, mut run, mut below) = (0..0, None::<usize>, 0);
         for (column, row) in span.clone().filter_map(|column| Some((column, self.row(column)?))) {
-            let off = row as f64 - line.in_image(column as f64, 0.0).1;
-            if off > STRAIGHT_ROWS {
+            let offset = row as f64 - line.in_image(column as f64, 0.0).1;
+            if offset > LINE_TOLERANCE_ROWS {
                 below += 1;
-                run = run.filter(|_| below <= dent);
-            } else if off >= -STRAIGHT_ROWS {
+                run = run.filter(|_| below <= max_dent);
+            } else if offset >= -LINE_TOLERANCE_ROWS {
                 below = 0;
                 let first = *run.get_or_insert(column);
                 if column + 1 - first > longest.len() {
@@ -175,14 +175,14 @@ impl Skyline {
                 }
             }
         }
-        let seen = |column: Option<usize>| {
+        let has_data = |column: Option<usize>| {
             column
                 .and_then(|at| self.tops.get(at))
                 .is_some_and(|top| *top != Top::Missing)
         };
         Some(Roof {
-            frame: self.fitted(&longest, line)?,
-            ends_seen: [seen(longest.start.checked_sub(1)), seen(Some(longest.end))],
+            frame: self.refine_line(&longest, line)?,
+            ends_visible: [has_data(longest.start.checked_sub(1)), has_data(Some(longest.end))],
             columns: longest,
         })
     }
@@ -207,19 +207,19 @@ impl Skyline {
             }
         });
         let misfit = |line: &Frame| -> f64 {
-            let off = |(x, y): &(f64, f64)| (y - line.in_image(*x, 0.0).1).abs().min(STRAIGHT_ROWS);
-            points.iter().map(off).sum()
+            let error = |(x, y): &(f64, f64)| (y - line.in_image(*x, 0.0).1).abs().min(LINE_TOLERANCE_ROWS);
+            points.iter().map(error).sum()
         };
         let scored = lines
             .filter(|line| line.slope.abs() <= SLOPE_MAX)
             .map(|line| (misfit(&line), line));
-        self.fitted(span, scored.min_by(|a, b| a.0.total_cmp(&b.0))?.1)
+        self.refine_line(span, scored.min_by(|a, b| a.0.total_cmp(&b.0))?.1)
     }
 
     /// Fits a least-squares line to the points close to `initial`. Snaps to level if the total rise is under one row.
-    fn fitted(&self, columns: &Range<usize>, near: Frame) -> Option<Frame> {
+    fn refine_line(&self, columns: &Range<usize>, initial: Frame) -> Option<Frame> {
         let mut points = self.points(columns.clone());
-        points.retain(|(x, y)| (y - near.in_image(*x, 0.0).1).abs() <= STRAIGHT_ROWS);
+        points.retain(|(x, y)| (y - initial.in_image(*x, 0.0).1).abs() <= LINE_TOLERANCE_ROWS);
         let (top, slope) = regression(&points)?;
         if slope.abs() * (columns.len() as f64) < 1.0 {
             let row = quantile(points.iter().map(|(_, y)| *y as f32), 0.5)?;
@@ -231,7 +231,7 @@ impl Skyline {
 
 /// Returns the intercept and slope of the least-squares line, or `None` unless at least two x values differ.
 pub(super) fn regression(points: &[(f64, f64)]) -> Option<(f64, f64)> {
-    let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
+    let mean = |coordinate: fn(&(f64, f64)) -> f64| points.iter().map(coordinate).sum::<f64>() / points.len() as f64;
     let (mean_x, mean_y) = (mean(|point| point.0), mean(|point| point.1));
     let (xx, xy) = points.iter().fold((0.0, 0.0), |(xx, xy), (x, y)| {
         (xx + (x - mean_x) * (x - mean_x), xy + (x - mean_x) * (y - mean_y))
@@ -247,17 +247,17 @@ impl Roof {
 
     /// Returns the thickness of the roof and its rail, in rows.
     pub(super) fn thickness(&self, raster: &Raster) -> usize {
-        let of_row = |row| {
+        let row_mass = |row| {
             let along = sampled(&self.columns).filter_map(|column| self.frame.areal(raster, column, row));
             quantile(along, 0.75)
         };
         let profile: Vec<f32> = (0..=cells(THICKNESS_MAX_MM, raster.cell_mm().1))
-            .map_while(of_row)
+            .map_while(row_mass)
             .collect();
         let is_roof = |row: &usize| {
             profile[row + 1..]
                 .iter()
-                .any(|under| profile[*row] > under + RAIL_MIN + 0.1 * under)
+                .any(|under| profile[*row] > under + MIN_RAIL_CONTRAST + 0.1 * under)
         };
         let rows = (0..profile.len()).rfind(is_roof).map_or(0, |row| row + 1);
         // Add a row if the roof is tilted, because its edge cuts through cells and interpolation reads the row above.
@@ -276,27 +276,27 @@ impl Roof {
                 .filter_map(|row| self.frame.areal(raster, column, row))
                 .reduce(f32::max)
         };
-        let usual = quantile(sampled(&self.columns).filter_map(rail), 0.5)?;
-        let unlike = |rail: f32| rail > CASTING_RATIO * usual || rail * CASTING_RATIO < usual;
-        let (middle, reach) = (
+        let median_rail = quantile(sampled(&self.columns).filter_map(rail), 0.5)?;
+        let is_outlier = |rail: f32| rail > CASTING_RATIO * median_rail || rail * CASTING_RATIO < median_rail;
+        let (middle, radius) = (
             start.midpoint(end),
             (JOINT_OFF_CENTRE * self.columns.len() as f64) as usize,
         );
-        let joint: Vec<usize> = (middle - reach..middle + reach)
-            .filter(|column| rail(*column).is_some_and(unlike))
+        let joint: Vec<usize> = (middle - radius..middle + radius)
+            .filter(|column| rail(*column).is_some_and(is_outlier))
             .collect();
         let (first, last) = (*joint.first()?, *joint.last()?);
         let compact = joint.len() * 2 > last - first && JOINT_MM.contains(&((last + 1 - first) as f64 * cell_mm));
-        let at = first.midpoint(last + 1);
-        let part = |columns, ends_seen| Self {
+        let split = first.midpoint(last + 1);
+        let part = |columns, ends_visible| Self {
             frame: self.frame,
             columns,
-            ends_seen,
+            ends_visible,
         };
         compact.then(|| {
             [
-                part(start..at, [self.ends_seen[0], true]),
-                part(at..end, [true, self.ends_seen[1]]),
+                part(start..split, [self.ends_visible[0], true]),
+                part(split..end, [true, self.ends_visible[1]]),
             ]
         })
     }

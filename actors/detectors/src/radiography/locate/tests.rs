@@ -7,7 +7,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, References, RowRange, TRANSMISSION_FULL};
 
-use crate::radiography::goods::Declared;
+use crate::radiography::goods::DeclaredGoods;
 use crate::radiography::load::Load;
 use crate::radiography::{Outline, RadiographyInterpreter, View};
 
@@ -45,7 +45,7 @@ impl Drawing {
         Self::air()
             .with(100..1_650, deck..deck + 45, 0.6)
             .with(100..1_650, deck..deck + 2, 0.05)
-            .with_box(FRONT)
+            .with_container(FRONT)
     }
 
     fn with(mut self, columns: Range<u32>, rows: Range<u32>, transmission: f64) -> Self {
@@ -54,7 +54,7 @@ impl Drawing {
     }
 
     /// Adds a container: walls, an 8 cm roof, floor, front wall and doors.
-    fn with_box(self, front: u32) -> Self {
+    fn with_container(self, front: u32) -> Self {
         let (doors, rows) = (front + 606, CEILING - 8..FLOOR + 16);
         self.with(front..doors, rows.clone(), 0.87)
             .with(front..doors, rows.start..CEILING, 0.7)
@@ -87,11 +87,11 @@ impl Drawing {
                 (x + self.tilt * (y - f64::from(CEILING.midpoint(FLOOR)))) as u32,
                 (y - self.tilt * (x - f64::from(FRONT.midpoint(DOORS)))) as u32,
             );
-            let met = self
+            let covering = self
                 .parts
                 .iter()
                 .filter(|part| part.0.contains(&x) && part.1.contains(&y));
-            (met.map(|part| part.2).product::<f64>() * f64::from(TRANSMISSION_FULL)).round() as u16
+            (covering.map(|part| part.2).product::<f64>() * f64::from(TRANSMISSION_FULL)).round() as u16
         };
         let strip = |first_column: u32| ImageStrip {
             first_column,
@@ -115,8 +115,8 @@ impl Drawing {
         (0..COLUMNS).step_by(100).map(strip).collect()
     }
 
-    fn seen(&self) -> FinishedPass {
-        FinishedPass::of(&self.strips(None), "22G1")
+    fn scan(&self) -> FinishedPass {
+        FinishedPass::new(&self.strips(None), "22G1")
     }
 }
 
@@ -127,7 +127,7 @@ struct FinishedPass {
 }
 
 impl FinishedPass {
-    fn of(strips: &[ImageStrip], size_type: &str) -> Self {
+    fn new(strips: &[ImageStrip], size_type: &str) -> Self {
         let mut interpreter = RadiographyInterpreter::new();
         strips.iter().for_each(|strip| _ = interpreter.push_strip(strip));
         interpreter.finish();
@@ -144,7 +144,13 @@ impl FinishedPass {
 
     fn load(&self) -> Load {
         let grid = self.interpreter.grid.as_ref().unwrap();
-        Load::find(grid, View::Side, &self.manifest, &Declared::of(&self.manifest)).unwrap()
+        Load::find(
+            grid,
+            View::Side,
+            &self.manifest,
+            &DeclaredGoods::from_manifest(&self.manifest),
+        )
+        .unwrap()
     }
 
     fn ability(&self) -> Ability {
@@ -160,19 +166,19 @@ impl FinishedPass {
     /// Asserts that container `index` has the given ends, and that its top and bottom are at most `max_inset` pixels
     /// inside the true rows.
     #[track_caller]
-    fn assert_box(&self, number: usize, ends: Range<u32>, inside: u32) {
-        let [(left, top), _, (right, bottom), _] = self.outline().boxes[number];
+    fn assert_container(&self, index: usize, ends: Range<u32>, max_inset: u32) {
+        let [(left, top), _, (right, bottom), _] = self.outline().boxes[index];
         let found = format!("{left},{top} to {right},{bottom}");
         assert!(
             left.abs_diff(ends.start) <= 3 && right.abs_diff(ends.end) <= 3,
             "{found}"
         );
-        assert!((CEILING..=CEILING + inside).contains(&top), "{found}");
-        assert!((FLOOR - inside..=FLOOR).contains(&bottom), "{found}");
+        assert!((CEILING..=CEILING + max_inset).contains(&top), "{found}");
+        assert!((FLOOR - max_inset..=FLOOR).contains(&bottom), "{found}");
     }
 }
 
-fn each_pixel(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
+fn map_pixels(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
     for strip in strips {
         for (at, pixel) in (0..).zip(&mut strip.energies[0].pixels) {
             *pixel = change(at % ROWS, *pixel);
@@ -181,17 +187,17 @@ fn each_pixel(strips: &mut [ImageStrip], change: impl Fn(u32, u16) -> u16) {
 }
 
 #[test]
-fn cab_chassis_roof_and_floor_are_no_load() {
-    let seen = Drawing::truck().with_cab().seen();
-    seen.assert_box(0, FRONT..DOORS, 3);
-    assert_eq!((seen.ability(), seen.outline().boxes.len()), (Ability::Clear, 1));
-    assert!(seen.load().goods_kg.abs() < 50.0, "{:?}", seen.load());
-    let located = seen.detail(FindingCode::ContainerLocated);
+fn load_excludes_cab_chassis_roof_and_floor() {
+    let pass = Drawing::truck().with_cab().scan();
+    pass.assert_container(0, FRONT..DOORS, 3);
+    assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Clear, 1));
+    assert!(pass.load().goods_kg.abs() < 50.0, "{:?}", pass.load());
+    let located = pass.detail(FindingCode::ContainerLocated);
     assert_eq!(located.unwrap(), "6.1 m container (pixels 399,60 to 1008,297)");
 }
 
 #[test]
-fn a_cab_alone_is_not_weighed_while_the_container_is_still_to_come() {
+fn partial_image_of_cab_yields_no_evidence() {
     let mut interpreter = RadiographyInterpreter::new();
     let strips = Drawing::truck().with_cab().strips(None);
     strips[..4].iter().for_each(|strip| _ = interpreter.push_strip(strip));
@@ -200,7 +206,7 @@ fn a_cab_alone_is_not_weighed_while_the_container_is_still_to_come() {
 }
 
 #[test]
-fn stated_rows_that_are_a_little_wrong_or_include_the_floor_are_corrected() {
+fn inaccurate_reported_rows_are_corrected() {
     for rows in [
         CEILING..FLOOR,
         CEILING - 8..FLOOR + 5,
@@ -208,52 +214,52 @@ fn stated_rows_that_are_a_little_wrong_or_include_the_floor_are_corrected() {
         CEILING - 8..FLOOR + 16,
         0..ROWS,
     ] {
-        let seen = FinishedPass::of(&Drawing::truck().strips(Some(rows.clone())), "22G1");
-        seen.assert_box(0, FRONT..DOORS, 3);
-        assert_eq!(seen.ability(), Ability::Clear, "{rows:?}");
-        assert!(seen.load().goods_kg.abs() < 50.0, "{rows:?}: {:?}", seen.load());
+        let pass = FinishedPass::new(&Drawing::truck().strips(Some(rows.clone())), "22G1");
+        pass.assert_container(0, FRONT..DOORS, 3);
+        assert_eq!(pass.ability(), Ability::Clear, "{rows:?}");
+        assert!(pass.load().goods_kg.abs() < 50.0, "{rows:?}: {:?}", pass.load());
     }
 }
 
 #[test]
-fn a_low_heavy_load_is_not_taken_for_the_stated_floor() {
+fn low_heavy_load_is_not_mistaken_for_floor() {
     let plates = Drawing::truck().with(FRONT + 10..DOORS - 15, FLOOR - 18..FLOOR, 0.002);
-    let seen = FinishedPass::of(&plates.strips(Some(CEILING..FLOOR)), "22G1");
-    seen.assert_box(0, FRONT..DOORS, 0);
-    assert!(seen.load().goods_kg > 1_500.0, "{:?}", seen.load());
+    let pass = FinishedPass::new(&plates.strips(Some(CEILING..FLOOR)), "22G1");
+    pass.assert_container(0, FRONT..DOORS, 0);
+    assert!(pass.load().goods_kg > 1_500.0, "{:?}", pass.load());
 }
 
 #[test]
-fn without_a_chassis_the_stated_floor_holds_unless_the_image_ends_with_it() {
+fn without_chassis_reported_floor_is_only_corrected_at_underside() {
     let floor = |drawing: Drawing, end: u32| {
-        let seen = FinishedPass::of(&drawing.strips(Some(CEILING..end)), "22G1");
-        seen.outline().boxes[0][2].1
+        let pass = FinishedPass::new(&drawing.strips(Some(CEILING..end)), "22G1");
+        pass.outline().boxes[0][2].1
     };
-    let bare = Drawing::air().with(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
-    let bare = bare.with(FRONT..DOORS, FLOOR..FLOOR + 6, 0.001);
+    let no_chassis = Drawing::air().with(FRONT..DOORS, CEILING..FLOOR + 6, 0.87);
+    let no_chassis = no_chassis.with(FRONT..DOORS, FLOOR..FLOOR + 6, 0.001);
     assert_eq!(
-        floor(bare.clone().with(FRONT..DOORS, FLOOR - 6..FLOOR, 0.001), FLOOR),
+        floor(no_chassis.clone().with(FRONT..DOORS, FLOOR - 6..FLOOR, 0.001), FLOOR),
         FLOOR
     );
-    assert!((FLOOR - 3..=FLOOR).contains(&floor(bare, FLOOR + 5)));
+    assert!((FLOOR - 3..=FLOOR).contains(&floor(no_chassis, FLOOR + 5)));
 }
 
 #[test]
-fn under_a_load_that_hides_it_the_floor_is_estimated_from_the_chassis() {
-    let seen = Drawing::truck().with(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002).seen();
-    seen.assert_box(0, FRONT..DOORS, 6);
+fn hidden_floor_is_estimated_from_chassis() {
+    let pass = Drawing::truck().with(FRONT..DOORS, FLOOR - 150..FLOOR, 0.002).scan();
+    pass.assert_container(0, FRONT..DOORS, 6);
 }
 
 #[test]
-fn a_tilted_box_is_made_level_and_its_roof_is_no_unsteady_beam() {
+fn tilted_container_is_rectified_without_unsteady_beam_finding() {
     let level = Drawing::truck().with_goods(0.1);
-    let level_kg = level.seen().load().goods_kg;
+    let level_kg = level.scan().load().goods_kg;
     for tilt in [-0.035, 0.012, 0.035] {
         for rows in [None, Some(CEILING..FLOOR)] {
-            let seen = FinishedPass::of(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
-            assert_eq!(seen.ability(), Ability::Clear, "{tilt}");
-            assert_eq!(seen.detail(FindingCode::BeamUnsteady), None);
-            let [left, right, _, below] = seen.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
+            let pass = FinishedPass::new(&Drawing { tilt, ..level.clone() }.strips(rows), "22G1");
+            assert_eq!(pass.ability(), Ability::Clear, "{tilt}");
+            assert_eq!(pass.detail(FindingCode::BeamUnsteady), None);
+            let [left, right, _, below] = pass.outline().boxes[0].map(|(x, y)| (f64::from(x), f64::from(y)));
             assert!(
                 (right.1 - left.1 - tilt * 606.0).abs() < 3.0,
                 "{tilt}: {left:?} {right:?}"
@@ -262,55 +268,55 @@ fn a_tilted_box_is_made_level_and_its_roof_is_no_unsteady_beam() {
                 (left.0 - below.0 - tilt * 239.0).abs() < 4.0,
                 "{tilt}: {left:?} {below:?}"
             );
-            let kg = seen.load().goods_kg;
+            let kg = pass.load().goods_kg;
             assert!(
                 (kg / level_kg - 1.0).abs() < 0.08,
                 "{tilt}: {kg} {level_kg} {:?}",
-                seen.outline()
+                pass.outline()
             );
         }
     }
 }
 
 #[test]
-fn two_boxes_are_two_loads_whose_mass_is_not_that_of_one_declaration() {
+fn twin_containers_are_split_and_skip_mass_comparison() {
     for gap in [0, 8, 30] {
         let second = DOORS + gap;
-        let seen = Drawing::truck().with_cab().with_box(second).seen();
-        let boxes = seen.outline().boxes;
+        let pass = Drawing::truck().with_cab().with_container(second).scan();
+        let boxes = pass.outline().boxes;
         assert_eq!(boxes.len(), 2, "{gap}");
         assert!(
             boxes[0][1].0.abs_diff(DOORS) <= 6 && boxes[1][0].0.abs_diff(second) <= 6,
             "{boxes:?}"
         );
-        let load = seen.load();
+        let load = pass.load();
         assert!(!load.mass_comparable && load.goods_kg.abs() < 100.0, "{gap}: {load:?}");
-        assert_eq!(seen.ability(), Ability::Clear, "{gap}");
+        assert_eq!(pass.ability(), Ability::Clear, "{gap}");
     }
 }
 
 #[test]
-fn a_reefer_unit_is_a_region_of_its_own_at_either_end_declared_or_not() {
+fn reefer_unit_is_located_at_either_end_even_if_undeclared() {
     for (size_type, mirrored) in [("22R1", false), ("22R1", true), ("22G1", false), ("", true)] {
         let reefer = Drawing {
             mirrored,
             ..Drawing::truck().with_reefer_unit()
         };
-        let seen = FinishedPass::of(&reefer.strips(None), size_type);
-        let [(left, _), (right, _), ..] = seen.outline().reefer_unit.unwrap();
+        let pass = FinishedPass::new(&reefer.strips(None), size_type);
+        let [(left, _), (right, _), ..] = pass.outline().reefer_unit.unwrap();
         let bulkhead = if mirrored { COLUMNS - left } else { right };
         assert!((FRONT + 56..FRONT + 64).contains(&bulkhead), "{size_type}: {bulkhead}");
-        let load = seen.load();
+        let load = pass.load();
         let (from, to) = load.machinery.unwrap();
         assert!(to == load.columns.0 || from == load.columns.1, "{load:?}");
         assert!(load.goods_kg < 50.0, "{load:?}");
-        let located = seen.detail(FindingCode::ContainerLocated).unwrap();
+        let located = pass.detail(FindingCode::ContainerLocated).unwrap();
         assert_eq!(located.contains("undeclared"), size_type != "22R1", "{located}");
     }
 }
 
 #[test]
-fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
+fn door_gusset_is_not_mistaken_for_reefer_unit() {
     let reefer = Drawing::truck()
         .with(FRONT + 10..FRONT + 37, CEILING..FLOOR, 0.5)
         .with(FRONT + 12..FRONT + 37, FLOOR - 50..FLOOR - 5, 0.1)
@@ -331,7 +337,7 @@ fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
                 mirrored,
                 ..drawing.clone()
             };
-            let [(left, _), (right, _), ..] = FinishedPass::of(&drawing.strips(None), "22R1")
+            let [(left, _), (right, _), ..] = FinishedPass::new(&drawing.strips(None), "22R1")
                 .outline()
                 .reefer_unit
                 .unwrap();
@@ -345,14 +351,14 @@ fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
 }
 
 #[test]
-fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin() {
+fn floor_is_aligned_with_twin_when_chassis_is_misleading() {
     // Without a deck, the height is estimated from the underside, which is misleadingly low under the second container.
     let twins = Drawing::air()
-        .with_box(FRONT)
-        .with_box(DOORS + 8)
+        .with_container(FRONT)
+        .with_container(DOORS + 8)
         .with(FRONT..DOORS + 614, FLOOR + 16..FLOOR + 30, 0.3)
         .with(DOORS + 8..DOORS + 614, FLOOR + 30..ROWS - 2, 0.3);
-    let bottoms = |drawing: &Drawing| Vec::from_iter(drawing.seen().outline().boxes.iter().map(|corners| corners[2].1));
+    let bottoms = |drawing: &Drawing| Vec::from_iter(drawing.scan().outline().boxes.iter().map(|corners| corners[2].1));
     let found = bottoms(&twins);
     assert!(
         found.len() == 2 && found.iter().all(|row| row.abs_diff(FLOOR) <= 3),
@@ -370,35 +376,35 @@ fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin
 }
 
 #[test]
-fn no_window_of_the_search_spans_the_joint_of_two_boxes_and_an_object_beside_it_keeps_its_windows() {
+fn candidates_skip_twin_joint_but_cover_adjacent_objects() {
     let (joint, rows) = (DOORS + 4, 180..200);
     let twins = Drawing::truck()
-        .with_box(DOORS + 8)
+        .with_container(DOORS + 8)
         .with(DOORS - 45..DOORS - 15, rows.clone(), 0.5)
         .with(DOORS + 16..DOORS + 46, rows.clone(), 0.5)
-        .seen();
+        .scan();
     let candidates = twins.interpreter.candidates(&twins.manifest, &|_| true).unwrap();
     let windows = candidates.iter().map(|candidate| candidate.bounds);
-    let spans = |[left, _, right, _]: &[u32; 4]| left.midpoint(*right).abs_diff(joint) + 6 < (right - left) / 4;
-    assert_eq!(windows.clone().find(spans), None);
+    let spans_joint = |[left, _, right, _]: &[u32; 4]| left.midpoint(*right).abs_diff(joint) + 6 < (right - left) / 4;
+    assert_eq!(windows.clone().find(spans_joint), None);
     for object in [DOORS - 45..DOORS - 15, DOORS + 16..DOORS + 46] {
-        let shows = |[left, top, right, bottom]: [u32; 4]| {
+        let covers_object = |[left, top, right, bottom]: [u32; 4]| {
             object.contains(&left.midpoint(right)) && rows.contains(&top.midpoint(bottom))
         };
-        assert!(windows.clone().any(shows), "{object:?}");
+        assert!(windows.clone().any(covers_object), "{object:?}");
     }
 }
 
 #[test]
-fn goods_behind_a_false_wall_are_load() {
+fn goods_behind_false_wall_count_as_load() {
     let wall = Drawing::truck().with(FRONT + 53..FRONT + 56, CEILING..FLOOR, 0.3);
-    let seen = wall.with(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).seen();
-    assert_eq!(seen.outline().reefer_unit, None);
-    assert!(seen.load().goods_kg > 500.0, "{:?}", seen.load());
+    let pass = wall.with(FRONT + 10..FRONT + 53, CEILING + 70..FLOOR, 0.03).scan();
+    assert_eq!(pass.outline().reefer_unit, None);
+    assert!(pass.load().goods_kg > 500.0, "{:?}", pass.load());
 }
 
 #[test]
-fn places_are_measured_from_the_front_whichever_way_the_truck_points() {
+fn positions_are_measured_from_front_in_either_direction() {
     // Each case describes the same region: 0.3 m long, starting 1.5 m behind the container's front.
     for (cab, mirrored, first_pixel) in [(true, false, 549), (true, true, 1_122), (false, true, 1_122)] {
         let truck = if cab {
@@ -406,40 +412,44 @@ fn places_are_measured_from_the_front_whichever_way_the_truck_points() {
         } else {
             Drawing::truck()
         };
-        let seen = Drawing { mirrored, ..truck }.seen();
+        let pass = Drawing { mirrored, ..truck }.scan();
         let bounds_mm = [f64::from(first_pixel) * 10.0, 600.0, 300.0, 240.0];
-        let place = seen
+        let description = pass
             .load()
-            .place(seen.interpreter.grid.as_ref().unwrap(), View::Side, bounds_mm);
+            .describe_region(pass.interpreter.grid.as_ref().unwrap(), View::Side, bounds_mm);
         let pixels = format!("pixels {first_pixel},120 to {},144", first_pixel + 30);
         assert_eq!(
-            place,
+            description,
             format!("0.30 x 0.24 m at 1.50 m from the front, 0.60 m below the roof ({pixels})")
         );
     }
 }
 
 #[test]
-fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_clear() {
+fn small_length_error_is_corrected_and_large_error_is_reported() {
     let strips = Drawing::truck().with_goods(0.1).strips(None);
-    let right_kg = FinishedPass::of(&strips, "22G1").load().goods_kg;
+    let expected_kg = FinishedPass::new(&strips, "22G1").load().goods_kg;
     let with_pitch = |column_um| {
         let strips = strips.iter().cloned().map(|strip| ImageStrip { column_um, ..strip });
-        FinishedPass::of(&strips.collect::<Vec<_>>(), "22G1")
+        FinishedPass::new(&strips.collect::<Vec<_>>(), "22G1")
     };
-    for seen in [8_500, 11_500].map(with_pitch) {
-        assert_eq!(seen.ability(), Ability::Clear);
+    for pass in [8_500, 11_500].map(with_pitch) {
+        assert_eq!(pass.ability(), Ability::Clear);
         assert!(
-            (seen.load().goods_kg / right_kg - 1.0).abs() < 0.02,
+            (pass.load().goods_kg / expected_kg - 1.0).abs() < 0.02,
             "{:?}",
-            seen.load()
+            pass.load()
         );
     }
-    for seen in [with_pitch(7_000), with_pitch(14_000), FinishedPass::of(&strips, "42G1")] {
-        assert_ne!(seen.ability(), Ability::Clear);
-        assert!(!seen.load().mass_comparable);
+    for pass in [
+        with_pitch(7_000),
+        with_pitch(14_000),
+        FinishedPass::new(&strips, "42G1"),
+    ] {
+        assert_ne!(pass.ability(), Ability::Clear);
+        assert!(!pass.load().mass_comparable);
         assert!(
-            seen.detail(FindingCode::OutlineUnknown)
+            pass.detail(FindingCode::OutlineUnknown)
                 .unwrap()
                 .contains("according to its size code")
         );
@@ -447,33 +457,33 @@ fn a_length_that_is_a_little_off_is_corrected_and_one_that_cannot_fit_is_not_cle
 }
 
 #[test]
-fn an_image_without_a_container_is_shielded_and_says_so() {
+fn image_without_container_is_inconclusive_with_finding() {
     let chassis = Drawing::air().with(100..1_650, FLOOR..FLOOR + 60, 0.4);
     let grey = Drawing::air().with(0..COLUMNS, 0..ROWS, 0.5);
     for drawing in [Drawing::air(), chassis.clone(), chassis.with_cab(), grey] {
-        let seen = drawing.seen();
-        assert_eq!(seen.ability(), Ability::Shielded);
-        assert_eq!(seen.interpreter.outline(&seen.manifest), None);
-        assert!(seen.detail(FindingCode::OutlineUnknown).is_some());
-        assert_eq!(seen.detail(FindingCode::ContainerLocated), None);
+        let pass = drawing.scan();
+        assert_eq!(pass.ability(), Ability::Shielded);
+        assert_eq!(pass.interpreter.outline(&pass.manifest), None);
+        assert!(pass.detail(FindingCode::OutlineUnknown).is_some());
+        assert_eq!(pass.detail(FindingCode::ContainerLocated), None);
     }
 }
 
 #[test]
 fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
     const DEAD: [u32; 5] = [1, 100, 101, 200, 250];
-    let sound = Drawing::truck().with_goods(0.1).strips(None);
-    let sound_kg = FinishedPass::of(&sound, "22G1").load().goods_kg;
-    assert_eq!(FinishedPass::of(&sound, "22G1").detail(FindingCode::RowsDead), None);
-    let reading = |level: u16| {
-        let mut strips = sound.clone();
-        each_pixel(
+    let healthy = Drawing::truck().with_goods(0.1).strips(None);
+    let healthy_kg = FinishedPass::new(&healthy, "22G1").load().goods_kg;
+    assert_eq!(FinishedPass::new(&healthy, "22G1").detail(FindingCode::RowsDead), None);
+    let stuck_at = |level: u16| {
+        let mut strips = healthy.clone();
+        map_pixels(
             &mut strips,
             |row, pixel| if DEAD.contains(&row) { level } else { pixel },
         );
         strips
     };
-    let mut reported = reading(7);
+    let mut reported = stuck_at(7);
     for strip in &mut reported {
         let air = (0..ROWS).map(|row| if DEAD.contains(&row) { 0 } else { TRANSMISSION_FULL });
         strip.energies[0].references = Some(References {
@@ -481,44 +491,44 @@ fn dead_rows_are_interpolated_whether_dark_stuck_or_reported() {
             air: air.collect(),
         });
     }
-    for strips in [reading(0), reading(20_000), reading(TRANSMISSION_FULL), reported] {
-        let seen = FinishedPass::of(&strips, "22G1");
-        assert!(seen.detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
-        assert_eq!(seen.ability(), Ability::Clear);
+    for strips in [stuck_at(0), stuck_at(20_000), stuck_at(TRANSMISSION_FULL), reported] {
+        let pass = FinishedPass::new(&strips, "22G1");
+        assert!(pass.detail(FindingCode::RowsDead).unwrap().starts_with("4 of "));
+        assert_eq!(pass.ability(), Ability::Clear);
         assert!(
-            (seen.load().goods_kg / sound_kg - 1.0).abs() < 0.005,
+            (pass.load().goods_kg / healthy_kg - 1.0).abs() < 0.005,
             "{:?}",
-            seen.load()
+            pass.load()
         );
     }
 }
 
 #[test]
-fn a_thin_steel_shelf_is_no_dead_row_and_a_dead_module_is_not_clear() {
-    let shelf = Drawing::truck().with(FRONT..DOORS, 200..202, 0.0).seen();
+fn steel_shelf_is_not_a_dead_row_but_dead_module_degrades_image() {
+    let shelf = Drawing::truck().with(FRONT..DOORS, 200..202, 0.0).scan();
     assert_eq!(shelf.detail(FindingCode::RowsDead), None);
     let mut strips = Drawing::truck().strips(None);
-    each_pixel(
+    map_pixels(
         &mut strips,
         |row, pixel| if (200..216).contains(&row) { 0 } else { pixel },
     );
-    assert_ne!(FinishedPass::of(&strips, "22G1").ability(), Ability::Clear);
+    assert_ne!(FinishedPass::new(&strips, "22G1").ability(), Ability::Clear);
 }
 
 #[test]
-fn in_eight_bits_a_load_with_a_trace_of_signal_is_penetrated_and_a_black_one_is_not() {
+fn eight_bit_load_counts_as_penetrated_unless_fully_black() {
     let with_grey = |grey: fn(u32) -> u16| {
         let mut strips = Drawing::truck().with_goods(0.0).strips(Some(CEILING..FLOOR));
-        each_pixel(&mut strips, |row, pixel| {
+        map_pixels(&mut strips, |row, pixel| {
             if pixel == 0 { grey(row) * 235 } else { pixel / 235 * 235 }
         });
-        FinishedPass::of(&strips, "22G1")
+        FinishedPass::new(&strips, "22G1")
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
     assert_eq!((faint.ability(), faint.load().dark_share), (Ability::Clear, 0.0));
     // A zero pixel represents half a grey level, rather than the 16-bit penetration limit.
-    let more = faint.load().goods_kg / steady.load().goods_kg;
-    assert!((1.05..1.15).contains(&more), "{more}");
+    let ratio = faint.load().goods_kg / steady.load().goods_kg;
+    assert!((1.05..1.15).contains(&ratio), "{ratio}");
     assert_eq!(with_grey(|_| 0).ability(), Ability::Shielded);
 }
 
@@ -530,44 +540,45 @@ impl FinishedPass {
 }
 
 /// Sets every pixel in `columns` to `level`.
-fn overwritten(mut strips: Vec<ImageStrip>, columns: Range<u32>, level: u16) -> Vec<ImageStrip> {
+fn fill_columns(mut strips: Vec<ImageStrip>, columns: Range<u32>, level: u16) -> Vec<ImageStrip> {
     for strip in &mut strips {
-        let each = (strip.first_column..).zip(strip.energies[0].pixels.chunks_mut(ROWS as usize));
-        each.filter(|(column, _)| columns.contains(column))
+        let strip_columns = (strip.first_column..).zip(strip.energies[0].pixels.chunks_mut(ROWS as usize));
+        strip_columns
+            .filter(|(column, _)| columns.contains(column))
             .for_each(|(_, pixels)| pixels.fill(level));
     }
     strips
 }
 
 #[test]
-fn black_bands_before_and_behind_the_vehicle_are_no_container() {
+fn black_bands_around_vehicle_are_ignored() {
     for lead_in in [350, FRONT] {
-        let strips = overwritten(
-            overwritten(Drawing::truck().strips(None), 0..lead_in, 0),
+        let strips = fill_columns(
+            fill_columns(Drawing::truck().strips(None), 0..lead_in, 0),
             1_100..COLUMNS,
             0,
         );
-        let seen = FinishedPass::of(&strips, "22G1").declared_empty();
-        seen.assert_box(0, FRONT..DOORS, 3);
+        let pass = FinishedPass::new(&strips, "22G1").declared_empty();
+        pass.assert_container(0, FRONT..DOORS, 3);
         assert_eq!(
-            (seen.ability(), seen.outline().boxes.len()),
+            (pass.ability(), pass.outline().boxes.len()),
             (Ability::Clear, 1),
             "{lead_in}"
         );
-        assert!(seen.detail(FindingCode::EmptyVerified).is_some(), "{lead_in}");
+        assert!(pass.detail(FindingCode::EmptyVerified).is_some(), "{lead_in}");
     }
 }
 
 #[test]
-fn a_container_that_is_cut_off_by_a_black_or_white_band_is_neither_seen_nor_verified_empty() {
+fn truncated_container_is_inconclusive_and_not_verified_empty() {
     for level in [0, TRANSMISSION_FULL] {
         for columns in [0..FRONT + 30, DOORS - 30..COLUMNS] {
-            let strips = overwritten(Drawing::truck().strips(None), columns.clone(), level);
-            let seen = FinishedPass::of(&strips, "22G1").declared_empty();
-            assert_eq!(seen.ability(), Ability::Shielded, "{level} {columns:?}");
-            assert_eq!(seen.detail(FindingCode::EmptyVerified), None);
+            let strips = fill_columns(Drawing::truck().strips(None), columns.clone(), level);
+            let pass = FinishedPass::new(&strips, "22G1").declared_empty();
+            assert_eq!(pass.ability(), Ability::Shielded, "{level} {columns:?}");
+            assert_eq!(pass.detail(FindingCode::EmptyVerified), None);
             assert!(
-                seen.detail(FindingCode::ColumnsMissing)
+                pass.detail(FindingCode::ColumnsMissing)
                     .unwrap()
                     .contains("outside the image")
             );
@@ -576,10 +587,10 @@ fn a_container_that_is_cut_off_by_a_black_or_white_band_is_neither_seen_nor_veri
 }
 
 #[test]
-fn a_scan_without_a_planned_length_is_unseen_if_it_lacks_an_end() {
+fn truncated_scan_without_planned_length_is_inconclusive() {
     let mut strips = Drawing::truck().strips(None);
     strips.iter_mut().for_each(|strip| strip.columns_planned = None);
-    let ability = |strips: &[ImageStrip]| FinishedPass::of(strips, "22G1").declared_empty().ability();
+    let ability = |strips: &[ImageStrip]| FinishedPass::new(strips, "22G1").declared_empty().ability();
     assert_eq!(ability(&strips), Ability::Clear);
     // The cut is in the cargo space, in front of the doors.
     strips.retain(|strip| strip.first_column + strip.width < DOORS - 30);
@@ -587,77 +598,78 @@ fn a_scan_without_a_planned_length_is_unseen_if_it_lacks_an_end() {
 }
 
 #[test]
-fn an_empty_box_does_not_make_up_for_a_twin_that_is_not_penetrated() {
-    let twins = Drawing::truck().with_box(DOORS + 30);
-    let seen = twins.with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).seen();
-    assert_eq!((seen.ability(), seen.outline().boxes.len()), (Ability::Shielded, 2));
+fn empty_container_does_not_offset_unpenetrated_twin() {
+    let twins = Drawing::truck().with_container(DOORS + 30);
+    let pass = twins.with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0).scan();
+    assert_eq!((pass.ability(), pass.outline().boxes.len()), (Ability::Shielded, 2));
 }
 
 #[test]
-fn each_of_two_boxes_is_judged_alone_and_the_image_as_the_worse() {
-    let twins = Drawing::truck().with_box(DOORS + 30);
-    let seen = twins
+fn twins_are_assessed_separately_and_worse_result_wins() {
+    let twins = Drawing::truck().with_container(DOORS + 30);
+    let pass = twins
         .with(FRONT + 20..DOORS - 20, FLOOR - 100..FLOOR, 0.0)
-        .seen()
+        .scan()
         .declared_empty();
-    let each = seen.interpreter.interpret_twins(&seen.manifest).unwrap();
-    let each = each.map(|one| {
+    let results = pass.interpreter.interpret_twins(&pass.manifest).unwrap();
+    let results = results.map(|result| {
         (
-            one.ability,
-            one.findings
+            result.ability,
+            result
+                .findings
                 .iter()
-                .any(|found| found.code == FindingCode::EmptyVerified),
+                .any(|finding| finding.code == FindingCode::EmptyVerified),
         )
     });
-    assert_eq!(each, [(Ability::Shielded, false), (Ability::Clear, true)]);
-    assert!(seen.detail(FindingCode::EmptyVerified).is_none() && seen.detail(FindingCode::LoadInEmpty).is_some());
+    assert_eq!(results, [(Ability::Shielded, false), (Ability::Clear, true)]);
+    assert!(pass.detail(FindingCode::EmptyVerified).is_none() && pass.detail(FindingCode::LoadInEmpty).is_some());
     assert_eq!(
-        Drawing::truck().seen().interpreter.interpret_twins(&seen.manifest),
+        Drawing::truck().scan().interpreter.interpret_twins(&pass.manifest),
         None
     );
 }
 
 #[test]
-fn a_mark_names_its_box() {
-    let twins = Drawing::truck().with_box(DOORS + 30);
-    let seen = twins
+fn mark_identifies_its_container() {
+    let twins = Drawing::truck().with_container(DOORS + 30);
+    let pass = twins
         .with(DOORS + 230..DOORS + 260, 200..230, 0.3)
-        .seen()
+        .scan()
         .declared_empty();
-    let mark = seen.detail(FindingCode::DensityAnomaly).unwrap();
+    let mark = pass.detail(FindingCode::DensityAnomaly).unwrap();
     assert!(mark.contains("in the right container"), "{mark}");
 }
 
 #[test]
-fn side_guides_over_a_light_floor_with_a_soft_edge_are_no_load() {
+fn side_guides_over_soft_floor_edge_do_not_count_as_load() {
     let band = |drawing: Drawing, step: u32| drawing.with(FRONT..DOORS, FLOOR - 33 + 3 * step..FLOOR, 0.92);
     let guide = |drawing: Drawing, at: u32| drawing.with(FRONT + at..FRONT + at + 90, FLOOR - 50..FLOOR + 40, 0.4);
     let trailer = [60, 260, 450]
         .into_iter()
         .fold((0..4).fold(Drawing::truck(), band), guide);
-    assert_eq!(trailer.seen().declared_empty().detail(FindingCode::LoadInEmpty), None);
+    assert_eq!(trailer.scan().declared_empty().detail(FindingCode::LoadInEmpty), None);
     let laden = trailer.with(FRONT + 160..FRONT + 250, FLOOR - 100..FLOOR, 0.2);
-    assert!(laden.seen().declared_empty().detail(FindingCode::LoadInEmpty).is_some());
+    assert!(laden.scan().declared_empty().detail(FindingCode::LoadInEmpty).is_some());
 }
 
 #[test]
-fn a_second_box_of_half_the_length_is_found() {
+fn locates_half_length_second_container() {
     let (front, doors, rows) = (DOORS + 30, DOORS + 330, CEILING - 8..FLOOR + 16);
     let short = Drawing::truck()
         .with(front..doors, rows.clone(), 0.87)
         .with(front..doors, FLOOR..rows.end, 0.3)
         .with(front..front + 8, rows.clone(), 0.4)
         .with(doors - 15..doors, rows, 0.15);
-    assert_eq!(short.seen().outline().boxes.len(), 2);
+    assert_eq!(short.scan().outline().boxes.len(), 2);
 }
 
 #[test]
-fn a_block_is_said_to_be_in_the_reefer_unit_only_if_the_container_may_have_one() {
+fn mark_mentions_reefer_unit_only_if_size_type_allows_one() {
     let block = Drawing::truck()
         .with_reefer_unit()
         .with(FRONT + 18..FRONT + 46, CEILING + 60..CEILING + 85, 0.03);
     for (size_type, start) in [("22R1", "in the reefer unit:"), ("22G1", "denser:")] {
-        let mark = FinishedPass::of(&block.strips(None), size_type).detail(FindingCode::DensityAnomaly);
+        let mark = FinishedPass::new(&block.strips(None), size_type).detail(FindingCode::DensityAnomaly);
         assert!(mark.as_ref().is_some_and(|mark| mark.starts_with(start)), "{mark:?}");
     }
 }

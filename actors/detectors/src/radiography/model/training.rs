@@ -2,26 +2,26 @@
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use crate::radiography::features::{CONDITIONS, Condition, Look};
+use crate::radiography::features::{CONDITIONS, Condition, ImageFeatures};
 
 /// The range of each condition over one view's training images, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Training {
-    least: [i32; CONDITIONS],
-    most: [i32; CONDITIONS],
+pub(super) struct TrainingRanges {
+    min: [i32; CONDITIONS],
+    max: [i32; CONDITIONS],
 }
 
-impl Training {
+impl TrainingRanges {
     /// Computes the ranges. If `images` is empty, every image is out of range.
-    pub(crate) fn of<'a>(looks: impl IntoIterator<Item = &'a Look>) -> Self {
+    pub(crate) fn from_images<'a>(images: impl IntoIterator<Item = &'a ImageFeatures>) -> Self {
         let mut training = Self {
-            least: [i32::MAX; CONDITIONS],
-            most: [i32::MIN; CONDITIONS],
+            min: [i32::MAX; CONDITIONS],
+            max: [i32::MIN; CONDITIONS],
         };
-        for look in looks {
-            for (at, value) in look.conditions.into_iter().enumerate() {
-                training.least[at] = training.least[at].min(value);
-                training.most[at] = training.most[at].max(value);
+        for features in images {
+            for (index, value) in features.conditions.into_iter().enumerate() {
+                training.min[index] = training.min[index].min(value);
+                training.max[index] = training.max[index].max(value);
             }
         }
         training
@@ -30,48 +30,49 @@ impl Training {
     /// Widens all ranges except bit depth, since a site may have only a few dozen scans. For each condition, about 1 in
     /// 15 new scans falls outside the range of 30 training scans.
     pub(crate) fn widened(mut self) -> Self {
-        for (at, condition) in Condition::ALL.into_iter().enumerate() {
+        for (index, condition) in Condition::ALL.into_iter().enumerate() {
             let (below, above) = match condition {
-                Condition::Depth => (1.0, 1.0),
-                Condition::Pitch => (0.7, 1.4),
+                Condition::BitDepth => (1.0, 1.0),
+                Condition::PixelSize => (0.7, 1.4),
                 // Lower values only make the search easier, so there is no lower bound.
                 Condition::Thickness => (0.0, 1.5),
                 Condition::Misfit => (0.0, 3.0),
                 // Black areas yield no candidates, and already lower the reported ability.
                 Condition::Dark => (0.0, f64::INFINITY),
             };
-            self.least[at] = (f64::from(self.least[at]) * below) as i32;
-            self.most[at] = (f64::from(self.most[at].max(1)) * above) as i32;
+            self.min[index] = (f64::from(self.min[index]) * below) as i32;
+            self.max[index] = (f64::from(self.max[index].max(1)) * above) as i32;
         }
         self
     }
 
     /// Describes the first condition that is outside its range, if any.
-    pub(crate) fn unlike(&self, look: &Look) -> Option<String> {
-        Condition::ALL.into_iter().enumerate().find_map(|(at, condition)| {
-            let [value, least, most] = [look.conditions, self.least, self.most].map(|all| f64::from(all[at]) / 1_000.0);
+    pub(crate) fn out_of_range(&self, features: &ImageFeatures) -> Option<String> {
+        Condition::ALL.into_iter().enumerate().find_map(|(index, condition)| {
+            let [value, min, max] =
+                [features.conditions, self.min, self.max].map(|all| f64::from(all[index]) / 1_000.0);
             let (name, unit, margin) = condition.describe();
-            let covered = (least - margin..=most + margin).contains(&value);
-            let range = if most - least < 0.5 {
-                format!("{most:.0}")
+            let covered = (min - margin..=max + margin).contains(&value);
+            let range = if max - min < 0.5 {
+                format!("{max:.0}")
             } else {
-                format!("{least:.0} to {most:.0}")
+                format!("{min:.0} to {max:.0}")
             };
             (!covered).then(|| format!("{name} {value:.0} {unit}; the model was trained on {range} {unit}"))
         })
     }
 }
 
-impl Canonical for Training {
+impl Canonical for TrainingRanges {
     fn put(&self, out: &mut Vec<u8>) {
-        self.least.put(out);
-        self.most.put(out);
+        self.min.put(out);
+        self.max.put(out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self {
-            least: Canonical::take(from)?,
-            most: Canonical::take(from)?,
+            min: Canonical::take(from)?,
+            max: Canonical::take(from)?,
         })
     }
 }

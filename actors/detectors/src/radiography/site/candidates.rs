@@ -6,30 +6,30 @@
 use std::f32::consts::TAU;
 use std::sync::LazyLock;
 
-use super::matching::{MATCHES, Rows};
-use super::planes::{Blocks, Planes, greater};
+use super::matching::{MATCH_FEATURES, RowMajorField};
+use super::planes::{Blocks, Planes, fast_max};
 use super::proposals::{MEASURES, SIZES_MM, Sweep, depth};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
-use crate::radiography::anomaly::greys::Greys;
+use crate::radiography::anomaly::greys::GreyDepth;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::grid::Grid;
 use crate::radiography::outline::Bounds;
 
 /// Number of features per candidate.
-pub const FEATURES: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCHES;
+pub const FEATURES: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCH_FEATURES;
 /// A feature is stored as `asinh(value) * FEATURE_SCALE`.
 const FEATURE_SCALE: f32 = 4_096.0;
 /// Container fittings are visible only within this distance of either end.
-const ENDS_MM: f64 = 900.0;
+const END_ZONE_MM: f64 = 900.0;
 /// Minimum gap between a window and a matching patch.
-const APART_MM: f64 = 300.0;
+const MIN_MATCH_GAP_MM: f64 = 300.0;
 /// Number of rays cast to find an object's outline.
 const RAYS: usize = 16;
 /// Sine and cosine of each ray's angle.
 static DIRECTIONS: LazyLock<[(f32, f32); RAYS]> =
     LazyLock::new(|| std::array::from_fn(|ray| libm::sincosf(TAU * (ray as f32 + 0.5) / RAYS as f32)));
 /// Added to the denominator of contrast ratios, in g/cm².
-const NOISE: f32 = 1.0;
+const NOISE_FLOOR: f32 = 1.0;
 
 /// A window that may show a hidden object.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,45 +45,45 @@ pub(in crate::radiography) fn find(
     grid: &Grid,
     scene: &Scene,
     residual: &Field,
-    wanted: &dyn Fn(Bounds) -> bool,
+    filter: &dyn Fn(Bounds) -> bool,
 ) -> Vec<(Candidate, Window)> {
-    let planes = Planes::of(scene, residual);
-    let rows = Rows::of(&planes.smooth[0]);
+    let planes = Planes::new(scene, residual);
+    let rows = RowMajorField::from_field(&planes.smooth[0]);
     let mut ridges: Vec<f32> = planes.ridges[1].values.iter().step_by(3).copied().collect();
-    let usual_ridge = quantile(&mut ridges, 0.99).max(0.0);
-    let mut found = Vec::new();
+    let ridge_p99 = quantile(&mut ridges, 0.99).max(0.0);
+    let mut candidates = Vec::new();
     for (size_mm, sweep) in SIZES_MM
         .iter()
-        .filter_map(|size| Some((size, Sweep::of(&planes, *size)?)))
+        .filter_map(|size| Some((size, Sweep::new(&planes, *size)?)))
     {
         for position in sweep.proposed() {
             let window = sweep.window(position);
             let bounds = scene.pixels(grid, &window);
-            if !wanted(bounds) {
+            if !filter(bounds) {
                 continue;
             }
             let mut values = Vec::with_capacity(FEATURES);
-            values.extend(setting(&planes, &window, *size_mm));
-            values.extend(sweep.standing(position));
-            contrasts(&planes, &window, &mut values);
+            values.extend(context_features(&planes, &window, *size_mm));
+            values.extend(sweep.salience_features(position));
+            push_contrasts(&planes, &window, &mut values);
             values.extend(texture(&planes, &window));
-            values.extend(lines(&planes, &window, usual_ridge));
+            values.extend(ridge_features(&planes, &window, ridge_p99));
             values.extend(planes.smooth[1..].iter().flat_map(|field| spread(field, &window)));
             values.extend(planes.smooth.iter().flat_map(|field| outline(field, &window)));
-            values.extend(rows.compare(&window, scene.cells((APART_MM, 0.0)).0));
+            values.extend(rows.compare(&window, scene.cells((MIN_MATCH_GAP_MM, 0.0)).0));
             debug_assert_eq!(values.len(), FEATURES);
             let features = std::array::from_fn(|at| (libm::asinhf(values[at]) * FEATURE_SCALE) as i16);
-            found.push((Candidate { bounds, features }, window));
+            candidates.push((Candidate { bounds, features }, window));
         }
     }
-    found
+    candidates
 }
 
 /// Returns the window's size, position and local attenuation.
-fn setting(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
+fn context_features(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
     let scene = planes.scene;
     let from_end = scene.from_end[window.columns.start].min(scene.from_end[window.columns.end - 1]);
-    let blocks = Blocks::of(
+    let blocks = Blocks::new(
         &planes.open,
         window,
         1,
@@ -93,29 +93,29 @@ fn setting(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f6
         width_mm as f32 / 200.0,
         height_mm as f32 / 200.0,
         2.0 * window.rows.start.midpoint(window.rows.end) as f32 / scene.mass.rows as f32,
-        (from_end as f32 / scene.cells((ENDS_MM, 0.0)).0 as f32).min(1.0),
+        (from_end as f32 / scene.cells((END_ZONE_MM, 0.0)).0 as f32).min(1.0),
         blocks.inside() / 50.0,
         blocks.around() / 50.0,
         match scene.greys {
-            Greys::Fine => 0.0,
-            Greys::Coarse => scene.greys.level_worth(blocks.around()),
+            GreyDepth::Fine => 0.0,
+            GreyDepth::Coarse => scene.greys.quantisation_step(blocks.around()),
         },
     ]
 }
 
 /// Appends the contrast against each side, both at the window's edge and further out.
-fn contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
-    let deep = depth((window.columns.len(), window.rows.len()));
-    let closed = Blocks::of(&planes.closed, window, 1, deep);
+fn push_contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
+    let block_depth = depth((window.columns.len(), window.rows.len()));
+    let closed = Blocks::new(&planes.closed, window, 1, block_depth);
     values.extend(closed.contrasts());
     values.extend(closed.corners());
-    let near = Blocks::of(&planes.open, window, 0, (2, 2));
+    let near = Blocks::new(&planes.open, window, 0, (2, 2));
     values.extend(near.contrasts());
-    values.extend(Blocks::of(&planes.open, window, 1, (2, 2)).corners());
-    let far = Blocks::of(&planes.open, window, deep.1, deep);
+    values.extend(Blocks::new(&planes.open, window, 1, (2, 2)).corners());
+    let far = Blocks::new(&planes.open, window, block_depth.1, block_depth);
     values.extend(far.contrasts());
     values.extend(far.corners());
-    let residual = Blocks::of(&planes.residual, window, 1, deep);
+    let residual = Blocks::new(&planes.residual, window, 1, block_depth);
     values.extend(residual.contrasts());
     values.extend([residual.inside(), planes.top_hat.mean(window)]);
 }
@@ -123,15 +123,15 @@ fn contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
 /// Returns texture features. An added object leaves the texture of the goods unchanged, whereas an ordinary package has
 /// its own texture.
 fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
-    let deep = depth((window.columns.len(), window.rows.len()));
-    let blocks = |sums| Blocks::of(sums, window, 2, deep);
+    let block_depth = depth((window.columns.len(), window.rows.len()));
+    let blocks = |sums| Blocks::new(sums, window, 2, block_depth);
     let [along, down] = planes.gradients.each_ref().map(blocks);
-    let (open, closed, misfit) = (
+    let (open, closed, abs_residual) = (
         blocks(&planes.open),
         blocks(&planes.closed),
-        blocks(&planes.residual_size),
+        blocks(&planes.abs_residual),
     );
-    let oblique = Blocks::of(&planes.oblique, &window.grown(2, &planes.scene.mass), 1, deep);
+    let oblique = Blocks::new(&planes.oblique, &window.grown(2, &planes.scene.mass), 1, block_depth);
     let contrast = closed.inside() - closed.around();
     [
         along.inside(),
@@ -140,37 +140,37 @@ fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
         down.around(),
         closed.inside() - open.inside(),
         closed.around() - open.around(),
-        misfit.around(),
+        abs_residual.around(),
         oblique.inside(),
-        oblique.inside() / (oblique.around() + 0.3 * NOISE),
-        oblique.inside() / (contrast.abs() + NOISE),
-        planes.residual.mean(window) / (misfit.around() + NOISE),
-        contrast / (along.around() + down.around() + NOISE),
-        planes.top_hat.mean(window) / (blocks(&planes.top_hat).around() + NOISE),
+        oblique.inside() / (oblique.around() + 0.3 * NOISE_FLOOR),
+        oblique.inside() / (contrast.abs() + NOISE_FLOOR),
+        planes.residual.mean(window) / (abs_residual.around() + NOISE_FLOOR),
+        contrast / (along.around() + down.around() + NOISE_FLOOR),
+        planes.top_hat.mean(window) / (blocks(&planes.top_hat).around() + NOISE_FLOOR),
     ]
 }
 
 /// Compares the strongest thin lines through the window's centre with those in the whole image and at the same height.
-fn lines(planes: &Planes<'_>, window: &Window, usual: f32) -> [f32; 5] {
-    let [level, tilted] = &planes.ridges;
+fn ridge_features(planes: &Planes<'_>, window: &Window, ridge_p99: f32) -> [f32; 5] {
+    let [horizontal, tilted] = &planes.ridges;
     let middle = window.columns.start.midpoint(window.columns.end);
-    let reach = (window.columns.len() / 4).min(3);
+    let radius = (window.columns.len() / 4).min(3);
     let strongest = |field: &Field| {
-        let columns = (middle - reach..=middle + reach).map(|column| &field.column(column)[window.rows.clone()]);
+        let columns = (middle - radius..=middle + radius).map(|column| &field.column(column)[window.rows.clone()]);
         columns.flatten().copied().fold(f32::MIN, f32::max)
     };
-    let (flat, oblique) = (strongest(level), strongest(tilted));
+    let (flat, oblique) = (strongest(horizontal), strongest(tilted));
     let row = window.rows.start.midpoint(window.rows.end);
-    let mut along: Vec<f32> = (0..level.columns)
+    let mut along: Vec<f32> = (0..horizontal.columns)
         .step_by(8)
-        .map(|column| level.at(column, row))
+        .map(|column| horizontal.at(column, row))
         .collect();
     let rail = quantile(&mut along, 0.8);
     [
         flat,
         oblique,
         oblique - flat,
-        oblique / (usual + 0.3 * NOISE),
+        oblique / (ridge_p99 + 0.3 * NOISE_FLOOR),
         flat - rail,
     ]
 }
@@ -208,7 +208,7 @@ fn outline(field: &Field, window: &Window) -> [f32; 4] {
         let (sin, cos) = DIRECTIONS[ray];
         let (x, y) = (half.0 * cos, half.1 * sin);
         let radius = (x * x + y * y).sqrt();
-        let at = |distance: f32| {
+        let sample_at = |distance: f32| {
             let (column, row) = (middle.0 + x * distance / radius, middle.1 + y * distance / radius);
             field.at(
                 (column as usize).min(field.columns - 1),
@@ -217,8 +217,8 @@ fn outline(field: &Field, window: &Window) -> [f32; 4] {
         };
         *fall = f32::MIN;
         for distance in (0.5 * radius) as usize..=(1.6 * radius) as usize {
-            let step = at(distance as f32 - 1.0) - at(distance as f32 + 2.0);
-            (*fall, *rise) = (greater(*fall, step), greater(*rise, -step));
+            let step = sample_at(distance as f32 - 1.0) - sample_at(distance as f32 + 2.0);
+            (*fall, *rise) = (fast_max(*fall, step), fast_max(*rise, -step));
         }
     }
     falls.sort_unstable_by(f32::total_cmp);

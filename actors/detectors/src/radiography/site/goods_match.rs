@@ -15,14 +15,14 @@ pub const REFERENCES_MAX: usize = 20_000;
 /// Minimum number of reference scans needed to assess a heading.
 pub const HEADING_MIN: usize = 3;
 /// Share of the mass that a heading needs to represent the whole load.
-const DOMINANT: f64 = 0.8;
+const DOMINANT_MASS_SHARE: f64 = 0.8;
 /// Number of nearest references over which distances are averaged.
-const NEAREST: usize = 2;
+const NEIGHBOURS: usize = 2;
 /// Added to distances before they are compared, in within-heading deviations.
-const NEAR: f64 = 0.1;
+const DISTANCE_OFFSET: f64 = 0.1;
 /// Share of undeclared-goods cases in which other goods replace the declared ones. The remaining cases do not change
 /// the load's appearance.
-const EXCHANGED: f64 = 0.5;
+const SUBSTITUTED_SHARE: f64 = 0.5;
 /// Cap on the likelihood ratio, because one heading covers many kinds of packing.
 const RATIO_MAX: f64 = 50.0;
 
@@ -43,16 +43,19 @@ pub struct GoodsMatch {
 /// uncoded or absent.
 pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
-    let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
+    let all_have_mass = manifest.goods.iter().all(|item| grams(item).is_some());
     let mut masses: BTreeMap<Option<u16>, f64> = BTreeMap::new();
     for item in manifest.goods.iter().filter(|_| !manifest.empty) {
         let digits = item.commodity_code.get(..4);
         let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
         let heading = digits.and_then(|digits| digits.parse().ok());
-        *masses.entry(heading).or_default() += grams(item).filter(|_| weighed).unwrap_or(1) as f64;
+        *masses.entry(heading).or_default() += grams(item).filter(|_| all_have_mass).unwrap_or(1) as f64;
     }
-    let whole: f64 = masses.values().sum();
-    masses.into_iter().find(|(_, mass)| *mass >= DOMINANT * whole)?.0
+    let total: f64 = masses.values().sum();
+    masses
+        .into_iter()
+        .find(|(_, mass)| *mass >= DOMINANT_MASS_SHARE * total)?
+        .0
 }
 
 impl GoodsMatch {
@@ -68,24 +71,32 @@ impl GoodsMatch {
 
     /// Returns `ln(distance to heading / distance to other headings)` for a load, and the nearest other heading. Uses
     /// only references whose index passes `include`, and returns `None` if too few remain.
-    pub fn score(&self, load: &Signature, heading: u16, used: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
+    pub fn score(&self, load: &Signature, heading: u16, include: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
         let weights = self
             .deviations
             .map(|deviation| 1_000.0 / deviation.max(1) as f32 / COMPONENTS as f32);
-        let mut nearest = [[(f32::INFINITY, 0); NEAREST]; 2];
-        for (_, (known, signature)) in self.references.iter().enumerate().filter(|(at, _)| used(*at)) {
-            let apart = load.0.iter().zip(signature.0).zip(weights);
-            let distance = apart.map(|((a, b), weight)| f32::from(a.abs_diff(b)) * weight).sum();
-            let list = &mut nearest[usize::from(*known != heading)];
-            if distance < list[NEAREST - 1].0 {
-                list[NEAREST - 1] = (distance, *known);
+        let mut nearest = [[(f32::INFINITY, 0); NEIGHBOURS]; 2];
+        for (_, (reference_heading, signature)) in
+            self.references.iter().enumerate().filter(|(index, _)| include(*index))
+        {
+            let components = load.0.iter().zip(signature.0).zip(weights);
+            let distance = components
+                .map(|((a, b), weight)| f32::from(a.abs_diff(b)) * weight)
+                .sum();
+            let list = &mut nearest[usize::from(*reference_heading != heading)];
+            if distance < list[NEIGHBOURS - 1].0 {
+                list[NEIGHBOURS - 1] = (distance, *reference_heading);
                 list.sort_by(|a, b| a.0.total_cmp(&b.0));
             }
         }
-        let [own, other] = nearest.map(|list| list.iter().map(|one| f64::from(one.0)).sum::<f64>() / NEAREST as f64);
-        (own + other)
-            .is_finite()
-            .then(|| (libm::log((own + NEAR) / (other + NEAR)), nearest[1][0].1))
+        let [own, other] =
+            nearest.map(|list| list.iter().map(|neighbour| f64::from(neighbour.0)).sum::<f64>() / NEIGHBOURS as f64);
+        (own + other).is_finite().then(|| {
+            (
+                libm::log((own + DISTANCE_OFFSET) / (other + DISTANCE_OFFSET)),
+                nearest[1][0].1,
+            )
+        })
     }
 
     /// Returns the natural-log likelihood ratio for undeclared goods, with a finding if the load does not match. The
@@ -107,7 +118,7 @@ impl GoodsMatch {
             );
             Finding::new(FindingCode::GoodsMismatch, "undeclared", detail)
         });
-        Ok((libm::log(1.0 - EXCHANGED + EXCHANGED * ratio), finding))
+        Ok((libm::log(1.0 - SUBSTITUTED_SHARE + SUBSTITUTED_SHARE * ratio), finding))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::radiography::anomaly::field::{Field, Sums, Window};
+use crate::radiography::anomaly::field::{Field, IntegralImage, Window};
 use crate::radiography::anomaly::scene::Scene;
 
 /// Half-width of the morphological opening, which removes objects narrower than its full width.
@@ -18,18 +18,18 @@ const SLOPES: [f32; 6] = [-0.45, -0.28, -0.13, 0.13, 0.28, 0.45];
 pub(super) struct Planes<'a> {
     pub(super) scene: &'a Scene,
     /// Areal mass as measured.
-    pub(super) open: Sums,
+    pub(super) open: IntegralImage,
     /// Areal mass with the gaps between packages closed.
-    pub(super) closed: Sums,
+    pub(super) closed: IntegralImage,
     /// Areal mass not explained by the most similar columns.
-    pub(super) residual: Sums,
-    pub(super) residual_size: Sums,
+    pub(super) residual: IntegralImage,
+    pub(super) abs_residual: IntegralImage,
     /// Top-hat transform: the excess over the goods to the left and right.
-    pub(super) top_hat: Sums,
+    pub(super) top_hat: IntegralImage,
     /// Magnitude of the horizontal and vertical gradients.
-    pub(super) gradients: [Sums; 2],
+    pub(super) gradients: [IntegralImage; 2],
     /// Magnitude of the mixed derivative, which is zero at horizontal and vertical edges.
-    pub(super) oblique: Sums,
+    pub(super) oblique: IntegralImage,
     /// Filter responses to horizontal and tilted thin lines.
     pub(super) ridges: [Field; 2],
     /// Means of 3 x 3 cells of `open`, `closed` and `residual`.
@@ -37,16 +37,16 @@ pub(super) struct Planes<'a> {
 }
 
 impl<'a> Planes<'a> {
-    pub(super) fn of(scene: &'a Scene, residual: &Field) -> Self {
+    pub(super) fn new(scene: &'a Scene, residual: &Field) -> Self {
         let open = &scene.with_gaps;
-        let sums = [open, &scene.mass, residual].map(Sums::of);
+        let sums = [open, &scene.mass, residual].map(IntegralImage::new);
         let around = |column, row| Window::at((column, row), (1, 1)).grown(1, open);
         let smooth = sums
             .each_ref()
-            .map(|sums| open.with(|column, row| sums.mean(&around(column, row))));
-        let opened = smooth[1].opened_along(scene.cells((HALF_OPENING_MM, 0.0)).0);
+            .map(|sums| open.map_cells(|column, row| sums.mean(&around(column, row))));
+        let opened = smooth[1].open_rows(scene.cells((HALF_OPENING_MM, 0.0)).0);
         let gradient = |along: usize, down: usize| {
-            Sums::of(&open.with(|column, row| {
+            IntegralImage::new(&open.map_cells(|column, row| {
                 let after = open.at((column + along).min(open.columns - 1), (row + down).min(open.rows - 1));
                 (after - open.at(column.saturating_sub(along), row.saturating_sub(down))).abs()
             }))
@@ -57,10 +57,12 @@ impl<'a> Planes<'a> {
             open: open_sums,
             closed,
             residual: residual_sums,
-            residual_size: Sums::of(&open.with(|column, row| residual.at(column, row).abs())),
-            top_hat: Sums::of(&open.with(|column, row| smooth[1].at(column, row) - opened.at(column, row))),
+            abs_residual: IntegralImage::new(&open.map_cells(|column, row| residual.at(column, row).abs())),
+            top_hat: IntegralImage::new(
+                &open.map_cells(|column, row| smooth[1].at(column, row) - opened.at(column, row)),
+            ),
             gradients: [gradient(1, 0), gradient(0, 1)],
-            oblique: Sums::of(&open.with(|column, row| {
+            oblique: IntegralImage::new(&open.map_cells(|column, row| {
                 let (right, below) = ((column + 2).min(open.columns - 1), (row + 2).min(open.rows - 1));
                 let at = |column, row| scene.mass.at(column, row);
                 (at(column, row) - at(right, row) - at(column, below) + at(right, below)).abs()
@@ -78,15 +80,15 @@ pub(super) struct Blocks(pub(super) [[f32; 3]; 3]);
 impl Blocks {
     /// Computes the means of blocks that are `gap` cells from the window and `depth` cells deep. A block outside the
     /// field is replaced by the opposite block.
-    pub(super) fn of(sums: &Sums, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
+    pub(super) fn new(sums: &IntegralImage, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
         let (columns, rows) = sums.size();
         let (across, bands) = (
-            thirds(&window.columns, gap, depth.0, columns),
-            thirds(&window.rows, gap, depth.1, rows),
+            block_ranges(&window.columns, gap, depth.0, columns),
+            block_ranges(&window.rows, gap, depth.1, rows),
         );
         let mut means = [[0.0; 3]; 3];
         for (means, &(left, right)) in means.iter_mut().zip(&across) {
-            let (before, through) = (sums.before(left), sums.before(right));
+            let (before, through) = (sums.prefix_sums(left), sums.prefix_sums(right));
             for (mean, &(top, bottom)) in means.iter_mut().zip(&bands) {
                 let sum = through[bottom] - through[top] - before[bottom] + before[top];
                 *mean = sum as f32 / ((right - left) * (bottom - top)) as i32 as f32;
@@ -131,21 +133,21 @@ impl Blocks {
 
 /// A single-instruction [`f32::max`]. `best` must not be NaN.
 #[inline(always)]
-pub(super) fn greater(best: f32, other: f32) -> f32 {
+pub(super) fn fast_max(best: f32, other: f32) -> f32 {
     if other > best { other } else { best }
 }
 
 /// Returns the start and end of the block before `range`, of `range` itself, and of the block after it.
 #[inline(always)]
-fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize, usize); 3] {
+fn block_ranges(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize, usize); 3] {
     let before = (range.start.saturating_sub(gap + depth), range.start.saturating_sub(gap));
     let after = ((range.end + gap).min(end), (range.end + gap + depth).min(end));
-    let own = (range.start, range.end);
+    let middle = (range.start, range.end);
     match (before.0 < before.1, after.0 < after.1) {
-        (true, true) => [before, own, after],
-        (false, true) => [after, own, after],
-        (true, false) => [before, own, before],
-        (false, false) => [own; 3],
+        (true, true) => [before, middle, after],
+        (false, true) => [after, middle, after],
+        (true, false) => [before, middle, before],
+        (false, false) => [middle; 3],
     }
 }
 
@@ -154,35 +156,35 @@ fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize
 fn ridges(scene: &Scene) -> [Field; 2] {
     let (mass, (half, across)) = (&scene.mass, scene.cells(RIDGE_MM));
     let (last_column, last_row) = (mass.columns - 1, mass.rows - 1);
-    let raised = mass.with(|column, row| {
+    let excess = mass.map_cells(|column, row| {
         let sides = mass
             .at(column, row.saturating_sub(across))
             .max(mass.at(column, (row + across).min(last_row)));
         (mass.at(column, row) - sides).clamp(-RIDGE_MAX, RIDGE_MAX)
     });
-    let along = |slope: f32| {
-        let mut sums = mass.with(|_, _| 0.0);
+    let mean_along = |slope: f32| {
+        let mut sums = mass.map_cells(|_, _| 0.0);
         for step in 0..=2 * half {
-            let lift = (slope * (step as f32 - half as f32)).round() as isize;
+            let shift = (slope * (step as f32 - half as f32)).round() as isize;
             let (own, other) = (
-                lift.min(0).unsigned_abs().min(last_row),
-                lift.max(0).unsigned_abs().min(last_row),
+                shift.min(0).unsigned_abs().min(last_row),
+                shift.max(0).unsigned_abs().min(last_row),
             );
             for (column, sums) in sums.values.chunks_mut(mass.rows).enumerate() {
-                let raised = raised.column((column + step).saturating_sub(half).min(last_column));
-                for (sum, raised) in sums[own..].iter_mut().zip(&raised[other..]) {
-                    *sum += raised;
+                let excess = excess.column((column + step).saturating_sub(half).min(last_column));
+                for (sum, excess) in sums[own..].iter_mut().zip(&excess[other..]) {
+                    *sum += excess;
                 }
             }
         }
         sums.values.iter_mut().for_each(|sum| *sum /= (2 * half + 1) as f32);
         sums
     };
-    let (level, mut tilted) = (along(0.0), along(SLOPES[0]));
-    for other in SLOPES[1..].iter().map(|slope| along(*slope)) {
+    let (horizontal, mut tilted) = (mean_along(0.0), mean_along(SLOPES[0]));
+    for other in SLOPES[1..].iter().map(|slope| mean_along(*slope)) {
         for (best, other) in tilted.values.iter_mut().zip(other.values) {
             *best = best.max(other);
         }
     }
-    [level, tilted]
+    [horizontal, tilted]
 }

@@ -3,7 +3,7 @@
 //! This stage is untrained. It passes a fixed number of windows to the classifier, so each scan yields a small set of
 //! training examples that includes all its hard negatives.
 
-use super::planes::{Blocks, Planes, greater};
+use super::planes::{Blocks, Planes, fast_max};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 
 /// Window widths and heights.
@@ -22,19 +22,19 @@ pub(super) const SIZES_MM: [(f64, f64); 10] = [
 /// Number of contrast measures per window.
 pub(super) const MEASURES: usize = 4;
 /// Number of windows proposed for each size and measure.
-const PROPOSED: usize = 12;
+const PROPOSALS_PER_MEASURE: usize = 12;
 /// The quantile of absolute contrast that defines clutter, and a floor in g/cm² that is added to it.
 const CLUTTER: (f32, f32) = (0.75, 0.7);
-const SALIENT: f32 = 0.3;
+const MIN_PROPOSAL_SALIENCE: f32 = 0.3;
 /// Minimum gap to a competing window. Closer windows may show the same object.
-const APART_MM: f64 = 450.0;
+const MIN_COMPETITOR_GAP_MM: f64 = 450.0;
 
 /// Every window of one size, on a grid of positions.
 pub(super) struct Sweep {
     pub(super) size: (usize, usize),
     stride: (usize, usize),
     /// Minimum distance to a competing window, in grid columns.
-    apart: usize,
+    min_separation: usize,
     measures: [Measure; MEASURES],
 }
 
@@ -49,28 +49,28 @@ struct Measure {
 }
 
 impl Measure {
-    fn of(contrast: Field) -> Self {
+    fn from_contrast(contrast: Field) -> Self {
         let clutter_at = |row: usize| {
-            let sizes = (0..contrast.columns).map(|column| contrast.at(column, row).abs());
-            quantile(&mut sizes.collect::<Vec<_>>(), CLUTTER.0) + CLUTTER.1
+            let magnitudes = (0..contrast.columns).map(|column| contrast.at(column, row).abs());
+            quantile(&mut magnitudes.collect::<Vec<_>>(), CLUTTER.0) + CLUTTER.1
         };
         let clutter: Vec<f32> = (0..contrast.rows).map(clutter_at).collect();
         // The square root is a compromise: cluttered rows should get some proposals, but not all.
-        let salience = contrast.with(|column, row| contrast.at(column, row) / clutter[row].sqrt());
+        let salience = contrast.map_cells(|column, row| contrast.at(column, row) / clutter[row].sqrt());
         let is_peak = |&(column, row): &(usize, usize)| {
             let own = salience.at(column, row);
-            own > SALIENT && {
+            own > MIN_PROPOSAL_SALIENCE && {
                 let Window { mut columns, rows } = Window::at((column, row), (1, 1)).grown(1, &salience);
                 columns.all(|column| salience.column(column)[rows.clone()].iter().all(|near| *near <= own))
             }
         };
-        let found = salience.whole().cells().filter(is_peak);
-        let mut found: Vec<_> = found.map(|at| (salience.at(at.0, at.1), at)).collect();
-        found.sort_by(|a, b| b.0.total_cmp(&a.0));
+        let maxima = salience.bounds().cells().filter(is_peak);
+        let mut maxima: Vec<_> = maxima.map(|at| (salience.at(at.0, at.1), at)).collect();
+        maxima.sort_by(|a, b| b.0.total_cmp(&a.0));
         let mut peaks: Vec<(f32, (usize, usize))> = Vec::new();
-        for (value, at) in found {
-            let overlaps = |(_, known): &(f32, (usize, usize))| known.0.abs_diff(at.0).max(known.1.abs_diff(at.1)) < 3;
-            if peaks.len() == PROPOSED {
+        for (value, at) in maxima {
+            let overlaps = |(_, peak): &(f32, (usize, usize))| peak.0.abs_diff(at.0).max(peak.1.abs_diff(at.1)) < 3;
+            if peaks.len() == PROPOSALS_PER_MEASURE {
                 break;
             }
             if !peaks.iter().any(overlaps) {
@@ -87,7 +87,7 @@ impl Measure {
 
 impl Sweep {
     /// Returns `None` if the window does not fit in the cargo space.
-    pub(super) fn of(planes: &Planes<'_>, size_mm: (f64, f64)) -> Option<Self> {
+    pub(super) fn new(planes: &Planes<'_>, size_mm: (f64, f64)) -> Option<Self> {
         let (scene, size) = (planes.scene, planes.scene.cells(size_mm));
         let stride = ((size.0 / 4).max(2), (size.1 / 4).max(1));
         let columns = scene.mass.columns.checked_sub(size.0)? / stride.0 + 1;
@@ -95,7 +95,7 @@ impl Sweep {
         let mut values: [Vec<f32>; MEASURES] = Default::default();
         for (column, row) in Window::at((0, 0), (columns, rows)).cells() {
             let window = Window::at((column * stride.0, row * stride.1), size);
-            let blocks = Blocks::of(&planes.closed, &window, 1, depth(size));
+            let blocks = Blocks::new(&planes.closed, &window, 1, depth(size));
             let [beside, other_side, above, below] = blocks.contrasts();
             let middle = (window.columns.start + size.0 / 2, window.rows.start + size.1 / 2);
             let measured = [
@@ -109,13 +109,16 @@ impl Sweep {
                 0.5 * (beside + other_side).min(above + below),
                 0.25 * blocks.corners().iter().sum::<f32>(),
             ];
-            values.iter_mut().zip(measured).for_each(|(all, one)| all.push(one));
+            values
+                .iter_mut()
+                .zip(measured)
+                .for_each(|(series, value)| series.push(value));
         }
         Some(Self {
             size,
             stride,
-            apart: (size.0 + scene.cells((APART_MM, 0.0)).0).div_ceil(stride.0),
-            measures: values.map(|values| Measure::of(Field { columns, rows, values })),
+            min_separation: (size.0 + scene.cells((MIN_COMPETITOR_GAP_MM, 0.0)).0).div_ceil(stride.0),
+            measures: values.map(|values| Measure::from_contrast(Field { columns, rows, values })),
         })
     }
 
@@ -135,22 +138,22 @@ impl Sweep {
     /// Returns three ratios per measure: the window's contrast relative to the clutter at its height, to the strongest
     /// competing window at that height, and to the third-best peak elsewhere. Normal structure repeats, whereas a
     /// hidden object is unique.
-    pub(super) fn standing(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
+    pub(super) fn salience_features(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
         self.measures.iter().flat_map(move |measure| {
             let Measure { contrast, clutter, .. } = measure;
             let own = contrast.at(column, row);
             let rows = row.saturating_sub(1)..(row + 2).min(contrast.rows);
-            let far = |other: &usize| other.abs_diff(column) >= self.apart;
-            let rivals = (0..contrast.columns).filter(far);
-            let rival = rivals.fold(0.0, |best, other| {
+            let far = |other: &usize| other.abs_diff(column) >= self.min_separation;
+            let competitors = (0..contrast.columns).filter(far);
+            let best_competitor = competitors.fold(0.0, |best, other| {
                 let near = &contrast.column(other)[rows.clone()];
-                greater(best, near.iter().copied().fold(0.0, greater))
+                fast_max(best, near.iter().copied().fold(0.0, fast_max))
             });
             let third = measure.peaks.iter().filter(|(_, at)| far(&at.0)).nth(2);
             let third = third.map_or(0.0, |(salience, _)| *salience);
             [
                 own / clutter[row],
-                own / (rival + CLUTTER.1),
+                own / (best_competitor + CLUTTER.1),
                 own / clutter[row].sqrt() / (third + CLUTTER.1),
             ]
         })

@@ -8,45 +8,45 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use super::Line;
 use super::structure::{ROWS, Structure, StructurePicture};
-use crate::radiography::anomaly::field::{Field, Sums, Window, quantile};
+use crate::radiography::anomaly::field::{Field, IntegralImage, Window, quantile};
 use crate::tree::{put_list, take_list};
 
 /// Minimum number of shipments needed for calibration.
 const SHIPMENTS_MIN: usize = 8;
 const REFERENCES_MAX: usize = 48;
 /// Number of rows at each end that show the container frame.
-const FRAME: usize = 4;
+const FRAME_ROWS: usize = 4;
 /// Cap on one cell's registration error in g/cm², so that a hidden package does not distort the alignment.
-const MISFIT_MAX: f32 = 12.0;
+const CELL_ERROR_MAX: f32 = 12.0;
 /// Scanners differ in their grey scale by at most this factor.
 const GAIN_MAX: f32 = 1.5;
 /// The quantile of its cells that represents a block's excess mass.
-const THINNER: f32 = 0.3;
-const LARGE: f32 = 1.3;
+const BLOCK_QUANTILE: f32 = 0.3;
+const LARGE_BLOCK_SCORE_FACTOR: f32 = 1.3;
 /// Relative increase in variation per g/cm². Thick parts vary more between containers.
-const VARYING: f32 = 0.02;
+const VARIATION_PER_AREAL_MASS: f32 = 0.02;
 /// Number of references used to predict a picture.
-const NEAREST: usize = 3;
+const NEAREST_REFERENCES: usize = 3;
 /// Weight per unit of rank (3 dB) and maximum weight of a structure (15 dB), as natural logs.
-const WEIGHT: (f64, f64) = (0.69, 3.45);
+const WEIGHT_SLOPE_AND_CAP: (f64, f64) = (0.69, 3.45);
 
 /// Comparison parameters for one kind of structure.
-struct Layout {
+struct MatchParams {
     /// Number of columns skipped on the outside (corner post) and the inside (bulkhead).
     margins: (usize, usize),
     /// Block sizes as (columns, rows): one for a few packets, one for a filled cavity.
     blocks: [(usize, usize); 2],
     /// The rank with zero weight. It is 1 for sheet metal and timber, where packets stand out far beyond normal
     /// variation, so these structures add little to the hold rate.
-    neutral: f64,
+    neutral_rank: f64,
     /// (Quantile, minimum in g/cm²). One unit of rank is the distance from the median compliant score to that quantile,
     /// but at least the minimum.
-    rank: (f32, f64),
+    rank_unit: (f32, f64),
 }
 
-impl Layout {
-    fn of(structure: Structure) -> Self {
-        let (margins, blocks, neutral, rank) = match structure {
+impl MatchParams {
+    fn for_structure(structure: Structure) -> Self {
+        let (margins, blocks, neutral_rank, rank_unit) = match structure {
             // The minimum guards against a few similar references understating the variation between units.
             Structure::ReeferUnit => ((4, 2), [(5, 6), (7, 10)], 0.0, (0.9, 4.0)),
             // Use a lower quantile: the few trailers that overlap the floor would dominate the top decile.
@@ -56,8 +56,8 @@ impl Layout {
         Self {
             margins,
             blocks,
-            neutral,
-            rank,
+            neutral_rank,
+            rank_unit,
         }
     }
 }
@@ -72,7 +72,7 @@ pub(in crate::radiography) struct StructureMatch {
 }
 
 /// The block of a picture that exceeds its references most.
-pub(in crate::radiography) struct Added {
+pub(in crate::radiography) struct ExcessBlock {
     pub(crate) window: Window,
     /// Excess areal mass, in g/cm².
     pub(crate) areal: f32,
@@ -86,13 +86,13 @@ struct Warp([f32; 5]);
 
 impl Warp {
     /// Maximum magnitude of each parameter.
-    const REACH: [f32; 5] = [2.0, 5.0, 9.0, 6.0, 3.0];
+    const MAX_STEPS: [f32; 5] = [2.0, 5.0, 9.0, 6.0, 3.0];
 
     #[inline]
-    fn of(self, column: usize, row: usize) -> (usize, usize) {
-        let [inwards, wider, down, taller, lean] = self.0;
+    fn apply(self, column: usize, row: usize) -> (usize, usize) {
+        let [inwards, wider, down, taller, shear] = self.0;
         let (x, y) = (column as f32 + 0.5, (row as f32 + 0.5) / ROWS as f32 - 0.5);
-        let x = x * (1.0 + 0.08 * wider) + inwards + 2.0 * lean * y;
+        let x = x * (1.0 + 0.08 * wider) + inwards + 2.0 * shear * y;
         (x as usize, (row as f32 + 0.5 + down + 2.0 * taller * y) as usize)
     }
 }
@@ -102,55 +102,55 @@ struct Fit<'a> {
     reference: &'a StructurePicture,
     warp: Warp,
     gain: f32,
-    misfit: f32,
+    error: f32,
 }
 
 impl<'a> Fit<'a> {
     /// Finds the best alignment by coordinate descent, starting from the best of several vertical shifts.
-    fn best(picture: &StructurePicture, reference: &'a StructurePicture, compared: &Window) -> Self {
-        let at = |warp| Self::at(picture, reference, compared, warp);
-        let better = |one: Self, other: Self| if other.misfit < one.misfit { other } else { one };
+    fn best(picture: &StructurePicture, reference: &'a StructurePicture, region: &Window) -> Self {
+        let evaluate = |warp| Self::evaluate(picture, reference, region, warp);
+        let better = |current: Self, other: Self| if other.error < current.error { other } else { current };
         let starts = [-6.0, -3.0, 3.0, 6.0].map(|down| Warp([0.0, 0.0, down, 0.0, 0.0]));
-        let mut best = starts.into_iter().map(at).fold(at(Warp([0.0; 5])), better);
+        let mut best = starts.into_iter().map(evaluate).fold(evaluate(Warp([0.0; 5])), better);
         loop {
-            let before = best.misfit;
-            for (kind, reach) in Warp::REACH.into_iter().enumerate() {
+            let before = best.error;
+            for (parameter, max_steps) in Warp::MAX_STEPS.into_iter().enumerate() {
                 for step in [-1.0, 1.0] {
                     let mut warp = best.warp;
-                    warp.0[kind] += step;
-                    if warp.0[kind].abs() <= reach {
-                        best = better(best, at(warp));
+                    warp.0[parameter] += step;
+                    if warp.0[parameter].abs() <= max_steps {
+                        best = better(best, evaluate(warp));
                     }
                 }
             }
-            if best.misfit >= before {
+            if best.error >= before {
                 return best;
             }
         }
     }
 
-    fn at(picture: &StructurePicture, reference: &'a StructurePicture, compared: &Window, warp: Warp) -> Self {
+    fn evaluate(picture: &StructurePicture, reference: &'a StructurePicture, region: &Window, warp: Warp) -> Self {
         let pair = |(column, row)| {
-            let (x, y) = warp.of(column, row);
+            let (x, y) = warp.apply(column, row);
             (picture.at(column, row), reference.at(x, y).max(1.0))
         };
-        let pairs: Vec<(f32, f32)> = compared.cells().step_by(3).map(pair).collect();
-        let mut ratios: Vec<f32> = pairs.iter().map(|(own, other)| own / other).collect();
+        let pairs: Vec<(f32, f32)> = region.cells().step_by(3).map(pair).collect();
+        let mut ratios: Vec<f32> = pairs.iter().map(|(observed, other)| observed / other).collect();
         let gain = quantile(&mut ratios, 0.5).clamp(1.0 / GAIN_MAX, GAIN_MAX);
-        let misfits = pairs
+        let errors = pairs
             .iter()
-            .map(|(own, other)| (own - gain * other).abs().min(MISFIT_MAX));
+            .map(|(observed, other)| (observed - gain * other).abs().min(CELL_ERROR_MAX));
         Self {
             reference,
             warp,
             gain,
-            misfit: misfits.sum(),
+            error: errors.sum(),
         }
     }
 
     /// Returns the highest expected areal mass of a cell in g/cm², allowing for one cell of misalignment.
     fn expected(&self, column: usize, row: usize) -> f32 {
-        let (x, y) = self.warp.of(column, row);
+        let (x, y) = self.warp.apply(column, row);
         let around = [
             (x, y),
             (x.saturating_sub(1), y),
@@ -167,20 +167,23 @@ impl<'a> Fit<'a> {
 }
 
 /// Returns the highest-scoring block, or `None` if there are no references or the structure is narrower than a block.
-fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a StructurePicture>) -> Option<Added> {
-    let Layout { margins, blocks, .. } = Layout::of(picture.structure);
-    let compared = Window {
+fn find_excess_block<'a>(
+    picture: &StructurePicture,
+    references: impl Iterator<Item = &'a StructurePicture>,
+) -> Option<ExcessBlock> {
+    let MatchParams { margins, blocks, .. } = MatchParams::for_structure(picture.structure);
+    let region = Window {
         columns: margins.0..picture.depth().saturating_sub(margins.1),
-        rows: FRAME..ROWS - FRAME,
+        rows: FRAME_ROWS..ROWS - FRAME_ROWS,
     };
     let references: Vec<&StructurePicture> = references.collect();
     // A container may face either direction.
-    let turned = references.iter().filter(|_| picture.structure == Structure::Floor);
-    let turned: Vec<StructurePicture> = turned.map(|one| one.reversed()).collect();
-    let all = references.into_iter().chain(&turned);
-    let mut fits: Vec<Fit<'_>> = all.map(|one| Fit::best(picture, one, &compared)).collect();
-    fits.sort_by(|a, b| a.misfit.total_cmp(&b.misfit));
-    fits.truncate(NEAREST);
+    let mirrored = references.iter().filter(|_| picture.structure == Structure::Floor);
+    let mirrored: Vec<StructurePicture> = mirrored.map(|reference| reference.reversed()).collect();
+    let all = references.into_iter().chain(&mirrored);
+    let mut fits: Vec<Fit<'_>> = all.map(|reference| Fit::best(picture, reference, &region)).collect();
+    fits.sort_by(|a, b| a.error.total_cmp(&b.error));
+    fits.truncate(NEAREST_REFERENCES);
     fits.first()?;
     let expected = Field::from_fn(picture.depth().max(1), ROWS, |column, row| {
         quantile(
@@ -188,23 +191,27 @@ fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a St
             0.5,
         )
     });
-    let excess = expected.with(|column, row| picture.at(column, row) - expected.at(column, row));
-    let expected = Sums::of(&expected);
+    let excess = expected.map_cells(|column, row| picture.at(column, row) - expected.at(column, row));
+    let expected = IntegralImage::new(&expected);
     let windows = blocks.into_iter().flat_map(|size| {
         let corners = Window {
-            columns: compared.columns.start..(compared.columns.end + 1).saturating_sub(size.0),
-            rows: compared.rows.start..compared.rows.end + 1 - size.1,
+            columns: region.columns.start..(region.columns.end + 1).saturating_sub(size.0),
+            rows: region.rows.start..region.rows.end + 1 - size.1,
         };
         corners.cells().map(move |corner| Window::at(corner, size))
     });
     let scored = windows.map(|window| {
         let areal = quantile(
             &mut Vec::from_iter(window.cells().map(|(column, row)| excess.at(column, row))),
-            THINNER,
+            BLOCK_QUANTILE,
         );
-        let size = if window.rows.len() > blocks[0].1 { LARGE } else { 1.0 };
-        Added {
-            score: size * areal / (1.0 + VARYING * expected.mean(&window)),
+        let size = if window.rows.len() > blocks[0].1 {
+            LARGE_BLOCK_SCORE_FACTOR
+        } else {
+            1.0
+        };
+        ExcessBlock {
+            score: size * areal / (1.0 + VARIATION_PER_AREAL_MASS * expected.mean(&window)),
             areal,
             window,
         }
@@ -215,34 +222,38 @@ fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a St
 impl StructureMatch {
     /// Trains on `(shipment, picture)` pairs of compliant containers, scoring each picture against the other shipments.
     /// Returns `None` if too few show this structure.
-    pub(in crate::radiography) fn of(structure: Structure, pictures: &[(u64, &StructurePicture)]) -> Option<Self> {
-        let of_structure = pictures.iter().filter(|(_, one)| one.structure == structure);
+    pub(in crate::radiography) fn train(structure: Structure, pictures: &[(u64, &StructurePicture)]) -> Option<Self> {
+        let of_structure = pictures
+            .iter()
+            .filter(|(_, candidate)| candidate.structure == structure);
         let mut all: Vec<(u64, &StructurePicture)> = of_structure.copied().collect();
         all.sort_by_key(|(shipment, _)| *shipment);
         // Use one container per shipment. A container has two end walls.
-        let each = if structure == Structure::EndWall { 2 } else { 1 };
+        let per_shipment = if structure == Structure::EndWall { 2 } else { 1 };
         let shipments: Vec<_> = all.chunk_by(|a, b| a.0 == b.0).collect();
         if shipments.len() < SHIPMENTS_MIN {
             return None;
         }
-        let kept = shipments.len().min(REFERENCES_MAX / each);
-        let spread = (0..kept).map(|at| shipments[at * shipments.len() / kept]);
-        let references: Vec<_> = spread.flat_map(|pictures| pictures.iter().take(each)).collect();
+        let sample_size = shipments.len().min(REFERENCES_MAX / per_shipment);
+        let sampled = (0..sample_size).map(|index| shipments[index * shipments.len() / sample_size]);
+        let references: Vec<_> = sampled
+            .flat_map(|pictures| pictures.iter().take(per_shipment))
+            .collect();
         let score = |(shipment, picture): &&(u64, &StructurePicture)| {
             let others = references.iter().filter(|(other, _)| other != shipment);
-            Some(added(picture, others.map(|(_, other)| *other))?.score)
+            Some(find_excess_block(picture, others.map(|(_, other)| *other))?.score)
         };
         let mut scores: Vec<f32> = references.iter().filter_map(score).collect();
         if scores.len() < SHIPMENTS_MIN {
             return None;
         }
-        let layout = Layout::of(structure);
-        let [median, high] = [0.5, layout.rank.0].map(|share| f64::from(quantile(&mut scores, share)));
-        let slope = 1.0 / (high - median).max(layout.rank.1);
+        let params = MatchParams::for_structure(structure);
+        let [median, high] = [0.5, params.rank_unit.0].map(|share| f64::from(quantile(&mut scores, share)));
+        let slope = 1.0 / (high - median).max(params.rank_unit.1);
         Some(Self {
             structure,
             references: references.into_iter().map(|(_, picture)| (*picture).clone()).collect(),
-            ranking: Line::new(slope, -slope * median - layout.neutral),
+            ranking: Line::new(slope, -slope * median - params.neutral_rank),
         })
     }
 
@@ -253,10 +264,10 @@ impl StructureMatch {
 
     /// Returns the block most likely to hold an added object and its natural-log weight, or `None` if the picture
     /// cannot be compared.
-    pub(in crate::radiography) fn weigh(&self, picture: &StructurePicture) -> Option<(Added, f64)> {
-        let added = added(picture, self.references.iter())?;
-        let rank = self.ranking.at(f64::from(added.score));
-        Some((added, (WEIGHT.0 * rank).min(WEIGHT.1)))
+    pub(in crate::radiography) fn weigh(&self, picture: &StructurePicture) -> Option<(ExcessBlock, f64)> {
+        let block = find_excess_block(picture, self.references.iter())?;
+        let rank = self.ranking.evaluate(f64::from(block.score));
+        Some((block, (WEIGHT_SLOPE_AND_CAP.0 * rank).min(WEIGHT_SLOPE_AND_CAP.1)))
     }
 }
 

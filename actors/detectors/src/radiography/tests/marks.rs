@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn seen(goods: impl Fn(u32, u32) -> f64 + Copy, manifest: &Manifest) -> Interpretation {
-    let mut interpreter = look(&strips(goods));
+fn interpret_load(goods: impl Fn(u32, u32) -> f64 + Copy, manifest: &Manifest) -> Interpretation {
+    let mut interpreter = interpreter_with(&strips(goods));
     interpreter.finish();
     interpreter.interpret(manifest)
 }
@@ -12,8 +12,8 @@ fn marks(result: &Interpretation) -> Vec<&str> {
     let marks = result
         .findings
         .iter()
-        .filter(|one| one.code == FindingCode::DensityAnomaly);
-    marks.map(|one| one.detail.as_str()).collect()
+        .filter(|finding| finding.code == FindingCode::DensityAnomaly);
+    marks.map(|finding| finding.detail.as_str()).collect()
 }
 
 /// Stacks of unequal height with domed, soft tops, and leaning gaps between them.
@@ -32,10 +32,10 @@ fn within(columns: std::ops::Range<u32>, rows: std::ops::Range<u32>, column: u32
 }
 
 #[test]
-fn gaps_domes_and_unequal_stacks_get_no_mark() {
-    let result = seen(stacks, &shoes());
+fn gaps_domes_and_unequal_stacks_are_not_marked() {
+    let result = interpret_load(stacks, &shoes());
     assert_eq!(marks(&result), [""; 0]);
-    assert!(narcotics(&result) < 0, "{result:?}");
+    assert!(narcotics_weight(&result) < 0, "{result:?}");
 }
 
 #[test]
@@ -47,16 +47,16 @@ fn a_bag_across_a_gap_gets_one_mark() {
             1.0
         }
     };
-    let result = seen(|column, row| stacks(column, row) * bag(column, row), &shoes());
+    let result = interpret_load(|column, row| stacks(column, row) * bag(column, row), &shoes());
     let [mark] = marks(&result)[..] else {
         panic!("{result:?}")
     };
-    assert!((2.6..2.8).contains(&from_front(mark)), "{mark}");
-    assert!(narcotics(&result) > 10_000, "{result:?}");
+    assert!((2.6..2.8).contains(&metres_from_front(mark)), "{mark}");
+    assert!(narcotics_weight(&result) > 10_000, "{result:?}");
 }
 
 #[test]
-fn six_alike_objects_at_one_height_get_a_mark_each_and_weigh() {
+fn six_similar_objects_in_a_row_are_each_marked_and_raise_risk() {
     let bags = |column: u32, row| {
         if within(50..85, 150..180, column % 95, row) {
             0.35
@@ -64,18 +64,22 @@ fn six_alike_objects_at_one_height_get_a_mark_each_and_weigh() {
             1.0
         }
     };
-    let result = seen(
+    let result = interpret_load(
         |column, row| cartons(column, row) * bags(column.min(570), row),
         &shoes(),
     );
-    let mut places = Vec::from_iter(marks(&result).into_iter().map(|mark| (from_front(mark) / 0.95) as u32));
-    places.sort_unstable();
-    assert_eq!(places, [0, 1, 2, 3, 4, 5], "{result:?}");
-    assert!(narcotics(&result) > 12_000, "{result:?}");
+    let mut positions = Vec::from_iter(
+        marks(&result)
+            .into_iter()
+            .map(|mark| (metres_from_front(mark) / 0.95) as u32),
+    );
+    positions.sort_unstable();
+    assert_eq!(positions, [0, 1, 2, 3, 4, 5], "{result:?}");
+    assert!(narcotics_weight(&result) > 12_000, "{result:?}");
 }
 
 #[test]
-fn a_dense_part_in_every_carton_is_goods() {
+fn dense_part_repeated_in_every_carton_is_not_marked() {
     let motors = |column: u32, row: u32| {
         if row > 80 && within(15..30, 30..45, column % 60, row % 60) {
             0.4
@@ -83,32 +87,32 @@ fn a_dense_part_in_every_carton_is_goods() {
             1.0
         }
     };
-    let result = seen(|column, row| cartons(column, row) * motors(column, row), &shoes());
-    assert!(marks(&result).is_empty() && narcotics(&result) < 0, "{result:?}");
+    let result = interpret_load(|column, row| cartons(column, row) * motors(column, row), &shoes());
+    assert!(marks(&result).is_empty() && narcotics_weight(&result) < 0, "{result:?}");
 }
 
 #[test]
-fn a_small_black_object_is_marked_and_weighs_for_a_shield() {
-    let pot = |column, row| {
+fn small_opaque_object_is_marked_as_possible_nuclear_shield() {
+    let shield = |column, row| {
         if within(360..373, 190..200, column, row) {
             1e-6
         } else {
             1.0
         }
     };
-    let result = seen(|column, row| stacks(column, row) * pot(column, row), &shoes());
+    let result = interpret_load(|column, row| stacks(column, row) * shield(column, row), &shoes());
     let [mark] = marks(&result)[..] else {
         panic!("{result:?}")
     };
     assert!(
-        mark.starts_with("not penetrated") && (3.3..3.5).contains(&from_front(mark)),
+        mark.starts_with("not penetrated") && (3.3..3.5).contains(&metres_from_front(mark)),
         "{mark}"
     );
     assert!(result.weights.of(ThreatFamily::Nuclear) > 10_000, "{result:?}");
 }
 
 /// An empty container in a fan beam: the roof as a band, its far rail as a line, the floor as a thick band, gussets at the ends.
-fn bare(column: u32, row: u32) -> f64 {
+fn empty_container(column: u32, row: u32) -> f64 {
     let gusset = if within(40..COLUMNS - 40, 0..ROWS, column, row) {
         1.0
     } else {
@@ -123,7 +127,7 @@ fn bare(column: u32, row: u32) -> f64 {
         }
 }
 
-fn empty() -> Manifest {
+fn empty_manifest() -> Manifest {
     Manifest {
         empty: true,
         size_type: "22G1".into(),
@@ -132,9 +136,12 @@ fn empty() -> Manifest {
 }
 
 #[test]
-fn an_empty_container_is_verified_whatever_the_grey_scale() {
+fn empty_container_is_verified_at_any_gamma() {
     for gamma in [0.6, 1.0, 1.8] {
-        let result = seen(|column, row| (0.87 * bare(column, row)).powf(gamma) / 0.87, &empty());
+        let result = interpret_load(
+            |column, row| (0.87 * empty_container(column, row)).powf(gamma) / 0.87,
+            &empty_manifest(),
+        );
         assert!(
             codes(&result).contains(&FindingCode::EmptyVerified),
             "{gamma}: {result:?}"
@@ -144,7 +151,7 @@ fn an_empty_container_is_verified_whatever_the_grey_scale() {
 }
 
 #[test]
-fn a_crate_a_layer_and_a_full_load_in_an_empty_container_are_a_load() {
+fn detects_any_load_in_container_declared_empty() {
     for (columns, rows, transmission) in [
         (200..320, 140..ROWS, 0.3),
         (0..COLUMNS, 150..ROWS, 0.4),
@@ -157,7 +164,10 @@ fn a_crate_a_layer_and_a_full_load_in_an_empty_container_are_a_load() {
                 1.0
             }
         };
-        let result = seen(|column, row| bare(column, row) * goods(column, row), &empty());
+        let result = interpret_load(
+            |column, row| empty_container(column, row) * goods(column, row),
+            &empty_manifest(),
+        );
         let found = codes(&result);
         assert!(
             found.contains(&FindingCode::LoadInEmpty) && !found.contains(&FindingCode::EmptyVerified),
@@ -168,18 +178,18 @@ fn a_crate_a_layer_and_a_full_load_in_an_empty_container_are_a_load() {
 }
 
 #[test]
-fn a_missing_mass_weighs_nothing() {
+fn missing_declared_mass_is_not_evidence() {
     for grams in [None, Some(0)] {
         let mut manifest = rice();
         manifest.goods[0].gross_mass_g = grams;
-        let result = seen(half_full, &manifest);
+        let result = interpret_load(half_full, &manifest);
         assert!(codes(&result).contains(&FindingCode::MassUnknown), "{result:?}");
         assert_eq!(result.weights.of(ThreatFamily::Undeclared), 0);
     }
 }
 
 #[test]
-fn the_mass_in_an_image_of_eight_bits_has_a_wide_error() {
+fn mass_estimate_from_8_bit_image_has_wide_tolerance() {
     let noisy = |column: u32, row: u32| {
         let noise = f64::from((column * 7_919 + row * row * 1_047 + column * row * 31) % 1_009) / 1_009.0 - 0.5;
         half_full(column, row) + 0.004 * noise
@@ -187,8 +197,8 @@ fn the_mass_in_an_image_of_eight_bits_has_a_wide_error() {
     let rounded = |column, row| (noisy(column, row) * 0.87 * 255.0).round() / 255.0 / 0.87;
     let mut light = rice();
     light.goods[0].gross_mass_g = Some(3_000_000);
-    assert!(codes(&seen(noisy, &light)).contains(&FindingCode::MassOverDeclared));
-    let result = seen(rounded, &light);
+    assert!(codes(&interpret_load(noisy, &light)).contains(&FindingCode::MassOverDeclared));
+    let result = interpret_load(rounded, &light);
     assert!(!codes(&result).contains(&FindingCode::MassOverDeclared), "{result:?}");
     assert!(result.weights.of(ThreatFamily::Undeclared) < 1_000, "{result:?}");
 }

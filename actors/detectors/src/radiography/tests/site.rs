@@ -3,12 +3,12 @@
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
 
-use super::learned::{details, parts, trained, weighed};
+use super::learned::{details, interpret_with, parts, trained};
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
 /// Index of the feature for a window's contrast against its thicker neighbour, and its value at 10 g/cm².
-const CONTRAST: (u16, i32) = (19, 12_280);
+const CONTRAST_SPLIT: (u16, i32) = (19, 12_280);
 
 /// Goods with a block of about 30 g/cm² at 2.8 m from the front.
 fn with_bag(column: u32, row: u32) -> f64 {
@@ -22,8 +22,8 @@ fn site_model(decibans: f64) -> ImageModel {
     let root = Node {
         value: 0,
         split: Some(Split {
-            feature: CONTRAST.0,
-            threshold: CONTRAST.1,
+            feature: CONTRAST_SPLIT.0,
+            threshold: CONTRAST_SPLIT.1,
             left: 1,
             right: 2,
         }),
@@ -40,50 +40,50 @@ fn site_model(decibans: f64) -> ImageModel {
         ranking: Line::new(0.0, -1_000.0),
         goods: None,
     };
-    let looks = [half_full, with_bag].map(|goods| {
-        let mut interpreter = look(&strips(goods));
+    let examples = [half_full, with_bag].map(|goods| {
+        let mut interpreter = interpreter_with(&strips(goods));
         interpreter.finish();
-        interpreter.overview(&rice()).unwrap().0
+        interpreter.site_features(&rice()).unwrap().0
     });
-    ImageModel::of_site("site", site, &looks).unwrap()
+    ImageModel::of_site("site", site, &examples).unwrap()
 }
 
-fn by(model: ImageModel, goods: fn(u32, u32) -> f64) -> Interpretation {
-    weighed(goods, View::Side, ImageWeighing::Learned(model.into()))
+fn interpret_with_model(model: ImageModel, goods: fn(u32, u32) -> f64) -> Interpretation {
+    interpret_with(goods, View::Side, ImageWeighing::Learned(model.into()))
 }
 
-fn for_exports(decibans: f64) -> ImageModel {
+fn export_model(decibans: f64) -> ImageModel {
     trained(parts()).with_exports(&site_model(decibans)).unwrap()
 }
 
 #[test]
-fn whatever_the_lowest_threshold_can_hold_has_a_mark() {
-    let held = by(site_model(0.6), with_bag);
-    assert!((590..=610).contains(&narcotics(&held)), "{held:?}");
+fn object_above_lowest_hold_threshold_is_marked() {
+    let held = interpret_with_model(site_model(0.6), with_bag);
+    assert!((590..=610).contains(&narcotics_weight(&held)), "{held:?}");
     let mark = details(&held, FindingCode::DensityAnomaly)[0];
-    assert!((2.7..3.1).contains(&from_front(mark)), "{mark}");
-    let released = by(site_model(0.4), with_bag);
+    assert!((2.7..3.1).contains(&metres_from_front(mark)), "{mark}");
+    let released = interpret_with_model(site_model(0.4), with_bag);
     assert!(!codes(&released).contains(&FindingCode::DensityAnomaly), "{released:?}");
 }
 
 #[test]
-fn the_rules_raise_the_weight_of_an_export_if_the_model_has_marked_the_object() {
-    let agreed = by(for_exports(1.0), with_bag);
-    assert!(narcotics(&agreed) > 10_000, "{agreed:?}");
-    let decibans = f64::from(narcotics(&agreed)) / 1_000.0;
+fn rules_boost_exported_image_only_if_model_marks_the_object() {
+    let agreed = interpret_with_model(export_model(1.0), with_bag);
+    assert!(narcotics_weight(&agreed) > 10_000, "{agreed:?}");
+    let decibans = f64::from(narcotics_weight(&agreed)) / 1_000.0;
     assert_eq!(
         details(&agreed, FindingCode::ImageWeighed),
         [format!(
             "an object that the model and the rules both find: {decibans:+.1} dB"
         )]
     );
-    let unmarked = by(for_exports(-3.0), with_bag);
-    assert!(narcotics(&unmarked) < 0, "{unmarked:?}");
-    assert!(narcotics(&by(for_exports(1.0), half_full)) < 0);
+    let unmarked = interpret_with_model(export_model(-3.0), with_bag);
+    assert!(narcotics_weight(&unmarked) < 0, "{unmarked:?}");
+    assert!(narcotics_weight(&interpret_with_model(export_model(1.0), half_full)) < 0);
 }
 
 #[test]
-fn a_changed_model_does_not_keep_its_cached_digest() {
+fn changing_a_model_invalidates_its_cached_digest() {
     type Change = fn(ImageModel) -> ImageModel;
     let changes: [Change; 3] = [
         |model| model.with_exports(&site_model(1.0)).unwrap(),

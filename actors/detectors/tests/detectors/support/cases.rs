@@ -2,20 +2,20 @@
 
 use std::time::{Duration, Instant};
 
-use super::allocator::peak_of;
+use super::allocator::measure_peak_heap;
 use super::noise::Noise;
 
 /// Allows for the test profile on a busy machine. A typical case takes a thousandth of this.
-const CASE_LONGEST: Duration = Duration::from_secs(20);
+const CASE_TIME_LIMIT: Duration = Duration::from_secs(20);
 
 /// Prints the seed and case number if the case panics.
-struct Running<'a> {
+struct CaseGuard<'a> {
     target: &'a str,
     seed: u64,
     case: u64,
 }
 
-impl Drop for Running<'_> {
+impl Drop for CaseGuard<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let Self { target, seed, case } = self;
@@ -24,23 +24,23 @@ impl Drop for Running<'_> {
     }
 }
 
-fn number(name: &str, otherwise: u64) -> u64 {
+fn env_number(name: &str, fallback: u64) -> u64 {
     std::env::var(name)
         .ok()
-        .map_or(otherwise, |text| text.parse().expect("a number of cases or a seed"))
+        .map_or(fallback, |text| text.parse().expect("a number of cases or a seed"))
 }
 
 /// Default number of cases for a cheap target.
-const CASES: u64 = 10_000;
+const DEFAULT_CASES: u64 = 10_000;
 
 /// Runs `case` `PORTCULLIS_FUZZ_CASES / cost_factor` times, each with its own random generator. `case` returns its heap
 /// budget in bytes.
-pub fn run(target: &str, one_in: u64, mut case: impl FnMut(&mut Noise) -> usize) {
-    let cases = number("PORTCULLIS_FUZZ_CASES", CASES).div_ceil(one_in);
-    let seed = number("PORTCULLIS_FUZZ_SEED", 1);
-    let (mut most, mut longest) = (0, Duration::ZERO);
+pub fn run(target: &str, cost_factor: u64, mut case: impl FnMut(&mut Noise) -> usize) {
+    let cases = env_number("PORTCULLIS_FUZZ_CASES", DEFAULT_CASES).div_ceil(cost_factor);
+    let seed = env_number("PORTCULLIS_FUZZ_SEED", 1);
+    let (mut max_peak, mut longest) = (0, Duration::ZERO);
     for case_number in 0..cases {
-        let running = Running {
+        let guard = CaseGuard {
             target,
             seed,
             case: case_number,
@@ -48,13 +48,16 @@ pub fn run(target: &str, one_in: u64, mut case: impl FnMut(&mut Noise) -> usize)
         let mut noise =
             Noise(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) ^ case_number.wrapping_mul(0xd134_2543_de82_ef95));
         noise.bits();
-        let since = Instant::now();
-        let (allowed, peak) = peak_of(|| case(&mut noise));
-        let took = since.elapsed();
-        assert!(peak <= allowed, "{target} used {peak} bytes, over its budget of {allowed}");
-        assert!(took <= CASE_LONGEST, "{target} took {took:?}");
-        (most, longest) = (most.max(peak), longest.max(took));
-        drop(running);
+        let start = Instant::now();
+        let (budget, peak) = measure_peak_heap(|| case(&mut noise));
+        let elapsed = start.elapsed();
+        assert!(
+            peak <= budget,
+            "{target} used {peak} bytes, over its budget of {budget}"
+        );
+        assert!(elapsed <= CASE_TIME_LIMIT, "{target} took {elapsed:?}");
+        (max_peak, longest) = (max_peak.max(peak), longest.max(elapsed));
+        drop(guard);
     }
-    eprintln!("{target}: {cases} cases, at most {most} bytes and {longest:?} per case");
+    eprintln!("{target}: {cases} cases, at most {max_peak} bytes and {longest:?} per case");
 }

@@ -48,27 +48,27 @@ const MARKUP: [&str; 14] = [
 ];
 
 /// Returns a random range within `bytes`, at most `max_len` long.
-fn piece(noise: &mut Noise, bytes: &[u8], most: usize) -> std::ops::Range<usize> {
+fn random_range(noise: &mut Noise, bytes: &[u8], max_len: usize) -> std::ops::Range<usize> {
     let start = noise.below(bytes.len() + 1);
-    let length = noise.below(most.min(bytes.len() - start) + 1);
+    let length = noise.below(max_len.min(bytes.len() - start) + 1);
     start..start + length
 }
 
 /// Finds tokens, such as tags or numbers, whose first byte matches `start` and whose remaining bytes match `inside`.
 fn tokens(bytes: &[u8], start: impl Fn(u8) -> bool, inside: impl Fn(u8) -> bool) -> Vec<std::ops::Range<usize>> {
     let mut found = Vec::new();
-    let mut at = 0;
-    while at < bytes.len() {
-        if !start(bytes[at]) {
-            at += 1;
+    let mut position = 0;
+    while position < bytes.len() {
+        if !start(bytes[position]) {
+            position += 1;
             continue;
         }
-        let end = bytes[at + 1..]
+        let end = bytes[position + 1..]
             .iter()
             .position(|byte| !inside(*byte))
-            .map_or(bytes.len(), |length| at + 1 + length);
-        found.push(at..end);
-        at = end;
+            .map_or(bytes.len(), |length| position + 1 + length);
+        found.push(position..end);
+        position = end;
     }
     found
 }
@@ -82,8 +82,8 @@ fn tags(bytes: &[u8]) -> Vec<std::ops::Range<usize>> {
     tokens(bytes, |byte| byte == b'<', |byte| byte != b'<')
 }
 
-fn replace(bytes: &mut Vec<u8>, at: std::ops::Range<usize>, by: &[u8]) {
-    bytes.splice(at, by.iter().copied());
+fn replace(bytes: &mut Vec<u8>, range: std::ops::Range<usize>, replacement: &[u8]) {
+    bytes.splice(range, replacement.iter().copied());
 }
 
 /// Applies one to six mutations to a text document. `other` supplies chunks for splicing.
@@ -103,13 +103,13 @@ pub fn text(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
                     let from = bytes[found[noise.below(found.len())].clone()].to_vec();
                     let at = found[noise.below(found.len())].clone();
                     // Replace the tag, append another to it, or delete it.
-                    let by = [
+                    let replacement = [
                         from.as_slice(),
                         &[bytes[at.clone()].to_vec(), from.clone()].concat(),
                         &[],
                     ][noise.below(3)]
                     .to_vec();
-                    replace(bytes, at, &by);
+                    replace(bytes, at, &replacement);
                 }
             }
             5 => {
@@ -134,18 +134,18 @@ pub fn binary(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
             bytes[at] ^= 1 << noise.below(8);
         }
         1 => {
-            let at = piece(noise, bytes, 200);
+            let at = random_range(noise, bytes, 200);
             replace(bytes, at, &[]);
         }
         2 => bytes.truncate(noise.below(bytes.len() + 1)),
         3 => {
-            let from = bytes[piece(noise, bytes, 2_000)].to_vec();
+            let from = bytes[random_range(noise, bytes, 2_000)].to_vec();
             let at = noise.below(bytes.len() + 1);
             replace(bytes, at..at, &from);
         }
         4 => {
-            let from = piece(noise, other, 2_000);
-            let at = piece(noise, bytes, 2_000);
+            let from = random_range(noise, other, 2_000);
+            let at = random_range(noise, bytes, 2_000);
             replace(bytes, at, &other[from]);
         }
         5 => {

@@ -83,8 +83,8 @@ impl<T: Spoil> Spoil for Option<T> {
 
 impl<T: Spoil, const N: usize> Spoil for [T; N] {
     fn spoil(&mut self, noise: &mut Noise) {
-        let at = noise.below(N);
-        self[at].spoil(noise);
+        let index = noise.below(N);
+        self[index].spoil(noise);
     }
 }
 
@@ -97,17 +97,17 @@ impl<T: Spoil + Clone> Spoil for Vec<T> {
             1 => self.truncate(noise.below(length)),
             2 => _ = self.pop(),
             3 => {
-                let one = self[noise.below(length)].clone();
-                self.insert(noise.below(length), one);
+                let element = self[noise.below(length)].clone();
+                self.insert(noise.below(length), element);
             }
             4 if 2 * length <= ELEMENTS_MAX => self.extend_from_within(..),
             5 => self.reverse(),
             6 => {
                 // Fill the tail with one corrupted value.
-                let mut one = self[noise.below(length)].clone();
-                one.spoil(noise);
+                let mut element = self[noise.below(length)].clone();
+                element.spoil(noise);
                 let from = noise.below(length);
-                self[from..].fill(one);
+                self[from..].fill(element);
             }
             _ => self[noise.below(length)].spoil(noise),
         }

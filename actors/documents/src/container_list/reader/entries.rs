@@ -6,20 +6,20 @@ use portcullis_domain::manifest::TEXT_MAX;
 
 use super::fields::RowFields;
 use super::row::TableRow;
-use super::{Entry, Reader, Walk, free};
+use super::{Entry, Reader, SheetState, free_text};
 use crate::container_list::ListError;
 use crate::container_list::columns::Column;
 use crate::container_list::draft::{Draft, Field, Source};
-use crate::container_list::values::{self, cut, numbers_in, one_line};
+use crate::container_list::values::{self, find_container_numbers, one_line, truncate};
 use crate::table::shortened;
 
 impl<'a> Reader<'a> {
     /// Finds or creates the entry for a container and reference. The reference is the house bill, or else the master
     /// bill, or else the "Reference" column.
-    pub(super) fn entry(
+    pub(super) fn find_or_create_entry(
         &mut self,
         id: Option<EquipmentId>,
-        written: &str,
+        container_text: &str,
         line: u64,
         fields: &[Field<'_>],
         title: &[Field<'_>],
@@ -28,11 +28,11 @@ impl<'a> Reader<'a> {
         let Some(id) = id else {
             self.entries.push(Entry {
                 line,
-                container: Err(shortened(written)),
+                container: Err(shortened(container_text)),
             });
             return Ok(next);
         };
-        let usable = |field: &Field<'_>| match field.meaning.column {
+        let parse_reference = |field: &Field<'_>| match field.meaning.column {
             Column::Reference => values::is_reference(field.text).then(|| one_line(field.text)),
             _ if values::bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
             _ => values::bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
@@ -40,42 +40,42 @@ impl<'a> Reader<'a> {
         // Title references are parsed again for each row, so charge them each time.
         let sources = [Column::HouseBill, Column::Bill, Column::Reference];
         for field in title.iter().filter(|field| sources.contains(&field.meaning.column)) {
-            self.spend(&[*field])?;
+            self.charge_text_budget(&[*field])?;
         }
         let reference = [fields, title].into_iter().find_map(|fields| {
-            let of = |column| {
+            let reference_in = |column| {
                 fields
                     .iter()
                     .filter(|field| field.meaning.column == column)
-                    .find_map(usable)
+                    .find_map(parse_reference)
             };
-            sources.into_iter().find_map(of)
+            sources.into_iter().find_map(reference_in)
         });
-        let reference = reference.map(|text| cut(&text, TEXT_MAX).to_owned());
+        let reference = reference.map(|text| truncate(&text, TEXT_MAX).to_owned());
         // Lots without goods or parties merge into one load plan, even if their bills differ.
-        let declares = |field: &Field<'_>| {
+        let has_goods_or_party = |field: &Field<'_>| {
             matches!(
                 field.meaning.column,
                 Column::Goods | Column::HsCode | Column::UnNumber | Column::Party(_)
             )
         };
         let is_lot = fields.iter().any(|field| field.meaning.column == Column::Gross)
-            && !fields.iter().chain(title).any(declares);
+            && !fields.iter().chain(title).any(has_goods_or_party);
         let first = self
-            .positions
+            .entry_indices
             .get(&id)
-            .filter(|known| is_lot && known.len() == 1)
-            .and_then(|known| known.values().next());
-        if let Some(&at) = first.filter(|at| {
-            self.entries[**at]
+            .filter(|existing| is_lot && existing.len() == 1)
+            .and_then(|existing| existing.values().next());
+        if let Some(&index) = first.filter(|index| {
+            self.entries[**index]
                 .container
                 .as_ref()
                 .is_ok_and(|(.., draft)| !draft.has_goods())
         }) {
-            return Ok(at);
+            return Ok(index);
         }
         let entry = *self
-            .positions
+            .entry_indices
             .entry(id.clone())
             .or_default()
             .entry(reference.clone())
@@ -91,49 +91,49 @@ impl<'a> Reader<'a> {
 
     pub(super) fn add_row_to_entry(
         &mut self,
-        walk: &Walk<'_>,
+        state: &SheetState<'_>,
         row: &TableRow<'_>,
         entry: usize,
         mut fields: RowFields<'a>,
         source: Source,
     ) -> Result<(), ListError> {
-        if let Some(draft) = self.give(entry, &fields.cells, source)? {
+        if let Some(draft) = self.add_fields(entry, &fields.cells, source)? {
             // Reading a labelled value must not mark the rest of its cell as read.
             let unread = fields
                 .labelled
                 .iter()
-                .filter_map(|field| Some((field.at, draft.account.unused(&field.at)?)));
+                .filter_map(|field| Some((field.position, draft.usage.unused(&field.position)?)));
             fields.unusable.extend(unread);
         }
-        let Some(draft) = self.give(entry, &fields.labelled, Source::Title)? else {
-            return self.report_refused_row(row.container_text(), fields);
+        let Some(draft) = self.add_fields(entry, &fields.labelled, Source::Title)? else {
+            return self.report_rejected_row(row.container_text(), fields);
         };
-        if source == Source::Row && !walk.entries.contains(&entry) && row.lacks_party(&fields.cells) {
-            draft.note(
+        if source == Source::Row && !state.entries.contains(&entry) && row.lacks_party(&fields.cells) {
+            draft.add_finding(
                 FindingCode::ElementMissing,
                 "parties",
                 "the row has goods but no party; empty cells are not filled from above",
             );
         }
         draft.shared_mass |= fields.shared_mass;
-        for (at, relevance) in fields.unusable {
-            draft.account.register(at, relevance);
+        for (position, relevance) in fields.unusable {
+            draft.usage.register(position, relevance);
         }
         if row.sheet.annotations.hidden_rows.contains(&row.line) {
-            draft.note(FindingCode::ValueSpelling, "row", "a hidden row was read");
+            draft.add_finding(FindingCode::ValueSpelling, "row", "a hidden row was read");
         }
         Ok(())
     }
 
     /// Reports a rejected row's text as unread for the containers it mentions, which another row may announce.
-    fn report_refused_row(&mut self, written: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
+    fn report_rejected_row(&mut self, container_text: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
         fields.cells.retain(|field| match field.meaning.column {
             Column::Codes => values::has_prose(field.text),
             column => column != Column::Irrelevant,
         });
-        for id in numbers_in(written) {
+        for id in find_container_numbers(container_text) {
             let mut unread = fields.cells.iter().chain(&fields.labelled);
-            unread.try_for_each(|field| self.mention(id.clone(), free(field.text, field.at)))?;
+            unread.try_for_each(|field| self.defer_mention(id.clone(), free_text(field.text, field.position)))?;
         }
         Ok(())
     }

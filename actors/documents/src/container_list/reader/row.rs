@@ -4,12 +4,14 @@ use csv::StringRecord;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
 
-use super::Walk;
-use crate::container_list::columns::{Column, Meaning};
-use crate::container_list::draft::{At, Field};
-use crate::container_list::layout::{Header, cell, filled};
+use super::SheetState;
+use crate::container_list::columns::{Column, ColumnMeaning};
+use crate::container_list::draft::{CellPosition, Field};
+use crate::container_list::layout::{Header, cell, non_empty_cells};
 use crate::container_list::mapping::Mapping;
-use crate::container_list::values::{self, container, is_common, long_words, mentions_total, numbers_in};
+use crate::container_list::values::{
+    self, container, count_long_words, find_container_numbers, is_boilerplate, mentions_total,
+};
 use crate::container_list::{ListError, notes};
 use crate::table::{Sheet, TableError};
 
@@ -28,12 +30,12 @@ pub(super) struct TableRow<'a> {
 }
 
 /// Returns the index of the first row at or after `line`.
-fn position(sheet: &Sheet, line: u64) -> usize {
-    sheet.rows.partition_point(|(one, _)| *one < line)
+fn row_index(sheet: &Sheet, line: u64) -> usize {
+    sheet.rows.partition_point(|(row_line, _)| *row_line < line)
 }
 
 /// Returns the first and last line of the merged range that contains a cell.
-pub(super) fn merged(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u64)> {
+pub(super) fn merged_range(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u64)> {
     let ((_, first), last) = sheet
         .annotations
         .merged
@@ -45,7 +47,7 @@ pub(super) fn merged(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u6
 impl<'a> TableRow<'a> {
     /// Resolves the row at `index`. Fails if a ditto mark has no value above it.
     pub(super) fn resolve(
-        walk: &Walk<'a>,
+        state: &SheetState<'a>,
         sheet_index: usize,
         sheet: &'a Sheet,
         header: &'a Header,
@@ -62,28 +64,28 @@ impl<'a> TableRow<'a> {
             omits_container: cell(cells, header.container).is_empty(),
         };
         for column in 0..header.columns.len().max(cells.len()) {
-            let text = row.resolve_cell(walk, column)?;
+            let text = row.resolve_cell(state, column)?;
             row.texts.push(text);
         }
         Ok(row)
     }
 
-    fn resolve_cell(&self, walk: &Walk<'a>, column: usize) -> Result<&'a str, ListError> {
+    fn resolve_cell(&self, state: &SheetState<'a>, column: usize) -> Result<&'a str, ListError> {
         let (sheet, kind) = (self.sheet, self.column(column));
         let (origin, text) = self.merged_text(column);
-        let above = walk.above.get(column).copied();
-        if let Some(shown) = sheet.with_units.get(&(origin, column)).filter(|_| kind.is_mass()) {
-            Ok(shown.as_str())
+        let above = state.previous_cells.get(column).copied();
+        if let Some(formatted) = sheet.with_units.get(&(origin, column)).filter(|_| kind.is_mass()) {
+            Ok(formatted.as_str())
         } else if self.omits_container && text.is_empty() && kind == Column::MassUnit {
             Ok(above.unwrap_or_default())
         } else if values::is_ditto(text)
             && !kind.is_ignored()
-            && !(values::same_as(text, kind).is_some() && self.has_consignee(walk))
+            && !(values::same_as(text, kind).is_some() && self.has_consignee(state))
         {
-            let why = "a ditto mark has no value above it; write the value";
+            let reason = "a ditto mark has no value above it; write the value";
             above
                 .filter(|text| !text.is_empty())
-                .ok_or_else(|| ListError::layout(sheet, self.line, why))
+                .ok_or_else(|| ListError::layout(sheet, self.line, reason))
         } else if values::is_placeholder(text) && column != self.header.container {
             Ok("")
         } else {
@@ -94,8 +96,8 @@ impl<'a> TableRow<'a> {
     /// Returns a cell's first line and text. An empty cell takes the text of a merged range that starts below the header.
     fn merged_text(&self, column: usize) -> (u64, &'a str) {
         let (sheet, text) = (self.sheet, cell(self.cells, column));
-        let origin = merged(sheet, self.line, column).map_or(self.line, |(first, _)| first);
-        let index = position(sheet, origin);
+        let origin = merged_range(sheet, self.line, column).map_or(self.line, |(first, _)| first);
+        let index = row_index(sheet, origin);
         if let Some((_, first_row)) = sheet.rows.get(index).filter(|(line, _)| *line == origin)
             && origin < self.line
             && index >= self.header.rows.end
@@ -106,25 +108,31 @@ impl<'a> TableRow<'a> {
         (origin, text)
     }
 
-    fn has_consignee(&self, walk: &Walk<'_>) -> bool {
-        let titles = walk.title.iter().chain(&walk.block).map(|field| field.meaning);
+    fn has_consignee(&self, state: &SheetState<'_>) -> bool {
+        let titles = state
+            .title
+            .iter()
+            .chain(&state.pending_labels)
+            .map(|field| field.meaning);
         let mut all = self.header.columns.iter().map(|(_, meaning)| *meaning).chain(titles);
         all.any(|meaning| meaning.column == Column::Party(PartyRole::Consignee))
     }
 
     /// Returns the name and meaning of a column.
-    pub(super) fn heading(&self, column: usize) -> (&'a str, Meaning) {
+    pub(super) fn heading(&self, column: usize) -> (&'a str, ColumnMeaning) {
         self.header
             .columns
             .get(column)
-            .map_or(("", Meaning::UNKNOWN), |(name, meaning)| (name.as_str(), *meaning))
+            .map_or(("", ColumnMeaning::UNKNOWN), |(name, meaning)| {
+                (name.as_str(), *meaning)
+            })
     }
 
     fn column(&self, column: usize) -> Column {
         self.heading(column).1.column
     }
 
-    pub(super) fn location(&self, column: usize) -> At {
+    pub(super) fn location(&self, column: usize) -> CellPosition {
         (self.sheet_index, self.line, column)
     }
 
@@ -144,7 +152,7 @@ impl<'a> TableRow<'a> {
     /// Whether a range of lines lists a container other than `id`.
     pub(super) fn spans_other_container(&self, first: u64, last: u64, id: Option<&EquipmentId>) -> bool {
         let (sheet, header) = (self.sheet, self.header);
-        let rows = &sheet.rows[position(sheet, first)..position(sheet, last.saturating_add(1))];
+        let rows = &sheet.rows[row_index(sheet, first)..row_index(sheet, last.saturating_add(1))];
         let mut ids = rows
             .iter()
             .filter_map(|(_, row)| container(cell(row, header.container)));
@@ -152,106 +160,114 @@ impl<'a> TableRow<'a> {
     }
 
     /// Returns the first goods column whose description differs from the row above.
-    pub(super) fn new_goods_column(&self, walk: &Walk<'_>) -> Option<usize> {
-        let new_goods = filled(self.cells).find(|(at, text)| {
-            self.column(*at) == Column::Goods && values::has_prose(text) && walk.above.get(*at) != Some(text)
+    pub(super) fn new_goods_column(&self, state: &SheetState<'_>) -> Option<usize> {
+        let new_goods = non_empty_cells(self.cells).find(|(index, text)| {
+            self.column(*index) == Column::Goods
+                && values::has_prose(text)
+                && state.previous_cells.get(*index) != Some(text)
         });
         new_goods.map(|(column, _)| column)
     }
 
-    pub(super) fn is_total(&self, walk: &Walk<'_>, is_new_container: bool) -> bool {
-        let lists_nothing = self.container_text().is_empty() && self.new_goods_column(walk).is_none();
-        filled(self.cells).any(|(at, text)| match self.column(at) {
+    pub(super) fn is_total(&self, state: &SheetState<'_>, is_new_container: bool) -> bool {
+        let lists_nothing = self.container_text().is_empty() && self.new_goods_column(state).is_none();
+        non_empty_cells(self.cells).any(|(index, text)| match self.column(index) {
             Column::Container => mentions_total(text),
             // "Total" may be a company name, and a row with a new container is not a total.
-            Column::Goods => mentions_total(text) && is_common(text) && !is_new_container,
-            _ => lists_nothing && mentions_total(text) && is_common(text),
+            Column::Goods => mentions_total(text) && is_boilerplate(text) && !is_new_container,
+            _ => lists_nothing && mentions_total(text) && is_boilerplate(text),
         })
     }
 
     /// Whether a row without a valid container number is a note, rather than a continuation or an invalid row.
-    pub(super) fn is_note(&self, walk: &Walk<'_>, mapping: &Mapping) -> bool {
-        self.is_label(mapping) || self.is_unattached(walk) || self.states_unit()
+    pub(super) fn is_note(&self, state: &SheetState<'_>, mapping: &Mapping) -> bool {
+        self.is_label(mapping) || self.is_unattached(state) || self.is_unit_note()
     }
 
     fn is_label(&self, mapping: &Mapping) -> bool {
-        let (at, first) = filled(self.cells).next().unwrap_or_default();
+        let (index, first) = non_empty_cells(self.cells).next().unwrap_or_default();
         let label = first.split_once(':').map(|(label, _)| label);
         let is_known = mapping.meaning(label.unwrap_or(first)).is_some();
-        match at == self.header.container {
+        match index == self.header.container {
             true => {
                 label.is_some()
                     || is_known
-                    || (filled(self.cells).count() == 1
+                    || (non_empty_cells(self.cells).count() == 1
                         && first.split_whitespace().count() > 2
-                        && numbers_in(first).next().is_none())
+                        && find_container_numbers(first).next().is_none())
             }
-            false => self.container_text().is_empty() && label.is_some() && is_known && !self.column(at).is_screened(),
+            false => {
+                self.container_text().is_empty() && label.is_some() && is_known && !self.column(index).is_screened()
+            }
         }
     }
 
     /// Whether the row has no container, no screened column and nothing that continues the row above.
-    fn is_unattached(&self, walk: &Walk<'_>) -> bool {
+    fn is_unattached(&self, state: &SheetState<'_>) -> bool {
         self.container_text().is_empty()
             && !self.has_value(Column::is_screened)
-            && (walk.adjacent_entry(self.line).is_none()
+            && (state.adjacent_entry(self.line).is_none()
                 || !(self.has_text() || self.has_value(|column| column == Column::Seal)))
     }
 
-    fn states_unit(&self) -> bool {
-        filled(self.cells).all(|(_, text)| is_common(text)) && notes::general_unit(self.cells).is_some()
+    fn is_unit_note(&self) -> bool {
+        non_empty_cells(self.cells).all(|(_, text)| is_boilerplate(text)) && notes::default_unit(self.cells).is_some()
     }
 
-    fn has_value(&self, wanted: fn(Column) -> bool) -> bool {
-        filled(self.cells).any(|(at, _)| wanted(self.column(at)) && !self.texts[at].is_empty())
+    fn has_value(&self, predicate: fn(Column) -> bool) -> bool {
+        non_empty_cells(self.cells).any(|(index, _)| predicate(self.column(index)) && !self.texts[index].is_empty())
     }
 
     fn has_text(&self) -> bool {
-        filled(self.cells).any(|(at, text)| match self.column(at) {
+        non_empty_cells(self.cells).any(|(index, text)| match self.column(index) {
             Column::Irrelevant => false,
             Column::Codes => values::has_prose(text),
-            _ => long_words(text) > 0,
+            _ => count_long_words(text) > 0,
         })
     }
 
     /// Whether the row has goods but empty party columns, as when a sheet with merged cells is saved as text.
     pub(super) fn lacks_party(&self, fields: &[Field<'_>]) -> bool {
-        let is_party = |at: usize| matches!(self.column(at), Column::Party(_));
+        let is_party = |index: usize| matches!(self.column(index), Column::Party(_));
         self.has_value(|column| column == Column::Goods)
-            && !fields.iter().any(|field| is_party(field.at.2))
+            && !fields.iter().any(|field| is_party(field.position.2))
             && (0..self.header.columns.len()).any(is_party)
     }
 
     /// Rejects a container number that is a formula without a cached value.
     pub(super) fn check_container_formula(&self) -> Result<(), ListError> {
-        let annotation = self.sheet.annotations.asides.get(&(self.line, self.header.container));
+        let annotation = self
+            .sheet
+            .annotations
+            .cell_notes
+            .get(&(self.line, self.header.container));
         if annotation.is_some_and(String::is_empty) && self.container_text().is_empty() {
-            let why =
+            let reason =
                 "the container number is a formula without a value; open the file in a spreadsheet and save it again";
-            return Err(ListError::layout(self.sheet, self.line, why));
+            return Err(ListError::layout(self.sheet, self.line, reason));
         }
         Ok(())
     }
 
     /// Rejects a text file row whose cells may have shifted, or whose unclosed quote has consumed the following rows.
-    pub(super) fn check_width(&self, is_listed: bool) -> Result<(), ListError> {
+    pub(super) fn check_width(&self, has_container: bool) -> Result<(), ListError> {
         let Some(separator) = self.sheet.separator else {
             return Ok(());
         };
         let (header, line, row) = (self.header, self.line, self.cells);
-        let is_row = |text: &str| text.contains(char::from(separator)) && numbers_in(text).next().is_some();
+        let is_row = |text: &str| text.contains(char::from(separator)) && find_container_numbers(text).next().is_some();
         if row.iter().any(|text| text.split(['\n', '\r']).skip(1).any(is_row)) {
-            let why = format!("line {line} has a quotation mark that is closed in a later row or never");
-            return Err(TableError::Quotes(why).into());
+            let reason = format!("line {line} has a quotation mark that is closed in a later row or never");
+            return Err(TableError::Quotes(reason).into());
         }
-        let wanted = header
+        let expected_width = header
             .columns
             .iter()
             .rposition(|(name, _)| !name.is_empty())
             .map_or(0, |last| last + 1);
-        let surplus = filled(row).any(|(at, _)| at >= header.columns.len());
-        match surplus || (is_listed && row.len() < wanted) {
-            true => Err(TableError::length(line, row.len(), wanted, surplus && separator == b',').into()),
+        let surplus = non_empty_cells(row).any(|(at, _)| at >= header.columns.len());
+        match surplus || (has_container && row.len() < expected_width) {
+            true => Err(TableError::length(line, row.len(), expected_width, surplus && separator == b',').into()),
             false => Ok(()),
         }
     }

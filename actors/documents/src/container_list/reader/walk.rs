@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::check_labels;
-use super::outside::Strays;
+use super::check_label_count;
+use super::outside::StrayReferences;
 use super::row::TableRow;
 use crate::container_list::columns::Column;
 use crate::container_list::draft::{Field, Source};
@@ -14,56 +14,62 @@ use crate::table::Sheet;
 
 /// Parser state for one sheet.
 #[derive(Default)]
-pub(super) struct Walk<'a> {
+pub(super) struct SheetState<'a> {
     /// The labelled values that apply to the next rows.
     pub(super) title: Vec<Field<'a>>,
     /// Labelled values seen since the last container row.
-    pub(super) block: Vec<Field<'a>>,
+    pub(super) pending_labels: Vec<Field<'a>>,
     /// The kinds of label seen between container rows.
-    pub(super) between: BTreeSet<Column>,
-    pub(super) free: Vec<Field<'a>>,
+    pub(super) labels_between_rows: BTreeSet<Column>,
+    pub(super) free_text: Vec<Field<'a>>,
     pub(super) unit: Option<f64>,
     /// The mass unit declared below the last container, in grams.
     pub(super) footer_unit: Option<f64>,
     /// The cells of the previous container row. `last_entry` holds that row's entry and, if the next row may continue
     /// it, its last line.
-    pub(super) above: Vec<&'a str>,
-    pub(super) last: Option<(usize, Option<u64>)>,
+    pub(super) previous_cells: Vec<&'a str>,
+    pub(super) last_entry: Option<(usize, Option<u64>)>,
     pub(super) entries: BTreeSet<usize>,
     /// Entries to which the current `title` has been applied.
-    pub(super) titled: BTreeSet<usize>,
+    pub(super) entries_with_title: BTreeSet<usize>,
     /// Caches whether a merged range covers several containers, keyed by column and first line.
-    pub(super) shared: BTreeMap<(usize, u64), bool>,
+    pub(super) shared_ranges: BTreeMap<(usize, u64), bool>,
     /// Number of containers in the latest container cell. `row_entries` holds those read so far.
-    pub(super) sharers: usize,
-    pub(super) sharing: Vec<usize>,
-    pub(super) strays: Strays<'a>,
+    pub(super) row_container_count: usize,
+    pub(super) row_entries: Vec<usize>,
+    pub(super) stray_references: StrayReferences<'a>,
     /// Entries since the last total row. `totalled` holds the earlier entries that no total has flagged for review.
     pub(super) untotalled: Vec<usize>,
     pub(super) totalled: Vec<usize>,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> SheetState<'a> {
     /// Creates the state, taking the initial mass unit from notes further down the sheet, or else from a cover sheet.
-    pub(super) fn new(sheet: &Sheet, headers: &[Header], cover: Option<f64>) -> Self {
+    pub(super) fn new(sheet: &Sheet, headers: &[Header], cover_unit: Option<f64>) -> Self {
         let (mut below, mut between, mut in_table) = (Vec::new(), Vec::new(), false);
-        for (at, (_, row)) in sheet.rows.iter().enumerate() {
-            let header = headers[..headers.partition_point(|header| header.rows.start <= at)].last();
-            match header.filter(|header| !header.rows.contains(&at)) {
+        for (index, (_, row)) in sheet.rows.iter().enumerate() {
+            let header = headers[..headers.partition_point(|header| header.rows.start <= index)].last();
+            match header.filter(|header| !header.rows.contains(&index)) {
                 Some(header) if container(cell(row, header.container)).is_some() => {
                     between.append(&mut below);
                     in_table = true;
                 }
-                Some(_) if in_table => below.extend(notes::general_unit(row)),
+                Some(_) if in_table => below.extend(notes::default_unit(row)),
                 _ => {}
             }
         }
-        below.extend(sheet.annotations.texts.iter().filter_map(|text| notes::unit_in(text)));
-        let footer_unit = notes::agreed(below);
+        below.extend(
+            sheet
+                .annotations
+                .texts
+                .iter()
+                .filter_map(|text| notes::parse_unit_note(text)),
+        );
+        let footer_unit = notes::common_unit(below);
         // A unit note between containers may or may not apply to the rows above it.
-        let above = footer_unit.or(cover);
+        let default_unit = footer_unit.or(cover_unit);
         let assumed = (!between.is_empty()).then_some(1e3);
-        let unit = notes::agreed(between.into_iter().chain(above.or(assumed)));
+        let unit = notes::common_unit(between.into_iter().chain(default_unit.or(assumed)));
         Self {
             unit,
             footer_unit,
@@ -73,7 +79,7 @@ impl<'a> Walk<'a> {
 
     /// Returns the entry of the container row that ends directly above `line`.
     pub(super) fn adjacent_entry(&self, line: u64) -> Option<usize> {
-        let (entry, last) = self.last?;
+        let (entry, last) = self.last_entry?;
         last.is_some_and(|last| last + 1 >= line).then_some(entry)
     }
 
@@ -81,43 +87,47 @@ impl<'a> Walk<'a> {
     /// Fails if there is no container directly above, or the row describes another one.
     pub(super) fn continued_entry(&self, line: u64, fields: &[Field<'_>], nth: usize) -> Result<usize, ListError> {
         let starts_another = fields.iter().any(|field| {
-            let is_own = matches!(
+            let is_per_container = matches!(
                 field.meaning.column,
                 Column::SizeType | Column::Tare | Column::Vgm | Column::WithTare | Column::Bill | Column::Status
             );
-            is_own && self.above.get(field.at.2) != Some(&field.text)
+            is_per_container && self.previous_cells.get(field.position.2) != Some(&field.text)
         });
         let entry = self
             .adjacent_entry(line)
             .filter(|_| !starts_another)
             .ok_or(ListError::Orphan(line))?;
-        Ok(self.sharing.get(nth).copied().unwrap_or(entry))
+        Ok(self.row_entries.get(nth).copied().unwrap_or(entry))
     }
 
     /// Moves the labelled values since the last container into the title, replacing those with the same meaning.
     pub(super) fn update_title(&mut self) -> Result<(), ListError> {
-        if !self.block.is_empty() {
-            let labels: BTreeSet<Column> = self.block.iter().map(|field| field.meaning.column).collect();
+        if !self.pending_labels.is_empty() {
+            let labels: BTreeSet<Column> = self.pending_labels.iter().map(|field| field.meaning.column).collect();
             self.title.retain(|field| !labels.contains(&field.meaning.column));
-            self.title.append(&mut self.block);
-            check_labels(self.title.len())?;
-            self.between.extend(labels.into_iter().filter(|_| self.last.is_some()));
-            self.titled.clear();
+            self.title.append(&mut self.pending_labels);
+            check_label_count(self.title.len())?;
+            self.labels_between_rows
+                .extend(labels.into_iter().filter(|_| self.last_entry.is_some()));
+            self.entries_with_title.clear();
         }
         Ok(())
     }
 
     /// Records a container's row for the totals, ditto marks and continuation rows below it.
     pub(super) fn finish_row(&mut self, row: TableRow<'a>, entry: usize, source: Source) {
-        self.sharing.extend((source == Source::Row).then_some(entry));
+        self.row_entries.extend((source == Source::Row).then_some(entry));
         self.untotalled.push(entry);
         self.entries.insert(entry);
-        self.last = Some((entry, Some(row.last_line())));
+        self.last_entry = Some((entry, Some(row.last_line())));
         let mut texts = row.texts;
         if source == Source::Continuation {
-            let gaps = texts.iter_mut().zip(&self.above).filter(|(text, _)| text.is_empty());
+            let gaps = texts
+                .iter_mut()
+                .zip(&self.previous_cells)
+                .filter(|(text, _)| text.is_empty());
             gaps.for_each(|(text, above)| *text = above);
         }
-        self.above = texts;
+        self.previous_cells = texts;
     }
 }

@@ -1,29 +1,30 @@
 //! Tests multi-value cells, lots, terminal exports, and content that could conceal cargo.
 
-use super::layouts::{A, B, book, containers, is_unread, sheet};
+use super::layouts::{A, B, containers, has_unread_text, sheet, xlsx};
 use super::*;
 use crate::table::test_workbook::package;
 
-fn one(text: &str) -> DeclaredContainer {
+fn first_container(text: &str) -> DeclaredContainer {
     containers(text.replace('#', A)).remove(0)
 }
 
-fn kilograms(one: &DeclaredContainer) -> Option<u64> {
-    one.manifest.declared_mass_g().map(|grams| grams / 1_000)
+fn kilograms(container: &DeclaredContainer) -> Option<u64> {
+    container.manifest.declared_mass_g().map(|grams| grams / 1_000)
 }
 
 #[test]
 fn bills_and_seals_are_split() {
-    let read = one("Container|B/L|Seal|B/L 2\n#|EXL2600124 / EXL2600125|EX1001 EX1002|EXLU 626 550 0153");
-    let bills = Vec::from_iter(read.manifest.routing.bills.iter().map(|bill| bill.number.as_str()));
+    let container =
+        first_container("Container|B/L|Seal|B/L 2\n#|EXL2600124 / EXL2600125|EX1001 EX1002|EXLU 626 550 0153");
+    let bills = Vec::from_iter(container.manifest.routing.bills.iter().map(|bill| bill.number.as_str()));
     assert_eq!(bills, ["EXL2600124", "EXL2600125", "EXLU6265500153"]);
-    assert_eq!(read.manifest.seals, ["EX1001", "EX1002"]);
-    assert_eq!(read.findings, []);
+    assert_eq!(container.manifest.seals, ["EX1001", "EX1002"]);
+    assert_eq!(container.findings, []);
 }
 
 #[test]
-fn every_code_and_un_number_is_kept_and_the_mass_stays() {
-    for (headers, cells, wanted, unread) in [
+fn keeps_all_hs_codes_and_un_numbers_without_changing_mass() {
+    for (headers, cells, expected, unread) in [
         ("UN", "UN3480, UN2915", "3480 2915", false),
         ("UN", "3480/2915", "3480 2915", false),
         ("UN", "UN 3480 class 9 & UN-0012 (1.4S)", "3480 12", false),
@@ -44,15 +45,15 @@ fn every_code_and_un_number_is_kept_and_the_mass_stays() {
         ("HS", "950699/30", "950699", true),
         ("HS", "9.31E+09", "", true),
     ] {
-        let read = one(&format!("Container|Goods|Weight|{headers}\n#|Parts|9000|{cells}"));
+        let container = first_container(&format!("Container|Goods|Weight|{headers}\n#|Parts|9000|{cells}"));
         let code = |item: &portcullis_domain::manifest::GoodsItem| {
             item.dangerous_goods
                 .map_or_else(|| item.commodity_code.to_string(), |number| number.to_string())
         };
-        let found = Vec::from_iter(read.manifest.goods.iter().map(code)).join(" ");
+        let found = Vec::from_iter(container.manifest.goods.iter().map(code)).join(" ");
         assert_eq!(
-            (found.as_str(), is_unread(&read), kilograms(&read)),
-            (wanted, unread, Some(9_000)),
+            (found.as_str(), has_unread_text(&container), kilograms(&container)),
+            (expected, unread, Some(9_000)),
             "{cells}"
         );
     }
@@ -64,17 +65,20 @@ fn a_row_with_several_containers_applies_to_each_without_its_mass() {
         let all = containers(format!(
             "Container|Goods|Weight\n{A}{separator}{B}|Tea|9000\n|Rifles|500\nTotal: 2 containers||9500"
         ));
-        assert_eq!(Vec::from_iter(all.iter().map(|one| one.equipment.as_str())), [A, B]);
-        for one in all {
-            assert_eq!(one.manifest.goods[0].description, "Tea Rifles");
-            assert_eq!((kilograms(&one), is_unread(&one)), (None, false));
+        assert_eq!(
+            Vec::from_iter(all.iter().map(|container| container.equipment.as_str())),
+            [A, B]
+        );
+        for container in all {
+            assert_eq!(container.manifest.goods[0].description, "Tea Rifles");
+            assert_eq!((kilograms(&container), has_unread_text(&container)), (None, false));
         }
     }
 }
 
 #[test]
-fn lots_add_up_and_a_repeated_mass_does_not() {
-    for (text, wanted) in [
+fn sums_lots_but_counts_repeated_mass_once() {
+    for (text, expected) in [
         ("Weight\n#|9000\n#|4000", 13_000),
         ("Weight|Goods\n#|9000|Tea\n#|4000|", 13_000),
         ("Weight|Goods\n#|9000|Tea\n#|9000|", 9_000),
@@ -89,14 +93,18 @@ fn lots_add_up_and_a_repeated_mass_does_not() {
             8_000,
         ),
     ] {
-        assert_eq!(kilograms(&one(&format!("Container|{text}"))), Some(wanted), "{text}");
+        assert_eq!(
+            kilograms(&first_container(&format!("Container|{text}"))),
+            Some(expected),
+            "{text}"
+        );
     }
 }
 
 #[test]
 fn gross_tare_and_net_are_checked_against_each_other() {
     let (corrected, inconsistent) = (Some(FindingCode::ValueSpelling), Some(FindingCode::MassInconsistent));
-    for (rows, wanted, finding) in [
+    for (rows, expected, finding) in [
         ("Tea|21900|3900|18000", 18_000, corrected),
         ("|21900|3900|18000", 18_000, corrected),
         ("Tea|22.0 t|3.9 t|18.0 t", 18_000, corrected),
@@ -113,21 +121,28 @@ fn gross_tare_and_net_are_checked_against_each_other() {
         ("Tea|9000|3900|18000", 9_000, inconsistent),
     ] {
         let vgm = if rows.split('|').count() == 5 { "|VGM" } else { "" };
-        let read = one(&format!("Container|Goods|Gross|Tare|Net{vgm}\n#|{rows}"));
-        let found = read.findings.iter().find(|finding| finding.field.ends_with(" mass"));
+        let container = first_container(&format!("Container|Goods|Gross|Tare|Net{vgm}\n#|{rows}"));
+        let found = container
+            .findings
+            .iter()
+            .find(|finding| finding.field.ends_with(" mass"));
         assert_eq!(
-            (kilograms(&read), found.map(|finding| finding.code), is_unread(&read)),
-            (Some(wanted), finding, false),
+            (
+                kilograms(&container),
+                found.map(|finding| finding.code),
+                has_unread_text(&container)
+            ),
+            (Some(expected), finding, false),
             "{rows}"
         );
-        let items = read.manifest.goods.iter().filter_map(|item| item.gross_mass_g);
-        assert!(items.sum::<u64>() <= wanted * 1_000, "{rows}");
+        let items = container.manifest.goods.iter().filter_map(|item| item.gross_mass_g);
+        assert!(items.sum::<u64>() <= expected * 1_000, "{rows}");
     }
 }
 
 #[test]
-fn a_terminals_weight_includes_the_tare() {
-    let bytes = book(
+fn terminal_export_weight_includes_tare() {
+    let bytes = xlsx(
         &format!(
             "Units\nUnit Nbr|Type ISO|Category|T-State|Line Op|Seal Nbr1|Weight (kg)|Frght Kind\n\
          {A}|45G1|Import|Yard|EXL|EX1001|22400|FCL\n{B}|45G1|Import|Yard|EXL||3940|Empty\nCSQU3054383|45G1|||||24000|Empty"
@@ -135,11 +150,16 @@ fn a_terminals_weight_includes_the_tare() {
         &[],
     );
     let all = containers(&bytes);
-    let facts = all
-        .iter()
-        .map(|one| (kilograms(one), one.manifest.empty, one.findings.len(), is_unread(one)));
+    let summaries = all.iter().map(|container| {
+        (
+            kilograms(container),
+            container.manifest.empty,
+            container.findings.len(),
+            has_unread_text(container),
+        )
+    });
     assert_eq!(
-        Vec::from_iter(facts),
+        Vec::from_iter(summaries),
         [
             (Some(18_500), false, 0, false),
             (None, true, 0, false),
@@ -152,7 +172,7 @@ fn a_terminals_weight_includes_the_tare() {
 }
 
 #[test]
-fn a_total_above_the_rows_and_an_implausible_mass_without_a_unit_are_unread() {
+fn excess_total_or_implausible_unitless_mass_requires_review() {
     for (text, unread) in [
         ("Weight\n#|9000\nTotal|9000", false),
         ("Weight\n#|9000\nTotal|12000", true),
@@ -166,15 +186,19 @@ fn a_total_above_the_rows_and_an_implausible_mass_without_a_unit_are_unread() {
         ("Weight\n#|24.5\nAll weights in kg", false),
         ("Weight|HBL\n#|24.5|H100\n#|8000|H200", false),
     ] {
-        assert_eq!(is_unread(&one(&format!("Container|{text}"))), unread, "{text}");
+        assert_eq!(
+            has_unread_text(&first_container(&format!("Container|{text}"))),
+            unread,
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn a_picture_is_unread_unless_it_is_a_logo() {
+fn picture_requires_review_unless_it_is_a_logo() {
     let table = sheet(&format!("\n\nContainer|Goods\n{A}|Tea\n{B}|Rice"), &[]);
-    let related = "<Relationships><Relationship Id='b' Type='x/drawing' Target='/xl/d.xml'/></Relationships>";
-    for (on, from, end, unread) in [
+    let relationships = "<Relationships><Relationship Id='b' Type='x/drawing' Target='/xl/d.xml'/></Relationships>";
+    for (sheet_number, from, end, unread) in [
         (1, 0, "<to><row>1</row></to>", [false, false]),
         (1, 0, "<ext cy='600000'/>", [false, false]),
         (1, 0, "<ext cy='6000000'/>", [true, true]),
@@ -184,12 +208,12 @@ fn a_picture_is_unread_unless_it_is_a_logo() {
         (2, 0, "<to><row>1</row></to>", [true, true]),
     ] {
         let drawing = format!("<twoCellAnchor><from><row>{from}</row></from>{end}<pic/></twoCellAnchor>");
-        let path = format!("xl/worksheets/_rels/{on}.xml.rels");
+        let path = format!("xl/worksheets/_rels/{sheet_number}.xml.rels");
         let all = containers(package(
             &[table.clone(), sheet("", &[])],
             &[],
-            &[(&path, related), ("xl/d.xml", &drawing)],
+            &[(&path, relationships), ("xl/d.xml", &drawing)],
         ));
-        assert_eq!(Vec::from_iter(all.iter().map(is_unread)), unread, "{drawing}");
+        assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), unread, "{drawing}");
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
     for (row, line) in text.lines().zip(1..) {
         xml += &format!("<row r='{line}' hidden='{}'>", row.starts_with('~'));
         for (at, text) in row.trim_start_matches('~').split('|').enumerate() {
-            let at = format!("{}{line}", letters(at));
+            let at = format!("{}{line}", column_letters(at));
             let (number, style) = text.split_once('@').unwrap_or((text, "0"));
             xml += &match number.parse::<f64>() {
                 Ok(_) => format!("<c r='{at}' s='{style}'><v>{number}</v></c>"),
@@ -33,7 +33,7 @@ pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
     format!("{xml}</sheetData><mergeCells>{merged}</mergeCells>")
 }
 
-pub(super) fn book(text: &str, merged: &[&str]) -> Vec<u8> {
+pub(super) fn xlsx(text: &str, merged: &[&str]) -> Vec<u8> {
     package(&[sheet(text, merged)], &[], &[])
 }
 
@@ -42,27 +42,28 @@ pub(super) fn containers(bytes: impl AsRef<[u8]>) -> Vec<DeclaredContainer> {
     list.rows.into_iter().map(|row| row.container.unwrap()).collect()
 }
 
-pub(super) fn parties(one: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
-    let parties = one.manifest.parties.iter().map(|party| match &party.identity {
+pub(super) fn parties(container: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
+    let parties = container.manifest.parties.iter().map(|party| match &party.identity {
         Personal::Open { value, .. } => (party.role, value.as_str()),
         Personal::Sealed(_) => unreachable!(),
     });
     parties.collect()
 }
 
-pub(super) fn is_unread(one: &DeclaredContainer) -> bool {
-    one.findings
+pub(super) fn has_unread_text(container: &DeclaredContainer) -> bool {
+    container
+        .findings
         .iter()
         .any(|finding| finding.code == FindingCode::TextUnread)
 }
 
-fn masses(one: &DeclaredContainer) -> [Option<u64>; 2] {
-    let item = &one.manifest.goods[0];
+fn masses(container: &DeclaredContainer) -> [Option<u64>; 2] {
+    let item = &container.manifest.goods[0];
     [item.gross_mass_g, item.net_mass_g].map(|grams| grams.map(|grams| grams / 1_000))
 }
 
 #[test]
-fn every_visible_sheet_is_read_and_a_hidden_one_is_reported_for_its_containers() {
+fn reads_visible_sheets_and_reports_hidden_sheets() {
     let first = sheet(&format!("Container|Goods\n{A}|Tiles"), &[]);
     let second = sheet(&format!("Consignee|Cntr No\n{NAME}|{B}"), &[]);
     let both = containers(package(&[first.clone(), second.clone()], &[], &[]));
@@ -71,14 +72,14 @@ fn every_visible_sheet_is_read_and_a_hidden_one_is_reported_for_its_containers()
     let list = read(&package(&[first.clone(), second.clone()], &[1], &[]), || [0; 16]).unwrap();
     let only = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
-        (list.rows.len(), only.equipment.as_str(), is_unread(only)),
+        (list.rows.len(), only.equipment.as_str(), has_unread_text(only)),
         (1, B, false)
     );
     assert!(list.findings[0].to_string().contains("sheet 1 \"S1\": it is hidden"));
 
     let visible = sheet(&format!("Container|Goods\n{A}|Tiles\n{B}|Tea"), &[]);
     let all = containers(package(&[second, visible], &[1], &[]));
-    assert_eq!([is_unread(&all[0]), is_unread(&all[1])], [false, true]);
+    assert_eq!([has_unread_text(&all[0]), has_unread_text(&all[1])], [false, true]);
     let error = read(&package(&[first], &[1], &[]), || [0; 16]).unwrap_err();
     assert!(error.to_string().contains("hidden sheet"));
 }
@@ -86,29 +87,32 @@ fn every_visible_sheet_is_read_and_a_hidden_one_is_reported_for_its_containers()
 #[test]
 fn merged_cells_apply_to_each_row_and_a_merged_mass_counts_once() {
     let text = format!("B/L No|Consignee|Goods|Container No|Gross weight\nBL1|{NAME}|Pumps|{A}|9000\n|||{B}");
-    for one in containers(book(&text, &["A2:A3", "B2:B3", "C2:C3", "E2:E3"])) {
-        assert_eq!(parties(&one), [(PartyRole::Consignee, NAME)]);
+    for container in containers(xlsx(&text, &["A2:A3", "B2:B3", "C2:C3", "E2:E3"])) {
+        assert_eq!(parties(&container), [(PartyRole::Consignee, NAME)]);
         assert_eq!(
-            (one.manifest.goods[0].description.as_str(), masses(&one)[0]),
+            (container.manifest.goods[0].description.as_str(), masses(&container)[0]),
             ("Pumps", None)
         );
         assert_eq!(
-            (one.manifest.routing.bills.len(), one.findings[0].field.as_str()),
+            (
+                container.manifest.routing.bills.len(),
+                container.findings[0].field.as_str()
+            ),
             (1, "column E")
         );
     }
-    let one = &containers(book(
+    let container = &containers(xlsx(
         &format!("Container|Goods|Weight\n{A}|Pumps|9000\n|Valves"),
         &["A2:A3", "C2:C3"],
     ))[0];
     assert_eq!(
-        (one.manifest.goods.len(), one.manifest.declared_mass_g()),
+        (container.manifest.goods.len(), container.manifest.declared_mass_g()),
         (2, Some(9_000_000))
     );
 }
 
 #[test]
-fn units_are_read_from_any_row_of_the_header_the_cell_its_format_or_the_title() {
+fn reads_unit_from_header_cell_number_format_or_title() {
     for text in [
         "Container No|Goods|Weight\n||Net|Gross\n#|Pumps|8000|24500",
         "Container No|Goods|Weight (t)\n||Net|Gross\n#|Pumps|8|24.5",
@@ -122,27 +126,27 @@ fn units_are_read_from_any_row_of_the_header_the_cell_its_format_or_the_title() 
         "Details||Weight (t)\nContainer|Goods|Net|Gross\n#|Pumps|8|24.5",
         "All weights in tonnes\nContainer|Goods|Net|Gross\n#|Pumps|8|24.5",
     ] {
-        let one = &containers(book(&text.replace('#', A), &[]))[0];
+        let container = &containers(xlsx(&text.replace('#', A), &[]))[0];
         assert_eq!(
-            (masses(one), &one.findings[..]),
+            (masses(container), &container.findings[..]),
             ([Some(24_500), Some(8_000)], &[][..]),
             "{text}"
         );
     }
-    let one = &containers(book(&format!("Container|Goods|Weight\n||tons\n{A}|Pumps|24.5"), &[]))[0];
+    let container = &containers(xlsx(&format!("Container|Goods|Weight\n||tons\n{A}|Pumps|24.5"), &[]))[0];
     assert_eq!(
-        (masses(one)[0], one.findings[0].code),
+        (masses(container)[0], container.findings[0].code),
         (None, FindingCode::ElementUnused)
     );
 }
 
 #[test]
-fn a_title_block_is_no_header_and_names_the_vessel_bill_and_parties() {
+fn title_block_supplies_vessel_bill_and_parties() {
     let text = format!(
         "Packing list\nVessel:|EXAMPLE STAR|Listed by:|BOX\nShipper: {NAME}||B/L No.|X-10\n\nContainer No.|F/E|ISO|Commodity\n\
          {A}|F|40HC|Felt\nShipper:|Other Ltd\n{B}|F|22G1|Tea"
     );
-    let all = containers(book(&text, &[]));
+    let all = containers(xlsx(&text, &[]));
     let routing = &all[0].manifest.routing;
     assert_eq!(routing.inbound.as_ref().unwrap().vessel_name.as_str(), "EXAMPLE STAR");
     assert_eq!(
@@ -157,27 +161,27 @@ fn a_title_block_is_no_header_and_names_the_vessel_bill_and_parties() {
         [parties(&all[0])[0], parties(&all[1])[0]],
         [NAME, "Other Ltd"].map(|name| (PartyRole::Consignor, name))
     );
-    assert!(!all.iter().any(is_unread));
+    assert!(!all.iter().any(has_unread_text));
 }
 
 #[test]
-fn the_bill_is_the_reference_and_packing_list_headers_are_understood() {
-    let one = &containers(format!(
+fn uses_bill_as_reference_and_recognises_packing_list_headers() {
+    let container = &containers(format!(
         "Container number;Bill of lading;Shipping line;Reference\n{A};BL1;EXLU;order 17"
     ))[0];
     assert_eq!(
         (
-            one.manifest.document.as_ref().unwrap().reference.as_deref(),
-            is_unread(one)
+            container.manifest.document.as_ref().unwrap().reference.as_deref(),
+            has_unread_text(container)
         ),
         (Some("BL1"), false)
     );
-    let one = &containers(format!(
+    let container = &containers(format!(
         "Container No.,Description,CTNS,G.W.(KGS),N.W.(KGS),Consignee,Address,Country,Notify Party\n\
          {A},Chairs,100,9000,8000,TO ORDER,1 Quay,Germany,{NAME}"
     ))[0];
     assert_eq!(
-        (masses(one), one.manifest.goods[0].packages),
+        (masses(container), container.manifest.goods[0].packages),
         ([Some(9_000), Some(8_000)], Some(100))
     );
     let consignee = PartyDetails {
@@ -187,20 +191,20 @@ fn the_bill_is_the_reference_and_packing_list_headers_are_understood() {
     }
     .to_value();
     assert_eq!(
-        parties(one),
+        parties(container),
         [(PartyRole::Consignee, consignee.as_str()), (PartyRole::Notify, NAME)]
     );
-    assert_eq!(one.findings, []);
+    assert_eq!(container.findings, []);
 }
 
 #[test]
-fn continuation_rows_and_ditto_marks_add_up_and_totals_do_not() {
+fn sums_continuation_and_ditto_rows_but_not_totals() {
     let all = containers(format!(
         "Container,Goods,Weight,Consignee\r\n{A},Pumps,100,OSTRAVA\r\n,and parts,,BRELLIK MARINE\r\n,Valves,50,\r\n\
          {A},Subtotal,150,\r\n{A} Total,,150,\r\n{B},Tea,7,Total Energies\r\n-do-,Rice,3,ditto\r\n,Grand total,160,\r\n"
     ));
     assert_eq!(
-        Vec::from_iter(all.iter().map(|one| one.manifest.declared_mass_g())),
+        Vec::from_iter(all.iter().map(|container| container.manifest.declared_mass_g())),
         [Some(150_000), Some(10_000)]
     );
     assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps and parts");
@@ -220,10 +224,14 @@ fn totals_are_compared_with_the_rows_above() {
         ("Total containers: 3|||", Some("number of containers")),
     ] {
         let text = format!("{rows}{totals}");
-        for bytes in [book(&text, &[]), text.replace('|', ",").into_bytes()] {
+        for bytes in [xlsx(&text, &[]), text.replace('|', ",").into_bytes()] {
             let list = read(&bytes, || [0; 16]).unwrap();
             for findings in [&list.findings, &list.rows[0].container.as_ref().unwrap().findings] {
-                let found = Vec::from_iter(findings.iter().filter(|one| one.code == FindingCode::CountDiffers));
+                let found = Vec::from_iter(
+                    findings
+                        .iter()
+                        .filter(|finding| finding.code == FindingCode::CountDiffers),
+                );
                 assert_eq!(found.len(), usize::from(wrong.is_some()), "{totals}: {found:?}");
                 assert!(wrong.is_none_or(|what| found[0].detail.contains(what)), "{found:?}");
             }
@@ -233,17 +241,17 @@ fn totals_are_compared_with_the_rows_above() {
 
 #[test]
 fn goods_beside_the_word_total_are_read_or_reported() {
-    let with = |row: &str| containers(format!("Container,Goods,Consignee\n{A},Tea,Nordlicht\n{row}\n")).remove(0);
+    let with_row = |row: &str| containers(format!("Container,Goods,Consignee\n{A},Tea,Nordlicht\n{row}\n")).remove(0);
     assert_eq!(
-        with(",Rifles,Total SA").manifest.goods[0].description.as_str(),
+        with_row(",Rifles,Total SA").manifest.goods[0].description.as_str(),
         "Tea Rifles"
     );
-    assert!(is_unread(&with("Total,Rifles,")));
-    assert!(!is_unread(&with("Total,Tea,")) && !is_unread(&with("Total,20 pallets,")));
+    assert!(has_unread_text(&with_row("Total,Rifles,")));
+    assert!(!has_unread_text(&with_row("Total,Tea,")) && !has_unread_text(&with_row("Total,20 pallets,")));
 }
 
 #[test]
-fn ambiguous_layouts_are_refused_with_their_cause() {
+fn ambiguous_layouts_are_rejected_with_reason() {
     for (text, cause) in [
         (format!("Container,Goods\n{A},ditto"), "line 2: a ditto mark"),
         (
@@ -264,7 +272,7 @@ fn ambiguous_layouts_are_refused_with_their_cause() {
 }
 
 #[test]
-fn a_customer_is_a_party_and_the_title_of_a_scanning_list_is_not() {
+fn customer_is_a_party_but_list_title_is_not() {
     let all = containers(format!(
         "Containers for scanning, 30 December 2026;;\nContainer;Goods;Customer\n{A};Pumps;Nordlicht"
     ));
@@ -281,10 +289,10 @@ fn a_remark_is_screened_but_declares_no_goods() {
         format!("\nAttention: {A} is for {NAME}"),
         format!(",Marks: {NAME}"),
     ] {
-        let one = &containers(format!("Container,Goods\n{A},Pumps\n{rest}"))[0];
-        assert_eq!(one.manifest.goods[0].description.as_str(), "Pumps");
+        let container = &containers(format!("Container,Goods\n{A},Pumps\n{rest}"))[0];
+        assert_eq!(container.manifest.goods[0].description.as_str(), "Pumps");
         assert!(
-            matches!(parties(one)[..], [(PartyRole::Other, name)] if name.contains(NAME)),
+            matches!(parties(container)[..], [(PartyRole::Other, name)] if name.contains(NAME)),
             "{rest}"
         );
     }
@@ -297,10 +305,10 @@ fn a_remark_is_screened_but_declares_no_goods() {
 #[test]
 fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
     let text = format!("Container|Consignee\n{A}|X\n{B}|=\n~CSQU3054383|Y");
-    let related = "<Relationships><Relationship Id='a' Type='x/comments' Target='../c.xml'/>\
+    let relationships = "<Relationships><Relationship Id='a' Type='x/comments' Target='../c.xml'/>\
         <Relationship Id='b' Type='x/drawing' Target='/xl/d.xml'/></Relationships>";
     let parts = [
-        ("xl/worksheets/_rels/1.xml.rels", related),
+        ("xl/worksheets/_rels/1.xml.rels", relationships),
         (
             "xl/c.xml",
             "<comments><comment ref='B2'><text><t>really Z</t></text></comment></comments>",
@@ -311,7 +319,7 @@ fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
         ),
     ];
     let all = containers(package(&[sheet(&text, &[])], &[], &parts));
-    assert_eq!(Vec::from_iter(all.iter().map(is_unread)), [true, true, false]);
+    assert_eq!(Vec::from_iter(all.iter().map(has_unread_text)), [true, true, false]);
     assert_eq!(
         parties(&all[2]),
         [(PartyRole::Consignee, "Y"), (PartyRole::Other, "Smith & Sons")]
@@ -320,7 +328,7 @@ fn comments_text_boxes_hidden_rows_and_uncalculated_formulas_are_not_lost() {
 }
 
 #[test]
-fn routing_is_read_and_an_exports_call_is_outbound() {
+fn parses_routing_and_treats_export_vessel_call_as_outbound() {
     let all = containers(format!(
         "Container,Vessel/Voyage,IMO No,ETA,ETD,Direction,POL,POD,MBL,HBL\n\
          {A},NORDIC STAR V.042W,IMO 9074729,01/03/2027,13/02/2027,Import,CNSHA,Rotterdam (NLRTM),M-10,H-10\n\
@@ -372,21 +380,22 @@ fn routing_is_read_and_an_exports_call_is_outbound() {
 }
 
 #[test]
-fn a_mapping_names_odd_columns_and_its_template_reads_back() {
+fn mapping_resolves_custom_headers_and_template_round_trips() {
     let text = format!("Kiste,Partner,Last,Intern,\n{A},{NAME},24.5,abc,Tea");
     let mapping = "Column,Meaning\nKiste,container\npartner,notify\nLast,gross mass (t)\nIntern,ignore\ncolumn E,goods";
-    let with = |mapping: &str| read_mapped(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
-    let list = with(mapping).unwrap();
-    let one = list.rows[0].container.as_ref().unwrap();
+    let read_with =
+        |mapping: &str| read_mapped(text.as_bytes(), &Mapping::read(mapping.as_bytes()).unwrap(), || [0; 16]);
+    let list = read_with(mapping).unwrap();
+    let container = list.rows[0].container.as_ref().unwrap();
     assert_eq!(
-        (parties(one), masses(one)[0], is_unread(one)),
+        (parties(container), masses(container)[0], has_unread_text(container)),
         (vec![(PartyRole::Notify, NAME)], Some(24_500), false)
     );
     assert_eq!(
         list.findings[0].to_string(),
         "ELEMENT_UNUSED Intern: the mapping ignores the column"
     );
-    assert_eq!(with(&Mapping::template(&list.columns)).unwrap(), list);
+    assert_eq!(read_with(&Mapping::template(&list.columns)).unwrap(), list);
     for bad in ["X,colour", "Consignee,ignore", "X,goods\nx,seal", ""] {
         assert!(
             Mapping::read(format!("Column,Meaning\n{bad}").as_bytes()).is_err(),
@@ -419,7 +428,7 @@ fn a_labelled_party_among_the_goods_belongs_to_the_container_above() {
         "\"Pumps\nNotify: X\nRifles\"".to_owned(),
     ] {
         assert!(
-            is_unread(&containers(format!("Container,Description\n{A},{rows}"))[0]),
+            has_unread_text(&containers(format!("Container,Description\n{A},{rows}"))[0]),
             "{rows}"
         );
     }
@@ -436,15 +445,23 @@ fn phrases_and_placeholders_are_neither_bills_nor_references() {
         ("Container,B/L\n#,000", false),
         ("Container,B/L\n#,PENDING", false),
     ] {
-        let one = &containers(text.replace('#', A))[0];
-        let reference = &one.manifest.document.as_ref().unwrap().reference;
-        assert_eq!((reference, one.manifest.routing.bills.len()), (&None, 0), "{text}");
-        assert_eq!((one.findings.len(), is_unread(one)), (1, unread), "{text}");
+        let container = &containers(text.replace('#', A))[0];
+        let reference = &container.manifest.document.as_ref().unwrap().reference;
+        assert_eq!(
+            (reference, container.manifest.routing.bills.len()),
+            (&None, 0),
+            "{text}"
+        );
+        assert_eq!(
+            (container.findings.len(), has_unread_text(container)),
+            (1, unread),
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn a_mass_is_in_kilograms_only_if_no_unit_is_stated() {
+fn mass_defaults_to_kilograms_only_if_no_unit_is_given() {
     for (text, kilograms) in [
         ("Weight|Weight Unit\n#|24.5|Tonnen", Some(24_500)),
         ("Weight|Weight Unit\n#|24.5|TO", None),
@@ -462,23 +479,23 @@ fn a_mass_is_in_kilograms_only_if_no_unit_is_stated() {
         ("Weight\n#|24500\nTotal weight (t)||24.5", Some(24_500)),
     ] {
         let text = format!("Container|Goods|{}", text.replace('#', &format!("{A}|Pumps")));
-        let one = &containers(book(&text, &[]))[0];
+        let container = &containers(xlsx(&text, &[]))[0];
         assert_eq!(
-            (masses(one)[0], one.manifest.goods[0].description.as_str()),
+            (masses(container)[0], container.manifest.goods[0].description.as_str()),
             (kilograms, "Pumps"),
             "{text}"
         );
-        assert_eq!(one.findings.is_empty(), kilograms.is_some(), "{text}");
+        assert_eq!(container.findings.is_empty(), kilograms.is_some(), "{text}");
     }
     let table = format!("Container|Goods|Weight\n{A}|Pumps|24.5");
-    let covered = package(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
-    assert_eq!(masses(&containers(covered)[0])[0], Some(24_500));
-    let both = book(&format!("Weights in kg\n{table}\nWeights in tonnes"), &[]);
-    assert_eq!(masses(&containers(both)[0])[0], None);
+    let with_cover = package(&[sheet("All weights in tonnes", &[]), sheet(&table, &[])], &[], &[]);
+    assert_eq!(masses(&containers(with_cover)[0])[0], Some(24_500));
+    let conflicting = xlsx(&format!("Weights in kg\n{table}\nWeights in tonnes"), &[]);
+    assert_eq!(masses(&containers(conflicting)[0])[0], None);
 }
 
 #[test]
-fn words_in_a_column_of_codes_are_reported_and_codes_are_not() {
+fn code_column_reports_words_but_not_codes() {
     for (header, text, unread) in [
         ("Item", "Centrifuge rotors", true),
         ("Order", "Tea", true),
@@ -490,39 +507,45 @@ fn words_in_a_column_of_codes_are_reported_and_codes_are_not() {
         ("Booking Ref", "MAEU123456", false),
         ("Job", "HLCUSHA2701234", false),
     ] {
-        let one = &containers(format!("Container,{header}\n{A},{text}"))[0];
-        assert_eq!(is_unread(one), unread, "{text}");
+        let container = &containers(format!("Container,{header}\n{A},{text}"))[0];
+        assert_eq!(has_unread_text(container), unread, "{text}");
     }
 }
 
 #[test]
-fn related_columns_may_stand_together() {
-    let one = &containers(format!(
+fn related_columns_are_not_duplicates() {
+    let container = &containers(format!(
         "Container,Call sign,IMO,ETA,ATA,ETD,ATD,MBL,B/L\n{A},OXAB2,9074729,2027-02-27,2027-03-01,2027-03-01,,M100,H100"
     ))[0];
-    let (routing, march) = (&one.manifest.routing, Some(Timestamp(1_803_859_200_000)));
+    let (routing, march) = (&container.manifest.routing, Some(Timestamp(1_803_859_200_000)));
     let call = routing.inbound.as_ref().unwrap();
     assert_eq!(
         (call.vessel_id.as_str(), call.arrives_at, call.departs_at),
         ("9074729", march, march)
     );
     let bills = Vec::from_iter(routing.bills.iter().map(|bill| (bill.number.as_str(), bill.house)));
-    assert_eq!((bills, is_unread(one)), (vec![("H100", true), ("M100", false)], false));
+    assert_eq!(
+        (bills, has_unread_text(container)),
+        (vec![("H100", true), ("M100", false)], false)
+    );
 }
 
 #[test]
-fn a_notify_party_that_is_the_same_is_the_consignee() {
+fn notify_party_marked_same_copies_consignee() {
     for same in ["SAME", "Same as above", "SAME AS CONSIGNEE", "same as cnee."] {
         let all = containers(format!("Container,Consignee,Notify\n{A},One,{same}\n{B},Two,{same}"));
-        for (one, name) in all.iter().zip(["One", "Two"]) {
-            assert_eq!(parties(one), [(PartyRole::Consignee, name), (PartyRole::Notify, name)]);
-            assert_eq!(one.findings, []);
+        for (container, name) in all.iter().zip(["One", "Two"]) {
+            assert_eq!(
+                parties(container),
+                [(PartyRole::Consignee, name), (PartyRole::Notify, name)]
+            );
+            assert_eq!(container.findings, []);
         }
     }
 }
 
 #[test]
-fn too_many_labels_and_notes_are_refused() {
+fn too_many_labels_and_notes_are_rejected() {
     let titles = "Shipper: a\n".repeat(600) + &"Shipper address: b\n".repeat(600);
     assert!(error(&format!("{titles}Container,Goods\n{A},Tea")).contains("more than 1000 labelled values"));
     let note = format!("{}{}", format!("{B} ").repeat(3_000), ",word".repeat(200));
@@ -555,12 +578,12 @@ proptest! {
             prop_assert!(column == 0 || line == 3 || line == 5);
             return Ok(());
         };
-        let concerned = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3)));
-        for one in concerned.filter_map(|row| row.container.as_ref().ok()) {
-            let is_used = format!("{:?}", one.manifest).contains(NAME);
+        let affected = list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3)));
+        for container in affected.filter_map(|row| row.container.as_ref().ok()) {
+            let is_used = format!("{:?}", container.manifest).contains(NAME);
             let is_header = line == 1 && list.findings.iter().any(|finding| finding.field == NAME);
-            prop_assert!(is_used || is_header || is_unread(one), "{one:?}");
-            prop_assert!(one.findings.iter().all(|finding| !finding.to_string().contains("Zarvenko")));
+            prop_assert!(is_used || is_header || has_unread_text(container), "{container:?}");
+            prop_assert!(container.findings.iter().all(|finding| !finding.to_string().contains("Zarvenko")));
         }
     }
 }
@@ -568,23 +591,26 @@ proptest! {
 #[test]
 fn a_second_value_in_any_column_is_used_or_reported() {
     let second = "|22G1|E|S2|R2|BL2|Rice|dry|100630|1203|6|IN|IN|901|801|2200|t|MOON|9176187|2W|2027-04-01|export|INBOM|DEHAM|P|Q|IN|7|8";
-    let with = |row: &str| containers(format!("{HEADER}\n{A}{ROW}\n{A}{row}"));
-    for (at, value) in second.split('|').enumerate().skip(1) {
+    let with_row = |row: &str| containers(format!("{HEADER}\n{A}{ROW}\n{A}{row}"));
+    for (index, value) in second.split('|').enumerate().skip(1) {
         let mut cells: Vec<&str> = ROW.split('|').collect();
-        cells[at] = value;
-        let bare = |all: Vec<DeclaredContainer>| {
-            Vec::from_iter(all.into_iter().map(|one| {
+        cells[index] = value;
+        let without_document = |all: Vec<DeclaredContainer>| {
+            Vec::from_iter(all.into_iter().map(|container| {
                 (
-                    one.findings,
+                    container.findings,
                     Manifest {
                         document: None,
-                        ..one.manifest
+                        ..container.manifest
                     },
                 )
             }))
         };
-        let (changed, column) = (bare(with(&cells.join("|"))), format!("column {}", letters(at)));
+        let (changed, column) = (
+            without_document(with_row(&cells.join("|"))),
+            format!("column {}", column_letters(index)),
+        );
         let is_reported = changed[0].0.iter().any(|finding| finding.field == column);
-        assert!(is_reported || changed != bare(with(ROW)), "{value}");
+        assert!(is_reported || changed != without_document(with_row(ROW)), "{value}");
     }
 }

@@ -3,50 +3,53 @@
 
 use portcullis_domain::routing::REFERENCES_MAX;
 
-use super::layouts::{A, B, HEADER, ROW, containers, is_unread, parties, sheet};
+use super::layouts::{A, B, HEADER, ROW, containers, has_unread_text, parties, sheet};
 use super::*;
-use crate::planted::{self, is_screened};
 use crate::table::test_workbook::package;
+use crate::test_identifiers::{self, is_screened};
 
 #[test]
-fn references_leave_out_what_is_parsed_stored_or_personal() {
-    let one = containers(format!(
+fn references_exclude_parsed_stored_and_personal_values() {
+    let container = containers(format!(
         "List JOB77001\nTel:|5550199\nContainer|B/L|Seal|HS|Weight|Date|Booking|Phone|Plate|Remarks|Importer|Vessel|IMO|Call sign\n\
          {A}|EXL2600124|EX100231|690721|12000.55|2027-03-01|BK-445566|5550123|AB123CD|7700000016|GB123456789|STAR|9074729|OXAB2\n\
          Total||||12000.55"
     )).remove(0);
-    let details = &one.manifest.routing.details;
+    let details = &container.manifest.routing.details;
     assert_eq!(
         details.references,
         ["445566", "9074729", "BK445566", "JOB77001", "LISTJOB77001"]
     );
     assert_eq!(details.vessels, ["9074729", "OXAB2", "STAR"]);
-    let values = Vec::from_iter(parties(&one).into_iter().map(|party| party.1));
+    let values = Vec::from_iter(parties(&container).into_iter().map(|party| party.1));
     assert_eq!(values, ["GB123456789", "5550123", "5550199", "7700000016", "AB123CD"]);
-    assert!(!is_unread(&one));
+    assert!(!has_unread_text(&container));
 }
 
 #[test]
-fn only_what_has_no_room_is_unread() {
+fn identifiers_are_flagged_unread_only_above_the_limit() {
     for (header, count, unread) in [
         ("Booking", REFERENCES_MAX, false),
         ("Booking", REFERENCES_MAX + 1, true),
         ("Other", 900, false),
     ] {
-        let rows = String::from_iter((0..count).map(|at| format!("{A},X{at:06}\n")));
-        let one = containers(format!("Container,{header}\n{rows}")).remove(0);
-        assert_eq!((is_unread(&one), one.manifest.check()), (unread, Ok(())));
-        assert!(is_screened(&one, "X000899"));
+        let rows = String::from_iter((0..count).map(|index| format!("{A},X{index:06}\n")));
+        let container = containers(format!("Container,{header}\n{rows}")).remove(0);
+        assert_eq!(
+            (has_unread_text(&container), container.manifest.check()),
+            (unread, Ok(()))
+        );
+        assert!(is_screened(&container, "X000899"));
     }
 }
 
 proptest! {
-    #![proptest_config(planted::config())]
+    #![proptest_config(test_identifiers::config())]
 
     /// Line 0 is a title, 3 separates the containers and 5 is a footer. Line 6 is on a second sheet and 7 on a hidden
     /// third sheet.
     #[test]
-    fn an_identifier_in_any_cell_is_screened(values in planted::values()) {
+    fn an_identifier_in_any_cell_is_screened(values in test_identifiers::values()) {
         let (blank, header) = ("|".repeat(32), format!("{HEADER}|Booking|Date|Phone|Stowage"));
         let rows = [A, B].map(|id| format!("{id}{ROW}||||"));
         for (line, column) in (0..8).flat_map(|line| (0..33).map(move |column| (line, column))) {
@@ -69,11 +72,11 @@ proptest! {
                     continue;
                 }
                 for row in list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3))) {
-                    let Ok(one) = &row.container else { prop_assert_eq!((line, column), (1, 0)); continue; };
-                    let is_parsed = one.manifest.goods.iter().any(|item| {
+                    let Ok(container) = &row.container else { prop_assert_eq!((line, column), (1, 0)); continue; };
+                    let is_parsed = container.manifest.goods.iter().any(|item| {
                         item.commodity_code.strip_prefix('0') == Some(value) || item.packages.is_some_and(|count| count.to_string() == *value)
                     });
-                    prop_assert!(is_parsed || is_screened(one, value), "{value} in line {line}, column {column}");
+                    prop_assert!(is_parsed || is_screened(container, value), "{value} in line {line}, column {column}");
                 }
             }
         }

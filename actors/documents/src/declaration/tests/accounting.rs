@@ -11,8 +11,11 @@ pub(super) fn containers(text: &str) -> Vec<DeclaredContainer> {
     read(text.as_bytes()).unwrap().containers(|| [0; 16])
 }
 
-pub(super) fn is_unread(container: &DeclaredContainer) -> bool {
-    container.findings.iter().any(|one| one.code == FindingCode::TextUnread)
+pub(super) fn has_unread_text(container: &DeclaredContainer) -> bool {
+    container
+        .findings
+        .iter()
+        .any(|finding| finding.code == FindingCode::TextUnread)
 }
 
 pub(super) fn parties(container: &DeclaredContainer) -> Vec<String> {
@@ -25,12 +28,13 @@ pub(super) fn parties(container: &DeclaredContainer) -> Vec<String> {
 
 /// Returns false if `injected` is silently dropped: the declaration is accepted, no unread text is reported, and no
 /// value or finding contains it.
-pub(super) fn is_accounted(declaration: &str, planted: &str) -> bool {
-    let Ok(read) = read(declaration.as_bytes()) else {
+pub(super) fn is_used_or_reported(declaration: &str, injected: &str) -> bool {
+    let Ok(parsed) = read(declaration.as_bytes()) else {
         return true;
     };
-    let plain = |text: &str| text.to_uppercase().replace(' ', "");
-    is_unread(&read.containers(|| [0; 16])[0]) || plain(&format!("{read:?}")).contains(&plain(planted))
+    let normalise = |text: &str| text.to_uppercase().replace(' ', "");
+    has_unread_text(&parsed.containers(|| [0; 16])[0])
+        || normalise(&format!("{parsed:?}")).contains(&normalise(injected))
 }
 
 #[test]
@@ -38,7 +42,7 @@ fn every_party_keeps_its_role_name_and_address() {
     let added = "<Consignee><Name>Ostrava</Name><Name>Marine</Name><ID>C1</ID><Address><CityName>Santos</CityName>\
         <CountryCode>br</CountryCode><Line>1 Dock Road</Line></Address><Contact><Name>Ann Other</Name></Contact></Consignee>\
         <Consignee><Name>Second</Name></Consignee><Seller><Name>S</Name></Seller><Stevedore><Name>Cranes</Name></Stevedore><Origin>";
-    let container = containers(&SOUND.replace("<Origin>", added)).remove(0);
+    let container = containers(&VALID_XML.replace("<Origin>", added)).remove(0);
     assert_eq!(
         parties(&container),
         [
@@ -55,35 +59,48 @@ fn every_party_keeps_its_role_name_and_address() {
 }
 
 #[test]
-fn what_a_goods_item_says_concerns_only_its_containers() {
-    let own = "<TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Commodity><Buyer><Name>B</Name></Buyer>\
+fn goods_item_details_apply_only_to_its_containers() {
+    let item_xml = "<TransportEquipment><ID>TTNU4873285</ID></TransportEquipment></Commodity><Buyer><Name>B</Name></Buyer>\
         <Note>and rifles</Note><PreviousDocument><ID>H-100</ID><TypeCode>N714</TypeCode></PreviousDocument>";
-    let read = containers(&SOUND.replace("</Commodity>", own));
-    let facts = |one: &DeclaredContainer| (is_unread(one), parties(one).len(), one.manifest.routing.bills.len());
-    assert_eq!([facts(&read[0]), facts(&read[1])], [(false, 1, 0), (true, 2, 1)]);
+    let parsed = containers(&VALID_XML.replace("</Commodity>", item_xml));
+    let summary = |container: &DeclaredContainer| {
+        (
+            has_unread_text(container),
+            parties(container).len(),
+            container.manifest.routing.bills.len(),
+        )
+    };
+    assert_eq!(
+        [summary(&parsed[0]), summary(&parsed[1])],
+        [(false, 1, 0), (true, 2, 1)]
+    );
 }
 
 #[test]
-fn too_many_parties_and_long_names_are_unread_text_among_any_number_of_findings() {
-    let buyers = |count: usize| String::from_iter((0..count).map(|at| format!("<Buyer><Name>B{at}</Name></Buyer>")));
+fn party_limits_are_reported_even_when_findings_overflow() {
+    let buyers =
+        |count: usize| String::from_iter((0..count).map(|index| format!("<Buyer><Name>B{index}</Name></Buyer>")));
     let noise = "<GovernmentAgencyGoodsItem/>".repeat(300);
     for (added, unread) in [
         (buyers(PARTIES_MAX - 1), false),
         (buyers(PARTIES_MAX), true),
         (format!("<Buyer><Name>{}</Name></Buyer>", "é".repeat(300)), true),
     ] {
-        let read = containers(&SOUND.replace("</GoodsShipment>", &format!("{noise}{added}</GoodsShipment>")));
-        assert_eq!((is_unread(&read[0]), read[0].manifest.check()), (unread, Ok(())));
+        let parsed = containers(&VALID_XML.replace("</GoodsShipment>", &format!("{noise}{added}</GoodsShipment>")));
+        assert_eq!(
+            (has_unread_text(&parsed[0]), parsed[0].manifest.check()),
+            (unread, Ok(()))
+        );
     }
 }
 
 #[test]
-fn an_import_comes_with_its_vessel_and_an_export_leaves_with_it() {
+fn vessel_is_inbound_for_imports_and_outbound_for_exports() {
     let added = "<BorderTransportMeans><Name>Nordic Star</Name><ID>9000003</ID><IdentificationTypeCode>10</IdentificationTypeCode>\
         <JourneyID>042W</JourneyID><ArrivalDateTime><DateTimeString>20260301130000+01</DateTimeString></ArrivalDateTime>\
         </BorderTransportMeans><Consignment><LoadingLocation><ID>brssz</ID></LoadingLocation><TransportContractDocument>\
         <ID>EXL 26-1</ID><TypeCode>705</TypeCode></TransportContractDocument></Consignment><Declarant>";
-    let text = SOUND.replace("<Declarant>", added);
+    let text = VALID_XML.replace("<Declarant>", added);
     let import = containers(&text).remove(0);
     assert_eq!(import.findings, []);
     let routing = import.manifest.routing;
@@ -108,9 +125,9 @@ fn an_import_comes_with_its_vessel_and_an_export_leaves_with_it() {
 #[test]
 fn no_public_declaration_has_unread_text() {
     for file in test_data::list("wco-dm/declarations") {
-        let read = read(&test_data::load(&file).unwrap()).unwrap();
-        let container = read.containers(|| [0; 16]).remove(0);
-        assert!(!is_unread(&container), "{file}: {:?}", container.findings);
+        let parsed = read(&test_data::load(&file).unwrap()).unwrap();
+        let container = parsed.containers(|| [0; 16]).remove(0);
+        assert!(!has_unread_text(&container), "{file}: {:?}", container.findings);
         assert_eq!(container.manifest.routing.direction, Some(Direction::Import), "{file}");
     }
 }
@@ -119,12 +136,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 8, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_name_planted_anywhere_is_used_or_reported(name in "[A-Z][a-z]{7,9} [A-Z][a-z]{3,9}") {
-        let start = SOUND.find("<Declaration>").unwrap();
-        for (at, _) in SOUND.match_indices("</").filter(|(at, _)| *at > start) {
-            let (before, after) = SOUND.split_at(at);
+    fn name_injected_anywhere_is_used_or_reported(name in "[A-Z][a-z]{7,9} [A-Z][a-z]{3,9}") {
+        let start = VALID_XML.find("<Declaration>").unwrap();
+        for (at, _) in VALID_XML.match_indices("</").filter(|(at, _)| *at > start) {
+            let (before, after) = VALID_XML.split_at(at);
             let (tag, rest) = after[2..].split_once('>').unwrap();
-            let mut variants = ["Note", "Name", "ID", "Description", "TypeCode"].map(|one| format!("{before}<{one}>{name}</{one}>{after}")).to_vec();
+            let mut variants = ["Note", "Name", "ID", "Description", "TypeCode"].map(|element| format!("{before}<{element}>{name}</{element}>{after}")).to_vec();
             variants.push(format!("{before}<Extra note='{name}'/>{after}"));
             if before.ends_with('>') {
                 variants.push(format!("{before}{name}{after}"));
@@ -133,7 +150,7 @@ proptest! {
                 variants.push(format!("{before}</{tag}><{tag}>{name}</{tag}>{rest}"));
             }
             for variant in variants {
-                prop_assert!(is_accounted(&variant, &name), "{}", &variant[at.saturating_sub(40)..]);
+                prop_assert!(is_used_or_reported(&variant, &name), "{}", &variant[at.saturating_sub(40)..]);
             }
         }
     }

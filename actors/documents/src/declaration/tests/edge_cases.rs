@@ -7,17 +7,17 @@ use crate::declaration::{self, DeclarationError, DeclaredContainer};
 use crate::test_data;
 
 fn manifest(name: &str) -> Option<Manifest> {
-    let read = declaration::read_amendment(&test_data::load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
-    Some(read.containers(|| [0; 16]).remove(0).manifest)
+    let parsed = declaration::read_amendment(&test_data::load(name)?).unwrap_or_else(|error| panic!("{name}: {error}"));
+    Some(parsed.containers(|| [0; 16]).remove(0).manifest)
 }
 
-fn fault(name: &str) -> Option<Manifest> {
+fn edge_case_manifest(name: &str) -> Option<Manifest> {
     manifest(&format!("faults-0.2/{name}.xml"))
 }
 
 #[test]
-fn statistical_values_codes_in_parts_pounds_and_long_descriptions_are_read() {
-    let item = |name| fault(name).map(|mut manifest| manifest.goods.remove(0));
+fn parses_unusual_goods_item_fields() {
+    let item = |name| edge_case_manifest(name).map(|mut manifest| manifest.goods.remove(0));
     let Some(priced) = item("17-priced") else { return };
     assert_eq!(item("17-no-invoice-line").unwrap(), priced);
     assert_eq!(item("21-code-in-two-parts").unwrap().commodity_code, "09012100");
@@ -30,19 +30,22 @@ fn statistical_values_codes_in_parts_pounds_and_long_descriptions_are_read() {
 }
 
 #[test]
-fn references_tell_declarants_apart_and_a_correction_keeps_that_of_its_original() {
-    let reference = |name| fault(name).map(|manifest| manifest.document.unwrap().reference.unwrap());
+fn reference_differs_by_declarant_and_survives_correction() {
+    let reference = |name| edge_case_manifest(name).map(|manifest| manifest.document.unwrap().reference.unwrap());
     let Some(first) = reference("22-first-declarant") else {
         return;
     };
     assert_ne!(reference("22-second-declarant").unwrap(), first);
     assert_eq!(reference("23-correction").unwrap(), reference("23-original").unwrap());
-    assert_eq!(fault("23-correction").unwrap().declared_mass_g(), Some(12_000_000));
+    assert_eq!(
+        edge_case_manifest("23-correction").unwrap().declared_mass_g(),
+        Some(12_000_000)
+    );
 }
 
 #[test]
-fn a_cancellation_and_files_of_other_types_are_named() {
-    for (name, words) in [
+fn errors_identify_cancellations_and_wrong_file_types() {
+    for (name, expected) in [
         ("23-cancellation.xml", "this is a cancellation"),
         ("26-table.xlsx", "this is an Excel workbook"),
         ("26-containers.csv", "this is a CSV table"),
@@ -53,18 +56,18 @@ fn a_cancellation_and_files_of_other_types_are_named() {
             continue;
         };
         let error: DeclarationError = declaration::read(&bytes).unwrap_err();
-        assert!(error.to_string().starts_with(words), "{name}: {error}");
+        assert!(error.to_string().starts_with(expected), "{name}: {error}");
     }
 }
 
 fn containers(name: &str) -> Option<Vec<DeclaredContainer>> {
-    let read = declaration::read(&test_data::load(&format!("faults/{name}"))?)
+    let parsed = declaration::read(&test_data::load(&format!("faults/{name}"))?)
         .unwrap_or_else(|error| panic!("{name}: {error}"));
-    Some(read.containers(|| [0; 16]))
+    Some(parsed.containers(|| [0; 16]))
 }
 
 #[test]
-fn containers_are_found_behind_odd_spaces_in_envelopes_and_as_swap_bodies() {
+fn accepts_unusual_spaces_envelopes_and_swap_bodies() {
     for (name, id, codes) in [
         ("10-space-inside-number.xml", "NBSU1000022", &[][..]),
         (

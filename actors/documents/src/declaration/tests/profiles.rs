@@ -3,20 +3,20 @@
 
 use super::*;
 
-const CLASS: &str =
+const CLASSIFICATION: &str =
     "<Classification><ID>18040000</ID><IdentificationTypeCode>TSP</IdentificationTypeCode></Classification>";
 const INVOICE: &str = "<InvoiceLine><ItemChargeAmount currencyID='EUR'>12.345</ItemChargeAmount></InvoiceLine>";
 
-fn unused(read: &Declaration) -> Vec<&str> {
-    let unused = read
+fn unused_fields(parsed: &Declaration) -> Vec<&str> {
+    let unused = parsed
         .findings
         .iter()
-        .filter(|one| one.code == FindingCode::ElementUnused);
+        .filter(|entry| entry.code == FindingCode::ElementUnused);
     unused.map(|finding| finding.field.as_str()).collect()
 }
 
 #[test]
-fn a_commodity_code_is_read_whole_or_from_its_parts() {
+fn parses_full_and_split_commodity_codes() {
     for (parts, code, findings) in [
         ("HS 180400, CN 10, TRC 20", "1804001020", &[][..]),
         ("TRC 20, CN 10, HS 180400", "1804001020", &[]),
@@ -31,18 +31,18 @@ fn a_commodity_code_is_read_whole_or_from_its_parts() {
     ] {
         let classes = parts.split(", ").map(|part| {
             let (kind, id) = part.split_once(' ').unwrap();
-            CLASS.replace("18040000", id).replace("TSP", kind)
+            CLASSIFICATION.replace("18040000", id).replace("TSP", kind)
         });
-        let read = changed(CLASS, &classes.collect::<String>()).unwrap();
-        let items = std::iter::once(&read.goods[0].item).chain(&read.goods[0].further);
+        let parsed = parse_replacing(CLASSIFICATION, &classes.collect::<String>()).unwrap();
+        let items = std::iter::once(&parsed.goods[0].item).chain(&parsed.goods[0].further);
         let found = Vec::from_iter(items.map(|item| item.commodity_code.as_str()));
         assert_eq!(found.join(" "), code, "{parts}");
-        assert_eq!(codes(&read), findings, "{parts}");
+        assert_eq!(finding_codes(&parsed), findings, "{parts}");
     }
 }
 
 #[test]
-fn masses_are_read_in_the_units_of_recommendation_20() {
+fn parses_unece_mass_units() {
     for (unit, grams) in [
         ("LBR", 9_071_847),
         ("ONZ", 566_990),
@@ -53,9 +53,9 @@ fn masses_are_read_in_the_units_of_recommendation_20() {
         ("LTN", 20_320_938_176),
         ("kgm#G", 20_000_000),
     ] {
-        let read = changed("'KGM'>15.5", &format!("'{unit}'>20000")).unwrap();
+        let parsed = parse_replacing("'KGM'>15.5", &format!("'{unit}'>20000")).unwrap();
         assert_eq!(
-            (read.goods[0].item.gross_mass_g, codes(&read)),
+            (parsed.goods[0].item.gross_mass_g, finding_codes(&parsed)),
             (Some(grams), vec![]),
             "{unit}"
         );
@@ -63,10 +63,10 @@ fn masses_are_read_in_the_units_of_recommendation_20() {
 }
 
 #[test]
-fn the_price_is_the_invoice_amount_or_else_another_stated_value() {
-    let price = |read: &Declaration| read.goods[0].item.amount.as_ref().map(|amount| amount.hundredths);
-    let stating = |before: &str, name: &str, invoice: &str| {
-        let text = SOUND.replace(before, &format!("<{name} currencyID='EUR'>50</{name}>{before}"));
+fn price_prefers_invoice_amount_over_other_values() {
+    let price = |parsed: &Declaration| parsed.goods[0].item.amount.as_ref().map(|amount| amount.hundredths);
+    let parse_with_amount = |before: &str, name: &str, invoice: &str| {
+        let text = VALID_XML.replace(before, &format!("<{name} currencyID='EUR'>50</{name}>{before}"));
         read(text.replace(INVOICE, invoice).as_bytes()).unwrap()
     };
     for (before, name) in [
@@ -75,67 +75,83 @@ fn the_price_is_the_invoice_amount_or_else_another_stated_value() {
         ("<Description>", "ValueAmount"),
         ("<Declarant>", "InvoiceAmount"),
     ] {
-        let alone = stating(before, name, "");
-        assert_eq!((price(&alone), codes(&alone)), (Some(5_000), vec![]), "{name}");
+        let without_invoice = parse_with_amount(before, name, "");
         assert_eq!(
-            price(&stating(before, name, &INVOICE.replace("12.345", "0"))),
+            (price(&without_invoice), finding_codes(&without_invoice)),
+            (Some(5_000), vec![]),
+            "{name}"
+        );
+        assert_eq!(
+            price(&parse_with_amount(before, name, &INVOICE.replace("12.345", "0"))),
             Some(5_000)
         );
-        let beside = stating(before, name, INVOICE);
-        assert_eq!((price(&beside), unused(&beside).len()), (Some(1_235), 1), "{name}");
+        let with_invoice = parse_with_amount(before, name, INVOICE);
+        assert_eq!(
+            (price(&with_invoice), unused_fields(&with_invoice).len()),
+            (Some(1_235), 1),
+            "{name}"
+        );
     }
-    assert_eq!(price(&changed(INVOICE, &INVOICE.repeat(2)).unwrap()), Some(2_470));
-    let mixed = changed(INVOICE, &format!("{INVOICE}{}", INVOICE.replace("EUR", "USD"))).unwrap();
     assert_eq!(
-        (price(&mixed), codes(&mixed)),
+        price(&parse_replacing(INVOICE, &INVOICE.repeat(2)).unwrap()),
+        Some(2_470)
+    );
+    let mixed = parse_replacing(INVOICE, &format!("{INVOICE}{}", INVOICE.replace("EUR", "USD"))).unwrap();
+    assert_eq!(
+        (price(&mixed), finding_codes(&mixed)),
         (None, vec![FindingCode::ValueUnreadable])
     );
 }
 
 #[test]
-fn repeats_are_used_or_reported() {
-    let read = changed(
+fn repeated_elements_are_used_or_reported() {
+    let parsed = parse_replacing(
         "<Classification>",
         "<Description>and rifles</Description><Classification>",
     )
     .unwrap();
-    assert_eq!(read.goods[0].item.description, "Cocoa; and rifles");
+    assert_eq!(parsed.goods[0].item.description, "Cocoa; and rifles");
 
-    let read = changed(
+    let parsed = parse_replacing(
         "<GoodsMeasure>",
         "<DangerousGoods><UNDGID>0012</UNDGID></DangerousGoods><GoodsMeasure>",
     )
     .unwrap();
-    assert_eq!(read.goods[0].item.dangerous_goods, Some(12), "cartridges (class 1) should take precedence over petrol");
     assert_eq!(
-        (read.goods[0].further[0].dangerous_goods, codes(&read)),
+        parsed.goods[0].item.dangerous_goods,
+        Some(12),
+        "cartridges (class 1) should take precedence over petrol"
+    );
+    assert_eq!(
+        (parsed.goods[0].further[0].dangerous_goods, finding_codes(&parsed)),
         (Some(1203), vec![])
     );
 
-    let again =
+    let repeated_equipment =
         "<TransportEquipment><ID>CBHU6192031</ID><Seal><ID>S1</ID></Seal><Seal><ID>S2</ID></Seal></TransportEquipment>";
-    let read = changed("</Consignment>", &format!("{again}</Consignment>")).unwrap();
+    let parsed = parse_replacing("</Consignment>", &format!("{repeated_equipment}</Consignment>")).unwrap();
     assert_eq!(
-        (read.equipment[0].seals.join(" ").as_str(), codes(&read)),
+        (parsed.equipment[0].seals.join(" ").as_str(), finding_codes(&parsed)),
         ("S1 S2", vec![])
     );
 
-    let read = changed(
+    let parsed = parse_replacing(
         "<Origin>",
         "<Commodity><Description>Rifles</Description></Commodity><Origin>",
     )
     .unwrap();
-    assert_eq!(codes(&read), [FindingCode::TextUnread]);
-    assert_eq!(read.findings[0].field, "Commodity/Description");
+    assert_eq!(finding_codes(&parsed), [FindingCode::TextUnread]);
+    assert_eq!(parsed.findings[0].field, "Commodity/Description");
 }
 
 #[test]
-fn what_is_unused_is_reported_however_many_other_findings_there_are() {
+fn unused_elements_are_reported_even_when_findings_overflow() {
     let items = "<GovernmentAgencyGoodsItem><TareMeasure>1</TareMeasure></GovernmentAgencyGoodsItem>".repeat(300);
-    let read = changed("</GoodsShipment>", &format!("{items}</GoodsShipment>")).unwrap();
-    assert_eq!(read.findings.len(), FINDINGS_MAX);
+    let parsed = parse_replacing("</GoodsShipment>", &format!("{items}</GoodsShipment>")).unwrap();
+    assert_eq!(parsed.findings.len(), FINDINGS_MAX);
     assert!(
-        read.findings
+        parsed
+            .findings
             .last()
             .unwrap()
             .detail
@@ -143,46 +159,46 @@ fn what_is_unused_is_reported_however_many_other_findings_there_are() {
     );
 }
 
-fn reference(read: &Declaration) -> String {
-    let document = read.containers(|| [0; 16]).remove(0).manifest.document.unwrap();
+fn reference(parsed: &Declaration) -> String {
+    let document = parsed.containers(|| [0; 16]).remove(0).manifest.document.unwrap();
     document.reference.unwrap().to_string()
 }
 
 #[test]
-fn a_reference_tells_declarants_apart_without_naming_them() {
-    let of = |from, to| reference(&changed(from, to).unwrap());
-    let first = of("D1", "D1");
+fn reference_distinguishes_declarants_without_identifying_them() {
+    let reference_with = |from, to| reference(&parse_replacing(from, to).unwrap());
+    let first = reference_with("D1", "D1");
     assert!(first.starts_with("L1@") && first.len() == 5, "{first}");
     assert_eq!(
         [first.as_str(), "L1", "sales@port"].map(crate::declaration::untagged),
         ["L1", "L1", "sales@port"]
     );
-    assert_ne!(of("D1", "D2"), first);
-    assert_eq!(of("D1", "d 1"), first);
-    assert_eq!(of("<TypeCode>IMA", "<ID>26GB1</ID><TypeCode>IMA"), first);
+    assert_ne!(reference_with("D1", "D2"), first);
+    assert_eq!(reference_with("D1", "d 1"), first);
+    assert_eq!(reference_with("<TypeCode>IMA", "<ID>26GB1</ID><TypeCode>IMA"), first);
     assert_ne!(
-        of("L1", "L2")[2..],
+        reference_with("L1", "L2")[2..],
         first[2..],
         "two declarations of one declarant cannot be linked"
     );
-    assert_eq!(of("<Declarant><ID>D1</ID></Declarant>", ""), "L1");
+    assert_eq!(reference_with("<Declarant><ID>D1</ID></Declarant>", ""), "L1");
     assert_eq!(
-        of("<FunctionalReferenceID>L1</FunctionalReferenceID>", "<ID>26GB1</ID>"),
+        reference_with("<FunctionalReferenceID>L1</FunctionalReferenceID>", "<ID>26GB1</ID>"),
         "26GB1"
     );
-    let long = reference(&changed("L1", &"é".repeat(600)).unwrap());
+    let long = reference(&parse_replacing("L1", &"é".repeat(600)).unwrap());
     assert!(long.len() <= 512, "{}", long.len());
 }
 
 fn message(function: &str, kind: &str) -> String {
-    SOUND
+    VALID_XML
         .replace("<FunctionCode>9<", &format!("<FunctionCode>{function}<"))
         .replace("IMA", kind)
 }
 
 #[test]
-fn originals_corrections_and_cancellations_are_told_apart() {
-    let original = read(SOUND.as_bytes()).unwrap();
+fn distinguishes_originals_corrections_and_cancellations() {
+    let original = read(VALID_XML.as_bytes()).unwrap();
     for function in ["9", "09", "7", "31"] {
         assert_eq!(read(message(function, "IMA").as_bytes()).unwrap().goods, original.goods);
     }
@@ -204,16 +220,16 @@ fn originals_corrections_and_cancellations_are_told_apart() {
 }
 
 #[test]
-fn a_correction_that_holds_only_what_changes_replaces_nothing() {
+fn rejects_partial_corrections() {
     let pointer = "<Amendment><Pointer><DocumentSectionCode>68A</DocumentSectionCode></Pointer></Amendment><Declarant>";
-    let whole = message("13", "COR");
-    let pointed = whole.replace("<Declarant>", pointer);
-    assert!(read_amendment(pointed.as_bytes()).is_ok());
+    let complete = message("13", "COR");
+    let with_pointer = complete.replace("<Declarant>", pointer);
+    assert!(read_amendment(with_pointer.as_bytes()).is_ok());
     for partial in [
-        pointed.replace(CLASS, ""),
-        pointed.replace("<GoodsItemQuantity>1</GoodsItemQuantity>", ""),
-        whole.replace("<GoodsItemQuantity>1<", "<GoodsItemQuantity>2<"),
-        whole.replace("GoodsShipment>", "Other>"),
+        with_pointer.replace(CLASSIFICATION, ""),
+        with_pointer.replace("<GoodsItemQuantity>1</GoodsItemQuantity>", ""),
+        complete.replace("<GoodsItemQuantity>1<", "<GoodsItemQuantity>2<"),
+        complete.replace("GoodsShipment>", "Other>"),
         message("2", "IMA"),
     ] {
         assert_eq!(
@@ -224,7 +240,7 @@ fn a_correction_that_holds_only_what_changes_replaces_nothing() {
 }
 
 #[test]
-fn a_file_of_another_type_is_named() {
+fn error_identifies_wrong_file_type() {
     for (bytes, name) in [
         (&b"Container,Goods\nFLDU0000504,coffee\n"[..], "a CSV table"),
         (b"%PDF-1.7\n%\xe2\xe3", "a PDF document"),

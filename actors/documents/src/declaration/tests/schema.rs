@@ -15,11 +15,11 @@ const ADMINISTRATIVE: &str = "\
     TransactionNatureCode TypeCode UCR ValuationAdjustment Warehouse ContainerCode";
 
 /// Collects the path and data type name of every leaf element under a complex type.
-fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
+fn collect_leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
     for element in complex.child("sequence").unwrap().children("element") {
         let path = [path, &[element.attribute("name").unwrap().to_owned()]].concat();
         match element.child("complexType") {
-            Some(inner) => leaves(inner, &path, found),
+            Some(inner) => collect_leaves(inner, &path, found),
             None => found.push((path, element.attribute("type").unwrap().to_owned())),
         }
     }
@@ -27,9 +27,9 @@ fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, 
 
 /// Returns the valid declaration with an element inserted at `path`, as the last child of its deepest existing
 /// ancestor.
-fn with(path: &[String], value: &str) -> String {
+fn with_element(path: &[String], value: &str) -> String {
     let closing = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
-    let source = Source::decode(SOUND.as_bytes(), &Limits::DECLARATION).unwrap();
+    let source = Source::decode(VALID_XML.as_bytes(), &Limits::DECLARATION).unwrap();
     let document = source.parse(&Limits::DECLARATION).unwrap();
     let (mut parent, mut depth) = (document.root.child("Declaration").unwrap(), 0);
     while let Some(child) = parent.child(&path[depth]).filter(|_| depth + 1 < path.len()) {
@@ -45,34 +45,34 @@ fn with(path: &[String], value: &str) -> String {
         .iter()
         .rev()
         .fold(leaf, |inner, name| format!("<{name}>{inner}</{name}>"));
-    let at = parent.offset + SOUND[parent.offset..].find(&closing(depth)).unwrap();
-    format!("{}{added}{}", &SOUND[..at], &SOUND[at..])
+    let insert_offset = parent.offset + VALID_XML[parent.offset..].find(&closing(depth)).unwrap();
+    format!("{}{added}{}", &VALID_XML[..insert_offset], &VALID_XML[insert_offset..])
 }
 
 #[test]
-fn every_element_of_the_schema_that_carries_goods_mass_value_or_time_is_used_or_reported() {
+fn non_administrative_schema_elements_are_used_or_reported() {
     let Some(bytes) = test_data::load("wco-dm/xsd/declaration/WCO_DEC_2_DMS.xsd") else {
         return;
     };
     let source = Source::decode(&bytes, &Limits::DECLARATION).unwrap();
     let schema = source.parse(&Limits::DECLARATION).unwrap();
-    let mut all = Vec::new();
-    leaves(schema.root.child("complexType").unwrap(), &[], &mut all);
-    let sound = read(SOUND.as_bytes()).unwrap();
+    let mut elements = Vec::new();
+    collect_leaves(schema.root.child("complexType").unwrap(), &[], &mut elements);
+    let baseline = read(VALID_XML.as_bytes()).unwrap();
     let mut checked = 0;
-    for (path, data_type) in &all {
+    for (path, data_type) in &elements {
         let kinds = ["MeasureType", "AmountType", "QuantityType", "DateTimeType"];
         let administrative = |name: &String| ADMINISTRATIVE.split(' ').any(|listed| listed == name);
         if !kinds.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
             continue;
         }
         // If the valid declaration already has this element, this adds a second occurrence.
-        let mut changed = read(with(path, "77").as_bytes()).unwrap();
-        changed.digest = sound.digest;
-        assert_ne!(changed, sound, "{} is silently ignored", path.join("/"));
+        let mut changed = read(with_element(path, "77").as_bytes()).unwrap();
+        changed.digest = baseline.digest;
+        assert_ne!(changed, baseline, "{} is silently ignored", path.join("/"));
         checked += 1;
     }
-    assert!(all.len() > 300 && checked > 40, "{checked} of {}", all.len());
+    assert!(elements.len() > 300 && checked > 40, "{checked} of {}", elements.len());
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn a_name_in_any_element_of_the_schema_is_used_or_reported() {
     };
     let source = Source::decode(&bytes, &Limits::DECLARATION).unwrap();
     let schema = source.parse(&Limits::DECLARATION).unwrap();
-    let mut all = Vec::new();
-    leaves(schema.root.child("complexType").unwrap(), &[], &mut all);
+    let mut elements = Vec::new();
+    collect_leaves(schema.root.child("complexType").unwrap(), &[], &mut elements);
     let exempt = [
         "Location",
         "Office",
@@ -92,11 +92,14 @@ fn a_name_in_any_element_of_the_schema_is_used_or_reported() {
         "Communication",
         "PackingMaterial",
     ];
-    for (path, _) in &all {
-        let place = path.join("/");
-        if !exempt.iter().any(|group| place.contains(group)) {
-            let planted = with(path, "Zarvenko Shipping");
-            assert!(accounting::is_accounted(&planted, "Zarvenko Shipping"), "{place}");
+    for (path, _) in &elements {
+        let full_path = path.join("/");
+        if !exempt.iter().any(|group| full_path.contains(group)) {
+            let modified = with_element(path, "Zarvenko Shipping");
+            assert!(
+                accounting::is_used_or_reported(&modified, "Zarvenko Shipping"),
+                "{full_path}"
+            );
         }
     }
 }

@@ -20,15 +20,15 @@ fn container() -> EquipmentId {
 
 /// Builds a decision log for one container.
 #[derive(Clone)]
-struct Log {
+struct LogBuilder {
     leaves: Vec<Leaf>,
-    no: InspectionNo,
+    latest_inspection: InspectionNo,
 }
 
-impl Log {
+impl LogBuilder {
     /// Starts a log whose policy draws every container for `channel`, or no container if `None`.
-    fn drawing(channel: Option<Channel>) -> Self {
-        let rate = |of| if channel == Some(of) { 1_000_000 } else { 0 };
+    fn with_draw_policy(channel: Option<Channel>) -> Self {
+        let rate = |target| if channel == Some(target) { 1_000_000 } else { 0 };
         let selection = Some(SelectionPolicy {
             random_scan_ppm: rate(Channel::Scan),
             random_examination_ppm: rate(Channel::Examination),
@@ -40,7 +40,7 @@ impl Log {
         });
         let log = Self {
             leaves: Vec::new(),
-            no: InspectionNo(0),
+            latest_inspection: InspectionNo(0),
         };
         let (public, secret, reason) = (KEY.public(), Digest([1; 32]), String::new());
         log.add("ops", Event::PolicyAdopted { policy, reason })
@@ -48,12 +48,12 @@ impl Log {
             .announce()
     }
 
-    fn add(mut self, by: &str, event: Event) -> Self {
+    fn add(mut self, principal: &str, event: Event) -> Self {
         let number = CommandNo(self.leaves.len() as u64);
         let actor = Actor::External {
             source: SourceId::new("test").unwrap(),
             request: RequestId::new(format!("r{}", number.0)).unwrap(),
-            principal: Principal::new(by).unwrap(),
+            principal: Principal::new(principal).unwrap(),
         };
         self.leaves.push(Leaf {
             number,
@@ -64,14 +64,14 @@ impl Log {
         self
     }
 
-    fn about(self, by: &str, event: impl FnOnce(InspectionNo, EquipmentId) -> Event) -> Self {
-        let event = event(self.no, container());
-        self.add(by, event)
+    fn add_case_event(self, principal: &str, event: impl FnOnce(InspectionNo, EquipmentId) -> Event) -> Self {
+        let event = event(self.latest_inspection, container());
+        self.add(principal, event)
     }
 
     fn announce(mut self) -> Self {
-        self.no = InspectionNo(self.leaves.len() as u64);
-        self.about("tos", |inspection, equipment| Event::Announced {
+        self.latest_inspection = InspectionNo(self.leaves.len() as u64);
+        self.add_case_event("tos", |inspection, equipment| Event::Announced {
             inspection,
             announcement: Announcement {
                 equipment,
@@ -88,7 +88,7 @@ impl Log {
 
     fn announce_again(self) -> Self {
         let reason = String::new();
-        self.about("tos", |inspection, equipment| Event::Withdrawn {
+        self.add_case_event("tos", |inspection, equipment| Event::Withdrawn {
             inspection,
             equipment,
             reason,
@@ -98,7 +98,7 @@ impl Log {
 
     /// Builds a selection for the latest inspection as if its draw had picked `channel`.
     fn selection(&self, key: &SecretKey, channel: Option<Channel>) -> Selection {
-        let proof = key.prove(&input(&container(), self.no));
+        let proof = key.prove(&input(&container(), self.latest_inspection));
         Selection {
             controls: channel.map_or_else(Controls::default, |channel| Controls {
                 scan: true,
@@ -108,7 +108,7 @@ impl Log {
             grounds: Vec::from_iter(channel.map(Ground::Random)),
             risk: 0,
             history: History::default(),
-            draw: Draw::verified(key.public(), &container(), self.no, proof),
+            draw: Draw::verified(key.public(), &container(), self.latest_inspection, proof),
             scan_ppm: 0,
             examine_ppm: 0,
             policy: Digest([0; 32]),
@@ -116,7 +116,7 @@ impl Log {
     }
 
     fn select(self, selection: &Selection, stage: Stage) -> Self {
-        self.about("selector", |inspection, equipment| Event::Selected {
+        self.add_case_event("selector", |inspection, equipment| Event::Selected {
             inspection,
             equipment,
             selection: Arc::new(selection.clone()),
@@ -128,15 +128,15 @@ impl Log {
     }
 
     /// Starts a log in which the container is drawn for `channel` and queued, or released if `None`.
-    fn drawn(channel: Option<Channel>) -> (Self, Selection) {
-        let log = Self::drawing(channel);
+    fn with_selection(channel: Option<Channel>) -> (Self, Selection) {
+        let log = Self::with_draw_policy(channel);
         let selection = log.selection(&KEY, channel);
         let stage = channel.map_or(Stage::Released, |_| Stage::Queued);
         (log.select(&selection, stage), selection)
     }
 
     fn conclude(self, tier: Tier) -> Self {
-        self.about("engine", |inspection, equipment| Event::Concluded {
+        self.add_case_event("engine", |inspection, equipment| Event::Concluded {
             inspection,
             equipment,
             policy: Digest([0; 32]),
@@ -151,9 +151,9 @@ impl Log {
         })
     }
 
-    fn rule(self, ruling: Ruling) -> Self {
+    fn adjudicate(self, ruling: Ruling) -> Self {
         let reason = String::new();
-        self.about("ana", |inspection, equipment| Event::Adjudicated {
+        self.add_case_event("ana", |inspection, equipment| Event::Adjudicated {
             inspection,
             equipment,
             ruling,
@@ -162,7 +162,7 @@ impl Log {
     }
 
     fn examine(self) -> Self {
-        self.about("ana", |inspection, equipment| Event::ExaminationRecorded {
+        self.add_case_event("ana", |inspection, equipment| Event::ExaminationRecorded {
             inspection,
             equipment,
             examination: Examination {
@@ -180,7 +180,7 @@ impl Log {
     }
 
     fn hold(self) -> Self {
-        self.about("ana", |no, equipment| Event::HoldPlaced {
+        self.add_case_event("ana", |no, equipment| Event::HoldPlaced {
             inspection: Some(no),
             equipment,
             note: Digest([2; 32]),
@@ -189,7 +189,7 @@ impl Log {
 
     fn request(self, action: &Action) -> Self {
         let (action, reason, ends) = (action.clone(), String::new(), Timestamp(1000));
-        self.about("ana", |no, equipment| Event::ApprovalRequested {
+        self.add_case_event("ana", |no, equipment| Event::ApprovalRequested {
             inspection: Some(no),
             equipment,
             action,
@@ -198,9 +198,9 @@ impl Log {
         })
     }
 
-    fn approve(self, by: &str, action: &Action, stage: Option<Stage>) -> Self {
+    fn approve(self, principal: &str, action: &Action, stage: Option<Stage>) -> Self {
         let (action, reason, first) = (action.clone(), String::new(), Principal::new("ana").unwrap());
-        self.about(by, |no, equipment| Event::Approved {
+        self.add_case_event(principal, |no, equipment| Event::Approved {
             inspection: Some(no),
             equipment,
             action,
@@ -211,7 +211,7 @@ impl Log {
     }
 
     fn depart(self) -> Self {
-        self.about("gate", |inspection, equipment| Event::Departed {
+        self.add_case_event("gate", |inspection, equipment| Event::Departed {
             inspection,
             equipment,
         })
@@ -227,130 +227,151 @@ impl Log {
 
     /// Asserts that the audit finds no violation, from any starting entry.
     #[track_caller]
-    fn is_clean(&self) {
+    fn assert_clean(&self) {
         for from in 0..self.leaves.len() {
             assert_eq!(self.breaches(from), [""; 0], "from entry {from}");
         }
     }
 
     #[track_caller]
-    fn shows(&self, what: &str) {
+    fn assert_breach(&self, expected: &str) {
         let breaches = self.breaches(0);
-        assert!(breaches.iter().any(|one| one.contains(what)), "{breaches:?}");
+        assert!(breaches.iter().any(|breach| breach.contains(expected)), "{breaches:?}");
     }
 }
 
 #[test]
 fn a_draw_is_proved_under_the_logged_key_and_follows_the_logged_rates() {
-    Log::drawn(None).0.depart().is_clean();
-    let log = Log::drawing(Some(Channel::Scan));
+    LogBuilder::with_selection(None).0.depart().assert_clean();
+    let log = LogBuilder::with_draw_policy(Some(Channel::Scan));
     let select = |selection: &Selection| log.clone().select(selection, Stage::Queued);
-    select(&log.selection(&SecretKey([8; 32]), Some(Channel::Scan))).shows("under another key");
-    select(&log.selection(&KEY, None)).shows("does not follow the logged rates");
-    select(&log.selection(&KEY, Some(Channel::Examination))).shows("does not follow the logged rates");
+    select(&log.selection(&SecretKey([8; 32]), Some(Channel::Scan))).assert_breach("under another key");
+    select(&log.selection(&KEY, None)).assert_breach("does not follow the logged rates");
+    select(&log.selection(&KEY, Some(Channel::Examination))).assert_breach("does not follow the logged rates");
     let mut forged = log.selection(&KEY, Some(Channel::Scan));
     forged.draw.as_mut().unwrap().lot ^= 1;
-    select(&forged).shows("that its proof does not give");
+    select(&forged).assert_breach("that its proof does not give");
     (forged.draw, forged.controls) = (None, Controls::default());
-    select(&forged).shows("neither a draw nor a scan");
+    select(&forged).assert_breach("neither a draw nor a scan");
 }
 
 #[test]
-fn only_a_withdrawn_container_keeps_its_draw_and_it_has_to() {
-    let (log, selection) = Log::drawn(Some(Channel::Scan));
+fn draw_is_inherited_after_withdrawal_but_not_after_departure() {
+    let (log, selection) = LogBuilder::with_selection(Some(Channel::Scan));
     let again = log.announce_again().announce_again();
-    again.clone().select(&selection, Stage::Queued).is_clean();
+    again.clone().select(&selection, Stage::Queued).assert_clean();
     let redrawn = again.selection(&KEY, Some(Channel::Scan));
-    again.select(&redrawn, Stage::Queued).shows("loses the draw");
+    again.select(&redrawn, Stage::Queued).assert_breach("loses the draw");
 
-    let (log, selection) = Log::drawn(None);
+    let (log, selection) = LogBuilder::with_selection(None);
     log.depart()
         .announce()
         .select(&selection, Stage::Released)
-        .shows("which it does not inherit");
+        .assert_breach("which it does not inherit");
 }
 
 #[test]
-fn controls_fall_only_by_a_waiver_of_two_officers() {
-    let (log, selection) = Log::drawn(Some(Channel::Examination));
+fn dropping_controls_requires_a_two_officer_waiver() {
+    let (log, selection) = LogBuilder::with_selection(Some(Channel::Examination));
     let lowered = Selection {
         controls: Controls::of(Channel::Scan),
         ..selection.clone()
     };
     log.clone()
         .select(&lowered, Stage::Queued)
-        .shows("loses its examination");
+        .assert_breach("loses its examination");
     log.clone()
         .announce_again()
         .select(&lowered, Stage::Queued)
-        .shows("loses its examination");
+        .assert_breach("loses its examination");
 
-    let (waive, released) = (Action::Waive { inspection: log.no }, Some(Stage::Released));
-    log.clone().approve("ben", &waive, released).shows("no current request");
+    let (waive, released) = (
+        Action::Waive {
+            inspection: log.latest_inspection,
+        },
+        Some(Stage::Released),
+    );
+    log.clone()
+        .approve("ben", &waive, released)
+        .assert_breach("no current request");
     let requested = log.request(&waive);
-    requested.clone().approve("ben", &waive, released).depart().is_clean();
+    requested
+        .clone()
+        .approve("ben", &waive, released)
+        .depart()
+        .assert_clean();
     requested
         .clone()
         .approve("ana", &waive, released)
-        .shows("ana alone decides");
+        .assert_breach("ana alone decides");
     requested
         .select(&selection, Stage::Queued)
         .approve("ben", &waive, released)
-        .shows("no current request");
+        .assert_breach("no current request");
 }
 
 #[test]
 fn nothing_is_released_before_its_controls_are_carried_out() {
-    let (log, selection) = Log::drawn(Some(Channel::Examination));
-    log.clone().rule(Ruling::Release).shows("before its scan");
-    log.clone().conclude(Tier::Release).shows("before its examination");
+    let (log, selection) = LogBuilder::with_selection(Some(Channel::Examination));
+    log.clone().adjudicate(Ruling::Release).assert_breach("before its scan");
+    log.clone()
+        .conclude(Tier::Release)
+        .assert_breach("before its examination");
     let held = log.conclude(Tier::Exam);
-    held.clone().rule(Ruling::Release).shows("before its examination");
-    let released = held.examine().rule(Ruling::Release);
-    released.clone().select(&selection, Stage::Released).depart().is_clean();
+    held.clone()
+        .adjudicate(Ruling::Release)
+        .assert_breach("before its examination");
+    let released = held.examine().adjudicate(Ruling::Release);
+    released
+        .clone()
+        .select(&selection, Stage::Released)
+        .depart()
+        .assert_clean();
 
     let mut checked = selection;
     checked.controls.review = true;
     released
         .clone()
         .select(&checked, Stage::Released)
-        .shows("before its document check");
+        .assert_breach("before its document check");
     released
         .select(&checked, Stage::UnderReview)
         .depart()
-        .shows("not free to go");
+        .assert_breach("not free to go");
 }
 
 #[test]
-fn a_container_on_hold_stays_until_two_officers_lift_it_or_it_is_seized() {
-    let (log, selection) = Log::drawn(None);
+fn hold_blocks_departure_until_lifted_by_two_officers_or_seizure() {
+    let (log, selection) = LogBuilder::with_selection(None);
     let (held, lift) = (log.hold(), Action::LiftHold { equipment: container() });
-    held.clone().depart().shows("leave while it is on hold");
+    held.clone().depart().assert_breach("leave while it is on hold");
     held.clone()
         .request(&lift)
-        .rule(Ruling::Release)
-        .shows("while it is on hold");
+        .adjudicate(Ruling::Release)
+        .assert_breach("while it is on hold");
     held.clone()
         .announce_again()
         .select(&selection, Stage::Released)
-        .shows("while it is on hold");
+        .assert_breach("while it is on hold");
     let lifted = held.clone().request(&lift).approve("ben", &lift, None);
-    lifted.clone().depart().shows("not free to go");
-    lifted.rule(Ruling::Release).depart().is_clean();
+    lifted.clone().depart().assert_breach("not free to go");
+    lifted.adjudicate(Ruling::Release).depart().assert_clean();
 
-    let reverse = Action::ReverseSeizure { inspection: held.no };
-    let seized = held.rule(Ruling::Seize);
-    seized.clone().depart().is_clean();
+    let reverse = Action::ReverseSeizure {
+        inspection: held.latest_inspection,
+    };
+    let seized = held.adjudicate(Ruling::Seize);
+    seized.clone().depart().assert_clean();
     seized
         .request(&reverse)
         .approve("ben", &reverse, Some(Stage::Held))
         .depart()
-        .shows("not free to go");
+        .assert_breach("not free to go");
 }
 
 #[test]
 fn under_a_selective_policy_nothing_is_released_without_a_selection() {
-    let weighed = Log::drawing(None).about("profiler", |inspection, _| Event::Profiled {
+    let profiled = LogBuilder::with_draw_policy(None).add_case_event("profiler", |inspection, _| Event::Profiled {
         inspection,
         evidence: Evidence {
             modality: Modality::Manifest,
@@ -365,10 +386,13 @@ fn under_a_selective_policy_nothing_is_released_without_a_selection() {
         },
         queued: true,
     });
-    weighed.clone().conclude(Tier::Release).shows("without a selection");
+    profiled
+        .clone()
+        .conclude(Tier::Release)
+        .assert_breach("without a selection");
     let (policy, reason) = (Arc::new(Policy::first()), String::new());
-    weighed
+    profiled
         .add("ops", Event::PolicyAdopted { policy, reason })
         .conclude(Tier::Release)
-        .is_clean();
+        .assert_clean();
 }

@@ -6,13 +6,13 @@
 
 use multiversion::multiversion;
 
-const WIDTH: usize = 16;
+const LANE_COUNT: usize = 16;
 /// One word of each message.
-type Lanes = [u32; WIDTH];
+type Lanes = [u32; LANE_COUNT];
 
-const BLOCK: usize = 64;
+const BLOCK_BYTES: usize = 64;
 
-const START: [u32; 8] = [
+const INITIAL_STATE: [u32; 8] = [
     0x6a09_e667,
     0xbb67_ae85,
     0x3c6e_f372,
@@ -24,7 +24,7 @@ const START: [u32; 8] = [
 ];
 
 #[rustfmt::skip]
-const ROUNDS: [u32; 64] = [
+const ROUND_CONSTANTS: [u32; 64] = [
     0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5, 0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,
     0xd807_aa98, 0x1283_5b01, 0x2431_85be, 0x550c_7dc3, 0x72be_5d74, 0x80de_b1fe, 0x9bdc_06a7, 0xc19b_f174,
     0xe49b_69c1, 0xefbe_4786, 0x0fc1_9dc6, 0x240c_a1cc, 0x2de9_2c6f, 0x4a74_84aa, 0x5cb0_a9dc, 0x76f9_88da,
@@ -37,49 +37,49 @@ const ROUNDS: [u32; 64] = [
 
 /// The message that a lane is hashing, and its progress.
 #[derive(Clone, Copy)]
-struct Place {
+struct LaneCursor {
     message: usize,
     /// Index of the next block.
     block: usize,
 }
 
 /// Returns the SHA-256 digest of `prefix || message` for each message, in order.
-pub(super) fn each(prefix: &[u8], messages: &[&[u8]]) -> Vec<[u8; 32]> {
+pub(super) fn sha256_batch(prefix: &[u8], messages: &[&[u8]]) -> Vec<[u8; 32]> {
     let mut hashes = vec![[0; 32]; messages.len()];
-    let mut waiting = 0..messages.len();
-    let mut places: [Option<Place>; WIDTH] = [None; WIDTH];
-    let mut state = [[0; WIDTH]; 8];
-    let mut words = [[0; WIDTH]; 16];
+    let mut pending = 0..messages.len();
+    let mut cursors: [Option<LaneCursor>; LANE_COUNT] = [None; LANE_COUNT];
+    let mut state = [[0; LANE_COUNT]; 8];
+    let mut words = [[0; LANE_COUNT]; 16];
     loop {
-        let mut ends = [None; WIDTH];
-        for (lane, place) in places.iter_mut().enumerate() {
-            if place.is_none() {
-                *place = waiting.next().map(|message| Place { message, block: 0 });
-                for (state, start) in state.iter_mut().zip(START) {
+        let mut finished = [None; LANE_COUNT];
+        for (lane, cursor) in cursors.iter_mut().enumerate() {
+            if cursor.is_none() {
+                *cursor = pending.next().map(|message| LaneCursor { message, block: 0 });
+                for (state, start) in state.iter_mut().zip(INITIAL_STATE) {
                     state[lane] = start;
                 }
             }
-            let Some(Place { message, block }) = place else {
+            let Some(LaneCursor { message, block }) = cursor else {
                 continue;
             };
-            let mut space = [0; BLOCK];
-            let (bytes, last) = padded(prefix, messages[*message], *block, &mut space);
+            let mut scratch = [0; BLOCK_BYTES];
+            let (bytes, last) = padded_block(prefix, messages[*message], *block, &mut scratch);
             for (words, bytes) in words.iter_mut().zip(bytes.as_chunks().0) {
                 words[lane] = u32::from_be_bytes(*bytes);
             }
             *block += 1;
-            ends[lane] = last.then_some(*message);
+            finished[lane] = last.then_some(*message);
         }
-        if places.iter().all(Option::is_none) {
+        if cursors.iter().all(Option::is_none) {
             return hashes;
         }
         compress(&mut state, &mut words);
-        for (lane, message) in ends.into_iter().enumerate() {
+        for (lane, message) in finished.into_iter().enumerate() {
             let Some(message) = message else { continue };
             for (bytes, state) in hashes[message].as_chunks_mut().0.iter_mut().zip(&state) {
                 *bytes = state[lane].to_be_bytes();
             }
-            places[lane] = None;
+            cursors[lane] = None;
         }
     }
 }
@@ -87,8 +87,13 @@ pub(super) fn each(prefix: &[u8], messages: &[&[u8]]) -> Vec<[u8; 32]> {
 /// Returns one block of `prefix || message || padding`, and whether it is the last. A block that cannot be borrowed
 /// from `message` is assembled in `scratch`.
 #[inline(always)]
-fn padded<'a>(prefix: &[u8], message: &'a [u8], block: usize, space: &'a mut [u8; BLOCK]) -> (&'a [u8; BLOCK], bool) {
-    let start = block * BLOCK;
+fn padded_block<'a>(
+    prefix: &[u8],
+    message: &'a [u8],
+    block: usize,
+    scratch: &'a mut [u8; BLOCK_BYTES],
+) -> (&'a [u8; BLOCK_BYTES], bool) {
+    let start = block * BLOCK_BYTES;
     let within = start.checked_sub(prefix.len()).and_then(|from| message.get(from..));
     if let Some(whole) = within.and_then(<[u8]>::first_chunk) {
         return (whole, false);
@@ -96,15 +101,15 @@ fn padded<'a>(prefix: &[u8], message: &'a [u8], block: usize, space: &'a mut [u8
     let length = prefix.len() + message.len();
     for (at, piece) in [(0, prefix), (prefix.len(), message), (length, &[0x80])] {
         let rest = &piece[start.saturating_sub(at).min(piece.len())..];
-        let to = at.saturating_sub(start).min(BLOCK);
-        let count = rest.len().min(BLOCK - to);
-        space[to..to + count].copy_from_slice(&rest[..count]);
+        let to = at.saturating_sub(start).min(BLOCK_BYTES);
+        let count = rest.len().min(BLOCK_BYTES - to);
+        scratch[to..to + count].copy_from_slice(&rest[..count]);
     }
-    let last = length + 1 + 8 <= start + BLOCK;
+    let last = length + 1 + 8 <= start + BLOCK_BYTES;
     if last {
-        space[BLOCK - 8..].copy_from_slice(&(8 * length as u64).to_be_bytes());
+        scratch[BLOCK_BYTES - 8..].copy_from_slice(&(8 * length as u64).to_be_bytes());
     }
-    (space, last)
+    (scratch, last)
 }
 
 /// Applies `f` lane by lane.
@@ -117,7 +122,7 @@ fn map<const N: usize>(values: [&Lanes; N], f: impl Fn([u32; N]) -> u32) -> Lane
 #[multiversion(targets("x86_64+avx512f+avx512vl+avx512bw", "x86_64+avx2"))]
 fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
     let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = *state;
-    for (number, constant) in ROUNDS.into_iter().enumerate() {
+    for (number, constant) in ROUND_CONSTANTS.into_iter().enumerate() {
         let at = |distance| (number + distance) % 16;
         if number >= 16 {
             let before = [&words[at(0)], &words[at(1)], &words[at(9)], &words[at(14)]];

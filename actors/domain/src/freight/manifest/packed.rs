@@ -19,7 +19,7 @@ use crate::freight::routing::{Details, Routing};
 pub struct PackedManifest {
     /// If neither `packed` nor `decoded` is set, this is the default manifest.
     packed: OnceLock<Packed>,
-    open: OnceLock<Arc<Manifest>>,
+    decoded: OnceLock<Arc<Manifest>>,
 }
 
 #[derive(Clone)]
@@ -34,8 +34,8 @@ struct Outline {
     /// Byte range of all fields except the routing, the document and the parties.
     cargo: (u32, u32),
     /// True if the manifest is definitely within all size limits. Otherwise it needs a full check.
-    small: bool,
-    documented: bool,
+    within_limits: bool,
+    has_document: bool,
     has_manifest_format: bool,
     consolidated: bool,
     empty: bool,
@@ -44,41 +44,41 @@ struct Outline {
 impl Outline {
     /// Advances `reader` past one manifest and returns its outline. Must follow the order in which the fields are
     /// encoded.
-    fn skip(from: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let all = from.remaining();
-        let mut here = Reader::new(from.rest());
-        let at = |here: &Reader<'_>| u32::try_from(all - here.remaining()).unwrap_or(u32::MAX);
-        let routing = take_routing(&mut here)?;
-        let documented = here.rest().first() == Some(&1);
-        let has_manifest_format = documented && {
-            let mut document = Reader::new(&here.rest()[1..]);
+    fn skip(reader: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let total_len = reader.remaining();
+        let mut cursor = Reader::new(reader.rest());
+        let offset = |cursor: &Reader<'_>| u32::try_from(total_len - cursor.remaining()).unwrap_or(u32::MAX);
+        let routing = take_routing(&mut cursor)?;
+        let has_document = cursor.rest().first() == Some(&1);
+        let has_manifest_format = has_document && {
+            let mut document = Reader::new(&cursor.rest()[1..]);
             Digest::skip(&mut document)?;
             document.text()?.starts_with(MANIFEST_FORMAT)
         };
         let consolidated = routing.consolidated_bills().next().is_some();
-        Option::<Document>::skip(&mut here)?;
-        let start = at(&here);
-        let goods = skip_list::<GoodsItem>(&mut here)?;
-        Option::<u64>::skip(&mut here)?;
-        Option::<u64>::skip(&mut here)?;
-        Text::skip(&mut here)?;
-        let empty = bool::take(&mut here)?;
-        Text::skip(&mut here)?;
-        let seals = skip_list::<Text>(&mut here)?;
-        let end = at(&here);
-        let parties = skip_list::<Party>(&mut here)?;
-        from.take(all - here.remaining(), "manifest")?;
+        Option::<Document>::skip(&mut cursor)?;
+        let start = offset(&cursor);
+        let goods = skip_list::<GoodsItem>(&mut cursor)?;
+        Option::<u64>::skip(&mut cursor)?;
+        Option::<u64>::skip(&mut cursor)?;
+        Text::skip(&mut cursor)?;
+        let empty = bool::take(&mut cursor)?;
+        Text::skip(&mut cursor)?;
+        let seals = skip_list::<Text>(&mut cursor)?;
+        let end = offset(&cursor);
+        let parties = skip_list::<Party>(&mut cursor)?;
+        reader.take(total_len - cursor.remaining(), "manifest")?;
         Ok(Self {
             cargo: (start, end),
-            documented,
+            has_document,
             has_manifest_format,
             consolidated,
             empty,
-            small: routing.check().is_ok()
+            within_limits: routing.check().is_ok()
                 && goods <= GOODS_ITEMS_MAX
                 && seals <= SEALS_MAX
                 && parties <= PARTIES_MAX
-                && here.longest_text() <= TEXT_MAX,
+                && cursor.longest_text() <= TEXT_MAX,
         })
     }
 
@@ -101,7 +101,7 @@ impl PackedManifest {
 
     /// Validates the routing and the manifest's size limits.
     pub(crate) fn check(&self) -> Result<(), InvalidId> {
-        match self.packed().outline.small {
+        match self.packed().outline.within_limits {
             true => Ok(()),
             false => Manifest::check(self),
         }
@@ -109,7 +109,7 @@ impl PackedManifest {
 
     /// Returns whether the manifest is valid only because goods descriptions are limited in characters, not bytes.
     pub(crate) fn has_long_description(&self) -> bool {
-        !self.packed().outline.small
+        !self.packed().outline.within_limits
             && self.check().is_ok()
             && self.goods.iter().any(|item| item.description.len() > TEXT_MAX)
     }
@@ -120,8 +120,8 @@ impl PackedManifest {
     }
 
     /// Returns whether the manifest has a source document.
-    pub(crate) fn is_documented(&self) -> bool {
-        self.packed().outline.documented
+    pub(crate) fn has_document(&self) -> bool {
+        self.packed().outline.has_document
     }
 
     /// Returns whether the format starts with [`MANIFEST_FORMAT`], without decoding the manifest.
@@ -138,20 +138,20 @@ impl PackedManifest {
     pub(crate) fn routing(&self) -> Routing {
         Routing {
             details: Details::default(),
-            ..self.whole_routing()
+            ..self.routing_with_details()
         }
     }
 
     /// Returns whether the routing has details, which require cluster version 5.
     pub(crate) fn has_details(&self) -> bool {
-        match self.open.get() {
-            Some(open) => open.routing.details != Details::default(),
-            None => self.whole_routing().details != Details::default(),
+        match self.decoded.get() {
+            Some(manifest) => manifest.routing.details != Details::default(),
+            None => self.routing_with_details().details != Details::default(),
         }
     }
 
-    fn whole_routing(&self) -> Routing {
-        match (self.open.get(), self.packed.get()) {
+    fn routing_with_details(&self) -> Routing {
+        match (self.decoded.get(), self.packed.get()) {
             (None, Some(packed)) => take_routing(&mut Reader::new(&packed.bytes)).expect("the bytes were validated"),
             _ => self.routing.clone(),
         }
@@ -179,7 +179,7 @@ impl PackedManifest {
         };
         Self {
             packed: packed.into(),
-            open: OnceLock::new(),
+            decoded: OnceLock::new(),
         }
     }
 
@@ -200,7 +200,7 @@ impl From<Manifest> for PackedManifest {
     fn from(manifest: Manifest) -> Self {
         Self {
             packed: OnceLock::new(),
-            open: Arc::new(manifest).into(),
+            decoded: Arc::new(manifest).into(),
         }
     }
 }
@@ -209,7 +209,7 @@ impl Deref for PackedManifest {
     type Target = Manifest;
 
     fn deref(&self) -> &Manifest {
-        self.open.get_or_init(|| match self.packed.get() {
+        self.decoded.get_or_init(|| match self.packed.get() {
             Some(packed) => from_bytes(&packed.bytes).expect("the bytes were validated"),
             None => Arc::default(),
         })
@@ -220,7 +220,7 @@ impl DerefMut for PackedManifest {
     fn deref_mut(&mut self) -> &mut Manifest {
         let _: &Manifest = self;
         self.packed.take();
-        Arc::make_mut(self.open.get_mut().expect("decoded by the deref above"))
+        Arc::make_mut(self.decoded.get_mut().expect("decoded by the deref above"))
     }
 }
 
@@ -257,7 +257,7 @@ impl Canonical for PackedManifest {
         };
         Ok(Self {
             packed: packed.into(),
-            open: OnceLock::new(),
+            decoded: OnceLock::new(),
         })
     }
 
@@ -333,16 +333,16 @@ mod tests {
     }
 
     /// Returns the manifest in packed form, as if read from a command.
-    fn received(manifest: &Manifest) -> PackedManifest {
+    fn round_trip(manifest: &Manifest) -> PackedManifest {
         from_bytes(&to_bytes(manifest)).unwrap()
     }
 
     proptest! {
         #[test]
-        fn what_the_ledger_reads_from_the_bytes_is_what_the_manifest_says(one in manifest(), other in manifest()) {
-            let packed = received(&one);
+        fn packed_accessors_match_the_decoded_manifest(one in manifest(), other in manifest()) {
+            let packed = round_trip(&one);
             prop_assert_eq!(to_bytes(&packed), to_bytes(&one));
-            prop_assert_eq!(packed.is_documented(), one.document.is_some());
+            prop_assert_eq!(packed.has_document(), one.document.is_some());
             prop_assert_eq!(&packed.parties(), &one.parties);
             prop_assert_eq!(&packed.routing(), &one.routing);
             prop_assert_eq!(packed.check(), Ok(()));
@@ -350,14 +350,14 @@ mod tests {
                 == Manifest { document: None, parties: vec![], routing: Routing::default(), ..other.clone() };
             prop_assert_eq!(packed.same_cargo(&other.into()), same);
             let sealed = packed.clone().sealed();
-            prop_assert_eq!(&sealed, &received(&sealed), "the outline must survive sealing");
+            prop_assert_eq!(&sealed, &round_trip(&sealed), "the outline must survive sealing");
             let parties = one.parties.iter().map(Party::sealed).collect();
             prop_assert_eq!(&*sealed, &Manifest { parties, ..one.clone() });
             prop_assert_eq!(&*packed, &one);
         }
 
         #[test]
-        fn spoiled_bytes_are_refused_here_if_they_would_be_refused_later(one in manifest(), at in any::<prop::sample::Index>(), to in any::<u8>()) {
+        fn packed_and_full_decoding_reject_the_same_corrupt_bytes(one in manifest(), at in any::<prop::sample::Index>(), to in any::<u8>()) {
             let mut bytes = to_bytes(&one);
             let at = at.index(bytes.len());
             bytes[at] = to;
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_large_is_refused_with_its_field() {
+    fn rejects_oversized_manifests_and_names_the_field() {
         let long = Manifest {
             size_type: "x".repeat(TEXT_MAX + 1).into(),
             ..Manifest::default()
@@ -380,11 +380,11 @@ mod tests {
             ..Manifest::default()
         };
         for large in [long, many] {
-            assert_eq!(received(&large).check(), large.check());
+            assert_eq!(round_trip(&large).check(), large.check());
             assert!(large.check().is_err());
         }
         // The length limit does not apply to the document's format.
-        let named = Manifest {
+        let long_format = Manifest {
             document: Some(Document {
                 digest: Digest::of(b""),
                 format: "x".repeat(TEXT_MAX + 1).into(),
@@ -392,15 +392,15 @@ mod tests {
             }),
             ..Manifest::default()
         };
-        assert_eq!(received(&named).check(), Ok(()));
+        assert_eq!(round_trip(&long_format).check(), Ok(()));
     }
 
     #[test]
-    fn a_change_is_seen_in_the_bytes_and_not_in_a_clone() {
-        let mut packed = received(&Manifest::default());
+    fn mutation_updates_the_bytes_and_does_not_affect_clones() {
+        let mut packed = round_trip(&Manifest::default());
         let before = packed.clone();
         packed.empty = true;
         assert_ne!(packed, before);
-        assert!(received(&packed).empty && !before.empty);
+        assert!(round_trip(&packed).empty && !before.empty);
     }
 }

@@ -3,28 +3,28 @@
 use crate::auth::session::{LoginLink, Session};
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_access(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { at, .. } = spot;
+    pub(super) fn evolve_access(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { at, .. } = spot;
         match event {
             Event::RoleGranted { grant, reason } => {
                 let (name, was_officer) = (grant.name.clone(), self.has_officer_role(&grant.name));
                 self.grants.insert(grant, Activation::at(spot, actor.clone(), reason));
                 if !was_officer {
-                    self.note_promotion(&actor, &name);
+                    self.on_user_promoted(&actor, &name);
                 }
             }
             Event::RoleRevoked { grant, .. } => {
-                self.note_other_officers();
-                let gone: Vec<_> = self
+                self.detect_non_local_officers();
+                let revoked: Vec<_> = self
                     .grants
                     .keys()
                     .filter(|known| grant.covers(known))
                     .cloned()
                     .collect();
-                for known in gone {
+                for known in revoked {
                     self.grants.remove(&known);
                 }
                 if !self.grants.keys().any(|known| known.name == grant.name) {
@@ -34,7 +34,7 @@ impl Ledger {
             Event::LoginLinkMade { link, name, ends, .. } => {
                 self.sessions.add_link(link, LoginLink { name, ends }, at);
                 if let Actor::External { principal, .. } = &actor {
-                    self.note_link(link, principal);
+                    self.record_link_creator(link, principal);
                 }
             }
             Event::SessionBegan {
@@ -44,8 +44,8 @@ impl Ledger {
                 ends,
                 idle_ms,
             } => {
-                self.note_login(&name, link, ends);
-                let begun = Session {
+                self.record_login_origins(&name, link, ends);
+                let new_session = Session {
                     name,
                     began: at,
                     by: actor,
@@ -53,12 +53,12 @@ impl Ledger {
                     idle_ms,
                     used: at,
                 };
-                self.sessions.begin(session, begun, link);
+                self.sessions.begin(session, new_session, link);
             }
             Event::SessionUsed { session } => self.sessions.touch(&session, at),
             Event::SessionsEnded { name, session, .. } => self.sessions.end(&name, session),
             Event::AccountBound { name, account, .. } => {
-                self.note_binding(&actor, &name, account.is_some());
+                self.before_binding_change(&actor, &name, account.is_some());
                 match account {
                     Some(account) => drop(self.accounts.insert(name, account)),
                     None => {

@@ -5,23 +5,23 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, Response};
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_alarm(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(super) fn evolve_alarm(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         match event {
             Event::DriftAlarmed { alarm } => {
-                if self.holds(Rule::AlarmsStand) {
+                if self.is_rule_active(Rule::AlarmsStand) {
                     let detail = format!("{} {} after {} containers", alarm.chart, alarm.trend, alarm.after);
                     self.raise(AlarmKey::Drift(alarm.chart.clone()), entry, at, detail);
                 }
-                self.charts.stand(alarm, entry, at);
+                self.charts.activate_alarm(alarm, entry, at);
             }
             Event::ChartReset { chart, .. } => {
                 self.charts.reset(&chart);
                 // The reset has a reason, so the alarm needs no acknowledgement.
-                self.alarms.forget(&AlarmKey::Drift(chart));
+                self.alarms.remove(&AlarmKey::Drift(chart));
             }
             Event::AlarmRaised { alarm, detail } => self.raise(alarm, entry, at, detail),
             Event::AlarmCleared { alarm } => self.alarms.clear(&alarm, at),

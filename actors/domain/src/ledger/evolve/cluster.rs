@@ -7,11 +7,11 @@ use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
 use crate::cluster::store_fault::StoreKind;
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_cluster(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(super) fn evolve_cluster(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         match event {
             Event::Founded { cluster, policy } => {
                 self.cluster = Some(cluster);
@@ -46,11 +46,11 @@ impl Ledger {
                     record.up = false;
                     record.since = spot.at;
                 }
-                let missed = self
+                let is_unexpected = self
                     .roster
                     .get(&node)
                     .is_some_and(|known| !known.drained && !known.removed);
-                if self.holds(Rule::AlarmsStand) && missed {
+                if self.is_rule_active(Rule::AlarmsStand) && is_unexpected {
                     let detail = format!("{node} does not answer and was not drained");
                     self.raise(AlarmKey::Node(node), entry, at, detail);
                 }
@@ -72,19 +72,23 @@ impl Ledger {
                 self.placements.insert(key, placement);
             }
             Event::VersionActivated { version } => {
-                let reconciled = self.reconciles();
-                let tracked_releases = self.holds(Rule::ReleasesCoverOneLoad);
+                let reconciled = self.reconciles_reports();
+                let tracked_releases = self.is_rule_active(Rule::ReleasesCoverOneLoad);
                 self.version = version;
-                self.note_scanner_change(None);
-                if self.reconciles() && !reconciled {
-                    for no in Vec::from_iter(self.cases.from(crate::base::id::InspectionNo(0)).map(|case| case.no)) {
-                        self.accept_causes(no);
+                self.schedule_lane_check(None);
+                if self.reconciles_reports() && !reconciled {
+                    for no in Vec::from_iter(
+                        self.cases
+                            .iter_from(crate::base::id::InspectionNo(0))
+                            .map(|case| case.no),
+                    ) {
+                        self.record_accepted_blockers(no);
                     }
                 }
-                if self.holds(Rule::ReleasesCoverOneLoad) && !tracked_releases {
+                if self.is_rule_active(Rule::ReleasesCoverOneLoad) && !tracked_releases {
                     self.start_tracking_releases();
                 }
-                if self.holds(Rule::VersionOnRecord) {
+                if self.is_rule_active(Rule::VersionOnRecord) {
                     self.version_active = Some(Activation::at(spot, actor, String::new()));
                 }
             }
@@ -120,10 +124,10 @@ impl Ledger {
                     AlarmKey::Algorithm(node),
                     AlarmKey::Revocation(node),
                 ] {
-                    self.alarms.forget(&key);
+                    self.alarms.remove(&key);
                 }
                 for store in StoreKind::ALL {
-                    self.alarms.forget(&AlarmKey::Store { node, store });
+                    self.alarms.remove(&AlarmKey::Store { node, store });
                 }
             }
             Event::Restored { cluster, former, .. } => {
@@ -135,19 +139,19 @@ impl Ledger {
                 self.roster.clear();
                 self.zones.clear();
                 self.standbys.clear();
-                self.alarms.forget_nodes();
+                self.alarms.remove_node_alarms();
                 self.restore_users();
-                self.jobs.note_restore(spot.at);
+                self.jobs.on_restore(spot.at);
                 self.restore_webhooks(spot, former);
-                self.scans.note_restore();
+                self.scans.record_restore();
             }
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
             events_outside!(Cluster) => {}
         }
     }
 
-    fn requeue(&mut self, spot: Spot, broken_off: &[InspectionNo]) {
-        for no in broken_off {
+    fn requeue(&mut self, spot: LogPosition, aborted: &[InspectionNo]) {
+        for no in aborted {
             self.leave_lane(spot, *no);
             self.cases.change(*no, |case| case.requeue_aborted(spot));
         }

@@ -3,11 +3,11 @@
 use crate::cluster::drill::{Approval, Drill};
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_drill(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(super) fn evolve_drill(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         match event {
             Event::DrillBegan { name, plan, ends, .. } => {
                 if let Actor::External { principal, .. } = actor {

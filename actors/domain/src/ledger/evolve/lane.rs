@@ -5,19 +5,19 @@ use crate::base::version::Rule;
 use crate::cluster::placement::ActorKey;
 use crate::ledger::Ledger;
 use crate::log::event::{Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
-    pub(super) fn evolve_lane(&mut self, spot: Spot, event: Event) {
-        let Spot { entry, .. } = spot;
+    pub(super) fn evolve_lane(&mut self, spot: LogPosition, event: Event) {
+        let LogPosition { entry, .. } = spot;
         match event {
             Event::LaneDefined { spec } => {
                 let id = spec.id;
-                let known = self.lanes.remove(&id);
-                if let Some(known) = known.as_ref().filter(|_| self.holds(Rule::LanesChange)) {
+                let previous = self.lanes.remove(&id);
+                if let Some(previous) = previous.as_ref().filter(|_| self.is_rule_active(Rule::LanesChange)) {
                     // A changed device, such as one with a new key, restarts its sequence numbers.
-                    for device in known
+                    for device in previous
                         .spec
                         .devices
                         .iter()
@@ -28,36 +28,36 @@ impl Ledger {
                 }
                 let lane = Lane {
                     spec,
-                    open: known.as_ref().is_none_or(|lane| lane.open),
-                    next: known.as_ref().and_then(|lane| lane.next),
-                    current: known.and_then(|lane| lane.current),
+                    open: previous.as_ref().is_none_or(|lane| lane.open),
+                    next: previous.as_ref().and_then(|lane| lane.next),
+                    current: previous.and_then(|lane| lane.current),
                     entry,
                 };
                 self.lanes.insert(id, lane);
-                self.forget_charts();
+                self.prune_charts();
             }
             Event::LaneOpened { lane } => {
                 self.change_lane(spot, lane, |lane| lane.open = true);
-                self.scans.restart_quiet_limits(lane, spot.at);
-                self.switched.remove(&lane);
+                self.scans.restart_inactivity_timers(lane, spot.at);
+                self.lane_switch_entries.remove(&lane);
             }
             Event::LaneClosed { lane } => {
                 self.change_lane(spot, lane, |lane| lane.open = false);
-                self.switched.remove(&lane);
+                self.lane_switch_entries.remove(&lane);
             }
             Event::LaneSwitched { lane, open, .. } => {
                 self.change_lane(spot, lane, |lane| lane.open = open);
-                self.switched.insert(lane, spot.entry);
+                self.lane_switch_entries.insert(lane, spot.entry);
                 if open {
-                    self.scans.restart_quiet_limits(lane, spot.at);
+                    self.scans.restart_inactivity_timers(lane, spot.at);
                 }
             }
             Event::LaneRemoved { lane } => {
-                self.switched.remove(&lane);
+                self.lane_switch_entries.remove(&lane);
                 self.rollout.observing.remove(&lane);
-                self.forget_traffic(lane);
-                if let Some(known) = self.lanes.remove(&lane) {
-                    for device in &known.spec.devices {
+                self.clear_lane_traffic(lane);
+                if let Some(previous) = self.lanes.remove(&lane) {
+                    for device in &previous.spec.devices {
                         self.devices.remove(&device.id);
                     }
                 }
@@ -65,20 +65,20 @@ impl Ledger {
                 if let Some(placement) = self.placements.get_mut(&ActorKey::Lane(lane)) {
                     placement.live = false;
                 }
-                self.forget_charts();
+                self.prune_charts();
             }
             events_outside!(Lane) => {}
         }
     }
 
-    pub(super) fn change_lane(&mut self, spot: Spot, id: LaneId, change: impl FnOnce(&mut Lane)) {
+    pub(super) fn change_lane(&mut self, spot: LogPosition, id: LaneId, change: impl FnOnce(&mut Lane)) {
         if let Some(lane) = self.lanes.get_mut(&id) {
             lane.entry = spot.entry;
             change(lane);
         }
     }
 
-    pub(super) fn leave_lane(&mut self, spot: Spot, no: InspectionNo) {
+    pub(super) fn leave_lane(&mut self, spot: LogPosition, no: InspectionNo) {
         let lane = self.cases.get(no).and_then(|case| case.stage.lane());
         if let Some(lane) = lane {
             self.change_lane(spot, lane, |lane| {

@@ -2,10 +2,10 @@
 
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_policy(&mut self, spot: Spot, actor: Actor, event: Event) {
+    pub(super) fn evolve_policy(&mut self, spot: LogPosition, actor: Actor, event: Event) {
         match event {
             Event::PolicyAdded { policy } => {
                 self.policies.insert(policy.digest(), policy);

@@ -2,17 +2,17 @@
 
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 impl Ledger {
-    pub(super) fn evolve_retention(&mut self, spot: Spot, actor: Actor, event: Event) {
+    pub(super) fn evolve_retention(&mut self, spot: LogPosition, actor: Actor, event: Event) {
         match event {
             Event::RetentionSet { rules, reason } => {
                 self.retention = Some((rules, Activation::at(spot, actor, reason)));
             }
             Event::CopiesSet { copies, .. } => self.copies = Some(copies),
             Event::ReadingsDeleted { fate, until, .. } => {
-                self.swept.insert(fate, until);
+                self.deletion_cursors.insert(fate, until);
             }
             events_outside!(Retention) => {}
         }

@@ -3,26 +3,26 @@
 use crate::base::id::InspectionNo;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::Ruling;
 
 impl Ledger {
-    pub(super) fn evolve_ruling(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(super) fn evolve_ruling(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         match event {
             Event::Reserved { inspection, .. }
             | Event::RulingSealed { inspection, .. }
-            | Event::RulingsDiffer { inspection, .. } => self.follow(spot, inspection, &actor, event),
+            | Event::RulingsDiffer { inspection, .. } => self.apply_to_inspection(spot, inspection, &actor, event),
             Event::Adjudicated {
                 inspection,
                 ref equipment,
                 ..
             } => {
                 if let (Some(first), Actor::External { principal, .. }) = (self.first_of_pair(&event, at), &actor) {
-                    self.check_pair(spot, equipment, &first, principal);
+                    self.raise_if_same_person(spot, equipment, &first, principal);
                 }
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             Event::Ruled {
                 inspection,
@@ -33,32 +33,32 @@ impl Ledger {
             } => {
                 match (first, &actor) {
                     (None, Actor::External { principal, .. }) => {
-                        let overridden = self.overridden(inspection, ruling);
-                        let what = format!(
+                        let overridden = self.format_overridden_blockers(inspection, ruling);
+                        let detail = format!(
                             "{principal} decided alone: {}{overridden}, because {reason}",
                             ruling.as_str()
                         );
-                        self.raise_alone(spot, equipment, &[principal], what);
+                        self.raise_single_officer_alarm(spot, equipment, &[principal], detail);
                     }
                     (Some(first), Actor::External { principal, .. }) => {
-                        self.check_pair(spot, equipment, &first.adjudication.by, principal);
+                        self.raise_if_same_person(spot, equipment, &first.adjudication.by, principal);
                     }
                     _ => {}
                 }
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             Event::RemovalAuthorized { inspection, .. } => {
                 self.removals.insert(inspection, entry);
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             events_outside!(Ruling) => {}
         }
     }
 
     /// Formats the release blockers that an emergency ruling overrides, for the alarm text. Empty if there are none.
-    fn overridden(&self, no: InspectionNo, ruling: Ruling) -> String {
+    fn format_overridden_blockers(&self, no: InspectionNo, ruling: Ruling) -> String {
         let released = self.cases.get(no).filter(|_| ruling == Ruling::Release);
-        let entries = released.into_iter().flat_map(|case| self.overridable(case));
+        let entries = released.into_iter().flat_map(|case| self.overridable_blockers(case));
         match Vec::from_iter(entries.map(Blocker::as_str)).as_slice() {
             [] => String::new(),
             names => format!(", overriding {}", names.join(", ")),

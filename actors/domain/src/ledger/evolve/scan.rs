@@ -2,30 +2,30 @@
 
 use crate::ledger::{DeviceMark, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::drift::DriftAlarm;
 use crate::sensing::evidence::Evidence;
 
 impl Ledger {
     /// Returns the drift alarms that a conclusion raises.
-    pub(super) fn evolve_scan(&mut self, spot: Spot, actor: Actor, event: Event) -> Vec<DriftAlarm> {
+    pub(super) fn evolve_scan(&mut self, spot: LogPosition, actor: Actor, event: Event) -> Vec<DriftAlarm> {
         let mut raised = Vec::new();
         match event {
             Event::Profiled { inspection, .. } | Event::Enqueued { inspection } => {
-                self.follow(spot, inspection, &actor, event)
+                self.apply_to_inspection(spot, inspection, &actor, event)
             }
             Event::Assigned { inspection, lane, .. } => {
                 self.leave_lane(spot, inspection);
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
                 self.change_lane(spot, lane, |lane| lane.next = Some(inspection));
             }
             Event::PassStarted { inspection, lane, .. } => {
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
                 self.change_lane(spot, lane, |lane| {
                     lane.next = None;
                     lane.current = Some(inspection);
                 });
-                self.note_live_pass(spot, lane, inspection);
+                self.track_live_pass(spot, lane, inspection);
             }
             Event::EvidenceRecorded {
                 inspection,
@@ -37,16 +37,16 @@ impl Ledger {
                 ref evidence,
                 ..
             } => {
-                self.mark_devices(evidence);
-                self.follow(spot, inspection, &actor, event);
+                self.advance_device_marks(evidence);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             Event::Aborted { inspection, .. } => {
                 self.leave_lane(spot, inspection);
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             Event::SecondLookGranted { inspection, .. } => {
                 self.leave_lane(spot, inspection);
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
             }
             Event::Concluded {
                 inspection,
@@ -60,21 +60,21 @@ impl Ledger {
                 ref verdict,
                 ..
             } => {
-                self.note_unassessed(inspection);
+                self.count_if_unassessed(inspection);
                 raised = self.watch_for_drift(spot, inspection, evidence, verdict);
                 let case = self.cases.get(inspection).filter(|case| !case.is_before_pass());
                 let lane = case.and_then(|case| case.stage.lane());
                 self.leave_lane(spot, inspection);
-                self.follow(spot, inspection, &actor, event);
-                self.note_at_barrier(lane, inspection);
+                self.apply_to_inspection(spot, inspection, &actor, event);
+                self.record_at_barrier(lane, inspection);
             }
             events_outside!(Scan) => {}
         }
         raised
     }
 
-    pub(in crate::ledger) fn mark_devices(&mut self, evidence: &[Evidence]) {
-        for range in evidence.iter().filter_map(|one| one.readings.as_ref()) {
+    pub(in crate::ledger) fn advance_device_marks(&mut self, evidence: &[Evidence]) {
+        for range in evidence.iter().filter_map(|item| item.readings.as_ref()) {
             let mark = DeviceMark {
                 boot: range.boot,
                 sequence: range.last,

@@ -5,14 +5,14 @@ use crate::base::id::InspectionNo;
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
-use crate::ledger::visits::End;
+use crate::ledger::visits::EndReason;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::inspection::Inspection;
 
 impl Ledger {
-    pub(super) fn evolve_visit(&mut self, spot: Spot, actor: Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(super) fn evolve_visit(&mut self, spot: LogPosition, actor: Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         match event {
             Event::Announced {
                 inspection,
@@ -22,11 +22,18 @@ impl Ledger {
                 let Some(source) = actor.into_announcer() else {
                     return;
                 };
-                if self.holds(Rule::VisitsAreTracked) && findings.iter().any(|one| one.code == FindingCode::GoodsLate) {
-                    self.raise_late(spot, inspection, &announcement.equipment, "a contradicting document");
+                if self.is_rule_active(Rule::VisitsAreTracked)
+                    && findings.iter().any(|finding| finding.code == FindingCode::GoodsLate)
+                {
+                    self.raise_late_alarm(spot, inspection, &announcement.equipment, "a contradicting document");
                 }
-                self.cases
-                    .open(Inspection::opened(spot, inspection, source, announcement, findings));
+                self.cases.open(Inspection::from_announcement(
+                    spot,
+                    inspection,
+                    source,
+                    announcement,
+                    findings,
+                ));
                 self.recheck_agency_holds(inspection);
             }
             Event::AnnouncedAgain { inspection, .. }
@@ -38,31 +45,35 @@ impl Ledger {
                     ..
                 } = event
                 {
-                    self.keep_documents(inspection, End::Retracted, Some(position));
+                    self.archive_documents(inspection, EndReason::Retracted, Some(position));
                 }
-                self.follow(spot, inspection, &actor, event);
+                self.apply_to_inspection(spot, inspection, &actor, event);
                 self.recheck_agency_holds(inspection);
             }
             Event::Departed { inspection, equipment } => {
-                let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
-                let seizer = self.seizer_of(inspection);
-                if let Some(detail) = self.cases.get(inspection).and_then(|case| self.unnoticed_refusal(case)) {
+                let is_real = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
+                let seizing_officer = self.seizing_officer(inspection);
+                if let Some(detail) = self
+                    .cases
+                    .get(inspection)
+                    .and_then(|case| self.unacknowledged_refusal(case))
+                {
                     self.raise(AlarmKey::Late(equipment.clone()), entry, at, detail);
                 }
-                if counts {
+                if is_real {
                     self.end_holds(&equipment);
-                    self.note_frozen_exit(spot, &equipment);
+                    self.raise_frozen_exit_alarm(spot, &equipment);
                 }
-                self.keep_documents(inspection, End::Left, None);
-                self.close(inspection, counts);
-                if self.holds(Rule::AlarmsStand) && counts {
+                self.archive_documents(inspection, EndReason::Left, None);
+                self.close(inspection, is_real);
+                if self.is_rule_active(Rule::AlarmsStand) && is_real {
                     let key = AlarmKey::Exit(equipment.clone());
-                    match seizer {
-                        Some(seizer) => {
+                    match seizing_officer {
+                        Some(seizing_officer) => {
                             let detail =
                                 format!("{equipment} ({inspection}) was seized and left without an authorized removal");
                             self.raise(key.clone(), entry, at, detail);
-                            self.involve(key, &[&seizer]);
+                            self.mark_involved(key, &[&seizing_officer]);
                         }
                         None => {
                             self.alarms.clear(&key, at);
@@ -70,13 +81,13 @@ impl Ledger {
                         }
                     }
                     self.departures.add(equipment.clone(), inspection, at);
-                    self.list_departure(inspection, &equipment);
+                    self.add_departure_check(inspection, &equipment);
                 }
             }
             // The container never arrived, so it does not count as a departure.
             Event::Withdrawn { inspection, .. } => {
                 self.carry_selection(inspection, at);
-                self.keep_documents(inspection, End::Retracted, None);
+                self.archive_documents(inspection, EndReason::Retracted, None);
                 self.close(inspection, false);
             }
             Event::LeftUnreleased {
@@ -85,24 +96,24 @@ impl Ledger {
                 ref gate,
             } => {
                 let case = inspection.and_then(|no| self.cases.get(no));
-                let what = match case {
+                let summary = match case {
                     Some(case) => format!("{equipment} ({}) left and is {}", case.no, self.stage_text(case)),
                     None => format!("{equipment} left and was never announced"),
                 };
                 let detail = match gate.as_str() {
-                    "" => what,
-                    gate => format!("{what}; gate {gate}"),
+                    "" => summary,
+                    gate => format!("{summary}; gate {gate}"),
                 };
                 if !case.is_some_and(|case| self.is_exit_expected(case))
-                    && !inspection.is_some_and(|no| self.list_exit(spot, &actor, no, gate))
+                    && !inspection.is_some_and(|no| self.add_exit_check(spot, &actor, no, gate))
                 {
                     self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 }
-                if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {
-                    self.involve(AlarmKey::Exit(equipment.clone()), &[&seizer]);
+                if let Some(seizing_officer) = inspection.and_then(|no| self.seizing_officer(no)) {
+                    self.mark_involved(AlarmKey::Exit(equipment.clone()), &[&seizing_officer]);
                 }
                 if let Some(no) = inspection {
-                    self.follow(spot, no, &actor, event);
+                    self.apply_to_inspection(spot, no, &actor, event);
                 }
             }
             Event::DocumentStored(_) => {}
@@ -112,17 +123,17 @@ impl Ledger {
 
     /// Removes an inspection from the state, which must not grow with the number of visits. Its history remains in the
     /// decision log.
-    pub(in crate::ledger) fn close(&mut self, no: InspectionNo, counts: bool) {
+    pub(in crate::ledger) fn close(&mut self, no: InspectionNo, count_as_closed: bool) {
         let Some(requests) = self.cases.close(no) else {
             return;
         };
-        self.room.end_visit(no);
+        self.reading_room.end_visit(no);
         self.personal.remove(&no);
         self.sealed.remove(&no);
         self.removals.remove(&no);
         self.reconciliation.accepted.remove(&no);
         self.reconciliation.releases.end_visit(no);
-        self.closed += u64::from(counts);
+        self.closed += u64::from(count_as_closed);
         self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
     }
 }

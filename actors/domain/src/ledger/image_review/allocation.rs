@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::room::{OpenReview, Queue};
+use super::state::{OpenReview, QueueKey};
 use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -16,9 +16,9 @@ use crate::screening::image_review::{Duty, DutyEnd, HELD_MAX, ImageSource};
 
 /// Each review is drawn from this many oldest reviews, so that analysts cannot choose their next image by timing a
 /// verdict.
-const DRAWN_AMONG: usize = 8;
+const DRAW_POOL_SIZE: usize = 8;
 /// A review whose visit has ended expires 30 days after it was opened.
-const EXPIRES_MS: u64 = 30 * 24 * 3600 * 1000;
+const REVIEW_EXPIRY_MS: u64 = 30 * 24 * 3600 * 1000;
 /// Maximum number of reviews expired per plan.
 const EXPIRIES_MAX: usize = 64;
 
@@ -26,19 +26,19 @@ impl Ledger {
     /// Returns the commands that are due to reclaim, allocate and expire reviews, in that order. `seed` must be fresh
     /// and secret.
     pub fn plan_allocation(&self, now: Timestamp, seed: [u8; 32]) -> Vec<ClusterCommand> {
-        let (absent, mut present): (Vec<_>, Vec<_>) =
+        let (timed_out, mut active): (Vec<_>, Vec<_>) =
             self.duties().partition(|(_, duty)| self.has_timed_out(duty, now));
         let mut plan = Vec::from_iter(
-            absent
+            timed_out
                 .into_iter()
                 .map(|(analyst, _)| AllocationCommand::TakeBack(analyst.clone())),
         );
-        present.sort_by_cached_key(|(analyst, _)| Digest::of(&to_bytes(&(seed, (*analyst).clone()))));
+        active.sort_by_cached_key(|(analyst, _)| Digest::of(&to_bytes(&(seed, (*analyst).clone()))));
         let mut taken = BTreeSet::new();
         let mut planned = BTreeMap::<&Principal, EntryNo>::new();
         // Allocate in rounds, so that no analyst gets a second image while another has none.
-        for place in 0..HELD_MAX {
-            for &(analyst, duty) in present.iter().filter(|(_, duty)| duty.held.len() <= place) {
+        for slot in 0..HELD_MAX {
+            for &(analyst, duty) in active.iter().filter(|(_, duty)| duty.held.len() <= slot) {
                 let previous = planned.get(&analyst).or(duty.held.last()).copied();
                 if let Some(review) = self.draw_review(analyst, duty, previous, &taken, seed) {
                     planned.insert(analyst, review);
@@ -50,7 +50,7 @@ impl Ledger {
                 }
             }
         }
-        let ended = self.room.ended.iter().filter_map(|id| self.open_review(*id));
+        let ended = self.reading_room.ended.iter().filter_map(|id| self.open_review(*id));
         let expired = ended.take_while(|open| has_expired(open, now)).take(EXPIRIES_MAX);
         plan.extend(expired.map(|open| AllocationCommand::Expire(open.review.id)));
         plan.into_iter().map(ClusterCommand::Allocation).collect()
@@ -65,9 +65,9 @@ impl Ledger {
         seed: [u8; 32],
     ) -> Option<EntryNo> {
         // Reallocate the analyst's returned reviews first, so that signing off and on again cannot skip an image.
-        let mut returned = self.room.returned_by(analyst).iter().copied();
-        if let again @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id)) {
-            return again;
+        let mut returned = self.reading_room.returned_by(analyst).iter().copied();
+        if let resumed @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id)) {
+            return resumed;
         }
         // Containers that share an image go to the same analyst, who then needs to read it only once.
         if let Some(open) = previous.and_then(|id| self.open_review(id))
@@ -75,7 +75,7 @@ impl Ledger {
         {
             let others = self.inspections_with_scan(scan).filter(|no| *no != open.inspection);
             let neighbour = others
-                .flat_map(|no| self.room.of_inspection(no))
+                .flat_map(|no| self.reading_room.reviews_of(no))
                 .filter(|other| other.review.task.source == open.review.task.source)
                 .map(|other| other.review.id)
                 .find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id));
@@ -85,22 +85,22 @@ impl Ledger {
         }
         let mut oldest = Vec::new();
         for (queue, ids) in self
-            .room
+            .reading_room
             .queues
             .iter()
-            .filter(|(queue, _)| self.serves(analyst, duty, queue))
+            .filter(|(queue, _)| self.may_serve_queue(analyst, duty, queue))
         {
-            let free = ids.iter().filter(|id| {
+            let eligible = ids.iter().filter(|id| {
                 !taken.contains(*id) && !self.is_own_upload(analyst, **id) && !self.awaits_settlement(**id)
             });
-            oldest.extend(free.take(DRAWN_AMONG).map(|id| (queue.ended, *id)));
+            oldest.extend(eligible.take(DRAW_POOL_SIZE).map(|id| (queue.ended, *id)));
         }
         // Waiting containers take priority over those that have left.
         oldest.sort_unstable();
         let (first_ended, _) = *oldest.first()?;
         let drawn = oldest
             .into_iter()
-            .take(DRAWN_AMONG)
+            .take(DRAW_POOL_SIZE)
             .filter(|(ended, _)| *ended == first_ended);
         drawn
             .map(|(_, id)| id)
@@ -109,21 +109,25 @@ impl Ledger {
 
     /// Returns whether `analyst` may take reviews from `queue`. An analyst who could be the first reader under another
     /// name is eligible only if no independent analyst is on duty.
-    fn serves(&self, analyst: &Principal, duty: &Duty, queue: &Queue) -> bool {
+    fn may_serve_queue(&self, analyst: &Principal, duty: &Duty, queue: &QueueKey) -> bool {
         let covers = |duty: &Duty| {
-            duty.terminals.is_empty() || queue.terminal.as_ref().is_some_and(|one| duty.terminals.contains(one))
+            duty.terminals.is_empty()
+                || queue
+                    .terminal
+                    .as_ref()
+                    .is_some_and(|terminal| duty.terminals.contains(terminal))
         };
-        let may_follow = |first: &Principal| {
+        let may_read_after = |first: &Principal| {
             let is_independent = |other: &Principal| self.shared_origin(first, other).is_none();
             let has_independent = || self.duties().any(|(other, duty)| covers(duty) && is_independent(other));
             first != analyst && (is_independent(analyst) || !has_independent())
         };
-        covers(duty) && queue.first_reader.as_ref().is_none_or(may_follow)
+        covers(duty) && queue.first_reader.as_ref().is_none_or(may_read_after)
     }
 
     fn may_take(&self, analyst: &Principal, duty: &Duty, id: EntryNo) -> bool {
         let queue = self.open_review(id).and_then(OpenReview::queue);
-        queue.is_some_and(|queue| self.serves(analyst, duty, &queue)) && !self.is_own_upload(analyst, id)
+        queue.is_some_and(|queue| self.may_serve_queue(analyst, duty, &queue)) && !self.is_own_upload(analyst, id)
     }
 
     fn has_timed_out(&self, duty: &Duty, now: Timestamp) -> bool {
@@ -132,7 +136,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn decide_allocation(&self, command: AllocationCommand) -> Result<Decision, Refusal> {
-        let stale = |field: &str, why: String| refuse(RefusalReason::StalePlan, field, why);
+        let stale = |field: &str, detail: String| refuse(RefusalReason::StalePlan, field, detail);
         match command {
             AllocationCommand::Allocate { review, analyst } => match self.duty(&analyst) {
                 Some(duty) if duty.held.len() < HELD_MAX && self.may_take(&analyst, duty, review) => {
@@ -146,7 +150,7 @@ impl Ledger {
             },
             AllocationCommand::Revoke(analyst) => self.end_duty(analyst, DutyEnd::Revoked),
             AllocationCommand::Expire(review) => match self.open_review(review) {
-                Some(open) if has_expired(open, self.now) => Decision::event(self.settlement(open, None)),
+                Some(open) if has_expired(open, self.now) => Decision::event(self.settlement_event(open, None)),
                 _ => stale("review", format!("review {review} has not expired")),
             },
         }
@@ -154,21 +158,26 @@ impl Ledger {
 
     /// Returns the alarms for reviews that no analyst can take, or that are overdue at `now`.
     pub(crate) fn review_alarms(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
-        let is_unserved = |queue: &&Queue| self.duties().all(|(analyst, duty)| !self.serves(analyst, duty, queue));
+        let is_unserved = |queue: &&QueueKey| {
+            self.duties()
+                .all(|(analyst, duty)| !self.may_serve_queue(analyst, duty, queue))
+        };
         let mut alarms = Vec::new();
-        for queue in self.room.queues.keys().filter(is_unserved) {
-            let place = queue
+        for queue in self.reading_room.queues.keys().filter(is_unserved) {
+            let from_terminal = queue
                 .terminal
                 .as_ref()
                 .map_or(String::new(), |terminal| format!(" from {terminal}"));
             alarms.push(match queue.first_reader {
                 None => (
                     ReviewAlarm::Unstaffed,
-                    format!("images{place} wait to be read, and no analyst is on duty for them"),
+                    format!("images{from_terminal} wait to be read, and no analyst is on duty for them"),
                 ),
                 Some(_) => (
                     ReviewAlarm::SecondReader,
-                    format!("images{place} wait for a second reading, and no other analyst is on duty for them"),
+                    format!(
+                        "images{from_terminal} wait for a second reading, and no other analyst is on duty for them"
+                    ),
                 ),
             });
         }
@@ -190,11 +199,11 @@ impl Ledger {
         Vec::from_iter(
             alarms
                 .into_iter()
-                .map(|(what, detail)| (AlarmKey::ImageReview(what), detail)),
+                .map(|(kind, detail)| (AlarmKey::ImageReview(kind), detail)),
         )
     }
 }
 
 fn has_expired(open: &OpenReview, now: Timestamp) -> bool {
-    open.ended && now.millis_since(open.review.opened_at) > EXPIRES_MS
+    open.ended && now.millis_since(open.review.opened_at) > REVIEW_EXPIRY_MS
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::room::OpenReview;
+use super::state::OpenReview;
 use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, InspectionNo, TerminalId};
 use crate::base::version::Rule;
@@ -11,7 +11,7 @@ use crate::cluster::alarm::{AlarmKey, ReviewAlarm};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::image_review::{ImageReading, ImageReview, ImageSource, ImageVerdict, ReviewGround, ReviewTask};
 use crate::screening::images::{Image, image_key, views_of};
 use crate::screening::inspection::{Inspection, Stage};
@@ -22,25 +22,25 @@ use crate::sensing::scan::{Order, Origin, Scan};
 impl Ledger {
     /// Queues a changed inspection for [`Self::next_review_event`].
     pub(in crate::ledger) fn recheck_reviews(&mut self, no: InspectionNo) {
-        if !self.room.is_empty() || self.review_section().is_some() {
-            self.room.unchecked.insert(no);
+        if !self.reading_room.is_empty() || self.review_section().is_some() {
+            self.reading_room.unchecked.insert(no);
         }
     }
 
     /// Applies a policy that is being activated to the images of all unreleased containers. Raises an alarm if it
     /// reviews fewer images than the current policy.
-    pub(in crate::ledger) fn note_review_policy(&mut self, spot: Spot, policy: Digest, by: &Actor) {
+    pub(in crate::ledger) fn apply_review_policy(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
         let new = self
             .policies
             .get(&policy)
             .and_then(|policy| policy.image_review.clone());
         if new.is_some() {
-            self.room
+            self.reading_room
                 .unchecked
-                .extend(self.cases.from(InspectionNo(0)).map(|case| case.no));
+                .extend(self.cases.iter_from(InspectionNo(0)).map(|case| case.no));
         }
         let in_service = self.closed > 0 || self.cases.len() > 0;
-        if in_service && new.unwrap_or_default().reads_less_than(&self.image_review_policy()) {
+        if in_service && new.unwrap_or_default().is_weaker_than(&self.image_review_policy()) {
             let key = AlarmKey::ImageReview(ReviewAlarm::Lowered);
             let detail = format!(
                 "the policy of entry {} has fewer images read, or read twice",
@@ -48,38 +48,38 @@ impl Ledger {
             );
             self.raise(key.clone(), spot.entry, spot.at, detail);
             if let Actor::External { principal, .. } = by {
-                self.involve(key, &[principal]);
+                self.mark_involved(key, &[principal]);
             }
         }
     }
 
     /// Returns the next event that opens or settles a review. Openings come first, so that a container cannot be
     /// released before its review opens.
-    pub(in crate::ledger) fn review_entry_due(&mut self) -> Option<Event> {
-        if let Some((no, equipment, task)) = self.room.due.front() {
-            return Some(self.opening(*no, equipment, Arc::clone(task)));
+    pub(in crate::ledger) fn next_review_event(&mut self) -> Option<Event> {
+        if let Some((no, equipment, task)) = self.reading_room.due.front() {
+            return Some(self.review_opened_event(*no, equipment, Arc::clone(task)));
         }
-        while let Some(no) = self.room.unchecked.get_min().copied() {
+        while let Some(no) = self.reading_room.unchecked.get_min().copied() {
             let opening = self
                 .cases
                 .get(no)
-                .and_then(|case| Some(self.opening(no, &case.equipment, self.task_due(case)?)));
+                .and_then(|case| Some(self.review_opened_event(no, &case.equipment, self.next_review_task(case)?)));
             // Defer a release while a scanner record is pending. Interpreting the record requeues the inspection.
-            let is_timely = |event: &Event| event.clearance() != Some(true) || !self.has_record_in_inbox(no);
+            let can_apply_now = |event: &Event| event.clearance() != Some(true) || !self.has_record_in_inbox(no);
             let settlement = || {
-                self.room
-                    .of_inspection(no)
-                    .find_map(|open| self.settlement_due(open).filter(is_timely))
+                self.reading_room
+                    .reviews_of(no)
+                    .find_map(|open| self.settlement_due(open).filter(can_apply_now))
             };
             if let due @ Some(_) = opening.or_else(settlement) {
                 return due;
             }
-            self.room.unchecked.remove(&no);
+            self.reading_room.unchecked.remove(&no);
         }
         None
     }
 
-    fn opening(&self, inspection: InspectionNo, equipment: &EquipmentId, task: Arc<ReviewTask>) -> Event {
+    fn review_opened_event(&self, inspection: InspectionNo, equipment: &EquipmentId, task: Arc<ReviewTask>) -> Event {
         Event::ImageReviewOpened {
             inspection,
             equipment: equipment.clone(),
@@ -92,7 +92,7 @@ impl Ledger {
         }
     }
 
-    fn task_due(&self, case: &Inspection) -> Option<Arc<ReviewTask>> {
+    fn next_review_task(&self, case: &Inspection) -> Option<Arc<ReviewTask>> {
         mutant!(ImageNotReviewed, return None);
         self.review_section()
             .filter(|_| !case.is_known_exercise() && case.stage != Stage::Seized)?;
@@ -106,27 +106,27 @@ impl Ledger {
             let mut reviews = case.image_reviews.iter();
             let ground = match reviews.rfind(|one| one.task.image == image.key && !is_cancelled(one)) {
                 None if is_rescan_of_read_image(case, &image) => ReviewGround::Rescan,
-                None if self.drives_on(case, &image) => {
-                    self.ground_for(Some(case), &image).and(Some(ReviewGround::DriveOn))?
-                }
-                None => self.ground_for(Some(case), &image)?,
+                None if self.may_drive_on(case, &image) => self
+                    .review_ground(Some(case), &image)
+                    .and(Some(ReviewGround::DriveOn))?,
+                None => self.review_ground(Some(case), &image)?,
                 Some(last) => {
-                    let unchecked =
+                    let cleared_without_goods =
                         last.outcome == Some(ImageVerdict::Clear) && last.all_readings().all(|one| one.undeclared);
-                    (unchecked && !is_cleared && !case.lacks_goods()).then_some(ReviewGround::Declared)?
+                    (cleared_without_goods && !is_cleared && !case.lacks_goods()).then_some(ReviewGround::Declared)?
                 }
             };
-            Some(task(Some(&case.terminal), image, ground, Vec::new()))
+            Some(review_task(Some(&case.terminal), image, ground, Vec::new()))
         })
     }
 
     /// Returns whether a released container stays released while this image is reviewed. False if the release depends
     /// on the image's scan, or if a restore may have lost its verdict.
-    fn drives_on(&self, case: &Inspection, image: &Image) -> bool {
+    fn may_drive_on(&self, case: &Inspection, image: &Image) -> bool {
         let is_extra =
             matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.rests_on(scan)));
         let by_policy = self.review_section().is_some_and(|section| section.drive_on);
-        let by_examination = self.holds(Rule::ExaminationsStand) && case.is_released_after_examination();
+        let by_examination = self.is_rule_active(Rule::ExaminationsStand) && case.is_released_after_examination();
         case.stage == Stage::Released
             && is_extra
             && (by_policy || by_examination)
@@ -135,7 +135,7 @@ impl Ledger {
 
     /// Returns the reason why the active policy requires a review of `image`, if any. `case` is `None` if the visit has
     /// ended.
-    fn ground_for(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
+    fn review_ground(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
         let (section, (_, policy)) = (self.review_section()?, self.policy()?);
         if section.share_ppm >= CERTAIN_PPM {
             return Some(ReviewGround::All);
@@ -148,21 +148,21 @@ impl Ledger {
         }) {
             return Some(ReviewGround::Rule(no));
         }
-        if let Some(from) = section.score_from {
+        if let Some(threshold) = section.score_from {
             let fused = case.map(|case| match &case.conclusion {
                 Some(conclusion) => conclusion.verdict.scores,
                 None => self.verdict_of(case, policy).scores,
             });
             // The fused scores do not reflect an image until it is in the evidence set.
-            let is_weighed = |case: &Inspection| {
-                let weighed = views_of(case.evidence_at(&case.evidence_set()));
-                image.views.iter().any(|view| weighed.contains(view))
+            let is_in_evidence = |case: &Inspection| {
+                let evidence_views = views_of(case.evidence_at(&case.evidence_set()));
+                image.views.iter().any(|view| evidence_views.contains(view))
             };
             let scores = image
                 .scores
                 .into_iter()
-                .chain(fused.filter(|_| case.is_some_and(is_weighed)));
-            if scores.flat_map(|one| one.0).any(|score| score >= from) {
+                .chain(fused.filter(|_| case.is_some_and(is_in_evidence)));
+            if scores.flat_map(|one| one.0).any(|score| score >= threshold) {
                 return Some(ReviewGround::Score);
             }
         }
@@ -177,9 +177,9 @@ impl Ledger {
 
     /// Queues a review for a scan that is about to be recorded, if it was reassigned from another visit or its visit
     /// has ended.
-    pub(in crate::ledger) fn note_image(
+    pub(in crate::ledger) fn queue_scan_review(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         (no, equipment): (InspectionNo, &EquipmentId),
         scan: &Scan,
         (evidence, scores): (&[Evidence], Weights),
@@ -204,20 +204,22 @@ impl Ledger {
             .inspections_with_scan(scan.id)
             .filter(|other| *other != no)
             .find_map(|other| {
-                let kept = self.cases.get(other).into_iter().flat_map(|case| &case.image_reviews);
-                let open = self.room.of_inspection(other).map(|open| &open.review);
-                let mut uncleared = kept.filter(|one| one.outcome > Some(ImageVerdict::Clear)).chain(open);
+                let case_reviews = self.cases.get(other).into_iter().flat_map(|case| &case.image_reviews);
+                let open = self.reading_room.reviews_of(other).map(|open| &open.review);
+                let mut uncleared = case_reviews
+                    .filter(|one| one.outcome > Some(ImageVerdict::Clear))
+                    .chain(open);
                 Some((other, uncleared.find(|one| one.task.image == image.key)?))
             });
         // The ledger does not retain an ended visit's verdicts, so its image is reviewed again.
         let mut others = self.scans.visits_of(scan.id).into_iter().map(|(other, _)| other);
         let ended = others.find(|other| self.cases.get(*other).is_none() && self.scans.has_image(scan, *other));
         let (ground, inherited) = match earlier {
-            Some((from, review)) => (Some(ReviewGround::Reassigned(from)), heritage(review)),
+            Some((from, review)) => (Some(ReviewGround::Reassigned(from)), inherited_readings(review)),
             None if ended.is_some() && self.review_section().is_some() => {
                 (ended.map(ReviewGround::Reassigned), Vec::new())
             }
-            None if case.is_none() => (self.ground_for(None, &image), Vec::new()),
+            None if case.is_none() => (self.review_ground(None, &image), Vec::new()),
             None => return,
         };
         let terminal = case.map(|case| &case.terminal).or_else(|| match &scan.origin {
@@ -226,12 +228,12 @@ impl Ledger {
             }
             Origin::Lane(lane) => self.lane(*lane).map(|lane| &lane.spec.terminal),
         });
-        let due = ground.map(|ground| (no, equipment.clone(), task(terminal, image, ground, inherited)));
-        self.room.due.extend(due);
+        let due = ground.map(|ground| (no, equipment.clone(), review_task(terminal, image, ground, inherited)));
+        self.reading_room.due.extend(due);
     }
 
     /// Propagates a suspicious verdict to all containers in a scan whose container order is unknown.
-    pub(super) fn share_suspicion(&mut self, spot: Spot, open: &OpenReview) {
+    pub(super) fn propagate_suspicion(&mut self, spot: LogPosition, open: &OpenReview) {
         let ReviewTask {
             source,
             ground,
@@ -250,18 +252,18 @@ impl Ledger {
         }
         for (no, equipment) in visits.into_iter().filter(|(no, _)| *no != open.inspection) {
             let Some(case) = self.cases.get(no) else {
-                self.raise_late(spot, no, &equipment, "a suspicious verdict on an image that it shares");
+                self.raise_late_alarm(spot, no, &equipment, "a suspicious verdict on an image that it shares");
                 continue;
             };
-            let mut own = case.image_reviews.iter().filter(|one| one.task.source == source);
-            let is_stopped = own.any(|one| one.is_adverse() && one.outcome == Some(ImageVerdict::Suspicious));
+            let mut reviews = case.image_reviews.iter().filter(|one| one.task.source == source);
+            let is_stopped = reviews.any(|one| one.is_adverse() && one.outcome == Some(ImageVerdict::Suspicious));
             if let Some(image) = case.scan(id).and_then(|scan| case.image_of_scan(scan))
                 && image.key != key
                 && !is_stopped
             {
                 let ground = ReviewGround::Shared(open.inspection);
-                let shared = task(Some(&case.terminal), image, ground, heritage(&open.review));
-                self.room.due.push_back((no, equipment, shared));
+                let shared = review_task(Some(&case.terminal), image, ground, inherited_readings(&open.review));
+                self.reading_room.due.push_back((no, equipment, shared));
             }
         }
     }
@@ -280,16 +282,16 @@ fn is_cancelled(review: &ImageReview) -> bool {
 
 /// Returns the readings that another container inherits with the image. Readings that are all clear are not inherited,
 /// because they were based on different declared goods.
-fn heritage(review: &ImageReview) -> Vec<ImageReading> {
-    let is_doubted = review
+fn inherited_readings(review: &ImageReview) -> Vec<ImageReading> {
+    let has_adverse_verdict = review
         .all_readings()
-        .any(|one| one.report.verdict != ImageVerdict::Clear);
-    let mut readings = Vec::from_iter(review.all_readings().filter(|_| is_doubted).cloned());
-    readings.iter_mut().for_each(|one| one.report.note = None);
+        .any(|reading| reading.report.verdict != ImageVerdict::Clear);
+    let mut readings = Vec::from_iter(review.all_readings().filter(|_| has_adverse_verdict).cloned());
+    readings.iter_mut().for_each(|reading| reading.report.note = None);
     readings
 }
 
-fn task(
+fn review_task(
     terminal: Option<&TerminalId>,
     image: Image,
     ground: ReviewGround,

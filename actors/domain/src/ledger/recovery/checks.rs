@@ -31,7 +31,7 @@ impl Ledger {
     /// version.
     pub fn recovery_needs_upgrade(&self) -> bool {
         let has_analysts = self.policy().is_some_and(|(_, policy)| policy.image_review.is_some());
-        (has_analysts || self.scanners().next().is_some()) && !self.holds(Rule::RecoveryCoversScans)
+        (has_analysts || self.scanners().next().is_some()) && !self.is_rule_active(Rule::RecoveryCoversScans)
     }
 
     /// Returns the check for recovery entry `number`, if that entry is a check.
@@ -39,13 +39,13 @@ impl Ledger {
         self.checks()?.1.by_number.get(&number)
     }
 
-    pub(super) fn is_listed(&self, check: &Check) -> bool {
+    pub(super) fn has_recovery_check(&self, check: &Check) -> bool {
         self.checks()
             .is_some_and(|(_, checks)| checks.numbers.contains_key(check))
     }
 
     /// Adds an entry, unless it exists or the list is full.
-    pub(super) fn list_check(&mut self, check: Check, description: &str) {
+    pub(super) fn add_recovery_check(&mut self, check: Check, description: &str) {
         if let Some(recovery) = self.recovery.as_mut().map(Arc::make_mut)
             && let Some(checks) = &mut recovery.checks
             && !checks.numbers.contains_key(&check)
@@ -60,32 +60,32 @@ impl Ledger {
     }
 
     /// Adds checks for the scanners and open reviews of a frozen cluster that have no entry yet.
-    pub(in crate::ledger) fn list_checks(&mut self) {
-        let applies = self.holds(Rule::RecoveryCoversScans);
+    pub(in crate::ledger) fn add_missing_recovery_checks(&mut self) {
+        let applies = self.is_rule_active(Rule::RecoveryCoversScans);
         let Some(recovery) = self.recovery.as_mut().filter(|one| applies && one.ended.is_none()) else {
             return;
         };
         Arc::make_mut(recovery).checks.get_or_insert_default();
         for id in Vec::from_iter(self.scanners().map(|scanner| scanner.spec.id.clone())) {
-            self.list_check(
+            self.add_recovery_check(
                 Check::Scanner(id),
                 "its gateway has to deliver the scans from before the restore",
             );
         }
         for id in Vec::from_iter(self.open_reviews().map(|open| open.review.id)) {
-            self.list_review(id);
+            self.add_verdict_check(id);
         }
     }
 
     /// Adds a check for an open review whose verdict may have been lost with the former cluster.
-    pub(in crate::ledger) fn list_review(&mut self, id: EntryNo) {
+    pub(in crate::ledger) fn add_verdict_check(&mut self, id: EntryNo) {
         let Some(open) = self.open_review(id).filter(|open| self.may_have_lost_verdict(open)) else {
             return;
         };
         let (inspection, equipment) = (open.inspection, open.equipment.clone());
         if !self.is_outside(inspection) {
             let description = "a verdict on its image may be lost; clearing it takes two readers";
-            self.list_check(Check::Verdict { inspection, equipment }, description);
+            self.add_recovery_check(Check::Verdict { inspection, equipment }, description);
         }
     }
 
@@ -94,7 +94,7 @@ impl Ledger {
             Check::Scanner(id) => self.scanner(id).is_none() || self.caught_up_at(id).is_some(),
             // A cleared container with an unread image would leave as soon as the recovery is confirmed.
             Check::Verdict { inspection, .. } => self.cases.get(*inspection).is_none_or(|case| {
-                let is_unread = |one: &ImageReview| one.settled.is_none() && self.predates_restore(case, one);
+                let is_unread = |review: &ImageReview| review.settled.is_none() && self.predates_restore(case, review);
                 !matches!(case.stage, Stage::Released | Stage::Observed) || !case.image_reviews.iter().any(is_unread)
             }),
             Check::Exit { equipment, .. } => self.hold_on(equipment).is_some() || !self.is_frozen(),
@@ -103,13 +103,14 @@ impl Ledger {
 
     /// Returns whether confirming the recovery would let this entry's container leave, although a lost verdict may have
     /// stopped it.
-    pub(super) fn would_drive_on_unread(&self, number: u16) -> bool {
+    pub(super) fn would_leave_unreviewed(&self, number: u16) -> bool {
         let Some(Check::Verdict { inspection, .. }) = self.recovery_check(number) else {
             return false;
         };
         self.cases.get(*inspection).is_some_and(|case| {
-            let is_unread =
-                |one: &ImageReview| one.settled.is_none() && !case.waits_for(one) && self.predates_restore(case, one);
+            let is_unread = |review: &ImageReview| {
+                review.settled.is_none() && !case.release_depends_on(review) && self.predates_restore(case, review)
+            };
             case.stage == Stage::Released && !self.is_outside(case.no) && case.image_reviews.iter().any(is_unread)
         })
     }
@@ -163,14 +164,18 @@ impl Ledger {
         let (Some((recovery, _)), ImageSource::Scan(id)) = (self.checks(), source) else {
             return false;
         };
-        case.scan(id).is_some_and(|one| {
+        case.scan(id).is_some_and(|recorded| {
             let confirmed_at = recovery
                 .ended
                 .and(recovery.confirmations.back())
                 .map(|second| second.at);
-            let caught_up_at = one.scan.origin.scanner().and_then(|scanner| self.caught_up_at(scanner));
-            let is_backlog = caught_up_at.or(confirmed_at).is_none_or(|at| one.at <= at);
-            one.at >= recovery.at && (is_backlog || one.scan.captured_at < recovery.at)
+            let caught_up_at = recorded
+                .scan
+                .origin
+                .scanner()
+                .and_then(|scanner| self.caught_up_at(scanner));
+            let is_backlog = caught_up_at.or(confirmed_at).is_none_or(|at| recorded.at <= at);
+            recorded.at >= recovery.at && (is_backlog || recorded.scan.captured_at < recovery.at)
         })
     }
 
@@ -182,12 +187,11 @@ impl Ledger {
         };
         // Ignore new live passes, which do not show what the sensors found in a lost pass.
         let is_original =
-            |one: &ImageReview| one.id < recovery.since || matches!(one.task.source, ImageSource::Scan(_));
+            |review: &ImageReview| review.id < recovery.since || matches!(review.task.source, ImageSource::Scan(_));
         self.open_inspection(equipment).is_some_and(|case| {
-            case.image_reviews
-                .iter()
-                .any(|one| is_original(one) && case.waits_for(one) && self.predates_restore(case, one))
-                && !case.left_unreleased()
+            case.image_reviews.iter().any(|review| {
+                is_original(review) && case.release_depends_on(review) && self.predates_restore(case, review)
+            }) && !case.left_unreleased()
                 && self.is_unsuspected(case)
         })
     }

@@ -2,7 +2,7 @@
 //!
 //! The scan budget, drift charts and canary share depend on other containers, so their logged values are trusted.
 
-use super::{Proved, compare, refused};
+use super::{DrawVerifiedLeaf, compare, describe_refusal};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Actor, Event, Leaf};
@@ -30,7 +30,7 @@ impl Excerpt {
     ///
     /// # Errors
     /// Fails if the entry does not follow from the preceding entries.
-    pub fn follow(&mut self, entry: EntryNo, Proved(leaf): Proved) -> Result<(), String> {
+    pub fn follow(&mut self, entry: EntryNo, DrawVerifiedLeaf(leaf): DrawVerifiedLeaf) -> Result<(), String> {
         let ledger = &mut self.ledger;
         if leaf.number <= ledger.number {
             return Err("it is out of order".to_owned());
@@ -70,7 +70,7 @@ impl Ledger {
             | Event::Reported { .. }
             | Event::StopRemoved { .. }
             | Event::VisitClosed { .. }
-            | Event::Departed { .. } => self.rederive_of_case(leaf),
+            | Event::Departed { .. } => self.rederive_case_event(leaf),
             Event::EvidenceAfterConclusion {
                 inspection,
                 reopened: true,
@@ -103,15 +103,15 @@ impl Ledger {
                 // Trust the logged stage of an unsuspicious record without a container number. Whether it needs an
                 // officer depends on the lane's other scanners.
                 if let Ok(Decision {
-                    event: Some(Event::ScanRecorded { result: due, .. }),
+                    event: Some(Event::ScanRecorded { result: expected, .. }),
                     ..
                 }) = &mut derived
                     && let Some(case) = self.cases.get(no).filter(|case| case.is_unidentified())
-                    && due.suspicion == Tier::Release
+                    && expected.suspicion == Tier::Release
                     && result.stage == Some(case.stage)
-                    && self.is_quiet(scan, analysis)
+                    && self.is_unremarkable(scan, analysis)
                 {
-                    due.stage = result.stage;
+                    expected.stage = result.stage;
                 }
                 compare(derived, &leaf.event)
             }
@@ -125,7 +125,7 @@ impl Ledger {
             Event::ImageReviewSettled { review, .. } => {
                 let derived = self
                     .open_review(*review)
-                    .map(|open| self.settlement(open, open.review.result().ok()));
+                    .map(|open| self.settlement_event(open, open.review.result().ok()));
                 match derived.as_ref() == Some(&leaf.event) {
                     true => Ok(()),
                     false => Err("its verdict or stage does not follow from the image readings".to_owned()),
@@ -140,7 +140,7 @@ impl Ledger {
                 stage,
                 ..
             } => {
-                let case = self.known_inspection(*inspection).map_err(refused)?;
+                let case = self.known_inspection(*inspection).map_err(describe_refusal)?;
                 match leaf.actor {
                     Actor::Cluster => self.check_selection(case, selection),
                     _ => self.check_referral(case, selection, *stage),
@@ -153,19 +153,19 @@ impl Ledger {
     fn check_verdict(
         &self,
         no: InspectionNo,
-        named: Option<(Digest, &[u32])>,
+        logged_inputs: Option<(Digest, &[u32])>,
         verdict: &Verdict,
     ) -> Result<(), String> {
-        let case = self.known_inspection(no).map_err(refused)?;
-        let canary = case.rollout.assessment.as_ref().map(|one| one.policy);
-        let digest = named.map(|(digest, _)| digest).or(self.policy);
+        let case = self.known_inspection(no).map_err(describe_refusal)?;
+        let canary = case.rollout.assessment.as_ref().map(|assessment| assessment.policy);
+        let digest = logged_inputs.map(|(digest, _)| digest).or(self.policy);
         let digest = digest.filter(|digest| [self.policy, canary].contains(&Some(*digest)));
         let Some((digest, policy)) = digest.and_then(|digest| Some((digest, self.policies.get(&digest)?))) else {
             return Err("no entry before it puts its policy into effect".to_owned());
         };
         let case = case.as_judged_by(digest);
         let recorded = case.evidence_set();
-        if named.is_some_and(|(_, evidence)| evidence != recorded) {
+        if logged_inputs.is_some_and(|(_, evidence)| evidence != recorded) {
             return Err("it weighs other evidence than the entries before it record".to_owned());
         }
         let derived = self.verdict_with_drift(&case, policy, &drifting_charts(verdict));
@@ -180,7 +180,10 @@ impl Ledger {
 
     /// Checks an officer's referral, which may only add a control to the cluster's selection.
     fn check_referral(&self, case: &Inspection, selection: &Selection, stage: Stage) -> Result<(), String> {
-        let referred = selection.grounds.iter().any(|one| matches!(one, Ground::Referral(_)));
+        let referred = selection
+            .grounds
+            .iter()
+            .any(|ground| matches!(ground, Ground::Referral(_)));
         let keeps_earlier = match &case.targeting.selection {
             Some(earlier) => earlier.draw == selection.draw && selection.grounds.starts_with(&earlier.grounds),
             None => selection.draw.is_none(),
@@ -199,18 +202,20 @@ impl Ledger {
             return Err("no entry before it puts its policy into effect".to_owned());
         };
         let earlier = case.targeting.selection.as_ref();
-        let own = selection
+        let new_draw = selection
             .draw
             .as_ref()
             .filter(|draw| earlier.is_none() && draw.visit >= case.no);
-        if own.is_some_and(|draw| draw.visit != case.no || self.draw_key().is_none_or(|key| key.public != draw.key)) {
+        if new_draw
+            .is_some_and(|draw| draw.visit != case.no || self.draw_key().is_none_or(|key| key.public != draw.key))
+        {
             return Err("its random draw is not this visit's draw under the logged key".to_owned());
         }
-        let has = |ground: &Ground| selection.grounds.contains(ground);
+        let has_ground = |ground: &Ground| selection.grounds.contains(ground);
         for (no, rule) in self.rules() {
             let ground = Ground::Rule(no);
             let matches = rule.is_active(self.now) && matches!(rule.spec.condition.evaluate(case), Evaluation::Match);
-            if has(&ground) != matches && earlier.is_none_or(|one| !one.grounds.contains(&ground)) {
+            if has_ground(&ground) != matches && earlier.is_none_or(|previous| !previous.grounds.contains(&ground)) {
                 return Err(format!("{no} gives another result for this manifest than the log has"));
             }
         }
@@ -229,9 +234,9 @@ impl Ledger {
             (Channel::Scan, section.scan_from),
             (Channel::Examination, section.examine_from),
         ];
-        let applied = thresholds.into_iter().all(|(channel, from)| {
-            let due = from.is_some_and(|from| risk >= from);
-            has(&Ground::Risk(channel)) == due && (!due || selection.channel() >= channel)
+        let applied = thresholds.into_iter().all(|(channel, threshold)| {
+            let reached = threshold.is_some_and(|threshold| risk >= threshold);
+            has_ground(&Ground::Risk(channel)) == reached && (!reached || selection.channel() >= channel)
         });
         match risk == selection.risk && applied {
             true => Ok(()),
@@ -246,12 +251,12 @@ impl Ledger {
     fn check_completion(
         &self,
         no: InspectionNo,
-        (verdict, weighed): (&Verdict, &[u32]),
+        (verdict, evidence_indices): (&Verdict, &[u32]),
         event: &Event,
     ) -> Result<(), String> {
-        let pass_of = |at: &u32| Some(self.cases.get(no)?.evidence.get(*at as usize)?.pass);
-        let derived = self.completion_of(no, &drifting_charts(verdict), |scan| {
-            weighed.iter().any(|at| pass_of(at) == Some(scan.pass))
+        let pass_of = |index: &u32| Some(self.cases.get(no)?.evidence.get(*index as usize)?.pass);
+        let derived = self.completion_event(no, &drifting_charts(verdict), |scan| {
+            evidence_indices.iter().any(|index| pass_of(index) == Some(scan.pass))
         });
         match derived.as_ref() == Some(event) {
             true => Ok(()),

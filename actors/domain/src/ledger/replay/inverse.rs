@@ -18,7 +18,7 @@ use crate::screening::selection::{Channel, Selection};
 use crate::screening::targeting::Action;
 use crate::screening::visit::{Closure, Collector};
 
-type Decided = Result<Decision, Refusal>;
+type DecisionResult = Result<Decision, Refusal>;
 
 impl Ledger {
     /// Reconstructs the leaf's command and decides it again. Returns `None` for an event that only records an input or
@@ -26,7 +26,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails if the leaf's actor cannot produce this kind of event.
-    pub(super) fn decide_again(&self, leaf: &Leaf) -> Result<Option<Decided>, String> {
+    pub(super) fn decide_again(&self, leaf: &Leaf) -> Result<Option<DecisionResult>, String> {
         let event = &leaf.event;
         let decided = if let Some(body) = self.actor_command(event, &leaf.actor) {
             match &leaf.actor {
@@ -71,10 +71,10 @@ impl Ledger {
         decided.map(Some).ok_or_else(wrong_actor)
     }
 
-    fn select_again(&self, no: InspectionNo, selection: &Selection) -> Decided {
+    fn select_again(&self, no: InspectionNo, selection: &Selection) -> DecisionResult {
         let case = self.known_inspection(no)?;
         Ok(Decision {
-            event: self.selection_given(case, &selection.inputs(), selection.draw.as_ref())?,
+            event: self.selection_with_draw(case, &selection.inputs(), selection.draw.as_ref())?,
             answer: Answer::Done,
         })
     }
@@ -549,7 +549,7 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
                     Action::DismissHit { hit, .. } => vec![*hit],
                     _ => Vec::new(),
                 },
-                ..closed(equipment)
+                ..blank_summary(equipment)
             }),
         },
         Event::ExaminationRecorded {
@@ -566,7 +566,7 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
             closed: Some(Summary {
                 found: *found_before,
                 rules: rules.clone(),
-                ..closed(equipment)
+                ..blank_summary(equipment)
             }),
         },
         _ => return None,
@@ -575,7 +575,7 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
 
 /// Returns a blank summary to fill in from the event. A closed inspection is no longer in memory, so the event's data
 /// is trusted. The summary is ignored for an open inspection.
-fn closed(equipment: &EquipmentId) -> Summary {
+fn blank_summary(equipment: &EquipmentId) -> Summary {
     Summary {
         equipment: equipment.clone(),
         rules: Vec::new(),

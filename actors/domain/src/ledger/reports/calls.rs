@@ -2,7 +2,7 @@
 
 use imbl::OrdMap;
 
-use super::Request;
+use super::RequestContext;
 use crate::base::id::{InspectionNo, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
@@ -16,7 +16,7 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::ReportKind;
 
 /// The calls with a reported discharge, by terminal and voyage, each with the time of its first discharge.
-pub(super) type Discharged = OrdMap<(TerminalId, String), Vec<(VesselCall, Timestamp)>>;
+pub(super) type DischargedCalls = OrdMap<(TerminalId, String), Vec<(VesselCall, Timestamp)>>;
 
 /// Maximum number of vessels tracked per terminal and voyage number.
 const VESSELS_MAX: usize = 64;
@@ -28,7 +28,7 @@ impl Ledger {
         let is_missing = || {
             case.reports
                 .iter()
-                .any(|one| one.report.kind == ReportKind::Shortlanded)
+                .any(|recorded| recorded.report.kind == ReportKind::Shortlanded)
         };
         !case.was_seen()
             && (is_missing()
@@ -43,14 +43,17 @@ impl Ledger {
             .reconciliation
             .discharged
             .get(&(terminal.clone(), call.voyage_key()));
-        known.into_iter().flatten().any(|(one, _)| one.may_be(call))
+        known
+            .into_iter()
+            .flatten()
+            .any(|(discharged, _)| discharged.is_compatible_with(call))
     }
 
-    pub(in crate::ledger) fn note_discharge(&mut self, no: InspectionNo) {
+    pub(in crate::ledger) fn record_call_discharge(&mut self, no: InspectionNo) {
         let case = self
             .cases
             .get(no)
-            .filter(|case| self.reconciles() && !case.is_simulated());
+            .filter(|case| self.reconciles_reports() && !case.is_simulated());
         let Some((call, terminal)) = case.and_then(|case| Some((case.routing().inbound?, case.terminal.clone())))
         else {
             return;
@@ -71,7 +74,7 @@ impl Ledger {
     }
 
     /// Moves or withdraws the containers still expected for a call. Each keeps its holds, draws and controls (P15).
-    pub(super) fn change_call(&mut self, request: &mut Request<'_>, change: &CallChange) -> Outcome {
+    pub(super) fn change_call(&mut self, request: &mut RequestContext<'_>, change: &CallChange) -> Outcome {
         let CallChange {
             call,
             terminal,
@@ -81,28 +84,29 @@ impl Ledger {
         if let Err(refusal) = check_reason(reason) {
             return Outcome::Refused(refusal);
         }
-        let is_it = |one: &VesselCall| one.voyage_key() == call.voyage_key() && one.may_be(call);
-        let here = self
+        let is_target_call =
+            |candidate: &VesselCall| candidate.voyage_key() == call.voyage_key() && candidate.is_compatible_with(call);
+        let at_terminal = self
             .cases
-            .from(InspectionNo(0))
+            .iter_from(InspectionNo(0))
             .filter(|case| case.terminal == *terminal && !case.is_simulated());
-        let each = here.filter_map(|case| {
+        let case_events = at_terminal.filter_map(|case| {
             let routing = case.routing();
-            let brings = routing.inbound.as_ref().is_some_and(is_it);
-            (brings || routing.outbound.as_ref().is_some_and(is_it)).then(|| match to {
+            let is_inbound_call = routing.inbound.as_ref().is_some_and(is_target_call);
+            (is_inbound_call || routing.outbound.as_ref().is_some_and(is_target_call)).then(|| match to {
                 // A transhipment arrives at its inbound vessel's terminal, even if its outbound call changes.
-                _ if case.was_seen() || (!brings && routing.inbound.is_some()) => None,
+                _ if case.was_seen() || (!is_inbound_call && routing.inbound.is_some()) => None,
                 Some(to) => Some(self.moved_with_call(case, to)),
                 None => self.withdraw(case.equipment.clone(), reason.clone()).ok()?.event,
             })
         });
-        let events = Vec::from_iter(each);
+        let events = Vec::from_iter(case_events);
         if events.is_empty() || to.as_ref() == Some(terminal) {
-            let why = match events.is_empty() {
+            let detail = match events.is_empty() {
                 true => format!("{call} has no open inspection at {terminal}; see `vessel ls`"),
                 false => format!("{call} is at {terminal} already"),
             };
-            return Outcome::Refused(Refusal::new(RefusalReason::InvalidArgument, "call", why));
+            return Outcome::Refused(Refusal::new(RefusalReason::InvalidArgument, "call", detail));
         }
         let changed = events.iter().flatten().count() as u64;
         let answer = Answer::Containers {
@@ -112,14 +116,15 @@ impl Ledger {
         let mut events = events.into_iter().flatten();
         let event = events.next_back();
         events.for_each(|event| self.log_before(request, event));
-        self.carry_out(request.by.clone(), Ok(Decision { event, answer }), request.leaves)
+        self.apply_decision(request.by.clone(), Ok(Decision { event, answer }), request.leaves)
     }
 
     /// Returns the event that moves a container to terminal `to` with its call. A previously refused discharge report
     /// from that terminal now takes effect.
     fn moved_with_call(&self, case: &Inspection, to: &TerminalId) -> Event {
-        let mut there = case.reports.iter().filter(|one| one.report.terminal == *to);
-        let arrived: Option<ArrivalMode> = there.find_map(|one| one.report.content.routing.arrived);
+        let mut destination_reports = case.reports.iter().filter(|recorded| recorded.report.terminal == *to);
+        let arrived: Option<ArrivalMode> =
+            destination_reports.find_map(|recorded| recorded.report.content.routing.arrived);
         Event::Moved {
             inspection: case.no,
             equipment: case.equipment.clone(),

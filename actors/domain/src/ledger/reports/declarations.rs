@@ -3,22 +3,22 @@
 
 use std::collections::BTreeSet;
 
-use super::{Request, repeats, reported};
+use super::{RequestContext, is_duplicate, reported_event};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::SourceId;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
-use crate::freight::consignments::{joined, own_bills, without};
-use crate::freight::declarations::{corrects_plan, says_nothing};
+use crate::freight::consignments::{consignment_bills, merge_consignments, without_consignments};
+use crate::freight::declarations::{corrects_plan, lacks_cargo_info};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
-use crate::ledger::announcements::{Change, announced_by_another, reference, unchanged};
+use crate::ledger::announcements::{AnnouncementChange, announced_by_another, differing_fields, reference};
 use crate::ledger::documents::{
-    Placing, earlier_version, is_copy, is_message, is_of_another_voyage, is_revision_of, marked_if_amended,
-    omits_dangerous_goods, rolled,
+    ManifestSlot, earlier_version, is_copy, is_from_message, is_of_another_voyage, is_revision_of, marked_if_amended,
+    omits_dangerous_goods, rolled_manifest_index,
 };
 use crate::ledger::validation::{invalid, refuse};
 use crate::ledger::visits::Journey;
@@ -26,7 +26,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::command::{DocumentCommand, ExternalBody, Revision};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
-use crate::screening::comparison::{Found, is_plan};
+use crate::screening::comparison::{Discrepancy, is_plan};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Difference;
 use crate::screening::report::{Report, ReportKind};
@@ -34,16 +34,16 @@ use crate::screening::report::{Report, ReportKind};
 impl Ledger {
     /// Applies an announcement to its visit. Any document that does not end up among the declarations is stored as a
     /// report.
-    pub(super) fn apply_declaration(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
+    pub(super) fn apply_declaration(&mut self, request: &mut RequestContext<'_>, body: ExternalBody) -> Outcome {
         let (announcement, revision) = match &body {
             ExternalBody::Announce(announcement) => (announcement, None),
             ExternalBody::Document(DocumentCommand::Declare { announcement, revision }) => {
                 (announcement, Some(*revision))
             }
-            _ => return self.apply_plainly(request, body),
+            _ => return self.apply_without_reconciling(request, body),
         };
         if announcement.manifest.check().is_err() || announcement.findings.len() > FINDINGS_MAX {
-            return self.apply_plainly(request, body);
+            return self.apply_without_reconciling(request, body);
         }
         let equipment = announcement.equipment.clone();
         let mut report = Report::of(announcement);
@@ -51,25 +51,27 @@ impl Ledger {
         if let Some(visit) = ended.filter(|_| revision.is_some() || self.is_filed_late(announcement)) {
             let revision = revision.unwrap_or(Revision::Original);
             report.content = report.content.sealed();
-            return self.file_late(request, &visit, report, revision, &announcement.findings);
+            return self.file_late_report(request, &visit, report, revision, &announcement.findings);
         }
         let before = self.open_inspection(&equipment).cloned();
         let outcome = match before
             .as_ref()
-            .filter(|open| self.leaves_visit_alone(open, announcement))
+            .filter(|open| self.is_unrelated_arrival(open, announcement))
         {
             Some(open) if is_stale_arrival(open, announcement) => {
                 report.content = report.content.sealed();
-                let found = self.known(open).report(&report.content, None, request.source.as_str());
+                let found =
+                    self.comparison_context(open)
+                        .compare_report(&report.content, None, request.source.as_str());
                 let findings = [
                     self.findings_for(found, false),
-                    self.unread_in(open, Some(&report.content), &announcement.findings),
+                    self.unread_text_findings(open, Some(&report.content), &announcement.findings),
                 ];
                 self.log_report(request, open, report, findings.concat());
-                return self.carry_out(request.by.clone(), Decision::nothing_new(Answer::Done), request.leaves);
+                return self.apply_decision(request.by.clone(), Decision::no_change(Answer::Done), request.leaves);
             }
-            Some(_) => self.carry_out(request.by.clone(), Decision::nothing_new(Answer::Done), request.leaves),
-            None => self.apply_plainly(request, body),
+            Some(_) => self.apply_decision(request.by.clone(), Decision::no_change(Answer::Done), request.leaves),
+            None => self.apply_without_reconciling(request, body),
         };
         let Outcome::Applied(applied) = &outcome else {
             return outcome;
@@ -77,13 +79,13 @@ impl Ledger {
         let events = match (applied.answer.announced(), before) {
             (None, _) => {
                 report.content = report.content.sealed();
-                vec![reported(None, &equipment, report)]
+                vec![reported_event(None, &equipment, report)]
             }
             (Some((no, true)), Some(before)) => {
                 report.content = report.content.sealed();
                 let after = self.cases.get(no);
                 after
-                    .map(|after| self.left_out(&before, after, report))
+                    .map(|after| self.unstored_document_events(&before, after, report))
                     .unwrap_or_default()
             }
             _ => Vec::new(),
@@ -95,35 +97,36 @@ impl Ledger {
     /// Returns whether an arrival must not change an open visit's terminal or declarations. This applies if it predates
     /// the last transfer, or if it is an empty return that either predates this visit or is reported before the visit's
     /// exit.
-    pub(in crate::ledger) fn leaves_visit_alone(&self, open: &Inspection, announcement: &Announcement) -> bool {
+    pub(in crate::ledger) fn is_unrelated_arrival(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let (report, terminal) = (Report::of(announcement), &announcement.terminal);
-        let is_ahead = || {
+        let is_before_exit_report = || {
             *terminal != open.terminal
                 && self.is_released(open)
                 && !self.is_destination(open, terminal)
-                && self.journey(open, announcement) != Journey::Later
+                && self.classify_journey(open, announcement) != Journey::Later
         };
         let is_return = || {
             report.kind == ReportKind::GateIn
                 && self.needs_no_visit(announcement)
-                && (self.precedes(open, &report) || is_ahead())
+                && (self.predates_visit(open, &report) || is_before_exit_report())
         };
-        self.reconciles()
+        self.reconciles_reports()
             && !is_exercise(&announcement.findings)
             && (is_stale_arrival(open, announcement) || is_return())
     }
 
     /// Returns the events that store a report for a document that did not become a declaration, or for the declaration
     /// that it displaced.
-    fn left_out(&self, before: &Inspection, after: &Inspection, report: Report) -> Vec<Event> {
+    fn unstored_document_events(&self, before: &Inspection, after: &Inspection, report: Report) -> Vec<Event> {
         let new = &report.content;
         let is_revised = |old: &PackedManifest| is_revision_of(old, new) || reference(old) == reference(new);
         let mut displaced = before.each_declaration().iter().zip(after.each_declaration());
-        let displaced =
-            displaced.find(|(old, now)| old != now && !is_revised(old) && has_facts(old) && !repeats(old, now));
+        let displaced = displaced.find(|(old, current)| {
+            old != current && !is_revised(old) && has_content(old) && !is_duplicate(old, current)
+        });
         let mut events = displaced.map_or_else(Vec::new, |(old, _)| {
             let (kind, content) = (ReportKind::Displaced, old.clone());
-            self.keep(
+            self.store_report_events(
                 after,
                 Report {
                     kind,
@@ -134,20 +137,20 @@ impl Ledger {
             )
         });
         let is_stored = before.each_declaration() != after.each_declaration();
-        let is_new = !is_stored && has_facts(new) && !after.documents().any(|known| repeats(new, known));
+        let is_new = !is_stored && has_content(new) && !after.documents().any(|known| is_duplicate(new, known));
         // For a declaration without routing details, rules see only the visit's route, so a differing route needs a
         // report.
         let port = &new.routing.discharge_port;
         let is_hidden = is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
-        if is_new || is_hidden || (before.open_refusal().is_some() && new.is_documented()) {
-            let news = after.findings.get(before.findings.len()..).unwrap_or_default();
-            events.extend(self.keep(after, report, news));
+        if is_new || is_hidden || (before.open_refusal().is_some() && new.has_document()) {
+            let new_findings = after.findings.get(before.findings.len()..).unwrap_or_default();
+            events.extend(self.store_report_events(after, report, new_findings));
         }
         events
     }
 
     /// Decides how an additional document changes an open visit.
-    pub(in crate::ledger) fn file(
+    pub(in crate::ledger) fn file_document(
         &self,
         open: &Inspection,
         source: &SourceId,
@@ -157,39 +160,46 @@ impl Ledger {
         let (known, mut new) = (open.each_declaration(), announcement.manifest.clone().sealed());
         let version = earlier_version(open, &new).filter(|_| !is_plan(&new));
         let revised = version.filter(|_| revision != Revision::Original);
-        if let Some(at) = revised {
-            new = revised_by(&known[at], new, revision);
+        if let Some(index) = revised {
+            new = apply_revision(&known[index], new, revision);
             new.check().map_err(|error| invalid("announcement.manifest", &error))?;
         }
-        let rolled = rolled(open, &new);
-        let placing = match rolled.or(revised) {
-            at @ Some(_) => Some(Placing::At(at)),
-            None => self.placing(open, &new),
+        let rolled = rolled_manifest_index(open, &new);
+        let slot = match rolled.or(revised) {
+            index @ Some(_) => Some(ManifestSlot::At(index)),
+            None => self.manifest_slot(open, &new),
         };
-        let is_plain = placing.is_none();
-        let at = match placing {
-            Some(Placing::At(Some(at))) if is_copy(&known[at], &new) || says_less(&new, &known[at]) => None,
-            Some(Placing::At(at)) => Some(at),
-            None if DocumentKind::of(&new) == DocumentKind::Declaration && self.is_further(open, &new) => {
-                Some(says_nothing(&open.manifest).then_some(0))
+        let is_reannouncement = slot.is_none();
+        let index = match slot {
+            Some(ManifestSlot::At(Some(index)))
+                if is_copy(&known[index], &new) || is_less_detailed(&new, &known[index]) =>
+            {
+                None
             }
-            Some(Placing::Ignored) | None => None,
+            Some(ManifestSlot::At(index)) => Some(index),
+            None if DocumentKind::of(&new) == DocumentKind::Declaration
+                && self.is_additional_declaration(open, &new) =>
+            {
+                Some(lacks_cargo_info(&open.manifest).then_some(0))
+            }
+            Some(ManifestSlot::Ignored) | None => None,
         };
-        let misfit = self.misfit(open, &announcement).filter(|_| rolled.is_none());
-        let mut findings = Vec::from_iter(announced_by_another(open, source).filter(|_| is_plain || at.is_none()));
-        findings.extend(self.findings_for(Vec::from_iter(misfit), false));
-        if let Some(at) = at {
-            let change = Change {
-                unchanged: unchanged(open, &announcement, false),
+        let mismatch = self.visit_mismatch(open, &announcement).filter(|_| rolled.is_none());
+        let mut findings =
+            Vec::from_iter(announced_by_another(open, source).filter(|_| is_reannouncement || index.is_none()));
+        findings.extend(self.findings_for(Vec::from_iter(mismatch), false));
+        if let Some(index) = index {
+            let change = AnnouncementChange {
+                unchanged: differing_fields(open, &announcement, false),
                 amendment: Amendment::default(),
                 declaration: Some(new),
-                replaces: at.and_then(|at| u32::try_from(at).ok()),
-                of_document: announcement.findings,
+                replaces: index.and_then(|index| u32::try_from(index).ok()),
+                document_findings: announcement.findings,
             };
-            return self.change(open, change, findings);
+            return self.change_announcement(open, change, findings);
         }
-        let is_known = says_nothing(&new) || known.iter().chain([&open.manifest]).any(|one| one.same_cargo(&new));
-        if is_plain && !is_known {
+        let is_known = lacks_cargo_info(&new) || known.iter().chain([&open.manifest]).any(|one| one.same_cargo(&new));
+        if is_reannouncement && !is_known {
             let detail = format!("{source} declares other contents than {} did", open.source);
             findings.push(Finding::new(
                 FindingCode::ManifestDiffers,
@@ -197,12 +207,12 @@ impl Ledger {
                 detail,
             ));
         }
-        let found = self
-            .known(open)
-            .report(&new, version.map(|at| &known[at]), source.as_str());
+        let found =
+            self.comparison_context(open)
+                .compare_report(&new, version.map(|index| &known[index]), source.as_str());
         findings.extend(self.findings_for(found, false));
-        findings.extend(self.unread_in(open, Some(&new), &announcement.findings));
-        let event = self.learn(open, findings.clone());
+        findings.extend(self.unread_text_findings(open, Some(&new), &announcement.findings));
+        let event = self.new_findings_event(open, findings.clone());
         let answer = Answer::Announced {
             inspection: open.no,
             known: true,
@@ -211,20 +221,20 @@ impl Ledger {
                 _ => open.stage,
             },
             findings,
-            unchanged: unchanged(open, &announcement, is_plain && !is_known),
+            unchanged: differing_fields(open, &announcement, is_reannouncement && !is_known),
         };
         Ok(Decision { event, answer })
     }
 
     /// Detects signs that a container left unreported and returned, in a document that could not open a new visit.
-    fn misfit(&self, open: &Inspection, announcement: &Announcement) -> Option<Found> {
+    fn visit_mismatch(&self, open: &Inspection, announcement: &Announcement) -> Option<Discrepancy> {
         let (new, terminal) = (&announcement.manifest, &announcement.terminal);
         if is_of_another_voyage(open, new) {
             let number = reference(new).unwrap_or_default();
             let detail = format!(
                 "manifest {number} is of another voyage, and no loading or gate-out has ended the earlier visit"
             );
-            return Some(Found::declared(Difference::Visit, detail));
+            return Some(Discrepancy::declared(Difference::Visit, detail));
         }
         let mode = new.routing.arrived.filter(|_| !self.is_destination(open, terminal))?;
         let is_late = open
@@ -232,52 +242,54 @@ impl Ledger {
             .transferred
             .as_ref()
             .is_some_and(|(_, origin)| origin == terminal);
-        let turned =
+        let import_became_export =
             (open.routing().direction, new.routing.direction) == (Some(Direction::Import), Some(Direction::Export));
         let detail = if *terminal != open.terminal && open.was_seen() && !is_late {
             format!("it arrived at {terminal} without a permit")
-        } else if turned && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
+        } else if import_became_export && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
             "it is announced as an import, and came in by land as an export".to_owned()
         } else {
             return None;
         };
-        Some(Found::observed(Difference::Visit, detail))
+        Some(Discrepancy::observed(Difference::Visit, detail))
     }
 
     /// Retracts some of the consignments that a message declared for a container.
     pub(in crate::ledger) fn cancel_bills(
         &self,
         equipment: EquipmentId,
-        wanted: &str,
+        message_reference: &str,
         bills: &[BillNo],
     ) -> Result<Decision, Refusal> {
-        let case = self.announced(&equipment)?;
+        let case = self.announced_inspection(&equipment)?;
         let found = (0..)
             .zip(case.each_declaration())
-            .find(|(_, one)| is_message(one, wanted));
-        let named = BTreeSet::from_iter(bills);
-        let is_named = |bill: &Bill| bills.iter().any(|one| one.may_be(&bill.number));
+            .find(|(_, one)| is_from_message(one, message_reference));
+        let cancelled = BTreeSet::from_iter(bills);
+        let is_cancelled = |bill: &Bill| bills.iter().any(|one| one.is_compatible_with(&bill.number));
         // A master bill covers its house bills.
         let found = found.filter(|(_, old)| {
             let mut masters = old.routing.bills.iter().filter(|bill| !bill.house).peekable();
-            masters.peek().is_none() || !masters.all(is_named)
+            masters.peek().is_none() || !masters.all(is_cancelled)
         });
-        let Some((at, old, rest)) = found.and_then(|(at, old)| Some((at, old, without(old, &named)?))) else {
-            return self.cancel(equipment, wanted);
+        let Some((at, old, rest)) = found.and_then(|(at, old)| Some((at, old, without_consignments(old, &cancelled)?)))
+        else {
+            return self.cancel(equipment, message_reference);
         };
         if rest.goods == old.goods {
-            let why =
+            let detail =
                 format!("no goods of {equipment} are known under these bills; send a replacement of the whole message");
-            return refuse(RefusalReason::InvalidArgument, "bills", why);
+            return refuse(RefusalReason::InvalidArgument, "bills", detail);
         }
-        let change = Change {
+        let change = AnnouncementChange {
             amendment: Amendment::default(),
             declaration: Some(rest.into()),
             replaces: Some(at),
-            of_document: Vec::new(),
+            document_findings: Vec::new(),
             unchanged: Vec::new(),
         };
-        self.change(case, change, Vec::new()).map(marked_if_amended)
+        self.change_announcement(case, change, Vec::new())
+            .map(marked_if_amended)
     }
 }
 
@@ -302,25 +314,28 @@ pub(super) fn is_stale_arrival(open: &Inspection, announcement: &Announcement) -
 }
 
 /// Applies a revision to the earlier message with the same reference, and returns the result.
-pub(super) fn revised_by(old: &PackedManifest, new: PackedManifest, revision: Revision) -> PackedManifest {
+pub(super) fn apply_revision(old: &PackedManifest, new: PackedManifest, revision: Revision) -> PackedManifest {
     let rest = match revision {
         Revision::Original | Revision::Replacement => None,
         Revision::Addition => Some(old.clone()),
-        Revision::Change => without(old, &own_bills(&new)).map(PackedManifest::from),
+        Revision::Change => without_consignments(old, &consignment_bills(&new)).map(PackedManifest::from),
     };
     match rest {
-        Some(rest) => joined(&rest, &new),
+        Some(rest) => merge_consignments(&rest, &new),
         None => new,
     }
 }
 
 /// Returns whether `new` is a plan that would only lose information by replacing `earlier`.
-fn says_less(new: &PackedManifest, earlier: &PackedManifest) -> bool {
+fn is_less_detailed(new: &PackedManifest, earlier: &PackedManifest) -> bool {
     let omits = omits_dangerous_goods(new, earlier) && !is_revision_of(earlier, new);
     let confirms = new.routing.arrived.is_some() && !corrects_plan(new, earlier);
     is_plan(new) && new.empty == earlier.empty && (omits || confirms)
 }
 
-fn has_facts(document: &PackedManifest) -> bool {
-    !(says_nothing(document) && document.parties.is_empty() && document.seals.is_empty() && document.routing.is_empty())
+fn has_content(document: &PackedManifest) -> bool {
+    !(lacks_cargo_info(document)
+        && document.parties.is_empty()
+        && document.seals.is_empty()
+        && document.routing.is_empty())
 }

@@ -11,25 +11,25 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 /// A hold must reach its terminal within 5 minutes.
-const DELIVERY_MS: u64 = 5 * 60 * 1000;
+const DELIVERY_TIMEOUT_MS: u64 = 5 * 60 * 1000;
 /// Maximum number of pending holds per terminal. At the limit, a new hold replaces the most recent entry.
 const PENDING_MAX: usize = 1000;
 const TERMINALS_MAX: usize = 1000;
 
 /// The undelivered holds, oldest first, of each terminal whose gateway has ever confirmed a delivery.
-pub(super) type Deliveries = OrdMap<TerminalId, Vector<Pending>>;
+pub(super) type Deliveries = OrdMap<TerminalId, Vector<PendingDelivery>>;
 
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Pending {
+pub(super) struct PendingDelivery {
     entry: EntryNo,
     at: Timestamp,
     equipment: EquipmentId,
 }
 
-canonical!(struct Pending { entry, at, equipment });
+canonical!(struct PendingDelivery { entry, at, equipment });
 
 impl Ledger {
     pub(in crate::ledger) fn terminals_with_gateway(&self) -> impl Iterator<Item = &TerminalId> {
@@ -40,7 +40,7 @@ impl Ledger {
     /// proposals.
     pub fn awaits_delivery(&self, terminal: &TerminalId, log_size: u64) -> bool {
         let pending = self.reconciliation.deliveries.get(terminal);
-        pending.is_none_or(|all| all.front().is_some_and(|first| first.entry.0 < log_size))
+        pending.is_none_or(|queue| queue.front().is_some_and(|first| first.entry.0 < log_size))
     }
 
     pub(in crate::ledger) fn confirm_delivery(
@@ -60,7 +60,7 @@ impl Ledger {
                 "terminal",
                 format!("{TERMINALS_MAX} terminals have a gateway; retire one first"),
             ),
-            (Some(size), _) if !self.awaits_delivery(&terminal, size) => Decision::nothing_new(Answer::Done),
+            (Some(size), _) if !self.awaits_delivery(&terminal, size) => Decision::no_change(Answer::Done),
             _ => Decision::event(Event::DeliveryConfirmed { terminal, log_size }),
         }
     }
@@ -78,12 +78,17 @@ impl Ledger {
         }
     }
 
-    pub(in crate::ledger) fn expect_delivery(&mut self, spot: Spot, terminal: &TerminalId, equipment: EquipmentId) {
+    pub(in crate::ledger) fn expect_delivery(
+        &mut self,
+        spot: LogPosition,
+        terminal: &TerminalId,
+        equipment: EquipmentId,
+    ) {
         if let Some(pending) = self.reconciliation.deliveries.get_mut(terminal) {
             if pending.len() >= PENDING_MAX {
                 pending.pop_back();
             }
-            pending.push_back(Pending {
+            pending.push_back(PendingDelivery {
                 entry: spot.entry,
                 at: spot.at,
                 equipment,
@@ -92,10 +97,10 @@ impl Ledger {
     }
 
     /// Returns the alarms for holds whose delivery is overdue at `now`.
-    pub(crate) fn undelivered(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
+    pub(crate) fn delivery_alarms(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
         self.reconciliation.deliveries.iter().filter_map(move |(terminal, pending)| {
-            pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_MS)?;
-            let first = Vec::from_iter(pending.iter().take(5).map(|one| one.equipment.as_str())).join(", ");
+            pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_TIMEOUT_MS)?;
+            let first = Vec::from_iter(pending.iter().take(5).map(|delivery| delivery.equipment.as_str())).join(", ");
             let detail = format!(
                 "{terminal} has not been told of holds and revoked releases ({}, beginning with {first}); call the terminal, and check its EDI gateway",
                 pending.len()

@@ -1,14 +1,14 @@
 //! Handles reports that arrive after their visit has ended. They never release a container, and raise an alarm if they
 //! would have stopped it.
 
-use super::declarations::revised_by;
-use super::exits::by_land;
-use super::{Request, repeats, reported};
+use super::declarations::apply_revision;
+use super::exits::land_exit_difference;
+use super::{RequestContext, is_duplicate, reported_event};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{EntryNo, InspectionNo, RuleNo, SourceId, Timestamp};
 use crate::cluster::alarm::AlarmKey;
-use crate::freight::consignments::{as_one_load, own_bills};
-use crate::freight::declarations::{are_other_consignments, says_nothing};
+use crate::freight::consignments::{consignment_bills, merge_as_one_load};
+use crate::freight::declarations::{are_different_consignments, lacks_cargo_info};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
@@ -16,13 +16,13 @@ use crate::freight::manifest::{Announcement, Manifest};
 use crate::freight::routing::{Routing, VesselCall};
 use crate::ledger::announcements::{reference, unread_text};
 use crate::ledger::documents::is_revision_of;
-use crate::ledger::visits::Ended;
+use crate::ledger::visits::EndedVisit;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{ExternalBody, Revision, TargetingCommand, VisitCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
-use crate::log::transitions::Spot;
-use crate::screening::comparison::{Known, is_plan, is_really_empty};
+use crate::log::transitions::LogPosition;
+use crate::screening::comparison::{VisitDocuments, is_plan, is_really_empty};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::{RecordedReport, Report, ReportKind, accepted};
@@ -30,23 +30,23 @@ use crate::screening::targeting::Evaluation;
 use crate::screening::visit::{StopKey, StopTarget};
 
 /// If the port's time zone is not set, a report's local time can be up to 12 hours behind log time.
-pub(super) const ZONE_MS: u64 = 12 * 3600 * 1000;
+pub(super) const TIME_ZONE_MARGIN_MS: u64 = 12 * 3600 * 1000;
 
-impl Ended {
+impl EndedVisit {
     /// Returns the report of the visit's departure, if any.
     pub(super) fn exit(&self) -> Option<&RecordedReport> {
-        let mut exits = self.reports.iter().filter(|one| one.report.kind.is_exit());
-        let last_in_time = exits.clone().rfind(|one| one.at == self.at);
-        last_in_time.or_else(|| exits.find(|one| one.at > self.at))
+        let mut exits = self.reports.iter().filter(|recorded| recorded.report.kind.is_exit());
+        let closing_exit = exits.clone().rfind(|recorded| recorded.at == self.at);
+        closing_exit.or_else(|| exits.find(|recorded| recorded.at > self.at))
     }
 
     /// Returns whether a move happened before the visit's departure, or `None` if the timestamps are inconclusive.
-    pub(super) fn includes(&self, moved_at: Option<Timestamp>) -> Option<bool> {
+    pub(super) fn includes_move(&self, moved_at: Option<Timestamp>) -> Option<bool> {
         let moved_at = moved_at?;
         match self.exit().and_then(|exit| exit.report.moved_at()) {
             Some(left_at) => (moved_at != left_at).then_some(moved_at < left_at),
             None if moved_at > self.at => Some(false),
-            None => (self.was_reported && self.at.millis_since(moved_at) > ZONE_MS).then_some(true),
+            None => (self.was_reported && self.at.millis_since(moved_at) > TIME_ZONE_MARGIN_MS).then_some(true),
         }
     }
 
@@ -58,11 +58,11 @@ impl Ended {
 impl Ledger {
     /// Finds the ended visit that a document or arrival refers to. Matches by event time, or else by call, bill or
     /// reference, in which case a matching open visit takes precedence.
-    pub(super) fn ended_visit_of(&self, equipment: &EquipmentId, report: &Report) -> Option<Ended> {
+    pub(super) fn ended_visit_of(&self, equipment: &EquipmentId, report: &Report) -> Option<EndedVisit> {
         let new = &report.content;
-        let fits_open = || {
+        let matches_open_visit = || {
             let open = self.open_inspection(equipment);
-            open.is_some_and(|case| names(new, &case.routing(), case.accepted_documents()))
+            open.is_some_and(|case| refers_to_visit(new, &case.routing(), case.accepted_documents()))
         };
         // An empty return falls between two laden visits and belongs to neither.
         let is_return = report.kind == ReportKind::GateIn && is_really_empty(new);
@@ -70,12 +70,12 @@ impl Ledger {
             .ended_visits(equipment)
             .filter(|visit| !is_return || visit.declarations.iter().all(|one| one.empty));
         visits.find(|visit| {
-            visit.includes(report.moved_at()).unwrap_or_else(|| {
+            visit.includes_move(report.moved_at()).unwrap_or_else(|| {
                 // A container that left by land may come back for the same call.
                 let has_sailed = visit.exit().is_some_and(|exit| exit.report.kind == ReportKind::Loading);
                 let may_return = !has_sailed
                     && (report.kind == ReportKind::GateIn || (visit.exit().is_some() && new.routing.is_outbound()));
-                !may_return && names(new, &visit.routing, visit.documents()) && !fits_open()
+                !may_return && refers_to_visit(new, &visit.routing, visit.documents()) && !matches_open_visit()
             })
         })
     }
@@ -84,20 +84,20 @@ impl Ledger {
     /// now. A matching reference is not enough, because callers of `Announce` reuse references.
     pub(in crate::ledger) fn is_filed_late(&self, announcement: &Announcement) -> bool {
         let ended = || self.ended_visit_of(&announcement.equipment, &Report::of(announcement));
-        self.reconciles()
+        self.reconciles_reports()
             && !is_exercise(&announcement.findings)
             && !announcement.manifest.routing().is_empty()
             && ended().is_some_and(|visit| visit.may_be_at(&announcement.terminal))
     }
 
     /// Stores a report with an ended visit, and raises the `late` alarm if it would have stopped the container.
-    pub(super) fn file_late(
+    pub(super) fn file_late_report(
         &mut self,
-        request: &mut Request<'_>,
-        visit: &Ended,
+        request: &mut RequestContext<'_>,
+        visit: &EndedVisit,
         report: Report,
         revision: Revision,
-        of_document: &[Finding],
+        document_findings: &[Finding],
     ) -> Outcome {
         let (inspection, equipment, new) = (visit.inspection, &visit.equipment, &report.content);
         let answer = match report.kind.is_exit() {
@@ -113,19 +113,23 @@ impl Ledger {
                 unchanged: Vec::new(),
             },
         };
-        let digest = |one: &PackedManifest| one.document.as_ref().map(|document| document.digest);
-        let is_read = visit.documents().any(|known| digest(known) == digest(new));
-        let unread = unread_text(of_document).next().filter(|_| !is_read);
+        let digest = |manifest: &PackedManifest| manifest.document.as_ref().map(|document| document.digest);
+        let is_known_document = visit.documents().any(|known| digest(known) == digest(new));
+        let unread = unread_text(document_findings).next().filter(|_| !is_known_document);
         let is_first_exit = report.kind.is_exit() && visit.exit().is_none();
-        if unread.is_none() && !is_first_exit && visit.documents().any(|known| repeats(new, known)) {
-            return self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves);
+        if unread.is_none() && !is_first_exit && visit.documents().any(|known| is_duplicate(new, known)) {
+            return self.apply_decision(request.by.clone(), Decision::no_change(answer), request.leaves);
         }
-        let cause = self.objection(visit, &report, revision, request.source);
+        let cause = self.late_stop_reason(visit, &report, revision, request.source);
         let cause = cause.or(unread.map(|_| "a document with unread text".to_owned()));
-        let event = reported(Some(inspection), equipment, report);
-        let outcome = self.carry_out(request.by.clone(), Decision::answered(event, answer), request.leaves);
+        let event = reported_event(Some(inspection), equipment, report);
+        let outcome = self.apply_decision(
+            request.by.clone(),
+            Decision::with_response(event, answer),
+            request.leaves,
+        );
         let alarm = AlarmKey::Late(equipment.clone());
-        let detail = cause.map(|what| format!("{what} arrived after {equipment} had left; see {inspection}"));
+        let detail = cause.map(|reason| format!("{reason} arrived after {equipment} had left; see {inspection}"));
         if let Some(detail) = detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
             self.log_after(request, Event::AlarmRaised { alarm, detail });
         }
@@ -134,54 +138,60 @@ impl Ledger {
 
     /// Returns the reason why a late report would have stopped its container, if any. The leader screens it against the
     /// watch lists separately.
-    fn objection(&self, visit: &Ended, report: &Report, revision: Revision, source: &SourceId) -> Option<String> {
-        let (new, all) = (&report.content, &visit.declarations);
-        let known = Known {
-            declarations: all,
+    fn late_stop_reason(
+        &self,
+        visit: &EndedVisit,
+        report: &Report,
+        revision: Revision,
+        source: &SourceId,
+    ) -> Option<String> {
+        let (new, declarations) = (&report.content, &visit.declarations);
+        let known = VisitDocuments {
+            declarations,
             reports: &visit.reports,
             judged: true,
             selective: true,
             baseline: visit.baseline.as_ref(),
-            ..Known::default()
+            ..VisitDocuments::default()
         };
-        let peers = || {
+        let same_kind = || {
             (0..)
-                .zip(all)
+                .zip(declarations)
                 .filter(|(_, old)| DocumentKind::of(old) == DocumentKind::of(new))
         };
-        let is_same_lot = |old: &PackedManifest| {
-            own_bills(old) == own_bills(new)
-                && !are_other_consignments(old, new)
+        let is_same_consignment = |old: &PackedManifest| {
+            consignment_bills(old) == consignment_bills(new)
+                && !are_different_consignments(old, new)
                 && (old.same_cargo(new) || !new.routing.bills.is_empty())
         };
-        let version = peers()
-            .find(|(_, old)| is_version(old, new))
-            .or_else(|| peers().find(|(_, old)| is_same_lot(old)));
+        let version = same_kind()
+            .find(|(_, old)| is_same_document(old, new))
+            .or_else(|| same_kind().find(|(_, old)| is_same_consignment(old)));
         let mut found = match version {
-            _ if is_plan(new) || says_nothing(new) => known.report(new, None, source.as_str()),
-            Some((at, old)) => known.revise(Some(&revised_by(old, new.clone(), revision)), Some(at)),
-            None => known.revise(Some(new), None),
+            _ if is_plan(new) || lacks_cargo_info(new) => known.compare_report(new, None, source.as_str()),
+            Some((at, old)) => known.compare_revision(Some(&apply_revision(old, new.clone(), revision)), Some(at)),
+            None => known.compare_revision(Some(new), None),
         };
-        found.extend(by_land(&visit.routing, report).filter(|_| visit.exit().is_none()));
+        found.extend(land_exit_difference(&visit.routing, report).filter(|_| visit.exit().is_none()));
         if let Some(finding) = self.findings_for(found, true).into_iter().find(needs_review) {
             return Some(format!("a contradicting document ({})", finding.detail));
         }
-        let spot = Spot {
+        let spot = LogPosition {
             entry: EntryNo(0),
             number: self.number,
             at: self.now,
         };
-        let announcement = bare_announcement(visit, report, as_one_load(all));
-        let mut case = Inspection::opened(spot, visit.inspection, source.clone(), announcement, Vec::new());
-        (case.declarations, case.reports) = (all.clone(), visit.reports.clone());
+        let announcement = bare_announcement(visit, report, merge_as_one_load(declarations));
+        let mut case = Inspection::from_announcement(spot, visit.inspection, source.clone(), announcement, Vec::new());
+        (case.declarations, case.reports) = (declarations.clone(), visit.reports.clone());
         let (bills, rules) = (case.possible_bills(), self.matching_rules(&case));
         case.reports.push(RecordedReport {
             report: report.clone().into(),
             source: source.clone(),
             at: self.now,
         });
-        case.manifest = as_one_load(&[all.as_slice(), std::slice::from_ref(new)].concat());
-        case.manifest.gross_mass_g = as_one_load(all).declared_mass_g();
+        case.manifest = merge_as_one_load(&[declarations.as_slice(), std::slice::from_ref(new)].concat());
+        case.manifest.gross_mass_g = merge_as_one_load(declarations).declared_mass_g();
         if let Some(key) = case
             .possible_bills()
             .difference(&bills)
@@ -238,7 +248,7 @@ impl Ledger {
     }
 }
 
-fn bare_announcement(visit: &Ended, report: &Report, manifest: PackedManifest) -> Announcement {
+fn bare_announcement(visit: &EndedVisit, report: &Report, manifest: PackedManifest) -> Announcement {
     Announcement {
         equipment: visit.equipment.clone(),
         terminal: report.terminal.clone(),
@@ -250,20 +260,29 @@ fn bare_announcement(visit: &Ended, report: &Report, manifest: PackedManifest) -
     }
 }
 
-fn is_version(old: &PackedManifest, new: &PackedManifest) -> bool {
+fn is_same_document(old: &PackedManifest, new: &PackedManifest) -> bool {
     reference(new).is_some_and(|wanted| reference(old) == Some(wanted) || is_revision_of(old, new))
 }
 
 /// Returns whether a document refers to a visit: by voyage or, unless their calls differ, by bill or reference.
-fn names<'a>(new: &PackedManifest, routing: &Routing, documents: impl Iterator<Item = &'a PackedManifest>) -> bool {
-    let (own, documents) = (&new.routing, Vec::from_iter(documents));
+fn refers_to_visit<'a>(
+    new: &PackedManifest,
+    routing: &Routing,
+    documents: impl Iterator<Item = &'a PackedManifest>,
+) -> bool {
+    let (new_routing, documents) = (&new.routing, Vec::from_iter(documents));
     let routings = || documents.iter().map(|one| &one.routing).chain([routing]);
-    let is_same = |one: &Option<VesselCall>, other: &Option<VesselCall>| {
+    let is_same_voyage = |one: &Option<VesselCall>, other: &Option<VesselCall>| {
         let both = one.as_ref().zip(other.as_ref());
-        both.is_some_and(|(one, other)| !one.voyage.is_empty() && !other.voyage.is_empty() && one.may_be(other))
+        both.is_some_and(|(one, other)| {
+            !one.voyage.is_empty() && !other.voyage.is_empty() && one.is_compatible_with(other)
+        })
     };
-    let is_next_leg = own.call().is_some() && routing.call().is_some() && routing.same_call(own) != Some(true);
-    routings().any(|known| is_same(&known.inbound, &own.inbound) || is_same(&known.outbound, &own.outbound))
-        || (!is_next_leg
-            && (routings().any(|known| known.shares_bill(own)) || documents.iter().any(|old| is_version(old, new))))
+    let is_next_leg =
+        new_routing.call().is_some() && routing.call().is_some() && routing.same_call(new_routing) != Some(true);
+    routings().any(|known| {
+        is_same_voyage(&known.inbound, &new_routing.inbound) || is_same_voyage(&known.outbound, &new_routing.outbound)
+    }) || (!is_next_leg
+        && (routings().any(|known| known.shares_bill(new_routing))
+            || documents.iter().any(|old| is_same_document(old, new))))
 }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::ended::ZONE_MS;
-use super::{REPORTS_MAX, Request, repeats, reported};
+use super::ended::TIME_ZONE_MARGIN_MS;
+use super::{REPORTS_MAX, RequestContext, is_duplicate, reported_event};
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -14,28 +14,29 @@ use crate::freight::manifest::{FINDINGS_MAX, TEXT_MAX};
 use crate::freight::routing::{Direction, Routing, search_key};
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::earlier_version;
-use crate::ledger::exits::{SEEN_AGAIN_MS, is_free};
+use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, is_exit_allowed};
 use crate::ledger::validation::{check_reason, invalid};
-use crate::ledger::visits::Ended;
-use crate::ledger::{ANSWERS_KEPT_MS, Decision, Ledger};
+use crate::ledger::visits::EndedVisit;
+use crate::ledger::{Decision, Ledger, RESPONSE_RETENTION_MS};
 use crate::log::command::{ReportCommand, Revision};
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Outcome};
-use crate::screening::comparison::{Found, is_really_empty};
+use crate::screening::comparison::{Discrepancy, is_really_empty};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Difference;
 use crate::screening::report::{RecordedReport, Report, ReportKind, possible_bills};
 
 /// Maximum difference between the times that two systems report for the same move, in milliseconds.
-const SAME_MOVE_MS: u64 = 5 * 60 * 1000;
+const SAME_MOVE_TOLERANCE_MS: u64 = 5 * 60 * 1000;
 
 impl Ledger {
-    pub(super) fn apply_report(&mut self, request: &mut Request<'_>, mut command: ReportCommand) -> Outcome {
+    pub(super) fn apply_report(&mut self, request: &mut RequestContext<'_>, mut command: ReportCommand) -> Outcome {
         if let Err(error) = command.report.content.check() {
             return Outcome::Refused(invalid("report", &error));
         } else if command.report.remark.len() > TEXT_MAX || command.findings.len() > FINDINGS_MAX {
-            let why = format!("its remark has more than {TEXT_MAX} bytes, or it has more than {FINDINGS_MAX} findings");
-            return Outcome::Refused(Refusal::new(RefusalReason::TooMany, "report", why));
+            let message =
+                format!("its remark has more than {TEXT_MAX} bytes, or it has more than {FINDINGS_MAX} findings");
+            return Outcome::Refused(Refusal::new(RefusalReason::TooMany, "report", message));
         }
         command.report.content = command.report.content.sealed();
         if command.report.kind.is_exit() {
@@ -49,22 +50,26 @@ impl Ledger {
         } = command;
         let ended = self.ended_visit_of(&equipment, &report);
         if let Some(visit) = ended.filter(|_| report.kind == ReportKind::Refused) {
-            return self.file_late(request, &visit, report, Revision::Change, &[]);
+            return self.file_late_report(request, &visit, report, Revision::Change, &[]);
         }
         let mut answer = Answer::Done;
-        let open = self.real_visit(&equipment);
+        let open = self.non_simulated_visit(&equipment);
         // Another terminal must not be able to exhaust the visit's report limit.
         let has_room = |case: &Inspection| report.kind == ReportKind::Refused && case.reports.len() < REPORTS_MAX / 2;
-        match open.filter(|case| has_room(case) || !self.is_of_other_terminal(request.principal, case)) {
-            None => self.log_before(request, reported(None, &equipment, report)),
+        match open.filter(|case| has_room(case) || !self.is_limited_to_other_terminals(request.principal, case)) {
+            None => self.log_before(request, reported_event(None, &equipment, report)),
             Some(case) => {
-                let mut found = Vec::new();
+                let mut differences = Vec::new();
                 if report.kind == ReportKind::Document {
-                    found = self.known(&case).report(&report.content, None, request.source.as_str());
+                    differences =
+                        self.comparison_context(&case)
+                            .compare_report(&report.content, None, request.source.as_str());
                 } else if report.kind == ReportKind::Refused {
                     let version = earlier_version(&case, &report.content).map(|at| &case.each_declaration()[at]);
-                    found = self.known(&case).report(&report.content, version, "a refused document");
-                    found.push(Found::observed(
+                    differences =
+                        self.comparison_context(&case)
+                            .compare_report(&report.content, version, "a refused document");
+                    differences.push(Discrepancy::observed(
                         Difference::Refused,
                         format!("a document was refused at {}: {}", self.number, report.remark),
                     ));
@@ -72,7 +77,7 @@ impl Ledger {
                 if report.kind == ReportKind::Elsewhere
                     && case.routing().loading_port != report.remark
                     && case.was_seen()
-                    && !is_free(self, &case)
+                    && !is_exit_allowed(self, &case)
                 {
                     let (alarm, port) = (AlarmKey::Exit(equipment.clone()), &report.remark);
                     let detail = format!(
@@ -89,28 +94,28 @@ impl Ledger {
                 };
                 if case.reports.last().is_none_or(|last| *last.report != report) {
                     let findings = [
-                        self.findings_for(found, false),
-                        self.unread_in(&case, Some(&report.content), &findings),
+                        self.findings_for(differences, false),
+                        self.unread_text_findings(&case, Some(&report.content), &findings),
                     ];
                     self.log_report(request, &case, report, findings.concat());
                 }
             }
         }
-        self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves)
+        self.apply_decision(request.by.clone(), Decision::no_change(answer), request.leaves)
     }
 
     /// Raises an alarm to notify customs that a document was refused, in whole or in part.
-    pub(in crate::ledger) fn note_refusal(
+    pub(in crate::ledger) fn report_refused_document(
         &self,
         by: &Principal,
         terminal: TerminalId,
         document: Digest,
-        what: &str,
+        reason: &str,
     ) -> Result<Decision, Refusal> {
-        check_reason(what)?;
+        check_reason(reason)?;
         let (alarm, detail) = (
             AlarmKey::Refused(terminal),
-            format!("document {document} of {by} was refused: {what}"),
+            format!("document {document} of {by} was refused: {reason}"),
         );
         let event = self
             .is_new_cause(&alarm, &detail)
@@ -121,7 +126,7 @@ impl Ledger {
         })
     }
 
-    fn real_visit(&self, equipment: &EquipmentId) -> Option<Arc<Inspection>> {
+    fn non_simulated_visit(&self, equipment: &EquipmentId) -> Option<Arc<Inspection>> {
         self.open_inspection(equipment)
             .filter(|case| !case.is_simulated())
             .cloned()
@@ -131,28 +136,35 @@ impl Ledger {
     /// source of the visit.
     pub(super) fn log_report(
         &mut self,
-        request: &mut Request<'_>,
+        request: &mut RequestContext<'_>,
         case: &Inspection,
         report: Report,
         findings: Vec<Finding>,
     ) {
-        for event in self.keep(case, report, &findings) {
+        for event in self.store_report_events(case, report, &findings) {
             self.log_before(request, event);
         }
-        if let Some(event) = self.cases.get(case.no).and_then(|case| self.learn(case, findings)) {
-            self.carry_out(Actor::Cluster, Decision::event(event), request.leaves);
-            self.take_number();
+        if let Some(event) = self
+            .cases
+            .get(case.no)
+            .and_then(|case| self.new_findings_event(case, findings))
+        {
+            self.apply_decision(Actor::Cluster, Decision::event(event), request.leaves);
+            self.advance_command_number();
         }
     }
 
-    fn apply_exit(&mut self, request: &mut Request<'_>, command: ReportCommand) -> Outcome {
+    fn apply_exit(&mut self, request: &mut RequestContext<'_>, command: ReportCommand) -> Outcome {
         let ReportCommand {
             equipment,
             report,
             collector,
             findings,
         } = command;
-        let (by, latest) = (request.principal, report.moved_at().map(|at| at.plus_millis(ZONE_MS)));
+        let (by, latest) = (
+            request.principal,
+            report.moved_at().map(|at| at.plus_millis(TIME_ZONE_MARGIN_MS)),
+        );
         let ended = self
             .ended_visits(&equipment)
             .find(|visit| self.is_exit_of(visit, &report));
@@ -160,9 +172,9 @@ impl Ledger {
             self.log_before(request, event);
         }
         let open = self
-            .real_visit(&equipment)
-            .filter(|case| ended.is_none() && !self.precedes(case, &report));
-        if let Some(mut event) = self.collected(by, &equipment, &collector) {
+            .non_simulated_visit(&equipment)
+            .filter(|case| ended.is_none() && !self.predates_visit(case, &report));
+        if let Some(mut event) = self.collected_event(by, &equipment, &collector) {
             if let (Event::Collected { inspection, .. }, None) = (&mut event, &open) {
                 *inspection = ended.as_ref().map(|visit| visit.inspection);
             }
@@ -170,18 +182,18 @@ impl Ledger {
         }
         let gate = report.remark.clone();
         let decision = match (ended, open) {
-            (Some(visit), _) => return self.file_late(request, &visit, report, Revision::Original, &findings),
+            (Some(visit), _) => return self.file_late_report(request, &visit, report, Revision::Original, &findings),
             (None, None) => {
                 let decision = self.exit_without_visit(&equipment, &report);
-                self.log_before(request, reported(None, &equipment, report));
+                self.log_before(request, reported_event(None, &equipment, report));
                 decision
             }
             (None, Some(case)) if self.is_transfer(&case, &report) => {
                 self.compare_exit(request, &case, report, &findings, true);
-                Decision::nothing_new(Answer::Moving { inspection: case.no })
+                Decision::no_change(Answer::Moving { inspection: case.no })
             }
-            (None, Some(case)) if self.is_of_other_terminal(by, &case) => {
-                self.log_before(request, reported(None, &equipment, report));
+            (None, Some(case)) if self.is_limited_to_other_terminals(by, &case) => {
+                self.log_before(request, reported_event(None, &equipment, report));
                 self.record_exit(by, equipment, gate)
             }
             (None, Some(case)) => {
@@ -193,47 +205,56 @@ impl Ledger {
                 self.decide_exit(by, equipment, gate, by_land)
             }
         };
-        self.carry_out(request.by.clone(), decision, request.leaves)
+        self.apply_decision(request.by.clone(), decision, request.leaves)
     }
 
     /// Returns whether `report` describes the exit that ended `visit`, or an earlier exit during that visit.
-    fn is_exit_of(&self, visit: &Ended, report: &Report) -> bool {
-        let open = self.real_visit(&visit.equipment);
-        let is_unclaimed = open.is_none() && !self.is_wanted(&visit.equipment);
+    fn is_exit_of(&self, visit: &EndedVisit, report: &Report) -> bool {
+        let open = self.non_simulated_visit(&visit.equipment);
+        let nothing_pending = open.is_none() && !self.has_pending_controls(&visit.equipment);
         let mut known = visit.reports.iter();
-        if known.any(|known| is_same_move(known, report, is_unclaimed.then_some(self.now))) {
+        if known.any(|known| is_same_move(known, report, nothing_pending.then_some(self.now))) {
             return true;
         } else if visit.exit().is_some() || !visit.may_be_at(&report.terminal) {
             return false;
         }
         // The visit was ended by a gate system or by the next arrival before this report came in.
         match (report.moved_at(), open) {
-            (Some(at), Some(next)) => self.precedes(&next, report) || visit.at.millis_since(at) > ZONE_MS,
-            (Some(at), None) => at.min(self.now) <= visit.at.plus_millis(if is_unclaimed { SEEN_AGAIN_MS } else { 0 }),
-            (None, _) => is_unclaimed && self.now.millis_since(visit.at) <= ANSWERS_KEPT_MS,
+            (Some(at), Some(next)) => {
+                self.predates_visit(&next, report) || visit.at.millis_since(at) > TIME_ZONE_MARGIN_MS
+            }
+            (Some(at), None) => {
+                at.min(self.now)
+                    <= visit
+                        .at
+                        .plus_millis(if nothing_pending { DUPLICATE_EXIT_WINDOW_MS } else { 0 })
+            }
+            (None, _) => nothing_pending && self.now.millis_since(visit.at) <= RESPONSE_RETENTION_MS,
         }
     }
 
     /// Returns whether a move predates the visit, as when an exporter collects the empty container.
-    pub(super) fn precedes(&self, case: &Inspection, report: &Report) -> bool {
-        let arrivals = case.accepted_documents().filter(|one| one.routing.arrived.is_some());
-        let arrived_at = arrivals.filter_map(|one| one.routing.details.moved_at).min();
+    pub(super) fn predates_visit(&self, case: &Inspection, report: &Report) -> bool {
+        let arrivals = case
+            .accepted_documents()
+            .filter(|document| document.routing.arrived.is_some());
+        let arrived_at = arrivals.filter_map(|document| document.routing.details.moved_at).min();
         if let Some((moved_at, arrived_at)) = report.moved_at().zip(arrived_at) {
-            return arrived_at.millis_since(moved_at) > SAME_MOVE_MS;
+            return arrived_at.millis_since(moved_at) > SAME_MOVE_TOLERANCE_MS;
         } else if self
             .ended_visits(&case.equipment)
-            .any(|earlier| earlier.includes(report.moved_at()) == Some(true))
+            .any(|earlier| earlier.includes_move(report.moved_at()) == Some(true))
         {
             return true;
         }
         let is_old = report
             .moved_at()
-            .is_some_and(|at| case.announced_at.millis_since(at) > ZONE_MS);
+            .is_some_and(|at| case.announced_at.millis_since(at) > TIME_ZONE_MARGIN_MS);
         let is_booked = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
         is_really_empty(&report.content)
             && !case.manifest.empty
             && (is_old || (is_booked && !case.was_seen()))
-            && !self.is_wanted(&case.equipment)
+            && !self.has_pending_controls(&case.equipment)
     }
 
     /// Returns whether `report` is the gate-out of a completed transfer, which can be reported after the arrival at the
@@ -249,24 +270,24 @@ impl Ledger {
         };
         let in_time = report
             .moved_at()
-            .map_or(self.now.millis_since(*at) <= ANSWERS_KEPT_MS, |left_at| {
-                left_at <= at.plus_millis(SAME_MOVE_MS)
+            .map_or(self.now.millis_since(*at) <= RESPONSE_RETENTION_MS, |left_at| {
+                left_at <= at.plus_millis(SAME_MOVE_TOLERANCE_MS)
             });
         *origin == report.terminal && in_time
     }
 
     /// Returns whether the container is empty and the document refers to no held bill.
-    pub(in crate::ledger) fn is_plain_empty(&self, content: &PackedManifest) -> bool {
+    pub(in crate::ledger) fn is_empty_without_held_bill(&self, content: &PackedManifest) -> bool {
         is_really_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
     }
 
     fn exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
-        if self.is_plain_empty(&report.content) && !self.is_wanted(equipment) {
-            return Decision::nothing_new(Answer::Done);
+        if self.is_empty_without_held_bill(&report.content) && !self.has_pending_controls(equipment) {
+            return Decision::no_change(Answer::Done);
         }
         let (alarm, gate) = (AlarmKey::Exit(equipment.clone()), report.remark.clone());
         let event = match self.ended_visits(equipment).last() {
-            Some(Ended { inspection, .. }) => {
+            Some(EndedVisit { inspection, .. }) => {
                 let detail =
                     format!("{equipment} left again after {inspection} had ended, and was not announced; gate {gate}");
                 self.is_new_cause(&alarm, &detail)
@@ -293,16 +314,16 @@ impl Ledger {
     /// exit raises an alarm.
     fn compare_exit(
         &mut self,
-        request: &mut Request<'_>,
+        request: &mut RequestContext<'_>,
         case: &Inspection,
         report: Report,
-        of_document: &[Finding],
+        document_findings: &[Finding],
         is_permitted: bool,
     ) {
-        let (mut known, routing) = (self.known(case), case.routing());
+        let (mut known, routing) = (self.comparison_context(case), case.routing());
         known.judged = true;
-        let mut found = known.report(&report.content, None, request.source.as_str());
-        found.extend(by_land(&routing, &report).filter(|_| !is_permitted && !case.manifest.empty));
+        let mut differences = known.compare_report(&report.content, None, request.source.as_str());
+        differences.extend(land_exit_difference(&routing, &report).filter(|_| !is_permitted && !case.manifest.empty));
         let judged_at = case
             .adjudications
             .last()
@@ -310,7 +331,7 @@ impl Ledger {
             .or(case.conclusion.as_ref().map(|one| one.at));
         let is_early = |(left_at, judged_at): (Timestamp, Timestamp)| {
             left_at > case.announced_at
-                && judged_at.millis_since(left_at) > SAME_MOVE_MS
+                && judged_at.millis_since(left_at) > SAME_MOVE_TOLERANCE_MS
                 && !self.is_in_lost_period(left_at)
         };
         if self.is_released(case)
@@ -319,38 +340,41 @@ impl Ledger {
             && case.visit.transferred.is_none()
             && report.moved_at().zip(judged_at).is_some_and(is_early)
         {
-            found.push(Found::observed(Difference::Visit, "it left before it was released"));
+            differences.push(Discrepancy::observed(
+                Difference::Visit,
+                "it left before it was released",
+            ));
         }
         if self.is_shortlanded(case) {
-            found.push(
+            differences.push(
                 match case
                     .reports
                     .iter()
                     .any(|one| one.report.kind == ReportKind::Shortlanded)
                 {
-                    true => Found::observed(Difference::Visit, "it left, and was reported as shortlanded"),
-                    false => Found::observed(
+                    true => Discrepancy::observed(Difference::Visit, "it left, and was reported as shortlanded"),
+                    false => Discrepancy::observed(
                         Difference::Undischarged,
                         "it left, and the discharge report of its call did not list it",
                     ),
                 },
             );
         }
-        let mut findings = self.findings_for(found, true);
-        findings.extend(self.unread_in(case, Some(&report.content), of_document));
-        let rules = self.matching_rules(case);
+        let mut findings = self.findings_for(differences, true);
+        findings.extend(self.unread_text_findings(case, Some(&report.content), document_findings));
+        let rules_before = self.matching_rules(case);
         self.log_report(request, case, report, findings);
         // No selection follows an exit, so the rules are applied here.
-        let now = self
+        let rules_after = self
             .cases
             .get(case.no)
             .map(|case| self.matching_rules(case))
             .unwrap_or_default();
         let selected = Vec::from_iter(case.targeting.selection.iter().flat_map(|one| one.rules()));
         let (equipment, no) = (&case.equipment, case.no);
-        if let Some(rule) = now
+        if let Some(rule) = rules_after
             .into_iter()
-            .find(|rule| !rules.contains(rule) && !selected.contains(rule))
+            .find(|rule| !rules_before.contains(rule) && !selected.contains(rule))
         {
             let detail = format!("the report of the exit of {equipment} matches {rule}; see {no}");
             self.log_before(
@@ -365,10 +389,10 @@ impl Ledger {
 
     /// Returns the alarm text for a container that leaves while the alarm for one of its refused documents is
     /// unacknowledged.
-    pub(in crate::ledger) fn unnoticed_refusal(&self, case: &Inspection) -> Option<String> {
+    pub(in crate::ledger) fn unacknowledged_refusal(&self, case: &Inspection) -> Option<String> {
         let alarm = AlarmKey::Refused(case.open_refusal()?.terminal.clone());
-        let is_unnoticed = self.alarms.get(&alarm).is_some_and(|one| one.acknowledged.is_none());
-        is_unnoticed.then(|| {
+        let is_unacknowledged = self.alarms.get(&alarm).is_some_and(|one| one.acknowledged.is_none());
+        is_unacknowledged.then(|| {
             format!(
                 "{} has left, and a document that names it was refused; see {} and {alarm}",
                 case.equipment, case.no
@@ -378,16 +402,19 @@ impl Ledger {
 }
 
 /// Returns a difference if a load that should leave by sea leaves through the gate.
-pub(super) fn by_land(routing: &Routing, report: &Report) -> Option<Found> {
+pub(super) fn land_exit_difference(routing: &Routing, report: &Report) -> Option<Discrepancy> {
     match routing
         .direction
         .filter(|_| report.kind == ReportKind::GateOut && !report.content.empty)?
     {
-        Direction::Transhipment => Some(Found::observed(
+        Direction::Transhipment => Some(Discrepancy::observed(
             Difference::Diversion,
             "it is a transhipment, and left by land",
         )),
-        Direction::Export => Some(Found::observed(Difference::Route, "it is an export, and left by land")),
+        Direction::Export => Some(Discrepancy::observed(
+            Difference::Route,
+            "it is an export, and left by land",
+        )),
         Direction::Import | Direction::RemainingOnBoard => None,
     }
 }
@@ -400,10 +427,11 @@ fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) ->
     let (before, after) = (seals(old), seals(new));
     let is_resealed = !before.is_empty() && !after.is_empty() && !after.iter().any(|seal| before.contains(seal));
     let same_time = match old.moved_at().zip(new.moved_at()) {
-        Some((one, other)) => one.0.abs_diff(other.0) <= SAME_MOVE_MS,
+        Some((one, other)) => one.0.abs_diff(other.0) <= SAME_MOVE_TOLERANCE_MS,
         None => now.is_some_and(|now| {
-            let is_copy = reference(&old.content) == reference(&new.content) && repeats(&new.content, &old.content);
-            is_copy || (old.content.same_cargo(&new.content) && now.millis_since(known.at) <= SEEN_AGAIN_MS)
+            let is_copy =
+                reference(&old.content) == reference(&new.content) && is_duplicate(&new.content, &old.content);
+            is_copy || (old.content.same_cargo(&new.content) && now.millis_since(known.at) <= DUPLICATE_EXIT_WINDOW_MS)
         }),
     };
     (old.kind, &old.terminal) == (new.kind, &new.terminal) && same_time && !is_resealed

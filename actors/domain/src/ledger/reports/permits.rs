@@ -13,7 +13,7 @@ use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::{Actor, Event};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::Inspection;
 use crate::screening::visit::TRANSIT_MAX_MS;
@@ -40,12 +40,12 @@ canonical!(struct StandingPermit { within_ms, by, at, reason });
 pub(super) struct Permits {
     standing: OrdMap<(TerminalId, TerminalId), StandingPermit>,
     /// The inspections whose unused permit has to be cancelled. Empty between commands.
-    overtaken: OrdSet<InspectionNo>,
+    to_cancel: OrdSet<InspectionNo>,
     /// The inspections whose permit was voided by a scan, until the cancellation is logged. Empty between commands.
     voided: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Permits { standing } besides { overtaken, voided });
+canonical!(struct Permits { standing } besides { to_cancel, voided });
 
 impl Ledger {
     /// Returns the standing permits, keyed by origin and destination.
@@ -65,7 +65,7 @@ impl Ledger {
             self.check_not_frozen()?;
         }
         let standing = &self.reconciliation.permits.standing;
-        let invalid = |field, why: String| refuse(RefusalReason::InvalidArgument, field, why);
+        let invalid = |field, detail: String| refuse(RefusalReason::InvalidArgument, field, detail);
         match (within_ms, standing.contains_key(&(from.clone(), to.clone()))) {
             _ if from == to => invalid("to", "a permit leads to another terminal".to_owned()),
             (None, false) => invalid(
@@ -92,16 +92,16 @@ impl Ledger {
 
     pub(super) fn evolve_standing_permit(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         actor: &Actor,
-        way: (TerminalId, TerminalId),
+        route: (TerminalId, TerminalId),
         within_ms: Option<u64>,
         reason: String,
     ) {
         let standing = &mut self.reconciliation.permits.standing;
         match (within_ms, actor) {
             (Some(within_ms), Actor::External { principal, .. }) => standing.insert(
-                way,
+                route,
                 StandingPermit {
                     within_ms,
                     by: principal.clone(),
@@ -109,7 +109,7 @@ impl Ledger {
                     reason,
                 },
             ),
-            _ => standing.remove(&way),
+            _ => standing.remove(&route),
         };
     }
 
@@ -120,9 +120,10 @@ impl Ledger {
         case: &Inspection,
         to: Option<&TerminalId>,
     ) -> Option<(&TerminalId, &StandingPermit)> {
-        let mut all = self.standing_permits();
-        let ((_, to), permit) = all.find(|((from, one), _)| *from == case.terminal && to.is_none_or(|to| to == one))?;
-        let sails = matches!(
+        let mut permits = self.standing_permits();
+        let ((_, to), permit) =
+            permits.find(|((from, one), _)| *from == case.terminal && to.is_none_or(|to| to == one))?;
+        let leaves_by_sea = matches!(
             case.routing().direction,
             Some(Direction::Transhipment | Direction::Export)
         );
@@ -130,7 +131,7 @@ impl Ledger {
             .release_gate(case)
             .iter()
             .all(|one| matches!(one, Blocker::Screening | Blocker::Scan | Blocker::ImageReview));
-        (sails
+        (leaves_by_sea
             && case.was_seen()
             && is_routine
             && !self.is_frozen()
@@ -180,12 +181,12 @@ impl Ledger {
         };
         let case = self.open_inspection(equipment)?;
         self.permit_under_standing(case, to)
-            .filter(|_| to.is_some() || !self.is_of_other_terminal(by, case))
+            .filter(|_| to.is_some() || !self.is_limited_to_other_terminals(by, case))
     }
 
     /// Marks an unused permit for cancellation, because a new reason to stop the container arose after it was issued.
-    pub(in crate::ledger) fn overtake_permit(&mut self, no: InspectionNo) {
-        self.reconciliation.permits.overtaken.insert(no);
+    pub(in crate::ledger) fn queue_permit_cancellation(&mut self, no: InspectionNo) {
+        self.reconciliation.permits.to_cancel.insert(no);
     }
 
     /// Returns whether `event` may void a permit without the terminals being notified. Must be called before the event
@@ -195,20 +196,20 @@ impl Ledger {
             self.reconciliation.permits.voided.remove(&no);
         }
         matches!(event, Event::ScanRecorded { .. } | Event::ImageReviewSettled { .. })
-            && self.holds(Rule::ScansCancelPermits)
+            && self.is_rule_active(Rule::ScansCancelPermits)
             && self.cases.get(no).is_some_and(|case| case.visit.permit.is_some())
     }
 
     /// Queues a cancellation to notify both terminals, if the event flagged by `track_permit` did void the permit.
-    pub(in crate::ledger) fn note_voided_permit(&mut self, no: InspectionNo) {
+    pub(in crate::ledger) fn cancel_permit_if_voided(&mut self, no: InspectionNo) {
         if self.cases.get(no).is_some_and(|case| case.visit.permit.is_none()) {
             self.reconciliation.permits.voided.insert(no);
-            self.overtake_permit(no);
+            self.queue_permit_cancellation(no);
         }
     }
 
-    pub(in crate::ledger) fn permit_entry_due(&mut self) -> Option<Event> {
-        while let Some(no) = self.reconciliation.permits.overtaken.get_min().copied() {
+    pub(in crate::ledger) fn next_permit_cancellation(&mut self) -> Option<Event> {
+        while let Some(no) = self.reconciliation.permits.to_cancel.get_min().copied() {
             let is_voided = self.reconciliation.permits.voided.contains(&no);
             if let Some(case) = self
                 .cases
@@ -222,7 +223,7 @@ impl Ledger {
                     reason,
                 });
             }
-            self.reconciliation.permits.overtaken.remove(&no);
+            self.reconciliation.permits.to_cancel.remove(&no);
         }
         None
     }

@@ -11,7 +11,7 @@ use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
-use crate::ledger::exits::{SEEN_AGAIN_MS, UNREPORTED_GATE, is_cleared};
+use crate::ledger::exits::{DUPLICATE_EXIT_WINDOW_MS, UNREPORTED_GATE_PREFIX, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
 use crate::screening::images::is_defective;
@@ -59,9 +59,9 @@ impl Releases {
 impl Ledger {
     /// Returns the inspection's load baseline, or `None` before cluster version 6.
     pub(in crate::ledger) fn baseline(&self, no: InspectionNo) -> Option<&Baseline> {
-        let own = self.reconciliation.releases.baselines.get(&no);
-        self.holds(Rule::ReleasesCoverOneLoad)
-            .then(|| own.map_or(Baseline::UNCHANGED, Arc::as_ref))
+        let stored = self.reconciliation.releases.baselines.get(&no);
+        self.is_rule_active(Rule::ReleasesCoverOneLoad)
+            .then(|| stored.map_or(Baseline::UNCHANGED, Arc::as_ref))
     }
 
     /// Returns when the open visit's early exit was reported, if it has one. That exit consumes any later release.
@@ -81,14 +81,16 @@ impl Ledger {
     /// Returns whether a container left without a release so recently that another exit report is a duplicate.
     pub(in crate::ledger) fn is_same_exit(&self, no: InspectionNo) -> bool {
         let exit = self.reconciliation.releases.early_exits.get(&no);
-        exit.is_some_and(|exit| !exit.is_back && self.now.millis_since(exit.at) <= SEEN_AGAIN_MS)
+        exit.is_some_and(|exit| !exit.is_back && self.now.millis_since(exit.at) <= DUPLICATE_EXIT_WINDOW_MS)
     }
 
     /// Initialises tracking from the current state of the open visits when cluster version 6 is activated.
     pub(in crate::ledger) fn start_tracking_releases(&mut self) {
-        let is_exit = |one: &Finding| one.code == FindingCode::LeftUnreleased && !one.detail.contains(UNREPORTED_GATE);
-        for case in Vec::from_iter(self.cases.from(InspectionNo(0)).cloned()) {
-            let baseline = self.known(&case).accept_all();
+        let is_exit = |finding: &Finding| {
+            finding.code == FindingCode::LeftUnreleased && !finding.detail.contains(UNREPORTED_GATE_PREFIX)
+        };
+        for case in Vec::from_iter(self.cases.iter_from(InspectionNo(0)).cloned()) {
+            let baseline = self.comparison_context(&case).accept_all();
             let releases = &mut self.reconciliation.releases;
             releases.set_baseline(case.no, baseline);
             if case.findings.iter().any(is_exit) {
@@ -106,9 +108,9 @@ impl Ledger {
 
     /// Updates the load baseline. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
-        let known = || Some(self.known(self.cases.get(no)?));
+        let known = || Some(self.comparison_context(self.cases.get(no)?));
         let baseline = match event {
-            _ if !self.holds(Rule::ReleasesCoverOneLoad) => None,
+            _ if !self.is_rule_active(Rule::ReleasesCoverOneLoad) => None,
             Event::Amended {
                 declaration, replaces, ..
             } if declaration.is_some() || replaces.is_some() => {
@@ -133,11 +135,13 @@ impl Ledger {
 
     /// Updates the early exit state. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
-        let is_tracked = self.holds(Rule::ExitsSpendReleases);
+        let is_tracked = self.is_rule_active(Rule::ExitsSpendReleases);
         let Releases {
             early_exits, changed, ..
         } = &mut self.reconciliation.releases;
-        if is_tracked && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE)) {
+        if is_tracked
+            && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE_PREFIX))
+        {
             early_exits.insert(
                 no,
                 EarlyExit {
@@ -170,9 +174,9 @@ impl Ledger {
         }
     }
 
-    pub(in crate::ledger) fn spent_release_entry_due(&mut self) -> Option<Event> {
+    pub(in crate::ledger) fn next_early_exit_closure(&mut self) -> Option<Event> {
         while let Some(no) = self.reconciliation.releases.changed.get_min().copied() {
-            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.end_if_spent(case)) {
+            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.close_if_left_early(case)) {
                 return due;
             }
             self.reconciliation.releases.changed.remove(&no);
@@ -181,12 +185,12 @@ impl Ledger {
     }
 
     /// Returns the event that closes the visit, if its container is now cleared but has already left.
-    pub(in crate::ledger) fn end_if_spent(&self, case: &Inspection) -> Option<Event> {
+    pub(in crate::ledger) fn close_if_left_early(&self, case: &Inspection) -> Option<Event> {
         let exit = self.reconciliation.releases.early_exits.get(&case.no)?;
-        let is_free =
+        let may_leave =
             matches!(case.stage, Stage::Released | Stage::Observed) && is_cleared(self, case) && !self.is_frozen();
-        let is_checked = exit.is_back && has_image_since(case, exit.at);
-        (is_free && !is_checked).then(|| Event::VisitClosed {
+        let was_rescanned = exit.is_back && has_image_since(case, exit.at);
+        (may_leave && !was_rescanned).then(|| Event::VisitClosed {
             inspection: case.no,
             equipment: case.equipment.clone(),
             closure: Closure::LeftEarly,
@@ -197,9 +201,10 @@ impl Ledger {
 
 fn has_image_since(case: &Inspection, since: Timestamp) -> bool {
     let is_image = |scan: &RecordedScan| {
-        let mut own = case.evidence.iter().filter(|one| one.pass == scan.pass);
-        own.any(|one| one.evidence.modality == Modality::Radiography && !is_defective(&one.evidence))
+        let mut pass_evidence = case.evidence.iter().filter(|recorded| recorded.pass == scan.pass);
+        pass_evidence
+            .any(|recorded| recorded.evidence.modality == Modality::Radiography && !is_defective(&recorded.evidence))
     };
     case.usable_scans()
-        .any(|one| one.at > since && one.scan.captured_at > since && is_image(one))
+        .any(|recorded| recorded.at > since && recorded.scan.captured_at > since && is_image(recorded))
 }

@@ -17,21 +17,21 @@ use crate::screening::visit::StopTarget;
 const CODE_MAX: usize = 5;
 /// The previous leader's progress is unknown, so a new leader rescreens this period around each watch-list import and
 /// before its own term.
-const MARGIN_MS: u64 = 3600 * 1000;
+const RESCREEN_MARGIN_MS: u64 = 3600 * 1000;
 /// Older watch-list imports do not trigger rescreening.
 const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 
 impl Ledger {
     /// Returns the periods whose departures a new leader must rescreen, in order. The last period is open-ended.
     pub fn rescreening_periods(&self, now: Timestamp) -> Vec<Range<Timestamp>> {
-        periods(self.watch_lists().map(|one| one.at).collect(), now)
+        periods(self.watch_lists().map(|import| import.at).collect(), now)
     }
 
     /// Returns the held bills to search for in party fields, each with the time of its hold. Empty before cluster
     /// version 5.
     pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
         self.stops().filter_map(|record| match &record.stop.key.target {
-            StopTarget::Bill(number) if self.reconciles() => Some((number, record.stop.at)),
+            StopTarget::Bill(number) if self.reconciles_reports() => Some((number, record.stop.at)),
             _ => None,
         })
     }
@@ -43,8 +43,8 @@ impl Ledger {
             .into_iter()
             .filter_map(|key| BillNo::new(&key).ok());
         let holds = numbers.flat_map(|number| self.holds_on_bill(&number));
-        let lacking = holds.filter(|key| case.visit.stops.iter().all(|stop| stop.key != **key));
-        Vec::from_iter(lacking.filter_map(|key| match &key.target {
+        let unlinked = holds.filter(|key| case.visit.stops.iter().all(|stop| stop.key != **key));
+        Vec::from_iter(unlinked.filter_map(|key| match &key.target {
             StopTarget::Bill(number) if !case.routing().has_bill(number) => Some(number.clone()),
             _ => None,
         }))
@@ -54,7 +54,7 @@ impl Ledger {
     /// duplicate document would appear to have different parties.
     pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
         let visit = match body {
-            _ if !self.reconciles() => None,
+            _ if !self.reconciles_reports() => None,
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
                 if self.is_filed_late(announcement) =>
@@ -81,10 +81,12 @@ impl Ledger {
 }
 
 fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
-    let before = |at: Timestamp| Timestamp(at.0.saturating_sub(MARGIN_MS));
+    let before = |at: Timestamp| Timestamp(at.0.saturating_sub(RESCREEN_MARGIN_MS));
     imports.retain(|at| *at < now && now.millis_since(*at) <= IMPORT_AGE_MAX_MS);
     imports.sort_unstable();
-    let around = imports.into_iter().map(|at| before(at)..at.plus_millis(MARGIN_MS));
+    let around = imports
+        .into_iter()
+        .map(|at| before(at)..at.plus_millis(RESCREEN_MARGIN_MS));
     around
         .chain(std::iter::once(before(now)..Timestamp(u64::MAX)))
         .collect()
@@ -95,8 +97,8 @@ impl PartyRole {
     /// names and text that contains a reference are stored, and never under a trader's role.
     pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
         let is_code = value.len() <= CODE_MAX && !value.contains(' ');
-        let is_kept = (role.is_some() && !is_code) || !references_in(value).is_empty();
-        is_kept.then(|| role.filter(|role| *role == Self::Carrier).unwrap_or(Self::Other))
+        let should_store = (role.is_some() && !is_code) || !references_in(value).is_empty();
+        should_store.then(|| role.filter(|role| *role == Self::Carrier).unwrap_or(Self::Other))
     }
 }
 
@@ -104,9 +106,9 @@ impl Manifest {
     /// Adds routine text as parties. Returns a finding that blocks the release if any text is on a watch list
     /// (`listed`) or exceeds the party limit.
     pub fn add_routine_text(&mut self, listed: Vec<Party>, others: Vec<Party>) -> Option<Finding> {
-        let room = PARTIES_MAX.saturating_sub(self.parties.len());
-        let stops = !listed.is_empty() || others.len() > room;
-        self.parties.extend(listed.into_iter().chain(others).take(room));
+        let capacity = PARTIES_MAX.saturating_sub(self.parties.len());
+        let stops = !listed.is_empty() || others.len() > capacity;
+        self.parties.extend(listed.into_iter().chain(others).take(capacity));
         // The sender can read this text, so it must not mention watch lists.
         let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
         stops.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
@@ -117,9 +119,11 @@ impl Finding {
     /// Adds this finding to a sender's findings. If the list is full, replaces an informational finding, so that the
     /// sender cannot crowd this one out.
     pub fn add_to(self, findings: &mut Vec<Self>) {
-        let stays = [FindingCode::TextUnread, FindingCode::Simulated];
-        let spare = findings.iter().rposition(|one| !stays.contains(&one.code));
-        match spare.filter(|_| findings.len() == FINDINGS_MAX) {
+        let protected_codes = [FindingCode::TextUnread, FindingCode::Simulated];
+        let replaceable = findings
+            .iter()
+            .rposition(|finding| !protected_codes.contains(&finding.code));
+        match replaceable.filter(|_| findings.len() == FINDINGS_MAX) {
             Some(at) => findings[at] = self,
             None if findings.len() < FINDINGS_MAX => findings.push(self),
             None => {}
@@ -134,8 +138,8 @@ mod tests {
     use crate::freight::manifest::Personal;
 
     #[test]
-    fn a_new_leader_repeats_the_hours_around_recent_imports_and_before_its_term() {
-        let hour = |count: u64| Timestamp(count * MARGIN_MS);
+    fn new_leader_rescreens_around_recent_imports_and_before_its_term() {
+        let hour = |count: u64| Timestamp(count * RESCREEN_MARGIN_MS);
         assert_eq!(
             periods(vec![hour(990), hour(100), hour(900)], hour(1000)),
             [
@@ -147,16 +151,16 @@ mod tests {
     }
 
     #[test]
-    fn names_and_references_are_kept_and_codes_and_instructions_are_not() {
+    fn stores_names_and_references_but_not_codes_or_instructions() {
         use PartyRole::{Agent, Carrier, Other};
-        for (role, value, kept) in [
+        for (role, value, expected) in [
             (Some(Carrier), "EXAMPLE LINE", Some(Carrier)),
             (Some(Agent), "EXAMPLE AGENCIES", Some(Other)),
             (Some(Carrier), "EXLU", None),
             (None, "stow with EXL2600124", Some(Other)),
             (None, "keep away from heat", None),
         ] {
-            assert_eq!(PartyRole::of_routine_text(role, value), kept, "{value}");
+            assert_eq!(PartyRole::of_routine_text(role, value), expected, "{value}");
         }
     }
 
@@ -176,10 +180,10 @@ mod tests {
 
     #[test]
     fn a_finding_never_displaces_unread_text() {
-        let of = |code| Finding::new(code, "goods", "");
-        let mut findings = vec![of(FindingCode::TextUnread); FINDINGS_MAX];
-        findings[3] = of(FindingCode::ElementUnused);
-        of(FindingCode::GoodsVague).add_to(&mut findings);
+        let finding = |code| Finding::new(code, "goods", "");
+        let mut findings = vec![finding(FindingCode::TextUnread); FINDINGS_MAX];
+        findings[3] = finding(FindingCode::ElementUnused);
+        finding(FindingCode::GoodsVague).add_to(&mut findings);
         assert_eq!(
             (findings.len(), findings[3].code),
             (FINDINGS_MAX, FindingCode::GoodsVague)

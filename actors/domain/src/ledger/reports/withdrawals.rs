@@ -15,7 +15,7 @@ use crate::log::event::{Actor, Event};
 use crate::log::outcome::Answer;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::ruling::WAITS_MS;
+use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::selection::{Channel, Controls, Ground, Selection};
 use crate::screening::visit::Cause;
 
@@ -38,7 +38,7 @@ impl Ledger {
     /// Returns the open inspections stopped by a find or watch list.
     pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases
-            .from(InspectionNo(0))
+            .iter_from(InspectionNo(0))
             .filter(move |case| is_stopped_by(case, cause))
     }
 
@@ -52,11 +52,11 @@ impl Ledger {
         let is_in_force = match &cause {
             Cause::List(name) => self
                 .check_unshared(name)
-                .map(|()| self.watch_lists().any(|one| one.list.name == *name))?,
+                .map(|()| self.watch_lists().any(|requested| requested.list.name == *name))?,
             Cause::Find(no) if self.cases.get(*no).is_some_and(|case| case.has_find()) => {
-                let why =
+                let detail =
                     format!("{no} still has its find; correct the examination record or reverse the seizure first");
-                return refuse(RefusalReason::WrongStage, "inspection", why);
+                return refuse(RefusalReason::WrongStage, "inspection", detail);
             }
             Cause::Find(no) => self.stops.has_find_of(*no),
             Cause::Scan(_) => false,
@@ -69,17 +69,17 @@ impl Ledger {
                 format!("{cause} is not in force, and stops no container"),
             );
         }
-        let Some((_, request)) = self.withdrawal_requests().find(|(one, _)| **one == cause) else {
-            let ends = self.now.plus_millis(WAITS_MS);
-            return Decision::answered(
+        let Some((_, request)) = self.withdrawal_requests().find(|(requested, _)| **requested == cause) else {
+            let ends = self.now.plus_millis(PENDING_RULING_TTL_MS);
+            return Decision::with_response(
                 Event::WithdrawalRequested { cause, reason, ends },
                 Answer::AwaitsOfficer,
             );
         };
         self.check_two_people(&request.by, by)?;
         if let Some(origin) = self.shared_origin(&request.by, by) {
-            let why = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+            let detail = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let (first, answer) = (
             request.by.clone(),
@@ -88,7 +88,7 @@ impl Ledger {
                 unchanged: 0,
             },
         );
-        Decision::answered(Event::CauseWithdrawn { cause, first, reason }, answer)
+        Decision::with_response(Event::CauseWithdrawn { cause, first, reason }, answer)
     }
 
     pub(super) fn request_withdrawal(&mut self, actor: &Actor, cause: Cause, reason: String, ends: Timestamp) {
@@ -111,8 +111,8 @@ impl Ledger {
 
     pub(super) fn evolve_withdrawal(&mut self, cause: Cause) {
         match &cause {
-            Cause::Find(no) => self.stops.forget_find(*no),
-            Cause::List(name) => self.forget_list(name),
+            Cause::Find(no) => self.stops.remove_finds_of(*no),
+            Cause::List(name) => self.delete_watch_list(name),
             Cause::Scan(_) => {}
         }
         self.recheck_agency_holds_where(|case| is_stopped_by(case, &cause));
@@ -121,7 +121,7 @@ impl Ledger {
     }
 
     /// Clears the withdrawal of `cause` and any pending request for it. Called on a new find or list version.
-    pub(in crate::ledger) fn reinstate(&mut self, cause: &Cause) {
+    pub(in crate::ledger) fn reinstate_cause(&mut self, cause: &Cause) {
         self.reconciliation.withdrawals.withdrawn.remove(cause);
         self.reconciliation.withdrawals.requests.remove(cause);
     }
@@ -131,15 +131,15 @@ impl Ledger {
     pub(in crate::ledger) fn check_not_withdrawn(&self, name: &ListName) -> Result<(), Refusal> {
         let mut selections = self
             .cases
-            .from(InspectionNo(0))
+            .iter_from(InspectionNo(0))
             .flat_map(|case| &case.targeting.selection);
         if self.is_withdrawn(&Cause::List(name.clone()))
-            && selections.any(|one| one.hits().any(|hit| hit.list == *name))
+            && selections.any(|selection| selection.hits().any(|hit| hit.list == *name))
         {
-            let why = format!(
+            let detail = format!(
                 "{name} was withdrawn, and containers that it stopped are still in the port; import it under another name"
             );
-            return refuse(RefusalReason::WrongStage, "name", why);
+            return refuse(RefusalReason::WrongStage, "name", detail);
         }
         Ok(())
     }
@@ -168,13 +168,13 @@ impl Ledger {
             // Keep the stage if another find on the container's bills replaces the withdrawn one.
             _ if self.find_entry_for(&after).is_some() || !is_selected || case.awaited(self.now).is_some() => None,
             Some(selection) if is_changeable(case) => {
-                let seen = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+                let inspected = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
                 let held = targeting.examination_due || targeting.is_on_hold();
-                Some(self.first_stage(&after, selection.needs_lane(), targeting.review_due || seen, held))
+                Some(self.stage_for_controls(&after, selection.needs_lane(), targeting.review_due || inspected, held))
             }
             _ => {
-                let (open, approved) = (Vec::from_iter(after.causes()), self.was_approved(case));
-                match open[..] {
+                let (blockers, approved) = (Vec::from_iter(after.blocker_counts()), self.was_approved(case));
+                match blockers[..] {
                     [(Blocker::ImageReview, _)] if approved && case.stage == Stage::Held => Some(Stage::UnderReview),
                     _ => (self.release_gate(&after) == [Blocker::Decision] && approved).then_some(Stage::Released),
                 }
@@ -192,7 +192,9 @@ impl Ledger {
     /// Returns the controls that the remaining grounds require, or `None` if one of those grounds may also require the
     /// document check.
     fn controls_without_withdrawn(&self, case: &Inspection, selection: &Selection) -> Option<Controls> {
-        let mut scan = case.stage.lane().is_some() || case.conclusion.is_some() || self.owes_scan(case, selection);
+        let mut scan = case.stage.lane().is_some()
+            || case.conclusion.is_some()
+            || self.documents_or_budget_require_scan(case, selection);
         for ground in &selection.grounds {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
@@ -217,7 +219,7 @@ fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
                     .visit
                     .related_find
                     .as_ref()
-                    .is_some_and(|one| one.inspection == *no)
+                    .is_some_and(|find| find.inspection == *no)
         }
         Cause::Scan(_) => false,
         Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),

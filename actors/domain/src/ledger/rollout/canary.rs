@@ -18,7 +18,7 @@ use crate::sensing::evidence::Evidence;
 
 /// A canary is stopped after this many consecutive unassessed containers, because each blocks its lane until the
 /// timeout.
-const UNASSESSED_MAX: u32 = 5;
+const MAX_CONSECUTIVE_UNASSESSED: u32 = 5;
 
 impl Ledger {
     /// Whether a container belongs to the canary, is ready for its conclusion, and is not assessed yet.
@@ -29,7 +29,7 @@ impl Ledger {
         let assessment = case.rollout.assessment.as_ref();
         run.canary
             .as_ref()
-            .is_some_and(|one| one.takes_from(run.started.entry, case, &self.lanes_to_conclude_on(case)))
+            .is_some_and(|one| one.takes_on_lanes(run.started.entry, case, &self.measuring_lanes_if_ready(case)))
             && assessment.is_none_or(|one| one.run != run.started.entry)
             && self
                 .second_look_due(case, active, &self.verdict_of(case, active))
@@ -38,15 +38,18 @@ impl Ledger {
 
     /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
     /// assessed.
-    fn lanes_to_conclude_on(&self, case: &Inspection) -> Vec<LaneId> {
+    fn measuring_lanes_if_ready(&self, case: &Inspection) -> Vec<LaneId> {
         if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
-        } else if self.holds(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
+        } else if self.is_rule_active(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
             // The stored readings of a shared image can show the whole trailer, which a replay would compare with one manifest.
-            if case.weighed_scans().any(|one| one.scan.containers > 1) {
+            if case.weighed_scans().any(|attached| attached.scan.containers > 1) {
                 return Vec::new();
             }
-            Vec::from_iter(case.weighed_scans().filter_map(|one| self.lane_of_scan(&one.scan)))
+            Vec::from_iter(
+                case.weighed_scans()
+                    .filter_map(|attached| self.lane_of_scan(&attached.scan)),
+            )
         } else {
             Vec::new()
         }
@@ -57,13 +60,13 @@ impl Ledger {
     pub fn deciding_policy(&self, case: &Inspection) -> Option<(Digest, &Policy)> {
         let (digest, active) = self.policy()?;
         let assessment = case.rollout.assessment.as_ref();
-        let Some(run) = assessment.and_then(|one| self.run_of(one.run).ok()) else {
+        let Some(run) = assessment.and_then(|one| self.active_run(one.run).ok()) else {
             return Some((digest, active));
         };
         let candidate = self.policies.get(&run.policy)?;
         let proposed = self.verdict_of(&case.as_judged_by(run.policy), candidate);
-        let lenient = case.overrules(active, &self.verdict_of(case, active), &proposed);
-        Some(match mutant!(CanaryLowersNuclear, false, lenient) {
+        let active_overrules = case.active_overrides_canary(active, &self.verdict_of(case, active), &proposed);
+        Some(match mutant!(CanaryLowersNuclear, false, active_overrules) {
             true => (digest, active),
             false => (run.policy, candidate),
         })
@@ -76,16 +79,16 @@ impl Ledger {
         pass: PassNo,
         evidence: &[Evidence],
     ) -> Result<Decision, Refusal> {
-        let (run, case) = (self.run_of(run)?, self.known_inspection(no)?);
+        let (run, case) = (self.active_run(run)?, self.known_inspection(no)?);
         if case.passes != pass || !self.awaits_assessment(case) {
-            let why = format!("pass {pass} of {no} does not wait for the canary");
-            return Err(Refusal::new(RefusalReason::StalePlan, "inspection", why));
+            let detail = format!("pass {pass} of {no} does not wait for the canary");
+            return Err(Refusal::new(RefusalReason::StalePlan, "inspection", detail));
         }
-        for (index, one) in evidence.iter().enumerate() {
-            check_reinterpreted(case, one, &evidence[..index])?;
+        for (index, item) in evidence.iter().enumerate() {
+            check_reinterpreted(case, item, &evidence[..index])?;
         }
         let ((_, active), (_, candidate)) = (self.policy_in_force()?, self.candidate(run.policy)?);
-        let entry = case.evidence.last().map_or(run.started.entry, |one| one.entry);
+        let entry = case.evidence.last().map_or(run.started.entry, |item| item.entry);
         let verdict = self.verdict_of(&case.with_evidence(evidence, entry, self.now), candidate);
         Decision::event(Event::CanaryAssessed {
             run: run.started.entry,
@@ -106,10 +109,12 @@ impl Ledger {
     /// failing to assess containers.
     pub fn rollback_due(&self) -> Option<Event> {
         let run = self.rollout.running()?;
-        if run.unassessed >= UNASSESSED_MAX {
+        if run.unassessed >= MAX_CONSECUTIVE_UNASSESSED {
             return Some(Event::RolloutStopped {
                 policy: run.policy,
-                reason: format!("{UNASSESSED_MAX} containers in a row were not assessed in time; check its models"),
+                reason: format!(
+                    "{MAX_CONSECUTIVE_UNASSESSED} containers in a row were not assessed in time; check its models"
+                ),
             });
         }
         Some(Event::CanaryRolledBack {
@@ -123,26 +128,29 @@ impl Ledger {
 
 /// Validates reinterpreted evidence. A candidate's models may weigh the same readings differently, but must not change
 /// their origin or age, or drop a finding about their authenticity (P7).
-fn check_reinterpreted(case: &Inspection, one: &Evidence, before: &[Evidence]) -> Result<(), Refusal> {
-    one.check().map_err(|error| invalid("evidence", &error))?;
-    let refuse = |why| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", why));
-    let same_source = |other: &Evidence| other.readings == one.readings;
-    if before.iter().any(|it| it.modality == one.modality && same_source(it)) {
+fn check_reinterpreted(case: &Inspection, item: &Evidence, earlier_items: &[Evidence]) -> Result<(), Refusal> {
+    item.check().map_err(|error| invalid("evidence", &error))?;
+    let refuse = |detail| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", detail));
+    let same_source = |other: &Evidence| other.readings == item.readings;
+    if earlier_items
+        .iter()
+        .any(|earlier| earlier.modality == item.modality && same_source(earlier))
+    {
         return refuse("it has the same piece twice");
     }
-    let Some(recorded) = case.position_of(one).map(|at| &case.evidence[at].evidence) else {
+    let Some(recorded) = case.position_of(item).map(|at| &case.evidence[at].evidence) else {
         return match case.evidence_at(&case.evidence_set()).into_iter().any(same_source) {
             true => Ok(()),
             false => refuse("it does not come from the recorded readings"),
         };
     };
-    let mut doubts = recorded
+    let mut delivery_findings = recorded
         .findings
         .iter()
         .filter(|noted| noted.finding.code.is_about_delivery());
-    if (one.digest, one.captured_at) != (recorded.digest, recorded.captured_at) {
+    if (item.digest, item.captured_at) != (recorded.digest, recorded.captured_at) {
         refuse("it does not come from the recorded readings")
-    } else if !doubts.all(|doubt| one.findings.contains(doubt)) {
+    } else if !delivery_findings.all(|finding| item.findings.contains(finding)) {
         refuse("it drops a finding about refused or missing readings")
     } else {
         Ok(())

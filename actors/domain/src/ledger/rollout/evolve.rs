@@ -7,7 +7,7 @@ use crate::base::id::{Digest, InspectionNo};
 use crate::cluster::alarm::{AlarmKey, RolloutAlarm};
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::rollout::{Comparison, Evaluation, Side};
 
@@ -15,7 +15,7 @@ use crate::screening::rollout::{Comparison, Evaluation, Side};
 const CANDIDATES_MAX: usize = 64;
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_rollout(&mut self, spot: Spot, actor: Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_rollout(&mut self, spot: LogPosition, actor: Actor, event: Event) {
         match event {
             Event::LaneModeSet {
                 lane,
@@ -24,12 +24,12 @@ impl Ledger {
             } => {
                 self.rollout.observing.insert(lane, spot.entry);
                 if self.closed > 0 || self.cases.len() > 0 {
-                    let what = format!("made {lane} observe-only, because {reason}");
-                    self.raise_about(AlarmKey::Observing(lane), spot, &actor, &what);
+                    let action = format!("made {lane} observe-only, because {reason}");
+                    self.raise_alarm_for_action(AlarmKey::Observing(lane), spot, &actor, &action);
                 }
             }
             Event::LaneModeSet { lane, .. } => drop(self.rollout.observing.remove(&lane)),
-            Event::PolicyProposed { policy, evaluation } => self.keep_candidate(spot, policy, evaluation),
+            Event::PolicyProposed { policy, evaluation } => self.store_candidate(spot, policy, evaluation),
             Event::PolicyApproved { policy, reason } => {
                 let Actor::External { principal, .. } = &actor else {
                     return;
@@ -47,8 +47,8 @@ impl Ledger {
             Event::RolloutRequirementsSet { requirements, reason } => {
                 let before = std::mem::replace(&mut self.rollout.requirements, requirements);
                 if requirements.lowers(&before) {
-                    let what = format!("lowered the checkpoints for new policies, because {reason}");
-                    self.raise_about(AlarmKey::Rollout(RolloutAlarm::Checkpoints), spot, &actor, &what);
+                    let action = format!("lowered the checkpoints for new policies, because {reason}");
+                    self.raise_alarm_for_action(AlarmKey::Rollout(RolloutAlarm::Checkpoints), spot, &actor, &action);
                 }
             }
             Event::RolloutStarted { policy, canary, reason } => {
@@ -69,10 +69,10 @@ impl Ledger {
                 self.end_canary(spot, policy, Ending::Stopped, reason);
             }
             Event::RolloutStopped { reason, .. } => self.end_run(Ending::Stopped, &Activation::at(spot, actor, reason)),
-            Event::ShadowCompared { comparisons, .. } => comparisons.iter().for_each(|one| self.count(one)),
+            Event::ShadowCompared { comparisons, .. } => comparisons.iter().for_each(|one| self.tally_comparison(one)),
             Event::CanaryAssessed { ref comparison, .. } => {
-                self.count(comparison);
-                self.follow(spot, comparison.inspection, &actor, event);
+                self.tally_comparison(comparison);
+                self.apply_to_inspection(spot, comparison.inspection, &actor, event);
             }
             Event::CanaryRolledBack {
                 policy,
@@ -85,20 +85,26 @@ impl Ledger {
     }
 
     /// Raises an alarm that the person who caused it cannot close.
-    pub(in crate::ledger) fn raise_about(&mut self, key: AlarmKey, spot: Spot, actor: &Actor, what: &str) {
+    pub(in crate::ledger) fn raise_alarm_for_action(
+        &mut self,
+        key: AlarmKey,
+        spot: LogPosition,
+        actor: &Actor,
+        action: &str,
+    ) {
         if let Actor::External { principal, .. } = actor {
             self.forget_unless_renewed(&key);
-            self.raise(key.clone(), spot.entry, spot.at, format!("{principal} {what}"));
-            self.involve(key, &[principal]);
+            self.raise(key.clone(), spot.entry, spot.at, format!("{principal} {action}"));
+            self.mark_involved(key, &[principal]);
         }
     }
 
-    fn keep_candidate(&mut self, spot: Spot, policy: Arc<Policy>, evaluation: Option<Evaluation>) {
+    fn store_candidate(&mut self, spot: LogPosition, policy: Arc<Policy>, evaluation: Option<Evaluation>) {
         let digest = policy.digest();
         self.policies.insert(digest, policy);
         let running = self.rollout.running().map(|run| run.policy);
         let candidates = &mut self.rollout.candidates;
-        let known = candidates.remove(&digest);
+        let previous = candidates.remove(&digest);
         let idle = candidates.iter().filter(|(digest, _)| Some(**digest) != running);
         let oldest = idle.min_by_key(|(_, one)| one.entry).map(|(digest, _)| *digest);
         if let Some(oldest) = oldest.filter(|_| candidates.len() >= CANDIDATES_MAX) {
@@ -107,16 +113,16 @@ impl Ledger {
         let candidate = Candidate {
             entry: spot.entry,
             evaluation,
-            shadow_ms: known.as_ref().map_or(0, |one| one.shadow_ms),
-            shadow_containers: known.as_ref().map_or(0, |one| one.shadow_containers),
-            fairness: known.and_then(|one| one.fairness),
+            shadow_ms: previous.as_ref().map_or(0, |one| one.shadow_ms),
+            shadow_containers: previous.as_ref().map_or(0, |one| one.shadow_containers),
+            fairness: previous.and_then(|one| one.fairness),
             // Earlier approvals applied to a different evaluation.
             approvals: Vec::new(),
         };
         candidates.insert(digest, candidate);
     }
 
-    fn count(&mut self, comparison: &Comparison) {
+    fn tally_comparison(&mut self, comparison: &Comparison) {
         let Some(run) = &mut self.rollout.run else { return };
         run.tally.add(comparison);
         run.unassessed = 0;
@@ -133,7 +139,7 @@ impl Ledger {
     }
 
     /// Updates the run's counters if a canary container is being concluded without an assessment.
-    pub(in crate::ledger) fn note_unassessed(&mut self, no: InspectionNo) {
+    pub(in crate::ledger) fn count_if_unassessed(&mut self, no: InspectionNo) {
         if self.rollout.running().is_some()
             && self.cases.get(no).is_some_and(|case| self.awaits_assessment(case))
             && let Some(run) = &mut self.rollout.run
@@ -143,7 +149,7 @@ impl Ledger {
         }
     }
 
-    fn roll_back(&mut self, spot: Spot, policy: Digest, side: Side, (held, containers): (u64, u64)) {
+    fn roll_back(&mut self, spot: LogPosition, policy: Digest, side: Side, (held, containers): (u64, u64)) {
         let Some(canary) = self.rollout.running().and_then(|run| run.canary.as_ref()) else {
             return;
         };
@@ -155,7 +161,7 @@ impl Ledger {
         self.end_canary(spot, policy, Ending::RolledBack(side), reason);
     }
 
-    fn end_canary(&mut self, spot: Spot, policy: Digest, ending: Ending, reason: String) {
+    fn end_canary(&mut self, spot: LogPosition, policy: Digest, ending: Ending, reason: String) {
         let name = self.policies.get(&policy).map_or("", |policy| &policy.name);
         let detail = format!("the canary of policy {name} was rolled back: {reason}");
         let key = AlarmKey::Rollout(RolloutAlarm::Canary);
@@ -177,16 +183,16 @@ impl Ledger {
         self.rollout.candidates.remove(&activated);
     }
 
-    fn end_run(&mut self, ending: Ending, by: &Activation) {
+    fn end_run(&mut self, ending: Ending, ended_by: &Activation) {
         let Some(policy) = self.rollout.running().map(|run| run.policy) else {
             return;
         };
-        let shadow_ms = self.rollout.shadow_ms(&policy, by.at);
+        let shadow_ms = self.rollout.shadow_ms(&policy, ended_by.at);
         if let Some(candidate) = self.rollout.candidates.get_mut(&policy) {
             candidate.shadow_ms = shadow_ms;
         }
         if let Some(run) = &mut self.rollout.run {
-            run.ended = Some((ending, by.clone()));
+            run.ended = Some((ending, ended_by.clone()));
         }
     }
 }

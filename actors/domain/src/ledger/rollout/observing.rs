@@ -18,12 +18,16 @@ impl Inspection {
     /// Whether `verdict` flags the container because of sensor measurements, rather than only documents or missing
     /// evidence.
     pub(in crate::ledger) fn is_suspected_by(&self, verdict: &Verdict) -> bool {
-        let measured = || self.evidence.iter().filter(|one| one.evidence.modality.is_measured());
-        let mut objections = verdict.reasons.iter().filter(|reason| reason.tier() > Tier::Release);
-        objections.any(|reason| match reason {
+        let measured = || {
+            self.evidence
+                .iter()
+                .filter(|record| record.evidence.modality.is_measured())
+        };
+        let mut hold_reasons = verdict.reasons.iter().filter(|reason| reason.tier() > Tier::Release);
+        hold_reasons.any(|reason| match reason {
             Reason::Score { .. } => measured().next().is_some(),
             Reason::Found { code, .. } => measured()
-                .flat_map(|one| &one.evidence.findings)
+                .flat_map(|record| &record.evidence.findings)
                 .any(|noted| noted.finding.code == *code),
             _ => false,
         })
@@ -35,7 +39,7 @@ impl Inspection {
             && self
                 .conclusion
                 .as_ref()
-                .is_some_and(|one| self.is_suspected_by(&one.verdict))
+                .is_some_and(|conclusion| self.is_suspected_by(&conclusion.verdict))
     }
 }
 
@@ -49,22 +53,22 @@ impl Ledger {
     ///
     /// A hold, an unmet release condition or a rescan is binding on any lane, or a driver could evade it by choosing
     /// the lane (P15). An unread image is not binding, because it can be reviewed later.
-    pub(in crate::ledger) fn only_observes(&self, case: &Inspection) -> bool {
+    pub(in crate::ledger) fn is_conclusion_advisory(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
-        let binding = binding || (self.holds(Rule::ReleasesAreGated) && case.needs_more_than_analyst());
+        let binding = binding || (self.is_rule_active(Rule::ReleasesAreGated) && case.needs_more_than_analyst());
         if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
             return false;
         }
         let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
-        if self.holds(Rule::ScannersBelongToLanes) {
+        if self.is_rule_active(Rule::ScannersBelongToLanes) {
             // One enforcing lane makes the conclusion binding, or a driver could evade it by also passing an
             // observe-only lane.
             let mut lanes = case
                 .scans
                 .iter()
-                .filter(|one| !one.detached)
-                .map(|one| self.lane_of_scan(&one.scan));
+                .filter(|attached| !attached.detached)
+                .map(|attached| self.lane_of_scan(&attached.scan));
             if !lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane))) {
                 return false;
             } else if pass_lane.is_none() && case.usable_scans().next().is_some() {
@@ -86,7 +90,7 @@ impl Ledger {
     /// decide them afterwards. These are the containers that the lane scanned, or all in its terminal if it is the last
     /// observe-only lane there.
     pub fn reviewed_on_enforcement(&self, lane: LaneId) -> Vec<&Inspection> {
-        let applies = self.holds(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
+        let applies = self.is_rule_active(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
         let Some(spec) = self.lane(lane).filter(|_| applies).map(|one| &one.spec) else {
             return Vec::new();
         };
@@ -133,10 +137,10 @@ impl Ledger {
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
         let mut scans = case.scans.iter().filter(|one| !one.detached);
-        let only_scan_is_open = || {
-            let gate = self.release_gate(case);
-            (gate.contains(&SuspiciousScan) || gate.contains(&UploadedScan) || case.has_suspicious_conclusion())
-                && gate.iter().all(|one| {
+        let blocked_only_by_scan = || {
+            let blockers = self.release_gate(case);
+            (blockers.contains(&SuspiciousScan) || blockers.contains(&UploadedScan) || case.has_suspicious_conclusion())
+                && blockers.iter().all(|one| {
                     matches!(
                         one,
                         SuspiciousScan | UploadedScan | ImageReview | UnreleasedExit | Blocker::Decision
@@ -149,13 +153,15 @@ impl Ledger {
             both.is_some_and(|(since, conclusion)| *since < conclusion.entry)
         };
         let was_pass_observed = || {
-            let of_pass = case.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
-            of_pass.filter_map(|one| one.evidence.readings.as_ref()).all(|range| {
-                self.lanes()
-                    .any(|(id, lane)| lane.spec.device(&range.device).is_some() && observed_at_conclusion(id))
-            })
+            let pass_evidence = case.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
+            pass_evidence
+                .filter_map(|one| one.evidence.readings.as_ref())
+                .all(|range| {
+                    self.lanes()
+                        .any(|(id, lane)| lane.spec.device(&range.device).is_some() && observed_at_conclusion(id))
+                })
         };
-        self.holds(Rule::ObservedExitsAreExpected)
+        self.is_rule_active(Rule::ObservedExitsAreExpected)
             && !self.is_frozen()
             && (case.passes.0 == 0 || (case.passes.0 == 1 && case.pass_complete && was_pass_observed()))
             && (!case.left_unreleased() || self.is_same_exit(case.no))
@@ -164,14 +170,14 @@ impl Ledger {
             && (case.pass_complete || case.usable_scans().next().is_some())
             && !case.image_reviews.iter().any(|one| one.is_adverse())
             && scans.all(|one| self.lane_of_scan(&one.scan).is_some_and(observed_at_conclusion))
-            && only_scan_is_open()
+            && blocked_only_by_scan()
     }
 
     pub(super) fn set_lane_mode(&self, lane: LaneId, observe_only: bool, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         self.known_lane(lane)?;
         match self.is_observe_only(lane) == observe_only {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::LaneModeSet {
                 lane,
                 observe_only,

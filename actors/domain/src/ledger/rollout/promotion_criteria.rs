@@ -67,22 +67,25 @@ impl Ledger {
     /// approval counts.
     pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<Checkpoint> {
         let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
-        let ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
+        let remaining_ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
         let compared = candidate.map_or(0, |one| one.shadow_containers);
         let containers = required.shadow_containers.saturating_sub(compared);
-        let own = by.map(|by| self.origins_of(by)).unwrap_or_default();
+        let caller_origins = by.map(|by| self.origins_of(by)).unwrap_or_default();
         let mut approvals = candidate.iter().flat_map(|one| &one.approvals);
-        let approved = approvals.any(|(_, origins)| !origins.iter().any(|origin| own.contains(origin)));
+        let approved = approvals.any(|(_, origins)| !origins.iter().any(|origin| caller_origins.contains(origin)));
         let evaluated = candidate.is_some_and(|one| one.evaluation.is_some());
-        let (wanted, check) = (required.fairness_containers, candidate.and_then(|one| one.fairness));
+        let (min_containers, check) = (required.fairness_containers, candidate.and_then(|one| one.fairness));
         let (checked, disparities) = check.map_or((0, 0), |one| (one.containers, one.disparities));
         [
             (required.evaluation && !evaluated, Checkpoint::Evaluation),
-            (ms > 0, Checkpoint::ShadowTime(ms)),
+            (remaining_ms > 0, Checkpoint::ShadowTime(remaining_ms)),
             (containers > 0, Checkpoint::ShadowContainers(containers)),
             (required.second_approver && !approved, Checkpoint::SecondApprover),
-            (checked < wanted, Checkpoint::FairnessCheck(wanted)),
-            (wanted > 0 && disparities > 0, Checkpoint::Disparities(disparities)),
+            (checked < min_containers, Checkpoint::FairnessCheck(min_containers)),
+            (
+                min_containers > 0 && disparities > 0,
+                Checkpoint::Disparities(disparities),
+            ),
         ]
         .into_iter()
         .filter_map(|(unmet, checkpoint)| unmet.then_some(checkpoint))
@@ -97,18 +100,20 @@ impl Ledger {
             return Ok(());
         }
         let unmet: Vec<_> = unmet.iter().map(ToString::to_string).collect();
-        let why = format!("policy {} still needs {}", policy.name, unmet.join(", "));
-        Err(Refusal::new(RefusalReason::CheckpointUnmet, "policy", why))
+        let detail = format!("policy {} still needs {}", policy.name, unmet.join(", "));
+        Err(Refusal::new(RefusalReason::CheckpointUnmet, "policy", detail))
     }
 
     /// Returns the candidates that are due for a fairness check, each with its shadow container count. A check is due
     /// when the count reaches the required number, and again each time it grows by 10%.
     pub fn due_fairness_checks(&self) -> impl Iterator<Item = (Digest, u64)> {
-        let wanted = self.rollout.requirements.fairness_containers;
+        let min_containers = self.rollout.requirements.fairness_containers;
         self.rollout.candidates.iter().filter_map(move |(digest, candidate)| {
-            let enough = candidate.fairness.filter(|check| check.containers >= wanted);
-            let next = enough.map_or(wanted, |check| check.containers + check.containers.div_ceil(10));
-            (wanted > 0 && candidate.shadow_containers >= next).then_some((*digest, candidate.shadow_containers))
+            let sufficient_check = candidate.fairness.filter(|check| check.containers >= min_containers);
+            let next_due =
+                sufficient_check.map_or(min_containers, |check| check.containers + check.containers.div_ceil(10));
+            (min_containers > 0 && candidate.shadow_containers >= next_due)
+                .then_some((*digest, candidate.shadow_containers))
         })
     }
 
@@ -117,17 +122,17 @@ impl Ledger {
     pub(in crate::ledger) fn record_fairness(&self, policy: Digest, check: FairnessCheck) -> Result<Decision, Refusal> {
         let (candidate, _) = self.candidate(policy)?;
         if check.containers > candidate.shadow_containers {
-            let why = format!(
+            let detail = format!(
                 "the candidate has judged only {} containers in shadow",
                 candidate.shadow_containers
             );
-            return Err(Refusal::new(RefusalReason::StalePlan, "check.containers", why));
+            return Err(Refusal::new(RefusalReason::StalePlan, "check.containers", detail));
         }
         match candidate
             .fairness
-            .is_some_and(|known| known.containers >= check.containers)
+            .is_some_and(|stored| stored.containers >= check.containers)
         {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::FairnessChecked { policy, check }),
         }
     }
@@ -150,9 +155,9 @@ impl Ledger {
         evaluation.as_ref().map(check_evaluation).transpose()?;
         self.check_models(&policy)?;
         let digest = policy.digest();
-        let known = |one: &Candidate| evaluation.is_none() || one.evaluation == evaluation;
-        if self.policy == Some(digest) || self.rollout.candidates.get(&digest).is_some_and(known) {
-            return Decision::nothing_new(Answer::Done);
+        let is_unchanged = |candidate: &Candidate| evaluation.is_none() || candidate.evaluation == evaluation;
+        if self.policy == Some(digest) || self.rollout.candidates.get(&digest).is_some_and(is_unchanged) {
+            return Decision::no_change(Answer::Done);
         }
         Decision::event(Event::PolicyProposed { policy, evaluation })
     }
@@ -161,19 +166,23 @@ impl Ledger {
         check_reason(&reason)?;
         let approvals = &self.candidate(policy)?.0.approvals;
         if approvals.iter().any(|(_, origins)| *origins == self.origins_of(by)) {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         if approvals.len() >= APPROVALS_MAX {
-            let why = format!("the policy has {APPROVALS_MAX} approvals already");
-            return Err(Refusal::new(RefusalReason::TooMany, "sha256", why));
+            let detail = format!("the policy has {APPROVALS_MAX} approvals already");
+            return Err(Refusal::new(RefusalReason::TooMany, "sha256", detail));
         }
         Decision::event(Event::PolicyApproved { policy, reason })
     }
 
-    pub(super) fn require(&self, requirements: Requirements, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn set_rollout_requirements(
+        &self,
+        requirements: Requirements,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         match self.rollout.requirements == requirements {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::RolloutRequirementsSet { requirements, reason }),
         }
     }
@@ -182,19 +191,19 @@ impl Ledger {
         match (self.rollout.candidates.get(&digest), self.policies.get(&digest)) {
             (Some(candidate), Some(policy)) => Ok((candidate, policy)),
             (_, Some(policy)) if self.policy == Some(digest) => {
-                let why = format!("policy {} is already active; name another one", policy.name);
-                Err(Refusal::new(RefusalReason::InvalidArgument, "sha256", why))
+                let detail = format!("policy {} is already active; name another one", policy.name);
+                Err(Refusal::new(RefusalReason::InvalidArgument, "sha256", detail))
             }
             _ => {
-                let why = format!("no candidate has the digest {digest}; add it first: `policy propose`");
-                Err(Refusal::new(RefusalReason::UnknownPolicy, "sha256", why))
+                let detail = format!("no candidate has the digest {digest}; add it first: `policy propose`");
+                Err(Refusal::new(RefusalReason::UnknownPolicy, "sha256", detail))
             }
         }
     }
 }
 
 fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
-    let (field, why) = if evaluation.honest == 0 {
+    let (field, detail) = if evaluation.honest == 0 {
         ("honest", "an evaluation needs at least one honest container")
     } else if evaluation.held > evaluation.honest {
         ("held", "more honest containers are held than were tested")
@@ -206,5 +215,5 @@ fn check_evaluation(evaluation: &Evaluation) -> Result<(), Refusal> {
         return Ok(());
     };
     let field = format!("evaluation.{field}");
-    Err(Refusal::new(RefusalReason::InvalidArgument, field, why))
+    Err(Refusal::new(RefusalReason::InvalidArgument, field, detail))
 }

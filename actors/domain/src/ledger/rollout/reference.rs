@@ -7,7 +7,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::rollout::{REFERENCE_RESULTS_MAX, ReferenceResult};
 
-pub(super) fn event(result: &ReferenceResult) -> Event {
+pub(super) fn result_event(result: &ReferenceResult) -> Event {
     Event::ReferenceResultRecorded {
         inspection: result.inspection,
         equipment: result.equipment.clone(),
@@ -19,8 +19,8 @@ impl Ledger {
     /// Validates all results, and returns the event of the last. [`Self::events_before_rollout`] supplies the others.
     pub(super) fn record_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
         let Some(last) = results.last().filter(|_| results.len() <= REFERENCE_RESULTS_MAX) else {
-            let why = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");
-            return refuse(RefusalReason::InvalidArgument, "results", why);
+            let detail = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");
+            return refuse(RefusalReason::InvalidArgument, "results", detail);
         };
         for result in results {
             let is_valid = match self.cases.get(result.inspection) {
@@ -28,10 +28,10 @@ impl Ledger {
                 None => result.inspection.0 < self.number.0,
             };
             if !is_valid {
-                let why = format!("{} is not a visit of {}", result.inspection, result.equipment);
-                return refuse(RefusalReason::InvalidArgument, "results", why);
+                let detail = format!("{} is not a visit of {}", result.inspection, result.equipment);
+                return refuse(RefusalReason::InvalidArgument, "results", detail);
             }
         }
-        Decision::event(event(last))
+        Decision::event(result_event(last))
     }
 }

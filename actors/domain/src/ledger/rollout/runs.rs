@@ -33,14 +33,14 @@ impl Ledger {
         match self.rollout.running() {
             Some(run) if run.policy != digest => {
                 let other = self.policies.get(&run.policy).map_or("", |policy| &policy.name);
-                let why = format!("policy {other} is being rolled out; end that first: `policy stop`");
-                return Err(Refusal::new(RefusalReason::RolloutRunning, "sha256", why));
+                let detail = format!("policy {other} is being rolled out; end that first: `policy stop`");
+                return Err(Refusal::new(RefusalReason::RolloutRunning, "sha256", detail));
             }
-            Some(run) if run.canary == canary => return Decision::nothing_new(Answer::Done),
+            Some(run) if run.canary == canary => return Decision::no_change(Answer::Done),
             _ => {}
         }
         if canary.is_some() {
-            self.check_lanes_can(policy)?;
+            self.check_lanes_support(policy)?;
             self.check_promotion_criteria(by, policy)?;
         }
         Decision::event(Event::RolloutStarted {
@@ -51,7 +51,7 @@ impl Ledger {
     }
 
     fn check_canary(&self, canary: &Canary) -> Result<(), Refusal> {
-        let invalid = |field, why| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
+        let invalid = |field, detail| Err(Refusal::new(RefusalReason::InvalidArgument, field, detail));
         if !(1..=CERTAIN_PPM).contains(&canary.share_ppm) {
             return invalid("canary.share_ppm", "the share must be above 0 and at most 100 %");
         }
@@ -67,7 +67,7 @@ impl Ledger {
     pub(super) fn stop_run(&self, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         match self.rollout.running() {
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
             Some(run) => Decision::event(Event::RolloutStopped {
                 policy: run.policy,
                 reason,
@@ -76,7 +76,7 @@ impl Ledger {
     }
 
     /// Returns the run that started at entry `started`. Fails if that run is no longer active.
-    pub(super) fn run_of(&self, started: EntryNo) -> Result<&Run, Refusal> {
+    pub(super) fn active_run(&self, started: EntryNo) -> Result<&Run, Refusal> {
         let run = self.rollout.running().filter(|run| run.started.entry == started);
         run.ok_or_else(|| Refusal::new(RefusalReason::StalePlan, "run", "this run has ended"))
     }
@@ -88,16 +88,16 @@ impl Ledger {
         run: EntryNo,
         comparisons: &[Comparison],
     ) -> Result<Decision, Refusal> {
-        let run = self.run_of(run)?;
+        let run = self.active_run(run)?;
         let ascending = comparisons.is_sorted_by(|a, b| a.entry < b.entry);
         if run.canary.is_some() || !ascending || !(1..=COMPARISONS_MAX).contains(&comparisons.len()) {
-            let why =
+            let detail =
                 format!("a shadow run records 1 to {COMPARISONS_MAX} comparisons at a time, in the order of the log");
-            return Err(Refusal::new(RefusalReason::InvalidArgument, "comparisons", why));
+            return Err(Refusal::new(RefusalReason::InvalidArgument, "comparisons", detail));
         }
-        if comparisons.iter().any(|one| one.entry < run.cursor) {
-            let why = format!("the conclusions before entry {} are already compared", run.cursor);
-            return Err(Refusal::new(RefusalReason::StalePlan, "comparisons", why));
+        if comparisons.iter().any(|comparison| comparison.entry < run.cursor) {
+            let detail = format!("the conclusions before entry {} are already compared", run.cursor);
+            return Err(Refusal::new(RefusalReason::StalePlan, "comparisons", detail));
         }
         Decision::event(Event::ShadowCompared {
             policy: run.policy,

@@ -22,13 +22,13 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::scans::{EARLY_MAX_MS, RecordedScan};
+use crate::screening::scans::{MAX_SCAN_LEAD_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
 use crate::sensing::scan::Scan;
 
 /// Containers with a similar number are blocked only while the scan has fewer candidates than this. Mentioned
 /// containers are always blocked.
-const STOPPED_MAX: usize = 5;
+const BLOCKED_CANDIDATES_MAX: usize = 5;
 /// The maximum number of tracked scans. On overflow the oldest is evicted, and its candidates need an officer's
 /// release.
 const UNASSIGNED_MAX: usize = 1_000;
@@ -65,7 +65,7 @@ pub(in crate::ledger) enum CandidateCheck {
 }
 
 impl CandidateCheck {
-    pub(in crate::ledger) fn of(event: &Event) -> Option<Self> {
+    pub(in crate::ledger) fn for_event(event: &Event) -> Option<Self> {
         Some(match *event {
             Event::ScanRecorded { inspection, .. } | Event::ImageReviewSettled { inspection, .. } => {
                 Self::Scanned(inspection)
@@ -84,14 +84,14 @@ impl CandidateCheck {
 
 impl UnassignedScan {
     /// Returns `None` if the scan gives no reason to block a container.
-    fn of(case: &Inspection, recorded: &RecordedScan) -> Option<Self> {
+    fn from_recorded(case: &Inspection, recorded: &RecordedScan) -> Option<Self> {
         let scan = &recorded.scan;
-        let is_read_suspicious = case.image_reviews.iter().any(|review| {
+        let flagged_by_analyst = case.image_reviews.iter().any(|review| {
             review.task.source == ImageSource::Scan(scan.id) && review.outcome == Some(ImageVerdict::Suspicious)
         });
-        let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload()) || is_read_suspicious;
-        let stops = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_nearby_alarm();
-        stops.then(|| Self {
+        let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload()) || flagged_by_analyst;
+        let is_blocking = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_nearby_alarm();
+        is_blocking.then(|| Self {
             scan: Arc::clone(scan),
             is_suspicious,
             stopped: Vec::new(),
@@ -99,17 +99,17 @@ impl UnassignedScan {
     }
 
     fn notice(&self, (source, id): UnassignedKey, distance: usize) -> Arc<Scan> {
-        let what = if self.is_suspicious {
+        let subject = if self.is_suspicious {
             "a suspicious scan"
         } else {
             "a damaged record"
         };
-        let link = if distance == 0 {
+        let relation = if distance == 0 {
             "that mentions this container"
         } else {
             "with a similar number"
         };
-        let detail = format!("{source} has {what} {link}; assign it there");
+        let detail = format!("{source} has {subject} {relation}; assign it there");
         let finding = Finding::new(FindingCode::ScanUnassigned, "record", detail);
         Arc::new(notice_of(&self.scan, id, vec![finding]))
     }
@@ -118,7 +118,7 @@ impl UnassignedScan {
 impl Ledger {
     /// Queues the notices that an event adds or removes.
     pub(in crate::ledger) fn check_candidates(&mut self, check: Option<CandidateCheck>) {
-        match check.filter(|_| self.holds(Rule::CandidatesAreStopped)) {
+        match check.filter(|_| self.is_rule_active(Rule::CandidatesAreStopped)) {
             Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
             Some(CandidateCheck::Announced(no)) => {
                 for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
@@ -129,22 +129,25 @@ impl Ledger {
                         .and_then(|case| self.candidate_distance(unassigned, case))
                         && self.cases.get(key.0).is_some_and(|source| source.is_unidentified())
                     {
-                        self.stop_candidate(*key, no, distance);
+                        self.block_candidate(*key, no, distance);
                     }
                 }
             }
             Some(CandidateCheck::Detached(no, id)) => {
                 for (key, unassigned) in self.unassigned_of(no) {
                     // The record may have been rewritten with another image.
-                    let has_moved = self.scans.slots_of(id).any(|(_, slot)| slot.shows(&unassigned.scan));
+                    let has_moved = self
+                        .scans
+                        .slots_of(id)
+                        .any(|(_, slot)| slot.matches_scan(&unassigned.scan));
                     if unassigned.scan.id == id && (has_moved || !unassigned.is_suspicious) {
-                        self.free_candidates(key, &unassigned);
+                        self.unblock_candidates(key, &unassigned);
                     }
                 }
             }
             Some(CandidateCheck::Identified(no)) => {
                 for (key, unassigned) in self.unassigned_of(no) {
-                    self.free_candidates(key, &unassigned);
+                    self.unblock_candidates(key, &unassigned);
                 }
             }
             Some(CandidateCheck::Closed(no)) => {
@@ -158,8 +161,8 @@ impl Ledger {
 
     /// Whether a scan of `source` has blocked containers, but `assigned_to` is not among them.
     pub(super) fn frees_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
-        let mut each = self.unassigned_of(source).into_iter().map(|(_, one)| one.stopped);
-        each.any(|stopped| !stopped.is_empty() && !stopped.contains(&assigned_to))
+        let mut blocked_per_scan = self.unassigned_of(source).into_iter().map(|(_, one)| one.stopped);
+        blocked_per_scan.any(|stopped| !stopped.is_empty() && !stopped.contains(&assigned_to))
     }
 
     fn unassigned_of(&self, source: InspectionNo) -> Vec<(UnassignedKey, UnassignedScan)> {
@@ -172,10 +175,14 @@ impl Ledger {
         let Some(source) = self.cases.get(no).filter(|case| case.is_unidentified()).cloned() else {
             return;
         };
-        for unassigned in source.scans.iter().filter_map(|one| UnassignedScan::of(&source, one)) {
+        for unassigned in source
+            .scans
+            .iter()
+            .filter_map(|one| UnassignedScan::from_recorded(&source, one))
+        {
             // A change in suspicion or mentioned numbers yields a new notice, which also blocks candidates that were
             // released in the meantime.
-            let mentioned = Vec::from_iter(unassigned.scan.mentioned());
+            let mentioned = Vec::from_iter(unassigned.scan.mentioned_numbers());
             let id = Digest::of(&to_bytes(&(
                 (no, unassigned.scan.id),
                 (unassigned.is_suspicious, mentioned),
@@ -183,7 +190,7 @@ impl Ledger {
             if self.scans.traffic.unassigned.contains_key(&(no, id)) {
                 continue;
             }
-            let mut ranked = Vec::from_iter(self.cases.from(InspectionNo(0)).filter_map(|case| {
+            let mut ranked = Vec::from_iter(self.cases.iter_from(InspectionNo(0)).filter_map(|case| {
                 Some((
                     self.candidate_distance(&unassigned, case)?,
                     case.terminal != source.terminal,
@@ -193,7 +200,7 @@ impl Ledger {
             ranked.sort_unstable();
             insert_bounded(&mut self.scans.traffic.unassigned, (no, id), unassigned, UNASSIGNED_MAX);
             for (distance, _, candidate) in ranked {
-                self.stop_candidate((no, id), candidate, distance);
+                self.block_candidate((no, id), candidate, distance);
             }
         }
     }
@@ -202,7 +209,7 @@ impl Ledger {
     fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
         let scan = &unassigned.scan;
         let distance = scan.distance_to(&case.equipment);
-        let may_be_in_port = || case.was_seen() || case.ready_at.millis_since(scan.captured_at) <= EARLY_MAX_MS;
+        let may_be_in_port = || case.was_seen() || case.ready_at.millis_since(scan.captured_at) <= MAX_SCAN_LEAD_MS;
         let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_MAX } else { 0 }
             && !case.is_unannounced()
             && (distance == 0 || may_be_in_port())
@@ -211,11 +218,11 @@ impl Ledger {
         is_candidate.then_some(distance)
     }
 
-    fn stop_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, distance: usize) {
+    fn block_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, distance: usize) {
         let traffic = &mut self.scans.traffic;
         if let Some(unassigned) = traffic.unassigned.get_mut(&key)
             && !unassigned.stopped.contains(&candidate)
-            && (distance == 0 || unassigned.stopped.len() < STOPPED_MAX)
+            && (distance == 0 || unassigned.stopped.len() < BLOCKED_CANDIDATES_MAX)
         {
             unassigned.stopped.push(candidate);
             traffic
@@ -224,7 +231,7 @@ impl Ledger {
         }
     }
 
-    fn free_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
+    fn unblock_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
         let stopped = &unassigned.stopped;
         // A join to a visit outside the candidates contradicts the scanned number, so it is too unreliable to unblock
         // them.

@@ -21,38 +21,42 @@ use crate::screening::scans::RecordedScan;
 impl Inspection {
     /// Returns the indices of the conclusion's evidence, plus that of later scans accepted by `is_eligible`. A rescan
     /// replaces all earlier measurements.
-    pub(super) fn completed_evidence_set(&self, counts: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
+    pub(super) fn completed_evidence_set(&self, is_eligible: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
         let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|one| &one.evidence).copied());
-        set.retain(|at| !self.awaits_rescan() || self.evidence[*at as usize].pass == PassNo(0));
-        let is_sound = |at: &u32| !self.is_defective_image(self.evidence[*at as usize].evidence.digest);
-        set.retain(is_sound);
+        set.retain(|index| !self.awaits_rescan() || self.evidence[*index as usize].pass == PassNo(0));
+        let is_intact = |index: &u32| !self.is_defective_image(self.evidence[*index as usize].evidence.digest);
+        set.retain(is_intact);
         let mut set = self.supplemented(
             set,
             self.scans
                 .iter()
-                .filter(|one| self.flaw_of(one).is_none() && counts(one)),
+                .filter(|one| self.flaw_of(one).is_none() && is_eligible(one)),
         );
-        set.retain(is_sound);
+        set.retain(is_intact);
         set
     }
 }
 
 impl Ledger {
-    pub(super) fn is_from_enforcing_lane(&self, one: &RecordedScan) -> bool {
-        one.scan.origin.lane().is_none_or(|lane| !self.is_observe_only(lane))
+    pub(super) fn is_from_enforcing_lane(&self, recorded: &RecordedScan) -> bool {
+        recorded
+            .scan
+            .origin
+            .lane()
+            .is_none_or(|lane| !self.is_observe_only(lane))
     }
 
     pub(in crate::ledger) fn order_rescan(&self, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
         if case.awaits_rescan() {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         } else if case.is_simulated() || case.scans.len() >= SCANS_MAX || case.evidence.len() >= EVIDENCE_MAX {
-            let why = format!("{} cannot take another scan; refer it for an examination", case.no);
-            return refuse(RefusalReason::WrongStage, "inspection", why);
+            let detail = format!("{} cannot take another scan; refer it for an examination", case.no);
+            return refuse(RefusalReason::WrongStage, "inspection", detail);
         } else if case.awaited(self.now).is_some() {
             // A rescan order would discard the pending ruling, and a clean rescan could then release the container
             // (P15).
-            let why = format!("a ruling on {} awaits another officer; decide that first", case.no);
-            return refuse(RefusalReason::ControlOutstanding, "inspection", why);
+            let detail = format!("a ruling on {} awaits another officer; decide that first", case.no);
+            return refuse(RefusalReason::ControlOutstanding, "inspection", detail);
         }
         Decision::event(Event::RescanOrdered {
             inspection: case.no,
@@ -64,8 +68,10 @@ impl Ledger {
     /// Queues an inspection for [`Self::completion_entry_due`] before a scan is added to it. Skips cases with a pending
     /// ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
-        let is_with_officers = |case: &Inspection| case.awaited(self.now).is_some() && !case.awaits_rescan();
-        if self.holds(Rule::EvidenceIsAwaited) && self.cases.get(no).is_some_and(|case| !is_with_officers(case)) {
+        let has_pending_ruling = |case: &Inspection| case.awaited(self.now).is_some() && !case.awaits_rescan();
+        if self.is_rule_active(Rule::EvidenceIsAwaited)
+            && self.cases.get(no).is_some_and(|case| !has_pending_ruling(case))
+        {
             self.scans.traffic.completion_checks.insert(no);
         }
     }
@@ -86,7 +92,7 @@ impl Ledger {
     pub(in crate::ledger) fn completion_entry_due(&mut self) -> Option<Event> {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {
             if let due @ Some(_) =
-                self.completion_of(no, &self.charts.adrift(), |scan| self.is_from_enforcing_lane(scan))
+                self.completion_event(no, &self.charts.drifting(), |scan| self.is_from_enforcing_lane(scan))
                 && self.cases.get(no).is_none_or(|case| !self.is_rescan_partial(case))
             {
                 return due;
@@ -105,7 +111,9 @@ impl Ledger {
         if !self.is_rescan_partial(case) {
             return None;
         }
-        self.completion_of(case.no, &self.charts.adrift(), |scan| self.is_from_enforcing_lane(scan))
+        self.completion_event(case.no, &self.charts.drifting(), |scan| {
+            self.is_from_enforcing_lane(scan)
+        })
     }
 
     /// Whether a fusion shard should propose `CompleteRescan` at `now`.
@@ -126,27 +134,29 @@ impl Ledger {
 
     /// Returns the `EvidenceCompleted` event if the container was waiting for evidence and the scans accepted by
     /// `is_eligible` now supply all of it.
-    pub(in crate::ledger) fn completion_of(
+    pub(in crate::ledger) fn completion_event(
         &self,
         no: InspectionNo,
         drifting: &[ChartKey],
-        counts: impl Fn(&RecordedScan) -> bool,
+        is_eligible: impl Fn(&RecordedScan) -> bool,
     ) -> Option<Event> {
         let case = self
             .cases
             .get(no)
             .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
-        let ((digest, active), positions) = (self.policy()?, case.completed_evidence_set(counts));
+        let ((digest, active), positions) = (self.policy()?, case.completed_evidence_set(is_eligible));
         let evidence = case.evidence_at(&positions);
-        let has = |sensor| evidence.iter().any(|one| one.modality == sensor);
+        let has_sensor = |sensor| evidence.iter().any(|one| one.modality == sensor);
         let mut policy = case.policy_for(active).into_owned();
         let is_complete = if case.awaits_rescan() {
-            let further = Vec::from_iter(active.required.iter().filter(|one| !policy.required.contains(one)));
-            policy.required.extend(further.into_iter().cloned());
-            evidence.iter().any(|one| one.modality.is_measured()) && case.rescan_sensors(active).into_iter().all(has)
+            let extra_requirements =
+                Vec::from_iter(active.required.iter().filter(|one| !policy.required.contains(one)));
+            policy.required.extend(extra_requirements.into_iter().cloned());
+            evidence.iter().any(|one| one.modality.is_measured())
+                && case.rescan_sensors(active).into_iter().all(has_sensor)
         } else {
             let mut reasons = case.conclusion.iter().flat_map(|one| &one.verdict.reasons);
-            reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } if !has(*modality)))
+            reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } if !has_sensor(*modality)))
         };
         if !is_complete {
             return None;
@@ -160,7 +170,9 @@ impl Ledger {
             policy: digest,
             evidence: positions,
             verdict,
-            released: after.stage == Stage::UnderReview && after.causes().next().is_none() && self.was_approved(&after),
+            released: after.stage == Stage::UnderReview
+                && after.blocker_counts().next().is_none()
+                && self.was_approved(&after),
         })
     }
 }

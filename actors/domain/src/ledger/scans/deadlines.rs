@@ -20,7 +20,7 @@ const DEADLINE_MS: u64 = 5 * 60 * 1000;
 /// The deadline while a gateway is catching up.
 const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
 /// Delivery time allowed for a gateway that sends no heartbeats, in addition to its scanner's offset and window.
-const DELIVERY_MS: u64 = 60_000;
+const DEFAULT_DELIVERY_MS: u64 = 60_000;
 
 /// A container's latest drive-through.
 #[derive(Clone, Copy)]
@@ -66,21 +66,26 @@ impl Ledger {
     /// This is the case after the deadline if each missing sensor is on the lane that scanned the container, or is
     /// down. It is also the case if an officer has referred the container for examination and no open lane can scan it.
     pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
-        let waits = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
+        let is_waiting = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
         let is_referred = case.stage == Stage::Queued && case.is_referred_for_examination();
-        if !waits || (case.scans.is_empty() && !is_referred) || !self.holds(Rule::EvidenceIsAwaited) {
+        if !is_waiting || (case.scans.is_empty() && !is_referred) || !self.is_rule_active(Rule::EvidenceIsAwaited) {
             return false;
         }
         let Some((_, policy)) = self.policy().filter(|_| !self.awaits_documents(case)) else {
             return false;
         };
         let missing = self.sensors_outstanding(case, policy);
-        let is_everywhere = |sensor: &Modality, is_out: &dyn Fn(&Lane) -> bool| {
+        let is_unavailable_everywhere = |sensor: &Modality, is_out_of_service: &dyn Fn(&Lane) -> bool| {
             let lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-            let mut able = lanes.filter(|lane| self.lane_has(lane, &[*sensor])).peekable();
-            able.peek().is_some() && able.all(|lane| is_out(lane) || self.is_sensor_down(lane, sensor))
+            let mut equipped_lanes = lanes.filter(|lane| self.lane_has_sensors(lane, &[*sensor])).peekable();
+            equipped_lanes.peek().is_some()
+                && equipped_lanes.all(|lane| is_out_of_service(lane) || self.is_sensor_down(lane, sensor))
         };
-        if is_referred && missing.iter().any(|sensor| is_everywhere(sensor, &|lane| !lane.open)) {
+        if is_referred
+            && missing
+                .iter()
+                .any(|sensor| is_unavailable_everywhere(sensor, &|lane| !lane.open))
+        {
             return true;
         }
         let is_partly_measured = case
@@ -88,12 +93,14 @@ impl Ledger {
             .iter()
             .any(|need| need.is_measured() && !missing.contains(need));
         let is_overdue = |pass: LatestPass| {
-            let was_passed =
-                |sensor: &Modality| self.lane(pass.lane).is_some_and(|lane| self.lane_has(lane, &[*sensor]));
+            let is_on_pass_lane = |sensor: &Modality| {
+                self.lane(pass.lane)
+                    .is_some_and(|lane| self.lane_has_sensors(lane, &[*sensor]))
+            };
             now.millis_since(pass.received_at) >= DEADLINE_MS
                 && missing
                     .iter()
-                    .all(|sensor| was_passed(sensor) || is_everywhere(sensor, &|_| false))
+                    .all(|sensor| is_on_pass_lane(sensor) || is_unavailable_everywhere(sensor, &|_| false))
         };
         is_partly_measured && !missing.is_empty() && self.latest_pass(case).is_some_and(is_overdue)
     }
@@ -104,7 +111,7 @@ impl Ledger {
             .scanners_of(lane.spec.id)
             .filter(|scanner| scanner.provides(sensor));
         !lane.spec.modalities().contains(sensor)
-            && scanners.all(|scanner| self.alarms.stands(&AlarmKey::Scanner(scanner.spec.id.clone())))
+            && scanners.all(|scanner| self.alarms.is_raised(&AlarmKey::Scanner(scanner.spec.id.clone())))
     }
 
     /// Whether a fusion shard should propose a conclusion or a rescan for a container at `now`.
@@ -121,7 +128,7 @@ impl Ledger {
                     && self
                         .policy()
                         .is_some_and(|(_, policy)| case.passes.0 >= policy.passes_max))
-                    || self.gave_up_second_look(case, now)
+                    || self.should_abandon_rescan(case, now)
                     || self.is_satisfied_by_scans(case)
                     || self.is_evidence_overdue(case, now)
             }
@@ -135,10 +142,10 @@ impl Ledger {
     /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious already.
     pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
         if self.has_record_in_inbox(case.no)
-            || (self.holds(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
+            || (self.is_rule_active(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
         {
             return true;
-        } else if !self.holds(Rule::EvidenceIsAwaited)
+        } else if !self.is_rule_active(Rule::EvidenceIsAwaited)
             || case.is_simulated()
             || (case.second_look.is_some() && case.is_before_pass() && !self.is_satisfied_by_scans(case))
         {
@@ -155,7 +162,7 @@ impl Ledger {
         if case.suspicion() == Tier::Release && is_being_joined() {
             return true;
         }
-        self.silent_scanners(case, pass).any(|scanner| {
+        self.scanners_without_record(case, pass).any(|scanner| {
             let is_required = self
                 .sensors_outstanding(case, policy)
                 .iter()
@@ -172,24 +179,29 @@ impl Ledger {
     /// state.
     pub(super) fn lacks_record_of_pass(&self, case: &Inspection) -> bool {
         self.latest_pass(case)
-            .is_some_and(|pass| self.silent_scanners(case, pass).next().is_some())
+            .is_some_and(|pass| self.scanners_without_record(case, pass).next().is_some())
     }
 
-    fn silent_scanners<'a>(&'a self, case: &'a Inspection, pass: LatestPass) -> impl Iterator<Item = &'a Scanner> {
+    fn scanners_without_record<'a>(
+        &'a self,
+        case: &'a Inspection,
+        pass: LatestPass,
+    ) -> impl Iterator<Item = &'a Scanner> {
         self.scanners_of(pass.lane).filter(move |scanner| {
-            !case.scans.iter().any(|one| {
-                one.scan.origin.scanner() == Some(&scanner.spec.id)
-                    && one.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS
-                    && !one.before_referral
-                    && !one.scan.is_nearby_alarm()
+            !case.scans.iter().any(|recorded| {
+                recorded.scan.origin.scanner() == Some(&scanner.spec.id)
+                    && recorded.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS
+                    && !recorded.before_referral
+                    && !recorded.scan.is_nearby_alarm()
             })
         })
     }
 
     fn wait_ms(&self, scanner: &Scanner, pass: LatestPass, until_deadline: bool, now: Timestamp) -> u64 {
         let PassTiming { offset_ms, window_ms } = scanner.timing();
-        let usual_ms =
-            offset_ms.max(0).unsigned_abs() + window_ms + scanner.heartbeat_validity_ms().unwrap_or(DELIVERY_MS);
+        let usual_ms = offset_ms.max(0).unsigned_abs()
+            + window_ms
+            + scanner.heartbeat_validity_ms().unwrap_or(DEFAULT_DELIVERY_MS);
         let is_working = self.scanner_state(scanner, now) == ScannerState::Ok;
         let is_behind = scanner
             .delivered_until()

@@ -12,20 +12,20 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::images::views_of;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{Flaw, ScanResult};
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{Origin, Scan, differences};
+use crate::sensing::scan::{Origin, Scan, edit_distance};
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_scanner(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_scanner(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         match &event {
             Event::ScannerDefined { spec } => {
                 self.scans.define(spec.clone(), spot.at);
-                self.note_scanner_change(None);
+                self.schedule_lane_check(None);
             }
             Event::ScannerInstalled {
                 spec,
@@ -40,10 +40,10 @@ impl Ledger {
                 self.recheck_deferred_rescans();
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove(scanner);
-                self.alarms.forget(&AlarmKey::Scanner(scanner.clone()));
-                self.note_scanner_change(lane);
+                self.alarms.remove(&AlarmKey::Scanner(scanner.clone()));
+                self.schedule_lane_check(lane);
                 if lane.is_some() {
-                    self.forget_charts();
+                    self.prune_charts();
                 }
             }
             Event::RecordReceived {
@@ -59,11 +59,11 @@ impl Ledger {
                     .push((*inspection, equipment), scan, numbers, spot.at);
                 // A manual upload does not prove that the scanner's connection works.
                 match scan.uploader() {
-                    Some(_) => self.note_upload(scan, spot.at),
-                    None => self.scans.note_delivery(scan, spot.at),
+                    Some(_) => self.record_upload(scan, spot.at),
+                    None => self.scans.record_delivery(scan, spot.at),
                 }
-                self.note_same_plate(scan, same_plate);
-                self.follow(spot, *inspection, actor, event);
+                self.store_plate_links(scan, same_plate);
+                self.apply_to_inspection(spot, *inspection, actor, event);
             }
             Event::ScanRecorded {
                 inspection,
@@ -85,55 +85,56 @@ impl Ledger {
                     .lane()
                     .filter(|_| is_by_lane && scan.origin.scanner().is_none());
                 let part = is_by_lane.then(|| self.scans.traffic.inbox.take(scan)).flatten();
-                self.note_image(
+                self.queue_scan_review(
                     spot,
                     (no, equipment),
                     scan,
                     (&analysis.evidence[..], result.verdict.scores),
                 );
-                let known = self.cases.get(no).and_then(|case| case.scan(scan.id));
-                let new = scan
+                let existing = self.cases.get(no).and_then(|case| case.scan(scan.id));
+                let new_scan = scan
                     .origin
                     .scanner()
-                    .filter(|_| known.is_none())
+                    .filter(|_| existing.is_none())
                     .map(|scanner| (scanner.clone(), scan.id));
-                let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
+                let suspicion_rose = result.suspicion > existing.map_or(Tier::Release, |existing| existing.suspicion);
                 let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
-                let radiates = rises && (has_portal || scan.is_nearby_alarm()) && !scan.is_candidate_notice();
+                let needs_radiation_alarm =
+                    suspicion_rose && (has_portal || scan.is_nearby_alarm()) && !scan.is_candidate_notice();
                 // A joined record was matched using the lane's sightings, so it must not become a sighting itself.
                 let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
                 let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));
                 match &scan.origin {
                     Origin::Lane(_) if is_by_lane => {
-                        self.mark_devices(&analysis.evidence);
+                        self.advance_device_marks(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
-                            self.raise_late(spot, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
                         }
                     }
                     Origin::LaneScanner { lane, .. } if is_by_lane && part.is_none() => {
                         if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
-                            self.raise_late(spot, no, equipment, "a suspicious scan");
+                            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
                         }
                         self.scans
                             .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
-                        self.note_join(*lane, no, scan);
+                        self.track_join(*lane, no, scan);
                     }
                     _ if is_by_lane || matches!(actor, Actor::External { .. }) => {
-                        self.alert(spot, actor, (no, equipment), scan, result);
+                        self.raise_scan_alarms(spot, actor, (no, equipment), scan, result);
                         if !is_by_lane {
-                            self.scans.note_delivery(scan, spot.at);
+                            self.scans.record_delivery(scan, spot.at);
                         }
-                        self.scans.count(scan, &analysis.evidence, spot.at);
+                        self.scans.update_statistics(scan, &analysis.evidence, spot.at);
                         // A clean portal record that needs no officer may be resubmitted with a container number after
                         // its visit has lapsed. Do not index it as an original, or the resubmission would look like a
                         // copy.
                         let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());
-                        let will_lapse = self.holds(Rule::AlarmsAreJoined)
+                        let will_lapse = self.is_rule_active(Rule::AlarmsAreJoined)
                             && is_unidentified
                             && matches!(result.stage, Some(Stage::Announced | Stage::Profiled));
-                        let is_no_original = result.copy_of.is_some() || will_lapse;
+                        let omit_fingerprint = result.copy_of.is_some() || will_lapse;
                         self.scans
-                            .insert(scan, (no, equipment), result.verdict.tier, is_no_original);
+                            .insert(scan, (no, equipment), result.verdict.tier, omit_fingerprint);
                     }
                     _ => {}
                 }
@@ -141,16 +142,16 @@ impl Ledger {
                     self.finish_part(part, scan);
                 }
                 self.recheck_completion(no);
-                self.follow(spot, no, actor, event);
-                self.note_at_barrier(live_lane, no);
-                if let Some((scanner, id)) = new {
+                self.apply_to_inspection(spot, no, actor, event);
+                self.record_at_barrier(live_lane, no);
+                if let Some((scanner, id)) = new_scan {
                     self.alert_if_misconfigured(spot, scanner, no, id);
                 }
-                if radiates {
+                if needs_radiation_alarm {
                     self.raise_radiation_alarm(spot, no);
                 }
                 if let Some((equipment, scan)) = to_match {
-                    self.note_scan(spot, (no, &equipment), &scan);
+                    self.track_scan(spot, (no, &equipment), &scan);
                 }
             }
             &Event::ScanDetached {
@@ -161,34 +162,39 @@ impl Ledger {
                 ..
             } => {
                 if stage.is_none() {
-                    self.raise_late(spot, inspection, equipment, "a correction that takes a scan from it");
+                    self.raise_late_alarm(spot, inspection, equipment, "a correction that takes a scan from it");
                 }
                 self.scans.detach(scan, inspection);
-                self.alert_if_ownerless(spot, inspection, scan);
-                let known = self
+                self.alert_if_orphaned(spot, inspection, scan);
+                let existing = self
                     .cases
                     .get(inspection)
                     .and_then(|case| case.scan(scan))
                     .map(|one| &*one.scan);
                 // Joins that relied on the detached record are no longer supported by it.
-                if let Some(known) = known.filter(|known| !known.is_joined())
-                    && let Some(lane) = known.origin.lane()
+                if let Some(existing) = existing.filter(|existing| !existing.is_joined())
+                    && let Some(lane) = existing.origin.lane()
                 {
-                    self.recheck_joins(lane, self.timing_of(known).lane_time(known.captured_at));
+                    self.recheck_joins(lane, self.timing_of(existing).lane_time(existing.captured_at));
                 }
-                self.follow(spot, inspection, actor, event);
+                self.apply_to_inspection(spot, inspection, actor, event);
             }
             events_outside!(Scanner) => {}
         }
     }
 
     /// Raises an alarm if retracting a join leaves an image or a suspicious record without any container or case.
-    fn alert_if_ownerless(&mut self, spot: Spot, no: InspectionNo, id: Digest) {
-        let Some((case, one)) = self.cases.get(no).and_then(|case| Some((case, case.scan(id)?))) else {
+    fn alert_if_orphaned(&mut self, spot: LogPosition, no: InspectionNo, id: Digest) {
+        let Some((case, recorded)) = self.cases.get(no).and_then(|case| Some((case, case.scan(id)?))) else {
             return;
         };
-        let matters = one.verdict.tier > Tier::Release || !views_of(case.scan_evidence(one)).is_empty();
-        if let Some(scanner) = one.scan.origin.scanner().filter(|_| matters && one.scan.is_joined())
+        let needs_attention =
+            recorded.verdict.tier > Tier::Release || !views_of(case.scan_evidence(recorded)).is_empty();
+        if let Some(scanner) = recorded
+            .scan
+            .origin
+            .scanner()
+            .filter(|_| needs_attention && recorded.scan.is_joined())
             && self.inspections_with_scan(id).next().is_none()
         {
             let detail = format!(
@@ -200,7 +206,7 @@ impl Ledger {
 
     /// Raises an alarm if a scan is unusable because of the scanner's clock or permissions. Such a fault would leave
     /// every selected container waiting while the scanner appears healthy.
-    fn alert_if_misconfigured(&mut self, spot: Spot, scanner: DeviceId, no: InspectionNo, id: Digest) {
+    fn alert_if_misconfigured(&mut self, spot: LogPosition, scanner: DeviceId, no: InspectionNo, id: Digest) {
         let waiting = self
             .cases
             .get(no)
@@ -227,9 +233,9 @@ impl Ledger {
     }
 
     /// Raises the alarms for a submitted scan. Must be called before the scan is applied.
-    fn alert(
+    fn raise_scan_alarms(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         by: &Actor,
         (no, equipment): (InspectionNo, &EquipmentId),
         scan: &Scan,
@@ -238,14 +244,14 @@ impl Ledger {
         let earlier = self.scans.slot(scan.id, &scan.named).cloned();
         let case = self.cases.get(no).cloned();
         let has_left = self.has_left(no, equipment);
-        let is_attached = earlier.as_ref().filter(|slot| slot.inspection == no);
-        if has_left && result.verdict.tier > is_attached.map_or(Tier::Release, |slot| slot.tier) {
-            self.raise_late(spot, no, equipment, "a suspicious scan");
+        let attached_slot = earlier.as_ref().filter(|slot| slot.inspection == no);
+        if has_left && result.verdict.tier > attached_slot.map_or(Tier::Release, |slot| slot.tier) {
+            self.raise_late_alarm(spot, no, equipment, "a suspicious scan");
         }
-        let known = case.as_ref().and_then(|case| case.scan(scan.id));
+        let existing = case.as_ref().and_then(|case| case.scan(scan.id));
         if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable())
-            && known.is_none_or(|known| {
-                known.scan.unreadable() != Some(finding) || known.scan.files.len() < scan.files.len()
+            && existing.is_none_or(|existing| {
+                existing.scan.unreadable() != Some(finding) || existing.scan.files.len() < scan.files.len()
             })
         {
             let detail = format!("a record of {scanner} cannot be read in full; see {no}");
@@ -262,18 +268,19 @@ impl Ledger {
         let is_suspicious =
             from.tier > Tier::Release || self.cases.get(from.inspection).is_some_and(|case| is_adverse(case));
         if is_suspicious && from.equipment.findings().is_empty() {
-            let what = format!(
+            let message = format!(
                 "{principal} moved a suspicious scan from {} to {no}; check the photos",
                 from.inspection
             );
-            self.raise_alone(spot, &from.equipment, &[principal], what);
+            self.raise_single_officer_alarm(spot, &from.equipment, &[principal], message);
         }
         let may_satisfy_selection = case.is_some_and(|case| case.conclusion.is_none() && case.stage != Stage::Released);
-        if differences(&scan.named, equipment) > MISREAD_MAX
+        if edit_distance(&scan.named, equipment) > MISREAD_MAX
             && (may_satisfy_selection || self.frees_all_candidates(from.inspection, no))
         {
-            let what = format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
-            self.raise_alone(spot, equipment, &[principal], what);
+            let message =
+                format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
+            self.raise_single_officer_alarm(spot, equipment, &[principal], message);
         }
     }
 }

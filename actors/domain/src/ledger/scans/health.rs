@@ -75,7 +75,7 @@ impl Ledger {
             return ScannerState::Closed;
         }
         match scanner.heartbeat() {
-            Some(last) if self.has_expired(last, now) => ScannerState::GatewaySilent,
+            Some(last) if self.is_heartbeat_expired(last, now) => ScannerState::GatewaySilent,
             Some(last) if !last.folder_readable => ScannerState::FolderUnreadable,
             _ if scanner.is_quiet(now) => ScannerState::Quiet,
             _ => ScannerState::Ok,
@@ -84,7 +84,7 @@ impl Ledger {
 
     /// Whether a heartbeat has expired. After a restart or restore of the whole cluster, gateways get a full validity
     /// period to reconnect.
-    fn has_expired(&self, heartbeat: Heartbeat, now: Timestamp) -> bool {
+    fn is_heartbeat_expired(&self, heartbeat: Heartbeat, now: Timestamp) -> bool {
         let running_since = self
             .nodes()
             .filter(|(_, node)| node.up)

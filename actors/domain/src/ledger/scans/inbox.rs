@@ -66,20 +66,21 @@ pub(super) struct Part {
 canonical!(struct Part { inspection, equipment, scan, numbers, received_at });
 
 impl Part {
-    fn is_of(&self, id: Digest, revision: Digest, named: &EquipmentId) -> bool {
+    fn matches(&self, id: Digest, revision: Digest, named: &EquipmentId) -> bool {
         (self.scan.id, self.scan.revision, &self.scan.named) == (id, revision, named)
     }
 
     /// Returns the stored record merged with the decoding results in `proposed`. The lane cannot change any other
     /// field.
-    fn decoded_as(&self, proposed: &Scan) -> Scan {
+    fn with_decoded_fields(&self, proposed: &Scan) -> Scan {
         let mut scan = Scan::clone(&self.scan);
-        let is_new = |one: &&Finding| one.code != FindingCode::RecognitionAlarm && !self.scan.findings.contains(one);
+        let is_new =
+            |finding: &&Finding| finding.code != FindingCode::RecognitionAlarm && !self.scan.findings.contains(finding);
         scan.findings.extend(proposed.findings.iter().filter(is_new).cloned());
         scan.findings.truncate(FINDINGS_MAX);
         scan.containers = scan.containers.max(proposed.containers.min(2));
         (scan.fingerprint, scan.setup.order) = (proposed.fingerprint, proposed.setup.order);
-        if scan.files_without_copies().eq(proposed.files_without_copies()) {
+        if scan.normalised_files().eq(proposed.normalised_files()) {
             scan.files.clone_from(&proposed.files);
         }
         scan
@@ -94,7 +95,7 @@ impl Inbox {
         revision: Digest,
         named: &EquipmentId,
     ) -> Option<(InspectionNo, &EquipmentId)> {
-        let part = self.parts.iter().find(|part| part.is_of(id, revision, named))?;
+        let part = self.parts.iter().find(|part| part.matches(id, revision, named))?;
         Some((part.inspection?, &part.equipment))
     }
 
@@ -120,7 +121,7 @@ impl Inbox {
         let position = self
             .parts
             .iter()
-            .position(|part| part.is_of(scan.id, scan.revision, &scan.named))?;
+            .position(|part| part.matches(scan.id, scan.revision, &scan.named))?;
         Some(self.parts.remove(position))
     }
 
@@ -142,7 +143,7 @@ impl Inbox {
             .filter_map(|part| part.inspection)
     }
 
-    fn of_scanner(&self, scanner: &DeviceId) -> impl Iterator<Item = &Part> {
+    fn parts_from_scanner(&self, scanner: &DeviceId) -> impl Iterator<Item = &Part> {
         self.parts
             .iter()
             .filter(move |part| part.scan.origin.scanner() == Some(scanner))
@@ -173,19 +174,20 @@ impl Ledger {
 
     /// Returns when the scanner's oldest queued record was received.
     pub(crate) fn oldest_in_inbox(&self, scanner: &DeviceId) -> Option<Timestamp> {
-        Some(self.scans.traffic.inbox.of_scanner(scanner).next()?.received_at)
+        Some(self.scans.traffic.inbox.parts_from_scanner(scanner).next()?.received_at)
     }
 
     /// Returns the parts that a lane can interpret now, oldest first. They may be interpreted concurrently.
     pub fn records_due(&self, lane: LaneId) -> impl Iterator<Item = RecordTask> {
         self.next_parts(lane).filter_map(|part| {
             let inspection = self.visit_of_part(part)?;
-            let named = || self.open_inspection(part.numbers.iter().find(|other| **other != part.scan.named)?);
+            let named_neighbour =
+                || self.open_inspection(part.numbers.iter().find(|other| **other != part.scan.named)?);
             Some(RecordTask {
                 inspection,
                 neighbour: self
                     .sharing_scan(part.scan.id, inspection)
-                    .or_else(named)
+                    .or_else(named_neighbour)
                     .map(|case| case.no),
                 scan: Scan::clone(&part.scan),
                 equipment: part.equipment.clone(),
@@ -259,26 +261,26 @@ impl Ledger {
                 "its container numbers or related records do not fit it",
             );
         }
-        if self.scans.has(&scan, no)
+        if self.scans.has_revision(&scan, no)
             || inbox
                 .parts
                 .iter()
-                .any(|part| part.is_of(scan.id, scan.revision, &scan.named))
+                .any(|part| part.matches(scan.id, scan.revision, &scan.named))
         {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
-        if inbox.of_scanner(scanner).count() >= PARTS_PER_SCANNER_MAX {
-            let why = format!(
+        if inbox.parts_from_scanner(scanner).count() >= PARTS_PER_SCANNER_MAX {
+            let detail = format!(
                 "{PARTS_PER_SCANNER_MAX} records of {scanner} wait for their lane; see `lane ls`, and submit this one later"
             );
-            return refuse(RefusalReason::LaneBusy, "scanner", why);
+            return refuse(RefusalReason::LaneBusy, "scanner", detail);
         }
-        let case = self.visit_of(no, &equipment)?;
+        let case = self.open_or_recent_visit(no, &equipment)?;
         mutant!(LaterScanDropped, {
             if case.is_some_and(|case| {
                 case.conclusion.is_some() || case.stage == crate::screening::inspection::Stage::Released
             }) {
-                return Decision::nothing_new(Answer::Done);
+                return Decision::no_change(Answer::Done);
             }
         });
         let waiting = inbox.records_of(no).count();
@@ -307,7 +309,7 @@ impl Ledger {
             return self.join_record(lane, no, proposed, analysis);
         }
         let is_proposed = |part: &&Part| {
-            part.is_of(proposed.id, proposed.revision, &proposed.named) && self.visit_of_part(part) == Some(no)
+            part.matches(proposed.id, proposed.revision, &proposed.named) && self.visit_of_part(part) == Some(no)
         };
         let Some(part) = self.next_parts(lane).find(is_proposed) else {
             return refuse(
@@ -316,7 +318,7 @@ impl Ledger {
                 "another part of this record has to be interpreted first",
             );
         };
-        let (mut scan, mut analysis) = (part.decoded_as(proposed), analysis.clone());
+        let (mut scan, mut analysis) = (part.with_decoded_fields(proposed), analysis.clone());
         if !analysis.evidence.is_empty()
             && self
                 .cases
@@ -324,10 +326,10 @@ impl Ledger {
                 .is_some_and(|case| !has_room(case, scan.id, &analysis))
         {
             analysis.evidence.clear();
-            let why = format!("it was not weighed, because {no} has too many scans; look at its files");
+            let detail = format!("it was not weighed, because {no} has too many scans; look at its files");
             scan.findings.truncate(part.scan.findings.len().max(FINDINGS_MAX - 1));
             scan.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, "record", why));
+                .push(Finding::new(FindingCode::ScanUnreadable, "record", detail));
             scan.findings.truncate(FINDINGS_MAX);
         }
         self.submitted_scan_event(no, part.equipment.clone(), Arc::new(scan), analysis)
@@ -337,10 +339,12 @@ impl Ledger {
     /// container numbers.
     pub(super) fn finish_part(&mut self, mut part: Part, scan: &Scan) {
         // The lane adds a finding on `files` only if it could not fetch them. A defective file gets a separate finding.
-        let is_loss = |one: &Finding| {
-            one.code == FindingCode::ScanUnreadable && one.field == "files" && !part.scan.findings.contains(one)
+        let reports_lost_files = |finding: &Finding| {
+            finding.code == FindingCode::ScanUnreadable
+                && finding.field == "files"
+                && !part.scan.findings.contains(finding)
         };
-        if scan.findings.iter().any(is_loss) {
+        if scan.findings.iter().any(reports_lost_files) {
             self.scans.mark_lost(scan);
         }
         // A container in the image that the record does not name must not pass unnoticed.

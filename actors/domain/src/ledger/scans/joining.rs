@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use super::inbox::RecordTask;
-use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, around};
+use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, entries_around};
 use super::{Scanner, ScannerState, has_room};
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
@@ -29,15 +29,15 @@ use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name
 
 /// Portal records this close together may belong to one truck that interrupted the beam twice. At a real portal, a pass
 /// took up to 15 s, and such records were under 10 s apart.
-const REPEAT_MS: u64 = 20_000;
+const REPEAT_TRIGGER_MS: u64 = 20_000;
 /// Matching considers the order of records within this many windows before and after the record being joined.
 const CONTEXT_WINDOWS: u64 = 6;
 /// More records or sightings than this in the context span imply wrong capture times, so nothing is joined.
-const CONTEXT_MAX: usize = 200;
+const CONTEXT_RECORDS_MAX: usize = 200;
 /// A join waits this long for a gateway that is silent or behind.
 const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;
 /// Findings that make a portal record need attention, even if the policy would release the container.
-const NOT_QUIET: [FindingCode; 4] = [
+const NOTABLE_PORTAL_FINDINGS: [FindingCode; 4] = [
     FindingCode::GammaAlarm,
     FindingCode::GammaUnexplained,
     FindingCode::BackgroundMissing,
@@ -70,15 +70,15 @@ impl Ledger {
     /// Whether an unsuspicious record may wait for its container, or lapse, without an officer's review. Images always
     /// need review. So does a record that the policy requires, if no other device on its lane could supply the
     /// container number.
-    pub(super) fn is_dispensable(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
+    pub(super) fn can_skip_review(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
         let required = policy.required.iter().map(|one| &one.modality);
-        let mut wanted = required.chain(policy.selection.iter().flat_map(|one| &one.passive));
-        let has_partner = |lane: LaneId| {
+        let mut policy_sensors = required.chain(policy.selection.iter().flat_map(|one| &one.passive));
+        let has_other_device = |lane: LaneId| {
             self.scanners_of(lane).nth(1).is_some() || self.lane(lane).is_some_and(|lane| !lane.spec.devices.is_empty())
         };
-        self.is_quiet(scan, analysis)
-            && (scan.origin.lane().is_some_and(has_partner)
-                || wanted.all(|sensor| {
+        self.is_unremarkable(scan, analysis)
+            && (scan.origin.lane().is_some_and(has_other_device)
+                || policy_sensors.all(|sensor| {
                     analysis
                         .evidence
                         .iter()
@@ -87,10 +87,10 @@ impl Ledger {
     }
 
     /// Whether a record has no image, and nothing else that an officer must review while its container is unknown.
-    pub(in crate::ledger) fn is_quiet(&self, scan: &Scan, analysis: &Analysis) -> bool {
-        self.holds(Rule::AlarmsAreJoined)
+    pub(in crate::ledger) fn is_unremarkable(&self, scan: &Scan, analysis: &Analysis) -> bool {
+        self.is_rule_active(Rule::AlarmsAreJoined)
             && !analysis.evidence.is_empty()
-            && analysis.evidence.iter().all(is_quiet_evidence)
+            && analysis.evidence.iter().all(is_unremarkable_evidence)
             && !scan.has_file(FileKind::Image)
             && scan.unreadable().is_none()
     }
@@ -122,7 +122,7 @@ impl Ledger {
                 scan.id == key.1 || (scan.origin.lane() == Some(lane) && is_near)
             };
             (self.scanners_of(lane).all(has_delivered) && !self.scans.traffic.inbox.records().any(is_outstanding))
-                .then(|| self.joins_of(*key, record, &attribution))
+                .then(|| self.missing_joins(*key, record, &attribution))
         });
         due.flatten()
     }
@@ -130,7 +130,11 @@ impl Ledger {
     /// Whether a lane has an unnumbered record that was captured shortly before `at`, and is not joined yet.
     pub fn has_unjoined_record(&self, lane: LaneId, at: Timestamp) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
-            let mut recent = around(&traffic.unnumbered, at, 2 * self.widest_window(lane) + REPEAT_MS);
+            let mut recent = entries_around(
+                &traffic.unnumbered,
+                at,
+                2 * self.widest_window(lane) + REPEAT_TRIGGER_MS,
+            );
             recent.any(|(key, record)| self.join_source(key.1, record).is_some())
         })
     }
@@ -138,9 +142,9 @@ impl Ledger {
     /// Whether a lane has a pending join for inspection `no`, whose container passed at lane time `at`.
     pub(super) fn has_open_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
-            around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
+            entries_around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
                 .filter(|(key, record)| self.join_source(key.1, record).is_some())
-                .filter_map(|(key, record)| Some(self.joins_of(*key, record, &self.attribute(traffic, *key)?)))
+                .filter_map(|(key, record)| Some(self.missing_joins(*key, record, &self.attribute(traffic, *key)?)))
                 .any(|joins| joins.iter().any(|join| join.inspection == no))
         })
     }
@@ -161,7 +165,7 @@ impl Ledger {
             })
         };
         case.is_unidentified()
-            && now.millis_since(case.announced_at) <= super::visits::DOCUMENTS_WITHIN_MS
+            && now.millis_since(case.announced_at) <= super::visits::DOCUMENT_TIMEOUT_MS
             && case.scans.iter().any(|one| is_behind(&one.scan))
     }
 
@@ -190,19 +194,23 @@ impl Ledger {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
         let window_ms = self.window_of(record);
         let span_ms = CONTEXT_WINDOWS * window_ms;
-        let nearby = Vec::from_iter(around(&traffic.unnumbered, at, span_ms + window_ms).take(CONTEXT_MAX + 1));
+        let nearby =
+            Vec::from_iter(entries_around(&traffic.unnumbered, at, span_ms + window_ms).take(CONTEXT_RECORDS_MAX + 1));
         let mut sightings = Vec::new();
-        for (&(at, visit), sighted) in traffic.sightings_around(at, span_ms + window_ms).take(CONTEXT_MAX + 1) {
+        for (&(at, visit), sighted) in traffic
+            .sightings_around(at, span_ms + window_ms)
+            .take(CONTEXT_RECORDS_MAX + 1)
+        {
             let records = sighted.records.iter().map(|(scanner, id)| Some((scanner, *id)));
             let records = records.chain(sighted.records.is_empty().then_some(None));
             sightings.extend(records.map(|record| Sighting { at, visit, record }));
         }
-        if nearby.len().max(sightings.len()) > CONTEXT_MAX {
+        if nearby.len().max(sightings.len()) > CONTEXT_RECORDS_MAX {
             return None;
         }
-        let (mut own, others): (Vec<_>, Vec<_>) =
+        let (mut same_scanner, others): (Vec<_>, Vec<_>) =
             nearby.into_iter().partition(|(_, one)| one.scanner == record.scanner);
-        own.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
+        same_scanner.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
         // An image proves that a truck passed, even if its container is unidentified.
         let images = others
             .into_iter()
@@ -234,9 +242,9 @@ impl Ledger {
             Some(_) => return None,
             None => {}
         }
-        let times = Vec::from_iter(own.iter().map(|((at, _), _)| *at));
-        let position = own.iter().position(|(other, _)| **other == key)?;
-        let repeat_ms = if record.has_image { 0 } else { REPEAT_MS };
+        let times = Vec::from_iter(same_scanner.iter().map(|((at, _), _)| *at));
+        let position = same_scanner.iter().position(|(other, _)| **other == key)?;
+        let repeat_ms = if record.has_image { 0 } else { REPEAT_TRIGGER_MS };
         (position..times.len()).find_map(|last| {
             let (vehicle, is_contested) =
                 match owners(&times[..=last], &vehicles, Tolerance { window_ms, repeat_ms })[position] {
@@ -267,7 +275,7 @@ impl Ledger {
                 continue;
             };
             let is_attached = id.is_none_or(|id| self.inspections_with_scan(id).any(|other| other == no));
-            let visit = self.visit_of(no, &sighted.equipment);
+            let visit = self.open_or_recent_visit(no, &sighted.equipment);
             if is_attached
                 && let Ok(case) = visit
                 && !case.is_some_and(Inspection::is_unidentified)
@@ -314,7 +322,12 @@ impl Ledger {
     }
 
     /// Returns the joins that are still missing for the containers on a record's vehicle.
-    fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<RecordTask> {
+    fn missing_joins(
+        &self,
+        (_, id): RecordKey,
+        record: &UnnumberedRecord,
+        attribution: &Attribution,
+    ) -> Vec<RecordTask> {
         let source = self
             .join_source(id, record)
             .filter(|case| case.no != record.source || self.is_only_scanned(case));
@@ -322,29 +335,29 @@ impl Ledger {
             return Vec::new();
         };
         let (evidence, visits) = (source.scan_evidence(recorded), &attribution.visits);
-        let is_repeated = source.no != record.source;
-        if is_repeated
+        let is_rejoin = source.no != record.source;
+        if is_rejoin
             && self
                 .inspections_with_scan(id)
                 .any(|no| visits.iter().all(|(visit, _)| *visit != no))
         {
             return Vec::new();
         }
-        let is_quiet = if is_repeated {
-            recorded.verdict.tier == Tier::Release && evidence.iter().copied().all(is_quiet_evidence)
+        let is_unremarkable = if is_rejoin {
+            recorded.verdict.tier == Tier::Release && evidence.iter().copied().all(is_unremarkable_evidence)
         } else {
             source.is_waiting()
         };
         // A contested portal record without an alarm is safe to join: an alarm in any competing record blocks the
         // container anyway.
-        let is_quiet_portal = is_quiet && record.is_portal;
+        let is_unremarkable_portal = is_unremarkable && record.is_portal;
         // There is no way to map the regions of an image to several containers.
         let containers_max = if record.has_image { 1 } else { CONTAINERS_MAX };
-        let is_usable = (is_repeated || !recorded.detached) && recorded.copy_of.is_none() && !evidence.is_empty();
-        let is_whole = (is_repeated || recorded.scan.containers == 1)
+        let is_usable = (is_rejoin || !recorded.detached) && recorded.copy_of.is_none() && !evidence.is_empty();
+        let covers_whole_vehicle = (is_rejoin || recorded.scan.containers == 1)
             && attribution.containers == visits.len()
             && visits.len() <= containers_max;
-        if !is_usable || !is_whole || (attribution.is_contested && !is_quiet_portal) {
+        if !is_usable || !covers_whole_vehicle || (attribution.is_contested && !is_unremarkable_portal) {
             return Vec::new();
         }
         let joins = (0..).zip(visits).map(|(position, (no, equipment))| RecordTask {
@@ -359,7 +372,7 @@ impl Ledger {
             equipment: equipment.clone(),
         });
         joins
-            .filter(|join| !self.scans.has(&join.scan, join.inspection))
+            .filter(|join| !self.scans.has_revision(&join.scan, join.inspection))
             .collect()
     }
 
@@ -367,7 +380,7 @@ impl Ledger {
     fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
         let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
             let key = traffic.key_of(scan)?;
-            Some(self.joins_of(key, traffic.unnumbered.get(&key)?, &self.attribute(traffic, key)?))
+            Some(self.missing_joins(key, traffic.unnumbered.get(&key)?, &self.attribute(traffic, key)?))
         });
         joins.unwrap_or_default()
     }
@@ -380,14 +393,14 @@ impl Ledger {
         analysis: &Analysis,
     ) -> Result<Decision, Refusal> {
         let without_copies = |scan: &Scan| Scan {
-            files: scan.files_without_copies().collect(),
+            files: scan.normalised_files().collect(),
             ..scan.clone()
         };
         let mut joins = self.open_joins(lane, scan).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && without_copies(&join.scan) == without_copies(scan))
         else {
-            let why = format!("the traffic of {lane} does not assign this record to {no}");
-            return refuse(RefusalReason::StalePlan, "scan", why);
+            let detail = format!("the traffic of {lane} does not assign this record to {no}");
+            return refuse(RefusalReason::StalePlan, "scan", detail);
         };
         if analysis.evidence.is_empty() {
             return refuse(
@@ -412,7 +425,7 @@ impl Ledger {
     }
 
     /// Adds a newly recorded join to the lane's traffic, and queues the check that closes the unidentified inspection.
-    pub(super) fn note_join(&mut self, lane: LaneId, no: InspectionNo, scan: &Scan) {
+    pub(super) fn track_join(&mut self, lane: LaneId, no: InspectionNo, scan: &Scan) {
         let traffic = self.scans.traffic.lanes.entry(lane).or_default();
         let Some(key) = traffic.key_of(scan) else { return };
         if let Some(record) = traffic
@@ -428,14 +441,15 @@ impl Ledger {
     /// Queues for revalidation the joins that a traffic change at lane time `at` may affect.
     pub(super) fn recheck_joins(&mut self, lane: LaneId, at: Timestamp) {
         let span_ms = self.join_span_ms(lane);
-        let all = &mut self.scans.traffic;
-        let nearby = all
+        let all_traffic = &mut self.scans.traffic;
+        let nearby = all_traffic
             .lanes
             .get(&lane)
             .into_iter()
-            .flat_map(|traffic| around(&traffic.unnumbered, at, span_ms));
+            .flat_map(|traffic| entries_around(&traffic.unnumbered, at, span_ms));
         let joined = nearby.filter(|(_, record)| !record.joined.is_empty());
-        all.join_checks
+        all_traffic
+            .join_checks
             .extend(joined.map(|(key, _)| JoinCheck::Confirm(lane, *key)));
     }
 
@@ -443,7 +457,7 @@ impl Ledger {
     pub(in crate::ledger) fn join_entry_due(&mut self) -> Option<Event> {
         while let Some(&check) = self.scans.traffic.join_checks.front() {
             let due = match check {
-                JoinCheck::Close(lane, key) => self.source_closure(lane, key),
+                JoinCheck::Close(lane, key) => self.close_source_event(lane, key),
                 JoinCheck::Confirm(lane, key) => self.join_retraction(lane, key),
             };
             if due.is_some() {
@@ -454,7 +468,7 @@ impl Ledger {
         None
     }
 
-    fn source_closure(&self, lane: LaneId, key: RecordKey) -> Option<Event> {
+    fn close_source_event(&self, lane: LaneId, key: RecordKey) -> Option<Event> {
         let source = self
             .cases
             .get(self.scans.traffic.lanes.get(&lane)?.unnumbered.get(&key)?.source)?;
@@ -490,14 +504,14 @@ impl Ledger {
     }
 }
 
-fn is_quiet_evidence(one: &Evidence) -> bool {
-    match one.modality {
+fn is_unremarkable_evidence(evidence: &Evidence) -> bool {
+    match evidence.modality {
         Modality::Radiation => {
-            one.total().is_some_and(|step| step.ability != Ability::Shielded)
-                && one
+            evidence.total().is_some_and(|step| step.ability != Ability::Shielded)
+                && evidence
                     .findings
                     .iter()
-                    .all(|noted| !NOT_QUIET.contains(&noted.finding.code))
+                    .all(|noted| !NOTABLE_PORTAL_FINDINGS.contains(&noted.finding.code))
         }
         other => matches!(other, Modality::Weighbridge | Modality::Ocr),
     }

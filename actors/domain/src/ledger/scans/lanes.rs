@@ -21,7 +21,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::command::ScanCommand;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::Answer;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::{DEVICES_MAX, Lane, LaneSpec};
 use crate::sensing::scan::{Origin, PassTiming, SCANNER_SENSORS, Scan, ScannerSpec, sensor_device};
@@ -91,7 +91,7 @@ impl Scanner {
 
 impl Registry {
     /// Restarts the inactivity timers of a reopened lane's scanners, which had nothing to scan while it was closed.
-    pub(in crate::ledger) fn restart_quiet_limits(&mut self, lane: LaneId, at: Timestamp) {
+    pub(in crate::ledger) fn restart_inactivity_timers(&mut self, lane: LaneId, at: Timestamp) {
         let on_lane = self.scanners.values().filter(|scanner| scanner.lane() == Some(lane));
         for id in Vec::from_iter(on_lane.map(|scanner| scanner.spec.id.clone())) {
             if let Some(installation) = self.installation_mut(&id) {
@@ -143,7 +143,7 @@ impl Ledger {
     }
 
     /// Whether a lane has all of these sensors.
-    pub(in crate::ledger) fn lane_has(&self, lane: &Lane, wanted: &[Modality]) -> bool {
+    pub(in crate::ledger) fn lane_has_sensors(&self, lane: &Lane, wanted: &[Modality]) -> bool {
         let sensors = self.sensors_of(lane);
         wanted.iter().all(|sensor| sensors.contains(sensor))
     }
@@ -157,7 +157,7 @@ impl Ledger {
 
     /// Whether a lane has no devices that attach over gRPC. Always false before cluster version 6.
     pub(in crate::ledger) fn has_only_scanners(&self, lane: &Lane) -> bool {
-        self.holds(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
+        self.is_rule_active(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
     }
 
     /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved since.
@@ -183,30 +183,31 @@ impl Ledger {
         timing: PassTiming,
     ) -> Result<Decision, Refusal> {
         if timing.offset_ms.unsigned_abs() > PassTiming::MAX_MS {
-            let why = "it is more than 30 minutes; correct the scanner's clock or time zone instead";
-            return refuse(RefusalReason::InvalidArgument, "definition.offset_ms", why);
+            let detail = "it is more than 30 minutes; correct the scanner's clock or time zone instead";
+            return refuse(RefusalReason::InvalidArgument, "definition.offset_ms", detail);
         }
         if !(1_000..=PassTiming::MAX_MS).contains(&timing.window_ms) {
-            let why = "use a time from 1 second to 30 minutes";
-            return refuse(RefusalReason::InvalidArgument, "definition.window_ms", why);
+            let detail = "use a time from 1 second to 30 minutes";
+            return refuse(RefusalReason::InvalidArgument, "definition.window_ms", detail);
         }
         if let Some(other) = sensors.iter().find(|one| !SCANNER_SENSORS.contains(one)) {
-            let why = format!(
+            let detail = format!(
                 "records of the kind {other} cannot be read from files; use radiography, radiation, weighbridge or ocr"
             );
-            return refuse(RefusalReason::InvalidArgument, "definition.sensors", why);
+            return refuse(RefusalReason::InvalidArgument, "definition.sensors", detail);
         }
-        let known = self.scanner(&spec.id);
+        let existing = self.scanner(&spec.id);
         if sensors.is_empty() {
-            sensors.extend(known.map_or(&[][..], Scanner::declared_sensors));
+            sensors.extend(existing.map_or(&[][..], Scanner::declared_sensors));
         }
         let sensors = Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|one| sensors.contains(one)));
-        let current_lane = known.and_then(Scanner::lane);
+        let current_lane = existing.and_then(Scanner::lane);
         let lane = lane.or(current_lane).unwrap_or_else(|| self.unused_lane());
         if current_lane == Some(lane)
-            && known.is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors && one.timing() == timing)
+            && existing
+                .is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors && one.timing() == timing)
         {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         self.check_scanner(&spec, Some(lane))?;
         Decision::event(Event::ScannerInstalled {
@@ -219,21 +220,21 @@ impl Ledger {
 
     /// Checks that a scanner may be on lane `id`. The terminals must match, unless the scanner is the idle lane's only
     /// device, in which case the lane moves with it.
-    pub(super) fn check_lane_takes(&self, id: LaneId, spec: &ScannerSpec) -> Result<(), Refusal> {
+    pub(super) fn check_lane_accepts_scanner(&self, id: LaneId, spec: &ScannerSpec) -> Result<(), Refusal> {
         let Some(lane) = self.lane(id) else { return Ok(()) };
         let is_member = self.scanner(&spec.id).is_some_and(|known| known.lane() == Some(id));
         let other_scanners = self.scanners_of(id).count() - usize::from(is_member);
         let is_alone = is_member && other_scanners == 0 && self.has_only_scanners(lane) && !lane.is_busy();
         if lane.spec.terminal != spec.terminal && !is_alone {
-            let why = format!(
+            let detail = format!(
                 "{id} is at terminal {}, not at {}; choose another lane with --lane",
                 lane.spec.terminal, spec.terminal
             );
-            return refuse(RefusalReason::InvalidArgument, "definition.lane", why);
+            return refuse(RefusalReason::InvalidArgument, "definition.lane", detail);
         }
         if other_scanners >= DEVICES_MAX {
-            let why = format!("{id} already has {DEVICES_MAX} scanners; choose another lane with --lane");
-            return refuse(RefusalReason::TooMany, "definition.lane", why);
+            let detail = format!("{id} already has {DEVICES_MAX} scanners; choose another lane with --lane");
+            return refuse(RefusalReason::TooMany, "definition.lane", detail);
         }
         Ok(())
     }
@@ -243,11 +244,11 @@ impl Ledger {
         let Some(scanner) = self.scanners_of(lane).next() else {
             return Ok(());
         };
-        let why = format!(
+        let detail = format!(
             "the scanner {} belongs to {lane}; move it (`scanner add --lane`) or remove it (`scanner remove`) before you {action}",
             scanner.spec.id
         );
-        refuse(RefusalReason::InvalidArgument, "lane", why)
+        refuse(RefusalReason::InvalidArgument, "lane", detail)
     }
 
     /// Returns the first automatic lane id that is neither in use nor has a placement left by a removed lane.
@@ -261,7 +262,7 @@ impl Ledger {
 
     pub(super) fn evolve_installed(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         by: &Actor,
         spec: &ScannerSpec,
         lane: LaneId,
@@ -281,19 +282,19 @@ impl Ledger {
             reopened_at: previous.as_ref().and_then(|one| one.reopened_at),
             heartbeat: previous.and_then(|one| one.heartbeat),
         });
-        self.note_scanner_change(previous_lane);
+        self.schedule_lane_check(previous_lane);
         // Operators may not change a lane's mode. Moving a scanner to an observe-only lane has the same effect, so it
         // raises an alarm.
         let is_in_service = self.closed > 0 || self.cases.len() > 0;
         if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
-            let what = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
-            self.raise_about(AlarmKey::Observing(lane), spot, by, &what);
+            let action = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
+            self.raise_alarm_for_action(AlarmKey::Observing(lane), spot, by, &action);
         }
     }
 
     /// Schedules [`Self::lane_entry_due`]. `vacated` is the lane that a scanner may have left.
-    pub(in crate::ledger) fn note_scanner_change(&mut self, vacated: Option<LaneId>) {
-        if self.holds(Rule::ScannersBelongToLanes) {
+    pub(in crate::ledger) fn schedule_lane_check(&mut self, vacated: Option<LaneId>) {
+        if self.is_rule_active(Rule::ScannersBelongToLanes) {
             self.scans.lane_check = Some(LaneCheck { vacated });
         }
     }
@@ -306,7 +307,7 @@ impl Ledger {
             .scanners()
             .find_map(|scanner| self.lane_definition_for(scanner))
             .or_else(|| self.lane_removal_for(vacated?))
-            .or_else(|| self.first_installation());
+            .or_else(|| self.next_automatic_installation());
         if due.is_none() {
             self.scans.lane_check = None;
         }
@@ -336,11 +337,11 @@ impl Ledger {
     /// Returns the event that removes an empty automatic lane. Lanes numbered by an operator are retained, so that a
     /// replacement scanner inherits the lane's mode.
     fn lane_removal_for(&self, id: LaneId) -> Option<Event> {
-        let is_empty = self.ends_with_last_scanner(id) && self.scanners_of(id).next().is_none();
+        let is_empty = self.is_removed_with_last_scanner(id) && self.scanners_of(id).next().is_none();
         is_empty.then_some(Event::LaneRemoved { lane: id })
     }
 
-    fn ends_with_last_scanner(&self, id: LaneId) -> bool {
+    fn is_removed_with_last_scanner(&self, id: LaneId) -> bool {
         id >= FIRST_AUTOMATIC_LANE
             && self
                 .lane(id)
@@ -357,12 +358,12 @@ impl Ledger {
             _ => return None,
         };
         let id = self.scanner(scanner)?.lane()?;
-        (target != Some(id) && self.ends_with_last_scanner(id) && self.scanners_of(id).count() == 1).then_some(id)
+        (target != Some(id) && self.is_removed_with_last_scanner(id) && self.scanners_of(id).count() == 1).then_some(id)
     }
 
     /// Returns the event that gives the first scanner without a lane an automatic lane, and declares the sensors seen
     /// in its past scans.
-    fn first_installation(&self) -> Option<Event> {
+    fn next_automatic_installation(&self) -> Option<Event> {
         let scanner = self.scanners().find(|scanner| scanner.lane().is_none())?;
         Some(Event::ScannerInstalled {
             spec: scanner.spec.clone(),

@@ -12,7 +12,7 @@
 
 use std::sync::Arc;
 
-use super::traffic::{around, insert_bounded};
+use super::traffic::{entries_around, insert_bounded};
 use super::{SCANS_MAX, Scanner};
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::finding::{Finding, FindingCode};
@@ -20,7 +20,7 @@ use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::Event;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
 use crate::screening::scans::RecordedScan;
@@ -54,20 +54,20 @@ impl Ledger {
     /// Blocks a newly sighted container if it passed within the window of a known alarm.
     pub(super) fn match_known_alarms(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         (lane, at): (LaneId, Timestamp),
         visit: (InspectionNo, &EquipmentId),
     ) {
         let alarms = self.scans.traffic.lanes.entry(lane).or_default().alarms.clone();
-        for ((alarm_at, _), alarm) in around(&alarms, at, PassTiming::MAX_MS) {
-            self.stop_if_near(spot, alarm, visit, alarm_at.0.abs_diff(at.0));
+        for ((alarm_at, _), alarm) in entries_around(&alarms, at, PassTiming::MAX_MS) {
+            self.block_if_within_window(spot, alarm, visit, alarm_at.0.abs_diff(at.0));
         }
     }
 
     /// If a scan of an unidentified inspection contains a new alarm, blocks the containers sighted within its window.
-    pub(super) fn match_alarm_of(
+    pub(super) fn match_new_alarm(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         (lane, at): (LaneId, Timestamp),
         no: InspectionNo,
         scan: &Scan,
@@ -75,7 +75,8 @@ impl Ledger {
         let scanner = scan.origin.scanner().and_then(|id| self.scanner(id));
         let unidentified = self.cases.get(no).filter(|case| case.is_unidentified());
         let window_ms = self.timing_of(scan).window_ms;
-        let Some(alarm) = unidentified.and_then(|case| Alarm::of(case, case.scan(scan.id)?, scanner, window_ms)) else {
+        let Some(alarm) = unidentified.and_then(|case| Alarm::from_scan(case, case.scan(scan.id)?, scanner, window_ms))
+        else {
             return;
         };
         let traffic = self.scans.traffic.lanes.entry(lane).or_default();
@@ -83,13 +84,13 @@ impl Ledger {
             return;
         }
         for ((seen_at, no), sighted) in traffic.clone().sightings_around(at, window_ms) {
-            self.stop_if_near(spot, &alarm, (*no, &sighted.equipment), seen_at.0.abs_diff(at.0));
+            self.block_if_within_window(spot, &alarm, (*no, &sighted.equipment), seen_at.0.abs_diff(at.0));
         }
     }
 
-    fn stop_if_near(
+    fn block_if_within_window(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         alarm: &Alarm,
         (candidate, equipment): (InspectionNo, &EquipmentId),
         apart_ms: u64,
@@ -98,11 +99,11 @@ impl Ledger {
             return;
         }
         if self.has_left(candidate, equipment) {
-            let what = format!(
+            let cause = format!(
                 "a portal alarm without a number ({}) from the time of its pass",
                 alarm.source
             );
-            self.raise_late(spot, candidate, equipment, &what);
+            self.raise_late_alarm(spot, candidate, equipment, &cause);
         }
         let alarm = alarm.clone();
         self.scans.traffic.alarms_due.push_back(Match {
@@ -160,7 +161,12 @@ impl Ledger {
 impl Alarm {
     /// Extracts the alarm from an unidentified inspection's scan. Returns `None` if the scan is clean, or is suspicious
     /// only because of its image or because it is a copy.
-    fn of(case: &Inspection, recorded: &RecordedScan, scanner: Option<&Scanner>, window_ms: u64) -> Option<Self> {
+    fn from_scan(
+        case: &Inspection,
+        recorded: &RecordedScan,
+        scanner: Option<&Scanner>,
+        window_ms: u64,
+    ) -> Option<Self> {
         let (scan, evidence) = (&*recorded.scan, case.scan_evidence(recorded));
         let has_portal_evidence = evidence.iter().any(|one| one.modality == Modality::Radiation);
         let radiation = case.radiation_alarm().filter(|_| has_portal_evidence);

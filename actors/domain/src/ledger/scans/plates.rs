@@ -3,7 +3,7 @@
 //! Plates are personal data, so the ledger stores only salted commitments to them. The node that receives a record
 //! compares its plates with those from [`Ledger::names_near`], and logs only which records match.
 
-use super::traffic::{ENTRIES_MAX, LaneTraffic, around, insert_bounded};
+use super::traffic::{ENTRIES_MAX, LaneTraffic, entries_around, insert_bounded};
 use crate::base::id::{Digest, Timestamp};
 use crate::ledger::Ledger;
 use crate::sensing::scan::Scan;
@@ -16,7 +16,7 @@ impl LaneTraffic {
     /// arrival order.
     pub(super) fn with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
         let mut linked = Vec::new();
-        for ((_, later), earlier) in around(&self.same_plate, at, span_ms) {
+        for ((_, later), earlier) in entries_around(&self.same_plate, at, span_ms) {
             if *later == id {
                 linked.extend(earlier);
             } else if earlier.contains(&id) {
@@ -38,7 +38,7 @@ impl Ledger {
         let (at, span_ms) = (lane_time(scan), self.join_span_ms(lane));
         let visits = self.scans.traffic.lanes.get(&lane).into_iter().flat_map(|traffic| {
             let sighted = traffic.sightings_around(at, span_ms).map(|((_, no), _)| *no);
-            sighted.chain(around(&traffic.unnumbered, at, span_ms).map(|(_, record)| record.source))
+            sighted.chain(entries_around(&traffic.unnumbered, at, span_ms).map(|(_, record)| record.source))
         });
         let recorded = visits
             .filter_map(|no| self.cases.get(no))
@@ -60,7 +60,7 @@ impl Ledger {
     }
 
     /// Stores the plate links of a newly received record, replacing those of its previous revision.
-    pub(super) fn note_same_plate(&mut self, scan: &Scan, same_plate: &[Digest]) {
+    pub(super) fn store_plate_links(&mut self, scan: &Scan, same_plate: &[Digest]) {
         let Some(lane) = scan.origin.lane() else { return };
         let key = (self.timing_of(scan).lane_time(scan.captured_at), scan.id);
         let links = &mut self.scans.traffic.lanes.entry(lane).or_default().same_plate;

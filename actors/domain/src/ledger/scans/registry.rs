@@ -24,7 +24,7 @@ const SLOTS_MAX: usize = 100_000;
 pub(super) const LOST_REVISION: Digest = Digest([0; 32]);
 const HOUR_MS: u64 = 3600 * 1000;
 /// Hourly counts are kept for 400 days.
-const HOURS_KEPT: u64 = 400 * 24;
+const COUNT_RETENTION_HOURS: u64 = 400 * 24;
 
 /// A registered scanner and its delivery statistics.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,18 +74,27 @@ impl Scanner {
     /// Returns the gaps that last at least the inactivity limit, clipped to the period. Gaps are based on capture time,
     /// so they disappear when a gateway catches up.
     pub fn downtime(&self, from: Timestamp, until: Timestamp, now: Timestamp) -> Vec<Downtime> {
-        let last = now.0 / HOUR_MS;
-        let mut idle_since = self.since.0.div_ceil(HOUR_MS).max(last.saturating_sub(HOURS_KEPT));
+        let current_hour = now.0 / HOUR_MS;
+        let mut idle_since = self
+            .since
+            .0
+            .div_ceil(HOUR_MS)
+            .max(current_hour.saturating_sub(COUNT_RETENTION_HOURS));
         let mut gaps = Vec::new();
-        for busy in self.hours.keys().map(|hour| last.min(*hour)).chain([last]) {
-            let (start, end) = (idle_since * HOUR_MS, busy * HOUR_MS);
+        for active_hour in self
+            .hours
+            .keys()
+            .map(|hour| current_hour.min(*hour))
+            .chain([current_hour])
+        {
+            let (start, end) = (idle_since * HOUR_MS, active_hour * HOUR_MS);
             let (clipped_start, clipped_end) = (start.max(from.0), end.min(until.0));
             if self.spec.quiet_ms > 0 && end.saturating_sub(start) >= self.spec.quiet_ms && clipped_start < clipped_end
             {
                 let (from, until) = (Timestamp(clipped_start), Timestamp(clipped_end));
                 gaps.push(Downtime { from, until });
             }
-            idle_since = idle_since.max(busy + 1);
+            idle_since = idle_since.max(active_hour + 1);
         }
         gaps
     }
@@ -106,7 +115,7 @@ canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint });
 
 impl Slot {
     /// Whether this slot has the same revision or image as `scan`.
-    pub(super) fn shows(&self, scan: &Scan) -> bool {
+    pub(super) fn matches_scan(&self, scan: &Scan) -> bool {
         self.revision == scan.revision || (self.fingerprint.is_some() && self.fingerprint == scan.fingerprint)
     }
 }
@@ -132,8 +141,8 @@ impl Registry {
     }
 
     pub(super) fn slots_of(&self, id: Digest) -> impl Iterator<Item = (&EquipmentId, &Slot)> {
-        let least = EquipmentId::new("0").expect("a digit is an id");
-        let from = self.slots.range((id, least)..);
+        let min_id = EquipmentId::new("0").expect("a digit is an id");
+        let from = self.slots.range((id, min_id)..);
         from.take_while(move |((scan, _), _)| *scan == id)
             .map(|((_, named), slot)| (named, slot))
     }
@@ -144,7 +153,7 @@ impl Registry {
     }
 
     /// Whether this revision is recorded with this inspection.
-    pub(super) fn has(&self, scan: &Scan, no: InspectionNo) -> bool {
+    pub(super) fn has_revision(&self, scan: &Scan, no: InspectionNo) -> bool {
         let slot = self.slot(scan.id, &scan.named);
         slot.is_some_and(|slot| (slot.revision, slot.inspection) == (scan.revision, no))
     }
@@ -152,7 +161,7 @@ impl Registry {
     /// Whether this revision's image is recorded with this inspection.
     pub(in crate::ledger) fn has_image(&self, scan: &Scan, no: InspectionNo) -> bool {
         self.slots_of(scan.id)
-            .any(|(_, slot)| slot.inspection == no && slot.shows(scan))
+            .any(|(_, slot)| slot.inspection == no && slot.matches_scan(scan))
     }
 
     /// Returns the visits, open or ended, that a scan is attached to.
@@ -168,15 +177,15 @@ impl Registry {
     pub(super) fn copy_of(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
         let fingerprint = scan.fingerprint.as_ref()?;
         let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
-        let mut same: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
+        let mut matching: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
         // Only originals keep their fingerprint.
-        if same
+        if matching
             .iter()
             .any(|((id, _), slot)| *id == scan.id || slot.inspection == no)
         {
-            same.clear();
+            matching.clear();
         }
-        same.into_iter().map(|(_, slot)| slot.inspection).min()
+        matching.into_iter().map(|(_, slot)| slot.inspection).min()
     }
 
     pub(super) fn define(&mut self, spec: ScannerSpec, at: Timestamp) {
@@ -192,7 +201,7 @@ impl Registry {
         scanner.spec = spec;
     }
 
-    pub(in crate::ledger) fn note_restore(&mut self) {
+    pub(in crate::ledger) fn record_restore(&mut self) {
         for (id, scanner) in self.scanners.clone() {
             let restored_until = scanner.last_recorded;
             self.scanners.insert(
@@ -211,7 +220,7 @@ impl Registry {
 
     /// Updates the scanner's last delivery time for a new record. After a restore, the gateway resubmits everything
     /// that it delivered after this time.
-    pub(super) fn note_delivery(&mut self, scan: &Scan, at: Timestamp) {
+    pub(super) fn record_delivery(&mut self, scan: &Scan, at: Timestamp) {
         if self.slots_of(scan.id).next().is_none()
             && let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id))
         {
@@ -220,7 +229,7 @@ impl Registry {
     }
 
     /// Updates the scanner's statistics. A scan counts once, however many containers and revisions it has.
-    pub(super) fn count(&mut self, scan: &Scan, evidence: &[Evidence], at: Timestamp) {
+    pub(super) fn update_statistics(&mut self, scan: &Scan, evidence: &[Evidence], at: Timestamp) {
         let is_new = self.slots_of(scan.id).next().is_none();
         let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id)) else {
             return;
@@ -231,7 +240,7 @@ impl Registry {
         if is_new {
             *scanner.hours.entry(scan.captured_at.min(at).0 / HOUR_MS).or_default() += 1;
             while let Some(&(oldest, _)) = scanner.hours.get_min()
-                && oldest + HOURS_KEPT < at.0 / HOUR_MS
+                && oldest + COUNT_RETENTION_HOURS < at.0 / HOUR_MS
             {
                 scanner.hours.remove(&oldest);
             }
@@ -300,26 +309,26 @@ impl Ledger {
     /// Fails if no such scanner is registered.
     pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
         self.scanner(id).ok_or_else(|| {
-            let why = format!("there is no scanner {id}; register it with `scanner add`");
-            Refusal::new(RefusalReason::UnknownScanner, "scanner", why)
+            let detail = format!("there is no scanner {id}; register it with `scanner add`");
+            Refusal::new(RefusalReason::UnknownScanner, "scanner", detail)
         })
     }
 
     pub(super) fn define_scanner(&self, spec: ScannerSpec) -> Result<Decision, Refusal> {
-        let known = self.scanner(&spec.id);
-        if known.is_some_and(|known| known.spec == spec) {
-            return Decision::nothing_new(Answer::Done);
+        let existing = self.scanner(&spec.id);
+        if existing.is_some_and(|existing| existing.spec == spec) {
+            return Decision::no_change(Answer::Done);
         }
-        self.check_scanner(&spec, known.and_then(Scanner::lane))?;
+        self.check_scanner(&spec, existing.and_then(Scanner::lane))?;
         Decision::event(Event::ScannerDefined { spec })
     }
 
     /// Checks that the registry and `lane`, if given, can accept a new or changed scanner.
     pub(super) fn check_scanner(&self, spec: &ScannerSpec, lane: Option<LaneId>) -> Result<(), Refusal> {
         if self.scanner(&spec.id).is_none() && self.scans.scanners.len() >= SCANNERS_MAX {
-            let why = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
-            return refuse(RefusalReason::TooMany, "scanner", why);
+            let detail = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
+            return refuse(RefusalReason::TooMany, "scanner", detail);
         }
-        lane.map_or(Ok(()), |lane| self.check_lane_takes(lane, spec))
+        lane.map_or(Ok(()), |lane| self.check_lane_accepts_scanner(lane, spec))
     }
 }

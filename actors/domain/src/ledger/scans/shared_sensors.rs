@@ -12,7 +12,7 @@ impl Ledger {
     /// Whether any single lane at the container's terminal has all of `sensors`.
     pub(in crate::ledger) fn has_lane_with(&self, case: &Inspection, sensors: &[Modality]) -> bool {
         let mut lanes = self.lanes.values();
-        lanes.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, sensors))
+        lanes.any(|lane| lane.spec.terminal == case.terminal && self.lane_has_sensors(lane, sensors))
     }
 
     /// Returns the sensors that one more pass needs in order to complete a container's evidence.
@@ -32,17 +32,18 @@ impl Ledger {
     /// sensors and other lanes must supply the rest. The pass is recorded as a scan, and the container continues to
     /// wait.
     pub fn takes_partial_pass(&self, lane: &Lane, case: &Inspection) -> bool {
-        let Some((_, policy)) = self.policy().filter(|_| self.holds(Rule::AllPassesCount)) else {
+        let Some((_, policy)) = self.policy().filter(|_| self.is_rule_active(Rule::AllPassesCount)) else {
             return false;
         };
-        let waits = case.is_before_pass() && case.stage.lane() != Some(lane.spec.id) && !self.awaits_selection(case);
+        let is_waiting =
+            case.is_before_pass() && case.stage.lane() != Some(lane.spec.id) && !self.awaits_selection(case);
         let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
-        if !waits || !has_room || case.is_simulated() || lane.spec.terminal != case.terminal {
+        if !is_waiting || !has_room || case.is_simulated() || lane.spec.terminal != case.terminal {
             return false;
         }
         let needs = case.needs(policy);
         !self.has_lane_with(case, &needs)
             && needs.iter().all(|need| self.has_lane_with(case, &[*need]))
-            && !self.lane_has(lane, &self.sensors_to_finish(case, policy))
+            && !self.lane_has_sensors(lane, &self.sensors_to_finish(case, policy))
     }
 }

@@ -13,11 +13,11 @@ use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, LaneId, Timestamp
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
-use crate::log::transitions::Spot;
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::log::transitions::LogPosition;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::images::views_of;
 use crate::sensing::evidence::Modality;
-use crate::sensing::scan::{FileKind, PassTiming, Scan, is_number};
+use crate::sensing::scan::{FileKind, PassTiming, Scan, is_container_number};
 
 /// The maximum number of sightings, and of unnumbered records, per lane. Covers several days on a busy lane, so that a
 /// gateway can catch up.
@@ -95,13 +95,13 @@ impl LaneTraffic {
     /// Returns an unnumbered record's key. Its time comes from the first revision and the scanner's offset at that
     /// point.
     pub(super) fn key_of(&self, scan: &Scan) -> Option<RecordKey> {
-        let mut keys = around(&self.unnumbered, scan.captured_at, PassTiming::MAX_MS).map(|(key, _)| *key);
+        let mut keys = entries_around(&self.unnumbered, scan.captured_at, PassTiming::MAX_MS).map(|(key, _)| *key);
         keys.find(|(_, id)| *id == scan.id)
     }
 }
 
 /// Returns the entries within `span_ms` before or after `at`.
-pub(super) fn around<V: Clone>(
+pub(super) fn entries_around<V: Clone>(
     map: &OrdMap<RecordKey, V>,
     at: Timestamp,
     span_ms: u64,
@@ -127,39 +127,43 @@ impl Ledger {
     }
 
     /// Adds a newly recorded scan or revision to its lane's traffic.
-    pub(super) fn note_scan(&mut self, spot: Spot, (no, equipment): (InspectionNo, &EquipmentId), scan: &Scan) {
-        let Some(lane) = scan.origin.lane().filter(|_| self.holds(Rule::AlarmsAreJoined)) else {
+    pub(super) fn track_scan(&mut self, spot: LogPosition, (no, equipment): (InspectionNo, &EquipmentId), scan: &Scan) {
+        let Some(lane) = scan
+            .origin
+            .lane()
+            .filter(|_| self.is_rule_active(Rule::AlarmsAreJoined))
+        else {
             return;
         };
         let at = self.timing_of(scan).lane_time(scan.captured_at);
-        if is_number(equipment) || self.cases.get(no).is_some_and(|case| !case.is_unannounced()) {
+        if is_container_number(equipment) || self.cases.get(no).is_some_and(|case| !case.is_unannounced()) {
             let record = scan.origin.scanner().map(|scanner| (scanner.clone(), scan.id));
             self.add_sighting(spot, (lane, at), (no, equipment), record);
         } else {
             self.add_unnumbered(lane, at, no, scan);
         }
-        self.match_alarm_of(spot, (lane, at), no, scan);
+        self.match_new_alarm(spot, (lane, at), no, scan);
     }
 
     /// Adds a newly started live pass to its lane's traffic.
-    pub(in crate::ledger) fn note_live_pass(&mut self, spot: Spot, lane: LaneId, no: InspectionNo) {
+    pub(in crate::ledger) fn track_live_pass(&mut self, spot: LogPosition, lane: LaneId, no: InspectionNo) {
         let case = self
             .cases
             .get(no)
-            .filter(|case| self.holds(Rule::AlarmsAreJoined) && !case.is_simulated());
+            .filter(|case| self.is_rule_active(Rule::AlarmsAreJoined) && !case.is_simulated());
         if let Some(equipment) = case.map(|case| case.equipment.clone()) {
             self.add_sighting(spot, (lane, spot.at), (no, &equipment), None);
         }
     }
 
-    pub(in crate::ledger) fn forget_traffic(&mut self, lane: LaneId) {
+    pub(in crate::ledger) fn clear_lane_traffic(&mut self, lane: LaneId) {
         self.scans.traffic.lanes.remove(&lane);
         self.scans.traffic.at_barrier.remove(&lane);
     }
 
     fn add_sighting(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         (lane, at): (LaneId, Timestamp),
         (no, equipment): (InspectionNo, &EquipmentId),
         record: Option<(DeviceId, Digest)>,
@@ -183,7 +187,7 @@ impl Ledger {
                 .range((at.plus_millis(1), InspectionNo(0))..)
                 .next()
                 .map(|((next, _), _)| *next);
-            let is_latest = next.is_none_or(|next| next.millis_since(spot.at) > CLOCKS_APART_MS);
+            let is_latest = next.is_none_or(|next| next.millis_since(spot.at) > MAX_DEVICE_CLOCK_SKEW_MS);
             if is_latest && has_barrier {
                 self.scans.traffic.at_barrier.insert(lane, (no, Some(spot.entry)));
             }

@@ -37,16 +37,16 @@ impl Ledger {
     pub(super) fn reweighs_trailer(
         &self,
         case: &Inspection,
-        known: &RecordedScan,
+        existing: &RecordedScan,
         scan: &Scan,
         analysis: &Analysis,
     ) -> bool {
-        self.holds(Rule::EvidenceIsAwaited)
-            && case.may_be_trailer_excess(known)
+        self.is_rule_active(Rule::EvidenceIsAwaited)
+            && case.may_be_trailer_excess(existing)
             && case.adjudications.is_empty()
-            && *known.scan == *scan
-            && known.manifest == Some(analysis.manifest)
-            && known.suspicion <= known.verdict.tier
+            && *existing.scan == *scan
+            && existing.manifest == Some(analysis.manifest)
+            && existing.suspicion <= existing.verdict.tier
             && !analysis.evidence.is_empty()
     }
 }

@@ -15,7 +15,7 @@ use crate::sensing::scan::Scan;
 
 /// 90 days, which is longer than the review of an ended visit. For an open visit, the scan itself records the uploader
 /// permanently.
-const UPLOAD_KEPT_MS: u64 = 90 * 24 * 3600 * 1000;
+const UPLOAD_RETENTION_MS: u64 = 90 * 24 * 3600 * 1000;
 
 /// The uploader's origins (the identities that could have acted under their name) at upload time. Stored here because a
 /// login's origins expire within a day or two.
@@ -28,7 +28,7 @@ pub(super) struct Upload {
 canonical!(struct Upload { at, origins });
 
 /// If `scan` is an upload, sets its uploader to the command's principal.
-pub(super) fn attributed(mut scan: Arc<Scan>, by: &Principal) -> Arc<Scan> {
+pub(super) fn with_uploader(mut scan: Arc<Scan>, by: &Principal) -> Arc<Scan> {
     if scan.uploader().is_some() {
         Arc::make_mut(&mut scan).set_uploader(by.as_str());
     }
@@ -36,12 +36,12 @@ pub(super) fn attributed(mut scan: Arc<Scan>, by: &Principal) -> Arc<Scan> {
 }
 
 impl Ledger {
-    pub(super) fn note_upload(&mut self, scan: &Scan, at: Timestamp) {
+    pub(super) fn record_upload(&mut self, scan: &Scan, at: Timestamp) {
         let origins = self.uploader_origins(scan.id, Some(scan));
         let uploads = &mut self.scans.traffic.inbox.uploads;
         let expired = uploads
             .iter()
-            .filter(|(_, one)| at.millis_since(one.at) > UPLOAD_KEPT_MS);
+            .filter(|(_, upload)| at.millis_since(upload.at) > UPLOAD_RETENTION_MS);
         for id in Vec::from_iter(expired.map(|(id, _)| *id)) {
             uploads.remove(&id);
         }
@@ -50,7 +50,7 @@ impl Ledger {
 
     /// Whether a scan is an upload that no officer's release has covered yet.
     pub(super) fn is_undecided_upload(&self, case: &Inspection, scan: &Scan) -> bool {
-        self.holds(Rule::UploadsNeedSecondPerson)
+        self.is_rule_active(Rule::UploadsNeedSecondPerson)
             && scan.uploader().is_some()
             && case
                 .scan(scan.id)
@@ -62,11 +62,11 @@ impl Ledger {
         let recorded = case.scans.iter().map(|one| &*one.scan);
         for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
             if self.may_have_uploaded(by, scan.id, Some(scan)) {
-                let why = format!(
+                let detail = format!(
                     "{by} uploaded a scan of {}, or counts as the same person as its uploader; another officer has to release it",
                     case.no
                 );
-                return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why));
+                return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", detail));
             }
         }
         Ok(())

@@ -10,26 +10,26 @@ use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::{Announcement, Manifest};
-use crate::ledger::announcements::Change;
+use crate::ledger::announcements::AnnouncementChange;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
-use crate::sensing::scan::{is_number, placeholder};
+use crate::sensing::scan::{is_container_number, placeholder};
 
 /// A scan up to 1 hour after departure still belongs to the visit, because the scanner may be located past the gate
 /// that reports departures.
-const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
+const DEPARTURE_GRACE_MS: u64 = 3600 * 1000;
 /// How long an unannounced visit waits for documents: 7 days.
-pub(super) const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
+pub(super) const DOCUMENT_TIMEOUT_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The minimum lifetime of a visit without a valid container number, during which its record can still be joined,
 /// rewritten or assigned. Applies only if the record needs no review.
-const UNIDENTIFIED_KEPT_MS: u64 = 3600 * 1000;
+const UNIDENTIFIED_TIMEOUT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
 pub(super) const MISREAD_MAX: usize = 2;
 const CANDIDATES_MAX: usize = 10;
@@ -62,7 +62,7 @@ impl Ledger {
             Some(slot) if slot.revision == revision => {
                 return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
             }
-            Some(slot) if self.visit_of(slot.inspection, &slot.equipment).is_ok() => {
+            Some(slot) if self.open_or_recent_visit(slot.inspection, &slot.equipment).is_ok() => {
                 return ScanTarget::Visit(slot.inspection, slot.equipment.clone());
             }
             _ => {}
@@ -70,17 +70,19 @@ impl Ledger {
         if let Some(slot) = self
             .scans
             .joined_slots(id)
-            .find(|slot| slot.revision == revision && !is_number(named))
+            .find(|slot| slot.revision == revision && !is_container_number(named))
         {
             return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
         }
         self.visit_at(named, captured_at).unwrap_or_else(|| {
             // Use a placeholder if the text is not a number (NOREAD covers many containers), or if an exercise is using
             // the number.
-            ScanTarget::Unannounced(match is_number(named) && self.open_inspection(named).is_none() {
-                true => named.clone(),
-                false => placeholder(id, position),
-            })
+            ScanTarget::Unannounced(
+                match is_container_number(named) && self.open_inspection(named).is_none() {
+                    true => named.clone(),
+                    false => placeholder(id, position),
+                },
+            )
         })
     }
 
@@ -89,7 +91,7 @@ impl Ledger {
         let open = self.open_inspection(equipment).filter(|case| !case.is_simulated());
         let ended = self.departures_of(equipment).find(|(_, left_at, reported)| match open {
             Some(_) => *reported && at <= *left_at,
-            None => at <= left_at.plus_millis(AFTER_DEPARTURE_MS),
+            None => at <= left_at.plus_millis(DEPARTURE_GRACE_MS),
         });
         let no = ended.map(|(no, ..)| no).or(open.map(|case| case.no))?;
         Some(ScanTarget::Visit(no, equipment.clone()))
@@ -108,13 +110,18 @@ impl Ledger {
     /// Returns the visits that scan `id` is attached to but that match none of `named`, the container numbers in its
     /// latest revision.
     pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
-        let (right, wrong): (Vec<_>, Vec<_>) = self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
-        let wrong = wrong.into_iter().map(|(_, slot)| slot);
+        let (current, outdated): (Vec<_>, Vec<_>) =
+            self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
+        let outdated = outdated.into_iter().map(|(_, slot)| slot);
         // A revision that still has no number does not contradict a join.
-        let joined = Vec::from_iter(self.scans.joined_slots(id).filter(|_| !named.iter().any(is_number)));
-        wrong
+        let joined = Vec::from_iter(
+            self.scans
+                .joined_slots(id)
+                .filter(|_| !named.iter().any(is_container_number)),
+        );
+        outdated
             .filter(|slot| !joined.contains(slot))
-            .filter(|slot| right.iter().all(|(_, one)| one.inspection != slot.inspection))
+            .filter(|slot| current.iter().all(|(_, one)| one.inspection != slot.inspection))
             .map(|slot| (slot.inspection, slot.equipment.clone()))
             .collect()
     }
@@ -130,21 +137,21 @@ impl Ledger {
             return Vec::new();
         };
         let distance = |other: &EquipmentId| {
-            let each = case.scans.iter().map(|one| one.scan.distance_to(other));
-            each.min().filter(|count| *count <= MISREAD_MAX)
+            let distances = case.scans.iter().map(|one| one.scan.distance_to(other));
+            distances.min().filter(|count| *count <= MISREAD_MAX)
         };
-        let waits = |other: &Inspection| {
+        let awaits_scan = |other: &Inspection| {
             let is_due = other.is_before_pass() && !self.awaits_selection(other);
             case.is_unidentified() && other.terminal == case.terminal && is_due
         };
         let open = self
             .cases
-            .from(InspectionNo(0))
+            .iter_from(InspectionNo(0))
             .filter(|other| !other.is_unannounced() && !other.is_simulated());
-        let left = self.ended_since(Timestamp(captured_at.0.saturating_sub(AFTER_DEPARTURE_MS)));
+        let departed = self.ended_since(Timestamp(captured_at.0.saturating_sub(DEPARTURE_GRACE_MS)));
         let mut found: Vec<_> = open
-            .map(|other| (&other.equipment, waits(other).then_some(other.ready_at)))
-            .chain(left.map(|other| (other, None)))
+            .map(|other| (&other.equipment, awaits_scan(other).then_some(other.ready_at)))
+            .chain(departed.map(|other| (other, None)))
             .map(|(other, due)| (other, distance(other), due))
             .filter(|(_, distance, due)| distance.is_some() || due.is_some())
             .collect();
@@ -158,7 +165,7 @@ impl Ledger {
             });
         let stopped = self
             .cases
-            .from(InspectionNo(0))
+            .iter_from(InspectionNo(0))
             .filter(|other| other.has_nearby_alarm_of(case));
         let stopped =
             Vec::from_iter(stopped.map(|other| (other.no, other.equipment.clone(), distance(&other.equipment))));
@@ -176,7 +183,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         if let Some(open) = self.open_inspection(&equipment) {
             let (inspection, known) = (open.no, true);
-            return Decision::nothing_new(Answer::Inspection { inspection, known });
+            return Decision::no_change(Answer::Inspection { inspection, known });
         }
         let terminal = terminal?.clone();
         let (inspection, known) = (InspectionNo(self.number.0), false);
@@ -200,13 +207,17 @@ impl Ledger {
             announcement,
             findings,
         };
-        Decision::answered(event, Answer::Inspection { inspection, known })
+        Decision::with_response(event, Answer::Inspection { inspection, known })
     }
 
     /// Applies the first document for an unannounced visit as its announcement.
-    pub(in crate::ledger) fn adopt(&self, open: &Inspection, announcement: Announcement) -> Result<Decision, Refusal> {
+    pub(in crate::ledger) fn announce_scanned_visit(
+        &self,
+        open: &Inspection,
+        announcement: Announcement,
+    ) -> Result<Decision, Refusal> {
         let findings = Vec::from_iter(self.contradicts_history(&announcement));
-        let change = Change {
+        let change = AnnouncementChange {
             amendment: Amendment {
                 terminal: Some(announcement.terminal).filter(|terminal| *terminal != open.terminal),
                 ready_at: announcement.ready_at,
@@ -215,10 +226,10 @@ impl Ledger {
             },
             declaration: Some(announcement.manifest.sealed()),
             replaces: Some(0),
-            of_document: announcement.findings,
+            document_findings: announcement.findings,
             unchanged: Vec::new(),
         };
-        self.change(open, change, findings)
+        self.change_announcement(open, change, findings)
     }
 
     /// Whether a visit consists only of scans, so that ending it cannot exempt a container from a control.
@@ -236,9 +247,10 @@ impl Ledger {
 
     /// Whether a scan-only visit has timed out waiting for documents.
     pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
-        let is_over = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
-        let is_clean_record = || self.holds(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
-        (is_over(DOCUMENTS_WITHIN_MS) || (is_over(UNIDENTIFIED_KEPT_MS) && is_clean_record()))
+        let is_older_than = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
+        let is_clean_record =
+            || self.is_rule_active(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
+        (is_older_than(DOCUMENT_TIMEOUT_MS) || (is_older_than(UNIDENTIFIED_TIMEOUT_MS) && is_clean_record()))
             && self.may_lapse(case)
             && !self.has_record_in_inbox(case.no)
     }
@@ -272,8 +284,9 @@ impl Ledger {
         let mut captured = recorded
             .chain(self.scans.traffic.inbox.records_of(case.no))
             .map(|scan| scan.captured_at);
-        let is_earlier = latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > CLOCKS_APART_MS));
-        (!is_earlier).then(|| self.end_unannounced(case, Closure::Unannounced))
+        let exit_predates_scan =
+            latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > MAX_DEVICE_CLOCK_SKEW_MS));
+        (!exit_predates_scan).then(|| self.end_unannounced(case, Closure::Unannounced))
     }
 
     pub(in crate::ledger) fn end_unannounced(&self, case: &Inspection, closure: Closure) -> Event {

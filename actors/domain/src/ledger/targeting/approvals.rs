@@ -11,7 +11,7 @@ use crate::log::command::Summary;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::ruling::WAITS_MS;
+use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::selection::Ground;
 use crate::screening::targeting::{Action, Request};
 
@@ -19,13 +19,13 @@ use crate::screening::targeting::{Action, Request};
 const REQUESTS_MAX: usize = 1000;
 
 /// The inspection and container that an action applies to, and the resulting stage.
-type Effect = (Option<InspectionNo>, EquipmentId, Option<Stage>);
+type ActionEffect = (Option<InspectionNo>, EquipmentId, Option<Stage>);
 
 impl Ledger {
     /// Returns the requests that await a second officer.
     pub fn approval_requests(&self) -> impl Iterator<Item = (&Action, &Request)> {
         let requests = self.targets.requests.iter();
-        requests.filter(|(action, request)| self.is_current(action, request))
+        requests.filter(|(action, request)| self.is_request_valid(action, request))
     }
 
     pub(in crate::ledger) fn drop_approval_request(&mut self, action: &Action) {
@@ -33,7 +33,7 @@ impl Ledger {
     }
 
     /// Whether a request is still valid: it has not expired, and the selection or hold that it refers to is unchanged.
-    fn is_current(&self, action: &Action, request: &Request) -> bool {
+    fn is_request_valid(&self, action: &Action, request: &Request) -> bool {
         let since = match action {
             Action::Waive { inspection } => {
                 let case = self.cases.get(*inspection);
@@ -47,16 +47,16 @@ impl Ledger {
 
     pub(in crate::ledger) fn place_hold(&self, equipment: EquipmentId, note: Digest) -> Result<Decision, Refusal> {
         if let Some(hold) = self.hold_on(&equipment) {
-            let why = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
-            return refuse(RefusalReason::WrongStage, "equipment_id", why);
+            let detail = format!("{} has already put {equipment} on hold; see `hold ls`", hold.by);
+            return refuse(RefusalReason::WrongStage, "equipment_id", detail);
         }
         if self.targets.holds.len() >= HOLDS_MAX {
-            let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
-            return refuse(RefusalReason::TooMany, "equipment_id", why);
+            let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "equipment_id", detail);
         }
-        let answer = self.hold_answer(&equipment);
+        let answer = self.hold_response(&equipment);
         let inspection = self.open_inspection(&equipment).map(|case| case.no);
-        Decision::answered(
+        Decision::with_response(
             Event::HoldPlaced {
                 inspection,
                 equipment,
@@ -67,10 +67,10 @@ impl Ledger {
     }
 
     /// Returns the response to a hold. It names the affected inspection, so that a retry reports the same inspection.
-    pub(in crate::ledger) fn hold_answer(&self, equipment: &EquipmentId) -> Answer {
+    pub(in crate::ledger) fn hold_response(&self, equipment: &EquipmentId) -> Answer {
         let case = self
             .open_inspection(equipment)
-            .filter(|_| self.holds(Rule::VisitsAreTracked));
+            .filter(|_| self.is_rule_active(Rule::VisitsAreTracked));
         case.map_or(Answer::Done, |case| Answer::OnHold { inspection: case.no })
     }
 
@@ -82,27 +82,27 @@ impl Ledger {
         closed: Option<Summary>,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
-        let (inspection, equipment, stage) = self.effect(&action, closed)?;
+        let (inspection, equipment, stage) = self.action_effect(&action, closed)?;
         let request = self.targets.requests.get(&action);
-        let Some(request) = request.filter(|request| self.is_current(&action, request)) else {
+        let Some(request) = request.filter(|request| self.is_request_valid(&action, request)) else {
             if self.approval_requests().count() >= REQUESTS_MAX {
-                let why = format!("{REQUESTS_MAX} requests wait for a second officer; see `selection approvals`");
-                return refuse(RefusalReason::TooMany, "", why);
+                let detail = format!("{REQUESTS_MAX} requests wait for a second officer; see `selection approvals`");
+                return refuse(RefusalReason::TooMany, "", detail);
             }
             let event = Event::ApprovalRequested {
                 inspection,
                 equipment,
                 action,
                 reason,
-                ends: self.now.plus_millis(WAITS_MS),
+                ends: self.now.plus_millis(PENDING_RULING_TTL_MS),
             };
-            return Decision::answered(event, Answer::AwaitsOfficer);
+            return Decision::with_response(event, Answer::AwaitsOfficer);
         };
         self.check_two_people(&request.by, by)?;
         if let Some(origin) = mutant!(OneOfficerIsEnough, None, self.shared_origin(&request.by, by)) {
             let origin: String = origin;
-            let why = format!("{origin} made the request to {action}; another officer has to approve it");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+            let detail = format!("{origin} made the request to {action}; another officer has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         Decision::event(Event::Approved {
             inspection,
@@ -114,7 +114,7 @@ impl Ledger {
         })
     }
 
-    fn effect(&self, action: &Action, closed: Option<Summary>) -> Result<Effect, Refusal> {
+    fn action_effect(&self, action: &Action, closed: Option<Summary>) -> Result<ActionEffect, Refusal> {
         match action {
             Action::Waive { inspection } => {
                 let case = self.known_inspection(*inspection)?;
@@ -127,8 +127,8 @@ impl Ledger {
                     None,
                 )),
                 None => {
-                    let why = format!("{equipment} is not on hold; see `hold ls`");
-                    refuse(RefusalReason::UnknownContainer, "equipment_id", why)
+                    let detail = format!("{equipment} is not on hold; see `hold ls`");
+                    refuse(RefusalReason::UnknownContainer, "equipment_id", detail)
                 }
             },
             Action::ReverseSeizure { inspection } => match self.summary(*inspection, closed)? {
@@ -150,8 +150,8 @@ impl Ledger {
             Action::DismissHit { inspection, hit } => match self.summary(*inspection, closed)? {
                 Summary { hits, equipment, .. } if hits.contains(hit) => Ok((Some(*inspection), equipment, None)),
                 _ => {
-                    let why = format!("{inspection} has no such hit, or it is dismissed; see `watchlist hits`");
-                    refuse(RefusalReason::InvalidArgument, "hit", why)
+                    let detail = format!("{inspection} has no such hit, or it is dismissed; see `watchlist hits`");
+                    refuse(RefusalReason::InvalidArgument, "hit", detail)
                 }
             },
         }
@@ -160,7 +160,8 @@ impl Ledger {
     /// Returns the stage after a waiver, or `None` if it does not change. After a lane pass or a ruling, an officer
     /// must still release the container.
     fn stage_when_waived(&self, case: &Inspection) -> Result<Option<Stage>, Refusal> {
-        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {why}", case.no));
+        let wrong_stage =
+            |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {detail}", case.no));
         if self.awaits_manifest(case) {
             return wrong_stage("waits for its manifest, which cannot be waived");
         } else if self.awaits_arrival(case) {
@@ -176,14 +177,14 @@ impl Ledger {
         let Some(selection) = targeting.selection.as_ref().filter(|_| case.stage != Stage::Seized) else {
             return wrong_stage("has no selection that could be waived");
         };
-        let always = selection.grounds.contains(&Ground::Everything);
-        let waivable = (selection.controls.scan && !always) || !selection.controls.sensors.is_empty();
+        let policy_scans_all = selection.grounds.contains(&Ground::Everything);
+        let waivable = (selection.controls.scan && !policy_scans_all) || !selection.controls.sensors.is_empty();
         if !(targeting.review_due || targeting.examination_due || (waivable && case.conclusion.is_none())) {
             return wrong_stage("has no outstanding control that could be waived");
         }
-        let lane = always || !selection.passive.is_empty();
-        let moves = case.is_waiting() || case.is_on_documents();
-        let seen = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
-        Ok(moves.then(|| self.first_stage(case, lane, seen, targeting.is_on_hold())))
+        let needs_lane = policy_scans_all || !selection.passive.is_empty();
+        let changes_stage = case.is_waiting() || case.is_on_documents();
+        let was_inspected = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+        Ok(changes_stage.then(|| self.stage_for_controls(case, needs_lane, was_inspected, targeting.is_on_hold())))
     }
 }

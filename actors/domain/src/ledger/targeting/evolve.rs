@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use super::select::empty_selection;
-use super::{CARRIED_MS, Carried};
+use super::{CARRIED_MS, CarriedSelection};
 use crate::base::id::{Digest, InspectionNo, ListName, RuleNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
 use crate::screening::policy::Tier;
@@ -19,11 +19,11 @@ use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchLis
 use crate::screening::visit::Cause;
 
 /// The maximum number of stored rules, including ended ones.
-const RULES_KEPT: usize = 1000;
+const STORED_RULES_MAX: usize = 1000;
 
 impl Ledger {
-    pub(in crate::ledger) fn evolve_targeting(&mut self, spot: Spot, actor: &Actor, event: Event) {
-        let Spot { entry, at, .. } = spot;
+    pub(in crate::ledger) fn evolve_targeting(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
+        let LogPosition { entry, at, .. } = spot;
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -42,7 +42,7 @@ impl Ledger {
                     .iter()
                     .find(|(_, one)| one.has_ended(at))
                     .map(|(no, _)| *no);
-                if let Some(oldest) = ended.filter(|_| targets.rules.len() >= RULES_KEPT) {
+                if let Some(oldest) = ended.filter(|_| targets.rules.len() >= STORED_RULES_MAX) {
                     targets.rules.remove(&oldest);
                 }
                 let record = RuleRecord {
@@ -60,9 +60,9 @@ impl Ledger {
             (Event::ListImported { list }, Some(by)) => {
                 let (name, list) = (list.name.clone(), list.clone());
                 targets.lists.insert(name.clone(), WatchList { list, by, at });
-                self.reinstate(&Cause::List(name));
+                self.reinstate_cause(&Cause::List(name));
             }
-            (Event::ListRemoved { name, .. }, _) => self.forget_list(name),
+            (Event::ListRemoved { name, .. }, _) => self.delete_watch_list(name),
             (Event::HoldPlaced { equipment, note, .. }, Some(by)) => {
                 let note = *note;
                 targets
@@ -116,13 +116,13 @@ impl Ledger {
             (events_outside!(Targeting), _) => {}
         }
         if let Some(no) = event.subjects().inspections.first() {
-            self.follow(spot, *no, actor, event);
+            self.apply_to_inspection(spot, *no, actor, event);
         }
     }
 
-    pub(in crate::ledger) fn forget_list(&mut self, name: &ListName) {
+    pub(in crate::ledger) fn delete_watch_list(&mut self, name: &ListName) {
         self.targets.lists.remove(name);
-        self.alarms.forget(&AlarmKey::List(name.clone()));
+        self.alarms.remove(&AlarmKey::List(name.clone()));
     }
 
     pub(super) fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
@@ -149,7 +149,7 @@ impl Ledger {
                 rule.finds += u64::from(found == Some(true));
             });
         }
-        let carried = self.carried(&case).map(|one| Arc::clone(&one.selection));
+        let carried = self.carried_selection(&case).map(|one| Arc::clone(&one.selection));
         let counted = earlier.or(carried.as_deref()).filter(|one| one.draw.is_some());
         self.targets.carried.remove(&case.equipment);
         let policy = self.policy.and_then(|digest| self.policies.get(&digest));
@@ -184,7 +184,7 @@ impl Ledger {
         let unselected = self
             .policy
             .filter(|_| suspected)
-            .map(|policy| match self.carried(case) {
+            .map(|policy| match self.carried_selection(case) {
                 Some(earlier) => Arc::clone(&earlier.selection),
                 None => Arc::new(empty_selection(policy)),
             });
@@ -194,17 +194,17 @@ impl Ledger {
         // Withdrawal must not clear anything: waived controls and open disputes carry over too.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
-        controls.review |= match self.reconciles() {
+        controls.review |= match self.reconciles_reports() {
             // The next announcement requires a manifest anyway.
             true => case
-                .lasting_blockers()
+                .persistent_blockers()
                 .any(|one| !matches!(one, Blocker::Manifest | Blocker::HouseBills)),
             false => self.needs_review(case),
         };
         controls.examine |= case.suspicion() == Tier::Exam && case.targeting.found().is_none();
-        controls.examine |= case.has_unanswered(ImageVerdict::Suspicious);
-        controls.scan |= case.has_unanswered(ImageVerdict::Unreadable);
-        if self.holds(Rule::ReleasesAreGated) {
+        controls.examine |= case.needs_follow_up(ImageVerdict::Suspicious);
+        controls.scan |= case.needs_follow_up(ImageVerdict::Unreadable);
+        if self.is_rule_active(Rule::ReleasesAreGated) {
             let dismissed =
                 |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));
             Arc::make_mut(&mut selection)
@@ -212,7 +212,7 @@ impl Ledger {
                 .retain(|ground| !dismissed(ground));
         }
         let targets = &mut self.targets;
-        let carried = Carried {
+        let carried = CarriedSelection {
             inspection: no,
             selection,
             at,
@@ -238,27 +238,27 @@ impl Ledger {
     }
 
     /// Raises an alarm if the policy being activated selects fewer containers than before (P15).
-    pub(in crate::ledger) fn note_coverage(&mut self, spot: Spot, policy: Digest, by: &Actor) {
+    pub(in crate::ledger) fn alert_if_coverage_drops(&mut self, spot: LogPosition, policy: Digest, by: &Actor) {
         let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;
         };
         let in_service = self.closed > 0 || self.cases.len() > 0;
         let scanned_all = in_service && self.policy().is_some_and(|(_, policy)| policy.selection.is_none());
-        let lower = self.targets.section.as_ref().is_some_and(|old| {
+        let lowers_coverage = self.targets.section.as_ref().is_some_and(|old| {
             new.budget_ppm < old.budget_ppm
                 || new.random_ppm() < old.random_ppm()
                 || new.random_examination_ppm < old.random_examination_ppm
                 || old.passive.iter().any(|one| !new.passive.contains(one))
         });
         self.targets.section = Some(new);
-        if scanned_all || lower {
+        if scanned_all || lowers_coverage {
             let detail = format!(
                 "the policy of entry {} lowers the scan budget, the random samples or the passive checks",
                 spot.entry
             );
             self.raise(AlarmKey::Draw, spot.entry, spot.at, detail);
             if let Actor::External { principal, .. } = by {
-                self.involve(AlarmKey::Draw, &[principal]);
+                self.mark_involved(AlarmKey::Draw, &[principal]);
             }
         }
     }

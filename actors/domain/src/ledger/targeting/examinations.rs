@@ -8,9 +8,9 @@ use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::Summary;
 use crate::log::event::{Actor, Event, events_outside};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::examination::{Examination, PHOTOS_MAX, RECORDS_MAX};
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Stage;
 
 impl Ledger {
@@ -24,18 +24,18 @@ impl Ledger {
         examination.check()?;
         for (at, find) in examination.finds.iter().enumerate() {
             let mut policies = self.policies.values();
-            if find.family.custom().is_some() && !policies.any(|one| one.family_rule(find.family).is_some()) {
-                let why = format!("no policy defines the family {}; see `policy show`", find.family);
+            if find.family.custom().is_some() && !policies.any(|policy| policy.family_rule(find.family).is_some()) {
+                let detail = format!("no policy defines the family {}; see `policy show`", find.family);
                 return refuse(
                     RefusalReason::InvalidArgument,
                     &format!("finds[{at}].custom_family"),
-                    why,
+                    detail,
                 );
             }
         }
         if examination
             .examined_at
-            .is_some_and(|at| at.millis_since(self.now) > CLOCKS_APART_MS)
+            .is_some_and(|at| at.millis_since(self.now) > MAX_DEVICE_CLOCK_SKEW_MS)
         {
             return refuse(RefusalReason::InvalidArgument, "examined_at_ms", "it is in the future");
         }
@@ -44,18 +44,18 @@ impl Ledger {
         match (&correction, summary.found) {
             (Some(reason), Some(_)) => check_reason(reason)?,
             (Some(_), None) => {
-                let why = format!("{no} has no examination record to correct");
-                return refuse(RefusalReason::WrongStage, "correction", why);
+                let detail = format!("{no} has no examination record to correct");
+                return refuse(RefusalReason::WrongStage, "correction", detail);
             }
             (None, Some(_)) if !due => {
-                let why = format!("{no} has an examination record; correct it, or refer the container again");
-                return refuse(RefusalReason::WrongStage, "correction", why);
+                let detail = format!("{no} has an examination record; correct it, or refer the container again");
+                return refuse(RefusalReason::WrongStage, "correction", detail);
             }
             (None, _) => self.check_examinable(no, &summary)?,
         }
         if summary.records as usize >= RECORDS_MAX {
-            let why = format!("{no} has {RECORDS_MAX} examination records, which is the limit");
-            return refuse(RefusalReason::TooMany, "inspection", why);
+            let detail = format!("{no} has {RECORDS_MAX} examination records, which is the limit");
+            return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::ExaminationRecorded {
             inspection: no,
@@ -78,8 +78,8 @@ impl Ledger {
             self.check_examinable(no, &summary)?;
         }
         if summary.photos as usize >= PHOTOS_MAX {
-            let why = format!("{no} has {PHOTOS_MAX} photos, which is the limit");
-            return refuse(RefusalReason::TooMany, "photo", why);
+            let detail = format!("{no} has {PHOTOS_MAX} photos, which is the limit");
+            return refuse(RefusalReason::TooMany, "photo", detail);
         }
         Decision::event(Event::PhotoAdded {
             inspection: no,
@@ -90,7 +90,7 @@ impl Ledger {
 
     /// Checks that an examination can be recorded: the container must be held, seized or observed, or have departed.
     fn check_examinable(&self, no: InspectionNo, summary: &Summary) -> Result<(), Refusal> {
-        let why = match self.cases.get(no) {
+        let detail = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),
             None => return Ok(()),
             Some(case) if matches!(case.stage, Stage::Held | Stage::Seized | Stage::Observed) => return Ok(()),
@@ -102,10 +102,10 @@ impl Ledger {
                 case.stage
             ),
         };
-        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
+        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
     }
 
-    pub(in crate::ledger) fn evolve_examination(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_examination(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         match event {
             Event::ExaminationRecorded {
                 inspection,
@@ -123,12 +123,12 @@ impl Ledger {
                     });
                 }
                 let is_new_find = !examination.finds.is_empty() && found_before != Some(true);
-                if is_new_find && self.holds(Rule::VisitsAreTracked) && self.cases.get(inspection).is_none() {
-                    self.note_late_find(spot, inspection, equipment);
+                if is_new_find && self.is_rule_active(Rule::VisitsAreTracked) && self.cases.get(inspection).is_none() {
+                    self.handle_late_find(spot, inspection, equipment);
                 }
-                self.follow(spot, inspection, actor, event);
+                self.apply_to_inspection(spot, inspection, actor, event);
             }
-            Event::PhotoAdded { inspection, .. } => self.follow(spot, inspection, actor, event),
+            Event::PhotoAdded { inspection, .. } => self.apply_to_inspection(spot, inspection, actor, event),
             events_outside!(Examination) => {}
         }
     }

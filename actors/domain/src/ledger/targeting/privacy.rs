@@ -12,31 +12,31 @@ use crate::screening::privacy::{ERASED_MAX, PrivacyRetention, RETENTION_DAYS_MAX
 impl Ledger {
     pub(in crate::ledger) fn erase(&self, records: Vec<Record>, reason: String) -> Result<Decision, Refusal> {
         if records.len() > ERASED_MAX {
-            let why = format!("one command erases at most {ERASED_MAX} records");
-            return refuse(RefusalReason::TooMany, "records", why);
+            let detail = format!("one command erases at most {ERASED_MAX} records");
+            return refuse(RefusalReason::TooMany, "records", detail);
         }
         for (inspection, record) in &records {
             if let Some(no) = inspection.filter(|no| self.is_under_legal_hold(*no)) {
-                let why = format!("{no} is under a legal hold; lift it first (`privacy hold --lift`)");
-                return refuse(RefusalReason::LegalHold, "records", why);
+                let detail = format!("{no} is under a legal hold; lift it first (`privacy hold --lift`)");
+                return refuse(RefusalReason::LegalHold, "records", detail);
             }
             if self.webhooks().secrets().any(|secret| secret == *record) {
-                let why = "the secret of a webhook cannot be erased; rotate it, or remove the webhook";
-                return refuse(RefusalReason::InvalidArgument, "records", why);
+                let detail = "the secret of a webhook cannot be erased; rotate it, or remove the webhook";
+                return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
             if self.log_keys().next_back().is_some_and(|key| key.secret == *record) {
-                let why = "the signing key of the log cannot be erased";
-                return refuse(RefusalReason::InvalidArgument, "records", why);
+                let detail = "the signing key of the log cannot be erased";
+                return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
             let key = self.draw_key().map(|key| key.secret);
             let shared = self.shares().any(|(_, share)| share.terms.secret == *record);
             if shared || key == Some(*record) || self.watch_lists().any(|one| one.list.record == *record) {
-                let why = "a current watch list and the keys of the draw and of a share cannot be erased";
-                return refuse(RefusalReason::InvalidArgument, "records", why);
+                let detail = "a current watch list and the keys of the draw and of a share cannot be erased";
+                return refuse(RefusalReason::InvalidArgument, "records", detail);
             }
         }
         match records.is_empty() {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::PersonalDataErased { records, reason }),
         }
     }
@@ -47,11 +47,11 @@ impl Ledger {
             self.known_inspection(no)?;
         }
         if self.is_under_legal_hold(no) == held {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         if held && self.targets.legal_holds.len() >= HOLDS_MAX {
-            let why = format!("there are {HOLDS_MAX} legal holds; lift those that are obsolete");
-            return refuse(RefusalReason::TooMany, "inspection", why);
+            let detail = format!("there are {HOLDS_MAX} legal holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "inspection", detail);
         }
         Decision::event(Event::LegalHoldSet {
             inspection: no,
@@ -67,14 +67,14 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if retention.days > retention.found_days || retention.found_days > RETENTION_DAYS_MAX {
-            let why = format!(
+            let detail = format!(
                 "it must be between the ordinary period of {} days and {RETENTION_DAYS_MAX}",
                 retention.days
             );
-            return refuse(RefusalReason::InvalidArgument, "found_days", why);
+            return refuse(RefusalReason::InvalidArgument, "found_days", detail);
         }
         match retention == self.targets.retention {
-            true => Decision::nothing_new(Answer::Done),
+            true => Decision::no_change(Answer::Done),
             false => Decision::event(Event::PrivacyRetentionSet { retention, reason }),
         }
     }

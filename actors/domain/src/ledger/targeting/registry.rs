@@ -15,14 +15,14 @@ use crate::screening::targeting::{ACTIVE_RULES_MAX, LISTS_MAX, ListVersion, Rule
 
 impl Ledger {
     pub(super) fn add_rule(&self, spec: Arc<RuleSpec>) -> Result<Decision, Refusal> {
-        let invalid = |field: &str, why: &str| refuse(RefusalReason::InvalidArgument, field, why);
+        let invalid = |field: &str, detail: &str| refuse(RefusalReason::InvalidArgument, field, detail);
         if spec.action == Channel::Release {
             return invalid(
                 "action",
                 "a rule cannot release; choose a document check, a scan or an examination",
             );
         }
-        if spec.sensors.iter().any(|one| !one.is_measured()) {
+        if spec.sensors.iter().any(|sensor| !sensor.is_measured()) {
             return invalid("sensors", "the manifest is not a sensor");
         }
         if spec
@@ -42,8 +42,8 @@ impl Ledger {
             );
         }
         if current.len() >= ACTIVE_RULES_MAX {
-            let why = format!("there are {ACTIVE_RULES_MAX} rules; retire one first");
-            return refuse(RefusalReason::TooMany, "", why);
+            let detail = format!("there are {ACTIVE_RULES_MAX} rules; retire one first");
+            return refuse(RefusalReason::TooMany, "", detail);
         }
         if !spec.sensors.is_empty() {
             self.check_sensors(self.policy_in_force()?.1, &spec.sensors, "sensors")?;
@@ -60,7 +60,7 @@ impl Ledger {
                 "rule",
                 format!("there is no {rule}; see `rule ls`"),
             ),
-            Some(known) if known.retired.is_some() => Decision::nothing_new(Answer::Done),
+            Some(existing) if existing.retired.is_some() => Decision::no_change(Answer::Done),
             Some(_) => Decision::event(Event::RuleRetired { rule, reason }),
         }
     }
@@ -77,8 +77,8 @@ impl Ledger {
             return refuse(RefusalReason::InvalidArgument, "max_age_days", "it must be at least 1");
         }
         if self.targets.lists.len() >= LISTS_MAX && !self.targets.lists.contains_key(&list.name) {
-            let why = format!("there are {LISTS_MAX} watch lists; remove one first");
-            return refuse(RefusalReason::TooMany, "name", why);
+            let detail = format!("there are {LISTS_MAX} watch lists; remove one first");
+            return refuse(RefusalReason::TooMany, "name", detail);
         }
         self.check_not_withdrawn(&list.name)?;
         Decision::event(Event::ListImported { list })
@@ -87,8 +87,8 @@ impl Ledger {
     pub(super) fn remove_list(&self, name: ListName, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         if !self.targets.lists.contains_key(&name) {
-            let why = format!("there is no watch list {name}; see `watchlist ls`");
-            return refuse(RefusalReason::UnknownList, "name", why);
+            let detail = format!("there is no watch list {name}; see `watchlist ls`");
+            return refuse(RefusalReason::UnknownList, "name", detail);
         }
         self.check_unshared(&name)?;
         Decision::event(Event::ListRemoved { name, reason })
@@ -101,8 +101,8 @@ impl Ledger {
         replaces: Option<PublicKey>,
     ) -> Result<Decision, Refusal> {
         match self.draw_key().map(|key| key.public) {
-            Some(known) if known == public => Decision::nothing_new(Answer::Done),
-            known if known != replaces => refuse(RefusalReason::StalePlan, "replaces", "another key is active"),
+            Some(current) if current == public => Decision::no_change(Answer::Done),
+            current if current != replaces => refuse(RefusalReason::StalePlan, "replaces", "another key is active"),
             _ if !is_public_key(&public) => refuse(RefusalReason::InvalidArgument, "public", "it is no valid key"),
             _ => Decision::event(Event::DrawKeySet { public, secret }),
         }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{Carried, refuse};
+use super::{CarriedSelection, refuse};
 use crate::base::finding::FindingCode;
 use crate::base::id::{CommandNo, Digest, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -36,7 +36,7 @@ impl Draft {
             return;
         }
         if !matches!(ground, Ground::Random(_) | Ground::Budget | Ground::Carried(_)) {
-            self.make_certain(controls);
+            self.set_full_probability(controls);
         }
         self.selection.grounds.push(ground);
         self.require(controls);
@@ -47,7 +47,7 @@ impl Draft {
         self.added.add(controls);
     }
 
-    fn make_certain(&mut self, controls: &Controls) {
+    fn set_full_probability(&mut self, controls: &Controls) {
         if controls.scan {
             self.selection.scan_ppm = CERTAIN_PPM;
         }
@@ -60,7 +60,7 @@ impl Draft {
 impl Ledger {
     /// Whether any source of selections is configured: a selective policy, a rule, a watch list or a partner.
     pub fn is_selective(&self) -> bool {
-        self.holds(Rule::ContainersAreSelected)
+        self.is_rule_active(Rule::ContainersAreSelected)
             && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
                 || !self.targets.lists.is_empty()
                 || self.has_partners()
@@ -72,7 +72,8 @@ impl Ledger {
         mutant!(GateOverlooksScreening, return false);
         let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
         case.targeting.selection.is_some()
-            || (case.passes.0 == 0 && (self.is_selective() || unattached_hold() || self.carried(case).is_some()))
+            || (case.passes.0 == 0
+                && (self.is_selective() || unattached_hold() || self.carried_selection(case).is_some()))
             || case.is_unannounced()
             || (case.passes.0 == 0 && case.lacks_house_bills())
     }
@@ -86,7 +87,9 @@ impl Ledger {
     /// Returns the input for the container's random draw, if a draw is due now.
     pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
-        let drawn = self.carried(case).is_some_and(|one| one.selection.draw.is_some());
+        let drawn = self
+            .carried_selection(case)
+            .is_some_and(|one| one.selection.draw.is_some());
         let due = self.awaits_selection(case) && !self.defers_selection(case);
         (selective && !drawn && case.targeting.selection.is_none() && due)
             .then(|| draw::input(&case.equipment, case.no))
@@ -103,15 +106,15 @@ impl Ledger {
     /// # Errors
     /// Fails if the container needs a draw and the proof is missing or invalid.
     pub fn selection_for(&self, case: &Inspection, inputs: &Inputs) -> Result<Option<Event>, Refusal> {
-        self.selection_given(case, inputs, None)
+        self.selection_with_draw(case, inputs, None)
     }
 
     /// Like `selection_for`, but skips proof verification if `verified_draw` is given.
-    pub(in crate::ledger) fn selection_given(
+    pub(in crate::ledger) fn selection_with_draw(
         &self,
         case: &Inspection,
         inputs: &Inputs,
-        proved: Option<&Draw>,
+        verified_draw: Option<&Draw>,
     ) -> Result<Option<Event>, Refusal> {
         if matches!(case.stage, Stage::Announced | Stage::Seized)
             || self.defers_selection(case)
@@ -120,16 +123,16 @@ impl Ledger {
             return Ok(None);
         }
         let (digest, policy) = self.policy_in_force()?;
-        let awaited = self.awaits_selection(case);
-        let mut draft = self.draft(case, digest, policy);
-        let known = draft.selection.grounds.clone();
+        let awaits_selection = self.awaits_selection(case);
+        let mut draft = self.start_draft(case, digest, policy);
+        let previous_grounds = draft.selection.grounds.clone();
         let inherits = draft.added != Controls::default();
         self.add_mandatory(&mut draft, case, policy, inputs);
-        if let Some(section) = policy.selection.as_ref().filter(|_| awaited) {
-            self.add_by_risk(&mut draft, case, (policy, section), (inputs, proved))?;
+        if let Some(section) = policy.selection.as_ref().filter(|_| awaits_selection) {
+            self.add_by_risk(&mut draft, case, (policy, section), (inputs, verified_draw))?;
         }
-        let changed = awaited || inherits || draft.selection.grounds != known;
-        Ok(changed.then(|| self.selected(case, policy, draft, String::new())))
+        let changed = awaits_selection || inherits || draft.selection.grounds != previous_grounds;
+        Ok(changed.then(|| self.selected_event(case, policy, draft, String::new())))
     }
 
     pub(in crate::ledger) fn select(
@@ -140,12 +143,12 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         if case.version != expect {
-            let why = format!("{no} changed at {}; the inputs were computed at {expect}", case.version);
-            return refuse(RefusalReason::StalePlan, "expect", why);
+            let detail = format!("{no} changed at {}; the inputs were computed at {expect}", case.version);
+            return refuse(RefusalReason::StalePlan, "expect", detail);
         }
         match self.selection_for(case, inputs)? {
             Some(event) => Decision::event(event),
-            None => Decision::nothing_new(Answer::Done),
+            None => Decision::no_change(Answer::Done),
         }
     }
 
@@ -157,7 +160,7 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let case = self.known_inspection(no)?;
-        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));
+        let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
         if channel < Channel::Scan {
             return refuse(
                 RefusalReason::InvalidArgument,
@@ -175,19 +178,19 @@ impl Ledger {
         } else if case.stage == Stage::Seized {
             return wrong_stage("is seized; record its examination without a referral");
         } else if channel == Channel::Scan && case.conclusion.is_some() {
-            if self.holds(Rule::EvidenceIsAwaited) {
+            if self.is_rule_active(Rule::EvidenceIsAwaited) {
                 return self.order_rescan(case, reason);
             }
             return wrong_stage("has been through a lane already; refer it for an examination");
         }
         let (digest, policy) = self.policy_in_force()?;
-        let mut draft = self.draft(case, digest, policy);
-        let due = match channel {
+        let mut draft = self.start_draft(case, digest, policy);
+        let already_required = match channel {
             Channel::Scan => draft.selection.controls.scan,
             _ => case.targeting.examination_due,
         };
-        if due {
-            return Decision::nothing_new(Answer::Done);
+        if already_required {
+            return Decision::no_change(Answer::Done);
         }
         // A referral happens after the draw and the scan, so bypass `Draft::add`, which would change their
         // probabilities.
@@ -198,20 +201,20 @@ impl Ledger {
         if channel == Channel::Scan {
             draft.selection.scan_ppm = CERTAIN_PPM;
         }
-        Decision::event(self.selected(case, policy, draft, reason))
+        Decision::event(self.selected_event(case, policy, draft, reason))
     }
 
     /// Returns the selection that a container inherits from a withdrawn announcement. An exercise with the same number
     /// inherits nothing.
-    pub(super) fn carried(&self, case: &Inspection) -> Option<&Carried> {
+    pub(super) fn carried_selection(&self, case: &Inspection) -> Option<&CarriedSelection> {
         let carried = self.targets.carried.get(&case.equipment)?;
         let current = self.now.millis_since(carried.at) <= super::CARRIED_MS;
         (current && case.targeting.selection.is_none() && !case.is_simulated()).then_some(carried)
     }
 
     /// Starts a draft from the container's existing or inherited selection.
-    fn draft(&self, case: &Inspection, digest: Digest, policy: &Policy) -> Draft {
-        let awaited = self.awaits_selection(case);
+    fn start_draft(&self, case: &Inspection, digest: Digest, policy: &Policy) -> Draft {
+        let awaits_selection = self.awaits_selection(case);
         let mut draft = Draft {
             selection: case
                 .targeting
@@ -223,32 +226,32 @@ impl Ledger {
         };
         draft.selection.policy = digest;
         mutant!(SelectionLowered, {
-            if awaited {
+            if awaits_selection {
                 draft.selection.controls = Controls::default();
             }
         });
-        if let Some(Carried {
+        if let Some(CarriedSelection {
             inspection, selection, ..
-        }) = self.carried(case).filter(|_| awaited)
+        }) = self.carried_selection(case).filter(|_| awaits_selection)
         {
             draft.selection.draw.clone_from(&selection.draw);
             draft.selection.risk = selection.risk;
             (draft.selection.scan_ppm, draft.selection.examine_ppm) = (selection.scan_ppm, selection.examine_ppm);
             self.inherit(&mut draft, *inspection, selection);
         }
-        if awaited {
+        if awaits_selection {
             draft.require(&case.targeting.suspended);
         }
         match &policy.selection {
-            Some(section) if awaited => draft.selection.passive.clone_from(&section.passive),
-            _ if awaited => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
+            Some(section) if awaits_selection => draft.selection.passive.clone_from(&section.passive),
+            _ if awaits_selection => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
             // The container was queued while every container was scanned, so its scan is not a new control.
             _ if case.targeting.selection.is_none() => {
                 draft.add(Ground::Everything, &Controls::of(Channel::Scan));
                 draft.added = Controls::default();
                 // Inherit here too. Otherwise a scan that blocks the container before its selection would drop the
                 // previous visit's outstanding controls.
-                if let Some(carried) = self.carried(case).filter(|_| !case.scans.is_empty()) {
+                if let Some(carried) = self.carried_selection(case).filter(|_| !case.scans.is_empty()) {
                     self.inherit(&mut draft, carried.inspection, &carried.selection);
                     draft.added.scan = false;
                 }
@@ -264,7 +267,7 @@ impl Ledger {
         }
         // Inherit watch list hits. Otherwise re-announcing under another name would reduce a hit to a check that one
         // officer can close.
-        for hit in selection.hits().filter(|_| self.holds(Rule::ReleasesAreGated)) {
+        for hit in selection.hits().filter(|_| self.is_rule_active(Rule::ReleasesAreGated)) {
             draft.add(Ground::List(hit.clone()), &Controls::of(Channel::DocumentCheck));
         }
     }
@@ -297,7 +300,7 @@ impl Ledger {
                 draft.add(Ground::List(hit.clone()), &controls);
             }
         }
-        self.note_unchecked(&mut draft.selection.grounds, &inputs.unchecked);
+        self.update_unchecked_grounds(&mut draft.selection.grounds, &inputs.unchecked);
         if inputs.unscreened {
             draft.add(Ground::Unscreened, &review);
         }
@@ -313,21 +316,21 @@ impl Ledger {
 
     /// Whether a lane or the scanners at the container's terminal provide `extra_sensors` as well as all sensors
     /// already required.
-    fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, further: &[Modality]) -> bool {
+    fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, extra_sensors: &[Modality]) -> bool {
         let required = required_of(policy, &case.manifest).map(|one| &one.modality);
         let needs: Vec<_> = required
             .chain(&selection.passive)
             .chain(&selection.controls.sensors)
-            .chain(further)
+            .chain(extra_sensors)
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
         let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
-        further.is_empty()
-            || lanes.any(|lane| self.lane_has(lane, &needs))
+        extra_sensors.is_empty()
+            || lanes.any(|lane| self.lane_has_sensors(lane, &needs))
             || needs.iter().all(|need| {
                 scanners().any(|one| one.provides(need))
-                    || (self.holds(Rule::AllPassesCount) && self.has_lane_with(case, &[*need]))
+                    || (self.is_rule_active(Rule::AllPassesCount) && self.has_lane_with(case, &[*need]))
             })
     }
 
@@ -350,7 +353,7 @@ impl Ledger {
 
     /// Whether the documents or the budget require a scan. Recomputed here, because neither is recorded as a ground if
     /// another ground already requires a scan.
-    pub(in crate::ledger) fn owes_scan(&self, case: &Inspection, selection: &Selection) -> bool {
+    pub(in crate::ledger) fn documents_or_budget_require_scan(&self, case: &Inspection, selection: &Selection) -> bool {
         self.policy().is_none_or(|(_, policy)| {
             let by_budget = policy.selection.as_ref().zip(selection.draw.as_ref());
             self.is_held_by_documents(case, policy)
@@ -366,14 +369,17 @@ impl Ledger {
         draft: &mut Draft,
         case: &Inspection,
         (policy, section): (&Policy, &SelectionPolicy),
-        (inputs, proved): (&Inputs, Option<&Draw>),
+        (inputs, verified_draw): (&Inputs, Option<&Draw>),
     ) -> Result<(), Refusal> {
-        let first = self.draw_input(case).is_some();
-        if first {
-            draft.selection.draw = self.draw_key().zip(inputs.proof).and_then(|(key, proof)| match proved {
-                Some(draw) => ((draw.key, draw.visit) == (key.public, case.no)).then(|| draw.clone()),
-                None => Draw::verified(key.public, &case.equipment, case.no, proof),
-            });
+        let needs_draw = self.draw_input(case).is_some();
+        if needs_draw {
+            draft.selection.draw = self
+                .draw_key()
+                .zip(inputs.proof)
+                .and_then(|(key, proof)| match verified_draw {
+                    Some(draw) => ((draw.key, draw.visit) == (key.public, case.no)).then(|| draw.clone()),
+                    None => Draw::verified(key.public, &case.equipment, case.no, proof),
+                });
             if draft.selection.draw.is_none() {
                 return refuse(
                     RefusalReason::StalePlan,
@@ -385,14 +391,14 @@ impl Ledger {
         let step = case.manifest_evidence().and_then(|evidence| evidence.total());
         let risk = manifest_risk(policy, step.map_or(Weights::ZERO, |step| step.weights))
             .saturating_add(section.history_weight(inputs.history));
-        let risen = first || risk > draft.selection.risk;
+        let risk_increased = needs_draw || risk > draft.selection.risk;
         (draft.selection.risk, draft.selection.history) = (risk, inputs.history);
-        for (channel, from) in [
+        for (channel, threshold) in [
             (Channel::DocumentCheck, section.check_from),
             (Channel::Scan, section.scan_from),
             (Channel::Examination, section.examine_from),
         ] {
-            if from.is_some_and(|from| risk >= from) {
+            if threshold.is_some_and(|threshold| risk >= threshold) {
                 draft.add(Ground::Risk(channel), &Controls::of(channel));
             }
         }
@@ -400,8 +406,8 @@ impl Ledger {
             return Ok(());
         };
         let scan = Controls::of(Channel::Scan);
-        let competes = risen && !draft.selection.controls.examine;
-        let by_budget = match competes {
+        let competes_for_budget = risk_increased && !draft.selection.controls.examine;
+        let by_budget = match competes_for_budget {
             // Exercises must always be scanned. The budget ground keeps an unmarked exercise from standing out.
             _ if case.is_simulated() => CERTAIN_PPM,
             true => self.targets.budget.probability_ppm(section, risk),
@@ -426,23 +432,23 @@ impl Ledger {
     }
 
     /// Builds the `Selected` event for a draft, including the resulting stage.
-    fn selected(&self, case: &Inspection, policy: &Policy, mut draft: Draft, reason: String) -> Event {
+    fn selected_event(&self, case: &Inspection, policy: &Policy, mut draft: Draft, reason: String) -> Event {
         let hold = self.hold_on(&case.equipment).filter(|_| case.targeting.hold.is_none());
         let on_hold = mutant!(HoldOverlooked, false, hold.is_some() || case.targeting.is_on_hold());
         let stage = match case.stage {
             _ if self.awaits_selection(case) => {
-                let lane = mutant!(GateOverlooksScan, false, draft.selection.needs_lane());
+                let needs_lane = mutant!(GateOverlooksScan, false, draft.selection.needs_lane());
                 let review = mutant!(
                     GateOverlooksDocumentCheck,
                     false,
                     draft.added.review || case.targeting.review_due
                 );
                 let examine = draft.added.examine || mutant!(SelectionLowered, false, case.targeting.examination_due);
-                self.first_stage(case, lane, review, examine || on_hold)
+                self.stage_for_controls(case, needs_lane, review, examine || on_hold)
             }
             // Queuing for a scan must not cancel a pending review or examination.
             Stage::Released | Stage::UnderReview | Stage::Held if draft.added.scan && case.conclusion.is_none() => {
-                let ruled = case
+                let held_by_ruling = case
                     .adjudications
                     .last()
                     .is_some_and(|last| last.ruling == Ruling::Hold);
@@ -450,10 +456,10 @@ impl Ledger {
                 draft.require(&Controls {
                     review: (case.stage == Stage::UnderReview && !case.awaits_only_analyst())
                         || (case.stage == Stage::Held && examined),
-                    examine: case.stage == Stage::Held && ruled && !examined,
+                    examine: case.stage == Stage::Held && held_by_ruling && !examined,
                     ..Controls::default()
                 });
-                self.first_stage(case, true, false, false)
+                self.stage_for_controls(case, true, false, false)
             }
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held => {
                 // An inspection is concluded only once, so an examination replaces a scan that is required after the
@@ -481,8 +487,14 @@ impl Ledger {
     }
 
     /// Returns the stage of a container that has no conclusion yet and needs the given controls.
-    pub(in crate::ledger) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
-        if lane || case.second_look.is_some() {
+    pub(in crate::ledger) fn stage_for_controls(
+        &self,
+        case: &Inspection,
+        needs_lane: bool,
+        review: bool,
+        held: bool,
+    ) -> Stage {
+        if needs_lane || case.second_look.is_some() {
             match case.ready_at <= self.now {
                 true => Stage::Queued,
                 false => Stage::Profiled,
@@ -500,7 +512,7 @@ impl Ledger {
     /// declarations.
     pub(super) fn needs_review(&self, case: &Inspection) -> bool {
         let mut codes = case.findings.iter().map(|finding| finding.code);
-        match self.holds(Rule::ReleasesAreGated) {
+        match self.is_rule_active(Rule::ReleasesAreGated) {
             true => case.needs_officer(),
             false => codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate)),
         }

@@ -47,26 +47,26 @@ impl Ledger {
         check_reason(&change.reason)?;
         let (name, partners) = (&change.name, &self.sharing.partners);
         if name.as_str().len() > NAME_MAX {
-            let why = format!("it has more than {NAME_MAX} characters");
-            return refuse(RefusalReason::InvalidArgument, "name", why);
+            let detail = format!("it has more than {NAME_MAX} characters");
+            return refuse(RefusalReason::InvalidArgument, "name", detail);
         }
-        let changes = match &mut change.kind {
+        let has_effect = match &mut change.kind {
             ChangeKind::Grant(terms) => self.check_grant(name, terms)?,
             ChangeKind::Rotate | ChangeKind::Revoke => self.known_share(name).map(|_| true)?,
             ChangeKind::AddPartner(_) if partners.len() >= SHARES_MAX && !partners.contains_key(name) => {
-                let why = format!("there are {SHARES_MAX} partners; remove one first");
-                return refuse(RefusalReason::TooMany, "name", why);
+                let detail = format!("there are {SHARES_MAX} partners; remove one first");
+                return refuse(RefusalReason::TooMany, "name", detail);
             }
             ChangeKind::AddPartner(partner) => partners.get(name) != Some(&*partner),
             ChangeKind::RemovePartner if partners.contains_key(name) => true,
             ChangeKind::RemovePartner => {
-                let why = format!("there is no partner {name}; see `sharing ls`");
-                return refuse(RefusalReason::UnknownList, "name", why);
+                let detail = format!("there is no partner {name}; see `sharing ls`");
+                return refuse(RefusalReason::UnknownList, "name", detail);
             }
         };
-        match changes {
+        match has_effect {
             true => Decision::event(Event::SharingChanged { change }),
-            false => Decision::nothing_new(Answer::Done),
+            false => Decision::no_change(Answer::Done),
         }
     }
 
@@ -76,24 +76,24 @@ impl Ledger {
             return refuse(RefusalReason::InvalidArgument, "quota", "it must be at least 1");
         }
         if !self.targets.lists.contains_key(&terms.list) {
-            let why = format!("there is no watch list {}; see `watchlist ls`", terms.list);
-            return refuse(RefusalReason::UnknownList, "list", why);
+            let detail = format!("there is no watch list {}; see `watchlist ls`", terms.list);
+            return refuse(RefusalReason::UnknownList, "list", detail);
         }
         match self.share(name).map(|share| &share.terms) {
             Some(old) if old.list != terms.list || old.grantee != terms.grantee => {
-                let why = format!(
+                let detail = format!(
                     "{name} shares {} with {}; revoke it first, or choose another name",
                     old.list, old.grantee
                 );
-                refuse(RefusalReason::InvalidArgument, "name", why)
+                refuse(RefusalReason::InvalidArgument, "name", detail)
             }
             Some(old) => {
                 (terms.key, terms.secret) = (old.key, old.secret);
                 Ok(old.quota != terms.quota)
             }
             None if self.sharing.shares.len() >= SHARES_MAX => {
-                let why = format!("there are {SHARES_MAX} shares; revoke one first");
-                refuse(RefusalReason::TooMany, "name", why)
+                let detail = format!("there are {SHARES_MAX} shares; revoke one first");
+                refuse(RefusalReason::TooMany, "name", detail)
             }
             None => Ok(true),
         }
@@ -101,8 +101,8 @@ impl Ledger {
 
     fn known_share(&self, name: &ListName) -> Result<&Share, Refusal> {
         self.share(name).ok_or_else(|| {
-            let why = format!("there is no share {name}; see `sharing ls`");
-            Refusal::new(RefusalReason::UnknownList, "name", why)
+            let detail = format!("there is no share {name}; see `sharing ls`");
+            Refusal::new(RefusalReason::UnknownList, "name", detail)
         })
     }
 
@@ -110,8 +110,8 @@ impl Ledger {
     pub(in crate::ledger) fn check_unshared(&self, list: &ListName) -> Result<(), Refusal> {
         match self.shares().find(|(_, share)| share.terms.list == *list) {
             Some((name, _)) => {
-                let why = format!("{list} is shared as {name}; revoke that first (`sharing revoke`)");
-                refuse(RefusalReason::InvalidArgument, "name", why)
+                let detail = format!("{list} is shared as {name}; revoke that first (`sharing revoke`)");
+                refuse(RefusalReason::InvalidArgument, "name", detail)
             }
             None => Ok(()),
         }
@@ -122,17 +122,17 @@ impl Ledger {
     pub(in crate::ledger) fn charge_share(
         &self,
         name: &ListName,
-        seen: (Digest, u32),
+        key_version: (Digest, u32),
         identifiers: u32,
     ) -> Result<Decision, Refusal> {
         let share = self.known_share(name)?;
-        if (share.terms.secret, share.rotations) != seen {
+        if (share.terms.secret, share.rotations) != key_version {
             return refuse(RefusalReason::StalePlan, "edition", "the key has been rotated");
         }
         let (quota, remaining) = (share.terms.quota, share.remaining(self.now));
         if identifiers > remaining {
-            let why = format!("{remaining} of {quota} identifiers are left until midnight UTC");
-            return refuse(RefusalReason::QuotaSpent, "blinded", why);
+            let detail = format!("{remaining} of {quota} identifiers are left until midnight UTC");
+            return refuse(RefusalReason::QuotaSpent, "blinded", detail);
         }
         Decision::event(Event::ShareQueried {
             share: name.clone(),
@@ -143,7 +143,7 @@ impl Ledger {
 
     /// Updates `grounds` so that a current partner has a [`Ground::NotChecked`] exactly if it is in `unchecked`.
     /// Grounds of removed partners are left as they are.
-    pub(super) fn note_unchecked(&self, grounds: &mut Vec<Ground>, unchecked: &[ListName]) {
+    pub(super) fn update_unchecked_grounds(&self, grounds: &mut Vec<Ground>, unchecked: &[ListName]) {
         for (name, _) in self.partners() {
             let ground = Ground::NotChecked(name.clone());
             if !unchecked.contains(name) {
@@ -176,7 +176,7 @@ impl Ledger {
             ChangeKind::AddPartner(partner) => drop(partners.insert(name, partner)),
             ChangeKind::RemovePartner => {
                 partners.remove(&name);
-                self.alarms.forget(&AlarmKey::Partner(name));
+                self.alarms.remove(&AlarmKey::Partner(name));
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::ledger::Ledger;
 use crate::ledger::validation::refuse;
 use crate::log::event::Actor;
 use crate::log::outcome::{Refusal, RefusalReason};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 
 const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 /// The number of initial officers who are exempt from confirmation, because nobody could confirm them.
@@ -32,7 +32,7 @@ impl Ledger {
     /// Returns the accounts sponsored by any of `origins`.
     pub(in crate::ledger) fn sponsored_by(&self, origins: &[String]) -> Vec<String> {
         let all = self.users.by_name.iter();
-        let sponsored = all.filter(|(_, user)| user.sponsors.iter().any(|one| origins.contains(one)));
+        let sponsored = all.filter(|(_, user)| user.sponsors.iter().any(|sponsor| origins.contains(sponsor)));
         sponsored.map(|(name, _)| name.to_string()).collect()
     }
 
@@ -49,12 +49,12 @@ impl Ledger {
     ) -> Result<bool, Refusal> {
         let (user, account) = (self.known_user(name)?, name.to_string());
         if user.invitation.is_some() || !self.is_enrolled(name) {
-            let why = format!("{name} has not enrolled yet; confirm the account once its owner has logged in");
-            return refuse(RefusalReason::NotConfirmable, "name", why);
+            let detail = format!("{name} has not enrolled yet; confirm the account once its owner has logged in");
+            return refuse(RefusalReason::NotConfirmable, "name", detail);
         }
         if revision != 0 && revision != user.revision {
-            let why = format!("{name} was reset or promoted since you looked; check with its owner again");
-            return refuse(RefusalReason::NotConfirmable, "revision", why);
+            let detail = format!("{name} was reset or promoted since you looked; check with its owner again");
+            return refuse(RefusalReason::NotConfirmable, "revision", detail);
         }
         let Some(officer) = officer else {
             return Ok(!user.sponsors.is_empty() || self.was_open_to_others(&account));
@@ -64,8 +64,8 @@ impl Ledger {
         }
         // Witnessing a login with one method does not show who controls the other method.
         if user.credential.is_some() && self.accounts.contains_key(name) {
-            let why = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
-            return refuse(RefusalReason::NotConfirmable, "name", why);
+            let detail = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
+            return refuse(RefusalReason::NotConfirmable, "name", detail);
         }
         let is_officer = officer
             .as_str()
@@ -81,9 +81,9 @@ impl Ledger {
         } else {
             return Ok(true);
         };
-        let why =
+        let detail =
             format!("{officer} {obstacle}; ask another confirmed officer, or root on a node (`user confirm --help`)");
-        refuse(RefusalReason::NotConfirmable, "context.principal", why)
+        refuse(RefusalReason::NotConfirmable, "context.principal", detail)
     }
 
     pub(super) fn add_sponsors(&mut self, name: &Name, actor: &Actor) {
@@ -108,7 +108,7 @@ impl Ledger {
     }
 
     /// Updates sponsors after a role is granted to a user who was not an officer.
-    pub(in crate::ledger) fn note_promotion(&mut self, actor: &Actor, name: &Name) {
+    pub(in crate::ledger) fn on_user_promoted(&mut self, actor: &Actor, name: &Name) {
         if self.users.by_name.contains_key(name) {
             self.add_sponsors(name, actor);
             self.exempt_if_first(name);
@@ -117,11 +117,11 @@ impl Ledger {
 
     /// Updates sponsors before an identity provider account is bound or unbound. If local accounts are not in use, a
     /// first binding needs no confirmation.
-    pub(in crate::ledger) fn note_binding(&mut self, actor: &Actor, name: &Name, bound: bool) {
-        if !self.holds(Rule::AccountsAreLocal) {
+    pub(in crate::ledger) fn before_binding_change(&mut self, actor: &Actor, name: &Name, bound: bool) {
+        if !self.is_rule_active(Rule::AccountsAreLocal) {
             return;
         }
-        self.note_other_officers();
+        self.detect_non_local_officers();
         if !bound {
             self.remember_sponsors(name);
             // Create an empty user entry, so that the next binding is recognised as a rebinding.
@@ -134,19 +134,19 @@ impl Ledger {
     /// Records whether any officer logs in by certificate, identity provider or link. Must be called before any change
     /// that could hide such an officer. In a port that has them, even one exempt account would let an administrator act
     /// as two people.
-    pub(in crate::ledger) fn note_other_officers(&mut self) {
+    pub(in crate::ledger) fn detect_non_local_officers(&mut self) {
         let has_other_officers = self.grants.keys().any(|grant| {
             grant.name.kind == NameKind::Person
                 && OFFICER_ROLES.contains(&grant.role)
                 && !self.users.by_name.contains_key(&grant.name)
         });
-        if has_other_officers && self.holds(Rule::AccountsAreLocal) {
+        if has_other_officers && self.is_rule_active(Rule::AccountsAreLocal) {
             self.users.had_other_officers = true;
         }
     }
 
     pub(super) fn exempt_if_first(&mut self, name: &Name) {
-        self.note_other_officers();
+        self.detect_non_local_officers();
         let first = &self.users.first_officers;
         let is_first = !self.users.had_other_officers && first.len() < EXEMPT_OFFICERS && !first.contains(name);
         if is_first && self.credential_of(name).is_some() && self.has_officer_role(name) {
@@ -155,7 +155,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn note_root_confirmation(&mut self, spot: Spot, name: &Name, reason: &str) {
+    pub(super) fn on_root_confirmation(&mut self, spot: LogPosition, name: &Name, reason: &str) {
         let account = name.to_string();
         if self.was_open_to_others(&account) {
             self.sessions.end(name, None);
@@ -165,7 +165,7 @@ impl Ledger {
         let key = AlarmKey::Account(name.id.clone());
         self.raise(key.clone(), spot.entry, spot.at, detail);
         if let Ok(owner) = Principal::new(name.to_string()) {
-            self.involve(key, &[&owner]);
+            self.mark_involved(key, &[&owner]);
         }
     }
 }

@@ -3,7 +3,7 @@ use crate::auth::access::Role::{self, Administrator, ImageAnalyst, Officer, View
 use crate::auth::session::Login;
 use crate::base::codec::{from_bytes, to_bytes};
 use crate::base::id::{ClusterId, RequestId, SourceId};
-use crate::ledger::testing::founded;
+use crate::ledger::testing::bootstrapped_ledger;
 use crate::log::command::{
     ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, NewSession, RecoveryCommand, TargetingCommand,
 };
@@ -12,7 +12,7 @@ use crate::log::outcome::RefusalReason::{
 };
 use crate::screening::targeting::Action;
 
-const DAY: u64 = 24 * 3_600_000;
+const DAY_MS: u64 = 24 * 3_600_000;
 
 type Reply = Result<Answer, RefusalReason>;
 
@@ -42,7 +42,7 @@ impl Office {
     /// Creates a ledger with the administrator `it` (the IT department) and the first two officers, `ana` and `ben`.
     fn new() -> Self {
         let mut office = Self {
-            ledger: founded(),
+            ledger: bootstrapped_ledger(),
             now: 1,
         };
         office.add("root", "it", Administrator);
@@ -63,7 +63,7 @@ impl Office {
             .outcome
     }
 
-    fn ask(&mut self, by: &str, body: ExternalBody) -> Reply {
+    fn submit(&mut self, by: &str, body: ExternalBody) -> Reply {
         let command = ExternalCommand {
             source: SourceId::new("test").unwrap(),
             request: RequestId::new(format!("r{}", self.ledger.number().0)).unwrap(),
@@ -83,8 +83,8 @@ impl Office {
     fn change(&mut self, by: &str, who: &str, change: UserChange, role: Option<Role>) -> Reply {
         let session = Some(NewSession {
             id: self.fresh_digest(),
-            lasts_ms: DAY,
-            idle_ms: DAY,
+            lasts_ms: DAY_MS,
+            idle_ms: DAY_MS,
         });
         let command = UserCommand {
             name: name(who),
@@ -92,7 +92,7 @@ impl Office {
             roles: Vec::from_iter(role),
             session,
         };
-        self.ask(by, ExternalBody::User(Box::new(command)))
+        self.submit(by, ExternalBody::User(Box::new(command)))
     }
 
     /// Without a role, this is a reset.
@@ -100,7 +100,7 @@ impl Office {
         let invitation = self.fresh_digest();
         let change = UserChange::Invited {
             invitation,
-            lasts_ms: DAY,
+            lasts_ms: DAY_MS,
             reset: role.is_none(),
             reason: reason(),
         };
@@ -146,39 +146,45 @@ impl Office {
 
     fn grant(&mut self, who: &str, role: Role) {
         let (grant, reason) = (grant_of(who, role), reason());
-        self.ask("it", ExternalBody::GrantRole { grant, reason }).unwrap();
+        self.submit("it", ExternalBody::GrantRole { grant, reason }).unwrap();
     }
 
     fn log_in_by_link(&mut self, who: &str) {
         let link = self.fresh_digest();
-        let made = ExternalBody::MakeLoginLink {
+        let create_link = ExternalBody::MakeLoginLink {
             link,
             name: name(who),
-            lasts_ms: DAY,
+            lasts_ms: DAY_MS,
             reason: reason(),
         };
-        self.ask("it", made).unwrap();
-        let used = ExternalBody::BeginSession {
+        self.submit("it", create_link).unwrap();
+        let begin_session = ExternalBody::BeginSession {
             session: link,
             login: Login::Link(link),
-            lasts_ms: DAY,
-            idle_ms: DAY,
+            lasts_ms: DAY_MS,
+            idle_ms: DAY_MS,
         };
-        self.ask(who, used).unwrap();
+        self.submit(who, begin_session).unwrap();
     }
 
-    fn login_of(&self, who: &str, step: Option<u64>, recovery_code: Option<u8>, replaces: bool) -> UserChange {
+    fn login_change(
+        &self,
+        who: &str,
+        step: Option<u64>,
+        recovery_code: Option<u8>,
+        replaces_credentials: bool,
+    ) -> UserChange {
         let record = self.ledger.credential_of(&name(who)).unwrap().record;
         UserChange::Authenticated {
             record,
             step,
             recovery_code,
-            replacement: replaces.then(|| (self.fresh_digest(), None)),
+            replacement: replaces_credentials.then(|| (self.fresh_digest(), None)),
         }
     }
 
     fn log_in(&mut self, who: &str, step: Option<u64>, recovery_code: Option<u8>) -> Reply {
-        self.change(who, who, self.login_of(who, step, recovery_code, false), None)
+        self.change(who, who, self.login_change(who, step, recovery_code, false), None)
     }
 
     /// Places a hold and requests its lifting. Returns the command that approves it.
@@ -188,7 +194,7 @@ impl Office {
             equipment: container.parse().unwrap(),
             note: self.fresh_digest(),
         };
-        self.ask(by, ExternalBody::Targeting(hold)).unwrap();
+        self.submit(by, ExternalBody::Targeting(hold)).unwrap();
         let action = Action::LiftHold {
             equipment: container.parse().unwrap(),
         };
@@ -197,7 +203,7 @@ impl Office {
             reason: reason(),
             closed: None,
         });
-        assert_eq!(self.ask(by, lift.clone()), Ok(Answer::AwaitsOfficer));
+        assert_eq!(self.submit(by, lift.clone()), Ok(Answer::AwaitsOfficer));
         lift
     }
 
@@ -210,7 +216,7 @@ impl Office {
             .same_person_as(&name(second))
             .contains(&name(first).to_string());
         assert_eq!(
-            self.ask(second, lift),
+            self.submit(second, lift),
             if is_same { Err(OwnRuling) } else { Ok(Answer::Done) }
         );
         !is_same
@@ -227,13 +233,13 @@ fn officers_after_the_first_two_count_as_their_administrator_until_confirmed() {
     assert!(office.can_lift("ana", "ben") && office.alarms().is_empty());
     office.add("it", "x", Officer);
     office.add("it", "y", Officer);
-    office.now += 400 * DAY;
+    office.now += 400 * DAY_MS;
     assert!(!office.can_lift("x", "y") && office.can_lift("x", "ana"));
     let [x, y] = ["person/x", "person/y"].map(|one| Principal::new(one).unwrap());
-    let why = office.ledger.check_two_people(&x, &y).unwrap_err().detail;
+    let detail = office.ledger.check_two_people(&x, &y).unwrap_err().detail;
     assert!(
-        why.starts_with("person/x and person/y count as one person, because person/it"),
-        "{why}"
+        detail.starts_with("person/x and person/y count as one person, because person/it"),
+        "{detail}"
     );
     office.confirm("ana", "x").unwrap();
     assert!(office.can_lift("x", "y"));
@@ -276,7 +282,7 @@ fn an_administrator_cannot_confirm_through_a_link_another_name_or_a_reset_accoun
 }
 
 #[test]
-fn spare_accounts_lose_their_confirmation_when_promoted_and_officers_keep_theirs() {
+fn promotion_resets_confirmation_except_for_existing_officers() {
     let mut office = Office::new();
     for (spare, officer) in [("x", "ana"), ("y", "ben")] {
         office.add("it", spare, Viewer);
@@ -296,21 +302,21 @@ fn binding_provider_accounts_to_officers_needs_a_confirmation() {
             account: Some(office.fresh_digest()),
             reason: reason(),
         };
-        office.ask("it", bind).unwrap();
+        office.submit("it", bind).unwrap();
         assert_eq!(office.confirm("ben", who), Err(NotConfirmable));
     }
     assert!(!office.can_lift("ana", "ben"));
 }
 
 #[test]
-fn a_request_from_a_borrowed_account_stays_the_administrators() {
+fn request_from_reset_account_stays_attributed_to_administrator() {
     let mut office = Office::new();
     office.add("it", "x", Officer);
     office.reset("it", "ben");
     let lift = office.request_lift("ben");
     office.reset("it", "ben");
     office.confirm("ana", "ben").unwrap();
-    assert_eq!(office.ask("x", lift), Err(OwnRuling));
+    assert_eq!(office.submit("x", lift), Err(OwnRuling));
 }
 
 #[test]
@@ -343,33 +349,33 @@ fn root_confirms_with_an_alarm_when_one_officer_has_reset_the_other() {
         alarm: "account:ben".parse().unwrap(),
         reason: reason(),
     };
-    assert_eq!(office.ask("ben", acknowledge.clone()), Err(OwnRuling));
-    office.ask("ana", acknowledge).unwrap();
+    assert_eq!(office.submit("ben", acknowledge.clone()), Err(OwnRuling));
+    office.submit("ana", acknowledge).unwrap();
     assert!(office.alarms().is_empty());
 }
 
 #[test]
-fn root_can_answer_an_alarm_about_accounts_that_descend_from_its_invitation() {
+fn root_can_acknowledge_alarm_about_accounts_it_indirectly_invited() {
     let mut office = Office::new();
     office.add("it", "x", Officer);
     office.reset("it", "ben");
     office.confirm("root", "ben").unwrap();
     let x = Principal::new("person/x").unwrap();
     assert_eq!(office.ledger.origins_of(&x), ["person/x", "person/it", "system/root"]);
-    office.ledger.involve("account:ben".parse().unwrap(), &[&x]);
+    office.ledger.mark_involved("account:ben".parse().unwrap(), &[&x]);
     let acknowledge = ExternalBody::AcknowledgeAlarm {
         alarm: "account:ben".parse().unwrap(),
         reason: reason(),
     };
-    assert_eq!(office.ask("it", acknowledge.clone()), Err(OwnRuling));
-    office.ask("root", acknowledge).unwrap();
+    assert_eq!(office.submit("it", acknowledge.clone()), Err(OwnRuling));
+    office.submit("root", acknowledge).unwrap();
     assert!(office.alarms().is_empty());
 }
 
 #[test]
-fn clerks_and_image_analysts_use_no_exemption_and_are_one_person_until_confirmed() {
+fn non_officers_are_not_exempt_from_confirmation() {
     let mut office = Office {
-        ledger: founded(),
+        ledger: bootstrapped_ledger(),
         now: 1,
     };
     office.add("root", "it", Administrator);
@@ -393,7 +399,7 @@ fn clerks_and_image_analysts_use_no_exemption_and_are_one_person_until_confirmed
 }
 
 #[test]
-fn root_separates_officers_who_have_used_links() {
+fn root_confirmation_makes_officers_independent_after_link_logins() {
     let mut office = Office::new();
     office.log_in_by_link("ana");
     office.log_in_by_link("ben");
@@ -406,14 +412,14 @@ fn root_separates_officers_who_have_used_links() {
 fn an_upgraded_port_with_officers_has_no_exemption_even_after_revoking_them() {
     for revokes in [false, true] {
         let mut office = Office {
-            ledger: founded(),
+            ledger: bootstrapped_ledger(),
             now: 1,
         };
         office.grant("it", Administrator);
         office.grant("with-certificate", Officer);
         if revokes {
             let (grant, reason) = (grant_of("with-certificate", Officer), reason());
-            office.ask("it", ExternalBody::RevokeRole { grant, reason }).unwrap();
+            office.submit("it", ExternalBody::RevokeRole { grant, reason }).unwrap();
         }
         office.add("it", "x", Officer);
         office.add("it", "y", Officer);
@@ -436,7 +442,7 @@ fn an_invitation_works_once_for_its_person_and_cannot_take_over_an_account() {
     assert_eq!(office.enrol("x", invitation), Err(UnknownLink));
     let expired = office.invite("it", "x", None).unwrap();
     assert!(!office.ledger.sessions().has_any(&name("x")));
-    office.now += DAY;
+    office.now += DAY_MS;
     assert_eq!(office.enrol("x", expired), Err(UnknownLink));
     for taken in ["ana", "Ana"] {
         assert_eq!(office.invite("it", taken, Some(Viewer)), Err(UserExists));
@@ -456,20 +462,20 @@ fn each_code_works_once() {
 }
 
 #[test]
-fn own_recovery_keeps_the_confirmation_and_ends_old_sessions_and_credentials() {
+fn self_recovery_preserves_confirmation_and_revokes_old_sessions_and_credentials() {
     let mut office = Office::new();
-    let overtaken = office.login_of("ana", Some(12), None, false);
+    let stale_login = office.login_change("ana", Some(12), None, false);
     for who in ["ana", "ben"] {
-        let recovery = office.login_of(who, Some(11), Some(0), true);
+        let recovery = office.login_change(who, Some(11), Some(0), true);
         office.change(who, who, recovery, None).unwrap();
     }
-    assert_eq!(office.change("ana", "ana", overtaken, None), Err(CodeRefused));
+    assert_eq!(office.change("ana", "ana", stale_login, None), Err(CodeRefused));
     assert_eq!(office.ledger.sessions().len(), 3);
     assert!(office.can_lift("ana", "ben"));
 }
 
 #[test]
-fn guessing_codes_slows_down_and_stops_without_blocking_recovery_codes() {
+fn totp_backoff_and_lockout_do_not_block_recovery_codes() {
     let mut office = Office::new();
     let attempt = |office: &mut Office, step: u64| {
         office
@@ -511,19 +517,19 @@ fn a_restore_ends_sessions_and_invitations_and_two_officers_can_end_its_freeze()
             accepted: accepted.to_vec(),
         })
     };
-    assert_eq!(office.ask("ana", confirm(&[1, 2])), Err(ControlOutstanding));
+    assert_eq!(office.submit("ana", confirm(&[1, 2])), Err(ControlOutstanding));
     office.reset("ana", "ben");
-    office.ask("ana", confirm(&[1, 2, 3])).unwrap();
-    assert_eq!(office.ask("ben", confirm(&[1, 2, 3])), Err(OwnRuling));
+    office.submit("ana", confirm(&[1, 2, 3])).unwrap();
+    assert_eq!(office.submit("ben", confirm(&[1, 2, 3])), Err(OwnRuling));
     office.confirm("root", "ben").unwrap();
-    office.ask("ben", confirm(&[1, 2, 3])).unwrap();
+    office.submit("ben", confirm(&[1, 2, 3])).unwrap();
     assert!(!office.ledger.is_frozen());
 }
 
 #[test]
 fn older_cluster_versions_have_no_local_accounts() {
     let mut office = Office {
-        ledger: founded(),
+        ledger: bootstrapped_ledger(),
         now: 1,
     };
     office.ledger.version = 5;

@@ -20,10 +20,10 @@ use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{CARRIED_MS, Decision, HOLDS_MAX, Ledger};
 use crate::log::event::{Actor, Amendment, Event, events_outside};
 use crate::log::outcome::Answer;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::ruling::WAITS_MS;
+use crate::screening::ruling::PENDING_RULING_TTL_MS;
 use crate::screening::visit::{Agency, Cause, Stop, StopKey, StopTarget};
 
 /// The first person's request to lift an agency hold, pending four-eyes approval.
@@ -74,10 +74,10 @@ pub(in crate::ledger) struct AgencyHolds {
     /// Held bills with a carrier code prefix, keyed by the number without the prefix. Derived from `records`.
     stems: OrdMap<BillNo, OrdSet<BillNo>>,
     /// Inspections that may need a log entry to match the registry. Empty between commands.
-    unsettled: OrdSet<InspectionNo>,
+    pending_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct AgencyHolds { records, by_container, finds } besides { earlier_finds, stems, unsettled });
+canonical!(struct AgencyHolds { records, by_container, finds } besides { earlier_finds, stems, pending_checks });
 
 impl AgencyHolds {
     pub(in crate::ledger) fn index_stems(&mut self) {
@@ -89,7 +89,7 @@ impl AgencyHolds {
 
     fn index_stem(&mut self, key: &StopKey) {
         if let StopTarget::Bill(number) = &key.target
-            && let Some(stem) = number.stem()
+            && let Some(stem) = number.without_carrier_code()
         {
             self.stems.entry(stem).or_default().insert(number.clone());
         }
@@ -101,7 +101,7 @@ impl AgencyHolds {
     }
 
     /// Removes an inspection's finds, and reinstates those that they superseded.
-    pub(in crate::ledger) fn forget_find(&mut self, no: InspectionNo) {
+    pub(in crate::ledger) fn remove_finds_of(&mut self, no: InspectionNo) {
         let all = std::mem::take(&mut self.earlier_finds)
             .into_iter()
             .chain(std::mem::take(&mut self.finds));
@@ -127,12 +127,12 @@ impl Ledger {
 
     /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
-        let mut numbers = self.spellings(bill);
+        let mut numbers = self.bill_number_variants(bill);
         numbers.extend(
             self.stops
                 .stems
                 .get(bill)
-                .filter(|_| self.reconciles())
+                .filter(|_| self.reconciles_reports())
                 .into_iter()
                 .flatten()
                 .cloned(),
@@ -146,16 +146,18 @@ impl Ledger {
         keys.filter_map(|key| Some(&self.stops.records.get(&key)?.stop.key))
     }
 
-    fn spellings(&self, bill: &BillNo) -> Vec<BillNo> {
-        bill.spellings().take(if self.reconciles() { 2 } else { 1 }).collect()
+    fn bill_number_variants(&self, bill: &BillNo) -> Vec<BillNo> {
+        bill.spellings()
+            .take(if self.reconciles_reports() { 2 } else { 1 })
+            .collect()
     }
 
     /// Adds a held bill to a container's routing. The leader finds such bills in personal data fields, which the ledger
     /// cannot read.
-    pub(in crate::ledger) fn note_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
+    pub(in crate::ledger) fn add_held_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         if case.routing().has_bill(number) || self.holds_on_bill(number).next().is_none() {
-            return Decision::nothing_new(Answer::Done);
+            return Decision::no_change(Answer::Done);
         }
         let bills = vec![Bill {
             number: number.clone(),
@@ -189,18 +191,18 @@ impl Ledger {
         let Ok(name) = by.as_str().parse::<Name>() else {
             return Ok(());
         };
-        let has = |roles: &[Role]| self.grant_for(&name, roles, None).is_some();
+        let has_any_role = |roles: &[Role]| self.grant_for(&name, roles, None).is_some();
         let (own, foreign): (&[Role], &[Role]) = match agency {
             Agency::Customs => (&[Role::Officer, Role::SeniorOfficer], &[Role::FoodSafety, Role::Police]),
             Agency::FoodSafety => (&[Role::FoodSafety], Role::ALL),
             Agency::Police => (&[Role::Police], Role::ALL),
         };
-        if has(foreign) && !has(own) {
-            let why = format!(
+        if has_any_role(foreign) && !has_any_role(own) {
+            let detail = format!(
                 "a {agency} hold is placed and lifted with the role {}, which {by} does not have",
                 own[0]
             );
-            return refuse(RefusalReason::OtherAgency, "agency", why);
+            return refuse(RefusalReason::OtherAgency, "agency", detail);
         }
         Ok(())
     }
@@ -209,18 +211,18 @@ impl Ledger {
         self.check_agency(by, key.agency)?;
         if let (Agency::Customs, StopTarget::Container(equipment)) = (key.agency, &key.target) {
             return self.place_hold(equipment.clone(), note);
-        } else if let Some(known) = self.stops.records.get(&key) {
-            let why = format!("{} has already placed the {key}; see `hold ls`", known.stop.by);
-            return refuse(RefusalReason::WrongStage, "agency", why);
+        } else if let Some(existing) = self.stops.records.get(&key) {
+            let detail = format!("{} has already placed the {key}; see `hold ls`", existing.stop.by);
+            return refuse(RefusalReason::WrongStage, "agency", detail);
         } else if self.stops.records.len() >= HOLDS_MAX {
-            let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
-            return refuse(RefusalReason::TooMany, "", why);
+            let detail = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "", detail);
         }
         let answer = match &key.target {
-            StopTarget::Container(equipment) => self.hold_answer(equipment),
+            StopTarget::Container(equipment) => self.hold_response(equipment),
             StopTarget::Bill(_) => Answer::Done,
         };
-        Decision::answered(Event::StopPlaced { key, note }, answer)
+        Decision::with_response(Event::StopPlaced { key, note }, answer)
     }
 
     pub(in crate::ledger) fn lift_request(&self, key: &StopKey) -> Option<&LiftRequest> {
@@ -245,13 +247,13 @@ impl Ledger {
             );
         }
         let Some(request) = self.lift_request(&key) else {
-            let ends = self.now.plus_millis(WAITS_MS);
-            return Decision::answered(Event::StopLiftRequested { key, reason, ends }, Answer::AwaitsOfficer);
+            let ends = self.now.plus_millis(PENDING_RULING_TTL_MS);
+            return Decision::with_response(Event::StopLiftRequested { key, reason, ends }, Answer::AwaitsOfficer);
         };
         self.check_two_people(&request.by, by)?;
         if let Some(origin) = self.shared_origin(&request.by, by) {
-            let why = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
-            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+            let detail = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", detail);
         }
         let first = request.by.clone();
         Decision::event(Event::StopLifted { key, first, reason })
@@ -260,28 +262,28 @@ impl Ledger {
     /// Queues an inspection for a check against the registry before the next command, because its bills may have changed.
     pub(in crate::ledger) fn recheck_agency_holds(&mut self, no: InspectionNo) {
         if !self.stops.records.is_empty() || !self.stops.finds.is_empty() {
-            self.stops.unsettled.insert(no);
+            self.stops.pending_checks.insert(no);
         }
     }
 
     /// Queues all open inspections that match `affected`. Uses a full scan, because holds and finds are rare and an
     /// index would slow down every announcement.
     pub(in crate::ledger) fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
-        let cases = self.cases.from(InspectionNo(0)).filter(|case| affected(case));
-        self.stops.unsettled.extend(cases.map(|case| case.no));
+        let cases = self.cases.iter_from(InspectionNo(0)).filter(|case| affected(case));
+        self.stops.pending_checks.extend(cases.map(|case| case.no));
     }
 
     /// Registers an inspection's find or seizure on its bills. Unless `is_new`, skips the bills that already have a
     /// find.
-    pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection, is_new: bool) {
+    pub(in crate::ledger) fn register_find(&mut self, spot: LogPosition, case: &Inspection, is_new: bool) {
         let mut bills = case.routing().bills;
         bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
-        if self.holds(Rule::VisitsAreTracked) && !case.is_simulated() {
-            self.stop_bills(spot, case.no, bills);
+        if self.is_rule_active(Rule::VisitsAreTracked) && !case.is_simulated() {
+            self.register_find_on_bills(spot, case.no, bills);
         }
     }
 
-    pub(super) fn stop_bills(&mut self, spot: Spot, inspection: InspectionNo, bills: Vec<Bill>) {
+    pub(super) fn register_find_on_bills(&mut self, spot: LogPosition, inspection: InspectionNo, bills: Vec<Bill>) {
         if bills.is_empty() {
             return;
         }
@@ -290,10 +292,10 @@ impl Ledger {
             entry: spot.entry,
             at: spot.at,
         };
-        let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.spellings(&bill.number)));
-        let reconciles = self.reconciles();
+        let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.bill_number_variants(&bill.number)));
+        let reconciles = self.reconciles_reports();
         if reconciles {
-            self.reinstate(&Cause::Find(inspection));
+            self.reinstate_cause(&Cause::Find(inspection));
             let AgencyHolds {
                 finds, earlier_finds, ..
             } = &mut self.stops;
@@ -329,19 +331,19 @@ impl Ledger {
 
     /// Returns the next follow-up event of the current command: first for agency holds, then for the other subsystems.
     /// The caller must apply each event before requesting the next.
-    pub(in crate::ledger) fn stop_entry_due(&mut self) -> Option<Event> {
-        while let Some(no) = self.stops.unsettled.get_min().copied() {
+    pub(in crate::ledger) fn next_follow_up_event(&mut self) -> Option<Event> {
+        while let Some(no) = self.stops.pending_checks.get_min().copied() {
             let case = self.cases.get(no).filter(|case| !case.is_simulated());
             if let due @ Some(_) = case.and_then(|case| self.stop_entry_for(case)) {
                 return due;
             }
-            self.stops.unsettled.remove(&no);
+            self.stops.pending_checks.remove(&no);
         }
-        self.review_entry_due()
-            .or_else(|| self.permit_entry_due())
-            .or_else(|| self.freeze_entry_due())
-            .or_else(|| self.spent_release_entry_due())
-            .or_else(|| self.settled_exit_entry_due())
+        self.next_review_event()
+            .or_else(|| self.next_permit_cancellation())
+            .or_else(|| self.next_freeze_event())
+            .or_else(|| self.next_early_exit_closure())
+            .or_else(|| self.next_settled_exit_event())
             .or_else(|| self.lane_entry_due())
             .or_else(|| self.nearby_alarm_entry_due())
             .or_else(|| self.correction_entry_due())
@@ -352,14 +354,16 @@ impl Ledger {
 
     fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {
         let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.stops);
-        let bills = match self.reconciles() {
+        let bills = match self.reconciles_reports() {
             true => case.possible_bills(),
             false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
         };
-        let of_bills = bills.iter().flat_map(|bill| self.holds_on_bill(bill)).cloned();
-        let own = stops.by_container.get(&equipment).into_iter().flatten().cloned();
-        let mut wanted = own.chain(of_bills).filter_map(|key| stops.records.get(&key));
-        if let Some(record) = wanted.find(|record| !case.visit.stops.contains(&record.stop)) {
+        let bill_holds = bills.iter().flat_map(|bill| self.holds_on_bill(bill)).cloned();
+        let container_holds = stops.by_container.get(&equipment).into_iter().flatten().cloned();
+        let mut applicable = container_holds
+            .chain(bill_holds)
+            .filter_map(|key| stops.records.get(&key));
+        if let Some(record) = applicable.find(|record| !case.visit.stops.contains(&record.stop)) {
             return Some(Event::StopApplied {
                 inspection,
                 equipment,
@@ -383,7 +387,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn find_entry_for(&self, case: &Inspection) -> Option<Event> {
-        let is_news = |find: &&BillFind| {
+        let is_unreviewed = |find: &&BillFind| {
             let related = case.visit.related_find.as_ref();
             let unseen = related.is_none_or(|one| one.reviewed.is_some_and(|reviewed| reviewed < find.entry));
             unseen && find.inspection != case.no && self.now.millis_since(find.at) <= CARRIED_MS
@@ -394,10 +398,10 @@ impl Ledger {
                 inspection: case.no,
                 equipment: case.equipment.clone(),
                 find: self
-                    .spellings(&bill.number)
+                    .bill_number_variants(&bill.number)
                     .iter()
                     .filter_map(|one| self.stops.finds.get(one))
-                    .find(is_news)?
+                    .find(is_unreviewed)?
                     .inspection,
                 bill: bill.number,
             })
@@ -406,18 +410,18 @@ impl Ledger {
 
     /// Whether a single agency hold is all that blocks the container, so that lifting it releases the container.
     pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
-        let only = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
-        case.stage == Stage::UnderReview && only && self.was_approved(case)
+        let is_sole_blocker = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
+        case.stage == Stage::UnderReview && is_sole_blocker && self.was_approved(case)
     }
 
     /// Whether the last ruling (or, without a ruling, the evidence) supports a release, and no doubt or pending ruling
     /// has arisen since. Release gate blockers are not considered.
     pub(in crate::ledger) fn was_approved(&self, case: &Inspection) -> bool {
-        let is_outdated = self.holds(Rule::ImagesAreReviewed) && case.is_doubted_since_ruling();
+        let is_outdated = self.is_rule_active(Rule::ImagesAreReviewed) && case.has_adverse_conclusion_since_ruling();
         case.is_approved() && !is_outdated && case.awaited(self.now).is_none()
     }
 
-    pub(in crate::ledger) fn evolve_agency_hold(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_agency_hold(&mut self, spot: LogPosition, actor: &Actor, event: Event) {
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -428,12 +432,12 @@ impl Ledger {
                     StopTarget::Container(equipment) => {
                         self.stops.attach(equipment, &key);
                         self.stops
-                            .unsettled
-                            .extend(self.cases.of(equipment).map(|case| case.no));
+                            .pending_checks
+                            .extend(self.cases.get_by_equipment(equipment).map(|case| case.no));
                     }
-                    StopTarget::Bill(number) if self.reconciles() => {
+                    StopTarget::Bill(number) if self.reconciles_reports() => {
                         self.recheck_agency_holds_where(|case| {
-                            case.possible_bills().iter().any(|one| one.may_be(number))
+                            case.possible_bills().iter().any(|one| one.is_compatible_with(number))
                         });
                     }
                     StopTarget::Bill(number) => self.recheck_agency_holds_where(|case| case.routing().has_bill(number)),
@@ -462,10 +466,10 @@ impl Ledger {
                 _,
             ) => {
                 self.stops.attach(equipment, &stop.key);
-                self.follow(spot, inspection, actor, event.clone());
+                self.apply_to_inspection(spot, inspection, actor, event.clone());
             }
             (event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
-                self.follow(spot, inspection, actor, event);
+                self.apply_to_inspection(spot, inspection, actor, event);
             }
             // These events come only from external commands, which always have a principal.
             (Event::StopPlaced { .. } | Event::StopLiftRequested { .. }, None) | (events_outside!(Stop), _) => {}
@@ -478,7 +482,9 @@ impl Ledger {
         stops.index_stems();
         let stopped = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
         for (equipment, mut keys) in Vec::from_iter(stopped.map(|(one, keys)| (one.clone(), keys.clone()))) {
-            stops.unsettled.extend(self.cases.of(&equipment).map(|case| case.no));
+            stops
+                .pending_checks
+                .extend(self.cases.get_by_equipment(&equipment).map(|case| case.no));
             keys.retain(|one| one != key);
             match keys.is_empty() {
                 true => stops.by_container.remove(&equipment),

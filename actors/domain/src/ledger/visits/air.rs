@@ -8,7 +8,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::air::{AIR_CHECKS_MAX, AirCheck, CarbonDioxide};
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::Stage;
 use crate::screening::selection::Channel;
 use crate::sensing::gas::GasReading;
@@ -26,12 +26,12 @@ impl Ledger {
 
     pub(super) fn record_air(&self, no: InspectionNo, check: Arc<AirCheck>) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
-        let invalid = |field: &str, why: String| refuse(RefusalReason::InvalidArgument, field, why);
-        if let Err(why) = GasReading::check_all(&check.gases) {
-            return invalid("gases", why);
+        let invalid = |field: &str, detail: String| refuse(RefusalReason::InvalidArgument, field, detail);
+        if let Err(detail) = GasReading::check_all(&check.gases) {
+            return invalid("gases", detail);
         } else if check
             .measured_at
-            .is_some_and(|at| at.millis_since(self.now) > CLOCKS_APART_MS)
+            .is_some_and(|at| at.millis_since(self.now) > MAX_DEVICE_CLOCK_SKEW_MS)
         {
             return invalid("measured_at_ms", "it is in the future; check the time zone".to_owned());
         } else if case.visit.air.0.len() >= AIR_CHECKS_MAX {
@@ -40,10 +40,10 @@ impl Ledger {
                 format!("{no} has {AIR_CHECKS_MAX} measurements already; add a note instead"),
             );
         } else if case.targeting.hold.is_none() && self.air_referral(no, &check).is_err() {
-            let why = format!(
+            let detail = format!(
                 "the carbon dioxide suggests people inside, and {no} is not selected yet; put it on hold (`hold place`), then record the measurement again"
             );
-            return refuse(RefusalReason::WrongStage, "inspection", why);
+            return refuse(RefusalReason::WrongStage, "inspection", detail);
         }
         Decision::event(Event::AirMeasured {
             inspection: no,

@@ -1,14 +1,14 @@
 //! Closes visits that have no reported departure.
 
-use super::End;
+use super::EndReason;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
-use crate::ledger::exits::{is_cleared, is_free};
+use crate::ledger::exits::{is_cleared, is_exit_allowed};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Actor, Event};
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
@@ -18,30 +18,30 @@ impl Ledger {
     pub(super) fn close_visit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let case = self.known_inspection(no)?;
-        if let Some(why) = self.obstacle_to_closing(case) {
+        if let Some(obstacle) = self.obstacle_to_closing(case) {
             return refuse(
                 RefusalReason::WrongStage,
                 "inspection",
-                format!("{no} cannot be closed. {why}"),
+                format!("{no} cannot be closed. {obstacle}"),
             );
         }
-        Decision::event(self.closed(case, Closure::Officer(reason)))
+        Decision::event(self.visit_closed_event(case, Closure::Officer(reason)))
     }
 
     pub(in crate::ledger) fn may_be_superseded(&self, case: &Inspection) -> bool {
         (is_cleared(self, case) || case.left_unreleased()) && self.obstacle_to_closing(case).is_none()
     }
 
-    pub(in crate::ledger) fn superseded(&self, case: &Inspection) -> Event {
-        self.closed(case, Closure::LaterVisit)
+    pub(in crate::ledger) fn superseded_event(&self, case: &Inspection) -> Event {
+        self.visit_closed_event(case, Closure::LaterVisit)
     }
 
-    fn closed(&self, case: &Inspection, closure: Closure) -> Event {
+    fn visit_closed_event(&self, case: &Inspection, closure: Closure) -> Event {
         Event::VisitClosed {
             inspection: case.no,
             equipment: case.equipment.clone(),
             closure,
-            cleared: is_free(self, case),
+            cleared: is_exit_allowed(self, case),
         }
     }
 
@@ -52,7 +52,7 @@ impl Ledger {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());
         }
         let blocker = self.release_gate(case).into_iter().find(|one| match one {
-            Blocker::Seizure => self.awaits_removal_order(case) || !is_free(self, case),
+            Blocker::Seizure => self.awaits_removal_order(case) || !is_exit_allowed(self, case),
             // An unidentified container can be neither released nor reported as departed, so closing must stay
             // possible.
             Blocker::Radiation if case.is_unidentified() => false,
@@ -66,7 +66,7 @@ impl Ledger {
 
     pub(super) fn evolve_closure(
         &mut self,
-        spot: Spot,
+        spot: LogPosition,
         by: &Actor,
         no: InspectionNo,
         closure: &Closure,
@@ -75,20 +75,28 @@ impl Ledger {
         let Some(case) = self.cases.get(no).cloned() else {
             return;
         };
-        let real = !case.is_simulated();
+        let is_real = !case.is_simulated();
         let has_left = cleared || case.left_unreleased();
-        self.keep_documents(no, if has_left { End::PresumedLeft } else { End::Closed }, None);
+        self.archive_documents(
+            no,
+            if has_left {
+                EndReason::PresumedLeft
+            } else {
+                EndReason::Closed
+            },
+            None,
+        );
         if *closure == Closure::Identified {
             // The scans, and any suspicion, now belong to another container.
-            for one in &case.scans {
-                self.scans.detach(one.scan.id, no);
+            for recorded in &case.scans {
+                self.scans.detach(recorded.scan.id, no);
             }
         } else if *closure == Closure::LeftEarly && !cleared {
             // Two officers resolved the exit during a recovery, so the next visit inherits nothing.
             self.departures.add(case.equipment.clone(), no, spot.at);
         } else if !cleared {
             self.carry_selection(no, spot.at);
-        } else if real {
+        } else if is_real {
             self.end_holds(&case.equipment);
             if *closure == Closure::LaterVisit {
                 // The gate-out report may still arrive.
@@ -104,14 +112,14 @@ impl Ledger {
                 case.suspicion() == Tier::Exam
                     || case.radiation_alarm().is_some()
                     || !case.adjudications.is_empty()
-                    || case.image_reviews.iter().any(|one| one.is_adverse())
+                    || case.image_reviews.iter().any(|recorded| recorded.is_adverse())
             }
             false => case.was_seen() || case.suspicion() > Tier::Release,
         };
         let needs_alarm = if case.left_unreleased() {
             // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (P15). The
             // lane's mode is not checked, as it may have changed since.
-            self.holds(Rule::ObservedExitsAreExpected)
+            self.is_rule_active(Rule::ObservedExitsAreExpected)
                 && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
                 && (is_stopped || self.release_needs_two(&case))
         } else {
@@ -119,13 +127,13 @@ impl Ledger {
             was_seen || is_stopped
         };
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
-            && real
+            && is_real
             && !cleared
             && needs_alarm
         {
-            let what = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
-            self.raise_alone(spot, &case.equipment, &[principal], what);
+            let detail = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
+            self.raise_single_officer_alarm(spot, &case.equipment, &[principal], detail);
         }
-        self.close(no, real && cleared);
+        self.close(no, is_real && cleared);
     }
 }

@@ -7,7 +7,7 @@ use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, TerminalId, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::declarations::{
-    are_other_consignments, change_of_goods, contradiction, declares_goods, plan_differences, together,
+    are_different_consignments, change_of_goods, contradiction, declares_goods, merge_declarations, plan_differences,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
@@ -17,18 +17,18 @@ use crate::freight::routing::Routing;
 use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::is_revision_of;
-use crate::log::transitions::Spot;
+use crate::log::transitions::LogPosition;
 use crate::screening::comparison::Baseline;
 use crate::screening::report::RecordedReport;
 
 /// How long history records are retained: 30 days.
-const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
+const RETENTION_MS: u64 = 30 * 24 * 3600 * 1000;
 /// The maximum number of records per container. The oldest is evicted first.
 const RECORDS_MAX: usize = 64;
 
 /// Why documents are no longer in force.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::ledger) enum End {
+pub(in crate::ledger) enum EndReason {
     /// The container's departure was reported.
     Left,
     /// The container is presumed to have left, because it arrived again or an officer declared it gone.
@@ -39,13 +39,13 @@ pub(in crate::ledger) enum End {
     Retracted,
 }
 
-canonical!(enum End { 1 => Left, 2 => PresumedLeft, 3 => Closed, 4 => Retracted });
+canonical!(enum EndReason { 1 => Left, 2 => PresumedLeft, 3 => Closed, 4 => Retracted });
 
 #[derive(Debug, Clone, PartialEq)]
 struct Record {
     inspection: InspectionNo,
     at: Timestamp,
-    end: End,
+    end: EndReason,
     /// Encoded [`Documents`]: few records are ever read, and decoded ones take several times the memory.
     documents: Vec<u8>,
 }
@@ -61,29 +61,29 @@ struct Documents {
     baseline: Option<Baseline>,
 }
 
-const REPORTED: u8 = 1;
-const BASELINE: u8 = 2;
+const REPORTED_TAG: u8 = 1;
+const BASELINE_TAG: u8 = 2;
 
 impl Canonical for Documents {
     fn put(&self, out: &mut Vec<u8>) {
         self.routing.put(out);
         self.declarations.put(out);
-        put_tagged(REPORTED, &self.reported, out);
-        put_tagged(BASELINE, &self.baseline, out);
+        put_tagged(REPORTED_TAG, &self.reported, out);
+        put_tagged(BASELINE_TAG, &self.baseline, out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         Ok(Self {
             routing: Canonical::take(from)?,
             declarations: Canonical::take(from)?,
-            reported: take_tagged(REPORTED, "reports", from)?,
-            baseline: take_tagged(BASELINE, "baseline", from)?,
+            reported: take_tagged(REPORTED_TAG, "reports", from)?,
+            baseline: take_tagged(BASELINE_TAG, "baseline", from)?,
         })
     }
 }
 
 /// A visit whose container has left.
-pub(in crate::ledger) struct Ended {
+pub(in crate::ledger) struct EndedVisit {
     pub(in crate::ledger) inspection: InspectionNo,
     pub(in crate::ledger) equipment: EquipmentId,
     /// When the end of the visit was recorded.
@@ -97,7 +97,7 @@ pub(in crate::ledger) struct Ended {
     pub(in crate::ledger) terminal: Option<TerminalId>,
 }
 
-impl Ended {
+impl EndedVisit {
     /// Whether the visit may have been at `terminal`. The terminal is unknown for visits that ended before cluster
     /// version 5.
     pub(in crate::ledger) fn may_be_at(&self, terminal: &TerminalId) -> bool {
@@ -126,20 +126,20 @@ impl Record {
 impl Documents {
     /// Whether `other` belongs to the same visit. Compares vessel calls if possible, and otherwise bills or document
     /// references.
-    fn cover(&self, other: &PackedManifest) -> bool {
+    fn is_same_visit(&self, other: &PackedManifest) -> bool {
         let by_call = self.routing.same_call(&other.routing);
-        by_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.version_of(other).is_some())
+        by_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.earlier_version_of(other).is_some())
     }
 
-    fn version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
+    fn earlier_version_of(&self, other: &PackedManifest) -> Option<&PackedManifest> {
         let wanted = reference(other)?;
         let mut known = self.declarations.iter();
         known.find(|one| reference(one) == Some(wanted) || is_revision_of(one, other))
     }
 
-    fn contradict(&self, other: &PackedManifest) -> bool {
-        let all = together(&self.declarations);
-        let difference = match self.version_of(other) {
+    fn conflict_with(&self, other: &PackedManifest) -> bool {
+        let all = merge_declarations(&self.declarations);
+        let difference = match self.earlier_version_of(other) {
             _ if DocumentKind::of(other) == DocumentKind::Plan => plan_differences(other, &all),
             Some(earlier) if declares_goods(other) => change_of_goods(other, earlier),
             _ => contradiction(other, &all),
@@ -156,11 +156,11 @@ impl History {
         equipment: &EquipmentId,
         no: InspectionNo,
         report: RecordedReport,
-        most: usize,
+        max_reports: usize,
     ) {
         let mut records = self.records.get_mut(equipment).into_iter().flatten();
-        if let Some(record) = records.find(|one| one.inspection == no && one.end != End::Retracted)
-            && let Some(mut documents) = record.documents().filter(|one| one.reported.1.len() < most)
+        if let Some(record) = records.find(|one| one.inspection == no && one.end != EndReason::Retracted)
+            && let Some(mut documents) = record.documents().filter(|one| one.reported.1.len() < max_reports)
         {
             documents.reported.1.push(report);
             record.documents = to_bytes(&documents);
@@ -169,8 +169,8 @@ impl History {
 
     fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
         let records = self.records.entry(equipment.clone()).or_default();
-        if matches!(record.end, End::Left | End::PresumedLeft) {
-            records.retain(|one| one.end != End::Retracted);
+        if matches!(record.end, EndReason::Left | EndReason::PresumedLeft) {
+            records.retain(|one| one.end != EndReason::Retracted);
         }
         if records.len() >= RECORDS_MAX {
             records.remove(0);
@@ -179,7 +179,7 @@ impl History {
         records.push(record);
         self.expiring.push_back((now, equipment.clone()));
         // A time far ahead came from a wrong clock, and must not block the queue.
-        let has_expired = |at: Timestamp| at.0.abs_diff(now.0) > KEPT_MS;
+        let has_expired = |at: Timestamp| at.0.abs_diff(now.0) > RETENTION_MS;
         while self.expiring.front().is_some_and(|(at, _)| has_expired(*at))
             && let Some((_, equipment)) = self.expiring.pop_front()
         {
@@ -194,8 +194,8 @@ impl History {
 
 impl Ledger {
     /// Copies an open inspection's declarations into the history: all of them, or just the one at index `only`.
-    pub(in crate::ledger) fn keep_documents(&mut self, no: InspectionNo, end: End, only: Option<u32>) {
-        let tracked = self.holds(Rule::VisitsAreTracked);
+    pub(in crate::ledger) fn archive_documents(&mut self, no: InspectionNo, end: EndReason, only: Option<u32>) {
+        let tracked = self.is_rule_active(Rule::VisitsAreTracked);
         let Some(case) = self
             .cases
             .get(no)
@@ -205,20 +205,20 @@ impl Ledger {
         };
         // The successor of a retracted declaration is compared with its first version, as an amendment would be.
         let (declarations, baseline) = match self.baseline(no) {
-            Some(baseline) if end == End::Retracted => (baseline.originals(case.each_declaration()), None),
+            Some(baseline) if end == EndReason::Retracted => (baseline.originals(case.each_declaration()), None),
             baseline => (case.each_declaration(), baseline.cloned()),
         };
         // Later moves belong to the next visit, however long this one stayed open.
         let (at, end) = match self.early_exit_at(no) {
-            Some(left_at) if end == End::PresumedLeft => (left_at, End::Left),
+            Some(left_at) if end == EndReason::PresumedLeft => (left_at, EndReason::Left),
             _ => (self.now, end),
         };
-        let each = (0..).zip(declarations);
-        let kept = each.filter(|(at, _)| only.is_none_or(|only| only == *at));
+        let indexed = (0..).zip(declarations);
+        let kept = indexed.filter(|(at, _)| only.is_none_or(|only| only == *at));
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, one)| one.clone()).collect(),
-            reported: match self.reconciles() && end != End::Retracted {
+            reported: match self.reconciles_reports() && end != EndReason::Retracted {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
             },
@@ -234,19 +234,19 @@ impl Ledger {
         self.history.add(&case.equipment, record, self.now);
     }
 
-    fn records(&self, equipment: &EquipmentId, ends: &[End]) -> impl Iterator<Item = &Record> {
+    fn history_records(&self, equipment: &EquipmentId, ends: &[EndReason]) -> impl Iterator<Item = &Record> {
         let all = self.history.records.get(equipment).into_iter().flatten();
-        all.filter(move |one| ends.contains(&one.end) && self.now.millis_since(one.at) <= KEPT_MS)
+        all.filter(move |record| ends.contains(&record.end) && self.now.millis_since(record.at) <= RETENTION_MS)
     }
 
-    fn departed(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
-        let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
+    fn departed_documents(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
+        let records = self.history_records(equipment, &[EndReason::Left, EndReason::PresumedLeft]);
         records.filter_map(Record::documents)
     }
 
     /// Returns a container's recent visits that ended in a departure, oldest first.
-    pub(in crate::ledger) fn ended_visits(&self, equipment: &EquipmentId) -> impl Iterator<Item = Ended> {
-        self.records(equipment, &[End::Left, End::PresumedLeft])
+    pub(in crate::ledger) fn ended_visits(&self, equipment: &EquipmentId) -> impl Iterator<Item = EndedVisit> {
+        self.history_records(equipment, &[EndReason::Left, EndReason::PresumedLeft])
             .filter_map(|record| {
                 let Documents {
                     routing,
@@ -254,11 +254,11 @@ impl Ledger {
                     reported: (terminal, reports),
                     baseline,
                 } = record.documents()?;
-                Some(Ended {
+                Some(EndedVisit {
                     inspection: record.inspection,
                     equipment: equipment.clone(),
                     at: record.at,
-                    was_reported: record.end == End::Left,
+                    was_reported: record.end == EndReason::Left,
                     routing,
                     declarations,
                     reports,
@@ -273,8 +273,8 @@ impl Ledger {
         &self,
         equipment: &EquipmentId,
     ) -> impl Iterator<Item = (InspectionNo, Timestamp, bool)> {
-        let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
-        records.map(|one| (one.inspection, one.at, one.end == End::Left))
+        let records = self.history_records(equipment, &[EndReason::Left, EndReason::PresumedLeft]);
+        records.map(|record| (record.inspection, record.at, record.end == EndReason::Left))
     }
 
     /// Returns the containers whose visit ended, or whose documents were retracted, at or after `since`, latest first.
@@ -292,16 +292,18 @@ impl Ledger {
     }
 
     /// Returns the routing of a container whose departure was reported within the last day.
-    pub(in crate::ledger) fn just_left(&self, equipment: &EquipmentId) -> Option<Routing> {
+    pub(in crate::ledger) fn recent_departure_routing(&self, equipment: &EquipmentId) -> Option<Routing> {
         let no = self.recent_departure(equipment)?;
-        let record = self.records(equipment, &[End::Left]).find(|one| one.inspection == no)?;
+        let record = self
+            .history_records(equipment, &[EndReason::Left])
+            .find(|one| one.inspection == no)?;
         Some(record.documents()?.routing)
     }
 
     /// Whether one of these documents is about a visit that has ended.
     pub(in crate::ledger) fn is_about_departed(&self, equipment: &EquipmentId, documents: &[PackedManifest]) -> bool {
-        self.departed(equipment)
-            .any(|visit| documents.iter().any(|one| visit.cover(one)))
+        self.departed_documents(equipment)
+            .any(|visit| documents.iter().any(|one| visit.is_same_visit(one)))
     }
 
     /// Returns a finding if `manifest` belongs to an ended visit and declares different goods from those that the
@@ -311,10 +313,13 @@ impl Ledger {
         equipment: &EquipmentId,
         manifest: &PackedManifest,
     ) -> Option<Finding> {
-        let visit = self.departed(equipment).filter(|visit| visit.cover(manifest)).last()?;
+        let visit = self
+            .departed_documents(equipment)
+            .filter(|visit| visit.is_same_visit(manifest))
+            .last()?;
         // The sender may be another terminal, so the difference is not spelled out.
         let detail = "it contradicts the documents that the container has left with; see its previous inspection";
-        let contradicts = visit.contradict(manifest);
+        let contradicts = visit.conflict_with(manifest);
         contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 
@@ -326,28 +331,31 @@ impl Ledger {
         new: &PackedManifest,
         in_force: &[PackedManifest],
     ) -> Option<Finding> {
-        let repeats = |new: &PackedManifest, old: &PackedManifest| {
-            self.changed_goods(new, old).is_none() || self.only_corrects(new, old)
+        let has_same_goods = |new: &PackedManifest, old: &PackedManifest| {
+            self.changed_goods(new, old).is_none() || self.is_harmless_correction(new, old)
         };
-        let retracted = self.records(equipment, &[End::Retracted]).filter_map(Record::documents);
+        let retracted = self
+            .history_records(equipment, &[EndReason::Retracted])
+            .filter_map(Record::documents);
         let retracted = retracted
             .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing));
         let mut missing: Vec<PackedManifest> = Vec::new();
         for Documents { mut declarations, .. } in retracted {
             // A series of cancellations is compared with its first document.
             let is_successor = |old: &PackedManifest| {
-                self.holds(Rule::ReleasesCoverOneLoad)
+                self.is_rule_active(Rule::ReleasesCoverOneLoad)
                     && missing
                         .iter()
-                        .any(|first| repeats(old, first) && !are_other_consignments(old, first))
+                        .any(|first| has_same_goods(old, first) && !are_different_consignments(old, first))
             };
             declarations.retain(|old| {
-                declares_goods(old) && !is_successor(old) && !in_force.iter().any(|one| repeats(one, old))
+                declares_goods(old) && !is_successor(old) && !in_force.iter().any(|one| has_same_goods(one, old))
             });
             missing.extend(declarations);
         }
-        let differs =
-            !missing.is_empty() && (declares_goods(new) || new.empty) && !missing.iter().any(|old| repeats(new, old));
+        let differs = !missing.is_empty()
+            && (declares_goods(new) || new.empty)
+            && !missing.iter().any(|old| has_same_goods(new, old));
         let detail = "it declares other goods than a cancelled or withdrawn document did";
         differs.then(|| Finding::new(FindingCode::GoodsDiffer, "manifest", detail))
     }
@@ -361,18 +369,21 @@ impl Ledger {
     }
 
     /// Handles a find recorded on a closed inspection: blocks the containers on its bills, and raises an alarm.
-    pub(in crate::ledger) fn note_late_find(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId) {
+    pub(in crate::ledger) fn handle_late_find(&mut self, spot: LogPosition, no: InspectionNo, equipment: &EquipmentId) {
         let documents = self
-            .records(equipment, &[End::Left, End::PresumedLeft, End::Closed])
+            .history_records(
+                equipment,
+                &[EndReason::Left, EndReason::PresumedLeft, EndReason::Closed],
+            )
             .find(|one| one.inspection == no)
             .and_then(Record::documents);
-        let what = match documents {
+        let cause = match documents {
             Some(documents) => {
-                self.stop_bills(spot, no, documents.routing.bills);
+                self.register_find_on_bills(spot, no, documents.routing.bills);
                 "a find"
             }
             None => "a find, too late to stop its bills (use `hold place --bill`),",
         };
-        self.raise_late(spot, no, equipment, what);
+        self.raise_late_alarm(spot, no, equipment, cause);
     }
 }

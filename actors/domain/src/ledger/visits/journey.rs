@@ -9,14 +9,14 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall, search_key};
 use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
-use crate::ledger::documents::{is_of_another_voyage, rolled};
+use crate::ledger::documents::{is_of_another_voyage, rolled_manifest_index};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 
 /// A container that was due more than 7 days ago is presumed to have been in the port.
-const STAY_MS: u64 = 7 * 24 * 3600 * 1000;
+const PRESUMED_STAY_MS: u64 = 7 * 24 * 3600 * 1000;
 /// After 14 days, a release is reviewed if a new document may belong to a different visit.
-const RELEASE_TRUSTED_MS: u64 = 2 * STAY_MS;
+const RELEASE_TRUSTED_MS: u64 = 2 * PRESUMED_STAY_MS;
 /// Until 1 day after the vessel was due, a change of vessel counts as a rollover rather than a new visit.
 const ROLLED_WITHIN_MS: u64 = 24 * 3600 * 1000;
 
@@ -34,16 +34,16 @@ pub(in crate::ledger) enum Journey {
 impl Ledger {
     /// Classifies an announcement relative to the open visit. Returns `Later` only if that visit could have ended, so
     /// that no document can exempt a container from its controls.
-    pub(in crate::ledger) fn journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
+    pub(in crate::ledger) fn classify_journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
         let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
         let exercise = open.is_simulated() || is_exercise(&announcement.findings);
         if !exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
             Journey::Later
-        } else if !self.holds(Rule::VisitsAreTracked) || exercise || new.is_empty() {
+        } else if !self.is_rule_active(Rule::VisitsAreTracked) || exercise || new.is_empty() {
             Journey::Same
-        } else if self.may_be_superseded(open) && self.comes_again(open, announcement, &new) {
+        } else if self.may_be_superseded(open) && self.is_return_visit(open, announcement, &new) {
             Journey::Later
-        } else if rolled(open, manifest).is_some() {
+        } else if rolled_manifest_index(open, manifest).is_some() {
             Journey::Rolled
         } else {
             Journey::Same
@@ -74,21 +74,28 @@ impl Ledger {
 
     /// Returns the event that revokes the release of a container that arrives a second time. No new visit is opened,
     /// because a bare arrival has no document.
-    pub(super) fn arrived_again(&self, open: &Inspection, mode: ArrivalMode) -> Option<Event> {
-        let again = match open.visit.arrival {
+    pub(super) fn dispute_second_arrival(&self, open: &Inspection, mode: ArrivalMode) -> Option<Event> {
+        let is_second_arrival = match open.visit.arrival {
             Some(first) => {
-                (first.mode, mode) == (ArrivalMode::Discharge, ArrivalMode::GateIn) || self.idle_ms(open) > STAY_MS
+                (first.mode, mode) == (ArrivalMode::Discharge, ArrivalMode::GateIn)
+                    || self.idle_ms(open) > PRESUMED_STAY_MS
             }
-            None => open.was_seen() && self.idle_ms(open) > STAY_MS,
+            None => open.was_seen() && self.idle_ms(open) > PRESUMED_STAY_MS,
         };
-        self.doubt_release(open, "it has arrived again").filter(|_| again)
+        self.dispute_release(open, "it has arrived again")
+            .filter(|_| is_second_arrival)
     }
 
     /// Returns the event that revokes an old release if nothing links a new document to this visit. Documents with an
     /// inbound call are handled by [`Self::classify_journey`].
-    pub(super) fn announced_long_after(&self, open: &Inspection, new: &Routing, documented: bool) -> Option<Event> {
+    pub(super) fn dispute_late_announcement(
+        &self,
+        open: &Inspection,
+        new: &Routing,
+        documented: bool,
+    ) -> Option<Event> {
         // Declarations and yard lists routinely follow an arrival, but a bare announcement does not.
-        let is_repeat = self.reconciles() && !documented && open.visit.arrival.is_some();
+        let is_repeat = self.reconciles_reports() && !documented && open.visit.arrival.is_some();
         let trusted_ms = if is_repeat {
             ROLLED_WITHIN_MS
         } else {
@@ -101,7 +108,7 @@ impl Ledger {
         let is_next_step =
             (new.outbound.is_some() && known.inbound.is_some()) || (new.arrived.is_some() && !open.was_seen());
         let belongs = known.shares_bill(new) || known.same_call(new).unwrap_or(is_next_step);
-        self.doubt_release(open, "it is announced again long after its release")
+        self.dispute_release(open, "it is announced again long after its release")
             .filter(|_| !belongs)
     }
 
@@ -122,23 +129,24 @@ impl Ledger {
         self.now.millis_since(latest)
     }
 
-    fn doubt_release(&self, open: &Inspection, why: &str) -> Option<Event> {
-        let doubted = self.is_revocable(open) && !open.is_simulated() && open.visit.valid_permit(self.now).is_none();
-        let detail = format!("{why}, so it may have left unreported and returned with another load");
-        doubted.then(|| Event::Disputed {
+    fn dispute_release(&self, open: &Inspection, reason: &str) -> Option<Event> {
+        let can_dispute =
+            self.is_revocable(open) && !open.is_simulated() && open.visit.valid_permit(self.now).is_none();
+        let detail = format!("{reason}, so it may have left unreported and returned with another load");
+        can_dispute.then(|| Event::Disputed {
             inspection: open.no,
             equipment: open.equipment.clone(),
             findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
         })
     }
 
-    fn comes_again(&self, open: &Inspection, announcement: &Announcement, new: &Routing) -> bool {
+    fn is_return_visit(&self, open: &Inspection, announcement: &Announcement, new: &Routing) -> bool {
         let manifest = &announcement.manifest;
         let (known, arrival) = (open.routing(), open.visit.arrival);
         let expected = known.call().and_then(|call| call.arrives_at.or(call.departs_at));
-        let dated = arrival.map(|one| one.at).or(expected);
-        let since = dated.unwrap_or(open.ready_at).max(open.announced_at);
-        let long_ago = self.now.millis_since(since) > STAY_MS;
+        let known_date = arrival.map(|one| one.at).or(expected);
+        let since = known_date.unwrap_or(open.ready_at).max(open.announced_at);
+        let long_ago = self.now.millis_since(since) > PRESUMED_STAY_MS;
         let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
         if open.has_moved_since(manifest) {
             return false;
@@ -152,27 +160,28 @@ impl Ledger {
             }
             // A terminal that reports discharges would have reported an earlier one. So this is the same visit, unless
             // the container was seen or was due long ago.
-            (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && dated.is_some()) => false,
+            (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && known_date.is_some()) => false,
             (_, Some(call)) => {
-                let overdue = long_ago && (dated.is_some() || open.was_seen());
+                let overdue = long_ago && (known_date.is_some() || open.was_seen());
                 let arrives_again =
                     arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
                 let due = known.inbound.as_ref().and_then(|first| first.arrives_at);
                 // Without a stated arrival, nothing shows that the first vessel is still to come.
-                let due = due.or((self.reconciles() && declares_goods(manifest)).then_some(open.ready_at));
-                let has_called =
+                let due = due.or((self.reconciles_reports() && declares_goods(manifest)).then_some(open.ready_at));
+                let first_vessel_has_called =
                     due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLED_WITHIN_MS);
-                (open.was_seen() || long_ago || has_called)
+                (open.was_seen() || long_ago || first_vessel_has_called)
                     && is_other_call(open, &known, manifest, call, overdue || arrives_again)
             }
             (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
             (_, None) => {
-                let turned = (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
+                let import_became_export =
+                    (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
                 // The same goods under another bill are the second leg of a transhipment.
                 let mut loads = open.each_declaration().iter().chain([&open.manifest]);
                 let is_same = manifest.same_cargo(&open.manifest)
-                    || loads.any(|old| declares_goods(old) && self.only_corrects(manifest, old));
-                turned && (long_ago || discharged) && declares_goods(manifest) && !is_same
+                    || loads.any(|old| declares_goods(old) && self.is_harmless_correction(manifest, old));
+                import_became_export && (long_ago || discharged) && declares_goods(manifest) && !is_same
             }
         }
     }
@@ -180,7 +189,13 @@ impl Ledger {
 
 /// Whether `call` differs from all known vessel calls. Carriers that share a vessel number its voyage differently, so
 /// voyage numbers are compared only for the same sender, or if `known_call_ended`.
-fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, call: &VesselCall, over: bool) -> bool {
+fn is_other_call(
+    open: &Inspection,
+    known: &Routing,
+    manifest: &PackedManifest,
+    call: &VesselCall,
+    known_call_ended: bool,
+) -> bool {
     let declarations = open.each_declaration().iter();
     let declared = Vec::from_iter(declarations.filter_map(|one| Some((one, one.routing().inbound?))));
     let reported = known.inbound.iter().chain(&known.outbound);
@@ -188,16 +203,16 @@ fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, 
     if calls.is_empty() {
         // Manifests from before cluster version 4 have their voyage in the reference only.
         return is_of_another_voyage(open, manifest)
-            || (over && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
+            || (known_call_ended && declares_goods(manifest) && !manifest.same_cargo(&open.manifest));
     }
-    let same_sender = declared.iter().any(|(one, _)| have_one_sender(one, manifest));
+    let same_sender = declared.iter().any(|(one, _)| have_same_sender(one, manifest));
     let other_vessel = calls.iter().all(|one| one.same_vessel(call) == Some(false));
-    calls.iter().all(|one| !one.may_be(call)) && (same_sender || other_vessel || over)
+    calls.iter().all(|one| !one.is_compatible_with(call)) && (same_sender || other_vessel || known_call_ended)
 }
 
 /// Whether two documents have the same sender. Lists and plain announcements always come from the terminal, whereas
 /// declarations come from many traders.
-fn have_one_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
+fn have_same_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
     let kind = DocumentKind::of(one);
     let messages = [one, other].map(|manifest| reference(manifest).and_then(MessageReference::read));
     kind == DocumentKind::of(other)

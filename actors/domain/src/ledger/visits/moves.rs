@@ -10,7 +10,7 @@ use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
-use crate::ledger::exits::{UNREPORTED_GATE, is_free};
+use crate::ledger::exits::{UNREPORTED_GATE_PREFIX, is_exit_allowed};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -24,10 +24,10 @@ use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
 const COLLECTORS_MAX: usize = 32;
 
 /// A terminal is assumed to report gate-ins for 7 days after its last such report.
-const REPORTING_MS: u64 = 7 * 24 * 3600 * 1000;
+const GATE_IN_REPORTING_TTL_MS: u64 = 7 * 24 * 3600 * 1000;
 
 /// The routing and movement information in a request.
-pub(super) struct Report {
+pub(super) struct RoutingReport {
     pub(super) routing: Routing,
     /// Whether the source is a plan or movement report, which cannot correct a manifest or declaration.
     pub(super) is_plan: bool,
@@ -47,7 +47,7 @@ impl Ledger {
         terminal: TerminalId,
         mode: ArrivalMode,
     ) -> Result<Decision, Refusal> {
-        let case = self.announced(equipment)?;
+        let case = self.announced_inspection(equipment)?;
         if terminal != case.terminal
             && !self.is_destination(case, &terminal)
             && !self.is_first_discharge(case, Some(mode))
@@ -58,7 +58,7 @@ impl Ledger {
             );
             return refuse(RefusalReason::WrongStage, "terminal", why);
         }
-        let report = Report {
+        let report = RoutingReport {
             routing: Routing {
                 arrived: Some(mode),
                 ..Routing::default()
@@ -71,7 +71,7 @@ impl Ledger {
             may_be_late: false,
         };
         Ok(Decision {
-            event: self.moved(case, &report),
+            event: self.moved_event(case, &report),
             answer: Answer::Inspection {
                 inspection: case.no,
                 known: true,
@@ -82,13 +82,13 @@ impl Ledger {
     /// Whether an arrival is the container's first discharge. This moves the visit without a permit if the vessel
     /// called at a different terminal than announced.
     pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
-        self.holds(Rule::DischargesMoveVisits)
+        self.is_rule_active(Rule::DischargesMoveVisits)
             && mode == Some(ArrivalMode::Discharge)
             && !case.was_seen()
             && !is_export(case)
     }
 
-    pub(super) fn note_gate_in(&mut self, no: InspectionNo) {
+    pub(super) fn track_export_gate_in(&mut self, no: InspectionNo) {
         if let Some(case) = self
             .cases
             .get(no)
@@ -108,11 +108,11 @@ impl Ledger {
                 .any(|one| DocumentKind::of(one) == DocumentKind::CargoManifest)
         };
         let is_required = || {
-            self.reconciles()
+            self.reconciles_reports()
                 && self.response_to(Difference::MissingGateIn) == Response::Stop
                 && (last.is_some() || is_manifested())
         };
-        (last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS)) || is_required())
+        (last.is_some_and(|at| case.announced_at <= at.plus_millis(GATE_IN_REPORTING_TTL_MS)) || is_required())
             && !case.was_handled()
             && is_export(case)
     }
@@ -124,16 +124,16 @@ impl Ledger {
     }
 
     /// Returns a `Moved` event with the new information in `report`, if there is any.
-    pub(super) fn moved(&self, case: &Inspection, report: &Report) -> Option<Event> {
-        let elsewhere = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
+    pub(super) fn moved_event(&self, case: &Inspection, report: &RoutingReport) -> Option<Event> {
+        let other_terminal = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
         // Only a caller with a role at both terminals can report a first arrival at another one.
-        let comes_to = |to| self.is_destination(case, to) || (self.reconciles() && !case.was_seen());
-        let transferred = report.routing.arrived.is_some() && elsewhere.is_some_and(comes_to);
+        let may_arrive_at = |to| self.is_destination(case, to) || (self.reconciles_reports() && !case.was_seen());
+        let transferred = report.routing.arrived.is_some() && other_terminal.is_some_and(may_arrive_at);
         let in_transit = transferred || case.visit.is_in_transit();
         let arrived = report
             .routing
             .arrived
-            .filter(|mode| match (elsewhere, case.visit.arrival) {
+            .filter(|mode| match (other_terminal, case.visit.arrival) {
                 (Some(_), _) => transferred,
                 (None, _) if in_transit => *mode == ArrivalMode::GateIn && !report.may_be_late,
                 (None, None) => true,
@@ -147,14 +147,14 @@ impl Ledger {
             None => report.ready_at.filter(|at| rolled && *at != case.ready_at),
         };
         let amendment = Amendment {
-            terminal: elsewhere.filter(|_| transferred || rolled).cloned(),
+            terminal: other_terminal.filter(|_| transferred || rolled).cloned(),
             ready_at,
             ..Amendment::default()
         };
-        let routing = news(case, report).filter(|_| !in_transit || arrived.is_none());
+        let routing = routing_update(case, report).filter(|_| !in_transit || arrived.is_none());
         let planned_mass_g = report
             .planned_mass_g
-            .filter(|mass| !self.reconciles() && Some(*mass) != case.planned_mass_g());
+            .filter(|mass| !self.reconciles_reports() && Some(*mass) != case.planned_mass_g());
         let changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         changes.then(|| Event::Moved {
@@ -177,12 +177,12 @@ impl Ledger {
         arrived: Option<ArrivalMode>,
     ) -> Option<Event> {
         let modes = (case.visit.arrival?.mode, arrived?);
-        let excused = is_free(self, case) || case.left_unreleased() || case.visit.is_in_transit();
+        let excused = is_exit_allowed(self, case) || case.left_unreleased() || case.visit.is_in_transit();
         let left = modes == (ArrivalMode::Discharge, ArrivalMode::GateIn) && !self.is_destination(case, terminal);
         (left && !excused && !case.is_simulated()).then(|| Event::LeftUnreleased {
             inspection: Some(case.no),
             equipment: case.equipment.clone(),
-            gate: format!("{UNREPORTED_GATE} it came back at {terminal})"),
+            gate: format!("{UNREPORTED_GATE_PREFIX} it came back at {terminal})"),
         })
     }
 
@@ -197,13 +197,13 @@ impl Ledger {
         check_reason(&reason)?;
         self.check_not_frozen()?;
         let case = self.known_inspection(no)?;
-        let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));
+        let wrong_stage = |detail: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"));
         if destination == case.terminal {
-            let why = format!("{} is at {destination} already", case.equipment);
-            return refuse(RefusalReason::InvalidArgument, "destination", why);
+            let detail = format!("{} is at {destination} already", case.equipment);
+            return refuse(RefusalReason::InvalidArgument, "destination", detail);
         } else if !(1..=TRANSIT_MAX_MS).contains(&within_ms) {
-            let why = "the transit time must be above 0 and at most 3 days";
-            return refuse(RefusalReason::InvalidArgument, "within_ms", why);
+            let detail = "the transit time must be above 0 and at most 3 days";
+            return refuse(RefusalReason::InvalidArgument, "within_ms", detail);
         } else if case.visit.is_in_transit() {
             return wrong_stage("is on its way already; record its arrival first");
         } else if case.stage == Stage::Seized {
@@ -226,7 +226,7 @@ impl Ledger {
     pub(super) fn cancel_permit(&self, no: InspectionNo, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         let case = self.known_inspection(no)?;
-        let why = match &case.visit.permit {
+        let detail = match &case.visit.permit {
             None => "has no permit to move",
             Some(_) if case.visit.is_in_transit() => "is on its way already; record its arrival, or close the visit",
             Some(_) => {
@@ -237,7 +237,7 @@ impl Ledger {
                 });
             }
         };
-        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
+        refuse(RefusalReason::WrongStage, "inspection", format!("{no} {detail}"))
     }
 
     /// Handles a gate-out under a permit to move. Returns `None` if there is no usable permit.
@@ -256,14 +256,18 @@ impl Ledger {
         })
     }
 
-    pub(in crate::ledger) fn collected(
+    pub(in crate::ledger) fn collected_event(
         &self,
         by: &Principal,
         equipment: &EquipmentId,
         collector: &Collector,
     ) -> Option<Event> {
         let inspection = match self.open_inspection(equipment).filter(|case| !case.is_simulated()) {
-            Some(case) if self.is_of_other_terminal(by, case) || case.visit.collectors.len() >= COLLECTORS_MAX => None,
+            Some(case)
+                if self.is_limited_to_other_terminals(by, case) || case.visit.collectors.len() >= COLLECTORS_MAX =>
+            {
+                None
+            }
             Some(case) => Some(case.no),
             None => self.recent_departure(equipment),
         };
@@ -284,14 +288,16 @@ fn is_export(case: &Inspection) -> bool {
 }
 
 /// Returns the report's routing if it extends or corrects the known routing.
-fn news(case: &Inspection, report: &Report) -> Option<Routing> {
+fn routing_update(case: &Inspection, report: &RoutingReport) -> Option<Routing> {
     let mut known = case.routing();
     let mut new = report.routing.clone();
     if report.is_plan {
         // Plans are authoritative for the loading, and discharge reports for the discharge. Otherwise they only fill
         // gaps and update times.
         let other = known.inbound.as_ref().zip(new.inbound.as_ref());
-        if other.is_some_and(|(known, new)| !known.may_be(new)) && new.arrived != Some(ArrivalMode::Discharge) {
+        if other.is_some_and(|(known, new)| !known.is_compatible_with(new))
+            && new.arrived != Some(ArrivalMode::Discharge)
+        {
             new.inbound = None;
         }
         let on_board = known.direction == Some(Direction::RemainingOnBoard) && new.arrived.is_some();
@@ -313,7 +319,7 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
         if let Some((call, known)) = call
             .as_mut()
             .zip(known.as_ref())
-            .filter(|(call, known)| call.may_be(known))
+            .filter(|(call, known)| call.is_compatible_with(known))
         {
             let stated = std::mem::replace(call, known.clone());
             call.fill_gaps(&stated);
@@ -328,13 +334,13 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
     new.bills.retain(|bill| !known.has_bill(&bill.number));
     new.bills.truncate((2 * BILLS_MAX).saturating_sub(known.bills.len()));
     (new.arrived, new.full, known.arrived) = (None, false, None);
-    let mut all = new.clone();
-    all.fill_gaps(&known);
-    (all != known).then_some(new)
+    let mut merged = new.clone();
+    merged.fill_gaps(&known);
+    (merged != known).then_some(new)
 }
 
 /// Returns the alarm text for a suspicious collector, if any. The text contains no personal names.
-pub(super) fn objection(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
+pub(super) fn collector_alarm_detail(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
     let lists = Vec::from_iter(collector.listed_on.iter().map(ToString::to_string)).join(", ");
     let reasons = [
         (collector.identity_check == IdentityCheck::Failed).then(|| "failed the gate's identity check".to_owned()),

@@ -12,7 +12,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, Manifest, TEXT_MAX};
 use crate::screening::chart_key::ChartKey;
 use crate::screening::policy::Policy;
-use crate::sensing::evidence::{Evidence, Modality, Noted};
+use crate::sensing::evidence::{Evidence, Modality, SampleFinding};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
 impl CommandBody {
@@ -20,8 +20,8 @@ impl CommandBody {
     ///
     /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
     /// could be a member; see [`Ledger::admits`](crate::ledger::Ledger::admits).
-    pub fn needs(&self) -> Version {
-        let by_kind = self.kind_needs();
+    pub fn required_version(&self) -> Version {
+        let by_kind = self.variant_version();
         let by_findings = self.finding_codes().map(FindingCode::since).max();
         let by_policy = self.policy().map(|policy| policy.since());
         let by_lane = match self {
@@ -41,19 +41,33 @@ impl CommandBody {
             _ => None,
         };
         let by_text = declaration
-            .filter(|one| one.has_long_description())
+            .filter(|manifest| manifest.has_long_description())
             .map(|_| Version::V3);
         let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
-        let newest = newest.max(declaration.filter(|one| is_of_version_4(one)).map(|_| Version::V4));
-        let newest = newest.max(declaration.filter(|one| one.has_details()).map(|_| Version::V5));
-        let of_version_6 = declaration.filter(|one| one.has_manifest_format() || one.is_consolidated());
-        let newest = newest.max(of_version_6.map(|_| Version::V6));
+        let newest = newest.max(
+            declaration
+                .filter(|manifest| needs_version_4(manifest))
+                .map(|_| Version::V4),
+        );
+        let newest = newest.max(
+            declaration
+                .filter(|manifest| manifest.has_details())
+                .map(|_| Version::V5),
+        );
+        let v6_declaration =
+            declaration.filter(|manifest| manifest.has_manifest_format() || manifest.is_consolidated());
+        let newest = newest.max(v6_declaration.map(|_| Version::V6));
         let newest = newest.max(self.has_custom_names().then_some(Version::V3));
         let newest = newest.max(self.has_gases().then_some(Version::V5));
         by_kind.max(newest.unwrap_or(Version::V1))
     }
 
-    fn kind_needs(&self) -> Version {
+    #[doc(hidden)]
+    pub fn needs(&self) -> Version {
+        self.required_version()
+    }
+
+    fn variant_version(&self) -> Version {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
@@ -198,7 +212,7 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: E::Targeting(TargetingCommand::AddRule(spec)),
                 ..
-            }) => spec.condition.since().max(Version::V3),
+            }) => spec.condition.min_version().max(Version::V3),
             Self::External(ExternalCommand {
                 body: E::BeginSession { login, .. },
                 ..
@@ -296,17 +310,17 @@ impl CommandBody {
             Self::Cluster(_) => (&[], &[], None),
         };
         let noted = sources.iter().flat_map(|evidence| &evidence.findings);
-        let looked_for = policy.into_iter().flat_map(|policy| &policy.findings);
+        let policy_rules = policy.into_iter().flat_map(|policy| &policy.findings);
         let found = announced.iter().chain(noted.map(|noted| &noted.finding));
         found
             .map(|finding| finding.code)
-            .chain(looked_for.map(|rule| rule.code))
+            .chain(policy_rules.map(|rule| rule.code))
     }
 
     /// Downgrades the command's findings, manifest and evidence so that binaries limited to `version` can decode them.
     /// This lets a cluster record the command during an upgrade.
-    pub fn word_findings_for(&mut self, version: Version) {
-        let word = |finding: &mut Finding| finding.code = finding.code.in_words_of(version);
+    pub fn downgrade_to(&mut self, version: Version) {
+        let downgrade = |finding: &mut Finding| finding.code = finding.code.downgrade_to(version);
         let sources = match self {
             Self::External(ExternalCommand {
                 body:
@@ -314,9 +328,9 @@ impl CommandBody {
                     | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }),
                 ..
             }) => {
-                simplify_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
-                shorten_for(version, Some(&mut announcement.manifest), &mut announcement.findings);
-                return announcement.findings.iter_mut().for_each(word);
+                downgrade_manifest(version, Some(&mut announcement.manifest), &mut announcement.findings);
+                truncate_descriptions(version, Some(&mut announcement.manifest), &mut announcement.findings);
+                return announcement.findings.iter_mut().for_each(downgrade);
             }
             Self::External(ExternalCommand {
                 body: ExternalBody::Amend {
@@ -324,9 +338,9 @@ impl CommandBody {
                 },
                 ..
             }) => {
-                simplify_for(version, declaration.as_mut(), findings);
-                shorten_for(version, declaration.as_mut(), findings);
-                return findings.iter_mut().for_each(word);
+                downgrade_manifest(version, declaration.as_mut(), findings);
+                truncate_descriptions(version, declaration.as_mut(), findings);
+                return findings.iter_mut().for_each(downgrade);
             }
             Self::Actor(ActorCommand {
                 body: ActorBody::Profile { evidence, .. },
@@ -342,38 +356,46 @@ impl CommandBody {
             if version < Version::V5 && !std::mem::take(&mut evidence.gases).is_empty() {
                 SCORE_INTERPRETER.clone_into(&mut evidence.interpreter);
                 let detail = "the concentrations are in the raw readings only; they need cluster version 5";
-                evidence.findings.push(Noted {
+                evidence.findings.push(SampleFinding {
                     sample: SampleNo(0),
                     finding: Finding::new(FindingCode::ElementUnused, "gases", detail),
                 });
             }
             evidence
                 .findings
-                .retain(|noted| !noted.finding.code.is_left_out_of(version));
-            evidence.findings.iter_mut().for_each(|noted| word(&mut noted.finding));
+                .retain(|noted| !noted.finding.code.is_omitted_at(version));
+            evidence
+                .findings
+                .iter_mut()
+                .for_each(|noted| downgrade(&mut noted.finding));
         }
+    }
+
+    #[doc(hidden)]
+    pub fn word_findings_for(&mut self, version: Version) {
+        self.downgrade_to(version)
     }
 }
 
-fn is_of_version_4(declaration: &PackedManifest) -> bool {
+fn needs_version_4(declaration: &PackedManifest) -> bool {
     let mut roles = declaration.parties().into_iter().map(|party| party.role);
-    !declaration.routing().is_empty() || roles.any(|role| role.in_words_of(Version::V3) != role)
+    !declaration.routing().is_empty() || roles.any(|role| role.for_version(Version::V3) != role)
 }
 
 /// Removes the manifest data that `version` cannot represent: routing details before cluster version 5, and all routing
 /// and the newer party roles before version 4.
-fn simplify_for(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+fn downgrade_manifest(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
     if let Some(declaration) = declaration
         .as_mut()
         .filter(|one| version < Version::V5 && one.has_details())
     {
         declaration.routing = declaration.routing();
     }
-    let Some(declaration) = declaration.filter(|one| version < Version::V4 && is_of_version_4(one)) else {
+    let Some(declaration) = declaration.filter(|one| version < Version::V4 && needs_version_4(one)) else {
         return;
     };
     for party in &mut declaration.parties {
-        party.role = party.role.in_words_of(version);
+        party.role = party.role.for_version(version);
     }
     let routing = std::mem::take(&mut declaration.routing);
     if routing.call().is_some() || !routing.bills.is_empty() {
@@ -385,7 +407,7 @@ fn simplify_for(version: Version, mut declaration: Option<&mut PackedManifest>, 
 
 /// Truncates goods descriptions before cluster version 3, where the limit is in bytes and older nodes would refuse
 /// longer text.
-fn shorten_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+fn truncate_descriptions(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
     let Some(declaration) = declaration.filter(|one| version < Version::V3 && one.has_long_description()) else {
         return;
     };
@@ -410,10 +432,10 @@ mod tests {
     use crate::freight::amendment::Amendment;
     use crate::freight::equipment::EquipmentId;
     use crate::freight::manifest::Announcement;
-    use crate::sensing::evidence::{Modality, Noted};
+    use crate::sensing::evidence::{Modality, SampleFinding};
 
     /// Returns an `Announce`, a `Profile` and a `RecordEvidence` command, each containing this finding.
-    fn with_finding(code: FindingCode) -> [CommandBody; 3] {
+    fn commands_with_finding(code: FindingCode) -> [CommandBody; 3] {
         let finding = Finding::new(code, "GrossMassMeasure", "\"1,5\" was read as 1.5");
         let evidence = Evidence {
             modality: Modality::Radiation,
@@ -423,7 +445,7 @@ mod tests {
             score: None,
             gases: Vec::new(),
             captured_at: Timestamp::ZERO,
-            findings: vec![Noted {
+            findings: vec![SampleFinding {
                 sample: SampleNo(1),
                 finding: finding.clone(),
             }],
@@ -468,33 +490,33 @@ mod tests {
     }
 
     #[test]
-    fn findings_that_older_programs_cannot_read_are_worded_for_them() {
+    fn new_finding_codes_are_downgraded_for_older_binaries() {
         for code in [FindingCode::ValueSpelling, FindingCode::CountedOnce] {
-            for mut command in with_finding(code) {
+            for mut command in commands_with_finding(code) {
                 let newest = command.clone();
-                assert_eq!(command.needs(), Version::V2);
-                command.word_findings_for(Version::V2);
+                assert_eq!(command.required_version(), Version::V2);
+                command.downgrade_to(Version::V2);
                 assert_eq!(command, newest);
-                command.word_findings_for(Version::V1);
-                assert_eq!(command.needs(), Version::V1, "{command:?}");
+                command.downgrade_to(Version::V1);
+                assert_eq!(command.required_version(), Version::V1, "{command:?}");
                 assert!(
                     format!("{command:?}").contains("was read as 1.5"),
                     "the finding's detail should be preserved"
                 );
             }
         }
-        for mut command in with_finding(FindingCode::MassZero) {
+        for mut command in commands_with_finding(FindingCode::MassZero) {
             let before = command.clone();
-            command.word_findings_for(Version::V1);
+            command.downgrade_to(Version::V1);
             assert_eq!(command, before);
         }
     }
 
     #[test]
-    fn a_request_is_the_same_in_the_words_of_each_version() {
+    fn downgrading_preserves_request_identity() {
         let comparable = |version: Version| {
-            let [mut command, ..] = with_finding(FindingCode::ValueSpelling);
-            command.word_findings_for(version);
+            let [mut command, ..] = commands_with_finding(FindingCode::ValueSpelling);
+            command.downgrade_to(version);
             let mut bytes = Vec::new();
             if let CommandBody::External(ExternalCommand {
                 body: ExternalBody::Announce(announcement),
@@ -536,18 +558,21 @@ mod tests {
             })
         };
         assert_eq!(
-            amend(336, Vec::new()).needs(),
+            amend(336, Vec::new()).required_version(),
             Version::V3,
             "a long description alone must trigger the version check"
         );
         let sent = amend(336, vec![Finding::new(FindingCode::ElementUnused, "", "")]);
         let mut command = sent.clone();
-        command.word_findings_for(Version::V3);
-        assert_eq!((&command, command.needs()), (&sent, Version::V3));
-        command.word_findings_for(Version::V2);
+        command.downgrade_to(Version::V3);
+        assert_eq!((&command, command.required_version()), (&sent, Version::V3));
+        command.downgrade_to(Version::V2);
         let cut = "cut at 512 bytes; the whole text needs cluster version 3";
         let findings = [("", ""), ("description", cut)]
             .map(|(field, detail)| Finding::new(FindingCode::ValueUnreadable, field, detail));
-        assert_eq!((&command, command.needs()), (&amend(256, findings.into()), Version::V2));
+        assert_eq!(
+            (&command, command.required_version()),
+            (&amend(256, findings.into()), Version::V2)
+        );
     }
 }

@@ -43,14 +43,14 @@ canonical!(enum ImageReviewCommand {
 impl ImageReviewCommand {
     /// Encodes the command for idempotency checks, zeroing the fields that can differ between retries.
     pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
-        let mut same = self.clone();
-        if let Self::Read { report, .. } | Self::Arbitrate { report, .. } = &mut same {
+        let mut normalized = self.clone();
+        if let Self::Read { report, .. } | Self::Arbitrate { report, .. } = &mut normalized {
             (report.note, report.viewing_ms) = (report.note.map(|_| Digest([0; 32])), 0);
         }
-        if let Self::Read { lot, .. } = &mut same {
+        if let Self::Read { lot, .. } = &mut normalized {
             *lot = 0;
         }
-        same.put(out);
+        normalized.put(out);
     }
 }
 

@@ -164,8 +164,8 @@ impl TargetingCommand {
     /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
     /// node looked up.
     pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
-        let (mut same, blank) = (self.clone(), Digest([0; 32]));
-        match &mut same {
+        let (mut normalized, blank) = (self.clone(), Digest([0; 32]));
+        match &mut normalized {
             Self::AddRule(spec) => Arc::make_mut(spec).note = blank,
             Self::ImportList(list) => list.record = blank,
             Self::PlaceHold { note, .. } => *note = blank,
@@ -189,7 +189,7 @@ impl TargetingCommand {
             | Self::SetLegalHold { .. }
             | Self::SetPrivacyRetention { .. } => {}
         }
-        same.put(out);
+        normalized.put(out);
     }
 }
 
@@ -226,7 +226,7 @@ impl Summary {
         let counted = targeting.selection.iter().filter(|_| !case.is_simulated());
         Self {
             equipment: case.equipment.clone(),
-            rules: counted.flat_map(|one| one.rules()).collect(),
+            rules: counted.flat_map(|selection| selection.rules()).collect(),
             hits: case.open_hits().map(|hit| hit.record).collect(),
             found: targeting.found(),
             records: count(targeting.examinations.len()),

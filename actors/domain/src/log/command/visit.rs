@@ -143,8 +143,8 @@ impl VisitCommand {
     /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
     /// node looked up.
     pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
-        let mut same = self.clone();
-        match &mut same {
+        let mut normalized = self.clone();
+        match &mut normalized {
             Self::RecordExit { collector, .. } => {
                 *collector = Collector {
                     identity_check: collector.identity_check,
@@ -154,6 +154,6 @@ impl VisitCommand {
             Self::PlaceStop { note, .. } => *note = Digest([0; 32]),
             _ => {}
         }
-        same.put(out);
+        normalized.put(out);
     }
 }

@@ -48,7 +48,11 @@ impl Event {
             Self::ScanRecorded { result, .. } => result.revokes.then_some(false),
             Self::ScanDetached { revokes, .. } | Self::ImageReviewOpened { revokes, .. } => revokes.then_some(false),
             // A terminal must not block a container only because a scanner has seen it.
-            Self::Announced { findings, .. } if findings.iter().any(|one| one.code == FindingCode::Unannounced) => None,
+            Self::Announced { findings, .. }
+                if findings.iter().any(|finding| finding.code == FindingCode::Unannounced) =>
+            {
+                None
+            }
             Self::VisitClosed {
                 closure: Closure::Unannounced | Closure::Identified,
                 ..

@@ -11,11 +11,11 @@ use crate::sensing::evidence::Evidence;
 
 /// `Founded`, `VersionActivated`, `LaneDefined`, `PolicyAdded`, `PolicyActivated`, `PolicyAdopted`, `RuleAdded`, `RuleRetired`,
 /// `DrawKeySet`, `PolicyProposed`, `ScannerDefined`, `RecoveryStarted`, `RecoveryConfirmed` and `ScannerInstalled`.
-const CONFIGURATION: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153, 163, 165, 201];
+const CONFIGURATION_TAGS: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153, 163, 165, 201];
 
 impl Event {
     /// The tags of the events that affect raw readings: see [`mentioned`](crate::replica_placement::mentioned).
-    pub(crate) const MENTION_READINGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
+    pub(crate) const READING_EVENT_TAGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
 
     /// Returns the inspection that this event closes, if any.
     pub fn closes(&self) -> Option<InspectionNo> {
@@ -57,9 +57,9 @@ impl Event {
             Self::RecordReceived { scan, .. } | Self::ScanRecorded { scan, .. } => Some(scan.readings()),
             _ => return Vec::new(),
         };
-        let measured = self.evidence().iter().filter(|one| one.readings.is_some());
+        let measured = self.evidence().iter().filter(|evidence| evidence.readings.is_some());
         measured
-            .map(|one| one.digest)
+            .map(|evidence| evidence.digest)
             .chain(originals.into_iter().flatten())
             .collect()
     }
@@ -70,11 +70,11 @@ impl Event {
     /// # Errors
     /// Fails if the bytes do not start with a valid leaf header.
     pub fn is_configuration(leaf: &[u8]) -> Result<bool, CodecError> {
-        let from = &mut Reader::new(leaf);
-        u8::skip(from)?;
-        CommandNo::skip(from)?;
-        Timestamp::skip(from)?;
-        Actor::skip(from)?;
-        Ok(CONFIGURATION.contains(&u8::take(from)?))
+        let reader = &mut Reader::new(leaf);
+        u8::skip(reader)?;
+        CommandNo::skip(reader)?;
+        Timestamp::skip(reader)?;
+        Actor::skip(reader)?;
+        Ok(CONFIGURATION_TAGS.contains(&u8::take(reader)?))
     }
 }

@@ -4,7 +4,7 @@ use super::Event;
 use crate::auth::actor::Actor;
 use crate::base::codec::{Canonical, CodecError, Reader, to_bytes};
 use crate::base::id::{CommandNo, Timestamp};
-use crate::base::version::{Version, unreadable};
+use crate::base::version::{Version, version_decode_error};
 
 /// The version byte that leaves start with.
 pub const LEAF_VERSION: u8 = 1;
@@ -51,10 +51,12 @@ impl Canonical for Leaf {
         };
         match leaf.event {
             // Later entries were produced under rules that this binary does not implement.
-            Event::VersionActivated { version } if version > Version::NEWEST.number() => Err(unreadable(format!(
-                "{version} is newer than this program, which knows versions up to {}; install the newest portcullis",
-                Version::NEWEST.number()
-            ))),
+            Event::VersionActivated { version } if version > Version::NEWEST.number() => {
+                Err(version_decode_error(format!(
+                    "{version} is newer than this program, which knows versions up to {}; install the newest portcullis",
+                    Version::NEWEST.number()
+                )))
+            }
             _ => Ok(leaf),
         }
     }

@@ -1,6 +1,6 @@
 //! The effect of image reviews on an inspection.
 
-use super::Spot;
+use super::LogPosition;
 use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
@@ -16,24 +16,25 @@ pub(super) fn is_routine(event: &Event) -> bool {
 
 impl Inspection {
     /// Applies an image review event. Ignores other events.
-    pub(super) fn follow_image_review(&mut self, spot: Spot, event: Event) {
+    pub(super) fn apply_image_review_event(&mut self, position: LogPosition, event: Event) {
         match event {
             Event::ImageReviewOpened { task, revokes, .. } => {
-                self.image_reviews.push(ImageReview::opened(spot.entry, spot.at, task));
+                self.image_reviews
+                    .push(ImageReview::opened(position.entry, position.at, task));
                 if revokes {
                     self.stage = Stage::UnderReview;
                 }
             }
             Event::ImageRead { review, reading, .. } => {
-                if let Some(review) = self.image_reviews.iter_mut().find(|one| one.id == review) {
+                if let Some(review) = self.image_reviews.iter_mut().find(|existing| existing.id == review) {
                     review.readings.push(reading);
                 }
             }
             Event::ImageReviewSettled {
                 review, outcome, stage, ..
             } => {
-                if let Some(review) = self.image_reviews.iter_mut().find(|one| one.id == review) {
-                    (review.settled, review.outcome) = (Some((spot.entry, spot.at)), outcome);
+                if let Some(review) = self.image_reviews.iter_mut().find(|existing| existing.id == review) {
+                    (review.settled, review.outcome) = (Some((position.entry, position.at)), outcome);
                 }
                 self.overrule_replaced_files();
                 if outcome > Some(ImageVerdict::Clear) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Spot;
+use super::LogPosition;
 use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
@@ -11,11 +11,11 @@ use crate::screening::policy::Tier;
 
 impl Inspection {
     /// Applies a lane advice, rescan or late evidence event. Ignores other events.
-    pub(super) fn follow_lane_work(&mut self, spot: Spot, event: Event) {
+    pub(super) fn apply_lane_work_event(&mut self, position: LogPosition, event: Event) {
         match event {
-            Event::LaneAdvised { lane, .. } => self.visit.lane_work.advice = lane.map(|lane| (lane, spot.at)),
+            Event::LaneAdvised { lane, .. } => self.visit.lane_work.advice = lane.map(|lane| (lane, position.at)),
             Event::RescanOrdered { .. } => {
-                self.visit.lane_work.rescan = Some((spot.entry, spot.at));
+                self.visit.lane_work.rescan = Some((position.entry, position.at));
                 self.scans.iter_mut().for_each(|scan| scan.before_referral = true);
                 if matches!(self.stage, Stage::Released | Stage::Observed) {
                     self.stage = Stage::UnderReview;
@@ -39,18 +39,18 @@ impl Inspection {
     /// Called when `event` discards a pending ruling. Prevents a rescan or late record from automatically deciding a
     /// case that officers had started to rule on. Ordered rescans and late records do not exist before cluster
     /// version 6.
-    pub(super) fn note_discarded_ruling(&mut self, by: &Event) {
-        let is_record = matches!(by, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
+    pub(super) fn note_discarded_ruling(&mut self, event: &Event) {
+        let is_record = matches!(event, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 
     /// Overrules "unreadable" verdicts on defective files that a good image has since replaced, so that they need no
     /// officer.
     pub(super) fn overrule_replaced_files(&mut self) {
-        for at in 0..self.image_reviews.len() {
-            let review = &self.image_reviews[at];
-            if review.outcome == Some(ImageVerdict::Unreadable) && self.is_of_replaced_file(review) {
-                self.image_reviews[at].overruled = true;
+        for index in 0..self.image_reviews.len() {
+            let review = &self.image_reviews[index];
+            if review.outcome == Some(ImageVerdict::Unreadable) && self.is_reviewed_file_replaced(review) {
+                self.image_reviews[index].overruled = true;
             }
         }
     }
@@ -64,12 +64,12 @@ impl Inspection {
             rulings: self.adjudications.len() as u32,
         }));
         self.overrule_replaced_files();
-        let Some((ordered, _)) = self.visit.lane_work.rescan.take() else {
+        let Some((order_entry, _)) = self.visit.lane_work.rescan.take() else {
             return;
         };
         let is_replacement = |review: &ImageReview| match review.task.source {
             ImageSource::Scan(id) => {
-                review.id > ordered
+                review.id > order_entry
                     && self
                         .scan(id)
                         .is_some_and(|scan| self.flaw_of(scan).is_none() && self.rests_on(scan))
@@ -77,7 +77,7 @@ impl Inspection {
             ImageSource::Pass(_) => false,
         };
         if self.image_reviews.iter().any(is_replacement) {
-            for review in self.image_reviews.iter_mut().filter(|review| review.id < ordered) {
+            for review in self.image_reviews.iter_mut().filter(|review| review.id < order_entry) {
                 review.overruled |= review.outcome == Some(ImageVerdict::Unreadable);
             }
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Spot;
+use super::LogPosition;
 use crate::log::event::{Actor, Event};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::RecordedReport;
@@ -11,8 +11,8 @@ use crate::screening::visit::Cause;
 
 impl Inspection {
     /// Applies `Reported` and `CauseRemoved`. Ignores other events.
-    pub(super) fn follow_reports(&mut self, spot: Spot, by: &Actor, event: Event) {
-        match (event, by) {
+    pub(super) fn apply_report_event(&mut self, position: LogPosition, actor: &Actor, event: Event) {
+        match (event, actor) {
             (
                 Event::Reported {
                     report, selects_again, ..
@@ -22,7 +22,7 @@ impl Inspection {
                 self.reports.push(RecordedReport {
                     report,
                     source: source.clone(),
-                    at: spot.at,
+                    at: position.at,
                 });
                 if selects_again {
                     self.stage = Stage::Announced;
@@ -44,7 +44,7 @@ impl Inspection {
     pub(crate) fn remove_cause(&mut self, cause: &Cause, controls: Option<Controls>) {
         match cause {
             Cause::Find(_) => self.visit.related_find = None,
-            Cause::Scan(id) => self.scans.retain(|one| one.scan.id != *id),
+            Cause::Scan(id) => self.scans.retain(|recorded| recorded.scan.id != *id),
             Cause::List(name) => {
                 let hits = Vec::from_iter(self.open_hits().filter(|hit| hit.list == *name).map(|hit| hit.record));
                 self.targeting.dismissed.extend(hits);

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use super::Spot;
+use super::LogPosition;
 use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, PassNo, Timestamp};
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::{Actor, Event};
-use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::fusion::MAX_DEVICE_CLOCK_SKEW_MS;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{RecordedScan, ScanResult};
@@ -28,8 +28,8 @@ impl Inspection {
         else {
             return false;
         };
-        let known = self.scan(scan.id);
-        known.is_some_and(|known| known.suspicion == result.suspicion && self.has_analysis(known, analysis))
+        let existing = self.scan(scan.id);
+        existing.is_some_and(|existing| existing.suspicion == result.suspicion && self.has_analysis(existing, analysis))
     }
 
     pub(super) fn is_referred_for_scan(&self) -> bool {
@@ -37,37 +37,42 @@ impl Inspection {
         selection.is_some_and(|one| one.grounds.contains(&Ground::Referral(Channel::Scan)))
     }
 
-    fn has_analysis(&self, known: &RecordedScan, analysis: &Analysis) -> bool {
-        self.scan_evidence(known).into_iter().eq(&analysis.evidence)
+    fn has_analysis(&self, existing: &RecordedScan, analysis: &Analysis) -> bool {
+        self.scan_evidence(existing).into_iter().eq(&analysis.evidence)
     }
 
     /// Applies `ScanRecorded` and `ScanDetached`. Ignores other events.
-    pub(super) fn follow_scans(&mut self, spot: Spot, event: Event) {
+    pub(super) fn apply_scan_event(&mut self, position: LogPosition, event: Event) {
         match event {
             Event::ScanRecorded {
                 scan, analysis, result, ..
-            } => self.record_scan(spot, scan, analysis, result),
+            } => self.record_scan(position, scan, analysis, result),
             Event::ScanDetached { scan, stage, .. } => self.detach_scan(scan, stage),
             _ => {}
         }
     }
 
-    fn record_scan(&mut self, spot: Spot, scan: Arc<Scan>, analysis: Analysis, result: ScanResult) {
-        let known = self.scan(scan.id).cloned();
-        let pass = known.as_ref().map_or(self.next_scan_pass(), |known| known.pass);
+    fn record_scan(&mut self, position: LogPosition, scan: Arc<Scan>, analysis: Analysis, result: ScanResult) {
+        let existing = self.scan(scan.id).cloned();
+        let pass = existing
+            .as_ref()
+            .map_or(self.next_scan_pass(), |existing| existing.pass);
         let manifest = result.with_manifest.then_some(analysis.manifest);
-        let weighed = self.evidence.iter().rposition(|one| one.pass == PassNo(0));
-        let mut evidence = Vec::from_iter(weighed.filter(|_| result.with_manifest).map(|at| at as u32));
-        match known.as_ref().filter(|known| self.has_analysis(known, &analysis)) {
-            Some(known) => evidence.extend(
-                known
+        let manifest_index = self.evidence.iter().rposition(|item| item.pass == PassNo(0));
+        let mut evidence = Vec::from_iter(manifest_index.filter(|_| result.with_manifest).map(|at| at as u32));
+        match existing
+            .as_ref()
+            .filter(|existing| self.has_analysis(existing, &analysis))
+        {
+            Some(existing) => evidence.extend(
+                existing
                     .evidence
                     .iter()
                     .filter(|at| self.evidence[**at as usize].pass == pass),
             ),
             None => {
                 evidence.extend((self.evidence.len() as u32..).take(analysis.evidence.len()));
-                self.record(spot, pass, analysis.evidence);
+                self.append_evidence(position, pass, analysis.evidence);
             }
         }
         // The latest selection's time is used as an upper bound for the referral's. A late scan may therefore be
@@ -76,11 +81,11 @@ impl Inspection {
             .targeting
             .selected
             .filter(|_| self.is_referred_for_scan() && self.conclusion.is_none());
-        let before_referral = match &known {
-            Some(known) => known.before_referral,
+        let before_referral = match &existing {
+            Some(existing) => existing.before_referral,
             None => {
                 let precedes = |at: Timestamp, margin_ms| at.millis_since(scan.captured_at) > margin_ms;
-                referred.is_some_and(|(_, at)| precedes(at, CLOCKS_APART_MS))
+                referred.is_some_and(|(_, at)| precedes(at, MAX_DEVICE_CLOCK_SKEW_MS))
                     || self
                         .visit
                         .lane_work
@@ -88,30 +93,30 @@ impl Inspection {
                         .is_some_and(|(_, at)| precedes(at, RESCAN_CLOCK_MARGIN_MS))
             }
         };
-        if known.is_none() && scan.origin.lane() == self.visit.lane_work.advice.map(|(lane, _)| lane) {
+        if existing.is_none() && scan.origin.lane() == self.visit.lane_work.advice.map(|(lane, _)| lane) {
             self.visit.lane_work.advice = None;
         }
         let recorded = RecordedScan {
             scan,
-            entry: spot.entry,
-            at: known.as_ref().map_or(spot.at, |known| known.at),
+            entry: position.entry,
+            at: existing.as_ref().map_or(position.at, |existing| existing.at),
             pass,
             evidence,
             policy: result.policy,
             verdict: result.verdict,
             manifest,
             provisional: self.lacks_goods()
-                || (!result.with_manifest && known.as_ref().is_none_or(|one| one.provisional)),
+                || (!result.with_manifest && existing.as_ref().is_none_or(|item| item.provisional)),
             copy_of: result.copy_of,
             detached: false,
             before_referral,
             suspicion: result.suspicion,
         };
-        if result.suspicion > known.map_or(Tier::Release, |known| known.suspicion) {
+        if result.suspicion > existing.map_or(Tier::Release, |existing| existing.suspicion) {
             self.cancel_unused_permit();
         }
-        match self.scans.iter_mut().find(|one| one.pass == pass) {
-            Some(known) => *known = recorded,
+        match self.scans.iter_mut().find(|item| item.pass == pass) {
+            Some(existing) => *existing = recorded,
             None => self.scans.push(recorded),
         }
         self.stage = result.stage.unwrap_or(self.stage);
@@ -119,7 +124,7 @@ impl Inspection {
 
     fn detach_scan(&mut self, id: Digest, stage: Option<Stage>) {
         let relied_on = self.scan(id).is_some_and(|scan| self.rests_on(scan));
-        for scan in self.scans.iter_mut().filter(|one| one.scan.id == id) {
+        for scan in self.scans.iter_mut().filter(|recorded| recorded.scan.id == id) {
             scan.detached = true;
             if relied_on {
                 scan.suspicion = scan.suspicion.max(Tier::Review);
@@ -130,16 +135,16 @@ impl Inspection {
 
     /// Applies the first declaration for a visit that a scan opened, which marks the container as announced. Returns
     /// whether it must be profiled.
-    pub(super) fn adopt(&mut self, by: &Actor, declaration: &PackedManifest) -> bool {
-        let changeable = self.is_waiting() || self.is_on_documents();
+    pub(super) fn apply_first_declaration(&mut self, actor: &Actor, declaration: &PackedManifest) -> bool {
+        let can_reselect = self.is_waiting() || self.is_on_documents();
         // A case that officers have already handled is not selected again, so it stays unannounced until its goods are
         // declared.
-        if changeable || declaration.empty || crate::freight::declarations::declares_goods(declaration) {
-            self.findings.retain(|one| one.code != FindingCode::Unannounced);
+        if can_reselect || declaration.empty || crate::freight::declarations::declares_goods(declaration) {
+            self.findings.retain(|finding| finding.code != FindingCode::Unannounced);
         }
-        if let Actor::External { source, .. } = by {
+        if let Actor::External { source, .. } = actor {
             self.source = source.clone();
         }
-        changeable
+        can_reselect
     }
 }

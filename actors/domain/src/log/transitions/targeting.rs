@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Spot;
+use super::LogPosition;
 use crate::base::id::Principal;
 use crate::log::event::{Actor, Event};
 use crate::screening::examination::ExaminationRecord;
@@ -12,10 +12,10 @@ use crate::screening::targeting::Action;
 
 impl Inspection {
     /// Applies a targeting or examination event. Ignores other events.
-    pub(super) fn follow_targeting(&mut self, spot: Spot, by: &Actor, event: Event) {
+    pub(super) fn apply_targeting_event(&mut self, position: LogPosition, actor: &Actor, event: Event) {
         let was_referred = self.is_referred_for_scan();
         let targeting = &mut self.targeting;
-        match (event, by) {
+        match (event, actor) {
             (
                 Event::Selected {
                     selection,
@@ -27,7 +27,7 @@ impl Inspection {
                 _,
             ) => {
                 targeting.selection = Some(selection);
-                targeting.selected = Some((spot.entry, spot.at));
+                targeting.selected = Some((position.entry, position.at));
                 if std::mem::take(&mut targeting.stale) {
                     (targeting.waived, targeting.suspended) = Default::default();
                 }
@@ -43,11 +43,11 @@ impl Inspection {
             (Event::HoldPlaced { note, .. }, Actor::External { principal, .. }) => {
                 targeting.hold = Some(Arc::new(Hold {
                     by: principal.clone(),
-                    at: spot.at,
-                    entry: spot.entry,
+                    at: position.at,
+                    entry: position.entry,
                     note,
                 }));
-                targeting.selected = Some((spot.entry, spot.at));
+                targeting.selected = Some((position.entry, position.at));
                 if matches!(self.stage, Stage::Released | Stage::Observed | Stage::UnderReview) {
                     self.stage = Stage::Held;
                 }
@@ -63,7 +63,7 @@ impl Inspection {
                 },
                 Actor::External { principal, .. },
             ) => {
-                self.carry_out(spot, action, [first, principal.clone()], &reason);
+                self.apply_approved_action(position, action, [first, principal.clone()], &reason);
                 self.stage = stage.unwrap_or(self.stage);
             }
             (
@@ -83,8 +83,8 @@ impl Inspection {
                     examination,
                     correction,
                     by: principal.clone(),
-                    at: spot.at,
-                    entry: spot.entry,
+                    at: position.at,
+                    entry: position.entry,
                 }));
             }
             (Event::PhotoAdded { photo, .. }, _) => targeting.photos.push(photo),
@@ -92,7 +92,7 @@ impl Inspection {
         }
     }
 
-    fn carry_out(&mut self, spot: Spot, action: Action, officers: [Principal; 2], reason: &str) {
+    fn apply_approved_action(&mut self, position: LogPosition, action: Action, officers: [Principal; 2], reason: &str) {
         let targeting = &mut self.targeting;
         match action {
             Action::Waive { .. } => {
@@ -110,7 +110,7 @@ impl Inspection {
                 ruling: Ruling::Hold,
                 by,
                 reason: format!("seizure reversed: {reason}"),
-                at: spot.at,
+                at: position.at,
             })),
             Action::DismissHit { hit, .. } => targeting.dismissed.push(hit),
         }

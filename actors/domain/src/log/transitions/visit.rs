@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Spot;
+use super::LogPosition;
 use crate::freight::amendment::Amendment;
 use crate::log::event::{Actor, Event};
 use crate::screening::air::RecordedCheck;
@@ -29,7 +29,7 @@ pub(super) fn is_routine(event: &Event) -> bool {
 
 impl Inspection {
     /// Applies a movement or agency hold event. Ignores other events.
-    pub(super) fn follow_visit(&mut self, spot: Spot, by: &Actor, event: Event) {
+    pub(super) fn apply_visit_event(&mut self, position: LogPosition, by: &Actor, event: Event) {
         let cleared = matches!(self.stage, Stage::Released | Stage::Observed);
         match (event, by) {
             (
@@ -49,10 +49,10 @@ impl Inspection {
                 }
                 self.visit.planned_mass_g = planned_mass_g.or(self.visit.planned_mass_g);
                 if let Some(mode) = arrived {
-                    self.visit.arrival = Some(Arrival { mode, at: spot.at });
-                    self.end_transit(spot, amendment.terminal.is_some());
+                    self.visit.arrival = Some(Arrival { mode, at: position.at });
+                    self.end_transit(position, amendment.terminal.is_some());
                 }
-                self.amend(spot, amendment);
+                self.amend(position, amendment);
             }
             (
                 Event::MovePermitted {
@@ -68,7 +68,7 @@ impl Inspection {
                     within_ms,
                     returns,
                     by: principal.clone(),
-                    at: spot.at,
+                    at: position.at,
                     left_at: None,
                 }));
             }
@@ -77,14 +77,14 @@ impl Inspection {
                 let permit = self.visit.permit.as_mut().map(Arc::make_mut);
                 // Postpone the ready time so that lanes at the origin terminal do not call the container up.
                 let ready_at = permit.and_then(|permit| {
-                    permit.left_at = Some(spot.at);
+                    permit.left_at = Some(position.at);
                     permit.due_at()
                 });
                 let amendment = Amendment {
                     ready_at,
                     ..Amendment::default()
                 };
-                self.amend(spot, amendment);
+                self.amend(position, amendment);
             }
             (Event::Collected { collector, .. }, _) => self.visit.collectors.push(collector),
             (Event::StopApplied { stop, .. }, _) => {
@@ -121,13 +121,13 @@ impl Inspection {
                 }
             }
             (Event::AirMeasured { check, .. }, Actor::External { principal, .. }) => {
-                let (by, at) = (principal.clone(), spot.at);
+                let (by, at) = (principal.clone(), position.at);
                 self.visit.air.0.push(RecordedCheck { check, by, at });
             }
             (Event::VisitClosed { closure, cleared, .. }, _) => {
                 self.visit.closure = Some(Arc::new(closure));
                 self.stage = if cleared { Stage::Departed } else { Stage::Closed };
-                self.departed_at = cleared.then_some(spot.at);
+                self.departed_at = cleared.then_some(position.at);
             }
             _ => {}
         }
@@ -140,16 +140,19 @@ impl Inspection {
 
     /// Consumes the permit on arrival, or converts it into a permit for the return trip. An arrival before the move
     /// starts leaves the permit unchanged.
-    fn end_transit(&mut self, spot: Spot, at_destination: bool) {
-        let used = self.visit.permit.take_if(|one| at_destination || one.left_at.is_some());
+    fn end_transit(&mut self, position: LogPosition, at_destination: bool) {
+        let used = self
+            .visit
+            .permit
+            .take_if(|current| at_destination || current.left_at.is_some());
         if used.is_some() && at_destination {
-            self.visit.transferred = Some((spot.at, self.terminal.clone()));
+            self.visit.transferred = Some((position.at, self.terminal.clone()));
         }
-        if let Some(permit) = used.filter(|one| one.returns && at_destination) {
+        if let Some(permit) = used.filter(|current| current.returns && at_destination) {
             self.visit.permit = Some(Arc::new(Permit {
                 destination: self.terminal.clone(),
                 returns: false,
-                at: spot.at,
+                at: position.at,
                 left_at: None,
                 ..Arc::unwrap_or_clone(permit)
             }));

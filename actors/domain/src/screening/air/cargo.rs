@@ -5,10 +5,10 @@ use crate::sensing::evidence::Score;
 use crate::sensing::gas::{GasReading, PPM};
 
 /// Carbon dioxide in outdoor air.
-const AMBIENT: i64 = 450 * PPM;
+const AMBIENT_CO2: i64 = 450 * PPM;
 /// The excess that suggests people inside. One person at rest, exhaling 15 l per hour, reaches it in 3.3 hours in an
 /// airtight 33 m³ container.
-const PEOPLE_FROM: Score = Score(1_500 * PPM);
+const PEOPLE_THRESHOLD: Score = Score(1_500 * PPM);
 
 /// Harmonised System prefixes of goods that respire, ferment, oxidise or are packed in carbon dioxide: animals, plants and
 /// fresh food, cocoa, yeast, drinks, feed, tobacco, coal and peat, manure, natural rubber, raw hides, wood, waste paper, raw fibres.
@@ -42,8 +42,8 @@ impl CarbonDioxide {
             return Self::Unknown;
         };
         let excess = match reading.detected() {
-            Some(value) if reading.over_range => Score(value.0 - AMBIENT).max(PEOPLE_FROM),
-            Some(value) => Score((value.0 - AMBIENT).max(0)),
+            Some(value) if reading.over_range => Score(value.0 - AMBIENT_CO2).max(PEOPLE_THRESHOLD),
+            Some(value) => Score((value.0 - AMBIENT_CO2).max(0)),
             None => return Self::Unknown,
         };
         match excess.0 > 0 && !manifest.empty && explains_carbon_dioxide(&manifest.goods) {
@@ -62,7 +62,7 @@ impl CarbonDioxide {
 
     /// Returns whether the container must be searched for people.
     pub fn suggests_people(self) -> bool {
-        self.excess() >= Some(PEOPLE_FROM)
+        self.excess() >= Some(PEOPLE_THRESHOLD)
     }
 }
 
@@ -72,7 +72,7 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn explains_carbon_dioxide(goods: &[GoodsItem]) -> bool {
-    let is_the_gas = |item: &GoodsItem| {
+    let is_carbon_dioxide = |item: &GoodsItem| {
         item.dangerous_goods.is_some_and(|number| EMITTING_UN.contains(&number))
             || item.description.to_lowercase().contains("dry ice")
     };
@@ -80,13 +80,13 @@ fn explains_carbon_dioxide(goods: &[GoodsItem]) -> bool {
         let stated = item.gross_mass_g.or(item.net_mass_g);
         stated.filter(|grams| *grams > 0).unwrap_or(EMITTING_MIN_G)
     });
-    goods.iter().any(is_the_gas) || masses.fold(0, u64::saturating_add) >= EMITTING_MIN_G
+    goods.iter().any(is_carbon_dioxide) || masses.fold(0, u64::saturating_add) >= EMITTING_MIN_G
 }
 
 fn emits_carbon_dioxide(item: &GoodsItem) -> bool {
     let text = item.description.to_lowercase();
     let is_listed =
-        |word: &str| words(EMITTING_WORDS).any(|one| matches!(word.strip_prefix(one), Some("" | "s" | "es")));
+        |word: &str| words(EMITTING_WORDS).any(|keyword| matches!(word.strip_prefix(keyword), Some("" | "s" | "es")));
     words(EMITTING_CODES).any(|prefix| item.commodity_code.starts_with(prefix))
         || (item.commodity_code.is_empty() && words(&text).any(is_listed))
 }

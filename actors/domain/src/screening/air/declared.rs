@@ -91,12 +91,12 @@ fn is_gas_hazard(number: u16) -> bool {
 /// The UN numbers of the gas hazards that a text mentions. Any mention of fumigation yields UN 3359.
 pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
     let text = text.to_lowercase().replace('₂', "2").replace('₃', "3");
-    let all = Vec::from_iter(words(&text));
-    let numbers = (0..all.len()).filter_map(|at| match all[at..] {
+    let tokens = Vec::from_iter(words(&text));
+    let numbers = (0..tokens.len()).filter_map(|at| match tokens[at..] {
         ["un", "no" | "nr" | "number", number, ..] | ["un" | "unno" | "undg", number, ..] => number.parse().ok(),
-        _ => all[at].strip_prefix("un")?.parse().ok(),
+        _ => tokens[at].strip_prefix("un")?.parse().ok(),
     });
-    let is_treated = all
+    let is_treated = tokens
         .iter()
         .any(|word| TREATMENT_STEMS.iter().any(|stem| word.starts_with(stem)));
     let names = FUMIGANTS.iter().flat_map(|name| aliases(name).iter().chain([name]));
@@ -118,20 +118,20 @@ fn has_cjk_term(text: &str) -> bool {
         .flat_map(|term| text.match_indices(term))
         .any(|(at, term)| {
             let (before, after) = (&text[..at], &text[at + term.len()..]);
-            !CJK_NEGATIONS_BEFORE.iter().any(|one| before.ends_with(one))
-                && !CJK_NEGATIONS_AFTER.iter().any(|one| after.starts_with(one))
+            !CJK_NEGATIONS_BEFORE.iter().any(|negation| before.ends_with(negation))
+                && !CJK_NEGATIONS_AFTER.iter().any(|negation| after.starts_with(negation))
         })
 }
 
 fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
-    let all = Vec::from_iter(words(clause));
-    all.iter().enumerate().any(|(at, word)| {
+    let tokens = Vec::from_iter(words(clause));
+    tokens.iter().enumerate().any(|(at, word)| {
         let is_stem = FUMIGATION_STEMS.iter().any(|stem| word.starts_with(stem));
-        let rest = names.iter().find_map(|name| strip_name(&all[at..], name));
-        rest.or(is_stem.then(|| &all[at + 1..])).is_some_and(|rest| {
-            let is_negated = all[..at]
+        let rest = names.iter().find_map(|name| strip_name(&tokens[at..], name));
+        rest.or(is_stem.then(|| &tokens[at + 1..])).is_some_and(|rest| {
+            let is_negated = tokens[..at]
                 .last()
-                .is_some_and(|before| words(NEGATIONS).any(|one| one == *before));
+                .is_some_and(|before| words(NEGATIONS).any(|negation| negation == *before));
             !is_negated && !matches!(rest, ["free"] | ["not", "required", ..])
         })
     })
@@ -154,8 +154,8 @@ fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
 ///
 /// Remarks are stored as parties, which the ledger holds only in sealed form. Call this before sealing, so that the
 /// warning is independent of the personal data store and survives erasure.
-pub fn keep_gas_remarks(document: &mut PackedManifest, further: impl IntoIterator<Item = u16>) {
-    let mut numbers = BTreeSet::from_iter(further);
+pub fn keep_gas_remarks(document: &mut PackedManifest, additional: impl IntoIterator<Item = u16>) {
+    let mut numbers = BTreeSet::from_iter(additional);
     for party in &document.parties {
         if let (PartyRole::Other, Personal::Open { value, .. }) = (party.role, &party.identity) {
             numbers.extend(gas_hazards_in(value));

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Found, Known, SCALES_G, is_plan, mass_difference};
+use super::{Discrepancy, MASS_TOLERANCE_G, VisitDocuments, is_plan, mass_difference};
 use crate::base::codec::canonical;
-use crate::freight::consignments::as_one_load;
+use crate::freight::consignments::merge_as_one_load;
 use crate::freight::declarations::{declares_goods, revised};
 use crate::freight::house_bills::split_added;
 use crate::freight::manifest::packed::PackedManifest;
@@ -53,12 +53,12 @@ impl Baseline {
     }
 }
 
-impl Known<'_> {
+impl VisitDocuments<'_> {
     /// Returns the baseline for a decision that took all current documents into account.
     pub(crate) fn accept_all(&self) -> Baseline {
         let seals = self.observations().flat_map(seal_keys);
         let seals = BTreeSet::from_iter(seals.chain(self.customs_seals.iter().map(|seal| search_key(seal))));
-        let masses = BTreeSet::from_iter(self.observations().filter_map(|one| self.whole_mass_g(one)));
+        let masses = BTreeSet::from_iter(self.observations().filter_map(|item| self.whole_mass_g(item)));
         Baseline {
             accepted_seals: seals.into_iter().filter(|seal| !seal.is_empty()).collect(),
             accepted_masses_g: masses.into_iter().collect(),
@@ -67,14 +67,14 @@ impl Known<'_> {
     }
 
     /// Returns the baseline after a revision. The arguments are those of [`Self::compare_revision`].
-    pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, at: Option<u32>) -> Option<Baseline> {
+    pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, index: Option<u32>) -> Option<Baseline> {
         let mut next = self.baseline?.clone();
         next.judged_mass_g = self.judged.then(|| self.released_load().declared_mass_g()).flatten();
         next.originals.clear();
         // Originals are not needed otherwise: every container is scanned and compared with the latest declarations.
         if self.judged || self.selective {
-            let originals = revised(self.originals(), new.map(|new| self.original_of(new, at)), at);
-            if originals != revised(self.declarations, new.cloned(), at) {
+            let originals = revised(self.originals(), new.map(|new| self.original_of(new, index)), index);
+            if originals != revised(self.declarations, new.cloned(), index) {
                 next.originals = originals;
             }
         }
@@ -83,19 +83,19 @@ impl Known<'_> {
 
     /// Returns `new` with the cargo of its first version. A mass or seal that the first version lacked is taken from
     /// `new`.
-    fn original_of(&self, new: &PackedManifest, at: Option<u32>) -> PackedManifest {
+    fn original_of(&self, new: &PackedManifest, index: Option<u32>) -> PackedManifest {
         let mut original = new.clone();
         if is_plan(new) {
             return original;
         }
-        let first = at.and_then(|at| self.originals().get(at as usize));
+        let first = index.and_then(|index| self.originals().get(index as usize));
         if let Some(first) = first.filter(|first| !is_plan(first) && (declares_goods(first) || first.empty)) {
             (original.goods, original.empty) = (first.goods.clone(), first.empty);
             original.gross_mass_g = match first.declared_mass_g() {
                 Some(_) => first.gross_mass_g,
                 None => new.declared_mass_g(),
             };
-            let current = at.and_then(|at| self.declarations.get(at as usize));
+            let current = index.and_then(|index| self.declarations.get(index as usize));
             if let Some((_, added)) = current.and_then(|current| split_added(new, current)) {
                 let masses = first.declared_mass_g().zip(added.declared_mass_g());
                 let sum = masses.map(|(first, added)| first.saturating_add(added));
@@ -114,20 +114,20 @@ impl Known<'_> {
 
     pub(super) fn originals(&self) -> &[PackedManifest] {
         self.baseline
-            .map_or(self.declarations, |one| one.originals(self.declarations))
+            .map_or(self.declarations, |baseline| baseline.originals(self.declarations))
     }
 
     /// The first version of one of the current declarations.
     pub(super) fn first_version<'a>(&'a self, current: &'a PackedManifest) -> &'a PackedManifest {
         let mut pairs = self.declarations.iter().zip(self.originals());
         pairs
-            .find(|(one, _)| *one == current)
+            .find(|(item, _)| *item == current)
             .map_or(current, |(_, first)| first)
     }
 
     pub(super) fn released_load(&self) -> PackedManifest {
-        let mut load = as_one_load(self.originals());
-        if let mass @ Some(_) = self.baseline.and_then(|one| one.judged_mass_g) {
+        let mut load = merge_as_one_load(self.originals());
+        if let mass @ Some(_) = self.baseline.and_then(|baseline| baseline.judged_mass_g) {
             load.gross_mass_g = mass;
         }
         load
@@ -135,11 +135,13 @@ impl Known<'_> {
 
     /// Returns a difference if the mass in a plan or report indicates a load other than the released load, even if it
     /// is close to the previous report.
-    pub(super) fn other_load(&self, new: &PackedManifest) -> Option<Found> {
+    pub(super) fn detect_load_change(&self, new: &PackedManifest) -> Option<Discrepancy> {
         let accepted = &self.baseline?.accepted_masses_g;
         let mass = self.whole_mass_g(new).filter(|_| is_plan(new))?;
-        let found = Found::of_mass(mass, self.released_mass_g()?)?;
-        let is_accepted = accepted.iter().any(|one| one.abs_diff(mass) <= SCALES_G);
+        let found = Discrepancy::from_masses(mass, self.released_mass_g()?)?;
+        let is_accepted = accepted
+            .iter()
+            .any(|accepted_mass| accepted_mass.abs_diff(mass) <= MASS_TOLERANCE_G);
         (found.kind == Difference::Load && !is_accepted).then_some(found)
     }
 
@@ -147,16 +149,16 @@ impl Known<'_> {
     /// mass.
     ///
     /// The seal and the mass may come from different documents. `incoming` is a report that has not been recorded yet.
-    pub(super) fn reloaded(&self, further: Option<&PackedManifest>) -> Option<Found> {
+    pub(super) fn detect_reload(&self, incoming: Option<&PackedManifest>) -> Option<Discrepancy> {
         let baseline = self.baseline?;
-        let seal = self.new_seal(baseline, further)?;
+        let seal = self.new_seal(baseline, incoming)?;
         let released = self.released_mass_g()?;
         let reported = self
             .observations()
-            .chain(further)
-            .filter_map(|one| self.whole_mass_g(one));
+            .chain(incoming)
+            .filter_map(|item| self.whole_mass_g(item));
         let reported = reported.last().filter(|mass| mass.abs_diff(released) > TARE_ERROR_G);
-        let declared = as_one_load(self.declarations).declared_mass_g();
+        let declared = merge_as_one_load(self.declarations).declared_mass_g();
         let is_new = |mass: &u64| {
             let mut known = baseline.accepted_masses_g.iter().chain([&released]);
             *mass > 0 && known.all(|known| mass_difference(*mass, *known).is_some())
@@ -168,50 +170,50 @@ impl Known<'_> {
             released / 1000
         );
         Some(match Some(mass) == declared {
-            true => Found::declared(Difference::Reloaded, detail),
-            false => Found::observed(Difference::Reloaded, detail),
+            true => Discrepancy::declared(Difference::Reloaded, detail),
+            false => Discrepancy::observed(Difference::Reloaded, detail),
         })
     }
 
     /// Runs [`Self::detect_reload`] on the revised declarations. An additional consignment adds to the baseline load,
     /// unless `has_new_seal` is set.
-    pub(super) fn reloaded_by(
+    pub(super) fn detect_reload_after_revision(
         &self,
         new: Option<&PackedManifest>,
-        at: Option<u32>,
-        brings_seal: bool,
-    ) -> Option<Found> {
-        let mut baseline = self.baseline_after(new, at)?;
-        if brings_seal && self.selective {
+        index: Option<u32>,
+        has_new_seal: bool,
+    ) -> Option<Discrepancy> {
+        let mut baseline = self.baseline_after(new, index)?;
+        if has_new_seal && self.selective {
             baseline.judged_mass_g = self.released_mass_g();
         }
-        let after = Known {
-            declarations: &revised(self.declarations, new.cloned(), at),
+        let after = VisitDocuments {
+            declarations: &revised(self.declarations, new.cloned(), index),
             baseline: Some(&baseline),
             customs_seals: self.customs_seals.clone(),
             ..*self
         };
-        after.reloaded(None)
+        after.detect_reload(None)
     }
 
     /// Returns the baseline mass, or `None` if the container is empty or has only plans so far.
     fn released_mass_g(&self) -> Option<u64> {
         let load = self.released_load();
-        let is_stated = self.judged || self.declarations.iter().any(|one| declares_goods(one));
+        let is_stated = self.judged || self.declarations.iter().any(|item| declares_goods(item));
         load.declared_mass_g().filter(|_| is_stated && !load.empty)
     }
 
-    fn new_seal(&self, baseline: &Baseline, further: Option<&PackedManifest>) -> Option<String> {
+    fn new_seal(&self, baseline: &Baseline, incoming: Option<&PackedManifest>) -> Option<String> {
         let documents = || {
             self.declarations
                 .iter()
-                .chain(self.reported(ReportKind::is_accepted))
-                .chain(further)
+                .chain(self.reported_documents(ReportKind::is_accepted))
+                .chain(incoming)
         };
         let mut known = self.declared_seals();
         known.extend(baseline.accepted_seals.iter().cloned());
         if known.is_empty() {
-            known.extend(seal_keys(documents().find(|one| !one.seals.is_empty())?));
+            known.extend(seal_keys(documents().find(|item| !item.seals.is_empty())?));
         }
         known.extend(self.customs_seals.iter().map(|seal| search_key(seal)));
         documents()
@@ -223,23 +225,23 @@ impl Known<'_> {
     fn declared_seals(&self) -> BTreeSet<String> {
         self.originals()
             .iter()
-            .filter(|one| !is_plan(one))
+            .filter(|item| !is_plan(item))
             .flat_map(seal_keys)
             .collect()
     }
 
     /// Plans and accepted reports, oldest first.
     fn observations(&self) -> impl Iterator<Item = &PackedManifest> {
-        let plans = self.declarations.iter().filter(|one| is_plan(one));
-        let later = self.reported(|kind| kind.is_accepted() && kind != ReportKind::Displaced);
-        self.reported(|kind| kind == ReportKind::Displaced)
+        let plans = self.declarations.iter().filter(|item| is_plan(item));
+        let later = self.reported_documents(|kind| kind.is_accepted() && kind != ReportKind::Displaced);
+        self.reported_documents(|kind| kind == ReportKind::Displaced)
             .chain(plans)
             .chain(later)
     }
 
     /// Returns the document's mass, or `None` if it may cover only one of several consignments.
     fn whole_mass_g(&self, document: &PackedManifest) -> Option<u64> {
-        let is_whole = is_plan(document) || self.declarations.iter().filter(|one| !is_plan(one)).count() <= 1;
+        let is_whole = is_plan(document) || self.declarations.iter().filter(|item| !is_plan(item)).count() <= 1;
         document.declared_mass_g().filter(|_| is_whole && !document.empty)
     }
 }

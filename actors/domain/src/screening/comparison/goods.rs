@@ -14,34 +14,39 @@ use crate::screening::policy::Difference;
 /// Tobacco, chemicals, medicines, explosives and arms. In these HS chapters, two senders have to agree on the heading.
 const SENSITIVE_CHAPTERS: [&str; 6] = ["24", "28", "29", "30", "36", "93"];
 /// Shorter words often match, or differ by one letter, by chance.
-const SIGNIFICANT_LETTERS: usize = 5;
+const MIN_SIGNIFICANT_WORD_LEN: usize = 5;
 /// At most this many new words are treated as typos. Also bounds the running time.
-const RESPELLED_MAX: usize = 8;
+const TYPOS_MAX: usize = 8;
 
 /// How closely goods must match. Descriptions are compared when commodity codes are missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wording {
+pub(super) enum Strictness {
     /// Every word must match. Used when a sender revises its own text.
-    Same,
+    Strict,
     /// One word or the HS chapter must match. Used for texts from different senders.
-    Related,
+    Loose,
     /// Descriptions are not compared, because the goods will be scanned anyway.
-    Any,
+    CodesOnly,
 }
 
 /// Returns the most severe difference between the goods in `new` and in `known`, with a description.
-pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Option<(Difference, String)> {
+pub(super) fn worst_difference(
+    new: &Manifest,
+    known: &Manifest,
+    strictness: Strictness,
+) -> Option<(Difference, String)> {
     let codes = BTreeSet::from_iter(codes(known));
     let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(words));
     let agrees = |code: &str, digits: usize| {
         let same = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
         codes.iter().any(same)
     };
-    let mut respellings = 0..RESPELLED_MAX;
+    let mut typo_budget = 0..TYPOS_MAX;
     let mut kind_of = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
         if !code.is_empty() && !codes.is_empty() {
-            let is_loose = wording == Wording::Related && !SENSITIVE_CHAPTERS.iter().any(|one| code.starts_with(one));
+            let is_loose =
+                strictness == Strictness::Loose && !SENSITIVE_CHAPTERS.iter().any(|chapter| code.starts_with(chapter));
             let kind = if agrees(code, if is_loose { 2 } else { 4 }) {
                 Difference::Correction
             } else {
@@ -50,53 +55,53 @@ pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Opt
             return (!agrees(code, usize::MAX)).then_some(kind);
         }
         let (shared, unknown): (Vec<_>, Vec<_>) = words(item).partition(|word| vocabulary.contains(word));
-        let mut is_respelled = |word: &String| {
+        let mut is_typo = |word: &String| {
             word.bytes().all(|byte| byte.is_ascii_digit())
-                || (respellings.next().is_some() && vocabulary.iter().any(|known| is_spelling_of(word, known)))
+                || (typo_budget.next().is_some() && vocabulary.iter().any(|known| is_spelling_of(word, known)))
         };
-        match wording {
-            Wording::Any => None,
+        match strictness {
+            Strictness::CodesOnly => None,
             _ if vocabulary.is_empty() || (shared.is_empty() && unknown.is_empty()) => {
-                (wording == Wording::Related && !code.is_empty()).then_some(Difference::Goods)
+                (strictness == Strictness::Loose && !code.is_empty()).then_some(Difference::Goods)
             }
             _ if unknown.is_empty() => None,
-            Wording::Related
+            Strictness::Loose
                 if vocabulary.iter().all(|word| shared.contains(word))
-                    || shared.iter().any(|word| word.len() >= SIGNIFICANT_LETTERS) =>
+                    || shared.iter().any(|word| word.len() >= MIN_SIGNIFICANT_WORD_LEN) =>
             {
                 Some(Difference::Correction)
             }
-            _ if unknown.iter().all(&mut is_respelled) => Some(Difference::Correction),
+            _ if unknown.iter().all(&mut is_typo) => Some(Difference::Correction),
             _ => Some(Difference::Goods),
         }
     };
     let found = Vec::from_iter(new.goods.iter().filter_map(|item| Some((kind_of(item)?, item))));
-    let (gravest, first) = *found.iter().rev().max_by_key(|(kind, _)| *kind)?;
-    let each = found
+    let (worst, first) = *found.iter().rev().max_by_key(|(kind, _)| *kind)?;
+    let worst_items = found
         .iter()
-        .filter(|(kind, item)| *kind == gravest && !item.commodity_code.is_empty());
-    let new_codes = BTreeSet::from_iter(each.map(|(_, item)| item.commodity_code.as_str()));
-    let what = match new_codes.is_empty() {
+        .filter(|(kind, item)| *kind == worst && !item.commodity_code.is_empty());
+    let new_codes = BTreeSet::from_iter(worst_items.map(|(_, item)| item.commodity_code.as_str()));
+    let detail = match new_codes.is_empty() {
         true => format!("{:?}, which it did not before", first.description.as_str()),
         false => format!("goods of code {}", Vec::from_iter(new_codes).join(", ")),
     };
     // The detail text must be unique to these goods. Otherwise an officer's acceptance of one change would also cover
     // later, different changes.
-    let all = Vec::from_iter(
+    let changed_items = Vec::from_iter(
         found
             .iter()
             .map(|(_, item)| (item.commodity_code.clone(), item.description.clone())),
     );
-    match all.len() > 1 || what.len() > DETAIL_MAX / 2 {
+    match changed_items.len() > 1 || detail.len() > DETAIL_MAX / 2 {
         true => Some((
-            gravest,
+            worst,
             format!(
-                "{} items [{:.8}], among them {what}",
-                all.len(),
-                Digest::of(&to_bytes(&all)).to_string()
+                "{} items [{:.8}], among them {detail}",
+                changed_items.len(),
+                Digest::of(&to_bytes(&changed_items)).to_string()
             ),
         )),
-        false => Some((gravest, what)),
+        false => Some((worst, detail)),
     }
 }
 
@@ -108,40 +113,44 @@ fn codes(manifest: &Manifest) -> impl Iterator<Item = &str> {
 /// Returns whether `word` is a prefix of `known`, or differs from it by one inserted, deleted or changed letter.
 fn is_spelling_of(word: &str, known: &str) -> bool {
     let (long, short) = (word.len().max(known.len()), word.len().min(known.len()));
-    let front = word.bytes().zip(known.bytes()).take_while(|(a, b)| a == b).count();
-    let back = word
+    let common_prefix = word.bytes().zip(known.bytes()).take_while(|(a, b)| a == b).count();
+    let common_suffix = word
         .bytes()
         .rev()
         .zip(known.bytes().rev())
         .take_while(|(a, b)| a == b)
         .count();
-    known.starts_with(word) || (long >= SIGNIFICANT_LETTERS && (front + back).min(short) + 1 >= long)
+    known.starts_with(word)
+        || (long >= MIN_SIGNIFICANT_WORD_LEN && (common_prefix + common_suffix).min(short) + 1 >= long)
 }
 
 /// Describes each disagreement of a declaration or outbound manifest with the carrier's manifests.
 ///
 /// Carriers often code only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
 /// without a code match anything.
-pub(super) fn disagreements(all: &[PackedManifest]) -> impl Iterator<Item = String> {
-    all.iter().filter_map(|own| {
-        let is_declaration = match DocumentKind::of(own) {
+pub(super) fn disagreements(documents: &[PackedManifest]) -> impl Iterator<Item = String> {
+    documents.iter().filter_map(|document| {
+        let is_declaration = match DocumentKind::of(document) {
             DocumentKind::Declaration => true,
-            DocumentKind::CargoManifest if own.routing.is_outbound() => false,
+            DocumentKind::CargoManifest if document.routing.is_outbound() => false,
             _ => return None,
         };
-        let describes_it = |other: &&PackedManifest| {
-            let (one, two) = (&own.routing, &other.routing);
+        let covers_same_cargo = |other: &&PackedManifest| {
+            let (left, right) = (&document.routing, &other.routing);
             DocumentKind::of(other) == DocumentKind::CargoManifest
                 && match is_declaration {
-                    true => one.bills.is_empty() || two.bills.is_empty() || one.shares_bill(two),
-                    false => two.inbound.is_some(),
+                    true => left.bills.is_empty() || right.bills.is_empty() || left.shares_bill(right),
+                    false => right.inbound.is_some(),
                 }
         };
-        let (carried, stated) = (classes(all.iter().filter(describes_it))?, classes([own].into_iter())?);
-        let agree = |one: &&str| {
+        let (carried, stated) = (
+            hs_classes(documents.iter().filter(covers_same_cargo))?,
+            hs_classes([document].into_iter())?,
+        );
+        let agree = |left: &&str| {
             stated
                 .iter()
-                .any(|other| one.starts_with(other) || other.starts_with(one))
+                .any(|other| left.starts_with(other) || other.starts_with(left))
         };
         (!carried.iter().any(agree)).then(|| {
             let [carried, stated] = [&carried, &stated].map(|each| Vec::from_iter(each.iter().copied()).join(", "));
@@ -157,7 +166,7 @@ pub(super) fn disagreements(all: &[PackedManifest]) -> impl Iterator<Item = Stri
 
 /// Returns the goods' HS chapters, or headings for sensitive chapters. Returns `None` if there are no goods or any item
 /// lacks a code.
-fn classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BTreeSet<&'a str>> {
+fn hs_classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BTreeSet<&'a str>> {
     let class = |item: &'a GoodsItem| {
         let code = item.commodity_code.as_str();
         let chapter = code.get(..2)?;
@@ -167,7 +176,9 @@ fn classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BT
                 .unwrap_or(chapter),
         )
     };
-    let goods = documents.filter(|one| declares_goods(one)).flat_map(|one| &one.goods);
+    let goods = documents
+        .filter(|document| declares_goods(document))
+        .flat_map(|document| &document.goods);
     // Skip items that only carry an additional UN number.
     let named = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
     named

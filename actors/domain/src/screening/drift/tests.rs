@@ -3,7 +3,7 @@ use crate::base::id::{Digest, SampleNo};
 use crate::screening::policy::ShareReference;
 use crate::sensing::evidence::{ReadingRange, Step, Weights};
 
-const AT: Timestamp = Timestamp(1_767_225_600_000);
+const NOW: Timestamp = Timestamp(1_767_225_600_000);
 const LIMIT: u32 = 14_000_000;
 
 /// Generates approximately normal integers with mean 0 and standard deviation 1,000, by summing twelve uniform samples
@@ -11,22 +11,22 @@ const LIMIT: u32 = 14_000_000;
 struct Noise(u64);
 
 impl Noise {
-    fn even(&mut self, below: u64) -> u64 {
+    fn uniform(&mut self, bound: u64) -> u64 {
         // SplitMix64.
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut bits = self.0;
         bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (bits ^ (bits >> 31)) % below
+        (bits ^ (bits >> 31)) % bound
     }
 
     fn normal(&mut self) -> i32 {
-        let sum: u64 = (0..12).map(|_| self.even(1_001)).sum();
+        let sum: u64 = (0..12).map(|_| self.uniform(1_001)).sum();
         i32::try_from(sum).unwrap() - 6_000
     }
 }
 
-fn watch() -> Watch {
+fn drift_config() -> Watch {
     Watch {
         shift_permille: 250,
         limit: LIMIT,
@@ -70,7 +70,7 @@ fn evidence(device: Option<&str>, sum: i32, ability: Ability) -> Evidence {
         interpreter: "test/1".to_owned(),
         score: None,
         gases: Vec::new(),
-        captured_at: AT,
+        captured_at: NOW,
         findings: Vec::new(),
         steps: vec![
             Step {
@@ -104,45 +104,45 @@ fn observe(charts: &mut Charts, evidence: &[&Evidence], verdict: &Verdict) -> Ve
     let observed = Observed {
         inspection: InspectionNo(7),
         lane: Some(LaneId(3)),
-        at: AT,
+        at: NOW,
         evidence,
         verdict,
     };
-    charts.observe(&watch(), &observed)
+    charts.observe(&drift_config(), &observed)
 }
 
 /// Returns the first alarm for a device whose mean is offset by `shift` thousandths of a standard deviation.
-fn alarm_of(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
+fn first_alarm(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
     let mut noise = Noise(seed);
     let mut charts = Charts::default();
     (0..containers).find_map(|_| {
-        let one = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
-        observe(&mut charts, &[&one], &verdict(Tier::Release)).pop()
+        let item = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
+        observe(&mut charts, &[&item], &verdict(Tier::Release)).pop()
     })
 }
 
 #[test]
 fn a_steady_device_does_not_alarm_in_20_000_containers() {
     for seed in 0..5 {
-        assert_eq!(alarm_of(0, 20_000, seed), None);
+        assert_eq!(first_alarm(0, 20_000, seed), None);
     }
 }
 
 #[test]
-fn a_device_that_shifts_alarms_by_its_direction_and_the_sooner_the_more_it_shifts() {
+fn alarm_reports_direction_and_fires_sooner_for_larger_shifts() {
     // The mean increment is 0.25 x shift - 0.03125 nats and the limit is 14 nats. A shift of one standard deviation
     // therefore alarms after about 14 / 0.21875 = 64 containers.
     for seed in 0..20 {
-        for (shift, least, most, trend) in [
+        for (shift, min_delay, max_delay, trend) in [
             (1_000, 35, 130, Trend::Rises),
             (-1_000, 35, 130, Trend::Falls),
             (500, 80, 400, Trend::Rises),
             (-250, 150, 2_000, Trend::Falls),
         ] {
-            let alarm = alarm_of(shift, most, seed).unwrap();
-            assert!((least..=most).contains(&alarm.after), "{shift}: {alarm:?}");
+            let alarm = first_alarm(shift, max_delay, seed).unwrap();
+            assert!((min_delay..=max_delay).contains(&alarm.after), "{shift}: {alarm:?}");
             assert_eq!(alarm.trend, trend);
-            assert!(alarm.run <= alarm.after && alarm.since == AT);
+            assert!(alarm.run <= alarm.after && alarm.since == NOW);
             assert_eq!(
                 (alarm.lane, alarm.modality),
                 (Some(LaneId(3)), Some(Modality::Radiation))
@@ -152,27 +152,27 @@ fn a_device_that_shifts_alarms_by_its_direction_and_the_sooner_the_more_it_shift
 }
 
 #[test]
-fn the_run_tells_where_the_change_began() {
+fn run_length_estimates_change_point() {
     let mut noise = Noise(1);
     let mut charts = Charts::default();
     let mut count = 0;
     let alarm = loop {
         count += 1;
         let shift = if count > 5_000 { -1_500 } else { 0 };
-        let one = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
-        if let Some(alarm) = observe(&mut charts, &[&one], &verdict(Tier::Release)).pop() {
+        let item = evidence(Some("portal"), -3_000 + shift + noise.normal(), Ability::Clear);
+        if let Some(alarm) = observe(&mut charts, &[&item], &verdict(Tier::Release)).pop() {
             break alarm;
         }
     };
-    let began = alarm.after - alarm.run;
-    assert!(began.abs_diff(5_000) < 60, "{alarm:?}");
+    let change_point = alarm.after - alarm.run;
+    assert!(change_point.abs_diff(5_000) < 60, "{alarm:?}");
 }
 
 #[test]
-fn what_lies_beyond_the_bounds_counts_as_the_bound() {
+fn outliers_are_clamped() {
     let mut charts = Charts::default();
-    let one = evidence(Some("portal"), 70_000, Ability::Clear);
-    observe(&mut charts, &[&one], &verdict(Tier::Release));
+    let item = evidence(Some("portal"), 70_000, Ability::Clear);
+    observe(&mut charts, &[&item], &verdict(Tier::Release));
     let chart = charts.get(&"device:portal".parse().unwrap()).unwrap();
     // Three standard deviations at 0.25 nats each, minus the allowance.
     assert_eq!(chart.rises.nats, 750_000 - 31_250);
@@ -180,19 +180,19 @@ fn what_lies_beyond_the_bounds_counts_as_the_bound() {
 }
 
 #[test]
-fn only_what_had_spoken_and_could_see_is_weighed() {
+fn late_or_shielded_evidence_has_no_weight() {
     let mut late = evidence(Some("portal"), 0, Ability::Clear);
     late.steps.remove(0);
     assert_eq!(weight(&late, &verdict(Tier::Release)), None);
     let mut shielded = evidence(Some("portal"), 0, Ability::Clear);
     shielded.steps[0].ability = Ability::Shielded;
     assert_eq!(weight(&shielded, &verdict(Tier::Release)), None);
-    let one = evidence(Some("portal"), -42, Ability::Shielded);
-    assert_eq!(weight(&one, &verdict(Tier::Release)), Some(-42));
+    let item = evidence(Some("portal"), -42, Ability::Shielded);
+    assert_eq!(weight(&item, &verdict(Tier::Release)), Some(-42));
 }
 
 #[test]
-fn twice_as_many_exams_are_noticed_and_those_that_drift_itself_caused_are_none() {
+fn doubled_exam_rate_alarms_but_exams_caused_by_drift_are_ignored() {
     let key = ChartKey::Share(Share::Examined);
     let mut charts = Charts::default();
     let alarm = (0..5_000_u64).find_map(|number| {
@@ -204,61 +204,64 @@ fn twice_as_many_exams_are_noticed_and_those_that_drift_itself_caused_are_none()
     // The mean increment is 0.04 x 0.405 - 0.96 x 0.0103 = 0.0064 nats, so the alarm takes about 2,190 containers.
     assert!((1_500..3_000).contains(&alarm.after), "{alarm:?}");
 
-    let mut fallen_back = verdict(Tier::Exam);
-    fallen_back.reasons = vec![Reason::Drifting {
+    let mut caused_by_drift = verdict(Tier::Exam);
+    caused_by_drift.reasons = vec![Reason::Drifting {
         chart: key,
         tier: Tier::Exam,
     }];
-    assert!(Share::ALL.iter().all(|share| !share.counts(&[], &fallen_back)));
+    assert!(Share::ALL.iter().all(|share| !share.counts(&[], &caused_by_drift)));
 
     // Verdicts based on a drifting device are ignored too.
     let mut charts = Charts::default();
-    let mut misled = verdict(Tier::Exam);
-    misled.reasons.push(Reason::Drifting {
+    let mut from_drifting_device = verdict(Tier::Exam);
+    from_drifting_device.reasons.push(Reason::Drifting {
         chart: "device:portal".parse().unwrap(),
         tier: Tier::Review,
     });
-    observe(&mut charts, &[], &misled);
+    observe(&mut charts, &[], &from_drifting_device);
     assert_eq!(charts.iter().count(), 0);
     observe(&mut charts, &[], &verdict(Tier::Exam));
     assert_eq!(charts.iter().count(), 1);
 }
 
 #[test]
-fn hiding_is_what_could_not_be_seen_while_the_rest_speaks_for_a_threat() {
+fn hiding_share_counts_inconclusive_scans_with_other_suspicious_evidence() {
     let mut unseen = verdict(Tier::Review);
     unseen.reasons = vec![Reason::NotSeen {
         modality: Modality::Radiography,
         ability: Ability::Shielded,
         tier: Tier::Review,
     }];
-    let weighing = |first: i32, second: i32| {
-        let mut one = evidence(None, 0, Ability::Clear);
-        one.steps[0].weights = Weights([first, second, -9_000, -9_000, -9_000, -9_000]);
-        one
+    let with_weights = |first: i32, second: i32| {
+        let mut item = evidence(None, 0, Ability::Clear);
+        item.steps[0].weights = Weights([first, second, -9_000, -9_000, -9_000, -9_000]);
+        item
     };
     let counts = |evidence: &[&Evidence], verdict: &Verdict| Share::Hiding.counts(evidence, verdict);
     let (manifest, device) = (
-        weighing(4_000, -6_000),
+        with_weights(4_000, -6_000),
         evidence(Some("portal"), -3_000, Ability::Clear),
     );
     // 4,000 - 3,000 + 500 for the first family.
     assert!(counts(&[&manifest, &device], &unseen));
     assert!(
-        !counts(&[&weighing(2_500, 0), &device], &unseen),
+        !counts(&[&with_weights(2_500, 0), &device], &unseen),
         "2,500 - 2,500 is not positive"
     );
-    assert!(!counts(&[&manifest, &device], &verdict(Tier::Exam)), "no evidence is inconclusive");
+    assert!(
+        !counts(&[&manifest, &device], &verdict(Tier::Exam)),
+        "no evidence is inconclusive"
+    );
     assert!(!counts(&[], &unseen));
-    let mut blind = weighing(4_000, 4_000);
-    blind.steps[0].ability = Ability::Shielded;
-    assert!(!counts(&[&blind], &unseen), "shielded evidence has no weight");
+    let mut shielded = with_weights(4_000, 4_000);
+    shielded.steps[0].ability = Ability::Shielded;
+    assert!(!counts(&[&shielded], &unseen), "shielded evidence has no weight");
     unseen.stopped = true;
     assert!(!counts(&[&manifest, &device], &unseen), "the pass was stopped early");
 }
 
 #[test]
-fn an_alarm_stands_until_it_is_reset_and_its_chart_rests_meanwhile() {
+fn active_alarm_pauses_chart_until_reset() {
     let mut charts = Charts::default();
     let manifest = evidence(None, 0, Ability::Clear);
     let alarm = loop {
@@ -267,17 +270,17 @@ fn an_alarm_stands_until_it_is_reset_and_its_chart_rests_meanwhile() {
         }
     };
     assert_eq!(alarm.chart, ChartKey::Declarations);
-    charts.stand(alarm.clone(), EntryNo(9), AT);
-    assert_eq!(charts.adrift(), [ChartKey::Declarations]);
+    charts.activate_alarm(alarm.clone(), EntryNo(9), NOW);
+    assert_eq!(charts.drifting(), [ChartKey::Declarations]);
     let seen = charts.get(&ChartKey::Declarations).unwrap().seen;
     assert_eq!(observe(&mut charts, &[&manifest], &verdict(Tier::Release)), []);
     assert_eq!(charts.get(&ChartKey::Declarations).unwrap().seen, seen);
     charts.reset(&ChartKey::Declarations);
-    assert_eq!((charts.adrift(), charts.get(&ChartKey::Declarations)), (vec![], None));
+    assert_eq!((charts.drifting(), charts.get(&ChartKey::Declarations)), (vec![], None));
 }
 
 #[test]
-fn a_chart_reads_back_from_its_words() {
+fn chart_key_round_trips_through_string() {
     for key in [
         ChartKey::Device(DeviceId::new("l1:radiation").unwrap()),
         ChartKey::Declarations,

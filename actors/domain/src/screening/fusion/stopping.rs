@@ -1,7 +1,7 @@
 //! Early stopping: decides when a pass may end and which samples are scored.
 
 use super::sweep::Sweep;
-use super::{Case, Verdict, is_enough, looked_again, required_of, verdict_at};
+use super::{Case, Verdict, meets_requirement, required_of, rescan_settings, verdict_at};
 use crate::base::id::SampleNo;
 use crate::base::version::Rule;
 use crate::screening::policy::{Policy, Stopping};
@@ -33,10 +33,10 @@ pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option
 impl FusionRule {
     /// The rule of a cluster version.
     pub fn of_version(version: u32) -> Self {
-        let holds = |rule: Rule| version >= rule.since().number();
-        if holds(Rule::ReleasesAreGated) {
+        let is_active = |rule: Rule| version >= rule.since().number();
+        if is_active(Rule::ReleasesAreGated) {
             Self::Gated
-        } else if holds(Rule::AllEvidenceIsWeighed) {
+        } else if is_active(Rule::AllEvidenceIsWeighed) {
             Self::AllEvidence
         } else {
             Self::UpToFirstStop
@@ -45,10 +45,10 @@ impl FusionRule {
 
     /// Judges a finished pass.
     pub fn judge(self, policy: &Policy, case: &Case<'_>) -> Verdict {
-        let end = self.end(case.evidence.iter().copied());
+        let end = self.last_sample(case.evidence.iter().copied());
         // Early stopping does not apply: the two passes number their samples independently, and a rescan always runs to
         // completion.
-        if looked_again(policy, case).is_some() {
+        if rescan_settings(policy, case).is_some() {
             return verdict_at(policy, case, end, false);
         }
         match self {
@@ -63,10 +63,10 @@ impl FusionRule {
                 verdict_at(policy, case, stop.unwrap_or(end), stop.is_some())
             }
             Self::AllEvidence | Self::Gated => {
-                let stopped = end > self.earliest(policy, case) && {
+                let stopped = end > self.earliest_stop(policy, case) && {
                     let mut sweep = Sweep::new(policy, case.evidence);
-                    sweep.go_to(end);
-                    self.enough(policy, case, &Limits::of(policy), &sweep)
+                    sweep.advance_to(end);
+                    self.can_stop(policy, case, &StopThresholds::of(policy), &sweep)
                 };
                 verdict_at(policy, case, end, stopped)
             }
@@ -76,8 +76,8 @@ impl FusionRule {
     /// Returns the verdict that a lane with no stopping latency would reach, given the evidence of a full pass. Used
     /// for training and evaluation.
     pub fn simulate(self, policy: &Policy, case: &Case<'_>) -> Verdict {
-        let end = self.end(case.evidence.iter().copied());
-        let stop = match looked_again(policy, case) {
+        let end = self.last_sample(case.evidence.iter().copied());
+        let stop = match rescan_settings(policy, case) {
             Some(_) => None,
             None => self.first_stop(policy, case, end).filter(|stop| *stop < end),
         };
@@ -88,18 +88,18 @@ impl FusionRule {
     /// has reported up to `through`, and that sources which [scan the container's
     /// length](crate::evidence::Modality::scans_the_length) have finished.
     pub fn first_stop(self, policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
-        let least = self.earliest(policy, case);
-        let limits = Limits::of(policy);
+        let min_sample = self.earliest_stop(policy, case);
+        let limits = StopThresholds::of(policy);
         let mut sweep = Sweep::new(policy, case.evidence);
-        let mut next = Some(least);
-        if least == SampleNo(0) {
+        let mut next = Some(min_sample);
+        if min_sample == SampleNo(0) {
             // Nothing is judged before the first sample.
-            sweep.go_to(least);
+            sweep.advance_to(min_sample);
             next = sweep.next_sample();
         }
         while let Some(sample) = next.filter(|sample| *sample <= through) {
-            sweep.go_to(sample);
-            if self.enough(policy, case, &limits, &sweep) {
+            sweep.advance_to(sample);
+            if self.can_stop(policy, case, &limits, &sweep) {
                 return Some(sample);
             }
             next = sweep.next_sample();
@@ -108,32 +108,32 @@ impl FusionRule {
     }
 
     /// Returns the last sample that added information.
-    fn end<'a>(self, evidence: impl Iterator<Item = &'a Evidence>) -> SampleNo {
-        let ends = evidence.filter_map(|one| {
-            let step = one.total().map(|step| step.sample);
+    fn last_sample<'a>(self, evidence: impl Iterator<Item = &'a Evidence>) -> SampleNo {
+        let ends = evidence.filter_map(|source| {
+            let step = source.total().map(|step| step.sample);
             match self {
                 Self::UpToFirstStop => step,
-                Self::AllEvidence | Self::Gated => step.max(one.findings.iter().map(|noted| noted.sample).max()),
+                Self::AllEvidence | Self::Gated => step.max(source.findings.iter().map(|noted| noted.sample).max()),
             }
         });
         ends.max().unwrap_or(SampleNo(0))
     }
 
     /// Returns the earliest sample at which the pass may stop.
-    fn earliest(self, policy: &Policy, case: &Case<'_>) -> SampleNo {
-        let least = SampleNo(policy.stopping.least_samples);
+    fn earliest_stop(self, policy: &Policy, case: &Case<'_>) -> SampleNo {
+        let min_sample = SampleNo(policy.stopping.least_samples);
         let scanning = case
             .evidence
             .iter()
             .copied()
-            .filter(|one| one.modality.scans_the_length());
+            .filter(|source| source.modality.scans_the_length());
         match self {
-            Self::UpToFirstStop => least,
-            Self::AllEvidence | Self::Gated => least.max(self.end(scanning)),
+            Self::UpToFirstStop => min_sample,
+            Self::AllEvidence | Self::Gated => min_sample.max(self.last_sample(scanning)),
         }
     }
 
-    fn enough(self, policy: &Policy, case: &Case<'_>, limits: &Limits, sweep: &Sweep<'_>) -> bool {
+    fn can_stop(self, policy: &Policy, case: &Case<'_>, limits: &StopThresholds, sweep: &Sweep<'_>) -> bool {
         let (any_examined, all_settled) = limits.reached(sweep.scores());
         if any_examined && self == Self::UpToFirstStop {
             return true;
@@ -142,22 +142,22 @@ impl FusionRule {
         all_settled
             && required_of(policy, case.manifest).all(|requirement| {
                 sweep
-                    .spoken()
+                    .latest_steps()
                     .filter(|(evidence, _)| evidence.modality == requirement.modality)
-                    .any(|(_, step)| is_enough(requirement, step.ability))
+                    .any(|(_, step)| meets_requirement(requirement, step.ability))
             })
     }
 }
 
 /// The score thresholds for stopping, indexed by family. Computed once per pass.
-struct Limits {
+struct StopThresholds {
     /// At or above this score, the container is examined regardless of later samples.
     exam: [i64; 6],
     /// At or below this score, later samples are unlikely to change the result.
     release: [i64; 6],
 }
 
-impl Limits {
+impl StopThresholds {
     fn of(policy: &Policy) -> Self {
         let mut limits = Self {
             exam: [i64::MAX; 6],
@@ -173,10 +173,10 @@ impl Limits {
             *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
             let release = &mut limits.release[rule.family.index()];
             // Do not release early at a score that may call for a rescan.
-            let doubtful = policy
+            let lowest_threshold = policy
                 .look_again
-                .map_or(rule.review, |again| again.from.min(rule.review));
-            *release = (i64::from(doubtful) - i64::from(release_margin)).min(*release);
+                .map_or(rule.review, |rescan| rescan.from.min(rule.review));
+            *release = (i64::from(lowest_threshold) - i64::from(release_margin)).min(*release);
         }
         limits
     }

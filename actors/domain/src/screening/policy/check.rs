@@ -13,11 +13,11 @@ pub const RULES_MAX: usize = 64;
 /// The maximum number of points in a calibration table.
 pub const POINTS_MAX: usize = 1024;
 /// The length of the longest Harmonised System code, including national digits.
-const PREFIX_MAX: usize = 12;
+const COMMODITY_PREFIX_MAX: usize = 12;
 /// The maximum coefficient of a modality, in thousandths.
 const PERMILLE_MAX: i32 = 2000;
 /// One day.
-const WAIT_MAX_S: u32 = 86_400;
+const RESCAN_WAIT_MAX_S: u32 = 86_400;
 
 /// A policy validation error.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -29,12 +29,12 @@ pub struct InvalidPolicy {
     pub why: String,
 }
 
-pub(super) type Checked = Result<(), InvalidPolicy>;
+pub(super) type CheckResult = Result<(), InvalidPolicy>;
 
-pub(super) fn bad(field: impl Into<String>, why: impl Into<String>) -> Checked {
+pub(super) fn invalid_field(field: impl Into<String>, reason: impl Into<String>) -> CheckResult {
     Err(InvalidPolicy {
         field: field.into(),
-        why: why.into(),
+        why: reason.into(),
     })
 }
 
@@ -47,7 +47,7 @@ impl Policy {
         self.check_name()?;
         if self.algorithm != ALGORITHM {
             let found = self.algorithm;
-            return bad(
+            return invalid_field(
                 "algorithm",
                 format!("version {found} is not known; this version knows {ALGORITHM}"),
             );
@@ -55,8 +55,8 @@ impl Policy {
         for family in ThreatFamily::ALL {
             self.check_family(family)?;
         }
-        if !self.differences.is_sorted_by(|one, next| one.0 < next.0) {
-            return bad("differences", "a kind is repeated or out of order");
+        if !self.differences.is_sorted_by(|entry, next| entry.0 < next.0) {
+            return invalid_field("differences", "a kind is repeated or out of order");
         }
         self.check_custom_families()?;
         self.check_sensor_kinds()?;
@@ -69,26 +69,26 @@ impl Policy {
             ("exam_margin", self.stopping.exam_margin),
         ] {
             if margin < 0 {
-                return bad(
+                return invalid_field(
                     format!("stopping.{name}"),
                     format!("{margin} would stop a pass on the wrong side of a threshold; at least 0 is needed"),
                 );
             }
         }
         if self.passes_max == 0 {
-            return bad("passes_max", "at least one pass is needed");
+            return invalid_field("passes_max", "at least one pass is needed");
         }
         if self.algorithm > u16::from(u8::MAX) {
-            return bad("algorithm", format!("{} is not known", self.algorithm));
+            return invalid_field("algorithm", format!("{} is not known", self.algorithm));
         }
-        for (at, one) in self.two_officers.iter().enumerate() {
-            if self.two_officers[..at].contains(one) {
-                return bad(format!("two_officers[{at}]"), "named twice");
+        for (index, entry) in self.two_officers.iter().enumerate() {
+            if self.two_officers[..index].contains(entry) {
+                return invalid_field(format!("two_officers[{index}]"), "named twice");
             }
         }
         self.check_calibration()?;
         self.check_manifest_models()?;
-        self.check_look_again()?;
+        self.check_rescan()?;
         self.check_exchange_rates()?;
         self.selection.as_ref().map_or(Ok(()), super::SelectionPolicy::check)?;
         self.image_review
@@ -97,68 +97,68 @@ impl Policy {
         self.watch.as_ref().map_or(Ok(()), Watch::check)
     }
 
-    fn check_exchange_rates(&self) -> Checked {
+    fn check_exchange_rates(&self) -> CheckResult {
         let Some(table) = &self.exchange_rates else {
             return Ok(());
         };
         let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         if !is_code(&table.base) {
-            return bad("exchange_rates.base", "give an ISO 4217 code, such as EUR");
+            return invalid_field("exchange_rates.base", "give an ISO 4217 code, such as EUR");
         }
         if table.rates.len() > RATES_MAX {
-            return bad(
+            return invalid_field(
                 "exchange_rates.rates",
                 format!("at most {RATES_MAX} are allowed; remove expired ones"),
             );
         }
-        for (at, rate) in table.rates.iter().enumerate() {
-            let before = table.rates[..at].last();
-            let why = if !is_code(&rate.currency) || rate.currency == table.base {
+        for (index, rate) in table.rates.iter().enumerate() {
+            let previous = table.rates[..index].last();
+            let reason = if !is_code(&rate.currency) || rate.currency == table.base {
                 "give an ISO 4217 code other than the base currency"
             } else if rate.per_base == 0 {
                 "the rate must be above 0"
             } else if rate.first_day > rate.last_day || rate.last_day > DAY_MAX {
                 "a period ends before it begins, or after the year 9999"
-            } else if before
-                .is_some_and(|before| (&before.currency, before.last_day) >= (&rate.currency, rate.first_day))
+            } else if previous
+                .is_some_and(|previous| (&previous.currency, previous.last_day) >= (&rate.currency, rate.first_day))
             {
                 "two periods overlap; give one rate for each day"
             } else {
                 continue;
             };
-            return bad("exchange_rates.rates", format!("{:?}: {why}", rate.currency));
+            return invalid_field("exchange_rates.rates", format!("{:?}: {reason}", rate.currency));
         }
         Ok(())
     }
 
-    fn check_name(&self) -> Checked {
+    fn check_name(&self) -> CheckResult {
         if self.name.trim().is_empty() || self.name.len() > NAME_MAX {
-            return bad("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
+            return invalid_field("name", format!("a name of 1 to {NAME_MAX} bytes is needed"));
         }
         if self.name.chars().any(char::is_control) {
-            return bad("name", "it has a control character");
+            return invalid_field("name", "it has a control character");
         }
         Ok(())
     }
 
-    pub(super) fn check_family(&self, family: ThreatFamily) -> Checked {
+    pub(super) fn check_family(&self, family: ThreatFamily) -> CheckResult {
         let mut rules = self.family_rules().filter(|rule| rule.family == family);
         let (Some(rule), None) = (rules.next(), rules.next()) else {
-            return bad(format!("families.{family}"), "exactly one rule is needed");
+            return invalid_field(format!("families.{family}"), "exactly one rule is needed");
         };
         let FamilyRule {
             prior, review, exam, ..
         } = *rule;
         for (name, value) in [("prior", prior), ("review", review), ("exam", exam)] {
             if value.unsigned_abs() > ODDS_LIMIT {
-                return bad(
+                return invalid_field(
                     format!("families.{family}.{name}"),
                     format!("{value} is beyond {ODDS_LIMIT} milli-decibans"),
                 );
             }
         }
         if review > exam {
-            return bad(
+            return invalid_field(
                 format!("families.{family}.review"),
                 format!("the review threshold {review} lies above the exam threshold {exam}"),
             );
@@ -166,43 +166,51 @@ impl Policy {
         Ok(())
     }
 
-    fn check_modalities(&self) -> Checked {
+    fn check_modalities(&self) -> CheckResult {
         for modality in self.modalities() {
-            let mut counts = self.coefficients.iter().filter(|one| one.modality == modality);
-            let first = counts.next();
-            if counts.next().is_some() {
-                return bad(format!("coefficients.{modality}"), "named twice");
+            let mut matching = self.coefficients.iter().filter(|entry| entry.modality == modality);
+            let first = matching.next();
+            if matching.next().is_some() {
+                return invalid_field(format!("coefficients.{modality}"), "named twice");
             }
-            if let Some(found) = first.filter(|one| !(0..=PERMILLE_MAX).contains(&one.permille)) {
-                return bad(
+            if let Some(found) = first.filter(|entry| !(0..=PERMILLE_MAX).contains(&entry.permille)) {
+                return invalid_field(
                     format!("coefficients.{modality}"),
                     format!("{} is not between 0 and {PERMILLE_MAX} permille", found.permille),
                 );
             }
-            if self.maximum_ages.iter().filter(|one| one.modality == modality).count() > 1 {
-                return bad(format!("maximum_ages.{modality}"), "named twice");
+            if self
+                .maximum_ages
+                .iter()
+                .filter(|entry| entry.modality == modality)
+                .count()
+                > 1
+            {
+                return invalid_field(format!("maximum_ages.{modality}"), "named twice");
             }
         }
         Ok(())
     }
 
-    fn check_required(&self) -> Checked {
+    fn check_required(&self) -> CheckResult {
         if self.required.len() > RULES_MAX {
-            return bad("required", format!("at most {RULES_MAX} are allowed"));
+            return invalid_field("required", format!("at most {RULES_MAX} are allowed"));
         }
-        for (at, requirement) in self.required.iter().enumerate() {
+        for (index, requirement) in self.required.iter().enumerate() {
             if requirement.otherwise == Tier::Release {
-                return bad(
-                    format!("required[{at}].otherwise"),
+                return invalid_field(
+                    format!("required[{index}].otherwise"),
                     "what is required and missing cannot lead to release",
                 );
             }
             if let Scope::Commodity(prefix) = &requirement.scope {
                 let digits = prefix.bytes().all(|byte| byte.is_ascii_digit());
-                if prefix.is_empty() || prefix.len() > PREFIX_MAX || !digits {
-                    return bad(
-                        format!("required[{at}].scope"),
-                        format!("{prefix:?} is not the beginning of a commodity code: 1 to {PREFIX_MAX} digits"),
+                if prefix.is_empty() || prefix.len() > COMMODITY_PREFIX_MAX || !digits {
+                    return invalid_field(
+                        format!("required[{index}].scope"),
+                        format!(
+                            "{prefix:?} is not the beginning of a commodity code: 1 to {COMMODITY_PREFIX_MAX} digits"
+                        ),
                     );
                 }
             }
@@ -210,71 +218,77 @@ impl Policy {
         Ok(())
     }
 
-    fn check_findings(&self) -> Checked {
+    fn check_findings(&self) -> CheckResult {
         if self.findings.len() > RULES_MAX {
-            return bad("findings", format!("at most {RULES_MAX} are allowed"));
+            return invalid_field("findings", format!("at most {RULES_MAX} are allowed"));
         }
         match self.findings.iter().position(|rule| rule.tier == Tier::Release) {
-            Some(at) => bad(format!("findings[{at}].tier"), "a finding cannot lead to release"),
+            Some(index) => invalid_field(format!("findings[{index}].tier"), "a finding cannot lead to release"),
             None => Ok(()),
         }
     }
 
-    fn check_manifest_models(&self) -> Checked {
+    fn check_manifest_models(&self) -> CheckResult {
         for family in ThreatFamily::ALL {
-            if self.manifest_models.iter().filter(|one| one.family == family).count() > 1 {
-                return bad(format!("manifest_models.{family}"), "named twice");
+            if self
+                .manifest_models
+                .iter()
+                .filter(|entry| entry.family == family)
+                .count()
+                > 1
+            {
+                return invalid_field(format!("manifest_models.{family}"), "named twice");
             }
         }
         Ok(())
     }
 
-    fn check_look_again(&self) -> Checked {
-        let Some(again) = &self.look_again else { return Ok(()) };
-        if !again.with.is_measured() {
-            return bad("look_again.with", "no device looks at a manifest");
+    fn check_rescan(&self) -> CheckResult {
+        let Some(rescan) = &self.look_again else { return Ok(()) };
+        if !rescan.with.is_measured() {
+            return invalid_field("look_again.with", "no device looks at a manifest");
         }
-        if again.makes_up_for == again.with || !again.makes_up_for.is_measured() {
-            return bad(
+        if rescan.makes_up_for == rescan.with || !rescan.makes_up_for.is_measured() {
+            return invalid_field(
                 "look_again.makes_up_for",
-                format!("{} cannot be made up for by {}", again.makes_up_for, again.with),
+                format!("{} cannot be made up for by {}", rescan.makes_up_for, rescan.with),
             );
         }
-        if again.from.unsigned_abs() > ODDS_LIMIT {
-            return bad(
+        if rescan.from.unsigned_abs() > ODDS_LIMIT {
+            return invalid_field(
                 "look_again.from",
-                format!("{} is beyond {ODDS_LIMIT} milli-decibans", again.from),
+                format!("{} is beyond {ODDS_LIMIT} milli-decibans", rescan.from),
             );
         }
-        if !u32::try_from(again.lowers).is_ok_and(|lowers| lowers <= ODDS_LIMIT) {
-            return bad(
+        if !u32::try_from(rescan.lowers).is_ok_and(|lowers| lowers <= ODDS_LIMIT) {
+            return invalid_field(
                 "look_again.lowers",
-                format!("{} is not between 0 and {ODDS_LIMIT} milli-decibans", again.lowers),
+                format!("{} is not between 0 and {ODDS_LIMIT} milli-decibans", rescan.lowers),
             );
         }
-        if !(1..=WAIT_MAX_S).contains(&again.wait_s) {
-            return bad(
+        if !(1..=RESCAN_WAIT_MAX_S).contains(&rescan.wait_s) {
+            return invalid_field(
                 "look_again.wait_s",
-                format!("{} is not between 1 and {WAIT_MAX_S} seconds", again.wait_s),
+                format!("{} is not between 1 and {RESCAN_WAIT_MAX_S} seconds", rescan.wait_s),
             );
         }
         Ok(())
     }
 
-    fn check_calibration(&self) -> Checked {
+    fn check_calibration(&self) -> CheckResult {
         if self.calibration.len() > POINTS_MAX {
-            return bad("calibration", format!("at most {POINTS_MAX} points are allowed"));
+            return invalid_field("calibration", format!("at most {POINTS_MAX} points are allowed"));
         }
-        if let Some(at) = self.calibration.iter().position(|point| point.ppm > CERTAIN_PPM) {
-            return bad(format!("calibration[{at}].ppm"), format!("more than {CERTAIN_PPM}"));
+        if let Some(index) = self.calibration.iter().position(|point| point.ppm > CERTAIN_PPM) {
+            return invalid_field(format!("calibration[{index}].ppm"), format!("more than {CERTAIN_PPM}"));
         }
         let unordered = self
             .calibration
             .windows(2)
             .position(|pair| pair[0].score >= pair[1].score || pair[0].ppm > pair[1].ppm);
         match unordered {
-            Some(at) => bad(
-                format!("calibration[{}]", at + 1),
+            Some(index) => invalid_field(
+                format!("calibration[{}]", index + 1),
                 "points must ascend, in score and in probability",
             ),
             None => Ok(()),
@@ -289,19 +303,19 @@ mod tests {
     use crate::screening::policy::{CalibrationPoint, ManifestModel};
 
     #[test]
-    fn the_first_policy_is_consistent() {
+    fn initial_policy_is_valid() {
         assert_eq!(Policy::first().check(), Ok(()));
     }
 
     #[test]
-    fn each_rule_that_is_broken_names_its_field() {
-        type Spoil = fn(&mut Policy);
-        let field = |spoil: Spoil| {
+    fn errors_name_the_invalid_field() {
+        type Mutation = fn(&mut Policy);
+        let field = |mutate: Mutation| {
             let mut policy = Policy::first();
-            spoil(&mut policy);
+            mutate(&mut policy);
             policy.check().map_err(|invalid| invalid.field)
         };
-        let cases: [(Spoil, &str); 21] = [
+        let cases: [(Mutation, &str); 21] = [
             (|p| p.name = " ".to_owned(), "name"),
             (|p| p.name = "n".repeat(129), "name"),
             (|p| p.name = "a\u{1b}[2J".to_owned(), "name"),
@@ -339,13 +353,13 @@ mod tests {
                 "manifest_models.people",
             ),
         ];
-        for (spoil, expected) in cases {
-            assert_eq!(field(spoil), Err(expected.to_owned()));
+        for (mutate, expected) in cases {
+            assert_eq!(field(mutate), Err(expected.to_owned()));
         }
     }
 
     #[test]
-    fn a_policy_has_a_greatest_size() {
+    fn size_limits_are_enforced() {
         let mut policy = Policy::first();
         policy.required = vec![policy.required[0].clone(); RULES_MAX + 1];
         assert_eq!(policy.check().unwrap_err().field, "required");

@@ -38,7 +38,7 @@ impl FromStr for Response {
 
     fn from_str(text: &str) -> Result<Self, InvalidId> {
         let mut all = [Self::Note, Self::SelectAgain, Self::Stop].into_iter();
-        all.find(|one| one.as_str() == text)
+        all.find(|response| response.as_str() == text)
             .ok_or_else(|| InvalidId::new("response", text, "expected note, select_again or stop"))
     }
 }
@@ -99,9 +99,9 @@ impl FromStr for Difference {
         Self::ALL
             .iter()
             .copied()
-            .find(|one| one.as_str() == text)
+            .find(|kind| kind.as_str() == text)
             .ok_or_else(|| {
-                let known = Vec::from_iter(Self::ALL.iter().map(|one| one.as_str())).join(", ");
+                let known = Vec::from_iter(Self::ALL.iter().map(|kind| kind.as_str())).join(", ");
                 InvalidId::new("difference", text, format!("expected one of {known}"))
             })
     }
@@ -110,7 +110,7 @@ impl FromStr for Difference {
 impl Policy {
     /// Returns the response to a kind of difference.
     pub fn response_to(&self, difference: Difference) -> Response {
-        let own = self.differences.iter().find(|(kind, _)| *kind == difference);
-        own.map_or(difference.default_response(), |(_, response)| *response)
+        let configured = self.differences.iter().find(|(kind, _)| *kind == difference);
+        configured.map_or(difference.default_response(), |(_, response)| *response)
     }
 }

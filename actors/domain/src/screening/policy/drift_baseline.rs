@@ -7,7 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::Tier;
-use super::check::{Checked, bad};
+use super::check::{CheckResult, invalid_field};
 use crate::base::codec::canonical;
 use crate::base::id::InvalidId;
 use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
@@ -130,44 +130,44 @@ canonical!(struct ShareReference { share, ppm, hit, toll });
 impl Watch {
     /// The baseline of a modality, if it is monitored.
     pub fn weight(&self, modality: Modality) -> Option<&WeightReference> {
-        self.weights.iter().find(|one| one.modality == modality)
+        self.weights.iter().find(|entry| entry.modality == modality)
     }
 
-    pub(super) fn check(&self) -> Checked {
+    pub(super) fn check(&self) -> CheckResult {
         if !(1..=SHIFT_MAX).contains(&self.shift_permille) {
             let found = self.shift_permille;
-            return bad(
+            return invalid_field(
                 "watch.shift_permille",
                 format!("{found} is not between 1 and {SHIFT_MAX}"),
             );
         }
         if !LIMIT_RANGE.contains(&self.limit) {
-            let (least, most) = (LIMIT_RANGE.start(), LIMIT_RANGE.end());
-            return bad(
+            let (min, max) = (LIMIT_RANGE.start(), LIMIT_RANGE.end());
+            return invalid_field(
                 "watch.limit",
-                format!("{} is not between {least} and {most} micro-nats", self.limit),
+                format!("{} is not between {min} and {max} micro-nats", self.limit),
             );
         }
         if self.device_tier == Tier::Release {
-            return bad(
+            return invalid_field(
                 "watch.device_tier",
                 "what rests on a device that is adrift cannot be released",
             );
         }
-        for (at, reference) in self.weights.iter().enumerate() {
+        for (index, reference) in self.weights.iter().enumerate() {
             reference.check()?;
             let modality = reference.modality;
-            if self.weights[..at].iter().any(|one| one.modality == modality) {
-                return bad(format!("watch.weights.{modality}"), "named twice");
+            if self.weights[..index].iter().any(|entry| entry.modality == modality) {
+                return invalid_field(format!("watch.weights.{modality}"), "named twice");
             }
         }
         for share in Share::ALL {
-            let mut named = self.shares.iter().filter(|one| one.share == share);
-            if let Some(reference) = named.next() {
+            let mut matching = self.shares.iter().filter(|entry| entry.share == share);
+            if let Some(reference) = matching.next() {
                 reference.check()?;
             }
-            if named.next().is_some() {
-                return bad(format!("watch.shares.{share}"), "named twice");
+            if matching.next().is_some() {
+                return invalid_field(format!("watch.shares.{share}"), "named twice");
             }
         }
         Ok(())
@@ -175,26 +175,27 @@ impl Watch {
 }
 
 impl WeightReference {
-    fn check(&self) -> Checked {
-        let wrong = |field: &str, why: String| bad(format!("watch.weights.{}.{field}", self.modality), why);
+    fn check(&self) -> CheckResult {
+        let invalid =
+            |field: &str, reason: String| invalid_field(format!("watch.weights.{}.{field}", self.modality), reason);
         for (field, value) in [("low", self.low), ("mean", self.mean), ("high", self.high)] {
             if value.unsigned_abs() > SUM_LIMIT.unsigned_abs() {
-                return wrong(field, format!("{value} is beyond {SUM_LIMIT} milli-decibans"));
+                return invalid(field, format!("{value} is beyond {SUM_LIMIT} milli-decibans"));
             }
         }
         if self.low > self.mean || self.mean > self.high {
             let (low, mean, high) = (self.low, self.mean, self.high);
-            return wrong("mean", format!("{mean} does not lie between low {low} and high {high}"));
+            return invalid("mean", format!("{mean} does not lie between low {low} and high {high}"));
         }
         if self.deviation == 0 {
-            return wrong(
+            return invalid(
                 "deviation",
                 "what never varies cannot be watched; leave it out".to_owned(),
             );
         }
         for (field, toll) in [("rise_toll", self.rise_toll), ("fall_toll", self.fall_toll)] {
             if !(1..=STEP_MAX).contains(&toll) {
-                return wrong(field, format!("{toll} is not between 1 and {STEP_MAX} micro-nats"));
+                return invalid(field, format!("{toll} is not between 1 and {STEP_MAX} micro-nats"));
             }
         }
         Ok(())
@@ -202,22 +203,23 @@ impl WeightReference {
 }
 
 impl ShareReference {
-    fn check(&self) -> Checked {
-        let wrong = |field: &str, why: String| bad(format!("watch.shares.{}.{field}", self.share), why);
+    fn check(&self) -> CheckResult {
+        let invalid =
+            |field: &str, reason: String| invalid_field(format!("watch.shares.{}.{field}", self.share), reason);
         if !(1..ALL_PPM).contains(&self.ppm) {
-            return wrong("ppm", format!("{} is not above 0 and below {ALL_PPM}", self.ppm));
+            return invalid("ppm", format!("{} is not above 0 and below {ALL_PPM}", self.ppm));
         }
         for (field, step) in [("hit", self.hit), ("toll", self.toll)] {
             if !(1..=STEP_MAX).contains(&step) {
-                return wrong(field, format!("{step} is not between 1 and {STEP_MAX} micro-nats"));
+                return invalid(field, format!("{step} is not between 1 and {STEP_MAX} micro-nats"));
             }
         }
-        let (adds, takes) = (
+        let (expected_increase, expected_decrease) = (
             u64::from(self.ppm) * u64::from(self.hit),
             u64::from(ALL_PPM - self.ppm) * u64::from(self.toll),
         );
-        if adds >= takes {
-            return wrong(
+        if expected_increase >= expected_decrease {
+            return invalid(
                 "toll",
                 format!(
                     "with hit {} and a share of {} ppm the chart would rise by itself",
@@ -261,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn each_rule_names_the_field_that_breaks_it() {
+    fn errors_name_the_invalid_field() {
         type Mutation = fn(&mut Watch);
         let field = |mutate: Mutation| {
             let mut policy = Policy::first();
@@ -290,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn the_port_may_be_left_at_the_alarm() {
+    fn port_tier_may_be_release() {
         let mut policy = Policy::first();
         policy.watch = Some(Watch {
             port_tier: Tier::Release,

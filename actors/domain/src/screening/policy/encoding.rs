@@ -9,7 +9,7 @@ use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
 // Flags in the high byte of the algorithm number. Each marks an optional part as present.
 const TWO_OFFICERS: u16 = 1 << 8;
 const IMAGE_MODEL: u16 = 1 << 9;
-const LOOK_AGAIN: u16 = 1 << 10;
+const RESCAN: u16 = 1 << 10;
 const SECTIONS: u16 = 1 << 11;
 
 // Section tags. A tag is never reused.
@@ -41,7 +41,7 @@ impl Policy {
                 DRIVE_ON,
                 self.image_review
                     .as_ref()
-                    .filter(|one| one.drive_on)
+                    .filter(|review| review.drive_on)
                     .map(|_| Vec::new()),
             ),
         ];
@@ -97,11 +97,11 @@ impl Canonical for Policy {
     fn put(&self, out: &mut Vec<u8>) {
         let two_officers = if self.two_officers.is_empty() { 0 } else { TWO_OFFICERS };
         let image_model = self.image_model.map_or(0, |_| IMAGE_MODEL);
-        let look_again = self.look_again.map_or(0, |_| LOOK_AGAIN);
+        let rescan_flag = self.look_again.map_or(0, |_| RESCAN);
         let sections = self.sections();
         let tagged = if sections.is_empty() { 0 } else { SECTIONS };
         self.name.put(out);
-        (self.algorithm | two_officers | image_model | look_again | tagged).put(out);
+        (self.algorithm | two_officers | image_model | rescan_flag | tagged).put(out);
         self.coefficients.put(out);
         self.families.put(out);
         self.required.put(out);
@@ -118,8 +118,8 @@ impl Canonical for Policy {
         if let Some(model) = &self.image_model {
             model.put(out);
         }
-        if let Some(again) = &self.look_again {
-            again.put(out);
+        if let Some(rescan) = &self.look_again {
+            rescan.put(out);
         }
         if tagged > 0 {
             sections.put(out);
@@ -131,7 +131,7 @@ impl Canonical for Policy {
         let algorithm = u16::take(from)?;
         let mut policy = Self {
             name,
-            algorithm: algorithm & !(TWO_OFFICERS | IMAGE_MODEL | LOOK_AGAIN | SECTIONS),
+            algorithm: algorithm & !(TWO_OFFICERS | IMAGE_MODEL | RESCAN | SECTIONS),
             coefficients: Canonical::take(from)?,
             families: Canonical::take(from)?,
             required: Canonical::take(from)?,
@@ -163,7 +163,7 @@ impl Canonical for Policy {
         if algorithm & IMAGE_MODEL > 0 {
             policy.image_model = Some(Canonical::take(from)?);
         }
-        if algorithm & LOOK_AGAIN > 0 {
+        if algorithm & RESCAN > 0 {
             policy.look_again = Some(Canonical::take(from)?);
         }
         if algorithm & SECTIONS > 0 {
@@ -179,7 +179,7 @@ mod tests {
     use crate::base::id::Digest;
     use crate::base::version::Version;
     use crate::freight::exchange::{ExchangeRate, ExchangeRates};
-    use crate::screening::policy::rescan::LookAgain;
+    use crate::screening::policy::rescan::RescanPolicy;
     use crate::sensing::evidence::Modality;
 
     fn with_rates() -> Policy {
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_section_follows_the_released_fields_and_needs_version_3() {
+    fn sections_follow_fixed_fields_and_need_version_3() {
         let (plain, bytes) = (to_bytes(&Policy::first()), to_bytes(&with_rates()));
         let head = b"\0\0\0\x01\0\x01\0\0\0\x22".as_slice();
         let table = b"\0\0\0\x03EUR\0\0\0\x01\0\0\0\x03USD\0\0\0\x01\0\0\0\x02\0\0\0\0\0\0\0\x03";
@@ -212,8 +212,8 @@ mod tests {
     }
 
     #[test]
-    fn every_combination_of_optional_parts_reads_back() {
-        let again = LookAgain {
+    fn every_combination_of_optional_parts_round_trips() {
+        let rescan = RescanPolicy {
             with: Modality::RadiographyAbove,
             from: -1,
             lowers: 2,
@@ -223,7 +223,7 @@ mod tests {
         for parts in 0..8 {
             let policy = Policy {
                 image_model: (parts & 1 > 0).then_some(Digest([7; 32])),
-                look_again: (parts & 2 > 0).then_some(again),
+                look_again: (parts & 2 > 0).then_some(rescan),
                 exchange_rates: with_rates().exchange_rates.filter(|_| parts & 4 > 0),
                 ..Policy::first()
             };
@@ -234,7 +234,7 @@ mod tests {
     #[test]
     fn unknown_repeated_and_missing_sections_are_refused() {
         let rates = with_rates().sections().remove(0);
-        for (sections, why) in [
+        for (sections, expected) in [
             (vec![(999, Vec::new())], "section 999 is unknown"),
             (vec![rates.clone(), rates], "repeated"),
             (Vec::new(), "missing"),
@@ -243,7 +243,7 @@ mod tests {
             bytes.truncate(to_bytes(&Policy::first()).len());
             sections.put(&mut bytes);
             let error = from_bytes::<Policy>(&bytes).unwrap_err().to_string();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 }

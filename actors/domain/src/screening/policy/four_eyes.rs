@@ -17,8 +17,11 @@ canonical!(struct TwoOfficers { concluded, ruling });
 
 impl TwoOfficers {
     /// Releasing a container that the engine recommended for examination.
-    pub const LETTING_GO: Self = Self {
+    pub const RELEASE_DESPITE_EXAM: Self = Self {
         concluded: Tier::Exam,
         ruling: Ruling::Release,
     };
+
+    #[doc(hidden)]
+    pub const LETTING_GO: Self = Self::RELEASE_DESPITE_EXAM;
 }

@@ -1,7 +1,7 @@
 //! A port's exposure limits, and its calibrations of marker vapours.
 
 use super::Policy;
-use super::check::{Checked, bad};
+use super::check::{CheckResult, invalid_field};
 use super::sensor_kind::{ScorePoint, check_calibration, interpolate};
 use crate::base::codec::canonical;
 use crate::sensing::evidence::{Score, ThreatFamily};
@@ -69,8 +69,8 @@ impl Policy {
 
     /// The exposure limit of a gas in [its unit](Gas::unit).
     pub fn exposure_limit(&self, gas: Gas) -> Option<Score> {
-        let own = self.gas_rule(gas).and_then(|rule| rule.limit);
-        own.or_else(|| Some(default_limit(gas)?.0))
+        let configured = self.gas_rule(gas).and_then(|rule| rule.limit);
+        configured.or_else(|| Some(default_limit(gas)?.0))
     }
 
     /// The gases that must be measured before an examination.
@@ -82,14 +82,14 @@ impl Policy {
             .map(|rule| rule.gas)
             .filter(|gas| default_limit(*gas).is_none());
         defaults.chain(added).filter(|gas| {
-            let own = self.gas_rule(*gas).and_then(|rule| rule.required);
-            own.unwrap_or_else(|| default_limit(*gas).is_some_and(|(_, required)| required))
+            let configured = self.gas_rule(*gas).and_then(|rule| rule.required);
+            configured.unwrap_or_else(|| default_limit(*gas).is_some_and(|(_, required)| required))
         })
     }
 
     pub(crate) fn marker_of(&self, gas: Gas) -> Option<ThreatFamily> {
-        let own = self.gas_rule(gas).and_then(|rule| rule.marker_of);
-        own.or(MARKERS.contains(&gas.as_str()).then_some(ThreatFamily::Narcotics))
+        let configured = self.gas_rule(gas).and_then(|rule| rule.marker_of);
+        configured.or(MARKERS.contains(&gas.as_str()).then_some(ThreatFamily::Narcotics))
     }
 
     /// The weight of a marker; none if it is not calibrated, or was not detected.
@@ -98,34 +98,34 @@ impl Policy {
         Some(interpolate(&rule.calibration, reading.detected()?))
     }
 
-    pub(super) fn check_gases(&self) -> Checked {
+    pub(super) fn check_gases(&self) -> CheckResult {
         if self.gases.len() > GASES_MAX {
-            return bad("gases", format!("at most {GASES_MAX} are allowed"));
+            return invalid_field("gases", format!("at most {GASES_MAX} are allowed"));
         }
-        for (at, rule) in self.gases.iter().enumerate() {
+        for (index, rule) in self.gases.iter().enumerate() {
             let field = |key: &str| format!("gases.{}{key}", rule.gas);
-            if self.gases[..at].iter().any(|other| other.gas == rule.gas) {
-                return bad(field(""), "named twice");
+            if self.gases[..index].iter().any(|other| other.gas == rule.gas) {
+                return invalid_field(field(""), "named twice");
             } else if rule.limit.is_some_and(|limit| !(Score(1)..=PURE).contains(&limit)) {
-                return bad(field(".limit_ppm"), "give more than 0 and at most 1,000,000");
+                return invalid_field(field(".limit_ppm"), "give more than 0 and at most 1,000,000");
             } else if rule.gas.has_minimum() && rule.limit.is_some_and(|limit| limit.0 < PURE.0 / 10) {
-                return bad(field(".limit_ppm"), "give the minimum in ppm: 19.5 % is 195000");
+                return invalid_field(field(".limit_ppm"), "give the minimum in ppm: 19.5 % is 195000");
             } else if rule.required.is_some() && self.exposure_limit(rule.gas).is_none() {
-                return bad(
+                return invalid_field(
                     field(".required"),
                     "this gas has no limit; correct its name or give limit_ppm",
                 );
             } else if rule.marker_of.is_some_and(|family| family.custom().is_some()) {
-                return bad(field(".marker_of"), "name a built-in threat family");
+                return invalid_field(field(".marker_of"), "name a built-in threat family");
             } else if rule.calibration.is_empty() {
                 continue;
             } else if self.marker_of(rule.gas).is_none() {
-                return bad(
+                return invalid_field(
                     field(".marker_of"),
                     "name the threat family that the calibration is for",
                 );
             } else if self.sensor_kinds.iter().all(|kind| kind.algorithm.is_some()) {
-                return bad(
+                return invalid_field(
                     field(".calibration"),
                     "define the gas analyser's kind under sensor_kinds",
                 );

@@ -1,6 +1,6 @@
 //! The policy section that selects X-ray images for review by an analyst.
 
-use super::check::{Checked, bad};
+use super::check::{CheckResult, invalid_field};
 use super::{CERTAIN_PPM, ODDS_LIMIT, RULES_MAX};
 use crate::base::codec::canonical;
 use crate::base::id::RuleName;
@@ -45,34 +45,34 @@ impl Default for ImageReviewPolicy {
 }
 
 impl ImageReviewPolicy {
-    pub(super) fn check(&self) -> Checked {
+    pub(super) fn check(&self) -> CheckResult {
         for (name, ppm) in [("share", self.share_ppm), ("second_read", self.second_read_ppm)] {
             if ppm > CERTAIN_PPM {
-                return bad(format!("image_review.{name}"), "it is above 100 %");
+                return invalid_field(format!("image_review.{name}"), "it is above 100 %");
             }
         }
         for (name, seconds) in [("timeout_s", self.timeout_s), ("overdue_s", self.overdue_s)] {
             if !(1..=TIME_MAX_S).contains(&seconds) {
-                return bad(
+                return invalid_field(
                     format!("image_review.{name}"),
                     format!("give 1 to {TIME_MAX_S} seconds"),
                 );
             }
         }
         if self.score_from.is_some_and(|score| score.unsigned_abs() > ODDS_LIMIT) {
-            return bad(
+            return invalid_field(
                 "image_review.score_from",
                 format!("it is beyond {ODDS_LIMIT} milli-decibans"),
             );
         }
         if self.rules.len() > RULES_MAX || !self.rules.is_sorted_by(|a, b| a < b) {
-            return bad(
+            return invalid_field(
                 "image_review.rules",
                 format!("name at most {RULES_MAX} rules, each once and in ascending order"),
             );
         }
         if self.share_ppm == 0 && self.score_from.is_none() && self.rules.is_empty() {
-            return bad(
+            return invalid_field(
                 "image_review",
                 "it has no image read; give share, score_from or rules, or remove the section",
             );
@@ -81,7 +81,7 @@ impl ImageReviewPolicy {
     }
 
     /// Returns whether this policy could skip a first or second reading that `old` requires.
-    pub(crate) fn reads_less_than(&self, old: &Self) -> bool {
+    pub(crate) fn is_weaker_than(&self, old: &Self) -> bool {
         let by_score = old
             .score_from
             .is_some_and(|old| self.score_from.is_none_or(|new| new > old));

@@ -5,7 +5,7 @@ use crate::sensing::evidence::{Evidence, Modality};
 
 /// The conditions and modality for rescanning a container before the conclusion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LookAgain {
+pub struct RescanPolicy {
     /// The modality used for the rescan.
     pub with: Modality,
     /// A rescan is worthwhile once any family's posterior odds reach this threshold, in milli-decibans.
@@ -19,12 +19,15 @@ pub struct LookAgain {
     pub wait_s: u32,
 }
 
-canonical!(struct LookAgain { with, from, lowers, makes_up_for, wait_s });
+#[doc(hidden)]
+pub use self::RescanPolicy as LookAgain;
 
-impl LookAgain {
+canonical!(struct RescanPolicy { with, from, lowers, makes_up_for, wait_s });
+
+impl RescanPolicy {
     /// Returns whether `evidence` includes a measurement with the rescan modality.
     pub fn is_among(&self, evidence: &[&Evidence]) -> bool {
         let mut evidence = evidence.iter();
-        evidence.any(|one| one.modality == self.with && one.total().is_some())
+        evidence.any(|item| item.modality == self.with && item.total().is_some())
     }
 }

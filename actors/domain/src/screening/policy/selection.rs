@@ -1,7 +1,7 @@
 //! The policy section that selects containers for scanning.
 
 use super::ODDS_LIMIT;
-use super::check::{Checked, bad};
+use super::check::{CheckResult, invalid_field};
 use crate::base::codec::canonical;
 use crate::sensing::evidence::Modality;
 
@@ -88,16 +88,16 @@ impl SelectionPolicy {
         i32::try_from(weight * i64::from(self.history_permille) / 1000).unwrap_or(0)
     }
 
-    pub(super) fn check(&self) -> Checked {
+    pub(super) fn check(&self) -> CheckResult {
         if self.budget_ppm > CERTAIN_PPM {
-            return bad("selection.budget", "it is above 100 %");
+            return invalid_field("selection.budget", "it is above 100 %");
         }
         if self.random_ppm() > self.budget_ppm {
-            let why = "the random samples are part of the budget and exceed it; lower them, or raise the budget";
-            return bad("selection.random_scan", why);
+            let reason = "the random samples are part of the budget and exceed it; lower them, or raise the budget";
+            return invalid_field("selection.random_scan", reason);
         }
-        if !self.passive.is_sorted_by(|a, b| a < b) || self.passive.iter().any(|one| !one.is_measured()) {
-            return bad("selection.passive", "name sensors, each once and in ascending order");
+        if !self.passive.is_sorted_by(|a, b| a < b) || self.passive.iter().any(|sensor| !sensor.is_measured()) {
+            return invalid_field("selection.passive", "name sensors, each once and in ascending order");
         }
         for (name, risk) in [
             ("check_from", self.check_from),
@@ -105,17 +105,17 @@ impl SelectionPolicy {
             ("examine_from", self.examine_from),
         ] {
             if risk.is_some_and(|risk| risk.unsigned_abs() > ODDS_LIMIT) {
-                return bad(
+                return invalid_field(
                     format!("selection.{name}"),
                     format!("it is beyond {ODDS_LIMIT} milli-decibans"),
                 );
             }
         }
         if !(1..CERTAIN_PPM).contains(&self.find_rate_ppm) {
-            return bad("selection.find_rate", "it must be above 0 % and below 100 %");
+            return invalid_field("selection.find_rate", "it must be above 0 % and below 100 %");
         }
         if self.history_permille > 2000 {
-            return bad("selection.history", "it must be between 0 and 2000 permille");
+            return invalid_field("selection.history", "it must be between 0 and 2000 permille");
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Custom sensor kinds and threat families in a policy: where scores come from, and how they become weights.
 
-use super::check::{Checked, bad};
+use super::check::{CheckResult, invalid_field};
 use super::{FamilyRule, Policy};
 use crate::base::codec::canonical;
 use crate::sensing::evidence::{Ability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
@@ -13,8 +13,8 @@ pub const CUSTOM_FAMILIES_MAX: usize = 8;
 /// The maximum number of calibration points per sensor kind.
 pub const SCORE_POINTS_MAX: usize = 64;
 /// Chosen so that `model/version` fits the 64-byte limit on interpreter names.
-const MODEL_MAX: usize = 47;
-const VERSION_MAX: usize = 16;
+const MODEL_NAME_MAX_BYTES: usize = 47;
+const VERSION_MAX_BYTES: usize = 16;
 
 /// A source of evidence that the port defines. Its modality is [`Modality::Custom`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,7 +70,9 @@ impl SensorKind {
 
     /// Returns the sensor that a lane must have to produce this kind of evidence.
     pub fn sensor(&self) -> Modality {
-        self.algorithm.as_ref().map_or(self.modality(), |one| one.input)
+        self.algorithm
+            .as_ref()
+            .map_or(self.modality(), |algorithm| algorithm.input)
     }
 
     /// The weight of a score in milli-decibans: linear between the points, rounded down, and constant beyond them.
@@ -81,55 +83,63 @@ impl SensorKind {
     /// Returns the calibrated weight of `evidence`. Inconclusive evidence can raise the risk but never lower it.
     pub fn weight_of(&self, evidence: &Evidence) -> i32 {
         let weight = evidence.score.map_or(0, |score| self.weight(score));
-        if is_blind(evidence) { weight.max(0) } else { weight }
+        if is_inconclusive(evidence) {
+            weight.max(0)
+        } else {
+            weight
+        }
     }
 
     /// Returns whether the evidence comes from the source that this kind is calibrated for. The model version must
     /// match too.
     pub fn accepts(&self, evidence: &Evidence) -> bool {
         let same_source = match &self.algorithm {
-            Some(one) => evidence.interpreter.split_once('/') == Some((&one.model, &one.version)),
+            Some(algorithm) => evidence.interpreter.split_once('/') == Some((&algorithm.model, &algorithm.version)),
             // Gas evidence has no score if carbon dioxide was not measured or is explained by the goods.
             None if !evidence.gases.is_empty() => return evidence.modality == self.modality(),
             None => evidence.interpreter == SCORE_INTERPRETER,
         };
-        evidence.modality == self.modality() && same_source && (evidence.score.is_some() || is_blind(evidence))
+        evidence.modality == self.modality() && same_source && (evidence.score.is_some() || is_inconclusive(evidence))
     }
 
-    fn check(&self, policy: &Policy) -> Checked {
+    fn check(&self, policy: &Policy) -> CheckResult {
         let field = |key: &str| format!("sensor_kinds.{}{key}", self.name);
         if self.modality().shadows_built_in() {
-            return bad(field(""), "the name is reserved; choose another");
+            return invalid_field(field(""), "the name is reserved; choose another");
         }
         if let Some(algorithm) = &self.algorithm {
             let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
             for (key, text, max) in [
-                (".algorithm.model", &algorithm.model, MODEL_MAX),
-                (".algorithm.version", &algorithm.version, VERSION_MAX),
+                (".algorithm.model", &algorithm.model, MODEL_NAME_MAX_BYTES),
+                (".algorithm.version", &algorithm.version, VERSION_MAX_BYTES),
             ] {
                 if !(1..=max).contains(&text.len()) || !text.bytes().all(allowed) || text.starts_with('.') {
-                    let why = format!("use 1 to {max} letters, digits, '.', '_' or '-', not starting with '.'");
-                    return bad(field(key), why);
+                    let reason = format!("use 1 to {max} letters, digits, '.', '_' or '-', not starting with '.'");
+                    return invalid_field(field(key), reason);
                 }
             }
             if ![Modality::Radiography, Modality::RadiographyAbove, self.modality()].contains(&algorithm.input) {
-                let why = format!(
+                let reason = format!(
                     "use radiography, radiography_above, or {} for opaque readings",
                     self.name
                 );
-                return bad(field(".algorithm.input"), why);
+                return invalid_field(field(".algorithm.input"), reason);
             }
         }
         if self.families.is_empty() || !self.families.is_sorted_by(|a, b| a < b) {
-            return bad(field(".families"), "name at least one threat family, each once");
+            return invalid_field(field(".families"), "name at least one threat family, each once");
         }
-        if let Some(unknown) = self.families.iter().find(|one| policy.family_rule(**one).is_none()) {
-            let why = format!("{unknown} is not a threat family of this policy; define it under families");
-            return bad(field(".families"), why);
+        if let Some(unknown) = self.families.iter().find(|entry| policy.family_rule(**entry).is_none()) {
+            let reason = format!("{unknown} is not a threat family of this policy; define it under families");
+            return invalid_field(field(".families"), reason);
         }
         check_calibration(&field(".calibration"), &self.calibration)?;
-        if !policy.coefficients.iter().any(|one| one.modality == self.modality()) {
-            return bad(
+        if !policy
+            .coefficients
+            .iter()
+            .any(|entry| entry.modality == self.modality())
+        {
+            return invalid_field(
                 format!("coefficients.{}", self.name),
                 "a sensor kind needs a coefficient: 1000 counts its full weight, 0 only records it",
             );
@@ -145,34 +155,34 @@ pub(super) fn interpolate(points: &[ScorePoint], score: Score) -> i32 {
         (Some(end), None) | (None, Some(end)) => end.weight,
         (Some(a), Some(b)) => {
             let span = i128::from(b.score.0) - i128::from(a.score.0);
-            let along = i128::from(score.0) - i128::from(a.score.0);
+            let offset = i128::from(score.0) - i128::from(a.score.0);
             let rise = i128::from(b.weight) - i128::from(a.weight);
-            i32::try_from(i128::from(a.weight) + (rise * along).div_euclid(span.max(1))).unwrap_or(0)
+            i32::try_from(i128::from(a.weight) + (rise * offset).div_euclid(span.max(1))).unwrap_or(0)
         }
     }
 }
 
-pub(super) fn check_calibration(field: &str, points: &[ScorePoint]) -> Checked {
+pub(super) fn check_calibration(field: &str, points: &[ScorePoint]) -> CheckResult {
     if !(2..=SCORE_POINTS_MAX).contains(&points.len()) {
-        return bad(field, format!("give 2 to {SCORE_POINTS_MAX} points"));
+        return invalid_field(field, format!("give 2 to {SCORE_POINTS_MAX} points"));
     }
-    for (at, point) in points.iter().enumerate() {
-        let before = points[..at].last();
-        let why = if !point.score.is_in_range() {
+    for (index, point) in points.iter().enumerate() {
+        let before = points[..index].last();
+        let reason = if !point.score.is_in_range() {
             "the score is not between -1e9 and 1e9".to_owned()
         } else if point.weight.unsigned_abs() > WEIGHT_LIMIT.unsigned_abs() {
             format!("the weight is beyond {WEIGHT_LIMIT} milli-decibans")
-        } else if before.is_some_and(|one| one.score >= point.score || one.weight > point.weight) {
+        } else if before.is_some_and(|previous| previous.score >= point.score || previous.weight > point.weight) {
             "scores must ascend and weights must not descend".to_owned()
         } else {
             continue;
         };
-        return bad(format!("{field}[{at}]"), why);
+        return invalid_field(format!("{field}[{index}]"), reason);
     }
     Ok(())
 }
 
-fn is_blind(evidence: &Evidence) -> bool {
+fn is_inconclusive(evidence: &Evidence) -> bool {
     evidence.total().is_none_or(|step| step.ability == Ability::Shielded)
 }
 
@@ -212,9 +222,16 @@ impl Policy {
         let markers = evidence
             .gases
             .iter()
-            .filter(|one| self.marker_of(one.gas) == Some(family));
-        let weight = markers.filter_map(|one| self.marker_weight(one)).max().unwrap_or(0);
-        if is_blind(evidence) { weight.max(0) } else { weight }
+            .filter(|reading| self.marker_of(reading.gas) == Some(family));
+        let weight = markers
+            .filter_map(|reading| self.marker_weight(reading))
+            .max()
+            .unwrap_or(0);
+        if is_inconclusive(evidence) {
+            weight.max(0)
+        } else {
+            weight
+        }
     }
 
     /// The rules of the built-in families, then of the custom ones.
@@ -231,51 +248,56 @@ impl Policy {
     /// fits only built-in modalities, and uses this method to preserve the rest.
     #[must_use]
     pub fn with_custom_of(mut self, other: &Self) -> Self {
-        fn replace<T: Clone>(own: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
-            own.retain(|one| modality(one).custom().is_none());
-            own.extend(other.iter().filter(|one| modality(one).custom().is_some()).cloned());
+        fn replace<T: Clone>(target: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
+            target.retain(|entry| modality(entry).custom().is_none());
+            target.extend(other.iter().filter(|entry| modality(entry).custom().is_some()).cloned());
         }
         self.sensor_kinds.clone_from(&other.sensor_kinds);
         self.gases.clone_from(&other.gases);
         self.custom_families.clone_from(&other.custom_families);
-        replace(&mut self.coefficients, &other.coefficients, |one| one.modality);
-        replace(&mut self.required, &other.required, |one| one.modality);
-        replace(&mut self.maximum_ages, &other.maximum_ages, |one| one.modality);
+        replace(&mut self.coefficients, &other.coefficients, |entry| entry.modality);
+        replace(&mut self.required, &other.required, |entry| entry.modality);
+        replace(&mut self.maximum_ages, &other.maximum_ages, |entry| entry.modality);
         if let Some(watch) = &mut self.watch {
             let watched = other.watch.as_ref().map_or(&[][..], |watch| &watch.weights);
-            replace(&mut watch.weights, watched, |one| one.modality);
+            replace(&mut watch.weights, watched, |entry| entry.modality);
         }
         self
     }
 
-    pub(super) fn check_sensor_kinds(&self) -> Checked {
+    pub(super) fn check_sensor_kinds(&self) -> CheckResult {
         if self.sensor_kinds.len() > SENSOR_KINDS_MAX {
-            return bad("sensor_kinds", format!("at most {SENSOR_KINDS_MAX} are allowed"));
+            return invalid_field("sensor_kinds", format!("at most {SENSOR_KINDS_MAX} are allowed"));
         }
-        for (at, kind) in self.sensor_kinds.iter().enumerate() {
-            if self.sensor_kinds[..at].iter().any(|other| other.name == kind.name) {
-                return bad(format!("sensor_kinds.{}", kind.name), "named twice");
+        for (index, kind) in self.sensor_kinds.iter().enumerate() {
+            if self.sensor_kinds[..index].iter().any(|other| other.name == kind.name) {
+                return invalid_field(format!("sensor_kinds.{}", kind.name), "named twice");
             }
             kind.check(self)?;
         }
-        let undefined = |(_, one): &(&str, Modality)| one.custom().is_some() && self.sensor_kind(*one).is_none();
+        let undefined = |(_, entry): &(&str, Modality)| entry.custom().is_some() && self.sensor_kind(*entry).is_none();
         if let Some((field, modality)) = self.named_modalities().find(undefined) {
-            let why = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
-            return bad(field, why);
+            let reason = format!("{modality} is not a sensor kind of this policy; define it under sensor_kinds");
+            return invalid_field(field, reason);
         }
-        let rescan = self.look_again.iter().flat_map(|one| [one.with, one.makes_up_for]);
-        let passive = self.selection.iter().flat_map(|one| &one.passive);
-        let built_in_only = rescan.map(|one| ("look_again", one));
-        let mut built_in_only = built_in_only.chain(passive.map(|one| ("selection.passive", *one)));
-        match built_in_only.find(|(_, one)| one.custom().is_some()) {
-            Some((field, modality)) => bad(field, format!("{modality} is a custom kind; name a built-in modality")),
+        let rescan = self
+            .look_again
+            .iter()
+            .flat_map(|entry| [entry.with, entry.makes_up_for]);
+        let passive = self.selection.iter().flat_map(|entry| &entry.passive);
+        let built_in_only = rescan.map(|entry| ("look_again", entry));
+        let mut built_in_only = built_in_only.chain(passive.map(|entry| ("selection.passive", *entry)));
+        match built_in_only.find(|(_, entry)| entry.custom().is_some()) {
+            Some((field, modality)) => {
+                invalid_field(field, format!("{modality} is a custom kind; name a built-in modality"))
+            }
             None => Ok(()),
         }
     }
 
-    pub(super) fn check_custom_families(&self) -> Checked {
+    pub(super) fn check_custom_families(&self) -> CheckResult {
         if self.custom_families.len() > CUSTOM_FAMILIES_MAX {
-            return bad(
+            return invalid_field(
                 "families",
                 format!("at most {CUSTOM_FAMILIES_MAX} custom ones are allowed"),
             );
@@ -284,16 +306,16 @@ impl Policy {
         let mut built_in_only =
             built_in_only.chain(self.manifest_models.iter().map(|one| ("manifest_models", one.family)));
         if let Some((field, family)) = built_in_only.find(|(_, family)| family.custom().is_some()) {
-            return bad(format!("{field}.{family}"), "only a built-in family is allowed here");
+            return invalid_field(format!("{field}.{family}"), "only a built-in family is allowed here");
         }
         for family in self.custom_families.iter().map(|rule| rule.family) {
             let field = format!("families.{family}");
             if family.custom().map(ThreatFamily::named) != Some(family) {
-                return bad(field, "the name of a built-in family is reserved; choose another");
+                return invalid_field(field, "the name of a built-in family is reserved; choose another");
             }
             self.check_family(family)?;
             if !self.sensor_kinds.iter().any(|kind| kind.families.contains(&family)) {
-                return bad(
+                return invalid_field(
                     field,
                     "it is not built in, and no sensor kind lists it under families; correct the name or add such a kind",
                 );
@@ -306,10 +328,10 @@ impl Policy {
     /// field.
     pub(super) fn named_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
         let watched = self.watch.iter().flat_map(|watch| &watch.weights);
-        let weighed = self.coefficients.iter().map(|one| ("coefficients", one.modality));
+        let weighed = self.coefficients.iter().map(|entry| ("coefficients", entry.modality));
         weighed
-            .chain(self.required.iter().map(|one| ("required", one.modality)))
-            .chain(self.maximum_ages.iter().map(|one| ("maximum_ages", one.modality)))
-            .chain(watched.map(|one| ("watch.weights", one.modality)))
+            .chain(self.required.iter().map(|entry| ("required", entry.modality)))
+            .chain(self.maximum_ages.iter().map(|entry| ("maximum_ages", entry.modality)))
+            .chain(watched.map(|entry| ("watch.weights", entry.modality)))
     }
 }

@@ -78,12 +78,12 @@ canonical!(struct Ratios { slight, clear, gross });
 
 impl Ratios {
     /// Updates the ratios with one observation. `limit_ppm` is the highest acceptable rate of adverse observations.
-    fn observe(&mut self, weight: u64, limit_ppm: u32, against: bool) {
-        let (whole, limit) = (u128::from(CERTAIN_PPM), u128::from(limit_ppm));
+    fn observe(&mut self, weight: u64, limit_ppm: u32, is_adverse: bool) {
+        let (million, limit) = (u128::from(CERTAIN_PPM), u128::from(limit_ppm));
         let ratios = [&mut self.slight, &mut self.clear, &mut self.gross];
         for (ratio, quarters) in ratios.into_iter().zip(ALTERNATIVES) {
-            let factor = whole * if against { quarters } else { 4 };
-            let next = (u128::from(*ratio) + u128::from(weight)) * factor / (4 * whole + (quarters - 4) * limit);
+            let factor = million * if is_adverse { quarters } else { 4 };
+            let next = (u128::from(*ratio) + u128::from(weight)) * factor / (4 * million + (quarters - 4) * limit);
             *ratio = u64::try_from(next).unwrap_or(u64::MAX);
         }
     }
@@ -134,7 +134,7 @@ mod tests {
 
     /// Simulates 2,000 containers and returns the first breach. `rate_ppm` gives the hold probability of the nth
     /// container.
-    fn run(band: Band, seed: u64, rate_ppm: impl Fn(u64) -> u64) -> Option<(u64, Side)> {
+    fn first_breach(band: Band, seed: u64, rate_ppm: impl Fn(u64) -> u64) -> Option<(u64, Side)> {
         let (mut test, mut state) = (BandTest::default(), seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         (1..=2_000).find_map(|container| {
             state = state
@@ -146,34 +146,36 @@ mod tests {
     }
 
     #[test]
-    fn a_rate_at_either_limit_is_rolled_back_in_under_one_run_in_a_hundred() {
+    fn false_rollback_rate_is_below_one_percent() {
         for rate in [50_000, 100_000, 150_000] {
-            let false_rollbacks = (0..1_000).filter_map(|seed| run(BAND, seed, |_| rate)).count();
+            let false_rollbacks = (0..1_000).filter_map(|seed| first_breach(BAND, seed, |_| rate)).count();
             println!("rate {rate} ppm: {false_rollbacks} of 1000 runs rolled back");
             assert!(false_rollbacks < 10, "{rate}: {false_rollbacks}");
         }
     }
 
     #[test]
-    fn a_rate_outside_is_found_on_its_side_and_sooner_the_further_out_it_is() {
-        for (rate, side, within) in [
+    fn larger_deviations_are_detected_sooner() {
+        for (rate, side, max_median) in [
             (1_000_000, Side::Above, 6),
             (500_000, Side::Above, 30),
             (300_000, Side::Above, 130),
             (10_000, Side::Below, 300),
             (0, Side::Below, 150),
         ] {
-            let mut found: Vec<_> = (0..101).map(|seed| run(BAND, seed, |_| rate).unwrap()).collect();
+            let mut found: Vec<_> = (0..101)
+                .map(|seed| first_breach(BAND, seed, |_| rate).unwrap())
+                .collect();
             assert!(found.iter().all(|(_, found)| *found == side), "{rate}");
             found.sort_by_key(|(after, _)| *after);
             println!("rate {rate} ppm: rolled back after a median of {}", found[50].0);
-            assert!(found[50].0 <= within, "{rate}: {:?}", found[50]);
+            assert!(found[50].0 <= max_median, "{rate}: {:?}", found[50]);
         }
     }
 
     #[test]
-    fn a_long_good_start_does_not_hide_a_later_change() {
-        let (after, side) = run(
+    fn detects_change_after_long_in_band_period() {
+        let (after, side) = first_breach(
             BAND,
             1,
             |container| if container <= 1_500 { 100_000 } else { 1_000_000 },
@@ -188,7 +190,10 @@ mod tests {
             low_ppm: 0,
             high_ppm: CERTAIN_PPM,
         };
-        assert_eq!((run(all, 1, |_| 0), run(all, 1, |_| 1_000_000)), (None, None));
+        assert_eq!(
+            (first_breach(all, 1, |_| 0), first_breach(all, 1, |_| 1_000_000)),
+            (None, None)
+        );
         assert_eq!(format!("{BAND}, {}", Percent(1_250)), "5 % to 15 %, 0.125 %");
     }
 }

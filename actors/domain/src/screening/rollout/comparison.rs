@@ -64,11 +64,11 @@ impl Comparison {
             entry,
             at,
             active: active.tier,
-            candidate: candidate.as_ref().map(|one| one.tier),
+            candidate: candidate.as_ref().map(|verdict| verdict.tier),
             nuclear: candidate
                 .as_ref()
-                .is_some_and(|one| case.lowers_nuclear(policy, &active, one)),
-            reason: stricter.and_then(|one| one.reasons.first().cloned()),
+                .is_some_and(|verdict| case.lowers_nuclear_tier(policy, &active, verdict)),
+            reason: stricter.and_then(|verdict| verdict.reasons.first().cloned()),
         }
     }
 }
@@ -76,13 +76,13 @@ impl Comparison {
 impl Inspection {
     /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
     /// required evidence is missing, inconclusive, stale, drifting or not authentic (P7).
-    pub(crate) fn overrules(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
+    pub(crate) fn active_overrides_canary(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let unmet = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,
             Reason::Found { code, .. } => code.is_about_delivery(),
             Reason::Score { .. } | Reason::PassesExhausted { .. } | Reason::NothingAgainst => false,
         });
-        unmet.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear(policy, active, candidate)
+        unmet.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear_tier(policy, active, candidate)
     }
 
     /// Returns whether `candidate` drops or downgrades a nuclear reason of `active`.
@@ -90,16 +90,16 @@ impl Inspection {
     /// A hold for another reason is no substitute: the officer would not see the nuclear reason, and no alarm would be
     /// raised. The radiation portal and each custom sensor kind that feeds the nuclear family in the active `policy`
     /// are compared separately.
-    fn lowers_nuclear(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
+    fn lowers_nuclear_tier(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let kinds = policy.sensor_kinds.iter();
         let kinds = kinds.filter(|kind| kind.families.contains(&ThreatFamily::Nuclear));
         let mut sensors = kinds.map(|kind| kind.modality()).chain([Modality::Radiation]);
-        sensors.any(|sensor| self.lowers_nuclear_by(sensor, active, candidate))
+        sensors.any(|sensor| self.lowers_nuclear_tier_for_sensor(sensor, active, candidate))
     }
 
-    fn lowers_nuclear_by(&self, sensor: Modality, active: &Verdict, candidate: &Verdict) -> bool {
-        let tier = |verdict: &Verdict| self.nuclear_tier_by(sensor, verdict);
-        let detected = |verdict: &Verdict| {
+    fn lowers_nuclear_tier_for_sensor(&self, sensor: Modality, active: &Verdict, candidate: &Verdict) -> bool {
+        let tier = |verdict: &Verdict| self.nuclear_tier_for_sensor(sensor, verdict);
+        let detection_tier = |verdict: &Verdict| {
             let detections = verdict.reasons.iter().filter(|reason| match reason {
                 Reason::Found { code, .. } => !code.is_about_delivery(),
                 other => matches!(other, Reason::Score { .. }),
@@ -109,21 +109,21 @@ impl Inspection {
                 ..verdict.clone()
             })
         };
-        tier(candidate) < tier(active) || detected(candidate) < detected(active)
+        tier(candidate) < tier(active) || detection_tier(candidate) < detection_tier(active)
     }
 
     /// Returns the highest tier among a verdict's nuclear reasons: the nuclear score, a radiation portal finding, or
     /// portal evidence that is missing, inconclusive, stale or drifting.
     pub fn nuclear_tier(&self, verdict: &Verdict) -> Tier {
-        self.nuclear_tier_by(Modality::Radiation, verdict)
+        self.nuclear_tier_for_sensor(Modality::Radiation, verdict)
     }
 
     /// Like `nuclear_tier`, with `sensor` in place of the radiation portal.
-    fn nuclear_tier_by(&self, sensor: Modality, verdict: &Verdict) -> Tier {
-        let portals = self.evidence.iter().map(|one| &*one.evidence);
-        let portals = portals.filter(|one| one.modality == sensor);
-        let by_portal = |code: FindingCode| {
-            let mut findings = portals.clone().flat_map(|one| &one.findings);
+    fn nuclear_tier_for_sensor(&self, sensor: Modality, verdict: &Verdict) -> Tier {
+        let sensor_evidence = self.evidence.iter().map(|item| &*item.evidence);
+        let sensor_evidence = sensor_evidence.filter(|item| item.modality == sensor);
+        let is_from_sensor = |code: FindingCode| {
+            let mut findings = sensor_evidence.clone().flat_map(|item| &item.findings);
             findings.any(|noted| noted.finding.code == code)
         };
         let nuclear = verdict.reasons.iter().filter(|reason| match reason {
@@ -131,12 +131,12 @@ impl Inspection {
             Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
                 *modality == sensor
             }
-            Reason::Found { code, .. } => by_portal(*code),
+            Reason::Found { code, .. } => is_from_sensor(*code),
             Reason::Drifting {
                 chart: ChartKey::Device(device),
                 ..
             } => {
-                let mut ranges = portals.clone().filter_map(|one| one.readings.as_ref());
+                let mut ranges = sensor_evidence.clone().filter_map(|item| item.readings.as_ref());
                 ranges.any(|range| range.device == *device)
             }
             Reason::Drifting {
@@ -191,9 +191,9 @@ impl Tally {
         }
     }
 
-    fn count(&self, wanted: impl Fn(Tier, Tier) -> bool) -> u64 {
+    fn count(&self, predicate: impl Fn(Tier, Tier) -> bool) -> u64 {
         let counts = self.counts.iter();
-        let counts = counts.filter(|((active, candidate), _)| wanted(*active, *candidate));
+        let counts = counts.filter(|((active, candidate), _)| predicate(*active, *candidate));
         counts.map(|(_, count)| count).sum()
     }
 

@@ -13,14 +13,14 @@ use crate::base::id::Timestamp;
 /// The size of the sliding window of recent risks.
 pub const WINDOW: usize = 2048;
 /// While credit is at its limit, each container evicts this many old risks, down to `WINDOW_MIN`.
-const FORGOTTEN_AT_ONCE: usize = 32;
+const EVICTION_BATCH: usize = 32;
 const WINDOW_MIN: usize = 64;
 /// The cost of one scan, in credit units.
-const SCAN: i64 = CERTAIN_PPM as i64;
+const SCAN_COST: i64 = CERTAIN_PPM as i64;
 /// The credit at which the scanned share doubles.
-const DOUBLING: i64 = 3 * SCAN;
+const DOUBLING_CREDIT: i64 = 3 * SCAN_COST;
 /// The cap on both credit and debt.
-const CREDIT_LIMIT: i64 = 12 * SCAN;
+const CREDIT_LIMIT: i64 = 12 * SCAN_COST;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// The state of the budget. Cloning is O(1).
@@ -37,20 +37,22 @@ impl Budget {
     /// Returns the probability that a container with this risk is scanned, in millionths. It is 0 or 100 % except at
     /// the cutoff risk.
     pub fn probability_ppm(&self, policy: &SelectionPolicy, risk: i32) -> u32 {
-        let rest = i64::from(CERTAIN_PPM.saturating_sub(policy.random_ppm()));
-        let for_risk = i64::from(policy.budget_ppm.saturating_sub(policy.random_ppm()));
-        if for_risk >= rest {
+        let unsampled_ppm = i64::from(CERTAIN_PPM.saturating_sub(policy.random_ppm()));
+        let risk_budget_ppm = i64::from(policy.budget_ppm.saturating_sub(policy.random_ppm()));
+        if risk_budget_ppm >= unsampled_ppm {
             return CERTAIN_PPM;
         }
         // Even in debt, the very highest risks are scanned.
-        let share = for_risk * SCAN / rest * (DOUBLING + self.credit).max(DOUBLING / 8) / DOUBLING;
-        let (mut all, mut above, mut equal) = (1, 0, 1);
+        let share = risk_budget_ppm * SCAN_COST / unsampled_ppm
+            * (DOUBLING_CREDIT + self.credit).max(DOUBLING_CREDIT / 8)
+            / DOUBLING_CREDIT;
+        let (mut total, mut above, mut equal) = (1, 0, 1);
         for other in &self.recent {
-            all += 1;
+            total += 1;
             above += i64::from(*other > risk);
             equal += i64::from(*other == risk);
         }
-        u32::try_from(((share * all - above * SCAN) / equal).clamp(0, SCAN)).unwrap_or(0)
+        u32::try_from(((share * total - above * SCAN_COST) / equal).clamp(0, SCAN_COST)).unwrap_or(0)
     }
 
     /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.
@@ -66,7 +68,7 @@ impl Budget {
             // Risks have fallen, as after a change of model: the old ones would outrank every new one until they age out.
             self.recent = self
                 .recent
-                .skip(self.recent.len().saturating_sub(WINDOW_MIN).min(FORGOTTEN_AT_ONCE));
+                .skip(self.recent.len().saturating_sub(WINDOW_MIN).min(EVICTION_BATCH));
         }
         self.spend(basis);
     }
@@ -74,7 +76,7 @@ impl Budget {
     /// Charges the budget for the scan of an already counted container.
     pub fn spend(&mut self, basis: Option<Basis>) {
         if matches!(basis, Some(Basis::Random | Basis::Risk)) {
-            self.credit = (self.credit - SCAN).max(-CREDIT_LIMIT);
+            self.credit = (self.credit - SCAN_COST).max(-CREDIT_LIMIT);
         }
     }
 }
@@ -134,7 +136,7 @@ mod tests {
     }
 
     /// Returns the risks of the containers selected by risk, and the total number of scans.
-    fn day(budget_ppm: u32, risk_of: fn(u32) -> i32) -> (Vec<i32>, u32) {
+    fn simulate_day(budget_ppm: u32, risk_of: fn(u32) -> i32) -> (Vec<i32>, u32) {
         let (policy, mut budget) = (SelectionPolicy::with_budget(budget_ppm), Budget::default());
         let (mut chosen, mut scans) = (Vec::new(), 0);
         for number in 0..4000 {
@@ -151,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_scanned_share_is_within_a_tenth_of_the_budget_for_distinct_equal_and_tied_risks() {
+    fn scan_count_is_within_ten_percent_of_budget() {
         let risks: [fn(u32) -> i32; 3] = [
             |n| uniform(2, n).cast_signed(),
             |_| 0,
@@ -159,15 +161,18 @@ mod tests {
         ];
         for budget_ppm in [20_000, 50_000, 100_000, 600_000, CERTAIN_PPM] {
             for risk_of in risks {
-                let (wanted, (_, scans)) = (budget_ppm / 250, day(budget_ppm, risk_of));
-                assert!(10 * scans.abs_diff(wanted) <= wanted, "{scans} scans for {wanted}");
+                let (expected, (_, scans)) = (budget_ppm / 250, simulate_day(budget_ppm, risk_of));
+                assert!(
+                    10 * scans.abs_diff(expected) <= expected,
+                    "{scans} scans for {expected}"
+                );
             }
         }
     }
 
     #[test]
     fn the_budget_is_still_spent_after_all_risks_fall() {
-        let (_, scans) = day(100_000, |n| {
+        let (_, scans) = simulate_day(100_000, |n| {
             uniform(2, n).cast_signed() - if n < 2500 { 0 } else { 2_000_000 }
         });
         assert!((360..=440).contains(&scans), "{scans}");
@@ -175,7 +180,7 @@ mod tests {
 
     #[test]
     fn the_budget_goes_to_the_highest_risks() {
-        let (chosen, _) = day(50_000, |n| uniform(2, n).cast_signed());
+        let (chosen, _) = simulate_day(50_000, |n| uniform(2, n).cast_signed());
         let in_top_tenth = chosen.iter().filter(|risk| **risk >= 900_000).count();
         assert!(
             100 * in_top_tenth >= 95 * chosen.len(),

@@ -42,23 +42,23 @@ pub struct Targeting {
     /// The watch-list hits that were dismissed.
     pub dismissed: Vec<Digest>,
     /// A snapshot of the requirements, so that the conclusion stays reproducible after later changes.
-    concluded_under: Option<Arc<Demands>>,
+    required_at_conclusion: Option<Arc<RequiredControls>>,
 }
 
 canonical!(struct Targeting {
     selection, selected, stale, hold, review_due, examination_due, waived, suspended, examinations, photos,
-    dismissed, concluded_under, notes
+    dismissed, required_at_conclusion, notes
 });
 
 /// The requirements that targeting adds to the policy for a conclusion.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Demands {
+struct RequiredControls {
     /// The outstanding controls; `sensors` includes the passive ones.
     controls: Controls,
     hold: bool,
 }
 
-canonical!(struct Demands { controls, hold });
+canonical!(struct RequiredControls { controls, hold });
 
 impl Targeting {
     /// Returns the selected channel, if there is a selection.
@@ -76,11 +76,11 @@ impl Targeting {
         mutant!(HoldOverlooked, false, self.hold.is_some())
     }
 
-    pub(crate) fn note_conclusion(&mut self) {
-        self.concluded_under = self.demands().map(Arc::new);
+    pub(crate) fn snapshot_required_controls(&mut self) {
+        self.required_at_conclusion = self.required_controls().map(Arc::new);
     }
 
-    fn demands(&self) -> Option<Demands> {
+    fn required_controls(&self) -> Option<RequiredControls> {
         let mut controls = match &self.selection {
             None if self.hold.is_none() => return None,
             None => Controls::of(Channel::Scan),
@@ -88,10 +88,10 @@ impl Targeting {
         };
         controls
             .sensors
-            .extend(self.selection.iter().flat_map(|one| &one.passive));
+            .extend(self.selection.iter().flat_map(|selected| &selected.passive));
         controls.review = self.review_due;
         controls.examine = self.examination_due;
-        Some(Demands {
+        Some(RequiredControls {
             controls,
             hold: self.is_on_hold(),
         })
@@ -99,29 +99,30 @@ impl Targeting {
 }
 
 impl Inspection {
-    fn demands(&self) -> Option<Demands> {
+    fn required_controls(&self) -> Option<RequiredControls> {
         match self.conclusion {
-            Some(_) => self.targeting.concluded_under.as_deref().cloned(),
-            None => self.targeting.demands(),
+            Some(_) => self.targeting.required_at_conclusion.as_deref().cloned(),
+            None => self.targeting.required_controls(),
         }
     }
 
     /// Returns `policy` with its required evidence adjusted to this container's channel (P7).
     pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
-        let controls = match self.demands() {
-            Some(Demands { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,
+        let controls = match self.required_controls() {
+            Some(RequiredControls { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,
             _ => return Cow::Borrowed(policy),
         };
-        let mut own = policy.clone();
-        own.required.retain(|_| controls.scan);
-        own.required
+        let mut adjusted = policy.clone();
+        adjusted.required.retain(|_| controls.scan);
+        adjusted
+            .required
             .extend(controls.sensors.iter().map(|modality| requirement(policy, *modality)));
-        Cow::Owned(own)
+        Cow::Owned(adjusted)
     }
 
     /// Raises a verdict to the tier of the outstanding controls: a clean scan does not replace them.
     pub(crate) fn with_outstanding(&self, mut verdict: Verdict) -> Verdict {
-        let Some(Demands { controls, hold }) = self.demands() else {
+        let Some(RequiredControls { controls, hold }) = self.required_controls() else {
             return verdict;
         };
         for (due, code, tier) in [
@@ -132,8 +133,8 @@ impl Inspection {
             if due {
                 verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
                 // Evidence-based reasons of the same tier come first, because they show the officer where to look.
-                let at = verdict.reasons.partition_point(|reason| reason.tier() >= tier);
-                verdict.reasons.insert(at, Reason::Found { code, tier });
+                let index = verdict.reasons.partition_point(|reason| reason.tier() >= tier);
+                verdict.reasons.insert(index, Reason::Found { code, tier });
                 verdict.tier = verdict.tier.max(tier);
             }
         }
@@ -163,7 +164,7 @@ impl Inspection {
         let by_evidence = self
             .conclusion
             .as_ref()
-            .map(|one| one.verdict.without_outstanding().tier);
+            .map(|conclusion| conclusion.verdict.without_outstanding().tier);
         let held_by_scan = by_evidence == Some(Tier::Exam);
         let nuclear = |reason: &Reason| {
             matches!(
@@ -179,7 +180,10 @@ impl Inspection {
             )
         };
         // If every container passes a portal, a radiation alarm is independent of the selection.
-        let mut reasons = self.conclusion.iter().flat_map(|one| &one.verdict.reasons);
+        let mut reasons = self
+            .conclusion
+            .iter()
+            .flat_map(|conclusion| &conclusion.verdict.reasons);
         if selection.passive.contains(&Modality::Radiation) && reasons.any(nuclear) {
             return CERTAIN_PPM;
         }
@@ -218,11 +222,11 @@ impl Verdict {
 /// Builds the requirement for a selected sensor from the policy's settings. If the policy has none, missing evidence
 /// leads to a review.
 fn requirement(policy: &Policy, modality: Modality) -> Requirement {
-    let known = policy.required.iter().find(|one| one.modality == modality);
+    let configured = policy.required.iter().find(|required| required.modality == modality);
     Requirement {
         modality,
         scope: Scope::Every,
-        degraded_is_enough: known.is_none_or(|one| one.degraded_is_enough),
-        otherwise: known.map_or(Tier::Review, |one| one.otherwise),
+        degraded_is_enough: configured.is_none_or(|required| required.degraded_is_enough),
+        otherwise: configured.map_or(Tier::Review, |required| required.otherwise),
     }
 }

@@ -5,7 +5,7 @@
 use super::{Condition, DEPTH_MAX, ENCODED_MAX, Expr, InvalidCondition};
 use crate::base::codec::{Canonical, CodecError, Reader, put_len};
 
-const WHAT: &str = "targeting condition";
+const ERROR_CONTEXT: &str = "targeting condition";
 
 impl Canonical for Condition {
     fn put(&self, out: &mut Vec<u8>) {
@@ -19,8 +19,8 @@ impl Canonical for Condition {
         if len > ENCODED_MAX {
             return Err(invalid(InvalidCondition::TooLarge));
         }
-        let mut tree = Reader::new(from.take(len, WHAT)?);
-        let expr = take(&mut tree, 1)?;
+        let mut tree = Reader::new(from.take(len, ERROR_CONTEXT)?);
+        let expr = decode_expr(&mut tree, 1)?;
         match tree.remaining() {
             0 => Self::new(expr).map_err(invalid),
             count => Err(CodecError::Trailing { count }),
@@ -28,21 +28,21 @@ impl Canonical for Condition {
     }
 }
 
-fn invalid(why: InvalidCondition) -> CodecError {
+fn invalid(error: InvalidCondition) -> CodecError {
     CodecError::Invalid {
-        what: WHAT,
-        why: why.to_string(),
+        what: ERROR_CONTEXT,
+        why: error.to_string(),
     }
 }
 
 /// Encodes a tree. The caller must have checked its depth.
 pub(super) fn tree_bytes(expr: &Expr) -> Vec<u8> {
     let mut out = Vec::new();
-    put(expr, &mut out);
+    encode_expr(expr, &mut out);
     out
 }
 
-fn put(expr: &Expr, out: &mut Vec<u8>) {
+fn encode_expr(expr: &Expr, out: &mut Vec<u8>) {
     fn tagged(tag: u8, value: &impl Canonical, out: &mut Vec<u8>) {
         out.push(tag);
         value.put(out);
@@ -50,7 +50,7 @@ fn put(expr: &Expr, out: &mut Vec<u8>) {
     fn operands(tag: u8, operands: &[Expr], out: &mut Vec<u8>) {
         out.push(tag);
         put_len(operands.len(), out);
-        operands.iter().for_each(|one| put(one, out));
+        operands.iter().for_each(|child| encode_expr(child, out));
     }
     match expr {
         Expr::Bool(value) => tagged(1, value, out),
@@ -63,39 +63,39 @@ fn put(expr: &Expr, out: &mut Vec<u8>) {
         Expr::SealCount => out.push(8),
         Expr::Unary(op, operand) => {
             tagged(9, op, out);
-            put(operand, out);
+            encode_expr(operand, out);
         }
         Expr::Binary(op, left, right) => {
             tagged(10, op, out);
-            put(left, out);
-            put(right, out);
+            encode_expr(left, out);
+            encode_expr(right, out);
         }
         Expr::InInts(operand, list) => {
             out.push(11);
-            put(operand, out);
+            encode_expr(operand, out);
             list.put(out);
         }
         Expr::InStrings(operand, list) => {
             out.push(12);
-            put(operand, out);
+            encode_expr(operand, out);
             list.put(out);
         }
         Expr::And(all) => operands(13, all, out),
         Expr::Or(any) => operands(14, any, out),
         Expr::Goods(quantifier, predicate) => {
             tagged(15, quantifier, out);
-            put(predicate, out);
+            encode_expr(predicate, out);
         }
     }
 }
 
-fn take(from: &mut Reader<'_>, depth: usize) -> Result<Expr, CodecError> {
+fn decode_expr(from: &mut Reader<'_>, depth: usize) -> Result<Expr, CodecError> {
     if depth > DEPTH_MAX {
         return Err(invalid(InvalidCondition::TooDeep));
     }
-    let operand = |from: &mut Reader<'_>| take(from, depth + 1).map(Box::new);
+    let operand = |from: &mut Reader<'_>| decode_expr(from, depth + 1).map(Box::new);
     let operands = |from: &mut Reader<'_>| -> Result<Vec<Expr>, CodecError> {
-        (0..u32::take(from)?).map(|_| take(from, depth + 1)).collect()
+        (0..u32::take(from)?).map(|_| decode_expr(from, depth + 1)).collect()
     };
     Ok(match u8::take(from)? {
         1 => Expr::Bool(Canonical::take(from)?),
@@ -113,6 +113,11 @@ fn take(from: &mut Reader<'_>, depth: usize) -> Result<Expr, CodecError> {
         13 => Expr::And(operands(from)?),
         14 => Expr::Or(operands(from)?),
         15 => Expr::Goods(Canonical::take(from)?, operand(from)?),
-        tag => return Err(CodecError::UnknownTag { what: WHAT, tag }),
+        tag => {
+            return Err(CodecError::UnknownTag {
+                what: ERROR_CONTEXT,
+                tag,
+            });
+        }
     })
 }

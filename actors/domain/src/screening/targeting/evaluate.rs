@@ -61,7 +61,7 @@ impl fmt::Display for Unknown {
 
 /// Evaluates an expression that has passed the checks of a condition.
 pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
-    let loads = other_loads(inspection);
+    let loads = manifest_variants(inspection);
     let mut evaluator = Evaluator {
         inspection,
         manifest: &inspection.manifest,
@@ -71,7 +71,7 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         steps_left: STEPS_MAX,
     };
     let mut result = evaluator.test(expr, None);
-    let by_route = other_routings(inspection, &evaluator.routing)
+    let by_route = routing_variants(inspection, &evaluator.routing)
         .into_iter()
         .map(|routing| (routing, &*inspection.manifest));
     for (routing, manifest) in by_route.chain(loads.iter().map(|load| (inspection.routing(), load))) {
@@ -92,7 +92,7 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
 
 /// Returns a variant of the combined routing for each document with a different vessel or ports. A rule matches if it
 /// matches any variant.
-fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
+fn routing_variants(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
     let mut all = Vec::new();
     for document in inspection.detailed_documents() {
         let mut routing = document.routing();
@@ -109,10 +109,10 @@ fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
 
 /// Returns variants of the manifest, each extended with the goods of one other document. Plans contain only
 /// descriptions, so their other item fields are copied from the first declared item.
-fn other_loads(inspection: &Inspection) -> Vec<Manifest> {
+fn manifest_variants(inspection: &Inspection) -> Vec<Manifest> {
     let declared = &inspection.manifest;
-    let with = |document: &PackedManifest| {
-        let further = Vec::from_iter(
+    let merge = |document: &PackedManifest| {
+        let extra_goods = Vec::from_iter(
             document
                 .goods
                 .iter()
@@ -128,9 +128,9 @@ fn other_loads(inspection: &Inspection) -> Vec<Manifest> {
         let country = Some(&document.dispatch_country)
             .filter(|one| !one.is_empty())
             .unwrap_or(&declared.dispatch_country);
-        let further = Vec::from_iter(further.into_iter().filter(|item| !declared.goods.contains(item)));
-        (!further.is_empty() || *country != declared.dispatch_country).then(|| Manifest {
-            goods: [declared.goods.clone(), further].concat(),
+        let extra_goods = Vec::from_iter(extra_goods.into_iter().filter(|item| !declared.goods.contains(item)));
+        (!extra_goods.is_empty() || *country != declared.dispatch_country).then(|| Manifest {
+            goods: [declared.goods.clone(), extra_goods].concat(),
             dispatch_country: country.clone(),
             ..Manifest::clone(declared)
         })
@@ -138,7 +138,7 @@ fn other_loads(inspection: &Inspection) -> Vec<Manifest> {
     inspection
         .detailed_documents()
         .filter(|one| *one != declared)
-        .filter_map(with)
+        .filter_map(merge)
         .collect()
 }
 
@@ -199,8 +199,8 @@ impl<'a> Evaluator<'a> {
                 let found = list.binary_search_by(|one| Value::String(one.into()).cmp(&operand));
                 Value::Bool(found.is_ok())
             }
-            Expr::And(operands) => self.until(false, operands.iter().map(|one| (one, item)))?,
-            Expr::Or(operands) => self.until(true, operands.iter().map(|one| (one, item)))?,
+            Expr::And(operands) => self.short_circuit(false, operands.iter().map(|one| (one, item)))?,
+            Expr::Or(operands) => self.short_circuit(true, operands.iter().map(|one| (one, item)))?,
             Expr::Goods(quantifier, predicate) => {
                 let goods = &self.manifest.goods;
                 if goods.is_empty() && !self.manifest.empty {
@@ -208,7 +208,7 @@ impl<'a> Evaluator<'a> {
                 }
                 let tests = goods.iter().map(|item| (&**predicate, Some(item)));
                 let decisive = *quantifier == Quantifier::Exists;
-                let value = self.until(decisive, tests)?;
+                let value = self.short_circuit(decisive, tests)?;
                 // A plan lists only dangerous goods, if any, so its goods list is incomplete.
                 let partial = !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
                 if partial && value != Value::Bool(decisive) {
@@ -225,7 +225,7 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Returns `decisive` as soon as one test does. Otherwise returns the first unknown result, or else the opposite value.
-    fn until(
+    fn short_circuit(
         &mut self,
         decisive: bool,
         tests: impl Iterator<Item = (&'a Expr, Option<&'a GoodsItem>)>,
@@ -263,7 +263,7 @@ impl<'a> Evaluator<'a> {
                     .binary_search_by(|bill| bill.number.as_str().cmp(&key));
                 let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|one| &one.routing.bills));
                 self.spend(reported.len())?;
-                let is_reported = |wanted: BillNo| reported.iter().any(|bill| bill.number.may_be(&wanted));
+                let is_reported = |wanted: BillNo| reported.iter().any(|bill| bill.number.is_compatible_with(&wanted));
                 Value::Bool(found.is_ok() || BillNo::new(&key).is_ok_and(is_reported))
             }
             _ => unreachable!("a condition is type-checked"),
@@ -284,9 +284,11 @@ impl<'a> Evaluator<'a> {
                 Iso6346::Other => None,
             },
             Field::Terminal => text(self.inspection.terminal.as_str()),
-            Field::SizeType => self.code(Some(&manifest.size_type), char::is_ascii_alphanumeric)?,
+            Field::SizeType => self.normalised_code(Some(&manifest.size_type), char::is_ascii_alphanumeric)?,
             Field::Empty => Some(Value::Bool(manifest.empty)),
-            Field::DispatchCountry => self.code(Some(&manifest.dispatch_country), char::is_ascii_alphabetic)?,
+            Field::DispatchCountry => {
+                self.normalised_code(Some(&manifest.dispatch_country), char::is_ascii_alphabetic)?
+            }
             Field::GrossKg => kg(self.gross_mass_g),
             Field::TareKg => kg(manifest.tare_mass_g),
             Field::Direction => self.routing.direction.and_then(|one| text(one.as_str())),
@@ -295,21 +297,27 @@ impl<'a> Evaluator<'a> {
             Field::Voyage => call.and_then(|call| owned(search_key(&call.voyage))),
             Field::LoadingPort => owned(search_key(&self.routing.loading_port)),
             Field::DischargePort => owned(search_key(&self.routing.discharge_port)),
-            Field::HsCode => self.code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
+            Field::HsCode => self.normalised_code(item.map(|item| &*item.commodity_code), char::is_ascii_digit)?,
             Field::Description => item.and_then(|item| text(&item.description)),
-            Field::Origin => self.code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,
+            Field::Origin => self.normalised_code(item.map(|item| &*item.origin), char::is_ascii_alphabetic)?,
             Field::ItemGrossKg => kg(item.and_then(|item| item.gross_mass_g)),
             Field::ItemNetKg => kg(item.and_then(|item| item.net_mass_g)),
             Field::Packages => item.and_then(|item| Some(Value::Int(item.packages?.into()))),
             Field::Value => amount.map(|amount| Value::Int(amount.hundredths / 100)),
-            Field::Currency => self.code(amount.map(|amount| &*amount.currency), char::is_ascii_alphabetic)?,
+            Field::Currency => {
+                self.normalised_code(amount.map(|amount| &*amount.currency), char::is_ascii_alphabetic)?
+            }
             Field::UnNumber => item.and_then(|item| Some(Value::Int(item.dangerous_goods?.into()))),
         };
         value.ok_or(Unknown::Missing(field))
     }
 
     /// Uppercases a code and drops the characters that `keep` rejects, so that `cn` or `8507.60` cannot evade a rule.
-    fn code(&mut self, declared: Option<&'a str>, keep: fn(&char) -> bool) -> Result<Option<Value<'a>>, Unknown> {
+    fn normalised_code(
+        &mut self,
+        declared: Option<&'a str>,
+        keep: fn(&char) -> bool,
+    ) -> Result<Option<Value<'a>>, Unknown> {
         let declared = declared.unwrap_or_default();
         self.spend(declared.len() / BYTES_PER_STEP)?;
         if declared.chars().all(|c| keep(&c) && !c.is_ascii_lowercase()) {

@@ -169,16 +169,16 @@ pub enum Expr {
 
 impl Expr {
     /// Returns the lowest cluster version that supports this expression.
-    pub(super) fn since(&self) -> Version {
+    pub(super) fn min_version(&self) -> Version {
         let newest = match self {
-            Self::Field(field) | Self::Has(field) => field.is_of_routing().then_some(Version::V4),
+            Self::Field(field) | Self::Has(field) => field.is_routing_field().then_some(Version::V4),
             Self::Finding(code) => Some(code.since()),
             Self::Unary(UnaryOp::InBills, _) => Some(Version::V4),
             Self::Unary(_, one) | Self::InInts(one, _) | Self::InStrings(one, _) | Self::Goods(_, one) => {
-                Some(one.since())
+                Some(one.min_version())
             }
-            Self::Binary(_, left, right) => Some(left.since().max(right.since())),
-            Self::And(all) | Self::Or(all) => all.iter().map(Self::since).max(),
+            Self::Binary(_, left, right) => Some(left.min_version().max(right.min_version())),
+            Self::And(all) | Self::Or(all) => all.iter().map(Self::min_version).max(),
             Self::Bool(_) | Self::Int(_) | Self::String(_) | Self::GoodsCount | Self::SealCount => None,
         };
         newest.unwrap_or(Version::V1)
@@ -189,12 +189,13 @@ impl Expr {
         if depth > DEPTH_MAX {
             return Err(InvalidCondition::TooDeep);
         }
-        let expect = |operand: &Self, wanted: Type, in_loop: bool| match operand.check(depth + 1, in_loop)? == wanted {
-            true => Ok(()),
-            false => Err(InvalidCondition::Type),
-        };
+        let expect =
+            |operand: &Self, expected: Type, in_loop: bool| match operand.check(depth + 1, in_loop)? == expected {
+                true => Ok(()),
+                false => Err(InvalidCondition::Type),
+            };
         match self {
-            Self::Field(field) | Self::Has(field) if field.is_of_item() && !in_loop => {
+            Self::Field(field) | Self::Has(field) if field.is_item_field() && !in_loop => {
                 Err(InvalidCondition::OutsideLoop(*field))
             }
             Self::Finding(code) if !VISIBLE_FINDINGS.contains(code) => Err(InvalidCondition::HiddenFinding(*code)),
@@ -203,8 +204,8 @@ impl Expr {
             Self::String(_) => Ok(Type::String),
             Self::Field(field) => Ok(field.value_type()),
             Self::Unary(op, operand) => {
-                let (wanted, result) = op.signature();
-                expect(operand, wanted, in_loop).map(|()| result)
+                let (expected, result) = op.signature();
+                expect(operand, expected, in_loop).map(|()| result)
             }
             Self::Binary(op, left, right) => {
                 let (allowed, result) = op.signature();
@@ -229,7 +230,7 @@ impl Expr {
 
 /// Strict order gives each set one encoding, and allows a binary search.
 fn check_list<T: Ord>(list: &[T]) -> Result<Type, InvalidCondition> {
-    match !list.is_empty() && list.is_sorted_by(|one, next| one < next) {
+    match !list.is_empty() && list.is_sorted_by(|previous, next| previous < next) {
         true => Ok(Type::Bool),
         false => Err(InvalidCondition::List),
     }

@@ -66,12 +66,17 @@ fields! {
 
 impl Field {
     /// Returns whether the field belongs to a goods item, and so is valid only in a loop over the goods.
-    pub fn is_of_item(self) -> bool {
+    pub fn is_item_field(self) -> bool {
         self.name().starts_with("item.")
     }
 
+    #[doc(hidden)]
+    pub fn is_of_item(self) -> bool {
+        self.is_item_field()
+    }
+
     /// Returns whether this is a routing field. These require cluster version 4.
-    pub(super) fn is_of_routing(self) -> bool {
+    pub(super) fn is_routing_field(self) -> bool {
         (Self::Direction..=Self::DischargePort).contains(&self)
     }
 

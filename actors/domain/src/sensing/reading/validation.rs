@@ -10,18 +10,24 @@ use crate::sensing::lane::DeviceKind;
 
 /// Maximum clock skew of a capture time, in milliseconds of the port's clock: ahead of that clock, or before the pass began.
 /// Readings that precede a pass may be older.
-pub const CAPTURE_OFF_MAX_MS: u64 = 5 * 60 * 1000;
+pub const CAPTURE_SKEW_MAX_MS: u64 = 5 * 60 * 1000;
+
+#[doc(hidden)]
+pub use self::CAPTURE_SKEW_MAX_MS as CAPTURE_OFF_MAX_MS;
 
 /// Why a reading is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Untaken {
+pub struct ReadingRejection {
     /// The reason code sent to the device.
     pub reason: DeviceReason,
     /// A human-readable explanation.
     pub detail: String,
 }
 
-impl Untaken {
+#[doc(hidden)]
+pub use self::ReadingRejection as Untaken;
+
+impl ReadingRejection {
     /// Creates a rejection.
     pub fn new(reason: DeviceReason, detail: impl Into<String>) -> Self {
         Self {
@@ -49,45 +55,45 @@ impl Sender<'_> {
     ///
     /// # Errors
     /// Fails if the reading is from another device or boot, or is a replay.
-    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), Untaken> {
+    pub fn check_new(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
         if header.device != *self.device {
             let detail = format!("it is of {}, this is {}", header.device, self.device);
-            return Err(Untaken::new(DeviceReason::ReadingOfAnotherDevice, detail));
+            return Err(ReadingRejection::new(DeviceReason::ReadingOfAnotherDevice, detail));
         }
-        let this = DeviceMark {
+        let mark = DeviceMark {
             boot: header.boot,
             sequence: header.sequence,
         };
         let same_boot = header.boot == self.boot;
-        let new = mutant!(
+        let is_new = mutant!(
             OldStartsTaken,
-            !same_boot || this > self.seen,
-            same_boot && this > self.seen
+            !same_boot || mark > self.seen,
+            same_boot && mark > self.seen
         );
-        if new {
+        if is_new {
             return Ok(());
         }
         let detail = format!(
             "start {} number {} is not after start {} number {}, or not of the start that attached ({})",
             header.boot, header.sequence, self.seen.boot, self.seen.sequence, self.boot
         );
-        Err(Untaken::new(DeviceReason::ReadingReplayed, detail))
+        Err(ReadingRejection::new(DeviceReason::ReadingReplayed, detail))
     }
 
     /// Checks that the device is configured for the reading's modality.
     ///
     /// # Errors
     /// Fails if the device is a controller, or a sensor of another modality.
-    pub fn check_kind(&self, reading: &Reading) -> Result<(), Untaken> {
+    pub fn check_kind(&self, reading: &Reading) -> Result<(), ReadingRejection> {
         let DeviceKind::Sensor(modality) = self.kind else {
             let detail = format!("{} controls the lane and measures nothing", self.device);
-            return Err(Untaken::new(DeviceReason::NotASensor, detail));
+            return Err(ReadingRejection::new(DeviceReason::NotASensor, detail));
         };
-        if reading.content.is_of(modality) {
+        if reading.content.is_valid_for(modality) {
             return Ok(());
         }
         let detail = format!("{} is configured as {modality}", self.device);
-        Err(Untaken::new(DeviceReason::WrongModality, detail))
+        Err(ReadingRejection::new(DeviceReason::WrongModality, detail))
     }
 }
 
@@ -107,7 +113,7 @@ impl CaptureTimes {
     ///
     /// # Errors
     /// Fails if the clock skew exceeds the limit. The error includes the measured skew.
-    pub fn check(&self, reading: &Reading) -> Result<(), Untaken> {
+    pub fn check(&self, reading: &Reading) -> Result<(), ReadingRejection> {
         let captured_at = reading.header.captured_at;
         let ahead_ms = captured_at.millis_since(self.now);
         let before_ms = self
@@ -118,17 +124,17 @@ impl CaptureTimes {
         if !mutant!(ClocksUnchecked, false, skewed) {
             return Ok(());
         }
-        let found = match before_ms {
+        let skew = match before_ms {
             0 => format!("{} s ahead of the port's clock", ahead_ms / 1000),
             _ => format!("{} s before the pass began", before_ms / 1000),
         };
         let detail = format!(
-            "it was captured {found}, at {} ms; the port's clock shows {} ms, and {} s are allowed",
+            "it was captured {skew}, at {} ms; the port's clock shows {} ms, and {} s are allowed",
             captured_at.0,
             self.now.0,
             self.off_max_ms / 1000
         );
-        Err(Untaken::new(DeviceReason::ClockOff, detail))
+        Err(ReadingRejection::new(DeviceReason::ClockOff, detail))
     }
 }
 
@@ -149,16 +155,19 @@ impl InLane<'_> {
     ///
     /// # Errors
     /// Fails on a mismatch. The error names the current container or pass.
-    pub fn check(&self, header: &ReadingHeader) -> Result<(), Untaken> {
-        let container = header.equipment.as_ref().is_none_or(|named| named == self.equipment);
-        if header.inspection != Some(self.inspection) || !container {
+    pub fn check(&self, header: &ReadingHeader) -> Result<(), ReadingRejection> {
+        let container_matches = header
+            .equipment
+            .as_ref()
+            .is_none_or(|reported| reported == self.equipment);
+        if header.inspection != Some(self.inspection) || !container_matches {
             let detail = format!("in the lane is {} ({})", self.equipment, self.inspection);
-            return Err(Untaken::new(DeviceReason::ReadingForAnotherContainer, detail));
+            return Err(ReadingRejection::new(DeviceReason::ReadingForAnotherContainer, detail));
         }
         match header.pass {
-            Some(named) if named != self.pass => {
-                let detail = format!("it is of pass {named}, and pass {} is under way", self.pass);
-                Err(Untaken::new(DeviceReason::ReadingOfAnotherPass, detail))
+            Some(reported) if reported != self.pass => {
+                let detail = format!("it is of pass {reported}, and pass {} is under way", self.pass);
+                Err(ReadingRejection::new(DeviceReason::ReadingOfAnotherPass, detail))
             }
             _ => Ok(()),
         }
@@ -191,17 +200,17 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_may_be_minutes_off_and_no_more_and_a_background_may_be_old() {
+    fn limits_clock_skew_but_accepts_old_backgrounds() {
         let times = CaptureTimes {
             began: Some(Timestamp(100 * MINUTE)),
             now: Timestamp(110 * MINUTE),
-            off_max_ms: CAPTURE_OFF_MAX_MS,
+            off_max_ms: CAPTURE_SKEW_MAX_MS,
         };
         let reason = |minute: u64, content| {
             times
                 .check(&reading(minute * MINUTE, content))
                 .err()
-                .map(|why| why.reason)
+                .map(|error| error.reason)
         };
         for minute in [95, 100, 110, 115] {
             assert_eq!(reason(minute, ReadingContent::Radiation), None, "{minute}");
@@ -221,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_new_of_the_attached_start_and_of_its_kind_is_taken() {
+    fn rejects_replay_wrong_boot_and_wrong_modality() {
         let device = DeviceId::new("rpm-1").unwrap();
         let sender = |boot, seen: (u64, u64), kind| Sender {
             device: &device,
@@ -233,19 +242,28 @@ mod tests {
             },
         };
         let portal = DeviceKind::Sensor(Modality::Radiation);
-        let one = reading(0, ReadingContent::Radiation);
-        let new = |boot, seen| {
+        let sample = reading(0, ReadingContent::Radiation);
+        let replay_error = |boot, seen| {
             sender(boot, seen, portal)
-                .check_new(&one.header)
+                .check_new(&sample.header)
                 .err()
-                .map(|why| why.reason)
+                .map(|error| error.reason)
         };
-        assert_eq!(new(3, (3, 6)), None);
-        assert_eq!(new(3, (2, 900)), None);
+        assert_eq!(replay_error(3, (3, 6)), None);
+        assert_eq!(replay_error(3, (2, 900)), None);
         for (boot, seen) in [(3, (3, 7)), (4, (3, 6)), (3, (4, 0))] {
-            assert_eq!(new(boot, seen), Some(DeviceReason::ReadingReplayed), "{boot} {seen:?}");
+            assert_eq!(
+                replay_error(boot, seen),
+                Some(DeviceReason::ReadingReplayed),
+                "{boot} {seen:?}"
+            );
         }
-        let kind = |kind| sender(3, (0, 0), kind).check_kind(&one).err().map(|why| why.reason);
+        let kind = |kind| {
+            sender(3, (0, 0), kind)
+                .check_kind(&sample)
+                .err()
+                .map(|error| error.reason)
+        };
         assert_eq!(kind(portal), None);
         assert_eq!(
             kind(DeviceKind::Sensor(Modality::Ocr)),
@@ -255,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reading_of_another_pass_is_not_taken_and_one_that_names_none_is() {
+    fn rejects_wrong_pass_but_accepts_omitted_pass() {
         let equipment = EquipmentId::new("MSKU1234565").unwrap();
         let in_lane = |inspection, pass| InLane {
             inspection: InspectionNo(inspection),
@@ -263,7 +281,8 @@ mod tests {
             equipment: &equipment,
         };
         let mut header = reading(0, ReadingContent::Radiation).header;
-        let reason = |in_lane: InLane<'_>, header: &ReadingHeader| in_lane.check(header).err().map(|why| why.reason);
+        let reason =
+            |in_lane: InLane<'_>, header: &ReadingHeader| in_lane.check(header).err().map(|error| error.reason);
         assert_eq!(reason(in_lane(9, 2), &header), None);
         assert_eq!(reason(in_lane(9, 3), &header), Some(DeviceReason::ReadingOfAnotherPass));
         assert_eq!(

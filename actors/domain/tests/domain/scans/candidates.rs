@@ -18,10 +18,10 @@ fn add_clean(port: &mut Port, number: u8, container: &str) -> Stage {
 }
 
 /// Returns a record that has no container number but mentions `CONTAINER` in its text.
-fn mentioning(port: &Port, is_damaged: bool) -> Scan {
-    let mut scan = record(port, 9, BOX);
+fn record_with_mention(port: &Port, is_damaged: bool) -> Scan {
+    let mut scan = record(port, 9, CONTAINER);
     scan.named = placeholder(scan.id, 0);
-    scan.findings = vec![Finding::new(FindingCode::NumberMentioned, "record", BOX)];
+    scan.findings = vec![Finding::new(FindingCode::NumberMentioned, "record", CONTAINER)];
     scan.findings
         .extend(is_damaged.then(|| Finding::new(FindingCode::RecordDamaged, "record", "")));
     scan
@@ -45,131 +45,131 @@ fn assign(port: &mut Port, scan: &Scan, container: &str, weight: i32) {
 }
 
 #[apply(from_v6!)]
-fn similar_numbers_are_stopped_and_the_assignment_frees_the_others(version: Version) {
+fn similar_numbers_are_blocked_until_scan_is_assigned(version: Version) {
     for is_announced_later in [false, true] {
-        let (mut port, similar) = (released(version, BOX), similar());
+        let (mut port, similar) = (port_with_released(version, CONTAINER), similar());
         let misread = record(&port, 9, MISREAD);
         if is_announced_later {
             submit(&mut port, &misread, CONTRABAND);
         }
         add_clean(&mut port, 2, &similar);
-        add_clean(&mut port, 3, SECOND);
+        add_clean(&mut port, 3, OTHER_CONTAINER);
         submit(&mut port, &misread, CONTRABAND);
-        let stages = |port: &Port| [BOX, &similar, SECOND].map(|container| port.stage(container));
+        let stages = |port: &Port| [CONTAINER, &similar, OTHER_CONTAINER].map(|container| port.stage(container));
         assert_eq!(stages(&port), [Stage::UnderReview, Stage::UnderReview, Stage::Released]);
-        port.check();
+        port.assert_consistent();
 
-        assign(&mut port, &misread, BOX, CONTRABAND);
+        assign(&mut port, &misread, CONTAINER, CONTRABAND);
         assert_eq!(stages(&port), [Stage::Held, Stage::Released, Stage::Released]);
         assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn a_mentioned_number_stops_only_for_a_suspicion_or_a_damaged_record(version: Version) {
+fn mention_blocks_container_only_if_record_is_suspicious_or_damaged(version: Version) {
     for (weight, is_damaged, stage) in [
         (CLEAN, false, Stage::Released),
         (CLEAN, true, Stage::UnderReview),
         (CONTRABAND, false, Stage::UnderReview),
     ] {
-        let mut port = released(version, BOX);
-        let scan = mentioning(&port, is_damaged);
+        let mut port = port_with_released(version, CONTAINER);
+        let scan = record_with_mention(&port, is_damaged);
         submit(&mut port, &scan, weight);
-        assert_eq!(port.stage(BOX), stage);
-        let offered = port.ledger.scan_candidates(&port.case(scan.named.as_str()));
-        assert_eq!(offered, [(port.case(BOX).no, id(BOX), Some(0))]);
-        port.check();
+        assert_eq!(port.stage(CONTAINER), stage);
+        let candidates = port.ledger.scan_candidates(&port.case(scan.named.as_str()));
+        assert_eq!(candidates, [(port.case(CONTAINER).no, id(CONTAINER), Some(0))]);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn a_mentioned_number_never_releases_and_a_damaged_record_never_counts(version: Version) {
+fn mention_or_damaged_record_does_not_satisfy_selection(version: Version) {
     for (is_damaged, stage) in [(false, Stage::Released), (true, Stage::Queued)] {
         let mut port = port(version, None);
-        declare(&mut port, BOX, "M");
-        let scan = mentioning(&port, is_damaged);
+        declare(&mut port, CONTAINER, "M");
+        let scan = record_with_mention(&port, is_damaged);
         submit(&mut port, &scan, CLEAN);
-        assert_eq!(settle(&mut port, BOX), Stage::Queued);
-        assign(&mut port, &scan, BOX, CLEAN);
-        assert_eq!(settle(&mut port, BOX), stage);
-        port.check();
+        assert_eq!(settle(&mut port, CONTAINER), Stage::Queued);
+        assign(&mut port, &scan, CONTAINER, CLEAN);
+        assert_eq!(settle(&mut port, CONTAINER), stage);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn a_repaired_record_frees_its_container_without_an_officer(version: Version) {
-    let mut port = released(version, BOX);
-    let damaged = mentioning(&port, true);
+fn repaired_record_unblocks_container_automatically(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
+    let damaged = record_with_mention(&port, true);
     submit(&mut port, &damaged, CLEAN);
     let repaired = Scan {
         revision: Digest([7; 32]),
-        ..record(&port, 9, BOX)
+        ..record(&port, 9, CONTAINER)
     };
     submit(&mut port, &repaired, CLEAN);
     detach(&mut port, &damaged);
-    assert_eq!(port.stage(BOX), Stage::Released);
-    port.check();
+    assert_eq!(port.stage(CONTAINER), Stage::Released);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn rewriting_the_record_with_a_clean_image_frees_no_candidate(version: Version) {
-    let mut port = released(version, BOX);
+fn rewriting_record_with_clean_image_does_not_unblock_candidates(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     let misread = record(&port, 9, MISREAD);
     submit(&mut port, &misread, CONTRABAND);
     let replaced = Scan {
         id: misread.id,
-        ..record(&port, 8, SECOND)
+        ..record(&port, 8, OTHER_CONTAINER)
     };
     submit(&mut port, &replaced, CLEAN);
     detach(&mut port, &misread);
-    assert_eq!(gate(&port, BOX), [Blocker::SuspiciousScan]);
-    port.check();
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::SuspiciousScan]);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn only_the_five_closest_numbers_are_stopped(version: Version) {
     let mut port = port(version, None);
     let fleet = Vec::from_iter((0..6).map(|digit| format!("MSKU12845{digit}0")));
-    for container in fleet.iter().map(String::as_str).chain([BOX]) {
+    for container in fleet.iter().map(String::as_str).chain([CONTAINER]) {
         declare(&mut port, container, container);
     }
     scan(&mut port, 9, MISREAD, CONTRABAND);
-    let is_stopped = |container: &str| gate(&port, container).contains(&Blocker::SuspiciousScan);
-    assert!(is_stopped(BOX));
+    let is_stopped = |container: &str| release_blockers(&port, container).contains(&Blocker::SuspiciousScan);
+    assert!(is_stopped(CONTAINER));
     assert_eq!(fleet.iter().filter(|container| is_stopped(container)).count(), 4);
 }
 
 #[apply(from_v6!)]
-fn a_damaged_record_stops_the_released_container_that_it_names(version: Version) {
-    let mut port = released(version, BOX);
+fn damaged_record_revokes_release(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     let damaged = Scan {
-        named: id(BOX),
-        ..mentioning(&port, true)
+        named: id(CONTAINER),
+        ..record_with_mention(&port, true)
     };
     submit(&mut port, &damaged, CLEAN);
-    assert_eq!(gate(&port, BOX), [Blocker::SuspiciousScan]);
-    port.check();
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::SuspiciousScan]);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn assigning_the_scan_to_none_of_its_candidates_raises_an_alarm(version: Version) {
-    let mut port = released(version, BOX);
-    add_clean(&mut port, 3, SECOND);
+fn assigning_scan_to_non_candidate_raises_alarm(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
+    add_clean(&mut port, 3, OTHER_CONTAINER);
     let misread = record(&port, 9, MISREAD);
     submit(&mut port, &misread, CONTRABAND);
-    assign(&mut port, &misread, SECOND, CONTRABAND);
-    assert!(alarms(&mut port).contains(&format!("alone:{SECOND}")));
+    assign(&mut port, &misread, OTHER_CONTAINER, CONTRABAND);
+    assert!(alarms(&mut port).contains(&format!("alone:{OTHER_CONTAINER}")));
 }
 
 #[apply(from_v6!)]
-fn a_similar_number_that_is_still_at_sea_is_not_stopped(version: Version) {
+fn candidate_still_at_sea_is_not_blocked(version: Version) {
     let mut port = port(version, None);
     let announcement = Announcement {
         ready_at: Some(port.now.plus_millis(7 * 24 * HOUR_MS)),
-        ..build::announcement(id(BOX), "north", cuscar("M", "090111", 12))
+        ..build::announcement(id(CONTAINER), "north", cuscar("M", "090111", 12))
     };
     port.external("tos", ExternalBody::Announce(announcement)).unwrap();
     scan(&mut port, 9, MISREAD, CONTRABAND);
-    assert_eq!(port.case(BOX).scans, []);
+    assert_eq!(port.case(CONTAINER).scans, []);
 }

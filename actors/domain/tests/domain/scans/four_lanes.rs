@@ -13,7 +13,7 @@ use std::ops::{Deref, DerefMut};
 
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::Modality::{Ocr, Radiation, Radiography, Weighbridge};
-use portcullis_domain::evidence::{Noted, ThreatFamily, Weights};
+use portcullis_domain::evidence::{SampleFinding, ThreatFamily, Weights};
 use portcullis_domain::id::{DeviceId, Epoch, LaneId, SampleNo};
 use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::image_review::ImageVerdict::{self, Clear, Suspicious, Unreadable};
@@ -55,13 +55,13 @@ impl Transport {
 #[derive(Debug, Clone, Copy, Default)]
 struct Load {
     /// The image's weight of evidence, if it shows something.
-    object: Option<i32>,
-    has_source: bool,
+    image_weight: Option<i32>,
+    has_radiation_source: bool,
     is_overweight: bool,
     /// The X-ray scanner delivers a defective image.
     is_image_defective: bool,
     /// The sensor that records nothing.
-    lost: Option<Modality>,
+    failed_sensor: Option<Modality>,
 }
 
 struct Site {
@@ -112,13 +112,13 @@ impl Site {
             same_plate: Vec::new(),
             all_write_numbers: false,
         };
-        let (live, by_files): (Vec<_>, Vec<_>) = SENSORS.into_iter().partition(|sensor| transport.is_live(*sensor));
+        let (live, file_based): (Vec<_>, Vec<_>) = SENSORS.into_iter().partition(|sensor| transport.is_live(*sensor));
         for lane in LANES {
             if !live.is_empty() {
                 site.external("admin", ExternalBody::DefineLane(build::lane(lane, TERMINAL, &live)))
                     .unwrap();
             }
-            by_files.iter().for_each(|sensor| site.install(lane, *sensor));
+            file_based.iter().for_each(|sensor| site.install(lane, *sensor));
         }
         for key in LANES.map(ActorKey::Lane).into_iter().chain([Self::scheduler()]) {
             let (expect, node, boot) = (Epoch::NONE, build::NODE, build::BOOT);
@@ -130,14 +130,14 @@ impl Site {
             })
             .unwrap();
         }
-        site.change_policy(|own| {
-            own.required = policy(None).required;
-            own.maximum_ages.clear();
-            own.findings.push(FindingRule {
+        site.change_policy(|site_policy| {
+            site_policy.required = policy(None).required;
+            site_policy.maximum_ages.clear();
+            site_policy.findings.push(FindingRule {
                 code: FindingCode::MassOverDeclared,
                 tier: Tier::Review,
             });
-            own.image_review = Some(ImageReviewPolicy {
+            site_policy.image_review = Some(ImageReviewPolicy {
                 share_ppm: CERTAIN_PPM,
                 ..ImageReviewPolicy::default()
             });
@@ -189,7 +189,7 @@ impl Site {
         });
     }
 
-    fn land(&mut self, container: &str) {
+    fn declare_default_cargo(&mut self, container: &str) {
         self.declare(container, cuscar(container, "090111", 12));
     }
 
@@ -202,8 +202,8 @@ impl Site {
     /// Simulates an interpreter's evidence for a load. Excess mass is detectable only if goods are declared.
     fn evidence(&self, sensor: Modality, load: Load, is_declared: bool) -> Evidence {
         let (weights, code) = match sensor {
-            Radiography => (build::narcotics(load.object.unwrap_or(CLEAN)), None),
-            Radiation if load.has_source => (
+            Radiography => (build::narcotics(load.image_weight.unwrap_or(CLEAN)), None),
+            Radiation if load.has_radiation_source => (
                 Weights::ZERO.with(ThreatFamily::Nuclear, CONTRABAND),
                 Some(FindingCode::GammaAlarm),
             ),
@@ -212,7 +212,7 @@ impl Site {
         };
         let mut evidence = Evidence {
             readings: Some(build::reading(LANE, sensor, self.sent())),
-            findings: Vec::from_iter(code.map(|code| Noted {
+            findings: Vec::from_iter(code.map(|code| SampleFinding {
                 sample: SampleNo(1),
                 finding: Finding::new(code, "load", ""),
             })),
@@ -225,7 +225,7 @@ impl Site {
                 "file"
             };
             let finding = Finding::new(FindingCode::ImageUnusable, field, "it is truncated");
-            evidence.findings.push(Noted {
+            evidence.findings.push(SampleFinding {
                 sample: SampleNo(1),
                 finding,
             });
@@ -292,7 +292,7 @@ impl Site {
                 (sensor == Radiography && load.is_image_defective)
                     .then(|| Finding::new(FindingCode::ScanUnreadable, "file 1", "it is truncated")),
             ),
-            ..record(self, 0, BOX)
+            ..record(self, 0, CONTAINER)
         };
         self.submit(&scan, numbers);
         scan
@@ -407,8 +407,8 @@ impl Site {
     fn drive_with(&mut self, containers: &[&str], load: Load) {
         self.advance(2 * MINUTE_MS);
         let (now, transport) = (self.ledger.now(), self.transport);
-        let sensors = SENSORS.into_iter().filter(|sensor| load.lost != Some(*sensor));
-        let (live, by_files): (Vec<_>, Vec<_>) = sensors.partition(|sensor| transport.is_live(*sensor));
+        let sensors = SENSORS.into_iter().filter(|sensor| load.failed_sensor != Some(*sensor));
+        let (live, file_based): (Vec<_>, Vec<_>) = sensors.partition(|sensor| transport.is_live(*sensor));
         if transport != Transport::Files {
             let equipment = id(containers[0]);
             if self.ledger.open_inspection(&equipment).is_none() {
@@ -438,7 +438,7 @@ impl Site {
                 self.finish_pass(inspection, LANE, evidence).unwrap();
             }
         }
-        for sensor in by_files {
+        for sensor in file_based {
             self.run_actors();
             let has_numbers = sensor == Radiography || self.all_write_numbers;
             self.write(sensor, if has_numbers { containers } else { &[] }, now, load);
@@ -488,7 +488,7 @@ impl Site {
                 )
                 .unwrap();
             }
-            self.settle(container);
+            self.profile_and_select(container);
             let (case, ledger) = (self.case(container), &self.ledger);
             if !ledger.is_ready_to_conclude(&case, self.now) {
                 continue;
@@ -565,8 +565,8 @@ impl Site {
         self.cluster(heartbeat).unwrap();
     }
 
-    fn read(&mut self, verdict: ImageVerdict) {
-        image_review::read(self, verdict);
+    fn review_image(&mut self, verdict: ImageVerdict) {
+        image_review::read_image(self, verdict);
     }
 
     fn instruction(&self, container: &str) -> Option<Instruction> {
@@ -578,7 +578,7 @@ impl Site {
     }
 
     /// Returns the sensors used by the conclusion, in the order of [`SENSORS`].
-    fn weighed(&self, container: &str) -> Vec<Modality> {
+    fn conclusion_sensors(&self, container: &str) -> Vec<Modality> {
         let case = self.case(container);
         let evidence = case.evidence_at(&case.conclusion.as_ref().unwrap().evidence);
         Vec::from_iter(
@@ -590,16 +590,16 @@ impl Site {
 
     /// Returns the container's clearance updates sent to the terminal, without consecutive duplicates.
     fn clearances(&self, container: &str) -> Vec<bool> {
-        let own = self
+        let container_leaves = self
             .leaves
             .iter()
             .filter(|leaf| leaf.event.subjects().equipment == Some(id(container)));
-        let mut told = Vec::from_iter(own.filter_map(|leaf| leaf.event.clearance()));
-        told.dedup();
-        told
+        let mut updates = Vec::from_iter(container_leaves.filter_map(|leaf| leaf.event.clearance()));
+        updates.dedup();
+        updates
     }
 
-    fn officers_cases(&self) -> Vec<String> {
+    fn cases_awaiting_officer(&self) -> Vec<String> {
         let cases = self.open_cases().into_iter();
         let stopped =
             cases.filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held) && !case.awaits_only_analyst());
@@ -608,27 +608,27 @@ impl Site {
 
     /// Asserts that no case and no alarm is left for an officer.
     #[track_caller]
-    fn assert_calm(&mut self) {
-        let mut standing = alarms(self);
+    fn assert_no_officer_work(&mut self) {
+        let mut active_alarms = alarms(self);
         // The shared fixture has this idle scanner at another terminal.
-        standing.retain(|alarm| alarm != "scanner:north-1");
-        assert_eq!((self.officers_cases(), standing), (Vec::new(), Vec::new()));
+        active_alarms.retain(|alarm| alarm != "scanner:north-1");
+        assert_eq!((self.cases_awaiting_officer(), active_alarms), (Vec::new(), Vec::new()));
     }
 }
 
 /// Runs `scenario` on a fresh site for each transport, and checks the logs.
-fn over(transports: &[Transport], story: impl Fn(&mut Site)) {
+fn for_each_transport(transports: &[Transport], scenario: impl Fn(&mut Site)) {
     for &transport in transports {
         eprintln!("{transport:?}");
         let mut site = Site::new(transport);
-        story(&mut site);
-        site.check();
+        scenario(&mut site);
+        site.assert_consistent();
     }
 }
 
-const ALL: &[Transport] = &[Transport::Live, Transport::Files, Transport::Mixed];
+const ALL_TRANSPORTS: &[Transport] = &[Transport::Live, Transport::Files, Transport::Mixed];
 /// For scenarios that a live pass cannot express, because it always covers exactly one correctly identified container.
-const FILES: &[Transport] = &[Transport::Files];
+const FILES_ONLY: &[Transport] = &[Transport::Files];
 
 /// A splitmix64 generator.
 struct Random(u64);

@@ -18,11 +18,11 @@ use portcullis_domain::policy::{CERTAIN_PPM, Policy};
 use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 
 use super::*;
-use crate::selection::port::{Done, NOTE};
+use crate::selection::port::{CommandResult, NOTE};
 
 /// A random draw that selects the image for a second reading.
-const TWICE: u32 = 0;
-const ONCE: u32 = CERTAIN_PPM - 1;
+const READ_TWICE: u32 = 0;
+const READ_ONCE: u32 = CERTAIN_PPM - 1;
 const MARK: ImageMark = ImageMark {
     view: Modality::Radiography,
     left: 10,
@@ -31,7 +31,7 @@ const MARK: ImageMark = ImageMark {
     bottom: 400,
 };
 
-fn every_image() -> ImageReviewPolicy {
+fn review_all_policy() -> ImageReviewPolicy {
     ImageReviewPolicy {
         share_ppm: CERTAIN_PPM,
         second_read_ppm: 100_000,
@@ -39,7 +39,7 @@ fn every_image() -> ImageReviewPolicy {
     }
 }
 
-fn set_section(port: &mut Port, image_review: Option<ImageReviewPolicy>) -> Done {
+fn set_review_policy(port: &mut Port, image_review: Option<ImageReviewPolicy>) -> CommandResult {
     let policy = Arc::new(Policy {
         image_review,
         ..(**port.ledger.policy().unwrap().1).clone()
@@ -53,40 +53,40 @@ fn set_section(port: &mut Port, image_review: Option<ImageReviewPolicy>) -> Done
     )
 }
 
-fn room(version: Version, selection: Option<SelectionPolicy>) -> Port {
+fn port_with_image_review(version: Version, selection: Option<SelectionPolicy>) -> Port {
     let mut port = port(version, selection);
-    set_section(&mut port, Some(every_image())).unwrap();
+    set_review_policy(&mut port, Some(review_all_policy())).unwrap();
     port
 }
 
-fn arrive(port: &mut Port, number: u8, container: &str, weight: i32) -> Stage {
+fn declare_and_scan(port: &mut Port, number: u8, container: &str, weight: i32) -> Stage {
     declare(port, container, "M");
-    port.settle(container);
+    port.profile_and_select(container);
     scan(port, number, container, weight);
     settle(port, container)
 }
 
 /// Creates a port with one compliant container whose image is awaiting review.
-fn waiting(version: Version) -> Port {
-    let mut port = room(version, None);
-    assert_eq!(arrive(&mut port, 1, BOX, CLEAN), Stage::UnderReview);
+fn port_with_unread_image(version: Version) -> Port {
+    let mut port = port_with_image_review(version, None);
+    assert_eq!(declare_and_scan(&mut port, 1, CONTAINER, CLEAN), Stage::UnderReview);
     port
 }
 
-fn ask(port: &mut Port, by: &str, command: ImageReviewCommand) -> Done {
-    port.external(by, ExternalBody::ImageReview(command))
+fn review_command(port: &mut Port, user: &str, command: ImageReviewCommand) -> CommandResult {
+    port.external(user, ExternalBody::ImageReview(command))
 }
 
-pub(super) fn sign_on(port: &mut Port, by: &str) {
-    ask(port, by, ImageReviewCommand::StartDuty { terminals: Vec::new() }).unwrap();
+pub(super) fn sign_on(port: &mut Port, analyst: &str) {
+    review_command(port, analyst, ImageReviewCommand::StartDuty { terminals: Vec::new() }).unwrap();
 }
 
-pub(super) fn sign_off(port: &mut Port, by: &str) {
-    ask(
+pub(super) fn sign_off(port: &mut Port, analyst: &str) {
+    review_command(
         port,
-        by,
+        analyst,
         ImageReviewCommand::EndDuty {
-            analyst: by.parse().unwrap(),
+            analyst: analyst.parse().unwrap(),
         },
     )
     .unwrap();
@@ -100,9 +100,9 @@ pub(super) fn allocate(port: &mut Port) {
     }
 }
 
-pub(super) fn held(port: &Port, by: &str) -> Vec<EntryNo> {
+pub(super) fn allocated_reviews(port: &Port, analyst: &str) -> Vec<EntryNo> {
     port.ledger
-        .duty(&by.parse().unwrap())
+        .duty(&analyst.parse().unwrap())
         .map_or(Vec::new(), |duty| duty.held.clone())
 }
 
@@ -115,22 +115,22 @@ fn report(verdict: ImageVerdict) -> ImageReport {
     }
 }
 
-fn give(port: &mut Port, by: &str, review: EntryNo, verdict: ImageVerdict, lot: u32) -> Done {
-    ask(
+fn submit_verdict(port: &mut Port, analyst: &str, review: EntryNo, verdict: ImageVerdict, draw: u32) -> CommandResult {
+    review_command(
         port,
-        by,
+        analyst,
         ImageReviewCommand::Read {
             review,
             report: report(verdict),
-            lot,
+            lot: draw,
         },
     )
 }
 
-fn arbitrate(port: &mut Port, by: &str, review: EntryNo, verdict: ImageVerdict) -> Done {
-    ask(
+fn arbitrate(port: &mut Port, arbiter: &str, review: EntryNo, verdict: ImageVerdict) -> CommandResult {
+    review_command(
         port,
-        by,
+        arbiter,
         ImageReviewCommand::Arbitrate {
             review,
             report: report(verdict),
@@ -139,52 +139,52 @@ fn arbitrate(port: &mut Port, by: &str, review: EntryNo, verdict: ImageVerdict) 
 }
 
 /// Signs `analyst` on, reviews one image and signs off. Returns the review id.
-fn read_as(port: &mut Port, by: &str, verdict: ImageVerdict, lot: u32) -> EntryNo {
-    sign_on(port, by);
+fn read_as(port: &mut Port, analyst: &str, verdict: ImageVerdict, draw: u32) -> EntryNo {
+    sign_on(port, analyst);
     allocate(port);
-    let review = held(port, by)[0];
-    give(port, by, review, verdict, lot).unwrap();
-    sign_off(port, by);
+    let review = allocated_reviews(port, analyst)[0];
+    submit_verdict(port, analyst, review, verdict, draw).unwrap();
+    sign_off(port, analyst);
     review
 }
 
-pub(super) fn read(port: &mut Port, verdict: ImageVerdict) {
-    read_as(port, "ida", verdict, ONCE);
+pub(super) fn read_image(port: &mut Port, verdict: ImageVerdict) {
+    read_as(port, "ida", verdict, READ_ONCE);
 }
 
 /// Reads whichever image is allocated next.
 pub(super) fn read_next(port: &mut Port, verdict_on: impl Fn(EntryNo) -> ImageVerdict) {
     sign_on(port, "ida");
     allocate(port);
-    let review = held(port, "ida")[0];
-    give(port, "ida", review, verdict_on(review), ONCE).unwrap();
+    let review = allocated_reviews(port, "ida")[0];
+    submit_verdict(port, "ida", review, verdict_on(review), READ_ONCE).unwrap();
     sign_off(port, "ida");
 }
 
-fn release_by(port: &mut Port, by: &str, container: &str, alone: bool) -> Done {
+fn release_by(port: &mut Port, officer: &str, container: &str, is_emergency: bool) -> CommandResult {
     let decide = ExternalBody::Decide {
         inspection: port.case(container).no,
         ruling: Ruling::Release,
         reason: "seen".to_owned(),
         facts: CommandNo(0),
-        alone,
+        alone: is_emergency,
         salt: [7; 16],
     };
-    port.external(by, decide)
+    port.external(officer, decide)
 }
 
-fn close(port: &mut Port, container: &str) -> Done {
+fn close(port: &mut Port, container: &str) -> CommandResult {
     let (inspection, reason) = (port.case(container).no, "gone".to_owned());
     port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
 }
 
 /// Places a police hold, or has two people lift it.
-fn police(port: &mut Port, container: &str, holds: bool) -> Done {
+fn set_police_hold(port: &mut Port, container: &str, on_hold: bool) -> CommandResult {
     let key = StopKey {
         target: StopTarget::Container(id(container)),
         agency: Agency::Police,
     };
-    if holds {
+    if on_hold {
         return port.external("eva", ExternalBody::Visit(VisitCommand::PlaceStop { key, note: NOTE }));
     }
     let lift = ExternalBody::Visit(VisitCommand::LiftStop {
@@ -196,14 +196,14 @@ fn police(port: &mut Port, container: &str, holds: bool) -> Done {
 }
 
 fn reassign(port: &mut Port, scan: &Scan, from: &str, to: &str) {
-    let (inspection, right) = (port.case(from).no, port.case(to).no);
+    let (inspection, target) = (port.case(from).no, port.case(to).no);
     // A node stores a separate copy of the original files for each inspection.
     let mut moved = scan.clone();
     moved
         .files
         .iter_mut()
-        .for_each(|file| file.stored = Some(Digest::of(&to_bytes(&right))));
-    record_with(port, right, to, &moved, CLEAN);
+        .for_each(|file| file.stored = Some(Digest::of(&to_bytes(&target))));
+    record_with(port, target, to, &moved, CLEAN);
     command(
         port,
         ScanCommand::Detach {
@@ -218,94 +218,108 @@ fn may_leave(port: &Port, container: &str) -> bool {
     port.ledger.may_leave(&port.case(container))
 }
 
-fn grounds(port: &Port, container: &str) -> Vec<ReviewGround> {
-    Vec::from_iter(port.case(container).image_reviews.iter().map(|one| one.task.ground))
+fn review_grounds(port: &Port, container: &str) -> Vec<ReviewGround> {
+    Vec::from_iter(
+        port.case(container)
+            .image_reviews
+            .iter()
+            .map(|review| review.task.ground),
+    )
 }
 
 #[apply(from_v5!)]
-fn commands_and_events_keep_their_bytes(version: Version) {
-    let mut port = waiting(version);
+fn command_and_event_encodings_are_stable(version: Version) {
+    let mut port = port_with_unread_image(version);
     let first = port.commands.len();
-    let review = read_as(&mut port, "ida", Suspicious, TWICE);
-    read_as(&mut port, "jan", Clear, ONCE);
+    let review = read_as(&mut port, "ida", Suspicious, READ_TWICE);
+    read_as(&mut port, "jan", Clear, READ_ONCE);
     arbitrate(&mut port, "sam", review, Clear).unwrap();
-    let is_own = |leaf: &&Leaf| {
+    let is_review_leaf = |leaf: &&Leaf| {
         (180..=185).contains(&to_bytes(&leaf.event)[0])
-            || leaf.event.policy().is_some_and(|one| one.image_review.is_some())
+            || leaf.event.policy().is_some_and(|item| item.image_review.is_some())
     };
-    let leaves = (0..).zip(port.leaves.iter().filter(is_own));
-    let leaves = Vec::from_iter(leaves.map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())));
+    let leaves = (0..).zip(port.leaves.iter().filter(is_review_leaf));
+    let leaves = Vec::from_iter(leaves.map(|(index, leaf)| (format!("{}-{index}", leaf.event.kind()), leaf.clone())));
     port.compare_golden(Version::V5, "image-review-leaves.hex", &leaves);
     leaves
         .iter()
-        .for_each(|(name, leaf)| damage::<Leaf>(name, &leaf.bytes()));
+        .for_each(|(name, leaf)| assert_strict_decoding::<Leaf>(name, &leaf.bytes()));
     let commands = Vec::from_iter(
         (0..)
             .zip(&port.commands[first..])
-            .map(|(at, one)| (format!("command-{at}"), one.clone())),
+            .map(|(index, item)| (format!("command-{index}"), item.clone())),
     );
-    assert!(commands.iter().all(|(_, one)| one.body.needs() == Version::V5));
+    assert!(
+        commands
+            .iter()
+            .all(|(_, item)| item.body.required_version() == Version::V5)
+    );
     port.compare_golden(Version::V5, "image-review-commands.hex", &commands);
 }
 
 #[apply(from_v5!)]
 fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
-    let section = ImageReviewPolicy {
+    let review_policy = ImageReviewPolicy {
         rules: vec!["from-CO".parse().unwrap()],
         ..ImageReviewPolicy::default()
     };
     let mut by_rule = port(version, None);
     assert_eq!(
-        set_section(&mut by_rule, Some(section.clone())),
+        set_review_policy(&mut by_rule, Some(review_policy.clone())),
         Err(RefusalReason::InvalidArgument)
     );
     by_rule.add_rule("CO", Channel::Scan).unwrap();
-    set_section(&mut by_rule, Some(section)).unwrap();
-    for (number, container, country, stage) in [(1, BOX, "CO", Stage::UnderReview), (2, SECOND, "NO", Stage::Released)]
-    {
+    set_review_policy(&mut by_rule, Some(review_policy)).unwrap();
+    for (number, container, country, stage) in [
+        (1, CONTAINER, "CO", Stage::UnderReview),
+        (2, OTHER_CONTAINER, "NO", Stage::Released),
+    ] {
         by_rule.announce_only(container, country);
         scan(&mut by_rule, number, container, CLEAN);
         assert_eq!(settle(&mut by_rule, container), stage);
     }
-    assert!(matches!(grounds(&by_rule, BOX)[..], [ReviewGround::Rule(_)]));
-    by_rule.check();
+    assert!(matches!(
+        review_grounds(&by_rule, CONTAINER)[..],
+        [ReviewGround::Rule(_)]
+    ));
+    by_rule.assert_consistent();
 
-    let mut by_score = released(version, SECOND);
-    let usual = by_score.case(SECOND).scans[0]
+    let mut by_score = port_with_released(version, OTHER_CONTAINER);
+    let baseline_score = by_score.case(OTHER_CONTAINER).scans[0]
         .verdict
         .scores
         .0
         .into_iter()
         .max()
         .unwrap();
-    set_section(
+    set_review_policy(
         &mut by_score,
         Some(ImageReviewPolicy {
-            score_from: Some(usual + 1),
+            score_from: Some(baseline_score + 1),
             ..ImageReviewPolicy::default()
         }),
     )
     .unwrap();
-    assert_eq!(arrive(&mut by_score, 2, BOX, CLEAN), Stage::Released);
-    scan(&mut by_score, 3, BOX, CONTRABAND);
-    assert_eq!(grounds(&by_score, BOX), [ReviewGround::Score]);
+    assert_eq!(declare_and_scan(&mut by_score, 2, CONTAINER, CLEAN), Stage::Released);
+    scan(&mut by_score, 3, CONTAINER, CONTRABAND);
+    assert_eq!(review_grounds(&by_score, CONTAINER), [ReviewGround::Score]);
 
-    let mut by_lot = port(version, None);
-    set_section(
-        &mut by_lot,
+    let mut at_random = port(version, None);
+    set_review_policy(
+        &mut at_random,
         Some(ImageReviewPolicy {
             share_ppm: 250_000,
-            ..every_image()
+            ..review_all_policy()
         }),
     )
     .unwrap();
     for number in 0..200 {
         let container = format!("TSTU{number:07}");
-        declare(&mut by_lot, &container, "M");
-        scan(&mut by_lot, number, &container, CLEAN);
-        settle(&mut by_lot, &container);
+        declare(&mut at_random, &container, "M");
+        scan(&mut at_random, number, &container, CLEAN);
+        settle(&mut at_random, &container);
     }
-    let drawn = by_lot.ledger.review_backlog().first;
+    let drawn = at_random.ledger.review_backlog().first;
     assert!(
         (32..=68).contains(&drawn),
         "{drawn} of 200; later log entries must not repeat the draw"
@@ -313,19 +327,19 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
 }
 
 #[apply(from_v5!)]
-fn only_customs_read_an_analysts_verdict_in_the_headline(version: Version) {
+fn headline_shows_analyst_verdict_only_to_customs(version: Version) {
     use portcullis_domain::explanation::{Control, Reader, headline};
     let controls = |port: &mut Port| {
-        [Reader::Customs, Reader::Public].map(|reader| headline(&port.case(BOX), None, reader).control)
+        [Reader::Customs, Reader::Public].map(|reader| headline(&port.case(CONTAINER), None, reader).control)
     };
     for (verdict, control) in [
         (ImageVerdict::Suspicious, Control::ReadSuspicious),
         (ImageVerdict::Unreadable, Control::ReadUnreadable),
     ] {
-        let mut port = waiting(version);
+        let mut port = port_with_unread_image(version);
         assert_eq!(controls(&mut port), [Some(Control::AwaitsReading), None]);
-        read(&mut port, verdict);
+        read_image(&mut port, verdict);
         assert_eq!(controls(&mut port), [Some(control), None]);
-        assert_eq!(headline(&port.case(BOX), None, Reader::Customs).cause, None);
+        assert_eq!(headline(&port.case(CONTAINER), None, Reader::Customs).cause, None);
     }
 }

@@ -13,11 +13,11 @@ use portcullis_domain::version::Rule;
 use portcullis_driver::{LedgerDriver, from_v6};
 
 use super::*;
-use crate::selection::port::{Done, PASSIVE};
+use crate::selection::port::{CommandResult, PASSIVE_LANE};
 
 /// The lane created automatically when `north-1` is registered without one.
-const OWN: LaneId = LaneId(9001);
-const GATE: LaneId = LaneId(30);
+const AUTO_LANE: LaneId = LaneId(9001);
+const GATE_LANE: LaneId = LaneId(30);
 const MINUTE_MS: u64 = 60_000;
 
 fn spec(name: &str, terminal: &str) -> ScannerSpec {
@@ -29,7 +29,7 @@ fn spec(name: &str, terminal: &str) -> ScannerSpec {
     }
 }
 
-fn install(port: &mut Port, spec: ScannerSpec, lane: Option<LaneId>, sensors: &[Modality]) -> Done {
+fn install(port: &mut Port, spec: ScannerSpec, lane: Option<LaneId>, sensors: &[Modality]) -> CommandResult {
     let sensors = sensors.to_vec();
     port.external(
         "ana",
@@ -55,7 +55,7 @@ fn rollout(port: &mut Port, command: RolloutCommand) {
     port.external("ana", ExternalBody::Rollout(command)).unwrap();
 }
 
-pub(super) fn observe(port: &mut Port, lane: LaneId) {
+pub(super) fn set_observe_only(port: &mut Port, lane: LaneId) {
     let (observe_only, reason) = (true, "trial".to_owned());
     rollout(
         port,
@@ -67,7 +67,7 @@ pub(super) fn observe(port: &mut Port, lane: LaneId) {
     );
 }
 
-fn switch(port: &mut Port, lane: LaneId, open: bool) {
+fn set_lane_open(port: &mut Port, lane: LaneId, open: bool) {
     let reason = "maintenance".to_owned();
     port.external("ana", ExternalBody::SwitchLane { lane, open, reason })
         .unwrap();
@@ -88,7 +88,7 @@ fn active_policy(port: &Port) -> Policy {
 }
 
 /// Declares a container and selects it, so that it waits for a scan.
-fn expect(port: &mut Port, container: &str) {
+fn queue_for_scan(port: &mut Port, container: &str) {
     declare(port, container, container);
     assert_eq!(settle(port, container), Stage::Queued);
 }
@@ -143,84 +143,90 @@ fn assess(port: &mut Port, run: EntryNo, container: &str, weight: i32) {
 }
 
 #[apply(from_v6!)]
-fn a_scanner_without_a_lane_gets_its_own_which_follows_it_and_goes_with_it(version: Version) {
+fn automatic_lane_is_created_moved_and_removed_with_its_scanner(version: Version) {
     let mut port = port(version, None);
-    let own = |port: &Port| {
+    let auto_lane = |port: &Port| {
         port.ledger
-            .lane(OWN)
+            .lane(AUTO_LANE)
             .map(|lane| (lane.spec.terminal.to_string(), lane.spec.scheduled))
     };
-    assert_eq!(scanner(&port, "north-1").lane(), Some(OWN));
-    assert_eq!(own(&port), Some(("north".to_owned(), false)));
+    assert_eq!(scanner(&port, "north-1").lane(), Some(AUTO_LANE));
+    assert_eq!(auto_lane(&port), Some(("north".to_owned(), false)));
 
-    observe(&mut port, OWN);
+    set_observe_only(&mut port, AUTO_LANE);
     command(&mut port, ScanCommand::Define(spec("north-1", "south")));
-    assert_eq!(own(&port), Some(("south".to_owned(), false)));
-    assert!(port.ledger.is_observe_only(OWN));
+    assert_eq!(auto_lane(&port), Some(("south".to_owned(), false)));
+    assert!(port.ledger.is_observe_only(AUTO_LANE));
 
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
-    assert_eq!(own(&port), None);
-    port.check();
+    assert_eq!(auto_lane(&port), None);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn scanners_share_a_lane_and_keep_their_lane_and_kind_unless_these_are_given(version: Version) {
+fn scanners_can_share_a_lane_and_reinstall_preserves_omitted_settings(version: Version) {
     let mut port = port(version, None);
     let (first_leaf, first_command) = (port.leaves.len(), port.commands.len());
     install(
         &mut port,
         spec("north-1", "north"),
-        Some(GATE),
+        Some(GATE_LANE),
         &[Modality::Radiography],
     )
     .unwrap();
-    install(&mut port, spec("portal", "north"), Some(GATE), &[Modality::Radiation]).unwrap();
+    install(
+        &mut port,
+        spec("portal", "north"),
+        Some(GATE_LANE),
+        &[Modality::Radiation],
+    )
+    .unwrap();
     assert_eq!(
-        (port.ledger.scanners_of(GATE).count(), port.ledger.lane(OWN)),
+        (port.ledger.scanners_of(GATE_LANE).count(), port.ledger.lane(AUTO_LANE)),
         (2, None)
     );
 
     let entries = port.leaves.len();
-    install(&mut port, spec("portal", "north"), Some(GATE), &[]).unwrap();
+    install(&mut port, spec("portal", "north"), Some(GATE_LANE), &[]).unwrap();
     install(&mut port, spec("portal", "north"), None, &[Modality::Radiation; 2]).unwrap();
     command(&mut port, ScanCommand::Define(spec("portal", "north")));
     assert_eq!(port.leaves.len(), entries, "nothing has changed");
     assert_eq!(scanner(&port, "portal").sensors(), [Modality::Radiation]);
 
     heartbeat(&mut port, true);
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(port.case(BOX).scans[0].scan.origin.lane(), Some(GATE));
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(port.case(CONTAINER).scans[0].scan.origin.lane(), Some(GATE_LANE));
     let leaves = port.leaves[first_leaf..].iter().enumerate();
-    let leaves = Vec::from_iter(leaves.map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())));
+    let leaves = Vec::from_iter(leaves.map(|(index, leaf)| (format!("{}-{index}", leaf.event.kind()), leaf.clone())));
     port.compare_golden(Version::V6, "scanner-lane-leaves.hex", &leaves);
     let commands = port.commands[first_command..]
         .iter()
-        .filter(|one| one.body.needs() == Version::V6);
+        .filter(|applied| applied.body.required_version() == Version::V6);
     let commands = Vec::from_iter(
         commands
             .enumerate()
-            .map(|(at, one)| (format!("command-{at}"), one.clone())),
+            .map(|(index, applied)| (format!("command-{index}"), applied.clone())),
     );
     port.compare_golden(Version::V6, "scanner-lane-commands.hex", &commands);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_scanner_is_never_left_without_its_lane_or_at_another_terminal(version: Version) {
+fn scanner_must_have_a_lane_at_its_own_terminal(version: Version) {
     let mut port = port(version, None);
-    install(&mut port, spec("portal", "north"), Some(OWN), &[]).unwrap();
-    switch(&mut port, OWN, false);
+    install(&mut port, spec("portal", "north"), Some(AUTO_LANE), &[]).unwrap();
+    set_lane_open(&mut port, AUTO_LANE, false);
     let moved = LaneSpec {
         terminal: "south".parse().unwrap(),
-        ..port.ledger.lane(OWN).unwrap().spec.clone()
+        ..port.ledger.lane(AUTO_LANE).unwrap().spec.clone()
     };
     let entries = port.leaves.len();
     let refused = [
-        install(&mut port, spec("south-1", "south"), Some(OWN), &[]),
+        install(&mut port, spec("south-1", "south"), Some(AUTO_LANE), &[]),
         install(&mut port, spec("scale", "north"), None, &[Modality::Nqr]),
         port.external("ana", ExternalBody::Scan(ScanCommand::Define(spec("portal", "south")))),
         port.external("ana", ExternalBody::DefineLane(moved)),
-        port.external("ana", ExternalBody::RemoveLane { lane: OWN }),
+        port.external("ana", ExternalBody::RemoveLane { lane: AUTO_LANE }),
     ];
     assert_eq!(refused.map(Result::unwrap_err), [RefusalReason::InvalidArgument; 5]);
     assert_eq!(port.leaves.len(), entries);
@@ -228,26 +234,32 @@ fn a_scanner_is_never_left_without_its_lane_or_at_another_terminal(version: Vers
 
 #[test]
 fn the_upgrade_gives_every_scanner_a_lane_and_changes_no_case() {
-    let mut port = released(Version::V5, BOX);
+    let mut port = port_with_released(Version::V5, CONTAINER);
     command(&mut port, ScanCommand::Define(spec("south-1", "south")));
-    scan(&mut port, 2, SECOND, CLEAN);
-    let too_early = install(&mut port, spec("north-1", "north"), Some(GATE), &[]);
+    scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
+    let too_early = install(&mut port, spec("north-1", "north"), Some(GATE_LANE), &[]);
     assert_eq!(too_early, Err(RefusalReason::VersionNotActive));
-    let before = [BOX, SECOND].map(|container| port.case(container));
+    let before = [CONTAINER, OTHER_CONTAINER].map(|container| port.case(container));
 
     port.cluster(ClusterCommand::ActivateVersion { version: 6 }).unwrap();
     let installed = ["north-1", "south-1"].map(|name| {
         let scanner = scanner(&port, name);
         (scanner.lane().unwrap(), scanner.declared_sensors().to_vec())
     });
-    assert_eq!(installed, [(OWN, vec![Modality::Radiography]), (LaneId(9002), vec![])]);
-    assert_eq!([BOX, SECOND].map(|container| port.case(container)), before);
+    assert_eq!(
+        installed,
+        [(AUTO_LANE, vec![Modality::Radiography]), (LaneId(9002), vec![])]
+    );
+    assert_eq!(
+        [CONTAINER, OTHER_CONTAINER].map(|container| port.case(container)),
+        before
+    );
 
     // A scan from before the upgrade is attributed to the scanner's new lane.
-    observe(&mut port, OWN);
-    declare(&mut port, SECOND, "N");
-    assert_eq!(settle(&mut port, SECOND), Stage::Observed);
-    port.check();
+    set_observe_only(&mut port, AUTO_LANE);
+    declare(&mut port, OTHER_CONTAINER, "N");
+    assert_eq!(settle(&mut port, OTHER_CONTAINER), Stage::Observed);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
@@ -262,164 +274,168 @@ fn a_port_with_only_scanners_accepts_its_policy_and_the_containers_of_other_term
     };
     let no = driver.announce(announcement).unwrap();
     let findings = &driver.inspection(no).findings;
-    assert!(findings.iter().all(|one| one.code != FindingCode::TerminalUnknown));
+    assert!(
+        findings
+            .iter()
+            .all(|finding| finding.code != FindingCode::TerminalUnknown)
+    );
 }
 
 #[apply(from_v5!)]
-fn observing_other_lanes_does_not_switch_off_an_installed_scanner(version: Version) {
+fn scanner_keeps_enforcing_when_other_lanes_are_observe_only(version: Version) {
     let mut port = port(version, None);
-    observe(&mut port, PASSIVE);
-    observe(&mut port, SCANNING);
-    declare(&mut port, BOX, "M");
-    scan(&mut port, 1, BOX, CLEAN);
-    let expected = match port.ledger.holds(Rule::ScannersBelongToLanes) {
+    set_observe_only(&mut port, PASSIVE_LANE);
+    set_observe_only(&mut port, SCANNING_LANE);
+    declare(&mut port, CONTAINER, "M");
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    let expected = match port.ledger.is_rule_active(Rule::ScannersBelongToLanes) {
         true => Stage::Released,
         false => Stage::Observed,
     };
-    assert_eq!(settle(&mut port, BOX), expected);
-    port.check();
+    assert_eq!(settle(&mut port, CONTAINER), expected);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn a_container_is_observed_only_if_every_lane_that_scanned_it_is_observe_only(version: Version) {
     let mut port = port(version, None);
-    install(&mut port, spec("enforcing", "north"), Some(GATE), &[]).unwrap();
-    observe(&mut port, OWN);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(settle(&mut port, BOX), Stage::Observed);
+    install(&mut port, spec("enforcing", "north"), Some(GATE_LANE), &[]).unwrap();
+    set_observe_only(&mut port, AUTO_LANE);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Observed);
 
-    expect(&mut port, SECOND);
-    scan_by(&mut port, "enforcing", 2, SECOND);
-    scan(&mut port, 3, SECOND, CLEAN);
-    assert_eq!(settle(&mut port, SECOND), Stage::Released);
-    port.check();
+    queue_for_scan(&mut port, OTHER_CONTAINER);
+    scan_by(&mut port, "enforcing", 2, OTHER_CONTAINER);
+    scan(&mut port, 3, OTHER_CONTAINER, CLEAN);
+    assert_eq!(settle(&mut port, OTHER_CONTAINER), Stage::Released);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn a_pass_on_an_observe_only_lane_does_not_undo_a_scan_on_an_enforcing_one(version: Version) {
     let mut port = port(version, None);
     port.adopt(policy(None));
-    observe(&mut port, SCANNING);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
-    port.check();
+    set_observe_only(&mut port, SCANNING_LANE);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Released));
+    port.assert_consistent();
 }
 
 /// Starts a pass on the enforcing lane, and aborts it.
 fn abort_pass(port: &mut Port, container: &str) {
     let inspection = port.case(container).no;
-    port.start_pass(inspection, SCANNING).unwrap();
+    port.start_pass(inspection, SCANNING_LANE).unwrap();
     let cause = AbortCause::DeviceLost;
-    port.actor(ActorKey::Lane(SCANNING), ActorBody::Abort { inspection, cause })
+    port.actor(ActorKey::Lane(SCANNING_LANE), ActorBody::Abort { inspection, cause })
         .unwrap();
 }
 
 #[apply(from_v6!)]
 fn an_aborted_pass_on_an_enforcing_lane_does_not_fail_the_audit_of_an_observed_scan(version: Version) {
     let mut port = port(version, None);
-    observe(&mut port, OWN);
-    expect(&mut port, BOX);
-    abort_pass(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(settle(&mut port, BOX), Stage::Observed);
-    port.check();
+    set_observe_only(&mut port, AUTO_LANE);
+    queue_for_scan(&mut port, CONTAINER);
+    abort_pass(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Observed);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_scan_that_does_not_count_makes_no_container_observed(version: Version) {
+fn stale_scan_does_not_mark_container_observed(version: Version) {
     let mut port = port(version, None);
-    observe(&mut port, OWN);
-    expect(&mut port, BOX);
-    let mut old = record(&port, 1, BOX);
+    set_observe_only(&mut port, AUTO_LANE);
+    queue_for_scan(&mut port, CONTAINER);
+    let mut old = record(&port, 1, CONTAINER);
     old.captured_at.0 -= 48 * HOUR_MS;
     submit(&mut port, &old, CLEAN);
     for _ in 0..active_policy(&port).passes_max {
-        abort_pass(&mut port, BOX);
+        abort_pass(&mut port, CONTAINER);
     }
-    let no = port.case(BOX).no;
+    let no = port.case(CONTAINER).no;
     port.conclude(no).unwrap();
-    assert_eq!(port.stage(BOX), Stage::Held);
-    port.check();
+    assert_eq!(port.stage(CONTAINER), Stage::Held);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_canary_leaves_a_container_that_shares_its_image_to_the_active_policy(version: Version) {
+fn canary_skips_containers_that_share_an_image(version: Version) {
     let mut port = port(version, None);
     start_canary(&mut port, &[]);
-    expect(&mut port, BOX);
+    queue_for_scan(&mut port, CONTAINER);
     let shared = Scan {
         containers: 2,
-        ..record(&port, 1, BOX)
+        ..record(&port, 1, CONTAINER)
     };
     submit(&mut port, &shared, CLEAN);
-    assert!(!port.ledger.awaits_assessment(&port.case(BOX)));
-    assert_eq!(settle(&mut port, BOX), Stage::Released);
+    assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
 }
 
 #[apply(from_v6!)]
 fn a_suspicious_scan_stops_its_container_on_an_observe_only_lane_too(version: Version) {
     let mut port = port(version, None);
-    observe(&mut port, OWN);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CONTRABAND);
-    assert_eq!(settle(&mut port, BOX), Stage::Held);
-    port.check();
+    set_observe_only(&mut port, AUTO_LANE);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CONTRABAND);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Held);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn moving_a_scanner_to_an_observe_only_lane_raises_an_alarm_and_leaves_its_earlier_scans_binding(version: Version) {
+fn moving_scanner_to_observe_only_lane_raises_alarm_and_is_not_retroactive(version: Version) {
     let mut port = port(version, None);
-    observe(&mut port, SCANNING);
-    let first = record(&port, 1, BOX);
+    set_observe_only(&mut port, SCANNING_LANE);
+    let first = record(&port, 1, CONTAINER);
     submit(&mut port, &first, CLEAN);
     assert_eq!(alarms(&mut port), [""; 0]);
-    install(&mut port, spec("north-1", "north"), Some(SCANNING), &[]).unwrap();
-    assert_eq!(alarms(&mut port), [format!("observe:{}", SCANNING.0)]);
+    install(&mut port, spec("north-1", "north"), Some(SCANNING_LANE), &[]).unwrap();
+    assert_eq!(alarms(&mut port), [format!("observe:{}", SCANNING_LANE.0)]);
 
     let revision = Digest([9; 32]);
     submit(&mut port, &Scan { revision, ..first }, CLEAN);
-    declare(&mut port, BOX, "M");
-    assert_eq!(settle(&mut port, BOX), Stage::Released);
-    port.check();
+    declare(&mut port, CONTAINER, "M");
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn the_first_container_waits_for_a_declared_portal_that_has_not_delivered_yet(version: Version) {
     for (declared, waits) in [(&[][..], false), (&[Modality::Radiation], true)] {
         let mut port = port(version, None);
-        for lane in [PASSIVE, SCANNING] {
-            switch(&mut port, lane, false);
+        for lane in [PASSIVE_LANE, SCANNING_LANE] {
+            set_lane_open(&mut port, lane, false);
             port.external("ana", ExternalBody::RemoveLane { lane }).unwrap();
         }
         port.adopt(policy(None));
-        install(&mut port, spec("portal", "north"), Some(OWN), declared).unwrap();
-        expect(&mut port, BOX);
-        scan(&mut port, 1, BOX, CLEAN);
+        install(&mut port, spec("portal", "north"), Some(AUTO_LANE), declared).unwrap();
+        queue_for_scan(&mut port, CONTAINER);
+        scan(&mut port, 1, CONTAINER, CLEAN);
         let expected = if waits { Stage::Queued } else { Stage::UnderReview };
-        assert_eq!(settle(&mut port, BOX), expected);
-        port.check();
+        assert_eq!(settle(&mut port, CONTAINER), expected);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn a_closed_lane_still_records_scans_and_raises_no_alarm_until_it_has_been_open_for_its_quiet_limit(version: Version) {
+fn closed_lane_records_scans_and_idle_timeout_restarts_on_reopening(version: Version) {
     let mut port = port(version, None);
-    switch(&mut port, OWN, false);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CONTRABAND);
-    assert_eq!(settle(&mut port, BOX), Stage::Held);
+    set_lane_open(&mut port, AUTO_LANE, false);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CONTRABAND);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Held);
     port.wait(9 * HOUR_MS);
     assert_eq!((state(&port), alarms(&mut port)), (ScannerState::Closed, vec![]));
 
-    switch(&mut port, OWN, true);
+    set_lane_open(&mut port, AUTO_LANE, true);
     port.wait(HOUR_MS);
     assert_eq!((state(&port), alarms(&mut port)), (ScannerState::Ok, vec![]));
     port.wait(2 * HOUR_MS);
     assert_eq!(state(&port), ScannerState::Quiet);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
@@ -443,11 +459,11 @@ fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_
     heartbeat(&mut port, false);
     assert_eq!(state(&port), ScannerState::FolderUnreadable);
     assert_eq!(alarms(&mut port), ["scanner:north-1"]);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_scanners_drift_chart_names_its_lane_and_outlasts_changes_to_other_lanes(version: Version) {
+fn scanner_drift_chart_records_its_lane_and_survives_changes_to_other_lanes(version: Version) {
     let mut port = port(version, None);
     let reference = WeightReference {
         modality: Modality::Radiography,
@@ -470,74 +486,74 @@ fn a_scanners_drift_chart_names_its_lane_and_outlasts_changes_to_other_lanes(ver
         watch,
         ..active_policy(&port)
     });
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    settle(&mut port, BOX);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    settle(&mut port, CONTAINER);
     let key = ChartKey::Device("north-1".parse().unwrap());
     let chart_lane = |port: &Port| port.ledger.charts().get(&key).map(|chart| chart.lane);
 
-    install(&mut port, spec("portal", "north"), Some(GATE), &[]).unwrap();
-    assert_eq!(chart_lane(&port), Some(Some(OWN)));
+    install(&mut port, spec("portal", "north"), Some(GATE_LANE), &[]).unwrap();
+    assert_eq!(chart_lane(&port), Some(Some(AUTO_LANE)));
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
     assert_eq!(chart_lane(&port), None);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_canary_decides_about_the_scans_of_its_lanes(version: Version) {
-    for (lanes, is_taken) in [(&[][..], true), (&[OWN], true), (&[SCANNING], false)] {
+fn canary_applies_only_to_scans_on_its_lanes(version: Version) {
+    for (lanes, is_in_canary) in [(&[][..], true), (&[AUTO_LANE], true), (&[SCANNING_LANE], false)] {
         let mut port = port(version, None);
         let run = start_canary(&mut port, lanes);
-        expect(&mut port, BOX);
-        assert!(!port.ledger.awaits_assessment(&port.case(BOX)));
-        scan(&mut port, 1, BOX, CLEAN);
-        assert_eq!(port.ledger.awaits_assessment(&port.case(BOX)), is_taken);
-        if is_taken {
-            assess(&mut port, run, BOX, CONTRABAND);
+        queue_for_scan(&mut port, CONTAINER);
+        assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
+        scan(&mut port, 1, CONTAINER, CLEAN);
+        assert_eq!(port.ledger.awaits_assessment(&port.case(CONTAINER)), is_in_canary);
+        if is_in_canary {
+            assess(&mut port, run, CONTAINER, CONTRABAND);
         }
-        let (policy, _) = port.ledger.deciding_policy(&port.case(BOX)).unwrap();
-        let no = port.case(BOX).no;
+        let (policy, _) = port.ledger.deciding_policy(&port.case(CONTAINER)).unwrap();
+        let no = port.case(CONTAINER).no;
         port.conclude_under(no, policy).unwrap();
         let compared = port.ledger.rollout().running().unwrap().tally.containers();
-        let expected = if is_taken {
+        let expected = if is_in_canary {
             (Stage::Held, 1)
         } else {
             (Stage::Released, 0)
         };
-        assert_eq!((port.stage(BOX), compared), expected);
-        port.check();
+        assert_eq!((port.stage(CONTAINER), compared), expected);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn a_canarys_assessment_of_one_scan_does_not_stand_for_a_later_one(version: Version) {
+fn new_scan_needs_new_canary_assessment(version: Version) {
     let mut port = port(version, None);
     let run = start_canary(&mut port, &[]);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    assess(&mut port, run, BOX, CLEAN - 1);
-    assert!(!port.ledger.awaits_assessment(&port.case(BOX)));
-    scan(&mut port, 2, BOX, CLEAN);
-    assert!(port.ledger.awaits_assessment(&port.case(BOX)));
-    port.check();
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assess(&mut port, run, CONTAINER, CLEAN - 1);
+    assert!(!port.ledger.awaits_assessment(&port.case(CONTAINER)));
+    scan(&mut port, 2, CONTAINER, CLEAN);
+    assert!(port.ledger.awaits_assessment(&port.case(CONTAINER)));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_candidates_further_algorithm_joins_the_evidence_of_a_scan_beside_the_manifest(version: Version) {
+fn candidate_algorithm_evidence_is_added_to_scan_and_manifest_evidence(version: Version) {
     let mut port = port(version, None);
-    expect(&mut port, BOX);
-    scan(&mut port, 1, BOX, CLEAN);
-    let before_conclusion = port.case(BOX);
-    settle(&mut port, BOX);
+    queue_for_scan(&mut port, CONTAINER);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    let before_conclusion = port.case(CONTAINER);
+    settle(&mut port, CONTAINER);
     let algorithm = Modality::Custom("vendor".parse().unwrap());
-    for case in [before_conclusion, port.case(BOX)] {
+    for case in [before_conclusion, port.case(CONTAINER)] {
         let scored = Evidence {
             modality: algorithm,
             ..case.scan_evidence(&case.scans[0])[0].clone()
         };
-        let judged = case.with_evidence(&[scored], EntryNo(0), port.ledger.now());
-        let weighed = judged.evidence_at(&judged.evidence_set());
-        let weighed = Vec::from_iter(weighed.into_iter().map(|one| one.modality));
-        assert_eq!(weighed, [Modality::Manifest, Modality::Radiography, algorithm]);
+        let rescored = case.with_evidence(&[scored], EntryNo(0), port.ledger.now());
+        let sources = rescored.evidence_at(&rescored.evidence_set());
+        let sources = Vec::from_iter(sources.into_iter().map(|evidence| evidence.modality));
+        assert_eq!(sources, [Modality::Manifest, Modality::Radiography, algorithm]);
     }
 }

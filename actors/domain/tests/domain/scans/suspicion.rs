@@ -6,7 +6,7 @@ use portcullis_domain::id::ClusterId;
 
 use super::*;
 
-fn selective(version: Version) -> Port {
+fn port_without_scan_budget(version: Version) -> Port {
     port(version, Some(SelectionPolicy::with_budget(0)))
 }
 
@@ -41,46 +41,46 @@ fn rewrite(port: &mut Port, image: u8, container: &str) {
 fn the_next_visit_inherits_the_suspicion_of_a_closed_one(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::UnderReview), (CONTRABAND, Stage::Held)] {
         for announced in [false, true] {
-            let mut port = selective(version);
+            let mut port = port_without_scan_budget(version);
             if announced {
-                declare(&mut port, BOX, "M");
-                settle(&mut port, BOX);
+                declare(&mut port, CONTAINER, "M");
+                settle(&mut port, CONTAINER);
             }
-            let flagged = with_alarm(record(&port, 1, BOX));
+            let flagged = with_alarm(record(&port, 1, CONTAINER));
             submit(&mut port, &flagged, weight);
-            let (inspection, reason) = (port.case(BOX).no, "not in the yard".to_owned());
+            let (inspection, reason) = (port.case(CONTAINER).no, "not in the yard".to_owned());
             port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
                 .unwrap();
-            declare(&mut port, BOX, "M");
-            assert_eq!(settle(&mut port, BOX), stage);
-            port.check();
+            declare(&mut port, CONTAINER, "M");
+            assert_eq!(settle(&mut port, CONTAINER), stage);
+            port.assert_consistent();
         }
     }
 }
 
 #[apply(from_v5!)]
-fn a_vendors_alarm_outlasts_an_update_and_follows_a_corrected_number(version: Version) {
-    for first in [BOX, MISREAD, SECOND] {
+fn vendor_alarm_survives_update_and_moves_to_corrected_number(version: Version) {
+    for first in [CONTAINER, MISREAD, OTHER_CONTAINER] {
         let mut port = port(version, None);
-        declare(&mut port, BOX, "M");
+        declare(&mut port, CONTAINER, "M");
         let flagged = with_alarm(record(&port, 1, first));
         submit(&mut port, &flagged, CLEAN);
-        rewrite(&mut port, 1, BOX);
-        assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
-        assert_eq!(port.case(BOX).scans[0].scan.findings, flagged.findings);
+        rewrite(&mut port, 1, CONTAINER);
+        assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+        assert_eq!(port.case(CONTAINER).scans[0].scan.findings, flagged.findings);
         assert_eq!(port.ledger.inspections_from(InspectionNo(0)).count(), 1);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it(version: Version) {
-    for (first, control) in [(BOX, Control::ScanRevised), (MISREAD, Control::Unidentified)] {
-        let mut port = selective(version);
-        declare(&mut port, BOX, "M");
-        settle(&mut port, BOX);
+fn case_stays_held_when_update_replaces_suspicious_image(version: Version) {
+    for (first, control) in [(CONTAINER, Control::ScanRevised), (MISREAD, Control::Unidentified)] {
+        let mut port = port_without_scan_budget(version);
+        declare(&mut port, CONTAINER, "M");
+        settle(&mut port, CONTAINER);
         scan(&mut port, 1, first, CONTRABAND);
-        rewrite(&mut port, 2, BOX);
+        rewrite(&mut port, 2, CONTAINER);
         let case = port.case(first);
         assert_ne!(
             headline(&case, None, Reader::Public).control,
@@ -90,65 +90,65 @@ fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it(version: 
             (case.stage, headline(&case, None, Reader::Customs).control),
             (Stage::Held, Some(control))
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_container_that_has_left(version: Version) {
-    let mut port = released(version, BOX);
-    let right = port.case(BOX).no;
+fn suspicious_misread_scan_raises_alarm_and_lists_departed_container_as_candidate(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
+    let right = port.case(CONTAINER).no;
     scan(&mut port, 2, MISREAD, CONTRABAND);
     assert_eq!(alarms(&mut port), [format!("scan:{MISREAD}")]);
-    assert_eq!(port.stage(BOX) == Stage::Released, version < Version::V6);
+    assert_eq!(port.stage(CONTAINER) == Stage::Released, version < Version::V6);
     if version >= Version::V6 {
-        port.rule(BOX, Ruling::Release).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
     }
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
     assert_eq!(
         port.ledger.scan_candidates(&port.case(MISREAD)),
-        [(right, id(BOX), Some(1))]
+        [(right, id(CONTAINER), Some(1))]
     );
 }
 
 #[apply(from_v5!)]
 fn a_referral_needs_a_scan_that_was_captured_after_it(version: Version) {
-    let mut port = selective(version);
-    declare(&mut port, BOX, "M");
-    scan(&mut port, 1, BOX, CLEAN);
-    assert_eq!(settle(&mut port, BOX), Stage::Released);
-    let buffered = record(&port, 2, BOX);
+    let mut port = port_without_scan_budget(version);
+    declare(&mut port, CONTAINER, "M");
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    let buffered = record(&port, 2, CONTAINER);
     port.wait(HOUR_MS);
-    port.refer(BOX, Channel::Scan).unwrap();
+    port.refer(CONTAINER, Channel::Scan).unwrap();
     submit(&mut port, &buffered, CLEAN);
-    assert_eq!(settle(&mut port, BOX), Stage::Queued);
-    scan(&mut port, 3, BOX, CLEAN);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Queued);
+    scan(&mut port, 3, CONTAINER, CLEAN);
     // A later selection does not invalidate the scan.
     port.wait(HOUR_MS);
-    declare(&mut port, BOX, "N");
-    assert_eq!(settle(&mut port, BOX), Stage::Released);
-    port.check();
+    declare(&mut port, CONTAINER, "N");
+    assert_eq!(settle(&mut port, CONTAINER), Stage::Released);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_container(version: Version) {
+fn redated_stale_image_cannot_release_but_can_hold_container(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::Queued), (CONTRABAND, Stage::Held)] {
         let mut port = port(version, None);
-        declare(&mut port, BOX, "M");
-        let mut old = record(&port, 1, BOX);
+        declare(&mut port, CONTAINER, "M");
+        let mut old = record(&port, 1, CONTAINER);
         old.captured_at.0 -= 72 * HOUR_MS;
         submit(&mut port, &old, weight);
-        let mut again = Scan {
+        let mut near_duplicate = Scan {
             fingerprint: old.fingerprint,
-            ..record(&port, 2, BOX)
+            ..record(&port, 2, CONTAINER)
         };
-        again.fingerprint.as_mut().unwrap().0[0] ^= 0xff;
-        let touched = Scan {
+        near_duplicate.fingerprint.as_mut().unwrap().0[0] ^= 0xff;
+        let redated = Scan {
             revision: Digest([9; 32]),
-            ..record(&port, 1, BOX)
+            ..record(&port, 1, CONTAINER)
         };
-        submit(&mut port, &touched, weight);
-        submit(&mut port, &again, weight);
+        submit(&mut port, &redated, weight);
+        submit(&mut port, &near_duplicate, weight);
         assert_eq!(
             port.ledger
                 .alarms()
@@ -157,29 +157,29 @@ fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_containe
                 .times,
             1
         );
-        assert_eq!(settle(&mut port, BOX), stage);
-        port.check();
+        assert_eq!(settle(&mut port, CONTAINER), stage);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn contraband_in_a_copied_image_does_not_use_up_the_selection(version: Version) {
-    let mut port = released(version, SECOND);
-    declare(&mut port, BOX, "M");
+fn copied_image_with_contraband_does_not_satisfy_required_scan(version: Version) {
+    let mut port = port_with_released(version, OTHER_CONTAINER);
+    declare(&mut port, CONTAINER, "M");
     let copy = Scan {
-        fingerprint: record(&port, 1, BOX).fingerprint,
-        ..record(&port, 2, BOX)
+        fingerprint: record(&port, 1, CONTAINER).fingerprint,
+        ..record(&port, 2, CONTAINER)
     };
     submit(&mut port, &copy, CONTRABAND);
     assert_eq!(
-        (settle(&mut port, BOX), alarms(&mut port)),
-        (Stage::Queued, vec![format!("scan:{BOX}")])
+        (settle(&mut port, CONTAINER), alarms(&mut port)),
+        (Stage::Queued, vec![format!("scan:{CONTAINER}")])
     );
 }
 
 #[apply(from_v5!)]
-fn a_restored_cluster_remembers_how_far_each_scanner_had_come(version: Version) {
-    let mut port = released(version, BOX);
+fn restore_preserves_last_record_time_of_each_scanner(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     let scanner = |port: &Port| port.ledger.scanners().next().unwrap().clone();
     let (last, size, root) = (
         scanner(&port).last_recorded.unwrap(),
@@ -195,63 +195,63 @@ fn a_restored_cluster_remembers_how_far_each_scanner_had_come(version: Version) 
         root,
     })
     .unwrap();
-    scan(&mut port, 2, BOX, CLEAN);
+    scan(&mut port, 2, CONTAINER, CLEAN);
     assert_eq!(scanner(&port).restored_until, Some(last));
 }
 
 #[apply(from_v5!)]
-fn a_suspicious_scan_cancels_a_permit_in_an_entry_that_terminals_get(version: Version) {
-    let mut port = released(version, BOX);
+fn suspicious_scan_emits_permit_cancelled_event(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     let permit = VisitCommand::PermitMove {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
         destination: "south".parse().unwrap(),
         within_ms: 3_600_000,
         returns: false,
         reason: "transfer".to_owned(),
     };
     port.external("ana", ExternalBody::Visit(permit)).unwrap();
-    scan(&mut port, 2, BOX, CLEAN);
-    assert!(port.case(BOX).visit.permit.is_some());
-    let suspicious = with_alarm(record(&port, 3, BOX));
+    scan(&mut port, 2, CONTAINER, CLEAN);
+    assert!(port.case(CONTAINER).visit.permit.is_some());
+    let suspicious = with_alarm(record(&port, 3, CONTAINER));
     submit(&mut port, &suspicious, CLEAN);
     let cancellations = port
         .leaves
         .iter()
         .filter(|leaf| leaf.event.kind() == "permit_cancelled");
     assert_eq!(cancellations.count(), usize::from(version >= Version::V6));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_container_that_is_brought_back_keeps_its_visit_only_with_a_new_scan(version: Version) {
+fn returned_container_resumes_its_visit_only_after_new_scan(version: Version) {
     for is_scanned in [false, true] {
-        let mut port = released(version, BOX);
-        let suspicious = with_alarm(record(&port, 2, BOX));
+        let mut port = port_with_released(version, CONTAINER);
+        let suspicious = with_alarm(record(&port, 2, CONTAINER));
         submit(&mut port, &suspicious, CLEAN);
-        let (equipment, gate) = (id(BOX), "road".to_owned());
+        let (equipment, gate) = (id(CONTAINER), "road".to_owned());
         port.external("gate", ExternalBody::RecordExit { equipment, gate })
             .unwrap();
         port.wait(3_600_000);
         let arrival = VisitCommand::RecordArrival {
-            equipment: id(BOX),
-            terminal: port.case(BOX).terminal.clone(),
+            equipment: id(CONTAINER),
+            terminal: port.case(CONTAINER).terminal.clone(),
             mode: portcullis_domain::routing::ArrivalMode::GateIn,
         };
         port.external("gate", ExternalBody::Visit(arrival)).unwrap();
         if is_scanned {
-            scan(&mut port, 3, BOX, CLEAN);
+            scan(&mut port, 3, CONTAINER, CLEAN);
         }
-        port.rule(BOX, Ruling::Release).unwrap();
-        assert_eq!(port.depart(BOX).is_ok(), is_scanned || version < Version::V6);
-        port.check();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        assert_eq!(port.depart(CONTAINER).is_ok(), is_scanned || version < Version::V6);
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn a_clean_view_counts_only_once_the_other_view_of_its_record_is_delivered() {
+fn dual_view_record_releases_only_after_both_views_are_delivered() {
     use portcullis_domain::scan::{FileKind, ScanFile};
     let mut port = port(Version::NEWEST, None);
-    declare(&mut port, BOX, "M");
+    declare(&mut port, CONTAINER, "M");
     for (second, stage) in [(None, Stage::Queued), (Some(Digest([2; 32])), Stage::Released)] {
         let files = [Some(Digest([1; 32])), second].map(|stored| ScanFile {
             kind: FileKind::Image,
@@ -261,9 +261,9 @@ fn a_clean_view_counts_only_once_the_other_view_of_its_record_is_delivered() {
         let scan = Scan {
             revision: Digest::of(&to_bytes(&second)),
             files: files.to_vec(),
-            ..record(&port, 1, BOX)
+            ..record(&port, 1, CONTAINER)
         };
         submit(&mut port, &scan, CLEAN);
-        assert_eq!(settle(&mut port, BOX), stage);
+        assert_eq!(settle(&mut port, CONTAINER), stage);
     }
 }

@@ -53,7 +53,7 @@ impl Variant {
 
 impl Step {
     /// Returns the index of the variant that applies at `version` and its command, or `None` if the step is skipped.
-    pub(super) fn at(&self, version: Version) -> Option<(usize, &str)> {
+    pub(super) fn variant_at(&self, version: Version) -> Option<(usize, &str)> {
         let index = self.variants.iter().rposition(|variant| variant.since() <= version)?;
         let mut applicable = self.variants[..=index].iter().rev();
         Some((index, applicable.find_map(|variant| variant.command.as_deref())?))
@@ -61,7 +61,7 @@ impl Step {
 
     /// Returns the command of the pinned transcript, or `None` if only later versions run this step.
     pub(super) fn pinned_command(&self) -> Option<&str> {
-        self.at(Version::V1).map(|(_, command)| command)
+        self.variant_at(Version::V1).map(|(_, command)| command)
     }
 }
 

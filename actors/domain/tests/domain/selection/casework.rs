@@ -5,7 +5,7 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::casework::{ImageMark, NOTES_MAX};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ExternalBody, TargetingCommand as T};
-use portcullis_domain::evidence::{Evidence, Modality, Noted, ThreatFamily, Weights};
+use portcullis_domain::evidence::{Evidence, Modality, SampleFinding, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::inspection::{Ruling, Stage};
@@ -14,49 +14,51 @@ use portcullis_domain::version::Version;
 use portcullis_driver::{from_v3, from_v6};
 
 use super::BOX;
-use super::port::{NOTE, Port, SCANNING, id, policy};
+use super::port::{NOTE, Port, SCANNING_LANE, id, policy};
 
 /// Creates a port with one scanned container, whose `modality` evidence has the given nuclear `weight` and `findings`.
-fn scanned(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
+fn port_with_scan(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
     let mut port = Port::at(version, None);
     port.announce(BOX, "DE");
     let change = |evidence: &mut Evidence| {
         if evidence.modality == modality {
             evidence.steps[0].weights = Weights::ZERO.with(ThreatFamily::Nuclear, weight);
-            evidence.findings.extend(findings.iter().map(|(code, detail)| Noted {
-                sample: SampleNo(1),
-                finding: Finding::new(*code, "gamma", *detail),
-            }));
+            evidence
+                .findings
+                .extend(findings.iter().map(|(code, detail)| SampleFinding {
+                    sample: SampleNo(1),
+                    finding: Finding::new(*code, "gamma", *detail),
+                }));
         }
     };
-    port.pass_with(BOX, SCANNING, change).unwrap();
+    port.pass_with(BOX, SCANNING_LANE, change).unwrap();
     port
 }
 
-fn with_source(version: Version) -> Port {
-    let named = (FindingCode::NuclideFound, "Cs137 5200 counts, Co60 310 counts");
-    scanned(
+fn port_with_radioactive_source(version: Version) -> Port {
+    let nuclides = (FindingCode::NuclideFound, "Cs137 5200 counts, Co60 310 counts");
+    port_with_scan(
         version,
         Modality::Radiation,
         40_000,
-        &[(FindingCode::GammaAlarm, ""), named],
+        &[(FindingCode::GammaAlarm, ""), nuclides],
     )
 }
 
 #[apply(from_v3!)]
 fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seized(version: Version) {
-    let mut port = with_source(version);
+    let mut port = port_with_radioactive_source(version);
     let key = AlarmKey::Radiation(id(BOX));
     let detail = &port.ledger.alarms().get(&key).unwrap().detail;
     assert!(detail.contains(BOX) && detail.contains("Cs-137, Co-60"), "{detail}");
-    port.rule(BOX, Ruling::Seize).unwrap();
+    port.adjudicate(BOX, Ruling::Seize).unwrap();
     assert_eq!(port.ledger.alarms().get(&key), None);
     assert!(port.case(BOX).radiation_alarm().is_some(), "the case keeps its alarm");
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn neutrons_in_a_live_pass_stop_a_container_under_a_policy_without_a_rule_for_them(version: Version) {
+fn neutron_alarm_in_live_pass_stops_container_even_without_policy_rule(version: Version) {
     let mut port = Port::at(version, None);
     let mut lenient = policy(None);
     lenient.findings.clear();
@@ -64,15 +66,15 @@ fn neutrons_in_a_live_pass_stop_a_container_under_a_policy_without_a_rule_for_th
     port.announce(BOX, "DE");
     let add_neutrons = |evidence: &mut Evidence| {
         if evidence.modality == Modality::Radiation {
-            evidence.findings.push(Noted {
+            evidence.findings.push(SampleFinding {
                 sample: SampleNo(1),
                 finding: Finding::new(FindingCode::NeutronAlarm, "neutron", ""),
             });
         }
     };
-    assert_eq!(port.pass_with(BOX, SCANNING, add_neutrons), Ok(Stage::UnderReview));
+    assert_eq!(port.pass_with(BOX, SCANNING_LANE, add_neutrons), Ok(Stage::UnderReview));
     assert!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))).is_some());
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
@@ -82,8 +84,11 @@ fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm(version: Versio
         (FindingCode::NuclideFound, "K40 900 counts"),
     ];
     for (port, stage) in [
-        (scanned(version, Modality::Radiation, -3000, &potash), Stage::Released),
-        (scanned(version, Modality::Radiography, 40_000, &[]), Stage::Held),
+        (
+            port_with_scan(version, Modality::Radiation, -3000, &potash),
+            Stage::Released,
+        ),
+        (port_with_scan(version, Modality::Radiography, 40_000, &[]), Stage::Held),
     ] {
         assert_eq!((port.stage(BOX), port.case(BOX).radiation_alarm()), (stage, None));
         assert_eq!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))), None);
@@ -91,9 +96,9 @@ fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm(version: Versio
 }
 
 #[apply(from_v3!)]
-fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned(version: Version) {
-    let mut port = with_source(version);
-    let (inspection, facts) = (port.case(BOX).no, port.case(BOX).facts());
+fn case_can_be_reassigned_with_notes_and_encodings_are_stable(version: Version) {
+    let mut port = port_with_radioactive_source(version);
+    let (inspection, facts) = (port.case(BOX).no, port.case(BOX).facts_version());
     let reserve = ExternalBody::Reserve {
         inspection,
         lasts_ms: 60_000,
@@ -131,8 +136,15 @@ fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned(version: Version) {
     let case = port.case(BOX);
     assert!(case.targeting.notes[0].retracted);
     assert_eq!(case.reserved(port.ledger.now()).unwrap().by.as_str(), "ana");
-    assert_eq!(case.facts(), facts, "a note does not invalidate an open decision form");
-    assert_eq!(to_bytes(&port.rebuilt(inspection).targeting), to_bytes(&case.targeting));
+    assert_eq!(
+        case.facts_version(),
+        facts,
+        "a note does not invalidate an open decision form"
+    );
+    assert_eq!(
+        to_bytes(&port.rebuild_from_log(inspection).targeting),
+        to_bytes(&case.targeting)
+    );
     assert_eq!(port.ledger.safety_instruction(), "Keep 30 m away.");
 
     for (command, reason) in [
@@ -167,5 +179,5 @@ fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned(version: Version) {
         port.targeting("ana", add(Some(NOTE), None)),
         Err(RefusalReason::TooMany)
     );
-    port.check();
+    port.assert_consistent();
 }

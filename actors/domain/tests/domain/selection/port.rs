@@ -25,12 +25,12 @@ use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, Rul
 use portcullis_domain::version::{Rule, Version};
 use portcullis_driver::{LedgerDriver, build};
 
-pub(crate) const SECRET: SecretKey = SecretKey([9; 32]);
-pub(crate) const PASSIVE: LaneId = LaneId(1);
-pub(crate) const SCANNING: LaneId = LaneId(2);
+pub(crate) const DRAW_SECRET: SecretKey = SecretKey([9; 32]);
+pub(crate) const PASSIVE_LANE: LaneId = LaneId(1);
+pub(crate) const SCANNING_LANE: LaneId = LaneId(2);
 pub(crate) const NOTE: Digest = Digest([0x77; 32]);
 
-pub(crate) type Done = Result<Answer, RefusalReason>;
+pub(crate) type CommandResult = Result<Answer, RefusalReason>;
 
 /// Wraps `LedgerDriver` with lookup by container number, officer actions and a final consistency check.
 pub(crate) struct Port(LedgerDriver);
@@ -74,11 +74,11 @@ pub(crate) fn policy(selection: Option<SelectionPolicy>) -> Policy {
 impl Port {
     pub(crate) fn at(version: Version, selection: Option<SelectionPolicy>) -> Self {
         let mut driver = LedgerDriver::at(version);
-        let passive = build::lane(PASSIVE, "north", &[Modality::Radiation]);
-        let scanning = build::lane(SCANNING, "north", &[Modality::Radiation, Modality::Radiography]);
+        let passive = build::lane(PASSIVE_LANE, "north", &[Modality::Radiation]);
+        let scanning = build::lane(SCANNING_LANE, "north", &[Modality::Radiation, Modality::Radiography]);
         driver.install_lanes([passive, scanning]).unwrap();
         driver.adopt(policy(selection)).unwrap();
-        driver.set_draw_key(&SECRET, Digest([0x55; 32])).unwrap();
+        driver.set_draw_key(&DRAW_SECRET, Digest([0x55; 32])).unwrap();
         Self(driver)
     }
 
@@ -94,19 +94,19 @@ impl Port {
         self.cluster(ClusterCommand::ClearAlarm { alarm }).unwrap();
     }
 
-    pub(crate) fn cluster(&mut self, command: ClusterCommand) -> Done {
+    pub(crate) fn cluster(&mut self, command: ClusterCommand) -> CommandResult {
         self.0.cluster(command).map_err(reason)
     }
 
-    pub(crate) fn external(&mut self, by: &str, body: ExternalBody) -> Done {
-        self.0.external(by, body).map_err(reason)
+    pub(crate) fn external(&mut self, principal: &str, body: ExternalBody) -> CommandResult {
+        self.0.external(principal, body).map_err(reason)
     }
 
-    pub(crate) fn targeting(&mut self, by: &str, command: TargetingCommand) -> Done {
-        self.external(by, ExternalBody::Targeting(command))
+    pub(crate) fn targeting(&mut self, principal: &str, command: TargetingCommand) -> CommandResult {
+        self.external(principal, ExternalBody::Targeting(command))
     }
 
-    pub(crate) fn actor(&mut self, key: ActorKey, body: ActorBody) -> Done {
+    pub(crate) fn actor(&mut self, key: ActorKey, body: ActorBody) -> CommandResult {
         self.0.actor(key, body).map_err(reason)
     }
 
@@ -131,7 +131,7 @@ impl Port {
         };
         Manifest {
             dispatch_country: country.into(),
-            goods: Vec::from_iter(self.ledger.holds(Rule::ReleasesAreGated).then_some(coffee)),
+            goods: Vec::from_iter(self.ledger.is_rule_active(Rule::ReleasesAreGated).then_some(coffee)),
             ..Manifest::default()
         }
     }
@@ -143,10 +143,10 @@ impl Port {
 
     pub(crate) fn announce(&mut self, container: &str, country: &str) -> Stage {
         self.announce_only(container, country);
-        self.settle(container)
+        self.profile_and_select(container)
     }
 
-    pub(crate) fn amend(&mut self, container: &str, country: &str) -> Done {
+    pub(crate) fn amend(&mut self, container: &str, country: &str) -> CommandResult {
         let amend = ExternalBody::Amend {
             equipment: id(container),
             amendment: Amendment::default(),
@@ -157,12 +157,12 @@ impl Port {
         self.external("tos", amend)
     }
 
-    pub(crate) fn withdraw(&mut self, container: &str) -> Done {
+    pub(crate) fn withdraw(&mut self, container: &str) -> CommandResult {
         let (equipment, reason) = (id(container), "rolled over".to_owned());
         self.external("tos", ExternalBody::Withdraw { equipment, reason })
     }
 
-    pub(crate) fn depart(&mut self, container: &str) -> Done {
+    pub(crate) fn depart(&mut self, container: &str) -> CommandResult {
         self.external(
             "tos",
             ExternalBody::ReportDeparture {
@@ -185,12 +185,12 @@ impl Port {
     }
 
     pub(crate) fn select(&mut self, container: &str, inputs: Inputs) -> Stage {
-        self.0.select(self.case(container).no, &SECRET, inputs).unwrap();
+        self.0.select(self.case(container).no, &DRAW_SECRET, inputs).unwrap();
         self.stage(container)
     }
 
     /// Profiles the container and runs selection, as the fusion engine and the selector would.
-    pub(crate) fn settle(&mut self, container: &str) -> Stage {
+    pub(crate) fn profile_and_select(&mut self, container: &str) -> Stage {
         self.profile(container);
         self.select(container, Inputs::default())
     }
@@ -216,7 +216,7 @@ impl Port {
         Ok(self.stage(container))
     }
 
-    pub(crate) fn add_rule(&mut self, country: &str, action: Channel) -> Done {
+    pub(crate) fn add_rule(&mut self, country: &str, action: Channel) -> CommandResult {
         let (field, text) = (Expr::Field(Field::DispatchCountry), Expr::String(country.to_owned()));
         let spec = RuleSpec {
             name: format!("from-{country}").parse().unwrap(),
@@ -233,7 +233,7 @@ impl Port {
         self.targeting("analyst", TargetingCommand::AddRule(spec.into()))
     }
 
-    pub(crate) fn hold(&mut self, container: &str) -> Done {
+    pub(crate) fn hold(&mut self, container: &str) -> CommandResult {
         self.targeting(
             "ana",
             TargetingCommand::PlaceHold {
@@ -243,7 +243,7 @@ impl Port {
         )
     }
 
-    pub(crate) fn rule(&mut self, container: &str, ruling: Ruling) -> Done {
+    pub(crate) fn adjudicate(&mut self, container: &str, ruling: Ruling) -> CommandResult {
         let (inspection, reason) = (self.case(container).no, "seen".to_owned());
         self.external(
             "ana",
@@ -256,22 +256,22 @@ impl Port {
     }
 
     /// Submits one officer's release ruling, which may need a second officer's approval.
-    pub(crate) fn release(&mut self, by: &str, container: &str, alone: bool) -> Done {
+    pub(crate) fn release(&mut self, officer: &str, container: &str, is_emergency: bool) -> CommandResult {
         let decide = ExternalBody::Decide {
             inspection: self.case(container).no,
             ruling: Ruling::Release,
             reason: "checked".to_owned(),
             facts: CommandNo(0),
-            alone,
+            alone: is_emergency,
             salt: [7; 16],
         };
-        self.external(by, decide)
+        self.external(officer, decide)
     }
 
-    pub(crate) fn approve(&mut self, by: &str, action: &Action) -> Done {
+    pub(crate) fn approve(&mut self, officer: &str, action: &Action) -> CommandResult {
         let (action, reason) = (action.clone(), "agreed".to_owned());
         self.targeting(
-            by,
+            officer,
             TargetingCommand::Approve {
                 action,
                 reason,
@@ -280,12 +280,12 @@ impl Port {
         )
     }
 
-    pub(crate) fn approve_twice(&mut self, action: &Action) -> Done {
+    pub(crate) fn approve_twice(&mut self, action: &Action) -> CommandResult {
         self.approve("ana", action)?;
         self.approve("ben", action)
     }
 
-    pub(crate) fn refer(&mut self, container: &str, channel: Channel) -> Done {
+    pub(crate) fn refer(&mut self, container: &str, channel: Channel) -> CommandResult {
         let (inspection, reason) = (self.case(container).no, "odd invoice".to_owned());
         self.targeting(
             "ana",
@@ -297,7 +297,7 @@ impl Port {
         )
     }
 
-    pub(crate) fn examine(&mut self, container: &str, found: bool) -> Done {
+    pub(crate) fn examine(&mut self, container: &str, found: bool) -> CommandResult {
         let record = TargetingCommand::RecordExamination {
             inspection: self.case(container).no,
             examination: examination(found),
@@ -307,7 +307,7 @@ impl Port {
         self.targeting("ana", record)
     }
 
-    pub(crate) fn rebuilt(&self, no: InspectionNo) -> Inspection {
+    pub(crate) fn rebuild_from_log(&self, no: InspectionNo) -> Inspection {
         let entries = (0..).map(EntryNo).zip(self.leaves.iter().cloned());
         rebuild(entries.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).unwrap()
     }
@@ -321,7 +321,7 @@ impl Port {
         values: &[(String, T)],
     ) {
         if self.ledger.version() == pinned.number() {
-            return crate::golden::compare(file, values);
+            return crate::golden::assert_matches_golden(file, values);
         }
         for (name, value) in values {
             assert_eq!(from_bytes(&to_bytes(value)).as_ref(), Ok(value), "{name}");
@@ -330,7 +330,7 @@ impl Port {
 
     /// Asserts that the snapshot, the replayed log and the rebuilt inspections match the ledger, and that each
     /// selection can be re-derived.
-    pub(crate) fn check(&self) {
+    pub(crate) fn assert_consistent(&self) {
         assert_eq!(crate::replay::rederive(&self.leaves), Ok(()));
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
@@ -348,29 +348,29 @@ impl Port {
             } = &leaf.event
                 && reason.is_empty()
             {
-                let again = replayed.selection_for(replayed.inspection(*inspection).unwrap(), &selection.inputs());
-                assert_eq!(again, Ok(Some(leaf.event.clone())));
+                let rederived = replayed.selection_for(replayed.inspection(*inspection).unwrap(), &selection.inputs());
+                assert_eq!(rederived, Ok(Some(leaf.event.clone())));
             }
             replayed.replay(leaf.clone());
         }
         assert_eq!(replayed.selection_days(), self.ledger.selection_days());
         for case in self.ledger.inspections_from(InspectionNo(0)) {
             assert_eq!(replayed.inspection(case.no), Some(case));
-            assert_eq!(self.rebuilt(case.no), **case);
+            assert_eq!(self.rebuild_from_log(case.no), **case);
             if let Some(conclusion) = &case.conclusion {
                 let policy = self.ledger.policy_of(&conclusion.policy).unwrap();
                 let mut concluded = Inspection::clone(case);
                 if let Some(findings) = findings_at_conclusion.remove(&case.no) {
                     concluded.findings = findings;
                 }
-                let again = concluded.judged_by(
+                let rederived = concluded.judged_by(
                     self.ledger.fusion_rule(),
                     policy,
                     &conclusion.evidence,
                     conclusion.at,
                     &[],
                 );
-                assert_eq!(again, conclusion.verdict);
+                assert_eq!(rederived, conclusion.verdict);
             }
         }
     }

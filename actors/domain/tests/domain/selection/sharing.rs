@@ -11,8 +11,8 @@ use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
 use portcullis_driver::from_v3;
 
-use super::port::{Done, Port};
-use super::{BOX, hit};
+use super::port::{CommandResult, Port};
+use super::{BOX, watchlist_hit_inputs};
 
 const SECRET: Digest = Digest([5; 32]);
 
@@ -20,7 +20,7 @@ fn name(text: &str) -> ListName {
     text.parse().unwrap()
 }
 
-fn change(port: &mut Port, kind: ChangeKind) -> Done {
+fn change(port: &mut Port, kind: ChangeKind) -> CommandResult {
     let (name, reason) = (name("north"), "agreed".to_owned());
     port.targeting("ana", T::Sharing(Change { name, kind, reason }))
 }
@@ -66,7 +66,7 @@ fn with_list(version: Version) -> Port {
 }
 
 #[apply(from_v3!)]
-fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midnight(version: Version) {
+fn daily_quota_is_charged_atomically_and_not_reset_by_rotation_or_new_grant(version: Version) {
     let port = &mut with_list(version);
     change(port, grant("system/north", 10, SECRET)).unwrap();
     assert_eq!(
@@ -75,7 +75,7 @@ fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midni
     );
     change(port, ChangeKind::Rotate).unwrap();
     assert_eq!(
-        [0, 1].map(|seen| charge(port, seen, 1)),
+        [0, 1].map(|rotations| charge(port, rotations, 1)),
         [Err(R::StalePlan), Err(R::QuotaSpent)]
     );
 
@@ -90,11 +90,11 @@ fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midni
 
     change(port, ChangeKind::Revoke).unwrap();
     assert_eq!(charge(port, 1, 1), Err(R::UnknownList));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn a_share_needs_its_list_and_secret_and_keeps_its_partner(version: Version) {
+fn share_requires_its_list_and_secret_and_cannot_change_grantee(version: Version) {
     let first = grant("system/north", 10, SECRET);
     assert_eq!(
         change(&mut Port::without_budget(version), first.clone()),
@@ -115,7 +115,7 @@ fn a_share_needs_its_list_and_secret_and_keeps_its_partner(version: Version) {
 }
 
 #[apply(from_v3!)]
-fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back(version: Version) {
+fn unchecked_container_is_released_and_late_hit_revokes_release(version: Version) {
     let port = &mut Port::without_budget(version);
     change(port, partner()).unwrap();
     port.announce_only(BOX, "DE");
@@ -129,7 +129,7 @@ fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back(version:
     assert_eq!(grounds(port), [Ground::NotChecked(name("north"))]);
     assert!(!port.ledger.would_select(&port.case(BOX), &unchecked()));
 
-    assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
+    assert_eq!(port.select(BOX, watchlist_hit_inputs()), Stage::UnderReview);
     assert!(matches!(grounds(port)[..], [Ground::List(_)]));
 
     // Removing the partner does not turn "not checked" into "clear".
@@ -137,11 +137,11 @@ fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back(version:
     change(port, ChangeKind::RemovePartner).unwrap();
     port.select(BOX, Inputs::default());
     assert!(grounds(port).contains(&Ground::NotChecked(name("north"))));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v3!)]
-fn the_bytes_of_sharing_do_not_change(version: Version) {
+fn sharing_encodings_are_stable(version: Version) {
     let port = &mut with_list(version);
     let (commands, leaves) = (port.commands.len(), port.leaves.len());
     change(port, grant("system/north", 10, SECRET)).unwrap();

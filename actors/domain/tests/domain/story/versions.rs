@@ -117,15 +117,15 @@ pub(crate) fn mask_positions(line: &str) -> String {
 /// Calls `replacement` with each whole number in `line` and the text before it. `None` keeps the number.
 fn replace_numbers(line: &str, replacement: impl Fn(&str, u64) -> Option<String>) -> String {
     let mut out = String::new();
-    let mut done = 0;
-    while let Some(offset) = line[done..].find(|c: char| c.is_ascii_digit()) {
-        let start = done + offset;
+    let mut consumed = 0;
+    while let Some(offset) = line[consumed..].find(|c: char| c.is_ascii_digit()) {
+        let start = consumed + offset;
         let rest = &line[start..];
         let word = &rest[..rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(rest.len())];
         let replaced = word.parse().ok().and_then(|number| replacement(&line[..start], number));
-        out.push_str(&line[done..start]);
+        out.push_str(&line[consumed..start]);
         out.push_str(replaced.as_deref().unwrap_or(word));
-        done = start + word.len();
+        consumed = start + word.len();
     }
-    out + &line[done..]
+    out + &line[consumed..]
 }

@@ -7,11 +7,11 @@ use portcullis_domain::selection::draw::SecretKey;
 
 use super::*;
 use crate::documents::cancel;
-use crate::selection::port::{SECRET, examination, policy};
+use crate::selection::port::{DRAW_SECRET, examination, policy};
 
 const RIFLES: &str = "930330";
 
-fn detail(port: &Port, key: &AlarmKey) -> String {
+fn alarm_detail(port: &Port, key: &AlarmKey) -> String {
     port.ledger.alarms().get(key).unwrap().detail.clone()
 }
 
@@ -25,22 +25,22 @@ fn export(voyage: &str) -> Manifest {
 /// Creates a port whose policy only notes a missing gate-in. Otherwise, since version 5, every export with a manifest
 /// waits for its gate-in.
 fn without_required_gate_ins(version: Version) -> Port {
-    let mut port = selective(version);
-    if port.ledger.holds(Rule::ReportsAreReconciled) {
-        super::reports::respond(&mut port, Difference::MissingGateIn, Response::Note);
+    let mut port = port_without_scan_budget(version);
+    if port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
+        super::reports::set_difference_response(&mut port, Difference::MissingGateIn, Response::Note);
     }
     port
 }
 
 fn is_contradicted(port: &Port) -> bool {
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
-    gate(port, BOX).contains(&Blocker::Contradiction)
+    blockers(port, BOX).contains(&Blocker::Contradiction)
 }
 
 #[apply(from_v4!)]
-fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not(version: Version) {
+fn find_after_departure_stops_bill_within_30_days_and_later_suggests_manual_hold(version: Version) {
     for (days, stopped) in [(0, true), (29, true), (31, false)] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         send(&mut port, BOX, manifest("1"));
         send(&mut port, SECOND, manifest("1"));
         send(&mut port, THIRD, manifest("2"));
@@ -55,29 +55,32 @@ fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not(version: 
         };
         port.targeting("ana", record).unwrap();
         assert_eq!(
-            gate(&port, SECOND),
+            blockers(&port, SECOND),
             Vec::from_iter(stopped.then_some(Blocker::RelatedFind))
         );
-        assert_eq!(gate(&port, THIRD), []);
-        assert_eq!(detail(&port, &AlarmKey::Late(id(BOX))).contains("--bill"), !stopped);
-        port.check();
+        assert_eq!(blockers(&port, THIRD), []);
+        assert_eq!(
+            alarm_detail(&port, &AlarmKey::Late(id(BOX))).contains("--bill"),
+            !stopped
+        );
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are_of_the_next_voyage(version: Version) {
+fn hit_or_changed_goods_weeks_after_departure_raise_alarm_only_for_same_voyage(version: Version) {
     let described = |voyage, text: &str| {
         let mut manifest = manifest(voyage);
         (manifest.goods[0].commodity_code, manifest.goods[0].description) = ("".into(), text.into());
         manifest
     };
-    for (voyage, text, listed, late) in [
+    for (voyage, text, listed, expects_alarm) in [
         ("1", "coffee", true, true),
         ("1", "rifles", false, true),
         ("1", "coffee", false, false),
         ("2", "rifles", true, false),
     ] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         send(&mut port, BOX, described("1", "coffee"));
         let ended = port.case(BOX).no;
         port.depart(BOX).unwrap();
@@ -87,30 +90,30 @@ fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are
             .parties
             .extend(listed.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
         send_late(&mut port, document);
-        if listed && voyage == "1" && port.ledger.holds(Rule::ReportsAreReconciled) {
+        if listed && voyage == "1" && port.ledger.is_rule_active(Rule::ReportsAreReconciled) {
             // No inspection opens. The leader screens the parties of the logged report, and raises the alarm;
             // `node/tests/cluster/reconciliation.rs` tests that.
             let Event::Reported { inspection, report, .. } = &port.leaves.last().unwrap().event else {
                 panic!("the document is not kept");
             };
             assert_eq!((*inspection, report.content.parties.len()), (Some(ended), 1));
-            port.check();
+            port.assert_consistent();
             continue;
         } else if listed {
-            port.select(BOX, hit());
+            port.select(BOX, watchlist_hit_inputs());
         }
         assert_eq!(
             alarms(&port),
-            Vec::from_iter(late.then(|| format!("late:{BOX}"))),
+            Vec::from_iter(expects_alarm.then(|| format!("late:{BOX}"))),
             "{voyage} {text}"
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn the_documents_of_an_ended_visit_leave_the_state_after_30_days(version: Version) {
-    let mut port = selective(version);
+fn documents_of_ended_visit_are_evicted_after_30_days(version: Version) {
+    let mut port = port_without_scan_budget(version);
     for (container, voyage, kept) in [(BOX, "FIRST", true), (SECOND, "2", true), (THIRD, "3", false)] {
         send(&mut port, container, manifest(voyage));
         port.depart(container).unwrap();
@@ -123,7 +126,7 @@ fn the_documents_of_an_ended_visit_leave_the_state_after_30_days(version: Versio
 fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version: Version) {
     for planned in [false, true] {
         for code in [COFFEE, RIFLES] {
-            let mut port = selective(version);
+            let mut port = port_without_scan_budget(version);
             if planned {
                 send(&mut port, BOX, plan("P", 12));
             }
@@ -131,10 +134,10 @@ fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version:
             cancel(&mut port, "M1").unwrap();
             send(&mut port, BOX, cuscar("M2", code, 12));
             assert_eq!(is_contradicted(&port), code == RIFLES, "{planned} {code}");
-            port.check();
+            port.assert_consistent();
         }
     }
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     port.withdraw(BOX).unwrap();
     let other_booking = inbound("2", cuscar("M2", RIFLES, 12));
@@ -142,27 +145,27 @@ fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version:
 }
 
 #[apply(from_v4!)]
-fn a_further_consignment_is_compared_with_the_plan_wherever_that_comes(version: Version) {
+fn additional_consignment_is_compared_with_plan_in_any_order(version: Version) {
     for position in 0..3 {
         for (tonnes, differs) in [(2, false), (14, true)] {
             let mut documents = vec![cuscar("M1", COFFEE, 12), cuscar("M2", "180100", tonnes)];
             documents.insert(position, plan("P", 12));
-            let mut port = selective(version);
+            let mut port = port_without_scan_budget(version);
             for document in documents {
                 send(&mut port, BOX, inbound("1", document));
             }
             assert_eq!(is_contradicted(&port), differs, "{position} {tonnes}");
-            port.check();
+            port.assert_consistent();
         }
     }
 }
 
 #[apply(from_v4!)]
-fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_order(version: Version) {
+fn hs_chapter_mismatch_between_declaration_and_manifest_is_reviewed_in_either_order(version: Version) {
     for (code, differs) in [(RIFLES, true), ("090240", false), ("", false)] {
         let declared = goods("wco-dm/3.6", "D", code, 12, "BR");
         for documents in [[manifest("1"), declared.clone()], [declared.clone(), manifest("1")]] {
-            let mut port = selective(version);
+            let mut port = port_without_scan_budget(version);
             for document in documents {
                 send(&mut port, BOX, document);
             }
@@ -172,7 +175,7 @@ fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_o
 }
 
 #[apply(from_v4!)]
-fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit(version: Version) {
+fn old_release_is_reviewed_once_if_new_document_may_belong_to_another_visit(version: Version) {
     let bare = || goods("wco-dm/3.6", "D", COFFEE, 12, "BR");
     for (first, days, second, reviewed) in [
         (bare(), 35, bare(), true),
@@ -187,10 +190,10 @@ fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit(vers
         send(&mut port, BOX, second.clone());
         assert_eq!(is_contradicted(&port), reviewed, "{days} {second:?}");
         if reviewed {
-            port.rule(BOX, Ruling::Release).unwrap();
+            port.adjudicate(BOX, Ruling::Release).unwrap();
         }
         assert_eq!(send(&mut port, BOX, second), Stage::Released);
-        port.check();
+        port.assert_consistent();
     }
 }
 
@@ -198,11 +201,11 @@ fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit(vers
 fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Version) {
     use ArrivalMode::{Discharge, GateIn};
     for (days, second, revoked) in [(1, GateIn, true), (8, Discharge, true), (1, Discharge, false)] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         send(&mut port, BOX, manifest("1"));
         for mode in [Discharge, second] {
             let (equipment, terminal) = (id(BOX), "north".parse().unwrap());
-            visit(
+            visit_command(
                 &mut port,
                 "tos",
                 VisitCommand::RecordArrival {
@@ -215,14 +218,14 @@ fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Ve
             port.wait(days * DAY_MS);
         }
         assert_eq!(is_contradicted(&port), revoked);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_called(version: Version) {
+fn voyage_change_opens_new_visit_only_after_first_vessel_has_arrived(version: Version) {
     for (days, rolled) in [(2, true), (4, false)] {
-        let mut port = selective(version);
+        let mut port = port_without_scan_budget(version);
         let mut first = manifest("1");
         first.routing.inbound.as_mut().unwrap().arrives_at = Some(port.ledger.now().plus_millis(2 * DAY_MS));
         send(&mut port, BOX, first);
@@ -230,16 +233,16 @@ fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_c
         port.wait(days * DAY_MS);
         send(&mut port, BOX, manifest("2"));
         assert_eq!(port.case(BOX).no == no, rolled);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
 fn an_export_with_a_manifest_waits_for_its_gate_in_at_every_terminal_from_version_5_on(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, export("1"));
-    let waits = port.ledger.holds(Rule::ReportsAreReconciled);
-    assert_eq!(gate(&port, BOX), Vec::from_iter(waits.then_some(Blocker::Arrival)));
+    let waits = port.ledger.is_rule_active(Rule::ReportsAreReconciled);
+    assert_eq!(blockers(&port, BOX), Vec::from_iter(waits.then_some(Blocker::Arrival)));
 }
 
 #[apply(from_v4!)]
@@ -250,26 +253,26 @@ fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version:
     assert_eq!(send_at(&mut port, "MSKU0000001", "south", export("1")), Stage::Released);
     for container in [BOX, THIRD] {
         send(&mut port, container, export("1"));
-        assert_eq!(gate(&port, container), [Blocker::Arrival]);
+        assert_eq!(blockers(&port, container), [Blocker::Arrival]);
         assert_eq!(port.case(container).targeting.selection, None);
     }
     assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
     port.hold(THIRD).unwrap();
-    assert_eq!(port.settle(THIRD), Stage::Queued);
+    assert_eq!(port.profile_and_select(THIRD), Stage::Queued);
     port.wait(8 * DAY_MS);
     assert_eq!(
         send(&mut port, "MSKU0000002", export("1")),
         Stage::Released,
         "the terminal no longer reports gate-ins"
     );
-    assert_eq!(gate(&port, BOX), [Blocker::Arrival]);
+    assert_eq!(blockers(&port, BOX), [Blocker::Arrival]);
     assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v4!)]
 fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Version) {
-    let mut port = selective(version);
+    let mut port = port_without_scan_budget(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, SECOND, manifest("1"));
     port.hold(BOX).unwrap();
@@ -278,11 +281,11 @@ fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Ve
         let restow = ExternalBody::Document(DocumentCommand::Restow(id(container)));
         assert_eq!(port.external("tos", restow), Ok(Answer::Done));
     }
-    assert_eq!(alarms(&port), [BOX, THIRD].map(|one| format!("exit:{one}")));
+    assert_eq!(alarms(&port), [BOX, THIRD].map(|number| format!("exit:{number}")));
     exit(&mut port, Collector::default()).unwrap();
-    let both = detail(&port, &AlarmKey::Exit(id(BOX)));
+    let both = alarm_detail(&port, &AlarmKey::Exit(id(BOX)));
     assert!(both.contains("gate road") && both.contains("restowed"), "{both}");
-    port.check();
+    port.assert_consistent();
 }
 
 #[test]
@@ -302,31 +305,31 @@ fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
         let replace = ClusterCommand::SetDrawKey {
             public: SecretKey([8; 32]).public(),
             secret: Digest([0x56; 32]),
-            replaces: Some(SECRET.public()),
+            replaces: Some(DRAW_SECRET.public()),
         };
         port.cluster(replace).unwrap();
         let (alarm, now) = (port.ledger.alarms().get(&AlarmKey::Draw).unwrap(), port.ledger.now());
-        let signs = [
+        let renewal_checks = [
             alarm.detail.starts_with("the key"),
             alarm.times == 2,
             alarm.raised_at == now,
             !alarm.is_shelved(now),
         ];
-        assert_eq!(signs, [renewed; 4], "{alarm:?}");
+        assert_eq!(renewal_checks, [renewed; 4], "{alarm:?}");
         assert!(alarm.detail.contains("lowers the scan budget"));
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v4!)]
-fn another_cause_renews_an_alarm_and_a_repetition_or_a_newer_measurement_does_not(version: Version) {
+fn alarm_is_renewed_by_new_cause_but_not_by_repeat_or_updated_measurement(version: Version) {
     for (name, times) in [("security:denied", 2), ("list:un", 2), ("disk:1", 1)] {
-        let (mut port, key) = (selective(version), name.parse::<AlarmKey>().unwrap());
+        let (mut port, key) = (port_without_scan_budget(version), name.parse::<AlarmKey>().unwrap());
         for detail in ["first", "second", "first", "second"] {
             let (alarm, detail) = (key.clone(), detail.to_owned());
             port.cluster(ClusterCommand::RaiseAlarm { alarm, detail }).unwrap();
         }
         assert_eq!(port.ledger.alarms().get(&key).unwrap().times, times, "{name}");
-        port.check();
+        port.assert_consistent();
     }
 }

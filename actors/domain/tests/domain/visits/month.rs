@@ -7,7 +7,10 @@ use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::report::ReportKind::{self, GateOut, Loading};
 use portcullis_driver::from_v5;
 
-use super::reports::{RIFLES, a_move, at, house, outbound, port, reporting, sealed, weighed, with_goods};
+use super::reports::{
+    RIFLES, house_manifest, move_report, outbound, port, report_command, with_goods, with_mass, with_move_time,
+    with_seal,
+};
 use super::*;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,10 +43,10 @@ enum Fraud {
 }
 
 /// Generates the reports for one container, each with its delivery time in hours since `start`.
-struct Story {
+struct ReportGenerator {
     container: String,
     start: Timestamp,
-    random: Digest,
+    rng_state: Digest,
     reports: Vec<(u64, ExternalBody)>,
     /// The hour from which terminals report a different seal on this trip.
     resealed_at: u64,
@@ -51,19 +54,19 @@ struct Story {
     early_exit: Option<Range<u64>>,
 }
 
-impl Story {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.random = Digest::of(&self.random.0);
-        u64::from(u16::from_be_bytes([self.random.0[0], self.random.0[1]])) % bound
+impl ReportGenerator {
+    fn random_below(&mut self, bound: u64) -> u64 {
+        self.rng_state = Digest::of(&self.rng_state.0);
+        u64::from(u16::from_be_bytes([self.rng_state.0[0], self.rng_state.0[1]])) % bound
     }
 
     /// Schedules a report. One in three is delivered again, up to two weeks later.
     fn deliver(&mut self, hour: u64, body: ExternalBody) {
-        let again = (self.below(3) == 0).then(|| (hour + 1 + self.below(14 * 24), body.clone()));
-        self.reports.extend([(hour, body)].into_iter().chain(again));
+        let duplicate = (self.random_below(3) == 0).then(|| (hour + 1 + self.random_below(14 * 24), body.clone()));
+        self.reports.extend([(hour, body)].into_iter().chain(duplicate));
     }
 
-    fn document(&mut self, hour: u64, manifest: Manifest) {
+    fn deliver_document(&mut self, hour: u64, manifest: Manifest) {
         let announcement = Announcement {
             equipment: id(&self.container),
             ..announcement(manifest)
@@ -80,32 +83,34 @@ impl Story {
     /// Returns `report` as a terminal would send it, with weighing error and variant spellings of the seal and vessel.
     fn observed(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
         let seal = if hour < self.resealed_at { "s-1" } else { "s-2" };
-        let mut report = at(
+        let mut report = with_move_time(
             self.start.plus_millis(hour * HOUR_MS),
-            weighed(tonnes, sealed(seal, report)),
+            with_mass(tonnes, with_seal(seal, report)),
         );
-        report.gross_mass_g = report.gross_mass_g.map(|mass| mass / 100 * (95 + self.below(11)));
+        report.gross_mass_g = report
+            .gross_mass_g
+            .map(|mass| mass / 100 * (95 + self.random_below(11)));
         for call in report.routing.inbound.iter_mut().chain(&mut report.routing.outbound) {
-            if self.below(2) == 0 {
+            if self.random_below(2) == 0 {
                 (call.vessel_name, call.voyage) = ("MV NORDIC STAR".into(), format!("00{}", call.voyage).into());
             }
         }
         report
     }
 
-    fn leaves(&mut self, hour: u64, tonnes: u64, (kind, report): (ReportKind, Manifest)) {
-        let (report, delay) = (self.observed(hour, tonnes, report), self.below(30));
-        self.deliver(hour + delay, reporting(&self.container, "north", kind, report));
+    fn deliver_exit(&mut self, hour: u64, tonnes: u64, (kind, report): (ReportKind, Manifest)) {
+        let (report, delay) = (self.observed(hour, tonnes, report), self.random_below(30));
+        self.deliver(hour + delay, report_command(&self.container, "north", kind, report));
     }
 
     /// Generates an import that leaves before its manifest arrives. An officer releases it the next day.
     fn early_trip(&mut self, hour: u64) {
         let voyage = (hour + 1).to_string();
         let discharge = self.observed(hour, 12, discharge(&voyage));
-        self.document(hour, discharge);
-        let exit = self.observed(hour + 5, 12, a_move());
-        self.deliver(hour + 5, reporting(&self.container, "north", GateOut, exit));
-        self.document(hour + 10, sealed("S1", manifest(&voyage)));
+        self.deliver_document(hour, discharge);
+        let exit = self.observed(hour + 5, 12, move_report());
+        self.deliver(hour + 5, report_command(&self.container, "north", GateOut, exit));
+        self.deliver_document(hour + 10, with_seal("S1", manifest(&voyage)));
         self.early_exit = Some(hour + 5..hour + 30);
     }
 
@@ -113,7 +118,7 @@ impl Story {
     fn amend(&mut self, hour: u64, declared: &Manifest, percentages: [u64; 3]) {
         for (hour, percent) in (hour..).zip(percentages) {
             let gross_mass_g = declared.declared_mass_g().map(|mass| mass / 100 * percent);
-            self.document(
+            self.deliver_document(
                 hour,
                 Manifest {
                     gross_mass_g,
@@ -131,82 +136,98 @@ impl Story {
             self.early_trip(hour);
         } else {
             let declared = manifest(&(hour + 1).to_string());
-            self.document(hour, declared.clone());
+            self.deliver_document(hour, declared.clone());
             self.amend(hour + 1, &declared, [140, 180, 220]);
         }
-        let hour = hour + 31 + self.below(60);
-        let exit = at(self.start.plus_millis(hour * HOUR_MS), a_move());
-        self.deliver(hour, reporting(&self.container, "north", GateOut, exit));
+        let hour = hour + 31 + self.random_below(60);
+        let exit = with_move_time(self.start.plus_millis(hour * HOUR_MS), move_report());
+        self.deliver(hour, report_command(&self.container, "north", GateOut, exit));
     }
 
     /// Generates a five-day trip starting at `hour`.
     fn trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
         let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
-        let tonnes = if trip == Trip::Empty { 0 } else { 8 + 2 * self.below(5) };
-        let cargo = |voyage: &str| sealed("S1", with_goods(COFFEE, tonnes, manifest(voyage)));
+        let tonnes = if trip == Trip::Empty {
+            0
+        } else {
+            8 + 2 * self.random_below(5)
+        };
+        let cargo = |voyage: &str| with_seal("S1", with_goods(COFFEE, tonnes, manifest(voyage)));
         let mut declared = cargo(&inward);
-        let is_resealed = fraud == Some(Fraud::Reloaded) || self.below(4) == 0;
-        self.resealed_at = if is_resealed { hour + self.below(90) } else { u64::MAX };
+        let is_resealed = fraud == Some(Fraud::Reloaded) || self.random_below(4) == 0;
+        self.resealed_at = if is_resealed {
+            hour + self.random_below(90)
+        } else {
+            u64::MAX
+        };
         if trip == Trip::Export {
             declared = outbound(&onward, cargo(&onward));
-            self.leaves(hour, 0, (GateOut, a_move()));
-            self.document(
+            self.deliver_exit(hour, 0, (GateOut, move_report()));
+            self.deliver_document(
                 hour + 2,
                 outbound(&onward, goods("wco-dm/3.6", &onward, COFFEE, tonnes, "NL")),
             );
             let (gate_in, sent) = (
                 self.observed(hour + 20, tonnes, outbound(&onward, gate_in())),
-                self.below(150),
+                self.random_below(150),
             );
-            self.document(hour + 24, gate_in);
+            self.deliver_document(hour + 24, gate_in);
             // The manifest may arrive before or after the vessel sails.
-            self.document(hour + 3 + sent, declared.clone());
+            self.deliver_document(hour + 3 + sent, declared.clone());
         } else {
-            let [planned, manifested, late] = [30, 30, 100].map(|within| hour + self.below(within));
-            if trip == Trip::Empty || self.below(5) > 0 {
-                self.document(planned, weighed(tonnes, inbound(&inward, plan(&inward, 0))));
+            let [planned, manifested, late] = [30, 30, 100].map(|within| hour + self.random_below(within));
+            if trip == Trip::Empty || self.random_below(5) > 0 {
+                self.deliver_document(planned, with_mass(tonnes, inbound(&inward, plan(&inward, 0))));
             }
             if trip != Trip::Empty {
-                self.document(manifested, declared.clone());
-                match self.below(4) {
-                    0 if !is_resealed => self.document(late + 30, with_goods("090112", tonnes + 1, declared.clone())),
+                self.deliver_document(manifested, declared.clone());
+                match self.random_below(4) {
+                    0 if !is_resealed => {
+                        self.deliver_document(late + 30, with_goods("090112", tonnes + 1, declared.clone()))
+                    }
                     1 => self.amend(late + 30, &declared, [103, 106, 109]),
                     _ => {}
                 }
             }
-            if self.below(5) > 0 {
+            if self.random_below(5) > 0 {
                 let discharge = self.observed(hour + 40, tonnes, discharge(&inward));
-                self.document(late + 40, discharge);
+                self.deliver_document(late + 40, discharge);
             }
         }
         if trip == Trip::Groupage {
-            self.document(hour + 31, house(&inward, &format!("H{inward}"), COFFEE, tonnes / 2));
-            self.document(hour + 50, house(&inward, &format!("H{onward}"), "1806", tonnes / 2));
+            self.deliver_document(
+                hour + 31,
+                house_manifest(&inward, &format!("H{inward}"), COFFEE, tonnes / 2),
+            );
+            self.deliver_document(
+                hour + 50,
+                house_manifest(&inward, &format!("H{onward}"), "1806", tonnes / 2),
+            );
         } else if trip == Trip::Transhipment {
-            let sent = hour + 45 + self.below(100);
-            self.document(sent, outbound(&onward, cargo(&onward)));
+            let sent = hour + 45 + self.random_below(100);
+            self.deliver_document(sent, outbound(&onward, cargo(&onward)));
         }
         let exit = match trip {
-            Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, a_move())),
-            _ => (GateOut, a_move()),
+            Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, move_report())),
+            _ => (GateOut, move_report()),
         };
         let added = match fraud {
             Some(Fraud::Stuffed) => 11,
             Some(Fraud::Reloaded) => 4,
             _ => 0,
         };
-        self.leaves(hour + 90, tonnes + added, exit.clone());
+        self.deliver_exit(hour + 90, tonnes + added, exit.clone());
         match fraud {
             Some(Fraud::Undeclared) => {
                 let gate_in = self.observed(hour + 150, tonnes.max(8), gate_in());
-                self.document(hour + 150, gate_in);
-                self.leaves(hour + 200, tonnes.max(8), (Loading, outbound("9999", a_move())));
+                self.deliver_document(hour + 150, gate_in);
+                self.deliver_exit(hour + 200, tonnes.max(8), (Loading, outbound("9999", move_report())));
             }
-            Some(Fraud::Cloned) => self.leaves(hour + 100, tonnes.max(8), exit),
-            Some(Fraud::Misdeclared) => self.document(hour + 160, with_goods(RIFLES, tonnes.max(8), declared)),
+            Some(Fraud::Cloned) => self.deliver_exit(hour + 100, tonnes.max(8), exit),
+            Some(Fraud::Misdeclared) => self.deliver_document(hour + 160, with_goods(RIFLES, tonnes.max(8), declared)),
             None if exit.0 == GateOut => {
                 let gate_in = self.observed(hour + 130, 0, gate_in());
-                self.document(hour + 130, gate_in);
+                self.deliver_document(hour + 130, gate_in);
             }
             _ => {}
         }
@@ -216,19 +237,19 @@ impl Story {
 /// Releases the container and acknowledges its exit alarm, so that an alarm remains at the end of the month only if it
 /// exits again.
 fn release_after_exit(port: &mut Port, container: &str) {
-    port.rule(container, Ruling::Release).unwrap();
+    port.adjudicate(container, Ruling::Release).unwrap();
     let (alarm, reason) = (AlarmKey::Exit(id(container)), "released since".to_owned());
     port.external("ben", ExternalBody::AcknowledgeAlarm { alarm, reason })
         .unwrap();
 }
 
-fn month(version: Version, seed: u32) {
+fn simulate_month(version: Version, seed: u32) {
     let mut port = port(version);
-    let (mut reports, mut truths) = (Vec::new(), Vec::new());
+    let (mut reports, mut ground_truth) = (Vec::new(), Vec::new());
     for number in 0..75 {
         let container = format!("TSTU{seed:03}{number:03}");
-        let mut story = Story {
-            random: Digest::of(container.as_bytes()),
+        let mut generator = ReportGenerator {
+            rng_state: Digest::of(container.as_bytes()),
             container,
             start: port.ledger.now(),
             reports: Vec::new(),
@@ -250,25 +271,30 @@ fn month(version: Version, seed: u32) {
                 Trip::Empty,
             ];
             let (trip, hour) = (
-                all[usize::try_from(story.below(5)).unwrap()],
-                earliest + story.below(100),
+                all[usize::try_from(generator.random_below(5)).unwrap()],
+                earliest + generator.random_below(100),
             );
             match fraud {
-                None if leaves_early && earliest == 0 => story.early_trip(hour),
-                Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => story.unweighed_trip(hour, fraud),
-                _ => story.trip(hour, trip, fraud),
+                None if leaves_early && earliest == 0 => generator.early_trip(hour),
+                Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => generator.unweighed_trip(hour, fraud),
+                _ => generator.trip(hour, trip, fraud),
             }
             trips.push(trip);
         }
-        reports.extend(story.reports.into_iter().map(|(hour, body)| (hour, number, Some(body))));
-        reports.extend(story.early_exit.as_ref().map(|hours| (hours.end, number, None)));
-        truths.push((story.container, trips, fraud, story.early_exit));
+        reports.extend(
+            generator
+                .reports
+                .into_iter()
+                .map(|(hour, body)| (hour, number, Some(body))),
+        );
+        reports.extend(generator.early_exit.as_ref().map(|hours| (hours.end, number, None)));
+        ground_truth.push((generator.container, trips, fraud, generator.early_exit));
     }
     reports.sort_by_key(|(hour, ..)| *hour);
     let mut now = 0;
     for (hour, number, body) in reports {
         port.wait((hour - std::mem::replace(&mut now, hour)) * HOUR_MS);
-        let (container, trips, fraud, early_exit) = &truths[number];
+        let (container, trips, fraud, early_exit) = &ground_truth[number];
         let Some(body) = body else {
             release_after_exit(&mut port, container);
             continue;
@@ -278,7 +304,10 @@ fn month(version: Version, seed: u32) {
             .is_some_and(|hours| (hours.start..=hours.end).contains(&hour));
         port.external("tos", body).unwrap();
         if port.ledger.open_inspection(&id(container)).is_some() {
-            let is_stopped = matches!(port.settle(container), Stage::UnderReview | Stage::Held | Stage::Queued);
+            let is_stopped = matches!(
+                port.profile_and_select(container),
+                Stage::UnderReview | Stage::Held | Stage::Queued
+            );
             assert!(
                 !is_stopped || awaits_officer || fraud.is_some(),
                 "{container} {trips:?}, hour {hour}: {:?}",
@@ -286,9 +315,9 @@ fn month(version: Version, seed: u32) {
             );
         }
     }
-    for (container, trips, fraud, _) in truths {
-        let own = [AlarmKey::Exit(id(&container)), AlarmKey::Late(id(&container))];
-        let alarm = own.iter().find_map(|key| port.ledger.alarms().get(key));
+    for (container, trips, fraud, _) in ground_truth {
+        let alarm_keys = [AlarmKey::Exit(id(&container)), AlarmKey::Late(id(&container))];
+        let alarm = alarm_keys.iter().find_map(|key| port.ledger.alarms().get(key));
         assert_eq!(
             alarm.is_some(),
             fraud.is_some(),
@@ -300,16 +329,16 @@ fn month(version: Version, seed: u32) {
             "{container} {trips:?} has left, but its case is still open: {open:?}"
         );
     }
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn no_other_load_leaves_unseen_and_no_ordinary_one_is_stopped(version: Version) {
-    (0..3).for_each(|seed| month(version, seed));
+fn every_fraud_raises_alarm_and_no_compliant_container_is_stopped(version: Version) {
+    (0..3).for_each(|seed| simulate_month(version, seed));
 }
 
 #[test]
 #[ignore = "slow: screening"]
-fn the_same_holds_in_many_months() {
-    (3..40).for_each(|seed| month(Version::NEWEST, seed));
+fn fraud_detection_is_exact_across_many_seeds() {
+    (3..40).for_each(|seed| simulate_month(Version::NEWEST, seed));
 }

@@ -6,10 +6,10 @@ use portcullis_domain::id::{BootId, ClusterId, NodeId};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::recovery::{EntryState, Lost};
 use portcullis_domain::report::ReportKind;
-use portcullis_domain::ruling::WAITS_MS;
+use portcullis_domain::ruling::PENDING_RULING_TTL_MS;
 use portcullis_driver::from_v5;
 
-use super::reports::{a_move, at, moves, reporting, with_import};
+use super::reports::{move_report, port_with_import, report_command, submit_move, with_move_time};
 use super::*;
 
 fn restore(port: &mut Port) {
@@ -21,8 +21,8 @@ fn restore(port: &mut Port) {
 }
 
 /// Creates a restored port. Recovery entry 1 is the terminal, which has already reported.
-pub(super) fn restored(version: Version) -> Port {
-    let mut port = with_import(version);
+pub(super) fn restored_port(version: Version) -> Port {
+    let mut port = port_with_import(version);
     restore(&mut port);
     report_lost(&mut port, &[]);
     port
@@ -37,17 +37,17 @@ fn report_lost(port: &mut Port, lost: &[Lost]) {
     port.external("edi", ExternalBody::Recovery(command)).unwrap();
 }
 
-fn hold_again(port: &mut Port, entries: &[u16]) -> Done {
+fn reinstate_holds(port: &mut Port, entries: &[u16]) -> CommandResult {
     port.external(
         "ana",
         ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries.to_vec())),
     )
 }
 
-pub(super) fn confirm(port: &mut Port, by: &str, accepted: &[u16]) -> Done {
+pub(super) fn confirm(port: &mut Port, officer: &str, accepted: &[u16]) -> CommandResult {
     let (reason, accepted) = ("compared".to_owned(), accepted.to_vec());
     port.external(
-        by,
+        officer,
         ExternalBody::Recovery(RecoveryCommand::Confirm { reason, accepted }),
     )
 }
@@ -61,7 +61,7 @@ fn may_leave(port: &Port, container: &str) -> bool {
     port.ledger.may_leave(&port.case(container))
 }
 
-fn states(port: &Port) -> Vec<EntryState> {
+fn entry_states(port: &Port) -> Vec<EntryState> {
     port.ledger.recovery_entries().map(|(_, _, state)| state).collect()
 }
 
@@ -78,12 +78,12 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
         assert_eq!(confirm(&mut port, "ana", &[]), Ok(Answer::AwaitsOfficer));
         assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::OwnRuling));
         for container in [BOX, SECOND] {
-            assert_eq!(gate(&port, container), [Blocker::Frozen]);
+            assert_eq!(blockers(&port, container), [Blocker::Frozen]);
             assert_eq!(port.ledger.shown(&port.case(container)).stage, Stage::UnderReview);
             assert_eq!(port.depart(container), Err(RefusalReason::NotReleased));
         }
         assert_eq!(alarms(&port), ["recovery:frozen"]);
-        port.check();
+        port.assert_consistent();
         confirm(&mut port, "ben", &[]).unwrap();
         assert!(
             port.leaves
@@ -93,13 +93,13 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
                 .all(|leaf| leaf.event.clearance() == Some(true))
         );
         assert!(may_leave(&port, SECOND) && port.depart(BOX).is_ok() && alarms(&port).is_empty());
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers(version: Version) {
-    let mut port = restored(version);
+fn lost_holds_are_reinstated_including_on_bills_and_unknown_containers(version: Version) {
+    let mut port = restored_port(version);
     // This new referral does not replace the lost review.
     port.refer(BOX, Channel::Examination).unwrap();
     report_lost(
@@ -107,17 +107,17 @@ fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers(version: Ver
         &[
             Lost::Review(id(BOX)),
             Lost::hold(id(SECOND)),
-            Lost::Hold(stop(Agency::Police, "B-9")),
+            Lost::Hold(stop_key(Agency::Police, "B-9")),
         ],
     );
     assert_eq!(
         confirm(&mut port, "ana", &[2, 3]),
         Err(RefusalReason::ControlOutstanding)
     );
-    assert_eq!(hold_again(&mut port, &[2, 5]), Err(RefusalReason::InvalidArgument));
-    hold_again(&mut port, &[3]).unwrap();
+    assert_eq!(reinstate_holds(&mut port, &[2, 5]), Err(RefusalReason::InvalidArgument));
+    reinstate_holds(&mut port, &[3]).unwrap();
     assert_eq!(
-        states(&port),
+        entry_states(&port),
         [
             EntryState::Resolved,
             EntryState::Open,
@@ -125,47 +125,47 @@ fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers(version: Ver
             EntryState::Open
         ]
     );
-    hold_again(&mut port, &[]).unwrap();
+    reinstate_holds(&mut port, &[]).unwrap();
     confirm_twice(&mut port, &[]);
     send(&mut port, SECOND, manifest("1"));
-    assert!(gate(&port, BOX).contains(&Blocker::Hold) && gate(&port, SECOND).contains(&Blocker::Hold));
+    assert!(blockers(&port, BOX).contains(&Blocker::Hold) && blockers(&port, SECOND).contains(&Blocker::Hold));
     assert_eq!(
         port.ledger.stops().next().unwrap().stop.key,
-        stop(Agency::Customs, "B-9")
+        stop_key(Agency::Customs, "B-9")
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_restore(version: Version) {
-    let mut port = restored(version);
+fn first_confirmation_is_voided_by_new_entry_timeout_or_another_restore(version: Version) {
+    let mut port = restored_port(version);
     confirm(&mut port, "ana", &[]).unwrap();
     report_lost(&mut port, &[Lost::hold(id(BOX))]);
     assert_eq!(confirm(&mut port, "ben", &[]), Err(RefusalReason::ControlOutstanding));
     assert_eq!(confirm(&mut port, "ben", &[2]), Ok(Answer::AwaitsOfficer));
-    port.wait(WAITS_MS);
+    port.wait(PENDING_RULING_TTL_MS);
     assert_eq!(confirm(&mut port, "eva", &[2]), Ok(Answer::AwaitsOfficer));
     restore(&mut port);
     report_lost(&mut port, &[]);
-    assert_eq!(states(&port), [EntryState::Resolved, EntryState::Open]);
+    assert_eq!(entry_states(&port), [EntryState::Resolved, EntryState::Open]);
     confirm_twice(&mut port, &[2]);
     report_lost(&mut port, &[Lost::hold(id(BOX))]);
     assert_eq!(
-        (states(&port), may_leave(&port, BOX)),
+        (entry_states(&port), may_leave(&port, BOX)),
         (vec![EntryState::Resolved, EntryState::Accepted], true)
     );
     assert_eq!(
         Vec::from_iter(port.ledger.former_clusters().map(|(id, ..)| id.0[0])),
         [1, 2]
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once(version: Version) {
-    let mut port = with_import(version);
+fn recovery_waits_for_gateway_and_late_report_stops_containers_immediately(version: Version) {
+    let mut port = port_with_import(version);
     let (terminal, log_size) = ("north".parse().unwrap(), Some(1));
-    visit(&mut port, "edi", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
+    visit_command(&mut port, "edi", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
     restore(&mut port);
     assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::ControlOutstanding));
     confirm_twice(&mut port, &[1]);
@@ -174,39 +174,44 @@ fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once(version: Ve
     assert_eq!(alarms(&port), ["recovery:late-report"]);
     restore(&mut port);
     report_lost(&mut port, &[]);
-    assert_eq!(states(&port), [EntryState::Resolved]);
-    port.check();
+    assert_eq!(entry_states(&port), [EntryState::Resolved]);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit(version: Version) {
-    let mut port = with_import(version);
+    let mut port = port_with_import(version);
     permit(&mut port, false).unwrap();
     restore(&mut port);
     report_lost(&mut port, &[]);
     assert_eq!(permit(&mut port, false), Err(RefusalReason::ControlOutstanding));
     assert!(matches!(
-        moves(&mut port, ReportKind::GateOut, a_move()),
+        submit_move(&mut port, ReportKind::GateOut, move_report()),
         Answer::Exit { free: false, .. }
     ));
     confirm_twice(&mut port, &[2]);
     assert_eq!(alarms(&port), [format!("exit:{BOX}")]);
-    assert_eq!(gate(&port, BOX), [Blocker::UnreleasedExit]);
-    port.check();
+    assert_eq!(blockers(&port, BOX), [Blocker::UnreleasedExit]);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container_is_listed(version: Version) {
-    let bill = StopTarget::Bill(with_import(version).case(BOX).routing().bills[0].number.clone());
-    let [other, own] = [SECOND, BOX].map(|one| StopTarget::Container(id(one)));
-    for (target, stays) in [(other, false), (own, true), (bill, true)] {
-        let alarm = if stays {
+fn resent_gate_out_from_before_restore_ends_visit_unless_a_hold_was_lost(version: Version) {
+    let bill = StopTarget::Bill(port_with_import(version).case(BOX).routing().bills[0].number.clone());
+    let [other, own] = [SECOND, BOX].map(|container| StopTarget::Container(id(container)));
+    for (target, stays_open) in [(other, false), (own, true), (bill, true)] {
+        let alarm = if stays_open {
             format!("exit:{BOX}")
         } else {
             "recovery:exits".to_owned()
         };
-        let mut port = with_import(version);
-        let exit = reporting(BOX, "north", ReportKind::GateOut, at(port.ledger.now(), a_move()));
+        let mut port = port_with_import(version);
+        let exit = report_command(
+            BOX,
+            "north",
+            ReportKind::GateOut,
+            with_move_time(port.ledger.now(), move_report()),
+        );
         restore(&mut port);
         report_lost(
             &mut port,
@@ -217,16 +222,16 @@ fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container
         );
         port.external("tos", exit).unwrap();
         assert!(alarms(&port).contains(&alarm));
-        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), stays);
-        port.check();
+        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), stays_open);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup(version: Version) {
+fn lane_epoch_after_restore_exceeds_all_epochs_of_former_cluster(version: Version) {
     let place_lane = |port: &mut Port| {
-        let key = ActorKey::Lane(SCANNING);
-        let epoch = |port: &Port| port.ledger.placement(&ActorKey::Lane(SCANNING)).unwrap().epoch;
+        let key = ActorKey::Lane(SCANNING_LANE);
+        let epoch = |port: &Port| port.ledger.placement(&ActorKey::Lane(SCANNING_LANE)).unwrap().epoch;
         let (expect, node, boot) = (epoch(port), NodeId(1), BootId(1));
         port.cluster(ClusterCommand::Place {
             key,
@@ -237,28 +242,28 @@ fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup
         .unwrap();
         epoch(port)
     };
-    let (mut former, mut port) = (with_import(version), restored(version));
+    let (mut former, mut port) = (port_with_import(version), restored_port(version));
     let latest = (0..100).map(|_| place_lane(&mut former)).max();
     assert!(Some(place_lane(&mut port)) > latest);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_officer(version: Version) {
-    let mut port = restored(version);
+    let mut port = restored_port(version);
     confirm(&mut port, "ana", &[]).unwrap();
     let departure = Event::Departed {
         inspection: port.case(BOX).no,
         equipment: id(BOX),
     };
-    let alone = Event::RecoveryConfirmed {
+    let self_confirmed = Event::RecoveryConfirmed {
         reason: "again".to_owned(),
         accepted: Vec::new(),
         first: "ana".parse().ok(),
     };
     for (event, breach) in [
         (departure, "while releases are frozen"),
-        (alone, "without two officers"),
+        (self_confirmed, "without two officers"),
     ] {
         let (mut leaves, mut audit) = (port.leaves.clone(), Audit::default());
         let mut forged = Leaf {
@@ -279,8 +284,8 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
 
 /// Only binaries that predate cluster version 5 send `ClusterCommand::Restore`.
 #[test]
-fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
-    let mut port = selective(Version::V4);
+fn log_with_legacy_restore_rederives_without_freeze() {
+    let mut port = port_without_scan_budget(Version::V4);
     send(&mut port, BOX, manifest("1"));
     let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
     let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
@@ -293,12 +298,12 @@ fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
     })
     .unwrap();
     port.depart(BOX).unwrap();
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn the_entries_of_a_recovery_keep_their_bytes(version: Version) {
-    let mut port = restored(version);
+fn recovery_encodings_are_stable(version: Version) {
+    let mut port = restored_port(version);
     let first = port.commands.len() - 2;
     report_lost(
         &mut port,
@@ -308,32 +313,33 @@ fn the_entries_of_a_recovery_keep_their_bytes(version: Version) {
             Lost::Review(id(THIRD)),
         ],
     );
-    hold_again(&mut port, &[3, 4]).unwrap();
+    reinstate_holds(&mut port, &[3, 4]).unwrap();
     confirm_twice(&mut port, &[2]);
-    let own = port
+    let recovery_leaves = port
         .leaves
         .iter()
         .filter(|leaf| (163..=167).contains(&to_bytes(&leaf.event)[0]));
-    let leaves = Vec::from_iter(own.map(|leaf| (format!("{}-{}", leaf.event.kind(), leaf.number.0), leaf.clone())));
+    let leaves =
+        Vec::from_iter(recovery_leaves.map(|leaf| (format!("{}-{}", leaf.event.kind(), leaf.number.0), leaf.clone())));
     port.compare_golden(Version::V5, "recovery-leaves.hex", &leaves);
-    let names = (1..).map(|at: u32| at.to_string());
+    let names = (1..).map(|index: u32| index.to_string());
     port.compare_golden(
         Version::V5,
         "recovery-commands.hex",
         &Vec::from_iter(names.zip(port.commands[first..].to_vec())),
     );
     for (name, leaf) in &leaves {
-        damage::<Leaf>(name, &leaf.bytes());
+        assert_strict_decoding::<Leaf>(name, &leaf.bytes());
     }
 }
 
 #[apply(from_v5!)]
-fn the_confirmation_resumes_no_release_that_an_exit_has_spent(version: Version) {
-    let mut port = super::releases::left_early(version);
+fn confirming_recovery_does_not_reinstate_release_consumed_by_exit(version: Version) {
+    let mut port = super::releases::port_with_early_exit(version);
     restore(&mut port);
     report_lost(&mut port, &[]);
-    port.rule(BOX, Ruling::Release).unwrap();
+    port.adjudicate(BOX, Ruling::Release).unwrap();
     confirm_twice(&mut port, &[]);
     assert_eq!(port.depart(BOX).is_ok(), version < Version::V6);
-    port.check();
+    port.assert_consistent();
 }

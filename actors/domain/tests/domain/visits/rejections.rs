@@ -6,28 +6,28 @@ use portcullis_domain::targeting::{Action, ListVersion};
 use portcullis_domain::visit::Cause;
 use portcullis_driver::from_v5;
 
-use super::recovery::{confirm, restored};
+use super::recovery::{confirm, restored_port};
 use super::*;
 
-fn request(port: &mut Port, by: &str, key: &RequestKey) -> Done {
+fn request(port: &mut Port, officer: &str, key: &RequestKey) -> CommandResult {
     match key.clone() {
-        RequestKey::Action(action) => port.approve(by, &action),
-        RequestKey::LiftStop(key) => lift(port, by, &key),
-        RequestKey::Withdrawal(cause) => visit(
+        RequestKey::Action(action) => port.approve(officer, &action),
+        RequestKey::LiftStop(key) => lift_stop(port, officer, &key),
+        RequestKey::Withdrawal(cause) => visit_command(
             port,
-            by,
+            officer,
             VisitCommand::WithdrawCause {
                 cause,
                 reason: "mistake".to_owned(),
             },
         ),
-        RequestKey::Recovery => confirm(port, by, &[]),
+        RequestKey::Recovery => confirm(port, officer, &[]),
     }
 }
 
 #[apply(from_v5!)]
-fn a_rejected_request_of_any_kind_takes_two_officers_again(version: Version) {
-    let mut port = restored(version);
+fn rejection_resets_approvals_for_every_request_kind(version: Version) {
+    let mut port = restored_port(version);
     let list = ListVersion {
         name: "un".parse().unwrap(),
         version: NOTE,
@@ -39,14 +39,14 @@ fn a_rejected_request_of_any_kind_takes_two_officers_again(version: Version) {
         .unwrap();
     port.refer(BOX, Channel::Examination).unwrap();
     port.hold(BOX).unwrap();
-    place(&mut port, "eva", &stop(Agency::Police, "B-9")).unwrap();
+    place_stop(&mut port, "eva", &stop_key(Agency::Police, "B-9")).unwrap();
     let (mut leaves, mut commands) = (Vec::new(), Vec::new());
     for key in [
         RequestKey::Action(Action::Waive {
             inspection: port.case(BOX).no,
         }),
         RequestKey::Action(Action::LiftHold { equipment: id(BOX) }),
-        RequestKey::LiftStop(stop(Agency::Police, "B-9")),
+        RequestKey::LiftStop(stop_key(Agency::Police, "B-9")),
         RequestKey::Withdrawal(Cause::List(list.name)),
         RequestKey::Recovery,
     ] {
@@ -62,7 +62,7 @@ fn a_rejected_request_of_any_kind_takes_two_officers_again(version: Version) {
         request(&mut port, "ana", &key).unwrap();
         assert_eq!(port.targeting("ben", reject), Err(RefusalReason::WrongStage), "{key}");
     }
-    port.check();
+    port.assert_consistent();
     port.compare_golden(Version::V5, "rejection-leaves.hex", &leaves);
     port.compare_golden(Version::V5, "rejection-commands.hex", &commands);
 }

@@ -5,7 +5,8 @@ use portcullis_domain::report::ReportKind::{Document, GateOut};
 use portcullis_driver::{from_v5, from_v6};
 
 use super::reports::{
-    a_move, alarm_kinds, at, moves, port, reporting, respond, revise, sealed, weighed, with_goods, with_import,
+    alarm_kinds, move_report, port, port_with_import, report_command, revise, set_difference_response, submit_move,
+    with_goods, with_mass, with_move_time, with_seal,
 };
 use super::*;
 use crate::documents::{cancel, declare};
@@ -14,30 +15,30 @@ fn coffee(tonnes: u64) -> Manifest {
     with_goods(COFFEE, tonnes, manifest("1"))
 }
 
-fn listed(seal: &str, tonnes: u64) -> Manifest {
-    let mut row = sealed(seal, goods("container-list/csv", "", COFFEE, tonnes, "BR"));
+fn container_list_row(seal: &str, tonnes: u64) -> Manifest {
+    let mut row = with_seal(seal, goods("container-list/csv", "", COFFEE, tonnes, "BR"));
     row.document.as_mut().unwrap().reference = None;
     row
 }
 
 fn is_contradicted(port: &Port) -> bool {
-    gate(port, BOX).contains(&Blocker::Contradiction)
+    blockers(port, BOX).contains(&Blocker::Contradiction)
 }
 
-fn amendment_stops(port: &mut Port, manifest: Manifest) -> bool {
+fn amendment_blocks_release(port: &mut Port, manifest: Manifest) -> bool {
     revise(port, manifest, Revision::Replacement);
     is_contradicted(port)
 }
 
 fn scan(port: &mut Port) {
     port.refer(BOX, Channel::Scan).unwrap();
-    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    assert_eq!(port.pass(BOX, SCANNING_LANE), Ok(Stage::Released));
 }
 
 /// Creates a port where a container, declared in a CSV list, has exited while awaiting an officer's review.
-pub(super) fn left_early(version: Version) -> Port {
+pub(super) fn port_with_early_exit(version: Version) -> Port {
     let mut port = port(version);
-    send(&mut port, BOX, listed("S1", 12));
+    send(&mut port, BOX, container_list_row("S1", 12));
     scan(&mut port);
     assert_eq!(send(&mut port, BOX, plan("P", 20)), Stage::UnderReview);
     exit(&mut port, Collector::default()).unwrap();
@@ -60,13 +61,13 @@ fn small_amendments_add_up_before_and_after_a_scan(version: Version) {
         ["09", "090210"].map(|code| with_goods(code, 12, manifest("1"))),
     ] {
         for is_scanned in [false, true] {
-            let mut port = with_import(version);
+            let mut port = port_with_import(version);
             if is_scanned {
                 scan(&mut port);
             }
             let stops = steps.clone().map(|step| {
-                port.check();
-                amendment_stops(&mut port, step)
+                port.assert_consistent();
+                amendment_blocks_release(&mut port, step)
             });
             assert_eq!(stops, [false, version >= Version::V6], "{is_scanned} {steps:?}");
         }
@@ -74,37 +75,37 @@ fn small_amendments_add_up_before_and_after_a_scan(version: Version) {
 }
 
 #[apply(from_v6!)]
-fn a_scan_and_an_officers_release_each_cover_the_load_as_it_is_then(version: Version) {
-    let mut port = with_import(version);
+fn scan_and_officer_release_each_reset_the_baseline_mass(version: Version) {
+    let mut port = port_with_import(version);
     assert_eq!(
-        [7, 17].map(|tonnes| amendment_stops(&mut port, coffee(tonnes))),
+        [7, 17].map(|tonnes| amendment_blocks_release(&mut port, coffee(tonnes))),
         [false; 2]
     );
     scan(&mut port);
     for steps in [[22, 27], [32, 37]] {
         assert_eq!(
-            steps.map(|tonnes| amendment_stops(&mut port, coffee(tonnes))),
+            steps.map(|tonnes| amendment_blocks_release(&mut port, coffee(tonnes))),
             [false, true]
         );
-        port.rule(BOX, Ruling::Release).unwrap();
+        port.adjudicate(BOX, Ruling::Release).unwrap();
     }
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
 }
 
 #[apply(from_v6!)]
-fn consignments_that_are_added_after_the_scan_add_up(version: Version) {
-    let mut port = with_import(version);
+fn consignments_added_after_scan_accumulate(version: Version) {
+    let mut port = port_with_import(version);
     scan(&mut port);
     let stops = [("A", 4), ("B", 5)].map(|(number, tonnes)| {
-        let mut further = super::reports::house("1", number, COFFEE, tonnes);
-        further.routing.bills.pop();
-        amendment_stops(&mut port, further)
+        let mut consignment = super::reports::house_manifest("1", number, COFFEE, tonnes);
+        consignment.routing.bills.pop();
+        amendment_blocks_release(&mut port, consignment)
     });
     assert_eq!(stops, [false, true]);
 }
 
 #[apply(from_v6!)]
-fn cancelling_between_the_steps_hides_nothing(version: Version) {
+fn cancelling_between_amendments_does_not_reset_the_baseline_mass(version: Version) {
     for cancels in [[true, true], [true, false], [false, true]] {
         let mut port = port(version);
         send(&mut port, BOX, cuscar("M", COFFEE, 10));
@@ -113,40 +114,40 @@ fn cancelling_between_the_steps_hides_nothing(version: Version) {
                 cancel(&mut port, "M").unwrap();
             }
             assert_eq!(
-                amendment_stops(&mut port, cuscar("M", COFFEE, tonnes)),
+                amendment_blocks_release(&mut port, cuscar("M", COFFEE, tonnes)),
                 tonnes == 20,
                 "{cancels:?}"
             );
         }
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
 fn an_exit_and_a_late_amendment_are_compared_with_the_released_mass(version: Version) {
-    for (leaves_with, alarm) in [(22, "exit"), (17, "late")] {
-        let mut port = with_import(version);
-        assert!(!amendment_stops(&mut port, coffee(17)));
-        moves(&mut port, GateOut, weighed(leaves_with, a_move()));
+    for (exit_tonnes, alarm) in [(22, "exit"), (17, "late")] {
+        let mut port = port_with_import(version);
+        assert!(!amendment_blocks_release(&mut port, coffee(17)));
+        submit_move(&mut port, GateOut, with_mass(exit_tonnes, move_report()));
         if alarm == "late" {
             declare(&mut port, coffee(22), Revision::Replacement).unwrap();
         }
         assert_eq!(alarm_kinds(&port), [alarm]);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn weighings_cannot_creep_away_from_the_one_that_an_officer_accepted(version: Version) {
-    let mut port = with_import(version);
+fn weighings_are_compared_with_mass_accepted_by_officer(version: Version) {
+    let mut port = port_with_import(version);
     send(&mut port, BOX, plan("P", 20));
-    port.rule(BOX, Ruling::Release).unwrap();
+    port.adjudicate(BOX, Ruling::Release).unwrap();
     let stages = [22, 24].map(|tonnes| send(&mut port, BOX, plan("P", tonnes)));
     assert_eq!(stages, [Stage::Released, Stage::UnderReview]);
 }
 
 #[apply(from_v5!)]
-fn a_new_seal_stops_only_together_with_another_mass(version: Version) {
+fn changed_seal_stops_container_only_if_mass_also_changed(version: Version) {
     for (tonnes, seal, kg, stops) in [
         (12, "S2", 13_200, false),
         (12, "S2", 13_300, true),
@@ -155,13 +156,13 @@ fn a_new_seal_stops_only_together_with_another_mass(version: Version) {
         (2, "S2", 2_600, false),
     ] {
         let mut port = port(version);
-        send(&mut port, BOX, sealed("S1", coffee(tonnes)));
-        moves(
+        send(&mut port, BOX, with_seal("S1", coffee(tonnes)));
+        submit_move(
             &mut port,
             GateOut,
             Manifest {
                 gross_mass_g: Some(kg * 1000),
-                ..sealed(seal, a_move())
+                ..with_seal(seal, move_report())
             },
         );
         assert_eq!(
@@ -169,41 +170,47 @@ fn a_new_seal_stops_only_together_with_another_mass(version: Version) {
             stops && version >= Version::V6,
             "{seal} {kg}"
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v6!)]
-fn the_seal_and_the_mass_may_come_in_any_documents_and_order(version: Version) {
-    for seal in [sealed("S2", a_move()), sealed("S2", coffee(12))] {
+fn seal_and_mass_changes_are_detected_across_documents_in_any_order(version: Version) {
+    for seal in [with_seal("S2", move_report()), with_seal("S2", coffee(12))] {
         for steps in [
             [seal.clone(), plan("P", 15)],
             [plan("P", 15), seal.clone()],
-            [seal, sealed("S2", coffee(15))],
+            [seal, with_seal("S2", coffee(15))],
         ] {
-            let mut port = with_import(version);
-            assert_eq!(steps.map(|step| amendment_stops(&mut port, step)), [false, true]);
-            port.check();
+            let mut port = port_with_import(version);
+            assert_eq!(
+                steps.map(|step| amendment_blocks_release(&mut port, step)),
+                [false, true]
+            );
+            port.assert_consistent();
         }
     }
-    assert!(amendment_stops(&mut with_import(version), listed("S2", 15)));
+    assert!(amendment_blocks_release(
+        &mut port_with_import(version),
+        container_list_row("S2", 15)
+    ));
     let mut port = port(version);
-    send(&mut port, BOX, listed("S1", 12));
-    assert_eq!(send(&mut port, BOX, listed("S2", 15)), Stage::UnderReview);
+    send(&mut port, BOX, container_list_row("S1", 12));
+    assert_eq!(send(&mut port, BOX, container_list_row("S2", 15)), Stage::UnderReview);
 }
 
 #[apply(from_v6!)]
-fn an_officer_a_better_weighing_or_the_policy_accepts_a_resealed_load(version: Version) {
-    let resealed = |tonnes| sealed("S2", weighed(tonnes, a_move()));
-    let [mut ruled, mut reweighed, mut lenient] = [(); 3].map(|()| with_import(version));
-    moves(&mut ruled, Document, resealed(15));
-    ruled.rule(BOX, Ruling::Release).unwrap();
+fn resealed_load_can_be_cleared_by_officer_reweighing_or_policy(version: Version) {
+    let resealed = |tonnes| with_seal("S2", with_mass(tonnes, move_report()));
+    let [mut ruled, mut reweighed, mut lenient] = [(); 3].map(|()| port_with_import(version));
+    submit_move(&mut ruled, Document, resealed(15));
+    ruled.adjudicate(BOX, Ruling::Release).unwrap();
     send(&mut reweighed, BOX, plan("P", 15));
-    respond(&mut lenient, Difference::Reloaded, Response::Note);
+    set_difference_response(&mut lenient, Difference::Reloaded, Response::Note);
     assert_eq!(Policy::since(lenient.ledger.policy().unwrap().1), Version::V6);
     for (mut port, tonnes) in [(ruled, 15), (reweighed, 12), (lenient, 15)] {
         assert!(matches!(
-            moves(&mut port, GateOut, resealed(tonnes)),
+            submit_move(&mut port, GateOut, resealed(tonnes)),
             Answer::Exit { free: true, .. }
         ));
     }
@@ -211,10 +218,10 @@ fn an_officer_a_better_weighing_or_the_policy_accepts_a_resealed_load(version: V
 
 #[apply(from_v6!)]
 fn the_release_of_a_container_that_has_left_ends_its_visit(version: Version) {
-    let mut port = left_early(version);
+    let mut port = port_with_early_exit(version);
     let first = port.case(BOX).no;
-    port.rule(BOX, Ruling::Release).unwrap();
-    let ended = port.rebuilt(first);
+    port.adjudicate(BOX, Ruling::Release).unwrap();
+    let ended = port.rebuild_from_log(first);
     assert_eq!(
         (ended.stage, ended.visit.closure.as_deref()),
         (Stage::Departed, Some(&Closure::LeftEarly))
@@ -224,19 +231,19 @@ fn the_release_of_a_container_that_has_left_ends_its_visit(version: Version) {
         exit(&mut port, Collector::default()),
         Ok(Answer::Exit { free: false, .. })
     ));
-    declare(&mut port, listed("S1", 12), Revision::Original).unwrap();
+    declare(&mut port, container_list_row("S1", 12), Revision::Original).unwrap();
     assert_eq!(port.stage(BOX), Stage::Announced);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_late_report_of_the_early_exit_is_no_second_exit(version: Version) {
+fn delayed_report_of_early_exit_is_not_a_second_exit(version: Version) {
     for (hours, is_same) in [(0, true), (5, false)] {
-        let mut port = left_early(version);
-        let report = at(port.ledger.now().plus_millis(hours * HOUR_MS), a_move());
+        let mut port = port_with_early_exit(version);
+        let report = with_move_time(port.ledger.now().plus_millis(hours * HOUR_MS), move_report());
         port.wait(DAY_MS);
-        port.rule(BOX, Ruling::Release).unwrap();
-        let answer = port.external("tos", reporting(BOX, "north", GateOut, report));
+        port.adjudicate(BOX, Ruling::Release).unwrap();
+        let answer = port.external("tos", report_command(BOX, "north", GateOut, report));
         assert!(
             matches!(answer, Ok(Answer::Exit { free, .. }) if free == is_same),
             "{hours}"
@@ -245,18 +252,18 @@ fn a_late_report_of_the_early_exit_is_no_second_exit(version: Version) {
 }
 
 #[apply(from_v6!)]
-fn the_next_load_opens_a_visit_even_if_the_last_is_undecided(version: Version) {
-    let mut port = left_early(version);
+fn next_load_opens_new_visit_even_if_previous_visit_is_undecided(version: Version) {
+    let mut port = port_with_early_exit(version);
     let first = port.case(BOX).no;
-    assert_eq!(send(&mut port, BOX, listed("S2", 13)), Stage::Queued);
+    assert_eq!(send(&mut port, BOX, container_list_row("S2", 13)), Stage::Queued);
     assert!(port.case(BOX).no != first && !has_finding(&port, FindingCode::DepartureUnreported));
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_container_that_is_back_and_examined_may_leave_once(version: Version) {
+fn returned_and_examined_container_may_leave_once(version: Version) {
     for (is_back, leaves_again) in [(true, false), (false, false), (true, true)] {
-        let mut port = left_early(version);
+        let mut port = port_with_early_exit(version);
         if is_back {
             arrive(&mut port, "north", ArrivalMode::GateIn).unwrap();
         }
@@ -265,27 +272,30 @@ fn a_container_that_is_back_and_examined_may_leave_once(version: Version) {
         if leaves_again {
             exit(&mut port, Collector::default()).unwrap();
         }
-        port.rule(BOX, Ruling::Release).unwrap();
+        port.adjudicate(BOX, Ruling::Release).unwrap();
         assert_eq!(port.depart(BOX).is_ok(), is_back && !leaves_again);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn the_upgrade_ends_the_releases_that_followed_an_exit_and_no_others() {
-    let mut port = left_early(Version::V5);
-    port.rule(BOX, Ruling::Release).unwrap();
+fn upgrade_invalidates_only_releases_granted_after_exit() {
+    let mut port = port_with_early_exit(Version::V5);
+    port.adjudicate(BOX, Ruling::Release).unwrap();
     send(&mut port, SECOND, manifest("1"));
     assert!(port.ledger.may_leave(&port.case(BOX)));
     port.external("admin", ExternalBody::FinishUpgrade { version: Version::V6 })
         .unwrap();
-    assert_eq!([BOX, SECOND].map(|one| port.depart(one).is_ok()), [false, true]);
-    port.check();
+    assert_eq!(
+        [BOX, SECOND].map(|container| port.depart(container).is_ok()),
+        [false, true]
+    );
+    port.assert_consistent();
 }
 
-fn arrive(port: &mut Port, terminal: &str, mode: ArrivalMode) -> Done {
+fn arrive(port: &mut Port, terminal: &str, mode: ArrivalMode) -> CommandResult {
     let (equipment, terminal) = (id(BOX), terminal.parse().unwrap());
-    visit(
+    visit_command(
         port,
         "tos",
         VisitCommand::RecordArrival {
@@ -297,7 +307,7 @@ fn arrive(port: &mut Port, terminal: &str, mode: ArrivalMode) -> Done {
 }
 
 #[apply(from_v6!)]
-fn the_terminal_that_discharges_a_container_gets_its_visit_and_hold(version: Version) {
+fn visit_and_hold_move_to_discharging_terminal(version: Version) {
     for is_document in [true, false] {
         let mut port = port(version);
         send(&mut port, BOX, manifest("1"));
@@ -314,8 +324,8 @@ fn the_terminal_that_discharges_a_container_gets_its_visit_and_hold(version: Ver
         };
         let case = port.case(BOX);
         assert!(case.terminal.as_str() == "south" && case.visit.arrival.is_some());
-        assert!(gate(&port, BOX).contains(&Blocker::Hold) && !is_contradicted(&port));
+        assert!(blockers(&port, BOX).contains(&Blocker::Hold) && !is_contradicted(&port));
         assert_eq!(scopes(&port, "east", "1"), 2);
-        port.check();
+        port.assert_consistent();
     }
 }

@@ -27,10 +27,10 @@ use super::Cuscar;
 use crate::error::ReadError;
 use crate::interchange::{Action, DateTime, Function, Interchange, ReadOptions, SkipReason, Skipped};
 use crate::layout::{Definition, Layout};
-use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
+use crate::limits::{BYTES_MAX, Budget, ENTRY_OVERHEAD_BYTES};
 use crate::read::header::Header;
 use crate::read::ports::Ports;
-use crate::read::segment::{Segment, cut, segments};
+use crate::read::segment::{Segment, segments, truncate_chars};
 use crate::syntax::{is_json, xml_root};
 
 /// An ASYCUDA bill with one container has about 70 elements. A single attachment may be as large as the whole file.
@@ -41,7 +41,7 @@ const LIMITS: Limits = Limits {
     ..Limits::DECLARATION
 };
 /// Maximum document number length that a message reference preserves.
-const NUMBER_MAX: usize = 70;
+const DOCUMENT_NUMBER_BYTES_MAX: usize = 70;
 
 /// An error that rejects an entire XML or JSON document. The message includes a remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -79,7 +79,7 @@ pub fn read_structured(
             section: &layout.document,
             node: &root,
         },
-        header: Header::new(&segment("UNH+1+CUSCAR'")?, None, Ports(&options.ports)),
+        header: Header::new(&synthetic_segment("UNH+1+CUSCAR'")?, None, Ports(&options.ports)),
         cuscar: Cuscar::default(),
         budget: Budget::new(),
         screening: Screening::new(layout, salt),
@@ -91,7 +91,7 @@ pub fn read_structured(
 fn choose_layout<'a>(bytes: &[u8], given: Option<&'a Layout>) -> Result<&'a Definition, StructuredError> {
     let root = xml_root(bytes);
     let found = match &root {
-        Some(root) => format!("XML with the root {}", cut(root, 40)),
+        Some(root) => format!("XML with the root {}", truncate_chars(root, 40)),
         None if is_json(bytes) => "JSON".to_owned(),
         None => "neither XML nor JSON".to_owned(),
     };
@@ -123,7 +123,7 @@ fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
 }
 
 /// Builds a segment from `text`, for CUSCAR code that accepts only segments as input.
-fn segment(text: &str) -> Result<Segment<'_>, ReadError> {
+fn synthetic_segment(text: &str) -> Result<Segment<'_>, ReadError> {
     segments(text).next().unwrap_or(Err(ReadError::Empty))
 }
 
@@ -140,18 +140,18 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn read(mut self, digest: Digest, container: Option<&EquipmentId>) -> Result<Interchange, StructuredError> {
         let document = self.document;
-        self.identify(digest)?;
-        let (call, arrival) = self.call();
+        self.set_identity(digest)?;
+        let (call, arrival) = self.vessel_call();
         let header = &mut self.header;
-        document.route(None, header.ports, &mut header.route, &mut header.itinerary)?;
+        document.read_route(None, header.ports, &mut header.route, &mut header.itinerary)?;
         self.screening
-            .parties(document, &mut self.cuscar.parties, &mut header.notes);
-        let mut bills = self.bills()?;
+            .collect_parties(document, &mut self.cuscar.parties, &mut header.notes);
+        let mut bills = self.read_bills()?;
         self.check_totals(&bills)?;
         if document.layout.is_declaration() && self.cuscar.equipment.is_empty() {
-            let why =
+            let reason =
                 "the declaration names no container; give its number with --equipment, or equipment_id in the API";
-            let index = self.container(container.ok_or_else(|| StructuredError(why.to_owned()))?.as_str())?;
+            let index = self.container_index(container.ok_or_else(|| StructuredError(reason.to_owned()))?.as_str())?;
             bills
                 .iter_mut()
                 .for_each(|bill| bill.consignment.equipment.extend([index]));
@@ -160,7 +160,8 @@ impl Reader<'_> {
         for bill in bills {
             self.add_bill(bill)?;
         }
-        self.screening.account(document.node, false, &mut self.header.notes);
+        self.screening
+            .process_unused(document.node, false, &mut self.header.notes);
         self.refuse_unread_containers()?;
         std::mem::take(&mut self.cuscar).finish(&mut self.header, digest, &mut self.budget)?;
         self.complete_items(call.as_ref(), arrival, &consolidation);
@@ -172,10 +173,10 @@ impl Reader<'_> {
         } else {
             Function::Change
         };
-        message.asides.extend(self.screening.common_asides);
+        message.asides.extend(self.screening.common_screening_texts);
         self.budget
             .manifest_bytes
-            .add(message.asides.len() * message.items.len() * ENTRY_BYTES)?;
+            .add(message.asides.len() * message.items.len() * ENTRY_OVERHEAD_BYTES)?;
         Ok(Interchange {
             digest,
             envelope: None,
@@ -186,7 +187,7 @@ impl Reader<'_> {
     }
 
     /// Sets the message's format and the document number that later files use to refer to it.
-    fn identify(&mut self, digest: Digest) -> Result<(), StructuredError> {
+    fn set_identity(&mut self, digest: Digest) -> Result<(), StructuredError> {
         let Fields { layout, node, .. } = self.document;
         let key = layout.key.iter().find_map(|paths| {
             let parts = paths.iter().map(|path| path.select(node).first().copied());
@@ -205,11 +206,11 @@ impl Reader<'_> {
             Some(master) => format!("{key}/{}", master.as_str()),
             None => key.clone(),
         };
-        if number.len() > NUMBER_MAX {
+        if number.len() > DOCUMENT_NUMBER_BYTES_MAX {
             number = format!(
                 "{}/{}",
-                cut(&number, 50),
-                cut(&Digest::of(number.as_bytes()).to_string(), 16)
+                truncate_chars(&number, 50),
+                truncate_chars(&Digest::of(number.as_bytes()).to_string(), 16)
             );
         }
         let prefix = if layout.is_declaration() {
@@ -228,24 +229,24 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn call(&mut self) -> (Option<VesselCall>, Option<DateTime>) {
+    fn vessel_call(&mut self) -> (Option<VesselCall>, Option<DateTime>) {
         let (document, notes) = (self.document, &mut self.header.notes);
         let [id, name, voyage] =
             ["vessel_id", "vessel_name", "voyage"].map(|key| document.code(key).unwrap_or_default());
         for vessel in [id, name].into_iter().filter(|text| !text.is_empty()) {
             notes.references.add_vessel(vessel);
         }
-        let fitted = |text: &str| {
+        let truncate_name = |text: &str| {
             Text::from(if text.len() > NAME_MAX {
-                cut(text, NAME_MAX / 4)
+                truncate_chars(text, NAME_MAX / 4)
             } else {
                 text
             })
         };
         let call = VesselCall {
-            vessel_id: fitted(id),
-            vessel_name: fitted(name),
-            voyage: fitted(voyage),
+            vessel_id: truncate_name(id),
+            vessel_name: truncate_name(name),
+            voyage: truncate_name(voyage),
             ..VesselCall::default()
         };
         // A declarant's spelling of a vessel's name is screened, but does not identify a call.
@@ -263,13 +264,13 @@ impl Reader<'_> {
             .unwrap_or(0)
             .max(u32::from(needs_goods));
         if goods.len() < stated as usize {
-            let why = format!(
+            let reason = format!(
                 "the document is incomplete: it has {} of {stated} goods items; export it again with all items",
                 goods.len()
             );
-            return Err(StructuredError(why));
+            return Err(StructuredError(reason));
         }
-        for (key, what, counts) in [
+        for (key, label, counts) in [
             ("bill_count", "bills", [bills.len(); 2]),
             ("container_count", "containers", [self.cuscar.equipment.len(), listings]),
         ] {
@@ -279,8 +280,8 @@ impl Reader<'_> {
             {
                 notes.add(
                     FindingCode::CountDiffers,
-                    what,
-                    format!("the document states {stated} {what} and has {}", counts[0]),
+                    label,
+                    format!("the document states {stated} {label} and has {}", counts[0]),
                 );
             }
         }
@@ -300,10 +301,10 @@ impl Reader<'_> {
 
     /// Returns the index of the container with this number, adding it if it is new. Its segment position is the index
     /// plus one.
-    fn container(&mut self, written: &str) -> Result<usize, ReadError> {
-        let mut eqd = segment("EQD+CN'")?;
+    fn container_index(&mut self, raw_number: &str) -> Result<usize, ReadError> {
+        let mut eqd = synthetic_segment("EQD+CN'")?;
         eqd.position = self.cuscar.equipment.len() + 1;
-        self.cuscar.named(written, &eqd, &mut self.budget)
+        self.cuscar.find_or_add_equipment(raw_number, &eqd, &mut self.budget)
     }
 
     /// Reports containers that appear only in unmapped elements as invalid, so that they are not silently dropped.
@@ -312,11 +313,11 @@ impl Reader<'_> {
         for written in unread {
             if !self.cuscar.by_number.contains_key(&written) {
                 self.budget.containers.add(1)?;
-                let why = "it is named only in an element that the layout does not read; extend the layout";
+                let reason = "it is named only in an element that the layout does not read; extend the layout";
                 self.header.message.skipped.push(Skipped {
                     segment: 0,
                     written,
-                    reason: SkipReason::Invalid(why.to_owned()),
+                    reason: SkipReason::Invalid(reason.to_owned()),
                 });
             }
         }
@@ -341,10 +342,10 @@ impl Reader<'_> {
                 Some(Direction::Transhipment) => 3,
                 Some(_) => 4,
             });
-            let by_ports = routing.direction;
-            routing.direction = stated.flatten().or(by_ports);
+            let inferred_direction = routing.direction;
+            routing.direction = stated.flatten().or(inferred_direction);
             let leg = if routing.direction == Some(Direction::Transhipment) {
-                by_ports
+                inferred_direction
             } else {
                 routing.direction
             };

@@ -13,12 +13,12 @@ const BAPLIE: &str = "BAPLIE:D:95B:UN";
 pub(super) fn parties(item: &Item) -> Vec<String> {
     let parties = item.action.parties().iter();
     parties
-        .map(|one| format!("{:?} {}", one.role, parties::value_of(one).replace('\u{1f}', "|")))
+        .map(|party| format!("{:?} {}", party.role, parties::value_of(party).replace('\u{1f}', "|")))
         .collect()
 }
 
 pub(super) fn has_unread(findings: &[Finding]) -> bool {
-    findings.iter().any(|one| one.code == FindingCode::TextUnread)
+    findings.iter().any(|finding| finding.code == FindingCode::TextUnread)
 }
 
 fn consignment(segments: &str) -> Item {
@@ -28,7 +28,7 @@ fn consignment(segments: &str) -> Item {
 }
 
 #[test]
-fn a_party_has_its_role_all_lines_of_its_name_and_its_address() {
+fn party_includes_role_full_name_and_address() {
     for (nad, expected) in [
         (
             "CN+++OSTRAVA::BRELLIK MARINE SERVICES CORP.+1 DOCK ROAD+SANTOS+++BR",
@@ -49,13 +49,13 @@ fn a_party_has_its_role_all_lines_of_its_name_and_its_address() {
         let item = consignment(&format!("NAD+{nad}'"));
         assert_eq!(
             (parties(&item), item.findings),
-            (Vec::from_iter(expected.iter().map(|one| (*one).to_owned())), vec![])
+            (Vec::from_iter(expected.iter().map(|party| (*party).to_owned())), vec![])
         );
     }
 }
 
 #[test]
-fn the_mass_of_a_consignment_is_used_or_reported() {
+fn consignment_mass_is_used_or_reported() {
     let (pumps, weighed) = (
         "GID+1'FTX+AAA+++PUMPS'SGP+A1'",
         "GID+1'FTX+AAA+++TEA'MEA+AAE+G+KGM:9000'SGP+A1'",
@@ -79,13 +79,13 @@ fn the_mass_of_a_consignment_is_used_or_reported() {
 }
 
 #[test]
-fn too_many_parties_and_cut_off_texts_are_unread() {
-    let many = |count: usize| String::from_iter((0..count).map(|at| format!("NAD+N1+++P{at}'")));
-    assert!(!has_unread(&consignment(&many(PARTIES_MAX)).findings));
+fn excess_parties_and_truncated_text_are_reported_as_unread() {
+    let party_segments = |count: usize| String::from_iter((0..count).map(|index| format!("NAD+N1+++P{index}'")));
+    assert!(!has_unread(&consignment(&party_segments(PARTIES_MAX)).findings));
     let long = "WORD ".repeat(120);
-    let noise = String::from_iter((0..300).map(|at| format!("ZZZ+{at}'")));
+    let noise = String::from_iter((0..300).map(|index| format!("ZZZ+{index}'")));
     for segments in [
-        many(PARTIES_MAX + 1),
+        party_segments(PARTIES_MAX + 1),
         format!("{noise}NAD+CN+++{long}'"),
         format!("GID+1'FTX+AAA+++{long}'SGP+A1'"),
         "GID+1'FTX+AAA+++RIFLES'".to_owned(),
@@ -95,9 +95,9 @@ fn too_many_parties_and_cut_off_texts_are_unread() {
 }
 
 #[test]
-fn unread_text_is_reported_for_exactly_the_containers_that_it_concerns() {
+fn unread_text_is_reported_only_on_affected_containers() {
     let template = "BGM+85+M+9'0EQD+CN+A1'1EQD+CN+B2'EQD+CN+C3'CNI+1'GID+1'SGP+A1'CNI+2'2GID+1'SGP+B2'GID+2'3SGP+C3'";
-    for (place, expected) in [
+    for (position, expected) in [
         [true, false, false, false],
         [false, true, false, false],
         [false, false, true, true],
@@ -106,8 +106,11 @@ fn unread_text_is_reported_for_exactly_the_containers_that_it_concerns() {
     .into_iter()
     .enumerate()
     {
-        let body = (0..4).fold(template.to_owned(), |body, at| {
-            body.replace(&format!("'{at}"), if at == place { "'IMD+F++:::RIFLES'" } else { "'" })
+        let body = (0..4).fold(template.to_owned(), |body, index| {
+            body.replace(
+                &format!("'{index}"),
+                if index == position { "'IMD+F++:::RIFLES'" } else { "'" },
+            )
         });
         let read = message(CUSCAR, &body);
         let lists = [&read.findings]
@@ -122,7 +125,7 @@ fn unread_text_is_reported_for_exactly_the_containers_that_it_concerns() {
 }
 
 #[test]
-fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
+fn plan_keeps_cargo_descriptions_and_traders_but_omits_routine_parties() {
     let cell = |text, id, load| format!("LOC+147+1'FTX+AAA+++{text}'EQD+CN+{id}+45G1+++{load}'NAD+CA+EXL:172:20'");
     let cells = [
         cell("USED CARS", "A1", 5),
@@ -134,7 +137,7 @@ fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
     let cargo = read.items.iter().map(|item| {
         let plan = manifest(item);
         (
-            plan.goods.first().map(|one| one.description.as_str()),
+            plan.goods.first().map(|goods| goods.description.as_str()),
             plan.empty,
             plan.parties.len(),
             has_unread(&item.findings),
@@ -160,9 +163,10 @@ fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
 }
 
 #[test]
-fn routine_parties_instructions_and_labels_are_set_aside_for_their_containers() {
-    let texts =
-        |asides: &[crate::Aside]| Vec::from_iter(asides.iter().map(|one| format!("{:?} {}", one.role, one.value)));
+fn routine_parties_instructions_and_labels_are_stored_outside_the_manifest() {
+    let texts = |asides: &[crate::ScreeningText]| {
+        Vec::from_iter(asides.iter().map(|aside| format!("{:?} {}", aside.role, aside.value)))
+    };
     let plan = message(
         BAPLIE,
         "BGM++P+9'TDT+20+V1+++EXL:172:20:EXAMPLE LINE'LOC+147+1'EQD+CN+A1'NAD+CA+ZVK:172:20++ZARVENKO:SHIPPING'\
@@ -179,7 +183,7 @@ fn routine_parties_instructions_and_labels_are_set_aside_for_their_containers() 
 }
 
 #[test]
-fn a_handling_instruction_about_gas_is_set_aside() {
+fn fumigation_instruction_is_attached_only_to_its_container() {
     for (segment, text) in [
         ("HAN+FUM:::", "FUMIGATED"),
         ("HAN+:::", "PH3 TREATED"),
@@ -190,7 +194,7 @@ fn a_handling_instruction_about_gas_is_set_aside() {
             &format!("BGM++P+9'LOC+147+1'EQD+CN+A1'{segment}{text}'LOC+147+2'EQD+CN+B2'"),
         );
         assert!(
-            plan.items[0].asides.iter().any(|one| one.value == text),
+            plan.items[0].asides.iter().any(|aside| aside.value == text),
             "{segment}{text}"
         );
         assert!(plan.asides.is_empty() && plan.items[1].asides.is_empty());
@@ -198,7 +202,7 @@ fn a_handling_instruction_about_gas_is_set_aside() {
 }
 
 #[test]
-fn the_parties_of_a_master_bill_apply_to_each_of_its_house_bills() {
+fn house_bills_inherit_master_bill_parties() {
     let read = message(
         CUSCAR,
         "BGM+85+M+9'CNI+1'RFF+MB:M100'NAD+CZ+++MASTER'RFF+BH:H100'NAD+CN+++ONE'GID+1'SGP+A1'\
@@ -236,7 +240,7 @@ fn every_character_set_of_the_syntax_is_decoded_or_reported() {
     ] {
         let read = try_read(encoding.encode(&file(set, name)).0).unwrap();
         assert!(
-            read.names.iter().any(|one| one == name) && read.findings.is_empty(),
+            read.names.iter().any(|decoded| decoded == name) && read.findings.is_empty(),
             "{set}: {:?}",
             read.names
         );
@@ -271,7 +275,7 @@ const BODIES: [(&str, &str); 5] = [
 
 /// Returns whether the changed message is rejected, has more findings than the original, or contains `value` after
 /// parsing.
-fn is_accounted(kind: &str, original: &str, changed: &str, value: &str) -> bool {
+fn is_used_or_reported(kind: &str, original: &str, changed: &str, value: &str) -> bool {
     let findings = |message: &Message| {
         message.findings.len()
             + message.skipped.len()
@@ -295,11 +299,11 @@ proptest! {
                 let with = |new: &str| [&segments[..at], &[new], &segments[at + 1..], &[""]].concat().join("'");
                 for added in ["NAD+ZZZ+++", "NAD+CA+++", "FTX+AAA+++", "FTX+AAI+++", "FTX+HAN+++", "PCI+24+", "CTA+IC+:", "IMD+F++:::", "RFF+ZZZ:"] {
                     let changed = with(&format!("{segment}'{added}{name}"));
-                    prop_assert!(is_accounted(kind, body, &changed, &name), "{changed}");
+                    prop_assert!(is_used_or_reported(kind, body, &changed, &name), "{changed}");
                 }
                 if let Some((head, _)) = segment.rsplit_once("KGM:") {
                     let changed = with(&format!("{segment}'{head}KGM:{number}"));
-                    prop_assert!(is_accounted(kind, body, &changed, &number.to_string()), "{changed}");
+                    prop_assert!(is_used_or_reported(kind, body, &changed, &number.to_string()), "{changed}");
                 }
                 for (element, component) in (1..11).flat_map(|element| (0..7).map(move |component| (element, component))) {
                     // The reader deliberately ignores locations and the vessels of other transport stages.
@@ -311,7 +315,7 @@ proptest! {
                     elements[element].resize(7, "");
                     elements[element][component] = &name;
                     let changed = with(&Vec::from_iter(elements.iter().map(|one| one.join(":"))).join("+"));
-                    prop_assert!(is_accounted(kind, body, &changed, &name), "{changed}");
+                    prop_assert!(is_used_or_reported(kind, body, &changed, &name), "{changed}");
                 }
             }
         }

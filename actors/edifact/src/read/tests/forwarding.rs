@@ -6,7 +6,7 @@ use super::published::load;
 use super::*;
 
 #[test]
-fn the_samples_give_their_expected_values() {
+fn samples_parse_to_expected_values() {
     let Some(expected) = load("edifact-ifcsum/expected.csv") else {
         return;
     };
@@ -40,7 +40,7 @@ fn the_samples_give_their_expected_values() {
 }
 
 #[test]
-fn the_placements_of_dangerous_goods_do_not_change_the_mass() {
+fn dangerous_goods_sgp_segments_do_not_change_the_mass() {
     let placed = |kg: u32| format!("SGP+MSKU1234565+40'MEA+AAE+G+KGM:{kg}'");
     let (all, part, other) = (placed(12_000), placed(500), "SGP+CSQU3054383+1'");
     for name in ["CUSCAR", "IFCSUM", "IFTMCS"] {
@@ -62,16 +62,16 @@ fn the_placements_of_dangerous_goods_do_not_change_the_mass() {
 }
 
 #[test]
-fn equipment_after_all_goods_is_not_missing_and_keeps_its_own_bill() {
+fn eqd_after_the_goods_is_recognised_and_gets_only_its_own_bill() {
     let goods = "BGM+785+M1+9'CNI+1+BILL001'GID+1'SGP+MSKU1234565'CNI+2+BILL002'GID+1'SGP+CSQU3054383'";
     let read = message("IFCSUM:D:99B:UN", &format!("{goods}EQD+CN+MSKU1234565+22G1'"));
-    let is_missing = |at: usize| codes(&read.items[at].findings).contains(&"ELEMENT_MISSING EQD".to_owned());
+    let is_missing = |index: usize| codes(&read.items[index].findings).contains(&"ELEMENT_MISSING EQD".to_owned());
     assert!(!is_missing(0) && is_missing(1));
     assert_eq!(manifest(&read.items[0]).routing.bills.len(), 1);
 }
 
 #[test]
-fn the_number_of_an_iftmcs_stands_in_for_its_bill() {
+fn iftmcs_document_number_is_the_default_bill_number() {
     let read = message("IFTMCS:D:99B:UN", "BGM+705+BILL001+9'GID+1'EQD+CN+MSKU1234565'");
     assert!(manifest(&read.items[0]).routing.has_bill(&"BILL001".parse().unwrap()));
 }

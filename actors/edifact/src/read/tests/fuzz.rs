@@ -7,19 +7,19 @@ use proptest::test_runner::RngSeed;
 use super::*;
 
 /// Fragments to splice into a file, separated by `|`.
-const PIECES: &str = "'|+|:|?|?'|\n|\r|\0|é|\u{feff}|\u{1d}|-|,|99999999999999999999999|UNA|UNA>*.\\ ~|UNB+UNOY:4'|UNG'|UNH+2+CODECO'|\
+const FRAGMENTS: &str = "'|+|:|?|?'|\n|\r|\0|é|\u{feff}|\u{1d}|-|,|99999999999999999999999|UNA|UNA>*.\\ ~|UNB+UNOY:4'|UNG'|UNH+2+CODECO'|\
     UNT+1+1'|UNZ'|BGM+36++1'|BGM+34++2'|EQD'|EQD+CN+A1++++4'|CNI'|GID'|SGP+A1'|SGP+?''|RFF+BM'|RFF+AAQ:B2'|NAD+CN+X'|DGS+++1'|\
     LOC+147'|LOC+11+éééé'|LOC+9+AéB'|MEA+WT++TNE:18446744073709'|MEA+AAE+T+KGM:1'|MOA+40:18446744073709:EUR'|SEL+1'|\
     DTM+7:19000101-32768'|DTM+137:260301-14:303'|FTX+TRA+++ABCU1234567'|CST++é'";
 
-fn number(name: &str, otherwise: u64) -> u64 {
-    std::env::var(name).map_or(otherwise, |text| text.parse().expect("a number of cases or a seed"))
+fn env_number(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |text| text.parse().expect("a number of cases or a seed"))
 }
 
 fn config() -> ProptestConfig {
     ProptestConfig {
-        cases: u32::try_from(number("PORTCULLIS_FUZZ_CASES", 10_000)).unwrap(),
-        rng_seed: RngSeed::Fixed(number("PORTCULLIS_FUZZ_SEED", 1)),
+        cases: u32::try_from(env_number("PORTCULLIS_FUZZ_CASES", 10_000)).unwrap(),
+        rng_seed: RngSeed::Fixed(env_number("PORTCULLIS_FUZZ_SEED", 1)),
         failure_persistence: None,
         ..ProptestConfig::default()
     }
@@ -29,7 +29,7 @@ fn config() -> ProptestConfig {
 /// to insert.
 fn edit() -> impl Strategy<Value = (Index, bool, usize, Vec<u8>)> {
     let piece = select(
-        PIECES
+        FRAGMENTS
             .split('|')
             .map(|piece| piece.as_bytes().to_vec())
             .collect::<Vec<_>>(),

@@ -8,7 +8,7 @@ use crate::interchange::{Function, SkipReason};
 const CUSCAR: &str = "CUSCAR:D:95B:UN";
 
 /// Writes the stowage cell of a container with its port of discharge.
-type Cell<'a> = &'a dyn Fn(&'static str, &'static str) -> String;
+type CellFormatter<'a> = &'a dyn Fn(&'static str, &'static str) -> String;
 
 fn parties(item: &Item) -> Vec<(PartyRole, &str)> {
     let parties = manifest(item).parties.iter();
@@ -28,14 +28,14 @@ fn goods(item: &Item) -> Vec<(&str, Option<u64>)> {
 }
 
 #[test]
-fn a_gross_weight_that_is_the_sum_of_tare_and_net_includes_the_container() {
-    for (gross, wanted) in [(21_900, 18_000_000), (18_600, 18_600_000)] {
+fn tare_is_subtracted_if_gross_equals_tare_plus_net() {
+    for (gross, expected) in [(21_900, 18_000_000), (18_600, 18_600_000)] {
         let text = format!(
             "UNH+1+{CUSCAR}'BGM+85+M1+9'EQD+CN+MSKU1234565'MEA+AAE+G+KGM:{gross}'MEA+AAE+T+KGM:3900'MEA+AAE+N+KGM:18000'\
              CNI+1'GID+1'FTX+AAA+++Tea'SGP+MSKU1234565'UNT+11+1'"
         );
         let message = try_read(text.as_str()).unwrap().messages.remove(0);
-        assert_eq!(manifest(&message.items[0]).declared_mass_g(), Some(wanted));
+        assert_eq!(manifest(&message.items[0]).declared_mass_g(), Some(expected));
     }
 }
 
@@ -77,7 +77,7 @@ fn a_manifest_gives_each_container_its_goods_and_parties() {
 }
 
 #[test]
-fn groupage_adds_up_and_split_goods_keep_only_the_masses_stated_for_each_container() {
+fn groupage_is_merged_and_split_goods_use_only_per_container_masses() {
     let message = message(
         CUSCAR,
         "BGM+85+M+9'EQD+CN+A1'EQD+CN+B2'\
@@ -105,7 +105,7 @@ fn groupage_adds_up_and_split_goods_keep_only_the_masses_stated_for_each_contain
 }
 
 #[test]
-fn goods_find_their_container_without_sgp_where_only_one_reading_is_possible() {
+fn goods_without_sgp_are_assigned_if_the_container_is_unambiguous() {
     for body in [
         "EQD+CN+A1'CNI+1'GID+1'",
         "CNI+1'RFF+AAQ:A1'GID+1'",
@@ -134,13 +134,13 @@ fn every_un_number_of_a_goods_item_is_kept_and_its_mass_is_counted_once() {
 }
 
 #[test]
-fn all_generations_of_stowage_plans_yield_the_containers_for_this_port() {
+fn all_baplie_versions_yield_the_containers_for_this_port() {
     let first = |id, port| format!("LOC+147+1'MEA+WT++KGM:12300'LOC+6+CNSHA'LOC+12+{port}'EQD+CN+{id}+22G1+++5'");
     let second = |id, port| format!("LOC+147+1'MEA+VGM++KGM:12300'LOC+9+CNSHA'LOC+11+{port}'EQD+CN+{id}+22G1+++5'");
     let third = |id, port| {
         format!("LOC+147+1'EQD+CN+{id}:6346:5+22G1:6346:5+++5'MEA+AAE+AET+KGM:12300'LOC+9+CNSHA'LOC+11+{port}'CNT+8:1'")
     };
-    let generations: [(&str, Cell); 3] = [
+    let generations: [(&str, CellFormatter); 3] = [
         ("1:911:UN:SMDG15", &first),
         ("D:95B:UN:SMDG22", &second),
         ("D:13B:UN:SMDG31", &third),
@@ -174,7 +174,7 @@ fn all_generations_of_stowage_plans_yield_the_containers_for_this_port() {
 }
 
 #[test]
-fn an_order_prefers_the_verified_mass_and_a_fault_of_one_container_spares_the_others() {
+fn coprar_prefers_verified_mass_and_isolates_errors_per_container() {
     let message = message(
         "COPRAR:D:00B:UN",
         "BGM+43+O+9'EQD+CN+A1+45G1+++5'MEA+AAE+VGM+KGM:14000'MEA+AAE+G+KGM:9000'MEA+AAE+T+KGM:4000'\
@@ -193,7 +193,7 @@ fn an_order_prefers_the_verified_mass_and_a_fault_of_one_container_spares_the_ot
 }
 
 #[test]
-fn later_messages_name_their_function_and_their_original() {
+fn amendments_carry_their_function_and_original_reference() {
     use Function::{Add, Cancel, Change, Delete, Original, Replace};
     for (code, function) in [
         ("9", Original),
@@ -223,7 +223,7 @@ fn later_messages_name_their_function_and_their_original() {
 }
 
 #[test]
-fn a_gate_report_has_a_direction_or_is_refused() {
+fn gate_report_requires_a_direction() {
     let report = |name: &str, time: &str| {
         enveloped(
             "CODECO:D:95B:UN",
@@ -259,7 +259,7 @@ fn a_gate_report_has_a_direction_or_is_refused() {
 }
 
 #[test]
-fn a_fault_in_a_consignment_is_a_finding_of_its_containers_only() {
+fn consignment_error_is_reported_only_on_its_containers() {
     for (goods, expected) in [
         ("GID+1'MEA+AAE+G+KGM:0'", "MASS_ZERO MEA"),
         ("MEA+AAE+G+KGM:0'GID+1'", "MASS_ZERO MEA"),
@@ -270,13 +270,13 @@ fn a_fault_in_a_consignment_is_a_finding_of_its_containers_only() {
             "BGM+85+M+9'EQD+CN+MSKU1234565'EQD+CN+CSQU3054383'CNI+1'{goods}SGP+MSKU1234565'CNI+2'GID+1'SGP+CSQU3054383'"
         );
         let message = message(CUSCAR, &body);
-        let each = [
+        let finding_lists = [
             &message.items[0].findings,
             &message.items[1].findings,
             &message.findings,
         ];
         assert_eq!(
-            each.map(|all| codes(all).iter().any(|code| code == expected)),
+            finding_lists.map(|findings| codes(findings).iter().any(|code| code == expected)),
             [true, false, false],
             "{goods}"
         );

@@ -24,8 +24,8 @@ pub(super) fn load(path: &str) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn published_files_are_read_with_their_known_faults() {
-    for (path, containers, first, goods_kg, fault) in [
+fn published_files_parse_with_expected_findings() {
+    for (path, containers, first, goods_kg, expected_finding) in [
         ("edifact/d04b_baplie.edi", 1, "CONTAINER", Some(20_700), None),
         (
             "edifact/d95b_coprar.edi",
@@ -78,14 +78,16 @@ fn published_files_are_read_with_their_known_faults() {
         );
         let found = codes(&messages[0].findings);
         assert!(
-            fault.map_or(found.is_empty(), |fault| found.iter().any(|code| code == fault)),
+            expected_finding.map_or(found.is_empty(), |expected_finding| found
+                .iter()
+                .any(|code| code == expected_finding)),
             "{path}: {found:?}"
         );
     }
 }
 
 #[test]
-fn published_gate_reports_acknowledgements_and_other_types_are_told_apart() {
+fn gate_reports_acknowledgements_and_unsupported_types_are_distinguished() {
     let files = [
         "edifact-more/codeco_d95b.edi",
         "edifact-more/aperak_rejected.edi",
@@ -109,7 +111,7 @@ fn published_gate_reports_acknowledgements_and_other_types_are_told_apart() {
 }
 
 #[test]
-fn no_container_of_a_published_file_has_unread_text_and_each_has_its_routing() {
+fn published_files_have_expected_routing_and_no_unread_text() {
     for (path, expected) in [
         ("edifact/d04b_baplie.edi", "None in MEAN TRANS RFN234 > "),
         (
@@ -140,9 +142,13 @@ fn no_container_of_a_published_file_has_unread_text_and_each_has_its_routing() {
         let read = try_read(bytes).unwrap();
         assert_eq!(routing::summary(&read.messages[0].items[0]), expected, "{path}");
         for message in &read.messages {
-            let of_items = message.items.iter().flat_map(|item| &item.findings);
-            let mut all = read.findings.iter().chain(&message.findings).chain(of_items);
-            assert_eq!(all.find(|one| one.code == FindingCode::TextUnread), None, "{path}");
+            let item_findings = message.items.iter().flat_map(|item| &item.findings);
+            let mut all = read.findings.iter().chain(&message.findings).chain(item_findings);
+            assert_eq!(
+                all.find(|finding| finding.code == FindingCode::TextUnread),
+                None,
+                "{path}"
+            );
             let is_plan = message.message_type != MessageType::Cuscar;
             assert!(
                 !is_plan || message.items.iter().all(|item| manifest(item).parties.is_empty()),

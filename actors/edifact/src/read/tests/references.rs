@@ -15,7 +15,7 @@ fn details(item: &Item) -> &Details {
 }
 
 #[test]
-fn a_container_has_the_references_of_its_own_groups() {
+fn container_gets_references_only_from_its_segment_groups() {
     let items = cuscar(
         "RFF+ZZZ:HEAD01'DTM+137:202603010800:203'EQD+CN+MSKU1234565'SEL+SEAL01'RFF+BN:BOOK01'\
          CNI+1'RFF+ZZZ:BOTH01'RFF+BH:HOUSE1'RFF+ZZZ:FIRST1'GID+1'MEA+AAE+G+KGM:12000.50'SGP+MSKU1234565'CST++690721'\
@@ -28,11 +28,14 @@ fn a_container_has_the_references_of_its_own_groups() {
         "CODECO",
         "BGM+34+G+9'GID+1'FTX+AAA+++ORDER2'SGP+B2'EQD+CN+A1'EQD+CN+B2'",
     );
-    assert_eq!([0, 1].map(|at| details(&report.items[at]).references.len()), [0, 1]);
+    assert_eq!(
+        [0, 1].map(|index| details(&report.items[index]).references.len()),
+        [0, 1]
+    );
 }
 
 #[test]
-fn a_personal_identifier_is_a_party_or_an_aside_and_no_reference() {
+fn personal_identifiers_are_never_stored_as_references() {
     for field in [
         "NAD+CN+",
         "NAD+CA+",
@@ -62,11 +65,14 @@ fn a_personal_identifier_is_a_party_or_an_aside_and_no_reference() {
 }
 
 #[test]
-fn what_does_not_fit_or_stands_out_of_place_is_unread() {
+fn oversized_or_misplaced_values_are_reported_as_unread() {
     let is_unread = |body: &str| has_unread(&cuscar(&format!("EQD+CN+A1'{body}"))[0].findings);
-    for (field, most) in [("RFF+ZZZ:ORDER", REFERENCES_MAX), ("RFF+VM:V", 32)] {
-        let many = |count| String::from_iter((0..count).map(|at| format!("{field}{at}'")));
-        assert_eq!([most, most + 1].map(|count| is_unread(&many(count))), [false, true]);
+    for (field, limit) in [("RFF+ZZZ:ORDER", REFERENCES_MAX), ("RFF+VM:V", 32)] {
+        let segments = |count| String::from_iter((0..count).map(|index| format!("{field}{index}'")));
+        assert_eq!(
+            [limit, limit + 1].map(|count| is_unread(&segments(count))),
+            [false, true]
+        );
     }
     assert!(is_unread(&format!("TDT+10++1+++++:::{}'", "N".repeat(129))));
     assert!(is_unread("CNI+1'DGS+IMD+7+2915'GID+1'"));
@@ -88,8 +94,8 @@ fn vessels_and_masses_are_read_under_any_qualifier_or_reported() {
 }
 
 #[test]
-fn every_bill_is_kept_and_goods_know_theirs() {
-    for (body, bills, of_goods) in [
+fn all_bills_are_kept_and_linked_to_their_goods() {
+    for (body, bills, goods_bills) in [
         ("EXL100'RFF+BM:EXL100'GID+1'", "EXL100", ""),
         (
             "EXL100'RFF+BM:H101'GID+1'RFF+BM:H102'GID+1'",
@@ -110,12 +116,12 @@ fn every_bill_is_kept_and_goods_know_theirs() {
             .goods_bills
             .iter()
             .map(|bill| bill.as_ref().unwrap().as_str());
-        assert_eq!(Vec::from_iter(found).join(" "), of_goods);
+        assert_eq!(Vec::from_iter(found).join(" "), goods_bills);
     }
 }
 
 #[test]
-fn further_codes_and_origins_are_goods_without_a_mass() {
+fn additional_codes_and_origins_become_goods_items_without_mass() {
     for repeated in [
         "CST++690721'CST++930630'",
         "CST++690721+930630'",
@@ -126,10 +132,14 @@ fn further_codes_and_origins_are_goods_without_a_mass() {
             "EQD+CN+A1'GID+1'MEA+WT++KGM:50'LOC+27+CN'LOC+27+KP'DGS+IMD++UN3480/2915'{repeated}"
         ));
         let read = manifest(&items[0]);
-        let goods = read
-            .goods
-            .iter()
-            .map(|one| format!("{} {} {}", one.commodity_code, one.dangerous_goods.unwrap(), one.origin));
+        let goods = read.goods.iter().map(|item| {
+            format!(
+                "{} {} {}",
+                item.commodity_code,
+                item.dangerous_goods.unwrap(),
+                item.origin
+            )
+        });
         assert_eq!(
             Vec::from_iter(goods),
             ["690721 3480 CN", "690721 2915 CN", "930630 3480 CN", "690721 3480 KP"]
@@ -139,7 +149,7 @@ fn further_codes_and_origins_are_goods_without_a_mass() {
 }
 
 #[test]
-fn the_listings_of_a_container_add_up() {
+fn repeated_entries_for_a_container_are_merged() {
     let listing = |n, port| {
         format!(
             "EQD+CN+A1+22G1'RFF+BM:B10{n}'RFF+BN:BOOK0{n}'LOC+11+{port}'MEA+WT++KGM:12300'SEL+S{n}'DGS+IMD++117{n}'NAD+CN+P{n}'"
@@ -166,7 +176,7 @@ fn the_listings_of_a_container_add_up() {
 }
 
 #[test]
-fn the_name_of_a_code_list_is_no_text() {
+fn code_list_names_are_not_treated_as_free_text() {
     let plan = message(
         "BAPLIE:D:13B:UN:SMDG31",
         "BGM+658+P++38'NAD+WZ+T1:TERMINALS:306'TDT+20+V1+++EXL:LINES:306'LOC+147+0200688:9711:5'EQD+CN+A1'\

@@ -4,7 +4,7 @@ use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::IdentityCheck;
 
 use super::accounting::parties;
-use super::vessels::at_rotterdam;
+use super::vessels::read_at_rotterdam;
 use super::*;
 
 const VESSEL: &str = "TDT+20+V1+1++EXL:172+++9000003:146::STAR'";
@@ -27,7 +27,7 @@ pub(super) fn summary(item: &Item) -> String {
 }
 
 #[test]
-fn this_ports_codes_decide_the_direction_and_else_the_messages_codes() {
+fn direction_uses_configured_ports_and_falls_back_to_message_codes() {
     for (kind, name, ports, status, configured, unconfigured) in [
         (
             "CUSCAR",
@@ -97,7 +97,7 @@ fn this_ports_codes_decide_the_direction_and_else_the_messages_codes() {
             format!("BGM+{name}+M+9'{VESSEL}{ports}EQD+CN+A1+++{status}+5'"),
         );
         for (read, expected) in [
-            (at_rotterdam(&kind, &body), configured),
+            (read_at_rotterdam(&kind, &body), configured),
             (message(&kind, &body), unconfigured),
         ] {
             let found = summary(&read.items[0]);
@@ -115,7 +115,7 @@ fn this_ports_codes_decide_the_direction_and_else_the_messages_codes() {
 }
 
 #[test]
-fn a_call_has_only_the_times_of_this_port() {
+fn vessel_call_uses_only_times_at_this_port() {
     let time = |qualifier: u8, hour: u8| format!("DTM+{qualifier}:19700101{hour:02}00:203'");
     let (early, arrival, late) = (time(133, 1), time(132, 5), time(133, 9));
     for (kind, name, transport, expected) in [
@@ -145,7 +145,7 @@ fn a_call_has_only_the_times_of_this_port() {
         ),
         ("COPRAR", 45, format!("LOC+9+NLRTM'{arrival}{late}"), [Some(5), Some(9)]),
     ] {
-        let read = at_rotterdam(
+        let read = read_at_rotterdam(
             &format!("{kind}:D:95B:UN"),
             &format!("BGM+{name}+M+9'{VESSEL}{transport}EQD+CN+A1'"),
         );
@@ -160,7 +160,7 @@ fn a_call_has_only_the_times_of_this_port() {
 }
 
 #[test]
-fn a_container_has_the_bills_of_its_consignments_and_no_placeholders() {
+fn container_gets_consignment_bills_except_placeholders() {
     let body = "BGM+85+M+9'CNI+1'RFF+BM:M100'RFF+BH:H101'GID+1'SGP+A1'RFF+BH:H102'GID+1'SGP+B2'\
                 CNI+2+EXL-200'GID+1'SGP+B2'CNI+3+3'RFF+BM:1'RFF+BM:TBA'GID+1'SGP+C3'";
     let found = Vec::from_iter(message("CUSCAR:D:95B:UN", body).items.iter().map(summary));
@@ -168,7 +168,7 @@ fn a_container_has_the_bills_of_its_consignments_and_no_placeholders() {
 }
 
 #[test]
-fn a_gate_out_says_who_collected_the_container_and_a_gate_in_keeps_nobody() {
+fn collector_is_recorded_on_gate_out_but_not_on_gate_in() {
     let body = |name, check| {
         format!(
             "BGM+{name}+G+9'NAD+MS+T1'EQD+CN+A1'FTX+ZZZ++IDC+{check}'TDT+1++3+31+:::Fast Haulage+++AB-12-CD'\

@@ -18,12 +18,12 @@ const BILL: &str = "EXL2600777";
 const NAME: &str = "Quillfeather Trading";
 
 /// Returns the example layout from the manual.
-fn own_layout() -> &'static str {
+fn custom_layout() -> &'static str {
     let page = include_str!("../../../../../docs/reference/layouts.md");
     page.split("```").nth(1).unwrap().trim_start_matches("toml")
 }
 
-fn read_by(layout: &str, bytes: impl AsRef<[u8]>) -> Result<Message, String> {
+fn read_with_layout(layout: &str, bytes: impl AsRef<[u8]>) -> Result<Message, String> {
     let layout = (!layout.is_empty()).then(|| Layout::parse(layout.as_bytes()));
     let layout = layout.transpose().map_err(|error| error.to_string())?;
     let read = read_structured(bytes.as_ref(), layout.as_ref(), None, &ReadOptions::default(), || {
@@ -41,7 +41,7 @@ fn masses(message: &Message) -> Vec<Option<u64>> {
         .collect()
 }
 
-fn is_stopped(message: &Message) -> bool {
+fn has_unread_text(message: &Message) -> bool {
     has_unread(&message.findings) || message.items.iter().any(|item| has_unread(&item.findings))
 }
 
@@ -54,7 +54,7 @@ fn split_bills(xml: &str) -> (&str, Vec<&str>, &str) {
 }
 
 #[test]
-fn every_sample_gives_its_expected_values() {
+fn samples_parse_to_expected_values() {
     for folder in ["asycuda-manifest", "asycuda-sad"] {
         let Some(expected) = load(&format!("{folder}/expected.csv")) else {
             return;
@@ -64,8 +64,8 @@ fn every_sample_gives_its_expected_values() {
             let [file, container, bill, master, kg, packages, un] = cells[..] else {
                 panic!("{row}")
             };
-            let read = read_by("", load(&format!("{folder}/{file}")).unwrap()).unwrap();
-            assert!(!is_stopped(&read) && read.skipped.is_empty(), "{read:?}");
+            let read = read_with_layout("", load(&format!("{folder}/{file}")).unwrap()).unwrap();
+            assert!(!has_unread_text(&read) && read.skipped.is_empty(), "{read:?}");
             let found = manifest(
                 read.items
                     .iter()
@@ -77,23 +77,27 @@ fn every_sample_gives_its_expected_values() {
                     .routing
                     .bills
                     .iter()
-                    .find(|one| one.number.as_str() == number)
-                    .map(|one| one.house)
+                    .find(|listed| listed.number.as_str() == number)
+                    .map(|listed| listed.house)
             };
             assert_eq!(
                 (is_house(bill), is_house(master).is_none()),
                 (Some(!master.is_empty()), master.is_empty()),
                 "{row}"
             );
-            let is_own = |at: &usize| {
+            let belongs_to_bill = |index: &usize| {
                 found
                     .routing
                     .details
                     .goods_bills
-                    .get(*at)
-                    .is_none_or(|own| own.as_ref().unwrap().as_str() == bill)
+                    .get(*index)
+                    .is_none_or(|goods_bill| goods_bill.as_ref().unwrap().as_str() == bill)
             };
-            let goods = Vec::from_iter((0..found.goods.len()).filter(is_own).map(|at| &found.goods[at]));
+            let goods = Vec::from_iter(
+                (0..found.goods.len())
+                    .filter(belongs_to_bill)
+                    .map(|index| &found.goods[index]),
+            );
             let grams: Option<u64> = goods.iter().map(|item| item.gross_mass_g).sum();
             assert_eq!(grams, kg.parse::<f64>().ok().map(|kg| (kg * 1e3) as u64), "{row}");
             assert_eq!(
@@ -113,7 +117,7 @@ fn every_sample_gives_its_expected_values() {
 
 #[test]
 fn only_cargo_that_stays_on_board_is_skipped() {
-    let at = |port: &str, file: &str| {
+    let read_at_port = |port: &str, file: &str| {
         let options = ReadOptions {
             ports: vec![port.parse().unwrap()],
         };
@@ -123,7 +127,9 @@ fn only_cargo_that_stays_on_board_is_skipped() {
             .messages
             .pop()
     };
-    let Some(read) = at("BBBGI", "barbados-1") else { return };
+    let Some(read) = read_at_port("BBBGI", "barbados-1") else {
+        return;
+    };
     assert_eq!((read.items.len(), read.skipped[0].written.as_str()), (6, "EXLU1000058"));
     assert_eq!(manifest(&read.items[3]).routing.consolidated_bills().count(), 1);
     assert_eq!(
@@ -131,7 +137,7 @@ fn only_cargo_that_stays_on_board_is_skipped() {
         Some(Direction::Transhipment)
     );
     assert_eq!(codes(&read.findings), ["ELEMENT_UNUSED bill"]);
-    assert_eq!(at("BDCGP", "bangladesh").unwrap().items.len(), 3);
+    assert_eq!(read_at_port("BDCGP", "bangladesh").unwrap().items.len(), 3);
 }
 
 #[test]
@@ -149,24 +155,24 @@ fn cargo_for_this_port_is_kept_when_the_vessel_sails_on() {
 }
 
 #[test]
-fn a_house_bill_waits_only_if_its_type_says_so() {
-    for (master, code, waiting) in [("", "HSB", 1), ("M1001", "HSB", 0), ("M1001", "MSB", 1)] {
-        let marks = format!(
+fn house_bill_is_consolidated_only_if_it_has_a_master_type() {
+    for (master, code, consolidated) in [("", "HSB", 1), ("M1001", "HSB", 0), ("M1001", "MSB", 1)] {
+        let elements = format!(
             "<Master_bol_ref_number>{master}</Master_bol_ref_number></Bol_id><Consolidated_Cargo>1</Consolidated_Cargo>"
         );
-        let read = read_by("", XML.replace("710", code).replace("</Bol_id>", &marks)).unwrap();
+        let read = read_with_layout("", XML.replace("710", code).replace("</Bol_id>", &elements)).unwrap();
         assert_eq!(
             manifest(&read.items[0]).routing.consolidated_bills().count(),
-            waiting,
+            consolidated,
             "{master} {code}"
         );
     }
 }
 
 #[test]
-fn a_file_of_house_bills_marks_its_master() {
+fn house_bill_file_marks_its_master_as_consolidated() {
     let master = "<Awbolds><Master_bol><Reference_number>M1001</Reference_number></Master_bol>";
-    let read = read_by("", XML.replace("<Awmds>", master).replace("Awmds", "Awbolds")).unwrap();
+    let read = read_with_layout("", XML.replace("<Awmds>", master).replace("Awmds", "Awbolds")).unwrap();
     let marked = manifest(&read.items[0]).routing.consolidated_bills();
     assert_eq!(Vec::from_iter(marked.map(|bill| bill.to_string())), ["M1001"]);
 }
@@ -174,7 +180,7 @@ fn a_file_of_house_bills_marks_its_master() {
 #[test]
 fn a_placeholder_is_not_announced_as_a_container() {
     for placeholder in ["NONE", "UNKNOWN", "00000000000"] {
-        let read = read_by("", XML.replace("MSKU1234565", placeholder)).unwrap();
+        let read = read_with_layout("", XML.replace("MSKU1234565", placeholder)).unwrap();
         assert_eq!((read.items.len(), read.skipped.len()), (0, 1), "{placeholder}");
     }
 }
@@ -184,9 +190,9 @@ fn a_declaration_needs_its_items_and_a_container() {
     let Some(header) = load("asycuda-sad/jamaica-header-only.xml") else {
         return;
     };
-    assert!(read_by("", header).unwrap_err().contains("0 of 8 goods items"));
+    assert!(read_with_layout("", header).unwrap_err().contains("0 of 8 goods items"));
     let bytes = load("asycuda-sad/bill-only.xml").unwrap();
-    assert!(read_by("", &bytes).unwrap_err().contains("--equipment"));
+    assert!(read_with_layout("", &bytes).unwrap_err().contains("--equipment"));
     let container = EquipmentId::new("EXLU1000084").unwrap();
     let read = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
     assert_eq!(masses(&read.messages[0]), [Some(24_000_000)]);
@@ -196,7 +202,7 @@ fn a_declaration_needs_its_items_and_a_container() {
 fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
     let declared = |bytes: &[u8]| {
         assert_eq!(Format::of(bytes, &[]), Format::Structured);
-        let read = read_by("", bytes).unwrap();
+        let read = read_with_layout("", bytes).unwrap();
         assert!(
             read.findings.is_empty() && read.items[0].findings.is_empty(),
             "{read:?}"
@@ -227,7 +233,7 @@ fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
     for variant in variants {
         assert_eq!(declared(&variant), declared(XML.as_bytes()));
     }
-    let with_mass = |mass: &str| read_by("", XML.replace("19200.5", mass)).unwrap();
+    let with_mass = |mass: &str| read_with_layout("", XML.replace("19200.5", mass)).unwrap();
     assert_eq!(masses(&with_mass("74.796")), [Some(74_796)]);
     let ambiguous = with_mass("74,796");
     assert_eq!(masses(&ambiguous), [None]);
@@ -239,29 +245,32 @@ fn neither_a_tare_nor_house_bills_add_to_the_mass() {
     let with_tare = XML
         .replacen("19200.5", "21400", 1)
         .replace("Goods_weight", "Gross_weight");
-    assert_eq!(masses(&read_by("", with_tare).unwrap()), [Some(19_200_500)]);
+    assert_eq!(masses(&read_with_layout("", with_tare).unwrap()), [Some(19_200_500)]);
     let (head, bills, tail) = split_bills(XML);
     for mass in ["19200.5", "4000"] {
         let house = bills[0].replace("SSZ260412", "H1001").replace("19200.5", mass).replace(
             "</Bol_id>",
             "<Master_bol_ref_number>SSZ260412</Master_bol_ref_number></Bol_id>",
         );
-        let read = read_by("", format!("{head}{}{house}{tail}", bills[0])).unwrap();
+        let read = read_with_layout("", format!("{head}{}{house}{tail}", bills[0])).unwrap();
         assert_eq!(masses(&read), [Some(19_200_500)]);
     }
 }
 
 #[test]
-fn an_office_reads_its_json_and_its_national_elements() {
-    let read = read_by(own_layout(), JSON).unwrap();
+fn custom_layouts_read_json_and_national_xml_elements() {
+    let read = read_with_layout(custom_layout(), JSON).unwrap();
     assert_eq!(masses(&read), [Some(2_000_000), Some(900_500)]);
-    assert!(!is_stopped(&read));
-    assert!(is_stopped(
-        &read_by(own_layout(), JSON.replace("receiver", "buyer")).unwrap()
+    assert!(!has_unread_text(&read));
+    assert!(has_unread_text(
+        &read_with_layout(custom_layout(), JSON.replace("receiver", "buyer")).unwrap()
     ));
     let national = XML.replace("ctn_segment", "Box");
-    assert_eq!(read_by("", &national).unwrap().skipped[0].written, "MSKU1234565");
-    let read = read_by("name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'", national).unwrap();
+    assert_eq!(
+        read_with_layout("", &national).unwrap().skipped[0].written,
+        "MSKU1234565"
+    );
+    let read = read_with_layout("name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'", national).unwrap();
     assert_eq!(masses(&read), [Some(19_200_500)]);
 }
 
@@ -274,10 +283,10 @@ fn a_bill_that_is_repeated_for_a_container_is_reported() {
         (bills[0].replace("MSKU1234565", "CSQU3054383"), false),
         (bills[0].replace("19200.5", "400"), false),
     ] {
-        let read = read_by("", format!("{head}{}{second}{tail}", bills[0])).unwrap();
+        let read = read_with_layout("", format!("{head}{}{second}{tail}", bills[0])).unwrap();
         let mut findings = read.items.iter().flat_map(|item| &item.findings);
         assert_eq!(
-            findings.any(|one| one.detail.contains("is repeated")),
+            findings.any(|finding| finding.detail.contains("is repeated")),
             is_reported,
             "{second}"
         );
@@ -285,39 +294,39 @@ fn a_bill_that_is_repeated_for_a_container_is_reported() {
 }
 
 #[test]
-fn an_unused_boolean_is_reported_and_stops_nothing() {
+fn unused_boolean_is_a_non_blocking_finding() {
     for (value, code) in [
         ("true", "ELEMENT_UNUSED paid"),
         ("false", "ELEMENT_UNUSED paid"),
         ("\"True Arms\"", "TEXT_UNREAD paid"),
     ] {
         let json = JSON.replace("\"receiver\"", &format!("\"paid\": {value}, \"receiver\""));
-        let read = read_by(own_layout(), json).unwrap();
+        let read = read_with_layout(custom_layout(), json).unwrap();
         assert_eq!(codes(&read.items[0].findings), [code]);
     }
 }
 
 #[test]
-fn a_refusal_names_its_cause() {
+fn errors_include_the_cause() {
     let too_large = format!("{XML}{}", " ".repeat(BYTES_MAX));
     for (result, cause) in [
-        (read_by("", JSON), "send a layout"),
-        (read_by(own_layout(), XML), "root Awmds"),
+        (read_with_layout("", JSON), "send a layout"),
+        (read_with_layout(custom_layout(), XML), "root Awmds"),
         (
-            read_by(&own_layout().replace("mass =", "weight ="), JSON),
+            read_with_layout(&custom_layout().replace("mass =", "weight ="), JSON),
             "[goods] has no key \"weight\"",
         ),
         (
-            read_by(&own_layout().replace("\"kg\"", "\"kg[\""), JSON),
+            read_with_layout(&custom_layout().replace("\"kg\"", "\"kg[\""), JSON),
             "is not a path",
         ),
-        (read_by("", XML.replace("12W", "")), "Voyage_number"),
+        (read_with_layout("", XML.replace("12W", "")), "Voyage_number"),
         (
-            read_by("", XML.replace("Bol_segment", "Bill")),
+            read_with_layout("", XML.replace("Bol_segment", "Bill")),
             "no bill in Bol_segment",
         ),
-        (read_by("", XML.replace("</Awmds>", "")), "truncated"),
-        (read_by("", too_large), "32 MiB"),
+        (read_with_layout("", XML.replace("</Awmds>", "")), "truncated"),
+        (read_with_layout("", too_large), "32 MiB"),
     ] {
         let error = result.unwrap_err();
         assert!(error.contains(cause), "{error}");
@@ -355,31 +364,39 @@ fn reaches_screening(value: &str, message: &Message) -> bool {
         );
         item.equipment.as_str() == value || texts.iter().any(|text| text.contains(value))
     };
-    is_stopped(message) || message.items.iter().any(has_value) || message.skipped.iter().any(|one| one.written == value)
+    has_unread_text(message)
+        || message.items.iter().any(has_value)
+        || message.skipped.iter().any(|skipped| skipped.written == value)
 }
 
 /// Injects a bill number and a name into each element, both as its text and as a new child, and asserts that they reach
 /// screening.
-fn plant_everywhere(xml: &str) {
-    assert!(!reaches_screening(BILL, &read_by("", xml).unwrap()));
+fn assert_injections_are_screened(xml: &str) {
+    assert!(!reaches_screening(BILL, &read_with_layout("", xml).unwrap()));
     for (end, _) in xml.match_indices("</") {
         let start = xml[..end].rfind('>').unwrap() + 1;
         for value in [BILL, NAME] {
-            for planted in [value.to_owned(), format!("{}<New>{value}</New>", &xml[start..end])] {
-                let file = format!("{}{planted}{}", &xml[..start], &xml[end..]);
-                assert!(reaches_screening(value, &read_by("", &file).unwrap()), "{file}");
+            for injected in [value.to_owned(), format!("{}<New>{value}</New>", &xml[start..end])] {
+                let file = format!("{}{injected}{}", &xml[..start], &xml[end..]);
+                assert!(
+                    reaches_screening(value, &read_with_layout("", &file).unwrap()),
+                    "{file}"
+                );
             }
         }
     }
 }
 
 #[test]
-fn a_bill_or_name_planted_in_any_element_is_screened_or_reported() {
-    plant_everywhere(XML);
+fn bill_or_name_injected_into_any_element_is_screened_or_reported() {
+    assert_injections_are_screened(XML);
     for old in ["12W", "North quay", "B1001", "Acme Ltd", "MSKU1234565", "Tea", "900,5"] {
         for value in [BILL, NAME] {
             assert!(
-                reaches_screening(value, &read_by(own_layout(), JSON.replace(old, value)).unwrap()),
+                reaches_screening(
+                    value,
+                    &read_with_layout(custom_layout(), JSON.replace(old, value)).unwrap()
+                ),
                 "{old}"
             );
         }
@@ -388,12 +405,12 @@ fn a_bill_or_name_planted_in_any_element_is_screened_or_reported() {
 
 #[test]
 #[ignore = "slow: integrations"]
-fn a_bill_or_name_planted_anywhere_in_the_samples_is_screened_or_reported() {
+fn bill_or_name_injected_into_samples_is_screened_or_reported() {
     let text = |path: &str| load(path).map(|bytes| String::from_utf8(bytes).unwrap());
     let Some(declaration) = text("asycuda-sad/two-containers.xml") else {
         return;
     };
-    plant_everywhere(&declaration);
+    assert_injections_are_screened(&declaration);
     for (file, bill) in [
         ("barbados-1-manifest", 2),
         ("barbados-1-manifest", 7),
@@ -403,13 +420,13 @@ fn a_bill_or_name_planted_anywhere_in_the_samples_is_screened_or_reported() {
     ] {
         let xml = text(&format!("asycuda-manifest/{file}.xml")).unwrap();
         let (head, bills, tail) = split_bills(&xml);
-        plant_everywhere(&[head, bills[bill], tail].concat());
+        assert_injections_are_screened(&[head, bills[bill], tail].concat());
     }
 }
 
 #[test]
 #[ignore = "slow: integrations"]
-fn the_limits_admit_ten_thousand_bills_with_a_container_each() {
+fn limits_allow_ten_thousand_single_container_bills() {
     let Some(bytes) = load("asycuda-manifest/barbados-3-append.xml") else {
         return;
     };
@@ -420,7 +437,7 @@ fn the_limits_admit_ten_thousand_bills_with_a_container_each() {
             .replace("1000084", &format!("{number:07}"))
             .replace("260009", &format!("{number:06}"))
     };
-    let read = read_by("", format!("{head}{}{tail}", String::from_iter((0..10_000).map(bill)))).unwrap();
+    let read = read_with_layout("", format!("{head}{}{tail}", String::from_iter((0..10_000).map(bill)))).unwrap();
     assert_eq!(masses(&read), vec![Some(24_000_000); 10_000]);
 }
 
@@ -428,15 +445,16 @@ fn the_limits_admit_ten_thousand_bills_with_a_container_each() {
 fn mutated(text: &str, edits: &[(usize, usize, String)]) -> String {
     let delimiters = ['<', '>', '"', '\n'];
     let mut pieces = Vec::from_iter(text.split_inclusive(delimiters).map(str::to_owned));
-    for (at, from, value) in edits {
+    for (index, from, value) in edits {
         // Mostly mutate values, so that most files stay well-formed.
-        let Some(at) = (at % pieces.len()..pieces.len()).find(|at| *from < 50 || pieces[*at].ends_with(['<', '"']))
+        let Some(index) =
+            (index % pieces.len()..pieces.len()).find(|index| *from < 50 || pieces[*index].ends_with(['<', '"']))
         else {
             continue;
         };
-        pieces[at] = match *from < 50 {
+        pieces[index] = match *from < 50 {
             true => pieces[from % pieces.len()].repeat(from % 3),
-            false => format!("{value}{}", pieces[at].chars().last().unwrap()),
+            false => format!("{value}{}", pieces[index].chars().last().unwrap()),
         };
     }
     pieces.concat()
@@ -450,9 +468,9 @@ proptest! {
         edits in prop::collection::vec((0..1000_usize, 0..1000_usize, "[-+0-9.,:ETZ*/é ]{0,14}|[aé ]{600}|9{13}|MTY|711"), 1..6),
     ) {
         let results = [
-            read_by("", mutated(XML, &edits)),
-            read_by(own_layout(), mutated(JSON, &edits)),
-            read_by(&mutated(own_layout(), &edits), JSON),
+            read_with_layout("", mutated(XML, &edits)),
+            read_with_layout(custom_layout(), mutated(JSON, &edits)),
+            read_with_layout(&mutated(custom_layout(), &edits), JSON),
         ];
         for item in results.iter().flatten().flat_map(|message| &message.items) {
             prop_assert!(manifest(item).check().is_ok());

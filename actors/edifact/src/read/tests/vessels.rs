@@ -6,7 +6,7 @@ use crate::interchange::SkipReason;
 const NOON: u64 = 1_772_366_400_000;
 const VESSEL: &str = "TDT+20+V1+1++EXL:172+++ZZ1234:103'";
 
-pub(super) fn at_rotterdam(identifier: &str, body: &str) -> Message {
+pub(super) fn read_at_rotterdam(identifier: &str, body: &str) -> Message {
     let options = ReadOptions {
         ports: vec!["NLRTM".parse().unwrap()],
     };
@@ -15,12 +15,12 @@ pub(super) fn at_rotterdam(identifier: &str, body: &str) -> Message {
 }
 
 #[test]
-fn a_vessel_report_is_loading_or_discharge_and_leaves_out_restows() {
+fn vessel_report_yields_loading_or_discharge_and_skips_restows() {
     let moves = "EQD+CN+A1+22G1++2+5'DTM+203:202603011200:203'MEA+AAE+G+KGM:12300'\
                  EQD+CN+B2+22G1++4+5'EQD+CN+C3+22G1++5+5'EQD+CN+D4+22G1++14+5'EQD+CN+E5+22G1++7+5'";
     for identifier in ["COARRI:D:95B:UN:ITG12", "COARRI:D:00B:UN:SMDG20"] {
         for name in [46, 122, 270, 44, 98, 119] {
-            let report = at_rotterdam(identifier, &format!("BGM+{name}+R+9'{VESSEL}{moves}"));
+            let report = read_at_rotterdam(identifier, &format!("BGM+{name}+R+9'{VESSEL}{moves}"));
             let [item] = report.items.as_slice() else {
                 panic!("{report:?}")
             };
@@ -29,7 +29,7 @@ fn a_vessel_report_is_loading_or_discharge_and_leaves_out_restows() {
                 (Action::Discharged(plan), 44 | 98 | 119) => assert_eq!(plan.gross_mass_g, Some(10_000_000)),
                 other => panic!("{other:?}"),
             }
-            let reasons: Vec<SkipReason> = report.skipped.into_iter().map(|one| one.reason).collect();
+            let reasons: Vec<SkipReason> = report.skipped.into_iter().map(|skipped| skipped.reason).collect();
             assert_eq!(
                 reasons[..3],
                 [SkipReason::Restow, SkipReason::Restow, SkipReason::Restow]
@@ -42,11 +42,11 @@ fn a_vessel_report_is_loading_or_discharge_and_leaves_out_restows() {
 #[test]
 fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
     const COARRI: &str = "COARRI:D:95B:UN";
-    for (head, named) in [("BGM+117+R+9'", "\"117\""), ("BGM+46+R+9'FTX+OSI++D'", "FTX+OSI")] {
+    for (head, expected_error) in [("BGM+117+R+9'", "\"117\""), ("BGM+46+R+9'FTX+OSI++D'", "FTX+OSI")] {
         let error = try_read(enveloped(COARRI, &format!("{head}EQD+CN+A1'"))).unwrap_err();
-        assert!(error.to_string().contains(named), "{error}");
+        assert!(error.to_string().contains(expected_error), "{error}");
     }
-    let loaded = |ports: &str| at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL}{ports}EQD+CN+A1'"));
+    let loaded = |ports: &str| read_at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL}{ports}EQD+CN+A1'"));
     let foreign = loaded("LOC+9+CNSHA'LOC+11+NLRTM'");
     assert_eq!(foreign.skipped[0].reason, SkipReason::Elsewhere("CNSHA".to_owned()));
     assert!(loaded("LOC+11+NLRTM'").items.is_empty());
@@ -54,7 +54,7 @@ fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
 }
 
 #[test]
-fn only_the_arrival_that_brings_a_container_to_this_port_counts() {
+fn arrival_time_is_used_only_for_inbound_calls_at_this_port() {
     const ETA: &str = "DTM+132:202603011200:203'";
     const ATA: &str = "DTM+178:202603011300:203'";
     for (kind, name, transport, expected) in [
@@ -77,14 +77,14 @@ fn only_the_arrival_that_brings_a_container_to_this_port_counts() {
         ("COPRAR", 45, format!("LOC+9+NLRTM'{ETA}"), None),
     ] {
         let body = format!("BGM+{name}+M+9'{VESSEL}{transport}EQD+CN+A1'");
-        let arrival = at_rotterdam(&format!("{kind}:D:95B:UN"), &body).items[0].arrival;
+        let arrival = read_at_rotterdam(&format!("{kind}:D:95B:UN"), &body).items[0].arrival;
         assert_eq!(arrival.map(|at| at.local_ms), expected, "{kind} {body}");
     }
 }
 
 #[test]
 fn a_manifest_skips_a_container_only_if_all_its_cargo_is_for_other_ports() {
-    for (header, consignments, stays) in [
+    for (header, consignments, is_kept) in [
         ("LOC+60+NLRTM'", &["LOC+11+DEHAM'"][..], false),
         ("LOC+11+DEHAM'", &[""], false),
         ("LOC+9+NLRTM'", &["LOC+9+BRSSZ'LOC+11+DEHAM'"], false),
@@ -101,10 +101,10 @@ fn a_manifest_skips_a_container_only_if_all_its_cargo_is_for_other_ports() {
     ] {
         let bills = consignments.iter().map(|ports| format!("CNI+1'{ports}GID+1'SGP+A1'"));
         let body = format!("BGM+85+M+9'{VESSEL}{header}EQD+CN+A1'{}", String::from_iter(bills));
-        let read = at_rotterdam("CUSCAR:D:95B:UN", &body);
-        let skipped: Vec<SkipReason> = read.skipped.into_iter().map(|one| one.reason).collect();
-        let expected = Vec::from_iter((!stays).then(|| SkipReason::OtherPort("DEHAM".to_owned())));
-        assert_eq!((read.items.len(), skipped), (usize::from(stays), expected), "{body}");
+        let read = read_at_rotterdam("CUSCAR:D:95B:UN", &body);
+        let skipped: Vec<SkipReason> = read.skipped.into_iter().map(|entry| entry.reason).collect();
+        let expected = Vec::from_iter((!is_kept).then(|| SkipReason::OtherPort("DEHAM".to_owned())));
+        assert_eq!((read.items.len(), skipped), (usize::from(is_kept), expected), "{body}");
         assert_eq!(message("CUSCAR:D:95B:UN", &body).items.len(), 1, "no ports: {body}");
     }
 }

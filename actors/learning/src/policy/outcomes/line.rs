@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{
-    Ability, Evidence, Modality, Noted, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
+    Ability, Evidence, Modality, ReadingRange, SampleFinding, Step, ThreatFamily, WEIGHT_LIMIT, Weights,
 };
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
@@ -12,7 +12,7 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 use serde::Deserialize;
 
 /// A field path and an error message.
-type Refused = (String, String);
+type FieldError = (String, String);
 
 /// Maximum number of evidence entries per container.
 const EVIDENCE_MAX: usize = 64;
@@ -72,13 +72,14 @@ pub(super) struct Outcome {
 
 impl Outcome {
     /// Parses one line of JSON.
-    pub(super) fn parse(line: &[u8]) -> Result<Self, Refused> {
+    pub(super) fn parse(line: &[u8]) -> Result<Self, FieldError> {
         // An empty path refers to the whole line. Serde's message already includes any missing or unknown field.
         let line: Line = serde_json::from_slice(line).map_err(|error| (String::new(), error.to_string()))?;
-        let container = EquipmentId::new(&line.container).map_err(|error| refused("container", error.to_string()))?;
+        let container =
+            EquipmentId::new(&line.container).map_err(|error| field_error("container", error.to_string()))?;
         let probability = line.sampling_probability;
         if !(PROBABILITY_MIN..=1.0).contains(&probability) {
-            return Err(refused(
+            return Err(field_error(
                 "sampling_probability",
                 format!(
                     "{probability} is not between {PROBABILITY_MIN} and 1; it is the probability that such a \
@@ -87,11 +88,11 @@ impl Outcome {
             ));
         }
         let mut content = Vec::new();
-        for (index, word) in line.content.iter().enumerate() {
+        for (index, name) in line.content.iter().enumerate() {
             let field = format!("content[{index}]");
-            let family = family(&field, word)?;
+            let family = parse_family(&field, name)?;
             if content.contains(&family) {
-                return Err(refused(
+                return Err(field_error(
                     field,
                     format!("{family} is listed twice; list each family once"),
                 ));
@@ -99,13 +100,13 @@ impl Outcome {
             content.push(family);
         }
         if line.commodity_codes.len() > GOODS_MAX {
-            return Err(refused(
+            return Err(field_error(
                 "commodity_codes",
                 format!("there are more than {GOODS_MAX} items"),
             ));
         }
         if line.evidence.len() > EVIDENCE_MAX {
-            return Err(refused(
+            return Err(field_error(
                 "evidence",
                 format!("there are more than {EVIDENCE_MAX} pieces of evidence"),
             ));
@@ -115,7 +116,7 @@ impl Outcome {
             .evidence
             .into_iter()
             .enumerate()
-            .map(|(index, piece)| evidence(&format!("evidence[{index}]"), piece, at))
+            .map(|(index, piece)| parse_evidence(&format!("evidence[{index}]"), piece, at))
             .collect::<Result<Vec<_>, _>>()?;
         Ok(Self {
             container: container.as_str().to_owned(),
@@ -146,18 +147,18 @@ fn manifest(empty: bool, commodity_codes: Vec<String>) -> Manifest {
     }
 }
 
-fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused> {
+fn parse_evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, FieldError> {
     let field = |name: &str| format!("{path}.{name}");
     let modality: Modality = piece
         .modality
         .parse()
-        .map_err(|error: portcullis_domain::id::InvalidId| refused(field("modality"), error.to_string()))?;
-    let known = [Ability::Clear, Ability::Degraded, Ability::Shielded];
-    let ability = known
+        .map_err(|error: portcullis_domain::id::InvalidId| field_error(field("modality"), error.to_string()))?;
+    let abilities = [Ability::Clear, Ability::Degraded, Ability::Shielded];
+    let ability = abilities
         .into_iter()
         .find(|ability| ability.as_str() == piece.ability)
         .ok_or_else(|| {
-            refused(
+            field_error(
                 field("ability"),
                 format!("{:?} is not one of clear, degraded, shielded", piece.ability),
             )
@@ -165,12 +166,12 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
     let mut weights = Weights::ZERO;
     for (word, value) in &piece.weights {
         let field = field(&format!("weights.{word}"));
-        let family = family(&field, word)?;
+        let family = parse_family(&field, word)?;
         let weight = i32::try_from(*value)
             .ok()
             .filter(|weight| weight.unsigned_abs() <= WEIGHT_LIMIT.unsigned_abs())
             .ok_or_else(|| {
-                refused(
+                field_error(
                     field,
                     format!("{value} exceeds the limit of {WEIGHT_LIMIT} milli-decibans"),
                 )
@@ -178,23 +179,23 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
         weights = weights.with(family, weight);
     }
     // Manifest evidence is available before the pass, so it defaults to sample 0.
-    let manifest = modality == Modality::Manifest;
-    let sample = SampleNo(piece.sample.unwrap_or(u32::from(!manifest)));
+    let is_manifest = modality == Modality::Manifest;
+    let sample = SampleNo(piece.sample.unwrap_or(u32::from(!is_manifest)));
     let findings = piece
         .findings
         .iter()
         .enumerate()
         .map(|(index, word)| {
             let code: FindingCode = word.parse().map_err(|error: portcullis_domain::id::InvalidId| {
-                refused(field(&format!("findings[{index}]")), error.to_string())
+                field_error(field(&format!("findings[{index}]")), error.to_string())
             })?;
-            Ok(Noted {
+            Ok(SampleFinding {
                 sample,
                 finding: Finding::new(code, "", ""),
             })
         })
-        .collect::<Result<Vec<_>, Refused>>()?;
-    let readings = DeviceId::new(modality.as_str()).ok().filter(|_| !manifest);
+        .collect::<Result<Vec<_>, FieldError>>()?;
+    let readings = DeviceId::new(modality.as_str()).ok().filter(|_| !is_manifest);
     let evidence = Evidence {
         modality,
         readings: readings.map(|device| ReadingRange {
@@ -216,25 +217,25 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
             weights,
         }],
     };
-    evidence.check().map_err(|error| refused(path, error.to_string()))?;
+    evidence.check().map_err(|error| field_error(path, error.to_string()))?;
     Ok(evidence)
 }
 
-fn family(field: &str, word: &str) -> Result<ThreatFamily, Refused> {
+fn parse_family(field: &str, name: &str) -> Result<ThreatFamily, FieldError> {
     ThreatFamily::ALL
         .into_iter()
-        .find(|family| family.as_str() == word)
+        .find(|family| family.as_str() == name)
         .ok_or_else(|| {
             let known = ThreatFamily::ALL.map(ThreatFamily::as_str).join(", ");
-            refused(
+            field_error(
                 field,
-                format!("{word:?} is not a threat family; expected one of {known}"),
+                format!("{name:?} is not a threat family; expected one of {known}"),
             )
         })
 }
 
-fn refused(field: impl Into<String>, why: impl Into<String>) -> Refused {
-    (field.into(), why.into())
+fn field_error(field: impl Into<String>, reason: impl Into<String>) -> FieldError {
+    (field.into(), reason.into())
 }
 
 #[cfg(test)]
@@ -249,7 +250,7 @@ mod tests {
         {"modality":"ocr","ability":"degraded","sample":2,"weights":{},"findings":["OCR_MISMATCH"]}]}"#;
 
     #[test]
-    fn a_line_is_read_with_all_it_says() {
+    fn parses_a_valid_line() {
         let outcome = Outcome::parse(GOOD.as_bytes()).unwrap();
         assert_eq!(outcome.content, [ThreatFamily::Narcotics]);
         assert_eq!(outcome.evidence[0].steps[0].sample, SampleNo(0));
@@ -262,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused_with_its_field() {
+    fn invalid_values_are_rejected_with_their_field_path() {
         for (from, to, field) in [
             ("CBHU6192031", "CBHU,", "container"),
             (":0.01", ":0", "sampling_probability"),
@@ -281,10 +282,10 @@ mod tests {
             ("-1000", "-1000.5", ""),
         ] {
             assert!(GOOD.contains(from), "{from}");
-            let spoiled = GOOD.replacen(from, to, 1);
-            let (found, why) = Outcome::parse(spoiled.as_bytes()).unwrap_err();
-            assert_eq!(found, field, "{to}: {why}");
-            assert!(!why.is_empty());
+            let invalid = GOOD.replacen(from, to, 1);
+            let (found, reason) = Outcome::parse(invalid.as_bytes()).unwrap_err();
+            assert_eq!(found, field, "{to}: {reason}");
+            assert!(!reason.is_empty());
         }
     }
 

@@ -28,13 +28,13 @@ use std::path::Path;
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::policy::Policy;
-use portcullis_domain::text_file::{Marked, UnicodeForm};
+use portcullis_domain::text_file::{DetectedEncoding, UnicodeForm};
 use serde::Serialize;
 
 use self::line::Outcome;
 use super::{Labelled, LearnError, LearnOptions, Learned, learn};
 use crate::binormal::positives_needed;
-use crate::estimate::Share;
+use crate::estimate::Proportion;
 
 /// Minimum number of randomly selected containers: 100 for each of the three splits.
 pub const RANDOM_MIN: u64 = 300;
@@ -171,15 +171,15 @@ impl Outcomes {
 
     /// Like [`Outcomes::load`], but reads from `input`. `name` identifies the input in errors.
     pub fn read(mut input: impl BufRead, name: &str) -> Result<Self, OutcomesError> {
-        let mut found: Vec<Outcome> = Vec::new();
-        let mut known: HashMap<(String, u64), usize> = HashMap::new();
+        let mut outcomes: Vec<Outcome> = Vec::new();
+        let mut line_by_visit: HashMap<(String, u64), usize> = HashMap::new();
         let mut bytes = Vec::new();
         for number in 1.. {
-            let refused = |field: &str, why: String| OutcomesError::Line {
+            let line_error = |field: &str, reason: String| OutcomesError::Line {
                 file: name.to_owned(),
                 line: number,
                 field: field.to_owned(),
-                why,
+                why: reason,
             };
             bytes.clear();
             let limit = LINE_MAX as u64 + 1;
@@ -192,62 +192,62 @@ impl Outcomes {
                 break;
             }
             if bytes.len() > LINE_MAX {
-                return Err(refused(
+                return Err(line_error(
                     "",
                     format!("the line is longer than {LINE_MAX} bytes; write one container per line"),
                 ));
             }
             if number == 1 {
-                let marked = Marked::of(&bytes);
-                if marked.form != UnicodeForm::Utf8 {
-                    return Err(refused("", "the file is in UTF-16; save it as UTF-8".to_owned()));
+                let encoding = DetectedEncoding::of(&bytes);
+                if encoding.form != UnicodeForm::Utf8 {
+                    return Err(line_error("", "the file is in UTF-16; save it as UTF-8".to_owned()));
                 }
-                bytes.drain(..marked.mark);
+                bytes.drain(..encoding.mark);
             }
             if bytes.iter().all(u8::is_ascii_whitespace) {
                 continue;
             }
-            if found.len() >= LINES_MAX {
-                return Err(refused("", format!("there are more than {LINES_MAX} containers")));
+            if outcomes.len() >= LINES_MAX {
+                return Err(line_error("", format!("there are more than {LINES_MAX} containers")));
             }
-            let outcome = Outcome::parse(&bytes).map_err(|(field, why)| refused(&field, why))?;
+            let outcome = Outcome::parse(&bytes).map_err(|(field, reason)| line_error(&field, reason))?;
             let key = (outcome.container.clone(), outcome.at.0);
-            if let Some(before) = known.insert(key, number) {
-                let why = format!("line {before} has the same container and time; list each visit once");
-                return Err(refused("container", why));
+            if let Some(earlier_line) = line_by_visit.insert(key, number) {
+                let reason = format!("line {earlier_line} has the same container and time; list each visit once");
+                return Err(line_error("container", reason));
             }
-            found.push(outcome);
+            outcomes.push(outcome);
         }
-        Self::new(found, name)
+        Self::new(outcomes, name)
     }
 
-    fn new(found: Vec<Outcome>, file: &str) -> Result<Self, OutcomesError> {
+    fn new(outcomes: Vec<Outcome>, file: &str) -> Result<Self, OutcomesError> {
         let mut examples = [0_u64; 6];
-        for family in found.iter().flat_map(|outcome| &outcome.content) {
+        for family in outcomes.iter().flat_map(|outcome| &outcome.content) {
             if let Some(count) = examples.get_mut(family.index()) {
                 *count += 1;
             }
         }
         let examples = |family: &ThreatFamily| examples.get(family.index()).copied().unwrap_or(0);
-        let random = found.iter().filter(|outcome| outcome.random).count() as u64;
+        let random = outcomes.iter().filter(|outcome| outcome.random).count() as u64;
         if random < RANDOM_MIN {
             return Err(OutcomesError::NotRandom {
                 file: file.to_owned(),
                 found: random,
             });
         }
-        let total: f64 = found.iter().map(|outcome| 1.0 / outcome.sampling_probability).sum();
-        let mean = total / found.len().max(1) as f64;
-        let with_several = found.iter().filter(|outcome| outcome.content.len() > 1).count() as u64;
-        let mut innocents = Share::default();
+        let total: f64 = outcomes.iter().map(|outcome| 1.0 / outcome.sampling_probability).sum();
+        let mean = total / outcomes.len().max(1) as f64;
+        let with_several = outcomes.iter().filter(|outcome| outcome.content.len() > 1).count() as u64;
+        let mut compliant = Proportion::default();
         let mut threats: BTreeMap<&'static str, u64> = BTreeMap::new();
-        let samples: Vec<Labelled> = found
+        let samples: Vec<Labelled> = outcomes
             .into_iter()
             .map(|outcome| {
                 let weight = 1.0 / outcome.sampling_probability / mean;
                 let content = outcome.content.iter().min_by_key(|family| examples(family)).copied();
                 match content {
-                    None => innocents.add(false, weight),
+                    None => compliant.add(false, weight),
                     Some(family) => *threats.entry(family.as_str()).or_default() += 1,
                 }
                 Labelled {
@@ -261,7 +261,7 @@ impl Outcomes {
                 }
             })
             .collect();
-        let effective = innocents.trials();
+        let effective = compliant.effective_sample_size();
         if effective < RANDOM_MIN as f64 {
             return Err(OutcomesError::Uneven {
                 file: file.to_owned(),
@@ -306,7 +306,7 @@ impl Outcomes {
             .filter(|family| examples(family) < FAMILY_MIN)
             .collect();
         if base.is_none() && !kept.is_empty() {
-            let families: Vec<String> = kept.iter().map(|one| format!("{one} ({})", examples(one))).collect();
+            let families: Vec<String> = kept.iter().map(|rare| format!("{rare} ({})", examples(rare))).collect();
             return Err(OutcomesError::TooFew {
                 file: self.file.clone(),
                 families: families.join(", "),

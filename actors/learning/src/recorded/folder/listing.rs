@@ -17,14 +17,14 @@ use crate::recorded::Unreadable;
 /// Maximum number of files in a directory tree.
 pub const FILES_MAX: usize = 500_000;
 /// Optional file in the root directory that describes a custom scanner record layout.
-const MAPPING: &str = "mapping.toml";
+const MAPPING_FILE_NAME: &str = "mapping.toml";
 /// Length of the prefix read to detect a file's type when its extension is not recognised.
-const HEAD: u64 = 16 << 10;
+const SNIFF_BYTES: u64 = 16 << 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Content {
+pub(super) enum FileRole {
     Scan,
-    Record,
+    PortalRecord,
     Declaration,
     Labels,
     /// XML or JSON that may be a scanner's record.
@@ -35,17 +35,17 @@ pub(super) enum Content {
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     /// Sorted paths, relative to the root.
-    files: Vec<(String, Content)>,
+    files: Vec<(String, FileRole)>,
     pub(super) unreadable: Vec<Unreadable>,
     /// Maps each image or portal record referenced by a scanner record to its container key.
     pub(super) containers: BTreeMap<String, String>,
 }
 
 impl Listing {
-    pub(super) fn of(root: &Path) -> Result<Self, FolderError> {
+    pub(super) fn walk(root: &Path) -> Result<Self, FolderError> {
         let mut listing = Self::default();
-        let (mut waiting, mut visited, mut seen) = (vec![(root.to_owned(), String::new())], BTreeSet::new(), 0);
-        while let Some((directory, prefix)) = waiting.pop() {
+        let (mut pending, mut visited, mut entry_count) = (vec![(root.to_owned(), String::new())], BTreeSet::new(), 0);
+        while let Some((directory, prefix)) = pending.pop() {
             // Guard against symlink cycles.
             if !visited.insert(fs::canonicalize(&directory).unwrap_or_else(|_| directory.clone())) {
                 continue;
@@ -53,58 +53,65 @@ impl Listing {
             let entries = fs::read_dir(&directory).and_then(|entries| entries.take(FILES_MAX + 1).collect());
             let entries: Vec<fs::DirEntry> = match entries {
                 Ok(entries) => entries,
-                Err(why) if prefix.is_empty() => return Err(FolderError::Io { path: directory, why }),
-                Err(why) => {
-                    listing.refuse(prefix, why.to_string());
+                Err(error) if prefix.is_empty() => {
+                    return Err(FolderError::Io {
+                        path: directory,
+                        why: error,
+                    });
+                }
+                Err(error) => {
+                    listing.mark_unreadable(prefix, error.to_string());
                     continue;
                 }
             };
-            seen += entries.len();
-            if seen > FILES_MAX {
+            entry_count += entries.len();
+            if entry_count > FILES_MAX {
                 return Err(FolderError::TooMany);
             }
             for entry in entries {
                 let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
                 match name {
                     name if name.starts_with('.') || name == "__MACOSX" => {}
-                    name if path.is_dir() => waiting.push((path, format!("{prefix}{name}/"))),
+                    name if path.is_dir() => pending.push((path, format!("{prefix}{name}/"))),
                     name => listing.add(&path, format!("{prefix}{name}")),
                 }
             }
         }
         listing.files.sort();
-        listing.follow_records(root)?;
+        listing.resolve_scanner_records(root)?;
         listing.unreadable.sort_by(|a, b| a.file.cmp(&b.file));
         Ok(listing)
     }
 
     /// Links the first image and the portal records of each scanner record to its container. The other referenced files
     /// are photos or backgrounds, and are removed from the listing.
-    fn follow_records(&mut self, root: &Path) -> Result<(), FolderError> {
-        let path = root.join(MAPPING);
+    fn resolve_scanner_records(&mut self, root: &Path) -> Result<(), FolderError> {
+        let path = root.join(MAPPING_FILE_NAME);
         let mapping = path.exists().then(|| {
             let text = text_file::decode(&fs::read(&path)?)
                 .map_err(io::Error::other)?
                 .into_owned();
             Mapping::parse(&text).map_err(io::Error::other)
         });
-        let mapping = mapping.transpose().map_err(|why| FolderError::Io { path, why })?;
+        let mapping = mapping
+            .transpose()
+            .map_err(|error| FolderError::Io { path, why: error })?;
         let known = BTreeMap::from_iter(self.files.iter().map(|(file, _)| (file.to_lowercase(), file.clone())));
         let mut photos = BTreeSet::new();
-        for file in Vec::from_iter(self.with(Content::Text).map(str::to_owned)) {
+        for file in Vec::from_iter(self.files_with_role(FileRole::Text).map(str::to_owned)) {
             let mut bytes = Vec::new();
             let read = File::open(root.join(&file))
-                .and_then(|one| one.take(RECORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
+                .and_then(|handle| handle.take(RECORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
             let record = match read.map(|_| Record::read(&bytes, mapping.as_ref())) {
                 Ok(Ok(record)) => record,
                 // The file may be unrelated XML or JSON.
                 Ok(Err(RecordError::UnknownLayout | RecordError::TooLarge)) => continue,
-                Ok(Err(why)) => {
-                    self.refuse(file, why.to_string());
+                Ok(Err(error)) => {
+                    self.mark_unreadable(file, error.to_string());
                     continue;
                 }
-                Err(why) => {
-                    self.refuse(file, why.to_string());
+                Err(error) => {
+                    self.mark_unreadable(file, error.to_string());
                     continue;
                 }
             };
@@ -123,69 +130,69 @@ impl Listing {
                     Some(found) if is_used => drop(self.containers.insert(found.clone(), key.clone())),
                     Some(found) => drop(photos.insert(found)),
                     None if is_used => {
-                        self.refuse(file.clone(), format!("it names {name}, which is not in the directory"))
+                        self.mark_unreadable(file.clone(), format!("it names {name}, which is not in the directory"))
                     }
                     None => {}
                 }
             }
         }
-        let is_pass = |file: &String| !photos.contains(file) || self.containers.contains_key(file);
+        let should_keep = |file: &String| !photos.contains(file) || self.containers.contains_key(file);
         self.files
-            .retain(|(file, content)| !matches!(content, Content::Scan | Content::Record) || is_pass(file));
+            .retain(|(file, content)| !matches!(content, FileRole::Scan | FileRole::PortalRecord) || should_keep(file));
         Ok(())
     }
 
-    pub(super) fn with(&self, wanted: Content) -> impl Iterator<Item = &str> {
+    pub(super) fn files_with_role(&self, wanted: FileRole) -> impl Iterator<Item = &str> {
         let files = self.files.iter().filter(move |(_, content)| *content == wanted);
         files.map(|(file, _)| file.as_str())
     }
 
     pub(super) fn labels(&self) -> Result<Option<&str>, FolderError> {
-        let mut all = self.with(Content::Labels);
+        let mut all = self.files_with_role(FileRole::Labels);
         match (all.next(), all.next()) {
-            (Some(one), Some(other)) => Err(FolderError::TwoLabels(one.to_owned(), other.to_owned())),
-            (one, _) => Ok(one),
+            (Some(first), Some(second)) => Err(FolderError::TwoLabels(first.to_owned(), second.to_owned())),
+            (first, _) => Ok(first),
         }
     }
 
     fn add(&mut self, path: &Path, file: String) {
-        match content(path, &file.to_lowercase()) {
+        match classify(path, &file.to_lowercase()) {
             Ok(Some(content)) => self.files.push((file, content)),
             Ok(None) => {}
-            Err(error) => self.refuse(file, error.to_string()),
+            Err(error) => self.mark_unreadable(file, error.to_string()),
         }
     }
 
-    fn refuse(&mut self, file: String, error: String) {
+    fn mark_unreadable(&mut self, file: String, error: String) {
         self.unreadable.push(Unreadable { file, error });
     }
 }
 
 /// Returns the file's role, or `None` if it is unrelated to screening. `name` is its lowercase path relative to the
 /// root.
-fn content(path: &Path, name: &str) -> io::Result<Option<Content>> {
+fn classify(path: &Path, name: &str) -> io::Result<Option<FileRole>> {
     // Opening a pipe could block forever.
     if !fs::metadata(path)?.is_file() {
         return Ok(None);
     }
     let extension = name.trim_end_matches(".gz").rsplit_once('.');
     match (name, extension.map(|(_, extension)| extension)) {
-        ("labels.csv" | "labels.xlsx", _) => return Ok(Some(Content::Labels)),
-        (_, Some("jpg" | "jpeg" | "png" | "pgm" | "tif" | "tiff")) => return Ok(Some(Content::Scan)),
-        (_, Some("n42")) => return Ok(Some(Content::Record)),
+        ("labels.csv" | "labels.xlsx", _) => return Ok(Some(FileRole::Labels)),
+        (_, Some("jpg" | "jpeg" | "png" | "pgm" | "tif" | "tiff")) => return Ok(Some(FileRole::Scan)),
+        (_, Some("n42")) => return Ok(Some(FileRole::PortalRecord)),
         _ if name.rsplit('/').next().is_some_and(|name| name.starts_with("labels.")) => {
-            let why = "labels are read only from labels.csv or labels.xlsx at the top of the directory";
-            return Err(io::Error::other(why));
+            let message = "labels are read only from labels.csv or labels.xlsx at the top of the directory";
+            return Err(io::Error::other(message));
         }
         _ => {}
     }
     let mut head = Vec::new();
-    File::open(path)?.take(HEAD).read_to_end(&mut head)?;
+    File::open(path)?.take(SNIFF_BYTES).read_to_end(&mut head)?;
     let is_image = |kind: &str| kind.ends_with(" image") || kind.ends_with(" scan") || kind.starts_with("a DICO");
     match file_type::name_of(&head) {
-        Some(file_type::N42_RECORD) => Ok(Some(Content::Record)),
-        Some(file_type::WCO_DECLARATION) => Ok(Some(Content::Declaration)),
-        Some("a TIFF image" | "a PNG image" | "a JPEG image" | "a PGM image") => Ok(Some(Content::Scan)),
+        Some(file_type::N42_RECORD) => Ok(Some(FileRole::PortalRecord)),
+        Some(file_type::WCO_DECLARATION) => Ok(Some(FileRole::Declaration)),
+        Some("a TIFF image" | "a PNG image" | "a JPEG image" | "a PGM image") => Ok(Some(FileRole::Scan)),
         Some(kind) if is_image(kind) => Err(io::Error::other(format!(
             "the file is {kind}; provide a TIFF, PNG, JPEG or PGM image"
         ))),
@@ -193,6 +200,6 @@ fn content(path: &Path, name: &str) -> io::Result<Option<Content>> {
             Err(io::Error::other(format!("the file is {kind}; provide an N42 record")))
         }
         Some(kind) if kind.ends_with(" archive") => Err(io::Error::other(format!("the file is {kind}; unpack it"))),
-        _ => Ok((name.ends_with(".xml") || name.ends_with(".json")).then_some(Content::Text)),
+        _ => Ok((name.ends_with(".xml") || name.ends_with(".json")).then_some(FileRole::Text)),
     }
 }

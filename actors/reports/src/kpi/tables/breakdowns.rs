@@ -5,20 +5,20 @@ use std::cmp::Reverse;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::routing::Direction;
 
-use super::{AVAILABILITY, FALSE_ALARMS, HIT_RATE, chart, section};
+use super::{AVAILABILITY_DEFINITION, FALSE_ALARMS_DEFINITION, HIT_RATE_DEFINITION, chart, section};
 use crate::document::{Cell, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::kpi::lanes::availability;
-use crate::kpi::tally::{LaneWork, Tally, Traffic, Volume};
+use crate::kpi::tally::{LaneTally, Tally, Traffic, Volume};
 use crate::period::{DAY_MS, Date, HOUR_MS};
 use crate::stats::Rate;
 
 /// Days without a container get a row, unless there would be more rows than this.
-const DAYS_FILLED_MAX: u64 = 1000;
-const CALLS_MAX: usize = 100;
+const MAX_FILLED_DAYS: u64 = 1000;
+const MAX_VESSEL_CALL_ROWS: usize = 100;
 
 pub(super) fn daily(tally: &Tally) -> Section {
     let days: Vec<u64> = match tally.days.keys().next().zip(tally.days.keys().next_back()) {
-        Some((first, last)) if last - first < DAYS_FILLED_MAX => (*first..=*last).collect(),
+        Some((first, last)) if last - first < MAX_FILLED_DAYS => (*first..=*last).collect(),
         _ => tally.days.keys().copied().collect(),
     };
     let rows = days.into_iter().map(|day| {
@@ -50,7 +50,7 @@ pub(super) fn daily(tally: &Tally) -> Section {
 }
 
 pub(super) fn lanes(tally: &Tally) -> Section {
-    let (idle, hours) = (LaneWork::default(), |ms: u64| {
+    let (idle, hours) = (LaneTally::default(), |ms: u64| {
         Cell::Measure(Measure::new(ms as f64 / HOUR_MS as f64, Unit::Number))
     });
     let rows = tally.scope.lanes.iter().map(|(id, lane)| {
@@ -61,18 +61,18 @@ pub(super) fn lanes(tally: &Tally) -> Section {
             hours(lane.open_ms.values().sum()),
             hours(work.busy_ms),
             work.false_alarms.cell(),
-            work.volume.hits().cell(),
+            work.volume.hit_rate().cell(),
         ];
         Row::new(id.to_string(), format!("Lane {}", id.0), cells)
     });
     Section {
         columns: vec![
             Column::new("containers", "Containers", "Their latest pass was on this lane."),
-            Column::new("availability", "Availability", AVAILABILITY),
+            Column::new("availability", "Availability", AVAILABILITY_DEFINITION),
             Column::new("open_hours", "Hours open", ""),
             Column::new("busy_hours", "Hours in passes", ""),
-            Column::new("false_alarm_rate", "False alarms", FALSE_ALARMS),
-            Column::new("hit_rate", "Hit rate", HIT_RATE),
+            Column::new("false_alarm_rate", "False alarms", FALSE_ALARMS_DEFINITION),
+            Column::new("hit_rate", "Hit rate", HIT_RATE_DEFINITION),
         ],
         rows: rows.collect(),
         chart: chart(ChartKind::Bars, &["availability"]),
@@ -169,17 +169,19 @@ pub(super) fn directions(tally: &Tally) -> Section {
     }
 }
 
-pub(super) fn calls(tally: &Tally) -> Section {
+pub(super) fn vessel_calls(tally: &Tally) -> Section {
     let mut calls = Vec::from_iter(&tally.calls);
     calls.sort_unstable_by_key(|(_, (latest, _))| Reverse(*latest));
     let mut note =
         "A container counts for the call that brings it, or else for the one that takes it away. Those without a call are left out."
             .to_owned();
-    if calls.len() > CALLS_MAX {
+    if calls.len() > MAX_VESSEL_CALL_ROWS {
         let all = calls.len();
-        note += &format!(" These are the latest {CALLS_MAX} of {all} calls; choose a shorter period for the others.");
+        note += &format!(
+            " These are the latest {MAX_VESSEL_CALL_ROWS} of {all} calls; choose a shorter period for the others."
+        );
     }
-    let rows = calls.into_iter().take(CALLS_MAX);
+    let rows = calls.into_iter().take(MAX_VESSEL_CALL_ROWS);
     Section {
         columns: traffic_columns(),
         rows: Vec::from_iter(rows.map(|(call, (_, traffic))| Row::new(call, call, traffic_cells(traffic)))),

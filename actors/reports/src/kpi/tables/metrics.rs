@@ -3,20 +3,20 @@
 use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 
-use super::{AVAILABILITY, FALSE_ALARMS, HIT_RATE, chart, section};
+use super::{AVAILABILITY_DEFINITION, FALSE_ALARMS_DEFINITION, HIT_RATE_DEFINITION, chart, section};
 use crate::document::{Cell, ChartKind, Column, Measure, Row, Section, Unit};
 use crate::kpi::costs::CostRates;
 use crate::kpi::lanes::availability;
 use crate::kpi::tally::{Durations, Tally};
 use crate::period::DAY_MS;
-use crate::stats::{Rate, difference, enough, poisson_interval};
+use crate::stats::{Rate, difference, measure_if_enough, poisson_interval};
 
-struct Metrics<'a> {
+struct MetricTable<'a> {
     tallies: &'a [Tally],
     section: Section,
 }
 
-impl<'a> Metrics<'a> {
+impl<'a> MetricTable<'a> {
     fn new(tallies: &'a [Tally], id: &str, title: &str, notes: &[&str]) -> Self {
         let scopes = ["value", "compared"].into_iter().zip(tallies);
         let mut columns = Vec::from_iter(scopes.map(|(id, tally)| Column::new(id, &tally.scope.title, "")));
@@ -54,32 +54,32 @@ impl<'a> Metrics<'a> {
 pub(super) fn outcomes(tallies: &[Tally]) -> Section {
     let note = "A container is held for cause if it came under review or was held, unless only the random draw held it. \
                 \"Nothing found\" includes containers that were never opened.";
-    let mut table = Metrics::new(tallies, "rates", "Controls and their results", &[note]);
-    let of_all = |tally: &Tally, events| Rate {
+    let mut table = MetricTable::new(tallies, "rates", "Controls and their results", &[note]);
+    let share_of_all = |tally: &Tally, events| Rate {
         events,
         total: tally.volume.containers,
     };
     table.rate("scan_rate", "Scanned", "Scanned containers, of all containers.", &|t| {
-        of_all(t, t.volume.scanned)
+        share_of_all(t, t.volume.scanned)
     });
     table.rate(
         "hold_rate",
         "Held for cause",
         "Containers held for cause, of all containers.",
-        &|t| of_all(t, t.counts.held),
+        &|t| share_of_all(t, t.counts.held),
     );
     table.rate(
         "examination_rate",
         "Examined",
         "Containers with an examination record, of all containers.",
-        &|t| of_all(t, t.volume.examined),
+        &|t| share_of_all(t, t.volume.examined),
     );
-    table.rate("hit_rate", "Hit rate", HIT_RATE, &|t| t.volume.hits());
+    table.rate("hit_rate", "Hit rate", HIT_RATE_DEFINITION, &|t| t.volume.hit_rate());
     table.rate(
         "targeted_hit_rate",
         "Hit rate of targeting",
         "The hit rate outside the random sample.",
-        &|t| t.volume.hits().without(t.random_hits),
+        &|t| t.volume.hit_rate().without(t.random_hits),
     );
     table.rate(
         "random_hit_rate",
@@ -91,16 +91,19 @@ pub(super) fn outcomes(tallies: &[Tally]) -> Section {
         "false_hold_rate",
         "False holds",
         "Containers held for cause, of all that were released with nothing found.",
-        &|t| t.false_holds,
+        &|t| t.false_hold_rate,
     );
-    table.rate("false_alarm_rate", "False alarms of scans", FALSE_ALARMS, &|t| {
-        t.false_alarms
-    });
+    table.rate(
+        "false_alarm_rate",
+        "False alarms of scans",
+        FALSE_ALARMS_DEFINITION,
+        &|t| t.false_alarms,
+    );
     table.rate(
         "false_hold_share",
         "Holds that found nothing",
         "Containers released with nothing found, of all that were held for cause and are released or seized.",
-        &|t| t.holds_false,
+        &|t| t.holds_without_find,
     );
     table.section.chart = chart(ChartKind::Bars, &["value", "compared"][..tallies.len()]);
     table.section
@@ -110,7 +113,7 @@ pub(super) fn misses(tallies: &[Tally]) -> Section {
     let note = "Only examined containers have an outcome, so each find is weighted by the inverse of its logged probability of \
                 examination. A threat is anything that an examination would find. The counts beside an estimate are the \
                 finds and outcomes of the random sample that it rests on.";
-    let mut table = Metrics::new(tallies, "misses", "Estimated misses", &[note]);
+    let mut table = MetricTable::new(tallies, "misses", "Estimated misses", &[note]);
     if !tallies[0].scope.whole_port {
         table
             .section
@@ -160,10 +163,10 @@ pub(super) fn misses(tallies: &[Tally]) -> Section {
 }
 
 pub(super) fn throughput(tallies: &[Tally]) -> Section {
-    let mut table = Metrics::new(tallies, "throughput", "Throughput", &[]);
+    let mut table = MetricTable::new(tallies, "throughput", "Throughput", &[]);
     let per_day = |tally: &Tally, count: u64| {
         let days = tally.scope.elapsed_ms.max(1) as f64 / DAY_MS as f64;
-        enough(count, crate::stats::MIN_OBSERVATIONS, || {
+        measure_if_enough(count, crate::stats::MIN_OBSERVATIONS, || {
             let (low, high) = poisson_interval(count);
             Measure {
                 interval: Some((low / days, high / days)),
@@ -185,7 +188,7 @@ pub(super) fn throughput(tallies: &[Tally]) -> Section {
         "The most containers that entered a lane in one clock hour.",
         &|t| t.hours.values().copied().max().unwrap_or(0),
     );
-    table.row("availability", "Lane availability", AVAILABILITY, &|t| {
+    table.row("availability", "Lane availability", AVAILABILITY_DEFINITION, &|t| {
         availability(t.scope.lanes.values())
     });
     table.section
@@ -194,45 +197,45 @@ pub(super) fn throughput(tallies: &[Tally]) -> Section {
 pub(super) fn times(tallies: &[Tally]) -> Section {
     let note = "These are components of release time: the log records when a container was ready, not when it arrived. Open cases \
                 have no time yet. Intervals treat containers as independent, so they are too narrow when queues are long.";
-    let mut table = Metrics::new(tallies, "times", "Waiting and release times", &[note]);
-    let mut rows = |id: &str, title: &str, definition: &str, of: fn(&Tally) -> &Durations| {
+    let mut table = MetricTable::new(tallies, "times", "Waiting and release times", &[note]);
+    let mut add_rows = |id: &str, title: &str, definition: &str, durations: fn(&Tally) -> &Durations| {
         table.row(&format!("{id}_mean"), &format!("{title}, mean"), definition, &|t| {
-            of(t).mean()
+            durations(t).mean()
         });
-        for (suffix, word, share) in [("median", "median", 0.5), ("p90", "90th percentile", 0.9)] {
+        for (suffix, label, share) in [("median", "median", 0.5), ("p90", "90th percentile", 0.9)] {
             table.row(
                 &format!("{id}_{suffix}"),
-                &format!("{title}, {word}"),
+                &format!("{title}, {label}"),
                 definition,
-                &|t| of(t).quantile(share),
+                &|t| durations(t).quantile(share),
             );
         }
     };
-    rows(
+    add_rows(
         "waiting",
         "Wait for a lane",
         "From joining the queue to the start of the first pass.",
         |t| &t.waiting,
     );
-    rows(
+    add_rows(
         "in_lane",
         "Time in a lane",
         "All passes, up to the recommendation.",
         |t| &t.in_lane,
     );
-    rows(
+    add_rows(
         "holding",
         "Time held",
         "From the first review or hold to the release.",
         |t| &t.holding,
     );
-    rows(
+    add_rows(
         "release",
         "Release time",
         "From the ready time, or else the pre-arrival notice, to the release.",
         |t| &t.release,
     );
-    rows(
+    add_rows(
         "controlled_release",
         "Release time if controlled",
         "The release time of containers that were scanned, reviewed or held.",
@@ -254,7 +257,7 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     };
     let title = format!("Costs in {}", rates.currency);
     let note = "All periods are priced at the rates that are configured now. Intervals take the cost as given and the count as Poisson.";
-    let mut table = Metrics::new(tallies, "costs", &title, &[note]);
+    let mut table = MetricTable::new(tallies, "costs", &title, &[note]);
     table.row(
         "per_inspection",
         "Cost per inspection",
@@ -267,7 +270,7 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         "The total, over the containers with a find.",
         &|t| rates.per_find(t),
     );
-    let mut sum = |id, title, definition: String, cost: fn(&CostRates, &Tally) -> f64| {
+    let mut add_cost_row = |id, title, definition: String, cost: fn(&CostRates, &Tally) -> f64| {
         table.row(id, title, &definition, &|t| {
             Cell::Measure(Measure::new(cost(rates, t), Unit::Money))
         });
@@ -276,7 +279,7 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         .sensor_hours
         .iter()
         .map(|(kind, rate)| format!(", plus {rate} with {kind}"));
-    sum(
+    add_cost_row(
         "lanes",
         "Lanes",
         format!(
@@ -286,19 +289,19 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         ),
         CostRates::lanes,
     );
-    sum(
+    add_cost_row(
         "scans",
         "Scans",
         format!("{} for each scanned container.", rates.scan),
         CostRates::scans,
     );
-    sum(
+    add_cost_row(
         "rulings",
         "Decisions",
         format!("{} for each decision of an officer.", rates.ruling),
         CostRates::rulings,
     );
-    sum(
+    add_cost_row(
         "examinations",
         "Examinations",
         format!(
@@ -307,12 +310,12 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
         ),
         CostRates::examinations,
     );
-    sum("total", "Total", "The sum of these.".to_owned(), CostRates::total);
+    add_cost_row("total", "Total", "The sum of these.".to_owned(), CostRates::total);
     table.section
 }
 
 pub(super) fn counts(tallies: &[Tally]) -> Section {
-    let mut table = Metrics::new(tallies, "counts", "Counts", &[]);
+    let mut table = MetricTable::new(tallies, "counts", "Counts", &[]);
     table.count("containers", "Containers", "Notified and not withdrawn.", &|t| {
         t.volume.containers
     });
@@ -355,12 +358,12 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
     table.count("observed", "Observed", "Assessed by an observe-only lane.", &|t| {
         t.counts.observed
     });
-    for (tier, word) in [
+    for (tier, name) in [
         (Tier::Release, "release"),
         (Tier::Review, "review"),
         (Tier::Exam, "exam"),
     ] {
-        let (id, title) = (format!("tier_{word}"), format!("Evidence: {word}"));
+        let (id, title) = (format!("tier_{name}"), format!("Evidence: {name}"));
         table.count(
             &id,
             &title,
@@ -378,7 +381,7 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         "false_holds",
         "False holds",
         "Held for cause, and released with nothing found.",
-        &|t| t.false_holds.events,
+        &|t| t.false_hold_rate.events,
     );
     table.count("examined", "Examined", "Containers with an examination record.", &|t| {
         t.volume.examined
@@ -389,11 +392,17 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         "Containers whose latest examination record has a find.",
         &|t| t.volume.found,
     );
-    table.count("released", "Released", "Currently released, or departed after release.", &|t| {
-        t.counts.released
-    });
-    table.count("seized", "Seized", "Currently seized, or departed after seizure.", &|t| {
-        t.counts.seized
-    });
+    table.count(
+        "released",
+        "Released",
+        "Currently released, or departed after release.",
+        &|t| t.counts.released,
+    );
+    table.count(
+        "seized",
+        "Seized",
+        "Currently seized, or departed after seizure.",
+        &|t| t.counts.seized,
+    );
     table.section
 }

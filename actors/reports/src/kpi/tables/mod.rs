@@ -3,17 +3,17 @@
 mod breakdowns;
 mod metrics;
 
-use self::breakdowns::{calls, daily, directions, lanes, sensors, sources};
+use self::breakdowns::{daily, directions, lanes, sensors, sources, vessel_calls};
 use self::metrics::{costs, counts, misses, outcomes, throughput, times};
 use super::costs::CostRates;
 use super::tally::Tally;
 use crate::document::{Chart, ChartKind, Section};
 
-const FALSE_ALARMS: &str = "Scanned containers whose evidence called for a review or an examination, of all scanned containers \
+const FALSE_ALARMS_DEFINITION: &str = "Scanned containers whose evidence called for a review or an examination, of all scanned containers \
                             that were released with nothing found.";
-const AVAILABILITY: &str = "Seconds in which a lane was open and a node ran it, of the seconds in which it existed. A failed \
+const AVAILABILITY_DEFINITION: &str = "Seconds in which a lane was open and a node ran it, of the seconds in which it existed. A failed \
                             device counts only once the lane is closed. The interval reflects the variation between days.";
-pub(super) const HIT_RATE: &str = "Containers with a find, of those with an examination record.";
+pub(super) const HIT_RATE_DEFINITION: &str = "Containers with a find, of those with an examination record.";
 
 fn section(id: &str, title: &str, label: &str, notes: &[&str]) -> Section {
     Section {
@@ -39,7 +39,7 @@ pub(super) fn sections(tallies: &[Tally], rates: Option<&CostRates>) -> Vec<Sect
         costs(tallies, rates),
         counts(tallies),
     ];
-    for table in [daily, lanes, sources, sensors, directions, calls] {
+    for table in [daily, lanes, sources, sensors, directions, vessel_calls] {
         for (tally, suffix) in tallies.iter().zip(["", "_compared"]) {
             let mut section = table(tally);
             section.id.push_str(suffix);

@@ -20,7 +20,7 @@ const MIDNIGHT_MARGIN_MS: i64 = 5 * MINUTE_MS;
 
 /// A timestamp as it appears in the file: `15-05-05.173`, `15:05:05` or `2016-06-01 15:05:05.173 -07`.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct WrittenTime {
+pub(super) struct RawTime {
     date: Option<Date>,
     time: Time,
     offset: Option<Offset>,
@@ -29,7 +29,7 @@ pub(super) struct WrittenTime {
 /// A raw timestamp with context from the preceding lines.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LineTime {
-    written: WrittenTime,
+    raw: RawTime,
     /// The number of midnights since the first line.
     day: i64,
     /// Whether the clock was set back earlier on this day. If so, an ambiguous local time resolves to its second
@@ -46,7 +46,7 @@ pub(super) struct Clock {
     pub(super) latest: Option<LineTime>,
 }
 
-impl WrittenTime {
+impl RawTime {
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (date, rest) = match text.split_once([' ', 'T']) {
             Some((date, rest)) if date.len() == 10 && !date.contains([':', '.']) => (Some(date.parse().ok()?), rest),
@@ -83,7 +83,7 @@ impl WrittenTime {
 impl LineTime {
     /// Returns the milliseconds since `earlier`, according to the portal's clock.
     pub(super) fn ms_since(self, earlier: Self) -> i64 {
-        (self.day - earlier.day) * DAY_MS + self.written.ms_of_day() - earlier.written.ms_of_day()
+        (self.day - earlier.day) * DAY_MS + self.raw.ms_of_day() - earlier.raw.ms_of_day()
     }
 }
 
@@ -101,41 +101,37 @@ impl Clock {
         }
     }
 
-    pub(super) fn advance(&mut self, mut written: WrittenTime) {
+    pub(super) fn advance(&mut self, mut raw: RawTime) {
         let (mut day, mut was_set_back) = (0, false);
         if let Some(latest) = self.latest {
             // A truncated line may be missing only its UTC offset, so reuse the previous offset.
-            written.offset = written.offset.or(latest.written.offset);
-            let step_ms = written.ms_of_day() - latest.written.ms_of_day();
+            raw.offset = raw.offset.or(latest.raw.offset);
+            let step_ms = raw.ms_of_day() - latest.raw.ms_of_day();
             day =
                 latest.day + i64::from(step_ms < -STEP_BACK_MAX_MS) - i64::from(step_ms > DAY_MS - MIDNIGHT_MARGIN_MS);
             was_set_back = day == latest.day && (latest.was_set_back || step_ms < -HOUR_MS / 2);
         }
-        self.latest = Some(LineTime {
-            written,
-            day,
-            was_set_back,
-        });
+        self.latest = Some(LineTime { raw, day, was_set_back });
         self.first = self.first.or(self.latest);
     }
 
     pub(super) fn assumes_utc(&self) -> bool {
-        self.zone.is_none() && self.latest.is_some_and(|latest| latest.written.offset.is_none())
+        self.zone.is_none() && self.latest.is_some_and(|latest| latest.raw.offset.is_none())
     }
 
     /// Converts a line's time to milliseconds since 1970. Returns `None` if the result is implausible.
     pub(super) fn resolve(&self, at: LineTime, modified_ms: u64) -> Option<u64> {
         let zone = at
-            .written
+            .raw
             .offset
             .map(TimeZone::fixed)
             .or_else(|| self.zone.clone())
             .unwrap_or(TimeZone::UTC);
-        let date = match at.written.date {
+        let date = match at.raw.date {
             Some(date) => date,
             None => add_days(self.first_date(&zone, i64::try_from(modified_ms).ok()?)?, at.day)?,
         };
-        let local = zone.to_ambiguous_timestamp(date.to_datetime(at.written.time));
+        let local = zone.to_ambiguous_timestamp(date.to_datetime(at.raw.time));
         let moment = if at.was_set_back {
             local.later()
         } else {
@@ -150,16 +146,13 @@ impl Clock {
     fn first_date(&self, zone: &TimeZone, modified_ms: i64) -> Option<Date> {
         let (first, latest) = (self.first?, self.latest?);
         let limit = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
-        let Some(named) = self.date_in_name else {
-            return add_days(
-                limit.date(),
-                -latest.day - i64::from(latest.written.time > limit.time()),
-            );
+        let Some(name_date) = self.date_in_name else {
+            return add_days(limit.date(), -latest.day - i64::from(latest.raw.time > limit.time()));
         };
         // A file may start with the last lines of the previous day. Assume so if those lines would otherwise be in the
         // future, or if most of the file would fall after the date in its name.
-        let starts_early = first.written.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
-            && (named.to_datetime(first.written.time) > limit || latest.ms_since(first) > DAY_MS / 2);
-        add_days(named, -i64::from(starts_early))
+        let starts_early = first.raw.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
+            && (name_date.to_datetime(first.raw.time) > limit || latest.ms_since(first) > DAY_MS / 2);
+        add_days(name_date, -i64::from(starts_early))
     }
 }

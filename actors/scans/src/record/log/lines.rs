@@ -1,7 +1,7 @@
 //! Splits a growing file into decoded lines.
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
-use portcullis_domain::text_file::{Marked, UnicodeForm};
+use portcullis_domain::text_file::{DetectedEncoding, UnicodeForm};
 
 /// A longer line is split, which bounds the memory for a damaged file.
 const LINE_BYTES_MAX: usize = 64 << 10;
@@ -11,19 +11,19 @@ const LINE_BYTES_MAX: usize = 64 << 10;
 pub(super) struct Lines {
     form: UnicodeForm,
     /// The fallback encoding for lines that are not valid UTF-8.
-    legacy: &'static Encoding,
+    fallback_encoding: &'static Encoding,
     partial: Vec<u8>,
-    finished: u64,
+    completed_lines: u64,
     follows_cr: bool,
 }
 
 impl Lines {
     pub(super) fn new(head: &[u8], legacy: Option<&'static Encoding>) -> Self {
         Self {
-            form: Marked::of(head).form,
-            legacy: legacy.unwrap_or(WINDOWS_1252),
+            form: DetectedEncoding::of(head).form,
+            fallback_encoding: legacy.unwrap_or(WINDOWS_1252),
             partial: Vec::new(),
-            finished: 0,
+            completed_lines: 0,
             follows_cr: false,
         }
     }
@@ -43,7 +43,7 @@ impl Lines {
                 self.partial.clear();
             } else if is_cr || is_lf || self.partial.len() >= LINE_BYTES_MAX {
                 self.flush(&mut emit);
-                self.finished += u64::from(is_cr || is_lf);
+                self.completed_lines += u64::from(is_cr || is_lf);
             }
         }
     }
@@ -54,13 +54,13 @@ impl Lines {
             UnicodeForm::Utf16Little => UTF_16LE,
             UnicodeForm::Utf16Big => UTF_16BE,
             UnicodeForm::Utf8 if std::str::from_utf8(&self.partial).is_ok() => UTF_8,
-            UnicodeForm::Utf8 => self.legacy,
+            UnicodeForm::Utf8 => self.fallback_encoding,
         };
         let (text, _) = encoding.decode_without_bom_handling(&self.partial);
         // A power cut leaves zeros, and DOS programs end a file with Ctrl-Z.
         let text = text.trim_matches(['\r', '\n', '\u{feff}', '\0', '\u{1a}']);
         if !text.trim().is_empty() {
-            emit(self.finished + 1, text);
+            emit(self.completed_lines + 1, text);
         }
         self.partial.clear();
     }

@@ -90,8 +90,8 @@ impl LogReader {
         let mut ended = self.clone();
         ended.lines.flush(|number, text| ended.format.push(number, text));
         match &mut ended.format {
-            Format::Portal(log) => log.break_off(),
-            Format::Rows(rows) => rows.break_off(),
+            Format::Portal(log) => log.close_incomplete(),
+            Format::Rows(rows) => rows.flush_partial_row(),
         }
         ended.take(modified_ms)
     }

@@ -50,9 +50,9 @@ impl Bank<'_> {
     /// look like a source, so this adds 0.5 counts/s for every active detector.
     fn background_counts(&self) -> Option<[u64; DETECTORS]> {
         let rates = self.background?;
-        Some(std::array::from_fn(|at| {
-            let is_counting = rates[at] > 0 || self.samples.iter().any(|counts| counts[at] > 0);
-            u64::from(rates[at]) * BACKGROUND_S + u64::from(is_counting) * BACKGROUND_S / 2
+        Some(std::array::from_fn(|detector| {
+            let is_counting = rates[detector] > 0 || self.samples.iter().any(|counts| counts[detector] > 0);
+            u64::from(rates[detector]) * BACKGROUND_S + u64::from(is_counting) * BACKGROUND_S / 2
         }))
     }
 

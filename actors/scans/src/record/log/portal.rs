@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::clock::{Clock, LineTime, WrittenTime};
+use super::clock::{Clock, LineTime, RawTime};
 use super::n42::{Counts, PassCounts};
 use super::{LogRecord, record_id};
 use crate::record::Record;
@@ -35,7 +35,7 @@ pub(super) struct PortalLog {
     pub(super) clock: Clock,
     gamma_background: Option<Background>,
     neutron_background: Option<Background>,
-    open: Option<Pass>,
+    open_pass: Option<Pass>,
     finished: Vec<Pass>,
 }
 
@@ -62,7 +62,7 @@ struct Pass {
 struct Line<'a> {
     tag: &'a str,
     counts: Option<Counts>,
-    time: Option<WrittenTime>,
+    time: Option<RawTime>,
     alarm: Option<&'static str>,
 }
 
@@ -73,9 +73,9 @@ impl<'a> Line<'a> {
             .iter()
             .enumerate()
             .rev()
-            .find_map(|(at, cell)| Some((at, WrittenTime::parse(cell)?)));
-        let counts = time.and_then(|(at, _)| {
-            let values = cells.get(1..at)?.iter().map(|cell| cell.parse().ok());
+            .find_map(|(index, cell)| Some((index, RawTime::parse(cell)?)));
+        let counts = time.and_then(|(index, _)| {
+            let values = cells.get(1..index)?.iter().map(|cell| cell.parse().ok());
             values.collect::<Option<Vec<u32>>>()?.try_into().ok()
         });
         // After a crash, a new line may be appended directly to a truncated line, so also look for alarm tags mid-line.
@@ -113,7 +113,7 @@ impl PortalLog {
             clock,
             gamma_background: None,
             neutron_background: None,
-            open: None,
+            open_pass: None,
             finished: Vec::new(),
         }
     }
@@ -122,7 +122,7 @@ impl PortalLog {
         let line = Line::parse(text);
         // A truncated alarm line belongs to the open pass, but ends with the timestamp of the line appended after the
         // crash.
-        let may_be_torn = self.open.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
+        let may_be_torn = self.open_pass.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
         if let Some(time) = line
             .time
             .filter(|_| line.is_measurement() || (line.alarm.is_some() && !may_be_torn))
@@ -130,20 +130,20 @@ impl PortalLog {
             self.clock.advance(time);
         }
         let (now, is_sample) = (self.clock.latest, SAMPLE_TAGS.contains(&line.tag));
-        if let Some(pass) = &self.open {
+        if let Some(pass) = &self.open_pass {
             let gap_ms = now
                 .zip(pass.latest_sample)
                 .map_or(0, |(now, latest)| now.ms_since(latest));
             if gap_ms.abs() > SAMPLE_GAP_MAX_MS || pass.original.len() > PASS_BYTES_MAX {
-                self.break_off();
+                self.close_incomplete();
             } else if is_sample && pass.counts.samples() >= PASS_SAMPLES_MAX {
                 self.close();
             }
         }
-        if self.open.is_none() && (is_sample || line.alarm.is_some()) {
-            self.open = Some(self.start_pass(number, text));
+        if self.open_pass.is_none() && (is_sample || line.alarm.is_some()) {
+            self.open_pass = Some(self.start_pass(number, text));
         }
-        if let Some(pass) = &mut self.open {
+        if let Some(pass) = &mut self.open_pass {
             pass.original.extend([text, "\n"]);
             pass.alarms.extend(line.alarm);
             pass.start = pass.start.or(now);
@@ -154,13 +154,13 @@ impl PortalLog {
                 pass.latest_sample = now;
             }
         }
-        self.note_background(&line, text);
+        self.update_background(&line, text);
         if line.tag == END_TAG {
             self.close();
         }
     }
 
-    fn note_background(&mut self, line: &Line<'_>, text: &str) {
+    fn update_background(&mut self, line: &Line<'_>, text: &str) {
         let Some(rates) = line.counts else { return };
         let latest = match line.tag {
             tag if GAMMA_BACKGROUND_TAGS.contains(&tag) => &mut self.gamma_background,
@@ -204,12 +204,13 @@ impl PortalLog {
         // The neutron counts for a pass's last second may arrive after its end marker. They do not form a new pass.
         let is_stray =
             |pass: &Pass| pass.counts.gamma.is_empty() && pass.counts.neutron.len() == 1 && pass.alarms.is_empty();
-        self.finished.extend(self.open.take().filter(|pass| !is_stray(pass)));
+        self.finished
+            .extend(self.open_pass.take().filter(|pass| !is_stray(pass)));
     }
 
     /// Closes the open pass and records that its end marker is missing.
-    pub(super) fn break_off(&mut self) {
-        if let Some(pass) = &mut self.open {
+    pub(super) fn close_incomplete(&mut self) {
+        if let Some(pass) = &mut self.open_pass {
             pass.problems
                 .insert("the pass has no end (GX), so it may cover only part of the truck; check the portal's link");
         }

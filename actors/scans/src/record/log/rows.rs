@@ -10,7 +10,7 @@ use crate::record::{Mapping, Record, numbers_in};
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row that reaches this length with an unclosed quote is reported as malformed.
-const OPEN_ROW_BYTES_MAX: usize = 4096;
+const PARTIAL_ROW_BYTES_MAX: usize = 4096;
 
 #[derive(Debug, Clone)]
 pub(super) struct Rows {
@@ -18,7 +18,7 @@ pub(super) struct Rows {
     /// `None` until the header is found. Earlier lines are skipped as a title.
     header: Option<Header>,
     /// The first line number and the text of a row whose quoted cell continues on the next line.
-    open: Option<(u64, String)>,
+    partial_row: Option<(u64, String)>,
     /// The identity of the previous row, and the number of consecutive rows before it with the same identity.
     previous: (String, u64),
     finished: Vec<LogRecord>,
@@ -54,14 +54,14 @@ impl Header {
         let mut names = split(text, separator)?;
         while names.pop_if(|name| name.is_empty()).is_some() {}
         let row = Node::of_row(&names, &names);
-        let single = [
+        let scalar_paths = [
             &mapping.time,
             &mapping.date,
             &mapping.id,
             &mapping.gross_mass,
             &mapping.vehicle_mass,
         ];
-        let mut required = single
+        let mut required = scalar_paths
             .into_iter()
             .flatten()
             .chain(&mapping.containers)
@@ -81,7 +81,7 @@ impl Header {
             .max_by_key(|header| header.names.len())
     }
 
-    fn fits(&self, cells: &[String]) -> bool {
+    fn matches_column_count(&self, cells: &[String]) -> bool {
         cells
             .get(self.names.len()..)
             .is_some_and(|surplus| surplus.iter().all(String::is_empty))
@@ -89,7 +89,7 @@ impl Header {
 
     fn row(&self, cells: Option<&[String]>) -> Result<Node, String> {
         match cells {
-            Some(cells) if self.fits(cells) => Ok(Node::of_row(&self.names, cells)),
+            Some(cells) if self.matches_column_count(cells) => Ok(Node::of_row(&self.names, cells)),
             Some(cells) => Err(format!(
                 "the row has {} values and the header has {}; check its quotes and separators",
                 cells.len(),
@@ -113,7 +113,7 @@ impl Rows {
                 ..mapping.clone()
             },
             header: None,
-            open: None,
+            partial_row: None,
             previous: (String::new(), 0),
             finished: Vec::new(),
         })
@@ -122,30 +122,31 @@ impl Rows {
     pub(super) fn push(&mut self, number: u64, text: &str) {
         // A device that restarts may write its header again, even with other columns.
         if let Some(header) = Header::find(text, &self.mapping) {
-            self.break_off();
+            self.flush_partial_row();
             self.header = Some(header);
             return;
         }
         let Some(header) = &self.header else { return };
         let separator = header.separator;
         // A stray quote must not swallow the rows after it.
-        if self.open.is_some() && split(text, separator).is_some_and(|cells| header.fits(&cells)) {
-            self.break_off();
+        if self.partial_row.is_some() && split(text, separator).is_some_and(|cells| header.matches_column_count(&cells))
+        {
+            self.flush_partial_row();
         }
-        let (number, text) = match self.open.take() {
+        let (number, text) = match self.partial_row.take() {
             Some((first, start)) => (first, format!("{start}\n{text}")),
             None => (number, text.to_owned()),
         };
         match split(&text, separator) {
-            None if text.len() < OPEN_ROW_BYTES_MAX => self.open = Some((number, text)),
+            None if text.len() < PARTIAL_ROW_BYTES_MAX => self.partial_row = Some((number, text)),
             Some(cells) if cells.iter().all(String::is_empty) => {}
             cells => self.add(number, &text, cells.as_deref()),
         }
     }
 
     /// Emits the buffered row with an unclosed quote, if any, as a malformed record.
-    pub(super) fn break_off(&mut self) {
-        if let Some((number, text)) = self.open.take() {
+    pub(super) fn flush_partial_row(&mut self) {
+        if let Some((number, text)) = self.partial_row.take() {
             self.add(number, &text, None);
         }
     }
@@ -178,8 +179,8 @@ impl Rows {
         let mut record = Record {
             unmatched_paths,
             id: Some(record_id("row", &format!("{identity}#{repeats}"))),
-            ..record.unwrap_or_else(|why| Record {
-                problems: vec![why],
+            ..record.unwrap_or_else(|problem| Record {
+                problems: vec![problem],
                 // An unreadable row can hide an alarm only if the table has alarm columns.
                 is_damaged: !mapping.alarms.is_empty(),
                 ..Record::default()

@@ -12,20 +12,20 @@ use super::*;
 use crate::recording::Recording;
 use crate::{device_file, numbered, sensor_evidence};
 
-const SCALE: &str =
+const WEIGHBRIDGE_MAPPING: &str =
     "time = 'time'\ntime_zone = 'UTC'\ncontainers = ['box*']\ngross_mass = 'Größe (kg)'\nmass_unit = 'kg'\n";
 const TICKETS: &str = "Tickets\n\nTIME;Box;größe (KG);Note\n2026-03-01 12:00;MSKU1234565;31000,4;\"a;\n\"\"b\"\"\"\n;;;\n\
                        2026-03-01 12:02;NOREAD;24 500;\n";
 const NOON: &str = "2026-03-01T12:00:00Z";
 
-fn ms(time: &str) -> u64 {
+fn unix_ms(time: &str) -> u64 {
     time.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64
 }
 
 fn read_in_chunks(bytes: &[u8], name: &str, mapping: &str, modified: &str, chunk: usize) -> Option<Vec<LogRecord>> {
     let mut reader = LogReader::recognise(bytes, name, Some(&Mapping::parse(mapping).unwrap()))?;
     bytes.chunks(chunk).for_each(|chunk| reader.push(chunk));
-    Some([reader.take(ms(modified)), reader.unfinished(ms(modified))].concat())
+    Some([reader.take(unix_ms(modified)), reader.unfinished(unix_ms(modified))].concat())
 }
 
 fn read(bytes: impl AsRef<[u8]>, mapping: &str) -> Vec<LogRecord> {
@@ -55,7 +55,7 @@ fn evidence(pass: &LogRecord) -> Evidence {
 }
 
 fn codes(pass: &LogRecord) -> Vec<FindingCode> {
-    evidence(pass).findings.iter().map(|noted| noted.finding.code).collect()
+    evidence(pass).findings.iter().map(|item| item.finding.code).collect()
 }
 
 /// Returns the content of the record's normalised file or, if there is none, its problems.
@@ -67,7 +67,7 @@ fn outcome(record: &Record) -> String {
 }
 
 #[test]
-fn all_recorded_alarms_are_held_and_no_quiet_pass_with_or_without_dates() {
+fn findings_match_recorded_alarms_with_or_without_dates() {
     for (name, date, alarms) in [("S2-C0-NONE", "2016-05-31", false), ("S2-C3-NORM2", "2016-06-01", true)] {
         let Some(text) = outside_xz(&format!("portal-rapiscan/{name}.csv.xz")) else {
             return;
@@ -101,7 +101,7 @@ fn all_recorded_alarms_are_held_and_no_quiet_pass_with_or_without_dates() {
 }
 
 #[test]
-fn no_count_is_lost_and_a_neutron_source_is_told_from_a_background_that_is_rounded_to_zero() {
+fn preserves_counts_and_distinguishes_neutron_source_from_rounded_background() {
     for (neutrons, per_second, alarms) in [("NS,1,1,0,1", 3, false), ("NA,12,14,16,18", 60, true)] {
         let second = format!("{neutrons},10:00:01\n{}", "GS,70,70,70,70,10:00:01\n".repeat(5));
         let text = format!(
@@ -113,7 +113,7 @@ fn no_count_is_lost_and_a_neutron_source_is_told_from_a_background_that_is_round
         let total: u64 = samples
             .iter()
             .flat_map(|sample| &sample.detectors)
-            .map(|one| one.counts)
+            .map(|detector| detector.counts)
             .sum();
         assert_eq!(total, 8 * (1400 + per_second));
         assert_eq!(codes(pass), Vec::from_iter(alarms.then_some(FindingCode::NeutronAlarm)));
@@ -122,7 +122,7 @@ fn no_count_is_lost_and_a_neutron_source_is_told_from_a_background_that_is_round
 }
 
 #[test]
-fn times_of_day_are_dated_across_midnight_and_the_end_of_daylight_saving() {
+fn infers_dates_across_midnight_and_end_of_daylight_saving() {
     let midnight = (
         ["23-59-50", "00-00-10"],
         ["2026-03-01T22:59:50.2Z", "2026-03-01T23:00:10.2Z"],
@@ -141,12 +141,12 @@ fn times_of_day_are_dated_across_midnight_and_the_end_of_daylight_saving() {
         let text = times.map(|time| pass(time, "GS")).concat();
         let passes = read_in_chunks(text.as_bytes(), name, "time_zone = 'Europe/Berlin'", modified, 9).unwrap();
         let found = Vec::from_iter(passes.iter().map(|pass| pass.record.captured_at_ms.unwrap()));
-        assert_eq!(found, expected.map(ms), "{name} {modified}");
+        assert_eq!(found, expected.map(unix_ms), "{name} {modified}");
     }
 }
 
 #[test]
-fn an_alarm_survives_a_cut_anywhere_and_keeps_its_id() {
+fn truncated_pass_keeps_its_alarm_and_id() {
     let text = pass("10-00-00", "GA");
     let whole = read(&text, "").remove(0).record;
     for end in text.find("GA").unwrap() + 2..text.len() {
@@ -165,10 +165,11 @@ fn an_alarm_survives_a_cut_anywhere_and_keeps_its_id() {
 
 #[test]
 fn a_pass_that_never_ends_is_delivered_in_parts() {
-    let text = String::from_iter((0..800).map(|at| format!("GA,9,9,9,9,10:{:02}:{:02}\n", at / 300, at / 5 % 60)));
+    let text =
+        String::from_iter((0..800).map(|index| format!("GA,9,9,9,9,10:{:02}:{:02}\n", index / 300, index / 5 % 60)));
     let mut reader = LogReader::recognise(text.as_bytes(), "log", None).unwrap();
     reader.push(text.as_bytes());
-    let parts = reader.take(ms(NOON));
+    let parts = reader.take(unix_ms(NOON));
     assert!(parts.len() == 2 && parts.iter().all(|part| part.record.alarms.len() == 1));
     assert!(reader.assumes_utc());
 }
@@ -188,7 +189,7 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
         utf16().flat_map(u16::to_be_bytes).collect(),
     ];
     for bytes in variants {
-        let rows = read(bytes, SCALE);
+        let rows = read(bytes, WEIGHBRIDGE_MAPPING);
         let found = rows
             .iter()
             .map(|row| format!("{} {:?} {}", row.line, row.record.containers, outcome(&row.record)));
@@ -196,12 +197,12 @@ fn a_table_is_read_in_any_encoding_and_with_any_separator() {
             Vec::from_iter(found),
             [r#"4 ["MSKU1234565"] {"gross_kg":31000}"#, r#"7 [] {"gross_kg":24500}"#]
         );
-        assert_eq!(rows[0].record.captured_at_ms, Some(ms(NOON)));
+        assert_eq!(rows[0].record.captured_at_ms, Some(unix_ms(NOON)));
     }
 }
 
 #[test]
-fn a_mass_is_read_correctly_or_reported_and_the_next_row_is_unaffected() {
+fn mass_is_parsed_or_rejected_without_affecting_next_row() {
     for (cell, setting, expected) in [
         ("24.500", "", "is ambiguous"),
         ("24,500", "", "is ambiguous"),
@@ -217,7 +218,7 @@ fn a_mass_is_read_correctly_or_reported_and_the_next_row_is_unaffected() {
     ] {
         let rows = read(
             format!("time;box;Größe (kg)\n{NOON};;{cell}\n{NOON};;30000\n"),
-            &format!("{SCALE}{setting}"),
+            &format!("{WEIGHBRIDGE_MAPPING}{setting}"),
         );
         assert!(outcome(&rows[0].record).contains(expected), "{cell}: {rows:?}");
         assert_eq!(outcome(&rows[1].record), r#"{"gross_kg":30000}"#);
@@ -225,11 +226,11 @@ fn a_mass_is_read_correctly_or_reported_and_the_next_row_is_unaffected() {
 }
 
 #[test]
-fn a_corrected_ticket_keeps_its_id_and_two_rows_never_share_one() {
+fn row_ids_are_unique_and_stable_across_corrections() {
     let rows = |kg: u32| {
         read(
             format!("no,time,box,Größe (kg)\n7,{NOON},,{kg}\n7,{NOON},,9000\n"),
-            &format!("{SCALE}id = 'no'"),
+            &format!("{WEIGHBRIDGE_MAPPING}id = 'no'"),
         )
     };
     let (before, after) = (rows(30_000), rows(31_000));
@@ -238,7 +239,7 @@ fn a_corrected_ticket_keeps_its_id_and_two_rows_never_share_one() {
 }
 
 #[test]
-fn a_camera_gives_the_same_file_from_csv_xml_and_json() {
+fn camera_records_normalise_identically_from_csv_xml_and_json() {
     let text = "camera = true\ntime = '//at'\ncontainers = ['//no']";
     let document = |document: String| Record::read(document.as_bytes(), Some(&Mapping::parse(text).unwrap())).unwrap();
     for (number, expected) in [
@@ -262,7 +263,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    fn a_fuzzed_log_gives_the_same_valid_records_however_it_is_divided(
+    fn fuzzed_log_yields_same_valid_records_for_any_chunk_size(
         is_table in any::<bool>(),
         chunk in 1..40_usize,
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[-+,;:.\"\r\n GANXZTe0-9é\\x00]{0,5}"), 1..6),
@@ -273,15 +274,15 @@ proptest! {
             let at = at.index(bytes.len());
             bytes.splice(at..(at + removed).min(bytes.len()), inserted.bytes());
         }
-        let records = read_in_chunks(&bytes, "log", SCALE, NOON, chunk);
-        prop_assert_eq!(&records, &read_in_chunks(&bytes, "log", SCALE, NOON, bytes.len()));
-        for one in records.unwrap_or_default() {
-            let is_reported = !one.record.problems.is_empty() || !one.record.alarms.is_empty();
-            let is_readable = match one.record.measurements.first() {
+        let records = read_in_chunks(&bytes, "log", WEIGHBRIDGE_MAPPING, NOON, chunk);
+        prop_assert_eq!(&records, &read_in_chunks(&bytes, "log", WEIGHBRIDGE_MAPPING, NOON, bytes.len()));
+        for entry in records.unwrap_or_default() {
+            let is_reported = !entry.record.problems.is_empty() || !entry.record.alarms.is_empty();
+            let is_readable = match entry.record.measurements.first() {
                 Some(file) => device_file::read(file.kind, &file.content).is_ok(),
-                None => Recording::read(&one.files()[0].content).is_ok(),
+                None => Recording::read(&entry.files()[0].content).is_ok(),
             };
-            prop_assert!(is_readable || is_reported, "{:?}", one);
+            prop_assert!(is_readable || is_reported, "{:?}", entry);
         }
     }
 }

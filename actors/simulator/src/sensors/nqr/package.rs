@@ -4,25 +4,25 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::reading::NqrWaveform;
 
-use super::{CoilLoad, PICOVOLTS_PER_MOLE, SETTINGS, Sensitivity, Setting, Substance, record};
+use super::{CoilLoad, PICOVOLTS_PER_MOLE, SETTINGS, Sensitivity, Setting, Substance, record_waveform};
 use crate::noise::Noise;
 use crate::plan::Visit;
 
 /// Time over which echo trains are averaged at each carrier.
-const SECONDS: f64 = 10.0;
+const AVERAGING_TIME_S: f64 = 10.0;
 
-const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, length: usize) -> Setting {
+const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, window_samples: usize) -> Setting {
     Setting {
         carrier_hz,
         spacing_us,
         echoes,
-        length,
+        window_samples,
     }
 }
 
 /// Spectrometer settings, each with the longest published T1 of its target substances, in seconds. Echo trains are 3 ×
 /// T1 apart.
-const PROGRAMME: [(Setting, f64); 7] = [
+const PACKAGE_SETTINGS: [(Setting, f64); 7] = [
     (SETTINGS[0], 0.0111),
     (SETTINGS[1], 32.0),
     (SETTINGS[2], 16.6),
@@ -48,10 +48,10 @@ impl Package {
     /// cocaine base and 10 % have no resonance line. 20 % of packages are enclosed in metal, and 5 % of packages
     /// without narcotics hold a look-alike.
     pub fn unloaded(seed: u64, visit: &Visit) -> Self {
-        let mut noise = Noise::of_port(seed, &format!("package of {}", visit.equipment));
-        let (kg, in_metal) = (noise.spread(5.0, 30.0), noise.chance(200));
+        let mut noise = Noise::for_port(seed, &format!("package of {}", visit.equipment));
+        let (kg, in_metal) = (noise.log_uniform(5.0, 30.0), noise.chance(200));
         let mut hidden = visit.truth.concealed.iter();
-        let content = match hidden.find(|one| one.family == ThreatFamily::Narcotics) {
+        let content = match hidden.find(|item| item.family == ThreatFamily::Narcotics) {
             Some(hidden) => {
                 let substance = match noise.below(10) {
                     0 => None,
@@ -60,7 +60,7 @@ impl Package {
                 };
                 substance.map(|substance| (substance, kg.min(hidden.mass_g as f64 / 1_000.0)))
             }
-            None if noise.chance(50) => noise.pick(&Substance::LOOK_ALIKES, |_| 1).map(|one| (*one, kg)),
+            None if noise.chance(50) => noise.pick(&Substance::LOOK_ALIKES, |_| 1).map(|item| (*item, kg)),
             None => None,
         };
         Self {
@@ -72,13 +72,15 @@ impl Package {
     /// Returns one reading for each of the seven carriers. `seed` and `label` determine the temperature (5 to 35 °C),
     /// the batch and all noise.
     pub fn readings(&self, seed: u64, label: &str) -> Vec<NqrWaveform> {
-        let mut noise = Noise::of_port(seed, &format!("check of {label}"));
+        let mut noise = Noise::for_port(seed, &format!("check of {label}"));
         let (kelvin, quality) = (noise.range(278.0, 308.0), noise.range(0.85, 0.97));
-        let in_reach = self.contents.iter().filter(|_| !self.in_metal);
+        let unshielded = self.contents.iter().filter(|_| !self.in_metal);
         let load = CoilLoad {
-            lines: in_reach.flat_map(|(one, kg)| one.batch(*kg, &mut noise)).collect(),
+            lines: unshielded
+                .flat_map(|(substance, kg)| substance.random_batch_lines(*kg, &mut noise))
+                .collect(),
             kelvin,
-            quality: if self.in_metal { 0.4 * quality } else { quality },
+            relative_q_factor: if self.in_metal { 0.4 * quality } else { quality },
         };
         let reading = |(setting, t1_s): &(Setting, f64)| {
             let train_s = f64::from(setting.echoes * setting.spacing_us) * 1e-6;
@@ -86,10 +88,10 @@ impl Package {
                 // At a fixed Q factor, the signal grows with the square of the frequency and thermal noise with its
                 // square root.
                 per_mole: PICOVOLTS_PER_MOLE * libm::pow(f64::from(setting.carrier_hz) / 3.41e6, 1.5),
-                trains: libm::floor(SECONDS / (train_s + 3.0 * t1_s)).max(1.0),
+                trains: libm::floor(AVERAGING_TIME_S / (train_s + 3.0 * t1_s)).max(1.0),
             };
-            record(setting, sensitivity, &load, &mut noise)
+            record_waveform(setting, sensitivity, &load, &mut noise)
         };
-        PROGRAMME.iter().map(reading).collect()
+        PACKAGE_SETTINGS.iter().map(reading).collect()
     }
 }

@@ -36,7 +36,7 @@ pub enum Substance {
 
 /// A resonance line at 297 K.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Line {
+pub(super) struct ResonanceLine {
     khz: f64,
     hz_per_kelvin: f64,
     /// Full width at half maximum.
@@ -84,7 +84,7 @@ impl Substance {
 
     /// Returns one row per line: frequency in kHz, temperature slope in Hz/K, width in Hz, T2 in ms, and moles of the
     /// site per kilogram.
-    fn published(self) -> &'static [[f64; 5]] {
+    fn published_lines(self) -> &'static [[f64; 5]] {
         match self {
             Self::CocaineBase => &[[3_817.0, -55.0, 260.0, 81.0, 3.3], [3_718.0, -101.0, 270.0, 75.0, 3.3]],
             // The slope of the 35Cl line is assumed.
@@ -112,21 +112,21 @@ impl Substance {
 
     /// Returns the lines of one batch, each paired with `kg`. They vary randomly because crystals differ and published
     /// values are rounded.
-    pub(super) fn batch(self, kg: f64, noise: &mut Noise) -> Vec<(Line, f64)> {
-        let line = |&[khz, hz_per_kelvin, width_hz, decay_ms, moles_per_kg]: &[f64; 5]| Line {
+    pub(super) fn random_batch_lines(self, kg: f64, noise: &mut Noise) -> Vec<(ResonanceLine, f64)> {
+        let line = |&[khz, hz_per_kelvin, width_hz, decay_ms, moles_per_kg]: &[f64; 5]| ResonanceLine {
             khz: khz + noise.range(-0.5, 0.5),
             hz_per_kelvin: hz_per_kelvin * noise.range(0.8, 1.2),
-            width_hz: width_hz * noise.spread(0.8, 1.5),
-            decay_ms: decay_ms * noise.spread(0.7, 1.4),
+            width_hz: width_hz * noise.log_uniform(0.8, 1.5),
+            decay_ms: decay_ms * noise.log_uniform(0.7, 1.4),
             moles_per_kg,
         };
-        let lines = self.published().iter().filter(|_| kg > 0.0).map(line);
+        let lines = self.published_lines().iter().filter(|_| kg > 0.0).map(line);
         lines.map(|line| (line, kg)).collect()
     }
 }
 
-impl Line {
-    pub(super) fn hertz(&self, kelvin: f64) -> f64 {
+impl ResonanceLine {
+    pub(super) fn frequency_hz(&self, kelvin: f64) -> f64 {
         1e3 * self.khz + self.hz_per_kelvin * (kelvin - 297.0)
     }
 }
@@ -136,14 +136,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn batches_lie_around_the_published_line_and_warmth_moves_it() {
-        let mut noise = Noise::of_port(1, "batches");
-        let mut line = || Substance::CocaineBase.batch(1.0, &mut noise)[0].0;
-        let (one, other) = (line(), line());
-        assert_ne!(one.hertz(297.0), other.hertz(297.0));
-        for line in [one, other] {
-            assert!((line.hertz(297.0) - 3_817_000.0).abs() <= 500.0);
-            assert!((440.0..=660.0).contains(&(line.hertz(297.0) - line.hertz(307.0))));
+    fn batch_lines_vary_around_published_frequency_and_shift_with_temperature() {
+        let mut noise = Noise::for_port(1, "batches");
+        let mut line = || Substance::CocaineBase.random_batch_lines(1.0, &mut noise)[0].0;
+        let (first, second) = (line(), line());
+        assert_ne!(first.frequency_hz(297.0), second.frequency_hz(297.0));
+        for line in [first, second] {
+            assert!((line.frequency_hz(297.0) - 3_817_000.0).abs() <= 500.0);
+            assert!((440.0..=660.0).contains(&(line.frequency_hz(297.0) - line.frequency_hz(307.0))));
         }
     }
 }

@@ -10,7 +10,7 @@ use portcullis_domain::id::SampleNo;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, References, RowRange};
 
 use self::stowage::{DEPTH_CM, Ray, Stowage};
-use super::matter::{BINS, Matter, STEEL, Spectrum};
+use super::material::{ENERGY_BINS, Material, STEEL, Spectrum};
 use super::{View, references};
 use crate::noise::{Noise, Normal};
 use crate::plan::Visit;
@@ -18,21 +18,21 @@ use crate::plan::Visit;
 /// Pixel pitch at the object plane.
 const PIXEL_MM: f64 = 8.0;
 /// Distance scanned in front of and behind the container.
-const AIR_MM: f64 = 304.0;
+const AIR_MARGIN_MM: f64 = 304.0;
 /// Image rows taken up by the air above the roof, the roof and the floor.
 const AIR_ROWS: u32 = 30;
 const ROOF_ROWS: u32 = 3;
 const FLOOR_ROWS: u32 = 6;
 /// Photons per pixel in the unattenuated beam.
-const OPEN_QUANTA: f64 = 400_000.0;
+const OPEN_BEAM_PHOTONS: f64 = 400_000.0;
 /// Electronic noise dominates wherever photon counts are too low for the normal approximation.
-const ELECTRONIC_QUANTA: f64 = 24.0;
+const ELECTRONIC_NOISE_PHOTONS: f64 = 24.0;
 /// Scatter per pixel, as fractions of the column's mean transmission and of the open beam.
-const SCATTER_OF_COLUMN: f64 = 2e-4;
-const SCATTER_OF_BEAM: f64 = 1e-5;
+const COLUMN_SCATTER_FRACTION: f64 = 2e-4;
+const BEAM_SCATTER_FRACTION: f64 = 1e-5;
 /// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
 const BEAM_DRIFT: f64 = 0.01;
-const BEAM_MEMORY: f64 = 0.98;
+const BEAM_AUTOCORRELATION: f64 = 0.98;
 
 /// Renders one container's image. Holds the precomputed state that all strips share.
 pub(crate) struct BlockScan<'a> {
@@ -43,12 +43,12 @@ pub(crate) struct BlockScan<'a> {
     /// Number of image rows in the cargo space.
     load_rows: u32,
     references: References,
-    film: Film,
+    transmission_cache: TransmissionCache,
 }
 
 impl<'a> BlockScan<'a> {
-    pub(crate) fn of(seed: u64, visit: &'a Visit, view: View) -> Self {
-        let stowage = Stowage::of(seed, visit);
+    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View) -> Self {
+        let stowage = Stowage::new(seed, visit);
         let across_mm = match view {
             View::Side => stowage.height_mm,
             View::Above => DEPTH_CM * 10.0,
@@ -60,7 +60,7 @@ impl<'a> BlockScan<'a> {
             visit,
             load_rows,
             references: references(seed, view, AIR_ROWS + ROOF_ROWS + load_rows + FLOOR_ROWS),
-            film: Film::new(Spectrum::new(f64::from(view.endpoint_kev()) / 1_000.0)),
+            transmission_cache: TransmissionCache::new(Spectrum::new(f64::from(view.endpoint_kev()) / 1_000.0)),
             stowage,
         }
     }
@@ -69,8 +69,8 @@ impl<'a> BlockScan<'a> {
     pub(crate) fn strip(&mut self, sample: SampleNo) -> Option<ImageStrip> {
         let Self { visit, stowage, .. } = self;
         let column_of = |front_mm: f64| {
-            let in_image = front_mm - f64::from(visit.truck.box_from_mm) + AIR_MM;
-            (in_image.clamp(0.0, stowage.length_mm + 2.0 * AIR_MM) / PIXEL_MM) as u32
+            let in_image = front_mm - f64::from(visit.truck.box_from_mm) + AIR_MARGIN_MM;
+            (in_image.clamp(0.0, stowage.length_mm + 2.0 * AIR_MARGIN_MM) / PIXEL_MM) as u32
         };
         let half_mm = f64::from(visit.truck.speed_mm_s) / 2.0;
         let front_mm = visit.truck.front_mm(sample.0);
@@ -78,7 +78,7 @@ impl<'a> BlockScan<'a> {
         let width = end_column.checked_sub(first_column).filter(|width| *width > 0)?;
         Some(ImageStrip {
             first_column,
-            columns_planned: Some(((stowage.length_mm + 2.0 * AIR_MM) / PIXEL_MM) as u32),
+            columns_planned: Some(((stowage.length_mm + 2.0 * AIR_MARGIN_MM) / PIXEL_MM) as u32),
             width,
             height: self.references.dark.len() as u32,
             column_um: (PIXEL_MM * 1_000.0) as u32,
@@ -104,33 +104,34 @@ impl<'a> BlockScan<'a> {
         // The drift restarts with each sample, so that a sample does not depend on earlier ones.
         let mut drift = noise.normal();
         let mut pixels = Vec::with_capacity(columns.len() * height);
-        let mut through = Vec::with_capacity(height);
+        let mut transmissions = Vec::with_capacity(height);
         for column in columns {
-            drift = BEAM_MEMORY * drift + libm::sqrt(1.0 - BEAM_MEMORY * BEAM_MEMORY) * noise.normal();
+            drift = BEAM_AUTOCORRELATION * drift
+                + libm::sqrt(1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION) * noise.normal();
             let beam = 1.0 + BEAM_DRIFT * drift.clamp(-3.5, 3.5);
-            let x_mm = (f64::from(column) + 0.5) * PIXEL_MM - AIR_MM;
+            let x_mm = (f64::from(column) + 0.5) * PIXEL_MM - AIR_MARGIN_MM;
             let section = self.stowage.section(x_mm);
-            through.clear();
-            through.resize(AIR_ROWS as usize, 1.0);
+            transmissions.clear();
+            transmissions.resize(AIR_ROWS as usize, 1.0);
             for row in 0..height as u32 - AIR_ROWS {
                 let in_load_mm = (f64::from(row) - f64::from(ROOF_ROWS) + 0.5) * PIXEL_MM;
                 let ray = match self.view {
                     View::Side => section.ray(self.stowage.height_mm - in_load_mm),
                     View::Above => section.ray_down(in_load_mm),
                 };
-                through.push(self.film.transmission(&ray));
+                transmissions.push(self.transmission_cache.transmission(&ray));
             }
-            let mean = through.iter().sum::<f64>() / height as f64;
-            let scattered = SCATTER_OF_COLUMN * mean + SCATTER_OF_BEAM;
+            let mean = transmissions.iter().sum::<f64>() / height as f64;
+            let scattered = COLUMN_SCATTER_FRACTION * mean + BEAM_SCATTER_FRACTION;
             // Most pixels have the same transmission as the pixel above, so reuse its signal and standard deviation.
             // Both are fractions of the open beam.
-            let (mut seen, mut signal, mut deviation) = (f64::NAN, 0.0, 0.0);
-            for (transmission, (dark, air)) in through.iter().zip(references.dark.iter().zip(&references.air)) {
-                if seen != *transmission {
-                    seen = *transmission;
+            let (mut last_transmission, mut signal, mut deviation) = (f64::NAN, 0.0, 0.0);
+            for (transmission, (dark, air)) in transmissions.iter().zip(references.dark.iter().zip(&references.air)) {
+                if last_transmission != *transmission {
+                    last_transmission = *transmission;
                     signal = beam * (transmission + scattered);
-                    let variance = OPEN_QUANTA * signal + ELECTRONIC_QUANTA * ELECTRONIC_QUANTA;
-                    deviation = libm::sqrt(variance) / OPEN_QUANTA;
+                    let variance = OPEN_BEAM_PHOTONS * signal + ELECTRONIC_NOISE_PHOTONS * ELECTRONIC_NOISE_PHOTONS;
+                    deviation = libm::sqrt(variance) / OPEN_BEAM_PHOTONS;
                 }
                 let dark = f64::from(*dark);
                 let units = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut noise));
@@ -144,15 +145,15 @@ impl<'a> BlockScan<'a> {
 
 /// Computes ray transmission. Caches the last result and attenuation coefficients, because adjacent rays mostly cross
 /// the same materials.
-struct Film {
+struct TransmissionCache {
     spectrum: Spectrum,
-    steel: [f64; BINS],
-    goods: (Matter, [f64; BINS]),
-    hidden: (Matter, [f64; BINS]),
+    steel: [f64; ENERGY_BINS],
+    goods: (Material, [f64; ENERGY_BINS]),
+    hidden: (Material, [f64; ENERGY_BINS]),
     last: Option<(Ray, f64)>,
 }
 
-impl Film {
+impl TransmissionCache {
     fn new(spectrum: Spectrum) -> Self {
         let steel = spectrum.attenuation(STEEL);
         Self {
@@ -165,8 +166,8 @@ impl Film {
     }
 
     fn transmission(&mut self, ray: &Ray) -> f64 {
-        if let Some((_, through)) = self.last.filter(|(met, _)| met == ray) {
-            return through;
+        if let Some((_, transmission)) = self.last.filter(|(last_ray, _)| last_ray == ray) {
+            return transmission;
         }
         // The material is irrelevant at zero thickness, so skip the update.
         if ray.goods.1 > 0.0 && ray.goods.0 != self.goods.0 {
@@ -175,14 +176,14 @@ impl Film {
         if ray.hidden.1 > 0.0 && ray.hidden.0 != self.hidden.0 {
             self.hidden = (ray.hidden.0, self.spectrum.attenuation(ray.hidden.0));
         }
-        let through = (0..BINS)
+        let transmission = (0..ENERGY_BINS)
             .map(|bin| {
                 let depth =
                     self.steel[bin] * ray.steel + self.goods.1[bin] * ray.goods.1 + self.hidden.1[bin] * ray.hidden.1;
                 self.spectrum.share[bin] * libm::exp(-depth)
             })
             .sum();
-        self.last = Some((*ray, through));
-        through
+        self.last = Some((*ray, transmission));
+        transmission
     }
 }

@@ -4,25 +4,25 @@
 
 use portcullis_domain::evidence::ThreatFamily;
 
-use super::matter::{
-    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Matter, POLYMER, POTASH, POWDER, SILICATE, STEEL, WET, ZIRCON,
+use super::material::{
+    ALUMINIUM, BOTTLES, CELLULOSE, LEAD, MACHINES, Material, POLYMER, POTASH, POWDER, SILICATE, STEEL, WET, ZIRCON,
 };
 use crate::noise::Noise;
 use crate::plan::Visit;
 
 /// Packing properties of the goods of one HS chapter.
 pub(super) struct Packing {
-    pub(super) matter: Matter,
+    pub(super) material: Material,
     /// Bulk density including air gaps, in g/cm3.
     pub(super) density: f64,
     /// Relative standard deviation of density between units, measured through the full depth.
-    pub(super) uneven: f64,
+    pub(super) unevenness: f64,
     /// Whether the goods are on pallets, which leave gaps.
     pub(super) pallets: bool,
 }
 
-fn packing(chapter: u32) -> Packing {
-    let (matter, density, uneven, pallets) = match chapter {
+fn chapter_packing(chapter: u32) -> Packing {
+    let (material, density, unevenness, pallets) = match chapter {
         9 => (CELLULOSE, 0.62, 0.006, false),
         10 => (CELLULOSE, 0.78, 0.005, false),
         17 => (CELLULOSE, 0.85, 0.004, false),
@@ -45,67 +45,66 @@ fn packing(chapter: u32) -> Packing {
         _ => (CELLULOSE, 0.25, 0.03, true),
     };
     Packing {
-        matter,
+        material,
         density,
-        uneven,
+        unevenness,
         pallets,
     }
 }
 
 /// One kind of goods in a container, with its mass and packing.
-pub(super) struct Kind {
+pub(super) struct GoodsLot {
     pub(super) packing: Packing,
     pub(super) kg: f64,
     /// Four-digit HS heading, or 0 if unknown.
     pub(super) heading: u32,
 }
 
-impl Kind {
+impl GoodsLot {
     /// Returns the goods actually in the container, ordered from front to doors.
-    pub(super) fn all_in(noise: &mut Noise, visit: &Visit) -> Vec<Self> {
+    pub(super) fn all_for_visit(noise: &mut Noise, visit: &Visit) -> Vec<Self> {
         let (truth, manifest) = (&visit.truth, &visit.announcement.manifest);
         let hidden_kg: f64 = truth.concealed.iter().map(|c| c.mass_g as f64 / 1e3).sum();
-        let other_kg: f64 = truth
+        let undeclared_kg: f64 = truth
             .concealed
             .iter()
             .filter(|c| c.family == ThreatFamily::Undeclared)
             .map(|c| c.mass_g as f64 / 1e3)
             .sum();
-        let honest_kg = (truth.true_mass_g as f64 / 1e3 - hidden_kg).max(0.0);
+        let unconcealed_kg = (truth.true_mass_g as f64 / 1e3 - hidden_kg).max(0.0);
         let declared_g: u64 = manifest.goods.iter().filter_map(|item| item.gross_mass_g).sum();
-        let mut kinds: Vec<(u32, f64)> = manifest
+        let mut lots: Vec<(u32, f64)> = manifest
             .goods
             .iter()
             .map(|item| {
                 let share = item.gross_mass_g.unwrap_or(0) as f64 / declared_g.max(1) as f64;
-                (heading_of(&item.commodity_code).unwrap_or(0), honest_kg * share)
+                (heading_of(&item.commodity_code).unwrap_or(0), unconcealed_kg * share)
             })
             .collect();
-        if other_kg > 0.0 {
+        if undeclared_kg > 0.0 {
             // Undeclared goods are packed like generic cargo.
-            kinds.push((0, other_kg));
+            lots.push((0, undeclared_kg));
         }
         if let Some(heading) = truth.exchanged_for.and_then(heading_of) {
             // Some of the declared goods remain at the doors as a cover load.
             let cover = noise.range(0.0, 0.3);
-            kinds.iter_mut().for_each(|(_, kg)| *kg *= cover);
-            kinds.insert(0, (heading, honest_kg * (1.0 - cover)));
+            lots.iter_mut().for_each(|(_, kg)| *kg *= cover);
+            lots.insert(0, (heading, unconcealed_kg * (1.0 - cover)));
         }
-        kinds.retain(|(_, kg)| *kg > 0.0);
+        lots.retain(|(_, kg)| *kg > 0.0);
         let clutter = f64::from(truth.clutter_percent) / 100.0;
-        kinds
-            .into_iter()
-            .map(|(heading, kg)| Self::of(noise, heading, kg, clutter))
+        lots.into_iter()
+            .map(|(heading, kg)| Self::random(noise, heading, kg, clutter))
             .collect()
     }
 
-    pub(super) fn of(noise: &mut Noise, heading: u32, kg: f64, clutter: f64) -> Self {
+    pub(super) fn random(noise: &mut Noise, heading: u32, kg: f64, clutter: f64) -> Self {
         const SPREAD: f64 = 0.25;
         // The clamp is asymmetric: goods can always be packed more loosely, but never denser than their material.
-        let mut packing = packing(heading / 100);
+        let mut packing = chapter_packing(heading / 100);
         packing.density *= libm::exp(clutter * SPREAD * noise.normal().clamp(-2.5, 1.5));
-        packing.uneven *= clutter;
-        packing.matter = packing.matter.varied(noise);
+        packing.unevenness *= clutter;
+        packing.material = packing.material.varied(noise);
         Self { packing, kg, heading }
     }
 }
@@ -118,17 +117,17 @@ pub(super) fn heading_of(code: &str) -> Option<u32> {
 
 /// Physical properties of one threat family's contraband.
 pub(super) struct Contraband {
-    pub(super) matter: Matter,
+    pub(super) material: Material,
     /// Packed density, in g/cm³.
     pub(super) density: f64,
     /// Maximum mass in one hiding place.
-    pub(super) most_kg: f64,
+    pub(super) max_kg: f64,
 }
 
 impl Contraband {
     /// Returns `None` for custom families and for undeclared goods, which are stowed with the regular cargo.
-    pub(super) fn of(family: ThreatFamily) -> Option<Self> {
-        let (matter, density, most_kg) = match family {
+    pub(super) fn for_family(family: ThreatFamily) -> Option<Self> {
+        let (material, density, max_kg) = match family {
             ThreatFamily::Narcotics => (POWDER, 1.0, 120.0),
             ThreatFamily::Explosives => (POWDER, 1.5, 150.0),
             ThreatFamily::Weapons => (STEEL, 2.0, 200.0),
@@ -137,9 +136,9 @@ impl Contraband {
             ThreatFamily::Undeclared | ThreatFamily::Custom(_) => return None,
         };
         Some(Self {
-            matter,
+            material,
             density,
-            most_kg,
+            max_kg,
         })
     }
 }

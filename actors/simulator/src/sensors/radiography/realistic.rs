@@ -54,7 +54,7 @@ pub(crate) struct Scan<'a> {
     column_mm: f64,
     /// The actual extent of each column, in millimetres behind the container's front.
     columns: Vec<Span>,
-    states_container_rows: bool,
+    reports_container_rows: bool,
 }
 
 /// A solid prepared for projection.
@@ -67,25 +67,25 @@ struct Absorber<'a> {
 }
 
 impl<'a> Scan<'a> {
-    pub(crate) fn of(seed: u64, visit: &'a Visit, view: View, forced: Option<Condition>) -> Self {
-        let conditions = Conditions::draw(seed, visit, view, forced);
-        let scene = Scene::of(seed, visit, view, conditions);
-        let mut noise = Noise::of_visit(seed, view.detectors(), u64::from(visit.index));
+    pub(crate) fn new(seed: u64, visit: &'a Visit, view: View, forced: Option<Condition>) -> Self {
+        let conditions = Conditions::random(seed, visit, view, forced);
+        let scene = Scene::new(seed, visit, view, conditions);
+        let mut noise = Noise::for_visit(seed, view.reference_rng_label(), u64::from(visit.index));
         // Some scanners send their images scaled down.
         let (finest, coarsest) = if noise.chance(200) { (15.0, 25.0) } else { (8.0, 14.0) };
         let column_mm = libm::round(noise.range(finest, coarsest) * 10.0) / 10.0;
         let row_mm = libm::round(column_mm * noise.range(0.75, 1.15) * 10.0) / 10.0;
-        let beam = FanBeam::draw(&mut noise, view, &scene, row_mm);
+        let beam = FanBeam::random(&mut noise, view, &scene, row_mm);
         Self {
             seed,
             visit,
             view,
             conditions,
-            states_container_rows: noise.chance(500),
-            columns: columns(&mut noise, scene.scanned, column_mm),
+            reports_container_rows: noise.chance(500),
+            columns: column_spans(&mut noise, scene.scanned, column_mm),
             column_mm,
-            attenuation: Attenuation::new(view, scene.main_matter, scene.solids().map(|solid| solid.matter)),
-            detector: Detector::draw(seed, visit, view, beam.rows(), conditions),
+            attenuation: Attenuation::new(view, scene.main_material, scene.solids().map(|solid| solid.material)),
+            detector: Detector::random(seed, visit, view, beam.rows(), conditions),
             beam,
             scene,
         }
@@ -96,8 +96,8 @@ impl<'a> Scan<'a> {
         let truck = &self.visit.truck;
         let middle_mm = truck.front_mm(sample.0) - f64::from(truck.box_from_mm);
         let passed = Span::around(middle_mm, f64::from(truck.speed_mm_s));
-        let before = |x_mm: f64| self.columns.partition_point(|column| column.to <= x_mm);
-        let columns = before(passed.from)..before(passed.to);
+        let columns_before = |x_mm: f64| self.columns.partition_point(|column| column.to <= x_mm);
+        let columns = columns_before(passed.from)..columns_before(passed.to);
         (!columns.is_empty()).then(|| ImageStrip {
             first_column: columns.start as u32,
             columns_planned: Some(self.columns.len() as u32),
@@ -105,7 +105,7 @@ impl<'a> Scan<'a> {
             height: self.beam.rows() as u32,
             column_um: libm::round(self.column_mm * 1_000.0) as u32,
             row_um: libm::round(self.beam.row_mm() * 1_000.0) as u32,
-            container_rows: self.states_container_rows.then(|| self.container_rows()),
+            container_rows: self.reports_container_rows.then(|| self.container_rows()),
             energies: vec![EnergyImage {
                 endpoint_kev: self.view.endpoint_kev(),
                 pixels: self.pixels(sample, columns),
@@ -117,7 +117,9 @@ impl<'a> Scan<'a> {
     /// Returns the image rows of the cargo space, measured halfway along the container.
     fn container_rows(&self) -> RowRange {
         let space = self.scene.container.cargo_space();
-        let rows = self.beam.rows_of(space.x.middle(), space.cut(space.x.middle()));
+        let rows = self
+            .beam
+            .projected_rows(space.x.middle(), space.cross_section(space.x.middle()));
         RowRange {
             first: libm::ceil(rows.from) as u32,
             end: rows.to as u32,
@@ -128,16 +130,16 @@ impl<'a> Scan<'a> {
     fn pixels(&self, sample: SampleNo, columns: Range<usize>) -> Vec<u16> {
         let columns = &self.columns[columns];
         let noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
-        let mut exposure = self.detector.exposure(noise, columns.len());
+        let mut exposure = self.detector.start_exposure(noise, columns.len());
         self.project(columns, |rays| {
-            self.attenuation.transmit(rays);
-            exposure.read(rays);
+            self.attenuation.convert_to_transmission(rays);
+            exposure.read_column(rays);
         });
         exposure.into_pixels()
     }
 
     /// Calls `on_column` for each column in order, with the areal density along each ray in g/cm².
-    fn project(&self, columns: &[Span], mut each: impl FnMut(&mut [f32])) {
+    fn project(&self, columns: &[Span], mut on_column: impl FnMut(&mut [f32])) {
         let mut projection = self.beam.projection();
         let mut areal = vec![0.0; self.beam.rows()];
         let absorbers = self.absorbers(columns.iter().copied().fold(Span::EMPTY, Span::hull));
@@ -151,38 +153,38 @@ impl<'a> Scan<'a> {
             self.scene.cavities_at(column.middle(), &mut cavities);
             projection.begin(column.middle());
             for absorber in &in_beam {
-                let covered = absorber.solid.x.common(*column);
+                let covered = absorber.solid.x.intersection(*column);
                 let density = absorber.density * covered.length() / column.length();
                 let cavities = if absorber.is_goods { &cavities[..] } else { &[] };
-                let cut = absorber.solid.cut(covered.middle());
-                cut.without(cavities, &mut |part| projection.add(part, density));
+                let section = absorber.solid.cross_section(covered.middle());
+                section.subtract(cavities, &mut |part| projection.add(part, density));
             }
             projection.finish(&mut areal);
-            each(&mut areal);
+            on_column(&mut areal);
         }
     }
 
     /// Returns the solids that overlap `x_range`, sorted from front to rear.
-    fn absorbers(&self, stretch: Span) -> Vec<Absorber<'_>> {
+    fn absorbers(&self, x_range: Span) -> Vec<Absorber<'_>> {
         let goods = self.scene.goods.iter().map(|solid| (solid, true));
         let mut absorbers: Vec<_> = goods
-            .chain(self.scene.rigid().map(|solid| (solid, false)))
-            .filter(|(solid, _)| solid.x.overlaps(stretch))
+            .chain(self.scene.rigid_solids().map(|solid| (solid, false)))
+            .filter(|(solid, _)| solid.x.overlaps(x_range))
             .map(|(solid, is_goods)| Absorber {
                 solid,
-                density: solid.density * self.attenuation.equivalent(solid.matter),
+                density: solid.density * self.attenuation.equivalent_mass(solid.material),
                 is_goods,
             })
             .collect();
-        absorbers.sort_by(|one, other| one.solid.x.from.total_cmp(&other.solid.x.from));
+        absorbers.sort_by(|a, b| a.solid.x.from.total_cmp(&b.solid.x.from));
         absorbers
     }
 }
 
 /// Returns the extent of each column. Widths vary because the pulse rate is constant but the truck's speed is not.
-fn columns(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
+fn column_spans(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
     let mean_mm = column_mm * noise.range(0.985, 1.015);
-    let variation = noise.spread(0.005, 0.10);
+    let variation = noise.log_uniform(0.005, 0.10);
     let (period_mm, phase) = (noise.range(3_000.0, 7_000.0), noise.range(0.0, TAU));
     let column =
         |from: f64| Span::from(from..from + mean_mm * (1.0 + variation * libm::sin(phase + TAU * from / period_mm)));
@@ -209,20 +211,20 @@ mod tests {
         for view in [View::Side, View::Above] {
             let mut errors = Vec::new();
             for visit in plan.visits().iter().filter(|visit| visit.truth.true_mass_g > 2_000_000) {
-                let mut scan = Scan::of(3, visit, view, None);
+                let mut scan = Scan::new(3, visit, view, None);
                 let laden_kg = image_kg(&scan);
                 scan.scene.goods.clear();
                 scan.scene.hidden.clear();
                 errors.push((laden_kg - image_kg(&scan)) * 1e3 / visit.truth.true_mass_g as f64 - 1.0);
             }
             errors.sort_by(f64::total_cmp);
-            let (least, median, most) = (errors[0], errors[errors.len() / 2], errors[errors.len() - 1]);
+            let (min, median, max) = (errors[0], errors[errors.len() / 2], errors[errors.len() - 1]);
             eprintln!(
-                "{view:?}, {} loads: {least:+.3} to {most:+.3}, median {median:+.3}",
+                "{view:?}, {} loads: {min:+.3} to {max:+.3}, median {median:+.3}",
                 errors.len()
             );
             // A fan beam magnifies objects near its source, and in the top view a low load is far from the source.
-            assert!(median.abs() < 0.1 && least > -0.2 && most < 0.2, "{view:?}: {errors:?}");
+            assert!(median.abs() < 0.1 && min > -0.2 && max < 0.2, "{view:?}: {errors:?}");
         }
     }
 }

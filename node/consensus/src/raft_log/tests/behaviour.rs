@@ -11,7 +11,7 @@ use super::{append, entry, files, open, read_contents};
 use crate::errors::OpenError;
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{Vote, log_id};
-use crate::raft_log::{LogStore, READ_BYTES};
+use crate::raft_log::{LogStore, MAX_READ_BYTES};
 use crate::simulated_storage::{Call, ModelDisk};
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
@@ -19,15 +19,15 @@ use crate::storage::disk::{Disk, StdDisk};
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
 
-fn on_thread(folder: &Path, settings: &LogSettings) -> LogStore {
+fn open_threaded(folder: &Path, settings: &LogSettings) -> LogStore {
     let disk: Arc<dyn Disk> = Arc::new(StdDisk);
     LogStore::open(&disk, folder, settings, false, Blocking::Threads).unwrap()
 }
 
 #[tokio::test]
-async fn votes_entries_and_the_committed_index_are_there_after_a_restart() {
+async fn vote_entries_and_committed_index_survive_restart() {
     let folder = tempfile::tempdir().unwrap();
-    let mut log = on_thread(folder.path(), &LogSettings::default());
+    let mut log = open_threaded(folder.path(), &LogSettings::default());
     let vote = Vote::new_committed(1, 1);
     log.save_vote(&vote).await.unwrap();
     log.blocking_append((0..100).map(|index| entry(1, index, 0)))
@@ -40,7 +40,7 @@ async fn votes_entries_and_the_committed_index_are_there_after_a_restart() {
     log.save_committed(Some(log_id(1, 1, 500))).await.unwrap();
     drop(log);
 
-    let mut log = on_thread(folder.path(), &LogSettings::default());
+    let mut log = open_threaded(folder.path(), &LogSettings::default());
     assert_eq!(log.read_vote().await.unwrap(), Some(vote));
     assert_eq!(log.read_committed().await.unwrap(), Some(log_id(1, 1, 90)));
     let entries = log.try_get_log_entries(..).await.unwrap();
@@ -49,7 +49,7 @@ async fn votes_entries_and_the_committed_index_are_there_after_a_restart() {
 }
 
 #[tokio::test]
-async fn an_entry_is_readable_at_once_and_everything_that_has_queued_shares_a_sync() {
+async fn queued_entries_are_readable_immediately_and_share_one_sync() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     let before = disk.calls(Call::Sync);
@@ -59,7 +59,7 @@ async fn an_entry_is_readable_at_once_and_everything_that_has_queued_shares_a_sy
     }
     assert_eq!(read_contents(&mut log).await.entries.len(), 10);
     assert_eq!(disk.calls(Call::Sync), before);
-    assert!(waiting.iter_mut().all(|appended| appended.now().is_none()));
+    assert!(waiting.iter_mut().all(|appended| appended.try_result().is_none()));
     for appended in waiting {
         appended.durable().await.unwrap();
     }
@@ -67,7 +67,7 @@ async fn an_entry_is_readable_at_once_and_everything_that_has_queued_shares_a_sy
 }
 
 #[tokio::test]
-async fn hints_cost_no_sync_and_a_log_that_is_idle_does_nothing() {
+async fn hints_need_no_sync_and_idle_log_does_no_io() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     let appended = append(&mut log, (0..10).map(|index| entry(1, index, 20)).collect())
@@ -95,7 +95,7 @@ async fn hints_cost_no_sync_and_a_log_that_is_idle_does_nothing() {
 }
 
 #[tokio::test]
-async fn a_failed_sync_is_final() {
+async fn failed_sync_permanently_fails_the_log() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     append(&mut log, vec![entry(1, 0, 20)])
@@ -121,7 +121,7 @@ async fn a_failed_sync_is_final() {
 }
 
 #[tokio::test]
-async fn a_full_disk_is_named_when_it_stops_the_log() {
+async fn full_disk_error_names_file_and_remedy() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     // The first large entry needs a new file.
@@ -130,14 +130,16 @@ async fn a_full_disk_is_named_when_it_stops_the_log() {
     let error = appended.durable().await.unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
     assert!(
-        error.to_string().contains("cannot create /raft/00000000000000000002.log")
+        error
+            .to_string()
+            .contains("cannot create /raft/00000000000000000002.log")
             && error.to_string().contains("free space"),
         "{error}"
     );
 
     let disk = ModelDisk::default();
     disk.fail(Call::Write, 0, ENOSPC);
-    let error = OpenError::of_log("/raft".into(), open(&disk).err().unwrap());
+    let error = OpenError::from_log_error("/raft".into(), open(&disk).err().unwrap());
     assert!(error.to_string().contains("free space"), "{error}");
     // A partially created file must not prevent reopening.
     disk.crash(1);
@@ -145,14 +147,14 @@ async fn a_full_disk_is_named_when_it_stops_the_log() {
 }
 
 #[tokio::test]
-async fn files_are_used_again_and_what_was_in_them_never_comes_back() {
+async fn recycled_segments_never_resurrect_old_records() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     let mut index = 0;
     // All records have the same length, so a stale record starts exactly where the new records end.
     while !files(&disk)
         .iter()
-        .any(|file| file.extension().is_some_and(|ending| ending == "spare"))
+        .any(|file| file.extension().is_some_and(|extension| extension == "spare"))
     {
         assert!(index < 100);
         append(&mut log, vec![entry(1, index, 400)])
@@ -194,13 +196,13 @@ async fn files_are_used_again_and_what_was_in_them_never_comes_back() {
 }
 
 #[tokio::test]
-async fn a_log_that_rotates_under_load_is_whole_after_a_restart_and_frees_its_folder_when_closed() {
+async fn log_rotated_under_load_reopens_intact_after_close() {
     let folder = tempfile::tempdir().unwrap();
     let settings = LogSettings {
         segment_bytes: 32 << 10,
         cache_bytes: 8 << 10,
     };
-    let mut log = on_thread(folder.path(), &settings);
+    let mut log = open_threaded(folder.path(), &settings);
     let mut last = None;
     for round in 0..200_u64 {
         let entries = (round * 20..round * 20 + 20)
@@ -219,7 +221,7 @@ async fn a_log_that_rotates_under_load_is_whole_after_a_restart_and_frees_its_fo
     log.close().await;
     assert!(append(&mut log, vec![entry(1, 4000, 1)]).await.is_err());
     // A surviving clone must not prevent reopening.
-    let mut log = on_thread(folder.path(), &settings);
+    let mut log = open_threaded(folder.path(), &settings);
     drop(clone);
     assert_eq!(read_contents(&mut log).await, state);
     assert_eq!(state.last, Some(log_id(1, 1, 3999)));
@@ -230,7 +232,7 @@ async fn a_log_that_rotates_under_load_is_whole_after_a_restart_and_frees_its_fo
 async fn a_read_for_replication_is_bounded_in_bytes_but_never_empty() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
-    let entries = (0..4).map(|index| entry(1, index, READ_BYTES * 2 / 3)).collect();
+    let entries = (0..4).map(|index| entry(1, index, MAX_READ_BYTES * 2 / 3)).collect();
     append(&mut log, entries).await.unwrap().durable().await.unwrap();
     assert_eq!(log.limited_get_log_entries(0, 4).await.unwrap().len(), 1);
     assert_eq!(log.try_get_log_entries(0..4).await.unwrap().len(), 4);
@@ -239,6 +241,6 @@ async fn a_read_for_replication_is_bounded_in_bytes_but_never_empty() {
 #[tokio::test]
 async fn a_new_log_is_small() {
     let folder = tempfile::tempdir().unwrap();
-    let log = on_thread(folder.path(), &LogSettings::default());
+    let log = open_threaded(folder.path(), &LogSettings::default());
     assert_eq!(log.disk_bytes(), 1 << 20);
 }

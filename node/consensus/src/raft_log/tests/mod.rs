@@ -25,7 +25,7 @@ use crate::storage::disk::Disk;
 const FOLDER: &str = "/raft";
 
 /// Returns sizes small enough to force segment rotation and cache eviction.
-fn small() -> LogSettings {
+fn small_settings() -> LogSettings {
     LogSettings {
         segment_bytes: 4096,
         cache_bytes: 1024,
@@ -34,13 +34,13 @@ fn small() -> LogSettings {
 
 fn open(disk: &ModelDisk) -> std::io::Result<LogStore> {
     let disk: Arc<dyn Disk> = Arc::new(disk.process());
-    LogStore::open(&disk, Path::new(FOLDER), &small(), false, Blocking::Inline)
+    LogStore::open(&disk, Path::new(FOLDER), &small_settings(), false, Blocking::Inline)
 }
 
 /// Opens a log that must already exist.
-fn open_begun(disk: &ModelDisk) -> std::io::Result<LogStore> {
+fn open_existing(disk: &ModelDisk) -> std::io::Result<LogStore> {
     let disk: Arc<dyn Disk> = Arc::new(disk.process());
-    LogStore::open(&disk, Path::new(FOLDER), &small(), true, Blocking::Inline)
+    LogStore::open(&disk, Path::new(FOLDER), &small_settings(), true, Blocking::Inline)
 }
 
 fn entry(term: u64, index: u64, bytes: usize) -> Entry {
@@ -52,25 +52,27 @@ fn entry(term: u64, index: u64, bytes: usize) -> Entry {
 }
 
 /// Resolves when an append is durable.
-struct Appended(Box<dyn Future<Output = std::io::Result<()>> + Unpin>);
+struct PendingAppend(Box<dyn Future<Output = std::io::Result<()>> + Unpin>);
 
-impl Appended {
+impl PendingAppend {
     async fn durable(self) -> std::io::Result<()> {
         self.0.await
     }
 
     /// Returns `None` if the append is still pending.
-    fn now(&mut self) -> Option<std::io::Result<()>> {
+    fn try_result(&mut self) -> Option<std::io::Result<()>> {
         (&mut self.0).now_or_never()
     }
 }
 
 /// Appends without waiting for the disk.
-async fn append(log: &mut LogStore, entries: Vec<Entry>) -> std::io::Result<Appended> {
+async fn append(log: &mut LogStore, entries: Vec<Entry>) -> std::io::Result<PendingAppend> {
     let (done, durable) = TypeConfig::oneshot();
     log.append(entries, IOFlushed::signal(done)).await?;
-    Ok(Appended(Box::new(Box::pin(async move {
-        durable.await.unwrap_or_else(|_| panic!("the append callback was dropped"))
+    Ok(PendingAppend(Box::new(Box::pin(async move {
+        durable
+            .await
+            .unwrap_or_else(|_| panic!("the append callback was dropped"))
     }))))
 }
 
@@ -92,7 +94,7 @@ async fn read_contents(log: &mut LogStore) -> LogContents {
         last: state.last_log_id,
         entries: entries
             .into_iter()
-            .map(|entry| (entry.log_id(), Record::of(&entry.payload)))
+            .map(|entry| (entry.log_id(), Record::from_payload(&entry.payload)))
             .collect(),
     }
 }

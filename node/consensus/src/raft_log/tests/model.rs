@@ -6,7 +6,7 @@
 use openraft::storage::RaftLogStorage;
 use proptest::prelude::*;
 
-use super::{Appended, LogContents, append, entry, open, read_contents};
+use super::{LogContents, PendingAppend, append, entry, open, read_contents};
 use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
 use crate::raft_log::types::{Vote, log_id};
@@ -22,7 +22,7 @@ enum Step {
     /// The argument selects an entry, as a fraction `n / 256` of the current log.
     Truncate(u8),
     Purge(u8),
-    PurgeBehindTheEnd,
+    PurgePastEnd,
     Vote,
     Committed(u8),
     Yield,
@@ -42,7 +42,7 @@ fn step() -> impl Strategy<Value = Step> {
         8 => (1_u64..12, bytes.clone(), any::<bool>()).prop_map(|(count, bytes, wait)| Step::Append { count, bytes, wait }),
         2 => any::<u8>().prop_map(Step::Truncate),
         3 => any::<u8>().prop_map(Step::Purge),
-        1 => Just(Step::PurgeBehindTheEnd),
+        1 => Just(Step::PurgePastEnd),
         2 => Just(Step::Vote),
         2 => any::<u8>().prop_map(Step::Committed),
         1 => Just(Step::Yield),
@@ -52,51 +52,51 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-struct Run {
+struct Harness {
     disk: ModelDisk,
     log: LogStore,
     /// The states allowed after a crash, oldest first.
     states: Vec<LogContents>,
     /// Number of states dropped from `states` because a later state was acknowledged.
-    forgotten: usize,
+    dropped_states: usize,
     /// Unawaited appends, each with the number of the state that it produces.
-    pending: Vec<(usize, Appended)>,
+    pending: Vec<(usize, PendingAppend)>,
     term: u64,
     committed: Option<u64>,
 }
 
-impl Run {
-    fn now(&self) -> &LogContents {
+impl Harness {
+    fn current(&self) -> &LogContents {
         self.states.last().unwrap()
     }
 
     fn change(&mut self, change: impl FnOnce(&mut LogContents)) {
-        let mut next = self.now().clone();
+        let mut next = self.current().clone();
         change(&mut next);
         self.states.push(next);
     }
 
     /// Marks state `number` as durable, which rules out all earlier states.
-    fn acknowledged(&mut self, number: usize) {
-        if number > self.forgotten {
-            self.states.drain(..number - self.forgotten);
-            self.forgotten = number;
+    fn acknowledge(&mut self, number: usize) {
+        if number > self.dropped_states {
+            self.states.drain(..number - self.dropped_states);
+            self.dropped_states = number;
         }
     }
 
-    fn number(&self) -> usize {
-        self.forgotten + self.states.len() - 1
+    fn current_state_number(&self) -> usize {
+        self.dropped_states + self.states.len() - 1
     }
 
     /// Returns the index of the entry at `fraction / 256` of the log, or `None` if the log is empty.
-    fn index(&self, part: u8) -> Option<u64> {
-        let entries = &self.now().entries;
-        let at = entries.len() * usize::from(part) / 256;
+    fn index_at(&self, fraction: u8) -> Option<u64> {
+        let entries = &self.current().entries;
+        let at = entries.len() * usize::from(fraction) / 256;
         entries.get(at).map(|(id, _)| id.index)
     }
 
-    async fn append(&mut self, count: u64, bytes: usize) -> Option<Appended> {
-        let next = self.now().last.map_or(0, |id| id.index + 1);
+    async fn append(&mut self, count: u64, bytes: usize) -> Option<PendingAppend> {
+        let next = self.current().last.map_or(0, |id| id.index + 1);
         let entries: Vec<_> = (next..next + count)
             .map(|index| entry(self.term, index, bytes))
             .collect();
@@ -104,44 +104,47 @@ impl Run {
         for entry in entries {
             self.change(|contents| {
                 contents.last = Some(entry.log_id);
-                contents.entries.push((entry.log_id, Record::of(&entry.payload)));
+                contents
+                    .entries
+                    .push((entry.log_id, Record::from_payload(&entry.payload)));
             });
         }
         appended.ok()
     }
 
-    fn collect(&mut self) {
+    fn poll_pending(&mut self) {
         let mut acknowledged = 0;
-        self.pending.retain_mut(|(number, appended)| match appended.now() {
-            None => true,
-            Some(result) => {
-                if result.is_ok() {
-                    acknowledged = acknowledged.max(*number);
+        self.pending
+            .retain_mut(|(number, appended)| match appended.try_result() {
+                None => true,
+                Some(result) => {
+                    if result.is_ok() {
+                        acknowledged = acknowledged.max(*number);
+                    }
+                    false
                 }
-                false
-            }
-        });
-        self.acknowledged(acknowledged);
+            });
+        self.acknowledge(acknowledged);
     }
 
-    async fn take(&mut self, step: Step) {
+    async fn apply_step(&mut self, step: Step) {
         match step {
             Step::Append { count, bytes, wait } => {
                 let appended = self.append(count, bytes).await.unwrap();
-                let number = self.number();
+                let number = self.current_state_number();
                 if wait {
                     appended.durable().await.unwrap();
-                    self.acknowledged(number);
+                    self.acknowledge(number);
                 } else {
                     self.pending.push((number, appended));
                 }
             }
-            Step::Truncate(part) => {
-                if let Some(index) = self.index(part) {
-                    let first = self.now().entries[0].0.index;
+            Step::Truncate(fraction) => {
+                if let Some(index) = self.index_at(fraction) {
+                    let first = self.current().entries[0].0.index;
                     let after = match index == first {
-                        true => self.now().purged,
-                        false => Some(self.now().entries[(index - first - 1) as usize].0),
+                        true => self.current().purged,
+                        false => Some(self.current().entries[(index - first - 1) as usize].0),
                     };
                     self.log.truncate_after(after).await.unwrap();
                     self.change(|contents| {
@@ -151,10 +154,10 @@ impl Run {
                     self.term += 1;
                 }
             }
-            Step::Purge(part) => {
-                if let Some(index) = self.index(part) {
-                    let first = self.now().entries[0].0.index;
-                    let upto = self.now().entries[(index - first) as usize].0;
+            Step::Purge(fraction) => {
+                if let Some(index) = self.index_at(fraction) {
+                    let first = self.current().entries[0].0.index;
+                    let upto = self.current().entries[(index - first) as usize].0;
                     self.log.purge(upto).await.unwrap();
                     self.change(|contents| {
                         contents.entries.drain(..=(index - first) as usize);
@@ -162,8 +165,8 @@ impl Run {
                     });
                 }
             }
-            Step::PurgeBehindTheEnd => {
-                let upto = log_id(self.term, 1, self.now().last.map_or(3, |id| id.index + 3));
+            Step::PurgePastEnd => {
+                let upto = log_id(self.term, 1, self.current().last.map_or(3, |id| id.index + 3));
                 self.log.purge(upto).await.unwrap();
                 self.change(|contents| {
                     contents.entries.clear();
@@ -175,12 +178,12 @@ impl Run {
                 let vote = Vote::new(self.term, 1);
                 self.change(|contents| contents.vote = Some(vote));
                 self.log.save_vote(&vote).await.unwrap();
-                self.acknowledged(self.number());
+                self.acknowledge(self.current_state_number());
             }
-            Step::Committed(part) => {
-                if let Some(index) = self.index(part) {
-                    let first = self.now().entries[0].0.index;
-                    let id = self.now().entries[(index - first) as usize].0;
+            Step::Committed(fraction) => {
+                if let Some(index) = self.index_at(fraction) {
+                    let first = self.current().entries[0].0.index;
+                    let id = self.current().entries[(index - first) as usize].0;
                     self.log.save_committed(Some(id)).await.unwrap();
                     self.committed = self.committed.max(Some(index));
                 }
@@ -188,7 +191,7 @@ impl Run {
             Step::Yield => tokio::task::yield_now().await,
             Step::Reopen => {
                 self.log.close().await;
-                self.acknowledged(self.number());
+                self.acknowledge(self.current_state_number());
                 self.pending.clear();
                 self.log = open(&self.disk).unwrap();
             }
@@ -201,17 +204,17 @@ impl Run {
                 match fail {
                     Some((call, after)) => {
                         self.disk.fail(call, after, 5);
-                        let number = self.number() + count as usize;
+                        let number = self.current_state_number() + count as usize;
                         if let Some(appended) = self.append(count, bytes).await
                             && appended.durable().await.is_ok()
                         {
-                            self.acknowledged(number);
+                            self.acknowledge(number);
                         }
                     }
                     // Crash while the append is queued but not yet written.
                     None => drop(self.append(count, bytes).await),
                 }
-                self.collect();
+                self.poll_pending();
                 self.pending.clear();
                 self.disk.crash(seed);
                 self.log = open(&self.disk).unwrap();
@@ -219,13 +222,13 @@ impl Run {
                 let known = self.states.iter().position(|state| *state == found);
                 assert!(known.is_some(), "found {found:#?}\nwhich is none of {:#?}", self.states);
                 self.states = vec![found];
-                self.forgotten = 0;
+                self.dropped_states = 0;
                 self.term += 1;
             }
         }
-        self.collect();
+        self.poll_pending();
         let found = read_contents(&mut self.log).await;
-        assert_eq!(&found, self.now());
+        assert_eq!(&found, self.current());
         let committed = self.log.read_committed().await.unwrap().map(|id| id.index);
         assert!(committed <= self.committed);
     }
@@ -234,23 +237,23 @@ impl Run {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 150, failure_persistence: None, ..ProptestConfig::default() })]
     #[test]
-    fn whatever_happens_all_that_was_acknowledged_is_there_and_nothing_that_never_was(
+    fn log_matches_model_across_restarts_and_crashes(
         steps in prop::collection::vec(step(), 1..60)
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         runtime.block_on(async {
             let disk = ModelDisk::default();
-            let mut run = Run {
+            let mut harness = Harness {
                 log: open(&disk).unwrap(),
                 disk,
                 states: vec![LogContents::default()],
-                forgotten: 0,
+                dropped_states: 0,
                 pending: Vec::new(),
                 term: 1,
                 committed: None,
             };
             for step in steps {
-                run.take(step).await;
+                harness.apply_step(step).await;
             }
         });
     }

@@ -5,7 +5,7 @@ fn poll(index: &mut Index, folder: &Path) -> usize {
 }
 
 #[test]
-fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
+fn bounded_polls_find_all_changes_without_directory_timestamps() {
     for directories in [1, 300] {
         let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
         let path = |nth: usize| root.path().join(format!("{}/{nth}.png", nth % directories));
@@ -28,7 +28,9 @@ fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
         });
         assert!(index.complete_at().unwrap() > written_at);
         assert!(
-            found.iter().all(|count| *count <= FILES_PER_POLL + RECENT_FILES + 100),
+            found
+                .iter()
+                .all(|count| *count <= FILES_PER_POLL + MAX_RECENT_FILES + 100),
             "{found:?}"
         );
         assert_eq!(
@@ -39,7 +41,7 @@ fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
 }
 
 #[test]
-fn a_name_can_change_from_a_directory_to_a_link_to_a_file() {
+fn tracks_path_changing_between_directory_symlink_and_file() {
     let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
     let mut state = || {
         poll(&mut index, root.path());

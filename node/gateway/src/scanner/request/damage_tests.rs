@@ -24,10 +24,10 @@ use portcullis_test_support::Missing;
 use portcullis_wire::scan::decode_record;
 
 use super::*;
-use crate::scanner::groups::Parsed;
+use crate::scanner::groups::RecordCache;
 use crate::scanner::index::list;
 
-const ID: &str = "2026030100017";
+const RECORD_ID: &str = "2026030100017";
 
 static POLICY: LazyLock<(Policy, LearnedModels)> = LazyLock::new(|| {
     let policy =
@@ -41,7 +41,7 @@ fn repository_file(path: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)).unwrap()
 }
 
-fn outside_data(path: &str) -> Option<PathBuf> {
+fn external_test_data(path: &str) -> Option<PathBuf> {
     let found = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join(path);
     if !found.exists() {
         Missing::OutsideData.skip(path);
@@ -72,8 +72,9 @@ impl Picture {
     }
 
     fn resized(&self, width: usize, height: usize) -> Self {
-        let grey =
-            |at: usize| self.greys[at / width * self.height / height * self.width + at % width * self.width / width];
+        let grey = |index: usize| {
+            self.greys[index / width * self.height / height * self.width + index % width * self.width / width]
+        };
         Self {
             width,
             height,
@@ -106,7 +107,7 @@ impl Picture {
 
     /// Encodes an uncompressed TIFF with the tag directory first. `offset_bytes` is 4, or 8 for BigTIFF.
     fn tiff(&self, sample_bytes: usize, white_is_zero: bool, offset_bytes: usize) -> Vec<u8> {
-        const DATA_AT: usize = 256;
+        const DATA_OFFSET: usize = 256;
         let mut file = match offset_bytes {
             4 => b"II*\0\x08\0\0\0\x08\0".to_vec(),
             _ => b"II+\0\x08\0\0\0\x10\0\0\0\0\0\0\0\x08\0\0\0\0\0\0\0".to_vec(),
@@ -117,7 +118,7 @@ impl Picture {
             (258, 8 * sample_bytes),
             (259, 1),
             (262, usize::from(!white_is_zero)),
-            (273, DATA_AT),
+            (273, DATA_OFFSET),
             (278, self.height),
             (279, self.greys.len() * sample_bytes),
         ] {
@@ -125,7 +126,7 @@ impl Picture {
             file.extend(&1_u64.to_le_bytes()[..offset_bytes]);
             file.extend(&(value as u64).to_le_bytes()[..offset_bytes]);
         }
-        file.resize(DATA_AT, 0);
+        file.resize(DATA_OFFSET, 0);
         for grey in &self.greys {
             file.extend_from_slice(&[if white_is_zero { !*grey } else { *grey }; 2][..sample_bytes]);
         }
@@ -133,7 +134,7 @@ impl Picture {
     }
 
     /// Returns the extension and content in each format. All but the last are lossless.
-    fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
+    fn all_encodings(&self) -> Vec<(&'static str, Vec<u8>)> {
         let (width, height) = (self.width as u32, self.height as u32);
         let (mut png, mut jpeg) = (Vec::new(), Vec::new());
         PngEncoder::new(&mut png)
@@ -173,8 +174,8 @@ struct Outcome {
 }
 
 fn record(extension: &str) -> Vec<u8> {
-    let fields = format!("<accession>{ID}</accession><createdate>2026-03-01T12:00:00Z</createdate>");
-    format!("<manifest>{fields}<file type='XRAYJPEG'>{ID}.{extension}</file></manifest>").into_bytes()
+    let fields = format!("<accession>{RECORD_ID}</accession><createdate>2026-03-01T12:00:00Z</createdate>");
+    format!("<manifest>{fields}<file type='XRAYJPEG'>{RECORD_ID}.{extension}</file></manifest>").into_bytes()
 }
 
 fn screen_image(extension: &str, file: &[u8]) -> Outcome {
@@ -185,12 +186,12 @@ fn screen_image(extension: &str, file: &[u8]) -> Outcome {
 fn screen(files: &[(&str, &[u8])]) -> Outcome {
     let folder = tempfile::tempdir().unwrap();
     for (suffix, content) in files {
-        fs::write(folder.path().join(format!("{ID}{suffix}")), content).unwrap();
+        fs::write(folder.path().join(format!("{RECORD_ID}{suffix}")), content).unwrap();
     }
     let scanner = Scanner::new("north", folder.path().to_owned());
     let (listing, _) = list(&scanner.folder, 0, &[]).unwrap();
     let ((policy, models), manifest) = (&*POLICY, &Manifest::default());
-    let unrequired = Policy {
+    let without_requirements = Policy {
         required: Vec::new(),
         ..policy.clone()
     };
@@ -205,13 +206,14 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
         at: Timestamp(1),
     };
     let mut outcome = Outcome::default();
-    for group in Parsed::default().groups(&listing, &scanner, &|_| true) {
-        let prepared = prepare(&group, &scanner, Extent::Everything).unwrap();
+    for group in RecordCache::default().groups(&listing, &scanner, &|_| true) {
+        let prepared = prepare(&group, &scanner, UploadLevel::Everything).unwrap();
         let submission = decode_record(prepared.record).unwrap();
         let files = submission.files.iter().enumerate();
-        let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, &file.content.as_ref()?.0[..]))));
+        let files =
+            Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, &file.content.as_ref()?.0[..]))));
         let originals = Originals::read(&files, submission.setup);
-        let evidence = Vec::from_iter(originals.measure(&subject).into_iter().map(|one| one.evidence));
+        let evidence = Vec::from_iter(originals.measure(&subject).into_iter().map(|item| item.evidence));
         let case = Case {
             manifest,
             evidence: &Vec::from_iter(&evidence),
@@ -221,28 +223,28 @@ fn screen(files: &[(&str, &[u8])]) -> Outcome {
             findings: &[],
         };
         outcome.releases |= FusionRule::AllEvidence.judge(policy, &case).tier == Tier::Release;
-        outcome.is_suspicious |= FusionRule::AllEvidence.judge(&unrequired, &case).tier > Tier::Release;
+        outcome.is_suspicious |= FusionRule::AllEvidence.judge(&without_requirements, &case).tier > Tier::Release;
         outcome.waits |= prepared.is_truncated;
         outcome.images += files.iter().filter(|(_, kind, _)| *kind == FileKind::Image).count();
         let findings = submission.all_findings(&originals.findings).into_iter();
         outcome.unreadable.extend(
             findings
-                .filter(|one| one.code == FindingCode::ScanUnreadable)
-                .map(|one| one.detail),
+                .filter(|item| item.code == FindingCode::ScanUnreadable)
+                .map(|item| item.detail),
         );
         outcome.evidence.extend(evidence);
     }
     outcome
 }
 
-fn below(noise: &mut Noise, end: usize) -> usize {
+fn random_below(noise: &mut Noise, end: usize) -> usize {
     (noise.unit() * end as f64) as usize
 }
 
 fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
-    let (at, block) = (below(noise, file.len()), 512 << below(noise, 8));
+    let (at, block) = (random_below(noise, file.len()), 512 << random_below(noise, 8));
     let zeroed = |end: usize| [&file[..at], &vec![0; end - at], &file[end..]].concat();
-    let (kind, damaged) = match below(noise, 4) {
+    let (kind, damaged) = match random_below(noise, 4) {
         0 => ("truncated".to_owned(), file[..at].to_vec()),
         1 => (
             "truncated with its end marker".to_owned(),
@@ -257,7 +259,7 @@ fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
 fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
     // This distribution favours both slight and extreme changes.
     let amount = (noise.unit() * std::f64::consts::FRAC_PI_2).sin().powi(2);
-    let (kind, changed) = match below(noise, 6) {
+    let (kind, changed) = match random_below(noise, 6) {
         0 => ("black raised", picture.mapped(|grey| amount + grey * (1.0 - amount))),
         1 => ("black clipped", picture.mapped(|grey| grey.max(amount))),
         2 => ("white lowered", picture.mapped(|grey| grey * (1.0 - amount))),
@@ -272,10 +274,10 @@ fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
 }
 
 fn assert_never_released(threat: &Picture, seeds: Range<u64>) {
-    let files = threat.files();
+    let files = threat.all_encodings();
     let released = Vec::from_iter(seeds.filter_map(|seed| {
         let noise = &mut Noise::new(seed, 0);
-        let (extension, file) = &files[below(noise, files.len())];
+        let (extension, file) = &files[random_below(noise, files.len())];
         let (extension, (damage, file)) = match noise.chance(0.35) {
             true => ("pgm", compress_greys(noise, threat)),
             false => (*extension, damage_bytes(noise, file)),
@@ -304,14 +306,14 @@ fn damage_never_releases_a_clear_threat_with_many_seeds() {
 #[test]
 fn a_lossless_change_never_alters_the_result() {
     for (name, is_threat) in [("honest", false), ("hidden", true)] {
-        let mut files = Picture::sample(name).files();
+        let mut files = Picture::sample(name).all_encodings();
         let (_, jpeg) = files.pop().unwrap();
         let commented = [&jpeg[..2], b"\xff\xfe\x01\x02", &[0; 256], &jpeg[2..], &[0; 4096]].concat();
-        for same in [
+        for equivalent in [
             files,
             vec![("jpg.gz", gzipped(&jpeg)), ("jpg", commented), ("jpg", jpeg)],
         ] {
-            let mut outcomes = same.iter().map(|(extension, file)| screen_image(extension, file));
+            let mut outcomes = equivalent.iter().map(|(extension, file)| screen_image(extension, file));
             let first = outcomes.next().unwrap();
             assert_eq!(
                 (first.releases, first.is_suspicious, first.waits),
@@ -323,9 +325,9 @@ fn a_lossless_change_never_alters_the_result() {
 }
 
 #[test]
-fn an_unfinished_file_is_awaited_and_only_its_readable_part_can_be_suspicious() {
+fn waits_for_partial_file_and_assesses_only_readable_part() {
     for (name, percent, is_threat) in [("honest", 50, false), ("hidden", 80, true)] {
-        for (extension, mut file) in Picture::sample(name).files() {
+        for (extension, mut file) in Picture::sample(name).all_encodings() {
             let written = file.len() * percent / 100;
             file[written..].fill(0);
             let outcome = screen_image(extension, &file);
@@ -339,23 +341,23 @@ fn an_unfinished_file_is_awaited_and_only_its_readable_part_can_be_suspicious() 
 }
 
 #[test]
-fn each_defect_is_named_and_makes_the_evidence_inconclusive() {
-    let honest = Picture::sample("honest");
+fn image_defects_are_reported_and_make_evidence_inconclusive() {
+    let compliant = Picture::sample("honest");
     let pale = |grey: f64| 0.75 + grey / 4.0;
     for (picture, expected) in [
-        (honest.mapped(pale), "darkest parts are at 75 %"),
-        (honest.mapped(pale).painted(0..20, 0..255, 0), "too pale"),
-        (honest.mapped(|grey| grey.max(0.04)), "too pale"),
-        (honest.mapped(|grey| grey / 16.0), "too few grey levels"),
-        (honest.mapped(|grey| grey * 1.3), "overexposed"),
-        (honest.painted(0..920, 100..130, 0), "rows 100 to 129"),
-        (honest.painted(0..920, 100..130, 255), "rows 100 to 129"),
-        (honest.painted(600..700, 0..255, 128), "columns 600 to 699"),
-        (honest.painted(640..768, 64..192, 0), "column 640, row 64"),
+        (compliant.mapped(pale), "darkest parts are at 75 %"),
+        (compliant.mapped(pale).painted(0..20, 0..255, 0), "too pale"),
+        (compliant.mapped(|grey| grey.max(0.04)), "too pale"),
+        (compliant.mapped(|grey| grey / 16.0), "too few grey levels"),
+        (compliant.mapped(|grey| grey * 1.3), "overexposed"),
+        (compliant.painted(0..920, 100..130, 0), "rows 100 to 129"),
+        (compliant.painted(0..920, 100..130, 255), "rows 100 to 129"),
+        (compliant.painted(600..700, 0..255, 128), "columns 600 to 699"),
+        (compliant.painted(640..768, 64..192, 0), "column 640, row 64"),
     ] {
         let outcome = screen_image("pgm", &picture.pgm());
         assert!(outcome.unreadable.contains(expected), "{expected}: {outcome:?}");
-        for step in outcome.evidence.iter().flat_map(|one| &one.steps) {
+        for step in outcome.evidence.iter().flat_map(|item| &item.steps) {
             assert!(step.ability == Ability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
         }
     }
@@ -363,49 +365,52 @@ fn each_defect_is_named_and_makes_the_evidence_inconclusive() {
     // These are tolerated: a dead row, a border, and columns where the beam was off.
     for (columns, rows) in [(0..920, 90..91), (0..920, 245..255), (0..20, 0..255)] {
         assert_eq!(
-            screen_image("pgm", &honest.painted(columns, rows, 0).pgm()).unreadable,
+            screen_image("pgm", &compliant.painted(columns, rows, 0).pgm()).unreadable,
             ""
         );
     }
 }
 
 #[test]
-fn every_view_counts_but_no_photo_or_preview() {
-    let (honest, hidden) = (Picture::sample("honest"), Picture::sample("hidden"));
-    let beside = |suffix: &str, file: &[u8]| {
-        let outcome = screen(&[(".xml", &record("pgm")), (".pgm", &honest.pgm()), (suffix, file)]);
+fn analyses_all_xray_views_but_not_photos_or_previews() {
+    let (compliant, threat) = (Picture::sample("honest"), Picture::sample("hidden"));
+    let with_extra_file = |suffix: &str, file: &[u8]| {
+        let outcome = screen(&[(".xml", &record("pgm")), (".pgm", &compliant.pgm()), (suffix, file)]);
         (outcome.images, outcome.releases, outcome.is_suspicious)
     };
-    assert_eq!(beside("_2.pgm", &hidden.pgm()), (2, false, true));
-    assert_eq!(beside("_2.pgm", &hidden.resized(800, 240).pgm()), (2, false, true));
-    assert_eq!(beside("_2.pgm", &hidden.pgm()[..9_000]), (2, false, false));
-    assert_eq!(beside("_2.tif", &[0; 100]), (2, false, false));
-    let unnamed = screen(&[
+    assert_eq!(with_extra_file("_2.pgm", &threat.pgm()), (2, false, true));
+    assert_eq!(
+        with_extra_file("_2.pgm", &threat.resized(800, 240).pgm()),
+        (2, false, true)
+    );
+    assert_eq!(with_extra_file("_2.pgm", &threat.pgm()[..9_000]), (2, false, false));
+    assert_eq!(with_extra_file("_2.tif", &[0; 100]), (2, false, false));
+    let broken_record = screen(&[
         (".xml", b"<manif"),
-        ("_1.pgm", &honest.pgm()),
-        ("_2.pgm", &hidden.pgm()),
+        ("_1.pgm", &compliant.pgm()),
+        ("_2.pgm", &threat.pgm()),
     ]);
-    assert_eq!((unnamed.images, unnamed.is_suspicious), (2, true));
-    let photo = honest
+    assert_eq!((broken_record.images, broken_record.is_suspicious), (2, true));
+    let photo = compliant
         .resized(700, 400)
         .painted(0..700, 200..400, 90)
         .painted(0..300, 200..400, 60);
     for (suffix, picture) in [
-        ("_s.pgm", honest.resized(600, 166)),
-        ("_stamp.pgm", hidden.resized(600, 170)),
+        ("_s.pgm", compliant.resized(600, 166)),
+        ("_stamp.pgm", threat.resized(600, 170)),
         ("_left.pgm", photo),
     ] {
-        assert_eq!(beside(suffix, &picture.pgm()), (1, true, false), "{suffix}");
+        assert_eq!(with_extra_file(suffix, &picture.pgm()), (1, true, false), "{suffix}");
     }
 }
 
 #[test]
-fn zeros_in_a_compressed_tiff_are_damage_even_if_they_decode() {
-    let honest = Picture::sample("honest");
+fn detects_zeroed_block_in_decodable_compressed_tiff() {
+    let compliant = Picture::sample("honest");
     let mut strip = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::none());
-    strip.write_all(&honest.greys).unwrap();
+    strip.write_all(&compliant.greys).unwrap();
     let strip = strip.finish().unwrap();
-    let mut file = [&honest.tiff(1, false, 4)[..256], &strip].concat();
+    let mut file = [&compliant.tiff(1, false, 4)[..256], &strip].concat();
     // Patch the compression and byte count tags.
     file[54] = 8;
     file[102..106].copy_from_slice(&(strip.len() as u32).to_le_bytes());
@@ -415,7 +420,7 @@ fn zeros_in_a_compressed_tiff_are_damage_even_if_they_decode() {
 }
 
 #[test]
-fn images_past_the_budget_of_a_record_are_not_decoded() {
+fn rejects_images_over_decode_budget() {
     let (mut budget, largest) = (DecodeBudget::default(), b"P5 8000 8000 255\n");
     assert_eq!(budget.charge(largest), Ok(()));
     assert!(budget.charge(largest).unwrap_err().contains("80 million pixels"));
@@ -423,7 +428,7 @@ fn images_past_the_budget_of_a_record_are_not_decoded() {
 }
 
 #[test]
-fn binning_a_noisy_image_keeps_the_analysed_pixels_and_hides_no_damage() {
+fn binning_preserves_analysed_pixels_and_rejects_damaged_input() {
     let (mut file, mut noise) = (
         Picture::sample("hidden").resized(101, 4_101).tiff(2, false, 4),
         Noise::new(1, 0),
@@ -431,7 +436,7 @@ fn binning_a_noisy_image_keeps_the_analysed_pixels_and_hides_no_damage() {
     file[256..]
         .iter_mut()
         .step_by(2)
-        .for_each(|low_byte| *low_byte = below(&mut noise, 256) as u8);
+        .for_each(|low_byte| *low_byte = random_below(&mut noise, 256) as u8);
     let limit = file.len() * 2 / 5;
     let (suffix, smaller) = shrink_image(&file, limit).unwrap();
     assert!(suffix == ".binned.png" && Scan::read(&smaller).unwrap().pixels == Scan::read(&file).unwrap().pixels);
@@ -440,7 +445,7 @@ fn binning_a_noisy_image_keeps_the_analysed_pixels_and_hides_no_damage() {
 
 #[test]
 #[ignore = "slow: scanners"]
-fn an_image_past_the_file_limit_is_compressed_and_analysed() {
+fn oversized_image_is_compressed_and_analysed() {
     let file = Picture::sample("hidden").resized(8_000, 2_100).tiff(2, false, 4);
     let outcome = screen_image("tif", &file);
     assert!(
@@ -451,8 +456,8 @@ fn an_image_past_the_file_limit_is_compressed_and_analysed() {
 
 #[test]
 #[ignore = "slow: scanners"]
-fn every_real_scan_qualifies_and_no_damaged_copy_does() {
-    let Some(folder) = outside_data("scans/images") else {
+fn real_scans_are_usable_and_damaged_copies_are_not() {
+    let Some(folder) = external_test_data("scans/images") else {
         return;
     };
     let mut paths = Vec::from_iter(fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()));
@@ -463,9 +468,9 @@ fn every_real_scan_qualifies_and_no_damaged_copy_does() {
         assert!(!prelude.contains("ImageUnusable"), "{path:?}: {prelude}");
         if seed % 3 == 0 {
             let (damage, file) = damage_bytes(&mut Noise::new(seed, 0), &file);
-            let qualifies =
+            let is_usable =
                 Scan::read(&file).is_ok_and(|scan| !format!("{:?}", scan.prelude()).contains("ImageUnusable"));
-            assert!(!qualifies, "{path:?}: {damage}");
+            assert!(!is_usable, "{path:?}: {damage}");
         }
     }
 }

@@ -7,8 +7,8 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 
-const THREAT: &[u8] = include_bytes!("../../../../../docs/samples/hidden.png");
-const NUMBER: &str = "MSKU1234565";
+const THREAT_IMAGE: &[u8] = include_bytes!("../../../../../docs/samples/hidden.png");
+const CONTAINER: &str = "MSKU1234565";
 const SEEDS: u64 = 240;
 const JSON_MAPPING: &str = "id = 'id'\ntime = 'at'\ncontainers = ['units/no']\nstaff = ['by']\nimages = ['image']\nalarms = ['threat[.=true]']";
 /// The extension and text of a record with an alarm, in each layout.
@@ -34,12 +34,16 @@ const RECORDS: [(&str, &str); 3] = [
 
 fn read(extension: &str, record: &[u8]) -> v1::ScanRecord {
     let name = format!("77000001.{extension}");
-    let (_root, mut scanner) = folder(&[(&name, record), ("77000001S.png", THREAT), ("77000001_door.jpg", JPEG)]);
+    let (_root, mut scanner) = folder(&[
+        (&name, record),
+        ("77000001S.png", THREAT_IMAGE),
+        ("77000001_door.jpg", JPEG),
+    ]);
     scanner.mapping = Some(Mapping::parse(JSON_MAPPING).unwrap());
     let [group] = &groups(&scanner)[..] else {
         panic!("expected exactly one scan: {}", String::from_utf8_lossy(record));
     };
-    let mut record = prepare(group, &scanner, Extent::Everything).unwrap().record;
+    let mut record = prepare(group, &scanner, UploadLevel::Everything).unwrap().record;
     decode_record(record.clone()).unwrap();
     record.files.retain(|file| file.kind() == v1::scan_file::Kind::Image);
     record
@@ -61,50 +65,53 @@ fn damaged(text: &str, rng: &mut StdRng) -> Vec<u8> {
 }
 
 #[test]
-fn no_damage_to_a_record_hides_its_image_its_alarm_or_its_number() {
+fn damaged_record_never_silently_loses_image_alarm_or_number() {
     for (seed, (extension, text)) in (0..SEEDS).zip(RECORDS.into_iter().cycle()) {
         let bytes = damaged(text, &mut StdRng::seed_from_u64(seed));
         let (record, text) = (read(extension, &bytes), String::from_utf8_lossy(&bytes));
         let context = format!("seed {seed}: {text:?}");
         assert!(
-            record.files.iter().map(|file| &file.content[..]).eq([THREAT]),
+            record.files.iter().map(|file| &file.content[..]).eq([THREAT_IMAGE]),
             "{context}"
         );
         if record.damaged {
             assert!(record.containers.is_empty() && !record.problems.is_empty(), "{context}");
             assert_eq!(
-                record.mentioned_containers == [NUMBER],
-                text.contains(NUMBER),
+                record.mentioned_containers == [CONTAINER],
+                text.contains(CONTAINER),
                 "{context}"
             );
         } else {
-            assert!(record.alarms.len() == 1 && record.containers == [NUMBER], "{context}");
+            assert!(
+                record.alarms.len() == 1 && record.containers == [CONTAINER],
+                "{context}"
+            );
         }
     }
 }
 
 #[test]
-fn a_lossless_change_to_a_record_changes_nothing() {
+fn reencoded_record_parses_identically() {
     for (extension, text) in RECORDS {
-        let (whole, marked) = (read(extension, text.as_bytes()), format!("\u{feff}{text}"));
-        assert!(whole.problems.is_empty() && whole.containers == [NUMBER] && whole.alarms.len() == 1);
+        let (original, with_bom) = (read(extension, text.as_bytes()), format!("\u{feff}{text}"));
+        assert!(original.problems.is_empty() && original.containers == [CONTAINER] && original.alarms.len() == 1);
         for (change, bytes) in [
             ("Latin-1", Vec::from_iter(text.chars().map(|c| c as u8))),
-            ("UTF-16LE", marked.encode_utf16().flat_map(u16::to_le_bytes).collect()),
-            ("UTF-16BE", marked.encode_utf16().flat_map(u16::to_be_bytes).collect()),
-            ("byte-order mark", marked.into_bytes()),
+            ("UTF-16LE", with_bom.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+            ("UTF-16BE", with_bom.encode_utf16().flat_map(u16::to_be_bytes).collect()),
+            ("byte-order mark", with_bom.into_bytes()),
             ("line ends", text.replace('\n', "\r\n\t").into_bytes()),
-            ("size code", text.replace(NUMBER, "msku 123456-5 45G1").into_bytes()),
+            ("size code", text.replace(CONTAINER, "msku 123456-5 45G1").into_bytes()),
         ] {
-            assert!(read(extension, &bytes) == whole, "{change}: {text}");
+            assert!(read(extension, &bytes) == original, "{change}: {text}");
         }
     }
 }
 
 #[test]
-fn a_cut_or_oversized_record_keeps_its_alarm_and_is_updated_by_the_whole_one() {
+fn truncated_or_oversized_record_keeps_id_and_alarm() {
     for (extension, text) in RECORDS {
-        let (whole, oversized) = (
+        let (intact, oversized) = (
             read(extension, text.as_bytes()),
             text.to_owned() + &" ".repeat(RECORD_BYTES_MAX),
         );
@@ -112,51 +119,54 @@ fn a_cut_or_oversized_record_keeps_its_alarm_and_is_updated_by_the_whole_one() {
             let record = read(extension, broken.as_bytes());
             assert_eq!(
                 (record.damaged, &record.record_id, &record.alarms),
-                (true, &whole.record_id, &whole.alarms)
+                (true, &intact.record_id, &intact.alarms)
             );
         }
     }
 }
 
 #[test]
-fn a_path_identifies_a_bare_image_but_is_only_mentioned_beside_a_record() {
-    let misread = RECORDS[0].1.replace(NUMBER, "ERRO");
+fn number_in_path_identifies_container_only_without_record() {
+    let misread = RECORDS[0].1.replace(CONTAINER, "ERRO");
     let records = prepared(&[
         ("2024/02/29/MSKU1234565/scan.jpg", JPEG),
         ("MSKU1234565/1.xml", misread.as_bytes()),
         ("list.xml", b"<list>MSKU1234565</list>"),
     ]);
-    assert_eq!(time::with_day(records[0].captured_at_ms), "2024-03-01 12:00:00Z");
-    let numbers = |one: &v1::ScanRecord| [one.containers.concat(), one.mentioned_containers.concat()];
+    assert_eq!(
+        time::format_date_time(records[0].captured_at_ms),
+        "2024-03-01 12:00:00Z"
+    );
+    let numbers = |scan: &v1::ScanRecord| [scan.containers.concat(), scan.mentioned_containers.concat()];
     assert_eq!(
         Vec::from_iter(records.iter().map(numbers)),
-        [[NUMBER, ""], ["ERRO", NUMBER], ["", NUMBER]]
+        [[CONTAINER, ""], ["ERRO", CONTAINER], ["", CONTAINER]]
     );
-    assert!(records.iter().all(|one| !one.damaged));
+    assert!(records.iter().all(|scan| !scan.damaged));
 }
 
 #[test]
-fn submitting_one_file_reads_the_directories_above_it() {
+fn single_file_submit_uses_parent_directory_names() {
     let name = "2024/02/29/MSKU1234565/scan.jpg";
     let (_root, watched) = folder(&[(name, JPEG)]);
     for mut scanner in [watched.clone(), Scanner::new("north", PathBuf::new())] {
         let found = submit::find(&watched.folder.join(name), &mut scanner).unwrap();
-        assert_eq!(found[0].record.containers, [NUMBER]);
+        assert_eq!(found[0].record.containers, [CONTAINER]);
         assert_eq!(found[0].path_date_ms, groups(&watched)[0].path_date_ms);
     }
 }
 
 #[test]
-fn a_path_of_the_mapping_is_reported_if_no_record_has_it() {
+fn reports_mapping_paths_that_match_no_record() {
     let (_root, mut scanner) = folder(&[("1.xml", b"<a><id>1</id></a>"), ("2.xml", b"<a><alarm>1</alarm></a>")]);
     scanner.mapping = Some(Mapping::parse("id = 'id'\nalarms = ['alarm', 'alert']").unwrap());
     assert_eq!(submit::unmatched_paths(&scanner, &groups(&scanner)), ["alarms: alert"]);
 }
 
 #[test]
-fn a_damaged_record_reaches_an_older_cluster_as_an_alarm() {
+fn downgrade_turns_damaged_flag_into_alarm() {
     let mut record = prepared(&[("MSKU1234565.xml", b"<manifest>"), ("MSKU1234565.jpg", JPEG)]).remove(0);
-    assert!(record.damaged && record.containers == [NUMBER]);
+    assert!(record.damaged && record.containers == [CONTAINER]);
     sender::downgrade_to_version_5(&mut record);
     assert_eq!((record.damaged, record.alarms.len()), (false, 1));
 }

@@ -13,14 +13,14 @@ use portcullis_domain::ledger::Ledger;
 use tempfile::TempDir;
 
 use super::replay;
-use crate::backup::{access_log, copy, names, open, owner, settings};
+use crate::backup::{access_log, copy, list_dir, open_history, owner, settings};
 use crate::succession;
 
 /// How long a running standby may take to close its data directory.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The work directory. It is inside the data directory, which may be a mount point that renames cannot cross.
-const WORK: &str = "promoting";
-const STAGED: &str = "new";
+const WORK_DIR: &str = "promoting";
+const STAGING_DIR: &str = "new";
 
 /// A prepared promotion. If it is dropped, the node continues as a standby.
 #[derive(Debug)]
@@ -54,22 +54,25 @@ impl Promotion {
         );
         succession::check_not_superseded(data_dir)?;
         // Remove leftovers from an interrupted attempt.
-        let _ = fs::remove_dir_all(data_dir.join(WORK));
-        let work = tempfile::Builder::new().prefix(WORK).rand_bytes(0).tempdir_in(data_dir);
+        let _ = fs::remove_dir_all(data_dir.join(WORK_DIR));
+        let work = tempfile::Builder::new()
+            .prefix(WORK_DIR)
+            .rand_bytes(0)
+            .tempdir_in(data_dir);
         let work = work.with_context(|| format!("creating a directory in {}", data_dir.display()))?;
-        let (replayed, staged) = (work.path().join("replayed"), work.path().join(STAGED));
+        let (replayed, staged) = (work.path().join("replayed"), work.path().join(STAGING_DIR));
         replay(data_dir, &replayed).await?;
 
-        let reader = open(&replayed)?;
+        let reader = open_history(&replayed)?;
         let ledger = reader.ledger().clone();
         ensure!(
-            ledger.is_standby(node) && ledger.enrolment(node).is_some_and(|known| !known.removed),
+            ledger.is_standby(node) && ledger.enrolment(node).is_some_and(|enrolment| !enrolment.removed),
             "{node} is not a standby, or has not received the log yet; use `cluster recover` or `cluster restore`"
         );
         let writer = HistoryWriter::continuing(&settings(&staged, cluster, node), &reader)?;
         writer.finish(&ledger.detached(), BTreeMap::from([(node.0, Member::new(address))]))?;
         // The replay may have filled further bundles.
-        for name in names(&replayed.join("tlog"))? {
+        for name in list_dir(&replayed.join("tlog"))? {
             let path = format!("tlog/{name}");
             if !data_dir.join(&path).exists() {
                 copy(&replayed.join(&path), &staged, &path)?;
@@ -93,7 +96,7 @@ impl Promotion {
 
     /// Returns the staging directory. Its files must be owned by the user that runs the node.
     pub fn staged(&self) -> PathBuf {
-        self.work.path().join(STAGED)
+        self.work.path().join(STAGING_DIR)
     }
 
     /// Commits the promotion with one rename. A paused node then starts the new cluster.

@@ -9,14 +9,14 @@ use portcullis_domain::id::{Digest, NodeId};
 
 use super::inventory::Inventory;
 use super::stored::matches_key;
-use super::{Store, Stored};
-use crate::backup::access_log::{DIRECTORY, files, incomplete, is_day, merge};
+use super::{BackupRecord, Store};
+use crate::backup::access_log::{DIRECTORY, files, incomplete_warning, is_day_file, merge};
 use crate::backup::read_or_empty;
 
 /// Target size of an uploaded piece. Each piece extends to the end of its last line.
 const PIECE_BYTES: usize = 64 << 10;
 
-fn prefix(stored: &Stored) -> String {
+fn prefix(stored: &BackupRecord) -> String {
     format!("{}/{DIRECTORY}/{}/", stored.cluster, stored.node)
 }
 
@@ -34,23 +34,23 @@ fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// `damage`.
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
-    stored: &Stored,
+    stored: &BackupRecord,
     data_dir: &Path,
     damage: &mut Vec<String>,
 ) -> anyhow::Result<u64> {
     let mut bytes = 0;
-    let mut skip = |error| damage.push(incomplete(error));
+    let mut skip = |error| damage.push(incomplete_warning(error));
     for file in files(data_dir, NodeId(stored.node))
         .map_err(&mut skip)
         .unwrap_or_default()
     {
         let content = Bytes::from(read_or_empty(&file.path).map_err(&mut skip).unwrap_or_default());
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
-            let place = format!("{}{}/{}-{number}-", prefix(stored), file.name, file.node.0);
-            let key = format!("{place}{}-{}", piece.len(), Digest::of(piece));
+            let piece_prefix = format!("{}{}/{}-{number}-", prefix(stored), file.name, file.node.0);
+            let key = format!("{piece_prefix}{}-{}", piece.len(), Digest::of(piece));
             inventory.ensure(&key, content.slice_ref(piece)).await?;
             bytes += piece.len() as u64;
-            for (other, _) in Vec::from_iter(inventory.under(place)) {
+            for (other, _) in Vec::from_iter(inventory.with_prefix(piece_prefix)) {
                 // Delete an earlier version of the piece only if it is a prefix of this version.
                 let start = other
                     .rsplit('-')
@@ -71,7 +71,7 @@ pub(super) async fn upload(
 /// Quarantines corrupt pieces that this node could not replace. Otherwise, if their source node is gone, every test
 /// restore would fail.
 async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
-    for (key, _) in Vec::from_iter(inventory.under(format!("{cluster}/{DIRECTORY}/"))) {
+    for (key, _) in Vec::from_iter(inventory.with_prefix(format!("{cluster}/{DIRECTORY}/"))) {
         if let Some(piece) = inventory
             .store
             .get_online(key)
@@ -93,10 +93,10 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
 impl Store {
     /// Merges the access logs uploaded by all nodes into a backup directory. Returns descriptions of corrupt or missing
     /// data.
-    pub(super) async fn download_access_log(&self, stored: &Stored, to: &Path) -> anyhow::Result<Vec<String>> {
+    pub(super) async fn download_access_log(&self, stored: &BackupRecord, to: &Path) -> anyhow::Result<Vec<String>> {
         // For each piece that was read, its size and whether it is intact.
         let mut read = BTreeMap::new();
-        let (mut replaced, mut doubtful) = (true, Vec::new());
+        let (mut replaced, mut corrupt) = (true, Vec::new());
         while std::mem::take(&mut replaced) {
             for key in self
                 .objects_under(&format!("{}/{DIRECTORY}", stored.cluster))
@@ -106,12 +106,12 @@ impl Store {
                 let day = key
                     .rsplit('/')
                     .nth(1)
-                    .filter(|day| is_day(day) && !read.contains_key(&key));
+                    .filter(|day| is_day_file(day) && !read.contains_key(&key));
                 let Some(day) = day else { continue };
                 let piece = self.get(&key).await?;
                 match &piece {
                     Some(piece) if !matches_key(&key, piece) => {
-                        doubtful.push((key.clone(), day.to_owned(), piece.clone()))
+                        corrupt.push((key.clone(), day.to_owned(), piece.clone()))
                     }
                     Some(piece) => merge(&to.join(DIRECTORY), day, piece)?,
                     // A concurrent backup replaced the piece with a longer version, so list again.
@@ -121,7 +121,7 @@ impl Store {
                 read.insert(key, found);
             }
         }
-        for (key, day, piece) in doubtful {
+        for (key, day, piece) in corrupt {
             // Use a corrupt piece only if no other node uploaded an intact copy.
             let is_same = |other: &str| other.rsplit('/').next() == key.rsplit('/').next();
             if !read

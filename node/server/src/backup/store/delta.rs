@@ -8,38 +8,39 @@ use std::collections::HashMap;
 use bytes::{Buf as _, BufMut as _};
 
 /// The old version is indexed in blocks of this size.
-const BLOCK: usize = 128;
+const BLOCK_BYTES: usize = 128;
 /// The base of the polynomial rolling hash.
-const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
+const HASH_BASE: u64 = 0x9e37_79b9_7f4a_7c15;
 /// The weight of the byte that has just left the window.
-const LEAVING: u64 = FACTOR.wrapping_pow(BLOCK as u32);
+const OUTGOING_BYTE_WEIGHT: u64 = HASH_BASE.wrapping_pow(BLOCK_BYTES as u32);
 
 fn roll(hash: u64, byte: &u8) -> u64 {
-    hash.wrapping_mul(FACTOR).wrapping_add(u64::from(*byte))
+    hash.wrapping_mul(HASH_BASE).wrapping_add(u64::from(*byte))
 }
 
 /// Finds the first window of `new` that equals a block of `old`, and returns its offsets in `old` and `new`.
 fn next_match(blocks: &HashMap<u64, usize>, old: &[u8], new: &[u8]) -> Option<(usize, usize)> {
-    let (mut hash, mut at) = (new.get(..BLOCK)?.iter().fold(0, roll), 0);
+    let (mut hash, mut at) = (new.get(..BLOCK_BYTES)?.iter().fold(0, roll), 0);
     while !blocks.is_empty() {
         if let Some(&offset) = blocks.get(&hash)
-            && old[offset..offset + BLOCK] == new[at..at + BLOCK]
+            && old[offset..offset + BLOCK_BYTES] == new[at..at + BLOCK_BYTES]
         {
             return Some((offset, at));
         }
-        hash = roll(hash, new.get(at + BLOCK)?).wrapping_sub(LEAVING.wrapping_mul(u64::from(new[at])));
+        hash =
+            roll(hash, new.get(at + BLOCK_BYTES)?).wrapping_sub(OUTGOING_BYTE_WEIGHT.wrapping_mul(u64::from(new[at])));
         at += 1;
     }
     None
 }
 
-fn common<T: PartialEq>(one: impl Iterator<Item = T>, other: impl Iterator<Item = T>) -> usize {
-    one.zip(other).take_while(|(one, other)| one == other).count()
+fn common_prefix_len<T: PartialEq>(left: impl Iterator<Item = T>, right: impl Iterator<Item = T>) -> usize {
+    left.zip(right).take_while(|(left, right)| left == right).count()
 }
 
 pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
     let hashes = old
-        .as_chunks::<BLOCK>()
+        .as_chunks::<BLOCK_BYTES>()
         .0
         .iter()
         .map(|block| block.iter().fold(0, roll));
@@ -47,13 +48,13 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
     let blocks = hashes
         .enumerate()
         .rev()
-        .map(|(number, hash)| (hash, number * BLOCK))
+        .map(|(number, hash)| (hash, number * BLOCK_BYTES))
         .collect();
     let mut delta = Vec::new();
     while !new.is_empty() {
         let (offset, at) = next_match(&blocks, old, new).unwrap_or((old.len(), new.len()));
-        let before = common(old[..offset].iter().rev(), new[..at].iter().rev());
-        let after = common(old[offset..].iter(), new[at..].iter());
+        let before = common_prefix_len(old[..offset].iter().rev(), new[..at].iter().rev());
+        let after = common_prefix_len(old[offset..].iter(), new[at..].iter());
         for number in [at - before, offset - before, before + after] {
             delta.put_u64(number as u64);
         }
@@ -84,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_delta_is_as_large_as_the_edits_and_a_damaged_one_does_not_panic() {
+    fn delta_size_tracks_the_edits_and_corruption_does_not_panic() {
         let mut random = StdRng::seed_from_u64(1);
         for round in 0..200 {
             let mut old = vec![0_u8; round * 100];
@@ -97,7 +98,7 @@ mod tests {
             }
             let mut delta = between(&old, &new);
             assert_eq!(apply(&old, &delta).as_ref(), Some(&new), "{round}");
-            assert!(delta.len() <= 24 + edits * 3 * BLOCK, "{round}: {}", delta.len());
+            assert!(delta.len() <= 24 + edits * 3 * BLOCK_BYTES, "{round}: {}", delta.len());
             assert_eq!(apply(&[], &between(&[], &new)).as_ref(), Some(&new));
             if let Some((_, truncated)) = delta.split_last() {
                 assert_eq!(apply(&old, truncated), None);

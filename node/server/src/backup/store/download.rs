@@ -5,13 +5,13 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use portcullis_consensus::{Disk as _, HistoryReader, NamedReadings, StdDisk, blob_key};
+use portcullis_consensus::{Disk as _, HistoryReader, ReferencedReadings, StdDisk, blob_key};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
 
 use super::stored::bundle_path;
-use super::{AT_ONCE, Store, Stored};
-use crate::backup::readings::named;
-use crate::backup::{BATCH_BYTES, make_private, open, personal, write_manifest};
+use super::{BackupRecord, CONCURRENT_TRANSFERS, Store};
+use crate::backup::readings::referenced_readings;
+use crate::backup::{BATCH_BYTES, create_private_dir, open_history, personal, write_manifest};
 
 impl Store {
     /// Downloads a reading of the backup's cluster. Returns `None` if it is missing or corrupt.
@@ -20,7 +20,7 @@ impl Store {
     /// Fails if the store cannot be read.
     pub async fn reading(
         &self,
-        stored: &Stored,
+        stored: &BackupRecord,
         inspection: InspectionNo,
         digest: Digest,
     ) -> anyhow::Result<Option<Bytes>> {
@@ -32,7 +32,7 @@ impl Store {
     ///
     /// # Errors
     /// Fails if anything other than a reading is missing or corrupt.
-    pub async fn fetch(&self, stored: &Stored, to: &Path) -> anyhow::Result<()> {
+    pub async fn fetch(&self, stored: &BackupRecord, to: &Path) -> anyhow::Result<()> {
         let damage = self.download(stored, to, true).await?;
         ensure!(damage.is_empty(), "{}; use another backup", damage.join("; "));
         Ok(())
@@ -44,8 +44,8 @@ impl Store {
     /// # Errors
     /// Fails if part of the log or the snapshot is missing or corrupt. Missing readings are only counted, by a later
     /// step.
-    pub async fn download(&self, stored: &Stored, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
-        make_private(to)?;
+    pub async fn download(&self, stored: &BackupRecord, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
+        create_private_dir(to)?;
         // Download these objects first, because pruning removes them soonest.
         let snapshot = self.snapshot(stored).await?;
         let (copy, mut damage) = self.download_personal(stored, to).await?;
@@ -59,7 +59,7 @@ impl Store {
         let reader = self.download_log(stored, snapshot, 0, to).await?;
         damage.extend(self.download_access_log(stored, to).await?);
         if with_readings {
-            self.each_reading(stored, &reader, |batch| Ok(reader.add_readings(batch)?))
+            self.download_readings(stored, &reader, |batch| Ok(reader.add_readings(batch)?))
                 .await?;
         }
         write_manifest(to, &reader, stored.cluster.parse()?, NodeId(stored.node))?;
@@ -69,13 +69,13 @@ impl Store {
     /// Writes the snapshot, and downloads the log from `first_bundle` onwards.
     async fn download_log(
         &self,
-        stored: &Stored,
+        stored: &BackupRecord,
         snapshot: Bytes,
         first_bundle: u64,
         to: &Path,
     ) -> anyhow::Result<HistoryReader> {
         for folder in ["meta", "snap", "tlog"] {
-            make_private(&to.join(folder))?;
+            create_private_dir(&to.join(folder))?;
         }
         let write = |path: &str, content: &[u8]| {
             let path = to.join(path);
@@ -89,10 +89,10 @@ impl Store {
             |number| async move { write(&bundle_path(number), &self.require(&stored.bundle_key(number)).await?) };
         stream::iter(first_bundle..stored.bundles)
             .map(bundle)
-            .buffered(AT_ONCE)
+            .buffered(CONCURRENT_TRANSFERS)
             .try_collect::<()>()
             .await?;
-        let reader = open(to)?;
+        let reader = open_history(to)?;
         let (size, root) = reader.head();
         ensure!(
             size == stored.log_size && root.to_string() == stored.log_root,
@@ -103,15 +103,18 @@ impl Store {
     }
 
     /// Downloads and verifies the readings that the log refers to, and passes them to `on_batch`.
-    pub(super) async fn each_reading(
+    pub(super) async fn download_readings(
         &self,
-        stored: &Stored,
+        stored: &BackupRecord,
         reader: &HistoryReader,
-        mut take: impl FnMut(Vec<(Digest, Bytes)>) -> anyhow::Result<()>,
-    ) -> anyhow::Result<NamedReadings> {
-        let download = |(no, digest)| async move { anyhow::Ok((digest, self.reading(stored, no, digest).await?)) };
-        let mut downloads = stream::iter(named(reader, 0)?).map(download).buffered(AT_ONCE);
-        let (mut readings, mut batch, mut bytes) = (NamedReadings::default(), Vec::new(), 0);
+        mut on_batch: impl FnMut(Vec<(Digest, Bytes)>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<ReferencedReadings> {
+        let download =
+            |(inspection, digest)| async move { anyhow::Ok((digest, self.reading(stored, inspection, digest).await?)) };
+        let mut downloads = stream::iter(referenced_readings(reader, 0)?)
+            .map(download)
+            .buffered(CONCURRENT_TRANSFERS);
+        let (mut readings, mut batch, mut bytes) = (ReferencedReadings::default(), Vec::new(), 0);
         while let Some((digest, content)) = downloads.try_next().await? {
             readings.count += 1;
             let Some(content) = content else {
@@ -122,11 +125,11 @@ impl Store {
             batch.push((digest, content));
             if bytes > BATCH_BYTES {
                 bytes = 0;
-                take(std::mem::take(&mut batch))?;
+                on_batch(std::mem::take(&mut batch))?;
             }
         }
         if !batch.is_empty() {
-            take(batch)?;
+            on_batch(batch)?;
         }
         Ok(readings)
     }

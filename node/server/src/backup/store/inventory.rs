@@ -18,13 +18,13 @@ use portcullis_domain::id::Digest;
 use super::Store;
 
 /// Cache file with the fingerprints of verified objects.
-const VERIFIED: &str = "verified";
+const VERIFIED_FILE: &str = "verified";
 /// Cache file written when a test restore finds damage. The next backup then re-reads the readings whose digests it
 /// lists, and all objects that are not readings.
-pub(super) const SUSPECT: &str = "suspect";
+pub(super) const SUSPECT_FILE: &str = "suspect";
 /// Mean size of the random sample that each backup re-verifies.
-const SAMPLE_OF_DIRECTORY: f64 = 256e6;
-const SAMPLE_OF_BUCKET: f64 = 2e6;
+const DIRECTORY_SAMPLE_BYTES: f64 = 256e6;
+const BUCKET_SAMPLE_BYTES: f64 = 2e6;
 /// Time limit for verifying stored readings. With an empty cache, verification could otherwise delay the log's backup
 /// by days.
 const READINGS_BUDGET: Duration = Duration::from_secs(600);
@@ -37,8 +37,8 @@ pub(super) struct Inventory<'a> {
     /// The cluster's objects before this backup.
     listed: BTreeMap<String, ObjectMeta>,
     /// The probability that a verified object is read again.
-    pub(super) sample: f64,
-    /// The content of [`SUSPECT`].
+    pub(super) sample_rate: f64,
+    /// The content of [`SUSPECT_FILE`].
     pub(super) suspects: Option<BTreeSet<Digest>>,
     readings_deadline: OnceLock<Instant>,
     progress: Mutex<Progress>,
@@ -47,7 +47,7 @@ pub(super) struct Inventory<'a> {
 #[derive(Default)]
 pub(super) struct Progress {
     verified: BTreeSet<Digest>,
-    pub(super) uploaded: u64,
+    pub(super) uploaded_bytes: u64,
     /// Keys of the objects found to be missing or corrupt.
     pub(super) lost: BTreeSet<String>,
     /// Number of stored readings left unverified because time ran out.
@@ -101,30 +101,30 @@ fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
 }
 
 impl<'a> Inventory<'a> {
-    pub(super) async fn take(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
+    pub(super) async fn load(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
         let listed = store.objects_under(cluster).await?;
         let mut has_cold = false;
         for key in oldest_keys(&listed) {
             has_cold = has_cold || store.is_cold(&key).await;
         }
-        let known = digests_in(&cache.join(VERIFIED)).unwrap_or_default();
+        let known = digests_in(&cache.join(VERIFIED_FILE)).unwrap_or_default();
         let verified = listed
             .values()
             .filter_map(fingerprint_of)
-            .filter(|one| known.contains(one))
+            .filter(|hash| known.contains(hash))
             .collect();
         let bytes: f64 = listed.values().map(|object| object.size as f64).sum();
-        let sample = if store.is_directory() {
-            SAMPLE_OF_DIRECTORY
+        let sample_bytes = if store.is_directory() {
+            DIRECTORY_SAMPLE_BYTES
         } else {
-            SAMPLE_OF_BUCKET
+            BUCKET_SAMPLE_BYTES
         };
         Ok(Self {
             store,
             cache: cache.to_owned(),
             listed,
-            sample: sample / bytes.max(sample),
-            suspects: digests_in(&cache.join(SUSPECT)),
+            sample_rate: sample_bytes / bytes.max(sample_bytes),
+            suspects: digests_in(&cache.join(SUSPECT_FILE)),
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
                 verified,
@@ -139,14 +139,14 @@ impl<'a> Inventory<'a> {
     }
 
     /// Iterates over the objects with this key prefix, as listed before the backup.
-    pub(super) fn under(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
+    pub(super) fn with_prefix(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
         self.listed
             .range(prefix.clone()..)
             .take_while(move |(key, _)| key.starts_with(&prefix))
     }
 
     /// Records an object that an earlier backup uploaded as lost if it is no longer listed.
-    pub(super) fn expect(&self, key: &str) {
+    pub(super) fn expect_present(&self, key: &str) {
         if !self.listed.contains_key(key) {
             self.progress().lost.insert(key.to_owned());
         }
@@ -158,7 +158,7 @@ impl<'a> Inventory<'a> {
             return Ok(false);
         };
         let fingerprint = fingerprint_of(object);
-        let verified = fingerprint.is_some_and(|one| self.progress().verified.contains(&one));
+        let verified = fingerprint.is_some_and(|hash| self.progress().verified.contains(&hash));
         let must_read = match is_reading(key) {
             true => self
                 .suspects
@@ -166,11 +166,11 @@ impl<'a> Inventory<'a> {
                 .is_some_and(|suspects| suspects.contains(&sha256)),
             false => self.suspects.is_some() || self.store.is_directory(),
         };
-        let is_late = is_reading(key)
+        let out_of_time = is_reading(key)
             && *self.readings_deadline.get_or_init(|| Instant::now() + READINGS_BUDGET) <= Instant::now();
         let has_cold = self.progress().has_cold;
         let must_read = must_read || (has_cold && self.store.is_cold(key).await);
-        if !must_read && (is_late || (verified && rand::random::<f64>() >= self.sample)) {
+        if !must_read && (out_of_time || (verified && rand::random::<f64>() >= self.sample_rate)) {
             self.progress().unverified += u64::from(!verified);
             return Ok(true);
         }
@@ -196,7 +196,7 @@ impl<'a> Inventory<'a> {
 
     /// Like `has`, for an object from an earlier backup whose key ends with its SHA-256.
     pub(super) async fn still_has(&self, key: &str) -> anyhow::Result<bool> {
-        self.expect(key);
+        self.expect_present(key);
         match key.rsplit('/').next().and_then(|digest| digest.parse().ok()) {
             Some(sha256) => self.has(key, sha256).await,
             None => Ok(false),
@@ -212,7 +212,7 @@ impl<'a> Inventory<'a> {
             self.store.url
         );
         let mut progress = self.progress();
-        progress.uploaded += content.len() as u64;
+        progress.uploaded_bytes += content.len() as u64;
         progress
             .verified
             .extend(fingerprint(key, content.len() as u64, etag.as_deref()));
@@ -232,8 +232,8 @@ impl<'a> Inventory<'a> {
 /// Saves the verified fingerprints even after a failure, so that the next backup can resume.
 impl Drop for Inventory<'_> {
     fn drop(&mut self) {
-        let verified: Vec<u8> = self.progress().verified.iter().flat_map(|one| one.0).collect();
-        let path = self.cache.join(VERIFIED);
+        let verified: Vec<u8> = self.progress().verified.iter().flat_map(|hash| hash.0).collect();
+        let path = self.cache.join(VERIFIED_FILE);
         if StdDisk.publish(&path, &verified).is_err() {
             // Without the file, the next backup reads every object.
             let _ = std::fs::remove_file(path);
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_object_in_a_bucket_is_read_again_when_its_etag_changes_or_a_test_restore_suspects_it() {
+    async fn bucket_object_is_reverified_if_its_etag_changes_or_it_is_suspect() {
         let objects = std::sync::Arc::new(object_store::memory::InMemory::new());
         let store = Store {
             url: "memory:///".to_owned(),
@@ -255,24 +255,24 @@ mod tests {
             protection: Mutex::default(),
         };
         let cache = tempfile::tempdir().unwrap();
-        let take = async || {
-            let mut inventory = Inventory::take(&store, "c", cache.path()).await.unwrap();
-            inventory.sample = 0.0;
+        let reload = async || {
+            let mut inventory = Inventory::load(&store, "c", cache.path()).await.unwrap();
+            inventory.sample_rate = 0.0;
             inventory
         };
         // A check against the wrong digest fails only if the object is actually downloaded.
         let (good, other) = (Digest::of(b"good"), Digest::of(b"other"));
         for key in ["c/tlog/0", "c/readings/1/0"] {
-            take().await.put(key, "good".into()).await.unwrap();
-            assert!(take().await.has(key, other).await.unwrap());
-            std::fs::write(cache.path().join(SUSPECT), other.0).unwrap();
-            assert!(!take().await.has(key, other).await.unwrap());
-            std::fs::remove_file(cache.path().join(SUSPECT)).unwrap();
-            assert!(take().await.has(key, good).await.unwrap());
+            reload().await.put(key, "good".into()).await.unwrap();
+            assert!(reload().await.has(key, other).await.unwrap());
+            std::fs::write(cache.path().join(SUSPECT_FILE), other.0).unwrap();
+            assert!(!reload().await.has(key, other).await.unwrap());
+            std::fs::remove_file(cache.path().join(SUSPECT_FILE)).unwrap();
+            assert!(reload().await.has(key, good).await.unwrap());
             store.put(key, "gooe".into()).await.unwrap();
-            assert!(!take().await.has(key, good).await.unwrap());
+            assert!(!reload().await.has(key, good).await.unwrap());
 
-            let late = take().await;
+            let late = reload().await;
             late.readings_deadline.set(Instant::now()).unwrap();
             assert_eq!(late.has(key, good).await.unwrap(), is_reading(key));
             assert_eq!(late.progress().unverified, u64::from(is_reading(key)));

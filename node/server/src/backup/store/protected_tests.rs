@@ -14,7 +14,7 @@ use object_store::{
 use portcullis_domain::id::Digest;
 
 use super::inventory::Inventory;
-use super::{Store, Stored, access_log, prune};
+use super::{BackupRecord, Store, access_log, prune};
 
 /// A mock bucket that rejects all deletes and, unless it is versioned, overwrites.
 #[derive(Debug, Default)]
@@ -103,12 +103,12 @@ async fn a_locked_object_may_be_written_again_only_with_the_same_content() {
 async fn a_growing_access_log_is_backed_up_without_the_right_to_delete() {
     let record = br#"{"format":1,"id":"1","cluster":"c","node":1,"made_ms":8,"log_size":7,"log_root":"r","owner":"o",
         "snapshot":"snap/7.snap","bundles":0,"readings_through":7,"missing":[]}"#;
-    let stored = Stored::parse("c/backups/1.json", record).unwrap();
+    let stored = BackupRecord::parse("c/backups/1.json", record).unwrap();
     let ((_, store), work) = (open(false), tempfile::tempdir().unwrap());
     std::fs::create_dir(work.path().join("looks")).unwrap();
     for lines in 1..=3 {
         std::fs::write(work.path().join("looks/1970-01-01.jsonl"), "{}\n".repeat(lines)).unwrap();
-        let inventory = Inventory::take(&store, "c", work.path()).await.unwrap();
+        let inventory = Inventory::load(&store, "c", work.path()).await.unwrap();
         let bytes = access_log::upload(&inventory, &stored, work.path(), &mut Vec::new())
             .await
             .unwrap();
@@ -134,14 +134,14 @@ async fn versioning_blocks_an_erasure() {
 async fn a_verified_object_that_moves_to_an_archive_tier_is_uploaded_again() {
     let ((bucket, store), cache) = (open(true), tempfile::tempdir().unwrap());
     for key in ["c/state/1/0", "c/readings/1/0"] {
-        let first = Inventory::take(&store, "c", cache.path()).await.unwrap();
+        let first = Inventory::load(&store, "c", cache.path()).await.unwrap();
         first.put(key, "one".into()).await.unwrap();
         drop(first);
         bucket.cold.lock().unwrap().insert(key.into());
         assert!(crate::backup::is_damage(&store.require(key).await.unwrap_err()));
 
-        let mut second = Inventory::take(&store, "c", cache.path()).await.unwrap();
-        second.sample = 0.0;
+        let mut second = Inventory::load(&store, "c", cache.path()).await.unwrap();
+        second.sample_rate = 0.0;
         assert!(!second.has(key, Digest::of(b"one")).await.unwrap());
         second.ensure(key, "one".into()).await.unwrap();
         assert_eq!(store.require(key).await.unwrap(), "one");

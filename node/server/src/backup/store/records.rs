@@ -8,8 +8,8 @@ use portcullis_personal::{DIRECTORY, Parts};
 use tempfile::TempDir;
 
 use super::stored::matches_key;
-use super::{Store, Stored, segments};
-use crate::backup::personal::{Incomplete, PART_BYTES, scratch_in};
+use super::{BackupRecord, Store, segments};
+use crate::backup::personal::{IncompleteStore, PART_BYTES, scratch_in};
 use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
 
@@ -20,7 +20,7 @@ impl Store {
     /// Writes a backup's personal data store into a new directory in `scratch`. Also returns which objects are damaged or missing.
     pub(super) async fn download_personal(
         &self,
-        stored: &Stored,
+        stored: &BackupRecord,
         scratch: &Path,
     ) -> anyhow::Result<(TempDir, Vec<String>)> {
         let (copy, mut damaged) = (scratch_in(scratch)?, Vec::new());
@@ -69,8 +69,8 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the records cannot be downloaded.
-    pub async fn personal_records(&self, stored: &Stored, scratch: &Path) -> anyhow::Result<PersonalRecords> {
-        PersonalRecords::of_copy(self.download_personal(stored, scratch).await?.0)
+    pub async fn personal_records(&self, stored: &BackupRecord, scratch: &Path) -> anyhow::Result<PersonalRecords> {
+        PersonalRecords::from_copy(self.download_personal(stored, scratch).await?.0)
     }
 
     /// Returns the backups to search for personal records, newest first. Each omits the segments that a newer backup
@@ -78,7 +78,7 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn personal_sources(&self) -> anyhow::Result<Vec<Stored>> {
+    pub async fn personal_sources(&self) -> anyhow::Result<Vec<BackupRecord>> {
         let mut backups = self.list().await?;
         backups.reverse();
         let mut seen = BTreeSet::new();
@@ -98,7 +98,7 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the store cannot be listed or the data directory cannot be read.
-    pub async fn complete(
+    pub async fn fill_missing_records(
         &self,
         restored: &mut Backup,
         data_dir: &Path,
@@ -107,7 +107,7 @@ impl Store {
         let Some(gap) = restored.personal.as_mut().filter(|gap| gap.missing > 0) else {
             return Ok(Vec::new());
         };
-        let (mut incomplete, mut notes) = (Incomplete::open(data_dir)?, Vec::new());
+        let (mut incomplete, mut notes) = (IncompleteStore::open(data_dir)?, Vec::new());
         for stored in self.personal_sources().await? {
             let records = self.personal_records(&stored, scratch).await;
             let filled = records.and_then(|mut records| incomplete.fill_from(&mut records));
@@ -115,12 +115,22 @@ impl Store {
             match (filled, before.saturating_sub(gap.missing)) {
                 (Err(error), _) => notes.push(format!("backup {} could not be used: {error:#}", stored.id)),
                 (Ok(()), 0) => {}
-                (Ok(()), taken) => notes.push(format!("{taken} are from backup {}", stored.id)),
+                (Ok(()), recovered) => notes.push(format!("{recovered} are from backup {}", stored.id)),
             }
             if gap.missing == 0 {
                 break;
             }
         }
         Ok(notes)
+    }
+
+    #[doc(hidden)]
+    pub async fn complete(
+        &self,
+        restored: &mut Backup,
+        data_dir: &Path,
+        scratch: &Path,
+    ) -> anyhow::Result<Vec<String>> {
+        self.fill_missing_records(restored, data_dir, scratch).await
     }
 }

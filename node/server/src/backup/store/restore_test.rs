@@ -6,17 +6,17 @@ use std::path::Path;
 use anyhow::Context as _;
 use portcullis_domain::id::{ClusterId, Digest, NodeId};
 
-use super::inventory::SUSPECT;
-use super::{Store, Stored};
+use super::inventory::SUSPECT_FILE;
+use super::{BackupRecord, Store};
 use crate::backup::personal::scratch_in;
-use crate::backup::{Backup, bring_to_the_end, make_private, open, owner, restore, settings};
+use crate::backup::{Backup, create_private_dir, open_history, owner, restore, settings, snapshot_offline};
 
 impl Store {
     /// Returns the newest backup of the node that owns `data_dir`, falling back to the newest of its cluster.
     ///
     /// # Errors
     /// Fails if there is no backup, or the newest backup's record is corrupt.
-    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<Stored> {
+    pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<BackupRecord> {
         let (cluster, node) = owner(data_dir)?;
         let catalog = self.catalog(&cluster.to_string()).await?;
         catalog.check_newest(&self.url)?;
@@ -33,16 +33,23 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the log or the snapshot cannot be restored. Other damage is reported in the result.
-    pub async fn test_restore(&self, stored: &Stored, with_readings: bool, scratch: &Path) -> anyhow::Result<Backup> {
+    pub async fn test_restore(
+        &self,
+        stored: &BackupRecord,
+        with_readings: bool,
+        scratch: &Path,
+    ) -> anyhow::Result<Backup> {
         let work = scratch_in(scratch)?;
         let (backup, data_dir) = (work.path().join("backup"), work.path().join("data"));
         let damage = self.download(stored, &backup, false).await?;
         let (cluster, node) = (ClusterId(rand::random()), NodeId(stored.node));
         let mut restored = restore(&backup, &data_dir, cluster, node, "127.0.0.1:0")?;
         restored.damage.extend(damage);
-        Box::pin(bring_to_the_end(settings(&data_dir, cluster, node))).await?;
+        Box::pin(snapshot_offline(settings(&data_dir, cluster, node))).await?;
         if with_readings {
-            restored.readings = self.each_reading(stored, &open(&backup)?, |_| Ok(())).await?;
+            restored.readings = self
+                .download_readings(stored, &open_history(&backup)?, |_| Ok(()))
+                .await?;
             // Ignore readings that the backup already reported as missing on all nodes.
             let reported: BTreeSet<&String> = stored.missing.iter().map(|(_, digest)| digest).collect();
             let lost = restored
@@ -65,9 +72,9 @@ impl Store {
     /// # Errors
     /// Fails if the data directory cannot be written.
     pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
-        let cache = self.cache(data_dir);
-        make_private(&cache)?;
+        let cache = self.cache_dir(data_dir);
+        create_private_dir(&cache)?;
         let digests: Vec<u8> = readings.iter().flat_map(|digest| digest.0).collect();
-        std::fs::write(cache.join(SUSPECT), digests).with_context(|| format!("writing to {}", cache.display()))
+        std::fs::write(cache.join(SUSPECT_FILE), digests).with_context(|| format!("writing to {}", cache.display()))
     }
 }

@@ -17,43 +17,43 @@ const MAX_BYTES: usize = 4 << 20;
 const TOMBSTONE: u8 = 0;
 
 /// The first eight bytes of a commitment, which are uniformly distributed.
-fn draw(id: Digest) -> u64 {
+fn boundary_hash(id: Digest) -> u64 {
     (&id.0[..]).get_u64()
 }
 
 #[derive(Default)]
 pub(super) struct Packer {
-    open: Vec<u8>,
+    buffer: Vec<u8>,
     /// Offsets at which to split `buffer` if it ends up as the tail.
-    cuts: Vec<usize>,
+    tail_boundaries: Vec<usize>,
 }
 
 impl Packer {
     /// Adds a record, or a tombstone if `record` is `None`. Returns a segment if this entry completes one.
     pub(super) fn push(&mut self, id: Digest, record: Option<&Record>) -> Option<Vec<u8>> {
         let (kind, bytes) = record.map_or((TOMBSTONE, &[][..]), |record| (record.kind().code(), record.bytes()));
-        let start = self.open.len();
-        self.open.put_slice(&id.0);
-        self.open.put_u8(kind);
-        self.open.put_u32(bytes.len() as u32);
-        self.open.put_slice(bytes);
-        let size = (self.open.len() - start) as u64;
-        if draw(id) % FULL_BYTES < size || self.open.len() >= MAX_BYTES {
-            return Some(std::mem::take(self).open);
+        let start = self.buffer.len();
+        self.buffer.put_slice(&id.0);
+        self.buffer.put_u8(kind);
+        self.buffer.put_u32(bytes.len() as u32);
+        self.buffer.put_slice(bytes);
+        let size = (self.buffer.len() - start) as u64;
+        if boundary_hash(id) % FULL_BYTES < size || self.buffer.len() >= MAX_BYTES {
+            return Some(std::mem::take(self).buffer);
         }
-        if draw(id) % TAIL_BYTES < size {
-            self.cuts.push(self.open.len());
+        if boundary_hash(id) % TAIL_BYTES < size {
+            self.tail_boundaries.push(self.buffer.len());
         }
         None
     }
 
     /// The remaining segments.
     pub(super) fn tail(&self) -> impl Iterator<Item = &[u8]> {
-        let starts = [0].into_iter().chain(self.cuts.iter().copied());
-        let ends = self.cuts.iter().copied().chain([self.open.len()]);
+        let starts = [0].into_iter().chain(self.tail_boundaries.iter().copied());
+        let ends = self.tail_boundaries.iter().copied().chain([self.buffer.len()]);
         starts
             .zip(ends)
-            .map(|(start, end)| &self.open[start..end])
+            .map(|(start, end)| &self.buffer[start..end])
             .filter(|segment| !segment.is_empty())
     }
 }
@@ -103,24 +103,28 @@ mod tests {
     fn new_and_erased_records_change_only_their_segments() {
         let mut entries = notes(20_000);
         let (before, after) = (pack(&entries[..19_990]), pack(&entries));
-        let added: usize = after.iter().filter(|one| !before.contains(one)).map(Vec::len).sum();
+        let added: usize = after
+            .iter()
+            .filter(|packed| !before.contains(packed))
+            .map(Vec::len)
+            .sum();
         assert!(added < 100_000, "{added} of 9 MB");
         entries[5_000].1 = None;
         let erased = pack(&entries);
-        assert_eq!(erased.iter().filter(|one| !after.contains(one)).count(), 1);
+        assert_eq!(erased.iter().filter(|packed| !after.contains(packed)).count(), 1);
         assert!(erased.iter().flat_map(|segment| unpack(segment)).eq(entries));
     }
 
     #[test]
-    fn a_damaged_segment_yields_the_records_before_the_damage_and_no_other_content() {
+    fn corrupt_segment_yields_preceding_records_and_no_invalid_ones() {
         let (mut random, entries) = (StdRng::seed_from_u64(2), notes(10));
-        let whole = pack(&entries).concat();
+        let intact = pack(&entries).concat();
         for _ in 0..1_000 {
-            let (mut segment, at) = (whole.clone(), random.random_range(0..whole.len()));
+            let (mut segment, at) = (intact.clone(), random.random_range(0..intact.len()));
             segment[at] = random.random();
-            segment.truncate(random.random_range(at..2 * whole.len()));
+            segment.truncate(random.random_range(at..2 * intact.len()));
             let records: Vec<Record> = unpack(&segment).filter_map(|(_, record)| record).collect();
-            assert!(records.len() >= at / (whole.len() / 10));
+            assert!(records.len() >= at / (intact.len() / 10));
             assert!(records.iter().all(|record| record.bytes().ends_with(&[b'x'; 400])));
         }
     }

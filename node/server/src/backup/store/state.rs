@@ -12,10 +12,10 @@ use portcullis_domain::id::Digest;
 
 use super::inventory::Inventory;
 use super::stored::{Chain, matches_key};
-use super::{DAY_MS, Store, Stored, delta};
+use super::{BackupRecord, DAY_MS, Store, delta};
 
 /// Cache file with the previous backup's snapshot.
-pub(super) const PREVIOUS: &str = "snapshot";
+pub(super) const PREVIOUS_SNAPSHOT: &str = "snapshot";
 /// Limits the work of a restore: a day of backups every five minutes.
 const DELTAS_MAX: usize = 288;
 /// Limits the backups that depend on one base.
@@ -23,12 +23,12 @@ const BASE_AGE_MAX_MS: u64 = 7 * DAY_MS;
 const PART_BYTES: usize = 4 << 20;
 
 /// Returns the previous backup's delta chain and snapshot, if the chain is intact and within its limits.
-async fn extendable(
+async fn extendable_chain(
     inventory: &Inventory<'_>,
-    previous: Option<&Stored>,
+    previous: Option<&BackupRecord>,
     now_ms: u64,
 ) -> anyhow::Result<Option<(Chain, Vec<u8>)>> {
-    let Some(previous @ Stored { state: Some(chain), .. }) = previous else {
+    let Some(previous @ BackupRecord { state: Some(chain), .. }) = previous else {
         return Ok(None);
     };
     for digest in chain.deltas.iter().flatten() {
@@ -42,7 +42,7 @@ async fn extendable(
     {
         return Ok(None);
     }
-    let snapshot = std::fs::read(inventory.cache.join(PREVIOUS)).unwrap_or_default();
+    let snapshot = std::fs::read(inventory.cache.join(PREVIOUS_SNAPSHOT)).unwrap_or_default();
     Ok((Digest::of(&snapshot).to_string() == chain.sha256).then(|| (chain.clone(), snapshot)))
 }
 
@@ -54,11 +54,11 @@ fn apply(old: &[u8], compressed: &[u8]) -> Option<Vec<u8>> {
 
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
-    stored: &Stored,
-    previous: Option<&Stored>,
+    stored: &BackupRecord,
+    previous: Option<&BackupRecord>,
     snapshot: &[u8],
 ) -> anyhow::Result<Chain> {
-    let (mut chain, old) = extendable(inventory, previous, stored.made_ms)
+    let (mut chain, old) = extendable_chain(inventory, previous, stored.made_ms)
         .await?
         .unwrap_or_default();
     if old == snapshot {
@@ -89,8 +89,8 @@ pub(super) async fn upload(
 }
 
 /// Caches the snapshot of a finished backup. If that fails, the next backup uploads a new base.
-pub(super) fn remember(cache: &Path, file: &Path, snapshot: &[u8]) {
-    let path = cache.join(PREVIOUS);
+pub(super) fn cache_snapshot(cache: &Path, file: &Path, snapshot: &[u8]) {
+    let path = cache.join(PREVIOUS_SNAPSHOT);
     // The cached file may be a hard link to one of the node's snapshots, so never overwrite it in place.
     if (std::fs::remove_file(&path).is_ok() || !path.exists()) && std::fs::hard_link(file, &path).is_err() {
         let _ = std::fs::write(path, snapshot);
@@ -99,7 +99,7 @@ pub(super) fn remember(cache: &Path, file: &Path, snapshot: &[u8]) {
 
 impl Store {
     /// Downloads the snapshot of a backup.
-    pub(super) async fn snapshot(&self, stored: &Stored) -> anyhow::Result<Bytes> {
+    pub(super) async fn snapshot(&self, stored: &BackupRecord) -> anyhow::Result<Bytes> {
         let Some(chain) = &stored.state else {
             return self.require(&stored.state_key()).await;
         };

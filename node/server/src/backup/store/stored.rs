@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 use crate::backup::PersonalGap;
 
 /// The format with a whole snapshot and the personal data store's files. Written while a rollback to 0.4.0 is possible.
-pub(super) const FILES: u32 = 1;
+pub(super) const FORMAT_FILES: u32 = 1;
 /// The format with snapshot deltas and segments of personal records.
-pub(super) const DELTAS: u32 = 2;
+pub(super) const FORMAT_DELTAS: u32 = 2;
 /// A record's first field holds the SHA-256 of the remaining text. Records from 0.4.0 and earlier lack this field.
-const CHECKSUM: &str = "{\"sha256\":\"";
+const CHECKSUM_PREFIX: &str = "{\"sha256\":\"";
 
 /// The metadata of one backup in a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stored {
+pub struct BackupRecord {
     pub(super) format: u32,
     /// The backup's ID, made of the log size, time and node. Later backups of a cluster sort last.
     pub id: String,
@@ -58,6 +58,9 @@ pub struct Stored {
     pub(super) access_log_bytes: u64,
 }
 
+#[doc(hidden)]
+pub use self::BackupRecord as Stored;
+
 /// A snapshot as a chain of compressed deltas. The first, the base, is against an empty file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Chain {
@@ -72,31 +75,34 @@ pub(super) struct Chain {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Unreadable {
+pub(super) enum RecordError {
     Damaged,
     Newer,
 }
 
-impl Stored {
+impl BackupRecord {
     pub(super) fn to_json(&self) -> serde_json::Result<String> {
         let fields = &serde_json::to_string(self)?[1..];
-        Ok(format!("{CHECKSUM}{}\",{fields}", Digest::of(fields.as_bytes())))
+        Ok(format!("{CHECKSUM_PREFIX}{}\",{fields}", Digest::of(fields.as_bytes())))
     }
 
-    pub(super) fn parse(key: &str, record: &[u8]) -> Result<Self, Unreadable> {
-        let text = std::str::from_utf8(record).map_err(|_| Unreadable::Damaged)?;
-        let value: serde_json::Value = serde_json::from_str(text).map_err(|_| Unreadable::Damaged)?;
-        let intact = match text.strip_prefix(CHECKSUM).and_then(|rest| rest.split_once("\",")) {
+    pub(super) fn parse(key: &str, record: &[u8]) -> Result<Self, RecordError> {
+        let text = std::str::from_utf8(record).map_err(|_| RecordError::Damaged)?;
+        let value: serde_json::Value = serde_json::from_str(text).map_err(|_| RecordError::Damaged)?;
+        let intact = match text
+            .strip_prefix(CHECKSUM_PREFIX)
+            .and_then(|rest| rest.split_once("\","))
+        {
             Some((checksum, fields)) => Digest::of(fields.as_bytes()).to_string() == checksum,
-            None => value["format"] == FILES,
+            None => value["format"] == FORMAT_FILES,
         };
-        if intact && value["format"].as_u64() > Some(DELTAS.into()) {
-            return Err(Unreadable::Newer);
+        if intact && value["format"].as_u64() > Some(FORMAT_DELTAS.into()) {
+            return Err(RecordError::Newer);
         }
         let stored = serde_json::from_value::<Self>(value).ok();
         stored
-            .filter(|stored| intact && stored.is_sound() && stored.key() == key)
-            .ok_or(Unreadable::Damaged)
+            .filter(|stored| intact && stored.has_safe_paths() && stored.key() == key)
+            .ok_or(RecordError::Damaged)
     }
 
     /// Returns whether the personal records were counted and none is missing without acknowledgement.
@@ -105,7 +111,7 @@ impl Stored {
     }
 
     /// Returns whether the record's file paths stay within the download directory.
-    fn is_sound(&self) -> bool {
+    fn has_safe_paths(&self) -> bool {
         let index = self
             .snapshot
             .strip_prefix("snap/")
@@ -140,10 +146,10 @@ impl Stored {
     /// Returns the keys of the objects that are pruned once no backup refers to them.
     pub(super) fn prunable_keys(&self) -> impl Iterator<Item = String> {
         let deltas = self.state.iter().flat_map(|chain| chain.deltas.iter().flatten());
-        let whole = self.state.is_none().then(|| self.state_key());
+        let full_snapshot = self.state.is_none().then(|| self.state_key());
         deltas
             .map(|digest| self.delta_key(digest))
-            .chain(whole)
+            .chain(full_snapshot)
             .chain(self.personal_keys())
     }
 
@@ -170,21 +176,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_without_a_checksum_is_read_and_every_bit_flip_in_a_new_one_is_found() {
+    fn parses_legacy_records_and_detects_bit_flips_in_new_ones() {
         let old =
             br#"{"format":1,"id":"7-8-1","cluster":"c","node":1,"made_ms":8,"log_size":7,"log_root":"r","owner":"o",
             "snapshot":"snap/7.snap","bundles":0,"readings_through":7,"missing":[]}"#;
-        let decode = |record: &[u8]| Stored::parse("c/backups/7-8-1.json", record);
+        let decode = |record: &[u8]| BackupRecord::parse("c/backups/7-8-1.json", record);
         let mut stored = decode(old).unwrap();
-        stored.format = DELTAS;
+        stored.format = FORMAT_DELTAS;
         let record = stored.to_json().unwrap().into_bytes();
         assert_eq!(decode(&record).as_ref(), Ok(&stored));
         for bit in 0..record.len() * 8 {
             let mut flipped = record.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(decode(&flipped), Err(Unreadable::Damaged), "{bit}");
+            assert_eq!(decode(&flipped), Err(RecordError::Damaged), "{bit}");
         }
         stored.format += 1;
-        assert_eq!(decode(stored.to_json().unwrap().as_bytes()), Err(Unreadable::Newer));
+        assert_eq!(decode(stored.to_json().unwrap().as_bytes()), Err(RecordError::Newer));
     }
 }

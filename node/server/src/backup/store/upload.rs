@@ -13,20 +13,21 @@ use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::version::Version;
 
-use super::inventory::{Inventory, SUSPECT};
+use super::inventory::{Inventory, SUSPECT_FILE};
 use super::segments::Packer;
-use super::stored::{DELTAS, FILES};
-use super::{AT_ONCE, Store, Stored, access_log, prune, state};
-use crate::backup::readings::named;
+use super::stored::{FORMAT_DELTAS, FORMAT_FILES};
+use super::{BackupRecord, CONCURRENT_TRANSFERS, Store, access_log, prune, state};
+use crate::backup::readings::referenced_readings;
 use crate::backup::{
-    BUNDLES_WITHIN, LOOK, RunningNodes, gather, make_private, newest_snapshot, open, owner, personal, write_down,
+    BUNDLE_POLL_INTERVAL, BUNDLE_WAIT_TIMEOUT, RunningNodes, create_private_dir, newest_snapshot, open_history, owner,
+    personal, refresh_snapshot, sync_from_peers,
 };
 
 /// The result of one backup run.
 #[derive(Debug)]
-pub struct Made {
+pub struct UploadReport {
     /// The backup.
-    pub stored: Stored,
+    pub stored: BackupRecord,
     /// Bytes that were uploaded.
     pub uploaded: u64,
     /// Number of older backups that were deleted.
@@ -39,6 +40,9 @@ pub struct Made {
     /// Descriptions of corruption found in the data directory.
     pub damage: Vec<String>,
 }
+
+#[doc(hidden)]
+pub use self::UploadReport as Made;
 
 impl Store {
     /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal data is damaged or
@@ -53,10 +57,10 @@ impl Store {
         keep_days: u32,
         now_ms: u64,
         nodes: &dyn RunningNodes,
-    ) -> anyhow::Result<Made> {
+    ) -> anyhow::Result<UploadReport> {
         let (cluster, node) = owner(data_dir)?;
-        let cache = self.cache(data_dir);
-        make_private(&cache)?;
+        let cache = self.cache_dir(data_dir);
+        create_private_dir(&cache)?;
         let _lock = StdDisk.lock(&cache.join("LOCK")).with_context(|| {
             format!(
                 "locking {}; if another backup of {node} to this store is running, wait for it",
@@ -65,20 +69,20 @@ impl Store {
         })?;
         let catalog = self.catalog(&cluster.to_string()).await?;
         let previous = catalog.backups.iter().rfind(|stored| stored.node == node.0);
-        let inventory = Inventory::take(self, &cluster.to_string(), &cache).await?;
+        let inventory = Inventory::load(self, &cluster.to_string(), &cache).await?;
         inventory.progress().lost.extend(catalog.damaged);
-        let runs = write_down(data_dir, cluster, node, nodes).await?;
-        let (reader, snapshot, state) = read_state(data_dir, runs).await?;
+        let is_running = refresh_snapshot(data_dir, cluster, node, nodes).await?;
+        let (reader, snapshot, state) = read_state(data_dir, is_running).await?;
         let mut damage = Vec::new();
-        if runs {
-            damage.extend(gather(data_dir, &reader, node, nodes).await);
+        if is_running {
+            damage.extend(sync_from_peers(data_dir, &reader, node, nodes).await);
         }
         let (log_size, root) = reader.head();
-        let mut stored = Stored {
+        let mut stored = BackupRecord {
             format: if reader.ledger().version() >= Version::V5.number() {
-                DELTAS
+                FORMAT_DELTAS
             } else {
-                FILES
+                FORMAT_FILES
             },
             id: format!("{log_size:012}-{now_ms}-{}", node.0),
             cluster: cluster.to_string(),
@@ -106,11 +110,11 @@ impl Store {
         damage.extend(source.add_personal(&mut stored).await?);
         source.add_log(&stored).await?;
         if with_readings {
-            source.add_readings(&mut stored, runs, nodes).await?;
+            source.add_readings(&mut stored, is_running, nodes).await?;
         }
         stored.access_log_bytes = access_log::upload(&inventory, &stored, data_dir, &mut damage).await?;
         match stored.format {
-            FILES => inventory.put(&stored.state_key(), state.clone()).await?,
+            FORMAT_FILES => inventory.put(&stored.state_key(), state.clone()).await?,
             _ => stored.state = Some(state::upload(&inventory, &stored, previous, &state).await?),
         }
         self.commit(&inventory, &stored).await?;
@@ -123,13 +127,13 @@ impl Store {
             .is_some_and(|readings| with_readings || readings.is_empty())
         {
             // If removal fails, the next backup merely verifies more objects.
-            let _ = std::fs::remove_file(cache.join(SUSPECT));
+            let _ = std::fs::remove_file(cache.join(SUSPECT_FILE));
         }
         if stored.state.is_some() {
-            state::remember(&cache, &data_dir.join(&stored.snapshot), &state);
+            state::cache_snapshot(&cache, &data_dir.join(&stored.snapshot), &state);
         }
         let pruned = match damage.is_empty() && stored.is_complete() {
-            true => prune::after(&stored, &inventory, &reader, keep_days).await,
+            true => prune::after_backup(&stored, &inventory, &reader, keep_days).await,
             false => Ok(0),
         };
         let pruned = pruned.with_context(|| {
@@ -139,9 +143,9 @@ impl Store {
             )
         })?;
         let progress = inventory.progress();
-        Ok(Made {
+        Ok(UploadReport {
             stored,
-            uploaded: progress.uploaded,
+            uploaded: progress.uploaded_bytes,
             pruned,
             readings_unverified: progress.unverified,
             lost_objects: progress.lost.iter().cloned().collect(),
@@ -151,7 +155,7 @@ impl Store {
 
     /// Writes the backup's record. Deletes it again if a lifecycle rule or another node's pruning has meanwhile removed
     /// a required object.
-    async fn commit(&self, inventory: &Inventory<'_>, stored: &Stored) -> anyhow::Result<()> {
+    async fn commit(&self, inventory: &Inventory<'_>, stored: &BackupRecord) -> anyhow::Result<()> {
         inventory.put(&stored.key(), stored.to_json()?.into()).await?;
         let mut needed: BTreeSet<String> = stored.prunable_keys().collect();
         needed.extend((0..stored.bundles).map(|number| stored.bundle_key(number)));
@@ -172,17 +176,17 @@ struct Source<'a> {
     data_dir: &'a Path,
     reader: &'a HistoryReader,
     /// This node's previous backup.
-    previous: Option<&'a Stored>,
+    previous: Option<&'a BackupRecord>,
     inventory: &'a Inventory<'a>,
 }
 
 impl Source<'_> {
-    async fn add_log(&self, stored: &Stored) -> anyhow::Result<()> {
+    async fn add_log(&self, stored: &BackupRecord) -> anyhow::Result<()> {
         for number in 0..stored.bundles {
             let (path, key) = (self.reader.verified_bundle(number)?, stored.bundle_key(number));
             let content = std::fs::read(self.data_dir.join(&path)).with_context(|| format!("reading {path}"))?;
             if self.previous.is_some_and(|previous| number < previous.bundles) {
-                self.inventory.expect(&key);
+                self.inventory.expect_present(&key);
             }
             self.inventory.ensure(&key, content.into()).await?;
         }
@@ -191,7 +195,7 @@ impl Source<'_> {
 
     /// Uploads the personal data and returns descriptions of any corruption. Spools new objects to disk first, because
     /// the node cannot finalize erasures while its personal data store is being read.
-    async fn add_personal(&self, stored: &mut Stored) -> anyhow::Result<Vec<String>> {
+    async fn add_personal(&self, stored: &mut BackupRecord) -> anyhow::Result<Vec<String>> {
         let mut known = BTreeSet::new();
         if let Some(previous) = self.previous.filter(|previous| previous.format == stored.format) {
             for key in Vec::from_iter(previous.personal_keys()) {
@@ -211,11 +215,11 @@ impl Source<'_> {
             anyhow::Ok(digest)
         };
         let (mut packer, mut segments, mut parts) = (Packer::default(), Vec::new(), BTreeMap::new());
-        let (gap, damage) = personal::survey(self.data_dir, self.reader, |id, record| {
+        let (gap, damage) = personal::scan_store(self.data_dir, self.reader, |id, record| {
             if record.is_none() {
                 self.inventory.store.protection_mut().has_erasures = true;
             }
-            if stored.format == DELTAS
+            if stored.format == FORMAT_DELTAS
                 && let Some(segment) = packer.push(id, record.as_ref())
             {
                 segments.push(add(&segment)?);
@@ -225,7 +229,7 @@ impl Source<'_> {
         for segment in packer.tail() {
             segments.push(add(segment)?);
         }
-        if stored.format == FILES {
+        if stored.format == FORMAT_FILES {
             for part in personal::parts(self.data_dir)? {
                 let (name, part) = part?;
                 parts.insert(name, add(&part)?);
@@ -246,41 +250,49 @@ impl Source<'_> {
         Ok(damage)
     }
 
-    async fn add_readings(&self, stored: &mut Stored, runs: bool, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+    async fn add_readings(
+        &self,
+        stored: &mut BackupRecord,
+        is_running: bool,
+        nodes: &dyn RunningNodes,
+    ) -> anyhow::Result<()> {
         // Fetch a running node's readings through its API, not from its files.
-        let here = (!runs)
+        let local = (!is_running)
             .then(|| StoredReadings::open(Arc::new(StdDisk), self.data_dir))
             .transpose()?;
-        let wanted = named(self.reader, 0)?;
+        let required = referenced_readings(self.reader, 0)?;
         if let Some(previous) = self.previous.filter(|previous| previous.readings_through > 0) {
-            let mut new = named(self.reader, previous.readings_through)?;
+            let mut new = referenced_readings(self.reader, previous.readings_through)?;
             new.extend(
-                previous
-                    .missing
-                    .iter()
-                    .filter_map(|(no, digest)| Some((InspectionNo(*no), digest.parse::<Digest>().ok()?))),
+                previous.missing.iter().filter_map(|(inspection, digest)| {
+                    Some((InspectionNo(*inspection), digest.parse::<Digest>().ok()?))
+                }),
             );
-            for (no, digest) in wanted.difference(&new) {
-                self.inventory.expect(&stored.reading_key(*no, *digest));
+            for (inspection, digest) in required.difference(&new) {
+                self.inventory.expect_present(&stored.reading_key(*inspection, *digest));
             }
         }
-        let (record, here) = (&*stored, here.as_ref());
-        let upload = |(no, digest): (InspectionNo, Digest)| async move {
-            let key = record.reading_key(no, digest);
+        let (record, local) = (&*stored, local.as_ref());
+        let upload = |(inspection, digest): (InspectionNo, Digest)| async move {
+            let key = record.reading_key(inspection, digest);
             if self.inventory.has(&key, digest).await? {
                 return Ok(None);
             }
-            let content = match here.map(|here| here.get(digest)).transpose()?.flatten() {
+            let content = match local.map(|local| local.get(digest)).transpose()?.flatten() {
                 Some(content) => Some(content),
-                None if here.is_some() => nodes.readings(digest).await.unwrap_or_default(),
+                None if local.is_some() => nodes.readings(digest).await.unwrap_or_default(),
                 None => nodes.readings(digest).await.context("fetching raw readings")?,
             };
             match content {
                 Some(content) => self.inventory.put(&key, content).await.map(|()| None),
-                None => anyhow::Ok(Some((no.0, digest.to_string()))),
+                None => anyhow::Ok(Some((inspection.0, digest.to_string()))),
             }
         };
-        let missing: Vec<_> = stream::iter(wanted).map(upload).buffered(AT_ONCE).try_collect().await?;
+        let missing: Vec<_> = stream::iter(required)
+            .map(upload)
+            .buffered(CONCURRENT_TRANSFERS)
+            .try_collect()
+            .await?;
         stored.missing = missing.into_iter().flatten().collect();
         stored.readings_through = stored.log_size;
         Ok(())
@@ -289,11 +301,11 @@ impl Source<'_> {
 
 /// Returns a reader for the newest snapshot, its relative path and its bytes. Retries for a running node, which may
 /// replace the snapshot or still be writing its last bundle.
-async fn read_state(data_dir: &Path, runs: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
+async fn read_state(data_dir: &Path, is_running: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
     let read = || {
         let name = newest_snapshot(data_dir)?;
         let state = std::fs::read(data_dir.join("snap").join(&name)).with_context(|| format!("reading snap/{name}"))?;
-        let reader = open(data_dir)?;
+        let reader = open_history(data_dir)?;
         ensure!(
             newest_snapshot(data_dir)? == name && reader.is_of_newest_snapshot(),
             "snap/{name} is damaged, or was replaced while it was read"
@@ -303,10 +315,10 @@ async fn read_state(data_dir: &Path, runs: bool) -> anyhow::Result<(HistoryReade
         }
         Ok((reader, format!("snap/{name}"), state.into()))
     };
-    let until = Instant::now() + BUNDLES_WITHIN;
+    let deadline = Instant::now() + BUNDLE_WAIT_TIMEOUT;
     loop {
         match read() {
-            Err(_) if runs && Instant::now() < until => tokio::time::sleep(LOOK).await,
+            Err(_) if is_running && Instant::now() < deadline => tokio::time::sleep(BUNDLE_POLL_INTERVAL).await,
             read => return read,
         }
     }

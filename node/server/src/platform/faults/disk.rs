@@ -8,54 +8,57 @@ use std::time::Duration;
 
 use portcullis_consensus::{Disk, DiskFile, Lock, RandomAccess};
 
-use super::{Faults, Harm, process};
+use super::{FaultEffect, Faults, process};
 
 impl Faults {
     /// Wraps `disk` with fault injection.
     pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
-        Arc::new(Slowed {
+        Arc::new(FaultyDisk {
             disk,
             faults: self.clone(),
         })
     }
 
     /// Applies any injected delay or error to a sync. Written data is never corrupted.
-    fn settle(&self) -> io::Result<()> {
-        if self.now(|harm| (*harm == Harm::FailingDisk).then_some(())).is_some() {
+    fn before_sync(&self) -> io::Result<()> {
+        if self
+            .trigger(|effect| (*effect == FaultEffect::FailingDisk).then_some(()))
+            .is_some()
+        {
             return Err(io::Error::other("input/output error, made by a drill"));
         }
-        let by: Option<Duration> = self.now(|harm| match harm {
-            Harm::SlowDisk(by) => Some(*by),
+        let delay: Option<Duration> = self.trigger(|effect| match effect {
+            FaultEffect::SlowDisk(delay) => Some(*delay),
             _ => None,
         });
-        if let Some(by) = by {
-            process::wait(by);
+        if let Some(delay) = delay {
+            process::block_thread(delay);
         }
         Ok(())
     }
 }
 
-struct Slowed {
+struct FaultyDisk {
     disk: Arc<dyn Disk>,
     faults: Faults,
 }
 
-impl fmt::Debug for Slowed {
+impl fmt::Debug for FaultyDisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.disk.fmt(f)
     }
 }
 
-impl Slowed {
-    fn file(&self, file: Arc<dyn RandomAccess>) -> Arc<dyn RandomAccess> {
-        Arc::new(SlowedFile {
+impl FaultyDisk {
+    fn wrap_file(&self, file: Arc<dyn RandomAccess>) -> Arc<dyn RandomAccess> {
+        Arc::new(FaultyFile {
             file,
             faults: self.faults.clone(),
         })
     }
 }
 
-impl Disk for Slowed {
+impl Disk for FaultyDisk {
     fn is_real(&self) -> bool {
         self.disk.is_real()
     }
@@ -85,18 +88,18 @@ impl Disk for Slowed {
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        Ok(Box::new(SlowedFile {
+        Ok(Box::new(FaultyFile {
             file: self.disk.create(path)?,
             faults: self.faults.clone(),
         }))
     }
 
     fn open(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
-        Ok(self.file(self.disk.open(path)?))
+        Ok(self.wrap_file(self.disk.open(path)?))
     }
 
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
-        Ok(self.file(self.disk.zeros(path, length)?))
+        Ok(self.wrap_file(self.disk.zeros(path, length)?))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -108,7 +111,7 @@ impl Disk for Slowed {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.faults.settle()?;
+        self.faults.before_sync()?;
         self.disk.sync_dir(path)
     }
 
@@ -116,29 +119,29 @@ impl Disk for Slowed {
         self.disk.lock(path)
     }
 
-    fn space(&self, folder: &Path) -> io::Result<(u64, u64)> {
-        let (free, total) = self.disk.space(folder)?;
+    fn space(&self, dir: &Path) -> io::Result<(u64, u64)> {
+        let (free, total) = self.disk.space(dir)?;
         Ok((if self.faults.is_full() { 0 } else { free }, total))
     }
 }
 
-struct SlowedFile<F> {
+struct FaultyFile<F> {
     file: F,
     faults: Faults,
 }
 
-impl DiskFile for SlowedFile<Box<dyn DiskFile>> {
+impl DiskFile for FaultyFile<Box<dyn DiskFile>> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.write(bytes)
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.faults.settle()?;
+        self.faults.before_sync()?;
         self.file.sync()
     }
 }
 
-impl RandomAccess for SlowedFile<Arc<dyn RandomAccess>> {
+impl RandomAccess for FaultyFile<Arc<dyn RandomAccess>> {
     fn read_at(&self, offset: u64, length: usize) -> io::Result<Vec<u8>> {
         self.file.read_at(offset, length)
     }
@@ -148,7 +151,7 @@ impl RandomAccess for SlowedFile<Arc<dyn RandomAccess>> {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.faults.settle()?;
+        self.faults.before_sync()?;
         self.file.sync_data()
     }
 }

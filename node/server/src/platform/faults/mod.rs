@@ -22,26 +22,31 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use portcullis_config::Does;
+use portcullis_config::FaultAction;
 use portcullis_consensus::Consensus;
 use portcullis_domain::id::{EntryNo, NodeId};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-pub use self::process::{ANSWERED, is_supervised};
+#[doc(hidden)]
+pub use self::PROCESS_FAULT_DELAY as ANSWERED;
+pub use self::process::{PROCESS_FAULT_DELAY, is_supervised};
 use crate::clock::WallClock;
-use crate::platform::{HowFull, Space};
+use crate::platform::{DiskSpaceFn, Space};
 
 /// The maximum duration of a fault, unless it is renewed.
-pub const LASTS_MAX: Duration = Duration::from_secs(60);
+pub const MAX_FAULT_DURATION: Duration = Duration::from_secs(60);
+
+#[doc(hidden)]
+pub use self::MAX_FAULT_DURATION as LASTS_MAX;
 /// The maximum duration of a stall, which cannot be cancelled because the node handles no requests.
 pub const STALL_MAX: Duration = Duration::from_secs(20);
-const LOOK: Duration = Duration::from_millis(250);
-const KEPT: usize = 64;
+const DRILL_POLL_INTERVAL: Duration = Duration::from_millis(250);
+const MAX_FAULT_HISTORY: usize = 64;
 
 /// The effect of a fault that a node injects into itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Harm {
+pub enum FaultEffect {
     /// Blocks outbound traffic to these nodes, or to all nodes if the list is empty.
     CutOff(Vec<NodeId>),
     /// Delays requests to other nodes.
@@ -66,22 +71,24 @@ pub enum Harm {
     LoseStore,
 }
 
-impl Harm {
+#[doc(hidden)]
+pub use self::FaultEffect as Harm;
+
+impl FaultEffect {
     /// Whether some node must inject this effect to carry out the `planned` fault of a drill.
-    pub(crate) fn is_part_of(&self, does: Does) -> bool {
-        match (self, does) {
-            (Self::SlowLink(by), Does::SlowLink(ms)) | (Self::SlowDisk(by), Does::SlowDisk(ms)) => {
-                by.as_millis() == u128::from(ms)
-            }
-            (Self::ClockOff(by), Does::ClockOff(ms)) => *by == i64::from(ms),
-            (Self::CutOff(_), Does::CutOff | Does::Mute | Does::Deaf)
-            | (Self::FullDisk, Does::FullDisk)
-            | (Self::Stall, Does::Stall)
-            | (Self::End, Does::End)
-            | (Self::Stop, Does::Stop)
-            | (Self::FailingDisk, Does::FailingDisk)
-            | (Self::LoseStore, Does::LoseStore)
-            | (Self::CertificateOver(_), Does::CertificateOver) => true,
+    pub(crate) fn is_part_of(&self, planned: FaultAction) -> bool {
+        match (self, planned) {
+            (Self::SlowLink(amount), FaultAction::SlowLink(ms))
+            | (Self::SlowDisk(amount), FaultAction::SlowDisk(ms)) => amount.as_millis() == u128::from(ms),
+            (Self::ClockOff(amount), FaultAction::ClockOff(ms)) => *amount == i64::from(ms),
+            (Self::CutOff(_), FaultAction::CutOff | FaultAction::Mute | FaultAction::Deaf)
+            | (Self::FullDisk, FaultAction::FullDisk)
+            | (Self::Stall, FaultAction::Stall)
+            | (Self::End, FaultAction::End)
+            | (Self::Stop, FaultAction::Stop)
+            | (Self::FailingDisk, FaultAction::FailingDisk)
+            | (Self::LoseStore, FaultAction::LoseStore)
+            | (Self::CertificateOver(_), FaultAction::CertificateOver) => true,
             _ => false,
         }
     }
@@ -95,7 +102,7 @@ pub struct Fault {
     /// The drill that injected the fault.
     pub drill: EntryNo,
     /// The fault's effect.
-    pub harm: Harm,
+    pub harm: FaultEffect,
     /// When the fault expires.
     pub ends: Instant,
     /// The number of operations that the fault has affected.
@@ -110,10 +117,10 @@ pub struct Faults {
 
 #[derive(Debug, Default)]
 struct Inner {
-    any: AtomicBool,
-    last: AtomicU64,
+    any_active: AtomicBool,
+    last_number: AtomicU64,
     /// The log entry that started the most recently stopped drill.
-    stopped: AtomicU64,
+    stopped_drill: AtomicU64,
     faults: Mutex<Vec<Fault>>,
 }
 
@@ -124,29 +131,29 @@ impl Faults {
 
     /// Injects a fault if `number` is 0, and otherwise renews that fault. Returns the fault's number, or `None` if the
     /// fault to renew has already ended.
-    pub fn set(&self, number: u64, drill: EntryNo, harm: Harm, lasts: Duration) -> Option<u64> {
+    pub fn set(&self, number: u64, drill: EntryNo, harm: FaultEffect, duration: Duration) -> Option<u64> {
         let now = Instant::now();
         let mut faults = self.faults();
-        let ends = now + lasts;
+        let ends = now + duration;
         if number != 0 {
-            let same = faults
+            let existing = faults
                 .iter_mut()
                 .find(|fault| fault.number == number && fault.drill == drill && fault.ends > now)?;
-            same.ends = ends;
+            existing.ends = ends;
             return Some(number);
         }
-        let number = self.inner.last.fetch_add(1, Ordering::Relaxed) + 1;
-        if faults.len() == KEPT {
+        let number = self.inner.last_number.fetch_add(1, Ordering::Relaxed) + 1;
+        if faults.len() == MAX_FAULT_HISTORY {
             faults.remove(0);
         }
-        tracing::warn!(?harm, seconds = lasts.as_secs_f64(), %drill, "drill: injecting a fault into this node");
+        tracing::warn!(?harm, seconds = duration.as_secs_f64(), %drill, "drill: injecting a fault into this node");
         match harm {
-            Harm::Stall => {
+            FaultEffect::Stall => {
                 let faults = self.clone();
-                process::stall(lasts, move || faults.touched(number));
+                process::stall(duration, move || faults.record_trigger(number));
             }
-            Harm::End | Harm::LoseStore => process::end(),
-            Harm::Stop => process::stop(),
+            FaultEffect::End | FaultEffect::LoseStore => process::kill(),
+            FaultEffect::Stop => process::stop(),
             _ => {}
         }
         faults.push(Fault {
@@ -156,11 +163,11 @@ impl Faults {
             harm,
             ends,
         });
-        self.inner.any.store(true, Ordering::Release);
+        self.inner.any_active.store(true, Ordering::Release);
         Some(number)
     }
 
-    fn touched(&self, number: u64) {
+    fn record_trigger(&self, number: u64) {
         let mut faults = self.faults();
         let fault = faults.iter_mut().find(|fault| fault.number == number);
         fault.into_iter().for_each(|fault| fault.touched += 1);
@@ -169,7 +176,7 @@ impl Faults {
     /// Ends all faults and marks `drill` as stopped, so that it injects no more. Returns the number of faults ended.
     pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
         if let Some(drill) = drill {
-            self.inner.stopped.store(drill.0, Ordering::Release);
+            self.inner.stopped_drill.store(drill.0, Ordering::Release);
         }
         self.end(None)
     }
@@ -177,16 +184,16 @@ impl Faults {
     /// Whether `drill` was stopped on this node.
     pub fn is_stopped(&self, drill: EntryNo) -> bool {
         // The initial value 0 never matches a drill, because the first entry bootstraps the cluster.
-        self.inner.stopped.load(Ordering::Acquire) == drill.0
+        self.inner.stopped_drill.load(Ordering::Acquire) == drill.0
     }
 
     /// Ends all faults except those of the drill `except`. Returns the number of faults ended.
-    pub fn end(&self, but: Option<EntryNo>) -> u32 {
+    pub fn end(&self, except: Option<EntryNo>) -> u32 {
         let now = Instant::now();
         let mut faults = self.faults();
         let ended = faults
             .iter_mut()
-            .filter(|fault| fault.ends > now && Some(fault.drill) != but);
+            .filter(|fault| fault.ends > now && Some(fault.drill) != except);
         let count = ended.map(|fault| fault.ends = now).count();
         if count > 0 {
             tracing::warn!(count, "drill: removed the injected faults from this node");
@@ -195,8 +202,11 @@ impl Faults {
     }
 
     /// Ends the faults of drills that have finished according to the ledger, until `stop` is cancelled.
-    pub(crate) async fn follow(self, consensus: Consensus, stop: CancellationToken) {
-        while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
+    pub(crate) async fn clear_finished_drills(self, consensus: Consensus, stop: CancellationToken) {
+        while tokio::time::timeout(DRILL_POLL_INTERVAL, stop.cancelled())
+            .await
+            .is_err()
+        {
             if self.any() {
                 let drill = consensus.peek(|ledger| ledger.drill(ledger.now()).map(|drill| drill.entry));
                 self.end(drill);
@@ -206,14 +216,14 @@ impl Faults {
 
     /// Whether any fault is active.
     pub fn any(&self) -> bool {
-        if !self.inner.any.load(Ordering::Acquire) {
+        if !self.inner.any_active.load(Ordering::Acquire) {
             return false;
         }
         let now = Instant::now();
         let faults = self.faults();
         let any = faults.iter().any(|fault| fault.ends > now);
         // Store while holding the lock, or a concurrently injected fault could be missed.
-        self.inner.any.store(any, Ordering::Release);
+        self.inner.any_active.store(any, Ordering::Release);
         any
     }
 
@@ -223,36 +233,36 @@ impl Faults {
     }
 
     /// Returns the result of `select` for the first active fault that it matches, and counts that fault as triggered.
-    fn now<T>(&self, of: impl Fn(&Harm) -> Option<T>) -> Option<T> {
+    fn trigger<T>(&self, select: impl Fn(&FaultEffect) -> Option<T>) -> Option<T> {
         if !self.any() {
             return None;
         }
         let now = Instant::now();
         let mut faults = self.faults();
         faults.iter_mut().filter(|fault| fault.ends > now).find_map(|fault| {
-            let found = of(&fault.harm)?;
+            let found = select(&fault.harm)?;
             fault.touched += 1;
             Some(found)
         })
     }
 
     /// Wraps a clock so that drills can skew it.
-    pub fn wall(&self, right: WallClock) -> WallClock {
+    pub fn wall(&self, clock: WallClock) -> WallClock {
         let faults = self.clone();
         Arc::new(move || {
-            let off = faults.now(|harm| match harm {
-                Harm::ClockOff(off) => Some(*off),
+            let skew_ms = faults.trigger(|effect| match effect {
+                FaultEffect::ClockOff(skew_ms) => Some(*skew_ms),
                 _ => None,
             });
-            right().saturating_add_signed(off.unwrap_or(0))
+            clock().saturating_add_signed(skew_ms.unwrap_or(0))
         })
     }
 
     /// Wraps a disk space function so that drills can report the disk as full.
-    pub fn space(&self, right: HowFull) -> HowFull {
+    pub fn space(&self, real_space: DiskSpaceFn) -> DiskSpaceFn {
         let faults = self.clone();
-        Arc::new(move |folder: &Path| {
-            let space = right(folder);
+        Arc::new(move |dir: &Path| {
+            let space = real_space(dir);
             match faults.is_full() {
                 true => Space { free: 0, ..space },
                 false => space,
@@ -261,7 +271,8 @@ impl Faults {
     }
 
     fn is_full(&self) -> bool {
-        self.now(|harm| (*harm == Harm::FullDisk).then_some(())).is_some()
+        self.trigger(|effect| (*effect == FaultEffect::FullDisk).then_some(()))
+            .is_some()
     }
 }
 
@@ -273,24 +284,27 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[tokio::test(start_paused = true)]
-    async fn a_clock_is_off_until_its_time_is_over_or_somebody_takes_it_back() {
+    async fn clock_skew_lasts_until_it_expires_or_is_cancelled() {
         let faults = Faults::default();
         let wall = faults.wall(Arc::new(|| 100_000));
-        let number = faults.set(0, DRILL, Harm::ClockOff(-5_000), SECOND).unwrap();
+        let number = faults.set(0, DRILL, FaultEffect::ClockOff(-5_000), SECOND).unwrap();
         assert_eq!(wall(), 95_000);
         tokio::time::advance(SECOND / 2).await;
-        assert_eq!(faults.set(number, DRILL, Harm::ClockOff(-5_000), SECOND), Some(number));
+        assert_eq!(
+            faults.set(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
+            Some(number)
+        );
         tokio::time::advance(SECOND / 2 + SECOND / 4).await;
         assert_eq!(wall(), 95_000, "the fault was renewed");
         tokio::time::advance(SECOND).await;
         assert_eq!(wall(), 100_000);
         assert_eq!(
-            faults.set(number, DRILL, Harm::ClockOff(-5_000), SECOND),
+            faults.set(number, DRILL, FaultEffect::ClockOff(-5_000), SECOND),
             None,
             "an expired fault cannot be renewed"
         );
 
-        faults.set(0, DRILL, Harm::ClockOff(1), SECOND);
+        faults.set(0, DRILL, FaultEffect::ClockOff(1), SECOND);
         assert_eq!((faults.end(Some(DRILL)), wall()), (0, 100_001));
         assert_eq!((faults.end(None), wall()), (1, 100_000));
         let touched: Vec<u64> = faults.list().iter().map(|fault| fault.touched).collect();
@@ -298,12 +312,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_disk_looks_full() {
+    async fn full_disk_fault_reports_no_free_space() {
         let faults = Faults::default();
         let half = Space { free: 5, total: 10 };
         let space = faults.space(Arc::new(move |_| half));
         assert_eq!(space(Path::new("/")), half);
-        faults.set(0, DRILL, Harm::FullDisk, SECOND);
+        faults.set(0, DRILL, FaultEffect::FullDisk, SECOND);
         assert_eq!(space(Path::new("/")), Space { free: 0, total: 10 });
     }
 }

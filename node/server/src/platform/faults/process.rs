@@ -6,57 +6,60 @@ use rustix::process::{Signal, getpid, kill_process};
 use tokio::time::{Instant, sleep};
 
 /// The delay before a process fault takes effect, so that the response to the request is sent first.
-pub const ANSWERED: Duration = Duration::from_millis(100);
+pub const PROCESS_FAULT_DELAY: Duration = Duration::from_millis(100);
+
+#[doc(hidden)]
+pub use self::PROCESS_FAULT_DELAY as ANSWERED;
 /// The exit code that shells and container engines show for SIGKILL.
-const KILLED: i32 = 137;
+const SIGKILL_EXIT_CODE: i32 = 137;
 /// Declares that this process is restarted on exit. For supervisors that cannot be detected.
-const SUPERVISED: &str = "PORTCULLIS_SUPERVISED";
+const SUPERVISED_ENV_VAR: &str = "PORTCULLIS_SUPERVISED";
 
 /// Whether this process is restarted on exit: it runs under systemd or Kubernetes, or `PORTCULLIS_SUPERVISED` is set.
 pub fn is_supervised() -> bool {
-    let says = |name| std::env::var(name).unwrap_or_default();
+    let env = |name| std::env::var(name).unwrap_or_default();
     // Compare the PID, because a service's children inherit systemd's variables but are not restarted.
-    let by_systemd = says("SYSTEMD_EXEC_PID") == std::process::id().to_string();
-    by_systemd || !says("KUBERNETES_SERVICE_HOST").is_empty() || !matches!(says(SUPERVISED).as_str(), "" | "0")
+    let by_systemd = env("SYSTEMD_EXEC_PID") == std::process::id().to_string();
+    by_systemd || !env("KUBERNETES_SERVICE_HOST").is_empty() || !matches!(env(SUPERVISED_ENV_VAR).as_str(), "" | "0")
 }
 
-pub(super) fn wait(time: Duration) {
+pub(super) fn block_thread(time: Duration) {
     std::thread::sleep(time);
 }
 
 /// Blocks every runtime worker thread for `time`, then calls `on_stalled` once per blocked thread.
-pub(super) fn stall(time: Duration, stood: impl Fn() + Clone + Send + 'static) {
+pub(super) fn stall(time: Duration, on_stalled: impl Fn() + Clone + Send + 'static) {
     let threads = tokio::runtime::Handle::current().metrics().num_workers();
-    let until = Instant::now() + ANSWERED + time;
+    let until = Instant::now() + PROCESS_FAULT_DELAY + time;
     // A blocked worker runs no other task, so these spread over all workers. Surplus tasks run after the deadline and
     // do nothing.
     for _ in 0..4 * threads {
-        let stood = stood.clone();
+        let on_stalled = on_stalled.clone();
         tokio::spawn(async move {
-            sleep(ANSWERED).await;
-            let left = until.saturating_duration_since(Instant::now());
-            if !left.is_zero() {
-                wait(left);
-                stood();
+            sleep(PROCESS_FAULT_DELAY).await;
+            let remaining = until.saturating_duration_since(Instant::now());
+            if !remaining.is_zero() {
+                block_thread(remaining);
+                on_stalled();
             }
         });
     }
 }
 
 /// Kills this process without any cleanup.
-pub(super) fn end() {
+pub(super) fn kill() {
     tokio::spawn(async {
-        sleep(ANSWERED).await;
+        sleep(PROCESS_FAULT_DELAY).await;
         let _ = kill_process(getpid(), Signal::KILL);
         // A container's init process ignores SIGKILL sent from inside the container.
-        std::process::exit(KILLED);
+        std::process::exit(SIGKILL_EXIT_CODE);
     });
 }
 
 /// Sends SIGTERM to this process, as its supervisor would.
 pub(super) fn stop() {
     tokio::spawn(async {
-        sleep(ANSWERED).await;
+        sleep(PROCESS_FAULT_DELAY).await;
         let _ = kill_process(getpid(), Signal::TERM);
     });
 }

@@ -14,8 +14,8 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
 /// Inspections that do not fit in the queue are checked after it has drained.
-const QUEUED_MAX: usize = 50_000;
-const RESULTS_MAX: usize = 500_000;
+const MAX_QUEUED_IDENTIFIERS: usize = 50_000;
+const MAX_CACHED_RESULTS: usize = 500_000;
 
 /// The reason why a partner cannot be queried.
 #[derive(Debug, Clone)]
@@ -42,14 +42,14 @@ struct State {
     /// once per edition.
     results: BTreeMap<Digest, bool>,
     /// Inspections whose hits in this edition are all logged, with the documents that were checked.
-    settled: BTreeMap<InspectionNo, Vec<PackedManifest>>,
+    checked: BTreeMap<InspectionNo, Vec<PackedManifest>>,
     queue: BTreeSet<String>,
     /// The start of the current outage, and the latest problem.
     problem: Option<(Instant, Problem)>,
     /// Set after a timeout or failure. Queries then return without waiting until the queue has drained.
-    open: bool,
+    breaker_open: bool,
     /// Set when an inspection is recorded as unchecked.
-    owed: bool,
+    needs_recheck: bool,
 }
 
 impl Link {
@@ -71,7 +71,7 @@ impl Link {
     }
 
     /// Updates the state without notifying subscribers.
-    fn quietly<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+    fn update_silently<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let mut result = None;
         self.state.send_if_modified(|state| {
             result = Some(change(state));
@@ -82,45 +82,45 @@ impl Link {
 
     /// Returns the edition and whether each identifier is listed, or `None` if the results are not available within
     /// `wait`.
-    pub(super) async fn ask(&self, identifiers: &[String], wait: Duration) -> Option<(Digest, Vec<bool>)> {
+    pub(super) async fn query(&self, identifiers: &[String], wait: Duration) -> Option<(Digest, Vec<bool>)> {
         let (deadline, mut changes) = (Instant::now() + wait, self.state.subscribe());
         loop {
-            let (answer, open) = self.quietly(|state| (state.look_up(identifiers), state.open));
-            if answer.is_some() {
-                return answer;
+            let (result, breaker_open) = self.update_silently(|state| (state.look_up(identifiers), state.breaker_open));
+            if result.is_some() {
+                return result;
             }
             self.queued.notify_one();
-            if open || timeout_at(deadline, changes.changed()).await.is_err() {
-                self.quietly(|state| state.open = true);
+            if breaker_open || timeout_at(deadline, changes.changed()).await.is_err() {
+                self.update_silently(|state| state.breaker_open = true);
                 return None;
             }
         }
     }
 
     /// Records this partner as unchecked in `inputs`, and schedules a recheck.
-    pub(super) fn give_up(&self, inputs: &mut Inputs) {
+    pub(super) fn mark_unchecked(&self, inputs: &mut Inputs) {
         inputs.unchecked.push(self.name.clone());
-        self.quietly(|state| state.owed = true);
+        self.update_silently(|state| state.needs_recheck = true);
     }
 
-    pub(super) fn is_settled(&self, case: &Inspection) -> bool {
+    pub(super) fn is_checked(&self, case: &Inspection) -> bool {
         let state = self.state.borrow();
-        let known = state.settled.get(&case.no);
+        let known = state.checked.get(&case.no);
         known.is_some_and(|known| case.documents().eq(known))
     }
 
-    pub(super) fn settle(&self, case: &Inspection, edition: Digest) {
-        self.quietly(|state| {
+    pub(super) fn mark_checked(&self, case: &Inspection, edition: Digest) {
+        self.update_silently(|state| {
             if state.edition == Some(edition) {
-                state.settled.insert(case.no, case.documents().cloned().collect());
+                state.checked.insert(case.no, case.documents().cloned().collect());
             }
         });
     }
 
-    pub(super) fn forget_closed(&self, ledger: &Ledger) {
-        self.quietly(|state| {
-            if state.settled.len() > 2 * ledger.inspection_count() {
-                state.settled.retain(|no, _| ledger.inspection(*no).is_some());
+    pub(super) fn evict_closed(&self, ledger: &Ledger) {
+        self.update_silently(|state| {
+            if state.checked.len() > 2 * ledger.inspection_count() {
+                state.checked.retain(|no, _| ledger.inspection(*no).is_some());
             }
         });
     }
@@ -134,19 +134,19 @@ impl Link {
         self.state.send_modify(|state| {
             state.edition = Some(edition);
             state.results.clear();
-            state.settled.clear();
+            state.checked.clear();
         });
     }
 
     /// Returns up to `limit` queued identifiers. They stay queued until their results are recorded.
-    pub(super) fn batch(&self, most: usize) -> Vec<String> {
-        self.state.borrow().queue.iter().take(most).cloned().collect()
+    pub(super) fn batch(&self, limit: usize) -> Vec<String> {
+        self.state.borrow().queue.iter().take(limit).cloned().collect()
     }
 
     /// Caches results, which may be empty, and marks the partner as healthy.
-    pub(super) fn answered(&self, identifiers: &[String], listed: &[bool]) {
+    pub(super) fn record_results(&self, identifiers: &[String], listed: &[bool]) {
         self.state.send_modify(|state| {
-            if state.results.len() >= RESULTS_MAX {
+            if state.results.len() >= MAX_CACHED_RESULTS {
                 state.results.clear();
             }
             for (identifier, listed) in identifiers.iter().zip(listed) {
@@ -154,34 +154,36 @@ impl Link {
                 state.results.insert(Digest::of(identifier.as_bytes()), *listed);
             }
             state.problem = None;
-            state.open &= !state.queue.is_empty();
+            state.breaker_open &= !state.queue.is_empty();
         });
     }
 
-    pub(super) fn failed(&self, problem: Problem) {
+    pub(super) fn record_failure(&self, problem: Problem) {
         self.state.send_modify(|state| {
             let since = state.problem.as_ref().map_or_else(Instant::now, |(since, _)| *since);
-            (state.problem, state.open) = (Some((since, problem)), true);
+            (state.problem, state.breaker_open) = (Some((since, problem)), true);
             // Retain one identifier as a probe. The others would spend quota on containers that may have left by then.
             state.queue = state.queue.pop_first().into_iter().collect();
         });
     }
 
     /// Returns true and clears the flag if a recheck is pending and the circuit breaker is closed.
-    pub(super) fn take_owed(&self) -> bool {
-        self.quietly(|state| !state.open && std::mem::take(&mut state.owed))
+    pub(super) fn take_recheck(&self) -> bool {
+        self.update_silently(|state| !state.breaker_open && std::mem::take(&mut state.needs_recheck))
     }
 }
 
 impl State {
     /// Returns the cached results if all are present. Otherwise queues the missing identifiers.
     fn look_up(&mut self, identifiers: &[String]) -> Option<(Digest, Vec<bool>)> {
-        let failing = self.open && self.problem.is_some();
+        let failing = self.breaker_open && self.problem.is_some();
         let mut listed = Vec::new();
         for identifier in identifiers {
             match self.results.get(&Digest::of(identifier.as_bytes())) {
                 Some(result) => listed.push(*result),
-                None if !failing && self.queue.len() < QUEUED_MAX => drop(self.queue.insert(identifier.clone())),
+                None if !failing && self.queue.len() < MAX_QUEUED_IDENTIFIERS => {
+                    drop(self.queue.insert(identifier.clone()))
+                }
                 None => {}
             }
         }
@@ -205,7 +207,7 @@ mod tests {
         };
         let link = Link::new("customs".parse().unwrap(), partner, WAIT);
         link.begin_edition(EDITION);
-        link.answered(&[], &[]);
+        link.record_results(&[], &[]);
         link
     }
 
@@ -219,25 +221,25 @@ mod tests {
         let session = async {
             link.queued.notified().await;
             assert_eq!(link.batch(10), ["A", "B", "T"]);
-            link.answered(&link.batch(10), &[false, true, false]);
+            link.record_results(&link.batch(10), &[false, true, false]);
         };
-        let (a, b, ()) = tokio::join!(biased; link.ask(&first, WAIT), link.ask(&second, WAIT), session);
+        let (a, b, ()) = tokio::join!(biased; link.query(&first, WAIT), link.query(&second, WAIT), session);
         assert_eq!([a.unwrap().1, b.unwrap().1], [[false, false], [true, false]]);
-        assert!(link.ask(&second, WAIT).now_or_never().unwrap().is_some());
+        assert!(link.query(&second, WAIT).now_or_never().unwrap().is_some());
         link.begin_edition(Digest([2; 32]));
-        assert_eq!(link.ask(&second, WAIT).await, None);
+        assert_eq!(link.query(&second, WAIT).await, None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_silent_partner_delays_one_check_and_its_recovery_asks_for_a_recheck() {
+    async fn timeout_opens_the_breaker_and_recovery_triggers_a_recheck() {
         let link = link();
-        assert_eq!(link.ask(&ids(&["A"]), WAIT).await, None);
-        assert_eq!(link.ask(&ids(&["B"]), WAIT).now_or_never(), Some(None));
-        link.give_up(&mut Inputs::default());
-        link.answered(&link.batch(1), &[false]);
-        assert!(!link.take_owed(), "B is still queued");
-        link.answered(&link.batch(1), &[true]);
-        assert_eq!([link.take_owed(), link.take_owed()], [true, false]);
-        assert_eq!(link.ask(&ids(&["B"]), WAIT).await, Some((EDITION, vec![true])));
+        assert_eq!(link.query(&ids(&["A"]), WAIT).await, None);
+        assert_eq!(link.query(&ids(&["B"]), WAIT).now_or_never(), Some(None));
+        link.mark_unchecked(&mut Inputs::default());
+        link.record_results(&link.batch(1), &[false]);
+        assert!(!link.take_recheck(), "B is still queued");
+        link.record_results(&link.batch(1), &[true]);
+        assert_eq!([link.take_recheck(), link.take_recheck()], [true, false]);
+        assert_eq!(link.query(&ids(&["B"]), WAIT).await, Some((EDITION, vec![true])));
     }
 }

@@ -13,7 +13,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_sharing::{BATCH_MAX, Error, Query, VerifiedEdition};
 use portcullis_transfer::Activity;
-use portcullis_wire::status::WriteAnswer;
+use portcullis_wire::status::WriteFailure;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Code, Status};
 
@@ -22,11 +22,11 @@ use super::remote::{self, Client};
 use crate::selector::Lists;
 
 /// How often to poll for a new edition and to retry unchecked inspections.
-const POLL: Duration = Duration::from_secs(3);
-const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
 const UNREACHABLE: &str = "it is unreachable";
-const QUOTA: &str = "today's quota is spent; ask the partner to raise it";
+const QUOTA_EXHAUSTED: &str = "today's quota is spent; ask the partner to raise it";
 
 struct Session {
     link: Arc<Link>,
@@ -38,7 +38,7 @@ struct Session {
 
 pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists: Lists, data_dir: PathBuf) {
     let Some(section) = section else {
-        link.failed(Problem {
+        link.record_failure(Problem {
             cause: "the leader's configuration has no entry for it",
             detail: "add it to [[partners]] on every node".to_owned(),
         });
@@ -50,7 +50,7 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
         edition: None,
         failures: 0,
     };
-    let (nodes, mut backoff) = (section.addresses.len(), RETRY);
+    let (nodes, mut backoff) = (section.addresses.len(), RETRY_BACKOFF);
     for address in section.addresses.iter().cycle() {
         let Err(mut problem) = match remote::connect(&section, address, &data_dir).await {
             Ok(client) => session.serve(client).await,
@@ -67,9 +67,9 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
         }
         // Report "unreachable" only after trying every address, so that one failed node does not mask the others'
         // errors.
-        let round_over = session.failures.is_multiple_of(nodes);
-        if problem.cause != UNREACHABLE || round_over {
-            session.link.failed(problem);
+        let tried_all = session.failures.is_multiple_of(nodes);
+        if problem.cause != UNREACHABLE || tried_all {
+            session.link.record_failure(problem);
             session.failures = session.failures.next_multiple_of(nodes);
             sleep(backoff.next_delay()).await;
         }
@@ -83,23 +83,23 @@ impl Session {
             let mut remaining = self.refresh(&mut client).await?;
             if remaining == 0 {
                 return Err(Problem {
-                    cause: QUOTA,
+                    cause: QUOTA_EXHAUSTED,
                     detail: "it renews at midnight UTC".to_owned(),
                 });
             }
-            let next_poll = Instant::now() + POLL;
+            let next_poll = Instant::now() + POLL_INTERVAL;
             while remaining > 0 && Instant::now() < next_poll {
                 let batch = self.link.batch(remaining.min(BATCH_MAX));
                 let Some(listed) = self.query(&mut client, &batch).await? else {
                     break;
                 };
-                self.link.answered(&batch, &listed);
+                self.link.record_results(&batch, &listed);
                 (remaining, self.failures) = (remaining - batch.len(), 0);
                 if batch.is_empty() {
                     let _ = timeout_at(next_poll, self.link.queued.notified()).await;
                 }
             }
-            if self.link.take_owed() {
+            if self.link.take_recheck() {
                 self.lists.recheck();
             }
         }
@@ -107,7 +107,7 @@ impl Session {
 
     /// Gets a new edition if there is one, and returns the remaining quota.
     async fn refresh(&mut self, client: &mut Client) -> Result<usize, Problem> {
-        let known = self.edition.as_ref().map(|one| one.public().to_vec());
+        let known = self.edition.as_ref().map(|current| current.public().to_vec());
         let request = pb::GetEditionRequest {
             share: self.link.partner.share.to_string(),
             known_edition: known.clone().unwrap_or_default().into(),
@@ -116,11 +116,11 @@ impl Session {
         let request = activity.track(tonic::Request::new(request));
         let response = remote::call(&activity, client.get_edition(request))
             .await
-            .map_err(refused)?;
+            .map_err(problem_from_status)?;
         if known.as_deref() != Some(&response.edition[..]) {
             let pinned = &self.link.partner.key;
             let verify = || VerifiedEdition::new(pinned, &response.edition, &response.tags, &response.signature);
-            let edition = block_in_place(verify).map_err(unverified)?;
+            let edition = block_in_place(verify).map_err(verification_problem)?;
             self.link.begin_edition(Digest(edition.public()));
             self.edition = Some(edition);
             self.lists.recheck();
@@ -134,7 +134,7 @@ impl Session {
             return Ok(Some(Vec::new()));
         };
         let (query, public) = (
-            block_in_place(|| Query::new(batch)).map_err(unverified)?,
+            block_in_place(|| Query::new(batch)).map_err(verification_problem)?,
             edition.public(),
         );
         let request = pb::EvaluateBlindedRequest {
@@ -147,24 +147,24 @@ impl Session {
         match remote::call(&activity, client.evaluate_blinded(request)).await {
             Ok(response) => block_in_place(|| query.finish(edition, &response.evaluated, &response.proof))
                 .map(Some)
-                .map_err(unverified),
+                .map_err(verification_problem),
             Err(status) if has_reason(&status, RefusalReason::StalePlan) => {
                 self.refresh(client).await?;
                 let replaced = self.edition.as_ref().is_some_and(|new| new.public() != public);
-                replaced.then_some(None).ok_or_else(|| refused(status))
+                replaced.then_some(None).ok_or_else(|| problem_from_status(status))
             }
-            Err(status) => Err(refused(status)),
+            Err(status) => Err(problem_from_status(status)),
         }
     }
 }
 
 fn has_reason(status: &Status, wanted: RefusalReason) -> bool {
-    matches!(WriteAnswer::from_status(status), WriteAnswer::Refused { reason, .. } if reason == wanted.as_str())
+    matches!(WriteFailure::from_status(status), WriteFailure::Refused { reason, .. } if reason == wanted.as_str())
 }
 
-fn refused(status: Status) -> Problem {
+fn problem_from_status(status: Status) -> Problem {
     let cause = match status.code() {
-        _ if has_reason(&status, RefusalReason::QuotaSpent) => QUOTA,
+        _ if has_reason(&status, RefusalReason::QuotaSpent) => QUOTA_EXHAUSTED,
         Code::PermissionDenied | Code::Unauthenticated => "it refuses access; check the share and the certificate",
         Code::InvalidArgument | Code::FailedPrecondition | Code::Unimplemented => "it refuses the request",
         _ => UNREACHABLE,
@@ -175,7 +175,7 @@ fn refused(status: Status) -> Problem {
     }
 }
 
-fn unverified(error: Error) -> Problem {
+fn verification_problem(error: Error) -> Problem {
     let cause = match error {
         Error::Signature => "its key is not the pinned one; confirm the key with the partner, then pin it",
         _ => "its response cannot be verified",

@@ -10,15 +10,15 @@ use portcullis_wire::status;
 use tonic::{Code, Status};
 
 use crate::personal::{Kind, check_enabled};
-use crate::services::{AGAIN_AFTER, Core};
+use crate::services::{Core, READ_RETRY_DELAY};
 
 /// Enough attempts to create a key, or lose the creation race to another node, and then use the key.
-const ATTEMPTS: usize = 4;
+const MAX_ATTEMPTS: usize = 4;
 
 /// Returns a quorum-confirmed view and the signing key valid in that view, creating a key if needed.
 pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
     let mut missing = None;
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let view = core.confirmed_view().await?;
         if view.ledger.cluster().is_none() {
             break;
@@ -35,16 +35,16 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
             // Retry once: another node may have just replaced the key and erased its secret.
             (Some(key), None) if !key.lost => {
                 if missing.replace(key.public) == Some(key.public) {
-                    let why = "no node has the secret of the log's signing key; an administrator can replace it with \
+                    let detail = "no node has the secret of the log's signing key; an administrator can replace it with \
                                `portcullis log rotate-key --lost`";
-                    return Err(status::denied(Code::FailedPrecondition, "LOG_KEY_LOST", why));
+                    return Err(status::denied(Code::FailedPrecondition, "LOG_KEY_LOST", detail));
                 }
             }
             (previous, secret) => create(core, previous, secret).await?,
         }
     }
-    let why = "the log has no signing key yet; retry";
-    Err(status::unavailable("NO_QUORUM", why, AGAIN_AFTER))
+    let detail = "the log has no signing key yet; retry";
+    Err(status::unavailable("NO_QUORUM", detail, READ_RETRY_DELAY))
 }
 
 async fn read_secret(core: &Core, key: &LogKey) -> Result<Option<Signer>, Status> {

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use portcullis_config::WitnessSection;
-use portcullis_identity::web::Web;
+use portcullis_identity::web::WebTlsClient;
 use portcullis_tlog::{ConsistencyProof, Note, Signature, SignedCheckpoint, VerifierKey};
 use reqwest::Client;
 use reqwest::redirect::Policy;
@@ -13,13 +13,13 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::services::Core;
 
-const RESPONSE_MAX: usize = 64 << 10;
+const MAX_RESPONSE_BYTES: usize = 64 << 10;
 /// Maximum requests per checkpoint. The first request may only discover the witness's log size, which other nodes can
 /// advance concurrently.
-const ATTEMPTS: usize = 4;
+const MAX_ATTEMPTS: usize = 4;
 
 pub(super) struct Witness {
-    pub(super) section: WitnessSection,
+    pub(super) config: WitnessSection,
     client: Result<Client, String>,
     /// The last log size that this node saw the witness cosign. Not persisted, because the witness responds to a wrong
     /// size with the correct one.
@@ -28,9 +28,9 @@ pub(super) struct Witness {
 
 /// The reason a witness did not cosign.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Problem {
+pub(super) enum CosignError {
     /// Another node has just sent the witness a newer checkpoint.
-    Overtaken,
+    Superseded,
     /// A retry may succeed.
     Unreachable(String),
     /// Requires operator intervention.
@@ -43,21 +43,21 @@ enum Response {
     Conflict(u64),
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for CosignError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Overtaken => f.write_str("has cosigned a newer checkpoint meanwhile"),
-            Self::Unreachable(why) => write!(f, "is unavailable: {why}"),
-            Self::Refused(why) => write!(f, "does not cosign: {why}"),
+            Self::Superseded => f.write_str("has cosigned a newer checkpoint meanwhile"),
+            Self::Unreachable(reason) => write!(f, "is unavailable: {reason}"),
+            Self::Refused(reason) => write!(f, "does not cosign: {reason}"),
         }
     }
 }
 
 impl Witness {
-    pub(super) fn new(section: &WitnessSection) -> Self {
+    pub(super) fn new(config: &WitnessSection) -> Self {
         Self {
-            section: section.clone(),
-            client: client(section),
+            config: config.clone(),
+            client: build_client(config),
             size: AtomicU64::new(0),
         }
     }
@@ -68,32 +68,33 @@ impl Witness {
         core: &Core,
         checkpoint: &SignedCheckpoint,
         deadline: Instant,
-    ) -> Result<Signature, Problem> {
+    ) -> Result<Signature, CosignError> {
         let cosigned = timeout_at(deadline, Box::pin(self.negotiate(core, checkpoint))).await;
-        cosigned.unwrap_or_else(|_| Err(Problem::Unreachable("the request timed out".to_owned())))
+        cosigned.unwrap_or_else(|_| Err(CosignError::Unreachable("the request timed out".to_owned())))
     }
 
-    async fn negotiate(&self, core: &Core, checkpoint: &SignedCheckpoint) -> Result<Signature, Problem> {
-        let here = |status: tonic::Status| Problem::Unreachable(format!("this node failed: {}", status.message()));
+    async fn negotiate(&self, core: &Core, checkpoint: &SignedCheckpoint) -> Result<Signature, CosignError> {
+        let local_error =
+            |status: tonic::Status| CosignError::Unreachable(format!("this node failed: {}", status.message()));
         let size = checkpoint.checkpoint().size;
         let mut old = self.size.load(Ordering::Relaxed);
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             if old > size {
-                let ours = core.confirmed_view().await.map_err(here)?.log_size;
+                let ours = core.confirmed_view().await.map_err(local_error)?.log_size;
                 return Err(match old > ours {
-                    true => Problem::Refused(format!(
+                    true => CosignError::Refused(format!(
                         "it has cosigned {old} entries, more than this log has; the log was rolled back or forked"
                     )),
-                    false => Problem::Overtaken,
+                    false => CosignError::Superseded,
                 });
             }
             let request = ConsistencyProof {
                 old,
-                proof: core.consistency_proof(old, size).await.map_err(here)?,
+                proof: core.consistency_proof(old, size).await.map_err(local_error)?,
                 checkpoint: checkpoint.clone(),
             };
             let (status, body) = self.post(request.to_string()).await?;
-            match interpret(status, &body, checkpoint, &self.section.key)? {
+            match parse_response(status, &body, checkpoint, &self.config.key)? {
                 Response::Cosigned(signature) => {
                     self.size.store(size, Ordering::Relaxed);
                     return Ok(signature);
@@ -103,33 +104,36 @@ impl Witness {
                 Response::Conflict(theirs) => old = theirs,
             }
         }
-        Err(Problem::Unreachable("its size keeps changing".to_owned()))
+        Err(CosignError::Unreachable("its size keeps changing".to_owned()))
     }
 
-    async fn post(&self, body: String) -> Result<(u16, String), Problem> {
+    async fn post(&self, body: String) -> Result<(u16, String), CosignError> {
         let failed = |error: reqwest::Error| {
             let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
-            Problem::Unreachable(cause.map(ToString::to_string).unwrap_or_default())
+            CosignError::Unreachable(cause.map(ToString::to_string).unwrap_or_default())
         };
-        let client = self.client.as_ref().map_err(|why| Problem::Refused(why.clone()))?;
-        let url = format!("{}/add-checkpoint", self.section.url.trim_end_matches('/'));
+        let client = self
+            .client
+            .as_ref()
+            .map_err(|reason| CosignError::Refused(reason.clone()))?;
+        let url = format!("{}/add-checkpoint", self.config.url.trim_end_matches('/'));
         let mut response = client.post(url).body(body).send().await.map_err(failed)?;
         let mut bytes = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             bytes.extend_from_slice(&chunk);
-            if bytes.len() > RESPONSE_MAX {
-                return Err(Problem::Refused("its response is larger than 64 KiB".to_owned()));
+            if bytes.len() > MAX_RESPONSE_BYTES {
+                return Err(CosignError::Refused("its response is larger than 64 KiB".to_owned()));
             }
         }
         Ok((response.status().as_u16(), String::from_utf8_lossy(&bytes).into_owned()))
     }
 }
 
-fn client(section: &WitnessSection) -> Result<Client, String> {
+fn build_client(config: &WitnessSection) -> Result<Client, String> {
     let builder = Client::builder().redirect(Policy::none());
-    let builder = match section.url.starts_with("https://") {
+    let builder = match config.url.starts_with("https://") {
         true => {
-            let web = Web::believing(section.authorities.as_deref());
+            let web = WebTlsClient::with_trust_roots(config.authorities.as_deref());
             builder.tls_backend_preconfigured(web.map_err(|error| format!("witnesses.authorities: {error}"))?.config())
         }
         // Works on a machine without a trust store.
@@ -138,15 +142,20 @@ fn client(section: &WitnessSection) -> Result<Client, String> {
     builder.build().map_err(|error| error.to_string())
 }
 
-fn inconsistent() -> Problem {
-    Problem::Refused(
+fn inconsistent() -> CosignError {
+    CosignError::Refused(
         "this log is inconsistent with one that it cosigned before; the log was rewritten or forked".to_owned(),
     )
 }
 
 /// Parses a witness's response. Errors omit the response body, because they can end up in the decision log.
-fn interpret(status: u16, body: &str, checkpoint: &SignedCheckpoint, key: &VerifierKey) -> Result<Response, Problem> {
-    let refused = |why: &str| Problem::Refused(why.to_owned());
+fn parse_response(
+    status: u16,
+    body: &str,
+    checkpoint: &SignedCheckpoint,
+    key: &VerifierKey,
+) -> Result<Response, CosignError> {
+    let refused = |detail: &str| CosignError::Refused(detail.to_owned());
     match status {
         200 => {
             let mut lines = body.lines().filter_map(|line| line.parse::<Signature>().ok());
@@ -171,8 +180,8 @@ fn interpret(status: u16, body: &str, checkpoint: &SignedCheckpoint, key: &Verif
             "it does not know this log (404); check witnesses.url, and give its operator the output of `portcullis log key`",
         )),
         422 => Err(inconsistent()),
-        408 | 429 | 500.. => Err(Problem::Unreachable(format!("it responded with status {status}"))),
-        _ => Err(Problem::Refused(format!("it responded with status {status}"))),
+        408 | 429 | 500.. => Err(CosignError::Unreachable(format!("it responded with status {status}"))),
+        _ => Err(CosignError::Refused(format!("it responded with status {status}"))),
     }
 }
 
@@ -184,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_valid_cosignature_of_the_configured_key_counts_and_only_transient_errors_are_retried() {
+    fn verifies_cosignatures_and_classifies_errors() {
         let checkpoint = Checkpoint {
             origin: "log".to_owned(),
             size: 3,
@@ -192,20 +201,20 @@ mod tests {
         };
         let signed = checkpoint.sign(&Signer::new("log", [1; 32]));
         let (witness, other) = (Signer::new("w", [2; 32]), Signer::new("w", [3; 32]));
-        let read = |status, body: &str| interpret(status, body, &signed, &witness.witness_verifier());
+        let read = |status, body: &str| parse_response(status, body, &signed, &witness.witness_verifier());
         let text = &signed.note().text;
         let (good, foreign, stale) = (witness.cosign(text, 7), other.cosign(text, 7), witness.cosign("x\n", 7));
         let both = read(200, &format!("{foreign}\n{good}\n"));
         assert!(matches!(both, Ok(Response::Cosigned(found)) if found == good));
         assert!(matches!(read(409, "12\n"), Ok(Response::Conflict(12))));
         for body in [foreign.to_string(), stale.to_string(), "<html>".to_owned()] {
-            assert!(matches!(read(200, &body), Err(Problem::Refused(_))), "{body}");
+            assert!(matches!(read(200, &body), Err(CosignError::Refused(_))), "{body}");
         }
         for status in [301, 400, 403, 404, 409, 422] {
-            assert!(matches!(read(status, ""), Err(Problem::Refused(_))), "{status}");
+            assert!(matches!(read(status, ""), Err(CosignError::Refused(_))), "{status}");
         }
         for status in [429, 503] {
-            assert!(matches!(read(status, ""), Err(Problem::Unreachable(_))), "{status}");
+            assert!(matches!(read(status, ""), Err(CosignError::Unreachable(_))), "{status}");
         }
     }
 }

@@ -16,7 +16,7 @@ use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;
 use portcullis_wire::document::{Submission, decline, record_step};
-use portcullis_wire::status::{self, WriteAnswer};
+use portcullis_wire::status::{self, WriteFailure};
 use tokio::time::timeout;
 use tonic::Status;
 
@@ -24,19 +24,19 @@ use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
 use super::refusals::Refusals;
 use crate::actor_ports::unstamped;
-use crate::services::{Asked, Core, failed_write};
+use crate::services::{Core, RpcContext, write_error_status};
 
 /// Maximum commands in flight per document. Lane commands can commit between batches.
-const BATCH: usize = 256;
+const BATCH_SIZE: usize = 256;
 
 /// One attempt to apply a document.
 pub(super) struct Attempt<'a> {
     pub(super) core: &'a Core,
-    pub(super) asked: &'a Asked,
+    pub(super) rpc: &'a RpcContext,
     pub(super) submission: &'a Submission,
     /// The ledger state after the request's first command, whose number is `begin_command`.
     pub(super) ledger: &'a Ledger,
-    pub(super) begun: CommandNo,
+    pub(super) begin_command: CommandNo,
     pub(super) original: Arc<Record>,
     pub(super) names: Option<Arc<Record>>,
     /// Whether the document could be parsed. If not, the original is not stored, because an erasure could not find the
@@ -53,16 +53,16 @@ impl Attempt<'_> {
     /// applied.
     pub(super) async fn apply(&mut self, messages: &mut [Message]) -> Result<(), Status> {
         let only = self.submission.only.as_ref().map_or("", EquipmentId::as_str);
-        let end = self.id(&format!("end {only}"))?;
-        let ended = self.ledger.document_outcome(&end).is_some();
+        let end = self.step_request_id(&format!("end {only}"))?;
+        let already_completed = self.ledger.document_outcome(&end).is_some();
         let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
         for (number, (message, listed)) in messages.iter_mut().zip(listed).enumerate() {
             // A resubmitted document reports the first submission's refusals, but must not cancel containers announced
             // since then.
-            if ended {
+            if already_completed {
                 for item in message.items.split_off(listed) {
-                    let id = self.id(&format!("{number} {} 1", item.result.equipment_id))?;
+                    let id = self.step_request_id(&format!("{number} {} 1", item.result.equipment_id))?;
                     message.items.extend(self.ledger.document_outcome(&id).map(|_| item));
                 }
             }
@@ -79,25 +79,32 @@ impl Attempt<'_> {
             for item in message.items.iter_mut().filter(|item| item.command.is_some()) {
                 let nth = seen.entry(item.result.equipment_id.clone()).or_default();
                 *nth += 1;
-                steps.push((self.id(&format!("{number} {} {nth}", item.result.equipment_id))?, item));
+                steps.push((
+                    self.step_request_id(&format!("{number} {} {nth}", item.result.equipment_id))?,
+                    item,
+                ));
             }
         }
-        self.apply_steps(steps, ended).await?;
-        self.report_refusals(Refusals::among(self.submission, messages), ended)
+        self.apply_steps(steps, already_completed).await?;
+        self.report_refusals(Refusals::from_messages(self.submission, messages), already_completed)
             .await?;
-        match ended {
+        match already_completed {
             true => Ok(()),
             false => self.write(end, DocumentCommand::End).await,
         }
     }
 
     /// Raises the refused-document alarm and attaches the document's content to the visits that it references.
-    pub(super) async fn report_refusals(&mut self, mut refusals: Refusals, ended: bool) -> Result<(), Status> {
-        let is_recorded = self.ledger.holds(Rule::ReportsAreReconciled) && !self.submission.simulated;
-        let Some(what) = refusals.summary().filter(|_| is_recorded) else {
+    pub(super) async fn report_refusals(
+        &mut self,
+        mut refusals: Refusals,
+        already_completed: bool,
+    ) -> Result<(), Status> {
+        let is_recorded = self.ledger.is_rule_active(Rule::ReportsAreReconciled) && !self.submission.simulated;
+        let Some(summary) = refusals.summary().filter(|_| is_recorded) else {
             return Ok(());
         };
-        let id = self.id(&format!("refused {what}"))?;
+        let id = self.step_request_id(&format!("refused {summary}"))?;
         if self.ledger.document_outcome(&id).is_none() {
             let (terminal, document) = (self.submission.terminal.clone(), self.original.id());
             self.write(
@@ -105,7 +112,7 @@ impl Attempt<'_> {
                 DocumentCommand::Refuse {
                     terminal,
                     document,
-                    what,
+                    what: summary,
                 },
             )
             .await?;
@@ -113,26 +120,26 @@ impl Attempt<'_> {
         let mut steps = Vec::new();
         for (number, item) in refusals.items.iter_mut().enumerate() {
             steps.push((
-                self.id(&format!("refused {number} {}", item.result.equipment_id))?,
+                self.step_request_id(&format!("refused {number} {}", item.result.equipment_id))?,
                 item,
             ));
         }
-        self.apply_steps(steps, ended).await
+        self.apply_steps(steps, already_completed).await
     }
 
-    async fn apply_steps(&mut self, mut steps: Vec<Step<'_>>, ended: bool) -> Result<(), Status> {
+    async fn apply_steps(&mut self, mut steps: Vec<Step<'_>>, already_completed: bool) -> Result<(), Status> {
         let total = steps.len();
-        for (number, batch) in steps.chunks_mut(BATCH).enumerate() {
-            let within = 3 * self.asked.within;
-            let applied = timeout(within, self.apply_batch(batch, ended)).await;
-            let why = match applied {
+        for (number, batch) in steps.chunks_mut(BATCH_SIZE).enumerate() {
+            let batch_timeout = 3 * self.rpc.timeout;
+            let applied = timeout(batch_timeout, self.apply_batch(batch, already_completed)).await;
+            let detail = match applied {
                 Ok(Ok(())) => continue,
                 Ok(Err(error)) => error.message().to_owned(),
                 Err(_) => "a batch timed out".to_owned(),
             };
-            let done = number * BATCH;
+            let done = number * BATCH_SIZE;
             return Err(status::unknown(&format!(
-                "{done} of {total} containers are applied so far ({why})"
+                "{done} of {total} containers are applied so far ({detail})"
             )));
         }
         Ok(())
@@ -141,7 +148,7 @@ impl Attempt<'_> {
     /// Refuses a cancellation that matches no container. Otherwise writes a marker, so that a retry can detect that the
     /// first attempt matched.
     async fn check_matched(&self, number: usize, message: &mut Message) -> Result<(), Status> {
-        let marker = self.id(&format!("matched {number}"))?;
+        let marker = self.step_request_id(&format!("matched {number}"))?;
         if self.ledger.document_outcome(&marker).is_some() {
             return Ok(());
         } else if !message.items.is_empty() {
@@ -154,7 +161,7 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    async fn apply_batch(&mut self, batch: &mut [Step<'_>], ended: bool) -> Result<(), Status> {
+    async fn apply_batch(&mut self, batch: &mut [Step<'_>], already_completed: bool) -> Result<(), Status> {
         let (mut commands, mut results, mut permitted) = (Vec::new(), Vec::new(), String::new());
         for (id, item) in batch.iter_mut() {
             let declares = matches!(item.command, Some(DocumentCommand::Declare { .. }));
@@ -163,11 +170,11 @@ impl Attempt<'_> {
                 item.content = Some(announcement.manifest.clone());
             }
             if let Some(outcome) = self.ledger.document_outcome(id) {
-                record_step(&mut item.result, &outcome, self.begun, declares);
+                record_step(&mut item.result, &outcome, self.begin_command, declares);
                 self.note_ignored_options(&mut item.result);
             } else if let Some(command) = item.command.take() {
                 let mut command = self.command(id.clone(), command);
-                if let Err(denied) = self.core.access.sign(&self.asked.caller, &mut command) {
+                if let Err(denied) = self.core.access.authorize_command(&self.rpc.caller, &mut command) {
                     refuse(&mut item.result, &denied);
                     continue;
                 }
@@ -176,18 +183,18 @@ impl Attempt<'_> {
             }
             permitted.push_str(id.as_str());
         }
-        let fresh = !commands.is_empty();
-        if fresh {
+        let has_new_commands = !commands.is_empty();
+        if has_new_commands {
             self.store().await?;
             for ((result, declares), outcome) in results.into_iter().zip(self.propose(commands).await?) {
                 match outcome {
-                    Ok(outcome) => record_step(result, &outcome, self.begun, declares),
-                    Err(error) if is_final(&error) => refuse(result, &failed_write(&error)),
-                    Err(error) => return Err(failed_write(&error)),
+                    Ok(outcome) => record_step(result, &outcome, self.begin_command, declares),
+                    Err(error) if is_permanent(&error) => refuse(result, &write_error_status(&error)),
+                    Err(error) => return Err(write_error_status(&error)),
                 }
             }
         }
-        let id = self.id(&format!("store {permitted}"))?;
+        let id = self.step_request_id(&format!("store {permitted}"))?;
         if self.ledger.document_outcome(&id).is_some() {
             self.stored = true;
             return Ok(());
@@ -196,16 +203,16 @@ impl Attempt<'_> {
         let applied: Vec<_> = applied
             .filter(|result| result.applied.is_some() && result.refusal.is_none())
             .collect();
-        if applied.is_empty() || !self.is_readable || (ended && !fresh) {
+        if applied.is_empty() || !self.is_readable || (already_completed && !has_new_commands) {
             return Ok(());
         }
-        let concerned = |result: &pb::ContainerResult| {
+        let affected_inspection = |result: &pb::ContainerResult| {
             Some((
                 InspectionNo(result.inspection?),
                 EquipmentId::new(&result.equipment_id).ok()?,
             ))
         };
-        let inspections: BTreeMap<_, _> = applied.into_iter().filter_map(concerned).collect();
+        let inspections: BTreeMap<_, _> = applied.into_iter().filter_map(affected_inspection).collect();
         let document = StoredDocument {
             digest: self.original.id(),
             names: self.names.as_ref().map(|names| names.id()),
@@ -221,20 +228,20 @@ impl Attempt<'_> {
             consensus, personal, ..
         } = self.core;
         let bytes = commands.iter().map(|command| to_bytes(command).len()).sum();
-        let _room = consensus.room(commands.len(), bytes).await;
+        let _permit = consensus.reserve_queue(commands.len(), bytes).await;
         let sealed = personal
-            .seal(&mut Vec::from_iter(&mut commands), self.asked.within)
+            .seal(&mut Vec::from_iter(&mut commands), self.rpc.timeout)
             .await;
         (0..commands.len())
-            .find_map(|at| sealed.refusal(at))
+            .find_map(|index| sealed.refusal(index))
             .map_or(Ok(()), Err)?;
-        let stamp = |command| unstamped(CommandBody::External(command), self.asked.traceparent.clone());
+        let stamp = |command| unstamped(CommandBody::External(command), self.rpc.traceparent.clone());
         let (count, commands) = (commands.len(), commands.into_iter().map(stamp).collect());
-        let outcomes = consensus.propose_within(commands, self.asked.within).await;
+        let outcomes = consensus.propose_within(commands, self.rpc.timeout).await;
         if outcomes.len() < count {
             return Err(status::unknown("the node is stopping"));
         } else if outcomes.iter().all(Result::is_ok) {
-            sealed.decided();
+            sealed.unpin();
         }
         Ok(outcomes)
     }
@@ -249,7 +256,7 @@ impl Attempt<'_> {
     }
 
     async fn write(&self, id: RequestId, command: DocumentCommand) -> Result<(), Status> {
-        let written = self.core.write(self.command(id, command), self.asked).await;
+        let written = self.core.write(self.command(id, command), self.rpc).await;
         written
             .map(drop)
             .map_err(|error| status::unknown(&format!("the document is partly applied ({})", error.message())))
@@ -282,7 +289,7 @@ impl Attempt<'_> {
     }
 
     /// Derives the request id of a step. The derivation must not change between releases.
-    fn id(&self, step: &str) -> Result<RequestId, Status> {
+    fn step_request_id(&self, step: &str) -> Result<RequestId, Status> {
         let Submission {
             context,
             terminal,
@@ -311,14 +318,14 @@ impl Attempt<'_> {
 }
 
 /// Returns whether a retry would fail in the same way, for example because the command is too large.
-fn is_final(error: &ProposeError) -> bool {
+fn is_permanent(error: &ProposeError) -> bool {
     matches!(error, ProposeError::NotApplied { retry_after, .. } if retry_after.is_zero())
 }
 
 fn refuse(result: &mut pb::ContainerResult, error: &Status) {
-    let reason = match WriteAnswer::from_status(error) {
-        WriteAnswer::Refused { reason, .. } => reason,
-        WriteAnswer::Unknown { .. } => String::new(),
+    let reason = match WriteFailure::from_status(error) {
+        WriteFailure::Refused { reason, .. } => reason,
+        WriteFailure::Unknown { .. } => String::new(),
     };
     let detail = error
         .message()

@@ -5,24 +5,25 @@ use std::collections::BTreeSet;
 use portcullis_domain::air::{gas_hazards_in, keep_gas_remarks};
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::version::Rule;
-use portcullis_edifact::Aside;
+use portcullis_edifact::ScreeningText;
 
 use super::read::Document;
 use crate::services::Core;
 
-fn hazards_in(asides: &[Aside]) -> BTreeSet<u16> {
-    asides.iter().flat_map(|aside| gas_hazards_in(&aside.value)).collect()
+fn hazards_in(texts: &[ScreeningText]) -> BTreeSet<u16> {
+    texts.iter().flat_map(|text| gas_hazards_in(&text.value)).collect()
 }
 
 impl Core {
-    fn keeps_gas_remarks(&self) -> bool {
-        self.consensus.peek(|ledger| ledger.holds(Rule::GasRemarksAreKept))
+    fn gas_remarks_enabled(&self) -> bool {
+        self.consensus
+            .peek(|ledger| ledger.is_rule_active(Rule::GasRemarksAreKept))
     }
 
     /// Records the gas hazards in each container's manifest. Text in a message header applies to all containers of the
     /// message.
-    pub(super) fn keep_gas_remarks_of_document(&self, document: &mut Document) {
-        if !self.keeps_gas_remarks() {
+    pub(super) fn record_document_gas_hazards(&self, document: &mut Document) {
+        if !self.gas_remarks_enabled() {
             return;
         }
         for message in &mut document.messages {
@@ -39,8 +40,8 @@ impl Core {
     }
 
     /// Records the gas hazards of documents that the client parsed itself and submitted as commands.
-    pub(in crate::services) fn keep_gas_remarks_of_commands(&self, commands: &mut [ExternalCommand]) {
-        if !self.keeps_gas_remarks() {
+    pub(in crate::services) fn record_command_gas_hazards(&self, commands: &mut [ExternalCommand]) {
+        if !self.gas_remarks_enabled() {
             return;
         }
         for command in commands {

@@ -17,8 +17,8 @@ use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{Submission, add_findings};
 
-use super::read::{Document, Item, Message, Port, declare, foremost, unreadable};
-use super::refusals::{TEST_MESSAGE, bare_report};
+use super::read::{Document, Item, Message, PortContext, declare, top_findings, unreadable};
+use super::refusals::{TEST_MESSAGE, empty_report};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// A local time without an offset is at most this far behind UTC.
@@ -28,7 +28,7 @@ const ARRIVAL_DAYS_MAX: u64 = 90;
 /// The first cluster version that supports arrivals and collectors.
 const VISITS_VERSION: u32 = 4;
 
-impl Port<'_> {
+impl PortContext<'_> {
     fn reconciles_reports(&self) -> bool {
         self.cluster_version >= Rule::ReportsAreReconciled.since().number()
     }
@@ -62,35 +62,35 @@ impl Port<'_> {
     }
 }
 
-pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
     let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable)?;
     document(submission, port, read)
 }
 
 pub(super) fn document(
     submission: &Submission,
-    port: &Port<'_>,
-    read: edifact::Interchange,
+    port: &PortContext<'_>,
+    interchange: edifact::Interchange,
 ) -> Result<Document, InvalidField> {
-    for message in &read.messages {
+    for message in &interchange.messages {
         check_format(&message.format, port.cluster_version)
             .map_err(|refusal| InvalidField::new("content", refusal.detail))?;
     }
-    let messages = read
+    let messages = interchange
         .messages
         .into_iter()
-        .map(|one| message(submission, port, one, &read.findings));
+        .map(|parsed| convert_message(submission, port, parsed, &interchange.findings));
     Ok(Document {
         format: pb::DocumentFormat::Edifact,
         messages: messages.collect(),
-        findings: read.findings,
-        names: read.names.into_iter().collect(),
+        findings: interchange.findings,
+        names: interchange.names.into_iter().collect(),
     })
 }
 
 /// Derives the ready time from a vessel's arrival time. Returns `None` if the arrival is in the past.
 fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Result<Option<Timestamp>, Finding> {
-    let why = if at <= now {
+    let problem = if at <= now {
         return Ok(None);
     } else if at > now.plus_millis(ARRIVAL_DAYS_MAX * DAY_MS) {
         format!("more than {ARRIVAL_DAYS_MAX} days ahead")
@@ -99,14 +99,14 @@ fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Resul
     } else {
         return Ok(Some(at));
     };
-    let detail = format!("the vessel's arrival is {why} and was ignored; its containers can be called up at once");
+    let detail = format!("the vessel's arrival is {problem} and was ignored; its containers can be called up at once");
     Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
 }
 
 /// Derives the ready time from the message's first arrival, unless the submission specifies a ready time.
 fn message_ready_time(
     submission: &Submission,
-    port: &Port<'_>,
+    port: &PortContext<'_>,
     message: &edifact::Message,
 ) -> Result<Option<Timestamp>, Finding> {
     let arrival = message.items.iter().find_map(|item| item.arrival);
@@ -116,7 +116,12 @@ fn message_ready_time(
     })
 }
 
-fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Message, of_file: &[Finding]) -> Message {
+fn convert_message(
+    submission: &Submission,
+    port: &PortContext<'_>,
+    mut message: edifact::Message,
+    file_findings: &[Finding],
+) -> Message {
     let ready_at = message_ready_time(submission, port, &message).unwrap_or_else(|finding| {
         message.findings.insert(0, finding);
         None
@@ -133,20 +138,20 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
         ready_at,
         cancellation_refusal: cancellation_refusal(message.message_type),
         vessel: format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)")),
-        shared_findings: Vec::from_iter(foremost(&[&message.findings[..], of_file].concat())),
+        shared_findings: Vec::from_iter(top_findings(&[&message.findings[..], file_findings].concat())),
     };
     let listed = message.items.into_iter().map(|item| context.item(item));
     let skipped = message
         .skipped
         .into_iter()
-        .map(|one| skipped_item(submission, port, one));
+        .map(|entry| skipped_item(submission, port, entry));
     let mut items: Vec<Item> = listed.chain(skipped).collect();
     items.sort_by_key(|item| item.result.position);
-    let whole =
+    let supersedes_earlier =
         matches!(message.function, Function::Replace | Function::Cancel) && context.cancellation_refusal.is_none();
     Message {
         header,
-        supersedes: whole.then_some(context.earlier_reference),
+        supersedes: supersedes_earlier.then_some(context.earlier_reference),
         asides: message.asides,
         items,
     }
@@ -211,17 +216,17 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
         && message.skipped.is_empty()
         && matches!(message.function, Function::Cancel | Function::Delete)
     {
-        header.refusal = cancellation_refusal(message.message_type).map(|why| pb::DocumentRefusal {
+        header.refusal = cancellation_refusal(message.message_type).map(|reason| pb::DocumentRefusal {
             reason: "WRONG_STAGE".to_owned(),
-            detail: why.to_owned(),
+            detail: reason.to_owned(),
         });
     }
     header
 }
 
-fn skipped_item(submission: &Submission, port: &Port<'_>, one: edifact::Skipped) -> Item {
+fn skipped_item(submission: &Submission, port: &PortContext<'_>, skipped: edifact::Skipped) -> Item {
     let (reconciles, has_visits) = (port.reconciles_reports(), port.supports_visits());
-    let (outcome, reason) = match one.reason {
+    let (outcome, reason) = match skipped.reason {
         // This cluster version cannot record the report, so refuse it to alert the sender.
         SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
         SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
@@ -231,26 +236,34 @@ fn skipped_item(submission: &Submission, port: &Port<'_>, one: edifact::Skipped)
         SkipReason::Test => (Refused, TEST_MESSAGE),
         SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
     };
-    let equipment = EquipmentId::new(&one.written).ok().filter(|_| !submission.simulated);
+    let equipment = EquipmentId::new(&skipped.written)
+        .ok()
+        .filter(|_| !submission.simulated);
     let command = equipment.and_then(|equipment| {
-        let (kind, remark) = match &one.reason {
+        let (kind, remark) = match &skipped.reason {
             SkipReason::Restow => return has_visits.then_some(DocumentCommand::Restow(equipment)),
             SkipReason::Elsewhere(port) => (ReportKind::Elsewhere, port.as_str()),
             SkipReason::Shortlanded => (ReportKind::Shortlanded, ""),
             _ => return None,
         };
-        reconciles.then(|| DocumentCommand::Report(bare_report(submission, equipment, kind, remark)))
+        reconciles.then(|| DocumentCommand::Report(empty_report(submission, equipment, kind, remark)))
     });
     Item {
         command,
-        ..Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
+        ..Item::declined(
+            skipped.written,
+            skipped.segment as u64,
+            outcome,
+            reason,
+            skipped.reason.to_string(),
+        )
     }
 }
 
 /// The values shared by all containers of a message.
 struct MessageContext<'a> {
     submission: &'a Submission,
-    port: &'a Port<'a>,
+    port: &'a PortContext<'a>,
     revision: Revision,
     earlier_reference: String,
     own_reference: String,
@@ -269,13 +282,13 @@ impl MessageContext<'_> {
             arrival: item.arrival,
             moved: item.moved,
             findings: item.findings,
-            asides: item.asides,
+            routine_texts: item.asides,
         };
         let has_visits = self.port.supports_visits();
         match item.action {
             Action::Discharged(_) if !has_visits => {
-                let why = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
-                builder.declined(Refused, "VERSION_NOT_ACTIVE", &why)
+                let detail = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
+                builder.declined(Refused, "VERSION_NOT_ACTIVE", &detail)
             }
             Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
                 builder.announce(manifest)
@@ -302,7 +315,7 @@ struct ItemBuilder<'a> {
     arrival: Option<edifact::DateTime>,
     moved: Option<edifact::DateTime>,
     findings: Vec<Finding>,
-    asides: Vec<edifact::Aside>,
+    routine_texts: Vec<edifact::ScreeningText>,
 }
 
 impl ItemBuilder<'_> {
@@ -310,18 +323,18 @@ impl ItemBuilder<'_> {
         Item::new(&self.equipment, self.position, &self.findings, Some(command))
     }
 
-    fn declined(&self, outcome: pb::ContainerOutcome, reason: &str, why: &str) -> Item {
+    fn declined(&self, outcome: pb::ContainerOutcome, reason: &str, detail: &str) -> Item {
         Item::declined(
             self.equipment.to_string(),
             self.position,
             outcome,
             reason,
-            why.to_owned(),
+            detail.to_owned(),
         )
     }
 
     fn report_findings(&self) -> Vec<Finding> {
-        foremost(&self.findings)
+        top_findings(&self.findings)
             .chain(self.message.shared_findings.iter().cloned())
             .collect()
     }
@@ -351,7 +364,7 @@ impl ItemBuilder<'_> {
             &message.shared_findings,
             message.revision,
         );
-        item.asides.clone_from(&self.asides);
+        item.asides.clone_from(&self.routine_texts);
         if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
             announcement.ready_at = announcement.ready_at.or(self.arrival.and(message.ready_at));
         }
@@ -375,7 +388,7 @@ impl ItemBuilder<'_> {
             findings: self.report_findings(),
         };
         Item {
-            asides: self.asides.clone(),
+            asides: self.routine_texts.clone(),
             ..self.with_command(DocumentCommand::Report(command.into()))
         }
     }
@@ -415,7 +428,7 @@ impl ItemBuilder<'_> {
     }
 
     fn status_change(&self, manifest: Manifest) -> Item {
-        let mut command = bare_report(
+        let mut command = empty_report(
             self.message.submission,
             self.equipment.clone(),
             ReportKind::Document,
@@ -427,7 +440,7 @@ impl ItemBuilder<'_> {
         let outcome = if reconciles { Skipped } else { Refused };
         Item {
             command: reconciles.then_some(DocumentCommand::Report(command)),
-            asides: self.asides.clone(),
+            asides: self.routine_texts.clone(),
             ..self.declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
         }
     }
@@ -435,7 +448,7 @@ impl ItemBuilder<'_> {
     fn cancel(&self, bills: Vec<BillNo>) -> Item {
         let message = self.message;
         match message.cancellation_refusal {
-            Some(why) => self.declined(Refused, "WRONG_STAGE", why),
+            Some(reason) => self.declined(Refused, "WRONG_STAGE", reason),
             None if message.port.reconciles_reports() && !bills.is_empty() => {
                 self.with_command(DocumentCommand::CancelBills {
                     equipment: self.equipment.clone(),
@@ -464,7 +477,7 @@ mod tests {
 
     #[test]
     fn a_time_without_an_offset_is_in_the_ports_time_zone() {
-        let port = Port {
+        let port = PortContext {
             locodes: &[],
             now: Timestamp(10 * DAY_MS),
             time_zone: jiff::tz::TimeZone::fixed(jiff::tz::offset(-3)),

@@ -7,11 +7,11 @@ use portcullis_proto::v1::ContainerOutcome::Refused;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission};
 
-use super::read::{Document, Item, declare, only_message, unreadable};
+use super::read::{Document, Item, declare, single_message, unreadable};
 
 /// Parses a CSV or XLSX container list. Each row replaces an earlier list's data for its container, because users
 /// correct a sheet and resubmit it.
-pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
+pub(super) fn read_container_list(submission: &Submission) -> Result<Document, InvalidField> {
     let mapping = match submission.mapping.is_empty() {
         true => Mapping::default(),
         false => Mapping::read(&submission.mapping)
@@ -24,12 +24,12 @@ pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
         .take(CONTAINERS_MAX + 1)
         .map(|row| match row.container {
             Ok(container) => declare(submission, container, row.line, &[], Revision::Replacement),
-            Err(written) => {
-                let why = format!(
+            Err(raw_number) => {
+                let detail = format!(
                     "line {} has no container number such as MSKU1234565; correct or remove it",
                     row.line
                 );
-                Item::declined(written, row.line, Refused, "INVALID_ARGUMENT", why)
+                Item::declined(raw_number, row.line, Refused, "INVALID_ARGUMENT", detail)
             }
         });
     Ok(Document {
@@ -39,7 +39,7 @@ pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
             pb::DocumentFormat::Csv
         },
         findings: list.findings,
-        messages: only_message("LIST", String::new(), pb::MessageFunction::Change, items.collect()),
+        messages: single_message("LIST", String::new(), pb::MessageFunction::Change, items.collect()),
         names: list.names.into_iter().collect(),
     })
 }

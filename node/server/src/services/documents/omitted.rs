@@ -15,34 +15,34 @@ use super::read::{Item, Message};
 
 /// The containers of earlier messages, by document number and then by reference.
 #[derive(Default)]
-struct Announced(BTreeMap<String, BTreeMap<String, BTreeSet<EquipmentId>>>);
+struct AnnouncedContainers(BTreeMap<String, BTreeMap<String, BTreeSet<EquipmentId>>>);
 
-impl Announced {
+impl AnnouncedContainers {
     fn add(&mut self, equipment: &EquipmentId, manifest: &Manifest) {
-        let written = manifest
+        let raw_reference = manifest
             .document
             .as_ref()
             .and_then(|document| document.reference.as_deref());
-        let written = written.filter(|_| DocumentKind::of(manifest) != DocumentKind::Declaration);
-        let Some(written) = written else { return };
-        for number in MessageReference::read(written)
+        let raw_reference = raw_reference.filter(|_| DocumentKind::of(manifest) != DocumentKind::Declaration);
+        let Some(raw_reference) = raw_reference else { return };
+        for number in MessageReference::read(raw_reference)
             .into_iter()
             .flat_map(MessageReference::numbers)
         {
-            let of_number = self.0.entry(number.to_owned()).or_default();
-            of_number
-                .entry(written.to_owned())
+            let by_reference = self.0.entry(number.to_owned()).or_default();
+            by_reference
+                .entry(raw_reference.to_owned())
                 .or_default()
                 .insert(equipment.clone());
         }
     }
 
     /// Removes and returns the containers of a message.
-    fn take(&mut self, wanted: MessageReference<'_>) -> BTreeSet<EquipmentId> {
+    fn take(&mut self, target: MessageReference<'_>) -> BTreeSet<EquipmentId> {
         let mut found = BTreeSet::new();
-        for number in wanted.numbers() {
-            for (written, containers) in self.0.get_mut(number).into_iter().flatten() {
-                if MessageReference::read(written).is_some_and(|known| known.matches(wanted)) {
+        for number in target.numbers() {
+            for (raw_reference, containers) in self.0.get_mut(number).into_iter().flatten() {
+                if MessageReference::read(raw_reference).is_some_and(|known| known.matches(target)) {
                     found.append(containers);
                 }
             }
@@ -57,33 +57,38 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
     if messages.iter().all(|message| message.supersedes.is_none()) {
         return;
     }
-    let mut announced = Announced::default();
+    let mut announced = AnnouncedContainers::default();
     for case in ledger.inspections_from(InspectionNo(0)) {
         for manifest in case.each_declaration() {
             // Skip declarations from an interrupted attempt at this document. They are added below, in message order.
-            if manifest.document.as_ref().is_some_and(|of| of.digest != document) {
+            if manifest
+                .document
+                .as_ref()
+                .is_some_and(|source| source.digest != document)
+            {
                 announced.add(&case.equipment, manifest);
             }
         }
     }
     // A long replacement may span several messages, which must not cancel each other's containers.
-    let mut kept: BTreeSet<(String, String)> = BTreeSet::new();
+    let mut still_listed: BTreeSet<(String, String)> = BTreeSet::new();
     for message in messages.iter().filter(|message| is_replacement(message)) {
         let listed = message.items.iter().filter(|item| is_for_this_port(item));
-        kept.extend(listed.filter_map(|item| Some((message.supersedes.clone()?, item.result.equipment_id.clone()))));
+        still_listed
+            .extend(listed.filter_map(|item| Some((message.supersedes.clone()?, item.result.equipment_id.clone()))));
     }
     for message in messages {
         let Some(earlier) = message.supersedes.clone() else {
             add_declared(&mut announced, message);
             continue;
         };
-        let commanded = message.items.iter().filter(|item| item.command.is_some());
-        let listed: BTreeSet<String> = commanded.map(|item| item.result.equipment_id.clone()).collect();
+        let with_command = message.items.iter().filter(|item| item.command.is_some());
+        let listed: BTreeSet<String> = with_command.map(|item| item.result.equipment_id.clone()).collect();
         for equipment in MessageReference::read(&earlier)
-            .map(|wanted| announced.take(wanted))
+            .map(|target| announced.take(target))
             .unwrap_or_default()
         {
-            let stays = is_replacement(message) && kept.contains(&(earlier.clone(), equipment.to_string()));
+            let stays = is_replacement(message) && still_listed.contains(&(earlier.clone(), equipment.to_string()));
             if !stays && !listed.contains(equipment.as_str()) {
                 let (reference, id) = (earlier.as_str().into(), equipment.clone());
                 let cancel = DocumentCommand::Cancel { equipment, reference };
@@ -106,7 +111,7 @@ fn is_for_this_port(item: &Item) -> bool {
     item.result.outcome() != pb::ContainerOutcome::Skipped
 }
 
-fn add_declared(announced: &mut Announced, message: &Message) {
+fn add_declared(announced: &mut AnnouncedContainers, message: &Message) {
     for item in &message.items {
         if let Some(DocumentCommand::Declare { announcement, .. }) = &item.command {
             announced.add(&announcement.equipment, &announcement.manifest);

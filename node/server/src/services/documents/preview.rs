@@ -11,29 +11,32 @@ use portcullis_wire::upload::encode_previewed;
 use tokio::time::timeout;
 use tonic::Status;
 
-use super::{Intake, port_of, read};
+use super::{DocumentIntake, port_context, read};
 use crate::services::targeting::invalid;
-use crate::services::{Asked, Core, full};
+use crate::services::{Core, RpcContext, at_capacity};
 
-const CONTAINERS_SHOWN: usize = 500;
-const FINDINGS_SHOWN: usize = 100;
+const MAX_PREVIEW_CONTAINERS: usize = 500;
+const MAX_PREVIEW_FINDINGS: usize = 100;
 
-impl Intake {
+impl DocumentIntake {
     pub(in crate::services) async fn preview(
         &self,
         core: &Core,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::SubmitDocumentRequest,
     ) -> Result<pb::PreviewDocumentResponse, Status> {
         let submission = decode_submission(request).map_err(invalid)?;
         let original = block_in_place(|| Record::document(submission.content.to_vec()));
         let begin = ExternalBody::Document(submission.begin(original.id()));
         core.access
-            .sign(&asked.caller, &mut submission.context.clone().command(begin))?;
-        let Ok(Some(_permits)) = timeout(asked.within, self.admit(&original)).await else {
-            return Err(full("OVERLOADED", "this node is busy with other documents; try again"));
+            .authorize_command(&rpc.caller, &mut submission.context.clone().command(begin))?;
+        let Ok(Some(_permits)) = timeout(rpc.timeout, self.admit(&original)).await else {
+            return Err(at_capacity(
+                "OVERLOADED",
+                "this node is busy with other documents; try again",
+            ));
         };
-        let document = block_in_place(|| read::read(&submission, &port_of(core))).map_err(invalid)?;
+        let document = block_in_place(|| read::read(&submission, &port_context(core))).map_err(invalid)?;
         let mut response = pb::PreviewDocumentResponse::default();
         add_findings(&mut response.findings, &document.findings);
         let (mut items, mut types) = (Vec::<read::Item>::new(), BTreeSet::new());
@@ -43,11 +46,11 @@ impl Intake {
             types.insert(message.header.r#type);
             items.extend(message.items);
         }
-        response.findings.truncate(FINDINGS_SHOWN);
+        response.findings.truncate(MAX_PREVIEW_FINDINGS);
         response.message_types = Vec::from_iter(types);
         response.total = items.len() as u32;
         items.sort_by_key(|item| item.result.outcome() != pb::ContainerOutcome::Refused);
-        let shown = items.into_iter().take(CONTAINERS_SHOWN);
+        let shown = items.into_iter().take(MAX_PREVIEW_CONTAINERS);
         response.containers = shown
             .map(|item| encode_previewed(item.result, item.command.as_ref()))
             .collect();

@@ -7,7 +7,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, PartyDetails};
 use portcullis_domain::packed::PackedManifest;
-use portcullis_edifact::{Aside, Format};
+use portcullis_edifact::{Format, ScreeningText};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, decline};
@@ -20,7 +20,7 @@ const SHARED_FINDINGS_MAX: usize = 5;
 const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 
 /// The port settings and state that parsing depends on.
-pub(super) struct Port<'a> {
+pub(super) struct PortContext<'a> {
     pub(super) locodes: &'a [String],
     pub(super) now: Timestamp,
     /// Applies to times without a UTC offset.
@@ -42,7 +42,7 @@ pub(super) struct Message {
     /// The reference of an earlier message. Its containers are cancelled unless this message lists them.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
-    pub(super) asides: Vec<Aside>,
+    pub(super) asides: Vec<ScreeningText>,
 }
 
 /// One container of a message.
@@ -56,7 +56,7 @@ pub(super) struct Item {
     pub(super) proposed: bool,
     /// The content that the command declared or reported, saved so that it can be recorded if the command is refused.
     pub(super) content: Option<PackedManifest>,
-    pub(super) asides: Vec<Aside>,
+    pub(super) asides: Vec<ScreeningText>,
 }
 
 impl Item {
@@ -84,14 +84,14 @@ impl Item {
     }
 
     pub(super) fn declined(
-        written: String,
+        raw_number: String,
         position: u64,
         outcome: pb::ContainerOutcome,
         reason: &str,
         detail: String,
     ) -> Self {
         let mut result = pb::ContainerResult {
-            equipment_id: EquipmentId::new(&written).map_or(written, |id| id.to_string()),
+            equipment_id: EquipmentId::new(&raw_number).map_or(raw_number, |id| id.to_string()),
             position: u32::try_from(position).unwrap_or(0),
             ..pb::ContainerResult::default()
         };
@@ -112,17 +112,17 @@ pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) 
 }
 
 /// Parses the whole document up front, so that an invalid document is never partly applied.
-pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
     let format = Format::of(&submission.content, &submission.mapping);
     if !(format.takes_mapping() || submission.mapping.is_empty()) {
-        let why = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
-        return Err(InvalidField::new("column_mapping", why));
+        let detail = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
+        return Err(InvalidField::new("column_mapping", detail));
     }
     let mut document = match format {
         Format::Edifact => super::interchange::read(submission, port)?,
-        Format::List => super::list::list(submission)?,
+        Format::List => super::list::read_container_list(submission)?,
         Format::Structured => super::structured::read(submission, port)?,
-        _ => wco(submission)?,
+        _ => read_wco(submission)?,
     };
     let count = |document: &Document| {
         document
@@ -132,8 +132,8 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
             .sum::<usize>()
     };
     if count(&document).max(document.messages.len()) > CONTAINERS_MAX {
-        let why = format!("the document has more than {CONTAINERS_MAX} containers or messages; split it");
-        return Err(InvalidField::new("content", why));
+        let detail = format!("the document has more than {CONTAINERS_MAX} containers or messages; split it");
+        return Err(InvalidField::new("content", detail));
     }
     if let Some(only) = &submission.only {
         for message in &mut document.messages {
@@ -147,15 +147,15 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
             ));
         }
     }
-    let removes = |message: &Message| {
+    let does_more_than_announce = |message: &Message| {
         let mut commands = message.items.iter().filter_map(|item| item.command.as_ref());
         message.header.function() == pb::MessageFunction::Cancellation
             || commands.any(|command| !matches!(command, DocumentCommand::Declare { .. }))
     };
     if submission.simulated {
-        if document.messages.iter().any(removes) {
-            let why = "an exercise can only announce containers, and this document cancels some or reports gate moves or loading";
-            return Err(InvalidField::new("simulated", why));
+        if document.messages.iter().any(does_more_than_announce) {
+            let detail = "an exercise can only announce containers, and this document cancels some or reports gate moves or loading";
+            return Err(InvalidField::new("simulated", detail));
         }
         document
             .messages
@@ -166,13 +166,13 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
 }
 
 /// Returns the highest-priority findings, to be copied to each container.
-pub(super) fn foremost(shared: &[Finding]) -> impl Iterator<Item = Finding> {
-    let of = |unread: bool| {
+pub(super) fn top_findings(shared: &[Finding]) -> impl Iterator<Item = Finding> {
+    let select = |unread: bool| {
         shared
             .iter()
-            .filter(move |one| (one.code == FindingCode::TextUnread) == unread)
+            .filter(move |finding| (finding.code == FindingCode::TextUnread) == unread)
     };
-    of(true).chain(of(false)).take(SHARED_FINDINGS_MAX).cloned()
+    select(true).chain(select(false)).take(SHARED_FINDINGS_MAX).cloned()
 }
 
 pub(super) fn declare(
@@ -190,9 +190,9 @@ pub(super) fn declare(
     let mut item = Item::new(&equipment, position, &findings, None);
     item.result.goods = u32::try_from(manifest.goods.len()).unwrap_or(u32::MAX);
     // The ledger validates the container number itself and would add these findings again.
-    let of_number = equipment.findings();
-    findings.retain(|finding| !of_number.contains(finding));
-    findings.extend(foremost(shared));
+    let number_findings = equipment.findings();
+    findings.retain(|finding| !number_findings.contains(finding));
+    findings.extend(top_findings(shared));
     if findings.len() > OWN_FINDINGS_MAX {
         findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
         findings.truncate(OWN_FINDINGS_MAX);
@@ -211,7 +211,7 @@ pub(super) fn declare(
     item
 }
 
-pub(super) fn only_message(
+pub(super) fn single_message(
     kind: &str,
     number: String,
     function: pb::MessageFunction,
@@ -231,49 +231,49 @@ pub(super) fn only_message(
     }]
 }
 
-fn wco(submission: &Submission) -> Result<Document, InvalidField> {
+fn read_wco(submission: &Submission) -> Result<Document, InvalidField> {
     let bytes = &submission.content;
-    let (read, revision, function) = match declaration::read(bytes) {
+    let (parsed, revision, function) = match declaration::read(bytes) {
         Err(DeclarationError::Correction) => (
             declaration::read_amendment(bytes),
             Revision::Replacement,
             pb::MessageFunction::Change,
         ),
         Err(DeclarationError::FileType { found }) => {
-            let why = format!(
+            let detail = format!(
                 "this is {found}; send a WCO declaration, ASYCUDA XML, an EDIFACT interchange, or a CSV or xlsx list"
             );
-            return Err(InvalidField::new("content", why));
+            return Err(InvalidField::new("content", detail));
         }
         Err(error @ DeclarationError::Root { .. }) => {
-            let why = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
-            return Err(InvalidField::new("content", why));
+            let detail = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
+            return Err(InvalidField::new("content", detail));
         }
-        read => (read, Revision::Original, pb::MessageFunction::Original),
+        parsed => (parsed, Revision::Original, pb::MessageFunction::Original),
     };
-    let mut read = read.map_err(unreadable)?;
+    let mut parsed = parsed.map_err(unreadable)?;
     if let Some(only) = &submission.only {
-        read.assign(only);
+        parsed.assign(only);
     }
-    let containers = read.containers(rand::random);
+    let containers = parsed.containers(rand::random);
     if containers.is_empty() {
-        let why = "the declaration has no valid container number in TransportEquipment; give it in equipment_id";
-        return Err(InvalidField::new("content", why));
+        let detail = "the declaration has no valid container number in TransportEquipment; give it in equipment_id";
+        return Err(InvalidField::new("content", detail));
     }
     let items = containers
         .into_iter()
-        .map(|one| declare(submission, one, 0, &[], revision));
-    let parties = read
+        .map(|entry| declare(submission, entry, 0, &[], revision));
+    let parties = parsed
         .parties
         .iter()
-        .chain(read.particulars.iter().flat_map(|one| &one.parties));
+        .chain(parsed.particulars.iter().flat_map(|entry| &entry.parties));
     let mut names = declaration::names(bytes);
     names.extend(parties.map(|(_, value)| PartyDetails::of(value).name.to_owned()));
-    let number = read.local_reference.or(read.movement_reference).unwrap_or_default();
+    let number = parsed.local_reference.or(parsed.movement_reference).unwrap_or_default();
     Ok(Document {
         format: pb::DocumentFormat::Wco,
         findings: Vec::new(),
-        messages: only_message("DECLARATION", number, function, items.collect()),
+        messages: single_message("DECLARATION", number, function, items.collect()),
         names,
     })
 }
@@ -283,10 +283,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unread_text_reaches_the_containers_behind_any_number_of_other_findings() {
+    fn unread_text_findings_survive_truncation() {
         let mut shared = vec![Finding::new(FindingCode::CountDiffers, "UNT", ""); 3 * SHARED_FINDINGS_MAX];
         shared.push(Finding::new(FindingCode::TextUnread, "IMD", ""));
-        let copied = Vec::from_iter(foremost(&shared));
+        let copied = Vec::from_iter(top_findings(&shared));
         assert_eq!(
             (copied.len(), copied[0].code),
             (SHARED_FINDINGS_MAX, FindingCode::TextUnread)

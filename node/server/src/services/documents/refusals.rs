@@ -16,7 +16,7 @@ use super::read::{Item, Message};
 /// The refusal reason for containers in a test message. Test messages have no effect.
 pub(super) const TEST_MESSAGE: &str = "TEST_MESSAGE";
 /// Maximum number of containers listed in the alarm text.
-const NAMED_MAX: usize = 5;
+const MAX_LISTED_CONTAINERS: usize = 5;
 
 /// The refused containers of a document.
 #[derive(Default)]
@@ -32,17 +32,17 @@ pub(super) struct Refusals {
 impl Refusals {
     /// Collects the refusals from an applied document. Ignores test messages and cancellations of unknown containers,
     /// which lose no data.
-    pub(super) fn among(submission: &Submission, messages: &[Message]) -> Self {
-        let counts =
+    pub(super) fn from_messages(submission: &Submission, messages: &[Message]) -> Self {
+        let is_reportable =
             |refusal: &&pb::DocumentRefusal| ![TEST_MESSAGE, "UNKNOWN_CONTAINER"].contains(&refusal.reason.as_str());
-        let mut all = Self::default();
+        let mut refusals = Self::default();
         for message in messages {
-            all.reasons.extend(
+            refusals.reasons.extend(
                 message
                     .header
                     .refusal
                     .iter()
-                    .filter(counts)
+                    .filter(is_reportable)
                     .map(|one| one.reason.clone()),
             );
             let refused = message
@@ -50,40 +50,40 @@ impl Refusals {
                 .iter()
                 .filter(|item| item.result.outcome() == pb::ContainerOutcome::Refused);
             for item in refused {
-                let Some(refusal) = item.result.refusal.as_ref().filter(counts) else {
+                let Some(refusal) = item.result.refusal.as_ref().filter(is_reportable) else {
                     continue;
                 };
                 // A replacement also matches containers that have since moved to another terminal.
                 if !item.listed && refusal.reason != "WRONG_STAGE" {
                     continue;
                 }
-                all.reasons.insert(refusal.reason.clone());
+                refusals.reasons.insert(refusal.reason.clone());
                 if let Ok(equipment) = EquipmentId::new(&item.result.equipment_id) {
-                    all.add(submission, &equipment, &refusal.reason, item.content.clone());
+                    refusals.add(submission, &equipment, &refusal.reason, item.content.clone());
                 }
             }
         }
-        all
+        refusals
     }
 
     /// Collects the refusals for an unreadable file by scanning it for anything that looks like a container number.
-    pub(super) fn of_unreadable(submission: &Submission) -> Self {
-        let mut all = Self::default();
+    pub(super) fn from_unreadable(submission: &Submission) -> Self {
+        let mut refusals = Self::default();
         if let Some(fault) = GatewayFault::of(&submission.content) {
-            all.gateway_fault = Some(describe_fault(fault, &submission.content));
+            refusals.gateway_fault = Some(describe_fault(fault, &submission.content));
         } else if !portcullis_edifact::is_test(&submission.content) {
             for equipment in portcullis_documents::container_numbers(&submission.content) {
-                all.add(submission, &equipment, "UNREADABLE", None);
+                refusals.add(submission, &equipment, "UNREADABLE", None);
             }
-            all.reasons.insert("UNREADABLE".to_owned());
+            refusals.reasons.insert("UNREADABLE".to_owned());
         }
-        all
+        refusals
     }
 
     fn add(&mut self, submission: &Submission, equipment: &EquipmentId, reason: &str, content: Option<PackedManifest>) {
-        let mut command = bare_report(submission, equipment.clone(), ReportKind::Refused, reason);
+        let mut command = empty_report(submission, equipment.clone(), ReportKind::Refused, reason);
         command.report.content = content
-            .filter(|one| portcullis_domain::manifest::Manifest::check(one).is_ok())
+            .filter(|packed| portcullis_domain::manifest::Manifest::check(packed).is_ok())
             .unwrap_or_default();
         self.items
             .push(Item::new(equipment, 0, &[], Some(DocumentCommand::Report(command))));
@@ -99,11 +99,11 @@ impl Refusals {
 }
 
 fn with_containers(reasons: &str, containers: &[&str]) -> String {
-    let named = containers[..containers.len().min(NAMED_MAX)].join(", ");
+    let named = containers[..containers.len().min(MAX_LISTED_CONTAINERS)].join(", ");
     match containers.len() {
         0 => format!("{reasons}, without a valid container number"),
-        1..=NAMED_MAX => format!("{reasons} for {named}"),
-        all => format!("{reasons} for {named} and {} more", all - NAMED_MAX),
+        1..=MAX_LISTED_CONTAINERS => format!("{reasons} for {named}"),
+        total => format!("{reasons} for {named} and {} more", total - MAX_LISTED_CONTAINERS),
     }
 }
 
@@ -115,14 +115,14 @@ fn describe_fault(fault: GatewayFault, content: &[u8]) -> String {
         );
     }
     let containers = portcullis_documents::container_numbers(content);
-    let what = with_containers(code, &Vec::from_iter(containers.iter().map(EquipmentId::as_str)));
+    let summary = with_containers(code, &Vec::from_iter(containers.iter().map(EquipmentId::as_str)));
     format!(
-        "{what}. The partner's APERAK or CONTRL rejects a message, so a hold may not have arrived; call the partner"
+        "{summary}. The partner's APERAK or CONTRL rejects a message, so a hold may not have arrived; call the partner"
     )
 }
 
 /// Builds a report without cargo data.
-pub(super) fn bare_report(
+pub(super) fn empty_report(
     submission: &Submission,
     equipment: EquipmentId,
     kind: ReportKind,

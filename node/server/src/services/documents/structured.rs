@@ -7,14 +7,14 @@ use portcullis_wire::InvalidField;
 use portcullis_wire::document::Submission;
 
 use super::interchange;
-use super::read::{Document, Port, unreadable};
+use super::read::{Document, PortContext, unreadable};
 
-pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
+pub(super) fn read(submission: &Submission, port: &PortContext<'_>) -> Result<Document, InvalidField> {
     let layout = (!submission.mapping.is_empty()).then(|| Layout::parse(&submission.mapping));
     let layout = layout
         .transpose()
         .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?;
-    let read = read_structured(
+    let parsed = read_structured(
         &submission.content,
         layout.as_ref(),
         submission.only.as_ref(),
@@ -22,11 +22,11 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
         rand::random,
     )
     .map_err(unreadable)?;
-    let is_manifest = read
+    let is_manifest = parsed
         .messages
         .iter()
         .all(|one| DocumentKind::of_format(&one.format) == DocumentKind::CargoManifest);
-    let mut document = interchange::document(submission, port, read)?;
+    let mut document = interchange::document(submission, port, parsed)?;
     document.format = pb::DocumentFormat::Structured;
     for message in &mut document.messages {
         message.header.r#type = String::from(if is_manifest { "MANIFEST" } else { "DECLARATION" });

@@ -8,15 +8,15 @@ use portcullis_wire::token::encode_page_token;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::search::{Queries, unanswered};
-use crate::services::{Asked, Viewed};
+use crate::services::search::{Queries, query_error_status};
+use crate::services::{LedgerRead, RpcContext};
 
 /// Soft limit on the page size. The outcome that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(
     queries: &Queries,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ListOutcomesRequest,
 ) -> Result<pb::ListOutcomesResponse, Status> {
     let period = pb::SearchInspectionsRequest {
@@ -28,7 +28,7 @@ pub(super) async fn list(
     };
     let cluster = queries.core.cluster;
     let search = decode_search(period, cluster).map_err(|unusable| status::unusable("page_token", &unusable))?;
-    let Viewed { view, read_point } = queries.core.view(request.consistency, asked).await?;
+    let LedgerRead { view, read_point } = queries.core.view(request.consistency, rpc).await?;
     let now = queries.core.now(&view.ledger);
     let page = queries.index.read(view.log_size, move |reader| {
         let (mut outcomes, mut bytes) = (Vec::new(), 0);
@@ -46,5 +46,5 @@ pub(super) async fn list(
             read_point: Some(read_point),
         })
     });
-    page.await.map_err(unanswered)
+    page.await.map_err(query_error_status)
 }

@@ -10,18 +10,18 @@ use portcullis_wire::inspection::{InspectionView, encode_with_policy};
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::{Asked, Core, Viewed};
+use crate::services::{Core, LedgerRead, RpcContext};
 
-const PAGE: usize = 50;
+const PAGE_SIZE: usize = 50;
 /// Soft limit on the page size. The inspection that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ListDueExaminationsRequest,
 ) -> Result<pb::ListDueExaminationsResponse, Status> {
-    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
+    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
     let (ledger, now) = (&view.ledger, core.now(&view.ledger));
     Ok(block_in_place(|| {
         let mut waiting: Vec<_> = ledger
@@ -33,7 +33,7 @@ pub(super) async fn list(
             .collect();
         waiting.sort_by_key(|(radiation, since, case)| (!radiation, *since, case.no));
         let (mut due, mut bytes) = (Vec::new(), 0);
-        for (radiation, since, case) in waiting.iter().skip(request.offset as usize).take(PAGE) {
+        for (radiation, since, case) in waiting.iter().skip(request.offset as usize).take(PAGE_SIZE) {
             let inspection = encode_with_policy(ledger, now, case, InspectionView::Full, Audience::Customs);
             bytes += inspection.encoded_len();
             due.push(pb::DueExamination {

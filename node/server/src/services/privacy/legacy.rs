@@ -19,17 +19,17 @@ const WARNING: &str = "This cluster ran before cluster version 3. Names from tha
 
 /// Reports where legacy copies of `name` may remain. Returns `None` if the cluster has always used the personal data
 /// store.
-pub(super) async fn about(core: &Core, view: &View, name: &str) -> Option<pb::LegacyNames> {
+pub(super) async fn find_legacy_names(core: &Core, view: &View, name: &str) -> Option<pb::LegacyNames> {
     if was_always_erasable(core).await {
         return None;
     }
     let name = normalize(name);
     let matches = |party: &Party| matches!(&party.identity, Personal::Open { value, .. } if normalize(value) == name);
     let open = view.ledger.inspections_from(InspectionNo(0));
-    let naming = open.filter(|case| view.ledger.personal(case.no).iter().any(matches));
+    let matching = open.filter(|case| view.ledger.personal(case.no).iter().any(matches));
     Some(pb::LegacyNames {
         warning: WARNING.to_owned(),
-        open_inspections: naming.map(|case| case.no.0).collect(),
+        open_inspections: matching.map(|case| case.no.0).collect(),
     })
 }
 

@@ -17,40 +17,40 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::{Asked, Core, check_text, context, legacy, newest_view};
-use crate::personal::{Kind, check_enabled, erasures, not_applied};
+use super::{Core, RpcContext, check_text, legacy, parse_context, quorum_view};
+use crate::personal::{Kind, check_enabled, erasure_batches, not_applied};
 
 /// Limits per export page. The record that exceeds the byte limit is still included.
 const PAGE_RECORDS: usize = 5_000;
 const PAGE_BYTES: usize = 2 << 20;
 /// Timeout for the nodes to confirm an erasure.
-const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Advice returned when an erasure skips protected records.
 const SPARED_NEXT_STEP: &str = "Repeat the erasure once the open inspections are closed. To erase these records now, or those of a \
      seizure, set `force` (`privacy erase --force`). That destroys evidence, and watch lists can no longer be checked against the name.";
 
 /// Returns the records about a name as of `view`, and the number of records that this node could not examine.
-async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
-    core.personal.check_working()?;
-    let unavailable = core.personal.completed(view.log_size).await?;
+async fn records_about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
+    core.personal.check_healthy()?;
+    let unavailable = core.personal.catch_up_and_refill(view.log_size).await?;
     let name = name.to_owned();
     Ok((core.personal.read(move |store| store.about(&name)).await?, unavailable))
 }
 
-fn is_held(view: &View, record: &Linked) -> bool {
+fn has_legal_hold(view: &View, record: &Linked) -> bool {
     record.inspections.iter().any(|no| view.ledger.is_under_legal_hold(*no))
 }
 
 /// The inspections whose records only a forced erasure removes.
-struct Protected {
+struct ProtectedInspections {
     /// Excludes seized inspections.
     open: BTreeSet<InspectionNo>,
     seized: BTreeSet<InspectionNo>,
 }
 
-impl Protected {
+impl ProtectedInspections {
     /// Finds the protected inspections that `records` are linked to.
-    async fn among(core: &Core, view: &View, records: &[Linked]) -> Result<Self, Status> {
+    async fn find(core: &Core, view: &View, records: &[Linked]) -> Result<Self, Status> {
         let all: BTreeSet<InspectionNo> = records.iter().flat_map(|record| &record.inspections).copied().collect();
         // The store may be ahead of the view and reference an inspection that has just been opened.
         let is_open = |no: &InspectionNo| view.ledger.inspection(*no).is_some() || no.0 > view.ledger.number().0;
@@ -75,7 +75,7 @@ fn numbers(inspections: &BTreeSet<InspectionNo>) -> Vec<u64> {
 
 pub(super) async fn export(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ExportPersonalDataRequest,
 ) -> Result<pb::ExportPersonalDataResponse, Status> {
     check_text("name", &request.name)?;
@@ -88,9 +88,9 @@ pub(super) async fn export(
             "use the next_page_token of the previous response",
         ))
     })?;
-    let view = newest_view(core, asked).await?;
-    let (records, unavailable_records) = about(core, &view, &request.name).await?;
-    let legacy = legacy::about(core, &view, &request.name).await;
+    let view = quorum_view(core, rpc).await?;
+    let (records, unavailable_records) = records_about(core, &view, &request.name).await?;
+    let legacy = legacy::find_legacy_names(core, &view, &request.name).await;
     let read = move |store: &mut Store| {
         let (mut page, mut bytes, mut last) = (pb::ExportPersonalDataResponse::default(), 0, None);
         let listed = records.iter().filter(|record| record.kind != Some(Kind::DocumentNames));
@@ -101,7 +101,7 @@ pub(super) async fn export(
             }
             last = Some(linked.id);
             if let Some(record) = store.get(linked.id)?.found() {
-                let record = encode_record(&record, linked, is_held(&view, linked));
+                let record = encode_record(&record, linked, has_legal_hold(&view, linked));
                 bytes += record.encoded_len();
                 page.records.push(record);
             }
@@ -150,18 +150,18 @@ fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::Pers
 
 pub(super) async fn erase(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ErasePersonalDataRequest,
 ) -> Result<pb::ErasePersonalDataResponse, Status> {
-    let deadline = Instant::now() + asked.within;
-    let context = context(request.context)?;
+    let deadline = Instant::now() + rpc.timeout;
+    let context = parse_context(request.context)?;
     check_text("name", &request.name)?;
     check_text("reason", &request.reason)?;
-    let view = newest_view(core, asked).await.map_err(not_applied)?;
+    let view = quorum_view(core, rpc).await.map_err(not_applied)?;
     check_enabled(&view.ledger)?;
-    core.personal.check_before_erasure(asked.within / 3).await?;
-    let (records, unavailable_records) = about(core, &view, &request.name).await.map_err(not_applied)?;
-    let legacy = legacy::about(core, &view, &request.name).await;
+    core.personal.check_before_erasure(rpc.timeout / 3).await?;
+    let (records, unavailable_records) = records_about(core, &view, &request.name).await.map_err(not_applied)?;
+    let legacy = legacy::find_legacy_names(core, &view, &request.name).await;
     let name = request.name.clone();
     let aliases = core
         .personal
@@ -173,8 +173,11 @@ pub(super) async fn erase(
         .chain([&request.name])
         .map(|name| (name.as_str(), "[name]"));
     let reason = redact(&request.reason, &names.collect::<Vec<_>>());
-    let (kept, unheld): (Vec<Linked>, Vec<Linked>) = records.into_iter().partition(|record| is_held(&view, record));
-    let protected = Protected::among(core, &view, &unheld).await.map_err(not_applied)?;
+    let (on_hold, unheld): (Vec<Linked>, Vec<Linked>) =
+        records.into_iter().partition(|record| has_legal_hold(&view, record));
+    let protected = ProtectedInspections::find(core, &view, &unheld)
+        .await
+        .map_err(not_applied)?;
     let (spared, mut erased): (Vec<Linked>, Vec<Linked>) = unheld
         .into_iter()
         .partition(|record| !request.force && protected.covers(record));
@@ -191,7 +194,12 @@ pub(super) async fn erase(
     } else {
         format!("forced: {reason}")
     };
-    erased.extend(core.personal.ended_lists(&view.ledger).await.map_err(not_applied)?);
+    erased.extend(
+        core.personal
+            .superseded_lists(&view.ledger)
+            .await
+            .map_err(not_applied)?,
+    );
     // Erase names last, so that a retry after an interruption can still use them to find the remaining notes and
     // originals.
     erased.sort_by_key(|record| {
@@ -206,11 +214,11 @@ pub(super) async fn erase(
             records,
             reason: reason.clone(),
         };
-        let asked = Asked {
-            within: deadline.saturating_duration_since(Instant::now()),
-            ..asked.clone()
+        let rpc = RpcContext {
+            timeout: deadline.saturating_duration_since(Instant::now()),
+            ..rpc.clone()
         };
-        core.write(context.command(ExternalBody::Targeting(command)), &asked)
+        core.write(context.command(ExternalBody::Targeting(command)), &rpc)
             .await
     };
     // Propose nothing if there are no records: the aliases of an erased or misspelt name are unknown, so the reason
@@ -220,7 +228,7 @@ pub(super) async fn erase(
         entry: None,
         warning: None,
     };
-    let commands = erasures(&erased);
+    let commands = erasure_batches(&erased);
     let mut done = 0;
     if let Some(first) = commands.first() {
         applied = encode_applied(&write(context.clone(), first.clone()).await?);
@@ -244,21 +252,21 @@ pub(super) async fn erase(
     }
 
     let log_size = view.log_size.max(applied.entry.map_or(0, |entry| entry + 1));
-    let within = CONFIRM_WITHIN.min(deadline.saturating_duration_since(Instant::now()));
-    let unconfirmed = core.personal.unconfirmed(log_size, within).await;
-    let holds = kept
+    let timeout = CONFIRM_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
+    let unconfirmed = core.personal.unconfirmed_erasures(log_size, timeout).await;
+    let holds = on_hold
         .iter()
         .flat_map(|record| &record.inspections)
         .filter(|no| view.ledger.is_under_legal_hold(**no));
     Ok(pb::ErasePersonalDataResponse {
         applied: Some(applied),
-        erased: Some(count(&erased)),
-        kept: Some(count(&kept)),
+        erased: Some(count_by_kind(&erased)),
+        kept: Some(count_by_kind(&on_hold)),
         legal_holds: holds.map(|no| no.0).collect::<BTreeSet<_>>().into_iter().collect(),
         watch_lists: view.ledger.watch_lists().map(|one| one.list.name.to_string()).collect(),
         unconfirmed_nodes: unconfirmed.iter().map(|(node, _)| node.0).collect(),
         unavailable_records,
-        spared: Some(count(&spared)),
+        spared: Some(count_by_kind(&spared)),
         spared_open,
         spared_seized,
         next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
@@ -271,7 +279,7 @@ pub(super) async fn erase(
     })
 }
 
-fn count(records: &[Linked]) -> pb::PersonalRecordCounts {
+fn count_by_kind(records: &[Linked]) -> pb::PersonalRecordCounts {
     let mut counts = pb::PersonalRecordCounts::default();
     for record in records {
         match record.kind {

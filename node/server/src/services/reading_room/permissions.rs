@@ -10,18 +10,18 @@ use portcullis_wire::status;
 use tonic::{Code, Status};
 
 use crate::access::methods::CUSTOMS;
-use crate::access::{Caller, missing};
-use crate::allocator::covers;
+use crate::access::{Caller, missing_role_message};
+use crate::allocator::has_role_for_duty;
 use crate::services::Core;
 
 /// First readings whose raw log entries must be hidden from a caller, who may be assigned the second reading.
 pub(in crate::services) struct BlindReadings(Vec<ImageReading>);
 
 impl BlindReadings {
-    pub(in crate::services) fn of(core: &Core, caller: &Caller) -> Self {
+    pub(in crate::services) fn for_caller(core: &Core, caller: &Caller) -> Self {
         core.consensus.peek(|ledger| {
             if caller
-                .proved()
+                .authenticated_name()
                 .is_none_or(|name| ledger.grant_for(name, &[Role::ImageAnalyst], None).is_none())
             {
                 return Self(Vec::new());
@@ -45,7 +45,11 @@ impl BlindReadings {
             _ => None,
         };
         // Compare only time and author, because an inherited reading may differ from its original in other fields.
-        match first.is_some_and(|first| self.0.iter().any(|one| one.at == first.at && one.by == first.by)) {
+        match first.is_some_and(|first| {
+            self.0
+                .iter()
+                .any(|hidden| hidden.at == first.at && hidden.by == first.by)
+        }) {
             false => Ok(()),
             true => Err(denied(&format!(
                 "entry {entry} has a verdict that awaits a blind second reading, and you are an image analyst; \
@@ -55,33 +59,42 @@ impl BlindReadings {
     }
 }
 
-fn denied(why: &str) -> Status {
-    status::denied(Code::PermissionDenied, "NOT_PERMITTED", why)
+fn denied(detail: &str) -> Status {
+    status::denied(Code::PermissionDenied, "NOT_PERMITTED", detail)
 }
 
 /// Returns the terminals at which the caller is an image analyst. Empty means all terminals.
 pub(super) fn terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
     let grants = ledger.grants().map(|(grant, _)| grant);
-    let own = grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.proved());
+    let own =
+        grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.authenticated_name());
     own.map(|grant| grant.terminal.clone())
         .collect::<Option<_>>()
         .unwrap_or_default()
 }
 
 /// Returns the reviews allocated to an analyst: the current one, then the next.
-pub(super) fn held_by<'a>(ledger: &'a Ledger, analyst: &Principal) -> Vec<&'a OpenReview> {
+pub(super) fn allocated_reviews<'a>(ledger: &'a Ledger, analyst: &Principal) -> Vec<&'a OpenReview> {
     let held = ledger.duty(analyst).into_iter().flat_map(|duty| &duty.held);
     held.filter_map(|review| ledger.open_review(*review)).collect()
 }
 
-fn held_by_caller<'a>(ledger: &'a Ledger, caller: &Caller) -> Vec<&'a OpenReview> {
-    let analyst = caller.proved().and_then(|name| Principal::new(name.to_string()).ok());
-    analyst.map(|analyst| held_by(ledger, &analyst)).unwrap_or_default()
+fn caller_reviews<'a>(ledger: &'a Ledger, caller: &Caller) -> Vec<&'a OpenReview> {
+    let analyst = caller
+        .authenticated_name()
+        .and_then(|name| Principal::new(name.to_string()).ok());
+    analyst
+        .map(|analyst| allocated_reviews(ledger, &analyst))
+        .unwrap_or_default()
 }
 
 /// Returns the inspection that `image` belongs to, if the image is allocated to the caller.
-pub(in crate::services) fn allocated(ledger: &Ledger, caller: &Caller, image: Digest) -> Option<InspectionNo> {
-    let has_it = |open: &&OpenReview| {
+pub(in crate::services) fn allocated_inspection(
+    ledger: &Ledger,
+    caller: &Caller,
+    image: Digest,
+) -> Option<InspectionNo> {
+    let contains_image = |open: &&OpenReview| {
         let current = ledger
             .inspection(open.inspection)
             .map(|case| case.review_evidence(&open.review));
@@ -89,22 +102,22 @@ pub(in crate::services) fn allocated(ledger: &Ledger, caller: &Caller, image: Di
         let first = open.review.task.views.iter().map(|(_, digest)| *digest);
         first.chain(current).any(|digest| digest == image)
     };
-    held_by_caller(ledger, caller)
+    caller_reviews(ledger, caller)
         .into_iter()
-        .find(has_it)
+        .find(contains_image)
         .map(|open| open.inspection)
 }
 
 /// Returns whether an image of the inspection is allocated to the caller.
-pub(in crate::services) fn holds(ledger: &Ledger, caller: &Caller, inspection: u64) -> bool {
-    held_by_caller(ledger, caller)
+pub(in crate::services) fn is_allocated(ledger: &Ledger, caller: &Caller, inspection: u64) -> bool {
+    caller_reviews(ledger, caller)
         .iter()
         .any(|open| open.inspection.0 == inspection)
 }
 
 /// Returns whether an already authorized caller has access only through the image analyst role.
 pub(in crate::services) fn is_only_analyst(core: &Core, caller: &Caller) -> bool {
-    caller.proved().is_some()
+    caller.authenticated_name().is_some()
         && !core.access.has_role(caller, CUSTOMS)
         && !core.access.has_role(caller, &[Role::Worker])
 }
@@ -144,7 +157,7 @@ pub(super) fn reference_terminals(
     if !is_only_analyst(core, caller) {
         return Ok(Vec::new());
     }
-    match holds(ledger, caller, inspection) {
+    match is_allocated(ledger, caller, inspection) {
         true => Ok(terminals(ledger, caller)),
         false => Err(denied(
             "no image of this inspection is allocated to you; load your current image",
@@ -155,11 +168,13 @@ pub(super) fn reference_terminals(
 /// Checks that the caller may end another analyst's duty, which requires the senior officer role at all terminals of
 /// that duty.
 pub(super) fn check_supervisor(core: &Core, caller: &Caller, analyst: &Principal) -> Result<(), Status> {
-    let Some(name) = caller.proved() else { return Ok(()) };
+    let Some(name) = caller.authenticated_name() else {
+        return Ok(());
+    };
     core.consensus.peek(|ledger| {
-        let allowed = covers(ledger, name, Role::SeniorOfficer, ledger.duty(analyst));
+        let allowed = has_role_for_duty(ledger, name, Role::SeniorOfficer, ledger.duty(analyst));
         allowed
             .then_some(())
-            .ok_or_else(|| denied(&missing(ledger, name, &[Role::SeniorOfficer])))
+            .ok_or_else(|| denied(&missing_role_message(ledger, name, &[Role::SeniorOfficer])))
     })
 }

@@ -14,10 +14,10 @@ use portcullis_proto::v1::reference_image::Relation;
 use portcullis_wire::reading_room::encode_images;
 use tonic::Status;
 
-use crate::services::inspections::fitting;
-use crate::services::search::{Queries, unanswered};
+use crate::services::inspections::count_fitting;
+use crate::services::search::{Queries, query_error_status};
 
-const EACH_MAX: usize = 4;
+const MAX_IMAGES_PER_RELATION: usize = 4;
 /// Maximum number of bills searched. A consolidated load can have hundreds.
 const BILLS_MAX: usize = 8;
 /// Maximum number of inspections read per search.
@@ -31,7 +31,11 @@ pub(super) async fn list(
 ) -> Result<Vec<pb::ReferenceImage>, Status> {
     // Do not wait for the index to catch up: older references are still useful, and the analyst is waiting.
     let found = queries.index.read(0, move |reader| {
-        let earlier = passes(&case).into_values().rev().skip(1).take(EACH_MAX);
+        let earlier = views_by_pass(&case)
+            .into_values()
+            .rev()
+            .skip(1)
+            .take(MAX_IMAGES_PER_RELATION);
         let earlier = Vec::from_iter(earlier.map(|views| encode_images(&case, &views)));
         let (mut found, mut seen) = (
             BTreeMap::from([(Relation::SameContainer, earlier)]),
@@ -49,27 +53,27 @@ pub(super) async fn list(
                     _ => is_cleared(&other) && is_comparable(&case.manifest, &other.manifest),
                 };
                 let is_visible = terminals.is_empty() || terminals.contains(&other.terminal);
-                if is_related && is_visible && images.len() < EACH_MAX && seen.insert(other.no) {
+                if is_related && is_visible && images.len() < MAX_IMAGES_PER_RELATION && seen.insert(other.no) {
                     images.extend(
-                        passes(&other)
+                        views_by_pass(&other)
                             .pop_last()
                             .map(|(_, views)| encode_images(&other, &views)),
                     );
                 }
                 rows += 1;
-                images.len() < EACH_MAX && rows < ROWS_MAX
+                images.len() < MAX_IMAGES_PER_RELATION && rows < ROWS_MAX
             })?;
         }
         Ok(found)
     });
     let mut all = Vec::new();
-    for (relation, images) in found.await.map_err(unanswered)? {
-        all.extend(images.into_iter().map(|one| pb::ReferenceImage {
+    for (relation, images) in found.await.map_err(query_error_status)? {
+        all.extend(images.into_iter().map(|inspection| pb::ReferenceImage {
             relation: relation.into(),
-            inspection: Some(one),
+            inspection: Some(inspection),
         }));
     }
-    all.truncate(fitting(&all));
+    all.truncate(count_fitting(&all));
     Ok(all)
 }
 
@@ -123,14 +127,14 @@ fn is_cleared(case: &Inspection) -> bool {
 }
 
 /// Returns the latest analysis of each X-ray view per pass, excluding scans that show another container.
-fn passes(case: &Inspection) -> BTreeMap<PassNo, Vec<&RecordedEvidence>> {
+fn views_by_pass(case: &Inspection) -> BTreeMap<PassNo, Vec<&RecordedEvidence>> {
     let mut passes = BTreeMap::<_, Vec<&RecordedEvidence>>::new();
-    for one in &case.evidence {
-        let view = one.evidence.modality;
-        if matches!(view, Modality::Radiography | Modality::RadiographyAbove) && one.evidence.readings.is_some() {
-            let views = passes.entry(one.pass).or_default();
+    for record in &case.evidence {
+        let view = record.evidence.modality;
+        if matches!(view, Modality::Radiography | Modality::RadiographyAbove) && record.evidence.readings.is_some() {
+            let views = passes.entry(record.pass).or_default();
             views.retain(|known| known.evidence.modality != view);
-            views.push(one);
+            views.push(record);
         }
     }
     passes.retain(|pass, _| !case.scans.iter().any(|scan| scan.detached && scan.pass == *pass));
@@ -142,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_empty_container_is_compared_with_released_empty_ones_of_its_length() {
+    fn empty_container_matches_empties_of_the_same_length() {
         let manifest = |empty, size: &str| Manifest {
             empty,
             size_type: size.into(),

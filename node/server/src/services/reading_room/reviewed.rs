@@ -10,7 +10,7 @@ use portcullis_wire::token::encode_page_token;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::services::search::{Queries, unanswered};
+use crate::services::search::{Queries, query_error_status};
 
 /// Soft limit on the page size. The inspection that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
@@ -33,9 +33,9 @@ pub(super) async fn list(
         let (mut inspections, mut bytes) = (Vec::new(), 0);
         let last = reader.reviewed(&search.query, |case| {
             if !case.is_simulated() {
-                let shown = encode_inspection_for(Audience::Customs, &case, None, InspectionView::Full, now);
-                bytes += shown.encoded_len();
-                inspections.push(shown);
+                let encoded = encode_inspection_for(Audience::Customs, &case, None, InspectionView::Full, now);
+                bytes += encoded.encoded_len();
+                inspections.push(encoded);
             }
             inspections.len() < search.page_size && bytes < PAGE_BYTES
         })?;
@@ -46,5 +46,5 @@ pub(super) async fn list(
             read_point: None,
         })
     });
-    page.await.map_err(unanswered)
+    page.await.map_err(query_error_status)
 }

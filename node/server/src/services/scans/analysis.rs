@@ -41,7 +41,7 @@ pub(super) fn add_decoded(scan: &mut Scan, originals: &mut Originals) {
         originals
             .findings
             .iter()
-            .filter(|one| !scan.findings.contains(one))
+            .filter(|finding| !scan.findings.contains(finding))
             .cloned(),
     );
     scan.findings.extend(new);
@@ -98,12 +98,12 @@ impl Scans {
             images: &models.images,
             at: scan.captured_at,
         };
-        let (mut all, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut all_evidence, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
         for (mut measured, derivation) in block_in_place(|| originals.measure_with_derivations(&subject)) {
             if let Some(other) = ledger.trailer_neighbour(case, scan)
-                && let Some(together) = originals.explain_excess(&measured, &subject, declared(other))
+                && let Some(combined) = originals.explain_excess(&measured, &subject, declared(other))
             {
-                measured = together;
+                measured = combined;
             }
             let Measured { mut evidence, readings } = measured;
             let device = sensor_device(scanner, evidence.modality);
@@ -114,7 +114,7 @@ impl Scans {
             };
             let (digest, bytes) = block_in_place(|| owner.pack(&readings));
             let recipe = derivation
-                .filter(|_| ledger.holds(Rule::ScannersBelongToLanes))
+                .filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes))
                 .and_then(|derivation| owner.pack_recipe(digest, derivation, scan));
             blobs.push((digest, recipe.unwrap_or(bytes)));
             evidence.digest = digest;
@@ -124,7 +124,7 @@ impl Scans {
                 first: 1,
                 last: readings.len() as u64,
             });
-            let algorithms = Vec::from_iter(algorithm::of(policy).filter(|one| one.input == evidence.modality));
+            let algorithms = Vec::from_iter(algorithm::of(policy).filter(|spec| spec.input == evidence.modality));
             if !algorithms.is_empty() {
                 inputs.push(AlgorithmInput {
                     algorithms,
@@ -132,11 +132,14 @@ impl Scans {
                     contents: readings,
                 });
             }
-            all.push(evidence);
+            all_evidence.push(evidence);
         }
-        algorithm::merge(&mut all, evaluate(&self.inference, &case.manifest, inputs).await);
+        algorithm::merge(
+            &mut all_evidence,
+            evaluate(&self.inference, &case.manifest, inputs).await,
+        );
         let analysis = Analysis {
-            evidence: all,
+            evidence: all_evidence,
             manifest: case.manifest_digest(),
         };
         Ok((analysis, blobs))

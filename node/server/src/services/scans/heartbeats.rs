@@ -13,24 +13,24 @@ use tonic::{Request, Response, Status};
 
 use super::check_terminal;
 use crate::access::methods::SUBMITTERS;
-use crate::services::{Asked, Gateway, Viewed};
+use crate::services::{GrpcServices, LedgerRead, RpcContext};
 
 /// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
 const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(60);
 
 #[tonic::async_trait]
-impl ScannerGatewayService for Gateway {
+impl ScannerGatewayService for GrpcServices {
     async fn send_heartbeat(
         &self,
         request: Request<pb::SendHeartbeatRequest>,
     ) -> Result<Response<pb::SendHeartbeatResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
+        let rpc = RpcContext::from_request(&self.core, &request);
         let request = request.into_inner();
         let id = decode_scanner_name("scanner", &request.scanner).map_err(|error| status::invalid(&error))?;
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
+        let LedgerRead { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &rpc).await?;
         let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
         let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
-        check_terminal(ledger, &asked, SUBMITTERS, &scanner.spec.terminal)?;
+        check_terminal(ledger, &rpc, SUBMITTERS, &scanner.spec.terminal)?;
         if request.unread_files > 0 {
             // File names can contain licence plates, so they are omitted from the log.
             let detail =
@@ -38,30 +38,31 @@ impl ScannerGatewayService for Gateway {
             let alarm = AlarmKey::Record(id.clone());
             if ledger.is_new_cause(&alarm, &detail) {
                 let command = ClusterCommand::RaiseAlarm { alarm, detail };
-                self.core.propose(CommandBody::Cluster(command), &asked).await?;
+                self.core.propose(CommandBody::Cluster(command), &rpc).await?;
             }
         }
         let (now, clock) = (self.core.now(ledger), self.core.port_time.rate);
         // Until a gateway has noticed a restore, its backlog omits the lost records.
         let is_awaited = ledger.awaits_gateway(&id);
-        let has_caught_up = is_awaited && request.caught_up_cluster_id == ledger.cluster().map(|one| one.to_string());
+        let has_caught_up =
+            is_awaited && request.caught_up_cluster_id == ledger.cluster().map(|cluster_id| cluster_id.to_string());
         let backlog = request
             .backlog_ms
             .filter(|_| has_caught_up || !is_awaited)
             .map(Duration::from_millis);
         let delivered_until = backlog.map(|backlog| Timestamp(now.0.saturating_sub(clock.port_ms(backlog))));
-        let join_waits = scanner
+        let has_pending_join = scanner
             .lane()
             .zip(delivered_until)
             .is_some_and(|(lane, until)| ledger.has_unjoined_record(lane, until));
-        if has_caught_up || join_waits || scanner.needs_heartbeat(now, folder_readable) {
+        if has_caught_up || has_pending_join || scanner.needs_heartbeat(now, folder_readable) {
             let command = ClusterCommand::ScannerHeartbeat {
                 scanner: id,
                 valid_ms: clock.port_ms(HEARTBEAT_VALIDITY),
                 delivered_until,
                 folder_readable,
             };
-            self.core.propose(CommandBody::Cluster(command), &asked).await?;
+            self.core.propose(CommandBody::Cluster(command), &rpc).await?;
         }
         Ok(Response::new(pb::SendHeartbeatResponse {}))
     }

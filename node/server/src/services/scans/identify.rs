@@ -10,36 +10,39 @@ use portcullis_wire::{InvalidField, status};
 use tonic::Status;
 
 use super::analysis::read_originals;
-use super::intake::{Intake, QUORUM, Route};
+use super::intake::{QUORUM, Route, ScanIntake};
 use super::{Scans, check_terminal};
-use crate::access::methods::JUDGES;
-use crate::services::Asked;
+use crate::access::methods::OFFICER_ROLES;
+use crate::services::RpcContext;
 use crate::services::targeting::invalid;
 
 impl Scans {
     /// Reassigns the scan and returns the inspection that it now belongs to.
     pub(super) async fn identify(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         mut request: pb::IdentifyScanRequest,
     ) -> Result<InspectionNo, Status> {
-        let context = asked.context(&mut request.context)?;
-        let wrong = |field, why: String| invalid(InvalidField::new(field, why));
-        let equipment =
-            EquipmentId::new(&request.equipment_id).map_err(|error| wrong("equipment_id", error.to_string()))?;
-        let view = self.core.view(QUORUM, asked).await?.view;
+        let context = rpc.resolve_context(&mut request.context)?;
+        let invalid_field = |field, detail: String| invalid(InvalidField::new(field, detail));
+        let equipment = EquipmentId::new(&request.equipment_id)
+            .map_err(|error| invalid_field("equipment_id", error.to_string()))?;
+        let view = self.core.view(QUORUM, rpc).await?.view;
         let (ledger, from) = (
             &view.ledger,
-            crate::services::examinations::find(&self.core, &view, request.inspection).await?,
+            crate::services::examinations::find_inspection(&self.core, &view, request.inspection).await?,
         );
-        check_terminal(ledger, asked, JUDGES, &from.terminal)?;
-        let installed = from.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
+        check_terminal(ledger, rpc, OFFICER_ROLES, &from.terminal)?;
+        let installed = from
+            .scans
+            .iter()
+            .filter(|record| record.scan.origin.scanner().is_some());
         // A nearby alarm only points to another case's record. It must be reassigned from that case, which has the
         // files.
-        let installed = installed.filter(|one| !one.scan.is_nearby_alarm());
-        let chosen = installed.filter(|one| request.scan.is_empty() || one.scan.id.0 == *request.scan);
+        let installed = installed.filter(|record| !record.scan.is_nearby_alarm());
+        let chosen = installed.filter(|record| request.scan.is_empty() || record.scan.id.0 == *request.scan);
         let [recorded] = Vec::from_iter(chosen)[..] else {
-            return Err(wrong(
+            return Err(invalid_field(
                 "scan",
                 format!("give the id of one scan of an installed scanner that {} has", from.no),
             ));
@@ -51,7 +54,7 @@ impl Scans {
         };
         match (target(ledger), equipment.findings().first()) {
             (ScanTarget::Visit(no, _), _) if no == from.no => {
-                return Err(wrong(
+                return Err(invalid_field(
                     "equipment_id",
                     format!("the scan is already recorded with {equipment}"),
                 ));
@@ -59,23 +62,25 @@ impl Scans {
             // Succeed if this is a retry of a completed move. Any other request must specify the inspection that now
             // has the scan.
             (ScanTarget::Visit(no, _), _) if recorded.detached || ledger.inspection(from.no).is_none() => {
-                let is_there = ledger.inspections_with_scan(scan.id).any(|known| known == no);
-                let why = format!("{} is closed, or no longer has this scan", from.no);
-                return is_there.then_some(no).ok_or_else(|| wrong("inspection", why));
+                let already_moved = ledger.inspections_with_scan(scan.id).any(|known| known == no);
+                let detail = format!("{} is closed, or no longer has this scan", from.no);
+                return already_moved
+                    .then_some(no)
+                    .ok_or_else(|| invalid_field("inspection", detail));
             }
             (ScanTarget::Visit(no, _), _) => {
                 if let Some(to) = ledger.inspection(no) {
-                    check_terminal(ledger, asked, JUDGES, &to.terminal)?;
+                    check_terminal(ledger, rpc, OFFICER_ROLES, &to.terminal)?;
                 }
             }
-            (_, Some(flaw)) => {
-                return Err(wrong(
+            (_, Some(finding)) => {
+                return Err(invalid_field(
                     "equipment_id",
-                    format!("{equipment} is not announced, and {}", flaw.detail),
+                    format!("{equipment} is not announced, and {}", finding.detail),
                 ));
             }
             _ if recorded.detached || ledger.inspection(from.no).is_none() => {
-                return Err(wrong(
+                return Err(invalid_field(
                     "inspection",
                     format!("{} is closed, or no longer has this scan", from.no),
                 ));
@@ -88,9 +93,9 @@ impl Scans {
             .originals(scan, |kind| !kind.is_personal())
             .await?
             .ok_or_else(lost)?;
-        let intake = Intake {
+        let intake = ScanIntake {
             scans: self,
-            asked,
+            rpc,
             context,
             route: Route::Direct(read_originals(&files, scan.setup)),
             files,

@@ -33,16 +33,16 @@ use crate::access::methods::{CLERKS, SUBMITTERS};
 use crate::closed::deletion;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
-use crate::services::{AGAIN_AFTER, Asked, absent};
+use crate::services::{READ_RETRY_DELAY, RpcContext, refusal_status};
 
 /// Opening a visit uses one attempt, as does each document that arrives during the analysis.
-const ATTEMPTS: usize = 5;
+const MAX_ATTEMPTS: usize = 5;
 pub(super) const QUORUM: i32 = pb::Consistency::Quorum as i32;
 
 /// The state of one scanner record while it is being committed to the log.
-pub(super) struct Intake<'a> {
+pub(super) struct ScanIntake<'a> {
     pub(super) scans: &'a Scans,
-    pub(super) asked: &'a Asked,
+    pub(super) rpc: &'a RpcContext,
     pub(super) context: Context,
     /// The files to store alongside the raw readings.
     pub(super) files: Vec<Original>,
@@ -72,23 +72,24 @@ pub(super) enum Route {
 impl Scans {
     pub(super) async fn submit(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         mut request: pb::SubmitScanRequest,
         sender: Sender,
     ) -> Result<pb::SubmitScanResponse, Status> {
-        let deadline = Instant::now() + asked.within;
-        let context = asked.context(&mut request.context)?;
+        let deadline = Instant::now() + rpc.timeout;
+        let context = rpc.resolve_context(&mut request.context)?;
         let record = request.record.ok_or_else(|| invalid(InvalidField::missing("record")))?;
         let submission = block_in_place(|| decode_record(record)).map_err(|error| invalid(error.within("record")))?;
-        let ledger = Arc::clone(&self.core.view(QUORUM, asked).await?.view.ledger);
-        if !ledger.holds(Rule::ScansAreRecorded) {
-            let why = "scans need cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
-            return Err(absent(RefusalReason::VersionNotActive, "", why.to_owned()));
+        let ledger = Arc::clone(&self.core.view(QUORUM, rpc).await?.view.ledger);
+        if !ledger.is_rule_active(Rule::ScansAreRecorded) {
+            let detail =
+                "scans need cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
+            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
         }
         let scanner = ledger.known_scanner(&submission.scanner);
         let spec = &scanner.map_err(|refusal| status::refused(&refusal))?.spec;
         let roles = if sender == Sender::Clerk { CLERKS } else { SUBMITTERS };
-        check_terminal(&ledger, asked, roles, &spec.terminal)?;
+        check_terminal(&ledger, rpc, roles, &spec.terminal)?;
         let signed = sender == Sender::Gateway && check_signature(spec, &submission, &request.signature)?;
 
         let files = submission
@@ -96,11 +97,11 @@ impl Scans {
             .iter()
             .enumerate()
             .filter(|(_, file)| !file.kind.is_personal());
-        let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, file.content.clone()?.0))));
-        let mut named = submission.containers.clone();
-        named.extend(named.is_empty().then(|| placeholder(submission.id, 0)));
-        let (mut scan, personal) = self.scan_of(&submission, signed, &request.signature);
-        scan.containers = named.len() as u8;
+        let files = Vec::from_iter(files.filter_map(|(index, file)| Some((index, file.kind, file.content.clone()?.0))));
+        let mut container_ids = submission.containers.clone();
+        container_ids.extend(container_ids.is_empty().then(|| placeholder(submission.id, 0)));
+        let (mut scan, personal) = self.build_scan(&submission, signed, &request.signature);
+        scan.containers = container_ids.len() as u8;
         if sender == Sender::Clerk {
             scan.set_uploader(context.principal.as_str());
         }
@@ -108,36 +109,36 @@ impl Scans {
             let has = |scope| ledger.grant_for(name, roles, scope).is_some();
             has(None) && !has(Some(&Scope::Port))
         };
-        scan.limited_to = asked
+        scan.limited_to = rpc
             .caller
-            .proved()
+            .authenticated_name()
             .is_some_and(is_limited)
             .then(|| spec.terminal.clone());
         let is_known = ledger.is_in_inbox(scan.id) || ledger.inspections_with_scan(scan.id).next().is_some();
         let mut restored = 0;
         if is_known || sender == Sender::Clerk || ledger.may_have_evicted_scan(scan.captured_at) {
-            let repair = Box::pin(self.repair(&ledger, &scan, &named, &files)).await;
+            let repair = Box::pin(self.repair(&ledger, &scan, &container_ids, &files)).await;
             let records = Box::pin(self.core.personal.restore(personal.clone())).await;
             let is_repeat = matches!(
-                ledger.scan_target((scan.id, scan.revision), 0, &named[0], scan.captured_at),
+                ledger.scan_target((scan.id, scan.revision), 0, &container_ids[0], scan.captured_at),
                 ScanTarget::Recorded(..)
             );
             // A failed repair must not delay a new revision, which may stop a container.
             let repair = if is_repeat { repair? } else { repair.unwrap_or_default() };
             // Ignore errors from the personal data store, which raises its own alarm.
             restored = repair.restored + records.unwrap_or(0);
-            let parts = named
+            let parts = container_ids
                 .iter()
                 .map(|number| Some(encode_part(*repair.recorded.get(number)?, number, true)));
             if !is_known && let Some(parts) = parts.collect::<Option<Vec<_>>>() {
                 return Ok(response(&ledger, &scan, parts, restored));
             }
         }
-        let (route, _slot) = if ledger.holds(Rule::LanesInterpretRecords) {
+        let (route, _slot) = if ledger.is_rule_active(Rule::LanesInterpretRecords) {
             let same_plate = self.records_with_same_plate(&ledger, &submission, &scan).await;
             (
                 Route::Inbox {
-                    numbers: named.clone(),
+                    numbers: container_ids.clone(),
                     same_plate,
                 },
                 None,
@@ -146,19 +147,20 @@ impl Scans {
             let slot = self.slots.acquire().await;
             let mut originals = read_originals(&files, scan.setup);
             add_decoded(&mut scan, &mut originals);
-            named.extend((named.len() as u8..scan.containers).map(|position| placeholder(scan.id, position)));
+            container_ids
+                .extend((container_ids.len() as u8..scan.containers).map(|position| placeholder(scan.id, position)));
             (Route::Direct(originals), Some(slot))
         };
-        let intake = Intake {
+        let intake = ScanIntake {
             scans: self,
-            asked,
+            rpc,
             context,
             files,
             route,
         };
 
         let (mut parts, mut personal) = (Vec::new(), Some(personal));
-        for (position, number) in (0..).zip(&named) {
+        for (position, number) in (0..).zip(&container_ids) {
             (scan.position, scan.named) = (position, number.clone());
             let target =
                 |ledger: &Ledger| ledger.scan_target((scan.id, scan.revision), position, number, scan.captured_at);
@@ -166,13 +168,13 @@ impl Scans {
                 && let Some(records) = personal.take()
                 && let Err(status) = self.core.personal.store(records).await
             {
-                Box::pin(self.core.personal.report_refused(&named, &status)).await;
+                Box::pin(self.core.personal.report_refused(&container_ids, &status)).await;
                 return Err(status);
             }
-            let neighbour = named.iter().find(|other| *other != number);
+            let neighbour = container_ids.iter().find(|other| *other != number);
             parts.push(intake.record(&scan, neighbour, &target).await?);
         }
-        let ledger = intake.finish(scan.id, &named, deadline).await?;
+        let ledger = intake.finish(scan.id, &container_ids, deadline).await?;
         // The lane may have found a second container in the image.
         if let [pb::submit_scan_response::Part { known, .. }] = parts[..]
             && let Some((no, equipment)) = ledger.unnamed_container_of(scan.id, scan.revision)
@@ -184,7 +186,7 @@ impl Scans {
 
     /// Builds the scan for the submission's first container, without raw readings, and the records for the personal
     /// data store.
-    fn scan_of(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
+    fn build_scan(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
         let mut personal = Vec::new();
         let mut commit = |kind, salt, content: &[u8]| {
             let record = Record::new(kind, salt, content);
@@ -199,7 +201,7 @@ impl Scans {
                 // across revisions of a record.
                 let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
                 let salt = match file.kind {
-                    FileKind::Photo => std::array::from_fn(|at| derived[at]),
+                    FileKind::Photo => std::array::from_fn(|index| derived[index]),
                     _ => rand::random(),
                 };
                 commit(Kind::Photo, salt, content)
@@ -267,10 +269,10 @@ fn response(
 /// A demo's clock starts on an earlier date and runs faster. A scan captured before the demo started retains its age,
 /// unless its timestamp is already in the demo's calendar.
 fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
-    let of_calendar = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
+    let is_demo_time = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
     match clock.epoch_ms.checked_sub(unix_ms) {
         None => clock.port_time(unix_ms),
-        Some(_) if of_calendar => Timestamp(unix_ms),
+        Some(_) if is_demo_time => Timestamp(unix_ms),
         Some(age_ms) => Timestamp(clock.origin.0.saturating_sub(age_ms)),
     }
 }
@@ -278,29 +280,29 @@ fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
 /// Verifies the signature against the scanner's key, if it has one. Returns whether the record is signed.
 fn check_signature(spec: &ScannerSpec, submission: &Submission, signature: &[u8]) -> Result<bool, Status> {
     let Some(key) = &spec.public_key else {
-        let why = format!(
+        let detail = format!(
             "{} has no key; register it with `scanner add --key`, or send no signature",
             spec.id
         );
         return signature
             .is_empty()
             .then_some(false)
-            .ok_or_else(|| invalid(InvalidField::new("signature", why)));
+            .ok_or_else(|| invalid(InvalidField::new("signature", detail)));
     };
     let verify = |key: VerifyingKey| key.verify_strict(&submission.signed_bytes(), &Signature::from_slice(signature)?);
     VerifyingKey::from_bytes(key)
         .and_then(verify)
         .map(|()| true)
         .map_err(|_| {
-            let why = format!(
+            let detail = format!(
                 "the record is not signed with the key of {}; submit it through that scanner's gateway",
                 spec.id
             );
-            status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why)
+            status::denied(Code::PermissionDenied, "NOT_PERMITTED", &detail)
         })
 }
 
-impl Intake<'_> {
+impl ScanIntake<'_> {
     async fn write(&self, command: ScanCommand) -> Result<Applied, Status> {
         let request = RequestId::new(format!("scan-{:032x}", rand::random::<u128>()));
         let context = Context {
@@ -309,19 +311,24 @@ impl Intake<'_> {
         };
         self.scans
             .core
-            .write(context.command(ExternalBody::Scan(command)), self.asked)
+            .write(context.command(ExternalBody::Scan(command)), self.rpc)
             .await
     }
 
     /// Waits until the record is interpreted or the deadline passes, then returns the ledger. Call after all parts are
     /// committed.
-    async fn finish(&self, id: Digest, named: &[EquipmentId], deadline: Instant) -> Result<Arc<Ledger>, Status> {
+    async fn finish(
+        &self,
+        id: Digest,
+        container_ids: &[EquipmentId],
+        deadline: Instant,
+    ) -> Result<Arc<Ledger>, Status> {
         let core = &self.scans.core;
         let mut applied = core.consensus.applied();
-        let ledger = Arc::clone(&core.view(QUORUM, self.asked).await?.view.ledger);
+        let ledger = Arc::clone(&core.view(QUORUM, self.rpc).await?.view.ledger);
         if let Route::Direct(_) = self.route {
             // An update may have corrected a number.
-            for (inspection, equipment) in ledger.misattached(id, named) {
+            for (inspection, equipment) in ledger.misattached(id, container_ids) {
                 self.detach(inspection, equipment, id).await?;
             }
             return Ok(ledger);
@@ -357,8 +364,8 @@ impl Intake<'_> {
         target: &(dyn Fn(&Ledger) -> ScanTarget + Sync),
     ) -> Result<pb::submit_scan_response::Part, Status> {
         let core = &self.scans.core;
-        for _ in 0..ATTEMPTS {
-            let view = core.view(QUORUM, self.asked).await?.view;
+        for _ in 0..MAX_ATTEMPTS {
+            let view = core.view(QUORUM, self.rpc).await?.view;
             let ledger = &view.ledger;
             let unnamed = || placeholder(scan.id, scan.position);
             let open = |equipment: EquipmentId| match ledger.open_inspection(&equipment) {
@@ -371,8 +378,8 @@ impl Intake<'_> {
                 ScanTarget::Unannounced(equipment) => open(equipment),
                 ScanTarget::Visit(no, _) => match ledger.inspection(no) {
                     Some(case) => Ok(Arc::clone(case)),
-                    None => match core.closed(&view, no).await? {
-                        Some((case, course)) if deletion(&course).is_none() => Ok(Arc::new(case)),
+                    None => match core.closed_inspection(&view, no).await? {
+                        Some((case, events)) if deletion(&events).is_none() => Ok(Arc::new(case)),
                         // A visit whose readings were deleted cannot accept new ones, so use a placeholder visit for an
                         // officer to resolve.
                         _ => open(unnamed()),
@@ -404,7 +411,7 @@ impl Intake<'_> {
         Err(status::not_applied(
             "STALE_PLAN",
             "the container's documents kept changing; retry",
-            AGAIN_AFTER,
+            READ_RETRY_DELAY,
         ))
     }
 
@@ -455,7 +462,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_old_scan_is_old_on_the_clock_of_a_demo_too() {
+    fn scan_age_is_preserved_on_a_demo_clock() {
         let day = 24 * 3600 * 1000;
         let (origin, epoch_ms) = (Timestamp(100 * day), 400 * day);
         let demo = PortClock {

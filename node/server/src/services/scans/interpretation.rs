@@ -14,9 +14,9 @@ use super::Scans;
 use super::analysis::{add_decoded, read_originals};
 use crate::actor_ports;
 use crate::closed::deletion;
-use crate::services::Gateway;
+use crate::services::GrpcServices;
 
-impl Gateway {
+impl GrpcServices {
     /// Returns the blob store for this node's actors.
     pub(crate) fn blobs(&self) -> Arc<dyn Blobs> {
         self.scans.clone()
@@ -25,7 +25,7 @@ impl Gateway {
 
 impl Blobs for Scans {
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
-        let store = actor_ports::Core(self.core.consensus.clone());
+        let store = actor_ports::ConsensusAdapter(self.core.consensus.clone());
         Box::pin(async move { store.put(inspection, blobs).await })
     }
 
@@ -63,9 +63,9 @@ impl Scans {
         // Load the visit only now, because its documents may change during the slow decoding.
         let case = self.visit(task.inspection).await?;
         let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
-            let why = "its files were lost or deleted before they were interpreted; submit the record again";
+            let detail = "its files were lost or deleted before they were interpreted; submit the record again";
             scan.findings
-                .push(Finding::new(FindingCode::ScanUnreadable, "files", why));
+                .push(Finding::new(FindingCode::ScanUnreadable, "files", detail));
             let manifest = case.map_or(Digest([0; 32]), |case| case.manifest_digest());
             return Ok((
                 scan,
@@ -98,7 +98,7 @@ impl Scans {
         if let Some(case) = view.ledger.inspection(no) {
             return Ok(Some(Arc::clone(case)));
         }
-        let closed = self.core.closed(&view, no).await?;
+        let closed = self.core.closed_inspection(&view, no).await?;
         Ok(closed
             .filter(|(_, entries)| deletion(entries).is_none())
             .map(|(case, _)| Arc::new(case)))

@@ -11,7 +11,7 @@ use super::Scans;
 use crate::personal::{Kind, Lookup};
 
 /// Anything shorter is treated as a partially read plate.
-const CHARACTERS_MIN: usize = 4;
+const MIN_PLATE_CHARS: usize = 4;
 
 impl Scans {
     /// Returns the ids of nearby records with the same plate. A failed lookup counts as no match, so that record is
@@ -50,12 +50,12 @@ fn normalise(plate: &str) -> Option<Vec<char>> {
     let characters = Vec::from_iter(
         plate
             .chars()
-            .filter(|one| one.is_alphanumeric())
+            .filter(|c| c.is_alphanumeric())
             .flat_map(char::to_uppercase),
     );
-    let is_complete = characters.len() >= CHARACTERS_MIN && !plate.contains(['?', '*']);
-    let is_real = characters.iter().any(|one| one.is_numeric() && *one != '0')
-        && characters.iter().any(|one| *one != characters[0]);
+    let is_complete = characters.len() >= MIN_PLATE_CHARS && !plate.contains(['?', '*']);
+    let is_real =
+        characters.iter().any(|c| c.is_numeric() && *c != '0') && characters.iter().any(|c| *c != characters[0]);
     (is_complete && is_real).then_some(characters)
 }
 
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spelling_is_ignored_and_stand_ins_match_nothing() {
+    fn normalises_plates_and_rejects_placeholders() {
         assert_eq!(normalise("hh-ab 123"), Some("HHAB123".chars().collect()));
         for text in ["", "NOREAD", "XXX-0000", "999999", "A1", "HH-?B 123"] {
             assert_eq!(normalise(text), None, "{text}");

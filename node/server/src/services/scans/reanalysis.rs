@@ -21,10 +21,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::Scans;
 use super::analysis::read_originals;
-use crate::actor_ports::{ByContract, unstamped};
+use crate::actor_ports::{ProtobufReadingDecoder, unstamped};
 use crate::tasks::while_leader;
 
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 impl Scans {
@@ -38,19 +38,19 @@ impl Scans {
     }
 
     async fn reanalyse_all(&self) {
-        let (mut seen, mut due) = (CommandNo(0), BTreeMap::new());
+        let (mut cursor, mut due) = (CommandNo(0), BTreeMap::new());
         while !self
             .core
             .consensus
-            .peek(|ledger| ledger.holds(Rule::LanesInterpretRecords))
+            .peek(|ledger| ledger.is_rule_active(Rule::LanesInterpretRecords))
         {
             let now = Instant::now();
             self.core.consensus.peek(|ledger| {
                 let waiting = ledger
-                    .changed_since(seen)
+                    .changed_since(cursor)
                     .filter(|case| case.scan_to_reanalyse().is_some());
                 due.extend(waiting.map(|case| (case.no, now)));
-                seen = ledger.number();
+                cursor = ledger.number();
             });
             let ready = Vec::from_iter(
                 due.iter()
@@ -58,7 +58,7 @@ impl Scans {
                     .map(|(no, _)| *no),
             );
             if ready.is_empty() {
-                sleep(POLL).await;
+                sleep(POLL_INTERVAL).await;
             }
             for no in ready {
                 due.remove(&no);
@@ -76,21 +76,21 @@ impl Scans {
         let _slot = self.slots.acquire().await;
         let view = self.core.consensus.view();
         let ledger = &view.ledger;
-        let (case, known) = ledger
+        let (case, recorded) = ledger
             .inspection(no)
             .and_then(|case| Some((case, case.scan(id)?)))
             .context("the visit has ended")?;
-        let mut evidence = match known.scan.origin.scanner() {
-            Some(_) => self.reanalyse_files(ledger, case, &known.scan).await?,
+        let mut evidence = match recorded.scan.origin.scanner() {
+            Some(_) => self.reanalyse_files(ledger, case, &recorded.scan).await?,
             None => {
-                self.reanalyse_readings(ledger, case, &case.scan_evidence(known))
+                self.reanalyse_readings(ledger, case, &case.scan_evidence(recorded))
                     .await?
             }
         };
         if evidence.is_empty() {
             tracing::warn!(inspection = %no, "a scan cannot be compared with its documents: its files are lost");
-            evidence.extend(case.scan_evidence(known).into_iter().cloned());
-            let steps = evidence.iter_mut().flat_map(|one| &mut one.steps);
+            evidence.extend(case.scan_evidence(recorded).into_iter().cloned());
+            let steps = evidence.iter_mut().flat_map(|item| &mut item.steps);
             steps.for_each(|step| step.ability = Ability::Shielded);
         }
         Ok(Analysis {
@@ -115,23 +115,30 @@ impl Scans {
         recorded: &[&Evidence],
     ) -> anyhow::Result<Vec<Evidence>> {
         // Skip an external algorithm's evidence if it references the same readings as its sensor.
-        let is_custom = |one: &Evidence| matches!(one.modality, Modality::Custom(_));
+        let is_custom = |item: &Evidence| matches!(item.modality, Modality::Custom(_));
         let mut stored = Vec::new();
-        for &one in recorded {
-            if is_custom(one)
+        for &item in recorded {
+            if is_custom(item)
                 && recorded
                     .iter()
-                    .any(|sensor| !is_custom(sensor) && sensor.digest == one.digest)
+                    .any(|sensor| !is_custom(sensor) && sensor.digest == item.digest)
             {
                 continue;
             }
-            let Some(readings) = self.readings.reading(one.digest).await? else {
+            let Some(readings) = self.readings.reading(item.digest).await? else {
                 return Ok(Vec::new());
             };
-            stored.push((one, readings));
+            stored.push((item, readings));
         }
         let ((_, policy), models) = (ledger.policy().context("no policy is active")?, self.models.of(ledger));
-        let evidence = reanalyse_pass(case, &stored, (policy, &models.images), &ByContract, &self.inference).await;
+        let evidence = reanalyse_pass(
+            case,
+            &stored,
+            (policy, &models.images),
+            &ProtobufReadingDecoder,
+            &self.inference,
+        )
+        .await;
         Ok(evidence
             .inspect_err(|why| tracing::warn!(inspection = %case.no, why, "stored readings are unusable"))
             .unwrap_or_default())

@@ -13,23 +13,23 @@ use tonic::Status;
 
 use super::Scans;
 use super::analysis::read_originals;
-use crate::closed::{course, deletion};
+use crate::closed::{deletion, load_events};
 use crate::personal::{Kind, Lookup};
-use crate::services::closed::unreadable;
-use crate::services::examinations::find;
-use crate::services::{Asked, absent};
+use crate::services::closed::history_error_status;
+use crate::services::examinations::find_inspection;
+use crate::services::{RpcContext, refusal_status};
 
 impl Scans {
     pub(super) async fn records(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::GetScanRecordsRequest,
     ) -> Result<pb::GetScanRecordsResponse, Status> {
-        let view = self.core.view(request.consistency, asked).await?.view;
-        let case = find(&self.core, &view, request.inspection).await?;
+        let view = self.core.view(request.consistency, rpc).await?.view;
+        let case = find_inspection(&self.core, &view, request.inspection).await?;
         let mut response = pb::GetScanRecordsResponse::default();
-        for one in &case.scans {
-            response.records.push(self.record_of(&one.scan).await?);
+        for recorded in &case.scans {
+            response.records.push(self.load_record(&recorded.scan).await?);
         }
         if case.is_unannounced() && view.ledger.inspection(case.no).is_some() {
             let candidates = view.ledger.scan_candidates(&case).into_iter();
@@ -50,8 +50,8 @@ impl Scans {
         Ok(response)
     }
 
-    async fn record_of(&self, scan: &Scan) -> Result<pb::ScanRecord, Status> {
-        let mut shown = pb::ScanRecord {
+    async fn load_record(&self, scan: &Scan) -> Result<pb::ScanRecord, Status> {
+        let mut encoded = pb::ScanRecord {
             scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
             files: scan.files.iter().map(encode_file).collect(),
             ..pb::ScanRecord::default()
@@ -62,11 +62,11 @@ impl Scans {
             };
             let text = || String::from_utf8_lossy(record.content()).into_owned();
             match record.kind() {
-                Kind::Party(PartyRole::Vehicle) => shown.plates.push(text()),
-                Kind::Party(_) => shown.staff.push(text()),
+                Kind::Party(PartyRole::Vehicle) => encoded.plates.push(text()),
+                Kind::Party(_) => encoded.staff.push(text()),
                 _ => {
                     let names = SignedRecord::decode(record.content()).unwrap_or_default().file_names;
-                    shown
+                    encoded
                         .files
                         .iter_mut()
                         .zip(names)
@@ -74,7 +74,7 @@ impl Scans {
                 }
             }
         }
-        Ok(shown)
+        Ok(encoded)
     }
 
     pub(super) async fn file(
@@ -82,16 +82,16 @@ impl Scans {
         view: &View,
         request: pb::GetScanFileRequest,
     ) -> Result<pb::GetScanFileResponse, Status> {
-        let case = find(&self.core, view, request.inspection).await?;
-        let scan = case.scans.iter().find(|one| one.pass.0 == request.pass);
-        let Some(file) = scan.and_then(|one| one.scan.files.get(request.file as usize)) else {
-            let why = format!(
+        let case = find_inspection(&self.core, view, request.inspection).await?;
+        let scan = case.scans.iter().find(|recorded| recorded.pass.0 == request.pass);
+        let Some(file) = scan.and_then(|recorded| recorded.scan.files.get(request.file as usize)) else {
+            let detail = format!(
                 "{} has no such file; GetInspection lists its scans and their files",
                 case.no
             );
-            return Err(absent(RefusalReason::InvalidArgument, "file", why));
+            return Err(refusal_status(RefusalReason::InvalidArgument, "file", detail));
         };
-        let missing = |why| status::reading_missing("file", why);
+        let missing = |detail| status::reading_missing("file", detail);
         let digest = file.stored.ok_or_else(|| missing("the file stayed at the scanner"))?;
         let content = match file.kind.is_personal() {
             true => match self.core.personal.get(digest).await? {
@@ -101,20 +101,20 @@ impl Scans {
             false => self.original(digest).await?,
         };
         let Some(content) = content else {
-            let events = course(&self.core.consensus, case.no)
+            let events = load_events(&self.core.consensus, case.no)
                 .await
-                .map_err(|error| unreadable(&error))?;
+                .map_err(|error| history_error_status(&error))?;
             return Err(missing(match deletion(&events).filter(|_| !file.kind.is_personal()) {
                 Some(_) => "the file was deleted by the retention rules",
                 None if file.kind == FileKind::Record => "the file is lost; run `cluster import`",
                 None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
             }));
         };
-        if let Some(one) = scan.filter(|_| request.decode) {
-            let read = read_originals(&[(request.file as usize, file.kind, content)], one.scan.setup);
-            let Some(strips) = read.first_image() else {
-                let why = "the file is not a readable X-ray image; request it without `decode`".to_owned();
-                return Err(absent(RefusalReason::InvalidArgument, "decode", why));
+        if let Some(recorded) = scan.filter(|_| request.decode) {
+            let decoded = read_originals(&[(request.file as usize, file.kind, content)], recorded.scan.setup);
+            let Some(strips) = decoded.first_image() else {
+                let detail = "the file is not a readable X-ray image; request it without `decode`".to_owned();
+                return Err(refusal_status(RefusalReason::InvalidArgument, "decode", detail));
             };
             return Ok(pb::GetScanFileResponse {
                 strips: strips.iter().map(encode_strip).collect(),

@@ -19,9 +19,9 @@ use tonic::Status;
 use super::Scans;
 use super::analysis::{declared, read_originals};
 use super::stored::{Original, Owner};
-use crate::closed::{Course, course, deletion, logged_scans, replay};
-use crate::services::closed::unreadable;
-use crate::services::failed_read;
+use crate::closed::{InspectionEvents, deletion, load_events, logged_scans, replay};
+use crate::services::closed::history_error_status;
+use crate::services::read_error_status;
 
 /// Maximum number of visits searched per container.
 const VISITS_MAX: usize = 1_000;
@@ -40,13 +40,13 @@ impl Scans {
         &self,
         ledger: &Ledger,
         submitted: &Scan,
-        named: &[EquipmentId],
+        container_ids: &[EquipmentId],
         files: &[Original],
     ) -> Result<Repair, Status> {
         let mut visits = BTreeSet::from_iter(ledger.inspections_with_scan(submitted.id));
         // A visit keeps its copies after a scan has moved to another container.
-        let unnamed = [placeholder(submitted.id, 0), placeholder(submitted.id, 1)];
-        for container in [named, &unnamed[..]].concat() {
+        let placeholders = [placeholder(submitted.id, 0), placeholder(submitted.id, 1)];
+        for container in [container_ids, &placeholders[..]].concat() {
             let found = self
                 .core
                 .consensus
@@ -54,16 +54,16 @@ impl Scans {
                 .await;
             visits.extend(
                 found
-                    .map_err(|error| failed_read(&error))?
+                    .map_err(|error| read_error_status(&error))?
                     .into_iter()
                     .map(InspectionNo),
             );
         }
         let mut repair = Repair::default();
         for no in visits {
-            let events = course(&self.core.consensus, no)
+            let events = load_events(&self.core.consensus, no)
                 .await
-                .map_err(|error| unreadable(&error))?;
+                .map_err(|error| history_error_status(&error))?;
             let restored = Box::pin(self.repair_visit(ledger, no, &events, submitted.captured_at, files)).await?;
             repair.restored += restored;
             let latest = BTreeMap::from_iter(logged_scans(&events).into_iter().map(|(_, scan, _)| (scan.id, scan)));
@@ -82,7 +82,7 @@ impl Scans {
         &self,
         ledger: &Ledger,
         no: InspectionNo,
-        events: &Course,
+        events: &InspectionEvents,
         captured_at: Timestamp,
         files: &[Original],
     ) -> Result<usize, Status> {
@@ -91,11 +91,11 @@ impl Scans {
             return Ok(0);
         }
         let (mut checked, mut missing, mut restored) = (BTreeSet::new(), BTreeSet::new(), 0);
-        for (at, scan, named) in logged_scans(events) {
-            if !files.iter().any(|file| may_have(&scan, file)) {
+        for (event_index, scan, digests) in logged_scans(events) {
+            if !files.iter().any(|file| may_contain_file(&scan, file)) {
                 continue;
             }
-            for &digest in &named {
+            for &digest in &digests {
                 // A lookup error does not count as a loss, because the blob may be on a node that is down.
                 if checked.insert(digest) && matches!(consensus.reading(digest).await, Ok(None)) {
                     missing.insert(digest);
@@ -111,10 +111,12 @@ impl Scans {
                     self.store(no, blobs).await?;
                 }
             }
-            if named.iter().any(|digest| missing.contains(digest)) {
+            if digests.iter().any(|digest| missing.contains(digest)) {
                 // An image's readings depend on the container size declared at the time of the scan.
-                let case = replay(no, &events[..=at]).map_err(|error| unreadable(&error))?;
-                let mut blobs = self.derive_again(ledger, &case, &scan, captured_at, &missing).await?;
+                let case = replay(no, &events[..=event_index]).map_err(|error| history_error_status(&error))?;
+                let mut blobs = self
+                    .rederive_readings(ledger, &case, &scan, captured_at, &missing)
+                    .await?;
                 blobs.retain(|(digest, _)| missing.remove(digest));
                 restored += blobs.len();
                 self.store(no, blobs).await?;
@@ -127,7 +129,7 @@ impl Scans {
     }
 
     /// Recomputes those `missing` readings that can be derived from the scan's stored originals.
-    async fn derive_again(
+    async fn rederive_readings(
         &self,
         ledger: &Ledger,
         case: &Inspection,
@@ -154,7 +156,7 @@ impl Scans {
         block_in_place(|| {
             for (measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
                 let device = sensor_device(scanner, measured.evidence.modality);
-                let derivation = derivation.filter(|_| ledger.holds(Rule::ScannersBelongToLanes));
+                let derivation = derivation.filter(|_| ledger.is_rule_active(Rule::ScannersBelongToLanes));
                 for captured_at in BTreeSet::from([scan.captured_at, submitted_at]) {
                     let owner = Owner {
                         device: &device,
@@ -163,7 +165,9 @@ impl Scans {
                     };
                     let (digest, bytes) = owner.pack(&measured.readings);
                     if missing.contains(&digest) {
-                        let recipe = derivation.clone().and_then(|one| owner.pack_recipe(digest, one, scan));
+                        let recipe = derivation
+                            .clone()
+                            .and_then(|source| owner.pack_recipe(digest, source, scan));
                         blobs.push((digest, recipe.unwrap_or(bytes)));
                     }
                 }
@@ -175,10 +179,10 @@ impl Scans {
 
 /// Returns whether a logged scan has every finding and file of a submission, and its lane was able to read those files.
 fn covers(logged: &Scan, submitted: &Scan) -> bool {
-    let is_loss = |one: &Finding| {
-        one.code == FindingCode::ScanUnreadable && one.field == "files" && !submitted.findings.contains(one)
+    let is_loss = |finding: &Finding| {
+        finding.code == FindingCode::ScanUnreadable && finding.field == "files" && !submitted.findings.contains(finding)
     };
-    let is_logged = |one: &Finding| one.code == FindingCode::ScanUploaded || logged.findings.contains(one);
+    let is_logged = |finding: &Finding| finding.code == FindingCode::ScanUploaded || logged.findings.contains(finding);
     let sizes = |scan: &Scan| BTreeSet::from_iter(scan.files.iter().map(|file| file.size));
     !logged.findings.iter().any(is_loss)
         && submitted.findings.iter().all(is_logged)
@@ -196,7 +200,7 @@ fn has_files(scan: &Scan, no: InspectionNo, files: &[Original]) -> bool {
 
 /// Returns whether the scan has a file of the same size. Record ids cannot be compared, because a manual upload of a
 /// gateway's files gets a different id.
-fn may_have(scan: &Scan, (_, _, content): &Original) -> bool {
+fn may_contain_file(scan: &Scan, (_, _, content): &Original) -> bool {
     scan.files.iter().any(|file| file.size == content.len() as u64)
 }
 

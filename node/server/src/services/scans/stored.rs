@@ -12,13 +12,13 @@ use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader};
 use portcullis_domain::scan::{FileKind, Scan};
 use portcullis_proto::v1 as pb;
 use portcullis_scans::numbered;
-use portcullis_wire::kept::{decode_kept, encode_kept};
+use portcullis_wire::kept::{readings_from_blob, readings_to_blob};
 use portcullis_wire::reading::{READING_BODY_MAX, decode_reading, encode_reading};
 use portcullis_wire::status;
 use tonic::Status;
 
 use super::Scans;
-use crate::services::AGAIN_AFTER;
+use crate::services::READ_RETRY_DELAY;
 
 /// Leaves space for the reading header.
 const CHUNK_BYTES: usize = READING_BODY_MAX - 1024;
@@ -53,7 +53,7 @@ impl Owner<'_> {
                 signature: Bytes::new(),
             }
         };
-        let bytes = decode_kept(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
+        let bytes = readings_to_blob(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
         (Digest::of(&bytes), bytes.into())
     }
 
@@ -85,10 +85,10 @@ pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[Ori
 }
 
 /// The inverse of [`Owner::pack_file`].
-fn unpack_file(digest: Digest, kept: &Bytes) -> Result<Bytes, Status> {
+fn unpack_file(digest: Digest, blob: &Bytes) -> Result<Bytes, Status> {
     let damaged = || status::internal(&format!("readings {digest} are not a file"));
     let mut content = Vec::new();
-    for signed in encode_kept(kept).map_err(|_| damaged())? {
+    for signed in readings_from_blob(blob).map_err(|_| damaged())? {
         match decode_reading(&signed.body).map(|reading| reading.content) {
             Ok(ReadingContent::Opaque(chunk)) => content.extend(chunk),
             _ => return Err(damaged()),
@@ -102,25 +102,25 @@ impl Scans {
     pub(super) async fn store(&self, inspection: InspectionNo, mut blobs: Vec<(Digest, Bytes)>) -> Result<(), Status> {
         blobs.sort_by_key(|(digest, _)| *digest);
         blobs.dedup_by_key(|(digest, _)| *digest);
-        let stored = self.core.consensus.keep_readings(inspection, blobs).await;
-        stored.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))
+        let stored = self.core.consensus.store_readings(inspection, blobs).await;
+        stored.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), READ_RETRY_DELAY))
     }
 
     /// Loads an original file from the raw reading store. Returns `None` if it is not found.
     pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
-        let kept = self.readings.reading(digest).await?;
-        kept.map(|kept| unpack_file(digest, &kept)).transpose()
+        let blob = self.readings.reading(digest).await?;
+        blob.map(|blob| unpack_file(digest, &blob)).transpose()
     }
 
     /// Loads the scan's stored files whose kind passes `include`. Returns `None` if any of them is lost.
     pub(super) async fn originals(
         &self,
         scan: &Scan,
-        wanted: fn(FileKind) -> bool,
+        include: fn(FileKind) -> bool,
     ) -> Result<Option<Vec<Original>>, Status> {
         let mut found = Vec::new();
         for (position, file) in scan.files.iter().enumerate() {
-            let Some(digest) = file.stored.filter(|_| wanted(file.kind)) else {
+            let Some(digest) = file.stored.filter(|_| include(file.kind)) else {
                 continue;
             };
             match self.original(digest).await? {

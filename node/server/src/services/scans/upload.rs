@@ -16,29 +16,29 @@ use tonic::Status;
 use super::Scans;
 use super::intake::{QUORUM, Sender};
 use crate::services::targeting::invalid;
-use crate::services::{Asked, absent};
+use crate::services::{RpcContext, refusal_status};
 
 impl Scans {
     pub(in crate::services) async fn upload(
         &self,
-        asked: &Asked,
+        rpc: &RpcContext,
         request: pb::UploadScanRequest,
     ) -> Result<pb::UploadScanResponse, Status> {
         if !self
             .core
-            .view(QUORUM, asked)
+            .view(QUORUM, rpc)
             .await?
             .view
             .ledger
-            .holds(Rule::UploadsNeedSecondPerson)
+            .is_rule_active(Rule::UploadsNeedSecondPerson)
         {
-            let why =
+            let detail =
                 "uploads need cluster version 6; upgrade every node, then run `portcullis cluster upgrade finish`";
-            return Err(absent(RefusalReason::VersionNotActive, "", why.to_owned()));
+            return Err(refusal_status(RefusalReason::VersionNotActive, "", detail.to_owned()));
         }
         let record = {
             let _slot = self.slots.acquire().await;
-            block_in_place(|| record_of(&request, &self.core.config.time_zone)).map_err(invalid)?
+            block_in_place(|| build_record(&request, &self.core.config.time_zone)).map_err(invalid)?
         };
         let captured_at_ms = record.captured_at_ms;
         let request = pb::SubmitScanRequest {
@@ -46,8 +46,7 @@ impl Scans {
             record: Some(record),
             signature: Bytes::new(),
         };
-        let pb::SubmitScanResponse { parts, restored, .. } =
-            Box::pin(self.submit(asked, request, Sender::Clerk)).await?;
+        let pb::SubmitScanResponse { parts, restored, .. } = Box::pin(self.submit(rpc, request, Sender::Clerk)).await?;
         Ok(pb::UploadScanResponse {
             parts,
             captured_at_ms,
@@ -56,23 +55,23 @@ impl Scans {
     }
 }
 
-fn record_of(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::ScanRecord, InvalidField> {
+fn build_record(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::ScanRecord, InvalidField> {
     if request.files.len() > FILES_MAX {
         return Err(InvalidField::new(
             "files",
             format!("a scan has at most {FILES_MAX} files"),
         ));
     } else if let Some(file) = request.files.iter().find(|file| file.content.len() > FILE_BYTES_MAX) {
-        let why = format!(
+        let detail = format!(
             "{:.100} has more than {} MiB; compress it, or leave it out",
             file.name,
             FILE_BYTES_MAX >> 20
         );
-        return Err(InvalidField::new("files", why));
+        return Err(InvalidField::new("files", detail));
     }
-    let named = Vec::from_iter(request.files.iter().map(|file| (file.name.as_str(), &file.content[..])));
-    let Upload { record, files } =
-        upload::read(&named, &request.containers, time_zone).map_err(|why| InvalidField::new("files", why))?;
+    let named_files = Vec::from_iter(request.files.iter().map(|file| (file.name.as_str(), &file.content[..])));
+    let Upload { record, files } = upload::read(&named_files, &request.containers, time_zone)
+        .map_err(|detail| InvalidField::new("files", detail))?;
     let file = |name: &str, kind, content: Bytes| pb::ScanFile {
         name: name.to_owned(),
         kind: encode_file_kind(kind).into(),
@@ -81,11 +80,11 @@ fn record_of(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::Sca
     };
     let uploaded = files
         .into_iter()
-        .map(|(at, kind)| file(named[at].0, kind, request.files[at].content.clone()));
+        .map(|(index, kind)| file(named_files[index].0, kind, request.files[index].content.clone()));
     let generated = record
         .measurements
         .into_iter()
-        .map(|one| file(one.name, one.kind, one.content.into()));
+        .map(|measurement| file(measurement.name, measurement.kind, measurement.content.into()));
     let remarks = |all: Vec<String>| Vec::from_iter(all.into_iter().take(REMARKS_MAX));
     let no_time = || {
         InvalidField::new(

@@ -20,20 +20,20 @@ use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 
 use crate::selector::{ListState, Lists};
-use crate::services::AGAIN_AFTER;
+use crate::services::READ_RETRY_DELAY;
 
 /// Number of identifiers processed between cancellation points.
-const CHUNK: usize = 1024;
+const CHUNK_SIZE: usize = 1024;
 
 /// Resolves to the tags and signature, or `None` if the computation failed.
 type Computation = Shared<BoxFuture<'static, Option<(Bytes, Bytes)>>>;
 /// Maps each share to its OPRF public key and edition.
-type Latest = BTreeMap<ListName, ([u8; 32], Computation)>;
+type EditionsByShare = BTreeMap<ListName, ([u8; 32], Computation)>;
 
 /// The latest edition of each share. Clones use the same cache.
 #[derive(Clone)]
 pub(in crate::services) struct Editions {
-    latest: Arc<Mutex<Latest>>,
+    latest: Arc<Mutex<EditionsByShare>>,
     /// A node computes one edition at a time.
     computing: Arc<Semaphore>,
 }
@@ -56,14 +56,18 @@ impl Editions {
         share: ListName,
         list: ListVersion,
         key: EditionKey,
-        within: Duration,
+        max_wait: Duration,
     ) -> Result<(Bytes, Bytes), Status> {
         let public = key.public();
-        let known = self.latest().get(&share).filter(|(known, _)| *known == public).cloned();
-        let computation = match known {
+        let cached = self
+            .latest()
+            .get(&share)
+            .filter(|(cached, _)| *cached == public)
+            .cloned();
+        let computation = match cached {
             Some((_, computation)) => computation,
             None => {
-                let identifiers = identifiers(lists, &list, within / 2).await?;
+                let identifiers = identifiers(lists, &list, max_wait / 2).await?;
                 let task = tokio::spawn(compute(key, identifiers, Arc::clone(&self.computing)));
                 let computation = AbortOnDropHandle::new(task).map(|done| done.ok().flatten());
                 let computation = computation.boxed().shared();
@@ -71,7 +75,7 @@ impl Editions {
                 computation
             }
         };
-        let done = timeout(within / 2, computation).await.map_err(|_| not_ready())?;
+        let done = timeout(max_wait / 2, computation).await.map_err(|_| not_ready())?;
         done.ok_or_else(|| status::internal("the edition could not be computed"))
     }
 
@@ -79,36 +83,42 @@ impl Editions {
         self.latest().retain(|share, _| keep(share));
     }
 
-    fn latest(&self) -> MutexGuard<'_, Latest> {
+    fn latest(&self) -> MutexGuard<'_, EditionsByShare> {
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Returns the list's distinct shareable identifiers, which exclude passport numbers.
-pub(super) async fn identifiers(lists: &Lists, list: &ListVersion, within: Duration) -> Result<Vec<String>, Status> {
-    let ListState::Ready(indexed) = lists.loaded(list, within).await else {
+pub(super) async fn identifiers(lists: &Lists, list: &ListVersion, max_wait: Duration) -> Result<Vec<String>, Status> {
+    let ListState::Ready(indexed) = lists.wait_loaded(list, max_wait).await else {
         return Err(not_ready());
     };
     let distinct: BTreeSet<&String> = block_in_place(|| {
         let entries = indexed.index.lists().iter().flat_map(|file| &file.entries);
         let all = entries.flat_map(|entry| &entry.identifiers);
-        let shared = all.filter(|one| one.kind != IdentifierKind::Passport);
-        shared.map(|one| &one.value).collect()
+        let shared = all.filter(|identifier| identifier.kind != IdentifierKind::Passport);
+        shared.map(|identifier| &identifier.value).collect()
     });
-    let why = match distinct.len() {
+    let detail = match distinct.len() {
         0 => "it has no identifiers, and names cannot be shared; add a Container or EORI column".to_owned(),
         1..=IDENTIFIERS_MAX => return Ok(distinct.into_iter().cloned().collect()),
         _ => format!("{}; split it", Error::ListSize),
     };
-    Err(status::invalid(&InvalidField::new("list", why)))
+    Err(status::invalid(&InvalidField::new("list", detail)))
 }
 
 async fn compute(key: EditionKey, identifiers: Vec<String>, computing: Arc<Semaphore>) -> Option<(Bytes, Bytes)> {
     let _permit = computing.acquire().await.ok()?;
     let mut tags = Vec::with_capacity(identifiers.len());
-    for chunk in identifiers.chunks(CHUNK) {
+    for chunk in identifiers.chunks(CHUNK_SIZE) {
         // An identifier that is too long for the OPRF cannot be queried either.
-        block_in_place(|| tags.extend(chunk.iter().filter_map(|one| key.tag(one.as_bytes()).ok())));
+        block_in_place(|| {
+            tags.extend(
+                chunk
+                    .iter()
+                    .filter_map(|identifier| key.tag(identifier.as_bytes()).ok()),
+            )
+        });
         tokio::task::yield_now().await;
     }
     let edition = block_in_place(|| key.publish(tags)).ok()?;
@@ -116,5 +126,5 @@ async fn compute(key: EditionKey, identifiers: Vec<String>, computing: Arc<Semap
 }
 
 fn not_ready() -> Status {
-    status::unavailable("INDEX_NOT_READY", "the list is being prepared; retry", AGAIN_AFTER)
+    status::unavailable("INDEX_NOT_READY", "the list is being prepared; retry", READ_RETRY_DELAY)
 }

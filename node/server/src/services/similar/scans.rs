@@ -12,18 +12,18 @@ pub(super) struct SimilarScans {
     no: InspectionNo,
     signature: Option<Signature>,
     heading: Option<u16>,
-    all: Best<pb::SimilarScan>,
-    of_heading: Best<pb::SimilarScan>,
+    all: TopK<pb::SimilarScan>,
+    same_heading: TopK<pb::SimilarScan>,
 }
 
 /// Retains the `limit` highest-ranked items.
-struct Best<T> {
+struct TopK<T> {
     limit: usize,
     /// Sorted by descending rank.
     items: Vec<((u32, InspectionNo), T)>,
 }
 
-impl<T> Best<T> {
+impl<T> TopK<T> {
     fn new(limit: usize) -> Self {
         let items = Vec::new();
         Self { limit, items }
@@ -31,9 +31,9 @@ impl<T> Best<T> {
 
     /// Inserts an item if its rank is high enough. Calls `make` only in that case.
     fn offer(&mut self, rank: (u32, InspectionNo), make: impl FnOnce() -> T) {
-        let at = self.items.partition_point(|(known, _)| *known > rank);
-        if at < self.limit {
-            self.items.insert(at, (rank, make()));
+        let index = self.items.partition_point(|(known, _)| *known > rank);
+        if index < self.limit {
+            self.items.insert(index, (rank, make()));
             self.items.truncate(self.limit);
         }
     }
@@ -51,13 +51,13 @@ fn signature(case: &Inspection) -> Option<Signature> {
 }
 
 impl SimilarScans {
-    pub(super) fn to(case: &Inspection, limit: usize) -> Self {
+    pub(super) fn new(case: &Inspection, limit: usize) -> Self {
         Self {
             no: case.no,
             signature: signature(case),
             heading: declared_heading(&case.manifest),
-            all: Best::new(limit),
-            of_heading: Best::new(limit),
+            all: TopK::new(limit),
+            same_heading: TopK::new(limit),
         }
     }
 
@@ -75,13 +75,13 @@ impl SimilarScans {
         };
         self.all.offer((similarity_permille, case.no), encode);
         if heading.is_some() && heading == self.heading {
-            self.of_heading.offer((similarity_permille, case.no), encode);
+            self.same_heading.offer((similarity_permille, case.no), encode);
         }
     }
 
     pub(super) fn fill(self, response: &mut pb::ListSimilarCasesResponse) {
         response.scans = self.all.into_list();
-        response.scans_of_heading = self.of_heading.into_list();
+        response.scans_of_heading = self.same_heading.into_list();
     }
 }
 
@@ -90,8 +90,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_most_similar_are_kept_in_order_and_of_equals_the_newest() {
-        let mut best = Best::new(3);
+    fn ranks_by_similarity_then_recency() {
+        let mut best = TopK::new(3);
         for (no, similarity) in [(1, 400), (2, 900), (3, 100), (4, 400), (5, 700), (6, 50)] {
             best.offer((similarity, InspectionNo(no)), || no);
         }

@@ -23,11 +23,11 @@ use crate::access::{LOGIN_SOURCE, Peer};
 use crate::login::Logins;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
-use crate::services::{Asked, Core};
+use crate::services::{Core, RpcContext};
 
 /// Every failed login takes at least this long, so that timing does not reveal the commit that follows a correct
 /// password.
-const REFUSAL_TIME: Duration = Duration::from_millis(750);
+const MIN_FAILURE_DURATION: Duration = Duration::from_millis(750);
 
 pub(in crate::services) struct Authenticator {
     core: Arc<Core>,
@@ -38,9 +38,9 @@ pub(in crate::services) struct Authenticator {
 
 /// Returns the same error for every cause of a failed login.
 fn login_refused() -> Status {
-    let why = "the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, \
+    let detail = "the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, \
                use your password with a recovery code";
-    status::denied(Code::Unauthenticated, "LOGIN_REFUSED", why)
+    status::denied(Code::Unauthenticated, "LOGIN_REFUSED", detail)
 }
 
 impl Authenticator {
@@ -53,8 +53,8 @@ impl Authenticator {
         }
     }
 
-    pub(super) async fn invited(&self, secret: &str, peer: &Peer, asked: &Asked) -> Result<Name, Status> {
-        self.prepare(peer, asked).await?;
+    pub(super) async fn invited_user(&self, secret: &str, peer: &Peer, rpc: &RpcContext) -> Result<Name, Status> {
+        self.prepare(peer, rpc).await?;
         self.find_invitation(secret, peer).map(|(name, _)| name)
     }
 
@@ -62,15 +62,15 @@ impl Authenticator {
         &self,
         request: pb::EnrolUserRequest,
         peer: &Peer,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<Name, Status> {
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
-        self.prepare(peer, asked).await?;
-        if let Some(name) = self.owner_of(session) {
+        self.prepare(peer, rpc).await?;
+        if let Some(name) = self.session_owner(session) {
             return Ok(name);
         }
         let (name, invitation) = self.find_invitation(&request.invitation, peer)?;
-        let now = self.step();
+        let now = self.totp_step();
         let update = CredentialUpdate::check(&request.credentials.unwrap_or_default(), name.id.as_str(), true, now)?;
         let record = self.store(&update, &Credential::random()).await?;
         let change = UserChange::Enrolled {
@@ -78,7 +78,7 @@ impl Authenticator {
             record,
             step: update.step().unwrap_or(now),
         };
-        self.commit(&name, change, Some(session), asked).await?;
+        self.commit(&name, change, Some(session), rpc).await?;
         Ok(name)
     }
 
@@ -86,7 +86,7 @@ impl Authenticator {
         &self,
         request: pb::AuthenticateUserRequest,
         peer: &Peer,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<Name, Status> {
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
         let factors = [&request.password, &request.code, &request.recovery_code];
@@ -96,12 +96,12 @@ impl Authenticator {
                 "two of password, code and recovery code are needed",
             )));
         }
-        self.prepare(peer, asked).await?;
-        if let Some(name) = self.owner_of(session) {
+        self.prepare(peer, rpc).await?;
+        if let Some(name) = self.session_owner(session) {
             return Ok(name);
         }
         let started = Instant::now();
-        let result = Box::pin(self.verify(&request, session, peer, asked)).await;
+        let result = Box::pin(self.verify(&request, session, peer, rpc)).await;
         if result
             .as_ref()
             .is_err_and(|status| status.code() == Code::Unauthenticated)
@@ -111,7 +111,7 @@ impl Authenticator {
                 .access
                 .monitor()
                 .authentication_failed(peer, "wrong name, password or code");
-            sleep_until(started + REFUSAL_TIME).await;
+            sleep_until(started + MIN_FAILURE_DURATION).await;
         }
         result
     }
@@ -121,31 +121,34 @@ impl Authenticator {
         request: &pb::AuthenticateUserRequest,
         session: Digest,
         peer: &Peer,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<Name, Status> {
-        let typed = parse_user_name(&request.name).map_err(|_| login_refused())?;
-        let now = self.step();
+        let entered_name = parse_user_name(&request.name).map_err(|_| login_refused())?;
+        let now = self.totp_step();
         // Validate the replacement credentials first, so that an error in them neither consumes a code nor reveals
         // whether the factors are correct.
         let update = match &request.replacement {
-            Some(new) => Some(CredentialUpdate::check(new, typed.id.as_str(), false, now)?),
+            Some(new) => Some(CredentialUpdate::check(new, entered_name.id.as_str(), false, now)?),
             None => None,
         };
-        let (name, state) = self.core.consensus.peek(|ledger| match ledger.find_user(&typed) {
-            Some((name, user)) => (name.clone(), user.credential.clone()),
-            None => (typed.clone(), None),
-        });
+        let (name, state) = self
+            .core
+            .consensus
+            .peek(|ledger| match ledger.find_user(&entered_name) {
+                Some((name, user)) => (name.clone(), user.credential.clone()),
+                None => (entered_name.clone(), None),
+            });
         let credential = self.load(&name, state.as_ref()).await?;
         let recovery_code = credential
             .position_of_recovery_code(&request.recovery_code)
-            .filter(|at| {
+            .filter(|index| {
                 state
                     .as_ref()
-                    .is_some_and(|state| !state.spent_recovery_codes.contains(at))
+                    .is_some_and(|state| !state.spent_recovery_codes.contains(index))
             });
 
         // Key the throttle by credential record, so that new credentials start with a fresh counter on every node.
-        let counter = state.as_ref().map_or_else(
+        let throttle_key = state.as_ref().map_or_else(
             || name.to_string().to_ascii_lowercase(),
             |state| state.record.to_string(),
         );
@@ -154,24 +157,24 @@ impl Authenticator {
             .address
             .filter(|_| recovery_code.is_none())
             .map(|address| address.ip().to_canonical());
-        if let Err(wait) = self.throttle.admit(address, &counter, Instant::now()) {
-            let why = format!(
+        if let Err(wait) = self.throttle.admit(address, &throttle_key, Instant::now()) {
+            let detail = format!(
                 "too many failed logins; try again in {} s, or use a recovery code",
                 wait.as_secs() + 1
             );
-            return Err(status::denied(Code::Unauthenticated, "LOGIN_THROTTLED", &why));
+            return Err(status::denied(Code::Unauthenticated, "LOGIN_THROTTLED", &detail));
         }
 
-        let password_fits =
+        let password_ok =
             request.password.is_empty() || self.hasher.verify(credential.password, &request.password).await?;
-        let recovery_code_fits = request.recovery_code.is_empty() || recovery_code.is_some();
+        let recovery_code_ok = request.recovery_code.is_empty() || recovery_code.is_some();
         let record = state
-            .filter(|_| password_fits && recovery_code_fits)
+            .filter(|_| password_ok && recovery_code_ok)
             .ok_or_else(login_refused)?
             .record;
         let mut step = None;
         if !request.code.is_empty() {
-            self.commit(&name, UserChange::CodeAttempted { step: now }, None, asked)
+            self.commit(&name, UserChange::CodeAttempted { step: now }, None, rpc)
                 .await?;
             step = Some(totp::verify(&credential.totp_key, &request.code, now).ok_or_else(login_refused)?);
         }
@@ -185,13 +188,13 @@ impl Authenticator {
             recovery_code,
             replacement,
         };
-        self.commit(&name, change, Some(session), asked).await?;
-        self.throttle.clear(address, &counter);
+        self.commit(&name, change, Some(session), rpc).await?;
+        self.throttle.clear(address, &throttle_key);
         Ok(name)
     }
 
     /// Refuses an unencrypted connection, and brings this node's ledger up to date.
-    async fn prepare(&self, peer: &Peer, asked: &Asked) -> Result<(), Status> {
+    async fn prepare(&self, peer: &Peer, rpc: &RpcContext) -> Result<(), Status> {
         if !peer.is_private() {
             return Err(status::denied(
                 Code::Unauthenticated,
@@ -199,21 +202,21 @@ impl Authenticator {
                 "credentials must not be sent unencrypted; use https://",
             ));
         }
-        self.catch_up(asked).await
+        self.catch_up(rpc).await
     }
 
-    async fn catch_up(&self, asked: &Asked) -> Result<(), Status> {
-        Box::pin(self.core.view(pb::Consistency::Quorum.into(), asked))
+    async fn catch_up(&self, rpc: &RpcContext) -> Result<(), Status> {
+        Box::pin(self.core.view(pb::Consistency::Quorum.into(), rpc))
             .await
             .map(drop)
     }
 
     /// Returns the current TOTP step. Uses real time instead of the port's clock, as authenticator apps do.
-    fn step(&self) -> u64 {
+    fn totp_step(&self) -> u64 {
         totp::step_at(self.core.port_time.unix_ms())
     }
 
-    fn owner_of(&self, session: Digest) -> Option<Name> {
+    fn session_owner(&self, session: Digest) -> Option<Name> {
         let now = self.core.port_time.now();
         self.core
             .consensus
@@ -232,7 +235,7 @@ impl Authenticator {
         match self
             .core
             .consensus
-            .peek(|ledger| ledger.invited_by(invitation, now).cloned())
+            .peek(|ledger| ledger.invitee_of(invitation, now).cloned())
         {
             Ok(name) => Ok((name, invitation)),
             Err(refusal) => {
@@ -268,24 +271,24 @@ impl Authenticator {
         name: &Name,
         change: UserChange,
         session: Option<Digest>,
-        asked: &Asked,
+        rpc: &RpcContext,
     ) -> Result<(), Status> {
-        let (lasts_ms, idle_ms) = self.logins.lasts();
+        let (lasts_ms, idle_ms) = self.logins.session_limits_ms();
         let mut body = UserCommand::new(name.clone(), change);
         body.session = session.map(|id| NewSession { id, lasts_ms, idle_ms });
-        let label = |error: InvalidId| status::internal(&error.to_string());
+        let invalid_id = |error: InvalidId| status::internal(&error.to_string());
         let command = ExternalCommand {
-            source: SourceId::new(LOGIN_SOURCE).map_err(label)?,
+            source: SourceId::new(LOGIN_SOURCE).map_err(invalid_id)?,
             // Use a random id, because an attempt served from the response cache would not be counted.
-            request: RequestId::new(format!("user-{:032x}", rand::random::<u128>())).map_err(label)?,
-            principal: Principal::new(name.to_string()).map_err(label)?,
+            request: RequestId::new(format!("user-{:032x}", rand::random::<u128>())).map_err(invalid_id)?,
+            principal: Principal::new(name.to_string()).map_err(invalid_id)?,
             body: ExternalBody::User(Box::new(body)),
         };
-        match Box::pin(self.core.propose(CommandBody::External(command), asked)).await {
+        match Box::pin(self.core.propose(CommandBody::External(command), rpc)).await {
             Err(status) if status.message().starts_with(RefusalReason::CodeRefused.as_str()) => Err(login_refused()),
             Err(status) => Err(status),
             // The caller's next request must find the session on this node.
-            Ok(_) if session.is_some() => self.catch_up(asked).await,
+            Ok(_) if session.is_some() => self.catch_up(rpc).await,
             Ok(_) => Ok(()),
         }
     }

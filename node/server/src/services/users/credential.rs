@@ -59,7 +59,7 @@ impl CredentialUpdate {
     /// Validates new credentials. If `is_first` is set, both a password and a key are required. `now` is the current
     /// TOTP step.
     pub(super) fn check(new: &pb::NewCredentials, user: &str, is_first: bool, now: u64) -> Result<Self, Status> {
-        let invalid = |field: &str, why: &str| status::invalid(&InvalidField::new(field, why));
+        let invalid = |field: &str, detail: &str| status::invalid(&InvalidField::new(field, detail));
         let password = (is_first || !new.password.is_empty()).then(|| new.password.clone());
         if let Some(password) = &password {
             check_strength(password, user)?;
@@ -68,9 +68,9 @@ impl CredentialUpdate {
         if is_first || !new.totp_key.is_empty() || !new.code.is_empty() {
             let key: [u8; totp::KEY_BYTES] = totp::parse_base32(&new.totp_key)
                 .ok_or_else(|| invalid("totp_key", "expected 32 characters of base32"))?;
-            let why = "the code does not match the new key; enter the app's current code, and compare the clocks of phone and server";
+            let detail = "the code does not match the new key; enter the app's current code, and compare the clocks of phone and server";
             let step = totp::verify(&key, &new.code, now)
-                .ok_or_else(|| status::denied(Code::InvalidArgument, "CODE_REFUSED", why))?;
+                .ok_or_else(|| status::denied(Code::InvalidArgument, "CODE_REFUSED", detail))?;
             totp_key = Some((key, step));
         }
         let codes = new.recovery_codes.iter();

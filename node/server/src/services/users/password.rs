@@ -36,13 +36,13 @@ const SEQUENCES: &str = "012345678901234567890 09876543210 abcdefghijklmnopqrstu
 /// Refuses a new password that is too short, too long or easily guessed.
 pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
     let lower = to_nfc(password).to_lowercase();
-    let stem = lower.trim_matches(|sign: char| !sign.is_alphabetic());
+    let stem = lower.trim_matches(|c: char| !c.is_alphabetic());
     let repeats = |word: &str| {
         [stem, lower.as_str()]
             .iter()
             .any(|text| !text.is_empty() && text.trim_start_matches(word).is_empty())
     };
-    let why = if !(CHARACTERS_MIN..=CHARACTERS_MAX).contains(&lower.chars().count()) {
+    let detail = if !(CHARACTERS_MIN..=CHARACTERS_MAX).contains(&lower.chars().count()) {
         format!("a password needs {CHARACTERS_MIN} to {CHARACTERS_MAX} characters")
     } else if BTreeSet::from_iter(lower.chars()).len() <= 4
         || SEQUENCES.contains(lower.as_str())
@@ -53,7 +53,7 @@ pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
     } else {
         return Ok(());
     };
-    Err(status::denied(Code::InvalidArgument, "WEAK_PASSWORD", &why))
+    Err(status::denied(Code::InvalidArgument, "WEAK_PASSWORD", &detail))
 }
 
 /// An Argon2id hash with its cost parameters, so that a later release can raise them.

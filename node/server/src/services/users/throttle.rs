@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-const FREE_PER_ACCOUNT: u32 = 5;
-const FREE_PER_ADDRESS: u32 = 30;
+const FREE_ATTEMPTS_PER_ACCOUNT: u32 = 5;
+const FREE_ATTEMPTS_PER_ADDRESS: u32 = 30;
 /// The delay starts at one second and doubles at most this many times.
 const DOUBLINGS_MAX: u32 = 8;
 const COUNTER_TTL: Duration = Duration::from_secs(3600);
@@ -24,8 +24,8 @@ pub(super) struct LoginThrottle(Mutex<BTreeMap<Key, (u32, Instant)>>);
 
 fn keys(address: Option<IpAddr>, account: &str) -> [(Key, u32); 2] {
     [
-        ((address, Some(account.to_owned())), FREE_PER_ACCOUNT),
-        ((address, None), FREE_PER_ADDRESS),
+        ((address, Some(account.to_owned())), FREE_ATTEMPTS_PER_ACCOUNT),
+        ((address, None), FREE_ATTEMPTS_PER_ADDRESS),
     ]
 }
 
@@ -76,9 +76,9 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_waits_ever_longer_and_the_owner_does_not() {
+    fn backoff_grows_without_affecting_other_addresses() {
         let (throttle, now) = (LoginThrottle::default(), Instant::now());
-        for _ in 0..FREE_PER_ACCOUNT {
+        for _ in 0..FREE_ATTEMPTS_PER_ACCOUNT {
             throttle.admit(address(1), "ana", now).unwrap();
         }
         assert_eq!(throttle.admit(address(1), "ana", now), Err(SECOND));
@@ -89,9 +89,9 @@ mod tests {
     }
 
     #[test]
-    fn trying_many_names_is_delayed_too() {
+    fn attempts_across_many_accounts_are_throttled() {
         let (throttle, now) = (LoginThrottle::default(), Instant::now());
         let admitted = (0..100).filter(|name| throttle.admit(address(1), &format!("user-{name}"), now).is_ok());
-        assert_eq!(admitted.count(), FREE_PER_ADDRESS as usize);
+        assert_eq!(admitted.count(), FREE_ATTEMPTS_PER_ADDRESS as usize);
     }
 }

@@ -17,8 +17,8 @@ fn hotp(key: &[u8], counter: u64) -> u32 {
         &counter.to_be_bytes(),
     );
     let mac: &[u8] = tag.as_ref();
-    let at = usize::from(mac[19] & 0xf);
-    u32::from_be_bytes([mac[at] & 0x7f, mac[at + 1], mac[at + 2], mac[at + 3]])
+    let offset = usize::from(mac[19] & 0xf);
+    u32::from_be_bytes([mac[offset] & 0x7f, mac[offset + 1], mac[offset + 2], mac[offset + 3]])
 }
 
 /// Verifies a code, allowing one time step of skew from `now`. Returns the matching step.
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_may_be_one_step_off() {
+    fn tolerates_one_step_of_clock_skew() {
         // RFC 4226, appendix D, counter 3.
         assert_eq!(
             [1, 2, 3, 4, 5].map(|now| verify(KEY, "969 429", now)),
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn base32_is_read_as_people_type_it() {
+    fn base32_tolerates_case_grouping_and_lookalikes() {
         assert_eq!(parse_base32::<20>("GEZDGNBVGY3TQOJQ gezd-gn8v-gy3t-q0jq"), Some(*KEY));
         for wrong in ["", "GEZDGNBVGY3TQOJ", "GEZDGNBVGY3TQOJQA", "GEZDGNBVGY3TQOJÖ"] {
             assert_eq!(parse_base32::<10>(wrong), None, "{wrong}");

@@ -16,61 +16,61 @@ use portcullis_wire::status;
 use portcullis_wire::write::encode_warned;
 use tonic::Status;
 
-use super::{count, invalid};
+use super::{invalid, saturating_u32};
 use crate::personal::{Lookup, WITHHELD, not_applied};
-use crate::selector::{HitRecord, Listed};
-use crate::services::{Asked, Core, Viewed, absent};
+use crate::selector::{HitRecord, MatchedEntry};
+use crate::services::{Core, LedgerRead, RpcContext, refusal_status};
 
 /// Number of inspections per page of open hits.
-const PAGE: usize = 20;
+const PAGE_SIZE: usize = 20;
 
 pub(super) async fn list(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ListHitsRequest,
 ) -> Result<pb::ListHitsResponse, Status> {
-    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
-    let case = inspection(core, &view, InspectionNo(request.inspection)).await?;
+    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
+    let case = find_case(core, &view, InspectionNo(request.inspection)).await?;
     Ok(encode(core, &view, &case, read_point).await)
 }
 
 pub(super) async fn list_open(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::ListOpenHitsRequest,
 ) -> Result<pb::ListOpenHitsResponse, Status> {
-    let Viewed { view, read_point } = core.view(request.consistency, asked).await?;
+    let LedgerRead { view, read_point } = core.view(request.consistency, rpc).await?;
     let is_open = |case: &Inspection| {
-        let mut hits = case.targeting.selection.iter().flat_map(|one| one.hits());
+        let mut hits = case.targeting.selection.iter().flat_map(|selected| selected.hits());
         hits.any(|hit| !case.targeting.dismissed.contains(&hit.record))
     };
     let cases: Vec<_> = block_in_place(|| {
         let cases = view
             .ledger
             .inspections_from(InspectionNo(request.after.saturating_add(1)));
-        cases.filter(|case| is_open(case)).take(PAGE + 1).collect()
+        cases.filter(|case| is_open(case)).take(PAGE_SIZE + 1).collect()
     });
     let mut inspections = Vec::new();
-    for case in cases.iter().take(PAGE) {
+    for case in cases.iter().take(PAGE_SIZE) {
         inspections.push(encode(core, &view, case, read_point).await);
     }
     Ok(pb::ListOpenHitsResponse {
         inspections,
-        more: cases.len() > PAGE,
+        more: cases.len() > PAGE_SIZE,
     })
 }
 
 async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::ReadPoint) -> pb::ListHitsResponse {
     let mut hits = Vec::new();
-    for hit in logged(case) {
-        let record = read(core, &hit).await;
+    for hit in logged_hits(case) {
+        let record = load_hit_record(core, &hit).await;
         let action = Action::DismissHit {
             inspection: case.no,
             hit: hit.record,
         };
         let request = view.ledger.approval_requests().find(|(pending, _)| **pending == action);
         hits.push(pb::WatchlistHit {
-            number: count(hits.len() + 1),
+            number: saturating_u32(hits.len() + 1),
             record: hit.record.0.to_vec().into(),
             field: record.field,
             declared: record.declared,
@@ -87,8 +87,10 @@ async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::Rea
         inspection: case.no.0,
         equipment_id: case.equipment.to_string(),
         hits,
-        unscreened: selection.is_some_and(|one| one.grounds.contains(&Ground::Unscreened)),
-        not_checked: selection.map_or_else(Vec::new, |one| one.unchecked().map(ToString::to_string).collect()),
+        unscreened: selection.is_some_and(|selected| selected.grounds.contains(&Ground::Unscreened)),
+        not_checked: selection.map_or_else(Vec::new, |selected| {
+            selected.unchecked().map(ToString::to_string).collect()
+        }),
         pending: case.stage == Stage::Announced || view.ledger.awaits_selection(case),
         read_point: Some(read_point),
     }
@@ -96,20 +98,20 @@ async fn encode(core: &Core, view: &View, case: &Inspection, read_point: pb::Rea
 
 pub(super) async fn dismiss(
     core: &Core,
-    asked: &Asked,
+    rpc: &RpcContext,
     request: pb::DismissHitRequest,
 ) -> Result<pb::DismissHitResponse, Status> {
     let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
-    let view = core.view(pb::Consistency::Quorum.into(), asked).await?.view;
-    let case = inspection(core, &view, InspectionNo(request.inspection)).await?;
-    let hits = logged(&case);
-    let Some(hit) = (request.hit as usize).checked_sub(1).and_then(|at| hits.get(at)) else {
-        let why = format!("{} has no hit {}; see `watchlist hits`", case.no, request.hit);
-        return Err(invalid("hit", why));
+    let view = core.view(pb::Consistency::Quorum.into(), rpc).await?.view;
+    let case = find_case(core, &view, InspectionNo(request.inspection)).await?;
+    let hits = logged_hits(&case);
+    let Some(hit) = (request.hit as usize).checked_sub(1).and_then(|index| hits.get(index)) else {
+        let detail = format!("{} has no hit {}; see `watchlist hits`", case.no, request.hit);
+        return Err(invalid("hit", detail));
     };
     // The watch-list entry's name resembles the party's name, so it must be redacted from the log too.
     let lost = core.personal.get(hit.record).await.map_err(not_applied)? == Lookup::Missing;
-    let listed = read(core, hit).await.listed;
+    let listed = load_hit_record(core, hit).await.listed;
     let names = [
         (listed.entry_name.as_str(), "[listed entry]"),
         (listed.matched.as_str(), "[listed entry]"),
@@ -126,20 +128,23 @@ pub(super) async fn dismiss(
         reason: portcullis_personal::redact(&reason, &names),
         closed: Some(Summary::of(&case)),
     });
-    let applied = core.write(context.command(body), asked).await?;
+    let applied = core.write(context.command(body), rpc).await?;
     Ok(pb::DismissHitResponse {
         awaits_officer: applied.answer == Answer::AwaitsOfficer,
         applied: Some(encode_warned(&applied, lost.then_some(pb::WriteWarning::TextWithheld))),
     })
 }
 
-async fn inspection(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
+async fn find_case(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<Inspection>, Status> {
     if let Some(open) = view.ledger.inspection(no) {
         return Ok(Arc::clone(open));
     }
-    let closed = core.closed(view, no).await?.map(|(closed, _)| Arc::new(closed));
+    let closed = core
+        .closed_inspection(view, no)
+        .await?
+        .map(|(closed, _)| Arc::new(closed));
     closed.ok_or_else(|| {
-        absent(
+        refusal_status(
             RefusalReason::UnknownInspection,
             "inspection",
             format!("there is no {no}"),
@@ -148,16 +153,16 @@ async fn inspection(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<In
 }
 
 /// Returns the hits in the case's selection. Selection grounds are append-only, so positions in this list are stable.
-fn logged(case: &Inspection) -> Vec<ListHit> {
+fn logged_hits(case: &Inspection) -> Vec<ListHit> {
     let selection = case.targeting.selection.iter();
-    selection.flat_map(|one| one.hits()).cloned().collect()
+    selection.flat_map(|selected| selected.hits()).cloned().collect()
 }
 
 /// Loads a hit's record from the personal data store, falling back to the data in the log.
-async fn read(core: &Core, hit: &ListHit) -> HitRecord {
-    let without_names = |why: &str| HitRecord {
-        declared: why.to_owned(),
-        listed: Listed::logged(hit),
+async fn load_hit_record(core: &Core, hit: &ListHit) -> HitRecord {
+    let without_names = |placeholder: &str| HitRecord {
+        declared: placeholder.to_owned(),
+        listed: MatchedEntry::from_logged(hit),
         ..HitRecord::default()
     };
     match core.personal.get(hit.record).await {

@@ -17,8 +17,8 @@ use portcullis_wire::write::encode_applied;
 use prost::Message as _;
 use tonic::Status;
 
-use super::{Asked, Gateway, absent, count, invalid, list_name};
-use crate::memory::{self, IMPORT_RESERVE, Shortage};
+use super::{GrpcServices, RpcContext, invalid, list_name, refusal_status, saturating_u32};
+use crate::memory::{self, IMPORT_RESERVE_PERCENT, InsufficientMemory};
 use crate::personal::{Kind, Lookup};
 use crate::selector::{Files, ListState};
 
@@ -28,17 +28,17 @@ const FILE_NAME_MAX: usize = 255;
 const THRESHOLD_MIN: u8 = 50;
 
 pub(super) async fn import(
-    gateway: &Gateway,
-    asked: &Asked,
+    services: &GrpcServices,
+    rpc: &RpcContext,
     request: pb::ImportWatchlistRequest,
 ) -> Result<pb::ImportWatchlistResponse, Status> {
-    let Gateway { core, lists, .. } = gateway;
+    let GrpcServices { core, lists, .. } = services;
     let context = decode_context(request.context).map_err(|field| status::invalid(&field))?;
     let name = list_name(&request.name)?;
     if request.max_age_days == Some(0) {
         return Err(invalid("max_age_days", "it must be at least 1"));
     }
-    let wanted = match request.threshold.map(u8::try_from) {
+    let requested_threshold = match request.threshold.map(u8::try_from) {
         None => None,
         Some(Ok(threshold @ THRESHOLD_MIN..=100)) => Some(threshold),
         Some(_) => {
@@ -55,7 +55,7 @@ pub(super) async fn import(
     };
     let too_large = |shortage| too_large_for(NodeId(core.consensus.node()), shortage);
     let parsed = lists.parse(move || {
-        let read = memory::check(files.memory_to_read(), IMPORT_RESERVE).map(|()| read_lists(&files.named()));
+        let read = memory::check(files.memory_to_read(), IMPORT_RESERVE_PERCENT).map(|()| read_lists(&files.named()));
         (files.version(), read, files)
     });
     let parsed = parsed.await;
@@ -66,43 +66,53 @@ pub(super) async fn import(
     let mut warnings = Vec::new();
     for (file, list) in &read {
         if let Some(warning) = list.truncation_warning().filter(|_| !request.allow_shrink) {
-            return Err(suspicious(&format!("{file}: {warning}")));
+            return Err(shrinkage_error(&format!("{file}: {warning}")));
         }
         warnings.extend(list.warnings.iter().map(|warning| format!("{file}: {warning}")));
     }
     let new: Vec<Watchlist> = read.into_iter().map(|(_, list)| list).collect();
     let entries: usize = new.iter().map(|list| list.entries.len()).sum();
     if entries > MAX_ENTRIES {
-        let why = format!("they have more than {MAX_ENTRIES} entries; import them as several lists");
-        return Err(invalid("files", why));
+        let detail = format!("they have more than {MAX_ENTRIES} entries; import them as several lists");
+        return Err(invalid("files", detail));
     }
 
-    let view = core.view(pb::Consistency::Quorum.into(), asked).await?.view;
-    let current = view.ledger.watch_lists().find(|one| one.list.name == name);
-    let current = current.map(|one| one.list.clone());
-    let same = current.as_ref().filter(|old| old.version == version);
-    if let Some(old) = current.as_ref().filter(|_| same.is_none() && !request.allow_shrink) {
-        let shrinkage = match lists.loaded(old, asked.within / 3).await {
+    let view = core.view(pb::Consistency::Quorum.into(), rpc).await?.view;
+    let current = view
+        .ledger
+        .watch_lists()
+        .find(|watch_list| watch_list.list.name == name);
+    let current = current.map(|watch_list| watch_list.list.clone());
+    let same_version = current.as_ref().filter(|old| old.version == version);
+    if let Some(old) = current
+        .as_ref()
+        .filter(|_| same_version.is_none() && !request.allow_shrink)
+    {
+        let shrinkage = match lists.wait_loaded(old, rpc.timeout / 3).await {
             ListState::Ready(old) => suspicious_shrinkage(old.index.lists(), &new),
             _ => Shrinkage::between("entries", old.entries as usize, entries),
         };
         if let Some(shrinkage) = shrinkage {
-            return Err(suspicious(&shrinkage.to_string()));
+            return Err(shrinkage_error(&shrinkage.to_string()));
         }
     }
     let previous = match &current {
-        Some(old) => stored_threshold(gateway, old).await,
+        Some(old) => stored_threshold(services, old).await,
         None => Some(DEFAULT_THRESHOLD),
     };
-    let threshold = wanted.or(previous).unwrap_or(DEFAULT_THRESHOLD);
+    let threshold = requested_threshold.or(previous).unwrap_or(DEFAULT_THRESHOLD);
     // A node on an older release would ignore the threshold and use the default whenever it is leader.
     let has_thresholds = view.ledger.version() >= Version::V5.number();
     if !has_thresholds && threshold != DEFAULT_THRESHOLD {
-        let why =
+        let detail =
             "a threshold needs cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
-        return Err(absent(RefusalReason::VersionNotActive, "threshold", why.to_owned()));
+        return Err(refusal_status(
+            RefusalReason::VersionNotActive,
+            "threshold",
+            detail.to_owned(),
+        ));
     }
-    if has_thresholds && wanted.or(previous).is_none() {
+    if has_thresholds && requested_threshold.or(previous).is_none() {
         warnings.push(format!(
             "the previous threshold cannot be read, so {threshold} applies; for another, import again with --threshold"
         ));
@@ -113,16 +123,16 @@ pub(super) async fn import(
         ));
     }
     files.threshold = threshold.into();
-    if same.is_none() || previous.is_some_and(|previous| previous != threshold) {
+    if same_version.is_none() || previous.is_some_and(|previous| previous != threshold) {
         // The new entries and the old index are already in memory. Storing the files makes two more copies.
         let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
-        let needed = needed + lists.memory_promised(&view.ledger);
-        memory::check(needed, IMPORT_RESERVE).map_err(too_large)?;
+        let needed = needed + lists.pending_memory_bytes(&view.ledger);
+        memory::check(needed, IMPORT_RESERVE_PERCENT).map_err(too_large)?;
         // The other nodes also need memory to parse the files.
         let needed = needed + block_in_place(|| files.memory_to_read());
         for node in core.consensus.members().into_keys().map(NodeId) {
-            if let Some(heard) = core.heartbeats.heard(node)
-                && let Err(shortage) = memory::check_peer(needed, &heard.heartbeat.load)
+            if let Some(received) = core.heartbeats.last_received(node)
+                && let Err(shortage) = memory::check_peer(needed, &received.heartbeat.load)
             {
                 if !view.ledger.is_standby(node) {
                     return Err(too_large_for(node, shortage));
@@ -137,7 +147,7 @@ pub(super) async fn import(
 
     // Reimporting the same version reuses the record and its indexes, unless the record is lost or the threshold
     // changes.
-    let unchanged = same.filter(|_| previous == Some(threshold));
+    let unchanged = same_version.filter(|_| previous == Some(threshold));
     let record = match unchanged {
         Some(old) if matches!(core.personal.get(old.record).await, Ok(Lookup::Found(_))) => old.record,
         _ => core.personal.put(Kind::WatchList, files.encode_to_vec()).await?,
@@ -147,35 +157,35 @@ pub(super) async fn import(
         name,
         version,
         record,
-        entries: count(entries),
+        entries: saturating_u32(entries),
         max_age_days: max_age_days.unwrap_or(DEFAULT_MAX_AGE_DAYS),
     };
     let body = ExternalBody::Targeting(TargetingCommand::ImportList(list));
-    let applied = core.write(context.command(body), asked).await?;
+    let applied = core.write(context.command(body), rpc).await?;
     Ok(pb::ImportWatchlistResponse {
         applied: Some(encode_applied(&applied)),
         version: version.0.to_vec().into(),
-        entries: count(entries),
+        entries: saturating_u32(entries),
         previous_entries: current.as_ref().map(|old| old.entries),
-        renewed: same.is_some(),
+        renewed: same_version.is_some(),
         warnings,
         threshold: threshold.into(),
     })
 }
 
 /// Returns the list's match threshold, or `None` if its record cannot be read.
-async fn stored_threshold(gateway: &Gateway, list: &ListVersion) -> Option<u8> {
-    if let ListState::Ready(indexed) = gateway.lists.state(list) {
+async fn stored_threshold(services: &GrpcServices, list: &ListVersion) -> Option<u8> {
+    if let ListState::Ready(indexed) = services.lists.state(list) {
         return Some(indexed.threshold);
     }
-    let Ok(Lookup::Found(content)) = gateway.core.personal.get(list.record).await else {
+    let Ok(Lookup::Found(content)) = services.core.personal.get(list.record).await else {
         return None;
     };
     Some(Files::decode(bytes::Bytes::from(content)).ok()?.lowest_score())
 }
 
 fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
-    let why = if !(1..=MAX_FILES).contains(&files.len()) {
+    let detail = if !(1..=MAX_FILES).contains(&files.len()) {
         format!("give 1 to {MAX_FILES} files")
     } else if files.iter().any(|file| file.name.len() > FILE_NAME_MAX) {
         format!("a file name has more than {FILE_NAME_MAX} bytes; shorten it")
@@ -187,10 +197,10 @@ fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
     } else {
         return Ok(());
     };
-    Err(invalid("files", why))
+    Err(invalid("files", detail))
 }
 
-fn too_large_for(node: NodeId, shortage: Shortage) -> Status {
+fn too_large_for(node: NodeId, shortage: InsufficientMemory) -> Status {
     let remedy =
         "raise the memory limit of every node, remove a list, or wait until `watchlist ls` shows all lists ready";
     invalid(
@@ -199,9 +209,9 @@ fn too_large_for(node: NodeId, shortage: Shortage) -> Status {
     )
 }
 
-fn suspicious(why: &str) -> Status {
+fn shrinkage_error(detail: &str) -> Status {
     invalid(
         "files",
-        format!("{why}; if it is correct, import it with --allow-shrink"),
+        format!("{detail}; if it is correct, import it with --allow-shrink"),
     )
 }

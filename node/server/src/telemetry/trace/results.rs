@@ -13,11 +13,11 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::rebuilding::{advance, open};
 use portcullis_wire::instruction::{encode_instruction, instruction_text};
 
-use super::{Homes, Origins, Span, Traces};
+use super::{NodesByEpoch, ScanOrigins, Span, Traces};
 
 /// Returns the event's inspection if the event is a *result*: a verdict on a container, or a change to a verdict's
 /// consequences.
-pub(in crate::telemetry) fn result_of(event: &Event) -> Option<InspectionNo> {
+pub(in crate::telemetry) fn result_inspection(event: &Event) -> Option<InspectionNo> {
     match event {
         Event::Concluded { inspection, .. }
         | Event::Observed { inspection, .. }
@@ -43,7 +43,7 @@ pub(in crate::telemetry) fn result_of(event: &Event) -> Option<InspectionNo> {
 
 /// Returns whether a result stops its container, which forces a trace regardless of sampling. Selection for a scan is
 /// routine and does not count.
-pub(in crate::telemetry) fn is_stop(result: &Event) -> bool {
+pub(in crate::telemetry) fn stops_container(result: &Event) -> bool {
     result.clearance() == Some(false) && !matches!(result, Event::Selected { .. })
 }
 
@@ -66,40 +66,40 @@ impl Traces {
                 .conclusion
                 .as_ref()
                 .is_none_or(|conclusion| conclusion.verdict.tier == Tier::Release);
-        is_screened(case) && self.keeps(case.no, is_clear && !is_unexpected)
+        is_screened(case) && self.is_sampled(case.no, is_clear && !is_unexpected)
     }
 
     /// Returns the spans added by the last of `entries`, ending with the `instruct` span. The first traced result also
     /// yields all earlier spans.
     pub(in crate::telemetry) fn new_spans(
         &self,
-        course: &[(EntryNo, Leaf)],
-        origins: &Origins,
-        homes: &Homes,
+        entries: &[(EntryNo, Leaf)],
+        origins: &ScanOrigins,
+        nodes: &NodesByEpoch,
         ledger: &Ledger,
     ) -> Vec<Span> {
-        let Some(mut case) = course.first().and_then(|(entry, leaf)| open(*entry, leaf.clone())) else {
+        let Some(mut case) = entries.first().and_then(|(entry, leaf)| open(*entry, leaf.clone())) else {
             return Vec::new();
         };
         // Lengths of the prefixes of `entries` that end at the last two traced results.
         let (mut previous, mut latest) = (0, 0);
-        for (index, (entry, leaf)) in course.iter().enumerate().skip(1) {
+        for (index, (entry, leaf)) in entries.iter().enumerate().skip(1) {
             advance(&mut case, *entry, leaf.clone());
-            let is_traced = latest > 0 || self.has_trace(&case) || (is_screened(&case) && is_stop(&leaf.event));
-            if is_traced && result_of(&leaf.event).is_some() {
+            let is_traced = latest > 0 || self.has_trace(&case) || (is_screened(&case) && stops_container(&leaf.event));
+            if is_traced && result_inspection(&leaf.event).is_some() {
                 (previous, latest) = (latest, index + 1);
             }
         }
-        let Some((entry, leaf)) = course.last().filter(|_| latest == course.len()) else {
+        let Some((entry, leaf)) = entries.last().filter(|_| latest == entries.len()) else {
             return Vec::new();
         };
-        let all = |course: &[(EntryNo, Leaf)]| {
-            let mut spans = self.screening(case.no, course, homes);
-            spans.extend(self.scan_spans(case.no, course, origins, homes));
+        let spans_for = |entries: &[(EntryNo, Leaf)]| {
+            let mut spans = self.screening_spans(case.no, entries, nodes);
+            spans.extend(self.scan_spans(case.no, entries, origins, nodes));
             spans
         };
-        let exported = BTreeSet::from_iter(all(&course[..previous]).into_iter().map(|span| span.id));
-        let mut spans = all(course);
+        let exported = BTreeSet::from_iter(spans_for(&entries[..previous]).into_iter().map(|span| span.id));
+        let mut spans = spans_for(entries);
         spans.retain(|span| !exported.contains(&span.id));
         // An unannounced container is scanned before its visit opens.
         let begin = spans.iter().map(|span| span.begin).min();
@@ -107,7 +107,7 @@ impl Traces {
             root.begin = begin;
         }
         let instruction = ledger.instruction(&case, leaf.at).map(encode_instruction);
-        let mut span = self.span_until(case.no, "instruct", leaf.at, (*entry, leaf), homes);
+        let mut span = self.span_until(case.no, "instruct", leaf.at, (*entry, leaf), nodes);
         span.about.extend([
             (
                 "portcullis.instruction",
@@ -139,17 +139,17 @@ mod tests {
     use super::*;
 
     const CONTAINER: &str = "MSKU1234565";
-    const FIRST: [&str; 6] = ["screen a container", "upload", "join", "analyse", "verdict", "instruct"];
+    const FIRST_SCAN_SPANS: [&str; 6] = ["screen a container", "upload", "join", "analyse", "verdict", "instruct"];
 
     /// An announced container. Appended log entries are one second apart.
     struct Visit {
         driver: LedgerDriver,
         no: InspectionNo,
-        course: Vec<(EntryNo, Leaf)>,
-        origins: Origins,
+        entries: Vec<(EntryNo, Leaf)>,
+        origins: ScanOrigins,
     }
 
-    fn sampling(releases_percent: u8) -> Traces {
+    fn traces_with_sampling(releases_percent: u8) -> Traces {
         Traces {
             cluster: build::CLUSTER,
             clock: PortClock::REAL,
@@ -186,24 +186,24 @@ mod tests {
             let announcement = build::announcement(CONTAINER.parse().unwrap(), "T1", Manifest::default());
             let no = driver.announce(announcement).unwrap();
             let announced = driver.leaves.iter().find(|leaf| leaf.event.kind() == "announced");
-            let course = vec![(EntryNo(1), announced.unwrap().clone())];
+            let entries = vec![(EntryNo(1), announced.unwrap().clone())];
             Self {
                 driver,
                 no,
-                course,
-                origins: Origins::new(),
+                entries,
+                origins: ScanOrigins::new(),
             }
         }
 
         fn push(&mut self, event: Event) {
-            let (entry, last) = self.course.last().unwrap().clone();
+            let (entry, last) = self.entries.last().unwrap().clone();
             let leaf = Leaf {
                 number: CommandNo(last.number.0 + 1),
                 at: last.at.plus_millis(1000),
                 actor: Actor::Cluster,
                 event,
             };
-            self.course.push((EntryNo(entry.0 + 1), leaf));
+            self.entries.push((EntryNo(entry.0 + 1), leaf));
         }
 
         fn receive(&mut self, id: u8) -> &mut Self {
@@ -247,8 +247,8 @@ mod tests {
         }
 
         fn spans(&self, releases_percent: u8) -> Vec<Span> {
-            let traces = sampling(releases_percent);
-            let spans = traces.new_spans(&self.course, &self.origins, &Homes::new(), &self.driver.ledger);
+            let traces = traces_with_sampling(releases_percent);
+            let spans = traces.new_spans(&self.entries, &self.origins, &NodesByEpoch::new(), &self.driver.ledger);
             assert!(
                 spans
                     .iter()
@@ -258,7 +258,7 @@ mod tests {
             spans
         }
 
-        fn names(&self, releases_percent: u8) -> Vec<&'static str> {
+        fn span_names(&self, releases_percent: u8) -> Vec<&'static str> {
             self.spans(releases_percent).iter().map(|span| span.name).collect()
         }
     }
@@ -266,18 +266,21 @@ mod tests {
     #[test]
     fn each_scan_adds_its_spans_once() {
         let mut visit = Visit::new();
-        assert!(visit.receive(1).names(100).is_empty());
-        assert_eq!(visit.record(1, Tier::Release).names(100), FIRST);
-        assert_eq!(visit.receive(2).record(2, Tier::Release).names(100), FIRST[1..]);
+        assert!(visit.receive(1).span_names(100).is_empty());
+        assert_eq!(visit.record(1, Tier::Release).span_names(100), FIRST_SCAN_SPANS);
+        assert_eq!(
+            visit.receive(2).record(2, Tier::Release).span_names(100),
+            FIRST_SCAN_SPANS[1..]
+        );
     }
 
     #[test]
     fn a_revoking_scan_exports_the_whole_trace_of_an_unsampled_container() {
         let mut visit = Visit::new();
-        assert!(visit.receive(1).record(1, Tier::Release).names(0).is_empty());
+        assert!(visit.receive(1).record(1, Tier::Release).span_names(0).is_empty());
         assert_eq!(
-            visit.receive(2).record(2, Tier::Review).names(0),
-            [&FIRST[..5], &FIRST[1..]].concat()
+            visit.receive(2).record(2, Tier::Review).span_names(0),
+            [&FIRST_SCAN_SPANS[..5], &FIRST_SCAN_SPANS[1..]].concat()
         );
         let instruction = visit.spans(0).pop().unwrap();
         assert!(
@@ -288,12 +291,12 @@ mod tests {
     }
 
     #[test]
-    fn a_joined_record_brings_its_upload_and_first_analysis() {
+    fn joined_record_includes_its_upload_and_first_analysis() {
         let mut visit = Visit::new();
         visit.receive(1).record(1, Tier::Release).record(1, Tier::Release);
-        visit.origins.insert(scan(1).id, visit.course.drain(1..3).collect());
+        visit.origins.insert(scan(1).id, visit.entries.drain(1..3).collect());
         assert_eq!(
-            visit.names(100)[1..],
+            visit.span_names(100)[1..],
             ["upload", "analyse", "join", "analyse", "verdict", "instruct"]
         );
         let join = visit.spans(100).remove(3);
@@ -301,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn an_analysts_suspicion_starts_a_trace_with_the_wait_for_the_verdict() {
+    fn suspicious_image_verdict_starts_a_trace_with_the_review_span() {
         let mut visit = Visit::new();
         visit.receive(1).record(1, Tier::Release);
         visit.push(Event::ImageReviewOpened {
@@ -317,7 +320,7 @@ mod tests {
             }),
             revokes: false,
         });
-        let review = visit.course.last().unwrap().0;
+        let review = visit.entries.last().unwrap().0;
         visit.push(Event::ImageReviewSettled {
             inspection: visit.no,
             equipment: CONTAINER.parse().unwrap(),
@@ -325,7 +328,7 @@ mod tests {
             outcome: Some(ImageVerdict::Suspicious),
             stage: Some(Stage::UnderReview),
         });
-        assert_eq!(visit.names(0)[4..], ["verdict", "read the image", "instruct"]);
+        assert_eq!(visit.span_names(0)[4..], ["verdict", "read the image", "instruct"]);
         let reading = visit.spans(0).remove(5);
         assert_eq!(reading.end - reading.begin, 1_000_000_000);
         assert!(
@@ -346,15 +349,15 @@ mod tests {
             reason: "asked Brenholm".to_owned(),
         });
         // A ruling needs a principal, so reuse the announcement's.
-        let officer = visit.course[0].1.actor.clone();
-        visit.course[3].1.actor = officer;
-        assert_eq!(visit.names(0), ["instruct"]);
-        let (entry, leaf) = visit.course.remove(0);
+        let officer = visit.entries[0].1.actor.clone();
+        visit.entries[3].1.actor = officer;
+        assert_eq!(visit.span_names(0), ["instruct"]);
+        let (entry, leaf) = visit.entries.remove(0);
         let mut case = open(entry, leaf).unwrap();
-        for (entry, leaf) in visit.course {
+        for (entry, leaf) in visit.entries {
             advance(&mut case, entry, leaf);
         }
         assert_eq!(case.suspicion(), Tier::Release);
-        assert!(sampling(0).has_trace(&case));
+        assert!(traces_with_sampling(0).has_trace(&case));
     }
 }

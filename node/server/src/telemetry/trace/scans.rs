@@ -8,30 +8,30 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::scan::Scan;
 
-use super::{Homes, Span, Traces};
+use super::{NodesByEpoch, Span, Traces};
 
 /// Caps the upload span's duration for archived scans and for scanners with a wrong clock.
 const UPLOAD_MAX_MS: u64 = 24 * 3600 * 1000;
 
 /// For each scan record first received by another inspection, that inspection's log entries for the receipt and the
 /// first analysis.
-pub(in crate::telemetry) type Origins = BTreeMap<Digest, Vec<(EntryNo, Leaf)>>;
+pub(in crate::telemetry) type ScanOrigins = BTreeMap<Digest, Vec<(EntryNo, Leaf)>>;
 
 impl Traces {
     /// Returns the spans of all scans in an inspection's entries.
     pub(super) fn scan_spans(
         &self,
         no: InspectionNo,
-        course: &[(EntryNo, Leaf)],
-        origins: &Origins,
-        homes: &Homes,
+        entries: &[(EntryNo, Leaf)],
+        origins: &ScanOrigins,
+        nodes: &NodesByEpoch,
     ) -> Vec<Span> {
         let mut spans = Vec::new();
         // Start times of the pending analyses and image reviews.
         let (mut received, mut opened) = (BTreeMap::new(), BTreeMap::new());
-        let mut known = BTreeSet::new();
+        let mut seen_scans = BTreeSet::new();
         let scan_span = |name: &'static str, from: Timestamp, (entry, leaf): &(EntryNo, Leaf), scan: &Scan| {
-            let mut span = self.span_until(no, name, from, (*entry, leaf), homes);
+            let mut span = self.span_until(no, name, from, (*entry, leaf), nodes);
             span.about
                 .extend(scan.origin.scanner().map(|id| ("portcullis.scanner", id.to_string())));
             span.about
@@ -42,18 +42,18 @@ impl Traces {
             let earliest = Timestamp(logged.1.at.0.saturating_sub(UPLOAD_MAX_MS));
             scan_span("upload", scan.captured_at.clamp(earliest, logged.1.at), logged, scan)
         };
-        for logged in course {
+        for logged in entries {
             let (entry, leaf) = logged;
             match &leaf.event {
                 Event::RecordReceived { scan, equipment, .. } => {
                     spans.push(upload(logged, scan));
-                    if known.insert(scan.id) && equipment.findings().is_empty() {
+                    if seen_scans.insert(scan.id) && equipment.findings().is_empty() {
                         spans.push(scan_span("join", leaf.at, logged, scan));
                     }
                     received.insert((scan.id, scan.revision), leaf.at);
                 }
                 Event::ScanRecorded { scan, result, .. } => {
-                    if known.insert(scan.id) && scan.origin.scanner().is_some() {
+                    if seen_scans.insert(scan.id) && scan.origin.scanner().is_some() {
                         let (mut since, mut links) = (None, Vec::new());
                         for earlier in origins.get(&scan.id).into_iter().flatten() {
                             spans.push(match since.replace(earlier.1.at) {
@@ -80,13 +80,13 @@ impl Traces {
                     ]);
                     spans.extend([analysis, verdict]);
                 }
-                Event::ScanDetached { .. } => spans.push(self.span_until(no, "detach", leaf.at, (*entry, leaf), homes)),
+                Event::ScanDetached { .. } => spans.push(self.span_until(no, "detach", leaf.at, (*entry, leaf), nodes)),
                 Event::ImageReviewOpened { .. } => {
                     opened.insert(*entry, leaf.at);
                 }
                 Event::ImageReviewSettled { review, outcome, .. } => {
                     let from = opened.remove(review).unwrap_or(leaf.at);
-                    let mut span = self.span_until(no, "read the image", from, (*entry, leaf), homes);
+                    let mut span = self.span_until(no, "read the image", from, (*entry, leaf), nodes);
                     span.about
                         .extend(outcome.map(|verdict| ("portcullis.image_verdict", verdict.as_str().to_owned())));
                     spans.push(span);

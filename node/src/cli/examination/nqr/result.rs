@@ -5,12 +5,14 @@ use portcullis_domain::casework::NOTE_BYTES_MAX;
 use portcullis_domain::visit::NqrStatus;
 use serde_json::{Value, json};
 
-const NAMED_MAX: usize = 8;
+const MAX_HEADLINE_SUBSTANCES: usize = 8;
 
 /// Lists the threat substances that were detected.
 fn alarms(check: &Check) -> String {
-    let alarms = check.alarms().take(NAMED_MAX);
-    let alarms: Vec<String> = alarms.map(|one| format!("{} ({})", one.name, family(one))).collect();
+    let alarms = check.alarms().take(MAX_HEADLINE_SUBSTANCES);
+    let alarms: Vec<String> = alarms
+        .map(|substance| format!("{} ({})", substance.name, family(substance)))
+        .collect();
     alarms.join(", ")
 }
 
@@ -28,59 +30,60 @@ pub(super) fn headline(check: &Check, package: &str) -> String {
 /// Returns one line per detected or threat substance (detected ones first), followed by the findings that limited the
 /// measurement.
 pub(super) fn details(check: &Check) -> Vec<String> {
-    let is_found = |one: &SubstanceResult| matches!(one.detection, Detection::Found { .. });
-    let told = check
+    let is_found = |item: &SubstanceResult| matches!(item.detection, Detection::Found { .. });
+    let relevant = check
         .substances
         .iter()
-        .filter(|one| one.family.is_some() || is_found(one));
-    let mut told: Vec<&SubstanceResult> = told.collect();
-    told.sort_by_key(|one| !is_found(one));
-    let lines = told.into_iter().map(|one| {
-        let what = match &one.detection {
+        .filter(|item| item.family.is_some() || is_found(item));
+    let mut relevant: Vec<&SubstanceResult> = relevant.collect();
+    relevant.sort_by_key(|item| !is_found(item));
+    let lines = relevant.into_iter().map(|item| {
+        let outcome = match &item.detection {
             Detection::Found { hertz, .. } => {
-                let kind = if one.declared { "declared" } else { family(one) };
+                let kind = if item.declared { "declared" } else { family(item) };
                 format!("found at {:.1} kHz ({kind})", hertz / 1e3)
             }
-            Detection::NotFound { limit_kg } => format!("not found; detection limit {}", mass(*limit_kg)),
+            Detection::NotFound { limit_kg } => format!("not found; detection limit {}", format_limit(*limit_kg)),
             Detection::Masked { by } => format!("not ruled out, masked by {by}"),
             Detection::NotChecked => "not checked".to_owned(),
         };
-        format!("{}: {what}", one.name)
+        format!("{}: {outcome}", item.name)
     });
     let findings = check.findings.iter();
-    let findings = findings.map(|one| format!("{} ({}): {}", one.code.as_str(), one.field, one.detail));
+    let findings = findings.map(|item| format!("{} ({}): {}", item.code.as_str(), item.field, item.detail));
     lines.chain(findings).collect()
 }
 
 /// Builds the case note, truncating the details to fit. `provenance` identifies the inputs of the result.
-pub(super) fn note(check: &Check, headline: &str, source: &str) -> String {
-    const SHORTENED: &str = "\n(shortened; the command printed the whole result)";
+pub(super) fn note(check: &Check, headline: &str, provenance: &str) -> String {
+    const TRUNCATION_NOTICE: &str = "\n(shortened; the command printed the whole result)";
     let mut note = headline.to_owned();
     for line in details(check) {
-        if note.len() + line.len() + SHORTENED.len() + source.len() + 2 > NOTE_BYTES_MAX {
-            note += SHORTENED;
+        if note.len() + line.len() + TRUNCATION_NOTICE.len() + provenance.len() + 2 > NOTE_BYTES_MAX {
+            note += TRUNCATION_NOTICE;
             break;
         }
         note = note + "\n" + &line;
     }
-    note + "\n" + source
+    note + "\n" + provenance
 }
 
 pub(super) fn json(check: &Check) -> Value {
-    let substances = check.substances.iter().map(|one| {
-        let mut json = match &one.detection {
+    let substances = check.substances.iter().map(|item| {
+        let mut json = match &item.detection {
             Detection::Found { hertz, score } => json!({ "result": "found", "hertz": hertz, "score": score }),
             Detection::NotFound { limit_kg } => json!({ "result": "not_found", "limit_kg": limit_kg }),
             Detection::Masked { by } => json!({ "result": "masked", "by": by }),
             Detection::NotChecked => json!({ "result": "not_checked" }),
         };
-        json["substance"] = json!(one.name);
-        json["family"] = json!(family(one));
-        json["declared"] = json!(one.declared);
+        json["substance"] = json!(item.name);
+        json["family"] = json!(family(item));
+        json["declared"] = json!(item.declared);
         json
     });
     let findings = check.findings.iter();
-    let findings = findings.map(|one| json!({ "code": one.code.as_str(), "field": one.field, "detail": one.detail }));
+    let findings =
+        findings.map(|item| json!({ "code": item.code.as_str(), "field": item.field, "detail": item.detail }));
     let result = match check.verdict() {
         NqrStatus::Alarm => "alarm",
         NqrStatus::NoAlarm => "no_alarm",
@@ -94,7 +97,7 @@ fn family(substance: &SubstanceResult) -> &'static str {
 }
 
 /// Formats a detection limit, rounding up so as not to overstate the sensitivity.
-fn mass(kg: f64) -> String {
+fn format_limit(kg: f64) -> String {
     match kg < 1.0 {
         true => format!("{:.0} g", (kg * 100.0).ceil() * 10.0),
         false => format!("{:.0} kg", kg.ceil()),

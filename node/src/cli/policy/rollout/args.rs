@@ -181,8 +181,8 @@ fn parse_band(text: &str) -> Result<v1::HoldRateBand, &'static str> {
 fn parse_period(text: &str) -> Result<u64, &'static str> {
     const DAY_MS: u64 = 86_400_000;
     let units = [("d", DAY_MS), ("h", 3_600_000), ("m", 60_000), ("s", 1000)];
-    let read = |(unit, ms): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(ms);
-    let ms = units.into_iter().find_map(read);
+    let parse_with_unit = |(unit, ms): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(ms);
+    let ms = units.into_iter().find_map(parse_with_unit);
     ms.filter(|ms| (1..=365 * DAY_MS).contains(ms))
         .ok_or("expected a time such as 7d, 12h or 30m, above 0 and at most 365d")
 }
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_band_is_two_percentages_in_order() {
+    fn parse_band_requires_two_ordered_percentages() {
         let band = |low_ppm, high_ppm| Ok(v1::HoldRateBand { low_ppm, high_ppm });
         assert_eq!(parse_band("2..15"), band(20_000, 150_000));
         assert_eq!(parse_band("0,5 % .. 100%"), band(5_000, 1_000_000));
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_period_needs_its_unit() {
+    fn parse_period_requires_a_unit() {
         assert_eq!(parse_period("7d"), Ok(7 * 86_400_000));
         for text in ["7", "0d", "d", "366d", "1.5h", "500ms", "99999999999999999999d"] {
             assert!(parse_period(text).is_err(), "{text}");

@@ -13,8 +13,8 @@ use crate::failure::Failure;
 
 /// Reads the evaluation from a report file. Fails if the report is for a different policy.
 pub(super) fn read(file: &Path, policy: Digest) -> Result<v1::PolicyEvaluation, Failure> {
-    parse(&files::read(file)?, policy).map_err(|what| {
-        files::failure(file, what).next("give the report.json that `portcullis commission` wrote with this policy")
+    parse(&files::read(file)?, policy).map_err(|message| {
+        files::failure(file, message).next("give the report.json that `portcullis commission` wrote with this policy")
     })
 }
 
@@ -61,13 +61,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_counts_only_for_its_own_policy_and_names_what_it_lacks() {
+    fn parse_rejects_other_policies_and_names_invalid_fields() {
         let policy = Digest([0xab; 32]);
         let report =
             format!(r#"{{"policy_digest":"{policy}","hold_rate":{{"count":4,"of":40,"low":0.028,"high":0.237}}}}"#);
-        let read = parse(report.as_bytes(), policy).unwrap();
+        let evaluation = parse(report.as_bytes(), policy).unwrap();
         assert_eq!(
-            (read.held, read.honest, read.interval.unwrap().high_ppm),
+            (
+                evaluation.held,
+                evaluation.honest,
+                evaluation.interval.unwrap().high_ppm
+            ),
             (4, 40, 237_000)
         );
         let error = |report: &str, policy| parse(report.as_bytes(), policy).unwrap_err();

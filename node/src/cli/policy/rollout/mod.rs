@@ -11,7 +11,7 @@ use portcullis_wire::policy::encode_policy;
 use serde_json::{Value, json};
 
 pub(super) use self::args::{CandidateArgs, RolloutCommand};
-use super::lookup::PolicyName;
+use super::lookup::PolicyRef;
 use crate::cli::GlobalOptions;
 use crate::cli::learning::upload_models;
 use crate::cli::request::{RequestOptions, context, encode, report};
@@ -39,30 +39,30 @@ pub(in crate::cli) async fn propose_trained(
 
 /// A candidate policy that has been loaded but not yet submitted to the cluster.
 pub(super) struct Candidate {
-    name: PolicyName,
+    source: PolicyRef,
     pub(super) policy: Policy,
     evaluation: Option<v1::PolicyEvaluation>,
 }
 
 impl Candidate {
     pub(super) async fn read(global: &GlobalOptions, args: &CandidateArgs) -> Result<Self, Failure> {
-        let name = PolicyName::of(&args.policy);
-        let policy = name.find(global).await?.policy;
+        let source = PolicyRef::from_arg(&args.policy);
+        let policy = source.load(global).await?.policy;
         let evaluation = args.evaluation.as_ref();
         let evaluation = evaluation
             .map(|file| evaluation::read(file, policy.digest()))
             .transpose()?;
         Ok(Self {
-            name,
+            source,
             policy,
             evaluation,
         })
     }
 
     async fn upload(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
-        match &self.name {
-            PolicyName::File(file) => upload_models(cluster, &self.policy, file, options).await,
-            PolicyName::Digest(_) => Ok(()),
+        match &self.source {
+            PolicyRef::File(file) => upload_models(cluster, &self.policy, file, options).await,
+            PolicyRef::Digest(_) => Ok(()),
         }
     }
 
@@ -72,7 +72,7 @@ impl Candidate {
             policy: Some(encode_policy(&self.policy)),
             evaluation: self.evaluation.clone(),
         };
-        Ok(cluster.ask(&request).await?.applied)
+        Ok(cluster.call(&request).await?.applied)
     }
 
     /// Proposes the candidate ahead of the main request. Proposals are idempotent, so `--request-id` is reserved for
@@ -107,16 +107,16 @@ impl Candidate {
     }
 
     /// Returns the hold rate interval from `--evaluation`, or else from the evaluation recorded in the cluster.
-    async fn band(&self, cluster: &Cluster) -> Result<v1::HoldRateBand, Failure> {
+    async fn hold_rate_band(&self, cluster: &Cluster) -> Result<v1::HoldRateBand, Failure> {
         let evaluation = match &self.evaluation {
             Some(given) => Some(given.clone()),
             None => {
-                let mut known = status::get(cluster).await?.candidates.into_iter();
-                let known = known.find(|one| *one.policy_sha256 == self.policy.digest().0);
-                known.and_then(|one| one.evaluation)
+                let mut stored = status::get(cluster).await?.candidates.into_iter();
+                let stored = stored.find(|entry| *entry.policy_sha256 == self.policy.digest().0);
+                stored.and_then(|entry| entry.evaluation)
             }
         };
-        evaluation.and_then(|one| one.interval).ok_or_else(|| {
+        evaluation.and_then(|entry| entry.interval).ok_or_else(|| {
             Failure::usage("--hold-rate", "the policy has no evaluation to derive the band from")
                 .next("give --hold-rate LOW..HIGH, or --evaluation FILE")
         })
@@ -136,12 +136,12 @@ pub(super) async fn run(
             candidate.upload(cluster, options).await?;
             let applied = candidate.propose(cluster, &context).await?;
             let policy = &candidate.policy;
-            let done = format!(
+            let message = format!(
                 "Stored policy {}, digest {:.12}",
                 policy.name,
                 policy.digest().to_string()
             );
-            report(output, applied, &context, candidate.json(), &done)
+            report(output, applied, &context, candidate.json(), &message)
         }
         RolloutCommand::Shadow {
             candidate,
@@ -165,7 +165,7 @@ pub(super) async fn run(
                 lanes: lane.iter().map(|lane| lane.0).collect(),
                 band: Some(match hold_rate {
                     Some(band) => *band,
-                    None => candidate.band(cluster).await?,
+                    None => candidate.hold_rate_band(cluster).await?,
                 }),
             };
             start(cluster, output, &candidate, Some(canary), reason, options).await
@@ -176,7 +176,7 @@ pub(super) async fn run(
                 context: encode(&context),
                 reason: reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
+            let applied = cluster.call(&request).await?.applied;
             report(output, applied, &context, json!({}), "No candidate is running now")
         }
         RolloutCommand::Approve {
@@ -185,7 +185,7 @@ pub(super) async fn run(
             options,
         } => {
             let (policy, context) = (
-                PolicyName::of(policy).find(global).await?.policy,
+                PolicyRef::from_arg(policy).load(global).await?.policy,
                 context(options, None)?,
             );
             let request = v1::ApprovePolicyRequest {
@@ -193,13 +193,13 @@ pub(super) async fn run(
                 sha256: policy.digest().0.to_vec().into(),
                 reason: reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let more = json!({ "digest": policy.digest().to_string(), "name": policy.name });
+            let applied = cluster.call(&request).await?.applied;
+            let extra_fields = json!({ "digest": policy.digest().to_string(), "name": policy.name });
             report(
                 output,
                 applied,
                 &context,
-                more,
+                extra_fields,
                 &format!("Approved policy {}", policy.name),
             )
         }
@@ -217,9 +217,12 @@ pub(super) async fn run(
                 requirements: Some(requirements),
                 reason: args.reason.clone(),
             };
-            let applied = cluster.ask(&request).await?.applied;
-            let done = format!("Checkpoints for new policies: {}", status::checkpoints(requirements));
-            report(output, applied, &context, json!({}), &done)
+            let applied = cluster.call(&request).await?.applied;
+            let message = format!(
+                "Checkpoints for new policies: {}",
+                status::format_requirements(requirements)
+            );
+            report(output, applied, &context, json!({}), &message)
         }
     }
 }
@@ -235,13 +238,13 @@ async fn start(
     let (policy, context) = (&candidate.policy, context(options, None)?);
     candidate.upload(cluster, options).await?;
     candidate.store(cluster, options).await?;
-    let done = format!("Policy {} runs {}", policy.name, status::mode(canary.as_ref()));
+    let message = format!("Policy {} runs {}", policy.name, status::describe_mode(canary.as_ref()));
     let request = v1::StartRolloutRequest {
         context: encode(&context),
         sha256: policy.digest().0.to_vec().into(),
         canary,
         reason: reason.to_owned(),
     };
-    let applied = cluster.ask(&request).await?.applied;
-    report(output, applied, &context, candidate.json(), &done)
+    let applied = cluster.call(&request).await?.applied;
+    report(output, applied, &context, candidate.json(), &message)
 }

@@ -12,33 +12,36 @@ use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
 
 /// Text output is limited to this many of the most recent disagreements.
-const SHOWN_MAX: usize = 20;
+const MAX_SHOWN: usize = 20;
 
 pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Failure> {
     let request = v1::GetRolloutRequest {
         consistency: v1::Consistency::Quorum.into(),
     };
-    cluster.ask(&request).await
+    cluster.call(&request).await
 }
 
 pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let state = get(cluster).await?;
-    output.document(|| to_json("GetRolloutResponse", &state), |layout| text(&state, layout))?;
+    output.document(
+        || to_json("GetRolloutResponse", &state),
+        |layout| render_status(&state, layout),
+    )?;
     Ok(Exit::Ok)
 }
 
 /// Describes whether a candidate runs in shadow or as a canary, as a sentence fragment.
-pub(super) fn mode(canary: Option<&v1::Canary>) -> String {
+pub(super) fn describe_mode(canary: Option<&v1::Canary>) -> String {
     let Some(canary) = canary else {
         return "in shadow".to_owned();
     };
     let band = canary.band.unwrap_or_default();
-    let place = match canary.lanes.as_slice() {
+    let lane_suffix = match canary.lanes.as_slice() {
         [] => String::new(),
-        some => format!(" in {}", lanes(some)),
+        ids => format!(" in {}", format_lanes(ids)),
     };
     format!(
-        "as a canary on {} of containers{place}, with a hold rate band of {} to {}",
+        "as a canary on {} of containers{lane_suffix}, with a hold rate band of {} to {}",
         Percent(canary.share_ppm),
         Percent(band.low_ppm),
         Percent(band.high_ppm)
@@ -46,13 +49,13 @@ pub(super) fn mode(canary: Option<&v1::Canary>) -> String {
 }
 
 /// Formats the activation requirements as a comma-separated list.
-pub(super) fn checkpoints(required: v1::RolloutRequirements) -> String {
+pub(super) fn format_requirements(required: v1::RolloutRequirements) -> String {
     let containers = required.shadow_containers;
-    let each = [
+    let requirements = [
         (required.evaluation, "an evaluation".to_owned()),
         (
             required.shadow_ms > 0,
-            format!("{} in shadow", period(required.shadow_ms)),
+            format!("{} in shadow", format_period(required.shadow_ms)),
         ),
         (containers > 0, format!("{containers} containers in shadow")),
         (required.second_approver, "a second approver".to_owned()),
@@ -61,10 +64,10 @@ pub(super) fn checkpoints(required: v1::RolloutRequirements) -> String {
             format!("a fairness check on {} containers", required.fairness_containers),
         ),
     ];
-    list(each.into_iter().filter_map(|(set, words)| set.then_some(words)))
+    join_or_none(requirements.into_iter().filter_map(|(set, label)| set.then_some(label)))
 }
 
-fn period(ms: u64) -> String {
+fn format_period(ms: u64) -> String {
     match (ms / 86_400_000, ms % 86_400_000 / 3_600_000) {
         (0, _) => format_duration(ms),
         (days, 0) => format!("{days} d"),
@@ -72,25 +75,28 @@ fn period(ms: u64) -> String {
     }
 }
 
-fn list(items: impl Iterator<Item = String>) -> String {
+fn join_or_none(items: impl Iterator<Item = String>) -> String {
     match items.collect::<Vec<_>>() {
         items if items.is_empty() => "none".to_owned(),
         items => items.join(", "),
     }
 }
 
-fn lanes(lanes: &[u32]) -> String {
-    list(lanes.iter().map(|lane| format!("lane-{lane}")))
+fn format_lanes(lanes: &[u32]) -> String {
+    join_or_none(lanes.iter().map(|lane| format!("lane-{lane}")))
 }
 
-fn text(state: &v1::GetRolloutResponse, layout: Layout) -> String {
+fn render_status(state: &v1::GetRolloutResponse, layout: Layout) -> String {
     let mut parts = vec![layout.facts(&[
         (
             "Active policy",
             format!("{} ({})", state.active_name, short(&state.active_sha256)),
         ),
-        ("Checkpoints", checkpoints(state.requirements.unwrap_or_default())),
-        ("Observe-only lanes", lanes(&state.observe_only_lanes)),
+        (
+            "Checkpoints",
+            format_requirements(state.requirements.unwrap_or_default()),
+        ),
+        ("Observe-only lanes", format_lanes(&state.observe_only_lanes)),
     ])];
     match &state.rollout {
         None => parts.push(layout.paragraph("No candidate has run yet; see `portcullis policy shadow --help`.")),
@@ -106,10 +112,10 @@ fn text(state: &v1::GetRolloutResponse, layout: Layout) -> String {
 }
 
 fn summary(run: &v1::Rollout, layout: Layout) -> String {
-    let by = |one: &v1::PolicyActivation| {
-        let who = Some(format!(" by {}", one.principal)).filter(|_| !one.principal.is_empty());
-        let why = Some(format!(": {}", one.reason)).filter(|_| !one.reason.is_empty());
-        [Some(layout.time(one.at_ms)), who, why]
+    let describe_change = |change: &v1::PolicyActivation| {
+        let principal = Some(format!(" by {}", change.principal)).filter(|_| !change.principal.is_empty());
+        let reason = Some(format!(": {}", change.reason)).filter(|_| !change.reason.is_empty());
+        [Some(layout.time(change.at_ms)), principal, reason]
             .into_iter()
             .flatten()
             .collect::<String>()
@@ -127,11 +133,11 @@ fn summary(run: &v1::Rollout, layout: Layout) -> String {
     };
     let name = format!("{} ({})", run.policy_name, short(&run.policy_sha256));
     let mut facts = vec![
-        ("Candidate", format!("{name} {}", mode(run.canary.as_ref()))),
+        ("Candidate", format!("{name} {}", describe_mode(run.canary.as_ref()))),
         ("State", state.to_owned()),
-        ("Started", or_dash(run.started.as_ref().map(by))),
+        ("Started", or_dash(run.started.as_ref().map(describe_change))),
     ];
-    facts.extend(run.ended.as_ref().map(|ended| ("Ended", by(ended))));
+    facts.extend(run.ended.as_ref().map(|ended| ("Ended", describe_change(ended))));
     facts.extend([
         (
             "Compared",
@@ -142,8 +148,8 @@ fn summary(run: &v1::Rollout, layout: Layout) -> String {
         ("Disagreements", share(run.disagreed)),
     ]);
     if run.nuclear > 0 {
-        let what = "held as nuclear by the active policy, where the candidate is more lenient";
-        facts.push(("Nuclear", format!("{} {what}", run.nuclear)));
+        let description = "held as nuclear by the active policy, where the candidate is more lenient";
+        facts.push(("Nuclear", format!("{} {description}", run.nuclear)));
     }
     layout.facts(&facts)
 }
@@ -156,20 +162,20 @@ fn disagreements(run: &v1::Rollout, layout: Layout) -> Option<String> {
         Column::key("CANDIDATE"),
         Column::main("BECAUSE").prose(),
     ];
-    let rows = run.disagreements.iter().take(SHOWN_MAX).map(|one| {
-        let nuclear = if one.nuclear { " (nuclear)" } else { "" };
+    let rows = run.disagreements.iter().take(MAX_SHOWN).map(|disagreement| {
+        let nuclear = if disagreement.nuclear { " (nuclear)" } else { "" };
         vec![
-            one.equipment_id.clone(),
-            format!("insp-{}", one.inspection),
-            format!("{}{nuclear}", words::tier(one.active)),
-            words::tier(one.candidate),
-            one.because.clone(),
+            disagreement.equipment_id.clone(),
+            format!("insp-{}", disagreement.inspection),
+            format!("{}{nuclear}", words::tier(disagreement.active)),
+            words::tier(disagreement.candidate),
+            disagreement.because.clone(),
         ]
     });
     let mut table = layout.table(&COLUMNS, rows.collect());
-    if run.disagreements.len() > SHOWN_MAX {
-        let kept = run.disagreements.len();
-        table += &format!("\nThese are the latest {SHOWN_MAX}; -o json has {kept}.");
+    if run.disagreements.len() > MAX_SHOWN {
+        let total = run.disagreements.len();
+        table += &format!("\nThese are the latest {MAX_SHOWN}; -o json has {total}.");
     }
     (!run.disagreements.is_empty()).then_some(table)
 }
@@ -183,20 +189,24 @@ fn candidates(candidates: &[v1::PolicyCandidate], layout: Layout) -> String {
         Column::extra("APPROVED BY"),
         Column::main("STILL NEEDS").prose(),
     ];
-    let rows = candidates.iter().map(|one| {
-        let evaluation = one.evaluation.as_ref();
+    let rows = candidates.iter().map(|candidate| {
+        let evaluation = candidate.evaluation.as_ref();
         vec![
-            short(&one.policy_sha256),
-            one.policy_name.clone(),
-            or_dash(evaluation.map(|it| {
+            short(&candidate.policy_sha256),
+            candidate.policy_name.clone(),
+            or_dash(evaluation.map(|result| {
                 format!(
                     "held {}/{}, detected {}/{}",
-                    it.held, it.honest, it.detected, it.threats
+                    result.held, result.honest, result.detected, result.threats
                 )
             })),
-            format!("{}, {} containers", period(one.shadow_ms), one.shadow_containers),
-            list(one.approvals.iter().map(|approval| approval.principal.clone())),
-            match one.unmet.as_slice() {
+            format!(
+                "{}, {} containers",
+                format_period(candidate.shadow_ms),
+                candidate.shadow_containers
+            ),
+            join_or_none(candidate.approvals.iter().map(|approval| approval.principal.clone())),
+            match candidate.unmet.as_slice() {
                 [] => "nothing".to_owned(),
                 unmet => unmet.join(", "),
             },

@@ -9,18 +9,18 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
-use super::{NAME, Site, files};
+use super::{PERSON_NAME, Site, files};
 use crate::archive::s3_server;
 use crate::support::{PROGRAM, eventually, program, program_at};
 
-const FAILED: &str = "backup:node:1";
-const ERASURE: &str = "backup:erasure:1";
+const BACKUP_FAILED_ALARM: &str = "backup:node:1";
+const ERASURE_BLOCKED_ALARM: &str = "backup:erasure:1";
 
 async fn wait_for_alarm(site: &Site, name: &str, active: bool) {
     eventually(name, async || {
         let listed = site.run("alarm ls").await.json();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
-        let is_active = alarms.any(|one| one["name"] == name && one["returned_at_ms"].is_null());
+        let is_active = alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null());
         (is_active == active).then_some(()).ok_or(listed.to_string())
     })
     .await;
@@ -28,7 +28,7 @@ async fn wait_for_alarm(site: &Site, name: &str, active: bool) {
 
 async fn configure_bucket(endpoint: &str, method: &str, setting: &str, body: &str) {
     let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| std::env::var(name).unwrap());
-    let ended = Command::new("curl")
+    let output = Command::new("curl")
         .args(["-fsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3"])
         .args(["-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD"])
         .args(["-H", "content-type:text/plain"])
@@ -37,7 +37,7 @@ async fn configure_bucket(endpoint: &str, method: &str, setting: &str, body: &st
         .output()
         .await
         .unwrap();
-    assert!(ended.status.success(), "{ended:?}");
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -52,27 +52,27 @@ async fn a_protected_bucket_keeps_taking_backups_and_reports_a_blocked_erasure()
     let endpoint = format!("http://127.0.0.1:{port}");
     let run = async |line: &str| {
         let mut command = program();
-        command.args(site.words(line)).env("AWS_ENDPOINT_URL", &endpoint);
+        command.args(site.args(line)).env("AWS_ENDPOINT_URL", &endpoint);
         // SeaweedFS does not apply a bucket's policy to its administrator's bulk deletes.
-        let ended = command.env("AWS_DISABLE_BULK_DELETE", "true").output().await.unwrap();
-        assert!(ended.status.success(), "{ended:?}");
-        serde_json::from_slice::<Value>(&ended.stdout).unwrap()
+        let output = command.env("AWS_DISABLE_BULK_DELETE", "true").output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice::<Value>(&output.stdout).unwrap()
     };
     let policy = r#"{"Version":"2012-10-17","Statement":[
         {"Effect":"Deny","Principal":"*","Action":"s3:DeleteObject","Resource":"arn:aws:s3:::readings/*"}]}"#;
     configure_bucket(&endpoint, "PUT", "policy", policy).await;
     let backup = "cluster backup --data-dir $DATA --to s3://readings/backups --keep-days 0";
     let first = run(backup).await;
-    site.run(&format!("privacy erase {NAME} --force --reason request"))
+    site.run(&format!("privacy erase {PERSON_NAME} --force --reason request"))
         .await
-        .good();
+        .ok_json();
     for count in 2..=13 {
         site.write_access_log(1, 1..4 + count);
-        let made = run(backup).await;
-        assert!(made["pruned"] == 0 && made["delete_error"].is_string(), "{made}");
-        assert_eq!(made["erasure_blocked"], count == 13, "{made}");
+        let report = run(backup).await;
+        assert!(report["pruned"] == 0 && report["delete_error"].is_string(), "{report}");
+        assert_eq!(report["erasure_blocked"], count == 13, "{report}");
     }
-    wait_for_alarm(&site, ERASURE, true).await;
+    wait_for_alarm(&site, ERASURE_BLOCKED_ALARM, true).await;
     let id = first["id"].as_str().unwrap();
     run(&format!(
         "cluster check-backup --from s3://readings/backups --backup {id}"
@@ -81,12 +81,12 @@ async fn a_protected_bucket_keeps_taking_backups_and_reports_a_blocked_erasure()
 
     configure_bucket(&endpoint, "DELETE", "policy", "").await;
     assert_eq!(run(backup).await["pruned"], 2);
-    wait_for_alarm(&site, ERASURE, false).await;
+    wait_for_alarm(&site, ERASURE_BLOCKED_ALARM, false).await;
 
     let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
     configure_bucket(&endpoint, "PUT", "versioning", versioning).await;
     assert_eq!(run(backup).await["versioned"], true);
-    wait_for_alarm(&site, ERASURE, true).await;
+    wait_for_alarm(&site, ERASURE_BLOCKED_ALARM, true).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -111,14 +111,14 @@ async fn a_hung_mount_fails_the_backup_with_an_alarm() {
         ])
         .arg(site.path("store"))
         .arg(PROGRAM)
-        .args(site.words("cluster backup --data-dir $DATA --to $STORE"))
+        .args(site.args("cluster backup --data-dir $DATA --to $STORE"))
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
     let mut lines = BufReader::new(backup.stderr.take().unwrap()).lines();
     let reported = async { while !lines.next_line().await.unwrap().unwrap().contains("has not responded") {} };
     tokio::time::timeout(Duration::from_secs(150), reported).await.unwrap();
-    wait_for_alarm(&site, FAILED, true).await;
+    wait_for_alarm(&site, BACKUP_FAILED_ALARM, true).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,14 +140,14 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
         .status()
         .await;
     assert!(status.unwrap().success());
-    wait_for_alarm(&site, FAILED, true).await;
+    wait_for_alarm(&site, BACKUP_FAILED_ALARM, true).await;
 
     let options = setting("portcullis-backup.service", "Environment=BACKUP_OPTIONS=");
-    let made = site
+    let backup = site
         .run(&format!("cluster backup --data-dir $DATA --to $STORE {options}"))
         .await;
-    assert_eq!(made.good()["with_readings"], true);
-    wait_for_alarm(&site, FAILED, false).await;
+    assert_eq!(backup.ok_json()["with_readings"], true);
+    wait_for_alarm(&site, BACKUP_FAILED_ALARM, false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -155,7 +155,7 @@ async fn the_packaged_units_raise_the_alarm_and_back_up_the_readings_of_one_mach
 async fn an_empty_mount_point_fails_the_backup_with_an_alarm_until_it_is_marked_as_new() {
     let site = Site::start(1).await;
     let packaged = "cluster backup --data-dir $DATA --to $STORE --without-replicated-readings";
-    assert_eq!(site.run(packaged).await.good()["with_readings"], true);
+    assert_eq!(site.run(packaged).await.ok_json()["with_readings"], true);
     std::fs::remove_dir_all(site.objects()).unwrap();
     let refused = site.back_up().await;
     assert!(
@@ -163,10 +163,10 @@ async fn an_empty_mount_point_fails_the_backup_with_an_alarm_until_it_is_marked_
         "{refused:?}"
     );
     assert!(files(&site.path("store")).is_empty());
-    wait_for_alarm(&site, FAILED, true).await;
+    wait_for_alarm(&site, BACKUP_FAILED_ALARM, true).await;
 
     std::fs::write(site.path("store/portcullis-new-store"), "").unwrap();
-    site.back_up().await.good();
-    wait_for_alarm(&site, FAILED, false).await;
-    site.assert_restores_whole("$STORE").await;
+    site.back_up().await.ok_json();
+    wait_for_alarm(&site, BACKUP_FAILED_ALARM, false).await;
+    site.assert_restores_completely("$STORE").await;
 }

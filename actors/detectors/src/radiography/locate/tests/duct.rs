@@ -17,7 +17,7 @@ fn reefer() -> Drawing {
 }
 
 #[test]
-fn a_slab_is_marked_and_an_honest_duct_is_not_whatever_the_load_direction_and_declaration() {
+fn only_ducts_with_slabs_are_marked_in_every_configuration() {
     let laden = reefer().with(FRONT + 48..DOORS - 20, CEILING + 35..FLOOR, 0.03);
     for (drawing, mirrored, size_type) in [
         (reefer(), false, "22R1"),
@@ -25,20 +25,20 @@ fn a_slab_is_marked_and_an_honest_duct_is_not_whatever_the_load_direction_and_de
         (laden.clone(), true, "22R1"),
         (laden, false, ""),
     ] {
-        let honest = Drawing { mirrored, ..drawing };
-        let judged = |drawing: &Drawing| {
-            let seen = FinishedPass::of(&drawing.strips(None), size_type);
-            let weights = seen.interpreter.interpret(&seen.manifest).weights;
+        let compliant = Drawing { mirrored, ..drawing };
+        let assess = |drawing: &Drawing| {
+            let pass = FinishedPass::new(&drawing.strips(None), size_type);
+            let weights = pass.interpreter.interpret(&pass.manifest).weights;
             (
                 weights.of(ThreatFamily::Narcotics) > 12_000,
-                seen.detail(FindingCode::DensityAnomaly),
+                pass.detail(FindingCode::DensityAnomaly),
             )
         };
-        assert_eq!(judged(&honest), (false, None), "{size_type}, {mirrored}");
+        assert_eq!(assess(&compliant), (false, None), "{size_type}, {mirrored}");
         // A thin slab, and a slab that fills the gap between machinery and bulkhead.
         for (from, height) in [(40, 60), (32, 118)] {
-            let (held, mark) = judged(
-                &honest
+            let (held, mark) = assess(
+                &compliant
                     .clone()
                     .with(FRONT + from..FRONT + 46, FLOOR - height..FLOOR, 0.2),
             );
@@ -54,8 +54,8 @@ fn a_slab_is_marked_and_an_honest_duct_is_not_whatever_the_load_direction_and_de
 }
 
 #[test]
-fn a_declared_reefer_whose_duct_does_not_show_says_so() {
-    let note = |drawing: Drawing| FinishedPass::of(&drawing.strips(None), "22R1").detail(FindingCode::InputNotWeighed);
+fn declared_reefer_without_visible_duct_is_reported() {
+    let note = |drawing: Drawing| FinishedPass::new(&drawing.strips(None), "22R1").detail(FindingCode::InputNotWeighed);
     assert!(note(Drawing::truck().with_goods(0.1)).unwrap().contains("not searched"));
     assert_eq!(note(reefer()), None);
 }

@@ -6,16 +6,16 @@ use portcullis_domain::ledger::Ledger;
 
 use super::*;
 
-const SUSPECT: Load = Load {
-    object: Some(CONTRABAND),
-    has_source: false,
+const SUSPICIOUS_LOAD: Load = Load {
+    image_weight: Some(CONTRABAND),
+    has_radiation_source: false,
     is_overweight: false,
     is_image_defective: false,
-    lost: None,
+    failed_sensor: None,
 };
 
 impl Site {
-    fn store(&mut self, sensor: Modality, numbers: &[&str], load: Load) -> Scan {
+    fn store_in_inbox(&mut self, sensor: Modality, numbers: &[&str], load: Load) -> Scan {
         self.lanes_are_stalled = true;
         let scan = self.write(sensor, numbers, self.now, load);
         self.lanes_are_stalled = false;
@@ -24,33 +24,33 @@ impl Site {
 }
 
 #[test]
-fn a_waiting_record_delays_a_release_on_documents_and_raises_an_alarm_if_it_stays() {
-    over(FILES, |site| {
+fn pending_record_delays_release_on_documents_and_raises_alarm_when_overdue() {
+    for_each_transport(FILES_ONLY, |site| {
         site.scan_at_the_gate();
-        site.store(Radiography, &[BOX], SUSPECT);
-        site.land(BOX);
+        site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
+        site.declare_default_cargo(CONTAINER);
         site.advance(3 * MINUTE_MS);
         assert_eq!(
-            (site.stage(BOX), alarms(site)),
+            (site.stage(CONTAINER), alarms(site)),
             (Stage::Profiled, vec!["scanner:radiography-11".to_owned()])
         );
         let remove = ExternalBody::Scan(ScanCommand::Remove(scanner_name(LANE, Radiography)));
         assert_eq!(site.external("ana", remove), Err(RefusalReason::LaneBusy));
-        site.check();
+        site.assert_consistent();
         site.empty_inboxes();
         site.run_actors();
         assert_eq!(
-            (site.clearances(BOX), site.officers_cases()),
-            (vec![false], vec![BOX.to_owned()])
+            (site.clearances(CONTAINER), site.cases_awaiting_officer()),
+            (vec![false], vec![CONTAINER.to_owned()])
         );
     });
 }
 
 #[test]
-fn a_freeze_awaits_a_gateway_while_its_scanner_has_a_waiting_record() {
+fn freeze_waits_for_gateway_with_pending_record() {
     let mut site = Site::unattended();
-    site.land(BOX);
-    site.store(Radiography, &[BOX], SUSPECT);
+    site.declare_default_cargo(CONTAINER);
+    site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
     site.ledger = site.ledger.detached();
     let (cluster, until) = (ClusterId([2; 16]), site.ledger.now());
     site.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
@@ -68,102 +68,105 @@ fn a_freeze_awaits_a_gateway_while_its_scanner_has_a_waiting_record() {
 }
 
 #[test]
-fn a_waiting_record_delays_a_conclusion() {
+fn pending_record_delays_conclusion() {
     let mut site = Site::unattended();
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     for sensor in SENSORS {
-        site.write(sensor, &[BOX], site.now, Load::default());
+        site.write(sensor, &[CONTAINER], site.now, Load::default());
     }
-    site.store(Weighbridge, &[BOX], Load::default());
-    let no = site.case(BOX).no;
+    site.store_in_inbox(Weighbridge, &[CONTAINER], Load::default());
+    let no = site.case(CONTAINER).no;
     assert_eq!(site.conclude(no).unwrap_err().reason, RefusalReason::EvidenceChanged);
     site.empty_inboxes();
     site.run_actors();
-    assert!(site.may_leave(BOX));
+    assert!(site.may_leave(CONTAINER));
 }
 
 #[test]
-fn a_clear_verdict_releases_only_once_a_waiting_record_is_found_clean() {
+fn clear_verdict_releases_only_if_pending_record_is_clean() {
     for is_overweight in [false, true] {
-        over(FILES, |site| {
-            site.land(BOX);
-            site.drive(BOX);
-            site.store(
+        for_each_transport(FILES_ONLY, |site| {
+            site.declare_default_cargo(CONTAINER);
+            site.drive(CONTAINER);
+            site.store_in_inbox(
                 Weighbridge,
-                &[BOX],
+                &[CONTAINER],
                 Load {
                     is_overweight,
                     ..Load::default()
                 },
             );
-            site.read(Clear);
-            assert!(!site.may_leave(BOX));
+            site.review_image(Clear);
+            assert!(!site.may_leave(CONTAINER));
             site.empty_inboxes();
-            assert_eq!(site.clearances(BOX).contains(&true), !is_overweight);
+            assert_eq!(site.clearances(CONTAINER).contains(&true), !is_overweight);
         });
     }
 }
 
 #[test]
-fn an_officer_cannot_release_past_a_waiting_record() {
+fn pending_record_blocks_release_by_officer() {
     let mut site = Site::unattended();
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     site.drive_with(
-        &[BOX],
+        &[CONTAINER],
         Load {
             is_overweight: true,
             ..Load::default()
         },
     );
-    site.store(Radiography, &[BOX], Load::default());
-    assert_eq!(site.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
+    site.store_in_inbox(Radiography, &[CONTAINER], Load::default());
+    assert_eq!(
+        site.release("ana", CONTAINER, false),
+        Err(RefusalReason::ControlOutstanding)
+    );
     site.empty_inboxes();
-    site.release("ana", BOX, false).unwrap();
+    site.release("ana", CONTAINER, false).unwrap();
 }
 
 #[test]
-fn a_suspicious_record_whose_visit_ends_while_it_waits_raises_an_alarm() {
+fn suspicious_pending_record_raises_alarm_if_visit_has_ended() {
     for is_withdrawn in [false, true] {
         let mut site = Site::unattended();
-        site.land(BOX);
+        site.declare_default_cargo(CONTAINER);
         if !is_withdrawn {
-            site.drive(BOX);
+            site.drive(CONTAINER);
         }
-        site.store(Radiography, &[BOX], SUSPECT);
+        site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
         if is_withdrawn {
-            site.withdraw(BOX)
+            site.withdraw(CONTAINER)
         } else {
-            site.depart(BOX)
+            site.depart(CONTAINER)
         }
         .unwrap();
         site.empty_inboxes();
-        assert_eq!(alarms(&mut site), [format!("late:{BOX}")]);
-        site.check();
+        assert_eq!(alarms(&mut site), [format!("late:{CONTAINER}")]);
+        site.assert_consistent();
     }
 }
 
 #[test]
-fn a_join_waits_for_a_stored_record_that_may_name_another_truck() {
+fn join_waits_for_pending_record_that_may_identify_another_truck() {
     let mut site = Site::unattended();
-    site.land(BOX);
-    site.write(Radiography, &[BOX], site.now, Load::default());
+    site.declare_default_cargo(CONTAINER);
+    site.write(Radiography, &[CONTAINER], site.now, Load::default());
     site.write(Radiation, &[], site.now, Load::default());
-    site.store(Radiography, &[SECOND], Load::default());
+    site.store_in_inbox(Radiography, &[OTHER_CONTAINER], Load::default());
     site.advance(2 * MINUTE_MS);
-    assert_eq!(site.case(BOX).scans.len(), 1);
+    assert_eq!(site.case(CONTAINER).scans.len(), 1);
 }
 
 #[test]
-fn revisions_are_interpreted_once_and_in_order_and_the_last_one_corrects_the_number() {
+fn revisions_are_interpreted_once_in_order_and_can_correct_container_number() {
     let mut site = Site::unattended();
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     site.lanes_are_stalled = true;
     let first = site.write(Radiography, &[MISREAD], site.now, Load::default());
     let second = Scan {
         revision: Digest([2; 32]),
         ..first.clone()
     };
-    for (scan, number) in [(&first, MISREAD), (&second, BOX), (&second, BOX)] {
+    for (scan, number) in [(&first, MISREAD), (&second, CONTAINER), (&second, CONTAINER)] {
         site.submit(scan, &[number]);
     }
     assert_eq!(site.ledger.lanes_with_records().count(), 2);
@@ -171,27 +174,27 @@ fn revisions_are_interpreted_once_and_in_order_and_the_last_one_corrects_the_num
     assert_eq!(site.interpret(LANES[1], task), Err(RefusalReason::StalePlan));
     site.empty_inboxes();
     assert_eq!(
-        (site.open_cases().len(), site.case(BOX).scans[0].scan.revision),
+        (site.open_cases().len(), site.case(CONTAINER).scans[0].scan.revision),
         (1, second.revision)
     );
-    site.check();
+    site.assert_consistent();
 }
 
 #[test]
-fn the_lane_opens_a_case_for_a_container_that_only_the_image_shows_and_cannot_alter_the_record() {
+fn lane_opens_case_for_extra_container_in_image_but_cannot_alter_record() {
     let mut site = Site::unattended();
     let first_command = site.commands.len();
-    let stored = site.store(Radiography, &[BOX], Load::default());
+    let stored = site.store_in_inbox(Radiography, &[CONTAINER], Load::default());
     let received = site.leaves.last().unwrap().clone();
     let mut task = site.ledger.records_due(LANE).next().unwrap();
     (task.scan.containers, task.scan.record) = (2, Some(Digest([9; 32])));
     site.interpret(LANE, task).unwrap();
-    site.check();
+    site.assert_consistent();
     site.empty_inboxes();
-    site.land(BOX);
-    assert_eq!(site.officers_cases(), [placeholder(stored.id, 1).to_string()]);
-    assert_eq!(site.case(BOX).scans[0].scan.record, None);
-    site.check();
+    site.declare_default_cargo(CONTAINER);
+    assert_eq!(site.cases_awaiting_officer(), [placeholder(stored.id, 1).to_string()]);
+    assert_eq!(site.case(CONTAINER).scans[0].scan.record, None);
+    site.assert_consistent();
 
     site.compare_golden(
         Version::V6,
@@ -200,7 +203,7 @@ fn the_lane_opens_a_case_for_a_container_that_only_the_image_shows_and_cannot_al
     );
     let commands = site.commands[first_command..]
         .iter()
-        .filter(|one| one.body.needs() == Version::V6);
+        .filter(|command| command.body.required_version() == Version::V6);
     let names = ["receive", "record_first", "open_visit", "record_second", "reanalyse"];
     site.compare_golden(
         Version::V6,
@@ -210,16 +213,20 @@ fn the_lane_opens_a_case_for_a_container_that_only_the_image_shows_and_cannot_al
 }
 
 #[test]
-fn a_waiting_alarm_without_a_number_delays_the_conclusion_of_the_truck_beside_it() {
+fn pending_unnumbered_alarm_delays_conclusion_for_nearby_truck() {
     let mut site = Site::unattended();
-    site.change_policy(|policy| policy.required.retain(|one| one.modality == Radiography));
-    site.land(BOX);
-    site.write(Radiography, &[BOX], site.now, Load::default());
-    site.store(
+    site.change_policy(|policy| {
+        policy
+            .required
+            .retain(|requirement| requirement.modality == Radiography)
+    });
+    site.declare_default_cargo(CONTAINER);
+    site.write(Radiography, &[CONTAINER], site.now, Load::default());
+    site.store_in_inbox(
         Radiation,
         &[],
         Load {
-            has_source: true,
+            has_radiation_source: true,
             ..Load::default()
         },
     );
@@ -227,7 +234,7 @@ fn a_waiting_alarm_without_a_number_delays_the_conclusion_of_the_truck_beside_it
     site.advance(10 * MINUTE_MS);
     site.empty_inboxes();
     site.advance(JOIN_MS);
-    assert_eq!(site.clearances(BOX), [false]);
+    assert_eq!(site.clearances(CONTAINER), [false]);
     let portal = site.ledger.scanner(&scanner_name(LANE, Radiation)).unwrap();
     assert_eq!(
         portal.last_recorded,
@@ -237,24 +244,24 @@ fn a_waiting_alarm_without_a_number_delays_the_conclusion_of_the_truck_beside_it
 }
 
 #[test]
-fn the_barrier_follows_the_latest_truck_unless_that_carries_two_containers() {
+fn barrier_order_applies_to_latest_truck_unless_it_carries_two_containers() {
     let mut site = Site::unattended();
     let mut lane = build::lane(LANE, TERMINAL, &[Ocr]);
     lane.devices.truncate(1);
     lane.devices[0].kind = portcullis_domain::lane::DeviceKind::Controller;
     site.external("admin", ExternalBody::DefineLane(lane)).unwrap();
     let has_order = |site: &Site| {
-        [BOX, SECOND].map(|one| {
+        [CONTAINER, OTHER_CONTAINER].map(|number| {
             site.ledger
-                .clearance_change_at_barrier(LANE, site.case(one).no)
+                .clearance_change_at_barrier(LANE, site.case(number).no)
                 .is_some()
         })
     };
     let earlier = Timestamp(site.now.0 - 5_000);
-    site.write(Weighbridge, &[BOX], site.now, Load::default());
-    site.write(Weighbridge, &[SECOND], earlier, Load::default());
+    site.write(Weighbridge, &[CONTAINER], site.now, Load::default());
+    site.write(Weighbridge, &[OTHER_CONTAINER], earlier, Load::default());
     assert_eq!(has_order(&site), [true, false]);
-    site.write(Radiography, &[BOX, SECOND], earlier, Load::default());
+    site.write(Radiography, &[CONTAINER, OTHER_CONTAINER], earlier, Load::default());
     assert_eq!(has_order(&site), [false, false]);
 }
 
@@ -273,25 +280,28 @@ fn restore(site: &mut Site) {
 }
 
 #[test]
-fn waiting_records_and_an_open_join_survive_a_restore() {
+fn pending_records_and_joins_survive_restore() {
     let mut site = Site::unattended();
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     site.write(Radiation, &[], site.now, Load::default());
-    site.store(Radiography, &[BOX], Load::default());
-    site.store(Weighbridge, &[], Load::default());
+    site.store_in_inbox(Radiography, &[CONTAINER], Load::default());
+    site.store_in_inbox(Weighbridge, &[], Load::default());
     restore(&mut site);
     site.empty_inboxes();
     site.advance(JOIN_MS);
-    assert_eq!((site.weighed(BOX), site.open_cases().len()), (SENSORS.to_vec(), 1));
+    assert_eq!(
+        (site.conclusion_sensors(CONTAINER), site.open_cases().len()),
+        (SENSORS.to_vec(), 1)
+    );
 }
 
 #[test]
-fn a_record_whose_files_were_lost_counts_when_it_is_submitted_again() {
-    for load in [Load::default(), SUSPECT] {
+fn record_with_lost_files_is_analysed_when_resubmitted() {
+    for load in [Load::default(), SUSPICIOUS_LOAD] {
         let mut site = Site::unattended();
-        site.land(BOX);
-        site.write(Radiation, &[BOX], site.now, Load::default());
-        let image = site.store(Radiography, &[BOX], load);
+        site.declare_default_cargo(CONTAINER);
+        site.write(Radiation, &[CONTAINER], site.now, Load::default());
+        let image = site.store_in_inbox(Radiography, &[CONTAINER], load);
         let mut task = site.ledger.records_due(LANE).next().unwrap();
         task.scan
             .findings
@@ -299,33 +309,36 @@ fn a_record_whose_files_were_lost_counts_when_it_is_submitted_again() {
         site.loads.insert(image.id, (Vec::new(), load));
         site.interpret(LANE, task).unwrap();
         site.advance(10 * MINUTE_MS);
-        assert!(!site.may_leave(BOX));
+        assert!(!site.may_leave(CONTAINER));
 
         site.loads.insert(image.id, (vec![Radiography], load));
-        site.submit(&image, &[BOX]);
+        site.submit(&image, &[CONTAINER]);
         site.run_actors();
-        assert_eq!(site.may_leave(BOX), load.object.is_none());
-        assert_eq!(site.case(BOX).suspicion() > Tier::Release, load.object.is_some());
+        assert_eq!(site.may_leave(CONTAINER), load.image_weight.is_none());
+        assert_eq!(
+            site.case(CONTAINER).suspicion() > Tier::Release,
+            load.image_weight.is_some()
+        );
         let entries = site.leaves.len();
-        site.submit(&image, &[BOX]);
+        site.submit(&image, &[CONTAINER]);
         assert_eq!(site.leaves.len(), entries);
-        site.check();
+        site.assert_consistent();
     }
 }
 
 #[test]
-fn a_record_that_is_submitted_again_while_it_waits_keeps_its_visit_and_counts_once() {
+fn resubmitted_pending_record_keeps_its_visit_and_is_recorded_once() {
     let mut site = Site::unattended();
-    site.land(BOX);
-    let image = site.store(Radiography, &[BOX], SUSPECT);
+    site.declare_default_cargo(CONTAINER);
+    let image = site.store_in_inbox(Radiography, &[CONTAINER], SUSPICIOUS_LOAD);
     restore(&mut site);
-    let (no, ledger) = (site.case(BOX).no, &site.ledger);
+    let (no, ledger) = (site.case(CONTAINER).no, &site.ledger);
     // The node must store the files under the same visit, because their digests include its number.
-    let target = ledger.scan_target((image.id, image.revision), 0, &id(BOX), image.captured_at);
+    let target = ledger.scan_target((image.id, image.revision), 0, &id(CONTAINER), image.captured_at);
     assert!(matches!(target, ScanTarget::Recorded(visit, _) if visit == no));
     assert!(ledger.is_in_inbox(image.id) && ledger.has_record_in_inbox(no));
-    site.submit(&image, &[BOX]);
-    let case = site.case(BOX);
+    site.submit(&image, &[CONTAINER]);
+    let case = site.case(CONTAINER);
     assert!(case.scans.len() == 1 && case.suspicion() > Tier::Release);
     assert!(!site.ledger.is_in_inbox(image.id));
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn advised(site: &Site, container: &str) -> Option<LaneId> {
+fn advised_lane(site: &Site, container: &str) -> Option<LaneId> {
     match site.instruction(container) {
         Some(Instruction::GoToLane(lane)) => lane,
         _ => None,
@@ -10,40 +10,43 @@ fn advised(site: &Site, container: &str) -> Option<LaneId> {
 }
 
 #[test]
-fn advice_is_diverted_from_a_closed_or_silent_lane_and_a_pass_elsewhere_counts() {
+fn scheduler_avoids_closed_or_silent_lanes_and_accepts_pass_on_any_lane() {
     let mut site = Site::unattended();
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     site.heartbeat(LANES[1], Radiation, site.now);
     site.schedule();
-    assert_eq!(advised(&site, BOX), Some(LANES[0]));
+    assert_eq!(advised_lane(&site, CONTAINER), Some(LANES[0]));
     site.switch(LANES[0], false);
     site.schedule();
-    assert_eq!(advised(&site, BOX), Some(LANES[1]));
+    assert_eq!(advised_lane(&site, CONTAINER), Some(LANES[1]));
     site.advance(2 * MINUTE_MS);
     site.schedule();
-    assert_eq!((advised(&site, BOX), site.stage(BOX)), (Some(LANES[2]), Stage::Queued));
-    site.check();
-    site.drive(BOX);
-    assert!(site.may_leave(BOX));
-    site.check();
+    assert_eq!(
+        (advised_lane(&site, CONTAINER), site.stage(CONTAINER)),
+        (Some(LANES[2]), Stage::Queued)
+    );
+    site.assert_consistent();
+    site.drive(CONTAINER);
+    assert!(site.may_leave(CONTAINER));
+    site.assert_consistent();
 }
 
 #[test]
-fn trucks_that_never_come_do_not_keep_the_others_waiting() {
+fn no_show_trucks_do_not_block_the_queue() {
     let mut site = Site::unattended();
-    (0..=60).for_each(|serial| site.land(&container(serial)));
+    (0..=60).for_each(|serial| site.declare_default_cargo(&container(serial)));
     site.schedule();
     assert_eq!(site.instruction(&container(60)), Some(Instruction::Wait));
     site.advance(15 * MINUTE_MS);
     site.schedule();
-    assert!((0..=60).all(|serial| advised(&site, &container(serial)).is_some()));
+    assert!((0..=60).all(|serial| advised_lane(&site, &container(serial)).is_some()));
 }
 
 #[test]
-fn without_a_scheduled_lane_a_container_may_go_to_any() {
+fn container_may_use_any_lane_if_none_is_scheduled() {
     let mut site = Site::unattended();
-    let announcement = build::announcement(id(BOX), "west", cuscar("M", "090111", 12));
+    let announcement = build::announcement(id(CONTAINER), "west", cuscar("M", "090111", 12));
     site.external("tos", ExternalBody::Announce(announcement)).unwrap();
     site.run_actors();
-    assert_eq!(site.instruction(BOX), Some(Instruction::GoToLane(None)));
+    assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(None)));
 }

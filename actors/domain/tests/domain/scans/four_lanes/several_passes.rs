@@ -5,7 +5,7 @@ use super::*;
 /// Whether the first and the second lane attach over gRPC.
 const COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
 
-/// Creates a site with only `sensors`, on its first two lanes, and with [`BOX`] waiting for a scan.
+/// Creates a site with only `sensors`, on its first two lanes, and with [`CONTAINER`] waiting for a scan.
 fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
     let mut site = Site::unattended();
     site.change_policy(|policy| {
@@ -27,14 +27,14 @@ fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
             sensors.iter().for_each(|sensor| site.install(lane, *sensor));
         }
     }
-    site.land(BOX);
+    site.declare_default_cargo(CONTAINER);
     site
 }
 
-/// Records a live pass of [`BOX`] as a scan, or submits a clean record.
+/// Records a live pass of [`CONTAINER`] as a scan, or submits a clean record.
 fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     if is_live {
-        let case = site.case(BOX);
+        let case = site.case(CONTAINER);
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
             pass: case.next_scan_pass(),
@@ -42,19 +42,19 @@ fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
             completes_pass: true,
         };
         site.actor(ActorKey::Lane(lane), body).unwrap();
-        let scan = site.case(BOX).scans[case.scans.len()].scan.id;
+        let scan = site.case(CONTAINER).scans[case.scans.len()].scan.id;
         site.loads.insert(scan, (vec![sensor], Load::default()));
     } else {
         let now = site.ledger.now();
-        site.write_on(lane, sensor, &[BOX], now, Load::default());
+        site.write_on(lane, sensor, &[CONTAINER], now, Load::default());
     }
     site.advance(JOIN_MS);
 }
 
-/// Drives [`BOX`] through the single-sensor lane that the scheduler assigned.
+/// Drives [`CONTAINER`] through the single-sensor lane that the scheduler assigned.
 fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     if is_live {
-        let inspection = site.case(BOX).no;
+        let inspection = site.case(CONTAINER).no;
         site.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
             .unwrap();
         let evidence = site.measure(lane, Weights::ZERO);
@@ -66,12 +66,14 @@ fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: 
 }
 
 #[test]
-fn the_policy_rescans_on_any_kind_of_lane() {
+fn policy_rescan_works_over_every_transport() {
     for live in COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Weighbridge]], live);
         site.change_policy(|policy| {
-            policy.required.retain(|one| one.modality == Radiography);
-            policy.look_again = Some(portcullis_domain::rescan::LookAgain {
+            policy
+                .required
+                .retain(|requirement| requirement.modality == Radiography);
+            policy.look_again = Some(portcullis_domain::rescan::RescanPolicy {
                 with: Weighbridge,
                 from: -60_000,
                 lowers: 0,
@@ -83,53 +85,53 @@ fn the_policy_rescans_on_any_kind_of_lane() {
         follow_instruction(&mut site, LANE, Radiography, live[0]);
         site.schedule();
         assert_eq!(
-            site.instruction(BOX),
+            site.instruction(CONTAINER),
             Some(Instruction::ScanAgain(Some(LANES[1]))),
             "{live:?}"
         );
         follow_instruction(&mut site, LANES[1], Weighbridge, live[1]);
         assert_eq!(
-            (site.weighed(BOX), site.may_leave(BOX)),
+            (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
             (vec![Radiography, Weighbridge], true),
             "{live:?}"
         );
-        site.check();
+        site.assert_consistent();
     }
 }
 
 #[test]
-fn two_lanes_share_the_required_sensors() {
+fn required_sensors_can_be_split_across_two_lanes() {
     for live in COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Radiation]], live);
         // A policy can be adopted even though no single lane has all the required sensors.
         site.change_policy(|policy| policy.name = "shared".to_owned());
         let is_partial = |site: &Site, lane| {
             site.ledger
-                .takes_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(BOX))
+                .takes_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(CONTAINER))
         };
-        assert_eq!(site.instruction(BOX), Some(Instruction::GoToLane(None)));
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(None)));
         assert!(is_partial(&site, LANE));
         scan_on(&mut site, LANE, Radiography, live[0]);
         site.schedule();
         let second = LANES[1];
         assert_eq!(
-            site.instruction(BOX),
+            site.instruction(CONTAINER),
             Some(Instruction::GoToLane(Some(second))),
             "{live:?}"
         );
         assert!(!is_partial(&site, second));
         follow_instruction(&mut site, second, Radiation, live[1]);
         assert_eq!(
-            (site.weighed(BOX), site.may_leave(BOX)),
+            (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
             (vec![Radiation, Radiography], true),
             "{live:?}"
         );
-        site.check();
+        site.assert_consistent();
     }
 }
 
 #[test]
-fn the_clearest_image_counts_but_hides_nothing_that_a_worse_one_shows() {
+fn clearest_image_is_used_without_discarding_findings_from_worse_image() {
     let images = [
         (0, None, true),
         (CONTRABAND, None, false),
@@ -139,12 +141,12 @@ fn the_clearest_image_counts_but_hides_nothing_that_a_worse_one_shows() {
         for (weight, code, may_leave) in images {
             let mut site = site_with([&[Radiography], &[Radiation, Radiography]], live);
             scan_on(&mut site, LANE, Radiography, live[0]);
-            let (inspection, second, now) = (site.case(BOX).no, LANES[1], site.ledger.now());
-            let spoil = |evidence: &mut [Evidence]| {
-                let image = evidence.iter_mut().find(|one| one.modality == Radiography).unwrap();
+            let (inspection, second, now) = (site.case(CONTAINER).no, LANES[1], site.ledger.now());
+            let degrade_image = |evidence: &mut [Evidence]| {
+                let image = evidence.iter_mut().find(|item| item.modality == Radiography).unwrap();
                 image.steps[0].ability = Ability::Shielded;
                 image.steps[0].weights = build::narcotics(weight);
-                image.findings.extend(code.map(|code| Noted {
+                image.findings.extend(code.map(|code| SampleFinding {
                     sample: SampleNo(1),
                     finding: Finding::new(code, "image", ""),
                 }));
@@ -152,15 +154,15 @@ fn the_clearest_image_counts_but_hides_nothing_that_a_worse_one_shows() {
             if live[1] {
                 site.start_pass(inspection, second).unwrap();
                 let mut evidence = site.measure(second, Weights::ZERO);
-                spoil(&mut evidence);
+                degrade_image(&mut evidence);
                 site.finish_pass(inspection, second, evidence).unwrap();
             } else {
-                site.write_on(second, Radiation, &[BOX], now, Load::default());
+                site.write_on(second, Radiation, &[CONTAINER], now, Load::default());
                 site.lanes_are_stalled = true;
-                site.write_on(second, Radiography, &[BOX], now, Load::default());
+                site.write_on(second, Radiography, &[CONTAINER], now, Load::default());
                 let task = site.ledger.records_due(second).next().unwrap();
                 let mut analysis = site.analysis(inspection, &task.scan);
-                spoil(&mut analysis.evidence);
+                degrade_image(&mut analysis.evidence);
                 let scan = task.scan.into();
                 site.actor(
                     ActorKey::Lane(second),
@@ -173,10 +175,10 @@ fn the_clearest_image_counts_but_hides_nothing_that_a_worse_one_shows() {
                 .unwrap();
             }
             site.advance(JOIN_MS);
-            let case = site.case(BOX);
+            let case = site.case(CONTAINER);
             assert_eq!(case.evidence_set(), case.conclusion.as_ref().unwrap().evidence);
-            assert_eq!(site.may_leave(BOX), may_leave, "{live:?} {weight} {code:?}");
-            site.check();
+            assert_eq!(site.may_leave(CONTAINER), may_leave, "{live:?} {weight} {code:?}");
+            site.assert_consistent();
         }
     }
 }

@@ -9,40 +9,42 @@ use super::*;
 use crate::selection::port::NOTE;
 
 /// Announces and scans a container, leaving its image waiting for an analyst.
-fn scanned(site: &mut Site) {
-    site.land(BOX);
-    site.drive(BOX);
-    assert_eq!(gate(site, BOX), [Blocker::ImageReview]);
-    assert_eq!(site.instruction(BOX), Some(Instruction::Wait));
+fn announce_and_scan(site: &mut Site) {
+    site.declare_default_cargo(CONTAINER);
+    site.drive(CONTAINER);
+    assert_eq!(release_blockers(site, CONTAINER), [Blocker::ImageReview]);
+    assert_eq!(site.instruction(CONTAINER), Some(Instruction::Wait));
 }
 
 #[test]
 fn an_analyst_clears_the_image_while_the_truck_waits() {
-    over(ALL, |site| {
-        scanned(site);
-        site.read(Clear);
-        assert!(site.may_leave(BOX));
-        let reopens = site.ledger.clearance_change_at_barrier(LANE, site.case(BOX).no);
-        let cause = reopens.map(|entry| site.leaves[entry.0 as usize].event.kind());
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        announce_and_scan(site);
+        site.review_image(Clear);
+        assert!(site.may_leave(CONTAINER));
+        let clearance_entry = site.ledger.clearance_change_at_barrier(LANE, site.case(CONTAINER).no);
+        let cause = clearance_entry.map(|entry| site.leaves[entry.0 as usize].event.kind());
         assert_eq!(
             cause,
             (site.transport != Transport::Files).then_some("image_review_settled")
         );
-        site.depart(BOX).unwrap();
-        site.assert_calm();
+        site.depart(CONTAINER).unwrap();
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
 fn eight_containers_are_spread_over_the_four_lanes() {
-    over(ALL, |site| {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         let containers = Vec::from_iter((0..8).map(container));
-        containers.iter().for_each(|container| site.land(container));
+        containers
+            .iter()
+            .for_each(|container| site.declare_default_cargo(container));
         site.schedule();
         let sent_to = |lane| {
             containers
                 .iter()
-                .filter(|one| site.instruction(one) == Some(Instruction::GoToLane(Some(lane))))
+                .filter(|number| site.instruction(number) == Some(Instruction::GoToLane(Some(lane))))
                 .count()
         };
         // A controller calls up one truck at a time.
@@ -55,76 +57,82 @@ fn eight_containers_are_spread_over_the_four_lanes() {
 
 #[test]
 fn a_lane_is_closed_for_maintenance_and_reopened() {
-    over(ALL, |site| {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         site.switch(LANE, false);
-        site.land(BOX);
+        site.declare_default_cargo(CONTAINER);
         site.schedule();
-        assert_eq!(site.instruction(BOX), Some(Instruction::GoToLane(Some(LANES[1]))));
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToLane(Some(LANES[1]))));
         site.switch(LANE, true);
-        site.land(SECOND);
+        site.declare_default_cargo(OTHER_CONTAINER);
         site.schedule();
-        assert_eq!(site.instruction(SECOND), Some(Instruction::GoToLane(Some(LANE))));
-        site.assert_calm();
+        assert_eq!(
+            site.instruction(OTHER_CONTAINER),
+            Some(Instruction::GoToLane(Some(LANE)))
+        );
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
-fn portal_x_ray_and_weighbridge_form_one_verdict_with_or_without_numbers() {
+fn records_from_all_sensors_are_fused_with_or_without_container_numbers() {
     for all_write_numbers in [true, false] {
-        over(ALL, |site| {
+        for_each_transport(ALL_TRANSPORTS, |site| {
             site.all_write_numbers = all_write_numbers;
-            scanned(site);
-            site.read(Clear);
-            assert_eq!((site.weighed(BOX), site.may_leave(BOX)), (SENSORS.to_vec(), true));
+            announce_and_scan(site);
+            site.review_image(Clear);
+            assert_eq!(
+                (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
+                (SENSORS.to_vec(), true)
+            );
             assert_eq!(site.open_cases().len(), 1);
-            site.assert_calm();
+            site.assert_no_officer_work();
         });
     }
 }
 
 #[test]
-fn an_excess_on_the_weighbridge_stops_a_container_whose_image_is_clear() {
-    over(ALL, |site| {
-        site.land(BOX);
+fn overweight_container_is_stopped_despite_clear_image() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        site.declare_default_cargo(CONTAINER);
         site.drive_with(
-            &[BOX],
+            &[CONTAINER],
             Load {
                 is_overweight: true,
                 ..Load::default()
             },
         );
-        site.read(Clear);
+        site.review_image(Clear);
         assert_eq!(
-            (site.officers_cases(), site.clearances(BOX)),
-            (vec![BOX.to_owned()], vec![false])
+            (site.cases_awaiting_officer(), site.clearances(CONTAINER)),
+            (vec![CONTAINER.to_owned()], vec![false])
         );
     });
 }
 
 #[test]
-fn an_unreadable_image_takes_one_officers_order_and_a_clear_rescan() {
-    over(ALL, |site| {
-        scanned(site);
-        site.read(Unreadable);
-        site.refer(BOX, Channel::Scan).unwrap();
+fn clear_rescan_ordered_by_one_officer_resolves_unreadable_image() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        announce_and_scan(site);
+        site.review_image(Unreadable);
+        site.refer(CONTAINER, Channel::Scan).unwrap();
         site.schedule();
         let advised = (site.transport == Transport::Files).then_some(LANE);
-        assert_eq!(site.instruction(BOX), Some(Instruction::ScanAgain(advised)));
-        site.drive(BOX);
-        assert_eq!(site.instruction(BOX), Some(Instruction::Wait));
-        site.read(Clear);
-        assert!(site.may_leave(BOX));
-        site.assert_calm();
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::ScanAgain(advised)));
+        site.drive(CONTAINER);
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::Wait));
+        site.review_image(Clear);
+        assert!(site.may_leave(CONTAINER));
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
-fn a_police_hold_during_the_reading_keeps_the_container_until_it_is_lifted() {
-    over(ALL, |site| {
-        scanned(site);
+fn police_hold_during_image_review_blocks_release_until_lifted() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        announce_and_scan(site);
         let key = StopKey {
             agency: Agency::Police,
-            target: StopTarget::Container(id(BOX)),
+            target: StopTarget::Container(id(CONTAINER)),
         };
         site.external(
             "pia",
@@ -134,49 +142,52 @@ fn a_police_hold_during_the_reading_keeps_the_container_until_it_is_lifted() {
             }),
         )
         .unwrap();
-        site.read(Clear);
-        for by in ["pia", "paul"] {
-            assert_eq!(site.instruction(BOX), Some(Instruction::Wait));
+        site.review_image(Clear);
+        for officer in ["pia", "paul"] {
+            assert_eq!(site.instruction(CONTAINER), Some(Instruction::Wait));
             let lift = VisitCommand::LiftStop {
                 key: key.clone(),
                 reason: "resolved".to_owned(),
             };
-            site.external(by, ExternalBody::Visit(lift)).unwrap();
+            site.external(officer, ExternalBody::Visit(lift)).unwrap();
         }
-        assert!(site.may_leave(BOX));
+        assert!(site.may_leave(CONTAINER));
     });
 }
 
 #[test]
-fn a_customs_hold_during_the_reading_needs_one_release_after_it_is_lifted() {
-    over(ALL, |site| {
-        scanned(site);
-        site.hold(BOX).unwrap();
-        site.read(Clear);
-        assert_eq!(site.instruction(BOX), Some(Instruction::Wait));
-        site.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
-        site.release("ana", BOX, false).unwrap();
-        assert!(site.may_leave(BOX));
+fn customs_hold_during_image_review_requires_officer_release_after_lifting() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        announce_and_scan(site);
+        site.hold(CONTAINER).unwrap();
+        site.review_image(Clear);
+        assert_eq!(site.instruction(CONTAINER), Some(Instruction::Wait));
+        site.approve_twice(&Action::LiftHold {
+            equipment: id(CONTAINER),
+        })
+        .unwrap();
+        site.release("ana", CONTAINER, false).unwrap();
+        assert!(site.may_leave(CONTAINER));
     });
 }
 
 #[test]
 fn a_manifest_that_arrives_after_the_scan_is_compared_with_all_its_records() {
     for is_overweight in [false, true] {
-        over(ALL, |site| {
+        for_each_transport(ALL_TRANSPORTS, |site| {
             site.drive_with(
-                &[BOX],
+                &[CONTAINER],
                 Load {
                     is_overweight,
                     ..Load::default()
                 },
             );
-            assert_eq!(site.instruction(BOX), None);
-            assert_eq!(site.officers_cases(), [""; 0]);
-            site.land(BOX);
-            site.read(Clear);
+            assert_eq!(site.instruction(CONTAINER), None);
+            assert_eq!(site.cases_awaiting_officer(), [""; 0]);
+            site.declare_default_cargo(CONTAINER);
+            site.review_image(Clear);
             assert_eq!(
-                (site.weighed(BOX), site.may_leave(BOX)),
+                (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
                 (SENSORS.to_vec(), !is_overweight)
             );
         });
@@ -184,91 +195,94 @@ fn a_manifest_that_arrives_after_the_scan_is_compared_with_all_its_records() {
 }
 
 #[test]
-fn assigning_a_misread_image_brings_the_other_records_of_its_truck_along() {
-    over(FILES, |site| {
-        site.land(BOX);
+fn correcting_misread_number_moves_all_records_of_the_truck() {
+    for_each_transport(FILES_ONLY, |site| {
+        site.declare_default_cargo(CONTAINER);
         site.drive(MISREAD);
-        assert_eq!(site.officers_cases(), [MISREAD]);
-        site.identify(MISREAD, BOX);
+        assert_eq!(site.cases_awaiting_officer(), [MISREAD]);
+        site.identify(MISREAD, CONTAINER);
         site.advance(JOIN_MS);
-        site.read(Clear);
-        assert_eq!((site.weighed(BOX), site.may_leave(BOX)), (SENSORS.to_vec(), true));
-        site.assert_calm();
+        site.review_image(Clear);
+        assert_eq!(
+            (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
+            (SENSORS.to_vec(), true)
+        );
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
-fn the_next_shift_gets_the_image_that_an_analyst_left() {
-    over(ALL, |site| {
-        scanned(site);
+fn image_is_reassigned_when_analyst_signs_off() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        announce_and_scan(site);
         image_review::sign_on(site, "ivo");
         image_review::allocate(site);
-        assert_eq!(image_review::held(site, "ivo").len(), 1);
+        assert_eq!(image_review::allocated_reviews(site, "ivo").len(), 1);
         image_review::sign_off(site, "ivo");
-        site.read(Clear);
-        assert!(site.may_leave(BOX));
-        site.assert_calm();
+        site.review_image(Clear);
+        assert!(site.may_leave(CONTAINER));
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
 fn an_export_that_is_scanned_at_the_gate_waits_for_its_declaration() {
-    over(ALL, |site| {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         let export = |mut manifest: Manifest| {
             manifest.routing.direction = Some(Direction::Export);
             manifest
         };
-        site.drive(BOX);
-        site.declare(BOX, export(Manifest::default()));
-        site.read(Clear);
+        site.drive(CONTAINER);
+        site.declare(CONTAINER, export(Manifest::default()));
+        site.review_image(Clear);
         site.advance(20 * HOUR_MS);
         site.schedule();
         assert_eq!(
-            (gate(site, BOX), site.instruction(BOX)),
+            (release_blockers(site, CONTAINER), site.instruction(CONTAINER)),
             (vec![Blocker::Manifest], Some(Instruction::Wait))
         );
-        site.declare(BOX, export(cuscar("M", "090111", 12)));
-        site.read(Clear);
-        assert!(site.may_leave(BOX));
-        site.assert_calm();
+        site.declare(CONTAINER, export(cuscar("M", "090111", 12)));
+        site.review_image(Clear);
+        assert!(site.may_leave(CONTAINER));
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
 fn a_portal_alarm_stops_a_container_whose_image_is_clear() {
-    over(ALL, |site| {
-        site.land(BOX);
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        site.declare_default_cargo(CONTAINER);
         site.drive_with(
-            &[BOX],
+            &[CONTAINER],
             Load {
-                has_source: true,
+                has_radiation_source: true,
                 ..Load::default()
             },
         );
-        site.read(Clear);
+        site.review_image(Clear);
         assert_eq!(
-            (site.stage(BOX), site.instruction(BOX)),
+            (site.stage(CONTAINER), site.instruction(CONTAINER)),
             (Stage::Held, Some(Instruction::Wait))
         );
         assert_eq!(
-            (site.officers_cases(), site.clearances(BOX)),
-            (vec![BOX.to_owned()], vec![false])
+            (site.cases_awaiting_officer(), site.clearances(CONTAINER)),
+            (vec![CONTAINER.to_owned()], vec![false])
         );
-        assert!(alarms(site).contains(&format!("radiation:{BOX}")));
+        assert!(alarms(site).contains(&format!("radiation:{CONTAINER}")));
     });
 }
 
 #[test]
 fn two_containers_on_a_trailer_share_its_records() {
-    over(FILES, |site| {
-        site.land(BOX);
-        site.land(SECOND);
-        site.drive_with(&[BOX, SECOND], Load::default());
-        site.read(Clear);
-        site.read(Clear);
-        for container in [BOX, SECOND] {
+    for_each_transport(FILES_ONLY, |site| {
+        site.declare_default_cargo(CONTAINER);
+        site.declare_default_cargo(OTHER_CONTAINER);
+        site.drive_with(&[CONTAINER, OTHER_CONTAINER], Load::default());
+        site.review_image(Clear);
+        site.review_image(Clear);
+        for container in [CONTAINER, OTHER_CONTAINER] {
             assert_eq!(
-                (site.weighed(container), site.may_leave(container)),
+                (site.conclusion_sensors(container), site.may_leave(container)),
                 (SENSORS.to_vec(), true)
             );
         }
@@ -277,77 +291,77 @@ fn two_containers_on_a_trailer_share_its_records() {
 }
 
 #[test]
-fn an_unannounced_empty_leaves_no_case_behind() {
-    over(ALL, |site| {
-        site.drive(BOX);
-        site.read(Clear);
+fn exit_of_unannounced_empty_container_closes_its_case() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
+        site.drive(CONTAINER);
+        site.review_image(Clear);
         let exit = portcullis_domain::command::DocumentCommand::Exit {
-            equipment: id(BOX),
+            equipment: id(CONTAINER),
             gate: "north".to_owned(),
             empty: true,
             latest: Some(site.now),
         };
         site.external("tos", ExternalBody::Document(exit)).unwrap();
         assert_eq!(site.open_cases(), []);
-        site.assert_calm();
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
-fn a_released_container_drives_on_while_its_image_is_read() {
-    over(ALL, |site| {
+fn released_container_may_depart_during_image_review() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         site.scan_at_the_gate();
-        site.land(BOX);
-        site.drive(BOX);
-        assert_eq!(site.clearances(BOX), [false, true]);
-        site.depart(BOX).unwrap();
-        site.read(Clear);
-        site.assert_calm();
+        site.declare_default_cargo(CONTAINER);
+        site.drive(CONTAINER);
+        assert_eq!(site.clearances(CONTAINER), [false, true]);
+        site.depart(CONTAINER).unwrap();
+        site.review_image(Clear);
+        site.assert_no_officer_work();
     });
 }
 
 #[test]
-fn a_suspicious_verdict_stops_a_container_that_drove_on_or_reports_that_it_has_left() {
-    over(ALL, |site| {
+fn suspicious_verdict_revokes_release_or_raises_alarm_after_departure() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         site.scan_at_the_gate();
-        for container in [BOX, SECOND] {
-            site.land(container);
+        for container in [CONTAINER, OTHER_CONTAINER] {
+            site.declare_default_cargo(container);
             site.drive(container);
         }
-        site.depart(SECOND).unwrap();
-        site.read(Suspicious);
-        site.read(Suspicious);
-        assert_eq!(site.clearances(BOX), [false, true, false]);
-        assert_eq!(alarms(site), [format!("late:{SECOND}")]);
+        site.depart(OTHER_CONTAINER).unwrap();
+        site.review_image(Suspicious);
+        site.review_image(Suspicious);
+        assert_eq!(site.clearances(CONTAINER), [false, true, false]);
+        assert_eq!(alarms(site), [format!("late:{OTHER_CONTAINER}")]);
     });
 }
 
 #[test]
-fn a_container_that_is_selected_after_it_drove_on_waits_for_the_verdict() {
-    over(ALL, |site| {
+fn container_selected_after_gate_scan_waits_for_verdict() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         site.scan_at_the_gate();
         let mut manifest = cuscar("M", "090111", 12);
         manifest.dispatch_country = "BR".into();
-        site.declare(BOX, manifest);
-        site.drive(BOX);
+        site.declare(CONTAINER, manifest);
+        site.drive(CONTAINER);
         site.add_rule("BR", Channel::Scan).unwrap();
-        site.settle(BOX);
+        site.profile_and_select(CONTAINER);
         site.run_actors();
-        assert_eq!(gate(site, BOX), [Blocker::ImageReview]);
-        site.read(Clear);
-        assert!(site.may_leave(BOX));
+        assert_eq!(release_blockers(site, CONTAINER), [Blocker::ImageReview]);
+        site.review_image(Clear);
+        assert!(site.may_leave(CONTAINER));
     });
 }
 
 #[test]
-fn records_that_are_sent_again_or_rewritten_leave_the_release_standing() {
-    over(&[Transport::Files, Transport::Mixed], |site| {
-        scanned(site);
-        site.read(Clear);
+fn resubmitted_or_rewritten_records_do_not_revoke_release() {
+    for_each_transport(&[Transport::Files, Transport::Mixed], |site| {
+        announce_and_scan(site);
+        site.review_image(Clear);
         site.advance(HOUR_MS);
-        let scans = site.case(BOX).scans.clone();
-        for scan in scans.iter().map(|one| &*one.scan) {
-            let (numbers, entries) = (if scan.is_joined() { &[][..] } else { &[BOX] }, site.leaves.len());
+        let scans = site.case(CONTAINER).scans.clone();
+        for scan in scans.iter().map(|recorded| &*recorded.scan) {
+            let (numbers, entries) = (if scan.is_joined() { &[][..] } else { &[CONTAINER] }, site.leaves.len());
             site.submit(scan, numbers);
             assert_eq!(site.leaves.len(), entries);
             site.submit(
@@ -359,62 +373,62 @@ fn records_that_are_sent_again_or_rewritten_leave_the_release_standing() {
             );
         }
         site.advance(JOIN_MS);
-        let case = site.case(BOX);
+        let case = site.case(CONTAINER);
         assert_eq!(
             (case.scans.len(), case.image_reviews.len(), site.open_cases().len()),
             (scans.len(), 1, 1)
         );
-        assert_eq!(site.clearances(BOX), [false, true]);
+        assert_eq!(site.clearances(CONTAINER), [false, true]);
     });
 }
 
 #[test]
-fn an_examined_container_leaves_through_the_scanner_unless_it_shows_something_new() {
-    let marked = Load {
-        object: Some(40_000),
+fn exit_scan_stops_examined_container_only_for_new_findings() {
+    let suspicious = Load {
+        image_weight: Some(40_000),
         ..Load::default()
     };
-    let ways_out = [
-        (marked, true),
+    let exit_scans = [
+        (suspicious, true),
         (
             Load {
-                object: Some(50_000),
-                ..marked
+                image_weight: Some(50_000),
+                ..suspicious
             },
             false,
         ),
         (
             Load {
                 is_overweight: true,
-                ..marked
+                ..suspicious
             },
             false,
         ),
         (
             Load {
-                has_source: true,
-                ..marked
+                has_radiation_source: true,
+                ..suspicious
             },
             false,
         ),
     ];
-    for (way_out, may_leave) in ways_out {
-        over(ALL, |site| {
-            site.land(BOX);
-            site.drive_with(&[BOX], marked);
-            site.read(Suspicious);
-            assert_eq!(site.instruction(BOX), Some(Instruction::GoToExamination));
-            site.examine(BOX, false).unwrap();
-            site.release("ana", BOX, false).unwrap();
-            site.drive_with(&[BOX], way_out);
-            assert_eq!(site.clearances(BOX) == [false, true], may_leave, "{way_out:?}");
+    for (exit_load, may_leave) in exit_scans {
+        for_each_transport(ALL_TRANSPORTS, |site| {
+            site.declare_default_cargo(CONTAINER);
+            site.drive_with(&[CONTAINER], suspicious);
+            site.review_image(Suspicious);
+            assert_eq!(site.instruction(CONTAINER), Some(Instruction::GoToExamination));
+            site.examine(CONTAINER, false).unwrap();
+            site.release("ana", CONTAINER, false).unwrap();
+            site.drive_with(&[CONTAINER], exit_load);
+            assert_eq!(site.clearances(CONTAINER) == [false, true], may_leave, "{exit_load:?}");
         });
     }
 }
 
 #[test]
-fn a_doubtful_pass_gets_the_second_look_that_the_policy_asks_for() {
-    over(ALL, |site| {
+fn borderline_pass_triggers_policy_rescan() {
+    for_each_transport(ALL_TRANSPORTS, |site| {
         let (overhead, with) = (LaneId(20), Modality::RadiographyAbove);
         let mut lane = build::lane(overhead, TERMINAL, &[Radiation, Radiography, with]);
         lane.scheduled = true;
@@ -429,7 +443,7 @@ fn a_doubtful_pass_gets_the_second_look_that_the_policy_asks_for() {
         .unwrap();
         site.change_policy(|policy| {
             policy.image_review = None;
-            policy.look_again = Some(portcullis_domain::rescan::LookAgain {
+            policy.look_again = Some(portcullis_domain::rescan::RescanPolicy {
                 with,
                 from: -60_000,
                 lowers: 0,
@@ -437,37 +451,40 @@ fn a_doubtful_pass_gets_the_second_look_that_the_policy_asks_for() {
                 wait_s: 1800,
             });
         });
-        site.land(BOX);
-        site.drive(BOX);
-        let case = site.case(BOX);
+        site.declare_default_cargo(CONTAINER);
+        site.drive(CONTAINER);
+        let case = site.case(CONTAINER);
         assert!(case.second_look.is_some() && case.conclusion.is_none());
         site.start_pass(case.no, overhead).unwrap();
         let mut evidence = site.measure(overhead, Weights::ZERO);
-        evidence.retain(|one| one.modality == with);
+        evidence.retain(|item| item.modality == with);
         site.finish_pass(case.no, overhead, evidence).unwrap();
         site.run_actors();
-        assert_eq!((site.weighed(BOX), site.may_leave(BOX)), (SENSORS.to_vec(), true));
+        assert_eq!(
+            (site.conclusion_sensors(CONTAINER), site.may_leave(CONTAINER)),
+            (SENSORS.to_vec(), true)
+        );
     });
 }
 
 #[test]
-fn an_observe_only_lane_stops_a_suspicious_container_and_expects_its_exit() {
-    for (object, stage) in [(None, Stage::Observed), (Some(CONTRABAND), Stage::Held)] {
-        over(ALL, |site| {
-            crate::scans::lanes::observe(site, LANE);
-            site.land(BOX);
+fn observe_only_lane_holds_suspicious_container_but_raises_no_exit_alarm() {
+    for (image_weight, stage) in [(None, Stage::Observed), (Some(CONTRABAND), Stage::Held)] {
+        for_each_transport(ALL_TRANSPORTS, |site| {
+            crate::scans::lanes::set_observe_only(site, LANE);
+            site.declare_default_cargo(CONTAINER);
             site.drive_with(
-                &[BOX],
+                &[CONTAINER],
                 Load {
-                    object,
+                    image_weight,
                     ..Load::default()
                 },
             );
-            assert_eq!(site.stage(BOX), stage);
-            let (equipment, gate) = (id(BOX), String::new());
+            assert_eq!(site.stage(CONTAINER), stage);
+            let (equipment, gate) = (id(CONTAINER), String::new());
             site.external("gate", ExternalBody::RecordExit { equipment, gate })
                 .unwrap();
-            assert!(!alarms(site).contains(&format!("exit:{BOX}")));
+            assert!(!alarms(site).contains(&format!("exit:{CONTAINER}")));
         });
     }
 }

@@ -7,15 +7,15 @@ use portcullis_domain::session::Login;
 
 use super::*;
 
-fn backlog(version: Version, count: u8) -> Port {
-    let mut port = room(version, None);
+fn port_with_backlog(version: Version, count: u8) -> Port {
+    let mut port = port_with_image_review(version, None);
     (0..count).for_each(|number| scan(&mut port, number, &format!("TSTU{number:07}"), CLEAN));
     port
 }
 
 #[apply(from_v5!)]
-fn the_seed_decides_who_gets_which_of_the_oldest_images(version: Version) {
-    let mut port = backlog(version, 20);
+fn oldest_images_are_allocated_uniformly_across_seeds(version: Version) {
+    let mut port = port_with_backlog(version, 20);
     sign_on(&mut port, "ida");
     sign_on(&mut port, "jan");
     let mut counts = BTreeMap::new();
@@ -41,8 +41,8 @@ fn the_seed_decides_who_gets_which_of_the_oldest_images(version: Version) {
 }
 
 #[apply(from_v5!)]
-fn the_containers_of_one_image_are_allocated_in_a_row(version: Version) {
-    let mut port = room(version, None);
+fn containers_sharing_an_image_are_allocated_consecutively(version: Version) {
+    let mut port = port_with_image_review(version, None);
     for serial in 0..12_u8 {
         let part = Scan {
             position: serial % 2,
@@ -54,11 +54,11 @@ fn the_containers_of_one_image_are_allocated_in_a_row(version: Version) {
     sign_on(&mut port, "ida");
     for _ in 0..6 {
         allocate(&mut port);
-        let own = held(&port, "ida");
-        let source = |at: usize| port.ledger.open_review(own[at]).unwrap().review.task.source;
+        let allocated = allocated_reviews(&port, "ida");
+        let source = |index: usize| port.ledger.open_review(allocated[index]).unwrap().review.task.source;
         assert_eq!(source(0), source(1));
-        for review in own {
-            give(&mut port, "ida", review, Clear, ONCE).unwrap();
+        for review in allocated {
+            submit_verdict(&mut port, "ida", review, Clear, READ_ONCE).unwrap();
         }
     }
 }
@@ -66,23 +66,26 @@ fn the_containers_of_one_image_are_allocated_in_a_row(version: Version) {
 #[apply(from_v5!)]
 fn a_case_counts_as_cleared_only_once_its_second_reading_agrees(version: Version) {
     for verdict in [Clear, Suspicious] {
-        let mut port = waiting(version);
-        read_as(&mut port, "ida", verdict, TWICE);
-        assert!(!port.case(BOX).is_read_as_clear());
-        read_as(&mut port, "jan", verdict, TWICE);
-        assert_eq!(port.case(BOX).is_read_as_clear(), verdict == Clear);
+        let mut port = port_with_unread_image(version);
+        read_as(&mut port, "ida", verdict, READ_TWICE);
+        assert!(!port.case(CONTAINER).is_read_as_clear());
+        read_as(&mut port, "jan", verdict, READ_TWICE);
+        assert_eq!(port.case(CONTAINER).is_read_as_clear(), verdict == Clear);
     }
 }
 
 #[apply(from_v5!)]
 fn an_analyst_can_neither_choose_nor_skip_an_image(version: Version) {
-    let mut port = backlog(version, 20);
+    let mut port = port_with_backlog(version, 20);
     sign_on(&mut port, "ida");
     allocate(&mut port);
-    let own = held(&port, "ida");
+    let allocated = allocated_reviews(&port, "ida");
     let other = port.ledger.open_reviews().last().unwrap().review.id;
-    for (by, review) in [("ida", own[1]), ("ida", other), ("jan", own[0])] {
-        assert_eq!(give(&mut port, by, review, Clear, ONCE), Err(RefusalReason::Reserved));
+    for (analyst, review) in [("ida", allocated[1]), ("ida", other), ("jan", allocated[0])] {
+        assert_eq!(
+            submit_verdict(&mut port, analyst, review, Clear, READ_ONCE),
+            Err(RefusalReason::Reserved)
+        );
     }
     assert_eq!(
         arbitrate(&mut port, "sam", other, Clear),
@@ -91,14 +94,14 @@ fn an_analyst_can_neither_choose_nor_skip_an_image(version: Version) {
     sign_off(&mut port, "ida");
     sign_on(&mut port, "ida");
     allocate(&mut port);
-    assert_eq!(held(&port, "ida"), own);
-    port.check();
+    assert_eq!(allocated_reviews(&port, "ida"), allocated);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn images_that_nobody_on_duty_may_see_raise_an_alarm(version: Version) {
-    let mut port = waiting(version);
-    ask(
+fn alarm_is_raised_if_no_eligible_analyst_is_on_duty(version: Version) {
+    let mut port = port_with_unread_image(version);
+    review_command(
         &mut port,
         "ida",
         ImageReviewCommand::StartDuty {
@@ -111,22 +114,26 @@ fn images_that_nobody_on_duty_may_see_raise_an_alarm(version: Version) {
     port.wait(HOUR_MS + 1);
     sign_on(&mut port, "jan");
     assert_eq!(alarms(&mut port), ["image-review:overdue"]);
-    read_as(&mut port, "jan", Clear, ONCE);
+    read_as(&mut port, "jan", Clear, READ_ONCE);
     assert!(alarms(&mut port).is_empty());
 }
 
 #[apply(from_v5!)]
-fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_has_it(version: Version) {
-    for (colleague, answer) in [(None, Ok(Answer::Done)), (Some("jan"), Err(RefusalReason::Reserved))] {
-        let mut port = backlog(version, 2);
+fn expired_allocation_accepts_late_verdict_until_image_is_reallocated(version: Version) {
+    for (colleague, expected) in [(None, Ok(Answer::Done)), (Some("jan"), Err(RefusalReason::Reserved))] {
+        let mut port = port_with_backlog(version, 2);
         sign_on(&mut port, "ida");
         allocate(&mut port);
-        let own = held(&port, "ida");
+        let allocated = allocated_reviews(&port, "ida");
         port.wait(590_000);
-        give(&mut port, "ida", own[0], Clear, ONCE).unwrap();
+        submit_verdict(&mut port, "ida", allocated[0], Clear, READ_ONCE).unwrap();
         port.wait(590_000);
         allocate(&mut port);
-        assert_eq!(held(&port, "ida"), [own[1]], "only the current image can time out");
+        assert_eq!(
+            allocated_reviews(&port, "ida"),
+            [allocated[1]],
+            "only the current image can time out"
+        );
         port.wait(10_000);
         allocate(&mut port);
         assert_eq!(port.ledger.duties().count(), 0);
@@ -134,24 +141,27 @@ fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_
             sign_on(&mut port, colleague);
         }
         allocate(&mut port);
-        assert_eq!(give(&mut port, "ida", own[1], Suspicious, ONCE), answer);
-        port.check();
+        assert_eq!(
+            submit_verdict(&mut port, "ida", allocated[1], Suspicious, READ_ONCE),
+            expected
+        );
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn a_reader_concedes_or_refers_a_disagreement_but_cannot_overrule_a_suspicion() {
+fn analyst_can_settle_own_dispute_except_by_overruling_colleagues_suspicion() {
     for (reader, verdict) in [("ida", Clear), ("ida", Suspicious), ("jan", Suspicious)] {
-        let mut port = waiting(Version::V6);
-        let review = read_as(&mut port, "ida", Suspicious, TWICE);
-        read_as(&mut port, "jan", Clear, TWICE);
+        let mut port = port_with_unread_image(Version::V6);
+        let review = read_as(&mut port, "ida", Suspicious, READ_TWICE);
+        read_as(&mut port, "jan", Clear, READ_TWICE);
         assert_eq!(
             arbitrate(&mut port, "jan", review, Clear),
             Err(RefusalReason::OwnRuling)
         );
         arbitrate(&mut port, reader, review, verdict).unwrap();
-        assert_eq!(may_leave(&port, BOX), verdict == Clear);
-        port.check();
+        assert_eq!(may_leave(&port, CONTAINER), verdict == Clear);
+        port.assert_consistent();
     }
 }
 
@@ -163,21 +173,21 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: 
         (Suspicious, Clear, Some(Clear), Clear),
         (Clear, Unreadable, Some(Suspicious), Suspicious),
     ] {
-        let mut port = waiting(version);
-        let seen = |port: &Port| {
+        let mut port = port_with_unread_image(version);
+        let visible_state = |port: &Port| {
             (
-                gate(port, BOX),
-                headline(&port.case(BOX), None, Reader::Customs),
-                port.case(BOX).facts(),
+                release_blockers(port, CONTAINER),
+                headline(&port.case(CONTAINER), None, Reader::Customs),
+                port.case(CONTAINER).facts_version(),
             )
         };
-        let before = seen(&port);
-        let review = read_as(&mut port, "ida", first, TWICE);
-        assert_eq!(seen(&port), before);
+        let before = visible_state(&port);
+        let review = read_as(&mut port, "ida", first, READ_TWICE);
+        assert_eq!(visible_state(&port), before);
         sign_on(&mut port, "ida");
         allocate(&mut port);
         assert_eq!(alarms(&mut port), ["image-review:second-reader"]);
-        read_as(&mut port, "jan", second, TWICE);
+        read_as(&mut port, "jan", second, READ_TWICE);
         if let Some(third) = third {
             assert_eq!(alarms(&mut port), ["image-review:arbitration"]);
             for reader in ["ida", "jan"].into_iter().filter(|_| version == Version::V5) {
@@ -186,24 +196,27 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: 
                     Err(RefusalReason::OwnRuling)
                 );
             }
-            port.check();
+            port.assert_consistent();
             arbitrate(&mut port, "sam", review, third).unwrap();
         }
         assert_eq!(
-            (port.case(BOX).image_reviews[0].outcome, may_leave(&port, BOX)),
+            (
+                port.case(CONTAINER).image_reviews[0].outcome,
+                may_leave(&port, CONTAINER)
+            ),
             (Some(outcome), outcome == Clear)
         );
         assert!(alarms(&mut port).is_empty());
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn marks_have_to_fit_the_verdict_and_the_image_and_their_text_is_personal(version: Version) {
-    let mut port = waiting(version);
+fn marks_are_validated_and_note_is_personal_data(version: Version) {
+    let mut port = port_with_unread_image(version);
     sign_on(&mut port, "ida");
     allocate(&mut port);
-    let review = held(&port, "ida")[0];
+    let review = allocated_reviews(&port, "ida")[0];
     for (verdict, marks) in [
         (Suspicious, vec![]),
         (Clear, vec![MARK]),
@@ -221,29 +234,29 @@ fn marks_have_to_fit_the_verdict_and_the_image_and_their_text_is_personal(versio
             marks,
             ..report(verdict)
         };
-        let refused = ask(
+        let refused = review_command(
             &mut port,
             "ida",
             ImageReviewCommand::Read {
                 review,
                 report,
-                lot: ONCE,
+                lot: READ_ONCE,
             },
         );
         assert_eq!(refused, Err(RefusalReason::InvalidArgument));
     }
-    give(&mut port, "ida", review, Suspicious, TWICE).unwrap();
+    submit_verdict(&mut port, "ida", review, Suspicious, READ_TWICE).unwrap();
     assert_eq!(
         port.leaves.last().unwrap().event.personal_records(),
-        [(Some(port.case(BOX).no), NOTE)]
+        [(Some(port.case(CONTAINER).no), NOTE)]
     );
 }
 
 #[apply(from_v5!)]
-fn readers_with_links_from_one_administrator_read_twice_and_overrule_with_an_alarm(version: Version) {
-    let mut port = waiting(version);
-    for who in ["person/ida", "person/jan", "person/sam"] {
-        let (name, link): (Name, _) = (who.parse().unwrap(), Digest::of(who.as_bytes()));
+fn overruling_raises_alarm_if_one_admin_issued_all_analysts_login_links(version: Version) {
+    let mut port = port_with_unread_image(version);
+    for person in ["person/ida", "person/jan", "person/sam"] {
+        let (name, link): (Name, _) = (person.parse().unwrap(), Digest::of(person.as_bytes()));
         let grant = Grant {
             name: name.clone(),
             role: Role::ImageAnalyst,
@@ -270,7 +283,7 @@ fn readers_with_links_from_one_administrator_read_twice_and_overrule_with_an_ala
             port.external("person/admin", body).unwrap();
         }
     }
-    let review = read_as(&mut port, "person/ida", Suspicious, TWICE);
+    let review = read_as(&mut port, "person/ida", Suspicious, READ_TWICE);
     sign_on(&mut port, "person/jan");
     sign_on(&mut port, "kim");
     let related = AllocationCommand::Allocate {
@@ -282,11 +295,11 @@ fn readers_with_links_from_one_administrator_read_twice_and_overrule_with_an_ala
         Err(RefusalReason::StalePlan)
     );
     sign_off(&mut port, "kim");
-    read_as(&mut port, "person/jan", Clear, ONCE);
+    read_as(&mut port, "person/jan", Clear, READ_ONCE);
     arbitrate(&mut port, "person/sam", review, Clear).unwrap();
     assert_eq!(
-        (may_leave(&port, BOX), alarms(&mut port)),
-        (true, vec![format!("alone:{BOX}")])
+        (may_leave(&port, CONTAINER), alarms(&mut port)),
+        (true, vec![format!("alone:{CONTAINER}")])
     );
-    port.check();
+    port.assert_consistent();
 }

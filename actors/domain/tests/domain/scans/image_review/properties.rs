@@ -5,8 +5,12 @@ use portcullis_domain::audit::Audit;
 use super::*;
 
 /// Applies one random operation. The ledger may refuse it.
-fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
-    let (container, other) = if is_second { (SECOND, BOX) } else { (BOX, SECOND) };
+fn apply_step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
+    let (container, other) = if is_second {
+        (OTHER_CONTAINER, CONTAINER)
+    } else {
+        (CONTAINER, OTHER_CONTAINER)
+    };
     let analyst = ["ida", "jan", "kim"][usize::from(draw % 3)];
     let verdict = [Clear, Clear, Clear, Suspicious, Unreadable][usize::from(draw % 5)];
     match kind {
@@ -15,8 +19,15 @@ fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
         6..=11 => {
             sign_on(port, analyst);
             allocate(port);
-            if let Some(review) = held(port, analyst).first() {
-                give(port, analyst, *review, verdict, if draw < 80 { TWICE } else { ONCE }).unwrap();
+            if let Some(review) = allocated_reviews(port, analyst).first() {
+                submit_verdict(
+                    port,
+                    analyst,
+                    *review,
+                    verdict,
+                    if draw < 80 { READ_TWICE } else { READ_ONCE },
+                )
+                .unwrap();
             }
         }
         12 => sign_off(port, analyst),
@@ -26,8 +37,8 @@ fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
                 arbitrate(port, "sam", review, verdict).unwrap();
             }
         }
-        15 => drop(set_section(port, (draw > 64).then(every_image))),
-        16 => drop(police(port, container, draw < 100)),
+        15 => drop(set_review_policy(port, (draw > 64).then(review_all_policy))),
+        16 => drop(set_police_hold(port, container, draw < 100)),
         _ if port.ledger.open_inspection(&id(container)).is_none() => {}
         17..=19 => drop(release_by(
             port,
@@ -42,10 +53,10 @@ fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
                 .and_then(|_| port.examine(container, false)),
         ),
         22 => drop(port.refer(container, Channel::Scan)),
-        23 => drop(port.pass(container, SCANNING)),
+        23 => drop(port.pass(container, SCANNING_LANE)),
         24 if port.ledger.open_inspection(&id(other)).is_some() => {
-            if let Some(one) = port.case(container).scans.iter().find(|one| !one.detached) {
-                reassign(port, &one.scan, container, other);
+            if let Some(recorded) = port.case(container).scans.iter().find(|recorded| !recorded.detached) {
+                reassign(port, &recorded.scan, container, other);
             }
         }
         _ => {
@@ -64,35 +75,35 @@ fn no_history_releases_an_unread_image_or_strands_a_review(version: Version) {
         selective in any::<bool>(),
         steps in prop::collection::vec((0..31_u8, any::<bool>(), any::<u8>()), 20..90)
     )| {
-        let mut port = room(version, selective.then(|| SelectionPolicy::with_budget(0)));
-        for (number, one) in (0..).zip(steps) {
-            step(&mut port, number, one);
+        let mut port = port_with_image_review(version, selective.then(|| SelectionPolicy::with_budget(0)));
+        for (number, operation) in (0..).zip(steps) {
+            apply_step(&mut port, number, operation);
             let backlog = port.ledger.review_backlog();
             let counted = backlog.first + backlog.second + backlog.allocated + backlog.disputed;
             prop_assert_eq!(counted, port.ledger.open_reviews().count());
         }
-        port.check();
+        port.assert_consistent();
         let cases = port.ledger.inspections_from(InspectionNo(0));
-        let ordinary = Vec::from_iter(cases.filter(|case| case.awaits_only_analyst()).map(|case| case.no));
+        let awaiting_analyst = Vec::from_iter(cases.filter(|case| case.awaits_only_analyst()).map(|case| case.no));
         // Drain the backlog: each analyst clears an image, and a senior officer clears every disputed one.
         for _ in 0..4 * port.ledger.open_reviews().count() {
-            for one in [(6, false, 90), (6, false, 91), (6, false, 92), (14, false, 90)] {
-                step(&mut port, 0, one);
+            for operation in [(6, false, 90), (6, false, 91), (6, false, 92), (14, false, 90)] {
+                apply_step(&mut port, 0, operation);
             }
         }
         prop_assert_eq!(port.ledger.open_reviews().count(), 0);
-        for no in ordinary {
+        for no in awaiting_analyst {
             prop_assert!(port.ledger.may_leave(port.ledger.inspection(no).unwrap()));
         }
-        port.check();
+        port.assert_consistent();
     });
 }
 
 #[apply(from_v5!)]
-fn the_audit_finds_a_release_that_the_readings_do_not_give(version: Version) {
-    let mut port = waiting(version);
-    read_as(&mut port, "ida", Clear, TWICE);
-    read_as(&mut port, "jan", Clear, ONCE);
+fn audit_detects_release_not_supported_by_verdicts(version: Version) {
+    let mut port = port_with_unread_image(version);
+    read_as(&mut port, "ida", Clear, READ_TWICE);
+    read_as(&mut port, "jan", Clear, READ_ONCE);
     // A forgery modifies an event, or returns `false` to drop it.
     type Forgery = fn(&mut Event) -> bool;
     let forgeries: [(Forgery, _); 4] = [
@@ -101,7 +112,7 @@ fn the_audit_finds_a_release_that_the_readings_do_not_give(version: Version) {
             "an unread image",
         ),
         (
-            |event| !matches!(event, Event::ImageRead { lot: ONCE, .. }),
+            |event| !matches!(event, Event::ImageRead { lot: READ_ONCE, .. }),
             "without the readings",
         ),
         (
@@ -123,13 +134,13 @@ fn the_audit_finds_a_release_that_the_readings_do_not_give(version: Version) {
             "against an analyst's verdict",
         ),
     ];
-    for (forge, what) in forgeries {
+    for (forge, expected) in forgeries {
         let (mut leaves, mut audit) = (port.leaves.clone(), Audit::default());
         leaves.retain_mut(|leaf| forge(&mut leaf.event));
         (0..).zip(&leaves).for_each(|(entry, leaf)| audit.follow(entry, leaf));
         assert!(
-            audit.breaches().iter().any(|one| one.what.contains(what)),
-            "{what}: {:?}",
+            audit.breaches().iter().any(|breach| breach.what.contains(expected)),
+            "{expected}: {:?}",
             audit.breaches()
         );
         assert!(

@@ -9,7 +9,7 @@ use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
 
 use super::*;
-use crate::scans::lanes::observe;
+use crate::scans::lanes::set_observe_only;
 
 /// Restores the ledger an hour later, and returns a time between the backup and the restore. Recovery entry 1 is the
 /// terminal, which has already reported, and entry 2 is the scanner.
@@ -49,7 +49,7 @@ fn catch_up(port: &mut Port) {
     heartbeat(port, Some(port.ledger.now()), true);
 }
 
-fn hold(port: &mut Port, entries: &[u16]) {
+fn place_holds(port: &mut Port, entries: &[u16]) {
     port.external(
         "ana",
         ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries.to_vec())),
@@ -57,7 +57,7 @@ fn hold(port: &mut Port, entries: &[u16]) {
     .unwrap();
 }
 
-fn states(port: &Port) -> Vec<EntryState> {
+fn entry_states(port: &Port) -> Vec<EntryState> {
     port.ledger.recovery_entries().map(|(_, _, state)| state).collect()
 }
 
@@ -73,7 +73,7 @@ fn confirm(port: &mut Port) {
     }
 }
 
-fn gate_out(port: &mut Port, by: &str, moved_at: Option<Timestamp>) {
+fn gate_out(port: &mut Port, principal: &str, moved_at: Option<Timestamp>) {
     let mut content = Manifest::default();
     content.routing.details.moved_at = moved_at;
     let report = Report {
@@ -83,46 +83,49 @@ fn gate_out(port: &mut Port, by: &str, moved_at: Option<Timestamp>) {
         remark: String::new(),
     };
     let command = ReportCommand {
-        equipment: id(BOX),
+        equipment: id(CONTAINER),
         report,
         collector: Collector::default(),
         findings: Vec::new(),
     };
-    port.external(by, ExternalBody::Document(DocumentCommand::Report(command.into())))
-        .unwrap();
+    port.external(
+        principal,
+        ExternalBody::Document(DocumentCommand::Report(command.into())),
+    )
+    .unwrap();
 }
 
 fn has_exit_alarm(port: &mut Port) -> bool {
-    alarms(port).contains(&format!("exit:{BOX}"))
+    alarms(port).contains(&format!("exit:{CONTAINER}"))
 }
 
 /// Creates a port with a container that is declared but not yet scanned.
-fn declared() -> Port {
-    let mut port = room(Version::V6, None);
-    declare(&mut port, BOX, "M");
-    port.settle(BOX);
+fn port_with_declared_container() -> Port {
+    let mut port = port_with_image_review(Version::V6, None);
+    declare(&mut port, CONTAINER, "M");
+    port.profile_and_select(CONTAINER);
     port
 }
 
 fn resubmit(port: &mut Port, captured_at: Timestamp, weight: i32) {
     let lost = Scan {
         captured_at,
-        ..record(port, 1, BOX)
+        ..record(port, 1, CONTAINER)
     };
     submit(port, &lost, weight);
-    settle(port, BOX);
+    settle(port, CONTAINER);
 }
 
 #[test]
-fn a_scanner_is_awaited_after_each_restore_until_it_has_caught_up_or_is_removed() {
-    let mut port = declared();
+fn each_recovery_waits_until_scanner_catches_up_or_is_removed() {
+    let mut port = port_with_declared_container();
     let earlier = restore(&mut port);
     for (until, readable) in [(None, true), (Some(earlier), true), (Some(port.ledger.now()), false)] {
         heartbeat(&mut port, until, readable);
-        assert_eq!(states(&port), [Resolved, Open]);
+        assert_eq!(entry_states(&port), [Resolved, Open]);
     }
     catch_up(&mut port);
-    assert_eq!(states(&port), [Resolved, Resolved]);
+    assert_eq!(entry_states(&port), [Resolved, Resolved]);
     let leaf = port.leaves.last().unwrap().clone();
     port.compare_golden(
         Version::V6,
@@ -130,56 +133,60 @@ fn a_scanner_is_awaited_after_each_restore_until_it_has_caught_up_or_is_removed(
         &[(leaf.event.kind().to_owned(), leaf)],
     );
     restore(&mut port);
-    assert_eq!(states(&port), [Resolved, Open]);
+    assert_eq!(entry_states(&port), [Resolved, Open]);
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
-    assert_eq!(states(&port), [Resolved, Resolved]);
-    port.check();
+    assert_eq!(entry_states(&port), [Resolved, Resolved]);
+    port.assert_consistent();
 }
 
 #[test]
-fn a_waiting_or_resubmitted_image_is_listed_and_takes_two_readers_but_no_hold() {
+fn unread_or_resubmitted_image_is_listed_and_needs_two_analysts_but_no_hold() {
     for is_in_backup in [true, false] {
-        let mut port = if is_in_backup { waiting(Version::V6) } else { declared() };
+        let mut port = if is_in_backup {
+            port_with_unread_image(Version::V6)
+        } else {
+            port_with_declared_container()
+        };
         let earlier = restore(&mut port);
         if !is_in_backup {
             resubmit(&mut port, earlier, CLEAN);
         }
         catch_up(&mut port);
-        report_lost(&mut port, vec![Lost::Review(id(BOX))]);
-        hold(&mut port, &[]);
-        assert_eq!(states(&port), [Resolved, Resolved, Resolved, Open]);
+        report_lost(&mut port, vec![Lost::Review(id(CONTAINER))]);
+        place_holds(&mut port, &[]);
+        assert_eq!(entry_states(&port), [Resolved, Resolved, Resolved, Open]);
         confirm(&mut port);
-        read(&mut port, Clear);
-        assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
-        read_as(&mut port, "jan", Clear, ONCE);
-        assert!(may_leave(&port, BOX));
-        arrive(&mut port, 2, SECOND, CLEAN);
-        read(&mut port, Clear);
-        assert!(may_leave(&port, SECOND), "a new scan needs only one analyst");
-        port.check();
+        read_image(&mut port, Clear);
+        assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
+        read_as(&mut port, "jan", Clear, READ_ONCE);
+        assert!(may_leave(&port, CONTAINER));
+        declare_and_scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
+        read_image(&mut port, Clear);
+        assert!(may_leave(&port, OTHER_CONTAINER), "a new scan needs only one analyst");
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn a_resubmitted_image_is_not_drawn_again() {
-    let mut port = declared();
-    set_section(
+fn resubmitted_image_is_reviewed_regardless_of_sampling_rate() {
+    let mut port = port_with_declared_container();
+    set_review_policy(
         &mut port,
         Some(ImageReviewPolicy {
             share_ppm: 1,
-            ..every_image()
+            ..review_all_policy()
         }),
     )
     .unwrap();
     let earlier = restore(&mut port);
     resubmit(&mut port, earlier, CLEAN);
-    assert_eq!(grounds(&port, BOX), [ReviewGround::Random]);
+    assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Random]);
 }
 
 #[test]
-fn the_confirmation_settles_an_exit_without_an_alarm_a_reading_or_an_effect_on_the_next_visit() {
+fn confirming_recovery_accepts_exit_without_alarm_review_or_effect_on_next_visit() {
     for (is_dated, exit_first) in [(true, true), (true, false), (false, false)] {
-        let mut port = declared();
+        let mut port = port_with_declared_container();
         let earlier = restore(&mut port);
         for is_exit in [exit_first, !exit_first] {
             match is_exit {
@@ -187,41 +194,41 @@ fn the_confirmation_settles_an_exit_without_an_alarm_a_reading_or_an_effect_on_t
                 false => resubmit(&mut port, earlier, CLEAN),
             }
         }
-        assert_eq!(states(&port).last(), Some(&Open));
+        assert_eq!(entry_states(&port).last(), Some(&Open));
         sign_on(&mut port, "ida");
         allocate(&mut port);
-        assert!(held(&port, "ida").is_empty());
+        assert!(allocated_reviews(&port, "ida").is_empty());
         confirm(&mut port);
-        assert!(port.ledger.open_inspection(&id(BOX)).is_none() && !has_exit_alarm(&mut port));
+        assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none() && !has_exit_alarm(&mut port));
         assert_eq!(port.ledger.open_reviews().count(), 0);
-        declare(&mut port, BOX, "N");
-        port.settle(BOX);
-        assert!(!gate(&port, BOX).contains(&Blocker::DocumentCheck));
-        port.check();
+        declare(&mut port, CONTAINER, "N");
+        port.profile_and_select(CONTAINER);
+        assert!(!release_blockers(&port, CONTAINER).contains(&Blocker::DocumentCheck));
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn a_suspicion_keeps_its_own_alarm_whether_it_arrives_before_or_after_the_exit() {
+fn suspicion_raises_exit_alarm_whether_reported_before_or_after_exit() {
     let suspicions: [fn(&mut Port); 3] = [
-        |port| scan(port, 2, BOX, CONTRABAND),
-        |port| report_lost(port, vec![Lost::Review(id(BOX))]),
-        |port| hold(port, &[3]),
+        |port| scan(port, 2, CONTAINER, CONTRABAND),
+        |port| report_lost(port, vec![Lost::Review(id(CONTAINER))]),
+        |port| place_holds(port, &[3]),
     ];
-    for suspect in suspicions {
+    for raise_suspicion in suspicions {
         for exit_first in [true, false] {
-            let mut port = waiting(Version::V6);
+            let mut port = port_with_unread_image(Version::V6);
             let earlier = restore(&mut port);
             for is_exit in [exit_first, !exit_first] {
                 match is_exit {
                     true => gate_out(&mut port, "tos", Some(earlier)),
-                    false => suspect(&mut port),
+                    false => raise_suspicion(&mut port),
                 }
             }
             assert!(exit_first || has_exit_alarm(&mut port));
             confirm(&mut port);
-            assert!(has_exit_alarm(&mut port) && !may_leave(&port, BOX));
-            port.check();
+            assert!(has_exit_alarm(&mut port) && !may_leave(&port, CONTAINER));
+            port.assert_consistent();
         }
     }
 }
@@ -229,7 +236,7 @@ fn a_suspicion_keeps_its_own_alarm_whether_it_arrives_before_or_after_the_exit()
 #[test]
 fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
     for is_dated in [true, false] {
-        let mut port = waiting(Version::V6);
+        let mut port = port_with_unread_image(Version::V6);
         restore(&mut port);
         let moved_at = is_dated.then_some(port.ledger.now());
         gate_out(&mut port, "system/gate", moved_at);
@@ -238,27 +245,27 @@ fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
 }
 
 /// Creates a port with a container that is released on documents and may leave during image review.
-fn driving_on() -> Port {
+fn port_with_drive_on() -> Port {
     let mut port = port(Version::V6, Some(SelectionPolicy::with_budget(0)));
-    set_section(
+    set_review_policy(
         &mut port,
         Some(ImageReviewPolicy {
             drive_on: true,
-            ..every_image()
+            ..review_all_policy()
         }),
     )
     .unwrap();
-    declare(&mut port, BOX, "M");
-    port.settle(BOX);
-    assert!(may_leave(&port, BOX));
+    declare(&mut port, CONTAINER, "M");
+    port.profile_and_select(CONTAINER);
+    assert!(may_leave(&port, CONTAINER));
     port
 }
 
 #[test]
-fn no_container_drives_on_while_its_verdict_may_be_lost() {
+fn drive_on_is_suspended_while_verdict_may_be_lost() {
     for is_in_backup in [true, false] {
-        let mut port = driving_on();
-        let original = record(&port, 1, BOX);
+        let mut port = port_with_drive_on();
+        let original = record(&port, 1, CONTAINER);
         if is_in_backup {
             submit(&mut port, &original, CLEAN);
         }
@@ -274,57 +281,57 @@ fn no_container_drives_on_while_its_verdict_may_be_lost() {
             );
         } else {
             submit(&mut port, &original, CLEAN);
-            assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
+            assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
         }
-        read(&mut port, Clear);
-        read_as(&mut port, "jan", Clear, ONCE);
+        read_image(&mut port, Clear);
+        read_as(&mut port, "jan", Clear, READ_ONCE);
         confirm(&mut port);
-        assert!(may_leave(&port, BOX));
-        port.check();
+        assert!(may_leave(&port, CONTAINER));
+        port.assert_consistent();
     }
 }
 
 #[test]
 fn an_image_is_still_read_if_its_truck_did_not_have_to_wait_for_the_verdict() {
-    let mut observed = declared();
-    observe(&mut observed, LaneId(9001));
-    for mut port in [driving_on(), observed] {
+    let mut observed = port_with_declared_container();
+    set_observe_only(&mut observed, LaneId(9001));
+    for mut port in [port_with_drive_on(), observed] {
         let earlier = restore(&mut port);
         resubmit(&mut port, earlier, CLEAN);
         gate_out(&mut port, "tos", Some(earlier.plus_millis(1000)));
         confirm(&mut port);
-        assert!(port.ledger.open_inspection(&id(BOX)).is_none() && !has_exit_alarm(&mut port));
-        read(&mut port, Suspicious);
-        assert!(alarms(&mut port).contains(&format!("late:{BOX}")));
-        port.check();
+        assert!(port.ledger.open_inspection(&id(CONTAINER)).is_none() && !has_exit_alarm(&mut port));
+        read_image(&mut port, Suspicious);
+        assert!(alarms(&mut port).contains(&format!("late:{CONTAINER}")));
+        port.assert_consistent();
     }
 }
 
 #[test]
-fn a_repeated_live_pass_takes_two_readers_and_explains_no_reported_review() {
-    let mut port = declared();
-    port.pass(BOX, SCANNING).unwrap();
+fn live_pass_after_restore_needs_two_analysts_and_does_not_resolve_lost_review() {
+    let mut port = port_with_declared_container();
+    port.pass(CONTAINER, SCANNING_LANE).unwrap();
     restore(&mut port);
-    assert!(port.ledger.is_explained_by_reading(&Lost::Review(id(BOX))));
+    assert!(port.ledger.is_explained_by_reading(&Lost::Review(id(CONTAINER))));
 
-    let mut port = declared();
+    let mut port = port_with_declared_container();
     restore(&mut port);
-    port.pass(BOX, SCANNING).unwrap();
-    read(&mut port, Clear);
-    assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
-    report_lost(&mut port, vec![Lost::Review(id(BOX))]);
-    hold(&mut port, &[]);
-    assert!(port.ledger.hold_on(&id(BOX)).is_some());
+    port.pass(CONTAINER, SCANNING_LANE).unwrap();
+    read_image(&mut port, Clear);
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
+    report_lost(&mut port, vec![Lost::Review(id(CONTAINER))]);
+    place_holds(&mut port, &[]);
+    assert!(port.ledger.hold_on(&id(CONTAINER)).is_some());
 }
 
 #[test]
 fn an_upgrade_during_the_freeze_lists_the_scanners_and_unread_images_of_an_older_backup() {
-    let mut port = waiting(Version::V5);
+    let mut port = port_with_unread_image(Version::V5);
     restore(&mut port);
     assert!(port.ledger.recovery_needs_upgrade());
-    assert_eq!(states(&port), [Resolved]);
+    assert_eq!(entry_states(&port), [Resolved]);
     port.external("admin", ExternalBody::FinishUpgrade { version: Version::V6 })
         .unwrap();
     assert!(!port.ledger.recovery_needs_upgrade());
-    assert_eq!(states(&port), [Resolved, Open, Resolved]);
+    assert_eq!(entry_states(&port), [Resolved, Open, Resolved]);
 }

@@ -8,37 +8,37 @@ use portcullis_domain::scan::{FileKind, Order, ScanFile};
 use super::*;
 
 #[apply(from_v5!)]
-fn a_clear_verdict_releases_ordinary_cargo_from_a_scanner_and_from_a_lane(version: Version) {
-    let mut from_lane = room(version, None);
-    declare(&mut from_lane, BOX, "M");
-    from_lane.settle(BOX);
-    from_lane.pass(BOX, SCANNING).unwrap();
-    for mut port in [waiting(version), from_lane] {
-        let case = port.case(BOX);
-        assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
+fn clear_verdict_releases_after_file_scan_or_live_pass(version: Version) {
+    let mut from_lane = port_with_image_review(version, None);
+    declare(&mut from_lane, CONTAINER, "M");
+    from_lane.profile_and_select(CONTAINER);
+    from_lane.pass(CONTAINER, SCANNING_LANE).unwrap();
+    for mut port in [port_with_unread_image(version), from_lane] {
+        let case = port.case(CONTAINER);
+        assert_eq!(release_blockers(&port, CONTAINER), [Blocker::ImageReview]);
         assert!(case.awaits_only_analyst() && case.decide_by().is_none());
         assert_eq!(case.review_evidence(&case.image_reviews[0]).len(), 1);
         assert_eq!(
-            release_by(&mut port, "ana", BOX, false),
+            release_by(&mut port, "ana", CONTAINER, false),
             Err(RefusalReason::ControlOutstanding)
         );
-        assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
-        port.check();
-        read(&mut port, Clear);
+        assert_eq!(port.depart(CONTAINER), Err(RefusalReason::NotReleased));
+        port.assert_consistent();
+        read_image(&mut port, Clear);
         assert_eq!(
             port.leaves.iter().rev().find_map(|leaf| leaf.event.clearance()),
             Some(true)
         );
-        assert_eq!(port.case(BOX).proposed_tier(), Some(Tier::Release));
-        assert!(port.depart(BOX).is_ok() && alarms(&mut port).is_empty());
-        port.check();
+        assert_eq!(port.case(CONTAINER).proposed_tier(), Some(Tier::Release));
+        assert!(port.depart(CONTAINER).is_ok() && alarms(&mut port).is_empty());
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_dry_run_compares_policies_although_the_image_waits_for_an_analyst(version: Version) {
-    let port = waiting(version);
-    let case = port.case(BOX);
+fn policy_dry_run_ignores_pending_image_review(version: Version) {
+    let port = port_with_unread_image(version);
+    let case = port.case(CONTAINER);
     let conclusion = case.conclusion.as_deref().unwrap();
     let tier = |policy: &Policy| case.dry_run(port.ledger.fusion_rule(), policy, conclusion).tier;
     let mut policy = (**port.ledger.policy().unwrap().1).clone();
@@ -50,11 +50,11 @@ fn a_dry_run_compares_policies_although_the_image_waits_for_an_analyst(version: 
 }
 
 #[apply(from_v5!)]
-fn an_officers_release_does_not_turn_the_wait_for_an_analyst_into_a_recommendation(version: Version) {
-    let mut port = waiting(version);
-    assert_eq!(port.case(BOX).proposed_tier(), Some(Tier::Release));
-    release_by(&mut port, "ana", BOX, true).unwrap();
-    assert_eq!(port.case(BOX).proposed_tier(), Some(Tier::Release));
+fn release_during_image_review_does_not_change_recommendation(version: Version) {
+    let mut port = port_with_unread_image(version);
+    assert_eq!(port.case(CONTAINER).proposed_tier(), Some(Tier::Release));
+    release_by(&mut port, "ana", CONTAINER, true).unwrap();
+    assert_eq!(port.case(CONTAINER).proposed_tier(), Some(Tier::Release));
 }
 
 #[apply(from_v5!)]
@@ -64,131 +64,143 @@ fn one_officer_overrules_an_analyst_only_after_an_examination(version: Version) 
         (Unreadable, Blocker::UnreadableImage),
     ] {
         for examined in [false, true] {
-            let mut port = waiting(version);
-            read(&mut port, verdict);
-            assert_eq!(gate(&port, BOX), [blocker]);
+            let mut port = port_with_unread_image(version);
+            read_image(&mut port, verdict);
+            assert_eq!(release_blockers(&port, CONTAINER), [blocker]);
             if examined {
-                port.refer(BOX, Channel::Examination).unwrap();
-                port.examine(BOX, false).unwrap();
+                port.refer(CONTAINER, Channel::Examination).unwrap();
+                port.examine(CONTAINER, false).unwrap();
             } else {
-                assert_eq!(release_by(&mut port, "ana", BOX, false), Ok(Answer::AwaitsOfficer));
+                assert_eq!(
+                    release_by(&mut port, "ana", CONTAINER, false),
+                    Ok(Answer::AwaitsOfficer)
+                );
             }
-            assert!(!may_leave(&port, BOX));
-            release_by(&mut port, "ben", BOX, false).unwrap();
-            assert!(may_leave(&port, BOX));
-            port.check();
+            assert!(!may_leave(&port, CONTAINER));
+            release_by(&mut port, "ben", CONTAINER, false).unwrap();
+            assert!(may_leave(&port, CONTAINER));
+            port.assert_consistent();
         }
     }
 }
 
 #[apply(from_v5!)]
-fn a_clear_rescan_releases_nothing_that_an_analyst_has_stopped(version: Version) {
-    for (verdict, answer) in [(Suspicious, Answer::AwaitsOfficer), (Unreadable, Answer::Done)] {
-        let mut port = waiting(version);
-        read(&mut port, verdict);
-        scan(&mut port, 2, BOX, CLEAN);
-        read(&mut port, Clear);
-        assert!(!may_leave(&port, BOX));
-        assert_eq!(release_by(&mut port, "ana", BOX, false), Ok(answer));
-        port.check();
+fn clear_rescan_does_not_release_container_stopped_by_analyst(version: Version) {
+    for (verdict, expected) in [(Suspicious, Answer::AwaitsOfficer), (Unreadable, Answer::Done)] {
+        let mut port = port_with_unread_image(version);
+        read_image(&mut port, verdict);
+        scan(&mut port, 2, CONTAINER, CLEAN);
+        read_image(&mut port, Clear);
+        assert!(!may_leave(&port, CONTAINER));
+        assert_eq!(release_by(&mut port, "ana", CONTAINER, false), Ok(expected));
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_clear_verdict_lifts_no_suspicion_of_the_machine(version: Version) {
+fn clear_verdict_does_not_override_automatic_suspicion(version: Version) {
     for (weight, stage) in [(CONTRABAND, Stage::Held), (UNSEEN, Stage::UnderReview)] {
-        let mut port = room(version, None);
-        arrive(&mut port, 1, BOX, weight);
-        assert!(!port.case(BOX).awaits_only_analyst() && gate(&port, BOX).len() == 2);
-        read(&mut port, Clear);
-        assert_eq!(port.stage(BOX), stage);
-        port.check();
+        let mut port = port_with_image_review(version, None);
+        declare_and_scan(&mut port, 1, CONTAINER, weight);
+        assert!(!port.case(CONTAINER).awaits_only_analyst() && release_blockers(&port, CONTAINER).len() == 2);
+        read_image(&mut port, Clear);
+        assert_eq!(port.stage(CONTAINER), stage);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_release_from_before_the_scan_does_not_cover_its_conclusion(version: Version) {
-    for reads in [true, false] {
+fn release_before_scan_does_not_override_scan_conclusion(version: Version) {
+    for has_image_review in [true, false] {
         let mut port = port(version, Some(SelectionPolicy::with_budget(0)));
-        set_section(&mut port, reads.then(every_image)).unwrap();
-        declare(&mut port, BOX, "M");
-        settle(&mut port, BOX);
-        port.rule(BOX, Ruling::Hold).unwrap();
-        port.rule(BOX, Ruling::Release).unwrap();
-        port.refer(BOX, Channel::Scan).unwrap();
-        port.pass_with(BOX, SCANNING, |one| one.steps[0].ability = Ability::Shielded)
-            .unwrap();
-        police(&mut port, BOX, true).unwrap();
-        police(&mut port, BOX, false).unwrap();
-        if reads {
-            read(&mut port, Clear);
+        set_review_policy(&mut port, has_image_review.then(review_all_policy)).unwrap();
+        declare(&mut port, CONTAINER, "M");
+        settle(&mut port, CONTAINER);
+        port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
+        port.adjudicate(CONTAINER, Ruling::Release).unwrap();
+        port.refer(CONTAINER, Channel::Scan).unwrap();
+        port.pass_with(CONTAINER, SCANNING_LANE, |evidence| {
+            evidence.steps[0].ability = Ability::Shielded
+        })
+        .unwrap();
+        set_police_hold(&mut port, CONTAINER, true).unwrap();
+        set_police_hold(&mut port, CONTAINER, false).unwrap();
+        if has_image_review {
+            read_image(&mut port, Clear);
         }
-        assert_eq!(gate(&port, BOX), [Blocker::Decision]);
+        assert_eq!(release_blockers(&port, CONTAINER), [Blocker::Decision]);
     }
 }
 
 #[apply(from_v5!)]
-fn the_last_of_a_verdict_and_a_lifted_hold_releases(version: Version) {
+fn release_needs_both_clear_verdict_and_lifted_hold_in_either_order(version: Version) {
     let steps: [fn(&mut Port); 2] = [
-        |port| read(port, Clear),
-        |port| assert!(police(port, BOX, false).is_ok()),
+        |port| read_image(port, Clear),
+        |port| assert!(set_police_hold(port, CONTAINER, false).is_ok()),
     ];
-    for order in orders(2) {
-        let mut port = waiting(version);
-        police(&mut port, BOX, true).unwrap();
+    for order in permutations(2) {
+        let mut port = port_with_unread_image(version);
+        set_police_hold(&mut port, CONTAINER, true).unwrap();
         for step in order {
-            assert!(!may_leave(&port, BOX));
+            assert!(!may_leave(&port, CONTAINER));
             steps[step](&mut port);
         }
-        assert!(may_leave(&port, BOX));
-        port.check();
+        assert!(may_leave(&port, CONTAINER));
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
 fn another_image_suspends_a_release_and_a_rewritten_record_does_not(version: Version) {
-    let mut port = room(version, Some(SelectionPolicy::with_budget(0)));
+    let mut port = port_with_image_review(version, Some(SelectionPolicy::with_budget(0)));
     assert_eq!(
-        arrive(&mut port, 1, BOX, CLEAN),
+        declare_and_scan(&mut port, 1, CONTAINER, CLEAN),
         Stage::UnderReview,
         "the image must suspend the release on documents"
     );
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
-    read(&mut port, Clear);
+    read_image(&mut port, Clear);
     let mut rewritten = Scan {
         revision: Digest([8; 32]),
-        ..record(&port, 1, BOX)
+        ..record(&port, 1, CONTAINER)
     };
     submit(&mut port, &rewritten, CLEAN);
-    assert!(may_leave(&port, BOX));
-    (rewritten.revision, rewritten.fingerprint) = (Digest([9; 32]), record(&port, 2, BOX).fingerprint);
+    assert!(may_leave(&port, CONTAINER));
+    (rewritten.revision, rewritten.fingerprint) = (Digest([9; 32]), record(&port, 2, CONTAINER).fingerprint);
     submit(&mut port, &rewritten, CLEAN);
-    scan(&mut port, 3, BOX, CLEAN);
+    scan(&mut port, 3, CONTAINER, CLEAN);
     for _ in 0..2 {
-        assert!(!may_leave(&port, BOX));
-        read(&mut port, Clear);
+        assert!(!may_leave(&port, CONTAINER));
+        read_image(&mut port, Clear);
     }
-    assert!(may_leave(&port, BOX));
-    port.check();
+    assert!(may_leave(&port, CONTAINER));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Version) {
     for has_left in [false, true] {
-        let mut port = waiting(version);
-        let no = port.case(BOX).no;
-        release_by(&mut port, "ana", BOX, true).unwrap();
-        assert!(may_leave(&port, BOX) && alarms(&mut port).contains(&format!("alone:{BOX}")));
+        let mut port = port_with_unread_image(version);
+        let no = port.case(CONTAINER).no;
+        release_by(&mut port, "ana", CONTAINER, true).unwrap();
+        assert!(may_leave(&port, CONTAINER) && alarms(&mut port).contains(&format!("alone:{CONTAINER}")));
         if has_left {
-            port.depart(BOX).unwrap();
-            port.check();
+            port.depart(CONTAINER).unwrap();
+            port.assert_consistent();
         }
-        read(&mut port, Suspicious);
-        assert_eq!(alarms(&mut port).contains(&format!("late:{BOX}")), has_left);
-        assert!(has_left || !may_leave(&port, BOX));
-        assert_eq!(port.rebuilt(no).image_reviews[0].readings[0].report.marks, [MARK]);
-        assert_eq!(Fate::of(&port.rebuilt(no)), Fate::Held, "the image must be retained longer");
-        port.check();
+        read_image(&mut port, Suspicious);
+        assert_eq!(alarms(&mut port).contains(&format!("late:{CONTAINER}")), has_left);
+        assert!(has_left || !may_leave(&port, CONTAINER));
+        assert_eq!(
+            port.rebuild_from_log(no).image_reviews[0].readings[0].report.marks,
+            [MARK]
+        );
+        assert_eq!(
+            Fate::of(&port.rebuild_from_log(no)),
+            Fate::Held,
+            "the image must be retained longer"
+        );
+        port.assert_consistent();
     }
 }
 
@@ -196,19 +208,19 @@ fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Ver
 fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm(version: Version) {
     for (verdict, alarm) in [
         (Some(Clear), None),
-        (Some(Suspicious), Some(format!("late:{BOX}"))),
+        (Some(Suspicious), Some(format!("late:{CONTAINER}"))),
         (None, Some("image-review:expired".to_owned())),
     ] {
-        let mut port = waiting(version);
-        read(&mut port, Clear);
-        let mut late = record(&port, 2, BOX);
-        port.depart(BOX).unwrap();
+        let mut port = port_with_unread_image(version);
+        read_image(&mut port, Clear);
+        let mut late = record(&port, 2, CONTAINER);
+        port.depart(CONTAINER).unwrap();
         submit(&mut port, &late, CLEAN);
         late.revision = Digest([9; 32]);
         submit(&mut port, &late, CLEAN);
         command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
         match verdict {
-            Some(verdict) => read(&mut port, verdict),
+            Some(verdict) => read_image(&mut port, verdict),
             None => port.wait(31 * 24 * HOUR_MS),
         }
         allocate(&mut port);
@@ -216,38 +228,41 @@ fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm(v
             (alarms(&mut port), port.ledger.open_reviews().count()),
             (Vec::from_iter(alarm), 0)
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn an_image_that_was_cleared_before_its_documents_is_read_against_them(version: Version) {
-    let mut port = room(version, None);
-    scan(&mut port, 1, BOX, CLEAN);
-    read(&mut port, Clear);
-    declare(&mut port, BOX, "M");
-    assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
-    read(&mut port, Clear);
-    assert!(may_leave(&port, BOX));
-    assert_eq!(grounds(&port, BOX), [ReviewGround::All, ReviewGround::Declared]);
+fn cleared_image_is_reviewed_again_when_documents_arrive(version: Version) {
+    let mut port = port_with_image_review(version, None);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    read_image(&mut port, Clear);
+    declare(&mut port, CONTAINER, "M");
+    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
+    read_image(&mut port, Clear);
+    assert!(may_leave(&port, CONTAINER));
+    assert_eq!(
+        review_grounds(&port, CONTAINER),
+        [ReviewGround::All, ReviewGround::Declared]
+    );
 
-    scan(&mut port, 2, SECOND, CLEAN);
-    read(&mut port, Suspicious);
-    assert_eq!(port.stage(SECOND), Stage::UnderReview);
-    declare(&mut port, SECOND, "M");
-    settle(&mut port, SECOND);
-    assert_eq!(gate(&port, SECOND), [Blocker::SuspiciousImage]);
-    port.check();
+    scan(&mut port, 2, OTHER_CONTAINER, CLEAN);
+    read_image(&mut port, Suspicious);
+    assert_eq!(port.stage(OTHER_CONTAINER), Stage::UnderReview);
+    declare(&mut port, OTHER_CONTAINER, "M");
+    settle(&mut port, OTHER_CONTAINER);
+    assert_eq!(release_blockers(&port, OTHER_CONTAINER), [Blocker::SuspiciousImage]);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_reassigned_scan_takes_its_review_and_its_suspicion_along(version: Version) {
+fn review_and_suspicion_move_with_reassigned_scan(version: Version) {
     for (verdict, blocker, open) in [
         (None, Blocker::ImageReview, 1),
         (Some(Suspicious), Blocker::SuspiciousImage, 0),
     ] {
-        let mut port = room(version, None);
-        declare(&mut port, BOX, "M");
+        let mut port = port_with_image_review(version, None);
+        declare(&mut port, CONTAINER, "M");
         let mut misread = record(&port, 1, MISREAD);
         misread.files.push(ScanFile {
             kind: FileKind::Image,
@@ -256,24 +271,24 @@ fn a_reassigned_scan_takes_its_review_and_its_suspicion_along(version: Version) 
         });
         submit(&mut port, &misread, CLEAN);
         if let Some(verdict) = verdict {
-            read(&mut port, verdict);
+            read_image(&mut port, verdict);
         }
-        reassign(&mut port, &misread, MISREAD, BOX);
-        settle(&mut port, BOX);
+        reassign(&mut port, &misread, MISREAD, CONTAINER);
+        settle(&mut port, CONTAINER);
         assert_eq!(
-            (gate(&port, BOX), port.ledger.open_reviews().count()),
+            (release_blockers(&port, CONTAINER), port.ledger.open_reviews().count()),
             (vec![blocker], open)
         );
         assert_eq!(port.ledger.open_inspection(&id(MISREAD)), None);
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
 fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known(version: Version) {
-    for (order, free) in [(Order::LeftToRight, 1), (Order::Unknown, 0)] {
-        let mut port = room(version, None);
-        for (position, container) in (0..).zip([BOX, SECOND]) {
+    for (order, released_count) in [(Order::LeftToRight, 1), (Order::Unknown, 0)] {
+        let mut port = port_with_image_review(version, None);
+        for (position, container) in (0..).zip([CONTAINER, OTHER_CONTAINER]) {
             declare(&mut port, container, "M");
             let mut part = Scan {
                 position,
@@ -284,183 +299,184 @@ fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known(ve
             submit(&mut port, &part, CLEAN);
             settle(&mut port, container);
         }
-        read(&mut port, Clear);
-        read(&mut port, Suspicious);
+        read_image(&mut port, Clear);
+        read_image(&mut port, Suspicious);
         assert_eq!(
-            [BOX, SECOND].into_iter().filter(|one| may_leave(&port, one)).count(),
-            free
+            [CONTAINER, OTHER_CONTAINER]
+                .into_iter()
+                .filter(|number| may_leave(&port, number))
+                .count(),
+            released_count
         );
-        port.check();
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_late_suspicion_names_both_containers_of_a_trailer_that_has_left(version: Version) {
-    let mut port = room(version, None);
-    for (image, container) in [(1, BOX), (2, SECOND)] {
+fn late_suspicion_raises_alarm_for_both_containers_of_departed_trailer(version: Version) {
+    let mut port = port_with_image_review(version, None);
+    for (image, container) in [(1, CONTAINER), (2, OTHER_CONTAINER)] {
         declare(&mut port, container, "M");
         scan(&mut port, image, container, CLEAN);
         settle(&mut port, container);
-        read(&mut port, Clear);
+        read_image(&mut port, Clear);
     }
-    let parts = [(0, BOX), (1, SECOND)].map(|(position, container)| Scan {
+    let parts = [(0, CONTAINER), (1, OTHER_CONTAINER)].map(|(position, container)| Scan {
         position,
         containers: 2,
         ..record(&port, 3, container)
     });
-    for (container, mut part) in [BOX, SECOND].into_iter().zip(parts) {
+    for (container, mut part) in [CONTAINER, OTHER_CONTAINER].into_iter().zip(parts) {
         port.depart(container).unwrap();
         part.setup.order = Order::Unknown;
         submit(&mut port, &part, CLEAN);
     }
-    read(&mut port, Suspicious);
+    read_image(&mut port, Suspicious);
     let raised = alarms(&mut port);
-    for container in [BOX, SECOND] {
+    for container in [CONTAINER, OTHER_CONTAINER] {
         assert!(raised.contains(&format!("late:{container}")), "{raised:?}");
     }
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn an_analysts_suspicion_stops_a_similar_number_and_closing_its_case_frees_nothing(version: Version) {
-    let mut port = waiting(version);
-    read(&mut port, Clear);
+fn container_with_similar_number_stays_stopped_after_suspicious_case_is_closed(version: Version) {
+    let mut port = port_with_unread_image(version);
+    read_image(&mut port, Clear);
     scan(&mut port, 2, MISREAD, CLEAN);
-    assert!(may_leave(&port, BOX));
-    read(&mut port, Suspicious);
+    assert!(may_leave(&port, CONTAINER));
+    read_image(&mut port, Suspicious);
     close(&mut port, MISREAD).unwrap();
-    assert_eq!(may_leave(&port, BOX), version < Version::V6);
-    port.check();
+    assert_eq!(may_leave(&port, CONTAINER), version < Version::V6);
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version) {
-    let mut port = room(version, None);
-    declare(&mut port, BOX, "M");
+    let mut port = port_with_image_review(version, None);
+    declare(&mut port, CONTAINER, "M");
     let misread = record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
-    read(&mut port, Suspicious);
-    let (wrong, right) = (port.case(MISREAD).no, port.case(BOX).no);
+    read_image(&mut port, Suspicious);
+    let (wrong, right) = (port.case(MISREAD).no, port.case(CONTAINER).no);
     close(&mut port, MISREAD).unwrap();
-    record_with(&mut port, right, BOX, &misread, CLEAN);
-    settle(&mut port, BOX);
-    assert_eq!(grounds(&port, BOX), [ReviewGround::Reassigned(wrong)]);
-    assert!(!may_leave(&port, BOX));
-    port.check();
+    record_with(&mut port, right, CONTAINER, &misread, CLEAN);
+    settle(&mut port, CONTAINER);
+    assert_eq!(review_grounds(&port, CONTAINER), [ReviewGround::Reassigned(wrong)]);
+    assert!(!may_leave(&port, CONTAINER));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
 fn closing_a_suspicious_visit_raises_an_alarm_and_the_next_one_is_examined(version: Version) {
-    let mut port = room(version, None);
-    scan(&mut port, 1, BOX, CLEAN);
-    read(&mut port, Suspicious);
-    close(&mut port, BOX).unwrap();
-    assert_eq!(alarms(&mut port), [format!("alone:{BOX}")]);
-    arrive(&mut port, 2, BOX, CLEAN);
-    assert!(gate(&port, BOX).contains(&Blocker::Examination));
-    port.check();
+    let mut port = port_with_image_review(version, None);
+    scan(&mut port, 1, CONTAINER, CLEAN);
+    read_image(&mut port, Suspicious);
+    close(&mut port, CONTAINER).unwrap();
+    assert_eq!(alarms(&mut port), [format!("alone:{CONTAINER}")]);
+    declare_and_scan(&mut port, 2, CONTAINER, CLEAN);
+    assert!(release_blockers(&port, CONTAINER).contains(&Blocker::Examination));
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn a_new_policy_reaches_unreleased_images_and_dropping_it_frees_none(version: Version) {
-    let mut port = released(version, SECOND);
-    declare(&mut port, BOX, "M");
-    port.settle(BOX);
-    scan(&mut port, 2, BOX, CLEAN);
-    set_section(&mut port, Some(every_image())).unwrap();
-    set_section(&mut port, None).unwrap();
-    assert!(settle(&mut port, BOX) == Stage::UnderReview && may_leave(&port, SECOND));
-    read(&mut port, Clear);
-    assert!(may_leave(&port, BOX));
+fn new_policy_opens_reviews_for_unreleased_containers_that_outlive_the_policy(version: Version) {
+    let mut port = port_with_released(version, OTHER_CONTAINER);
+    declare(&mut port, CONTAINER, "M");
+    port.profile_and_select(CONTAINER);
+    scan(&mut port, 2, CONTAINER, CLEAN);
+    set_review_policy(&mut port, Some(review_all_policy())).unwrap();
+    set_review_policy(&mut port, None).unwrap();
+    assert!(settle(&mut port, CONTAINER) == Stage::UnderReview && may_leave(&port, OTHER_CONTAINER));
+    read_image(&mut port, Clear);
+    assert!(may_leave(&port, CONTAINER));
     assert_eq!(alarms(&mut port), ["image-review:lowered"]);
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn an_observe_only_lane_does_not_wait_but_a_suspicious_verdict_stops(version: Version) {
+fn observe_only_lane_stops_container_only_after_suspicious_verdict(version: Version) {
     for (verdict, stage) in [(Clear, Stage::Observed), (Suspicious, Stage::UnderReview)] {
-        let mut port = room(version, None);
+        let mut port = port_with_image_review(version, None);
         let observe = RolloutCommand::SetLaneMode {
-            lane: SCANNING,
+            lane: SCANNING_LANE,
             observe_only: true,
             reason: "pilot".to_owned(),
         };
         port.external("admin", ExternalBody::Rollout(observe)).unwrap();
-        declare(&mut port, BOX, "M");
-        port.settle(BOX);
-        assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Observed));
-        read(&mut port, verdict);
-        assert_eq!(port.stage(BOX), stage);
-        port.check();
+        declare(&mut port, CONTAINER, "M");
+        port.profile_and_select(CONTAINER);
+        assert_eq!(port.pass(CONTAINER, SCANNING_LANE), Ok(Stage::Observed));
+        read_image(&mut port, verdict);
+        assert_eq!(port.stage(CONTAINER), stage);
+        port.assert_consistent();
     }
 }
 
 #[apply(from_v5!)]
-fn a_clear_verdict_does_not_pass_a_freeze(version: Version) {
-    let mut port = waiting(version);
+fn clear_verdict_does_not_release_during_freeze(version: Version) {
+    let mut port = port_with_unread_image(version);
     port.ledger = port.ledger.detached();
     let (cluster, until) = (ClusterId([2; 16]), port.ledger.now());
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
-    read(&mut port, Clear);
+    read_image(&mut port, Clear);
     if version >= Version::V6 {
-        read_as(&mut port, "jan", Clear, ONCE);
+        read_as(&mut port, "jan", Clear, READ_ONCE);
     }
     assert_eq!(
-        (gate(&port, BOX), may_leave(&port, BOX)),
+        (release_blockers(&port, CONTAINER), may_leave(&port, CONTAINER)),
         (vec![Blocker::Frozen], false)
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v5!)]
-fn an_examination_from_before_the_scan_answers_no_verdict(version: Version) {
-    let mut port = room(version, None);
-    declare(&mut port, BOX, "M");
+fn examination_before_scan_does_not_resolve_suspicious_verdict(version: Version) {
+    let mut port = port_with_image_review(version, None);
+    declare(&mut port, CONTAINER, "M");
     let mut examination = crate::selection::port::examination(false);
     examination.examined_at = Some(port.ledger.now());
     port.wait(HOUR_MS);
-    arrive(&mut port, 1, BOX, CLEAN);
-    read(&mut port, Suspicious);
+    declare_and_scan(&mut port, 1, CONTAINER, CLEAN);
+    read_image(&mut port, Suspicious);
     let record = TargetingCommand::RecordExamination {
-        inspection: port.case(BOX).no,
+        inspection: port.case(CONTAINER).no,
         examination,
         correction: None,
         closed: None,
     };
-    port.refer(BOX, Channel::Examination).unwrap();
+    port.refer(CONTAINER, Channel::Examination).unwrap();
     port.targeting("ana", record).unwrap();
-    assert_eq!(gate(&port, BOX), [Blocker::SuspiciousImage]);
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::SuspiciousImage]);
 }
 
 #[apply(from_v5!)]
 fn a_suspicion_that_never_gets_its_second_reading_raises_an_alarm(version: Version) {
-    let mut port = waiting(version);
-    read_as(&mut port, "ida", Suspicious, TWICE);
-    release_by(&mut port, "ana", BOX, true).unwrap();
-    port.depart(BOX).unwrap();
+    let mut port = port_with_unread_image(version);
+    read_as(&mut port, "ida", Suspicious, READ_TWICE);
+    release_by(&mut port, "ana", CONTAINER, true).unwrap();
+    port.depart(CONTAINER).unwrap();
     port.wait(31 * 24 * HOUR_MS);
     allocate(&mut port);
-    assert!(alarms(&mut port).contains(&format!("late:{BOX}")));
+    assert!(alarms(&mut port).contains(&format!("late:{CONTAINER}")));
 }
 
 #[apply(from_v5!)]
-fn a_container_that_its_scan_stops_before_its_selection_inherits_its_examination_and_passes_the_audit(
-    version: Version,
-) {
-    let mut port = room(version, Some(SelectionPolicy::with_budget(0)));
-    arrive(&mut port, 1, BOX, CLEAN);
-    read(&mut port, Suspicious);
-    close(&mut port, BOX).unwrap();
+fn container_stopped_before_selection_inherits_examination_order_and_passes_audit(version: Version) {
+    let mut port = port_with_image_review(version, Some(SelectionPolicy::with_budget(0)));
+    declare_and_scan(&mut port, 1, CONTAINER, CLEAN);
+    read_image(&mut port, Suspicious);
+    close(&mut port, CONTAINER).unwrap();
     port.wait(2 * HOUR_MS);
-    scan(&mut port, 2, BOX, CLEAN);
-    settle(&mut port, BOX);
-    read(&mut port, Unreadable);
-    port.rule(BOX, Ruling::Hold).unwrap();
-    declare(&mut port, BOX, "M");
-    settle(&mut port, BOX);
-    assert!(gate(&port, BOX).contains(&Blocker::Examination));
-    port.examine(BOX, false).unwrap();
-    release_by(&mut port, "ana", BOX, false).unwrap();
-    port.depart(BOX).unwrap();
-    port.check();
+    scan(&mut port, 2, CONTAINER, CLEAN);
+    settle(&mut port, CONTAINER);
+    read_image(&mut port, Unreadable);
+    port.adjudicate(CONTAINER, Ruling::Hold).unwrap();
+    declare(&mut port, CONTAINER, "M");
+    settle(&mut port, CONTAINER);
+    assert!(release_blockers(&port, CONTAINER).contains(&Blocker::Examination));
+    port.examine(CONTAINER, false).unwrap();
+    release_by(&mut port, "ana", CONTAINER, false).unwrap();
+    port.depart(CONTAINER).unwrap();
+    port.assert_consistent();
 }

@@ -50,64 +50,64 @@ fn upload(port: &mut Port, inspection: InspectionNo, container: &str) {
 }
 
 fn with_upload(mut port: Port) -> Port {
-    declare(&mut port, BOX, "M");
-    port.settle(BOX);
-    let no = port.case(BOX).no;
-    upload(&mut port, no, BOX);
-    assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
+    declare(&mut port, CONTAINER, "M");
+    port.profile_and_select(CONTAINER);
+    let no = port.case(CONTAINER).no;
+    upload(&mut port, no, CONTAINER);
+    assert_eq!(settle(&mut port, CONTAINER), Stage::UnderReview);
     port
 }
 
 #[apply(from_v6!)]
 fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     let mut port = with_upload(port(version, None));
-    assert_eq!(port.case(BOX).scans[0].scan.uploader(), Some(CLERK));
-    assert_eq!(gate(&port, BOX), [Blocker::UploadedScan]);
+    assert_eq!(port.case(CONTAINER).scans[0].scan.uploader(), Some(CLERK));
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::UploadedScan]);
     // Reports use the verdict based on the evidence alone.
-    let case = port.case(BOX);
+    let case = port.case(CONTAINER);
     let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding();
     assert!(verdict.tier == Tier::Release && case.has_only_clean_uploads_open());
     for emergency in [false, true] {
         assert_eq!(
-            release_by(&mut port, CLERK, BOX, emergency),
+            release_by(&mut port, CLERK, CONTAINER, emergency),
             Err(RefusalReason::OwnRuling)
         );
     }
-    release_by(&mut port, "ben", BOX, false).unwrap();
-    assert!(port.ledger.may_leave(&port.case(BOX)));
-    port.check();
+    release_by(&mut port, "ben", CONTAINER, false).unwrap();
+    assert!(port.ledger.may_leave(&port.case(CONTAINER)));
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn a_clean_upload_with_a_mistyped_number_stops_no_similar_container(version: Version) {
-    let mut port = released(version, BOX);
+fn mistyped_clean_upload_does_not_stop_container_with_similar_number(version: Version) {
+    let mut port = port_with_released(version, CONTAINER);
     let (scanner, equipment) = ("north-1".parse().unwrap(), id(MISREAD));
     port.external(CLERK, ExternalBody::Scan(ScanCommand::OpenVisit { scanner, equipment }))
         .unwrap();
     let no = port.case(MISREAD).no;
     upload(&mut port, no, MISREAD);
     assert_eq!(
-        (port.stage(MISREAD), port.stage(BOX)),
+        (port.stage(MISREAD), port.stage(CONTAINER)),
         (Stage::UnderReview, Stage::Released)
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn an_upload_to_an_observe_only_lane_leaves_without_an_alarm_and_stays_in_the_queue(version: Version) {
+fn exit_after_upload_to_observe_only_lane_raises_no_alarm_and_keeps_case_open(version: Version) {
     let mut port = port(version, None);
-    crate::scans::lanes::observe(&mut port, portcullis_domain::id::LaneId(9001));
+    crate::scans::lanes::set_observe_only(&mut port, portcullis_domain::id::LaneId(9001));
     let mut port = with_upload(port);
-    let (equipment, gate) = (id(BOX), String::new());
+    let (equipment, gate) = (id(CONTAINER), String::new());
     let exit = ExternalBody::RecordExit { equipment, gate };
     port.external(CLERK, exit).unwrap();
     assert_eq!(alarms(&mut port), [""; 0]);
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
-    port.check();
+    assert_eq!(port.stage(CONTAINER), Stage::UnderReview);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn the_maker_of_the_uploaders_login_link_cannot_release_even_days_later(version: Version) {
+fn issuer_of_uploaders_login_link_cannot_release_even_days_later(version: Version) {
     let mut port = port(version, None);
     let (name, link): (Name, _) = (CLERK.parse().unwrap(), Digest::of(b"link"));
     let grant = Grant {
@@ -138,56 +138,56 @@ fn the_maker_of_the_uploaders_login_link_cannot_release_even_days_later(version:
     let mut port = with_upload(port);
     port.wait(72 * HOUR_MS);
     assert_eq!(
-        release_by(&mut port, "person/admin", BOX, false),
+        release_by(&mut port, "person/admin", CONTAINER, false),
         Err(RefusalReason::OwnRuling)
     );
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn the_uploader_neither_gets_nor_clears_the_image_and_a_verdict_releases_nothing(version: Version) {
-    let mut port = with_upload(room(version, None));
+fn uploader_cannot_review_own_image_and_clear_verdict_does_not_release(version: Version) {
+    let mut port = with_upload(port_with_image_review(version, None));
     sign_on(&mut port, CLERK);
     allocate(&mut port);
-    assert!(held(&port, CLERK).is_empty());
-    let review = read_as(&mut port, "ida", Clear, TWICE);
-    read_as(&mut port, "jon", Suspicious, ONCE);
+    assert!(allocated_reviews(&port, CLERK).is_empty());
+    let review = read_as(&mut port, "ida", Clear, READ_TWICE);
+    read_as(&mut port, "jon", Suspicious, READ_ONCE);
     assert_eq!(
         arbitrate(&mut port, CLERK, review, Clear),
         Err(RefusalReason::OwnRuling)
     );
     arbitrate(&mut port, "sam", review, Clear).unwrap();
-    assert_eq!(gate(&port, BOX), [Blocker::UploadedScan]);
-    port.check();
+    assert_eq!(release_blockers(&port, CONTAINER), [Blocker::UploadedScan]);
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
-fn the_uploader_does_not_get_the_image_of_an_ended_visit(version: Version) {
-    let mut port = waiting(version);
-    read(&mut port, Clear);
-    let no = port.case(BOX).no;
-    port.depart(BOX).unwrap();
-    upload(&mut port, no, BOX);
+fn image_of_ended_visit_is_not_allocated_to_uploader(version: Version) {
+    let mut port = port_with_unread_image(version);
+    read_image(&mut port, Clear);
+    let no = port.case(CONTAINER).no;
+    port.depart(CONTAINER).unwrap();
+    upload(&mut port, no, CONTAINER);
     for (analyst, count) in [(CLERK, 0), ("ida", 1)] {
         sign_on(&mut port, analyst);
         allocate(&mut port);
-        assert_eq!(held(&port, analyst).len(), count, "{analyst}");
+        assert_eq!(allocated_reviews(&port, analyst).len(), count, "{analyst}");
     }
-    port.check();
+    port.assert_consistent();
 }
 
 #[apply(from_v6!)]
 fn a_gate_out_preview_shows_an_earlier_exit_and_hides_other_terminals(version: Version) {
-    let mut port = released(version, BOX);
-    let preview = |port: &Port, is_own: bool| {
-        let one = port.ledger.preview_exit(&id(BOX), &|_| is_own);
-        (one.inspection.is_some(), one.may_leave, one.left_before)
+    let mut port = port_with_released(version, CONTAINER);
+    let preview = |port: &Port, is_own_terminal: bool| {
+        let exit = port.ledger.preview_exit(&id(CONTAINER), &|_| is_own_terminal);
+        (exit.inspection.is_some(), exit.may_leave, exit.left_before)
     };
     assert_eq!(preview(&port, true), (true, true, false));
     assert_eq!(preview(&port, false), (false, false, false));
-    port.depart(BOX).unwrap();
+    port.depart(CONTAINER).unwrap();
     assert_eq!(preview(&port, true), (false, false, true));
     port.wait(72 * HOUR_MS);
-    port.announce_only(BOX, "BR");
+    port.announce_only(CONTAINER, "BR");
     assert_eq!(preview(&port, true), (true, false, true));
 }

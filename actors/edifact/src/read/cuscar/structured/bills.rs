@@ -2,31 +2,31 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use portcullis_documents::goods_codes::says_none;
+use portcullis_documents::goods_codes::is_placeholder_code;
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::{tare, unread};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{Bill, BillNo, Direction};
 
-use super::cargo::{Cargo, GoodsEntry, Line, Listing, total};
+use super::cargo::{Cargo, GoodsEntry, GoodsLine, Listing, total};
 use super::fields::Fields;
 use super::{Reader, StructuredError};
 use crate::error::ReadError;
 use crate::layout::{Code, Section};
-use crate::limits::ENTRY_BYTES;
+use crate::limits::ENTRY_OVERHEAD_BYTES;
 use crate::read::cuscar::Consignment;
 use crate::read::goods::{Goods, Placement};
-use crate::read::segment::cut;
+use crate::read::segment::truncate_chars;
 
 /// Bytes charged to the budget per bill, in addition to its goods and parties.
-const BILL_BYTES: usize = 4 * ENTRY_BYTES;
+const BILL_OVERHEAD_BYTES: usize = 4 * ENTRY_OVERHEAD_BYTES;
 
 /// A bill whose goods are not yet distributed.
 pub(super) struct BillEntry<'a> {
     pub(super) number: Option<BillNo>,
     pub(super) master: Option<BillNo>,
-    pub(super) awaits_houses: bool,
+    pub(super) awaits_house_bills: bool,
     pub(super) consignment: Consignment,
     pub(super) cargo: Cargo,
     direction: Option<Direction>,
@@ -35,7 +35,7 @@ pub(super) struct BillEntry<'a> {
 }
 
 /// Container or goods elements that are not nested in a bill, keyed by the bill number that they refer to.
-type Joined<'a> = HashMap<BillNo, Vec<Fields<'a>>>;
+type ElementsByBill<'a> = HashMap<BillNo, Vec<Fields<'a>>>;
 
 /// Reports bills that repeat with the same container and masses. A repeat may be a duplicate or an additional lot, so
 /// its mass is still counted.
@@ -43,13 +43,13 @@ fn report_repetitions(bills: &mut [BillEntry<'_>]) {
     let mut seen = BTreeSet::new();
     for bill in bills {
         let Some(number) = &bill.number else { continue };
-        let listed = total(bill.cargo.listings.iter().map(|one| one.line.item.gross_mass_g));
-        let of_goods = total(bill.cargo.goods.iter().map(|one| one.line.item.gross_mass_g));
+        let container_mass = total(bill.cargo.listings.iter().map(|entry| entry.line.item.gross_mass_g));
+        let goods_mass = total(bill.cargo.goods.iter().map(|entry| entry.line.item.gross_mass_g));
         let mut is_repeated = false;
         for container in &bill.consignment.equipment {
-            is_repeated |= !seen.insert((number.clone(), *container, listed, of_goods));
+            is_repeated |= !seen.insert((number.clone(), *container, container_mass, goods_mass));
         }
-        if is_repeated && listed.or(of_goods).is_some() {
+        if is_repeated && container_mass.or(goods_mass).is_some() {
             let detail = format!("bill {number} is repeated, and its mass was counted each time; remove any copy");
             bill.consignment.notes.add(FindingCode::CountDiffers, "bill", detail);
         }
@@ -57,7 +57,7 @@ fn report_repetitions(bills: &mut [BillEntry<'_>]) {
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn bills(&mut self) -> Result<Vec<BillEntry<'a>>, StructuredError> {
+    pub(super) fn read_bills(&mut self) -> Result<Vec<BillEntry<'a>>, StructuredError> {
         let (document, layout) = (self.document, self.document.layout);
         let mut elements = document.each(&layout.bill);
         if layout.bill.is_empty() {
@@ -71,18 +71,18 @@ impl<'a> Reader<'a> {
                 path.text
             )));
         }
-        self.budget.manifest_bytes.add(elements.len() * BILL_BYTES)?;
+        self.budget.manifest_bytes.add(elements.len() * BILL_OVERHEAD_BYTES)?;
         let (master, direction) = (document.bill("master"), document.direction(&mut self.header.notes));
-        let (mut listings, mut goods) = (self.joined(&layout.container), self.joined(&layout.goods));
+        let (mut listings, mut goods) = (self.group_by_bill(&layout.container), self.group_by_bill(&layout.goods));
         let mut bills = Vec::new();
         for fields in elements {
-            let mut bill = self.bill(fields, master.as_ref(), direction)?;
+            let mut bill = self.read_bill(fields, master.as_ref(), direction)?;
             let number = bill.number.clone();
-            let members = |section: &'a Section, joined: &mut Joined<'a>| {
-                let outside = number.as_ref().and_then(|number| joined.remove(number));
+            let members = |section: &'a Section, by_bill: &mut ElementsByBill<'a>| {
+                let outside = number.as_ref().and_then(|number| by_bill.remove(number));
                 [fields.each(section), outside.unwrap_or_default()].concat()
             };
-            self.cargo(
+            self.read_cargo(
                 &mut bill,
                 members(&layout.container, &mut listings),
                 members(&layout.goods, &mut goods),
@@ -106,20 +106,20 @@ impl<'a> Reader<'a> {
         Ok(bills)
     }
 
-    fn joined(&self, section: &'a Section) -> Joined<'a> {
-        let mut joined = Joined::new();
+    fn group_by_bill(&self, section: &'a Section) -> ElementsByBill<'a> {
+        let mut by_bill = ElementsByBill::new();
         if section.has("bill") && self.document.layout.bill.has("each") {
             for fields in self.document.each(section) {
                 if let Some(number) = fields.bill("bill") {
-                    joined.entry(number).or_default().push(fields);
+                    by_bill.entry(number).or_default().push(fields);
                 }
             }
         }
-        joined
+        by_bill
     }
 
     /// Reads a bill, excluding its cargo. `master` and `direction` are the document-level defaults.
-    fn bill(
+    fn read_bill(
         &mut self,
         fields: Fields<'a>,
         master: Option<&BillNo>,
@@ -140,7 +140,7 @@ impl<'a> Reader<'a> {
         consignment.bills.plain.extend(number.clone().map(as_bill));
         consignment.bills.master.extend(master.clone().map(as_bill));
         let direction = fields.direction(notes).or(direction);
-        fields.route(
+        fields.read_route(
             direction,
             self.header.ports,
             &mut consignment.route,
@@ -156,13 +156,13 @@ impl<'a> Reader<'a> {
             amount: fields.amount(notes),
             ..Cargo::default()
         };
-        self.screening.parties(fields, &mut consignment.parties, notes);
+        self.screening.collect_parties(fields, &mut consignment.parties, notes);
         Ok(BillEntry {
             number,
             master,
-            awaits_houses: types
+            awaits_house_bills: types
                 .iter()
-                .any(|node| fields.layout.means(&node.text, Code::Consolidated)),
+                .any(|node| fields.layout.matches_code(&node.text, Code::Consolidated)),
             consignment,
             cargo,
             direction,
@@ -171,14 +171,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a bill's containers and goods, which may be siblings or nested either way round.
-    fn cargo(
+    fn read_cargo(
         &mut self,
         bill: &mut BillEntry<'a>,
         listings: Vec<Fields<'a>>,
         goods: Vec<Fields<'a>>,
     ) -> Result<(), ReadError> {
         let layout = self.document.layout;
-        let nests = layout.container.has("each") && layout.goods.has("each");
+        let may_nest = layout.container.has("each") && layout.goods.has("each");
         // A `//` path matches a nested element twice, so deduplicate.
         let mut seen = BTreeSet::new();
         let mut is_new =
@@ -187,10 +187,10 @@ impl<'a> Reader<'a> {
             if !is_new(&fields) {
                 continue;
             }
-            let container = self.listing(bill, fields, None)?;
+            let container = self.read_listing(bill, fields, None)?;
             for inner in fields.each(&layout.goods) {
-                if nests && is_new(&inner) {
-                    self.goods(bill, inner, container)?;
+                if may_nest && is_new(&inner) {
+                    self.read_goods(bill, inner, container)?;
                 }
             }
         }
@@ -199,10 +199,10 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let position = bill.cargo.goods.len();
-            self.goods(bill, fields, None)?;
+            self.read_goods(bill, fields, None)?;
             for inner in fields.each(&layout.container) {
-                if nests && is_new(&inner) {
-                    self.listing(bill, inner, Some(position))?;
+                if may_nest && is_new(&inner) {
+                    self.read_listing(bill, inner, Some(position))?;
                 }
             }
         }
@@ -210,8 +210,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Adds the container identified by `number` to `bill`, and returns its index.
-    fn place(&mut self, bill: &mut BillEntry<'a>, number: Option<&Node>) -> Result<usize, ReadError> {
-        let index = self.container(number.map_or("", |node| node.text.as_str()))?;
+    fn add_container(&mut self, bill: &mut BillEntry<'a>, number: Option<&Node>) -> Result<usize, ReadError> {
+        let index = self.container_index(number.map_or("", |node| node.text.as_str()))?;
         if let Some(node) =
             number.filter(|node| self.cuscar.equipment[index].id().is_ok() && !unread::is_phrase(&node.text))
         {
@@ -223,25 +223,25 @@ impl<'a> Reader<'a> {
 
     /// Reads a container entry and returns the container's index. An entry without a number is rejected later, or
     /// ignored if it is the bill element itself.
-    fn listing(
+    fn read_listing(
         &mut self,
         bill: &mut BillEntry<'a>,
         fields: Fields<'a>,
         item: Option<usize>,
     ) -> Result<Option<usize>, ReadError> {
-        let number = fields.first("number").filter(|node| !says_none(&node.text));
+        let number = fields.first("number").filter(|node| !is_placeholder_code(&node.text));
         if number.is_none() && !fields.section.has("each") {
             return Ok(None);
         }
         self.budget.goods.add(1)?;
-        let container = self.place(bill, number)?;
+        let container = self.add_container(bill, number)?;
         let equipment = &mut self.cuscar.equipment[container];
         for seal in fields
             .all("seals", Usage::Code)
             .into_iter()
-            .filter(|seal| !says_none(&seal.text))
+            .filter(|seal| !is_placeholder_code(&seal.text))
         {
-            equipment.add_seal(cut(&seal.text, 35).into());
+            equipment.add_seal(truncate_chars(&seal.text, 35).into());
         }
         if let Some(code) = fields.code("size_type").filter(|code| code.len() == 4) {
             equipment
@@ -250,12 +250,12 @@ impl<'a> Reader<'a> {
         }
         let empty = fields
             .code("status")
-            .is_some_and(|code| fields.layout.means(code, Code::Empty));
+            .is_some_and(|code| fields.layout.matches_code(code, Code::Empty));
         equipment.full |= !empty;
         equipment.empty = !equipment.full;
         let notes = &mut equipment.notes;
         equipment.tare_g = equipment.tare_g.or(fields.grams("tare", notes));
-        let mut line = Line::read(fields, notes);
+        let mut line = GoodsLine::read(fields, notes);
         let gross = fields
             .grams("gross_mass", notes)
             .filter(|_| line.item.gross_mass_g.is_none());
@@ -265,14 +265,14 @@ impl<'a> Reader<'a> {
             size_type: equipment.size_type.clone().unwrap_or_default(),
             ..Manifest::default()
         };
-        let stated = fields
+        let stated_item = fields
             .count("item", notes)
             .and_then(|position| (position as usize).checked_sub(1));
-        self.screening.parties(fields, &mut equipment.parties, notes);
+        self.screening.collect_parties(fields, &mut equipment.parties, notes);
         let possible_tare_g = gross.map(|_| tare::estimate(&unloaded).mass_g);
         bill.cargo.listings.push(Listing {
             container,
-            item: item.or(stated),
+            item: item.or(stated_item),
             empty,
             possible_tare_g,
             line,
@@ -282,7 +282,7 @@ impl<'a> Reader<'a> {
         Ok(Some(container))
     }
 
-    fn goods(
+    fn read_goods(
         &mut self,
         bill: &mut BillEntry<'a>,
         fields: Fields<'a>,
@@ -294,7 +294,7 @@ impl<'a> Reader<'a> {
             bill.cargo.commodities.push(commodity);
         }
         self.screening
-            .parties(fields, &mut bill.consignment.parties, &mut bill.consignment.notes);
+            .collect_parties(fields, &mut bill.consignment.parties, &mut bill.consignment.notes);
         bill.cargo.goods.push(goods);
         bill.elements
             .extend(fields.section.has("each").then_some((fields.node, None)));
@@ -312,12 +312,12 @@ impl<'a> Reader<'a> {
         for node in fields
             .all("container", Usage::Code)
             .into_iter()
-            .filter(|node| !says_none(&node.text))
+            .filter(|node| !is_placeholder_code(&node.text))
         {
-            let known = bill.consignment.equipment.len();
-            containers.insert(self.place(bill, Some(node))?);
+            let previous_count = bill.consignment.equipment.len();
+            containers.insert(self.add_container(bill, Some(node))?);
             // The number may be mistyped, in which case the goods would be missing from their real container.
-            if bill.consignment.equipment.len() > known && !bill.cargo.listings.is_empty() {
+            if bill.consignment.equipment.len() > previous_count && !bill.cargo.listings.is_empty() {
                 let detail =
                     "goods name a container that their bill does not list, and may be in this one; read the original";
                 bill.consignment.notes.add(FindingCode::TextUnread, "goods", detail);
@@ -329,7 +329,7 @@ impl<'a> Reader<'a> {
         self.budget.goods.add(containers.len().max(1))?;
         Ok(GoodsEntry {
             containers,
-            line: Line::read(fields, &mut bill.consignment.notes),
+            line: GoodsLine::read(fields, &mut bill.consignment.notes),
         })
     }
 
@@ -341,7 +341,7 @@ impl<'a> Reader<'a> {
                 Some(index) => &mut self.cuscar.equipment[index].notes,
                 None => &mut consignment.notes,
             };
-            self.screening.account(node, false, notes);
+            self.screening.process_unused(node, false, notes);
         }
         if consignment.equipment.is_empty() {
             let number = bill
@@ -352,7 +352,7 @@ impl<'a> Reader<'a> {
             self.header.notes.add(FindingCode::ElementUnused, "bill", detail);
             return Ok(());
         }
-        let mut further = Vec::new();
+        let mut extra_consignments = Vec::new();
         for (index, lines) in bill
             .cargo
             .distribute(&consignment.equipment, &mut consignment.notes, &mut self.budget)?
@@ -372,7 +372,7 @@ impl<'a> Reader<'a> {
                 continue;
             }
             for line in lines {
-                let own_bill = line.bill.clone().filter(|number| Some(number) != bill.number.as_ref());
+                let line_bill = line.bill.clone().filter(|number| Some(number) != bill.number.as_ref());
                 let items = line.into_items();
                 self.budget.goods.add(items.len() - 1)?;
                 let goods = items.into_iter().map(|item| {
@@ -384,22 +384,22 @@ impl<'a> Reader<'a> {
                     goods.item = item;
                     goods
                 });
-                let Some(number) = own_bill else {
+                let Some(number) = line_bill else {
                     consignment.goods.extend(goods);
                     continue;
                 };
-                self.budget.manifest_bytes.add(BILL_BYTES)?;
-                let mut own = Consignment {
+                self.budget.manifest_bytes.add(BILL_OVERHEAD_BYTES)?;
+                let mut line_consignment = Consignment {
                     itinerary: consignment.itinerary.clone(),
                     goods: goods.collect(),
                     ..Consignment::default()
                 };
-                own.bills.plain.push(Bill { number, house: false });
-                further.push(own);
+                line_consignment.bills.plain.push(Bill { number, house: false });
+                extra_consignments.push(line_consignment);
             }
         }
         self.cuscar.consignments.push(consignment);
-        self.cuscar.consignments.append(&mut further);
+        self.cuscar.consignments.append(&mut extra_consignments);
         Ok(())
     }
 }

@@ -11,11 +11,11 @@ use portcullis_domain::routing::BillNo;
 
 use super::fields::{Fields, finding, one_line};
 use crate::error::ReadError;
-use crate::limits::{Budget, ENTRY_BYTES};
+use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 use crate::read::equipment::Equipment;
 use crate::read::notes::Notes;
 use crate::read::routing::country_of;
-use crate::read::segment::cut;
+use crate::read::segment::truncate_chars;
 
 /// The heading of the Harmonised System for containers themselves.
 const CONTAINER_HEADING: &str = "8609";
@@ -23,7 +23,7 @@ const CODE_DIGITS_MAX: usize = 22;
 
 /// The goods data from one element.
 #[derive(Clone, Default)]
-pub(super) struct Line {
+pub(super) struct GoodsLine {
     /// The commodity code and UN number stay unset until `into_items`.
     pub(super) item: GoodsItem,
     codes: Vec<String>,
@@ -39,13 +39,13 @@ pub(super) struct Listing {
     pub(super) empty: bool,
     /// The tare, if the mass may include it.
     pub(super) possible_tare_g: Option<u64>,
-    pub(super) line: Line,
+    pub(super) line: GoodsLine,
 }
 
 pub(super) struct GoodsEntry {
     /// Empty if the entry lists no containers.
     pub(super) containers: BTreeSet<usize>,
-    pub(super) line: Line,
+    pub(super) line: GoodsLine,
 }
 
 #[derive(Default)]
@@ -67,17 +67,20 @@ pub(super) fn total(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
 fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&str) -> (Vec<T>, bool)) -> Vec<T> {
     let mut codes = Vec::new();
     for node in fields.all(key, Usage::Code) {
-        let (found, is_clear) = parse(cut(&node.text, TEXT_MAX));
+        let (found, is_fully_parsed) = parse(truncate_chars(&node.text, TEXT_MAX));
         codes.extend(found);
         // Use half the limit, because a container's codes may be merged with a goods item's.
-        if codes.len() > CODES_MAX / 2 || node.text.len() > TEXT_MAX || (!is_clear && unread::is_prose(&node.text)) {
+        if codes.len() > CODES_MAX / 2
+            || node.text.len() > TEXT_MAX
+            || (!is_fully_parsed && unread::is_prose(&node.text))
+        {
             codes.truncate(CODES_MAX / 2);
             notes.push(finding(
                 FindingCode::TextUnread,
                 node,
                 "not all of its codes were read; read the original",
             ));
-        } else if is_clear {
+        } else if is_fully_parsed {
             node.mark(Usage::Complete);
         } else {
             notes.push(finding(FindingCode::ValueUnreadable, node, "it is not a valid code"));
@@ -86,25 +89,26 @@ fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&st
     codes
 }
 
-impl Line {
+impl GoodsLine {
     pub(super) fn read(fields: Fields<'_>, notes: &mut Notes) -> Self {
         let mut description = one_line(&fields.text("description"));
         if let Some(text) = fields.code("tariff_text").filter(|_| description.is_empty()) {
             description = one_line(text);
         }
-        let kept = cut(&description, TEXT_MAX);
-        notes.extend((kept.len() < description.len()).then(|| unread::cut_off("goods")));
-        notes.references.add(kept, 0);
+        let truncated = truncate_chars(&description, TEXT_MAX);
+        notes.extend((truncated.len() < description.len()).then(|| unread::truncation_finding("goods")));
+        notes.references.add(truncated, 0);
         let suffix = fields
             .code("code_suffix")
             .filter(|text| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()));
-        let complete = |code: &String| cut(code, CODE_DIGITS_MAX).replace(['.', ','], "") + suffix.unwrap_or_default();
+        let with_suffix =
+            |code: &String| truncate_chars(code, CODE_DIGITS_MAX).replace(['.', ','], "") + suffix.unwrap_or_default();
         let origin = fields.parsed("origin", "a country code of two letters", notes, |text| {
             country_of(&text.to_ascii_uppercase()).filter(|_| text.len() == 2)
         });
         Self {
             item: GoodsItem {
-                description: kept.into(),
+                description: truncated.into(),
                 gross_mass_g: fields.grams("mass", notes),
                 net_mass_g: fields.grams("net_mass", notes),
                 packages: fields.count("packages", notes),
@@ -114,7 +118,7 @@ impl Line {
             },
             codes: read_codes(fields, "commodity_code", notes, commodity_codes)
                 .iter()
-                .map(complete)
+                .map(with_suffix)
                 .collect(),
             un_numbers: read_codes(fields, "un_number", notes, un_numbers),
             bill: fields.bill("bill"),
@@ -123,15 +127,15 @@ impl Line {
 
     /// Returns whether the line declares actual cargo. The mandatory description of an empty container, such as "Empty
     /// container", does not count.
-    pub(super) fn declares_goods(&self, in_empty: bool) -> bool {
+    pub(super) fn declares_goods(&self, in_empty_container: bool) -> bool {
         let mut container = Equipment::default();
-        (container.empty, container.description) = (in_empty, self.item.description.clone());
+        (container.empty, container.description) = (in_empty_container, self.item.description.clone());
         container.describes_cargo()
             || !self.un_numbers.is_empty()
             || self
                 .codes
                 .iter()
-                .any(|code| !(in_empty && code.starts_with(CONTAINER_HEADING)))
+                .any(|code| !(in_empty_container && code.starts_with(CONTAINER_HEADING)))
     }
 
     /// Converts the line to a goods item, plus an extra item for each additional code.
@@ -145,18 +149,20 @@ impl Line {
 
     /// Copies the line for one of `container_count` containers. Quantities are dropped if several containers share
     /// them.
-    fn share(&self, among: usize, budget: &mut Budget) -> Result<Self, ReadError> {
-        budget.manifest_bytes.add(ENTRY_BYTES * (2 + self.codes.len()))?;
-        let mut share = self.clone();
-        if among > 1 {
-            let item = &mut share.item;
+    fn per_container(&self, container_count: usize, budget: &mut Budget) -> Result<Self, ReadError> {
+        budget
+            .manifest_bytes
+            .add(ENTRY_OVERHEAD_BYTES * (2 + self.codes.len()))?;
+        let mut line = self.clone();
+        if container_count > 1 {
+            let item = &mut line.item;
             (item.gross_mass_g, item.net_mass_g, item.packages, item.amount) = (None, None, None, None);
         }
-        Ok(share)
+        Ok(line)
     }
 
     /// Zeroes the mass and package count, because another line already includes them.
-    fn counted_elsewhere(mut self) -> Self {
+    fn without_quantities(mut self) -> Self {
         let item = &mut self.item;
         (item.gross_mass_g, item.net_mass_g, item.packages) = (Some(0), None, Some(0));
         self
@@ -165,46 +171,46 @@ impl Line {
     /// Merges a goods item into a container's line. Returns two lines if the origins conflict or the joined description
     /// is too long.
     fn merge(mut self, goods: Self) -> Vec<Self> {
-        let (own, other) = (&mut self.item, &goods.item);
-        own.gross_mass_g = own.gross_mass_g.or(other.gross_mass_g);
-        own.net_mass_g = own.net_mass_g.or(other.net_mass_g);
-        own.packages = own.packages.or(other.packages);
+        let (merged, other) = (&mut self.item, &goods.item);
+        merged.gross_mass_g = merged.gross_mass_g.or(other.gross_mass_g);
+        merged.net_mass_g = merged.net_mass_g.or(other.net_mass_g);
+        merged.packages = merged.packages.or(other.packages);
         self.bill = self.bill.or_else(|| goods.bill.clone());
-        if own.origin.is_empty() {
-            own.origin = other.origin.clone();
+        if merged.origin.is_empty() {
+            merged.origin = other.origin.clone();
         }
-        let description = match (own.description.as_str(), other.description.as_str()) {
+        let description = match (merged.description.as_str(), other.description.as_str()) {
             ("", only) | (only, "") => only.to_owned(),
-            (one, two) if one.eq_ignore_ascii_case(two) => one.to_owned(),
-            (one, two) => format!("{one}; {two}"),
+            (first, second) if first.eq_ignore_ascii_case(second) => first.to_owned(),
+            (first, second) => format!("{first}; {second}"),
         };
-        if description.chars().count() > TEXT_MAX || !(other.origin.is_empty() || other.origin == own.origin) {
-            return vec![self, goods.counted_elsewhere()];
+        if description.chars().count() > TEXT_MAX || !(other.origin.is_empty() || other.origin == merged.origin) {
+            return vec![self, goods.without_quantities()];
         }
-        own.description = description.into();
-        own.amount = own.amount.take().or(goods.item.amount);
+        merged.description = description.into();
+        merged.amount = merged.amount.take().or(goods.item.amount);
         self.codes.extend(goods.codes);
         self.un_numbers.extend(goods.un_numbers);
         vec![self]
     }
 }
 
-fn mass(lines: &[Line]) -> Option<u64> {
+fn mass(lines: &[GoodsLine]) -> Option<u64> {
     total(lines.iter().map(|line| line.item.gross_mass_g))
 }
 
 /// Combines a container's listings with its share of the goods items.
-fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
+fn combine(mut listed: Vec<GoodsLine>, mut goods: Vec<GoodsLine>) -> Vec<GoodsLine> {
     if listed.len() == 1 && goods.len() == 1 {
         return listed.remove(0).merge(goods.remove(0));
     }
-    let goods_count = match (mass(&listed), mass(&goods)) {
+    let use_goods_quantities = match (mass(&listed), mass(&goods)) {
         (Some(listed), Some(goods)) => listed.abs_diff(goods) <= listed / 100,
         (Some(_), None) => false,
         (None, _) => !goods.is_empty(),
     };
     let mut lines = Vec::new();
-    if goods_count {
+    if use_goods_quantities {
         lines.append(&mut goods);
     } else {
         // A listing without a description uses that of the first goods item.
@@ -221,7 +227,7 @@ fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
         .into_iter()
         .chain(goods)
         .filter(|line| line.declares_goods(false));
-    lines.extend(others.map(Line::counted_elsewhere));
+    lines.extend(others.map(GoodsLine::without_quantities));
     lines
 }
 
@@ -229,21 +235,21 @@ impl Cargo {
     /// Compares the total container mass with the total goods mass, and subtracts the tares if they explain the
     /// difference.
     fn check_masses(&mut self, notes: &mut Notes) {
-        let listed = total(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
-        let of_goods = total(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
-        let Some((listed, of_goods)) = listed
-            .zip(of_goods)
-            .filter(|(one, other)| one.abs_diff(*other) > other / 100)
+        let container_mass = total(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
+        let goods_mass = total(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        let Some((container_mass, goods_mass)) = container_mass
+            .zip(goods_mass)
+            .filter(|(actual, expected)| actual.abs_diff(*expected) > expected / 100)
         else {
             return;
         };
-        let excess = listed.saturating_sub(of_goods);
+        let excess = container_mass.saturating_sub(goods_mass);
         let tares = total(self.listings.iter().map(|listing| listing.possible_tare_g));
         let Some(tares) = tares.filter(|tares| tares.abs_diff(excess) <= tares / 3) else {
             let detail = format!(
                 "a bill's containers have {} kg, and its goods {} kg",
-                listed / 1_000,
-                of_goods / 1_000
+                container_mass / 1_000,
+                goods_mass / 1_000
             );
             return notes.add(FindingCode::CountDiffers, "mass", detail);
         };
@@ -265,47 +271,55 @@ impl Cargo {
         containers: &BTreeSet<usize>,
         notes: &mut Notes,
         budget: &mut Budget,
-    ) -> Result<BTreeMap<usize, Vec<Line>>, ReadError> {
+    ) -> Result<BTreeMap<usize, Vec<GoodsLine>>, ReadError> {
         self.check_masses(notes);
-        let empties = BTreeSet::from_iter(self.listings.iter().filter(|one| one.empty).map(|one| one.container));
+        let empties = BTreeSet::from_iter(
+            self.listings
+                .iter()
+                .filter(|entry| entry.empty)
+                .map(|entry| entry.container),
+        );
         let laden = BTreeSet::from_iter(containers.difference(&empties).copied());
-        let anywhere = if laden.is_empty() { containers } else { &laden };
-        let mut listed: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
-        let mut of_items: BTreeMap<usize, Vec<Listing>> = BTreeMap::new();
+        let default_containers = if laden.is_empty() { containers } else { &laden };
+        let mut listed: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
+        let mut listings_by_item: BTreeMap<usize, Vec<Listing>> = BTreeMap::new();
         let count = self.goods.len();
         for listing in self.listings {
             match listing.item.filter(|item| *item < count) {
-                Some(item) => of_items.entry(item).or_default().push(listing),
+                Some(item) => listings_by_item.entry(item).or_default().push(listing),
                 None => listed.entry(listing.container).or_default().push(listing.line),
             }
         }
-        let mut shares: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
+        let mut shares: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         for (position, goods) in self.goods.iter().enumerate() {
-            let listings = of_items.remove(&position).unwrap_or_default();
+            let listings = listings_by_item.remove(&position).unwrap_or_default();
             let mut others = if goods.containers.is_empty() && listings.is_empty() {
-                anywhere.clone()
+                default_containers.clone()
             } else {
                 goods.containers.clone()
             };
             for listing in &listings {
                 others.remove(&listing.container);
             }
-            let among = listings.len() + others.len();
+            let container_count = listings.len() + others.len();
             for listing in listings {
-                let lines = listing.line.merge(goods.line.share(among, budget)?);
+                let lines = listing.line.merge(goods.line.per_container(container_count, budget)?);
                 shares.entry(listing.container).or_default().extend(lines);
             }
             for index in others {
-                shares.entry(index).or_default().push(goods.line.share(among, budget)?);
+                shares
+                    .entry(index)
+                    .or_default()
+                    .push(goods.line.per_container(container_count, budget)?);
             }
         }
-        let mut all: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
+        let mut lines_by_container: BTreeMap<usize, Vec<GoodsLine>> = BTreeMap::new();
         for index in containers {
             let mut lines = combine(
                 listed.remove(index).unwrap_or_default(),
                 shares.remove(index).unwrap_or_default(),
             );
-            if anywhere.len() > 1 && anywhere.contains(index) && mass(&lines).is_none() {
+            if default_containers.len() > 1 && default_containers.contains(index) && mass(&lines).is_none() {
                 notes.add(
                     FindingCode::SharedManifest,
                     "bill",
@@ -315,7 +329,7 @@ impl Cargo {
             if let ([only], 1) = (lines.as_mut_slice(), containers.len()) {
                 only.item.amount = only.item.amount.take().or(self.amount.take());
             }
-            all.insert(*index, lines);
+            lines_by_container.insert(*index, lines);
         }
         if self.amount.is_some() {
             notes.add(
@@ -325,17 +339,18 @@ impl Cargo {
             );
         }
         for commodity in &self.commodities {
-            let places = if commodity.containers.is_empty() {
-                anywhere
+            let targets = if commodity.containers.is_empty() {
+                default_containers
             } else {
                 &commodity.containers
             };
-            for index in places {
-                all.entry(*index)
+            for index in targets {
+                lines_by_container
+                    .entry(*index)
                     .or_default()
-                    .push(commodity.line.share(1, budget)?.counted_elsewhere());
+                    .push(commodity.line.per_container(1, budget)?.without_quantities());
             }
         }
-        Ok(all)
+        Ok(lines_by_container)
     }
 }

@@ -7,7 +7,7 @@ use portcullis_domain::routing::BillNo;
 
 use super::bills::BillEntry;
 use crate::error::ReadError;
-use crate::limits::{Budget, ENTRY_BYTES};
+use crate::limits::{Budget, ENTRY_OVERHEAD_BYTES};
 
 #[derive(Default)]
 pub(super) struct Consolidation {
@@ -35,7 +35,7 @@ impl Consolidation {
             linked.masters.extend(bill.number.clone().zip(bill.master.clone()));
             linked
                 .awaiting
-                .extend(bill.number.clone().filter(|_| bill.awaits_houses));
+                .extend(bill.number.clone().filter(|_| bill.awaits_house_bills));
             for number in bill.number.iter().chain(&bill.master) {
                 containers
                     .entry(number.clone())
@@ -50,7 +50,7 @@ impl Consolidation {
                 .or(bill.number.as_ref())
                 .and_then(|number| containers.get(number))
             {
-                budget.manifest_bytes.add(related.len() * ENTRY_BYTES)?;
+                budget.manifest_bytes.add(related.len() * ENTRY_OVERHEAD_BYTES)?;
                 bill.consignment.equipment.clone_from(related);
             }
         }
@@ -69,22 +69,22 @@ impl Consolidation {
         ) {
             manifest.routing.await_house_bills(number);
         }
-        let mut own: BTreeMap<&BillNo, u64> = BTreeMap::new();
-        let mut of_houses: BTreeMap<&BillNo, u64> = BTreeMap::new();
+        let mut mass_by_bill: BTreeMap<&BillNo, u64> = BTreeMap::new();
+        let mut house_mass_by_master: BTreeMap<&BillNo, u64> = BTreeMap::new();
         for (bill, item) in manifest.routing.details.goods_bills.iter().zip(&manifest.goods) {
             let Some(bill) = bill else { continue };
-            let of_master = self
+            let house_mass = self
                 .masters
                 .get(bill)
-                .map(|master| of_houses.entry(master).or_default());
-            for sum in of_master.into_iter().chain([own.entry(bill).or_default()]) {
+                .map(|master| house_mass_by_master.entry(master).or_default());
+            for sum in house_mass.into_iter().chain([mass_by_bill.entry(bill).or_default()]) {
                 *sum = sum.saturating_add(item.gross_mass_g.unwrap_or(0));
             }
         }
         // Only the total is corrected. The ledger needs the master's own quantities to see whether house bills are missing.
-        let overlaps = of_houses
+        let overlaps = house_mass_by_master
             .into_iter()
-            .filter_map(|(master, grams)| Some(grams.min(*own.get(master)?)));
+            .filter_map(|(master, grams)| Some(grams.min(*mass_by_bill.get(master)?)));
         let counted_twice = overlaps.fold(0, u64::saturating_add);
         if counted_twice > 0 {
             manifest.gross_mass_g = manifest.declared_mass_g().map(|sum| sum.saturating_sub(counted_twice));

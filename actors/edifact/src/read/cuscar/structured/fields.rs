@@ -4,21 +4,21 @@ use std::collections::HashSet;
 
 use chrono::{NaiveDate, NaiveTime};
 use portcullis_documents::decimal::{self, DecimalMark};
-use portcullis_documents::goods_codes::says_none;
+use portcullis_documents::goods_codes::is_placeholder_code;
 use portcullis_documents::tree::{Node, Usage};
 use portcullis_documents::unread;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Amount;
 use portcullis_domain::routing::{BillNo, Direction};
 
-use super::segment;
+use super::synthetic_segment;
 use crate::error::ReadError;
 use crate::interchange::DateTime;
 use crate::layout::{Code, Definition, Section};
 use crate::read::notes::Notes;
 use crate::read::ports::{Itinerary, Ports};
 use crate::read::routing::Route;
-use crate::read::segment::cut;
+use crate::read::segment::truncate_chars;
 
 #[derive(Clone, Copy)]
 pub(super) struct Fields<'a> {
@@ -34,18 +34,18 @@ pub(super) fn one_line(text: &str) -> String {
 
 /// Builds a finding about `node`. `detail` must not quote the node's content.
 pub(super) fn finding(code: FindingCode, node: &Node, detail: &str) -> Finding {
-    Finding::new(code, cut(&node.name, 60), detail)
+    Finding::new(code, truncate_chars(&node.name, 60), detail)
 }
 
 impl<'a> Fields<'a> {
     /// Returns the descendants matched by the section's `each` paths, or this element if the section has no `each`.
     pub(super) fn each(self, section: &'a Section) -> Vec<Self> {
-        let own = Self { section, ..self };
+        let current = Self { section, ..self };
         if !section.has("each") {
-            return Vec::from_iter((!section.is_empty()).then_some(own));
+            return Vec::from_iter((!section.is_empty()).then_some(current));
         }
-        let nodes = own.nodes("each").into_iter().filter(|node| has_text(node));
-        nodes.map(|node| Self { node, ..own }).collect()
+        let nodes = current.nodes("each").into_iter().filter(|node| has_text(node));
+        nodes.map(|node| Self { node, ..current }).collect()
     }
 
     /// Returns the nodes for `key`, deduplicated across its paths.
@@ -112,11 +112,11 @@ impl<'a> Fields<'a> {
             "a number with an unambiguous decimal point or comma",
             notes,
             |text| {
-                let usual = match self.layout.decimal_comma {
+                let default_mark = match self.layout.decimal_comma {
                     true => Some(DecimalMark::Comma),
                     false => (!text.contains(',')).then_some(DecimalMark::Point),
                 };
-                let number: f64 = decimal::plain(text, decimal::proven_mark(text).or(usual))
+                let number: f64 = decimal::normalize_decimal(text, decimal::infer_mark(text).or(default_mark))
                     .ok()?
                     .parse()
                     .ok()?;
@@ -131,7 +131,7 @@ impl<'a> Fields<'a> {
 
     /// Parses a mass into grams. Zero means unknown and yields `None`.
     pub(super) fn grams(self, key: &str, notes: &mut Notes) -> Option<u64> {
-        let grams = (self.number(key, notes)? * self.layout.mass_unit.grams()).round() as u64;
+        let grams = (self.number(key, notes)? * self.layout.mass_unit.grams_per_unit()).round() as u64;
         (grams > 0).then_some(grams)
     }
 
@@ -149,10 +149,10 @@ impl<'a> Fields<'a> {
 
     /// Parses a bill number. Manifests accept even short numbers, because later files replace goods by bill number.
     pub(super) fn bill(self, key: &str) -> Option<BillNo> {
-        let written = self.code(key).filter(|text| !says_none(text))?;
+        let raw = self.code(key).filter(|text| !is_placeholder_code(text))?;
         match self.layout.is_declaration() {
-            true => unread::bill(written, false).map(|bill| bill.number),
-            false => BillNo::new(written).ok(),
+            true => unread::bill(raw, false).map(|bill| bill.number),
+            false => BillNo::new(raw).ok(),
         }
     }
 
@@ -164,7 +164,9 @@ impl<'a> Fields<'a> {
             (Code::OnBoard, Direction::RemainingOnBoard),
         ];
         self.parsed("direction", "among the layout's codes", notes, |text| {
-            let found = meanings.into_iter().find(|(code, _)| self.layout.means(text, *code));
+            let found = meanings
+                .into_iter()
+                .find(|(code, _)| self.layout.matches_code(text, *code));
             found.map(|(_, direction)| direction)
         })
     }
@@ -176,8 +178,8 @@ impl<'a> Fields<'a> {
                 Some((date, time)) => (date, time_of_day(time)?),
                 None => (text, time.unwrap_or((NaiveTime::MIN, None))),
             };
-            let moment = NaiveDate::parse_from_str(date, "%Y-%m-%d").ok()?.and_time(time);
-            let local_ms = u64::try_from(moment.and_utc().timestamp_millis()).ok()?;
+            let date_time = NaiveDate::parse_from_str(date, "%Y-%m-%d").ok()?.and_time(time);
+            let local_ms = u64::try_from(date_time.and_utc().timestamp_millis()).ok()?;
             Some(DateTime {
                 local_ms,
                 offset_minutes,
@@ -186,7 +188,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Adds the element's ports to `route` and `itinerary`, as LOC segments with qualifiers from code list 3227.
-    pub(super) fn route(
+    pub(super) fn read_route(
         self,
         direction: Option<Direction>,
         ports: Ports<'_>,
@@ -199,17 +201,17 @@ impl<'a> Fields<'a> {
             ("destination", 7),
             ("dispatch", 35),
         ] {
-            let Some(written) = self.code(key) else { continue };
-            let place = cut(written, 25).replace(|c: char| !c.is_ascii_alphanumeric(), "");
+            let Some(raw) = self.code(key) else { continue };
+            let place = truncate_chars(raw, 25).replace(|c: char| !c.is_ascii_alphanumeric(), "");
             let text = format!("LOC+{qualifier}+{place}'");
-            let loc = segment(&text)?;
-            route.take(&loc, ports);
-            itinerary.take(&loc, ports);
+            let loc = synthetic_segment(&text)?;
+            route.process_loc(&loc, ports);
+            itinerary.process_loc(&loc, ports);
         }
         // Exports and transhipments pass through this port, wherever they are discharged. An empty LOC+11 is treated as
         // this port.
         if matches!(direction, Some(Direction::Export | Direction::Transhipment)) {
-            itinerary.take(&segment("LOC+11'")?, ports);
+            itinerary.process_loc(&synthetic_segment("LOC+11'")?, ports);
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT
 use portcullis_domain::routing::references_in;
 
 use super::fields::{Fields, finding, one_line};
-use crate::interchange::Aside;
+use crate::interchange::ScreeningText;
 use crate::layout::{Definition, ROLES};
 use crate::read::notes::Notes;
 
@@ -26,11 +26,11 @@ pub(super) struct Screening<'a> {
     routine: HashMap<&'a str, bool>,
     pub(super) names: BTreeSet<String>,
     /// A declaration's routine text. Stored separately because its tariff texts would exceed the per-container limit.
-    pub(super) common_asides: BTreeSet<Aside>,
+    pub(super) common_screening_texts: BTreeSet<ScreeningText>,
     pub(super) unread_containers: BTreeSet<String>,
 }
 
-fn named(name: &str) -> PartyDetails<'_> {
+fn name_only(name: &str) -> PartyDetails<'_> {
     PartyDetails {
         name,
         ..PartyDetails::default()
@@ -45,16 +45,16 @@ impl<'a> Screening<'a> {
             salts: HashMap::new(),
             routine: HashMap::new(),
             names: BTreeSet::new(),
-            common_asides: BTreeSet::new(),
+            common_screening_texts: BTreeSet::new(),
             unread_containers: BTreeSet::new(),
         }
     }
 
     /// Appends an element's parties and remarks to `list`.
-    pub(super) fn parties(&mut self, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
+    pub(super) fn collect_parties(&mut self, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
         for (key, role) in ROLES {
             for node in fields.nodes(key) {
-                self.party(
+                self.add_party(
                     role,
                     Fields {
                         section: &fields.layout.party,
@@ -71,17 +71,17 @@ impl<'a> Screening<'a> {
             remarks.extend(&node.children);
             let is_new = node.usage.replace(Usage::Complete) != Usage::Complete;
             if is_new && (node.text.chars().filter(|c| c.is_alphanumeric()).count() > 2 || !node.text.is_ascii()) {
-                list.extend(self.salted(PartyRole::Other, named(&one_line(&node.text)), notes));
+                list.extend(self.salted_party(PartyRole::Other, name_only(&one_line(&node.text)), notes));
             }
         }
     }
 
     /// Appends one party. As for NAD segments, the code is added first because it represents the trader.
-    fn party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
+    fn add_party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
         fields.node.mark(Usage::Complete);
         let codes = fields.all("code", Usage::Complete);
         for code in &codes {
-            list.extend(self.salted(role, named(&one_line(&code.text)), notes));
+            list.extend(self.salted_party(role, name_only(&one_line(&code.text)), notes));
         }
         let lines = format!("{}\n{}", fields.node.text, fields.text("name"));
         let (name, rest) = lines.trim().split_once(['\n', '\r']).unwrap_or((lines.trim(), ""));
@@ -92,17 +92,17 @@ impl<'a> Screening<'a> {
             .unwrap_or_default()
             .to_ascii_uppercase();
         let details = match name.is_empty() {
-            true => named(&address),
+            true => name_only(&address),
             false => PartyDetails {
                 name: &name,
                 address: &address,
                 country: &country,
             },
         };
-        list.extend(self.salted(role, details, notes));
+        list.extend(self.salted_party(role, details, notes));
         // Further lines may be the address or the rest of the name.
         if !rest.is_empty() {
-            list.extend(self.salted(PartyRole::Other, named(&one_line(&lines)), notes));
+            list.extend(self.salted_party(PartyRole::Other, name_only(&one_line(&lines)), notes));
         }
         if name.is_empty() && !codes.is_empty() && !matches!(role, PartyRole::Carrier | PartyRole::Agent) {
             notes.push(finding(
@@ -120,17 +120,17 @@ impl<'a> Screening<'a> {
         {
             if !child.text.is_empty() {
                 child.mark(Usage::Complete);
-                notes.set_aside(Some(PartyRole::Other), named(&one_line(&child.text)), "party");
+                notes.add_for_screening(Some(PartyRole::Other), name_only(&one_line(&child.text)), "party");
             }
         }
     }
 
-    fn salted(&mut self, role: PartyRole, details: PartyDetails<'_>, notes: &mut Notes) -> Option<Party> {
+    fn salted_party(&mut self, role: PartyRole, details: PartyDetails<'_>, notes: &mut Notes) -> Option<Party> {
         if details.name.is_empty() {
             return None;
         }
-        let (value, whole) = unread::party_value(details);
-        notes.extend((!whole).then(|| unread::cut_off("party")));
+        let (value, is_complete) = unread::party_value(details);
+        notes.extend((!is_complete).then(|| unread::truncation_finding("party")));
         self.names.insert(PartyDetails::of(&value).name.to_owned());
         let salt = *self.salts.entry(value.clone()).or_insert_with(self.salt);
         Some(Party {
@@ -140,16 +140,16 @@ impl<'a> Screening<'a> {
     }
 
     /// Screens or reports all text in `node` and its descendants that has not been fully used.
-    pub(super) fn account(&mut self, node: &'a Node, in_routine: bool, notes: &mut Notes) {
+    pub(super) fn process_unused(&mut self, node: &'a Node, in_routine: bool, notes: &mut Notes) {
         let usage = node.usage.replace(Usage::Complete);
-        let is_open = usage != Usage::Complete && !node.text.is_empty();
-        if !is_open && node.children.is_empty() {
+        let has_unused_text = usage != Usage::Complete && !node.text.is_empty();
+        if !has_unused_text && node.children.is_empty() {
             return;
         }
         let patterns = &self.layout.routine;
         let is_listed = || patterns.iter().any(|pattern| matches(pattern, &node.name));
         let is_routine = in_routine || *self.routine.entry(node.name.as_str()).or_insert_with(is_listed);
-        if is_open {
+        if has_unused_text {
             if is_attachment(&node.text) {
                 notes.push(finding(FindingCode::ElementUnused, node, "an attachment was not read"));
             } else if is_routine || usage == Usage::Code {
@@ -159,22 +159,22 @@ impl<'a> Screening<'a> {
             }
         }
         for child in &node.children {
-            self.account(child, is_routine, notes);
+            self.process_unused(child, is_routine, notes);
         }
     }
 
     fn screen(&mut self, text: &str, notes: &mut Notes) {
         if unread::is_prose(text) {
-            let (value, whole) = unread::party_value(named(&one_line(text)));
-            notes.extend((!whole).then(|| unread::cut_off("routine text")));
-            let aside = Aside { role: None, value };
+            let (value, is_complete) = unread::party_value(name_only(&one_line(text)));
+            notes.extend((!is_complete).then(|| unread::truncation_finding("routine text")));
+            let screening_text = ScreeningText { role: None, value };
             if self.layout.is_declaration() {
-                self.common_asides.insert(aside);
+                self.common_screening_texts.insert(screening_text);
             } else {
-                notes.add_aside(aside);
+                notes.push_screening_text(screening_text);
             }
         } else if text.len() > TEXT_MAX {
-            notes.push(unread::cut_off("routine text"));
+            notes.push(unread::truncation_finding("routine text"));
         } else if !is_date_or_fraction(text) {
             notes.references.add(text, 0);
         }
@@ -199,7 +199,7 @@ impl<'a> Screening<'a> {
         ));
         // An unknown number may be personal.
         if !(is_date_or_fraction(&node.text) || references_in(&node.text).is_empty()) {
-            notes.set_aside(Some(PartyRole::Other), named(&one_line(&node.text)), "references");
+            notes.add_for_screening(Some(PartyRole::Other), name_only(&one_line(&node.text)), "references");
         }
     }
 }
@@ -215,8 +215,8 @@ fn is_attachment(text: &str) -> bool {
 
 /// Detects dates and decimal numbers, which have enough digits to be mistaken for references.
 fn is_date_or_fraction(text: &str) -> bool {
-    let lengths = |marks: [char; 2]| -> Option<Vec<usize>> {
-        text.split(marks)
+    let lengths = |separators: [char; 2]| -> Option<Vec<usize>> {
+        text.split(separators)
             .map(|part| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len()))
             .collect()
     };

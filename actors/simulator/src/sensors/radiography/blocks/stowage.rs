@@ -7,41 +7,41 @@ use portcullis_domain::evidence::ThreatFamily;
 
 use crate::noise::Noise;
 use crate::plan::Visit;
-use crate::sensors::radiography::matter::{CELLULOSE, Matter};
-use crate::sensors::radiography::packing::{Contraband, Kind};
+use crate::sensors::radiography::material::{CELLULOSE, Material};
+use crate::sensors::radiography::packing::{Contraband, GoodsLot};
 
 /// Inner width of a container, which is its depth along the side-view beam.
 pub(super) const DEPTH_CM: f64 = 235.0;
 /// Minimum distance between the load and the container's ends.
 const CLEARANCE_MM: f64 = 120.0;
 /// Period of the side walls' corrugation, and the relative extra thickness on its slopes.
-const CORRUGATION_MM: f64 = 278.0;
-const CORRUGATION: f64 = 0.10;
+const CORRUGATION_PERIOD_MM: f64 = 278.0;
+const CORRUGATION_AMPLITUDE: f64 = 0.10;
 /// Extra steel-equivalent areal density of roof plus floor over the two side walls: 28 mm of plywood minus one wall
 /// sheet.
-const PLYWOOD: f64 = 0.7;
+const FLOOR_EXTRA_G_CM2: f64 = 0.7;
 /// Spacing and width of the cross members under the floor. Their areal density is averaged over web and flanges.
-const MEMBERS_MM: (f64, f64) = (305.0, 45.0);
-const MEMBER: f64 = 14.6;
+const CROSS_MEMBER_MM: (f64, f64) = (305.0, 45.0);
+const CROSS_MEMBER_G_CM2: f64 = 14.6;
 /// Number of packages side by side across the container.
-const ABREAST: usize = 5;
+const PACKAGES_ACROSS: usize = 5;
 
 /// A lengthwise section of the container that holds one kind of goods.
 struct Segment {
     from_mm: f64,
     to_mm: f64,
-    matter: Matter,
+    material: Material,
     pallets: bool,
     /// Areal density across the container's full width, in g/cm².
-    areal: f64,
+    areal_density: f64,
     unit_mm: (f64, f64),
-    high: usize,
+    units_per_stack: usize,
     /// Relative density of each unit, ordered by stack and then from the floor up.
-    factors: Vec<f64>,
+    density_factors: Vec<f64>,
     /// Height of each stack.
     heights_mm: Vec<f64>,
     /// Package density relative to its stack, ordered by stack and then from left to right.
-    across: Vec<f64>,
+    lateral_factors: Vec<f64>,
 }
 
 /// The units stacked at one position along the container.
@@ -49,11 +49,11 @@ struct Stack<'a> {
     segment: &'a Segment,
     height_mm: f64,
     /// Relative density of each unit, from the floor up.
-    factors: &'a [f64],
+    density_factors: &'a [f64],
     /// Less than 1 in the gap between two pallets.
-    share: f64,
+    fill_fraction: f64,
     /// Relative density of each package, from left to right.
-    across: &'a [f64],
+    lateral_factors: &'a [f64],
 }
 
 impl Segment {
@@ -63,14 +63,14 @@ impl Segment {
         Stack {
             segment: self,
             height_mm: self.heights_mm.get(stack).copied().unwrap_or(0.0),
-            factors: self
-                .factors
-                .get(stack * self.high..(stack + 1) * self.high)
+            density_factors: self
+                .density_factors
+                .get(stack * self.units_per_stack..(stack + 1) * self.units_per_stack)
                 .unwrap_or_default(),
-            share: if gap { 0.5 } else { 1.0 },
-            across: self
-                .across
-                .get(stack * ABREAST..(stack + 1) * ABREAST)
+            fill_fraction: if gap { 0.5 } else { 1.0 },
+            lateral_factors: self
+                .lateral_factors
+                .get(stack * PACKAGES_ACROSS..(stack + 1) * PACKAGES_ACROSS)
                 .unwrap_or_default(),
         }
     }
@@ -78,27 +78,40 @@ impl Segment {
 
 impl Stack<'_> {
     /// Returns the areal density along a horizontal ray at height `y_mm`, in g/cm².
-    fn at(&self, y_mm: f64) -> f64 {
+    fn side_areal_density(&self, y_mm: f64) -> f64 {
         if y_mm >= self.height_mm {
             return 0.0;
         }
         let unit = (y_mm / self.segment.unit_mm.1) as usize;
-        let factor = self.factors.get(unit).or(self.factors.last()).copied().unwrap_or(1.0);
-        self.segment.areal * factor * self.share
+        let factor = self
+            .density_factors
+            .get(unit)
+            .or(self.density_factors.last())
+            .copied()
+            .unwrap_or(1.0);
+        self.segment.areal_density * factor * self.fill_fraction
     }
 
     /// Returns the areal density along a vertical ray `z_mm` from the left wall, in g/cm².
-    fn down(&self, z_mm: f64) -> f64 {
+    fn top_areal_density(&self, z_mm: f64) -> f64 {
         let unit_mm = self.segment.unit_mm.1;
         let levels = libm::ceil(self.height_mm / unit_mm) as usize;
         let filled_cm: f64 = (0..levels)
             .map(|level| {
-                let factor = self.factors.get(level).or(self.factors.last()).copied().unwrap_or(1.0);
+                let factor = self
+                    .density_factors
+                    .get(level)
+                    .or(self.density_factors.last())
+                    .copied()
+                    .unwrap_or(1.0);
                 factor * (self.height_mm - level as f64 * unit_mm).min(unit_mm) / 10.0
             })
             .sum();
-        let at = (z_mm / 10.0 / DEPTH_CM * ABREAST as f64) as usize;
-        self.segment.areal / DEPTH_CM * filled_cm * self.across.get(at).copied().unwrap_or(1.0) * self.share
+        let index = (z_mm / 10.0 / DEPTH_CM * PACKAGES_ACROSS as f64) as usize;
+        self.segment.areal_density / DEPTH_CM
+            * filled_cm
+            * self.lateral_factors.get(index).copied().unwrap_or(1.0)
+            * self.fill_fraction
     }
 }
 
@@ -106,30 +119,30 @@ impl Stack<'_> {
 struct Block {
     x_mm: (f64, f64),
     y_mm: (f64, f64),
-    matter: Matter,
-    areal: f64,
+    material: Material,
+    side_areal_density: f64,
     /// Fraction of the goods that remains along a horizontal ray through the block.
-    beside: f64,
+    side_goods_fraction: f64,
     /// Measured from the left wall.
     z_mm: (f64, f64),
     /// Areal density along a vertical ray, in g/cm².
-    down: f64,
+    top_areal_density: f64,
     /// Fraction of the goods that remains above and below the block.
-    above: f64,
+    top_goods_fraction: f64,
     /// Whether goods are removed across the container's full width, not just where the block is.
-    roomy: bool,
+    clears_full_width: bool,
 }
 
 /// The materials along one ray and their areal densities, in g/cm².
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Ray {
-    pub(super) goods: (Matter, f64),
-    pub(super) hidden: (Matter, f64),
+    pub(super) goods: (Material, f64),
+    pub(super) hidden: (Material, f64),
     pub(super) steel: f64,
 }
 
 impl Ray {
-    pub(super) const NOTHING: Self = Self {
+    pub(super) const EMPTY: Self = Self {
         goods: (CELLULOSE, 0.0),
         hidden: (CELLULOSE, 0.0),
         steel: 0.0,
@@ -151,7 +164,7 @@ pub(super) struct Stowage {
     pub(super) length_mm: f64,
     /// Inner height from floor to roof.
     pub(super) height_mm: f64,
-    walls: f64,
+    wall_areal_density: f64,
     /// Unevenness of the goods; 1.0 is typical.
     clutter: f64,
     segments: Vec<Segment>,
@@ -159,17 +172,17 @@ pub(super) struct Stowage {
 }
 
 impl Stowage {
-    pub(super) fn of(seed: u64, visit: &Visit) -> Self {
-        let mut noise = Noise::of_visit(seed, "stowage", u64::from(visit.index));
+    pub(super) fn new(seed: u64, visit: &Visit) -> Self {
+        let mut noise = Noise::for_visit(seed, "stowage", u64::from(visit.index));
         // A separate RNG stream for details that only the top view shows.
-        let mut across = Noise::of_visit(seed, "stowage across", u64::from(visit.index));
+        let mut lateral_noise = Noise::for_visit(seed, "stowage across", u64::from(visit.index));
         let manifest = &visit.announcement.manifest;
         let mut size = manifest.size_type.chars();
         let (length, height, kind) = (size.next(), size.next(), size.next());
         let high_cube = height == Some('5') || length == Some('L');
         let length_mm = f64::from(visit.truck.box_to_mm - visit.truck.box_from_mm);
         let sheet_cm = noise.range(0.155, 0.170);
-        let walls = if kind == Some('R') {
+        let wall_areal_density = if kind == Some('R') {
             noise.range(4.0, 5.2)
         } else {
             2.0 * sheet_cm * 7.86 * 1.18
@@ -177,43 +190,48 @@ impl Stowage {
         let mut stowage = Self {
             length_mm,
             height_mm: if high_cube { 2_690.0 } else { 2_390.0 },
-            walls,
+            wall_areal_density,
             clutter: f64::from(visit.truth.clutter_percent) / 100.0,
             segments: Vec::new(),
             blocks: Vec::new(),
         };
-        let kinds = Kind::all_in(&mut noise, visit);
-        stowage.load(&mut noise, &mut across, &kinds);
+        let lots = GoodsLot::all_for_visit(&mut noise, visit);
+        stowage.place_goods(&mut noise, &mut lateral_noise, &lots);
         for concealed in &visit.truth.concealed {
-            stowage.hide(&mut noise, &mut across, concealed.family, concealed.mass_g as f64 / 1e3);
+            stowage.place_contraband(
+                &mut noise,
+                &mut lateral_noise,
+                concealed.family,
+                concealed.mass_g as f64 / 1e3,
+            );
         }
         stowage
     }
 
     /// Places the lots from front to rear, each with a length proportional to its volume.
-    fn load(&mut self, noise: &mut Noise, across: &mut Noise, kinds: &[Kind]) {
-        let volume = |kind: &Kind| kind.kg * 1e3 / kind.packing.density;
-        let whole: f64 = kinds.iter().map(volume).sum();
+    fn place_goods(&mut self, noise: &mut Noise, lateral_noise: &mut Noise, lots: &[GoodsLot]) {
+        let volume = |lot: &GoodsLot| lot.kg * 1e3 / lot.packing.density;
+        let total_volume: f64 = lots.iter().map(volume).sum();
         let inside_mm = self.length_mm - 2.0 * CLEARANCE_MM;
-        let mixed = if kinds.len() > 1 { 0.08 } else { 0.0 };
+        let mixed = if lots.len() > 1 { 0.08 } else { 0.0 };
         let mut from_mm = CLEARANCE_MM;
-        for kind in kinds {
-            let packing = &kind.packing;
-            let length = inside_mm * volume(kind) / whole;
+        for lot in lots {
+            let packing = &lot.packing;
+            let length = inside_mm * volume(lot) / total_volume;
             let to_mm = from_mm + length;
             let room_mm = self.height_mm - 80.0;
-            let height = (volume(kind) / (length / 10.0 * DEPTH_CM) * 10.0).clamp(60.0, room_mm);
+            let height = (volume(lot) / (length / 10.0 * DEPTH_CM) * 10.0).clamp(60.0, room_mm);
             let unit_mm = (noise.range(350.0, 600.0), noise.range(150.0, 350.0).min(height));
             let stacks = (libm::ceil(length / unit_mm.0) as usize).max(1);
-            let high = (libm::ceil(room_mm / unit_mm.1) as usize).max(1);
-            let uneven = libm::hypot(packing.uneven, mixed);
-            let mut factors: Vec<f64> = (0..stacks * high)
+            let units_per_stack = (libm::ceil(room_mm / unit_mm.1) as usize).max(1);
+            let uneven = libm::hypot(packing.unevenness, mixed);
+            let mut density_factors: Vec<f64> = (0..stacks * units_per_stack)
                 .map(|_| (1.0 + uneven * noise.normal()).max(0.2))
                 .collect();
             if packing.pallets && noise.chance((250.0 * self.clutter) as u32) {
                 for _ in 0..noise.between(1, 3) {
-                    let odd = noise.below(factors.len() as u64) as usize;
-                    factors[odd] *= if noise.chance(600) {
+                    let outlier = noise.below(density_factors.len() as u64) as usize;
+                    density_factors[outlier] *= if noise.chance(600) {
                         noise.range(1.1, 1.5)
                     } else {
                         noise.range(0.6, 0.9)
@@ -223,9 +241,9 @@ impl Stowage {
             let heights_mm = (0..stacks)
                 .map(|_| {
                     // A palletised stack may lack a layer; bulk goods only have a slightly wavy surface.
-                    let low = packing.pallets && noise.chance(150) && height > 2.0 * unit_mm.1;
+                    let lacks_layer = packing.pallets && noise.chance(150) && height > 2.0 * unit_mm.1;
                     height
-                        - if low {
+                        - if lacks_layer {
                             unit_mm.1
                         } else {
                             noise.range(0.0, 25.0).min(height / 4.0)
@@ -235,41 +253,41 @@ impl Stowage {
             let mut segment = Segment {
                 from_mm,
                 to_mm,
-                matter: packing.matter,
+                material: packing.material,
                 pallets: packing.pallets,
-                areal: 1.0,
+                areal_density: 1.0,
                 unit_mm,
-                high,
-                factors,
+                units_per_stack,
+                density_factors,
                 heights_mm,
-                across: (0..stacks * ABREAST)
-                    .map(|_| (1.0 + uneven * across.normal()).max(0.2))
+                lateral_factors: (0..stacks * PACKAGES_ACROSS)
+                    .map(|_| (1.0 + uneven * lateral_noise.normal()).max(0.2))
                     .collect(),
             };
-            segment.areal = kind.kg * 1e3 / integral(&segment, room_mm);
+            segment.areal_density = lot.kg * 1e3 / integrate_mass_g(&segment, room_mm);
             self.segments.push(segment);
             from_mm = to_mm;
         }
     }
 
-    fn hide(&mut self, noise: &mut Noise, across: &mut Noise, family: ThreatFamily, kg: f64) {
+    fn place_contraband(&mut self, noise: &mut Noise, lateral_noise: &mut Noise, family: ThreatFamily, kg: f64) {
         let Some(Contraband {
-            matter,
+            material,
             density,
-            most_kg,
-        }) = Contraband::of(family)
+            max_kg,
+        }) = Contraband::for_family(family)
         else {
             return;
         };
-        let mut left_kg = kg;
-        while left_kg > 0.5 {
+        let mut remaining_kg = kg;
+        while remaining_kg > 0.5 {
             // Some contraband is split over several hiding places.
-            let parts = if noise.chance(250) { noise.range(0.25, 0.6) } else { 1.0 };
+            let portion = if noise.chance(250) { noise.range(0.25, 0.6) } else { 1.0 };
             let block_kg = match family {
-                ThreatFamily::People | ThreatFamily::Nuclear => left_kg.min(most_kg),
-                _ => left_kg.min(most_kg * parts),
+                ThreatFamily::People | ThreatFamily::Nuclear => remaining_kg.min(max_kg),
+                _ => remaining_kg.min(max_kg * portion),
             };
-            left_kg -= block_kg;
+            remaining_kg -= block_kg;
             let volume = block_kg * 1e3 / density;
             let side = libm::cbrt(volume);
             let (long, flat) = match family {
@@ -294,18 +312,18 @@ impl Stowage {
                 .fold(0.0, f64::max);
             let y = noise.range(0.0, (top - height * 10.0).max(1.0));
             let depth = depth.min(DEPTH_CM);
-            let z = across.range(0.0, (DEPTH_CM - depth) * 10.0 + 0.1);
+            let z = lateral_noise.range(0.0, (DEPTH_CM - depth) * 10.0 + 0.1);
             self.blocks.push(Block {
                 z_mm: (z, z + depth * 10.0),
-                down: block_kg * 1e3 / (width * depth),
-                above: (1.0 - height * 10.0 / top.max(height * 10.0)).max(0.0),
-                roomy: family == ThreatFamily::People,
+                top_areal_density: block_kg * 1e3 / (width * depth),
+                top_goods_fraction: (1.0 - height * 10.0 / top.max(height * 10.0)).max(0.0),
+                clears_full_width: family == ThreatFamily::People,
                 x_mm: (x, x + width * 10.0),
                 y_mm: (y, y + height * 10.0),
-                matter,
-                areal: block_kg * 1e3 / (width * height),
+                material,
+                side_areal_density: block_kg * 1e3 / (width * height),
                 // Stowaways clear the goods from around themselves.
-                beside: if family == ThreatFamily::People {
+                side_goods_fraction: if family == ThreatFamily::People {
                     0.0
                 } else {
                     (1.0 - depth / DEPTH_CM).max(0.0)
@@ -316,8 +334,8 @@ impl Stowage {
 
     /// Returns the cross-section `x_mm` from the container's front.
     pub(super) fn section(&self, x_mm: f64) -> Section<'_> {
-        let slope = libm::fabs(x_mm % CORRUGATION_MM / CORRUGATION_MM - 0.5) * 4.0 - 1.0;
-        let mut walls = self.walls * (1.0 + CORRUGATION * slope);
+        let slope = libm::fabs(x_mm % CORRUGATION_PERIOD_MM / CORRUGATION_PERIOD_MM - 0.5) * 4.0 - 1.0;
+        let mut walls = self.wall_areal_density * (1.0 + CORRUGATION_AMPLITUDE * slope);
         if x_mm < 60.0 || x_mm > self.length_mm - 60.0 {
             walls += 80.0;
         }
@@ -336,7 +354,7 @@ impl Stowage {
 impl Section<'_> {
     /// Traces a horizontal ray `y_mm` above the floor.
     pub(super) fn ray(&self, y_mm: f64) -> Ray {
-        let mut ray = Ray::NOTHING;
+        let mut ray = Ray::EMPTY;
         let Some(walls) = self.walls else { return ray };
         ray.steel = walls;
         // The ray crosses the roof or floor edge-on.
@@ -345,12 +363,12 @@ impl Section<'_> {
             return ray;
         }
         if let Some(stack) = &self.stack {
-            ray.goods = (stack.segment.matter, stack.at(y_mm));
+            ray.goods = (stack.segment.material, stack.side_areal_density(y_mm));
         }
         for block in &self.stowage.blocks {
             if (block.x_mm.0..block.x_mm.1).contains(&self.x_mm) && (block.y_mm.0..block.y_mm.1).contains(&y_mm) {
-                ray.goods.1 *= block.beside;
-                ray.hidden = (block.matter, ray.hidden.1 + block.areal);
+                ray.goods.1 *= block.side_goods_fraction;
+                ray.hidden = (block.material, ray.hidden.1 + block.side_areal_density);
             }
         }
         ray
@@ -358,11 +376,11 @@ impl Section<'_> {
 
     /// Traces a vertical ray `z_mm` from the left wall.
     pub(super) fn ray_down(&self, z_mm: f64) -> Ray {
-        let mut ray = Ray::NOTHING;
+        let mut ray = Ray::EMPTY;
         let Some(roof) = self.walls else { return ray };
-        ray.steel = roof + PLYWOOD;
-        if self.x_mm % MEMBERS_MM.0 < MEMBERS_MM.1 {
-            ray.steel += MEMBER;
+        ray.steel = roof + FLOOR_EXTRA_G_CM2;
+        if self.x_mm % CROSS_MEMBER_MM.0 < CROSS_MEMBER_MM.1 {
+            ray.steel += CROSS_MEMBER_G_CM2;
         }
         // The ray crosses a side wall edge-on.
         if !(0.0..DEPTH_CM * 10.0).contains(&z_mm) {
@@ -370,18 +388,18 @@ impl Section<'_> {
             return ray;
         }
         if let Some(stack) = &self.stack {
-            ray.goods = (stack.segment.matter, stack.down(z_mm));
+            ray.goods = (stack.segment.material, stack.top_areal_density(z_mm));
         }
         for block in &self.stowage.blocks {
             if !(block.x_mm.0..block.x_mm.1).contains(&self.x_mm) {
                 continue;
             }
-            let here = (block.z_mm.0..block.z_mm.1).contains(&z_mm);
-            if here || block.roomy {
-                ray.goods.1 *= block.above;
+            let hits_block = (block.z_mm.0..block.z_mm.1).contains(&z_mm);
+            if hits_block || block.clears_full_width {
+                ray.goods.1 *= block.top_goods_fraction;
             }
-            if here {
-                ray.hidden = (block.matter, ray.hidden.1 + block.down);
+            if hits_block {
+                ray.hidden = (block.material, ray.hidden.1 + block.top_areal_density);
             }
         }
         ray
@@ -389,17 +407,17 @@ impl Section<'_> {
 }
 
 /// Returns the mass in grams of a segment whose areal density is set to 1 g/cm², integrated over 2 cm cells.
-fn integral(segment: &Segment, room_mm: f64) -> f64 {
+fn integrate_mass_g(segment: &Segment, room_mm: f64) -> f64 {
     const STEP_MM: f64 = 20.0;
     let steps = |length: f64| (libm::ceil(length / STEP_MM) as usize).max(1);
-    let (across, up) = (steps(segment.to_mm - segment.from_mm), steps(room_mm));
-    let cell = (segment.to_mm - segment.from_mm) / across as f64 / 10.0 * (room_mm / up as f64 / 10.0);
+    let (columns, rows) = (steps(segment.to_mm - segment.from_mm), steps(room_mm));
+    let cell = (segment.to_mm - segment.from_mm) / columns as f64 / 10.0 * (room_mm / rows as f64 / 10.0);
     let mut sum = 0.0;
-    for column in 0..across {
-        let x = segment.from_mm + (column as f64 + 0.5) / across as f64 * (segment.to_mm - segment.from_mm);
+    for column in 0..columns {
+        let x = segment.from_mm + (column as f64 + 0.5) / columns as f64 * (segment.to_mm - segment.from_mm);
         let stack = segment.stack(x);
-        for row in 0..up {
-            sum += stack.at((row as f64 + 0.5) / up as f64 * room_mm);
+        for row in 0..rows {
+            sum += stack.side_areal_density((row as f64 + 0.5) / rows as f64 * room_mm);
         }
     }
     (sum * cell).max(1e-6)

@@ -7,18 +7,18 @@ use super::container::Container;
 use super::loads;
 use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
-use crate::sensors::radiography::matter::CELLULOSE;
-use crate::sensors::radiography::packing::Kind;
+use crate::sensors::radiography::material::CELLULOSE;
+use crate::sensors::radiography::packing::GoodsLot;
 
 /// Headings of the Harmonised System that `loads` stows in different ways.
 const HEADINGS: [u32; 14] = [
     202, 901, 1701, 2204, 2523, 2905, 3901, 4011, 4703, 4802, 6109, 7208, 8418, 8708,
 ];
 
-type Stow = fn(&mut Noise, &Bay) -> Vec<Solid>;
+type StowFn = fn(&mut Noise, &Bay) -> Vec<Solid>;
 
 /// Load generators, each with its selection weight and the density range of its solids in g/cm³.
-const STOWAGES: [(Stow, u32, (f64, f64)); 8] = [
+const STOWAGES: [(StowFn, u32, (f64, f64)); 8] = [
     (logs, 2, (0.4, 1.0)),
     (scrap, 2, (0.15, 1.1)),
     (rolls, 2, (0.1, 0.9)),
@@ -41,11 +41,11 @@ struct Bay {
 /// Generates a random load without contraband.
 pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     if noise.chance(420) {
-        return of_headings(noise, container);
+        return stow_random_headings(noise, container);
     }
     let space = container.cargo_space();
     let length = space.x.length() * noise.range(0.75, 1.15).min(1.0);
-    let (filled, ceiling) = (Span::starting(space.x.from, length), space.y.to - 60.0);
+    let (filled, ceiling) = (Span::starting_at(space.x.from, length), space.y.to - 60.0);
     let border = if noise.chance(300) {
         filled.at(noise.range(0.3, 0.85))
     } else {
@@ -53,7 +53,10 @@ pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     };
     let mut solids = Vec::new();
     for x in [Span::from(filled.from..border), Span::from(border..filled.to)] {
-        let Some((stow, _, (least, most))) = noise.pick(&STOWAGES, |one| one.1).filter(|_| x.length() > 500.0) else {
+        let Some((stow, _, (min_density, max_density))) = noise
+            .pick(&STOWAGES, |stowage| stowage.1)
+            .filter(|_| x.length() > 500.0)
+        else {
             continue;
         };
         let bay = Bay {
@@ -62,7 +65,7 @@ pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
             height: ceiling * noise.range(0.35, 1.15).min(1.0),
             ceiling,
         };
-        let density = noise.spread(*least, *most);
+        let density = noise.log_uniform(*min_density, *max_density);
         solids.extend(stow(noise, &bay).into_iter().map(|mut solid| {
             solid.density *= density;
             solid
@@ -72,16 +75,16 @@ pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
 }
 
 /// Stows one to three kinds of standard goods, with a random total mass within a container's payload.
-fn of_headings(noise: &mut Noise, container: &Container) -> Vec<Solid> {
+fn stow_random_headings(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     let count = if noise.chance(750) { 1 } else { noise.between(2, 3) };
     let (kg, clutter) = (noise.range(3_000.0, 27_000.0), noise.range(0.5, 1.6));
-    let kinds: Vec<Kind> = (0..count)
+    let lots: Vec<GoodsLot> = (0..count)
         .map(|_| {
             let heading = HEADINGS[noise.below(HEADINGS.len() as u64) as usize];
-            Kind::of(noise, heading, kg / count as f64, clutter)
+            GoodsLot::random(noise, heading, kg / count as f64, clutter)
         })
         .collect();
-    loads::stow(noise, container, &kinds, clutter)
+    loads::stow(noise, container, &lots, clutter)
 }
 
 fn piece(density: f64, x: Span, y: impl Into<Span>, z: Span) -> Solid {
@@ -91,14 +94,14 @@ fn piece(density: f64, x: Span, y: impl Into<Span>, z: Span) -> Solid {
 /// Stows logs or pipes lengthwise, with uneven ends.
 fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (diameter, ragged, askew) = (
-        noise.spread(120.0, 480.0),
+        noise.log_uniform(120.0, 480.0),
         noise.range(0.02, 0.3),
         noise.range(0.0, 0.02),
     );
     let mut solids = Vec::new();
-    for length in bay.x.every(noise.spread(2_500.0, 12_000.0)) {
-        for layer in Span::from(0.0..bay.height).every(diameter) {
-            for z in bay.z.every(diameter) {
+    for length in bay.x.split_every(noise.log_uniform(2_500.0, 12_000.0)) {
+        for layer in Span::from(0.0..bay.height).split_every(diameter) {
+            for z in bay.z.split_every(diameter) {
                 let x = Span::from(length.at(ragged * noise.unit())..length.at(1.0 - 0.3 * ragged * noise.unit()));
                 let (size, slope) = (noise.range(0.7, 1.1), askew * noise.normal());
                 let y = layer.shifted(0.2 * diameter * noise.normal());
@@ -117,7 +120,7 @@ fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
 fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     const PIECES_PER_M2: f64 = 220.0;
     let (size, toe, phase) = (
-        noise.spread(40.0, 160.0),
+        noise.log_uniform(40.0, 160.0),
         noise.range(300.0, 3_000.0),
         noise.range(0.0, 6.0),
     );
@@ -131,7 +134,7 @@ fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let mut solids = Vec::new();
     for _ in 0..count {
         let (x, y) = (bay.x.at(noise.unit()), bay.height * noise.unit());
-        let (scale, aspect) = (size * libm::exp(0.4 * noise.normal()), noise.spread(0.4, 2.5));
+        let (scale, aspect) = (size * libm::exp(0.4 * noise.normal()), noise.log_uniform(0.4, 2.5));
         let (slope, z) = (0.8 * noise.normal(), bay.z.scaled(0.95).at(noise.unit()));
         let shape = if noise.chance(500) { Shape::Cuboid } else { Shape::Wheel };
         if y < top(x) {
@@ -145,19 +148,19 @@ fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
 
 /// Stows upright rolls of paper, film or cloth on hollow cores, in one or two tiers.
 fn rolls(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
-    let (diameter, tiers) = (noise.spread(400.0, 1_300.0), noise.between(1, 2) as usize);
+    let (diameter, tiers) = (noise.log_uniform(400.0, 1_300.0), noise.between(1, 2) as usize);
     let (staggered, mut height) = (noise.chance(400), bay.height);
     let mut solids = Vec::new();
-    for row in bay.x.every(diameter) {
+    for row in bay.x.split_every(diameter) {
         if noise.chance(150) {
             height = bay.height * noise.range(0.45, 1.0);
         }
-        for (place, z) in bay.z.every(diameter).enumerate() {
+        for (place, z) in bay.z.split_every(diameter).enumerate() {
             let offset = if staggered && place % 2 == 1 { 0.5 } else { 0.0 };
             let x = row.shifted(offset * row.length() + 10.0 * noise.normal()).scaled(0.97);
             for y in Span::from(0.0..height).split(tiers) {
                 let roll = piece(1.0, x.moved_into(bay.x), y.scaled(0.99), z).shaped(Shape::Drum);
-                solids.extend(roll.bored(0.1));
+                solids.extend(roll.with_bore(0.1));
             }
         }
     }
@@ -166,19 +169,19 @@ fn rolls(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
 
 /// Stows pallets of bottles, cans or parts in a fine grid that shifts between pallets.
 fn bottles(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
-    let (width, tier) = (noise.spread(60.0, 220.0), noise.spread(110.0, 380.0));
-    let (full, varied) = (noise.range(0.55, 0.95), noise.range(0.0, 0.25));
+    let (width, tier) = (noise.log_uniform(60.0, 220.0), noise.log_uniform(110.0, 380.0));
+    let (fill, variation) = (noise.range(0.55, 0.95), noise.range(0.0, 0.25));
     let shape = [Shape::Drum, Shape::Drum, Shape::Wheel, Shape::Cuboid][noise.below(4) as usize];
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
         let (width, density) = (
-            width * libm::exp(varied * noise.normal()),
-            libm::exp(varied * noise.normal()),
+            width * libm::exp(variation * noise.normal()),
+            libm::exp(variation * noise.normal()),
         );
-        for layer in Span::from(y.from..y.to).every(tier) {
+        for layer in Span::from(y.from..y.to).split_every(tier) {
             let x = x.shifted(6.0 * noise.normal());
-            solids.push(piece(0.6, x, Span::starting(layer.from, 12.0), z));
-            for place in x.every(width) {
-                let body = Span::starting(layer.from, full * layer.length());
+            solids.push(piece(0.6, x, Span::starting_at(layer.from, 12.0), z));
+            for place in x.split_every(width) {
+                let body = Span::starting_at(layer.from, fill * layer.length());
                 solids.push(piece(density, place.scaled(0.9), body, z).shaped(shape));
                 solids.push(piece(0.3 * density, place.scaled(0.35), body.to..layer.to, z));
             }
@@ -189,13 +192,13 @@ fn bottles(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
 /// Stows packs of boards or sheets as horizontal layers of varying density and length.
 fn boards(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (layer_mm, uneven, sag) = (
-        noise.spread(25.0, 160.0),
+        noise.log_uniform(25.0, 160.0),
         noise.range(0.02, 0.3),
-        noise.spread(0.002, 0.12),
+        noise.log_uniform(0.002, 0.12),
     );
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
         let (density, slope) = (libm::exp(0.5 * uneven * noise.normal()), sag * noise.normal());
-        for layer in y.every(layer_mm) {
+        for layer in y.split_every(layer_mm) {
             let slope = slope * layer.from / y.to + 0.2 * sag * noise.normal();
             let x = x.shifted(8.0 * noise.normal());
             let density = density * libm::exp(uneven * noise.normal());
@@ -209,14 +212,14 @@ fn hides(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (wavy, uneven) = (noise.range(0.1, 0.5), noise.range(0.1, 0.4));
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
         for z in z.split(2) {
-            let slices: Vec<Span> = x.every(140.0).collect();
+            let slices: Vec<Span> = x.split_every(140.0).collect();
             let mut tops = vec![y.from; slices.len() + 1];
             let heaped = noise.range(-0.25, 0.25);
-            for layer in y.scaled(0.9).every(150.0) {
+            for layer in y.scaled(0.9).split_every(150.0) {
                 let (period, phase) = (noise.range(120.0, 450.0), noise.range(0.0, 6.3));
                 let (density, bottoms) = (libm::exp(uneven * noise.normal()), tops.clone());
-                for (at, top) in tops.iter_mut().enumerate() {
-                    let along = at as f64 / slices.len() as f64;
+                for (index, top) in tops.iter_mut().enumerate() {
+                    let along = index as f64 / slices.len() as f64;
                     let wave = wavy * libm::sin(phase + along * x.length() / period) + heaped * (2.0 * along - 1.0);
                     *top = (*top + layer.length() * (1.0 + wave)).min(bay.ceiling);
                 }
@@ -232,15 +235,15 @@ fn hides(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
 
 /// Stows pallets from many shippers, each with its own carton size, height and density.
 fn groupage(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
-    let varied = noise.range(0.2, 0.6);
+    let variation = noise.range(0.2, 0.6);
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
-        let stack = Span::starting(y.from, y.length() * noise.range(0.5, 1.0));
+        let stack = Span::starting_at(y.from, y.length() * noise.range(0.5, 1.0));
         for tier in stack.split(noise.between(1, 2) as usize) {
-            let (x, density) = (x.scaled(noise.range(0.8, 1.0)), libm::exp(varied * noise.normal()));
-            let (width, full) = (noise.spread(90.0, 600.0), noise.range(0.6, 0.98));
-            for layer in tier.every(noise.spread(100.0, 450.0)) {
-                let cartons = x.shifted(15.0 * noise.normal()).every(width);
-                solids.extend(cartons.map(|x| piece(density, x.scaled(full), layer.scaled(full), z)));
+            let (x, density) = (x.scaled(noise.range(0.8, 1.0)), libm::exp(variation * noise.normal()));
+            let (width, fill) = (noise.log_uniform(90.0, 600.0), noise.range(0.6, 0.98));
+            for layer in tier.split_every(noise.log_uniform(100.0, 450.0)) {
+                let cartons = x.shifted(15.0 * noise.normal()).split_every(width);
+                solids.extend(cartons.map(|x| piece(density, x.scaled(fill), layer.scaled(fill), z)));
             }
         }
     })
@@ -261,26 +264,26 @@ fn tank(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
         solids.push(piece(1.0, x, y.from..y.to.min(level), z));
     }
     for _ in 0..noise.between(2, 5) {
-        let (size, x) = (noise.spread(70.0, 450.0), bay.x.at(noise.range(0.1, 0.9)));
-        let y = Span::starting(diameter - noise.range(0.0, 250.0), size.min(noise.range(80.0, 250.0)));
+        let (size, x) = (noise.log_uniform(70.0, 450.0), bay.x.at(noise.range(0.1, 0.9)));
+        let y = Span::starting_at(diameter - noise.range(0.0, 250.0), size.min(noise.range(80.0, 250.0)));
         let fitting = piece(noise.range(1.0, 4.0), Span::around(x, size), y, Span::around(0.0, size));
-        solids.extend(fitting.shaped(Shape::Drum).bored(1.0 - 50.0 / size));
+        solids.extend(fitting.shaped(Shape::Drum).with_bore(1.0 - 50.0 / size));
     }
     solids
 }
 
 /// Appends the goods of one pallet, given their x, y and z extents.
-type Pack<'a> = dyn FnMut(&mut Noise, Span, Span, Span, &mut Vec<Solid>) + 'a;
+type PackFn<'a> = dyn FnMut(&mut Noise, Span, Span, Span, &mut Vec<Solid>) + 'a;
 
 /// Stows pallets two abreast and fills each with `pack`. Some are packed lower than the rest.
-fn pallets(noise: &mut Noise, bay: &Bay, pack: &mut Pack<'_>) -> Vec<Solid> {
+fn pallets(noise: &mut Noise, bay: &Bay, pack: &mut PackFn<'_>) -> Vec<Solid> {
     const DECK_MM: f64 = 140.0;
-    let (gap, lower) = (noise.range(10.0, 70.0), noise.between(0, 500) as u32);
+    let (gap, low_pallet_permille) = (noise.range(10.0, 70.0), noise.between(0, 500) as u32);
     let mut solids = Vec::new();
-    for row in bay.x.every(noise.spread(800.0, 2_500.0)) {
+    for row in bay.x.split_every(noise.log_uniform(800.0, 2_500.0)) {
         for z in bay.z.split(2) {
             let x = row.widened(-gap).shifted(15.0 * noise.normal());
-            let share = if noise.chance(lower) {
+            let share = if noise.chance(low_pallet_permille) {
                 noise.range(0.5, 1.0)
             } else {
                 noise.range(0.97, 1.0)

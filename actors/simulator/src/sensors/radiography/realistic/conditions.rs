@@ -6,7 +6,7 @@ use crate::plan::Visit;
 use crate::sensors::radiography::View;
 
 /// Two containers shorter than this can share a 40-foot chassis.
-const SHORT_MM: u32 = 6_100;
+const SHORT_CONTAINER_LIMIT_MM: u32 = 6_100;
 
 /// A condition to force on every scan instead of the usual random mix, so that its effect can be measured.
 ///
@@ -51,22 +51,22 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
-    pub(super) fn draw(seed: u64, visit: &Visit, view: View, forced: Option<Condition>) -> Self {
+    pub(super) fn random(seed: u64, visit: &Visit, view: View, forced: Option<Condition>) -> Self {
         let index = u64::from(visit.index);
         // Both views share the vehicle, but each has its own scanner.
-        let mut vehicle = Noise::of_visit(seed, "vehicle conditions", index);
-        let mut scanner = Noise::of_visit(seed, &format!("{} conditions", view.detectors()), index);
-        let holds = |noise: &mut Noise, condition, permille| {
+        let mut vehicle = Noise::for_visit(seed, "vehicle conditions", index);
+        let mut scanner = Noise::for_visit(seed, &format!("{} conditions", view.reference_rng_label()), index);
+        let applies = |noise: &mut Noise, condition, permille| {
             forced.map_or_else(|| noise.chance(permille), |forced| forced == condition)
         };
         let declared_reefer = visit.announcement.manifest.size_type.chars().nth(2) == Some('R');
-        let short = visit.truck.box_to_mm - visit.truck.box_from_mm < SHORT_MM;
+        let short = visit.truck.box_to_mm - visit.truck.box_from_mm < SHORT_CONTAINER_LIMIT_MM;
         Self {
-            cab: holds(&mut scanner, Condition::Cab, 200),
+            cab: applies(&mut scanner, Condition::Cab, 200),
             reefer: declared_reefer || forced == Some(Condition::Reefer),
-            two_boxes: short && holds(&mut vehicle, Condition::TwoBoxes, 100),
-            dead_rows: holds(&mut scanner, Condition::DeadRows, 100),
-            eight_bit: holds(&mut scanner, Condition::EightBit, 150),
+            two_boxes: short && applies(&mut vehicle, Condition::TwoBoxes, 100),
+            dead_rows: applies(&mut scanner, Condition::DeadRows, 100),
+            eight_bit: applies(&mut scanner, Condition::EightBit, 150),
         }
     }
 }

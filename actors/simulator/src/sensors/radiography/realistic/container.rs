@@ -5,21 +5,21 @@
 use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
 use crate::plan::Visit;
-use crate::sensors::radiography::matter::{ALUMINIUM, CELLULOSE, MACHINES, POLYMER, STEEL};
+use crate::sensors::radiography::material::{ALUMINIUM, CELLULOSE, MACHINES, POLYMER, STEEL};
 
 /// In g/cm³.
 pub(super) const STEEL_DENSITY: f64 = 7.85;
-const OUTER_MM: f64 = 1_219.0;
+const OUTER_HALF_WIDTH_MM: f64 = 1_219.0;
 /// How far the corner castings extend below the floor and above the ceiling.
-pub(super) const BASE_MM: f64 = 170.0;
-const TOP_MM: f64 = 35.0;
+pub(super) const BELOW_FLOOR_MM: f64 = 170.0;
+const ABOVE_CEILING_MM: f64 = 35.0;
 /// Length of container that a reefer unit occupies.
 const REEFER_UNIT_MM: f64 = 560.0;
 /// Thickness of the reefer unit's bulkhead.
 pub(super) const BULKHEAD_MM: f64 = 35.0;
-const ACROSS: Span = Span {
-    from: -OUTER_MM,
-    to: OUTER_MM,
+const FULL_WIDTH: Span = Span {
+    from: -OUTER_HALF_WIDTH_MM,
+    to: OUTER_HALF_WIDTH_MM,
 };
 
 #[derive(Debug, Clone, Copy)]
@@ -37,16 +37,16 @@ pub(super) fn steel(density: f64, x: impl Into<Span>, y: impl Into<Span>, z: imp
 
 /// Returns the z extent of a structural member that is flush with the container's side.
 fn outermost(width: f64) -> Span {
-    (OUTER_MM - width..OUTER_MM).into()
+    (OUTER_HALF_WIDTH_MM - width..OUTER_HALF_WIDTH_MM).into()
 }
 
 impl Container {
-    pub(super) fn of(visit: &Visit, reefer: bool) -> Self {
+    pub(super) fn new(visit: &Visit, reefer: bool) -> Self {
         let mut size = visit.announcement.manifest.size_type.chars();
         let (length, height) = (size.next(), size.next());
         let high_cube = height == Some('5') || length == Some('L');
         Self {
-            x: Span::starting(0.0, f64::from(visit.truck.box_to_mm - visit.truck.box_from_mm)),
+            x: Span::starting_at(0.0, f64::from(visit.truck.box_to_mm - visit.truck.box_from_mm)),
             height: if high_cube { 2_690.0 } else { 2_390.0 },
             reefer,
         }
@@ -63,7 +63,7 @@ impl Container {
 
     /// Returns the container's outer bounding box.
     pub(super) fn outline(&self) -> Solid {
-        steel(0.0, self.x, -BASE_MM..self.height + TOP_MM, ACROSS)
+        steel(0.0, self.x, -BELOW_FLOOR_MM..self.height + ABOVE_CEILING_MM, FULL_WIDTH)
     }
 
     /// Returns the space available for goods.
@@ -78,7 +78,7 @@ impl Container {
             0.0,
             self.x.from + front..self.x.to - 110.0,
             0.0..ceiling,
-            ACROSS.widened(-lining),
+            FULL_WIDTH.widened(-lining),
         )
     }
 
@@ -87,65 +87,72 @@ impl Container {
         self.reefer.then(|| {
             steel(
                 0.0,
-                Span::starting(self.x.from, REEFER_UNIT_MM),
+                Span::starting_at(self.x.from, REEFER_UNIT_MM),
                 0.0..self.height,
-                ACROSS.widened(-150.0),
+                FULL_WIDTH.widened(-150.0),
             )
         })
     }
 
     pub(super) fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
         let mut solids = Vec::new();
-        self.frame(noise, &mut solids);
-        self.doors(&mut solids);
+        self.add_frame(noise, &mut solids);
+        self.add_doors(&mut solids);
         if self.reefer {
-            self.insulated_panels(noise, &mut solids);
-            self.machinery(noise, &mut solids);
+            self.add_insulated_panels(noise, &mut solids);
+            self.add_reefer_machinery(noise, &mut solids);
         } else {
-            self.corrugated_panels(noise, &mut solids);
+            self.add_corrugated_panels(noise, &mut solids);
         }
         solids
     }
 
     /// Adds the rails, corner posts, corner castings and floor cross members.
-    fn frame(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_frame(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
         let gauge = noise.range(0.8, 1.25);
         let top_rail = Span::from(height - 45.0..height + 15.0);
         let mut side = vec![
             steel(0.8 * gauge, x, top_rail, outermost(60.0)),
-            steel(STEEL_DENSITY, x, Span::starting(top_rail.from, 3.0), outermost(60.0)),
-            steel(STEEL_DENSITY, x, Span::starting(top_rail.to, 3.0), outermost(60.0)),
+            steel(STEEL_DENSITY, x, Span::starting_at(top_rail.from, 3.0), outermost(60.0)),
+            steel(STEEL_DENSITY, x, Span::starting_at(top_rail.to, 3.0), outermost(60.0)),
             steel(1.1 * gauge, x, -160.0..0.0, outermost(50.0)),
             steel(STEEL_DENSITY, x, -164.0..-158.0, outermost(50.0)),
         ];
         let post = noise.range(130.0, 230.0);
         for (end, inwards) in [(x.from, 1.0), (x.to, -1.0)] {
-            let reaching = |length: f64| Span::around(end + inwards * length / 2.0, length);
-            side.push(steel(0.55 * gauge, reaching(post), 0.0..height, outermost(120.0)));
-            side.push(steel(1.2 * gauge, reaching(55.0), 0.0..height, outermost(120.0)));
-            for y in [-BASE_MM, height + TOP_MM - 118.0] {
-                side.extend(steel(3.2, reaching(178.0), Span::starting(y, 118.0), outermost(162.0)).bored(0.35));
+            let span_from_end = |length: f64| Span::around(end + inwards * length / 2.0, length);
+            side.push(steel(0.55 * gauge, span_from_end(post), 0.0..height, outermost(120.0)));
+            side.push(steel(1.2 * gauge, span_from_end(55.0), 0.0..height, outermost(120.0)));
+            for y in [-BELOW_FLOOR_MM, height + ABOVE_CEILING_MM - 118.0] {
+                side.extend(
+                    steel(3.2, span_from_end(178.0), Span::starting_at(y, 118.0), outermost(162.0)).with_bore(0.35),
+                );
             }
             // Header and sill.
-            solids.push(steel(0.3, reaching(110.0), height - 100.0..height + 15.0, ACROSS));
-            solids.push(steel(0.5, reaching(130.0), -160.0..0.0, ACROSS));
+            solids.push(steel(
+                0.3,
+                span_from_end(110.0),
+                height - 100.0..height + 15.0,
+                FULL_WIDTH,
+            ));
+            solids.push(steel(0.5, span_from_end(130.0), -160.0..0.0, FULL_WIDTH));
         }
         solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
-        for bay in x.widened(-200.0).every(noise.range(280.0, 380.0)) {
+        for bay in x.widened(-200.0).split_every(noise.range(280.0, 380.0)) {
             solids.push(steel(
                 0.55 * gauge,
                 Span::around(bay.middle(), 24.0),
                 -150.0..-28.0,
-                ACROSS,
+                FULL_WIDTH,
             ));
         }
     }
 
     /// Adds two hinged door leaves and four locking rods with cams and handles.
-    fn doors(&self, solids: &mut Vec<Solid>) {
+    fn add_doors(&self, solids: &mut Vec<Solid>) {
         let (end, leaf) = (self.x.to, Span::from(0.0..self.height - 100.0));
-        solids.push(steel(0.36, end - 95.0..end - 50.0, leaf, ACROSS));
+        solids.push(steel(0.36, end - 95.0..end - 50.0, leaf, FULL_WIDTH));
         let mut side = Vec::new();
         for z in [260.0, 780.0] {
             side.push(steel(
@@ -181,7 +188,7 @@ impl Container {
     }
 
     /// Adds the walls, roof, plywood floor and lashing rings of a dry container.
-    fn corrugated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_corrugated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         const CORRUGATION_MM: f64 = 278.0;
         let Self { x, height, .. } = *self;
         let sheet = noise.range(1.55, 2.0);
@@ -190,15 +197,15 @@ impl Container {
                 STEEL_DENSITY,
                 x,
                 0.0..height,
-                Span::starting(OUTER_MM - 25.0, thickness),
+                Span::starting_at(OUTER_HALF_WIDTH_MM - 25.0, thickness),
             )
         };
         solids.extend(wall(x, sheet).on_both_sides());
         // The beam crosses the flanks of the corrugation at an angle.
-        for flank in x.widened(-200.0).every(CORRUGATION_MM / 2.0) {
+        for flank in x.widened(-200.0).split_every(CORRUGATION_MM / 2.0) {
             solids.extend(wall(flank.scaled(0.45), 0.14 * sheet).on_both_sides());
         }
-        for bay in x.every(noise.range(1_100.0, 1_500.0)) {
+        for bay in x.split_every(noise.range(1_100.0, 1_500.0)) {
             let ring = steel(
                 STEEL_DENSITY,
                 Span::around(bay.middle(), 64.0),
@@ -207,7 +214,7 @@ impl Container {
             );
             solids.extend(
                 ring.shaped(Shape::Wheel)
-                    .bored(0.65)
+                    .with_bore(0.65)
                     .into_iter()
                     .flat_map(Solid::on_both_sides),
             );
@@ -215,19 +222,19 @@ impl Container {
         solids.push(steel(
             STEEL_DENSITY,
             x,
-            Span::starting(height, noise.range(1.6, 2.0)),
-            ACROSS,
+            Span::starting_at(height, noise.range(1.6, 2.0)),
+            FULL_WIDTH,
         ));
-        solids.push(steel(0.36, x.from + 15.0..x.from + 60.0, 0.0..height, ACROSS));
-        solids.push(Solid::new(CELLULOSE, 0.7, x, -28.0..0.0, ACROSS));
+        solids.push(steel(0.36, x.from + 15.0..x.from + 60.0, 0.0..height, FULL_WIDTH));
+        solids.push(Solid::new(CELLULOSE, 0.7, x, -28.0..0.0, FULL_WIDTH));
     }
 
     /// Adds a reefer's foam sandwich panels, stiffeners and floor of aluminium T-sections.
-    fn insulated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_insulated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
         let density = noise.range(0.27, 0.35);
         solids.extend(steel(density, x, 0.0..height, outermost(70.0)).on_both_sides());
-        for bay in x.every(noise.range(550.0, 1_150.0)) {
+        for bay in x.split_every(noise.range(550.0, 1_150.0)) {
             solids.extend(
                 steel(
                     0.08,
@@ -239,14 +246,14 @@ impl Container {
             );
         }
         for skin in [height - 90.0, height] {
-            solids.push(steel(STEEL_DENSITY, x, Span::starting(skin, 1.0), ACROSS));
+            solids.push(steel(STEEL_DENSITY, x, Span::starting_at(skin, 1.0), FULL_WIDTH));
         }
-        solids.push(Solid::new(ALUMINIUM, 0.5, x, -60.0..0.0, ACROSS));
+        solids.push(Solid::new(ALUMINIUM, 0.5, x, -60.0..0.0, FULL_WIDTH));
     }
 
     /// Adds the reefer unit: evaporator and fans at the top; condenser, compressor and controls at the bottom; and a
     /// bulkhead behind them.
-    fn machinery(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
+    fn add_reefer_machinery(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let (front, top) = (self.x.from, self.height);
         let wide = Span::around(0.0, 1_750.0);
         let parts = [
@@ -311,12 +318,12 @@ impl Container {
                 Shape::Drum,
             ),
         ];
-        for (matter, density, x, y, z, shape) in parts {
+        for (material, density, x, y, z, shape) in parts {
             let x = Span::from(x).shifted(front + noise.range(-15.0, 15.0));
             let y = Span::from(y)
                 .shifted(noise.range(-40.0, 40.0))
                 .moved_into((0.0..top).into());
-            solids.push(Solid::new(matter, density * noise.range(0.75, 1.3), x, y, z).shaped(shape));
+            solids.push(Solid::new(material, density * noise.range(0.75, 1.3), x, y, z).shaped(shape));
         }
         for _ in 0..6 {
             let (x, y) = (front + noise.range(60.0, 440.0), noise.range(200.0, 0.4 * top));
@@ -324,7 +331,7 @@ impl Container {
             solids.push(steel(
                 4.0,
                 Span::around(x, 22.0),
-                Span::starting(y, noise.range(300.0, 800.0)),
+                Span::starting_at(y, noise.range(300.0, 800.0)),
                 pipe,
             ));
         }
@@ -333,7 +340,7 @@ impl Container {
             0.22,
             front + REEFER_UNIT_MM - BULKHEAD_MM..front + REEFER_UNIT_MM,
             0.0..top,
-            ACROSS,
+            FULL_WIDTH,
         ));
     }
 }

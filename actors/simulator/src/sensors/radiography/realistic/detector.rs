@@ -9,15 +9,15 @@ use crate::plan::Visit;
 use crate::sensors::radiography::{View, references};
 
 /// Load-independent scatter per pixel, as a fraction of the open beam.
-const SCATTER_OF_BEAM: f32 = 1e-5;
+const BEAM_SCATTER_FRACTION: f32 = 1e-5;
 /// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
 const BEAM_DRIFT: f64 = 0.006;
-const BEAM_MEMORY: f64 = 0.98;
+const BEAM_AUTOCORRELATION: f64 = 0.98;
 /// White in an 8-bit image.
 const WHITE: f32 = 255.0;
 
 /// The pixel format that a scanner sends.
-enum Output {
+enum OutputFormat {
     Raw(References),
     Corrected,
     EightBit,
@@ -25,7 +25,7 @@ enum Output {
 
 /// The source and the detectors of one scanner.
 pub(super) struct Detector {
-    output: Output,
+    output: OutputFormat,
     /// Pixel variances from open-beam photon noise and from electronic noise, with the open beam normalised to 1.
     quantum_variance: f32,
     electronic_variance: f32,
@@ -40,38 +40,38 @@ pub(super) struct Detector {
 }
 
 impl Detector {
-    pub(super) fn draw(seed: u64, visit: &Visit, view: View, rows: usize, conditions: Conditions) -> Self {
+    pub(super) fn random(seed: u64, visit: &Visit, view: View, rows: usize, conditions: Conditions) -> Self {
         let mut noise = Noise::of_pass(seed, &visit.equipment, view.modality());
-        let quanta = noise.spread(120_000.0, 1_000_000.0);
-        let electronic = noise.range(12.0, 36.0) / quanta;
-        let (scatter, pulse_jitter) = (noise.spread(1e-4, 8e-4), noise.spread(0.001, 0.03));
-        let (raw, gain_error) = (noise.chance(600), noise.spread(0.0005, 0.004));
+        let photons = noise.log_uniform(120_000.0, 1_000_000.0);
+        let electronic = noise.range(12.0, 36.0) / photons;
+        let (scatter, pulse_jitter) = (noise.log_uniform(1e-4, 8e-4), noise.log_uniform(0.001, 0.03));
+        let (raw, gain_error) = (noise.chance(600), noise.log_uniform(0.0005, 0.004));
         let output = match (conditions.eight_bit, raw) {
-            (true, _) => Output::EightBit,
-            (false, true) => Output::Raw(references(seed, view, rows as u32)),
-            (false, false) => Output::Corrected,
+            (true, _) => OutputFormat::EightBit,
+            (false, true) => OutputFormat::Raw(references(seed, view, rows as u32)),
+            (false, false) => OutputFormat::Corrected,
         };
         let (dark, mut gain): (Vec<f32>, Vec<f32>) = match &output {
-            Output::Raw(References { dark, air }) => dark
+            OutputFormat::Raw(References { dark, air }) => dark
                 .iter()
                 .zip(air)
                 .map(|(dark, air)| (f32::from(*dark), f32::from(air - dark)))
                 .unzip(),
-            Output::Corrected => (vec![0.0; rows], vec![f32::from(TRANSMISSION_FULL); rows]),
-            Output::EightBit => (vec![0.0; rows], vec![WHITE; rows]),
+            OutputFormat::Corrected => (vec![0.0; rows], vec![f32::from(TRANSMISSION_FULL); rows]),
+            OutputFormat::EightBit => (vec![0.0; rows], vec![WHITE; rows]),
         };
         // Gains have drifted since they were calibrated, which leaves faint horizontal streaks.
         gain.iter_mut()
             .for_each(|gain| *gain *= (1.0 + gain_error * noise.normal()) as f32);
         let dead_rows = if conditions.dead_rows {
-            dead_rows(&mut noise, rows)
+            random_dead_rows(&mut noise, rows)
         } else {
             Vec::new()
         };
         dead_rows.iter().for_each(|row| gain[*row as usize] = 0.0);
         Self {
             output,
-            quantum_variance: (1.0 / quanta) as f32,
+            quantum_variance: (1.0 / photons) as f32,
             electronic_variance: (electronic * electronic) as f32,
             scatter: scatter as f32,
             // Pixel correction in the scanner also removes most of the pulse jitter.
@@ -89,8 +89,8 @@ impl Detector {
     /// Returns the dark and air references if the scanner sends raw pixels.
     pub(super) fn references(&self) -> Option<References> {
         match &self.output {
-            Output::Raw(references) => Some(references.clone()),
-            Output::Corrected | Output::EightBit => None,
+            OutputFormat::Raw(references) => Some(references.clone()),
+            OutputFormat::Corrected | OutputFormat::EightBit => None,
         }
     }
 
@@ -99,7 +99,7 @@ impl Detector {
     }
 
     /// Starts a strip with capacity for `columns` columns.
-    pub(super) fn exposure(&self, mut noise: Noise, columns: usize) -> Exposure<'_> {
+    pub(super) fn start_exposure(&self, mut noise: Noise, columns: usize) -> Exposure<'_> {
         Exposure {
             detector: self,
             // The drift restarts with each sample, so that a sample does not depend on earlier ones.
@@ -112,7 +112,7 @@ impl Detector {
 }
 
 /// Picks one to four dead rows, sometimes adjacent, and returns them sorted.
-fn dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
+fn random_dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
     let mut dead: Vec<u32> = Vec::new();
     for _ in 0..noise.between(1, 4) {
         let neighbour = dead
@@ -138,29 +138,33 @@ pub(super) struct Exposure<'a> {
 
 impl Exposure<'_> {
     /// Appends the pixels of one pulse, given the transmission of each row.
-    pub(super) fn read(&mut self, through: &[f32]) {
+    pub(super) fn read_column(&mut self, transmission: &[f32]) {
         let Self {
             detector, noise, units, ..
         } = self;
-        self.drift = BEAM_MEMORY * self.drift + (1.0 - BEAM_MEMORY * BEAM_MEMORY).sqrt() * noise.normal();
+        self.drift = BEAM_AUTOCORRELATION * self.drift
+            + (1.0 - BEAM_AUTOCORRELATION * BEAM_AUTOCORRELATION).sqrt() * noise.normal();
         let pulse = detector.pulse_jitter * noise.normal().clamp(-2.5, 2.5);
         let beam = (1.0 + BEAM_DRIFT * self.drift.clamp(-2.5, 2.5) + pulse) as f32;
         // Sampling every eighth row estimates the mean transmission well enough.
-        let mean = through.iter().step_by(8).sum::<f32>() / through.len().div_ceil(8) as f32;
-        let scattered = detector.scatter * mean + SCATTER_OF_BEAM;
+        let mean = transmission.iter().step_by(8).sum::<f32>() / transmission.len().div_ceil(8) as f32;
+        let scattered = detector.scatter * mean + BEAM_SCATTER_FRACTION;
         fill_normal(noise, units);
         let rows = detector.dark.iter().zip(&detector.gain);
-        for ((unit, through), (dark, gain)) in units.iter_mut().zip(through).zip(rows) {
-            let signal = beam * (through + scattered);
+        for ((unit, transmission), (dark, gain)) in units.iter_mut().zip(transmission).zip(rows) {
+            let signal = beam * (transmission + scattered);
             let deviation = (detector.quantum_variance * signal + detector.electronic_variance).sqrt();
             *unit = dark + gain * (signal + deviation * *unit);
         }
         match detector.output {
-            Output::EightBit => {
-                let grey = |unit: &f32| f32::from(rounded(unit.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
-                self.pixels.extend(units.iter().map(grey).map(rounded));
+            OutputFormat::EightBit => {
+                let grey =
+                    |unit: &f32| f32::from(round_to_u16(unit.min(WHITE))) * (f32::from(TRANSMISSION_FULL) / WHITE);
+                self.pixels.extend(units.iter().map(grey).map(round_to_u16));
             }
-            Output::Raw(_) | Output::Corrected => self.pixels.extend(units.iter().copied().map(rounded)),
+            OutputFormat::Raw(_) | OutputFormat::Corrected => {
+                self.pixels.extend(units.iter().copied().map(round_to_u16))
+            }
         }
     }
 
@@ -171,7 +175,7 @@ impl Exposure<'_> {
 
 /// Rounds to the nearest `u16`. Adding 2²³ puts the integer in the float's low bits, which vectorises better than a
 /// cast.
-fn rounded(units: f32) -> u16 {
-    const INTEGRAL: f32 = 8_388_608.0;
-    (units.clamp(0.0, f32::from(u16::MAX)) + INTEGRAL).to_bits() as u16
+fn round_to_u16(units: f32) -> u16 {
+    const ROUNDING_BIAS: f32 = 8_388_608.0;
+    (units.clamp(0.0, f32::from(u16::MAX)) + ROUNDING_BIAS).to_bits() as u16
 }

@@ -8,13 +8,13 @@ use super::attenuation::Attenuation;
 use super::container::steel;
 use super::fan_beam::FanBeam;
 use super::solid::{Solid, Span};
-use super::{Scan, assorted, columns};
+use super::{Scan, assorted, column_spans};
 use crate::noise::{Noise, fill_normal};
 use crate::plan::Visit;
 use crate::sensors::radiography::View;
 
 /// Share of containers without a load.
-const EMPTY: u32 = 150;
+const EMPTY_PERMILLE: u32 = 150;
 
 /// An uncompressed 8-bit side view of a container without contraband. The load is independent of the manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,29 +33,33 @@ pub struct Export {
 impl Export {
     /// Renders the container and truck of `visit`, which must not conceal anything.
     pub fn of(seed: u64, visit: &Visit) -> Self {
-        let noise = &mut Noise::of_visit(seed, "export", u64::from(visit.index));
-        let mut scan = Scan::of(seed, visit, View::Side, None);
+        let noise = &mut Noise::for_visit(seed, "export", u64::from(visit.index));
+        let mut scan = Scan::new(seed, visit, View::Side, None);
         let scene = &mut scan.scene;
-        scene.goods = if noise.chance(EMPTY) {
+        scene.goods = if noise.chance(EMPTY_PERMILLE) {
             Vec::new()
         } else {
             assorted::stow(noise, &scene.container)
         };
-        scene.surround(trailer_fittings(noise, scene.container.x));
-        scene.surround(odds_and_ends(noise, &scene.container.cargo_space()));
-        let placement = (noise.spread(5_000.0, 8_500.0), noise.range(-1_450.0, 100.0));
+        scene.add_surroundings(trailer_fittings(noise, scene.container.x));
+        scene.add_surroundings(benign_clutter(noise, &scene.container.cargo_space()));
+        let placement = (noise.log_uniform(5_000.0, 8_500.0), noise.range(-1_450.0, 100.0));
         let row_mm = noise.range(7.0, 12.0);
-        scan.beam = FanBeam::placed(noise, View::Side, scene, row_mm, placement);
-        scan.attenuation = Attenuation::new(View::Side, scene.main_matter, scene.solids().map(|solid| solid.matter));
-        let column_mm = noise.spread(3.5, 20.0);
-        let columns = columns(noise, scan.scene.scanned, column_mm);
+        scan.beam = FanBeam::with_source(noise, View::Side, scene, row_mm, placement);
+        scan.attenuation = Attenuation::new(
+            View::Side,
+            scene.main_material,
+            scene.solids().map(|solid| solid.material),
+        );
+        let column_mm = noise.log_uniform(3.5, 20.0);
+        let columns = column_spans(noise, scan.scene.scanned, column_mm);
 
         let (width, height) = (columns.len(), scan.beam.rows());
-        let mut screen = Screen::draw(noise, height);
+        let mut mapper = GreyMapper::random(noise, height);
         let (mut greys, mut column) = (vec![0; width * height], 0);
         scan.project(&columns, |rays| {
-            scan.attenuation.transmit(rays);
-            screen.show(noise, rays, greys[column..].iter_mut().step_by(width));
+            scan.attenuation.convert_to_transmission(rays);
+            mapper.write_column(noise, rays, greys[column..].iter_mut().step_by(width));
             column += 1;
         });
         Self {
@@ -71,9 +75,9 @@ impl Export {
 fn trailer_fittings(noise: &mut Noise, carried: Span) -> Vec<Solid> {
     let outside = Span::from(1_225.0..1_285.0);
     let mut solids = Vec::new();
-    let (reach, width) = (noise.range(-100.0, 250.0), noise.spread(80.0, 900.0));
+    let (reach, width) = (noise.range(-100.0, 250.0), noise.log_uniform(80.0, 900.0));
     let guided = noise.chance(500);
-    for bay in carried.every(noise.range(2_000.0, 6_100.0)).filter(|_| guided) {
+    for bay in carried.split_every(noise.range(2_000.0, 6_100.0)).filter(|_| guided) {
         let x = Span::around(bay.at(noise.range(0.4, 0.6)), width);
         solids.extend(steel(noise.range(1.0, 3.0), x, -350.0..reach, outside).on_both_sides());
     }
@@ -86,40 +90,48 @@ fn trailer_fittings(noise: &mut Noise, carried: Span) -> Vec<Solid> {
 }
 
 /// Generates harmless features other than the load: wall seams and patches, battens, straps, vents and data loggers.
-fn odds_and_ends(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
+fn benign_clutter(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
     let count = noise.between(0, 8);
-    let one = |_| {
+    let random_item = |_| {
         let (x, y) = (space.x.at(noise.unit()), space.y.at(noise.unit()));
         let (width, height, slope) = match noise.below(4) {
-            0 => (noise.spread(25.0, 200.0), 2.0 * space.y.length(), 0.0),
-            1 => (noise.spread(200.0, 1_200.0), noise.spread(200.0, 1_200.0), 0.0),
-            2 => (noise.spread(150.0, 1_200.0), noise.spread(30.0, 200.0), noise.normal()),
-            _ => (noise.spread(40.0, 200.0), noise.spread(40.0, 200.0), 0.0),
+            0 => (noise.log_uniform(25.0, 200.0), 2.0 * space.y.length(), 0.0),
+            1 => (
+                noise.log_uniform(200.0, 1_200.0),
+                noise.log_uniform(200.0, 1_200.0),
+                0.0,
+            ),
+            2 => (
+                noise.log_uniform(150.0, 1_200.0),
+                noise.log_uniform(30.0, 200.0),
+                noise.normal(),
+            ),
+            _ => (noise.log_uniform(40.0, 200.0), noise.log_uniform(40.0, 200.0), 0.0),
         };
         // Narrow parts have up to 5 g/cm²; wide parts are only as thick as a repair patch.
-        let areal = noise.spread(0.7, if width.min(height) < 200.0 { 5.0 } else { 2.5 });
-        let (x, y) = (Span::around(x, width), Span::around(y, height).common(space.y));
+        let areal = noise.log_uniform(0.7, if width.min(height) < 200.0 { 5.0 } else { 2.5 });
+        let (x, y) = (Span::around(x, width), Span::around(y, height).intersection(space.y));
         let z = Span::around(space.z.at(noise.below(2) as f64), 10.0);
         steel(areal, x.moved_into(space.x), y, z).sloped(slope, slope)
     };
-    (0..count).map(one).collect()
+    (0..count).map(random_item).collect()
 }
 
 /// Converts transmissions to grey levels, adding detector noise.
-struct Screen {
+struct GreyMapper {
     /// The grey level of air. A pixel's grey level is `white * transmission^gamma`.
     white: f32,
     gamma: f32,
     /// Standard deviations of a pixel in the open beam and in the dark, with the open beam normalised to 1.
-    quantum: f32,
-    electronic: f32,
+    quantum_sd: f32,
+    electronic_sd: f32,
     /// The dark level and gain of each row.
     rows: Vec<(f32, f32)>,
     normals: Vec<f32>,
 }
 
-impl Screen {
-    fn draw(noise: &mut Noise, rows: usize) -> Self {
+impl GreyMapper {
+    fn random(noise: &mut Noise, rows: usize) -> Self {
         let gamma = if noise.chance(750) {
             noise.range(0.9, 1.15)
         } else {
@@ -127,9 +139,13 @@ impl Screen {
         };
         // Exporters that brighten dark regions show only a small dark offset.
         let floor = if gamma < 0.9 { 0.1 } else { 1.0 } / 255.0;
-        let (offset, streaks) = (noise.range(-0.6, 0.4), noise.spread(0.05, 0.5));
+        let (offset, streaks) = (noise.range(-0.6, 0.4), noise.log_uniform(0.05, 0.5));
         let row = |_| {
-            let bright = if noise.chance(12) { noise.spread(1.0, 12.0) } else { 0.0 };
+            let bright = if noise.chance(12) {
+                noise.log_uniform(1.0, 12.0)
+            } else {
+                0.0
+            };
             let dark = floor * (offset + streaks * noise.normal() + bright);
             (dark as f32, (1.0 + 0.003 * noise.normal()) as f32)
         };
@@ -137,20 +153,21 @@ impl Screen {
         Self {
             white: noise.range(235.0, 255.0) as f32,
             gamma: gamma as f32,
-            quantum: noise.spread(0.003, 0.015) as f32,
-            electronic: (floor * noise.spread(0.1, 0.6)) as f32,
+            quantum_sd: noise.log_uniform(0.003, 0.015) as f32,
+            electronic_sd: (floor * noise.log_uniform(0.1, 0.6)) as f32,
             rows: levels,
             normals: vec![0.0; rows],
         }
     }
 
     /// Writes the grey levels of one column.
-    fn show<'a>(&mut self, noise: &mut Noise, through: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
+    fn write_column<'a>(&mut self, noise: &mut Noise, transmission: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
         let pulse = (1.0 + 0.004 * noise.normal()) as f32;
         fill_normal(noise, &mut self.normals);
-        for (((grey, through), normal), (dark, gain)) in greys.zip(through).zip(&self.normals).zip(&self.rows) {
-            let deviation = (self.quantum.powi(2) * through + self.electronic.powi(2)).sqrt();
-            let signal = (pulse * gain * through + dark + deviation * normal).max(0.0);
+        for (((grey, transmission), normal), (dark, gain)) in greys.zip(transmission).zip(&self.normals).zip(&self.rows)
+        {
+            let deviation = (self.quantum_sd.powi(2) * transmission + self.electronic_sd.powi(2)).sqrt();
+            let signal = (pulse * gain * transmission + dark + deviation * normal).max(0.0);
             *grey = (self.white * libm::powf(signal, self.gamma) + 0.5) as u8;
         }
     }

@@ -4,13 +4,13 @@
 //! the roof as a band from the near rail down to the far rail.
 
 use super::scene::Scene;
-use super::solid::{Cut, Span};
+use super::solid::{CrossSection, Span};
 use super::vehicle::CAB_TOP_MM;
 use crate::noise::Noise;
 use crate::sensors::radiography::View;
 
 /// Thinner solids are treated as sheet metal.
-const SHEET_MM: f64 = 4.0;
+const MAX_SHEET_THICKNESS_MM: f64 = 4.0;
 
 pub(super) struct FanBeam {
     view: View,
@@ -30,17 +30,17 @@ pub(super) struct FanBeam {
 }
 
 impl FanBeam {
-    pub(super) fn draw(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
+    pub(super) fn random(noise: &mut Noise, view: View, scene: &Scene, row_mm: f64) -> Self {
         let placement = match view {
-            View::Side => (noise.spread(4_400.0, 7_500.0), noise.range(-450.0, 450.0)),
+            View::Side => (noise.log_uniform(4_400.0, 7_500.0), noise.range(-450.0, 450.0)),
             View::Above => (noise.range(6_000.0, 9_000.0), noise.range(-250.0, 250.0)),
         };
-        Self::placed(noise, view, scene, row_mm, placement)
+        Self::with_source(noise, view, scene, row_mm, placement)
     }
 
     /// Creates a beam whose source is `distance` from the object plane and at position `source` along the detector
     /// line.
-    pub(super) fn placed(
+    pub(super) fn with_source(
         noise: &mut Noise,
         view: View,
         scene: &Scene,
@@ -61,21 +61,21 @@ impl FanBeam {
         };
         // Size the image to fit the container and a cab at either end of the scan, plus an air margin and a random part
         // of the chassis.
-        let tallest = Cut {
+        let tallest = CrossSection {
             y: outline.y.hull((0.0..CAB_TOP_MM).into()),
             z: outline.z,
         };
-        let held = beam
-            .rows_of(scene.scanned.from, tallest)
-            .hull(beam.rows_of(scene.scanned.to, tallest));
+        let content_rows = beam
+            .projected_rows(scene.scanned.from, tallest)
+            .hull(beam.projected_rows(scene.scanned.to, tallest));
         let air = noise.range(120.0, 350.0);
         let below = if view == View::Side {
             noise.range(250.0, 1_000.0)
         } else {
             air
         };
-        beam.top = air - held.from * row_mm;
-        let rows = (held.length() + (air + below) / row_mm) as usize;
+        beam.top = air - content_rows.from * row_mm;
+        let rows = (content_rows.length() + (air + below) / row_mm) as usize;
         beam.obliquity = (0..rows)
             .map(|row| libm::hypot(1.0, (beam.top - (row as f64 + 0.5) * row_mm - source) / distance) / 10.0)
             .collect();
@@ -97,31 +97,34 @@ impl FanBeam {
     }
 
     /// Returns the rows onto which a cross-section at `x` projects.
-    pub(super) fn rows_of(&self, x: f64, cut: Cut) -> Span {
-        let ([upper, lower], _) = self.edges(self.level_row(x), cut);
+    pub(super) fn projected_rows(&self, x: f64, section: CrossSection) -> Span {
+        let ([upper, lower], _) = self.edges(self.perpendicular_row(x), section);
         upper.hull(lower)
     }
 
     /// Returns the row whose ray is perpendicular to the object plane.
-    fn level_row(&self, x: f64) -> f64 {
+    fn perpendicular_row(&self, x: f64) -> f64 {
         (self.top - self.source) / self.row_mm + self.descent() * (x - self.centre.0)
     }
 
     /// Returns the row spans of a cross-section's upper and lower edges, and its depth along the beam.
     #[inline]
-    fn edges(&self, level_row: f64, cut: Cut) -> ([Span; 2], f64) {
+    fn edges(&self, perpendicular_row: f64, section: CrossSection) -> ([Span; 2], f64) {
         let (across, depth) = match self.view {
-            View::Side => (cut.y, cut.z),
-            View::Above => (cut.z, (self.centre.1 - cut.y.to..self.centre.1 - cut.y.from).into()),
+            View::Side => (section.y, section.z),
+            View::Above => (
+                section.z,
+                (self.centre.1 - section.y.to..self.centre.1 - section.y.from).into(),
+            ),
         };
         let scale = self.distance / self.row_mm;
         let (near, far) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
         // Give both faces of a sheet the same spread; otherwise its projected band would darken towards one end.
-        let sheet = across.length() < SHEET_MM;
-        let edge = |at: f64| {
-            let spread = if sheet { across.from } else { at } - self.source;
+        let sheet = across.length() < MAX_SHEET_THICKNESS_MM;
+        let edge = |position: f64| {
+            let spread = if sheet { across.from } else { position } - self.source;
             Span::around(
-                level_row - (at - self.source) * (near + far) / 2.0,
+                perpendicular_row - (position - self.source) * (near + far) / 2.0,
                 spread.abs() * (near - far),
             )
         };
@@ -131,8 +134,8 @@ impl FanBeam {
     pub(super) fn projection(&self) -> Projection<'_> {
         Projection {
             beam: self,
-            level_row: 0.0,
-            bends: vec![0.0; self.rows() + 1],
+            perpendicular_row: 0.0,
+            slope_changes: vec![0.0; self.rows() + 1],
         }
     }
 }
@@ -143,42 +146,42 @@ impl FanBeam {
 /// at the end, so the cost of a rectangle is independent of the number of rows it covers.
 pub(super) struct Projection<'a> {
     beam: &'a FanBeam,
-    level_row: f64,
+    perpendicular_row: f64,
     /// Second differences from row to row.
-    bends: Vec<f64>,
+    slope_changes: Vec<f64>,
 }
 
 impl Projection<'_> {
     /// Starts the column at `x`.
     pub(super) fn begin(&mut self, x: f64) {
         // Each row is sampled at its centre.
-        self.level_row = self.beam.level_row(x) - 0.5;
-        self.bends.fill(0.0);
+        self.perpendicular_row = self.beam.perpendicular_row(x) - 0.5;
+        self.slope_changes.fill(0.0);
     }
 
     /// Adds a cross-section with `density` in g/cm³.
     #[inline]
-    pub(super) fn add(&mut self, cut: Cut, density: f64) {
-        let ([upper, lower], depth) = self.beam.edges(self.level_row, cut);
-        self.ramp(upper, density * depth);
-        self.ramp(lower, -density * depth);
+    pub(super) fn add(&mut self, section: CrossSection, density: f64) {
+        let ([upper, lower], depth) = self.beam.edges(self.perpendicular_row, section);
+        self.add_ramp(upper, density * depth);
+        self.add_ramp(lower, -density * depth);
     }
 
     #[inline]
-    fn ramp(&mut self, rows: Span, rise: f64) {
+    fn add_ramp(&mut self, rows: Span, rise: f64) {
         // The focal spot and the size of a detector blur even a sharp edge.
         const BLUR_ROWS: f64 = 1.2;
         let rows = rows.widened(BLUR_ROWS / 2.0);
         let slope = rise / rows.length();
-        self.bend(rows.from, slope);
-        self.bend(rows.to, -slope);
+        self.add_slope_change(rows.from, slope);
+        self.add_slope_change(rows.to, -slope);
     }
 
     #[inline]
-    fn bend(&mut self, row: f64, slope: f64) {
+    fn add_slope_change(&mut self, row: f64, slope: f64) {
         // Above the image the weights extrapolate, which is exact for a straight line.
         let next = (row + 1.0) as u32;
-        if let Some([first, second]) = self.bends.get_mut(next as usize..next as usize + 2) {
+        if let Some([first, second]) = self.slope_changes.get_mut(next as usize..next as usize + 2) {
             let part = f64::from(next) - row;
             *first += slope * part;
             *second += slope * (1.0 - part);
@@ -188,8 +191,8 @@ impl Projection<'_> {
     /// Writes the areal density along each ray, in g/cm².
     pub(super) fn finish(&self, areal: &mut [f32]) {
         let (mut slope, mut sum) = (0.0, 0.0);
-        for ((areal, bend), obliquity) in areal.iter_mut().zip(&self.bends).zip(&self.beam.obliquity) {
-            slope += bend;
+        for ((areal, slope_change), obliquity) in areal.iter_mut().zip(&self.slope_changes).zip(&self.beam.obliquity) {
+            slope += slope_change;
             sum += slope;
             *areal = (sum * obliquity) as f32;
         }

@@ -9,14 +9,14 @@ use super::container::{Container, STEEL_DENSITY};
 use super::solid::{Shape, Solid, Span, set_mass};
 use super::stacks::{self, Unit};
 use crate::noise::Noise;
-use crate::sensors::radiography::matter::CELLULOSE;
-use crate::sensors::radiography::packing::Kind;
+use crate::sensors::radiography::material::CELLULOSE;
+use crate::sensors::radiography::packing::GoodsLot;
 
 /// Minimum distance between the load and the ceiling.
 const HEADROOM_MM: f64 = 90.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Load {
+enum LoadType {
     Stacked(Unit),
     Heaps,
     Liner,
@@ -26,8 +26,8 @@ enum Load {
 }
 
 /// Returns the load types used for an HS heading, with their selection weights.
-fn usual_loads(heading: u32) -> &'static [(Load, u32)] {
-    use Load::{Coils, Crates, Heaps, Liner, Stacked, Tyres};
+fn load_types_for_heading(heading: u32) -> &'static [(LoadType, u32)] {
+    use LoadType::{Coils, Crates, Heaps, Liner, Stacked, Tyres};
     use Unit::{Bale, BigBag, Carton, Drum, Pallet, Sack};
     match (heading / 100, heading % 100) {
         (9 | 10 | 17 | 18, _) => &[(Stacked(Sack), 5), (Stacked(BigBag), 3), (Liner, 2)],
@@ -48,8 +48,8 @@ fn usual_loads(heading: u32) -> &'static [(Load, u32)] {
 }
 
 /// One kind of goods and the part of the container that it may fill.
-pub(super) struct Lot<'a> {
-    pub(super) kind: &'a Kind,
+pub(super) struct PlacedLot<'a> {
+    pub(super) goods: &'a GoodsLot,
     pub(super) x: Span,
     pub(super) z: Span,
     pub(super) ceiling: f64,
@@ -58,72 +58,72 @@ pub(super) struct Lot<'a> {
 }
 
 /// Builds the solids of a load. Lots are placed from front to rear, each with space proportional to its volume.
-pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clutter: f64) -> Vec<Solid> {
+pub(super) fn stow(noise: &mut Noise, container: &Container, lots: &[GoodsLot], clutter: f64) -> Vec<Solid> {
     let space = container.cargo_space();
     // Add 3 m³ per lot, because even a small, dense lot needs floor space.
-    let claim = |kind: &Kind| volume(kind) + 3e9;
-    let mut unplaced: f64 = kinds.iter().map(claim).sum();
+    let space_needed = |goods: &GoodsLot| volume(goods) + 3e9;
+    let mut unplaced: f64 = lots.iter().map(space_needed).sum();
     let mut from = space.x.from;
-    let place = |kind| {
-        let x = Span::starting(from, (space.x.to - from) * claim(kind) / unplaced);
-        let lot = Lot {
-            kind,
+    let place = |goods| {
+        let x = Span::starting_at(from, (space.x.to - from) * space_needed(goods) / unplaced);
+        let lot = PlacedLot {
+            goods,
             x,
             z: space.z,
             ceiling: space.y.to - HEADROOM_MM,
             clutter,
         };
         let mut solids = lot.solids(noise);
-        set_mass(&mut solids, &[], kind.kg);
+        set_mass(&mut solids, &[], goods.kg);
         from = solids.iter().map(|solid| solid.x.to).fold(from, f64::max).min(x.to);
-        unplaced -= claim(kind);
+        unplaced -= space_needed(goods);
         solids
     };
-    kinds.iter().flat_map(place).collect()
+    lots.iter().flat_map(place).collect()
 }
 
 /// Returns the lot's volume including air gaps, in mm³.
-fn volume(kind: &Kind) -> f64 {
+fn volume(goods: &GoodsLot) -> f64 {
     /// Density of laced (interleaved) tyres relative to other rubber goods. Such loads are mostly air.
-    const LACED: f64 = 0.33;
-    let laced = matches!(usual_loads(kind.heading), [(Load::Tyres, _)]);
-    kind.kg * 1e6 / (kind.packing.density * if laced { LACED } else { 1.0 })
+    const LACED_DENSITY_RATIO: f64 = 0.33;
+    let laced = matches!(load_types_for_heading(goods.heading), [(LoadType::Tyres, _)]);
+    goods.kg * 1e6 / (goods.packing.density * if laced { LACED_DENSITY_RATIO } else { 1.0 })
 }
 
-impl Lot<'_> {
+impl PlacedLot<'_> {
     fn solids(&self, noise: &mut Noise) -> Vec<Solid> {
-        let load = noise.pick(usual_loads(self.kind.heading), |load| load.1);
-        match load.map_or(Load::Crates, |load| load.0) {
-            Load::Stacked(unit) => stacks::stack(noise, self, unit),
-            Load::Heaps => self.heaps(noise),
-            Load::Liner => self.liner(noise),
-            Load::Tyres => self.tyres(noise),
-            Load::Coils => self.coils(noise),
-            Load::Crates => self.crates(noise),
+        let load = noise.pick(load_types_for_heading(self.goods.heading), |load| load.1);
+        match load.map_or(LoadType::Crates, |load| load.0) {
+            LoadType::Stacked(unit) => stacks::stack(noise, self, unit),
+            LoadType::Heaps => self.heaps(noise),
+            LoadType::Liner => self.liner(noise),
+            LoadType::Tyres => self.tyres(noise),
+            LoadType::Coils => self.coils(noise),
+            LoadType::Crates => self.crates(noise),
         }
     }
 
     /// Returns a cuboid with the lot's material and density.
-    pub(super) fn goods(&self, x: Span, y: impl Into<Span>, z: Span) -> Solid {
-        Solid::new(self.kind.packing.matter, self.kind.packing.density, x, y, z)
+    pub(super) fn cuboid(&self, x: Span, y: impl Into<Span>, z: Span) -> Solid {
+        Solid::new(self.goods.packing.material, self.goods.packing.density, x, y, z)
     }
 
     /// Returns the x extent and height of the goods when piled from wall to wall, aiming for at least `min_height`.
-    pub(super) fn piled(&self, least_height: f64) -> (Span, f64) {
-        let side_area = volume(self.kind) / self.z.length();
-        let height = (side_area / self.x.length()).max(least_height).min(self.ceiling);
+    pub(super) fn pile_extent(&self, min_height: f64) -> (Span, f64) {
+        let side_area = volume(self.goods) / self.z.length();
+        let height = (side_area / self.x.length()).max(min_height).min(self.ceiling);
         let length = (side_area / height).max(500.0).min(self.x.length());
         (
-            Span::starting(self.x.from, length),
+            Span::starting_at(self.x.from, length),
             (side_area / length).clamp(60.0, self.ceiling),
         )
     }
 
     /// Stows bulk goods in one or more heaps.
     fn heaps(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.piled(350.0);
+        let (x, height) = self.pile_extent(350.0);
         let heaps: Vec<[f64; 3]> = x
-            .every(noise.range(2_200.0, 7_000.0))
+            .split_every(noise.range(2_200.0, 7_000.0))
             .map(|part| {
                 [
                     part.at(noise.range(0.35, 0.65)),
@@ -132,9 +132,10 @@ impl Lot<'_> {
                 ]
             })
             .collect();
-        let surface = |at: f64| {
-            let heap = |[middle, width, size]: &[f64; 3]| size * libm::exp(-libm::pow((at - middle) / width, 2.0));
-            let toe = ((x.to - at) / 900.0).clamp(0.0, 1.0);
+        let surface = |position: f64| {
+            let heap =
+                |[middle, width, size]: &[f64; 3]| size * libm::exp(-libm::pow((position - middle) / width, 2.0));
+            let toe = ((x.to - position) / 900.0).clamp(0.0, 1.0);
             1.7 * height * toe * heaps.iter().map(heap).sum::<f64>()
         };
         self.bulk(x, noise.range(0.2, 0.45), surface)
@@ -142,16 +143,16 @@ impl Lot<'_> {
 
     /// Stows bulk goods in a liner bag: nearly level, then sloping down to a bulkhead at the doors.
     fn liner(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.piled(700.0);
+        let (x, height) = self.pile_extent(700.0);
         let (slope, bulkhead) = (noise.range(0.4, 0.7), noise.range(0.3, 0.7) * height);
         let (wave, period, phase) = (
             noise.range(0.01, 0.06),
             noise.range(2_500.0, 6_000.0),
             noise.range(0.0, TAU),
         );
-        let surface = |at: f64| {
-            let level = 1.08 * height * (1.0 + wave * libm::sin(phase + TAU * at / period));
-            level.min(bulkhead + slope * (x.to - at))
+        let surface = |position: f64| {
+            let level = 1.08 * height * (1.0 + wave * libm::sin(phase + TAU * position / period));
+            level.min(bulkhead + slope * (x.to - position))
         };
         self.bulk(x, noise.range(0.03, 0.15), surface)
     }
@@ -160,12 +161,12 @@ impl Lot<'_> {
     /// the fraction `camber`.
     fn bulk(&self, x: Span, camber: f64, surface: impl Fn(f64) -> f64) -> Vec<Solid> {
         let mut solids = Vec::new();
-        for slice in x.every(160.0) {
+        for slice in x.split_every(160.0) {
             let ends = [slice.from, slice.to].map(|at| surface(at).min(self.ceiling));
             for z in self.z.split(7) {
-                let out = 2.0 * z.middle() / self.z.length();
-                let [front, back] = ends.map(|top| top * (1.0 - camber * out * out));
-                let solid = self.goods(slice, 0.0..f64::midpoint(front, back), z);
+                let off_centre = 2.0 * z.middle() / self.z.length();
+                let [front, back] = ends.map(|top| top * (1.0 - camber * off_centre * off_centre));
+                let solid = self.cuboid(slice, 0.0..f64::midpoint(front, back), z);
                 solids.push(solid.sloped(0.0, (back - front) / slice.length()));
             }
         }
@@ -174,21 +175,21 @@ impl Lot<'_> {
 
     /// Stows tyres laced in layers that lean in alternating directions.
     fn tyres(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.piled(self.ceiling * noise.range(0.6, 1.0));
+        let (x, height) = self.pile_extent(self.ceiling * noise.range(0.6, 1.0));
         let diameter = noise.range(580.0, 760.0);
         let (lean, room) = (noise.range(0.3, 0.6), Span::from(0.0..self.ceiling));
         let mut solids = Vec::new();
-        for (level, layer) in Span::from(0.0..height).every(0.42 * diameter).enumerate() {
+        for (level, layer) in Span::from(0.0..height).split_every(0.42 * diameter).enumerate() {
             let lean = if level % 2 == 0 { lean } else { -lean };
-            for place in x.every(0.8 * diameter) {
+            for place in x.split_every(0.8 * diameter) {
                 for z in self.z.split(3) {
                     let along = Span::around(place.middle() + 45.0 * noise.normal(), diameter).moved_into(self.x);
                     let y = Span::around(layer.middle() + 20.0 * noise.normal(), diameter * noise.range(0.5, 0.7));
                     let slope = lean + 0.08 * noise.normal();
                     let tyre = self
-                        .goods(along, y.moved_into(room.widened(-40.0)), z)
+                        .cuboid(along, y.moved_into(room.widened(-40.0)), z)
                         .shaped(Shape::Wheel);
-                    solids.extend(tyre.sloped(slope, slope).bored(0.64));
+                    solids.extend(tyre.sloped(slope, slope).with_bore(0.64));
                 }
             }
         }
@@ -197,20 +198,20 @@ impl Lot<'_> {
 
     /// Stows a few coils on timber, with their axes vertical or across the container.
     fn coils(&self, noise: &mut Noise) -> Vec<Solid> {
-        const BORE: f64 = 0.42;
-        let density = if self.kind.heading / 100 == 76 {
+        const BORE_RATIO: f64 = 0.42;
+        let density = if self.goods.heading / 100 == 76 {
             2.6
         } else {
             0.95 * STEEL_DENSITY
         };
-        let count = libm::ceil(self.kind.kg / (density * noise.range(600.0, 1_100.0))).min(self.x.length() / 1_300.0);
+        let count = libm::ceil(self.goods.kg / (density * noise.range(600.0, 1_100.0))).min(self.x.length() / 1_300.0);
         let count = (count as usize).max(1);
         let upright = noise.chance(500);
         let mut solids = Vec::new();
         for place in self.x.split(count) {
             let width = noise.range(900.0, 1_300.0);
-            let face = self.kind.kg * 1e6 / density / count as f64 / width;
-            let diameter = (face / (FRAC_PI_4 * (1.0 - BORE * BORE)))
+            let face = self.goods.kg * 1e6 / density / count as f64 / width;
+            let diameter = (face / (FRAC_PI_4 * (1.0 - BORE_RATIO * BORE_RATIO)))
                 .sqrt()
                 .min(0.95 * place.length())
                 .min(2_000.0);
@@ -221,12 +222,18 @@ impl Lot<'_> {
                 (Shape::Wheel, diameter, width)
             };
             let z = Span::around(noise.range(-80.0, 80.0), wide);
-            let coil = Solid::new(self.kind.packing.matter, density, x, Span::starting(120.0, high), z);
-            solids.extend(coil.shaped(shape).bored(BORE));
+            let coil = Solid::new(
+                self.goods.packing.material,
+                density,
+                x,
+                Span::starting_at(120.0, high),
+                z,
+            );
+            solids.extend(coil.shaped(shape).with_bore(BORE_RATIO));
             solids.push(Solid::new(
                 CELLULOSE,
                 0.25,
-                x.widened(90.0).common(place),
+                x.widened(90.0).intersection(place),
                 0.0..120.0,
                 z.widened(150.0),
             ));
@@ -236,14 +243,14 @@ impl Lot<'_> {
 
     /// Stows wooden crates of varying size with gaps between them. Uneven goods are separate pieces inside the crates.
     fn crates(&self, noise: &mut Noise) -> Vec<Solid> {
-        let (x, height) = self.piled(noise.range(450.0, 900.0));
+        let (x, height) = self.pile_extent(noise.range(450.0, 900.0));
         let spread = Span::around(
             self.x.middle(),
             (x.length() * noise.range(1.2, 1.8)).min(self.x.length()),
         );
         let abreast = noise.between(1, 2) as usize;
         let mut solids = Vec::new();
-        for place in spread.every(noise.range(1_100.0, 2_300.0)) {
+        for place in spread.split_every(noise.range(1_100.0, 2_300.0)) {
             let along = place.scaled(noise.range(0.78, 0.96));
             for z in self.z.split(abreast) {
                 let (x, z) = (
@@ -255,19 +262,20 @@ impl Lot<'_> {
                 solids.push(wood(0.2, x, (0.0..110.0).into()));
                 solids.push(wood(0.02, x, (110.0..top).into()));
                 solids.push(wood(0.2, x, (top - 30.0..top).into()));
-                solids
-                    .extend([x.from, x.to - 25.0].map(|end| wood(0.2, Span::starting(end, 25.0), (110.0..top).into())));
+                solids.extend(
+                    [x.from, x.to - 25.0].map(|end| wood(0.2, Span::starting_at(end, 25.0), (110.0..top).into())),
+                );
                 let inside = Span::from(110.0..110.0 + (top - 140.0) * noise.range(0.8, 1.0));
-                self.fill(noise, self.goods(x.scaled(0.92), inside, z), &mut solids);
+                self.add_package(noise, self.cuboid(x.scaled(0.92), inside, z), &mut solids);
             }
         }
         solids
     }
 
     /// Adds a package. For uneven goods, much of the mass is concentrated in a few randomly shaped pieces.
-    pub(super) fn fill(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
-        let in_pieces = (2.2 * self.kind.packing.uneven).min(0.6);
-        if in_pieces > 0.06 {
+    pub(super) fn add_package(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
+        let piece_mass_fraction = (2.2 * self.goods.packing.unevenness).min(0.6);
+        if piece_mass_fraction > 0.06 {
             let pieces = (package.x.length() / 350.0).clamp(1.0, 5.0) as usize;
             for _ in 0..pieces {
                 let mut within = |span: Span| {
@@ -275,11 +283,11 @@ impl Lot<'_> {
                 };
                 let (x, y) = (within(package.x), within(package.y));
                 let shapes = [Shape::Cuboid, Shape::Wheel, Shape::Cushion, Shape::Dome];
-                let density = 3.5 * in_pieces * package.density / pieces as f64;
-                let piece = Solid::new(package.matter, density, x, y, package.z);
+                let density = 3.5 * piece_mass_fraction * package.density / pieces as f64;
+                let piece = Solid::new(package.material, density, x, y, package.z);
                 solids.push(piece.shaped(shapes[noise.below(4) as usize]));
             }
-            package.density *= 1.0 - in_pieces;
+            package.density *= 1.0 - piece_mass_fraction;
         }
         solids.push(package);
     }

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::sensors::radiography::matter::Matter;
+use crate::sensors::radiography::material::Material;
 
 /// An interval on one axis.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -35,7 +35,7 @@ impl Span {
         (middle - length / 2.0..middle + length / 2.0).into()
     }
 
-    pub(super) fn starting(from: f64, length: f64) -> Self {
+    pub(super) fn starting_at(from: f64, length: f64) -> Self {
         (from..from + length).into()
     }
 
@@ -48,8 +48,8 @@ impl Span {
     }
 
     /// Interpolates linearly from `from` (0) to `to` (1).
-    pub(super) fn at(self, share: f64) -> f64 {
-        self.from + share * self.length()
+    pub(super) fn at(self, fraction: f64) -> f64 {
+        self.from + fraction * self.length()
     }
 
     pub(super) fn contains(self, point: f64) -> bool {
@@ -60,7 +60,7 @@ impl Span {
         self.from < other.to && other.from < self.to
     }
 
-    pub(super) fn common(self, other: Self) -> Self {
+    pub(super) fn intersection(self, other: Self) -> Self {
         (self.from.max(other.from)..self.to.min(other.to)).into()
     }
 
@@ -73,8 +73,8 @@ impl Span {
     }
 
     /// Extends both ends by `margin`.
-    pub(super) fn widened(self, by: f64) -> Self {
-        (self.from - by..self.to + by).into()
+    pub(super) fn widened(self, margin: f64) -> Self {
+        (self.from - margin..self.to + margin).into()
     }
 
     /// Scales the span about its midpoint.
@@ -83,10 +83,10 @@ impl Span {
     }
 
     /// Shifts the span as little as needed to fit in `limits`, or centres it if it is too long.
-    pub(super) fn moved_into(self, room: Self) -> Self {
-        let play = (room.length() - self.length()).max(0.0) / 2.0;
+    pub(super) fn moved_into(self, limits: Self) -> Self {
+        let slack = (limits.length() - self.length()).max(0.0) / 2.0;
         Self::around(
-            self.middle().clamp(room.middle() - play, room.middle() + play),
+            self.middle().clamp(limits.middle() - slack, limits.middle() + slack),
             self.length(),
         )
     }
@@ -94,30 +94,30 @@ impl Span {
     /// Splits the span into `parts` equal parts.
     pub(super) fn split(self, parts: usize) -> impl Iterator<Item = Self> + Clone {
         let length = self.length() / parts as f64;
-        (0..parts).map(move |part| Self::starting(self.from + part as f64 * length, length))
+        (0..parts).map(move |part| Self::starting_at(self.from + part as f64 * length, length))
     }
 
     /// Splits the span into one or more equal parts of approximately `length`.
-    pub(super) fn every(self, length: f64) -> impl Iterator<Item = Self> + Clone {
+    pub(super) fn split_every(self, length: f64) -> impl Iterator<Item = Self> + Clone {
         self.split((libm::round(self.length() / length) as usize).max(1))
     }
 }
 
 /// A solid's rectangular cross-section at one `x`.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Cut {
+pub(super) struct CrossSection {
     pub(super) y: Span,
     pub(super) z: Span,
 }
 
-impl Cut {
+impl CrossSection {
     /// Subtracts `holes` and calls `emit` with each remaining rectangle.
-    pub(super) fn without(self, holes: &[Self], keep: &mut impl FnMut(Self)) {
+    pub(super) fn subtract(self, holes: &[Self], emit: &mut impl FnMut(Self)) {
         let hit = |hole: &Self| hole.y.overlaps(self.y) && hole.z.overlaps(self.z);
-        let Some(at) = holes.iter().position(hit) else {
-            return keep(self);
+        let Some(index) = holes.iter().position(hit) else {
+            return emit(self);
         };
-        let (y, z) = (self.y.common(holes[at].y), self.z.common(holes[at].z));
+        let (y, z) = (self.y.intersection(holes[index].y), self.z.intersection(holes[index].z));
         let around: [(Span, Span); 4] = [
             ((self.y.from..y.from).into(), self.z),
             ((y.to..self.y.to).into(), self.z),
@@ -126,7 +126,7 @@ impl Cut {
         ];
         for (y, z) in around {
             if y.length() > 0.0 && z.length() > 0.0 {
-                Self { y, z }.without(&holes[at + 1..], keep);
+                Self { y, z }.subtract(&holes[index + 1..], emit);
             }
         }
     }
@@ -155,7 +155,7 @@ pub(super) struct Solid {
     /// The vertical extent at the midpoint of `x`.
     pub(super) y: Span,
     pub(super) z: Span,
-    pub(super) matter: Matter,
+    pub(super) material: Material,
     /// In g/cm³. A negative density hollows out another solid.
     pub(super) density: f64,
     shape: Shape,
@@ -166,7 +166,7 @@ pub(super) struct Solid {
 impl Solid {
     /// Creates a cuboid.
     pub(super) fn new(
-        matter: Matter,
+        material: Material,
         density: f64,
         x: impl Into<Span>,
         y: impl Into<Span>,
@@ -176,7 +176,7 @@ impl Solid {
             x: x.into(),
             y: y.into(),
             z: z.into(),
-            matter,
+            material,
             density,
             shape: Shape::Cuboid,
             slopes: (0.0, 0.0),
@@ -206,15 +206,15 @@ impl Solid {
     }
 
     /// Returns a ring: the solid plus an axial bore of negative density, with `ratio` times its diameter.
-    pub(super) fn bored(self, share: f64) -> [Self; 2] {
+    pub(super) fn with_bore(self, ratio: f64) -> [Self; 2] {
         let (y, z) = match self.shape {
-            Shape::Drum => (self.y, self.z.scaled(share)),
-            _ => (self.y.scaled(share), self.z),
+            Shape::Drum => (self.y, self.z.scaled(ratio)),
+            _ => (self.y.scaled(ratio), self.z),
         };
         [
             self,
             Self {
-                x: self.x.scaled(share),
+                x: self.x.scaled(ratio),
                 y,
                 z,
                 density: -self.density,
@@ -235,18 +235,18 @@ impl Solid {
     }
 
     /// Returns the full vertical extent, including slopes.
-    pub(super) fn heights(&self) -> Span {
+    pub(super) fn y_bounds(&self) -> Span {
         let half = self.x.length() / 2.0;
         (self.y.from - self.slopes.0.abs() * half..self.y.to + self.slopes.1.abs() * half).into()
     }
 
     #[inline]
-    pub(super) fn cut(&self, x: f64) -> Cut {
+    pub(super) fn cross_section(&self, x: f64) -> CrossSection {
         let along = x - self.x.middle();
         let (mut y, mut z) = (self.y, self.z);
         if self.shape != Shape::Cuboid {
-            let out = 2.0 * along / self.x.length();
-            let square = out * out;
+            let off_centre = 2.0 * along / self.x.length();
+            let square = off_centre * off_centre;
             // Chord length relative to the diameter. `off_centre` squared gives a circle; higher powers approach a
             // square.
             let chord = |power: f64| (1.0 - power).max(0.0).sqrt();
@@ -256,8 +256,8 @@ impl Solid {
                 Shape::Wheel => y = y.scaled(chord(square)),
                 Shape::Cushion => y = y.scaled(chord(square * square * square)),
                 Shape::Bale => {
-                    let left = 0.7 + 0.3 * chord(square * square * square * square);
-                    (y, z) = (y.scaled(left), z.scaled(left));
+                    let scale = 0.7 + 0.3 * chord(square * square * square * square);
+                    (y, z) = (y.scaled(scale), z.scaled(scale));
                 }
                 Shape::Dome => {
                     y.to = y.at(0.8 + 0.2 * chord(square));
@@ -266,14 +266,14 @@ impl Solid {
             }
         }
         let bottom = y.from + self.slopes.0 * along;
-        Cut {
+        CrossSection {
             y: (bottom..(y.to + self.slopes.1 * along).max(bottom)).into(),
             z,
         }
     }
 
     /// Returns the solid's mass, excluding `cavities`.
-    fn kg(&self, cavities: &[Self]) -> f64 {
+    fn mass_kg(&self, cavities: &[Self]) -> f64 {
         let near: Vec<&Self> = cavities.iter().filter(|cavity| cavity.x.overlaps(self.x)).collect();
         let slices = if self.shape == Shape::Cuboid && near.is_empty() {
             1
@@ -287,9 +287,9 @@ impl Solid {
             holes.extend(
                 near.iter()
                     .filter(|cavity| cavity.x.contains(x))
-                    .map(|cavity| cavity.cut(x)),
+                    .map(|cavity| cavity.cross_section(x)),
             );
-            self.cut(x).without(&holes, &mut |part| {
+            self.cross_section(x).subtract(&holes, &mut |part| {
                 mm3 += slice.length() * part.y.length() * part.z.length()
             });
         }
@@ -299,21 +299,21 @@ impl Solid {
 
 /// Returns the total mass of `solids`, excluding `cavities`.
 pub(super) fn mass_kg(solids: &[Solid], cavities: &[Solid]) -> f64 {
-    solids.iter().map(|solid| solid.kg(cavities)).sum()
+    solids.iter().map(|solid| solid.mass_kg(cavities)).sum()
 }
 
 /// Scales densities so that the mass of `solids`, excluding `cavities`, equals `kg`.
 pub(super) fn set_mass(solids: &mut [Solid], cavities: &[Solid], kg: f64) {
-    let drawn_kg = mass_kg(solids, cavities);
-    if drawn_kg > 0.0 {
-        solids.iter_mut().for_each(|solid| solid.density *= kg / drawn_kg);
+    let current_kg = mass_kg(solids, cavities);
+    if current_kg > 0.0 {
+        solids.iter_mut().for_each(|solid| solid.density *= kg / current_kg);
     }
 }
 
 /// Returns the axis-aligned bounding box of `solids` as `[x, y, z]`.
 pub(super) fn bounds(solids: &[Solid]) -> [Span; 3] {
     solids.iter().fold([Span::EMPTY; 3], |[x, y, z], solid| {
-        [x.hull(solid.x), y.hull(solid.heights()), z.hull(solid.z)]
+        [x.hull(solid.x), y.hull(solid.y_bounds()), z.hull(solid.z)]
     })
 }
 
@@ -322,22 +322,22 @@ mod tests {
     use std::f64::consts::FRAC_PI_4;
 
     use super::*;
-    use crate::sensors::radiography::matter::WET;
+    use crate::sensors::radiography::material::WET;
 
     fn cubic_metre() -> Solid {
         Solid::new(WET, 1.0, 0.0..1_000.0, 0.0..1_000.0, 0.0..1_000.0)
     }
 
     #[test]
-    fn a_ring_weighs_its_cylinder_less_its_bore() {
+    fn ring_mass_is_cylinder_minus_bore() {
         for shape in [Shape::Drum, Shape::Wheel] {
-            let kg = mass_kg(&cubic_metre().shaped(shape).bored(0.5), &[]);
+            let kg = mass_kg(&cubic_metre().shaped(shape).with_bore(0.5), &[]);
             assert!((kg / (750.0 * FRAC_PI_4) - 1.0).abs() < 0.01, "{shape:?}: {kg}");
         }
     }
 
     #[test]
-    fn cavities_that_overlap_are_taken_out_once() {
+    fn overlapping_cavities_are_subtracted_once() {
         let cavity = |y: Range<f64>| Solid::new(WET, 0.0, 0.0..500.0, y, 250.0..750.0);
         let kg = mass_kg(&[cubic_metre()], &[cavity(200.0..600.0), cavity(400.0..1_200.0)]);
         assert!((kg - 800.0).abs() < 1e-6, "{kg}");

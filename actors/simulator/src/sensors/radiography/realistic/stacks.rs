@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 use std::ops::Range;
 
-use super::loads::Lot;
+use super::loads::PlacedLot;
 use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
-use crate::sensors::radiography::matter::CELLULOSE;
+use crate::sensors::radiography::material::CELLULOSE;
 
-const PALLET_MM: f64 = 140.0;
+const PALLET_HEIGHT_MM: f64 = 140.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unit {
@@ -31,7 +31,7 @@ struct Pattern {
     /// Gap between adjacent rows.
     gap: Range<f64>,
     /// Stack height of a small load, unless it is spread over the floor.
-    least_height: Range<f64>,
+    min_height: Range<f64>,
     /// Standard deviation of a row's lean, as a slope.
     lean: f64,
     /// Standard deviation of a unit's position in its row.
@@ -39,13 +39,13 @@ struct Pattern {
     /// Ratio of unit height to layer height. Above 1 for soft units, which settle into each other.
     settling: f64,
     /// Share of loads that are on pallets.
-    palletised: u32,
+    pallet_permille: u32,
 }
 
 impl Unit {
     #[rustfmt::skip]
     fn pattern(self) -> Pattern {
-        let (shape, length, height, abreast, gap, least_height, lean, jitter, settling, palletised) = match self {
+        let (shape, length, height, abreast, gap, min_height, lean, jitter, settling, pallet_permille) = match self {
             Self::Carton => (Shape::Cuboid, 320.0..720.0, 260.0..480.0, 4, 8.0..40.0, 1_200.0..2_500.0, 0.018, 7.0, 0.985, 0),
             Self::Pallet => (Shape::Cuboid, 1_000.0..1_250.0, 200.0..380.0, 2, 35.0..110.0, 700.0..1_900.0, 0.014, 7.0, 0.985, 1_000),
             Self::BigBag => (Shape::Dome, 950.0..1_200.0, 950.0..1_400.0, 2, 5.0..50.0, 800.0..1_200.0, 0.02, 25.0, 1.08, 500),
@@ -53,17 +53,17 @@ impl Unit {
             Self::Bale => (Shape::Bale, 600.0..1_350.0, 500.0..800.0, 3, 15.0..60.0, 1_100.0..2_300.0, 0.012, 12.0, 1.0, 0),
             Self::Drum => (Shape::Drum, 590.0..610.0, 860.0..900.0, 4, 5.0..20.0, 860.0..900.0, 0.002, 5.0, 0.95, 400),
         };
-        Pattern { shape, length, height, abreast, gap, least_height, lean, jitter, settling, palletised }
+        Pattern { shape, length, height, abreast, gap, min_height, lean, jitter, settling, pallet_permille }
     }
 }
 
-fn any(noise: &mut Noise, range: &Range<f64>) -> f64 {
+fn sample_range(noise: &mut Noise, range: &Range<f64>) -> f64 {
     noise.range(range.start, range.end)
 }
 
 /// Builds the solids of one stacked lot.
-struct Stacking<'a> {
-    lot: &'a Lot<'a>,
+struct StackBuilder<'a> {
+    lot: &'a PlacedLot<'a>,
     unit: Unit,
     pattern: Pattern,
     /// Height of the bottom of the lowest layer.
@@ -72,69 +72,72 @@ struct Stacking<'a> {
     /// Phase of the wave in which soft layers sag.
     sag_phase: f64,
     /// The x coordinate of the previous unit's rear face, keyed by lateral slot and layer.
-    backs: BTreeMap<(usize, usize), f64>,
+    rear_edges: BTreeMap<(usize, usize), f64>,
     solids: Vec<Solid>,
 }
 
 /// Returns the solids of `lot`, stacked as units of the given type.
-pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> {
+pub(super) fn stack(noise: &mut Noise, lot: &PlacedLot<'_>, unit: Unit) -> Vec<Solid> {
     let pattern = unit.pattern();
-    let base = if noise.chance(pattern.palletised) {
-        PALLET_MM
+    let base = if noise.chance(pattern.pallet_permille) {
+        PALLET_HEIGHT_MM
     } else {
         0.0
     };
     // Most shippers spread a small load over the floor to balance the axle loads.
-    let least_height = if noise.chance(600) {
+    let min_height = if noise.chance(600) {
         pattern.height.start.max(450.0)
     } else {
-        any(noise, &pattern.least_height)
+        sample_range(noise, &pattern.min_height)
     };
-    let (x, height) = lot.piled(least_height);
+    let (x, height) = lot.pile_extent(min_height);
     let room = lot.ceiling - base;
-    let layers = libm::round(height.min(room) / any(noise, &pattern.height)).max(1.0);
+    let layers = libm::round(height.min(room) / sample_range(noise, &pattern.height)).max(1.0);
     let layer_height = match unit {
         Unit::Drum => pattern.height.end.min(room / layers),
         _ => height.min(room) / layers,
     };
-    let (gap, rows) = (any(noise, &pattern.gap), x.every(any(noise, &pattern.length)));
+    let (gap, rows) = (
+        sample_range(noise, &pattern.gap),
+        x.split_every(sample_range(noise, &pattern.length)),
+    );
     // Loose units step down towards the doors, so that they do not fall out.
-    let steps = match unit {
+    let taper_length = match unit {
         Unit::Carton | Unit::Sack => noise.range(0.0, 0.3) * x.length(),
         _ => 0.0,
     };
     let sag_phase = noise.range(0.0, TAU);
-    let mut stacking = Stacking {
+    let mut builder = StackBuilder {
         lot,
         unit,
         pattern,
         base,
         layer_height,
         sag_phase,
-        backs: BTreeMap::new(),
+        rear_edges: BTreeMap::new(),
         solids: Vec::new(),
     };
     for row in rows {
-        let down = ((row.middle() - (x.to - steps)) / steps.max(1.0)).max(0.0);
-        let layers = libm::round(layers * (1.0 - 0.7 * down)).max(1.0) as usize;
+        let taper = ((row.middle() - (x.to - taper_length)) / taper_length.max(1.0)).max(0.0);
+        let layers = libm::round(layers * (1.0 - 0.7 * taper)).max(1.0) as usize;
         let gap = (gap * noise.range(0.3, 1.7)).min(0.2 * row.length());
-        stacking.row(noise, row.widened(-gap / 2.0), layers);
+        builder.add_row(noise, row.widened(-gap / 2.0), layers);
     }
-    let mut solids = stacking.solids;
+    let mut solids = builder.solids;
     // A few packages may hold goods of a different density.
     if noise.chance((250.0 * lot.clutter) as u32) && matches!(unit, Unit::Carton | Unit::Pallet) {
         for _ in 0..noise.between(1, 3) {
-            let odd = noise.below(solids.len() as u64) as usize;
-            solids[odd].density *= noise.spread(0.4, 2.2);
+            let outlier = noise.below(solids.len() as u64) as usize;
+            solids[outlier].density *= noise.log_uniform(0.4, 2.2);
         }
     }
     solids
 }
 
-impl Stacking<'_> {
+impl StackBuilder<'_> {
     /// Adds one row from wall to wall. All its stacks share the same lean and layer offsets, which makes the gap to the
     /// next row crooked.
-    fn row(&mut self, noise: &mut Noise, x: Span, layers: usize) {
+    fn add_row(&mut self, noise: &mut Noise, x: Span, layers: usize) {
         let Pattern {
             lean, jitter, abreast, ..
         } = self.pattern;
@@ -157,38 +160,38 @@ impl Stacking<'_> {
             Unit::BigBag => noise.range(0.88, 1.04),
             _ => noise.range(0.96, 1.01),
         };
-        for (place, z) in self.lot.z.split(abreast).enumerate() {
+        for (slot, z) in self.lot.z.split(abreast).enumerate() {
             let (x, z) = (
                 x.shifted(1.3 * jitter * noise.normal()).moved_into(self.lot.x),
                 z.scaled(0.985),
             );
             if self.base > 0.0 {
-                self.pallet(x, z);
+                self.add_pallet(x, z);
             }
             let short = layers > 2 && noise.chance(170);
             let height = self.layer_height * squeeze * noise.range(0.985, 1.015);
             for (layer, offset) in offsets[..layers - usize::from(short)].iter().enumerate() {
                 let x = x.shifted(offset + jitter * noise.normal()).moved_into(self.lot.x);
-                let x = self.behind_the_last(x, (place, layer));
-                let y = Span::starting(self.base + layer as f64 * height, height * self.pattern.settling);
-                self.unit(noise, x, y, z);
+                let x = self.fit_behind_previous(x, (slot, layer));
+                let y = Span::starting_at(self.base + layer as f64 * height, height * self.pattern.settling);
+                self.add_unit(noise, x, y, z);
             }
         }
     }
 
     /// Shortens a unit so that it does not overlap the unit in front, and records its rear edge. Only the rounded ends
     /// of sacks may overlap slightly.
-    fn behind_the_last(&mut self, x: Span, place: (usize, usize)) -> Span {
+    fn fit_behind_previous(&mut self, x: Span, slot: (usize, usize)) -> Span {
         let nesting = if self.unit == Unit::Sack {
             0.08 * x.length()
         } else {
             0.0
         };
-        let back = self.backs.insert(place, x.to).unwrap_or(x.from);
+        let back = self.rear_edges.insert(slot, x.to).unwrap_or(x.from);
         ((back - nesting).clamp(x.from, x.at(0.7))..x.to).into()
     }
 
-    fn unit(&mut self, noise: &mut Noise, x: Span, y: Span, z: Span) {
+    fn add_unit(&mut self, noise: &mut Noise, x: Span, y: Span, z: Span) {
         let room = Span::from(0.0..self.lot.ceiling + 60.0);
         let (y, slope) = match self.unit {
             Unit::Sack => {
@@ -205,18 +208,18 @@ impl Stacking<'_> {
         let bottom_slope = if y.from > self.base + 50.0 { slope } else { 0.0 };
         let mut solid = self
             .lot
-            .goods(x, y.common(room), z)
+            .cuboid(x, y.intersection(room), z)
             .shaped(self.pattern.shape)
             .sloped(bottom_slope, slope);
-        solid.density *= (1.0 + 2.0 * self.lot.kind.packing.uneven * noise.normal()).max(0.2);
+        solid.density *= (1.0 + 2.0 * self.lot.goods.packing.unevenness * noise.normal()).max(0.2);
         match self.unit {
-            Unit::Carton | Unit::Pallet => self.lot.fill(noise, solid, &mut self.solids),
+            Unit::Carton | Unit::Pallet => self.lot.add_package(noise, solid, &mut self.solids),
             Unit::Drum => {
                 // The shell extends above the liquid level.
                 let mut shell = solid;
                 shell.density = 0.9;
                 solid.y.to = solid.y.at(noise.range(0.88, 0.93));
-                self.solids.extend(shell.bored(0.96));
+                self.solids.extend(shell.with_bore(0.96));
                 self.solids.push(solid);
             }
             Unit::BigBag | Unit::Sack | Unit::Bale => self.solids.push(solid),
@@ -224,13 +227,18 @@ impl Stacking<'_> {
     }
 
     /// Adds a pallet: a deck on three bearers.
-    fn pallet(&mut self, x: Span, z: Span) {
-        self.solids
-            .push(Solid::new(CELLULOSE, 0.35, x, PALLET_MM - 35.0..PALLET_MM, z));
+    fn add_pallet(&mut self, x: Span, z: Span) {
+        self.solids.push(Solid::new(
+            CELLULOSE,
+            0.35,
+            x,
+            PALLET_HEIGHT_MM - 35.0..PALLET_HEIGHT_MM,
+            z,
+        ));
         for share in [0.06, 0.5, 0.94] {
             let bearer = Span::around(x.at(share), 0.11 * x.length());
             self.solids
-                .push(Solid::new(CELLULOSE, 0.25, bearer, 0.0..PALLET_MM - 35.0, z));
+                .push(Solid::new(CELLULOSE, 0.25, bearer, 0.0..PALLET_HEIGHT_MM - 35.0, z));
         }
     }
 }

@@ -11,63 +11,64 @@ use crate::truth::{SourceGeometry, Truth};
 
 /// Share of reefers with narcotics that hide some in the cooling unit.
 const IN_REEFER_UNIT_PERMILLE: u32 = 500;
-const REEFER_UNIT_KG: f64 = 70.0;
+const REEFER_UNIT_CAPACITY_KG: f64 = 70.0;
 /// Share of reefer-unit concealments that use the air duct.
 const IN_AIR_DUCT_PERMILLE: u32 = 600;
 
 /// The contraband in one hiding place.
-pub(super) struct Hidden {
+pub(super) struct Concealment {
     pub(super) family: ThreatFamily,
     pub(super) kg: f64,
     pub(super) in_reefer_unit: bool,
     pub(super) solids: Vec<Solid>,
     /// The space that stowaways clear around themselves.
-    room: Option<Solid>,
+    cleared_space: Option<Solid>,
 }
 
-impl Hidden {
+impl Concealment {
     /// Returns the volumes from which goods are displaced.
     pub(super) fn cavities(&self) -> &[Solid] {
-        self.room.as_ref().map_or(&self.solids, std::slice::from_ref)
+        self.cleared_space.as_ref().map_or(&self.solids, std::slice::from_ref)
     }
 }
 
 /// Places the concealed items of `truth` in a container loaded with `goods`.
-pub(super) fn hide(
+pub(super) fn place_contraband(
     noise: &mut Noise,
     truth: &Truth,
     truck: &Truck,
     container: &Container,
     goods: &[Solid],
-) -> Vec<Hidden> {
+) -> Vec<Concealment> {
     let space = container.cargo_space();
     let mut hidden = Vec::new();
     for concealed in &truth.concealed {
         let family = concealed.family;
-        let Some(contraband) = Contraband::of(family) else {
+        let Some(contraband) = Contraband::for_family(family) else {
             continue;
         };
-        let mut left_kg = concealed.mass_g as f64 / 1e3;
+        let mut remaining_kg = concealed.mass_g as f64 / 1e3;
         let prefers_unit = family == ThreatFamily::Narcotics && noise.chance(IN_REEFER_UNIT_PERMILLE);
         if let Some(unit) = container.reefer_unit().filter(|_| prefers_unit) {
-            let kg = left_kg.min(REEFER_UNIT_KG);
-            left_kg -= kg;
+            let kg = remaining_kg.min(REEFER_UNIT_CAPACITY_KG);
+            remaining_kg -= kg;
             let stow = if noise.chance(IN_AIR_DUCT_PERMILLE) {
-                in_air_duct
+                hide_in_air_duct
             } else {
-                in_reefer_unit
+                hide_in_machinery
             };
             let solids = stow(noise, &contraband, kg, &unit);
-            hidden.push(Hidden {
+            hidden.push(Concealment {
                 family,
                 kg,
                 in_reefer_unit: true,
                 solids,
-                room: None,
+                cleared_space: None,
             });
         }
-        let camp = (family == ThreatFamily::People).then(|| camp(noise, left_kg / contraband.most_kg, &space, goods));
-        while left_kg > 0.5 {
+        let hideout = (family == ThreatFamily::People)
+            .then(|| stowaway_area(noise, remaining_kg / contraband.max_kg, &space, goods));
+        while remaining_kg > 0.5 {
             // Some contraband is split over several hiding places.
             let divisible = !matches!(family, ThreatFamily::People | ThreatFamily::Nuclear);
             let share = if divisible && noise.chance(250) {
@@ -75,27 +76,27 @@ pub(super) fn hide(
             } else {
                 1.0
             };
-            let kg = left_kg.min(contraband.most_kg * share);
-            left_kg -= kg;
-            let mut solids = shaped(noise, family, &contraband, kg);
-            if let Some(camp) = &camp {
-                let x = camp.x.at(noise.unit());
-                place(noise, &mut solids, x, camp, &[]);
+            let kg = remaining_kg.min(contraband.max_kg * share);
+            remaining_kg -= kg;
+            let mut solids = build_object(noise, family, &contraband, kg);
+            if let Some(hideout) = &hideout {
+                let x = hideout.x.at(noise.unit());
+                place_object(noise, &mut solids, x, hideout, &[]);
             } else {
                 let source = source_position(truth, truck).filter(|_| family == ThreatFamily::Nuclear);
-                let x = source.unwrap_or_else(|| among(noise, goods, &space));
-                place(noise, &mut solids, x, &space, goods);
+                let x = source.unwrap_or_else(|| random_x_in_goods(noise, goods, &space));
+                place_object(noise, &mut solids, x, &space, goods);
             }
-            let room = camp.map(|_| {
+            let cleared_space = hideout.map(|_| {
                 let [x, y, _] = bounds(&solids);
-                Solid::new(contraband.matter, 0.0, x.widened(40.0), y.widened(40.0), space.z)
+                Solid::new(contraband.material, 0.0, x.widened(40.0), y.widened(40.0), space.z)
             });
-            hidden.push(Hidden {
+            hidden.push(Concealment {
                 family,
                 kg,
                 in_reefer_unit: false,
                 solids,
-                room,
+                cleared_space,
             });
         }
     }
@@ -112,46 +113,46 @@ fn source_position(truth: &Truth, truck: &Truck) -> Option<f64> {
 }
 
 /// Picks the part of the cargo space that stowaways share: behind the goods if there is room, otherwise among them.
-fn camp(noise: &mut Noise, people: f64, space: &Solid, goods: &[Solid]) -> Solid {
+fn stowaway_area(noise: &mut Noise, people: f64, space: &Solid, goods: &[Solid]) -> Solid {
     let length = (1_900.0 + 250.0 * people).min(0.45 * space.x.length());
     let free = Span::from(goods.iter().map(|solid| solid.x.to).fold(space.x.from, f64::max)..space.x.to);
     let within = if free.length() > length { free } else { space.x };
-    let mut camp = *space;
-    camp.x = Span::around(within.at(noise.unit()), length).moved_into(within);
-    camp
+    let mut area = *space;
+    area.x = Span::around(within.at(noise.unit()), length).moved_into(within);
+    area
 }
 
 /// Returns a random x position within the goods, or within the cargo space if it is empty.
-fn among(noise: &mut Noise, goods: &[Solid], space: &Solid) -> f64 {
+fn random_x_in_goods(noise: &mut Noise, goods: &[Solid], space: &Solid) -> f64 {
     let package = goods.get(noise.below(goods.len() as u64) as usize);
     package.unwrap_or(space).x.at(noise.unit())
 }
 
 /// Moves an object into the goods near `x`, or onto the floor if there are no goods at that position.
-fn place(noise: &mut Noise, solids: &mut [Solid], x: f64, space: &Solid, goods: &[Solid]) {
-    let [long, high, wide] = bounds(solids);
-    let x = Span::around(x, long.length()).moved_into(space.x.widened(-100.0));
-    let here = goods.iter().filter(|solid| solid.x.contains(x.middle()));
-    let top = here.map(|solid| solid.y.to).fold(0.0, f64::max);
-    let y = noise.range(0.0, (top - high.length()).max(0.0));
-    let z = Span::around(space.z.at(noise.unit()), wide.length()).moved_into(space.z);
+fn place_object(noise: &mut Noise, solids: &mut [Solid], x: f64, space: &Solid, goods: &[Solid]) {
+    let [x_bounds, y_bounds, z_bounds] = bounds(solids);
+    let x = Span::around(x, x_bounds.length()).moved_into(space.x.widened(-100.0));
+    let goods_at_x = goods.iter().filter(|solid| solid.x.contains(x.middle()));
+    let top = goods_at_x.map(|solid| solid.y.to).fold(0.0, f64::max);
+    let y = noise.range(0.0, (top - y_bounds.length()).max(0.0));
+    let z = Span::around(space.z.at(noise.unit()), z_bounds.length()).moved_into(space.z);
     for solid in solids {
-        solid.x = solid.x.shifted(x.from - long.from);
-        solid.y = solid.y.shifted(y - high.from);
-        solid.z = solid.z.shifted(z.from - wide.from);
+        solid.x = solid.x.shifted(x.from - x_bounds.from);
+        solid.y = solid.y.shifted(y - y_bounds.from);
+        solid.z = solid.z.shifted(z.from - z_bounds.from);
     }
 }
 
 /// Builds an unplaced object with mass `kg` and the contraband's density.
-fn shaped(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: f64) -> Vec<Solid> {
-    let part = |[x, y, z]: [f64; 3], [long, high, wide]: [f64; 3]| {
-        let (x, y, z) = (Span::around(x, long), Span::around(y, high), Span::around(z, wide));
-        Solid::new(contraband.matter, contraband.density, x, y, z)
+fn build_object(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: f64) -> Vec<Solid> {
+    let part = |[x, y, z]: [f64; 3], [length, height, width]: [f64; 3]| {
+        let (x, y, z) = (Span::around(x, length), Span::around(y, height), Span::around(z, width));
+        Solid::new(contraband.material, contraband.density, x, y, z)
     };
     let mut solids = match family {
         ThreatFamily::People => person(noise, part),
         ThreatFamily::Nuclear => cask(noise, part),
-        ThreatFamily::Weapons if noise.chance(500) => long_arms(noise, part),
+        ThreatFamily::Weapons if noise.chance(500) => rifles(noise, part),
         _ if noise.chance(400) => bricks(noise, part),
         _ => holdalls(noise, kg, part),
     };
@@ -165,18 +166,18 @@ fn shaped(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: 
 }
 
 /// Creates a cuboid of contraband from its centre and size.
-trait Part: Fn([f64; 3], [f64; 3]) -> Solid {}
-impl<F: Fn([f64; 3], [f64; 3]) -> Solid> Part for F {}
+trait MakePart: Fn([f64; 3], [f64; 3]) -> Solid {}
+impl<F: Fn([f64; 3], [f64; 3]) -> Solid> MakePart for F {}
 
 /// Builds a loose pile of soft bags of about 30 kg each.
-fn holdalls(noise: &mut Noise, kg: f64, part: impl Part) -> Vec<Solid> {
+fn holdalls(noise: &mut Noise, kg: f64, part: impl MakePart) -> Vec<Solid> {
     let bags = libm::ceil(kg / noise.range(22.0, 45.0)) as usize;
-    let high = noise.between(1, 2) as usize;
+    let layers = noise.between(1, 2) as usize;
     let bag = |number: usize| {
         let middle = [
             noise.range(-170.0, 170.0),
-            (number % high) as f64 * 230.0 + noise.range(-40.0, 40.0),
-            (number / high) as f64 * 300.0,
+            (number % layers) as f64 * 230.0 + noise.range(-40.0, 40.0),
+            (number / layers) as f64 * 300.0,
         ];
         let size = [noise.range(420.0, 680.0), noise.range(240.0, 340.0), 320.0];
         let slope = 0.2 * noise.normal().clamp(-2.0, 2.0);
@@ -186,8 +187,8 @@ fn holdalls(noise: &mut Noise, kg: f64, part: impl Part) -> Vec<Solid> {
 }
 
 /// Builds layers of bricks or boxes with unequal lengths.
-fn bricks(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
-    let (long, wide, slope) = (
+fn bricks(noise: &mut Noise, part: impl MakePart) -> Vec<Solid> {
+    let (length, width, slope) = (
         noise.range(350.0, 800.0),
         noise.range(300.0, 550.0),
         0.05 * noise.normal(),
@@ -195,45 +196,45 @@ fn bricks(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     let layers = noise.between(3, 6);
     let layer = |number: u64| {
         let middle = [noise.range(-50.0, 50.0), number as f64 * 95.0, noise.range(-30.0, 30.0)];
-        let size = [long * noise.range(0.65, 1.0), 95.0, wide * noise.range(0.8, 1.0)];
+        let size = [length * noise.range(0.65, 1.0), 95.0, width * noise.range(0.8, 1.0)];
         part(middle, size).shaped(Shape::Bale).sloped(slope, slope)
     };
     (0..layers).map(layer).collect()
 }
 
 /// Builds bundles of rifles facing in alternate directions, with barrels, receivers and magazines.
-fn long_arms(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+fn rifles(noise: &mut Noise, part: impl MakePart) -> Vec<Solid> {
     let (mut solids, lean) = (Vec::new(), 0.1 * noise.normal());
     for number in 0..noise.between(3, 5) {
         let (x, y) = (noise.range(-70.0, 70.0), number as f64 * 95.0);
         let (facing, slope) = (if number % 2 == 0 { 1.0 } else { -1.0 }, lean + 0.04 * noise.normal());
-        for (along, below, long, high) in [
+        for (along, below, length, height) in [
             (270.0, 0.0, 460.0, 32.0),
             (-120.0, 12.0, 320.0, 75.0),
             (-380.0, 25.0, 200.0, 55.0),
             (-20.0, 85.0, 60.0, 80.0),
         ] {
             let middle = [x + facing * along, y - below + slope * facing * along, 0.0];
-            solids.push(part(middle, [long, high, 380.0]).sloped(slope, slope));
+            solids.push(part(middle, [length, height, 380.0]).sloped(slope, slope));
         }
     }
     solids
 }
 
 /// Builds a shielding cask with its lid, or a shielded box.
-fn cask(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+fn cask(noise: &mut Noise, part: impl MakePart) -> Vec<Solid> {
     let shape = [Shape::Drum, Shape::Wheel, Shape::Bale][noise.below(3) as usize];
-    let high = if shape == Shape::Wheel {
+    let height = if shape == Shape::Wheel {
         400.0
     } else {
         noise.range(320.0, 600.0)
     };
-    let lid = part([0.0, high / 2.0 + 20.0, 0.0], [220.0, 50.0, 220.0]).shaped(Shape::Drum);
-    vec![part([0.0; 3], [400.0, high, 400.0]).shaped(shape), lid]
+    let lid = part([0.0, height / 2.0 + 20.0, 0.0], [220.0, 50.0, 220.0]).shaped(Shape::Drum);
+    vec![part([0.0; 3], [400.0, height, 400.0]).shaped(shape), lid]
 }
 
 /// Builds a person who is standing, sitting with knees drawn up, or lying down.
-fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
+fn person(noise: &mut Noise, part: impl MakePart) -> Vec<Solid> {
     // Rows: head, trunk, hips, thighs, shins. Columns: x, y, length, height, width, slope.
     const POSTURES: [[[f64; 6]; 5]; 3] = [
         [
@@ -260,10 +261,10 @@ fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     ];
     let posture = POSTURES[[0, 1, 1, 2][noise.below(4) as usize]];
     let facing = if noise.chance(500) { 1.0 } else { -1.0 };
-    let limb = |[along, up, long, high, wide, slope]: [f64; 6]| {
+    let limb = |[along, up, length, height, width, slope]: [f64; 6]| {
         let slope = facing * slope + 0.08 * noise.normal();
         let middle = [facing * along + noise.range(-15.0, 15.0), up, 0.0];
-        part(middle, [long, high, wide])
+        part(middle, [length, height, width])
             .shaped(Shape::Wheel)
             .sloped(slope, slope)
             .rounded()
@@ -272,15 +273,15 @@ fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
 }
 
 /// Places a tall, thin stack of bricks between the machinery and the bulkhead, in the lower half of the reefer unit.
-fn in_air_duct(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
-    let (long, volume) = (noise.range(50.0, 150.0), kg * 1e6 / contraband.density);
-    let high = (volume / long / noise.range(300.0, 900.0)).clamp(300.0, 1_200.0);
-    let (wide, middle) = (volume / (long * high), unit.z.at(noise.unit()));
-    let stack = Span::starting(noise.range(0.0, 100.0), high);
+fn hide_in_air_duct(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
+    let (length, volume) = (noise.range(50.0, 150.0), kg * 1e6 / contraband.density);
+    let height = (volume / length / noise.range(300.0, 900.0)).clamp(300.0, 1_200.0);
+    let (width, middle) = (volume / (length * height), unit.z.at(noise.unit()));
+    let stack = Span::starting_at(noise.range(0.0, 100.0), height);
     let layer = |y| {
         let back = unit.x.to - BULKHEAD_MM - noise.range(0.0, 10.0);
-        let z = Span::around(middle, (wide * noise.range(0.8, 1.2)).min(unit.z.length())).moved_into(unit.z);
-        Solid::new(contraband.matter, contraband.density, back - long..back, y, z)
+        let z = Span::around(middle, (width * noise.range(0.8, 1.2)).min(unit.z.length())).moved_into(unit.z);
+        Solid::new(contraband.material, contraband.density, back - length..back, y, z)
     };
     let mut solids: Vec<Solid> = stack.split(6).map(layer).collect();
     set_mass(&mut solids, &[], kg);
@@ -288,20 +289,20 @@ fn in_air_duct(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid
 }
 
 /// Places bricks behind the evaporator's access panels or beside the compressor.
-fn in_reefer_unit(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
+fn hide_in_machinery(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
     let bottom = unit.y.at(if noise.chance(700) {
         noise.range(0.69, 0.76)
     } else {
         noise.range(0.1, 0.2)
     });
-    let (long, high) = (noise.range(220.0, 340.0), noise.range(160.0, 300.0));
-    let wide = (kg * 1e6 / contraband.density / (long * high)).min(unit.z.length());
-    let z = Span::around(unit.z.at(noise.unit()), wide).moved_into(unit.z);
+    let (length, height) = (noise.range(220.0, 340.0), noise.range(160.0, 300.0));
+    let width = (kg * 1e6 / contraband.density / (length * height)).min(unit.z.length());
+    let z = Span::around(unit.z.at(noise.unit()), width).moved_into(unit.z);
     let layer = |y| {
-        let x = Span::around(unit.x.at(noise.range(0.42, 0.55)), long * noise.range(0.85, 1.15));
-        Solid::new(contraband.matter, contraband.density, x, y, z).shaped(Shape::Bale)
+        let x = Span::around(unit.x.at(noise.range(0.42, 0.55)), length * noise.range(0.85, 1.15));
+        Solid::new(contraband.material, contraband.density, x, y, z).shaped(Shape::Bale)
     };
-    let mut solids: Vec<Solid> = Span::starting(bottom, high).split(3).map(layer).collect();
+    let mut solids: Vec<Solid> = Span::starting_at(bottom, height).split(3).map(layer).collect();
     set_mass(&mut solids, &[], kg);
     solids
 }

@@ -19,8 +19,8 @@ pub struct PixelBox {
 impl PixelBox {
     /// Returns whether the two boxes share a pixel.
     pub fn overlaps(&self, other: &Self) -> bool {
-        let meet = |one: &Range<u32>, other: &Range<u32>| one.start < other.end && other.start < one.end;
-        meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
+        let intersects = |range: &Range<u32>, other: &Range<u32>| range.start < other.end && other.start < range.end;
+        intersects(&self.columns, &other.columns) && intersects(&self.rows, &other.rows)
     }
 }
 
@@ -88,8 +88,8 @@ impl Scan<'_> {
         let (mut x, mut rows) = (Span::EMPTY, Span::EMPTY);
         for solid in solids {
             x = x.hull(solid.x);
-            for at in solid.x.split(16).map(|slice| slice.from).chain([solid.x.to]) {
-                rows = rows.hull(self.beam.rows_of(at, solid.cut(at)));
+            for position in solid.x.split(16).map(|slice| slice.from).chain([solid.x.to]) {
+                rows = rows.hull(self.beam.projected_rows(position, solid.cross_section(position)));
             }
         }
         let first = self.columns.partition_point(|column| column.to <= x.from);

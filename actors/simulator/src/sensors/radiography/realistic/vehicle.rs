@@ -1,25 +1,25 @@
 //! Models the truck: chassis, axles, tractor and cab. Hollow parts are approximated by solids of the same mean density.
 
-use super::container::{BASE_MM, STEEL_DENSITY, steel};
+use super::container::{BELOW_FLOOR_MM, STEEL_DENSITY, steel};
 use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
-use crate::sensors::radiography::matter::{ALUMINIUM, MACHINES, POLYMER, SILICATE};
+use crate::sensors::radiography::material::{ALUMINIUM, MACHINES, POLYMER, SILICATE};
 use crate::truck::Truck;
 
 /// Heights of the road and of the tallest cab, relative to the container's floor.
 const ROAD_MM: f64 = -1_400.0;
 pub(super) const CAB_TOP_MM: f64 = 2_100.0;
-const WHEEL_MM: f64 = 1_040.0;
+const WHEEL_DIAMETER_MM: f64 = 1_040.0;
 /// Distance between adjacent axles in a group.
 const AXLE_PITCH_MM: f64 = 1_310.0;
-const ACROSS: Span = Span {
+const FULL_WIDTH: Span = Span {
     from: -1_200.0,
     to: 1_200.0,
 };
 
 /// Returns the x extent of the chassis. A short container gets either a short chassis or a long chassis with an empty
 /// rear.
-pub(super) fn chassis_under(noise: &mut Noise, truck: &Truck, carried: Span) -> Span {
+pub(super) fn chassis_extent(noise: &mut Noise, truck: &Truck, carried: Span) -> Span {
     let longest = f64::from(truck.length_mm - truck.box_from_mm);
     let end = if noise.chance(400) { longest } else { carried.to + 150.0 };
     (carried.from - noise.range(50.0, 500.0)..end).into()
@@ -28,7 +28,7 @@ pub(super) fn chassis_under(noise: &mut Noise, truck: &Truck, carried: Span) -> 
 /// Builds all vehicle parts below the container's floor.
 pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> Vec<Solid> {
     let mut solids = Vec::new();
-    let bottom = chassis_frame(noise, chassis, &mut solids);
+    let bottom = add_chassis_frame(noise, chassis, &mut solids);
     let last_axle = chassis.to - noise.range(0.09, 0.17) * chassis.length();
     let axles = if chassis.length() > 8_000.0 {
         noise.between(2, 3)
@@ -36,40 +36,40 @@ pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> V
         2
     };
     for number in 0..axles {
-        axle(last_axle - number as f64 * AXLE_PITCH_MM, &mut solids);
+        add_axle(last_axle - number as f64 * AXLE_PITCH_MM, &mut solids);
     }
     // Landing gear, air tank, and a tool box or side guard.
     let legs = Span::around(chassis.from + noise.range(2_500.0, 3_000.0), 120.0);
-    solids.extend(steel(1.6, legs, ROAD_MM + 280.0..-BASE_MM, 560.0..680.0).on_both_sides());
+    solids.extend(steel(1.6, legs, ROAD_MM + 280.0..-BELOW_FLOOR_MM, 560.0..680.0).on_both_sides());
     let tank = Span::around(chassis.at(noise.range(0.5, 0.95)), 290.0);
     let tank = steel(0.5, tank, Span::around(bottom + 60.0, 290.0), -350.0..350.0);
-    solids.extend(tank.shaped(Shape::Wheel).bored(0.88));
-    let guard = Span::starting(legs.to + 300.0, chassis.length() * noise.range(0.05, 0.25));
+    solids.extend(tank.shaped(Shape::Wheel).with_bore(0.88));
+    let guard = Span::starting_at(legs.to + 300.0, chassis.length() * noise.range(0.05, 0.25));
     for y in [-750.0, -950.0] {
         solids.extend(steel(1.5, guard, Span::around(y, 45.0), 1_160.0..1_190.0).on_both_sides());
     }
     for x in [guard.from, guard.to] {
-        solids.extend(steel(2.0, Span::around(x, 40.0), -980.0..-BASE_MM, 1_120.0..1_160.0).on_both_sides());
+        solids.extend(steel(2.0, Span::around(x, 40.0), -980.0..-BELOW_FLOOR_MM, 1_120.0..1_160.0).on_both_sides());
     }
-    tractor_frame(noise, truck, &mut solids);
+    add_tractor_frame(noise, truck, &mut solids);
     solids
 }
 
 /// Adds two I-beams that deepen behind the gooseneck, with stiffeners and bolsters. Returns the y coordinate of the
 /// beams' lower edge.
-fn chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
-    let (top, web) = (-BASE_MM, noise.range(6.0, 10.0));
+fn add_chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
+    let (top, web) = (-BELOW_FLOOR_MM, noise.range(6.0, 10.0));
     let (shallow, deep) = (top - noise.range(130.0, 200.0), top - noise.range(380.0, 520.0));
-    let neck = Span::starting(chassis.from + noise.range(1_500.0, 2_000.0), 800.0);
+    let neck = Span::starting_at(chassis.from + noise.range(1_500.0, 2_000.0), 800.0);
     let (front, rear) = (Span::from(chassis.from..neck.from), Span::from(neck.to..chassis.to));
     let flange = Span::around(480.0, 140.0);
     let mut side = vec![steel(STEEL_DENSITY, chassis, top - 14.0..top, flange)];
     for (x, from, to) in [(front, shallow, shallow), (neck, shallow, deep), (rear, deep, deep)] {
         let (bottom, slope) = (f64::midpoint(from, to), (to - from) / x.length());
         side.push(steel(STEEL_DENSITY, x, bottom..top, Span::around(480.0, web)).sloped(slope, 0.0));
-        side.push(steel(STEEL_DENSITY, x, Span::starting(bottom, 16.0), flange).sloped(slope, slope));
+        side.push(steel(STEEL_DENSITY, x, Span::starting_at(bottom, 16.0), flange).sloped(slope, slope));
     }
-    for bay in rear.every(noise.range(700.0, 1_100.0)) {
+    for bay in rear.split_every(noise.range(700.0, 1_100.0)) {
         solids.push(steel(
             0.7,
             Span::around(bay.from, 30.0),
@@ -87,19 +87,19 @@ fn chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f
     }
     solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
     let bolsters = chassis
-        .every(3_000.0)
+        .split_every(3_000.0)
         .map(|bay| bay.to - 90.0)
         .chain([chassis.from + 90.0]);
-    solids.extend(bolsters.map(|x| steel(0.55, Span::around(x, 130.0), top - 210.0..top, ACROSS)));
+    solids.extend(bolsters.map(|x| steel(0.55, Span::around(x, 130.0), top - 210.0..top, FULL_WIDTH)));
     deep
 }
 
 /// Adds an axle with twin tyres, rims, brake drums and leaf springs.
-fn axle(x: f64, solids: &mut Vec<Solid>) {
-    let hub = ROAD_MM + WHEEL_MM / 2.0;
-    let disc = |matter, density, diameter, z: Span| {
+fn add_axle(x: f64, solids: &mut Vec<Solid>) {
+    let hub = ROAD_MM + WHEEL_DIAMETER_MM / 2.0;
+    let disc = |material, density, diameter, z: Span| {
         Solid::new(
-            matter,
+            material,
             density,
             Span::around(x, diameter),
             Span::around(hub, diameter),
@@ -109,13 +109,13 @@ fn axle(x: f64, solids: &mut Vec<Solid>) {
     };
     let tyres = Span::from(680.0..1_220.0);
     let rings = [
-        disc(POLYMER, 0.22, WHEEL_MM, tyres).bored(0.55),
-        disc(POLYMER, 0.75, WHEEL_MM, tyres).bored(0.92),
-        disc(MACHINES, 1.3, 590.0, tyres).bored(0.92),
-        disc(MACHINES, 1.6, 430.0, (640.0..880.0).into()).bored(0.3),
+        disc(POLYMER, 0.22, WHEEL_DIAMETER_MM, tyres).with_bore(0.55),
+        disc(POLYMER, 0.75, WHEEL_DIAMETER_MM, tyres).with_bore(0.92),
+        disc(MACHINES, 1.3, 590.0, tyres).with_bore(0.92),
+        disc(MACHINES, 1.6, 430.0, (640.0..880.0).into()).with_bore(0.3),
     ];
     solids.extend(rings.into_iter().flatten().flat_map(Solid::on_both_sides));
-    solids.push(disc(MACHINES, 2.0, 140.0, ACROSS));
+    solids.push(disc(MACHINES, 2.0, 140.0, FULL_WIDTH));
     let spring = steel(
         5.0,
         Span::around(x, 1_150.0),
@@ -135,18 +135,26 @@ fn axle(x: f64, solids: &mut Vec<Solid>) {
 }
 
 /// Adds the tractor without its cab: rails, axles, fifth wheel and fuel tank.
-fn tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
+fn add_tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
     let bumper = -f64::from(truck.box_from_mm);
-    let driven = noise.range(450.0, 900.0);
-    let rails = Span::from(bumper + 200.0..driven + 800.0);
+    let drive_axle_x = noise.range(450.0, 900.0);
+    let rails = Span::from(bumper + 200.0..drive_axle_x + 800.0);
     solids.extend(steel(1.3, rails, -740.0..-480.0, 360.0..440.0).on_both_sides());
-    axle(bumper + 1_350.0, solids);
-    axle(driven, solids);
+    add_axle(bumper + 1_350.0, solids);
+    add_axle(drive_axle_x, solids);
     if noise.chance(400) {
-        axle(driven - AXLE_PITCH_MM, solids);
+        add_axle(drive_axle_x - AXLE_PITCH_MM, solids);
     }
-    solids.push(steel(1.5, Span::around(driven - 200.0, 850.0), -480.0..-370.0, -450.0..450.0).shaped(Shape::Cushion));
-    let tank = Span::starting(bumper + 2_300.0, noise.range(900.0, 1_200.0));
+    solids.push(
+        steel(
+            1.5,
+            Span::around(drive_axle_x - 200.0, 850.0),
+            -480.0..-370.0,
+            -450.0..450.0,
+        )
+        .shaped(Shape::Cushion),
+    );
+    let tank = Span::starting_at(bumper + 2_300.0, noise.range(900.0, 1_200.0));
     solids.push(Solid::new(ALUMINIUM, 0.08, tank, -1_080.0..-460.0, 550.0..1_200.0).shaped(Shape::Bale));
     solids.push(
         Solid::new(
@@ -183,14 +191,14 @@ pub(super) fn cab(noise: &mut Noise, truck: &Truck) -> Vec<Solid> {
         Solid::new(MACHINES, 0.15, 1_150.0..1_340.0, 380.0..1_180.0, 400.0..920.0).shaped(Shape::Dome),
     ];
     let middle = [
-        steel(0.25, 60.0..120.0, -700.0..sill, ACROSS),
-        steel(0.2, length - 50.0..length, -250.0..roof, ACROSS),
-        steel(0.2, shell, floor - 60.0..floor, ACROSS),
-        steel(STEEL_DENSITY, 230.0..length, Span::starting(roof, 1.5), ACROSS),
+        steel(0.25, 60.0..120.0, -700.0..sill, FULL_WIDTH),
+        steel(0.2, length - 50.0..length, -250.0..roof, FULL_WIDTH),
+        steel(0.2, shell, floor - 60.0..floor, FULL_WIDTH),
+        steel(STEEL_DENSITY, 230.0..length, Span::starting_at(roof, 1.5), FULL_WIDTH),
         // Bumper, dashboard, bunk, radiator, engine and gearbox.
-        steel(0.15, 0.0..260.0, -1_050.0..-680.0, ACROSS).shaped(Shape::Bale),
-        Solid::new(POLYMER, 0.12, 120.0..560.0, 300.0..sill + 60.0, ACROSS).shaped(Shape::Dome),
-        Solid::new(POLYMER, 0.08, 1_400.0..length - 60.0, 330.0..480.0, ACROSS).shaped(Shape::Bale),
+        steel(0.15, 0.0..260.0, -1_050.0..-680.0, FULL_WIDTH).shaped(Shape::Bale),
+        Solid::new(POLYMER, 0.12, 120.0..560.0, 300.0..sill + 60.0, FULL_WIDTH).shaped(Shape::Dome),
+        Solid::new(POLYMER, 0.08, 1_400.0..length - 60.0, 330.0..480.0, FULL_WIDTH).shaped(Shape::Bale),
         Solid::new(ALUMINIUM, 0.7, 220.0..370.0, -850.0..-80.0, -450.0..450.0),
         Solid::new(MACHINES, 1.5, 480.0..1_800.0, -980.0..-60.0, -350.0..350.0).shaped(Shape::Bale),
         Solid::new(MACHINES, 1.6, 1_750.0..2_650.0, -930.0..-450.0, -250.0..250.0).shaped(Shape::Cushion),

@@ -15,7 +15,7 @@ use portcullis_wire::status;
 use tonic::Status;
 
 use super::{Owner, Scans, unpack_file};
-use crate::services::readings::Reach;
+use crate::services::readings::LookupScope;
 
 /// The image decoding parameters, the digests of the stored files, and the fields of the [`Owner`].
 type Recipe = ((ImageRecipe, Vec<Digest>), (DeviceId, (InspectionNo, Timestamp)));
@@ -64,7 +64,7 @@ impl Scans {
     /// caller must not hold one.
     ///
     /// Fails with `NOT_FOUND` if an original is gone, and with `INTERNAL` if the result does not have the recorded digest.
-    pub(in crate::services) async fn expand(&self, blob: Bytes, reach: Reach) -> Result<Bytes, Status> {
+    pub(in crate::services) async fn expand(&self, blob: Bytes, scope: LookupScope) -> Result<Bytes, Status> {
         let Some(DerivedReadings { digest, recipe }) = DerivedReadings::decode(&blob) else {
             return Ok(blob);
         };
@@ -82,11 +82,11 @@ impl Scans {
         }
         let mut files = Vec::new();
         for original in originals {
-            let Some(kept) = self.readings.stored(original, reach).await? else {
+            let Some(file_blob) = self.readings.stored(original, scope).await? else {
                 let why = format!("readings {digest} are derived from the file {original}, which is lost or deleted");
                 return Err(status::reading_missing("digest", &why));
             };
-            files.push(unpack_file(original, &kept)?);
+            files.push(unpack_file(original, &file_blob)?);
         }
         let files = Vec::from_iter(files.iter().map(|file| &file[..]));
         let owner = Owner {
@@ -114,7 +114,7 @@ mod tests {
 
     /// If this fails, images that ports have stored can no longer be shown. Do not update the digests.
     #[test]
-    fn a_stored_recipe_keeps_its_bytes_and_its_readings() {
+    fn recipe_encoding_and_derived_readings_are_stable() {
         let file = include_bytes!("../../../../../../docs/samples/honest.png");
         let image: ImageRecipe = from_bytes(IMAGE_RECIPE).unwrap();
         let (device, inspection, captured_at) = (DeviceId::new("north").unwrap(), InspectionNo(7), Timestamp(9));
@@ -128,7 +128,7 @@ mod tests {
         let recipe = &to_bytes::<Recipe>(&((image, files), (device, (inspection, captured_at))));
         let blob = DerivedReadings { digest, recipe }.encode();
         assert_eq!(
-            [digest, Digest::of(&blob)].map(|one| one.to_string()),
+            [digest, Digest::of(&blob)].map(|hash| hash.to_string()),
             [
                 "280877f7621642472b0c88dd5a67004e65e0c2ca46dc06e1e1a455274e51d77b",
                 "b8b8a76c3d624b7a23973a3a6baa4dfaf798c61ec9cdf6998d61e0edc23e40c1"
@@ -142,10 +142,13 @@ mod tests {
         let blob = DerivedReadings { digest, recipe }.encode();
         assert_eq!(blob_key(&blob), digest);
         assert_ne!(blob_key(&[&blob[..], &[0]].concat()), digest);
-        for at in 0..blob.len() {
+        for offset in 0..blob.len() {
             let mut damaged = blob.to_vec();
-            damaged[at] ^= 1;
-            assert!(blob_key(&damaged) != digest && blob_key(&blob[..at]) != digest, "{at}");
+            damaged[offset] ^= 1;
+            assert!(
+                blob_key(&damaged) != digest && blob_key(&blob[..offset]) != digest,
+                "{offset}"
+            );
         }
     }
 }

@@ -1,0 +1,54 @@
+//! The assessment of a container's image, and the merging of two containers on one trailer.
+
+use portcullis_domain::evidence::Ability;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::ImageWeights;
+
+/// The evidence from an image, before vendor reports are merged in.
+pub(super) struct ImageAssessment {
+    pub(super) weights: ImageWeights,
+    pub(super) ability: Ability,
+    pub(super) findings: Vec<Finding>,
+    /// The descriptions of the marks, most important first.
+    pub(super) marks: Vec<String>,
+}
+
+impl ImageAssessment {
+    pub(super) const INCONCLUSIVE: Self = Self {
+        weights: [None; 6],
+        ability: Ability::Shielded,
+        findings: Vec::new(),
+        marks: Vec::new(),
+    };
+
+    /// Merges two assessments, taking the worse value of each weight and of the ability. Either container may be the
+    /// declared one, so a clean result must not offset the other.
+    pub(super) fn worse_of(mut twins: [Self; 2]) -> Self {
+        let is_verified = |finding: &Finding| finding.code == FindingCode::EmptyVerified;
+        let both_verified = twins.iter().all(|twin| twin.findings.iter().any(is_verified));
+        twins.sort_by_key(|twin| twin.weights.into_iter().max());
+        let [mut other, mut worse] = twins;
+        for (weight, other) in worse.weights.iter_mut().zip(other.weights) {
+            *weight = weight.or(other).map(|_| weight.unwrap_or(0).max(other.unwrap_or(0)));
+        }
+        worse.ability = worse.ability.max(other.ability);
+        other.findings.retain(|candidate| {
+            !worse
+                .findings
+                .iter()
+                .any(|existing| (existing.code, &existing.field) == (candidate.code, &candidate.field))
+        });
+        worse.findings.append(&mut other.findings);
+        worse
+            .findings
+            .retain(|candidate| both_verified || !is_verified(candidate));
+        worse.marks.append(&mut other.marks);
+        worse
+    }
+
+    pub(super) fn into_findings(self) -> impl Iterator<Item = Finding> {
+        let mark = |(number, detail)| Finding::new(FindingCode::DensityAnomaly, format!("image.{number}"), detail);
+        self.findings.into_iter().chain((1..).zip(self.marks).map(mark))
+    }
+}

@@ -1,0 +1,283 @@
+//! Applies a site model to an image, producing weights, marks and findings.
+
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::finding::{Finding, FindingCode};
+
+use super::machinery::Block;
+use super::marks::Marks;
+use super::study::Study;
+use super::{ImageWeights, weight};
+use crate::interpretation::WEIGHT_CAP;
+use crate::radiography::DARK_MAX;
+use crate::radiography::anomaly::Anomaly;
+use crate::radiography::anomaly::field::{Window, quantile};
+use crate::radiography::signature::Signature;
+use crate::radiography::site::structure::{Structure, StructureLocation};
+use crate::radiography::site::structure_match::StructureMatch;
+use crate::radiography::site::{SiteParts, candidates};
+use crate::radiography::weigh::{self, REEFER_PACKETS_RATIO};
+
+/// The minimum natural-log likelihood ratio for marking an object. Equals 0.5 dB, the lowest threshold that
+/// commissioning sets.
+const MARK_THRESHOLD: f64 = 0.115;
+/// The minimum natural-log likelihood ratio for reporting extra mass in a structure. Equals 1 dB.
+const STRUCTURE_THRESHOLD: f64 = 0.23;
+/// The number of top windows used for family weights and for marks, respectively. One object spans many windows.
+const TOP_WINDOWS: (usize, usize) = (12, 48);
+/// The fraction of a family's objects with an atypical size or thickness, for example because they are only partly
+/// visible.
+const ATYPICAL_FRACTION: f64 = 0.03;
+/// The fraction of undeclared goods in containers declared empty that are too small to count as a load.
+const SMALL_GOODS_FRACTION: f64 = 0.2;
+/// The minimum contrasts of a weapon and of a shield for nuclear material, in g/cm².
+const MIN_WEAPON_CONTRAST: f32 = 10.0;
+const MIN_SHIELD_CONTRAST: f32 = 55.0;
+/// The minimum contrast of a shield that the beam does not penetrate, in g/cm².
+const MIN_OPAQUE_SHIELD_CONTRAST: f32 = 30.0;
+/// A person's minimum area in cm² and maximum contrast in g/cm².
+const PERSON_LIMITS: (f64, f32) = (1_500.0, 45.0);
+
+/// A classified window and its mass in excess of the prediction.
+pub(super) struct Object {
+    pub(super) window: Window,
+    score: f64,
+    /// Areal mass of the object's thicker part in excess of the predicted goods (`background`). Both are in g/cm².
+    pub(super) contrast: f32,
+    pub(super) background: f32,
+    pub(super) kg: f64,
+    /// The beam did not penetrate a quarter or more of the window.
+    pub(super) opaque: bool,
+}
+
+impl Object {
+    fn measure(study: &Study<'_>, score: f64, window: Window) -> Self {
+        let Study { scene, residual, .. } = study;
+        let mut added: Vec<f32> = window.cells().map(|(column, row)| residual.at(column, row)).collect();
+        let predicted = window
+            .cells()
+            .map(|(column, row)| scene.mass.at(column, row) - residual.at(column, row));
+        let dark = window.cells().filter(|cell| scene.is_dark(study.grid, *cell)).count();
+        Self {
+            score,
+            kg: f64::from(added.iter().sum::<f32>().max(0.0)) * scene.cell_cm2() / 1_000.0,
+            contrast: quantile(&mut added, 0.8).max(0.0),
+            background: quantile(&mut predicted.collect::<Vec<_>>(), 0.5),
+            opaque: 4 * dark >= added.len(),
+            window,
+        }
+    }
+
+    /// Returns whether the size and thickness are plausible for `family`. An image cannot identify the contents or
+    /// wrapping of packets, so the other families always match.
+    fn could_be(&self, family: ThreatFamily, study: &Study<'_>) -> bool {
+        let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * study.scene.cell_cm2();
+        match family {
+            ThreatFamily::Weapons => self.contrast >= MIN_WEAPON_CONTRAST,
+            ThreatFamily::Nuclear => {
+                self.contrast
+                    >= if self.opaque {
+                        MIN_OPAQUE_SHIELD_CONTRAST
+                    } else {
+                        MIN_SHIELD_CONTRAST
+                    }
+            }
+            ThreatFamily::People => area_cm2 >= PERSON_LIMITS.0 && self.contrast <= PERSON_LIMITS.1,
+            _ => true,
+        }
+    }
+}
+
+/// Replaces the rule-based weights for hidden objects with the model's, and marks the objects. Weights can only be
+/// negative if the load is `fully_imaged`.
+pub(super) fn find_objects(
+    site: &SiteParts,
+    study: &Study<'_>,
+    fully_imaged: bool,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+) -> Option<Finding> {
+    let found = candidates::find(study.grid, &study.scene, &study.residual, &|_| true);
+    let best = site.classifier.top_candidates(found, TOP_WINDOWS.1).into_iter();
+    let object_log_ratio = |score: f64| site.log_ratio(score, 1.0).max(site.rank_weight(score));
+    let best = best
+        .enumerate()
+        .filter(|(rank, (score, _))| *rank < TOP_WINDOWS.0 || object_log_ratio(*score) >= MARK_THRESHOLD);
+    let objects: Vec<Object> = best
+        .map(|(_, (score, window))| Object::measure(study, score, window))
+        .collect();
+    let top_score = objects.first()?.score;
+    let has_packets = study.machinery.as_ref().is_some_and(|unit| unit.packets().is_some());
+    for family in ThreatFamily::ALL
+        .into_iter()
+        .filter(|family| *family != ThreatFamily::Undeclared)
+    {
+        let log_ratio = match family {
+            // The classifier does not search the reefer unit.
+            ThreatFamily::Narcotics if has_packets => object_log_ratio(top_score).max(REEFER_PACKETS_RATIO.ln()),
+            ThreatFamily::Narcotics | ThreatFamily::Explosives => object_log_ratio(top_score),
+            _ => {
+                let fit = |object: &Object| {
+                    if object.could_be(family, study) {
+                        1.0
+                    } else {
+                        ATYPICAL_FRACTION
+                    }
+                };
+                let log_ratios = objects
+                    .iter()
+                    .take(TOP_WINDOWS.0)
+                    .map(|object| site.log_ratio(object.score, fit(object)));
+                log_ratios.fold(f64::MIN, f64::max)
+            }
+        };
+        let visible = if fully_imaged { study.visible_fraction() } else { 0.0 };
+        weights[family.index()] = Some(weight(if log_ratio < 0.0 {
+            visible * log_ratio
+        } else {
+            log_ratio
+        }));
+    }
+    let suspect = |object: &&Object| object_log_ratio(object.score) >= MARK_THRESHOLD;
+    objects
+        .iter()
+        .filter(suspect)
+        .for_each(|object| marks.add_object(object));
+    (object_log_ratio(top_score) >= MARK_THRESHOLD).then(|| {
+        let decibans = f64::from(weight(object_log_ratio(top_score))) / 1_000.0;
+        let detail = format!("an object that the model's honest scans do not show: {decibans:+.1} dB");
+        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+    })
+}
+
+/// Takes the higher weight where a rule-based anomaly overlaps one of the model's marks. Rules and model have different
+/// false positives, and a model trained on simulated scans underrates soft objects in real scans. The returned finding
+/// replaces the model's.
+pub(super) fn corroborate(study: &Study<'_>, weights: &mut ImageWeights, marks: &Marks<'_>) -> Option<Finding> {
+    if study.load.dark_share > DARK_MAX {
+        return None;
+    }
+    let agrees = |anomaly: &&Anomaly| {
+        anomaly.excess_kg > 0.0
+            && weigh::is_suspect(anomaly, study)
+            && marks.overlaps(study.scene.bounds_mm(&anomaly.window))
+    };
+    let agreed: Vec<&Anomaly> = study.outliers.anomalies.iter().filter(agrees).collect();
+    let mut raised = None;
+    for family in [ThreatFamily::Narcotics, ThreatFamily::Explosives] {
+        let rule_weight = weight(weigh::log_ratio_for_anomalies(agreed.iter().copied(), family, study));
+        if rule_weight > weights[family.index()].unwrap_or(0).max(0) {
+            weights[family.index()] = Some(rule_weight);
+            raised = Some(rule_weight);
+        }
+    }
+    raised.map(|rule_weight| {
+        let decibans = f64::from(rule_weight) / 1_000.0;
+        let detail = format!("an object that the model and the rules both find: {decibans:+.1} dB");
+        Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+    })
+}
+
+/// Restores the rule-based results that the model for 8-bit exports is not trained on. A silhouette in a container
+/// declared empty retains its weight and mark. A negative nuclear weight is limited to that of the rules, since only a
+/// shield would be visible.
+pub(super) fn restore_rule_results(
+    rule_weights: &ImageWeights,
+    study: &Study<'_>,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+) {
+    let (people, nuclear) = (ThreatFamily::People.index(), ThreatFamily::Nuclear.index());
+    weights[nuclear] = weights[nuclear].max(Some(rule_weights[nuclear].unwrap_or(0).min(0)));
+    let silhouettes = &study.outliers.silhouettes;
+    if study.manifest.empty && !silhouettes.is_empty() {
+        weights[people] = weights[people].max(rule_weights[people]);
+        silhouettes
+            .iter()
+            .for_each(|silhouette| marks.add_silhouette(silhouette));
+    }
+}
+
+/// Derives the weight for undeclared goods from the model's best object, if the container is declared empty and shows
+/// no load. This replaces the weight of rule-based anomalies, whose marks are not shown.
+pub(super) fn weigh_as_undeclared(study: &Study<'_>, weights: &mut ImageWeights) {
+    if study.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
+        let object_weight =
+            weights[ThreatFamily::Narcotics.index()].map(|narcotics| narcotics + weight(SMALL_GOODS_FRACTION.ln()));
+        let undeclared = &mut weights[ThreatFamily::Undeclared.index()];
+        *undeclared = undeclared.map(|rule_weight| rule_weight.min(0)).max(object_weight);
+    }
+}
+
+/// Compares the reefer unit, floor and end walls with their baselines. Marks any extra mass and raises the narcotics
+/// weight to match.
+pub(super) fn match_structures(
+    baselines: &[StructureMatch],
+    study: &Study<'_>,
+    weights: &mut ImageWeights,
+    marks: &mut Marks<'_>,
+) -> Vec<Finding> {
+    let Study {
+        grid, load, manifest, ..
+    } = study;
+    let mountings = StructureLocation::locate_all(grid, load, manifest.empty);
+    let is_expected = |baseline: &&StructureMatch| match baseline.structure {
+        Structure::ReeferUnit => load.machinery.is_some() || load.reefer_declared,
+        Structure::Floor | Structure::EndWall => manifest.empty,
+    };
+    let finding = |baseline: &StructureMatch| {
+        let compare = |mounting: &StructureLocation<'_>| {
+            let (added, log_ratio) = baseline.weigh(&mounting.picture(study.scene.greys))?;
+            let block = Block {
+                bounds_mm: mounting.bounds_mm(&added.window),
+                areal: added.areal,
+            };
+            Some((block, log_ratio))
+        };
+        let (structure, name) = (baseline.structure, baseline.structure.name());
+        let compared = mountings
+            .iter()
+            .filter(|part| part.structure == structure)
+            .filter_map(compare);
+        let Some((block, log_ratio)) = compared.max_by(|a, b| a.1.total_cmp(&b.1)) else {
+            let detail = format!("the {name} was not located, so it was not compared with this site's honest ones");
+            return Some(Finding::new(FindingCode::InputNotWeighed, "image", detail));
+        };
+        (log_ratio >= STRUCTURE_THRESHOLD).then(|| {
+            let narcotics = &mut weights[ThreatFamily::Narcotics.index()];
+            *narcotics = (*narcotics).max(Some(weight(log_ratio)));
+            marks.add_in_structure(structure, &block);
+            let decibans = f64::from(weight(log_ratio)) / 1_000.0;
+            let detail = format!("mass that this site's honest {name}s do not have: {decibans:+.1} dB");
+            Finding::new(FindingCode::ImageWeighed, ThreatFamily::Narcotics.as_str(), detail)
+        })
+    };
+    baselines.iter().filter(is_expected).filter_map(finding).collect()
+}
+
+/// Compares the load's appearance with the declared goods, and adds the result to the mass-based weight for undeclared
+/// goods.
+pub(super) fn match_goods(
+    site: &SiteParts,
+    study: &Study<'_>,
+    load: &Signature,
+    weights: &mut ImageWeights,
+) -> Option<Finding> {
+    if study.manifest.empty {
+        return None;
+    }
+    let goods = site
+        .goods
+        .as_ref()
+        .ok_or_else(|| "the model has too few scans with an HS heading".to_owned());
+    match goods.and_then(|goods| goods.weigh(load, study.manifest)) {
+        Ok((log_ratio, finding)) => {
+            let undeclared = weights[ThreatFamily::Undeclared.index()].get_or_insert(0);
+            *undeclared = (*undeclared + weight(log_ratio)).clamp(-WEIGHT_CAP, WEIGHT_CAP);
+            finding
+        }
+        Err(reason) => {
+            let detail = format!("the image was not compared with the declared goods: {reason}");
+            Some(Finding::new(FindingCode::InputNotWeighed, "commodity_code", detail))
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Decides when the policy requires a rescan ("second look"), and how long a container waits for it.
+
+use super::{Decision, Ledger};
+use crate::base::id::Timestamp;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::log::event::Event;
+use crate::screening::fusion::Verdict;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Policy, Tier};
+use crate::screening::rescan::{RescanPolicy, recommend_rescan};
+use crate::sensing::evidence::Modality;
+
+impl Ledger {
+    /// Returns the rescan that a container needs after its pass, before `verdict` can become its conclusion.
+    ///
+    /// Returns `None` if the container was already rescanned, the policy requires no rescan, or no open lane at its
+    /// terminal has the required sensor.
+    pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<RescanPolicy> {
+        // No rescan follows a canary assessment, which comes after the last pass, or a pass on an observe-only lane,
+        // which cannot redirect containers.
+        let last_pass = case.rollout.assessment.is_some() || self.is_conclusion_advisory(case);
+        let has_passed = || matches!(case.stage, Stage::InPass { .. }) || self.may_rescan_after_scans(case);
+        if last_pass || case.second_look.is_some() || !has_passed() {
+            return None;
+        }
+        let evidence = case.evidence_at(&case.evidence_set());
+        let drifting = self.charts.drifting();
+        // A pending image review must not suppress the rescan.
+        let only_awaits_analyst = verdict.is_only_blocked() && !case.needs_more_than_analyst();
+        let unblocked = only_awaits_analyst.then(|| verdict.without_outstanding());
+        let verdict = unblocked.as_ref().unwrap_or(verdict);
+        let rescan = recommend_rescan(policy, &case.as_case(&evidence, self.now, &drifting), verdict)?;
+        self.has_lane_for_rescan(case, rescan.with).then_some(rescan)
+    }
+
+    /// Whether a container is eligible for a rescan because its scans replaced its first pass. Suspicious scans are
+    /// excluded: they need an officer whatever a rescan shows.
+    pub(super) fn may_rescan_after_scans(&self, case: &Inspection) -> bool {
+        self.is_rule_active(Rule::AllPassesCount)
+            && case.suspicion() == Tier::Release
+            && self.is_satisfied_by_scans(case)
+            && case.passes.0 == 0
+            && case.weighed_scans().all(|one| one.scan.origin.lane().is_some())
+    }
+
+    /// Whether a container's pending rescan should be abandoned, because it has timed out by `now` or no lane can
+    /// perform it.
+    pub fn should_abandon_rescan(&self, case: &Inspection, now: Timestamp) -> bool {
+        let is_waiting = matches!(case.stage, Stage::Queued | Stage::Profiled);
+        case.second_look
+            .as_ref()
+            .is_some_and(|rescan| is_waiting && (now >= rescan.ends || !self.has_lane_for_rescan(case, rescan.with)))
+    }
+
+    #[doc(hidden)]
+    pub fn gave_up_second_look(&self, case: &Inspection, now: Timestamp) -> bool {
+        self.should_abandon_rescan(case, now)
+    }
+
+    fn has_lane_for_rescan(&self, case: &Inspection, sensor: Modality) -> bool {
+        self.lanes.values().any(|lane| {
+            lane.open
+                && !self.is_observe_only(lane.spec.id)
+                && lane.spec.scheduled
+                && lane.spec.terminal == case.terminal
+                && self.lane_has_sensors(lane, &[sensor])
+ // An exercise has no truck that an installed scanner could measure.
+ && (!case.is_simulated() || lane.spec.modalities().contains(&sensor))
+        })
+    }
+
+    pub(super) fn grant_rescan(
+        &self,
+        case: &Inspection,
+        policy: &Policy,
+        verdict: Verdict,
+    ) -> Result<Decision, Refusal> {
+        let Some(rescan) = self.second_look_due(case, policy, &verdict) else {
+            return Err(Refusal::new(
+                RefusalReason::StalePlan,
+                "inspection",
+                format!(
+                    "a second look at {} is not due: it had one, the policy wants none, or no lane can take it",
+                    case.no
+                ),
+            ));
+        };
+        Decision::event(Event::SecondLookGranted {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            with: rescan.with,
+            verdict,
+            ends: self.now.plus_millis(u64::from(rescan.wait_s) * 1_000),
+        })
+    }
+}

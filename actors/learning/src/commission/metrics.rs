@@ -1,0 +1,316 @@
+//! Computes the commissioning report's metrics from trial results.
+
+use std::collections::BTreeMap;
+
+use portcullis_detectors::algorithm::Model;
+use portcullis_detectors::radiography::declared_heading;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::fusion::Reason;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::{FamilyRule, Policy, Tier};
+
+use super::rates::{curve, rate};
+use super::report::{ByLoad, Cause, Curve, External, GoodsMatch, GroupRate, Holds, Thresholds};
+use super::scoring::Trial;
+use super::thresholds::{ALWAYS_HELD, LevelScorer, descending, hold_budget, threshold_for_count};
+use super::training::TrainedModels;
+use super::trials::{Projection, ScanTrials};
+use super::{draft, external};
+use crate::projection::Shape;
+use crate::recorded::Rate;
+
+/// Evaluates a run's trials under a policy.
+pub(super) struct TrialMetrics<'a> {
+    pub(super) policy: &'a Policy,
+    /// The same policy before the thresholds for object families were tuned.
+    pub(super) untuned: &'a Policy,
+    pub(super) scans: &'a [ScanTrials<'a>],
+    pub(super) hold_rate: f64,
+    pub(super) now: Timestamp,
+}
+
+impl<'a> TrialMetrics<'a> {
+    pub(super) fn compliant(&self) -> impl Iterator<Item = &'a ScanTrials<'a>> + use<'a> {
+        self.scans
+            .iter()
+            .filter(|scan| scan.unmodified.member.container.is_honest())
+    }
+
+    pub(super) fn projections(&self) -> impl Iterator<Item = &'a Projection<'a>> + use<'a> {
+        self.scans.iter().flat_map(|scan| &scan.projections)
+    }
+
+    pub(super) fn held_share<'t>(&self, trials: impl IntoIterator<Item = &'t Trial<'t>>) -> Option<Rate> {
+        rate(
+            trials
+                .into_iter()
+                .map(|trial| (trial.member, trial.is_held(self.policy, self.now))),
+        )
+    }
+
+    /// Returns separate rates for laden and empty containers. Objects are far easier to find in empty ones, so a pooled
+    /// rate is misleading.
+    pub(super) fn by_load(&self) -> Vec<ByLoad> {
+        let rates_for = |(load, empty): (&'static str, bool)| {
+            let matches_load = |trial: &&Trial<'_>| trial.member.container.manifest.empty == empty;
+            Some(ByLoad {
+                load,
+                honest: self.holds(self.compliant().map(|item| &item.unmodified).filter(matches_load))?,
+                threats: self.holds(self.projections().map(|item| &item.trial).filter(matches_load)),
+            })
+        };
+        [("laden", false), ("empty", true)]
+            .into_iter()
+            .filter_map(rates_for)
+            .collect()
+    }
+
+    fn holds(&self, trials: impl Iterator<Item = &'a Trial<'a>>) -> Option<Holds> {
+        let outcome = |trial: &'a Trial<'a>| {
+            let verdict = trial.verdict(self.policy, self.now);
+            let held = verdict.tier != Tier::Release;
+            let is_find = |reason: &Reason| matches!(reason, Reason::Score { .. } | Reason::Found { .. });
+            (trial.member, held, held && verdict.reasons.iter().any(is_find))
+        };
+        let outcomes: Vec<_> = trials.map(outcome).collect();
+        let share = |predicate: fn(bool, bool) -> bool| {
+            rate(
+                outcomes
+                    .iter()
+                    .map(|&(member, held, found)| (member, predicate(held, found))),
+            )
+        };
+        Some(Holds {
+            held: share(|held, _| held)?,
+            found: share(|_, found| found)?,
+            not_seen: share(|held, found| held && !found)?,
+        })
+    }
+
+    /// Counts the hold reasons of these trials, most frequent first.
+    pub(super) fn hold_reasons(&self, trials: &[&Trial<'_>]) -> Vec<Cause> {
+        let mut causes: BTreeMap<String, Cause> = BTreeMap::new();
+        for trial in trials {
+            for reason in trial
+                .verdict(self.policy, self.now)
+                .reasons
+                .iter()
+                .filter_map(describe_reason)
+            {
+                let cause = causes.entry(reason.clone()).or_insert_with(|| Cause {
+                    reason,
+                    count: 0,
+                    example: trial.member.container.name.clone(),
+                });
+                cause.count += 1;
+            }
+        }
+        let mut causes: Vec<Cause> = causes.into_values().collect();
+        causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
+        causes
+    }
+
+    pub(super) fn curves_by_shape(&self) -> Vec<Curve> {
+        let levels = LevelScorer::new(self.untuned, self.now);
+        let compliant: Vec<i32> = self.compliant().map(|item| levels.level(&item.unmodified)).collect();
+        let curve_for = |shape: Option<Shape>| {
+            let matches_shape = |item: &&Projection<'_>| shape.is_none_or(|shape| shape.name() == item.shape.name());
+            let trials = || self.projections().filter(matches_shape).map(|item| &item.trial);
+            Some(Curve {
+                name: shape.map_or("all shapes", |shape| shape.name()).to_owned(),
+                held: self.held_share(trials())?,
+                points: curve(&compliant, &Vec::from_iter(trials().map(|trial| levels.level(trial)))),
+            })
+        };
+        [None]
+            .into_iter()
+            .chain(Shape::TESTING.map(Some))
+            .filter_map(curve_for)
+            .collect()
+    }
+
+    /// Returns the hold rate of real finds by class and sensor. `unscanned` holds the containers without an X-ray scan.
+    pub(super) fn real_finds(&self, unscanned: &[Trial<'_>]) -> Vec<GroupRate> {
+        let mut classes: BTreeMap<String, Vec<&Trial<'_>>> = BTreeMap::new();
+        let trials = self.scans.iter().map(|scan| &scan.unmodified).chain(unscanned);
+        for trial in trials.filter(|trial| trial.member.container.is_find()) {
+            let seen_by = if trial.member.has_scan {
+                "scans"
+            } else {
+                "portal passes"
+            };
+            let name = format!("{}, {seen_by}", trial.member.container.class);
+            classes.entry(name).or_default().push(trial);
+        }
+        let classes = classes.into_iter();
+        classes
+            .filter_map(|(name, trials)| GroupRate::of(&name, self.held_share(trials)))
+            .collect()
+    }
+
+    /// Measures the check of images against declared goods. Returns `None` if the model has no trained HS headings.
+    pub(super) fn goods_match(&self, trained: &TrainedModels) -> Option<GoodsMatch> {
+        let is_checked = |trial: &&Trial<'_>| {
+            let mut findings = trial
+                .evidence
+                .iter()
+                .flat_map(|item| &item.findings)
+                .map(|entry| &entry.finding);
+            !trial.has_finding(FindingCode::ModelAbstained)
+                && !findings.any(|item| item.code == FindingCode::InputNotWeighed && item.field == "commodity_code")
+        };
+        let mismatches = |trials: Vec<&'a Trial<'a>>| {
+            rate(
+                trials
+                    .into_iter()
+                    .map(|trial| (trial.member, trial.has_finding(FindingCode::GoodsMismatch))),
+            )
+        };
+        let declared = || {
+            let trials = self.compliant().map(|item| &item.unmodified);
+            trials.filter(|trial| declared_heading(&trial.member.container.manifest).is_some())
+        };
+        let swapped = || self.compliant().filter_map(|item| item.swapped.as_ref());
+        let headings = trained.model.headings();
+        (!headings.is_empty()).then(|| GoodsMatch {
+            headings: headings.iter().map(|heading| format!("{heading:04}")).collect(),
+            checked: rate(declared().map(|trial| (trial.member, is_checked(&trial)))),
+            false_positives: mismatches(declared().filter(is_checked).collect()),
+            swaps_noticed: mismatches(swapped().collect()),
+            swaps_held: self.held_share(swapped()),
+        })
+    }
+
+    /// Compares detection on the same trials between fold models trained on half of their scans and on all of them.
+    pub(super) fn learning_curve(&self, trained: &TrainedModels) -> Vec<GroupRate> {
+        let levels = LevelScorer::new(&self.built_in_only(), self.now);
+        let pairs = self
+            .compliant()
+            .filter_map(|item| Some([item.half_data.as_ref()?, &item.unmodified]));
+        let compliant: Vec<[&Trial<'_>; 2]> = pairs.collect();
+        let pairs = self
+            .projections()
+            .filter_map(|item| Some([item.half_data.as_ref()?, &item.trial]));
+        let threats: Vec<[&Trial<'_>; 2]> = pairs.collect();
+        let scans = trained.scans_per_fold_model();
+        let point = |(side, scans): (usize, usize)| {
+            let [compliant, threats] =
+                [&compliant, &threats].map(|pairs| Vec::from_iter(pairs.iter().map(|pair| pair[side])));
+            let curve = self.detection_curve("", &compliant, &threats, &|trial| levels.level(trial))?;
+            GroupRate::of(&format!("{scans} scans"), Some(curve.held))
+        };
+        [scans.div_ceil(2), scans]
+            .into_iter()
+            .enumerate()
+            .filter_map(point)
+            .collect()
+    }
+
+    pub(super) fn algorithm(&self, model: &Model) -> External {
+        let name = external::kind_name(self.policy, model);
+        let compliant: Vec<&Trial<'_>> = self.compliant().map(|item| &item.unmodified).collect();
+        let threats: Vec<&Trial<'_>> = self.projections().map(|item| &item.trial).collect();
+        let (built_in, both) = (
+            LevelScorer::new(&self.built_in_only(), self.now),
+            LevelScorer::new(self.untuned, self.now),
+        );
+        // Use ranks, because raw scores may not fit in an `i32` weight.
+        let mut scores = Vec::from_iter(
+            compliant
+                .iter()
+                .chain(&threats)
+                .map(|trial| external::score_of(trial, name)),
+        );
+        scores.sort_unstable();
+        let rank = |trial: &Trial<'_>| match built_in.level(trial) {
+            ALWAYS_HELD => ALWAYS_HELD,
+            _ => i32::try_from(scores.partition_point(|other| *other < external::score_of(trial, name))).unwrap_or(0),
+        };
+        let curves = [
+            self.detection_curve("built-in model", &compliant, &threats, &|trial| built_in.level(trial)),
+            self.detection_curve(&model.name, &compliant, &threats, &rank),
+            self.detection_curve("both", &compliant, &threats, &|trial| both.level(trial)),
+        ];
+        let kind = self.policy.sensor_kind(Modality::Custom(name));
+        let points = kind.into_iter().flat_map(|kind| &kind.calibration);
+        External {
+            model: model.to_string(),
+            kind: name.to_string(),
+            calibration: points
+                .map(|item| (item.score.to_f64(), decibans(item.weight)))
+                .collect(),
+            curves: curves.into_iter().flatten().collect(),
+        }
+    }
+
+    fn built_in_only(&self) -> Policy {
+        let mut policy = self.untuned.clone();
+        for kind in self
+            .untuned
+            .sensor_kinds
+            .iter()
+            .filter(|kind| kind.sensor() == Modality::Radiography)
+        {
+            draft::set_coefficient(&mut policy, kind.modality(), 0);
+            policy
+                .required
+                .retain(|requirement| requirement.modality != kind.modality());
+        }
+        policy
+    }
+
+    fn detection_curve(
+        &self,
+        name: &str,
+        compliant: &[&Trial<'_>],
+        threats: &[&Trial<'_>],
+        level: &dyn Fn(&Trial<'_>) -> i32,
+    ) -> Option<Curve> {
+        let compliant = descending(compliant.iter().map(|trial| level(trial)).collect());
+        let levels: Vec<i32> = threats.iter().map(|trial| level(trial)).collect();
+        let threshold = threshold_for_count(&compliant, hold_budget(compliant.len(), self.hold_rate));
+        Some(Curve {
+            name: name.to_owned(),
+            held: rate(
+                threats
+                    .iter()
+                    .zip(&levels)
+                    .map(|(trial, level)| (trial.member, *level >= threshold)),
+            )?,
+            points: curve(&compliant, &levels),
+        })
+    }
+}
+
+pub(super) fn thresholds(base: &Policy, policy: &Policy) -> Vec<Thresholds> {
+    let above_prior = |rule: &FamilyRule| [rule.review, rule.exam].map(|threshold| decibans(threshold - rule.prior));
+    let compare = |rule: &FamilyRule| {
+        Some(Thresholds {
+            family: rule.family.to_string(),
+            before: above_prior(base.family_rule(rule.family)?),
+            after: above_prior(rule),
+        })
+    };
+    policy.family_rules().filter_map(compare).collect()
+}
+
+fn decibans(milli: i32) -> f64 {
+    f64::from(milli) / 1_000.0
+}
+
+/// Describes a hold reason. Returns `None` for reasons that do not cause a hold.
+pub(super) fn describe_reason(reason: &Reason) -> Option<String> {
+    match reason {
+        Reason::Score { family, .. } => Some(format!("score for {family}")),
+        Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } | Reason::Stale { modality, .. } => {
+            Some(no_view_reason(*modality))
+        }
+        Reason::Found { code, .. } => Some(format!("finding {}", code.as_str())),
+        _ => None,
+    }
+}
+
+pub(super) fn no_view_reason(modality: Modality) -> String {
+    format!("no clear view from {}", modality.describe())
+}

@@ -1,0 +1,103 @@
+//! Computes evidence and verdicts the same way as a lane. Evidence is trimmed so that thousands of containers fit in
+//! memory.
+
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::{Declared, LearnedModels};
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::fusion::Verdict;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::reading::ReadingContent;
+
+use super::RunContext;
+use super::source::Container;
+use super::survey::DatasetMember;
+use crate::screening::{self, ScreeningInput};
+
+/// One test case: a container as recorded, or with modified readings or manifest.
+#[derive(Debug, Clone)]
+pub(super) struct Trial<'a> {
+    pub(super) member: &'a DatasetMember<'a>,
+    /// Overrides the member's evidence for the same modalities.
+    pub(super) evidence: Vec<Evidence>,
+    /// The sensor under test.
+    pub(super) sensor: Modality,
+}
+
+impl Trial<'_> {
+    /// Evaluates all of the container's evidence. Ignores the policy's requirements for sources without readings.
+    pub(super) fn verdict(&self, policy: &Policy, now: Timestamp) -> Verdict {
+        let replaced = |other: &&Evidence| self.evidence.iter().any(|own| own.modality == other.modality);
+        let others = self.member.evidence.iter().filter(|other| !replaced(other));
+        let evidence: Vec<&Evidence> = others.chain(&self.evidence).collect();
+        let is_available = |modality| modality == self.sensor || evidence.iter().any(|item| item.modality == modality);
+        screening::judge(policy, &self.member.container.manifest, &evidence, &is_available, now).1
+    }
+
+    pub(super) fn is_held(&self, policy: &Policy, now: Timestamp) -> bool {
+        self.verdict(policy, now).tier != Tier::Release
+    }
+
+    pub(super) fn has_finding(&self, code: FindingCode) -> bool {
+        let mut findings = self.evidence.iter().flat_map(|evidence| &evidence.findings);
+        findings.any(|entry| entry.finding.code == code)
+    }
+}
+
+/// Returns the evidence from the declaration, plus any recorded evidence from other sensors.
+pub(super) fn manifest_and_recorded_evidence(run: &RunContext<'_>, container: &Container) -> Vec<Evidence> {
+    let from_manifest = container.declared.as_ref().and_then(|equipment| {
+        let manifest = &container.manifest;
+        screening::manifest_evidence(Declared { manifest, equipment }, run.models, run.options.now)
+    });
+    let recorded = container.recorded.iter().map(|evidence| Evidence {
+        captured_at: run.options.now,
+        ..evidence.clone()
+    });
+    from_manifest.into_iter().chain(recorded).map(keep_last_step).collect()
+}
+
+pub(super) fn portal_evidence(
+    run: &RunContext<'_>,
+    container: &Container,
+    readings: Vec<ReadingContent>,
+) -> Vec<Evidence> {
+    let input = screening_input(&container.manifest, Modality::Radiation, readings);
+    let evidence = screening::collect_evidence(run.draft, run.models, None, &input, run.options.now);
+    evidence.into_iter().map(keep_last_step).collect()
+}
+
+/// Interprets a scan with the `images` model. Also runs the policy's external algorithms if `run_algorithms` is set.
+pub(super) fn scan_evidence(
+    run: &RunContext<'_>,
+    images: &ImageWeighing,
+    run_algorithms: bool,
+    manifest: &Manifest,
+    readings: Vec<ReadingContent>,
+) -> Vec<Evidence> {
+    let models = LearnedModels {
+        images: images.clone(),
+        ..LearnedModels::none()
+    };
+    let input = screening_input(manifest, Modality::Radiography, readings);
+    let scorer = run.scorer.filter(|_| run_algorithms);
+    let mut evidence = screening::collect_evidence(run.draft, &models, scorer, &input, run.options.now);
+    evidence.retain(|item| run_algorithms || item.modality == Modality::Radiography);
+    evidence.into_iter().map(keep_last_step).collect()
+}
+
+fn screening_input(manifest: &Manifest, modality: Modality, readings: Vec<ReadingContent>) -> ScreeningInput {
+    ScreeningInput {
+        manifest: manifest.clone(),
+        sensors: vec![(modality, readings)],
+        ..ScreeningInput::default()
+    }
+}
+
+/// Drops intermediate steps, because the verdict uses only the evidence at the end of the pass.
+fn keep_last_step(mut evidence: Evidence) -> Evidence {
+    evidence.steps = Vec::from_iter(evidence.steps.pop());
+    evidence
+}

@@ -1,0 +1,175 @@
+//! Fits the baselines of a policy's CUSUM drift charts, on the held-out samples that also estimate its claimed rates.
+//!
+//! A weight chart tracks the sum of each evidence item's weights, clipped to three robust standard deviations from the
+//! median. It needs the mean and standard deviation of the clipped sums, and a CUSUM allowance (`toll`) of ln E[e^(s
+//! x)], where x is the standardised sum and s is the shift to detect. The allowance is computed from the empirical
+//! distribution, so the false alarm rate holds whatever its shape.
+//!
+//! The mean has a standard error of 1 / sqrt(n) standard deviations. Two standard errors times the shift are added to
+//! the allowance, so that sampling error is not mistaken for drift. For the same reason, rate charts use the upper
+//! bound of the 95 % confidence interval as their baseline.
+
+use portcullis_domain::drift::{Observed, weight};
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::fusion::Verdict;
+use portcullis_domain::policy::{Policy, SUM_LIMIT, Share, ShareReference, Tier, Watch, WeightReference};
+
+use super::scoring::{ScreeningResult, screen_sample};
+use super::{Labelled, LearnOptions};
+use crate::estimate;
+
+/// The mean shift to detect, in standard deviations. A shift of 0.25 raises a 5 % tail to 8 % (provisional value).
+const TARGET_SHIFT: f64 = 0.25;
+/// The relative increase in a rate to detect (provisional value).
+const TARGET_RATE_FACTOR: f64 = 1.5;
+/// The increase to detect in the rate of suspected concealment. The rate is so low that a smaller increase would be
+/// detected too late (provisional value).
+const CONCEALMENT_RATE_FACTOR: f64 = 2.0;
+/// Sums are clipped to this many robust standard deviations from the median, so that a few threats do not look like
+/// drift.
+const CLIP_DEVIATIONS: f64 = 3.0;
+/// Number of standard errors of the mean added to the CUSUM allowance.
+const ALLOWED_STANDARD_ERRORS: f64 = 2.0;
+/// Minimum effective sample size for a weight chart's baseline.
+const SAMPLES_MIN: f64 = 100.0;
+const MICRO: f64 = 1_000_000.0;
+
+/// One container's screening result and sample weight.
+struct ChartInput<'a> {
+    weight: f64,
+    result: ScreeningResult<'a>,
+}
+
+/// Fits the drift charts of an otherwise final policy. Omits a modality or rate that has too few samples or never
+/// varies.
+pub(super) fn fit(policy: &Policy, samples: &[&Labelled], options: &LearnOptions) -> Watch {
+    let inputs: Vec<ChartInput<'_>> = samples
+        .iter()
+        .map(|sample| ChartInput {
+            weight: sample.weight,
+            result: screen_sample(policy, sample),
+        })
+        .collect();
+    let weights: Vec<WeightReference> = Modality::ALL
+        .into_iter()
+        .filter_map(|modality| weight_baseline(modality, &inputs))
+        .collect();
+    let shares: Vec<ShareReference> = Share::ALL
+        .into_iter()
+        .filter_map(|share| rate_baseline(share, &inputs))
+        .collect();
+    // Each conclusion updates two charts per device that measured the container, and one chart per rate. Scaling the
+    // limit by this count gives the target false alarm rate across all charts, regardless of the number of lanes.
+    let charts = 2 * weights.len() + shares.len();
+    Watch {
+        shift_permille: (TARGET_SHIFT * 1000.0) as u32,
+        limit: (libm::log(charts.max(1) as f64 * options.false_alarm_every) * MICRO).ceil() as u32,
+        weights,
+        shares,
+        device_tier: Tier::Review,
+        port_tier: Tier::Review,
+    }
+}
+
+fn weight_baseline(modality: Modality, inputs: &[ChartInput<'_>]) -> Option<WeightReference> {
+    let mut sums: Vec<(f64, f64)> = Vec::new();
+    for input in inputs {
+        let ScreeningResult { verdict, evidence, .. } = &input.result;
+        let evidence = evidence.iter().filter(|evidence| evidence.modality == modality);
+        sums.extend(evidence.filter_map(|evidence| Some((f64::from(weight(evidence, verdict)?), input.weight))));
+    }
+    let total_weight: f64 = sums.iter().map(|(_, weight)| weight).sum();
+    let squares: f64 = sums.iter().map(|(_, weight)| weight * weight).sum();
+    // Kish's effective sample size.
+    let n = total_weight * total_weight / squares.max(f64::MIN_POSITIVE);
+    if n < SAMPLES_MIN {
+        return None;
+    }
+    sums.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let quantile = |share: f64| {
+        let mut below = 0.0;
+        sums.iter()
+            .find(|(_, weight)| {
+                below += weight;
+                below >= share * total_weight
+            })
+            .map_or(0.0, |(sum, _)| *sum)
+    };
+    let (median, width) = (quantile(0.5), ((quantile(0.84) - quantile(0.16)) / 2.0).max(1.0));
+    let limit = f64::from(SUM_LIMIT);
+    let (low, high) = (
+        (median - CLIP_DEVIATIONS * width).floor().max(-limit),
+        (median + CLIP_DEVIATIONS * width).ceil().min(limit),
+    );
+    let mean_of = |transform: &dyn Fn(f64) -> f64| {
+        sums.iter()
+            .map(|(sum, weight)| weight * transform(sum.clamp(low, high)))
+            .sum::<f64>()
+            / total_weight
+    };
+    // The ledger stores integers, so compute the allowances from the rounded mean and standard deviation.
+    let mean = mean_of(&|sum| sum).round();
+    let deviation = libm::sqrt(mean_of(&|sum| (sum - mean) * (sum - mean))).round();
+    if deviation < 1.0 {
+        return None;
+    }
+    let allowance = |sign: f64| {
+        let tilted = mean_of(&|sum| libm::exp(sign * TARGET_SHIFT * (sum - mean) / deviation));
+        ((libm::log(tilted) + ALLOWED_STANDARD_ERRORS * TARGET_SHIFT / libm::sqrt(n)) * MICRO)
+            .ceil()
+            .max(1.0) as u32
+    };
+    Some(WeightReference {
+        modality,
+        low: low as i32,
+        high: high as i32,
+        mean: mean as i32,
+        deviation: deviation as u32,
+        rise_toll: allowance(1.0),
+        fall_toll: allowance(-1.0),
+    })
+}
+
+fn rate_baseline(share: Share, inputs: &[ChartInput<'_>]) -> Option<ShareReference> {
+    let mut tally = estimate::Proportion::default();
+    for input in inputs {
+        let ScreeningResult { verdict, evidence, .. } = &input.result;
+        tally.add(share.counts(evidence, verdict), input.weight);
+    }
+    let ppm = (tally.estimate().high * MICRO).ceil();
+    if !(1.0..MICRO).contains(&ppm) {
+        return None;
+    }
+    let p = ppm / MICRO;
+    // The drifted rate is capped halfway between the baseline and 100 %.
+    let factor = match share {
+        Share::Held | Share::Examined | Share::Unseen => TARGET_RATE_FACTOR,
+        Share::Hiding => CONCEALMENT_RATE_FACTOR,
+    };
+    let drifted = (p * factor).min((1.0 + p) / 2.0);
+    let hit = libm::log(drifted / p);
+    let allowance = libm::log((1.0 - p) / (1.0 - drifted));
+    Some(ShareReference {
+        share,
+        ppm: ppm as u32,
+        hit: (hit * MICRO).floor() as u32,
+        toll: (allowance * MICRO).ceil() as u32,
+    })
+}
+
+/// Converts a screened sample to the input of a cluster's drift charts.
+pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verdict: &'a Verdict) -> Observed<'a> {
+    Observed {
+        inspection: portcullis_domain::id::InspectionNo(0),
+        lane: None,
+        at: sample.at,
+        evidence,
+        verdict,
+    }
+}
+
+/// Returns the mean number of containers between false alarms, across all charts, that `watch` is configured for.
+pub(crate) fn false_alarm_every(watch: &Watch) -> f64 {
+    let charts = 2 * watch.weights.len() + watch.shares.len();
+    libm::exp(f64::from(watch.limit) / MICRO) / charts.max(1) as f64
+}

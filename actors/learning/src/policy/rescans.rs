@@ -1,0 +1,77 @@
+//! Tunes a policy's rescan rule: which containers are rescanned, and how far their hold thresholds are lowered.
+//!
+//! Containers that would go to review are rescanned first, followed by those with the highest odds of any threat, until
+//! the requested rescan rate is reached. All rescans take equally long, so this order maximises finds per minute.
+//!
+//! Containers cleared by a rescan free up part of the false positive budget. That part is spent on the rescanned
+//! containers, where it detects the most threats.
+
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::policy::{ODDS_LIMIT, Policy};
+use portcullis_domain::rescan::RescanPolicy;
+
+use super::Labelled;
+use super::learning::false_positive_rate;
+use super::scoring::screen_sample;
+use crate::estimate::Proportion;
+
+/// Maximum wait for a rescan, in seconds (provisional value).
+const RESCAN_WAIT_MAX_S: u32 = 1_800;
+/// Enough steps for a precision of one milli-deciban.
+const BISECTION_STEPS: u32 = 21;
+
+/// Configures `policy` to rescan up to `share` of all containers, with a false positive rate of at most `budget`. Does
+/// nothing if the samples have no rescan evidence.
+pub(crate) fn configure(policy: &mut Policy, samples: &[&Labelled], share: f64, budget: f64) {
+    let rescan_evidence = samples.iter().flat_map(|sample| &sample.again);
+    let has_top_view = rescan_evidence
+        .into_iter()
+        .any(|evidence| evidence.modality == Modality::RadiographyAbove);
+    if !has_top_view || share <= 0.0 {
+        return;
+    }
+    let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
+    let rule = |from, reduction| {
+        Some(RescanPolicy {
+            with: Modality::RadiographyAbove,
+            from,
+            lowers: reduction,
+            makes_up_for: Modality::Radiography,
+            wait_s: RESCAN_WAIT_MAX_S,
+        })
+    };
+    let from = bisect(-limit, limit, |from| {
+        policy.look_again = rule(from, 0);
+        rescan_rate(policy, samples) <= share
+    });
+    // Find the smallest threshold reduction that exceeds the budget, then step back by one.
+    let first_over_budget = bisect(0, limit, |reduction| {
+        policy.look_again = rule(from, reduction);
+        false_positive_rate(policy, samples) > budget
+    });
+    policy.look_again = rule(from, (first_over_budget - 1).max(0));
+}
+
+/// Returns the weighted fraction of containers that the policy rescans.
+pub(crate) fn rescan_rate(policy: &Policy, samples: &[&Labelled]) -> f64 {
+    let mut share = Proportion::default();
+    for sample in samples {
+        share.add(screen_sample(policy, sample).rescanned, sample.weight);
+    }
+    share.value()
+}
+
+/// Returns the smallest value between `low` and `high` that satisfies a monotonic predicate, or `high` if there is
+/// none.
+fn bisect(low: i32, high: i32, mut predicate: impl FnMut(i32) -> bool) -> i32 {
+    let (mut low, mut high) = (low, high);
+    for _ in 0..BISECTION_STEPS {
+        let middle = low.midpoint(high);
+        if predicate(middle) {
+            high = middle;
+        } else {
+            low = middle;
+        }
+    }
+    high
+}

@@ -1,0 +1,110 @@
+//! Strategies for dispatching containers to lanes.
+
+use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
+use portcullis_domain::schedule::{Candidate, PlanRules, Waiting, plan};
+
+use super::port::Port;
+
+/// A rule for assigning waiting containers to lanes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DispatchStrategy {
+    /// The cluster's planner. Assigns containers in deadline order to the lane with the earliest expected completion,
+    /// and commits as late as possible.
+    Planner,
+    /// A lane with a free slot takes the earliest compatible arrival.
+    FirstCome,
+    /// Each container joins the shortest compatible queue on arrival.
+    ShortestQueue,
+    /// Like `ShortestQueue`, but compares only two randomly chosen lanes.
+    TwoChoices,
+}
+
+#[doc(hidden)]
+pub use self::DispatchStrategy as Sending;
+
+impl DispatchStrategy {
+    /// All strategies, starting with the cluster's planner.
+    pub(super) const ALL: [Self; 4] = [Self::Planner, Self::FirstCome, Self::ShortestQueue, Self::TwoChoices];
+
+    /// Returns the name used in reports.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Planner => "planner",
+            Self::FirstCome => "first come",
+            Self::ShortestQueue => "shortest queue",
+            Self::TwoChoices => "two choices",
+        }
+    }
+
+    /// Assigns as many waiting containers as possible. With per-lane queues, each free lane then calls up the head of
+    /// its queue.
+    pub(super) fn dispatch(self, port: &mut Port<'_>) {
+        match self {
+            Self::Planner => dispatch_with_planner(port),
+            Self::FirstCome => dispatch_first_come(port),
+            Self::ShortestQueue | Self::TwoChoices => {
+                for container in port.take_waiting() {
+                    let candidates = port.compatible_lanes(container);
+                    let candidates = match (self, candidates.len()) {
+                        (Self::TwoChoices, 3..) => port.sample_two(&candidates),
+                        _ => candidates,
+                    };
+                    match candidates.into_iter().min_by_key(|lane| (port.lane_load(*lane), *lane)) {
+                        Some(lane) => port.queue_at(lane, container),
+                        None => port.add_waiting(container),
+                    }
+                }
+                port.take_from_queues();
+            }
+        }
+    }
+}
+
+fn dispatch_with_planner(port: &mut Port<'_>) {
+    let waiting: Vec<Waiting> = port
+        .waiting()
+        .map(|(number, arrival)| Waiting {
+            inspection: InspectionNo(number as u64),
+            version: CommandNo(0),
+            priority: arrival.priority,
+            ready_at: Timestamp(arrival.ready_ms),
+            due_at: arrival.due_ms.map(Timestamp),
+            needs: arrival.needs.clone(),
+        })
+        .collect();
+    let lanes: Vec<Candidate> = port
+        .lanes_up()
+        .map(|(lane, model, free_ms, slot_free)| Candidate {
+            lane: LaneId(lane as u32),
+            epoch: Epoch(1),
+            can: model.can.clone(),
+            free_at: Timestamp(free_ms),
+            pass_s: (model.pass_ms / 1_000) as u32,
+            slot_free,
+        })
+        .collect();
+    if waiting.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
+        return;
+    }
+    for step in plan(Timestamp(port.now_ms()), &waiting, &lanes, &PlanRules::default()) {
+        port.call_up(step.lane.0 as usize, step.inspection.0 as usize);
+    }
+}
+
+fn dispatch_first_come(port: &mut Port<'_>) {
+    let mut free: Vec<(u64, usize)> = port
+        .lanes_up()
+        .filter(|(_, _, _, slot_free)| *slot_free)
+        .map(|(lane, _, free_ms, _)| (free_ms, lane))
+        .collect();
+    free.sort_unstable();
+    for (_, lane) in free {
+        let first = port
+            .waiting()
+            .map(|(container, _)| container)
+            .find(|container| port.can_scan(lane, *container));
+        if let Some(container) = first {
+            port.call_up(lane, container);
+        }
+    }
+}

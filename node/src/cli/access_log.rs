@@ -1,0 +1,79 @@
+//! `portcullis access log`: lists access log entries.
+
+use portcullis_domain::access::Name;
+use portcullis_domain::id::InspectionNo;
+use portcullis_proto::v1;
+
+use super::json::to_json;
+use super::moment::{TimeBound, resolve};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
+use crate::output::{Output, remark};
+use crate::time;
+
+/// Filters for the access log.
+#[derive(Debug, Clone, clap::Args)]
+pub struct LooksArgs {
+    /// Only this name, such as person/ana.
+    #[arg(long)]
+    name: Option<Name>,
+    /// Only this inspection.
+    #[arg(long, value_name = "ID")]
+    inspection: Option<InspectionNo>,
+    /// Only records since this date or time (UTC), such as 2026-12-01, or of the last 7d, 24h or 90m.
+    #[arg(long, value_name = "TIME", value_parser = TimeBound::start)]
+    since: Option<TimeBound>,
+}
+
+pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArgs) -> Result<Exit, Failure> {
+    let [since] = resolve(cluster, [args.since]).await?;
+    let request = v1::ListLooksRequest {
+        name: args.name.as_ref().map(ToString::to_string).unwrap_or_default(),
+        inspection: args.inspection.map_or(0, |number| number.0),
+        since_ms: since.unwrap_or(0),
+        until_ms: 0,
+        here: false,
+    };
+    let response = cluster.call(&request).await?;
+    output.document(
+        || to_json("ListLooksResponse", &response),
+        |layout| render(&response.looks, layout),
+    )?;
+    if response.silent.is_empty() {
+        return Ok(Exit::Ok);
+    }
+    let unreachable: Vec<_> = response.silent.iter().map(|node| format!("node {node}")).collect();
+    remark(format!(
+        "{} did not respond; its access records are missing from this list",
+        unreachable.join(", ")
+    ));
+    Ok(Exit::Degraded)
+}
+
+fn render(entries: &[v1::Look], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("WHEN"),
+        Column::main("NAME"),
+        Column::main("WHAT"),
+        Column::main("INSPECTION"),
+        Column::extra("DETAIL"),
+    ];
+    if entries.is_empty() && !layout.is_csv() {
+        return "No access records found.".to_owned();
+    }
+    let rows = entries.iter().map(|entry| {
+        let inspection = match entry.inspection {
+            0 => String::new(),
+            number => format!("insp-{number}"),
+        };
+        vec![
+            time::format_date_time(entry.at_ms),
+            entry.name.clone(),
+            entry.what.clone(),
+            inspection,
+            entry.detail.clone(),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}

@@ -1,0 +1,119 @@
+//! Black-box tests of the offline commands `portcullis policy`, `evaluate` and `risk`.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::support::portcullis;
+
+/// Long enough for any of these commands on a busy machine.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
+
+async fn run_json(arguments: &[&str]) -> Value {
+    portcullis(arguments, COMMAND_TIMEOUT).await.ok_json()
+}
+
+async fn run_failing(arguments: &[&str]) -> String {
+    let finished = portcullis(arguments, COMMAND_TIMEOUT).await;
+    assert_eq!(
+        (finished.code, finished.stdout.as_str()),
+        (Some(1), ""),
+        "{arguments:?}"
+    );
+    finished.stderr
+}
+
+fn scenario_path(name: &str) -> String {
+    let worlds = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/worlds");
+    worlds.join(name).to_str().unwrap().to_owned()
+}
+
+fn value(report: &Value, key: &str) -> f64 {
+    report[key]["value"]
+        .as_f64()
+        .unwrap_or_else(|| panic!("{key} in {report}"))
+}
+
+#[tokio::test]
+#[ignore = "slow: models"]
+async fn trained_policy_meets_its_error_rates_in_its_scenario() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("calm.toml");
+    let file = file.to_str().unwrap();
+    let calm = scenario_path("calm.toml");
+    let trained = run_json(&[
+        "policy",
+        "learn",
+        "--world",
+        &calm,
+        "--containers",
+        "30000",
+        "--to",
+        file,
+    ])
+    .await;
+    let shown = run_json(&["policy", "show", file]).await;
+    assert_eq!(shown["digest"], trained["report"]["digest"]);
+
+    let evaluate = [
+        "evaluate",
+        "fusion",
+        "--world",
+        &calm,
+        "--containers",
+        "20000",
+        "--policy",
+        file,
+    ];
+    let report = run_json(&evaluate).await;
+    assert_eq!(report, run_json(&evaluate).await, "the same seed gives the same report");
+    let false_positive_rate = value(&report, "needless_review") + value(&report, "needless_exam");
+    assert!(false_positive_rate < 0.135, "{false_positive_rate}");
+    assert!(value(&report, "missed") < 0.05, "{report}");
+    assert!(report["missed"]["low"].as_f64() >= report["bayes_limit_missed"]["low"].as_f64());
+    let naive = &report["naive"];
+    let naive_false_positive_rate = value(naive, "needless_review") + value(naive, "needless_exam");
+    assert!(
+        naive_false_positive_rate > value(naive, "claimed_needless") + 0.01,
+        "naive fusion should understate its false positives: {naive}"
+    );
+
+    // The same report as a table.
+    let table = portcullis(&[&evaluate[..], &["-o", "table"]].concat(), COMMAND_TIMEOUT)
+        .await
+        .stdout;
+    assert!(
+        table.contains("threats released") && table.contains("PLAIN SUM"),
+        "{table}"
+    );
+
+    let text = std::fs::read_to_string(file).unwrap();
+    let other = folder.path().join("other.toml");
+    std::fs::write(&other, text.replacen("passes_max = 8", "passes_max = 9", 1)).unwrap();
+    let difference = run_json(&["policy", "diff", file, other.to_str().unwrap()]).await;
+    assert_eq!(difference["changed"][0]["key"], "passes_max");
+    assert_eq!(difference["changed"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test]
+#[ignore = "slow: models"]
+async fn errors_identify_the_invalid_input() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("file");
+    let text = "name = \"x\"\n[containers]\nthreat_share = { ghosts = 0.1 }\n[[sensor]]\nmodality = \"manifest\"\n\
+                d_prime = { narcotics = 1.0 }\nseconds = 0.0\n";
+    std::fs::write(&file, text).unwrap();
+    let file = file.to_str().unwrap();
+    let missing = run_failing(&["evaluate", "fusion", "--world", "no-such-world.toml"]).await;
+    assert!(missing.contains("no-such-world.toml"), "{missing}");
+    let ghosts = run_failing(&["policy", "learn", "--world", file]).await;
+    assert!(ghosts.contains("ghosts"), "{ghosts}");
+    let policy = run_failing(&["policy", "show", file]).await;
+    assert!(policy.contains("containers") && policy.contains("file"), "{policy}");
+    let spectra = run_failing(&["evaluate", "radiation", "--spectra", file]).await;
+    assert!(spectra.contains("file"), "{spectra}");
+    let records = run_failing(&["risk", "train", "--train", file, "--to", "never-written.risk"]).await;
+    assert!(records.contains("Declaration ID"), "{records}");
+    assert!(!Path::new("never-written.risk").exists());
+}
